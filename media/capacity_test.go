@@ -128,7 +128,7 @@ func TestPublisherREMBFollowsViewer(t *testing.T) {
 	_, c := subscribe(ctx, t, e, p.id, synth.Config{NoCandidates: true}, bridge.PeerOptions{})
 	must(t, c.WaitVideo(ctx, "", 5))
 	proxy.Set(mediatest.Loss{Rate: 500_000, Delay: 10 * time.Millisecond})
-	must(t, p.peer.WaitBitrate(ctx, 600_000))
+	awaitBitrate(ctx, t, p.peer, 600_000)
 	must(t, c.WaitPackets(ctx, "", "video", 100))
 	proxy.Set(mediatest.Loss{})
 	until(ctx, t, "a higher REMB", func() bool { return p.peer.MaxBitrate() >= 1_500_000 })

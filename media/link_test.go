@@ -48,7 +48,7 @@ func testPaths(t *testing.T, engine func(*media.Config)) {
 			clientOffers(ctx, t, r, d)
 			must(t, d.WaitVideo(ctx, "", 20))
 			must(t, d.WaitAudio(ctx, ""))
-			must(t, c.WaitBitrate(ctx, 10_000_000)) // RTCP
+			awaitBitrate(ctx, t, c, 10_000_000) // RTCP
 			clean(t, "video", d.Stats()[id.String()+"/video"])
 			for _, p := range e.PeerStats() {
 				if p.Path != x.path {

@@ -55,7 +55,7 @@ func TestREDUnderLoss(t *testing.T) {
 	_, c := subscribe(ctx, t, e, p.id, cfg, bridge.PeerOptions{})
 	must(t, c.WaitAudio(ctx, ""))
 	proxy.Set(mediatest.Loss{Down: 0.1})
-	must(t, c.WaitRedundant(ctx, 50))
+	awaitRedundant(ctx, t, c, 50)
 	proxy.Set(mediatest.Loss{})
 	if a := c.Stats()[p.id.String()+"/audio"]; a.Wrong+a.Backward > 0 {
 		t.Errorf("audio: %+v", a)

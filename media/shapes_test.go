@@ -215,7 +215,7 @@ func TestScreenBesideLayers(t *testing.T) {
 	clientOffers(ctx, t, s, p)
 	_, c := subscribe(ctx, t, e, camera, synth.Config{}, bridge.PeerOptions{})
 	must(t, waitLayer(ctx, c, camera.String(), 2))
-	must(t, p.WaitReported(ctx))
+	must(t, p.WaitSettled(ctx, true))
 
 	must(t, p.PublishScreen())
 	must(t, s.Receive(screen, bridge.Screen, "video"))
@@ -318,7 +318,7 @@ func TestOldFeederStaysOut(t *testing.T) {
 	must(t, second.Receive(id, bridge.Camera))
 	clientOffers(ctx, t, second, p2)
 	must(t, waitSource(ctx, c, id.String(), two.Source()))
-	must(t, p1.WaitBitrate(ctx, 60_000)) // the old upload is not wanted any more
+	awaitBitrate(ctx, t, p1, 60_000) // the old upload is not wanted any more
 
 	clientOffers(ctx, t, first, p1)
 	must(t, c.WaitVideo(ctx, "", 30))

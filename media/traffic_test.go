@@ -145,8 +145,8 @@ func TestPlaceholder(t *testing.T) {
 	must(t, s.Send(id, bridge.SendOptions{Stream: "tile"}))
 	serverOffers(ctx, t, s, c)
 	must(t, c.WaitConnected(ctx))
-	must(t, c.WaitForeign(ctx, "tile"))
-	must(t, c.WaitForeign(ctx, "tile"))
+	awaitForeign(ctx, t, c, "tile")
+	awaitForeign(ctx, t, c, "tile")
 
 	owner, client := bridge.NewParticipantID(), newClient(t, synth.Config{})
 	up, p := newSide(t, e, owner, bridge.PeerOptions{}), newPeer(t, client)
@@ -157,7 +157,7 @@ func TestPlaceholder(t *testing.T) {
 	foreign := c.Stats()["tile/video"].Foreign
 
 	e.Gate(id, bridge.Video, false)
-	must(t, c.WaitForeign(ctx, "tile"))
+	awaitForeign(ctx, t, c, "tile")
 	e.Gate(id, bridge.Video, true)
 	must(t, c.WaitVideo(ctx, "tile", 30))
 	v := c.Stats()["tile/video"]
@@ -172,7 +172,7 @@ func TestUnwantedUploadIsSmall(t *testing.T) {
 	client, owner := newClient(t, synth.Config{}), bridge.NewParticipantID()
 	s, p := newSpreedConn(t, e, client, owner, bridge.PeerOptions{MaxBitrate: 800_000})
 	clientOffers(ctx, t, s, p)
-	must(t, p.WaitBitrate(ctx, 60_000)) // the tracks are unclaimed
+	awaitBitrate(ctx, t, p, 60_000) // the tracks are unclaimed
 	id := bridge.NewPublicationID()
 	must(t, s.Receive(id, bridge.Camera))
 	until(ctx, t, "a higher REMB", func() bool { return p.MaxBitrate() >= 800_000 })
@@ -180,7 +180,7 @@ func TestUnwantedUploadIsSmall(t *testing.T) {
 		t.Errorf("may send %d", n)
 	}
 	e.Gate(id, bridge.Video, false)
-	must(t, p.WaitBitrate(ctx, 80_000)) // video is gated; only audio remains
+	awaitBitrate(ctx, t, p, 80_000) // video is gated; only audio remains
 }
 
 // Limit changes a publishing client's bitrate without renegotiation.
@@ -190,7 +190,7 @@ func TestLimit(t *testing.T) {
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
 	for _, most := range []int{200_000, 100_000} {
 		must(t, p.Limit(most))
-		must(t, p.peer.WaitBitrate(ctx, most+64_000)) // plus audio
+		awaitBitrate(ctx, t, p.peer, most+64_000) // plus audio
 	}
 	must(t, p.Limit(0))
 	until(ctx, t, "no limit", func() bool { return p.peer.MaxBitrate() >= 2_500_000 })

@@ -132,7 +132,7 @@ func TestPeer(t *testing.T) {
 		must(t, s.Peer(ctx, c.room, "there", ""), s.Unpeer(ctx, c.room, "there"))
 		ann.leave()
 	}
-	must(t, lucy.WaitPeople(ctx))
+	must(t, livekittest.WaitPeople(ctx, lucy))
 	for _, err := range []error{s.Peer(ctx, "nowhere", "there", ""), s.Peer(ctx, "plain", "nobody", "")} {
 		if bridge.CodeOf(err) != bridge.NotFound {
 			t.Errorf("Peer with an unknown room or server = %v, want NotFound", err)
@@ -155,7 +155,7 @@ func TestClose(t *testing.T) {
 	must(t, err)
 	s.Close()
 	ann.sees()
-	must(t, lucy.WaitPeople(within(t)))
+	must(t, livekittest.WaitPeople(within(t), lucy))
 	if is := s.Stats(); is.Rooms+is.Peerings+is.Seated+is.Puppets != 0 {
 		t.Errorf("left behind: %+v", is)
 	}

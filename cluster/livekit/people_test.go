@@ -46,7 +46,7 @@ func TestParticipantsAppearOnBothSides(t *testing.T) {
 
 	// LiveKit participants are removed when the last local participant leaves.
 	ann.leave()
-	must(t, lucy.WaitPeople(ctx))
+	must(t, livekittest.WaitPeople(ctx, lucy))
 	s.until(ctx, "the local room to be empty", func() bool {
 		i, err := s.local.Lookup(ctx, "meeting")
 		return err == nil && i.Members == 0 && s.Stats().Seated == 0
@@ -73,13 +73,13 @@ func TestProfile(t *testing.T) {
 
 	lucy.Room.LocalParticipant.SetName("Lucia")
 	ann.sees("Lucia")
-	lucy.SetAttributes(map[string]string{"handRaised": "true"})
+	lucy.Room.LocalParticipant.SetAttributes(map[string]string{"handRaised": "true"})
 	ann.wait("a hand", func() bool { return !ann.one("Lucia").Hand.IsZero() })
 	own := func() bool { return lucy.Room.LocalParticipant.Attributes()["handRaised"] != "" }
 	must(t, lucy.Wait(ctx, "her own hand", own)) // Lucy may be notified after Ann
 	ann.do(bridge.LowerHands{Targets: []bridge.ParticipantID{ann.waitNamed("Lucia").ID}})
 	must(t, lucy.Wait(ctx, "the hand to be lowered", func() bool { return !own() }))
-	lucy.SetAttributes(map[string]string{"handRaised": "true"})
+	lucy.Room.LocalParticipant.SetAttributes(map[string]string{"handRaised": "true"})
 	ann.wait("a hand again", func() bool { return !ann.one("Lucia").Hand.IsZero() })
 }
 
@@ -200,7 +200,7 @@ func TestExport(t *testing.T) {
 		t.Error("Ann is exported although she publishes nothing")
 	}
 	ben.do(bridge.Unpublish{ID: pub.ID})
-	must(t, lucy.WaitPeople(ctx))
+	must(t, livekittest.WaitPeople(ctx, lucy))
 	if p := s.Peerings(); len(p) != 2 || p[0].Roster == p[1].Roster {
 		t.Errorf("peerings are %+v", p)
 	}

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	protocol "github.com/livekit/protocol/livekit"
+	lksdk "github.com/livekit/server-sdk-go/v2"
 
 	"dragoman/bridge"
 	lkguest "dragoman/cluster/livekit/guest"
@@ -34,10 +36,10 @@ func TestChat(t *testing.T) {
 		must(t, lucy.WaitTold(ctx, livekittest.Told{What: livekittest.Said, Name: "Ann", Text: text}))
 	}
 	lucy.Say("as a stream")
-	must(t, lucy.SayOld("as a message"))
-	must(t, lucy.Data("lk-chat-topic", []byte(`{"id":"7","timestamp":1,"message":"as data"}`)))
-	must(t, lucy.Data("lk-chat-topic", []byte(`{"id":"8","timestamp":1,"message":"twice","ignoreLegacy":true}`)))
-	must(t, lucy.Data("other", []byte(`{"id":"9","message":"no chat"}`)))
+	must(t, livekittest.Send(lucy, lksdk.ChatMessage(time.Now(), "as a message")))
+	must(t, livekittest.Send(lucy, &lksdk.UserDataPacket{Topic: "lk-chat-topic", Payload: []byte(`{"id":"7","timestamp":1,"message":"as data"}`)}))
+	must(t, livekittest.Send(lucy, &lksdk.UserDataPacket{Topic: "lk-chat-topic", Payload: []byte(`{"id":"8","timestamp":1,"message":"twice","ignoreLegacy":true}`)}))
+	must(t, livekittest.Send(lucy, &lksdk.UserDataPacket{Topic: "other", Payload: []byte(`{"id":"9","message":"no chat"}`)}))
 	lucy.Say("the last")
 	for _, text := range []string{"as a stream", "as a message", "as data", "the last"} {
 		ben.wait(text, func() bool {
@@ -137,7 +139,7 @@ func TestMalformedTextStreams(t *testing.T) {
 	must(t, err)
 	ann.sees("Lucy")
 	begin := func(id string) {
-		must(t, lucy.Packet(&protocol.DataPacket{Value: &protocol.DataPacket_StreamHeader{StreamHeader: &protocol.DataStream_Header{
+		must(t, sendRaw(lucy, &protocol.DataPacket{Value: &protocol.DataPacket_StreamHeader{StreamHeader: &protocol.DataStream_Header{
 			StreamId: id, Topic: livekittest.ChatTopic,
 			ContentHeader: &protocol.DataStream_Header_TextHeader{TextHeader: &protocol.DataStream_TextHeader{}},
 		}}}))
@@ -146,10 +148,20 @@ func TestMalformedTextStreams(t *testing.T) {
 		begin(fmt.Sprint("endless ", i))
 	}
 	for i := range 100 {
-		must(t, lucy.Packet(&protocol.DataPacket{Value: &protocol.DataPacket_StreamTrailer{StreamTrailer: &protocol.DataStream_Trailer{
+		must(t, sendRaw(lucy, &protocol.DataPacket{Value: &protocol.DataPacket_StreamTrailer{StreamTrailer: &protocol.DataStream_Trailer{
 			StreamId: fmt.Sprint("endless ", i), Attributes: map[string]string{"not": "announced"},
 		}}}))
 	}
 	lucy.Say("all is well")
 	event(ann, "chat", func(e bridge.Said) bool { return e.Text == "all is well" })
 }
+
+// sendRaw sends a data packet to all participants, even an invalid one.
+func sendRaw(c *livekittest.Client, p *protocol.DataPacket) error {
+	return livekittest.Send(c, rawPacket{p})
+}
+
+// rawPacket implements lksdk.DataPacket.
+type rawPacket struct{ *protocol.DataPacket }
+
+func (p rawPacket) ToProto() *protocol.DataPacket { return p.DataPacket }

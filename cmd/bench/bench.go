@@ -75,14 +75,6 @@ type Result struct {
 	Join        time.Duration // median time from subscribing to the first complete frame; 0 if not measured
 }
 
-// PacketsPerSecond returns the packets forwarded per second of CPU time.
-func (r Result) PacketsPerSecond() float64 {
-	if r.CPU == 0 {
-		return 0
-	}
-	return float64(r.Received) / r.CPU.Seconds()
-}
-
 // perSubscriber returns the resident memory per receiving connection in KiB: in total, and above the idle process.
 func (r Result) perSubscriber() (all, above int) {
 	n := max(r.Subscribers, 1)

@@ -25,7 +25,7 @@ func TestRun(t *testing.T) {
 	}
 	for i, want := range []struct{ subscribers, frames, packets int }{{3, 60, 200}, {3, 60, 200}, {4, 0, 150}} {
 		x := r[i]
-		if x.Subscribers != want.subscribers || x.Received < uint64(want.packets) || x.CPU <= 0 || x.PacketsPerSecond() <= 0 ||
+		if x.Subscribers != want.subscribers || x.Received < uint64(want.packets) || x.CPU <= 0 ||
 			x.Bytes < x.Received || x.Cores < 1 || x.Frames < want.frames || x.Damaged > 0 || x.Median <= 0 || x.Worst < x.Median || x.Memory < 1<<20 || x.Idle < 1<<20 {
 			t.Errorf("%+v", x)
 		}

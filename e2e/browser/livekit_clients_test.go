@@ -10,8 +10,10 @@ import (
 	"testing"
 
 	"github.com/livekit/protocol/livekit"
+	lksdk "github.com/livekit/server-sdk-go/v2"
 
 	lkguest "dragoman/cluster/livekit/guest"
+	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
@@ -228,7 +230,7 @@ func TestLiveKitGoClient(t *testing.T) {
 	check(t, ben.SetQuality("ann", camera, livekit.VideoQuality_HIGH), ben.WaitLayer(timeoutContext(t), "ann", camera, 2))
 	check(t, ann.Mute(microphone, true), await(ben, lkguest.Muted, ""), ann.Mute(microphone, false), await(ben, lkguest.Unmuted, ""))
 	ann.Say("hello")
-	check(t, await(ben, lkguest.Said, "hello"), ann.Data("topic", []byte("data"), "ben"), await(ben, lkguest.Sent, "topic/data"))
+	check(t, await(ben, lkguest.Said, "hello"), livekittest.Send(ann, &lksdk.UserDataPacket{Topic: "topic", Payload: []byte("data")}, "ben"), await(ben, lkguest.Sent, "topic/data"))
 	ann.Room.LocalParticipant.SetName("Dr. Ann")
 	_, err := ben.WaitNamed(timeoutContext(t), "Dr. Ann")
 	check(t, err)

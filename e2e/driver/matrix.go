@@ -111,16 +111,6 @@ func receive(ctx context.Context, l, s Member) (r Reception) {
 // Got returns a listener's reception of a speaker.
 func (m Matrix) Got(listener, speaker string) Reception { return m.got[listener][speaker] }
 
-// Slowest returns the longest Reception.After.
-func (m Matrix) Slowest() (d time.Duration) {
-	for _, row := range m.got {
-		for _, r := range row {
-			d = max(d, r.After)
-		}
-	}
-	return d
-}
-
 // Err returns the error of one failed reception, or nil if all succeeded.
 func (m Matrix) Err() error {
 	for _, row := range m.got {

@@ -159,11 +159,6 @@ type Extensions struct {
 	Number uint8
 }
 
-// AppendTo appends the packet as it goes on the wire, before encryption.
-func (p *Packet) AppendTo(b []byte, ids Extensions) []byte {
-	return p.AppendPayload(p.AppendHeader(b, ids))
-}
-
 // AppendHeader appends the header with its extensions, which is not encrypted.
 func (p *Packet) AppendHeader(b []byte, ids Extensions) []byte {
 	first, second := byte(0x80), p.PT

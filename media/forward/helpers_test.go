@@ -163,3 +163,8 @@ func show(t testing.TB, b []byte, seq uint16, ts uint32) string {
 	}
 	return s
 }
+
+// AppendTo appends the packet as it goes on the wire, before encryption.
+func (p *Packet) AppendTo(b []byte, ids Extensions) []byte {
+	return p.AppendPayload(p.AppendHeader(b, ids))
+}

@@ -84,14 +84,6 @@ func (t *Track) Formats() (all []int) {
 	return all
 }
 
-// Layers returns the layers that come in, lowest first.
-func (t *Track) Layers() []*Layer {
-	if s := t.Source(); s != nil {
-		return s.Layers()
-	}
-	return nil
-}
-
 // Choice is a layer that a subscription can have.
 type Choice struct {
 	RID     string
@@ -131,13 +123,6 @@ func (t *Track) removeLayer(l *Layer, now int64) {
 
 // Open reports whether the gate is open.
 func (t *Track) Open() bool { return !t.closed.Load() }
-
-// Used reports whether anything feeds the track or receives it.
-func (t *Track) Used() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.source != nil || len(t.downs) > 0
-}
 
 // Receivers returns the number of subscriptions.
 func (t *Track) Receivers() int {

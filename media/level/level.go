@@ -75,8 +75,8 @@ func (c Config) withDefaults() Config {
 const (
 	// gap is the longest time that one packet accounts for. Any time beyond it counts as a pause.
 	gap = 100 * time.Millisecond
-	// smoothing is the time constant of Level, and of the sizes.
-	smoothing = 200 * time.Millisecond
+	// smoothing is the time constant of the average size.
+	smoothing = 50 * time.Millisecond
 	// forget is the time constant by which the range of sizes shrinks.
 	forget = 20 * time.Second
 )
@@ -97,24 +97,17 @@ type Meter struct {
 	muted   bool
 	gone    bool // muted because no packets arrived
 	voiced  bool // the voice flag has been seen
-	smooth  float64
 	sizes   span
 }
 
 // New returns a Meter for a track that is neither talking nor muted. Its time
 // begins with the first packet or tick: do not tick before packets can arrive.
 func New(cfg Config) *Meter {
-	return &Meter{cfg: cfg.withDefaults(), smooth: float64(Silence)}
+	return &Meter{cfg: cfg.withDefaults()}
 }
 
 // Talking reports whether speech is detected.
 func (m *Meter) Talking() bool { return m.talking }
-
-// Muted reports whether the client seems to be muted.
-func (m *Meter) Muted() bool { return m.muted }
-
-// Level returns the smoothed level in -dBov, for ranking speakers. It is Silence if no levels are known.
-func (m *Meter) Level() uint8 { return uint8(m.smooth + 0.5) }
 
 // Packet records a packet's arrival time, level (RFC 6464, or Unknown), voice flag and payload size without
 // padding. Once a sender has set the voice flag, its packets without the flag count as noise, however loud.
@@ -127,7 +120,6 @@ func (m *Meter) Packet(now time.Duration, level uint8, voice bool, size int) Cha
 	was := m.loud
 	if known {
 		m.voiced = m.voiced || voice
-		m.smooth += (float64(level) - m.smooth) * smoothingWeight(elapsed, smoothing)
 		m.loud = level < m.cfg.Threshold && (voice || !m.voiced)
 	} else {
 		m.loud = m.sizes.loud(size, elapsed) && !silent
@@ -161,7 +153,6 @@ func (m *Meter) Tick(now time.Duration) Change {
 	}
 	if !m.muted && now-m.last >= m.cfg.Mute {
 		m.muted, m.gone = true, true
-		m.smooth = float64(Silence)
 		c |= Muted | m.stop()
 	}
 	return c
@@ -234,7 +225,7 @@ func (s *span) loud(size int, elapsed time.Duration) bool {
 	if s.high == 0 {
 		s.low, s.high, s.smooth = x, x, x
 	}
-	s.smooth += (x - s.smooth) * smoothingWeight(elapsed, smoothing/4)
+	s.smooth += (x - s.smooth) * smoothingWeight(elapsed, smoothing)
 	back := smoothingWeight(elapsed, forget)
 	s.low = min(x, s.low+(s.smooth-s.low)*back)
 	s.high = max(x, s.high+(s.smooth-s.high)*back)

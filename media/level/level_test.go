@@ -115,26 +115,6 @@ func TestGapsCountForLittle(t *testing.T) {
 	}
 }
 
-func TestLevel(t *testing.T) {
-	m := New(Config{})
-	if m.Level() != Silence {
-		t.Errorf("begins at %d", m.Level())
-	}
-	play(m, []stretch{{lasts: 2 * s, level: 30, size: 80}})
-	if got := m.Level(); got < 30 || got > 31 {
-		t.Errorf("after two seconds at 30 it is %d", got)
-	}
-	before := m.Level()
-	m.Packet(start+2*s, 90, true, 80)
-	if got := m.Level(); got < before || got > before+10 {
-		t.Errorf("one packet moves it from %d to %d", before, got)
-	}
-	m.Tick(start + 5*s)
-	if !m.Muted() || m.Level() != Silence {
-		t.Errorf("when all is over it is %d", m.Level())
-	}
-}
-
 func TestNoAllocation(t *testing.T) {
 	m := New(Config{})
 	at := start
@@ -170,11 +150,8 @@ func FuzzMeter(f *testing.F) {
 			}
 			talking = talking && !c.Has(Stopped) || c.Has(Started)
 			muted = muted && !c.Has(Unmuted) || c.Has(Muted)
-			if talking != m.Talking() || muted != m.Muted() || talking && muted {
-				t.Fatalf("changes imply talking %v and muted %v, but the state is %v and %v", talking, muted, m.Talking(), m.Muted())
-			}
-			if m.Level() > Silence {
-				t.Fatalf("level %d", m.Level())
+			if talking != m.Talking() || muted != m.muted || talking && muted {
+				t.Fatalf("changes imply talking %v and muted %v, but the state is %v and %v", talking, muted, m.Talking(), m.muted)
 			}
 		}
 	})

@@ -19,7 +19,7 @@ func (w *sent) Write(p *forward.Packet) error {
 	if ts, ok := w.flow.Dropped(); ok && ts == p.TS {
 		return forward.ErrCongested
 	}
-	w.out.Add(p.AppendTo(w.out.Reserve(forward.HeaderSize+p.Size()), forward.Extensions{}), w.to, &w.flow)
+	w.out.Add(p.AppendPayload(p.AppendHeader(w.out.Reserve(forward.HeaderSize+p.Size()), forward.Extensions{})), w.to, &w.flow)
 	return nil
 }
 

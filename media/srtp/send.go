@@ -35,9 +35,6 @@ func NewSender(p Profile, k Keys) (*Sender, error) {
 	return s, nil
 }
 
-// Overhead is by how much an RTP packet grows, in bytes.
-func (s *Sender) Overhead() int { return s.profile.Overhead() }
-
 // Stream returns the state of an SSRC. It returns the same state until Retire, because a key and index must never
 // encrypt two different packets.
 func (s *Sender) Stream(ssrc uint32) *SendStream {

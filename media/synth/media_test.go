@@ -39,7 +39,7 @@ func TestFollow(t *testing.T) {
 		for _, s := range p.pc.GetSenders() {
 			remb.SSRCs = append(remb.SSRCs, uint32(s.GetParameters().Encodings[0].SSRC))
 		}
-		if err := errors.Join(q.pc.WriteRTCP([]rtcp.Packet{remb}), p.WaitBitrate(ctx, limit+audioRate), q.WaitVideo(ctx, "", 5)); err != nil {
+		if err := errors.Join(q.pc.WriteRTCP([]rtcp.Packet{remb}), p.wait(ctx, "REMB", func() bool { return p.remb > 0 && int(p.remb) <= limit+audioRate }), q.WaitVideo(ctx, "", 5)); err != nil {
 			t.Fatal(err)
 		}
 		picture := func() Stats {

@@ -9,26 +9,20 @@ import (
 	"github.com/pion/webrtc/v4"
 )
 
-// Offer makes an offer.
-func (p *Peer) Offer(ctx context.Context) (string, error) {
-	if !p.lockIfOpen() {
-		return "", io.ErrClosedPipe
-	}
-	defer p.turn.Unlock()
-	d, err := p.pc.CreateOffer(nil)
-	if err != nil {
-		return "", fmt.Errorf("create offer: %w", err)
-	}
-	return p.local(ctx, d)
+// Offer creates an offer.
+func (p *Peer) Offer(ctx context.Context) (string, error) { return p.offer(ctx, nil) }
+
+// Restart creates an offer that restarts ICE.
+func (p *Peer) Restart(ctx context.Context) (string, error) {
+	return p.offer(ctx, &webrtc.OfferOptions{ICERestart: true})
 }
 
-// Restart makes an offer that restarts ICE.
-func (p *Peer) Restart(ctx context.Context) (string, error) {
+func (p *Peer) offer(ctx context.Context, o *webrtc.OfferOptions) (string, error) {
 	if !p.lockIfOpen() {
 		return "", io.ErrClosedPipe
 	}
 	defer p.turn.Unlock()
-	d, err := p.pc.CreateOffer(&webrtc.OfferOptions{ICERestart: true})
+	d, err := p.pc.CreateOffer(o)
 	if err != nil {
 		return "", fmt.Errorf("create offer: %w", err)
 	}

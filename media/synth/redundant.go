@@ -1,7 +1,6 @@
 package synth
 
 import (
-	"context"
 	"encoding/binary"
 
 	"github.com/pion/rtp"
@@ -30,11 +29,4 @@ func (r *Receiver) unwrap(p *rtp.Packet) {
 	}
 	p.Payload = b[1+before:]
 	r.stats.Redundant++
-}
-
-// WaitRedundant waits until n RED packets have arrived.
-func (p *Peer) WaitRedundant(ctx context.Context, n int) error {
-	return p.wait(ctx, "RED audio", func() bool {
-		return p.find("", "audio", func(s Stats) bool { return s.Redundant >= n })
-	})
 }

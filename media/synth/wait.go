@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/pion/webrtc/v4"
@@ -67,14 +68,6 @@ func (p *Peer) WaitPackets(ctx context.Context, stream, kind string, n int) erro
 	})
 }
 
-// WaitForeign waits for a frame that no synthetic camera made: a placeholder.
-func (p *Peer) WaitForeign(ctx context.Context, stream string) error {
-	before := p.Stats()
-	return p.wait(ctx, "foreign frame", func() bool {
-		return p.find(stream, "video", func(s Stats) bool { return s.Foreign > before[s.Stream+"/video"].Foreign })
-	})
-}
-
 // WaitAudio waits for audio that is not silence.
 func (p *Peer) WaitAudio(ctx context.Context, stream string) error {
 	before := p.Stats()
@@ -114,24 +107,6 @@ func (p *Peer) WaitSilence(ctx context.Context, stream string, d time.Duration) 
 	}
 }
 
-// WaitBitrate waits until the other side allows at most limit, in bit/s.
-func (p *Peer) WaitBitrate(ctx context.Context, limit int) error {
-	return p.wait(ctx, "REMB", func() bool { return p.remb > 0 && int(p.remb) <= limit })
-}
-
-// WaitReported waits for a receiver report on every camera layer. Like a browser, the client then stops sending
-// the mid and rid extensions.
-func (p *Peer) WaitReported(ctx context.Context) error {
-	return p.wait(ctx, "reports", func() bool {
-		for _, l := range p.c.camera {
-			if !l.reports() {
-				return false
-			}
-		}
-		return true
-	})
-}
-
 // WaitState waits until the connection is in one of the states.
 func (p *Peer) WaitState(ctx context.Context, states ...webrtc.PeerConnectionState) error {
 	return p.wait(ctx, fmt.Sprint(states), func() bool {
@@ -141,5 +116,18 @@ func (p *Peer) WaitState(ctx context.Context, states ...webrtc.PeerConnectionSta
 			}
 		}
 		return false
+	})
+}
+
+// WaitSettled waits until the connection is up or has ended. With camera, one that is up also needs a
+// receiver report on every camera layer. Like a browser, the client then stops sending the mid and rid extensions.
+func (p *Peer) WaitSettled(ctx context.Context, camera bool) error {
+	ended := []webrtc.PeerConnectionState{webrtc.PeerConnectionStateFailed, webrtc.PeerConnectionStateClosed}
+	return p.wait(ctx, "a settled connection", func() bool {
+		up := p.state == webrtc.PeerConnectionStateConnected
+		for _, l := range p.c.camera {
+			up = up && (!camera || l.reports())
+		}
+		return up || slices.Contains(ended, p.state)
 	})
 }

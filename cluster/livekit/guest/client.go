@@ -171,32 +171,6 @@ func (c *Client) Say(text string, to ...string) {
 	c.Room.LocalParticipant.SendText(text, lksdk.StreamTextOptions{Topic: ChatTopic, DestinationIdentities: to})
 }
 
-// SayOld sends a public chat message in the format that preceded text streams.
-func (c *Client) SayOld(text string) error {
-	return c.Room.LocalParticipant.PublishDataPacket(lksdk.ChatMessage(time.Now(), text), lksdk.WithDataPublishReliable(true))
-}
-
-// Packet sends a raw data packet to all participants, even an invalid one.
-func (c *Client) Packet(p *livekit.DataPacket) error {
-	return c.Room.LocalParticipant.PublishDataPacket(packet{p}, lksdk.WithDataPublishReliable(true))
-}
-
-// packet implements lksdk.DataPacket.
-type packet struct{ *livekit.DataPacket }
-
-func (p packet) ToProto() *livekit.DataPacket { return p.DataPacket }
-
-// Data sends a data message to the given identities, or to all participants.
-func (c *Client) Data(topic string, payload []byte, to ...string) error {
-	return c.Room.LocalParticipant.PublishDataPacket(&lksdk.UserDataPacket{Topic: topic, Payload: payload},
-		lksdk.WithDataPublishReliable(true), lksdk.WithDataPublishDestination(to))
-}
-
-// SetAttributes changes the client's own attributes.
-func (c *Client) SetAttributes(attributes map[string]string) {
-	c.Room.LocalParticipant.SetAttributes(attributes)
-}
-
 // update applies a change under the mutex and wakes all waiters.
 func (c *Client) update(change func()) {
 	c.mu.Lock()
@@ -234,12 +208,6 @@ func (c *Client) People() []string {
 	}
 	slices.Sort(all)
 	return all
-}
-
-// WaitPeople waits until the other participants are exactly the given ones.
-func (c *Client) WaitPeople(ctx context.Context, identities ...string) error {
-	want := slices.Sorted(slices.Values(identities))
-	return c.Wait(ctx, fmt.Sprint("only ", want), func() bool { return slices.Equal(c.People(), want) })
 }
 
 // Named returns the identities of the participants with this name, sorted.

@@ -2,7 +2,11 @@ package livekittest
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"testing"
+
+	lksdk "github.com/livekit/server-sdk-go/v2"
 
 	"dragoman/cluster/livekit/guest"
 	"dragoman/e2e/testkit"
@@ -70,4 +74,15 @@ func (s *Server) Dial(ctx context.Context, room, identity string, o JoinOptions)
 // Token returns an access token for a room, for use by other clients.
 func (s *Server) Token(room, identity string, o JoinOptions) (string, error) {
 	return s.Door().Token(room, identity, o)
+}
+
+// Send sends a reliable data packet to the given identities, or to all participants.
+func Send(c *Client, p lksdk.DataPacket, to ...string) error {
+	return c.Room.LocalParticipant.PublishDataPacket(p, lksdk.WithDataPublishReliable(true), lksdk.WithDataPublishDestination(to))
+}
+
+// WaitPeople waits until the other participants of a client's room are exactly the given ones.
+func WaitPeople(ctx context.Context, c *Client, identities ...string) error {
+	want := slices.Sorted(slices.Values(identities))
+	return c.Wait(ctx, fmt.Sprint("only ", want), func() bool { return slices.Equal(c.People(), want) })
 }

@@ -30,7 +30,7 @@ func TestClients(t *testing.T) {
 	a := s.Join(t, "r", "anna", JoinOptions{Name: "Anna", Attributes: map[string]string{"hand": "up"}})
 	b := s.Join(t, "r", "ben", JoinOptions{Name: "Ben", Kind: livekit.ParticipantInfo_BRIDGE})
 	must(t, a.Publish(Camera), a.Publish(Microphone), b.Publish(Camera), b.Publish(Microphone))
-	must(t, a.WaitPeople(ctx, "ben"), b.WaitPeople(ctx, "anna"))
+	must(t, WaitPeople(ctx, a, "ben"), WaitPeople(ctx, b, "anna"))
 	for x, of := range map[*Client]*Client{a: b, b: a} {
 		must(t, x.WaitVideo(ctx, of.Identity(), Camera, 20), x.WaitSound(ctx, of.Identity(), Microphone), x.WaitTold(ctx, Told{What: Talks, Who: of.Identity()}))
 		video, sound := x.Received(of.Identity(), Camera), x.Received(of.Identity(), Microphone)
@@ -44,7 +44,7 @@ func TestClients(t *testing.T) {
 	}
 	a.Say("to all")
 	b.Say("to anna", "anna")
-	must(t, a.SayOld("as before"), b.Data("topic", []byte("data")))
+	must(t, Send(a, lksdk.ChatMessage(time.Now(), "as before")), Send(b, &lksdk.UserDataPacket{Topic: "topic", Payload: []byte("data")}))
 	must(t, b.WaitTold(ctx, Told{What: Said, Who: "anna", Text: "to all"}), a.WaitTold(ctx, Told{What: Said, Name: "Ben", Text: "to anna"}),
 		b.WaitTold(ctx, Told{What: Said, Who: "anna", Text: "as before"}), a.WaitTold(ctx, Told{What: Sent, Who: "ben", Text: "topic/data"}))
 	must(t, a.Publish(Screen), a.Publish(ScreenSound), b.WaitVideo(ctx, "anna", Screen, 5), b.WaitSound(ctx, "anna", ScreenSound))
@@ -52,13 +52,13 @@ func TestClients(t *testing.T) {
 		t.Errorf("the screen is %+v", f)
 	}
 	must(t, a.Unpublish(Screen), b.WaitTold(ctx, Told{What: Unpublished, Who: "anna", Text: Screen.String()}))
-	a.SetAttributes(map[string]string{"hand": "down"})
+	a.Room.LocalParticipant.SetAttributes(map[string]string{"hand": "down"})
 	must(t, b.Wait(ctx, "attributes", func() bool { return p.Attributes()["hand"] == "down" }))
 	if b.Times(Told{What: Came}) != 1 || a.Times(Told{What: Came, Name: "Ben"}) != 1 {
 		t.Errorf("join events: %d and %d, want 1 each", b.Times(Told{What: Came}), a.Times(Told{What: Came, Name: "Ben"}))
 	}
 	a.Leave()
-	must(t, b.WaitTold(ctx, Told{What: Left, Who: "anna"}), b.WaitPeople(ctx))
+	must(t, b.WaitTold(ctx, Told{What: Left, Who: "anna"}), WaitPeople(ctx, b))
 }
 
 // A muted track is announced and not sent until it is unmuted. The API can also mute a track, and muting still
@@ -78,7 +78,7 @@ func TestMute(t *testing.T) {
 	must(t, a.WaitTold(ctx, Told{What: Reconnected}), b.WaitTold(ctx, Told{What: Reconnected}), b.WaitSound(ctx, "anna", Microphone))
 	must(t, a.Mute(Microphone, true), b.WaitTold(ctx, Told{What: Muted, Who: "anna", Text: Microphone.String()}), b.WaitQuiet(ctx, "anna", Microphone, time.Second))
 	_, err = s.API().RemoveParticipant(ctx, &livekit.RoomParticipantIdentity{Room: "r", Identity: "anna"})
-	must(t, err, a.WaitTold(ctx, Told{What: Gone, Text: livekit.DisconnectReason_PARTICIPANT_REMOVED.String()}), b.WaitPeople(ctx))
+	must(t, err, a.WaitTold(ctx, Told{What: Gone, Text: livekit.DisconnectReason_PARTICIPANT_REMOVED.String()}), WaitPeople(ctx, b))
 }
 
 // A subscriber can select each layer, and layers without a subscriber are not sent.
@@ -124,7 +124,7 @@ func TestHidden(t *testing.T) {
 	}
 	short, stop := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer stop()
-	if err := b.WaitPeople(short, "carl"); err == nil {
+	if err := WaitPeople(short, b, "carl"); err == nil {
 		t.Error("WaitPeople succeeded for an absent participant")
 	}
 }
