@@ -26,13 +26,14 @@ func relay() http.Handler {
 	clients := map[string]*websocket.Conn{}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		up := websocket.Upgrader{}
+		mu.Lock() // before the handshake, so that no message misses a client that has dialled
 		ws, err := up.Upgrade(w, r, nil)
 		if err != nil {
+			mu.Unlock()
 			return
 		}
 		defer ws.Close()
 		me := r.URL.Path
-		mu.Lock()
 		clients[me] = ws
 		mu.Unlock()
 		for {
