@@ -10,7 +10,7 @@ import (
 
 // withProxyHeaders puts the client's real address into RemoteAddr and removes the forwarding headers. It honours
 // them only from trusted proxies, so next may trust X-Forwarded-Proto. header is the one that the operator's
-// proxies set (http.proxy_header); any other comes from the client.
+// proxies set (http.proxy_header); any other comes from the client. It marks requests from other peers as direct.
 func withProxyHeaders(trusted []netip.Prefix, header string, next http.Handler) http.Handler {
 	isTrusted := func(a netip.Addr) bool {
 		for _, p := range trusted {
@@ -40,8 +40,11 @@ func withProxyHeaders(trusted []netip.Prefix, header string, next http.Handler) 
 			if proto == "http" || proto == "https" {
 				r.Header.Set("X-Forwarded-Proto", proto)
 			}
-		} else if peer.IsValid() {
-			r.RemoteAddr = peer.String()
+		} else {
+			r = dialects.Direct(r)
+			if peer.IsValid() {
+				r.RemoteAddr = peer.String()
+			}
 		}
 		if r.TLS != nil {
 			r.Header.Set("X-Forwarded-Proto", "https")

@@ -47,6 +47,10 @@ func TestProxies(t *testing.T) {
 				if got := dialects.Remote(r).String(); got != c.client {
 					t.Errorf("client %s, want %s", got, c.client)
 				}
+				// Spreed accepts its user header unless the request is marked as direct.
+				if got, want := dialects.IsDirect(r), c.peer == "192.0.2.1:5"; got != want {
+					t.Errorf("marked as direct: %v, want %v", got, want)
+				}
 				if got := r.Header.Get("X-Forwarded-Proto"); got != c.proto {
 					t.Errorf("scheme %q, want %q", got, c.proto)
 				}
