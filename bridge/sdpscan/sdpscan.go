@@ -46,8 +46,8 @@ type Section struct {
 	Lines                    // the lines below the m-line
 }
 
-// Rejected reports whether the port is 0 or missing. It does not consider a=bundle-only (RFC 9143).
-func (s Section) Rejected() bool { return s.Port == "0" || s.Port == "" }
+// Rejected reports whether the port is missing, or 0 without a=bundle-only (RFC 9143).
+func (s Section) Rejected() bool { return s.Port == "" || s.Port == "0" && !s.Has("bundle-only") }
 
 // Sends reports whether the author of the SDP sends on the section.
 func (s Section) Sends() bool {

@@ -23,7 +23,7 @@ func mediaSections(sdp bridge.SDP) (all []mediaSection) {
 		if s.Kind != "audio" && s.Kind != "video" {
 			continue
 		}
-		active := (!s.Rejected() || s.Has("bundle-only")) && !s.Has("inactive")
+		active := !s.Rejected() && !s.Has("inactive")
 		l := mediaSection{
 			kind: s.Kind, mid: copyID(s.Mid), rids: simulcastRIDs(s.Value("simulcast")),
 			sends: active && !s.Has("recvonly"), gets: active && !s.Has("sendonly"),
