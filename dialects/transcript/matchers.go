@@ -141,15 +141,11 @@ func (m *matching) regexp(path string, arg, got any) {
 		m.differ(path, err.Error(), got)
 		return
 	}
-	var text string
-	switch got := got.(type) {
+	var found []string
+	switch got.(type) {
 	case string, json.Number:
-		text = Stringify(got)
-	default:
-		m.differ(path, "a string matching "+expr, got)
-		return
+		found = re.FindStringSubmatch(Stringify(got))
 	}
-	found := re.FindStringSubmatch(text)
 	if found == nil {
 		m.differ(path, "a string matching "+expr, got)
 		return
@@ -166,11 +162,7 @@ func compile(expr string) (*regexp.Regexp, error) { return regexp.Compile(`\A(?:
 func (m *matching) number(path string, arg, got any) {
 	low, high, err := numRange(arg)
 	n, ok := got.(json.Number)
-	if err != nil || !ok {
-		m.differ(path, "a number in "+Show(arg), got)
-		return
-	}
-	if f, err := n.Float64(); err != nil || f < low || f > high {
+	if f, parseErr := n.Float64(); err != nil || !ok || parseErr != nil || f < low || f > high {
 		m.differ(path, "a number in "+Show(arg), got)
 	}
 }
@@ -224,11 +216,7 @@ func ParseTimestamp(v any) (time.Time, bool) {
 }
 
 func (m *matching) json(path string, arg, got any) {
-	text, ok := got.(string)
-	if !ok {
-		m.differ(path, "a string containing JSON", got)
-		return
-	}
+	text, _ := got.(string) // "" is not JSON
 	v, err := DecodeJSON([]byte(text))
 	if err != nil {
 		m.differ(path, "a string containing JSON", got)

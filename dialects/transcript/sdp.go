@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 
 	"dragoman/bridge/sdpscan"
 	"dragoman/dialects/ahoy/percent"
@@ -16,21 +15,23 @@ import (
 // section is one m-line and its attributes.
 type section struct{ sdpscan.Section }
 
-// parseSDP returns the media sections of an SDP. It checks only the syntax.
+// parseSDP returns the media sections of an SDP. It checks only the first line and the m-lines.
 func parseSDP(text string) (sections []section, err error) {
 	if !strings.HasPrefix(text, "v=") {
 		return nil, errors.New("SDP does not start with v=")
 	}
-	for s := range sdpscan.Media(text) {
-		if s.Proto == "" {
-			return nil, fmt.Errorf("invalid m-line at index %d", len(sections))
+	for line := range strings.Lines(text) {
+		if media, ok := strings.CutPrefix(line, "m="); ok && len(strings.Fields(media)) < 3 {
+			return nil, fmt.Errorf("invalid m-line %q", strings.TrimRight(line, "\r\n"))
 		}
+	}
+	for s := range sdpscan.Media(text) {
 		sections = append(sections, section{s})
 	}
 	return sections, nil
 }
 
-// direction returns sendrecv and so on, or rejected.
+// direction returns the section's own direction, regardless of the session's, or "rejected".
 func (s section) direction() string {
 	if s.Port == "0" && !s.Has("bundle-only") {
 		return "rejected"
@@ -116,7 +117,7 @@ func Meaning(text string) (map[string]any, error) {
 	if err != nil {
 		return nil, err
 	}
-	session, all := sdpscan.Session(plain), sdpscan.Lines(plain)
+	all, session := sdpscan.Lines(plain), sdpscan.Session(plain)
 	setup := all.Values("setup")
 	m := map[string]any{
 		"escaped": plain != text, "type": "", "setup": all.Value("setup"),
@@ -141,7 +142,7 @@ func Meaning(text string) (map[string]any, error) {
 func addSections(m map[string]any, sections []section) {
 	var kinds, codecs, mids, streams, feedback, extensions []string
 	for i, s := range sections {
-		kinds, mids = append(kinds, s.Kind), append(mids, s.Mid)
+		kinds, mids = append(kinds, s.Kind), append(mids, s.Value("mid"))
 		if i == 0 {
 			m["proto"] = s.Proto
 		}
@@ -203,28 +204,11 @@ func Unescape(text string) string {
 	if len(text) < 4 || !strings.EqualFold(text[:4], "v%3D") {
 		return text
 	}
-	var units []uint16
-	for i := 0; i < len(text); i++ {
-		n := 0
-		switch {
-		case text[i] != '%':
-		case i+6 <= len(text) && text[i+1] == 'u':
-			n = 4
-		case i+3 <= len(text):
-			n = 2
-		}
-		from := i + 1
-		if n == 4 {
-			from++
-		}
-		if v, err := strconv.ParseUint(text[from:from+n], 16, 16); n > 0 && err == nil {
-			units = append(units, uint16(v))
-			i = from + n - 1
-			continue
-		}
-		units = append(units, uint16(text[i]))
+	latin1 := make([]rune, len(text)) // an unescaped byte is one character
+	for i := range latin1 {
+		latin1[i] = rune(text[i])
 	}
-	return string(utf16.Decode(units))
+	return percent.Unescape(string(latin1))
 }
 
 // Escape is equivalent to JavaScript's escape.

@@ -94,8 +94,8 @@ func (w Wish) Answer(offer string) (string, error) {
 		if direction == "" {
 			direction = directions[s.direction()]
 		}
-		if direction != "rejected" && s.Mid != "" {
-			bundle = append(bundle, s.Mid)
+		if direction != "rejected" && s.Value("mid") != "" {
+			bundle = append(bundle, s.Value("mid"))
 		}
 		w.writeSection(&body, s, direction, "active")
 	}
@@ -117,8 +117,9 @@ func (w Wish) Offer() string {
 		if direction == "" {
 			continue
 		}
-		s.Mid = fmt.Sprint(len(bundle))
-		bundle = append(bundle, s.Mid)
+		mid := fmt.Sprint(len(bundle))
+		bundle = append(bundle, mid)
+		s.Lines += sdpscan.Lines("a=mid:" + mid)
 		w.writeSection(&body, section{s}, direction, "actpass")
 	}
 	return w.finish(bundle, body.String())
@@ -144,8 +145,8 @@ func (w Wish) writeSection(b *strings.Builder, s section, direction, setup strin
 	}
 	format := s.preferredFormat()
 	fmt.Fprintf(b, "m=%s %s %s %s\r\nc=IN IP4 0.0.0.0\r\n", s.Kind, port, s.Proto, format)
-	if s.Mid != "" {
-		fmt.Fprintf(b, "a=mid:%s\r\n", s.Mid)
+	if mid := s.Value("mid"); mid != "" {
+		fmt.Fprintf(b, "a=mid:%s\r\n", mid)
 	}
 	if direction == "rejected" {
 		return
