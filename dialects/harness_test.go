@@ -17,7 +17,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // testHandler is a ConnHandler that calls the test's functions and records its calls.
@@ -86,7 +86,7 @@ func (s *testHandler) Close(_ context.Context, _ *dialects.Conn, err error) {
 // node serves connections in memory and in virtual time.
 type node struct {
 	t      *testing.T
-	w      *transcript.Local
+	w      *replay.Local
 	rooms  *bridge.Local
 	env    dialects.Env
 	o      dialects.Options
@@ -116,7 +116,7 @@ func inBubble(t *testing.T, s *testHandler, f func(t *testing.T, n *node)) {
 		if err := n.rooms.Create(t.Context(), bridge.Spec{ID: "r"}); err != nil {
 			t.Fatal(err)
 		}
-		n.w = transcript.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		n.w = replay.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			ctx, cancel := context.WithCancel(r.Context())
 			defer cancel()
 			defer context.AfterFunc(n.base, cancel)()

@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"dragoman/config"
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/transport"
 	"dragoman/e2e/node"
 	"dragoman/e2e/stage"
 	"dragoman/e2e/testkit"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/transcripttest"
 )
 
@@ -25,7 +27,7 @@ func TestTranscripts(t *testing.T) {
 	for _, name := range files {
 		t.Run(filepath.Base(name), func(t *testing.T) {
 			n := node.Start(t, node.Options{})
-			replay(t, name, n.URL())
+			replayFile(t, name, n.URL())
 		})
 	}
 }
@@ -56,20 +58,20 @@ func TestOverTheNetwork(t *testing.T) {
 					n := node.Start(t, node.Options{Config: func(c *config.Config) {
 						c.Dialects = []config.Dialect{{Name: dialect, Enabled: true, Listen: "127.0.0.1:0"}}
 					}})
-					replay(t, name, "ws://"+n.Ports().Dialects[dialect])
+					replayFile(t, name, "ws://"+n.Ports().Dialects[dialect])
 				})
 			}
 		}
 	}
 }
 
-func replay(t *testing.T, name, target string) {
+func replayFile(t *testing.T, name, target string) {
 	t.Helper()
 	script, err := transcript.Load(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w, err := transcript.Remote(target)
+	w, err := transport.Remote(target)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +80,7 @@ func replay(t *testing.T, name, target string) {
 	defer s.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
-	if err := transcript.Play(ctx, script, s); err != nil {
+	if err := replay.Play(ctx, script, s); err != nil {
 		t.Errorf("%s: %v", name, err)
 	}
 }

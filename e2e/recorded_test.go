@@ -12,12 +12,15 @@ import (
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/lkproto"
+	"dragoman/dialects/transcript/record"
+	"dragoman/dialects/transcript/transport"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/stage"
 	"dragoman/e2e/testkit"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/report"
 	"dragoman/e2e/transcript/transcripttest"
 	"dragoman/media/synth"
@@ -62,7 +65,7 @@ func replayRecordings(t *testing.T, times int) {
 func TestRecorder(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
-	server, err := transcript.Remote(n.URL())
+	server, err := transport.Remote(n.URL())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +75,7 @@ func TestRecorder(t *testing.T) {
 		}
 		t.Run(d.Name, func(t *testing.T) {
 			t.Parallel()
-			rec := transcript.NewRecording(d.Name, "two meet")
+			rec := record.NewRecording(d.Name, "two meet")
 			proxy := httptest.NewServer(rec.Proxy(server))
 			defer proxy.Close()
 			runShortMeeting(t, d, proxy.Listener.Addr().String(), rec)
@@ -98,12 +101,12 @@ func TestRecorder(t *testing.T) {
 // TestRecorderRedactsLiveKit records a meeting of clients of LiveKit's SDK.
 func TestRecorderRedactsLiveKit(t *testing.T) {
 	t.Parallel()
-	server, err := transcript.Remote(node.Start(t, node.Options{}).URL())
+	server, err := transport.Remote(node.Start(t, node.Options{}).URL())
 	if err != nil {
 		t.Fatal(err)
 	}
 	d, _ := driver.Lookup("livekit")
-	rec := transcript.NewRecording(d.Name, "two meet")
+	rec := record.NewRecording(d.Name, "two meet")
 	rec.Decode(map[string]transcript.Codec{lkproto.Name: lkproto.Codec{}})
 	proxy := httptest.NewServer(rec.Proxy(server))
 	defer proxy.Close()
@@ -120,7 +123,7 @@ func TestRecorderRedactsLiveKit(t *testing.T) {
 }
 
 // runShortMeeting runs a short meeting with audio, video, a chat message, a mute and a screen share.
-func runShortMeeting(t *testing.T, d driver.Dialect, addr string, rec *transcript.Recording) {
+func runShortMeeting(t *testing.T, d driver.Dialect, addr string, rec *record.Recording) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
@@ -171,9 +174,9 @@ func runShortMeeting(t *testing.T, d driver.Dialect, addr string, rec *transcrip
 }
 
 // tryWithMedia plays a script on a server, with real media.
-func tryWithMedia(t *testing.T, s *transcript.Script, address string) *transcript.Report {
+func tryWithMedia(t *testing.T, s *transcript.Script, address string) *replay.Report {
 	t.Helper()
-	w, err := transcript.Remote(address)
+	w, err := transport.Remote(address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,10 +184,10 @@ func tryWithMedia(t *testing.T, s *transcript.Script, address string) *transcrip
 	defer media.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
-	return transcript.Try(ctx, s, media, transcript.Options{})
+	return replay.Try(ctx, s, media, replay.Options{})
 }
 
-func formatReport(t *testing.T, name string, r *transcript.Report) string {
+func formatReport(t *testing.T, name string, r *replay.Report) string {
 	t.Helper()
 	var b strings.Builder
 	if err := (report.Text{}).Write(&b, report.Result{Name: name, Report: r}); err != nil {

@@ -15,8 +15,10 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/record"
 	"dragoman/e2e/node"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // object is a message.
@@ -243,20 +245,20 @@ func TestStandIns(t *testing.T) {
 	} {
 		t.Run(c.dialect, func(t *testing.T) {
 			t.Parallel()
-			old := transcript.Handler(c.old)
+			old := replay.Handler(c.old)
 			defer old.Close()
-			rec := transcript.NewRecording(c.dialect, "an old server")
-			proxy := transcript.Handler(rec.Proxy(old))
+			rec := record.NewRecording(c.dialect, "an old server")
+			proxy := replay.Handler(rec.Proxy(old))
 			talk, err := transcript.Read(strings.NewReader(c.talk))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := transcript.Play(t.Context(), talk, proxy); err != nil {
+			if err := replay.Play(t.Context(), talk, proxy); err != nil {
 				t.Fatal(err)
 			}
 			proxy.Close()
-			lesson, err := transcript.Learn(t.Context(), rec.Script(), 4, func(ctx context.Context, s *transcript.Script, o transcript.Options) *transcript.Report {
-				return transcript.Try(ctx, s, old, o)
+			lesson, err := replay.Learn(t.Context(), rec.Script(), 4, func(ctx context.Context, s *transcript.Script, o replay.Options) *replay.Report {
+				return replay.Try(ctx, s, old, o)
 			})
 			if err != nil {
 				t.Fatal(err)

@@ -17,10 +17,10 @@ import (
 	"dragoman/bridge"
 	"dragoman/config"
 	"dragoman/dialects/admin"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
-	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/transcripttest"
 	"dragoman/media/synth"
 )

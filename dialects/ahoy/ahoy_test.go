@@ -6,8 +6,9 @@ import (
 
 	"dragoman/cluster/clustertest"
 	"dragoman/dialects/ahoy"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/transcripttest"
 )
 
@@ -19,7 +20,7 @@ func TestTranscripts(t *testing.T) {
 	for name, rooms := range clustertest.Topologies() {
 		t.Run(name, func(t *testing.T) {
 			for _, dir := range transcriptDirs() {
-				transcripttest.Dir(t, dir, func(t *testing.T) transcript.World { return newWorldOn(t, rooms).open() })
+				transcripttest.Dir(t, dir, func(t *testing.T) replay.World { return newWorldOn(t, rooms).open() })
 			}
 		})
 	}

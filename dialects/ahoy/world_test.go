@@ -13,18 +13,19 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
 	"dragoman/dialects/ahoy"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
-// world is a test node with the Ahoy dialect. It implements transcript.Stage itself, because the server creates
+// world is a test node with the Ahoy dialect. It implements replay.Stage itself, because the server creates
 // all offers and most transcripts also run with real media.
 type world struct {
 	*dialecttest.World
 	last map[string]map[bool]*bridgetest.Peer // the peer connection last answered, by client and by whether it publishes
 }
 
-var _ transcript.Stage = (*world)(nil)
+var _ replay.Stage = (*world)(nil)
 
 func newWorld(t testing.TB) *world { return newWorldOn(t, nil) }
 
@@ -37,7 +38,7 @@ func (w *world) open() *world {
 	return w
 }
 
-// Describe implements transcript.Stage. It records which peer connection the client has answered.
+// Describe implements replay.Stage. It records which peer connection the client has answered.
 func (w *world) Describe(_ context.Context, who string, wish transcript.Wish, offer string) (string, error) {
 	p := w.PeerOf(offer)
 	if p == nil {
@@ -50,12 +51,12 @@ func (w *world) Describe(_ context.Context, who string, wish transcript.Wish, of
 	return wish.Answer(offer)
 }
 
-// Answered implements transcript.Stage. It always fails, because an Ahoy server sends only offers.
+// Answered implements replay.Stage. It always fails, because an Ahoy server sends only offers.
 func (w *world) Answered(_ context.Context, who, _ string) error {
 	return fmt.Errorf("%s received an SDP answer from the server", who)
 }
 
-// Media implements transcript.Stage. "publish" simulates an engine event for the client's stream. "sees" and
+// Media implements replay.Stage. "publish" simulates an engine event for the client's stream. "sees" and
 // "hears" check that the client receives another client's media, and "silent" checks that it does not.
 func (w *world) Media(_ context.Context, s transcript.Step) error {
 	synctest.Wait()

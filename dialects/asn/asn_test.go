@@ -17,8 +17,9 @@ import (
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/asn/rose"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/transcripttest"
 )
 
@@ -54,7 +55,7 @@ var settings = map[string]transcriptSetup{
 // TestTranscripts plays all transcripts in both encodings.
 func TestTranscripts(t *testing.T) {
 	for dir, s := range settings {
-		transcripttest.Dir(t, dir, func(t *testing.T) transcript.World {
+		transcripttest.Dir(t, dir, func(t *testing.T) replay.World {
 			w := newWorld(t)
 			s.set(w)
 			return w.open()
@@ -63,7 +64,7 @@ func TestTranscripts(t *testing.T) {
 			continue
 		}
 		t.Run("BER", func(t *testing.T) {
-			transcripttest.Dir(t, dir, func(t *testing.T) transcript.World {
+			transcripttest.Dir(t, dir, func(t *testing.T) replay.World {
 				w := newWorld(t)
 				s.set(w)
 				return &berWorld{w.open(), map[string]rose.Operation{}}

@@ -20,7 +20,7 @@ import (
 	"dragoman/dialects/asn"
 	"dragoman/dialects/asn/rose"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // world is a test node with the asn dialect and a real store. GET /-/mail returns the mails that it has sent.
@@ -192,7 +192,7 @@ func (w *world) beforeJoin(a dialecttest.Act, req *bridge.JoinRequest) {
 func (w *world) open() *world {
 	mux := w.Mount(w.d)
 	mux.HandleFunc("GET /-/mail", w.serveMails)
-	w.Local = transcript.Handler(mux)
+	w.Local = replay.Handler(mux)
 	return w
 }
 
@@ -250,11 +250,11 @@ type berWorld struct {
 }
 
 var (
-	_ transcript.Coder = (*berWorld)(nil)
-	_ transcript.Stage = (*berWorld)(nil)
+	_ replay.Coder = (*berWorld)(nil)
+	_ replay.Stage = (*berWorld)(nil)
 )
 
-// Encode implements transcript.Coder.
+// Encode implements replay.Coder.
 func (b *berWorld) Encode(who string, msg any) ([]byte, error) {
 	text, err := json.Marshal(msg)
 	if err != nil {
@@ -285,7 +285,7 @@ func (b *berWorld) Encode(who string, msg any) ([]byte, error) {
 	return rose.BER.Encode(m), nil
 }
 
-// Decode implements transcript.Coder.
+// Decode implements replay.Coder.
 func (b *berWorld) Decode(who string, data []byte) (any, error) {
 	m, err := rose.BER.Decode(data)
 	if err != nil {

@@ -13,8 +13,9 @@ import (
 	"dragoman/cluster/clustertest"
 	"dragoman/dialects"
 	"dragoman/dialects/k3k"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/transcripttest"
 )
 
@@ -43,7 +44,7 @@ func TestTranscripts(t *testing.T) {
 	for name, rooms := range clustertest.Topologies() {
 		t.Run(name, func(t *testing.T) {
 			for dir, set := range settings {
-				transcripttest.Dir(t, dir, func(t *testing.T) transcript.World {
+				transcripttest.Dir(t, dir, func(t *testing.T) replay.World {
 					w := newWorldOn(t, rooms)
 					set(w)
 					return w.open()

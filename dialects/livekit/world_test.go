@@ -21,8 +21,8 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	dialect "dragoman/dialects/livekit"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
 )
 
 // world is an in-memory node with a scripted media engine.

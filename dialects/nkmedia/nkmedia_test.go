@@ -14,8 +14,9 @@ import (
 	"dragoman/bridge"
 	"dragoman/dialects"
 	"dragoman/dialects/nkmedia"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/transcripttest"
 )
 
@@ -29,7 +30,7 @@ var settings = map[string]func(*world){
 
 func TestTranscripts(t *testing.T) {
 	for dir, set := range settings {
-		transcripttest.Dir(t, dir, func(t *testing.T) transcript.World {
+		transcripttest.Dir(t, dir, func(t *testing.T) replay.World {
 			w := newWorld(t)
 			set(w)
 			return w.open()

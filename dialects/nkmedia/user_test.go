@@ -11,8 +11,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
 )
 
 type object = map[string]any

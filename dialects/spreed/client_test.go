@@ -13,8 +13,8 @@ import (
 	"dragoman/bridge"
 	"dragoman/dialects/spreed/client"
 	"dragoman/dialects/spreed/wire"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
 )
 
 // dialer returns a WebSocket dialer that connects to w.

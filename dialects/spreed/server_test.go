@@ -20,7 +20,8 @@ import (
 	guards "dragoman/bridge/gate"
 	"dragoman/dialects"
 	"dragoman/dialects/spreed"
-	"dragoman/e2e/transcript"
+	"dragoman/dialects/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // play runs inline transcript steps in a new world.
@@ -38,7 +39,7 @@ func play(t *testing.T, change func(*world), lines ...string) *world {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := transcript.Play(context.Background(), s, w); err != nil {
+		if err := replay.Play(context.Background(), s, w); err != nil {
 			t.Error(err)
 		}
 		if err := w.Close(); err != nil {
@@ -122,7 +123,7 @@ func TestBusIsUnlisted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := transcript.Play(t.Context(), s, w); err != nil {
+		if err := replay.Play(t.Context(), s, w); err != nil {
 			t.Fatal(err)
 		}
 		rooms, err := w.Rooms.List(t.Context())

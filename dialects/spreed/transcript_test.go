@@ -9,8 +9,9 @@ import (
 
 	"dragoman/cluster/clustertest"
 	"dragoman/dialects/spreed"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/transcripttest"
 )
 
@@ -22,7 +23,7 @@ func TestTranscripts(t *testing.T) {
 }
 
 func playAll(t *testing.T, rooms dialecttest.Topology) {
-	transcripttest.Dir(t, "testdata", func(t *testing.T) transcript.World {
+	transcripttest.Dir(t, "testdata", func(t *testing.T) replay.World {
 		w := newWorldOn(t, rooms)
 		name := t.Name()
 		name = name[strings.LastIndex(name, "/")+1:]

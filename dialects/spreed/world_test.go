@@ -16,7 +16,7 @@ import (
 	"dragoman/bridge/bridgetest"
 	"dragoman/dialects/spreed"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // world is a test node with the Spreed dialect. A client has one peer per other participant, so transcripts drive
@@ -52,7 +52,7 @@ func (w *world) open() *world {
 	mux := w.Mount(spreed.New())
 	ctx, stop := context.WithCancel(context.Background())
 	w.stop = stop
-	w.Local = transcript.Handler(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+	w.Local = replay.Handler(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		// Cancel requests when the world stops, as a real server does at shutdown.
 		inner, done := context.WithCancel(r.Context())
 		defer context.AfterFunc(ctx, done)()

@@ -16,7 +16,7 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/dialects"
 	"dragoman/dialects/all"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // node serves all dialects in memory, with a fake media engine that records calls and forwards nothing.
@@ -25,7 +25,7 @@ type node struct {
 	rooms *bridge.Local
 	media *bridgetest.Media
 	db    *store.DB
-	world *transcript.Local
+	world *replay.Local
 	n     int             // number of fixtures created
 	known map[string]bool // accounts that have logged in
 }
@@ -137,7 +137,7 @@ func newNode(t *testing.T, empty []byte) *node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.world = transcript.Handler(router)
+	n.world = replay.Handler(router)
 	return n
 }
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"dragoman/e2e/transcript"
+	"dragoman/dialects/transcript"
 )
 
 // person is a user with a modified client, which sends any request regardless of the server's responses.

@@ -16,8 +16,8 @@ import (
 	"dragoman/dialects/ahoy"
 	"dragoman/dialects/ahoy/client"
 	"dragoman/dialects/ahoy/percent"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
 )
 
 // world is an in-memory test node that records the messages of its clients.

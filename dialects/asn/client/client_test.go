@@ -17,8 +17,8 @@ import (
 	"dragoman/dialects/asn"
 	"dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
 )
 
 // world is an in-memory test node.

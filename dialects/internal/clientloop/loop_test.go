@@ -13,12 +13,12 @@ import (
 
 	"dragoman/dialects/internal/clientloop"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // dial connects to a server that echoes, and closes with 4000 when it reads "bye".
 func dial(t *testing.T) *websocket.Conn {
-	server := transcript.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := replay.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ws, err := new(websocket.Upgrader).Upgrade(w, r, nil)
 		if err != nil {
 			return

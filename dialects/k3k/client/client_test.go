@@ -18,8 +18,8 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/dialects/k3k"
 	"dragoman/dialects/k3k/client"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
 )
 
 // world is a node with the k3k dialect and in-memory connections. Its peer connections connect as soon as they are

@@ -17,8 +17,8 @@ import (
 	"dragoman/bridge"
 	"dragoman/dialects/nkmedia"
 	"dragoman/dialects/nkmedia/client"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
-	"dragoman/e2e/transcript"
 )
 
 // world is a node with the NkMEDIA dialect and in-memory connections. Its peer connections connect as soon as they

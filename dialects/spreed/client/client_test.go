@@ -15,13 +15,13 @@ import (
 
 	"dragoman/dialects/spreed/client"
 	"dragoman/dialects/spreed/wire"
-	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // server is a fake server that the test scripts.
 type server struct {
 	t     *testing.T
-	world *transcript.Local
+	world *replay.Local
 	conns chan *websocket.Conn
 	token chan string
 	ws    *websocket.Conn
@@ -38,7 +38,7 @@ func run(t *testing.T, kind string, cfg client.Config, test func(ctx context.Con
 	synctest.Test(t, func(t *testing.T) {
 		s := &server{t: t, conns: make(chan *websocket.Conn, 1), token: make(chan string, 9)}
 		up := websocket.Upgrader{}
-		s.world = transcript.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.world = replay.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			s.token <- r.URL.Query().Get("t")
 			ws, err := up.Upgrade(w, r, nil)
 			if err != nil {
