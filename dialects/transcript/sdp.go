@@ -44,7 +44,7 @@ func (s section) direction() string {
 	return "sendrecv"
 }
 
-// codecs returns the distinct names of the negotiated media codecs, without RTX, RED, FEC, DTMF and comfort noise.
+// codecs returns the names of the negotiated media codecs, without RTX, RED, FEC, DTMF and comfort noise.
 func (s section) codecs() (names []string) {
 	for _, f := range s.Formats {
 		name, _ := s.codec(f)
@@ -52,9 +52,7 @@ func (s section) codecs() (names []string) {
 		case "", "rtx", "red", "ulpfec", "flexfec-03", "telephone-event", "cn":
 			continue
 		}
-		if !slices.Contains(names, name) {
-			names = append(names, name)
-		}
+		names = append(names, name)
 	}
 	return names
 }
@@ -70,20 +68,16 @@ func (s section) codec(format string) (name, mapping string) {
 	return "", ""
 }
 
-// streams returns the MediaStream ids of the section (RFC 8830), each once.
+// streams returns the MediaStream ids of the section (RFC 8830).
 func (s section) streams() (ids []string) {
-	add := func(msid string) {
-		id, _, _ := strings.Cut(strings.TrimSpace(msid), " ")
-		if id != "" && id != "-" && !slices.Contains(ids, id) {
-			ids = append(ids, id)
-		}
-	}
-	for _, m := range s.Values("msid") {
-		add(m)
-	}
+	msids := s.Values("msid")
 	for _, m := range s.Values("ssrc") {
-		if _, msid, ok := strings.Cut(m, " msid:"); ok {
-			add(msid)
+		_, msid, _ := strings.Cut(m, " msid:")
+		msids = append(msids, msid)
+	}
+	for _, msid := range msids {
+		if id, _, _ := strings.Cut(strings.TrimSpace(msid), " "); id != "" && id != "-" {
+			ids = append(ids, id)
 		}
 	}
 	return ids

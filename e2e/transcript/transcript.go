@@ -51,6 +51,34 @@ type (
 	Value = transcript.Value
 	// Wish is [transcript.Wish].
 	Wish = transcript.Wish
+	// Feed is [record.Feed].
+	Feed = record.Feed
+	// File is [record.File].
+	File = record.File
+	// Recording is [record.Recording].
+	Recording = record.Recording
+	// Cluster is [replay.Cluster].
+	Cluster = replay.Cluster
+	// Coder is [replay.Coder].
+	Coder = replay.Coder
+	// Failure is [replay.Failure].
+	Failure = replay.Failure
+	// Finding is [replay.Finding].
+	Finding = replay.Finding
+	// Lesson is [replay.Lesson].
+	Lesson = replay.Lesson
+	// Local is [replay.Local].
+	Local = replay.Local
+	// Options is [replay.Options].
+	Options = replay.Options
+	// Report is [replay.Report].
+	Report = replay.Report
+	// Settler is [replay.Settler].
+	Settler = replay.Settler
+	// Stage is [replay.Stage].
+	Stage = replay.Stage
+	// World is [replay.World].
+	World = replay.World
 )
 
 // Escape calls [transcript.Escape].
@@ -89,15 +117,6 @@ func RemoteTLS(address string, config *tls.Config) (World, error) {
 	return transport.RemoteTLS(address, config)
 }
 
-type (
-	// Feed is [record.Feed].
-	Feed = record.Feed
-	// File is [record.File].
-	File = record.File
-	// Recording is [record.Recording].
-	Recording = record.Recording
-)
-
 // NewRecording calls [record.NewRecording].
 func NewRecording(dialect, title string) *Recording { return record.NewRecording(dialect, title) }
 
@@ -105,31 +124,6 @@ func NewRecording(dialect, title string) *Recording { return record.NewRecording
 func RecordTo(f File, dialect, title string) (*Recording, error) {
 	return record.RecordTo(f, dialect, title)
 }
-
-type (
-	// Cluster is [replay.Cluster].
-	Cluster = replay.Cluster
-	// Coder is [replay.Coder].
-	Coder = replay.Coder
-	// Failure is [replay.Failure].
-	Failure = replay.Failure
-	// Finding is [replay.Finding].
-	Finding = replay.Finding
-	// Lesson is [replay.Lesson].
-	Lesson = replay.Lesson
-	// Local is [replay.Local].
-	Local = replay.Local
-	// Options is [replay.Options].
-	Options = replay.Options
-	// Report is [replay.Report].
-	Report = replay.Report
-	// Settler is [replay.Settler].
-	Settler = replay.Settler
-	// Stage is [replay.Stage].
-	Stage = replay.Stage
-	// World is [replay.World].
-	World = replay.World
-)
 
 // Handler calls [replay.Handler].
 func Handler(h http.Handler) *Local { return replay.Handler(h) }

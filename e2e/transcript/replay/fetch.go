@@ -37,7 +37,7 @@ func (p *player) fetch(req *http.Request, s *transcript.Step) error {
 	if want == nil {
 		return nil
 	}
-	body, err := transcript.DecodeResponseBody(p.codecs, s.Who, data)
+	body, err := transcript.DecodeResponseBody(p.Codecs, s.Who, data)
 	if err != nil && !utf8.Valid(data) {
 		body, err = transcript.Digest(data), nil
 	}
@@ -175,8 +175,8 @@ func (p *player) decode(who string, f transport.Message) (any, error) {
 		return coder.Decode(who, f.Data)
 	}
 	if f.Type == websocket.BinaryMessage {
-		for _, name := range slices.Sorted(maps.Keys(p.codecs)) {
-			if v, err := p.codecs[name].Decode(who, f.Data); err == nil {
+		for _, name := range slices.Sorted(maps.Keys(p.Codecs)) {
+			if v, err := p.Codecs[name].Decode(who, f.Data); err == nil {
 				return v, nil
 			}
 		}

@@ -19,7 +19,6 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"dragoman/dialects"
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/transport"
 )
@@ -37,9 +36,7 @@ type player struct {
 	script *transcript.Script
 	vars   transcript.Vars
 	conns  map[string]*conn
-	codecs map[string]transcript.Codec
-	framer dialects.Framer
-	tcp    World
+	Options
 	// fetched receives the body of each HTTP response; may be nil
 	fetched func(s *transcript.Step, body any)
 }
@@ -344,7 +341,7 @@ func (p *player) send(_ context.Context, s *transcript.Step) error {
 
 // coder returns the codec that encodes the step's message as a binary frame, if there is one.
 func (p *player) coder(s *transcript.Step) (transcript.Codec, bool) {
-	if c, ok := p.codecs[s.Encoding]; ok {
+	if c, ok := p.Codecs[s.Encoding]; ok {
 		return c, true
 	}
 	c, ok := p.world.(Coder)
@@ -471,17 +468,17 @@ func (p *player) node(ctx context.Context, s *transcript.Step) error {
 }
 
 func (p *player) dialTCP(ctx context.Context, s *transcript.Step) error {
-	w := p.tcp
+	w := p.TCP
 	if w == nil {
 		w = p.world
 	}
 	switch {
-	case p.framer == nil:
+	case p.Framer == nil:
 		return failf("dial: plain TCP is not supported for dialect %q", p.script.Dialect)
 	case !transport.IsTCP(w):
 		return failf("dial: this client uses plain TCP; specify the server's TCP port as tcp://HOST:PORT")
 	}
-	c, err := transport.ConnectTCP(ctx, w, p.framer)
+	c, err := transport.ConnectTCP(ctx, w, p.Framer)
 	if err != nil {
 		return failf("dial: %v", err)
 	}

@@ -47,7 +47,6 @@ type Options struct {
 // trial plays a script to its end and collects all differences.
 type trial struct {
 	player
-	Options
 	habits       *habits.Dialect
 	report       *Report
 	trialConns   map[string]*trialConn
@@ -65,10 +64,10 @@ type trial struct {
 func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report {
 	begin := time.Now()
 	t := &trial{
-		player: *newPlayer(s, w), Options: o, habits: habits.Of(s.Dialect), report: &Report{Script: s},
+		player: *newPlayer(s, w), habits: habits.Of(s.Dialect), report: &Report{Script: s},
 		trialConns: map[string]*trialConn{}, inbox: make(chan event, transport.MaxQueuedFrames), quit: make(chan struct{}), missingKinds: map[string]bool{},
 	}
-	t.codecs, t.framer, t.tcp = o.Codecs, o.Framer, o.TCP
+	t.Options = o
 	t.report.vars = t.vars
 	if o.keep {
 		t.report.heard = map[int][]any{}

@@ -6,10 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gorilla/websocket"
-
 	"dragoman/dialects/transcript"
-	"dragoman/dialects/transcript/transport"
 )
 
 // maxRedials limits the reconnections to get an ID that sorts as required.
@@ -31,7 +28,7 @@ func (t *trial) redialUntilSorted(ctx context.Context, e *trialConn, s *transcri
 	for n := range maxRedials {
 		t.receiveUntil(ctx, orDefault(s.Within, tryTimeout), func() bool { return len(e.waiting) > 0 || e.over })
 		i := t.findMatch(e, s, 0)
-		if len(e.waiting) == 0 || i >= 0 && (n >= maxPivotRedials || !sortsAtEdge(captured(s.Msg.V, e.waiting[i], s, first))) {
+		if len(e.waiting) == 0 || i >= 0 && (n >= maxPivotRedials || !sortsAtEdge(captured(s.Msg.V, e.waiting[i].value, first))) {
 			break
 		}
 		if e = t.redial(ctx, e); e == nil {
@@ -61,27 +58,22 @@ func (t *trial) pivotVar(pattern any) string {
 }
 
 // captured returns the string in a frame that a pattern captures under the name.
-func captured(pattern any, x *receivedFrame, s *transcript.Step, name string) string {
-	got, _ := x.payloadFor(s)
-	var find func(pattern, got any) string
-	find = func(pattern, got any) string {
-		p, ok := pattern.(map[string]any)
-		if !ok || name == "" {
-			return ""
-		}
-		if p["$cap"] == name {
-			text, _ := got.(string)
-			return text
-		}
-		g, _ := got.(map[string]any)
-		for key, sub := range p {
-			if text := find(sub, g[key]); text != "" {
-				return text
-			}
-		}
+func captured(pattern, got any, name string) string {
+	p, ok := pattern.(map[string]any)
+	if !ok || name == "" {
 		return ""
 	}
-	return find(pattern, got)
+	if p["$cap"] == name {
+		text, _ := got.(string)
+		return text
+	}
+	g, _ := got.(map[string]any)
+	for key, sub := range p {
+		if text := captured(sub, g[key], name); text != "" {
+			return text
+		}
+	}
+	return ""
 }
 
 // sortsAtEdge reports whether so few IDs sort before or after id that a suitable next ID might never be assigned.
@@ -164,30 +156,15 @@ func (t *trial) isSuperseded(e *trialConn, s *transcript.Step) bool {
 	if state == "" || len(e.waiting) == 0 {
 		return false
 	}
-	steps := t.script.Steps[min(t.at+1, len(t.script.Steps)):]
-	for i := range steps[:min(lookahead, len(steps))] {
-		later := &steps[i]
-		if later.Who != e.who || transcript.StepKind(later) != "hear" || !later.Msg.Set {
-			continue
-		}
-		if t.habits.Frame(resolve(later.Msg.V, t.vars)).State == state && t.findMatch(e, later, 0) >= 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.upcomingFrames(e), func(later *transcript.Step) bool {
+		return later.Msg.Set && t.habits.Frame(resolve(later.Msg.V, t.vars)).State == state && t.findMatch(e, later, 0) >= 0
+	})
 }
 
 // expectedName returns the name of the frame that a step expects.
 func (t *trial) expectedName(s *transcript.Step) string {
 	f := t.habits.Frame(resolve(stepPattern(s), t.vars))
-	return (&receivedFrame{Frame: f, Message: transport.Message{Type: frameKind(s)}}).name()
-}
-
-func frameKind(s *transcript.Step) int {
-	if s.Binary != nil {
-		return websocket.BinaryMessage
-	}
-	return websocket.TextMessage
+	return frameName(f, s.Binary != nil)
 }
 
 // consumeFrame assigns a frame to a step and reports any differences.

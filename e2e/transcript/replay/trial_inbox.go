@@ -48,12 +48,14 @@ type overdueStep struct {
 	since   time.Time
 }
 
-// name returns the name under which a frame is reported.
-func (x *receivedFrame) name() string {
+func (x *receivedFrame) name() string { return frameName(x.Frame, x.Type == websocket.BinaryMessage) }
+
+// frameName returns the name under which a frame is reported.
+func frameName(f habits.Frame, binary bool) string {
 	switch {
-	case x.Name != "":
-		return x.Name
-	case x.Type == websocket.BinaryMessage:
+	case f.Name != "":
+		return f.Name
+	case binary:
 		return "a binary frame"
 	}
 	return "a frame"
@@ -136,14 +138,20 @@ func (t *trial) findClosest(e *trialConn, s *transcript.Step) int {
 // lookahead is the number of later steps that are searched.
 const lookahead = 100
 
-// expectedLater reports whether a later step expects a frame.
-func (t *trial) expectedLater(e *trialConn, x *receivedFrame) bool {
+// upcomingFrames returns the steps within lookahead that expect a frame on a connection.
+func (t *trial) upcomingFrames(e *trialConn) (found []*transcript.Step) {
 	steps := t.script.Steps[min(t.at+1, len(t.script.Steps)):]
 	for i := range steps[:min(lookahead, len(steps))] {
-		s := &steps[i]
-		if s.Who != e.who || transcript.StepKind(s) != "hear" {
-			continue
+		if s := &steps[i]; s.Who == e.who && transcript.StepKind(s) == "hear" {
+			found = append(found, s)
 		}
+	}
+	return found
+}
+
+// expectedLater reports whether a later step expects a frame.
+func (t *trial) expectedLater(e *trialConn, x *receivedFrame) bool {
+	for _, s := range t.upcomingFrames(e) {
 		for _, one := range splitAnyOrder(s) {
 			if !hasMajorDiff(t.compare(&one, x)) {
 				return true
