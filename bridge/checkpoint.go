@@ -19,15 +19,16 @@ type Checkpoints interface {
 	Delete(ctx context.Context, room RoomID) error
 }
 
-// Checkpoint is the access rules of a room at one time. It contains the room's secrets.
+// Checkpoint is the access rules of a room at one time. It contains the room's secrets. The JSON names of its
+// fields, and of their fields, are stored and must not change.
 type Checkpoint struct {
-	Spec        Spec
-	Saved       time.Time
-	Locked      bool
-	Rejoining   []Visitor // participants that may bypass the lock
-	Banned      []Ban
-	Sent        []Ban // as in ReplicatedSettings
-	ForcedMutes []ForcedMute
+	Spec        Spec         `json:"spec"`
+	Saved       time.Time    `json:"saved"`
+	Locked      bool         `json:"locked,omitempty"`
+	Rejoining   []Visitor    `json:"rejoining,omitempty"` // participants that may bypass the lock
+	Banned      []Ban        `json:"banned,omitempty"`
+	Sent        []Ban        `json:"sent_to_waiting,omitempty"` // as in ReplicatedSettings
+	ForcedMutes []ForcedMute `json:"muted,omitempty"`
 }
 
 const (

@@ -25,11 +25,11 @@ func (f *forcedMutes) add(other forcedMutes) {
 
 // Visitor identifies a participant who is not in the room, so that it is recognized when it rejoins.
 type Visitor struct {
-	ID      ParticipantID
-	User    UserID
-	From    netip.Prefix // as in Ban
-	Name    string
-	Dialect string
+	ID      ParticipantID `json:"id,omitzero"`
+	User    UserID        `json:"user,omitempty"`
+	From    netip.Prefix  `json:"from,omitzero"` // as in Ban
+	Name    string        `json:"name,omitempty"`
+	Dialect string        `json:"dialect,omitempty"`
 }
 
 func visitorOf(p Participant) Visitor {

@@ -27,16 +27,17 @@ func (ReplicatedSettings) key() string { return "estate" }
 
 // Ban identifies a banned person: by user, or a guest by address.
 type Ban struct {
-	User UserID
-	From netip.Prefix
+	User UserID       `json:"user,omitempty"`
+	From netip.Prefix `json:"from,omitzero"`
 }
 
 // ForcedMute records which tracks of one source a moderator has force-muted.
 type ForcedMute struct {
-	ID           ParticipantID
-	Source       Source
-	Audio, Video bool
-	Of           Visitor
+	ID     ParticipantID `json:"-"` // restored from Of
+	Source Source        `json:"source,omitempty"`
+	Audio  bool          `json:"audio,omitempty"`
+	Video  bool          `json:"video,omitempty"`
+	Of     Visitor       `json:"of"`
 }
 
 // Member is a participant together with the room's internal state for it.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
-	"net/netip"
 	"time"
 
 	"dragoman/bridge"
@@ -23,54 +22,15 @@ func (db *DB) checkpointHash(room bridge.RoomID) string {
 	return "room " + db.crypt.hash(bridge.Secret(room))
 }
 
-// checkpoint is the stored form of bridge.Checkpoint. The JSON names must not change.
+// checkpoint is the stored form of bridge.Checkpoint. It adds the parts that a Spec's JSON omits.
 type checkpoint struct {
-	Spec      bridge.Spec            `json:"spec"`
-	Secrets   map[bridge.Role]string `json:"secrets,omitempty"`
-	ByClient  bool                   `json:"by_client,omitempty"`
-	Saved     time.Time              `json:"saved"`
-	Locked    bool                   `json:"locked,omitempty"`
-	Rejoining []visitor              `json:"rejoining,omitempty"`
-	Banned    []ban                  `json:"banned,omitempty"`
-	Sent      []ban                  `json:"sent_to_waiting,omitempty"`
-	Muted     []forcedMute           `json:"muted,omitempty"`
-}
-
-type ban struct {
-	User bridge.UserID `json:"user,omitempty"`
-	From netip.Prefix  `json:"from,omitzero"`
-}
-
-type visitor struct {
-	ID      bridge.ParticipantID `json:"id,omitzero"`
-	User    bridge.UserID        `json:"user,omitempty"`
-	From    netip.Prefix         `json:"from,omitzero"`
-	Name    string               `json:"name,omitempty"`
-	Dialect string               `json:"dialect,omitempty"`
-}
-
-type forcedMute struct {
-	Of     visitor       `json:"of"`
-	Source bridge.Source `json:"source,omitempty"`
-	Audio  bool          `json:"audio,omitempty"`
-	Video  bool          `json:"video,omitempty"`
-}
-
-func convertAll[From, To any](all []From, convert func(From) To) (converted []To) {
-	for _, x := range all {
-		converted = append(converted, convert(x))
-	}
-	return converted
+	bridge.Checkpoint
+	Secrets  map[bridge.Role]string `json:"secrets,omitempty"`
+	ByClient bool                   `json:"by_client,omitempty"`
 }
 
 func encodeCheckpoint(c bridge.Checkpoint) ([]byte, error) {
-	toBan := func(b bridge.Ban) ban { return ban(b) }
-	row := checkpoint{
-		Spec: c.Spec, Secrets: map[bridge.Role]string{}, ByClient: c.Spec.Maker.Client, Saved: c.Saved, Locked: c.Locked,
-		Rejoining: convertAll(c.Rejoining, func(v bridge.Visitor) visitor { return visitor(v) }),
-		Banned:    convertAll(c.Banned, toBan), Sent: convertAll(c.Sent, toBan),
-		Muted: convertAll(c.ForcedMutes, func(s bridge.ForcedMute) forcedMute { return forcedMute{visitor(s.Of), s.Source, s.Audio, s.Video} }),
-	}
+	row := checkpoint{Checkpoint: c, Secrets: map[bridge.Role]string{}, ByClient: c.Spec.Maker.Client}
 	for role, secret := range c.Spec.Secrets {
 		row.Secrets[role] = string(secret)
 	}
@@ -82,14 +42,9 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (bridge.Checkpoint, error
 	if err := json.Unmarshal(data, &row); err != nil {
 		return bridge.Checkpoint{}, err
 	}
-	toBan := func(b ban) bridge.Ban { return bridge.Ban(b) }
-	c := bridge.Checkpoint{
-		Spec: row.Spec, Saved: row.Saved, Locked: row.Locked,
-		Rejoining: convertAll(row.Rejoining, func(v visitor) bridge.Visitor { return bridge.Visitor(v) }),
-		Banned:    convertAll(row.Banned, toBan), Sent: convertAll(row.Sent, toBan),
-		ForcedMutes: convertAll(row.Muted, func(m forcedMute) bridge.ForcedMute {
-			return bridge.ForcedMute{ID: m.Of.ID, Source: m.Source, Audio: m.Audio, Video: m.Video, Of: bridge.Visitor(m.Of)}
-		}),
+	c := row.Checkpoint
+	for i, m := range c.ForcedMutes {
+		c.ForcedMutes[i].ID = m.Of.ID
 	}
 	c.Spec.ID, c.Spec.Maker.Client, c.Spec.Secrets = room, row.ByClient, map[bridge.Role]bridge.Secret{}
 	for role, secret := range row.Secrets {
