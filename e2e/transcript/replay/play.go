@@ -391,7 +391,10 @@ func (p *player) makeSDP(who string, w transcript.Wish) (string, error) {
 		}
 		offer = transcript.Stringify(v)
 	default:
-		if offer = p.conns[who].offer; offer == "" {
+		if c := p.conns[who]; c != nil { // a client of an HTTP step may have no connection
+			offer = c.offer
+		}
+		if offer == "" {
 			return "", failf("cannot create an SDP answer: no offer was received")
 		}
 	}
