@@ -80,7 +80,7 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	rec, err := record.RecordTo(file, r.dialect, r.title)
+	rec, err := record.ToFile(file, r.dialect, r.title)
 	if err != nil {
 		return err
 	}

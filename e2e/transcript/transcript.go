@@ -120,9 +120,9 @@ func RemoteTLS(address string, config *tls.Config) (World, error) {
 // NewRecording calls [record.NewRecording].
 func NewRecording(dialect, title string) *Recording { return record.NewRecording(dialect, title) }
 
-// RecordTo calls [record.RecordTo].
+// RecordTo calls [record.ToFile].
 func RecordTo(f File, dialect, title string) (*Recording, error) {
-	return record.RecordTo(f, dialect, title)
+	return record.ToFile(f, dialect, title)
 }
 
 // Handler calls [replay.Handler].

@@ -19,7 +19,7 @@ func TestLongRecordingUsesBoundedMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	r, err := RecordTo(f, "ahoy", "long")
+	r, err := ToFile(f, "ahoy", "long")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -80,9 +80,9 @@ func newRecording(to sink, dialect string) *Recording {
 	}
 }
 
-// RecordTo starts a recording that writes each step to a file immediately, so the file is a valid transcript at
+// ToFile starts a recording that writes each step to a file immediately, so the file is a valid transcript at
 // all times. Close stops it.
-func RecordTo(f File, dialect, title string) (*Recording, error) {
+func ToFile(f File, dialect, title string) (*Recording, error) {
 	w := &fileSink{to: f}
 	h := header(dialect, title)
 	if err := w.line(h); err != nil {

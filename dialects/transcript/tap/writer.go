@@ -44,7 +44,7 @@ func (w *writer) script(dialect string) (*script, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := record.RecordTo(out, dialect, w.title)
+	r, err := record.ToFile(out, dialect, w.title)
 	if err != nil {
 		return nil, errors.Join(err, out.Close())
 	}
