@@ -70,7 +70,7 @@ func TestPlayFails(t *testing.T) {
 		"no such ref":         {dial + `{"who":"a","dir":">","msg":{"$ref":"x"}}`, `undefined variable "x"`},
 		"no such ref in text": {dial + `{"who":"a","dir":">","text":"${x}"}`, `undefined variable "x"`},
 		"no offer":            {dial + `{"who":"a","dir":">","msg":{"$sdp":{"type":"answer"}}}`, "no offer was received"},
-		"no offer, by HTTP":   {`{"who":"a","do":"http","method":"POST","path":"/","msg":{"$sdp":{"type":"answer"}}}`, "no offer was received"},
+		"no offer, by HTTP":   {`{"who":"a","do":"http","method":"POST","path":"/","body":{"$sdp":{"type":"answer"}}}`, "no offer was received"},
 		"not text":            {dial + `{"who":"a","dir":">","binary":"AA=="}` + "\n" + `{"who":"a","dir":"<","msg":{"$any":true}}`, "want a text frame with JSON\n    got  binary 00"},
 		"not binary":          {dial + `{"who":"a","dir":">","msg":{"do":"offer"}}` + "\n" + `{"who":"a","dir":"<","binary":"AA=="}`, "want a frame of the other type"},
 		"http":                {`{"do":"http","path":"/nowhere","expect":{"status":200,"text":"x"}}`, "GET /nowhere: unexpected response: 404 Not Found"},
