@@ -235,13 +235,14 @@ func (s *configuredRooms) ensureRoom(ctx context.Context, r config.Room) error {
 
 // reconfigureRoom applies the secrets and the settings that can change while a room is occupied.
 func (s *configuredRooms) reconfigureRoom(ctx context.Context, id bridge.RoomID, is bridge.Spec) error {
-	err := s.runCommands(ctx, id, bridge.SetSecrets{Secrets: is.Secrets}, bridge.Configure{Settings: is.Settings})
+	secrets := bridge.SetSecrets{Secrets: is.Secrets} // last, so that invalid settings leave the passwords in force
+	err := s.runCommands(ctx, id, bridge.Configure{Settings: is.Settings}, secrets)
 	if bridge.CodeOf(err) != bridge.NotSupported {
 		return err
 	}
 	// The room's owner is an older node, which can change only these settings.
 	return s.runCommands(ctx, id, bridge.Describe{Title: &is.Title, About: &is.About}, bridge.SetMax{Max: is.Max},
-		bridge.SetWaitingRoom{On: is.WaitingRoom}, bridge.AllowHands{On: !is.NoHands}, bridge.AllowChat{On: !is.NoChat})
+		bridge.SetWaitingRoom{On: is.WaitingRoom}, bridge.AllowHands{On: !is.NoHands}, bridge.AllowChat{On: !is.NoChat}, secrets)
 }
 
 // runCommands runs commands in a room as a hidden moderator.

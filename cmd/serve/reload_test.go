@@ -106,6 +106,33 @@ func TestReload(t *testing.T) {
 	}
 }
 
+// A reload that fails on a room's settings leaves the room's password in force.
+func TestFailedReloadKeepsPassword(t *testing.T) {
+	c := free()
+	c.Rooms = []config.Room{{Name: "board", Secrets: config.Secrets{Speaker: "old"}}}
+	next := c
+	next.Rooms = []config.Room{{Name: "board", Settings: bridge.Settings{WaitingRoom: true, Title: strings.Repeat("x", bridge.MaxTitle+1)}}}
+	s, err := New(c, Options{Read: func() (config.Config, error) { return next, nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if err := s.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	in, err := client.Join(t.Context(), client.Config{URL: ahoy(s)}, client.Ticket{Room: "board", Name: "Ann", Password: "old"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer in.Kill()
+	if _, err := s.Reload(t.Context()); err == nil {
+		t.Error("the reload accepted a title that is too long")
+	}
+	if info, err := s.rooms.Lookup(t.Context(), "board"); err != nil || !info.Secured[bridge.Speaker] {
+		t.Errorf("the room lost its password: %+v, %v", info, err)
+	}
+}
+
 // logBuffer is a buffer for logs that is safe for concurrent use.
 type logBuffer struct {
 	mu   sync.Mutex
