@@ -39,6 +39,6 @@ func (k kinds) names() (all []string) {
 // sentKinds returns the kinds that the author of an SDP sends. An m-line with port 0, a=inactive or a=recvonly
 // sends nothing (PROTOCOL.md 7.6).
 func sentKinds(s bridge.SDP) (k kinds) {
-	k.audio, k.video = sdpscan.Kinds(s, sdpscan.Section.Sends)
+	k.audio, k.video = sdpscan.Kinds(s, func(m sdpscan.Section) bool { return m.Port != "0" && m.Sends() })
 	return k
 }

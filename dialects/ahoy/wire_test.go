@@ -82,6 +82,7 @@ func TestSentKinds(t *testing.T) {
 		"other media":                       {head + "m=application 9 UDP/DTLS/SCTP x\r\na=sendrecv\r\n", kinds{}},
 		"two of a kind":                     {head + "m=video 0 RTP 0\r\nm=video 9 RTP 0\r\na=sendonly\r\n", kinds{video: true}},
 		"a broken m-line":                   {head + "m=audio \r\na=sendonly\r\n", kinds{}},
+		"port 0 with bundle-only":           {head + "m=audio 9 RTP 0\r\nm=video 0 RTP 1\r\na=bundle-only\r\n", kinds{audio: true}},
 		"a direction after a rejected line": {head + "m=audio 0 RTP 0\r\na=inactive\r\nm=video 9 RTP 1\r\n", kinds{video: true}},
 	} {
 		if got := sentKinds(bridge.SDP(c.sdp)); got != c.want {
