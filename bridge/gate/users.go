@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/mail"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -23,9 +24,10 @@ const (
 )
 
 // Users authenticates the users listed in a file. Each line is "name:hash", with an argon2id or bcrypt hash as
-// accepted by Check; plain text is refused. A display name and an email address may follow after a space:
+// accepted by Check; plain text is refused. A display name and an email address may follow after white space. Each is
+// optional, and so is a comment:
 //
-//	jmueller:$argon2id$… Jörg Müller <jmueller@example.org>
+//	jmueller:$argon2id$… Jörg Müller <jmueller@example.org> # sales
 //
 // Blank lines and lines that start with "#" are ignored. The file is reloaded when it changes. If it is invalid
 // then, the error is logged and the previous users stay in effect.
@@ -116,19 +118,66 @@ func parseUser(line string) (name string, who userEntry, err error) {
 	if at <= 0 || at > maxUserName {
 		return "", who, bridge.Errorf(bridge.BadRequest, "invalid line: expected name:hash, with a name of at most %d bytes", maxUserName)
 	}
-	hash, more, _ := strings.Cut(strings.TrimSpace(line[at+1:]), " ")
+	hash, more, _ := strings.Cut(strings.Join(strings.Fields(line[at+1:]), " "), " ")
 	if !isHash(hash) {
 		return "", who, bridge.Errorf(bridge.BadRequest, "the password is neither an argon2id nor a bcrypt hash")
 	}
 	who.hash = bridge.Secret(hash)
-	if more = strings.TrimSpace(more); more != "" {
-		a, err := mail.ParseAddress(more)
-		if err != nil {
-			return "", who, bridge.Errorf(bridge.BadRequest, "invalid name or address after the password hash; expected Jane Doe <jane@example.org>")
-		}
-		who.name, who.mail = truncateName(a.Name), a.Address
+	contact, ok := parseContact(cutComment(more))
+	if !ok {
+		return "", who, bridge.Errorf(bridge.BadRequest, "invalid name or address after the password hash; expected Jane Doe <jane@example.org>")
 	}
+	who.name, who.mail = truncateName(contact.Name), contact.Address
 	return strings.TrimSpace(line[:at]), who, Valid(who.hash)
+}
+
+// cutComment removes a comment from the text after the hash. A comment starts with a word that starts with "#",
+// outside quotes. The name in "Team #1 <team@example.org>" has no comment.
+func cutComment(text string) string {
+	quoted := false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\' && quoted:
+			i++
+		case c == '"':
+			quoted = !quoted && strings.Contains(text[i+1:], `"`)
+		case c == '#' && !quoted && startsComment(text[:i], text[i+1:]):
+			return strings.TrimSpace(text[:i])
+		}
+	}
+	return text
+}
+
+// startsComment reports whether a "#" between two texts starts a comment.
+func startsComment(before, after string) bool {
+	inName := !strings.Contains(before, "@") && !strings.HasPrefix(after, " ") && strings.Contains(after, "<")
+	return (before == "" || strings.HasSuffix(before, " ")) && !inName
+}
+
+// parseContact parses a display name, an email address, or both. Unlike RFC 5322, it needs neither quotes around
+// a name with punctuation nor angle brackets around the address.
+func parseContact(text string) (mail.Address, bool) {
+	if a, err := mail.ParseAddress(text); err == nil {
+		return *a, true
+	}
+	at := strings.LastIndexByte(text, '<')
+	if at < 0 {
+		at = strings.LastIndexByte(text, ' ') + 1
+	}
+	var contact mail.Address
+	if strings.ContainsAny(text[at:], "<@") {
+		a, err := mail.ParseAddress(text[at:])
+		if err != nil {
+			return contact, false
+		}
+		contact.Address, text = a.Address, strings.TrimSpace(text[:at])
+	}
+	contact.Name = text
+	if name, err := strconv.Unquote(text); err == nil && text[0] == '"' {
+		contact.Name = name
+	}
+	// Other participants see the name, so it must not be a second address or the hash of a joined line.
+	return contact, !strings.ContainsAny(text, "<>@") && !strings.Contains(text, argonPrefix) && !strings.Contains(text, "$2")
 }
 
 // isHash reports whether a text starts like a password hash.

@@ -110,6 +110,42 @@ func TestUserFileNamesAndAddresses(t *testing.T) {
 	}
 }
 
+func TestUserFileForms(t *testing.T) {
+	hash := bcrypted(t, "x")
+	for text, want := range map[string]string{
+		" Doe, Jane <j@example.org>":                 "Doe, Jane|j@example.org",
+		" Dr. Doe; Jane [HR] <j@example.org>":        "Dr. Doe; Jane [HR]|j@example.org",
+		" Jane Doe j@example.org":                    "Jane Doe|j@example.org",
+		" Jane Doe":                                  "Jane Doe|",
+		" Jörg":                                      "Jörg|",
+		` "Doe, Jane"`:                               "Doe, Jane|",
+		"\tJane\tDoe\t<j@example.org>":               "Jane Doe|j@example.org",
+		" # left in May":                             "jane|",
+		"\t#left":                                    "jane|",
+		" # was Joe <joe@example.org>":               "jane|",
+		" Jane Doe # ask joe@example.org":            "Jane Doe|",
+		" Jane <j@example.org> #see <k@example.org>": "Jane|j@example.org",
+		" j@example.org # sales":                     "jane|j@example.org",
+		" Team #1 <j@example.org> # sales":           "Team #1|j@example.org",
+		` "Room # 2" # upstairs`:                     "Room # 2|",
+		" C# Team":                                   "C# Team|",
+	} {
+		u, err := gate.NewUsers(userFile(t, "jane:"+hash+text), slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Errorf("%q: %v", text, err)
+			continue
+		}
+		g, _ := u.Lookup("jane")
+		got := g.Name + "|"
+		if g.Profile != nil {
+			got += g.Profile.Mail
+		}
+		if got != want {
+			t.Errorf("%q gives %q, want %q", text, got, want)
+		}
+	}
+}
+
 func TestInvalidUserFiles(t *testing.T) {
 	hash := bcrypted(t, "x")
 	for name, lines := range map[string][]string{
@@ -117,7 +153,11 @@ func TestInvalidUserFiles(t *testing.T) {
 		"no colon":        {"ann"},
 		"no name":         {":" + hash},
 		"a long name":     {strings.Repeat("n", 300) + ":" + hash},
-		"invalid address": {"ann:" + hash + " not-an-address"},
+		"invalid address": {"ann:" + hash + " Ann <not-an-address>"},
+		"half an address": {"ann:" + hash + " Ann ann@"},
+		"open bracket":    {"ann:" + hash + " Ann <ann@example.org"},
+		"two addresses":   {"ann:" + hash + " <ann@example.org>, <bob@example.org>"},
+		"joined lines":    {"ann:" + hash + " Annbob:" + hash},
 		"twice":           {"ann:" + hash, "ann:" + hash},
 		"broken bcrypt":   {"ann:$2a$10$short"},
 		"costly argon":    {"ann:$argon2id$v=19$m=99999999,t=3,p=4$AAECAwQFBgc$AAECAwQFBgcICQoLDA0ODw"},
