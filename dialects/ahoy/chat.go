@@ -1,6 +1,7 @@
 package ahoy
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 
@@ -44,22 +45,19 @@ func isPlainChat(message json.RawMessage, text, plain string) bool {
 }
 
 // unwrapChat extracts the plain text from a message's text field. It returns false if the message is meaningless
-// to other dialects: camera control, or empty text (PROTOCOL.md 10.5).
+// to other dialects: an application's control message, or empty text (PROTOCOL.md 10.5).
 func unwrapChat(s string) (text string, forAll bool) {
 	var object struct {
-		Chat    *string         `json:"chat"`
-		Control json.RawMessage `json:"control"`
+		Chat string `json:"chat"`
 	}
-	switch err := json.Unmarshal([]byte(s), &object); {
-	case err == nil && object.Chat != nil:
-		s = *object.Chat
-	case err == nil && object.Control != nil:
-		return "", false
-	default:
-		var plain *string
-		if json.Unmarshal([]byte(s), &plain) == nil && plain != nil {
-			s = *plain
-		}
+	var plain *string
+	switch data := bytes.TrimSpace([]byte(s)); {
+	case !json.Valid(data):
+	case data[0] == '{' || data[0] == '[':
+		_ = json.Unmarshal(data, &object) // without a string in chat, it is a control message
+		s = object.Chat
+	case json.Unmarshal(data, &plain) == nil && plain != nil:
+		s = *plain
 	}
 	return s, s != ""
 }
