@@ -117,7 +117,7 @@ func PublicationIDFrom(b []byte) (id PublicationID, ok bool) {
 type RoomID string
 
 // MaxRoomID is the length of the longest room id, in bytes.
-const MaxRoomID = 128
+const MaxRoomID = 256
 
 // Normalize converts a room name from a client to a RoomID. It trims white space and preserves case. It returns
 // BadRequest if the name is empty, is longer than MaxRoomID bytes, is not UTF-8 or contains control characters.

@@ -2,6 +2,7 @@ package bridge
 
 import (
 	"context"
+	"strings"
 	"time"
 )
 
@@ -51,6 +52,18 @@ type PeerConfig struct {
 	PeerOptions
 }
 
+// AttrCodecs is the room attribute that lists, separated by commas, the codecs in which participants of all
+// dialects should publish. The names are those of PeerOptions.Codecs.
+const AttrCodecs = "codecs"
+
+// Codecs returns the room's AttrCodecs, or nil if the room has no preference.
+func (i Info) Codecs() []string {
+	if list := i.Attrs[AttrCodecs]; list != "" {
+		return strings.Split(list, ",")
+	}
+	return nil
+}
+
 // PeerOptions holds the peer settings that a dialect may choose. The zero value suits a current browser.
 type PeerOptions struct {
 	// Channels are the labels of reliable, ordered data channels (RFC 8831) to open. Channels that the client
@@ -61,12 +74,17 @@ type PeerOptions struct {
 	// Codecs restricts the negotiated codecs: "opus", "VP8", "H264", "VP9", "AV1". By default, all of the engine's
 	// codecs are negotiated.
 	Codecs []string
+	// Preferred lists codecs that come first in the local SDP, so that a client that has them sends them. Each is
+	// added to Codecs if that has a codec of the same kind. Session.Connect sets it from the room's AttrCodecs.
+	Preferred []string
 	// MaxBitrate limits the video that the client sends, in bit/s, through b= lines (RFC 8866, 5.8) in the local
 	// SDP and through REMB. 0 selects the engine's own limit.
 	MaxBitrate int
 	// Placeholder periodically sends a black key frame on an outgoing video track until its publication has video.
 	// Some clients give up on a track whose video does not start immediately (dialects/spreed/PROTOCOL.md 12.1).
 	Placeholder bool
+	// NoCameraIcon makes the Placeholder a crossed-out eye, for clients that have no other sign of missing video.
+	NoCameraIcon bool
 	// DetectMute analyzes the received audio of clients that mute without signalling it (dialects/ahoy/PROTOCOL.md
 	// 8.2). A detected mute is set in the room as if the client had signalled it.
 	DetectMute bool

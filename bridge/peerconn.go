@@ -181,7 +181,7 @@ func (h *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error)
 	if err := h.reservePeer(id, o.Waits); err != nil {
 		return nil, err
 	}
-	o.MaxBitrate = h.clampBitrate(o.MaxBitrate)
+	o.MaxBitrate, o.Preferred = h.clampBitrate(o.MaxBitrate), h.codecs
 	p, err := h.local.cfg.Media.NewPeer(ctx, PeerConfig{
 		ID: id, Room: h.room, Owner: h.self,
 		Notify:      func(e Event) { h.out.Push(e) },

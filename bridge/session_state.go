@@ -24,7 +24,8 @@ type sessionState struct {
 	self       ParticipantID
 	kind       Kind
 	dialect    string
-	maxBitrate int // the room's video limit in bit/s; 0: no limit
+	maxBitrate int      // the room's video limit in bit/s; 0: no limit
+	codecs     []string // the room's preferred codecs
 	out        *Outbox
 
 	mu      sync.Mutex
@@ -45,7 +46,7 @@ type sessionState struct {
 func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *sessionState {
 	h := &sessionState{
 		local: l, link: link, room: room, self: at.Self.ID, kind: at.Self.Kind, dialect: at.Self.Dialect, out: out,
-		maxBitrate: at.Room.MaxBitrate, waiting: at.Waiting, can: at.Self.Can,
+		maxBitrate: at.Room.MaxBitrate, codecs: at.Room.Codecs(), waiting: at.Waiting, can: at.Self.Can,
 		opening: map[PeerID]struct{}{},
 		ownPubs: map[PublicationID]*ownPublication{},
 		subs:    map[PublicationID]int{},

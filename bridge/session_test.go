@@ -3,6 +3,7 @@ package bridge_test
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -188,6 +189,15 @@ func TestRoomLimitsTheBitrate(t *testing.T) {
 		p, err := c.ann.Connect(ctx(t), bridge.PeerOptions{MaxBitrate: asked})
 		expectCode(t, err, 0)
 		equal(t, "bitrate", c.Media.Peer(p.ID()).Config.MaxBitrate, want)
+	}
+}
+
+func TestRoomPrefersCodecs(t *testing.T) {
+	for list, want := range map[string]string{"": "", "PCMA,H264": "PCMA H264"} {
+		c := newScene(t, bridge.Spec{Attrs: map[string]string{bridge.AttrCodecs: list}})
+		p, err := c.ann.Connect(ctx(t), bridge.PeerOptions{})
+		expectCode(t, err, 0)
+		equal(t, "preferred codecs", strings.Join(c.Media.Peer(p.ID()).Config.Preferred, " "), want)
 	}
 }
 

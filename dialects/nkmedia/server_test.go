@@ -50,7 +50,7 @@ func TestBadFrames(t *testing.T) {
 		"an ack of nothing":           {`{"ack":null}`, closes},
 		"nested too deep":             {`{"class":"core","cmd":"x","tid":9,"data":` + strings.Repeat("[", 20_000) + strings.Repeat("]", 20_000) + `}`, closes},
 		"deep":                        {`{"class":"media","subclass":"conf","cmd":"get_list","tid":9,"data":{"x":` + deep + `}}`, 0},
-		"a name that is long":         {`{"class":"media","subclass":"conf","cmd":"get_info","tid":9,"data":{"conf_id":"` + strings.Repeat("x", 200) + `"}}`, 100044},
+		"a name that is long":         {`{"class":"media","subclass":"conf","cmd":"get_info","tid":9,"data":{"conf_id":"` + strings.Repeat("x", 257) + `"}}`, 100044},
 		"a name with a NUL":           {`{"class":"media","subclass":"conf","cmd":"create","tid":9,"data":{"class":"sfu","conf_id":"a\u0000b"}}`, 100044},
 		"half a surrogate":            {`{"class":"media","subclass":"conf","cmd":"get_info","tid":9,"data":{"conf_id":"\ud800"}}`, 304001},
 		"a huge number":               {`{"class":"media","subclass":"conf","cmd":"create","tid":9,"data":{"class":"sfu","bitrate":1e400}}`, 100044},
