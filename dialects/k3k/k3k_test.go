@@ -92,7 +92,7 @@ var (
 		"4.2": "GET /auth/login,POST /auth/login",
 		"4.3": "GET /users/me,PATCH /users/me,GET /users/{},GET /users/find,GET /users/me/tariff,GET /rooms/{}/tariff",
 		"4.4": "POST /events,GET /events,GET /events/{},PATCH /events/{},DELETE /events/{},GET /events/{}/invites,POST /events/{}/invites,DELETE /events/{}/invites/{},PATCH /events/{}/invite,DELETE /events/{}/invite,PUT /users/me/event_favorites/{},DELETE /users/me/event_favorites/{}",
-		"4.5": "GET /rooms,POST /rooms,GET /rooms/{},PATCH /rooms/{},DELETE /rooms/{},POST /rooms/{}/invites,GET /rooms/{}/invites,GET /rooms/{}/invites/{},PUT /rooms/{}/invites/{},DELETE /rooms/{}/invites/{},POST /invite/verify,POST /rooms/{}/start,POST /rooms/{}/start_invited",
+		"4.5": "GET /rooms,POST /rooms,GET /rooms/{},PATCH /rooms/{},DELETE /rooms/{},POST /rooms/{}/invites,GET /rooms/{}/invites,GET /rooms/{}/invites/{},PUT /rooms/{}/invites/{},DELETE /rooms/{}/invites/{},POST /invite/verify,POST /rooms/{}/start,POST /rooms/{}/start_invited,GET /rooms/{}/event,GET /rooms/{}/assets,GET /rooms/{}/streaming_targets,DELETE /internal/rooms/{}",
 		"4.6": "GET /turn,POST /turn",
 		"0":   "POST /names", // a Dragoman extension
 	}

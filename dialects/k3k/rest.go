@@ -18,11 +18,14 @@ import (
 // maxBody is the maximum size of a request body, in bytes.
 const maxBody = 256 << 10
 
+// internalPath is the prefix of the routes that are not below /v1.
+const internalPath = "/internal/"
+
 // A route is one endpoint of the REST interface (PROTOCOL.md 4).
 type route struct {
-	pattern string // an http.ServeMux pattern, relative to /v1
+	pattern string // an http.ServeMux pattern, relative to /v1 unless it starts with internalPath
 	do      func(*server, *request) (reply, error)
-	open    bool // no login is required
+	open    bool // no login is required, or the handler checks the credential
 }
 
 // routes lists all REST endpoints.
@@ -47,7 +50,11 @@ var routes = []route{
 	{"GET /rooms/{room}", (*server).getRoom, false},
 	{"PATCH /rooms/{room}", (*server).changeRoom, false},
 	{"DELETE /rooms/{room}", (*server).deleteRoom, false},
-	{"GET /rooms/{room}/tariff", (*server).roomTariff, false},
+	{"DELETE " + internalPath + "rooms/{room}", (*server).deleteRoom, false},
+	{"GET /rooms/{room}/tariff", (*server).roomTariff, true},
+	{"GET /rooms/{room}/event", (*server).roomEvent, true},
+	{"GET /rooms/{room}/assets", (*server).listNone, false},
+	{"GET /rooms/{room}/streaming_targets", (*server).listNone, false},
 	{"GET /rooms/{room}/invites", (*server).listInvites, false},
 	{"POST /rooms/{room}/invites", (*server).createInvite, false},
 	{"GET /rooms/{room}/invites/{code}", (*server).getInvite, false},
@@ -113,12 +120,16 @@ func (d *server) mount(mux *http.ServeMux) {
 	api := http.NewServeMux()
 	for _, r := range routes {
 		method, path, _ := strings.Cut(r.pattern, " ")
-		api.Handle(method+" /v1"+path, d.handle(r))
+		if !strings.HasPrefix(path, internalPath) {
+			path = "/v1" + path
+		}
+		api.Handle(method+" "+path, d.handle(r))
 	}
-	api.Handle("/", d.handle(route{do: func(*server, *request) (reply, error) {
+	api.Handle("/", d.handle(route{open: true, do: func(*server, *request) (reply, error) {
 		return reply{}, bridge.Errorf(bridge.NotFound, "no such endpoint")
 	}}))
 	mux.Handle("/v1/", withCommonHeaders(api))
+	mux.Handle(internalPath+"rooms/", withCommonHeaders(api))
 	for _, path := range []string{"/signaling", "/signalling", "/v1/signaling", "/v1/signalling"} {
 		mux.HandleFunc("GET "+path, d.signaling)
 	}
@@ -298,11 +309,8 @@ func (o *optional[T]) UnmarshalJSON(b []byte) error {
 
 // bearer returns the bearer token of a request, or "".
 func bearer(r *http.Request) string {
-	kind, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if !strings.EqualFold(kind, "Bearer") {
-		return ""
-	}
-	return strings.TrimSpace(token)
+	token, _ := authorization(r, "Bearer")
+	return token
 }
 
 // authenticate returns the account of the request's access token (PROTOCOL.md 4.1, 4.2).

@@ -345,11 +345,6 @@ func (d *server) deleteRoom(r *request) (reply, error) {
 	return noContent(), err
 }
 
-func (d *server) roomTariff(r *request) (reply, error) {
-	room, err := d.loadRoom(r, true)
-	return reply{body: d.tariff(bridge.Info{Settings: bridge.Settings{Max: room.Spec.Max}})}, err
-}
-
 // avatar returns the avatar URL for a mail address.
 func (d *server) avatar(mail string) string {
 	if d.cfg.AvatarPrefix == "" {

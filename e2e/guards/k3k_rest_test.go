@@ -46,7 +46,13 @@ func k3kResources() []resource {
 		ask("GET /rooms/{room}", ownerAndInvited, "", "$room"),
 		ask("PATCH /rooms/{room}", ownerOnly, `{"password":"1234"}`, ""),
 		ask("DELETE /rooms/{room}", ownerOnly, "", ""),
+		{request: "DELETE /internal/rooms/{room}", may: ownerOnly, do: func(p *person) bool {
+			return p.request("DELETE /internal/rooms/$room", "Bearer "+p.name, "")/100 == 2
+		}},
 		ask("GET /rooms/{room}/tariff", ownerAndInvited, "", ""),
+		ask("GET /rooms/{room}/event", ownerAndInvited, "", liveText),
+		ask("GET /rooms/{room}/assets", ownerAndInvited, "", ""),
+		ask("GET /rooms/{room}/streaming_targets", ownerAndInvited, "", ""),
 		ask("GET /rooms/{room}/invites", ownerOnly, "", "$code"),
 		ask("POST /rooms/{room}/invites", ownerAndInvited, `{}`, "$room"),
 		ask("GET /rooms/{room}/invites/{code}", ownerOnly, "", "$room"),
