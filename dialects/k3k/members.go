@@ -87,6 +87,9 @@ func mediaStateOf(p bridge.Publication) mediaState {
 	return mediaState{p.ID, p.Audio == bridge.Live, p.Video == bridge.Live}
 }
 
+// muted reports whether neither track is on.
+func (s mediaState) muted() bool { return !s.audio && !s.video }
+
 // doc returns the wire object of the media session, or nil if there is no session.
 func (s mediaState) doc() *stateDoc {
 	if s.pub.IsZero() {

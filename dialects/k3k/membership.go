@@ -46,11 +46,12 @@ func newMembership(ctx context.Context, s *connHandler, session *bridge.Session,
 		members:       map[bridge.ParticipantID]*member{},
 		owners:        map[bridge.PublicationID]*member{},
 		pending:       map[bridge.ParticipantID]*pendingMember{},
-		queue:         &queue{after: s.c.After},
+		queue:         &queue{after: s.c.After, unpaced: s.modern},
 		peers:         map[bridge.PeerID]peerOwner{},
 		publications:  map[sessionType]*publication{},
 		subscriptions: map[sessionKey]*subscription{},
 	}
+	t.queue.urgent = t.urgentSessions
 	var err error
 	t.meeting, err = s.d.meetingOf(ctx, at.Room.ID)
 	if err != nil {
@@ -88,39 +89,58 @@ func (t *membership) addMember(m *member) {
 	}
 }
 
-// sendJoinSuccess sends join_success with at most one media session, and queues the announcements of the others
-// (PROTOCOL.md 13.1).
+// sendJoinSuccess sends join_success. A paced client gets at most one unmuted media session in it, and the
+// announcements of the others are queued (PROTOCOL.md 13.1).
 func (t *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) error {
 	waiting := t.announceFirst()
 	if err := t.s.send(nsControl, "join_success", t.buildJoinSuccess(at)); err != nil {
 		return err
 	}
 	for _, k := range waiting {
-		if err := t.announce(ctx, k); err != nil {
+		if err := t.announce(ctx, t.members[k.who], k.sort); err != nil {
 			return err
 		}
 	}
 	return t.sendFocus()
 }
 
-// announceFirst marks the first media session as announced, and returns the others.
+// announceFirst marks the media sessions of join_success as announced, and returns the others.
 func (t *membership) announceFirst() (others []sessionKey) {
+	keys := t.urgentSessions()
 	for _, m := range t.order {
 		for _, sort := range sessionTypes() {
-			p, ok := m.stream(sort)
-			k := sessionKey{m.info().ID, sort}
-			switch {
-			case !ok:
-			case t.queue.current == nil:
-				m.setAnnounced(sort, mediaStateOf(p))
-				t.queue.occupy(k, subscribeTime)
-				t.expectSubscribe(m, sort)
-			default:
-				others = append(others, k)
-			}
+			keys = append(keys, sessionKey{m.info().ID, sort})
+		}
+	}
+	for _, k := range keys {
+		m := t.members[k.who]
+		if m == nil {
+			continue
+		}
+		p, ok := m.stream(k.sort)
+		switch state := mediaStateOf(p); {
+		case !ok || m.announced[k.sort] == state:
+		case state.muted():
+			m.setAnnounced(k.sort, state)
+		case t.queue.current == nil:
+			m.setAnnounced(k.sort, state)
+			t.queue.occupy(k, subscribeTime)
+			t.expectSubscribe(k)
+		default:
+			others = append(others, k)
 		}
 	}
 	return others
+}
+
+// urgentSessions returns the media sessions that are negotiated first: the client's own, and then those of the
+// participants who are talking.
+func (t *membership) urgentSessions() []sessionKey {
+	keys := []sessionKey{{t.me.info().ID, camera}, {t.me.info().ID, screen}}
+	for _, id := range t.focus.talking {
+		keys = append(keys, sessionKey{id, camera})
+	}
+	return keys
 }
 
 // buildJoinSuccess returns the payload of join_success (PROTOCOL.md 7.4).

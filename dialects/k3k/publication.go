@@ -72,7 +72,13 @@ func (t *membership) publish(ctx context.Context, q sdpCommand) error {
 		return p.renegotiate(ctx)
 	}
 	p.offer, p.early = *q.SDP, nil
-	return t.queue.add(ctx, slot{key: p.key(), time: connectTime, open: p.negotiate})
+	if err := t.queue.add(ctx, slot{key: p.key(), time: connectTime, open: p.negotiate}); err != nil {
+		return err
+	}
+	if len(simulcastLayers(p.offer)) > 0 { // the client that needs the queue never offers simulcast
+		return t.queue.stopPacing(ctx)
+	}
+	return nil
 }
 
 // negotiate creates a peer connection and answers the client's offer.

@@ -36,7 +36,10 @@ type slot struct {
 //
 // There is at most one slot per key, so the number of streams in the room bounds the queue's length.
 type queue struct {
-	after   func(time.Duration, func(context.Context) error) (cancel func())
+	after func(time.Duration, func(context.Context) error) (cancel func())
+	// urgent returns the keys whose slots open before all others, most urgent first. It may be nil.
+	urgent  func() []sessionKey
+	unpaced bool // the client handles concurrent negotiations: slots open immediately, and none is ever current
 	waiting []slot
 	current *slot  // nil if the queue is idle
 	expiry  func() // cancels the timeout of the current slot
@@ -89,6 +92,13 @@ func (q *queue) waits(k sessionKey) bool { return q.find(k) >= 0 }
 // isCurrent reports whether the current slot has key k.
 func (q *queue) isCurrent(k sessionKey) bool { return q.current != nil && q.current.key == k }
 
+// stopPacing opens all waiting slots, and makes later ones open immediately.
+func (q *queue) stopPacing(ctx context.Context) error {
+	q.unpaced = true
+	q.end()
+	return q.next(ctx)
+}
+
 // stop discards all slots.
 func (q *queue) stop() {
 	q.waiting = nil
@@ -107,8 +117,9 @@ func (q *queue) next(ctx context.Context) error {
 	q.running = true
 	defer func() { q.running = false }()
 	for q.current == nil && len(q.waiting) > 0 {
-		s := q.waiting[0]
-		q.waiting = slices.Delete(q.waiting, 0, 1)
+		i := q.mostUrgent()
+		s := q.waiting[i]
+		q.waiting = slices.Delete(q.waiting, i, i+1)
 		q.begin(s)
 		if err := s.open(ctx); err != nil {
 			return err
@@ -117,7 +128,23 @@ func (q *queue) next(ctx context.Context) error {
 	return nil
 }
 
+// mostUrgent returns the index of the waiting slot that opens next: an urgent one, or else the oldest.
+func (q *queue) mostUrgent() int {
+	if q.urgent == nil {
+		return 0
+	}
+	for _, k := range q.urgent() {
+		if i := q.find(k); i >= 0 {
+			return i
+		}
+	}
+	return 0
+}
+
 func (q *queue) begin(s slot) {
+	if q.unpaced {
+		return
+	}
 	q.current = &s
 	q.setTimeout(s.time)
 }

@@ -56,24 +56,32 @@ func (t *membership) syncSession(ctx context.Context, m *member, sort sessionTyp
 	case !ok:
 		return t.withdraw(ctx, m, sort)
 	case told.pub.IsZero():
-		return t.announce(ctx, k)
+		return t.announce(ctx, m, sort)
 	case told.pub != p.ID, sub != nil && !sub.covers(kindsOf(p)):
 		// A subscription cannot be renegotiated, so it is replaced (PROTOCOL.md 12.5).
 		if err := t.withdraw(ctx, m, sort); err != nil {
 			return err
 		}
-		return t.announce(ctx, k)
-	case told != mediaStateOf(p):
-		m.setAnnounced(sort, mediaStateOf(p))
-		return t.sendUpdate(m)
+		return t.announce(ctx, m, sort)
+	case told == mediaStateOf(p):
+		return nil
+	case told.muted() && sub == nil: // the update makes the client subscribe
+		return t.announce(ctx, m, sort)
 	}
-	return nil
+	m.setAnnounced(sort, mediaStateOf(p))
+	return t.sendUpdate(m)
 }
 
-// announce queues the announcement of a media session.
-func (t *membership) announce(ctx context.Context, k sessionKey) error {
-	if t.queue.waits(k) {
-		return nil
+// announce queues the announcement of a media session. A muted session takes no slot, because the client that
+// needs the queue does not subscribe to it.
+func (t *membership) announce(ctx context.Context, m *member, sort sessionType) error {
+	k := sessionKey{m.info().ID, sort}
+	if p, ok := m.stream(sort); ok && mediaStateOf(p).muted() {
+		m.setAnnounced(sort, mediaStateOf(p))
+		if err := t.sendUpdate(m); err != nil {
+			return err
+		}
+		return t.queue.drop(ctx, k)
 	}
 	return t.queue.add(ctx, slot{key: k, time: subscribeTime, open: func(ctx context.Context) error {
 		m := t.members[k.who]
@@ -81,26 +89,23 @@ func (t *membership) announce(ctx context.Context, k sessionKey) error {
 			return t.queue.done(ctx, k)
 		}
 		p, ok := m.stream(k.sort)
-		if !ok {
+		if !ok || m.announced[k.sort] == mediaStateOf(p) { // ended, or muted again, while the slot waited
 			return t.queue.done(ctx, k)
 		}
 		m.setAnnounced(k.sort, mediaStateOf(p))
-		t.expectSubscribe(m, k.sort)
+		t.expectSubscribe(k)
 		return t.sendUpdate(m)
 	}})
 }
 
 // expectSubscribe records that the client may now subscribe to an announced session. A client that subscribed to
 // the previous one gets more time: it will subscribe again even if it is busy, and the next announcement would
-// consume its listener. No client subscribes to a session whose tracks are all muted.
-func (t *membership) expectSubscribe(m *member, sort sessionType) {
-	if told := m.announced[sort]; !told.audio && !told.video {
-		return
-	}
+// consume its listener.
+func (t *membership) expectSubscribe(k sessionKey) {
 	t.prompt = t.prompt && t.offered == sessionKey{}
-	t.offered = sessionKey{m.info().ID, sort}
+	t.offered = k
 	if t.prompt {
-		t.queue.extend(t.offered, promptTime)
+		t.queue.extend(k, promptTime)
 	}
 }
 
@@ -134,7 +139,7 @@ func (t *membership) withdraw(ctx context.Context, m *member, sort sessionType) 
 	if !was {
 		return t.queue.drop(ctx, k)
 	}
-	if told.audio || told.video {
+	if !told.muted() {
 		m.setAnnounced(sort, mediaState{pub: told.pub})
 		if err := t.sendUpdate(m); err != nil {
 			return err

@@ -53,7 +53,6 @@ type Loop struct {
 	socket *socket
 	frames <-chan []byte // nil: there is no connection
 	tasks  int
-	idle   []chan struct{} // closed when tasks is 0
 }
 
 // New returns a loop that ends with ctx at the latest. Start runs it.
@@ -98,7 +97,6 @@ func (l *Loop) run() error {
 			}
 		case <-l.finished:
 			l.tasks--
-			l.wakeIdle()
 		case <-l.ctx.Done():
 			return ErrClosed
 		}
@@ -134,7 +132,6 @@ func (l *Loop) end(why error) {
 	for ; l.tasks > 0; l.tasks-- {
 		<-l.finished
 	}
-	l.wakeIdle()
 	if l.cfg.Cleanup != nil {
 		l.cfg.Cleanup()
 	}
@@ -204,28 +201,4 @@ func (l *Loop) Go(task func(context.Context)) {
 		task(l.ctx)
 		l.finished <- struct{}{}
 	}()
-}
-
-// WaitIdle waits until no task runs.
-func (l *Loop) WaitIdle(ctx context.Context) error {
-	idle := make(chan struct{})
-	if err := l.Do(ctx, func() { l.idle = append(l.idle, idle); l.wakeIdle() }); err != nil {
-		return err
-	}
-	select {
-	case <-idle:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (l *Loop) wakeIdle() {
-	if l.tasks > 0 {
-		return
-	}
-	for _, idle := range l.idle {
-		close(idle)
-	}
-	l.idle = nil
 }

@@ -24,6 +24,7 @@ type Client struct {
 	tiles  map[Session]func() // cancels the subscription to each session; deleted on webrtc_down
 	links  map[Session]Negotiator
 	listen []*waiter
+	first  []<-chan struct{} // one per subscription that join_success has caused; closed when it is up or has failed
 }
 
 // waiter is a listener for a future message, like those of the real clients.

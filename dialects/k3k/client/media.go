@@ -29,7 +29,7 @@ func (c *Client) applyMessage(p payload, raw json.RawMessage) {
 		c.self.ID, c.self.Control.Role = p.ID, p.Role
 		c.self.Control.Name = c.cfg.Name
 		for i := range p.Participants {
-			c.updatePerson(&p.Participants[i])
+			c.first = append(c.first, c.updatePerson(&p.Participants[i])...)
 		}
 	case "joined", "update":
 		who := new(Person)
@@ -52,8 +52,9 @@ func (c *Client) applyMessage(p payload, raw json.RawMessage) {
 func sorts() [2]string { return [...]string{"video", "screen"} }
 
 // updatePerson stores a participant and subscribes to its new sessions. Mustang keeps the flags of a session that
-// is missing from an update (PROTOCOL.md 13.2).
-func (c *Client) updatePerson(p *Person) {
+// is missing from an update (PROTOCOL.md 13.2). Each returned channel is closed when a subscription is up or has
+// failed.
+func (c *Client) updatePerson(p *Person) (subscribing []<-chan struct{}) {
 	c.people[p.ID] = p
 	for _, sort := range sorts() {
 		s := Session{p.ID, sort}
@@ -70,9 +71,15 @@ func (c *Client) updatePerson(p *Person) {
 		if wanted && c.tiles[s] == nil && c.cfg.Peers != nil {
 			ctx, stop := context.WithCancel(c.loop.Context())
 			c.tiles[s] = stop
-			c.loop.Go(func(context.Context) { c.subscribe(ctx, s) })
+			done := make(chan struct{})
+			subscribing = append(subscribing, done)
+			c.loop.Go(func(context.Context) {
+				defer close(done)
+				c.subscribe(ctx, s)
+			})
 		}
 	}
+	return subscribing
 }
 
 // endSession removes a session that has ended. Mustang keeps waiting for the responses to its pending requests
@@ -160,11 +167,27 @@ func (c *Client) subscribe(ctx context.Context, s Session) {
 	_ = c.Act(ctx, "media", "configure", s.with("configuration", map[string]any{"video": true}))
 }
 
-// Publish sends the camera with the microphone ("video"), or the screen. Mustang first waits until all its
-// subscriptions are up.
+// awaitFirstSubscriptions waits for the subscriptions to the sessions in join_success.
+func (c *Client) awaitFirstSubscriptions(ctx context.Context) error {
+	var first []<-chan struct{}
+	if err := c.loop.Do(ctx, func() { first = c.first }); err != nil {
+		return err
+	}
+	for _, done := range first {
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// Publish sends the camera with the microphone ("video"), or the screen. Mustang first waits until its
+// subscriptions to the sessions in join_success are up.
 func (c *Client) Publish(ctx context.Context, sort string, st State) error {
 	if !c.cfg.Web {
-		if err := c.loop.WaitIdle(ctx); err != nil {
+		if err := c.awaitFirstSubscriptions(ctx); err != nil {
 			return err
 		}
 	}
