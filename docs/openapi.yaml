@@ -55,6 +55,7 @@ paths:
                 properties:
                   room: {type: string}
                   ways: {type: array, items: {$ref: "#/components/schemas/Way"}}
+                  note: {type: string, description: "What else a client needs, or why a link is missing."}
         default: {$ref: "#/components/responses/Error"}
   "/api/v1/rooms/{room}/lock":
     parameters: [{$ref: "#/components/parameters/room"}]
@@ -433,6 +434,7 @@ components:
         how: {type: string, description: Instructions for the user.}
         url: {type: string}
         room: {type: string, description: The value to enter in the client.}
+        code: {type: string, description: The invitation code. A read-only key does not get a stored code.}
     Kick:
       type: object
       additionalProperties: false

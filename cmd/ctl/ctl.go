@@ -90,10 +90,10 @@ func (c *Client) Move(ctx context.Context, room string, m admin.Move) error {
 }
 
 // Card returns how to join a room from each dialect.
-func (c *Client) Card(ctx context.Context, name string) ([]admin.Way, error) {
-	var out struct{ Ways []admin.Way }
+func (c *Client) Card(ctx context.Context, name string) (admin.Card, error) {
+	var out admin.Card
 	err := c.Do(ctx, http.MethodGet, roomPath(name)+"/card", nil, &out)
-	return out.Ways, err
+	return out, err
 }
 
 // Nodes lists the nodes of the cluster. The list is empty if there is no cluster.

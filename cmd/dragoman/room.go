@@ -268,16 +268,20 @@ func roomCard(n *adminTarget) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			ways, err := client.Card(c.Context(), args[0])
+			card, err := client.Card(c.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			return writeOutput(c, output, ways, func(t *table) {
-				t.row("DIALECT", "HOW", "ADDRESS", "ROOM")
-				for _, w := range ways {
-					t.row(w.Dialect, w.How, w.URL, w.Room)
+			err = writeOutput(c, output, card.Ways, func(t *table) {
+				t.row("DIALECT", "HOW", "ADDRESS", "ROOM", "INVITATION CODE")
+				for _, w := range card.Ways {
+					t.row(w.Dialect, w.How, w.URL, w.Room, w.Code)
 				}
 			})
+			if card.Note != "" {
+				c.PrintErrln(escapeControl(card.Note, ""))
+			}
+			return err
 		},
 	}
 	outputFlag(c, &output)

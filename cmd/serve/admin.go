@@ -32,9 +32,9 @@ func startAdmin(_ context.Context, s *Server) error {
 		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },
 		RoundTrips: func() map[string]float64 { return roundTrips(s.engine) },
-		Ways: func(room bridge.RoomID) []admin.Way {
+		Ways: func(room bridge.Info, invite string) []admin.Way {
 			var out []admin.Way
-			for _, w := range s.dialects.joinMethods(nil, room) {
+			for _, w := range s.dialects.joinMethods(nil, room, invite) {
 				out = append(out, admin.Way(w))
 			}
 			return out

@@ -129,7 +129,14 @@ func (set *dialectSet) lobbyHandler(rooms bridge.Host) (http.Handler, error) {
 		return http.NotFoundHandler(), nil
 	}
 	c := lobby.Config{
-		Version: set.version, Dev: set.cfg.Dev, Ways: set.joinMethods,
+		Version: set.version, Dev: set.cfg.Dev,
+		Ways: func(r *http.Request, room bridge.RoomID) []lobby.Way {
+			info, err := rooms.Lookup(r.Context(), room)
+			if err != nil {
+				info = bridge.Info{ID: room} // the room need not exist
+			}
+			return set.joinMethods(r, info, "") // the lobby is public, so it never shows a stored invitation
+		},
 		Dialects: func() []lobby.Dialect {
 			var out []lobby.Dialect
 			for _, d := range set.enabled {

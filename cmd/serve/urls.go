@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/all"
 	"dragoman/dialects/lobby"
 )
 
@@ -33,13 +34,14 @@ func (set *dialectSet) publicEndpoints(e enabledDialect) dialects.PublicEndpoint
 
 func reachable(address string) string { return dialects.Reachable(address) }
 
-// joinMethods lists how to join a room from each dialect.
-func (set *dialectSet) joinMethods(r *http.Request, room bridge.RoomID) []lobby.Way {
+// joinMethods lists how to join a room from each dialect. invite is a stored invitation code, or empty.
+func (set *dialectSet) joinMethods(r *http.Request, room bridge.Info, invite string) []lobby.Way {
 	var out []lobby.Way
 	for _, e := range set.enabled {
 		for _, w := range set.publicEndpoints(e).JoinMethods(r) {
-			address, enter := e.Card(&w.Root, string(room))
-			out = append(out, lobby.Way{Dialect: e.Title, How: w.How, URL: address, Room: enter})
+			if c := e.Card(&w.Root, all.Room{Info: room, Invite: invite}); c.URL != "" {
+				out = append(out, lobby.Way{Dialect: e.Title, How: w.How, URL: c.URL, Room: c.Room, Code: c.Code})
+			}
 		}
 	}
 	return out

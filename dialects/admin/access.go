@@ -60,17 +60,60 @@ func (d *Dialect) createInvite(w http.ResponseWriter, r *http.Request) error {
 	case err != nil && bridge.CodeOf(err) != bridge.NotFound:
 		return err
 	}
+	expires := time.Now().Add(validFor).UTC()
+	code, err := d.issueCode(r.Context(), room, expires)
+	if err != nil {
+		return err
+	}
+	writeJSON(w, http.StatusCreated, Invite{Code: code, Expires: expires})
+	return nil
+}
+
+// storesInvites reports whether a room's codes are persist.Invites. That holds for the rooms of k3k, whose clients
+// find a room by its code alone.
+func (d *Dialect) storesInvites(ctx context.Context, room bridge.RoomID) (bool, error) {
+	if d.store == nil || new(bridge.UUID).UnmarshalText([]byte(room)) != nil {
+		return false, nil
+	}
+	_, err := d.store.Rooms().Get(ctx, room)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// issueCode creates an invitation code for a room.
+func (d *Dialect) issueCode(ctx context.Context, room bridge.RoomID, expires time.Time) (string, error) {
 	codes, err := d.roomCodes()
 	if err != nil {
-		return err
+		return "", err
 	}
-	expires := time.Now().Add(validFor).UTC()
-	code, err := codes.Issue(r.Context(), room, expires)
+	stores, err := d.storesInvites(ctx, room)
 	if err != nil {
+		return "", err
+	}
+	if !stores {
+		code, err := codes.Issue(ctx, room, expires)
+		return code.String(), err
+	}
+	i := persist.Invite{Code: persist.NewInviteCode(), Room: room, Expires: expires, Active: true}
+	return i.Code.String(), d.store.Invites().Create(ctx, i)
+}
+
+// deactivateInvite revokes a stored invite. It returns NotFound unless the invite is valid for the room.
+func (d *Dialect) deactivateInvite(ctx context.Context, room bridge.RoomID, text string) error {
+	var code persist.InviteCode
+	if err := code.UnmarshalText([]byte(text)); err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusCreated, Invite{Code: code.String(), Expires: expires})
-	return nil
+	_, err := d.store.Invites().Change(ctx, code, func(i *persist.Invite) error {
+		if i.Room != room || !i.Active {
+			return bridge.Errorf(bridge.NotFound, "there is no such invite")
+		}
+		i.Active, i.Updated, i.UpdatedBy = false, time.Now(), persist.AccountID{}
+		return nil
+	})
+	return err
 }
 
 // revokeInvite takes the code from the body, because request paths are logged.
@@ -90,6 +133,9 @@ func (d *Dialect) revokeInvite(w http.ResponseWriter, r *http.Request) error {
 	codes, err := d.roomCodes()
 	if err == nil {
 		err = codes.Revoke(r.Context(), room, code)
+	}
+	if bridge.CodeOf(err) == bridge.NotFound {
+		err = d.deactivateInvite(r.Context(), room, in.Code)
 	}
 	switch {
 	case bridge.CodeOf(err) == bridge.NotFound:

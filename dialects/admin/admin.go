@@ -34,8 +34,9 @@ type Config struct {
 	Started func() bool
 	// Metrics serves /metrics. It may be nil.
 	Metrics http.Handler
-	// Ways returns how to join a room from each dialect. It may be nil.
-	Ways func(bridge.RoomID) []Way
+	// Ways returns how to join a room from each dialect. invite is a stored invitation code, or empty. It may be
+	// nil.
+	Ways func(room bridge.Info, invite string) []Way
 	// Traffic returns the receive statistics of this node's publications. It may be nil.
 	Traffic func() []Traffic
 	// Unreached returns the IDs of this node's participants whose media connection could not be established. It
@@ -74,7 +75,8 @@ type Way struct {
 	Dialect string `json:"dialect"`
 	How     string `json:"how"` // human-readable description
 	URL     string `json:"url"`
-	Room    string `json:"room"` // the room name to enter in the client
+	Room    string `json:"room"`           // the room name to enter in the client
+	Code    string `json:"code,omitempty"` // the invitation code to enter in the client
 }
 
 // Dialect implements dialects.Dialect.

@@ -48,8 +48,8 @@ func start(t *testing.T, change func(*Config)) *node {
 			{Name: "eyes", Hash: sha256.Sum256([]byte(readOnlyKey)), ReadOnly: true},
 		},
 		Local: n.rooms, Ready: func() error { return n.ready }, Started: func() bool { return n.up },
-		Ways: func(id bridge.RoomID) []Way {
-			return []Way{{Dialect: "toy", How: "by hand", URL: "ws://x/", Room: string(id)}}
+		Ways: func(room bridge.Info, _ string) []Way {
+			return []Way{{Dialect: "toy", How: "by hand", URL: "ws://x/", Room: string(room.ID)}}
 		},
 		Unreached: func() []string { return []string{"p"} },
 		Traffic: func() []Traffic {

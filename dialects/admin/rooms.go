@@ -43,20 +43,6 @@ func (d *Dialect) show(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// card lists how to join a room, whether or not it exists yet.
-func (d *Dialect) card(w http.ResponseWriter, r *http.Request) error {
-	id, err := roomIn(r)
-	if err != nil {
-		return err
-	}
-	ways := []Way{}
-	if d.cfg.Ways != nil {
-		ways = append(ways, d.cfg.Ways(id)...)
-	}
-	writeJSON(w, http.StatusOK, map[string]any{"room": string(id), "ways": ways})
-	return nil
-}
-
 // traffic reports the receive statistics of this node's publications, the participants without a media connection,
 // and round-trip times.
 func (d *Dialect) traffic(w http.ResponseWriter, _ *http.Request) error {

@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"dragoman/bridge"
 )
 
 func TestEntriesDoNotCollide(t *testing.T) {
@@ -31,8 +33,8 @@ func TestCards(t *testing.T) {
 	}
 	for _, e := range List() {
 		name := e.New().Name()
-		address, enter := e.Card(&url.URL{Scheme: "https", Host: "meet.example", Path: "/x/"}, "team/a b?")
-		if got := [2]string{address, enter}; got != want[name] {
+		a := e.Card(&url.URL{Scheme: "https", Host: "meet.example", Path: "/x/"}, Room{Info: bridge.Info{ID: "team/a b?"}})
+		if got := [2]string{a.URL, a.Room}; got != want[name] {
 			t.Errorf("%s: %q, want %q", name, got, want[name])
 		}
 	}
@@ -52,7 +54,7 @@ func TestLinksOfInvites(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, _ := k3kCard(u, "team/a b?"); got != want {
+		if got := k3kCard(u, Room{Info: bridge.Info{ID: "team/a b?"}}).URL; got != want {
 			t.Errorf("%s: %s, want %s", root, got, want)
 		}
 	}

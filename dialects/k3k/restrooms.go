@@ -73,7 +73,8 @@ func (d *server) verify(r *request) (reply, error) {
 		if err != nil {
 			return reply{}, err
 		}
-		secured = info.Secured[bridge.Speaker] && info.Secured[bridge.Listener]
+		// A derived code is no invitation, so the guest must enter the operator's code as the password.
+		secured = info.Invited || info.Secured[bridge.Speaker] && info.Secured[bridge.Listener]
 	}
 	return reply{body: struct {
 		Room     string `json:"room_id"`

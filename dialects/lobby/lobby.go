@@ -43,6 +43,7 @@ type Way struct {
 	How     string `json:"how"`
 	URL     string `json:"url"`
 	Room    string `json:"room,omitempty"` // the value to enter in the client; empty if the URL contains it
+	Code    string `json:"code,omitempty"` // the invitation code to enter in the client
 }
 
 //go:embed page

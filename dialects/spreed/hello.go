@@ -135,7 +135,7 @@ func checkPIN(t joinAttempt, info bridge.Info, exists bool) *wire.Error {
 	switch {
 	case !t.hasCredentials:
 		return nil
-	case exists && len(info.Secured) == 0:
+	case exists && len(info.Secured) == 0 && !info.Invited: // an invitation code is entered as the PIN
 	case t.secret != "":
 		return nil
 	case needsSecret(info):

@@ -33,7 +33,8 @@ export async function showWays(room) {
   try {
     const r = await fetch("lobby/card.json?room=" + encodeURIComponent(room));
     const { ways } = await r.json();
-    list.replaceChildren(...ways.map((w) => el("li", {}, el("strong", {}, w.dialect), el("span", {}, w.how), el("code", {}, w.url), w.room ? el("span", {}, "room: ", el("code", {}, w.room)) : null)));
+    list.replaceChildren(...ways.map((w) => el("li", {}, el("strong", {}, w.dialect), el("span", {}, w.how), el("code", {}, w.url), w.room ? el("span", {}, "room: ", el("code", {}, w.room)) : null,
+      w.code ? el("span", {}, "invitation code: ", el("code", {}, w.code)) : null)));
   } catch { /* the tab stays empty */ }
 }
 

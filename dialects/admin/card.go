@@ -1,0 +1,111 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// Card lists how to join a room from each dialect.
+type Card struct {
+	Room string `json:"room"`
+	Ways []Way  `json:"ways"`
+	Note string `json:"note,omitempty"` // what else a client needs, or why a link is missing
+}
+
+// Notes of a Card.
+const (
+	noteNotRunning = "The room is not running. k3k invitation links work once it is."
+	noteReadOnly   = "The room has an invitation code, which a read-only key cannot read."
+	noteNoInvite   = "The room has no valid invitation code. Create one with `dragoman room invite`, and print the card again."
+	noteOwnCode    = "The room requires an invitation. Create a code with `dragoman room invite`; clients enter it as the password."
+	noteCode       = "Clients of other dialects than k3k enter the invitation code as the password. " +
+		"If the room also has a password, they enter the code, a space and the password."
+	noteUnlisted = "The room is unlisted, so k3k clients need an invitation from its owner."
+)
+
+// card lists how to join a room, whether or not it exists yet.
+func (d *Dialect) card(w http.ResponseWriter, r *http.Request) error {
+	id, err := roomIn(r)
+	if err != nil {
+		return err
+	}
+	info, err := d.lookUpAnywhere(r.Context(), id)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		info, err = bridge.Info{ID: id}, nil
+	}
+	if err != nil {
+		return err
+	}
+	code, note, err := d.cardInvite(r, info)
+	if err != nil {
+		return err
+	}
+	card := Card{Room: string(id), Ways: []Way{}, Note: note}
+	if d.cfg.Ways != nil {
+		card.Ways = append(card.Ways, d.cfg.Ways(info, code)...)
+	}
+	writeJSON(w, http.StatusOK, card)
+	return nil
+}
+
+// cardInvite returns the stored invitation code that the request may see, if any, and the note of the card.
+func (d *Dialect) cardInvite(r *http.Request, room bridge.Info) (code, note string, err error) {
+	stores, err := d.storesInvites(r.Context(), room.ID)
+	if err == nil && stores {
+		code, err = d.longestInvite(r.Context(), room.ID)
+	}
+	if err != nil {
+		return "", "", err
+	}
+	_, denied := d.authorize(r, true)
+	switch {
+	case code != "" && denied != nil:
+		return "", noteReadOnly, nil
+	case code != "" && room.Invited:
+		return code, noteCode, nil
+	case code != "":
+		return code, "", nil
+	case room.Invited && stores:
+		return "", noteNoInvite, nil
+	case room.Invited:
+		return "", noteOwnCode, nil
+	case room.Unlisted:
+		return "", noteUnlisted, nil
+	}
+	if _, err := d.host.Lookup(r.Context(), room.ID); bridge.CodeOf(err) == bridge.NotFound {
+		note = noteNotRunning
+	}
+	return "", note, nil
+}
+
+// longestInvite returns the code of a room's valid invite that expires last, or "".
+func (d *Dialect) longestInvite(ctx context.Context, room bridge.RoomID) (string, error) {
+	const pageSize = 100
+	var best persist.Invite
+	for offset := 0; ; offset += pageSize {
+		page, all, err := d.store.Invites().List(ctx, room, offset, pageSize)
+		if err != nil {
+			return "", err
+		}
+		for _, i := range page {
+			switch {
+			case !i.Good(time.Now()):
+			case i.Expires.IsZero():
+				return i.Code.String(), nil
+			case i.Expires.After(best.Expires):
+				best = i
+			}
+		}
+		if offset+pageSize >= all {
+			break
+		}
+	}
+	if best.Code.IsZero() {
+		return "", nil
+	}
+	return best.Code.String(), nil
+}
