@@ -9,8 +9,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/asn/ical"
 	"dragoman/dialects/asn/rose"
+	"dragoman/dialects/internal/ical"
 )
 
 // mailTimeout is how long a response waits for the mail server (PROTOCOL.md 8.2).

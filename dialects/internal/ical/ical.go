@@ -1,4 +1,4 @@
-// Package ical writes the calendar attachment of an invitation: one VEVENT (RFC 5545), as a
+// Package ical writes the calendar attachment of an invitation: an event or a series (RFC 5545), as a
 // request or a cancellation (RFC 5546).
 package ical
 
@@ -33,6 +33,18 @@ type Event struct {
 	Organizer            Person   // omitted if it has no address
 	Attendees            []Person // each must have an address
 	Uninvited            bool     // with Cancel: only these attendees are removed, and the event takes place
+	AllDay               bool     // only the dates of Starts and Ends count, in their zone
+	// Recurrence holds the content lines of a series, such as "RRULE:FREQ=WEEKLY". The series recurs in the zone of
+	// Starts, which must have an IANA name.
+	Recurrence []string
+	Changed    []Event  // the changed instances of a series
+	Instance   Instance // zero unless the event is an instance of a series
+}
+
+// Instance identifies an instance of a series.
+type Instance struct {
+	Starts time.Time // the original start, in the zone of the series
+	AllDay bool      // of the series
 }
 
 // String returns the calendar object.
@@ -43,12 +55,61 @@ func (e Event) String() string {
 	w.line("VERSION:2.0")
 	w.line("CALSCALE:GREGORIAN")
 	w.line("METHOD:" + e.Method)
+	if e.isZoned() {
+		w.zone(e.Starts)
+	}
+	w.event(e)
+	for _, changed := range e.Changed {
+		w.event(changed)
+	}
+	w.line("END:VCALENDAR")
+	return w.b.String()
+}
+
+// isZoned reports whether the times are written in their zone. Only a series needs it, to keep its local time.
+func (e Event) isZoned() bool {
+	return len(e.Recurrence) > 0 && !e.AllDay && e.Starts.Location().String() != "UTC"
+}
+
+// Formats of RFC 5545, 3.3.4 and 3.3.5.
+const (
+	dateFormat  = "20060102"
+	localFormat = "20060102T150405"
+)
+
+func (w *writer) times(e Event) {
+	switch {
+	case e.AllDay:
+		lastDay := e.Ends.Add(-time.Second) // DTEND is the day after it
+		if lastDay.Before(e.Starts) {
+			lastDay = e.Starts
+		}
+		w.line("DTSTART;VALUE=DATE:" + e.Starts.Format(dateFormat))
+		w.line("DTEND;VALUE=DATE:" + time.Date(lastDay.Year(), lastDay.Month(), lastDay.Day()+1, 0, 0, 0, 0, time.UTC).Format(dateFormat))
+	case e.isZoned():
+		zone := e.Starts.Location()
+		w.line("DTSTART;TZID=" + parameter(zone.String()) + ":" + e.Starts.Format(localFormat))
+		w.line("DTEND;TZID=" + parameter(zone.String()) + ":" + e.Ends.In(zone).Format(localFormat))
+	default:
+		w.line("DTSTART:" + stamp(e.Starts))
+		w.line("DTEND:" + stamp(e.Ends))
+	}
+	for _, line := range e.Recurrence {
+		w.line(stripControls(line))
+	}
+	if e.Instance.AllDay {
+		w.line("RECURRENCE-ID;VALUE=DATE:" + e.Instance.Starts.Format(dateFormat))
+	} else if !e.Instance.Starts.IsZero() {
+		w.line("RECURRENCE-ID:" + stamp(e.Instance.Starts))
+	}
+}
+
+func (w *writer) event(e Event) {
 	w.line("BEGIN:VEVENT")
 	w.line("UID:" + escape(e.UID))
 	w.line(fmt.Sprintf("SEQUENCE:%d", e.Sequence))
 	w.line("DTSTAMP:" + stamp(e.Stamp))
-	w.line("DTSTART:" + stamp(e.Starts))
-	w.line("DTEND:" + stamp(e.Ends))
+	w.times(e)
 	w.line("SUMMARY:" + escape(e.Summary))
 	w.line("DESCRIPTION:" + escape(e.Description))
 	if e.URL != "" {
@@ -73,8 +134,6 @@ func (e Event) String() string {
 		w.line("STATUS:CONFIRMED")
 	}
 	w.line("END:VEVENT")
-	w.line("END:VCALENDAR")
-	return w.b.String()
 }
 
 func stamp(t time.Time) string { return t.UTC().Format("20060102T150405Z") }

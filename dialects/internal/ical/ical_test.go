@@ -8,7 +8,7 @@ import (
 
 	reader "github.com/arran4/golang-ical"
 
-	"dragoman/dialects/asn/ical"
+	"dragoman/dialects/internal/ical"
 )
 
 func event() ical.Event {
@@ -115,4 +115,49 @@ func FuzzEvent(f *testing.F) {
 			t.Fatalf("got %d events, want 1", got)
 		}
 	})
+}
+
+func TestSeriesHasItsZone(t *testing.T) {
+	for name, want := range map[string][]string{
+		"Europe/Berlin": {
+			"BEGIN:DAYLIGHT DTSTART:20290325T020000 TZOFFSETFROM:+0100 TZOFFSETTO:+0200 RRULE:FREQ=YEARLY;BYMONTH=3;BYDAY=-1SU END:DAYLIGHT",
+			"BEGIN:STANDARD DTSTART:20291028T030000 TZOFFSETFROM:+0200 TZOFFSETTO:+0100 RRULE:FREQ=YEARLY;BYMONTH=10;BYDAY=-1SU END:STANDARD END:VTIMEZONE",
+			"DTSTART;TZID=Europe/Berlin:20300102T040405 DTEND;TZID=Europe/Berlin:20300102T050405 RRULE:FREQ=WEEKLY",
+		},
+		"America/New_York": {"TZOFFSETTO:-0400 RRULE:FREQ=YEARLY;BYMONTH=3;BYDAY=2SU", "TZOFFSETTO:-0500 RRULE:FREQ=YEARLY;BYMONTH=11;BYDAY=1SU"},
+		"Asia/Kolkata":     {"TZOFFSETFROM:+0530 TZOFFSETTO:+0530 END:STANDARD END:VTIMEZONE"},
+		"Asia/Jerusalem":   {"DTSTART:20300329T020000 TZOFFSETFROM:+0200 TZOFFSETTO:+0300 END:DAYLIGHT"}, // follows no simple rule
+		"UTC":              {"METHOD:REQUEST BEGIN:VEVENT", "DTSTART:20300102T030405Z"},
+	} {
+		zone, err := time.LoadLocation(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		e := event()
+		e.Starts, e.Recurrence = e.Starts.In(zone), []string{"RRULE:FREQ=WEEKLY"}
+		checkLines(t, e, want...)
+	}
+}
+
+func TestAllDayInstance(t *testing.T) {
+	e := event()
+	e.Starts = time.Date(2030, 1, 31, 0, 0, 0, 0, e.Starts.Location())
+	e.AllDay, e.Instance = true, ical.Instance{Starts: e.Starts.AddDate(0, 0, -1), AllDay: true}
+	for _, length := range []time.Duration{0, 24*time.Hour - time.Second, 24 * time.Hour} {
+		e.Ends = e.Starts.Add(length)
+		checkLines(t, e, "DTSTART;VALUE=DATE:20300131 DTEND;VALUE=DATE:20300201 RECURRENCE-ID;VALUE=DATE:20300130")
+	}
+}
+
+// checkLines checks that the output can be parsed and has each run of lines, which are separated by spaces.
+func checkLines(t *testing.T, e ical.Event, runs ...string) {
+	t.Helper()
+	if _, err := reader.ParseCalendar(strings.NewReader(e.String())); err != nil {
+		t.Error(err)
+	}
+	for _, run := range runs {
+		if !strings.Contains(strings.ReplaceAll(e.String(), "\r\n", " "), run) {
+			t.Errorf("%s is missing from\n%s", run, e)
+		}
+	}
 }
