@@ -57,7 +57,7 @@ type Meeting struct {
 	Starts     Moment
 	Ends       Moment
 	Recurrence []string  // rules of RFC 5545 3.8.5; empty for a single occurrence
-	LastEnds   time.Time // end of a recurring meeting's last occurrence; zero: it recurs forever
+	LastEnds   time.Time // end of a recurring meeting's last occurrence; zero: it recurs forever, or the end is not computed yet
 	Series     MeetingID // for an exception: the recurring meeting whose occurrence it replaces; otherwise zero
 	Occurrence time.Time // for an exception: the original start of that occurrence
 	Adhoc      bool      // created to be joined immediately

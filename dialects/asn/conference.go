@@ -9,6 +9,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
+	"dragoman/dialects/internal/series"
 )
 
 // conference is a scheduled meeting, a stored room, a running room, or several of these.
@@ -57,7 +58,8 @@ func endHasPassed(m persist.Meeting, now time.Time) bool {
 	case m.Timeless:
 		return false
 	case len(m.Recurrence) > 0:
-		return !m.LastEnds.IsZero() && !m.LastEnds.After(now)
+		end := series.LastEnd(m)
+		return !end.IsZero() && !end.After(now)
 	}
 	return !m.Ends.At.After(now)
 }
