@@ -1,11 +1,13 @@
 package main
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
+	"unicode/utf16"
 
 	"dragoman/config"
 	testnode "dragoman/e2e/node"
@@ -42,6 +44,7 @@ func TestImportK3K(t *testing.T) {
 		"starts_at":{"datetime":"2099-01-05T09:00:00Z","timezone":"UTC"},"ends_at":{"datetime":"2099-01-05T10:00:00Z","timezone":"UTC"},"recurrence_pattern":["RRULE:FREQ=WEEKLY"]}`)
 	event, room := "events/"+last.ID, "rooms/"+last.Room.ID
 	ask(old, 201, "POST", event+"/invites", `{"email":"guest@example.org"}`)
+	ask(old, 200, "PATCH", event+"/instances/20990112T090000Z", `{"title":"Skipped","status":"cancelled"}`)
 	ask(old, 200, "POST", room+"/invites", `{}`)
 	revoked := last.Code
 	ask(old, 204, "DELETE", room+"/invites/"+revoked, "")
@@ -52,22 +55,58 @@ func TestImportK3K(t *testing.T) {
 
 	run := func(exit int, file string) string { return want(t, exit, "import", "k3k", "--data-dir", dir, file) }
 	refused := run(exitFailed, export)
-	contains(t, refused, "must log in once", "5 of 5 items")
+	contains(t, refused, "must log in once", "6 of 6 items")
 	if strings.Contains(refused, code) {
 		t.Errorf("an invite code is printed: %s", refused)
 	}
 	ask(fresh, 200, "POST", "auth/login", `{"id_token":"ann"}`)
-	contains(t, run(exitOK, export), "events: 1, rooms without an event: 1, invites: 2")
-	contains(t, run(exitOK, export), "already present: 5")
+	contains(t, run(exitOK, export), "events: 1, rooms without an event: 1, invites: 2", "changed dates of series: 1")
+	contains(t, run(exitOK, export), "already present: 6")
 
 	contains(t, ask(fresh, 200, "GET", event+"?invitees_max=9", ""), "Weekly", "FREQ=WEEKLY", "2099-01-05T09:00", "guest@example.org", `"waiting_room":true`, `"can_edit":true`)
+	contains(t, ask(fresh, 200, "GET", event+"/instances?per_page=3", ""), "Skipped", `"20990112T090000Z","status":"cancelled"`, `"20990119T090000Z","status":"ok"`)
 	contains(t, ask(fresh, 200, "GET", "rooms", ""), "of the room")
 	contains(t, ask(fresh, 200, "GET", room+"/invites/"+code, ""), "2098-01-01")
 	ask(fresh, 200, "POST", room+"/start_invited", `{"invite_code":"`+code+`","password":"sesame"}`)
 	ask(fresh, 401, "POST", room+"/start_invited", `{"invite_code":"`+code+`"}`)
 	ask(fresh, 404, "POST", room+"/start_invited", `{"invite_code":"`+revoked+`","password":"sesame"}`)
 
-	contains(t, run(exitFailed, write(t, "odd.json", `[1,{},{"type":"exception"},{"type":"single","invitees_truncated":true}]`)), "item 1", "not a UUID", "single dates", "invitees_max")
+	contains(t, run(exitFailed, write(t, "odd.json", `[1,{},{"type":"exception"},{"type":"single","invitees_truncated":true}]`)), "item 1", "not a UUID", "its series is not imported", "invitees_max")
+	contains(t, run(exitFailed, write(t, "dates.json", `[{"id":"e1","type":"single","starts_at":{"datetime":"31.01.2030 09:00"}},
+		{"invite_code":"`+code+`","expiration":"2030-02-30T00:00:00Z"},{"created_at":1700000000},{"type":"single","title":7}]`)),
+		`item 1 (ID e1): invalid date "31.01.2030 09:00" in starts_at.datetime`, `"2030-02-30T00:00:00Z" in expiration`, "in created_at", "title must not be a JSON number")
 	contains(t, run(exitFailed, write(t, "error.json", `{"code":"unauthorized"}`)), "expected JSON arrays")
 	contains(t, want(t, exitFailed, "import", "k3k", export), "set data_dir")
+}
+
+func TestImportReadsEncodings(t *testing.T) {
+	const item, page, bom = `{"title":"Büro"}`, `[{"title":"Büro"}]` + "\r\n", "\ufeff"
+	wide := func(order binary.AppendByteOrder) string {
+		var data []byte
+		for _, unit := range utf16.Encode([]rune(bom + page + page)) {
+			data = order.AppendUint16(data, unit)
+		}
+		return string(data)
+	}
+	for _, data := range []string{page + "[]" + page, bom + page + bom + page, wide(binary.LittleEndian), wide(binary.BigEndian)} {
+		items, err := readLists([]string{write(t, "export.json", data)})
+		if err != nil || len(items) != 2 || string(items[1]) != item {
+			t.Errorf("%q: got %s, %v", data, items, err)
+		}
+	}
+	for data, why := range map[string]string{
+		"":                                 "is empty",
+		bom + "\n":                         "is empty",
+		page + "[{\"title\":\"B\xfcro\"}]": "line 2: the file is not valid UTF-8",
+		page + page[:8]:                    "cut off in line 2",
+		page + page[:13]:                   "cut off in line 2",
+		wide(binary.LittleEndian)[:21]:     "cut off",
+		page + "]" + page:                  "invalid data in line 2",
+		page + "[{},\n{,}]":                "invalid data in line 3",
+		"null":                             "expected JSON arrays",
+	} {
+		if _, err := readLists([]string{write(t, "export.json", data)}); err == nil || !strings.Contains(err.Error(), why) {
+			t.Errorf("%q: got %v, want %q", data, err, why)
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -15,6 +16,7 @@ import (
 // Imported is the result of Import.
 type Imported struct {
 	Events, Rooms, Invites int
+	Exceptions             int      // changes to single dates of series
 	Present                int      // number of items that were already in the store
 	Skipped                []string // skipped items, each with the reason
 }
@@ -38,13 +40,18 @@ type exported struct {
 		Status  string       `json:"status"`
 	} `json:"invitees"`
 
+	Series   persist.MeetingID `json:"recurring_event_id"` // this and the next two are set for exceptions
+	Instance string            `json:"instance_id"`
+	Status   instanceStatus    `json:"status"`
+
 	Code   persist.InviteCode `json:"invite_code"`
 	RoomID bridge.RoomID      `json:"room_id"`
 	Active bool               `json:"active"`
 }
 
 type exportedUser struct {
-	Mail string `json:"email"`
+	Mail string      `json:"email"`
+	Role inviteeRole `json:"role"`
 }
 
 // Import stores events, rooms and invites that were exported from an OpenTalk controller. The items may be in any
@@ -55,14 +62,16 @@ func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (don
 	if err := env.Config(&d.cfg); err != nil {
 		return done, err
 	}
-	var events, rooms, invites []exported
+	var events, exceptions, rooms, invites []exported
 	for i, item := range items {
 		var x exported
-		switch {
-		case json.Unmarshal(item, &x) != nil: // not reported: the error might quote an invite code
-			done.Skipped = append(done.Skipped, fmt.Sprintf("item %d: not an event, a room or an invite", i+1))
+		switch err := json.Unmarshal(item, &x); {
+		case err != nil:
+			done.Skipped = append(done.Skipped, fmt.Sprintf("item %d%s", i+1, describeInvalidItem(item, err)))
 		case !x.Code.IsZero():
 			invites = append(invites, x)
+		case x.Type == "exception":
+			exceptions = append(exceptions, x)
 		case x.Type != "":
 			events = append(events, x)
 		default:
@@ -71,6 +80,9 @@ func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (don
 	}
 	for _, x := range events { // first, because an event gives its room a title
 		done.count(&done.Events, "event "+x.ID, d.importEvent(ctx, x))
+	}
+	for _, x := range exceptions {
+		done.count(&done.Exceptions, "exception "+x.ID, d.importException(ctx, x))
 	}
 	for _, x := range rooms {
 		room, err := d.importedRoom(ctx, x, x.ID, x.roomFields)
@@ -83,6 +95,34 @@ func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (don
 		done.count(&done.Invites, "invite to room "+string(x.RoomID), d.importInvite(ctx, x))
 	}
 	return done, ctx.Err()
+}
+
+// describeInvalidItem says which item could not be decoded, and why. It never quotes err, which might contain an
+// invite code.
+func describeInvalidItem(item json.RawMessage, err error) string {
+	var fields map[string]any
+	if json.Unmarshal(item, &fields) != nil {
+		return ": not an event, a room or an invite"
+	}
+	which := ""
+	if id, ok := fields["id"].(string); ok {
+		which = fmt.Sprintf(" (ID %.64s)", id)
+	}
+	for _, name := range []string{"created_at", "expiration", "starts_at.datetime", "ends_at.datetime"} {
+		outer, inner, nested := strings.Cut(name, ".")
+		value := fields[outer]
+		if object, ok := value.(map[string]any); ok && nested {
+			value = object[inner]
+		}
+		if text := fmt.Sprint(value); value != nil && new(time.Time).UnmarshalText([]byte(text)) != nil {
+			return fmt.Sprintf("%s: invalid date %.40q in %s: expected a form such as 2030-01-31T09:00:00Z", which, text, name)
+		}
+	}
+	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		kind, _, _ := strings.Cut(e.Value, " ")
+		return fmt.Sprintf("%s: %s must not be a JSON %s", which, e.Field[strings.LastIndex(e.Field, ".")+1:], kind)
+	}
+	return which + ": invite_code, recurring_event_id, status or an invitee's role is invalid"
 }
 
 func (i *Imported) count(stored *int, what string, err error) {
@@ -113,7 +153,7 @@ func (d *server) importedRoom(ctx context.Context, x exported, id string, f room
 func (d *server) importEvent(ctx context.Context, x exported) error {
 	switch {
 	case x.Type != "single" && x.Type != "recurring":
-		return errors.New("changes to single dates of a series are not imported")
+		return fmt.Errorf("items of the type %.20q are not imported: export the list of events", x.Type)
 	case x.Truncated:
 		return errors.New("the list of invitees is truncated: export with invitees_max=1000")
 	}
@@ -126,7 +166,7 @@ func (d *server) importEvent(ctx context.Context, x exported) error {
 		return err
 	}
 	for _, i := range x.Invitees {
-		var who persist.Attendee
+		who := persist.Attendee{Role: i.Profile.Role.stored()}
 		switch a, err := d.env.Store.Accounts().ByMail(ctx, i.Profile.Mail); {
 		case err == nil:
 			who.Account = a.ID
@@ -143,6 +183,29 @@ func (d *server) importEvent(ctx context.Context, x exported) error {
 		m.Attendees = append(m.Attendees, who)
 	}
 	return d.env.Store.Meetings().Create(ctx, m)
+}
+
+func (d *server) importException(ctx context.Context, x exported) error {
+	e, err := d.env.Store.Meetings().Get(ctx, x.Series, persist.AccountID{})
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return errors.New("its series is not imported")
+	}
+	if err := errors.Join(err, x.check()); err != nil {
+		return err
+	}
+	s, err := d.loadRecurring(ctx, e.Meeting)
+	if err != nil {
+		return err
+	}
+	start, err := s.findInstance(x.Instance)
+	if err != nil {
+		return err
+	}
+	if _, ok := s.exception(start); ok {
+		return bridge.Errorf(bridge.Exists, "the instance is already changed")
+	}
+	_, err = d.putException(ctx, s, start, instanceFields{x.Title, x.Description, x.AllDay, x.StartsAt, x.EndsAt, x.Status}, e.Creator)
+	return err
 }
 
 func (d *server) importInvite(ctx context.Context, x exported) error {

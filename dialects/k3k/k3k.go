@@ -15,6 +15,7 @@ package k3k
 import (
 	"errors"
 	"net/http"
+	"net/url"
 	"time"
 
 	"dragoman/bridge"
@@ -46,6 +47,9 @@ type Config struct {
 	EnterAfter time.Duration
 	// Prefix of avatar URLs; the MD5 hash of the user's mail address is appended. Empty disables avatars.
 	AvatarPrefix string
+	// URL of the OpenTalk web frontend, for the links in invitation mail. If empty, the links lead to Dragoman's
+	// lobby page, where invitees join as guests.
+	FrontendURL string
 	// Settings of the rooms that this dialect creates.
 	Room Room
 	// Limits on the data that one client can make the server store.
@@ -60,6 +64,8 @@ type Limits struct {
 	Invites int
 	// Maximum number of tickets per minute for one user or one IP address. Each join uses one ticket.
 	Tickets int
+	// Maximum number of changed or cancelled dates per series.
+	Exceptions int
 }
 
 // Room holds the settings of the rooms that this dialect creates.
@@ -95,7 +101,7 @@ func DefaultConfig() Config {
 	return Config{
 		Create: true, EnterAfter: 5 * time.Second, AvatarPrefix: "https://seccdn.libravatar.org/avatar/",
 		Room:   Room{KeepChat: 200, EmptyTimeout: emptyTimeout},
-		Limits: Limits{Rooms: 10_000, Invites: 1000, Tickets: 5000},
+		Limits: Limits{Rooms: 10_000, Invites: 1000, Tickets: 5000, Exceptions: 500},
 	}
 }
 
@@ -109,8 +115,20 @@ func (c Config) Validate() error {
 		return errors.New("room: values must not be negative, and empty_timeout must be greater than zero")
 	case c.Limits.Rooms <= 0 || c.Limits.Invites <= 0 || c.Limits.Tickets <= 0:
 		return errors.New("limits: rooms, invites and tickets must be greater than zero")
+	case c.Limits.Exceptions <= 0:
+		return errors.New("limits.exceptions: must be greater than zero")
 	case r.KeepChat > bridge.MaxKeepChat:
 		return errors.New("room.keep_chat: must be at most 1000")
+	}
+	return checkFrontendURL(c.FrontendURL)
+}
+
+func checkFrontendURL(text string) error {
+	if text == "" {
+		return nil
+	}
+	if u, err := url.Parse(text); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+		return errors.New("frontend_url: must be an http or https URL, such as https://meet.example.org")
 	}
 	return nil
 }

@@ -91,7 +91,8 @@ var (
 	requests = map[string]string{
 		"4.2": "GET /auth/login,POST /auth/login",
 		"4.3": "GET /users/me,PATCH /users/me,GET /users/{},GET /users/find,GET /users/me/tariff,GET /rooms/{}/tariff",
-		"4.4": "POST /events,GET /events,GET /events/{},PATCH /events/{},DELETE /events/{},GET /events/{}/invites,POST /events/{}/invites,DELETE /events/{}/invites/{},PATCH /events/{}/invite,DELETE /events/{}/invite,PUT /users/me/event_favorites/{},DELETE /users/me/event_favorites/{}",
+		"4.4": "POST /events,GET /events,GET /events/{},PATCH /events/{},DELETE /events/{},GET /events/{}/invites,POST /events/{}/invites,DELETE /events/{}/invites/{},PATCH /events/{}/invite,DELETE /events/{}/invite,PUT /users/me/event_favorites/{},DELETE /users/me/event_favorites/{}," +
+			"DELETE /events/{}/invites/email,PATCH /events/{}/invites/{},GET /users/me/pending_invites,GET /events/{}/instances,GET /events/{}/instances/{},PATCH /events/{}/instances/{}",
 		"4.5": "GET /rooms,POST /rooms,GET /rooms/{},PATCH /rooms/{},DELETE /rooms/{},POST /rooms/{}/invites,GET /rooms/{}/invites,GET /rooms/{}/invites/{},PUT /rooms/{}/invites/{},DELETE /rooms/{}/invites/{},POST /invite/verify,POST /rooms/{}/start,POST /rooms/{}/start_invited,GET /rooms/{}/event,GET /rooms/{}/assets,GET /rooms/{}/streaming_targets,DELETE /internal/rooms/{}",
 		"4.6": "GET /turn,POST /turn",
 		"0":   "POST /names", // a Dragoman extension
@@ -201,10 +202,12 @@ func TestNames(t *testing.T) {
 
 func TestConfig(t *testing.T) {
 	for name, change := range map[string]func(*k3k.Config){
-		"negative enter_after": func(c *k3k.Config) { c.EnterAfter = -1 },
-		"negative members":     func(c *k3k.Config) { c.Room.MaxMember = -1 },
-		"zero empty_timeout":   func(c *k3k.Config) { c.Room.EmptyTimeout = 0 },
-		"too much chat":        func(c *k3k.Config) { c.Room.KeepChat = 1001 },
+		"negative enter_after":      func(c *k3k.Config) { c.EnterAfter = -1 },
+		"negative members":          func(c *k3k.Config) { c.Room.MaxMember = -1 },
+		"zero empty_timeout":        func(c *k3k.Config) { c.Room.EmptyTimeout = 0 },
+		"zero exceptions":           func(c *k3k.Config) { c.Limits.Exceptions = 0 },
+		"frontend without a scheme": func(c *k3k.Config) { c.FrontendURL = "meet.example.org" },
+		"too much chat":             func(c *k3k.Config) { c.Room.KeepChat = 1001 },
 	} {
 		c := k3k.DefaultConfig()
 		if err := c.Validate(); err != nil {

@@ -10,7 +10,7 @@ import (
 
 // TestLimits checks that requests beyond the limits on rooms, invites and tickets are refused and counted.
 func TestLimits(t *testing.T) {
-	inWorld(t, func(c *k3k.Config) { c.Limits = k3k.Limits{Rooms: 2, Invites: 2, Tickets: 3} }, func(t *testing.T, w *world) {
+	inWorld(t, func(c *k3k.Config) { c.Limits = k3k.Limits{Rooms: 2, Invites: 2, Tickets: 3, Exceptions: 1} }, func(t *testing.T, w *world) {
 		ann := w.rest("ann")
 		must(t, ann.Login(t.Context(), "ann"))
 		refused := func(what string, err error) {

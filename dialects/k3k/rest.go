@@ -67,9 +67,15 @@ var routes = []route{
 	{"DELETE /events/{event}", (*server).deleteEvent, false},
 	{"GET /events/{event}/invites", (*server).listInvitees, false},
 	{"POST /events/{event}/invites", (*server).invite, false},
+	{"DELETE /events/{event}/invites/email", (*server).uninviteByMail, false},
+	{"PATCH /events/{event}/invites/{user}", (*server).changeInvitee, false},
 	{"DELETE /events/{event}/invites/{user}", (*server).uninvite, false},
 	{"PATCH /events/{event}/invite", (*server).acceptEvent, false},
 	{"DELETE /events/{event}/invite", (*server).declineEvent, false},
+	{"GET /events/{event}/instances", (*server).listInstances, false},
+	{"GET /events/{event}/instances/{instance}", (*server).getInstance, false},
+	{"PATCH /events/{event}/instances/{instance}", (*server).changeInstance, false},
+	{"GET /users/me/pending_invites", (*server).pendingInvites, false},
 }
 
 // request is a REST request with its authenticated user.

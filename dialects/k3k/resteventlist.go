@@ -1,15 +1,14 @@
 package k3k
 
 import (
+	"context"
 	"net/http"
-	"net/mail"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/series"
 )
 
 // listEvents handles GET events (PROTOCOL.md 4.4).
@@ -18,23 +17,52 @@ func (d *server) listEvents(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	page, err := d.env.Store.Meetings().List(r.ctx(), q)
+	page, err := d.listMeetings(r.ctx(), q)
 	if err != nil {
 		return reply{}, err
 	}
-	all := []eventDoc{}
+	all := []any{}
 	for _, e := range page.Entries {
 		doc, err := d.eventDoc(r, e, q.Attendees)
 		if err != nil {
 			return reply{}, err
 		}
-		all = append(all, doc)
+		exceptions, err := d.exceptionDocs(r, q, e.Meeting, doc)
+		if err != nil {
+			return reply{}, err
+		}
+		all = append(append(all, doc), exceptions...)
 	}
 	a := reply{body: all}
 	if page.Next != "" {
 		a.header = http.Header{"Link": {link(r, "after", page.Next, "after")}}
 	}
 	return a, nil
+}
+
+// listMeetings returns a page of events. A finite series that was stored without its end, as older nodes store it,
+// gets its end here. The page is read again if that series does not belong on it.
+func (d *server) listMeetings(ctx context.Context, q persist.Query) (persist.Page, error) {
+	for {
+		page, err := d.env.Store.Meetings().List(ctx, q)
+		if err != nil {
+			return page, err
+		}
+		outdated := false
+		for _, e := range page.Entries {
+			if !e.LastEnds.IsZero() || series.LastEnd(e.Meeting).IsZero() {
+				continue
+			}
+			s, err := d.storeLastEnd(ctx, e.Meeting, 0)
+			if err != nil {
+				return page, err
+			}
+			outdated = outdated || !s.LastEnds.IsZero() && !s.LastEnds.After(q.From)
+		}
+		if !outdated {
+			return page, nil
+		}
+	}
 }
 
 // parseEventQuery parses the query parameters of GET events.
@@ -104,122 +132,5 @@ func (d *server) setFavorite(r *request, on bool) (reply, error) {
 	if err == nil && changed && on {
 		return reply{status: http.StatusCreated}, nil
 	}
-	return noContent(), err
-}
-
-func (d *server) listInvitees(r *request) (reply, error) {
-	e, err := d.loadEvent(r, false)
-	if err != nil {
-		return reply{}, err
-	}
-	all, err := d.invitees(r.ctx(), e.Attendees)
-	return reply{body: all}, err
-}
-
-// invite handles POST events/{id}/invites. The invitee is given as an account ID or a mail address.
-func (d *server) invite(r *request) (reply, error) {
-	q, err := decodeBody[struct {
-		Invitee *persist.AccountID `json:"invitee"`
-		Mail    *string            `json:"email"`
-	}](r)
-	if err == nil {
-		err = required((q.Invitee == nil) != (q.Mail == nil))
-	}
-	if err != nil {
-		return reply{}, err
-	}
-	e, err := d.loadEvent(r, true)
-	if err != nil {
-		return reply{}, err
-	}
-	var who persist.Attendee
-	if q.Invitee != nil {
-		if _, err := d.env.Store.Accounts().Get(r.ctx(), *q.Invitee); err != nil {
-			return reply{}, err
-		}
-		who.Account = *q.Invitee
-	} else if who, err = d.attendeeByMail(r, *q.Mail); err != nil {
-		return reply{}, err
-	}
-	added := false
-	_, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
-		added = who.Account != m.Creator && !slices.ContainsFunc(m.Attendees, func(a persist.Attendee) bool {
-			return a.Account == who.Account && strings.EqualFold(a.Mail, who.Mail)
-		})
-		if added {
-			m.Attendees = append(slices.Clone(m.Attendees), who)
-		}
-		return nil
-	})
-	if err == nil && added {
-		return reply{status: http.StatusCreated}, nil
-	}
-	return noContent(), err
-}
-
-// maxMailAddress is the maximum length of a mail address, in bytes (RFC 5321, 4.5.3.1.3).
-const maxMailAddress = 254
-
-// attendeeByMail returns the attendee for a mail address: its account if there is one, otherwise only the address.
-func (d *server) attendeeByMail(r *request, address string) (who persist.Attendee, err error) {
-	if a, err := mail.ParseAddress(address); err != nil || a.Address != address || len(address) > maxMailAddress {
-		return who, &invalidField{"email", "invalid_email", "invalid mail address"}
-	}
-	a, err := d.env.Store.Accounts().ByMail(r.ctx(), address)
-	switch bridge.CodeOf(err) {
-	case 0:
-		who.Account = a.ID
-	case bridge.NotFound:
-		who.Mail, err = address, nil
-	}
-	return who, err
-}
-
-func (d *server) uninvite(r *request) (reply, error) {
-	e, err := d.loadEvent(r, true)
-	if err != nil {
-		return reply{}, err
-	}
-	var id persist.AccountID
-	if id.UnmarshalText([]byte(r.PathValue("user"))) != nil || id.IsZero() {
-		return reply{}, bridge.Errorf(bridge.NotFound, "there is no such user")
-	}
-	_, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
-		n := len(m.Attendees)
-		m.Attendees = slices.DeleteFunc(slices.Clone(m.Attendees), func(a persist.Attendee) bool { return a.Account == id })
-		if len(m.Attendees) == n {
-			return bridge.Errorf(bridge.NotFound, "that user is not invited")
-		}
-		return nil
-	})
-	return noContent(), err
-}
-
-func (d *server) acceptEvent(r *request) (reply, error) {
-	return d.answerInvitation(r, persist.Accepted)
-}
-
-func (d *server) declineEvent(r *request) (reply, error) {
-	return d.answerInvitation(r, persist.Declined)
-}
-
-// answerInvitation records the response to an invitation. An attendee who was invited by mail address is linked to
-// the account from then on.
-func (d *server) answerInvitation(r *request, answer persist.Answer) (reply, error) {
-	e, err := d.loadEvent(r, false)
-	if err != nil {
-		return reply{}, err
-	}
-	_, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
-		m.Attendees = slices.Clone(m.Attendees)
-		for i, a := range m.Attendees {
-			byMail := a.Account.IsZero() && r.me.MailVerified && strings.EqualFold(a.Mail, r.me.Mail)
-			if a.Account == r.me.ID || byMail {
-				m.Attendees[i].Account, m.Attendees[i].Contact, m.Attendees[i].Answer = r.me.ID, persist.Contact{}, answer
-				return nil
-			}
-		}
-		return bridge.Errorf(bridge.NotFound, "you are not invited")
-	})
 	return noContent(), err
 }

@@ -2,13 +2,14 @@ package k3k
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/series"
 )
 
 // eventDoc is the REST resource of an event (PROTOCOL.md 4.4).
@@ -53,10 +54,17 @@ type mailProfile struct {
 	AvatarURL string `json:"avatar_url"`
 }
 
-// zonedTime is a time with its time zone.
+// inviteeProfile is the profile of an invitee who has an account.
+type inviteeProfile struct {
+	kindProfile
+	Role inviteeRole `json:"role"`
+}
+
+// zonedTime is a time with its time zone. Unlike a stamp, it has a fraction only if that is not zero, because W's
+// recurrence library rejects fractions.
 type zonedTime struct {
-	At   *stamp  `json:"datetime"`
-	Zone *string `json:"timezone"`
+	At   *time.Time `json:"datetime"`
+	Zone *string    `json:"timezone"`
 }
 
 // statuses maps the responses to an invitation to their wire names.
@@ -81,10 +89,7 @@ func (d *server) eventDoc(r *request, e persist.Entry, most int) (eventDoc, erro
 		Timeless: e.Timeless, Recurrence: e.Recurrence, Adhoc: e.Adhoc, Type: "single",
 		InviteStatus: statuses[e.Answer], Favorite: e.Favorite, CanEdit: e.Creator == r.me.ID,
 	}
-	switch {
-	case !e.Series.IsZero():
-		doc.Type = "exception"
-	case len(e.Recurrence) > 0:
+	if len(e.Recurrence) > 0 {
 		doc.Type = "recurring"
 	}
 	if !e.Timeless {
@@ -99,7 +104,7 @@ func momentOf(m persist.Moment) *zonedTime {
 	if zone == "" {
 		zone = "UTC"
 	}
-	return &zonedTime{stampOrNil(m.At), &zone}
+	return &zonedTime{new(m.At.UTC()), &zone}
 }
 
 func (d *server) invitees(ctx context.Context, attendees []persist.Attendee) ([]invitee, error) {
@@ -113,7 +118,7 @@ func (d *server) invitees(ctx context.Context, attendees []persist.Attendee) ([]
 			if err != nil {
 				return nil, err
 			}
-			i.Profile = kindProfile{p, "registered"}
+			i.Profile = inviteeProfile{kindProfile{p, "registered"}, inviteeRoleOf(a)}
 		}
 		all = append(all, i)
 	}
@@ -138,6 +143,8 @@ const (
 	longestDescription = 4096 // characters
 	longestPattern     = 1024
 	mostPatterns       = 4
+	firstYear          = 1000
+	lastYear           = 9000 // leaves room for the instances of a series, whose years must have four digits
 )
 
 // check validates the fields that are present.
@@ -191,18 +198,39 @@ func (f eventFields) applySchedule(m *persist.Meeting) error {
 	}
 	some := f.AllDay != nil || f.StartsAt != nil || f.EndsAt != nil || f.Recurrence != nil && len(*f.Recurrence) > 0
 	all := f.AllDay != nil && f.StartsAt != nil && f.EndsAt != nil
-	was := m.Timeless
-	m.Timeless, m.LastEnds = timeless, time.Time{}
+	was := *m
+	m.Timeless = timeless
 	switch {
 	case timeless && some:
 		return bridge.Errorf(bridge.BadRequest, "a time-independent event must not have times or a recurrence pattern")
 	case timeless:
-		m.AllDay, m.Starts, m.Ends, m.Recurrence = false, persist.Moment{}, persist.Moment{}, nil
+		m.AllDay, m.Starts, m.Ends, m.Recurrence, m.LastEnds = false, persist.Moment{}, persist.Moment{}, nil, time.Time{}
 		return nil
-	case was && !all:
+	case was.Timeless && !all:
 		return bridge.Errorf(bridge.BadRequest, "a scheduled event requires is_all_day, starts_at and ends_at")
 	}
-	return f.setTimes(m)
+	if err := f.setTimes(m); err != nil {
+		return err
+	}
+	return setLastEnd(m, was)
+}
+
+// setLastEnd validates a changed schedule and computes its end. An unchanged one is not validated, so that an event
+// that was stored with an invalid pattern can still be edited.
+func setLastEnd(m *persist.Meeting, was persist.Meeting) error {
+	if sameSchedule(was, *m) {
+		return nil
+	}
+	m.LastEnds = time.Time{}
+	if len(m.Recurrence) == 0 {
+		return nil
+	}
+	s, err := series.Parse(*m)
+	if err != nil {
+		return invalidEvent(err.Error())
+	}
+	m.LastEnds = s.LastEnd()
+	return nil
 }
 
 // setTimes sets the start, the end and the recurrence, as far as they are present.
@@ -226,38 +254,29 @@ func (f eventFields) setTimes(m *persist.Meeting) error {
 	if f.Recurrence != nil {
 		m.Recurrence = *f.Recurrence
 	}
-	bad := func(p string) bool { return !isRecurrenceRule(p) }
-	if m.Ends.At.Before(m.Starts.At) || slices.ContainsFunc(m.Recurrence, bad) {
-		return errEvent
+	if m.Ends.At.Before(m.Starts.At) {
+		return invalidEvent("ends_at is before starts_at")
 	}
 	return nil
 }
 
-// errEvent reports an invalid time, time zone or recurrence pattern.
-var errEvent = &restError{http.StatusUnprocessableEntity, "invalid_event", "invalid time, time zone or recurrence pattern"}
+// invalidEvent returns the error for an invalid time, time zone or recurrence pattern.
+func invalidEvent(why string) error {
+	return &restError{http.StatusUnprocessableEntity, "invalid_event", why}
+}
 
 // parse validates the time and converts it to its stored form.
 func (m zonedTime) parse() (persist.Moment, error) {
 	if m.At == nil || m.Zone == nil {
 		return persist.Moment{}, &restError{http.StatusBadRequest, invalidJSON, "a time requires both datetime and timezone"}
 	}
-	if _, err := time.LoadLocation(*m.Zone); err != nil {
-		return persist.Moment{}, errEvent
+	if _, err := series.Zone(*m.Zone); err != nil {
+		return persist.Moment{}, invalidEvent(err.Error())
 	}
-	return persist.Moment{At: time.Time(*m.At), Zone: *m.Zone}, nil
-}
-
-// isRecurrenceRule reports whether a pattern has the form of RFC 5545, 3.8.5.
-func isRecurrenceRule(pattern string) bool {
-	name, value, ok := strings.Cut(pattern, ":")
-	name, _, _ = strings.Cut(name, ";")
-	switch strings.ToUpper(name) {
-	case "RRULE":
-		return ok && strings.Contains(strings.ToUpper(value), "FREQ=")
-	case "RDATE", "EXDATE", "EXRULE":
-		return ok && value != ""
+	if year := m.At.UTC().Year(); year < firstYear || year > lastYear {
+		return persist.Moment{}, invalidEvent(fmt.Sprintf("the year %d is not between %d and %d", year, firstYear, lastYear))
 	}
-	return false
+	return persist.Moment{At: m.At.UTC().Truncate(time.Microsecond), Zone: *m.Zone}, nil
 }
 
 func (d *server) createEvent(r *request) (reply, error) {
@@ -305,17 +324,10 @@ func (d *server) loadEvent(r *request, mine bool) (persist.Entry, error) {
 		return e, err
 	case e.Creator == r.me.ID:
 		return e, nil
-	case mine || !e.Involved && !invitedByMail(e.Meeting, r.me):
+	case mine || !e.Involved && !slices.ContainsFunc(e.Attendees, attendeeOf(r.me)):
 		return e, errDenied
 	}
 	return e, nil
-}
-
-// invitedByMail reports whether the account's verified mail address is invited.
-func invitedByMail(m persist.Meeting, who persist.Account) bool {
-	return who.Mail != "" && who.MailVerified && slices.ContainsFunc(m.Attendees, func(a persist.Attendee) bool {
-		return a.Account.IsZero() && strings.EqualFold(a.Mail, who.Mail)
-	})
 }
 
 func (d *server) getEvent(r *request) (reply, error) {
@@ -346,11 +358,17 @@ func (d *server) changeEvent(r *request) (reply, error) {
 	if q.empty() {
 		return noContent(), nil
 	}
+	var was persist.Meeting
 	e.Meeting, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
+		was = *m
 		return q.apply(m, time.Now(), r.me.ID)
 	})
+	if err == nil && !sameSchedule(was, e.Meeting) {
+		err = d.pruneExceptions(r.ctx(), e.Meeting)
+	}
 	if err == nil {
 		err = d.updateRunningRoom(r, e.Room, q.roomFields)
+		d.notifyOfChange(r, was, e.Meeting)
 	}
 	if err != nil {
 		return reply{}, err
@@ -373,6 +391,7 @@ func (d *server) deleteEvent(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	defer d.notifyOfDeletion(r, e.Meeting) // after the room is closed, because it waits for the mail server
 	if _, err := d.env.Store.Rooms().Get(r.ctx(), e.Room.Spec.ID); bridge.CodeOf(err) == bridge.NotFound {
 		return noContent(), ignoreNotRunning(d.runAsModerator(r.ctx(), e.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
 	}

@@ -1,6 +1,7 @@
 package k3k
 
 import (
+	"context"
 	"net/http"
 	"time"
 
@@ -50,11 +51,7 @@ func (d *server) createInvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	_, n, err := d.env.Store.Invites().List(r.ctx(), room.Spec.ID, 0, 1)
-	if err == nil && n >= d.cfg.Limits.Invites {
-		err = bridge.Errorf(bridge.TooMany, "invite limit reached: the room has %d invites; use one of them (dialects.k3k.limits.invites)", n)
-	}
-	if err != nil {
+	if err := d.checkInviteLimit(r.ctx(), room.Spec.ID); err != nil {
 		return reply{}, err
 	}
 	now := time.Now()
@@ -67,6 +64,15 @@ func (d *server) createInvite(r *request) (reply, error) {
 	}
 	doc, err := d.inviteDoc(r, i)
 	return reply{body: doc}, err
+}
+
+// checkInviteLimit returns TooMany if the room has reached Limits.Invites.
+func (d *server) checkInviteLimit(ctx context.Context, room bridge.RoomID) error {
+	_, n, err := d.env.Store.Invites().List(ctx, room, 0, 1)
+	if err == nil && n >= d.cfg.Limits.Invites {
+		err = bridge.Errorf(bridge.TooMany, "invite limit reached: the room has %d invites; use one of them (dialects.k3k.limits.invites)", n)
+	}
+	return err
 }
 
 func (d *server) listInvites(r *request) (reply, error) {

@@ -149,8 +149,8 @@ func (d *server) loadRoom(r *request, guest bool) (persist.StoredRoom, error) {
 	if at.stored.Creator == r.me.ID {
 		return *at.stored, nil
 	}
-	may, err := d.mayStart(r.ctx(), r.me, *at.stored)
-	if err == nil && (!may || !guest) {
+	role, err := d.roleIn(r.ctx(), r.me, *at.stored)
+	if err == nil && (role == bridge.NoRole || !guest) {
 		err = errDenied
 	}
 	return *at.stored, err
@@ -337,11 +337,16 @@ func ignoreNotRunning(err error) error {
 
 func (d *server) deleteRoom(r *request) (reply, error) {
 	room, err := d.loadRoom(r, false)
-	if err == nil {
+	if err != nil {
+		return reply{}, err
+	}
+	event, err := d.env.Store.Meetings().OfRoom(r.ctx(), room.Spec.ID, r.me.ID)
+	if err == nil || bridge.CodeOf(err) == bridge.NotFound {
 		err = d.env.Store.Rooms().Delete(r.ctx(), room.Spec.ID)
 	}
 	if err == nil {
 		err = ignoreNotRunning(d.runAsModerator(r.ctx(), room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
+		d.notifyOfDeletion(r, event.Meeting)
 	}
 	return noContent(), err
 }

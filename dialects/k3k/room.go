@@ -211,33 +211,17 @@ func (d *server) start(r *request) (reply, error) {
 	}
 	p := ticketClaims{Room: at.id, User: r.me.User, Issued: r.at, Avatar: d.avatar(r.me.Mail), Groups: r.me.Groups, ByName: at.stored == nil}
 	if at.stored != nil {
-		may, err := d.mayStart(r.ctx(), r.me, *at.stored)
+		role, err := d.roleIn(r.ctx(), r.me, *at.stored)
 		if err != nil {
 			return reply{}, err
 		}
-		if !may {
+		if role == bridge.NoRole {
 			return reply{}, errDenied
 		}
 		p.Owner = at.stored.Creator == r.me.ID
-		role := bridge.Speaker
-		if p.Owner {
-			role = bridge.Moderator
-		}
 		p.Secret = string(at.stored.Spec.Secrets[role])
 	}
 	return d.issueIfAllowed(r, at, p, q)
-}
-
-// mayStart reports whether a user may join a room: its creator and the invitees of its event may.
-func (d *server) mayStart(ctx context.Context, who persist.Account, room persist.StoredRoom) (bool, error) {
-	if room.Creator == who.ID {
-		return true, nil
-	}
-	m, err := d.env.Store.Meetings().OfRoom(ctx, room.Spec.ID, who.ID)
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return false, nil
-	}
-	return m.Involved || invitedByMail(m.Meeting, who), err
 }
 
 // issueIfAllowed issues a ticket, unless the room would refuse the client or the ticket quota is used up.

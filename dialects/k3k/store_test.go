@@ -119,7 +119,9 @@ type meetings struct{ *memory }
 func (m meetings) Create(_ context.Context, e persist.Meeting) error {
 	return m.with(func() error {
 		m.events = append(m.events, e)
-		m.stored = append(m.stored, e.Room)
+		if e.Series.IsZero() {
+			m.stored = append(m.stored, e.Room)
+		}
 		return nil
 	})
 }
@@ -164,8 +166,21 @@ func (m meetings) OfRoom(_ context.Context, room bridge.RoomID, viewer persist.A
 	return m.find(viewer, func(e persist.Meeting) bool { return e.Room.Spec.ID == room })
 }
 
-func (m meetings) Exceptions(context.Context, persist.MeetingID) ([]persist.Meeting, error) {
-	return nil, nil
+func (m meetings) Exceptions(_ context.Context, series persist.MeetingID) (all []persist.Meeting, err error) {
+	err = m.with(func() error {
+		all = slices.DeleteFunc(slices.Clone(m.events), func(e persist.Meeting) bool { return e.Series != series })
+		return nil
+	})
+	slices.SortFunc(all, func(a, b persist.Meeting) int { return a.Occurrence.Compare(b.Occurrence) })
+	return all, err
+}
+
+// endsAfter reports whether a meeting or its last occurrence ends after t.
+func endsAfter(e persist.Meeting, t time.Time) bool {
+	if len(e.Recurrence) > 0 {
+		return e.LastEnds.IsZero() || e.LastEnds.After(t)
+	}
+	return e.Ends.At.After(t)
 }
 
 func (m meetings) List(_ context.Context, q persist.Query) (p persist.Page, err error) {
@@ -178,7 +193,7 @@ func (m meetings) List(_ context.Context, q persist.Query) (p persist.Page, err 
 				q.Favorites && !x.Favorite,
 				q.Adhoc != nil && *q.Adhoc != x.Adhoc,
 				q.Timeless != nil && *q.Timeless != x.Timeless,
-				!q.From.IsZero() && !x.Ends.At.After(q.From),
+				!q.From.IsZero() && !endsAfter(e, q.From),
 				!q.To.IsZero() && (x.Timeless || !x.Starts.At.Before(q.To)),
 				len(q.Answers) > 0 && !slices.Contains(q.Answers, x.Answer),
 				q.After != "" && x.ID.String() <= q.After:
@@ -224,7 +239,7 @@ func (m meetings) Delete(_ context.Context, id persist.MeetingID) error {
 		for i, e := range m.events {
 			if e.ID == id {
 				m.events = slices.Delete(m.events, i, i+1)
-				m.stored = slices.DeleteFunc(m.stored, func(r persist.StoredRoom) bool { return r.Spec.ID == e.Room.Spec.ID })
+				m.stored = slices.DeleteFunc(m.stored, func(r persist.StoredRoom) bool { return r.Spec.ID == e.Room.Spec.ID && e.Series.IsZero() })
 				return nil
 			}
 		}

@@ -8,7 +8,9 @@ func k3kCreate(p *person) {
 	k3kEnsureLogin(p, allAccounts...)
 	p.request("GET /v1/users/me", "Bearer "+invited, "")
 	p.capture("user", `"id":"([^"]+)"`)
-	p.request("POST /v1/events", me, `{"title":"`+liveText+`","description":"","is_time_independent":true,"waiting_room":false,"recurrence_pattern":[],"is_adhoc":false}`)
+	p.request("POST /v1/events", me, `{"title":"`+liveText+`","description":"","is_time_independent":false,"is_all_day":false,"waiting_room":false,`+
+		`"starts_at":{"datetime":"2099-01-05T09:00:00Z","timezone":"UTC"},"ends_at":{"datetime":"2099-01-05T10:00:00Z","timezone":"UTC"},`+
+		`"recurrence_pattern":["RRULE:FREQ=WEEKLY"],"is_adhoc":false}`)
 	p.capture("event", `^\{"id":"([^"]+)"`)
 	p.capture("room", `"room":\{"id":"([^"]+)"`)
 	p.request("POST /v1/events/$event/invites", me, `{"invitee":"$user"}`)
@@ -28,6 +30,7 @@ func k3kResources() []resource {
 			for _, name := range []string{"room", "event", "code", "user"} {
 				path = strings.ReplaceAll(path, "{"+name+"}", "$"+name)
 			}
+			path = strings.ReplaceAll(path, "{instance}", "20990112T090000Z")
 			path, query, _ := strings.Cut(path, "  ")
 			status := p.request(method+" /v1"+path+query, login, body)
 			return status/100 == 2 && p.learned(p.fill(tells))
@@ -66,6 +69,12 @@ func k3kResources() []resource {
 		ask("GET /events/{event}/invites", ownerAndInvited, "", "$user"),
 		ask("POST /events/{event}/invites", ownerOnly, `{"email":"x@example.org"}`, ""),
 		ask("DELETE /events/{event}/invites/{user}", ownerOnly, "", ""),
+		ask("DELETE /events/{event}/invites/email", ownerOnly, `{"email":"`+mallory+`@example.org"}`, ""),
+		ask("PATCH /events/{event}/invites/{user}", ownerOnly, `{"role":"moderator"}`, ""),
+		ask("GET /events/{event}/instances", ownerAndInvited, "", liveText),
+		ask("GET /events/{event}/instances/{instance}", ownerAndInvited, "", liveText),
+		ask("PATCH /events/{event}/instances/{instance}", ownerOnly, `{"status":"cancelled"}`, "cancelled"),
+		ask("GET /users/me/pending_invites", allAccounts, "", "total_pending_invites"),
 		ask("PATCH /events/{event}/invite", []string{invited}, "", ""),
 		ask("DELETE /events/{event}/invite", []string{invited}, "", ""),
 		ask("POST /rooms/{room}/start", ownerAndInvited, `{"breakout_room":null}`, "ticket"),

@@ -1,0 +1,210 @@
+package k3k
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/series"
+)
+
+// An exception is a stored change to one instance of a series. It is a meeting without a creator or attendees, so
+// that no calendar lists it by itself. These attributes mark its values that replace those of the series.
+const (
+	attrOwnTitle       = Name + "/own_title"
+	attrOwnDescription = Name + "/own_description"
+	attrOwnTimes       = Name + "/own_times"
+)
+
+// instanceIDFormat is the format of an instance's ID, which is its original start in UTC.
+const instanceIDFormat = "20060102T150405Z"
+
+func instanceID(start time.Time) string { return start.UTC().Format(instanceIDFormat) }
+
+// recurring is a series with its exceptions.
+type recurring struct {
+	persist.Meeting
+	schedule   *series.Series
+	exceptions []persist.Meeting // sorted by Occurrence
+}
+
+// scheduleOf returns the schedule of a stored event. An event with an invalid pattern has only its first date.
+func scheduleOf(m persist.Meeting) (*series.Series, error) {
+	s, err := series.Parse(m)
+	if err != nil {
+		m.Recurrence, m.Starts.Zone = nil, ""
+		return series.Parse(m)
+	}
+	return s, nil
+}
+
+// loadRecurring returns the series of an event, or NotFound if the event does not recur.
+func (d *server) loadRecurring(ctx context.Context, m persist.Meeting) (s recurring, err error) {
+	if len(m.Recurrence) == 0 {
+		return s, bridge.Errorf(bridge.NotFound, "the event does not recur")
+	}
+	s.Meeting = m
+	if s.schedule, err = scheduleOf(m); err != nil {
+		return s, err
+	}
+	s.exceptions, err = d.env.Store.Meetings().Exceptions(ctx, m.ID)
+	return s, err
+}
+
+// exception returns the exception of the instance with the given original start.
+func (s recurring) exception(start time.Time) (persist.Meeting, bool) {
+	i, ok := slices.BinarySearchFunc(s.exceptions, start, func(x persist.Meeting, t time.Time) int { return x.Occurrence.Compare(t) })
+	if !ok {
+		return persist.Meeting{}, false
+	}
+	return s.exceptions[i], true
+}
+
+// instance returns the instance with the given original start, with its exception applied.
+func (s recurring) instance(start time.Time) persist.Meeting {
+	x, _ := s.exception(start)
+	return s.instanceWith(start, x)
+}
+
+// instanceWith applies the exception x, which may be zero, to an instance.
+func (s recurring) instanceWith(start time.Time, x persist.Meeting) persist.Meeting {
+	m := s.Meeting
+	m.Series, m.Occurrence, m.Recurrence, m.LastEnds = s.ID, start, nil, time.Time{}
+	m.Starts.At, m.Ends.At = start, s.schedule.EndOf(start)
+	m.Cancelled, m.Attrs = x.Cancelled, x.Attrs
+	if x.Updated.After(m.Updated) {
+		m.Updated, m.UpdatedBy = x.Updated, x.UpdatedBy
+	}
+	if x.Attrs[attrOwnTitle] != "" {
+		m.Title = x.Title
+	}
+	if x.Attrs[attrOwnDescription] != "" {
+		m.About = x.About
+	}
+	if x.Attrs[attrOwnTimes] != "" {
+		m.AllDay, m.Starts, m.Ends = x.AllDay, x.Starts, x.Ends
+	}
+	return m
+}
+
+// applyToException changes the exception x of the instance with the original start x.Occurrence.
+func (s recurring) applyToException(x *persist.Meeting, f instanceFields, by persist.AccountID) error {
+	m := s.instanceWith(x.Occurrence, *x)
+	if err := (eventFields{AllDay: f.AllDay, StartsAt: f.StartsAt, EndsAt: f.EndsAt}).setTimes(&m); err != nil {
+		return err
+	}
+	x.AllDay, x.Starts, x.Ends, x.Updated, x.UpdatedBy = m.AllDay, m.Starts, m.Ends, time.Now(), by
+	own := map[string]string{}
+	maps.Copy(own, x.Attrs)
+	x.Attrs = own
+	if f.AllDay != nil || f.StartsAt != nil || f.EndsAt != nil {
+		own[attrOwnTimes] = "true"
+	}
+	if f.Title != nil {
+		x.Title, own[attrOwnTitle] = bridge.SingleLine(*f.Title), "true"
+	}
+	if f.Description != nil {
+		x.About, own[attrOwnDescription] = *f.Description, "true"
+	}
+	if f.Status != "" {
+		x.Cancelled = f.Status == instanceCancelled
+	}
+	return nil
+}
+
+// putException creates or changes the exception of an instance. It returns the series as it is afterwards.
+func (d *server) putException(ctx context.Context, s recurring, start time.Time, f instanceFields, by persist.AccountID) (recurring, error) {
+	meetings := d.env.Store.Meetings()
+	x, exists := s.exception(start)
+	if !exists {
+		if len(s.exceptions) >= d.cfg.Limits.Exceptions {
+			return s, bridge.Errorf(bridge.TooMany,
+				"exception limit reached: %d dates of the series are changed; start a new series (dialects.k3k.limits.exceptions)", len(s.exceptions))
+		}
+		x = persist.Meeting{
+			ID:   uuidV5("dragoman:instance/" + s.ID.String() + "_" + instanceID(start)),
+			Room: s.Room, Series: s.ID, Occurrence: start.UTC(), Created: time.Now(),
+		}
+		err := s.applyToException(&x, f, by)
+		if err == nil {
+			err = meetings.Create(ctx, x)
+		}
+		if exists = bridge.CodeOf(err) == bridge.Exists; err != nil && !exists { // Exists: a concurrent request was first
+			return s, err
+		}
+	}
+	if exists {
+		if _, err := meetings.Change(ctx, x.ID, func(x *persist.Meeting) error { return s.applyToException(x, f, by) }); err != nil {
+			return s, err
+		}
+	}
+	return d.storeLastEnd(ctx, s.Meeting, 1)
+}
+
+// storeLastEnd stores the end of a series' last instance, which an exception may have moved, and adds revisions to
+// its sequence number.
+func (d *server) storeLastEnd(ctx context.Context, m persist.Meeting, revisions int) (recurring, error) {
+	s, err := d.loadRecurring(ctx, m)
+	if err != nil {
+		return s, err
+	}
+	m.LastEnds = time.Time{}
+	end := series.LastEnd(m)
+	for _, x := range s.exceptions {
+		if moved := s.instance(x.Occurrence).Ends.At; !end.IsZero() && moved.After(end) {
+			end = moved
+		}
+	}
+	s.Meeting, err = d.env.Store.Meetings().Change(ctx, m.ID, func(stored *persist.Meeting) error {
+		if sameSchedule(*stored, m) {
+			stored.LastEnds = end
+		}
+		stored.Sequence += revisions
+		return nil
+	})
+	return s, err
+}
+
+// pruneExceptions deletes the exceptions of instances that a rescheduled event no longer has.
+func (d *server) pruneExceptions(ctx context.Context, m persist.Meeting) error {
+	exceptions, err := d.env.Store.Meetings().Exceptions(ctx, m.ID)
+	if err != nil || len(exceptions) == 0 {
+		return err
+	}
+	remains := map[int64]bool{}
+	if s, err := scheduleOf(m); err == nil && len(m.Recurrence) > 0 {
+		for start := range s.Starts() {
+			if start.After(exceptions[len(exceptions)-1].Occurrence) {
+				break
+			}
+			remains[start.Unix()] = true
+		}
+	}
+	for _, x := range exceptions {
+		if remains[x.Occurrence.Unix()] {
+			continue
+		}
+		if err := d.env.Store.Meetings().Delete(ctx, x.ID); err != nil && bridge.CodeOf(err) != bridge.NotFound {
+			return err
+		}
+	}
+	if len(m.Recurrence) > 0 {
+		_, err = d.storeLastEnd(ctx, m, 0)
+	}
+	return err
+}
+
+// sameSchedule reports whether two versions of an event have the same times and patterns.
+func sameSchedule(a, b persist.Meeting) bool {
+	same := func(a, b persist.Moment) bool { return a.At.Equal(b.At) && a.Zone == b.Zone }
+	return a.Timeless == b.Timeless && a.AllDay == b.AllDay && same(a.Starts, b.Starts) && same(a.Ends, b.Ends) &&
+		slices.Equal(a.Recurrence, b.Recurrence)
+}
+
+// overlaps reports whether a meeting ends after from and starts before to. A zero time is no bound.
+func overlaps(m persist.Meeting, from, to time.Time) bool {
+	return m.Ends.At.After(from) && (to.IsZero() || m.Starts.At.Before(to))
+}

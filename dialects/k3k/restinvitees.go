@@ -1,0 +1,351 @@
+package k3k
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/mail"
+	"slices"
+	"strings"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// inviteeRole is the role that an invitee has in the meeting (PROTOCOL.md 4.4).
+type inviteeRole string
+
+// Roles of invitees.
+const (
+	plainInvitee     inviteeRole = "user"
+	moderatorInvitee inviteeRole = "moderator"
+)
+
+// UnmarshalText accepts only the two known roles.
+func (r *inviteeRole) UnmarshalText(text []byte) error {
+	switch *r = inviteeRole(text); *r {
+	case plainInvitee, moderatorInvitee:
+		return nil
+	}
+	return errors.New("unknown role: expected user or moderator")
+}
+
+// stored returns the role as it is stored with an attendee.
+func (r inviteeRole) stored() bridge.Role {
+	if r == moderatorInvitee {
+		return bridge.Moderator
+	}
+	return bridge.NoRole
+}
+
+func inviteeRoleOf(a persist.Attendee) inviteeRole {
+	if a.Role == bridge.Moderator {
+		return moderatorInvitee
+	}
+	return plainInvitee
+}
+
+// attendeeOf returns a function that reports whether an attendee is the user, by account or by verified address.
+func attendeeOf(who persist.Account) func(persist.Attendee) bool {
+	return func(a persist.Attendee) bool {
+		if !a.Account.IsZero() {
+			return a.Account == who.ID
+		}
+		return who.MailVerified && who.Mail != "" && strings.EqualFold(a.Mail, who.Mail)
+	}
+}
+
+// roleIn returns the role with which a user joins a stored room. It returns NoRole unless the user is the room's
+// creator or an invitee of its event.
+func (d *server) roleIn(ctx context.Context, who persist.Account, room persist.StoredRoom) (bridge.Role, error) {
+	if room.Creator == who.ID {
+		return bridge.Moderator, nil
+	}
+	e, err := d.env.Store.Meetings().OfRoom(ctx, room.Spec.ID, who.ID)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return bridge.NoRole, nil
+	}
+	isUser := attendeeOf(who)
+	switch {
+	case err != nil:
+		return bridge.NoRole, err
+	case slices.ContainsFunc(e.Attendees, func(a persist.Attendee) bool { return isUser(a) && a.Role == bridge.Moderator }):
+		return bridge.Moderator, nil
+	case e.Involved || slices.ContainsFunc(e.Attendees, isUser):
+		return bridge.Speaker, nil
+	}
+	return bridge.NoRole, nil
+}
+
+func (d *server) listInvitees(r *request) (reply, error) {
+	e, err := d.loadEvent(r, false)
+	if err != nil {
+		return reply{}, err
+	}
+	all, err := d.invitees(r.ctx(), e.Attendees)
+	return reply{body: all}, err
+}
+
+// invite handles POST events/{id}/invites. The invitee is given as an account ID or a mail address.
+func (d *server) invite(r *request) (reply, error) {
+	q, err := decodeBody[struct {
+		Invitee *persist.AccountID `json:"invitee"`
+		Mail    *string            `json:"email"`
+		Role    inviteeRole        `json:"role"`
+	}](r)
+	if err == nil {
+		err = required((q.Invitee == nil) != (q.Mail == nil))
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	e, err := d.loadEvent(r, true)
+	if err != nil {
+		return reply{}, err
+	}
+	var who persist.Account
+	if q.Invitee != nil {
+		who, err = d.env.Store.Accounts().Get(r.ctx(), *q.Invitee)
+	} else {
+		who, err = d.accountByMail(r.ctx(), *q.Mail)
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	return d.addInvitee(r, e.ID, who, q.Role)
+}
+
+// errInvited ends the change of an event that has the invitee already.
+var errInvited = errors.New("already invited")
+
+// addInvitee stores an invitee and sends the invitation. An invitee without an account is removed again if the mail
+// is refused, because the mail is their only way to learn of the event.
+func (d *server) addInvitee(r *request, event persist.MeetingID, who persist.Account, role inviteeRole) (reply, error) {
+	added := newAttendee(who, role)
+	m, err := d.env.Store.Meetings().Change(r.ctx(), event, func(m *persist.Meeting) error {
+		if who.ID == m.Creator || slices.ContainsFunc(m.Attendees, attendeeOf(who)) {
+			return errInvited
+		}
+		m.Attendees = append(slices.Clone(m.Attendees), added)
+		m.Sequence++
+		return nil
+	})
+	if errors.Is(err, errInvited) {
+		return noContent(), nil
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	if err := d.sendNotice(r, notice{kind: invitationNotice, event: m, to: []persist.Attendee{added}}); err != nil && who.ID.IsZero() {
+		_, _, undo := d.removeInvitee(context.WithoutCancel(r.ctx()), event, who)
+		return reply{}, errors.Join(err, undo)
+	}
+	return reply{status: http.StatusCreated}, nil
+}
+
+func newAttendee(who persist.Account, role inviteeRole) persist.Attendee {
+	a := persist.Attendee{Account: who.ID, Role: role.stored()}
+	if who.ID.IsZero() {
+		a.Mail = who.Mail
+	}
+	return a
+}
+
+// maxMailAddress is the maximum length of a mail address, in bytes (RFC 5321, 4.5.3.1.3).
+const maxMailAddress = 254
+
+func isMailAddress(address string) bool {
+	a, err := mail.ParseAddress(address)
+	return err == nil && a.Address == address && len(address) <= maxMailAddress
+}
+
+// accountByMail returns the account with a verified mail address. If there is none, the result has only the address.
+func (d *server) accountByMail(ctx context.Context, address string) (persist.Account, error) {
+	if !isMailAddress(address) {
+		return persist.Account{}, &invalidField{"email", "invalid_email", "invalid mail address"}
+	}
+	a, err := d.env.Store.Accounts().ByMail(ctx, address)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return persist.Account{Profile: bridge.Profile{Mail: address, MailVerified: true}}, nil
+	}
+	return a, err
+}
+
+// loadInvitee returns the event and the account in the request's path. The user must be the event's creator.
+func (d *server) loadInvitee(r *request) (e persist.Entry, who persist.Account, err error) {
+	if e, err = d.loadEvent(r, true); err != nil {
+		return e, who, err
+	}
+	var id persist.AccountID
+	if id.UnmarshalText([]byte(r.PathValue("user"))) != nil || id.IsZero() {
+		return e, who, bridge.Errorf(bridge.NotFound, "there is no such user")
+	}
+	who, err = d.env.Store.Accounts().Get(r.ctx(), id)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return e, persist.Account{ID: id}, nil
+	}
+	return e, who, err
+}
+
+func errNotInvited() error { return bridge.Errorf(bridge.NotFound, "that user is not invited") }
+
+// uninvite handles DELETE events/{id}/invites/{user}.
+func (d *server) uninvite(r *request) (reply, error) {
+	e, who, err := d.loadInvitee(r)
+	if err != nil {
+		return reply{}, err
+	}
+	return noContent(), d.withdrawInvitation(r, e.ID, who)
+}
+
+// uninviteByMail handles DELETE events/{id}/invites/email.
+func (d *server) uninviteByMail(r *request) (reply, error) {
+	q, err := decodeBody[struct {
+		Mail *string `json:"email"`
+	}](r)
+	if err == nil {
+		err = required(q.Mail != nil)
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	e, err := d.loadEvent(r, true)
+	if err != nil {
+		return reply{}, err
+	}
+	who, err := d.accountByMail(r.ctx(), *q.Mail)
+	if err != nil {
+		return reply{}, err
+	}
+	return noContent(), d.withdrawInvitation(r, e.ID, who)
+}
+
+// withdrawInvitation removes an invitee, notifies them, and ends their moderator role in the running meeting.
+func (d *server) withdrawInvitation(r *request, event persist.MeetingID, who persist.Account) error {
+	m, removed, err := d.removeInvitee(r.ctx(), event, who)
+	if err != nil {
+		return err
+	}
+	d.notify(r, notice{kind: removalNotice, event: m, to: removed})
+	if slices.ContainsFunc(removed, func(a persist.Attendee) bool { return a.Role == bridge.Moderator }) {
+		return d.setRunningRole(r.ctx(), m.Room, who, bridge.Speaker)
+	}
+	return nil
+}
+
+// removeInvitee removes a user from the attendees of an event, and deactivates the link in their mails.
+func (d *server) removeInvitee(ctx context.Context, event persist.MeetingID, who persist.Account) (m persist.Meeting, removed []persist.Attendee, err error) {
+	isUser := attendeeOf(who)
+	m, err = d.env.Store.Meetings().Change(ctx, event, func(m *persist.Meeting) error {
+		removed = slices.DeleteFunc(slices.Clone(m.Attendees), func(a persist.Attendee) bool { return !isUser(a) })
+		if len(removed) == 0 {
+			return errNotInvited()
+		}
+		m.Attendees = slices.DeleteFunc(slices.Clone(m.Attendees), isUser)
+		m.Sequence++
+		return nil
+	})
+	if err != nil {
+		return m, nil, err
+	}
+	return m, removed, d.revokeMailedInvite(ctx, m, who)
+}
+
+// changeInvitee handles PATCH events/{id}/invites/{user}.
+func (d *server) changeInvitee(r *request) (reply, error) {
+	q, err := decodeBody[struct {
+		Role inviteeRole `json:"role"`
+	}](r)
+	if err == nil {
+		err = required(q.Role != "")
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	e, who, err := d.loadInvitee(r)
+	if err != nil {
+		return reply{}, err
+	}
+	err = d.changeAttendee(r.ctx(), e.ID, who, func(a *persist.Attendee) { a.Role = q.Role.stored() })
+	if err != nil {
+		return reply{}, err
+	}
+	role := bridge.Speaker
+	if q.Role == moderatorInvitee {
+		role = bridge.Moderator
+	}
+	return noContent(), d.setRunningRole(r.ctx(), e.Room, who, role)
+}
+
+// changeAttendee changes the attendees of an event that stand for a user.
+func (d *server) changeAttendee(ctx context.Context, event persist.MeetingID, who persist.Account, change func(*persist.Attendee)) error {
+	isUser := attendeeOf(who)
+	_, err := d.env.Store.Meetings().Change(ctx, event, func(m *persist.Meeting) error {
+		if !slices.ContainsFunc(m.Attendees, isUser) {
+			return errNotInvited()
+		}
+		m.Attendees = slices.Clone(m.Attendees)
+		for i, a := range m.Attendees {
+			if isUser(a) {
+				change(&m.Attendees[i])
+			}
+		}
+		return nil
+	})
+	return err
+}
+
+// setRunningRole grants or revokes the moderator role of a user who is in the meeting. The room's creator keeps it.
+func (d *server) setRunningRole(ctx context.Context, room persist.StoredRoom, who persist.Account, role bridge.Role) error {
+	if who.User == "" || who.ID == room.Creator {
+		return nil
+	}
+	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room.Spec.ID, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
+	if err != nil {
+		return ignoreNotRunning(err)
+	}
+	for _, p := range s.At.Participants {
+		if p.User == who.User && (p.Role == bridge.Moderator) != (role == bridge.Moderator) {
+			err = errors.Join(err, ignoreNotRunning(s.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
+		}
+	}
+	return errors.Join(err, ignoreNotRunning(s.Leave(ctx, bridge.ByWish)))
+}
+
+func (d *server) acceptEvent(r *request) (reply, error) {
+	return d.answerInvitation(r, persist.Accepted)
+}
+
+func (d *server) declineEvent(r *request) (reply, error) {
+	return d.answerInvitation(r, persist.Declined)
+}
+
+// answerInvitation records the response to an invitation. An attendee who was invited by mail address is linked to
+// the account from then on.
+func (d *server) answerInvitation(r *request, answer persist.Answer) (reply, error) {
+	e, err := d.loadEvent(r, false)
+	if err != nil {
+		return reply{}, err
+	}
+	return noContent(), d.changeAttendee(r.ctx(), e.ID, r.me, func(a *persist.Attendee) {
+		a.Account, a.Contact, a.Answer = r.me.ID, persist.Contact{}, answer
+	})
+}
+
+// pendingInvites handles GET users/me/pending_invites. It stops counting at Limits.Rooms.
+func (d *server) pendingInvites(r *request) (reply, error) {
+	q := persist.Query{Viewer: r.me.ID, Answers: []persist.Answer{persist.Unanswered}, Limit: 100}
+	if r.me.MailVerified {
+		q.Mail = r.me.Mail
+	}
+	var doc struct {
+		Total int `json:"total_pending_invites"`
+	}
+	for {
+		page, err := d.env.Store.Meetings().List(r.ctx(), q)
+		doc.Total += len(page.Entries)
+		if q.After = page.Next; err != nil || q.After == "" || doc.Total >= d.cfg.Limits.Rooms {
+			return reply{body: doc}, err
+		}
+	}
+}
