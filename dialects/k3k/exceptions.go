@@ -46,6 +46,11 @@ func (d *server) loadRecurring(ctx context.Context, m persist.Meeting) (s recurr
 	if len(m.Recurrence) == 0 {
 		return s, bridge.Errorf(bridge.NotFound, "the event does not recur")
 	}
+	return d.loadExceptions(ctx, m)
+}
+
+// loadExceptions returns an event with its schedule and its exceptions.
+func (d *server) loadExceptions(ctx context.Context, m persist.Meeting) (s recurring, err error) {
 	s.Meeting = m
 	if s.schedule, err = scheduleOf(m); err != nil {
 		return s, err

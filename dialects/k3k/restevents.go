@@ -136,6 +136,8 @@ type eventFields struct {
 	EndsAt      *zonedTime `json:"ends_at"`
 	Recurrence  *[]string  `json:"recurrence_pattern"`
 	Adhoc       *bool      `json:"is_adhoc"`
+
+	checked *persist.Meeting // the result of an earlier apply, whose series need not be expanded again; may be nil
 }
 
 // Bounds of events (PROTOCOL.md 4.4).
@@ -212,13 +214,17 @@ func (f eventFields) applySchedule(m *persist.Meeting) error {
 	if err := f.setTimes(m); err != nil {
 		return err
 	}
-	return setLastEnd(m, was)
+	return f.setLastEnd(m, was)
 }
 
 // setLastEnd validates a changed schedule and computes its end. An unchanged one is not validated, so that an event
 // that was stored with an invalid pattern can still be edited.
-func setLastEnd(m *persist.Meeting, was persist.Meeting) error {
+func (f eventFields) setLastEnd(m *persist.Meeting, was persist.Meeting) error {
 	if sameSchedule(was, *m) {
+		return nil
+	}
+	if f.checked != nil && sameSchedule(*f.checked, *m) {
+		m.LastEnds = f.checked.LastEnds
 		return nil
 	}
 	m.LastEnds = time.Time{}
@@ -358,6 +364,11 @@ func (d *server) changeEvent(r *request) (reply, error) {
 	if q.empty() {
 		return noContent(), nil
 	}
+	draft := e.Meeting // expanding a series takes time, so it is done before the store is locked
+	if err := q.apply(&draft, time.Now(), r.me.ID); err != nil {
+		return reply{}, err
+	}
+	q.checked = &draft
 	var was persist.Meeting
 	e.Meeting, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
 		was = *m

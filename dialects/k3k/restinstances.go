@@ -80,7 +80,8 @@ func (d *server) exceptionDocs(r *request, q persist.Query, m persist.Meeting, e
 	if len(m.Recurrence) == 0 || q.Favorites { // W would show a renamed instance as another favorite
 		return nil, nil
 	}
-	s, err := d.loadRecurring(r.ctx(), m)
+	m.Recurrence = nil // only the duration is needed, so the patterns are not expanded
+	s, err := d.loadExceptions(r.ctx(), m)
 	if err != nil {
 		return nil, err
 	}

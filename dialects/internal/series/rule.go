@@ -94,8 +94,8 @@ func checkOptions(o *rrule.ROption) error {
 	switch {
 	case o.Freq > rrule.HOURLY:
 		return errors.New("a meeting can recur at most hourly")
-	case o.Freq == rrule.HOURLY && len(o.Byhour)+len(o.Bysetpos) > 0:
-		return errors.New("BYHOUR and BYSETPOS are not supported with FREQ=HOURLY: use FREQ=DAILY")
+	case o.Freq == rrule.HOURLY && len(o.Byhour)+len(o.Byminute)+len(o.Bysecond)+len(o.Bysetpos) > 0:
+		return errors.New("BYHOUR, BYMINUTE, BYSECOND and BYSETPOS are not supported with FREQ=HOURLY: use FREQ=DAILY")
 	case o.Interval > maxInterval:
 		return fmt.Errorf("INTERVAL must be at most %d", maxInterval)
 	case len(o.Bysetpos) > maxPositions:
