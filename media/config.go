@@ -39,6 +39,9 @@ type Config struct {
 
 	// Log is the engine's logger; nil discards the log.
 	Log *slog.Logger `mapstructure:"-"`
+	// OnHandshakeFailure is called when a client's DTLS handshake has failed, before its peer reports the failure.
+	// It must neither block nor call the engine. It may be nil.
+	OnHandshakeFailure func(room bridge.RoomID, owner bridge.ParticipantID, reason string) `mapstructure:"-"`
 }
 
 // TURN configures the built-in TURN server (RFC 8656), for clients that can reach neither the UDP nor the TCP

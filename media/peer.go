@@ -1,6 +1,7 @@
 package media
 
 import (
+	"errors"
 	"log/slog"
 	"net/netip"
 	"sync"
@@ -189,6 +190,9 @@ func (p *peer) setState(s bridge.PeerState) {
 	p.log.Info("peer connection state changed", "state", stateNames[s])
 	if err := p.transport.Err(); err != nil {
 		p.log.Info("peer connection failed", "error", err)
+		if report := p.e.cfg.OnHandshakeFailure; report != nil && errors.Is(err, transport.ErrHandshake) {
+			report(p.cfg.Room, p.cfg.Owner, err.Error())
+		}
 	}
 	p.events.enqueue(bridge.PeerChanged{Peer: p.cfg.ID, State: s})
 }

@@ -14,6 +14,7 @@ import (
 func startMedia(_ context.Context, s *Server) error {
 	cfg := s.cfg.Media
 	cfg.Log = s.log.With("part", "media")
+	cfg.OnHandshakeFailure = s.taps.MediaFailed
 	return withPortAdvice(openMedia(s, cfg), "media.udp") // the error names the socket that failed
 }
 

@@ -21,11 +21,26 @@ func (h *Hub) Failed(dialect string, remote netip.Addr, name string, room bridge
 		f.Remote = remote.String()
 	}
 	if !room.Internal() {
-		f.Room = short(string(room))
+		f.Room = fmt.Sprintf("%.*s", bridge.MaxRoomID, room)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.failures = slices.Insert(h.failures[:min(len(h.failures), keptFailures-1)], 0, f)
+}
+
+// MediaFailed adds a participant's failed peer connection to the list of failures.
+func (h *Hub) MediaFailed(room bridge.RoomID, id bridge.ParticipantID, reason string) {
+	h.mu.Lock()
+	c := h.participants[id.String()]
+	h.mu.Unlock()
+	if c == nil { // the client is reconnecting, or its room is internal
+		h.Failed("", netip.Addr{}, "", room, reason)
+		return
+	}
+	c.mu.Lock()
+	name := c.last.name
+	c.mu.Unlock()
+	h.Failed(c.dialect, c.remote, name, room, reason)
 }
 
 // Failures returns the latest failures, the newest first.

@@ -1,11 +1,14 @@
 package transport
 
 import (
+	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/pion/dtls/v3"
+	"github.com/pion/dtls/v3/pkg/protocol/alert"
 
 	"dragoman/media/srtp"
 )
@@ -17,7 +20,7 @@ const dtlsRetry = 200 * time.Millisecond
 func (t *Transport) handshake(a *association, r Remote) error {
 	conn, err := a.handshake(t.ctx, func(over net.PacketConn) (*dtls.Conn, error) { return t.dial(over, r) })
 	if err != nil {
-		return fmt.Errorf("DTLS handshake: %w", err)
+		return handshakeError(err)
 	}
 	send, receive, err := deriveSRTP(conn, r.DTLSClient)
 	if err != nil {
@@ -31,6 +34,18 @@ func (t *Transport) handshake(a *association, r Remote) error {
 	close(t.secured)
 	a.suspend(!r.DTLSClient)
 	return nil
+}
+
+// ErrHandshake is wrapped by the error of a failed DTLS handshake.
+var ErrHandshake = errors.New("DTLS handshake failed")
+
+// handshakeError wraps an error of Pion's handshake, and explains a version mismatch. Pion exports neither its own
+// error for that nor the type of a received alert, so only the text identifies them.
+func handshakeError(err error) error {
+	if text := err.Error(); strings.Contains(text, "unsupported protocol version") || strings.Contains(text, alert.ProtocolVersion.String()) {
+		return fmt.Errorf("%w: the client does not use DTLS 1.2, and DTLS 1.0 is not supported; update its WebRTC library", ErrHandshake)
+	}
+	return fmt.Errorf("%w: %w", ErrHandshake, err)
 }
 
 // dial creates the local DTLS client or server.
