@@ -70,7 +70,7 @@ func (p *peer) addSlots() {
 		}
 		if l.mid == "" {
 			l.mid = p.freeMid(p.cfg.Mark, i)
-			l.restrict()
+			l.restrict(p.codecs.Preferred())
 		}
 		p.slots = append(p.slots, slot{mid: l.mid, line: l})
 	}
@@ -125,13 +125,14 @@ func (p *peer) addSenders() error {
 	return nil
 }
 
-// restrict limits a new send-only line to the codec of its publication, if that is known.
-func (l *line) restrict() {
+// restrict limits a new send-only line to the codec of its publication, if that is known. The preferred formats
+// stay, because the publisher may switch to them.
+func (l *line) restrict(preferred codec.Set) {
 	if l.receive != nil || l.send.pub == nil {
 		return
 	}
 	for _, n := range l.send.pub.tracks[trackOf(l.kind)].Formats() {
-		l.formats |= codec.Named([]string{codec.Formats[n].Name})
+		l.formats |= codec.Named([]string{codec.Formats[n].Name}) | preferred
 	}
 }
 

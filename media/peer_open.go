@@ -6,6 +6,7 @@ import (
 	"github.com/pion/ice/v4"
 
 	"dragoman/bridge"
+	"dragoman/media/forward"
 	"dragoman/media/internal/codec"
 	"dragoman/media/internal/transport"
 )
@@ -19,11 +20,15 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 		events: newMailbox(cfg.Notify), onClose: onClose, done: make(chan struct{}),
 		codecs: codec.NewCatalog(cfg.Codecs), session: session{id: rand.Uint64() >> 1},
 	}
+	p.codecs.Prefer(cfg.Preferred)
 	fc := flowConfig{
 		timebase: e.timebase, owner: p, ssrc: rand.Uint32(), events: p.events, demand: &e.demand,
 		client: true, peerID: cfg.ID, detectMute: cfg.DetectMute,
 	}
-	if cfg.Placeholder {
+	switch {
+	case cfg.Placeholder && cfg.NoCameraIcon:
+		fc.placeholder = forward.NoCamera()
+	case cfg.Placeholder:
 		fc.placeholder = e.blank
 	}
 	p.flow.init(fc)

@@ -10,6 +10,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/media"
 	"dragoman/media/mediatest"
+	"dragoman/media/forward"
 	"dragoman/media/synth"
 )
 
@@ -164,6 +165,19 @@ func TestPlaceholder(t *testing.T) {
 	clean(t, "video", v)
 	if v.Foreign == foreign {
 		t.Error("no placeholder behind a closed gate")
+	}
+}
+
+func TestPlaceholderIcon(t *testing.T) {
+	ctx, e := testContext(t), newEngine(t)
+	s := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{Placeholder: true, NoCameraIcon: true})
+	c := newPeer(t, newClient(t, synth.Config{FewCodecs: true}))
+	must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{Stream: "tile"}))
+	serverOffers(ctx, t, s, c)
+	awaitForeign(ctx, t, c, "tile")
+	v, icon := c.Stats()["tile/video"], len(forward.NoCamera())
+	if size := v.Bytes / v.Packets; size < icon || size > icon+40 { // with headers
+		t.Errorf("packets have %d bytes, and the icon has %d", size, icon)
 	}
 }
 

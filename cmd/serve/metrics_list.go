@@ -82,7 +82,7 @@ func mediaMetrics() []metric[media.Stats] {
 		newMetric(counter, "media_lost_packets_total", "RTP packets from clients that were lost and not recovered.", func(s m) uint64 { return s.Lost }),
 		newMetric(counter, "media_repaired_packets_total", "RTP packets from clients that were recovered after a NACK.", func(s m) uint64 { return s.Repaired }),
 		newMetric(counter, "media_key_frame_requests_total", "Key frame requests sent to publishers.", func(s m) uint64 { return s.KeyFrameRequests }),
-		newMetric(counter, "media_placeholders_total", "Black placeholder key frames sent to subscribers before video was available.", func(s m) uint64 { return s.Placeholders }),
+		newMetric(counter, "media_placeholders_total", "Placeholder key frames sent to subscribers before video was available.", func(s m) uint64 { return s.Placeholders }),
 	}
 }
 

@@ -238,6 +238,9 @@ func (p *Peer) receive(t *webrtc.TrackRemote, r *webrtc.RTPReceiver) {
 		if packet.Unmarshal(append([]byte(nil), buf[:n]...)) != nil {
 			continue
 		}
+		if t.Kind() == webrtc.RTPCodecTypeVideo { // a placeholder may precede video in another codec
+			_, in.stats.Codec, _ = strings.Cut(t.Codec().MimeType, "/")
+		}
 		in.unwrap(packet)
 		in.Push(packet, p.came.timeOf(packet.SSRC, packet.SequenceNumber))
 		p.update(func() {

@@ -37,10 +37,11 @@ func SetOf(codecs []sdp.Codec) (s Set) {
 // Catalog tracks the payload types and header extension IDs of one connection. With BUNDLE, each has the same
 // meaning in all m-lines for the life of the connection (RFC 8843, 9.1), whichever side assigned it.
 type Catalog struct {
-	allowed  Set
-	declined Set  // formats that the client omitted from an answer, and so cannot decode
-	noRTX    bool // the client does not support RTX
-	noRED    bool
+	allowed   Set
+	preferred Set  // formats that come first
+	declined  Set  // formats that the client omitted from an answer, and so cannot decode
+	noRTX     bool // the client does not support RTX
+	noRED     bool
 
 	formats [len(Formats)]naming
 	red     number
@@ -67,6 +68,32 @@ type number struct {
 // NewCatalog returns a catalog limited to the named codecs. An empty list allows all.
 func NewCatalog(names []string) *Catalog {
 	return &Catalog{allowed: Named(names), ids: map[string]uint16{}}
+}
+
+// Prefer puts the named codecs first. It also allows each of them, unless no codec of its kind is allowed.
+func (c *Catalog) Prefer(names []string) {
+	if len(names) == 0 {
+		return
+	}
+	for _, kind := range []string{"audio", "video"} {
+		if all := ofKind(kind); c.allowed&all != 0 {
+			c.preferred |= Named(names) & all
+		}
+	}
+	c.allowed |= c.preferred
+}
+
+// Preferred returns the formats that Prefer has put first.
+func (c *Catalog) Preferred() Set { return c.preferred }
+
+// ofKind returns all audio or all video formats.
+func ofKind(kind string) (s Set) {
+	for i := range Formats {
+		if Formats[i].Kind.String() == kind {
+			s |= 1 << i
+		}
+	}
+	return s
 }
 
 // Answer returns the supported codecs and extensions of an offered m-line, with the client's numbers. If it
@@ -98,7 +125,7 @@ func (c *Catalog) Answer(theirs sdp.Media, sends bool) ([]sdp.Codec, map[string]
 			ids[uri] = id
 		}
 	}
-	return arrange(all, sends), ids
+	return c.arrange(all, sends), ids
 }
 
 // Offer returns the codecs and extensions to offer on an m-line, limited to only unless that is 0. A format is
@@ -128,16 +155,12 @@ func (c *Catalog) Offer(kind string, only Set, sends bool) ([]sdp.Codec, map[str
 			repairs = append(repairs, sdp.Codec{Type: c.red.n, Name: "red", Rate: f.Rate, Channels: f.channels, Params: pt + "/" + pt})
 		}
 	}
-	return arrange(append(all, repairs...), sends), c.offerExtensions(kind)
+	return c.arrange(append(all, repairs...), sends), c.offerExtensions(kind)
 }
 
 // offered returns the formats of a kind, applying each restriction only if it leaves at least one.
-func (c *Catalog) offered(kind string, only Set) (set Set) {
-	for i := range Formats {
-		if Formats[i].Kind.String() == kind {
-			set |= c.allowed & (1 << i)
-		}
-	}
+func (c *Catalog) offered(kind string, only Set) Set {
+	set := c.allowed & ofKind(kind)
 	for _, limit := range []Set{only, ^c.declined} {
 		if set&limit != 0 {
 			set &= limit
@@ -265,19 +288,24 @@ func (c *Catalog) Declined(offer, answer sdp.Media) {
 // For incoming audio RED comes first: a retransmission over a long path is too late, and Chromium sends RED only
 // if it precedes Opus. Browsers never offer audio NACK, but Chromium uses it in both directions if the remote SDP
 // lists it. Other clients ignore it.
-func arrange(all []sdp.Codec, sends bool) []sdp.Codec {
-	rank := func(c sdp.Codec) int {
-		if i := slices.IndexFunc(Formats[:], func(f Format) bool { return strings.EqualFold(f.Name, c.Name) }); i >= 0 {
-			return i
-		}
-		if sends && strings.EqualFold(c.Name, "red") {
-			return -1
-		}
-		return len(Formats)
-	}
-	slices.SortStableFunc(all, func(a, b sdp.Codec) int { return rank(a) - rank(b) })
-	if i := slices.IndexFunc(all, func(c sdp.Codec) bool { return rank(c) == Opus }); i >= 0 {
+func (c *Catalog) arrange(all []sdp.Codec, sends bool) []sdp.Codec {
+	slices.SortStableFunc(all, func(a, b sdp.Codec) int { return c.rank(a, sends) - c.rank(b, sends) })
+	if i := slices.IndexFunc(all, func(t sdp.Codec) bool { return strings.EqualFold(t.Name, Formats[Opus].Name) }); i >= 0 {
 		all[i].Feedback = append(all[i].Feedback, "nack")
 	}
 	return all
+}
+
+// rank returns a codec's position in an m-line; the lowest comes first. The order of Formats also decides between
+// the profiles of a codec, so that a publisher sends the one that most subscribers can decode.
+func (c *Catalog) rank(t sdp.Codec, sends bool) int {
+	switch i, ok := Index(t); {
+	case ok && i != Opus && c.preferred.has(i): // Opus stays behind RED
+		return i - len(Formats) - 1
+	case ok:
+		return i
+	case sends && strings.EqualFold(t.Name, "red"):
+		return -1
+	}
+	return len(Formats)
 }

@@ -65,6 +65,38 @@ func TestAnswer(t *testing.T) {
 	}
 }
 
+func TestPreferredCodecs(t *testing.T) {
+	audio := []string{"109 opus/48000/2", "63 red/48000/2 109/109", "8 PCMA/8000"}
+	video := []string{
+		"96 VP8/90000", "98 H264/90000 profile-level-id=640c1f;packetization-mode=1",
+		"100 H264/90000 profile-level-id=42e01f;packetization-mode=1", "102 VP9/90000",
+	}
+	for _, tt := range []struct {
+		name, kind                 string
+		codecs, allowed, preferred []string
+		want                       string
+	}{
+		{"video", "video", video, nil, []string{"opus", "VP9"}, "102 VP9, 96 VP8, 100 H264, 98 H264"},
+		{"added to the allowed codecs", "video", video, []string{"VP8"}, []string{"H264"}, "100 H264, 98 H264, 96 VP8"},
+		{"a client without the codec", "video", video[:1], []string{"VP8"}, []string{"H264"}, "96 VP8"},
+		{"audio", "audio", audio, []string{"opus"}, []string{"PCMA"}, "8 PCMA, 63 red 109/109, 109 opus"},
+		{"RED stays before Opus", "audio", audio, nil, []string{"opus"}, "63 red 109/109, 109 opus, 8 PCMA"},
+		{"no new kind", "audio", audio, []string{"VP8"}, []string{"PCMA"}, ""},
+		{"unknown", "video", video, []string{"VP8"}, []string{"H266"}, "96 VP8"},
+	} {
+		c := NewCatalog(tt.allowed)
+		c.Prefer(tt.preferred)
+		if got := list(c.Answer(media(t, tt.kind, tt.codecs), true)); got != tt.want {
+			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
+		}
+	}
+	c := NewCatalog([]string{"opus"})
+	c.Prefer([]string{"PCMU"})
+	if got, want := list(c.Offer("audio", 0, true)), "0 PCMU, 63 red 111/111, 111 opus"; got != want {
+		t.Errorf("offer: %q, want %q", got, want)
+	}
+}
+
 // An answer has no feedback type or header extension that was not offered, except audio NACK.
 func TestAnswerAddsNothing(t *testing.T) {
 	c := NewCatalog(nil)
