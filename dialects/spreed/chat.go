@@ -221,8 +221,8 @@ func noteTo(id, text string) wire.Chat {
 
 // onSaid forwards a chat message to the client (PROTOCOL.md 14.11).
 func (m *meeting) onSaid(e bridge.Said) error {
-	if e.From == m.self.ID || e.Group != "" {
-		return nil // own messages were already echoed; Spreed has no group chat
+	if e.From == m.self.ID || e.Group != "" || e.Attrs[attrNotice] != "" {
+		return nil // own messages were already echoed; Spreed has no group chat, and needs no notice
 	}
 	var msg wire.Message
 	extra, spreed := e.Attrs[attrChat]

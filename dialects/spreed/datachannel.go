@@ -65,13 +65,18 @@ func (k *calls) onPeerMessage(ctx context.Context, e bridge.PeerMessage) error {
 		k.s().c.Refused()
 		return nil
 	}
+	return k.handleDocument(ctx, l, d, e.Data)
+}
+
+// handleDocument handles a decoded document of a data channel. raw is the document as received.
+func (k *calls) handleDocument(ctx context.Context, l *peerConn, d wire.ChannelDocument, raw []byte) error {
 	switch d.Type {
 	case wire.TypeChat:
 		if d.Chat == nil {
 			return nil
 		}
 		k.s().counts.unicastChats.Add(1)
-		return k.m.handlePrivateChat(ctx, l.remote, wire.Chat{To: l.remote.id, Type: wire.TypeChat, Chat: d.Chat}, e.Data)
+		return k.m.handlePrivateChat(ctx, l.remote, wire.Chat{To: l.remote.id, Type: wire.TypeChat, Chat: d.Chat}, raw)
 	case wire.TypeScreenshare:
 		if !k.m.self.Can.Has(bridge.PublishScreen) {
 			return nil
@@ -79,14 +84,18 @@ func (k *calls) onPeerMessage(ctx context.Context, e bridge.PeerMessage) error {
 		if d.Screenshare != nil && d.Screenshare.ID != "" {
 			k.m.screens.onShareStarted(ctx, d.Screenshare.ID)
 		}
-	case wire.TypeTalking, wire.TypePresentation, wire.TypeYouTubeVideo:
+	case wire.TypePresentation, wire.TypeYouTubeVideo:
+		if l.remote.virtual() {
+			return k.notePresentation(ctx, l, d)
+		}
+	case wire.TypeTalking:
 	default:
 		return nil
 	}
 	if l.remote.virtual() {
 		return nil
 	}
-	return k.forward(ctx, l.remote, e.Data)
+	return k.forward(ctx, l.remote, raw)
 }
 
 // forward sends a document to the data channel of another Spreed client. The protocol has no error

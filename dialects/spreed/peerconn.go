@@ -29,6 +29,8 @@ type peerConn struct {
 	stream              bridge.PublicationID // sent to the client; zero if there is none yet
 	offer               string               // the client's offer, in stateRinging
 	serverOffered       bool                 // the server made the offer
+	roomCodec           bool                 // the client sends in a codec of the room that is not the default
+	noticed             *presentation        // the presentation about which the member got a private notice; may be nil
 	origin              string               // session id in the client's SDP; unchanged when it renegotiates
 	conference          string
 	early               []bridge.Candidate // received in stateRinging
@@ -57,12 +59,15 @@ type calls struct {
 	rung       bool
 	flow       *dialects.DataFlow
 	idle       func() // cancels the timer of watchIdle
+
+	screenCodec     string // the video codec of the client's last offer; see selectCodecs
+	slides, youTube presentation
 }
 
 func newCalls(m *meeting) calls {
 	return calls{
 		m: m, conns: map[bridge.ParticipantID]*peerConn{}, tried: map[bridge.ParticipantID]int{},
-		up: newUpload(m), idle: func() {}, flow: new(dialects.DataFlow),
+		up: newUpload(m), idle: func() {}, flow: new(dialects.DataFlow), screenCodec: defaultVideo,
 	}
 }
 
@@ -127,7 +132,7 @@ func (k *calls) close(ctx context.Context) {
 // createPeer creates the peer of l and selects the streams that it sends and receives.
 func (k *calls) createPeer(ctx context.Context, l *peerConn) error {
 	o := bridge.PeerOptions{
-		Codecs: []string{"opus", "VP8"}, Placeholder: true, DetectMute: true, MaxBitrate: k.m.room.MaxBitrate,
+		Codecs: k.selectCodecs(l), Placeholder: true, NoCameraIcon: true, DetectMute: true, MaxBitrate: k.m.room.MaxBitrate,
 	}
 	if l.state == stateOffered {
 		o.Channels = []string{wire.Channel}

@@ -143,7 +143,7 @@ func (v *screens) handleOffer(ctx context.Context, x *member, d wire.Description
 	v.remove(v.find(x, d.ID))
 	ctx, cancel := context.WithTimeout(ctx, negotiationTime)
 	defer cancel()
-	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{Codecs: []string{"VP8"}})
+	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{Codecs: []string{defaultVideo}})
 	if err != nil {
 		return v.m.s.reportFailure(err)
 	}
@@ -271,7 +271,7 @@ func (v *screens) startPull(ctx context.Context, p *screenPull) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, negotiationTime)
 	defer cancel()
-	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{Codecs: []string{"VP8"}, Channels: []string{wire.Channel}})
+	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{Codecs: []string{v.m.calls.screenCodec}, Channels: []string{wire.Channel}})
 	if err != nil {
 		_ = v.m.s.reportFailure(err)
 		return

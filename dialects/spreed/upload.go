@@ -45,7 +45,7 @@ func (u *upload) prepare(ctx context.Context, l *peerConn) {
 	}
 	others := 0
 	for _, o := range u.m.calls.order {
-		if o.receiving && o != u.source {
+		if o.receiving && o != u.source && (o.roomCodec || !l.roomCodec) {
 			others++
 		}
 	}
@@ -65,7 +65,8 @@ func (u *upload) makeSpare(l *peerConn) {
 	l.spare, l.receiving = id, true
 }
 
-// chooseSource selects the source connection. It prefers a connected one, then the current one, then the oldest.
+// chooseSource selects the source connection. It prefers a connected one, then one with the room's codec, then the
+// current one, then the oldest.
 func (u *upload) chooseSource(ctx context.Context) {
 	if !u.allowed() {
 		u.source = nil
@@ -73,8 +74,7 @@ func (u *upload) chooseSource(ctx context.Context) {
 	}
 	var best *peerConn
 	for _, l := range u.m.calls.order {
-		better := best == nil || l.connected && !best.connected || l == u.source && l.connected == best.connected
-		if l.receiving && better {
+		if l.receiving && (best == nil || u.isBetterSource(l, best)) {
 			best = l
 		}
 	}
@@ -86,6 +86,17 @@ func (u *upload) chooseSource(ctx context.Context) {
 		u.markTracksOff(ctx)
 		u.redialForSource()
 	}
+}
+
+// isBetterSource reports whether l is a better source than an older connection.
+func (u *upload) isBetterSource(l, older *peerConn) bool {
+	switch {
+	case l.connected != older.connected:
+		return l.connected
+	case l.roomCodec != older.roomCodec:
+		return l.roomCodec
+	}
+	return l == u.source
 }
 
 // setSource makes l the source of the upload.

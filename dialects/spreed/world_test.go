@@ -264,6 +264,8 @@ func (w *world) fire(_ context.Context, s dialecttest.Act) (any, error) {
 		for range 200 {
 			p.Fire(bridge.PeerMessage{Label: "default", Text: true, Data: doc})
 		}
+	case "icon":
+		return p.Config.Placeholder && p.Config.NoCameraIcon, nil
 	case "count":
 		return len(p.Messages()), nil
 	case "track":

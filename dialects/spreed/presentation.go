@@ -1,0 +1,55 @@
+package spreed
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/dialects/spreed/wire"
+)
+
+// attrNotice marks a chat message that is meant only for other dialects.
+const attrNotice = "spreed/notice"
+
+// presentation is a presentation or a YouTube video that the client shows. Only Spreed clients can display one, so
+// other dialects get a notice (PROTOCOL.md 14.11).
+type presentation struct {
+	noticed time.Time // when the last public notice was sent; zero if nothing is shown
+}
+
+// notePresentation handles a Presentation or YouTubeVideo document for a member of another dialect. The client
+// sends each document on all its calls, and repeats the current state on a new call.
+func (k *calls) notePresentation(ctx context.Context, l *peerConn, d wire.ChannelDocument) error {
+	p, payload, text := &k.slides, d.Presentation, "[presentation] I am showing a document that only Spreed clients can display."
+	if d.Type == wire.TypeYouTubeVideo {
+		p, payload, text = &k.youTube, d.YouTubeVideo, "[presentation] I am playing a YouTube video that only Spreed clients can display."
+	}
+	var action struct{ Type string }
+	_ = json.Unmarshal(payload, &action) // an invalid payload is ignored like an unknown action
+	switch action.Type {
+	case "Hide":
+		*p = presentation{}
+	case "Select", "Play": // not Show, which every viewer repeats
+		if say, ok := p.notice(l, text); ok && k.s().cfg.Notes {
+			return k.s().ignoreRefusal(k.m.session.Do(ctx, say))
+		}
+	}
+	return nil
+}
+
+// notice returns the chat message that notifies the member of a call, or false if it needs none. A message goes to
+// the whole room, unless the member is a late joiner that can display a private one.
+func (p *presentation) notice(l *peerConn, text string) (bridge.Say, bool) {
+	say := bridge.Say{ID: bridge.NewMessageID(), Text: text, Attrs: map[string]string{attrNotice: "1"}}
+	switch {
+	case p.noticed.IsZero():
+	case l.remote.joined <= p.noticed.UnixNano() || l.noticed == p:
+		return say, false
+	case l.remote.Shows.Has(bridge.ShowsPrivateChat):
+		say.To, l.noticed = l.remote.ID, p
+		return say, true
+	}
+	p.noticed = time.Now()
+	return say, true
+}
