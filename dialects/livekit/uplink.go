@@ -125,7 +125,7 @@ func (u *uplink) announce(q *livekit.AddTrackRequest) (*track, error) {
 		Stream: cmp.Or(q.GetStream(), [...]string{"camera", "screen"}[src]), AudioFeatures: knownFeatures(q.GetAudioFeatures()), MimeType: "audio/opus",
 	}
 	if is == bridge.Video {
-		x.info.MimeType = "video/VP8"
+		x.info.MimeType = "video/" + u.t.videoCodec()
 	}
 	x.info.Codecs = []*livekit.SimulcastCodecInfo{{MimeType: x.info.MimeType, Cid: q.GetCid(), Layers: q.GetLayers()}}
 	u.tracks = append(u.tracks, x)

@@ -3,6 +3,7 @@ package livekit
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/livekit/protocol/livekit"
@@ -105,8 +106,9 @@ func (x *track) qualityUpdate(n int) *livekit.SubscribedQualityUpdate {
 	for q, rid := range ridsByQuality {
 		all = append(all, &livekit.SubscribedQuality{Quality: livekit.VideoQuality(q), Enabled: n == len(x.rids) || slices.Contains(x.rids[:n], rid)})
 	}
+	codec := strings.ToLower(strings.TrimPrefix(x.info.GetMimeType(), "video/"))
 	return &livekit.SubscribedQualityUpdate{
-		TrackSid: x.info.Sid, SubscribedQualities: all, SubscribedCodecs: []*livekit.SubscribedCodec{{Codec: "vp8", Qualities: all}},
+		TrackSid: x.info.Sid, SubscribedQualities: all, SubscribedCodecs: []*livekit.SubscribedCodec{{Codec: codec, Qualities: all}},
 	}
 }
 

@@ -95,3 +95,20 @@ func TestStreamState(t *testing.T) {
 		}
 	})
 }
+
+// TestRoomCodec checks that a client is asked to publish in the room's video codec.
+func TestRoomCodec(t *testing.T) {
+	inBubble(t, func(w *world) {
+		w.guest("Gil", func(r *bridge.JoinRequest) {
+			r.Create = &bridge.Spec{Attrs: map[string]string{bridge.AttrCodecs: "PCMA,H264"}}
+		})
+		ann := w.join("ann")
+		if got := lastReceived(ann, (*livekit.SignalResponse).GetJoin).GetEnabledPublishCodecs(); len(got) != 2 || got[1].GetMime() != "video/H264" {
+			t.Errorf("enabled_publish_codecs is %v, want H264 as the only video codec", got)
+		}
+		ann.do(addTrack("v", livekit.TrackSource_CAMERA))
+		if got := lastReceived(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetMimeType(); got != "video/H264" {
+			t.Errorf("the track is %q, want video/H264", got)
+		}
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"dragoman/bridge"
 )
@@ -51,8 +52,18 @@ func (c conference) created() object {
 	return object{"class": sfu, "backend": c.backend, "audio_codec": c.audio, "video_codec": c.video, "bitrate": c.bitrate}
 }
 
-// codecs returns the only codecs that publishers may negotiate.
+// codecs returns the only codecs that NkMEDIA publishers may negotiate.
 func (c conference) codecs() []string { return []string{codecNames[c.audio], codecNames[c.video]} }
+
+// attrs returns the room attributes of the conference. All dialects prefer Opus and VP8 anyway, so only other
+// codecs are listed for them.
+func (c conference) attrs() map[string]string {
+	attrs := map[string]string{attrBackend: c.backend, attrAudio: c.audio, attrVideo: c.video}
+	if other := slices.DeleteFunc(c.codecs(), func(name string) bool { return name == "opus" || name == "VP8" }); len(other) > 0 {
+		attrs[bridge.AttrCodecs] = strings.Join(other, ",")
+	}
+	return attrs
+}
 
 // confOptions returns the fields that configure a conference. In session/create their names have a prefix.
 func confOptions(prefix string) []field {
@@ -132,7 +143,7 @@ func (s *connHandler) createRoom(ctx context.Context, room bridge.RoomID, v valu
 	}
 	err := s.d.env.Host.Create(ctx, bridge.Spec{
 		ID: room, NeverJoined: idle, EmptyTimeout: idle, Maker: maker, Users: !s.d.cfg.Room.Open && !s.d.env.Dev,
-		Attrs:    map[string]string{attrBackend: c.backend, attrAudio: c.audio, attrVideo: c.video},
+		Attrs:    c.attrs(),
 		Settings: bridge.Settings{MaxBitrate: c.bitrate, KeepChat: s.d.cfg.Room.KeepLog},
 	})
 	s.d.rooms.Renew()
