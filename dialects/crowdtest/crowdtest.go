@@ -49,7 +49,7 @@ func Run(b *testing.B, open func(tb testing.TB) Clients) {
 			c.fill(b, n)
 			size := heap() - before
 			b.Run("join", func(b *testing.B) {
-				done := measureCPU(b)
+				done := MeasureCPU(b)
 				for b.Loop() {
 					c.join(b)
 					c.wait(len(c.all) - 1)
@@ -58,7 +58,7 @@ func Run(b *testing.B, open func(tb testing.TB) Clients) {
 				b.ReportMetric(size/(1<<20), "MB")
 			})
 			b.Run("change", func(b *testing.B) {
-				done := measureCPU(b)
+				done := MeasureCPU(b)
 				for i := 0; b.Loop(); i++ {
 					if err := c.all[0].write([]byte(c.Change(i))); err != nil {
 						b.Fatal(err)
@@ -183,9 +183,9 @@ func heap() float64 {
 	return float64(m.HeapAlloc + m.StackInuse)
 }
 
-// measureCPU returns a function that reports the CPU time per operation. Unlike wall time, that is stable on a
+// MeasureCPU returns a function that reports the CPU time per operation. Unlike wall time, that is stable on a
 // busy host.
-func measureCPU(b *testing.B) func() {
+func MeasureCPU(b *testing.B) func() {
 	begin := cpuTime()
 	return func() { b.ReportMetric(float64((cpuTime()-begin).Microseconds())/1000/float64(b.N), "cpu-ms/op") }
 }

@@ -30,9 +30,7 @@ func (p *rosterEntry) isReader() bool {
 }
 
 // inUse reports whether any participant does more than read.
-func (r *roster) inUse() bool {
-	return slices.ContainsFunc(r.people, func(p *rosterEntry) bool { return p.known && !p.isReader() })
-}
+func (r *roster) inUse() bool { return r.active > 0 }
 
 // joinAsReader returns the membership through which the client uses the message log, and joins if necessary.
 // Instead of joining, it returns nil for a controller and for an empty room.

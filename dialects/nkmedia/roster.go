@@ -77,6 +77,7 @@ type rosterEntry struct {
 	attrs   map[string]string
 	pubs    []stream
 	known   bool // false for a hidden participant, of which only the streams are known
+	active  bool // known, and not only a reader; counted in roster.active
 	settled bool // the client is up to date; see watch.dropIfSettled
 }
 
@@ -97,7 +98,10 @@ func (p *rosterEntry) namePending() bool {
 }
 
 // roster lists the participants of a room, sorted by ID. It is built from a snapshot and updated by events.
-type roster struct{ people []*rosterEntry }
+type roster struct {
+	people []*rosterEntry
+	active int // number of participants that do more than read
+}
 
 func newRoster(at bridge.Snapshot) *roster {
 	r := &roster{people: make([]*rosterEntry, 0, len(at.Participants))}
@@ -110,7 +114,21 @@ func newRoster(at bridge.Snapshot) *roster {
 	for _, pub := range at.Publications {
 		r.getOrAdd(pub.Owner).put(pub)
 	}
+	for _, p := range r.people {
+		r.recount(p)
+	}
 	return r
+}
+
+// recount updates the number of active participants after p has changed. Every watching client needs that number
+// for every event, so a scan of the roster would make an event's cost quadratic in the size of the room.
+func (r *roster) recount(p *rosterEntry) {
+	if p.active {
+		r.active--
+	}
+	if p.active = p.known && !p.isReader(); p.active {
+		r.active++
+	}
 }
 
 // byJoinTime returns the participants in the order of joining.
@@ -177,7 +195,8 @@ func (r *roster) apply(e bridge.Event) *rosterEntry {
 		p.set(e.P)
 	case bridge.Left:
 		p.known, p.pubs, p.attrs = false, nil, nil
-		r.people = slices.DeleteFunc(r.people, func(o *rosterEntry) bool { return o == p })
+		i, _ := r.index(id)
+		r.people = slices.Delete(r.people, i, i+1)
 	case bridge.Published:
 		p.put(e.Pub)
 	case bridge.PublicationChanged:
@@ -185,6 +204,7 @@ func (r *roster) apply(e bridge.Event) *rosterEntry {
 	case bridge.Unpublished:
 		p.pubs = slices.DeleteFunc(p.pubs, func(o stream) bool { return o.id == e.Pub.ID })
 	}
+	r.recount(p)
 	return p
 }
 
