@@ -60,8 +60,13 @@ func (c *caller) invitations(m persist.Meeting, before []persist.Attendee) []per
 	for _, a := range m.Attendees {
 		stays[strings.ToLower(a.Mail)] = true
 	}
-	off := slices.DeleteFunc(slices.Clone(before), func(a persist.Attendee) bool { return stays[strings.ToLower(a.Mail)] })
-	return append(c.buildMails(m, m.Attendees, n), c.buildMails(m, off, notice{method: ical.Cancel, subjectPrefix: "Cancelled", uninvited: true})...)
+	mails := c.buildMails(m, m.Attendees, n)
+	for _, a := range before {
+		if !stays[strings.ToLower(a.Mail)] { // one calendar object each, so that it names no other removed attendee
+			mails = append(mails, c.buildMails(m, []persist.Attendee{a}, notice{method: ical.Cancel, subjectPrefix: "Cancelled", uninvited: true})...)
+		}
+	}
+	return mails
 }
 
 // cancellations returns the mails that cancel a meeting.

@@ -193,3 +193,32 @@ func TestInvitations(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestRemovedAttendeesDoNotSeeEachOther checks that the cancellation for a removed attendee has no other
+// attendee's address.
+func TestRemovedAttendeesDoNotSeeEachOther(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		addresses := []string{"mia@example.org", "tom@example.org", "zoe@example.org"}
+		m := meetingWith()
+		for _, address := range addresses {
+			m.Attendees = append(m.Attendees, attendee("Guest", address, rose.RoleUser))
+		}
+		var made rose.ScheduleMeetingResult
+		w.call(t, "alice", "asnScheduleMeeting", m, &made)
+		w.mail.take()
+		update := &rose.UpdateMeetingArgument{ConferenceID: made.Meeting.ConferenceID, Notify: true, Attendees: m.Attendees[:1]}
+		w.call(t, "alice", "asnUpdateMeeting", update, new(rose.UpdateMeetingResult))
+		mails := w.mail.take()
+		if len(mails) != len(addresses) {
+			t.Fatalf("got %d mails, want %d", len(mails), len(addresses))
+		}
+		for _, sent := range mails {
+			text := sent.Text + strings.ReplaceAll(sent.Calendar, "\r\n ", "")
+			for _, address := range addresses {
+				if got := strings.Contains(text, address); got != (address == sent.To.Mail) {
+					t.Errorf("the %s for %s names %s: %t", sent.Method, sent.To.Mail, address, got)
+				}
+			}
+		}
+	})
+}
