@@ -144,7 +144,7 @@ type Room struct {
 	Name string
 	bridge.Settings
 	// Password that every participant needs; it grants the speaker role. It can be combined with
-	// secrets.moderator. asn clients cannot send a room password and are refused; a LiveKit token replaces it.
+	// secrets.moderator. A LiveKit token replaces it.
 	// Empty: only secrets applies.
 	Password bridge.Secret
 	// Passwords, one per role. Every participant needs a password only if both speaker and listener are set. With

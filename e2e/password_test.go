@@ -35,9 +35,6 @@ func TestRoomPassword(t *testing.T) {
 					t.Errorf("%s joins %s with %q: got %v, want a refusal", d.Name, room, password, err)
 				}
 			}
-			if d.Name == "asn" { // the protocol has no room password
-				continue
-			}
 			admitted++
 			if err := joinWithPassword(t, n, d, room, "sesame"); err != nil {
 				t.Errorf("%s joins %s: %v", d.Name, room, err)

@@ -3,6 +3,7 @@ package asn
 import (
 	"context"
 	"encoding/hex"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,6 +47,17 @@ func (d *server) findConference(ctx context.Context, id bridge.RoomID) (c confer
 	return c, nil
 }
 
+// info returns the room's current rules. They are empty if the room is neither running nor stored.
+func (c conference) info() bridge.Info {
+	switch {
+	case c.live != nil:
+		return *c.live
+	case c.stored != nil:
+		return c.stored.Spec.Info()
+	}
+	return bridge.Info{}
+}
+
 // hasEnded reports whether the meeting was cancelled, or its end time has passed and its room is not running
 // (PROTOCOL.md 8.3).
 func (c conference) hasEnded(now time.Time) bool {
@@ -63,46 +75,6 @@ func endHasPassed(m persist.Meeting, now time.Time) bool {
 	}
 	return !m.Ends.At.After(now)
 }
-
-// admission describes how a caller joins a conference.
-type admission struct {
-	room      bridge.RoomID
-	create    *bridge.Spec // creates the room if it is not running
-	moderator bool
-	secret    bridge.Secret // the room's moderator password
-}
-
-// admit decides whether and how a caller may join. claims is nil without a token (PROTOCOL.md 3501).
-func (d *server) admit(ctx context.Context, id bridge.RoomID, claims *Claims) (w admission, err error) {
-	c, err := d.findConference(ctx, id)
-	if err != nil {
-		return w, err
-	}
-	w = admission{room: id, secret: d.moderatorSecret(id)}
-	switch {
-	case c.hasEnded(time.Now()):
-		return w, fail(rose.ConferenceEnded, "the conference was cancelled or has ended")
-	case c.stored != nil:
-		spec := d.withDefaults(c.stored.Spec)
-		w.create = &spec
-		if s := spec.Secrets[bridge.Moderator]; s != "" {
-			w.secret = s
-		}
-	case c.live == nil && (claims == nil || !d.cfg.Adhoc || c.isBoundToken(claims)):
-		return w, fail(rose.ConferenceNotFound, "there is no such conference")
-	case c.live == nil:
-		spec := d.withDefaults(bridge.Spec{})
-		spec.Secrets = map[bridge.Role]bridge.Secret{bridge.Moderator: w.secret}
-		w.create, w.moderator = &spec, true
-	}
-	if claims != nil {
-		w.moderator = w.moderator || claims.Conference == id || c.moderates(claims.account())
-	}
-	return w, nil
-}
-
-// isBoundToken reports whether a token is bound to a conference. Such a token cannot create a conference.
-func (conference) isBoundToken(claims *Claims) bool { return claims.Conference != "" }
 
 // withDefaults fills the unset fields of a spec from Config.Room.
 func (d *server) withDefaults(s bridge.Spec) bridge.Spec {
@@ -129,21 +101,31 @@ func organizes(m persist.Meeting, a account) bool {
 	return !m.Creator.IsZero() && m.Creator == a.id() || sameMail(m.Organizer.Mail, a.Mail)
 }
 
-// moderates reports whether the account is the organizer or an attendee with the moderator role.
+// moderates reports whether the account is the organizer, an attendee with the moderator role, or the owner of a
+// stored room without a meeting.
 func (c conference) moderates(a account) bool {
-	return c.meeting != nil && moderates(c.meeting.Meeting, a)
+	if c.meeting != nil {
+		return moderates(c.meeting.Meeting, a)
+	}
+	return c.stored != nil && !c.stored.Creator.IsZero() && c.stored.Creator == a.id()
 }
 
 func moderates(m persist.Meeting, a account) bool {
 	if organizes(m, a) {
 		return true
 	}
-	for _, x := range m.Attendees {
-		if x.Role == bridge.Moderator && (!x.Account.IsZero() && x.Account == a.id() || sameMail(x.Mail, a.Mail)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.Attendees, func(x persist.Attendee) bool { return x.Role == bridge.Moderator && isAttendee(x, a) })
+}
+
+// isAttendee reports whether an attendee is the account, by its ID or its trusted mail address.
+func isAttendee(x persist.Attendee, a account) bool {
+	return !x.Account.IsZero() && x.Account == a.id() || sameMail(x.Mail, a.Mail)
+}
+
+// invites reports whether the account needs neither an invitation code nor the password, as in k3k.
+func (c conference) invites(a account) bool {
+	return a.known() && (c.moderates(a) ||
+		c.meeting != nil && slices.ContainsFunc(c.meeting.Attendees, func(x persist.Attendee) bool { return isAttendee(x, a) }))
 }
 
 func sameMail(a, b string) bool { return a != "" && strings.EqualFold(a, b) }

@@ -22,7 +22,7 @@ const maxMemberships = 32
 // join handles asnJoinConference.
 func (c *caller) join(ctx context.Context, a *rose.JoinConferenceArgument) (outcome, error) {
 	a.Contact = sanitizeContact(a.Contact)
-	room, claims, err := c.checkJoin(ctx, a)
+	room, who, err := c.checkJoin(ctx, a)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -33,7 +33,7 @@ func (c *caller) join(ctx context.Context, a *rose.JoinConferenceArgument) (outc
 		}
 		return outcome{value: t.joinResult(ctx)}, nil
 	}
-	w, err := c.d.admit(ctx, room, claims)
+	w, err := c.d.admit(ctx, room, who)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -46,45 +46,31 @@ func (c *caller) join(ctx context.Context, a *rose.JoinConferenceArgument) (outc
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
 		return outcome{}, err
 	}
-	t, err := c.createMembership(ctx, a, claims, w)
+	t, err := c.createMembership(ctx, a, who.account, w)
 	if err != nil {
 		return outcome{}, err
 	}
 	return outcome{value: t.joinResult(ctx)}, nil
 }
 
-// checkJoin runs the checks that do not need to look up the conference.
-func (c *caller) checkJoin(ctx context.Context, a *rose.JoinConferenceArgument) (room bridge.RoomID, claims *Claims, err error) {
+// checkJoin validates the conference ID and the display name, and verifies the caller's identity.
+func (c *caller) checkJoin(ctx context.Context, a *rose.JoinConferenceArgument) (room bridge.RoomID, who joiner, err error) {
 	room, err = bridge.Normalize(a.ConferenceID)
 	if err != nil {
-		return "", nil, err
+		return "", who, err
 	}
 	if strings.TrimSpace(a.Contact.DisplayName) == "" {
-		return "", nil, fail(rose.DisplayNameMissing, "the display name is empty")
+		return "", who, fail(rose.DisplayNameMissing, "the display name is empty")
 	}
 	if _, err := c.d.env.Gate.Admit(ctx, bridge.Credentials{Dialect: Name, Remote: c.handler.c.Remote, Room: room}); err != nil {
-		return "", nil, err
+		return "", who, err
 	}
-	if a.Token == nil {
-		if c.account.known() && a.SessionToken == nil {
-			_, err = c.d.verifyAccount(ctx, c.account)
-		}
-		return room, nil, err
-	}
-	got, err := readToken(c.d.env.IDs, *a.Token)
-	if err == nil && got.Conference != "" && got.Conference != room {
-		err = fail(rose.TokenInvalid, "the token is for another conference")
-	}
-	if err != nil {
-		c.reportInvalidToken()
-		return "", nil, err
-	}
-	got, err = c.d.verifyClaims(ctx, got)
-	return room, &got, err
+	who, err = c.identifyJoiner(ctx, room, a)
+	return room, who, err
 }
 
 // createMembership joins the room as a new party.
-func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArgument, claims *Claims, w admission) (_ *membership, err error) {
+func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArgument, who account, w admission) (_ *membership, err error) {
 	s := c.handler
 	self := rose.ConferenceParty{
 		Contact: a.Contact, Capabilities: withoutDuplicates(a.Capabilities), Properties: clientProperties(a.Properties), Media: []rose.PublishedMedia{},
@@ -106,15 +92,8 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 		return nil, fail(rose.TooLarge, "contact, capabilities and properties are too large")
 	}
 	req := bridge.JoinRequest{
-		Room: w.room, Create: w.create, Name: truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
-		Shows: shows, Attrs: map[string]string{attrParty: text}, AtMost: bridge.Speaker,
-	}
-	if w.moderator {
-		req.AtMost, req.Secret = bridge.Moderator, w.secret
-	}
-	who := c.account
-	if claims != nil {
-		who = claims.account()
+		Name: truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
+		Shows: shows, Attrs: map[string]string{attrParty: text},
 	}
 	if who.known() {
 		req.User, req.Kind = who.User, bridge.Person
@@ -122,7 +101,7 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 	if !a.Publisher {
 		req.Without = publishing
 	}
-	session, err := c.joinRoom(ctx, req)
+	session, err := c.joinRoom(ctx, req, w)
 	if err != nil {
 		return nil, err
 	}
@@ -137,26 +116,6 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 		t.restorable = t.me.defaultPermissions() // the party may become a publisher later, if its role allows it
 	}
 	return t, t.startPublishing(ctx, a)
-}
-
-// joinRoom joins the room. It fails if the party is placed in the waiting room, because the protocol has no
-// waiting room and a call needs an immediate response.
-func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	session, err := c.handler.c.Join(ctx, req)
-	if bridge.CodeOf(err) == bridge.WrongSecret && req.Secret != "" {
-		req.Secret = "" // a room created by another dialect has different passwords
-		session, err = c.handler.c.Join(ctx, req)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if session.At.Waiting {
-		if err := c.handler.c.Leave(ctx, session, bridge.ByWish); err != nil {
-			return nil, err
-		}
-		return nil, fail(rose.Forbidden, "cannot join: the conference has a waiting room, which this client does not support")
-	}
-	return session, nil
 }
 
 // startPublishing applies the join's media settings and opens the uplink. If that fails, the party leaves the

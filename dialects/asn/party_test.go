@@ -21,7 +21,8 @@ type testClient struct {
 	n   int64
 }
 
-func (w *world) joinClient(name string, token *bridge.Secret) *testClient {
+// connect returns a client that has not joined yet.
+func (w *world) connect() *testClient {
 	w.T.Helper()
 	m := &testClient{t: w.T, ws: w.dial(), got: make(chan *rose.Message, 1000)}
 	go func() {
@@ -36,32 +37,55 @@ func (w *world) joinClient(name string, token *bridge.Secret) *testClient {
 			}
 		}
 	}()
+	return m
+}
+
+func (w *world) joinClient(name string, token *bridge.Secret) *testClient {
+	w.T.Helper()
+	m := w.connect()
 	a := joinArgument(name)
 	a.Token = token
 	m.call(rose.OpJoinConference, a, &m.me)
 	return m
 }
 
-// call invokes an operation and waits for its result. It discards other messages.
+// call invokes an operation that must succeed.
 func (m *testClient) call(op int64, argument, into rose.Value) {
+	m.t.Helper()
+	if n := m.try(op, argument, into); n != 0 {
+		m.t.Fatalf("operation %d: error %d", op, n)
+	}
+}
+
+// try invokes an operation and returns the error number, or 0 on success.
+func (m *testClient) try(op int64, argument, into rose.Value) rose.ConferenceError {
 	m.t.Helper()
 	o, _ := rose.Lookup(op, "")
 	m.n++
-	if err := m.ws.WriteMessage(websocket.TextMessage, rose.JSON.Encode(o.Call(m.n, argument))); err != nil {
+	return m.send(o.Call(m.n, argument), into)
+}
+
+// send sends an invoke and waits for its response. It discards other messages.
+func (m *testClient) send(call *rose.Message, into rose.Value) rose.ConferenceError {
+	m.t.Helper()
+	if err := m.ws.WriteMessage(websocket.TextMessage, rose.JSON.Encode(call)); err != nil {
 		m.t.Fatal(err)
 	}
 	for x := range m.got {
 		switch {
-		case x.Result != nil && x.Result.InvokeID == m.n:
+		case x.Result != nil && x.Result.InvokeID == call.Invoke.InvokeID:
 			if err := x.Result.Result.Result.Into(into); err != nil {
 				m.t.Fatal(err)
 			}
-			return
-		case x.Error != nil || x.Reject != nil:
-			m.t.Fatalf("%s: %s", o.Name, rose.JSON.Encode(x))
+			return 0
+		case x.Error != nil:
+			return rose.ConferenceError(x.Error.ErrorValue)
+		case x.Reject != nil:
+			m.t.Fatalf("%s", rose.JSON.Encode(x))
 		}
 	}
-	m.t.Fatalf("%s: the connection is closed", o.Name)
+	m.t.Fatal("the connection is closed")
+	return 0
 }
 
 // countEvents consumes the received messages and counts the events of one operation.

@@ -159,7 +159,8 @@ func checkTyped(text json.RawMessage) error {
 }
 
 func newWorld(t testing.TB) *world {
-	w := &world{Stage: dialecttest.NewStage(dialecttest.New(t, dialecttest.Options{Check: checkServerMessage})), mail: &mailbox{}, d: asn.New()}
+	options := dialecttest.Options{Check: checkServerMessage, Rooms: bridge.LocalConfig{Invite: checkInvitationCode}}
+	w := &world{Stage: dialecttest.NewStage(dialecttest.New(t, options)), mail: &mailbox{}, d: asn.New()}
 	var err error
 	w.db, err = store.Open(t.Context(), store.Config{
 		URL: "sqlite:" + filepath.Join(t.TempDir(), "store.db"), Key: dialecttest.Key,

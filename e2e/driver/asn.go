@@ -13,7 +13,7 @@ import (
 )
 
 // asnDialect describes asn. Its clients publish everything on one peer connection and have separate subscriptions
-// for a party's camera and screen (dialects/asn/PROTOCOL.md 11). It has no chat, lock or password. A token creates
+// for a party's camera and screen (dialects/asn/PROTOCOL.md 11). It has no chat or lock. A token creates
 // the conference and makes its holder a moderator, so the driver requests one only if joining as a guest finds no
 // conference.
 func asnDialect() Dialect {
@@ -42,14 +42,14 @@ func newAsn(o Options) Driver {
 }
 
 // Join joins as a guest, or creates the conference with a token of the user's account if it does not exist.
-func (a *asn) Join(ctx context.Context, room string, _ bridge.Role) error {
+func (a *asn) Join(ctx context.Context, room string, role bridge.Role) error {
 	cfg := client.Config{
 		URL: a.url("ws", "/ws"), Dialer: a.dialer(), Peers: a.peer,
 	}
 	if a.o.Habit == "ber" {
 		cfg.Encoding = rose.BER
 	}
-	t := client.Ticket{Conference: room, Name: a.o.Name}
+	t := client.Ticket{Conference: room, Name: a.o.Name, Password: bridge.Secret(a.o.Secrets[role])}
 	c, err := client.Join(ctx, cfg, t)
 	if r, ok := errors.AsType[*client.Refusal](err); ok && r.Number == int64(rose.ConferenceNotFound) {
 		if t.Token, err = client.Token(ctx, a.httpClient(), a.url("http", ""), a.o.Name, "of "+a.o.Name, ""); err == nil {

@@ -66,6 +66,9 @@ func asnEnter(p *person) {
 
 // asnJoin joins or, with a session token, takes over the token's party.
 func asnJoin(p *person, more string) {
+	if p.secret != "" {
+		more += `,"u8sPassword":"` + p.secret + `"`
+	}
 	p.send(`{"invoke":{"invokeID":1,"operationID":3501,"argument":{"u8sConferenceID":"$room","contact":{"u8sDisplayName":"$name"},` +
 		`"bPublisher":$publisher,` + asnCapabilities + more + `}}}`)
 }

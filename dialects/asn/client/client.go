@@ -86,6 +86,7 @@ type Ticket struct {
 	Session      bridge.Secret // session token of the party to take over, if any
 	Capabilities []int64       // nil: audio, video and screen
 	Properties   []rose.StringPair
+	Password     bridge.Secret // the room's password or invitation code, if it requires one
 }
 
 // Token requests a token for a user account from the instance at the http:// or https:// URL base.
@@ -166,6 +167,9 @@ func (c *Client) join(ctx context.Context, t Ticket) error {
 	}
 	if t.Token != "" {
 		a.Token = &t.Token
+	}
+	if t.Password != "" {
+		a.Password = &t.Password
 	}
 	if t.Session != "" {
 		a.SessionToken = &t.Session

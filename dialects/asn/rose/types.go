@@ -761,6 +761,8 @@ type JoinConferenceArgument struct {
 	Media      []MediaSetting
 	Image      *ConferenceImage
 	Properties []StringPair
+	// the room's password or PIN, an invitation code, or the code, a space and the password
+	Password *bridge.Secret
 }
 
 func (*JoinConferenceArgument) typeName() string { return "AsnJoinConferenceArgument" }
@@ -779,6 +781,7 @@ func (v *JoinConferenceArgument) walk(w walker) {
 	some(w, field{name: "properties", ids: "\xa4"}, &v.Properties, func(w walker, f field, v *[]StringPair) {
 		list(w, f, v, "0", func(w walker, f field, v *StringPair) { w.sequence(f, v) })
 	})
+	optional(w, field{name: "u8sPassword", ids: "\x85"}, &v.Password, func(w walker, f field, v *bridge.Secret) { w.text(f, (*string)(v)) })
 }
 
 // JoinConferenceResult is AsnJoinConferenceResult.

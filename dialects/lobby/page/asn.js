@@ -17,7 +17,7 @@ const operations = {
 
 // What the error numbers mean for people who want to come in.
 const refusals = {
-  401: ["refused", "The room needs a password, which this protocol cannot send."],
+  401: ["password", "The password is wrong, or the room needs one."],
   403: ["locked", "The room is locked, or you may not enter it."],
   410: ["missing", "This meeting is over, or it was cancelled."],
   429: ["full"], // of people, or of guesses: the server says which
@@ -120,7 +120,7 @@ export class Client extends Emitter {
     super();
     // Where everybody is believed, one's own name does for an account.
     account ||= { user: name, password: password || "" };
-    Object.assign(this, { frames, room, name, account, stream });
+    Object.assign(this, { frames, room, name, account, password, stream });
     this.url = socketURL(path + "ws");
     this.members = new Map(); // party id → name
     this.talking = new Set(); // party ids
@@ -164,6 +164,7 @@ export class Client extends Emitter {
     const want = {
       u8sConferenceID: this.room, contact: { u8sDisplayName: this.name }, bPublisher: true,
       capabilities: { eClientCapabilities: [1, 2, 3], customCapabilities: [] }, media: [muted("audio"), muted("video")],
+      ...(this.password && { u8sPassword: this.password }),
     };
     if (this.session) {
       try {

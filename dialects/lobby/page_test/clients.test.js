@@ -30,6 +30,18 @@ test("asn asks for an account to open a room", async () => {
   assert.deepEqual(given, ["Ann:", "jmueller:secret"]);
 });
 
+test("asn asks for the room's password and sends it", async () => {
+  const { Client } = await import("../page/asn.js");
+  const given = [];
+  serve(({ invoke: i }) => {
+    given.push(i.argument.u8sPassword);
+    return { error: { invokedID: i.invokeID, error: { iErrorDetail: 401, u8sErrorString: "the room needs a password" } } };
+  });
+  await assert.rejects(new Client(options()).join(), { code: "password" });
+  await assert.rejects(new Client(options({ password: "1234" })).join(), { code: "password" });
+  assert.deepEqual(given, [undefined, "1234"]);
+});
+
 test("asn says whether the room is full or the password was guessed too often", async () => {
   const { Client } = await import("../page/asn.js");
   for (const text of ["the room is full: it takes 2 people", "there were too many attempts: try again in a minute"]) {

@@ -81,4 +81,4 @@ func splitWords(s string, known []string) (string, bool) {
 const sessionToken = "u8sSessionToken"
 
 // secrets are the fields that get the type bridge.Secret, so that they are never logged.
-var secrets = []string{"u8sToken", "u8sSessionToken", "credential", "authdata"}
+var secrets = []string{"u8sToken", "u8sSessionToken", "u8sPassword", "credential", "authdata"}

@@ -1,0 +1,163 @@
+package asn
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/dialects/asn/rose"
+)
+
+// joiner is the verified identity of a join, and the password that the client has presented.
+type joiner struct {
+	account  account // of the token or, without one, of the connection; the zero value for a guest
+	claims   *Claims // nil without a token
+	password bridge.Secret
+}
+
+// identifyJoiner verifies the credentials of a join. It does not check the password.
+func (c *caller) identifyJoiner(ctx context.Context, room bridge.RoomID, a *rose.JoinConferenceArgument) (j joiner, err error) {
+	j.account, j.password = c.account, deref(a.Password)
+	token := a.Token
+	if token != nil && j.password == "" && c.d.isPassword(ctx, room, *token) {
+		j.password, token = *token, nil
+	}
+	if token == nil {
+		if j.account.known() && a.SessionToken == nil {
+			j.account, err = c.d.verifyAccount(ctx, j.account)
+		}
+		return j, err
+	}
+	claims, err := readToken(c.d.env.IDs, *token)
+	if err == nil && claims.Conference != "" && claims.Conference != room {
+		err = fail(rose.TokenInvalid, "the token is for another conference")
+	}
+	if err != nil {
+		c.reportInvalidToken()
+		return j, err
+	}
+	claims, err = c.d.verifyClaims(ctx, claims)
+	j.account, j.claims = claims.account(), &claims
+	return j, err
+}
+
+// isPassword reports whether u8sToken holds a password or an invitation code, which is how a client without
+// u8sPassword presents one. In an open room it never does, so that a damaged token is reported.
+func (d *server) isPassword(ctx context.Context, room bridge.RoomID, token bridge.Secret) bool {
+	if token == "" || strings.HasPrefix(string(token), "eyJ") && strings.Count(string(token), ".") == 2 {
+		return false // a JWT
+	}
+	c, err := d.findConference(ctx, room)
+	info := c.info()
+	return err == nil && (info.Invited || info.Secured[bridge.Speaker] || info.Secured[bridge.Moderator])
+}
+
+// admission describes how a caller joins a conference.
+type admission struct {
+	room      bridge.RoomID
+	create    *bridge.Spec // creates the room if it is not running
+	moderator bool         // the token grants the moderator role
+	invited   bool         // the account owns the room or is an attendee of its meeting
+	// secret is the password that the server presents for a moderator or an invited account.
+	secret bridge.Secret
+	// password is the client's own. It is tried if the room refuses secret.
+	password bridge.Secret
+	// passwordRole is the highest role that password may give.
+	passwordRole bridge.Role
+}
+
+// admit decides whether and how a caller may join (PROTOCOL.md 3501).
+func (d *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w admission, err error) {
+	c, err := d.findConference(ctx, id)
+	if err != nil {
+		return w, err
+	}
+	w = admission{room: id, invited: c.invites(j.account), password: j.password, passwordRole: bridge.Speaker}
+	switch {
+	case c.hasEnded(time.Now()):
+		return w, fail(rose.ConferenceEnded, "the conference was cancelled or has ended")
+	case c.stored != nil:
+		w.create = new(d.withDefaults(c.stored.Spec))
+	case c.live != nil:
+	case !d.mayCreate(j.claims):
+		return w, fail(rose.ConferenceNotFound, "there is no such conference")
+	default:
+		spec := bridge.Spec{Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: d.moderatorSecret(id)}}
+		w.create, w.moderator = new(d.withDefaults(spec)), true
+	}
+	if j.claims != nil {
+		w.moderator = w.moderator || j.claims.Conference == id || c.moderates(j.account)
+	}
+	if c.info().Secured[bridge.Moderator] {
+		w.passwordRole = bridge.NoRole // only the moderator password gives that role
+	}
+	w.secret = d.secretFor(c, w)
+	return w, nil
+}
+
+// mayCreate reports whether a token may create an unscheduled conference. claims is nil without a token.
+func (d *server) mayCreate(claims *Claims) bool {
+	return d.cfg.Adhoc && claims != nil && claims.Conference == ""
+}
+
+// secretFor returns the room password that a moderator or an invited account is entitled to, or "".
+func (d *server) secretFor(c conference, w admission) bridge.Secret {
+	var stored map[bridge.Role]bridge.Secret
+	if c.stored != nil {
+		stored = c.stored.Spec.Secrets
+	}
+	switch {
+	case w.moderator && stored[bridge.Moderator] != "":
+		return stored[bridge.Moderator]
+	case w.moderator:
+		return d.moderatorSecret(c.id)
+	case w.invited:
+		return stored[bridge.Speaker]
+	}
+	return ""
+}
+
+// joinRoom joins the room. It fails if the party is placed in the waiting room, because the protocol has no
+// waiting room and a call needs an immediate response.
+func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admission) (session *bridge.Session, err error) {
+	req.Room, req.Create, req.Invited, req.Secret, req.AtMost = w.room, w.create, w.invited, w.secret, bridge.Speaker
+	if w.moderator {
+		req.AtMost = bridge.Moderator
+	}
+	if w.secret != "" {
+		session, err = c.handler.c.Join(ctx, req)
+	}
+	if w.secret == "" || bridge.CodeOf(err) == bridge.WrongSecret { // the room has passwords that this dialect has not set
+		if w.password != "" && !w.moderator {
+			req.AtMost = w.passwordRole
+		}
+		session, err = c.joinWithPassword(ctx, req, w.password)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if session.At.Waiting {
+		if err := c.handler.c.Leave(ctx, session, bridge.ByWish); err != nil {
+			return nil, err
+		}
+		return nil, fail(rose.Forbidden, "cannot join: the conference has a waiting room, which this client does not support")
+	}
+	return session, nil
+}
+
+// joinWithPassword joins with the client's password, which may be empty, subject to the login rate limit.
+func (c *caller) joinWithPassword(ctx context.Context, req bridge.JoinRequest, password bridge.Secret) (*bridge.Session, error) {
+	who := bridge.Credentials{Dialect: Name, Remote: c.handler.c.Remote, Room: req.Room, Secret: password}
+	if req.Invited && password != "" { // the room exempts invited clients from the limit
+		if _, err := c.d.env.Gate.Admit(ctx, who); err != nil {
+			return nil, err
+		}
+	}
+	req.Secret = password
+	session, err := c.handler.c.Join(ctx, req)
+	if bridge.CodeOf(err) == bridge.WrongSecret {
+		c.d.env.Gate.Failed(who)
+	}
+	return session, err
+}
