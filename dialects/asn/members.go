@@ -73,7 +73,8 @@ type partyInfo struct {
 // partyView is the state of a party that is visible to clients.
 type partyView struct {
 	partyInfo
-	media [3]bridge.TrackState // in the order of mediaTypes
+	media   [3]bridge.TrackState // in the order of mediaTypes
+	capable [3]bool              // likewise; only for participants of other dialects
 }
 
 func newMember(p bridge.Participant) *member {
@@ -102,6 +103,7 @@ func (m *member) view() unique.Handle[partyView] {
 		v.Role = bridge.NoRole // clients see all other roles as "user"
 	}
 	for i, media := range mediaTypes() {
+		v.capable[i] = v.Dialect != Name && m.canSend(media)
 		switch s, ok := m.stream(media); {
 		case !ok:
 		case mediaState(s, media) == bridge.Live:
@@ -231,14 +233,38 @@ func (p partyInfo) properties() (all []rose.StringPair) {
 	return all
 }
 
-// capabilities returns the capabilities of a participant of another dialect. A phone has audio only (PROTOCOL.md
-// 9).
-func (p partyInfo) capabilities() rose.ConferenceCapabilities {
-	numbers := []int64{int64(rose.CapabilityAudio), int64(rose.CapabilityVideo), int64(rose.CapabilityScreenShare)}
-	if p.Phone {
-		numbers = numbers[:1]
+// dialectNkMEDIA is the name of the only dialect that cannot share a screen.
+const dialectNkMEDIA = "nkmedia"
+
+// canSend reports whether a participant of another dialect can send a media type (PROTOCOL.md 9).
+func (m *member) canSend(media rose.ConferenceMediaType) bool {
+	if _, sends := m.stream(media); sends {
+		return true
 	}
-	return rose.ConferenceCapabilities{ClientCapabilities: numbers, CustomCapabilities: []rose.StringPair{}}
+	who := m.info()
+	switch {
+	case who.Phone:
+		return media == rose.MediaAudio
+	case !who.Can.Has(permission(media)):
+		return false
+	case media == rose.MediaScreen:
+		return who.Dialect != dialectNkMEDIA
+	}
+	// A client that sends only one of microphone and camera has shown that it lacks the other.
+	_, audio := m.stream(rose.MediaAudio)
+	_, video := m.stream(rose.MediaVideo)
+	return !audio && !video
+}
+
+// capabilities returns the capabilities of a participant of another dialect.
+func (v partyView) capabilities() rose.ConferenceCapabilities {
+	c := rose.ConferenceCapabilities{ClientCapabilities: []int64{}, CustomCapabilities: []rose.StringPair{}}
+	for i, media := range mediaTypes() {
+		if v.capable[i] {
+			c.ClientCapabilities = append(c.ClientCapabilities, int64(media))
+		}
+	}
+	return c
 }
 
 // nameOrGuest returns name, or "Guest" if name is empty.
