@@ -61,6 +61,8 @@ type Env struct {
 
 	Observer    Observer          // may be nil
 	Revocations *gate.Revocations // may be nil; see VerifyLogin and Conn.WatchLogin
+
+	Avatars map[string]AvatarSource // by dialect name; set by NewRouter
 }
 
 // ICEServer is a STUN or TURN server for clients (RTCIceServer in W3C WebRTC).

@@ -21,6 +21,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -61,6 +62,9 @@ type Config struct {
 	// Domain part (after the @) of the UIDs of calendar entries. Do not change it later, or updates will not match
 	// existing entries.
 	Domain string
+	// Avatar service from which the node downloads the images of k3k users for asn clients; the same value as
+	// dialects.k3k.avatar_prefix. Empty: the node downloads nothing, and these users have no image.
+	AvatarPrefix string
 	// Server IDs (ucsid) that clients may use to locate this server, in addition to "local".
 	ServerIDs []string `yaml:"server_ids"`
 	// Realm of HTTP Basic authentication.
@@ -115,6 +119,13 @@ func (c Config) Validate() error {
 	if err := c.validateLogin(); err != nil {
 		return err
 	}
+	if err := c.validateAddresses(); err != nil {
+		return err
+	}
+	return c.Limits.validate()
+}
+
+func (c Config) validateAddresses() error {
 	if !isEmptyOrURL(c.TargetURL, "ws", "wss") {
 		return errors.New("target_url: must be a ws:// or wss:// URL with a host")
 	}
@@ -124,7 +135,10 @@ func (c Config) Validate() error {
 	if _, _, err := net.SplitHostPort(c.RawListen); c.RawListen != "" && err != nil {
 		return errors.New("raw_listen: must be host:port")
 	}
-	return c.Limits.validate()
+	if !isEmptyOrURL(c.AvatarPrefix, "http", "https") || c.AvatarPrefix != "" && strings.Count(c.AvatarPrefix, "/") < 3 {
+		return errors.New("avatar_prefix: must be an http:// or https:// URL with a host and a path")
+	}
+	return nil
 }
 
 func (c Config) validateLogin() error {
@@ -251,6 +265,7 @@ func (d *server) mount(mux dialects.Mux) {
 		"/ws/client/ucserverversion": d.serveVersion,
 		"/controller/client/ucws":    d.serveLocate,
 		"/rest/{operation}":          d.serveREST,
+		"GET /avatars/{image}":       d.serveAvatar,
 	} {
 		mux.HandleFunc(pattern, d.withCORS(h))
 	}

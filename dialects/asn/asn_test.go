@@ -181,13 +181,14 @@ func TestConfig(t *testing.T) {
 		t.Error(err)
 	}
 	for want, change := range map[string]func(*asn.Config){
-		"keep_alive": func(c *asn.Config) { c.KeepAlive = time.Millisecond },
-		"token_life": func(c *asn.Config) { c.TokenLife = 0 },
-		"domain":     func(c *asn.Config) { c.Domain = "" },
-		"room":       func(c *asn.Config) { c.Room.EmptyTimeout = 0 },
-		"target_url": func(c *asn.Config) { c.TargetURL = "https://x.example" },
-		"join_url":   func(c *asn.Config) { c.JoinURL = "meet.example" },
-		"raw_listen": func(c *asn.Config) { c.RawListen = "1234" },
+		"keep_alive":    func(c *asn.Config) { c.KeepAlive = time.Millisecond },
+		"token_life":    func(c *asn.Config) { c.TokenLife = 0 },
+		"domain":        func(c *asn.Config) { c.Domain = "" },
+		"room":          func(c *asn.Config) { c.Room.EmptyTimeout = 0 },
+		"target_url":    func(c *asn.Config) { c.TargetURL = "https://x.example" },
+		"join_url":      func(c *asn.Config) { c.JoinURL = "meet.example" },
+		"avatar_prefix": func(c *asn.Config) { c.AvatarPrefix = "https://avatars.example" },
+		"raw_listen":    func(c *asn.Config) { c.RawListen = "1234" },
 	} {
 		c := asn.DefaultConfig()
 		change(&c)

@@ -73,7 +73,7 @@ func (t *membership) configureSelf(ctx context.Context, a *rose.ConfigurePublish
 		return err
 	}
 	if a.Image != nil {
-		id, err := t.d.storeImage(ctx, *a.Image, time.Now().Add(imageLife))
+		id, err := t.d.storePartyImage(ctx, *a.Image)
 		if err != nil {
 			return err
 		}
@@ -125,7 +125,7 @@ func (t *membership) updateDetails(ctx context.Context, next rose.ConferencePart
 		}
 	}
 	if text != t.me.info().Party {
-		if err := t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrParty: text}}); err != nil {
+		if err := t.session.Do(ctx, bridge.SetAttrs{Attrs: t.s.partyAttrs(text, next.ImageID)}); err != nil {
 			return err
 		}
 	}

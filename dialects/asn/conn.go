@@ -27,6 +27,7 @@ type connHandler struct {
 	memberships   []*membership // the parties of this connection, oldest first
 	busy          bool          // an operation is running; events wait until its response is sent
 	deferred      []func() error
+	pending       int  // responses that respondAsync has not sent yet
 	disconnected  bool // the client has disconnected; nothing is sent
 	shuttingDown  bool // the node is shutting down; the connection closes after its last party
 }
@@ -133,6 +134,7 @@ const pollInterval = 20 * time.Millisecond
 // messages meanwhile. The goroutine ends with the connection at the latest.
 func (s *connHandler) respondAsync(ctx context.Context, id int64, out outcome) error {
 	done := make(chan struct{})
+	s.pending++
 	go func() {
 		defer close(done)
 		out.finish(ctx)
@@ -141,6 +143,7 @@ func (s *connHandler) respondAsync(ctx context.Context, id int64, out outcome) e
 	poll = func(context.Context) error {
 		select {
 		case <-done:
+			s.pending--
 			return s.write(rose.Answer(id, out.value))
 		default:
 			s.c.After(pollInterval, poll)

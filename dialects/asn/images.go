@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,6 +39,8 @@ type imageHeader struct {
 	Type  string
 	Hash  string // SHA-256 in lower-case hex
 	Parts int    // number of data tickets
+	// Avatar marks a party's image, which is also served over HTTP for the clients of other dialects.
+	Avatar bool `json:",omitempty"`
 }
 
 // checkImage validates the size and the type of an image (PROTOCOL.md 3521).
@@ -59,21 +62,36 @@ func imageTicket(id string, part int) bridge.Secret {
 	return bridge.Secret(fmt.Sprintf("asn-image/%s/%d", id, part))
 }
 
-// storeImage stores an image until the given time and returns its ID.
-func (d *server) storeImage(ctx context.Context, i rose.ConferenceImage, until time.Time) (id string, err error) {
+// storeImage validates an image, stores it until the given time and returns its ID.
+func (d *server) storeImage(ctx context.Context, i rose.ConferenceImage, until time.Time, avatar bool) (id string, err error) {
 	if err := checkImage(i); err != nil {
 		return "", err
 	}
 	id = "img-" + strings.ToLower(rand.Text())
-	sum := sha256.Sum256(i.ImageData)
-	p := imageHeader{Type: strings.ToLower(i.ContentType), Hash: hex.EncodeToString(sum[:]), Parts: (len(i.ImageData) + imagePart - 1) / imagePart}
+	return id, d.putImage(ctx, id, imageHeader{Type: strings.ToLower(i.ContentType), Avatar: avatar}, i.ImageData, until)
+}
+
+// storePartyImage stores a party's image and returns its ID.
+func (d *server) storePartyImage(ctx context.Context, i rose.ConferenceImage) (id string, err error) {
+	return d.storeImage(ctx, i, time.Now().Add(imageLife), true)
+}
+
+// putImage writes the tickets of an image. It completes the header.
+func (d *server) putImage(ctx context.Context, id string, p imageHeader, data []byte, until time.Time) error {
+	p.Hash, p.Parts = imageHash(data), (len(data)+imagePart-1)/imagePart
 	kept := d.env.Store.Tickets()
 	for n := range p.Parts {
-		if err := kept.Put(ctx, imageTicket(id, n+1), i.ImageData[n*imagePart:min(len(i.ImageData), (n+1)*imagePart)], until); err != nil {
-			return "", err
+		if err := kept.Put(ctx, imageTicket(id, n+1), data[n*imagePart:min(len(data), (n+1)*imagePart)], until); err != nil {
+			return err
 		}
 	}
-	return id, kept.Put(ctx, imageTicket(id, 0), marshal(p), until)
+	return kept.Put(ctx, imageTicket(id, 0), marshal(p), until)
+}
+
+// imageHash returns the SHA-256 of an image in lower-case hex.
+func imageHash(data []byte) string {
+	sum := sha256.Sum256(data)
+	return hex.EncodeToString(sum[:])
 }
 
 // imageInfo returns the header of an image, or NotFound if the image is not stored.
@@ -134,20 +152,19 @@ func (t *membership) renewImage(ctx context.Context) error {
 }
 
 // getImage handles asnGetImage. It finds only the images of the room and of its parties.
-func (t *membership) getImage(ctx context.Context, a *rose.GetImageArgument) (*rose.GetImageResult, error) {
+func (t *membership) getImage(ctx context.Context, a *rose.GetImageArgument) (rose.Value, error) {
 	if err := t.sync(ctx); err != nil {
 		return nil, err
 	}
-	unknown := fail(rose.ImageNotFound, "there is no such image in the room")
-	known := a.ImageID != "" && a.ImageID == t.room.Attrs[attrImage]
-	for _, m := range t.order {
-		known = known || m.info().hasImage(a.ImageID)
-	}
-	if !known {
-		return nil, unknown
+	owner := slices.IndexFunc(t.order, func(m *member) bool { return m.info().hasImage(a.ImageID) })
+	if owner < 0 && (a.ImageID == "" || a.ImageID != t.room.Attrs[attrImage]) {
+		return nil, fail(rose.ImageNotFound, "there is no such image in the room")
 	}
 	if err := rose.Check(a); err != nil {
 		return nil, err
+	}
+	if owner >= 0 && t.order[owner].info().Dialect != Name {
+		return t.d.foreignImage(t.order[owner].info(), deref(a.KnownHash)), nil
 	}
 	p, err := t.d.imageInfo(ctx, a.ImageID)
 	if bridge.CodeOf(err) == bridge.NotFound {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"dragoman/bridge"
@@ -76,7 +75,7 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 		Contact: a.Contact, Capabilities: withoutDuplicates(a.Capabilities), Properties: clientProperties(a.Properties), Media: []rose.PublishedMedia{},
 	}
 	if a.Image != nil {
-		id, bad := c.d.storeImage(ctx, *a.Image, time.Now().Add(imageLife))
+		id, bad := c.d.storePartyImage(ctx, *a.Image)
 		if bad != nil {
 			return nil, bad
 		}
@@ -93,7 +92,7 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 	}
 	req := bridge.JoinRequest{
 		Name: truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
-		Shows: shows, Attrs: map[string]string{attrParty: text},
+		Shows: shows, Attrs: s.partyAttrs(text, self.ImageID),
 	}
 	if who.known() {
 		req.User, req.Kind = who.User, bridge.Person

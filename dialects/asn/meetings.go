@@ -58,7 +58,7 @@ func (d *server) storeMeetingImage(ctx context.Context, i *rose.ConferenceImage,
 	if i == nil {
 		return nil
 	}
-	id, err := d.storeImage(ctx, *i, ends.Add(meetingImageRetention))
+	id, err := d.storeImage(ctx, *i, ends.Add(meetingImageRetention), false)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 // Attributes of participants.
 const (
 	attrParty  = Name + "/party" // an asn client's own details: an AsnConferenceParty in JSON
-	attrAvatar = "avatar"        // image URL, set by other dialects
+	attrAvatar = "avatar"        // image URL; all dialects use this attribute
 	attrImage  = Name + "/image" // room attribute: the ID of the room's image
 )
 
@@ -66,7 +66,7 @@ type partyInfo struct {
 	Joined  int64 // Unix nanoseconds
 	Phone   bool
 	Raised  bool   // the hand is raised
-	Avatar  string // set by other dialects
+	Avatar  string // the value of attrAvatar; empty for an asn party, whose image is in Party
 	Party   string // the value of attrParty
 }
 
@@ -85,9 +85,13 @@ func newMember(p bridge.Participant) *member {
 
 // update stores the participant's current state.
 func (m *member) update(p bridge.Participant) {
+	avatar := p.Attrs[attrAvatar]
+	if p.Dialect == Name {
+		avatar = ""
+	}
 	m.interned = unique.Make(partyInfo{
 		ID: p.ID, Name: p.Name, Dialect: p.Dialect, Role: p.Role, Can: p.Can, Joined: p.Joined.UnixNano(), Phone: p.Kind == bridge.Phone,
-		Raised: !p.Hand.IsZero(), Avatar: p.Attrs[attrAvatar], Party: p.Attrs[attrParty],
+		Raised: !p.Hand.IsZero(), Avatar: avatar, Party: p.Attrs[attrParty],
 	})
 }
 
@@ -183,6 +187,9 @@ func (p partyInfo) clientDetails() (details rose.ConferenceParty, own bool) {
 
 // hasImage reports whether the ID is that of the party's image.
 func (p partyInfo) hasImage(image string) bool {
+	if p.Avatar != "" {
+		return image == p.avatarID()
+	}
 	if image == "" || !strings.Contains(p.Party, image) {
 		return false
 	}
@@ -195,6 +202,9 @@ func (v partyView) party() *rose.ConferenceParty {
 	p, own := v.clientDetails()
 	if !own {
 		p.Capabilities = v.capabilities()
+	}
+	if v.Avatar != "" {
+		p.ImageID = new(v.avatarID())
 	}
 	if name := nameOrGuest(v.Name); !own || truncate(p.Contact.DisplayName, bridge.MaxName) != v.Name {
 		p.Contact.DisplayName = name // renamed in the room

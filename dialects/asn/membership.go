@@ -233,7 +233,7 @@ func (t *membership) handleBusCall(ctx context.Context, topic string, c busCall)
 	if v == nil {
 		return busReply{}
 	}
-	return busReply{Result: rose.JSON.Marshal(v)}
+	return busReply{Result: rose.JSON.Marshal(finishResult(ctx, v))}
 }
 
 // takeoverTimeout is how long a released session waits for the connection that takes it over.

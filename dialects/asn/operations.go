@@ -14,6 +14,26 @@ type outcome struct {
 	finish func(ctx context.Context)
 }
 
+// pendingResult is the result of an action that finish has yet to complete, as in an outcome.
+type pendingResult struct {
+	rose.Value
+	finish func(ctx context.Context)
+}
+
+// finishResult completes a pendingResult. It returns any other value unchanged.
+func finishResult(ctx context.Context, v rose.Value) rose.Value {
+	p, pending := v.(pendingResult)
+	if !pending {
+		return v
+	}
+	p.finish(ctx)
+	return p.Value
+}
+
+// maxPending is the number of responses that a connection completes concurrently. Further actions are completed
+// before the next message is read, which bounds the memory for images.
+const maxPending = 16
+
 // method handles an operation that needs no party.
 type method func(ctx context.Context, c *caller, argument rose.Value) (outcome, error)
 
@@ -123,7 +143,10 @@ func (c *caller) perform(ctx context.Context, op rose.Operation, argument rose.V
 		return outcome{value: v}, err
 	}
 	v, err := t.runAction(ctx, op, do, argument)
-	return outcome{value: v}, err
+	if p, pending := v.(pendingResult); pending && t.s.pending < maxPending {
+		return outcome{value: p.Value, finish: p.finish}, err
+	}
+	return outcome{value: finishResult(ctx, v)}, err
 }
 
 // findMembership returns the party of a session token or, without a token, the only party of the connection

@@ -30,6 +30,7 @@ func asnTable() *dialectTable {
 			"/ws/client/websocket/{$}":   "joins the room, after a login",
 			"/ws/client/createsession":   "logs in",
 			"/ws/client/ucserverversion": "returns a constant version number",
+			"GET /avatars/{image}":       "serves an avatar to clients that know its URL",
 			"/controller/client/ucws":    "returns the server's address",
 		},
 	}

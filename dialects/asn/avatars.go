@@ -1,0 +1,150 @@
+package asn
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/dialects/asn/rose"
+)
+
+// Other dialects show an avatar from a URL, whereas asn clients upload and download the image itself.
+
+// avatarPath is the path of the parties' images, relative to the dialect's root.
+const avatarPath = "avatars/"
+
+// partyAttrs returns the participant attributes for a party's details in JSON and its image, which may be nil.
+func (s *connHandler) partyAttrs(details string, image *string) map[string]string {
+	attrs := map[string]string{attrParty: details}
+	if root := s.d.env.Outside.Root(s.c.Request); image != nil && root != nil {
+		attrs[attrAvatar] = root.JoinPath(avatarPath, *image).String()
+	}
+	return attrs
+}
+
+// serveAvatar serves a party's image. The random ID is the credential; only the room's participants receive it.
+func (d *server) serveAvatar(w http.ResponseWriter, r *http.Request) {
+	id := r.PathValue("image")
+	p, err := d.imageInfo(r.Context(), id)
+	var data []byte
+	if err == nil && p.Avatar {
+		data, err = d.imageData(r.Context(), id, p)
+	}
+	switch code := bridge.CodeOf(err); {
+	case code == bridge.Unavailable:
+		http.Error(w, "cannot read the image: the database is unavailable", http.StatusServiceUnavailable)
+		return
+	case err != nil || !p.Avatar:
+		http.NotFound(w, r)
+		return
+	}
+	h := w.Header()
+	h.Set("Content-Type", p.Type)
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
+	h.Set("Cache-Control", "private, max-age=86400, immutable") // a new image gets a new ID
+	h.Set("ETag", strconv.Quote(p.Hash))
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(data))
+}
+
+// avatarID returns the image ID of a participant of another dialect. It changes with the avatar's URL.
+func (p partyInfo) avatarID() string {
+	return "avatar-" + imageHash([]byte(p.ID.String() + p.Avatar))[:32]
+}
+
+const (
+	avatarTimeout   = 2 * time.Second // for loading an avatar, so that the call gets a response within 5 s
+	avatarCacheTime = time.Hour       // of the avatar service's responses
+)
+
+// foreignImage returns the result of asnGetImage for a participant of another dialect. If the avatar cannot be
+// loaded, the result tells the client to show its default image.
+func (d *server) foreignImage(owner partyInfo, knownHash string) rose.Value {
+	r := &rose.GetImageResult{ImageResult: rose.ImageDefault}
+	return pendingResult{r, func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, avatarTimeout)
+		defer cancel()
+		data, err := d.loadAvatar(ctx, owner)
+		if err != nil && bridge.CodeOf(err) != bridge.NotFound {
+			d.env.Log.Debug("could not load an avatar", "participant", owner.ID, "err", err)
+		}
+		kind := imageType(data)
+		if err != nil || kind == "" {
+			return
+		}
+		r.ImageResult, r.ImageHash = rose.ImageHashNotChanged, new(imageHash(data))
+		if *r.ImageHash != knownHash {
+			r.ImageResult, r.Image = rose.ImageAttached, &rose.ConferenceImage{ContentType: kind, ImageData: data}
+		}
+	}}
+}
+
+// imageType returns the content type of an acceptable image, or "".
+func imageType(data []byte) string {
+	for kind, begins := range imageSignatures {
+		if begins(data) && len(data) <= rose.MaxImage {
+			return kind
+		}
+	}
+	return ""
+}
+
+// dialectK3K is the name of the dialect whose avatar URLs the server builds itself, from the user's mail address.
+const dialectK3K = "k3k"
+
+// mailHash matches the MD5 hash of a mail address.
+var mailHash = regexp.MustCompile(`^[0-9a-f]{32}$`)
+
+// loadAvatar returns the avatar of a participant of another dialect, or nil. It never requests a URL that a
+// client has supplied.
+func (d *server) loadAvatar(ctx context.Context, owner partyInfo) ([]byte, error) {
+	if source := d.env.Avatars[owner.Dialect]; source != nil {
+		return source(ctx, owner.ID, owner.Avatar)
+	}
+	hash, found := strings.CutPrefix(owner.Avatar, d.cfg.AvatarPrefix)
+	if owner.Dialect != dialectK3K || d.cfg.AvatarPrefix == "" || !found || !mailHash.MatchString(hash) {
+		return nil, nil
+	}
+	id := "service-" + imageHash([]byte(owner.Avatar))
+	if p, err := d.imageInfo(ctx, id); err == nil {
+		return d.imageData(ctx, id, p)
+	}
+	data, err := fetchAvatar(ctx, d.cfg.AvatarPrefix+hash)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.putImage(ctx, id, imageHeader{}, data, time.Now().Add(avatarCacheTime)); err != nil {
+		d.env.Log.Debug("could not cache an avatar", "err", err)
+	}
+	return data, nil
+}
+
+// fetchAvatar requests an image from the operator's avatar service. It returns nil if the service has no acceptable
+// image. Redirects are not followed, because the service may let its users choose their targets.
+func fetchAvatar(ctx context.Context, url string) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := client.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode >= http.StatusInternalServerError {
+		return nil, fmt.Errorf("the avatar service responded with status %d", resp.StatusCode)
+	}
+	data, err := io.ReadAll(io.LimitReader(resp.Body, rose.MaxImage+1))
+	if err != nil || resp.StatusCode != http.StatusOK || imageType(data) == "" {
+		return nil, err
+	}
+	return data, nil
+}
