@@ -2,9 +2,9 @@ package asn
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -56,18 +56,12 @@ func (t *membership) configureSelf(ctx context.Context, a *rose.ConfigurePublish
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
 		return err
 	}
-	if a.Contact != nil && strings.TrimSpace(a.Contact.DisplayName) == "" {
-		return fail(rose.DisplayNameMissing, "the display name is empty")
-	}
-	next := t.self
-	if a.Contact != nil {
-		next.Contact = sanitizeContact(*a.Contact)
+	next, err := withDetails(t.self, a)
+	if err != nil {
+		return err
 	}
 	if a.Capabilities != nil {
 		next.Capabilities = withoutDuplicates(*a.Capabilities)
-	}
-	if a.Properties != nil {
-		next.Properties = clientProperties(a.Properties)
 	}
 	if err := t.checkOwnSettings(next, a.Media); err != nil {
 		return err
@@ -110,30 +104,6 @@ func (t *membership) checkOwnSettings(next rose.ConferenceParty, all []rose.Medi
 		}
 	}
 	return nil
-}
-
-// updateDetails changes the party's contact, capabilities and properties.
-func (t *membership) updateDetails(ctx context.Context, next rose.ConferenceParty) error {
-	text := string(rose.JSON.Marshal(&next))
-	if len(text) > bridge.MaxAttrs {
-		return fail(rose.TooLarge, "contact, capabilities and properties are too large")
-	}
-	old := t.self
-	if name := truncate(next.Contact.DisplayName, bridge.MaxName); name != t.me.info().Name && name != truncate(old.Contact.DisplayName, bridge.MaxName) {
-		if err := t.session.Do(ctx, bridge.Rename{Name: name}); err != nil {
-			return err
-		}
-	}
-	if text != t.me.info().Party {
-		if err := t.session.Do(ctx, bridge.SetAttrs{Attrs: t.s.partyAttrs(text, next.ImageID)}); err != nil {
-			return err
-		}
-	}
-	t.self = next
-	if old.ImageID != nil && next.ImageID != nil && *old.ImageID != *next.ImageID {
-		t.d.deleteImage(ctx, *old.ImageID)
-	}
-	return t.up.publish(ctx) // unpublishes media whose capability was removed
 }
 
 // setPublisher makes the party a publisher or a receive-only member. A nil on changes nothing.
@@ -224,10 +194,15 @@ type moderatorChange struct {
 	Done   bool                              `json:",omitempty"`
 	Muted  map[rose.ConferenceMediaType]bool `json:",omitempty"` // mute states that the target applies itself
 	Lifts  bridge.Permissions                `json:",omitempty"` // permissions that the target may restore itself
+	// Details is an AsnConferenceParty in JSON. The target adopts its contact, properties and image.
+	Details json.RawMessage `json:",omitempty"`
 }
 
 // applyModeratorChange applies the settings that a moderator requests for this party.
 func (t *membership) applyModeratorChange(ctx context.Context, n moderatorChange) error {
+	if n.Details != nil {
+		t.adoptDetails(ctx, n.Details)
+	}
 	t.restorable |= n.Lifts
 	for m, muted := range n.Muted {
 		w := t.wants[m]
@@ -243,8 +218,8 @@ func (t *membership) applyModeratorChange(ctx context.Context, n moderatorChange
 
 // configureOther applies a moderator's settings to another party.
 func (t *membership) configureOther(ctx context.Context, m *member, a *rose.ConfigurePublishingArgument) error {
-	if a.Contact != nil || a.Capabilities != nil || a.Properties != nil || a.Image != nil {
-		return fail(rose.InvalidArgument, "a moderator cannot change another party's contact, capabilities, properties or image")
+	if err := t.checkDetailsOf(m, a); err != nil {
+		return err
 	}
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
 		return err
@@ -260,10 +235,13 @@ func (t *membership) configureOther(ctx context.Context, m *member, a *rose.Conf
 		}
 	}
 	if m.info().Dialect == Name {
+		defer func() { _ = t.sendModeratorChange(ctx, moderatorChange{Target: n.Target, Done: true}) }() // fails only if the moderator has left the room
+		if err := t.changeDetailsOf(ctx, m, a); err != nil {
+			return err
+		}
 		if err := t.sendModeratorChange(ctx, n); err != nil {
 			return err
 		}
-		defer func() { _ = t.sendModeratorChange(ctx, moderatorChange{Target: n.Target, Done: true}) }() // fails only if the moderator has left the room
 	}
 	if err := t.changePermissions(ctx, m, add, remove); err != nil {
 		return err
@@ -331,7 +309,7 @@ func (t *membership) muteOther(ctx context.Context, m *member, all map[rose.Conf
 	if m.info().Dialect != Name {
 		return nil
 	}
-	return t.awaitCondition(ctx, func() bool {
+	return t.awaitCondition(ctx, moderatorChangeTimeout, func() bool {
 		for media, muted := range all {
 			if p, there := m.stream(media); there && !muted && mediaState(p, media) != bridge.Live {
 				return false
@@ -379,9 +357,9 @@ func tracksOf(media rose.ConferenceMediaType) []bridge.Track {
 // moderatorChangeTimeout is how long a moderator's call waits for the target to apply the change.
 const moderatorChangeTimeout = 500 * time.Millisecond
 
-// awaitCondition handles events until met returns true or moderatorChangeTimeout has passed.
-func (t *membership) awaitCondition(ctx context.Context, met func() bool) error {
-	timer := time.NewTimer(moderatorChangeTimeout)
+// awaitCondition handles events until met returns true or the timeout has passed.
+func (t *membership) awaitCondition(ctx context.Context, timeout time.Duration, met func() bool) error {
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	wake := t.s.c.Wake()
 	defer func() { // the wake-ups consumed here may also have been for other sessions

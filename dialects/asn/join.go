@@ -86,9 +86,9 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 			}
 		}()
 	}
-	text := string(rose.JSON.Marshal(&self))
-	if len(text) > bridge.MaxAttrs {
-		return nil, fail(rose.TooLarge, "contact, capabilities and properties are too large")
+	text, err := marshalDetails(self)
+	if err != nil {
+		return nil, err
 	}
 	req := bridge.JoinRequest{
 		Name: truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,

@@ -257,7 +257,7 @@ func (t *membership) onData(ctx context.Context, e bridge.Data) error {
 	switch {
 	case n.Done && n.Target == e.From:
 		delete(t.changedBy, n.Target)
-	case !from.moderates():
+	case !from.moderates(), n.Details != nil && !from.mayChangeDetails():
 	case n.Done && n.Target == t.id:
 		// All of the moderator's changes have been applied at this point.
 		delete(t.changedBy, t.id)

@@ -151,6 +151,9 @@ func asnOthers() []route {
 		{request: "asnConfigurePublishing  mutes another", does: []*action{mutes}, do: asnDo("3504", winnie+`,"media":[{"eMediaType":1,"bMuted":true}]`)},
 		{request: "asnConfigurePublishing  disables another", does: []*action{permits}, do: asnDo("3504", winnie+`,"media":[{"eMediaType":1,"bEnabled":false}]`)},
 		{request: "asnConfigurePublishing  makes another a listener", does: []*action{permits}, do: asnDo("3504", winnie+`,"bPublisher":false`)},
+		{request: "asnConfigurePublishing  renames another", does: []*action{renamesAnother}, peer: true, extraPermissions: bridge.SendingData, do: func(p *person) {
+			asnDo("3504", `,"u8sPartyID":"`+p.s.pietsID.String()+`","contact":{"u8sDisplayName":"`+actorText+`"}`)(p)
+		}},
 		{request: "asnRemoveParty", does: []*action{kicks}, do: asnDo("3508", winnie)},
 		{request: "asnGetPartyList", does: []*action{meets}, do: asnDo("3520", "")},
 		{request: "asnGetImage", does: []*action{seesPicture}, peer: true, prepare: func(p *person) {
@@ -173,6 +176,8 @@ func asnOthers() []route {
 const picture = "iVBORw0KGgpwaWN0dXJl"
 
 var seesPicture = &action{name: "gets an avatar image", done: func(s *fixture) bool { return s.actor.learned(picture) }}
+
+var renamesAnother = &action{name: "renames another participant", needs: bridge.Managing, done: renames.done}
 
 // asnCreate schedules a meeting with two moderators, one of whom has an unverified email address.
 func asnCreate(p *person) {

@@ -875,13 +875,13 @@ type ConfigurePublishingArgument struct {
 	// become a publisher (true) or just a member (false)
 	Publisher *bool
 	Media     []MediaSetting
-	// own party only: replaces the contact details
+	// replaces the contact details
 	Contact *ConferenceContact
 	// own party only: replaces the capabilities
 	Capabilities *ConferenceCapabilities
-	// own party only: replaces the properties
+	// replaces the properties
 	Properties []StringPair
-	// own party only: replaces the image
+	// replaces the image
 	Image *ConferenceImage
 }
 
