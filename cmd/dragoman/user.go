@@ -25,6 +25,7 @@ USER starts with the source of the account, and is case-sensitive:
   callback:ID                a login callback: the "user" of its response, or else the login name
   oidc:ISSUER_NAME/SUBJECT   the identity provider: oidc.name (default: the issuer's host) and "sub"
   token:NAME                 tokens from "dragoman token asn --user NAME"
+  issuer:USER                tokens of dialects.asn.token_issuer: the value of its user_claim
   spreed:USERID              a Spreed user
   livekit:IDENTITY           a LiveKit identity, in all rooms
 

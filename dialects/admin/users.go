@@ -14,7 +14,7 @@ import (
 const DefaultRefuseUndated = 24 * time.Hour
 
 // accountSources are the prefixes of user IDs. "open" is used in development mode.
-var accountSources = []string{"file", "callback", "oidc", "token", "spreed", "livekit", "open"}
+var accountSources = []string{"file", "callback", "oidc", "token", "issuer", "spreed", "livekit", "open"}
 
 // Revoke is the request to end a user's sessions and invalidate the user's tokens.
 type Revoke struct {
@@ -37,7 +37,7 @@ type Revoked struct {
 func (q Revoke) validate() (time.Duration, error) {
 	if source, name, _ := strings.Cut(q.User, ":"); name == "" || !slices.Contains(accountSources, source) {
 		return 0, bridge.Errorf(bridge.BadRequest,
-			"invalid user: expected file:NAME, callback:ID, oidc:ISSUER_NAME/SUBJECT, token:NAME, spreed:USERID or livekit:IDENTITY")
+			"invalid user: expected file:NAME, callback:ID, oidc:ISSUER_NAME/SUBJECT, token:NAME, issuer:USER, spreed:USERID or livekit:IDENTITY")
 	}
 	if q.RefuseUndated == "" {
 		return DefaultRefuseUndated, nil

@@ -29,12 +29,14 @@ func (c *caller) identifyJoiner(ctx context.Context, room bridge.RoomID, a *rose
 		}
 		return j, err
 	}
-	claims, err := readToken(c.d.env.IDs, *token)
+	claims, err := c.d.readAnyToken(ctx, *token)
 	if err == nil && claims.Conference != "" && claims.Conference != room {
 		err = fail(rose.TokenInvalid, "the token is for another conference")
 	}
 	if err != nil {
-		c.reportInvalidToken()
+		if bridge.CodeOf(err) != bridge.Unavailable { // the identity provider is down
+			c.reportInvalidToken()
+		}
 		return j, err
 	}
 	claims, err = c.d.verifyClaims(ctx, claims)
@@ -92,28 +94,30 @@ func (d *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w admis
 	if c.info().Secured[bridge.Moderator] {
 		w.passwordRole = bridge.NoRole // only the moderator password gives that role
 	}
-	w.secret = d.secretFor(c, w)
+	w.secret = d.secretFor(c, j, w)
 	return w, nil
 }
 
-// mayCreate reports whether a token may create an unscheduled conference. claims is nil without a token.
+// mayCreate reports whether a token may create an unscheduled conference. claims is nil without a token. The third
+// party allocates conferences on its own platform, so its token may create the one that it is bound to.
 func (d *server) mayCreate(claims *Claims) bool {
-	return d.cfg.Adhoc && claims != nil && claims.Conference == ""
+	return d.cfg.Adhoc && claims != nil && (claims.Conference == "" || claims.isThirdParty())
 }
 
-// secretFor returns the room password that a moderator or an invited account is entitled to, or "".
-func (d *server) secretFor(c conference, w admission) bridge.Secret {
+// secretFor returns the room password that a moderator or an invited account is entitled to, or "". The third
+// party's conference claim opens only the conferences of this dialect.
+func (d *server) secretFor(c conference, j joiner, w admission) bridge.Secret {
 	var stored map[bridge.Role]bridge.Secret
 	if c.stored != nil {
 		stored = c.stored.Spec.Secrets
 	}
 	switch {
-	case w.moderator && stored[bridge.Moderator] != "":
+	case w.moderator && stored[bridge.Moderator] != "" && (!j.claims.isThirdParty() || c.moderates(j.account)):
 		return stored[bridge.Moderator]
+	case w.invited && stored[bridge.Speaker] != "":
+		return stored[bridge.Speaker]
 	case w.moderator:
 		return d.moderatorSecret(c.id)
-	case w.invited:
-		return stored[bridge.Speaker]
 	}
 	return ""
 }

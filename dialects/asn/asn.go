@@ -74,6 +74,8 @@ type Config struct {
 	Origins []string
 	// Listen address (host:port) for plain TCP clients. Empty disables plain TCP; port 0 selects a free port.
 	RawListen string
+	// Third party whose tokens are accepted for logins and as u8sToken.
+	TokenIssuer TokenIssuer
 	// Settings of the conferences that this dialect creates.
 	Room Room
 	// Limits on the data that one client may send and store.
@@ -95,7 +97,8 @@ func DefaultConfig() Config {
 	return Config{
 		CallbackTimeout: 5 * time.Second, Adhoc: true, KeepAlive: 30 * time.Second, TokenLife: time.Hour, LoginLife: 24 * time.Hour,
 		Domain: noDomain, Realm: "Dragoman", Room: Room{EmptyTimeout: time.Second},
-		Limits: Limits{Elements: 50_000, Meetings: 10_000, ListSize: 32 << 20},
+		TokenIssuer: TokenIssuer{UserClaim: "sub", ConferenceClaim: "conference"},
+		Limits:      Limits{Elements: 50_000, Meetings: 10_000, ListSize: 32 << 20},
 	}
 }
 
@@ -150,14 +153,14 @@ func (c Config) validateLogin() error {
 	case !isEmptyOrURL(c.Callback, "http", "https"):
 		return errors.New("callback: must be an http:// or https:// URL with a host")
 	}
-	return nil
+	return c.TokenIssuer.validate()
 }
 
 // Advice returns warnings, by configuration key, about settings that are unsuitable for production. issuer is true
 // if an identity provider is configured. frame is the configured frame limit in bytes, or 0.
 func (c Config) Advice(issuer bool, frame int64) map[string]string {
 	all := map[string]string{}
-	if c.UserFile == "" && c.Callback == "" && !issuer {
+	if c.UserFile == "" && c.Callback == "" && c.TokenIssuer.Name == "" && !issuer {
 		all["user_file"] = "no login method is configured, so users cannot schedule meetings or create conferences: set dialects.asn.user_file, dialects.asn.callback or oidc.issuer"
 	}
 	if c.Domain == noDomain {
@@ -205,7 +208,11 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err != nil {
 		return err
 	}
-	d.server = &server{cfg: cfg, env: env, bus: newBus(env), passwords: passwords}
+	third, err := newThirdParty(cfg.TokenIssuer)
+	if err != nil {
+		return err
+	}
+	d.server = &server{cfg: cfg, env: env, bus: newBus(env), passwords: passwords, thirdParty: third}
 	if !env.Dev {
 		issuer := false
 		if env.Login != nil {
@@ -249,7 +256,8 @@ type server struct {
 	bus   bus
 	cache partyCache
 
-	passwords bridge.Gate // second check of password logins, after env.Gate; nil: no second check
+	passwords  bridge.Gate // second check of password logins, after env.Gate; nil: no second check
+	thirdParty thirdParty  // its Name is empty if none is configured
 }
 
 // mount adds the routes (PROTOCOL.md 4).

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -92,15 +91,20 @@ func (d *server) logIn(ctx context.Context, r *http.Request, user string, passwo
 	return passwordAccount(g, user, at), nil
 }
 
-// authenticateToken verifies a token issued by this server or by the identity provider.
+// authenticateToken verifies the token of a login.
 func (d *server) authenticateToken(ctx context.Context, token bridge.Secret) (account, error) {
-	c, err := readToken(d.env.IDs, token)
-	if err == nil {
-		return d.verifyAccount(ctx, c.account())
+	if from := issuerOf(token); d.env.Login != nil && from != issuer && (from == "" || from != d.thirdParty.Name) {
+		return d.authenticateIDToken(ctx, token)
 	}
-	if d.env.Login == nil || errors.Is(err, errExpired) {
+	c, err := d.readAnyToken(ctx, token)
+	if err != nil {
 		return account{}, err
 	}
+	return d.verifyAccount(ctx, c.account())
+}
+
+// authenticateIDToken verifies an ID token of the identity provider.
+func (d *server) authenticateIDToken(ctx context.Context, token bridge.Secret) (account, error) {
 	at := time.Now()
 	g, err := d.env.Login.ByIDToken(ctx, token)
 	if err != nil {
@@ -158,7 +162,7 @@ type caller struct {
 // account. It returns Unauthenticated for a guest.
 func (c *caller) requireUser(ctx context.Context, token *bridge.Secret) (Claims, error) {
 	if token != nil {
-		claims, err := readToken(c.d.env.IDs, *token)
+		claims, err := c.d.readAnyToken(ctx, *token)
 		if err != nil {
 			return Claims{}, err
 		}

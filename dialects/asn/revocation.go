@@ -64,7 +64,7 @@ func (d *server) verifyClaims(ctx context.Context, c Claims) (Claims, error) {
 		return Claims{}, err
 	}
 	verified := a.claims()
-	verified.Conference = c.Conference
+	verified.Conference, verified.Issuer = c.Conference, c.Issuer
 	return verified, nil
 }
 
