@@ -167,6 +167,8 @@ type Publication struct {
 	Audio, Video TrackState
 	Layers       []Layer   // lowest first; none without simulcast. Shared, do not modify
 	Audience     *Audience // nil: every participant with Subscribing
+	// AudioName and VideoName are the names that the publisher gave its tracks, at most MaxName bytes each.
+	AudioName, VideoName string
 }
 
 // State returns the state of one track.

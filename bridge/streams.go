@@ -98,6 +98,8 @@ func checkPublication(p Publication) error {
 		return Errorf(BadRequest, "a track's state must be absent, live or muted")
 	case len(p.Layers) > MaxLayers:
 		return Errorf(BadRequest, "a stream has at most %d layers", MaxLayers)
+	case max(len(p.AudioName), len(p.VideoName)) > MaxName:
+		return Errorf(BadRequest, "a track's name has at most %d bytes", MaxName)
 	case p.Audience != nil && max(len(p.Audience.Audio), len(p.Audience.Video)) > MaxAudience:
 		return Errorf(BadRequest, "the audience of a track lists at most %d participants", MaxAudience)
 	}

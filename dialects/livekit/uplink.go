@@ -293,10 +293,14 @@ func (u *uplink) currentState(of *publication) bridge.Publication {
 		if x.info.Muted {
 			state = bridge.Muted
 		}
+		name := x.info.GetName()
+		if len(name) > bridge.MaxName {
+			name = ""
+		}
 		if x.kind == bridge.Audio {
-			p.Audio = state
+			p.Audio, p.AudioName = state, name
 		} else {
-			p.Video, p.Layers = state, x.layers()
+			p.Video, p.VideoName, p.Layers = state, name, x.layers()
 		}
 	}
 	return p

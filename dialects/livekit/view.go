@@ -221,8 +221,10 @@ func trackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
 		Stream: map[bridge.Source]string{bridge.Camera: "camera", bridge.Screen: "screen"}[pub.Source], MimeType: "audio/opus",
 	}
 	if t == bridge.Audio {
+		i.Name = pub.AudioName
 		return i
 	}
+	i.Name = pub.VideoName
 	i.Type, i.MimeType, i.Simulcast = livekit.TrackType_VIDEO, "video/VP8", len(pub.Layers) > 1 //nolint:staticcheck // old clients read it
 	for n, l := range pub.Layers {
 		i.Width, i.Height = uint32(l.Width), uint32(l.Height)
