@@ -71,6 +71,20 @@ func TestRoomServiceManagesHiddenParticipants(t *testing.T) {
 	}
 }
 
+func TestUpdateParticipantOmitsRevokedTracks(t *testing.T) {
+	inBubble(t, func(w *world) {
+		ann := w.join("ann")
+		ann.do(addTrack("mic", livekit.TrackSource_MICROPHONE))
+		ann.do(addTrack("cam", livekit.TrackSource_CAMERA))
+		ann.do(offer("audio 0 mic", "video 1 cam"))
+		only := &livekit.ParticipantPermission{CanPublish: true, CanPublishSources: []livekit.TrackSource{livekit.TrackSource_MICROPHONE}}
+		info, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Permission: only})
+		if err != nil || len(info.GetTracks()) != 1 || info.GetTracks()[0].GetSource() != livekit.TrackSource_MICROPHONE {
+			t.Errorf("got %v, %v; want only the microphone", info.GetTracks(), err)
+		}
+	})
+}
+
 // A refused UpdateParticipant changes nothing, not even its valid fields.
 func TestUpdateParticipantRefusals(t *testing.T) {
 	inBubble(t, func(w *world) {

@@ -33,6 +33,11 @@ func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdatePartici
 			after.Hand = time.Now()
 		}
 		out = viewOf(after).info(slices.DeleteFunc(slices.Clone(x.At.Publications), func(pub bridge.Publication) bool { return pub.Owner != p.ID }))
+		out.Tracks = slices.DeleteFunc(out.Tracks, func(t *livekit.TrackInfo) bool { // the change unpublishes these tracks
+			sources := out.GetPermission().GetCanPublishSources()
+			return !out.GetPermission().GetCanPublish() || len(sources) > 0 && !slices.Contains(sources, t.GetSource())
+		})
+		out.IsPublisher = len(out.Tracks) > 0
 		return nil
 	})
 	return out, err
