@@ -30,9 +30,10 @@ var transcriptImports = map[string][]string{
 	"":           {"dragoman/bridge/sdpscan", "dragoman/dialects/ahoy/percent", transcripts + "/habits"},
 	"/habits":    nil,
 	"/ber":       {"dragoman/dialects/asn/rose"},
-	"/lkproto":   {"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/"},
+	"/lkproto":   {"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/", "github.com/golang-jwt/jwt/v5"},
+	"/lkview":    {"dragoman/bridge/sdpscan"},
 	"/transport": {"dragoman/dialects", transcripts, "github.com/gorilla/websocket"},
-	"/record":    {"dragoman/dialects", transcripts, transcripts + "/habits", transcripts + "/transport", "github.com/gorilla/websocket"},
+	"/record":    {"dragoman/dialects", transcripts, transcripts + "/habits", transcripts + "/lkview", transcripts + "/transport", "github.com/gorilla/websocket"},
 	"/tap": {
 		"dragoman/bridge", "dragoman/dialects", "dragoman/dialects/admin", transcripts, transcripts + "/ber", transcripts + "/lkproto",
 		transcripts + "/record", "github.com/gorilla/websocket",

@@ -22,7 +22,7 @@ func TestImports(t *testing.T) {
 		"transcript/replay": {
 			[]string{
 				"dragoman/dialects", "dragoman/dialects/transcript", "dragoman/dialects/transcript/habits", "dragoman/dialects/transcript/transport",
-				"dragoman/e2e/memnet", "github.com/gorilla/websocket",
+				"dragoman/dialects/transcript/lkview", "dragoman/e2e/memnet", "github.com/gorilla/websocket",
 			},
 			"transcripts depend only on the wire format, so that they can be played against any server",
 		},
@@ -55,7 +55,7 @@ func TestImports(t *testing.T) {
 			},
 			"drivers combine a dialect's client with synthetic devices, and reach the server only over the network",
 		},
-		"stage":   {[]string{"dragoman/dialects/transcript", "dragoman/e2e/transcript/replay", "dragoman/media/synth"}, "the stage only adds media to transcripts"},
+		"stage":   {[]string{"dragoman/dialects/transcript", "dragoman/dialects/transcript/lkview", "dragoman/e2e/transcript/replay", "dragoman/media/synth"}, "the stage only adds media to transcripts"},
 		"guards":  {nil, "guards are tests"},
 		"demo":    {[]string{"dragoman/bridge", "dragoman/e2e/driver", "dragoman/media/synth"}, "the demo only scripts drivers and configures their devices"},
 		"browser": {[]string{"github.com/chromedp/*", "github.com/gorilla/websocket"}, "the browser knows a server only by its address"},

@@ -6,10 +6,13 @@ import (
 	"context"
 	"errors"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects/transcript"
@@ -35,7 +38,7 @@ func TestRecorded(t *testing.T) {
 
 func replayRecordings(t *testing.T, times int) {
 	files, err := filepath.Glob("../dialects/*/testdata/recorded/*.jsonl")
-	if err != nil || len(files) < 5 {
+	if err != nil || len(files) < 6 {
 		t.Fatalf("%d recordings, %v: want one of each dialect", len(files), err)
 	}
 	n := node.Start(t, node.Options{})
@@ -50,13 +53,43 @@ func replayRecordings(t *testing.T, times int) {
 		// Parallel subtests would queue behind all other meetings. These take longest and mostly wait.
 		dialects.Go(func() {
 			t.Run(s.Dialect, func(t *testing.T) {
+				target := n.URL()
+				if s.Dialect == "livekit" { // recorded at a LiveKit server, which has no path prefix
+					target += "/livekit"
+				}
 				for i := range times {
-					if r := tryWithMedia(t, s, n.URL()); !r.Same() {
+					if r := tryWithMedia(t, s, target); !r.Same() {
 						t.Fatalf("run %d: %s", i+1, formatReport(t, name, r))
 					}
 				}
 			})
 		})
+	}
+}
+
+// TestLiveKitReplayFindsDifferences changes one expected state in the recording from a LiveKit server.
+func TestLiveKitReplayFindsDifferences(t *testing.T) {
+	t.Parallel()
+	data, err := os.ReadFile("../dialects/livekit/testdata/recorded/meeting.jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The client sends an unmute instead of its mute, so the muted state never arrives.
+	text := strings.Replace(string(data), `{"mute":{"muted":true,`, `{"mute":{`, 1)
+	s, err := transcript.Read(strings.NewReader(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	transcripttest.SetTimeout(s)
+	muted := slices.IndexFunc(s.Steps, func(s transcript.Step) bool {
+		text := transcript.Stringify(s.Msg.V)
+		return strings.HasPrefix(text, `{"participant"`) && strings.Contains(text, `"muted":true`)
+	})
+	s.Steps = s.Steps[:muted+1]
+	s.Steps[muted].Within = transcript.Duration(time.Second)
+	r := tryWithMedia(t, s, node.Start(t, node.Options{}).URL()+"/livekit")
+	if !slices.ContainsFunc(r.Findings, func(f replay.Finding) bool { return f.Counts() && f.Line == s.Steps[muted].Line }) {
+		t.Error(formatReport(t, "livekit", r))
 	}
 }
 
@@ -70,15 +103,16 @@ func TestRecorder(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, d := range driver.Dialects() {
-		if d.Name == "livekit" { // its times and ids differ in a replay; see TestRecorderRedactsLiveKit
-			continue
-		}
 		t.Run(d.Name, func(t *testing.T) {
 			t.Parallel()
 			rec := record.NewRecording(d.Name, "two meet")
+			rec.Decode(codecsOf(d.Name))
 			proxy := httptest.NewServer(rec.Proxy(server))
 			defer proxy.Close()
 			runShortMeeting(t, d, proxy.Listener.Addr().String(), rec)
+			if n := rec.Outsiders(0); n != 0 {
+				t.Errorf("%d recorded clients count as outsiders", n)
+			}
 			s := rec.Script()
 			var file strings.Builder
 			if err := s.Write(&file); err != nil {
@@ -98,6 +132,47 @@ func TestRecorder(t *testing.T) {
 	}
 }
 
+// TestRecorderFindsOutsiders records one client of each dialect, which meets a client that has bypassed the recorder.
+func TestRecorderFindsOutsiders(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{})
+	server, err := transport.Remote(n.URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, d := range driver.Dialects() {
+		t.Run(d.Name, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
+			defer cancel()
+			rec := record.NewRecording(d.Name, "one among others")
+			rec.Decode(codecsOf(d.Name))
+			proxy := httptest.NewServer(rec.Proxy(server))
+			defer proxy.Close()
+			room := "outsider of " + d.Name
+			if err := joinSparse(t, n, d, room, "Anna").Publish(ctx, bridge.Camera); err != nil {
+				t.Fatal(err)
+			}
+			ben := d.New(driver.Options{Addr: proxy.Listener.Addr().String(), Path: "/" + d.Name, Name: "Ben", Media: synth.Config{Sparse: true}})
+			defer ben.Close()
+			if err := ben.Join(ctx, room, bridge.NoRole); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := ben.Sees(ctx, "Anna", bridge.Camera); err != nil {
+				t.Fatal(err)
+			}
+			if err := rec.Close(); err != nil {
+				t.Fatal(err)
+			}
+			if count, err := rec.MarkOutsiders(); count != 1 || err != nil {
+				t.Errorf("%d outsiders, %v; want 1", count, err)
+			}
+			if r := tryWithMedia(t, rec.Script(), n.URL()); r.Err == nil || !strings.Contains(r.Err.Error(), "did not connect through the recorder: 1") {
+				t.Errorf("the replay ends with %v", r.Err)
+			}
+		})
+	}
+}
+
 // TestRecorderRedactsLiveKit records a meeting of clients of LiveKit's SDK.
 func TestRecorderRedactsLiveKit(t *testing.T) {
 	t.Parallel()
@@ -107,7 +182,7 @@ func TestRecorderRedactsLiveKit(t *testing.T) {
 	}
 	d, _ := driver.Lookup("livekit")
 	rec := record.NewRecording(d.Name, "two meet")
-	rec.Decode(map[string]transcript.Codec{lkproto.Name: lkproto.Codec{}})
+	rec.Decode(codecsOf(d.Name))
 	proxy := httptest.NewServer(rec.Proxy(server))
 	defer proxy.Close()
 	runShortMeeting(t, d, proxy.Listener.Addr().String(), rec)
@@ -184,7 +259,14 @@ func tryWithMedia(t *testing.T, s *transcript.Script, address string) *replay.Re
 	defer media.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
-	return replay.Try(ctx, s, media, replay.Options{})
+	return replay.Try(ctx, s, media, replay.Options{Codecs: codecsOf(s.Dialect), Sign: lkproto.Signer("devkey", "secret")})
+}
+
+func codecsOf(dialect string) map[string]transcript.Codec {
+	if dialect != "livekit" {
+		return nil
+	}
+	return map[string]transcript.Codec{lkproto.Name: lkproto.Codec{}}
 }
 
 func formatReport(t *testing.T, name string, r *replay.Report) string {

@@ -51,9 +51,6 @@ func TestTaps(t *testing.T) {
 			if err != nil || !strings.Contains(text, "Anna") || strings.Contains(text, "Stranger") || strings.Contains(text, "elsewhere") || strings.Contains(text, "eyJhbGci") {
 				t.Fatalf("%v\n%s", err, text)
 			}
-			if d.Name == "livekit" { // LiveKit transcripts cannot be replayed
-				return
-			}
 			transcripttest.SetTimeout(s)
 			if r := tryWithMedia(t, s, n.URL()+"/"+d.Name); !r.Same() || len(r.Untried) > 0 {
 				t.Errorf("%s\n%s", formatReport(t, d.Name, r), text)

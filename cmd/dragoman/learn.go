@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 // learner implements "dragoman learn", which finds the parts of a transcript that vary between runs.
 type learner struct {
 	targetServer
+	playOptions
 	runs    int
 	timeout time.Duration
 	secrets string
@@ -42,6 +44,7 @@ func learnCommand() *cobra.Command {
 	f.StringArrayVar(&l.set, "set", nil, "set a transcript variable, such as room1=team; may be repeated")
 	l.addTLSFlags(c)
 	l.tcpFlag(c)
+	l.addPlayFlags(c)
 	requireFlags(c, "target")
 	c.RunE = func(c *cobra.Command, args []string) error { return l.run(c, args) }
 	return c
@@ -53,7 +56,7 @@ func (l *learner) run(c *cobra.Command, args []string) error {
 		return err
 	}
 	values, err := readVariables(l.secrets, l.set)
-	if err != nil {
+	if err = errors.Join(err, l.loadKey()); err != nil {
 		return err
 	}
 	world, err := l.world()
@@ -66,12 +69,16 @@ func (l *learner) run(c *cobra.Command, args []string) error {
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	for _, name := range files {
-		script, err := transcript.Load(name)
+		script, err := l.load(name, values)
 		if err != nil {
 			return err
 		}
+		run := 0
 		lesson, err := replay.Learn(ctx, script, max(1, l.runs), func(ctx context.Context, s *transcript.Script, o replay.Options) *replay.Report {
-			o.Values, o.TCP = values, l.tcp
+			run++
+			o.Values, o.TCP, o.Sign = values, l.tcp, l.sign
+			o.Progress = func(text string) { printProgress(c, name, text) }
+			o.Progress(fmt.Sprintf("run %d", run))
 			return playTranscript(ctx, s, world, l.timeout, o)
 		})
 		if err != nil {

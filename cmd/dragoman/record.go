@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -29,6 +30,7 @@ type recorder struct {
 	listen, out, dialect, title string
 	secretsFile                 string // file for the values of redacted secrets
 	certificate, key            string
+	httpOnly                    bool
 }
 
 func recordCommand() *cobra.Command {
@@ -39,6 +41,7 @@ func recordCommand() *cobra.Command {
 			"as a transcript. Each step is written immediately, so the file is valid however the recorder exits.\n" +
 			"Rooms, names and IDs that clients choose are regenerated in each replay, the server's IDs are\n" +
 			"captured, and secrets are replaced by placeholders.\n" +
+			"Every participant of the meeting must connect through the recorder, or the file cannot be replayed.\n" +
 			"Review the file before you share it.",
 		Example: "  dragoman record --listen 127.0.0.1:9000 --upstream wss://old.example --dialect ahoy --out lock.jsonl\n" +
 			"  dragoman record … --secrets lock.secrets   # save the secrets in a separate file",
@@ -52,6 +55,7 @@ func recordCommand() *cobra.Command {
 	f.StringVar(&r.secretsFile, "secrets", "", "save the secrets in this new file, for replay --secrets (default: discard them)")
 	f.StringVar(&r.certificate, "certificate", "", "PEM certificate, to accept clients over TLS")
 	f.StringVar(&r.key, "key", "", "PEM private key for --certificate")
+	httpOnlyFlag(c, &r.httpOnly)
 	r.addTLSFlags(c)
 	requireFlags(c, "upstream", "out", "dialect")
 	c.RunE = func(c *cobra.Command, _ []string) error { return r.run(c) }
@@ -103,7 +107,49 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 	if n := troubles(); n > 0 {
 		err = errors.Join(err, fmt.Errorf("%d connections to the server failed: those requests are missing from %s", n, r.out))
 	}
+	return errors.Join(err, r.checkReplayable(c, rec))
+}
+
+// checkReplayable reports why a finished recording cannot be replayed. A recording with outsiders is no error,
+// because it can still be read.
+func (r *recorder) checkReplayable(c *cobra.Command, rec *record.Recording) error {
+	if rec.Steps() == 0 || !rec.HasSignalling() && !r.httpOnly {
+		return noSignallingError(r.out)
+	}
+	n, err := rec.MarkOutsiders()
+	if n > 0 {
+		r.warnOfOutsiders(c, n)
+	}
 	return err
+}
+
+func (r *recorder) warnOfOutsiders(c *cobra.Command, n int) {
+	c.PrintErrf("WARNING: %s cannot be replayed: %d of the meeting's participants did not connect through the recorder, "+
+		"so their actions are missing. Use a new room, and connect every participant to %s\n", r.out, n, r.listen)
+}
+
+// outsiderDelay is how long a participant must be unknown to the recorder before the warning about it.
+const outsiderDelay = 2 * time.Second
+
+// awaitEnd waits until the recording ends, and returns the proxy's error. Meanwhile it warns of the first outsider.
+func (r *recorder) awaitEnd(ctx context.Context, c *cobra.Command, rec *record.Recording, served <-chan error) error {
+	check := time.NewTicker(outsiderDelay / 2)
+	defer check.Stop()
+	for {
+		select {
+		case err := <-served:
+			return err
+		case <-ctx.Done():
+			return nil
+		case <-rec.Broken():
+			return nil
+		case <-check.C:
+			if n := rec.Outsiders(outsiderDelay); n > 0 {
+				r.warnOfOutsiders(c, n)
+				check.Stop()
+			}
+		}
+	}
 }
 
 // warnOfSecrets warns if the file may contain secrets that the recorder could not find.
@@ -161,13 +207,7 @@ func (r *recorder) serveProxy(c *cobra.Command, l net.Listener, rec *record.Reco
 		}
 		served <- server.Serve(l)
 	}()
-	var err error
-	select {
-	case err = <-served:
-	case <-ctx.Done():
-	case <-rec.Broken():
-	}
-	err = errors.Join(err, rec.Close(), server.Close())
+	err := errors.Join(r.awaitEnd(ctx, c, rec, served), rec.Close(), server.Close())
 	c.PrintErrf("recorded %d steps in %s\n", rec.Steps(), r.out)
 	return err
 }

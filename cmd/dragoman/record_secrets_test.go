@@ -3,13 +3,10 @@ package main
 import (
 	"bytes"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/gorilla/websocket"
@@ -17,7 +14,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/dialects/transcript"
-	"dragoman/e2e/testkit/vacant"
 )
 
 const plantedSDP = "v=0\r\no=- 1 1 IN IP4 203.0.113.7\r\ns=-\r\nt=0 0\r\nm=audio 9 UDP/TLS/RTP/SAVPF 111\r\na=ice-pwd:plantedIcePassword\r\na=setup:actpass\r\n"
@@ -52,7 +48,9 @@ func mockLiveKit(t *testing.T) *httptest.Server {
 			IceServers: []*livekit.ICEServer{{Username: "planted-user", Credential: "planted-turn-1"}},
 		}}})
 		send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RefreshToken{RefreshToken: "planted-refresh"}})
-		send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Offer{Offer: &livekit.SessionDescription{Type: "offer", Sdp: plantedSDP}}})
+		if r.FormValue("access_token") == "planted-query" { // a replay would try to answer this offer
+			send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Offer{Offer: &livekit.SessionDescription{Type: "offer", Sdp: plantedSDP}}})
+		}
 		for {
 			request := &livekit.SignalRequest{}
 			kind, data, err := ws.ReadMessage()
@@ -103,20 +101,11 @@ func visitLiveKit(t *testing.T, at string) {
 // recordLiveKit returns the transcript's file and the recorder's output.
 func recordLiveKit(t *testing.T, upstream, dialect string) (file, output string) {
 	t.Helper()
-	at, file := vacant.Addr(t), filepath.Join(t.TempDir(), "livekit.jsonl")
-	c, log := program(t, "record", "--listen", at, "--upstream", upstream, "--dialect", dialect, "--out", file)
-	wait(t, "the recorder", func() bool {
-		conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", at)
-		return err == nil && conn.Close() == nil
-	})
-	visitLiveKit(t, at)
-	if err := c.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
+	file, output, err := recordVisit(t, upstream, dialect, func(at string) { visitLiveKit(t, at) })
+	if err != nil {
+		t.Fatalf("%v\n%s", err, output)
 	}
-	if err := c.Wait(); err != nil {
-		t.Fatalf("%v\n%s", err, log)
-	}
-	return file, log.String()
+	return file, output
 }
 
 func TestRecordRedactsLiveKit(t *testing.T) {
@@ -133,8 +122,8 @@ func TestRecordRedactsLiveKit(t *testing.T) {
 	if text := string(data); strings.Contains(text, "planted") || strings.Contains(text, "203.0.113.7") || strings.Contains(output, "WARNING") {
 		t.Errorf("%s\n%s", output, text)
 	}
-	contains(t, string(data), "refreshToken", "turn_password", "trickle", "pong")
-	contains(t, want(t, exitOK, "replay", file, "--target", server.URL), "matches")
+	contains(t, string(data), "refreshToken", "CreateRoom", "salon", `"join"`)
+	contains(t, want(t, exitOK, "replay", file, "--target", server.URL, "--set", "name1=salon"), "matches")
 }
 
 func TestRecordWarnsOfSecretsItCannotFind(t *testing.T) {

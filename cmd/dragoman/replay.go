@@ -24,6 +24,7 @@ import (
 // replayer implements "dragoman replay".
 type replayer struct {
 	targetServer
+	playOptions
 	old, secrets, accept, junit, output string
 	set                                 []string
 	strict, pace, fresh                 bool
@@ -57,6 +58,7 @@ func replayCommand() *cobra.Command {
 	f.StringVar(&r.junit, "junit", "", "write the results to this file as JUnit XML")
 	r.addTLSFlags(c)
 	r.tcpFlag(c)
+	r.addPlayFlags(c)
 	outputFlag(c, &r.output)
 	requireFlags(c, "target")
 	c.RunE = func(c *cobra.Command, args []string) error { return r.run(c, args) }
@@ -72,7 +74,7 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 		return err
 	}
 	values, err := readVariables(r.secrets, r.set)
-	if err != nil {
+	if err = errors.Join(err, r.loadKey()); err != nil {
 		return err
 	}
 	accepted, err := r.accepted()
@@ -91,14 +93,20 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 	}
 	var mu sync.Mutex
 	results, err := r.playAll(files, func(name string) (report.Result, error) {
-		script, err := transcript.Load(name)
+		script, err := r.load(name, values)
 		if err == nil && r.fresh {
 			script, err = script.Freshen()
 		}
 		if err != nil {
 			return report.Result{}, err
 		}
-		res := report.Result{Name: name, Report: r.playScript(ctx, script, worlds, values)}
+		progress := func(text string) {
+			mu.Lock()
+			defer mu.Unlock()
+			printProgress(c, name, text)
+		}
+		options := replay.Options{Values: values, Strict: r.strict, Pace: r.pace, TCP: r.tcp, Sign: r.sign, Progress: progress}
+		res := report.Result{Name: name, Report: r.playScript(ctx, script, worlds, options)}
 		mu.Lock()
 		defer mu.Unlock()
 		report.Accept(accepted, res.Report)
@@ -184,10 +192,10 @@ func (r *replayer) worlds(c *cobra.Command) ([]replay.World, error) {
 	return all, r.reachTCP(c)
 }
 
-func (r *replayer) playScript(ctx context.Context, s *transcript.Script, worlds []replay.World, values map[string]string) *replay.Report {
+func (r *replayer) playScript(ctx context.Context, s *transcript.Script, worlds []replay.World, o replay.Options) *replay.Report {
 	reports := make([]*replay.Report, len(worlds))
 	for i, w := range worlds {
-		reports[i] = playTranscript(ctx, s, w, r.timeout, replay.Options{Values: values, Strict: r.strict, Pace: r.pace, TCP: r.tcp})
+		reports[i] = playTranscript(ctx, s, w, r.timeout, o)
 	}
 	if len(reports) == 2 {
 		return report.Compare(reports[1], reports[0])

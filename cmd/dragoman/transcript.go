@@ -8,13 +8,16 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
 
 	"dragoman/cmd/ctl"
 	"dragoman/dialects"
@@ -111,6 +114,74 @@ func (s *targetServer) reachTCP(c *cobra.Command) (err error) {
 		return err
 	}
 	return port.checkReachable(c, s.tcp)
+}
+
+// playOptions holds the flags that learn and replay share.
+type playOptions struct {
+	httpOnly bool
+	keyFile  string
+	sign     func(claims map[string]any) (string, error) // nil without an API key
+}
+
+func (p *playOptions) addPlayFlags(c *cobra.Command) {
+	httpOnlyFlag(c, &p.httpOnly)
+	c.Flags().StringVar(&p.keyFile, "livekit-key-file", "", "file with the line \"KEY: SECRET\", to sign LiveKit tokens (default: $LIVEKIT_API_KEY and $LIVEKIT_API_SECRET)")
+}
+
+func httpOnlyFlag(c *cobra.Command, value *bool) {
+	c.Flags().BoolVar(value, "http-only", false, "accept a recording that has HTTP requests but no signalling")
+}
+
+// loadKey reads the API key that signs LiveKit's access tokens, if there is one.
+func (p *playOptions) loadKey() error {
+	key, secret := os.Getenv("LIVEKIT_API_KEY"), os.Getenv("LIVEKIT_API_SECRET")
+	if p.keyFile != "" {
+		data, err := os.ReadFile(p.keyFile)
+		if err != nil {
+			return err
+		}
+		var keys map[string]string
+		if yaml.Unmarshal(data, &keys) != nil || len(keys) == 0 { // the parser's error might quote the secret
+			return usageError{fmt.Errorf("--livekit-key-file %s is invalid: expected a line \"KEY: SECRET\"", p.keyFile)}
+		}
+		key = slices.Min(slices.Collect(maps.Keys(keys)))
+		secret = keys[key]
+	}
+	if key != "" && secret != "" {
+		p.sign = lkproto.Signer(key, secret)
+	}
+	return nil
+}
+
+// noSignallingError explains a recording whose clients have not sent their signalling through the recorder.
+func noSignallingError(name string) error {
+	return fmt.Errorf("%s has no signalling: no client exchanged a message with the server through the recorder. "+
+		"Check that clients open their WebSocket at the recorder's address, or pass --http-only to accept a recording of HTTP requests", name)
+}
+
+// load reads a transcript, and rejects it if playing it would prove nothing or needs a missing API key.
+func (p *playOptions) load(name string, values map[string]string) (*transcript.Script, error) {
+	script, err := transcript.Load(name)
+	if err != nil {
+		return nil, err
+	}
+	recorded, signalling := false, false
+	for i := range script.Steps {
+		s := &script.Steps[i]
+		recorded, signalling = recorded || s.T != 0, signalling || transcript.IsSignalling(script.Dialect, s)
+		if s.Do == "token" && p.sign == nil && values[s.As] == "" {
+			return nil, usageError{fmt.Errorf("%s: %w: pass --livekit-key-file, or set LIVEKIT_API_KEY and LIVEKIT_API_SECRET", name, replay.ErrNoSigner)}
+		}
+	}
+	if len(script.Steps) == 0 || recorded && !signalling && !p.httpOnly {
+		return nil, noSignallingError(name)
+	}
+	return script, nil
+}
+
+// printProgress prints a transcript's progress to the standard error.
+func printProgress(c *cobra.Command, name, text string) {
+	c.PrintErrln(escapeControl(name+": "+text, ""))
 }
 
 // transcriptFiles expands the arguments: a directory stands for all *.jsonl files under it.

@@ -29,6 +29,13 @@ type CallDecoder interface {
 	DecodeCall(path string, request, response []byte) (jsonRequest, jsonResponse []byte, err error)
 }
 
+// A QueryCodec is a Codec whose clients also put messages into the query of a URL.
+type QueryCodec interface {
+	// DecodeQuery returns the JSON text of a value that holds a message, and any other value unchanged.
+	DecodeQuery(key, value string) string
+	EncodeQuery(key, value string) (string, error)
+}
+
 // DecodeResponseBody decodes the body of an HTTP response: JSON, or binary data that a codec supports.
 func DecodeResponseBody(codecs map[string]Codec, who string, data []byte) (any, error) {
 	if !utf8.Valid(data) {

@@ -20,6 +20,8 @@
 //	dial     Open a WebSocket with path, query, host, headers and subprotocols. "protocol" is the subprotocol
 //	         that the server must choose (default: any offered one). "expect":{"status":403} expects a refusal.
 //	         "transport":"tcp" opens a plain TCP connection instead; see replay.Options.
+//	         With "encoding":"livekit" the client negotiates media by itself, and its steps expect the messages of
+//	         an lkview.View instead of frames. Requires a world that is a replay.Negotiator.
 //	close    Close with a close frame ("code", default 1000), or drop the connection if "abrupt" is set.
 //	closed   Expect the server to close "within" a timeout (default 5s), with "code" and "reason" if given.
 //	         Code 1006 means without a close frame.
@@ -31,15 +33,20 @@
 //	answer   From now on, reply with "msg" to every frame that matches "to".
 //	fresh    Declare the variable "as" with a value that is unique to each run and resembles "like".
 //	secret   Declare the variable "as" for a value that is not stored in the file and is supplied at replay.
+//	token    Declare the variable "as" for a newly signed access token with the claims "msg".
 //	stall    Stop reading, and so stop answering pings, like a stuck or half-open client.
 //	http     Send a request with method, path, query, host, headers and "body" (JSON), "text" or "binary"
 //	         (base64). "expect":{"status","headers","body","text"} checks the response. The "body" of a binary
-//	         response is the message that a codec decodes from it, or else {"sha256":"…"}.
+//	         response is the message that a codec decodes from it, or else {"sha256":"…"}. With
+//	         "reduced", "body" has only the fields of a RoomService response that lkview.Response selects.
 //	wait     Wait "for" a duration.
 //	media    Control or check the client's real media: publish, hears, sees, silent, hangs_up.
 //	         Requires "needs":["media"] and a world that is a replay.Stage.
+//	         A LiveKit client has "publish" (audio, video or nothing) with the ID "track", and "receives" with a sid.
 //	node     Control a cluster node: cut, heal, stop, drain.
 //	         Requires "needs":["nodes"] and a world that is a replay.Cluster.
+//	incomplete
+//	         The script cannot be played, for the reason in "note".
 //
 // In a world that is a replay.Coder, every "msg" is a binary frame in that world's encoding. "encoding" sets the
 // encoding of a single message, for example "ber".

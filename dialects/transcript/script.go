@@ -84,6 +84,9 @@ type Step struct {
 	Silent  []string `json:"silent,omitempty"`
 	Hangs   string   `json:"hangs_up,omitempty"` // name of a peer connection to close
 
+	Track    string `json:"track,omitempty"`    // ID of the LiveKit track that Publish refers to
+	Receives string `json:"receives,omitempty"` // sid of a LiveKit track whose packets must arrive
+
 	Cut   []string `json:"cut,omitempty"`
 	Heal  bool     `json:"heal,omitempty"`
 	Stop  string   `json:"stop,omitempty"`
@@ -96,6 +99,8 @@ type Expect struct {
 	Headers map[string]Value `json:"headers,omitempty"`
 	Body    Value            `json:"body,omitzero"` // pattern for the decoded JSON body
 	Text    Value            `json:"text,omitzero"` // pattern for the body as text
+	// Reduced compares Body with the fields that lkview.Response selects.
+	Reduced bool `json:"reduced,omitempty"`
 }
 
 // Value is a JSON value that may be absent. Numbers are json.Number.
@@ -147,10 +152,16 @@ func StepKind(s *Step) string {
 	return ""
 }
 
+// IsSignalling reports whether a step is a frame, a connection that the server refuses, or a call of asn, whose
+// messages may also travel as HTTP requests.
+func IsSignalling(dialect string, s *Step) bool {
+	return s.Dir != "" || s.Do == "dial" && s.Expect != nil || dialect == "asn" && s.Method == "POST"
+}
+
 // fields are the keys that a step of each kind may have beside "t" and "note".
 // The first ones, up to the "|", are mandatory.
 var fields = map[string]string{
-	"dial":    "who do | path query host headers subprotocols protocol expect transport",
+	"dial":    "who do | path query host headers subprotocols protocol expect transport encoding",
 	"close":   "who do | code abrupt",
 	"closed":  "who do | code reason within",
 	"send":    "who dir | msg text binary repeat encoding",
@@ -163,8 +174,11 @@ var fields = map[string]string{
 	"wait":    "do for",
 	"fresh":   "do as like",
 	"secret":  "do as",
-	"media":   "who do | publish hears sees silent hangs_up within",
+	"token":   "do as msg",
+	"media":   "who do | publish hears sees silent hangs_up track receives within",
 	"node":    "do | cut heal stop drain",
+
+	"incomplete": "do",
 }
 
 // Read parses and validates a transcript, so that any later failure in a replay is caused by the server. Errors
@@ -263,7 +277,7 @@ func (s *Step) checkValues() error {
 		return fmt.Errorf("unknown transport %q; the only valid value is %q", s.Transport, OverTCP)
 	}
 	check := checkPattern
-	if StepKind(s) == "send" {
+	if StepKind(s) == "send" || StepKind(s) == "token" {
 		check = checkSent
 	}
 	values := append([]Value{s.Msg, s.Text, s.Reason}, s.AnyOrder...)

@@ -27,6 +27,7 @@ type Stage struct {
 	clients map[string]*mediaClient
 	// Negotiated peer connections that Settle has not waited for yet; true if they send the camera.
 	unsettled map[*synth.Peer]bool
+	sessions  []*session
 }
 
 // mediaClient holds the devices and peer connections of one client of a script.
@@ -48,9 +49,12 @@ func New(w replay.World) *Stage {
 // Close closes all peer connections and devices.
 func (s *Stage) Close() error {
 	s.mu.Lock()
-	casts := s.clients
-	s.clients = map[string]*mediaClient{}
+	casts, sessions := s.clients, s.sessions
+	s.clients, s.sessions = map[string]*mediaClient{}, nil
 	s.mu.Unlock()
+	for _, n := range sessions {
+		n.Close()
+	}
 	for _, c := range casts {
 		c.devices.Close()
 	}

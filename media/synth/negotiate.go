@@ -2,12 +2,18 @@ package synth
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/pion/webrtc/v4"
 )
+
+// IsClosed reports whether a negotiation failed because the connection is closed.
+func IsClosed(err error) bool {
+	return errors.Is(err, io.ErrClosedPipe) || errors.Is(err, webrtc.ErrConnectionClosed)
+}
 
 // Offer creates an offer.
 func (p *Peer) Offer(ctx context.Context) (string, error) { return p.offer(ctx, nil) }

@@ -118,6 +118,31 @@ func (p *Peer) Publish(audio, video bool) error {
 // PublishScreen sends the screen.
 func (p *Peer) PublishScreen() error { return p.send(p.c.screen.track) }
 
+// renamedTrack is a device's track under another track ID.
+type renamedTrack struct {
+	*track
+	id string
+}
+
+// ID implements webrtc.TrackLocal.
+func (t renamedTrack) ID() string { return t.id }
+
+// PublishTrack sends the microphone or the camera's first layer on a new m-line, under a track ID. It returns the
+// function that stops sending.
+func (p *Peer) PublishTrack(id string, video bool) (stop func() error, err error) {
+	t := p.c.mic
+	if video {
+		t = p.c.camera[0].track
+	}
+	line, err := p.pc.AddTransceiverFromTrack(renamedTrack{t, id}, webrtc.RTPTransceiverInit{Direction: webrtc.RTPTransceiverDirectionSendonly})
+	if err != nil {
+		return nil, err
+	}
+	sender := line.Sender()
+	p.wg.Go(func() { p.feedback(sender, t) })
+	return func() error { return p.pc.RemoveTrack(sender) }, nil
+}
+
 func (p *Peer) send(t *track, more ...*layer) error {
 	sender, err := p.pc.AddTrack(t)
 	if err != nil {

@@ -11,6 +11,7 @@ func ahoy() *Dialect {
 			Passing: "speakerID speaking remainingSeconds ip iceServers members.audio members.video",
 			Secret:  "invitation session",
 		}),
+		roster: ahoyRoster,
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = at(m, "messageType")
 			f.Kind = f.Name
@@ -53,6 +54,7 @@ func asn() *Dialect {
 			Passing: "iceServers u8sTargetURL u8sJoinURL stCreated stJoined stValidTo",
 			Secret:  "u8sToken u8sSessionToken sessionid authdata user",
 		}),
+		roster: asnRoster,
 		frame: func(m map[string]any, f *Frame) {
 			for kind, id := range map[string]string{
 				"result": at(m, "result", "invokeID"), "error": at(m, "error", "invokedID"), "reject": at(m, "reject", "invokedID", "invokedID"),
@@ -88,6 +90,7 @@ func k3k() *Dialect {
 			Plain:   "oidc.name tariff.name",
 			Secret:  "id_token access_token refresh_token username email sip_password invite_code",
 		}),
+		roster: k3kRoster,
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = at(m, "namespace") + "/" + at(m, "payload", "message")
 			f.Kind = f.Name
@@ -111,14 +114,34 @@ func k3k() *Dialect {
 	}
 }
 
-// livekit describes the JSON form of LiveKit's messages, which recordings use.
+// livekit describes the JSON form of LiveKit's messages and token claims, and the messages of an lkview.View.
 func livekit() *Dialect {
-	return &Dialect{omitsBinary: true, members: indexByKey(map[Sort]string{
-		Given:   "sid",
-		Passing: "iceServers sifTrailer",
-		// join_request contains SDP. The other keys belong to egress and ingress, whose URLs contain stream keys.
-		Secret: "join_request url urls accountKey account_key streamKey stream_key signingKey signing_key",
-	})}
+	return &Dialect{
+		members: indexByKey(map[Sort]string{
+			Chosen: "room name names destinationRoom destination_room sub identity participantIdentity participant_identity " +
+				"destinationIdentities destination_identities",
+			Given:   "sid participantSid participant_sid trackSid track_sid trackSids track_sids destinationSids destination_sids",
+			Plain:   "addTrack.name addTrackRequests.name trackName.name",
+			Passing: "iceServers sifTrailer",
+			// join_request may contain SDP. The other keys belong to egress and ingress, whose URLs contain stream keys.
+			Secret: "join_request url urls accountKey account_key streamKey stream_key signingKey signing_key",
+		}),
+		roster: livekitRoster,
+		frame: func(m map[string]any, f *Frame) {
+			f.Name = strings.Join(keys(m), " ")
+			f.Kind = f.Name
+			switch f.Name {
+			case "participant":
+				f.State = "participant " + at(m, f.Name, "identity")
+			case "room":
+				f.State = f.Name
+			case "trackName":
+				f.Kind += " " + at(m, f.Name, "sid")
+			}
+		},
+		heaps:       []string{"participants", "rooms"},
+		omitsBinary: true,
+	}
 }
 
 func nkmedia() *Dialect {
@@ -129,6 +152,7 @@ func nkmedia() *Dialect {
 			Passing: "timestamp timestmap remote", //nolint:misspell // the protocol's documentation spells it this way
 			Secret:  "pass password",
 		}),
+		roster: nkmediaRoster,
 		frame: func(m map[string]any, f *Frame) {
 			switch tid := at(m, "tid"); {
 			case m["result"] != nil:
@@ -163,6 +187,7 @@ func spreed() *Dialect {
 			Passing: "Turn Stun Version Ua Rev Time ttl A",
 			Secret:  "Sid Token Suserid PIN Nonce",
 		}),
+		roster: spreedRoster,
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = at(m, "Data", "Type")
 			f.Kind = f.Name
@@ -184,6 +209,8 @@ func spreed() *Dialect {
 		noise: []any{object("Data", object("Type", "Candidate"))},
 		heaps: []string{"Conference", "Users"},
 		ranks: true,
+
+		pageHasHost: true,
 		self: func(m map[string]any) string {
 			if at(m, "Data", "Type") != "Self" {
 				return ""

@@ -35,7 +35,9 @@ type Dialect struct {
 	ranks bool // client behaviour depends on the sort order of IDs
 	reply *Reply
 
+	roster      func(m map[string]any) (own, announced []string)
 	omitsBinary bool
+	pageHasHost bool
 }
 
 // Frame classifies a message independently of its content.
@@ -84,6 +86,9 @@ func Names() []string { return []string{"ahoy", "asn", "k3k", "livekit", "nkmedi
 // OmitsBinary reports whether binary data that cannot be decoded is left out of recordings,
 // because it is likely to contain credentials.
 func (d *Dialect) OmitsBinary() bool { return d.omitsBinary }
+
+// PageHasHost reports whether the server writes its own address into its web page, where clients read it.
+func (d *Dialect) PageHasHost() bool { return d.pageHasHost }
 
 // Member returns the class of a field. The path lists the keys that lead to the field, outermost first.
 func (d *Dialect) Member(path ...string) Sort {

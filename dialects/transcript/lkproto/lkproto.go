@@ -19,7 +19,7 @@ import (
 // Name is the name of the encoding in transcripts.
 const Name = "livekit"
 
-// Codec implements transcript.Codec, transcript.RequestDecoder and transcript.CallDecoder.
+// Codec implements transcript.Codec, transcript.RequestDecoder, transcript.CallDecoder and transcript.QueryCodec.
 type Codec struct{}
 
 // Encode returns the frame of a client's message.

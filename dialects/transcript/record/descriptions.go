@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/lkview"
 )
 
 // maxOffers is the number of unanswered SDP offers stored per connection.
@@ -20,6 +21,7 @@ type clientState struct {
 	silent  bool
 	members []string // member IDs that the server assigned to this client
 	once    map[string]bool
+	view    *lkview.View // nil unless the client is a LiveKit client
 }
 
 // pendingOffer is an SDP offer that a client has received and not yet answered.

@@ -29,6 +29,8 @@ type generalizer struct {
 	reveal  func(name, value string) // receives each secret; may be nil
 	at      time.Time                // time of the current message
 	who     string                   // client of the current message
+	roster  roster
+	leaving *cache[struct{}] // sids of the LiveKit participants that are leaving
 }
 
 // variable describes the variable that replaces a value.
@@ -45,6 +47,7 @@ func newGeneralizer(dialect string) *generalizer {
 	return &generalizer{
 		habits: habits.Of(dialect), known: newCache[variable](), said: newCache[struct{}](), counts: map[string]int{}, clients: map[string]*clientState{},
 		escape: strings.NewReplacer("${", "$${"),
+		roster: roster{own: newCache[struct{}](), outsiders: map[string]time.Time{}}, leaving: newCache[struct{}](),
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/dialects"
+	"dragoman/dialects/transcript/lkview"
 	"dragoman/dialects/transcript/transport"
 )
 
@@ -30,7 +31,7 @@ func (r *Recording) Proxy(w transport.World) http.Handler {
 	p.plain = &httputil.ReverseProxy{
 		Transport:      transport.RoundTripper(w),
 		Rewrite:        p.rewrite,
-		ModifyResponse: p.recordResponse,
+		ModifyResponse: p.modifyResponse,
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			p.unreachable(w, r.Method+" "+r.URL.Path, err)
 		},
@@ -43,6 +44,7 @@ type proxy struct {
 	recording *Recording
 	world     transport.World
 	plain     *httputil.ReverseProxy
+	calls     pendingCalls
 }
 
 // ServeHTTP implements http.Handler.
@@ -58,10 +60,19 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(body), r.Body))
-	p.plain.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), bodyKey{}, body)))
+	if lkview.IsCall(r.URL.Path) {
+		defer p.calls.start()()
+	}
+	p.plain.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, clientRequest{body, origin{r.Host, r.TLS != nil}})))
 }
 
-type bodyKey struct{}
+// clientRequest holds the parts of a client's request that the forwarded request lacks.
+type clientRequest struct {
+	body   []byte
+	origin origin
+}
+
+type requestKey struct{}
 
 // unreachable responds with 502 if the server cannot be reached. The error is reported but not recorded, because
 // the response is not the server's.
@@ -84,10 +95,17 @@ func (p *proxy) rewrite(r *httputil.ProxyRequest) {
 	}
 }
 
+func (p *proxy) modifyResponse(resp *http.Response) error {
+	from, _ := resp.Request.Context().Value(requestKey{}).(clientRequest)
+	if err := p.recordResponse(resp, from.body); err != nil || !p.recording.d.habits.PageHasHost() {
+		return err
+	}
+	return from.origin.redirectPage(resp, p.world.Base().Host)
+}
+
 // recordResponse records a request and its response before the client receives it, because the client's next
 // message may refer to values in the response.
-func (p *proxy) recordResponse(resp *http.Response) error {
-	sent, _ := resp.Request.Context().Value(bodyKey{}).([]byte)
+func (p *proxy) recordResponse(resp *http.Response, sent []byte) error {
 	req := resp.Request.Clone(context.Background())
 	req.URL.Path = trimBase(p.world, req.URL.Path)
 	req.URL.RawPath = ""
@@ -217,6 +235,7 @@ func (p *proxy) relayFrames(id dialects.ConnID, up *transport.Conn, down transpo
 	for {
 		select {
 		case f, ok := <-up.Frames:
+			p.calls.wait()
 			if !p.relayFrame(id, true, f, ok, up, down) {
 				return
 			}

@@ -3,7 +3,6 @@
 package record
 
 import (
-	"bytes"
 	"io"
 	"math"
 	"net/http"
@@ -19,6 +18,7 @@ import (
 
 	"dragoman/dialects"
 	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/lkview"
 )
 
 const (
@@ -31,6 +31,7 @@ const (
 // Feed, or it is used as a dialects.Tap. Its methods may be called from any goroutine.
 type Recording struct {
 	mu      sync.Mutex
+	dialect string
 	to      sink
 	d       *generalizer
 	codecs  map[string]transcript.Codec
@@ -52,6 +53,8 @@ type Recording struct {
 	now        func() time.Time
 	omitBinary bool // omit binary data that no codec decodes
 	undecoded  int  // binary messages recorded although no codec decodes them
+	verbatim   bool
+	signalling bool // a step with signalling was recorded
 }
 
 // sink stores the steps of a recording.
@@ -75,7 +78,7 @@ func newRecording(to sink, dialect string) *Recording {
 	now := time.Now()
 	d := newGeneralizer(dialect)
 	return &Recording{
-		to: to, d: d, start: now, now: time.Now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
+		dialect: dialect, to: to, d: d, start: now, now: time.Now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
 		omitBinary: d.habits.OmitsBinary(),
 	}
 }
@@ -179,7 +182,7 @@ func (r *Recording) add(server bool, s transcript.Step, fill func(d *generalizer
 			r.d.before = append([]transcript.Step{{Do: "wait", For: transcript.Duration(gap.Round(time.Second))}}, r.d.before...)
 		}
 	}
-	r.last = now
+	r.last, r.signalling = now, r.signalling || transcript.IsSignalling(r.dialect, &s)
 	t := math.Max(0.001, math.Round(float64(now.Sub(r.start).Microseconds()))/1000)
 	for _, one := range append(r.d.before, s) {
 		one.T = t
@@ -240,6 +243,9 @@ func (r *Recording) Frame(id dialects.ConnID, dir dialects.Direction, data []byt
 
 func (r *Recording) frame(id dialects.ConnID, server, binary bool, data []byte) {
 	s := transcript.Step{Who: r.name(id), Dir: ">"}
+	if r.viewFrame(s.Who, server, binary, data) {
+		return
+	}
 	if server {
 		s.Dir = "<"
 	}
@@ -270,10 +276,15 @@ func (r *Recording) newConn() dialects.ConnID {
 
 // opened records that a client connects. A non-zero status means that it was refused; req is nil for plain TCP.
 func (r *Recording) opened(id dialects.ConnID, req *http.Request, status int, note string) {
+	req = r.decodeQuery(req)
 	r.add(false, transcript.Step{Who: r.name(id), Do: "dial", Note: note}, func(d *generalizer, s *transcript.Step) bool {
 		if req == nil {
 			s.Transport = transcript.OverTCP
 			return true
+		}
+		if r.usesViews() {
+			s.Encoding, d.client(s.Who).view = viewEncoding, lkview.New(req.URL.Query())
+			d.declareToken(req, status)
 		}
 		d.recordTarget(s, req)
 		for _, p := range websocket.Subprotocols(req) {
@@ -307,6 +318,8 @@ func (r *Recording) deleteConn(id dialects.ConnID) {
 func (r *Recording) closed(id dialects.ConnID, server bool, code int) {
 	step := transcript.Step{Who: r.name(id), Do: "close", Code: code}
 	switch {
+	case r.hasLeft(step.Who):
+		step.Code = 0
 	case server:
 		step.Do = "closed"
 	case code == 1005 || code == 1006: // reserved codes that are never sent
@@ -326,7 +339,11 @@ func (r *Recording) request(req *http.Request, body []byte, resp *http.Response,
 	if isProtobuf(req.Header) {
 		req, body, answer = r.callAsJSON(req, body, answer)
 	}
+	req = r.decodeQuery(req)
 	r.add(false, transcript.Step{Do: "http", Method: req.Method}, func(d *generalizer, s *transcript.Step) bool {
+		if r.usesViews() {
+			d.declareToken(req, resp.StatusCode)
+		}
 		d.recordTarget(s, req)
 		s.Expect = &transcript.Expect{Status: resp.StatusCode, Headers: map[string]transcript.Value{}}
 		r.recordRequestBody(d, s, req.Header.Get("Content-Type"), body)
@@ -335,16 +352,26 @@ func (r *Recording) request(req *http.Request, body []byte, resp *http.Response,
 				s.Expect.Headers[k] = transcript.Value{Set: true, V: d.responseHeaderPattern(k, v)}
 			}
 		}
-		switch v, err := transcript.DecodeResponseBody(r.codecs, "", answer); {
-		case err != nil && !utf8.Valid(answer):
-			s.Expect.Body = transcript.Value{Set: true, V: transcript.Digest(answer)}
-		case err == nil:
-			s.Expect.Body = transcript.Value{Set: true, V: d.serverPattern(nil, v)}
-		case len(answer) > 0:
-			s.Expect.Text = transcript.Value{Set: true, V: d.text(string(answer), true)}
-		}
+		r.recordResponseBody(d, s, answer)
 		return true
 	})
+}
+
+// recordResponseBody records the body of a server's HTTP response.
+func (r *Recording) recordResponseBody(d *generalizer, s *transcript.Step, answer []byte) {
+	switch v, err := transcript.DecodeResponseBody(r.codecs, "", answer); {
+	case err != nil && !utf8.Valid(answer):
+		s.Expect.Body = transcript.Value{Set: true, V: transcript.Digest(answer)}
+	case err == nil:
+		if r.usesViews() && lkview.IsCall(s.Path) {
+			v, s.Expect.Reduced = lkview.Response(s.Path, v), true
+		}
+		s.Expect.Body = transcript.Value{Set: true, V: d.serverPattern(nil, v)}
+	case r.usesViews() && s.Expect.Status >= http.StatusBadRequest:
+		// LiveKit's clients act on the status, and the text of a refusal may quote the token.
+	case len(answer) > 0:
+		s.Expect.Text = transcript.Value{Set: true, V: d.text(string(answer), true)}
+	}
 }
 
 // recordRequestBody records the body of a client's HTTP request.
@@ -369,24 +396,6 @@ func (r *Recording) recordRequestBody(d *generalizer, s *transcript.Step, kind s
 	default:
 		r.recordBinary(s, body)
 	}
-}
-
-// isPageAsset reports whether a response is a web page or one of its assets, and so not protocol traffic.
-func isPageAsset(req *http.Request, resp *http.Response, answer []byte) bool {
-	if req.Method != http.MethodGet && req.Method != http.MethodHead || resp.StatusCode >= 400 {
-		return false
-	}
-	if strings.Contains(req.URL.Path, "/lobby/") { // the lobby page's queries about its own node
-		return true
-	}
-	kind := resp.Header.Get("Content-Type")
-	for _, part := range []string{"text/css", "javascript", "image/", "font/", "audio/", "video/", "wasm", "manifest"} {
-		if strings.Contains(kind, part) {
-			return true
-		}
-	}
-	begin := bytes.ToLower(bytes.TrimSpace(answer[:min(len(answer), 200)]))
-	return bytes.HasPrefix(begin, []byte("<!doctype html")) || bytes.HasPrefix(begin, []byte("<html"))
 }
 
 // File is where a recording is written.

@@ -38,6 +38,8 @@ func (d *generalizer) fillMessageStep(s *transcript.Step, server bool, v any) bo
 		}
 		p.once[kind], s.Free = true, true
 	}
+	own, announced := d.habits.Roster(v)
+	d.roster.add(own, announced, d.at)
 	d.trackOwnID(p, v)
 	d.trackSilence(v)
 	made := d.serverPattern(nil, v)
@@ -84,7 +86,11 @@ func (d *generalizer) recordTarget(s *transcript.Step, req *http.Request) {
 		if s.Query == nil {
 			s.Query = map[string]string{}
 		}
-		s.Query[k] = d.clientText([]string{k}, v[0])
+		text, ok := d.joinRequestText(k, v[0])
+		if !ok {
+			text = d.clientText([]string{k}, v[0])
+		}
+		s.Query[k] = text
 		for _, more := range v[1:] {
 			sep := "?"
 			if strings.Contains(s.Path, "?") {
@@ -138,7 +144,7 @@ func isBrowserHeader(name string) bool {
 	if slices.Contains(hopByHopHeaders(), name) {
 		return true
 	}
-	for _, begin := range []string{"Accept", "Sec-", "If-", "X-Forwarded", "X-Real", "Cf-", "Cache-", "Upgrade"} {
+	for _, begin := range []string{"Accept", "Sec-", "If-", "X-Forwarded", "X-Real", "Cf-", "Cache-", "Upgrade", "X-Livekit-Request-Id"} {
 		if strings.HasPrefix(name, begin) {
 			return true
 		}
@@ -150,7 +156,7 @@ func isBrowserHeader(name string) bool {
 
 // isPublicHeader reports whether a header's value is known not to be secret.
 func isPublicHeader(name string) bool {
-	return slices.Contains([]string{"Content-Type", "X-Ucsid", "X-No401", "X-Simple", "X-Requested-With", "Access-Control-Request-Method", "Access-Control-Request-Headers"}, name)
+	return slices.Contains([]string{"Content-Type", "X-Ucsid", "X-No401", "X-Simple", "X-Requested-With", "Twirp-Version", "Access-Control-Request-Method", "Access-Control-Request-Headers"}, name)
 }
 
 // header replaces known values in a header with placeholders. Any header that is not known to be public is treated

@@ -54,6 +54,9 @@ func (w *writer) script(dialect string) (*script, error) {
 	case "livekit":
 		r.Decode(map[string]transcript.Codec{lkproto.Name: lkproto.Codec{}})
 	}
+	if _, ok := out.(*live); ok {
+		r.Verbatim()
+	}
 	w.scripts[dialect] = &script{r.Feed(), r, out}
 	return w.scripts[dialect], nil
 }

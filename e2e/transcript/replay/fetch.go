@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/lkview"
 	"dragoman/dialects/transcript/transport"
 )
 
@@ -27,20 +29,17 @@ func (p *player) fetch(req *http.Request, s *transcript.Step) error {
 	defer client.CloseIdleConnections()
 	resp, err := client.RoundTrip(req)
 	if err != nil {
-		return failf("%s %s: %v", req.Method, req.URL.RequestURI(), err)
+		return failf("%s %s: %v", req.Method, shownURI(req.URL), err)
 	}
 	defer resp.Body.Close()
 	data, err := io.ReadAll(io.LimitReader(resp.Body, transport.ReadLimit))
 	if err != nil {
-		return failf("%s %s: %v", req.Method, req.URL.RequestURI(), err)
+		return failf("%s %s: %v", req.Method, shownURI(req.URL), err)
 	}
 	if want == nil {
 		return nil
 	}
-	body, err := transcript.DecodeResponseBody(p.Codecs, s.Who, data)
-	if err != nil && !utf8.Valid(data) {
-		body, err = transcript.Digest(data), nil
-	}
+	body, err := p.decodeBody(s, data)
 	if p.fetched != nil {
 		if err == nil && !want.Text.Set {
 			p.fetched(s, body)
@@ -50,12 +49,32 @@ func (p *player) fetch(req *http.Request, s *transcript.Step) error {
 	}
 	if diffs := p.compare(resp, data, transcript.Value{Set: err == nil, V: body}, want); len(diffs) > 0 {
 		return &Failure{
-			What:        fmt.Sprintf("%s %s: unexpected response: %s", req.Method, req.URL.RequestURI(), resp.Status),
+			What:        fmt.Sprintf("%s %s: unexpected response: %s", req.Method, shownURI(req.URL), resp.Status),
 			Differences: diffs,
 			Frames:      []string{transcript.Shorten(string(data))},
 		}
 	}
 	return nil
+}
+
+// decodeBody returns the value of a response body that a step's pattern is compared with.
+func (p *player) decodeBody(s *transcript.Step, data []byte) (any, error) {
+	body, err := transcript.DecodeResponseBody(p.Codecs, s.Who, data)
+	switch {
+	case err != nil && !utf8.Valid(data):
+		return transcript.Digest(data), nil
+	case err == nil && s.Expect.Reduced:
+		return lkview.Response(s.Path, body), nil
+	}
+	return body, err
+}
+
+// shownURI returns the path and query of a request for a report. It omits a query that has an access token.
+func shownURI(u *url.URL) string {
+	if u.Query().Has("access_token") {
+		return u.EscapedPath()
+	}
+	return u.RequestURI()
 }
 
 func (p *player) compare(resp *http.Response, data []byte, body transcript.Value, want *transcript.Expect) []transcript.Difference {

@@ -85,7 +85,7 @@ func Play(ctx context.Context, s *transcript.Script, w World) error {
 func isRecorded(s *transcript.Script) bool {
 	return slices.ContainsFunc(s.Steps, func(s transcript.Step) bool {
 		k := transcript.StepKind(&s)
-		return s.Free || s.Encoding != "" || k == "fresh" || k == "secret" || k == "answer" || k == "ignore" && s.Msg.Set
+		return s.Free || s.Encoding != "" || k == "fresh" || k == "secret" || k == "token" || k == "answer" || k == "ignore" && s.Msg.Set
 	})
 }
 
@@ -103,7 +103,7 @@ func (p *player) checkNeeds() error {
 			return &Failure{Title: p.script.Title, Line: 1, What: fmt.Sprintf("the transcript needs %q, which this environment does not provide", need)}
 		}
 	}
-	return nil
+	return checkComplete(p.script)
 }
 
 // withLocation adds the step and the connection's recent frames to a failure.
@@ -202,7 +202,7 @@ func (p *player) target(s *transcript.Step, scheme string) (*url.URL, http.Heade
 	}
 	query := u.Query()
 	for k, v := range s.Query {
-		text, err := p.vars.Expand(v)
+		text, err := p.queryValue(k, v)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -337,41 +337,6 @@ func (p *player) send(_ context.Context, s *transcript.Step) error {
 		}
 	}
 	return nil
-}
-
-// coder returns the codec that encodes the step's message as a binary frame, if there is one.
-func (p *player) coder(s *transcript.Step) (transcript.Codec, bool) {
-	if c, ok := p.Codecs[s.Encoding]; ok {
-		return c, true
-	}
-	c, ok := p.world.(Coder)
-	return c, ok
-}
-
-func (p *player) payload(s *transcript.Step) (kind int, data []byte, err error) {
-	switch {
-	case s.Msg.Set:
-		v, err := p.render(s.Who, s.Msg.V)
-		if err != nil {
-			return 0, nil, err
-		}
-		if coder, ok := p.coder(s); ok {
-			data, err = coder.Encode(s.Who, v)
-			return websocket.BinaryMessage, data, err
-		}
-		if s.Encoding != "" {
-			return 0, nil, failf("no codec for encoding %s", s.Encoding)
-		}
-		data, err = transcript.EncodeJSON(v)
-		return websocket.TextMessage, data, err
-	case s.Text.Set:
-		v, err := p.render(s.Who, s.Text.V)
-		if err != nil {
-			return 0, nil, err
-		}
-		return websocket.TextMessage, []byte(transcript.Stringify(v)), nil
-	}
-	return websocket.BinaryMessage, s.Binary, nil
 }
 
 // render expands a message that the client who sends.

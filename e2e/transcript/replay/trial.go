@@ -40,6 +40,10 @@ type Options struct {
 	Framer dialects.Framer
 	// TCP is the destination of plain TCP connections; nil means the script's world.
 	TCP World
+	// Sign returns an access token with the claims of a "token" step; nil if there is no API key.
+	Sign func(claims map[string]any) (string, error)
+	// Progress receives a line of text at intervals while a step is waiting; may be nil.
+	Progress func(text string)
 
 	keep bool // store received messages for Learn
 }
@@ -57,6 +61,9 @@ type trial struct {
 
 	unread     *trialConn // the last client to send, if the server may not have read its message yet
 	negotiated float64    // recorded time of the last SDP that a client sent; 0 if none
+
+	slow      *time.Timer // fires when progress is to be reported
+	stepStart time.Time
 }
 
 // Try plays a script in a world. Unlike Play it continues after a difference, and reports all missing, changed,
@@ -67,13 +74,14 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 		player: *newPlayer(s, w), habits: habits.Of(s.Dialect), report: &Report{Script: s},
 		trialConns: map[string]*trialConn{}, inbox: make(chan event, transport.MaxQueuedFrames), quit: make(chan struct{}), missingKinds: map[string]bool{},
 	}
-	t.Options = o
+	t.Options, t.slow = o, time.NewTimer(firstProgress)
 	t.report.vars = t.vars
 	if o.keep {
 		t.report.heard = map[int][]any{}
 		t.fetched = t.report.storeReceived
 	}
 	defer func() {
+		t.slow.Stop()
 		close(t.quit)
 		t.closeAll()
 		t.report.Took = time.Since(begin)
@@ -117,11 +125,14 @@ func (t *trial) declare(s *transcript.Step) {
 
 // step plays one step. An error aborts the trial.
 func (t *trial) step(ctx context.Context, s *transcript.Step) error {
+	t.startStep()
 	t.pace(ctx, s)
 	t.takeTurns(ctx, s)
 	switch transcript.StepKind(s) {
 	case "fresh", "secret":
 		t.declare(s)
+	case "token":
+		return t.declareToken(s)
 	case "wait":
 		if s.T == 0 || t.Pace || t.pauseMatters() {
 			t.receiveUntil(ctx, time.Duration(s.For), func() bool { return false })
@@ -132,7 +143,7 @@ func (t *trial) step(ctx context.Context, s *transcript.Step) error {
 		t.recordResult(s, stepFuncs()[transcript.StepKind(s)](&t.player, ctx, s))
 	default:
 		e := t.trialConns[s.Who]
-		if e == nil || e.c.Over || e.over && transcript.StepKind(s) != "hear" && transcript.StepKind(s) != "closed" {
+		if e == nil || !e.canPlay(s) {
 			t.report.Untried = append(t.report.Untried, s.Line)
 			return nil
 		}
@@ -152,8 +163,10 @@ func (t *trial) connStep(ctx context.Context, e *trialConn, s *transcript.Step) 
 		t.expectNothing(ctx, e, s)
 	case "closed":
 		t.closed(ctx, e, s)
+		t.endSession(e)
 	case "close":
 		t.closeConn(ctx, e, s)
+		t.endSession(e)
 	case "answer":
 		e.replies = append(e.replies, *s)
 	case "ignore":
@@ -164,6 +177,10 @@ func (t *trial) connStep(ctx context.Context, e *trialConn, s *transcript.Step) 
 		}
 	default: // send, stall, media
 		e.hasSent = e.hasSent || transcript.StepKind(s) == "send"
+		if e.view != nil && s.Do != "stall" {
+			t.recordResult(s, t.viewStep(ctx, e, s))
+			return
+		}
 		t.recordResult(s, stepFuncs()[transcript.StepKind(s)](&t.player, ctx, s))
 	}
 }
@@ -219,25 +236,33 @@ func (t *trial) open(ctx context.Context, s *transcript.Step) error {
 		return ctx.Err()
 	}
 	t.recordResult(s, err)
-	e := &trialConn{who: s.Who, c: c, lines: map[string]*receivedFrame{}, dialled: s}
+	e := &trialConn{who: s.Who, c: c, lines: map[string]*receivedFrame{}, states: map[string]*receivedFrame{}, dialled: s}
+	if s.Encoding != "" {
+		if err := t.attachSession(e); err != nil {
+			return err
+		}
+	}
 	if old := t.trialConns[s.Who]; old != nil {
 		t.reportRemaining(old)
 	}
 	t.trialConns[s.Who] = e
-	go func() { // ends with the connection, or the trial
-		for f := range c.Frames {
-			select {
-			case t.inbox <- event{e, f, true}:
-			case <-t.quit:
-				return
-			}
-		}
-		select {
-		case t.inbox <- event{e: e}:
-		case <-t.quit:
-		}
-	}()
+	go t.forwardFrames(e)
 	return ctx.Err()
+}
+
+// forwardFrames passes a connection's frames to the inbox. It ends with the connection, or with the trial.
+func (t *trial) forwardFrames(e *trialConn) {
+	for f := range e.c.Frames {
+		select {
+		case t.inbox <- event{e, f, true}:
+		case <-t.quit:
+			return
+		}
+	}
+	select {
+	case t.inbox <- event{e: e}:
+	case <-t.quit:
+	}
 }
 
 // isEmpty reports whether the report has no findings and no skipped steps yet.

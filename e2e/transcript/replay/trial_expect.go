@@ -85,7 +85,15 @@ func (t *trial) expectFrame(ctx context.Context, e *trialConn, s *transcript.Ste
 	if e = t.redialUntilSorted(ctx, e, s); e == nil {
 		return
 	}
-	kind := t.habits.Frame(resolve(stepPattern(s), t.vars)).Kind
+	if want := t.habits.Frame(resolve(stepPattern(s), t.vars)); e.view != nil && want.State != "" {
+		t.expectState(ctx, e, s, want.State)
+	} else {
+		t.expectKind(ctx, e, s, want.Kind)
+	}
+}
+
+// expectKind is expectFrame for a frame of a known habits.Frame.Kind.
+func (t *trial) expectKind(ctx context.Context, e *trialConn, s *transcript.Step, kind string) {
 	within := orDefault(s.Within, tryTimeout)
 	if t.missingKinds[kind] {
 		within = min(within, shortTimeout)

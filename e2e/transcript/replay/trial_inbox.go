@@ -7,6 +7,7 @@ import (
 
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/habits"
+	"dragoman/dialects/transcript/lkview"
 	"dragoman/dialects/transcript/transport"
 )
 
@@ -28,6 +29,23 @@ type trialConn struct {
 	dialled        *transcript.Step
 	hasSent        bool // the client has sent a message
 	noPongs        bool // the server does not answer pings
+
+	// Only a LiveKit client has the following.
+	view    *lkview.View
+	session Session                   // nil once it is closed or resumed by another connection
+	states  map[string]*receivedFrame // the last consumed frame of each habits.Frame.State
+}
+
+// canPlay reports whether the connection is open, or the step also applies after the server has closed it.
+func (e *trialConn) canPlay(s *transcript.Step) bool {
+	switch kind := transcript.StepKind(s); {
+	case e.c.Over:
+		return false
+	case kind == "ignore", kind == "close":
+		return !e.over || e.view != nil && e.view.Left
+	default:
+		return !e.over || kind == "hear" || kind == "closed"
+	}
 }
 
 // receivedFrame is one frame from the server.
@@ -39,6 +57,16 @@ type receivedFrame struct {
 	value any // decoded
 	bad   error
 	idle  bool // ignored unless a step expects it
+
+	decoded bool // the value is a message of a view, and Data is the frame that caused it
+}
+
+// String returns the frame in short form, as JSON if possible.
+func (x *receivedFrame) String() string {
+	if x.decoded {
+		return transcript.Show(x.value)
+	}
+	return x.Message.String()
 }
 
 // overdueStep is a step whose frame did not arrive in time.

@@ -15,7 +15,7 @@ const pongTimeout = 5 * time.Second
 
 // isRecordedAction reports whether a step is an action of a recorded client.
 func isRecordedAction(s *transcript.Step) bool {
-	return s.T != 0 && !slices.Contains([]string{"hear", "fresh", "secret", "ignore", "answer"}, transcript.StepKind(s))
+	return s.T != 0 && !slices.Contains([]string{"hear", "fresh", "secret", "token", "ignore", "answer"}, transcript.StepKind(s))
 }
 
 // mediaTime is the recorded pause after an SDP exchange after which media is assumed to have been flowing. It is
@@ -51,6 +51,8 @@ func (t *trial) waitForMedia(ctx context.Context, stage Settler) {
 		select {
 		case ev := <-t.inbox:
 			t.handleEvent(ctx, ev)
+		case <-t.slow.C:
+			t.reportProgress()
 		case <-settled:
 			return
 		}

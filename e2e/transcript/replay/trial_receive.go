@@ -25,6 +25,8 @@ func (t *trial) receiveUntil(ctx context.Context, d time.Duration, enough func()
 		select {
 		case ev := <-t.inbox:
 			t.handleEvent(ctx, ev)
+		case <-t.slow.C:
+			t.reportProgress()
 		case <-timer.C:
 			return
 		case <-ctx.Done():
@@ -44,6 +46,10 @@ func (t *trial) handleEvent(ctx context.Context, ev event) {
 	e.c.logFrame("< " + ev.f.String())
 	x := &receivedFrame{Message: ev.f, n: e.count}
 	x.value, x.bad = t.decode(e.who, ev.f)
+	if x.bad == nil && e.view != nil {
+		t.handleViewFrame(ctx, e, x)
+		return
+	}
 	if x.bad == nil {
 		x.Frame = t.habits.Frame(x.value)
 		e.c.collectSDP(x.value)
@@ -52,6 +58,11 @@ func (t *trial) handleEvent(ctx context.Context, ev event) {
 		}
 		t.reply(e, x)
 	}
+	t.queueFrame(e, x)
+}
+
+// queueFrame stores a frame until a step consumes it.
+func (t *trial) queueFrame(e *trialConn, x *receivedFrame) {
 	if e.c.ignored || t.matchOverdue(e, x) {
 		return
 	}

@@ -1,0 +1,51 @@
+package replay
+
+import (
+	"fmt"
+	"time"
+
+	"dragoman/dialects/transcript"
+)
+
+const (
+	firstProgress = 2 * time.Second // a step that takes this long is reported
+	nextProgress  = 5 * time.Second // and again at this interval
+)
+
+// startStep restarts the timer of progress reports.
+func (t *trial) startStep() {
+	t.stepStart = time.Now()
+	t.slow.Reset(firstProgress)
+}
+
+// reportProgress reports the step that the trial is waiting in.
+func (t *trial) reportProgress() {
+	t.slow.Reset(nextProgress)
+	if t.Progress == nil || t.at >= len(t.script.Steps) {
+		return
+	}
+	s := &t.script.Steps[t.at]
+	var what string
+	switch kind := transcript.StepKind(s); {
+	case kind == "hear":
+		what = s.Who + " waits for " + t.expectedName(s)
+	case kind == "wait", kind == "nothing":
+		what = "pausing"
+	case kind == "close", kind == "closed":
+		what = s.Who + " waits for the connection to close"
+	default:
+		what = "waiting for media"
+	}
+	t.Progress(fmt.Sprintf("line %d, step %d of %d: %s (%s)", s.Line, t.at+1, len(t.script.Steps), what, time.Since(t.stepStart).Round(time.Second)))
+}
+
+// checkComplete rejects a script whose recorder has marked it as incomplete.
+func checkComplete(s *transcript.Script) error {
+	for i := range s.Steps {
+		if step := &s.Steps[i]; step.Do == "incomplete" {
+			return fmt.Errorf("the recording cannot be replayed (%s): record again with all participants connected to the recorder, "+
+				"or delete line %d to replay it anyway", step.Note, step.Line)
+		}
+	}
+	return nil
+}
