@@ -15,6 +15,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate/oidctest"
+	"dragoman/bridge/notify/smtptest"
 	"dragoman/cmd/ctl"
 	"dragoman/config"
 	"dragoman/dialects/admin"
@@ -44,6 +45,8 @@ func startCardNode(t *testing.T) cardNode {
 	n := cardNode{Node: node.Start(t, node.Options{Config: func(c *config.Config) {
 		c.OIDC.Issuer, c.OIDC.ClientIDs = issuer.URL(), []string{oidctest.Mustang}
 		c.Admin.Keys = []config.AdminKey{{Name: "full", Key: apiSecret}, {Name: "eyes", Key: readOnlyKey, ReadOnly: true}}
+		c.Mail.Server, _ = smtptest.Start(t)
+		c.Mail.Security, c.Mail.From = "plain", "meet@example.org"
 		c.Rooms = []config.Room{{Name: "configured"}}
 		for _, e := range all.List() {
 			c.Dialects = append(c.Dialects, config.Dialect{Name: e.New().Name(), Enabled: true, Listen: "127.0.0.1:0"})
@@ -156,9 +159,6 @@ func (n cardNode) follow(t *testing.T, room string, w admin.Way, password string
 			return nil
 		}
 	case "asn":
-		if secret != "" {
-			return nil // the protocol has no room password
-		}
 		path = strings.TrimSuffix(path, "ws")
 	}
 	d, _ := driver.Lookup(name)
@@ -217,13 +217,15 @@ func TestCardWithoutACode(t *testing.T) {
 	t.Parallel()
 	n := startCardNode(t)
 	event, code := n.event(t, "")
-	revoked, old := n.event(t, "")
-	mustCard(t, n.operator.RevokeInvite(t.Context(), revoked, old))
-	_, err := n.operator.Create(t.Context(), admin.Spec{ID: "unlisted", Settings: admin.Settings{Settings: bridge.Settings{Unlisted: true}}})
+	revoked, err := n.owner.Meet(t.Context(), "Plans", "")
+	mustCard(t, err)
+	mustCard(t, n.operator.RevokeInvite(t.Context(), revoked.Room, revoked.Invite))
+	mustCard(t, n.owner.Invite(t.Context(), revoked.Event, "gus@example.net")) // creates a personal code
+	_, err = n.operator.Create(t.Context(), admin.Spec{ID: "unlisted", Settings: admin.Settings{Settings: bridge.Settings{Unlisted: true}}})
 	mustCard(t, err)
 	reader := node.Operator(n.Admin())
 	reader.Key = readOnlyKey
-	for room, c := range map[string]*ctl.Client{event: reader, revoked: n.operator, "unlisted": n.operator} {
+	for room, c := range map[string]*ctl.Client{event: reader, revoked.Room: n.operator, "unlisted": n.operator} {
 		card, err := c.Card(t.Context(), room)
 		if err != nil || card.Note == "" {
 			t.Errorf("%s: the card has no note: %v", room, err)

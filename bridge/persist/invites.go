@@ -13,6 +13,13 @@ type InviteCode struct{ uuid }
 // NewInviteCode returns a random code.
 func NewInviteCode() InviteCode { return InviteCode{bridge.NewUUID()} }
 
+// Derived reports whether the code is a name-based UUID (version 5) instead of a random one. A stored code of that
+// kind belongs to one invitee.
+func (c InviteCode) Derived() bool {
+	const versionDigit = len("xxxxxxxx-xxxx-")
+	return c.String()[versionDigit] == '5'
+}
+
 // Invite admits any client that knows its code to a room.
 type Invite struct {
 	Code      InviteCode

@@ -82,7 +82,8 @@ func (d *Dialect) cardInvite(r *http.Request, room bridge.Info) (code, note stri
 	return "", note, nil
 }
 
-// longestInvite returns the code of a room's valid invite that expires last, or "".
+// longestInvite returns the code of a room's valid invite that expires last, or "". It skips the personal codes of
+// invitees, which stop working when the invitee is removed.
 func (d *Dialect) longestInvite(ctx context.Context, room bridge.RoomID) (string, error) {
 	const pageSize = 100
 	var best persist.Invite
@@ -93,7 +94,7 @@ func (d *Dialect) longestInvite(ctx context.Context, room bridge.RoomID) (string
 		}
 		for _, i := range page {
 			switch {
-			case !i.Good(time.Now()):
+			case !i.Good(time.Now()) || i.Code.Derived():
 			case i.Expires.IsZero():
 				return i.Code.String(), nil
 			case i.Expires.After(best.Expires):
