@@ -117,7 +117,9 @@ func TestLiveKitTokensAreSignedAgain(t *testing.T) {
 	oldKey := write(t, "keys", "web: old-secret\n")
 	contains(t, want(t, exitUsage, "replay", file, "--target", target), "--livekit-key-file")
 	contains(t, want(t, exitOK, "learn", file, "--target", old, "--runs", "1", "--livekit-key-file", oldKey), "run 1", "0 varying values")
-	contains(t, want(t, exitFailed, "replay", file, "--target", target, "--livekit-key-file", oldKey), "status 401")
+	for _, command := range []string{"learn", "replay"} {
+		contains(t, want(t, exitFailed, command, file, "--target", target, "--livekit-key-file", oldKey), "status 401")
+	}
 	t.Setenv("LIVEKIT_API_KEY", "web")
 	t.Setenv("LIVEKIT_API_SECRET", "new-secret")
 	contains(t, want(t, exitOK, "replay", file, "--target", target, "--strict"), "matches")

@@ -48,7 +48,7 @@ func (r *Recording) viewFrame(who string, server, binary bool, data []byte) bool
 	}
 	steps, ok := r.applyToView(who, server, msg, err)
 	for _, step := range steps {
-		r.add(server || step.Do == "ignore", step, func(d *generalizer, s *transcript.Step) bool {
+		r.add(server && step.Do != "ignore", step, func(d *generalizer, s *transcript.Step) bool {
 			if s.Receives != "" {
 				s.Receives = d.clientText([]string{"sid"}, s.Receives)
 			}

@@ -127,7 +127,7 @@ func (r *Recording) Close() error {
 	defer r.mu.Unlock()
 	if !r.ended && r.going > 1 && r.err == nil {
 		r.err = r.to.cut()
-		r.steps = r.marked
+		r.steps, r.going = r.marked, 0
 	}
 	r.ended = true
 	return r.err
@@ -319,7 +319,7 @@ func (r *Recording) closed(id dialects.ConnID, server bool, code int) {
 	step := transcript.Step{Who: r.name(id), Do: "close", Code: code}
 	switch {
 	case r.hasLeft(step.Who):
-		step.Code = 0
+		step.Code, server = 0, false
 	case server:
 		step.Do = "closed"
 	case code == 1005 || code == 1006: // reserved codes that are never sent

@@ -45,6 +45,9 @@ func Learn(ctx context.Context, s *transcript.Script, runs int, play func(contex
 			return nil, r.Err
 		}
 		if !l.applyReport(r) {
+			if err := r.Failure(); err != nil && len(r.Untried) > 0 {
+				return nil, fmt.Errorf("%d steps cannot be played on this server: %w", len(r.Untried), err)
+			}
 			same++
 			continue
 		}
