@@ -2,6 +2,7 @@ package rose
 
 import (
 	"math"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -31,23 +32,30 @@ func measure(data []byte, depth int) (n int, ok bool) {
 	return head + length, true
 }
 
-// header parses the identifier and the length of a packet. The modules use no multi-octet tags.
+// highTag in an identifier octet means that the tag number follows (X.690, 8.1.2.4).
+const highTag = 0x1f
+
+// header parses the identifier and the length of a packet. Tag numbers above 127 are not supported.
 func header(data []byte) (head, length int, ok bool) {
-	if len(data) < 2 || data[0]&0x1f == 0x1f {
+	head = 2
+	if len(data) > 0 && data[0]&highTag == highTag {
+		head++
+	}
+	if len(data) < head || head > 2 && (data[1] < highTag || data[1] >= 0x80) {
 		return 0, 0, false
 	}
-	n := int(data[1])
+	n := int(data[head-1])
 	if n < 0x80 {
-		return 2, n, true
+		return head, n, true
 	}
 	n &= 0x7f
-	if n == 0 || n > 4 || len(data) < 2+n {
+	if n == 0 || n > 4 || len(data) < head+n {
 		return 0, 0, false
 	}
-	for _, b := range data[2 : 2+n] {
+	for _, b := range data[head : head+n] {
 		length = length<<8 | int(b)
 	}
-	return 2 + n, length, true
+	return head + n, length, true
 }
 
 // Length returns the length of the BER message at the start of data, or 0 if its header is
@@ -57,19 +65,24 @@ func Length(data []byte) (int, error) {
 		return 0, nil
 	}
 	head, length, ok := header(data)
-	if !ok {
+	if !ok || data[0]&highTag == highTag {
 		return 0, ErrUnread
 	}
 	return head + length, nil
 }
 
-// identifier splits an identifier octet into class, type and tag.
-func identifier(id byte) (ber.Class, ber.Type, ber.Tag) {
-	return ber.Class(id & 0xc0), ber.Type(id & 0x20), ber.Tag(id & 0x1f)
+// identifier splits one of the field's identifier octets into class, type and tag.
+func (f field) identifier(id byte) (ber.Class, ber.Type, ber.Tag) {
+	tag := ber.Tag(id & highTag)
+	if tag == highTag {
+		tag = ber.Tag(f.high)
+	}
+	return ber.Class(id & 0xc0), ber.Type(id & 0x20), tag
 }
 
+// octet returns the first identifier octet of a packet.
 func octet(p *ber.Packet) byte {
-	return byte(p.ClassType) | byte(p.TagType) | byte(p.Tag)
+	return byte(p.ClassType) | byte(p.TagType) | byte(min(p.Tag, highTag))
 }
 
 // berWriter writes the fields of a value into a packet (PROTOCOL.md 3.3).
@@ -98,14 +111,14 @@ func (w berWriter) put(f field, content string) {
 	if f.inner != 0 {
 		id = f.inner
 	}
-	class, kind, tag := identifier(id)
+	class, kind, tag := f.identifier(id)
 	w.add(f, ber.NewString(class, kind, tag, content, ""))
 }
 
 // add writes a packet, wrapped in another one if the tag is explicit.
 func (w berWriter) add(f field, p *ber.Packet) {
 	if f.inner != 0 {
-		class, kind, tag := identifier(f.ids[0])
+		class, kind, tag := f.identifier(f.ids[0])
 		outer := ber.Encode(class, kind, tag, nil, "")
 		outer.AppendChild(p)
 		p = outer
@@ -119,7 +132,7 @@ func (w berWriter) nest(f field) *ber.Packet {
 	if f.inner != 0 {
 		id = f.inner
 	}
-	class, kind, tag := identifier(id)
+	class, kind, tag := f.identifier(id)
 	return ber.Encode(class, kind, tag, nil, "")
 }
 
@@ -251,19 +264,11 @@ type berReader struct {
 
 func (r *berReader) reads() bool { return true }
 
-func (r *berReader) has(f field) bool { return len(r.rest) > 0 && f.begins(octet(r.rest[0])) }
+func (r *berReader) has(f field) bool { return len(r.rest) > 0 && f.begins(r.rest[0]) }
 
-// begins reports whether a field can start with the identifier octet.
-func (f field) begins(id byte) bool {
-	if f.ids == "" {
-		return true
-	}
-	for i := range len(f.ids) {
-		if f.ids[i] == id {
-			return true
-		}
-	}
-	return false
+// begins reports whether a field can start with the packet.
+func (f field) begins(p *ber.Packet) bool {
+	return f.ids == "" || strings.IndexByte(f.ids, octet(p)) >= 0 && (p.Tag < highTag || p.Tag == ber.Tag(f.high))
 }
 
 func (r *berReader) fail(f field) {

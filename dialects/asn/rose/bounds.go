@@ -1,6 +1,7 @@
 package rose
 
 import (
+	"cmp"
 	"time"
 	"unicode/utf8"
 )
@@ -56,7 +57,7 @@ func (c *checker) fail(f field, large bool) {
 
 func (c *checker) text(f field, v *string) {
 	long := false
-	switch f.name {
+	switch cmp.Or(f.own, f.name) {
 	case "u8sDisplayName":
 		long = utf8.RuneCountInString(*v) > MaxName
 	case "u8sSDP":

@@ -116,6 +116,8 @@ type field struct {
 	name  string // in JSON
 	ids   string // the possible BER identifier octets; empty for ANY
 	inner byte   // the identifier of the inner value, if the tag is explicit
+	high  int    // the tag number, if it does not fit into the identifier octet
+	own   string // the name in ../schema, if the vendor's module has another
 }
 
 // items gives a walker access to a list of any type.

@@ -9,7 +9,7 @@ import (
 
 // TestGeneratedCodeIsCurrent checks that types.go matches the ASN.1 modules.
 func TestGeneratedCodeIsCurrent(t *testing.T) {
-	want, err := generate("../../schema")
+	want, err := generate("../../schema", "", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,13 +27,14 @@ func TestParseRefuses(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"nothing":                       {"", "BEGIN"},
 		"no end":                        {head, "END"},
+		"unclosed type":                 {head + "A ::= SEQUENCE { a NULL", "missing }"},
 		"a type twice":                  {head + "A ::= NULL A ::= NULL END", "twice"},
 		"list of an anonymous type":     {head + "A ::= SEQUENCE OF SEQUENCE { } END", "without a name"},
 		"non-numeric tag":               {head + "A ::= SEQUENCE { a [x] NULL } END", "invalid syntax"},
 		"enum without a value":          {head + "A ::= ENUMERATED { a } END", `want "("`},
 		"operation without an argument": {head + "o OPERATION ::= 1 END", "ARGUMENT"},
 	} {
-		if _, err := parse(c.text); err == nil || !strings.Contains(err.Error(), c.want) {
+		if err := newModule().parse(c.text); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}

@@ -14,6 +14,10 @@ type typ struct {
 	kind   string // SEQUENCE, CHOICE, LIST, ENUMERATED, REF (an alias) or a basic type
 	of     string // the element type of a LIST, or the target of a REF
 	fields []member
+
+	// Set by adapter, for the vendor's module.
+	wire    string          // the name in "_type", if it differs
+	numbers map[int64]int64 // the wire number of each value of an ENUMERATED, if any differs
 }
 
 // member is a field of a SEQUENCE, an alternative of a CHOICE, or a value of an
@@ -26,13 +30,30 @@ type member struct {
 	of       string // name of its type
 	optional bool
 	value    int64
+
+	// Set by adapter, for the vendor's module.
+	wire   *member // the name, tag and optionality on the wire; nil: as above
+	wireID byte    // the universal tag on the wire, if INTEGER and ENUMERATED are exchanged
+	absent bool    // the member exists only in Go
+}
+
+// onWire returns the member as it is encoded.
+func (f member) onWire() member {
+	if f.wire != nil {
+		return *f.wire
+	}
+	return f
 }
 
 // operation is an OPERATION. Without a result it is an event.
 type operation struct {
 	name, argument, result string
 	id                     int64
+	wire                   string // the vendor's name, if it differs
 }
+
+// errorType is the type of every operation's error.
+const errorType = "AsnRequestError"
 
 // module holds the definitions of all files.
 type module struct {
@@ -52,16 +73,32 @@ type parser struct {
 	doc      []string
 }
 
-// parse reads modules, which must be in dependency order.
-func parse(texts ...string) (*module, error) {
-	m := &module{byName: map[string]*typ{}}
-	for _, text := range texts {
-		p := &parser{m: m, all: tokens.FindAllString(text, -1)}
-		if err := p.file(); err != nil {
-			return nil, err
+func newModule() *module { return &module{byName: map[string]*typ{}} }
+
+// parse adds the definitions of one file.
+func (m *module) parse(text string) error {
+	return (&parser{m: m, all: tokens.FindAllString(text, -1), explicit: true}).file()
+}
+
+func (m *module) add(t *typ) {
+	m.types = append(m.types, t)
+	m.byName[t.name] = t
+}
+
+// resolve follows type aliases. A name without a definition is returned as the kind.
+func (m *module) resolve(name string) (*typ, error) {
+	for range 10 {
+		t := m.byName[name]
+		switch {
+		case t == nil:
+			return &typ{kind: name}, nil
+		case t.kind == "REF":
+			name = t.of
+		default:
+			return t, nil
 		}
 	}
-	return m, nil
+	return nil, fmt.Errorf("%s refers to itself", name)
 }
 
 // peek returns the next token, and collects the comments before it.
@@ -115,23 +152,35 @@ func (p *parser) take(want string) bool {
 	return true
 }
 
+// skipTo consumes all tokens up to and including end.
+func (p *parser) skipTo(end string) {
+	for t := p.next(); t != end && t != ""; t = p.next() {
+	}
+}
+
 // file reads a module: its header, imports and definitions.
 func (p *parser) file() error {
 	for t := p.next(); t != "BEGIN"; t = p.next() {
 		switch t {
 		case "":
 			return fmt.Errorf("missing BEGIN")
-		case "EXPLICIT":
-			p.explicit = true
+		case "IMPLICIT":
+			p.explicit = false
+		case "AUTOMATIC":
+			return fmt.Errorf("AUTOMATIC TAGS are not supported")
 		}
 	}
-	if p.take("IMPORTS") {
-		for t := p.next(); t != ";" && t != ""; t = p.next() {
+	for _, list := range []string{"EXPORTS", "IMPORTS"} {
+		if p.take(list) {
+			p.skipTo(";")
 		}
 	}
 	p.comments()
 	for !p.take("END") {
 		name := p.next()
+		if name == ";" { // the vendor's compiler tolerates it between definitions
+			continue
+		}
 		if name == "" {
 			return fmt.Errorf("missing END")
 		}
@@ -146,6 +195,10 @@ func (p *parser) definition(name string, doc []string) error {
 	if p.take("OPERATION") {
 		return p.operation(name)
 	}
+	if p.take("OBJECT") { // an OBJECT IDENTIFIER value
+		p.skipTo("}")
+		return nil
+	}
 	if err := p.expect("::="); err != nil {
 		return err
 	}
@@ -153,8 +206,7 @@ func (p *parser) definition(name string, doc []string) error {
 	if p.m.byName[name] != nil {
 		return fmt.Errorf("defined twice")
 	}
-	p.m.types = append(p.m.types, t)
-	p.m.byName[name] = t
+	p.m.add(t)
 	return p.body(t)
 }
 
@@ -202,6 +254,9 @@ func (p *parser) members(t *typ) error {
 			continue
 		}
 		name := p.next()
+		if name == "" {
+			return fmt.Errorf("missing }")
+		}
 		f := member{name: name, doc: p.comments(), tag: -1, explicit: p.explicit}
 		if err := p.member(t, &f); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -228,22 +283,29 @@ func (p *parser) member(t *typ, f *member) (err error) {
 		if err := p.expect("]"); err != nil {
 			return err
 		}
-		if p.take("IMPLICIT") {
-			f.explicit = false
-		}
+		f.explicit = !p.take("IMPLICIT") && (p.take("EXPLICIT") || f.explicit)
 	}
-	if p.peek() == "CHOICE" { // an inline CHOICE occurs only in a type that this interface does not use
-		inner := &typ{name: t.name + "Choice"}
-		p.m.types = append(p.m.types, inner)
-		p.m.byName[inner.name] = inner
-		f.of = inner.name
-		return p.body(inner)
-	}
-	if f.of, err = p.reference(); err != nil {
+	if f.of, err = p.memberType(t); err != nil {
 		return err
 	}
-	f.optional = p.take("OPTIONAL")
+	if f.optional = p.take("OPTIONAL"); p.peek() == "DEFAULT" {
+		return fmt.Errorf("DEFAULT is not supported")
+	}
 	return nil
+}
+
+// memberType reads the type of a member of outer. An inline type is named after outer.
+func (p *parser) memberType(outer *typ) (string, error) {
+	suffix, inline := map[string]string{"CHOICE": "Choice", "SEQUENCE": "Sequence", "ENUMERATED": "Enumerated"}[p.peek()]
+	if !inline {
+		return p.reference()
+	}
+	inner := &typ{name: outer.name + suffix}
+	for n := 2; p.m.byName[inner.name] != nil; n++ {
+		inner.name = outer.name + suffix + strconv.Itoa(n)
+	}
+	p.m.add(inner)
+	return inner.name, p.body(inner)
 }
 
 func (p *parser) operation(name string) error {
@@ -256,7 +318,9 @@ func (p *parser) operation(name string) error {
 	if p.take("RESULT") {
 		p.next()
 		o.result = p.next()
-		if err := p.expect("ERRORS", "{", "AsnRequestError", "}"); err != nil {
+	}
+	if p.take("ERRORS") {
+		if err := p.expect("{", errorType, "}"); err != nil {
 			return err
 		}
 	}
