@@ -9,8 +9,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mediatest"
 	"dragoman/media/forward"
+	"dragoman/media/mediatest"
 	"dragoman/media/synth"
 )
 

@@ -75,6 +75,7 @@ func (m *testClient) imageOf(w *world, dialect, avatar string, knownHash *string
 	id := m.party(g.At.Self.ID.String()).ImageID
 	if id == nil {
 		m.t.Fatalf("the participant with the avatar %s has no image ID", avatar)
+		return r
 	}
 	m.call(rose.OpGetImage, &rose.GetImageArgument{SessionToken: m.me.SessionToken, ImageID: *id, KnownHash: knownHash}, &r)
 	return r

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -155,7 +156,7 @@ func StepKind(s *Step) string {
 // IsSignalling reports whether a step is a frame, a connection that the server refuses, or a call of asn, whose
 // messages may also travel as HTTP requests.
 func IsSignalling(dialect string, s *Step) bool {
-	return s.Dir != "" || s.Do == "dial" && s.Expect != nil || dialect == "asn" && s.Method == "POST"
+	return s.Dir != "" || s.Do == "dial" && s.Expect != nil || dialect == "asn" && s.Method == http.MethodPost
 }
 
 // fields are the keys that a step of each kind may have beside "t" and "note".

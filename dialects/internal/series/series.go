@@ -82,7 +82,7 @@ func (s *Series) addPattern(pattern string) error {
 	case "EXDATE":
 		return s.addDates(&s.exdates, params, value)
 	}
-	return errors.New("expected RRULE:, RDATE:, EXDATE: or EXRULE:")
+	return errors.New("expected an RRULE, RDATE, EXDATE or EXRULE line")
 }
 
 func (s *Series) addRule(to *[]rule, value string) error {

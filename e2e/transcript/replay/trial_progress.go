@@ -26,12 +26,12 @@ func (t *trial) reportProgress() {
 	}
 	s := &t.script.Steps[t.at]
 	var what string
-	switch kind := transcript.StepKind(s); {
-	case kind == "hear":
+	switch transcript.StepKind(s) {
+	case "hear":
 		what = s.Who + " waits for " + t.expectedName(s)
-	case kind == "wait", kind == "nothing":
+	case "wait", "nothing":
 		what = "pausing"
-	case kind == "close", kind == "closed":
+	case "close", "closed":
 		what = s.Who + " waits for the connection to close"
 	default:
 		what = "waiting for media"
