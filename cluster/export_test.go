@@ -17,6 +17,18 @@ func (h *Host) HandOver(room bridge.RoomID, to bridge.NodeID) bool {
 	return ok
 }
 
+// AttachToPreviousOwner gives this node a proxy without members for a room that it has just taken over. A join that
+// races with a handover leaves such a proxy.
+func (h *Host) AttachToPreviousOwner(room bridge.RoomID, previous *Host) {
+	previous.mu.Lock()
+	at := link.Holding{Room: room, Owner: previous.self, Epoch: previous.moved[room].was}
+	previous.mu.Unlock()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.rooms[room] = newRoomProxy(h, at)
+	h.tasks.Go(h.rooms[room].run)
+}
+
 // ForgetHomes clears this node's directory of room owners. The same happens in production when the node's view of
 // the cluster differs from the owners' views.
 func (h *Host) ForgetHomes() { h.dir.Sweep("") }

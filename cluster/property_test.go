@@ -33,6 +33,35 @@ func TestRandomMoves(t *testing.T) {
 	})
 }
 
+// A node without members in a room completes a join while the room moves to it.
+func TestJoinWhileRoomMovesHere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, err := clustertest.NewElsewhere(bridge.LocalConfig{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() {
+			if err := e.Close(t.Context()); err != nil {
+				t.Error(err)
+			}
+		}()
+		if err := e.Create(t.Context(), bridge.Spec{ID: "r", Settings: bridge.Settings{Title: "moved"}}); err != nil {
+			t.Fatal(err)
+		}
+		if !e.There.HandOver("r", "edge-0") {
+			t.Fatal("the room does not run on the other node")
+		}
+		e.AttachToPreviousOwner("r", e.There)
+		s, err := e.Join(t.Context(), bridge.JoinRequest{Room: "r", Name: "Ann"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s.At.Room.Title != "moved" {
+			t.Errorf("joined another room: %+v", s.At.Room)
+		}
+	})
+}
+
 func runRandomCommands(t *testing.T, disturb func(*clustertest.Elsewhere) func()) {
 	const steps = 500
 	for seed := range bridgetest.Seeds(40) {

@@ -39,7 +39,7 @@ func (p *roomProxy) run() {
 			p.h.log.Debug("could not attach to a room's owner node; retrying", "room", string(p.room), "err", err)
 			pause(p.ctx, 50*time.Millisecond+rand.N(150*time.Millisecond))
 		}
-		if p.findOwner(err) && p.openHere() {
+		if p.findOwner(err) && (p.closeIfEmpty() || p.openHere()) {
 			return
 		}
 	}
@@ -167,6 +167,30 @@ func (p *roomProxy) closeWithError(err error, last bridge.Event) {
 	p.mu.Unlock()
 	p.h.removeProxy(p)
 	p.stop()
+}
+
+// closeIfEmpty closes a proxy whose room has moved to this node, if it has no members to restore there. Pending joins
+// then retry with a new, local proxy. It reports whether the proxy is closed.
+func (p *roomProxy) closeIfEmpty() bool {
+	p.mu.Lock()
+	if claims, _ := p.claims(); len(claims) > 0 {
+		p.mu.Unlock()
+		return false
+	}
+	p.closed = true
+	for _, c := range p.calls {
+		if _, joins := c.body.(link.Join); joins {
+			c.done <- errGone
+		} else {
+			c.done <- bridge.Errorf(bridge.Closed, "you are no longer in the room")
+		}
+	}
+	clear(p.calls)
+	p.notifyChanged()
+	p.mu.Unlock()
+	p.h.removeProxy(p)
+	p.stop()
+	return true
 }
 
 // openHere reopens the room on this node and restores the local members. Other nodes restore theirs when they
