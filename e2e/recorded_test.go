@@ -143,6 +143,10 @@ func runShortMeeting(t *testing.T, d driver.Dialect, addr string, rec *record.Re
 		c := d.New(driver.Options{Addr: addr, Path: "/" + d.Name, Name: name, Media: synth.Config{Sparse: true}})
 		defer c.Close()
 		must(c.Join(ctx, "team room of "+d.Name, bridge.NoRole))
+		// Otherwise the second join can overtake the end of the first, in the recording or in a replay.
+		if f, ok := c.(interface{ Flush(context.Context) error }); ok && both == nil {
+			must(f.Flush(ctx))
+		}
 		both = append(both, c)
 	}
 	a, b := both[0], both[1]

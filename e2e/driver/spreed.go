@@ -68,6 +68,15 @@ func (s *spreed) Join(ctx context.Context, room string, as bridge.Role) error {
 	return nil
 }
 
+// Flush waits until the server has handled the client's earlier messages. A join ends with a Status message, which
+// has no response.
+func (s *spreed) Flush(ctx context.Context) error {
+	return s.with(func(c *client.Client) error {
+		_, err := c.Users(ctx)
+		return err
+	})
+}
+
 // peer creates the client's side of a peer connection. It implements client.Peers.
 func (s *spreed) peer(_ context.Context, cfg client.PeerConfig) (client.Peer, error) {
 	raw, err := s.newPeer()
