@@ -60,7 +60,7 @@ type Options struct {
 	Tune func(config.Config)
 }
 
-// env is what all components of a server share.
+// env holds the state that all components of a server share.
 type env struct {
 	cfg     config.Config                 // as passed to New
 	live    atomic.Pointer[config.Config] // including reloads; see currentConfig
