@@ -150,7 +150,8 @@ func cutComment(text string) string {
 
 // startsComment reports whether a "#" between two texts starts a comment.
 func startsComment(before, after string) bool {
-	inName := !strings.Contains(before, "@") && !strings.HasPrefix(after, " ") && strings.Contains(after, "<")
+	numbered := before != "" && after != "" && '0' <= after[0] && after[0] <= '9'
+	inName := numbered && !strings.Contains(before, "@") && strings.Contains(after, "<")
 	return (before == "" || strings.HasSuffix(before, " ")) && !inName
 }
 

@@ -13,6 +13,13 @@ type InviteCode struct{ uuid }
 // NewInviteCode returns a random code.
 func NewInviteCode() InviteCode { return InviteCode{bridge.NewUUID()} }
 
+// DerivedInviteCode returns the code for a keyed hash of an invitee's identity.
+func DerivedInviteCode(hash [16]byte) InviteCode {
+	hash[6] = hash[6]&0x0f | 0x50 // version 5
+	hash[8] = hash[8]&0x3f | 0x80 // variant of RFC 9562
+	return InviteCode{hash}
+}
+
 // Derived reports whether the code is a name-based UUID (version 5) instead of a random one. A stored code of that
 // kind belongs to one invitee.
 func (c InviteCode) Derived() bool {

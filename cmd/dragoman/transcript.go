@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"dragoman/cmd/ctl"
+	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/transcript"
@@ -140,9 +140,9 @@ func (p *playOptions) loadKey() error {
 		if err != nil {
 			return err
 		}
-		var keys map[string]string
-		if yaml.Unmarshal(data, &keys) != nil || len(keys) == 0 { // the parser's error might quote the secret
-			return usageError{fmt.Errorf("--livekit-key-file %s is invalid: expected a line \"KEY: SECRET\"", p.keyFile)}
+		keys, err := config.ParseKeyFile(data)
+		if err != nil {
+			return usageError{fmt.Errorf("--livekit-key-file %s is invalid: %w", p.keyFile, err)}
 		}
 		key = slices.Min(slices.Collect(maps.Keys(keys)))
 		secret = keys[key]

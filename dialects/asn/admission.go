@@ -89,13 +89,20 @@ func (d *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w admis
 		w.create, w.moderator = new(d.withDefaults(spec)), true
 	}
 	if j.claims != nil {
-		w.moderator = w.moderator || j.claims.Conference == id || c.moderates(j.account)
+		w.moderator = w.moderator || j.claims.grantsModerator(c) || c.moderates(j.account)
 	}
 	if c.info().Secured[bridge.Moderator] {
 		w.passwordRole = bridge.NoRole // only the moderator password gives that role
 	}
 	w.secret = d.secretFor(c, j, w)
 	return w, nil
+}
+
+// grantsModerator reports whether the conference claim alone makes the bearer a moderator. A token that a user has
+// requested follows the user's current rights. The third party's claim counts only where a moderator password can
+// refuse it, and so never in an open room of another dialect.
+func (c Claims) grantsModerator(in conference) bool {
+	return c.Conference == in.id && !c.Requested && (!c.isThirdParty() || in.info().Secured[bridge.Moderator])
 }
 
 // mayCreate reports whether a token may create an unscheduled conference. claims is nil without a token. The third

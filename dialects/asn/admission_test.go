@@ -2,11 +2,14 @@ package asn_test
 
 import (
 	"context"
+	"errors"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
+	"dragoman/dialects/internal/mailed"
 )
 
 // tryCall invokes an operation on a new connection of the user, or of a guest if user is empty. It returns the
@@ -140,6 +143,38 @@ func TestJoinEvent(t *testing.T) {
 			"owner":    {token: w.token("alice"), role: rose.RoleModerator},
 			"stranger": {token: w.token("bob"), err: rose.TokenInvalid},
 		})
+	})
+}
+
+func TestRemovedInviteeLosesAccess(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		w.storeEvent()
+		event, err := w.db.Meetings().OfRoom(t.Context(), "event", persist.AccountID{})
+		if err == nil {
+			_, err = w.db.Meetings().Change(t.Context(), event.ID, func(m *persist.Meeting) error {
+				m.Timeless, m.Starts.At, m.Ends.At = false, time.Now(), time.Now().Add(time.Hour)
+				m.Attendees[1].Role = bridge.Moderator
+				return nil
+			})
+		}
+		code := mailed.Code(w.Env.IDs, "event", "carol@example.org")
+		if err := errors.Join(err, w.db.Invites().Create(t.Context(), persist.Invite{Code: code, Room: "event", Active: true})); err != nil {
+			t.Fatal(err)
+		}
+		var bound rose.RequestAuthTokenResult
+		w.call(t, "carol", "asnRequestAuthToken", &rose.RequestAuthTokenArgument{ConferenceID: new("event")}, &bound)
+		w.checkJoins("event", map[string]joinCase{"moderator": {token: bound.Token, role: rose.RoleModerator}})
+
+		update := &rose.UpdateMeetingArgument{ConferenceID: "event"}
+		update.Attendees = append(update.Attendees, rose.MeetingAttendee{Contact: rose.ConferenceContact{DisplayName: "Dave"}})
+		if n := w.tryCall("carol", rose.OpUpdateMeeting, update, &rose.UpdateMeetingResult{}); n != rose.Forbidden {
+			t.Errorf("a moderator invitee changes another dialect's event: got %d, want 403", n)
+		}
+		w.call(t, "alice", "asnUpdateMeeting", update, &rose.UpdateMeetingResult{})
+		w.checkJoins("event", map[string]joinCase{"removed": {token: bound.Token, err: rose.TokenInvalid}})
+		if i, err := w.db.Invites().Get(t.Context(), code); err != nil || i.Active {
+			t.Errorf("the mailed invite is still active: %v", err)
+		}
 	})
 }
 

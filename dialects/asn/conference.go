@@ -143,6 +143,7 @@ func (c *caller) requestToken(ctx context.Context, a *rose.RequestAuthTokenArgum
 		if claims.Conference, err = c.checkTokenConference(ctx, *a.ConferenceID, claims.account()); err != nil {
 			return outcome{}, err
 		}
+		claims.Requested = true
 	}
 	life := c.d.tokenLife(claims.account())
 	token, err := MakeToken(c.d.env.IDs, claims, life)

@@ -97,6 +97,8 @@ func TestThirdPartyTokens(t *testing.T) {
 			"another key":            {token: signToken(t, issuerKey("c"), nil), err: rose.TokenInvalid},
 			"HMAC of the public key": {token: signToken(t, []byte(keys), nil), err: rose.TokenInvalid},
 		})
+		w.Join(bridge.JoinRequest{Room: "open", Create: &bridge.Spec{Settings: bridge.Settings{Default: bridge.Speaker}}})
+		w.checkJoins("open", map[string]joinCase{"open room of another dialect": {token: with("conference", "open")}})
 		w.storeEvent()
 		w.checkJoins("event", map[string]joinCase{
 			"conference claim":   {token: with("conference", "event"), err: rose.TokenInvalid},

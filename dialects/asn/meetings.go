@@ -9,6 +9,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
+	"dragoman/dialects/internal/mailed"
 )
 
 // wireMeeting converts a meeting to its wire form (PROTOCOL.md 8.1, 8.3).
@@ -185,7 +186,7 @@ func (c *caller) findEditableMeeting(ctx context.Context, token *bridge.Secret, 
 	case err != nil:
 	case x.meeting == nil:
 		err = fail(rose.ConferenceNotFound, "there is no such meeting")
-	case !x.moderates(claims.account()):
+	case !c.d.mayEdit(x, claims.account()):
 		err = fail(rose.Forbidden, "only the organizer and moderators may change or cancel this meeting")
 	case x.hasEnded(time.Now()):
 		err = fail(rose.ConferenceEnded, "the meeting was cancelled or has ended")
@@ -193,6 +194,12 @@ func (c *caller) findEditableMeeting(ctx context.Context, token *bridge.Secret, 
 		x.meeting.Attendees, err = c.d.withContacts(ctx, x.meeting.Attendees)
 	}
 	return claims, x, err
+}
+
+// mayEdit reports whether the account may change or cancel a meeting. In other dialects only the organizer may.
+func (d *server) mayEdit(c conference, a account) bool {
+	scheduledHere := c.meeting.Room.Spec.Secrets[bridge.Moderator] == d.moderatorSecret(c.id)
+	return organizes(c.meeting.Meeting, a) || scheduledHere && c.moderates(a)
 }
 
 // update handles asnUpdateMeeting.
@@ -229,6 +236,9 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 	})
 	if unused := unusedImage(x.meeting.Room.Spec, withImage.Room.Spec, err); unused != "" {
 		c.d.deleteImage(ctx, unused)
+	}
+	if err == nil {
+		err = mailed.RevokeStale(ctx, c.d.env, x.id)
 	}
 	if err == nil {
 		m.Attendees, err = c.d.withContacts(ctx, m.Attendees)

@@ -64,7 +64,7 @@ func (d *server) verifyClaims(ctx context.Context, c Claims) (Claims, error) {
 		return Claims{}, err
 	}
 	verified := a.claims()
-	verified.Conference, verified.Issuer = c.Conference, c.Issuer
+	verified.Conference, verified.Requested, verified.Issuer = c.Conference, c.Requested, c.Issuer
 	return verified, nil
 }
 

@@ -22,6 +22,7 @@ type Claims struct {
 	Name       string        `json:"name,omitempty"`
 	Mail       string        `json:"email,omitempty"`
 	Conference bridge.RoomID `json:"conference,omitempty"`   // empty: valid for all conferences that the user organizes or moderates
+	Requested  bool          `json:"requested,omitempty"`    // the user, not the operator, has bound the token to Conference
 	AuthTime   int64         `json:"auth_time_ms,omitempty"` // Unix milliseconds of the login; renewal keeps it. 0: same as Issued
 	Issuer     string        `json:"iss"`
 	Issued     int64         `json:"iat"` // seconds

@@ -181,6 +181,33 @@ func TestMailWithoutFrontend(t *testing.T) {
 	})
 }
 
+func TestRemovalRevokesTheLinkToAnOldAddress(t *testing.T) {
+	withPlanner(t, func(*k3k.Config) {}, func(p *planner) {
+		event, _ := p.createSeries()
+		p.do("POST "+event+"/invites", `{"email":"ben@example.org"}`)
+		mail := p.checkMails("ben")
+		ben, err := p.Env.Store.Accounts().ByMail(p.t.Context(), "ben@example.org")
+		must(t, err)
+		ben.Mail = "benjamin@example.org"
+		_, err = p.Env.Store.Accounts().LogIn(p.t.Context(), ben)
+		must(t, err)
+		p.do("DELETE "+event+"/invites/"+ben.ID.String(), "")
+		if p.checkMails("benjamin"); p.admits(mail) {
+			t.Error("the link still admits")
+		}
+	})
+}
+
+func TestUpdateMailKeepsTheInviteLimit(t *testing.T) {
+	withPlanner(t, func(c *k3k.Config) { c.Limits.Invites = 1 }, func(p *planner) {
+		event, room := p.createSeries()
+		p.do("POST "+room+"/invites", `{}`)
+		p.do("POST "+event+"/invites?suppress_email_notification=true", `{"email":"gus@example.org"}`)
+		p.do("PATCH "+event, `{"title":"Class"}`)
+		p.checkMails("gus", "!/invite/")
+	})
+}
+
 func TestRefusedMailFailsTheInvitation(t *testing.T) {
 	withPlanner(t, func(*k3k.Config) {}, func(p *planner) {
 		event, _ := p.createSeries()

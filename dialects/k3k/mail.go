@@ -3,7 +3,6 @@ package k3k
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects/internal/ical"
+	"dragoman/dialects/internal/mailed"
 	"dragoman/dialects/internal/series"
 )
 
@@ -170,25 +170,20 @@ func (d *server) joinLink(ctx context.Context, r *request, n notice, a persist.A
 	return base.JoinPath("invite", code.String()).String(), nil
 }
 
-// mailedCode returns the invite code in the mails to an address. It is derived from the cluster's key, so that it is
-// the same in every mail and can be found when the invitee is removed.
-func (d *server) mailedCode(event persist.MeetingID, address string) (code persist.InviteCode) {
-	id := uuidV5(inviteURL + hex.EncodeToString(d.env.IDs.Key("k3k-invitee\x00"+event.String()+"\x00"+strings.ToLower(address))))
-	_ = code.UnmarshalText([]byte(id.String())) // cannot fail: the text is a UUID
-	return code
-}
-
 // mailedInvite returns the code of a recipient's invite, which it creates if necessary. The code is zero if the owner
-// has revoked the invite; only a new invitation renews it.
+// has revoked the invite, which only a new invitation renews, and in an update that exceeds the limit of invites.
 func (d *server) mailedInvite(ctx context.Context, n notice, address string) (persist.InviteCode, error) {
 	m, now, invites := n.event, time.Now(), d.env.Store.Invites()
-	code := d.mailedCode(m.ID, address)
+	code := mailed.Code(d.env.IDs, m.Room.Spec.ID, address)
 	expires := now.AddDate(100, 0, 0) // W offers the first invite without an expiry as the link for all guests
 	i, err := invites.Get(ctx, code)
 	switch {
 	case bridge.CodeOf(err) == bridge.NotFound:
-		if err := d.checkInviteLimit(ctx, m.Room.Spec.ID); err != nil && n.kind == invitationNotice {
-			return code, err
+		if err := d.checkInviteLimit(ctx, m.Room.Spec.ID); err != nil {
+			if n.kind == updateNotice && bridge.CodeOf(err) == bridge.TooMany {
+				err = nil
+			}
+			return persist.InviteCode{}, err
 		}
 		err = invites.Create(ctx, persist.Invite{
 			Code: code, Room: m.Room.Spec.ID, Creator: m.Creator, Created: now, UpdatedBy: m.Creator, Updated: now, Expires: expires, Active: true,
@@ -206,21 +201,6 @@ func (d *server) mailedInvite(ctx context.Context, n notice, address string) (pe
 		return persist.InviteCode{}, nil
 	}
 	return code, err
-}
-
-// revokeMailedInvite deactivates the invite that was mailed to a user.
-func (d *server) revokeMailedInvite(ctx context.Context, m persist.Meeting, who persist.Account) error {
-	if !who.MailVerified {
-		return nil
-	}
-	_, err := d.env.Store.Invites().Change(ctx, d.mailedCode(m.ID, who.Mail), func(i *persist.Invite) error {
-		i.Active, i.Updated = false, time.Now()
-		return nil
-	})
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return nil
-	}
-	return err
 }
 
 // mailText returns the plain text of a mail. It omits the room's password, because queued mail is stored

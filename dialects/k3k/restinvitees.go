@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/mailed"
 )
 
 // inviteeRole is the role that an invitee has in the meeting (PROTOCOL.md 4.4).
@@ -248,7 +249,7 @@ func (d *server) removeInvitee(ctx context.Context, event persist.MeetingID, who
 	if err != nil {
 		return m, nil, err
 	}
-	return m, removed, d.revokeMailedInvite(ctx, m, who)
+	return m, removed, mailed.RevokeStale(ctx, d.env, m.Room.Spec.ID)
 }
 
 // changeInvitee handles PATCH events/{id}/invites/{user}.

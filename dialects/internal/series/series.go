@@ -235,7 +235,7 @@ func (s *Series) LastEnd() time.Time {
 // LastEnd returns m.LastEnds, and computes it if it is not stored. It returns the zero time for a series that is
 // endless or has an invalid pattern.
 func LastEnd(m persist.Meeting) time.Time {
-	if !m.LastEnds.IsZero() || len(m.Recurrence) == 0 {
+	if !m.LastEnds.IsZero() || len(m.Recurrence) == 0 || slices.ContainsFunc(m.Recurrence, isEndlessRule) {
 		return m.LastEnds
 	}
 	s, err := Parse(m)
@@ -243,6 +243,12 @@ func LastEnd(m persist.Meeting) time.Time {
 		return time.Time{}
 	}
 	return s.LastEnd()
+}
+
+// isEndlessRule recognizes an RRULE without an end. It does not parse the rule, because every list of events calls it.
+func isEndlessRule(pattern string) bool {
+	pattern = strings.ToUpper(strings.TrimSpace(pattern))
+	return strings.HasPrefix(pattern, "RRULE") && !strings.Contains(pattern, "COUNT=") && !strings.Contains(pattern, "UNTIL=")
 }
 
 // Properties returns the patterns as iCalendar content lines, with the value types that RFC 5545 requires for
