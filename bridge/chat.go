@@ -38,7 +38,7 @@ func (c Say) apply(r *room, m *member) error {
 // deliver sends a valid message to one member or, if to is nil, to its group or the whole room.
 func (c Say) deliver(r *room, m, to *member) error {
 	said := Said{
-		ID: c.ID, From: m.ID, Name: m.Name, To: c.To, Group: c.Group,
+		ID: c.ID, From: m.ID, User: m.User, Name: m.Name, To: c.To, Group: c.Group,
 		Text: c.Text, Attrs: maps.Clone(c.Attrs), At: time.Now(),
 	}
 	public := to == nil && c.Group == ""

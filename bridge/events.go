@@ -148,6 +148,8 @@ type (
 		At    time.Time
 		// Number counts the room's public messages from 1. It is 0 for private and group messages.
 		Number uint64
+		// User is the sender's account, by which stored messages are exported and erased. Clients never see it.
+		User UserID
 	}
 	// ChatCleared reports that the stored messages were deleted.
 	ChatCleared struct{ By ParticipantID }

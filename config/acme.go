@@ -13,18 +13,20 @@ func (c *Config) CertificateNames() (names []string) {
 			names = append(names, name)
 		}
 	}
-	if len(c.TLS.ACME.Names) > 0 {
-		return c.TLS.ACME.Names
-	}
-	if u, err := url.Parse(c.HTTP.PublicURL); err == nil {
-		add(u.Hostname())
-	}
-	for _, d := range c.Dialects {
-		if d.Enabled {
-			for _, h := range d.Hosts {
-				add(h)
+	if names = slices.Clone(c.TLS.ACME.Names); len(names) == 0 {
+		if u, err := url.Parse(c.HTTP.PublicURL); err == nil {
+			add(u.Hostname())
+		}
+		for _, d := range c.Dialects {
+			if d.Enabled {
+				for _, h := range d.Hosts {
+					add(h)
+				}
 			}
 		}
+	}
+	if turn := c.Media.TURN; turn.TLS != "" && turn.CertFile == "" && len(names) > 0 {
+		add(turn.Host)
 	}
 	return names
 }
@@ -38,7 +40,7 @@ func (c *Config) checkACME(p *Problems) {
 	if len(c.CertificateNames()) == 0 {
 		p.addf("tls.acme.names", "is empty, and http.public_url has no host name: set one of them to the name that the certificate is for")
 	}
-	if c.DataDir == "" {
+	if c.DataDir == "" && c.Store.URL == "" {
 		p.addf("data_dir", "is missing: the ACME certificate must be stored, or repeated requests will soon hit the CA's rate limit")
 	}
 	if a.Directory != "" {

@@ -33,8 +33,8 @@ type Config struct {
 	Lobby    Lobby
 	Log      Log
 	Drain    Drain
-	// Directory for persistent data: the SQLite database, the identity key and ACME certificates. Empty: none of
-	// these survives a restart.
+	// Directory for persistent data: the SQLite database and the identity key. Empty: neither survives a
+	// restart.
 	DataDir string
 	Store   Store
 	Cluster cluster.Settings
@@ -52,6 +52,7 @@ type Config struct {
 	Runtime  Runtime
 
 	Recording Recording
+	Retention Retention
 
 	// Dev selects development mode, which needs no configuration file and listens on loopback only.
 	Dev bool `yaml:"-"`
@@ -103,6 +104,7 @@ type TLS struct {
 // node on port 443, and also on port 80 if http_listen is set.
 type ACME struct {
 	// Host names to obtain certificates for. Empty: the host of http.public_url and the dialects' hosts.
+	// media.turn.host is added if TURN over TLS has no certificate of its own.
 	Names []string
 	// Contact email address for the CA account. Empty: none.
 	Mail string
@@ -220,6 +222,8 @@ type Store struct {
 	// protects clients' IDs and tokens. All nodes that share a database need the same key. Empty: derived from a
 	// key that is generated in data_dir.
 	Key bridge.Secret
+	// The key that store.key replaces, needed until "dragoman store rotate-key" has run. Empty: none.
+	PreviousKey bridge.Secret
 }
 
 // OIDC is the OpenID Connect identity provider that authenticates users. In development mode without a provider,

@@ -56,7 +56,7 @@ func (l *Loaded) HasInlineSecret() bool {
 }
 
 // secretKeys are the last segments of the keys whose values are secret.
-var secretKeys = []string{"secret", "password", "key", "pin", "codes", "listener", "speaker", "moderator", "callback_secret", "introspect_secret"}
+var secretKeys = []string{"secret", "password", "key", "previous_key", "pin", "codes", "listener", "speaker", "moderator", "callback_secret", "introspect_secret"}
 
 func containsSecret(value any) bool {
 	switch v := value.(type) {

@@ -43,6 +43,7 @@ func (c *Config) Validate() error {
 	p.notNegative("drain.spread", int64(c.Drain.Spread))
 	c.Limits.check(&p)
 	c.Recording.check(&p)
+	c.Retention.check(&p)
 	c.checkBrake(&p)
 	c.checkStore(&p)
 	c.checkCluster(&p)
@@ -185,6 +186,8 @@ func (c *Config) checkStore(p *Problems) {
 	switch {
 	case c.Store.Key != "" && len(c.Store.Key) < store.MinKey:
 		p.addf("store.key", "has fewer than %d bytes", store.MinKey)
+	case c.Store.PreviousKey != "" && len(c.Store.PreviousKey) < store.MinKey:
+		p.addf("store.previous_key", "has fewer than %d bytes", store.MinKey)
 	case c.Store.URL == "":
 	case scheme != "sqlite" && scheme != "postgres" && scheme != "postgresql":
 		p.addf("store.url", "must start with sqlite: or postgres://")

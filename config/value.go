@@ -98,6 +98,11 @@ func assignDuration(to reflect.Value, text string, from any) error {
 		to.SetInt(0)
 		return nil
 	}
+	if days, ok := strings.CutSuffix(text, "d"); ok {
+		if n, err := strconv.ParseUint(days, 10, 16); err == nil {
+			text = strconv.FormatUint(24*n, 10) + "h"
+		}
+	}
 	d, err := time.ParseDuration(text)
 	if err != nil {
 		return fmt.Errorf("%q is not a duration: write 10s, 5m or 1h30m", fmt.Sprint(from))

@@ -28,6 +28,8 @@ type engine struct {
 	snapshot      *sql.TxOptions  // options of a read-only transaction
 	forUpdate     string          // suffix of a SELECT that locks its rows
 	migrationLock string          // a statement that excludes other migrations until the transaction ends
+	countTable    string          // a query for the number of tables with the name $1
+	withoutLog    bool            // the SQLite file existed without its write-ahead log
 	state         func(error) int // maps an error to one of the classes below
 }
 
@@ -85,7 +87,10 @@ func openSQLite(path string) (engine, error) {
 		}
 		return "file:" + (&url.URL{Path: path}).EscapedPath() + "?" + q.Encode()
 	}
-	e := engine{name: "sqlite", state: sqliteState, migrationLock: `SELECT 1`}
+	e := engine{
+		name: "sqlite", state: sqliteState, migrationLock: `SELECT 1`, withoutLog: hasContent(path) && !hasContent(path+"-shm") && !hasContent(path+"-wal"),
+		countTable: `SELECT COUNT(*) FROM sqlite_master WHERE type = 'table' AND name = $1`,
+	}
 	if e.write, err = sql.Open("sqlite", dsn()); err != nil {
 		return e, err
 	}
@@ -97,6 +102,13 @@ func openSQLite(path string) (engine, error) {
 	e.read.SetMaxIdleConns(readers)
 	return e, nil
 }
+
+func hasContent(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Size() > 0
+}
+
+func (e engine) isSQLite() bool { return e.read != e.write }
 
 // awaitFirstConnection connects, and retries while the database is busy. When several processes open a new SQLite
 // file concurrently, all but one fail to create the write-ahead log, regardless of busy_timeout.
@@ -162,6 +174,7 @@ func openPostgres(text string) (engine, error) {
 	h.SetConnMaxIdleTime(idle)
 	return engine{
 		name: "postgres", read: h, write: h, state: postgresState, forUpdate: ` FOR UPDATE`,
+		countTable:    `SELECT COUNT(to_regclass($1))`,
 		snapshot:      &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true},
 		migrationLock: `SELECT pg_advisory_xact_lock(7310579611)`, // an arbitrary lock id that no other code uses
 	}, nil

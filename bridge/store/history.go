@@ -24,7 +24,8 @@ type message struct {
 	Attrs map[string]string    `json:"attrs,omitempty"`
 	At    time.Time            `json:"-"`
 
-	Number uint64 `json:"number,omitempty"`
+	Number uint64        `json:"number,omitempty"`
+	User   bridge.UserID `json:"user,omitempty"`
 }
 
 func scanMessage(r row) (bridge.Said, error) {

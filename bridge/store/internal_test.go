@@ -41,7 +41,7 @@ func TestSettingsOfSQLite(t *testing.T) {
 	}
 }
 
-func tables(t *testing.T, e engine) string {
+func listTables(t *testing.T, e engine) string {
 	t.Helper()
 	var all []string
 	err := runTx(t.Context(), e.read, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
@@ -64,18 +64,18 @@ func TestMigrate(t *testing.T) {
 		err     string
 		tables  string
 	}{
-		{[]migration{one}, "[0001_a.sql]", "", "a migrations"},
-		{[]migration{one}, "[]", "", "a migrations"},
-		{[]migration{one, {2, "0002_bad.sql", "CREATE TABLE b (x TEXT); CREATE TABLE a (x TEXT)"}}, "[]", "0002_bad.sql: ", "a migrations"},
-		{[]migration{one, two}, "[0002_b.sql]", "", "a b c migrations"},
-		{[]migration{one}, "[]", "unknown migration 2", "a b c migrations"},
-		{[]migration{{1, "0001_a.sql", "CREATE TABLE a (x BIGINT)"}, two}, "[]", "0001_a.sql in the database differs", "a b c migrations"},
+		{[]migration{one}, "[0001_a.sql]", "", "a later_migrations migrations"},
+		{[]migration{one}, "[]", "", "a later_migrations migrations"},
+		{[]migration{one, {2, "0002_bad.sql", "CREATE TABLE b (x TEXT); CREATE TABLE a (x TEXT)"}}, "[]", "0002_bad.sql: ", "a later_migrations migrations"},
+		{[]migration{one, two}, "[0002_b.sql]", "", "a b c later_migrations migrations"},
+		{[]migration{one}, "[]", "unknown migration 2", "a b c later_migrations migrations"},
+		{[]migration{{1, "0001_a.sql", "CREATE TABLE a (x BIGINT)"}, two}, "[]", "0001_a.sql in the database differs", "a b c later_migrations migrations"},
 	} {
 		applied, err := migrate(t.Context(), e, r.all)
 		if fmt.Sprint(applied) != r.applied || (err == nil) != (r.err == "") || err != nil && !strings.Contains(err.Error(), r.err) {
 			t.Errorf("applied %v, %v; want %s, %q", applied, err, r.applied, r.err)
 		}
-		if have := tables(t, e); have != r.tables {
+		if have := listTables(t, e); have != r.tables {
 			t.Errorf("there are %s; want %s", have, r.tables)
 		}
 	}

@@ -267,20 +267,22 @@ func (s meetings) update(ctx context.Context, tx *sql.Tx, m, was *persist.Meetin
 
 // Delete implements persist.Meetings.
 func (s meetings) Delete(ctx context.Context, id persist.MeetingID) error {
-	return s.writeTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
-		m, err := s.lock(ctx, tx, id)
-		if err != nil {
-			return err
-		}
-		if _, err := tx.ExecContext(ctx, `DELETE FROM meetings WHERE id = $1`, idText(id)); err != nil {
-			return err
-		}
-		n, err := count(ctx, tx, `SELECT COUNT(*) FROM meetings WHERE room = $1`, string(m.Room.Spec.ID))
-		if err != nil || n > 0 {
-			return err
-		}
-		return s.deleteRoom(ctx, tx, m.Room.Spec.ID)
-	})
+	return s.writeTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error { return s.deleteMeeting(ctx, tx, id) })
+}
+
+func (s meetings) deleteMeeting(ctx context.Context, tx *sql.Tx, id persist.MeetingID) error {
+	m, err := s.lock(ctx, tx, id)
+	if err != nil {
+		return err
+	}
+	if _, err := tx.ExecContext(ctx, `DELETE FROM meetings WHERE id = $1`, idText(id)); err != nil {
+		return err
+	}
+	n, err := count(ctx, tx, `SELECT COUNT(*) FROM meetings WHERE room = $1`, string(m.Room.Spec.ID))
+	if err != nil || n > 0 {
+		return err
+	}
+	return s.deleteRoom(ctx, tx, m.Room.Spec.ID)
 }
 
 // Favor implements persist.Meetings.

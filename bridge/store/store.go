@@ -8,8 +8,11 @@ package store
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -23,7 +26,9 @@ type Config struct {
 	// Key encrypts passwords and tickets. It has at least 16 bytes and is the same on all nodes of a database.
 	// Data that was encrypted with another key cannot be read.
 	Key bridge.Secret
-	Log *slog.Logger // nil: none
+	// PreviousKeys are accepted in addition to Key. A database stays encrypted with one of them until RotateKey.
+	PreviousKeys []bridge.Secret
+	Log          *slog.Logger // nil: none
 }
 
 // DB is an open database. It is safe for concurrent use.
@@ -31,6 +36,7 @@ type DB struct {
 	engine
 	crypt  encrypter
 	log    *slog.Logger
+	newer  []string // names of the applied migrations that this version lacks
 	failed atomic.Uint64
 	again  atomic.Uint64
 }
@@ -42,8 +48,37 @@ const timeout = 15 * time.Second
 
 // Open opens a database, applies migrations and verifies the key. The error contains neither the URL's password
 // nor the key.
-func Open(ctx context.Context, cfg Config) (*DB, error) {
-	seal, err := newEncrypter(cfg.Key)
+func Open(ctx context.Context, cfg Config) (*DB, error) { return openWith(ctx, cfg, (*DB).prepare) }
+
+// ErrNoStore reports that a database does not exist or has no tables.
+var ErrNoStore = errors.New("no node has created a store in this database")
+
+// OpenExisting opens a database for Backup, Check, RotateKey, Export and Erase. It neither creates nor migrates it.
+func OpenExisting(ctx context.Context, cfg Config) (*DB, error) {
+	if path, ok := strings.CutPrefix(cfg.URL, "sqlite:"); ok {
+		if _, err := os.Stat(path); err != nil {
+			return nil, fmt.Errorf("store: %w", err)
+		}
+	}
+	return openWith(ctx, cfg, func(db *DB, ctx context.Context) error {
+		return runTx(ctx, db.read, db.snapshot, func(ctx context.Context, tx *sql.Tx) error {
+			had, err := readSchema(ctx, db.engine, tx)
+			if err != nil {
+				return err
+			}
+			if len(had) == 0 {
+				return ErrNoStore
+			}
+			if _, db.newer, err = had.resolve(loadMigrations()); err != nil {
+				return err
+			}
+			return db.crypt.loadKeys(ctx, tx)
+		})
+	})
+}
+
+func openWith(ctx context.Context, cfg Config, prepare func(*DB, context.Context) error) (*DB, error) {
+	seal, err := newEncrypter(cfg.Key, cfg.PreviousKeys...)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +92,10 @@ func Open(ctx context.Context, cfg Config) (*DB, error) {
 	db := &DB{engine: e, crypt: seal, log: cfg.Log}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if err := db.prepare(ctx); err != nil {
+	if err = awaitFirstConnection(ctx, db.write); err == nil {
+		err = prepare(db, ctx)
+	}
+	if err != nil {
 		_ = db.Close() // the first error is more informative
 		return nil, fmt.Errorf("store: %s: %w", e.name, err)
 	}
@@ -65,17 +103,34 @@ func Open(ctx context.Context, cfg Config) (*DB, error) {
 }
 
 func (db *DB) prepare(ctx context.Context) error {
-	if err := awaitFirstConnection(ctx, db.write); err != nil {
-		return err
-	}
-	applied, err := migrate(ctx, db.engine, loadMigrations())
+	known := loadMigrations()
+	applied, err := migrate(ctx, db.engine, known)
 	if err != nil {
 		return err
 	}
 	for _, s := range applied {
 		db.log.Info("database migration applied", "step", s)
 	}
-	return db.crypt.checkKey(ctx, db.write)
+	return runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
+		had, err := readSchema(ctx, db.engine, tx)
+		if err != nil {
+			return err
+		}
+		if _, db.newer, err = had.resolve(known); err != nil {
+			return err
+		}
+		if len(db.newer) > 0 {
+			db.log.Info("the database has compatible migrations of a newer version", "steps", strings.Join(db.newer, ", "))
+		}
+		if err := db.warnIfCopied(ctx, tx, len(applied) == len(known)); err != nil {
+			return err
+		}
+		if _, err := tx.ExecContext(ctx, `INSERT INTO meta (name, value) VALUES ('key', $1) ON CONFLICT (name) DO NOTHING`,
+			db.crypt.encrypt("meta key", []byte(keyCheckValue))); err != nil {
+			return fmt.Errorf("key: %w", err)
+		}
+		return db.crypt.loadKeys(ctx, tx)
+	})
 }
 
 // Close closes the database after the running calls have finished.
@@ -149,10 +204,17 @@ const maxAttempts = 5
 func (db *DB) writeTx(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	err := runTx(ctx, db.write, nil, f)
-	for n := 1; n < maxAttempts && (db.collided(err) || db.resetIfDemoted(err)); n++ {
+	write := func(ctx context.Context, tx *sql.Tx) error {
+		used := db.crypt.active.Load()
+		if err := f(ctx, tx); err != nil {
+			return err
+		}
+		return db.crypt.confirmKey(ctx, tx, used)
+	}
+	err := runTx(ctx, db.write, nil, write)
+	for n := 1; n < maxAttempts && (db.collided(err) || db.resetIfDemoted(err) || errors.Is(err, errKeyRotated)); n++ {
 		db.again.Add(1)
-		err = runTx(ctx, db.write, nil, f)
+		err = runTx(ctx, db.write, nil, write)
 	}
 	return db.wrapError(what, err)
 }

@@ -122,6 +122,18 @@ func execCount(ctx context.Context, tx *sql.Tx, query string, args ...any) (int6
 	return done.RowsAffected()
 }
 
+// execAll runs statements without parameters, until one fails.
+func execAll(ctx context.Context, tx *sql.Tx, statements ...string) error {
+	for _, s := range statements {
+		if _, err := tx.ExecContext(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func scanText(r row) (s string, err error) { return s, r.Scan(&s) }
+
 // mailKey normalizes an email address for comparison.
 func mailKey(mail string) string { return strings.ToLower(strings.TrimSpace(mail)) }
 

@@ -143,10 +143,10 @@ func tokenASN() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if loaded.DataDir == "" {
+		if loaded.DataDir == "" && !loaded.Cluster.Enabled() {
 			return errors.New("data_dir is not set: without it the node generates a new key at every start, and would reject this token")
 		}
-		ids, err := serve.IDs(loaded.Config)
+		ids, err := serve.IDs(c.Context(), loaded.Config)
 		if err != nil {
 			return err
 		}

@@ -5,13 +5,16 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
+	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/caddyserver/certmagic"
 	"github.com/mholt/acmez/v3"
@@ -21,18 +24,25 @@ import (
 	"dragoman/config/textfile"
 )
 
-// acmeManager obtains the node's certificate by ACME (RFC 8555), stores it in the data directory and renews it. It
-// answers the CA's challenges on the server's existing listeners.
+// acmeManager obtains the node's certificate by ACME (RFC 8555), and renews it. The nodes share certificates and
+// challenges through the store, so each of them answers the CA on its existing listeners.
 type acmeManager struct {
 	cache  *certmagic.Cache
 	magic  *certmagic.Config
 	issuer *certmagic.ACMEIssuer
 	names  []string
-	cancel context.CancelFunc
+	public string // host of http.public_url
+	log    *slog.Logger
 }
 
-func newACMEManager(c config.Config, log *slog.Logger) (*acmeManager, error) {
-	a := &acmeManager{names: c.CertificateNames()}
+func newACMEManager(c config.Config, storage certmagic.Storage, log *slog.Logger) (*acmeManager, error) {
+	a := &acmeManager{log: log}
+	for _, name := range c.CertificateNames() {
+		a.names = append(a.names, strings.ToLower(name))
+	}
+	if u, err := url.Parse(c.HTTP.PublicURL); err == nil {
+		a.public = u.Hostname()
+	}
 	var trusted *x509.CertPool
 	if file := c.TLS.ACME.CAFile; file != "" {
 		text, err := textfile.Read(file)
@@ -48,7 +58,7 @@ func newACMEManager(c config.Config, log *slog.Logger) (*acmeManager, error) {
 		Logger:           zap.NewNop(),
 	})
 	a.magic = certmagic.New(a.cache, certmagic.Config{
-		Storage: &certmagic.FileStorage{Path: filepath.Join(c.DataDir, "acme")}, Logger: zap.NewNop(),
+		Storage: storage, Logger: zap.NewNop(),
 		OnEvent: func(_ context.Context, event string, data map[string]any) error {
 			switch event {
 			case "cert_obtained":
@@ -70,15 +80,65 @@ func newACMEManager(c config.Config, log *slog.Logger) (*acmeManager, error) {
 	return a, nil
 }
 
-func (a *acmeManager) config() *tls.Config {
-	return &tls.Config{GetCertificate: a.magic.GetCertificate, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1", acmez.ACMETLS1Protocol}}
+// config returns the TLS configuration of a listener. A client without SNI gets the certificate for host or, if
+// there is none, for the public URL or the first name.
+func (a *acmeManager) config(host string) *tls.Config {
+	fallback := a.names[0]
+	for _, name := range []string{a.public, host} {
+		if name = strings.ToLower(name); slices.Contains(a.names, name) {
+			fallback = name
+		}
+	}
+	get := func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		if hello.ServerName == "" {
+			named := *hello
+			named.ServerName, hello = fallback, &named
+		}
+		return a.magic.GetCertificate(hello)
+	}
+	return &tls.Config{GetCertificate: get, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1", acmez.ACMETLS1Protocol}}
 }
 
-// start obtains missing certificates in the background, and retries until it succeeds.
-func (a *acmeManager) start() error {
-	ctx, cancel := context.WithCancel(context.Background())
-	a.cancel = cancel
-	return a.magic.ManageAsync(ctx, a.names)
+// acmeRetry is the time between attempts to load a certificate while the store fails.
+const acmeRetry = 5 * time.Second
+
+// start loads or obtains the certificates in the background. The cache renews them from then on.
+func (a *acmeManager) start(life *lifecycle) {
+	for _, name := range a.names {
+		life.spawn(func(ctx context.Context) {
+			// certmagic retries failed orders, but not failures of its storage.
+			for err := a.load(ctx, name); err != nil && ctx.Err() == nil; err = a.load(ctx, name) {
+				a.log.Warn("cannot load the ACME certificate; retrying", "name", name, "err", err)
+				pause(ctx, acmeRetry)
+			}
+		})
+	}
+}
+
+func (a *acmeManager) load(ctx context.Context, name string) error {
+	if err := a.magic.ObtainCertAsync(ctx, name); err != nil { // blocks; does nothing if the store has a certificate
+		return err
+	}
+	cert, err := a.magic.CacheManagedCertificate(ctx, name)
+	if err != nil || !cert.NeedsRenewal(a.magic) {
+		return err
+	}
+	return a.cache.RenewManagedCertificates(ctx)
+}
+
+// expiry returns when the first name will have no valid certificate.
+func (a *acmeManager) expiry() time.Time {
+	var all []time.Time
+	for _, name := range a.names {
+		last := time.Unix(0, 0)
+		for _, c := range a.cache.AllMatchingCertificates(name) {
+			if c.Leaf.NotAfter.After(last) {
+				last = c.Leaf.NotAfter
+			}
+		}
+		all = append(all, last)
+	}
+	return slices.MinFunc(all, time.Time.Compare)
 }
 
 // httpHandler answers HTTP-01 challenges and redirects all other requests to HTTPS.
@@ -92,11 +152,8 @@ func (a *acmeManager) httpHandler() http.Handler {
 	}))
 }
 
-// close stops renewal. Certificates stay in the data directory.
+// close stops renewal.
 func (a *acmeManager) close(context.Context) error {
-	if a.cancel != nil {
-		a.cancel()
-	}
 	a.cache.Stop()
 	return nil
 }
@@ -108,20 +165,34 @@ type clientTLS struct {
 }
 
 // startTLS loads the certificate, or prepares ACME. ACME starts with the listeners, which answer its challenges.
-func startTLS(_ context.Context, s *Server) error {
+func startTLS(ctx context.Context, s *Server) error {
+	expiry := []metric[time.Time]{certificateMetric()}
 	if s.cfg.TLS.Mode != "acme" {
 		cert, err := newCertificate(s.cfg.TLS, s.log)
-		s.tls = clientTLS{config: cert.config()}
+		if s.tls = (clientTLS{config: cert.config()}); cert != nil {
+			export(s.metrics, expiry, cert.expiry)
+		}
 		return err
 	}
-	if err := os.MkdirAll(s.cfg.DataDir, 0o700); err != nil {
-		return fmt.Errorf("cannot create the data directory: %w", err)
+	if s.db == nil {
+		s.tls.config = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+			return nil, errors.New("a dry run has no ACME certificate")
+		}}
+		return nil
 	}
-	a, err := newACMEManager(s.cfg, s.log)
+	storage := newACMEStorage(s.db.DB)
+	s.life.onClose(storage.close)
+	if s.cfg.DataDir != "" {
+		if err := storage.importDir(ctx, filepath.Join(s.cfg.DataDir, "acme")); err != nil {
+			return fmt.Errorf("cannot copy the ACME certificates from data_dir to the store: %w", err)
+		}
+	}
+	a, err := newACMEManager(s.cfg, storage, s.log)
 	if err != nil {
 		return err
 	}
-	s.tls = clientTLS{a.config(), a}
+	s.tls = clientTLS{a.config(""), a}
 	s.life.onClose(a.close)
+	export(s.metrics, expiry, a.expiry)
 	return nil
 }

@@ -84,6 +84,21 @@ func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return c.pair, nil
 }
 
+// expiry returns the end of the served certificate's validity.
+func (c *certificate) expiry() time.Time {
+	pair, _ := c.get(nil) // never fails
+	return pair.Leaf.NotAfter
+}
+
+func certificateMetric() metric[time.Time] {
+	return newMetric(gauge, "certificate_expiry_timestamp_seconds",
+		"Unix time at which the TLS certificate expires. With ACME, the earliest of all names, or 0 while a name has no certificate.", time.Time.Unix)
+}
+
+func turnCertificateMetric() metric[time.Time] {
+	return newMetric(gauge, "turn_certificate_expiry_timestamp_seconds", "Unix time at which the certificate in media.turn.cert_file expires.", time.Time.Unix)
+}
+
 func (c *certificate) config() *tls.Config {
 	if c == nil {
 		return nil

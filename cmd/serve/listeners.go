@@ -56,7 +56,8 @@ func startListeners(ctx context.Context, s *Server) error {
 	if err != nil || acme == nil {
 		return err
 	}
-	return acme.start()
+	acme.start(ls.life)
+	return nil
 }
 
 // webhookPath is the path on the shared listener that receives LiveKit webhooks.

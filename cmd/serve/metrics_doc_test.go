@@ -26,6 +26,8 @@ func allMetrics() (all []about) {
 	appendUnique(&all, tapMetrics()...)
 	appendUnique(&all, storeMetrics()...)
 	appendUnique(&all, healthMetrics()...)
+	appendUnique(&all, retentionMetrics()...)
+	appendUnique(&all, certificateMetric(), turnCertificateMetric())
 	appendUnique(&all, socketMetrics()...)
 	appendUnique(&all, oidcMetrics()...)
 	appendUnique(&all, turnMetrics()...)

@@ -45,6 +45,7 @@ func reloadables() []reloadable {
 		{"log.parts", func(to, from *config.Config) { to.Log.Parts = from.Log.Parts }, tune},
 		{"runtime.", func(to, from *config.Config) { to.Runtime = from.Runtime }, tune},
 		{"drain.", func(to, from *config.Config) { to.Drain = from.Drain }, nil},
+		{"retention.", func(to, from *config.Config) { to.Retention = from.Retention }, nil},
 		{"limits.", func(to, from *config.Config) { to.Limits = from.Limits }, applyLimits},
 		{"brake.", func(to, from *config.Config) { to.Brake = from.Brake }, applyLoginLimits},
 		{"admin.keys", func(to, from *config.Config) { to.Admin.Keys = from.Admin.Keys }, applyAdminKeys},

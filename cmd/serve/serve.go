@@ -41,6 +41,7 @@ func services() []service {
 		startFederation,
 		startDrainer, // stops before the federation, whose exported participants must leave first
 		startConfiguredRooms,
+		startRetention,
 		startDialects,
 		startRecordings, // stops before any client is disconnected, because a shutdown cannot be replayed
 		startAdmin,

@@ -5,10 +5,12 @@ import (
 	"crypto/hkdf"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
@@ -22,7 +24,7 @@ import (
 func Ping(ctx context.Context, cfg config.Config) (database, issuer error) {
 	if url := string(cfg.Store.URL); url != "" && !strings.HasPrefix(url, "sqlite:") {
 		var db *store.DB
-		if db, database = store.Open(ctx, store.Config{URL: url, Key: cfg.Store.Key}); database == nil {
+		if db, database = store.Open(ctx, store.Config{URL: url, Key: cfg.Store.Key, PreviousKeys: previousKeys(cfg)}); database == nil {
 			database = errors.Join(db.Ready(ctx), db.Close())
 		}
 	}
@@ -44,7 +46,7 @@ type database struct {
 	revoked *gate.Revocations
 }
 
-// startStore opens the database, and watches its health and the revoked logins in it.
+// startStore opens the database, registers the node in it, and watches its health and the revoked logins in it.
 func startStore(ctx context.Context, s *Server) error {
 	db, err := openStore(ctx, s.env)
 	if err != nil {
@@ -52,6 +54,16 @@ func startStore(ctx context.Context, s *Server) error {
 	}
 	s.db = db
 	s.life.onClose(func(context.Context) error { return db.Close() })
+	if s.cfg.Cluster.Enabled() {
+		s.key = db.IdentityKey()
+	}
+	if db.UsesPreviousKey() {
+		s.log.Warn(`the store is still encrypted with the previous key; run "dragoman store rotate-key" when all nodes have the new store.key`)
+	}
+	db.warnOfUnusedSQLite(ctx, s.env)
+	if db.scratch == "" {
+		db.register(ctx, s.env)
+	}
 	s.life.spawn(func(ctx context.Context) { db.watchHealth(ctx, s.log) })
 	s.life.spawn(db.revoked.Run)
 	export(s.metrics, storeMetrics(), db.Stats)
@@ -59,44 +71,141 @@ func startStore(ctx context.Context, s *Server) error {
 	return nil
 }
 
+// register keeps the node in the store's list of running nodes. Failures are not logged, because the health check
+// reports an unusable database.
+func (d *database) register(ctx context.Context, e *env) {
+	name, err := e.cfg.Cluster.NodeName()
+	if err != nil {
+		name = e.process
+	}
+	_ = d.RegisterNode(ctx, e.process, name)
+	e.life.spawn(func(ctx context.Context) {
+		for pause(ctx, store.NodeLease/3) {
+			_ = d.RegisterNode(ctx, e.process, name)
+		}
+	})
+	e.life.onClose(func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeCheckTimeout)
+		defer cancel()
+		_ = d.UnregisterNode(ctx, e.process) // the entry expires anyway
+		return nil
+	})
+}
+
+// pause waits, and reports false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// warnOfUnusedSQLite warns if store.url has replaced a SQLite store that has data.
+func (d *database) warnOfUnusedSQLite(ctx context.Context, e *env) {
+	if e.cfg.DataDir == "" {
+		return
+	}
+	file := filepath.Join(e.cfg.DataDir, sqliteName)
+	unused, err := os.Stat(file)
+	if used, failed := os.Stat(d.file); err != nil || failed == nil && os.SameFile(unused, used) {
+		return
+	}
+	if n, err := store.CountFile(ctx, file); n > 0 || err != nil {
+		e.log.Warn(`unused SQLite store: store.url names another database; move the data with "dragoman store backup --from-data-dir" and "dragoman store restore", or delete the file`,
+			"file", file, "records", n)
+	}
+}
+
+// sqliteName is the name of the default database in the data directory.
+const sqliteName = "dragoman.db"
+
+// storeURL returns the URL of the persistent database, or "" if there is none.
+func storeURL(cfg config.Config) string {
+	if cfg.Store.URL == "" && cfg.DataDir != "" {
+		return "sqlite:" + filepath.Join(cfg.DataDir, sqliteName)
+	}
+	return string(cfg.Store.URL)
+}
+
+// storeConfig returns the database and the keys of a node with the given identity key.
+func storeConfig(cfg config.Config, identity []byte) (c store.Config, err error) {
+	c = store.Config{URL: storeURL(cfg), Key: cfg.Store.Key, PreviousKeys: previousKeys(cfg)}
+	if c.Key == "" {
+		c.Key, err = deriveStoreKey(identity)
+	}
+	return c, err
+}
+
+func deriveStoreKey(identity []byte) (bridge.Secret, error) {
+	key, err := hkdf.Key(sha256.New, identity, nil, "dragoman store", keySize)
+	return bridge.Secret(key), err
+}
+
+// previousKeys returns store.previous_key, and the key that the node used before store.key was set.
+func previousKeys(cfg config.Config) (keys []bridge.Secret) {
+	if cfg.Store.PreviousKey != "" {
+		keys = append(keys, cfg.Store.PreviousKey)
+	}
+	if cfg.Store.Key == "" || cfg.DataDir == "" {
+		return keys
+	}
+	if identity, err := readKey(identityFile(cfg)); err == nil {
+		if key, err := deriveStoreKey(identity); err == nil {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// withKeyAdvice names the key that does not fit the database.
+func withKeyAdvice(err error, cfg config.Config) error {
+	switch {
+	case !errors.Is(err, store.ErrWrongKey):
+		return err
+	case cfg.Store.Key != "":
+		return fmt.Errorf("%w: check store.key; to replace a key, set the old one as store.previous_key", err)
+	}
+	return fmt.Errorf("%w: restore the %s that belongs to it, or set store.key if it had one", err, identityFile(cfg))
+}
+
 // openStore opens the database. Without store.url it uses a SQLite file in the data directory or, failing that, in
 // a temporary directory.
 func openStore(ctx context.Context, e *env) (*database, error) {
-	cfg := store.Config{URL: string(e.cfg.Store.URL), Key: e.cfg.Store.Key, Log: e.log.With("part", "store")}
+	cfg, err := storeConfig(e.cfg, e.key)
+	if err != nil {
+		return nil, err
+	}
+	cfg.Log = e.log.With("part", "store")
 	d := &database{}
 	if cfg.URL == "" {
-		dir := e.cfg.DataDir
-		if dir == "" {
-			var err error
-			if err := os.MkdirAll(os.TempDir(), 0o777|os.ModeSticky); err != nil { // a scratch container image has no /tmp
-				return nil, err
-			}
-			if dir, err = os.MkdirTemp("", "dragoman-"); err != nil {
-				return nil, err
-			}
-			d.scratch = dir
-			if !e.cfg.Dev {
-				e.log.Warn("using a temporary database: events, rooms and invites will be lost on exit; set data_dir or store.url")
-			}
+		if d.scratch, err = makeScratchDir(); err != nil {
+			return nil, err
 		}
-		cfg.URL = "sqlite:" + filepath.Join(dir, "dragoman.db")
-	}
-	if cfg.Key == "" {
-		key, err := hkdf.Key(sha256.New, e.key, nil, "dragoman store", keySize)
-		if err != nil {
-			return nil, errors.Join(err, d.clean())
+		if !e.cfg.Dev {
+			e.log.Warn("using a temporary database: events, rooms and invites will be lost on exit; set data_dir or store.url")
 		}
-		cfg.Key = bridge.Secret(key)
+		cfg.URL = "sqlite:" + filepath.Join(d.scratch, sqliteName)
 	}
 	db, err := store.Open(ctx, cfg)
 	if err != nil {
-		return nil, errors.Join(err, d.clean())
+		return nil, errors.Join(withKeyAdvice(err, e.cfg), d.clean())
 	}
 	d.DB, d.revoked = db, gate.NewRevocations(func() gate.TicketStore { return db.Tickets() }, e.log)
 	if file, ok := strings.CutPrefix(cfg.URL, "sqlite:"); ok {
 		d.file = file
 	}
 	return d, nil
+}
+
+func makeScratchDir() (string, error) {
+	if err := os.MkdirAll(os.TempDir(), 0o777|os.ModeSticky); err != nil { // a scratch container image has no /tmp
+		return "", err
+	}
+	return os.MkdirTemp("", "dragoman-")
 }
 
 // checkInvite reports whether a code is an operator's or a stored invitation to a room.

@@ -32,6 +32,9 @@ func startTURN(_ context.Context, s *Server) error {
 			return err
 		}
 		keys = own.config()
+		export(s.metrics, []metric[time.Time]{turnCertificateMetric()}, own.expiry)
+	} else if s.tls.acme != nil {
+		keys = s.tls.acme.config(c.Host)
 	}
 	server, err := turn.Start(turn.Config{
 		UDP: c.UDP, TCP: c.TCP, TLS: c.TLS, Key: keys, Media: s.engine.AdvertisedAddrs(),

@@ -121,6 +121,24 @@ func (d *folder) remove(name string) error {
 	return d.measure()
 }
 
+// expire deletes the complete transcripts that were last written before a time, and returns their number.
+func (d *folder) expire(before time.Time) (n int64, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	files, err := d.list()
+	for _, f := range files {
+		if info, failed := d.stat(f.Name); failed != nil || d.writing[f.Name] || !info.ModTime().Before(before) {
+			continue
+		}
+		if failed := os.Remove(filepath.Join(d.cfg.Dir, f.Name)); failed != nil {
+			err = dirError(failed)
+			continue
+		}
+		n++
+	}
+	return n, errors.Join(err, d.measure())
+}
+
 // create creates a file with a name like 20260131-120000-ahoy-team-x7kq2m.jsonl.
 func (d *folder) create(dialect, room string) (output, error) {
 	about := strings.Trim(notInName.ReplaceAllString(dialect+"-"+room, "-"), "-")

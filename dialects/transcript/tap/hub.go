@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects"
@@ -228,6 +229,9 @@ func (h *Hub) Recordings() (admin.Recordings, error) {
 
 // Open implements admin.Taps.
 func (h *Hub) Open(name string) (io.ReadCloser, error) { return h.folder.open(name) }
+
+// Expire deletes the complete transcripts that were last written before a time, and returns their number.
+func (h *Hub) Expire(before time.Time) (int64, error) { return h.folder.expire(before) }
 
 // Remove implements admin.Taps.
 func (h *Hub) Remove(name string) error { return h.folder.remove(name) }

@@ -1,0 +1,97 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// ExpireChat deletes the messages that were sent before a time, and returns their number.
+func (db *DB) ExpireChat(ctx context.Context, before time.Time) (total int64, err error) {
+	const batch = 1000 // per transaction, so that other writers do not wait long
+	for n := int64(batch); n == batch; total += n {
+		err := db.writeTx(ctx, "message", func(ctx context.Context, tx *sql.Tx) (err error) {
+			n, err = execCount(ctx, tx, `DELETE FROM messages WHERE (room, number) IN
+				(SELECT room, number FROM messages WHERE at < $1 LIMIT $2)`, toMicros(before), batch)
+			return err
+		})
+		if err != nil {
+			return total, err
+		}
+	}
+	return total, nil
+}
+
+// endedBefore reports whether a meeting was over, and last changed, before a time. A series without a known end is
+// never over. A meeting without a time is over only if it is ad hoc.
+func (b body) endedBefore(t time.Time) bool {
+	switch {
+	case !b.Updated.Before(t):
+		return false
+	case b.Timeless:
+		return b.Adhoc
+	case len(b.Recurrence) > 0:
+		return !b.LastEnds.IsZero() && b.LastEnds.Before(t)
+	}
+	return b.Ends.At.Before(t)
+}
+
+type meetingBody struct {
+	id persist.MeetingID
+	body
+}
+
+func scanMeetingBody(r row) (m meetingBody, err error) {
+	return m, r.Scan(idScanner{&m.id}, jsonScanner{&m.body})
+}
+
+// ExpireMeetings deletes the meetings that ended before a time, as persist.Meetings.Delete does, and returns their
+// number.
+func (db *DB) ExpireMeetings(ctx context.Context, before time.Time) (total int64, err error) {
+	for after := ""; ; {
+		var page []meetingBody
+		err := db.readTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
+			page, err = collect(ctx, tx, scanMeetingBody, `SELECT id, body FROM meetings
+				WHERE id > $1 AND series IS NULL AND created < $2 ORDER BY id LIMIT 200`, after, toMicros(before))
+			return err
+		})
+		if err != nil || len(page) == 0 {
+			return total, err
+		}
+		for _, m := range page {
+			if after = idText(m.id); !m.endedBefore(before) {
+				continue
+			}
+			switch err := db.expireMeeting(ctx, m.id, before); {
+			case err == nil:
+				total++
+			case !errors.Is(err, errNotOver) && bridge.CodeOf(err) != bridge.NotFound:
+				return total, err
+			}
+		}
+	}
+}
+
+var errNotOver = errors.New("the meeting is not over")
+
+// expireMeeting deletes a meeting unless it was just changed, or one of its occurrences was moved to a later time.
+func (db *DB) expireMeeting(ctx context.Context, id persist.MeetingID, before time.Time) error {
+	return db.writeTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
+		if _, err := (meetings{db}).lock(ctx, tx, id); err != nil {
+			return err
+		}
+		all, err := collect(ctx, tx, scanMeetingBody, `SELECT id, body FROM meetings WHERE id = $1 OR series = $1`, idText(id))
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(all, func(m meetingBody) bool { return !m.endedBefore(before) }) {
+			return callerError{errNotOver}
+		}
+		return meetings{db}.deleteMeeting(ctx, tx, id)
+	})
+}

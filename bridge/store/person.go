@@ -1,0 +1,229 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// Person selects the data of one person.
+type Person struct {
+	Users []bridge.UserID `json:"users"`
+	Mails []string        `json:"mails"`
+}
+
+// person is a Person whose addresses are normalized, with its account IDs.
+type person struct {
+	Person
+	accounts []string
+}
+
+func (p *person) addUser(user bridge.UserID) {
+	if user != "" && !slices.Contains(p.Users, user) {
+		p.Users, p.accounts = append(p.Users, user), append(p.accounts, idText(persist.AccountOf(user)))
+	}
+}
+
+func (p *person) addMail(mail string) {
+	if key := mailKey(mail); key != "" && !p.hasMail(key) {
+		p.Mails = append(p.Mails, key)
+	}
+}
+
+func (p *person) hasMail(mail string) bool { return slices.Contains(p.Mails, mailKey(mail)) }
+
+func (p *person) hasAccount(id persist.AccountID) bool {
+	return slices.Contains(p.accounts, idText(id))
+}
+
+// findPerson adds the verified addresses of the given accounts, and the accounts that have verified one of the
+// addresses. An unverified address may belong to another person.
+func findPerson(ctx context.Context, tx *sql.Tx, given Person) (*person, error) {
+	p := &person{}
+	for _, user := range given.Users {
+		p.addUser(user)
+	}
+	verified, err := collectFor(ctx, tx, scanAccount, `SELECT `+accountColumns+` FROM accounts WHERE id = $1`, p.accounts)
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range verified {
+		if a.MailVerified {
+			p.addMail(a.Mail)
+		}
+	}
+	for _, mail := range given.Mails {
+		p.addMail(mail)
+	}
+	owners, err := collectFor(ctx, tx, scanAccount, `SELECT `+accountColumns+` FROM accounts WHERE mail = $1`, p.Mails)
+	for _, a := range owners {
+		if a.MailVerified {
+			p.addUser(a.User)
+		}
+	}
+	return p, err
+}
+
+// collectFor runs a query once for each argument.
+func collectFor[T any](ctx context.Context, tx *sql.Tx, scan func(row) (T, error), query string, args []string) ([]T, error) {
+	all := []T{}
+	for _, arg := range args {
+		found, err := collect(ctx, tx, scan, query, arg)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
+
+// collectIf returns the rows of a query that match.
+func collectIf[T any](ctx context.Context, tx *sql.Tx, scan func(row) (T, error), match func(T) bool, query string) ([]T, error) {
+	rows, err := tx.QueryContext(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	all := []T{}
+	for rows.Next() {
+		one, err := scan(rows)
+		if err != nil {
+			return nil, err
+		}
+		if match(one) {
+			all = append(all, one)
+		}
+	}
+	return all, rows.Err()
+}
+
+// Export returns a person's records by table, for encoding as JSON. It contains no passwords or invitation codes.
+func (db *DB) Export(ctx context.Context, who Person) (data map[string]any, err error) {
+	if len(db.newer) > 0 {
+		return nil, errNewerSchema(db.newer)
+	}
+	err = runTx(ctx, db.read, db.snapshot, func(ctx context.Context, tx *sql.Tx) error {
+		s, err := readSchema(ctx, db.engine, tx)
+		if err != nil {
+			return err
+		}
+		p, err := findPerson(ctx, tx, who)
+		if err != nil {
+			return err
+		}
+		data = map[string]any{"person": p.Person}
+		for _, name := range s.tableNames() {
+			if t := tableNamed(name); t.export != nil {
+				if data[name], err = t.export(db, ctx, tx, p); err != nil {
+					return fmt.Errorf("table %s: %w", name, err)
+				}
+			}
+		}
+		return nil
+	})
+	return data, err
+}
+
+// erasureLife is how long Erasures reports an erasure.
+const erasureLife = 24 * time.Hour
+
+// Erase deletes a person's records in one transaction. It returns all accounts and addresses that it has covered,
+// and the number of deleted or changed records.
+func (db *DB) Erase(ctx context.Context, who Person) (covered Person, all Counts, err error) {
+	if len(db.newer) > 0 {
+		return covered, nil, errNewerSchema(db.newer)
+	}
+	if _, err := migrate(ctx, db.engine, loadMigrations()); err != nil {
+		return covered, nil, err
+	}
+	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
+		used := db.crypt.active.Load()
+		p, err := findPerson(ctx, tx, who)
+		if err != nil {
+			return err
+		}
+		covered = p.Person
+		for _, t := range tables() {
+			if t.erase == nil {
+				continue
+			}
+			n, err := t.erase(db, ctx, tx, p)
+			if err != nil {
+				return fmt.Errorf("table %s: %w", t.name, err)
+			}
+			all.add(t.name, n)
+		}
+		for _, account := range p.accounts {
+			if _, err := tx.ExecContext(ctx, `INSERT INTO erasures (account, at) VALUES ($1, $2)
+				ON CONFLICT (account) DO UPDATE SET at = excluded.at`, account, toMicros(time.Now())); err != nil {
+				return err
+			}
+		}
+		return db.crypt.confirmKey(ctx, tx, used)
+	})
+	if err != nil {
+		return covered, nil, err
+	}
+	return covered, all, db.scrub(ctx)
+}
+
+// Erasures returns the times of the last day's erasures, and deletes the record of older ones.
+func (db *DB) Erasures(ctx context.Context) (all map[persist.AccountID]time.Time, err error) {
+	stale := false
+	err = db.readTx(ctx, "erasure", func(ctx context.Context, tx *sql.Tx) error {
+		all = map[persist.AccountID]time.Time{}
+		_, err := collect(ctx, tx, func(r row) (at time.Time, err error) {
+			var id persist.AccountID
+			err = r.Scan(idScanner{&id}, timeScanner{&at})
+			all[id], stale = at, stale || time.Since(at) > erasureLife
+			return at, err
+		}, `SELECT account, at FROM erasures`)
+		return err
+	})
+	if err != nil || !stale {
+		return all, err
+	}
+	return all, db.writeTx(ctx, "erasure", func(ctx context.Context, tx *sql.Tx) error {
+		_, err := tx.ExecContext(ctx, `DELETE FROM erasures WHERE at < $1`, toMicros(time.Now().Add(-erasureLife)))
+		return err
+	})
+}
+
+// eraseByAccount returns an erasure that runs a statement for each account ID.
+func eraseByAccount(statement string) func(*DB, context.Context, *sql.Tx, *person) (int64, error) {
+	return func(_ *DB, ctx context.Context, tx *sql.Tx, p *person) (total int64, err error) {
+		for _, account := range p.accounts {
+			n, err := execCount(ctx, tx, statement, account)
+			if err != nil {
+				return 0, err
+			}
+			total += n
+		}
+		return total, nil
+	}
+}
+
+// attrPeople is the meeting attribute in which asn stores further details of contacts: a JSON object whose keys are
+// a lower-case address, a space and a name.
+const attrPeople = "asn/people"
+
+// splitContacts separates a person's contact details in a meeting's attributes from those of the others.
+func (p *person) splitContacts(attrs map[string]string) (own []json.RawMessage, others map[string]json.RawMessage) {
+	if json.Unmarshal([]byte(attrs[attrPeople]), &others) != nil {
+		return nil, nil
+	}
+	for key, details := range others {
+		if mail, _, _ := strings.Cut(key, " "); p.hasMail(mail) {
+			own = append(own, details)
+			delete(others, key)
+		}
+	}
+	return own, others
+}

@@ -1,0 +1,236 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// This file has the export and erase functions that tables lists.
+
+// record is an exported record.
+type record map[string]any
+
+func (*DB) exportAccounts(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+	return collectFor(ctx, tx, func(r row) (record, error) {
+		a, err := scanAccount(r)
+		return record{"id": a.ID, "user": a.User, "name": a.Name, "profile": profile(a.Profile), "settings": a.Attrs, "created": a.Created}, err
+	}, `SELECT `+accountColumns+` FROM accounts WHERE id = $1`, p.accounts)
+}
+
+type sentMessage struct {
+	Room string    `json:"room"`
+	ID   string    `json:"id"`
+	At   time.Time `json:"at"`
+	message
+}
+
+func findMessages(ctx context.Context, tx *sql.Tx, p *person) ([]sentMessage, error) {
+	return collectIf(ctx, tx, func(r row) (m sentMessage, err error) {
+		return m, r.Scan(&m.Room, &m.ID, timeScanner{&m.At}, jsonScanner{&m.message})
+	}, func(m sentMessage) bool { return slices.Contains(p.Users, m.User) },
+		`SELECT room, id, at, body FROM messages WHERE body LIKE '%"user":%' ORDER BY room, number`)
+}
+
+func (*DB) exportMessages(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+	return findMessages(ctx, tx, p)
+}
+
+func (*DB) eraseMessages(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+	found, err := findMessages(ctx, tx, p)
+	for _, m := range found {
+		if _, err := tx.ExecContext(ctx, `DELETE FROM messages WHERE room = $1 AND id = $2`, m.Room, m.ID); err != nil {
+			return 0, err
+		}
+	}
+	return int64(len(found)), err
+}
+
+func (*DB) exportFavorites(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+	return collectFor(ctx, tx, scanText, `SELECT meeting FROM favorites WHERE account = $1 ORDER BY meeting`, p.accounts)
+}
+
+// ownMeeting is a meeting that a person has created, organizes or has changed last.
+type ownMeeting struct {
+	ID        persist.MeetingID `json:"id"`
+	Room      string            `json:"room"`
+	IsCreator bool              `json:"is_creator"`
+	Created   time.Time         `json:"created"`
+	Contacts  []json.RawMessage `json:"contact_details,omitempty"`
+	body
+}
+
+func findMeetings(ctx context.Context, tx *sql.Tx, p *person) ([]ownMeeting, error) {
+	return collectIf(ctx, tx, func(r row) (m ownMeeting, err error) {
+		var creator persist.AccountID
+		err = r.Scan(idScanner{&m.ID}, &m.Room, idScanner{&creator}, timeScanner{&m.Created}, jsonScanner{&m.body})
+		m.IsCreator = p.hasAccount(creator)
+		m.Contacts, _ = p.splitContacts(m.Attrs)
+		delete(m.Attrs, attrPeople)
+		return m, err
+	}, func(m ownMeeting) bool {
+		return m.IsCreator || p.hasMail(m.Organizer.Mail) || p.hasAccount(m.UpdatedBy)
+	},
+		`SELECT id, room, creator, created, body FROM meetings ORDER BY created, id`)
+}
+
+func (*DB) exportMeetings(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+	return findMeetings(ctx, tx, p)
+}
+
+// eraseMeetings deletes the meetings that the person has created, and removes the person from the others.
+func (db *DB) eraseMeetings(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+	found, err := findMeetings(ctx, tx, p)
+	if err != nil {
+		return 0, err
+	}
+	for _, m := range found {
+		if m.IsCreator {
+			err = meetings{db}.deleteMeeting(ctx, tx, m.ID)
+		} else {
+			err = db.removeFromMeeting(ctx, tx, m.ID, p)
+		}
+		if err != nil && !errors.Is(err, sql.ErrNoRows) { // an exception is deleted with its series
+			return 0, err
+		}
+	}
+	return int64(len(found)), nil
+}
+
+func (db *DB) removeFromMeeting(ctx context.Context, tx *sql.Tx, id persist.MeetingID, p *person) error {
+	was, err := meetings{db}.lock(ctx, tx, id)
+	if err != nil {
+		return err
+	}
+	m := was
+	m.Attendees = slices.DeleteFunc(slices.Clone(m.Attendees), func(a persist.Attendee) bool { return p.hasAccount(a.Account) || p.hasMail(a.Mail) })
+	m.Invited = len(m.Attendees)
+	if p.hasMail(m.Organizer.Mail) {
+		m.Organizer = persist.Contact{}
+	}
+	if p.hasAccount(m.UpdatedBy) {
+		m.UpdatedBy = m.Creator // dialects look up this account
+	}
+	if own, others := p.splitContacts(m.Attrs); len(own) > 0 {
+		if m.Attrs[attrPeople], err = encode(others); err != nil {
+			return err
+		}
+	}
+	return meetings{db}.update(ctx, tx, &m, &was)
+}
+
+// attendance is a person's entry in the attendee list of a meeting.
+type attendance struct {
+	Meeting  persist.MeetingID `json:"meeting"`
+	Title    string            `json:"title"`
+	Starts   zoned             `json:"starts,omitzero"`
+	Name     string            `json:"name,omitempty"`
+	Mail     string            `json:"mail,omitempty"`
+	Answer   string            `json:"answer"`
+	Contacts []json.RawMessage `json:"contact_details,omitempty"`
+
+	account persist.AccountID
+}
+
+func findAttendance(ctx context.Context, tx *sql.Tx, p *person) ([]attendance, error) {
+	answers := map[persist.Answer]string{persist.Unanswered: "none", persist.Accepted: "accepted", persist.Tentative: "tentative", persist.Declined: "declined"}
+	found, err := collectIf(ctx, tx, func(r row) (a attendance, err error) {
+		var answer persist.Answer
+		err = r.Scan(idScanner{&a.Meeting}, idScanner{&a.account}, &a.Name, &a.Mail, &answer)
+		a.Answer = answers[answer]
+		return a, err
+	}, func(a attendance) bool { return p.hasAccount(a.account) || p.hasMail(a.Mail) },
+		`SELECT meeting, account, name, mail, answer FROM attendees ORDER BY meeting, position`)
+	for i := range found {
+		a := &found[i]
+		m, err := scanMeetingBody(tx.QueryRowContext(ctx, `SELECT id, body FROM meetings WHERE id = $1`, idText(a.Meeting)))
+		if err != nil {
+			return nil, err
+		}
+		a.Title, a.Starts = m.Title, m.Starts
+		a.Contacts, _ = p.splitContacts(m.Attrs)
+	}
+	return found, err
+}
+
+func (*DB) exportAttendance(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+	return findAttendance(ctx, tx, p)
+}
+
+func (db *DB) eraseAttendance(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+	found, err := findAttendance(ctx, tx, p)
+	for _, a := range found {
+		if err := db.removeFromMeeting(ctx, tx, a.Meeting, p); err != nil {
+			return 0, err
+		}
+	}
+	return int64(len(found)), err
+}
+
+func (*DB) exportRooms(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+	return collectFor(ctx, tx, func(r row) (record, error) {
+		var scan roomScan
+		err := r.Scan(scan.columns()...)
+		return record{"id": scan.Spec.ID, "created": scan.Created, "updated": scan.Updated, "settings": scan.Spec}, err
+	}, `SELECT `+roomColumns+` FROM rooms WHERE creator = $1 ORDER BY created, id`, p.accounts)
+}
+
+func (db *DB) eraseRooms(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+	found, err := collectFor(ctx, tx, scanText, `SELECT id FROM rooms WHERE creator = $1`, p.accounts)
+	for _, id := range found {
+		if err := db.deleteRoom(ctx, tx, bridge.RoomID(id)); err != nil {
+			return 0, err
+		}
+	}
+	return int64(len(found)), err
+}
+
+func (*DB) exportInvites(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+	return collectFor(ctx, tx, func(r row) (record, error) {
+		i, err := scanInvite(r)
+		return record{"room": i.Room, "created": i.Created, "updated": i.Updated, "active": i.Active}, err
+	}, `SELECT `+inviteColumns+` FROM invites WHERE creator = $1 OR updated_by = $1 ORDER BY created, code`, p.accounts)
+}
+
+// letter is a queued mail from or to a person. Its text is not exported, because it contains passwords and codes.
+type letter struct {
+	To      string    `json:"to"`
+	Subject string    `json:"subject"`
+	Written time.Time `json:"written"`
+
+	id     string
+	sender persist.AccountID
+}
+
+func findLetters(ctx context.Context, tx *sql.Tx, p *person) ([]letter, error) {
+	return collectIf(ctx, tx, func(r row) (l letter, err error) {
+		var b mailBody
+		err = r.Scan(&l.id, idScanner{&l.sender}, &l.To, timeScanner{&l.Written}, jsonScanner{&b})
+		l.Subject = b.Subject
+		return l, err
+	}, func(l letter) bool { return p.hasAccount(l.sender) || p.hasMail(l.To) },
+		`SELECT letters.id, sender, address, written, body FROM letters JOIN mails ON mails.id = letters.mail ORDER BY written, letters.id`)
+}
+
+func (*DB) exportLetters(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+	return findLetters(ctx, tx, p)
+}
+
+func (*DB) eraseLetters(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+	found, err := findLetters(ctx, tx, p)
+	if err != nil {
+		return 0, err
+	}
+	for _, l := range found {
+		if _, err := tx.ExecContext(ctx, `DELETE FROM letters WHERE id = $1`, l.id); err != nil {
+			return 0, err
+		}
+	}
+	return int64(len(found)), execAll(ctx, tx, `DELETE FROM mails WHERE NOT EXISTS (SELECT 1 FROM letters WHERE mail = mails.id)`)
+}

@@ -1,0 +1,116 @@
+package store_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/store"
+)
+
+// Every value of the erased person contains "jane", and no other value does.
+func TestExportAndErase(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		db, ctx := open(t, url), t.Context()
+		contact := persist.Contact{Name: "jane doe", Mail: "Jane@example.org"}
+		jane := must(db.Accounts().LogIn(ctx, persist.Account{User: "test:jane", Name: "jane", Profile: bridge.Profile{Mail: contact.Mail, MailVerified: true}}))(t).ID
+		own, other := meeting("jane's meeting"), meeting("ben's meeting")
+		own.Creator, own.Room.Creator, own.Room.Spec.Secrets = jane, jane, map[bridge.Role]bridge.Secret{bridge.Speaker: "sesame"}
+		other.Organizer, other.UpdatedBy = contact, jane
+		other.Attrs = map[string]string{"asn/people": `{"jane@example.org jane doe":{"phone":"jane's phone"},"b@example.org ":{"phone":"ben's phone"}}`}
+		attended := meeting("attended")
+		attended.Attendees = append(attended.Attendees, persist.Attendee{Contact: contact}, persist.Attendee{Account: jane})
+		for _, m := range []persist.Meeting{own, other, attended} {
+			ok(t, db.Meetings().Create(ctx, m))
+			must(db.Meetings().Favor(ctx, jane, m.ID, true))(t)
+		}
+		ok(t, db.Rooms().Create(ctx, persist.StoredRoom{Spec: bridge.Spec{ID: "jane's room"}, Creator: jane}))
+		code := persist.NewInviteCode()
+		ok(t, db.Invites().Create(ctx, persist.Invite{Code: code, Room: other.Room.Spec.ID, Creator: jane, UpdatedBy: jane}))
+		for user, text := range map[bridge.UserID]string{"test:jane": "jane's line", "test:ben": "ben's line", "": "a guest's line"} {
+			ok(t, db.History().Append(ctx, "hall", bridge.Said{ID: bridge.NewMessageID(), User: user, Text: text}, 10))
+		}
+		ok(t, db.Mails().Put(ctx, "", 0, append(letters("ben", 0, 1), persist.QueuedMail{ID: "x", Mail: persist.Mail{To: contact, Subject: "for jane"}}), 10))
+
+		exported := string(must(json.Marshal(must(db.Export(ctx, store.Person{Users: []bridge.UserID{"test:jane"}}))(t)))(t))
+		expectText(t, exported, true, "jane's meeting", "attended", "jane's phone", "jane's room", "jane's line", "for jane", "jane doe")
+		expectText(t, exported, false, "ben's phone", "ben's line", "guest's", "sesame", code.String(), "a@example.org")
+
+		covered, _, err := db.Erase(ctx, store.Person{Mails: []string{"JANE@example.org"}})
+		same(t, must(covered, err)(t).Users, []bridge.UserID{"test:jane"})
+		all := strings.ToLower(string(must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(backUp(t, db))))(t)))(t)))
+		expectText(t, all, true, "ben's meeting", "attended", "ben's phone", "ben's line", "guest's", code.String(), "come.")
+		if path, is := strings.CutPrefix(url, "sqlite:"); is {
+			expectText(t, string(must(os.ReadFile(path))(t))+string(must(os.ReadFile(path+"-wal"))(t)), false, "jane")
+		}
+		expectText(t, all, false, "jane")
+		same(t, strings.Count(all, jane.String()), 1) // in the list of erasures
+		same(t, must(db.Erasures(ctx))(t)[jane].IsZero(), false)
+		expectNoPartialWrites(t, db)
+	})
+}
+
+func expectText(t *testing.T, text string, want bool, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if strings.Contains(text, part) != want {
+			t.Errorf("contains %q: got %t in\n%.3000q", part, !want, text)
+		}
+	}
+}
+
+func TestUnverifiedAddressIsNotThePersons(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		account(t, db, "a")
+		ok(t, db.Meetings().Create(t.Context(), meeting("with a@example.org")))
+		_, counts, err := db.Erase(t.Context(), store.Person{Users: []bridge.UserID{"test:a"}})
+		same(t, must(counts, err)(t), store.Counts{{Table: "accounts", Records: 1}})
+	})
+}
+
+func TestExpiry(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ctx, cutoff := t.Context(), noon.Add(48*time.Hour)
+		later, daily := persist.Moment{At: cutoff.Add(time.Hour)}, []string{"RRULE:FREQ=DAILY"}
+		timeless := func(m *persist.Meeting) { m.Timeless, m.Starts, m.Ends = true, persist.Moment{}, persist.Moment{} }
+		ids := map[string]persist.MeetingID{}
+		for title, edit := range map[string]func(*persist.Meeting){
+			"gone: past":      func(*persist.Meeting) {},
+			"gone: cancelled": func(m *persist.Meeting) { m.Cancelled = true },
+			"gone: series":    func(m *persist.Meeting) { m.Recurrence, m.LastEnds = daily, noon.Add(time.Hour) },
+			"gone: ad hoc":    func(m *persist.Meeting) { timeless(m); m.Adhoc = true },
+			"timeless":        timeless,
+			"endless":         func(m *persist.Meeting) { m.Recurrence = daily },
+			"running":         func(m *persist.Meeting) { m.Ends = later },
+			"edited":          func(m *persist.Meeting) { m.Updated = later.At },
+			"postponed":       func(m *persist.Meeting) { m.Recurrence, m.LastEnds = daily, noon.Add(time.Hour) },
+		} {
+			m := meeting(title)
+			m.Created = noon
+			edit(&m)
+			ids[title] = m.ID
+			ok(t, db.Meetings().Create(ctx, m))
+		}
+		moved := meeting("occurrence")
+		moved.Series, moved.Ends = ids["postponed"], later
+		ok(t, db.Meetings().Create(ctx, moved))
+		same(t, must(db.ExpireMeetings(ctx, cutoff))(t), int64(4))
+		for title, id := range ids {
+			if _, err := db.Meetings().Get(ctx, id, persist.AccountID{}); (err != nil) != strings.HasPrefix(title, "gone") {
+				t.Errorf("%s: %v", title, err)
+			}
+		}
+		for _, at := range []time.Time{noon, later.At} {
+			ok(t, db.History().Append(ctx, "hall", bridge.Said{ID: bridge.NewMessageID(), At: at}, 10))
+		}
+		same(t, must(db.ExpireChat(ctx, cutoff))(t), int64(1))
+		same(t, must(db.History().Last(ctx, "hall", 10))(t)[0].At, later.At)
+	})
+}

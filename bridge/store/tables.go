@@ -1,0 +1,102 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"slices"
+)
+
+// table describes how backup, key rotation, export and erasure treat a table. A test fails if a migration creates a
+// table that tables does not list.
+type table struct {
+	name      string
+	transient bool   // its rows describe running processes, and are not backed up
+	order     string // for a table that refers to itself: an ORDER BY that puts the referenced rows first
+	encrypted []encryptedColumn
+
+	// A table has either export and erase, or a reason why it needs neither.
+	export     func(*DB, context.Context, *sql.Tx, *person) (any, error)
+	erase      func(*DB, context.Context, *sql.Tx, *person) (int64, error)
+	impersonal string
+}
+
+// encryptedColumn is a column whose values are empty, or encrypted for the location place + key.
+type encryptedColumn struct {
+	name  string
+	key   string // a unique text column
+	place string
+}
+
+// tables lists all tables, in the order of erasure.
+func tables() []table {
+	return []table{
+		{name: "meta", impersonal: "keys; see writeKeys"},
+		{name: "messages", export: (*DB).exportMessages, erase: (*DB).eraseMessages},
+		{name: "chats", impersonal: "a counter per room"},
+		{name: "favorites", export: (*DB).exportFavorites, erase: eraseByAccount(`DELETE FROM favorites WHERE account = $1`)},
+		{name: "meetings", order: `series IS NOT NULL`, export: (*DB).exportMeetings, erase: (*DB).eraseMeetings},
+		{name: "attendees", export: (*DB).exportAttendance, erase: (*DB).eraseAttendance},
+		{name: "calendar", impersonal: "derived from meetings and attendees"},
+		{name: "rooms", encrypted: []encryptedColumn{{"secrets", "id", "room "}}, export: (*DB).exportRooms, erase: (*DB).eraseRooms},
+		{name: "invites", export: (*DB).exportInvites, erase: eraseByAccount(`UPDATE invites SET
+			creator = CASE WHEN creator = $1 THEN '' ELSE creator END, updated_by = CASE WHEN updated_by = $1 THEN '' ELSE updated_by END
+			WHERE creator = $1 OR updated_by = $1`)},
+		{name: "letters", export: (*DB).exportLetters, erase: (*DB).eraseLetters},
+		{name: "mails", impersonal: "exported and erased with letters"},
+		{name: "accounts", export: (*DB).exportAccounts, erase: eraseByAccount(`DELETE FROM accounts WHERE id = $1`)},
+		{name: "tickets", encrypted: []encryptedColumn{{"value", "hash", "ticket "}}, impersonal: "sessions expire; bans and revocations must outlast an erasure"},
+		{name: "peerings", impersonal: "rooms and servers"},
+		{name: "acme_files", encrypted: []encryptedColumn{{"value", "name", "acme "}}, impersonal: "the operator's certificates"},
+		{name: "erasures", impersonal: "account IDs, for a day"},
+		{name: "open_nodes", transient: true, impersonal: "nodes"},
+		{name: "leases", transient: true, impersonal: "nodes"},
+	}
+}
+
+// tableNamed returns the description of a table. A table of a newer version has only its name.
+func tableNamed(name string) table {
+	all := tables()
+	if i := slices.IndexFunc(all, func(t table) bool { return t.name == name }); i >= 0 {
+		return all[i]
+	}
+	return table{name: name}
+}
+
+// Count is the number of records in a table.
+type Count struct {
+	Table   string `json:"table"`
+	Records int64  `json:"records"`
+}
+
+// Counts lists the tables that have records.
+type Counts []Count
+
+// Total returns the number of records in all tables.
+func (c Counts) Total() (n int64) {
+	for _, one := range c {
+		n += one.Records
+	}
+	return n
+}
+
+func (c *Counts) add(table string, records int64) {
+	if records > 0 && table != "meta" {
+		*c = append(*c, Count{table, records})
+	}
+}
+
+// dataTables returns the tables of a schema that a backup contains.
+func (s schema) dataTables() []string {
+	return slices.DeleteFunc(s.tableNames(), func(name string) bool { return tableNamed(name).transient })
+}
+
+func countRecords(ctx context.Context, tx *sql.Tx, s schema) (all Counts, err error) {
+	for _, name := range s.dataTables() {
+		n, err := count(ctx, tx, `SELECT COUNT(*) FROM `+name)
+		if err != nil {
+			return nil, err
+		}
+		all.add(name, int64(n))
+	}
+	return all, nil
+}

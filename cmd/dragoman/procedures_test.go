@@ -1,0 +1,249 @@
+//go:build long
+
+package main
+
+import (
+	"crypto/sha256"
+	"database/sql"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"dragoman/bridge/store/pgtest"
+	"dragoman/cmd/serve"
+	asn "dragoman/dialects/asn/client"
+	"dragoman/e2e/testkit/vacant"
+)
+
+// site runs the commands of the manual's pages. A temporary directory stands in for /etc and /var, and child
+// processes for the nodes that systemctl and ssh start.
+type site struct {
+	t        *testing.T
+	root     string
+	exports  string // the export statements so far
+	postgres string
+	gossip   string // of node1
+	nodes    map[string]*exec.Cmd
+	ports    map[string]serve.Ports
+	token    string
+	onApt    func()
+}
+
+const siteKey = "the admin key of this test"
+
+// newSite starts node1 with a permanent room, and issues a token.
+func newSite(t *testing.T, moreConfig string) *site {
+	t.Helper()
+	s := &site{t: t, root: t.TempDir(), gossip: vacant.Addr(t), nodes: map[string]*exec.Cmd{}, ports: map[string]serve.Ports{}, onApt: func() {}}
+	s.shell(`mkdir -p /etc/dragoman /var/backups /var/lib/dragoman; echo ` + siteKey + ` > /etc/dragoman/admin.key; echo the first key of this store > /etc/dragoman/store.key`)
+	s.configure(fmt.Sprintf("data_dir: /var/lib/dragoman\nadmin:\n  keys: [{name: admin, hash: %x}]\n%s", sha256.Sum256([]byte(siteKey)), moreConfig))
+	s.start("node1")
+	s.admin("node1", `room create stand-up --title Stand-up --keep`)
+	s.token = strings.TrimSpace(s.shell(`dragoman token asn -c /etc/dragoman/dragoman.yaml --user jdoe --conference stand-up`))
+	return s
+}
+
+func (s *site) localize(text string) string {
+	return strings.NewReplacer("/etc/", s.root+"/etc/", "/var/", s.root+"/var/", "postgres://dragoman:PASSWORD@db.example.org:5432/dragoman", s.postgres).Replace(text)
+}
+
+func (s *site) shell(line string) string {
+	s.t.Helper()
+	c := exec.CommandContext(s.t.Context(), "bash", "-euc", `chown() { :; }; dragoman() { "$PROGRAM" "$@"; }; `+s.localize(s.exports+line))
+	self, _ := os.Executable()
+	c.Dir, c.Env = s.root, append(os.Environ(), runMain+"=1", "PROGRAM="+self, "DRAGOMAN_ADMIN_URL="+s.ports["node1"].Admin)
+	out, err := c.CombinedOutput()
+	if err != nil {
+		s.t.Fatalf("%s: %v\n%s", line, err, out)
+	}
+	return string(out)
+}
+
+func (s *site) admin(node, command string) string {
+	s.t.Helper()
+	return s.shell("dragoman " + command + " --key-file /etc/dragoman/admin.key --url " + s.ports[node].Admin)
+}
+
+func (s *site) configure(yaml string) {
+	s.shell("cat >> /etc/dragoman/dragoman.yaml <<'END'\n" + yaml + "END")
+}
+
+func (s *site) start(node string) {
+	s.t.Helper()
+	file, cfg := filepath.Join(s.t.TempDir(), "ports.json"), s.localize("/etc/dragoman/dragoman.yaml")
+	args := append(anyPorts(), "serve", "-c", cfg, "--ports-file", file, "--drain-timeout=0s", "--drain-spread=0s")
+	bind := s.gossip
+	if node != "node1" {
+		args, bind = append(args, "--data-dir", s.t.TempDir()), "127.0.0.1:0"
+	}
+	if strings.Contains(read(s.t, cfg), "cluster:") {
+		args = append(args, "--cluster-node", node, "--cluster-seeds", s.gossip, "--cluster-bind", bind, "--cluster-link-listen=127.0.0.1:0")
+	}
+	c, out := program(s.t, args...)
+	s.t.Cleanup(func() {
+		if s.t.Failed() {
+			_, _ = c.Process.Kill(), c.Wait() // it may have exited
+			s.t.Logf("%s:\n%s", node, out)
+		}
+	})
+	s.nodes[node], s.ports[node] = c, ports(s.t, file)
+}
+
+func (s *site) stop(node string) {
+	s.t.Helper()
+	if err := s.nodes[node].Process.Signal(syscall.SIGTERM); err != nil {
+		s.t.Fatal(err)
+	}
+	if err := s.nodes[node].Wait(); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// follow runs the commands in a part of a page, and adds its YAML to the configuration.
+func (s *site) follow(page string) (out string) {
+	s.t.Helper()
+	for _, block := range regexp.MustCompile("(?s)```(sh|yaml)\n(.*?)```").FindAllStringSubmatch(page, -1) {
+		if block[1] == "yaml" {
+			s.configure(block[2])
+			continue
+		}
+		for line := range strings.Lines(block[2]) {
+			switch words := strings.Fields(line); {
+			case words[0] == "export":
+				s.exports += line
+			case words[0] == "apt":
+				s.onApt()
+			case words[0] == "scp": // the nodes share the directory
+			case words[0] == "ssh":
+				s.start(words[1])
+			case words[0] == "systemctl":
+				s.systemctl(words[1])
+			default:
+				out += s.shell(line)
+			}
+		}
+	}
+	return out
+}
+
+func (s *site) systemctl(verb string) {
+	if verb == "reload" {
+		contains(s.t, s.admin("node1", "node reload"), "retention.chat")
+	}
+	if verb == "stop" || verb == "restart" {
+		s.stop("node1")
+	}
+	if verb == "start" || verb == "restart" {
+		s.start("node1")
+	}
+}
+
+// join joins the permanent room with the token that newSite has issued.
+func (s *site) join(node string) error {
+	s.t.Helper()
+	wait(s.t, "the stored room", func() bool { return strings.Contains(s.admin(node, "room list"), "stand-up") })
+	ticket := parseJSON[asn.Ticket](s.t, fmt.Sprintf(`{"Conference": "stand-up", "Name": "Jane", "Token": %q}`, s.token))
+	c, err := asn.Join(s.t.Context(), asn.Config{URL: "ws://" + s.ports[node].HTTP + "/asn/ws"}, ticket)
+	if err == nil {
+		c.Kill()
+	}
+	return err
+}
+
+func (s *site) expectData(node string) {
+	s.t.Helper()
+	if err := s.join(node); err != nil {
+		s.t.Errorf("%s: %v", node, err)
+	}
+}
+
+func TestProcedureBackup(t *testing.T) {
+	s := newSite(t, "")
+	backup, restore, _ := strings.Cut(read(t, docsDir, "backup.md"), "## Restore")
+	contains(t, s.follow(backup), "backed up", "rooms 1", "ok")
+	s.shell(`dragoman store backup - 2>/dev/null | dragoman store check -`)
+	contains(t, s.shell(`! dragoman store backup /etc/dragoman/dragoman.yaml`), "is not a backup")
+	contains(t, s.shell(`! dragoman store restore --replace /var/backups/dragoman.backup`), "stop all nodes")
+	s.stop("node1")
+	s.shell(`rm -r /var/lib/dragoman`)
+	s.start("node1")
+	contains(t, s.follow(restore), "restored", "sqlite", "ok")
+	s.expectData("node1")
+}
+
+func TestProcedureGrow(t *testing.T) {
+	server, err := pgtest.Start(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = server.Close() })
+	s := newSite(t, "")
+	if s.postgres, err = server.Database(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	contains(t, s.follow(read(t, docsDir, "grow.md")), "restored", "postgres", "node1")
+	wait(t, "three nodes", func() bool { return strings.Count(s.admin("node1", "node list"), "\nnode") == 3 })
+	s.expectData("node3")
+
+	// The cluster then rotates its key without stopping.
+	first, rest, _ := strings.Cut(read(t, docsDir, "store-key.md"), "## 2.")
+	rest, _, _ = strings.Cut(rest, "## After a leak")
+	s.follow(first)
+	contains(t, s.shell(`! dragoman store rotate-key`), "node2, node3")
+	for _, node := range []string{"node2", "node3"} {
+		s.stop(node)
+		s.start(node)
+	}
+	s.follow(rest)
+	s.admin("node2", "room create later --keep")
+	s.systemctl("restart")
+	for node := range s.nodes {
+		s.expectData(node)
+	}
+}
+
+func TestProcedureRotateKey(t *testing.T) {
+	s := newSite(t, "store:\n  key_file: /etc/dragoman/store.key\n")
+	rotate, leak, _ := strings.Cut(read(t, docsDir, "store-key.md"), "## After a leak")
+	contains(t, s.follow(rotate), "no longer needed", "ok")
+	s.expectData("node1")
+	s.follow(leak)
+	if err := s.join("node1"); err == nil {
+		t.Error("a token is valid after the identity key was replaced")
+	}
+}
+
+func TestProcedureRollBack(t *testing.T) {
+	s := newSite(t, "")
+	s.onApt = func() { // stands in for the migration of a newer version
+		s.onApt = func() {}
+		db, err := sql.Open("sqlite", s.localize("/var/lib/dragoman/dragoman.db?_pragma=busy_timeout(10000)"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer db.Close()
+		if _, err := db.ExecContext(t.Context(), `CREATE TABLE future (a TEXT);
+			INSERT INTO later_migrations VALUES (999, 'future.sql', '', 0, 'CREATE TABLE future (a TEXT)')`); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.follow(read(t, docsDir, "upgrade.md"))
+	s.expectData("node1")
+}
+
+func TestProcedurePersonalData(t *testing.T) {
+	s := newSite(t, "")
+	s.follow(read(t, docsDir, "personal-data.md"))
+	contains(t, read(t, s.root, "jdoe.json"), "file:jdoe", `"meetings": []`)
+	contains(t, s.shell(`dragoman config show`), "chat: 2160h")
+	s.expectData("node1")
+	s.shell(`dragoman store erase-user token:jdoe`)
+	if err := s.join("node1"); err == nil {
+		t.Error("the token of an erased user is valid")
+	}
+}

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dragoman/bridge"
+	"dragoman/bridge/store"
+	"dragoman/cmd/serve"
+)
+
+const personHelp = `Each argument is a user ID, as for "dragoman user revoke", or an email address. Name all that belong
+to the person. An address and an account imply each other only if the identity provider has verified it.`
+
+func parsePerson(args []string) (p store.Person, err error) {
+	for _, arg := range args {
+		switch {
+		case strings.Contains(arg, ":"):
+			p.Users = append(p.Users, bridge.UserID(arg))
+		case strings.Contains(arg, "@"):
+			p.Mails = append(p.Mails, arg)
+		default:
+			return p, usageError{fmt.Errorf("%q is neither a user ID like file:jdoe nor an email address", arg)}
+		}
+	}
+	return p, nil
+}
+
+// personCommand completes a command whose arguments name a person.
+func personCommand(c *cobra.Command, do func(*serve.Maintenance, store.Person) error) *cobra.Command {
+	c.Args, c.ValidArgsFunction = cobra.MinimumNArgs(1), cobra.NoFileCompletions
+	c.Long += "\n\n" + personHelp
+	src := sourceFlags(c)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		who, err := parsePerson(args)
+		if err != nil {
+			return err
+		}
+		return withMaintenance(c, src, func(m *serve.Maintenance) error { return do(m, who) })
+	}
+	return c
+}
+
+func storeExportUser() *cobra.Command {
+	c := &cobra.Command{
+		Use: "export-user USER|ADDRESS…", Short: "Print a person's stored data as JSON",
+		Long:    "Prints a person's accounts, meetings, rooms, invitations, chat messages and queued mail.",
+		Example: "  dragoman store export-user --config dragoman.yaml file:jdoe jane@example.org > jdoe.json",
+	}
+	return personCommand(c, func(m *serve.Maintenance, who store.Person) error {
+		data, err := m.Export(c.Context(), who)
+		if err != nil {
+			return fmt.Errorf("export failed: %w", err)
+		}
+		out := c.OutOrStdout()
+		if escaping, ok := out.(escapingWriter); ok && !isTerminal(out) {
+			out = escaping.to // the terminal's escapes are not valid JSON
+		}
+		enc := json.NewEncoder(out)
+		enc.SetIndent("", "  ")
+		return enc.Encode(data)
+	})
+}
+
+func storeEraseUser() *cobra.Command {
+	c := &cobra.Command{
+		Use: "erase-user USER|ADDRESS…", Short: "Erase a person's stored data",
+		Long: "Deletes a person's accounts, chat messages and queued mail, and the meetings and rooms that the\n" +
+			"person has created. It removes the person from all other meetings, and revokes the person's logins.\n" +
+			"This cannot be undone; \"dragoman store export-user\" shows the affected records.",
+		Example: "  dragoman store erase-user --config dragoman.yaml file:jdoe jane@example.org",
+	}
+	return personCommand(c, func(m *serve.Maintenance, who store.Person) error {
+		covered, counts, err := m.ErasePerson(c.Context(), who)
+		if err != nil {
+			return fmt.Errorf("erasure failed: %w", err)
+		}
+		names := covered.Mails
+		for _, user := range covered.Users {
+			names = append(names, string(user))
+		}
+		if len(counts) == 0 {
+			c.Printf("the store has no records of %s\n", strings.Join(names, ", "))
+		} else {
+			c.Printf("erased %s from %s\n", strings.Join(names, ", "), describeCounts(counts))
+		}
+		return nil
+	})
+}

@@ -1,0 +1,170 @@
+package serve
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/gate"
+	"dragoman/bridge/store"
+	"dragoman/config"
+	"dragoman/dialects/admin"
+)
+
+// Maintenance is the store of a configuration, opened without a node. Nodes may be running.
+type Maintenance struct {
+	*store.DB
+	cfg      config.Config
+	identity []byte
+}
+
+// OpenMaintenance opens an existing store. It creates no file and applies no migration. The caller must call Close.
+func OpenMaintenance(ctx context.Context, cfg config.Config) (m *Maintenance, err error) {
+	if storeURL(cfg) == "" {
+		return nil, errNoDatabase
+	}
+	m = &Maintenance{cfg: cfg}
+	if hasIdentityFile(cfg) {
+		if m.identity, err = readKey(identityFile(cfg)); err != nil && (cfg.Store.Key == "" || !errors.Is(err, fs.ErrNotExist)) {
+			return nil, err
+		}
+	}
+	c, err := storeConfig(cfg, m.identity)
+	if err != nil {
+		return nil, err
+	}
+	if m.DB, err = store.OpenExisting(ctx, c); err != nil {
+		return nil, withKeyAdvice(err, cfg)
+	}
+	if m.identity == nil {
+		m.identity = m.IdentityKey()
+	}
+	return m, nil
+}
+
+func hasIdentityFile(cfg config.Config) bool { return cfg.DataDir != "" && !cfg.Cluster.Enabled() }
+
+// WriteBackup writes a backup that includes the identity key.
+func (m *Maintenance) WriteBackup(ctx context.Context, to io.Writer) (store.Counts, error) {
+	return m.Backup(ctx, to, m.identity)
+}
+
+// Rotate encrypts the store with store.key. With newIdentity it also replaces the identity key, which requires that
+// no node is running.
+func (m *Maintenance) Rotate(ctx context.Context, newIdentity bool) (store.Secrets, error) {
+	switch {
+	case newIdentity && m.cfg.Store.Key == "":
+		return store.Secrets{}, errors.New("cannot replace the identity key, because the store's key is derived from it: set store.key first")
+	case !newIdentity && !m.UsesPreviousKey() && m.cfg.Store.PreviousKey == "":
+		return store.Secrets{}, errors.New("there is no key to rotate: set the new key as store.key, and the current one as store.previous_key")
+	case !newIdentity:
+		return m.RotateKey(ctx, store.Rotation{Identity: m.identity})
+	}
+	identity := make([]byte, keySize)
+	rand.Read(identity)
+	n, err := m.RotateKey(ctx, store.Rotation{Identity: identity, Offline: true})
+	if err != nil {
+		return n, err
+	}
+	return n, replaceIdentityFile(m.cfg, identity)
+}
+
+// ErasePerson erases a person's records, and revokes the logins of the person's accounts.
+func (m *Maintenance) ErasePerson(ctx context.Context, who store.Person) (store.Person, store.Counts, error) {
+	covered, counts, err := m.Erase(ctx, who)
+	if err != nil {
+		return covered, counts, err
+	}
+	revocations := gate.NewRevocations(func() gate.TicketStore { return m.Tickets() }, slog.New(slog.DiscardHandler))
+	for _, user := range covered.Users {
+		if _, err := revocations.Revoke(ctx, user, admin.DefaultRefuseUndated); err != nil {
+			return covered, counts, fmt.Errorf("the data is erased, but revoking the logins of %s failed: %w", user, err)
+		}
+	}
+	return covered, counts, nil
+}
+
+// Restore restores a backup into the store of a configuration, and installs its identity key.
+func Restore(ctx context.Context, cfg config.Config, b *store.Backup, replace bool) (store.Counts, error) {
+	if storeURL(cfg) == "" {
+		return nil, errNoDatabase
+	}
+	c, err := storeConfig(cfg, b.IdentityKey())
+	if err != nil {
+		return nil, err
+	}
+	file, isSQLite := strings.CutPrefix(c.URL, "sqlite:")
+	_, err = os.Stat(file)
+	created := isSQLite && errors.Is(err, fs.ErrNotExist)
+	counts, err := b.Restore(ctx, c, store.RestoreOptions{Replace: replace, Cluster: cfg.Cluster.Enabled()})
+	switch {
+	case err != nil && created:
+		_ = os.Remove(file) // it may not exist
+	case created:
+		err = inheritOwner(file)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := replaceIdentityFile(cfg, b.IdentityKey()); err != nil {
+		return nil, fmt.Errorf("the data is restored, but writing the identity key failed; restore again with --replace: %w", err)
+	}
+	return counts, nil
+}
+
+// replaceIdentityFile installs the identity key of a single node. A different key is kept as identity.key.old,
+// because another store may depend on it.
+func replaceIdentityFile(cfg config.Config, key []byte) error {
+	if !hasIdentityFile(cfg) {
+		return nil
+	}
+	name := identityFile(cfg)
+	if old, err := os.ReadFile(name); err == nil && bytes.Equal(old, key) {
+		return nil
+	}
+	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
+		return err
+	}
+	if err := os.Rename(name, name+".old"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(key)
+	return errors.Join(err, f.Sync(), f.Close(), inheritOwner(name))
+}
+
+// CheckBackup restores a backup into a temporary SQLite store, and checks that.
+func CheckBackup(ctx context.Context, from io.Reader) (r store.Report, created time.Time, err error) {
+	b, err := store.ReadBackup(from)
+	if err != nil {
+		return r, created, err
+	}
+	dir, err := makeScratchDir()
+	if err != nil {
+		return r, created, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	c := store.Config{URL: "sqlite:" + filepath.Join(dir, sqliteName), Key: bridge.Secret(rand.Text())}
+	if _, err := b.Restore(ctx, c, store.RestoreOptions{}); err != nil {
+		return r, created, err
+	}
+	db, err := store.OpenExisting(ctx, c)
+	if err != nil {
+		return r, created, err
+	}
+	r, err = db.Check(ctx)
+	return r, b.Created(), errors.Join(err, db.Close())
+}

@@ -1,0 +1,147 @@
+package serve
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/store"
+	"dragoman/config"
+)
+
+func noError(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func maintain(t *testing.T, cfg config.Config) *Maintenance {
+	t.Helper()
+	m, err := OpenMaintenance(t.Context(), cfg)
+	noError(t, err)
+	t.Cleanup(func() { noError(t, m.Close()) })
+	return m
+}
+
+// startupOutput starts and stops a server, and returns its log and its error.
+func startupOutput(t *testing.T, cfg config.Config) string {
+	t.Helper()
+	var log bytes.Buffer
+	s, err := New(cfg, Options{Log: slog.New(slog.NewTextHandler(&log, nil))})
+	if err == nil {
+		err = errors.Join(s.Start(t.Context()), s.Close())
+	}
+	if err != nil {
+		log.WriteString(err.Error())
+	}
+	return log.String()
+}
+
+func TestStartupNamesLostData(t *testing.T) {
+	cfg := free()
+	cfg.DataDir = t.TempDir()
+	s := start(t, cfg)
+	createEvent(t, s)
+	noError(t, s.Close())
+	expect := func(cfg config.Config, text string) {
+		t.Helper()
+		if out := startupOutput(t, cfg); !strings.Contains(out, text) {
+			t.Errorf("no %q in %s", text, out)
+		}
+	}
+	if out := startupOutput(t, cfg); strings.Contains(out, "WARN") {
+		t.Error(out)
+	}
+	moved, keyed := cfg, cfg
+	moved.Store.URL, keyed.Store.Key = bridge.Secret("sqlite:"+filepath.Join(t.TempDir(), "other.db")), "the first key that is configured"
+	expect(moved, "unused SQLite store")
+	expect(keyed, "rotate-key")
+	noError(t, os.Remove(identityFile(cfg)))
+	expect(cfg, "identity.key is missing")
+	noError(t, os.WriteFile(identityFile(cfg), make([]byte, keySize), 0o600))
+	expect(cfg, "identity.key that belongs to it")
+}
+
+func joinHall(t *testing.T, s *Server, user bridge.UserID) *bridge.Session {
+	t.Helper()
+	x, err := s.allRooms().Join(t.Context(), bridge.JoinRequest{Room: "hall", Name: "a name", User: user})
+	noError(t, err)
+	return x
+}
+
+// An erasure reaches the chat that a running room holds for late joiners.
+func TestErasureReachesRunningRooms(t *testing.T) {
+	cfg := free()
+	cfg.DataDir, cfg.Rooms = t.TempDir(), []config.Room{{Name: "hall", Settings: bridge.Settings{KeepChat: 10}}}
+	s := start(t, cfg)
+	for _, user := range []bridge.UserID{"file:jane", "file:ben"} {
+		noError(t, joinHall(t, s, user).Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: string(user)}))
+	}
+	wait(t, "the stored chat", func() bool {
+		said, _ := s.db.History().Last(t.Context(), "hall", 10)
+		return len(said) == 2
+	})
+	_, counts, err := maintain(t, cfg).ErasePerson(t.Context(), store.Person{Users: []bridge.UserID{"file:jane"}})
+	noError(t, err)
+	(&retention{s: s}).run(t.Context())
+	if chat := joinHall(t, s, "").At.Chat; counts.Total() != 1 || len(chat) != 1 || chat[0].Text != "file:ben" {
+		t.Errorf("erased %v; the chat is %+v", counts, chat)
+	}
+}
+
+func TestRetention(t *testing.T) {
+	cfg, old := free(), time.Now().Add(-2*time.Hour)
+	cfg.DataDir, cfg.Recording.Dir, cfg.Rooms = t.TempDir(), t.TempDir(), []config.Room{{Name: "hall", Settings: bridge.Settings{KeepChat: 10}}}
+	s := start(t, cfg)
+	for name, at := range map[string]time.Time{"20260101-000000-old.jsonl": old, "20260101-000000-new.jsonl": time.Now(), "notes.txt": old} {
+		file := filepath.Join(cfg.Recording.Dir, name)
+		noError(t, os.WriteFile(file, nil, 0o600), os.Chtimes(file, at, at))
+		noError(t, s.db.History().Append(t.Context(), "hall", bridge.Said{ID: bridge.NewMessageID(), At: at}, 10))
+	}
+	noError(t, s.Close())
+	cfg.Retention = config.Retention{Chat: time.Hour, Recordings: time.Hour}
+	s = start(t, cfg)
+	wait(t, "the expiry", func() bool {
+		_, metrics := get(t, "http://"+s.Ports().Admin+"/metrics")
+		return strings.Contains(metrics, "dragoman_expired_recordings_total 1") && strings.Contains(metrics, "dragoman_expired_messages_total 2")
+	})
+	left, err := fs.Glob(os.DirFS(cfg.Recording.Dir), "*")
+	if chat := joinHall(t, s, "").At.Chat; err != nil || len(chat) != 1 || !slices.Equal(left, []string{"20260101-000000-new.jsonl", "notes.txt"}) {
+		t.Errorf("chat %+v, files %v, %v", chat, left, err)
+	}
+	cfg.Retention.Chat = 6 * time.Minute
+	if err := Check(cfg); err == nil || !strings.Contains(err.Error(), "m means minutes") {
+		t.Errorf("%v", err)
+	}
+}
+
+// Files from data_dir are copied to the store once, and never replace newer ones.
+func TestACMEStorageImportsDataDir(t *testing.T) {
+	cfg := free()
+	cfg.DataDir = t.TempDir()
+	dir := filepath.Join(cfg.DataDir, "acme/certificates/ca.invalid-dir/localhost")
+	noError(t, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "localhost.key"), []byte("key"), 0o600))
+	storage := newACMEStorage(start(t, cfg).db.DB)
+	noError(t, storage.importDir(t.Context(), filepath.Join(cfg.DataDir, "acme")))
+	noError(t, os.WriteFile(filepath.Join(dir, "localhost.key"), []byte("older key"), 0o600), storage.importDir(t.Context(), filepath.Join(cfg.DataDir, "acme")))
+	key, err := storage.Load(t.Context(), "certificates/ca.invalid-dir/localhost/localhost.key")
+	noError(t, err)
+	folders, err := storage.List(t.Context(), "certificates", false)
+	noError(t, err)
+	info, err := storage.Stat(t.Context(), folders[0])
+	if string(key) != "key" || !slices.Equal(folders, []string{"certificates/ca.invalid-dir"}) || info.IsTerminal || err != nil {
+		t.Errorf("%q, %v, %+v, %v", key, folders, info, err)
+	}
+	if _, err := storage.Load(t.Context(), "absent"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("%v", err)
+	}
+}

@@ -1,0 +1,95 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync/atomic"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/config"
+)
+
+const (
+	erasureInterval = 5 * time.Second // between checks for new erasures
+	expiryInterval  = 10 * time.Minute
+)
+
+// retention deletes old data, and applies erasures to the running rooms. Every node runs it, because rooms and
+// transcripts are local.
+type retention struct {
+	s                          *Server
+	chat, meetings, recordings atomic.Int64 // deleted so far
+
+	// The state of the last pass.
+	at      time.Time
+	applied config.Retention
+	erased  map[persist.AccountID]time.Time
+}
+
+func startRetention(_ context.Context, s *Server) error {
+	r := &retention{s: s}
+	export(s.metrics, retentionMetrics(), func() *retention { return r })
+	s.life.spawn(func(ctx context.Context) {
+		for r.run(ctx); pause(ctx, erasureInterval); {
+			r.run(ctx)
+		}
+	})
+	return nil
+}
+
+// run starts a pass if one is due, or if the configuration or the erasures have changed.
+func (r *retention) run(ctx context.Context) {
+	erased, err := r.s.db.Erasures(ctx)
+	if err != nil {
+		erased = r.erased // the health check reports an unusable database
+	}
+	ages := r.s.currentConfig().Retention
+	if time.Since(r.at) < expiryInterval && ages == r.applied && maps.Equal(erased, r.erased) {
+		return
+	}
+	r.at, r.applied, r.erased = time.Now(), ages, erased
+	expire := func(age time.Duration, deleted *atomic.Int64, do func(context.Context, time.Time) (int64, error)) error {
+		if age == 0 {
+			return nil
+		}
+		n, err := do(ctx, time.Now().Add(-age))
+		deleted.Add(n)
+		return err
+	}
+	err = errors.Join(
+		r.pruneRooms(ctx),
+		expire(ages.Chat, &r.chat, r.s.db.ExpireChat),
+		expire(ages.Meetings, &r.meetings, r.s.db.ExpireMeetings),
+		expire(ages.Recordings, &r.recordings, func(_ context.Context, before time.Time) (int64, error) { return r.s.taps.Expire(before) }),
+	)
+	if err != nil && ctx.Err() == nil && !r.s.life.closing.Load() {
+		r.s.log.Warn("deleting expired data failed; retrying in ten minutes", "err", err)
+	}
+}
+
+// pruneRooms deletes expired and erased messages from the running rooms.
+func (r *retention) pruneRooms(ctx context.Context) error {
+	age, erased := r.applied.Chat, r.erased
+	if age == 0 && len(erased) == 0 {
+		return nil
+	}
+	drop := func(m bridge.Said) bool {
+		return age > 0 && time.Since(m.At) > age || len(erased) > 0 && m.At.Before(erased[persist.AccountOf(m.User)])
+	}
+	if r.s.node != nil {
+		r.s.node.PruneMirroredChat(drop)
+	}
+	return r.s.rooms.PruneChat(ctx, drop)
+}
+
+func retentionMetrics() []metric[*retention] {
+	type r = *retention
+	return []metric[r]{
+		newMetric(counter, "expired_messages_total", "Stored chat messages deleted because of retention.chat.", func(s r) int64 { return s.chat.Load() }),
+		newMetric(counter, "expired_meetings_total", "Meetings deleted because of retention.meetings.", func(s r) int64 { return s.meetings.Load() }),
+		newMetric(counter, "expired_recordings_total", "Transcripts deleted because of retention.recordings.", func(s r) int64 { return s.recordings.Load() }),
+	}
+}
