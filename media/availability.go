@@ -2,7 +2,6 @@ package media
 
 import (
 	"slices"
-	"time"
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
@@ -54,14 +53,8 @@ func (o *Availability) add(t bridge.Track, s *forward.Source, now int64) {
 	if o.Layers = slices.Clone(s.Offered()); len(o.Layers) > 0 {
 		return
 	}
-	for _, l := range layers {
-		if len(layers) > 1 && l.Idle(now) > relayStalled {
-			continue
-		}
+	for _, l := range s.ActiveLayers(now) {
 		w, h := l.Size()
 		o.Layers = append(o.Layers, forward.Offer{RID: l.RID, Width: w, Height: h, Bitrate: l.Bitrate()})
 	}
 }
-
-// relayStalled is how long a simulcast layer may be idle before it is no longer offered.
-const relayStalled = 1500 * time.Millisecond

@@ -174,6 +174,10 @@ func (in *receiver) layer(r *route, rid string, ssrc uint32, format int, now int
 	s := &stream{Layer: in.source.Add(forward.Spec{
 		RID: rid, Codec: f.Codec, Format: format, Rate: f.Rate, SSRC: ssrc, Repair: r.nack[format], Due: &in.flow.due,
 	})}
+	if e := r.early; e.at != 0 && e.ssrc == ssrc {
+		s.SenderReport(e.ntp, e.ts, e.at)
+		r.early = earlyReport{}
+	}
 	list = slices.Clone(list)
 	if i >= 0 {
 		list[i] = s

@@ -29,6 +29,7 @@ type route struct {
 	nack      [len(codec.Formats)]bool // by format: the client retransmits on NACK
 	pli       bool
 	fir, remb bool
+	early     earlyReport // the only mutable field; guarded by the flow's recvMu
 }
 
 // payload describes a negotiated payload type.

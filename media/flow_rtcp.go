@@ -31,8 +31,8 @@ func (f *flow) handleForSSRC(ssrc uint32, packet rtcp.Packet, via any) {
 	now := f.now()
 	switch r := packet.(type) {
 	case *rtcp.SenderReport:
-		if s := f.stream(ssrc); s != nil && r.SSRC == ssrc {
-			s.SenderReport(r.NTPTime, r.RTPTime, now)
+		if r.SSRC == ssrc {
+			f.handleSenderReport(r, now)
 		}
 		f.handleReports(ssrc, r.Reports)
 	case *rtcp.ReceiverReport:
@@ -47,6 +47,22 @@ func (f *flow) handleForSSRC(ssrc uint32, packet rtcp.Packet, via any) {
 		if out := f.out(ssrc); out != nil {
 			out.handleFeedback(packet, now, via)
 		}
+	}
+}
+
+// earlyReport is a sender report that arrived before the first packet of its SSRC.
+type earlyReport struct {
+	ssrc, ts uint32
+	ntp      uint64
+	at       int64 // 0: none
+}
+
+// handleSenderReport passes a sender report to its layer, or stores it until the layer exists.
+func (f *flow) handleSenderReport(r *rtcp.SenderReport, now int64) {
+	if s := f.stream(r.SSRC); s != nil {
+		s.SenderReport(r.NTPTime, r.RTPTime, now)
+	} else if all := f.routes.Load(); all != nil && all.ssrcs[r.SSRC] != nil {
+		all.ssrcs[r.SSRC].early = earlyReport{ssrc: r.SSRC, ts: r.RTPTime, ntp: r.NTPTime, at: now}
 	}
 }
 

@@ -27,7 +27,9 @@ func (f *flow) tick(now int64) {
 	f.sendNACKs(now)
 	f.probe(now)
 	for _, o := range *f.outs.Load() {
-		o.down.Tick(now)
+		if o.down.Tick(now); o.down.TakeRetimed() {
+			o.report(now)
+		}
 	}
 	if n%everyTenth == 0 {
 		for _, o := range *f.outs.Load() {
@@ -151,19 +153,26 @@ func (in *receiver) allowedBitrate() int {
 
 // senderReports sends a sender report for each outgoing stream.
 func (f *flow) senderReports(now int64) {
-	ntp := ntpTime(f.begin.Add(time.Duration(now)))
 	for _, o := range *f.outs.Load() {
-		ts, packets, octets, ok := o.down.Report(now)
-		if !ok {
-			continue
-		}
-		f.writeRTCP(
-			&rtcp.SenderReport{SSRC: o.down.SSRC(), NTPTime: ntp, RTPTime: ts, PacketCount: packets, OctetCount: octets},
-			&rtcp.SourceDescription{Chunks: []rtcp.SourceDescriptionChunk{{
-				Source: o.down.SSRC(), Items: []rtcp.SourceDescriptionItem{{Type: rtcp.SDESCNAME, Text: o.stream}},
-			}}},
-		)
+		o.report(now)
 	}
+}
+
+// report sends a sender report, unless nothing has been sent.
+func (o *sender) report(now int64) {
+	if ts, packets, octets, ok := o.down.Report(now); ok {
+		o.writeReport(now, ts, packets, octets)
+	}
+}
+
+func (o *sender) writeReport(now int64, ts, packets, octets uint32) {
+	ssrc, ntp := o.down.SSRC(), ntpTime(o.flow.begin.Add(time.Duration(now)))
+	o.flow.writeRTCP(
+		&rtcp.SenderReport{SSRC: ssrc, NTPTime: ntp, RTPTime: ts, PacketCount: packets, OctetCount: octets},
+		&rtcp.SourceDescription{Chunks: []rtcp.SourceDescriptionChunk{{
+			Source: ssrc, Items: []rtcp.SourceDescriptionItem{{Type: rtcp.SDESCNAME, Text: o.stream}},
+		}}},
+	)
 }
 
 // roundTrip computes the round-trip time from a reception report (RFC 3550, 6.4.1), in which

@@ -176,7 +176,12 @@ func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ss
 	r.sending[ssrc] = &sentLayer{sender: o, of: pub, rid: rid}
 	r.updateTracks()
 	o.attach(pub.tracks[track], r.e.now())
-	o.setLive(true, r.e.now())
+	// The other node needs the layer's timing with the first packet, at which its subscribers may switch.
+	now := r.e.now()
+	if ts, ok := o.track.ReportAhead(o.down, now); ok {
+		o.writeReport(now, ts, 0, 0)
+	}
+	o.setLive(true, now)
 	return nil
 }
 

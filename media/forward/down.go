@@ -21,6 +21,7 @@ type Formats [MaxFormats]uint8
 type Down struct {
 	waiting atomic.Bool // Tick has something to do
 	lossy   atomic.Bool // see SetLossy
+	retimed atomic.Bool // see TakeRetimed
 	room    atomic.Int64
 	demand  atomic.Pointer[string]
 	soon    *Due
@@ -54,10 +55,11 @@ type Down struct {
 	head        [maxDescriptor]byte
 	counts      DownStats
 
-	rate       int64 // never changes
+	rate       int64 // of the RTP clock of the latest segment, in Hz
 	exact      bool  // never changes
 	numbered   bool  // packets have transport-wide numbers, so only RTX can retransmit them
 	mismatch   bool
+	outdated   outdatedKey
 	paused     bool   // no layer is to be sent
 	target     string // rid of the best layer to send; empty: the best there is
 	formats    Formats
@@ -111,7 +113,7 @@ const (
 // DownConfig configures a Down.
 type DownConfig struct {
 	SSRC   uint32
-	Rate   int // of the RTP clock, in Hz
+	Rate   int // of the RTP clock until a layer is sent, in Hz
 	Sound  bool
 	Repair uint32 // SSRC of retransmissions; 0: none
 	Writer Writer
@@ -285,7 +287,7 @@ func (d *Down) chooseLayer(layers []*Layer, now int64) bool {
 	}
 	l := d.pickLayer(usable, now)
 	if l != d.wanted {
-		d.wanted, d.held = l, 0
+		d.wanted, d.held, d.outdated = l, 0, outdatedKey{}
 	}
 	if l == nil {
 		d.stop()
@@ -321,17 +323,14 @@ func (d *Down) pickLayer(layers []*Layer, now int64) *Layer {
 		return nil
 	}
 	var best *Layer
-	reached := false
+	reached, active := false, lastActive(layers, now)
 	for _, l := range layers {
-		if len(layers) == 1 || l.Idle(now) <= stalled {
+		if !l.stalledAt(active) {
 			best = l
 		}
 		if reached = reached || d.target != "" && l.RID == d.target; reached && best != nil {
 			break
 		}
-	}
-	if best == nil {
-		return d.wanted
 	}
 	return best
 }

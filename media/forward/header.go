@@ -178,17 +178,21 @@ func (p *Packet) AppendHeader(b []byte, ids Extensions) []byte {
 	b = binary.BigEndian.AppendUint32(b, p.TS)
 	b = binary.BigEndian.AppendUint32(b, p.SSRC)
 	if extended {
-		b = binary.BigEndian.AppendUint16(b, oneByte)
-		b = append(b, 0, 0)
+		long := max(ids.Level, ids.Time, ids.Number) >= stopID
+		profile := uint16(oneByte)
+		if long {
+			profile = twoByte
+		}
+		b = append(b, byte(profile>>8), byte(profile), 0, 0)
 		at := len(b)
 		if level {
-			b = append(b, ids.Level<<4, p.Level)
+			b = append(appendElementHeader(b, ids.Level, 1, long), p.Level)
 		}
 		if sent {
-			b = append(b, ids.Time<<4|2, byte(p.Time>>16), byte(p.Time>>8), byte(p.Time))
+			b = append(appendElementHeader(b, ids.Time, 3, long), byte(p.Time>>16), byte(p.Time>>8), byte(p.Time))
 		}
 		if ids.Number != 0 {
-			b = append(b, ids.Number<<4|1, byte(p.Number>>8), byte(p.Number))
+			b = append(appendElementHeader(b, ids.Number, 2, long), byte(p.Number>>8), byte(p.Number))
 		}
 		for (len(b)-at)%4 != 0 {
 			b = append(b, 0)
@@ -196,6 +200,15 @@ func (p *Packet) AppendHeader(b []byte, ids Extensions) []byte {
 		b[at-1] = byte((len(b) - at) / 4)
 	}
 	return b
+}
+
+// appendElementHeader appends the ID and size of an extension. long selects the two-byte form, which IDs above 14
+// require (RFC 8285, 4.3).
+func appendElementHeader(b []byte, id, size uint8, long bool) []byte {
+	if long {
+		return append(b, id, size)
+	}
+	return append(b, id<<4|(size-1))
 }
 
 // HeaderSize is the length of the longest header, in bytes.

@@ -116,6 +116,9 @@ func TestPacketOnTheWire(t *testing.T) {
 		{"both", Extensions{Level: 3, Time: 4}, 0, "90e0 1234 00112233 deadbeef bede0002 3085 42010203 0000 010203"},
 		{"a number", Extensions{Number: 5}, 0, "90e0 1234 00112233 deadbeef bede0001 51abcd00 010203"},
 		{"all", Extensions{Level: 3, Time: 4, Number: 5}, 0, "90e0 1234 00112233 deadbeef bede0003 3085 42010203 51abcd 000000 010203"},
+		{"ID 14", Extensions{Level: 14}, 0, "90e0 1234 00112233 deadbeef bede0001 e0850000 010203"},
+		{"ID 15", Extensions{Level: 15}, 0, "90e0 1234 00112233 deadbeef 10000001 0f018500 010203"},
+		{"one high ID", Extensions{Level: 3, Time: 4, Number: 255}, 0, "90e0 1234 00112233 deadbeef 10000003 030185 0403010203 ff02abcd 010203"},
 		{"padding", Extensions{}, 4, "a0e0 1234 00112233 deadbeef 010203 00000004"},
 	}
 	for _, tt := range tests {

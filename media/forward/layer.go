@@ -40,6 +40,7 @@ type Layer struct {
 	asked  atomic.Int64 // when a key frame was last asked for; 0: never
 	wanted atomic.Bool  // a subscriber is waiting for a key frame
 	lastAt atomic.Int64 // when the last packet came; 0: none yet
+	rest   rest
 	size   atomic.Uint64
 	rate   atomic.Int64 // bit/s, measured
 	run    run          // used only by the goroutine that calls Push
@@ -142,7 +143,7 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 		l.counts.duplicates++
 		return nil, false
 	}
-	fresh = l.lastAt.Swap(a.At) == 0
+	fresh = l.recordArrival(a.At)
 	newest := !l.begun || seq > l.high
 	l.trackSequence(seq, h, a, newest)
 	p = l.ring.put(seq)
@@ -318,6 +319,7 @@ func (l *Layer) measure(now int64) {
 			parts = min(max(m.times/3, 2), steady)
 		}
 		average(&l.rate, l.counts.bytes-m.bytes, passed, parts)
+		l.rate.CompareAndSwap(0, 1) // 0 means unknown, and a static screen is known to cost nothing
 		average(&l.upperRate, l.counts.upper-m.upper, passed, parts)
 	}
 	m.at, m.bytes, m.upper = now, l.counts.bytes, l.counts.upper

@@ -45,6 +45,28 @@ func (d *Down) Report(now int64) (ts, packets, octets uint32, ok bool) {
 	return ts, uint32(c.Packets - c.Repeated), uint32(c.Bytes - c.RepeatedBytes), true
 }
 
+// ReportAhead returns the timestamp that a Down which has not sent yet will have at now. It reports false if the
+// track lacks the target layer.
+func (t *Track) ReportAhead(d *Down, now int64) (ts uint32, ok bool) {
+	s := t.Source()
+	if s == nil {
+		return 0, false
+	}
+	layers := s.Layers()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, l := range layers {
+		if l.RID == d.target && !d.begun {
+			return d.lastTS + l.timestampAt(now), true
+		}
+	}
+	return 0, false
+}
+
+// TakeRetimed reports whether video has started or switched layers since the last call. The previous sender report
+// may then no longer hold.
+func (d *Down) TakeRetimed() bool { return d.retimed.Load() && d.retimed.Swap(false) }
+
 // CountFrom continues the counters of a Down that this one replaces, so that sums never fall.
 func (d *Down) CountFrom(s DownStats) {
 	d.mu.Lock()

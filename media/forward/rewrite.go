@@ -33,7 +33,7 @@ func (d *Down) pushOne(l *Layer, p *packet) (switched bool) {
 	case l != d.wanted || !d.live:
 	case d.held != 0:
 		switched = p.at-d.held > holdLimit && d.switchToHeld(p.at)
-	case !p.picture.begins:
+	case !p.picture.begins || d.rejectOutdated(l, p):
 	case d.current != nil && d.open && !d.sound:
 		d.held = max(p.at, 1)
 	default:
@@ -54,6 +54,32 @@ func (d *Down) pushCurrent(l *Layer, p *packet) (switched bool) {
 	return d.held != 0 && !d.open && d.switchToHeld(p.at)
 }
 
+// outdatedKey is a key frame of the wanted layer at which the subscription did not switch.
+type outdatedKey struct {
+	seen bool
+	ts   uint32
+}
+
+// maxRewind is how much older than the last sent frame a key frame may be for a layer switch.
+const maxRewind = int64(100 * time.Millisecond)
+
+// rejectOutdated reports whether a key frame is too old for a switch, and then requests a new one. A relay starts
+// a layer with its cached key frame; switching there would repeat video and move it against the audio. Only one
+// key frame is rejected, because the layers' sender reports may be wrong.
+func (d *Down) rejectOutdated(l *Layer, p *packet) bool {
+	if d.outdated.seen {
+		return p.ts == d.outdated.ts
+	}
+	ts, ok := d.alignedTimestamp(l, p)
+	if !ok || d.sound || int32(d.lastTS-ts) <= int32(ticks(maxRewind, d.rate)) {
+		return false
+	}
+	d.outdated = outdatedKey{seen: true, ts: p.ts}
+	l.wanted.Store(true)
+	l.Due.Mark()
+	return true
+}
+
 // holdLimit is how long a key frame waits for the previous layer's frame to end.
 const holdLimit = int64(100 * time.Millisecond)
 
@@ -71,6 +97,11 @@ func (d *Down) switchToHeld(now int64) bool {
 // startSegment starts a segment at the first packet of a key frame.
 func (d *Down) startSegment(l *Layer, p *packet) {
 	ts := d.firstTimestamp(l, p)
+	d.rate = int64(l.Rate)
+	if !d.sound {
+		d.retimed.Store(true)
+		d.soon.Mark()
+	}
 	if d.current != nil {
 		d.archive(d.lastIn)
 	}
@@ -86,21 +117,30 @@ func (d *Down) startSegment(l *Layer, p *packet) {
 	d.current, d.lastIn, d.caught, d.catchUpNext, d.held, d.tail = l, p.seq-1, 0, 0, 0, 0
 }
 
-// firstTimestamp returns the outgoing timestamp for a segment's first packet. Layers on the same sender clock map
-// the same instant to the same timestamp; otherwise the timestamp advances by the elapsed time.
+// firstTimestamp returns the outgoing timestamp for a segment's first packet. Without a common sender clock, the
+// timestamp advances by the elapsed time.
 func (d *Down) firstTimestamp(l *Layer, p *packet) uint32 {
 	if !d.begun {
-		return d.lastTS
+		return d.lastTS + p.ts // a fixed offset, which ReportAhead relies on
 	}
-	ts := d.lastTS + max(ticks(p.at-d.lastAt, d.rate), 1)
-	if was := d.current; was != nil && was.source.clock == l.source.clock {
-		moment := p.at
-		ts = was.timestampAt(moment) + d.now.ts - l.timestampAt(moment) + p.ts
+	ts, ok := d.alignedTimestamp(l, p)
+	if !ok {
+		ts = d.lastTS + max(ticks(p.at-d.lastAt, d.rate), 1)
 	}
 	if int32(ts-d.lastTS) <= 0 {
 		ts = d.lastTS + 1
 	}
 	return ts
+}
+
+// alignedTimestamp returns the outgoing timestamp that the current layer has for the instant of a packet of l. It
+// reports false unless both layers have the same sender clock and rate.
+func (d *Down) alignedTimestamp(l *Layer, p *packet) (uint32, bool) {
+	was := d.current
+	if was == nil || was.source.clock != l.source.clock || was.Rate != l.Rate {
+		return 0, false
+	}
+	return was.timestampAt(p.at) + d.now.ts - l.timestampAt(p.at) + p.ts, true
 }
 
 // forwardPacket forwards a packet of the current layer.

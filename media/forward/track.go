@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // A Track is one track of a publication. It may have no source and no subscribers.
@@ -19,9 +18,6 @@ type Track struct {
 
 // NewTrack makes a track.
 func NewTrack() *Track { return &Track{} }
-
-// stalled is how long a simulcast layer may be idle before it is no longer chosen.
-const stalled = 1500 * time.Millisecond
 
 // Source returns the track's source, or nil.
 func (t *Track) Source() *Source {
@@ -89,7 +85,7 @@ type Choice struct {
 	RID     string
 	Bitrate int   // bit/s; 0: not known
 	Base    int   // see Layer.BaseBitrate
-	Last    int64 // when its last packet came
+	Last    int64 // when its last packet came; at most lastActive
 }
 
 // Choices appends the available layers, lowest first: those that the source offers, or else those being received.
@@ -105,8 +101,10 @@ func (t *Track) Choices(all []Choice, now int64) []Choice {
 	if len(all) > before {
 		return all
 	}
-	for _, l := range s.Layers() {
-		all = append(all, Choice{RID: l.RID, Bitrate: l.Bitrate(), Base: l.BaseBitrate(), Last: l.Last()})
+	layers := s.Layers()
+	active := lastActive(layers, now)
+	for _, l := range layers {
+		all = append(all, Choice{RID: l.RID, Bitrate: l.Bitrate(), Base: l.BaseBitrate(), Last: min(l.Last(), active)})
 	}
 	return all
 }
