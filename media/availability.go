@@ -10,6 +10,7 @@ import (
 
 // Availability returns the tracks and layers of a publication that this node's clients or inlets supply.
 func (e *Engine) Availability(id bridge.PublicationID) (o Availability) {
+	o.MicrophoneOf, o.MaxSpeakers = e.pubs.microphoneOf(id), e.cfg.MaxSpeakers
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		track := e.pubs.track(id, t)
 		if track == nil {

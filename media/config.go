@@ -29,6 +29,9 @@ type Config struct {
 	ICELite bool `mapstructure:"ice_lite"`
 	// MaxBitrate is the video bitrate limit, in bit/s, for peer connections that set no limit of their own.
 	MaxBitrate int `mapstructure:"max_bitrate"`
+	// MaxSpeakers is the number of a room's microphones that are forwarded at a time. If more are open, the loudest
+	// are chosen. Screen audio and clients that send no audio levels are always forwarded. 0: no limit.
+	MaxSpeakers int `mapstructure:"max_speakers"`
 	// Loopback also offers loopback addresses as ICE candidates. They are always offered if udp is a loopback
 	// address.
 	Loopback bool `mapstructure:"loopback"`
@@ -76,13 +79,16 @@ func (t TURN) On() bool { return t.UDP != "" || t.TCP != "" || t.TLS != "" }
 // Default returns the configuration of a development machine.
 func Default() Config {
 	return Config{
-		UDP: "127.0.0.1:7000", TCP: "127.0.0.1:7000", MaxBitrate: 2_500_000, Engine: "auto",
+		UDP: "127.0.0.1:7000", TCP: "127.0.0.1:7000", MaxBitrate: 2_500_000, MaxSpeakers: 8, Engine: "auto",
 		TURN: TURN{Life: 12 * time.Hour, Allocations: 4096},
 	}
 }
 
 // lowestBitrate is the lowest valid MaxBitrate, in bit/s.
 const lowestBitrate = 30_000
+
+// highestSpeakers is the highest valid MaxSpeakers. Each audio packet is compared with that many voices.
+const highestSpeakers = 256
 
 // Validate returns all errors in the configuration.
 func (c Config) Validate() error {
@@ -112,6 +118,9 @@ func (c Config) Validate() error {
 	}
 	if c.MaxBitrate != 0 && c.MaxBitrate < lowestBitrate {
 		errs = append(errs, fmt.Errorf("max_bitrate: %d bit/s is too low for video; the minimum is 30000", c.MaxBitrate))
+	}
+	if uint(c.MaxSpeakers) > highestSpeakers {
+		errs = append(errs, fmt.Errorf("max_speakers: %d is out of range; expected 1 to %d, or 0 for no limit", c.MaxSpeakers, highestSpeakers))
 	}
 	if !slices.Contains([]string{"", "auto", "portable"}, c.Engine) {
 		errs = append(errs, fmt.Errorf("engine: invalid value %q; expected auto or portable", c.Engine))

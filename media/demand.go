@@ -12,6 +12,8 @@ type Demand struct {
 	Sound  bool
 	Video  bool
 	Layers []string // rids of the wanted layers, among those available
+	// AllSound means that an outlet wants the audio even while it is not among the loudest voices.
+	AllSound bool
 }
 
 // Demands returns the demand of this node's clients and outlets for publications that no local client publishes.
@@ -82,7 +84,7 @@ func (o *Outlet) addDemand(w Demand) Demand {
 		w.Room = o.cfg.Room
 	}
 	if o.cfg.Track == bridge.Audio {
-		w.Sound = true
+		w.Sound, w.AllSound = true, w.AllSound || !o.cfg.Selective
 		return w
 	}
 	w.Video = true

@@ -45,7 +45,7 @@ func New(cfg Config) (*Engine, error) {
 	e := &Engine{
 		shared: shared{
 			timebase: timebase{time.Now()}, cfg: cfg, log: cfg.Log,
-			blank: forward.Black(160, 90), allocator: layer.New(layer.Config{}),
+			blank: forward.Black(160, 90), allocator: layer.New(layer.Config{}), pubs: registry{maxSpeakers: cfg.MaxSpeakers},
 		},
 		quit: make(chan struct{}), peers: map[*peer]bool{}, relays: map[*Relay]bool{}, inlets: map[*Inlet]bool{},
 	}

@@ -30,10 +30,15 @@ type Availability struct {
 	Params     [2]string // format parameters of the codecs (RFC 4566, 6)
 	Sound      bool      // audio has been received
 	Layers     []forward.Offer
+	// MicrophoneOf is the room among whose microphones the loudest are chosen. It is empty for audio that is always
+	// forwarded, such as that of a screen.
+	MicrophoneOf bridge.RoomID
+	MaxSpeakers  int // the node's Config.MaxSpeakers
 }
 
 // feed is a publication whose packets come from a Relay or an Inlet.
 type feed struct {
+	pubs *registry
 	pub  *publication
 	ins  [2]*receiver // by bridge.Track
 	open [2]bool      // whether the gate is open at the origin, by bridge.Track
@@ -50,7 +55,7 @@ func newFeed(f *flow, pubs *registry, id bridge.PublicationID, occupied func(*pu
 		pubs.release(pub)
 		return nil, bridge.Errorf(bridge.Exists, "the stream already has a source")
 	}
-	return &feed{pub: pub, ins: [2]*receiver{newReceiver(f, audio), newReceiver(f, video)}}, nil
+	return &feed{pubs: pubs, pub: pub, ins: [2]*receiver{newReceiver(f, audio), newReceiver(f, video)}}, nil
 }
 
 // setAvailability stores the gate states and the layers that the origin offers.
@@ -58,6 +63,12 @@ func (t *feed) setAvailability(o Availability) {
 	for i, in := range t.ins {
 		if t.open[i] && !o.Open[i] {
 			in.source.Forget() // new subscribers must not start with packets from before the mute
+		}
+	}
+	if !t.pub.fromClient() { // a local client may have taken over
+		t.pubs.setMicrophone(t.pub, o.MicrophoneOf)
+		if !o.Open[bridge.Audio] {
+			t.pub.tracks[bridge.Audio].ReleaseVoice()
 		}
 	}
 	t.open = o.Open

@@ -48,6 +48,7 @@ func (o *sender) initStream(ssrc, repair uint32) {
 	}
 	o.writer.Init(o.flow.link, ssrc)
 	o.down = forward.NewDown(cfg)
+	o.down.SetSelective(o.flow.client)
 }
 
 // canCarry reports whether a codec of the publication was negotiated for this sender.

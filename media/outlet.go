@@ -18,6 +18,9 @@ type OutletConfig struct {
 	Track       bridge.Track
 	RID         string        // the layer; empty without simulcast
 	Room        bridge.RoomID // of the publication, for Demands
+	// Selective passes on a microphone only while it is among the loudest of its room, as for a client. Otherwise the
+	// outlet gets all audio, also from other nodes.
+	Selective bool
 	// Write receives each packet. It must not block on the network, call any Outlet method except RequestKeyFrame,
 	// or retain its arguments. It may modify the header, but the payload is shared. level is the audio level (RFC
 	// 6464). Errors are only counted.
@@ -57,6 +60,7 @@ func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, err
 	})
 	o.down.SetFormats(codec.DefaultTypes())
 	o.down.SetTarget(cfg.RID, false)
+	o.down.SetSelective(cfg.Selective)
 	o.end = sync.OnceFunc(o.close)
 	o.down.SetLive(true)
 	pub.tracks[cfg.Track].Add(o.down, e.now())

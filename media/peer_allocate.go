@@ -76,6 +76,9 @@ func (o *sender) updateLayers(choices []forward.Choice, now int64) []forward.Cho
 	for _, c := range choices {
 		o.sub.Layers = append(o.sub.Layers, layer.Layer{RID: c.RID, Bitrate: c.Bitrate, Base: c.Base, Last: time.Duration(c.Last)})
 	}
+	if o.track.Withheld() && len(o.sub.Layers) > 0 {
+		o.sub.Layers[0].Bitrate = 0 // the bandwidth is free for video
+	}
 	return choices
 }
 

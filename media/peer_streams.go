@@ -37,6 +37,9 @@ func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...strin
 		if err != nil {
 			return err
 		}
+		if src == bridge.Camera {
+			p.e.pubs.setMicrophone(pub, p.cfg.Room)
+		}
 		r := &receiveClaim{id: id, src: src, pub: pub, needs: lineRequests(mids)}
 		p.receives = append(p.receives, r)
 		p.bindReceives()

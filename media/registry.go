@@ -11,8 +11,11 @@ import (
 
 // registry holds this node's publications, including those that have subscribers but no source yet.
 type registry struct {
-	mu   sync.Mutex
-	pubs map[bridge.PublicationID]*publication
+	maxSpeakers int // see Config.MaxSpeakers; never changes
+
+	mu     sync.Mutex
+	pubs   map[bridge.PublicationID]*publication
+	voices map[bridge.RoomID]*roomVoices
 }
 
 // publication is a stream with its two tracks.
@@ -21,8 +24,9 @@ type publication struct {
 	tracks [2]*forward.Track // by bridge.Track
 
 	// Guarded by the registry's mu.
-	owner bridge.ParticipantID // zero until a client publishes it
-	users int
+	owner        bridge.ParticipantID // zero until a client publishes it
+	users        int
+	microphoneOf bridge.RoomID // see setMicrophone
 }
 
 // acquire returns a publication and increments its reference count. A publisher passes its ID as feeder; only the
@@ -52,6 +56,7 @@ func (r *registry) release(p *publication) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if p.users--; p.users == 0 {
+		r.moveMicrophone(p, "")
 		delete(r.pubs, p.id)
 	}
 }

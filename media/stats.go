@@ -39,6 +39,7 @@ type Drops struct {
 	Oversized uint64
 	Padding   uint64 // padding-only packets
 	Thinned   uint64 // upper temporal layers, omitted for subscribers with little bandwidth
+	Quiet     uint64 // received from microphones that were not among the loudest of their room
 	Congested uint64 // dropped at a full socket, with the rest of the frame
 	Outrun    uint64 // evicted from the ring before a new subscription had caught up
 	Socket    uint64 // packets that a socket had no room for
@@ -67,6 +68,7 @@ func (s *Stats) add(o Stats) {
 	s.Dropped.Stale += o.Dropped.Stale
 	s.Dropped.Oversized += o.Dropped.Oversized
 	s.Dropped.Padding += o.Dropped.Padding
+	s.Dropped.Quiet += o.Dropped.Quiet
 	s.Dropped.Thinned += o.Dropped.Thinned
 	s.Dropped.Outrun += o.Dropped.Outrun
 	s.Unrepaired += o.Unrepaired
@@ -92,6 +94,7 @@ func (f *flow) counts() (s Stats) {
 			s.Dropped.Duplicate += c.Duplicates
 			s.Dropped.Stale += c.Stale
 			s.Dropped.Oversized += c.Oversized
+			s.Dropped.Quiet += l.Withheld()
 		}
 	}
 	for _, o := range *f.outs.Load() {

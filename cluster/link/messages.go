@@ -120,6 +120,9 @@ type (
 		Track bridge.Track
 		RID   string
 		SSRC  uint32
+		// Selective requests audio only while it is among the loudest voices on the origin node. A RelayTake for an
+		// SSRC that is being sent changes this field.
+		Selective bool
 	}
 	// RelayOffers reports changes to watched publications, and the SSRCs of refused layers.
 	RelayOffers struct {
@@ -135,6 +138,9 @@ type (
 		OpenVideo bool
 		Sound     bool
 		Layers    []RelayLayer // video layers, lowest first
+		// MaxSpeakers is the number of a room's microphones that the sender selects; 0: it selects none.
+		MaxSpeakers int
+		Microphone  bool // the audio is subject to that selection
 	}
 	// RelayLayer describes an available video layer.
 	RelayLayer struct {

@@ -250,7 +250,7 @@ func (p *peering) syncViews(wishes map[bridge.PublicationID]media.Demand, foreig
 			return
 		}
 		p.views = newViews(viewsConfig{
-			engine: p.room.f.cfg.Media, log: p.room.log.With("livekit", p.server.Name), dial: p.dial,
+			engine: p.room.f.cfg.Media, room: p.room.id, log: p.room.log.With("livekit", p.server.Name), dial: p.dial,
 			ids: func(identity string, info *livekit.TrackInfo) bridge.PublicationID {
 				first, _ := p.cameras.Load().(map[string]string)
 				return streamID(p.server.Name, p.room.id, identity, first[identity], info)

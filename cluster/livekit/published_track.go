@@ -174,7 +174,7 @@ func (u *publishedTrack) prime(on bool, offer media.Availability) {
 	if on && u.primed == nil {
 		u.rid = rid
 		u.primed, _ = u.t.cfg.engine.NewOutlet(media.OutletConfig{ // fails only if the engine is closed
-			Publication: u.key.pub, Track: u.key.track, RID: rid, Room: u.t.cfg.room,
+			Publication: u.key.pub, Track: u.key.track, RID: rid, Room: u.t.cfg.room, Selective: true,
 			Write: func(*rtp.Header, []byte, uint8, bool) error { return nil },
 		})
 	}
@@ -224,7 +224,7 @@ func (u *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []
 			return all, err
 		}
 		l.out, err = u.t.cfg.engine.NewOutlet(media.OutletConfig{
-			Publication: u.key.pub, Track: u.key.track, RID: o.RID, Room: u.t.cfg.room, Write: l.write,
+			Publication: u.key.pub, Track: u.key.track, RID: o.RID, Room: u.t.cfg.room, Write: l.write, Selective: true,
 		})
 		if err != nil {
 			return all, err

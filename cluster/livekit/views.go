@@ -18,6 +18,7 @@ import (
 // viewsConfig configures views.
 type viewsConfig struct {
 	engine *media.Engine
+	room   bridge.RoomID
 	log    *slog.Logger // nil: none
 	// dial opens a hidden connection without auto-subscribe. name distinguishes a node's connections.
 	dial func(ctx context.Context, name string, cb *lksdk.RoomCallback) (*lksdk.Room, error)
@@ -267,7 +268,12 @@ func (v *views) updateInlet(id bridge.PublicationID, f *remotePublication, now t
 	}
 	info := v.known[id]
 	o := media.Availability{Open: v.gates[id], Sound: info[bridge.Audio] != nil, Layers: offersOf(info[bridge.Video])}
-	if o.Open != f.offer.Open || !slices.Equal(o.Layers, f.offer.Layers) {
+	if sound := info[bridge.Audio]; sound != nil {
+		if src, _ := sourceOf(sound); src == bridge.Camera {
+			o.MicrophoneOf = v.cfg.room
+		}
+	}
+	if o.Open != f.offer.Open || o.MicrophoneOf != f.offer.MicrophoneOf || !slices.Equal(o.Layers, f.offer.Layers) {
 		f.offer = o
 		f.in.SetAvailability(o)
 	}

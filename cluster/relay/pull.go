@@ -50,8 +50,14 @@ type layer struct {
 
 // pulledLayer is a layer that is being received.
 type pulledLayer struct {
-	ssrc uint32
-	idle time.Time // since when there is no demand; zero while there is
+	ssrc      uint32
+	selective bool      // see link.RelayTake
+	idle      time.Time // since when there is no demand; zero while there is
+}
+
+// request returns the request for the layer at of a publication.
+func (t *pulledLayer) request(id bridge.PublicationID, at layer) link.RelayTake {
+	return link.RelayTake{ID: id, Track: at.track, RID: at.rid, SSRC: t.ssrc, Selective: t.selective}
 }
 
 func newPuller(r *Relays, node bridge.NodeID) *puller {
@@ -143,7 +149,7 @@ func (p *puller) fullRequest() (q link.RelayPull) {
 	for id, it := range p.of {
 		q.Watch = append(q.Watch, link.RelayWatch{Room: it.room, ID: id})
 		for at, t := range it.takes {
-			q.Take = append(q.Take, link.RelayTake{ID: id, Track: at.track, RID: at.rid, SSRC: t.ssrc})
+			q.Take = append(q.Take, t.request(id, at))
 		}
 	}
 	return q
@@ -240,10 +246,16 @@ func lingerExpired(idle *time.Time, now time.Time) bool {
 
 // reconcileLayers reconciles the layers of one publication.
 func (p *puller) reconcileLayers(id bridge.PublicationID, it *pulled, w want, now time.Time, q *link.RelayPull) {
+	w.loud = w.loud || w.AllSound || p.r.cfg.allows(it.offer.MaxSpeakers)
 	wanted := it.wanted(w)
 	for _, at := range wanted {
+		selective := at.track == bridge.Audio && !w.AllSound && p.r.cfg.MaxSpeakers > 0
 		if t := it.takes[at]; t != nil {
 			t.idle = time.Time{}
+			if t.selective != selective {
+				t.selective = selective
+				q.Take = append(q.Take, t.request(id, at))
+			}
 			continue
 		}
 		if now.Before(it.hold) {
@@ -256,9 +268,14 @@ func (p *puller) reconcileLayers(id bridge.PublicationID, it *pulled, w want, no
 			continue
 		}
 		p.r.count.pulled.Add(1)
-		it.takes[at] = &pulledLayer{ssrc: ssrc}
-		q.Take = append(q.Take, link.RelayTake{ID: id, Track: at.track, RID: at.rid, SSRC: ssrc})
+		it.takes[at] = &pulledLayer{ssrc: ssrc, selective: selective}
+		q.Take = append(q.Take, it.takes[at].request(id, at))
 	}
+	p.dropUnwanted(it, wanted, now, q)
+}
+
+// dropUnwanted stops the layers of a publication that have not been wanted for lingerTime.
+func (p *puller) dropUnwanted(it *pulled, wanted []layer, now time.Time, q *link.RelayPull) {
 	for at, t := range it.takes {
 		if !slices.Contains(wanted, at) && lingerExpired(&t.idle, now) {
 			p.r.count.dropped.Add(1)
@@ -292,7 +309,7 @@ func (p *puller) applyOffers(o link.RelayOffers) {
 		if it == nil {
 			continue
 		}
-		it.offer = availabilityOf(of)
+		it.offer = availabilityOf(of, it.room)
 		p.lane.relay.SetAvailability(of.ID, it.offer)
 		if of.Here {
 			p.r.origins.confirm(of.ID)
@@ -327,8 +344,11 @@ func (p *puller) setTalkers(who []bridge.PublicationID) {
 	p.talking = who
 }
 
-func availabilityOf(o link.RelayOffer) media.Availability {
+func availabilityOf(o link.RelayOffer, room bridge.RoomID) media.Availability {
 	m := media.Availability{FromClient: o.Here, Talking: o.Talking, Open: [2]bool{o.Open, o.OpenVideo}, Sound: o.Sound}
+	if m.MaxSpeakers = o.MaxSpeakers; o.Microphone {
+		m.MicrophoneOf = room
+	}
 	for _, l := range o.Layers {
 		m.Layers = append(m.Layers, forward.Offer(l))
 	}

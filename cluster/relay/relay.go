@@ -20,8 +20,9 @@ type Settings struct {
 	// Local addresses to offer to other nodes for media, as networks (10.0.0.0/8) or single addresses. Empty: all
 	// addresses.
 	Networks []string
-	// Maximum number of audio tracks per room to receive from other nodes; the most recent speakers are chosen. 0:
-	// no limit.
+	// Maximum number of audio tracks per room to receive from other nodes. A node whose media.max_speakers is no
+	// higher sends its loudest microphones. From other nodes the most recent speakers are requested, which cuts off
+	// their first syllable. 0: no limit.
 	MaxSpeakers int
 }
 
@@ -36,6 +37,9 @@ func (s Settings) Check() error {
 	_, err := s.networks()
 	return err
 }
+
+// allows reports whether MaxSpeakers is met by a node that itself selects n voices; 0 means that it sends all.
+func (s Settings) allows(n int) bool { return n > 0 && n <= s.MaxSpeakers }
 
 func (s Settings) networks() (all []netip.Prefix, err error) {
 	for _, text := range s.Networks {

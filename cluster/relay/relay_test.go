@@ -4,8 +4,11 @@ package relay_test
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/pion/rtp"
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
@@ -327,6 +330,39 @@ func TestLoudest(t *testing.T) {
 	bob.dev.Silence(false)
 	v.hears(bob.pub)
 	w.until("the other voice", func() bool { return slices.Equal(voices(), []bridge.PublicationID{bob.pub}) })
+}
+
+// The origin node chooses the loudest voices, so a new speaker needs no request. An outlet gets all voices.
+func TestOriginSelectsVoices(t *testing.T) {
+	w := newTestCluster(t, 2, func(s *relay.Settings, c *media.Config) { s.MaxSpeakers, c.MaxSpeakers = 1, 1 })
+	a, b := w.nodes[0], w.nodes[1]
+	room := w.room(0)
+	ann, bob := w.publish(0, room, synth.Config{Level: 10}), w.publish(0, room, synth.Config{Level: 70})
+	v := w.watch(1, room, ann.pub, bob.pub)
+	v.hears(ann.pub)
+	w.until("silence from the quiet microphone", func() bool { return v.far.Stats()[bob.pub.String()+"/audio"].Silent > 0 })
+	if s := b.engine.Availability(bob.pub); s.MicrophoneOf != room || a.engine.Stats().Dropped.Quiet == 0 {
+		t.Errorf("the quiet microphone does not compete on both nodes: %+v", s)
+	}
+	var audible atomic.Int64
+	out, err := b.engine.NewOutlet(media.OutletConfig{
+		Publication: bob.pub, Track: bridge.Audio, Room: room,
+		Write: func(_ *rtp.Header, _ []byte, level uint8, _ bool) error {
+			if level == 70 {
+				audible.Add(1)
+			}
+			return nil
+		},
+	})
+	w.must(err)
+	w.until("the quiet microphone at the outlet", func() bool { return audible.Load() > 5 })
+	out.Close()
+	pulled := b.relays.Stats().Pulled
+	w.must(ann.Do(w.ctx, bridge.SetTrack{ID: ann.pub, Track: bridge.Audio, Muted: true}))
+	v.hears(bob.pub)
+	if s := v.far.Stats()[bob.pub.String()+"/audio"]; s.Lost+s.Wrong+s.Backward > 0 || b.relays.Stats().Pulled > max(pulled, 4) {
+		t.Errorf("the new speaker arrives as %+v", s)
+	}
 }
 
 // A lane without requests for 30 s is closed at both ends.

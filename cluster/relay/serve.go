@@ -151,6 +151,7 @@ func (s *server) apply(q link.RelayPull) (refused []uint32) {
 	}
 	for _, t := range q.Take {
 		if _, on := s.serves[t.SSRC]; on {
+			s.l.relay.SetSelective(t.SSRC, t.Selective)
 			continue
 		}
 		w := s.watches[t.ID]
@@ -159,6 +160,7 @@ func (s *server) apply(q link.RelayPull) (refused []uint32) {
 			refused = append(refused, t.SSRC)
 			continue
 		}
+		s.l.relay.SetSelective(t.SSRC, t.Selective)
 		s.serves[t.SSRC] = t.ID
 	}
 	return refused
@@ -288,6 +290,7 @@ func (s *server) offer(id bridge.PublicationID) link.RelayOffer {
 	m := s.r.cfg.Media.Availability(id)
 	o := link.RelayOffer{
 		ID: id, Here: m.FromClient, Talking: m.Talking, Open: m.Open[bridge.Audio], OpenVideo: m.Open[bridge.Video], Sound: m.Sound,
+		MaxSpeakers: m.MaxSpeakers, Microphone: m.MicrophoneOf != "",
 	}
 	for _, l := range m.Layers {
 		o.Layers = append(o.Layers, link.RelayLayer(l))

@@ -23,6 +23,8 @@ type Scenario struct {
 	Meeting     bool // publishers also subscribe to each other
 	Rooms       int  // number of identical rooms; 0 means 1
 	Audio       bool // audio only
+	Talkers     int  // publishers that talk while the others send background noise; 0: all talk and all are forwarded
+	Tiles       bool // cameras send a tenth of the bitrate, like the simulcast layer for a grid of small tiles
 	Joins       int  // number of subscribers that join and leave in sequence; not run against LiveKit
 }
 
@@ -33,6 +35,8 @@ func Scenarios() []Scenario {
 		{Name: "1 publisher to 200", Publishers: 1, Subscribers: 200},
 		{Name: "meeting of 10, all to all", Publishers: 10, Meeting: true},
 		{Name: "100 audio rooms of 2", Publishers: 2, Meeting: true, Rooms: 100, Audio: true},
+		{Name: "40 microphones, 2 talking", Publishers: 40, Meeting: true, Audio: true, Talkers: 2},
+		{Name: "25 cameras, 2 talking", Publishers: 25, Meeting: true, Talkers: 2, Tiles: true},
 	}
 }
 
@@ -83,6 +87,9 @@ func (r Result) perSubscriber() (all, above int) {
 
 // perMillion returns the CPU seconds per million packets.
 func (r Result) perMillion() float64 { return r.CPU.Seconds() * 1e6 / float64(max(r.Received, 1)) }
+
+// cores returns the total CPU use of the server, in cores.
+func (r Result) cores() float64 { return r.CPU.Seconds() / r.Elapsed.Seconds() }
 
 // Report holds the results of all scenarios, as medians over the rounds.
 type Report []Result

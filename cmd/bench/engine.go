@@ -65,6 +65,7 @@ func Engine() (ran bool, err error) {
 type request struct {
 	Op   string // "publish", "subscribe", "accept", "leave", "usage" or "heap"
 	Peer int
+	Room bridge.RoomID // in which the loudest voices are chosen; empty: all are forwarded
 	Pubs []bridge.PublicationID
 	SDP  string
 	File string
@@ -96,7 +97,7 @@ func serve(kind string, in io.Reader, out io.Writer) error {
 	}
 	defer stop()
 	media.Tune(0)
-	e, err := media.New(media.Config{UDP: "127.0.0.1:0", MaxBitrate: 10_000_000, Engine: kind})
+	e, err := media.New(media.Config{UDP: "127.0.0.1:0", MaxBitrate: 10_000_000, MaxSpeakers: media.Default().MaxSpeakers, Engine: kind})
 	if err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (s *engineServer) do(r request) (reply, error) {
 
 func (s *engineServer) offer(ctx context.Context, r request) (reply, error) {
 	p, err := s.engine.NewPeer(ctx, bridge.PeerConfig{
-		ID: bridge.NewPeerID(), Owner: bridge.NewParticipantID(), Notify: func(bridge.Event) {},
+		ID: bridge.NewPeerID(), Room: r.Room, Owner: bridge.NewParticipantID(), Notify: func(bridge.Event) {},
 		PeerOptions: bridge.PeerOptions{Codecs: []string{"opus", "VP8"}},
 	})
 	if err != nil {
@@ -190,7 +191,11 @@ func (p *engineProcess) publish(ctx context.Context, c *synth.Client, room int, 
 	}
 	id := bridge.NewPublicationID()
 	p.rooms[room] = append(p.rooms[room], id)
-	return peer, p.connect(ctx, peer, request{Op: "publish", Pubs: []bridge.PublicationID{id}})
+	r := request{Op: "publish", Pubs: []bridge.PublicationID{id}}
+	if s.Talkers > 0 {
+		r.Room = bridge.RoomID(fmt.Sprint("room", room))
+	}
+	return peer, p.connect(ctx, peer, r)
 }
 
 // subscribe implements subject.

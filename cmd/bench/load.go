@@ -42,7 +42,7 @@ const connectTimeout = 30 * time.Second
 func (l *load) build(ctx context.Context, s Scenario) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout+time.Duration(max(s.Rooms, 1)*(s.Publishers+s.Subscribers))*4*time.Second)
 	defer cancel()
-	watcher := synth.NewClient(synth.Config{FPS: 1, Bitrate: 8000, Departures: &l.departures})
+	watcher := synth.NewClient(synth.Config{FPS: 1, Bitrate: 8000, Departures: &l.departures, FewCodecs: s.Talkers > 0})
 	l.clients = append(l.clients, watcher)
 	for i := range max(s.Rooms, 1) {
 		if err := l.connectRoom(ctx, s, i, watcher); err != nil {
@@ -59,8 +59,8 @@ func (l *load) build(ctx context.Context, s Scenario) error {
 
 // connectRoom connects the clients of one room.
 func (l *load) connectRoom(ctx context.Context, s Scenario, room int, watcher *synth.Client) error {
-	for range s.Publishers {
-		c := synth.NewClient(synth.Config{Bitrate: l.bitrate, FPS: 30, NoCandidates: true, Departures: &l.departures})
+	for i := range s.Publishers {
+		c := synth.NewClient(l.publisherConfig(s, i))
 		l.clients = append(l.clients, c)
 		p, err := l.subject.publish(ctx, c, room, s)
 		if err != nil {
@@ -86,6 +86,18 @@ func (l *load) connectRoom(ctx context.Context, s Scenario, room int, watcher *s
 		}
 	}
 	return nil
+}
+
+// publisherConfig returns the configuration of a room's nth publisher.
+func (l *load) publisherConfig(s Scenario, n int) synth.Config {
+	cfg := synth.Config{Bitrate: l.bitrate, FPS: 30, NoCandidates: true, Departures: &l.departures, FewCodecs: s.Talkers > 0}
+	if s.Tiles {
+		cfg.Bitrate /= 10
+	}
+	if s.Talkers > 0 && n >= s.Talkers {
+		cfg.Level = uint8(60 + n%16) // -dBov: a quiet room, without DTX
+	}
+	return cfg
 }
 
 // firstFrame returns the time until the first video frame. The wait is limited, because the server may be

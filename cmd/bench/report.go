@@ -42,7 +42,7 @@ func (r Report) writeTable(b *strings.Builder) {
 			figure(milliseconds(x.Median)), figure(milliseconds(x.Worst)), figure(milliseconds(x.Join)), x.Lost, all, above, rate(100*x.Load.Seconds()))
 		if r.isComparison(i) {
 			o := r[i-1]
-			row("ratio", "", "", ratio(o.perMillion(), x.perMillion()), ratio(o.Median, x.Median), ratio(o.Worst, x.Worst),
+			row("ratio", "", ratio(o.cores(), x.cores()), ratio(o.perMillion(), x.perMillion()), ratio(o.Median, x.Median), ratio(o.Worst, x.Worst),
 				ratio(o.Join, x.Join), "", ratio(o.Memory, x.Memory), "", "")
 		}
 		if x.Before > 0 {

@@ -38,7 +38,7 @@ func TestReport(t *testing.T) {
 	text := strings.Join(strings.Fields(b.String()), " ")
 	for _, want := range []string{
 		"dragoman 10000 10.0 10.0 1.00 12000 3000 0 1433 1024 200 livekit",
-		"ratio 0.50 1.00",
+		"ratio 0.50 0.50 1.00",
 		"dragoman " + strings.Repeat("█", 25) + " 10.0 livekit " + strings.Repeat("░", 50) + " 20.0",
 		"1 publisher to 50 about 1700 participants, given 1720 MiB and 2720 Mbit/s outbound 1 publisher to 200 no estimate",
 	} {

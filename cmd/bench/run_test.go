@@ -15,6 +15,7 @@ func TestRun(t *testing.T) {
 			{Name: "one to three", Publishers: 1, Subscribers: 3},
 			{Name: "meeting of three", Publishers: 3, Meeting: true},
 			{Name: "two rooms of two", Publishers: 2, Meeting: true, Rooms: 2, Audio: true},
+			{Name: "twelve microphones", Publishers: 12, Meeting: true, Audio: true, Talkers: 2},
 		},
 		Duration: time.Second,
 		Bitrate:  300_000,
@@ -29,6 +30,9 @@ func TestRun(t *testing.T) {
 			x.Bytes < x.Received || x.Cores < 1 || x.Frames < want.frames || x.Damaged > 0 || x.Median <= 0 || x.Worst < x.Median || x.Memory < 1<<20 || x.Idle < 1<<20 {
 			t.Errorf("%+v", x)
 		}
+	}
+	if perSecond := float64(r[3].Received) / r[3].Elapsed.Seconds(); perSecond > 10*11*50 {
+		t.Errorf("%.0f packets a second; want those of about eight microphones", perSecond)
 	}
 	var b strings.Builder
 	if _, err := r.WriteTo(&b); err != nil {

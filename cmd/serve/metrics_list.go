@@ -275,6 +275,7 @@ func dropMetrics() []metric[media.Drops] {
 		drop("padding", func(d media.Drops) uint64 { return d.Padding }),
 		drop("congested", func(d media.Drops) uint64 { return d.Congested }),
 		drop("thinned", func(d media.Drops) uint64 { return d.Thinned }),
+		drop("quiet", func(d media.Drops) uint64 { return d.Quiet }),
 		drop("outrun", func(d media.Drops) uint64 { return d.Outrun }),
 		drop("socket", func(d media.Drops) uint64 { return d.Socket }),
 		drop("forged", func(d media.Drops) uint64 { return d.Forged }),

@@ -67,7 +67,7 @@ func (b *Burst) addLayer(l *Layer) bool {
 // that arrive at a closed gate are not held, because the gate might open meanwhile.
 func (l *Layer) hold(p *packet, b *Burst, out any) bool {
 	r := &l.run
-	if b == nil || l.Codec == Sound || p.seq != l.high || l.open() == nil || !b.addLayer(l) {
+	if b == nil || p.seq != l.high || l.open() == nil || !b.addLayer(l) {
 		return false
 	}
 	if r.n == maxRun {

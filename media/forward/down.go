@@ -26,6 +26,8 @@ type Down struct {
 	demand  atomic.Pointer[string]
 	soon    *Due
 
+	selective atomic.Bool // see SetSelective
+
 	// Guards the mutable fields below. It is contended only while feedback is handled. The per-packet fields come
 	// first to occupy few cache lines: with hundreds of subscriptions, every packet reloads them.
 	mu          sync.Mutex
@@ -60,6 +62,7 @@ type Down struct {
 	numbered   bool  // packets have transport-wide numbers, so only RTX can retransmit them
 	mismatch   bool
 	outdated   outdatedKey
+	silenced   bool   // the last audio packet was silence in place of a withheld packet
 	paused     bool   // no layer is to be sent
 	target     string // rid of the best layer to send; empty: the best there is
 	formats    Formats

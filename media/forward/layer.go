@@ -15,6 +15,8 @@ type Spec struct {
 	SSRC   uint32
 	Repair bool // the sender retransmits on NACK
 	Due    *Due // marked when Tick has something to do
+
+	Silence Silence // of an audio codec
 }
 
 // Arrival is the metadata of a received packet.
@@ -28,6 +30,8 @@ type Arrival struct {
 	// Burst holds the packet until the whole batch can be forwarded. If it is nil, the packet is forwarded
 	// immediately.
 	Burst *Burst
+
+	restored bool // the packet was a redundant block of a RED packet
 }
 
 // A Layer is one incoming stream: the only one of a track, or one of a simulcast
@@ -45,6 +49,7 @@ type Layer struct {
 	rate   atomic.Int64 // bit/s, measured
 	run    run          // used only by the goroutine that calls Push
 	red    redundancy   // likewise
+	voice  layerVoice
 
 	// Guards the fields below against concurrent feedback handling.
 	mu       sync.Mutex
@@ -109,6 +114,10 @@ func (l *Layer) Push(h *Header, a Arrival) bool {
 	}
 	if fresh {
 		l.source.begin(l, a.At)
+	}
+	if l.Codec == Sound {
+		l.pushAudio(p, a)
+		return true
 	}
 	if p.picture.begins && p.picture.width > 0 {
 		l.size.Store(uint64(p.picture.width)<<32 | uint64(p.picture.height))

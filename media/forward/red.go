@@ -120,7 +120,7 @@ func (d *Down) addRED(l *Layer, p *packet, out uint64) {
 		return
 	}
 	head := l.redPrefix(p, d.now.pt)
-	if head == nil {
+	if head == nil || p.seq-uint64(l.red.blocks) < d.now.from { // earlier packets may predate an unmute or a pause
 		return
 	}
 	if r.last == 0 || out > r.last+repeatsSize {
@@ -140,6 +140,7 @@ func (l *Layer) Restore(h *Header, a Arrival) bool {
 	}
 	own, red := h.Payload[redHead*blocks], h.PT
 	at := redHead*blocks + 1
+	a.restored = true
 	for i := range blocks {
 		v := binary.BigEndian.Uint32(h.Payload[redHead*i:])
 		before := Header{PT: uint8(v>>24) & 0x7f, SSRC: h.SSRC, Seq: h.Seq - uint16(blocks-i), TS: h.TS - v>>10&(redOffset-1)}

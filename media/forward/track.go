@@ -9,6 +9,7 @@ import (
 // A Track is one track of a publication. It may have no source and no subscribers.
 type Track struct {
 	closed atomic.Bool // gate
+	voice  trackVoice
 
 	mu     sync.Mutex
 	source *Source
@@ -56,6 +57,7 @@ func (t *Track) Gate(open bool, now int64) {
 	if t.closed.Swap(!open) == !open {
 		return
 	}
+	t.ReleaseVoice()
 	t.mu.Lock()
 	for _, d := range t.downs {
 		d.pause()
@@ -180,6 +182,7 @@ func (t *Track) relist() {
 
 // rebuildLists gives each layer the subscriptions that send it or wait for it. The lock is held.
 func (t *Track) rebuildLists() {
+	t.listComplete()
 	lists := map[*Layer][]*Down{}
 	for _, d := range t.downs {
 		current, wanted := d.layers()

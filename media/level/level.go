@@ -1,4 +1,5 @@
 // Package level detects two things on an audio track: speech, and a microphone that was muted without signalling.
+// A Selector chooses the loudest tracks of a room.
 // It holds no packets, reads no clock and starts no goroutine. A Meter is given each packet's level, size and
 // arrival time, and returns the changes. Times come from a monotonic clock with any origin.
 //
@@ -7,7 +8,8 @@
 //
 // Muting must be detected from the media (dialects/ahoy/PROTOCOL.md 8.2). Browsers keep sending on a disabled
 // track: digital silence, in the codec's smallest packets. An encoder that is short of bandwidth sends larger
-// ones, but their size is constant during silence, whereas it varies in a pause between words.
+// ones, but their size is constant during silence, whereas it varies in a pause between words. With DTX (RFC 7587,
+// 3.1.3), silence is a packet or two every 400 ms, and only their level counts.
 //
 // Without the audio level extension (RFC 6464), only packet sizes are used. At a variable bitrate, speech is
 // larger than silence. With a constant-bitrate codec, talking is never reported.
@@ -114,9 +116,7 @@ func (m *Meter) Talking() bool { return m.talking }
 func (m *Meter) Packet(now time.Duration, level uint8, voice bool, size int) Change {
 	elapsed := m.advance(now)
 	known := level <= Silence
-	tiny := size <= m.cfg.Tiny
-	silent := tiny && !known || level == Silence && (tiny || size == m.size)
-	m.size = size
+	silent := m.isSilence(level, size, elapsed)
 	was := m.loud
 	if known {
 		m.voiced = m.voiced || voice
@@ -126,6 +126,16 @@ func (m *Meter) Packet(now time.Duration, level uint8, voice bool, size int) Cha
 	}
 	m.updateCredit(was, elapsed)
 	return m.unmute(known && level < Silence || !silent && (!known || m.gone)) | m.updateState(silent)
+}
+
+// isSilence records the size of a packet, and reports whether the packet is digital silence.
+func (m *Meter) isSilence(level uint8, size int, elapsed time.Duration) bool {
+	tiny, same := size <= m.cfg.Tiny, size == m.size
+	m.size = size
+	if level > Silence {
+		return tiny
+	}
+	return level == Silence && (tiny || same || elapsed >= gap && !m.gone) // DTX updates its noise in packets of any size
 }
 
 // updateCredit accumulates time towards Config.On while the audio is loud, and deducts it otherwise.

@@ -85,6 +85,8 @@ func TestMeter(t *testing.T) {
 		"G.711":                   {Config{Tiny: 160}, []stretch{{lasts: 2 * s, level: Silence, size: 160}}, []string{"muted at 1.5s"}},
 		"mute sooner":             {Config{Mute: 500 * ms}, []stretch{muted}, []string{"muted at 500ms"}},
 		"discontinuous":           {Config{}, []stretch{quiet, {lasts: 4 * s, every: 400 * ms, level: 80, size: 6}}, nil},
+		"muted with DTX":          {Config{}, []stretch{voice, {lasts: 4 * s, every: 200 * ms, level: Silence, size: 1, vary: 7}, voice}, []string{"started at 160ms", "stopped at 1.6s", "muted at 2.6s", "unmuted at 5s", "started at 5.16s"}},
+		"speech with DTX":         {Config{}, []stretch{{lasts: 2 * s, every: 400 * ms, level: 80, size: 1, vary: 20}, voice, {lasts: 4 * s, every: 400 * ms, level: 80, size: 1, vary: 20}}, []string{"started at 2.16s", "stopped at 3.8s"}},
 		"unknown levels":          {Config{}, []stretch{{lasts: s, level: Unknown, size: 12}, {lasts: s, level: Unknown, size: 90}, {lasts: 2 * s, level: Unknown, size: 12}}, []string{"started at 1.2s", "stopped at 2.52s"}},
 		"unknown and constant":    {Config{}, []stretch{{lasts: 5 * s, level: Unknown, size: 160}}, nil},
 		"unknown and muted":       {Config{}, []stretch{{lasts: s, level: Unknown, size: 60}, {lasts: 2 * s, level: Unknown, size: 3}, {lasts: s, level: Unknown, size: 60}}, []string{"muted at 2.5s", "unmuted at 3s", "started at 3.2s"}},

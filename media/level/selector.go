@@ -1,0 +1,103 @@
+package level
+
+import (
+	"math"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// peakHold is how long a voice keeps the score of its loudest packet.
+	peakHold = 300 * time.Millisecond
+	// decayStep is the time in which a score falls by 1 dB after peakHold.
+	decayStep = 33 * time.Millisecond
+	// margin is by how many dB a packet must exceed the lowest score to take its slot. It keeps microphones with
+	// similar noise from displacing each other.
+	margin = 3
+	// abandoned is the time without a packet after which a slot is free. DTX sends a packet every 400 ms.
+	abandoned = time.Second
+)
+
+// A Selector chooses the loudest voices of a room. It has one slot for each selected voice. The score of a slot is
+// the recent peak of its voice, so a speaker stays selected between words. Another voice is judged by its current
+// packet alone, so a new speaker is selected without delay. It is safe for concurrent use and takes no lock.
+type Selector struct {
+	slots []atomic.Pointer[Voice]
+}
+
+// NewSelector returns a Selector for n voices.
+func NewSelector(n int) *Selector { return &Selector{slots: make([]atomic.Pointer[Voice], n)} }
+
+// A Voice is a microphone that competes for the slots of a Selector.
+type Voice struct {
+	selector *Selector
+	peak     atomic.Int64 // the time of the peak in ms, shifted left by 8 bits, and its dB above Silence
+	last     atomic.Int64 // time of the latest selected packet
+}
+
+// NewVoice returns a voice that is not selected.
+func (s *Selector) NewVoice() *Voice { return &Voice{selector: s} }
+
+// Packet records a packet's arrival time and level (RFC 6464, without the voice flag), and reports whether the
+// voice is selected. It does not allocate.
+func (v *Voice) Packet(now time.Duration, level uint8) bool {
+	loudness := int(Silence) - int(level)
+	slots := v.selector.slots
+	for i := range slots {
+		if slots[i].Load() != v {
+			continue
+		}
+		if loudness >= v.score(now) {
+			v.setPeak(now, loudness)
+		}
+		v.last.Store(int64(now))
+		return true
+	}
+	for {
+		slot, holder, score := v.selector.findWeakest(now)
+		if loudness-margin < score {
+			return false
+		}
+		v.setPeak(now, loudness)
+		v.last.Store(int64(now))
+		if slot.CompareAndSwap(holder, v) {
+			return true
+		}
+	}
+}
+
+// Release frees the voice's slot, if it has one. The next packet competes again.
+func (v *Voice) Release() {
+	for i := range v.selector.slots {
+		v.selector.slots[i].CompareAndSwap(v, nil)
+	}
+}
+
+// findWeakest returns the slot with the lowest score, and its voice, which is nil for an empty slot.
+func (s *Selector) findWeakest(now time.Duration) (slot *atomic.Pointer[Voice], holder *Voice, score int) {
+	score = math.MaxInt
+	for i := range s.slots {
+		v := s.slots[i].Load()
+		if v == nil {
+			return &s.slots[i], nil, math.MinInt
+		}
+		if own := v.score(now); own < score {
+			slot, holder, score = &s.slots[i], v, own
+		}
+	}
+	return slot, holder, score
+}
+
+func (v *Voice) setPeak(now time.Duration, loudness int) {
+	v.peak.Store(now.Milliseconds()<<8 | int64(loudness))
+}
+
+// score returns the decayed peak in dB above Silence, or math.MinInt if the voice has stopped sending.
+func (v *Voice) score(now time.Duration) int {
+	if now-time.Duration(v.last.Load()) > abandoned {
+		return math.MinInt
+	}
+	peak := v.peak.Load()
+	age := now - time.Duration(peak>>8)*time.Millisecond
+	return int(peak&0xff) - int(max(age-peakHold, 0)/decayStep)
+}
