@@ -61,19 +61,21 @@ func (h *sessionState) applyAudience(pub Publication) {
 	}
 }
 
-// applyAudiences applies the audiences of all publications in a snapshot.
+// applyAudiences applies the audiences and stores the codecs of all publications in a snapshot.
 func (h *sessionState) applyAudiences(at Snapshot) {
 	for _, pub := range at.Publications {
+		h.rememberCodecs(pub)
 		h.applyAudience(pub)
 	}
 }
 
-// forgetAudience evicts the entry of a publication that has ended. A peer that still sends it stays paused,
+// forgetAudience evicts the entries of a publication that has ended. A peer that still sends it stays paused,
 // because the publisher's last packets may be in flight.
 func (h *sessionState) forgetAudience(pub PublicationID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.denied, pub)
+	delete(h.known, pub)
 }
 
 // Prefer passes a wish to the engine, restricted to the tracks that this participant may receive.

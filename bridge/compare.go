@@ -28,7 +28,8 @@ func ParticipantChanges(a, b Participant) (what ChangeMask) {
 // SamePublication reports whether two states of a publication are equal. It ignores the ids.
 func SamePublication(a, b Publication) bool {
 	return a.Owner == b.Owner && a.Source == b.Source && a.Audio == b.Audio && a.Video == b.Video &&
-		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience) && a.AudioName == b.AudioName && a.VideoName == b.VideoName
+		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience) && a.AudioName == b.AudioName && a.VideoName == b.VideoName &&
+		a.AudioCodec == b.AudioCodec && a.VideoCodec == b.VideoCodec
 }
 
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.

@@ -14,13 +14,21 @@ func (h *sessionState) enforce(e Event) bool {
 	case PeerSilence:
 		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.silent = e.Silent })
 		return false
+	case PeerCodec:
+		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.codecs[e.Track] = e.Codec })
+		return false
+	case PeerUndecodable:
+		h.reportUnplayable(ReportUnplayable{ID: e.Pub, Track: e.Track, Why: UnsupportedCodec, Codec: e.Codec})
+		return false
 	case PeerTrack:
 		h.trackStarted(e)
 	case Published:
 		h.setPublication(e.Pub)
+		h.rememberCodecs(e.Pub)
 		h.applyAudience(e.Pub)
 	case PublicationChanged:
 		h.setPublication(e.Pub)
+		h.rememberCodecs(e.Pub)
 		h.applyAudience(e.Pub)
 	case Unpublished:
 		h.endPublication(e.Pub)
@@ -68,6 +76,7 @@ func (h *sessionState) enterWaitingRoom() {
 	h.mu.Lock()
 	h.waiting, h.talking = true, false
 	clear(h.denied)
+	clear(h.known)
 	h.mu.Unlock()
 	h.closePeers()
 }
@@ -187,12 +196,14 @@ func (h *sessionState) updateOwnPub(pub PublicationID, note func(*ownPublication
 // It unmutes only tracks that it muted itself.
 func (h *sessionState) reportHeard(ctx context.Context) {
 	for _, c := range h.pendingReports() {
-		if h.link.Do(ctx, c) != nil {
+		if err := h.link.Do(ctx, c); err != nil && CodeOf(err) != NotSupported { // an older owner lacks ReportCodec
 			continue // retried after the next event
 		}
 		switch c := c.(type) {
 		case SetTrack:
 			h.updateOwnPub(c.ID, func(f *ownPublication) { f.autoMuted = c.Muted })
+		case ReportCodec:
+			h.updateOwnPub(c.ID, func(f *ownPublication) { f.reported[c.Track] = c.Codec })
 		case ReportTalking:
 			h.mu.Lock()
 			h.talking = c.On
@@ -201,7 +212,8 @@ func (h *sessionState) reportHeard(ctx context.Context) {
 	}
 }
 
-// pendingReports returns the commands that bring the room up to date with the engine's audio detection.
+// pendingReports returns the commands that bring the room up to date with the engine's audio detection and
+// codecs.
 func (h *sessionState) pendingReports() (say []Command) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -213,6 +225,7 @@ func (h *sessionState) pendingReports() (say []Command) {
 		if !f.published {
 			continue
 		}
+		say = f.appendCodecReports(say)
 		switch audio := f.pub.Audio; {
 		case audio == Live && f.silent:
 			say = append(say, SetTrack{ID: id, Track: Audio, Muted: true})

@@ -135,6 +135,17 @@ type (
 		ID    PublicationID
 		Layer string // RID; empty if no layer is requested
 	}
+	// Unplayable notifies a subscriber and the publisher that the subscriber cannot play a track. A dialect shows
+	// it to the user as a notice from the server.
+	Unplayable struct {
+		ID     PublicationID
+		Source Source
+		Track  Track
+		Why    Obstacle
+		Codec  string // the codec's name; may be empty
+		Own    bool   // the recipient is the publisher
+		Other  string // the name of the other side; may be empty
+	}
 
 	// Said is a chat message. The sender receives it too, for dialects that echo messages.
 	Said struct {
@@ -270,6 +281,7 @@ func (Unpublished) key() string          { return "" }
 func (e Talking) key() string            { return "t/" + string(e.ID.uuid[:]) }
 func (e Quality) key() string            { return "q/" + string(e.ID.uuid[:]) }
 func (e Wanted) key() string             { return "w/" + string(e.ID.uuid[:]) }
+func (Unplayable) key() string           { return "" }
 func (Said) key() string                 { return "" }
 func (ChatCleared) key() string          { return "" }
 func (e SeenBy) key() string             { return "r/" + e.Scope + "/" + string(e.By.uuid[:]) }

@@ -169,6 +169,9 @@ type Publication struct {
 	Audience     *Audience // nil: every participant with Subscribing
 	// AudioName and VideoName are the names that the publisher gave its tracks, at most MaxName bytes each.
 	AudioName, VideoName string
+	// AudioCodec and VideoCodec are the codecs that are sent. The publisher's session sets them from the first
+	// packets. A dialect sets them in Publish only if its client has declared them; a known codec is not replaced.
+	AudioCodec, VideoCodec Codec
 }
 
 // State returns the state of one track.

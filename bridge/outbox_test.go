@@ -249,6 +249,7 @@ func allEvents() []Event {
 		Talking{},
 		Quality{},
 		Wanted{},
+		Unplayable{},
 		Said{},
 		ChatCleared{},
 		SeenBy{},

@@ -77,6 +77,8 @@ type PeerOptions struct {
 	// Preferred lists codecs that come first in the local SDP, so that a client that has them sends them. Each is
 	// added to Codecs if that has a codec of the same kind. Session.Connect sets it from the room's AttrCodecs.
 	Preferred []string
+	// Audio applies to the audio that the client sends, unless Peer.TuneAudio overrides it.
+	Audio AudioOptions
 	// MaxBitrate limits the video that the client sends, in bit/s, through b= lines (RFC 8866, 5.8) in the local
 	// SDP and through REMB. 0 selects the engine's own limit.
 	MaxBitrate int
@@ -117,6 +119,17 @@ type SendOptions struct {
 	// Such a track reuses an m-line only after the client has been notified that the previous track on it has
 	// ended. If an id is empty, Stream applies.
 	Streams [2]string
+	// Codecs holds the publication's codec for each Track, so that an offer can name it before its packets reach
+	// this node. The session sets it.
+	Codecs [2]Codec
+}
+
+// AudioOptions holds the Opus parameters (RFC 7587) that are requested from a publisher. The zero value requests
+// DTX and RED, and stereo only if the client's SDP has it.
+type AudioOptions struct {
+	Stereo bool
+	NoDTX  bool
+	NoRED  bool
 }
 
 // LayerWish selects the tracks and the simulcast layer of a stream that a client wants to receive.
@@ -154,6 +167,9 @@ type Peer interface {
 	// Limit changes PeerOptions.MaxBitrate, in bit/s; 0 selects the engine's own limit. The client is notified
 	// immediately by REMB, and by b= lines in the next negotiation. The room's limit always applies.
 	Limit(bps int) error
+	// TuneAudio replaces PeerOptions.Audio for the m-lines that byMid names, starting with the next negotiation.
+	// Each call replaces the previous one.
+	TuneAudio(byMid map[string]AudioOptions) error
 
 	// Offer creates an offer with all media and data channels requested by Receive, Send and Channels. The next
 	// call must be Accept.

@@ -30,6 +30,7 @@ func (l *peerConn) Send(pub PublicationID, o SendOptions) error {
 	err := l.pauseDenied(pub)
 	l.state.addSent(l, pub)
 	if err == nil {
+		o.Codecs = l.state.codecsOf(pub)
 		err = l.Peer.Send(pub, o)
 	}
 	if err != nil {

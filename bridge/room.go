@@ -91,8 +91,9 @@ type member struct {
 type publication struct {
 	Publication
 	owner       *member
-	subscribers map[*member]string // the layer that each subscriber wants; empty: none or unspecified
-	wanted      string             // the highest wanted layer, as last sent to the owner
+	subscribers map[*member]string     // the layer that each subscriber wants; empty: none or unspecified
+	wanted      string                 // the highest wanted layer, as last sent to the owner
+	noticed     map[unplayableKey]bool // the Unplayable events that the owner has received
 }
 
 // request is one unit of work for the room loop: a member's command or a function.

@@ -39,8 +39,9 @@ type sessionState struct {
 	peers   []*peerConn
 	opening map[PeerID]struct{} // peers that are being created
 	ownPubs map[PublicationID]*ownPublication
-	subs    map[PublicationID]int          // number of peers that send each publication
-	denied  map[PublicationID]deniedTracks // only publications with a denied track
+	subs    map[PublicationID]int              // number of peers that send each publication
+	denied  map[PublicationID]deniedTracks     // only publications with a denied track
+	known   map[PublicationID]knownPublication // the publications of the room
 }
 
 func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *sessionState {
@@ -51,6 +52,7 @@ func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox)
 		ownPubs: map[PublicationID]*ownPublication{},
 		subs:    map[PublicationID]int{},
 		denied:  map[PublicationID]deniedTracks{},
+		known:   map[PublicationID]knownPublication{},
 	}
 	h.applyAudiences(at)
 	return h
@@ -223,6 +225,8 @@ type ownPublication struct {
 	silent     bool      // the engine detects that the client has muted
 	heard      bool      // the engine detects speech
 	autoMuted  bool      // the session muted the audio because of that detection
+	codecs     [2]Codec  // by Track: as the engine receives them
+	reported   [2]Codec  // by Track: the codec of the last ReportCodec, until the room has it
 	gateClosed [2]bool
 	resendGate bool // call Media.Gate even if the state is unchanged
 }

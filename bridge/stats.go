@@ -16,13 +16,14 @@ type Stats struct {
 	Lagged       uint64 // readers that were too slow
 	Unkept       uint64 // chat changes that could not be stored
 	Unsaved      uint64 // failed writes of checkpoints
+	Unplayable   uint64 // tracks that a subscriber could not play, once per subscriber
 }
 
 // counters holds the metrics that rooms, outboxes and sessions update.
 type counters struct {
 	rooms, participants, sessions, detached, peers atomic.Int64
 
-	commands, refused, events, merged, lagged, unkept, unsaved atomic.Uint64
+	commands, refused, events, merged, lagged, unkept, unsaved, unplayable atomic.Uint64
 }
 
 func (c *counters) stats() Stats {
@@ -39,5 +40,6 @@ func (c *counters) stats() Stats {
 		Lagged:       c.lagged.Load(),
 		Unkept:       c.unkept.Load(),
 		Unsaved:      c.unsaved.Load(),
+		Unplayable:   c.unplayable.Load(),
 	}
 }

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -39,7 +40,7 @@ func (c Publish) apply(r *room, m *member) error {
 	if err := m.checkPermission(0); err != nil {
 		return err
 	}
-	if err := checkPublication(p); err != nil {
+	if err := cmp.Or(checkPublication(p), checkCodec(Audio, p.AudioCodec), checkCodec(Video, p.VideoCodec)); err != nil {
 		return err
 	}
 	if err := m.mayPublish(p); err != nil {
@@ -55,6 +56,7 @@ func (c Publish) apply(r *room, m *member) error {
 		return Errorf(TooMany, "a participant may publish at most %d streams", MaxPublications)
 	}
 	m.adoptPublication(&p)
+	p.inheritCodecs(old)
 	switch {
 	case old == nil:
 		r.publish(m, p)

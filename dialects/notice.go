@@ -1,6 +1,7 @@
 package dialects
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -30,6 +31,25 @@ func RestartNotice(e bridge.Restarting) string {
 		return "The server stays after all."
 	}
 	return "The server restarts " + relativeTime(time.Until(e.At)) + ". You can come back right after that."
+}
+
+// UnplayableNotice returns the text for users about an Unplayable event.
+func UnplayableNotice(e bridge.Unplayable) string {
+	what := [...]string{bridge.Audio: "audio", bridge.Video: "video"}[e.Track]
+	if e.Source == bridge.Screen {
+		what = "screen " + what
+	}
+	why := "does not support the codec"
+	switch {
+	case e.Why == bridge.EncryptedTrack:
+		why = "does not support end-to-end encryption"
+	case e.Codec != "":
+		why += " " + e.Codec
+	}
+	if e.Own {
+		return fmt.Sprintf("%s cannot play your %s: their client %s. Other participants may be affected too.", cmp.Or(e.Other, "A participant"), what, why)
+	}
+	return fmt.Sprintf("You cannot play the %s of %s: your client %s.", what, cmp.Or(e.Other, "a participant"), why)
 }
 
 // relativeTime formats a duration as an approximate phrase, such as "in 5 minutes".

@@ -3,6 +3,9 @@
 package media_test
 
 import (
+	"context"
+	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -19,6 +22,7 @@ func TestCodecsOfBothSides(t *testing.T) {
 	h264 := synth.Config{Codec: webrtc.MimeTypeH264}
 	p := publish(ctx, t, e, h264, bridge.PeerOptions{})
 	p.awaitTrack(ctx, p.id, bridge.Video, true)
+	p.awaitEvent(ctx, bridge.PeerCodec{Pub: p.id, Track: bridge.Video, Codec: bridge.Codec{Name: "H264"}})
 	stream := p.id.String()
 
 	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
@@ -46,7 +50,7 @@ func TestCodecsOfBothSides(t *testing.T) {
 	must(t, deaf.Send(p.id, bridge.SendOptions{}))
 	serverOffers(ctx, t, deaf, blind)
 	must(t, blind.WaitAudio(ctx, stream))
-	deaf.awaitTrack(ctx, p.id, bridge.Video, false)
+	deaf.awaitEvent(ctx, bridge.PeerUndecodable{Pub: p.id, Track: bridge.Video, Codec: "H264"})
 	if n := blind.Stats()[stream+"/video"].Packets; n > 0 {
 		t.Errorf("%d packets of video", n)
 	}
@@ -81,4 +85,9 @@ func TestPeerNegotiateOnlyWhenUseful(t *testing.T) {
 	if n := countNegotiate(s); n != 2 {
 		t.Errorf("PeerNegotiate was emitted %d times", n)
 	}
+}
+
+// awaitEvent waits until the peer has emitted want.
+func (s *side) awaitEvent(ctx context.Context, want bridge.Event) {
+	s.await(ctx, fmt.Sprintf("%#v", want), func(e bridge.Event) bool { return reflect.DeepEqual(e, want) })
 }

@@ -28,7 +28,8 @@ type receiver struct {
 	mu     sync.Mutex // guards the fields below; taken last
 	pub    bridge.PublicationID
 	meter  *level.Meter
-	silent bool // silence has been reported
+	codec  bridge.Codec // as last reported for pub
+	silent bool         // silence has been reported
 }
 
 // stream is an incoming layer with its RTX SSRC.
@@ -49,7 +50,9 @@ func (in *receiver) attach(pub *publication, now int64) {
 	track := pub.tracks[trackOf(in.kind)]
 	in.mu.Lock()
 	again := in.pub == pub.id
-	in.pub = pub.id
+	if in.pub = pub.id; !again {
+		in.codec = bridge.Codec{}
+	}
 	if !again && in.kind == audio {
 		in.meter, in.silent = level.New(level.Config{}), false
 	}
@@ -82,6 +85,7 @@ func (in *receiver) stopMeter() {
 // announceEnd queues the event that an announced track has ended.
 func (in *receiver) announceEnd(pub bridge.PublicationID) {
 	if in.announced.Swap(false) {
+		in.flow.events.enqueue(bridge.PeerCodec{Pub: pub, Track: trackOf(in.kind)})
 		in.flow.events.enqueue(bridge.PeerTrack{Peer: in.flow.peerID, Pub: pub, Track: trackOf(in.kind)})
 	}
 }
@@ -102,13 +106,27 @@ func (in *receiver) Began(*forward.Source, *forward.Layer) {
 // announce queues PeerTrack, once, when an attached track has packets. The caller flushes
 // the events.
 func (in *receiver) announce() {
-	pub := in.claimed()
-	if pub.IsZero() || len(in.source.Layers()) == 0 || in.announced.Swap(true) {
+	pub, layers := in.claimed(), in.source.Layers()
+	if pub.IsZero() || len(layers) == 0 {
+		return
+	}
+	if in.announceCodec(layers[0].Format); in.announced.Swap(true) {
 		return
 	}
 	in.flow.events.enqueue(bridge.PeerTrack{
 		Peer: in.flow.peerID, Pub: pub, Track: trackOf(in.kind), Live: true, Layers: in.describe(),
 	})
+}
+
+// announceCodec queues PeerCodec if the codec has changed.
+func (in *receiver) announceCodec(format int) {
+	c := bridge.Codec{Name: codec.Formats[format].Name}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.codec != c && !in.pub.IsZero() {
+		in.codec = c
+		in.flow.events.enqueue(bridge.PeerCodec{Pub: in.pub, Track: trackOf(in.kind), Codec: c})
+	}
 }
 
 // describe returns the known simulcast layers, lowest first, or nil without simulcast.

@@ -39,7 +39,8 @@ type peer struct {
 	candidates    candidates
 	session       session
 	codecs        *codec.Catalog
-	channels      *transport.Channels // nil if no data channels were negotiated
+	audio         map[string]bridge.AudioOptions // by mid; see TuneAudio
+	channels      *transport.Channels            // nil if no data channels were negotiated
 
 	mu        sync.Mutex // guards the fields below
 	closed    bool

@@ -6,6 +6,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
+	"dragoman/media/internal/codec"
 	"dragoman/media/layer"
 )
 
@@ -167,6 +168,8 @@ func (p *peer) reportMismatch(o *sender, s *sendClaim) {
 	}
 	if o.missed = mismatch; mismatch {
 		p.log.Warn("track not forwarded: the client does not support its codec", "publication", s.id, "kind", o.kind)
-		p.events.enqueue(bridge.PeerTrack{Peer: p.cfg.ID, Pub: s.id, Track: trackOf(o.kind)})
+		for _, n := range o.track.Formats() {
+			p.events.enqueue(bridge.PeerUndecodable{Pub: s.id, Track: trackOf(o.kind), Codec: codec.Formats[n].Name})
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 
 	"dragoman/bridge"
 	"dragoman/media/sdp"
@@ -134,6 +135,14 @@ func (p *peer) Limit(bps int) error {
 		p.setMaxBitrate(bps)
 		p.flow.reportSoon.Store(true)
 		p.flow.due.Mark()
+		return nil
+	})
+}
+
+// TuneAudio implements bridge.Peer.
+func (p *peer) TuneAudio(byMid map[string]bridge.AudioOptions) error {
+	return p.runSerialized(func() error {
+		p.audio = maps.Clone(byMid)
 		return nil
 	})
 }

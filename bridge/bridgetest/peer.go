@@ -30,6 +30,7 @@ type Peer struct {
 	limit      int
 	limited    bool
 	options    map[bridge.PublicationID]bridge.SendOptions
+	audio      map[string]bridge.AudioOptions
 	remote     bridge.SDP
 	usage      bridge.Usage
 	metered    bool
@@ -120,6 +121,21 @@ func (p *Peer) Limit(bps int) error {
 		p.limit, p.limited = bps, true
 		return nil
 	})
+}
+
+// TuneAudio records the options.
+func (p *Peer) TuneAudio(byMid map[string]bridge.AudioOptions) error {
+	return p.with(func() error {
+		p.audio = byMid
+		return nil
+	})
+}
+
+// Audio returns the argument of the last TuneAudio call.
+func (p *Peer) Audio() map[string]bridge.AudioOptions {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.audio
 }
 
 // MaxBitrate returns the client's video limit from the last Limit call or the options; 0 means none.

@@ -216,6 +216,7 @@ func (v *View) applyStreams(e bridge.Event) (bool, error) {
 			return true, errors.New("unknown publication")
 		}
 		v.Publications = slices.DeleteFunc(v.Publications, func(o bridge.Publication) bool { return o.ID == e.Pub.ID })
+	case bridge.Unplayable:
 	case bridge.Wanted:
 		if p := v.Publication(e.ID); p == nil || p.Owner != v.Self.ID {
 			return true, errors.New("not one of the session's own publications")

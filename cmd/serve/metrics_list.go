@@ -27,6 +27,7 @@ func roomMetrics() []metric[bridge.Stats] {
 		newMetric(counter, "lagged_total", "Sessions that read their room events too slowly and overflowed their outbox.", func(s bridge.Stats) uint64 { return s.Lagged }),
 		newMetric(counter, "chat_unkept_total", "Chat history changes that could not be written to the database.", func(s bridge.Stats) uint64 { return s.Unkept }),
 		newMetric(counter, "room_checkpoint_failures_total", "Failed attempts to store a room's passwords, bans, lock and forced mutes.", func(s bridge.Stats) uint64 { return s.Unsaved }),
+		newMetric(counter, "unplayable_tracks_total", "Tracks that a subscriber could not decode or decrypt, counted once per subscriber.", func(s bridge.Stats) uint64 { return s.Unplayable }),
 	}
 }
 

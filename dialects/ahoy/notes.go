@@ -91,13 +91,21 @@ func (t *membership) onInvited(_ context.Context, e bridge.Invited) error {
 	return t.sendNote(m, name+" asks you to join "+string(e.Room))
 }
 
-// onRestarting announces a restart. The sender is a fake member that joins for this one message, because some
-// clients drop messages of unknown members.
 func (t *membership) onRestarting(_ context.Context, e bridge.Restarting) error {
+	return t.sendNotice(dialects.RestartNotice(e))
+}
+
+func (t *membership) onUnplayable(_ context.Context, e bridge.Unplayable) error {
+	return t.sendNotice(dialects.UnplayableNotice(e))
+}
+
+// sendNotice sends a chat message from the server. The sender is a fake member that joins for this one message,
+// because some clients drop messages of unknown members.
+func (t *membership) sendNotice(text string) error {
 	if !t.s.cfg.Notes {
 		return nil
 	}
-	message, err := wrapChat(dialects.RestartNotice(e))
+	message, err := wrapChat(text)
 	if err != nil {
 		return err
 	}

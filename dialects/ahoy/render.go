@@ -29,6 +29,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onMuteAsked),
 	dialects.On((*membership).onInvited),
 	dialects.On((*membership).onRestarting),
+	dialects.On((*membership).onUnplayable),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerTrack),
 )

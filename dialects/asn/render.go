@@ -26,6 +26,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onTalking),
 	dialects.On((*membership).onData),
 	dialects.On((*membership).onRestarting),
+	dialects.On((*membership).onUnplayable),
 	dialects.On((*membership).onCandidate),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerNegotiate),
@@ -109,6 +110,21 @@ func (t *membership) onRestarting(ctx context.Context, e bridge.Restarting) erro
 		return t.onJoined(ctx, bridge.Joined{P: *t.restartAnnouncer})
 	}
 	return nil
+}
+
+// noticeTime is how long the fake party of a notice stays.
+const noticeTime = 30 * time.Second
+
+// onUnplayable shows the notice as the name of a fake party, like onRestarting.
+func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
+	p := dialects.RestartAnnouncer(dialects.UnplayableNotice(e))
+	t.s.c.After(noticeTime, func(ctx context.Context) error {
+		if !slices.Contains(t.s.memberships, t) {
+			return nil
+		}
+		return t.onLeft(ctx, bridge.Left{P: p})
+	})
+	return t.onJoined(ctx, bridge.Joined{P: p})
 }
 
 // removalReasons maps the room model's reasons for leaving to the protocol's (PROTOCOL.md 12).

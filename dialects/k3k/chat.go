@@ -63,6 +63,10 @@ func (t *membership) reportUndelivered(cause error) error {
 	return t.sendNotice(dialects.UndeliveredNotice(cause))
 }
 
+func (t *membership) onUnplayable(_ context.Context, e bridge.Unplayable) error {
+	return t.sendNotice(dialects.UnplayableNotice(e))
+}
+
 // sendNotice sends this client a chat message from the server. Clients look up the author of a message, so a
 // participant for the server joins before it and leaves after it.
 func (t *membership) sendNotice(text string) error {

@@ -33,6 +33,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onDocChanged),
 	dialects.On((*membership).onMuteAsked),
 	dialects.On((*membership).onRestarting),
+	dialects.On((*membership).onUnplayable),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerTrack),
 	dialects.On((*membership).onPeerStarved),

@@ -218,14 +218,14 @@ func trackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
 	state := pub.State(t)
 	i := &livekit.TrackInfo{
 		Sid: trackSID(pub.ID, t), Muted: state == bridge.Muted || state == bridge.ForceMuted, Source: sourceOf(pub.Source, t),
-		Stream: map[bridge.Source]string{bridge.Camera: "camera", bridge.Screen: "screen"}[pub.Source], MimeType: "audio/opus",
+		Stream: map[bridge.Source]string{bridge.Camera: "camera", bridge.Screen: "screen"}[pub.Source], MimeType: pub.MIMEType(t),
 	}
 	if t == bridge.Audio {
 		i.Name = pub.AudioName
 		return i
 	}
 	i.Name = pub.VideoName
-	i.Type, i.MimeType, i.Simulcast = livekit.TrackType_VIDEO, "video/VP8", len(pub.Layers) > 1 //nolint:staticcheck // old clients read it
+	i.Type, i.Simulcast = livekit.TrackType_VIDEO, len(pub.Layers) > 1 //nolint:staticcheck // old clients read it
 	for n, l := range pub.Layers {
 		i.Width, i.Height = uint32(l.Width), uint32(l.Height)
 		i.Layers = append(i.Layers, &livekit.VideoLayer{ //nolint:staticcheck // old clients read it

@@ -163,6 +163,7 @@ var membershipRenderers = dialects.NewRenderers(
 	dialects.On((*membership).onKicked),
 	dialects.On((*membership).onEnded),
 	dialects.On((*membership).onRestarting),
+	dialects.On((*membership).onUnplayable),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerNegotiate),
 )

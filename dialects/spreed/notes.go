@@ -52,6 +52,13 @@ func (m *meeting) onRestarting(e bridge.Restarting) error {
 	return m.sendNotice(dialects.RestartNotice(e))
 }
 
+func (m *meeting) onUnplayable(e bridge.Unplayable) error {
+	if !m.s.cfg.Notes {
+		return nil
+	}
+	return m.sendNotice(dialects.UnplayableNotice(e))
+}
+
 // sendNotice sends a chat line from a session that joins for this one message. Clients open
 // their chat only for messages of others, and show only the names of known sessions.
 func (m *meeting) sendNotice(text string) error {

@@ -40,6 +40,7 @@ var renderers = dialects.NewRenderers(
 	on((*meeting).onRecording),
 	on((*meeting).onEnding),
 	on((*meeting).onRestarting),
+	on((*meeting).onUnplayable),
 	onPeer((*screens).onPeerChanged, (*calls).onPeerChanged),
 	onPeer((*screens).onPeerTrack, (*calls).onPeerTrack),
 	onPeer((*screens).onPeerChannel, (*calls).onPeerChannel),

@@ -244,6 +244,8 @@ func actions() []*action {
 var byServer = map[string]string{
 	"ReportTalking":    "the session sends it when the engine detects speech",
 	"ReportCongestion": "the server sends it for a slow data channel",
+	"ReportCodec":      "the session sends it for the codec that the engine receives",
+	"ReportUnplayable": "the session sends it for a track that its client cannot play",
 	"Amend":            "only RoomService sends it, for the holder of an API key",
 	"ReportQuality":    "the server sends it for a participant's connection quality",
 	"Unsubscribe":      "it only ends the sender's own subscription",

@@ -18,11 +18,19 @@ func (w *watch) onRestarting(e bridge.Restarting) error {
 	})
 }
 
-// onRestarting announces a restart as an info event of one of the client's sessions.
 func (t *membership) onRestarting(ctx context.Context, e bridge.Restarting) error {
+	return t.sendNotice(ctx, dialects.RestartNotice(e))
+}
+
+func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
+	return t.sendNotice(ctx, dialects.UnplayableNotice(e))
+}
+
+// sendNotice sends a text as an info event of one of the client's sessions.
+func (t *membership) sendNotice(ctx context.Context, text string) error {
 	for _, m := range t.sessions {
 		if m.pendingCreate == nil {
-			return m.emit(ctx, "info", object{"info": object{"type": "text", "text": dialects.RestartNotice(e)}})
+			return m.emit(ctx, "info", object{"info": object{"type": "text", "text": text}})
 		}
 	}
 	return nil

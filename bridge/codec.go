@@ -1,0 +1,166 @@
+package bridge
+
+import (
+	"context"
+	"slices"
+)
+
+// Codec is the codec of a track. The zero value means that it is not known yet.
+type Codec struct {
+	Name   string // as in PeerOptions.Codecs, or "G722", "PCMU" or "PCMA"
+	Stereo bool   // Opus with two channels
+}
+
+// CodecNames returns the names that a track's Codec may have, starting with the one that most clients decode.
+func CodecNames(t Track) []string {
+	if t == Video {
+		return []string{"VP8", "H264", "VP9", "AV1"}
+	}
+	return []string{"opus", "G722", "PCMU", "PCMA"}
+}
+
+// Codec returns the codec of one track.
+func (p Publication) Codec(t Track) Codec {
+	if t == Video {
+		return p.VideoCodec
+	}
+	return p.AudioCodec
+}
+
+// MIMEType returns the media type of a track, such as "video/H264". While the codec is not known, it returns the
+// one that publishers are asked for by default.
+func (p Publication) MIMEType(t Track) string {
+	name := p.Codec(t).Name
+	if name == "" {
+		name = CodecNames(t)[0]
+	}
+	if t == Video {
+		return "video/" + name
+	}
+	return "audio/" + name
+}
+
+func (p *Publication) setCodec(t Track, c Codec) {
+	if t == Video {
+		p.VideoCodec = c
+	} else {
+		p.AudioCodec = c
+	}
+}
+
+// checkCodec validates the codec of a track.
+func checkCodec(t Track, c Codec) error {
+	if c != (Codec{}) && !slices.Contains(CodecNames(t), c.Name) {
+		return Errorf(BadRequest, "unsupported codec %.20q", c.Name)
+	}
+	return nil
+}
+
+// inheritCodecs keeps the known codecs of the tracks that continue from old, which may be nil. An absent track has
+// no codec.
+func (p *Publication) inheritCodecs(old *publication) {
+	for _, t := range tracks() {
+		switch {
+		case p.State(t) == Absent:
+			p.setCodec(t, Codec{})
+		case old != nil && old.Codec(t) != (Codec{}):
+			p.setCodec(t, old.Codec(t))
+		}
+	}
+}
+
+// ReportCodec is the command with which a session sets the codec of one of its tracks to the one that the media
+// engine receives.
+type ReportCodec struct {
+	ID    PublicationID
+	Track Track
+	Codec Codec
+}
+
+func (c ReportCodec) apply(r *room, m *member) error {
+	if err := m.checkPermission(0); err != nil {
+		return err
+	}
+	p := r.pubs[c.ID]
+	switch {
+	case p == nil:
+		return Errorf(NotFound, "there is no such stream")
+	case p.owner != m:
+		return Errorf(Forbidden, "the stream belongs to another participant")
+	case c.Track > Video || p.State(c.Track) == Absent:
+		return Errorf(BadRequest, "the stream has no such track")
+	}
+	if err := checkCodec(c.Track, c.Codec); err != nil || p.Codec(c.Track) == c.Codec {
+		return err
+	}
+	p.setCodec(c.Track, c.Codec)
+	r.broadcast(PublicationChanged{Pub: p.Publication, By: m.actorID()})
+	return nil
+}
+
+// PeerCodec is the engine's event for the codec of the packets that a client sends, or for the zero Codec when the
+// track has ended. The session converts it to ReportCodec; dialects do not receive it.
+type PeerCodec struct {
+	Pub   PublicationID
+	Track Track
+	Codec Codec
+}
+
+func (e PeerCodec) key() string { return "c/" + string(e.Pub.uuid[:]) + string(rune(e.Track)) }
+
+// Do sends a command to the room. It adds the codecs that the engine receives to a Publish, which saves every
+// participant a PublicationChanged.
+func (s *Session) Do(ctx context.Context, c Command) error {
+	if p, ok := c.(Publish); ok && s.state != nil {
+		s.state.updateOwnPub(p.Publication.ID, func(f *ownPublication) {
+			for _, t := range tracks() {
+				if f.codecs[t] != (Codec{}) {
+					p.Publication.setCodec(t, f.codecs[t])
+				}
+			}
+		})
+		c = p
+	}
+	return s.Link.Do(ctx, c)
+}
+
+// appendCodecReports appends the commands for the received codecs that the room does not have.
+func (f *ownPublication) appendCodecReports(all []Command) []Command {
+	for _, t := range tracks() {
+		switch c := f.codecs[t]; {
+		case c == Codec{}, c == f.pub.Codec(t), f.pub.State(t) == Absent:
+			f.reported[t] = Codec{}
+		case c != f.reported[t]:
+			all = append(all, ReportCodec{ID: f.pub.ID, Track: t, Codec: c})
+		}
+	}
+	return all
+}
+
+// rememberCodecs stores the codecs of a publication for SendOptions.
+func (h *sessionState) rememberCodecs(pub Publication) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	known := h.known[pub.ID]
+	codecs := [2]Codec{pub.AudioCodec, pub.VideoCodec}
+	for _, t := range tracks() {
+		if known.codecs[t] != codecs[t] && known.codecs[t] != (Codec{}) {
+			known.unplayable[t] = false // the new codec may need its own notice
+		}
+	}
+	known.codecs = codecs
+	h.known[pub.ID] = known
+}
+
+// knownPublication is a session's state for a publication that it may subscribe to.
+type knownPublication struct {
+	codecs     [2]Codec // by Track
+	unplayable [2]bool  // by Track: the notice has been sent
+}
+
+// codecsOf returns the codecs of a publication, by Track.
+func (h *sessionState) codecsOf(pub PublicationID) [2]Codec {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.known[pub].codecs
+}

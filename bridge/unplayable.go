@@ -1,0 +1,91 @@
+package bridge
+
+// Obstacle is the reason why a subscriber cannot play a track.
+type Obstacle uint8
+
+// The obstacles.
+const (
+	UnsupportedCodec Obstacle = iota // the subscriber's client has no decoder for the codec or its profile
+	EncryptedTrack                   // the track is end-to-end encrypted, and the subscriber's dialect has no keys
+)
+
+// ReportUnplayable is the command behind Session.ReportUnplayable. The sender receives Unplayable. The publisher
+// receives it for the first subscriber of each dialect, so that a large audience does not flood its chat.
+type ReportUnplayable struct {
+	ID    PublicationID
+	Track Track
+	Why   Obstacle
+	Codec string // the codec's name, for UnsupportedCodec
+}
+
+// unplayableKey identifies a notice that a publisher has received.
+type unplayableKey struct {
+	report  ReportUnplayable
+	dialect string
+}
+
+func (c ReportUnplayable) apply(r *room, m *member) error {
+	p, err := r.findSubscribable(m, c.ID)
+	if err != nil {
+		return err
+	}
+	if c.Track > Video || c.Why > EncryptedTrack {
+		return Errorf(BadRequest, "invalid track or obstacle")
+	}
+	if err := checkCodec(c.Track, Codec{Name: c.Codec}); err != nil {
+		return err
+	}
+	e := Unplayable{ID: c.ID, Source: p.Source, Track: c.Track, Why: c.Why, Codec: c.Codec}
+	if !p.owner.Kind.Hidden() {
+		e.Other = p.owner.Name
+	}
+	r.sendTo(m, e)
+	key := unplayableKey{c, m.Dialect}
+	if m == p.owner || m.Kind.Hidden() || p.noticed[key] {
+		return nil
+	}
+	if p.noticed == nil {
+		p.noticed = map[unplayableKey]bool{}
+	}
+	p.noticed[key] = true
+	e.Own, e.Other = true, m.Name
+	r.sendTo(p.owner, e)
+	return nil
+}
+
+// PeerUndecodable is the engine's event for a track that it cannot forward, because the client has not negotiated
+// the codec. The session converts it to ReportUnplayable; dialects do not receive it.
+type PeerUndecodable struct {
+	Pub   PublicationID
+	Track Track
+	Codec string
+}
+
+func (e PeerUndecodable) key() string { return "x/" + string(e.Pub.uuid[:]) + string(rune(e.Track)) }
+
+// ReportUnplayable notifies this session and the publisher, with an Unplayable event, that the client cannot play
+// a track, and counts that in Stats.Unplayable. Repeated calls for a track have no effect.
+func (s *Session) ReportUnplayable(pub PublicationID, t Track, why Obstacle) {
+	if t <= Video {
+		s.state.reportUnplayable(ReportUnplayable{ID: pub, Track: t, Why: why, Codec: s.state.codecsOf(pub)[t].Name})
+	}
+}
+
+func (h *sessionState) reportUnplayable(c ReportUnplayable) {
+	h.mu.Lock()
+	known, exists := h.known[c.ID]
+	first := exists && !known.unplayable[c.Track]
+	if first {
+		known.unplayable[c.Track] = true
+		h.known[c.ID] = known
+	}
+	h.mu.Unlock()
+	if !first {
+		return
+	}
+	h.local.count.unplayable.Add(1)
+	// If the room's owner is unreachable or runs an older version, only the subscriber is notified.
+	if code := CodeOf(h.do(c)); code == NotSupported || code == Unavailable {
+		h.out.Push(Unplayable{ID: c.ID, Track: c.Track, Why: c.Why, Codec: c.Codec})
+	}
+}
