@@ -148,14 +148,15 @@ func (h *sessionState) rememberCodecs(pub Publication) {
 			known.unplayable[t] = false // the new codec may need its own notice
 		}
 	}
-	known.codecs = codecs
+	known.codecs, known.backups = codecs, [2]string{pub.AudioBackup, pub.VideoBackup}
 	h.known[pub.ID] = known
 }
 
 // knownPublication is a session's state for a publication that it may subscribe to.
 type knownPublication struct {
-	codecs     [2]Codec // by Track
-	unplayable [2]bool  // by Track: the notice has been sent
+	codecs     [2]Codec  // by Track
+	backups    [2]string // by Track
+	unplayable [2]bool   // by Track: the notice has been sent
 }
 
 // codecsOf returns the codecs of a publication, by Track.

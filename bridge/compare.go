@@ -29,7 +29,9 @@ func ParticipantChanges(a, b Participant) (what ChangeMask) {
 func SamePublication(a, b Publication) bool {
 	return a.Owner == b.Owner && a.Source == b.Source && a.Audio == b.Audio && a.Video == b.Video &&
 		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience) && a.AudioName == b.AudioName && a.VideoName == b.VideoName &&
-		a.AudioCodec == b.AudioCodec && a.VideoCodec == b.VideoCodec
+		a.AudioCodec == b.AudioCodec && a.VideoCodec == b.VideoCodec &&
+		a.AudioDescription == b.AudioDescription && a.VideoDescription == b.VideoDescription &&
+		a.AudioBackup == b.AudioBackup && a.VideoBackup == b.VideoBackup
 }
 
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.

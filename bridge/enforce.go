@@ -18,7 +18,7 @@ func (h *sessionState) enforce(e Event) bool {
 		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.codecs[e.Track] = e.Codec })
 		return false
 	case PeerUndecodable:
-		h.reportUnplayable(ReportUnplayable{ID: e.Pub, Track: e.Track, Why: UnsupportedCodec, Codec: e.Codec})
+		h.onUndecodable(e)
 		return false
 	case PeerTrack:
 		h.trackStarted(e)
@@ -174,11 +174,14 @@ func (h *sessionState) updateGates(f *ownPublication) {
 		}
 	}
 	f.resendGate = false
-	pub, shut := f.pub.ID, f.gateClosed
+	pub, shut, backup := f.pub.ID, f.gateClosed, f.backup
 	h.mu.Unlock()
 	for _, t := range changed {
 		if h.local.cfg.Media != nil {
 			h.local.cfg.Media.Gate(pub, t, !shut[t])
+			if backup {
+				h.local.cfg.Media.Gate(pub.Backup(), t, !shut[t])
+			}
 		}
 	}
 }
@@ -244,7 +247,7 @@ func (h *sessionState) pendingReports() (say []Command) {
 // drain takes the unread events, enforces them, and returns those meant for the dialect.
 func (h *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Event, error) {
 	events, err := h.out.take(keep)
-	events = slices.DeleteFunc(events, func(e Event) bool { return !h.enforce(e) })
+	events = h.hideEncrypted(slices.DeleteFunc(events, func(e Event) bool { return !h.enforce(e) }))
 	if err == nil {
 		h.reportHeard(ctx)
 		return events, nil

@@ -21,7 +21,7 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 		return nil, err
 	}
 	h := newSessionState(l, link, req.Room, at, out)
-	s := &Session{Link: link, At: at, state: h}
+	s := &Session{Link: link, At: h.withoutEncrypted(at), state: h}
 	h.holder = s
 	l.mu.Lock()
 	closed := l.closed

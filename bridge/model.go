@@ -88,6 +88,7 @@ const (
 	ShowsPrivateChat
 	ShowsRecording
 	ShowsWaiting
+	ShowsEncrypted // end-to-end encrypted publications; the session hides them from other clients
 )
 
 // Has reports whether all of want can be shown.
@@ -172,6 +173,12 @@ type Publication struct {
 	// AudioCodec and VideoCodec are the codecs that are sent. The publisher's session sets them from the first
 	// packets. A dialect sets them in Publish only if its client has declared them; a known codec is not replaced.
 	AudioCodec, VideoCodec Codec
+	// AudioDescription and VideoDescription describe the tracks for clients of the publisher's dialect, which alone
+	// interprets them. Each has at most MaxDescription bytes.
+	AudioDescription, VideoDescription string
+	// AudioBackup and VideoBackup name a second codec, which the publisher sends when it receives Wanted with
+	// BackupLayer. They may be empty.
+	AudioBackup, VideoBackup string
 }
 
 // State returns the state of one track.
@@ -180,6 +187,14 @@ func (p Publication) State(t Track) TrackState {
 		return p.Video
 	}
 	return p.Audio
+}
+
+// Description returns the description of one track.
+func (p Publication) Description(t Track) string {
+	if t == Video {
+		return p.VideoDescription
+	}
+	return p.AudioDescription
 }
 
 // Spec is the definition from which a room is created. The zero value of each field selects its default.

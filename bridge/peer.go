@@ -119,6 +119,12 @@ type SendOptions struct {
 	// Such a track reuses an m-line only after the client has been notified that the previous track on it has
 	// ended. If an id is empty, Stream applies.
 	Streams [2]string
+	// TrackIDs holds the MediaStreamTrack id of each Track that has an id in Streams. Token characters only. By
+	// default it is derived from the stream id.
+	TrackIDs [2]string
+	// Backups holds the publication's backup codec for each Track. A client that can decode only that codec gets
+	// the track of PublicationID.Backup. The session sets it.
+	Backups [2]string
 	// Codecs holds the publication's codec for each Track, so that an offer can name it before its packets reach
 	// this node. The session sets it.
 	Codecs [2]Codec
@@ -137,6 +143,9 @@ type LayerWish struct {
 	RID    string // highest simulcast layer wanted; empty: the highest available
 	NoMore bool   // pause video until the next wish
 	Silent bool   // pause audio until the next wish
+	// Announce names the codec of each Track that is muted, for clients that report a track only at its first
+	// packet. If the client has had no packet of that track, it gets some without content.
+	Announce [2]string
 }
 
 // A Peer is one peer connection. The dialect decides which streams it carries and which side offers. Its methods,

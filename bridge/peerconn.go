@@ -10,6 +10,9 @@ func (l *peerConn) Receive(pub PublicationID, src Source, mids ...string) error 
 	if err := l.state.mayReceive(l, pub, src); err != nil {
 		return err
 	}
+	if is, err := l.receiveBackup(pub, src, mids); is {
+		return err
+	}
 	if err := l.Peer.Receive(pub, src, mids...); err != nil {
 		return err
 	}
@@ -22,6 +25,10 @@ func (l *peerConn) Send(pub PublicationID, o SendOptions) error {
 	if !l.state.hasPeerID(l.ID()) {
 		return Errorf(Closed, "the connection is closed")
 	}
+	if l.state.withholds(pub) {
+		return Errorf(Forbidden, "the stream is end-to-end encrypted")
+	}
+	o.Backups = l.state.backupsOf(pub)
 	if !pub.IsZero() { // the zero id is a placeholder for a publication that does not exist yet
 		if err := l.state.do(Subscribe{ID: pub}); err != nil {
 			return err

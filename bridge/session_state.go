@@ -28,6 +28,8 @@ type sessionState struct {
 	codecs     []string // the room's preferred codecs
 	out        *Outbox
 
+	showsEncrypted bool // the participant has ShowsEncrypted
+
 	mu      sync.Mutex
 	holder  *Session // the session that may use it; nil while the client is away
 	memo    any
@@ -48,6 +50,8 @@ func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox)
 	h := &sessionState{
 		local: l, link: link, room: room, self: at.Self.ID, kind: at.Self.Kind, dialect: at.Self.Dialect, out: out,
 		maxBitrate: at.Room.MaxBitrate, codecs: at.Room.Codecs(), waiting: at.Waiting, can: at.Self.Can,
+		showsEncrypted: at.Self.Shows.Has(ShowsEncrypted),
+
 		opening: map[PeerID]struct{}{},
 		ownPubs: map[PublicationID]*ownPublication{},
 		subs:    map[PublicationID]int{},
@@ -228,6 +232,7 @@ type ownPublication struct {
 	codecs     [2]Codec  // by Track: as the engine receives them
 	reported   [2]Codec  // by Track: the codec of the last ReportCodec, until the room has it
 	gateClosed [2]bool
+	backup     bool // the engine also receives its backup encodings
 	resendGate bool // call Media.Gate even if the state is unchanged
 }
 

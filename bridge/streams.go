@@ -8,9 +8,10 @@ import (
 
 // Limits of publications.
 const (
-	MaxPublications = 16 // per participant
-	MaxLayers       = 8  // per publication
-	maxRID          = 64 // bytes
+	MaxPublications = 16       // per participant
+	MaxLayers       = 8        // per publication
+	MaxDescription  = 64 << 10 // bytes per track
+	maxRID          = 64       // bytes
 )
 
 // permissionFor returns the permission required to publish a track of a source.
@@ -100,16 +101,23 @@ func checkPublication(p Publication) error {
 		return Errorf(BadRequest, "a track's state must be absent, live or muted")
 	case len(p.Layers) > MaxLayers:
 		return Errorf(BadRequest, "a stream has at most %d layers", MaxLayers)
-	case max(len(p.AudioName), len(p.VideoName)) > MaxName:
+	case max(len(p.AudioName), len(p.VideoName), len(p.AudioBackup), len(p.VideoBackup)) > MaxName:
 		return Errorf(BadRequest, "a track's name has at most %d bytes", MaxName)
+	case max(len(p.AudioDescription), len(p.VideoDescription)) > MaxDescription:
+		return Errorf(BadRequest, "a track's description has at most %d bytes", MaxDescription)
 	case p.Audience != nil && max(len(p.Audience.Audio), len(p.Audience.Video)) > MaxAudience:
 		return Errorf(BadRequest, "the audience of a track lists at most %d participants", MaxAudience)
 	}
-	for i, l := range p.Layers {
+	return checkLayers(p.Layers)
+}
+
+// checkLayers validates the simulcast layers of a stream.
+func checkLayers(layers []Layer) error {
+	for i, l := range layers {
 		if !validRID(l.RID) || l.Width < 0 || l.Height < 0 {
 			return Errorf(BadRequest, "the stream has a layer with an invalid RID or size")
 		}
-		if slices.ContainsFunc(p.Layers[:i], func(o Layer) bool { return o.RID == l.RID }) {
+		if slices.ContainsFunc(layers[:i], func(o Layer) bool { return o.RID == l.RID }) {
 			return Errorf(BadRequest, "the stream has two layers with the same RID")
 		}
 	}

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -143,7 +144,7 @@ func (l *Local) OwnersAndPermissions(
 	err = l.call(ctx, id, func(r *room) error {
 		owners, can = make([]ParticipantID, len(pubs)), make([]Permissions, len(people))
 		for i, id := range pubs {
-			if p := r.pubs[id]; p != nil {
+			if p := cmp.Or(r.pubs[id], r.pubs[id.Backup()]); p != nil {
 				owners[i] = p.Owner
 			}
 		}

@@ -59,6 +59,8 @@ type PeerUndecodable struct {
 	Pub   PublicationID
 	Track Track
 	Codec string
+	// Backup is set if the client can decode the backup codec, for which the engine now waits.
+	Backup bool
 }
 
 func (e PeerUndecodable) key() string { return "x/" + string(e.Pub.uuid[:]) + string(rune(e.Track)) }

@@ -36,6 +36,9 @@ func RestartNotice(e bridge.Restarting) string {
 // UnplayableNotice returns the text for users about an Unplayable event.
 func UnplayableNotice(e bridge.Unplayable) string {
 	what := [...]string{bridge.Audio: "audio", bridge.Video: "video"}[e.Track]
+	if e.Why == bridge.EncryptedTrack {
+		what = "audio and video"
+	}
 	if e.Source == bridge.Screen {
 		what = "screen " + what
 	}

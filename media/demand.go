@@ -47,10 +47,11 @@ func (p *peer) addDemands(now int64, all map[bridge.PublicationID]Demand) {
 	}
 	p.allocate(now)
 	for _, l := range far {
-		w := all[l.send.id]
+		id := l.send.source(trackOf(l.kind)).id
+		w := all[id]
 		w.Room = p.cfg.Room
 		if w.add(l) {
-			all[l.send.id] = w
+			all[id] = w
 		}
 	}
 }

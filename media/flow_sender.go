@@ -18,6 +18,7 @@ type sender struct {
 	flow    *flow
 	kind    webrtc.RTPCodecType
 	stream  string // never changes: the ticker reads it at any time
+	trackID string // of the MediaStreamTrack; empty: derived from stream
 	down    *forward.Down
 	repair  uint32 // SSRC of retransmissions; 0: none
 	writer  secure.Writer
@@ -28,6 +29,8 @@ type sender struct {
 	missed  bool           // a codec mismatch has been reported
 	starved bool           // a pause for lack of bandwidth has been reported
 	sub     layer.Subscription
+
+	encrypted bool // the track is end-to-end encrypted: clients would decrypt it before they unpack RED
 }
 
 func newSender(f *flow, kind webrtc.RTPCodecType, stream string) *sender {
@@ -89,6 +92,19 @@ func (o *sender) setLive(up bool, now int64) {
 		o.track.Update(now)
 	}
 	o.down.Blank(now, codec.VP8)
+}
+
+// announce sends the packets that LayerWish.Announce requests. Silence would not decrypt in an encrypted track.
+func (o *sender) announce(s *sendClaim, now int64) {
+	name := s.wish.Announce[trackOf(o.kind)]
+	if name == "" || o.pausedBy(s.wish) {
+		return
+	}
+	for i := range codec.Formats {
+		if codec.Formats[i].Name == name && o.down.Announce(now, i, i == codec.Opus && !o.encrypted) {
+			return
+		}
+	}
 }
 
 // setNegotiated applies the negotiated codecs and header extensions.

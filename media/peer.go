@@ -117,11 +117,12 @@ type receiveClaim struct {
 
 // sendClaim is a publication to be sent to the client.
 type sendClaim struct {
-	id    bridge.PublicationID
-	o     bridge.SendOptions
-	pub   *publication // nil: not known yet
-	wish  bridge.LayerWish
-	needs []*lineRequest
+	backup backupState
+	id     bridge.PublicationID
+	o      bridge.SendOptions
+	pub    *publication // nil: not known yet
+	wish   bridge.LayerWish
+	needs  []*lineRequest
 }
 
 const defaultTimeout = 30 * time.Second

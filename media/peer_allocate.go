@@ -26,8 +26,11 @@ func (p *peer) allocate(now int64) {
 		if l.send == nil || o.track == nil {
 			continue
 		}
-		p.reportMismatch(o, l.send)
+		if !p.awaitsBackup(l, now) {
+			p.reportMismatch(o, l.send)
+		}
 		p.reportStarved(o, l.send)
+		o.announce(l.send, now)
 		o.sub.Audio, o.sub.Wish, o.sub.Spare = l.kind == audio, l.send.wish, spare
 		choices = o.updateLayers(choices, now)
 		subs, outs = append(subs, &o.sub), append(outs, o)
@@ -146,7 +149,7 @@ func allowRedundancy(now int64, rate, sound int, outs []*sender) {
 		if !o.sub.Audio {
 			continue
 		}
-		times := o.down.AllowRedundancy(room, now)
+		times := o.down.AllowRedundancy(room && !o.encrypted, now)
 		for i := range o.sub.Layers {
 			o.sub.Layers[i].Bitrate *= times
 		}

@@ -71,6 +71,7 @@ func (p *peer) addSlots() {
 		if l.mid == "" {
 			l.mid = p.freeMid(p.cfg.Mark, i)
 			l.restrict(p.codecs.Preferred())
+			l.allowBackup()
 		}
 		p.slots = append(p.slots, slot{mid: l.mid, line: l})
 	}
@@ -110,7 +111,9 @@ func (p *peer) addSenders() error {
 		}
 		own := l.send.o.Streams[trackOf(l.kind)]
 		out := newSender(&p.flow, l.kind, cmp.Or(own, l.send.o.Stream, l.send.id.String()))
-		out.named = own != ""
+		if out.named = own != ""; out.named {
+			out.trackID = l.send.o.TrackIDs[trackOf(l.kind)]
+		}
 		out.initStream(max(rand.Uint32(), 1), max(rand.Uint32(), 1))
 		if l.out != nil {
 			if p.replaced++; p.replaced > maxReplaced {

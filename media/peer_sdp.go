@@ -83,7 +83,7 @@ func (p *peer) setDirection(m *sdp.Media, l *line, recv, send bool) {
 		m.Bitrate = int(p.flow.maxBitrate.Load())
 	}
 	if send {
-		m.Streams, m.SSRCs = []string{l.out.stream}, []uint32{l.out.down.SSRC()}
+		m.Streams, m.Track, m.SSRCs = []string{l.out.stream}, l.out.trackID, []uint32{l.out.down.SSRC()}
 		if _, rtx := m.Codec("rtx"); rtx && l.out.repair != 0 {
 			m.SSRCs = append(m.SSRCs, l.out.repair)
 		}

@@ -37,7 +37,7 @@ func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...strin
 		if err != nil {
 			return err
 		}
-		if src == bridge.Camera {
+		if src == bridge.Camera && !id.Encrypted() { // the silence that replaces a quiet voice would not decrypt
 			p.e.pubs.setMicrophone(pub, p.cfg.Room)
 		}
 		r := &receiveClaim{id: id, src: src, pub: pub, needs: lineRequests(mids)}
@@ -112,7 +112,7 @@ func (p *peer) unclaimed(n *lineRequest, fits func(*line) bool) *line {
 
 // Send implements bridge.Peer.
 func (p *peer) Send(id bridge.PublicationID, o bridge.SendOptions) error {
-	for _, id := range []string{o.Stream, o.Streams[bridge.Audio], o.Streams[bridge.Video]} {
+	for _, id := range []string{o.Stream, o.Streams[bridge.Audio], o.Streams[bridge.Video], o.TrackIDs[bridge.Audio], o.TrackIDs[bridge.Video]} {
 		if !validStreamID(id) {
 			return bridge.Errorf(bridge.BadRequest, "invalid stream ID %q", id)
 		}
@@ -209,8 +209,11 @@ func (p *peer) attach(l *line, s *sendClaim) {
 	if s.pub != nil {
 		// Apply the layer preference now: it may predate the line, and a pause cannot wait for the next
 		// allocation.
+		if l.out.encrypted = s.id.Encrypted(); l.out.encrypted {
+			l.out.down.AllowRedundancy(false, p.e.now())
+		}
 		l.out.down.SetTarget(s.wish.RID, l.out.pausedBy(s.wish))
-		l.out.attach(s.pub.tracks[trackOf(l.kind)], p.e.now())
+		l.out.attach(s.source(trackOf(l.kind)).tracks[trackOf(l.kind)], p.e.now())
 	}
 }
 
@@ -271,6 +274,9 @@ func (p *peer) dropSend(s *sendClaim, _ int64) {
 	}
 	if s.pub != nil {
 		p.e.pubs.release(s.pub)
+	}
+	if s.backup.pub != nil {
+		p.e.pubs.release(s.backup.pub)
 	}
 }
 

@@ -73,3 +73,15 @@ func TestPausedFromTheStart(t *testing.T) {
 	must(t, c.WaitVideo(ctx, paused.id.String(), 5))
 	must(t, c.WaitAudio(ctx, paused.id.String()))
 }
+
+// A track that has no media is announced with packets, under the track ID that the dialect has chosen.
+func TestAnnounceMutedTracks(t *testing.T) {
+	ctx, e, id := testContext(t), newEngine(t), bridge.NewPublicationID()
+	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
+	must(t, s.Send(id, bridge.SendOptions{Streams: [2]string{"p|a", "p|v"}, TrackIDs: [2]string{"TR_a", "TR_v"}}))
+	must(t, s.Prefer(id, bridge.LayerWish{Announce: [2]string{"opus", "VP8"}}))
+	if offer, _ := serverOffers(ctx, t, s, c); !strings.Contains(offer, "a=msid:p|v TR_v\r\n") {
+		t.Errorf("the offer lacks the track ID:\n%s", offer)
+	}
+	must(t, c.WaitPackets(ctx, "p|a", "audio", 1))
+}

@@ -113,6 +113,9 @@ type (
 	RelayWatch struct {
 		Room bridge.RoomID
 		ID   bridge.PublicationID
+		// Encrypted confirms that the node recognizes the publication as end-to-end encrypted. Nodes of earlier
+		// releases do not, and would forward it to clients of all dialects.
+		Encrypted bool
 	}
 	// RelayTake requests a layer and assigns its SSRC.
 	RelayTake struct {

@@ -147,7 +147,7 @@ func (p *puller) runStream() error {
 // fullRequest returns a request for all current watches and layers.
 func (p *puller) fullRequest() (q link.RelayPull) {
 	for id, it := range p.of {
-		q.Watch = append(q.Watch, link.RelayWatch{Room: it.room, ID: id})
+		q.Watch = append(q.Watch, link.RelayWatch{Room: it.room, ID: id, Encrypted: id.Encrypted()})
 		for at, t := range it.takes {
 			q.Take = append(q.Take, t.request(id, at))
 		}
@@ -215,7 +215,7 @@ func (p *puller) reconcile(now time.Time, q *link.RelayPull) {
 	for id, w := range wants {
 		if p.of[id] == nil && p.lane.relay.Watch(id) == nil {
 			p.of[id] = &pulled{room: w.Room, takes: map[layer]*pulledLayer{}}
-			q.Watch = append(q.Watch, link.RelayWatch{Room: w.Room, ID: id})
+			q.Watch = append(q.Watch, link.RelayWatch{Room: w.Room, ID: id, Encrypted: id.Encrypted()})
 		}
 	}
 	for id, it := range p.of {

@@ -186,5 +186,6 @@ func (d *Dialect) withSession(ctx context.Context, room bridge.RoomID, f func(*b
 func asService(room bridge.RoomID, wake chan struct{}) bridge.JoinRequest {
 	return bridge.JoinRequest{
 		Room: room, Kind: bridge.Service, Dialect: "admin", Name: "admin", AtMost: bridge.Moderator, Wake: wake,
+		Shows: bridge.ShowsEncrypted,
 	}
 }

@@ -67,7 +67,8 @@ func countJSONElements(data []byte) (count int) {
 // checkTrackSize limits the memory that an announced track retains.
 func checkTrackSize(q *livekit.AddTrackRequest, limit int) error {
 	switch {
-	case len(q.GetLayers()) > bridge.MaxLayers:
+	case len(q.GetLayers()) > bridge.MaxLayers ||
+		slices.ContainsFunc(q.GetSimulcastCodecs(), func(c *livekit.SimulcastCodec) bool { return len(c.GetLayers()) > bridge.MaxLayers }):
 		return bridge.Errorf(bridge.TooMany, "a track may have at most %d layers", bridge.MaxLayers)
 	case proto.Size(q) > limit:
 		return bridge.Errorf(bridge.TooMany, "the add_track request is longer than %d bytes (dialects.livekit.max_track_info_bytes)", limit)

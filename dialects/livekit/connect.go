@@ -77,6 +77,8 @@ func (v *connectParams) readQuery(r *http.Request) error {
 		return value == "1" || value == "true"
 	}
 	v.autoSubscribe, v.resuming, v.sid = yes("auto_subscribe", "1"), yes("reconnect", ""), r.FormValue("sid")
+	sdk := livekit.ClientInfo_SDK(livekit.ClientInfo_SDK_value[strings.ToUpper(r.FormValue("sdk"))])
+	v.initialRequest = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: sdk}}
 	if text := r.FormValue("attributes"); text != "" {
 		var attributes map[string]string
 		raw, err := base64.URLEncoding.DecodeString(text)
@@ -166,6 +168,9 @@ func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinReques
 		req.Kind = bridge.Service
 	case v.GetParticipantKind() == livekit.ParticipantInfo_SIP:
 		req.Kind = bridge.Phone
+	}
+	if req.Kind != bridge.Recorder && v.via == "" {
+		req.Shows |= bridge.ShowsEncrypted
 	}
 	if d.cfg.Create {
 		spec := d.withAccessRules(roomSpec(v.room, v.GetRoomConfiguration()))

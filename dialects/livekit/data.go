@@ -204,6 +204,7 @@ func (d *dataChannels) sendLossy(raw []byte) {
 func (t *membership) onData(ctx context.Context, e bridge.Data) error {
 	visible := t.members[e.From] != nil
 	switch {
+	case t.self.Kind == bridge.Recorder && isEncryptedPacket(e):
 	case e.Topic == topicPacket:
 		t.data.queue.Send(ctx, e.Data)
 	case e.Topic == topicLossy:

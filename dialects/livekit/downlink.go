@@ -121,7 +121,8 @@ func (d *downlink) reconcile(ctx context.Context, pub bridge.Publication) error 
 	sid := d.t.members[pub.Owner].view().sid
 	err := d.peer.Send(pub.ID, bridge.SendOptions{
 		NoAudio: !want[bridge.Audio], NoVideo: !want[bridge.Video],
-		Streams: [2]string{sid + "|" + trackSID(pub.ID, bridge.Audio), sid + "|" + trackSID(pub.ID, bridge.Video)},
+		Streams:  [2]string{sid + "|" + trackSID(pub.ID, bridge.Audio), sid + "|" + trackSID(pub.ID, bridge.Video)},
+		TrackIDs: [2]string{trackSID(pub.ID, bridge.Audio), trackSID(pub.ID, bridge.Video)},
 	})
 	if err != nil {
 		return d.reportSubscriptionFailure(pub, want, err)

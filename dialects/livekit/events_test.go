@@ -16,7 +16,6 @@ func TestEveryEvent(t *testing.T) {
 		"ChatCleared":   "the protocol has no equivalent",
 		"DocChanged":    "the protocol has no equivalent",
 		"HandsLowered":  "a Changed event follows for each participant",
-		"Wanted":        "dynacast polls the engine, which knows all subscribers",
 		"PeerCandidate": "candidates are included in the SDP",
 		"PeerTrack":     "a track is published by its m-line",
 		"PeerHeard":     "the session converts it to Talking",

@@ -54,13 +54,21 @@ func (d *downlink) selectLayer(pub bridge.Publication) error {
 	if look != nil && len(pub.Layers) > 0 {
 		w.RID = layerFor(look, pub.Layers)
 	}
+	for _, kind := range []bridge.Track{bridge.Audio, bridge.Video} {
+		if state := pub.State(kind); d.t.s.isGoSDK() && (state == bridge.Muted || state == bridge.ForceMuted) {
+			w.Announce[kind] = codecName(kind, trackInfo(pub, kind).GetMimeType()) // Pion reports a track at its first packet
+		}
+	}
 	return d.peer.Prefer(pub.ID, w)
 }
 
-// reselectLayer selects the layer again if the layers of a sent video track have changed.
+// reselectLayer selects the layer again if the layers or mute states of a sent publication have changed.
 func (d *downlink) reselectLayer(pub bridge.Publication) {
-	video := trackSID(pub.ID, bridge.Video)
-	if at, sent := d.bySID[video]; !sent || slices.Equal(at.pub.Layers, pub.Layers) {
+	at, sent := d.bySID[trackSID(pub.ID, bridge.Video)]
+	if !sent {
+		at, sent = d.bySID[trackSID(pub.ID, bridge.Audio)]
+	}
+	if !sent || slices.Equal(at.pub.Layers, pub.Layers) && at.pub.Audio == pub.Audio && at.pub.Video == pub.Video {
 		return
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {

@@ -268,23 +268,3 @@ func TestLayersInLaterOffer(t *testing.T) {
 		}
 	})
 }
-
-// TestTrackNames checks that other clients see the name of a track, by which applications tell tracks apart.
-func TestTrackNames(t *testing.T) {
-	inBubble(t, func(w *world) {
-		ann, bob := w.join("ann"), w.join("bob")
-		long := addTrack("screen", livekit.TrackSource_SCREEN_SHARE)
-		long.AddTrack.Name = string(slices.Repeat([]byte("x"), bridge.MaxName+1))
-		ann.do(addTrack("mic", livekit.TrackSource_MICROPHONE))
-		ann.do(addTrack("cam", livekit.TrackSource_CAMERA))
-		ann.do(long)
-		ann.do(offer("audio 0 mic", "video 1 cam", "video 2 screen"))
-		var names []string
-		for _, track := range bob.participantNamed("ANN").GetTracks() {
-			names = append(names, track.GetName())
-		}
-		if want := []string{"mic", "cam", ""}; !slices.Equal(names, want) {
-			t.Errorf("the names are %q, want %q", names, want)
-		}
-	})
-}

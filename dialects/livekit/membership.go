@@ -60,17 +60,6 @@ func (t *membership) iceServers() (all []*livekit.ICEServer) {
 	return all
 }
 
-// videoCodec returns the codec in which the client should publish video: the room's, or else VP8, which all
-// dialects can decode.
-func (t *membership) videoCodec() string {
-	for _, name := range t.room.Codecs() {
-		if name == "H264" || name == "VP9" || name == "AV1" {
-			return name
-		}
-	}
-	return "VP8"
-}
-
 // sendJoin sends the join response and the messages that follow it (PROTOCOL.md 5). A client in the waiting room
 // sees an empty room.
 func (t *membership) sendJoin(ctx context.Context) error {
@@ -81,7 +70,7 @@ func (t *membership) sendJoin(ctx context.Context) error {
 	j := &livekit.JoinResponse{
 		Room: roomInfo(t.room), Participant: t.nextInfo(t.me), ServerInfo: serverInfo(), ServerVersion: version, IceServers: t.iceServers(),
 		PingInterval: pingInterval, PingTimeout: pingTimeout, FastPublish: true, SubscriberPrimary: !t.s.single,
-		EnabledPublishCodecs: []*livekit.Codec{{Mime: "audio/opus"}, {Mime: "video/" + t.videoCodec()}},
+		EnabledPublishCodecs: t.enabledPublishCodecs(),
 	}
 	for _, m := range t.members {
 		if m != t.me {

@@ -27,6 +27,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onPublished),
 	dialects.On((*membership).onPublicationChanged),
 	dialects.On((*membership).onUnpublished),
+	dialects.On((*membership).onWanted),
 	dialects.On((*membership).onTalking),
 	dialects.On((*membership).onQuality),
 	dialects.On((*membership).onMuteAsked),

@@ -134,6 +134,9 @@ func (t *membership) resume(ctx context.Context) error {
 	t.up.watchDemand()
 	t.watchQuality(bridge.Usage{}, 0)
 	for _, x := range t.up.tracks {
+		if err := t.up.confirm(x); err != nil {
+			return err
+		}
 		x.demand.layers = 0                                     // the last update may have been lost
 		if err := t.up.publishDelayed(ctx, x.pub); err != nil { // the old connection's timers are gone
 			return err

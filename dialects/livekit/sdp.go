@@ -14,6 +14,7 @@ type mediaSection struct {
 	kind, mid     string
 	sends, gets   bool // direction, from the viewpoint of the SDP's author
 	stream, track string
+	codec, ssrc   string   // the first of each; may be empty
 	rids          []string // simulcast layers, lowest first
 }
 
@@ -31,9 +32,18 @@ func mediaSections(sdp bridge.SDP) (all []mediaSection) {
 		for _, msid := range s.Values("msid") {
 			l.stream, l.track, _ = strings.Cut(msid, " ")
 		}
+		ssrc, _, _ := strings.Cut(s.Value("ssrc"), " ")
+		l.ssrc, l.codec = copyID(ssrc), firstCodec(s)
 		all = append(all, l)
 	}
 	return all
+}
+
+// firstCodec returns the name in a section's first a=rtpmap. LiveKit's clients list these in order of preference.
+func firstCodec(s sdpscan.Section) string {
+	_, format, _ := strings.Cut(s.Value("rtpmap"), " ")
+	name, _, _ := strings.Cut(format, "/")
+	return copyID(name)
 }
 
 // simulcastRIDs returns the sent layers in the value of a=simulcast (RFC 8853), lowest first.

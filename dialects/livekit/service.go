@@ -56,7 +56,7 @@ func isAdminOf(room string) func(accessToken) bool {
 
 // asModerator joins a room as a hidden moderator, calls f, and leaves.
 func (d *server) asModerator(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
-	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
+	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name, Shows: bridge.ShowsEncrypted})
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package livekit
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -20,6 +19,8 @@ type uplink struct {
 	tracks    []*track       // in order of announcement
 	unmatched []mediaSection // sending m-lines that match no announced track yet
 
+	queued []*livekit.AddTrackRequest // wait for the track with the same cid to end; at most one per track
+
 	watching bool // a demand check is scheduled
 	firefox  bool
 }
@@ -33,6 +34,14 @@ type track struct {
 	mid    string // empty until the track is offered
 	rids   []string
 	demand demand
+
+	requested string // the codec that add_track has named; may be empty
+	backup    backup
+
+	sdpTrack, ssrc string        // of the m-line when it was assigned
+	successor      *mediaSection // the m-line in the last offer, if it has another track id or SSRC by now
+	codecInOffer   bool          // the first codec of the m-line is the one that the client sends
+	unconfirmed    bool          // track_published has not been sent yet
 }
 
 // publication groups the audio and video track of one source.
@@ -73,89 +82,6 @@ func (u *uplink) trackInfos() (all []*livekit.TrackInfo) {
 	return all
 }
 
-// onAddTrack handles the announcement of a track. The response is sent before the track is published.
-func (t *membership) onAddTrack(ctx context.Context, q *livekit.AddTrackRequest) error {
-	x, err := t.up.announce(q)
-	if err != nil {
-		echo := &livekit.AddTrackRequest{Cid: q.GetCid(), Type: q.GetType(), Source: q.GetSource()} // clients match by cid
-		return t.refuse(&livekit.RequestResponse{
-			Reason: reasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_AddTrack{AddTrack: echo},
-		})
-	}
-	if x == nil {
-		return t.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_QUEUED, Request: &livekit.RequestResponse_AddTrack{AddTrack: q}})
-	}
-	err = t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_TrackPublished{
-		TrackPublished: &livekit.TrackPublishedResponse{Cid: q.GetCid(), Track: proto.CloneOf(x.info)},
-	}})
-	if err != nil {
-		return err
-	}
-	return t.up.matchTracks(ctx)
-}
-
-// announce validates and stores a track. It returns nil if the cid is already in use.
-func (u *uplink) announce(q *livekit.AddTrackRequest) (*track, error) {
-	if err := checkTrackSize(q, u.t.s.d.cfg.MaxTrackInfoBytes); err != nil {
-		return nil, err
-	}
-	is, src := bridge.Audio, bridge.Camera
-	if q.GetType() == livekit.TrackType_VIDEO {
-		is = bridge.Video
-	}
-	if s := q.GetSource(); s == livekit.TrackSource_SCREEN_SHARE || s == livekit.TrackSource_SCREEN_SHARE_AUDIO {
-		src = bridge.Screen
-	}
-	switch {
-	case q.GetType() == livekit.TrackType_DATA || q.GetSid() != "":
-		return nil, bridge.Errorf(bridge.NotSupported, "data tracks and backup codecs are not supported")
-	case q.GetEncryption() != livekit.Encryption_NONE:
-		return nil, bridge.Errorf(bridge.NotSupported, "end-to-end encryption is not supported, because other dialects cannot decrypt it")
-	case !u.t.mayPublish(q.GetSource(), src, is):
-		return nil, bridge.Errorf(bridge.Forbidden, "you do not have permission to publish this track source")
-	case len(u.tracks) >= 2*bridge.MaxPublications:
-		return nil, bridge.Errorf(bridge.TooMany, "a participant may publish at most %d tracks", 2*bridge.MaxPublications)
-	case u.findTrack(func(x *track) bool { return x.cid == q.GetCid() }) != nil:
-		return nil, nil
-	}
-	x := &track{cid: q.GetCid(), kind: is, pub: u.publicationFor(src, is)}
-	x.info = &livekit.TrackInfo{
-		Sid: trackSID(x.pub.id, is), Type: q.GetType(), Name: q.GetName(), Muted: q.GetMuted(), Width: q.GetWidth(), Height: q.GetHeight(),
-		Source: q.GetSource(), Layers: q.GetLayers(), Simulcast: len(q.GetLayers()) > 1, DisableRed: q.GetDisableRed(),
-		Stream: cmp.Or(q.GetStream(), [...]string{"camera", "screen"}[src]), AudioFeatures: knownFeatures(q.GetAudioFeatures()), MimeType: "audio/opus",
-	}
-	if is == bridge.Video {
-		x.info.MimeType = "video/" + u.t.videoCodec()
-	}
-	x.info.Codecs = []*livekit.SimulcastCodecInfo{{MimeType: x.info.MimeType, Cid: q.GetCid(), Layers: q.GetLayers()}}
-	u.tracks = append(u.tracks, x)
-	u.watchDemand()
-	return x, nil
-}
-
-// trackPermission returns the permission that is required to publish a track.
-func trackPermission(src bridge.Source, is bridge.Track) bridge.Permissions {
-	switch {
-	case src == bridge.Screen:
-		return bridge.PublishScreen
-	case is == bridge.Video:
-		return bridge.PublishVideo
-	}
-	return bridge.PublishAudio
-}
-
-// publicationFor returns the publication for a new track: the first one with the same source that lacks a track of
-// this kind, or a new one.
-func (u *uplink) publicationFor(src bridge.Source, is bridge.Track) *publication {
-	for _, x := range u.tracks {
-		of := x.pub
-		if of.src == src && u.findTrack(func(o *track) bool { return o.pub == of && o.kind == is }) == nil {
-			return of
-		}
-	}
-	return &publication{id: bridge.NewPublicationID(), src: src}
-}
-
 // onOffer answers the client's offer (PROTOCOL.md 5). If the negotiation fails, the client is asked to reconnect.
 func (t *membership) onOffer(ctx context.Context, q *livekit.SessionDescription) error {
 	t.joinOffer = nil
@@ -186,7 +112,8 @@ func (u *uplink) answer(ctx context.Context, offer bridge.SDP) (bridge.SDP, erro
 		return "", err
 	}
 	u.firefox = fromFirefox(offer)
-	return u.peer.Answer(ctx, offer)
+	answer, err := u.peer.Answer(ctx, offer)
+	return u.preferAnnouncedCodecs(offer, answer), err
 }
 
 // connect creates the peer connection on which the client offers.
@@ -194,11 +121,7 @@ func (u *uplink) connect(ctx context.Context) error {
 	if u.peer != nil {
 		return nil
 	}
-	o := bridge.PeerOptions{Simulcast: true, Timeout: connectTime, Waits: true}
-	if !u.t.s.single {
-		o.Codecs = []string{"opus", "VP8"}
-	}
-	peer, err := u.t.session.Connect(ctx, o)
+	peer, err := u.t.session.Connect(ctx, bridge.PeerOptions{Simulcast: true, Timeout: connectTime, Waits: true})
 	if err != nil {
 		return err
 	}
@@ -219,10 +142,13 @@ func (u *uplink) applyOffer(ctx context.Context, offered []mediaSection) error {
 		switch {
 		case x.mid == "":
 		case i >= 0:
-			rids := u.unmatched[i].rids
+			l := u.unmatched[i]
+			if x.successor = nil; l.track != x.sdpTrack || l.ssrc != x.ssrc {
+				x.successor = &l
+			}
 			u.unmatched = slices.Delete(u.unmatched, i, i+1)
-			if len(rids) > len(x.rids) { // the Go SDK may offer while it is still adding layers
-				x.rids, x.demand.layers = rids, 0
+			if len(l.rids) > len(x.rids) { // the Go SDK may offer while it is still adding layers
+				x.rids, x.demand.layers = l.rids, 0
 				if err := u.publish(ctx, x.pub); err != nil {
 					return err
 				}
@@ -232,12 +158,21 @@ func (u *uplink) applyOffer(ctx context.Context, offered []mediaSection) error {
 		}
 	}
 	for _, x := range ended {
-		u.tracks = slices.DeleteFunc(u.tracks, func(o *track) bool { return o == x })
-		if err := u.publish(ctx, x.pub); err != nil {
+		if err := u.endTrack(ctx, x); err != nil {
 			return err
 		}
 	}
+	u.matchBackups()
+	if err := u.serveQueued(ctx); err != nil {
+		return err
+	}
 	return u.matchTracks(ctx)
+}
+
+// endTrack removes a track that the client no longer sends.
+func (u *uplink) endTrack(ctx context.Context, x *track) error {
+	u.removeTrack(x)
+	return u.publish(ctx, x.pub)
 }
 
 // hasCID reports whether the client has announced a track with that cid.
@@ -249,17 +184,16 @@ func (u *uplink) hasCID(cid string) bool {
 // track takes the first unmatched m-line of its kind.
 func (u *uplink) matchTracks(ctx context.Context) error {
 	for _, exact := range []bool{true, false} {
-		for _, x := range u.tracks {
+		for _, x := range slices.Clone(u.tracks) {
 			i := slices.IndexFunc(u.unmatched, func(l mediaSection) bool {
 				return l.kind == kinds[x.kind] && (l.track == x.cid || !exact && !u.hasCID(l.track))
 			})
 			if x.mid != "" || i < 0 {
 				continue
 			}
-			x.mid, x.rids = u.unmatched[i].mid, u.unmatched[i].rids
-			x.info.Mid = x.mid
+			l := u.unmatched[i]
 			u.unmatched = slices.Delete(u.unmatched, i, i+1)
-			if err := u.receiveAndPublish(ctx, x.pub); err != nil {
+			if err := u.adoptSection(ctx, x, l); err != nil {
 				return err
 			}
 		}
@@ -269,6 +203,14 @@ func (u *uplink) matchTracks(ctx context.Context) error {
 
 // receiveAndPublish routes the m-lines of a publication's tracks into the publication, and publishes it.
 func (u *uplink) receiveAndPublish(ctx context.Context, of *publication) error {
+	if err := u.receive(of); err != nil {
+		return err
+	}
+	return u.publish(ctx, of)
+}
+
+// receive routes the m-lines of a publication's tracks into the publication, or revokes the tracks.
+func (u *uplink) receive(of *publication) error {
 	var mids []string
 	for _, x := range u.tracks {
 		if x.pub == of && x.mid != "" {
@@ -279,7 +221,7 @@ func (u *uplink) receiveAndPublish(ctx context.Context, of *publication) error {
 		u.t.s.c.Log.Info("could not receive the client's track; unpublishing it", "err", err)
 		return u.revoke(func(x *track) bool { return x.pub == of && x.mid != "" })
 	}
-	return u.publish(ctx, of)
+	return nil
 }
 
 // currentState returns a publication's current state in the room model's form.
@@ -298,9 +240,11 @@ func (u *uplink) currentState(of *publication) bridge.Publication {
 			name = ""
 		}
 		if x.kind == bridge.Audio {
-			p.Audio, p.AudioName = state, name
+			p.Audio, p.AudioName, p.AudioDescription = state, name, x.description()
+			p.AudioBackup = x.backup.codec
 		} else {
-			p.Video, p.VideoName, p.Layers = state, name, x.layers()
+			p.Video, p.VideoName, p.VideoDescription, p.Layers = state, name, x.description(), x.layers()
+			p.VideoBackup = x.backup.codec
 		}
 	}
 	return p
@@ -371,7 +315,7 @@ func (u *uplink) revoke(is func(*track) bool) error {
 		if !is(x) {
 			continue
 		}
-		u.tracks = slices.DeleteFunc(u.tracks, func(o *track) bool { return o == x })
+		u.removeTrack(x)
 		err := u.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_TrackUnpublished{
 			TrackUnpublished: &livekit.TrackUnpublishedResponse{TrackSid: x.info.Sid},
 		}})
@@ -415,20 +359,22 @@ func (t *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) er
 	return t.muteClient(x.info.Sid)
 }
 
-func (t *membership) onUpdateAudioTrack(_ context.Context, q *livekit.UpdateLocalAudioTrack) error {
+func (t *membership) onUpdateAudioTrack(ctx context.Context, q *livekit.UpdateLocalAudioTrack) error {
 	x := t.up.bySID(q.GetTrackSid())
 	if x == nil {
 		return t.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateAudioTrack{UpdateAudioTrack: q}})
 	}
 	x.info.AudioFeatures = knownFeatures(q.GetFeatures())
-	return nil
+	x.info.Stereo = slices.Contains(q.GetFeatures(), livekit.AudioTrackFeature_TF_STEREO)     //nolint:staticcheck // old clients read it
+	x.info.DisableDtx = slices.Contains(q.GetFeatures(), livekit.AudioTrackFeature_TF_NO_DTX) //nolint:staticcheck // old clients read it
+	return t.up.publish(ctx, x.pub)
 }
 
-func (t *membership) onUpdateVideoTrack(_ context.Context, q *livekit.UpdateLocalVideoTrack) error {
+func (t *membership) onUpdateVideoTrack(ctx context.Context, q *livekit.UpdateLocalVideoTrack) error {
 	x := t.up.bySID(q.GetTrackSid())
 	if x == nil {
 		return t.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateVideoTrack{UpdateVideoTrack: q}})
 	}
 	x.info.Width, x.info.Height = q.GetWidth(), q.GetHeight()
-	return nil
+	return t.up.publish(ctx, x.pub)
 }

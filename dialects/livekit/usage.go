@@ -107,9 +107,11 @@ func (x *track) qualityUpdate(n int) *livekit.SubscribedQualityUpdate {
 		all = append(all, &livekit.SubscribedQuality{Quality: livekit.VideoQuality(q), Enabled: n == len(x.rids) || slices.Contains(x.rids[:n], rid)})
 	}
 	codec := strings.ToLower(strings.TrimPrefix(x.info.GetMimeType(), "video/"))
-	return &livekit.SubscribedQualityUpdate{
-		TrackSid: x.info.Sid, SubscribedQualities: all, SubscribedCodecs: []*livekit.SubscribedCodec{{Codec: codec, Qualities: all}},
+	codecs := []*livekit.SubscribedCodec{{Codec: codec, Qualities: all}}
+	if x.backup.wanted {
+		codecs = append(codecs, x.backup.subscribedCodec())
 	}
+	return &livekit.SubscribedQualityUpdate{TrackSid: x.info.Sid, SubscribedQualities: all, SubscribedCodecs: codecs}
 }
 
 // watchQuality periodically scores the packet loss on the client's connections, and reports changes to the room.

@@ -103,7 +103,7 @@ func TestRoomCodec(t *testing.T) {
 			r.Create = &bridge.Spec{Attrs: map[string]string{bridge.AttrCodecs: "PCMA,H264"}}
 		})
 		ann := w.join("ann")
-		if got := lastReceived(ann, (*livekit.SignalResponse).GetJoin).GetEnabledPublishCodecs(); len(got) != 2 || got[1].GetMime() != "video/H264" {
+		if got := lastReceived(ann, (*livekit.SignalResponse).GetJoin).GetEnabledPublishCodecs(); len(got) < 2 || got[0].GetMime() != "video/H264" || got[1].GetMime() != "audio/opus" {
 			t.Errorf("enabled_publish_codecs is %v, want H264 as the only video codec", got)
 		}
 		ann.do(addTrack("v", livekit.TrackSource_CAMERA))

@@ -213,29 +213,6 @@ func sourceOf(src bridge.Source, t bridge.Track) livekit.TrackSource {
 	}[src][t]
 }
 
-// trackInfo returns the TrackInfo of any participant's track, with the fields that the room knows.
-func trackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
-	state := pub.State(t)
-	i := &livekit.TrackInfo{
-		Sid: trackSID(pub.ID, t), Muted: state == bridge.Muted || state == bridge.ForceMuted, Source: sourceOf(pub.Source, t),
-		Stream: map[bridge.Source]string{bridge.Camera: "camera", bridge.Screen: "screen"}[pub.Source], MimeType: pub.MIMEType(t),
-	}
-	if t == bridge.Audio {
-		i.Name = pub.AudioName
-		return i
-	}
-	i.Name = pub.VideoName
-	i.Type, i.Simulcast = livekit.TrackType_VIDEO, len(pub.Layers) > 1 //nolint:staticcheck // old clients read it
-	for n, l := range pub.Layers {
-		i.Width, i.Height = uint32(l.Width), uint32(l.Height)
-		i.Layers = append(i.Layers, &livekit.VideoLayer{ //nolint:staticcheck // old clients read it
-			Quality: layerQuality(n, len(pub.Layers)), Width: i.Width, Height: i.Height, Rid: l.RID, SpatialLayer: int32(n),
-		})
-	}
-	i.Codecs = []*livekit.SimulcastCodecInfo{{MimeType: i.MimeType, Layers: i.Layers}} //nolint:staticcheck // old clients read it
-	return i
-}
-
 // layerQuality returns the quality of layer n, counted from the lowest. The top layer is always HIGH (PROTOCOL.md
 // 9).
 func layerQuality(n, of int) livekit.VideoQuality {

@@ -96,7 +96,7 @@ type notifier struct {
 }
 
 func (n *notifier) join(ctx context.Context, id bridge.RoomID) (*bridge.Session, error) {
-	return n.rooms.Join(ctx, bridge.JoinRequest{Room: id, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name, Wake: n.wake})
+	return n.rooms.Join(ctx, bridge.JoinRequest{Room: id, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name, Shows: bridge.ShowsEncrypted, Wake: n.wake})
 }
 
 func (n *notifier) scan(ctx context.Context) {

@@ -179,6 +179,8 @@ func (p *testClient) send(part any) {
 		q.Message = m
 	case *livekit.SignalRequest_SyncState:
 		q.Message = m
+	case *livekit.SignalRequest_UpdateVideoTrack:
+		q.Message = m
 	case *livekit.SignalRequest_Trickle:
 		q.Message = m
 	default:

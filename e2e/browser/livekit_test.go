@@ -64,7 +64,7 @@ func serve(t testing.TB) string {
 		t.Fatalf("LiveKit's client is missing: npm ci --ignore-scripts in e2e/browser/livekit; \"make test-long\" does (%v)", err)
 	}
 	mux := http.NewServeMux()
-	for _, name := range []string{"livekit/index.html", "livekit/page.js", client} {
+	for _, name := range []string{"livekit/index.html", "livekit/page.js", client, strings.Replace(client, "umd", "e2ee.worker", 1)} {
 		mux.HandleFunc("GET /"+name[strings.LastIndexByte(name, '/')+1:], func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, name) })
 	}
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "livekit/index.html") })

@@ -72,6 +72,7 @@ type Down struct {
 	red        red
 	keyLimiter keyRequestLimiter
 	blank      blanker
+	announced  int // packets that Announce has sent
 	still      still
 
 	over      uint64 // packets before this one predate a pause and are not retransmitted

@@ -51,6 +51,7 @@ type Media struct {
 	Codecs      []Codec
 	RIDs        []RID    // in the order of a=simulcast where there is one
 	Streams     []string // MediaStream ids (RFC 8830), of a=msid or of old ssrc lines; without "-"
+	Track       string   // MediaStreamTrack id, only in a local SDP; empty: derived from the stream id
 	SSRCs       []uint32 // as they appear
 	Candidates  []string // "candidate:…"
 	Setup       string   // actpass, active, passive, holdconn or empty

@@ -89,7 +89,7 @@ func (s *section) writeRTP(m *Media) {
 	}
 	s.writeLayers(m.RIDs)
 	if len(m.SSRCs) > 0 {
-		s.writeTrack(m.Streams[0], m.SSRCs)
+		s.writeTrack(m.Streams[0], m.Track, m.SSRCs)
 	}
 }
 
@@ -125,8 +125,8 @@ func (s *section) writeLayers(rids []RID) {
 }
 
 // writeTrack identifies the outgoing track in every syntax that browsers have used (RFC 8830 and its drafts).
-func (s *section) writeTrack(stream string, ssrcs []uint32) {
-	track := stream + "-" + s.kind
+func (s *section) writeTrack(stream, track string, ssrcs []uint32) {
+	track = cmp.Or(track, stream+"-"+s.kind)
 	var numbers []string
 	for _, n := range ssrcs {
 		numbers = append(numbers, strconv.FormatUint(uint64(n), 10))

@@ -3,8 +3,10 @@
 "use strict";
 
 (() => {
-  const { Room, RoomEvent, Track, VideoPreset } = window.LivekitClient;
-  const room = new Room({ adaptiveStream: false, dynacast: true });
+  const { ExternalE2EEKeyProvider, Room, RoomEvent, Track, VideoPreset } = window.LivekitClient;
+  const keyProvider = new URLSearchParams(location.search).has("e2ee") ? new ExternalE2EEKeyProvider() : undefined;
+  const encryption = keyProvider && { keyProvider, worker: new Worker("livekit-client.e2ee.worker.js") };
+  const room = new Room({ adaptiveStream: false, dynacast: true, encryption });
   const chat = [];
   const problems = [];
   let joined = false;
@@ -29,6 +31,7 @@
       document.querySelector(`[data-sid="${track.sid}"]`)?.remove();
     })
     .on(RoomEvent.TrackSubscriptionFailed, (sid) => problems.push(`no subscription of ${sid}`))
+    .on(RoomEvent.EncryptionError, (e) => problems.push(`encryption: ${e}`))
     .on(RoomEvent.DataReceived, (payload) => data.push(new TextDecoder().decode(payload)))
     .on(RoomEvent.Reconnected, () => reconnects++)
     .on(RoomEvent.Disconnected, (reason) => {
@@ -127,6 +130,11 @@
       if (size) await publishCanvas(size);
       else await room.localParticipant.setCameraEnabled(true, { resolution: { width: 640, height: 360, frameRate: 15 } });
       joined = true;
+    },
+    // encrypt needs the query parameter e2ee, and precedes join.
+    async encrypt(passphrase) {
+      await keyProvider.setKey(passphrase);
+      await room.setE2EEEnabled(true);
     },
     say: (text) => room.localParticipant.sendText(text, { topic: "lk.chat" }),
     send: (text, reliable, to) => room.localParticipant.publishData(new TextEncoder().encode(text), { reliable, destinationIdentities: [to] }),

@@ -1,0 +1,70 @@
+package bridge
+
+import "slices"
+
+// encryptedMark starts the id of an end-to-end encrypted publication, which is a UUID of version 8 (RFC 9562, 5.8).
+// The mark is part of the id because nodes of earlier releases drop unknown fields, also as a room's owner.
+var encryptedMark = [...]byte{0xe2, 0xee, 0xe2, 0xee}
+
+// NewEncryptedPublicationID returns a random id for a publication whose media is end-to-end encrypted. Only sessions
+// with ShowsEncrypted see and receive such a publication.
+func NewEncryptedPublicationID() PublicationID {
+	id := NewPublicationID()
+	copy(id.uuid[:], encryptedMark[:])
+	id.uuid[6] = id.uuid[6]&0x0f | 0x80
+	return id
+}
+
+// Encrypted reports whether the publication's media is end-to-end encrypted.
+func (id PublicationID) Encrypted() bool {
+	return [4]byte(id.uuid[:]) == encryptedMark && id.uuid[6]>>4 == 8
+}
+
+// withholds reports whether a publication is hidden from this session, because its client cannot decrypt it.
+func (h *sessionState) withholds(id PublicationID) bool { return id.Encrypted() && !h.showsEncrypted }
+
+// withoutEncrypted returns a snapshot without the publications that are hidden from this session.
+func (h *sessionState) withoutEncrypted(at Snapshot) Snapshot {
+	hidden := func(p Publication) bool { return h.withholds(p.ID) }
+	if slices.ContainsFunc(at.Publications, hidden) {
+		for _, p := range at.Publications {
+			h.noticeEncrypted(p)
+		}
+		at.Publications = slices.DeleteFunc(slices.Clone(at.Publications), hidden)
+	}
+	return at
+}
+
+// hideEncrypted removes the publications that are hidden from this session from events, in place.
+func (h *sessionState) hideEncrypted(events []Event) []Event {
+	if h.showsEncrypted {
+		return events
+	}
+	kept := events[:0]
+	for _, e := range events {
+		var id PublicationID
+		switch is := e.(type) {
+		case Entered:
+			e = Entered{At: h.withoutEncrypted(is.At)}
+		case Published:
+			id = is.Pub.ID
+			h.noticeEncrypted(is.Pub)
+		case PublicationChanged:
+			id = is.Pub.ID
+		case Unpublished:
+			id = is.Pub.ID
+		}
+		if !id.Encrypted() {
+			kept = append(kept, e)
+		}
+	}
+	return kept
+}
+
+// noticeEncrypted queues the notice about a publication that is hidden from this session. The notice stands for both
+// tracks. A service of this server has no user to notify.
+func (h *sessionState) noticeEncrypted(p Publication) {
+	if h.withholds(p.ID) && h.kind != Service {
+		h.out.Push(PeerUndecodable{Pub: p.ID, Track: Video})
+	}
+}

@@ -1,0 +1,51 @@
+package bridge_test
+
+import (
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// A session without ShowsEncrypted neither sees nor receives an encrypted publication, and gets one notice.
+func TestEncryptedPublicationIsWithheld(t *testing.T) {
+	c := newScene(t, bridge.Spec{})
+	join := func(shows bridge.Features) *bridge.Session {
+		s, err := c.Local.Join(t.Context(), bridge.JoinRequest{Room: c.ID, Shows: shows, Authorized: true, AtMost: bridge.Speaker})
+		expectCode(t, err, 0)
+		return s
+	}
+	early := join(0)
+	down, err := early.Connect(t.Context(), bridge.PeerOptions{})
+	expectCode(t, err, 0)
+	pub := bridge.NewEncryptedPublicationID()
+	equal(t, "an ordinary id is encrypted", c.cam.Encrypted(), false)
+	c.ann.Does(bridge.Publish{Publication: bridge.Publication{ID: pub, Audio: bridge.Live}})
+	c.ann.Does(bridge.Publish{Publication: bridge.Publication{ID: pub, Audio: bridge.Live, Video: bridge.Live}})
+	expectCode(t, down.Send(pub, bridge.SendOptions{}), bridge.Forbidden)
+	equal(t, "peers that send it", len(c.Media.Sending(pub)), 0)
+
+	late := join(0)
+	equal(t, "publications of a late joiner", len(late.At.Publications), 1)
+	for _, s := range []*bridge.Session{early, late} {
+		notices := 0
+		for range 3 { // the notice follows a round trip to the room
+			events, err := s.Drain(t.Context())
+			expectCode(t, err, 0)
+			for _, e := range events {
+				switch e := e.(type) {
+				case bridge.Unplayable:
+					equal(t, "obstacle", e.Why, bridge.EncryptedTrack)
+					notices++
+				case bridge.Published, bridge.PublicationChanged:
+					t.Errorf("unexpected event %+v", e)
+				}
+			}
+		}
+		equal(t, "notices", notices, 1)
+	}
+	resumed, err := c.Local.Resume(t.Context(), late.Detach(t.Context(), time.Minute))
+	expectCode(t, err, 0)
+	equal(t, "publications after a resume", len(resumed.At.Publications), 1)
+	equal(t, "publications with ShowsEncrypted", len(join(bridge.ShowsEncrypted).At.Publications), 2)
+}

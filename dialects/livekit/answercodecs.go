@@ -1,0 +1,74 @@
+package livekit
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+	"dragoman/bridge/sdpscan"
+)
+
+// preferAnnouncedCodecs puts the codec that add_track has named first in each m-line of an answer. The browser SDK
+// sends the answer's first codec, and leaves that order to the server (PROTOCOL.md 9).
+func (u *uplink) preferAnnouncedCodecs(offer, answer bridge.SDP) bridge.SDP {
+	wanted := map[string]string{}
+	for _, l := range mediaSections(offer) {
+		if l.sends {
+			wanted[l.mid] = u.firstCodecFor(l)
+		}
+	}
+	sections := slices.Collect(sdpscan.Media(answer))
+	parts := strings.Split(string(answer), "\nm=")
+	if len(parts) != len(sections)+1 {
+		return answer
+	}
+	for i, s := range sections {
+		if name := wanted[s.Mid]; name != "" {
+			parts[i+1] = moveToFront(parts[i+1], s.Values("rtpmap"), name)
+		}
+	}
+	return bridge.SDP(strings.Join(parts, "\nm="))
+}
+
+// firstCodecFor returns the codec that the client should send on an m-line, or "" for the engine's choice.
+func (u *uplink) firstCodecFor(l mediaSection) string {
+	if x := u.findTrack(func(x *track) bool { return x.backup.owns(l) }); x != nil {
+		return x.backup.codec
+	}
+	x := u.findTrack(func(x *track) bool { return x.cid == l.track })
+	if x == nil {
+		x = u.findTrack(func(x *track) bool { return x.mid == l.mid })
+	}
+	if x == nil {
+		x = u.findTrack(func(x *track) bool { return x.mid == "" && kinds[x.kind] == l.kind })
+	}
+	switch {
+	case x == nil:
+	case x.kind == bridge.Audio && x.info.GetEncryption() != livekit.Encryption_NONE:
+		return "opus" // clients would encrypt the framing of RED too
+	case x.kind == bridge.Video && slices.Contains(u.t.roomCodecs(x.kind), x.requested):
+		return x.requested
+	}
+	return ""
+}
+
+// moveToFront reorders the payload types in the first line of a media section, so that those of a codec come first.
+func moveToFront(section string, rtpmaps []string, codec string) string {
+	line, _, _ := strings.Cut(section, "\r")
+	fields := strings.Fields(line)
+	const fixed = 3 // media, port and protocol
+	if len(fields) <= fixed {
+		return section
+	}
+	rank := func(pt string) int {
+		prefix := strings.ToLower(pt + " " + codec + "/")
+		if slices.ContainsFunc(rtpmaps, func(m string) bool { return strings.HasPrefix(strings.ToLower(m), prefix) }) {
+			return 0
+		}
+		return 1
+	}
+	slices.SortStableFunc(fields[fixed:], func(a, b string) int { return rank(a) - rank(b) })
+	return strings.Join(fields, " ") + section[len(line):]
+}

@@ -1,0 +1,62 @@
+package livekit_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/livekit/protocol/auth"
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+)
+
+// An encrypted track reaches LiveKit clients with its flag, and neither a recorder nor another dialect. A track
+// without encryption of the same client reaches all.
+func TestEncryptedTrack(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, ann, bob := w.guest("Mo"), w.join("ann"), w.join("bob")
+		recorder := w.join("rec", func(g *auth.VideoGrant) { g.Recorder = true })
+		cam := addTrack("cam", livekit.TrackSource_CAMERA)
+		cam.AddTrack.Encryption = livekit.Encryption_CUSTOM
+		ann.do(addTrack("mic", livekit.TrackSource_MICROPHONE))
+		ann.do(cam)
+		ann.do(offer("audio 0 mic", "video 1 cam"))
+		if got := bob.participantNamed("ANN").GetTracks(); len(got) != 2 || got[0].GetEncryption() != livekit.Encryption_NONE || got[1].GetEncryption() != livekit.Encryption_CUSTOM {
+			t.Errorf("a LiveKit client gets %v", got)
+		}
+		for p, want := range map[*testClient]int{bob: 2, recorder: 1} {
+			if got := lastReceived(p, (*livekit.SignalResponse).GetOffer).GetMidToTrackId(); len(got) != want {
+				t.Errorf("%s is offered %v, want %d tracks", p.name, got, want)
+			}
+		}
+		if e, _ := last[bridge.Published](mo); e.Pub.Audio != bridge.Live || e.Pub.Video != bridge.Absent {
+			t.Errorf("another dialect gets %+v", e)
+		}
+		mo.Events() // the notice follows a round trip to the room
+		if e, ok := last[bridge.Unplayable](mo); !ok || e.Why != bridge.EncryptedTrack || e.Other != "ANN" {
+			t.Errorf("the notice for another dialect is %+v", e)
+		}
+	})
+}
+
+func TestEncryptedPacket(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, ann, bob := w.guest("Mo"), w.join("ann"), w.join("bob")
+		before := w.Engine.Peers()
+		w.join("rec", func(g *auth.VideoGrant) { g.Recorder = true })
+		ann.sendPacket("_reliable", &livekit.DataPacket{Value: &livekit.DataPacket_EncryptedPacket{
+			EncryptedPacket: &livekit.EncryptedPacket{EncryptedValue: []byte("secret")},
+		}})
+		if got := bob.packets(); len(got) != 1 || string(got[0].GetEncryptedPacket().GetEncryptedValue()) != "secret" {
+			t.Errorf("a LiveKit client gets %v", got)
+		}
+		for _, p := range w.Engine.Peers() {
+			if !slices.Contains(before, p) && len(p.Messages()) > 0 {
+				t.Errorf("the recorder gets %v", p.Messages())
+			}
+		}
+		if e, ok := last[bridge.Data](mo); ok {
+			t.Errorf("another dialect gets %+v", e)
+		}
+	})
+}
