@@ -31,11 +31,12 @@ func (r *room) nextDeadline() time.Time {
 
 // noteJoin cancels the empty-room timeout and records the first join, from which the time limit counts. The first
 // participant is not a member yet and gets the end time from its snapshot.
-func (r *room) noteJoin(now time.Time) {
-	r.deadlines.empty = time.Time{}
-	if !r.firstJoin.IsZero() {
+func (r *room) noteJoin(m *member) {
+	r.noteArrival(m)
+	if m.Dependent || !r.firstJoin.IsZero() {
 		return
 	}
+	now := m.Joined
 	r.firstJoin = now
 	r.markDirty()
 	if r.spec.Limit <= 0 {
@@ -68,14 +69,18 @@ func (r *room) scheduleWarning(now time.Time) {
 }
 
 // checkEmpty runs after a member has left. It unlocks the room if no participant is inside, because none could
-// unlock it later. If no participant is waiting either, it starts the empty-room timeout.
-func (r *room) checkEmpty(now time.Time) {
+// unlock it later. If no participant is waiting either, it starts the empty-room timeout. A room with Spec.Keep
+// has that timeout only while dependents are left in it.
+func (r *room) checkEmpty(left *member, now time.Time) {
 	r.unlockIfEmpty()
-	if r.inside == 0 && r.waiting == 0 {
-		r.emptySince = now
+	if r.isOccupied() {
+		return
 	}
-	if r.inside == 0 && r.waiting == 0 && !r.spec.Keep {
-		r.deadlines.empty = now.Add(r.spec.EmptyTimeout)
+	if !left.Dependent {
+		r.emptySince, r.deadlines.empty = now, now.Add(r.spec.EmptyTimeout)
+	}
+	if r.spec.Keep && !r.hasDependents() {
+		r.deadlines.empty = time.Time{}
 	}
 }
 

@@ -51,6 +51,9 @@ type JoinRequest struct {
 	Authorized bool
 	// Private refuses the join with Forbidden if the room is public (Spec.Public).
 	Private bool
+	// Dependent marks a visible program that serves the other participants. It does not keep the room open or
+	// locked, does not start its time limit, and does not count towards its maximum.
+	Dependent bool
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

@@ -66,7 +66,7 @@ func (r *room) announceDeparture(m *member, waited bool, why Reason) {
 		r.gone = AddDeparted(r.gone, m.Participant, time.Now())
 		r.broadcastExcept(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason})
 	}
-	r.checkEmpty(time.Now())
+	r.checkEmpty(m, time.Now())
 }
 
 // setAway records that a member's connection is lost or restored.

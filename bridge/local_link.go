@@ -148,6 +148,8 @@ func newMember(req JoinRequest, p admission, out *Outbox) *member {
 			Joined:  now,
 			Remote:  req.Remote,
 			Attrs:   maps.Clone(req.Attrs),
+
+			Dependent: req.Dependent,
 		},
 		out:     out,
 		maxRole: req.AtMost,
@@ -184,12 +186,12 @@ func (r *room) addMember(m *member, p admission, fresh bool) error {
 	if old != nil && r.replaceMember(old, m) {
 		return nil
 	}
-	if !m.Kind.Hidden() {
+	if m.occupies() {
 		r.emptySince = time.Time{}
 	}
 	m.Joined = r.uniqueJoinTime(m.Joined)
 	if m.isInside() {
-		r.noteJoin(m.Joined)
+		r.noteJoin(m)
 	}
 	r.members[m.ID] = m
 	r.order = append(r.order, m)
@@ -197,7 +199,7 @@ func (r *room) addMember(m *member, p admission, fresh bool) error {
 	switch {
 	case m.waiting:
 		r.waiting++
-		r.deadlines.empty = time.Time{}
+		r.noteArrival(m)
 		r.announceWaiting(m, false)
 	case m.isInside():
 		r.inside++
@@ -245,7 +247,7 @@ func (r *room) checkJoin(m, old *member, p admission, fresh bool) error {
 	if r.locked && !p.moderatorSecret && !p.trusted && old == nil && r.findRejoining(m.Participant) < 0 {
 		return Errorf(RoomLocked, "the room is locked")
 	}
-	if (old == nil || !old.isInside()) && m.isInside() && r.full() {
+	if (old == nil || !old.isInside() || old.Dependent) && m.isInside() && r.fullFor(m) {
 		return r.errFull()
 	}
 	if m.parent.IsZero() {
@@ -262,9 +264,6 @@ func (r *room) checkJoin(m, old *member, p admission, fresh bool) error {
 // isInside reports whether a member is neither hidden nor waiting.
 func (m *member) isInside() bool { return !m.waiting && !m.Kind.Hidden() }
 
-// full reports whether the room has reached its maximum number of participants.
-func (r *room) full() bool { return r.inside >= cmp.Or(r.spec.Max, DefaultMax) }
-
 func (r *room) errFull() error {
 	return Errorf(RoomFull, "the room is full: the maximum is %d", cmp.Or(r.spec.Max, DefaultMax))
 }
@@ -275,7 +274,7 @@ func (r *room) errFull() error {
 func (r *room) replaceMember(old, m *member) bool {
 	r.sendTo(old, Relocated{})
 	over := Errorf(Closed, "you have joined this room on another connection")
-	if !m.isInside() || !old.isInside() {
+	if !m.isInside() || !old.isInside() || m.Dependent != old.Dependent {
 		r.remove(old, ByMove, over)
 		m.forceMuted.add(r.takeMutesOf(m.ID))
 		return false

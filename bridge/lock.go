@@ -42,7 +42,7 @@ func (r *room) noteRejoined(m *member) {
 
 // unlockIfEmpty lifts the lock when the last participant is gone, so that the room can be used again.
 func (r *room) unlockIfEmpty() {
-	if r.inside == 0 && r.locked && len(r.rejoining) == 0 {
+	if r.locked && len(r.rejoining) == 0 && r.countIndependent() == 0 {
 		r.locked = false
 		r.markDirty()
 		r.broadcast(RoomChanged{Room: r.info()})

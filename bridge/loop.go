@@ -120,6 +120,8 @@ func (r *room) expire(now time.Time) {
 	switch {
 	case past(r.deadlines.ends):
 		r.endMeeting(ByTimeLimit)
+	case past(r.deadlines.empty) && r.spec.Keep && r.hasDependents():
+		r.resetMeeting(Unused, now)
 	case past(r.deadlines.empty):
 		r.end(Unused)
 	case past(r.deadlines.warn):

@@ -110,6 +110,8 @@ type Participant struct {
 	Joined  time.Time
 	Remote  netip.Addr        // the client's address; may be invalid. Dialects decide whom to show it to
 	Attrs   map[string]string // avatar, status, device …; at most MaxAttrs bytes. Shared, do not modify
+
+	Dependent bool // see JoinRequest.Dependent
 }
 
 // Size limits of data from participants.

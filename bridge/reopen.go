@@ -85,7 +85,9 @@ func (r *room) claimMember(c Claim, out *Outbox) (*member, bool) {
 	m.Talking = false // the session that detects speech reports it again
 	away := m.Away
 	m.Away = false
-	r.deadlines.empty, r.emptySince = time.Time{}, time.Time{}
+	if !m.Dependent {
+		r.deadlines.empty, r.emptySince = time.Time{}, time.Time{}
+	}
 	r.rejoining = slices.DeleteFunc(r.rejoining, func(v Visitor) bool { return v.ID == m.ID })
 	r.unsaved = true
 	r.members[m.ID] = m
@@ -205,10 +207,10 @@ func (r *room) reserveMembers(s State) {
 		switch {
 		case hidden:
 		case m.waiting:
-			r.deadlines.empty = time.Time{}
+			r.noteArrival(m)
 			r.waiting++
 		default:
-			r.deadlines.empty = time.Time{}
+			r.noteArrival(m)
 			r.inside++
 			r.broadcastExcept(m, Joined{P: m.Participant})
 		}

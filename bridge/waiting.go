@@ -47,11 +47,11 @@ func (c Enter) apply(r *room, m *member) error {
 		return nil // already entered
 	case !m.admitted:
 		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
-	case r.full():
+	case r.fullFor(m):
 		return r.errFull()
 	}
 	m.Joined = r.uniqueJoinTime(time.Now())
-	r.noteJoin(m.Joined)
+	r.noteJoin(m)
 	m.waiting, m.admitted = false, false
 	r.waiting--
 	r.inside++

@@ -1,0 +1,48 @@
+package bridge
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// occupies reports whether a member, inside or waiting, keeps the room open.
+func (m *member) occupies() bool { return !m.Kind.Hidden() && !m.Dependent }
+
+func (r *room) isOccupied() bool { return slices.ContainsFunc(r.order, (*member).occupies) }
+
+func (r *room) hasDependents() bool {
+	return slices.ContainsFunc(r.order, func(m *member) bool { return m.Dependent && !m.Kind.Hidden() })
+}
+
+// countIndependent returns the number of participants inside that are not dependents.
+func (r *room) countIndependent() int {
+	n := r.inside
+	for _, m := range r.order {
+		if m.Dependent && m.isInside() {
+			n--
+		}
+	}
+	return n
+}
+
+// fullFor reports whether the room has no place for m. Dependents are bound only by DefaultMax, or by a higher
+// maximum of the room.
+func (r *room) fullFor(m *member) bool {
+	if m.Dependent {
+		return r.inside >= max(r.spec.Max, DefaultMax)
+	}
+	most := cmp.Or(r.spec.Max, DefaultMax)
+	return r.inside >= most && r.countIndependent() >= most
+}
+
+// noteArrival updates the empty-room timeout for a visible member that joins or starts to wait. An empty room
+// with Spec.Keep has no timeout, so a dependent starts one.
+func (r *room) noteArrival(m *member) {
+	switch {
+	case !m.Dependent:
+		r.deadlines.empty = time.Time{}
+	case r.deadlines.empty.IsZero() && !r.isOccupied():
+		r.deadlines.empty = time.Now().Add(r.spec.NeverJoined)
+	}
+}
