@@ -81,6 +81,11 @@ func (l *Loaded) Explain(err error) error {
 	return Problems{{Path: path, Where: l.in.where(path), Text: text}}
 }
 
+// Warn adds a warning about a key, with the key's position in the configuration.
+func (l *Loaded) Warn(path, text string) {
+	l.Warnings = append(l.Warnings, Problem{Path: path, Where: l.in.where(path), Text: text})
+}
+
 // Load reads and validates a configuration. An error of type Problems lists all problems found. On error, the
 // partly loaded configuration is returned too.
 func Load(o Options) (*Loaded, error) {

@@ -27,6 +27,10 @@ type SetupDialect struct {
 	Name, Host string
 	UserFile   string // for a dialect whose clients log in with a password; may be empty
 	Domain     string // for a dialect that writes calendar entries; may be empty
+
+	// APIKey is the name of a key for a dialect whose clients have signed tokens; may be empty. Its secret is in
+	// SecretFile or, if that is empty, in Secret.
+	APIKey, Secret, SecretFile string
 }
 
 // The reverse proxy samples are written out unchanged, except for the host names.
@@ -104,19 +108,32 @@ func (s Setup) Write(w io.Writer) error {
 		b.WriteString("\ndialects: # unlisted dialects are disabled\n")
 	}
 	for _, d := range s.Dialects {
-		fmt.Fprintf(&b, "  - name: %s\n", d.Name)
-		if d.Host != "" {
-			fmt.Fprintf(&b, "    hosts: [%q]\n", d.Host)
-		}
-		if d.UserFile != "" {
-			fmt.Fprintf(&b, "    user_file: %q\n", d.UserFile)
-		}
-		if d.Domain != "" {
-			fmt.Fprintf(&b, "    domain: %q # part of calendar entry IDs: never change it\n", d.Domain)
-		}
+		d.write(&b)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func (d SetupDialect) write(b *strings.Builder) {
+	fmt.Fprintf(b, "  - name: %s\n", d.Name)
+	if d.Host != "" {
+		fmt.Fprintf(b, "    hosts: [%q]\n", d.Host)
+	}
+	if d.UserFile != "" {
+		fmt.Fprintf(b, "    user_file: %q\n", d.UserFile)
+	}
+	if d.Domain != "" {
+		fmt.Fprintf(b, "    domain: %q # part of calendar entry IDs: never change it\n", d.Domain)
+	}
+	if d.APIKey == "" {
+		return
+	}
+	fmt.Fprintf(b, "    keys: # applications sign tokens with these; see also \"dragoman token %s\"\n      - key: %s\n", d.Name, d.APIKey)
+	if d.SecretFile != "" {
+		fmt.Fprintf(b, "        secret_file: %q\n", d.SecretFile)
+	} else {
+		fmt.Fprintf(b, "        secret: %q\n", d.Secret)
+	}
 }
 
 // FirewallRule is a port that the node needs, with its purpose and the hosts that must reach it.

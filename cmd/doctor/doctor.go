@@ -28,7 +28,7 @@ type Finding struct {
 func checks() []func(context.Context, *checkup) []Finding {
 	return []func(context.Context, *checkup) []Finding{
 		checkNode, checkPorts, checkAddresses, checkClients, checkCertificate, checkSecrets, checkProxy, checkClock, checkSystem, checkStop,
-		checkData, checkDependencies, checkCluster, checkLiveKit, checkLogins, checkMeetings, checkMail,
+		checkData, checkDependencies, checkCluster, checkLiveKit, checkLogins, checkLiveKitKeys, checkMeetings, checkMail,
 	}
 }
 

@@ -60,6 +60,9 @@ func configCheck() *cobra.Command {
 		for _, name := range loaded.Unused {
 			c.PrintErrln(unknownVariableWarning(loaded, name))
 		}
+		if serve.LacksLiveKitKeys(&loaded.Config) {
+			loaded.Warn("dialects.livekit.keys", "is empty, so no LiveKit client can join: add an API key, or disable the dialect")
+		}
 		for _, w := range loaded.Warnings {
 			c.PrintErrln("warning:", w.Error())
 		}

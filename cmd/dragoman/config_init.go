@@ -21,6 +21,7 @@ import (
 	"dragoman/config"
 	"dragoman/dialects/all"
 	"dragoman/dialects/asn"
+	"dragoman/dialects/livekit"
 	"dragoman/dialects/nkmedia"
 )
 
@@ -34,9 +35,9 @@ func configInit() *cobra.Command {
 		Use: "init [FILE]", Short: "Write a configuration file", Args: cobra.MaximumNArgs(1),
 		Long: "Writes a configuration to FILE, or to standard output. Without flags it lists every key with its\n" +
 			"default and description. With --domain it is a short configuration for a node behind a reverse\n" +
-			"proxy or with its own certificate; the proxy's configuration, an admin key and a user file are\n" +
-			"written next to FILE, and the ports to open are listed. On a terminal it prompts for missing\n" +
-			"values. Existing files are never overwritten.",
+			"proxy or with its own certificate; the proxy's configuration, an admin key, a user file and\n" +
+			"the secret of a LiveKit API key are written next to FILE, and the ports to open are listed. On a\n" +
+			"terminal it prompts for missing values. Existing files are never overwritten.",
 		Example: "  dragoman config init dragoman.yaml --domain meet.example.org --proxy nginx --dialect ahoy=uc.example.org --dialect k3k",
 	}
 	f := c.Flags()
@@ -187,6 +188,9 @@ func addDialects(s *config.Setup, dialects []string) error {
 		if name == asn.Name {
 			one.Domain = s.Domain
 		}
+		if name == livekit.Name {
+			one.APIKey, one.Secret = "API"+rand.Text()[:12], rand.Text()+rand.Text()
+		}
 		s.Dialects = append(s.Dialects, one)
 		if label := all.List()[i].Label; label != "" {
 			s.Names = append(s.Names, label+"."+s.Domain)
@@ -221,6 +225,10 @@ func setupFiles(s config.Setup, file string) ([]setupFile, error) {
 	for i, d := range s.Dialects {
 		if d.Name == asn.Name || d.Name == nkmedia.Name {
 			s.Dialects[i].UserFile, logins = users, true
+		}
+		if d.APIKey != "" {
+			s.Dialects[i].SecretFile = filepath.Join(dir, d.Name+".secret")
+			files = append(files, setupFile{s.Dialects[i].SecretFile, "secret of the LiveKit API key " + d.APIKey, 0o640, d.Secret + "\n"})
 		}
 	}
 	if logins && !fileExists(users) {

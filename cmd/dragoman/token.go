@@ -23,7 +23,7 @@ import (
 
 func tokenCommand() *cobra.Command {
 	c := &cobra.Command{Use: "token", Short: "Generate keys, tokens and password hashes"}
-	c.AddCommand(tokenAdmin(), tokenHash(), tokenASN())
+	c.AddCommand(tokenAdmin(), tokenHash(), tokenASN(), tokenLiveKit())
 	return c
 }
 
@@ -107,7 +107,7 @@ func tokenAdmin() *cobra.Command {
 	return c
 }
 
-// newToken is a generated token for asn clients.
+// newToken is a generated token for clients.
 type newToken struct {
 	Token   string    `json:"token"`
 	ValidTo time.Time `json:"valid_to"`

@@ -48,6 +48,7 @@ func reloadables() []reloadable {
 		{"limits.", func(to, from *config.Config) { to.Limits = from.Limits }, applyLimits},
 		{"brake.", func(to, from *config.Config) { to.Brake = from.Brake }, applyLoginLimits},
 		{"admin.keys", func(to, from *config.Config) { to.Admin.Keys = from.Admin.Keys }, applyAdminKeys},
+		{liveKitKeys, copyLiveKitKeys, applyLiveKitKeys},
 		{"livekit", func(to, from *config.Config) { to.LiveKit = from.LiveKit }, applyLiveKit},
 		{"rooms", func(to, from *config.Config) { to.Rooms = from.Rooms }, applyRooms},
 	}
@@ -74,7 +75,7 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	}
 	was := s.currentConfig()
 	is := *was
-	changed := config.Changes(was, &read)
+	changed := s.withChangedSecrets(config.Changes(was, &read), &read)
 	for _, p := range reloadables() {
 		keys := p.matchingKeys(changed)
 		if len(keys) == 0 {

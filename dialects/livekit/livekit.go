@@ -33,7 +33,7 @@ const Name = "livekit"
 // Config is the dialects.livekit section of the configuration.
 type Config struct {
 	// API keys with which applications sign client tokens and call RoomService. If the list is empty in
-	// development mode, the key devkey with the secret "secret" is accepted.
+	// development mode, the key devkey with the secret "secret" is accepted. A reload applies changes.
 	Keys []Key
 	// Create a room when a client joins one that does not exist. If false, rooms must be created by RoomService,
 	// by other dialects or in the configuration.
@@ -91,7 +91,10 @@ func (c Config) Validate() error {
 }
 
 // Dialect is the LiveKit dialect.
-type Dialect struct{ webhooks []dialects.Webhook }
+type Dialect struct {
+	webhooks []dialects.Webhook
+	keys     keyring
+}
 
 // New returns the dialect.
 func New() *Dialect { return &Dialect{} }
@@ -106,6 +109,7 @@ func (*Dialect) Subprotocols() []string { return nil }
 type server struct {
 	cfg       Config
 	env       dialects.Env
+	keys      *keyring       // replaces cfg.Keys
 	openRooms *regexp.Regexp // nil if no room is open
 }
 
@@ -118,9 +122,8 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err := cfg.Validate(); err != nil {
 		return err
 	}
-	if env.Dev && len(cfg.Keys) == 0 {
-		cfg.Keys = []Key{{"devkey", "secret"}}
-	}
+	cfg.Keys, d.keys.dev = cfg.EffectiveKeys(env.Dev), env.Dev
+	d.keys.set(cfg)
 	if len(cfg.Keys) == 0 {
 		env.Log.Info("LiveKit clients cannot join: no API key is configured", "set", "dialects.livekit.keys")
 	}
@@ -129,13 +132,13 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		if err != nil {
 			return fmt.Errorf("webhooks[%d].%w", i, err)
 		}
-		d.webhooks = append(d.webhooks, dialects.Webhook{URL: w.URL, Queue: w.Queue, Sign: key.sign})
+		d.webhooks = append(d.webhooks, dialects.Webhook{URL: w.URL, Queue: w.Queue, Sign: d.keys.webhookSigner(key)})
 	}
 	openRooms, err := compileOpenRooms(cfg.OpenRooms)
 	if err != nil {
 		return fmt.Errorf("open_rooms: %w", err)
 	}
-	(&server{cfg: cfg, env: env, openRooms: openRooms}).registerRoutes(mux)
+	(&server{cfg: cfg, env: env, keys: &d.keys, openRooms: openRooms}).registerRoutes(mux)
 	return nil
 }
 
@@ -147,6 +150,9 @@ func (d *server) registerRoutes(mux dialects.Mux) {
 	mux.Handle("/rtc/v1/validate", withCORS(d.validateHandler(true)))
 	mux.Handle("/{$}", withCORS(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("OK")) })) // the client may have disconnected
 	mux.Handle(livekit.RoomServicePathPrefix, withCORS(d.serviceHandler().ServeHTTP))
+	for prefix, name := range missingServices {
+		mux.Handle(prefix, withCORS(d.unimplementedHandler(name)))
+	}
 }
 
 // limits returns the connection limits. The burst is large because a client sends three track_setting requests for

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -62,15 +61,15 @@ func (d *server) verifyToken(token string) (p accessToken, err error) {
 	if err != nil {
 		return p, err
 	}
-	i := slices.IndexFunc(d.cfg.Keys, func(k Key) bool { return k.Key == t.APIKey() })
-	if i < 0 {
+	key, ok := d.keys.find(t.APIKey())
+	if !ok {
 		return p, errors.New("unknown API key")
 	}
-	registered, claims, err := t.Verify(string(d.cfg.Keys[i].Secret))
+	registered, claims, err := t.Verify(string(key.Secret))
 	if err != nil {
 		return p, err
 	}
-	p = accessToken{ClaimGrants: claims, key: d.cfg.Keys[i], issued: issueTime(registered)}
+	p = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered)}
 	if registered.ExpiresAt != nil {
 		p.expires = registered.ExpiresAt.Time
 	}

@@ -60,6 +60,17 @@ func (k Key) sign(h http.Header, body []byte) error {
 	return err
 }
 
+// webhookSigner signs with the current secret of a key. If a reload has removed the key, the initial secret stays
+// in use, because the receivers change only with a restart.
+func (r *keyring) webhookSigner(initial Key) func(http.Header, []byte) error {
+	return func(h http.Header, body []byte) error {
+		if k, ok := r.find(initial.Key); ok {
+			return k.sign(h, body)
+		}
+		return initial.sign(h, body)
+	}
+}
+
 // Webhooks implements dialects.Notifier.
 func (d *Dialect) Webhooks() []dialects.Webhook { return d.webhooks }
 

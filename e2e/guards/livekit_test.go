@@ -30,6 +30,9 @@ func livekitTable() *dialectTable {
 	for _, packet := range []string{"sip_dtmf", "rpc_request", "rpc_ack", "rpc_response", "encrypted_packet"} {
 		idle["data "+packet] = "is handled like data user"
 	}
+	for _, prefix := range []string{livekit.EgressPathPrefix, livekit.IngressPathPrefix, livekit.SIPPathPrefix} {
+		idle[prefix] = "is refused"
+	}
 	calls := livekit.File_livekit_room_proto.Services().ByName("RoomService").Methods()
 	for i := range calls.Len() {
 		idle["RoomService "+string(calls.Get(i).Name())] = "needs a token with that grant, signed by the operator"
