@@ -8,6 +8,7 @@ LINT    := GOLANGCI_LINT_CACHE=$(CURDIR)/bin/lint $(GO) tool -modfile=.ci/lint/g
 FUZZ    ?= 10s
 LIVEKIT := bin/livekit-server
 LIVEKIT_JS := e2e/browser/livekit/node_modules/livekit-client/dist/livekit-client.umd.js
+AGENTS_JS := e2e/agents/worker/node_modules/.package-lock.json
 BENCH   ?= --rounds 3
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 # -trimpath lets checkouts share the build cache.
@@ -51,7 +52,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: chromium firefox postgresql iproute2 nginx haproxy $(LIVEKIT) $(LIVEKIT_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -86,6 +87,10 @@ $(LIVEKIT): e2e/livekitd/go.mod
 # npm ci installs exactly the versions in the lock file.
 $(LIVEKIT_JS): e2e/browser/livekit/package-lock.json | npm
 	npm ci --prefix e2e/browser/livekit --ignore-scripts --no-audit --no-fund --loglevel=error
+	@touch $@
+
+$(AGENTS_JS): e2e/agents/worker/package-lock.json | npm
+	npm ci --prefix e2e/agents/worker --ignore-scripts --no-audit --no-fund --loglevel=error
 	@touch $@
 
 $(JS_LINT): .ci/lint/package-lock.json | npm
@@ -148,4 +153,4 @@ install = { echo "$(1) is missing: installing Debian's package"; \
 include config/deploy/package.mk
 
 clean: ## remove build outputs
-	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules
+	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules e2e/agents/worker/node_modules

@@ -31,6 +31,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, turnMetrics()...)
 	appendUnique(&all, mailMetrics()...)
 	appendUnique(&all, webhookMetrics()...)
+	appendUnique(&all, agentMetrics()...)
 	appendUnique(&all, traceMetrics()...)
 	appendUnique(&all, clusterMetrics()...)
 	appendUnique(&all, federationMetrics()...)

@@ -7,6 +7,7 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/cluster/livekit"
 	"dragoman/dialects"
+	lkdialect "dragoman/dialects/livekit"
 	"dragoman/media"
 	"dragoman/media/turn"
 )
@@ -176,6 +177,16 @@ func webhookMetrics() []metric[notify.WebhookStats] {
 		newMetric(counter, "webhooks_sent_total", "Webhook events delivered.", func(s w) uint64 { return s.Sent }),
 		newMetric(counter, "webhooks_failed_total", "Webhook events that the receiver rejected, or did not accept within the retry period.", func(s w) uint64 { return s.Failed }),
 		newMetric(counter, "webhooks_lost_total", "Webhook events dropped because the receiver's queue was full.", func(s w) uint64 { return s.Lost }),
+	}
+}
+
+func agentMetrics() []metric[*lkdialect.AgentCounts] {
+	type c = *lkdialect.AgentCounts
+	return []metric[c]{
+		newMetric(gauge, "agent_workers", "LiveKit agent workers that are registered at this node.", func(s c) int64 { return s.Workers.Load() }),
+		newMetric(gauge, "agent_jobs", "Running jobs of this node's agent workers.", func(s c) int64 { return s.Jobs.Load() }),
+		newMetric(counter, "agent_jobs_unassigned_total", "Agent jobs dropped because no worker was available.", func(s c) int64 { return s.Unassigned.Load() }),
+		newMetric(counter, "agent_limited_total", "Dispatches and jobs refused by a limit in dialects.livekit.agents.", func(s c) int64 { return s.Limited.Load() }),
 	}
 }
 

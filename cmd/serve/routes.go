@@ -120,6 +120,9 @@ func startDialects(_ context.Context, s *Server) error {
 	}
 	s.mounted = &mountedDialects{rooms, routes, router}
 	exportDialects(s.dialects, s.rooms)
+	if d := s.mounted.liveKitDialect(); d != nil {
+		export(s.metrics, agentMetrics(), d.AgentCounts)
+	}
 	return nil
 }
 

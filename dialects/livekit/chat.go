@@ -255,6 +255,9 @@ func (d *dataChannels) sendHistory(ctx context.Context, chat []bridge.Said) {
 
 // sendChat sends the client a participant's chat message.
 func (d *dataChannels) sendChat(ctx context.Context, e bridge.Said) error {
+	if e.Attrs[attrTranscription] != "" {
+		return nil
+	}
 	who := participantView{identity: foreignPrefix + e.From.String()}
 	if m := d.t.members[e.From]; m != nil {
 		who = m.view()

@@ -58,6 +58,9 @@ func (d *server) parseConnect(r *http.Request, v1 bool) (v connectParams, err er
 	if v.room, err = bridge.Normalize(v.Video.Room); err != nil {
 		return v, err
 	}
+	if err = d.checkDispatches(v.GetRoomConfiguration().GetAgents()...); err != nil {
+		return v, err
+	}
 	v.via = v.Attributes[attrCluster] // read from the token, before the client's attributes are merged
 	if text := r.FormValue("join_request"); text != "" {
 		err = v.readJoin(text, d.cfg.MaxRequestElements)
@@ -150,6 +153,7 @@ func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinReques
 	}
 	can, exact := splitPermission(tokenPermission(v.Video))
 	req.Without, req.Attrs[attrGrants] = grantable&^can, exact.encode()
+	req.Dependent = v.isAgent()
 	if v.via != "" {
 		req.Attrs[attrVia] = v.via
 	}

@@ -83,6 +83,7 @@ func (t *membership) onPeerMessage(ctx context.Context, e bridge.PeerMessage) er
 	if all {
 		to = []bridge.ParticipantID{{}}
 	}
+	t.transcribe(ctx, p, to)
 	if chat, err := t.data.handleChat(ctx, p, to); chat {
 		return err
 	}
@@ -150,6 +151,9 @@ func (t *membership) setSender(p *livekit.DataPacket) {
 	who := t.me.view()
 	if t.self.Kind.Hidden() {
 		who = participantView{}
+	}
+	if t.isOnBehalf(p) {
+		who.identity, p.GetStreamHeader().GetTextHeader().Generated = p.GetParticipantIdentity(), true
 	}
 	p.ParticipantIdentity, p.ParticipantSid, p.Sequence = who.identity, who.sid, 0
 	if u := p.GetUser(); u != nil {

@@ -69,6 +69,7 @@ func (s *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	if s.resuming {
 		return s.resumeSession(ctx)
 	}
+	s.dispatchAtJoin(ctx)
 	s.session.WakeBy(c.Wake())
 	c.Attach(s.session)
 	s.membership = newMembership(s)

@@ -51,6 +51,8 @@ type Config struct {
 	LoginLife time.Duration
 	// Receivers of LiveKit-format webhooks. Events cover all rooms and participants of all dialects.
 	Webhooks []Webhook
+	// Workers of LiveKit's agents framework.
+	Agents AgentConfig
 }
 
 // Key is an API key.
@@ -63,7 +65,10 @@ type Key struct {
 
 // DefaultConfig returns the default settings.
 func DefaultConfig() Config {
-	return Config{Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour}
+	return Config{
+		Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour,
+		Agents: AgentConfig{MaxDispatches: 32, MaxJobs: 1000},
+	}
 }
 
 // Validate returns an error that names the first invalid setting.
@@ -87,13 +92,14 @@ func (c Config) Validate() error {
 	if c.Lossy <= 0 {
 		return errors.New("lossy: must be positive")
 	}
-	return nil
+	return c.Agents.validate()
 }
 
 // Dialect is the LiveKit dialect.
 type Dialect struct {
 	webhooks []dialects.Webhook
 	keys     keyring
+	agents   AgentCounts
 }
 
 // New returns the dialect.
@@ -109,7 +115,8 @@ func (*Dialect) Subprotocols() []string { return nil }
 type server struct {
 	cfg       Config
 	env       dialects.Env
-	keys      *keyring       // replaces cfg.Keys
+	keys      *keyring // replaces cfg.Keys
+	pool      *workerPool
 	openRooms *regexp.Regexp // nil if no room is open
 }
 
@@ -138,7 +145,11 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err != nil {
 		return fmt.Errorf("open_rooms: %w", err)
 	}
-	(&server{cfg: cfg, env: env, keys: &d.keys, openRooms: openRooms}).registerRoutes(mux)
+	pool, err := newWorkerPool(env, cfg.Agents, &d.agents)
+	if err != nil {
+		return fmt.Errorf("agents.rooms: %w", err)
+	}
+	(&server{cfg: cfg, env: env, keys: &d.keys, pool: pool, openRooms: openRooms}).registerRoutes(mux)
 	return nil
 }
 
@@ -149,7 +160,10 @@ func (d *server) registerRoutes(mux dialects.Mux) {
 	mux.Handle("/rtc/validate", withCORS(d.validateHandler(false)))
 	mux.Handle("/rtc/v1/validate", withCORS(d.validateHandler(true)))
 	mux.Handle("/{$}", withCORS(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("OK")) })) // the client may have disconnected
-	mux.Handle(livekit.RoomServicePathPrefix, withCORS(d.serviceHandler().ServeHTTP))
+	mux.Handle(livekit.RoomServicePathPrefix, withCORS(d.serviceHandler(livekit.NewRoomServiceServer(service{d})).ServeHTTP))
+	mux.Handle(livekit.AgentDispatchServicePathPrefix, withCORS(d.serviceHandler(livekit.NewAgentDispatchServiceServer(dispatchService{d})).ServeHTTP))
+	mux.Handle("/agent", withCORS(d.workerHandler))
+	mux.Handle(joinedAgentPath, withCORS(d.workerHandler))
 	for prefix, name := range missingServices {
 		mux.Handle(prefix, withCORS(d.unimplementedHandler(name)))
 	}

@@ -22,6 +22,7 @@ type membership struct {
 	up           uplink
 	down         downlink
 	data         dataChannels
+	transcriber  transcriber
 	lastSequence uint32 // sequence number of the last reliable packet received
 	renewal      func() // cancels the next token refresh; nil if none is scheduled
 

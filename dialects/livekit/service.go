@@ -22,10 +22,9 @@ const maxCall = 1 << 20
 
 type tokenKey struct{}
 
-// serviceHandler returns the RoomService handler. A call without any RoomService grant is refused before its body
+// serviceHandler authenticates the calls of a Twirp service. A call without any RoomService grant is refused before its body
 // is decoded.
-func (d *server) serviceHandler() http.Handler {
-	calls := livekit.NewRoomServiceServer(service{d})
+func (d *server) serviceHandler(calls http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p, err := d.authenticate(r.Context(), r)
 		if err == nil && !p.Video.RoomAdmin && !p.Video.RoomCreate && !p.Video.RoomList {
@@ -88,10 +87,13 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 	if err := requireGrant(ctx, canCreate); err != nil {
 		return nil, err
 	}
-	if err := refuseFields(q, "egress", "agents", "room_preset", "replay_enabled"); err != nil {
+	if err := refuseFields(q, "egress", "room_preset", "replay_enabled"); err != nil {
 		return nil, err
 	}
 	id, err := bridge.Normalize(q.GetName())
+	if err == nil {
+		err = s.d.checkDispatches(q.GetAgents()...)
+	}
 	if err != nil {
 		return nil, twirpError(err)
 	}
@@ -103,6 +105,10 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 	}
 	if info, err := s.d.env.Host.Lookup(ctx, id); err == nil && info.Public && !s.d.isOpen(id) {
 		return nil, twirpError(bridge.Errorf(bridge.Exists, "cannot create the room: a client without a credential has created a room of this name"))
+	}
+	// NotFound: the room is stored but not running, so its first client chooses the agents.
+	if err := s.d.dispatchConfigured(ctx, id, q.GetAgents()); err != nil && (bridge.CodeOf(err) != bridge.NotFound || len(q.GetAgents()) > 0) {
+		return nil, twirpError(err)
 	}
 	return s.room(ctx, id)
 }

@@ -164,7 +164,6 @@ func TestRoomServiceRefusesUnsupportedFields(t *testing.T) {
 		ctx, api := w.T.Context(), w.roomService()
 		for field, q := range map[string]*livekit.CreateRoomRequest{
 			"egress":      {Name: "r", Egress: &livekit.RoomEgress{Tracks: &livekit.AutoTrackEgress{}}},
-			"agents":      {Name: "r", Agents: []*livekit.RoomAgentDispatch{{AgentName: "a"}}},
 			"room_preset": {Name: "r", RoomPreset: "p"},
 		} {
 			_, err := api.CreateRoom(ctx, q)

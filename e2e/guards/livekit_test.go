@@ -30,6 +30,9 @@ func livekitTable() *dialectTable {
 	for _, packet := range []string{"sip_dtmf", "rpc_request", "rpc_ack", "rpc_response", "encrypted_packet"} {
 		idle["data "+packet] = "is handled like data user"
 	}
+	for _, path := range []string{"/agent", "/livekitagent", livekit.AgentDispatchServicePathPrefix} {
+		idle[path] = "needs a token with that grant, signed by the operator; an agent joins at /rtc"
+	}
 	for _, prefix := range []string{livekit.EgressPathPrefix, livekit.IngressPathPrefix, livekit.SIPPathPrefix} {
 		idle[prefix] = "is refused"
 	}

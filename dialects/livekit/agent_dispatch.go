@@ -1,0 +1,212 @@
+package livekit
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/livekit/protocol/livekit"
+	"google.golang.org/protobuf/proto"
+
+	"dragoman/bridge"
+)
+
+// Keys of the room documents that hold the dispatches. They move with the room and end with the meeting.
+const (
+	docAgents     = Name + "/agents/"
+	docConfigured = docAgents + "configured" // when the first token or CreateRoom chose the meeting's agents
+	docAutomatic  = docAgents + "automatic"  // when the unnamed agent was dispatched
+	docDispatch   = docAgents + "dispatch/"  // and an id: an AgentDispatch
+	docJob        = docAgents + "job/"       // and an id: a Job, without the fields of its dispatch
+)
+
+// Limits of a dispatch, in bytes (PROTOCOL.md 17).
+const (
+	maxDispatchMetadata = 512 << 10
+	maxDeployment       = 64
+)
+
+// meetingGap is how long a room must have been empty for the next join to start a new meeting. It equals LiveKit's
+// default departure timeout.
+const meetingGap = 20 * time.Second
+
+func newAgentID(prefix string) string { return prefix + rand.Text()[:12] }
+
+func checkAgentName(name, deployment string) error {
+	invalid := func(c rune) bool { return c == '_' || c == ' ' || unicode.IsControl(c) }
+	if len(name) > maxIdentity {
+		return bridge.Errorf(bridge.BadRequest, "agent_name is longer than %d bytes", maxIdentity)
+	}
+	if len(deployment) > maxDeployment || strings.ContainsFunc(deployment, invalid) {
+		return bridge.Errorf(bridge.BadRequest, "deployment must have at most %d bytes, without underscores or white space", maxDeployment)
+	}
+	return nil
+}
+
+// checkDispatches validates the agents of a request or a room configuration.
+func (d *server) checkDispatches(all ...*livekit.RoomAgentDispatch) error {
+	if len(all) > d.cfg.Agents.MaxDispatches {
+		return d.errTooManyDispatches()
+	}
+	for _, a := range all {
+		size := 0
+		for key, value := range a.GetAttributes() {
+			size += len(key) + len(value)
+		}
+		if len(a.GetMetadata()) > maxDispatchMetadata || size > bridge.MaxAttrs {
+			return bridge.Errorf(bridge.BadRequest, "an agent's metadata exceeds %d bytes, or its attributes exceed %d", maxDispatchMetadata, bridge.MaxAttrs)
+		}
+		if err := checkAgentName(a.GetAgentName(), a.GetDeployment()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *server) errTooManyDispatches() error {
+	d.pool.counts.Limited.Add(1)
+	return bridge.Errorf(bridge.TooMany, "a room may have at most %d agent dispatches (dialects.livekit.agents.max_dispatches)", d.cfg.Agents.MaxDispatches)
+}
+
+func putProto(ctx context.Context, x *bridge.Session, key string, m proto.Message) error {
+	raw, err := proto.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return x.Do(ctx, bridge.PutDoc{Key: key, Value: raw, IfVersion: bridge.AnyVersion})
+}
+
+// readDispatches returns a room's dispatches with their jobs, oldest first.
+func readDispatches(docs []bridge.Doc) (all []*livekit.AgentDispatch) {
+	jobs := map[string][]*livekit.Job{}
+	for _, doc := range docs {
+		a, j := &livekit.AgentDispatch{}, &livekit.Job{}
+		if strings.HasPrefix(doc.Key, docDispatch) && proto.Unmarshal(doc.Value, a) == nil && a.State != nil {
+			all = append(all, a)
+		} else if strings.HasPrefix(doc.Key, docJob) && proto.Unmarshal(doc.Value, j) == nil {
+			jobs[j.DispatchId] = append(jobs[j.DispatchId], j)
+		}
+	}
+	for _, a := range all {
+		a.State.Jobs = jobs[a.Id]
+		for _, j := range a.State.Jobs {
+			j.Metadata, j.Attributes = a.Metadata, a.Attributes
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *livekit.AgentDispatch) int { return cmp.Compare(a.State.CreatedAt, b.State.CreatedAt) })
+	return all
+}
+
+// addDispatch stores a dispatch and offers it to the workers.
+func (d *server) addDispatch(ctx context.Context, x *bridge.Session, a *livekit.RoomAgentDispatch) (*livekit.AgentDispatch, error) {
+	out := &livekit.AgentDispatch{
+		Id: newAgentID("AD_"), Room: string(x.At.Room.ID), AgentName: a.GetAgentName(), Metadata: a.GetMetadata(), Attributes: a.GetAttributes(),
+		RestartPolicy: a.GetRestartPolicy(), Deployment: a.GetDeployment(), State: &livekit.AgentDispatchState{CreatedAt: time.Now().UnixNano()},
+	}
+	if err := putProto(ctx, x, docDispatch+out.Id, out); err != nil {
+		return nil, err
+	}
+	d.pool.launch(ctx, x.At.Room.ID, out)
+	return out, nil
+}
+
+// removeDispatch deletes a dispatch. The connections of its workers then terminate its jobs.
+func removeDispatch(ctx context.Context, x *bridge.Session, a *livekit.AgentDispatch) error {
+	err := deleteDoc(ctx, x, docDispatch+a.GetId())
+	for _, j := range a.GetState().GetJobs() {
+		_ = deleteDoc(ctx, x, docJob+j.GetId()) // the worker's connection may have deleted it
+	}
+	return err
+}
+
+// meetingStart returns the time before which a room's agent documents belong to an earlier meeting. It is zero if
+// the room has not been empty for meetingGap.
+func meetingStart(at bridge.Snapshot) (start time.Time) {
+	for _, g := range at.Gone {
+		if !g.P.Dependent && g.At.After(start) {
+			start = g.At
+		}
+	}
+	continues := func(p bridge.Participant) bool { return p.Joined.Before(start.Add(meetingGap)) }
+	if time.Since(start) < meetingGap || slices.ContainsFunc(at.Participants, continues) {
+		return time.Time{}
+	}
+	return start
+}
+
+// findMarker returns the version of docConfigured or docAutomatic, and whether it belongs to the current meeting.
+func findMarker(at bridge.Snapshot, key string) (version uint64, current bool) {
+	i := slices.IndexFunc(at.Docs, func(doc bridge.Doc) bool { return doc.Key == key })
+	if i < 0 {
+		return 0, false
+	}
+	var set time.Time
+	return at.Docs[i].Version, set.UnmarshalText(at.Docs[i].Value) == nil && set.After(meetingStart(at))
+}
+
+// claimMarker reports whether the caller is the first in this meeting to set a marker.
+func claimMarker(ctx context.Context, x *bridge.Session, key string) (bool, error) {
+	version, current := findMarker(x.At, key)
+	if current {
+		return false, nil
+	}
+	err := x.Do(ctx, bridge.PutDoc{Key: key, Value: []byte(time.Now().Format(time.RFC3339Nano)), IfVersion: version})
+	if bridge.CodeOf(err) == bridge.Exists {
+		return false, nil
+	}
+	if start := meetingStart(x.At); err == nil && !start.IsZero() {
+		for _, a := range readDispatches(x.At.Docs) {
+			if a.State.CreatedAt <= start.UnixNano() {
+				_ = removeDispatch(ctx, x, a) // fails if it was deleted concurrently
+			}
+		}
+	}
+	return err == nil, err
+}
+
+// dispatchAutomatically dispatches the unnamed agent, once per meeting.
+func (d *server) dispatchAutomatically(ctx context.Context, x *bridge.Session) error {
+	first, err := claimMarker(ctx, x, docAutomatic)
+	if first {
+		_, err = d.addDispatch(ctx, x, nil)
+	}
+	return err
+}
+
+// dispatchConfigured dispatches the agents of a room configuration, or else the unnamed agent. Only the first
+// configuration of a meeting has an effect.
+func (d *server) dispatchConfigured(ctx context.Context, room bridge.RoomID, agents []*livekit.RoomAgentDispatch) error {
+	return d.asModerator(ctx, room, func(x *bridge.Session) error {
+		if first, err := claimMarker(ctx, x, docConfigured); !first {
+			return err
+		}
+		if len(agents) == 0 {
+			return d.dispatchAutomatically(ctx, x)
+		}
+		for _, a := range agents {
+			if _, err := d.addDispatch(ctx, x, a); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// dispatchAtJoin applies the room configuration of the client's token. A failure does not affect the client.
+func (s *connHandler) dispatchAtJoin(ctx context.Context) {
+	at := s.session.At
+	if _, done := findMarker(at, docConfigured); done || s.isAgent() {
+		return
+	}
+	if err := s.d.dispatchConfigured(ctx, at.Room.ID, s.GetRoomConfiguration().GetAgents()); err != nil {
+		s.c.Log.Warn("agent dispatch failed", "room", string(at.Room.ID), "err", err)
+	}
+}
+
+func (p accessToken) isAgent() bool {
+	return p.Video.Agent || p.GetParticipantKind() == livekit.ParticipantInfo_AGENT
+}

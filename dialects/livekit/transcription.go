@@ -1,0 +1,162 @@
+package livekit
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+)
+
+const (
+	transcriptionTopic = "lk.transcription"
+	attrFinal          = "lk.transcription_final"
+	attrSegment        = "lk.segment_id"
+
+	// attrTranscription marks a chat message that LiveKit clients do not get, because they get the original.
+	attrTranscription = "livekit/transcription"
+
+	maxSegments    = 32       // unfinished segments of an agent, and finished ones that are stored to detect repeats
+	maxSegmentText = 16 << 10 // bytes; the rest is cut off
+	// segmentPause is how long an agent's own interim text waits for a successor. An agent that streams its speech
+	// never marks the stream as final.
+	segmentPause = time.Second
+)
+
+// segment is one transcribed utterance.
+type segment struct {
+	stream, id, speaker, text string // stream is empty for a Transcription packet
+	final                     bool
+	paired                    bool // it has arrived both as a stream and as a packet
+	to                        []bridge.ParticipantID
+	cancel                    func() // cancels the segmentPause; nil if the stream is still open
+}
+
+// transcriber posts an agent's final transcriptions as chat messages; see AgentConfig.TranscriptionChat.
+type transcriber struct{ open, posted []*segment }
+
+// transcribe observes a packet of the client. The packet is forwarded regardless.
+func (t *membership) transcribe(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) {
+	if !t.s.d.cfg.Agents.TranscriptionChat || t.me.view().kind != livekit.ParticipantInfo_AGENT {
+		return
+	}
+	x := &t.transcriber
+	switch v := p.GetValue().(type) {
+	case *livekit.DataPacket_Transcription:
+		for _, s := range v.Transcription.GetSegments() {
+			if s.GetFinal() {
+				t.postSegment(ctx, &segment{id: s.GetId(), speaker: v.Transcription.GetTranscribedParticipantIdentity(), text: s.GetText(), to: to})
+			}
+		}
+	case *livekit.DataPacket_StreamHeader:
+		if v.StreamHeader.GetTopic() == transcriptionTopic {
+			t.openSegment(ctx, v.StreamHeader, p.GetParticipantIdentity(), to)
+		}
+	case *livekit.DataPacket_StreamChunk:
+		if s := x.find(v.StreamChunk.GetStreamId()); s != nil && len(s.text) < maxSegmentText {
+			s.text += string(v.StreamChunk.GetContent())
+		}
+	case *livekit.DataPacket_StreamTrailer:
+		if s := x.find(v.StreamTrailer.GetStreamId()); s != nil {
+			s.final = s.final || v.StreamTrailer.GetAttributes()[attrFinal] == "true"
+			t.closeSegment(ctx, s)
+		}
+	}
+}
+
+func (x *transcriber) find(stream string) *segment {
+	if i := slices.IndexFunc(x.open, func(s *segment) bool { return s.stream == stream && s.cancel == nil }); i >= 0 {
+		return x.open[i]
+	}
+	return nil
+}
+
+func (x *transcriber) remove(match func(*segment) bool) {
+	x.open = slices.DeleteFunc(x.open, func(s *segment) bool {
+		found := match(s)
+		if found && s.cancel != nil {
+			s.cancel()
+		}
+		return found
+	})
+}
+
+func (t *membership) openSegment(ctx context.Context, h *livekit.DataStream_Header, speaker string, to []bridge.ParticipantID) {
+	x := &t.transcriber
+	s := &segment{stream: h.GetStreamId(), id: h.GetAttributes()[attrSegment], speaker: speaker, final: h.GetAttributes()[attrFinal] != "false", to: to}
+	if len(x.open) >= maxSegments {
+		oldest := x.open[0]
+		x.remove(func(o *segment) bool { return o == oldest })
+	}
+	x.remove(func(o *segment) bool { return s.id != "" && o.id == s.id })
+	x.open = append(x.open, s)
+	if h.InlineContent != nil {
+		s.text, _ = (&chatStream{text: h.GetInlineContent(), deflated: h.GetCompression() == livekit.DataStream_DEFLATE_RAW}).decode() // invalid text is not posted
+		t.closeSegment(ctx, s)
+	}
+}
+
+func (t *membership) closeSegment(ctx context.Context, s *segment) {
+	is := func(o *segment) bool { return o == s }
+	post := func(ctx context.Context) error {
+		t.transcriber.remove(is)
+		t.postSegment(ctx, s)
+		return nil
+	}
+	switch {
+	case s.final:
+		_ = post(ctx) // never fails
+	case s.speaker == "" || s.speaker == t.me.view().identity:
+		s.cancel = t.s.c.After(segmentPause, post)
+	default:
+		t.transcriber.remove(is)
+	}
+}
+
+// isRepeat reports whether a segment was already posted. Agents send each text both as a stream and as a packet,
+// with different ids.
+func (x *transcriber) isRepeat(s *segment) bool {
+	for _, o := range x.posted {
+		if o.text == s.text && o.speaker == s.speaker && (s.id != "" && o.id == s.id || !o.paired && (o.stream == "") != (s.stream == "")) {
+			o.paired = o.paired || (o.stream == "") != (s.stream == "")
+			return true
+		}
+	}
+	x.posted = append(x.posted[max(0, len(x.posted)+1-maxSegments):], s)
+	return false
+}
+
+// postSegment sends a segment to the room's chat. The speaker's name precedes the speech of other participants.
+func (t *membership) postSegment(ctx context.Context, s *segment) {
+	s.text = strings.TrimSpace(strings.ToValidUTF8(s.text[:min(len(s.text), maxSegmentText)], ""))
+	if s.speaker == t.me.view().identity {
+		s.speaker = ""
+	}
+	if s.text == "" || t.transcriber.isRepeat(s) {
+		return
+	}
+	text := s.text
+	if m := t.byIdentity(s.speaker); m != nil && m.view().name != "" {
+		text = m.view().name + ": " + text
+	} else if s.speaker != "" {
+		text = truncate(s.speaker[:min(len(s.speaker), maxIdentity)], maxIdentity) + ": " + text
+	}
+	for _, to := range s.to {
+		say := bridge.Say{ID: bridge.NewMessageID(), To: to, Text: text, Attrs: map[string]string{attrTranscription: "true"}}
+		if err := t.session.Do(ctx, say); err != nil {
+			t.s.c.Refused()
+			t.s.c.Log.Debug("transcription not posted to the chat", "err", err)
+		}
+	}
+}
+
+// isOnBehalf reports whether an agent sends a packet in the name of another participant, as it does with the
+// transcription of that participant's speech. The packet then keeps its sender.
+func (t *membership) isOnBehalf(p *livekit.DataPacket) bool {
+	h, who := p.GetStreamHeader(), t.me.view()
+	return h.GetTextHeader() != nil && h.GetTopic() == transcriptionTopic && who.kind == livekit.ParticipantInfo_AGENT &&
+		p.GetParticipantIdentity() != "" && p.GetParticipantIdentity() != who.identity
+}
