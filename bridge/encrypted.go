@@ -6,6 +6,10 @@ import "slices"
 // The mark is part of the id because nodes of earlier releases drop unknown fields, also as a room's owner.
 var encryptedMark = [...]byte{0xe2, 0xee, 0xe2, 0xee}
 
+// TopicEncrypted is the topic of a Send without data, which announces that the sender's messages are end-to-end
+// encrypted. A session without ShowsEncrypted receives the first one as Unplayable with EncryptedMessages.
+const TopicEncrypted = "encrypted/messages"
+
 // NewEncryptedPublicationID returns a random id for a publication whose media is end-to-end encrypted. Only sessions
 // with ShowsEncrypted see and receive such a publication.
 func NewEncryptedPublicationID() PublicationID {
@@ -46,6 +50,13 @@ func (h *sessionState) hideEncrypted(events []Event) []Event {
 		switch is := e.(type) {
 		case Entered:
 			e = Entered{At: h.withoutEncrypted(is.At)}
+		case Data:
+			if is.Topic == TopicEncrypted {
+				if h.noticedMessages || h.kind == Service {
+					continue
+				}
+				e, h.noticedMessages = Unplayable{Why: EncryptedMessages}, true
+			}
 		case Published:
 			id = is.Pub.ID
 			h.noticeEncrypted(is.Pub)

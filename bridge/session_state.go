@@ -28,7 +28,8 @@ type sessionState struct {
 	codecs     []string // the room's preferred codecs
 	out        *Outbox
 
-	showsEncrypted bool // the participant has ShowsEncrypted
+	showsEncrypted  bool // the participant has ShowsEncrypted
+	noticedMessages bool // the notice for TopicEncrypted was passed on; used only by drain
 
 	mu      sync.Mutex
 	holder  *Session // the session that may use it; nil while the client is away

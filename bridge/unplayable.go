@@ -5,8 +5,9 @@ type Obstacle uint8
 
 // The obstacles.
 const (
-	UnsupportedCodec Obstacle = iota // the subscriber's client has no decoder for the codec or its profile
-	EncryptedTrack                   // the track is end-to-end encrypted, and the subscriber's dialect has no keys
+	UnsupportedCodec  Obstacle = iota // the subscriber's client has no decoder for the codec or its profile
+	EncryptedTrack                    // the track is end-to-end encrypted, and the subscriber's dialect has no keys
+	EncryptedMessages                 // not about a track: the room has end-to-end encrypted messages; see TopicEncrypted
 )
 
 // ReportUnplayable is the command behind Session.ReportUnplayable. The sender receives Unplayable. The publisher

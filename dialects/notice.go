@@ -35,6 +35,9 @@ func RestartNotice(e bridge.Restarting) string {
 
 // UnplayableNotice returns the text for users about an Unplayable event.
 func UnplayableNotice(e bridge.Unplayable) string {
+	if e.Why == bridge.EncryptedMessages {
+		return "Some participants send end-to-end encrypted messages, which your client cannot read."
+	}
 	what := [...]string{bridge.Audio: "audio", bridge.Video: "video"}[e.Track]
 	if e.Why == bridge.EncryptedTrack {
 		what = "audio and video"

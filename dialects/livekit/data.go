@@ -32,6 +32,8 @@ type dataChannels struct {
 	queue   *dialects.DataQueue // outgoing messages of the reliable channel
 	since   time.Time           // start of the current rate limit window for lossy packets
 	lossy   int
+
+	announcedEncrypted bool // see announceEncrypted
 }
 
 // attach binds the data channels to the membership's current connection.
@@ -95,6 +97,7 @@ func (t *membership) onPeerMessage(ctx context.Context, e bridge.PeerMessage) er
 			return nil
 		}
 	}
+	t.data.announceEncrypted(ctx, p)
 	t.setSender(p)
 	return t.data.forward(ctx, p, e.Label, to)
 }

@@ -1,6 +1,8 @@
 package livekit
 
 import (
+	"context"
+
 	"github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/proto"
 
@@ -11,4 +13,13 @@ import (
 func isEncryptedPacket(e bridge.Data) bool {
 	p := &livekit.DataPacket{}
 	return (e.Topic == topicPacket || e.Topic == topicLossy) && proto.Unmarshal(e.Data, p) == nil && p.GetEncryptedPacket() != nil
+}
+
+// announceEncrypted notifies the participants that cannot read the client's encrypted packets. It does so at the first
+// such packet for all, and again after a participant has joined.
+func (d *dataChannels) announceEncrypted(ctx context.Context, p *livekit.DataPacket) {
+	if !d.announcedEncrypted && p.GetEncryptedPacket() != nil && len(p.GetDestinationIdentities()) == 0 {
+		d.announcedEncrypted = true
+		_ = d.t.session.Do(ctx, bridge.Send{Topic: bridge.TopicEncrypted}) // the packet fails for the same reason, which is reported
+	}
 }

@@ -2,6 +2,7 @@ package livekit_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/livekit/protocol/auth"
@@ -51,12 +52,17 @@ func TestEncryptedPacket(t *testing.T) {
 			t.Errorf("a LiveKit client gets %v", got)
 		}
 		for _, p := range w.Engine.Peers() {
-			if !slices.Contains(before, p) && len(p.Messages()) > 0 {
-				t.Errorf("the recorder gets %v", p.Messages())
+			for _, m := range p.Messages() {
+				if !slices.Contains(before, p) && strings.Contains(string(m.Data), "secret") {
+					t.Errorf("the recorder gets %q", m.Data)
+				}
 			}
 		}
 		if e, ok := last[bridge.Data](mo); ok {
 			t.Errorf("another dialect gets %+v", e)
+		}
+		if e, _ := last[bridge.Unplayable](mo); e.Why != bridge.EncryptedMessages {
+			t.Errorf("the notice for another dialect is %+v", e)
 		}
 	})
 }

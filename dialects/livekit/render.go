@@ -93,6 +93,7 @@ func (t *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	if !t.isVisible(e.P) {
 		return nil
 	}
+	t.data.announcedEncrypted = false
 	m := &member{}
 	m.update(e.P)
 	t.members[e.P.ID] = m
