@@ -13,8 +13,11 @@ type roomVoices struct {
 }
 
 // setMicrophone makes a publication's audio compete with the other microphones of a room. An empty room exempts
-// it.
+// it. End-to-end encrypted audio is always exempt, because its receivers would fail to decrypt the inserted silence.
 func (r *registry) setMicrophone(p *publication, room bridge.RoomID) {
+	if p.id.Encrypted() {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.moveMicrophone(p, room)

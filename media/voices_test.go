@@ -29,3 +29,14 @@ func TestVoicesByRoom(t *testing.T) {
 		t.Errorf("voices without microphones: %+v", r.voices)
 	}
 }
+
+func TestEncryptedVoiceIsExempt(t *testing.T) {
+	r := registry{maxSpeakers: 1}
+	p, err := r.acquire(bridge.NewEncryptedPublicationID(), bridge.ParticipantID{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r.setMicrophone(p, "a"); r.microphoneOf(p.id) != "" {
+		t.Error("an encrypted microphone competes for selection")
+	}
+}
