@@ -207,6 +207,10 @@ func (h *sessionState) reportHeard(ctx context.Context) {
 			h.updateOwnPub(c.ID, func(f *ownPublication) { f.autoMuted = c.Muted })
 		case ReportCodec:
 			h.updateOwnPub(c.ID, func(f *ownPublication) { f.reported[c.Track] = c.Codec })
+		case ReportQuality:
+			h.mu.Lock()
+			h.quality.reported = c.Score
+			h.mu.Unlock()
 		case ReportTalking:
 			h.mu.Lock()
 			h.talking = c.On
@@ -241,7 +245,7 @@ func (h *sessionState) pendingReports() (say []Command) {
 	if talking != h.talking {
 		say = append(say, ReportTalking{On: talking})
 	}
-	return slices.Clip(say)
+	return slices.Clip(append(say, h.quality.pendingReport()...))
 }
 
 // drain takes the unread events, enforces them, and returns those meant for the dialect.

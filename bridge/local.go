@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // LocalConfig configures a Local. Zero fields select the defaults.
@@ -33,7 +34,7 @@ type LocalConfig struct {
 	Log          *slog.Logger // default: none
 	Outbox       int          // unread events per session; default DefaultOutbox
 	Mailbox      int          // queued requests per room; default 256
-	Peers        int          // peers per session; default 256
+	Peers        int          // peers per session; default 512
 	Rooms        int          // concurrent rooms; default 10 000
 	Unused       int          // empty rooms created by one user or one address; default 1000
 }
@@ -41,6 +42,7 @@ type LocalConfig struct {
 const (
 	defaultRooms  = 10_000
 	defaultUnused = 1000
+	defaultPeers  = 512
 )
 
 // Local holds the rooms of this process and the sessions of its clients. It is the Host of those rooms, and an
@@ -51,6 +53,8 @@ type Local struct {
 	ctx   context.Context // cancelled when the Local closes
 	stop  context.CancelFunc
 	tasks sync.WaitGroup // room loops and the goroutines of detached sessions
+
+	maxPeers atomic.Int64 // per session
 
 	mu       sync.Mutex // held only for short lookups and updates
 	closed   bool
@@ -69,16 +73,17 @@ func NewLocal(cfg LocalConfig) *Local {
 	}
 	cfg.Outbox = cmp.Or(cfg.Outbox, DefaultOutbox)
 	cfg.Mailbox = cmp.Or(cfg.Mailbox, 256)
-	cfg.Peers = cmp.Or(cfg.Peers, 256)
 	cfg.Rooms = cmp.Or(cfg.Rooms, defaultRooms)
 	cfg.Unused = cmp.Or(cfg.Unused, defaultUnused)
 	ctx, stop := context.WithCancel(context.Background())
-	return &Local{
+	l := &Local{
 		cfg: cfg, ctx: ctx, stop: stop,
 		rooms:    map[RoomID]*room{},
 		sessions: map[*sessionState]struct{}{},
 		away:     map[ResumeToken]*sessionState{},
 	}
+	l.LimitPeers(cfg.Peers)
+	return l
 }
 
 // Close ends all rooms with ByShutdown, closes all peers, and waits until all goroutines of the Local have
@@ -114,6 +119,9 @@ func (l *Local) Limit(rooms, unused int) {
 	defer l.mu.Unlock()
 	l.cfg.Rooms, l.cfg.Unused = cmp.Or(rooms, defaultRooms), cmp.Or(unused, defaultUnused)
 }
+
+// LimitPeers changes the maximum number of peers of a session; 0 selects the default. Open peers stay open.
+func (l *Local) LimitPeers(peers int) { l.maxPeers.Store(int64(cmp.Or(peers, defaultPeers))) }
 
 // Create creates a room. It returns Exists if the id is in use.
 func (l *Local) Create(ctx context.Context, s Spec) error {

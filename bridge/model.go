@@ -112,6 +112,7 @@ type Participant struct {
 	Attrs   map[string]string // avatar, status, device …; at most MaxAttrs bytes. Shared, do not modify
 
 	Dependent bool // see JoinRequest.Dependent
+	Quality   int  // of the connection, from 1 (poor) to 5 (perfect); 0: unknown or lost
 }
 
 // Size limits of data from participants.

@@ -75,6 +75,13 @@ func (s *Session) Connect(ctx context.Context, o PeerOptions) (Peer, error) {
 // those of the session that was detached.
 func (s *Session) Peers() []Peer { return s.state.openPeers() }
 
+// PeerCount returns the number of open peers.
+func (s *Session) PeerCount() int {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	return len(s.state.peers)
+}
+
 // Published returns the session's own publications, in the state of the last drained event.
 func (s *Session) Published() []Publication { return s.state.published() }
 

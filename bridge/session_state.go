@@ -39,6 +39,7 @@ type sessionState struct {
 	waiting bool
 	can     Permissions
 	talking bool // as last reported to the room
+	quality qualityMeter
 	peers   []*peerConn
 	opening map[PeerID]struct{} // peers that are being created
 	ownPubs map[PublicationID]*ownPublication
@@ -113,8 +114,9 @@ func (h *sessionState) reservePeer(id PeerID, waits bool) error {
 		return Errorf(Closed, "you are not in the room any more")
 	case h.waiting && !waits:
 		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
-	case len(h.peers)+len(h.opening) >= h.local.cfg.Peers:
-		return Errorf(TooMany, "the session has too many peer connections")
+	case len(h.peers)+len(h.opening) >= int(h.local.maxPeers.Load()):
+		h.local.count.peersRefused.Add(1)
+		return Errorf(TooMany, "a participant may have at most %d peer connections (limits.peer_connections)", h.local.maxPeers.Load())
 	}
 	h.opening[id] = struct{}{}
 	return nil
@@ -132,6 +134,7 @@ func (h *sessionState) commitPeer(id PeerID, l *peerConn) bool {
 	}
 	h.peers = append(h.peers, l)
 	h.local.count.peers.Add(1)
+	h.scheduleQualityCheck()
 	return true
 }
 
@@ -148,6 +151,7 @@ func (h *sessionState) closePeers() {
 	h.mu.Lock()
 	peers := h.peers
 	h.peers = nil
+	h.quality.stop()
 	clear(h.opening)
 	clear(h.subs)
 	for id, f := range h.ownPubs {
@@ -246,4 +250,6 @@ type peerConn struct {
 	receives map[PublicationID]struct{}
 	sends    map[PublicationID]struct{}
 	wishes   map[PublicationID]LayerWish // as requested by the dialect
+
+	packets, lost uint64 // Usage at the last quality check
 }

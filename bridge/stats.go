@@ -14,6 +14,7 @@ type Stats struct {
 	Events       uint64 // events pushed into outboxes; counted when they are drained
 	Merged       uint64 // events that replaced an older unread one
 	Lagged       uint64 // readers that were too slow
+	PeersRefused uint64 // peer connections above a session's limit
 	Unkept       uint64 // chat changes that could not be stored
 	Unsaved      uint64 // failed writes of checkpoints
 	Unplayable   uint64 // tracks that a subscriber could not play, once per subscriber
@@ -23,7 +24,7 @@ type Stats struct {
 type counters struct {
 	rooms, participants, sessions, detached, peers atomic.Int64
 
-	commands, refused, events, merged, lagged, unkept, unsaved, unplayable atomic.Uint64
+	commands, refused, events, merged, lagged, unkept, unsaved, unplayable, peersRefused atomic.Uint64
 }
 
 func (c *counters) stats() Stats {
@@ -38,6 +39,7 @@ func (c *counters) stats() Stats {
 		Events:       c.events.Load(),
 		Merged:       c.merged.Load(),
 		Lagged:       c.lagged.Load(),
+		PeersRefused: c.peersRefused.Load(),
 		Unkept:       c.unkept.Load(),
 		Unsaved:      c.unsaved.Load(),
 		Unplayable:   c.unplayable.Load(),

@@ -12,6 +12,8 @@ type Usage struct {
 	// Packets counts the packets in both directions since the peer was created. Lost counts those whose first
 	// transmission did not arrive. Either may decrease when a stream is replaced.
 	Packets, Lost uint64
+	// State is the state of the transport.
+	State PeerState
 }
 
 // Demand is the subscribers' request for one track, regardless of their bandwidth.

@@ -56,6 +56,9 @@ func diffParticipants(was, is *mirror) (events []bridge.Event) {
 		if old.Talking != p.Talking {
 			events = append(events, bridge.Talking{ID: p.ID, On: p.Talking})
 		}
+		if old.Quality != p.Quality && p.Quality != 0 {
+			events = append(events, bridge.Quality{ID: p.ID, Score: p.Quality})
+		}
 	}
 	return events
 }

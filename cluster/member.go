@@ -262,6 +262,10 @@ func (s *member) updateState(e bridge.Event) {
 		if e.ID == s.self.ID {
 			s.self.Talking = e.On
 		}
+	case bridge.Quality:
+		if e.ID == s.self.ID {
+			s.self.Quality = e.Score
+		}
 	case bridge.Said:
 		if e.From == s.self.ID {
 			s.lastSaid = e.ID

@@ -121,6 +121,10 @@ func (m *mirror) applyPeople(e bridge.Event) {
 		if i := indexOf(m.people, e.ID); i >= 0 {
 			m.people[i].Talking = e.On
 		}
+	case bridge.Quality:
+		if i := indexOf(m.people, e.ID); i >= 0 {
+			m.people[i].Quality = e.Score
+		}
 	case bridge.Knocked:
 		m.knocking = withKnock(m.knocking, e)
 	}

@@ -277,6 +277,9 @@ type Limits struct {
 	Rooms int
 	// Maximum number of empty rooms created by one user or one IP address. 0: 1000.
 	UnusedRooms int
+	// Maximum number of peer connections of one participant. Clients of all dialects but LiveKit need one for each
+	// camera and screen that they receive. 0: 512.
+	PeerConnections int
 }
 
 // Brake is the rate limit for failed logins and wrong room passwords, per IP address and per room. It is disabled
@@ -322,7 +325,7 @@ func Default() Config {
 		OIDC:    OIDC{Skew: time.Minute, Timeout: 5 * time.Second},
 		Mail:    notify.DefaultConfig(),
 		Traces:  Traces{SampleRatio: 1, Queue: 4096},
-		Limits:  Limits{Rooms: 10_000, UnusedRooms: 1000},
+		Limits:  Limits{Rooms: 10_000, UnusedRooms: 1000, PeerConnections: 512},
 		Brake: Brake{
 			Failures: 10, RoomFailures: 100, Window: time.Minute, Pause: 5 * time.Minute, Size: 20_000,
 		},

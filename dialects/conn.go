@@ -75,6 +75,7 @@ type Conn struct {
 	liveness  livenessFailure
 	logins    watchedLogins
 	owed      atomic.Int64 // responses that the client still owes
+	peakPeers int          // most peers that the sessions have had at one time
 }
 
 // Wake returns the channel to use as JoinRequest.Wake.

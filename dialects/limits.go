@@ -52,4 +52,5 @@ type Counts struct {
 	Lagged, Timeouts                                       atomic.Int64 // connections closed for reading too slowly, or for missing a deadline
 	Revoked                                                atomic.Int64 // tokens refused and sessions ended because their login is no longer valid
 	DataStalled                                            atomic.Int64 // receivers disconnected by a DataQueue
+	TracksOmitted                                          atomic.Int64 // tracks not sent to a client because of its track limit
 }

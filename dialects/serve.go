@@ -148,6 +148,7 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 		if err != nil {
 			return err
 		}
+		c.creditPeers()
 	}
 }
 

@@ -57,7 +57,7 @@ func (p *peer) Answer(_ context.Context, offer bridge.SDP) (out bridge.SDP, err 
 		if p.session.offer != nil {
 			return errOffering()
 		}
-		lifted, err := sdp.Normalize(string(offer))
+		lifted, err := sdp.LimitsFor(p.cfg.MaxTracks).Normalize(string(offer))
 		if err != nil {
 			return err
 		}
@@ -95,7 +95,7 @@ func (p *peer) Accept(_ context.Context, answer bridge.SDP) error {
 		if ours == nil {
 			return bridge.Errorf(bridge.BadRequest, "unexpected answer: no offer is pending")
 		}
-		lifted, err := sdp.NormalizeAnswer(string(answer), ours.text)
+		lifted, err := sdp.LimitsFor(p.cfg.MaxTracks).NormalizeAnswer(string(answer), ours.text)
 		if err != nil {
 			return err
 		}

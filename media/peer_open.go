@@ -9,7 +9,12 @@ import (
 	"dragoman/media/forward"
 	"dragoman/media/internal/codec"
 	"dragoman/media/internal/transport"
+	"dragoman/media/srtp"
 )
+
+// ssrcsPerTrack allows for clients that send the RTCP of each received track from a new SSRC, as Pion does, and
+// for tracks that are replaced.
+const ssrcsPerTrack = 8
 
 func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, error) {
 	if err := codec.CheckNames(cfg.Codecs); err != nil {
@@ -44,7 +49,8 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 	}
 	p.transport, err = transport.New(transport.Config{
 		Link: p.flow.link, Identity: p.identity, Log: pionLog{log: p.log}, OnState: p.onStateChange,
-		OnPath: func(local, remote ice.Candidate) { p.roaming.setSelectedPair(local, remote, e.now()) },
+		MaxSSRCs: srtp.MaxStreams + ssrcsPerTrack*cfg.MaxTracks,
+		OnPath:   func(local, remote ice.Candidate) { p.roaming.setSelectedPair(local, remote, e.now()) },
 		Agent: append(agent,
 			ice.WithICELite(e.cfg.ICELite), ice.WithBindingRequestHandler(p.shouldSwitchPair),
 			ice.WithDisconnectedTimeout(disconnectAfter), ice.WithFailedTimeout(max(p.timeout()-disconnectAfter, disconnectAfter)),

@@ -9,8 +9,8 @@ import (
 	"dragoman/bridge"
 )
 
-// maxNeeds is the maximum number of m-lines that a peer's claims can request.
-const maxNeeds = 256
+// maxClaims is the maximum number of publications on a peer, in addition to bridge.PeerOptions.MaxTracks.
+const maxClaims = 128
 
 // Receive implements bridge.Peer.
 func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...string) error {
@@ -73,7 +73,7 @@ func unmet(n *lineRequest) bool { return n.line == nil }
 
 // checkLimit returns TooMany if the peer has no room for another claim. The lock is held.
 func (p *peer) checkLimit() error {
-	if len(p.receives)+len(p.sends) >= maxNeeds/2 {
+	if len(p.receives)+len(p.sends) >= maxClaims+p.cfg.MaxTracks {
 		return bridge.Errorf(bridge.TooMany, "too many streams on one peer")
 	}
 	return nil

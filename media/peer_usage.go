@@ -9,6 +9,7 @@ func (p *peer) Usage() bridge.Usage {
 	u := bridge.Usage{Demand: map[bridge.PublicationID][2]bridge.Demand{}}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	u.State = p.state
 	for _, r := range p.receives {
 		var both [2]bridge.Demand
 		for i, t := range r.pub.tracks {

@@ -136,6 +136,9 @@ func (v *View) applyPeople(e bridge.Event) (bool, error) {
 			v.Room.Speaker = e.ID
 		}
 	case bridge.Quality:
+		if p := v.Participant(e.ID); p != nil {
+			p.Quality = e.Score
+		}
 		return true, v.checkKnown(e.ID)
 	case bridge.MuteAsked:
 		return true, v.checkKnown(e.By)

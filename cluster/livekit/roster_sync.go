@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/livekit/protocol/livekit"
+
 	"dragoman/bridge"
 )
 
@@ -108,6 +110,7 @@ func (r *roster) importable() map[string]participantInfo {
 		case p.identity == "" || len(p.identity) > maxRemoteName || r.stale[p.sid]:
 		case r.server.imports(r.cluster, p):
 			all[p.identity] = p
+		case p.kind == livekit.ParticipantInfo_EGRESS: // a recorder is not imported, but is no loop
 		default:
 			sids[p.sid] = true
 			if !r.looped[p.sid] {

@@ -21,6 +21,7 @@ func roomMetrics() []metric[bridge.Stats] {
 		newMetric(gauge, "sessions", "Current number of sessions, including detached ones.", func(s bridge.Stats) int64 { return s.Sessions }),
 		newMetric(gauge, "sessions_detached", "Sessions that are waiting for their disconnected client to resume.", func(s bridge.Stats) int64 { return s.Detached }),
 		newMetric(gauge, "peers", "Peer connections that belong to sessions.", func(s bridge.Stats) int64 { return s.Peers }),
+		newMetric(counter, "peers_refused_total", "Peer connections refused because of limits.peer_connections.", func(s bridge.Stats) uint64 { return s.PeersRefused }),
 		newMetric(counter, "commands_total", "Commands sent to rooms.", func(s bridge.Stats) uint64 { return s.Commands }),
 		newMetric(counter, "refused_total", "Room commands and joins that returned an error.", func(s bridge.Stats) uint64 { return s.Refused }),
 		newMetric(counter, "events_total", "Room events delivered to session outboxes.", func(s bridge.Stats) uint64 { return s.Events }),
@@ -61,6 +62,7 @@ func dialectMetrics() []metric[*dialects.Counts] {
 		newMetric(counter, "frames_refused_total", "Signalling frames that the dialect rejected.", func(s c) int64 { return s.Refused.Load() }, label),
 		newMetric(counter, "connections_lagged_total", "Connections closed because the client read too slowly.", func(s c) int64 { return s.Lagged.Load() }, label),
 		newMetric(counter, "data_stalled_total", "Receivers disconnected because their reliable data channel stalled or overflowed.", func(s c) int64 { return s.DataStalled.Load() }, label),
+		newMetric(counter, "tracks_omitted_total", "Tracks not sent to a client because it has reached its track limit.", func(s c) int64 { return s.TracksOmitted.Load() }, label),
 		newMetric(counter, "connections_timeout_total", "Connections closed because the client did not join in time.", func(s c) int64 { return s.Timeouts.Load() }, label),
 	}
 }

@@ -131,6 +131,7 @@ func isReloadable(key string) bool {
 // applyLimits applies the room limits immediately. The other limits apply to new connections.
 func applyLimits(_ context.Context, s *Server, was, is *config.Config) ([]string, error) {
 	s.rooms.Limit(is.Limits.Rooms, is.Limits.UnusedRooms)
+	s.rooms.LimitPeers(is.Limits.PeerConnections)
 	if was.Limits.Connections != is.Limits.Connections {
 		s.listeners.slots.set(is.Limits.Connections)
 	}

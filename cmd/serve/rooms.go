@@ -17,7 +17,7 @@ import (
 func startRooms(_ context.Context, s *Server) error {
 	c := bridge.LocalConfig{
 		Media: s.engine, Check: gate.Check, History: s.db.History(), Checkpoints: s.db.Checkpoints(), Invite: s.db.checkInvite,
-		Rooms: s.cfg.Limits.Rooms, Unused: s.cfg.Limits.UnusedRooms, Log: slog.New(roomLog{s.log.Handler()}),
+		Peers: s.cfg.Limits.PeerConnections, Rooms: s.cfg.Limits.Rooms, Unused: s.cfg.Limits.UnusedRooms, Log: slog.New(roomLog{s.log.Handler()}),
 	}
 	if s.tracer != nil {
 		c.Media = tracedMedia{s.engine, s.tracer}

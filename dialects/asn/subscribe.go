@@ -9,9 +9,6 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// maxSubscriptions is the maximum number of subscriptions of one party.
-const maxSubscriptions = 200
-
 // checkSettings runs the checks that apply to every list of media settings (PROTOCOL.md 3504, 3505, 3507).
 func checkSettings(all []rose.MediaSetting) error {
 	seen := map[rose.ConferenceMediaType]bool{}
@@ -98,9 +95,6 @@ func (t *membership) checkSubscribe(m *member, a *rose.SubscribeMediaArgument) e
 				return fail(rose.Conflict, "a subscription to this media already exists")
 			}
 		}
-	}
-	if len(t.downs) >= maxSubscriptions {
-		return fail(rose.TooMany, "the party has too many subscriptions")
 	}
 	return nil
 }

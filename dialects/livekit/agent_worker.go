@@ -61,7 +61,7 @@ func (d *server) workerHandler(w http.ResponseWriter, r *http.Request) {
 		writeRefusal(w, err)
 		return
 	}
-	env, l := d.env, limits()
+	env, l := d.env, limits(0)
 	env.Observer, env.Tap, l.Join = nil, nil, registerTime
 	dialects.Serve(w, r, env, dialects.Options{Limits: l}, &worker{d: d, key: p.key, jobs: map[string]*job{}, rooms: map[bridge.RoomID]*jobRoom{}})
 }

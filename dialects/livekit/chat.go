@@ -246,11 +246,22 @@ func (d *dataChannels) sendHistory(ctx context.Context, chat []bridge.Said) {
 	if d.t.isFederation() {
 		return
 	}
-	for _, e := range chat {
+	for _, e := range newestThatFit(chat, d.t.s.c.Limits().DataBuffer/2) {
 		if err := d.sendChat(ctx, e); err != nil {
 			d.t.s.c.Log.Warn("stored chat message not delivered", "err", err)
 		}
 	}
+}
+
+// newestThatFit returns the newest messages whose packets take at most limit bytes in the queue.
+func newestThatFit(chat []bridge.Said, limit int) []bridge.Said {
+	const overhead = 768 // of a message's header, chunk and trailer packets
+	for i, e := range slices.Backward(chat) {
+		if limit -= overhead*(1+len(e.Text)/maxChunk) + len(e.Text) + len(e.Attrs[attrStreamAttrs]); limit < 0 {
+			return chat[i+1:]
+		}
+	}
+	return chat
 }
 
 // sendChat sends the client a participant's chat message.

@@ -33,6 +33,7 @@ type connectParams struct {
 	accessToken
 	room           bridge.RoomID
 	single         bool // one peer connection for both directions
+	javaScript     bool // the client is livekit-client
 	autoSubscribe  bool // auto_subscribe
 	resuming       bool // the client resumes the session named by sid
 	sid            string
@@ -79,6 +80,7 @@ func (v *connectParams) readQuery(r *http.Request) error {
 		value := cmp.Or(r.FormValue(key), usual)
 		return value == "1" || value == "true"
 	}
+	v.javaScript = r.FormValue("sdk") == "js" || r.FormValue("sdk") == "reactnative"
 	v.autoSubscribe, v.resuming, v.sid = yes("auto_subscribe", "1"), yes("reconnect", ""), r.FormValue("sid")
 	sdk := livekit.ClientInfo_SDK(livekit.ClientInfo_SDK_value[strings.ToUpper(r.FormValue("sdk"))])
 	v.initialRequest = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: sdk}}
@@ -117,6 +119,7 @@ func (v *connectParams) readJoin(text string, maxElements int) error {
 		return bad
 	}
 	v.single, v.initialRequest = true, q
+	v.javaScript = q.GetClientInfo().GetSdk() == livekit.ClientInfo_JS || q.GetClientInfo().GetSdk() == livekit.ClientInfo_REACT_NATIVE
 	v.autoSubscribe, v.resuming, v.sid = q.ConnectionSettings.GetAutoSubscribe(), q.Reconnect, q.ParticipantSid
 	return v.mergeMetadata(q.Metadata, q.ParticipantAttributes)
 }
@@ -213,7 +216,7 @@ func (d *server) connectHandler(v1 bool) http.HandlerFunc {
 			}
 			return err == nil
 		}
-		dialects.Serve(w, r, d.env, dialects.Options{Limits: limits(), Before: before}, s)
+		dialects.Serve(w, r, d.env, dialects.Options{Limits: limits(d.cfg.MaxTracks), Before: before}, s)
 		if s.c == nil && s.session != nil { // the upgrade failed
 			_ = s.session.Leave(r.Context(), bridge.ByLoss)
 		}

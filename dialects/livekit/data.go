@@ -244,6 +244,9 @@ func (t *membership) onData(ctx context.Context, e bridge.Data) error {
 // onPeerChanged handles a failure of the primary peer connection. The client is asked to reconnect, or to
 // disconnect if its data channel never opened.
 func (t *membership) onPeerChanged(_ context.Context, e bridge.PeerChanged) error {
+	if e.State == bridge.PeerConnected {
+		t.scheduleRelease()
+	}
 	if e.State != bridge.PeerFailed {
 		return nil
 	}

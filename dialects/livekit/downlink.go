@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -14,20 +15,23 @@ import (
 // downlink manages the tracks that are sent to the client (PROTOCOL.md 10). It reconciles the wanted tracks with
 // the sent ones whenever either set changes.
 type downlink struct {
-	t           *membership
-	peer        bridge.Peer                             // the uplink's peer with a single connection; nil until it is created
-	subscribed  map[string]bool                         // the client's explicit subscriptions, by track sid
-	settings    map[string]*livekit.UpdateTrackSettings // the client's track settings, by track sid
-	sent        map[bridge.PublicationID][2]bool        // tracks being sent, indexed by bridge.Track
-	bySID       map[string]trackRef                     // the same tracks, by sid
-	fresh       map[string]bool                         // tracks that are paused until their negotiation completes
-	negotiated  map[string]string                       // track sids in the server's last SDP, by mid
-	unconfirmed map[string]bool                         // negotiated tracks that the client may not have applied yet; see onAnswerSent
-	free        [2]int                                  // unused m-lines in the client's last offer, indexed by bridge.Track
-	tries       int                                     // media_sections_requirement messages sent since the last change
-	offerID     uint32                                  // id of the server's last offer
-	expire      func()                                  // cancels the answer timeout; nil if no offer is outstanding
-	pending     func()                                  // cancels the scheduled negotiation; nil if there is none
+	t          *membership
+	peer       bridge.Peer                             // the uplink's peer with a single connection; nil until it is created
+	subscribed map[string]bool                         // the client's explicit subscriptions, by track sid
+	settings   map[string]*livekit.UpdateTrackSettings // the client's track settings, by track sid
+	sent       map[bridge.PublicationID][2]bool        // tracks being sent, indexed by bridge.Track
+	bySID      map[string]trackRef                     // the same tracks, by sid
+	fresh      map[string]bool                         // tracks that are paused until their negotiation completes
+	negotiated map[string]string                       // track sids in the server's last SDP, by mid
+	free       [2]int                                  // unused m-lines in the client's last offer, indexed by bridge.Track
+	owed       [2]int                                  // m-lines that were requested and not offered yet
+	sections   [2]int                                  // recvonly m-lines in the client's last offer
+	count      [2]int                                  // number of tracks being sent
+	omitted    map[string]bool                         // sids of the wanted tracks that exceed the track limit
+	tries      int                                     // media_sections_requirement messages sent since the last change
+	offerID    uint32                                  // id of the server's last offer
+	expire     func()                                  // cancels the answer timeout; nil if no offer is outstanding
+	pending    func()                                  // cancels the scheduled negotiation; nil if there is none
 }
 
 // trackRef identifies one track of a publication.
@@ -39,6 +43,7 @@ type trackRef struct {
 func (d *downlink) init() {
 	d.subscribed, d.settings = map[string]bool{}, map[string]*livekit.UpdateTrackSettings{}
 	d.sent, d.bySID, d.fresh = map[bridge.PublicationID][2]bool{}, map[string]trackRef{}, map[string]bool{}
+	d.omitted = map[string]bool{}
 	d.offerID = rand.Uint32N(1 << 20)
 }
 
@@ -46,10 +51,10 @@ func (d *downlink) init() {
 const (
 	negotiateTime = 10 * time.Second      // for the engine to create an offer or answer
 	answerTime    = 15 * time.Second      // for the client to answer
-	gatherTime    = 20 * time.Millisecond // changes within this time share one offer
+	gatherTime    = 20 * time.Millisecond // changes within this time share one request for an offer
 
-	// beginTime is the delay between a track's negotiation and its first packet. Pion-based clients miss a track
-	// for many seconds if its packets arrive before they have applied the SDP.
+	// beginTime is the delay between an answer and the first packet of its new tracks, if nothing proves that the
+	// client has applied the answer. Earlier packets, including the key frame, would be lost.
 	beginTime = 200 * time.Millisecond
 )
 
@@ -66,6 +71,9 @@ const maxPreferences = 10_000
 // wants reports whether a track should be sent to the client.
 func (d *downlink) wants(pub bridge.Publication, t bridge.Track) bool {
 	if pub.State(t) == bridge.Absent || d.t.waiting || !d.t.self.Can.Has(bridge.Subscribing) || !d.t.mayReceive(pub, t) {
+		return false
+	}
+	if !d.t.hold.allows(trackSID(pub.ID, t)) {
 		return false
 	}
 	if wish, said := d.subscribed[trackSID(pub.ID, t)]; said {
@@ -103,13 +111,22 @@ func (d *downlink) dropEnded() {
 // reconcile starts or stops sending a publication's tracks to match the client's subscriptions.
 func (d *downlink) reconcile(ctx context.Context, pub bridge.Publication) error {
 	want := [2]bool{d.wants(pub, bridge.Audio), d.wants(pub, bridge.Video)}
+	if d.peer == nil && d.t.s.single { // with a single connection, the client must offer first
+		return nil
+	}
+	want, err := d.applyTrackLimit(ctx, pub, want)
+	if err != nil {
+		return err
+	}
 	if want == d.sent[pub.ID] {
 		d.reselectLayer(pub)
 		return nil
 	}
-	if d.peer == nil && d.t.s.single { // with a single connection, the client must offer first
-		return nil
-	}
+	return d.sendTracks(ctx, pub, want)
+}
+
+// sendTracks makes the engine send exactly the given tracks of a publication.
+func (d *downlink) sendTracks(ctx context.Context, pub bridge.Publication, want [2]bool) error {
 	if err := d.connect(ctx); err != nil {
 		return err
 	}
@@ -138,6 +155,15 @@ func (d *downlink) reconcile(ctx context.Context, pub bridge.Publication) error 
 
 // recordSent records which tracks of a publication are sent, and schedules a negotiation.
 func (d *downlink) recordSent(pub bridge.Publication, now [2]bool) {
+	for t, had := range d.sent[pub.ID] {
+		switch {
+		case now[t] && !had:
+			d.count[t]++
+		case had && !now[t]:
+			d.count[t]--
+			d.markEnded(trackSID(pub.ID, bridge.Track(t)))
+		}
+	}
 	d.sent[pub.ID] = now
 	if now == [2]bool{} {
 		delete(d.sent, pub.ID)
@@ -153,6 +179,16 @@ func (d *downlink) recordSent(pub bridge.Publication, now [2]bool) {
 	d.scheduleNegotiation()
 }
 
+// markEnded forces a negotiation even if the track returns before the next one: its m-line carries no more packets.
+func (d *downlink) markEnded(sid string) {
+	d.t.hold.exclude(sid)
+	for mid, on := range d.negotiated {
+		if on == sid {
+			d.negotiated[mid] = ""
+		}
+	}
+}
+
 // connect creates the subscriber peer connection, on which the server offers.
 func (d *downlink) connect(ctx context.Context) error {
 	if d.peer != nil {
@@ -160,17 +196,25 @@ func (d *downlink) connect(ctx context.Context) error {
 	}
 	var err error
 	d.peer, err = d.t.session.Connect(ctx, bridge.PeerOptions{
-		Channels: []string{reliable}, Lossy: []string{lossy}, Timeout: connectTime, Waits: true,
+		Channels: []string{reliable}, Lossy: []string{lossy}, Timeout: connectTime, Waits: true, MaxTracks: d.t.s.d.cfg.MaxTracks,
 	})
 	return err
 }
 
-// scheduleNegotiation negotiates after gatherTime, so that several changes share one offer.
+// scheduleNegotiation negotiates after the current batch of events. With a single connection it waits for
+// gatherTime, because no outstanding offer of the server makes later changes share one negotiation.
 func (d *downlink) scheduleNegotiation() {
 	d.tries = 0
 	if d.pending == nil {
-		d.pending = d.t.s.c.After(gatherTime, func(ctx context.Context) error {
-			d.pending = nil
+		var delay time.Duration
+		if d.t.s.single {
+			delay = gatherTime
+		}
+		d.pending = d.t.s.c.After(delay, func(ctx context.Context) error {
+			err := d.refill(ctx)
+			if d.pending = nil; err != nil {
+				return err
+			}
 			return d.negotiate(ctx)
 		})
 	}
@@ -184,10 +228,11 @@ func (d *downlink) negotiate(ctx context.Context) error {
 	missing, same := d.diffNegotiated()
 	switch {
 	case same:
-		d.startNegotiated()
 		return nil
 	case !d.t.s.single:
 		return d.sendOffer(ctx)
+	case d.owed != [2]int{} && missing[0] <= d.free[0]+d.owed[0] && missing[1] <= d.free[1]+d.owed[1]:
+		return nil // the requested offer will have enough m-lines
 	}
 	return d.requestOffer(missing)
 }
@@ -235,32 +280,21 @@ func (t *membership) onAnswer(ctx context.Context, q *livekit.SessionDescription
 		t.s.c.Log.Info("could not apply the client's answer; asking the client to reconnect", "err", err)
 		return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
-	d.startNegotiated()
+	d.startTracks(d.negotiated)
 	return d.negotiate(ctx)
 }
 
-// startNegotiated starts sending the newly negotiated tracks after beginTime.
-func (d *downlink) startNegotiated() {
-	var ready []string
-	for _, sid := range d.negotiated {
-		if d.fresh[sid] && !d.unconfirmed[sid] {
-			ready = append(ready, sid)
+// startTracks starts sending the paused tracks of an SDP that the client has applied. applied has their sids by mid.
+func (d *downlink) startTracks(applied map[string]string) {
+	for mid, sid := range applied {
+		if !d.fresh[sid] || d.negotiated[mid] != sid {
+			continue
+		}
+		delete(d.fresh, sid)
+		if err := d.selectLayer(d.bySID[sid].pub); err != nil {
+			d.t.s.c.Log.Debug("could not start sending a track", "track", sid, "err", err) // the publication has just ended
 		}
 	}
-	if len(ready) == 0 {
-		return
-	}
-	d.t.s.c.After(beginTime, func(context.Context) error {
-		for _, sid := range ready {
-			delete(d.fresh, sid)
-			if at, sent := d.bySID[sid]; sent {
-				if err := d.selectLayer(at.pub); err != nil {
-					d.t.s.c.Log.Debug("could not start sending a track", "publication", at.pub.ID, "err", err) // the publication has just ended
-				}
-			}
-		}
-		return nil
-	})
 }
 
 // diffNegotiated compares the last negotiated tracks with those being sent. It returns the number of missing
@@ -288,10 +322,18 @@ func (d *downlink) requestOffer(missing [2]int) error {
 	if d.peer == nil || d.tries >= maxTries {
 		return nil
 	}
+	var more [2]int
+	for t := range more {
+		if d.tries >= maxTries-2 {
+			d.owed[t] = 0 // the client has not acted on an earlier request
+		}
+		more[t] = max(0, missing[t]-d.free[t]-d.owed[t])
+		d.owed[t] += more[t]
+	}
 	d.tries++
 	return d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_MediaSectionsRequirement{
 		MediaSectionsRequirement: &livekit.MediaSectionsRequirement{
-			NumAudios: uint32(max(0, missing[0]-d.free[0])), NumVideos: uint32(max(0, missing[1]-d.free[1])),
+			NumAudios: uint32(more[bridge.Audio]), NumVideos: uint32(more[bridge.Video]),
 		},
 	}})
 }
@@ -299,25 +341,52 @@ func (d *downlink) requestOffer(missing [2]int) error {
 // onAnswerSent records the server's answer to a client's offer. If a track's packets arrive before the answer is
 // applied, Firefox may never show the track, and the Go SDK only after many seconds. Those clients are first asked
 // for one more offer, which proves that they have applied the answer.
-func (d *downlink) onAnswerSent(offer, answer bridge.SDP) error {
-	before := d.negotiated
-	confirm := fromFirefox(offer) || d.t.s.initialRequest.GetClientInfo().GetSdk() == livekit.ClientInfo_GO
-	d.negotiated, d.free, d.unconfirmed = tracksByMid(answer), freeSections(offer, answer), map[string]bool{}
-	for mid, sid := range d.negotiated {
-		if before[mid] != sid && confirm {
-			d.unconfirmed[sid], d.tries = true, 0
-		}
+func (d *downlink) onAnswerSent(ctx context.Context, offer, answer bridge.SDP) error {
+	first, firefox := d.negotiated == nil, fromFirefox(offer)
+	before, now := d.negotiated, tracksByMid(answer)
+	d.negotiated, d.free = maps.Clone(now), freeSections(offer, answer)
+	sections := freeSections(offer, "")
+	for t, n := range sections {
+		d.owed[t] = max(0, d.owed[t]-max(0, n-d.sections[t]))
 	}
-	d.startNegotiated()
-	if missing, same := d.diffNegotiated(); len(d.unconfirmed) > 0 || !same && d.pending == nil {
-		return d.requestOffer(missing)
+	d.sections = sections
+	d.startTracks(before) // a client offers only after it has applied the previous answer
+	confirm := false
+	switch {
+	case maps.Equal(before, now):
+	case first && !firefox: // the transport cannot connect before the answer is applied
+		d.startTracks(now)
+	case firefox || d.t.s.initialRequest.GetClientInfo().GetSdk() == livekit.ClientInfo_GO:
+		confirm = slices.ContainsFunc(slices.Collect(maps.Values(now)), func(sid string) bool { return d.fresh[sid] })
+	default:
+		d.t.s.c.After(beginTime, func(context.Context) error {
+			d.startTracks(now)
+			return nil
+		})
 	}
-	return nil
+	if err := d.holdUnnegotiated(ctx, offer); err != nil {
+		return err
+	}
+	missing, same := d.diffNegotiated()
+	if same && !confirm {
+		return nil
+	}
+	if confirm {
+		d.tries = 0
+	}
+	if d.pending != nil {
+		d.pending()
+		d.pending = nil
+	}
+	if err := d.requestOffer(missing); err != nil {
+		return err
+	}
+	return d.refill(ctx)
 }
 
 // restartICE sends an ICE restart offer to a client that has resumed its session.
 func (d *downlink) restartICE(ctx context.Context) error {
-	d.pending, d.expire = nil, nil // these timers belonged to the lost connection
+	d.pending, d.expire, d.owed = nil, nil, [2]int{} // these timers and requests belonged to the lost connection
 	r, ok := d.peer.(bridge.Restarter)
 	if !ok || d.t.s.single {
 		return nil

@@ -46,6 +46,8 @@ type Config struct {
 	MaxRequestElements int
 	// Maximum size in bytes of the request that announces a track, with its name and layers.
 	MaxTrackInfoBytes int
+	// Maximum number of tracks that one client receives, at most 1500. Beyond it, video is left out before audio.
+	MaxTracks int
 	// How long the server keeps refreshing a token, counted from when the application issued it. A client stays
 	// connected beyond that, but needs a new token to reconnect. This never shortens the token's own lifetime.
 	LoginLife time.Duration
@@ -67,7 +69,7 @@ type Key struct {
 func DefaultConfig() Config {
 	return Config{
 		Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour,
-		Agents: AgentConfig{MaxDispatches: 32, MaxJobs: 1000},
+		MaxTracks: 600, Agents: AgentConfig{MaxDispatches: 32, MaxJobs: 1000},
 	}
 }
 
@@ -85,6 +87,9 @@ func (c Config) Validate() error {
 	}
 	if c.MaxRequestElements <= 0 || c.MaxTrackInfoBytes <= 0 {
 		return errors.New("max_request_elements and max_track_info_bytes must be positive")
+	}
+	if c.MaxTracks <= 0 || c.MaxTracks > highestMaxTracks {
+		return fmt.Errorf("max_tracks: must be between 1 and %d", highestMaxTracks)
 	}
 	if c.LoginLife <= 0 {
 		return errors.New("login_life: must be positive")
@@ -170,10 +175,10 @@ func (d *server) registerRoutes(mux dialects.Mux) {
 }
 
 // limits returns the connection limits. The burst is large because a client sends three track_setting requests for
-// each video on its page in quick succession (PROTOCOL.md 18.5).
-func limits() dialects.Limits {
+// each video on its page in quick succession (PROTOCOL.md 18.5). A frame must hold the SDP of that many tracks.
+func limits(tracks int) dialects.Limits {
 	return dialects.Limits{
-		Read: 1 << 20, Rate: 100, Burst: 1000, Ping: 10 * time.Second, Pong: 45 * time.Second,
+		Read: int64(1<<20 + tracks*sdpBytes[bridge.Video]), Rate: 100, Burst: 1000, Ping: 10 * time.Second, Pong: 45 * time.Second,
 		First: -1, // the Go SDK may send nothing after it connects
 	}
 }

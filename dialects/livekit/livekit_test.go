@@ -94,9 +94,13 @@ func TestSinglePeerConnection(t *testing.T) {
 		}
 		ann.clearReceived()
 		mo.publish(bridge.Screen)
-		ann.do(first)
 		if q := lastReceived(ann, (*livekit.SignalResponse).GetMediaSectionsRequirement); q.GetNumAudios() != 1 || q.GetNumVideos() != 1 {
 			t.Errorf("media_sections_requirement = %v, want one audio and one video", q)
+		}
+		ann.clearReceived()
+		ann.do(first) // this offer has crossed the request, whose m-lines must not be added twice
+		if q := lastReceived(ann, (*livekit.SignalResponse).GetMediaSectionsRequirement); q == nil || q.GetNumAudios()+q.GetNumVideos() != 0 {
+			t.Errorf("media_sections_requirement = %v, want an empty one", q)
 		}
 		ann.clearReceived()
 		ann.do(offer("audio 0 -", "video 1 -", "audio 2 -", "video 3 -"))

@@ -158,12 +158,8 @@ func TestSubscribe(t *testing.T) {
 		if len(to) != 1 || !to[0].Options(camera).NoAudio || to[0].Options(camera).Streams[bridge.Video] != who.GetSid()+"|"+picture {
 			t.Fatalf("unexpected video-only subscription: %+v", to)
 		}
-		if wish, _ := to[0].Wish(camera); !wish.NoMore {
-			t.Error("the track started before the client could apply the SDP")
-		}
-		time.Sleep(time.Second) // virtual time
 		if wish, _ := to[0].Wish(camera); wish.NoMore {
-			t.Error("the track did not start after the negotiation")
+			t.Error("the track did not start with the client's answer")
 		}
 		for quality, c := range map[string]*livekit.UpdateTrackSettings{
 			"q": {TrackSids: []string{picture}}, // LOW is the zero value of the quality

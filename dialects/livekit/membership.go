@@ -27,6 +27,7 @@ type membership struct {
 	renewal      func() // cancels the next token refresh; nil if none is scheduled
 
 	joinOffer   *livekit.SessionDescription // not answered yet; see handleJoinOffer
+	hold        *reconnectHold              // nil unless the client has just reconnected
 	subscribers *subscribers                // nil: every participant may receive the client's tracks
 }
 
@@ -88,7 +89,10 @@ func (t *membership) sendJoin(ctx context.Context) error {
 		return err
 	}
 	t.data.sendHistory(ctx, at.Chat)
-	t.watchQuality(bridge.Usage{}, 0)
+	if err := t.sendAllQualities(); err != nil {
+		return err
+	}
+	t.holdAfterReconnect(at)
 	if err := t.down.reconcileAll(ctx); err != nil {
 		return err
 	}
@@ -127,6 +131,9 @@ func (t *membership) refreshToken(context.Context) error {
 
 // sendUpdate sends a participant update.
 func (t *membership) sendUpdate(all ...*livekit.ParticipantInfo) error {
+	if all = t.hold.filter(all, t.me.view().identity); len(all) == 0 {
+		return nil
+	}
 	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Update{Update: &livekit.ParticipantUpdate{Participants: all}}})
 }
 

@@ -161,6 +161,9 @@ func (t *membership) onEntered(ctx context.Context, e bridge.Entered) error {
 	if err := t.sendUpdate(all...); err != nil {
 		return err
 	}
+	if err := t.sendAllQualities(); err != nil {
+		return err
+	}
 	if err := t.sendActiveSpeakers(e.At); err != nil {
 		return err
 	}

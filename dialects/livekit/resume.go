@@ -113,6 +113,7 @@ func (t *membership) yield() error {
 // resume sends the client the room's current state and restarts ICE (PROTOCOL.md 14).
 func (t *membership) resume(ctx context.Context) error {
 	before, at := t.members, t.session.At
+	t.hold = nil // livekit-client emits its buffered events after a resume
 	t.loadSnapshot(at)
 	t.down.dropEnded()
 	err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Reconnect{Reconnect: &livekit.ReconnectResponse{
@@ -132,7 +133,6 @@ func (t *membership) resume(ctx context.Context) error {
 	}
 	t.up.watching = false
 	t.up.watchDemand()
-	t.watchQuality(bridge.Usage{}, 0)
 	for _, x := range t.up.tracks {
 		if err := t.up.confirm(x); err != nil {
 			return err
@@ -171,6 +171,9 @@ func (t *membership) resendParticipants(before map[bridge.ParticipantID]*member,
 		}
 	}
 	if err := t.sendUpdate(all...); err != nil {
+		return err
+	}
+	if err := t.sendAllQualities(); err != nil {
 		return err
 	}
 	return t.sendActiveSpeakers(at)

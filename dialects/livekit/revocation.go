@@ -52,11 +52,20 @@ func (p accessToken) signRefreshed(grants *auth.ClaimGrants) (string, error) {
 	claims := struct {
 		jwt.RegisteredClaims
 		*auth.ClaimGrants
+		Refreshed bool `json:"refreshed"`
 	}{jwt.RegisteredClaims{
 		Issuer: p.key.Key, Subject: p.Identity,
 		IssuedAt: jwt.NewNumericDate(p.issued), NotBefore: jwt.NewNumericDate(now), ExpiresAt: jwt.NewNumericDate(expires),
-	}, grants}
+	}, grants, true}
 	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(p.key.Secret))
+}
+
+// isRefreshed reports whether a verified token is from signRefreshed.
+func isRefreshed(token string) bool {
+	claims := jwt.MapClaims{}
+	_, _, err := jwt.NewParser().ParseUnverified(token, claims)
+	refreshed, _ := claims["refreshed"].(bool)
+	return err == nil && refreshed
 }
 
 // watchLogin disconnects the client permanently when its token is revoked.

@@ -19,8 +19,9 @@ import (
 // accessToken is a verified LiveKit access token.
 type accessToken struct {
 	*auth.ClaimGrants
-	key     Key
-	expires time.Time
+	key       Key
+	expires   time.Time
+	refreshed bool // this server has signed it for a reconnect
 
 	issued       time.Time // issue time of the application's token; a refresh keeps it
 	refreshUntil time.Time // see Config.LoginLife
@@ -69,7 +70,7 @@ func (d *server) verifyToken(token string) (p accessToken, err error) {
 	if err != nil {
 		return p, err
 	}
-	p = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered)}
+	p = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered), refreshed: isRefreshed(token)}
 	if registered.ExpiresAt != nil {
 		p.expires = registered.ExpiresAt.Time
 	}

@@ -100,7 +100,7 @@ func (t *membership) onOffer(ctx context.Context, q *livekit.SessionDescription)
 		return err
 	}
 	if t.s.single {
-		return t.down.onAnswerSent(bridge.SDP(q.GetSdp()), answer)
+		return t.down.onAnswerSent(ctx, bridge.SDP(q.GetSdp()), answer)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (u *uplink) connect(ctx context.Context) error {
 	if u.peer != nil {
 		return nil
 	}
-	peer, err := u.t.session.Connect(ctx, bridge.PeerOptions{Simulcast: true, Timeout: connectTime, Waits: true})
+	peer, err := u.t.session.Connect(ctx, bridge.PeerOptions{Simulcast: true, Timeout: connectTime, Waits: true, MaxTracks: u.t.s.d.cfg.MaxTracks})
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,11 +12,10 @@ import (
 	"dragoman/bridge"
 )
 
-// Intervals of dynacast and connection quality (PROTOCOL.md 17).
+// Intervals of dynacast (PROTOCOL.md 17).
 const (
-	demandTime  = 250 * time.Millisecond // between checks of the subscribers to a client's tracks
-	lingerTime  = 5 * time.Second        // how long a layer stays enabled after it was last requested
-	qualityTime = 5 * time.Second
+	demandTime = 250 * time.Millisecond // between checks of the subscribers to a client's tracks
+	lingerTime = 5 * time.Second        // how long a layer stays enabled after it was last requested
 )
 
 func usageOf(p bridge.Peer) bridge.Usage {
@@ -114,53 +114,43 @@ func (x *track) qualityUpdate(n int) *livekit.SubscribedQualityUpdate {
 	return &livekit.SubscribedQualityUpdate{TrackSid: x.info.Sid, SubscribedQualities: all, SubscribedCodecs: codecs}
 }
 
-// watchQuality periodically scores the packet loss on the client's connections, and reports changes to the room.
-// before holds the counters of the previous check.
-func (t *membership) watchQuality(before bridge.Usage, score int) {
-	t.s.c.After(qualityTime, func(ctx context.Context) error {
-		now := usageOf(t.up.peer)
-		if !t.s.single {
-			down := usageOf(t.down.peer)
-			now.Packets, now.Lost = now.Packets+down.Packets, now.Lost+down.Lost
-		}
-		if now.Packets > before.Packets && now.Lost >= before.Lost {
-			next := scoreOf(float64(now.Lost-before.Lost) / float64(now.Packets-before.Packets))
-			if next != score && t.session.Do(ctx, bridge.ReportQuality{Score: next}) == nil {
-				score = next
-			}
-		}
-		t.watchQuality(now, score)
-		return nil
-	})
-}
-
-// scoreOf maps a packet loss ratio to a quality score from 1 to 5.
-func scoreOf(loss float64) int {
-	switch {
-	case loss < 0.03:
-		return 5
-	case loss < 0.1:
-		return 3
-	}
-	return 1
-}
-
-// onQuality sends a participant's connection quality. It never sends LOST, which makes browsers reconnect in full
-// (PROTOCOL.md 12).
+// onQuality sends a participant's connection quality.
 func (t *membership) onQuality(_ context.Context, e bridge.Quality) error {
 	m := t.members[e.ID]
-	if m == nil || m.unannounced() {
+	if m == nil {
 		return nil
 	}
-	i := &livekit.ConnectionQualityInfo{ParticipantSid: m.view().sid, Quality: livekit.ConnectionQuality_POOR, Score: float32(e.Score)}
-	switch {
-	case e.Score >= 5:
-		i.Quality = livekit.ConnectionQuality_EXCELLENT
-	case e.Score >= 3:
-		i.Quality = livekit.ConnectionQuality_GOOD
+	m.quality = uint8(max(1, e.Score))
+	return t.sendQualities(m)
+}
+
+// sendAllQualities sends the connection quality of all members, for a client that has missed the changes.
+func (t *membership) sendAllQualities() error {
+	return t.sendQualities(slices.Collect(maps.Values(t.members))...)
+}
+
+// sendQualities sends the connection quality of those members for which it is known. It never sends LOST, which
+// makes browsers reconnect in full (PROTOCOL.md 12).
+func (t *membership) sendQualities(members ...*member) error {
+	var all []*livekit.ConnectionQualityInfo
+	for _, m := range members {
+		if m.quality == 0 || m.unannounced() {
+			continue
+		}
+		i := &livekit.ConnectionQualityInfo{ParticipantSid: m.view().sid, Quality: livekit.ConnectionQuality_POOR, Score: float32(m.quality)}
+		switch {
+		case m.quality >= 5:
+			i.Quality = livekit.ConnectionQuality_EXCELLENT
+		case m.quality >= 3:
+			i.Quality = livekit.ConnectionQuality_GOOD
+		}
+		all = append(all, i)
+	}
+	if len(all) == 0 {
+		return nil
 	}
 	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_ConnectionQuality{
-		ConnectionQuality: &livekit.ConnectionQualityUpdate{Updates: []*livekit.ConnectionQualityInfo{i}},
+		ConnectionQuality: &livekit.ConnectionQualityUpdate{Updates: all},
 	}})
 }
 

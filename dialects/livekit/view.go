@@ -55,6 +55,7 @@ type member struct {
 	handle      unique.Handle[participantView]
 	pubs        []bridge.Publication // oldest first
 	version     uint32               // version of the last update sent
+	quality     uint8                // bridge.Participant.Quality
 	talks       bool                 // last speaking state sent
 	talked      bool                 // a speaking state has been sent
 	cancelDelay func()               // cancels the delayed announcement of a nameless member; nil once announced
@@ -119,12 +120,12 @@ func (t *membership) isVisible(p bridge.Participant) bool {
 func (t *membership) loadSnapshot(at bridge.Snapshot) {
 	versions := t.members
 	t.room, t.self, t.members = at.Room, at.Self, map[bridge.ParticipantID]*member{}
-	t.me = &member{pubs: t.session.Published()}
+	t.me = &member{pubs: t.session.Published(), quality: uint8(at.Self.Quality)}
 	t.me.update(at.Self)
 	t.members[at.Self.ID] = t.me
 	for _, p := range at.Participants {
 		if t.isVisible(p) {
-			m := &member{}
+			m := &member{quality: uint8(p.Quality)}
 			m.update(p)
 			t.members[p.ID] = m
 		}

@@ -39,7 +39,7 @@ func formOf(d *description) form {
 // its data channel syntax, and only the m-lines that it wrote. Unparsable text is returned unchanged. The result
 // is never percent-escaped; clients that escape accept both forms.
 func (l Normalized) ToClientForm(answer string) string {
-	d, err := parse(answer)
+	d, err := unlimited.parse(answer)
 	if err != nil {
 		return answer
 	}

@@ -116,7 +116,7 @@ func (s Summary) Of(kind string) []Media {
 // Describe parses any SDP, legacy or current, local or remote. It returns bridge.BadRequest if the text is not
 // SDP.
 func Describe(text string) (Summary, error) {
-	d, err := parse(unwrap(text))
+	d, err := LimitsFor(0).parse(unwrap(text))
 	if err != nil {
 		return Summary{}, err
 	}
@@ -229,6 +229,9 @@ func payload(value string) (pt uint8, rest string, ok bool) {
 	return uint8(n), strings.TrimSpace(rest), err == nil
 }
 
+// maxFeedback bounds the feedback types that wildcard lines add to each codec.
+const maxFeedback = 16
+
 func (s *section) codecs() []Codec {
 	var all []Codec
 	at := map[uint8]int{}
@@ -247,7 +250,7 @@ func (s *section) codecs() []Codec {
 	for _, a := range s.attrs {
 		if a.key == "rtcp-fb" && strings.HasPrefix(a.value, "* ") {
 			for i := range all {
-				all[i].Feedback = append(all[i].Feedback, a.value[2:])
+				all[i].Feedback = append(all[i].Feedback[:min(len(all[i].Feedback), maxFeedback-1)], a.value[2:])
 			}
 			continue
 		}

@@ -4,7 +4,7 @@
 // of offers and answers is decided elsewhere.
 //
 // The package keeps no state, starts no goroutine and reads no clock. Client SDP is untrusted input: it is limited
-// by MaxSize, MaxLines and MaxLine, and unusable input returns bridge.BadRequest with a message fit for users.
+// by Limits and MaxLine, and unusable input returns bridge.BadRequest with a message fit for users.
 // Normalize is idempotent.
 //
 // The steps table lists the fixes that Normalize applies, and the clients that need them.

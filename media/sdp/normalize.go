@@ -25,23 +25,32 @@ type Normalized struct {
 
 // Normalize converts a client's offer to modern form, or returns bridge.BadRequest. It accepts an offer whose
 // m-lines are all rejected.
-func Normalize(raw string) (Normalized, error) { return normalize(raw, nil) }
+func Normalize(raw string) (Normalized, error) { return LimitsFor(0).Normalize(raw) }
+
+// Normalize is the function Normalize with these limits.
+func (lim Limits) Normalize(raw string) (Normalized, error) { return lim.normalize(raw, nil) }
 
 // NormalizeAnswer converts a client's answer to modern form. Mids and m-lines that legacy clients omit are taken
 // from offer, the local offer as it was sent. All m-lines may be rejected; see Media.Rejected. It returns
 // bridge.Internal if offer cannot be parsed.
 func NormalizeAnswer(raw, offer string) (Normalized, error) {
-	ours, err := parse(offer)
+	return LimitsFor(0).NormalizeAnswer(raw, offer)
+}
+
+// NormalizeAnswer is the function NormalizeAnswer with these limits.
+func (lim Limits) NormalizeAnswer(raw, offer string) (Normalized, error) {
+	ours, err := unlimited.parse(offer)
 	if err != nil {
 		return Normalized{}, &bridge.Error{Code: bridge.Internal, Err: fmt.Errorf("parse the local offer: %w", err)}
 	}
-	return normalize(raw, ours)
+	return lim.normalize(raw, ours)
 }
 
 // normalizer holds the state of one normalization.
 type normalizer struct {
 	*description
 	offer   *description // the offer being answered; nil when normalizing an offer
+	limits  Limits
 	form    form
 	dropped []string
 }
@@ -66,18 +75,21 @@ var steps = []struct {
 	{session: (*normalizer).fixTransport}, // move the transport attributes to the first bundled m-line
 }
 
-func normalize(raw string, offer *description) (Normalized, error) {
-	if len(raw) > MaxSize {
-		return Normalized{}, bridge.Errorf(bridge.BadRequest, "the session description is larger than %d KiB", MaxSize>>10)
+func (lim Limits) normalize(raw string, offer *description) (Normalized, error) {
+	if err := lim.checkSize(raw); err != nil {
+		return Normalized{}, err
 	}
-	d, err := parse(unwrap(raw))
+	d, err := lim.parse(unwrap(raw))
+	if err == nil {
+		err = checkLevels(d, len(raw))
+	}
 	if err != nil {
 		return Normalized{}, err
 	}
 	if len(d.media) == 0 {
 		return Normalized{}, bridge.Errorf(bridge.BadRequest, "the session description has no media")
 	}
-	l := &normalizer{description: d, offer: offer, form: formOf(d)}
+	l := &normalizer{description: d, offer: offer, limits: lim, form: formOf(d)}
 	for _, step := range steps {
 		if step.session != nil {
 			if err := step.session(l); err != nil {
@@ -90,8 +102,8 @@ func normalize(raw string, offer *description) (Normalized, error) {
 		}
 	}
 	text := l.String()
-	if len(text) > MaxSize {
-		return Normalized{}, bridge.Errorf(bridge.BadRequest, "the session description is larger than %d KiB", MaxSize>>10)
+	if err := lim.checkSize(text); err != nil {
+		return Normalized{}, err
 	}
 	return Normalized{Text: text, Dropped: l.dropped, Summary: l.summary(), form: l.form}, nil
 }

@@ -49,7 +49,7 @@ func (l *normalizer) splitTracks(s *section) {
 
 // newExtraLine creates an m-line for another track of s. It returns nil at the limit, or if s does not send.
 func (l *normalizer) newExtraLine(s *section) *section {
-	if l.offer != nil || len(l.media) == MaxMedia || len(l.form.extra) == maxExtra || s.rejected() || !s.direction(body{}).Sends() {
+	if l.offer != nil || len(l.media) == l.limits.media || len(l.form.extra) == maxExtra || s.rejected() || !s.direction(body{}).Sends() {
 		return nil
 	}
 	mid := ""

@@ -10,7 +10,7 @@ import (
 	"dragoman/bridge"
 )
 
-// Limits of an SDP, before and after Normalize.
+// Default limits of an SDP, before and after Normalize.
 const (
 	MaxSize  = 256 << 10 // bytes of the text
 	MaxLines = 8192
@@ -54,13 +54,13 @@ type description struct {
 // parse reads a description. It takes any line end, blanks around lines, and
 // lines in any order within their level. Lines without a use for WebRTC (i, u, e,
 // p, r, z, k) are left out.
-func parse(text string) (*description, error) {
-	if len(text) > MaxSize {
-		return nil, bridge.Errorf(bridge.BadRequest, "the session description is larger than %d KiB", MaxSize>>10)
+func (lim Limits) parse(text string) (*description, error) {
+	if err := lim.checkSize(text); err != nil {
+		return nil, err
 	}
 	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
-	if len(lines) > MaxLines {
-		return nil, bridge.Errorf(bridge.BadRequest, "the session description has more than %d lines", MaxLines)
+	if len(lines) > lim.lines {
+		return nil, bridge.Errorf(bridge.BadRequest, "the session description has more than %d lines", lim.lines)
 	}
 	d := &description{}
 	for i, line := range lines {
@@ -70,6 +70,9 @@ func parse(text string) (*description, error) {
 		}
 		if err := d.read(line, i+1); err != nil {
 			return nil, err
+		}
+		if len(d.media) > lim.media {
+			return nil, bridge.Errorf(bridge.BadRequest, "the session description has more than %d m-lines", lim.media)
 		}
 	}
 	if d.origin == "" && len(d.media) == 0 {
@@ -114,9 +117,6 @@ func (d *description) read(line string, n int) error {
 
 func (d *description) addMedia(value string, n int) error {
 	f := strings.Fields(value)
-	if len(d.media) == MaxMedia {
-		return bridge.Errorf(bridge.BadRequest, "the session description has more than %d m-lines", MaxMedia)
-	}
 	if len(f) < 3 {
 		return bridge.Errorf(bridge.BadRequest, "line %d of the session description is not a media line", n)
 	}

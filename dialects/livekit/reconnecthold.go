@@ -1,0 +1,95 @@
+package livekit
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+)
+
+// holdTime is livekit-client's fixed wait of 2 s after a full reconnect, with a margin. It counts from the first
+// connected transport, which is later than the start of that wait.
+const holdTime = 2250 * time.Millisecond
+
+// reconnectHold postpones new participants and tracks for a livekit-client that has reconnected in full. That
+// client emits its buffered events as soon as it has published again, but keeps buffering until its wait ends.
+// Events in between, such as trackSubscribed, never reach the application (PROTOCOL.md 14).
+type reconnectHold struct {
+	tracks    map[string]bool                     // sids of the tracks that may be sent meanwhile
+	updates   map[string]*livekit.ParticipantInfo // the latest postponed update, by identity
+	scheduled bool                                // the release is scheduled
+}
+
+// holdAfterReconnect starts the hold if the client needs it. The tracks of the join response are not held.
+func (t *membership) holdAfterReconnect(at bridge.Snapshot) {
+	if !t.s.javaScript || !t.s.refreshed {
+		return
+	}
+	t.hold = &reconnectHold{tracks: map[string]bool{}, updates: map[string]*livekit.ParticipantInfo{}}
+	for _, pub := range at.Publications {
+		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
+			t.hold.tracks[trackSID(pub.ID, track)] = pub.State(track) != bridge.Absent
+		}
+	}
+}
+
+// allows reports whether a track may be sent now.
+func (h *reconnectHold) allows(sid string) bool { return h == nil || h.tracks[sid] }
+
+// exclude postpones the next subscription to a track.
+func (h *reconnectHold) exclude(sid string) {
+	if h != nil {
+		delete(h.tracks, sid)
+	}
+}
+
+// filter stores the updates that must wait and returns the others: the client's own, and leaves.
+func (h *reconnectHold) filter(all []*livekit.ParticipantInfo, self string) []*livekit.ParticipantInfo {
+	if h == nil {
+		return all
+	}
+	return slices.DeleteFunc(all, func(i *livekit.ParticipantInfo) bool {
+		if i.GetIdentity() == self || i.GetState() == livekit.ParticipantInfo_DISCONNECTED {
+			delete(h.updates, i.GetIdentity())
+			return false
+		}
+		h.updates[i.GetIdentity()] = i
+		return true
+	})
+}
+
+// holdUnnegotiated postpones the tracks that still lack an m-line after the client has published again, because
+// their answer would be too late.
+func (d *downlink) holdUnnegotiated(ctx context.Context, offer bridge.SDP) error {
+	if d.t.hold == nil || !slices.ContainsFunc(mediaSections(offer), func(l mediaSection) bool { return l.sends }) {
+		return nil
+	}
+	clear(d.t.hold.tracks)
+	for _, sid := range d.negotiated {
+		d.t.hold.tracks[sid] = true
+	}
+	return d.reconcileAll(ctx)
+}
+
+// scheduleRelease ends the hold after holdTime.
+func (t *membership) scheduleRelease() {
+	h := t.hold
+	if h == nil || h.scheduled {
+		return
+	}
+	h.scheduled = true
+	t.s.c.After(holdTime, func(ctx context.Context) error {
+		t.hold = nil
+		if err := t.sendUpdate(slices.Collect(maps.Values(h.updates))...); err != nil {
+			return err
+		}
+		if err := t.sendAllQualities(); err != nil {
+			return err
+		}
+		return t.down.reconcileAll(ctx)
+	})
+}
