@@ -64,7 +64,7 @@ func (l *line) sendsRemote() bool {
 
 // add adds the demand of one line. It reports whether any track is wanted.
 func (w *Demand) add(l *line) bool {
-	wish, sub := l.send.wish, &l.out.sub
+	wish := l.send.wish
 	if l.kind == audio {
 		w.Sound = w.Sound || !wish.Silent
 		return w.Sound || w.Video
@@ -73,8 +73,8 @@ func (w *Demand) add(l *line) bool {
 		return w.Sound || w.Video
 	}
 	w.Video = true
-	if at := sub.Target(); at >= 0 && !slices.Contains(w.Layers, sub.Layers[at].RID) {
-		w.Layers = append(w.Layers, sub.Layers[at].RID)
+	if rid, ok := l.out.target(); ok && !slices.Contains(w.Layers, rid) {
+		w.Layers = append(w.Layers, rid)
 	}
 	return true
 }

@@ -29,6 +29,7 @@ type sender struct {
 	missed  bool           // a codec mismatch has been reported
 	starved bool           // a pause for lack of bandwidth has been reported
 	sub     layer.Subscription
+	spatial spatial
 
 	encrypted bool // the track is end-to-end encrypted: clients would decrypt it before they unpack RED
 }
@@ -153,16 +154,16 @@ func allHaveRTX(f, repairs forward.Formats) bool {
 
 // applyAllocation applies the layer that the allocator chose.
 func (o *sender) applyAllocation(now int64) {
-	rid, paused := "", o.pausedBy(o.sub.Wish) || o.kind == video && o.sub.Starved()
-	if at := o.sub.Target(); at >= 0 {
-		rid = o.sub.Layers[at].RID
+	rid, _ := o.target()
+	paused := o.pausedBy(o.sub.Wish) || o.kind == video && o.sub.Starved()
+	if o.kind == video {
+		o.down.SetLimit(o.limit(), now) // first, so that a start from the cache has the limit
 	}
 	if o.down.SetTarget(rid, paused) {
 		o.track.Update(now)
 		o.flow.demand.signal()
 	}
 	if o.kind == video {
-		o.down.SetBaseOnly(o.sub.BaseOnly(), now)
 		o.track.Still(o.down, o.sub.StillRate(), now)
 	}
 }

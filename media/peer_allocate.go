@@ -71,18 +71,21 @@ func (p *peer) allocate(now int64) {
 
 // updateLayers copies the track's layers to the subscription. choices is a scratch buffer.
 func (o *sender) updateLayers(choices []forward.Choice, now int64) []forward.Choice {
-	if o.sub.Starved() || o.sub.BaseOnly() {
+	if o.sub.Starved() || o.sub.TemporalLayers() > 0 {
 		source := o.track.Source()
 		o.sub.Fixed = source == nil || source.Budget() == 0
 	}
 	o.sub.Layers = o.sub.Layers[:0]
 	choices = o.track.Choices(choices[:0], now)
 	for _, c := range choices {
-		o.sub.Layers = append(o.sub.Layers, layer.Layer{RID: c.RID, Bitrate: c.Bitrate, Base: c.Base, Last: time.Duration(c.Last)})
+		o.sub.Layers = append(o.sub.Layers, layer.Layer{
+			RID: c.RID, Bitrate: c.Bitrate, Base: c.Base, Middle: c.Middle, Last: time.Duration(c.Last),
+		})
 	}
 	if o.track.Withheld() && len(o.sub.Layers) > 0 {
 		o.sub.Layers[0].Bitrate = 0 // the bandwidth is free for video
 	}
+	o.applySpatial(choices)
 	return choices
 }
 

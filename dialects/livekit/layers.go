@@ -4,22 +4,27 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
 )
 
-// layers returns a video track's simulcast layers, lowest first, with their announced sizes. It returns nil
-// without simulcast.
+// layers returns a video track's simulcast or spatial layers, lowest first, with their announced sizes. It returns
+// nil if there is only one.
 func (x *track) layers() (all []bridge.Layer) {
-	if len(x.rids) < 2 {
+	sizes := slices.SortedFunc(slices.Values(x.info.Layers), func(a, b *livekit.VideoLayer) int { return cmp.Compare(a.Width, b.Width) }) //nolint:staticcheck // clients announce layers in this field
+	rids := x.rids
+	if mime := strings.ToLower(x.info.GetMimeType()); len(rids) == 0 && (mime == "video/vp9" || mime == "video/av1") {
+		rids = ridsByQuality[:min(len(sizes), len(ridsByQuality))] // SVC: the engine gives spatial layers these names
+	}
+	if len(rids) < 2 {
 		return nil
 	}
-	sizes := slices.SortedFunc(slices.Values(x.info.Layers), func(a, b *livekit.VideoLayer) int { return cmp.Compare(a.Width, b.Width) }) //nolint:staticcheck // clients announce layers in this field
-	for i, rid := range x.rids {
+	for i, rid := range rids {
 		l := bridge.Layer{RID: rid}
-		if len(sizes) == len(x.rids) {
+		if len(sizes) == len(rids) {
 			l.Width, l.Height = int(sizes[i].Width), int(sizes[i].Height)
 		}
 		all = append(all, l)

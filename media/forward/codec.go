@@ -17,8 +17,9 @@ const (
 // picture is the frame information parsed from a payload.
 type picture struct {
 	begins        bool   // first packet of a key frame
+	layered       bool   // AV1: the sequence header announces spatial layers
 	width, height uint16 // of a key frame; 0: not known
-	vp8           descriptor
+	desc          descriptor
 }
 
 // inspect parses the fields of a payload that forwarding needs.
@@ -27,87 +28,44 @@ func (c Codec) inspect(b []byte) (p picture) {
 	case Sound:
 		p.begins = true
 	case VP8:
-		p.vp8 = parseDescriptor(b)
-		if p.vp8.begins && len(b) >= int(p.vp8.size)+10 {
+		p.desc = parseDescriptor(b)
+		if p.desc.begins && len(b) >= int(p.desc.size)+10 {
 			// RFC 6386, 9.1: a clear lowest bit is a key frame; size after the start code.
-			if b = b[p.vp8.size:]; b[0]&1 == 0 && b[3] == 0x9d && b[4] == 0x01 && b[5] == 0x2a {
+			if b = b[p.desc.size:]; b[0]&1 == 0 && b[3] == 0x9d && b[4] == 0x01 && b[5] == 0x2a {
 				p.begins = true
 				p.width = binary.LittleEndian.Uint16(b[6:]) & 0x3fff
 				p.height = binary.LittleEndian.Uint16(b[8:]) & 0x3fff
 			}
 		}
 	case VP9:
-		p.begins = beginsVP9(b)
+		return inspectVP9(b)
 	case H264:
-		p.begins = beginsH264(b)
+		return inspectH264(b)
 	case AV1:
-		// AV1 RTP specification 4.4: N is set on the first packet of a coded video
-		// sequence, which begins with a key frame.
-		p.begins = len(b) > 1 && b[0]&0x08 != 0
+		return inspectAV1(b)
 	}
 	return p
 }
 
-// beginsVP9 reads a payload descriptor (RFC 9628, 4.2): the beginning of a frame
-// that is not predicted from others, in the lowest spatial layer.
-func beginsVP9(b []byte) bool {
-	if len(b) < 2 {
-		return false
-	}
-	const pictureID, predicted, layers, begin = 0x80, 0x40, 0x20, 0x08
-	if b[0]&predicted != 0 || b[0]&begin == 0 {
-		return false
-	}
-	at := 1
-	if b[0]&pictureID != 0 {
-		at += 1 + int(b[1]>>7)
-	}
-	if b[0]&layers == 0 {
-		return true
-	}
-	return at < len(b) && b[at]>>1&0x07 == 0
-}
-
-// beginsH264 finds a sequence parameter set or an IDR slice at the beginning of
-// a payload (RFC 6184, 5.2 to 5.8).
-func beginsH264(b []byte) bool {
-	const idr, sps, stapA, fuA = 5, 7, 24, 28
-	if len(b) < 2 {
-		return false
-	}
-	switch b[0] & 0x1f {
-	case sps, idr:
-		return true
-	case fuA:
-		inner, start := b[1]&0x1f, b[1]&0x80 != 0
-		return start && (inner == idr || inner == sps)
-	case stapA:
-		for b = b[1:]; len(b) > 2; {
-			n := int(binary.BigEndian.Uint16(b))
-			if inner := b[2] & 0x1f; inner == sps || inner == idr {
-				return true
-			}
-			if len(b) < 2+n {
-				return false
-			}
-			b = b[2+n:]
-		}
-	}
-	return false
-}
-
-// descriptor is a VP8 payload descriptor (RFC 7741, 4.2).
+// descriptor is a payload descriptor of VP8 (RFC 7741, 4.2) or VP9 (RFC 9628, 4.2), or the layer of an AV1 payload.
 type descriptor struct {
-	size         uint8 // bytes; 0: not a VP8 payload
-	begins       bool  // first packet of a frame
+	size         uint8 // bytes that are rewritten; 0: none
+	begins       bool  // first packet of a picture: of its lowest spatial layer
 	pid          uint16
 	tl0, key     uint8
 	pidAt, tl0At uint8 // offsets in the payload; 0: absent
 	keyAt        uint8
 	wide         bool // pid has 15 bits in the packet, not 7
-	upper        bool // of a temporal layer above the base
+
+	temporal, spatial uint8 // layer IDs
+	unknown           bool  // the layer IDs are not known
+	ends              bool  // last packet of a spatial layer's frame
+	joins             bool  // AV1: first packet of a spatial layer that follows another
+	sync              bool  // the frame refers only to the temporal base layer
+	nested            bool  // later frames refer to no earlier frame of a higher temporal layer than this one
 }
 
+// parseDescriptor parses a VP8 payload descriptor.
 func parseDescriptor(b []byte) (d descriptor) {
 	const extended, start, partition = 0x80, 0x10, 0x07
 	if len(b) == 0 {
@@ -130,7 +88,9 @@ func parseDescriptor(b []byte) (d descriptor) {
 			at++
 		}
 		if flags&(hasTID|hasKey) != 0 && at < len(b) {
-			d.upper = flags&hasTID != 0 && b[at]>>6 > 0
+			if flags&hasTID != 0 {
+				d.temporal, d.sync = b[at]>>6, b[at]&0x20 != 0
+			}
 			if flags&hasKey != 0 {
 				d.keyAt, d.key = uint8(at), b[at]&0x1f
 			}

@@ -36,7 +36,7 @@ type Down struct {
 	begun       bool
 	open        bool   // a frame has begun and not ended
 	cut         bool   // the rest of a frame is dropped
-	baseOnly    bool   // upper temporal layers are to be left out
+	limit       Limit  // see SetLimit
 	tail        uint16 // sequence numbers at the end of the segment whose packets never arrived
 	cutTS       uint32
 	lastTS      uint32
@@ -89,7 +89,7 @@ type segment struct {
 	delta    int64  // outgoing minus incoming
 	ts       uint32
 	pt       uint8
-	baseOnly bool // upper temporal layers are left out
+	limit    Limit
 	shift    shift
 }
 

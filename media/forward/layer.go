@@ -60,15 +60,18 @@ type Layer struct {
 	key      keyFrame
 	pid      uint16 // picture ID of the newest packet
 	numbered bool   // pid is valid
+	layered  bool   // see picture
 	missing  missing
 	line     timeline
 	counts   reception
 
 	measured struct {
-		at, times    int64
-		bytes, upper uint64
+		at, times int64
+		bytes     uint64
+		upper     partBytes
 	}
-	upperRate atomic.Int64 // the part of rate in temporal layers above the base
+	parts      partRates
+	switchable atomic.Bool // the stream marks the frames at which temporal layers can be added
 }
 
 // keyFrame locates the start of the last key frame.
@@ -119,7 +122,7 @@ func (l *Layer) Push(h *Header, a Arrival) bool {
 		l.pushAudio(p, a)
 		return true
 	}
-	if p.picture.begins && p.picture.width > 0 {
+	if p.picture.width > 0 {
 		l.size.Store(uint64(p.picture.width)<<32 | uint64(p.picture.height))
 	}
 	if !l.hold(p, a.Burst, a.Out) {
@@ -160,17 +163,35 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	p.ts, p.marker, p.pad = h.TS, h.Marker, h.Padding
 	p.level, p.heard = a.Level, a.HasLevel
 	p.n = uint16(copy(p.buf[:], h.Payload))
-	p.picture = picture{}
-	if p.n > 0 {
-		p.picture = l.Codec.inspect(p.payload())
-		l.widen(&p.picture.vp8, newest)
-	}
-	if p.picture.begins && l.Codec != Sound && (!l.key.known || p.ts != l.key.ts) {
-		l.key = keyFrame{known: true, seq: seq, ts: p.ts, at: a.At}
-		l.wanted.Store(false)
-	}
+	l.inspect(p, newest)
 	l.counts.add(p, h)
 	return p, fresh
+}
+
+// inspect parses the payload of a stored packet, and records the start of a key frame. The lock is held.
+func (l *Layer) inspect(p *packet, newest bool) {
+	if p.picture = (picture{}); p.n == 0 {
+		return
+	}
+	if p.picture = l.Codec.inspect(p.payload()); l.Codec == Sound {
+		return
+	}
+	v := &p.picture.desc
+	if l.widen(v, newest); l.Codec == AV1 {
+		l.inheritLayer(p)
+	}
+	if (v.sync && v.temporal > 0 || v.nested && !p.picture.begins) && !l.switchable.Load() {
+		l.switchable.Store(true)
+	}
+	switch {
+	case !p.picture.begins:
+	case !l.key.known || p.ts != l.key.ts:
+		l.key = keyFrame{known: true, seq: p.seq, ts: p.ts, at: p.at}
+		l.wanted.Store(false)
+	case l.Codec == H264: // the parameter sets and each slice look like a start; only the first one is
+		p.picture.begins = p.seq < l.key.seq
+		l.key.seq = min(l.key.seq, p.seq)
+	}
 }
 
 // widen extends a picture ID to 15 bits.
@@ -324,12 +345,12 @@ func (l *Layer) measure(now int64) {
 			m.times = 0 // restart with a short averaging window
 		}
 		parts := int64(2)
-		if m.times++; l.RID != "" {
+		if m.times++; l.RID != "" || l.spatialLayers() > 1 {
 			parts = min(max(m.times/3, 2), steady)
 		}
 		average(&l.rate, l.counts.bytes-m.bytes, passed, parts)
 		l.rate.CompareAndSwap(0, 1) // 0 means unknown, and a static screen is known to cost nothing
-		average(&l.upperRate, l.counts.upper-m.upper, passed, parts)
+		l.parts.measure(&l.counts.upper, &m.upper, l.counts.bytes != m.bytes, passed, parts)
 	}
 	m.at, m.bytes, m.upper = now, l.counts.bytes, l.counts.upper
 }

@@ -5,8 +5,7 @@ type reception struct {
 	first    uint64
 	packets  uint64
 	bytes    uint64
-	upper    uint64 // the part of bytes in temporal layers above the base
-	jitter   int64  // ticks, times 16
+	jitter   int64 // ticks, times 16
 	transit  int64
 	received uint64 // since first
 
@@ -18,6 +17,8 @@ type reception struct {
 	duplicates, stale, oversized uint64
 	nacked, repaired, lost       uint64
 	keyRequests                  uint64
+
+	upper partBytes
 }
 
 func (r *reception) begin(seq uint64) {
@@ -28,9 +29,7 @@ func (r *reception) add(p *packet, h *Header) {
 	r.packets++
 	r.received++
 	r.bytes += uint64(len(h.Payload))
-	if p.picture.vp8.upper {
-		r.upper += uint64(len(h.Payload))
-	}
+	r.upper.add(&p.picture.desc, len(h.Payload))
 }
 
 // updateJitter updates the interarrival jitter.

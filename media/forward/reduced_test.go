@@ -43,14 +43,14 @@ func (w *watching) sent() (all []string) {
 func TestBaseOnly(t *testing.T) {
 	w := newWatching(t)
 	w.push(1, false, vp8Frame{begins: true, pid: 1, tid: 1, body: "begun"})
-	w.down.SetBaseOnly(true, w.now)
+	w.down.SetLimit(Limit{Temporal: 1}, w.now)
 	w.push(2, true, vp8Frame{pid: 1, tid: 1, body: "ended"})
 	w.push(3, false, vp8Frame{begins: true, pid: 2, tid: 2, body: "upper"})
 	w.push(5, true, vp8Frame{begins: true, pid: 3, tl0: 1, body: "base"})
 	w.push(4, true, vp8Frame{pid: 2, tid: 2, body: "late"})
 	w.now += 1000 * ms
 	asked := w.up.keys[""]
-	w.down.SetBaseOnly(false, w.now)
+	w.down.SetLimit(Limit{}, w.now)
 	w.push(6, true, vp8Frame{begins: true, pid: 4, tl0: 1, tid: 1, body: "refers to what is missing"})
 	w.push(7, true, vp8Frame{begins: true, key: true, pid: 5, tl0: 2, body: "again"})
 	w.push(8, true, vp8Frame{begins: true, pid: 6, tl0: 2, tid: 2, body: "upper"})

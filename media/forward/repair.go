@@ -73,7 +73,7 @@ func (d *Down) resend(s *segment, in uint64, now int64) bool {
 	var p packet
 	room := s.layer.ring.borrow()
 	defer s.layer.ring.pool.Put(room)
-	if !s.layer.fetch(in, &p, room) {
+	if !s.layer.fetch(in, &p, room) || s.undecided(&p) {
 		return false
 	}
 	before := d.counts.Bytes

@@ -107,10 +107,10 @@ func (d *Down) startSegment(l *Layer, p *packet) {
 	}
 	d.now = segment{
 		layer: l, from: p.seq, delta: int64(d.lastOut+1) - int64(p.seq),
-		ts: ts - p.ts, pt: d.formats[l.Format],
+		ts: ts - p.ts, pt: d.formats[l.Format], limit: d.limit,
 	}
 	if d.begun {
-		v := &p.picture.vp8
+		v := &p.picture.desc
 		next := d.last.pid + 1 + d.tail // each missing packet at the end may have been a frame
 		d.now.shift = shift{pid: next - v.pid, tl0: d.last.tl0 + 1 - v.tl0, key: d.last.key + 1 - v.key}
 	}
@@ -158,10 +158,14 @@ func (d *Down) forwardPacket(l *Layer, p *packet) {
 		return
 	}
 	if !late {
-		if (d.baseOnly || d.now.baseOnly) && d.dropUpperLayer(p) {
+		if (d.limit != Limit{} || d.now.limit != Limit{}) && d.dropUpperLayer(l, p) {
 			return
 		}
 		d.lastIn = p.seq
+	}
+	if s.undecided(p) {
+		d.lastOut = max(d.lastOut, uint64(int64(p.seq)+s.delta))
+		return
 	}
 	d.send(s, p, late)
 }
@@ -214,7 +218,7 @@ func (d *Down) send(s *segment, p *packet, late bool) {
 	out := d.compose(s, p, p.sent)
 	d.recordSent(s, p, out)
 	if !late {
-		d.lastAt, d.open, d.tail = p.at, !p.marker, 0
+		d.lastAt, d.open, d.tail = p.at, !o.Marker, 0
 		if d.credit < maxCredit {
 			d.credit++
 		}
@@ -239,12 +243,17 @@ func (d *Down) compose(s *segment, p *packet, time uint32) uint64 {
 	o.Marker, o.PT, o.Seq, o.TS = p.marker, s.pt, uint16(out), p.ts+s.ts
 	o.Level, o.HasLevel, o.Time, o.Padding = p.level, p.heard, time, 0
 	o.Head, o.Body = nil, p.payload()
-	v := &p.picture.vp8
+	v := &p.picture.desc
+	if v.ends && v.spatial+1 == s.limit.Spatial {
+		o.Marker = true // the picture ends here for this subscription
+	}
 	switch {
 	case p.n == 0:
 		o.Padding = max(p.pad, 1)
-	case s.baseOnly && v.upper: // a late packet of a dropped layer: fill its sequence number with padding
+	case s.limit.drops(v): // a late packet of a dropped layer: fill its sequence number with padding
 		o.Marker, o.Body, o.Padding = false, nil, 1
+	case (v.joins || v.ends && !o.Marker) && s.layer.Codec == AV1 && !d.exact:
+		d.joinLayers(v)
 	case v.size > 0 && (s.shift != (shift{}) || v.narrow()):
 		o.Head = v.rewrite(d.head[:], o.Body, s.shift)
 		o.Body = o.Body[v.size:]
@@ -252,14 +261,14 @@ func (d *Down) compose(s *segment, p *packet, time uint32) uint64 {
 	return out
 }
 
-// recordSent stores the highest sequence number, timestamp and VP8 counters sent.
+// recordSent stores the highest sequence number, timestamp and descriptor counters sent.
 func (d *Down) recordSent(s *segment, p *packet, out uint64) {
 	d.lastOut = max(d.lastOut, out)
 	newer := !d.begun || int32(d.out.TS-d.lastTS) > 0
 	if newer {
 		d.lastTS = d.out.TS
 	}
-	v := &p.picture.vp8
+	v := &p.picture.desc
 	if v.size > 0 && (newer || d.out.TS == d.lastTS) {
 		d.last = shift{pid: v.pid + s.shift.pid, tl0: v.tl0 + s.shift.tl0, key: v.key + s.shift.key}
 	}

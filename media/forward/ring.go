@@ -17,7 +17,6 @@ type packet struct {
 	heard   bool // level is known
 	picture picture
 	sent    uint32 // at, in abs-send-time format
-	_       [4]byte
 }
 
 func (p *packet) payload() []byte { return p.buf[:p.n] }

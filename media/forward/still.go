@@ -85,16 +85,17 @@ func (d *Down) sendStill(now int64) {
 	}
 }
 
-// copyKeyFrame returns a copy of the latest key frame, or nil if it is incomplete or arrived before after.
+// copyKeyFrame returns a copy of the latest key frame's lowest spatial layer, or nil if it is incomplete or arrived
+// before after.
 func (l *Layer) copyKeyFrame(after int64) []packet {
 	l.mu.Lock()
-	key, n := l.key, 0
+	key, n, layered := l.key, 0, l.spatialLayers() > 1
 	for i := range maxStill {
 		p := l.ring.get(key.seq + uint64(i))
 		if p == nil || !key.known || key.at < after {
 			break
 		}
-		if p.marker {
+		if p.marker || layered && p.picture.desc.ends {
 			n = i + 1
 			break
 		}
@@ -106,6 +107,9 @@ func (l *Layer) copyKeyFrame(after int64) []packet {
 		if !l.fetch(key.seq+uint64(i), &frame[i], new(slot)) {
 			return nil
 		}
+	}
+	if n > 0 {
+		frame[n-1].marker = true
 	}
 	return frame
 }

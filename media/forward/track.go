@@ -87,26 +87,33 @@ type Choice struct {
 	RID     string
 	Bitrate int   // bit/s; 0: not known
 	Base    int   // see Layer.BaseBitrate
+	Middle  int   // bitrate of the two lowest temporal layers; 0: there is no third
+	Spatial uint8 // number of spatial layers of the stream RID; 0: the choice is a whole stream
 	Last    int64 // when its last packet came; at most lastActive
 }
 
 // Choices appends the available layers, lowest first: those that the source offers, or else those being received.
+// If there is only one, its spatial layers are the choices.
 func (t *Track) Choices(all []Choice, now int64) []Choice {
 	s := t.Source()
 	if s == nil {
 		return all
 	}
-	before := len(all)
-	for _, o := range s.Offered() {
-		all = append(all, Choice{RID: o.RID, Bitrate: o.Bitrate, Last: now})
+	layers, offered := s.Layers(), s.Offered()
+	for _, o := range offered {
+		c := Choice{RID: o.RID, Bitrate: o.Bitrate, Last: now}
+		if at := slices.IndexFunc(layers, func(l *Layer) bool { return l.RID == o.RID }); at >= 0 {
+			all = layers[at].appendChoices(all, c, len(offered) == 1)
+		} else {
+			all = append(all, c)
+		}
 	}
-	if len(all) > before {
+	if len(offered) > 0 {
 		return all
 	}
-	layers := s.Layers()
 	active := lastActive(layers, now)
 	for _, l := range layers {
-		all = append(all, Choice{RID: l.RID, Bitrate: l.Bitrate(), Base: l.BaseBitrate(), Last: min(l.Last(), active)})
+		all = l.appendChoices(all, Choice{RID: l.RID, Bitrate: l.Bitrate(), Last: min(l.Last(), active)}, len(layers) == 1)
 	}
 	return all
 }

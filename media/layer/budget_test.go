@@ -122,3 +122,19 @@ func TestLowLayerMayStallForAWhile(t *testing.T) {
 		}
 	}
 }
+
+func TestMiddleTemporalLayer(t *testing.T) {
+	a, now := New(Config{}), start
+	subs := []*Subscription{{Spare: true, Layers: []Layer{{Bitrate: 800_000, Middle: 500_000, Base: 300_000, Last: start}}}}
+	for _, step := range []struct{ bps, layers, wanted int }{
+		{600_000, 2, 1_040_000}, {400_000, 1, 550_000}, {520_000, 1, 550_000}, {560_000, 2, 1_040_000}, {2_000_000, 0, 0},
+	} {
+		for range 2 {
+			now += grace
+			a.Allocate(now, step.bps, true, subs)
+		}
+		if got := subs[0].TemporalLayers(); got != step.layers || a.Wanted(subs) != step.wanted {
+			t.Errorf("%+v: %d layers, %d wanted", step, got, a.Wanted(subs))
+		}
+	}
+}

@@ -6,7 +6,8 @@ import "time"
 type degradation int
 
 const (
-	whole degradation = iota
+	whole  degradation = iota
+	middle             // the two lowest of three temporal layers
 	baseOnly
 	starved
 )
@@ -21,6 +22,7 @@ const (
 const (
 	fitFactor      = 0.9                     // a layer fits while this fraction of its bitrate is available, since bitrates vary
 	recoveryFactor = 1.3                     // multiple required to recover: an attempt costs a key frame, and a failed one disrupts audio
+	middleFactor   = 1.1                     // multiple required to add the middle temporal layer, which is a small step
 	reserve        = 100_000                 // minimum extra bit/s to recover, because even low-resolution key frames are large
 	grace          = 1200 * time.Millisecond // how long a layer may exceed the bandwidth, as it does during a key frame
 )
@@ -29,6 +31,9 @@ const (
 // Degrading waits for the grace period; recovery is immediate.
 func (s *Subscription) degrade(now time.Duration, left, used float64) {
 	fits := func(d degradation) bool {
+		if d == middle && !s.hasMiddle() {
+			return false
+		}
 		cost := s.lowest(d)
 		return cost <= safeTrackBitrate || cost+used <= safeTotalBitrate/float64(1+s.Siblings) || s.requiredBitrate(d) <= left
 	}
@@ -46,8 +51,12 @@ func (s *Subscription) degrade(now time.Duration, left, used float64) {
 	}
 	switch s.degradation {
 	case whole:
-	case baseOnly:
-		s.need, s.choice, s.now = s.requiredBitrate(whole)-s.lowest(baseOnly), s.choice[:1], 0
+	case middle, baseOnly:
+		better := s.degradation - 1
+		if !s.hasMiddle() {
+			better = whole
+		}
+		s.need, s.choice, s.now = s.requiredBitrate(better)-s.lowest(s.degradation), s.choice[:1], 0
 	case starved:
 		s.need, s.choice, s.now = s.requiredBitrate(baseOnly), s.choice[:0], 0
 	}
@@ -60,12 +69,14 @@ func (s *Subscription) requiredBitrate(d degradation) float64 {
 		return fitFactor * cost
 	case cost < fitFactor*s.failed && !s.Fixed: // the publisher sends less
 		return cost
+	case d == middle && s.degradation == baseOnly:
+		return middleFactor * cost
 	default:
 		return max(recoveryFactor*cost, cost+reserve)
 	}
 }
 
-// lowest returns the bitrate of the lowest layer, or of its temporal base.
+// lowest returns the bitrate of the lowest layer, or of the temporal layers that d leaves of it.
 func (s *Subscription) lowest(d degradation) float64 {
 	if len(s.choice) == 0 {
 		return 0
@@ -74,11 +85,22 @@ func (s *Subscription) lowest(d degradation) float64 {
 	if d == baseOnly && l.Base > 0 {
 		return float64(l.Base)
 	}
+	if d == middle && l.Middle > 0 {
+		return float64(l.Middle)
+	}
 	return float64(l.Bitrate)
 }
 
-// BaseOnly reports whether only the temporal base of the lowest layer fits.
-func (s *Subscription) BaseOnly() bool { return s.degradation == baseOnly }
+// hasMiddle reports whether the lowest layer has three temporal layers.
+func (s *Subscription) hasMiddle() bool { return len(s.choice) > 0 && s.Layers[s.choice[0]].Middle > 0 }
+
+// TemporalLayers returns how many temporal layers of the lowest layer fit, or 0 if they are not limited.
+func (s *Subscription) TemporalLayers() int {
+	if s.degradation == whole || s.degradation == starved {
+		return 0
+	}
+	return int(starved - s.degradation)
+}
 
 // Starved reports whether the video is paused because not even the temporal base layer fits.
 func (s *Subscription) Starved() bool { return s.degradation == starved }

@@ -29,6 +29,7 @@ type Layer struct {
 	RID     string
 	Bitrate int           // bit/s, measured; 0: not known yet
 	Base    int           // the temporal base layer's part of Bitrate; 0: no temporal layers
+	Middle  int           // the part in the two lowest temporal layers; 0: there is no third
 	Last    time.Duration // when its latest packet arrived; 0: none yet
 }
 

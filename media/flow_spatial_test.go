@@ -1,0 +1,26 @@
+package media
+
+import (
+	"testing"
+	"time"
+
+	"dragoman/media/forward"
+	"dragoman/media/layer"
+)
+
+func TestSpatialLayerFollowsWishAndBandwidth(t *testing.T) {
+	choices := []forward.Choice{{RID: "a", Spatial: 1, Bitrate: 100_000}, {RID: "a", Spatial: 2, Bitrate: 500_000}}
+	for _, tt := range []struct {
+		wish string
+		bps  int
+		want uint8
+	}{{"", 1e6, 0}, {"f", 1e6, 0}, {"h", 1e6, 2}, {"q", 1e6, 1}, {"", 200_000, 1}} {
+		o := &sender{sub: layer.Subscription{Layers: []layer.Layer{{Bitrate: choices[0].Bitrate}, {Bitrate: choices[1].Bitrate}}}}
+		o.sub.Wish.RID = tt.wish
+		o.applySpatial(choices)
+		layer.New(layer.Config{}).Allocate(time.Second, tt.bps, true, []*layer.Subscription{&o.sub})
+		if rid, _ := o.target(); rid != "a" || o.limit().Spatial != tt.want {
+			t.Errorf("%+v: stream %q with %+v", tt, rid, o.limit())
+		}
+	}
+}
