@@ -47,9 +47,7 @@ func TestConferenceCodec(t *testing.T) {
 		runMeeting(t, n, d.Name, d, nkmedia, func(m *meeting) {
 			createConference(m, `"video_codec":"h264"`)
 			m.a, m.b = m.enter(d, "Anna", h264), m.enter(nkmedia, "Ben", h264)
-			if d.Name != "spreed" { // unlike a browser, Pion drops a track that starts with a placeholder outside the answer
-				m.waitForCodec(m.a, "Ben", "H264")
-			}
+			m.waitForCodec(m.a, "Ben", "H264")
 			if d.Name == "livekit" { // this client has only a VP8 track, and keeps it
 				m.waitForCodec(m.b, "Anna", "VP8")
 				return

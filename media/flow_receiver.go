@@ -121,6 +121,9 @@ func (in *receiver) announce() {
 // announceCodec queues PeerCodec if the codec has changed.
 func (in *receiver) announceCodec(format int) {
 	c := bridge.Codec{Name: codec.Formats[format].Name}
+	if r := in.route.Load(); r != nil && format == codec.Opus {
+		c.Stereo = r.stereo
+	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.codec != c && !in.pub.IsZero() {

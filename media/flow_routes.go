@@ -27,6 +27,7 @@ type route struct {
 	rids      []string
 	declared  []uint32                 // SSRCs declared in the SDP
 	nack      [len(codec.Formats)]bool // by format: the client retransmits on NACK
+	stereo    bool                     // the client was asked for stereo
 	pli       bool
 	fir, remb bool
 	early     earlyReport // the only mutable field; guarded by the flow's recvMu
@@ -60,7 +61,7 @@ func makeRoutes(lines []negotiatedLine, simulcast bool) *routes {
 		if a.in == nil {
 			continue
 		}
-		in := &route{in: a.in, level: id(codec.URILevel), declared: a.remote.SSRCs}
+		in := &route{in: a.in, level: id(codec.URILevel), stereo: codec.RequestsStereo(a.local), declared: a.remote.SSRCs}
 		if simulcast {
 			for _, rid := range a.remote.RIDs {
 				if rid.Send {

@@ -110,7 +110,7 @@ func (o *sender) announce(s *sendClaim, now int64) {
 
 // setNegotiated applies the negotiated codecs and header extensions.
 func (o *sender) setNegotiated(a negotiatedLine, now int64) {
-	f := codec.PayloadTypes(a.remote.Codecs)
+	f := codec.PayloadTypes(a.sendableCodecs())
 	var rtx []sdp.Codec
 	if o.repair != 0 { // RTX needs its own SSRC
 		rtx = a.remote.Codecs

@@ -18,7 +18,11 @@ func (p *peer) allocate(now int64) {
 	spare := p.flow.history(false) != nil
 	for _, l := range p.lines {
 		o := l.out
-		if o == nil || !l.outgoing {
+		if o == nil {
+			continue
+		}
+		if !l.outgoing {
+			p.reportRejected(l)
 			continue
 		}
 		c := o.down.Stats()

@@ -134,8 +134,8 @@ func (l *line) restrict(preferred codec.Set) {
 	if l.receive != nil || l.send.pub == nil {
 		return
 	}
-	for _, n := range l.send.pub.tracks[trackOf(l.kind)].Formats() {
-		l.formats |= codec.Named([]string{codec.Formats[n].Name}) | preferred
+	if names := l.send.codecNames(trackOf(l.kind)); len(names) > 0 {
+		l.formats |= codec.Named(names) | preferred
 	}
 }
 

@@ -115,6 +115,9 @@ func (p *peer) applyRemoteSDP(d sdp.Normalized, offer bool) error {
 	for _, what := range d.Dropped {
 		p.log.Debug("ignored an unsupported part of the remote SDP", "what", what)
 	}
+	if d.NotBundled > 0 {
+		p.log.Info("m-lines rejected: the client does not use BUNDLE; set its bundle policy to max-bundle", "rejected", d.NotBundled)
+	}
 	for _, m := range d.Summary.Media {
 		p.codecs.Learn(m)
 	}
@@ -165,6 +168,9 @@ func (p *peer) completeNegotiation(mine, theirs sdp.Summary, weAnswer bool) {
 	p.flow.setTracks(tracksOf(p.lines))
 	for i, l := range p.lines {
 		l.apply(all[i], r, up, now)
+		if l.out != nil {
+			p.reportRejected(l)
+		}
 	}
 	p.bindReceives()
 	p.weOffered, p.mixed = !weAnswer, theirs.Mixed

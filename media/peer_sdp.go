@@ -79,6 +79,7 @@ func dataLine(at slot) sdp.Media {
 func (p *peer) setDirection(m *sdp.Media, l *line, recv, send bool) {
 	recv, send = recv && !m.Rejected, send && l.send != nil && !m.Rejected
 	m.Direction = direction(recv, send)
+	p.setOpusParams(m, l)
 	if recv && l.kind == video {
 		m.Bitrate = int(p.flow.maxBitrate.Load())
 	}

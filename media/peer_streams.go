@@ -193,7 +193,7 @@ func (l *line) canTake(s *sendClaim) bool {
 	case l.out == nil:
 		return true
 	}
-	return l.out.canCarry(s.pub) && (!l.outgoing || s.o.Streams[trackOf(l.kind)] == "")
+	return l.out.canCarry(s.pub) && l.hasCodecOf(s) && (!l.outgoing || s.o.Streams[trackOf(l.kind)] == "")
 }
 
 // attach makes a line carry a publication, as soon as it can send. The lock is held.

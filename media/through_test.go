@@ -254,7 +254,7 @@ func TestInletYields(t *testing.T) {
 		t.Error("the inlet still feeds the publication")
 	}
 	bt.Unwatch(p.id)
-	for _, codec := range []string{"opus", "VP7", "H264;packetization-mode=1;profile-level-id=640032"} {
+	for _, codec := range []string{"opus", "VP7", "H264;packetization-mode=1;profile-level-id=6e0032"} {
 		if _, err := in.AddStream(bridge.Video, "", codec); bridge.CodeOf(err) != bridge.NotSupported {
 			t.Errorf("%s: %v", codec, err)
 		}

@@ -1,7 +1,6 @@
 package ahoy_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -50,7 +49,7 @@ func TestPublishingPeer(t *testing.T) {
 		a := w.joinClient("r", "A")
 		p := a.share(true, true)
 		o := p.Config.PeerOptions
-		if !slices.Equal(o.Codecs, []string{"opus", "VP8"}) || !o.DetectMute || o.Trickle || o.Simulcast || o.Timeout < 15*time.Second || o.Timeout > 30*time.Second {
+		if len(o.Codecs) != 0 || !o.DetectMute || o.Trickle || o.Simulcast || o.Timeout < 15*time.Second || o.Timeout > 30*time.Second {
 			t.Errorf("wrong options of the publishing peer: %+v", o)
 		}
 		q := a.share(false, true)

@@ -121,7 +121,7 @@ func (g *publisher) open(ctx context.Context) (*peerConn, bridge.SDP, error) {
 	}
 	var err error
 	l.peer, err = g.t.openPeer(ctx, g, bridge.PeerOptions{
-		Codecs: []string{"opus", "VP8"}, MaxBitrate: g.bitrate(), DetectMute: l.kinds.audio, Timeout: connectTimeout,
+		MaxBitrate: g.bitrate(), DetectMute: l.kinds.audio, Timeout: connectTimeout,
 	})
 	if err != nil {
 		return nil, "", err

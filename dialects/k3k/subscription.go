@@ -130,7 +130,7 @@ func (s *subscription) open(ctx context.Context) (bridge.SDP, error) {
 	defer cancel()
 	s.t.offers++
 	s.mark = "s" + strconv.FormatUint(uint64(s.t.offers), 36) + "-"
-	peer, err := s.t.connect(ctx, s, bridge.PeerOptions{Codecs: codecs(), Mark: s.mark})
+	peer, err := s.t.connect(ctx, s, bridge.PeerOptions{Mark: s.mark})
 	if err != nil {
 		return "", err
 	}
@@ -145,9 +145,6 @@ func (s *subscription) open(ctx context.Context) (bridge.SDP, error) {
 	}
 	return offer, err
 }
-
-// codecs returns the codecs that all k3k clients support (PROTOCOL.md 12.2).
-func codecs() []string { return []string{"opus", "VP8"} }
 
 // applyAnswer applies the client's answer. A second answer to the same offer gets an error and has no other effect
 // (PROTOCOL.md 13.2). An answer to a replaced offer, recognized by its MIDs, is ignored.

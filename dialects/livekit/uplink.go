@@ -112,6 +112,9 @@ func (u *uplink) answer(ctx context.Context, offer bridge.SDP) (bridge.SDP, erro
 		return "", err
 	}
 	u.firefox = fromFirefox(offer)
+	if err := u.peer.TuneAudio(u.audioOptions(offer)); err != nil {
+		return "", err
+	}
 	answer, err := u.peer.Answer(ctx, offer)
 	return u.preferAnnouncedCodecs(offer, answer), err
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"dragoman/bridge"
 	"dragoman/bridge/sdpscan"
 )
 
@@ -35,13 +36,62 @@ func (m *meeting) codecFor(offer, kind, fallback string) string {
 	return fallback
 }
 
-// selectCodecs returns the codecs for a new connection. An answer omits the default codecs if the client has the
-// room's. An offer cannot, because the client's codecs are not known yet and the placeholder needs VP8.
+// selectCodecs returns the codecs for a new connection. The client sends the room's video codec only if VP8 is
+// missing, so the other video codecs are omitted unless the connection needs them for the remote member's camera.
 func (k *calls) selectCodecs(l *peerConn) []string {
 	audio, video := k.m.codecFor(l.offer, "audio", defaultAudio), k.m.codecFor(l.offer, "video", defaultVideo)
-	l.roomCodec = audio != defaultAudio || video != defaultVideo
-	if !l.serverOffered {
-		k.screenCodec = video
+	if l.serverOffered {
+		video = k.videoToOffer()
+	} else {
+		k.screenCodec, k.videoKnown = video, true
 	}
-	return []string{audio, video}
+	l.video = video
+	l.onlyVideo = video != defaultVideo && k.cameraFits(l)
+	l.roomCodec = audio != defaultAudio || l.onlyVideo
+	if l.onlyVideo {
+		return []string{audio, video}
+	}
+	return append([]string{audio}, bridge.CodecNames(bridge.Video)...)
+}
+
+// videoToOffer returns the video codec to request in an offer: the room's, unless the client is known to lack it.
+func (k *calls) videoToOffer() string {
+	for _, name := range k.m.room.Codecs() {
+		if !k.videoKnown && slices.Contains(bridge.CodecNames(bridge.Video), name) {
+			return name
+		}
+	}
+	return k.screenCodec
+}
+
+// cameraFits reports whether l.video is sufficient for the remote member's camera. Without a camera it is not,
+// because the placeholder is VP8.
+func (k *calls) cameraFits(l *peerConn) bool {
+	p, ok := k.m.camera(l.remote.ID)
+	return ok && p.Video != bridge.Absent && p.VideoCodec.Name == l.video
+}
+
+// needsOtherCodecs reports whether a call must be replaced: the remote member's camera has a codec that the call
+// lacks, or the call can now be the first on which the client sends the room's codec.
+func (k *calls) needsOtherCodecs(l *peerConn, p bridge.Publication) bool {
+	switch {
+	case l == nil || l.peer == nil || l.video == defaultVideo || p.Source != bridge.Camera || p.VideoCodec.Name == "":
+		return false
+	case l.onlyVideo:
+		return !k.cameraFits(l)
+	}
+	return k.cameraFits(l) && !slices.ContainsFunc(k.order, func(o *peerConn) bool { return o.onlyVideo })
+}
+
+// noteAnswer records whether the client has the video codec of an offer that had no other. It reports whether the
+// client has rejected it.
+func (k *calls) noteAnswer(l *peerConn, answer string) (rejected bool) {
+	if !l.onlyVideo {
+		return false
+	}
+	_, video := sdpscan.Kinds(answer, func(s sdpscan.Section) bool { return !s.Rejected() })
+	if k.screenCodec, k.videoKnown = l.video, true; !video {
+		k.screenCodec = defaultVideo
+	}
+	return !video
 }

@@ -1,7 +1,7 @@
 package spreed
 
 import (
-	"slices"
+	"strings"
 	"testing"
 
 	"dragoman/bridge"
@@ -13,20 +13,34 @@ func TestSelectCodecs(t *testing.T) {
 		old   = audio + "m=video 9 UDP/TLS/RTP/SAVPF 96\r\na=rtpmap:96 VP8/90000\r\n"
 		both  = old + "a=rtpmap:102 h264/90000\r\n"
 	)
-	for name, c := range map[string]struct {
-		room, offer string
-		want        []string
-	}{
-		"an ordinary room":     {"", both, []string{"opus", "VP8"}},
-		"the room's codecs":    {"PCMA,H264", both, []string{"PCMA", "H264"}},
-		"a client without one": {"PCMA,H264", old, []string{"PCMA", "VP8"}},
-		"no camera":            {"H264", both + "a=recvonly\r\n", []string{"opus", "VP8"}},
-		"the server offers":    {"H264", "", []string{"opus", "VP8"}},
+	const all = "VP8 H264 VP9 AV1"
+	for name, c := range map[string]struct{ room, offer, camera, want string }{
+		"an ordinary room":          {"", both, "H264", "opus " + all},
+		"the room's codecs":         {"PCMA,H264", both, "H264", "PCMA H264"},
+		"a client without one":      {"PCMA,H264", old, "H264", "PCMA " + all},
+		"no camera":                 {"H264", both + "a=recvonly\r\n", "H264", "opus " + all},
+		"the server offers":         {"H264", "", "H264", "opus H264"},
+		"a camera in another codec": {"H264", both, "VP9", "opus " + all},
+		"the placeholder":           {"H264", "", "", "opus " + all},
 	} {
-		k := newCalls(&meeting{room: bridge.Info{Attrs: map[string]string{bridge.AttrCodecs: c.room}}})
-		if got := k.selectCodecs(&peerConn{offer: c.offer}); !slices.Equal(got, c.want) || k.screenCodec != c.want[1] {
-			t.Errorf("%s: %v and %s for the screen, want %v", name, got, k.screenCodec, c.want)
+		m := &meeting{room: bridge.Info{Attrs: map[string]string{bridge.AttrCodecs: c.room}}}
+		x := new(member)
+		x.ID = bridge.NewParticipantID()
+		m.members = map[bridge.ParticipantID]*member{x.ID: x}
+		if c.camera != "" {
+			m.storeStream(bridge.Publication{ID: bridge.NewPublicationID(), Owner: x.ID, Video: bridge.Live, VideoCodec: bridge.Codec{Name: c.camera}})
 		}
+		k := newCalls(m)
+		if got := strings.Join(k.selectCodecs(&peerConn{remote: x, offer: c.offer, serverOffered: c.offer == ""}), " "); got != c.want {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestClientRejectsTheRoomsCodec(t *testing.T) {
+	k := newCalls(&meeting{room: bridge.Info{Attrs: map[string]string{bridge.AttrCodecs: "H264"}}})
+	if !k.noteAnswer(&peerConn{video: "H264", onlyVideo: true}, "v=0\r\nm=video 0 UDP/TLS/RTP/SAVPF 0\r\n") || k.videoToOffer() != "VP8" {
+		t.Errorf("the next offer requests %s", k.videoToOffer())
 	}
 }
 

@@ -37,6 +37,7 @@ type person struct{ user, remote string }
 type cameraState struct {
 	id           bridge.PublicationID // zero if the member has no camera
 	audio, video bridge.TrackState
+	codec        string // of the video
 }
 
 // update copies the participant's current state into the member.
@@ -100,7 +101,7 @@ func (m *meeting) storeStream(p bridge.Publication) {
 		m.streams[last], _ = m.camera(x.ID)
 		delete(m.streams, p.ID)
 	}
-	x.camera = cameraState{p.ID, p.Audio, p.Video}
+	x.camera = cameraState{p.ID, p.Audio, p.Video, p.VideoCodec.Name}
 }
 
 // deleteStream deletes a publication, and selects the member's next camera if there is one.
@@ -130,5 +131,8 @@ func (m *meeting) camera(id bridge.ParticipantID) (found bridge.Publication, ok 
 	if x == nil || x.camera.id.IsZero() {
 		return found, false
 	}
-	return bridge.Publication{ID: x.camera.id, Owner: id, Source: bridge.Camera, Audio: x.camera.audio, Video: x.camera.video}, true
+	return bridge.Publication{
+		ID: x.camera.id, Owner: id, Source: bridge.Camera, Audio: x.camera.audio, Video: x.camera.video,
+		VideoCodec: bridge.Codec{Name: x.camera.codec},
+	}, true
 }

@@ -263,6 +263,9 @@ func (k *calls) handleAnswer(ctx context.Context, l *peerConn, d wire.Descriptio
 		return k.handleFailure(ctx, l, "error")
 	}
 	l.state, l.origin = stateNegotiated, origin(d.SDP)
+	if k.noteAnswer(l, d.SDP) && k.m.key.automatic() {
+		return k.replaceCall(ctx, l)
+	}
 	k.up.chooseSource(ctx)
 	if !l.remote.virtual() {
 		return k.sendAccept(ctx, l.remote)

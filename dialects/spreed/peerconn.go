@@ -30,6 +30,8 @@ type peerConn struct {
 	offer               string               // the client's offer, in stateRinging
 	serverOffered       bool                 // the server made the offer
 	roomCodec           bool                 // the client sends in a codec of the room that is not the default
+	video               string               // the video codec that the client should send
+	onlyVideo           bool                 // no other video codec is negotiated
 	noticed             *presentation        // the presentation about which the member got a private notice; may be nil
 	origin              string               // session id in the client's SDP; unchanged when it renegotiates
 	conference          string
@@ -60,7 +62,8 @@ type calls struct {
 	flow       *dialects.DataFlow
 	idle       func() // cancels the timer of watchIdle
 
-	screenCodec     string // the video codec of the client's last offer; see selectCodecs
+	screenCodec     string // the video codec that the client sends; see selectCodecs
+	videoKnown      bool   // screenCodec comes from the client's SDP
 	slides, youTube presentation
 }
 

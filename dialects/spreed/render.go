@@ -207,6 +207,8 @@ func (m *meeting) offerStream(ctx context.Context, p bridge.Publication) error {
 	switch {
 	case x == nil:
 		return nil
+	case m.key.automatic() && m.calls.needsOtherCodecs(m.calls.conns[x.ID], p) && m.calls.conns[x.ID].state == stateNegotiated:
+		return m.calls.replaceCall(ctx, m.calls.conns[x.ID])
 	case p.Source == bridge.Screen:
 		m.screens.announce(ctx, p)
 		return nil

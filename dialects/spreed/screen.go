@@ -143,7 +143,7 @@ func (v *screens) handleOffer(ctx context.Context, x *member, d wire.Description
 	v.remove(v.find(x, d.ID))
 	ctx, cancel := context.WithTimeout(ctx, negotiationTime)
 	defer cancel()
-	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{Codecs: []string{defaultVideo}})
+	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{})
 	if err != nil {
 		return v.m.s.reportFailure(err)
 	}

@@ -18,6 +18,8 @@ type Normalized struct {
 	Text string
 	// Dropped lists the parts that were removed, for the log.
 	Dropped []string
+	// NotBundled counts the m-lines that were rejected because they are in no BUNDLE group.
+	NotBundled int
 	// Summary is the parsed Text.
 	Summary Summary
 	form    form
@@ -53,6 +55,8 @@ type normalizer struct {
 	limits  Limits
 	form    form
 	dropped []string
+
+	notBundled int
 }
 
 // steps lists the fixes in dependency order.
@@ -70,7 +74,7 @@ var steps = []struct {
 	{media: (*normalizer).removeObsolete},        // SDES keys, google-ice
 	{media: (*normalizer).pruneExtensions},
 	{media: (*normalizer).splitTracks}, // plan B
-	{session: (*normalizer).fixBundle}, // clients without BUNDLE get the first m-line only
+	{session: (*normalizer).fixBundle}, // clients without BUNDLE keep one m-line, audio if possible
 	{media: (*normalizer).pruneCandidates},
 	{session: (*normalizer).fixTransport}, // move the transport attributes to the first bundled m-line
 }
@@ -105,7 +109,7 @@ func (lim Limits) normalize(raw string, offer *description) (Normalized, error) 
 	if err := lim.checkSize(text); err != nil {
 		return Normalized{}, err
 	}
-	return Normalized{Text: text, Dropped: l.dropped, Summary: l.summary(), form: l.form}, nil
+	return Normalized{Text: text, Dropped: l.dropped, NotBundled: l.notBundled, Summary: l.summary(), form: l.form}, nil
 }
 
 // drop records a removed part, up to a limit.

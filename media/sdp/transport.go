@@ -21,7 +21,7 @@ func (l *normalizer) fixBundle() error {
 	}
 	group = slices.DeleteFunc(slices.Clone(group), func(mid string) bool { return !slices.Contains(live, mid) })
 	if len(group) == 0 {
-		group = live[:min(1, len(live))]
+		group = l.unbundled(live)
 	}
 	seen := map[string]bool{}
 	group = slices.DeleteFunc(slices.Clone(group), func(mid string) bool {
@@ -34,6 +34,7 @@ func (l *normalizer) fixBundle() error {
 		}
 		if !m.rejected() {
 			l.drop(m, "the transport")
+			l.notBundled++
 		}
 		m.port = 0
 		m.remove("bundle-only")
@@ -47,6 +48,16 @@ func (l *normalizer) fixBundle() error {
 	}
 	l.copyCodecsToRejected()
 	return nil
+}
+
+// unbundled returns the one m-line that a client without BUNDLE keeps: the first with audio, or else the first.
+func (l *normalizer) unbundled(live []string) []string {
+	for _, m := range l.media {
+		if m.kind == "audio" && !m.rejected() {
+			return []string{m.mid()}
+		}
+	}
+	return live[:min(1, len(live))]
 }
 
 // copyCodecsToRejected gives rejected m-lines the codecs of an active m-line of the same kind. They are echoed in

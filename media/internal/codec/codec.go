@@ -37,7 +37,8 @@ var Formats = [...]Format{
 	{Name: "VP8", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, PT: 96, rtx: 97, Codec: forward.VP8},
 	h264("42e01f", 1, 102), h264("42e01f", 0, 104),
 	h264("42001f", 1, 106), h264("42001f", 0, 108),
-	h264("4d001f", 1, 112), h264("640c1f", 1, 114),
+	h264("4d001f", 1, 112), h264("4d001f", 0, 116), h264("640c1f", 1, 114),
+	h264("64001f", 1, 118), h264("64001f", 0, 120), h264("f4001f", 1, 122),
 	{Name: "VP9", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, Params: "profile-id=0", profile: "0", PT: 98, rtx: 99, Codec: forward.VP9},
 	{Name: "VP9", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, Params: "profile-id=2", profile: "2", PT: 100, rtx: 101, Codec: forward.VP9},
 	{Name: "AV1", Kind: webrtc.RTPCodecTypeVideo, Rate: 90000, profile: "0", PT: 45, rtx: 46, Codec: forward.AV1},
@@ -45,9 +46,6 @@ var Formats = [...]Format{
 
 // VP8 is the index of VP8 in Formats.
 var VP8 = slices.IndexFunc(Formats[:], func(f Format) bool { return f.Codec == forward.VP8 })
-
-// h264Order lists H.264 profiles, simplest first. A decoder also accepts the profiles before its own.
-var h264Order = []string{"42e0", "4200", "4d00", "640c"}
 
 func h264(profile string, mode int, pt uint8) Format {
 	f := Format{
@@ -60,29 +58,13 @@ func h264(profile string, mode int, pt uint8) Format {
 
 // profileOf returns the part of the format parameters that must match on both sides.
 func (f *Format) profileOf(params string) string {
-	get := func(key, missing string) string {
-		for p := range strings.SplitSeq(params, ";") {
-			if k, v, ok := strings.Cut(strings.TrimSpace(p), "="); ok && strings.EqualFold(k, key) {
-				return strings.ToLower(strings.TrimSpace(v))
-			}
-		}
-		return missing
-	}
 	switch f.Codec {
 	case forward.VP9:
-		return get("profile-id", "0")
+		return param(params, "profile-id", "0")
 	case forward.AV1:
-		return get("profile", "0")
+		return param(params, "profile", "0")
 	case forward.H264: // RFC 6184, 8.1: without, it is the baseline profile
-		level := get("profile-level-id", "42000a")
-		if len(level) < 4 {
-			return ""
-		}
-		profile := level[:4]
-		if profile[:2] == "42" && strings.ContainsRune("4567cdef", rune(profile[2])) {
-			profile = "42e0" // constrained baseline, however it is spelled
-		}
-		return profile + "/" + get("packetization-mode", "0")
+		return h264Profile(param(params, "profile-level-id", "42000a")) + "/" + param(params, "packetization-mode", "0")
 	}
 	return ""
 }
@@ -162,9 +144,8 @@ func RTXTypes(codecs []sdp.Codec, f forward.Formats) (out forward.Formats) {
 
 // RTXTarget returns the associated payload type of an RTX codec (RFC 4588, 8.6), or false for other codecs.
 func RTXTarget(c sdp.Codec) (uint8, bool) {
-	apt, is := strings.CutPrefix(c.Params, "apt=")
-	of, err := strconv.ParseUint(apt, 10, 7)
-	return uint8(of), is && err == nil && strings.EqualFold(c.Name, "rtx")
+	of, err := strconv.ParseUint(param(c.Params, "apt", ""), 10, 7)
+	return uint8(of), err == nil && strings.EqualFold(c.Name, "rtx")
 }
 
 // PayloadTypes returns the client's payload type for each format. A decoder for an H.264 profile also accepts the
@@ -178,17 +159,10 @@ func PayloadTypes(codecs []sdp.Codec) (out forward.Formats) {
 			out[n] = c.Type
 		}
 	}
+	negotiated := out
 	for i := range Formats {
-		if Formats[i].Codec != forward.H264 || out[i] != forward.NoFormat {
-			continue
-		}
-		profile, mode, _ := strings.Cut(Formats[i].profile, "/")
-		for _, better := range h264Order[slices.Index(h264Order, profile)+1:] {
-			n := slices.IndexFunc(Formats[:], func(f Format) bool { return f.profile == better+"/"+mode })
-			if n >= 0 && out[n] != forward.NoFormat {
-				out[i] = out[n]
-				break
-			}
+		if Formats[i].Codec == forward.H264 {
+			out[i] = h264Decoder(&Formats[i], negotiated)
 		}
 	}
 	return out

@@ -23,6 +23,10 @@ func TestNumber(t *testing.T) {
 		{sdp.Codec{Name: "h264", Rate: 90000, Params: "profile-level-id=42001f"}, "H264 4200/0"},
 		{sdp.Codec{Name: "H264", Rate: 90000}, "H264 4200/0"},
 		{sdp.Codec{Name: "H264", Rate: 90000, Params: "profile-level-id=64"}, ""},
+		{sdp.Codec{Name: "H264", Rate: 90000, Params: "profile-level-id=4d4015"}, "H264 4d00/0"},
+		{sdp.Codec{Name: "H264", Rate: 90000, Params: "profile-level-id=4de01f"}, "H264 42e0/0"},
+		{sdp.Codec{Name: "H264", Rate: 90000, Params: "profile-level-id=58801f"}, "H264 4200/0"},
+		{sdp.Codec{Name: "H264", Rate: 90000, Params: "profile-level-id=640028"}, "H264 6400/0"},
 		{sdp.Codec{Name: "rtx", Rate: 90000, Params: "apt=96"}, ""},
 		{sdp.Codec{Name: "red", Rate: 90000}, ""},
 	}
@@ -75,11 +79,19 @@ func TestPayloadTypes(t *testing.T) {
 	})
 	want := map[int]uint8{
 		VP8: 120, find("4d00/1"): 126, find("4200/1"): 126, find("42e0/1"): 126,
-		find("640c/1"): forward.NoFormat, find("42e0/0"): 97, find("4200/0"): forward.NoFormat,
+		find("640c/1"): forward.NoFormat, find("42e0/0"): 97, find("4200/0"): 126, find("6400/0"): forward.NoFormat,
 	}
 	for n, pt := range want {
 		if got[n] != pt {
 			t.Errorf("%s %s: %d, want %d", Formats[n].Name, Formats[n].profile, got[n], pt)
+		}
+	}
+}
+
+func TestRTXTargetAmongOtherParameters(t *testing.T) {
+	for _, params := range []string{"apt=96;rtx-time=3000", "rtx-time=200; apt=96"} {
+		if pt, ok := RTXTarget(sdp.Codec{Name: "rtx", Params: params}); !ok || pt != 96 {
+			t.Errorf("%s: %d, %v", params, pt, ok)
 		}
 	}
 }

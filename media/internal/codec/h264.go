@@ -1,0 +1,61 @@
+package codec
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"dragoman/media/forward"
+)
+
+// h264Order lists the H.264 profiles, simplest first: constrained baseline, baseline, main, constrained high, high
+// and high 4:4:4 predictive. A decoder also accepts the profiles before its own.
+var h264Order = []string{"42e0", "4200", "4d00", "640c", "6400", "f400"}
+
+// h264Profile returns the entry of h264Order that a profile-level-id means (RFC 6184, table 5), or "".
+func h264Profile(id string) string {
+	const set0, set1, set4And5 = 0x80, 0x40, 0x0c // constraint flags
+	if len(id) < 4 {
+		return ""
+	}
+	flags, err := strconv.ParseUint(id[2:4], 16, 8)
+	if err != nil {
+		return ""
+	}
+	for _, p := range []struct {
+		idc     string
+		flags   uint64
+		profile string
+	}{
+		{"42", set1, "42e0"},
+		{"4d", set0, "42e0"},
+		{"58", set0 | set1, "42e0"},
+		{"42", 0, "4200"},
+		{"58", set0, "4200"},
+		{"4d", 0, "4d00"},
+		{"64", set4And5, "640c"},
+		{"64", 0, "6400"},
+		{"f4", 0, "f400"},
+	} {
+		if id[:2] == p.idc && flags&p.flags == p.flags {
+			return p.profile
+		}
+	}
+	return ""
+}
+
+// h264Decoder returns the payload type of the simplest negotiated format whose decoder accepts f, or NoFormat. A
+// decoder for packetization mode 1 also accepts the single NAL units of mode 0.
+func h264Decoder(f *Format, negotiated forward.Formats) uint8 {
+	profile, mode, _ := strings.Cut(f.profile, "/")
+	for _, mode := range []string{mode, "1"} {
+		for _, better := range h264Order[slices.Index(h264Order, profile):] {
+			for i := range Formats {
+				if Formats[i].profile == better+"/"+mode && negotiated[i] != forward.NoFormat {
+					return negotiated[i]
+				}
+			}
+		}
+	}
+	return forward.NoFormat
+}
