@@ -111,8 +111,8 @@ type Participant struct {
 	Remote  netip.Addr        // the client's address; may be invalid. Dialects decide whom to show it to
 	Attrs   map[string]string // avatar, status, device …; at most MaxAttrs bytes. Shared, do not modify
 
-	Dependent bool // see JoinRequest.Dependent
-	Quality   int  // of the connection, from 1 (poor) to 5 (perfect); 0: unknown or lost
+	Dependent bool  // see JoinRequest.Dependent
+	Quality   uint8 // of the connection, from 1 (poor) to 5 (perfect); 0: unknown or lost
 }
 
 // Size limits of data from participants.

@@ -122,7 +122,7 @@ func (c ReportQuality) apply(r *room, m *member) error {
 		return Errorf(BadRequest, "the connection quality must be between 0 and 5")
 	}
 	if m.score != c.Score && !m.Kind.Hidden() {
-		m.score, m.Quality = c.Score, c.Score
+		m.score, m.Quality = c.Score, uint8(c.Score)
 		r.broadcast(Quality{ID: m.ID, Score: c.Score})
 	}
 	return nil

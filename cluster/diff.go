@@ -57,7 +57,7 @@ func diffParticipants(was, is *mirror) (events []bridge.Event) {
 			events = append(events, bridge.Talking{ID: p.ID, On: p.Talking})
 		}
 		if old.Quality != p.Quality && p.Quality != 0 {
-			events = append(events, bridge.Quality{ID: p.ID, Score: p.Quality})
+			events = append(events, bridge.Quality{ID: p.ID, Score: int(p.Quality)})
 		}
 	}
 	return events

@@ -264,7 +264,7 @@ func (s *member) updateState(e bridge.Event) {
 		}
 	case bridge.Quality:
 		if e.ID == s.self.ID {
-			s.self.Quality = e.Score
+			s.self.Quality = uint8(e.Score)
 		}
 	case bridge.Said:
 		if e.From == s.self.ID {

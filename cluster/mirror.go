@@ -123,7 +123,7 @@ func (m *mirror) applyPeople(e bridge.Event) {
 		}
 	case bridge.Quality:
 		if i := indexOf(m.people, e.ID); i >= 0 {
-			m.people[i].Quality = e.Score
+			m.people[i].Quality = uint8(e.Score)
 		}
 	case bridge.Knocked:
 		m.knocking = withKnock(m.knocking, e)

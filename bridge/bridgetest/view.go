@@ -137,7 +137,7 @@ func (v *View) applyPeople(e bridge.Event) (bool, error) {
 		}
 	case bridge.Quality:
 		if p := v.Participant(e.ID); p != nil {
-			p.Quality = e.Score
+			p.Quality = uint8(e.Score)
 		}
 		return true, v.checkKnown(e.ID)
 	case bridge.MuteAsked:

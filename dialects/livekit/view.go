@@ -120,12 +120,12 @@ func (t *membership) isVisible(p bridge.Participant) bool {
 func (t *membership) loadSnapshot(at bridge.Snapshot) {
 	versions := t.members
 	t.room, t.self, t.members = at.Room, at.Self, map[bridge.ParticipantID]*member{}
-	t.me = &member{pubs: t.session.Published(), quality: uint8(at.Self.Quality)}
+	t.me = &member{pubs: t.session.Published(), quality: at.Self.Quality}
 	t.me.update(at.Self)
 	t.members[at.Self.ID] = t.me
 	for _, p := range at.Participants {
 		if t.isVisible(p) {
-			m := &member{quality: uint8(p.Quality)}
+			m := &member{quality: p.Quality}
 			m.update(p)
 			t.members[p.ID] = m
 		}
