@@ -96,7 +96,7 @@ func checkRequest(req JoinRequest) error {
 	if err := checkName(req.Name); err != nil {
 		return err
 	}
-	return checkAttrs(req.Attrs, MaxAttrs)
+	return checkParticipantAttrs(req.Attrs)
 }
 
 // Check validates the request independently of any room. It returns BadRequest for an invalid one.

@@ -242,6 +242,8 @@ type Info struct {
 	Invited   bool              // see Spec.Invited
 	Users     bool              // see Spec.Users
 	Public    bool              // see Spec.Public
+
+	NeverJoined, EmptyTimeout time.Duration // see Spec; zero if the room's owner runs an older version
 }
 
 // Remaining returns how long the room has before its end, and false when it has

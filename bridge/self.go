@@ -36,7 +36,7 @@ func mergeAttrs(old, changes map[string]string) (map[string]string, error) {
 			delete(attrs, k)
 		}
 	}
-	return attrs, checkAttrs(attrs, MaxAttrs)
+	return attrs, checkParticipantAttrs(attrs)
 }
 
 func (c SetAttrs) apply(r *room, m *member) error {

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"maps"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -32,6 +33,29 @@ func checkAttrs(attrs map[string]string, most int) error {
 	return nil
 }
 
+// AttrMetadata is the participant attribute that holds an application's opaque text. It has its own size limit,
+// MaxMetadata, and does not count towards MaxAttrs.
+const AttrMetadata = "livekit/metadata"
+
+// MaxMetadata is the maximum size of AttrMetadata, in bytes.
+const MaxMetadata = 512 << 10
+
+// checkParticipantAttrs validates the attributes of a participant.
+func checkParticipantAttrs(attrs map[string]string) error {
+	size := len(attrs[AttrMetadata])
+	if size > MaxMetadata {
+		return Errorf(BadRequest, "the metadata is longer than %d bytes", MaxMetadata)
+	}
+	if size > 0 {
+		if !utf8.ValidString(attrs[AttrMetadata]) {
+			return Errorf(BadRequest, "the metadata is not UTF-8")
+		}
+		attrs = maps.Clone(attrs)
+		delete(attrs, AttrMetadata)
+	}
+	return checkAttrs(attrs, MaxAttrs)
+}
+
 // SingleLine converts a name or a title to one line, and removes the control characters that a terminal or a web
 // page would interpret. Rooms apply it automatically.
 func SingleLine(name string) string {
@@ -52,9 +76,9 @@ func SingleLine(name string) string {
 
 // Size limits of a room's texts.
 const (
-	MaxTitle  = 1024     // bytes
-	MaxAbout  = 64 << 10 // bytes
-	maxSecret = 1024     // bytes
+	MaxTitle  = 1024      // bytes
+	MaxAbout  = 512 << 10 // bytes
+	maxSecret = 1024      // bytes
 )
 
 // checkSecrets validates secrets and returns a copy without the empty ones.

@@ -204,7 +204,7 @@ func TestRefusedChatIsReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(w *world) {
-				ann, ben := w.join("ann"), w.join("ben")
+				mo, ann := w.guest("Mo"), w.join("ann")
 				for _, p := range c.packets {
 					ann.sendPacket("_reliable", p)
 				}
@@ -214,8 +214,8 @@ func TestRefusedChatIsReported(t *testing.T) {
 				if !strings.Contains(ann.lastError(), c.want) {
 					t.Errorf("error = %q, want %q", ann.lastError(), c.want)
 				}
-				if n := len(ben.packets()); n != 0 {
-					t.Errorf("the receiver got %d packets", n)
+				if e, got := last[bridge.Said](mo); got {
+					t.Errorf("the receiver got %.100q", e.Text)
 				}
 			})
 		})

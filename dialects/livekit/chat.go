@@ -47,7 +47,8 @@ type chatStream struct {
 	text      []byte
 	deflated  bool
 	to        []bridge.ParticipantID // the zero ID is the whole room
-	refused   bool                   // the rest of the stream is discarded
+	refused   bool                   // the stream is not translated
+	blocked   bool                   // the stream is not forwarded either
 }
 
 // size is the memory that an unfinished message retains, in bytes.
@@ -57,54 +58,9 @@ func errTextTooLong() error {
 	return bridge.Errorf(bridge.BadRequest, "the message with its attributes is longer than %d bytes", bridge.MaxText)
 }
 
-// handleChat reports whether a packet is chat, and if so sends it to the room, which delivers it to all dialects
-// including this one. Edits and deletions do not count as chat, because other dialects have no equivalent.
-func (d *dataChannels) handleChat(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) (chat bool, err error) {
-	switch v := p.GetValue().(type) {
-	case *livekit.DataPacket_ChatMessage:
-		if c := v.ChatMessage; !c.GetDeleted() && c.EditTimestamp == nil {
-			return true, d.sendToRoom(ctx, &chatStream{id: c.GetId(), text: []byte(c.GetMessage()), to: to})
-		}
-	case *livekit.DataPacket_User:
-		if v.User.GetTopic() == oldChatTopic {
-			return true, d.handleLegacyChat(ctx, v.User.GetPayload(), to)
-		}
-	case *livekit.DataPacket_StreamHeader:
-		h := v.StreamHeader
-		if h.GetTopic() == chatTopic && h.GetTextHeader() != nil && h.GetTextHeader().GetOperationType() == livekit.DataStream_CREATE {
-			return true, d.beginStream(ctx, h, to)
-		}
-	case *livekit.DataPacket_StreamChunk:
-		return d.appendChunk(ctx, v.StreamChunk)
-	case *livekit.DataPacket_StreamTrailer:
-		if m := d.removeStream(v.StreamTrailer.GetStreamId()); m != nil {
-			return true, d.sendToRoom(ctx, m)
-		}
-	}
-	return false, nil
-}
-
-// handleLegacyChat handles the JSON form of a chat message (PROTOCOL.md 13.3).
-func (d *dataChannels) handleLegacyChat(ctx context.Context, payload []byte, to []bridge.ParticipantID) error {
-	var old struct {
-		ID, Message  string
-		IgnoreLegacy bool
-	}
-	if json.Unmarshal(payload, &old) != nil {
-		return d.chatFailed(ctx, bridge.Errorf(bridge.BadRequest, "the message is not valid JSON"))
-	}
-	if old.IgnoreLegacy {
-		return nil
-	}
-	return d.sendToRoom(ctx, &chatStream{id: old.ID, text: []byte(old.Message), to: to})
-}
-
 // beginStream handles a stream header. A short message is inlined in the header (PROTOCOL.md 13.2).
 func (d *dataChannels) beginStream(ctx context.Context, h *livekit.DataStream_Header, to []bridge.ParticipantID) error {
 	d.removeStream(h.GetStreamId())
-	if len(h.GetStreamId()) > maxKey {
-		return d.chatFailed(ctx, bridge.Errorf(bridge.BadRequest, "the stream ID is longer than %d bytes", maxKey))
-	}
 	m := &chatStream{id: h.GetStreamId(), to: to, deflated: h.GetCompression() == livekit.DataStream_DEFLATE_RAW}
 	if len(h.GetAttributes()) > 0 {
 		text, _ := json.Marshal(h.GetAttributes()) // encoding strings cannot fail
@@ -128,20 +84,6 @@ func (d *dataChannels) beginStream(ctx context.Context, h *livekit.DataStream_He
 	return d.checkSize(ctx, m)
 }
 
-// appendChunk adds a chunk to its chat stream, and reports whether that stream exists.
-func (d *dataChannels) appendChunk(ctx context.Context, c *livekit.DataStream_Chunk) (bool, error) {
-	i := slices.IndexFunc(d.streams, func(m *chatStream) bool { return m.id == c.GetStreamId() })
-	if i < 0 {
-		return false, nil
-	}
-	m := d.streams[i]
-	if m.refused {
-		return true, nil
-	}
-	m.text = append(m.text, c.GetContent()...)
-	return true, d.checkSize(ctx, m)
-}
-
 // checkSize discards an unfinished message that is too large, alone or together with the client's other unfinished
 // messages.
 func (d *dataChannels) checkSize(ctx context.Context, m *chatStream) error {
@@ -158,12 +100,15 @@ func (d *dataChannels) checkSize(ctx context.Context, m *chatStream) error {
 	return nil
 }
 
-// discard frees an unfinished message and reports why, once.
+// discard gives up translating a message. It reports why, once, if a recipient needs the translation.
 func (d *dataChannels) discard(ctx context.Context, m *chatStream, why error) error {
 	if m.refused {
 		return nil
 	}
-	*m = chatStream{id: m.id, refused: true}
+	*m = chatStream{id: m.id, to: m.to, refused: true}
+	if !d.t.needsCopy(m.to) {
+		return nil
+	}
 	return d.chatFailed(ctx, why)
 }
 
@@ -190,6 +135,8 @@ func (m *chatStream) decode() (string, error) {
 	switch {
 	case len(text)+len(m.extra) > bridge.MaxText:
 		return "", errTextTooLong()
+	case !utf8.Valid(text):
+		return "", bridge.Errorf(bridge.BadRequest, "the message is not UTF-8")
 	case len(text) == 0:
 		return "", bridge.Errorf(bridge.BadRequest, "the message is empty")
 	}
@@ -206,7 +153,7 @@ func (d *dataChannels) sendToRoom(ctx context.Context, m *chatStream) error {
 		err = bridge.Errorf(bridge.NotFound, "the recipient is not in the room")
 	}
 	if err != nil {
-		return d.chatFailed(ctx, err)
+		return d.discard(ctx, m, err)
 	}
 	// The room stores the ID, and a substring would retain the client's whole string.
 	attrs := map[string]string{attrStreamID: strings.Clone(truncate(m.id[:min(len(m.id), 2*maxKey)], maxKey))}
@@ -225,9 +172,9 @@ func (d *dataChannels) sendToRoom(ctx context.Context, m *chatStream) error {
 }
 
 // onSaid forwards a chat message as a text stream. It is not echoed to the sender, whose client displays it by
-// itself.
+// itself, nor to a client that has received the original packets.
 func (t *membership) onSaid(ctx context.Context, e bridge.Said) error {
-	if e.From == t.self.ID || e.Group != "" {
+	if e.From == t.self.ID || e.Group != "" || t.data.takeForwarded(e.ID) {
 		return nil
 	}
 	if m := t.members[e.From]; m != nil {

@@ -159,6 +159,8 @@ func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinReques
 	req.Dependent = v.isAgent()
 	if v.via != "" {
 		req.Attrs[attrVia] = v.via
+	} else {
+		req.Attrs[attrClient] = v.encodeClient(r)
 	}
 	if v.Metadata != "" {
 		req.Attrs[attrMetadata] = v.Metadata

@@ -33,7 +33,8 @@ type dataChannels struct {
 	since   time.Time           // start of the current rate limit window for lossy packets
 	lossy   int
 
-	announcedEncrypted bool // see announceEncrypted
+	announcedEncrypted bool               // see announceEncrypted
+	forwarded          []bridge.MessageID // chat messages that the client has received as original packets, oldest first
 }
 
 // attach binds the data channels to the membership's current connection.
@@ -51,7 +52,7 @@ func isReliable(e bridge.Event) bool {
 	case bridge.Said:
 		return true
 	case bridge.Data:
-		return e.Topic == topicPacket
+		return e.Topic == topicPacket || e.Topic == topicChat
 	case bridge.PeerMessage:
 		return e.Label != lossy
 	}
@@ -99,7 +100,7 @@ func (t *membership) onPeerMessage(ctx context.Context, e bridge.PeerMessage) er
 	}
 	t.data.announceEncrypted(ctx, p)
 	t.setSender(p)
-	return t.data.forward(ctx, p, e.Label, to)
+	return t.data.forward(ctx, p, e.Label, append(to, t.hiddenDestinations(p)...))
 }
 
 // decodePacket checks the size first, because a decoded packet can be many times larger.
@@ -188,6 +189,24 @@ func (t *membership) destinations(p *livekit.DataPacket) (to []bridge.Participan
 	return to, false
 }
 
+// maxHiddenDestinations is the number of a packet's destinations that may be invisible to the sender.
+const maxHiddenDestinations = 16
+
+// hiddenDestinations returns the recipients that the client cannot see: hidden participants, and RoomService while
+// it waits for an RPC response. The room drops a packet for a recipient that does not exist.
+func (t *membership) hiddenDestinations(p *livekit.DataPacket) (to []bridge.ParticipantID) {
+	for _, name := range p.GetDestinationIdentities() {
+		if len(to) == maxHiddenDestinations {
+			break
+		}
+		id, ok := t.resolveSubscriber(&livekit.TrackPermission{ParticipantIdentity: name})
+		if ok && !id.IsZero() && t.members[id] == nil && !slices.Contains(to, id) {
+			to = append(to, id)
+		}
+	}
+	return to
+}
+
 // allowLossy applies the rate limit for lossy packets (dialects.livekit.lossy), which protects the recipients.
 func (d *dataChannels) allowLossy(now time.Time) bool {
 	if now.Sub(d.since) >= lossyWindow {
@@ -209,17 +228,28 @@ func (d *dataChannels) sendLossy(raw []byte) {
 
 // onData handles a room message from another LiveKit handler or from a hidden participant.
 func (t *membership) onData(ctx context.Context, e bridge.Data) error {
-	visible := t.members[e.From] != nil
 	switch {
 	case t.self.Kind == bridge.Recorder && isEncryptedPacket(e):
 	case e.Topic == topicPacket:
 		t.data.queue.Send(ctx, e.Data)
+	case e.Topic == topicChat:
+		t.data.onChatPacket(ctx, e)
+	case e.Topic == topicSpeaking, e.Topic == topicSilent:
+		return t.onTalking(ctx, bridge.Talking{ID: e.From, On: e.Topic == topicSpeaking})
 	case e.Topic == topicLossy:
 		t.data.sendLossy(e.Data)
-	case visible: // only the server's own hidden participants may send the topics below
-	case e.Topic == topicYield:
+	case t.members[e.From] == nil:
+		return t.onServiceMessage(ctx, e)
+	}
+	return nil
+}
+
+// onServiceMessage handles the topics that only the server's own hidden participants may send.
+func (t *membership) onServiceMessage(ctx context.Context, e bridge.Data) error {
+	switch e.Topic {
+	case topicYield:
 		return t.yield()
-	case e.Topic == topicUpdateParticipant:
+	case topicUpdateParticipant:
 		q := &livekit.UpdateParticipantRequest{}
 		if proto.Unmarshal(e.Data, q) != nil {
 			return nil
@@ -231,7 +261,7 @@ func (t *membership) onData(ctx context.Context, e bridge.Data) error {
 		if err != nil {
 			t.s.c.Log.Info("could not apply RoomService UpdateParticipant", "err", err)
 		}
-	case e.Topic == topicUpdateSubscriptions:
+	case topicUpdateSubscriptions:
 		q := &livekit.UpdateSubscriptionsRequest{}
 		if proto.Unmarshal(e.Data, q) != nil {
 			return nil

@@ -122,8 +122,8 @@ func trailer(id string) *livekit.DataPacket {
 	return &livekit.DataPacket{Value: &livekit.DataPacket_StreamTrailer{StreamTrailer: &livekit.DataStream_Trailer{StreamId: id}}}
 }
 
-// TestChat checks that each form of chat message is accepted exactly once, and forwarded in the form that all
-// clients support (PROTOCOL.md 13).
+// TestChat checks that each form of chat message is translated exactly once, and that a client gets streams in a
+// form that it supports (PROTOCOL.md 13).
 func TestChat(t *testing.T) {
 	inBubble(t, func(w *world) {
 		mo := w.guest("Mo")
@@ -146,7 +146,7 @@ func TestChat(t *testing.T) {
 		}
 		mo.do(bridge.Say{ID: bridge.NewMessageID(), Text: strings.Repeat("ü", 10_000)})
 		identity := ben.participantNamed("Mo").GetIdentity()
-		want := []string{identity + ": from before", "ann: in parts", "ann: at once", "ann: packed", "ann: as before", "ann: as data", "ann alone: for you", identity + ": " + strings.Repeat("ü", 10_000)}
+		want := []string{identity + ": from before", "ann: in parts", "ann: at once", "ann: packed", "ann alone: for you", identity + ": " + strings.Repeat("ü", 10_000)}
 		if got := ben.chatLines(); fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("ben received %.400q", got)
 		}
@@ -295,7 +295,10 @@ func TestRoomService(t *testing.T) {
 			want string
 		}{
 			"nobody": {func() error { _, err := api.GetParticipant(ctx, her); return err }, "not_found"},
-			"cannot": {func() error { _, err := api.PerformRpc(ctx, &livekit.PerformRpcRequest{Room: "r"}); return err }, "unimplemented"},
+			"cannot": {func() error {
+				_, err := api.MoveParticipant(ctx, &livekit.MoveParticipantRequest{Room: "r"})
+				return err
+			}, "unimplemented"},
 			"no right": {func() error {
 				_, err := api.RemoveParticipant(ctx, &livekit.RoomParticipantIdentity{Room: "other", Identity: "x"})
 				return err

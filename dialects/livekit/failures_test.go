@@ -94,15 +94,15 @@ func TestUpdateParticipantWithAnOlderOwner(t *testing.T) {
 		if got := ann.refreshedSources(); err != nil || !refused.Load() || ann.participantNamed("Ann Lee") == nil || len(got) != 1 {
 			t.Errorf("sources %v, error %v", got, err)
 		}
-		_, err = w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Metadata: strings.Repeat("m", 100_000)})
-		wantTwirpError(t, "large metadata", err, twirp.InvalidArgument, "65536")
+		_, err = w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Metadata: strings.Repeat("m", 600_000)})
+		wantTwirpError(t, "large metadata", err, twirp.InvalidArgument, "524288")
 	})
 }
 
 func TestRefusedUpdateMetadataChangesNothing(t *testing.T) {
 	inBubble(t, func(w *world) {
 		ann := w.join("ann")
-		ann.do(&livekit.SignalRequest_UpdateMetadata{UpdateMetadata: &livekit.UpdateParticipantMetadata{Name: "Ann Lee", Metadata: strings.Repeat("m", 100_000)}})
+		ann.do(&livekit.SignalRequest_UpdateMetadata{UpdateMetadata: &livekit.UpdateParticipantMetadata{Name: "Ann Lee", Metadata: strings.Repeat("m", 600_000)}})
 		if r := lastReceived(ann, (*livekit.SignalResponse).GetRequestResponse); r.GetReason() != livekit.RequestResponse_LIMIT_EXCEEDED || ann.participantNamed("Ann Lee") != nil {
 			t.Errorf("%s, and renamed: %t", r.GetReason(), ann.participantNamed("Ann Lee") != nil)
 		}

@@ -45,9 +45,10 @@ var requests = map[protoreflect.Name]requestHandler{
 	"ping_req":                handlerFor((*livekit.SignalRequest).GetPingReq, (*membership).onPingReq),
 	"update_audio_track":      handlerFor((*livekit.SignalRequest).GetUpdateAudioTrack, (*membership).onUpdateAudioTrack),
 	"update_video_track":      handlerFor((*livekit.SignalRequest).GetUpdateVideoTrack, (*membership).onUpdateVideoTrack),
+	"simulate":                handlerFor((*livekit.SignalRequest).GetSimulate, (*membership).onSimulate),
 	"publish_data_track_request": handlerFor((*livekit.SignalRequest).GetPublishDataTrackRequest, func(t *membership, _ context.Context, q *livekit.PublishDataTrackRequest) error {
 		return t.refuse(&livekit.RequestResponse{
-			Reason: livekit.RequestResponse_UNSUPPORTED_TYPE, Message: "data tracks are not supported",
+			Reason: livekit.RequestResponse_NOT_ALLOWED, Message: "data tracks are not supported",
 			Request: &livekit.RequestResponse_PublishDataTrack{PublishDataTrack: q},
 		})
 	}),
@@ -176,6 +177,9 @@ func (t *membership) reportFailure(err error) error {
 // refuseUnsupported responds to a request that the protocol defines and this server lacks.
 func (t *membership) refuseUnsupported(q *livekit.SignalRequest, what protoreflect.FieldDescriptor) error {
 	r := &livekit.RequestResponse{Reason: livekit.RequestResponse_UNSUPPORTED_TYPE, Message: string(what.Name()) + " is not supported"}
+	if unpublish := q.GetUnpublishDataTrackRequest(); unpublish != nil { // clients match the response by its handle
+		r.Request = &livekit.RequestResponse_UnpublishDataTrack{UnpublishDataTrack: unpublish}
+	}
 	if what.Message() != nil {
 		if request, ok := q.ProtoReflect().Get(what).Message().Interface().(interface{ GetRequestId() uint32 }); ok {
 			r.RequestId = request.GetRequestId()

@@ -23,6 +23,7 @@ type membership struct {
 	down         downlink
 	data         dataChannels
 	transcriber  transcriber
+	simulated    simulation
 	lastSequence uint32 // sequence number of the last reliable packet received
 	renewal      func() // cancels the next token refresh; nil if none is scheduled
 

@@ -66,7 +66,7 @@ func (s *connHandler) resumeSession(ctx context.Context) error {
 	session.Memo, t.renewal = nil, nil
 	s.membership, t.s, t.session = t, s, session
 	t.data.attach()
-	return t.resume(ctx)
+	return t.resumeWithFault(ctx)
 }
 
 // reclaimSession takes over a stored session. If the old connection has not yet noticed that it is lost, it is

@@ -322,9 +322,4 @@ func (service) MoveParticipant(context.Context, *livekit.MoveParticipantRequest)
 	return nil, errUnsupported()
 }
 
-// PerformRpc implements livekit.RoomService.
-func (service) PerformRpc(context.Context, *livekit.PerformRpcRequest) (*livekit.PerformRpcResponse, error) { //nolint:revive // the name is fixed by the interface
-	return nil, errUnsupported()
-}
-
 var _ livekit.RoomService = service{}

@@ -102,7 +102,7 @@ func TestUpdateParticipantRefusals(t *testing.T) {
 			"hide":                  {&livekit.UpdateParticipantRequest{Identity: "ann", Name: "x", Permission: &livekit.ParticipantPermission{Hidden: true}}, twirp.FailedPrecondition, "hidden"},
 			"unhide":                {&livekit.UpdateParticipantRequest{Identity: "bot", Permission: none}, twirp.FailedPrecondition, "hidden"},
 			"recorder":              {&livekit.UpdateParticipantRequest{Identity: "ann", Permission: &livekit.ParticipantPermission{Recorder: true}}, twirp.FailedPrecondition, "recorder"},
-			"large metadata":        {&livekit.UpdateParticipantRequest{Identity: "ann", Name: "x", Metadata: strings.Repeat("m", 100_000), Permission: none}, twirp.InvalidArgument, "65536"},
+			"large metadata":        {&livekit.UpdateParticipantRequest{Identity: "ann", Name: "x", Metadata: strings.Repeat("m", 512<<10+1), Permission: none}, twirp.InvalidArgument, "524288"},
 			"long name":             {&livekit.UpdateParticipantRequest{Identity: "ann", Name: strings.Repeat("n", 300), Permission: none}, twirp.InvalidArgument, "256"},
 			"name, other dialect":   {&livekit.UpdateParticipantRequest{Identity: other, Name: "x", Permission: none}, twirp.Unimplemented, "other dialects"},
 			"source, other dialect": {&livekit.UpdateParticipantRequest{Identity: other, Permission: screen}, twirp.Unimplemented, "other dialects"},

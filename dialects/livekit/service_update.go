@@ -158,7 +158,7 @@ func setMuted(ctx context.Context, x *bridge.Session, p bridge.Participant, pub 
 	lift := force
 	lift.Force, lift.Off = false, true
 	switch state := pub.State(track); {
-	case muted && state == bridge.ForceMuted, !muted && state == bridge.Live:
+	case muted && state == bridge.ForceMuted, !muted && state == bridge.Live && !isNative(p):
 		return nil
 	case !muted && state == bridge.ForceMuted && !isNative(p):
 		return x.Do(ctx, lift)

@@ -22,7 +22,7 @@ const (
 	attrKind     = "livekit.kind"
 	attrVia      = "livekit.via" // the cluster whose federation signed the token; such a participant is not exported again
 	attrSession  = "livekit/session"
-	attrMetadata = "livekit/metadata"
+	attrMetadata = bridge.AttrMetadata
 	attrOwn      = "livekit/own/" // prefix of the attributes that LiveKit clients see
 )
 
@@ -43,6 +43,7 @@ type participantView struct {
 	sid, identity, name, metadata string
 	own                           string // client-visible attributes, as JSON
 	only                          string // subscription permissions; see allow.go
+	client                        string // see attrClient
 	kind                          livekit.ParticipantInfo_Kind
 	can                           bridge.Permissions
 	grants                        grants
@@ -78,6 +79,7 @@ func viewOf(p bridge.Participant) participantView {
 	who.hidden = p.Kind.Hidden()
 	if isNative(p) {
 		who.identity = cmp.Or(p.Attrs[attrIdentity], who.identity)
+		who.client = p.Attrs[attrClient]
 	}
 	own := map[string]string{}
 	for key, value := range p.Attrs {
@@ -183,6 +185,8 @@ func (p participantView) info(pubs []bridge.Publication) *livekit.ParticipantInf
 			}
 		}
 	}
+	client := decodeClient(p.client)
+	i.ClientProtocol, i.Capabilities = client.GetClientProtocol(), client.GetCapabilities()
 	i.IsPublisher = len(i.Tracks) > 0
 	return i
 }
@@ -225,14 +229,22 @@ func roomInfo(r bridge.Info) *livekit.Room {
 	return &livekit.Room{
 		Sid: roomSID(r), Name: string(r.ID), Metadata: r.About, CreationTime: r.Created.Unix(), CreationTimeMs: r.Created.UnixMilli(),
 		NumParticipants: uint32(r.Members), MaxParticipants: uint32(r.Max), ActiveRecording: r.Recording,
+		EmptyTimeout: uint32(r.NeverJoined / time.Second), DepartureTimeout: uint32(r.EmptyTimeout / time.Second),
 	}
 }
+
+// The default timeouts of a LiveKit server's rooms, in seconds.
+const (
+	defaultEmptyTimeout     = 300
+	defaultDepartureTimeout = 20
+)
 
 // roomSpec returns the specification of a room that a join or RoomService creates.
 func roomSpec(id bridge.RoomID, c *livekit.RoomConfiguration) bridge.Spec {
 	return bridge.Spec{
 		ID: id, Settings: bridge.Settings{About: c.GetMetadata(), Max: int(c.GetMaxParticipants())},
-		NeverJoined: time.Duration(c.GetEmptyTimeout()) * time.Second, EmptyTimeout: time.Duration(c.GetDepartureTimeout()) * time.Second,
+		NeverJoined:  time.Duration(cmp.Or(c.GetEmptyTimeout(), defaultEmptyTimeout)) * time.Second,
+		EmptyTimeout: time.Duration(cmp.Or(c.GetDepartureTimeout(), defaultDepartureTimeout)) * time.Second,
 	}
 }
 

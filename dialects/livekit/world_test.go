@@ -181,6 +181,8 @@ func (p *testClient) send(part any) {
 		q.Message = m
 	case *livekit.SignalRequest_UpdateVideoTrack:
 		q.Message = m
+	case *livekit.SignalRequest_Simulate:
+		q.Message = m
 	case *livekit.SignalRequest_Trickle:
 		q.Message = m
 	default:

@@ -23,6 +23,7 @@ func livekitTable() *dialectTable {
 		"track_setting": "only affects the sender's subscriptions", "leave": "only affects the sender's membership", "ping": "only gets a response",
 		"ping_req": "only gets a response", "subscription_permission": "only restricts the sender's own tracks",
 		"update_audio_track": "only affects the sender's own track", "update_video_track": "only affects the sender's own track",
+		"simulate":                   "works only in development mode, where it affects the sender's connection and speaking state",
 		"publish_data_track_request": "is refused",
 		"data speaker":               "is dropped", "data metrics": "is dropped", "data transcription": "is dropped: only agents may send it",
 		"data stream_header": "is covered by stream_trailer", "data stream_chunk": "is covered by stream_trailer",

@@ -168,7 +168,11 @@ const ChatTopic = "lk.chat"
 
 // Say sends a chat message to the given identities, or to all participants.
 func (c *Client) Say(text string, to ...string) {
-	c.Room.LocalParticipant.SendText(text, lksdk.StreamTextOptions{Topic: ChatTopic, DestinationIdentities: to})
+	o := lksdk.StreamTextOptions{Topic: ChatTopic, DestinationIdentities: to}
+	if len(to) > 0 { // the SDK does not show a receiver the destinations
+		o.Attributes = map[string]string{"bridge.private": "true"}
+	}
+	c.Room.LocalParticipant.SendText(text, o)
 }
 
 // update applies a change under the mutex and wakes all waiters.

@@ -1,0 +1,204 @@
+package livekit
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/livekit/protocol/livekit"
+	"google.golang.org/protobuf/proto"
+
+	"dragoman/bridge"
+)
+
+// topicChat carries the original packets of a new chat message. The room also delivers a translated copy as
+// bridge.Said, and a client gets one of the two. Nodes of an older version ignore this topic and use the copy.
+const topicChat = Name + "/chat"
+
+// maxForwarded is the number of forwarded chat messages whose copy a receiver expects.
+const maxForwarded = 4 * maxStreams
+
+// legacyChat is the JSON form of a chat message (PROTOCOL.md 13.3).
+type legacyChat struct {
+	ID, Message  string
+	IgnoreLegacy bool // the message is also sent as a text stream
+}
+
+// startsMessage reports whether a header starts a new chat message, as opposed to an edit or an attachment.
+func startsMessage(h *livekit.DataStream_Header) bool {
+	return h.GetTopic() == chatTopic && h.GetTextHeader() != nil && h.GetTextHeader().GetOperationType() == livekit.DataStream_CREATE
+}
+
+// chatKey returns the id of the new chat message that a packet starts.
+func chatKey(p *livekit.DataPacket) (key string, ok bool) {
+	if c := p.GetChatMessage(); c != nil {
+		return c.GetId(), !c.GetDeleted() && c.EditTimestamp == nil
+	}
+	if u := p.GetUser(); u.GetTopic() == oldChatTopic {
+		var old legacyChat
+		ok = json.Unmarshal(u.GetPayload(), &old) == nil && !old.IgnoreLegacy
+		return old.ID, ok
+	}
+	return p.GetStreamHeader().GetStreamId(), startsMessage(p.GetStreamHeader())
+}
+
+// checkChat applies the room's chat rules to packets that the room itself sees only as data.
+func (t *membership) checkChat(to []bridge.ParticipantID) error {
+	needs := bridge.ChattingPrivately
+	if len(to) == 1 && to[0].IsZero() {
+		needs = bridge.Chatting
+	}
+	switch {
+	case !t.self.Can.Has(needs):
+		return bridge.Errorf(bridge.Forbidden, "you are not allowed to do that")
+	case t.room.NoChat:
+		return bridge.Errorf(bridge.NotSupported, "chat is switched off")
+	}
+	return nil
+}
+
+// handleChat reports whether a packet is chat. If the room's rules allow it, the packet is forwarded to LiveKit
+// clients, and a new message is also translated for the other dialects.
+func (d *dataChannels) handleChat(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) (chat bool, err error) {
+	if m := d.streamOf(p); m != nil {
+		return true, d.continueStream(ctx, m, p)
+	}
+	if p.GetChatMessage() == nil && p.GetUser().GetTopic() != oldChatTopic && p.GetStreamHeader().GetTopic() != chatTopic {
+		return false, nil
+	}
+	key, isNew := chatKey(p)
+	if why := d.t.checkChat(to); why != nil {
+		return true, d.refuseChat(ctx, p, isNew, why)
+	}
+	if !isNew {
+		return false, nil // edits, attachments and duplicates have no translation
+	}
+	if len(key) > maxKey {
+		return true, d.chatFailed(ctx, bridge.Errorf(bridge.BadRequest, "the message ID is longer than %d bytes", maxKey))
+	}
+	if err := d.forwardChat(ctx, p, to); err != nil {
+		return true, err
+	}
+	if h := p.GetStreamHeader(); h != nil {
+		return true, d.beginStream(ctx, h, to)
+	}
+	old := legacyChat{Message: p.GetChatMessage().GetMessage()}
+	if u := p.GetUser(); u != nil {
+		_ = json.Unmarshal(u.GetPayload(), &old) // chatKey has validated it
+	}
+	return true, d.sendToRoom(ctx, &chatStream{id: key, text: []byte(old.Message), to: to})
+}
+
+// refuseChat reports a chat packet that the room's rules forbid, and discards the rest of its stream.
+func (d *dataChannels) refuseChat(ctx context.Context, p *livekit.DataPacket, isNew bool, why error) error {
+	if h := p.GetStreamHeader(); h != nil && h.InlineContent == nil && len(h.GetStreamId()) <= maxKey && len(d.streams) < maxStreams {
+		d.removeStream(h.GetStreamId())
+		d.streams = append(d.streams, &chatStream{id: h.GetStreamId(), refused: true, blocked: true})
+	}
+	if !isNew {
+		return d.report("chat message not delivered", why)
+	}
+	return d.chatFailed(ctx, why)
+}
+
+// streamOf returns the unfinished chat stream that a chunk or a trailer belongs to, or nil.
+func (d *dataChannels) streamOf(p *livekit.DataPacket) *chatStream {
+	if p.GetStreamChunk() == nil && p.GetStreamTrailer() == nil {
+		return nil
+	}
+	id := p.GetStreamChunk().GetStreamId() + p.GetStreamTrailer().GetStreamId()
+	if i := slices.IndexFunc(d.streams, func(m *chatStream) bool { return m.id == id }); i >= 0 {
+		return d.streams[i]
+	}
+	return nil
+}
+
+// continueStream handles a chunk or the trailer of a chat stream. The rules are checked again, because they may
+// have changed since the header.
+func (d *dataChannels) continueStream(ctx context.Context, m *chatStream, p *livekit.DataPacket) error {
+	last := p.GetStreamTrailer() != nil
+	if last {
+		d.removeStream(m.id)
+	}
+	if m.blocked {
+		return nil
+	}
+	if why := d.t.checkChat(m.to); why != nil {
+		to := m.to
+		*m = chatStream{id: m.id, refused: true, blocked: true}
+		end := &livekit.DataStream_Trailer{StreamId: m.id, Reason: "interrupted"}
+		if err := d.forwardChat(ctx, &livekit.DataPacket{Value: &livekit.DataPacket_StreamTrailer{StreamTrailer: end}}, to); err != nil {
+			return err
+		}
+		return d.chatFailed(ctx, why)
+	}
+	if err := d.forwardChat(ctx, p, m.to); err != nil || m.refused {
+		return err
+	}
+	if last {
+		return d.sendToRoom(ctx, m)
+	}
+	m.text = append(m.text, p.GetStreamChunk().GetContent()...)
+	return d.checkSize(ctx, m)
+}
+
+// forwardChat sends the original packet to LiveKit clients. A failure is only logged, because the receivers then
+// get the translated copy, whose failure is reported.
+func (d *dataChannels) forwardChat(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) error {
+	d.t.setSender(p)
+	raw, err := proto.Marshal(p)
+	if err != nil {
+		return err
+	}
+	failed := func(err error) error {
+		d.t.s.c.Log.Debug("chat packet not forwarded", "err", err)
+		return nil
+	}
+	for _, id := range to {
+		if err := d.flow.Do(ctx, bridge.Send{To: id, Topic: topicChat, Data: raw, Paced: true}, failed); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// needsCopy reports whether a recipient depends on the translated copy of a message.
+func (t *membership) needsCopy(to []bridge.ParticipantID) bool {
+	all := slices.Contains(to, bridge.ParticipantID{})
+	for id, m := range t.members {
+		if m != t.me && m.view().client == "" && (all || slices.Contains(to, id)) {
+			return true
+		}
+	}
+	return len(to) == 0
+}
+
+// onChatPacket delivers another client's chat packet, unless this client has to get the translated copy: it does
+// not support the packet's form, or it is a federated server.
+func (d *dataChannels) onChatPacket(ctx context.Context, e bridge.Data) {
+	p := &livekit.DataPacket{}
+	if d.t.isFederation() || proto.Unmarshal(e.Data, p) != nil {
+		return
+	}
+	if key, isNew := chatKey(p); isNew {
+		if !d.t.me.view().canRead(p.GetStreamHeader()) {
+			return
+		}
+		if len(d.forwarded) >= maxForwarded {
+			d.forwarded = d.forwarded[1:]
+		}
+		d.forwarded = append(d.forwarded, messageID(e.From, key, e.To))
+	} else if !slices.Contains(d.forwarded, messageID(e.From, p.GetStreamChunk().GetStreamId()+p.GetStreamTrailer().GetStreamId(), e.To)) {
+		return // the client did not get the header
+	}
+	d.queue.Send(ctx, e.Data)
+}
+
+// takeForwarded reports whether the client has received the original of a message, and deletes that record.
+func (d *dataChannels) takeForwarded(id bridge.MessageID) bool {
+	i := slices.Index(d.forwarded, id)
+	if i >= 0 {
+		d.forwarded = slices.Delete(d.forwarded, i, i+1)
+	}
+	return i >= 0
+}

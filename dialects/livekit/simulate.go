@@ -1,0 +1,91 @@
+package livekit
+
+import (
+	"context"
+	"time"
+
+	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// Topics of a simulated speaker update. They have no payload.
+const (
+	topicSpeaking = Name + "/speaking"
+	topicSilent   = Name + "/silent"
+)
+
+// resumeFault is a simulated failure of the client's next resume.
+type resumeFault uint8
+
+const (
+	noFault resumeFault = iota
+	closeBeforeResponse
+	closeAfterResponse
+)
+
+// simulation is the state of the scenarios that a client has requested.
+type simulation struct {
+	fault      resumeFault
+	stopSpeech func() // cancels the end of a simulated speaker update; may be nil
+}
+
+// errSimulatedClose closes the WebSocket without a leave message, so that the client tries to resume.
+func errSimulatedClose() error {
+	return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: "simulated failure"}
+}
+
+// onSimulate runs a failure scenario with which SDKs and applications test their recovery (PROTOCOL.md 6).
+func (t *membership) onSimulate(ctx context.Context, q *livekit.SimulateScenario) error {
+	if !t.s.d.env.Dev {
+		return t.reportFailure(bridge.Errorf(bridge.Forbidden, "simulate is available only in development mode"))
+	}
+	switch s := q.GetScenario().(type) {
+	case *livekit.SimulateScenario_SpeakerUpdate:
+		return t.simulateSpeech(ctx, time.Duration(s.SpeakerUpdate)*time.Second)
+	case *livekit.SimulateScenario_NodeFailure, *livekit.SimulateScenario_Migration:
+		t.s.ended = true
+		return errSimulatedClose()
+	case *livekit.SimulateScenario_ServerLeave:
+		return t.s.disconnect(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_DISCONNECT)
+	case *livekit.SimulateScenario_LeaveRequestFullReconnect:
+		return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	case *livekit.SimulateScenario_DisconnectSignalOnResume:
+		t.simulated.fault = closeAfterResponse
+	case *livekit.SimulateScenario_DisconnectSignalOnResumeNoMessages:
+		t.simulated.fault = closeBeforeResponse
+	default:
+		return t.reportFailure(bridge.Errorf(bridge.NotSupported, "this simulate scenario is not supported"))
+	}
+	return nil
+}
+
+// simulateSpeech shows the client as an active speaker to all LiveKit clients.
+func (t *membership) simulateSpeech(ctx context.Context, length time.Duration) error {
+	announce := func(ctx context.Context, topic string) error {
+		if err := t.session.Do(ctx, bridge.Send{Topic: topic}); err != nil {
+			return t.reportFailure(err)
+		}
+		return t.sendTalking(t.me, topic == topicSpeaking)
+	}
+	if t.simulated.stopSpeech != nil {
+		t.simulated.stopSpeech()
+	}
+	t.simulated.stopSpeech = t.s.c.After(length, func(ctx context.Context) error { return announce(ctx, topicSilent) })
+	return announce(ctx, topicSpeaking)
+}
+
+// resumeWithFault resumes the session, or fails once in the way that the client has requested.
+func (t *membership) resumeWithFault(ctx context.Context) error {
+	fault := t.simulated.fault
+	t.simulated = simulation{}
+	if fault == closeBeforeResponse {
+		return errSimulatedClose()
+	}
+	if err := t.resume(ctx); err != nil || fault == noFault {
+		return err
+	}
+	return errSimulatedClose()
+}
