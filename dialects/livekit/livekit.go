@@ -123,6 +123,8 @@ type server struct {
 	keys      *keyring // replaces cfg.Keys
 	pool      *workerPool
 	openRooms *regexp.Regexp // nil if no room is open
+
+	forcedRelays forcedRelays
 }
 
 // Mount implements dialects.Dialect.

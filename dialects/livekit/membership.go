@@ -73,7 +73,7 @@ func (t *membership) sendJoin(ctx context.Context) error {
 	j := &livekit.JoinResponse{
 		Room: roomInfo(t.room), Participant: t.nextInfo(t.me), ServerInfo: serverInfo(), ServerVersion: version, IceServers: t.iceServers(),
 		PingInterval: pingInterval, PingTimeout: pingTimeout, FastPublish: true, SubscriberPrimary: !t.s.single,
-		EnabledPublishCodecs: t.enabledPublishCodecs(),
+		EnabledPublishCodecs: t.enabledPublishCodecs(), ClientConfiguration: t.s.d.forcedRelays.takeConfiguration(t.self.ID),
 	}
 	for _, m := range t.members {
 		if m != t.me {

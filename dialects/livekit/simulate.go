@@ -48,6 +48,8 @@ func (t *membership) onSimulate(ctx context.Context, q *livekit.SimulateScenario
 	case *livekit.SimulateScenario_NodeFailure, *livekit.SimulateScenario_Migration:
 		t.s.ended = true
 		return errSimulatedClose()
+	case *livekit.SimulateScenario_SwitchCandidateProtocol:
+		return t.simulateCandidateProtocol(s.SwitchCandidateProtocol)
 	case *livekit.SimulateScenario_ServerLeave:
 		return t.s.disconnect(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_DISCONNECT)
 	case *livekit.SimulateScenario_LeaveRequestFullReconnect:
