@@ -96,23 +96,22 @@ func (f Features) Has(want Features) bool { return f&want == want }
 
 // Participant is a person or a program in a room.
 type Participant struct {
-	ID      ParticipantID
-	User    UserID // stable across joins; empty for a guest
-	Name    string // at most MaxName bytes; may be empty
-	Kind    Kind
-	Role    Role
-	Can     Permissions // the effective permissions
-	Dialect string
-	Shows   Features
-	Hand    time.Time // when it was raised; zero: down
-	Talking bool
-	Away    bool // disconnected, but kept in the room for a grace period
-	Joined  time.Time
-	Remote  netip.Addr        // the client's address; may be invalid. Dialects decide whom to show it to
-	Attrs   map[string]string // avatar, status, device …; at most MaxAttrs bytes. Shared, do not modify
-
+	ID        ParticipantID
+	User      UserID // stable across joins; empty for a guest
+	Name      string // at most MaxName bytes; may be empty
+	Kind      Kind
+	Role      Role
+	Can       Permissions // the effective permissions
+	Dialect   string
+	Shows     Features
+	Hand      time.Time // when it was raised; zero: down
+	Talking   bool
+	Away      bool  // disconnected, but kept in the room for a grace period
 	Dependent bool  // see JoinRequest.Dependent
 	Quality   uint8 // of the connection, from 1 (poor) to 5 (perfect); 0: unknown or lost
+	Joined    time.Time
+	Remote    netip.Addr        // the client's address; may be invalid. Dialects decide whom to show it to
+	Attrs     map[string]string // avatar, status, device …; at most MaxAttrs bytes. Shared, do not modify
 }
 
 // Size limits of data from participants.

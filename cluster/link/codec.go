@@ -38,13 +38,15 @@ type field struct {
 	inverted bool // a boolean that is negated on the wire
 }
 
-// fixedNumbers lists, from number 1, the fields of the structs that embed bridge.Settings, as released nodes expect
-// them. "!" marks an inverted field. A field that is not listed has its index plus 32, or plus 64 if it is a setting.
+// fixedNumbers lists, from number 1, the fields of the structs whose declaration order has changed, as released nodes
+// expect them. "!" marks an inverted field. A field that is not listed has its index plus 32, or plus 64 if it is a setting.
 var fixedNumbers = map[reflect.Type]string{
 	reflect.TypeFor[bridge.Spec](): "ID Title About Secrets Default Max Ends Limit WaitingRoom NoHands NoChat MaxBitrate " +
 		"NeverJoined EmptyTimeout Keep KeepChat Unlisted Home Attrs Invited Maker Users",
 	reflect.TypeFor[bridge.Info](): "ID Title About Secured Locked Members Max Ends WaitingRoom !NoHands !NoChat MaxBitrate " +
 		"Recording Created Speaker Unlisted Attrs Home Invited Users Public",
+	reflect.TypeFor[bridge.Participant](): "ID User Name Kind Role Can Dialect Shows Hand Talking Away Joined Remote Attrs " +
+		"Dependent Quality",
 }
 
 // numberFields returns the fields of a struct in the order of their numbers.
