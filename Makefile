@@ -8,6 +8,7 @@ LINT    := GOLANGCI_LINT_CACHE=$(CURDIR)/bin/lint $(GO) tool -modfile=.ci/lint/g
 FUZZ    ?= 10s
 LIVEKIT := bin/livekit-server
 LIVEKIT_JS := e2e/browser/livekit/node_modules/livekit-client/dist/livekit-client.umd.js
+AGENTS_JS := e2e/agents/worker/node_modules/.package-lock.json
 BENCH   ?= --rounds 3
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 # -trimpath lets checkouts share the build cache.
@@ -17,7 +18,7 @@ export CGO_ENABLED := 0
 RACE    := CGO_ENABLED=1 $(GO) test -race
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy pebble clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy pebble espeak-ng clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-12s %s\n", $$1, $$2}'
@@ -51,7 +52,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: chromium firefox postgresql iproute2 nginx haproxy pebble $(LIVEKIT) $(LIVEKIT_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng chromium firefox postgresql iproute2 nginx haproxy pebble $(LIVEKIT) $(LIVEKIT_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -86,6 +87,10 @@ $(LIVEKIT): e2e/livekitd/go.mod
 # npm ci installs exactly the versions in the lock file.
 $(LIVEKIT_JS): e2e/browser/livekit/package-lock.json | npm
 	npm ci --prefix e2e/browser/livekit --ignore-scripts --no-audit --no-fund --loglevel=error
+	@touch $@
+
+$(AGENTS_JS): e2e/agents/worker/package-lock.json | npm
+	npm ci --prefix e2e/agents/worker --ignore-scripts --no-audit --no-fund --loglevel=error
 	@touch $@
 
 $(JS_LINT): .ci/lint/package-lock.json | npm
@@ -141,6 +146,9 @@ haproxy:
 pebble: # an ACME server for tests
 	@command -v pebble >/dev/null 2>&1 || $(call install,pebble)
 
+espeak-ng: # speech for the tests of audio
+	@command -v espeak-ng >/dev/null 2>&1 || $(call install,espeak-ng)
+
 iproute2: # network namespaces for partition tests
 	@command -v ip >/dev/null 2>&1 || $(call install,iproute2)
 
@@ -151,4 +159,4 @@ install = { echo "$(1) is missing: installing Debian's package"; \
 include config/deploy/package.mk
 
 clean: ## remove build outputs
-	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules
+	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules e2e/agents/worker/node_modules

@@ -14,13 +14,21 @@ func (h *sessionState) enforce(e Event) bool {
 	case PeerSilence:
 		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.silent = e.Silent })
 		return false
+	case PeerCodec:
+		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.codecs[e.Track] = e.Codec })
+		return false
+	case PeerUndecodable:
+		h.onUndecodable(e)
+		return false
 	case PeerTrack:
 		h.trackStarted(e)
 	case Published:
 		h.setPublication(e.Pub)
+		h.rememberCodecs(e.Pub)
 		h.applyAudience(e.Pub)
 	case PublicationChanged:
 		h.setPublication(e.Pub)
+		h.rememberCodecs(e.Pub)
 		h.applyAudience(e.Pub)
 	case Unpublished:
 		h.endPublication(e.Pub)
@@ -68,6 +76,7 @@ func (h *sessionState) enterWaitingRoom() {
 	h.mu.Lock()
 	h.waiting, h.talking = true, false
 	clear(h.denied)
+	clear(h.known)
 	h.mu.Unlock()
 	h.closePeers()
 }
@@ -165,11 +174,14 @@ func (h *sessionState) updateGates(f *ownPublication) {
 		}
 	}
 	f.resendGate = false
-	pub, shut := f.pub.ID, f.gateClosed
+	pub, shut, backup := f.pub.ID, f.gateClosed, f.backup
 	h.mu.Unlock()
 	for _, t := range changed {
 		if h.local.cfg.Media != nil {
 			h.local.cfg.Media.Gate(pub, t, !shut[t])
+			if backup {
+				h.local.cfg.Media.Gate(pub.Backup(), t, !shut[t])
+			}
 		}
 	}
 }
@@ -187,12 +199,18 @@ func (h *sessionState) updateOwnPub(pub PublicationID, note func(*ownPublication
 // It unmutes only tracks that it muted itself.
 func (h *sessionState) reportHeard(ctx context.Context) {
 	for _, c := range h.pendingReports() {
-		if h.link.Do(ctx, c) != nil {
+		if err := h.link.Do(ctx, c); err != nil && CodeOf(err) != NotSupported { // an older owner lacks ReportCodec
 			continue // retried after the next event
 		}
 		switch c := c.(type) {
 		case SetTrack:
 			h.updateOwnPub(c.ID, func(f *ownPublication) { f.autoMuted = c.Muted })
+		case ReportCodec:
+			h.updateOwnPub(c.ID, func(f *ownPublication) { f.reported[c.Track] = c.Codec })
+		case ReportQuality:
+			h.mu.Lock()
+			h.quality.reported = c.Score
+			h.mu.Unlock()
 		case ReportTalking:
 			h.mu.Lock()
 			h.talking = c.On
@@ -201,7 +219,8 @@ func (h *sessionState) reportHeard(ctx context.Context) {
 	}
 }
 
-// pendingReports returns the commands that bring the room up to date with the engine's audio detection.
+// pendingReports returns the commands that bring the room up to date with the engine's audio detection and
+// codecs.
 func (h *sessionState) pendingReports() (say []Command) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -213,6 +232,7 @@ func (h *sessionState) pendingReports() (say []Command) {
 		if !f.published {
 			continue
 		}
+		say = f.appendCodecReports(say)
 		switch audio := f.pub.Audio; {
 		case audio == Live && f.silent:
 			say = append(say, SetTrack{ID: id, Track: Audio, Muted: true})
@@ -225,13 +245,13 @@ func (h *sessionState) pendingReports() (say []Command) {
 	if talking != h.talking {
 		say = append(say, ReportTalking{On: talking})
 	}
-	return slices.Clip(say)
+	return slices.Clip(append(say, h.quality.pendingReport()...))
 }
 
 // drain takes the unread events, enforces them, and returns those meant for the dialect.
 func (h *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Event, error) {
 	events, err := h.out.take(keep)
-	events = slices.DeleteFunc(events, func(e Event) bool { return !h.enforce(e) })
+	events = h.hideEncrypted(slices.DeleteFunc(events, func(e Event) bool { return !h.enforce(e) }))
 	if err == nil {
 		h.reportHeard(ctx)
 		return events, nil

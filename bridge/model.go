@@ -88,6 +88,7 @@ const (
 	ShowsPrivateChat
 	ShowsRecording
 	ShowsWaiting
+	ShowsEncrypted // end-to-end encrypted publications; the session hides them from other clients
 )
 
 // Has reports whether all of want can be shown.
@@ -95,20 +96,22 @@ func (f Features) Has(want Features) bool { return f&want == want }
 
 // Participant is a person or a program in a room.
 type Participant struct {
-	ID      ParticipantID
-	User    UserID // stable across joins; empty for a guest
-	Name    string // at most MaxName bytes; may be empty
-	Kind    Kind
-	Role    Role
-	Can     Permissions // the effective permissions
-	Dialect string
-	Shows   Features
-	Hand    time.Time // when it was raised; zero: down
-	Talking bool
-	Away    bool // disconnected, but kept in the room for a grace period
-	Joined  time.Time
-	Remote  netip.Addr        // the client's address; may be invalid. Dialects decide whom to show it to
-	Attrs   map[string]string // avatar, status, device …; at most MaxAttrs bytes. Shared, do not modify
+	ID        ParticipantID
+	User      UserID // stable across joins; empty for a guest
+	Name      string // at most MaxName bytes; may be empty
+	Kind      Kind
+	Role      Role
+	Can       Permissions // the effective permissions
+	Dialect   string
+	Shows     Features
+	Hand      time.Time // when it was raised; zero: down
+	Talking   bool
+	Away      bool  // disconnected, but kept in the room for a grace period
+	Dependent bool  // see JoinRequest.Dependent
+	Quality   uint8 // of the connection, from 1 (poor) to 5 (perfect); 0: unknown or lost
+	Joined    time.Time
+	Remote    netip.Addr        // the client's address; may be invalid. Dialects decide whom to show it to
+	Attrs     map[string]string // avatar, status, device …; at most MaxAttrs bytes. Shared, do not modify
 }
 
 // Size limits of data from participants.
@@ -169,6 +172,15 @@ type Publication struct {
 	Audience     *Audience // nil: every participant with Subscribing
 	// AudioName and VideoName are the names that the publisher gave its tracks, at most MaxName bytes each.
 	AudioName, VideoName string
+	// AudioCodec and VideoCodec are the codecs that are sent. The publisher's session sets them from the first
+	// packets. A dialect sets them in Publish only if its client has declared them; a known codec is not replaced.
+	AudioCodec, VideoCodec Codec
+	// AudioDescription and VideoDescription describe the tracks for clients of the publisher's dialect, which alone
+	// interprets them. Each has at most MaxDescription bytes.
+	AudioDescription, VideoDescription string
+	// AudioBackup and VideoBackup name a second codec, which the publisher sends when it receives Wanted with
+	// BackupLayer. They may be empty.
+	AudioBackup, VideoBackup string
 }
 
 // State returns the state of one track.
@@ -177,6 +189,14 @@ func (p Publication) State(t Track) TrackState {
 		return p.Video
 	}
 	return p.Audio
+}
+
+// Description returns the description of one track.
+func (p Publication) Description(t Track) string {
+	if t == Video {
+		return p.VideoDescription
+	}
+	return p.AudioDescription
 }
 
 // Spec is the definition from which a room is created. The zero value of each field selects its default.
@@ -221,6 +241,8 @@ type Info struct {
 	Invited   bool              // see Spec.Invited
 	Users     bool              // see Spec.Users
 	Public    bool              // see Spec.Public
+
+	NeverJoined, EmptyTimeout time.Duration // see Spec; zero if the room's owner runs an older version
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -28,6 +28,9 @@ type sessionState struct {
 	codecs     []string // the room's preferred codecs
 	out        *Outbox
 
+	showsEncrypted  bool // the participant has ShowsEncrypted
+	noticedMessages bool // the notice for TopicEncrypted was passed on; used only by drain
+
 	mu      sync.Mutex
 	holder  *Session // the session that may use it; nil while the client is away
 	memo    any
@@ -36,21 +39,26 @@ type sessionState struct {
 	waiting bool
 	can     Permissions
 	talking bool // as last reported to the room
+	quality qualityMeter
 	peers   []*peerConn
 	opening map[PeerID]struct{} // peers that are being created
 	ownPubs map[PublicationID]*ownPublication
-	subs    map[PublicationID]int          // number of peers that send each publication
-	denied  map[PublicationID]deniedTracks // only publications with a denied track
+	subs    map[PublicationID]int              // number of peers that send each publication
+	denied  map[PublicationID]deniedTracks     // only publications with a denied track
+	known   map[PublicationID]knownPublication // the publications of the room
 }
 
 func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *sessionState {
 	h := &sessionState{
 		local: l, link: link, room: room, self: at.Self.ID, kind: at.Self.Kind, dialect: at.Self.Dialect, out: out,
 		maxBitrate: at.Room.MaxBitrate, codecs: at.Room.Codecs(), waiting: at.Waiting, can: at.Self.Can,
+		showsEncrypted: at.Self.Shows.Has(ShowsEncrypted),
+
 		opening: map[PeerID]struct{}{},
 		ownPubs: map[PublicationID]*ownPublication{},
 		subs:    map[PublicationID]int{},
 		denied:  map[PublicationID]deniedTracks{},
+		known:   map[PublicationID]knownPublication{},
 	}
 	h.applyAudiences(at)
 	return h
@@ -106,8 +114,9 @@ func (h *sessionState) reservePeer(id PeerID, waits bool) error {
 		return Errorf(Closed, "you are not in the room any more")
 	case h.waiting && !waits:
 		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
-	case len(h.peers)+len(h.opening) >= h.local.cfg.Peers:
-		return Errorf(TooMany, "the session has too many peer connections")
+	case len(h.peers)+len(h.opening) >= int(h.local.maxPeers.Load()):
+		h.local.count.peersRefused.Add(1)
+		return Errorf(TooMany, "a participant may have at most %d peer connections (limits.peer_connections)", h.local.maxPeers.Load())
 	}
 	h.opening[id] = struct{}{}
 	return nil
@@ -125,6 +134,7 @@ func (h *sessionState) commitPeer(id PeerID, l *peerConn) bool {
 	}
 	h.peers = append(h.peers, l)
 	h.local.count.peers.Add(1)
+	h.scheduleQualityCheck()
 	return true
 }
 
@@ -141,6 +151,7 @@ func (h *sessionState) closePeers() {
 	h.mu.Lock()
 	peers := h.peers
 	h.peers = nil
+	h.quality.stop()
 	clear(h.opening)
 	clear(h.subs)
 	for id, f := range h.ownPubs {
@@ -223,7 +234,10 @@ type ownPublication struct {
 	silent     bool      // the engine detects that the client has muted
 	heard      bool      // the engine detects speech
 	autoMuted  bool      // the session muted the audio because of that detection
+	codecs     [2]Codec  // by Track: as the engine receives them
+	reported   [2]Codec  // by Track: the codec of the last ReportCodec, until the room has it
 	gateClosed [2]bool
+	backup     bool // the engine also receives its backup encodings
 	resendGate bool // call Media.Gate even if the state is unchanged
 }
 
@@ -236,4 +250,6 @@ type peerConn struct {
 	receives map[PublicationID]struct{}
 	sends    map[PublicationID]struct{}
 	wishes   map[PublicationID]LayerWish // as requested by the dialect
+
+	packets, lost uint64 // Usage at the last quality check
 }

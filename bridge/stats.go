@@ -14,15 +14,17 @@ type Stats struct {
 	Events       uint64 // events pushed into outboxes; counted when they are drained
 	Merged       uint64 // events that replaced an older unread one
 	Lagged       uint64 // readers that were too slow
+	PeersRefused uint64 // peer connections above a session's limit
 	Unkept       uint64 // chat changes that could not be stored
 	Unsaved      uint64 // failed writes of checkpoints
+	Unplayable   uint64 // tracks that a subscriber could not play, once per subscriber
 }
 
 // counters holds the metrics that rooms, outboxes and sessions update.
 type counters struct {
 	rooms, participants, sessions, detached, peers atomic.Int64
 
-	commands, refused, events, merged, lagged, unkept, unsaved atomic.Uint64
+	commands, refused, events, merged, lagged, unkept, unsaved, unplayable, peersRefused atomic.Uint64
 }
 
 func (c *counters) stats() Stats {
@@ -37,7 +39,9 @@ func (c *counters) stats() Stats {
 		Events:       c.events.Load(),
 		Merged:       c.merged.Load(),
 		Lagged:       c.lagged.Load(),
+		PeersRefused: c.peersRefused.Load(),
 		Unkept:       c.unkept.Load(),
 		Unsaved:      c.unsaved.Load(),
+		Unplayable:   c.unplayable.Load(),
 	}
 }

@@ -2,7 +2,6 @@ package media
 
 import (
 	"slices"
-	"time"
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
@@ -11,6 +10,7 @@ import (
 
 // Availability returns the tracks and layers of a publication that this node's clients or inlets supply.
 func (e *Engine) Availability(id bridge.PublicationID) (o Availability) {
+	o.MicrophoneOf, o.MaxSpeakers = e.pubs.microphoneOf(id), e.cfg.MaxSpeakers
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		track := e.pubs.track(id, t)
 		if track == nil {
@@ -54,14 +54,8 @@ func (o *Availability) add(t bridge.Track, s *forward.Source, now int64) {
 	if o.Layers = slices.Clone(s.Offered()); len(o.Layers) > 0 {
 		return
 	}
-	for _, l := range layers {
-		if len(layers) > 1 && l.Idle(now) > relayStalled {
-			continue
-		}
+	for _, l := range s.ActiveLayers(now) {
 		w, h := l.Size()
 		o.Layers = append(o.Layers, forward.Offer{RID: l.RID, Width: w, Height: h, Bitrate: l.Bitrate()})
 	}
 }
-
-// relayStalled is how long a simulcast layer may be idle before it is no longer offered.
-const relayStalled = 1500 * time.Millisecond

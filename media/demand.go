@@ -12,6 +12,8 @@ type Demand struct {
 	Sound  bool
 	Video  bool
 	Layers []string // rids of the wanted layers, among those available
+	// AllSound means that an outlet wants the audio even while it is not among the loudest voices.
+	AllSound bool
 }
 
 // Demands returns the demand of this node's clients and outlets for publications that no local client publishes.
@@ -45,10 +47,11 @@ func (p *peer) addDemands(now int64, all map[bridge.PublicationID]Demand) {
 	}
 	p.allocate(now)
 	for _, l := range far {
-		w := all[l.send.id]
+		id := l.send.source(trackOf(l.kind)).id
+		w := all[id]
 		w.Room = p.cfg.Room
 		if w.add(l) {
-			all[l.send.id] = w
+			all[id] = w
 		}
 	}
 }
@@ -61,7 +64,7 @@ func (l *line) sendsRemote() bool {
 
 // add adds the demand of one line. It reports whether any track is wanted.
 func (w *Demand) add(l *line) bool {
-	wish, sub := l.send.wish, &l.out.sub
+	wish := l.send.wish
 	if l.kind == audio {
 		w.Sound = w.Sound || !wish.Silent
 		return w.Sound || w.Video
@@ -70,8 +73,8 @@ func (w *Demand) add(l *line) bool {
 		return w.Sound || w.Video
 	}
 	w.Video = true
-	if at := sub.Target(); at >= 0 && !slices.Contains(w.Layers, sub.Layers[at].RID) {
-		w.Layers = append(w.Layers, sub.Layers[at].RID)
+	if rid, ok := l.out.target(); ok && !slices.Contains(w.Layers, rid) {
+		w.Layers = append(w.Layers, rid)
 	}
 	return true
 }
@@ -82,7 +85,7 @@ func (o *Outlet) addDemand(w Demand) Demand {
 		w.Room = o.cfg.Room
 	}
 	if o.cfg.Track == bridge.Audio {
-		w.Sound = true
+		w.Sound, w.AllSound = true, w.AllSound || !o.cfg.Selective
 		return w
 	}
 	w.Video = true

@@ -18,6 +18,7 @@ type sender struct {
 	flow    *flow
 	kind    webrtc.RTPCodecType
 	stream  string // never changes: the ticker reads it at any time
+	trackID string // of the MediaStreamTrack; empty: derived from stream
 	down    *forward.Down
 	repair  uint32 // SSRC of retransmissions; 0: none
 	writer  secure.Writer
@@ -28,6 +29,9 @@ type sender struct {
 	missed  bool           // a codec mismatch has been reported
 	starved bool           // a pause for lack of bandwidth has been reported
 	sub     layer.Subscription
+	spatial spatial
+
+	encrypted bool // the track is end-to-end encrypted: clients would decrypt it before they unpack RED
 }
 
 func newSender(f *flow, kind webrtc.RTPCodecType, stream string) *sender {
@@ -48,6 +52,7 @@ func (o *sender) initStream(ssrc, repair uint32) {
 	}
 	o.writer.Init(o.flow.link, ssrc)
 	o.down = forward.NewDown(cfg)
+	o.down.SetSelective(o.flow.client)
 }
 
 // canCarry reports whether a codec of the publication was negotiated for this sender.
@@ -90,9 +95,22 @@ func (o *sender) setLive(up bool, now int64) {
 	o.down.Blank(now, codec.VP8)
 }
 
+// announce sends the packets that LayerWish.Announce requests. Silence would not decrypt in an encrypted track.
+func (o *sender) announce(s *sendClaim, now int64) {
+	name := s.wish.Announce[trackOf(o.kind)]
+	if name == "" || o.pausedBy(s.wish) {
+		return
+	}
+	for i := range codec.Formats {
+		if codec.Formats[i].Name == name && o.down.Announce(now, i, i == codec.Opus && !o.encrypted) {
+			return
+		}
+	}
+}
+
 // setNegotiated applies the negotiated codecs and header extensions.
 func (o *sender) setNegotiated(a negotiatedLine, now int64) {
-	f := codec.PayloadTypes(a.remote.Codecs)
+	f := codec.PayloadTypes(a.sendableCodecs())
 	var rtx []sdp.Codec
 	if o.repair != 0 { // RTX needs its own SSRC
 		rtx = a.remote.Codecs
@@ -136,16 +154,16 @@ func allHaveRTX(f, repairs forward.Formats) bool {
 
 // applyAllocation applies the layer that the allocator chose.
 func (o *sender) applyAllocation(now int64) {
-	rid, paused := "", o.pausedBy(o.sub.Wish) || o.kind == video && o.sub.Starved()
-	if at := o.sub.Target(); at >= 0 {
-		rid = o.sub.Layers[at].RID
+	rid, _ := o.target()
+	paused := o.pausedBy(o.sub.Wish) || o.kind == video && o.sub.Starved()
+	if o.kind == video {
+		o.down.SetLimit(o.limit(), now) // first, so that a start from the cache has the limit
 	}
 	if o.down.SetTarget(rid, paused) {
 		o.track.Update(now)
 		o.flow.demand.signal()
 	}
 	if o.kind == video {
-		o.down.SetBaseOnly(o.sub.BaseOnly(), now)
 		o.track.Still(o.down, o.sub.StillRate(), now)
 	}
 }

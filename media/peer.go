@@ -39,7 +39,8 @@ type peer struct {
 	candidates    candidates
 	session       session
 	codecs        *codec.Catalog
-	channels      *transport.Channels // nil if no data channels were negotiated
+	audio         map[string]bridge.AudioOptions // by mid; see TuneAudio
+	channels      *transport.Channels            // nil if no data channels were negotiated
 
 	mu        sync.Mutex // guards the fields below
 	closed    bool
@@ -116,11 +117,12 @@ type receiveClaim struct {
 
 // sendClaim is a publication to be sent to the client.
 type sendClaim struct {
-	id    bridge.PublicationID
-	o     bridge.SendOptions
-	pub   *publication // nil: not known yet
-	wish  bridge.LayerWish
-	needs []*lineRequest
+	backup backupState
+	id     bridge.PublicationID
+	o      bridge.SendOptions
+	pub    *publication // nil: not known yet
+	wish   bridge.LayerWish
+	needs  []*lineRequest
 }
 
 const defaultTimeout = 30 * time.Second

@@ -6,6 +6,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
+	"dragoman/media/internal/codec"
 	"dragoman/media/layer"
 )
 
@@ -17,7 +18,11 @@ func (p *peer) allocate(now int64) {
 	spare := p.flow.history(false) != nil
 	for _, l := range p.lines {
 		o := l.out
-		if o == nil || !l.outgoing {
+		if o == nil {
+			continue
+		}
+		if !l.outgoing {
+			p.reportRejected(l)
 			continue
 		}
 		c := o.down.Stats()
@@ -25,8 +30,11 @@ func (p *peer) allocate(now int64) {
 		if l.send == nil || o.track == nil {
 			continue
 		}
-		p.reportMismatch(o, l.send)
+		if !p.awaitsBackup(l, now) {
+			p.reportMismatch(o, l.send)
+		}
 		p.reportStarved(o, l.send)
+		o.announce(l.send, now)
 		o.sub.Audio, o.sub.Wish, o.sub.Spare = l.kind == audio, l.send.wish, spare
 		choices = o.updateLayers(choices, now)
 		subs, outs = append(subs, &o.sub), append(outs, o)
@@ -67,15 +75,21 @@ func (p *peer) allocate(now int64) {
 
 // updateLayers copies the track's layers to the subscription. choices is a scratch buffer.
 func (o *sender) updateLayers(choices []forward.Choice, now int64) []forward.Choice {
-	if o.sub.Starved() || o.sub.BaseOnly() {
+	if o.sub.Starved() || o.sub.TemporalLayers() > 0 {
 		source := o.track.Source()
 		o.sub.Fixed = source == nil || source.Budget() == 0
 	}
 	o.sub.Layers = o.sub.Layers[:0]
 	choices = o.track.Choices(choices[:0], now)
 	for _, c := range choices {
-		o.sub.Layers = append(o.sub.Layers, layer.Layer{RID: c.RID, Bitrate: c.Bitrate, Base: c.Base, Last: time.Duration(c.Last)})
+		o.sub.Layers = append(o.sub.Layers, layer.Layer{
+			RID: c.RID, Bitrate: c.Bitrate, Base: c.Base, Middle: c.Middle, Last: time.Duration(c.Last),
+		})
 	}
+	if o.track.Withheld() && len(o.sub.Layers) > 0 {
+		o.sub.Layers[0].Bitrate = 0 // the bandwidth is free for video
+	}
+	o.applySpatial(choices)
 	return choices
 }
 
@@ -142,7 +156,7 @@ func allowRedundancy(now int64, rate, sound int, outs []*sender) {
 		if !o.sub.Audio {
 			continue
 		}
-		times := o.down.AllowRedundancy(room, now)
+		times := o.down.AllowRedundancy(room && !o.encrypted, now)
 		for i := range o.sub.Layers {
 			o.sub.Layers[i].Bitrate *= times
 		}
@@ -164,6 +178,8 @@ func (p *peer) reportMismatch(o *sender, s *sendClaim) {
 	}
 	if o.missed = mismatch; mismatch {
 		p.log.Warn("track not forwarded: the client does not support its codec", "publication", s.id, "kind", o.kind)
-		p.events.enqueue(bridge.PeerTrack{Peer: p.cfg.ID, Pub: s.id, Track: trackOf(o.kind)})
+		for _, n := range o.track.Formats() {
+			p.events.enqueue(bridge.PeerUndecodable{Pub: s.id, Track: trackOf(o.kind), Codec: codec.Formats[n].Name})
+		}
 	}
 }

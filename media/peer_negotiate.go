@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 
 	"dragoman/bridge"
 	"dragoman/media/sdp"
@@ -56,7 +57,7 @@ func (p *peer) Answer(_ context.Context, offer bridge.SDP) (out bridge.SDP, err 
 		if p.session.offer != nil {
 			return errOffering()
 		}
-		lifted, err := sdp.Normalize(string(offer))
+		lifted, err := sdp.LimitsFor(p.cfg.MaxTracks).Normalize(string(offer))
 		if err != nil {
 			return err
 		}
@@ -94,7 +95,7 @@ func (p *peer) Accept(_ context.Context, answer bridge.SDP) error {
 		if ours == nil {
 			return bridge.Errorf(bridge.BadRequest, "unexpected answer: no offer is pending")
 		}
-		lifted, err := sdp.NormalizeAnswer(string(answer), ours.text)
+		lifted, err := sdp.LimitsFor(p.cfg.MaxTracks).NormalizeAnswer(string(answer), ours.text)
 		if err != nil {
 			return err
 		}
@@ -113,6 +114,9 @@ func (p *peer) Accept(_ context.Context, answer bridge.SDP) error {
 func (p *peer) applyRemoteSDP(d sdp.Normalized, offer bool) error {
 	for _, what := range d.Dropped {
 		p.log.Debug("ignored an unsupported part of the remote SDP", "what", what)
+	}
+	if d.NotBundled > 0 {
+		p.log.Info("m-lines rejected: the client does not use BUNDLE; set its bundle policy to max-bundle", "rejected", d.NotBundled)
 	}
 	for _, m := range d.Summary.Media {
 		p.codecs.Learn(m)
@@ -138,6 +142,14 @@ func (p *peer) Limit(bps int) error {
 	})
 }
 
+// TuneAudio implements bridge.Peer.
+func (p *peer) TuneAudio(byMid map[string]bridge.AudioOptions) error {
+	return p.runSerialized(func() error {
+		p.audio = maps.Clone(byMid)
+		return nil
+	})
+}
+
 // completeNegotiation applies a completed offer/answer exchange.
 func (p *peer) completeNegotiation(mine, theirs sdp.Summary, weAnswer bool) {
 	p.openChannels(mine, theirs)
@@ -156,6 +168,9 @@ func (p *peer) completeNegotiation(mine, theirs sdp.Summary, weAnswer bool) {
 	p.flow.setTracks(tracksOf(p.lines))
 	for i, l := range p.lines {
 		l.apply(all[i], r, up, now)
+		if l.out != nil {
+			p.reportRejected(l)
+		}
 	}
 	p.bindReceives()
 	p.weOffered, p.mixed = !weAnswer, theirs.Mixed

@@ -79,11 +79,12 @@ func dataLine(at slot) sdp.Media {
 func (p *peer) setDirection(m *sdp.Media, l *line, recv, send bool) {
 	recv, send = recv && !m.Rejected, send && l.send != nil && !m.Rejected
 	m.Direction = direction(recv, send)
+	p.setOpusParams(m, l)
 	if recv && l.kind == video {
 		m.Bitrate = int(p.flow.maxBitrate.Load())
 	}
 	if send {
-		m.Streams, m.SSRCs = []string{l.out.stream}, []uint32{l.out.down.SSRC()}
+		m.Streams, m.Track, m.SSRCs = []string{l.out.stream}, l.out.trackID, []uint32{l.out.down.SSRC()}
 		if _, rtx := m.Codec("rtx"); rtx && l.out.repair != 0 {
 			m.SSRCs = append(m.SSRCs, l.out.repair)
 		}

@@ -9,8 +9,8 @@ import (
 	"dragoman/bridge"
 )
 
-// maxNeeds is the maximum number of m-lines that a peer's claims can request.
-const maxNeeds = 256
+// maxClaims is the maximum number of publications on a peer, in addition to bridge.PeerOptions.MaxTracks.
+const maxClaims = 128
 
 // Receive implements bridge.Peer.
 func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...string) error {
@@ -36,6 +36,9 @@ func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...strin
 		pub, err := p.e.pubs.acquire(id, p.cfg.Owner)
 		if err != nil {
 			return err
+		}
+		if src == bridge.Camera && !id.Encrypted() { // the silence that replaces a quiet voice would not decrypt
+			p.e.pubs.setMicrophone(pub, p.cfg.Room)
 		}
 		r := &receiveClaim{id: id, src: src, pub: pub, needs: lineRequests(mids)}
 		p.receives = append(p.receives, r)
@@ -70,7 +73,7 @@ func unmet(n *lineRequest) bool { return n.line == nil }
 
 // checkLimit returns TooMany if the peer has no room for another claim. The lock is held.
 func (p *peer) checkLimit() error {
-	if len(p.receives)+len(p.sends) >= maxNeeds/2 {
+	if len(p.receives)+len(p.sends) >= maxClaims+p.cfg.MaxTracks {
 		return bridge.Errorf(bridge.TooMany, "too many streams on one peer")
 	}
 	return nil
@@ -109,7 +112,7 @@ func (p *peer) unclaimed(n *lineRequest, fits func(*line) bool) *line {
 
 // Send implements bridge.Peer.
 func (p *peer) Send(id bridge.PublicationID, o bridge.SendOptions) error {
-	for _, id := range []string{o.Stream, o.Streams[bridge.Audio], o.Streams[bridge.Video]} {
+	for _, id := range []string{o.Stream, o.Streams[bridge.Audio], o.Streams[bridge.Video], o.TrackIDs[bridge.Audio], o.TrackIDs[bridge.Video]} {
 		if !validStreamID(id) {
 			return bridge.Errorf(bridge.BadRequest, "invalid stream ID %q", id)
 		}
@@ -190,7 +193,7 @@ func (l *line) canTake(s *sendClaim) bool {
 	case l.out == nil:
 		return true
 	}
-	return l.out.canCarry(s.pub) && (!l.outgoing || s.o.Streams[trackOf(l.kind)] == "")
+	return l.out.canCarry(s.pub) && l.hasCodecOf(s) && (!l.outgoing || s.o.Streams[trackOf(l.kind)] == "")
 }
 
 // attach makes a line carry a publication, as soon as it can send. The lock is held.
@@ -206,8 +209,11 @@ func (p *peer) attach(l *line, s *sendClaim) {
 	if s.pub != nil {
 		// Apply the layer preference now: it may predate the line, and a pause cannot wait for the next
 		// allocation.
+		if l.out.encrypted = s.id.Encrypted(); l.out.encrypted {
+			l.out.down.AllowRedundancy(false, p.e.now())
+		}
 		l.out.down.SetTarget(s.wish.RID, l.out.pausedBy(s.wish))
-		l.out.attach(s.pub.tracks[trackOf(l.kind)], p.e.now())
+		l.out.attach(s.source(trackOf(l.kind)).tracks[trackOf(l.kind)], p.e.now())
 	}
 }
 
@@ -268,6 +274,9 @@ func (p *peer) dropSend(s *sendClaim, _ int64) {
 	}
 	if s.pub != nil {
 		p.e.pubs.release(s.pub)
+	}
+	if s.backup.pub != nil {
+		p.e.pubs.release(s.backup.pub)
 	}
 }
 

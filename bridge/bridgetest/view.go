@@ -136,6 +136,9 @@ func (v *View) applyPeople(e bridge.Event) (bool, error) {
 			v.Room.Speaker = e.ID
 		}
 	case bridge.Quality:
+		if p := v.Participant(e.ID); p != nil {
+			p.Quality = uint8(e.Score)
+		}
 		return true, v.checkKnown(e.ID)
 	case bridge.MuteAsked:
 		return true, v.checkKnown(e.By)
@@ -216,6 +219,7 @@ func (v *View) applyStreams(e bridge.Event) (bool, error) {
 			return true, errors.New("unknown publication")
 		}
 		v.Publications = slices.DeleteFunc(v.Publications, func(o bridge.Publication) bool { return o.ID == e.Pub.ID })
+	case bridge.Unplayable:
 	case bridge.Wanted:
 		if p := v.Publication(e.ID); p == nil || p.Owner != v.Self.ID {
 			return true, errors.New("not one of the session's own publications")

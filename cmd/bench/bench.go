@@ -23,16 +23,20 @@ type Scenario struct {
 	Meeting     bool // publishers also subscribe to each other
 	Rooms       int  // number of identical rooms; 0 means 1
 	Audio       bool // audio only
+	Talkers     int  // publishers that talk while the others send background noise; 0: all talk and all are forwarded
+	Tiles       bool // cameras send a tenth of the bitrate, like the simulcast layer for a grid of small tiles
 	Joins       int  // number of subscribers that join and leave in sequence; not run against LiveKit
 }
 
-// Scenarios returns the default scenarios.
+// Scenarios returns the scenarios that measure forwarding.
 func Scenarios() []Scenario {
 	return []Scenario{
 		{Name: "1 publisher to 50", Publishers: 1, Subscribers: 50},
 		{Name: "1 publisher to 200", Publishers: 1, Subscribers: 200},
 		{Name: "meeting of 10, all to all", Publishers: 10, Meeting: true},
 		{Name: "100 audio rooms of 2", Publishers: 2, Meeting: true, Rooms: 100, Audio: true},
+		{Name: "40 microphones, 2 talking", Publishers: 40, Meeting: true, Audio: true, Talkers: 2},
+		{Name: "25 cameras, 2 talking", Publishers: 25, Meeting: true, Talkers: 2, Tiles: true},
 	}
 }
 
@@ -41,7 +45,7 @@ func Soak() Scenario { return Scenario{Name: "10 000 joins and leaves", Publishe
 
 // Options configures a run.
 type Options struct {
-	Scenarios []Scenario    // default: Scenarios
+	Scenarios []Scenario    // default: Scenarios without the large meetings, which can overload a small host
 	Duration  time.Duration // measurement time of each scenario; default 10 s
 	Bitrate   int           // of each camera, in bit/s; default 1.5 Mbit/s
 	Engine    string        // media.Config.Engine; default "auto"
@@ -84,13 +88,16 @@ func (r Result) perSubscriber() (all, above int) {
 // perMillion returns the CPU seconds per million packets.
 func (r Result) perMillion() float64 { return r.CPU.Seconds() * 1e6 / float64(max(r.Received, 1)) }
 
+// cores returns the total CPU use of the server, in cores.
+func (r Result) cores() float64 { return r.CPU.Seconds() / r.Elapsed.Seconds() }
+
 // Report holds the results of all scenarios, as medians over the rounds.
 type Report []Result
 
 // Run runs the benchmark. The program must call Engine at startup; see Engine.
 func Run(ctx context.Context, o Options) (Report, error) {
 	if len(o.Scenarios) == 0 {
-		o.Scenarios = Scenarios()
+		o.Scenarios = slices.DeleteFunc(Scenarios(), func(s Scenario) bool { return s.Talkers > 0 })
 	}
 	if o.Duration == 0 {
 		o.Duration = 10 * time.Second

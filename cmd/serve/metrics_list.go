@@ -7,6 +7,7 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/cluster/livekit"
 	"dragoman/dialects"
+	lkdialect "dragoman/dialects/livekit"
 	"dragoman/media"
 	"dragoman/media/turn"
 )
@@ -20,6 +21,7 @@ func roomMetrics() []metric[bridge.Stats] {
 		newMetric(gauge, "sessions", "Current number of sessions, including detached ones.", func(s bridge.Stats) int64 { return s.Sessions }),
 		newMetric(gauge, "sessions_detached", "Sessions that are waiting for their disconnected client to resume.", func(s bridge.Stats) int64 { return s.Detached }),
 		newMetric(gauge, "peers", "Peer connections that belong to sessions.", func(s bridge.Stats) int64 { return s.Peers }),
+		newMetric(counter, "peers_refused_total", "Peer connections refused because of limits.peer_connections.", func(s bridge.Stats) uint64 { return s.PeersRefused }),
 		newMetric(counter, "commands_total", "Commands sent to rooms.", func(s bridge.Stats) uint64 { return s.Commands }),
 		newMetric(counter, "refused_total", "Room commands and joins that returned an error.", func(s bridge.Stats) uint64 { return s.Refused }),
 		newMetric(counter, "events_total", "Room events delivered to session outboxes.", func(s bridge.Stats) uint64 { return s.Events }),
@@ -27,6 +29,7 @@ func roomMetrics() []metric[bridge.Stats] {
 		newMetric(counter, "lagged_total", "Sessions that read their room events too slowly and overflowed their outbox.", func(s bridge.Stats) uint64 { return s.Lagged }),
 		newMetric(counter, "chat_unkept_total", "Chat history changes that could not be written to the database.", func(s bridge.Stats) uint64 { return s.Unkept }),
 		newMetric(counter, "room_checkpoint_failures_total", "Failed attempts to store a room's passwords, bans, lock and forced mutes.", func(s bridge.Stats) uint64 { return s.Unsaved }),
+		newMetric(counter, "unplayable_tracks_total", "Tracks that a subscriber could not decode or decrypt, counted once per subscriber.", func(s bridge.Stats) uint64 { return s.Unplayable }),
 	}
 }
 
@@ -59,6 +62,7 @@ func dialectMetrics() []metric[*dialects.Counts] {
 		newMetric(counter, "frames_refused_total", "Signalling frames that the dialect rejected.", func(s c) int64 { return s.Refused.Load() }, label),
 		newMetric(counter, "connections_lagged_total", "Connections closed because the client read too slowly.", func(s c) int64 { return s.Lagged.Load() }, label),
 		newMetric(counter, "data_stalled_total", "Receivers disconnected because their reliable data channel stalled or overflowed.", func(s c) int64 { return s.DataStalled.Load() }, label),
+		newMetric(counter, "tracks_omitted_total", "Tracks not sent to a client because it has reached its track limit.", func(s c) int64 { return s.TracksOmitted.Load() }, label),
 		newMetric(counter, "connections_timeout_total", "Connections closed because the client did not join in time.", func(s c) int64 { return s.Timeouts.Load() }, label),
 	}
 }
@@ -178,6 +182,16 @@ func webhookMetrics() []metric[notify.WebhookStats] {
 	}
 }
 
+func agentMetrics() []metric[*lkdialect.AgentCounts] {
+	type c = *lkdialect.AgentCounts
+	return []metric[c]{
+		newMetric(gauge, "agent_workers", "LiveKit agent workers that are registered at this node.", func(s c) int64 { return s.Workers.Load() }),
+		newMetric(gauge, "agent_jobs", "Running jobs of this node's agent workers.", func(s c) int64 { return s.Jobs.Load() }),
+		newMetric(counter, "agent_jobs_unassigned_total", "Agent jobs dropped because no worker was available.", func(s c) int64 { return s.Unassigned.Load() }),
+		newMetric(counter, "agent_limited_total", "Dispatches and jobs refused by a limit in dialects.livekit.agents.", func(s c) int64 { return s.Limited.Load() }),
+	}
+}
+
 func traceMetrics() []metric[*spanExporter] {
 	type e = *spanExporter
 	return []metric[e]{
@@ -275,6 +289,7 @@ func dropMetrics() []metric[media.Drops] {
 		drop("padding", func(d media.Drops) uint64 { return d.Padding }),
 		drop("congested", func(d media.Drops) uint64 { return d.Congested }),
 		drop("thinned", func(d media.Drops) uint64 { return d.Thinned }),
+		drop("quiet", func(d media.Drops) uint64 { return d.Quiet }),
 		drop("outrun", func(d media.Drops) uint64 { return d.Outrun }),
 		drop("socket", func(d media.Drops) uint64 { return d.Socket }),
 		drop("forged", func(d media.Drops) uint64 { return d.Forged }),

@@ -49,6 +49,7 @@ func reloadables() []reloadable {
 		{"limits.", func(to, from *config.Config) { to.Limits = from.Limits }, applyLimits},
 		{"brake.", func(to, from *config.Config) { to.Brake = from.Brake }, applyLoginLimits},
 		{"admin.keys", func(to, from *config.Config) { to.Admin.Keys = from.Admin.Keys }, applyAdminKeys},
+		{liveKitKeys, copyLiveKitKeys, applyLiveKitKeys},
 		{"livekit", func(to, from *config.Config) { to.LiveKit = from.LiveKit }, applyLiveKit},
 		{"rooms", func(to, from *config.Config) { to.Rooms = from.Rooms }, applyRooms},
 	}
@@ -75,7 +76,7 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	}
 	was := s.currentConfig()
 	is := *was
-	changed := config.Changes(was, &read)
+	changed := s.withChangedSecrets(config.Changes(was, &read), &read)
 	for _, p := range reloadables() {
 		keys := p.matchingKeys(changed)
 		if len(keys) == 0 {
@@ -131,6 +132,7 @@ func isReloadable(key string) bool {
 // applyLimits applies the room limits immediately. The other limits apply to new connections.
 func applyLimits(_ context.Context, s *Server, was, is *config.Config) ([]string, error) {
 	s.rooms.Limit(is.Limits.Rooms, is.Limits.UnusedRooms)
+	s.rooms.LimitPeers(is.Limits.PeerConnections)
 	if was.Limits.Connections != is.Limits.Connections {
 		s.listeners.slots.set(is.Limits.Connections)
 	}

@@ -33,6 +33,7 @@ type connectParams struct {
 	accessToken
 	room           bridge.RoomID
 	single         bool // one peer connection for both directions
+	javaScript     bool // the client is livekit-client
 	autoSubscribe  bool // auto_subscribe
 	resuming       bool // the client resumes the session named by sid
 	sid            string
@@ -58,6 +59,9 @@ func (d *server) parseConnect(r *http.Request, v1 bool) (v connectParams, err er
 	if v.room, err = bridge.Normalize(v.Video.Room); err != nil {
 		return v, err
 	}
+	if err = d.checkDispatches(v.GetRoomConfiguration().GetAgents()...); err != nil {
+		return v, err
+	}
 	v.via = v.Attributes[attrCluster] // read from the token, before the client's attributes are merged
 	if text := r.FormValue("join_request"); text != "" {
 		err = v.readJoin(text, d.cfg.MaxRequestElements)
@@ -76,7 +80,10 @@ func (v *connectParams) readQuery(r *http.Request) error {
 		value := cmp.Or(r.FormValue(key), usual)
 		return value == "1" || value == "true"
 	}
+	v.javaScript = r.FormValue("sdk") == "js" || r.FormValue("sdk") == "reactnative"
 	v.autoSubscribe, v.resuming, v.sid = yes("auto_subscribe", "1"), yes("reconnect", ""), r.FormValue("sid")
+	sdk := livekit.ClientInfo_SDK(livekit.ClientInfo_SDK_value[strings.ToUpper(r.FormValue("sdk"))])
+	v.initialRequest = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: sdk}}
 	if text := r.FormValue("attributes"); text != "" {
 		var attributes map[string]string
 		raw, err := base64.URLEncoding.DecodeString(text)
@@ -112,6 +119,7 @@ func (v *connectParams) readJoin(text string, maxElements int) error {
 		return bad
 	}
 	v.single, v.initialRequest = true, q
+	v.javaScript = q.GetClientInfo().GetSdk() == livekit.ClientInfo_JS || q.GetClientInfo().GetSdk() == livekit.ClientInfo_REACT_NATIVE
 	v.autoSubscribe, v.resuming, v.sid = q.ConnectionSettings.GetAutoSubscribe(), q.Reconnect, q.ParticipantSid
 	return v.mergeMetadata(q.Metadata, q.ParticipantAttributes)
 }
@@ -148,8 +156,11 @@ func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinReques
 	}
 	can, exact := splitPermission(tokenPermission(v.Video))
 	req.Without, req.Attrs[attrGrants] = grantable&^can, exact.encode()
+	req.Dependent = v.isAgent()
 	if v.via != "" {
 		req.Attrs[attrVia] = v.via
+	} else {
+		req.Attrs[attrClient] = v.encodeClient(r)
 	}
 	if v.Metadata != "" {
 		req.Attrs[attrMetadata] = v.Metadata
@@ -166,6 +177,9 @@ func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinReques
 		req.Kind = bridge.Service
 	case v.GetParticipantKind() == livekit.ParticipantInfo_SIP:
 		req.Kind = bridge.Phone
+	}
+	if req.Kind != bridge.Recorder && v.via == "" {
+		req.Shows |= bridge.ShowsEncrypted
 	}
 	if d.cfg.Create {
 		spec := d.withAccessRules(roomSpec(v.room, v.GetRoomConfiguration()))
@@ -204,7 +218,7 @@ func (d *server) connectHandler(v1 bool) http.HandlerFunc {
 			}
 			return err == nil
 		}
-		dialects.Serve(w, r, d.env, dialects.Options{Limits: limits(), Before: before}, s)
+		dialects.Serve(w, r, d.env, dialects.Options{Limits: limits(d.cfg.MaxTracks), Before: before}, s)
 		if s.c == nil && s.session != nil { // the upgrade failed
 			_ = s.session.Leave(r.Context(), bridge.ByLoss)
 		}

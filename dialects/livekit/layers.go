@@ -4,22 +4,27 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
 )
 
-// layers returns a video track's simulcast layers, lowest first, with their announced sizes. It returns nil
-// without simulcast.
+// layers returns a video track's simulcast or spatial layers, lowest first, with their announced sizes. It returns
+// nil if there is only one.
 func (x *track) layers() (all []bridge.Layer) {
-	if len(x.rids) < 2 {
+	sizes := slices.SortedFunc(slices.Values(x.info.Layers), func(a, b *livekit.VideoLayer) int { return cmp.Compare(a.Width, b.Width) }) //nolint:staticcheck // clients announce layers in this field
+	rids := x.rids
+	if mime := strings.ToLower(x.info.GetMimeType()); len(rids) == 0 && (mime == "video/vp9" || mime == "video/av1") {
+		rids = ridsByQuality[:min(len(sizes), len(ridsByQuality))] // SVC: the engine gives spatial layers these names
+	}
+	if len(rids) < 2 {
 		return nil
 	}
-	sizes := slices.SortedFunc(slices.Values(x.info.Layers), func(a, b *livekit.VideoLayer) int { return cmp.Compare(a.Width, b.Width) }) //nolint:staticcheck // clients announce layers in this field
-	for i, rid := range x.rids {
+	for i, rid := range rids {
 		l := bridge.Layer{RID: rid}
-		if len(sizes) == len(x.rids) {
+		if len(sizes) == len(rids) {
 			l.Width, l.Height = int(sizes[i].Width), int(sizes[i].Height)
 		}
 		all = append(all, l)
@@ -54,13 +59,21 @@ func (d *downlink) selectLayer(pub bridge.Publication) error {
 	if look != nil && len(pub.Layers) > 0 {
 		w.RID = layerFor(look, pub.Layers)
 	}
+	for _, kind := range []bridge.Track{bridge.Audio, bridge.Video} {
+		if state := pub.State(kind); d.t.s.isGoSDK() && (state == bridge.Muted || state == bridge.ForceMuted) {
+			w.Announce[kind] = codecName(kind, trackInfo(pub, kind).GetMimeType()) // Pion reports a track at its first packet
+		}
+	}
 	return d.peer.Prefer(pub.ID, w)
 }
 
-// reselectLayer selects the layer again if the layers of a sent video track have changed.
+// reselectLayer selects the layer again if the layers or mute states of a sent publication have changed.
 func (d *downlink) reselectLayer(pub bridge.Publication) {
-	video := trackSID(pub.ID, bridge.Video)
-	if at, sent := d.bySID[video]; !sent || slices.Equal(at.pub.Layers, pub.Layers) {
+	at, sent := d.bySID[trackSID(pub.ID, bridge.Video)]
+	if !sent {
+		at, sent = d.bySID[trackSID(pub.ID, bridge.Audio)]
+	}
+	if !sent || slices.Equal(at.pub.Layers, pub.Layers) && at.pub.Audio == pub.Audio && at.pub.Video == pub.Video {
 		return
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {

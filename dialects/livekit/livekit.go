@@ -33,7 +33,7 @@ const Name = "livekit"
 // Config is the dialects.livekit section of the configuration.
 type Config struct {
 	// API keys with which applications sign client tokens and call RoomService. If the list is empty in
-	// development mode, the key devkey with the secret "secret" is accepted.
+	// development mode, the key devkey with the secret "secret" is accepted. A reload applies changes.
 	Keys []Key
 	// Create a room when a client joins one that does not exist. If false, rooms must be created by RoomService,
 	// by other dialects or in the configuration.
@@ -46,11 +46,15 @@ type Config struct {
 	MaxRequestElements int
 	// Maximum size in bytes of the request that announces a track, with its name and layers.
 	MaxTrackInfoBytes int
+	// Maximum number of tracks that one client receives, at most 1500. Beyond it, video is left out before audio.
+	MaxTracks int
 	// How long the server keeps refreshing a token, counted from when the application issued it. A client stays
 	// connected beyond that, but needs a new token to reconnect. This never shortens the token's own lifetime.
 	LoginLife time.Duration
 	// Receivers of LiveKit-format webhooks. Events cover all rooms and participants of all dialects.
 	Webhooks []Webhook
+	// Workers of LiveKit's agents framework.
+	Agents AgentConfig
 }
 
 // Key is an API key.
@@ -63,7 +67,10 @@ type Key struct {
 
 // DefaultConfig returns the default settings.
 func DefaultConfig() Config {
-	return Config{Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour}
+	return Config{
+		Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour,
+		MaxTracks: 600, Agents: AgentConfig{MaxDispatches: 32, MaxJobs: 1000},
+	}
 }
 
 // Validate returns an error that names the first invalid setting.
@@ -81,17 +88,24 @@ func (c Config) Validate() error {
 	if c.MaxRequestElements <= 0 || c.MaxTrackInfoBytes <= 0 {
 		return errors.New("max_request_elements and max_track_info_bytes must be positive")
 	}
+	if c.MaxTracks <= 0 || c.MaxTracks > highestMaxTracks {
+		return fmt.Errorf("max_tracks: must be between 1 and %d", highestMaxTracks)
+	}
 	if c.LoginLife <= 0 {
 		return errors.New("login_life: must be positive")
 	}
 	if c.Lossy <= 0 {
 		return errors.New("lossy: must be positive")
 	}
-	return nil
+	return c.Agents.validate()
 }
 
 // Dialect is the LiveKit dialect.
-type Dialect struct{ webhooks []dialects.Webhook }
+type Dialect struct {
+	webhooks []dialects.Webhook
+	keys     keyring
+	agents   AgentCounts
+}
 
 // New returns the dialect.
 func New() *Dialect { return &Dialect{} }
@@ -106,7 +120,11 @@ func (*Dialect) Subprotocols() []string { return nil }
 type server struct {
 	cfg       Config
 	env       dialects.Env
+	keys      *keyring // replaces cfg.Keys
+	pool      *workerPool
 	openRooms *regexp.Regexp // nil if no room is open
+
+	forcedRelays forcedRelays
 }
 
 // Mount implements dialects.Dialect.
@@ -118,9 +136,8 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err := cfg.Validate(); err != nil {
 		return err
 	}
-	if env.Dev && len(cfg.Keys) == 0 {
-		cfg.Keys = []Key{{"devkey", "secret"}}
-	}
+	cfg.Keys, d.keys.dev = cfg.EffectiveKeys(env.Dev), env.Dev
+	d.keys.set(cfg)
 	if len(cfg.Keys) == 0 {
 		env.Log.Info("LiveKit clients cannot join: no API key is configured", "set", "dialects.livekit.keys")
 	}
@@ -129,13 +146,17 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		if err != nil {
 			return fmt.Errorf("webhooks[%d].%w", i, err)
 		}
-		d.webhooks = append(d.webhooks, dialects.Webhook{URL: w.URL, Queue: w.Queue, Sign: key.sign})
+		d.webhooks = append(d.webhooks, dialects.Webhook{URL: w.URL, Queue: w.Queue, Sign: d.keys.webhookSigner(key)})
 	}
 	openRooms, err := compileOpenRooms(cfg.OpenRooms)
 	if err != nil {
 		return fmt.Errorf("open_rooms: %w", err)
 	}
-	(&server{cfg: cfg, env: env, openRooms: openRooms}).registerRoutes(mux)
+	pool, err := newWorkerPool(env, cfg.Agents, &d.agents)
+	if err != nil {
+		return fmt.Errorf("agents.rooms: %w", err)
+	}
+	(&server{cfg: cfg, env: env, keys: &d.keys, pool: pool, openRooms: openRooms}).registerRoutes(mux)
 	return nil
 }
 
@@ -146,14 +167,20 @@ func (d *server) registerRoutes(mux dialects.Mux) {
 	mux.Handle("/rtc/validate", withCORS(d.validateHandler(false)))
 	mux.Handle("/rtc/v1/validate", withCORS(d.validateHandler(true)))
 	mux.Handle("/{$}", withCORS(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("OK")) })) // the client may have disconnected
-	mux.Handle(livekit.RoomServicePathPrefix, withCORS(d.serviceHandler().ServeHTTP))
+	mux.Handle(livekit.RoomServicePathPrefix, withCORS(d.serviceHandler(livekit.NewRoomServiceServer(service{d})).ServeHTTP))
+	mux.Handle(livekit.AgentDispatchServicePathPrefix, withCORS(d.serviceHandler(livekit.NewAgentDispatchServiceServer(dispatchService{d})).ServeHTTP))
+	mux.Handle("/agent", withCORS(d.workerHandler))
+	mux.Handle(joinedAgentPath, withCORS(d.workerHandler))
+	for prefix, name := range missingServices {
+		mux.Handle(prefix, withCORS(d.unimplementedHandler(name)))
+	}
 }
 
 // limits returns the connection limits. The burst is large because a client sends three track_setting requests for
-// each video on its page in quick succession (PROTOCOL.md 18.5).
-func limits() dialects.Limits {
+// each video on its page in quick succession (PROTOCOL.md 18.5). A frame must hold the SDP of that many tracks.
+func limits(tracks int) dialects.Limits {
 	return dialects.Limits{
-		Read: 1 << 20, Rate: 100, Burst: 1000, Ping: 10 * time.Second, Pong: 45 * time.Second,
+		Read: int64(1<<20 + tracks*sdpBytes[bridge.Video]), Rate: 100, Burst: 1000, Ping: 10 * time.Second, Pong: 45 * time.Second,
 		First: -1, // the Go SDK may send nothing after it connects
 	}
 }

@@ -158,12 +158,8 @@ func TestSubscribe(t *testing.T) {
 		if len(to) != 1 || !to[0].Options(camera).NoAudio || to[0].Options(camera).Streams[bridge.Video] != who.GetSid()+"|"+picture {
 			t.Fatalf("unexpected video-only subscription: %+v", to)
 		}
-		if wish, _ := to[0].Wish(camera); !wish.NoMore {
-			t.Error("the track started before the client could apply the SDP")
-		}
-		time.Sleep(time.Second) // virtual time
 		if wish, _ := to[0].Wish(camera); wish.NoMore {
-			t.Error("the track did not start after the negotiation")
+			t.Error("the track did not start with the client's answer")
 		}
 		for quality, c := range map[string]*livekit.UpdateTrackSettings{
 			"q": {TrackSids: []string{picture}}, // LOW is the zero value of the quality
@@ -265,26 +261,6 @@ func TestLayersInLaterOffer(t *testing.T) {
 		}
 		if wish, _ := w.Engine.Sending(e.Pub.ID)[0].Wish(e.Pub.ID); wish.RID != "q" {
 			t.Errorf("selected %+v, want the lowest layer", wish)
-		}
-	})
-}
-
-// TestTrackNames checks that other clients see the name of a track, by which applications tell tracks apart.
-func TestTrackNames(t *testing.T) {
-	inBubble(t, func(w *world) {
-		ann, bob := w.join("ann"), w.join("bob")
-		long := addTrack("screen", livekit.TrackSource_SCREEN_SHARE)
-		long.AddTrack.Name = string(slices.Repeat([]byte("x"), bridge.MaxName+1))
-		ann.do(addTrack("mic", livekit.TrackSource_MICROPHONE))
-		ann.do(addTrack("cam", livekit.TrackSource_CAMERA))
-		ann.do(long)
-		ann.do(offer("audio 0 mic", "video 1 cam", "video 2 screen"))
-		var names []string
-		for _, track := range bob.participantNamed("ANN").GetTracks() {
-			names = append(names, track.GetName())
-		}
-		if want := []string{"mic", "cam", ""}; !slices.Equal(names, want) {
-			t.Errorf("the names are %q, want %q", names, want)
 		}
 	})
 }

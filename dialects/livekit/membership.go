@@ -22,10 +22,13 @@ type membership struct {
 	up           uplink
 	down         downlink
 	data         dataChannels
+	transcriber  transcriber
+	simulated    simulation
 	lastSequence uint32 // sequence number of the last reliable packet received
 	renewal      func() // cancels the next token refresh; nil if none is scheduled
 
 	joinOffer   *livekit.SessionDescription // not answered yet; see handleJoinOffer
+	hold        *reconnectHold              // nil unless the client has just reconnected
 	subscribers *subscribers                // nil: every participant may receive the client's tracks
 }
 
@@ -60,17 +63,6 @@ func (t *membership) iceServers() (all []*livekit.ICEServer) {
 	return all
 }
 
-// videoCodec returns the codec in which the client should publish video: the room's, or else VP8, which all
-// dialects can decode.
-func (t *membership) videoCodec() string {
-	for _, name := range t.room.Codecs() {
-		if name == "H264" || name == "VP9" || name == "AV1" {
-			return name
-		}
-	}
-	return "VP8"
-}
-
 // sendJoin sends the join response and the messages that follow it (PROTOCOL.md 5). A client in the waiting room
 // sees an empty room.
 func (t *membership) sendJoin(ctx context.Context) error {
@@ -81,7 +73,7 @@ func (t *membership) sendJoin(ctx context.Context) error {
 	j := &livekit.JoinResponse{
 		Room: roomInfo(t.room), Participant: t.nextInfo(t.me), ServerInfo: serverInfo(), ServerVersion: version, IceServers: t.iceServers(),
 		PingInterval: pingInterval, PingTimeout: pingTimeout, FastPublish: true, SubscriberPrimary: !t.s.single,
-		EnabledPublishCodecs: []*livekit.Codec{{Mime: "audio/opus"}, {Mime: "video/" + t.videoCodec()}},
+		EnabledPublishCodecs: t.enabledPublishCodecs(), ClientConfiguration: t.s.d.forcedRelays.takeConfiguration(t.self.ID),
 	}
 	for _, m := range t.members {
 		if m != t.me {
@@ -98,7 +90,10 @@ func (t *membership) sendJoin(ctx context.Context) error {
 		return err
 	}
 	t.data.sendHistory(ctx, at.Chat)
-	t.watchQuality(bridge.Usage{}, 0)
+	if err := t.sendAllQualities(); err != nil {
+		return err
+	}
+	t.holdAfterReconnect(at)
 	if err := t.down.reconcileAll(ctx); err != nil {
 		return err
 	}
@@ -137,6 +132,9 @@ func (t *membership) refreshToken(context.Context) error {
 
 // sendUpdate sends a participant update.
 func (t *membership) sendUpdate(all ...*livekit.ParticipantInfo) error {
+	if all = t.hold.filter(all, t.me.view().identity); len(all) == 0 {
+		return nil
+	}
 	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Update{Update: &livekit.ParticipantUpdate{Participants: all}}})
 }
 

@@ -27,9 +27,11 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onPublished),
 	dialects.On((*membership).onPublicationChanged),
 	dialects.On((*membership).onUnpublished),
+	dialects.On((*membership).onWanted),
 	dialects.On((*membership).onTalking),
 	dialects.On((*membership).onQuality),
 	dialects.On((*membership).onMuteAsked),
+	dialects.On((*membership).onUnplayable),
 	dialects.On((*membership).onSaid),
 	dialects.On((*membership).onData),
 	dialects.On((*membership).onPeerChanged),
@@ -91,6 +93,7 @@ func (t *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	if !t.isVisible(e.P) {
 		return nil
 	}
+	t.data.announcedEncrypted = false
 	m := &member{}
 	m.update(e.P)
 	t.members[e.P.ID] = m
@@ -156,6 +159,9 @@ func (t *membership) onEntered(ctx context.Context, e bridge.Entered) error {
 		all = append(all, t.nextInfo(m))
 	}
 	if err := t.sendUpdate(all...); err != nil {
+		return err
+	}
+	if err := t.sendAllQualities(); err != nil {
 		return err
 	}
 	if err := t.sendActiveSpeakers(e.At); err != nil {

@@ -66,7 +66,7 @@ func (s *connHandler) resumeSession(ctx context.Context) error {
 	session.Memo, t.renewal = nil, nil
 	s.membership, t.s, t.session = t, s, session
 	t.data.attach()
-	return t.resume(ctx)
+	return t.resumeWithFault(ctx)
 }
 
 // reclaimSession takes over a stored session. If the old connection has not yet noticed that it is lost, it is
@@ -113,6 +113,7 @@ func (t *membership) yield() error {
 // resume sends the client the room's current state and restarts ICE (PROTOCOL.md 14).
 func (t *membership) resume(ctx context.Context) error {
 	before, at := t.members, t.session.At
+	t.hold = nil // livekit-client emits its buffered events after a resume
 	t.loadSnapshot(at)
 	t.down.dropEnded()
 	err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Reconnect{Reconnect: &livekit.ReconnectResponse{
@@ -132,8 +133,10 @@ func (t *membership) resume(ctx context.Context) error {
 	}
 	t.up.watching = false
 	t.up.watchDemand()
-	t.watchQuality(bridge.Usage{}, 0)
 	for _, x := range t.up.tracks {
+		if err := t.up.confirm(x); err != nil {
+			return err
+		}
 		x.demand.layers = 0                                     // the last update may have been lost
 		if err := t.up.publishDelayed(ctx, x.pub); err != nil { // the old connection's timers are gone
 			return err
@@ -168,6 +171,9 @@ func (t *membership) resendParticipants(before map[bridge.ParticipantID]*member,
 		}
 	}
 	if err := t.sendUpdate(all...); err != nil {
+		return err
+	}
+	if err := t.sendAllQualities(); err != nil {
 		return err
 	}
 	return t.sendActiveSpeakers(at)

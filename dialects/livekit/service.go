@@ -22,10 +22,9 @@ const maxCall = 1 << 20
 
 type tokenKey struct{}
 
-// serviceHandler returns the RoomService handler. A call without any RoomService grant is refused before its body
+// serviceHandler authenticates the calls of a Twirp service. A call without any RoomService grant is refused before its body
 // is decoded.
-func (d *server) serviceHandler() http.Handler {
-	calls := livekit.NewRoomServiceServer(service{d})
+func (d *server) serviceHandler(calls http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p, err := d.authenticate(r.Context(), r)
 		if err == nil && !p.Video.RoomAdmin && !p.Video.RoomCreate && !p.Video.RoomList {
@@ -56,7 +55,7 @@ func isAdminOf(room string) func(accessToken) bool {
 
 // asModerator joins a room as a hidden moderator, calls f, and leaves.
 func (d *server) asModerator(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
-	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
+	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name, Shows: bridge.ShowsEncrypted})
 	if err != nil {
 		return err
 	}
@@ -88,10 +87,13 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 	if err := requireGrant(ctx, canCreate); err != nil {
 		return nil, err
 	}
-	if err := refuseFields(q, "egress", "agents", "room_preset", "replay_enabled"); err != nil {
+	if err := refuseFields(q, "egress", "room_preset", "replay_enabled"); err != nil {
 		return nil, err
 	}
 	id, err := bridge.Normalize(q.GetName())
+	if err == nil {
+		err = s.d.checkDispatches(q.GetAgents()...)
+	}
 	if err != nil {
 		return nil, twirpError(err)
 	}
@@ -103,6 +105,10 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 	}
 	if info, err := s.d.env.Host.Lookup(ctx, id); err == nil && info.Public && !s.d.isOpen(id) {
 		return nil, twirpError(bridge.Errorf(bridge.Exists, "cannot create the room: a client without a credential has created a room of this name"))
+	}
+	// NotFound: the room is stored but not running, so its first client chooses the agents.
+	if err := s.d.dispatchConfigured(ctx, id, q.GetAgents()); err != nil && (bridge.CodeOf(err) != bridge.NotFound || len(q.GetAgents()) > 0) {
+		return nil, twirpError(err)
 	}
 	return s.room(ctx, id)
 }
@@ -313,11 +319,6 @@ func (service) ForwardParticipant(context.Context, *livekit.ForwardParticipantRe
 
 // MoveParticipant implements livekit.RoomService.
 func (service) MoveParticipant(context.Context, *livekit.MoveParticipantRequest) (*livekit.MoveParticipantResponse, error) {
-	return nil, errUnsupported()
-}
-
-// PerformRpc implements livekit.RoomService.
-func (service) PerformRpc(context.Context, *livekit.PerformRpcRequest) (*livekit.PerformRpcResponse, error) { //nolint:revive // the name is fixed by the interface
 	return nil, errUnsupported()
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,8 +19,9 @@ import (
 // accessToken is a verified LiveKit access token.
 type accessToken struct {
 	*auth.ClaimGrants
-	key     Key
-	expires time.Time
+	key       Key
+	expires   time.Time
+	refreshed bool // this server has signed it for a reconnect
 
 	issued       time.Time // issue time of the application's token; a refresh keeps it
 	refreshUntil time.Time // see Config.LoginLife
@@ -62,15 +62,15 @@ func (d *server) verifyToken(token string) (p accessToken, err error) {
 	if err != nil {
 		return p, err
 	}
-	i := slices.IndexFunc(d.cfg.Keys, func(k Key) bool { return k.Key == t.APIKey() })
-	if i < 0 {
+	key, ok := d.keys.find(t.APIKey())
+	if !ok {
 		return p, errors.New("unknown API key")
 	}
-	registered, claims, err := t.Verify(string(d.cfg.Keys[i].Secret))
+	registered, claims, err := t.Verify(string(key.Secret))
 	if err != nil {
 		return p, err
 	}
-	p = accessToken{ClaimGrants: claims, key: d.cfg.Keys[i], issued: issueTime(registered)}
+	p = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered), refreshed: isRefreshed(token)}
 	if registered.ExpiresAt != nil {
 		p.expires = registered.ExpiresAt.Time
 	}

@@ -22,7 +22,7 @@ const (
 	attrKind     = "livekit.kind"
 	attrVia      = "livekit.via" // the cluster whose federation signed the token; such a participant is not exported again
 	attrSession  = "livekit/session"
-	attrMetadata = "livekit/metadata"
+	attrMetadata = bridge.AttrMetadata
 	attrOwn      = "livekit/own/" // prefix of the attributes that LiveKit clients see
 )
 
@@ -43,6 +43,7 @@ type participantView struct {
 	sid, identity, name, metadata string
 	own                           string // client-visible attributes, as JSON
 	only                          string // subscription permissions; see allow.go
+	client                        string // see attrClient
 	kind                          livekit.ParticipantInfo_Kind
 	can                           bridge.Permissions
 	grants                        grants
@@ -55,6 +56,7 @@ type member struct {
 	handle      unique.Handle[participantView]
 	pubs        []bridge.Publication // oldest first
 	version     uint32               // version of the last update sent
+	quality     uint8                // bridge.Participant.Quality
 	talks       bool                 // last speaking state sent
 	talked      bool                 // a speaking state has been sent
 	cancelDelay func()               // cancels the delayed announcement of a nameless member; nil once announced
@@ -77,6 +79,7 @@ func viewOf(p bridge.Participant) participantView {
 	who.hidden = p.Kind.Hidden()
 	if isNative(p) {
 		who.identity = cmp.Or(p.Attrs[attrIdentity], who.identity)
+		who.client = p.Attrs[attrClient]
 	}
 	own := map[string]string{}
 	for key, value := range p.Attrs {
@@ -119,12 +122,12 @@ func (t *membership) isVisible(p bridge.Participant) bool {
 func (t *membership) loadSnapshot(at bridge.Snapshot) {
 	versions := t.members
 	t.room, t.self, t.members = at.Room, at.Self, map[bridge.ParticipantID]*member{}
-	t.me = &member{pubs: t.session.Published()}
+	t.me = &member{pubs: t.session.Published(), quality: at.Self.Quality}
 	t.me.update(at.Self)
 	t.members[at.Self.ID] = t.me
 	for _, p := range at.Participants {
 		if t.isVisible(p) {
-			m := &member{}
+			m := &member{quality: p.Quality}
 			m.update(p)
 			t.members[p.ID] = m
 		}
@@ -182,6 +185,8 @@ func (p participantView) info(pubs []bridge.Publication) *livekit.ParticipantInf
 			}
 		}
 	}
+	client := decodeClient(p.client)
+	i.ClientProtocol, i.Capabilities = client.GetClientProtocol(), client.GetCapabilities()
 	i.IsPublisher = len(i.Tracks) > 0
 	return i
 }
@@ -213,29 +218,6 @@ func sourceOf(src bridge.Source, t bridge.Track) livekit.TrackSource {
 	}[src][t]
 }
 
-// trackInfo returns the TrackInfo of any participant's track, with the fields that the room knows.
-func trackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
-	state := pub.State(t)
-	i := &livekit.TrackInfo{
-		Sid: trackSID(pub.ID, t), Muted: state == bridge.Muted || state == bridge.ForceMuted, Source: sourceOf(pub.Source, t),
-		Stream: map[bridge.Source]string{bridge.Camera: "camera", bridge.Screen: "screen"}[pub.Source], MimeType: "audio/opus",
-	}
-	if t == bridge.Audio {
-		i.Name = pub.AudioName
-		return i
-	}
-	i.Name = pub.VideoName
-	i.Type, i.MimeType, i.Simulcast = livekit.TrackType_VIDEO, "video/VP8", len(pub.Layers) > 1 //nolint:staticcheck // old clients read it
-	for n, l := range pub.Layers {
-		i.Width, i.Height = uint32(l.Width), uint32(l.Height)
-		i.Layers = append(i.Layers, &livekit.VideoLayer{ //nolint:staticcheck // old clients read it
-			Quality: layerQuality(n, len(pub.Layers)), Width: i.Width, Height: i.Height, Rid: l.RID, SpatialLayer: int32(n),
-		})
-	}
-	i.Codecs = []*livekit.SimulcastCodecInfo{{MimeType: i.MimeType, Layers: i.Layers}} //nolint:staticcheck // old clients read it
-	return i
-}
-
 // layerQuality returns the quality of layer n, counted from the lowest. The top layer is always HIGH (PROTOCOL.md
 // 9).
 func layerQuality(n, of int) livekit.VideoQuality {
@@ -247,14 +229,22 @@ func roomInfo(r bridge.Info) *livekit.Room {
 	return &livekit.Room{
 		Sid: roomSID(r), Name: string(r.ID), Metadata: r.About, CreationTime: r.Created.Unix(), CreationTimeMs: r.Created.UnixMilli(),
 		NumParticipants: uint32(r.Members), MaxParticipants: uint32(r.Max), ActiveRecording: r.Recording,
+		EmptyTimeout: uint32(r.NeverJoined / time.Second), DepartureTimeout: uint32(r.EmptyTimeout / time.Second),
 	}
 }
+
+// The default timeouts of a LiveKit server's rooms, in seconds.
+const (
+	defaultEmptyTimeout     = 300
+	defaultDepartureTimeout = 20
+)
 
 // roomSpec returns the specification of a room that a join or RoomService creates.
 func roomSpec(id bridge.RoomID, c *livekit.RoomConfiguration) bridge.Spec {
 	return bridge.Spec{
 		ID: id, Settings: bridge.Settings{About: c.GetMetadata(), Max: int(c.GetMaxParticipants())},
-		NeverJoined: time.Duration(c.GetEmptyTimeout()) * time.Second, EmptyTimeout: time.Duration(c.GetDepartureTimeout()) * time.Second,
+		NeverJoined:  time.Duration(cmp.Or(c.GetEmptyTimeout(), defaultEmptyTimeout)) * time.Second,
+		EmptyTimeout: time.Duration(cmp.Or(c.GetDepartureTimeout(), defaultDepartureTimeout)) * time.Second,
 	}
 }
 

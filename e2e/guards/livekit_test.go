@@ -23,12 +23,19 @@ func livekitTable() *dialectTable {
 		"track_setting": "only affects the sender's subscriptions", "leave": "only affects the sender's membership", "ping": "only gets a response",
 		"ping_req": "only gets a response", "subscription_permission": "only restricts the sender's own tracks",
 		"update_audio_track": "only affects the sender's own track", "update_video_track": "only affects the sender's own track",
+		"simulate":                   "works only in development mode, where it affects the sender's connection and speaking state",
 		"publish_data_track_request": "is refused",
 		"data speaker":               "is dropped", "data metrics": "is dropped", "data transcription": "is dropped: only agents may send it",
 		"data stream_header": "is covered by stream_trailer", "data stream_chunk": "is covered by stream_trailer",
 	}
 	for _, packet := range []string{"sip_dtmf", "rpc_request", "rpc_ack", "rpc_response", "encrypted_packet"} {
 		idle["data "+packet] = "is handled like data user"
+	}
+	for _, path := range []string{"/agent", "/livekitagent", livekit.AgentDispatchServicePathPrefix} {
+		idle[path] = "needs a token with that grant, signed by the operator; an agent joins at /rtc"
+	}
+	for _, prefix := range []string{livekit.EgressPathPrefix, livekit.IngressPathPrefix, livekit.SIPPathPrefix} {
+		idle[prefix] = "is refused"
 	}
 	calls := livekit.File_livekit_room_proto.Services().ByName("RoomService").Methods()
 	for i := range calls.Len() {

@@ -21,9 +21,12 @@ type Formats [MaxFormats]uint8
 type Down struct {
 	waiting atomic.Bool // Tick has something to do
 	lossy   atomic.Bool // see SetLossy
+	retimed atomic.Bool // see TakeRetimed
 	room    atomic.Int64
 	demand  atomic.Pointer[string]
 	soon    *Due
+
+	selective atomic.Bool // see SetSelective
 
 	// Guards the mutable fields below. It is contended only while feedback is handled. The per-packet fields come
 	// first to occupy few cache lines: with hundreds of subscriptions, every packet reloads them.
@@ -33,7 +36,7 @@ type Down struct {
 	begun       bool
 	open        bool   // a frame has begun and not ended
 	cut         bool   // the rest of a frame is dropped
-	baseOnly    bool   // upper temporal layers are to be left out
+	limit       Limit  // see SetLimit
 	tail        uint16 // sequence numbers at the end of the segment whose packets never arrived
 	cutTS       uint32
 	lastTS      uint32
@@ -54,10 +57,12 @@ type Down struct {
 	head        [maxDescriptor]byte
 	counts      DownStats
 
-	rate       int64 // never changes
+	rate       int64 // of the RTP clock of the latest segment, in Hz
 	exact      bool  // never changes
 	numbered   bool  // packets have transport-wide numbers, so only RTX can retransmit them
 	mismatch   bool
+	outdated   outdatedKey
+	silenced   bool   // the last audio packet was silence in place of a withheld packet
 	paused     bool   // no layer is to be sent
 	target     string // rid of the best layer to send; empty: the best there is
 	formats    Formats
@@ -67,6 +72,7 @@ type Down struct {
 	red        red
 	keyLimiter keyRequestLimiter
 	blank      blanker
+	announced  int // packets that Announce has sent
 	still      still
 
 	over      uint64 // packets before this one predate a pause and are not retransmitted
@@ -83,7 +89,7 @@ type segment struct {
 	delta    int64  // outgoing minus incoming
 	ts       uint32
 	pt       uint8
-	baseOnly bool // upper temporal layers are left out
+	limit    Limit
 	shift    shift
 }
 
@@ -111,7 +117,7 @@ const (
 // DownConfig configures a Down.
 type DownConfig struct {
 	SSRC   uint32
-	Rate   int // of the RTP clock, in Hz
+	Rate   int // of the RTP clock until a layer is sent, in Hz
 	Sound  bool
 	Repair uint32 // SSRC of retransmissions; 0: none
 	Writer Writer
@@ -285,7 +291,7 @@ func (d *Down) chooseLayer(layers []*Layer, now int64) bool {
 	}
 	l := d.pickLayer(usable, now)
 	if l != d.wanted {
-		d.wanted, d.held = l, 0
+		d.wanted, d.held, d.outdated = l, 0, outdatedKey{}
 	}
 	if l == nil {
 		d.stop()
@@ -321,17 +327,14 @@ func (d *Down) pickLayer(layers []*Layer, now int64) *Layer {
 		return nil
 	}
 	var best *Layer
-	reached := false
+	reached, active := false, lastActive(layers, now)
 	for _, l := range layers {
-		if len(layers) == 1 || l.Idle(now) <= stalled {
+		if !l.stalledAt(active) {
 			best = l
 		}
 		if reached = reached || d.target != "" && l.RID == d.target; reached && best != nil {
 			break
 		}
-	}
-	if best == nil {
-		return d.wanted
 	}
 	return best
 }

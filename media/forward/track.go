@@ -4,12 +4,12 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // A Track is one track of a publication. It may have no source and no subscribers.
 type Track struct {
 	closed atomic.Bool // gate
+	voice  trackVoice
 
 	mu     sync.Mutex
 	source *Source
@@ -19,9 +19,6 @@ type Track struct {
 
 // NewTrack makes a track.
 func NewTrack() *Track { return &Track{} }
-
-// stalled is how long a simulcast layer may be idle before it is no longer chosen.
-const stalled = 1500 * time.Millisecond
 
 // Source returns the track's source, or nil.
 func (t *Track) Source() *Source {
@@ -60,6 +57,7 @@ func (t *Track) Gate(open bool, now int64) {
 	if t.closed.Swap(!open) == !open {
 		return
 	}
+	t.ReleaseVoice()
 	t.mu.Lock()
 	for _, d := range t.downs {
 		d.pause()
@@ -89,24 +87,33 @@ type Choice struct {
 	RID     string
 	Bitrate int   // bit/s; 0: not known
 	Base    int   // see Layer.BaseBitrate
-	Last    int64 // when its last packet came
+	Middle  int   // bitrate of the two lowest temporal layers; 0: there is no third
+	Spatial uint8 // number of spatial layers of the stream RID; 0: the choice is a whole stream
+	Last    int64 // when its last packet came; at most lastActive
 }
 
 // Choices appends the available layers, lowest first: those that the source offers, or else those being received.
+// If there is only one, its spatial layers are the choices.
 func (t *Track) Choices(all []Choice, now int64) []Choice {
 	s := t.Source()
 	if s == nil {
 		return all
 	}
-	before := len(all)
-	for _, o := range s.Offered() {
-		all = append(all, Choice{RID: o.RID, Bitrate: o.Bitrate, Last: now})
+	layers, offered := s.Layers(), s.Offered()
+	for _, o := range offered {
+		c := Choice{RID: o.RID, Bitrate: o.Bitrate, Last: now}
+		if at := slices.IndexFunc(layers, func(l *Layer) bool { return l.RID == o.RID }); at >= 0 {
+			all = layers[at].appendChoices(all, c, len(offered) == 1)
+		} else {
+			all = append(all, c)
+		}
 	}
-	if len(all) > before {
+	if len(offered) > 0 {
 		return all
 	}
-	for _, l := range s.Layers() {
-		all = append(all, Choice{RID: l.RID, Bitrate: l.Bitrate(), Base: l.BaseBitrate(), Last: l.Last()})
+	active := lastActive(layers, now)
+	for _, l := range layers {
+		all = l.appendChoices(all, Choice{RID: l.RID, Bitrate: l.Bitrate(), Last: min(l.Last(), active)}, len(layers) == 1)
 	}
 	return all
 }
@@ -182,6 +189,7 @@ func (t *Track) relist() {
 
 // rebuildLists gives each layer the subscriptions that send it or wait for it. The lock is held.
 func (t *Track) rebuildLists() {
+	t.listComplete()
 	lists := map[*Layer][]*Down{}
 	for _, d := range t.downs {
 		current, wanted := d.layers()
