@@ -145,3 +145,28 @@ func TestACMEStorageImportsDataDir(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+// The copy from which a room would fail over names the sender of each message, and can be pruned.
+func TestPruneMirroredChat(t *testing.T) {
+	nodes := newClusterWith(t, func(c *config.Config) {
+		c.Rooms = []config.Room{{Name: "hall", Settings: bridge.Settings{KeepChat: 10}}}
+	}, "a", "b")
+	owner := -1
+	wait(t, "the room", func() bool {
+		owner = slices.IndexFunc(nodes, func(s *Server) bool { _, err := s.rooms.Lookup(t.Context(), "hall"); return err == nil })
+		return owner >= 0
+	})
+	edge := nodes[1-owner]
+	noError(t, joinHall(t, nodes[owner], "file:jane").Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: "hello"}))
+	joinHall(t, edge, "file:ben")
+	var mirrored []bridge.UserID
+	for range 2 {
+		edge.node.PruneMirroredChat(func(m bridge.Said) bool {
+			mirrored = append(mirrored, m.User)
+			return true
+		})
+	}
+	if !slices.Equal(mirrored, []bridge.UserID{"file:jane"}) {
+		t.Errorf("the copy had the messages of %v; want one, which the first pass deletes", mirrored)
+	}
+}
