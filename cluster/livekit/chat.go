@@ -68,12 +68,15 @@ func (p packet) ToProto() *livekit.DataPacket { return p.DataPacket }
 
 // streamText sends a text stream to the given identities, or to all participants if to is empty.
 func streamText(room *lksdk.Room, id, text string, at time.Time, to []string) error {
-	size := uint64(len(text))
+	size, attributes := uint64(len(text)), map[string]string{}
+	if len(to) > 0 {
+		attributes["bridge.private"] = "true" // LiveKit's SDKs do not show a receiver the destinations
+	}
 	send := func(p *livekit.DataPacket) error {
 		return room.LocalParticipant.PublishDataPacket(packet{p}, lksdk.WithDataPublishReliable(true), lksdk.WithDataPublishDestination(to))
 	}
 	err := send(&livekit.DataPacket{Value: &livekit.DataPacket_StreamHeader{StreamHeader: &livekit.DataStream_Header{
-		StreamId: id, MimeType: "text/plain", Topic: chatTopic, Timestamp: at.UnixMilli(), TotalLength: &size, Attributes: map[string]string{},
+		StreamId: id, MimeType: "text/plain", Topic: chatTopic, Timestamp: at.UnixMilli(), TotalLength: &size, Attributes: attributes,
 		ContentHeader: &livekit.DataStream_Header_TextHeader{TextHeader: &livekit.DataStream_TextHeader{OperationType: livekit.DataStream_CREATE}},
 	}}})
 	for i, part := range chunks(text) {

@@ -11,7 +11,6 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/cluster/clustertest"
-	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/cmd/serve"
@@ -64,12 +63,4 @@ func (a againstDragoman) Run() int {
 		return 1
 	}
 	return code
-}
-
-// private returns the event by which a client sees a private message. Only Dragoman marks it as private.
-func private() lkguest.What {
-	if againstLiveKit {
-		return lkguest.Said
-	}
-	return lkguest.Whispered
 }

@@ -14,6 +14,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/cluster"
 	"dragoman/cluster/livekit"
+	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
 )
 
@@ -86,7 +87,7 @@ func TestMove(t *testing.T) {
 			lucy.Say("just for you", id) // the puppet is on another node than the roster
 			event(ann, "a private message", func(e bridge.Said) bool { return e.Text == "just for you" && e.To == ann.At.Self.ID })
 			ann.do(bridge.Say{ID: bridge.NewMessageID(), To: ann.waitNamed("Lucy").ID, Text: "and for you"})
-			must(t, lucy.WaitTold(ctx, livekittest.Told{What: private(), Name: "Ann", Text: "and for you"}))
+			must(t, lucy.WaitTold(ctx, livekittest.Told{What: lkguest.Whispered, Name: "Ann", Text: "and for you"}))
 			nodes[1].Speak(room, "there", "lucy")
 			must(t, lucy.Publish(livekittest.Microphone))
 			seat := ann.waitNamed("Lucy").ID

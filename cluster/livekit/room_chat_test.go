@@ -76,7 +76,7 @@ func TestPrivateChat(t *testing.T) {
 	must(t, err)
 	ann.sees("Ben", "Lucy", "Max")
 	ann.do(bridge.Say{ID: bridge.NewMessageID(), To: ann.waitNamed("Lucy").ID, Text: "for you"})
-	must(t, lucy.WaitTold(ctx, livekittest.Told{What: private(), Name: "Ann", Text: "for you"}))
+	must(t, lucy.WaitTold(ctx, livekittest.Told{What: lkguest.Whispered, Name: "Ann", Text: "for you"}))
 	lucy.Say("and for you", id)
 	event(ann, "a private message", func(e bridge.Said) bool {
 		return e.Name == "Lucy" && e.To == ann.At.Self.ID && e.Text == "and for you"

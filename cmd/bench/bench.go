@@ -45,7 +45,7 @@ func Soak() Scenario { return Scenario{Name: "10 000 joins and leaves", Publishe
 
 // Options configures a run.
 type Options struct {
-	Scenarios []Scenario    // default: Scenarios without the large meetings, which can overload a small host
+	Scenarios []Scenario    // default: Scenarios
 	Duration  time.Duration // measurement time of each scenario; default 10 s
 	Bitrate   int           // of each camera, in bit/s; default 1.5 Mbit/s
 	Engine    string        // media.Config.Engine; default "auto"
@@ -97,7 +97,7 @@ type Report []Result
 // Run runs the benchmark. The program must call Engine at startup; see Engine.
 func Run(ctx context.Context, o Options) (Report, error) {
 	if len(o.Scenarios) == 0 {
-		o.Scenarios = slices.DeleteFunc(Scenarios(), func(s Scenario) bool { return s.Talkers > 0 })
+		o.Scenarios = Scenarios()
 	}
 	if o.Duration == 0 {
 		o.Duration = 10 * time.Second

@@ -58,7 +58,7 @@ func benchCommand() *cobra.Command {
 	f.StringVar(&options.Profile, "profile", "", "write a CPU profile of the engine to this file")
 	f.StringVar(&options.Heap, "heap", "", "write a heap profile of the engine to this file at the end")
 	f.StringVar(&options.Engine, "engine", "", "media engine: auto or portable (default auto)")
-	f.StringArrayVar(&names, "scenario", nil, "run only the named scenario; may be repeated (default the first four)")
+	f.StringArrayVar(&names, "scenario", nil, "run only the named scenario; may be repeated (default all but the last)")
 	outputFlag(c, &output)
 	return c
 }

@@ -2,7 +2,7 @@ package livekit
 
 import (
 	"slices"
-	"sync"
+	"sync/atomic"
 
 	"github.com/livekit/protocol/livekit"
 
@@ -15,28 +15,36 @@ const maxForcedRelays = 256
 // forcedRelays lists the participants that have simulated a network which only TURN can cross. Their next join at this
 // node is told to use only relay candidates.
 type forcedRelays struct {
-	mu  sync.Mutex
-	ids []bridge.ParticipantID
+	ids atomic.Pointer[[]bridge.ParticipantID] // immutable
 }
 
-func (f *forcedRelays) add(id bridge.ParticipantID) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if !slices.Contains(f.ids, id) {
-		f.ids = append(f.ids[max(0, len(f.ids)+1-maxForcedRelays):], id)
+// set adds or removes a participant, and reports whether it was listed.
+func (f *forcedRelays) set(id bridge.ParticipantID, listed bool) (was bool) {
+	for {
+		old := f.ids.Load()
+		var ids []bridge.ParticipantID
+		if old != nil {
+			ids = *old
+		}
+		if was = slices.Contains(ids, id); was == listed {
+			return was
+		}
+		ids = slices.DeleteFunc(slices.Clone(ids), func(other bridge.ParticipantID) bool { return other == id })
+		if listed {
+			ids = append(ids[max(0, len(ids)+1-maxForcedRelays):], id)
+		}
+		if f.ids.CompareAndSwap(old, &ids) {
+			return was
+		}
 	}
 }
 
 // takeConfiguration removes a participant from the list and returns its client configuration, or nil if it is not
 // listed.
 func (f *forcedRelays) takeConfiguration(id bridge.ParticipantID) *livekit.ClientConfiguration {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	i := slices.Index(f.ids, id)
-	if i < 0 {
+	if !f.set(id, false) {
 		return nil
 	}
-	f.ids = slices.Delete(f.ids, i, i+1)
 	return &livekit.ClientConfiguration{ForceRelay: livekit.ClientConfigSetting_ENABLED}
 }
 
@@ -45,6 +53,6 @@ func (t *membership) simulateCandidateProtocol(p livekit.CandidateProtocol) erro
 	if p != livekit.CandidateProtocol_TLS {
 		return t.reportFailure(bridge.Errorf(bridge.NotSupported, "only the candidate protocol TLS can be simulated"))
 	}
-	t.s.d.forcedRelays.add(t.self.ID)
+	t.s.d.forcedRelays.set(t.self.ID, true)
 	return nil
 }
