@@ -24,3 +24,14 @@ func (u *uplink) audioOptions(offer bridge.SDP) map[string]bridge.AudioOptions {
 	}
 	return byMid
 }
+
+// declaredStereo returns the codec of an Opus track that is announced as stereo, or else the zero Codec. Subscribers
+// that are already in the room get their offer before the first packet. Other declarations are not passed on: a
+// client may fall back to another codec, which that offer would lack.
+func (x *track) declaredStereo() bridge.Codec {
+	name := codecName(bridge.Audio, x.info.GetMimeType())
+	if name != "opus" || !slices.Contains(x.info.GetAudioFeatures(), livekit.AudioTrackFeature_TF_STEREO) {
+		return bridge.Codec{}
+	}
+	return bridge.Codec{Name: name, Stereo: true}
+}

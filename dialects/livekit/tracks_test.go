@@ -187,3 +187,19 @@ func TestBackupCodec(t *testing.T) {
 		}
 	})
 }
+
+// A subscriber that is already in the room is offered stereo before the first packet.
+func TestDeclaredStereo(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, ann := w.guest("Mo"), w.join("ann")
+		w.join("bob")
+		mic := addTrack("mic", livekit.TrackSource_MICROPHONE)
+		mic.AddTrack.AudioFeatures = []livekit.AudioTrackFeature{livekit.AudioTrackFeature_TF_STEREO}
+		ann.do(mic)
+		ann.do(offer("audio 0 mic"))
+		e, _ := last[bridge.Published](mo)
+		if got := w.Engine.Sending(e.Pub.ID)[0].Options(e.Pub.ID).Codecs[bridge.Audio]; got != (bridge.Codec{Name: "opus", Stereo: true}) {
+			t.Errorf("the subscription has the codec %+v", got)
+		}
+	})
+}

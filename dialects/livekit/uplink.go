@@ -244,7 +244,7 @@ func (u *uplink) currentState(of *publication) bridge.Publication {
 		}
 		if x.kind == bridge.Audio {
 			p.Audio, p.AudioName, p.AudioDescription = state, name, x.description()
-			p.AudioBackup = x.backup.codec
+			p.AudioBackup, p.AudioCodec = x.backup.codec, x.declaredStereo()
 		} else {
 			p.Video, p.VideoName, p.VideoDescription, p.Layers = state, name, x.description(), x.layers()
 			p.VideoBackup = x.backup.codec
