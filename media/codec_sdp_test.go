@@ -70,3 +70,26 @@ func TestOfferOfARemotePublication(t *testing.T) {
 	must(t, s.Accept(ctx, bridge.SDP(answer)))
 	s.awaitEvent(ctx, bridge.PeerUndecodable{Pub: id, Track: bridge.Video, Codec: "AV1"})
 }
+
+// A reused m-line does not keep the codec of its previous track.
+func TestReusedLineOffersAllCodecs(t *testing.T) {
+	ctx := testContext(t)
+	s := newSide(t, newEngine(t), bridge.NewParticipantID(), bridge.PeerOptions{})
+	negotiate := func() sdp.Summary {
+		offer, err := s.Offer(ctx)
+		d := describeSDP(t, offer, err)
+		answer := strings.NewReplacer("actpass", "active", "sendonly", "recvonly", "a=candidate:", "a=x:").Replace(string(offer))
+		must(t, s.Accept(ctx, bridge.SDP(answer)))
+		return d
+	}
+	first := bridge.NewPublicationID()
+	must(t, s.Send(first, bridge.SendOptions{NoAudio: true, Streams: [2]string{bridge.Video: "a"}, Codecs: [2]bridge.Codec{bridge.Video: {Name: "VP8"}}}))
+	negotiate()
+	must(t, s.Drop(first))
+	negotiate()
+	must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{NoAudio: true, Streams: [2]string{bridge.Video: "b"}}))
+	d := negotiate()
+	if _, offered := d.Media[0].Codec("H264"); !offered || len(d.Media) != 1 {
+		t.Errorf("offer: %+v", d.Media)
+	}
+}

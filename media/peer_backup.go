@@ -12,9 +12,10 @@ const backupWait = int64(10 * time.Second)
 
 // backupState is a send claim's use of the publication's backup encodings.
 type backupState struct {
-	pub   *publication // nil until a track needs it
-	since [2]int64     // by bridge.Track: when the track switched to the backup; 0: never
-	on    [2]bool      // by bridge.Track
+	pub     *publication // nil until a track needs it
+	since   [2]int64     // by bridge.Track: when the track switched to the backup; 0: never
+	on      [2]bool      // by bridge.Track
+	arrived [2]bool      // by bridge.Track: the backup has had packets
 }
 
 // source returns the publication from which a track is sent.
@@ -34,7 +35,8 @@ func (p *peer) awaitsBackup(l *line, now int64) bool {
 		return false
 	case b.on[t]:
 		waiting := len(l.out.track.Formats()) == 0
-		if waiting && now-b.since[t] > backupWait && (b.pub.tracks[t].Open() || !b.pub.fed()) && len(s.pub.tracks[t].Formats()) > 0 {
+		b.arrived[t] = b.arrived[t] || !waiting
+		if waiting && s.backupOverdue(t, now) {
 			b.on[t] = false
 			p.attach(l, s)
 		}
@@ -43,6 +45,26 @@ func (p *peer) awaitsBackup(l *line, now int64) bool {
 		return false
 	}
 	return p.switchToBackup(l, now)
+}
+
+// backupOverdue reports whether a track should stop waiting for its backup. If the backup has never arrived, the
+// primary codec need not be known: a relay does not carry an encoding without subscribers.
+func (s *sendClaim) backupOverdue(t bridge.Track, now int64) bool {
+	b := &s.backup
+	muted := b.pub.fed() && !b.pub.tracks[t].Open()
+	return now-b.since[t] > backupWait && !muted && (!b.arrived[t] || len(s.codecNames(t)) > 0)
+}
+
+// resetBackup returns a track to its primary encoding, and permits a new switch to the backup. The lock is held.
+func (p *peer) resetBackup(s *sendClaim, t bridge.Track) {
+	b := &s.backup
+	wasOn := b.on[t]
+	b.on[t], b.since[t], b.arrived[t] = false, 0, false
+	for _, n := range s.needs {
+		if wasOn && n.line != nil && trackOf(n.kind) == t {
+			p.attach(n.line, s)
+		}
+	}
 }
 
 // switchToBackup subscribes a line to the backup encoding and requests it. The lock is held.

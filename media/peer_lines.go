@@ -58,8 +58,12 @@ func (p *peer) planSend(s *sendClaim, n *lineRequest) {
 		i = len(p.lines)
 		p.lines = append(p.lines, &line{kind: n.kind})
 	}
-	n.line = p.lines[i]
-	p.attach(p.lines[i], s)
+	l := p.lines[i]
+	if l.out != nil && l.receive == nil && len(s.codecNames(trackOf(l.kind))) == 0 {
+		l.formats = 0 // the line may be restricted to the codec of its previous track
+	}
+	n.line = l
+	p.attach(l, s)
 }
 
 // addSlots appends a slot for each line that is in use and has none. The lock is held.

@@ -143,6 +143,7 @@ func (p *peer) Send(id bridge.PublicationID, o bridge.SendOptions) error {
 
 // setSendOptions adds or removes a publication's outgoing tracks to match o. The lock is held.
 func (p *peer) setSendOptions(s *sendClaim, o bridge.SendOptions) {
+	backups := s.o.Backups
 	s.o = o
 	for _, t := range []struct {
 		kind webrtc.RTPCodecType
@@ -155,6 +156,9 @@ func (p *peer) setSendOptions(s *sendClaim, o bridge.SendOptions) {
 		case i >= 0 && t.no:
 			s.free(s.needs[i])
 			s.needs = slices.Delete(s.needs, i, i+1)
+		}
+		if track := trackOf(t.kind); t.no || backups[track] != o.Backups[track] {
+			p.resetBackup(s, track)
 		}
 	}
 	p.reuseIdleLines(s)
