@@ -10,6 +10,20 @@ func (id PublicationID) Backup() PublicationID {
 	return id
 }
 
+// clearBackupWishes removes the requests for the backup if next lacks one of the publication's tracks. Otherwise a
+// request for the backup of the track's successor would change nothing, and the publisher would not be notified.
+func (p *publication) clearBackupWishes(next Publication) {
+	ended := func(t Track) bool { return p.State(t) != Absent && next.State(t) == Absent }
+	if !ended(Audio) && !ended(Video) {
+		return
+	}
+	for m, layer := range p.subscribers {
+		if layer == BackupLayer {
+			p.subscribers[m] = ""
+		}
+	}
+}
+
 // receiveBackup receives the backup encodings of one of the session's publications. It returns false if id is not
 // such a backup. A backup shares the gates of its publication.
 func (l *peerConn) receiveBackup(id PublicationID, src Source, mids []string) (bool, error) {
@@ -34,7 +48,9 @@ func (l *peerConn) receiveBackup(id PublicationID, src Source, mids []string) (b
 func (h *sessionState) onUndecodable(e PeerUndecodable) {
 	switch {
 	case h.withholds(e.Pub):
-		h.reportUnplayable(ReportUnplayable{ID: e.Pub, Track: e.Track, Why: EncryptedTrack})
+		if h.reportUnplayable(ReportUnplayable{ID: e.Pub, Track: e.Track, Why: EncryptedTrack}) {
+			h.markEncryptedReported(e.Track)
+		}
 	case e.Backup:
 		_ = h.do(Want{ID: e.Pub, Layer: BackupLayer}) // if no backup arrives, the engine reports the track again
 	default:

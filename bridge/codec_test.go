@@ -56,3 +56,15 @@ func TestUnplayableTrack(t *testing.T) {
 	equal(t, "obstacle", bridgetest.ExpectEvent[bridge.Unplayable](c.ann, nil).Why, bridge.EncryptedTrack)
 	equal(t, "count", c.Local.Stats().Unplayable, 2)
 }
+
+// The publisher is asked again for the backup of a track that replaces another.
+func TestBackupWishEndsWithItsTrack(t *testing.T) {
+	c := connect(t, bridge.Spec{}, bridge.PeerOptions{})
+	c.bob.Does(bridge.Want{ID: c.cam, Layer: bridge.BackupLayer})
+	for _, video := range []bridge.TrackState{bridge.Absent, bridge.Live} {
+		c.ann.Does(bridge.Publish{Publication: bridge.Publication{ID: c.cam, Audio: bridge.Live, Video: video}})
+	}
+	eventTypes(c.ann)
+	c.bob.Does(bridge.Want{ID: c.cam, Layer: bridge.BackupLayer})
+	equal(t, "the publisher's events", eventTypes(c.ann), "Wanted")
+}

@@ -57,6 +57,10 @@ func (h *sessionState) hideEncrypted(events []Event) []Event {
 				}
 				e, h.noticedMessages = Unplayable{Why: EncryptedMessages}, true
 			}
+		case Unplayable:
+			if h.repeatsEncryptedNotice(is) {
+				continue
+			}
 		case Published:
 			id = is.Pub.ID
 			h.noticeEncrypted(is.Pub)
@@ -77,5 +81,29 @@ func (h *sessionState) hideEncrypted(events []Event) []Event {
 func (h *sessionState) noticeEncrypted(p Publication) {
 	if h.withholds(p.ID) && h.kind != Service {
 		h.out.Push(PeerUndecodable{Pub: p.ID, Track: Video})
+	}
+}
+
+// repeatsEncryptedNotice reports whether e is a notice about a hidden publication other than the session's first.
+func (h *sessionState) repeatsEncryptedNotice(e Unplayable) bool {
+	if !e.ID.Encrypted() {
+		return false
+	}
+	repeated := h.noticedTracks
+	h.noticedTracks = true
+	return repeated
+}
+
+// markEncryptedReported counts all known encrypted publications as reported, because one report stands for all. That
+// saves a round trip to the room for each.
+func (h *sessionState) markEncryptedReported(t Track) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for id, known := range h.known {
+		if id.Encrypted() && !known.unplayable[t] {
+			known.unplayable[t] = true
+			h.known[id] = known
+			h.local.count.unplayable.Add(1)
+		}
 	}
 }

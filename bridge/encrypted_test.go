@@ -49,3 +49,40 @@ func TestEncryptedPublicationIsWithheld(t *testing.T) {
 	equal(t, "publications after a resume", len(resumed.At.Publications), 1)
 	equal(t, "publications with ShowsEncrypted", len(join(bridge.ShowsEncrypted).At.Publications), 2)
 }
+
+// A subscriber gets one notice for all encrypted publications, and the publisher one for each.
+func TestOneNoticeForAllEncryptedPublications(t *testing.T) {
+	c := newScene(t, bridge.Spec{})
+	join := func(shows bridge.Features) *bridge.Session {
+		s, err := c.Local.Join(t.Context(), bridge.JoinRequest{Room: c.ID, Dialect: "other", Shows: shows, Authorized: true, AtMost: bridge.Speaker})
+		expectCode(t, err, 0)
+		return s
+	}
+	countNotices := func(s *bridge.Session) (n int) {
+		for range 3 { // a notice follows a round trip to the room
+			events, err := s.Drain(t.Context())
+			expectCode(t, err, 0)
+			for _, e := range events {
+				if _, is := e.(bridge.Unplayable); is {
+					n++
+				}
+			}
+		}
+		return n
+	}
+	publisher := join(bridge.ShowsEncrypted)
+	publish := func() {
+		p := bridge.Publication{ID: bridge.NewEncryptedPublicationID(), Audio: bridge.Live}
+		expectCode(t, publisher.Do(t.Context(), bridge.Publish{Publication: p}), 0)
+	}
+	for range 3 {
+		publish()
+	}
+	subscriber := join(0)
+	equal(t, "the subscriber's notices", countNotices(subscriber), 1)
+	equal(t, "the publisher's notices", countNotices(publisher), 3)
+	publish()
+	equal(t, "the subscriber's notices of a later publication", countNotices(subscriber), 0)
+	equal(t, "the publisher's notices of a later publication", countNotices(publisher), 1)
+	equal(t, "count", c.Local.Stats().Unplayable, 4)
+}

@@ -30,6 +30,7 @@ type sessionState struct {
 
 	showsEncrypted  bool // the participant has ShowsEncrypted
 	noticedMessages bool // the notice for TopicEncrypted was passed on; used only by drain
+	noticedTracks   bool // the same for the notice about encrypted publications
 
 	mu      sync.Mutex
 	holder  *Session // the session that may use it; nil while the client is away

@@ -62,6 +62,7 @@ func (c Publish) apply(r *room, m *member) error {
 	case old == nil:
 		r.publish(m, p)
 	case !SamePublication(old.Publication, p):
+		old.clearBackupWishes(p)
 		old.Publication = p
 		r.broadcast(PublicationChanged{Pub: p, By: m.actorID()})
 		r.stopTalkingIfMuted(m)

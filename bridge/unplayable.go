@@ -11,7 +11,8 @@ const (
 )
 
 // ReportUnplayable is the command behind Session.ReportUnplayable. The sender receives Unplayable. The publisher
-// receives it for the first subscriber of each dialect, so that a large audience does not flood its chat.
+// receives it for the first subscriber of each dialect, so that a large audience does not flood its chat. A
+// report of an encrypted publication stands for all that the room has, and reaches all their publishers.
 type ReportUnplayable struct {
 	ID    PublicationID
 	Track Track
@@ -36,22 +37,40 @@ func (c ReportUnplayable) apply(r *room, m *member) error {
 	if err := checkCodec(c.Track, Codec{Name: c.Codec}); err != nil {
 		return err
 	}
-	e := Unplayable{ID: c.ID, Source: p.Source, Track: c.Track, Why: c.Why, Codec: c.Codec}
+	e := c.event(p)
 	if !p.owner.Kind.Hidden() {
 		e.Other = p.owner.Name
 	}
 	r.sendTo(m, e)
+	if c.Why != EncryptedTrack || !c.ID.Encrypted() {
+		c.notifyPublisher(r, m, p)
+		return nil
+	}
+	for _, p := range r.pubOrder {
+		if c.ID = p.ID; p.ID.Encrypted() {
+			c.notifyPublisher(r, m, p)
+		}
+	}
+	return nil
+}
+
+func (c ReportUnplayable) event(p *publication) Unplayable {
+	return Unplayable{ID: c.ID, Source: p.Source, Track: c.Track, Why: c.Why, Codec: c.Codec}
+}
+
+// notifyPublisher sends the report of m to the owner of p, unless the owner has received it for m's dialect.
+func (c ReportUnplayable) notifyPublisher(r *room, m *member, p *publication) {
 	key := unplayableKey{c, m.Dialect}
 	if m == p.owner || m.Kind.Hidden() || p.noticed[key] {
-		return nil
+		return
 	}
 	if p.noticed == nil {
 		p.noticed = map[unplayableKey]bool{}
 	}
 	p.noticed[key] = true
+	e := c.event(p)
 	e.Own, e.Other = true, m.Name
 	r.sendTo(p.owner, e)
-	return nil
 }
 
 // PeerUndecodable is the engine's event for a track that it cannot forward, because the client has not negotiated
@@ -74,7 +93,8 @@ func (s *Session) ReportUnplayable(pub PublicationID, t Track, why Obstacle) {
 	}
 }
 
-func (h *sessionState) reportUnplayable(c ReportUnplayable) {
+// reportUnplayable sends a report once for each track. It returns whether the subscriber gets a notice for it.
+func (h *sessionState) reportUnplayable(c ReportUnplayable) bool {
 	h.mu.Lock()
 	known, exists := h.known[c.ID]
 	first := exists && !known.unplayable[c.Track]
@@ -84,11 +104,14 @@ func (h *sessionState) reportUnplayable(c ReportUnplayable) {
 	}
 	h.mu.Unlock()
 	if !first {
-		return
+		return false
 	}
 	h.local.count.unplayable.Add(1)
 	// If the room's owner is unreachable or runs an older version, only the subscriber is notified.
-	if code := CodeOf(h.do(c)); code == NotSupported || code == Unavailable {
+	err := h.do(c)
+	if code := CodeOf(err); code == NotSupported || code == Unavailable {
 		h.out.Push(Unplayable{ID: c.ID, Track: c.Track, Why: c.Why, Codec: c.Codec})
+		return true
 	}
+	return err == nil
 }

@@ -55,7 +55,11 @@ func UnplayableNotice(e bridge.Unplayable) string {
 	if e.Own {
 		return fmt.Sprintf("%s cannot play your %s: their client %s. Other participants may be affected too.", cmp.Or(e.Other, "A participant"), what, why)
 	}
-	return fmt.Sprintf("You cannot play the %s of %s: your client %s.", what, cmp.Or(e.Other, "a participant"), why)
+	text := fmt.Sprintf("You cannot play the %s of %s: your client %s.", what, cmp.Or(e.Other, "a participant"), why)
+	if e.Why == bridge.EncryptedTrack { // a session gets only one such notice
+		text += " The same applies to other participants who use it."
+	}
+	return text
 }
 
 // relativeTime formats a duration as an approximate phrase, such as "in 5 minutes".
