@@ -11,9 +11,9 @@ import (
 // selective subscription. Outgoing sequence numbers stay continuous and timestamps advance, as with DTX.
 
 const (
-	// silenceTail is the number of withheld packets that are replaced by silence when a voice loses its slot. A
+	// silenceTail is how long withheld packets are replaced by silence when a voice loses its slot. A
 	// decoder conceals a stream that just ends by continuing its last audio or its background noise.
-	silenceTail = 10
+	silenceTail = int64(200 * time.Millisecond)
 	// silentLevel is the audio level of digital silence (RFC 6464).
 	silentLevel = 127
 	// silenceGap is the interval of further silence. Many clients report a track only at its first packet.
@@ -70,9 +70,9 @@ type trackVoice struct {
 type layerVoice struct {
 	withheld  bool
 	gated     bool   // the previous packet arrived at a closed gate
-	tail      uint8  // packets still to be replaced by silence
 	level     uint8  // of the previous withheld packet
 	first     uint64 // the oldest packet that the preroll may include
+	tailEnd   int64  // until when every packet is replaced by silence
 	silenceAt int64  // when silence was last sent
 	count     atomic.Uint64
 }
@@ -132,7 +132,7 @@ func (l *Layer) pushAudio(p *packet, a Arrival) {
 		}
 		return
 	case v.gated:
-		v.gated, v.withheld, v.tail, v.first, v.silenceAt = false, true, 0, p.seq, p.at
+		v.gated, v.withheld, v.tailEnd, v.first, v.silenceAt = false, true, 0, p.seq, p.at
 	}
 	voice := t.voice.voice.Load()
 	switch {
@@ -153,7 +153,7 @@ func (l *Layer) withhold(t *Track, p *packet, out any) {
 	v := &l.voice
 	v.count.Add(1)
 	if !v.withheld {
-		v.withheld, v.tail = true, silenceTail
+		v.withheld, v.tailEnd = true, p.at+silenceTail
 	}
 	if !t.voice.withheld.Load() {
 		t.voice.withheld.Store(true)
@@ -179,10 +179,7 @@ func (l *Layer) withhold(t *Track, p *packet, out any) {
 func (v *layerVoice) silenceDue(p *packet) bool {
 	rising := p.level&0x7f < v.level
 	v.level = p.level & 0x7f
-	switch {
-	case v.tail > 0:
-		v.tail--
-	case rising || p.at-v.silenceAt < silenceGap:
+	if p.at >= v.tailEnd && (rising || p.at-v.silenceAt < silenceGap) {
 		return false
 	}
 	v.first, v.silenceAt = p.seq+1, p.at

@@ -96,11 +96,30 @@ func TestQuietVoiceIsWithheld(t *testing.T) {
 
 	m.say(t, 100, 70)
 	got, _ = w.timeline(t)
-	if tail := got[len(got)-silenceTail:]; slices.ContainsFunc(tail, func(s string) bool { return s[len(s)-7:] != "silence" }) {
+	if tail := got[len(got)-int(silenceTail/(20*ms)):]; slices.ContainsFunc(tail, func(s string) bool { return s[len(s)-7:] != "silence" }) {
 		t.Errorf("the voice ends with %q", tail)
 	}
 	if all := words(t, everything); len(all) != m.n {
 		t.Errorf("a subscription that is not selective got %d of %d packets", len(all), m.n)
+	}
+}
+
+// With DTX, the tail of silence does not extend to the start of the next word.
+func TestPrerollAfterDTX(t *testing.T) {
+	w := &record{}
+	m := newMicrophone(w)
+	m.down.SetRedundant(NoFormat, 0)
+	for seq, p := range []struct {
+		n    int
+		dBov uint8
+	}{{0, 70}, {20, 70}, {40, 60}, {41, 20}} {
+		m.n = p.n
+		m.rival.Packet(time.Duration(m.now()), 40)
+		h := rtp{seq: uint16(seq), ts: uint32(960 * m.n), payload: word(m.n)}.header(t)
+		m.Push(h, Arrival{At: m.now(), Level: p.dBov, HasLevel: true})
+	}
+	if got, _ := w.timeline(t); !slices.Equal(got, []string{"0: silence", "40: word 40", "41: word 41"}) {
+		t.Errorf("got %q", got)
 	}
 }
 

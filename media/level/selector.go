@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// peakHold is how long a voice keeps the score of its loudest packet.
-	peakHold = 300 * time.Millisecond
+	// peakHold is how long a voice keeps the score of a packet. It exceeds the 400 ms between the packets of DTX.
+	peakHold = 500 * time.Millisecond
 	// decayStep is the time in which a score falls by 1 dB after peakHold.
 	decayStep = 33 * time.Millisecond
 	// margin is by how many dB a packet must exceed the lowest score to take its slot. It keeps microphones with
@@ -32,7 +32,7 @@ func NewSelector(n int) *Selector { return &Selector{slots: make([]atomic.Pointe
 type Voice struct {
 	selector *Selector
 	peak     atomic.Int64 // the time of the peak in ms, shifted left by 8 bits, and its dB above Silence
-	last     atomic.Int64 // time of the latest selected packet
+	last     atomic.Int64 // the latest selected packet, in the same form
 }
 
 // NewVoice returns a voice that is not selected.
@@ -48,9 +48,9 @@ func (v *Voice) Packet(now time.Duration, level uint8) bool {
 			continue
 		}
 		if loudness >= v.score(now) {
-			v.setPeak(now, loudness)
+			v.peak.Store(pack(now, loudness))
 		}
-		v.last.Store(int64(now))
+		v.last.Store(pack(now, loudness))
 		return true
 	}
 	for {
@@ -58,8 +58,8 @@ func (v *Voice) Packet(now time.Duration, level uint8) bool {
 		if loudness-margin < score {
 			return false
 		}
-		v.setPeak(now, loudness)
-		v.last.Store(int64(now))
+		v.peak.Store(pack(now, loudness))
+		v.last.Store(pack(now, loudness))
 		if slot.CompareAndSwap(holder, v) {
 			return true
 		}
@@ -88,16 +88,24 @@ func (s *Selector) findWeakest(now time.Duration) (slot *atomic.Pointer[Voice], 
 	return slot, holder, score
 }
 
-func (v *Voice) setPeak(now time.Duration, loudness int) {
-	v.peak.Store(now.Milliseconds()<<8 | int64(loudness))
+func pack(now time.Duration, loudness int) int64 { return now.Milliseconds()<<8 | int64(loudness) }
+
+// ageOf returns the age of a packed packet.
+func ageOf(packed int64, now time.Duration) time.Duration {
+	return now - time.Duration(packed>>8)*time.Millisecond
 }
 
-// score returns the decayed peak in dB above Silence, or math.MinInt if the voice has stopped sending.
+// decay returns the score of a packed packet.
+func decay(packed int64, now time.Duration) int {
+	return int(packed&0xff) - int(max(ageOf(packed, now)-peakHold, 0)/decayStep)
+}
+
+// score returns the decayed peak in dB above Silence, or math.MinInt if the voice has stopped sending. The latest
+// packet is a floor, because with DTX the peak would decay far below it before the next packet.
 func (v *Voice) score(now time.Duration) int {
-	if now-time.Duration(v.last.Load()) > abandoned {
+	last := v.last.Load()
+	if ageOf(last, now) > abandoned {
 		return math.MinInt
 	}
-	peak := v.peak.Load()
-	age := now - time.Duration(peak>>8)*time.Millisecond
-	return int(peak&0xff) - int(max(age-peakHold, 0)/decayStep)
+	return max(decay(v.peak.Load(), now), decay(last, now))
 }

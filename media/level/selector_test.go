@@ -49,3 +49,18 @@ func TestSelector(t *testing.T) {
 		t.Error("a released slot is not free")
 	}
 }
+
+// With DTX, a silent voice sends a packet every 400 ms.
+func TestSimilarNoiseDisplacesNoVoiceWithDTX(t *testing.T) {
+	one := NewSelector(1)
+	holder, rival := one.NewVoice(), one.NewVoice()
+	for n := range 500 {
+		now := start + time.Duration(n)*20*ms
+		if n%20 == 0 {
+			holder.Packet(now, uint8(60+n/20%2))
+		}
+		if rival.Packet(now, 60) {
+			t.Fatalf("the voice is displaced after %s", now-start)
+		}
+	}
+}
