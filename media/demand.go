@@ -14,6 +14,9 @@ type Demand struct {
 	Layers []string // rids of the wanted layers, among those available
 	// AllSound means that an outlet wants the audio even while it is not among the loudest voices.
 	AllSound bool
+	// Exempt means that a client with few audio subscriptions does. Unlike AllSound, it does not override a relay's
+	// own limit on speakers.
+	Exempt bool
 }
 
 // Demands returns the demand of this node's clients and outlets for publications that no local client publishes.
@@ -67,6 +70,7 @@ func (w *Demand) add(l *line) bool {
 	wish := l.send.wish
 	if l.kind == audio {
 		w.Sound = w.Sound || !wish.Silent
+		w.Exempt = w.Exempt || !wish.Silent && l.out.exempt
 		return w.Sound || w.Video
 	}
 	if wish.NoMore {

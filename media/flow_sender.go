@@ -32,6 +32,7 @@ type sender struct {
 	spatial spatial
 
 	encrypted bool // the track is end-to-end encrypted: clients would decrypt it before they unpack RED
+	exempt    bool // a client gets this audio even while it is not among the loudest voices
 }
 
 func newSender(f *flow, kind webrtc.RTPCodecType, stream string) *sender {

@@ -56,7 +56,8 @@ type peer struct {
 	receives  []*receiveClaim
 	sends     []*sendClaim
 	viewer    *viewer // nil: no video is sent
-	replaced  int     // number of replaced senders; see maxReplaced
+	listening listening
+	replaced  int // number of replaced senders; see maxReplaced
 }
 
 // session is the SDP state that persists across negotiations.

@@ -34,6 +34,7 @@ func (p *peer) allocate(now int64) {
 			p.reportMismatch(o, l.send)
 		}
 		p.reportStarved(o, l.send)
+		p.updateSelective(o, now)
 		o.announce(l.send, now)
 		o.sub.Audio, o.sub.Wish, o.sub.Spare = l.kind == audio, l.send.wish, spare
 		choices = o.updateLayers(choices, now)
@@ -86,7 +87,7 @@ func (o *sender) updateLayers(choices []forward.Choice, now int64) []forward.Cho
 			RID: c.RID, Bitrate: c.Bitrate, Base: c.Base, Middle: c.Middle, Last: time.Duration(c.Last),
 		})
 	}
-	if o.track.Withheld() && len(o.sub.Layers) > 0 {
+	if o.track.Withheld() && !o.exempt && len(o.sub.Layers) > 0 {
 		o.sub.Layers[0].Bitrate = 0 // the bandwidth is free for video
 	}
 	o.applySpatial(choices)

@@ -94,4 +94,5 @@ func (p *peer) release() {
 		p.dropSend(p.sends[0], now)
 	}
 	p.countSiblings(nil)
+	p.countAudio()
 }

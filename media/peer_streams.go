@@ -161,6 +161,7 @@ func (p *peer) setSendOptions(s *sendClaim, o bridge.SendOptions) {
 			p.resetBackup(s, track)
 		}
 	}
+	p.countAudio()
 	p.reuseIdleLines(s)
 	if p.agreed && slices.ContainsFunc(s.needs, unmet) {
 		p.events.enqueue(bridge.PeerNegotiate{Peer: p.cfg.ID})
@@ -216,6 +217,7 @@ func (p *peer) attach(l *line, s *sendClaim) {
 		if l.out.encrypted = s.id.Encrypted(); l.out.encrypted {
 			l.out.down.AllowRedundancy(false, p.e.now())
 		}
+		p.updateSelective(l.out, p.e.now())
 		l.out.down.SetTarget(s.wish.RID, l.out.pausedBy(s.wish))
 		l.out.attach(s.source(trackOf(l.kind)).tracks[trackOf(l.kind)], p.e.now())
 	}
@@ -240,6 +242,7 @@ func (p *peer) Drop(id bridge.PublicationID) error {
 				found = true
 			}
 		}
+		p.countAudio()
 		if !found {
 			return bridge.Errorf(bridge.NotFound, "the stream is not on this peer")
 		}
@@ -305,6 +308,7 @@ func (p *peer) Prefer(id bridge.PublicationID, w bridge.LayerWish) error {
 			return bridge.Errorf(bridge.NotFound, "the stream is not sent on this peer")
 		}
 		p.sends[i].wish = w
+		p.countAudio()
 		p.allocate(p.e.now())
 		return nil
 	})

@@ -37,6 +37,7 @@ type shared struct {
 
 	pubs            registry
 	viewers         viewers
+	listeners       listeners
 	allocator       *layer.Allocator
 	demand          broadcast    // signalled when subscriptions change
 	warnedUnreached atomic.Int64 // when a client without media was last logged; 0: never

@@ -40,3 +40,33 @@ func TestEncryptedVoiceIsExempt(t *testing.T) {
 		t.Error("an encrypted microphone competes for selection")
 	}
 }
+
+// The selection applies while a participant has more than MaxSpeakers audio subscriptions on all its peers.
+func TestSelectionFollowsSubscriptions(t *testing.T) {
+	cfg := Default()
+	cfg.MaxSpeakers = 1
+	peers := newIdlePeers(t, cfg, 2)
+	p, other, id := peers[0], peers[1], bridge.NewPublicationID()
+	mustSucceed(t, p.Send(bridge.NewPublicationID(), bridge.SendOptions{NoVideo: true}))
+	mustSucceed(t, p.assignLines())
+	p.mu.Lock()
+	p.lines[0].outgoing = true
+	p.mu.Unlock()
+	expect := func(err error, exempt bool) {
+		t.Helper()
+		mustSucceed(t, err)
+		if p.allocateLayers(p.e.now()); p.lines[0].out.exempt != exempt {
+			t.Errorf("exempt is %t", !exempt)
+		}
+	}
+	expect(other.Send(id, bridge.SendOptions{NoAudio: true}), true)
+	expect(other.Send(id, bridge.SendOptions{}), false)
+	expect(other.Prefer(id, bridge.LayerWish{Silent: true}), true)
+	expect(other.Prefer(id, bridge.LayerWish{}), false)
+	expect(other.Drop(id), true)
+	expect(other.Send(id, bridge.SendOptions{}), false)
+	expect(other.Close(), true)
+	if mustSucceed(t, p.Close()); len(p.e.listeners.all) != 0 {
+		t.Error("a participant without peers is still counted")
+	}
+}

@@ -249,7 +249,7 @@ func (p *puller) reconcileLayers(id bridge.PublicationID, it *pulled, w want, no
 	w.loud = w.loud || w.AllSound || p.r.cfg.allows(it.offer.MaxSpeakers)
 	wanted := it.wanted(w)
 	for _, at := range wanted {
-		selective := at.track == bridge.Audio && !w.AllSound && p.r.cfg.MaxSpeakers > 0
+		selective := at.track == bridge.Audio && !w.AllSound && !w.Exempt && p.r.cfg.MaxSpeakers > 0
 		if t := it.takes[at]; t != nil {
 			t.idle = time.Time{}
 			if t.selective != selective {

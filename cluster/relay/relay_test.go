@@ -365,6 +365,18 @@ func TestOriginSelectsVoices(t *testing.T) {
 	}
 }
 
+// A louder microphone does not silence the only track that a participant receives, on either node.
+func TestFewSubscriptionsAreNotSelected(t *testing.T) {
+	w := newTestCluster(t, 2, func(s *relay.Settings, c *media.Config) { s.MaxSpeakers, c.MaxSpeakers = 1, 1 })
+	room := w.room(0)
+	ann, bob := w.publish(0, room, synth.Config{Level: 10}), w.publish(0, room, synth.Config{Level: 70})
+	w.watch(0, room, ann.pub).hears(ann.pub)
+	w.until("the selection", func() bool { return w.nodes[0].engine.Stats().Dropped.Quiet > 0 })
+	for node := range 2 {
+		w.watch(node, room, bob.pub).hears(bob.pub)
+	}
+}
+
 // A lane without requests for 30 s is closed at both ends.
 func TestIdleLane(t *testing.T) {
 	w := newTestCluster(t, 2)
