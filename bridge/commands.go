@@ -162,7 +162,10 @@ type (
 	// NotSupported means that the room's owner is a node of an older version.
 	Configure struct{ Settings Settings }
 	// Describe changes the title and the description. A nil field stays unchanged.
-	Describe struct{ Title, About *string }
+	Describe struct {
+		Title, About *string
+		LongAbout    bool // see Spec.LongAbout
+	}
 	// SetEnd sets the room's end time; zero means none.
 	SetEnd struct{ At time.Time }
 	// SetWaitingRoom enables or disables the waiting room. Disabling it admits all waiting participants.

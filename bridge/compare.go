@@ -36,5 +36,6 @@ func SamePublication(a, b Publication) bool {
 
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.
 func SameSettings(a, b Info) bool {
-	return a.Settings == b.Settings && a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && maps.Equal(a.Attrs, b.Attrs)
+	return a.Settings == b.Settings && a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && maps.Equal(a.Attrs, b.Attrs) &&
+		a.PreviousEnd.Equal(b.PreviousEnd)
 }

@@ -33,6 +33,7 @@ func (r *room) nextDeadline() time.Time {
 // participant is not a member yet and gets the end time from its snapshot.
 func (r *room) noteJoin(m *member) {
 	r.noteArrival(m)
+	r.noteMeetingStart(m)
 	if m.Dependent || !r.firstJoin.IsZero() {
 		return
 	}
@@ -91,12 +92,16 @@ func (c Touch) apply(r *room, m *member) error {
 	if r.deadlines.empty.IsZero() {
 		return nil
 	}
-	grace := r.spec.EmptyTimeout
-	if r.firstJoin.IsZero() {
-		grace = r.spec.NeverJoined
-	}
-	r.deadlines.empty = time.Now().Add(grace)
+	r.deadlines.empty = time.Now().Add(r.emptyGrace())
 	return nil
+}
+
+// emptyGrace returns how long the room may stay empty.
+func (r *room) emptyGrace() time.Duration {
+	if r.firstJoin.IsZero() {
+		return r.spec.NeverJoined
+	}
+	return r.spec.EmptyTimeout
 }
 
 // startGrace keeps a disconnected member in the room for the grace period.

@@ -217,6 +217,8 @@ type Spec struct {
 	Invited      bool              `json:"invited,omitempty"` // joining requires an invitation or the moderator secret; see JoinRequest.Invited
 	Maker        Maker             `json:"-"`                 // the client that created the room; zero: an internal service. See LocalConfig.Unused
 	Users        bool              `json:"users,omitempty"`   // joining requires an account (JoinRequest.User) or the moderator secret
+
+	LongAbout bool `json:"long_about,omitempty"` // About is an application's metadata, and may have MaxMetadata bytes
 }
 
 // Maker identifies the client that creates a room, by user and address.
@@ -243,6 +245,10 @@ type Info struct {
 	Public    bool              // see Spec.Public
 
 	NeverJoined, EmptyTimeout time.Duration // see Spec; zero if the room's owner runs an older version
+
+	// PreviousEnd is when the meeting before the latest one ended; see FindMeetingEnd. It is zero during the first
+	// meeting, and if the room's owner runs an older version.
+	PreviousEnd time.Time
 }
 
 // Remaining returns how long the room has before its end, and false when it has

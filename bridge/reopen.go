@@ -12,12 +12,12 @@ func (r *room) restoreState(s State) {
 	r.version = s.Version + 1<<20 // newer than any version that the previous instance has sent
 	r.created, r.firstJoin, r.locked = e.Created, e.Joined, e.Locked
 	r.banned, r.sentToWaiting, r.bans = setOfKeys(e.Banned), setOfKeys(e.Sent), len(e.Banned)
-	r.gone, r.reopened = s.Gone, true
+	r.gone, r.priorEnd, r.reopened = s.Gone, s.Room.PreviousEnd, true
 	r.loadMutes(e.ForcedMutes)
 	r.allowRejoin(e.Rejoining...)
 	now := time.Now()
 	r.setEnd(e.Ends, now)
-	r.deadlines.empty = now.Add(r.spec.EmptyTimeout)
+	r.deadlines.empty = now.Add(r.emptyGrace())
 	r.mergeChatAndDocs(s)
 	r.reserveMembers(s)
 	r.sortStreams(s.Publications)

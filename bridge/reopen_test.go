@@ -2,6 +2,7 @@ package bridge_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -158,4 +159,52 @@ func TestMergeRoomInstances(t *testing.T) {
 		expectCode(t, err, bridge.NotFound)
 		equal(t, "rooms", len(a.Rooms()), 1)
 	})
+}
+
+// handOver moves a room to a new node.
+func handOver(t *testing.T, from *bridge.Local, id bridge.RoomID) *bridge.Local {
+	t.Helper()
+	s, err := from.HandOver(ctx(t), id)
+	expectCode(t, err, 0)
+	to := newLocal(t, bridge.LocalConfig{})
+	expectCode(t, to.Reopen(s), 0)
+	return to
+}
+
+func TestReopenedRoomWaitsForFirstParticipant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bridgetest.NewRoom(t, bridge.Spec{NeverJoined: 5 * time.Minute, EmptyTimeout: 20 * time.Second})
+		other := handOver(t, r.Local, r.ID)
+		after(5*time.Minute - time.Second)
+		_, err := other.Lookup(ctx(t), r.ID)
+		expectCode(t, err, 0)
+		after(2 * time.Second)
+		_, err = other.Lookup(ctx(t), r.ID)
+		expectCode(t, err, bridge.NotFound)
+	})
+}
+
+func TestPreviousEndSurvivesHandOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bridgetest.NewRoom(t, bridge.Spec{EmptyTimeout: time.Hour})
+		r.Enter("Ann", bridge.Speaker).Leaves()
+		left := time.Now()
+		after(time.Minute)
+		r.Enter("Bob", bridge.Speaker)
+		info, err := handOver(t, r.Local, r.ID).Lookup(ctx(t), r.ID)
+		expectCode(t, err, 0)
+		equal(t, "same time", info.PreviousEnd.Equal(left), true)
+	})
+}
+
+// A long description needs LongAbout when it is set, but prevents neither other changes nor a handover.
+func TestLongAbout(t *testing.T) {
+	r, long := bridgetest.NewRoom(t, bridge.Spec{}), strings.Repeat("a", 64<<10+1)
+	expectCode(t, r.Local.Create(ctx(t), bridge.Spec{ID: "other", Settings: bridge.Settings{About: long}}), bridge.BadRequest)
+	mo := r.Enter("Mo", bridge.Moderator)
+	expectCode(t, mo.Try(bridge.Describe{About: &long}), bridge.BadRequest)
+	mo.Does(bridge.Describe{About: &long, LongAbout: true})
+	mo.Does(bridge.SetMax{Max: 3})
+	expectCode(t, mo.Try(bridge.Configure{Settings: bridge.Settings{About: long + "a"}}), bridge.BadRequest)
+	handOver(t, r.Local, r.ID)
 }

@@ -43,6 +43,7 @@ type room struct {
 	creator   Maker // never changes
 	created   time.Time
 	firstJoin time.Time // time of the first join
+	priorEnd  time.Time // see Info.PreviousEnd
 	lastJoin  time.Time // time of the latest join
 	locked    bool
 	recorder  *member // the recording member; may already have been removed
@@ -304,7 +305,7 @@ func (r *room) markDirty() { r.dirty, r.unsaved = true, true }
 func (r *room) info() Info {
 	i := r.spec.Info()
 	i.ID, i.Locked, i.Members, i.Ends = r.id, r.locked, r.inside, r.deadlines.ends
-	i.Recording, i.Created, i.Speaker = r.recording, r.created, r.speaker
+	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
 	return i
 }
 

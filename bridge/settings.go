@@ -68,10 +68,13 @@ func (s Settings) Reconfigured(next Settings) (_ Settings, deferred []string) {
 	return next, deferred
 }
 
-func (c Configure) apply(r *room, m *member) error {
-	s, _ := r.spec.Reconfigured(c.Settings)
+func (c Configure) apply(r *room, m *member) error { return r.configure(m, c.Settings, false) }
+
+// configure replaces the settings. A description above MaxAbout needs longAbout, unless it is unchanged.
+func (r *room) configure(m *member, next Settings, longAbout bool) error {
+	s, _ := r.spec.Reconfigured(next)
 	s.Title = SingleLine(s.Title)
-	if err := cmp.Or(m.checkPermission(Managing), checkSpec(Spec{Settings: s})); err != nil {
+	if err := cmp.Or(m.checkPermission(Managing), checkSpec(Spec{Settings: s, LongAbout: longAbout || s.About == r.spec.About})); err != nil {
 		return err
 	}
 	// These two settings also act on the participants.
@@ -79,7 +82,7 @@ func (c Configure) apply(r *room, m *member) error {
 		return err
 	}
 	if s != r.spec.Settings {
-		r.spec.Settings = s
+		r.spec.Settings, r.spec.LongAbout = s, len(s.About) > MaxAbout
 		r.markDirty()
 		r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
 	}
@@ -138,7 +141,7 @@ func (c SetSecrets) apply(r *room, m *member) error {
 func (c Describe) apply(r *room, m *member) error {
 	s := r.spec.Settings
 	s.Title, s.About = *cmp.Or(c.Title, &s.Title), *cmp.Or(c.About, &s.About)
-	return Configure{s}.apply(r, m)
+	return r.configure(m, s, c.LongAbout)
 }
 
 func (c SetEnd) apply(r *room, m *member) error {

@@ -68,7 +68,7 @@ func checkSpec(s Spec) error {
 	if err := checkAttrs(s.Attrs, MaxAttrs); err != nil {
 		return err
 	}
-	return checkTexts(s.Title, s.About)
+	return checkTexts(s.Title, s.About, s.LongAbout)
 }
 
 // Default timeouts of rooms.

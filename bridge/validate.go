@@ -76,9 +76,9 @@ func SingleLine(name string) string {
 
 // Size limits of a room's texts.
 const (
-	MaxTitle  = 1024      // bytes
-	MaxAbout  = 512 << 10 // bytes
-	maxSecret = 1024      // bytes
+	MaxTitle  = 1024     // bytes
+	MaxAbout  = 64 << 10 // bytes; but see Spec.LongAbout
+	maxSecret = 1024     // bytes
 )
 
 // checkSecrets validates secrets and returns a copy without the empty ones.
@@ -97,10 +97,14 @@ func checkSecrets(secrets map[Role]Secret) (map[Role]Secret, error) {
 	return set, nil
 }
 
-func checkTexts(title, about string) error {
+func checkTexts(title, about string, longAbout bool) error {
+	most := MaxAbout
+	if longAbout {
+		most = MaxMetadata
+	}
 	switch {
-	case len(title) > MaxTitle || len(about) > MaxAbout:
-		return Errorf(BadRequest, "the title is longer than %d bytes or the description is longer than %d", MaxTitle, MaxAbout)
+	case len(title) > MaxTitle || len(about) > most:
+		return Errorf(BadRequest, "the title is longer than %d bytes or the description is longer than %d", MaxTitle, most)
 	case !utf8.ValidString(title) || !utf8.ValidString(about):
 		return Errorf(BadRequest, "the title or the description is not UTF-8")
 	}

@@ -30,10 +30,6 @@ const (
 	maxDeployment       = 64
 )
 
-// meetingGap is how long a room must have been empty for the next join to start a new meeting. It equals LiveKit's
-// default departure timeout.
-const meetingGap = 20 * time.Second
-
 func newAgentID(prefix string) string { return prefix + rand.Text()[:12] }
 
 func checkAgentName(name, deployment string) error {
@@ -123,19 +119,16 @@ func removeDispatch(ctx context.Context, x *bridge.Session, a *livekit.AgentDisp
 	return err
 }
 
-// meetingStart returns the time before which a room's agent documents belong to an earlier meeting. It is zero if
-// the room has not been empty for meetingGap.
-func meetingStart(at bridge.Snapshot) (start time.Time) {
-	for _, g := range at.Gone {
-		if !g.P.Dependent && g.At.After(start) {
-			start = g.At
-		}
+// meetingStart returns the time before which a room's agent documents belong to an earlier meeting. It is zero
+// during the first meeting.
+func meetingStart(at bridge.Snapshot) time.Time {
+	occupies := func(p bridge.Participant) bool { return !p.Dependent && !p.Kind.Hidden() }
+	// The room records the previous end when a meeting starts, unless its owner runs an older version.
+	recorded := at.Room.EmptyTimeout != 0 && (occupies(at.Self) || slices.ContainsFunc(at.Participants, occupies))
+	if end := bridge.FindMeetingEnd(at.Gone, at.Participants); !recorded && end.After(at.Room.PreviousEnd) {
+		return end
 	}
-	continues := func(p bridge.Participant) bool { return p.Joined.Before(start.Add(meetingGap)) }
-	if time.Since(start) < meetingGap || slices.ContainsFunc(at.Participants, continues) {
-		return time.Time{}
-	}
-	return start
+	return at.Room.PreviousEnd
 }
 
 // findMarker returns the version of docConfigured or docAutomatic, and whether it belongs to the current meeting.

@@ -83,6 +83,9 @@ func (w *worker) newJob(r *jobRoom, o jobOffer) *job {
 
 // onSimulateJob offers the worker a job without a dispatch, in a room that exists.
 func (w *worker) onSimulateJob(ctx context.Context, q *livekit.SimulateJobRequest) error {
+	if !w.d.env.Dev {
+		return w.refuse("cannot simulate a job: simulate_job works only in development mode")
+	}
 	if w.atJobLimit() {
 		return nil
 	}

@@ -34,7 +34,7 @@ type dispatchWatch struct {
 }
 
 func (w *worker) joinRoom(ctx context.Context, id bridge.RoomID) (*bridge.Session, error) {
-	return w.c.Join(ctx, bridge.JoinRequest{Room: id, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
+	return w.c.Join(ctx, bridge.JoinRequest{Room: id, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name, Shows: bridge.ShowsEncrypted})
 }
 
 // enterRoom returns a room with a current snapshot, and starts to follow it if necessary.

@@ -3,6 +3,7 @@ package livekit
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
@@ -32,17 +33,48 @@ func (s dispatchService) CreateDispatch(ctx context.Context, q *livekit.CreateAg
 		return nil, twirpError(err)
 	}
 	err = s.d.asModerator(ctx, room, func(x *bridge.Session) (err error) {
-		switch {
-		case !s.d.admitsAgents(x.At.Room):
+		if !s.d.admitsAgents(x.At.Room) {
 			return twirp.FailedPrecondition.Error("cannot dispatch an agent: a client without a credential has created this room; see dialects.livekit.open_rooms")
-		case len(readDispatches(x.At.Docs)) >= s.d.cfg.Agents.MaxDispatches:
-			return s.d.errTooManyDispatches()
+		}
+		if all := readDispatches(x.At.Docs); len(all) >= s.d.cfg.Agents.MaxDispatches {
+			if err := s.d.evictDispatch(ctx, x, all); err != nil {
+				return err
+			}
 		}
 		out, err = s.d.addDispatch(ctx, x, a)
 		return err
 	})
 	return out, twirpError(err)
 }
+
+// evictDispatch deletes the oldest dispatch whose jobs have ended, or else the oldest without a job. The second kind
+// may still be waiting for a publisher. A new dispatch stays, because a worker may be about to accept it.
+func (d *server) evictDispatch(ctx context.Context, x *bridge.Session, all []*livekit.AgentDispatch) error {
+	present := allParticipants(x.At)
+	runs := func(j *livekit.Job) bool { // the state of a job whose worker has disconnected is not updated
+		agent := participantID(x.At.Room.ID, j.GetState().GetParticipantIdentity())
+		return j.GetState().GetEndedAt() == 0 &&
+			(slices.ContainsFunc(present, func(p bridge.Participant) bool { return p.ID == agent }) || !d.pool.isGone(ctx, j.GetState().GetWorkerId()))
+	}
+	i := slices.IndexFunc(all, func(a *livekit.AgentDispatch) bool {
+		return len(a.State.Jobs) > 0 && !slices.ContainsFunc(a.State.Jobs, runs)
+	})
+	if i < 0 {
+		i = slices.IndexFunc(all, func(a *livekit.AgentDispatch) bool {
+			return len(a.State.Jobs) == 0 && time.Since(time.Unix(0, a.State.CreatedAt)) > pendingDispatchTime
+		})
+	}
+	if i < 0 {
+		return d.errTooManyDispatches()
+	}
+	if err := removeDispatch(ctx, x, all[i]); bridge.CodeOf(err) != bridge.NotFound { // NotFound: deleted concurrently
+		return err
+	}
+	return nil
+}
+
+// pendingDispatchTime is how long a dispatch without a job is exempt from eviction.
+const pendingDispatchTime = 3 * availabilityTime
 
 // admitsAgents reports whether a room accepts the token of an agent.
 func (d *server) admitsAgents(room bridge.Info) bool { return !room.Public || d.isOpen(room.ID) }

@@ -23,21 +23,25 @@ type testWorker struct {
 	w        *world
 	ws       *websocket.Conn
 	received chan *livekit.ServerMessage
+	ended    chan error
 }
+
+func workerGrant(g *auth.VideoGrant) { *g = auth.VideoGrant{Agent: true} }
 
 func (w *world) worker(name string, kind livekit.JobType) *testWorker {
 	w.T.Helper()
-	ws, resp, err := dialecttest.Dialer(w.Local).Dial("ws://dragoman.test/agent", http.Header{"Authorization": {"Bearer " + token(w.T, "", func(g *auth.VideoGrant) { g.Agent = true })}})
+	ws, resp, err := dialecttest.Dialer(w.Local).Dial("ws://dragoman.test/agent", http.Header{"Authorization": {"Bearer " + token(w.T, "", workerGrant)}})
 	if err != nil {
 		w.T.Fatal(err)
 	}
 	resp.Body.Close()
 	w.T.Cleanup(func() { ws.Close() })
-	x := &testWorker{w, ws, make(chan *livekit.ServerMessage, 100)}
+	x := &testWorker{w, ws, make(chan *livekit.ServerMessage, 100), make(chan error, 1)}
 	go func() {
 		for {
 			m := &livekit.ServerMessage{}
 			if _, data, err := ws.ReadMessage(); err != nil || proto.Unmarshal(data, m) != nil {
+				x.ended <- err
 				return
 			}
 			x.received <- m

@@ -54,8 +54,12 @@ func (d *server) workerHandler(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p, err := d.authenticate(r.Context(), r)
-	if err == nil && !p.Video.Agent {
+	switch {
+	case err != nil:
+	case !p.Video.Agent:
 		err = bridge.Errorf(bridge.Forbidden, "permissions denied: the token lacks the agent grant")
+	case p.Video.RoomJoin || p.Video.Room != "": // a participant can have the agent grant too, but a worker serves all rooms
+		err = bridge.Errorf(bridge.Forbidden, "permissions denied: a worker's token must have neither roomJoin nor a room")
 	}
 	if err != nil {
 		writeRefusal(w, err)

@@ -253,22 +253,36 @@ func (d *server) checkJoin(ctx context.Context, req bridge.JoinRequest) error {
 		return err
 	case req.Private && info.Public:
 		return bridge.ErrPublic()
-	case !req.Kind.Hidden() && info.Max > 0 && info.Members >= info.Max && !info.WaitingRoom:
-		return bridge.Errorf(bridge.RoomFull, "the room is full (at most %d participants)", info.Max)
 	case info.WaitingRoom:
 		return nil // the waiting room would refuse a hidden participant
 	}
-	req.Create, req.ID, req.Kind = nil, bridge.ParticipantID{}, bridge.Service
+	probe := req
+	probe.Create, probe.ID, probe.Kind = nil, bridge.ParticipantID{}, bridge.Service
 	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
 	defer cancel()
-	x, err := d.env.Host.Join(ctx, req)
+	x, err := d.env.Host.Join(ctx, probe)
 	switch {
 	case err == nil:
-		err = x.Leave(ctx, bridge.ByWish)
+		err = cmp.Or(checkCapacity(x.At, req), x.Leave(ctx, bridge.ByWish))
 	case opens && bridge.CodeOf(err) == bridge.NotFound:
 		err = nil
 	}
 	return err
+}
+
+// checkCapacity returns an error if the room's maximum refuses a join. Agents do not count, nor does the participant
+// that the join replaces.
+func checkCapacity(at bridge.Snapshot, req bridge.JoinRequest) error {
+	others := 0
+	for _, p := range at.Participants {
+		if !p.Dependent && p.ID != req.ID {
+			others++
+		}
+	}
+	if most := at.Room.Max; most > 0 && others >= most && !req.Kind.Hidden() && !req.Dependent {
+		return bridge.Errorf(bridge.RoomFull, "the room is full (at most %d participants)", most)
+	}
+	return nil
 }
 
 // validateTimeout bounds checkJoin. Browsers wait 3 s for the validate response.

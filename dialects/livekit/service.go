@@ -301,7 +301,7 @@ func (s service) UpdateRoomMetadata(ctx context.Context, q *livekit.UpdateRoomMe
 		return nil, err
 	}
 	about := q.GetMetadata()
-	if err := s.d.runCommand(ctx, bridge.RoomID(q.GetRoom()), bridge.Describe{About: &about}); err != nil {
+	if err := s.d.runCommand(ctx, bridge.RoomID(q.GetRoom()), bridge.Describe{About: &about, LongAbout: true}); err != nil {
 		return nil, twirpError(err)
 	}
 	return s.room(ctx, bridge.RoomID(q.GetRoom()))

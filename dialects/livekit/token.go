@@ -83,7 +83,8 @@ func (d *server) verifyToken(token string) (p accessToken, err error) {
 // refreshTime is the interval between token refreshes, and half the lifetime of a refreshed token (PROTOCOL.md 3).
 const refreshTime = 5 * time.Minute
 
-// renew signs a token with the participant's current name, metadata, attributes and grants.
+// renew signs a token with the participant's current name, metadata, attributes and grants, and the original
+// room configuration.
 func (p accessToken) renew(m *member, grant *auth.VideoGrant, federates bool) (string, error) {
 	who := m.view()
 	attributes := who.attributes()
@@ -91,7 +92,7 @@ func (p accessToken) renew(m *member, grant *auth.VideoGrant, federates bool) (s
 		delete(attributes, attrCluster) // the client may have set this attribute itself; it must not be signed
 	}
 	return p.signRefreshed(auth.NewAccessToken(p.key.Key, string(p.key.Secret)).SetIdentity(p.Identity).SetName(who.name).SetMetadata(who.metadata).
-		SetAttributes(attributes).SetKind(p.GetParticipantKind()).SetVideoGrant(grant).GetGrants())
+		SetAttributes(attributes).SetKind(p.GetParticipantKind()).SetVideoGrant(grant).SetRoomConfig(p.GetRoomConfiguration()).GetGrants())
 }
 
 // roleOf maps a token's grants to a room role (PROTOCOL.md 18.1).

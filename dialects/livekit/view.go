@@ -242,7 +242,7 @@ const (
 // roomSpec returns the specification of a room that a join or RoomService creates.
 func roomSpec(id bridge.RoomID, c *livekit.RoomConfiguration) bridge.Spec {
 	return bridge.Spec{
-		ID: id, Settings: bridge.Settings{About: c.GetMetadata(), Max: int(c.GetMaxParticipants())},
+		ID: id, Settings: bridge.Settings{About: c.GetMetadata(), Max: int(c.GetMaxParticipants())}, LongAbout: true,
 		NeverJoined:  time.Duration(cmp.Or(c.GetEmptyTimeout(), defaultEmptyTimeout)) * time.Second,
 		EmptyTimeout: time.Duration(cmp.Or(c.GetDepartureTimeout(), defaultDepartureTimeout)) * time.Second,
 	}
