@@ -62,5 +62,5 @@ func (h *sessionState) onUndecodable(e PeerUndecodable) {
 func (h *sessionState) backupsOf(pub PublicationID) [2]string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.known[pub].backups
+	return h.known[pub].encodings().backups
 }

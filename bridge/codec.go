@@ -3,6 +3,7 @@ package bridge
 import (
 	"context"
 	"slices"
+	"unique"
 )
 
 // Codec is the codec of a track. The zero value means that it is not known yet.
@@ -142,26 +143,38 @@ func (h *sessionState) rememberCodecs(pub Publication) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	known := h.known[pub.ID]
-	codecs := [2]Codec{pub.AudioCodec, pub.VideoCodec}
+	was, codecs := known.encodings().codecs, [2]Codec{pub.AudioCodec, pub.VideoCodec}
 	for _, t := range tracks() {
-		if known.codecs[t] != codecs[t] && known.codecs[t] != (Codec{}) {
+		if was[t] != codecs[t] && was[t] != (Codec{}) {
 			known.unplayable[t] = false // the new codec may need its own notice
 		}
 	}
-	known.codecs, known.backups = codecs, [2]string{pub.AudioBackup, pub.VideoBackup}
+	known.shared = unique.Make(encodings{codecs, [2]string{pub.AudioBackup, pub.VideoBackup}})
 	h.known[pub.ID] = known
 }
 
 // knownPublication is a session's state for a publication that it may subscribe to.
 type knownPublication struct {
-	codecs     [2]Codec  // by Track
-	backups    [2]string // by Track
-	unplayable [2]bool   // by Track: the notice has been sent
+	shared     unique.Handle[encodings] // interned, because every session stores every publication
+	unplayable [2]bool                  // by Track: the notice has been sent
+}
+
+// encodings lists the codecs and the backup codecs of a publication, by Track.
+type encodings struct {
+	codecs  [2]Codec
+	backups [2]string
+}
+
+func (k knownPublication) encodings() encodings {
+	if k.shared == (unique.Handle[encodings]{}) {
+		return encodings{}
+	}
+	return k.shared.Value()
 }
 
 // codecsOf returns the codecs of a publication, by Track.
 func (h *sessionState) codecsOf(pub PublicationID) [2]Codec {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.known[pub].codecs
+	return h.known[pub].encodings().codecs
 }

@@ -44,7 +44,7 @@ func TestEncryptedPublicationIsWithheld(t *testing.T) {
 		}
 		equal(t, "notices", notices, 1)
 	}
-	resumed, err := c.Local.Resume(t.Context(), late.Detach(t.Context(), time.Minute))
+	resumed, err := c.Resume(t.Context(), late.Detach(t.Context(), time.Minute))
 	expectCode(t, err, 0)
 	equal(t, "publications after a resume", len(resumed.At.Publications), 1)
 	equal(t, "publications with ShowsEncrypted", len(join(bridge.ShowsEncrypted).At.Publications), 2)

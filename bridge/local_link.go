@@ -250,6 +250,11 @@ func (r *room) checkJoin(m, old *member, p admission, fresh bool) error {
 	if (old == nil || !old.isInside() || old.Dependent) && m.isInside() && r.fullFor(m) {
 		return r.errFull()
 	}
+	return r.limitToParent(m)
+}
+
+// limitToParent restricts a member to the permissions of its parent, if it has one.
+func (r *room) limitToParent(m *member) error {
 	if m.parent.IsZero() {
 		return nil
 	}

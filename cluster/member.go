@@ -258,6 +258,18 @@ func (s *member) updateState(e bridge.Event) {
 	case bridge.Entered:
 		s.self, s.waiting, s.admitted = e.At.Self, false, false
 		s.knocking = slices.Clone(e.At.Knocking)
+	case bridge.Recording:
+		s.recording = s.recording && e.On
+	case bridge.Unpublished:
+		delete(s.subscriptions, e.Pub.ID)
+	default:
+		s.updateActivity(e)
+	}
+}
+
+// updateActivity updates the member's talking state, quality and last message. The caller holds the mutex.
+func (s *member) updateActivity(e bridge.Event) {
+	switch e := e.(type) {
 	case bridge.Talking:
 		if e.ID == s.self.ID {
 			s.self.Talking = e.On
@@ -270,10 +282,6 @@ func (s *member) updateState(e bridge.Event) {
 		if e.From == s.self.ID {
 			s.lastSaid = e.ID
 		}
-	case bridge.Recording:
-		s.recording = s.recording && e.On
-	case bridge.Unpublished:
-		delete(s.subscriptions, e.Pub.ID)
 	}
 }
 

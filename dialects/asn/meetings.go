@@ -238,18 +238,13 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 		c.d.deleteImage(ctx, unused)
 	}
 	if err == nil {
-		err = mailed.RevokeStale(ctx, c.d.env, x.id)
+		err = c.d.applyToRoom(ctx, m.Room.Spec, x.live != nil && a.Subject != nil)
 	}
 	if err == nil {
 		m.Attendees, err = c.d.withContacts(ctx, m.Attendees)
 	}
 	if err != nil {
 		return outcome{}, err
-	}
-	if x.live != nil && a.Subject != nil {
-		if err := c.d.updateRoomTitle(ctx, m.Room.Spec); err != nil {
-			return outcome{}, err
-		}
 	}
 	wire, err := c.wireMeeting(ctx, m)
 	if err != nil {
@@ -259,8 +254,12 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 	return c.outcomeWithMail(r, &r.NotNotified, a.Notify, c.invitations(m, before)), nil
 }
 
-// updateRoomTitle sets the title of the meeting's room, if the room is running.
-func (d *server) updateRoomTitle(ctx context.Context, s bridge.Spec) error {
+// applyToRoom revokes the invites of a changed meeting's removed attendees. If retitle is set, it also sets the title
+// of the running room.
+func (d *server) applyToRoom(ctx context.Context, s bridge.Spec, retitle bool) error {
+	if err := mailed.RevokeStale(ctx, d.env, s.ID); err != nil || !retitle {
+		return err
+	}
 	err := d.runCommand(ctx, s.ID, bridge.Describe{Title: &s.Title})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return nil

@@ -76,7 +76,7 @@ func (w *worker) newJob(r *jobRoom, o jobOffer) *job {
 	now := time.Now().UnixNano()
 	return &job{offer: o, room: r, Job: &livekit.Job{
 		Id: newAgentID("AJ_"), DispatchId: o.Dispatch, Type: o.Kind.Type, Room: roomInfo(r.at.Room), AgentName: o.Kind.Name,
-		Deployment: o.Kind.Deployment, Namespace: o.Kind.Namespace, //nolint:staticcheck // old workers read it
+		Deployment: o.Kind.Deployment, Namespace: o.Kind.Namespace, // old workers read it
 		State: &livekit.JobState{Status: livekit.JobStatus_JS_RUNNING, WorkerId: w.id(), StartedAt: now, UpdatedAt: now},
 	}}
 }

@@ -76,7 +76,7 @@ func (x *testWorker) answer(available bool, identity string) {
 		x.w.T.Fatal("the worker got no offer")
 	}
 	x.send(&livekit.WorkerMessage{Message: &livekit.WorkerMessage_Availability{Availability: &livekit.AvailabilityResponse{
-		JobId: j.Id, Available: available, ParticipantIdentity: identity, ParticipantName: identity,
+		JobId: j.GetId(), Available: available, ParticipantIdentity: identity, ParticipantName: identity,
 	}}})
 }
 

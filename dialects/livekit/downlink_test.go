@@ -137,7 +137,7 @@ func TestHoldAfterReconnect(t *testing.T) {
 		if len(w.Engine.Sending(before)) != 1 || len(w.Engine.Sending(after)) != 0 || ann.participantNamed("Zoe") != nil {
 			t.Fatal("the client must get the tracks of its join response and no others")
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // virtual time
 		synctest.Wait()
 		if len(w.Engine.Sending(after)) != 1 || len(ann.participantNamed("Zoe").GetTracks()) != 2 {
 			t.Error("the postponed participant or its tracks did not arrive")

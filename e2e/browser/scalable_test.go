@@ -19,8 +19,13 @@ func TestLayersOfEveryCodec(t *testing.T) {
 	script, err := os.ReadFile("livekit/scalable.js")
 	check(t, err)
 	for _, tt := range []struct{ codec, mode string }{
-		{"vp9", "L2T3_KEY"}, {"av1", "L2T3_KEY"}, {"vp9", "L2T2"}, {"av1", "L2T2"},
-		{"h264", "simulcast"}, {"vp9", "simulcast"}, {"av1", "simulcast"},
+		{"vp9", "L2T3_KEY"},
+		{"av1", "L2T3_KEY"},
+		{"vp9", "L2T2"},
+		{"av1", "L2T2"},
+		{"h264", "simulcast"},
+		{"vp9", "simulcast"},
+		{"av1", "simulcast"},
 	} {
 		room := tt.codec + "-" + tt.mode
 		t.Run(room, func(t *testing.T) {

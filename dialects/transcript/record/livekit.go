@@ -192,18 +192,18 @@ func inlineMatchers(v any) any {
 // maxCallDelay bounds how long a server's frame waits for the RoomService calls in progress.
 const maxCallDelay = 2 * time.Second
 
-// pendingCalls holds the RoomService calls in progress. A server notifies clients before it responds to a call, but
-// the call must precede those frames in the transcript.
+// pendingCalls holds the RoomService calls and WebSocket handshakes in progress. A server notifies clients before it
+// responds to a call, but the call must precede those frames in the transcript.
 type pendingCalls struct{ all sync.Map } // keys are channels that close when their call is recorded
 
-// start registers a call and returns the function that ends it.
+// start registers a call and returns the function that ends it, which may be called again.
 func (p *pendingCalls) start() (end func()) {
 	done := make(chan struct{})
 	p.all.Store(done, nil)
-	return func() {
+	return sync.OnceFunc(func() {
 		p.all.Delete(done)
 		close(done)
-	}
+	})
 }
 
 func (p *pendingCalls) wait() {

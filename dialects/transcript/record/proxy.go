@@ -186,6 +186,8 @@ func (p *proxy) socket(w http.ResponseWriter, r *http.Request) {
 	if origin, err := url.Parse(r.Header.Get("Origin")); err == nil && origin.Host == r.Host {
 		header.Set("Origin", origin.Scheme+"://"+target.Host) // keep a same-origin request same-origin
 	}
+	recorded := p.calls.start() // a LiveKit server announces a participant before it upgrades the connection
+	defer recorded()
 	up, status, err := transport.Connect(r.Context(), p.world, websocket.Dialer{Subprotocols: offered}, target.String(), header)
 	if err != nil {
 		if status == 0 {
@@ -212,6 +214,7 @@ func (p *proxy) socket(w http.ResponseWriter, r *http.Request) {
 	go up.Read()
 	defer func() { up.CloseAndDrain(0) }()
 	p.recording.opened(id, r, 0, "")
+	recorded()
 	p.relayFrames(id, up, down)
 }
 
