@@ -28,6 +28,9 @@ type LocalConfig struct {
 	// Invite reports whether a code, which a client gave as its password, is a valid invitation to a room with
 	// Spec.Invited. If it is nil, no code is valid.
 	Invite func(ctx context.Context, room RoomID, code UUID) (bool, error)
+	// Observe is called with the initial state of each room that opens in this process, and returns its Observer or
+	// nil. It must neither block nor call the Local.
+	Observe func(Snapshot) Observer
 	// LoginLimiter is consulted before a room checks a client's secret. If it is nil, attempts are not
 	// rate-limited.
 	LoginLimiter LoginLimiter
@@ -183,6 +186,7 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	}
 	r.checkpoints = l.newCheckpointer(r)
 	before(r)
+	l.startObserver(r)
 	l.rooms[s.ID] = r
 	l.count.rooms.Add(1)
 	r.log.Info("room opened")

@@ -84,6 +84,7 @@ func (r *room) serve(l request) response {
 // finish notifies all members that the room has ended.
 func (r *room) finish() {
 	r.count.participants.Add(-int64(len(r.members)))
+	r.notifyObserver(Ended{Reason: r.why})
 	if r.handedOver {
 		return
 	}

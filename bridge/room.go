@@ -55,6 +55,7 @@ type room struct {
 	why       Reason // why the room ended
 	slow      []*member
 
+	observer    Observer              // may be nil
 	chatArchive *archive              // persists the chat; may be nil
 	followUp    func(context.Context) // slow work that the command's caller runs after the loop has responded; may be nil
 	dirty       bool                  // the ReplicatedSettings have changed
@@ -186,6 +187,7 @@ func (r *room) broadcastExcept(not *member, e Event) {
 // broadcastIf sends an event to the members that match and are not waiting. A nil match selects all of them.
 func (r *room) broadcastIf(e Event, match func(*member) bool) {
 	r.version++
+	r.notifyObserver(e)
 	key := e.key()
 	// One message per node: if its link breaks, either all of its members get the event or none does.
 	remote := map[*NodeQueue][]uint32{}

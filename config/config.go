@@ -44,7 +44,7 @@ type Config struct {
 	OIDC    OIDC
 	Mail    notify.Config
 	// HTTP endpoints that receive room events. Requests are signed (Standard Webhooks), numbered per room, and
-	// retried for about 13 minutes.
+	// queued in the store until they are delivered.
 	Webhooks []notify.Webhook
 	Traces   Traces
 	Limits   Limits

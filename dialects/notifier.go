@@ -1,30 +1,25 @@
 package dialects
 
 import (
-	"context"
 	"net/http"
+	"time"
 
-	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // A Notifier is a Dialect whose protocol has webhooks. Its methods are called after Mount.
 type Notifier interface {
+	Dialect
 	// Webhooks returns the configured receivers.
 	Webhooks() []Webhook
-	// Notify reports events in this node's rooms until ctx is done. post queues an event for all receivers without
-	// blocking.
-	Notify(ctx context.Context, rooms NodeRooms, post func(room, kind string, body []byte))
+	// RenderWebhook is the protocol's persist.WebhookFormat.
+	RenderWebhook(persist.RoomChange) []persist.WebhookMessage
 }
 
 // Webhook is one receiver.
 type Webhook struct {
-	URL   string
-	Queue int                                    // maximum queued events; 0 for the default
-	Sign  func(h http.Header, body []byte) error // sets the headers of a request
-}
-
-// NodeRooms are the rooms that run on this node.
-type NodeRooms interface {
-	Rooms() []bridge.RoomID
-	Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error)
+	URL      string
+	Queue    int                                    // maximum queued events; 0 for the default
+	RetryFor time.Duration                          // age of an event after which it is not retried; 0 for the default
+	Sign     func(h http.Header, body []byte) error // sets the headers of a request
 }

@@ -1,16 +1,13 @@
 package notify
 
 import (
-	"encoding/json"
-	"io"
-	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"testing"
 	"time"
 
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
 	"dragoman/bridge"
-	"dragoman/e2e/testkit"
 )
 
 // TestSign checks the example from the Standard Webhooks specification.
@@ -21,49 +18,40 @@ func TestSign(t *testing.T) {
 	}
 }
 
-// Events arrive in order, signed and numbered per room. They are retried after a temporary error, but not after a
-// permanent one.
-func TestWebhooks(t *testing.T) {
-	const secret bridge.Secret = "a secret of enough characters"
-	got := make(chan Event, 10)
-	answers := []int{500, 429, 200, 400, 204}
-	ids := map[string]int{}
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		id := r.Header.Get("Webhook-Id")
-		if r.Header.Get("Webhook-Signature") != "v1,"+Sign(secret, id, r.Header.Get("Webhook-Timestamp"), body) {
-			t.Error("the signature is invalid")
+// The official library verifies a generated secret as it is, and any other secret in its standard form.
+func TestOfficialLibraryVerifies(t *testing.T) {
+	generated := NewSecret()
+	if StandardSecret(generated) != generated || generated == NewSecret() {
+		t.Error("a generated secret must be random and have the standard form")
+	}
+	for i, secret := range []bridge.Secret{generated, "a secret of enough characters", "0123456789abcdef0123456789abcdef", "whsec_not base64 at all"} {
+		h, body := http.Header{}, []byte("{}")
+		Webhook{Secret: secret}.setStandardHeaders(h, "msg_1", body)
+		official, err := standardwebhooks.NewWebhook(string(StandardSecret(secret)))
+		if err == nil {
+			err = official.Verify(body, h)
 		}
-		ids[id]++
-		var e Event
-		if err := json.Unmarshal(body, &e); err != nil {
-			t.Error(err)
-		}
-		status := answers[0]
-		answers = answers[1:]
-		w.WriteHeader(status)
-		got <- e
-	}))
-	defer s.Close()
-	w := newWebhooks([]Webhook{{URL: s.URL, Secret: secret, Rooms: []string{"team-*"}}}, slog.New(slog.DiscardHandler), []time.Duration{1, 1, 1})
-	defer w.Close()
-	w.Send("other", "room", nil, false)
-	w.Send("team-a", "joined", "Ann", false)
-	w.Send("team-a", "left", "Ann", false)
-	w.Send("team-a", "closed", nil, true)
-	for i, number := range []uint64{1, 1, 1, 2, 3} {
-		if e := <-got; e.Number != number || e.Room != "team-a" {
-			t.Errorf("%d: %+v", i, e)
+		if err != nil {
+			t.Errorf("secret %d: %v", i, err)
 		}
 	}
-	for end := time.After(testkit.Timeout); w.Stats() != (WebhookStats{Sent: 2, Failed: 1}); {
-		select {
-		case <-time.After(time.Millisecond):
-		case <-end:
-			t.Fatalf("%+v", w.Stats())
+}
+
+func TestParseRetryAfter(t *testing.T) {
+	for value, want := range map[string]time.Duration{
+		"": 0, "soon": 0, "-5": 0, "120": 2 * time.Minute, "99999999999999999999": maxRetryAfter,
+		"Sun, 06 Nov 1994 08:49:37 GMT": 0, "Fri, 31 Dec 2100 23:59:59 GMT": maxRetryAfter,
+	} {
+		if got := parseRetryAfter(value); got != want {
+			t.Errorf("%q: %v, want %v", value, got, want)
 		}
 	}
-	if len(ids) != 3 {
-		t.Errorf("%d distinct webhook ids, want 3", len(ids))
+}
+
+func TestRetryForIsBounded(t *testing.T) {
+	for _, d := range []time.Duration{-1, maxRetryFor + 1} {
+		if (Webhook{URL: "http://app.test", Secret: NewSecret(), RetryFor: d}).Check() == nil {
+			t.Errorf("retry_for %v is accepted", d)
+		}
 	}
 }

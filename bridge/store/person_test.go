@@ -38,15 +38,17 @@ func TestExportAndErase(t *testing.T) {
 			ok(t, db.History().Append(ctx, "hall", bridge.Said{ID: bridge.NewMessageID(), User: user, Text: text}, 10))
 		}
 		ok(t, db.Mails().Put(ctx, "", 0, append(letters("ben", 0, 1), persist.QueuedMail{ID: "x", Mail: persist.Mail{To: contact, Subject: "for jane"}}), 10))
+		queueWebhook(t, db, "hall", 10, persist.WebhookMessage{Type: "jane joined", Body: []byte("jane"), Users: []bridge.UserID{"test:ben", "test:jane"}},
+			persist.WebhookMessage{Body: []byte("ben's event"), Users: []bridge.UserID{"test:ben"}})
 
 		exported := string(must(json.Marshal(must(db.Export(ctx, store.Person{Users: []bridge.UserID{"test:jane"}}))(t)))(t))
-		expectText(t, exported, true, "jane's meeting", "attended", "jane's phone", "jane's room", "jane's line", "for jane", "jane doe")
+		expectText(t, exported, true, "jane's meeting", "attended", "jane's phone", "jane's room", "jane's line", "for jane", "jane doe", "jane joined")
 		expectText(t, exported, false, "ben's phone", "ben's line", "guest's", "sesame", code.String(), "a@example.org")
 
 		covered, _, err := db.Erase(ctx, store.Person{Mails: []string{"JANE@example.org"}})
 		same(t, must(covered, err)(t).Users, []bridge.UserID{"test:jane"})
 		all := strings.ToLower(string(must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(backUp(t, db))))(t)))(t)))
-		expectText(t, all, true, "ben's meeting", "attended", "ben's phone", "ben's line", "guest's", code.String(), "come.")
+		expectText(t, all, true, "ben's meeting", "attended", "ben's phone", "ben's line", "guest's", code.String(), "come.", "ben's event")
 		if path, is := strings.CutPrefix(url, "sqlite:"); is {
 			expectText(t, string(must(os.ReadFile(path))(t))+string(must(os.ReadFile(path+"-wal"))(t)), false, "jane")
 		}

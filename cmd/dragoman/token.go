@@ -23,7 +23,7 @@ import (
 
 func tokenCommand() *cobra.Command {
 	c := &cobra.Command{Use: "token", Short: "Generate keys, tokens and password hashes"}
-	c.AddCommand(tokenAdmin(), tokenHash(), tokenASN(), tokenLiveKit())
+	c.AddCommand(tokenAdmin(), tokenHash(), tokenASN(), tokenLiveKit(), tokenWebhook())
 	return c
 }
 

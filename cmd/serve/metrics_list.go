@@ -178,7 +178,10 @@ func webhookMetrics() []metric[notify.WebhookStats] {
 	return []metric[w]{
 		newMetric(counter, "webhooks_sent_total", "Webhook events delivered.", func(s w) uint64 { return s.Sent }),
 		newMetric(counter, "webhooks_failed_total", "Webhook events that the receiver rejected, or did not accept within the retry period.", func(s w) uint64 { return s.Failed }),
-		newMetric(counter, "webhooks_lost_total", "Webhook events dropped because the receiver's queue was full.", func(s w) uint64 { return s.Lost }),
+		newMetric(counter, "webhooks_lost_total", "Webhook events dropped because the receiver's queue was full, or merged because the store was too slow.", func(s w) uint64 { return s.Lost }),
+		newMetric(counter, "webhooks_retried_total", "Failed webhook requests that will be repeated.", func(s w) uint64 { return s.Retried }),
+		newMetric(gauge, "webhooks_queued", "Undelivered webhook events in the store. All nodes of a cluster report the same events.", func(s w) int64 { return s.Queued }),
+		newMetric(gauge, "webhooks_gone_receivers", "Webhook receivers that responded with 410 and get no further events from this node.", func(s w) int64 { return s.Gone }),
 	}
 }
 

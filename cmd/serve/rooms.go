@@ -16,7 +16,7 @@ import (
 // startRooms starts the host of this node's rooms.
 func startRooms(_ context.Context, s *Server) error {
 	c := bridge.LocalConfig{
-		Media: s.engine, Check: gate.Check, History: s.db.History(), Checkpoints: s.db.Checkpoints(), Invite: s.db.checkInvite,
+		Media: s.engine, Check: gate.Check, History: s.db.History(), Checkpoints: s.db.Checkpoints(), Invite: s.db.checkInvite, Observe: s.observeRoom,
 		Peers: s.cfg.Limits.PeerConnections, Rooms: s.cfg.Limits.Rooms, Unused: s.cfg.Limits.UnusedRooms, Log: slog.New(roomLog{s.log.Handler()}),
 	}
 	if s.tracer != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"dragoman/bridge"
+	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
 	"dragoman/cluster"
 	"dragoman/config"
@@ -36,6 +37,7 @@ func services() []service {
 		startTLS,
 		startTURN,
 		startMail,
+		openWebhooks,
 		startRooms,
 		startCluster,
 		startFederation,
@@ -92,6 +94,7 @@ type Server struct {
 	tls        clientTLS
 	turn       *turnServer    // nil if TURN is disabled
 	mailer     persist.Mailer // nil if no mail server is configured
+	webhooks   *notify.Webhooks
 	rooms      *bridge.Local
 	node       *cluster.Running // nil without a cluster
 	federation *federator

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"dragoman/bridge"
@@ -11,59 +10,54 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// startWebhooks starts sending room events to the webhook receivers. Each node reports the rooms that it owns.
-func startWebhooks(_ context.Context, s *Server) error {
-	own := notifiers(s.mounted.routes)
-	if len(s.cfg.Webhooks) == 0 && len(own) == 0 {
+// openWebhooks precedes startRooms, so that the webhooks observe every room and stop after the rooms have ended.
+func openWebhooks(_ context.Context, s *Server) error {
+	s.webhooks = notify.NewWebhooks(notify.WebhookOptions{
+		Store: s.db.Webhooks(), Log: s.log.With("part", "webhooks"), Trace: s.tracer.webhook, Running: s.roomMayBeRunning,
+	})
+	s.life.onStop(func(context.Context) error {
+		s.webhooks.Close()
 		return nil
-	}
-	w := notify.NewWebhooks(s.cfg.Webhooks, s.log.With("part", "webhooks"))
-	w.Trace = s.tracer.webhook
-	export(s.metrics, webhookMetrics(), w.Stats)
-	for _, n := range own {
-		startNotifier(s, n, w)
-	}
-	s.life.spawn(func(ctx context.Context) {
-		defer w.Close()
-		if len(s.cfg.Webhooks) > 0 {
-			s.admin.Report(ctx, w.Send)
-		}
-		<-ctx.Done()
 	})
 	return nil
 }
 
-// notifiers returns the mounted dialects that have receivers for their own webhooks.
-func notifiers(routes []dialects.Route) (all []dialects.Notifier) {
-	for _, r := range routes {
-		if n, ok := r.Dialect.(dialects.Notifier); ok && len(n.Webhooks()) > 0 {
-			all = append(all, n)
+// startWebhooks starts the delivery. The receivers of the dialects are known only after they have been mounted.
+func startWebhooks(_ context.Context, s *Server) error {
+	own := notify.Format{Render: admin.RenderWebhook}
+	for _, h := range s.cfg.Webhooks {
+		own.Receivers = append(own.Receivers, notify.Receiver{Webhook: h})
+	}
+	formats := []notify.Format{own}
+	for _, r := range s.mounted.routes {
+		if n, ok := r.Dialect.(dialects.Notifier); ok {
+			formats = append(formats, webhookFormat(n))
 		}
 	}
-	return all
-}
-
-// startNotifier sends a dialect's webhooks through w until the server stops.
-func startNotifier(s *Server, n dialects.Notifier, w *notify.Webhooks) {
-	var endpoints []func(room, kind string, body []byte)
-	for _, h := range n.Webhooks() {
-		endpoints = append(endpoints, w.Endpoint(h.URL, h.Queue, h.Sign))
+	if s.webhooks.Start(formats...) {
+		export(s.metrics, webhookMetrics(), s.webhooks.Stats)
 	}
-	s.life.spawn(func(ctx context.Context) {
-		n.Notify(ctx, meetingRooms{s.rooms}, func(room, kind string, body []byte) {
-			for _, post := range endpoints {
-				post(room, kind, body)
-			}
-		})
-	})
+	return nil
 }
 
-// meetingRooms omits health check rooms, and the dialects' internal rooms, whose names are secret.
-type meetingRooms struct{ *bridge.Local }
+func webhookFormat(n dialects.Notifier) notify.Format {
+	f := notify.Format{Name: n.Name(), Render: n.RenderWebhook}
+	for _, h := range n.Webhooks() {
+		f.Receivers = append(f.Receivers, notify.Receiver{Webhook: notify.Webhook{URL: h.URL, Queue: h.Queue, RetryFor: h.RetryFor}, Sign: h.Sign})
+	}
+	return f
+}
 
-// Rooms implements dialects.NodeRooms.
-func (m meetingRooms) Rooms() []bridge.RoomID {
-	return slices.DeleteFunc(m.Local.Rooms(), func(id bridge.RoomID) bool {
-		return id.Internal() || strings.HasPrefix(string(id), admin.Heartbeat)
-	})
+// observeRoom omits health check rooms, and the dialects' internal rooms, whose names are secret.
+func (s *Server) observeRoom(at bridge.Snapshot) bridge.Observer {
+	if id := at.Room.ID; at.Room.Unlisted && (id.Internal() || strings.HasPrefix(string(id), admin.Heartbeat)) {
+		return nil
+	}
+	return s.webhooks.Observe(at)
+}
+
+// roomMayBeRunning returns false only if the cluster confirms that no node runs a room.
+func (s *Server) roomMayBeRunning(ctx context.Context, id bridge.RoomID) bool {
+	_, err := s.allRooms().Lookup(ctx, id)
+	return bridge.CodeOf(err) != bridge.NotFound || s.life.closing.Load()
 }

@@ -43,8 +43,7 @@ func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 	default:
 		return bridge.Errorf(bridge.TooMany, "too many event streams: the limit is %d", MaxStreams)
 	}
-	s := &stream{d: d, host: d.host, maxRooms: MaxWatched, w: w, ctl: http.NewResponseController(w), wake: make(chan struct{}, 1), rooms: map[bridge.RoomID]*bridge.Session{}}
-	s.emit = s.send
+	s := &stream{d: d, w: w, ctl: http.NewResponseController(w), wake: make(chan struct{}, 1), rooms: map[bridge.RoomID]*bridge.Session{}}
 	if only := r.URL.Query().Get("room"); only != "" {
 		id, err := bridge.Normalize(only)
 		if err != nil {
@@ -66,16 +65,13 @@ func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 
 // stream is the state of one event consumer. It joins each room as a hidden participant.
 type stream struct {
-	d        *Dialect
-	host     bridge.Host
-	maxRooms int // limit of watched rooms
-	emit     func(streamEvent) error
-	w        http.ResponseWriter
-	ctl      *http.ResponseController
-	started  bool          // the response has been started
-	only     bridge.RoomID // empty for all rooms
-	wake     chan struct{}
-	rooms    map[bridge.RoomID]*bridge.Session
+	d       *Dialect
+	w       http.ResponseWriter
+	ctl     *http.ResponseController
+	started bool          // the response has been started
+	only    bridge.RoomID // empty for all rooms
+	wake    chan struct{}
+	rooms   map[bridge.RoomID]*bridge.Session
 
 	peerings map[peeringKey]Peering // as last reported
 }
@@ -119,7 +115,7 @@ func (s *stream) poll(ctx context.Context) error {
 func (s *stream) joinNewRooms(ctx context.Context) error {
 	ids := []bridge.RoomID{s.only}
 	if s.only == "" {
-		infos, err := s.host.List(ctx)
+		infos, err := s.d.host.List(ctx)
 		if err != nil {
 			return err
 		}
@@ -129,17 +125,17 @@ func (s *stream) joinNewRooms(ctx context.Context) error {
 		}
 	}
 	for _, id := range ids {
-		if s.rooms[id] != nil || len(s.rooms) >= s.maxRooms {
+		if s.rooms[id] != nil || len(s.rooms) >= MaxWatched {
 			continue
 		}
-		x, err := s.host.Join(ctx, asService(id, s.wake))
+		x, err := s.d.host.Join(ctx, asService(id, s.wake))
 		if err != nil {
 			continue // the room has just ended, or does not exist yet
 		}
 		s.rooms[id] = x
 		is := viewOf(x.At)
 		x.At = bridge.Snapshot{} // release the snapshot, which holds the chat and documents
-		if err := s.emit(streamEvent{Kind: "room", Room: string(id), Is: &is}); err != nil {
+		if err := s.send(streamEvent{Kind: "room", Room: string(id), Is: &is}); err != nil {
 			return err
 		}
 	}
@@ -154,14 +150,14 @@ func (s *stream) drain(ctx context.Context) error {
 		for _, e := range events {
 			for _, t := range render(e) {
 				t.Room = string(id)
-				if err := s.emit(t); err != nil {
+				if err := s.send(t); err != nil {
 					return err
 				}
 			}
 		}
 		if lost != nil {
 			delete(s.rooms, id)
-			if err := s.emit(streamEvent{Kind: "closed", Room: string(id), Reason: bridge.MessageOf(lost)}); err != nil {
+			if err := s.send(streamEvent{Kind: "closed", Room: string(id), Reason: bridge.MessageOf(lost)}); err != nil {
 				return err
 			}
 		}

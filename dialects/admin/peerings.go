@@ -150,7 +150,7 @@ func (s *stream) reportPeerings() error {
 		if was, ok := s.peerings[p.key()]; ok && was.State == p.State && was.Error == p.Error && was.Theirs == p.Theirs {
 			continue
 		}
-		if err := s.emit(streamEvent{Kind: "peering", Room: p.Room, Peering: &p}); err != nil {
+		if err := s.send(streamEvent{Kind: "peering", Room: p.Room, Peering: &p}); err != nil {
 			return err
 		}
 	}
@@ -158,7 +158,7 @@ func (s *stream) reportPeerings() error {
 		if _, still := now[key]; still {
 			continue
 		}
-		if err := s.emit(streamEvent{Kind: "unpeered", Room: was.Room, Peering: &was}); err != nil {
+		if err := s.send(streamEvent{Kind: "unpeered", Room: was.Room, Peering: &was}); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@
 //	downlink      the tracks that the client subscribes to
 //	dataChannels  chat and other data packets (chat.go, data.go)
 //	service       RoomService
-//	notifier      webhooks (webhook.go, roomwatch.go)
+//	webhookEvents the webhooks of one change of a room
 package livekit
 
 import (
@@ -146,7 +146,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		if err != nil {
 			return fmt.Errorf("webhooks[%d].%w", i, err)
 		}
-		d.webhooks = append(d.webhooks, dialects.Webhook{URL: w.URL, Queue: w.Queue, Sign: d.keys.webhookSigner(key)})
+		d.webhooks = append(d.webhooks, dialects.Webhook{URL: w.URL, Queue: w.Queue, RetryFor: w.RetryFor, Sign: d.keys.webhookSigner(key)})
 	}
 	openRooms, err := compileOpenRooms(cfg.OpenRooms)
 	if err != nil {

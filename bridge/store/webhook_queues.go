@@ -1,0 +1,151 @@
+package store
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"errors"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// webhookBatch is the maximum number of events that Take returns of one queue.
+const webhookBatch = 50
+
+const countWebhookEvents = `SELECT CAST(COALESCE(SUM(tail - head), 0) AS BIGINT) FROM webhook_queues WHERE receiver = $1`
+
+// enqueueWebhooks appends the events that fit, and returns their number. A queue whose first event fails may grow
+// only to the size of the remaining space, so that it cannot displace the events of other rooms.
+func enqueueWebhooks(ctx context.Context, tx *sql.Tx, room bridge.RoomID, q persist.WebhookEvents, now int64) (int, error) {
+	var head, tail, tries int
+	err := tx.QueryRowContext(ctx, `INSERT INTO webhook_queues (receiver, room, head, tail, due, lease, tries) VALUES ($1, $2, 0, 0, $3, '', 0)
+		ON CONFLICT (receiver, room) DO UPDATE SET tail = webhook_queues.tail RETURNING head, tail, tries`, q.Receiver, string(room), now).Scan(&head, &tail, &tries)
+	if err != nil {
+		return 0, err
+	}
+	all, err := count(ctx, tx, countWebhookEvents, q.Receiver)
+	if err != nil {
+		return 0, err
+	}
+	space := q.Limit - all
+	if tries > 0 {
+		space = (space - (tail - head)) / 2
+	}
+	var rows [][]any
+	for _, e := range q.Events[:max(0, min(space, len(q.Events)))] {
+		var accounts []string
+		for _, user := range e.Users {
+			if user != "" {
+				accounts = append(accounts, idText(persist.AccountOf(user)))
+			}
+		}
+		tail++
+		rows = append(rows, []any{q.Receiver, string(room), tail, e.ID, e.Type, string(e.Body), strings.Join(accounts, " "), now})
+	}
+	if tail == head {
+		_, err = tx.ExecContext(ctx, `DELETE FROM webhook_queues WHERE receiver = $1 AND room = $2`, q.Receiver, string(room))
+		return 0, err
+	}
+	if _, err := tx.ExecContext(ctx, `UPDATE webhook_queues SET tail = $1 WHERE receiver = $2 AND room = $3`, tail, q.Receiver, string(room)); err != nil {
+		return 0, err
+	}
+	return len(rows), insert(ctx, tx, `INSERT INTO webhook_events (receiver, room, place, id, type, body, accounts, queued) VALUES `, rows)
+}
+
+// Take implements persist.Webhooks.
+func (s webhooks) Take(ctx context.Context, receiver string, hold time.Duration, limit int) (due []persist.WebhookBatch, all persist.WebhookBacklog, err error) {
+	err = s.writeTx(ctx, "webhook", func(ctx context.Context, tx *sql.Tx) error {
+		now, err := s.nowMicros(ctx, tx)
+		if err != nil {
+			return err
+		}
+		until, lease := now+hold.Microseconds(), rand.Text()
+		due, err = collect(ctx, tx, func(r row) (persist.WebhookBatch, error) {
+			b := persist.WebhookBatch{Receiver: receiver, Lease: lease}
+			err := r.Scan(&b.Room, &b.Tries)
+			return b, err
+		}, `UPDATE webhook_queues SET lease = $1, due = $2 WHERE receiver = $3 AND due <= $4 AND room IN (
+				SELECT room FROM webhook_queues WHERE receiver = $3 AND due <= $4 ORDER BY due, room LIMIT $5`+s.forUpdate+`)
+			RETURNING room, tries`, lease, until, receiver, now, limit)
+		if err != nil {
+			return err
+		}
+		for i := range due {
+			if err := readWebhookEvents(ctx, tx, &due[i], now); err != nil {
+				return err
+			}
+		}
+		if all.Events, err = count(ctx, tx, countWebhookEvents, receiver); err != nil {
+			return err
+		}
+		var next int64
+		err = tx.QueryRowContext(ctx, `SELECT COALESCE(MIN(due), $1) FROM webhook_queues WHERE receiver = $2`, until, receiver).Scan(&next)
+		all.Next = time.Duration(min(next, until)-now) * time.Microsecond
+		return err
+	})
+	return due, all, err
+}
+
+func readWebhookEvents(ctx context.Context, tx *sql.Tx, b *persist.WebhookBatch, now int64) (err error) {
+	b.Events, err = collect(ctx, tx, func(r row) (e persist.WebhookEvent, err error) {
+		var queued int64
+		err = r.Scan(&e.Position, &e.ID, &e.Type, &e.Body, &queued)
+		e.Age = time.Duration(now-queued) * time.Microsecond
+		return e, err
+	}, `SELECT place, id, type, body, queued FROM webhook_events WHERE receiver = $1 AND room = $2 ORDER BY place LIMIT $3`,
+		b.Receiver, string(b.Room), webhookBatch)
+	return err
+}
+
+// Finish implements persist.Webhooks. It deletes a queue that has become empty.
+func (s webhooks) Finish(ctx context.Context, b persist.WebhookBatch, done int, pause time.Duration) error {
+	return s.writeTx(ctx, "webhook", func(ctx context.Context, tx *sql.Tx) error {
+		now, err := s.nowMicros(ctx, tx)
+		if err != nil {
+			return err
+		}
+		var head int64
+		if done > 0 {
+			head = b.Events[done-1].Position
+		}
+		room := string(b.Room)
+		err = tx.QueryRowContext(ctx, `UPDATE webhook_queues SET head = CASE WHEN head > $1 THEN head ELSE $1 END, due = $2, tries = $3, lease = ''
+			WHERE receiver = $4 AND room = $5 AND lease = $6 RETURNING head`, head, now+pause.Microseconds(), b.Tries, b.Receiver, room, b.Lease).Scan(&head)
+		if errors.Is(err, sql.ErrNoRows) {
+			return nil
+		}
+		if err == nil {
+			_, err = tx.ExecContext(ctx, `DELETE FROM webhook_events WHERE receiver = $1 AND room = $2 AND place <= $3`, b.Receiver, room, head)
+		}
+		if err == nil {
+			_, err = tx.ExecContext(ctx, `DELETE FROM webhook_queues WHERE receiver = $1 AND room = $2
+				AND NOT EXISTS (SELECT 1 FROM webhook_events WHERE receiver = $1 AND room = $2)`, b.Receiver, room)
+		}
+		return err
+	})
+}
+
+// Discard implements persist.Webhooks.
+func (s webhooks) Discard(ctx context.Context, receiver string) (n int, err error) {
+	err = s.writeTx(ctx, "webhook", func(ctx context.Context, tx *sql.Tx) error {
+		if n, err = count(ctx, tx, countWebhookEvents, receiver); err != nil {
+			return err
+		}
+		_, err = tx.ExecContext(ctx, `DELETE FROM webhook_queues WHERE receiver = $1`, receiver)
+		return err
+	})
+	return n, err
+}
+
+// exportWebhookEvents omits the bodies, which may also describe other participants.
+func (*DB) exportWebhookEvents(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+	return collectFor(ctx, tx, func(r row) (record, error) {
+		var room, kind string
+		var queued time.Time
+		err := r.Scan(&room, &kind, timeScanner{&queued})
+		return record{"room": room, "type": kind, "queued": queued}, err
+	}, `SELECT room, type, queued FROM webhook_events WHERE accounts LIKE '%' || $1 || '%' ORDER BY receiver, room, place`, p.accounts)
+}

@@ -1,0 +1,123 @@
+package livekit
+
+import (
+	"crypto/rand"
+	"strconv"
+
+	"github.com/livekit/protocol/livekit"
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// webhookEvents collects the webhook events of one change of a room (PROTOCOL.md 16).
+type webhookEvents struct {
+	change   persist.RoomChange
+	room     bridge.Info // Members follows the events
+	messages []persist.WebhookMessage
+}
+
+// RenderWebhook implements dialects.Notifier.
+func (*Dialect) RenderWebhook(c persist.RoomChange) []persist.WebhookMessage {
+	w := &webhookEvents{change: c, room: c.Room}
+	switch e := c.Event.(type) {
+	case bridge.Entered:
+		w.roomStarted(c.State)
+	case bridge.Ended:
+		w.roomFinished(c.State, e.Reason)
+	case bridge.Joined:
+		w.participantJoined(e.P)
+	case bridge.Changed:
+		if participantSID(e.P) != participantSID(c.Participant) { // a new connection of the same identity
+			w.room.Members--
+			w.participantLeft(c.Participant, livekit.DisconnectReason_DUPLICATE_IDENTITY)
+			w.room.Members++
+			w.participantJoined(e.P)
+		}
+	case bridge.Left:
+		w.participantLeft(e.P, disconnectReason(e.Reason))
+	case bridge.Published:
+		w.tracksChanged(c.Participant, bridge.Publication{}, e.Pub)
+	case bridge.PublicationChanged:
+		w.tracksChanged(c.Participant, c.Publication, e.Pub)
+	case bridge.Unpublished:
+		w.tracksChanged(c.Participant, e.Pub, bridge.Publication{})
+	}
+	return w.messages
+}
+
+// emit adds an event. The first room_started and participant_joined have the ids that nodes of older versions
+// derive, because those repeat the events when they take a room over. All other ids are random: a receiver that
+// ignores known ids must not miss the return of a participant that it has seen leave.
+func (w *webhookEvents) emit(kind string, user bridge.UserID, p *livekit.ParticipantInfo, t *livekit.TrackInfo) {
+	room, unique := roomInfo(w.room), rand.Text()
+	if w.change.First && t == nil {
+		unique = strconv.FormatInt(p.GetJoinedAtMs(), 10)
+	}
+	body, err := protojson.Marshal(&livekit.WebhookEvent{
+		Event: kind, Room: room, Participant: p, Track: t, CreatedAt: w.change.At.Unix(),
+		Id: deriveSID("EV_", kind, room.Sid, p.GetSid(), unique),
+	})
+	if err == nil { // fails only for invalid UTF-8, which rooms reject
+		w.messages = append(w.messages, persist.WebhookMessage{Type: kind, Body: body, Users: []bridge.UserID{user}})
+	}
+}
+
+func (w *webhookEvents) roomStarted(at bridge.Snapshot) {
+	w.room.Members = 0
+	w.emit("room_started", "", nil, nil)
+	owners := map[bridge.ParticipantID]bridge.Participant{}
+	for _, p := range at.Participants {
+		owners[p.ID] = p
+		w.room.Members++
+		w.participantJoined(p)
+	}
+	for _, pub := range at.Publications {
+		w.tracksChanged(owners[pub.Owner], bridge.Publication{}, pub)
+	}
+}
+
+func (w *webhookEvents) roomFinished(at bridge.Snapshot, reason bridge.Reason) {
+	why := livekit.DisconnectReason_ROOM_DELETED
+	if reason == bridge.ByLoss {
+		why = disconnectReason(reason)
+	}
+	owners := map[bridge.ParticipantID]bridge.Participant{}
+	for _, p := range at.Participants {
+		owners[p.ID] = p
+	}
+	for _, pub := range at.Publications {
+		w.tracksChanged(owners[pub.Owner], pub, bridge.Publication{})
+	}
+	for _, p := range at.Participants {
+		w.room.Members--
+		w.participantLeft(p, why)
+	}
+	w.emit("room_finished", "", nil, nil)
+}
+
+func (w *webhookEvents) participantJoined(p bridge.Participant) {
+	w.emit("participant_joined", p.User, viewOf(p).info(nil), nil)
+}
+
+func (w *webhookEvents) participantLeft(p bridge.Participant, why livekit.DisconnectReason) {
+	i := viewOf(p).info(nil)
+	i.State, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, why
+	w.emit("participant_left", p.User, i, nil)
+}
+
+// tracksChanged reports the tracks that a publication has gained or lost, unless its owner is hidden.
+func (w *webhookEvents) tracksChanged(owner bridge.Participant, was, is bridge.Publication) {
+	if owner.ID.IsZero() {
+		return
+	}
+	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
+		switch had, has := was.State(t) != bridge.Absent, is.State(t) != bridge.Absent; {
+		case has && !had:
+			w.emit("track_published", owner.User, viewOf(owner).info(nil), trackInfo(is, t))
+		case had && !has:
+			w.emit("track_unpublished", owner.User, viewOf(owner).info(nil), trackInfo(was, t))
+		}
+	}
+}
