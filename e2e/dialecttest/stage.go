@@ -107,6 +107,8 @@ func Report(p *bridgetest.Peer, what string) error {
 		}
 	case "starved", "fed": // video is paused for lack of bandwidth, or resumes
 		p.Fire(bridge.PeerStarved{Pub: p.Sends()[0], Paused: what == "starved"})
+	case "undecodable": // the client has not negotiated the video codec
+		p.Fire(bridge.PeerUndecodable{Pub: p.Sends()[0], Track: bridge.Video, Codec: "AV1"})
 	case "mute", "unmute":
 		p.Config.Notify(bridge.PeerSilence{Pub: p.Receives()[0], Silent: what == "mute"})
 	case "talk", "hush":

@@ -3,8 +3,10 @@ package dialecttest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -82,6 +84,8 @@ func (w *World) verbs() map[string]Verb {
 		"unpublish": w.GuestVerb(unpublish),
 		"track":     w.GuestVerb(setTrack),
 		"saw":       w.GuestVerb(saw),
+		// The guest lacks the codec of another participant's video.
+		"unplayable": w.GuestVerb(reportUnplayable),
 		// The node announces a restart in one minute, or cancels it.
 		"restart": func(context.Context, Act) (any, error) { w.Rooms.Warn(time.Now().Add(time.Minute)); return nil, nil },
 		"stay":    func(context.Context, Act) (any, error) { w.Rooms.Warn(time.Time{}); return nil, nil },
@@ -167,6 +171,17 @@ func unpublish(ctx context.Context, g *Guest, a Act) error {
 func setTrack(ctx context.Context, g *Guest, a Act) error {
 	track, state, _ := strings.Cut(a.Object(), " ")
 	return g.Do(ctx, bridge.SetTrack{ID: g.Streams["camera"], Track: Tracks[track], Muted: state != "on"})
+}
+
+// reportUnplayable reports that the guest cannot decode the latest publication of another participant.
+func reportUnplayable(ctx context.Context, g *Guest, _ Act) error {
+	g.Events()
+	for _, e := range slices.Backward(g.Seen) {
+		if e, ok := e.(bridge.Published); ok && e.Pub.Owner != g.At.Self.ID {
+			return g.Do(ctx, bridge.ReportUnplayable{ID: e.Pub.ID, Track: bridge.Video, Codec: "AV1"})
+		}
+	}
+	return errors.New("the guest has seen no publication of another participant")
 }
 
 // saw checks the guest's events: either the number of events of a type ("saw MuteAsked 2"), or that Text describes
