@@ -37,13 +37,14 @@ const (
 type conference struct {
 	backend, audio, video string
 	bitrate               int
+	foreign               bool // another dialect has created the room, so its codecs are only defaults
 }
 
 // confOf returns a room's conference settings. Rooms of other dialects have the default codecs.
 func confOf(i bridge.Info) conference {
 	return conference{
 		backend: cmp.Or(i.Attrs[attrBackend], janus), audio: cmp.Or(i.Attrs[attrAudio], "opus"),
-		video: cmp.Or(i.Attrs[attrVideo], "vp8"), bitrate: i.MaxBitrate,
+		video: cmp.Or(i.Attrs[attrVideo], "vp8"), bitrate: i.MaxBitrate, foreign: i.Attrs[attrVideo] == "",
 	}
 }
 
@@ -52,8 +53,13 @@ func (c conference) created() object {
 	return object{"class": sfu, "backend": c.backend, "audio_codec": c.audio, "video_codec": c.video, "bitrate": c.bitrate}
 }
 
-// codecs returns the only codecs that NkMEDIA publishers may negotiate.
-func (c conference) codecs() []string { return []string{codecNames[c.audio], codecNames[c.video]} }
+// codecs returns the only codecs that NkMEDIA publishers may negotiate, or nil for all.
+func (c conference) codecs() []string {
+	if c.foreign {
+		return nil
+	}
+	return []string{codecNames[c.audio], codecNames[c.video]}
+}
 
 // attrs returns the room attributes of the conference. All dialects prefer Opus and VP8 anyway, so only other
 // codecs are listed for them.
