@@ -42,8 +42,7 @@ const withoutAV1 = `(() => {
 	};
 })()`
 
-// TestCodecMatrix checks that a viewer of each dialect decodes each video codec that Chromium can send, and that
-// both sides get a notice if the viewer lacks the codec.
+// TestCodecMatrix checks that a viewer of each dialect decodes each video codec of each kind of publisher.
 func TestCodecMatrix(t *testing.T) {
 	n := node.Start(t, node.Options{})
 	var viewers []*guest
@@ -52,6 +51,24 @@ func TestCodecMatrix(t *testing.T) {
 		g.run(`document.body.style.display = "none"`)
 		viewers = append(viewers, g.join())
 	}
+	t.Run("GStreamer", func(t *testing.T) { testGStreamerCodecs(t, n, viewers) })
+	t.Run("FFmpeg", func(t *testing.T) { testFileCodecs(t, n, viewers) })
+	t.Run("Chromium", func(t *testing.T) { testChromiumCodecs(t, n, inSubtest(t, viewers)) })
+}
+
+// inSubtest returns copies of guests that report to t.
+func inSubtest(t *testing.T, all []*guest) (copies []*guest) {
+	for _, g := range all {
+		c := *g
+		c.T = t
+		copies = append(copies, &c)
+	}
+	return copies
+}
+
+// testChromiumCodecs also checks that both sides get a notice if the viewer lacks the codec. Chromium's software
+// encoder has no H.264 high profile.
+func testChromiumCodecs(t *testing.T, n *node.Node, viewers []*guest) {
 	publish := func(name, pattern string) *guest {
 		g := openForCrowd(t, &chromium, n, name, "ahoy")
 		g.run(lowRateVideo)
@@ -66,7 +83,7 @@ func TestCodecMatrix(t *testing.T) {
 		{"H264 main", "packetization-mode=1;profile-level-id=4d00"},
 	} {
 		g := publish(c[0], c[1])
-		together(viewers, "decodes "+g.name, func(*guest) func(stats) error { return decodesVideo(g) })
+		together(viewers, "decodes "+g.name, func(*guest) func(stats) error { return decodesVideo(g.name) })
 		g.run(fmt.Sprintf(sentCodec, c[1]))
 		g.leaves(viewers...)
 	}
@@ -78,11 +95,21 @@ func TestCodecMatrix(t *testing.T) {
 	g.until("gets the notice", readsNotice("k3k cannot play your video"))
 }
 
-func decodesVideo(of *guest) func(stats) error {
+func decodesVideo(name string) func(stats) error {
 	return func(s stats) error {
-		p, err := s.find(of.name, false)
+		p, err := s.find(name, false)
 		if err == nil && (p.Frames < 3 || p.Width != 96) {
 			err = fmt.Errorf("%d frames of %dx%d", p.Frames, p.Width, p.Height)
+		}
+		return err
+	}
+}
+
+func decodesAudio(name string) func(stats) error {
+	return func(s stats) error {
+		p, err := s.find(name, false)
+		if err == nil && !p.NonSilent {
+			err = fmt.Errorf("%s is silent", name)
 		}
 		return err
 	}
