@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"time"
@@ -130,6 +131,7 @@ func (w *worker) removeJob(ctx context.Context, j *job) {
 
 func (w *worker) onAvailability(ctx context.Context, q *livekit.AvailabilityResponse) error {
 	j := w.jobs[q.GetJobId()]
+	q.ParticipantIdentity = cmp.Or(q.GetParticipantIdentity(), "agent-"+q.GetJobId()) // the default of LiveKit's frameworks
 	switch {
 	case j == nil || j.assigned:
 		return nil
@@ -141,7 +143,7 @@ func (w *worker) onAvailability(ctx context.Context, q *livekit.AvailabilityResp
 		return nil
 	case !isValidIdentity(q.GetParticipantIdentity()):
 		w.c.Refused()
-		w.endJob(ctx, j, livekit.JobStatus_JS_FAILED, "participant_identity is empty, too long or reserved")
+		w.endJob(ctx, j, livekit.JobStatus_JS_FAILED, "participant_identity is too long or reserved")
 		return nil
 	}
 	token, err := w.signJobToken(j, q)

@@ -133,6 +133,17 @@ func TestAutomaticDispatchToEachMeetingOfOtherDialects(t *testing.T) {
 	})
 }
 
+func TestJobAcceptedWithoutIdentity(t *testing.T) {
+	inBubble(t, func(w *world) {
+		x := w.worker("", livekit.JobType_JT_ROOM)
+		w.join("ann")
+		job, bot := x.accept("")
+		if got := lastReceived(bot, (*livekit.SignalResponse).GetJoin).GetParticipant().GetIdentity(); got != "agent-"+job.GetId() {
+			w.T.Errorf("the agent of job %s has the identity %q", job.GetId(), got)
+		}
+	})
+}
+
 func TestDispatchByRoomConfiguration(t *testing.T) {
 	for name, start := range map[string]func(*world){
 		"token": func(w *world) {

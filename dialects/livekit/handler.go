@@ -180,6 +180,9 @@ func (t *membership) refuseUnsupported(q *livekit.SignalRequest, what protorefle
 	if unpublish := q.GetUnpublishDataTrackRequest(); unpublish != nil { // clients match the response by its handle
 		r.Request = &livekit.RequestResponse_UnpublishDataTrack{UnpublishDataTrack: unpublish}
 	}
+	if q.GetStoreDataBlobRequest() != nil { // as from a LiveKit server with data blobs disabled
+		r.Reason = livekit.RequestResponse_NOT_ALLOWED
+	}
 	if what.Message() != nil {
 		if request, ok := q.ProtoReflect().Get(what).Message().Interface().(interface{ GetRequestId() uint32 }); ok {
 			r.RequestId = request.GetRequestId()

@@ -15,6 +15,7 @@
 package livekit
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -185,11 +186,13 @@ func limits(tracks int) dialects.Limits {
 	}
 }
 
-// withCORS allows requests from any origin, and lets pages read error responses (PROTOCOL.md 2).
+// withCORS allows requests from any origin, and lets pages read error responses (PROTOCOL.md 2). It does not
+// allow credentials such as cookies.
 func withCORS(h http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		head := w.Header()
-		head.Set("Access-Control-Allow-Origin", "*")
+		head.Set("Access-Control-Allow-Origin", cmp.Or(r.Header.Get("Origin"), "*"))
+		head.Add("Vary", "Origin")
 		if r.Method != http.MethodOptions {
 			h(w, r)
 			return

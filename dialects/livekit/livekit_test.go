@@ -342,3 +342,15 @@ func TestFrames(t *testing.T) {
 		}
 	})
 }
+
+func TestCORSNamesTheOrigin(t *testing.T) {
+	const origin = "https://app.example.org"
+	inBubble(t, func(w *world) {
+		for _, method := range []string{http.MethodPost, http.MethodOptions} {
+			h := w.get(method, "/", http.Header{"Origin": {origin}}).Header
+			if h.Get("Access-Control-Allow-Origin") != origin || h.Get("Vary") != "Origin" || h.Get("Access-Control-Allow-Credentials") != "" {
+				t.Errorf("%s: the headers are %v", method, h)
+			}
+		}
+	})
+}
