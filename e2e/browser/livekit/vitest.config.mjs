@@ -1,6 +1,13 @@
-// Runs the end-to-end tests of @livekit/rtc-node unchanged from its package.
+// Runs the end-to-end tests of @livekit/rtc-node unchanged from its package. They run one at a time, because the
+// package's native library can corrupt its heap when many rooms connect concurrently.
 export default {
   root: "node_modules/@livekit/rtc-node",
   esbuild: { tsconfigRaw: "{}" },
-  test: { include: ["src/tests/e2e*.test.ts"], exclude: [], fileParallelism: false, server: { deps: { inline: [/rtc-node\/src/] } } },
+  test: {
+    include: ["src/tests/e2e*.test.ts"],
+    exclude: [],
+    fileParallelism: false,
+    maxConcurrency: 1,
+    server: { deps: { inline: [/rtc-node\/src/] } },
+  },
 };
