@@ -200,7 +200,7 @@ func TestPreviousEndSurvivesHandOver(t *testing.T) {
 // A long description needs LongAbout when it is set, but prevents neither other changes nor a handover.
 func TestLongAbout(t *testing.T) {
 	r, long := bridgetest.NewRoom(t, bridge.Spec{}), strings.Repeat("a", 64<<10+1)
-	expectCode(t, r.Local.Create(ctx(t), bridge.Spec{ID: "other", Settings: bridge.Settings{About: long}}), bridge.BadRequest)
+	expectCode(t, r.Create(ctx(t), bridge.Spec{ID: "other", Settings: bridge.Settings{About: long}}), bridge.BadRequest)
 	mo := r.Enter("Mo", bridge.Moderator)
 	expectCode(t, mo.Try(bridge.Describe{About: &long}), bridge.BadRequest)
 	mo.Does(bridge.Describe{About: &long, LongAbout: true})

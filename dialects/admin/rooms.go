@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -162,15 +163,7 @@ func (d *Dialect) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := d.storeRoom(r.Context(), spec); err != nil {
-		return err
-	}
-	if err := d.host.Create(r.Context(), spec); err != nil {
-		if spec.Keep { // undo storeRoom, which has just added the entry
-			if forgotten := d.deleteStoredRoom(r.Context(), spec.ID); forgotten != nil {
-				d.log.Warn("room creation failed, and its stored entry could not be removed", "room", string(spec.ID), "err", forgotten)
-			}
-		}
+	if err := d.createRoom(r.Context(), spec); err != nil {
 		return err
 	}
 	info, err := d.host.Lookup(r.Context(), spec.ID)
@@ -195,16 +188,37 @@ func (d *Dialect) command(w http.ResponseWriter, r *http.Request, c bridge.Comma
 	return nil
 }
 
-// storeRoom stores a room with Keep, so that it survives a restart. It returns Exists if the store already has the
-// ID.
-func (d *Dialect) storeRoom(ctx context.Context, spec bridge.Spec) error {
+// createRoom starts a room. It first stores a room with Keep, so that the room survives a restart.
+func (d *Dialect) createRoom(ctx context.Context, spec bridge.Spec) error {
 	if !spec.Keep || d.store == nil {
+		return d.host.Create(ctx, spec)
+	}
+	if _, err := d.host.Lookup(ctx, spec.ID); err == nil {
+		return bridge.Errorf(bridge.Exists, "the room already exists")
+	}
+	if err := d.store.Rooms().Create(ctx, persist.StoredRoom{Spec: spec}); err != nil {
+		return err
+	}
+	// A join or a starting node may have opened the room from the store meanwhile.
+	err := d.host.Create(ctx, spec)
+	if err == nil || bridge.CodeOf(err) == bridge.Exists && d.isRunningAs(ctx, spec) {
 		return nil
 	}
-	return d.store.Rooms().Create(ctx, persist.StoredRoom{Spec: spec})
+	if err := d.deleteStoredRoom(ctx, spec.ID); err != nil {
+		d.log.Warn("room creation failed, and its stored entry could not be removed", "room", string(spec.ID), "err", err)
+	}
+	return err
 }
 
-// deleteStoredRoom undoes storeRoom. It returns NotFound if the room was not stored by an operator.
+// isRunningAs reports whether a room is running with the title and the access rules of spec.
+func (d *Dialect) isRunningAs(ctx context.Context, spec bridge.Spec) bool {
+	got, err := d.host.Lookup(ctx, spec.ID)
+	want := spec.Info()
+	return err == nil && got.Title == want.Title && got.WaitingRoom == want.WaitingRoom && got.Invited == want.Invited &&
+		got.Users == want.Users && maps.Equal(got.Secured, want.Secured)
+}
+
+// deleteStoredRoom deletes a room that createRoom has stored. It returns NotFound if the room was not stored by an operator.
 func (d *Dialect) deleteStoredRoom(ctx context.Context, id bridge.RoomID) error {
 	if d.store == nil {
 		return bridge.Errorf(bridge.NotFound, "there is no such room")
