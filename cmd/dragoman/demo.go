@@ -44,6 +44,7 @@ func startDevNode(ctx context.Context) (*serve.Server, error) {
 	const free = "127.0.0.1:0"
 	cfg := config.Development()
 	cfg.HTTP.Listen, cfg.Admin.Listen, cfg.Media.UDP, cfg.Media.TCP = free, free, free, free
+	cfg.Media.MaxSpeakers = 0 // twelve clients send equally loud tones, and each must hear all
 	for _, s := range sections() {
 		cfg.Dialects = append(cfg.Dialects, config.Dialect{Name: s.Name, Enabled: true, Listen: free})
 	}
