@@ -56,7 +56,8 @@ func (c Say) deliver(r *room, m, to *member) error {
 	m.lastSaid = c.ID
 	if public {
 		r.chatCount++
-		said.Number = r.chatCount
+		r.chatSeq++
+		said.Number, said.Origin, said.Seq = r.chatCount, r.origin, r.chatSeq
 		r.storeMessage(said)
 		most := r.spec.KeepChat
 		r.updateHistory(said.size(), func(ctx context.Context, h History) error { return h.Append(ctx, r.id, said, most) })
@@ -65,11 +66,11 @@ func (c Say) deliver(r *room, m, to *member) error {
 	return nil
 }
 
-// alreadySaid reports whether a message was delivered before the room was reopened. The sender's node may resend
-// it, because the response was lost with the previous owner.
+// alreadySaid reports whether a message was delivered by another instance of the room. The sender's node may
+// resend it, because the response was lost with the previous owner.
 func (r *room) alreadySaid(id MessageID) bool {
 	is := func(s Said) bool { return s.ID == id }
-	return r.reopened && (slices.ContainsFunc(r.recent, is) || slices.ContainsFunc(r.chat, is))
+	return r.merged && (r.recent.has(id) || slices.ContainsFunc(r.chat, is))
 }
 
 func (c Say) check() error {
@@ -109,12 +110,17 @@ func (r *room) recipient(id ParticipantID) (*member, error) {
 
 // storeMessage stores a message for late joiners.
 func (r *room) storeMessage(s Said) {
-	r.recent = AppendRecent(r.recent, s)
+	r.recent.Add(s, r.catchUp)
 	if r.spec.KeepChat == 0 {
 		return
 	}
 	r.chat = append(r.chat, s)
 	r.chatBytes += s.size()
+	r.trimChat()
+}
+
+// trimChat evicts the oldest stored messages that exceed the room's limits.
+func (r *room) trimChat() {
 	for len(r.chat) > r.spec.KeepChat || r.chatBytes > maxChatBytes {
 		r.chatBytes -= r.chat[0].size()
 		r.chat = slices.Delete(r.chat, 0, 1)
@@ -192,7 +198,8 @@ func (c ClearChat) apply(r *room, m *member) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	r.chat, r.chatBytes, r.recent = nil, 0, nil
+	r.chat, r.chatBytes = nil, 0
+	r.recent.Clear()
 	r.updateHistory(0, func(ctx context.Context, h History) error { return h.Clear(ctx, r.id) })
 	r.broadcast(ChatCleared{By: m.actorID()})
 	return nil

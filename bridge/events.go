@@ -161,7 +161,13 @@ type (
 		Number uint64
 		// User is the sender's account, by which stored messages are exported and erased. Clients never see it.
 		User UserID
+		// Origin identifies the instance of the room that accepted a public message, and Seq counts that instance's
+		// messages from 1. Both are 0 if unknown. See ChatMark.
+		Origin, Seq uint64
 	}
+	// ChatGap reports that the session has missed public messages that are no longer stored, because its node was
+	// separated from other nodes of the room.
+	ChatGap struct{}
 	// ChatCleared reports that the stored messages were deleted.
 	ChatCleared struct{ By ParticipantID }
 	// SeenBy is a participant's read receipt.
@@ -267,6 +273,7 @@ type (
 func (RoomChanged) key() string          { return "room" }
 func (Ending) key() string               { return "end" }
 func (Restarting) key() string           { return "restart" }
+func (ChatGap) key() string              { return "gap" }
 func (Recording) key() string            { return "" }
 func (Ended) key() string                { return "" }
 func (Relocated) key() string            { return "" }

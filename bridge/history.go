@@ -1,9 +1,6 @@
 package bridge
 
-import (
-	"context"
-	"slices"
-)
+import "context"
 
 // History stores the chat of rooms, in memory or in a database.
 type History interface {
@@ -22,23 +19,4 @@ func (s Said) size() int {
 		n += len(k) + len(v)
 	}
 	return n
-}
-
-// Limits of the list of recent messages; see AppendRecent.
-const (
-	maxRecent      = 100
-	maxRecentBytes = 64 << 10
-)
-
-// AppendRecent appends a message to the bounded list of recent ones. Nodes keep this list
-// even if the room keeps no chat, to replay it to the other half after a network split.
-func AppendRecent(all []Said, s Said) []Said {
-	all = append(all, s)
-	size := 0
-	for i := len(all) - 1; i >= 0; i-- {
-		if size += all[i].size(); size > maxRecentBytes || len(all)-i > maxRecent {
-			return slices.Delete(all, 0, i+1)
-		}
-	}
-	return all
 }

@@ -34,6 +34,7 @@ type LocalConfig struct {
 	// LoginLimiter is consulted before a room checks a client's secret. If it is nil, attempts are not
 	// rate-limited.
 	LoginLimiter LoginLimiter
+	CatchUp      CatchUpLimit // chat that each room stores for nodes that have missed it
 	Log          *slog.Logger // default: none
 	Outbox       int          // unread events per session; default DefaultOutbox
 	Mailbox      int          // queued requests per room; default 256
@@ -181,6 +182,7 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 		return nil, err
 	}
 	r := newRoom(s, l.cfg.Mailbox, l.cfg.Log, &l.count)
+	r.catchUp = l.cfg.CatchUp
 	if l.storesChat(s) {
 		l.startArchive(r)
 	}

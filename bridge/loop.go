@@ -2,6 +2,7 @@ package bridge
 
 import (
 	"log/slog"
+	"math/rand/v2"
 	"time"
 )
 
@@ -20,6 +21,7 @@ func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
 		banned:        map[banKey]struct{}{},
 		sentToWaiting: map[banKey]struct{}{},
 		created:       time.Now(),
+		origin:        rand.Uint64() | 1,
 	}
 	if !s.Keep {
 		r.deadlines.empty = r.created.Add(s.NeverJoined)

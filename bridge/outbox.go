@@ -292,3 +292,14 @@ func discardOutbox() *Outbox {
 	t.Lose(Errorf(Closed, "the node queue has no reader"))
 	return t.Branch(0)
 }
+
+// discards reports whether the outbox belongs to a NodeQueue that has no reader.
+func (o *Outbox) discards() bool {
+	t := o.nodeQueue
+	if t == nil {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.lost != nil
+}

@@ -252,6 +252,7 @@ func allEvents() []Event {
 		Unplayable{},
 		Said{},
 		ChatCleared{},
+		ChatGap{},
 		SeenBy{},
 		TypingNow{},
 		Data{},

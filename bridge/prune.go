@@ -14,7 +14,8 @@ func (l *Local) PruneChat(ctx context.Context, drop func(Said) bool) error {
 	l.mu.Unlock()
 	for _, id := range ids {
 		err := l.call(ctx, id, func(r *room) error {
-			r.chat, r.recent, r.chatBytes = slices.DeleteFunc(r.chat, drop), slices.DeleteFunc(r.recent, drop), 0
+			r.chat, r.chatBytes = slices.DeleteFunc(r.chat, drop), 0
+			r.recent.Delete(drop)
 			for _, s := range r.chat {
 				r.chatBytes += s.size()
 			}

@@ -12,7 +12,7 @@ func (r *room) restoreState(s State) {
 	r.version = s.Version + 1<<20 // newer than any version that the previous instance has sent
 	r.created, r.firstJoin, r.locked = e.Created, e.Joined, e.Locked
 	r.banned, r.sentToWaiting, r.bans = setOfKeys(e.Banned), setOfKeys(e.Sent), len(e.Banned)
-	r.gone, r.priorEnd, r.reopened = s.Gone, s.Room.PreviousEnd, true
+	r.gone, r.priorEnd = s.Gone, s.Room.PreviousEnd
 	r.loadMutes(e.ForcedMutes)
 	r.allowRejoin(e.Rejoining...)
 	now := time.Now()
@@ -26,18 +26,7 @@ func (r *room) restoreState(s State) {
 // mergeChatAndDocs merges the data of another instance of this room: messages that this instance lacks, in time
 // order, and newer documents.
 func (r *room) mergeChatAndDocs(s State) {
-	known := make(map[MessageID]bool, len(r.chat))
-	for _, said := range r.chat {
-		known[said.ID] = true
-	}
-	fresh := slices.DeleteFunc(slices.Clone(s.Chat), func(said Said) bool { return known[said.ID] })
-	for _, said := range fresh {
-		r.chatCount = max(r.chatCount, said.Number)
-		r.storeMessage(said)
-		r.broadcast(said)
-	}
-	slices.SortStableFunc(r.chat, func(a, b Said) int { return a.At.Compare(b.At) })
-	r.replayMissedChat(s.Recent)
+	r.mergeChat(s)
 	for _, d := range s.Docs {
 		old := r.docs[d.Key]
 		if d.Version <= old.Version || r.docBytes-old.size()+d.size() > MaxDocs {
@@ -161,21 +150,29 @@ func (r *room) resubscribe(m *member, watches []Subscription) {
 	}
 }
 
-// replayMissedChat delivers the messages from the other side of a network split to the members that had already
-// joined when they were sent.
-func (r *room) replayMissedChat(lately []Said) {
-	known := map[MessageID]bool{}
-	for _, all := range [][]Said{r.recent, r.chat} {
-		for _, said := range all {
-			known[said.ID] = true
-		}
+// mergeChat stores and delivers the messages of another instance of this room that this instance lacks. Members who
+// have missed more than that instance still has are notified first.
+func (r *room) mergeChat(s State) {
+	missed := r.recent.Missed(r.chat, s)
+	r.recent.merge(missed.Messages, s.Marks, r.catchUp)
+	r.merged = true
+	// Members whose nodes have yet to attach compare their own copy of the chat then.
+	hasGap := func(m *member) bool { return !m.waiting && !m.out.discards() && missed.HasGap(m.Joined) }
+	if slices.ContainsFunc(r.order, hasGap) {
+		r.count.chatGaps.Add(1)
+		r.log.Warn(chatGapWarning)
+		r.broadcastIf(ChatGap{}, hasGap)
 	}
-	for _, said := range lately {
-		if !known[said.ID] {
-			r.recent = AppendRecent(r.recent, said)
-			r.broadcastIf(said, func(m *member) bool { return !said.At.Before(m.Joined) })
+	for _, said := range missed.Messages {
+		r.chatCount = max(r.chatCount, said.Number)
+		if missed.stored[said.ID] {
+			r.chat = append(r.chat, said)
+			r.chatBytes += said.size()
 		}
+		r.broadcastIf(said, func(m *member) bool { return missed.IsFor(said, m.Joined) })
 	}
+	slices.SortStableFunc(r.chat, compareTimes)
+	r.trimChat()
 }
 
 // reclaimGrace is the grace period of a member that was already away when its node lost the connection to the

@@ -21,24 +21,26 @@ type room struct {
 	quit     chan struct{} // closed when the room has ended and is unregistered
 	idle     atomic.Bool   // no participant is inside or waiting
 
-	version        uint64 // incremented for each event
-	secretsVersion uint64 // counts changes of secrets
-	members        map[ParticipantID]*member
-	order          []*member // the members, oldest first
-	pubs           map[PublicationID]*publication
-	pubOrder       []*publication
-	docs           map[string]Doc
-	docBytes       int
-	chat           []Said // stored messages, oldest first
-	chatCount      uint64 // number of public messages since the room was created
-	chatBytes      int
-	recent         []Said     // see AppendRecent
-	gone           []Departed // shared with snapshots; existing elements are never modified
-	banned         map[banKey]struct{}
-	bans           int                 // number of banned participants; each may have several keys
-	sentToWaiting  map[banKey]struct{} // participants moved to the waiting room; they wait again when they rejoin
-	inside         int                 // members that are neither hidden nor waiting
-	waiting        int                 // members in the waiting room
+	version         uint64 // incremented for each event
+	secretsVersion  uint64 // counts changes of secrets
+	members         map[ParticipantID]*member
+	order           []*member // the members, oldest first
+	pubs            map[PublicationID]*publication
+	pubOrder        []*publication
+	docs            map[string]Doc
+	docBytes        int
+	chat            []Said // stored messages, oldest first
+	chatCount       uint64 // number of public messages since the room was created
+	chatBytes       int
+	recent          RecentChat
+	catchUp         CatchUpLimit
+	origin, chatSeq uint64     // Said.Origin and the last Said.Seq of this instance
+	gone            []Departed // shared with snapshots; existing elements are never modified
+	banned          map[banKey]struct{}
+	bans            int                 // number of banned participants; each may have several keys
+	sentToWaiting   map[banKey]struct{} // participants moved to the waiting room; they wait again when they rejoin
+	inside          int                 // members that are neither hidden nor waiting
+	waiting         int                 // members in the waiting room
 
 	creator   Maker // never changes
 	created   time.Time
@@ -61,7 +63,7 @@ type room struct {
 	dirty       bool                  // the ReplicatedSettings have changed
 	handedOver  bool                  // the room continues on another node, so members receive no Ended
 
-	reopened    bool          // taken over from another node
+	merged      bool          // has taken over the chat of another instance
 	absentMutes []absentMute  // oldest first
 	emptySince  time.Time     // when the last participant left; zero: the room is not empty
 	rejoining   []Visitor     // disconnected by the server while the room was locked

@@ -61,8 +61,10 @@ type State struct {
 	Publications []Publication
 	Chat         []Said
 	Docs         []Doc
-	Recent       []Said // the latest public messages, regardless of Spec.KeepChat; see AppendRecent
+	Recent       []Said // the latest public messages, regardless of Spec.KeepChat; see RecentChat
 	Gone         []Departed
+	Earlier      []Said // the messages of the RecentChat that precede Recent
+	Marks        []ChatMark
 }
 
 // Claim is a membership that a node claims for its client. The room may not know the member, because it was
@@ -116,7 +118,8 @@ func setOfKeys(all []Ban) map[banKey]struct{} {
 
 // state returns the complete room state. It runs in the loop.
 func (r *room) state() State {
-	s := State{Version: r.version, Settings: r.replicatedSettings(), Room: r.info(), Chat: slices.Clone(r.chat), Recent: slices.Clone(r.recent), Gone: slices.Clip(r.gone)}
+	s := State{Version: r.version, Settings: r.replicatedSettings(), Room: r.info(), Chat: slices.Clone(r.chat), Gone: slices.Clip(r.gone)}
+	r.recent.CopyTo(&s)
 	for _, m := range r.order {
 		s.Members = append(s.Members, Member{
 			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.parent, Records: r.recorder == m,

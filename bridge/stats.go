@@ -16,6 +16,7 @@ type Stats struct {
 	Lagged       uint64 // readers that were too slow
 	PeersRefused uint64 // peer connections above a session's limit
 	Unkept       uint64 // chat changes that could not be stored
+	ChatGaps     uint64 // catch-ups after which participants still lacked chat messages
 	Unsaved      uint64 // failed writes of checkpoints
 	Unplayable   uint64 // tracks that a subscriber could not play, once per subscriber
 }
@@ -24,7 +25,7 @@ type Stats struct {
 type counters struct {
 	rooms, participants, sessions, detached, peers atomic.Int64
 
-	commands, refused, events, merged, lagged, unkept, unsaved, unplayable, peersRefused atomic.Uint64
+	commands, refused, events, merged, lagged, unkept, unsaved, unplayable, peersRefused, chatGaps atomic.Uint64
 }
 
 func (c *counters) stats() Stats {
@@ -41,6 +42,7 @@ func (c *counters) stats() Stats {
 		Lagged:       c.lagged.Load(),
 		PeersRefused: c.peersRefused.Load(),
 		Unkept:       c.unkept.Load(),
+		ChatGaps:     c.chatGaps.Load(),
 		Unsaved:      c.unsaved.Load(),
 		Unplayable:   c.unplayable.Load(),
 	}

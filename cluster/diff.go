@@ -63,19 +63,10 @@ func diffParticipants(was, is *mirror) (events []bridge.Event) {
 	return events
 }
 
-// diffChatAndDocs returns the events for new chat messages and changed documents.
+// diffChatAndDocs returns the events for a cleared chat and changed documents.
 func diffChatAndDocs(was, is *mirror) (events []bridge.Event) {
 	if len(was.chat) > 0 && len(is.chat) == 0 {
 		events = append(events, bridge.ChatCleared{})
-	}
-	known := map[bridge.MessageID]bool{}
-	for _, s := range was.chat {
-		known[s.ID] = true
-	}
-	for _, s := range is.chat {
-		if !known[s.ID] {
-			events = append(events, s)
-		}
 	}
 	for _, d := range was.docs {
 		if !slices.ContainsFunc(is.docs, func(o bridge.Doc) bool { return o.Key == d.Key }) {
@@ -89,23 +80,6 @@ func diffChatAndDocs(was, is *mirror) (events []bridge.Event) {
 		}
 	}
 	return events
-}
-
-// missedMessages returns the chat messages that were sent on the other side of a network partition and are not in
-// the stored history. Only participants who were in the room at the time receive them.
-func missedMessages(was, is *mirror) (said []bridge.Said) {
-	known := map[bridge.MessageID]bool{}
-	for _, all := range [][]bridge.Said{was.recent, was.chat, is.chat} {
-		for _, s := range all {
-			known[s.ID] = true
-		}
-	}
-	for _, s := range is.recent {
-		if !known[s.ID] {
-			said = append(said, s)
-		}
-	}
-	return said
 }
 
 // diffWaiting returns the events that turn one waiting room list into another.

@@ -98,7 +98,7 @@ func (h *Host) sendRoom(to link.Holding, state bridge.State) {
 // followMove switches the members of a formerly local room to its new owner.
 func (p *roomProxy) followMove(to link.Holding, state bridge.State) {
 	p.mu.Lock()
-	p.mirror, p.known = mirrorOf(state), 0
+	p.mirror, p.known = mirrorOf(state, p.mirror.catchUp), 0
 	for n, s := range p.members {
 		i := slices.IndexFunc(state.Members, func(m bridge.Member) bool { return m.Participant.ID == s.self.ID })
 		if i < 0 || s.out.Over() {

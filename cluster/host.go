@@ -27,6 +27,8 @@ type Members interface {
 	View() *membership.View
 	// Drain announces to the other nodes whether this node is draining.
 	Drain(on bool)
+	// SetLinks announces how many other nodes this node reaches.
+	SetLinks(count int)
 }
 
 // Config configures a Host.
@@ -78,6 +80,7 @@ type Host struct {
 	reopened  atomic.Uint64
 	yielded   atomic.Uint64
 	lagged    atomic.Uint64
+	keyIDs    atomic.Pointer[[]string]     // IDs of the gossip keys; set by Start
 	relays    atomic.Pointer[link.Handler] // nil if relays are not enabled
 
 	mu          sync.Mutex
@@ -232,6 +235,9 @@ func requestAll[T any](ctx context.Context, h *Host, nodes []membership.Node, qu
 		all.Go(func() {
 			answer, err := h.request(ctx, n.ID, question)
 			response, ok := answer.(T)
+			if bridge.CodeOf(err) == bridge.NotSupported { // the node runs an older version
+				return
+			}
 			if err != nil || !ok {
 				h.log.Warn("request to a cluster node failed", "peer", string(n.ID), "question", fmt.Sprintf("%T", question), "err", err)
 				return

@@ -312,13 +312,18 @@ func (s *member) resync(m bridge.Member, events []bridge.Event, now *mirror) {
 	}
 }
 
-// deliverMissed delivers the chat messages that the client missed during a partition. The caller holds the mutex.
-func (s *member) deliverMissed(late []bridge.Said) {
-	for _, said := range late {
-		if !s.waiting && !said.At.Before(s.self.Joined) {
+// deliverMissed delivers the chat messages that the client has missed, and reports whether a gap remains. The caller
+// holds the mutex.
+func (s *member) deliverMissed(missed bridge.MissedChat) (gap bool) {
+	if gap = missed.HasGap(s.self.Joined); gap {
+		s.deliver(bridge.ChatGap{})
+	}
+	for _, said := range missed.Messages {
+		if missed.IsFor(said, s.self.Joined) {
 			s.deliver(said)
 		}
 	}
+	return gap
 }
 
 // isMoved reports whether err is a Moved error, and returns the node that it names.

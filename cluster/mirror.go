@@ -12,6 +12,7 @@ import (
 // the room when the owner fails, and to compute the missed events after a reconnect.
 type mirror struct {
 	live     bool // a local member is past the waiting room, so this node receives the room's broadcasts
+	catchUp  bridge.CatchUpLimit
 	version  uint64
 	settings bridge.ReplicatedSettings
 	room     bridge.Info
@@ -19,16 +20,16 @@ type mirror struct {
 	knocking []bridge.Participant
 	pubs     []bridge.Publication
 	chat     []bridge.Said
-	recent   []bridge.Said // see bridge.AppendRecent
-	docs     []bridge.Doc  // sorted by key
+	recent   bridge.RecentChat
+	docs     []bridge.Doc // sorted by key
 	gone     []bridge.Departed
 }
 
 // mirrorOf builds a mirror from a room's state.
-func mirrorOf(s bridge.State) mirror {
+func mirrorOf(s bridge.State, catchUp bridge.CatchUpLimit) mirror {
 	m := mirror{
-		version: s.Version, settings: s.Settings, room: s.Room, live: true,
-		pubs: slices.Clone(s.Publications), chat: slices.Clone(s.Chat), docs: slices.Clone(s.Docs), recent: slices.Clone(s.Recent), gone: s.Gone,
+		version: s.Version, settings: s.Settings, room: s.Room, live: true, catchUp: catchUp,
+		pubs: slices.Clone(s.Publications), chat: slices.Clone(s.Chat), docs: slices.Clone(s.Docs), recent: bridge.RecentChatOf(s), gone: s.Gone,
 	}
 	for _, p := range s.Members {
 		switch {
@@ -51,7 +52,10 @@ func (m *mirror) enter(at bridge.Snapshot) {
 	m.live, m.version, m.room = true, at.Version, at.Room
 	m.people, m.pubs = slices.Clone(at.Participants), slices.Clone(at.Publications)
 	m.chat, m.docs = slices.Clone(at.Chat), slices.Clone(at.Docs)
-	m.knocking, m.recent, m.gone = slices.Clone(at.Knocking), nil, at.Gone
+	m.knocking, m.recent, m.gone = slices.Clone(at.Knocking), bridge.RecentChat{}, at.Gone
+	for _, said := range at.Chat {
+		m.recent.Add(said, m.catchUp)
+	}
 }
 
 // add adds a local member that has entered the room, because a member receives no Joined event for itself.
@@ -63,7 +67,8 @@ func (m *mirror) add(self bridge.Participant) {
 
 // state returns the state from which the room would be reopened, including the expected participants.
 func (m *mirror) state() bridge.State {
-	s := bridge.State{Version: m.version, Settings: m.settings, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Recent: m.recent, Gone: m.gone}
+	s := bridge.State{Version: m.version, Settings: m.settings, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Gone: m.gone}
+	m.recent.CopyTo(&s)
 	s.Settings.Locked = m.room.Locked
 	if !m.live {
 		return s // the participant list is unknown
@@ -91,7 +96,8 @@ func (m *mirror) apply(e bridge.Event) {
 	case bridge.Said:
 		m.storeMessage(e)
 	case bridge.ChatCleared:
-		m.chat, m.recent = nil, nil
+		m.chat = nil
+		m.recent.Clear()
 	case bridge.DocChanged:
 		m.putDoc(e.Doc)
 	case bridge.Published:
@@ -151,7 +157,7 @@ func (m *mirror) storeMessage(e bridge.Said) {
 	if !e.To.IsZero() || e.Group != "" {
 		return
 	}
-	if m.recent = bridge.AppendRecent(m.recent, e); m.settings.Spec.KeepChat == 0 {
+	if m.recent.Add(e, m.catchUp); m.settings.Spec.KeepChat == 0 {
 		return
 	}
 	m.chat = append(m.chat, e)

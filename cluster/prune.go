@@ -13,7 +13,8 @@ func (h *Host) PruneMirroredChat(drop func(bridge.Said) bool) {
 		p.mu.Lock()
 		m := &p.mirror
 		// A state that was taken from the mirror shares its slices.
-		m.chat, m.recent = slices.DeleteFunc(slices.Clone(m.chat), drop), slices.DeleteFunc(slices.Clone(m.recent), drop)
+		m.chat = slices.DeleteFunc(slices.Clone(m.chat), drop)
+		m.recent.Delete(drop)
 		p.mu.Unlock()
 	}
 }

@@ -38,6 +38,7 @@ func (h *Host) reconcileLoop() {
 		case <-h.ctx.Done():
 			return
 		}
+		h.cfg.Members.SetLinks(h.mesh.Stats().Usable)
 		h.reconcile(all)
 	}
 }

@@ -44,6 +44,7 @@ func requestHandlers() map[reflect.Type]requestHandler {
 		reflect.TypeFor[link.ListRooms](): on((*Host).answerList),
 		reflect.TypeFor[link.Drain]():     on((*Host).answerDrain),
 		reflect.TypeFor[link.Report]():    on((*Host).answerReport),
+		reflect.TypeFor[link.Inspect]():   on((*Host).answerInspect),
 		reflect.TypeFor[link.Place]():     on((*Host).answerPlace),
 		reflect.TypeFor[link.Release]():   on((*Host).answerRelease),
 	}

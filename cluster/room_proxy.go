@@ -53,6 +53,7 @@ func newRoomProxy(h *Host, at link.Holding) *roomProxy {
 	p := &roomProxy{
 		h: h, room: at.Room, at: at, local: at.Owner == h.self, sendLock: make(chan struct{}, 1),
 		members: map[uint32]*member{}, calls: map[uint64]*call{}, changed: make(chan struct{}),
+		mirror: mirror{catchUp: h.local.CatchUpLimit()},
 	}
 	p.ctx, p.stop = context.WithCancel(h.ctx)
 	return p
@@ -244,8 +245,8 @@ func (p *roomProxy) claims() (claims []bridge.Claim, seats []*member) {
 // resync replaces the mirror with the room's current state and sends the differences to the members. taken reports
 // whether the owner accepted the i-th claim. The caller holds the mutex.
 func (p *roomProxy) resync(is bridge.State, seats []*member, taken func(i int) bool) {
-	now := mirrorOf(is)
-	events, late := diffRoom(&p.mirror, &now), missedMessages(&p.mirror, &now)
+	now := mirrorOf(is, p.mirror.catchUp)
+	events, missed, gap := diffRoom(&p.mirror, &now), p.mirror.recent.Missed(p.mirror.chat, is), false
 	p.mirror, p.known = now, p.at.Epoch
 	for i, s := range seats {
 		if !taken(i) {
@@ -255,10 +256,14 @@ func (p *roomProxy) resync(is bridge.State, seats []*member, taken func(i int) b
 		}
 		for _, m := range is.Members {
 			if m.Participant.ID == s.self.ID {
+				inside := !s.waiting && !m.Waiting // a member that enters now gets the history in its snapshot
 				s.resync(m, events, &p.mirror)
-				s.deliverMissed(late)
+				gap = inside && s.deliverMissed(missed) || gap
 			}
 		}
+	}
+	if gap {
+		p.h.local.ReportChatGap(p.room)
 	}
 	p.mirror.live = p.hasActiveMember()
 }

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"strings"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
@@ -34,6 +35,28 @@ type Settings struct {
 	KeyFile string
 	// Connections that carry room commands and events between nodes.
 	Link LinkSettings
+	// Public chat messages that each room stores in memory, for participants whose node was hung or cut off. If
+	// they have missed more, they get a notice.
+	CatchUp CatchUpSettings
+}
+
+// CatchUpSettings limits the chat messages that a room stores for catching up.
+type CatchUpSettings struct {
+	// Maximum time between the oldest and the newest message. 0: 5m.
+	Time time.Duration
+	// Maximum size of a room's messages in bytes, at most 8388608. Each message counts 128 bytes more than its
+	// content, and at most 8192 messages are stored. 0: 1048576.
+	Bytes int
+}
+
+func (c CatchUpSettings) check() error {
+	switch {
+	case c.Time < 0:
+		return errors.New("catch_up.time: must not be negative")
+	case c.Bytes < 0 || c.Bytes > bridge.MaxCatchUpBytes:
+		return fmt.Errorf("catch_up.bytes: must be between 0 and %d", bridge.MaxCatchUpBytes)
+	}
+	return nil
 }
 
 // LinkSettings configures the mutual TLS connections between nodes.
@@ -81,7 +104,7 @@ func (s Settings) Check() error {
 			errs = append(errs, keyError(a.key, err))
 		}
 	}
-	errs = append(errs, s.Link.check())
+	errs = append(errs, s.Link.check(), s.CatchUp.check())
 	if s.KeyFile == "" && (!isLoopback(s.Bind) || !isLoopback(s.Link.Listen)) {
 		errs = append(errs, errors.New("key_file: is required unless the cluster listens on loopback only; generate a key with \"openssl rand -base64 32\" and use the same key on all nodes"))
 	}
@@ -130,7 +153,7 @@ type Running struct {
 	*Host
 	Gossip *membership.Gossip
 
-	keyFile string
+	settings Settings
 }
 
 // Start starts this node's gossip and links. It does not wait for other nodes.
@@ -142,11 +165,9 @@ func Start(s Settings, p Parts) (*Running, error) {
 	if s.Node, err = s.NodeName(); err != nil {
 		return nil, err
 	}
-	var keys []membership.Key
-	if s.KeyFile != "" {
-		if keys, err = membership.ReadKeys(s.KeyFile); err != nil {
-			return nil, err
-		}
+	keys, err := s.readKeys()
+	if err != nil {
+		return nil, err
 	}
 	identity, err := s.identity(keys)
 	if err != nil {
@@ -165,7 +186,9 @@ func Start(s Settings, p Parts) (*Running, error) {
 		return nil, err
 	}
 	h := New(Config{Local: p.Local, Members: gossip, Listener: l, Identity: identity, Asked: p.Asked, Report: p.Report, Log: p.Log})
-	return &Running{Host: h, Gossip: gossip, keyFile: s.KeyFile}, nil
+	ids := keyIDs(keys)
+	h.keyIDs.Store(&ids)
+	return &Running{Host: h, Gossip: gossip, settings: s}, nil
 }
 
 // NodeName returns the configured node name, or the first label of the host name.
@@ -217,19 +240,6 @@ func outboundIP() string {
 	return host
 }
 
-// Rekey reloads the key file; see membership.ParseKeys for key rotation. Link certificates derived from the keys
-// change only when the node restarts.
-func (n *Running) Rekey() error {
-	if n.keyFile == "" {
-		return nil
-	}
-	keys, err := membership.ReadKeys(n.keyFile)
-	if err != nil {
-		return err
-	}
-	return n.Gossip.Rekey(keys)
-}
-
 // Leave drains the node, closes its links and announces its departure. It does not close the Local.
 func (n *Running) Leave(ctx context.Context) error {
 	err := n.Drain(ctx, true)
@@ -239,11 +249,9 @@ func (n *Running) Leave(ctx context.Context) error {
 
 // Probe returns the nodes that a seed knows, using the cluster name and keys of s; see membership.Probe.
 func Probe(ctx context.Context, s Settings, seed string) (nodes []membership.Node, err error) {
-	var keys []membership.Key
-	if s.KeyFile != "" {
-		if keys, err = membership.ReadKeys(s.KeyFile); err != nil {
-			return nil, err
-		}
+	keys, err := s.readKeys()
+	if err != nil {
+		return nil, err
 	}
 	host, _, err := membership.SplitHostPort(s.Bind)
 	if err != nil {

@@ -33,6 +33,9 @@ func RestartNotice(e bridge.Restarting) string {
 	return "The server restarts " + relativeTime(time.Until(e.At)) + ". You can come back right after that."
 }
 
+// ChatGapNotice is the text for users about a ChatGap event.
+const ChatGapNotice = "Some chat messages are missing here, because the connection between the servers was interrupted."
+
 // UnplayableNotice returns the text for users about an Unplayable event.
 func UnplayableNotice(e bridge.Unplayable) string {
 	if e.Why == bridge.EncryptedMessages {

@@ -487,6 +487,17 @@ components:
         self: {type: boolean}
         answers: {type: boolean, description: Whether the node is reachable.}
         rooms: {type: array, items: {type: string}, description: The listed rooms that it runs.}
+        keys: {type: array, items: {type: string}, description: IDs of its cluster keys. The first one encrypts.}
+        broken_links:
+          type: array
+          description: The members to which it has no direct link.
+          items:
+            type: object
+            additionalProperties: false
+            required: [node]
+            properties:
+              node: {type: string}
+              via: {type: string, description: The node that forwards the link. Absent if the member is unreachable.}
     Drain:
       type: object
       additionalProperties: false

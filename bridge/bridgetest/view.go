@@ -76,7 +76,7 @@ func (v *View) applyRoom(e bridge.Event) (bool, error) {
 		return true, v.checkKnown(e.By)
 	case bridge.Ended, bridge.Relocated:
 		v.over = true
-	case bridge.Restarting: // sent by the node, not the room
+	case bridge.Restarting, bridge.ChatGap: // notices that change no state
 	case bridge.Kicked:
 		v.over = true
 		return true, v.checkKnown(e.By)

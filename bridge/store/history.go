@@ -26,6 +26,8 @@ type message struct {
 
 	Number uint64        `json:"number,omitempty"`
 	User   bridge.UserID `json:"user,omitempty"`
+
+	Origin, Seq uint64 `json:"-"`
 }
 
 func scanMessage(r row) (bridge.Said, error) {

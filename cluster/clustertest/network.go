@@ -28,14 +28,15 @@ type Network struct {
 	rand   *rand.Rand
 	loss   float64 // packet loss probability
 	hosts  map[netip.Addr]*Host
-	groups map[*Host]int // hosts in different groups cannot reach each other
+	groups map[*Host]int     // hosts in different groups cannot reach each other
+	cuts   map[[2]*Host]bool // packets from the first host to the second are dropped
 	sent   int
 }
 
 // New creates a network. The seed determines which packets are lost.
 func New(seed uint64) *Network {
 	return &Network{
-		rand: rand.New(rand.NewPCG(seed, 2)), hosts: map[netip.Addr]*Host{},
+		rand: rand.New(rand.NewPCG(seed, 2)), hosts: map[netip.Addr]*Host{}, cuts: map[[2]*Host]bool{},
 	}
 }
 
@@ -89,8 +90,20 @@ func (n *Network) Split(groups ...[]*Host) {
 	n.regroup(of)
 }
 
-// Heal ends a Split.
-func (n *Network) Heal() { n.regroup(nil) }
+// Cut drops the packets from one host to another, until Heal. TCP between the two stalls in both directions.
+func (n *Network) Cut(from, to *Host) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.cuts[[2]*Host{from, to}] = true
+}
+
+// Heal ends a Split and all cuts.
+func (n *Network) Heal() {
+	n.mu.Lock()
+	clear(n.cuts)
+	n.mu.Unlock()
+	n.regroup(nil)
+}
 
 func (n *Network) regroup(of map[*Host]int) {
 	n.mu.Lock()
@@ -101,15 +114,15 @@ func (n *Network) regroup(of map[*Host]int) {
 	}
 }
 
-// reaches reports whether packets pass between two hosts. The caller holds the mutex.
+// reaches reports whether packets pass from a to b. The caller holds the mutex.
 func (n *Network) reaches(a, b *Host) bool {
-	return !a.dead && !b.dead && n.groups[a] == n.groups[b]
+	return !a.dead && !b.dead && n.groups[a] == n.groups[b] && !n.cuts[[2]*Host{a, b}]
 }
 
 func (n *Network) open(a, b *Host) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.groups[a] == n.groups[b]
+	return n.groups[a] == n.groups[b] && !n.cuts[[2]*Host{a, b}] && !n.cuts[[2]*Host{b, a}]
 }
 
 // conns returns the open ends of all connections.
@@ -165,7 +178,7 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	h.net.mu.Lock()
 	peer := h.net.hosts[to.Addr()]
-	reached := peer != nil && h.net.reaches(h, peer)
+	reached := peer != nil && h.net.reaches(h, peer) && h.net.reaches(peer, h)
 	var l *listener
 	if reached {
 		l = peer.listeners[to.Port()]

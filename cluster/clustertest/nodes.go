@@ -143,6 +143,7 @@ type staticMembers struct {
 func (f staticMembers) Self() membership.Node  { return f.self }
 func (f staticMembers) View() *membership.View { return f.view }
 func (staticMembers) Drain(bool)               {}
+func (staticMembers) SetLinks(int)             {}
 
 // Elsewhere is a Host whose rooms all run on another node. Dialects are tested on it as well as on a bridge.Local,
 // because they must behave the same on both.
@@ -199,6 +200,8 @@ type Rooms interface {
 	Counts() bridge.Stats
 	// Warn notifies the node's clients of a restart at the given time. The zero time cancels the warning.
 	Warn(at time.Time)
+	// LoseChat makes all rooms learn of a chat message that can no longer be delivered.
+	LoseChat(ctx context.Context) error
 	Close(ctx context.Context) error
 }
 
@@ -216,6 +219,23 @@ type here struct{ *bridge.Local }
 func (h here) Counts() bridge.Stats { return h.Stats() }
 func (h here) Warn(at time.Time)    { warn(h.Local, at) }
 
+func (h here) LoseChat(ctx context.Context) error { return loseChat(ctx, h.Local) }
+
+// loseChat merges each room with a copy of itself that has evicted a message.
+func loseChat(ctx context.Context, l *bridge.Local) error {
+	for _, room := range l.Rooms() {
+		s, _, err := l.ClaimMembers(ctx, room, nil, nil, nil, nil)
+		if err != nil {
+			return err
+		}
+		s.Marks = []bridge.ChatMark{{Origin: s.Version, Seen: 1, Dropped: 1, DroppedAt: time.Now().Add(time.Second)}}
+		if _, _, err := l.ClaimMembers(ctx, room, nil, nil, &s, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func warn(l *bridge.Local, at time.Time) {
 	for _, s := range l.Sessions() {
 		s.Warn(at)
@@ -231,6 +251,9 @@ func (e *Elsewhere) Counts() bridge.Stats {
 
 // Warn implements Rooms. It announces a restart of the edge.
 func (e *Elsewhere) Warn(at time.Time) { warn(e.Edge, at) }
+
+// LoseChat implements Rooms.
+func (e *Elsewhere) LoseChat(ctx context.Context) error { return loseChat(ctx, e.Owner) }
 
 // Close ends both nodes.
 func (e *Elsewhere) Close(ctx context.Context) error {

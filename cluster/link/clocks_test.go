@@ -13,7 +13,7 @@ import (
 // Clock skew is logged once, and again only after the clocks have agreed in between.
 func TestClockSkewWarning(t *testing.T) {
 	var log bytes.Buffer
-	p := &peer{Peer: Peer{ID: "n2"}, live: &session{}}
+	p := &peer{Peer: Peer{ID: "n2"}, direct: &session{}}
 	m := &Mesh{cfg: Config{Log: slog.New(slog.NewTextHandler(&log, nil))}}
 	m.peers = map[bridge.NodeID]*peer{"n2": p}
 	now := time.Now()

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
@@ -18,74 +15,6 @@ import (
 
 	"dragoman/bridge"
 )
-
-// Timeouts and sizes of links.
-const (
-	dialTime = 3 * time.Second
-	minRetry = 100 * time.Millisecond
-	maxRetry = 2 * time.Second
-	window   = 1 << 20 // flow control window of one stream, in bytes
-	nodeKey  = "node"  // gRPC metadata key for the caller's node ID
-)
-
-// withNodeID adds this node's ID to the outgoing metadata. The receiver checks it against the certificate.
-func (m *Mesh) withNodeID(ctx context.Context) context.Context {
-	return metadata.AppendToOutgoingContext(ctx, nodeKey, string(m.cfg.Self))
-}
-
-// dial maintains the link to a peer until the peer leaves the cluster.
-func (m *Mesh) dial(p *peer) {
-	conn, err := grpc.NewClient("passthrough:///"+p.Addr,
-		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return m.cfg.Dial(ctx, addr) }),
-		grpc.WithTransportCredentials(m.credentials(NameOf(p.ID))), grpc.WithNoProxy(), grpc.WithDisableServiceConfig(),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(bytesCodec{}), grpc.MaxCallRecvMsgSize(MaxMessage), grpc.MaxCallSendMsgSize(MaxMessage)),
-		grpc.WithInitialWindowSize(window), grpc.WithInitialConnWindowSize(8*window), grpc.WithIdleTimeout(0),
-		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: minRetry, Multiplier: 2, Jitter: 0.2, MaxDelay: maxRetry},
-			MinConnectTimeout: dialTime,
-		}),
-	)
-	if err != nil {
-		m.cfg.Log.Error("cannot create a gRPC client for a cluster node", "peer", string(p.ID), "err", err)
-		return
-	}
-	defer func() { _ = conn.Close() }()
-	m.mu.Lock()
-	p.conn = conn
-	m.mu.Unlock()
-	for wait := minRetry; p.ctx.Err() == nil; wait = min(2*wait, maxRetry) {
-		up, err := m.dialControl(p, conn)
-		if p.ctx.Err() != nil {
-			return
-		}
-		m.failures.Add(1)
-		m.cfg.Log.Debug("link to a cluster node failed; retrying", "peer", string(p.ID), "err", err)
-		if up {
-			wait = minRetry / 2
-		}
-		pause(p.ctx, wait/2+rand.N(wait/2))
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-}
-
-// dialControl opens and runs a control stream on the dialing side.
-func (m *Mesh) dialControl(p *peer, conn *grpc.ClientConn) (up bool, err error) {
-	ctx, end := context.WithCancel(p.ctx)
-	defer end()
-	stream, err := conn.NewStream(m.withNodeID(ctx), &m.desc().Streams[0], "/"+service+"/"+control)
-	if err != nil {
-		return false, err
-	}
-	return m.runControl(p, &Stream{Peer: p.ID, codec: m.codec, raw: stream, ctx: ctx, end: end})
-}
 
 // serveControl runs a control stream on the accepting side.
 func (m *Mesh) serveControl(_ any, stream grpc.ServerStream) error {
@@ -98,8 +27,16 @@ func (m *Mesh) serveControl(_ any, stream grpc.ServerStream) error {
 	defer context.AfterFunc(p.ctx, end)()
 	// Recv ignores ctx on the server side, so the receiving goroutine outlives runControl until this handler
 	// returns.
-	_, err = m.runControl(p, &Stream{Peer: p.ID, codec: m.codec, raw: stream, ctx: ctx, end: end})
+	_, err = m.runControl(&session{peer: p, via: viaOf(ctx), ctx: ctx, end: end}, stream)
 	return err
+}
+
+// viaOf returns the node that forwards an accepted stream's connection, or "" if it is direct.
+func viaOf(ctx context.Context) bridge.NodeID {
+	if via := metadata.ValueFromIncomingContext(ctx, viaKey); len(via) > 0 {
+		return bridge.NodeID(via[0])
+	}
+	return ""
 }
 
 // authenticate verifies the calling node's identity and returns its peer.
@@ -141,7 +78,8 @@ func (m *Mesh) verifyPeer(ctx context.Context, id bridge.NodeID) error {
 
 // runControl exchanges heartbeats until they time out or the stream breaks. The peer is usable meanwhile; up
 // reports whether it ever became usable.
-func (m *Mesh) runControl(p *peer, s *Stream) (up bool, err error) {
+func (m *Mesh) runControl(live *session, stream raw) (up bool, err error) {
+	s := &Stream{Peer: live.peer.ID, codec: m.codec, raw: stream, ctx: live.ctx, end: live.end}
 	defer s.end()
 	heard := make(chan error)
 	received := make(chan *Envelope)
@@ -162,84 +100,103 @@ func (m *Mesh) runControl(p *peer, s *Stream) (up bool, err error) {
 			}
 		}
 	}()
-	if err := s.Send(&Envelope{Body: Hello{Proto: Proto}}); err != nil {
+	if err := s.Send(&Envelope{Body: Hello{Proto: Proto, Detours: true}}); err != nil {
 		return false, err
 	}
-	timer := time.NewTimer(3 * m.cfg.Beat)
-	defer timer.Stop()
-	if err := m.awaitHello(s, received, heard, timer); err != nil {
+	hello, err := m.awaitHello(s, received, heard)
+	if err != nil {
 		return false, err
 	}
-	live := &session{ctx: s.ctx, calls: make(chan uint64), waiting: map[uint64]chan *Stream{}}
-	if !m.swapSession(p, nil, live) {
+	live.since, live.calls, live.waiting = time.Now(), make(chan uint64), map[uint64]chan *Stream{}
+	if !m.addSession(live, hello) {
 		return false, status.Error(codes.AlreadyExists, "a link to this node already exists")
 	}
-	m.cfg.Log.Info("cluster link established", "peer", string(p.ID))
-	defer func() {
-		s.end()
-		m.swapSession(p, live, nil)
-		m.cfg.Log.Info("cluster link lost", "peer", string(p.ID))
-	}()
-	return true, m.heartbeatLoop(p, s, live, received, heard, timer)
+	log := m.cfg.Log.With("peer", string(s.Peer))
+	if live.via == "" {
+		log.Info("cluster link established")
+		defer log.Info("cluster link lost")
+	} else {
+		log.Warn("direct cluster link failed; routing through a third node", "via", string(live.via))
+		defer log.Info("cluster link is no longer routed through a third node", "via", string(live.via))
+	}
+	err = m.heartbeatLoop(live, s, received, heard)
+	m.removeSession(live) // before its streams end, so that their users choose another route
+	return true, err
 }
 
-func (m *Mesh) awaitHello(s *Stream, received <-chan *Envelope, heard <-chan error, timer *time.Timer) error {
+func (m *Mesh) awaitHello(s *Stream, received <-chan *Envelope, heard <-chan error) (Hello, error) {
+	timer := time.NewTimer(m.timeout())
+	defer timer.Stop()
 	select {
 	case e := <-received:
-		if hello, ok := e.Body.(Hello); !ok || hello.Proto != Proto {
-			return status.Error(codes.FailedPrecondition, fmt.Sprintf("the node does not support link protocol version %d", Proto))
+		hello, ok := e.Body.(Hello)
+		if !ok || hello.Proto != Proto {
+			return hello, status.Error(codes.FailedPrecondition, fmt.Sprintf("the node does not support link protocol version %d", Proto))
 		}
-		return nil
+		return hello, nil
 	case err := <-heard:
-		return err
+		return Hello{}, err
 	case <-timer.C:
-		return context.DeadlineExceeded
+		return Hello{}, context.DeadlineExceeded
 	case <-s.ctx.Done():
-		return s.ctx.Err()
+		return Hello{}, s.ctx.Err()
 	}
+}
+
+// timeout returns the silence after which a session ends.
+func (m *Mesh) timeout() time.Duration { return 3 * m.cfg.Beat }
+
+// lateAfter returns the time from a heartbeat until the next one is overdue. quiet is the heartbeat's Quiet, which is
+// at most one interval on a working link. If only the peer's direction has failed, the peer times out first, and a
+// detour must be ready by then.
+func (m *Mesh) lateAfter(quiet time.Duration) time.Duration {
+	return min(m.cfg.Beat*15/10, m.cfg.Beat*23/10-quiet)
 }
 
 // heartbeatLoop sends and receives heartbeats and Call messages after the handshake.
-func (m *Mesh) heartbeatLoop(p *peer, s *Stream, live *session, received <-chan *Envelope, heard <-chan error, timer *time.Timer) error {
-	ticker := time.NewTicker(m.cfg.Beat)
+func (m *Mesh) heartbeatLoop(live *session, s *Stream, received <-chan *Envelope, heard <-chan error) (err error) {
+	ticker, late, dead := time.NewTicker(m.cfg.Beat), time.NewTimer(m.lateAfter(0)), time.NewTimer(m.timeout())
 	defer ticker.Stop()
-	timer.Reset(3 * m.cfg.Beat)
-	for {
-		var err error
+	defer late.Stop()
+	defer dead.Stop()
+	for last := time.Now(); err == nil; {
 		select {
 		case e := <-received:
-			timer.Reset(3 * m.cfg.Beat)
+			last = time.Now()
+			dead.Reset(m.timeout())
 			switch b := e.Body.(type) {
 			case Call:
-				m.tasks.Go(func() { m.openForPeer(p, live, b.Stream) })
+				m.tasks.Go(func() { m.openForPeer(live, b.Stream) })
 			case Beat:
-				m.compareClocks(p, b, time.Now())
+				m.compareClocks(live.peer, b, last)
+				m.setLate(live, m.lateAfter(b.Quiet) <= 0)
+				late.Reset(m.lateAfter(b.Quiet))
 			}
 		case err = <-heard:
 		case n := <-live.calls:
 			err = s.Send(&Envelope{Body: Call{Stream: n}})
 		case <-ticker.C:
-			err = s.Send(&Envelope{Body: Beat{At: time.Now().UnixMilli()}})
-		case <-timer.C:
+			if m.isObsolete(live) {
+				return nil
+			}
+			err = s.Send(&Envelope{Body: Beat{At: time.Now().UnixMilli(), Quiet: time.Since(last)}})
+		case <-late.C:
+			m.setLate(live, true)
+		case <-dead.C:
 			err = context.DeadlineExceeded
 		case <-s.ctx.Done():
 			err = s.ctx.Err()
 		}
-		if err != nil {
-			return err
-		}
 	}
+	return err
 }
 
 // openForPeer opens the stream that the peer requested with a Call, and serves it.
-func (m *Mesh) openForPeer(p *peer, live *session, n uint64) {
-	m.mu.Lock()
-	conn := p.conn
-	m.mu.Unlock()
-	if conn == nil {
+func (m *Mesh) openForPeer(live *session, n uint64) {
+	if live.conn == nil {
 		return
 	}
-	s, err := m.openDialled(live.ctx, p, live, conn)
+	s, err := m.openDialled(live.ctx, live)
 	if err != nil {
 		return
 	}
@@ -257,7 +214,7 @@ func (m *Mesh) serveOpen(_ any, stream grpc.ServerStream) error {
 		return err
 	}
 	m.mu.Lock()
-	live := p.live
+	live := *p.slot(viaOf(stream.Context()))
 	m.mu.Unlock()
 	if live == nil {
 		return status.Error(codes.Unavailable, "the control stream is not established yet")
@@ -301,6 +258,10 @@ func (m *Mesh) serve(s *Stream) {
 func (m *Mesh) handle(first *Envelope, err error, s *Stream) {
 	if err != nil {
 		_ = s.Send(&Envelope{Number: first.Number, Err: err})
+		return
+	}
+	if q, ok := first.Body.(Tunnel); ok {
+		m.serveTunnel(q, s)
 		return
 	}
 	m.cfg.Handler.Serve(s.ctx, first, s)

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
@@ -49,6 +51,7 @@ type Peer struct {
 type Stats struct {
 	Peers    int           // other nodes in the cluster
 	Usable   int           // peers with a working link
+	Detours  int           // usable peers that are reached only through a third node
 	Refused  uint64        // connections and streams that failed authentication
 	Streams  int64         // open now
 	Failures uint64        // control streams that broke
@@ -56,7 +59,8 @@ type Stats struct {
 }
 
 // Mesh manages this node's links. There is one connection to each other node, dialed by the node with the smaller
-// ID, and either end may open streams on it. A node is usable while its heartbeats arrive.
+// ID, and either end may open streams on it. If that connection fails, a detour through a third node replaces it. A
+// node is usable while its heartbeats arrive on either route.
 type Mesh struct {
 	cfg    Config
 	codec  *Codec
@@ -65,13 +69,15 @@ type Mesh struct {
 	stop   context.CancelFunc
 	tasks  sync.WaitGroup
 
+	identity          atomic.Pointer[Identity]
 	refused, failures atomic.Uint64
 	streams           atomic.Int64
 
 	mu      sync.Mutex
 	peers   map[bridge.NodeID]*peer
 	changed chan struct{} // closed when the usable peers have changed
-	lost    time.Time     // when a peer last stopped being usable
+	routes  chan struct{} // closed when a session has started, ended or become late
+	lost    time.Time     // when a session last ended
 	next    uint64        // number of the last Call
 }
 
@@ -81,17 +87,10 @@ type peer struct {
 	ctx  context.Context // canceled when the peer leaves the cluster
 	stop context.CancelFunc
 
-	conn       *grpc.ClientConn // nil if the peer is the dialing side
-	live       *session         // nil while the peer is unusable
-	skew       time.Duration    // how far the peer's clock was ahead at its last heartbeat
-	skewLogged bool             // the skew warning has been logged
-}
-
-// session is the state of an established control stream.
-type session struct {
-	ctx     context.Context
-	calls   chan uint64
-	waiting map[uint64]chan *Stream // guarded by the mesh's mutex
+	direct, detour *session      // nil while that route is down
+	downSince      time.Time     // when the peer was added, or a session last ended
+	skew           time.Duration // how far the peer's clock was ahead at its last heartbeat
+	skewLogged     bool          // the skew warning has been logged
 }
 
 // New creates a mesh and serves cfg.Listener. Close closes both.
@@ -106,7 +105,8 @@ func New(cfg Config) *Mesh {
 			return d.DialContext(ctx, "tcp", addr)
 		}
 	}
-	m := &Mesh{cfg: cfg, codec: NewCodec(), peers: map[bridge.NodeID]*peer{}, changed: make(chan struct{})}
+	m := &Mesh{cfg: cfg, codec: NewCodec(), peers: map[bridge.NodeID]*peer{}, changed: make(chan struct{}), routes: make(chan struct{})}
+	m.identity.Store(cfg.Identity)
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.server = grpc.NewServer(
 		grpc.ForceServerCodecV2(bytesCodec{}), grpc.Creds(countingCredentials{m.credentials(""), m}),
@@ -121,9 +121,13 @@ func New(cfg Config) *Mesh {
 	return m
 }
 
+// SetIdentity replaces the certificate and the trusted CAs for all new connections. Established links continue.
+// The identity must not be nil, and the mesh must have been created with one.
+func (m *Mesh) SetIdentity(i *Identity) { m.identity.Store(i) }
+
 // credentials returns the transport credentials for dialing the named node, or for accepting if name is empty.
 func (m *Mesh) credentials(name string) credentials.TransportCredentials {
-	switch i := m.cfg.Identity; {
+	switch i := m.identity.Load(); {
 	case i == nil:
 		return insecure.NewCredentials()
 	case name == "":
@@ -133,18 +137,23 @@ func (m *Mesh) credentials(name string) credentials.TransportCredentials {
 	}
 }
 
-// countingCredentials counts and logs failed server handshakes.
+// countingCredentials uses the current identity for each server handshake, and counts and logs those that fail.
 type countingCredentials struct {
 	credentials.TransportCredentials
 	m *Mesh
 }
 
 func (c countingCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	secured, info, err := c.TransportCredentials.ServerHandshake(conn)
-	if err != nil {
+	secured, info, err := c.m.credentials("").ServerHandshake(conn)
+	if err != nil && !isHangUp(err) {
 		c.m.refuse("", err)
 	}
 	return secured, info, err
+}
+
+// isHangUp reports whether the caller closed the connection, as it does after a timeout.
+func isHangUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 func (m *Mesh) refuse(id bridge.NodeID, err error) {
@@ -166,9 +175,13 @@ func (m *Mesh) Stats() Stats {
 	defer m.mu.Unlock()
 	s := Stats{Peers: len(m.peers), Refused: m.refused.Load(), Failures: m.failures.Load(), Streams: m.streams.Load()}
 	for _, p := range m.peers {
-		if p.live != nil {
-			s.Usable++
-			s.Skew = max(s.Skew, p.skew.Abs())
+		if p.route() == nil {
+			continue
+		}
+		s.Usable++
+		s.Skew = max(s.Skew, p.skew.Abs())
+		if p.direct == nil {
+			s.Detours++
 		}
 	}
 	return s
@@ -199,11 +212,12 @@ func (m *Mesh) Update(members []Peer) {
 
 // add adds a peer, and dials it if this node has the smaller ID. The caller holds the mutex.
 func (m *Mesh) add(member Peer) {
-	p := &peer{Peer: member}
+	p := &peer{Peer: member, downSince: time.Now()}
 	p.ctx, p.stop = context.WithCancel(m.ctx)
 	m.peers[member.ID] = p
 	if m.cfg.Self < member.ID {
-		m.tasks.Go(func() { m.dial(p) })
+		m.tasks.Go(func() { m.maintainDirect(p) })
+		m.tasks.Go(func() { m.maintainDetour(p) })
 	}
 }
 
@@ -212,7 +226,7 @@ func (m *Mesh) Usable(id bridge.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.peers[id]
-	return id == m.cfg.Self || p != nil && p.live != nil
+	return id == m.cfg.Self || p != nil && p.route() != nil
 }
 
 // LastLoss returns when a link last broke, or the zero time.
@@ -229,23 +243,6 @@ func (m *Mesh) Changed() <-chan struct{} {
 	return m.changed
 }
 
-// swapSession replaces a peer's session with s if it is still old, and reports whether it did. A nil session marks
-// the peer unusable.
-func (m *Mesh) swapSession(p *peer, old, s *session) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if p.live != old || s != nil && p.ctx.Err() != nil {
-		return false
-	}
-	p.live = s
-	if s == nil {
-		m.lost = time.Now()
-	}
-	close(m.changed)
-	m.changed = make(chan struct{})
-	return true
-}
-
 // Ask sends a request to another node and returns the response.
 func (m *Mesh) Ask(ctx context.Context, id bridge.NodeID, question any) (any, error) {
 	s, err := m.Open(ctx, id)
@@ -253,49 +250,50 @@ func (m *Mesh) Ask(ctx context.Context, id bridge.NodeID, question any) (any, er
 		return nil, err
 	}
 	defer s.Close()
-	if err := s.Send(&Envelope{Body: question}); err != nil {
-		return nil, err
-	}
-	answer, err := s.Recv()
-	switch {
-	case err != nil && ctx.Err() != nil:
+	answer, err := s.Ask(question)
+	if bridge.CodeOf(err) == bridge.Unavailable && ctx.Err() != nil {
 		return nil, &bridge.Error{Code: bridge.Unavailable, Msg: "a cluster node did not respond in time", Err: ctx.Err()}
-	case err != nil:
-		return nil, err
 	}
-	return answer.Body, answer.Err
+	return answer, err
 }
 
 // Open opens a stream to another node. The stream ends when ctx is done, it is closed, or the node becomes
 // unusable. Open returns Unavailable if the node is unusable.
 func (m *Mesh) Open(ctx context.Context, id bridge.NodeID) (*Stream, error) {
 	m.mu.Lock()
-	p := m.peers[id]
-	if p == nil || p.live == nil {
-		m.mu.Unlock()
+	var live *session
+	if p := m.peers[id]; p != nil {
+		live = p.route()
+	}
+	m.mu.Unlock()
+	if live == nil {
 		return nil, broken(errors.New("the node is unreachable"))
 	}
-	live, conn := p.live, p.conn
-	m.mu.Unlock()
-	if conn != nil {
-		return m.openDialled(ctx, p, live, conn)
+	return m.openOn(ctx, live)
+}
+
+// openOn opens a stream on a session's connection.
+func (m *Mesh) openOn(ctx context.Context, live *session) (*Stream, error) {
+	if live.conn != nil {
+		return m.openDialled(ctx, live)
 	}
 	return m.openCalled(ctx, live)
 }
 
 // openDialled opens a stream on a connection that this node dialed.
-func (m *Mesh) openDialled(ctx context.Context, p *peer, live *session, conn *grpc.ClientConn) (*Stream, error) {
+func (m *Mesh) openDialled(ctx context.Context, live *session) (*Stream, error) {
 	inner, end := context.WithCancel(ctx)
 	unhook := context.AfterFunc(live.ctx, end)
-	stream, err := conn.NewStream(m.withNodeID(inner), &m.desc().Streams[1], "/"+service+"/"+open)
+	stream, err := live.conn.NewStream(m.withMetadata(inner, live.via), &m.desc().Streams[1], "/"+service+"/"+open)
 	if err != nil {
 		unhook()
 		end()
 		return nil, broken(err)
 	}
 	m.streams.Add(1)
-	once := sync.OnceFunc(func() { unhook(); end(); m.streams.Add(-1) })
-	return &Stream{Peer: p.ID, codec: m.codec, raw: stream, ctx: inner, end: once, half: stream.CloseSend}, nil
+	live.streams.Add(1)
+	once := sync.OnceFunc(func() { unhook(); end(); m.streams.Add(-1); live.streams.Add(-1) })
+	return &Stream{Peer: live.peer.ID, codec: m.codec, raw: stream, ctx: inner, end: once, half: stream.CloseSend}, nil
 }
 
 // openCalled asks the dialing side to open a stream, and waits for it.

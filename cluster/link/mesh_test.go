@@ -321,3 +321,36 @@ func TestFromFiles(t *testing.T) {
 		t.Error("FromKeys accepted an empty key list")
 	}
 }
+
+// After SetIdentity, the previous key no longer opens a link, in either direction.
+func TestRemovedKeyIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 3, keyed(t, key))
+		defer c.close()
+		c.await(0, 1, true, 5*time.Second)
+		c.await(2, 1, true, 5*time.Second)
+		next := keyed(t, []byte("the next key of this test, 32 by"))
+		c.mesh[0].SetIdentity(next(0, "n0"))
+		c.mesh[2].SetIdentity(next(2, "n2"))
+		c.net.Reset()
+		time.Sleep(10 * time.Second) // in a synctest bubble
+		if s := c.mesh[1].Stats(); s.Usable != 0 || !c.mesh[0].Usable(c.all[2].ID) {
+			t.Errorf("the node with the previous key has %+v; the others have faults %+v", s, c.mesh[0].Faults())
+		}
+	})
+}
+
+// A node forwards connections only to other cluster members.
+func TestTunnelOnlyToMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, 2, keyed(t, key))
+		defer c.close()
+		c.await(0, 1, true, 5*time.Second)
+		synctest.Wait()
+		for _, to := range []bridge.NodeID{"stranger-boot", bridge.NodeID(c.all[0].Addr), c.all[1].ID} {
+			if _, err := c.mesh[0].Ask(t.Context(), c.all[1].ID, link.Tunnel{To: to}); bridge.CodeOf(err) != bridge.Unavailable {
+				t.Errorf("Tunnel to %s = %v, want Unavailable", to, err)
+			}
+		}
+	})
+}

@@ -9,15 +9,24 @@ import (
 // Messages that manage links and streams.
 type (
 	// Hello is the first message of a control stream in each direction.
-	Hello struct{ Proto uint8 }
+	Hello struct {
+		Proto   uint8
+		Detours bool // the sender accepts a direct and a forwarded connection from one node at the same time
+	}
 	// Beat is the heartbeat, sent every Config.Beat.
 	Beat struct {
-		At int64 // the sender's clock in Unix milliseconds; 0 if not provided
+		At    int64         // the sender's clock in Unix milliseconds; 0 if not provided
+		Quiet time.Duration // time since the sender last received a message on this stream
 	}
 	// Call asks the dialing node to open a stream, because a gRPC server cannot open one.
 	Call struct{ Stream uint64 }
 	// Called is the first message of the stream that a Call requested.
 	Called struct{ Stream uint64 }
+	// Tunnel asks a node to connect the stream to another member's link address. The response has no body, and
+	// Tunneled messages follow in both directions.
+	Tunnel struct{ To bridge.NodeID }
+	// Tunneled carries bytes of a forwarded connection, or one datagram of a media relay.
+	Tunneled struct{ Data []byte }
 )
 
 // Requests and their responses. Each request has its own stream.
@@ -76,6 +85,13 @@ type (
 	Report struct{ Topic string }
 	// Reported is the response to Report. The topic defines the format of Data.
 	Reported struct{ Data []byte }
+	// Inspect asks a node for the state of its links and keys. The response is Inspected.
+	Inspect struct{}
+	// Inspected is the response to Inspect.
+	Inspected struct {
+		Faults []Fault
+		Keys   []string // IDs of the gossip keys, in the order of the key file
+	}
 	// Release asks a node to release a detached session whose client is resuming on the sender. The response is
 	// Released, or NotFound if the node does not have the token.
 	Release struct{ Token bridge.ResumeToken }
@@ -97,6 +113,10 @@ type (
 		Password    bridge.Secret
 		Candidates  []string
 		Fingerprint string
+		// Tunnel requests, or confirms, that the relay's datagrams follow on this stream as Tunneled messages.
+		Tunnel bool
+		// Probe tests the direct path with a relay that carries no tracks and replaces no other relay.
+		Probe bool
 	}
 	// RelayBye reports that the sender has closed its end of a relay. The response has no body.
 	RelayBye struct{ Relay uint64 }

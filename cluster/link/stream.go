@@ -80,6 +80,18 @@ func (s *Stream) Recv() (*Envelope, error) {
 	return s.codec.Decode(b)
 }
 
+// Ask sends a request and returns the next message as its response.
+func (s *Stream) Ask(question any) (any, error) {
+	if err := s.Send(&Envelope{Body: question}); err != nil {
+		return nil, err
+	}
+	answer, err := s.Recv()
+	if err != nil {
+		return nil, err
+	}
+	return answer.Body, answer.Err
+}
+
 // Close ends the stream immediately, for both ends.
 func (s *Stream) Close() { s.end() }
 

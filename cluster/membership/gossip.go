@@ -124,6 +124,11 @@ func (g *Gossip) Drain(on bool) {
 // SetLoad sets this node's load class. It is announced within loadInterval.
 func (g *Gossip) SetLoad(class uint8) { g.updateSelf(func(n *Node) { n.Load = class }) }
 
+// SetLinks sets the number of other nodes that this node reaches. It is announced within loadInterval.
+func (g *Gossip) SetLinks(count int) {
+	g.updateSelf(func(n *Node) { n.Links = uint8(min(count, 255)) })
+}
+
 // updateSelf modifies this node's metadata.
 func (g *Gossip) updateSelf(f func(*Node)) {
 	g.mu.Lock()

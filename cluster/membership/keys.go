@@ -2,7 +2,10 @@ package membership
 
 import (
 	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"log/slog"
 
 	"dragoman/bridge"
@@ -23,6 +26,13 @@ func (Key) LogValue() slog.Value { return slog.StringValue("redacted") }
 
 // MarshalText hides the key from encoders.
 func (Key) MarshalText() ([]byte, error) { return []byte("redacted"), nil }
+
+// ID returns a short name for the key that is the same on all nodes and does not reveal the key.
+func (k Key) ID() string {
+	mac := hmac.New(sha256.New, k)
+	mac.Write([]byte("dragoman: key ID"))
+	return hex.EncodeToString(mac.Sum(nil)[:4])
+}
 
 // maxKeys limits the keys in a key file.
 const maxKeys = 8

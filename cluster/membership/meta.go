@@ -6,6 +6,9 @@ import "dragoman/bridge"
 // length-prefixed strings. Later releases may append fields without changing the version.
 const metaVersion = 1
 
+// linksTag precedes Node.Links, directly after the strings. Both are omitted if the count is 0.
+const linksTag = 0x80
+
 // appendMeta appends a node's gossip metadata to b.
 func appendMeta(b []byte, n Node) ([]byte, error) {
 	b = append(b, metaVersion, n.Proto, byte(n.State), n.Load)
@@ -18,6 +21,9 @@ func appendMeta(b []byte, n Node) ([]byte, error) {
 		}
 		b = append(b, byte(len(t.text)))
 		b = append(b, t.text...)
+	}
+	if n.Links > 0 {
+		b = append(b, linksTag, n.Links)
 	}
 	return b, nil
 }
@@ -43,7 +49,16 @@ func parseMeta(b []byte, n *Node) error {
 		*text = string(b[1 : 1+b[0]])
 		b = b[1+b[0]:]
 	}
+	n.Links, _ = parseLinks(b)
 	n.Proto, n.State, n.Load = meta.Proto, meta.State, meta.Load
 	n.Link, n.Media, n.Version = meta.Link, meta.Media, meta.Version
 	return nil
+}
+
+// parseLinks decodes the optional count of links, and returns the remaining bytes.
+func parseLinks(b []byte) (count uint8, rest []byte) {
+	if len(b) < 2 || b[0] != linksTag {
+		return 0, b
+	}
+	return b[1], b[2:]
 }

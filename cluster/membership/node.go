@@ -53,6 +53,7 @@ type Node struct {
 	Proto   uint8         // see Proto; 0 if the metadata cannot be parsed
 	State   State
 	Load    uint8 // load class, from 0 (idle) to 255 (full)
+	Links   uint8 // number of other nodes that the node reaches, at most 255
 }
 
 // Compatible reports whether the node uses this node's link protocol version.

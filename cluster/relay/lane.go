@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"time"
 
@@ -28,6 +29,7 @@ type lane struct {
 	err              error     // why opening failed; set before ready is closed
 	used             time.Time // when the lane was last in use
 	unreachableSince time.Time // since when the node has been unreachable; zero while it is reachable
+	tunneled         bool      // the datagrams travel over the link between the nodes
 	leaving          bool      // this node is closing the lane
 }
 
@@ -79,16 +81,38 @@ func (r *Relays) open(l *lane) {
 	ctx, cancel := context.WithTimeout(l.ctx, openTime)
 	defer cancel()
 	err := r.createRelay(ctx, l)
+	var remote link.RelayEnd
+	switch {
+	case err != nil:
+	case r.needsTunnel(l.node):
+		remote, err = r.requestTunnel(ctx, l)
+	default:
+		remote, err = asRelayEnd(r.cfg.Cluster.Ask(ctx, l.node, endOf(l)))
+	}
 	if err == nil {
-		var answer any
-		answer, err = r.cfg.Cluster.Ask(ctx, l.node, endOf(l))
-		if end, ok := answer.(link.RelayEnd); err == nil && ok {
-			err = l.relay.Connect(ctx, paramsOf(end))
-		} else if err == nil {
-			err = bridge.Errorf(bridge.Internal, "unexpected response to a relay request")
-		}
+		err = r.connect(ctx, l, remote)
 	}
 	r.finishOpening(l, err)
+}
+
+// asRelayEnd checks the response to a RelayEnd.
+func asRelayEnd(answer any, err error) (link.RelayEnd, error) {
+	end, ok := answer.(link.RelayEnd)
+	if err == nil && !ok {
+		err = bridge.Errorf(bridge.Internal, "unexpected response to a relay request")
+	}
+	return end, err
+}
+
+// connect runs ICE and DTLS. If they fail over UDP, the next lane to the node is tunneled.
+func (r *Relays) connect(ctx context.Context, l *lane, remote link.RelayEnd) error {
+	err := l.relay.Connect(ctx, paramsOf(remote))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if l.ctx.Err() == nil {
+		r.blocked[l.node] = err != nil && !l.tunneled
+	}
+	return err
 }
 
 // createRelay creates the local end of a lane.
@@ -207,6 +231,7 @@ func (r *Relays) sendBye(l *lane) {
 func (r *Relays) closeStaleLanes(now time.Time) {
 	r.mu.Lock()
 	lanes := slices.Collect(maps.Values(r.lanes))
+	maps.DeleteFunc(r.blocked, func(node bridge.NodeID, _ bool) bool { return !r.cfg.Cluster.Usable(node) })
 	r.mu.Unlock()
 	for _, l := range lanes {
 		asked := l.serve.expire(now)
@@ -241,12 +266,13 @@ func (r *Relays) Serve(ctx context.Context, first *link.Envelope, s *link.Stream
 	defer context.AfterFunc(r.ctx, s.Close)()
 	switch body := first.Body.(type) {
 	case link.RelayEnd:
-		end, err := r.acceptLane(ctx, s.Peer, body)
-		if err != nil {
-			_ = s.Send(&link.Envelope{Number: first.Number, Err: err})
-			return
+		accept := r.acceptLane
+		if body.Probe {
+			accept = r.acceptProbe
 		}
-		_ = s.Send(&link.Envelope{Number: first.Number, Body: end})
+		if err := accept(ctx, body, s); err != nil {
+			_ = s.Send(&link.Envelope{Number: first.Number, Err: err})
+		}
 	case link.RelayBye:
 		r.mu.Lock()
 		l := r.lanes[s.Peer]
@@ -264,34 +290,46 @@ func (r *Relays) Serve(ctx context.Context, first *link.Envelope, s *link.Stream
 }
 
 // acceptLane opens the local end of a lane that another node initiates. If both nodes initiate concurrently, the
-// lane of the node with the smaller ID wins.
-func (r *Relays) acceptLane(ctx context.Context, from bridge.NodeID, q link.RelayEnd) (link.RelayEnd, error) {
+// lane of the node with the smaller ID wins. For a tunneled lane, acceptLane returns when the lane closes.
+func (r *Relays) acceptLane(ctx context.Context, q link.RelayEnd, s *link.Stream) error {
+	from := s.Peer
 	l := r.newLane(from, q.Relay, false)
 	r.mu.Lock()
 	was := r.lanes[from]
 	switch {
 	case r.ctx.Err() != nil:
 		r.mu.Unlock()
-		return link.RelayEnd{}, bridge.Errorf(bridge.Unavailable, "the server is shutting down")
+		return bridge.Errorf(bridge.Unavailable, "the server is shutting down")
 	case was != nil && was.initiator && !was.up() && r.cfg.Cluster.Self() < from:
 		r.mu.Unlock()
-		return link.RelayEnd{}, bridge.Errorf(bridge.Exists, "this node is already opening a relay to the requester")
+		return bridge.Errorf(bridge.Exists, "this node is already opening a relay to the requester")
 	}
 	r.lanes[from] = l
 	r.mu.Unlock()
 	if was != nil {
 		was.stop() // its remote end is gone, or it lost the tie-break
 	}
-	if err := r.createRelay(ctx, l); err != nil {
+	var socket net.Conn
+	err := r.createRelay(ctx, l)
+	if err == nil && q.Tunnel {
+		socket, err = r.openTunnelSocket(l, &q)
+	}
+	if err != nil {
 		r.finishOpening(l, err)
-		return link.RelayEnd{}, err
+		return err
 	}
 	r.spawn(func() {
 		ctx, cancel := context.WithTimeout(l.ctx, openTime)
 		defer cancel()
-		r.finishOpening(l, l.relay.Connect(ctx, paramsOf(q)))
+		r.finishOpening(l, r.connect(ctx, l, q))
 	})
-	return endOf(l), nil
+	end := endOf(l)
+	end.Tunnel = q.Tunnel
+	_ = s.Send(&link.Envelope{Body: end}) // without the response, the lane fails to connect
+	if q.Tunnel {
+		r.runTunnel(l, s, socket)
+	}
+	return nil
 }
 
 // servePull serves a puller's stream.

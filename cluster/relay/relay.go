@@ -59,6 +59,7 @@ func (s Settings) networks() (all []netip.Prefix, err error) {
 type Cluster interface {
 	Self() bridge.NodeID
 	Usable(id bridge.NodeID) bool
+	Detoured(id bridge.NodeID) bool
 	Ask(ctx context.Context, id bridge.NodeID, question any) (any, error)
 	Open(ctx context.Context, id bridge.NodeID) (*link.Stream, error)
 	Place(ctx context.Context, q link.Place) (link.Placed, error)
@@ -93,6 +94,7 @@ const (
 	lostTime            = 5 * time.Second  // tracks continue this long after the request stream or the node's access is lost
 	unreachableTime     = 10 * time.Second // a lane to an unreachable node closes after this, even if media still flows
 	openTime            = 5 * time.Second  // to open a lane
+	probeInterval       = 10 * time.Second // between tests of the direct path while a lane is tunneled
 	minWait             = 200 * time.Millisecond
 	maxWait             = 5 * time.Second
 	restFactor          = 4                      // the loop sleeps this many times its run time, so it uses at most a fifth of a core
@@ -118,8 +120,9 @@ type Relays struct {
 	mu      sync.Mutex
 	lanes   map[bridge.NodeID]*lane
 	pullers map[bridge.NodeID]*puller
-	past    Counts                // totals of closed relays
-	counted map[*media.Relay]bool // open relays, including those whose lane has already ended
+	blocked map[bridge.NodeID]bool // nodes to which the last attempt over UDP failed
+	past    Counts                 // totals of closed relays
+	counted map[*media.Relay]bool  // open relays, including those whose lane has already ended
 }
 
 // counts holds the lane and track counters.
@@ -136,6 +139,7 @@ func Start(cfg Config) (*Relays, error) {
 	r := &Relays{
 		cfg: cfg, log: cfg.Log, wake: make(chan struct{}, 1), spoke: map[bridge.PublicationID]time.Time{},
 		lanes: map[bridge.NodeID]*lane{}, pullers: map[bridge.NodeID]*puller{}, counted: map[*media.Relay]bool{},
+		blocked: map[bridge.NodeID]bool{},
 	}
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)

@@ -27,6 +27,7 @@ func (c *Counts) add(o media.RelayCounts) {
 type Stats struct {
 	Counts
 	Lanes   int // open now
+	Tunnels int // open lanes that are tunneled through the cluster link
 	Taken   int // layers being received
 	Served  int // layers being sent
 	Opened  uint64
@@ -48,7 +49,7 @@ func (r *Relays) Stats() Stats {
 	c := &r.count
 	s := Stats{
 		Opened: c.opened.Load(), Lost: c.lost.Load(), Failed: c.failed.Load(), Refused: c.refused.Load(),
-		Pulled: c.pulled.Load(), Dropped: c.dropped.Load(),
+		Pulled: c.pulled.Load(), Dropped: c.dropped.Load(), Tunnels: len(r.Tunneled()),
 	}
 	lanes := r.Lanes()
 	r.mu.Lock()

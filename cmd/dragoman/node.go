@@ -1,9 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
+
+	"dragoman/dialects/admin"
 )
 
 func nodeCommand() *cobra.Command {
@@ -27,19 +31,32 @@ func nodeList(n *adminTarget) *cobra.Command {
 				return err
 			}
 			return writeOutput(c, output, nodes, func(t *table) {
-				t.row("NODE", "STATE", "ROOMS", "LOAD", "LINK", "VERSION")
+				t.row("NODE", "STATE", "ROOMS", "LOAD", "LINK", "VERSION", "KEYS", "BROKEN LINKS")
 				for _, one := range nodes {
 					state := one.State
 					if !one.Answers {
 						state += ", unreachable"
 					}
-					t.row(one.Name, state, strconv.Itoa(len(one.Rooms)), strconv.Itoa(one.Load), one.Link, one.Version)
+					t.row(one.Name, state, strconv.Itoa(len(one.Rooms)), strconv.Itoa(one.Load), one.Link, one.Version,
+						cmp.Or(strings.Join(one.Keys, ","), "-"), formatBrokenLinks(one.BrokenLinks))
 				}
 			})
 		},
 	}
 	outputFlag(c, &output)
 	return c
+}
+
+func formatBrokenLinks(links []admin.BrokenLink) string {
+	var all []string
+	for _, l := range links {
+		if l.Via == "" {
+			all = append(all, l.Node+" down")
+		} else {
+			all = append(all, l.Node+" via "+l.Via)
+		}
+	}
+	return cmp.Or(strings.Join(all, ", "), "-")
 }
 
 func nodeDrain(n *adminTarget) *cobra.Command {

@@ -28,6 +28,7 @@ func startAdmin(_ context.Context, s *Server) error {
 	c := admin.Config{
 		Keys: keys, Open: s.cfg.Dev, Version: s.version, Local: s.rooms, Ready: s.checkReady, Started: s.life.up.Load,
 		Metrics: metricsHandler(s.env), Drain: s.drainer.drainNode, Reload: s.Reload, Peerings: s.federation,
+		Degraded: s.linkFaults,
 		Failures: s.taps.Failures, Taps: s.taps, Revoke: s.db.revoked.Revoke,
 		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },
@@ -69,6 +70,9 @@ func (s *Server) checkReady() error {
 		return bridge.Errorf(bridge.Unavailable, "draining")
 	case !s.life.up.Load():
 		return bridge.Errorf(bridge.Unavailable, "starting")
+	}
+	if err := s.checkLinks(); err != nil {
+		return err
 	}
 	return s.db.health.state()
 }

@@ -44,6 +44,7 @@ func startCluster(_ context.Context, s *Server) error {
 		return nil
 	})
 	s.life.spawn(func(ctx context.Context) { reportLoad(ctx, node.Gossip, s.rooms) })
+	s.relays = relays
 	export(s.metrics, clusterMetrics(), func() clusterStats { return clusterStats{node.Stats(), node.Gossip.Stats(), relays.Stats()} })
 	self, _ := node.Gossip.View().Get(node.Gossip.Self().ID)
 	s.ports.update(func(p *Ports) { p.Gossip, p.Link = self.Gossip, self.Link })
@@ -62,6 +63,7 @@ func (s *Server) allRooms() bridge.Host {
 // listNodes returns the cluster's nodes and their rooms for the admin API.
 func listNodes(ctx context.Context, n *cluster.Running) []admin.Node {
 	where, self := n.RoomsByNode(ctx), n.Gossip.Self()
+	inspected := n.Inspect(ctx)
 	var out []admin.Node
 	for _, at := range n.Gossip.View().Nodes {
 		if at.ID == self.ID {
@@ -71,6 +73,7 @@ func listNodes(ctx context.Context, n *cluster.Running) []admin.Node {
 		one := admin.Node{
 			ID: string(at.ID), Name: at.Name, State: at.State.String(), Version: at.Version, Load: int(at.Load),
 			Gossip: at.Gossip, Link: at.Link, Self: at.ID == self.ID, Answers: answers, Rooms: []string{},
+			Keys: inspected[at.ID].Keys, BrokenLinks: brokenLinks(inspected[at.ID].Faults),
 		}
 		for _, r := range rooms {
 			one.Rooms = append(one.Rooms, string(r.ID))

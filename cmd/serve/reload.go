@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -65,13 +66,14 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	defer s.reloader.mu.Unlock()
 	out := admin.Reloaded{Taken: []string{}, Restart: []string{}}
 	if s.reloader.read == nil {
-		return out, s.rekey()
+		err := s.reloadKeys(&out)
+		return out, err
 	}
 	read, err := s.reloader.read()
 	if err != nil {
 		return out, &bridge.Error{Code: bridge.BadRequest, Msg: "invalid configuration; keeping the previous one: " + err.Error(), Err: err}
 	}
-	if err := s.rekey(); err != nil {
+	if err := s.reloadKeys(&out); err != nil {
 		return out, err
 	}
 	was := s.currentConfig()
@@ -102,13 +104,21 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	return out, nil
 }
 
-// rekey reloads the cluster's key file, which is not watched; see membership.ParseKeys for key rotation.
-func (s *Server) rekey() error {
+// reloadKeys calls rekey in a cluster, and adds the key file to out if its keys have changed.
+func (s *Server) reloadKeys(out *admin.Reloaded) error {
 	if s.node == nil {
 		return nil
 	}
-	return s.node.Rekey()
+	was := s.node.KeyIDs()
+	err := s.rekey()
+	if !slices.Equal(was, s.node.KeyIDs()) {
+		out.Taken = append(out.Taken, "cluster.key_file")
+	}
+	return err
 }
+
+// rekey reloads the cluster's key file and link certificate, which are not watched.
+func (s *Server) rekey() error { return s.node.Rekey() }
 
 // matchingKeys returns the changed keys that belong to the part.
 func (p reloadable) matchingKeys(changed []string) (keys []string) {

@@ -16,6 +16,7 @@ import (
 	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
 	"dragoman/cluster"
+	"dragoman/cluster/relay"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/all"
@@ -97,6 +98,7 @@ type Server struct {
 	webhooks   *notify.Webhooks
 	rooms      *bridge.Local
 	node       *cluster.Running // nil without a cluster
+	relays     *relay.Relays    // nil without a cluster
 	federation *federator
 	drainer    *drainer
 	configured *configuredRooms

@@ -30,6 +30,8 @@ type Config struct {
 	Local bridge.Host
 	// Ready returns the reason why the node should not get new clients, or nil.
 	Ready func() error
+	// Degraded returns what a node that is ready cannot do. It may be nil.
+	Degraded func() []string
 	// Started reports whether the node has finished starting.
 	Started func() bool
 	// Metrics serves /metrics. It may be nil.

@@ -39,7 +39,15 @@ func Beat(ctx context.Context, rooms bridge.Host) error {
 }
 
 // readyz reports whether the node should get new clients.
-func (d *Dialect) readyz(w http.ResponseWriter, _ *http.Request) { writeHealth(w, d.cfg.Ready()) }
+func (d *Dialect) readyz(w http.ResponseWriter, _ *http.Request) {
+	err := d.cfg.Ready()
+	writeHealth(w, err)
+	if err == nil && d.cfg.Degraded != nil {
+		for _, text := range d.cfg.Degraded() {
+			w.Write([]byte("degraded: " + text + "\n"))
+		}
+	}
+}
 
 // startupz reports whether the node has finished starting.
 func (d *Dialect) startupz(w http.ResponseWriter, _ *http.Request) {

@@ -19,6 +19,16 @@ type Node struct {
 	Self    bool     `json:"self"`    // this is the node that responded
 	Answers bool     `json:"answers"` // false if the node is a member but unreachable
 	Rooms   []string `json:"rooms"`   // rooms that the node owns, except unlisted ones
+
+	// These are empty if the node is unreachable, or runs a version that does not report them.
+	Keys        []string     `json:"keys,omitempty"` // IDs of the cluster keys; the first one encrypts
+	BrokenLinks []BrokenLink `json:"broken_links,omitempty"`
+}
+
+// BrokenLink names a cluster member to which a node has no direct link.
+type BrokenLink struct {
+	Node string `json:"node"`
+	Via  string `json:"via,omitempty"` // the node that forwards the link; empty if the member is unreachable
 }
 
 // nodes lists the nodes of the cluster. Without a cluster the list is empty.

@@ -99,6 +99,10 @@ func (t *membership) onUnplayable(_ context.Context, e bridge.Unplayable) error 
 	return t.sendNotice(dialects.UnplayableNotice(e))
 }
 
+func (t *membership) onChatGap(context.Context, bridge.ChatGap) error {
+	return t.sendNotice(dialects.ChatGapNotice)
+}
+
 // sendNotice sends a chat message from the server. The sender is a fake member that joins for this one message,
 // because some clients drop messages of unknown members.
 func (t *membership) sendNotice(text string) error {

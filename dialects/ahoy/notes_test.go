@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/ahoy"
 )
 
@@ -195,4 +196,20 @@ func TestRestartNote(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestChatGapNote checks that a temporary member reports chat messages that were lost between nodes.
+func TestChatGapNote(t *testing.T) {
+	inBubble(t, func(c *ahoy.Config) { c.Notes = true }, func(t *testing.T, w *world) {
+		w.createRoom(bridge.Spec{})
+		a := w.joinClient("r", "A")
+		if err := w.Rooms.LoseChat(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		a.expect("CONFERENCE_JOIN_indication", object{"member": object{"name": "Server"}})
+		if got := displayedText(t, a.expect("CHAT_MESSAGE_indication", object{"notice": true})); got != dialects.ChatGapNotice {
+			t.Errorf("got note %q", got)
+		}
+		a.expect("CONFERENCE_LEAVE_indication", object{"member": object{"name": "Server"}})
+	})
 }

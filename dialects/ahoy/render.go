@@ -30,6 +30,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onInvited),
 	dialects.On((*membership).onRestarting),
 	dialects.On((*membership).onUnplayable),
+	dialects.On((*membership).onChatGap),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerTrack),
 )

@@ -21,6 +21,7 @@ func TestEveryEvent(t *testing.T) {
 		"Entered":      "no waiting room",
 		"Said":         "no chat",
 		"ChatCleared":  "no chat",
+		"ChatGap":      "no chat",
 		"SeenBy":       "no chat",
 		"TypingNow":    "no chat",
 		"PeerTrack":    "published tracks are read from the SDP",

@@ -113,6 +113,10 @@ func saidDoc(e bridge.Said) chatMessage {
 	return d
 }
 
+func (t *membership) onChatGap(context.Context, bridge.ChatGap) error {
+	return t.sendNotice(dialects.ChatGapNotice)
+}
+
 func (t *membership) onChatCleared(_ context.Context, e bridge.ChatCleared) error {
 	return t.s.send(nsChat, "history_cleared", issuedBy{e.By})
 }

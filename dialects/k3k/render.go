@@ -34,6 +34,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onMuteAsked),
 	dialects.On((*membership).onRestarting),
 	dialects.On((*membership).onUnplayable),
+	dialects.On((*membership).onChatGap),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerTrack),
 	dialects.On((*membership).onPeerStarved),

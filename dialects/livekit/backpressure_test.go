@@ -279,3 +279,16 @@ func TestUnreachableOwnerIsReported(t *testing.T) {
 		}
 	})
 }
+
+func TestChatGapIsReported(t *testing.T) {
+	inBubble(t, func(w *world) {
+		ann := w.join("ann")
+		if err := w.Rooms.LoseChat(w.T.Context()); err != nil {
+			w.T.Fatal(err)
+		}
+		settle()
+		if got := ann.chatLines(); len(got) != 1 || !strings.HasPrefix(got[0], "~server alone: Some chat messages are missing") {
+			t.Errorf("notices = %q", got)
+		}
+	})
+}

@@ -32,6 +32,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onQuality),
 	dialects.On((*membership).onMuteAsked),
 	dialects.On((*membership).onUnplayable),
+	dialects.On((*membership).onChatGap),
 	dialects.On((*membership).onSaid),
 	dialects.On((*membership).onData),
 	dialects.On((*membership).onPeerChanged),

@@ -65,9 +65,19 @@ func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) erro
 			return err
 		}
 	}
+	return t.sendNotice(ctx, dialects.UnplayableNotice(e))
+}
+
+func (t *membership) onChatGap(ctx context.Context, _ bridge.ChatGap) error {
+	return t.sendNotice(ctx, dialects.ChatGapNotice)
+}
+
+// sendNotice sends the client a chat message from the server. A federated server gets none, because it would forward
+// the notice as a message.
+func (t *membership) sendNotice(ctx context.Context, text string) error {
 	if t.isFederation() {
 		return nil
 	}
-	notice := bridge.Said{ID: bridge.NewMessageID(), To: t.self.ID, Text: dialects.UnplayableNotice(e), At: time.Now()}
+	notice := bridge.Said{ID: bridge.NewMessageID(), To: t.self.ID, Text: text, At: time.Now()}
 	return t.data.sendText(ctx, participantView{identity: serverIdentity}, notice)
 }

@@ -8,12 +8,22 @@ import (
 	"dragoman/dialects"
 )
 
-// onRestarting announces a restart as a chat message from the server. The message is not in the log, so its msg_id
-// is 0.
 func (w *watch) onRestarting(e bridge.Restarting) error {
+	return w.sendNotice(dialects.RestartNotice(e))
+}
+
+func (w *watch) onChatGap(context.Context, bridge.ChatGap) error {
+	if !w.mayRead() {
+		return nil
+	}
+	return w.sendNotice(dialects.ChatGapNotice)
+}
+
+// sendNotice sends a chat message from the server. The message is not in the log, so its msg_id is 0.
+func (w *watch) sendNotice(text string) error {
 	at := time.Now().UnixMicro()
 	return w.sendConfEvent("msglog_new_msg", object{
-		"type": "text", "text": dialects.RestartNotice(e), "msg_id": 0, "user_id": dialects.ServerName, "session_id": dialects.ServerDialect,
+		"type": "text", "text": text, "msg_id": 0, "user_id": dialects.ServerName, "session_id": dialects.ServerDialect,
 		"timestamp": at, misspelled: at,
 	})
 }

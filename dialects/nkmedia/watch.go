@@ -241,6 +241,7 @@ func (w *watch) sendConfEvent(kind string, body any) error {
 // watchRenderers holds the handlers of a watch's room events.
 var watchRenderers = dialects.NewRenderers(
 	dialects.On((*watch).onSaid),
+	dialects.On((*watch).onChatGap),
 	dialects.On(func(w *watch, _ context.Context, e bridge.Restarting) error { return w.onRestarting(e) }),
 	dialects.On(func(w *watch, _ context.Context, e bridge.DocChanged) error {
 		w.api = w.api || e.Doc.Key == docEnd

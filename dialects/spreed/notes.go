@@ -59,6 +59,13 @@ func (m *meeting) onUnplayable(e bridge.Unplayable) error {
 	return m.sendNotice(dialects.UnplayableNotice(e))
 }
 
+func (m *meeting) onChatGap(bridge.ChatGap) error {
+	if !m.s.cfg.Notes {
+		return nil
+	}
+	return m.sendNotice(dialects.ChatGapNotice)
+}
+
 // sendNotice sends a chat line from a session that joins for this one message. Clients open
 // their chat only for messages of others, and show only the names of known sessions.
 func (m *meeting) sendNotice(text string) error {

@@ -41,6 +41,7 @@ var renderers = dialects.NewRenderers(
 	on((*meeting).onEnding),
 	on((*meeting).onRestarting),
 	on((*meeting).onUnplayable),
+	on((*meeting).onChatGap),
 	onPeer((*screens).onPeerChanged, (*calls).onPeerChanged),
 	onPeer((*screens).onPeerTrack, (*calls).onPeerTrack),
 	onPeer((*screens).onPeerChannel, (*calls).onPeerChannel),

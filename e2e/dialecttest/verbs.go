@@ -89,6 +89,8 @@ func (w *World) verbs() map[string]Verb {
 		// The node announces a restart in one minute, or cancels it.
 		"restart": func(context.Context, Act) (any, error) { w.Rooms.Warn(time.Now().Add(time.Minute)); return nil, nil },
 		"stay":    func(context.Context, Act) (any, error) { w.Rooms.Warn(time.Time{}); return nil, nil },
+		// A partition has lost chat messages.
+		"gap": func(ctx context.Context, _ Act) (any, error) { return nil, w.Rooms.LoseChat(ctx) },
 	}
 	for name := range commands(Act{}, bridge.ParticipantID{}) {
 		verbs[name] = w.GuestVerb(func(ctx context.Context, g *Guest, a Act) (err error) {

@@ -198,7 +198,14 @@ func (a *ahoy) history(c *client.Client) history { return logHistory[client.Even
 func ahoyHistory(_ context.Context, log []client.Event) [][]Sight {
 	all := make([][]Sight, len(log))
 	known := map[string]string{} // names by memberID; some members get a name only after joining
+	left := map[string]bool{}
 	for i, e := range log {
+		switch id := e.Member.ID; {
+		case e.Type == "CONFERENCE_LEAVE_indication":
+			left[id] = true
+		case e.Type == "CONFERENCE_JOIN_indication" && left[id]: // a member keeps its ID during a partition
+			delete(known, id)
+		}
 		for _, m := range ahoyNames(e) {
 			if m.Name != "" && known[m.MemberID] != m.Name {
 				known[m.MemberID] = m.Name

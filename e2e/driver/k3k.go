@@ -213,13 +213,20 @@ func (k *k3k) history(c *client.Client) history {
 func k3kHistory(log []client.Message, ownID, ownName string) [][]Sight {
 	all := make([][]Sight, len(log))
 	known := map[string]k3kPerson{} // latest state by ID
+	left := map[string]bool{}       // names
 	for i, m := range log {
 		for _, p := range k3kPeople(m) {
+			if m.Name == "joined" && left[p.Control.Name] { // a participant keeps its ID during a partition
+				delete(known, p.ID)
+			}
 			all[i] = append(all[i], k3kChanges(known[p.ID], p)...)
 			known[p.ID] = p
 		}
 		if f := k3kSights[m.Name]; f != nil {
 			all[i] = append(all[i], f(k3kMessage{m, ownID, ownName, func(id string) string { return known[id].Control.Name }})...)
+		}
+		for _, s := range all[i] {
+			left[s.Who] = left[s.Who] || s.What == Left
 		}
 	}
 	return all

@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"context"
+
+	"dragoman/bridge"
+	"dragoman/cluster/link"
+	"dragoman/cluster/membership"
+)
+
+// cutOffBeats is how many heartbeat intervals a member must be unreachable before that affects readiness. Gossip
+// removes a failed node sooner, and spreads the members' link counts in that time.
+const cutOffBeats = 10
+
+// Faults returns the members to which this node has no direct link.
+func (h *Host) Faults() []link.Fault { return h.mesh.Faults() }
+
+// Detoured reports whether the link to a node is routed through a third node.
+func (h *Host) Detoured(id bridge.NodeID) bool { return h.mesh.Detoured(id) }
+
+// CheckLinks returns an error if this node should get no new clients, because it cannot reach a running member by
+// any route and would run its own copies of that member's rooms. Of two such nodes, the one with more links stays
+// ready, or else the one with the smaller ID. A cluster therefore always has a ready node.
+func (h *Host) CheckLinks() error {
+	view, own := h.cfg.Members.View(), h.cfg.Members.Self().Links
+	for _, f := range h.mesh.Faults() {
+		n, known := view.Get(f.Node)
+		if !known || n.State != membership.Up || f.For < cutOffBeats*h.cfg.Beat {
+			continue
+		}
+		if n.Links > own || n.Links == own && n.ID < h.self {
+			return bridge.Errorf(bridge.Unavailable, "no cluster link to %s; check the firewall for %s and the cluster keys", n.Name, n.Link)
+		}
+	}
+	return nil
+}
+
+// Inspect returns the link faults and key IDs of all reachable nodes, including this one. It omits nodes of
+// versions that do not report them.
+func (h *Host) Inspect(ctx context.Context) map[bridge.NodeID]link.Inspected {
+	return requestAll[link.Inspected](ctx, h, h.usableNodes(false), link.Inspect{})
+}
+
+func (h *Host) answerInspect(context.Context, bridge.NodeID, link.Inspect) (any, error) {
+	is := link.Inspected{Faults: h.mesh.Faults()}
+	if ids := h.keyIDs.Load(); ids != nil {
+		is.Keys = *ids
+	}
+	return is, nil
+}

@@ -1,0 +1,142 @@
+package link
+
+import (
+	"context"
+	"math/rand/v2"
+	"net"
+	"time"
+
+	"dragoman/bridge"
+)
+
+const (
+	// maxDetourAttempts limits the nodes that one round asks to forward a link. All nodes ask when one has failed.
+	maxDetourAttempts = 3
+	// tunnelChunk is the maximum number of bytes in a Tunneled message.
+	tunnelChunk = 32 << 10
+)
+
+// maintainDetour routes the link to a peer through a third node whenever the direct link is late or down. Starting
+// before the direct link times out keeps the peer usable, so that no room fails over.
+func (m *Mesh) maintainDetour(p *peer) {
+	pause(p.ctx, m.lateAfter(0)) // the first direct attempts fail until the peer knows this node
+	for wait := minRetry; p.ctx.Err() == nil; {
+		candidates, changed := m.detourCandidates(p)
+		if len(candidates) == 0 {
+			wait = minRetry
+			select {
+			case <-changed:
+			case <-p.ctx.Done():
+			}
+			continue
+		}
+		for _, via := range candidates {
+			up, err := m.runDetour(p, via)
+			if up {
+				wait = minRetry
+				break
+			}
+			m.cfg.Log.Debug("could not route a link through a third node", "peer", string(p.ID), "via", string(via.peer.ID), "err", err)
+		}
+		pause(p.ctx, wait/2+rand.N(wait/2))
+		wait = min(2*wait, maxRetry)
+	}
+}
+
+// detourCandidates returns direct sessions to a few random nodes if p needs a detour, and a channel that is closed
+// when the result may have changed.
+func (m *Mesh) detourCandidates(p *peer) (all []*session, changed <-chan struct{}) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p.direct.responsive() {
+		return nil, m.routes
+	}
+	for _, other := range m.peers {
+		if other.direct.responsive() {
+			all = append(all, other.direct)
+		}
+	}
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all[:min(len(all), maxDetourAttempts)], m.routes
+}
+
+// runDetour runs a session to p inside a stream to a third node. TLS is end to end, so that node can neither read
+// the session nor impersonate either end.
+func (m *Mesh) runDetour(p *peer, via *session) (up bool, err error) {
+	ctx, cancel := context.WithCancel(p.ctx)
+	defer cancel()
+	timeout := time.AfterFunc(dialTime, cancel)
+	defer timeout.Stop()
+	s, err := m.openOn(ctx, via)
+	if err != nil {
+		return false, err
+	}
+	defer s.Close()
+	if _, err := s.Ask(Tunnel{To: p.ID}); err != nil {
+		return false, err
+	}
+	timeout.Stop()
+	near, far := net.Pipe()
+	m.tasks.Go(func() { s.Splice(far, m.tasks.Go) })
+	return m.runClient(p, via.peer.ID, near)
+}
+
+// serveTunnel forwards a stream to the link address of a member to which this node has a working direct link.
+func (m *Mesh) serveTunnel(q Tunnel, s *Stream) {
+	m.mu.Lock()
+	p := m.peers[q.To]
+	linked := p != nil && p.direct.responsive()
+	m.mu.Unlock()
+	if !linked {
+		_ = s.Send(&Envelope{Err: bridge.Errorf(bridge.Unavailable, "this node has no direct link to the requested node")})
+		return
+	}
+	conn, err := m.dialPeer(s.ctx, p)
+	if err != nil {
+		_ = s.Send(&Envelope{Err: broken(err)})
+		return
+	}
+	_ = s.Send(&Envelope{}) // if the stream is broken, Splice returns immediately
+	s.Splice(conn, m.tasks.Go)
+}
+
+// isObsolete reports whether a session is a detour that can be closed, because the direct link is stable again.
+// Streams stay on the detour until they end, since moving them would lose the events in flight.
+func (m *Mesh) isObsolete(s *session) bool {
+	if s.via == "" || s.conn == nil || s.streams.Load() > 0 {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return s.peer.direct.responsive() && time.Since(s.peer.direct.since) > m.timeout()
+}
+
+// Splice copies between the stream and a connection until either ends, and then closes both. Each read becomes one
+// write at the other end, so datagrams keep their boundaries. spawn starts the two goroutines that copy; on an
+// accepted stream, they end only after the Handler has returned.
+func (s *Stream) Splice(conn net.Conn, spawn func(func())) {
+	spawn(func() {
+		defer s.Close()
+		for buf := make([]byte, tunnelChunk); ; {
+			n, err := conn.Read(buf)
+			if err != nil || s.Send(&Envelope{Body: Tunneled{Data: buf[:n]}}) != nil {
+				return
+			}
+		}
+	})
+	spawn(func() {
+		defer s.Close()
+		for {
+			e, err := s.Recv()
+			if err != nil {
+				return
+			}
+			chunk, _ := e.Body.(Tunneled)
+			if _, err := conn.Write(chunk.Data); err != nil {
+				return
+			}
+		}
+	})
+	<-s.ctx.Done()
+	_ = conn.Close()
+}
