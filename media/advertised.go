@@ -3,7 +3,9 @@ package media
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,7 +13,8 @@ import (
 
 // address is one entry of Advertise.
 type address struct {
-	public netip.Addr
+	host   string     // empty if the entry is an IP address
+	public netip.Addr // for a host name, invalid until it is resolved
 	port   uint16     // 0: that of the socket
 	local  netip.Addr // invalid: any
 }
@@ -38,13 +41,26 @@ func parseAddress(text string) (a address, err error) {
 	if a.public, err = netip.ParseAddr(public); err == nil {
 		return a, nil
 	}
-	ap, err := netip.ParseAddrPort(public)
-	if err != nil || ap.Port() == 0 {
-		return a, errors.New("expected IP or IP:PORT, optionally followed by /LOCAL_IP")
+	invalid := errors.New("expected an IP address or a full host name, optionally followed by :PORT and /LOCAL_IP")
+	if host, port, err := net.SplitHostPort(public); err == nil {
+		n, err := strconv.ParseUint(port, 10, 16)
+		if err != nil || n == 0 {
+			return a, invalid
+		}
+		public, a.port = host, uint16(n)
 	}
-	a.public, a.port = ap.Addr(), ap.Port()
+	if a.public, err = netip.ParseAddr(public); err == nil {
+		return a, nil
+	}
+	if !hostName.MatchString(public) {
+		return a, invalid
+	}
+	a.host = public
 	return a, nil
 }
+
+// hostName matches a name with a domain. The last label starts with a letter, which excludes mistyped IP addresses.
+var hostName = regexp.MustCompile(`(?i)^(localhost|([a-z0-9_-]{1,63}\.)+[a-z][a-z0-9-]{0,62}\.?)$`)
 
 // advertised maps a local candidate (RFC 8839, 5.1) to the candidates sent to clients. Component 2 is omitted
 // because RTCP is multiplexed.

@@ -1,6 +1,7 @@
 package media
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -21,8 +22,8 @@ type Config struct {
 	// TCP is the address for ICE-TCP (RFC 6544), in the same form as udp. Empty disables ICE-TCP.
 	TCP string `mapstructure:"tcp"`
 	// Advertise lists the addresses sent to clients in place of the host's own, as needed behind NAT. An entry is
-	// PUBLIC_IP, or PUBLIC_IP:PORT if the port is mapped too; append /LOCAL_IP to map only one local address. The
-	// entries apply to UDP and TCP.
+	// an IP address or a host name, with :PORT if the port is mapped too; append /LOCAL_IP to map only one local
+	// address. Host names are resolved every 10 s. The entries apply to UDP and TCP.
 	Advertise []string `mapstructure:"advertise"`
 	// ICELite leaves the connectivity checks to the clients (RFC 8445, 2.5). Use it only if all clients can reach
 	// the server directly.
@@ -42,6 +43,8 @@ type Config struct {
 
 	// Log is the engine's logger; nil discards the log.
 	Log *slog.Logger `mapstructure:"-"`
+	// Lookup resolves the host names in Advertise; nil uses the system's resolver.
+	Lookup func(ctx context.Context, host string) ([]netip.Addr, error) `mapstructure:"-"`
 	// OnHandshakeFailure is called when a client's DTLS handshake has failed, before its peer reports the failure.
 	// It must neither block nor call the engine. It may be nil.
 	OnHandshakeFailure func(room bridge.RoomID, owner bridge.ParticipantID, reason string) `mapstructure:"-"`

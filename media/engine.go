@@ -54,7 +54,10 @@ func New(cfg Config) (*Engine, error) {
 	}
 	e.snapshot.Store(&[]*flow{})
 	e.outlets.Store(&[]*Outlet{})
-	e.advertise, _ = parseAdvertise(cfg.Advertise) // validated
+	e.advertise = newAdvertiser(cfg, e.log)
+	if err := e.SetAdvertise(context.Background(), cfg.Advertise); err != nil {
+		return nil, err
+	}
 	if err := e.listen(); err != nil {
 		return nil, err
 	}

@@ -52,7 +52,7 @@ func (p *peer) writeSDP(lines sdp.Summary, setup string) (string, error) {
 	p.flow.link.SetCredentials(local.Ufrag, local.Password)
 	sent := []string{}
 	for _, c := range local.Candidates {
-		for _, t := range advertised(c, p.e.advertise) {
+		for _, t := range advertised(c, p.e.advertise.current()) {
 			if !slices.Contains(sent, t) {
 				sent = append(sent, t)
 			}

@@ -64,7 +64,7 @@ func (r *Relay) gather(identity *transport.Identity) error {
 	}
 	r.local = RelayParams{Ufrag: local.Ufrag, Password: bridge.Secret(local.Password), Fingerprint: hex.EncodeToString(identity.Fingerprint.Sum)}
 	for _, text := range local.Candidates {
-		for _, candidate := range append([]string{text}, advertised(text, r.e.advertise)...) {
+		for _, candidate := range append([]string{text}, advertised(text, r.e.advertise.current())...) {
 			if !slices.Contains(r.local.Candidates, candidate) {
 				r.local.Candidates = append(r.local.Candidates, candidate)
 			}

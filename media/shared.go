@@ -25,7 +25,7 @@ type shared struct {
 	timebase
 	cfg       Config
 	log       *slog.Logger
-	advertise []address
+	advertise *advertiser
 	blank     []byte // a black VP8 key frame
 
 	reach  *port.Reach // the local addresses that clients can use

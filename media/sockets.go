@@ -41,7 +41,7 @@ func (e *shared) listen() (err error) {
 // listenUDP opens the UDP port with the fast engine, unless that is unsupported or the portable engine is
 // configured.
 func (e *shared) listenUDP(logger logging.LeveledLogger) (err error) {
-	here := len(e.advertise) == 0 // with Advertise set, offer only those addresses
+	here := len(e.cfg.Advertise) == 0 // with Advertise set, offer only those addresses
 	if e.cfg.Engine != "portable" {
 		e.port, err = port.Open(port.Config{
 			Addr: e.cfg.UDP, Loops: loops(), Buffer: socket.BufferSize, Loopback: e.cfg.Loopback, Here: here, Now: e.now, Log: e.log,
@@ -92,12 +92,12 @@ func (e *shared) Addrs() (udp, tcp net.Addr) {
 
 // AdvertisedAddrs maps each UDP address advertised to clients to its local address.
 func (e *shared) AdvertisedAddrs() map[netip.AddrPort]netip.AddrPort {
-	addrs := map[netip.AddrPort]netip.AddrPort{}
+	addrs, entries := map[netip.AddrPort]netip.AddrPort{}, e.advertise.current()
 	for _, local := range e.reach.Offered() {
-		if len(e.advertise) == 0 {
+		if len(entries) == 0 {
 			addrs[local] = local
 		}
-		for _, a := range e.advertise {
+		for _, a := range entries {
 			if a.local.IsValid() && a.local != local.Addr() || a.public.Is4() != local.Addr().Is4() {
 				continue
 			}

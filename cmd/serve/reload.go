@@ -45,6 +45,7 @@ func reloadables() []reloadable {
 		{"log.level", func(to, from *config.Config) { to.Log.Level = from.Log.Level }, tune},
 		{"log.parts", func(to, from *config.Config) { to.Log.Parts = from.Log.Parts }, tune},
 		{"runtime.", func(to, from *config.Config) { to.Runtime = from.Runtime }, tune},
+		{"media.advertise", func(to, from *config.Config) { to.Media.Advertise = from.Media.Advertise }, applyAdvertise},
 		{"drain.", func(to, from *config.Config) { to.Drain = from.Drain }, nil},
 		{"retention.", func(to, from *config.Config) { to.Retention = from.Retention }, nil},
 		{"limits.", func(to, from *config.Config) { to.Limits = from.Limits }, applyLimits},

@@ -37,6 +37,7 @@ func services() []service {
 		startMedia,
 		startTLS,
 		startTURN,
+		startAdvertising,
 		startMail,
 		openWebhooks,
 		startRooms,

@@ -3,7 +3,6 @@ package serve
 import (
 	"context"
 	"net"
-	"net/netip"
 	"net/url"
 	"strings"
 	"time"
@@ -16,7 +15,7 @@ import (
 // turnServer is the built-in TURN server.
 type turnServer struct {
 	*turn.Server
-	cfg *config.Config
+	cfg func() *config.Config
 }
 
 // startTURN starts the TURN server if it is enabled.
@@ -43,7 +42,7 @@ func startTURN(_ context.Context, s *Server) error {
 	if err != nil {
 		return withPortAdvice(err, "media.turn.udp")
 	}
-	s.turn = &turnServer{server, &s.cfg}
+	s.turn = &turnServer{server, s.currentConfig}
 	s.life.onClose(func(context.Context) error { return server.Close() })
 	export(s.metrics, turnMetrics(), server.Stats)
 	udp, tcp, tls := server.Addrs()
@@ -73,7 +72,7 @@ func (t *turnServer) iceServers() []dialects.ICEServer {
 		scheme, transport string
 	}{{udp, "turn", "udp"}, {tcp, "turn", "tcp"}, {tls, "turns", "tcp"}} {
 		if l.at != nil {
-			urls = append(urls, l.scheme+":"+advertisedTURNAddr(t.cfg, l.at.String())+"?transport="+l.transport)
+			urls = append(urls, l.scheme+":"+advertisedTURNAddr(t.cfg(), l.at.String())+"?transport="+l.transport)
 		}
 	}
 	user, password, life := t.Credentials(time.Now())
@@ -90,8 +89,8 @@ func advertisedTURNAddr(cfg *config.Config, bound string) string {
 		host = public.Hostname()
 	case len(cfg.Media.Advertise) > 0:
 		first, _, _ := strings.Cut(cfg.Media.Advertise[0], "/")
-		if at, err := netip.ParseAddrPort(first); err == nil {
-			first = at.Addr().String()
+		if withoutPort, _, err := net.SplitHostPort(first); err == nil {
+			first = withoutPort
 		}
 		host = first
 	}

@@ -25,7 +25,7 @@ func (g generator) Validate() error {
 // AllocatePacketConn implements turn.RelayAddressGenerator. The socket is bound to a local media address, so
 // relayed packets never leave the host.
 func (g generator) AllocatePacketConn(c turn.AllocateListenerConfig) (net.PacketConn, net.Addr, error) {
-	for _, local := range g.s.cfg.Media {
+	for _, local := range (*g.s.media.Load())[0] {
 		if (c.Network == "udp6") != local.Addr().Is6() {
 			continue
 		}
@@ -63,7 +63,7 @@ func (r *relay) WriteTo(b []byte, to net.Addr) (int, error) {
 		return 0, net.InvalidAddrError("not a UDP address")
 	}
 	advertised := unmap(at.AddrPort())
-	local, ok := r.s.cfg.Media[advertised]
+	local, ok := r.s.media.Load().local(advertised)
 	if !ok {
 		r.s.counts.strangers.Add(1)
 		return len(b), nil

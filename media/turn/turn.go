@@ -52,6 +52,7 @@ const realm = "dragoman"
 // Server is a running server.
 type Server struct {
 	cfg    Config
+	media  atomic.Pointer[mediaMaps]
 	server *turn.Server
 	udp    net.Addr // nil: none
 	tls    net.Addr
@@ -80,6 +81,7 @@ func Start(cfg Config) (*Server, error) {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
 	s := &Server{cfg: cfg, users: quota{of: map[string]int{}}}
+	s.media.Store(&mediaMaps{cfg.Media})
 	c := turn.ServerConfig{
 		Realm: realm, AuthHandler: s.auth, QuotaHandler: s.mayAllocate, LoggerFactory: silentLogger(),
 		EventHandler: turn.EventHandler{
@@ -188,10 +190,8 @@ func (s *Server) auth(r *turn.RequestAttributes) (id string, key []byte, ok bool
 // permit grants permissions only for this node's media addresses. The port is checked per packet.
 func (s *Server) permit(_ net.Addr, peer net.IP) bool {
 	addr, _ := netip.AddrFromSlice(peer)
-	for advertised := range s.cfg.Media {
-		if advertised.Addr() == addr.Unmap() {
-			return true
-		}
+	if s.media.Load().hasHost(addr.Unmap()) {
+		return true
 	}
 	s.counts.strangers.Add(1)
 	return false
