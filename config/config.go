@@ -48,6 +48,7 @@ type Config struct {
 	Webhooks []notify.Webhook
 	Traces   Traces
 	Limits   Limits
+	Load     Capacity
 	Brake    Brake
 	Runtime  Runtime
 
@@ -125,6 +126,8 @@ type Admin struct {
 	// API keys for the admin API and the dashboard. Empty: the API refuses all requests, except in development
 	// mode, where it needs no key.
 	Keys []AdminKey
+	// Address and port at which HAProxy's agent-check reads the node's weight, without authentication. Empty: none.
+	AgentListen string
 }
 
 // AdminKey is one key of the admin API. Set either Key or Hash.
@@ -274,8 +277,8 @@ type Limits struct {
 	DataBuffer Size
 	// Time in which a client whose data channel has paused senders must read 128 KiB, or be disconnected. 0: 10s.
 	DataStall time.Duration
-	// Maximum number of concurrent connections on all public listeners together. Further connections wait. 0: no
-	// limit.
+	// Maximum number of concurrent connections on all public listeners together. Further connections get status
+	// 503. The node refuses joins before that; see load.busy. 0: no limit.
 	Connections int
 	// Maximum number of concurrent rooms on this node. 0: 10000.
 	Rooms int
@@ -330,6 +333,7 @@ func Default() Config {
 		Mail:    notify.DefaultConfig(),
 		Traces:  Traces{SampleRatio: 1, Queue: 4096},
 		Limits:  Limits{Rooms: 10_000, UnusedRooms: 1000, PeerConnections: 512},
+		Load:    Capacity{Busy: 0.75, Full: 0.9},
 		Brake: Brake{
 			Failures: 10, RoomFailures: 100, Window: time.Minute, Pause: 5 * time.Minute, Size: 20_000,
 		},
@@ -354,5 +358,6 @@ func Development() Config {
 	c.Recording.Live = true
 	c.Cluster.Bind, c.Cluster.Link.Listen = "127.0.0.1:7946", "127.0.0.1:7947"
 	c.Drain = Drain{Timeout: time.Second}
+	c.Load.Cores = -1 // the demo and tests run their clients in the same process
 	return c
 }

@@ -42,6 +42,7 @@ func (c *Config) Validate() error {
 	p.notNegative("drain.timeout", int64(c.Drain.Timeout))
 	p.notNegative("drain.spread", int64(c.Drain.Spread))
 	c.Limits.check(&p)
+	c.Load.check(&p)
 	c.Recording.check(&p)
 	c.Retention.check(&p)
 	c.checkBrake(&p)
@@ -113,6 +114,9 @@ func (t TLS) check(p *Problems) {
 
 func (a Admin) check(p *Problems, dev bool) {
 	p.checkAddress("admin.listen", a.Listen)
+	if a.AgentListen != "" {
+		p.checkAddress("admin.agent_listen", a.AgentListen)
+	}
 	if len(a.Keys) == 0 && !isLoopback(a.Listen) && !dev {
 		p.addf("admin.listen", "%s is reachable from other hosts, but admin.keys is empty: add a key with \"dragoman token admin\", or listen on 127.0.0.1", a.Listen)
 	}
@@ -328,7 +332,7 @@ func (d Dialect) RoutePrefix() string {
 // checkLoopback restricts a node in development mode, which has no authentication, to clients on the same host.
 func (c *Config) checkLoopback(p *Problems) {
 	listeners := map[string]string{
-		"http.listen": c.HTTP.Listen, "admin.listen": c.Admin.Listen,
+		"http.listen": c.HTTP.Listen, "admin.listen": c.Admin.Listen, "admin.agent_listen": c.Admin.AgentListen,
 		"media.udp": c.Media.UDP, "media.tcp": c.Media.TCP,
 		"media.turn.udp": c.Media.TURN.UDP, "media.turn.tcp": c.Media.TURN.TCP, "media.turn.tls": c.Media.TURN.TLS,
 	}

@@ -62,7 +62,19 @@ type Env struct {
 	Observer    Observer          // may be nil
 	Revocations *gate.Revocations // may be nil; see VerifyLogin and Conn.WatchLogin
 
+	// Redirect returns this dialect's root URL on a node that new clients should use, or "" if this node is as good
+	// as any. The URL has the scheme http or https, and ends with a slash. It may be nil; see OtherNode.
+	Redirect func() string
+
 	Avatars map[string]AvatarSource // by dialect name; set by NewRouter
+}
+
+// OtherNode returns the result of Redirect, or "" if that is nil.
+func (e *Env) OtherNode() string {
+	if e.Redirect == nil {
+		return ""
+	}
+	return e.Redirect()
 }
 
 // ICEServer is a STUN or TURN server for clients (RTCIceServer in W3C WebRTC).

@@ -289,6 +289,14 @@ paths:
       responses:
         "200": {description: OK., content: {text/plain: {schema: {type: string}}}}
         "503": {description: The reason., content: {text/plain: {schema: {type: string}}}}
+  /loadz:
+    get:
+      operationId: loadz
+      summary: The node's load, for load balancers
+      security: []
+      responses:
+        "200": {description: The node should get new clients., content: {application/json: {schema: {$ref: "#/components/schemas/Load"}}}}
+        "503": {description: New clients should use another node., content: {application/json: {schema: {$ref: "#/components/schemas/Load"}}}}
   /startupz:
     get:
       operationId: startupz
@@ -482,6 +490,8 @@ components:
         state: {type: string, description: "\"up\" or \"draining\"."}
         version: {type: string}
         load: {type: integer, description: From 0 (idle) to 255.}
+        level: {type: string, description: "\"open\", \"busy\" or \"full\". Absent if the node does not report it."}
+        percent: {type: integer, description: "The load in percent, rounded down to a multiple of 10. Absent if it is 0."}
         gossip: {type: string}
         link: {type: string}
         self: {type: boolean}
@@ -498,6 +508,18 @@ components:
             properties:
               node: {type: string}
               via: {type: string, description: The node that forwards the link. Absent if the member is unreachable.}
+    Load:
+      type: object
+      additionalProperties: false
+      required: [level, load, cpu, bandwidth, connections, weight]
+      properties:
+        level: {type: string, description: "\"open\", \"busy\" or \"full\"."}
+        load: {type: number, description: "The largest of cpu, bandwidth and connections."}
+        cpu: {type: number, description: Fraction of load.cores.}
+        bandwidth: {type: number, description: Fraction of load.bandwidth_mbit.}
+        connections: {type: number, description: Fraction of limits.connections.}
+        weight: {type: integer, description: "From 1 to 100, or 0 if new clients should use another node."}
+        reason: {type: string, description: Why the weight is 0.}
     Drain:
       type: object
       additionalProperties: false

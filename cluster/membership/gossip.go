@@ -251,8 +251,8 @@ func (g *Gossip) logChange(old *View, nodes []Node) {
 }
 
 // announce broadcasts changes of this node's metadata: drain changes immediately, others every loadInterval.
-func (g *Gossip) announce() {
-	told := *g.meta.Load()
+// told is the metadata that memberlist started with.
+func (g *Gossip) announce(told []byte) {
 	timer := time.NewTicker(loadInterval)
 	defer timer.Stop()
 	for {

@@ -3,7 +3,8 @@ package membership
 import "dragoman/bridge"
 
 // metaVersion is the first byte of a node's metadata. It is followed by Proto, State, Load and three
-// length-prefixed strings. Later releases may append fields without changing the version.
+// length-prefixed strings, and optionally Links and a Capacity. Later releases may append fields without changing
+// the version.
 const metaVersion = 1
 
 // linksTag precedes Node.Links, directly after the strings. Both are omitted if the count is 0.
@@ -25,7 +26,7 @@ func appendMeta(b []byte, n Node) ([]byte, error) {
 	if n.Links > 0 {
 		b = append(b, linksTag, n.Links)
 	}
-	return b, nil
+	return appendCapacity(b, n.Capacity), nil
 }
 
 // parseMeta decodes gossip metadata into n.
@@ -49,9 +50,10 @@ func parseMeta(b []byte, n *Node) error {
 		*text = string(b[1 : 1+b[0]])
 		b = b[1+b[0]:]
 	}
-	n.Links, _ = parseLinks(b)
+	n.Links, b = parseLinks(b)
 	n.Proto, n.State, n.Load = meta.Proto, meta.State, meta.Load
 	n.Link, n.Media, n.Version = meta.Link, meta.Media, meta.Version
+	n.Capacity = parseCapacity(b)
 	return nil
 }
 

@@ -54,6 +54,8 @@ type Node struct {
 	State   State
 	Load    uint8 // load class, from 0 (idle) to 255 (full)
 	Links   uint8 // number of other nodes that the node reaches, at most 255
+
+	Capacity Capacity
 }
 
 // Compatible reports whether the node uses this node's link protocol version.

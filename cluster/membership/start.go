@@ -30,7 +30,8 @@ func NewGossip(cfg GossipConfig) (*Gossip, error) {
 	g.refreshView()
 	g.tasks.Go(g.watch)
 	g.tasks.Go(g.rejoin)
-	g.tasks.Go(g.announce)
+	initial := *g.meta.Load() // the caller may change it before the goroutine runs
+	g.tasks.Go(func() { g.announce(initial) })
 	return g, nil
 }
 

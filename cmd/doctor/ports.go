@@ -19,6 +19,7 @@ func checkPorts(ctx context.Context, p *checkup) []Finding {
 	places := []place{
 		{"http.listen", "tcp", p.cfg.HTTP.Listen},
 		{"admin.listen", "tcp", p.cfg.Admin.Listen},
+		{"admin.agent_listen", "tcp", p.cfg.Admin.AgentListen},
 		{"media.udp", "udp", p.cfg.Media.UDP},
 		{"media.tcp", "tcp", p.cfg.Media.TCP},
 		{"media.turn.udp", "udp", p.cfg.Media.TURN.UDP},

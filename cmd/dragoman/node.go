@@ -34,6 +34,9 @@ func nodeList(n *adminTarget) *cobra.Command {
 				t.row("NODE", "STATE", "ROOMS", "LOAD", "LINK", "VERSION", "KEYS", "BROKEN LINKS")
 				for _, one := range nodes {
 					state := one.State
+					if one.Level != "" && one.Level != "open" {
+						state += ", " + one.Level
+					}
 					if !one.Answers {
 						state += ", unreachable"
 					}

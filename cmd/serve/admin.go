@@ -28,7 +28,7 @@ func startAdmin(_ context.Context, s *Server) error {
 	c := admin.Config{
 		Keys: keys, Open: s.cfg.Dev, Version: s.version, Local: s.rooms, Ready: s.checkReady, Started: s.life.up.Load,
 		Metrics: metricsHandler(s.env), Drain: s.drainer.drainNode, Reload: s.Reload, Peerings: s.federation,
-		Degraded: s.linkFaults,
+		Degraded: s.degraded, Load: s.loadReport,
 		Failures: s.taps.Failures, Taps: s.taps, Revoke: s.db.revoked.Revoke,
 		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },
@@ -74,5 +74,14 @@ func (s *Server) checkReady() error {
 	if err := s.checkLinks(); err != nil {
 		return err
 	}
-	return s.db.health.state()
+	return s.storeUnready()
+}
+
+// degraded returns what the server cannot do although it is ready.
+func (s *Server) degraded() []string {
+	all := s.linkFaults()
+	if err := s.db.health.state(); err != nil {
+		all = append(all, bridge.MessageOf(err)+"; only running rooms are served")
+	}
+	return all
 }

@@ -2,10 +2,10 @@ package serve
 
 import (
 	"context"
-	"time"
 
 	"dragoman/bridge"
 	"dragoman/cluster"
+	"dragoman/cluster/load"
 	"dragoman/cluster/membership"
 	"dragoman/cluster/relay"
 	"dragoman/dialects/admin"
@@ -43,7 +43,6 @@ func startCluster(_ context.Context, s *Server) error {
 		relays.Close()
 		return nil
 	})
-	s.life.spawn(func(ctx context.Context) { reportLoad(ctx, node.Gossip, s.rooms) })
 	s.relays = relays
 	export(s.metrics, clusterMetrics(), func() clusterStats { return clusterStats{node.Stats(), node.Gossip.Stats(), relays.Stats()} })
 	self, _ := node.Gossip.View().Get(node.Gossip.Self().ID)
@@ -67,7 +66,7 @@ func listNodes(ctx context.Context, n *cluster.Running) []admin.Node {
 	var out []admin.Node
 	for _, at := range n.Gossip.View().Nodes {
 		if at.ID == self.ID {
-			at.State, at.Load = self.State, self.Load // fresher than the gossip view
+			at.State, at.Load, at.Capacity = self.State, self.Load, self.Capacity // fresher than the gossip view
 		}
 		rooms, answers := where[at.ID]
 		one := admin.Node{
@@ -75,31 +74,15 @@ func listNodes(ctx context.Context, n *cluster.Running) []admin.Node {
 			Gossip: at.Gossip, Link: at.Link, Self: at.ID == self.ID, Answers: answers, Rooms: []string{},
 			Keys: inspected[at.ID].Keys, BrokenLinks: brokenLinks(inspected[at.ID].Faults),
 		}
+		if at.Capacity.Known {
+			one.Level, one.Percent = load.Level(at.Capacity.Level).String(), int(at.Capacity.Percent)
+		}
 		for _, r := range rooms {
 			one.Rooms = append(one.Rooms, string(r.ID))
 		}
 		out = append(out, one)
 	}
 	return out
-}
-
-const (
-	loadInterval        = 5 * time.Second // how often this node's load is gossiped
-	sessionsPerLoadStep = 50              // sessions per step of the load value
-)
-
-// reportLoad gossips this node's load, which the other nodes use to place new rooms.
-func reportLoad(ctx context.Context, g *membership.Gossip, rooms *bridge.Local) {
-	tick := time.NewTicker(loadInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			g.SetLoad(uint8(min(255, rooms.Stats().Sessions/sessionsPerLoadStep)))
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 // clusterStats holds this node's cluster statistics.

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -55,7 +54,8 @@ func listen(ctx, base context.Context, b binding, c config.HTTP, log *slog.Logge
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug), // failed handshakes, mostly from port scanners
 	}
 	if b.slots != nil {
-		l = &limitedListener{Listener: l, slots: b.slots, closed: make(chan struct{})}
+		l = limitedListener{l, b.slots}
+		limitRequests(out.server)
 	}
 	if len(b.proxyProtocolPeers) > 0 {
 		l = withProxyProtocol(l, b.proxyProtocolPeers, c.HeaderTimeout)
@@ -127,61 +127,4 @@ func (l *listener) close(ctx context.Context) {
 	}
 	l.pending.Wait()
 	<-l.served
-}
-
-// connSlots limits the concurrent connections of several listeners together.
-type connSlots struct{ now atomic.Pointer[chan struct{}] }
-
-// set changes the limit; 0 means no limit. Existing connections do not count against the new limit.
-func (s *connSlots) set(most int) {
-	var free chan struct{}
-	if most > 0 {
-		free = make(chan struct{}, most)
-	}
-	s.now.Store(&free)
-}
-
-// limitedListener serves at most as many connections as there are slots. Further connections wait: one per
-// listener in Accept, the rest in the kernel's backlog.
-type limitedListener struct {
-	net.Listener
-	slots  *connSlots
-	once   sync.Once
-	closed chan struct{}
-}
-
-// Accept implements net.Listener.
-func (l *limitedListener) Accept() (net.Conn, error) {
-	c, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	slots := *l.slots.now.Load()
-	if slots == nil {
-		return c, nil
-	}
-	select {
-	case slots <- struct{}{}:
-		return &slotConn{Conn: c, free: sync.OnceFunc(func() { <-slots })}, nil
-	case <-l.closed:
-		return nil, errors.Join(net.ErrClosed, c.Close())
-	}
-}
-
-// Close implements net.Listener.
-func (l *limitedListener) Close() error {
-	l.once.Do(func() { close(l.closed) })
-	return l.Listener.Close()
-}
-
-// slotConn releases its slot when it is closed.
-type slotConn struct {
-	net.Conn
-	free func()
-}
-
-// Close implements net.Conn.
-func (c *slotConn) Close() error {
-	defer c.free()
-	return c.Conn.Close()
 }

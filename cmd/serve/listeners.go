@@ -9,10 +9,9 @@ import (
 // listeners owns the TCP listeners of a server.
 type listeners struct {
 	*env
-	tls   clientTLS
-	slots connSlots // connection limit of all client listeners
-	http  []*listener
-	raw   []*rawListener
+	tls  clientTLS
+	http []*listener
+	raw  []*rawListener
 }
 
 func newListeners(e *env, tls clientTLS) *listeners {
@@ -36,15 +35,18 @@ func startListeners(ctx context.Context, s *Server) error {
 			return err
 		}
 	}
-	if err := ls.openPublic(ctx, "http", "http.listen", s.cfg.HTTP.Listen, sharedHandler(s.env, s.federation, s.mounted.router)); err != nil {
+	if err := ls.openPublic(ctx, "http", "http.listen", s.cfg.HTTP.Listen, sharedHandler(s.env, s.federation, s.withProxyRetry(s.mounted.router))); err != nil {
 		return err
 	}
 	for _, e := range s.dialects.enabled {
 		if d := e.settings; d.Listen != "" {
-			if err := ls.openPublic(ctx, d.Name, "dialects."+d.Name+".listen", d.Listen, s.mounted.router.Only(d.Name)); err != nil {
+			if err := ls.openPublic(ctx, d.Name, "dialects."+d.Name+".listen", d.Listen, s.withProxyRetry(s.mounted.router.Only(d.Name))); err != nil {
 				return err
 			}
 		}
+	}
+	if err := ls.openAgent(ctx, s.loadReport); err != nil {
+		return err
 	}
 	acme := s.tls.acme
 	if at := s.cfg.TLS.ACME.HTTPListen; acme != nil && at != "" {
@@ -123,7 +125,7 @@ func withEntry(m map[string]string, key, value string) map[string]string {
 
 // close closes all listeners concurrently, and waits for their connections.
 func (ls *listeners) close(ctx context.Context) error {
-	ls.ports.update(func(p *Ports) { p.HTTP, p.Admin, p.Dialects, p.Raw = "", "", nil, nil })
+	ls.ports.update(func(p *Ports) { p.HTTP, p.Admin, p.Agent, p.Dialects, p.Raw = "", "", "", nil, nil })
 	var wg sync.WaitGroup
 	for _, l := range ls.http {
 		wg.Go(func() { l.close(ctx) })

@@ -39,6 +39,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, federationMetrics()...)
 	appendUnique(&all, peeringMetrics()...)
 	appendUnique(&all, drainMetrics()...)
+	appendUnique(&all, loadMetrics()...)
 	appendUnique(&all, peopleMetric())
 	appendUnique(&all, buildMetric())
 	slices.SortFunc(all, func(a, b about) int { return cmp.Compare(a.name, b.name) })

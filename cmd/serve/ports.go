@@ -19,6 +19,7 @@ type Ports struct {
 	TURN     *TURNPorts        `json:"turn,omitempty"`
 	Dialects map[string]string `json:"dialects"`         // the dialects' own listeners, by dialect
 	Raw      map[string]string `json:"raw,omitempty"`    // listeners for plain TCP, by dialect
+	Agent    string            `json:"agent,omitempty"`  // for HAProxy's agent-check
 	Gossip   string            `json:"gossip,omitempty"` // as advertised to other nodes; empty without a cluster
 	Link     string            `json:"link,omitempty"`
 	PID      int               `json:"pid"`

@@ -68,8 +68,8 @@ type writer func([]byte) (int, error)
 
 func (f writer) Write(p []byte) (int, error) { return f(p) }
 
-// While the database hangs, the node reports that in /readyz, the log and the metrics. Chat keeps working, and is
-// stored afterwards.
+// While the database hangs, the node reports that in /readyz, the log and the metrics. It stays ready: a late joiner
+// is admitted, and chat keeps working and is stored afterwards.
 func TestADatabaseThatHangs(t *testing.T) {
 	postgres, err := pgtest.Start(t.Context())
 	if err != nil {
@@ -101,10 +101,14 @@ func TestADatabaseThatHangs(t *testing.T) {
 	ann := join(t, ahoy(s), "hall", "Ann")
 
 	w.mu.Lock()
-	wait(t, "it is not ready", func() bool {
+	wait(t, "it is degraded", func() bool {
 		status, text := get(t, ready)
-		return status == 503 && strings.Contains(text, "database")
+		if status != 200 {
+			t.Errorf("the node is unready although its meeting works: %s", text)
+		}
+		return strings.Contains(text, "database")
 	})
+	join(t, ahoy(s), "hall", "Ben")
 	for range 3 { // repeated failures are logged once
 		s.db.health.record(s.db.checkHealth(t.Context(), true), s.log)
 	}
@@ -119,7 +123,7 @@ func TestADatabaseThatHangs(t *testing.T) {
 	}
 	w.mu.Unlock()
 
-	wait(t, "it is ready again", func() bool { status, _ := get(t, ready); return status == 200 })
+	wait(t, "it has recovered", func() bool { _, text := get(t, ready); return text == "ok\n" })
 	for line, want := range map[string]int{"database unavailable": 1, "database available again": 1} {
 		if n := log.count(line); n != want {
 			t.Errorf("%d lines: %s", n, line)

@@ -66,7 +66,7 @@ func (ls *listeners) openRaw(ctx context.Context, p rawPort) error {
 	if err != nil {
 		return fmt.Errorf("cannot open the %s listener: %w", p.name, withPortAdvice(err, p.key))
 	}
-	l = &limitedListener{Listener: l, slots: &ls.slots, closed: make(chan struct{})}
+	l = limitedListener{l, &ls.slots}
 	if ls.cfg.HTTP.ProxyProtocol {
 		trusted, err := ls.cfg.HTTP.Proxies()
 		if err != nil {
@@ -74,6 +74,17 @@ func (ls *listeners) openRaw(ctx context.Context, p rawPort) error {
 		}
 		l = withProxyProtocol(l, trusted, ls.cfg.HTTP.HeaderTimeout)
 	}
+	ls.serveRaw(l, p.name, func(ctx context.Context, c net.Conn) {
+		if waitForSlot(ctx, c) {
+			p.serve(ctx, c)
+		}
+	})
+	ls.ports.update(func(at *Ports) { at.Raw = withEntry(at.Raw, p.name, l.Addr().String()) })
+	return nil
+}
+
+// serveRaw calls serve for each connection of a listener, until the listeners are closed.
+func (ls *listeners) serveRaw(l net.Listener, name string, serve func(context.Context, net.Conn)) {
 	r := &rawListener{net: l}
 	r.tasks.Go(func() {
 		for {
@@ -82,7 +93,7 @@ func (ls *listeners) openRaw(ctx context.Context, p rawPort) error {
 			case errors.Is(err, net.ErrClosed):
 				return
 			case err != nil: // affects one client, or file descriptors ran out; existing connections continue
-				ls.log.Warn("could not accept a plain TCP connection", "listener", p.name, "err", err)
+				ls.log.Warn("could not accept a plain TCP connection", "listener", name, "err", err)
 				if !waitBeforeAccept(ls.life.ctx) {
 					return
 				}
@@ -90,13 +101,11 @@ func (ls *listeners) openRaw(ctx context.Context, p rawPort) error {
 			}
 			r.tasks.Go(func() {
 				defer c.Close()
-				p.serve(ls.life.ctx, c)
+				serve(ls.life.ctx, c)
 			})
 		}
 	})
 	ls.raw = append(ls.raw, r)
-	ls.ports.update(func(at *Ports) { at.Raw = withEntry(at.Raw, p.name, l.Addr().String()) })
-	return nil
 }
 
 // acceptRetryDelay is the pause after a failed Accept.

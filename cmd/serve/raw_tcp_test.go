@@ -2,8 +2,10 @@ package serve
 
 import (
 	"bufio"
+	"errors"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -45,14 +47,15 @@ func TestRawTCP(t *testing.T) {
 	if _, err := io.ReadFull(first, head); err != nil || head[0] != 'J' {
 		t.Fatalf("%q, %v", head, err)
 	}
+	excess := dial()
+	defer excess.Close()
+	if _, err := excess.Read(head); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("a connection above the limit was not closed: %v", err)
+	}
+	first.Close()
+	wait(t, "the slot is released", func() bool { return s.slots.count() == 0 })
 	second := dial()
 	defer second.Close()
-	second.SetReadDeadline(time.Now().Add(200 * time.Millisecond))
-	if _, err := second.Read(head); err == nil {
-		t.Error("a second connection was served above the limit")
-	}
-	second.SetReadDeadline(time.Now().Add(testkit.Timeout))
-	first.Close()
 	if _, err := io.ReadFull(second, head); err != nil {
 		t.Errorf("the second connection was not served after a slot became free: %v", err)
 	}

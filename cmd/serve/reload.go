@@ -49,6 +49,7 @@ func reloadables() []reloadable {
 		{"drain.", func(to, from *config.Config) { to.Drain = from.Drain }, nil},
 		{"retention.", func(to, from *config.Config) { to.Retention = from.Retention }, nil},
 		{"limits.", func(to, from *config.Config) { to.Limits = from.Limits }, applyLimits},
+		{"load.", func(to, from *config.Config) { to.Load = from.Load }, nil},
 		{"brake.", func(to, from *config.Config) { to.Brake = from.Brake }, applyLoginLimits},
 		{"admin.keys", func(to, from *config.Config) { to.Admin.Keys = from.Admin.Keys }, applyAdminKeys},
 		{liveKitKeys, copyLiveKitKeys, applyLiveKitKeys},
@@ -145,7 +146,7 @@ func applyLimits(_ context.Context, s *Server, was, is *config.Config) ([]string
 	s.rooms.Limit(is.Limits.Rooms, is.Limits.UnusedRooms)
 	s.rooms.LimitPeers(is.Limits.PeerConnections)
 	if was.Limits.Connections != is.Limits.Connections {
-		s.listeners.slots.set(is.Limits.Connections)
+		s.slots.set(is.Limits.Connections)
 	}
 	return nil, nil
 }

@@ -100,6 +100,7 @@ func startDialects(_ context.Context, s *Server) error {
 		Host: s.allRooms(), stored: s.db, local: s.rooms, configuredSpec: s.configured.findConfiguredSpec,
 		draining: s.drainer.isDraining, isLastNode: s.drainer.isLastNode,
 	}, &s.federation.running}
+	rooms = admittingHost{rooms, s.load, s.hasBetterNode}
 	if s.tracer != nil {
 		rooms = tracedHost{rooms, s.tracer}
 	}
@@ -109,6 +110,12 @@ func startDialects(_ context.Context, s *Server) error {
 	})
 	for i, r := range routes {
 		routes[i].Env.Observer = s.taps.Observer(r.Dialect.Name())
+		routes[i].Env.Redirect = func() string {
+			if node := s.redirectURL(); node != "" {
+				return node + r.Prefix
+			}
+			return ""
+		}
 	}
 	page, err := s.dialects.lobbyHandler(s.allRooms())
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
 	"dragoman/cluster"
+	"dragoman/cluster/load"
 	"dragoman/cluster/relay"
 	"dragoman/config"
 	"dragoman/dialects/admin"
@@ -44,6 +46,7 @@ func services() []service {
 		startCluster,
 		startFederation,
 		startDrainer, // stops before the federation, whose exported participants must leave first
+		startLoad,
 		startConfiguredRooms,
 		startRetention,
 		startDialects,
@@ -76,6 +79,8 @@ type env struct {
 	life    *lifecycle
 	metrics *prometheus.Registry
 	ports   boundPorts
+	slots   connSlots // connection limit of all client listeners
+	cores   int       // available to the process
 }
 
 // Server is one node. Its methods may be called from any goroutine.
@@ -100,6 +105,7 @@ type Server struct {
 	rooms      *bridge.Local
 	node       *cluster.Running // nil without a cluster
 	relays     *relay.Relays    // nil without a cluster
+	load       *load.Controller
 	federation *federator
 	drainer    *drainer
 	configured *configuredRooms
@@ -125,6 +131,7 @@ func New(cfg config.Config, o Options) (*Server, error) {
 	}
 	e := &env{cfg: cfg, log: o.Log, version: o.Version, process: rand.Text(), key: key, life: newLifecycle(), metrics: prometheus.NewRegistry()}
 	e.live.Store(&cfg)
+	e.cores = min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // before the media engine raises GOMAXPROCS
 	s := &Server{env: e, reloader: reloader{read: o.Read, tune: o.Tune}, taps: newTaps(cfg.Recording, o.Log), dialects: newDialectSet(e, o.Dialects)}
 	s.shutdown = sync.OnceValue(func() error {
 		defer e.log.Info("stopped")

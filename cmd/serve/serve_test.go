@@ -364,16 +364,25 @@ func TestConnectionsAreBounded(t *testing.T) {
 	c.Limits.Connections = 1
 	s := start(t, c)
 	p := s.Ports()
-	ann := join(t, "ws://"+p.HTTP+"/ahoy/", "demo", "Ann")
-	impatient := &http.Client{Timeout: 300 * time.Millisecond, Transport: &http.Transport{DisableKeepAlives: true}}
-	if r, err := impatient.Get("http://" + p.Dialects["ahoy"] + "/"); err == nil {
-		r.Body.Close()
-		t.Errorf("a second connection is served: %s", r.Status)
+	if err := s.rooms.Create(t.Context(), bridge.Spec{ID: "demo"}); err != nil {
+		t.Fatal(err)
+	}
+	ann, err := client.Join(t.Context(), client.Config{URL: ahoy(s)}, client.Ticket{Room: "demo", Name: "Ann"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ann.Close()
+	if status, text := get(t, "http://"+p.Dialects["ahoy"]+"/"); status != 503 || !strings.Contains(text, "limits.connections") {
+		t.Errorf("a second connection: %d %s", status, text)
 	}
 	if status, _ := get(t, "http://"+p.Admin+"/livez"); status != 200 {
 		t.Errorf("the connection limit blocks the admin listener: %d", status)
 	}
+	if _, text := get(t, "http://"+p.Admin+"/metrics"); !strings.Contains(text, "dragoman_load_refused_connections_total 1") {
+		t.Error("the refusal is not counted")
+	}
 	ann.Close()
+	wait(t, "the slot is released", func() bool { return s.slots.count() == 0 })
 	if status, _ := get(t, "http://"+p.HTTP+"/"); status != 200 {
 		t.Errorf("the slot was not released: %d", status)
 	}

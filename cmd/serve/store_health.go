@@ -5,15 +5,17 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/cluster/membership"
 )
 
-// dbHealth is the result of the database health checks. While they fail, the node reports that it is not ready,
-// and existing clients continue as far as possible.
+// dbHealth is the result of the database health checks. While they fail, running rooms continue; see
+// storeUnready.
 type dbHealth struct {
 	mu      sync.Mutex
 	err     error     // nil if the database is usable
@@ -68,6 +70,39 @@ func (h *dbHealth) state() error {
 	return h.err
 }
 
+// outage returns the error of the last check, and for how long the checks have failed.
+func (h *dbHealth) outage() (time.Duration, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return time.Since(h.since), h.err
+}
+
+// outageNoticeTime is the time in which all nodes notice a common outage and announce it.
+const outageNoticeTime = 6 * time.Second
+
+// storeUnready returns the database's error if that makes the node unready: another node can use the database, or
+// there is no room that the node could serve without it.
+func (s *Server) storeUnready() error {
+	lasted, err := s.db.health.outage()
+	switch {
+	case err == nil:
+		return nil
+	case s.node != nil: // rooms may run on any node
+		if lasted > outageNoticeTime && slices.ContainsFunc(s.otherNodes(), func(c membership.Capacity) bool { return !c.NoStore }) {
+			return err
+		}
+		return nil
+	case s.rooms.CountParticipants() > 0:
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(s.life.ctx, time.Second)
+	defer cancel()
+	if listed, _ := s.rooms.List(ctx); len(listed) > 0 {
+		return nil
+	}
+	return err
+}
+
 // record stores the result of a check, and logs each change of state once.
 func (h *dbHealth) record(wrong error, log *slog.Logger) {
 	h.mu.Lock()
@@ -84,7 +119,7 @@ func (h *dbHealth) record(wrong error, log *slog.Logger) {
 		if e, ok := errors.AsType[*bridge.Error](wrong); ok && e.Err != nil {
 			cause = e.Err
 		}
-		log.Error("database unavailable; the node reports not ready until it recovers", "err", wrong, "cause", strings.TrimSpace(cause.Error()))
+		log.Error("database unavailable; only running rooms are served until it recovers", "err", wrong, "cause", strings.TrimSpace(cause.Error()))
 	case before != nil && wrong == nil:
 		log.Info("database available again", "away", time.Since(since).Round(time.Millisecond).String())
 	}

@@ -32,6 +32,8 @@ type Config struct {
 	Ready func() error
 	// Degraded returns what a node that is ready cannot do. It may be nil.
 	Degraded func() []string
+	// Load returns the node's load. If it is nil, /loadz does not exist.
+	Load func() Load
 	// Started reports whether the node has finished starting.
 	Started func() bool
 	// Metrics serves /metrics. It may be nil.
@@ -113,6 +115,9 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	mux.HandleFunc("GET /livez", d.livez)
 	mux.HandleFunc("GET /readyz", d.readyz)
 	mux.HandleFunc("GET /startupz", d.startupz)
+	if d.cfg.Load != nil {
+		mux.HandleFunc("GET /loadz", d.loadz)
+	}
 	if d.cfg.Metrics != nil {
 		mux.Handle("GET /metrics", d.cfg.Metrics)
 	}

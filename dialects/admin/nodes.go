@@ -13,7 +13,9 @@ type Node struct {
 	Name    string   `json:"name"`
 	State   string   `json:"state"` // up, draining
 	Version string   `json:"version"`
-	Load    int      `json:"load"` // from 0 (idle) to 255
+	Load    int      `json:"load"`              // from 0 (idle) to 255
+	Level   string   `json:"level,omitempty"`   // open, busy, full; empty if the node does not report it
+	Percent int      `json:"percent,omitempty"` // of its capacity, in steps of 10
 	Gossip  string   `json:"gossip"`
 	Link    string   `json:"link"`
 	Self    bool     `json:"self"`    // this is the node that responded

@@ -191,6 +191,11 @@ func (s *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody
 	if bridge.CodeOf(err) == bridge.WrongSecret {
 		s.c.Env.Gate.Failed(s.credentials(id))
 	}
+	if bridge.CodeOf(err) == bridge.Unavailable {
+		if other, ok := strings.CutPrefix(s.c.Env.OtherNode(), "http"); ok {
+			return nil, &redirectError{"ws" + other}
+		}
+	}
 	return session, s.redirectIfMoved(err)
 }
 

@@ -43,17 +43,17 @@ func (d *server) unauthorized(w http.ResponseWriter) {
 	w.WriteHeader(http.StatusUnauthorized)
 }
 
-// serveLocate responds to a client's server lookup with the URL of this node.
+// serveLocate responds to a client's server lookup with the URL of this node, or of a less loaded one.
 func (d *server) serveLocate(w http.ResponseWriter, r *http.Request) {
 	if !d.isServerID(r.URL.Query().Get("ucsid")) {
 		w.WriteHeader(http.StatusNotFound)
 		return
 	}
-	at := ""
-	if root := d.env.Outside.Root(r); root != nil {
-		at = strings.TrimSuffix(root.String(), "/") // clients append a path
+	at := d.env.OtherNode()
+	if root := d.env.Outside.Root(r); at == "" && root != nil {
+		at = root.String()
 	}
-	writeJSON(w, http.StatusOK, map[string]any{"redirect": at})
+	writeJSON(w, http.StatusOK, map[string]any{"redirect": strings.TrimSuffix(at, "/")}) // clients append a path
 }
 
 // isServerID reports whether id is one of this server's IDs.

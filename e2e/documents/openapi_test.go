@@ -84,7 +84,8 @@ func TestOpenAPIFields(t *testing.T) {
 		"Spec": admin.Spec{}, "Room": admin.Room{}, "Participant": admin.Participant{}, "Stream": admin.Stream{}, "Way": admin.Way{},
 		"Kick": admin.Kick{}, "Mute": admin.Mute{}, "Lock": admin.Lock{}, "Move": admin.Move{},
 		"InviteRequest": admin.InviteRequest{}, "Invite": admin.Invite{}, "Revoke": admin.Revoke{}, "Revoked": admin.Revoked{},
-		"Node": admin.Node{}, "Drain": admin.Drain{}, "Reloaded": admin.Reloaded{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
+		"Node": admin.Node{}, "Drain": admin.Drain{},
+		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
 		"Traffic": admin.Traffic{}, "LayerTraffic": admin.LayerTraffic{}, "FailedConnection": admin.FailedConnection{},
 		"Recordings": admin.Recordings{}, "Recording": admin.Recording{}, "RecordingFile": admin.RecordingFile{},
 	}
@@ -198,7 +199,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.params["id"] = decode[admin.Room](t, c.call("GET "+room, "", 200)).Participants[0].ID
 	for _, path := range []string{
 		"/api/v1/rooms", room + "/card", "/api/v1/peerings", "/api/v1/nodes", "/api/v1/traffic", "/api/v1/failures", "/api/v1/recordings",
-		"/api/v1/participants/{id}/wire", "/api/v1/events", "/api/v1/version", "/livez", "/readyz", "/startupz", "/metrics",
+		"/api/v1/participants/{id}/wire", "/api/v1/events", "/api/v1/version", "/livez", "/readyz", "/loadz", "/startupz", "/metrics",
 	} {
 		c.call("GET "+path, "", 200)
 	}

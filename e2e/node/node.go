@@ -32,6 +32,7 @@ type Options struct {
 type Node struct {
 	*serve.Server
 	ports serve.Ports
+	cfg   *config.Config // read by a reload
 }
 
 // Start starts a server that stops when the test ends.
@@ -44,7 +45,7 @@ func Start(t testing.TB, o Options) *Node {
 		o.Config(&cfg)
 	}
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: o.Level}))
-	s, err := serve.New(cfg, serve.Options{Log: log, Version: "test"})
+	s, err := serve.New(cfg, serve.Options{Log: log, Version: "test", Read: func() (config.Config, error) { return cfg, nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +57,16 @@ func Start(t testing.TB, o Options) *Node {
 	if err := s.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return &Node{Server: s, ports: s.Ports()}
+	return &Node{Server: s, ports: s.Ports(), cfg: &cfg}
+}
+
+// Reconfigure edits the configuration and reloads it.
+func (n *Node) Reconfigure(t testing.TB, edit func(c *config.Config)) {
+	t.Helper()
+	edit(n.cfg)
+	if _, err := n.Reload(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // Cluster starts a cluster and waits until all its nodes can reach each other. edit changes each node's

@@ -21,6 +21,7 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/cluster/clustertest"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
@@ -30,7 +31,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	mediatest.Main(m, goleak.IgnoreAnyFunction(mediatest.Unstopped))
+	mediatest.Main(m, goleak.IgnoreAnyFunction(mediatest.Unstopped), goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 
 // idle is how long the clients stay idle: three times the timeout of either proxy.
@@ -82,13 +83,24 @@ func haproxyDefaults(t *testing.T) string {
 // startProxy starts a proxy in front of an address and returns its listen address.
 func startProxy(t *testing.T, program, to string) string {
 	t.Helper()
+	return runProxy(t, program, func(dir, at string) string {
+		if program == "haproxy" {
+			return haproxyDefaults(t) + fmt.Sprintf(haproxy, at, to)
+		}
+		return fmt.Sprintf(nginx, dir, at, to)
+	})
+}
+
+// runProxy starts a proxy with the configuration that configure returns for a directory and a listen address.
+func runProxy(t *testing.T, program string, configure func(dir, at string) string) string {
+	t.Helper()
 	at, dir := vacant.Addr(t), t.TempDir()
 	file := filepath.Join(dir, "conf")
-	args, text := []string{"-c", file, "-p", dir}, fmt.Sprintf(nginx, dir, at, to)
+	args := []string{"-c", file, "-p", dir}
 	if program == "haproxy" {
-		args, text = []string{"-db", "-f", file}, haproxyDefaults(t)+fmt.Sprintf(haproxy, at, to)
+		args = []string{"-db", "-f", file}
 	}
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(configure(dir, at)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	path, err := exec.LookPath(program)

@@ -18,6 +18,7 @@ type Loss struct {
 	Delay     time.Duration // of every packet
 	Jitter    time.Duration // maximum deviation from Delay; packets stay in order
 	Rate      int           // bandwidth to each client, in bit/s; 0: unlimited
+	Uplink    int           // bandwidth to all clients together, in bit/s, including network headers; 0: unlimited
 	// Checks is the number of initial ICE connectivity checks to each client that are dropped, to simulate a busy
 	// client.
 	Checks int
@@ -35,8 +36,9 @@ type Proxy struct {
 	drops  atomic.Int64
 	wg     sync.WaitGroup
 
-	mu    sync.Mutex
-	backs map[netip.AddrPort]*net.UDPConn // by client; nil: closed
+	mu     sync.Mutex
+	backs  map[netip.AddrPort]*net.UDPConn // by client; nil: closed
+	uplink link
 }
 
 // NewProxy starts a proxy on a port of its own. Target is set before the first
@@ -117,7 +119,7 @@ func (p *Proxy) back(client netip.AddrPort) *net.UDPConn {
 	}
 	p.backs[client] = b
 	p.wg.Go(func() {
-		path := &path{p: p, part: func(l *Loss) float64 { return l.Down }, rate: func(l *Loss) int { return l.Rate }, checks: func(l *Loss) int { return l.Checks }}
+		path := &path{p: p, down: true, part: func(l *Loss) float64 { return l.Down }, rate: func(l *Loss) int { return l.Rate }, checks: func(l *Loss) int { return l.Checks }}
 		buf := make([]byte, 2048)
 		for {
 			n, err := b.Read(buf)
@@ -139,7 +141,8 @@ type path struct {
 	part func(*Loss) float64
 	rate func(*Loss) int
 	held []held
-	busy time.Time // when the rate-limited queue will be empty
+	link link
+	down bool // towards a client
 
 	checks func(*Loss) int // how many checks are lost
 	asked  int             // checks so far
@@ -166,7 +169,14 @@ func (w *path) pass(b []byte, send func([]byte)) {
 		send(b)
 		return
 	}
-	delay, ok := w.queue(len(b), w.rate(l))
+	delay, ok := w.link.queue(len(b), w.rate(l))
+	if ok && w.down && l.Uplink > 0 {
+		const headers = 42 // Ethernet, IPv4 and UDP
+		w.p.mu.Lock()
+		shared, fits := w.p.uplink.queue(len(b)+headers, l.Uplink)
+		w.p.mu.Unlock()
+		delay, ok = delay+shared, fits
+	}
 	if !ok {
 		w.p.drops.Add(1)
 		return
@@ -197,8 +207,13 @@ func (w *path) pass(b []byte, send func([]byte)) {
 // isCheck reports whether a packet is a binding request of STUN (RFC 8489, 5).
 func isCheck(b []byte) bool { return len(b) >= 20 && b[0] == 0 && b[1] == 1 }
 
+// link is a queue with a rate limit.
+type link struct {
+	busy time.Time // when the queue will be empty
+}
+
 // queue returns how long a packet waits for those before it.
-func (w *path) queue(size, rate int) (time.Duration, bool) {
+func (w *link) queue(size, rate int) (time.Duration, bool) {
 	if rate <= 0 {
 		return 0, true
 	}

@@ -45,7 +45,7 @@ spec:
             - {name: media-udp, containerPort: {{ .Values.media.port }}, protocol: UDP}
             - {name: media-tcp, containerPort: {{ .Values.media.port }}}
           startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 2, failureThreshold: 60}
-          readinessProbe: {httpGet: {path: /readyz, port: admin}, periodSeconds: 5}
+          readinessProbe: {httpGet: {path: /loadz, port: admin}, periodSeconds: 5}
           livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, timeoutSeconds: 3}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           resources: {{- toYaml .Values.resources | nindent 12 }}

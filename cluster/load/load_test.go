@@ -1,0 +1,139 @@
+package load
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// node is a controller with two cores, 100 Mbit/s and 100 connections.
+type node struct {
+	*Controller
+	t     *testing.T
+	open  int
+	seats []bridge.SeatInfo
+}
+
+func withNode(t *testing.T, f func(n *node)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		n := &node{t: t}
+		n.Controller = New(func() Limits {
+			return Limits{Cores: 2, Bandwidth: 100e6, Connections: 100, Busy: 0.75, Full: 0.9}
+		}, func() int { return n.open })
+		f(n)
+	})
+}
+
+// run records a constant usage for some seconds.
+func (n *node) run(seconds int, cores, mbit float64) {
+	for range seconds {
+		<-time.After(time.Second)
+		n.Record(Usage{Period: time.Second, CPU: time.Duration(cores * 1e9), Sent: uint64(mbit * 1e6 / 8), Seats: n.seats})
+	}
+}
+
+func (n *node) join(room bridge.RoomID, name string, running bool) error {
+	_, err := n.Join(bridge.JoinRequest{Room: room, Name: name}, running, func() (*bridge.Session, error) {
+		s := &bridge.Session{}
+		s.At.Self.ID = bridge.NewParticipantID()
+		n.seats = append(n.seats, bridge.SeatInfo{Room: room, Participant: s.At.Self.ID})
+		return s, nil
+	})
+	return err
+}
+
+// expect joins, and checks that the refusal contains a text, or that there is none.
+func (n *node) expect(room bridge.RoomID, name, refusal string) {
+	n.t.Helper()
+	err := n.join(room, name, false)
+	if (err == nil) != (refusal == "") || err != nil && (bridge.CodeOf(err) != bridge.Unavailable || !strings.Contains(err.Error(), refusal)) {
+		n.t.Errorf("%s joins %s: %v, want %q", name, room, err, refusal)
+	}
+}
+
+func TestNewMeetingsAreRefusedFirst(t *testing.T) {
+	for key, use := range map[string]func(n *node, load float64){
+		"load.cores":          func(n *node, load float64) { n.run(10, 2*load, 0) },
+		"load.bandwidth_mbit": func(n *node, load float64) { n.run(10, 0, 100*load) },
+		"limits.connections":  func(n *node, load float64) { n.open = int(100 * load) },
+	} {
+		withNode(t, func(n *node) {
+			n.expect("daily", "Ann", "")
+			use(n, 0.8)
+			n.expect("other", "Ben", "another meeting ("+key+")")
+			n.expect("daily", "Carla", "")
+			use(n, 0.8)
+			if err := n.join("remote", "Dan", true); err != nil {
+				n.t.Errorf("a late joiner with no other node: %v", err)
+			}
+			use(n, 0.95)
+			n.expect("daily", "Eve", "full ("+key+")")
+			n.expect("daily", "Ann", "")
+			use(n, 0.3)
+			n.expect("other", "Ben", "")
+			if got := n.Refusals(); got != (Refusals{1, 1}) {
+				n.t.Errorf("%s: %+v", key, got)
+			}
+		})
+	}
+}
+
+func TestAParticipantReturnsToAFullNode(t *testing.T) {
+	withNode(t, func(n *node) {
+		n.expect("daily", "Ann", "")
+		n.run(100, 2, 0)
+		n.seats = nil
+		n.run(20, 2, 0)
+		n.expect("daily", "Ann", "")
+		n.seats = nil
+		n.run(31, 2, 0)
+		n.expect("daily", "Ann", "full")
+		if len(n.clients)+len(n.rooms) > 0 {
+			n.t.Errorf("entries are left: %v %v", n.clients, n.rooms)
+		}
+	})
+}
+
+func TestAGroupCountsBeforeItsMediaFlows(t *testing.T) {
+	withNode(t, func(n *node) {
+		for i := range 10 {
+			n.expect("daily", fmt.Sprint(i), "")
+		}
+		n.run(10, 0, 50)
+		for range 20 { // failed joins reserve nothing
+			_, _ = n.Join(bridge.JoinRequest{Room: "daily"}, false, func() (*bridge.Session, error) { return nil, bridge.Errorf(bridge.WrongSecret, "") })
+		}
+		admitted := 0
+		for i := range 30 {
+			if n.join("other", fmt.Sprint(i), false) == nil {
+				admitted++
+			}
+		}
+		if admitted != 8 { // 5 Mbit/s each, from 50 to 90
+			n.t.Errorf("%d of 30 were admitted, want 8", admitted)
+		}
+		n.run(10, 0, 55)
+		if s := n.Status(); s.Level != Open {
+			n.t.Errorf("the group needs less than expected, but the status is %+v", s)
+		}
+	})
+}
+
+func TestLevelIgnoresSpikesAndJitter(t *testing.T) {
+	withNode(t, func(n *node) {
+		for _, step := range []struct {
+			seconds     int
+			cores, mbit float64
+			want        Level
+		}{{3, 2, 0, Open}, {10, 0, 40, Open}, {1, 0, 120, Open}, {10, 0, 76, Busy}, {5, 0, 40, Busy}, {10, 0, 73, Busy}, {10, 0, 70, Open}, {10, 0, 91, Full}, {10, 0, 87, Full}, {10, 0, 80, Busy}} {
+			if n.run(step.seconds, step.cores, step.mbit); n.Status().Level != step.want {
+				n.t.Errorf("after %+v: %+v", step, n.Status())
+			}
+		}
+	})
+}

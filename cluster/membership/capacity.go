@@ -1,0 +1,52 @@
+package membership
+
+// MaxURL is the length of the longest Capacity.URL, in bytes.
+const MaxURL = 128
+
+// Capacity describes which new clients a node can serve.
+type Capacity struct {
+	Known   bool   // false for a node that is starting, or of a release that does not report it
+	NoStore bool   // the node cannot use the database
+	Level   uint8  // a load.Level
+	Percent uint8  // load, rounded so that it changes rarely
+	URL     string // at which clients reach this very node; may be empty
+}
+
+// Flags in the encoding of a Capacity.
+const (
+	capacityKnown = 1 << iota
+	capacityNoStore
+)
+
+// appendCapacity appends the flags, Level, Percent and the length-prefixed URL. A URL that is too long is omitted.
+func appendCapacity(b []byte, c Capacity) []byte {
+	if !c.Known {
+		return b
+	}
+	flags := byte(capacityKnown)
+	if c.NoStore {
+		flags |= capacityNoStore
+	}
+	if len(c.URL) > MaxURL {
+		c.URL = ""
+	}
+	return append(append(b, flags, c.Level, c.Percent, byte(len(c.URL))), c.URL...)
+}
+
+// parseCapacity decodes the end of a node's metadata. It returns the zero value if b is incomplete.
+func parseCapacity(b []byte) Capacity {
+	if len(b) < 4 || b[0]&capacityKnown == 0 || len(b) < 4+int(b[3]) {
+		return Capacity{}
+	}
+	return Capacity{Known: true, NoStore: b[0]&capacityNoStore != 0, Level: b[1], Percent: b[2], URL: string(b[4 : 4+int(b[3])])}
+}
+
+// SetCapacity sets this node's capacity. A change of Percent alone is announced within loadInterval, any other
+// immediately.
+func (g *Gossip) SetCapacity(c Capacity) {
+	var before Capacity
+	g.updateSelf(func(n *Node) { before, n.Capacity = n.Capacity, c })
+	if before.Percent = c.Percent; before != c {
+		signal(g.announceNow)
+	}
+}

@@ -1,0 +1,147 @@
+package serve
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pires/go-proxyproto"
+)
+
+const (
+	// slotWait is how long a connection above the limit waits for a slot. A client that reconnects may be faster
+	// than the end of its previous connection.
+	slotWait = 500 * time.Millisecond
+	// maxExcess is the number of connections above the limit that may be open to receive a refusal. Further
+	// connections are closed without a response.
+	maxExcess = 128
+)
+
+// connSlots limits the concurrent connections of several listeners together.
+type connSlots struct {
+	refused atomic.Uint64
+
+	mu                 sync.Mutex
+	most, used, excess int
+}
+
+// set changes the limit; 0 means no limit. It closes no connection.
+func (s *connSlots) set(most int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.most = most
+}
+
+// count returns the number of connections that have a slot.
+func (s *connSlots) count() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.used
+}
+
+// add counts a new connection. It returns nil if there is no room for it even above the limit.
+func (s *connSlots) add(c net.Conn) *slotConn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.most == 0 || s.used < s.most:
+		s.used++
+		return &slotConn{Conn: c, slots: s, counter: &s.used}
+	case s.excess < maxExcess:
+		s.excess++
+		return &slotConn{Conn: c, slots: s, counter: &s.excess}
+	}
+	s.refused.Add(1)
+	return nil
+}
+
+// limitedListener counts its connections. Their handlers must call waitForSlot.
+type limitedListener struct {
+	net.Listener
+	slots *connSlots
+}
+
+// Accept implements net.Listener.
+func (l limitedListener) Accept() (net.Conn, error) {
+	for {
+		c, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		if counted := l.slots.add(c); counted != nil {
+			return counted, nil
+		}
+		_ = c.Close()
+	}
+}
+
+// slotConn is a connection of a limitedListener.
+type slotConn struct {
+	net.Conn
+	slots   *connSlots
+	counter *int // &slots.used or &slots.excess; nil after Close. slots.mu guards it.
+}
+
+// takeSlot reports whether the connection has a slot, or can take one now.
+func (c *slotConn) takeSlot() bool {
+	s := c.slots
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.counter == &s.excess && (s.most == 0 || s.used < s.most) {
+		s.excess--
+		s.used++
+		c.counter = &s.used
+	}
+	return c.counter == &s.used
+}
+
+// Close implements net.Conn.
+func (c *slotConn) Close() error {
+	c.slots.mu.Lock()
+	if c.counter != nil {
+		*c.counter--
+		c.counter = nil
+	}
+	c.slots.mu.Unlock()
+	return c.Conn.Close()
+}
+
+// waitForSlot reports whether a connection may be served, and counts it if not.
+func waitForSlot(ctx context.Context, conn net.Conn) bool {
+	switch c := conn.(type) {
+	case *tls.Conn:
+		return waitForSlot(ctx, c.NetConn())
+	case *proxyproto.Conn:
+		return waitForSlot(ctx, c.Raw())
+	case *slotConn:
+		if c.takeSlot() || waitUntil(ctx, time.Now().Add(slotWait), c.takeSlot) && c.takeSlot() {
+			return true
+		}
+		c.slots.refused.Add(1)
+		return false
+	}
+	return true
+}
+
+type connKey struct{}
+
+// limitRequests makes a server refuse the requests of connections above the limit.
+func limitRequests(s *http.Server) {
+	next := s.Handler
+	s.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
+	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if c, _ := r.Context().Value(connKey{}).(net.Conn); waitForSlot(r.Context(), c) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Second)) // net/http reads an unread body
+		w.Header().Set("Connection", "close")
+		w.Header().Set("Retry-After", "5")
+		w.Header().Set("Access-Control-Allow-Origin", "*") // lets a client's page show the reason
+		http.Error(w, "the server is full (limits.connections): try again later", http.StatusServiceUnavailable)
+	})
+}
