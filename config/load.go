@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -148,6 +149,7 @@ func (in *layers) open(l *Loaded, name string) error {
 		return err
 	}
 	in.warnings = in.doc.warnings
+	resolvePaths(in.doc.values, "", filepath.Dir(name))
 	if err := in.viper.MergeConfigMap(in.doc.values); err != nil {
 		return fmt.Errorf("cannot load the configuration: %w", err)
 	}

@@ -213,7 +213,9 @@ func WriteReference(w io.Writer, sections []Section) error {
 	var b strings.Builder
 	b.WriteString("# Configuration\n\nFlags override environment variables, which override the file, which overrides the defaults.\n" +
 		"Write durations as `10s` and sizes as `64KiB`. In variables and flags, separate list items with commas.\n" +
-		"To read a secret from a file, append `_file` to its key and give the file's path.\n")
+		"To read a secret from a file, append `_file` to its key and give the file's path.\n" +
+		"A relative path refers to the working directory. If it is written in the file and exists only in the file's directory,\n" +
+		"that directory is used. A path that exists in neither, such as a new `data_dir`, refers to the working directory.\n")
 	last := ""
 	for _, k := range Keys(sections) {
 		head, _, _ := strings.Cut(k.Path, ".")
