@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -31,6 +32,7 @@ type object struct {
 				Grace      int `yaml:"terminationGracePeriodSeconds"`
 				Containers []struct {
 					Args  []string
+					Env   []struct{ Name, Value string }
 					Ports []struct {
 						Name          string
 						ContainerPort int `yaml:"containerPort"`
@@ -108,5 +110,54 @@ func TestChart(t *testing.T) {
 	}
 	if _, err := renderChart(t, "--set", "replicas=none"); err == nil || !strings.Contains(err.Error(), "replicas") {
 		t.Errorf("a value of the wrong type: %v", err)
+	}
+}
+
+// loadPod returns the configuration of a cluster's pod that has the given address, on the host 192.0.2.7.
+func loadPod(t *testing.T, podIP, values string) *Loaded {
+	t.Helper()
+	all, err := renderChart(t, "--set", "replicas=3,ports.gossip=7000,ports.link=7001,media.port=7002,config.media.turn.udp=:3478,"+values)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, v := range all["StatefulSet meet"].Spec.Template.Spec.Containers[0].Env {
+		t.Setenv(v.Name, strings.NewReplacer("$(POD_IP)", podIP, "$(HOST_IP)", "192.0.2.7").Replace(v.Value))
+	}
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{
+		"admin.key": "a-key-of-enough-characters", "store.key": "a key of enough bytes", "cluster.keys": "AAAA", "store.url": "postgres://postgres/dragoman",
+	})
+	l, err := Load(Options{File: file(t, strings.ReplaceAll(all["ConfigMap meet"].Data["dragoman.yaml"], "/run/secrets/dragoman", dir)), Sections: sections()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+func TestChartAddresses(t *testing.T) {
+	for _, c := range []struct{ podIP, values, listen, turn, advertise string }{
+		{"10.0.0.7", "hostNetwork=true", "10.0.0.7", "192.0.2.7", ""},
+		{"fd00::7", "media.advertise={[2001:db8::1]:7002}", "fd00::7", "2001:db8::1", "[2001:db8::1]:7002"},
+		{"10.0.0.7", "config.media.turn.host=turn.example.org", "10.0.0.7", "turn.example.org", ""},
+		{"10.0.0.7", "hostNetwork=false", "", "192.0.2.7", "192.0.2.7"},
+	} {
+		t.Run(c.values, func(t *testing.T) {
+			l := loadPod(t, c.podIP, c.values)
+			for _, a := range [][3]string{
+				{l.HTTP.Listen, c.listen, "8080"},
+				{l.Admin.Listen, c.listen, "9090"},
+				{l.Cluster.Bind, c.podIP, "7000"},
+				{l.Cluster.Advertise, c.podIP, "7000"},
+				{l.Cluster.Link.Listen, c.podIP, "7001"},
+				{l.Cluster.Seeds[0], "meet-nodes", "7000"},
+			} {
+				if host, port, err := net.SplitHostPort(a[0]); err != nil || host != a[1] || port != a[2] {
+					t.Errorf("%q, want host %q and port %s: %v", a[0], a[1], a[2], err)
+				}
+			}
+			if l.Media.TURN.Host != c.turn || strings.Join(l.Media.Advertise, ",") != c.advertise {
+				t.Errorf("TURN host %q, advertised %q", l.Media.TURN.Host, l.Media.Advertise)
+			}
+		})
 	}
 }

@@ -235,7 +235,7 @@ func setupFiles(s config.Setup, file string) ([]setupFile, error) {
 		files = append(files, setupFile{users, "user accounts", 0o640, "# One user per line: name:hash Full Name <mail>. Generate the hash with \"dragoman token hash\".\n"})
 	}
 	if name, text := s.ProxyFile(); name != "" {
-		files = append(files, setupFile{filepath.Join(dir, name), "for " + s.Proxy, 0o640, text})
+		files = append(files, setupFile{filepath.Join(dir, name), "for " + s.Proxy, 0o640, text}.forInstalledCaddy())
 	}
 	var text strings.Builder
 	err = s.Write(&text)

@@ -48,7 +48,7 @@ var fronts = map[string]front{
 		b, _ := os.ReadFile(key)
 		_ = os.WriteFile(both, append(a, b...), 0o600) // haproxy reports a missing file
 		return "defaults\n\ttimeout connect 5000\n\ttimeout client 50000\n\ttimeout server 50000\n" +
-			strings.NewReplacer("bind :443", "bind "+https, "bind :80", "bind "+http, "/etc/haproxy/certs/meet.example.org.pem", both).Replace(text)
+			strings.NewReplacer("bind :::", "# bind :::", "bind :443", "bind "+https, "bind :80", "bind "+http, "/etc/haproxy/certs/meet.example.org.pem", both).Replace(text)
 	}},
 }
 

@@ -5,6 +5,8 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /root-of-image/dragoman ./cmd/dragoman \
+ && install -D -m 644 LICENSE /root-of-image/usr/share/doc/dragoman/LICENSE \
+ && config/deploy/notices.sh /root-of-image/dragoman >/root-of-image/usr/share/doc/dragoman/THIRD-PARTY-NOTICES \
  && install -d -o 65532 -g 65532 -m 700 /root-of-image/data \
  && install -d -m 1777 /root-of-image/tmp \
  && install -D /etc/ssl/certs/ca-certificates.crt /root-of-image/etc/ssl/certs/ca-certificates.crt

@@ -2,7 +2,7 @@
 # Installs the program with its manual and samples. Arguments: the binary; a binary that runs
 # on this host; the destination root, empty for this host; the prefix.
 set -eu
-program=$1 here=$2 root=$3 prefix=$4
+program=$1 here=$2 root=$3 prefix=${4%/}
 deploy=$(dirname "$0")
 
 install -D -m 755 "$program" "$root$prefix/bin/dragoman"
@@ -14,9 +14,13 @@ install -m 644 "$deploy/dragoman.sysusers" "$root$prefix/lib/sysusers.d/dragoman
 for sample in ../../LICENSE ../../README.md ../../CHANGELOG.md ../../SECURITY.md ../../docs nginx.conf Caddyfile haproxy.cfg nginx-cluster.conf haproxy-cluster.cfg grafana.json fail2ban; do
   cp -R "$deploy/$sample" "$root$prefix/share/doc/dragoman/"
 done
+"$deploy/notices.sh" "$program" >"$root$prefix/share/doc/dragoman/THIRD-PARTY-NOTICES"
 
-# Run the packages' post-install script.
-if [ -z "$root" ] && [ "$(id -u)" = 0 ]; then
+# Only the prefixes that systemd searches get the packages' post-install script, which changes the host.
+case "$root:$prefix:$(id -u)" in
+:/usr:0 | :/usr/local:0)
   "$deploy/installed.sh"
-fi
-echo "installed: now \"dragoman config init /etc/dragoman/dragoman.yaml\", and \"systemctl enable --now dragoman\""
+  echo "installed: now \"dragoman config init /etc/dragoman/dragoman.yaml\", and \"systemctl enable --now dragoman\""
+  ;;
+*) echo "installed in $root$prefix; no user or service was set up" ;;
+esac

@@ -26,3 +26,4 @@ contents:
 scripts:
   postinstall: config/deploy/installed.sh
   preremove: config/deploy/removed.sh
+  postremove: config/deploy/purged.sh

@@ -41,15 +41,15 @@ helm: # from conda-forge, or else built by Go, which takes some minutes
 	  GOBIN=$(CURDIR)/bin/helm/bin $(GO) install helm.sh/helm/v3/cmd/helm@v3.19.5
 
 install: $(BINARY) ## install below PREFIX (/usr/local), with unit, manual pages and completions
-	$(DEPLOY)/install.sh $(BINARY) $(BINARY) "$(DESTDIR)" "$(PREFIX)"
+	GO="$(GO)" $(DEPLOY)/install.sh $(BINARY) $(BINARY) "$(DESTDIR)" "$(PREFIX)"
 
 # Packages of all architectures are laid out by this host's binary.
 package: bin/release/$(HERE)/dragoman $(ARCHES:%=bin/release/%/dragoman) ## make packages in bin/packages
 	@mkdir -p bin/packages
-	@for arch in $(ARCHES); do \
+	@export GO="$(GO)"; for arch in $(ARCHES); do \
 	  root=bin/release/$$arch/root; rm -rf $$root; \
 	  $(DEPLOY)/install.sh bin/release/$$arch/dragoman bin/release/$(HERE)/dragoman $$root /usr >/dev/null || exit 1; \
-	  version=$$(bin/release/$(HERE)/dragoman --version | cut -d' ' -f3); [ "$$version" != unknown ] || version=0.0.0; \
+	  version=$$(bin/release/$(HERE)/dragoman --version | cut -d' ' -f3); \
 	  for format in deb rpm; do \
 	    ARCH=$$arch ROOT=$$root VERSION=$$version MAINTAINER="$(MAINTAINER)" \
 	      $(GO) tool -modfile=.ci/package/go.mod nfpm package -f $(DEPLOY)/nfpm.yaml -p $$format -t bin/packages/ || exit 1; \

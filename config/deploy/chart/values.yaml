@@ -13,8 +13,14 @@ secrets: dragoman
 
 # The public URL of the ingress in front of the service on port 80.
 publicURL: https://meet.example.org
-# The networks of the ingress's requests.
+# The networks of the ingress's requests. In an IPv6 cluster, set its pod network.
 trustedProxies: [10.0.0.0/8]
+
+# true: the pods use the host's network, and the ports below listen only on the host's address in
+# the cluster. false: only media and TURN use host ports; choose this if that address is public.
+hostNetwork: true
+# On the host's network these ports must be free. MetalLB, for example, also uses 7946.
+ports: {http: 8080, admin: 9090, gossip: 7946, link: 7947}
 
 media:
   # Media bypasses the ingress and uses this UDP and TCP port on each pod's host.

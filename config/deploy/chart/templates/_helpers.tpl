@@ -6,11 +6,11 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- /* The node's configuration; what is in "config" goes over it. */}}
 {{- define "dragoman.config" -}}
 http:
-  listen: ":8080"
+  listen: ":{{ .Values.ports.http }}"
   public_url: {{ .Values.publicURL | quote }}
   trusted_proxies: {{ .Values.trustedProxies | toJson }}
 admin:
-  listen: ":9090"
+  listen: ":{{ .Values.ports.admin }}"
   keys:
     - name: admin
       key_file: /run/secrets/dragoman/admin.key
@@ -28,6 +28,35 @@ store:
   key_file: /run/secrets/dragoman/store.key
 cluster:
   key_file: /run/secrets/dragoman/cluster.keys
-  seeds: [{{ .Release.Name }}-nodes]
+  seeds: ["{{ .Release.Name }}-nodes:{{ .Values.ports.gossip }}"]
+{{- end }}
+{{- end }}
+
+{{- /* The keys that depend on a pod's addresses, unless "config" sets them. Brackets suit IPv4 and IPv6. */}}
+{{- define "dragoman.addresses" -}}
+{{- $ports := .Values.ports }}
+{{- $config := .Values.config }}
+{{- range $name := list "http" "admin" }}
+{{- if and $.Values.hostNetwork (not (dig $name "listen" "" $config)) }}
+- {name: DRAGOMAN_{{ upper $name }}_LISTEN, value: "[$(POD_IP)]:{{ get $ports $name }}"}
+{{- end }}
+{{- end }}
+{{- if gt (int .Values.replicas) 1 }}
+- {name: DRAGOMAN_CLUSTER_ADVERTISE, value: "[$(POD_IP)]:{{ $ports.gossip }}"}
+{{- if not (dig "cluster" "bind" "" $config) }}
+- {name: DRAGOMAN_CLUSTER_BIND, value: "[$(POD_IP)]:{{ $ports.gossip }}"}
+{{- end }}
+{{- if not (dig "cluster" "link" "listen" "" $config) }}
+- {name: DRAGOMAN_CLUSTER_LINK_LISTEN, value: "[$(POD_IP)]:{{ $ports.link }}"}
+{{- end }}
+{{- end }}
+{{- $advertise := dig "media" "advertise" .Values.media.advertise $config }}
+{{- if not (or .Values.hostNetwork $advertise) }}
+- {name: DRAGOMAN_MEDIA_ADVERTISE, value: "$(HOST_IP)"}
+{{- end }}
+{{- /* The default TURN host is that of publicURL, which is the ingress. */}}
+{{- if not (dig "media" "turn" "host" "" $config) }}
+{{- $first := $advertise | default (list "$(HOST_IP)") | first | splitList "/" | first }}
+- {name: DRAGOMAN_MEDIA_TURN_HOST, value: {{ regexReplaceAll `^(?:\[(.*)\]|([^:]*)):\d+$` $first "${1}${2}" | quote }}}
 {{- end }}
 {{- end }}

@@ -24,7 +24,7 @@ spec:
               labelSelector:
                 matchLabels: {{- include "dragoman.labels" . | nindent 18 }}
       # Clients send media directly to the host, because a Service cannot route UDP to a given pod.
-      hostNetwork: true
+      hostNetwork: {{ .Values.hostNetwork }}
       dnsPolicy: ClusterFirstWithHostNet
       containers:
         - name: dragoman
@@ -36,14 +36,23 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            {{- if gt (int .Values.replicas) 1 }}
-            - {name: DRAGOMAN_CLUSTER_ADVERTISE, value: "$(POD_IP):7946"}
-            {{- end }}
+            - name: HOST_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            {{- include "dragoman.addresses" . | trim | nindent 12 }}
           ports:
-            - {name: http, containerPort: 8080}
-            - {name: admin, containerPort: 9090}
-            - {name: media-udp, containerPort: {{ .Values.media.port }}, protocol: UDP}
-            - {name: media-tcp, containerPort: {{ .Values.media.port }}}
+            - {name: http, containerPort: {{ .Values.ports.http }}}
+            - {name: admin, containerPort: {{ .Values.ports.admin }}}
+            {{- if gt (int .Values.replicas) 1 }}
+            - {name: gossip, containerPort: {{ .Values.ports.gossip }}}
+            - {name: link, containerPort: {{ .Values.ports.link }}}
+            {{- end }}
+            {{- range $transport, $protocol := dict "udp" "UDP" "tcp" "TCP" "tls" "TCP" }}
+            {{- with dig "media" "turn" $transport "" $.Values.config | splitList ":" | last }}
+            - {name: turn-{{ $transport }}, containerPort: {{ . }}, hostPort: {{ . }}, protocol: {{ $protocol }}}
+            {{- end }}
+            {{- end }}
+            - {name: media-udp, hostPort: {{ .Values.media.port }}, containerPort: {{ .Values.media.port }}, protocol: UDP}
+            - {name: media-tcp, hostPort: {{ .Values.media.port }}, containerPort: {{ .Values.media.port }}}
           startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 2, failureThreshold: 60}
           readinessProbe: {httpGet: {path: /loadz, port: admin}, periodSeconds: 5}
           livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, timeoutSeconds: 3}

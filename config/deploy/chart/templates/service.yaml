@@ -22,5 +22,5 @@ spec:
   publishNotReadyAddresses: true
   selector: {{- include "dragoman.labels" . | nindent 4 }}
   ports:
-    - {name: gossip, port: 7946}
-    - {name: link, port: 7947}
+    - {name: gossip, port: {{ .Values.ports.gossip }}}
+    - {name: link, port: {{ .Values.ports.link }}}

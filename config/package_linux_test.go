@@ -1,0 +1,107 @@
+package config
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+	"testing"
+)
+
+// deployFile returns a file of the deploy folder, after checking that it contains the given texts.
+func deployFile(t *testing.T, name string, want ...string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("deploy", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, w := range want {
+		if !strings.Contains(string(text), w) {
+			t.Errorf("%s lacks %q", name, w)
+		}
+	}
+	return string(text)
+}
+
+func runShell(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), "sh", args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return string(out)
+}
+
+// TestInstallBelowPrefix runs install.sh among stand-ins, so that even a faulty script cannot change the host.
+func TestInstallBelowPrefix(t *testing.T) {
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{
+		"install.sh": deployFile(t, "install.sh"), "dragoman.service": deployFile(t, "dragoman.service"), "dragoman.sysusers": "",
+		"installed.sh": "#!/bin/sh\necho changed the host\n", "notices.sh": "#!/bin/sh\n",
+		"bin/dragoman": "#!/bin/sh\n", "bin/cp": "#!/bin/sh\n", "bin/id": "#!/bin/sh\necho 0\n",
+	})
+	t.Setenv("PATH", dir+"/bin:"+os.Getenv("PATH"))
+	if out := runShell(t, dir+"/install.sh", dir+"/bin/dragoman", dir+"/bin/dragoman", "", dir+"/prefix"); strings.Contains(out, "changed the host") {
+		t.Error(out)
+	}
+	if _, err := os.Stat(dir + "/prefix/share/doc/dragoman/THIRD-PARTY-NOTICES"); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestPurge(t *testing.T) {
+	deployFile(t, "nfpm.yaml", "postremove: config/deploy/purged.sh")
+	root := t.TempDir()
+	script := strings.NewReplacer("/etc/", root+"/etc/", "/var/", root+"/var/").Replace(deployFile(t, "purged.sh"))
+	writeFiles(t, root, map[string]string{
+		"etc/dragoman/admin.key": "", "etc/dragoman/livekit.secret": "", "etc/dragoman/store.key": "", "var/lib/dragoman/dragoman.db": "",
+	})
+	for _, step := range []struct {
+		action string
+		left   int
+	}{{"upgrade", 3}, {"remove", 3}, {"0", 3}, {"purge", 1}} {
+		runShell(t, "-c", script, "postrm", step.action)
+		if left, err := os.ReadDir(root + "/etc/dragoman"); len(left) != step.left {
+			t.Errorf("after %s: %v, %v", step.action, left, err)
+		}
+	}
+	if _, err := os.Stat(root + "/var/lib/dragoman/dragoman.db"); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestNotices uses the modules of the test binary.
+func TestNotices(t *testing.T) {
+	deployFile(t, "Dockerfile", "notices.sh /root-of-image/dragoman >/root-of-image/")
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := runShell(t, "deploy/notices.sh", self)
+	want := []string{"Go: LICENSE", "Permission is hereby granted"}
+	info, _ := debug.ReadBuildInfo()
+	for _, m := range info.Deps {
+		want = append(want, m.Path+"@"+m.Version+": ")
+	}
+	for _, w := range want {
+		if !strings.Contains(out, w) {
+			t.Errorf("the notices lack %q", w)
+		}
+	}
+}
+
+func TestUnitReloadsWithoutKillProgram(t *testing.T) {
+	const prefix = "\nExecReload=/bin/sh -c '"
+	_, rest, _ := strings.Cut(deployFile(t, "dragoman.service", prefix, "\nSystemCallFilter=@system-service mincore\n"), prefix)
+	command, _, _ := strings.Cut(rest, "'\n")
+	if out := runShell(t, "-c", "PATH=/nonexistent MAINPID=$$; trap 'echo reloaded' HUP; "+strings.ReplaceAll(command, "$$", "$")+"; :"); out != "reloaded\n" {
+		t.Errorf("the output is %q", out)
+	}
+}
+
+func TestProxySamples(t *testing.T) {
+	deployFile(t, "nginx.conf", "client_max_body_size 2m;")
+	deployFile(t, "haproxy.cfg", "\tbind :::80 v6only\n", "\tbind :::443 v6only ssl crt ")
+	deployFile(t, "Caddyfile", "\tstream_close_delay ")
+}
