@@ -1,7 +1,9 @@
 package main
 
 import (
+	"regexp"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -9,19 +11,40 @@ import (
 // version may be set by the linker; otherwise the build information is used.
 var version string
 
-// unknownVersion is reported for a build without version information.
+// unknownVersion stands for missing version information.
 const unknownVersion = "unknown"
 
-// buildVersion returns the version set by the linker or, failing that, the one that Go recorded from the
-// repository or module.
+// nextRelease is the release that untagged builds lead to.
+const nextRelease = "0.3.0"
+
+// commitName matches the output of "git describe --always" in a repository without tags.
+var commitName = regexp.MustCompile(`^[0-9a-f]{7,40}(-dirty)?$`)
+
+// buildVersion returns the version of this program.
 func buildVersion() string {
-	if version != "" && version != unknownVersion {
-		return version
+	var recorded string
+	if info, ok := debug.ReadBuildInfo(); ok {
+		recorded = info.Main.Version
 	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
+	return releaseName(version, recorded)
+}
+
+// releaseName returns the version set by the linker or, failing that, the one that Go recorded. A build without a
+// tag is a pre-release of nextRelease. The commit time makes package managers sort such builds.
+func releaseName(linked, recorded string) string {
+	const dev = nextRelease + "-dev"
+	commit, untagged := strings.CutPrefix(recorded, "v0.0.0-")
+	switch {
+	case linked != "" && linked != unknownVersion && !commitName.MatchString(linked):
+		return linked
+	case untagged:
+		return dev + "." + strings.Replace(strings.Replace(commit, "+", ".", 1), "-", "+", 1)
+	case recorded != "" && recorded != "(devel)":
+		return recorded
+	case commitName.MatchString(linked):
+		return dev + "+" + strings.Replace(linked, "-", ".", 1)
 	}
-	return unknownVersion
+	return dev
 }
 
 func versionCommand() *cobra.Command {
