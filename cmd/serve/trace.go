@@ -51,7 +51,9 @@ func startTracing(ctx context.Context, s *Server) error {
 	service, err := resource.New(ctx, resource.WithAttributes(
 		attribute.String("service.name", "dragoman"), attribute.String("service.version", s.version), attribute.String("service.instance.id", node),
 	), resource.WithFromEnv())
-	if err != nil {
+	if errors.Is(err, resource.ErrPartialResource) { // the error quotes the entries, which may hold a secret
+		s.log.Warn("ignoring entries of OTEL_RESOURCE_ATTRIBUTES that are not KEY=VALUE", "part", "traces")
+	} else if err != nil {
 		return fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
 	}
 	t := &tracer{}

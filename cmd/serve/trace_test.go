@@ -90,6 +90,15 @@ func (o *otlpReceiver) await(t *testing.T, want flatSpan) (found flatSpan) {
 	return found
 }
 
+func TestTrailingCommaInResourceAttributes(t *testing.T) {
+	t.Setenv("OTEL_RESOURCE_ATTRIBUTES", "region=north,")
+	collector, traces := newOTLPReceiver(t)
+	c := free()
+	c.Traces = traces
+	start(t, c).tracer.relay("n1", time.Now(), nil)
+	collector.await(t, flatSpan{"name": "relay", "region": "north", "service.name": "dragoman"})
+}
+
 func TestTraces(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
