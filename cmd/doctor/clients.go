@@ -4,17 +4,12 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/gorilla/websocket"
 
 	"dragoman/cmd/serve"
 	"dragoman/dialects"
@@ -25,7 +20,10 @@ import (
 func checkClients(ctx context.Context, p *checkup) []Finding {
 	r, err := serve.StartDryRun(ctx, p.cfg, p.running)
 	if err != nil {
-		return []Finding{{"clients", "warn", "could not test client connectivity: " + err.Error(), ""}}
+		if p.failed { // probably the same cause
+			return []Finding{{"clients", "warn", "could not test client connectivity: " + err.Error(), ""}}
+		}
+		return []Finding{{"start-up", "fail", "the node cannot start: " + err.Error(), ""}}
 	}
 	defer func() { _ = r.Close() }() // the results are complete by then
 	found := checkPublic(ctx, p, r)
@@ -36,7 +34,10 @@ func checkClients(ctx context.Context, p *checkup) []Finding {
 	if !p.running && p.cfg.TLS.Mode == "acme" && p.cfg.Media.TURN.CertFile == "" { // no certificate yet
 		r.TURN = slices.DeleteFunc(r.TURN, func(l serve.TURNListener) bool { return l.Transport == "tls" })
 	}
-	return append(append(found, checkMedia(ctx, r, arrived)...), checkTURN(ctx, r)...)
+	return slices.Concat(found, checkMedia(ctx, r, arrived), checkTURN(ctx, r), []Finding{{
+		"clients", "ok", "connections were checked only from inside, from this host: firewalls, NAT and DNS may differ for clients",
+		"to check from outside, join a meeting from another network",
+	}})
 }
 
 // probeTimeout limits each network probe.
@@ -61,80 +62,13 @@ func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []Finding {
 			here.Scheme = "https"
 		}
 		// With ACME, the node selects its certificate by SNI.
-		direct, err := whoami(ctx, here.String(), &tls.Config{ServerName: p.publicEndpoints().Public.Hostname(), InsecureSkipVerify: true}) // the node is local, and no secret is sent
+		direct, err := route{tls: &tls.Config{ServerName: p.publicEndpoints().Public.Hostname(), InsecureSkipVerify: true}}.whoami(ctx, here.String()) // the node is local, and no secret is sent
 		if err != nil {
 			return []Finding{{what, "warn", "the running node did not report its ID: " + err.Error(), "check that it runs the same version as this command"}}
 		}
 		node = direct.Node
 	}
-	lead := "point the DNS record at the reverse proxy, and the proxy at http.listen (" + p.cfg.HTTP.Listen + "), or correct http.public_url"
-	seen, err := whoami(ctx, public, nil)
-	switch {
-	case err != nil:
-		return []Finding{{what, "fail", public + " does not reach this node: " + err.Error(), lead}}
-	case seen.Node != node && !p.cfg.Cluster.Enabled():
-		return []Finding{{what, "fail", public + " reaches a different node", lead}}
-	}
-	if err := probeWebSocket(ctx, public); err != nil {
-		return []Finding{{
-			what, "fail", "clients cannot connect: the reverse proxy at " + public + " does not forward WebSockets: " + err.Error(),
-			"make the proxy forward the headers Upgrade and Connection: see docs/proxy-and-tls.md, or generate its configuration with \"dragoman config init --proxy\"",
-		}}
-	}
-	found := []Finding{{what, "ok", public + " reaches this node, including WebSockets", ""}}
-	if strings.HasPrefix(public, "https:") && seen.Scheme != "https" {
-		found = append(found, Finding{
-			what, "warn", "the reverse proxy does not report that clients use HTTPS, or is not trusted",
-			"make the proxy send X-Forwarded-Proto, and add its address to http.trusted_proxies",
-		})
-	}
-	return found
-}
-
-// whoami requests serve.WhoamiPath, which reports how the node sees the request.
-func whoami(ctx context.Context, root string, c *tls.Config) (seen serve.Whoami, err error) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, root+serve.WhoamiPath, http.NoBody)
-	if err != nil {
-		return seen, err
-	}
-	client := &http.Client{
-		Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: c},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
-	answer, err := client.Do(r)
-	if err != nil {
-		return seen, err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return seen, fmt.Errorf("a server other than Dragoman responded, with status %d", answer.StatusCode)
-	}
-	if json.NewDecoder(answer.Body).Decode(&seen) != nil || seen.Node == "" {
-		return seen, errors.New("a server other than Dragoman responded")
-	}
-	return seen, nil
-}
-
-// probeWebSocket opens a WebSocket to serve.WhoamiPath and reads the response.
-func probeWebSocket(ctx context.Context, root string) error {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	ws, answer, err := (&websocket.Dialer{}).DialContext(ctx, "ws"+strings.TrimPrefix(root, "http")+serve.WhoamiPath, nil)
-	if answer != nil {
-		answer.Body.Close()
-	}
-	if err != nil {
-		if answer != nil {
-			return fmt.Errorf("status %d", answer.StatusCode)
-		}
-		return err
-	}
-	defer ws.Close()
-	_ = ws.SetReadDeadline(time.Now().Add(probeTimeout)) // the read reports any error
-	var seen serve.Whoami
-	return ws.ReadJSON(&seen)
+	return checkEndpoints(ctx, p, node)
 }
 
 // scrapeUnknownPackets returns a running node's count of media packets from unknown addresses, or 0 on error.

@@ -36,8 +36,8 @@ func checkKeys(s cluster.Settings) []Finding {
 	if err != nil {
 		return []Finding{{what, "fail", errorCause(err), "generate a key with \"openssl rand -base64 32\"; the file must be the same on all nodes, and readable by the user that runs the node"}}
 	}
-	if info, err := os.Stat(s.KeyFile); err == nil && info.Mode().Perm()&0o077 != 0 {
-		return []Finding{{what, "warn", "other users of this host can read the key and join the cluster", "chmod 600 " + s.KeyFile}}
+	if info, err := os.Stat(s.KeyFile); err == nil && (info.Mode().Perm()&0o007 != 0 || isSharedWithGroup(info)) {
+		return []Finding{{what, "warn", "other users of this host can read the key and join the cluster", restrictAdvice(s.KeyFile, info, "chmod 600 ")}}
 	}
 	return []Finding{{what, "ok", fmt.Sprintf("readable; keys: %d", len(keys)), ""}}
 }

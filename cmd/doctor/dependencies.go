@@ -12,18 +12,12 @@ import (
 	"dragoman/cmd/serve"
 )
 
-// checkDependencies contacts the database and the identity provider.
+// checkDependencies contacts the identity provider.
 func checkDependencies(ctx context.Context, p *checkup) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	database, issuer := serve.Ping(ctx, p.cfg)
 	var found []Finding
-	switch {
-	case database != nil:
-		found = append(found, Finding{"store.url", "fail", errorCause(database), "start the database, or correct store.url: the user and the database must exist, and the password must match"})
-	case p.cfg.Store.URL != "":
-		found = append(found, Finding{"store.url", "ok", "the database is reachable", ""})
-	}
+	issuer := serve.PingIssuer(ctx, p.cfg)
 	switch {
 	case issuer != nil:
 		found = append(found, Finding{

@@ -3,6 +3,7 @@ package doctor
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"net/http"
 	"net/url"
@@ -24,11 +25,12 @@ type Finding struct {
 	Advice string `json:"advice,omitempty"`
 }
 
-// checks returns the checks in the order in which they run. checkNode is first, because others use its result.
+// checks returns the checks in the order in which they run. checkNode is early, because others use its result.
 func checks() []func(context.Context, *checkup) []Finding {
 	return []func(context.Context, *checkup) []Finding{
-		checkNode, checkPorts, checkAddresses, checkClients, checkCertificate, checkSecrets, checkProxy, checkClock, checkSystem, checkStop,
-		checkData, checkDependencies, checkCluster, checkLiveKit, checkLogins, checkLiveKitKeys, checkMeetings, checkMail,
+		checkUser, checkNode, checkPending, checkPorts, checkAddresses, checkCertificate, checkClients, checkReadable, checkSecrets, checkSandbox,
+		checkProxy, checkClock, checkSystem, checkStop, checkData, checkDisk, checkStore, checkUserFiles,
+		checkDependencies, checkCluster, checkLiveKit, checkLogins, checkLiveKitKeys, checkMeetings, checkMail,
 	}
 }
 
@@ -42,10 +44,12 @@ func Run(ctx context.Context, loaded *config.Loaded) ([]Finding, error) {
 	p := &checkup{
 		cfg: loaded.Config, raw: raw, now: time.Now(), systemd: err == nil,
 		files: loaded.Files(), inlineSecret: loaded.HasInlineSecret(), kernel: "/proc/sys", notifies: unitNotifies("/"),
+		unit: readUnit("/", loaded.Files()[""]),
 	}
 	found := []Finding{{"configuration", "ok", "is valid", ""}}
 	for _, check := range checks() {
 		found = append(found, check(ctx, p)...)
+		p.failed = slices.ContainsFunc(found, func(f Finding) bool { return f.Grade == "fail" })
 	}
 	return found, nil
 }
@@ -56,12 +60,16 @@ type checkup struct {
 	raw          map[string]string // plain TCP listen addresses, by key
 	running      bool              // a node with this configuration is running
 	now          time.Time
-	systemd      bool              // the host runs systemd
-	notifies     bool              // the node's unit has Type=notify
-	admin        string            // base URL of the admin listener
-	files        map[string]string // files that the configuration refers to, by key; "" is the configuration file
-	inlineSecret bool              // the configuration file contains a secret
-	kernel       string            // directory of the kernel's settings, normally /proc/sys
+	systemd      bool                                                     // the host runs systemd
+	notifies     bool                                                     // the node's unit has Type=notify
+	admin        string                                                   // base URL of the admin listener
+	files        map[string]string                                        // files that the configuration refers to, by key; "" is the configuration file
+	inlineSecret bool                                                     // the configuration file contains a secret
+	kernel       string                                                   // directory of the kernel's settings, normally /proc/sys
+	unit         unit                                                     // the systemd unit that runs this configuration; nil if there is none
+	failed       bool                                                     // an earlier check has failed
+	lookup       func(ctx context.Context, host string) ([]string, error) // nil selects the system's resolver
+	roots        *x509.CertPool                                           // nil selects the system's CAs
 }
 
 // publicEndpoints describes how clients reach the shared listener.

@@ -2,8 +2,14 @@ package doctor
 
 import (
 	"context"
+	"maps"
+	"os"
+	"slices"
+	"strings"
 
 	"dragoman/cmd/serve"
+	"dragoman/config/textfile"
+	"dragoman/dialects/asn"
 	"dragoman/dialects/nkmedia"
 )
 
@@ -17,6 +23,39 @@ func checkLogins(_ context.Context, p *checkup) []Finding {
 		"dialects." + nkmedia.Name, "warn", "no client can log in: NkMEDIA has no guest access, and no accounts are configured",
 		"set the dialect's user_file or callback, or disable the dialect",
 	}}
+}
+
+// checkUserFiles warns of user files without users.
+func checkUserFiles(_ context.Context, p *checkup) (found []Finding) {
+	a, n := asn.DefaultConfig(), nkmedia.DefaultConfig()
+	if p.cfg.Section(asn.Name)(&a) != nil || p.cfg.Section(nkmedia.Name)(&n) != nil {
+		return nil // already reported by validation
+	}
+	files := map[string]string{asn.Name: a.UserFile, nkmedia.Name: n.UserFile}
+	for _, dialect := range slices.Sorted(maps.Keys(files)) {
+		if name := files[dialect]; name != "" && p.dialectEnabled(dialect) && hasOnlyComments(name) {
+			found = append(found, Finding{
+				"dialects." + dialect + ".user_file", "warn", name + " lists no users, so every password login is refused",
+				"add a line NAME:HASH; generate the hash with \"dragoman token hash\"",
+			})
+		}
+	}
+	return found
+}
+
+// hasOnlyComments reports whether a readable file has only blank lines and comments.
+func hasOnlyComments(name string) bool {
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return false
+	}
+	text, err := textfile.Decode(data)
+	for line := range strings.Lines(text) {
+		if line = textfile.TrimBlank(strings.TrimSpace(line)); line != "" && line[0] != '#' {
+			return false
+		}
+	}
+	return err == nil
 }
 
 // checkLiveKitKeys checks that the LiveKit dialect has a key with which to verify tokens.

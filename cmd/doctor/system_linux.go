@@ -15,6 +15,30 @@ const (
 	enoughBuffer = 2 << 20 // UDP socket buffer, in bytes
 )
 
+// checkDisk checks the free space on the file system of the data directory.
+func checkDisk(_ context.Context, p *checkup) []Finding {
+	var s unix.Statfs_t
+	if p.cfg.DataDir == "" || unix.Statfs(nearestExisting(p.cfg.DataDir), &s) != nil || s.Blocks == 0 {
+		return nil // checkData reports an unusable directory, and some file systems have no size
+	}
+	return []Finding{gradeDisk(p.cfg.DataDir, s.Bavail*uint64(s.Bsize), s.Files > 0 && s.Ffree == 0)}
+}
+
+// gradeDisk grades the free space, in bytes.
+func gradeDisk(dir string, free uint64, noInodes bool) Finding {
+	const what, full, low = "disk", 1 << 20, 100 << 20
+	text, advice := fmt.Sprintf("%d MiB are free for %s", free>>20, dir), "free some space, or move data_dir"
+	switch {
+	case noInodes:
+		return Finding{what, "fail", "is full: no inodes are free for " + dir, "delete files, or move data_dir"}
+	case free < full:
+		return Finding{what, "fail", "is full: " + text, advice}
+	case free < low:
+		return Finding{what, "warn", "is almost full: " + text, advice}
+	}
+	return Finding{what, "ok", text, ""}
+}
+
 // checkSystem checks system limits that matter only under load.
 func checkSystem(_ context.Context, p *checkup) []Finding {
 	var found []Finding

@@ -45,6 +45,7 @@ func startAdmin(_ context.Context, s *Server) error {
 		c.Nodes = func(ctx context.Context) []admin.Node { return listNodes(ctx, s.node) }
 	}
 	d, mux := admin.New(c), http.NewServeMux()
+	mux.HandleFunc("GET "+PendingPath, s.servePending)
 	s.admin = adminAPI{d, mux}
 	return d.Mount(mux, dialects.Env{Host: s.allRooms(), Store: s.db, Log: s.log.With("dialect", d.Name())})
 }

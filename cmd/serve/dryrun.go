@@ -33,14 +33,14 @@ type TURNListener struct {
 // cluster. If a node is already running, it opens none of the configured ports and only computes the addresses
 // that the node advertises. The caller must call Close.
 func StartDryRun(ctx context.Context, cfg config.Config, running bool) (*DryRun, error) {
-	s, err := New(cfg, Options{})
+	s, err := newForCheck(cfg)
 	if err != nil {
 		return nil, err
 	}
 	r := &DryRun{server: s}
-	list := []service{r.startMedia, startTLS, startTURN, r.startListener}
+	list := []service{startTracing, r.startMedia, startTLS, startTURN, r.startListener}
 	if running {
-		list = []service{r.computeAddrs}
+		list = []service{startTracing, r.computeAddrs}
 	}
 	if err := s.start(ctx, list); err != nil {
 		return nil, err

@@ -51,6 +51,19 @@ func identityKey(cfg config.Config) ([]byte, error) {
 	return key, nil
 }
 
+// peekIdentityKey is identityKey without writes: it does not store a new key.
+func peekIdentityKey(cfg config.Config) ([]byte, error) {
+	if cfg.DataDir != "" && !cfg.Cluster.Enabled() {
+		if err := checkIdentityFile(cfg); err != nil {
+			return nil, err
+		}
+		if key, err := readKey(identityFile(cfg)); !errors.Is(err, fs.ErrNotExist) {
+			return key, err
+		}
+	}
+	return identityKey(config.Config{})
+}
+
 func identityFile(cfg config.Config) string { return filepath.Join(cfg.DataDir, "identity.key") }
 
 // checkIdentityFile refuses to replace a lost identity key from which an existing store's key is derived.

@@ -42,7 +42,7 @@ func rawPorts(cfg *config.Config, mounted []dialects.Route) (all []rawPort, err 
 // RawListeners returns the plain TCP listen addresses of a configuration, by key. It returns an error if the
 // configuration is invalid.
 func RawListeners(cfg config.Config) (map[string]string, error) {
-	s, err := New(cfg, Options{})
+	s, err := newForCheck(cfg)
 	if err != nil {
 		return nil, err
 	}

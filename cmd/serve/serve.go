@@ -115,7 +115,12 @@ type Server struct {
 }
 
 // New builds a server without opening any port. It returns an error if the configuration is invalid.
-func New(cfg config.Config, o Options) (*Server, error) {
+func New(cfg config.Config, o Options) (*Server, error) { return build(cfg, o, identityKey) }
+
+// newForCheck builds a server for checks. Unlike New, it creates neither the data directory nor the identity key.
+func newForCheck(cfg config.Config) (*Server, error) { return build(cfg, Options{}, peekIdentityKey) }
+
+func build(cfg config.Config, o Options, identity func(config.Config) ([]byte, error)) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
@@ -125,7 +130,7 @@ func New(cfg config.Config, o Options) (*Server, error) {
 	if o.Dialects == nil {
 		o.Dialects = all.List()
 	}
-	key, err := identityKey(cfg)
+	key, err := identity(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -146,9 +151,9 @@ func New(cfg config.Config, o Options) (*Server, error) {
 	return s, nil
 }
 
-// Check validates a configuration, including the dialects' own sections.
+// Check validates a configuration, including the dialects' own sections. It writes nothing.
 func Check(cfg config.Config) error {
-	_, err := New(cfg, Options{})
+	_, err := newForCheck(cfg)
 	return err
 }
 

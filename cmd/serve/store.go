@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,24 +17,6 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/config"
 )
-
-// Ping checks the external database and the identity provider without starting a node. It skips SQLite, and
-// services that are not configured.
-func Ping(ctx context.Context, cfg config.Config) (database, issuer error) {
-	if url := string(cfg.Store.URL); url != "" && !strings.HasPrefix(url, "sqlite:") {
-		var db *store.DB
-		if db, database = store.Open(ctx, store.Config{URL: url, Key: cfg.Store.Key, PreviousKeys: previousKeys(cfg)}); database == nil {
-			database = errors.Join(db.Ready(ctx), db.Close())
-		}
-	}
-	if cfg.OIDC.Issuer != "" {
-		var oidc *gate.OIDC
-		if oidc, issuer = newOIDC(cfg, slog.New(slog.DiscardHandler)); issuer == nil {
-			issuer = oidc.Reach(ctx)
-		}
-	}
-	return database, issuer
-}
 
 // database is the store of a running server.
 type database struct {

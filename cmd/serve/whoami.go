@@ -19,11 +19,12 @@ type Whoami struct {
 	Node   string `json:"node"`   // random ID of the responding server
 	Remote string `json:"remote"` // the client's IP address
 	Scheme string `json:"scheme"` // http, https
+	Host   string `json:"host"`   // the request's host; older nodes omit it
 }
 
 // serveWhoami responds with a Whoami, over a WebSocket if the request is an upgrade.
 func (e *env) serveWhoami(w http.ResponseWriter, r *http.Request) {
-	seen := Whoami{Node: e.process, Remote: dialects.Remote(r).String(), Scheme: "http"}
+	seen := Whoami{Node: e.process, Remote: dialects.Remote(r).String(), Scheme: "http", Host: r.Host}
 	if r.Header.Get("X-Forwarded-Proto") == "https" {
 		seen.Scheme = "https"
 	}

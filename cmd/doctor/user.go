@@ -1,0 +1,39 @@
+package doctor
+
+import (
+	"context"
+	"os"
+	"os/user"
+	"strconv"
+)
+
+// checkUser reports the user whose permissions the checks have.
+func checkUser(_ context.Context, p *checkup) []Finding {
+	const what = "user"
+	text := "the checks run as user " + userName()
+	switch service := p.unit.last("User"); {
+	case service != "" && service != userName() && service != strconv.Itoa(os.Geteuid()):
+		return []Finding{{what, "warn", text + ", but the service runs as " + service, "run the doctor as root and without --user"}}
+	case os.Geteuid() == 0 && !p.cfg.Dev:
+		return []Finding{{what, "ok", text, "if another user runs the node, pass --user"}}
+	}
+	return []Finding{{what, "ok", text, ""}}
+}
+
+// userName returns the name of the process's user, or its ID if it has no name.
+func userName() string {
+	id := strconv.Itoa(os.Geteuid())
+	if u, err := user.LookupId(id); err == nil {
+		return u.Username
+	}
+	return id
+}
+
+// groupName returns the name of the process's group, or its ID if it has no name.
+func groupName() string {
+	id := strconv.Itoa(os.Getegid())
+	if g, err := user.LookupGroupId(id); err == nil {
+		return g.Name
+	}
+	return id
+}

@@ -1,0 +1,127 @@
+package doctor
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"slices"
+	"strconv"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"dragoman/config"
+)
+
+// SwitchUser permanently switches the process to the node's user, and returns that user's name. It returns "" if
+// the user stays the same. If name is empty, root switches to the user of the systemd unit, or else to the owner of
+// the data directory.
+func SwitchUser(loaded *config.Loaded, name string) (string, error) {
+	u := readUnit("/", loaded.Files()[""])
+	if name == "" && os.Geteuid() == 0 {
+		name = defaultUser(u, loaded.DataDir)
+	}
+	if name == "" {
+		return "", nil
+	}
+	uid, groups, err := lookupAccount(name, u)
+	if err == nil && uid == os.Geteuid() {
+		return "", nil
+	}
+	if err == nil {
+		err = setCredentials(uid, groups, slices.Contains(u["AmbientCapabilities"], "CAP_NET_BIND_SERVICE"))
+	}
+	if err != nil {
+		return "", fmt.Errorf("cannot run the checks as user %s: %w", name, err)
+	}
+	return userName(), nil
+}
+
+func defaultUser(u unit, dataDir string) string {
+	if u != nil {
+		return u.last("User")
+	}
+	if info, err := os.Stat(dataDir); err == nil {
+		if uid, gid := ownerOf(info); uid != 0 {
+			if _, err := user.LookupId(strconv.Itoa(uid)); err != nil { // as in a container's volume
+				return fmt.Sprintf("%d:%d", uid, gid)
+			}
+			return strconv.Itoa(uid)
+		}
+	}
+	return ""
+}
+
+// lookupAccount resolves a name, an ID or UID:GID to a user ID and its groups, with the primary group first.
+func lookupAccount(name string, u unit) (uid int, groups []int, err error) {
+	var gid int
+	if _, err := fmt.Sscanf(name, "%d:%d", &uid, &gid); err == nil {
+		return uid, []int{gid}, nil
+	}
+	account, err := user.Lookup(name)
+	if err != nil {
+		if account, err = user.LookupId(name); err != nil {
+			return 0, nil, errors.New("the user does not exist")
+		}
+	}
+	member, _ := account.GroupIds() // a system without a group file has only primary groups
+	for _, group := range slices.Concat([]string{cmp.Or(u.last("Group"), account.Gid)}, member, u["SupplementaryGroups"]) {
+		if g, err := user.LookupGroup(group); err == nil {
+			group = g.Gid
+		}
+		if gid, err = strconv.Atoi(group); err != nil {
+			return 0, nil, fmt.Errorf("the group %s does not exist", group)
+		}
+		groups = append(groups, gid)
+	}
+	uid, err = strconv.Atoi(account.Uid)
+	return uid, groups, err
+}
+
+// setCredentials changes the user of all threads. With lowPorts, they can still bind ports below 1024.
+func setCredentials(uid int, groups []int, lowPorts bool) error {
+	if lowPorts {
+		if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_KEEPCAPS, 1, 0); errno != 0 {
+			return errno
+		}
+	}
+	if err := cmp.Or(syscall.Setgroups(groups), syscall.Setgid(groups[0]), syscall.Setuid(uid)); err != nil || !lowPorts {
+		return err
+	}
+	const bind = 1 << unix.CAP_NET_BIND_SERVICE
+	header := &unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	data := &[2]unix.CapUserData{{Effective: bind, Permitted: bind}}
+	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_CAPSET, uintptr(unsafe.Pointer(header)), uintptr(unsafe.Pointer(data)), 0); errno != 0 {
+		return errno
+	}
+	return nil
+}
+
+// access checks the process's permissions for a file. It also detects a read-only file system.
+func access(name string, mode uint32) error { return unix.Access(name, mode) }
+
+func ownerOf(info fs.FileInfo) (uid, gid int) {
+	if s, ok := info.Sys().(*syscall.Stat_t); ok {
+		return int(s.Uid), int(s.Gid)
+	}
+	return 0, 0
+}
+
+// isSharedWithGroup reports whether a group other than the node's has access to a file.
+func isSharedWithGroup(info fs.FileInfo) bool {
+	_, gid := ownerOf(info)
+	return info.Mode().Perm()&0o070 != 0 && gid != os.Getegid()
+}
+
+// restrictAdvice returns commands that close a file to other users, but not to the node. chmod is the command that
+// suffices if the node's user owns the file.
+func restrictAdvice(name string, info fs.FileInfo, chmod string) string {
+	if uid, _ := ownerOf(info); uid == os.Geteuid() {
+		return chmod + name
+	}
+	return "chgrp " + groupName() + " " + name + " && chmod g+r,o-rwx " + name
+}
