@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/cluster"
+	"dragoman/cluster/link"
 	"dragoman/cluster/membership"
 )
 
@@ -18,7 +19,7 @@ func checkCluster(ctx context.Context, p *checkup) []Finding {
 	if !s.Enabled() {
 		return nil
 	}
-	found := checkKeys(s)
+	found := append(checkKeys(s), checkLinkIdentity(s)...)
 	for _, a := range []struct{ key, address string }{{"cluster.advertise", s.Advertise}, {"cluster.link.advertise", s.Link.Advertise}} {
 		if a.address != "" {
 			found = append(found, checkName(ctx, a.key, a.address))
@@ -40,6 +41,18 @@ func checkKeys(s cluster.Settings) []Finding {
 		return []Finding{{what, "warn", "other users of this host can read the key and join the cluster", restrictAdvice(s.KeyFile, info, "chmod 600 ")}}
 	}
 	return []Finding{{what, "ok", fmt.Sprintf("readable; keys: %d", len(keys)), ""}}
+}
+
+// checkLinkIdentity loads the certificate for links between nodes, as the node does at start-up.
+func checkLinkIdentity(s cluster.Settings) []Finding {
+	name, err := s.NodeName()
+	if err != nil || s.Link.CertFile == "" {
+		return nil
+	}
+	if _, err := link.FromFiles(name, s.Link.CertFile, s.Link.PrivateKeyFile, s.Link.CAFile); err != nil {
+		return []Finding{{"cluster.link.cert_file", "fail", err.Error(), "use a certificate for the name " + name + " from the CA in cluster.link.ca_file"}}
+	}
+	return nil
 }
 
 // checkName checks that the host of an advertised address resolves.

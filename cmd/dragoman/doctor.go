@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/spf13/cobra"
 
@@ -66,6 +68,9 @@ func runDoctor(ctx context.Context, src *configSource, user string) ([]doctor.Fi
 	var found []doctor.Finding
 	if loaded, err = src.load(); err == nil { // this user may be unable to read the files
 		found, err = doctor.Run(ctx, loaded)
+	}
+	if errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("%w; give this user access to the file and its directories, for example with chown", err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the node cannot start as user %s: %w", user, err)
