@@ -1,0 +1,201 @@
+// Package recording declares the recording service that dialects and the admin API use. Package media/recorder
+// implements it.
+package recording
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// Service records rooms. Every method works on every node, and is safe for concurrent use. The service does not
+// authorize its callers. An unknown id is NotFound.
+type Service interface {
+	// Start validates and stores a request, and returns the recording in the state Starting. It becomes Active when
+	// the room has been notified, which precedes any capture. Start returns NotFound for an unknown room, participant
+	// or track; Exists for a Key in use; NotSupported if the format needs FFmpeg, which is missing, or the room's
+	// owner is too old; Forbidden for a track that may not be recorded or an S3 endpoint that is not listed; TooMany
+	// at a limit; and Unavailable while the disk is full or the node drains.
+	Start(ctx context.Context, req Request) (Recording, error)
+	// Control pauses, resumes or stops the capture. It returns Closed if the capture has ended. After Stop, the
+	// recording is Ending and its Key is free.
+	Control(ctx context.Context, id bridge.UUID, a Action) (Recording, error)
+	// Get returns a recording.
+	Get(ctx context.Context, id bridge.UUID) (Recording, error)
+	// List returns a page of recordings, newest first, and the number of all that match.
+	List(ctx context.Context, f Filter) (page []Recording, total int, err error)
+	// Open opens one of Recording.Files by name; "" is the first. ctx must last until the file is closed. Open
+	// returns NotFound if there is no such file, and NotSupported if the file is in the bucket of Request.S3.
+	Open(ctx context.Context, id bridge.UUID, name string) (io.ReadSeekCloser, File, error)
+	// Delete deletes a recording and its files, except those in the bucket of Request.S3. It returns BadRequest if
+	// the recording has not finished.
+	Delete(ctx context.Context, id bridge.UUID) error
+	// SetPlan stores a dialect's plan for automatic recordings of a running room; see dialects.RecordingPlanner. It
+	// must be called before the first participant joins. A plan has at most 32 KiB and is stored encrypted. The
+	// samples are validated as by Start, except for their subjects and the limits.
+	SetPlan(ctx context.Context, room bridge.RoomID, dialect string, plan []byte, samples ...Request) error
+}
+
+// Action is an operation on a running recording.
+type Action string
+
+// The actions. Pause and Resume are idempotent. The room is shown as being recorded during a pause.
+const (
+	Pause  Action = "pause"
+	Resume Action = "resume"
+	Stop   Action = "stop"
+)
+
+// Scope is the part of a room that is recorded. A recording ends with its subject.
+type Scope string
+
+// The scopes.
+const (
+	Room        Scope = "room"        // all participants
+	Participant Scope = "participant" // the publications of Request.Participant from Request.Source
+	Tracks      Scope = "tracks"      // Request.Audio and Request.Video; one of them may be zero
+)
+
+// Layout is the arrangement of videos in a composed file.
+type Layout string
+
+// The layouts.
+const (
+	Grid          Layout = "grid"
+	Speaker       Layout = "speaker" // the screen or the speaker, beside the other participants
+	SingleSpeaker Layout = "single-speaker"
+)
+
+// Format is the type of the resulting file. Except for Auto and Native, it is the file name's extension.
+type Format string
+
+// The formats.
+const (
+	// Auto is MP4, or Ogg for audio only. Without FFmpeg, the captured files are the result.
+	Auto Format = ""
+	// Native is a track as it was sent: Ogg for Opus, MP4 for H.264 and WebM for other video. It requires the scope
+	// Tracks with one track, and no FFmpeg.
+	Native Format = "native"
+	MP4    Format = "mp4"  // H.264 and AAC; needs FFmpeg
+	WebM   Format = "webm" // VP8 and Opus; needs FFmpeg
+	Ogg    Format = "ogg"  // Opus; implies AudioOnly
+	MP3    Format = "mp3"  // implies AudioOnly; needs FFmpeg
+)
+
+// Request describes a recording. The JSON form is the stored form, so its names must not change.
+type Request struct {
+	Room  bridge.RoomID `json:"room"`
+	Scope Scope         `json:"scope"` // empty: Room
+
+	Participant bridge.ParticipantID `json:"participant,omitzero"`
+	Source      bridge.Source        `json:"source,omitempty"`
+	Audio       bridge.PublicationID `json:"audio,omitzero"`
+	Video       bridge.PublicationID `json:"video,omitzero"`
+
+	AudioOnly bool   `json:"audio_only,omitempty"`
+	VideoOnly bool   `json:"video_only,omitempty"`
+	Layout    Layout `json:"layout,omitempty"` // empty: Speaker while a screen is shared, otherwise Grid
+	Format    Format `json:"format,omitempty"`
+
+	// Path is the file's name relative to the directory or bucket, with slashes. It may be empty. A leading slash is
+	// dropped, and a path that leaves the directory is BadRequest. The service corrects the extension, and inserts
+	// the recording's id if another recording has the name; Recording.Path is the result.
+	Path string `json:"path,omitempty"`
+	// S3 replaces the operator's storage for the resulting file. It is nil in a Recording.
+	S3 *S3 `json:"-"`
+
+	// Key, if set, is unique among the room's recordings that are Starting or Active.
+	Key string `json:"key,omitempty"`
+	// Group is a label to list by, such as the room that a breakout room belongs to. Empty: Room.
+	Group string `json:"group,omitempty"`
+	// Dialect is the name of the dialect that starts the recording, "admin", or empty for the room's setting.
+	Dialect string `json:"dialect,omitempty"`
+	// Meta has at most MaxMeta bytes, which only that dialect interprets. It is stored in clear: no credentials.
+	Meta []byte `json:"meta,omitempty"`
+	// By and ByName identify the user that starts the recording. They may be empty.
+	By     bridge.UserID `json:"by,omitempty"`
+	ByName string        `json:"by_name,omitempty"`
+}
+
+// MaxMeta is the size limit of Request.Meta, in bytes.
+const MaxMeta = 16 << 10
+
+// S3 is a bucket of the requester.
+type S3 struct {
+	Endpoint                        string // a URL in recorder.s3_endpoints; empty: https://s3.amazonaws.com
+	Region, Bucket                  string
+	AccessKey, Secret, SessionToken bridge.Secret
+	PathStyle                       bool
+}
+
+// LogValue hides the bucket from slog, because a URL may contain credentials.
+func (S3) LogValue() slog.Value { return slog.StringValue("redacted") }
+
+// State is the phase of a recording.
+type State string
+
+// The states. The last four are final.
+const (
+	Starting     State = "starting"
+	Active       State = "active"
+	Ending       State = "ending" // the capture has ended; the files are composed and stored
+	Complete     State = "complete"
+	Failed       State = "failed"        // Files has what was captured
+	Aborted      State = "aborted"       // ended before anything was captured
+	LimitReached State = "limit_reached" // complete, but stopped by a limit
+)
+
+// Running reports whether the capture has not ended.
+func (s State) Running() bool { return s == Starting || s == Active }
+
+// Finished reports whether the state is final.
+func (s State) Finished() bool { return !s.Running() && s != Ending }
+
+// Recording is a request with its progress and result. The JSON form is the stored form.
+type Recording struct {
+	Request
+	ID          bridge.UUID   `json:"id"`
+	Node        bridge.NodeID `json:"node"`                  // that captures it
+	RoomCreated time.Time     `json:"room_created,omitzero"` // bridge.Info.Created
+	State       State         `json:"state"`
+	Paused      bool          `json:"paused,omitempty"`
+	Reason      string        `json:"reason,omitempty"` // why it ended or failed; safe to show to users
+
+	Created  time.Time     `json:"created"`
+	Updated  time.Time     `json:"updated"`
+	Started  time.Time     `json:"started,omitzero"` // of the capture
+	Ended    time.Time     `json:"ended,omitzero"`   // of the capture
+	Duration time.Duration `json:"duration,omitempty"`
+
+	// Location is the absolute path or the URL of the file at Path. Before the end, it is the intended one.
+	Location string `json:"location,omitempty"`
+	// Files is empty until the recording has finished. The first is the main result: the file at Path or, if that
+	// could not be created, the best of the captured files.
+	Files []File `json:"files,omitempty"`
+}
+
+// File is a file of a recording.
+type File struct {
+	Name string `json:"name"` // without a directory; unique within the recording
+	Type string `json:"type"` // media type
+	Size int64  `json:"size"`
+}
+
+// Filter selects recordings. A zero field selects all.
+type Filter struct {
+	Room       bridge.RoomID
+	Group      string
+	Dialect    string
+	Key        string // implies Running
+	Running    bool   // Starting or Active
+	Unfinished bool   // Starting, Active or Ending
+	WithFiles  bool   // finished, with at least one file
+	Offset     int
+	Limit      int // 0 or above MaxPage: MaxPage
+}
+
+// MaxPage is the largest number of recordings that List returns.
+const MaxPage = 1000
