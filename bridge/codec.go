@@ -79,17 +79,9 @@ type ReportCodec struct {
 }
 
 func (c ReportCodec) apply(r *room, m *member) error {
-	if err := m.checkPermission(0); err != nil {
+	p, err := r.findOwnTrack(m, c.ID, c.Track)
+	if err != nil {
 		return err
-	}
-	p := r.pubs[c.ID]
-	switch {
-	case p == nil:
-		return Errorf(NotFound, "there is no such stream")
-	case p.owner != m:
-		return Errorf(Forbidden, "the stream belongs to another participant")
-	case c.Track > Video || p.State(c.Track) == Absent:
-		return Errorf(BadRequest, "the stream has no such track")
 	}
 	if err := checkCodec(c.Track, c.Codec); err != nil || p.Codec(c.Track) == c.Codec {
 		return err

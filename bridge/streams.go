@@ -151,18 +151,35 @@ func validRID(s string) bool {
 	})
 }
 
-func (c SetTrack) apply(r *room, m *member) error {
-	p := r.pubs[c.ID]
+// findChangeable returns a stream if the member owns it, or if anyOwner is set.
+func (r *room) findChangeable(m *member, id PublicationID, anyOwner bool) (*publication, error) {
 	if err := m.checkPermission(0); err != nil {
-		return err
+		return nil, err
 	}
+	p := r.pubs[id]
 	switch {
 	case p == nil:
-		return Errorf(NotFound, "there is no such stream")
-	case p.owner != m:
-		return Errorf(Forbidden, "the stream belongs to another participant")
-	case c.Track > Video || p.State(c.Track) == Absent:
-		return Errorf(BadRequest, "the stream has no such track")
+		return nil, Errorf(NotFound, "there is no such stream")
+	case p.owner != m && !anyOwner:
+		return nil, Errorf(Forbidden, "the stream belongs to another participant")
+	}
+	return p, nil
+}
+
+// findOwnTrack returns a stream if the member owns it and it has the track.
+func (r *room) findOwnTrack(m *member, id PublicationID, t Track) (*publication, error) {
+	p, err := r.findChangeable(m, id, false)
+	if err == nil && (t > Video || p.State(t) == Absent) {
+		return nil, Errorf(BadRequest, "the stream has no such track")
+	}
+	return p, err
+}
+
+func (c SetTrack) apply(r *room, m *member) error {
+	p, err := r.findOwnTrack(m, c.ID, c.Track)
+	switch {
+	case err != nil:
+		return err
 	case p.State(c.Track) == ForceMuted && c.Muted:
 		return nil // already muted
 	case p.State(c.Track) == ForceMuted:
@@ -194,15 +211,9 @@ func (r *room) stopTalkingIfMuted(m *member) {
 }
 
 func (c Unpublish) apply(r *room, m *member) error {
-	if err := m.checkPermission(0); err != nil {
+	p, err := r.findChangeable(m, c.ID, m.Can.Has(MutingOthers))
+	if err != nil {
 		return err
-	}
-	p := r.pubs[c.ID]
-	switch {
-	case p == nil:
-		return Errorf(NotFound, "there is no such stream")
-	case p.owner != m && !m.Can.Has(MutingOthers):
-		return Errorf(Forbidden, "the stream belongs to another participant")
 	}
 	r.unpublish(p)
 	return nil
