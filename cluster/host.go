@@ -207,10 +207,30 @@ func (h *Host) List(ctx context.Context) ([]bridge.Info, error) {
 // RoomsByNode returns the listed rooms of each reachable node, sorted by ID.
 func (h *Host) RoomsByNode(ctx context.Context) map[bridge.NodeID][]bridge.Info {
 	where := map[bridge.NodeID][]bridge.Info{}
-	for id, listed := range requestAll[link.Listed](ctx, h, h.usableNodes(false), link.ListRooms{}) {
-		where[id] = listed.Rooms
+	for id, listed := range requestAll[link.Listed](ctx, h, h.usableNodes(false), link.ListRooms{MaxBytes: listPageBytes}) {
+		where[id] = h.completeList(ctx, id, listed)
 	}
 	return where
+}
+
+// listPageBytes is the size of one page of a node's room list. With the rooms' metadata, the whole list can exceed
+// link.MaxMessage.
+const listPageBytes = 4 << 20
+
+// completeList returns the rooms of a node's first page and of the pages that follow it.
+func (h *Host) completeList(ctx context.Context, node bridge.NodeID, page link.Listed) []bridge.Info {
+	rooms := page.Rooms
+	for page.More && len(page.Rooms) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		answer, err := h.request(ctx, node, link.ListRooms{After: rooms[len(rooms)-1].ID, MaxBytes: listPageBytes})
+		cancel()
+		if err != nil {
+			h.log.Warn("the room list of a cluster node is incomplete", "peer", string(node), "err", err)
+		}
+		page, _ = answer.(link.Listed)
+		rooms = append(rooms, page.Rooms...)
+	}
+	return rooms
 }
 
 // Reports returns the result of Config.Report for a topic from each other node that responds.

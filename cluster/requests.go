@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"reflect"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -134,10 +135,21 @@ func (h *Host) answerLookUp(ctx context.Context, _ bridge.NodeID, q link.LookUp)
 	return link.Found{Info: info}, nil
 }
 
-func (h *Host) answerList(ctx context.Context, _ bridge.NodeID, _ link.ListRooms) (any, error) {
+func (h *Host) answerList(ctx context.Context, _ bridge.NodeID, q link.ListRooms) (any, error) {
 	list, err := h.local.List(ctx)
 	if err != nil {
 		return nil, err
+	}
+	list = slices.DeleteFunc(list, func(r bridge.Info) bool { return r.ID <= q.After })
+	size := 0
+	for i, r := range list {
+		if q.MaxBytes > 0 && size >= q.MaxBytes {
+			return link.Listed{Rooms: list[:i], More: true}, nil
+		}
+		size += len(r.ID) + len(r.Title) + len(r.About)
+		for key, value := range r.Attrs {
+			size += len(key) + len(value)
+		}
 	}
 	return link.Listed{Rooms: list}, nil
 }

@@ -75,9 +75,15 @@ type (
 	// Found is the response to LookUp.
 	Found struct{ Info bridge.Info }
 	// ListRooms asks a node for the rooms that it owns. The response is Listed.
-	ListRooms struct{}
+	ListRooms struct {
+		After    bridge.RoomID // only rooms with a greater ID
+		MaxBytes int           // approximate size of the response; 0: no limit
+	}
 	// Listed is the response to ListRooms.
-	Listed struct{ Rooms []bridge.Info }
+	Listed struct {
+		Rooms []bridge.Info // sorted by ID
+		More  bool          // further rooms exceed MaxBytes
+	}
 	// Drain asks a node to start or cancel a drain. The response has no body.
 	Drain struct{ On bool }
 	// Report asks a node for its status on a topic, so that an operator can inspect all nodes from one. The
