@@ -276,3 +276,18 @@ func TestUnimplementedServices(t *testing.T) {
 		}
 	})
 }
+
+func TestTranscriptionRefusedByChat(t *testing.T) {
+	inBubble(t, func(w *world) {
+		x, gus := w.worker("a", livekit.JobType_JT_ROOM), w.guest("Gus")
+		w.dispatch("a")
+		_, bot := x.accept("bot")
+		gus.do(bridge.AllowChat{On: false})
+		bot.sendPacket("_reliable", &livekit.DataPacket{Value: &livekit.DataPacket_Transcription{Transcription: &livekit.Transcription{
+			Segments: []*livekit.TranscriptionSegment{{Id: "1", Text: "hello", Final: true}},
+		}}})
+		if got := lastReceived(bot, (*livekit.SignalResponse).GetRequestResponse); !strings.HasPrefix(got.GetMessage(), "transcription not posted") {
+			w.T.Errorf("the agent got %v", got)
+		}
+	}, func(c *dialect.Config) { c.Agents.TranscriptionChat = true })
+}

@@ -36,7 +36,10 @@ type segment struct {
 }
 
 // transcriber posts an agent's final transcriptions as chat messages; see AgentConfig.TranscriptionChat.
-type transcriber struct{ open, posted []*segment }
+type transcriber struct {
+	open, posted []*segment
+	warned       bool // a failure has been logged
+}
 
 // transcribe observes a packet of the client. The packet is forwarded regardless.
 func (t *membership) transcribe(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) {
@@ -147,10 +150,20 @@ func (t *membership) postSegment(ctx context.Context, s *segment) {
 	for _, to := range s.to {
 		say := bridge.Say{ID: bridge.NewMessageID(), To: to, Text: text, Attrs: map[string]string{attrTranscription: "true"}}
 		if err := t.session.Do(ctx, say); err != nil {
-			t.s.c.Refused()
-			t.s.c.Log.Debug("transcription not posted to the chat", "err", err)
+			t.transcriptionFailed(err)
 		}
 	}
+}
+
+// transcriptionFailed reports a refused chat message to the agent, and logs the first of its session.
+func (t *membership) transcriptionFailed(err error) {
+	const what = "transcription not posted to the chat"
+	if !t.transcriber.warned {
+		t.transcriber.warned = true
+		t.s.c.Log.Warn(what, "err", err)
+	}
+	// A failed write also ends the connection's reader.
+	_ = t.refuse(&livekit.RequestResponse{Reason: reasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
 }
 
 // isOnBehalf reports whether an agent sends a packet in the name of another participant, as it does with the
