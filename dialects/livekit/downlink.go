@@ -28,6 +28,7 @@ type downlink struct {
 	sections   [2]int                                  // recvonly m-lines in the client's last offer
 	count      [2]int                                  // number of tracks being sent
 	omitted    map[string]bool                         // sids of the wanted tracks that exceed the track limit
+	failed     map[string]trackCodecs                  // by sid: the codecs of the tracks that the client cannot decode
 	tries      int                                     // media_sections_requirement messages sent since the last change
 	offerID    uint32                                  // id of the server's last offer
 	expire     func()                                  // cancels the answer timeout; nil if no offer is outstanding
@@ -43,7 +44,7 @@ type trackRef struct {
 func (d *downlink) init() {
 	d.subscribed, d.settings = map[string]bool{}, map[string]*livekit.UpdateTrackSettings{}
 	d.sent, d.bySID, d.fresh = map[bridge.PublicationID][2]bool{}, map[string]trackRef{}, map[string]bool{}
-	d.omitted = map[string]bool{}
+	d.omitted, d.failed = map[string]bool{}, map[string]trackCodecs{}
 	d.offerID = rand.Uint32N(1 << 20)
 }
 
@@ -73,10 +74,11 @@ func (d *downlink) wants(pub bridge.Publication, t bridge.Track) bool {
 	if pub.State(t) == bridge.Absent || d.t.waiting || !d.t.self.Can.Has(bridge.Subscribing) || !d.t.mayReceive(pub, t) {
 		return false
 	}
-	if !d.t.hold.allows(trackSID(pub.ID, t)) {
+	sid := trackSID(pub.ID, t)
+	if _, failed := d.failed[sid]; failed || !d.t.hold.allows(sid) {
 		return false
 	}
-	if wish, said := d.subscribed[trackSID(pub.ID, t)]; said {
+	if wish, said := d.subscribed[sid]; said {
 		return wish
 	}
 	return d.t.s.autoSubscribe
@@ -110,6 +112,7 @@ func (d *downlink) dropEnded() {
 
 // reconcile starts or stops sending a publication's tracks to match the client's subscriptions.
 func (d *downlink) reconcile(ctx context.Context, pub bridge.Publication) error {
+	d.retryFailed(pub)
 	want := [2]bool{d.wants(pub, bridge.Audio), d.wants(pub, bridge.Video)}
 	if d.peer == nil && d.t.s.single { // with a single connection, the client must offer first
 		return nil

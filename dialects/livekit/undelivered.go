@@ -56,18 +56,6 @@ func (d *dataChannels) onStalled(_ context.Context, err error) error {
 	return d.t.s.disconnect(livekit.DisconnectReason_CONNECTION_TIMEOUT, livekit.LeaveRequest_RECONNECT)
 }
 
-// onUnplayable sends the notice as a chat message. A subscriber's SDK also gets the subscription error that a
-// LiveKit server would send.
-func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
-	if !e.Own && e.Why == bridge.UnsupportedCodec {
-		failed := &livekit.SubscriptionResponse{TrackSid: trackSID(e.ID, e.Track), Err: livekit.SubscriptionError_SE_CODEC_UNSUPPORTED}
-		if err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{SubscriptionResponse: failed}}); err != nil {
-			return err
-		}
-	}
-	return t.sendNotice(ctx, dialects.UnplayableNotice(e))
-}
-
 func (t *membership) onChatGap(ctx context.Context, _ bridge.ChatGap) error {
 	return t.sendNotice(ctx, dialects.ChatGapNotice)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/livekit/protocol/livekit"
 
+	"dragoman/bridge"
 	"dragoman/e2e/dialecttest"
 )
 
@@ -34,5 +35,26 @@ func TestUnplayableNotice(t *testing.T) {
 		if got := lastReceived(ann, (*livekit.SignalResponse).GetSubscriptionResponse); got != nil {
 			t.Errorf("the publisher gets the subscription error %v", got)
 		}
+	})
+}
+
+func TestUnplayableTrackLeavesSDP(t *testing.T) {
+	inBubble(t, func(w *world) {
+		gus, bob := w.guest("Gus"), w.join("bob")
+		id := gus.publish(bridge.Camera)
+		expect := func(when string, tracks int) {
+			if got := lastReceived(bob, (*livekit.SignalResponse).GetOffer).GetMidToTrackId(); len(got) != tracks {
+				w.T.Errorf("%s, the offer has the tracks %v, want %d", when, got, tracks)
+			}
+		}
+		if err := dialecttest.Report(w.PeerOf(lastReceived(bob, (*livekit.SignalResponse).GetOffer).GetSdp()), "undecodable"); err != nil {
+			w.T.Fatal(err)
+		}
+		settle()
+		expect("after the error", 1)
+		gus.do(bridge.ReportCodec{ID: id, Track: bridge.Video, Codec: bridge.Codec{Name: "AV1"}})
+		expect("with the same codec", 1)
+		gus.do(bridge.ReportCodec{ID: id, Track: bridge.Video, Codec: bridge.Codec{Name: "VP8"}})
+		expect("with another codec", 2)
 	})
 }

@@ -1,0 +1,63 @@
+package livekit
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// trackCodecs names the codecs in which a track is available.
+type trackCodecs struct{ primary, backup string }
+
+func codecsOf(pub bridge.Publication, t bridge.Track) trackCodecs {
+	return trackCodecs{pub.Codec(t).Name, [2]string{pub.AudioBackup, pub.VideoBackup}[t]}
+}
+
+// onUnplayable sends the notice as a chat message. As on a LiveKit server, a subscriber also gets a subscription
+// error and loses the subscription.
+func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
+	if !e.Own && e.Why == bridge.UnsupportedCodec {
+		failed := &livekit.SubscriptionResponse{TrackSid: trackSID(e.ID, e.Track), Err: livekit.SubscriptionError_SE_CODEC_UNSUPPORTED}
+		if err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{SubscriptionResponse: failed}}); err != nil {
+			return err
+		}
+		if err := t.down.dropFailed(ctx, e); err != nil {
+			return err
+		}
+	}
+	return t.sendNotice(ctx, dialects.UnplayableNotice(e))
+}
+
+// dropFailed removes a track that the client cannot decode from its SDP.
+func (d *downlink) dropFailed(ctx context.Context, e bridge.Unplayable) error {
+	sid := trackSID(e.ID, e.Track)
+	at, sent := d.bySID[sid]
+	if !sent || d.t.members[at.pub.Owner] == nil {
+		return nil
+	}
+	for _, pub := range d.t.members[at.pub.Owner].pubs { // at.pub may be outdated
+		if pub.ID == e.ID {
+			codecs := codecsOf(pub, e.Track)
+			d.failed[sid] = trackCodecs{cmp.Or(codecs.primary, e.Codec), codecs.backup}
+			return d.reconcile(ctx, pub)
+		}
+	}
+	return nil
+}
+
+// retryFailed permits a new subscription to the tracks of a publication that have ended or changed their codecs.
+func (d *downlink) retryFailed(pub bridge.Publication) {
+	if len(d.failed) == 0 {
+		return
+	}
+	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
+		sid, now := trackSID(pub.ID, t), codecsOf(pub, t)
+		if was := d.failed[sid]; pub.State(t) == bridge.Absent || now.primary != "" && now != was {
+			delete(d.failed, sid)
+		}
+	}
+}
