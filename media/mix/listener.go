@@ -1,0 +1,81 @@
+package mix
+
+import (
+	"errors"
+	"slices"
+	"time"
+)
+
+// Frame is 20 ms of a listener's mix. Its slices are shared with other listeners and valid only during the call.
+type Frame struct {
+	// Index counts the mixer's frames. It rises by one, silence included, except that a live mixer skips frames after
+	// a stall. An RTP timestamp is Index times 960 for Opus, at any sample rate, and Index times 160 for G.711.
+	Index int64
+	// Time is the mixer's start plus Index times FrameDuration. With a Delay, it is the capture time of the first sample.
+	Time    time.Time
+	Payload []byte  // in the listener's codec; nil for PCM
+	PCM     []int16 // at the mixer's rate
+	Level   uint8   // in -dBov (RFC 6464)
+}
+
+// ListenerConfig configures a Listener.
+type ListenerConfig struct {
+	Codec Codec // PCMU and PCMA require a mixer of 8 kHz
+	// All makes every input audible, also future ones, unless SetAudible excludes it. Otherwise the listener hears
+	// only the inputs that SetAudible names.
+	All bool
+	// Write receives each frame in the mixer's goroutine. It must not block or call a method of this package,
+	// except Input.Write.
+	Write func(Frame)
+}
+
+// Listener receives a mix of the inputs that it may hear. Its methods are safe for concurrent use.
+type Listener struct {
+	m   *Mixer
+	cfg ListenerConfig
+
+	// The mixer's lock guards the fields below.
+	exceptions map[*Input]struct{} // inputs for which cfg.All is reversed
+	group      int                 // index into the mixer's groups, for the current frame
+	encoder    *sharedEncoder      // of the previous frame
+}
+
+// AddListener adds a listener. It receives every frame from now on.
+func (m *Mixer) AddListener(cfg ListenerConfig) (*Listener, error) {
+	switch {
+	case cfg.Write == nil || cfg.Codec > PCM:
+		return nil, errors.New("a listener requires a supported codec and a Write function")
+	case cfg.Codec.isG711() && m.cfg.Rate != narrowRate:
+		return nil, errors.New("a G.711 listener requires a mixer of 8000 Hz")
+	}
+	l := &Listener{m: m, cfg: cfg, exceptions: map[*Input]struct{}{}}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.listeners, m.stale = append(m.listeners, l), true
+	return l, nil
+}
+
+// SetAudible sets whether the listener hears an input. A participant's own input is left out this way (mix-minus).
+// The change applies from the next frame, and so also to audio that is already buffered.
+func (l *Listener) SetAudible(in *Input, on bool) {
+	l.m.mu.Lock()
+	defer l.m.mu.Unlock()
+	if l.m.stale = true; on == l.cfg.All || in.removed {
+		delete(l.exceptions, in)
+		return
+	}
+	l.exceptions[in] = struct{}{}
+}
+
+// Close removes the listener. Write is not called after Close returns. It is idempotent.
+func (l *Listener) Close() {
+	m := l.m
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.listeners, m.stale = slices.DeleteFunc(m.listeners, func(o *Listener) bool { return o == l }), true
+}
+
+func (l *Listener) hears(in *Input) bool {
+	_, exception := l.exceptions[in]
+	return exception != l.cfg.All
+}
