@@ -33,7 +33,7 @@ func (s dispatchService) CreateDispatch(ctx context.Context, q *livekit.CreateAg
 		return nil, twirpError(err)
 	}
 	err = s.d.asModerator(ctx, room, func(x *bridge.Session) (err error) {
-		if !s.d.admitsAgents(x.At.Room) {
+		if !s.d.admitsTokens(x.At.Room) {
 			return twirp.FailedPrecondition.Error("cannot dispatch an agent: a client without a credential has created this room; see dialects.livekit.open_rooms")
 		}
 		if all := readDispatches(x.At.Docs); len(all) >= s.d.cfg.Agents.MaxDispatches {
@@ -75,9 +75,6 @@ func (d *server) evictDispatch(ctx context.Context, x *bridge.Session, all []*li
 
 // pendingDispatchTime is how long a dispatch without a job is exempt from eviction.
 const pendingDispatchTime = 3 * availabilityTime
-
-// admitsAgents reports whether a room accepts the token of an agent.
-func (d *server) admitsAgents(room bridge.Info) bool { return !room.Public || d.isOpen(room.ID) }
 
 func (s dispatchService) ensureRoom(ctx context.Context, room bridge.RoomID) error {
 	if _, err := s.d.env.Host.Lookup(ctx, room); bridge.CodeOf(err) != bridge.NotFound || !s.d.cfg.Create {

@@ -214,7 +214,7 @@ func (w *worker) scanMeetings(ctx context.Context) error {
 	before := w.meetings
 	w.meetings = map[bridge.RoomID]time.Time{}
 	for _, r := range all {
-		if r.Members == 0 || !w.d.pool.rooms.MatchString(string(r.ID)) || !w.d.admitsAgents(r) {
+		if r.Members == 0 || !w.d.pool.rooms.MatchString(string(r.ID)) || !w.d.admitsTokens(r) {
 			continue
 		}
 		if before[r.ID].Equal(r.Created) || w.d.asModerator(ctx, r.ID, func(x *bridge.Session) error {

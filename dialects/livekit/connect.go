@@ -210,7 +210,9 @@ func (d *server) connectHandler(v1 bool) http.HandlerFunc {
 		before := func() bool {
 			var err error
 			if s.connectParams, err = d.parseConnect(r, v1); err == nil && !s.resuming {
-				s.session, err = d.env.Host.Join(r.Context(), d.joinRequest(s.connectParams, r))
+				req := d.joinRequest(s.connectParams, r)
+				d.planBeforeJoin(r.Context(), s.connectParams, req.Create)
+				s.session, err = d.env.Host.Join(r.Context(), req)
 			}
 			if err != nil {
 				d.env.Log.Debug("connection refused", "err", bridge.MessageOf(err))

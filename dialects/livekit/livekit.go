@@ -11,6 +11,7 @@
 //	downlink      the tracks that the client subscribes to
 //	dataChannels  chat and other data packets (chat.go, data.go)
 //	service       RoomService
+//	egressService the Egress service
 //	webhookEvents the webhooks of one change of a room
 package livekit
 
@@ -173,8 +174,13 @@ func (d *server) registerRoutes(mux dialects.Mux) {
 	mux.Handle("/agent", withCORS(d.workerHandler))
 	mux.Handle(joinedAgentPath, withCORS(d.workerHandler))
 	for prefix, name := range missingServices {
-		mux.Handle(prefix, withCORS(d.unimplementedHandler(name)))
+		mux.Handle(prefix, withCORS(d.unimplementedHandler("this server does not implement the "+name+" service")))
 	}
+	egress := d.serviceHandler(livekit.NewEgressServer(egressService{d})).ServeHTTP
+	if d.env.Recorder == nil {
+		egress = d.unimplementedHandler(recordingOff)
+	}
+	mux.Handle(livekit.EgressPathPrefix, withCORS(egress))
 }
 
 // limits returns the connection limits. The burst is large because a client sends three track_setting requests for

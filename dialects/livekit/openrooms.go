@@ -24,6 +24,9 @@ func (d *server) isOpen(room bridge.RoomID) bool {
 	return d.env.Dev || d.openRooms != nil && d.openRooms.MatchString(string(room))
 }
 
+// admitsTokens reports whether token holders, including agents and egresses, may enter a room.
+func (d *server) admitsTokens(room bridge.Info) bool { return !room.Public || d.isOpen(room.ID) }
+
 // withAccessRules adds the access rules of a room that a token or RoomService creates. As on a LiveKit
 // server, only the roomAdmin grant makes a moderator.
 func (d *server) withAccessRules(s bridge.Spec) bridge.Spec {

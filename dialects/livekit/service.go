@@ -22,12 +22,12 @@ const maxCall = 1 << 20
 
 type tokenKey struct{}
 
-// serviceHandler authenticates the calls of a Twirp service. A call without any RoomService grant is refused before its body
-// is decoded.
+// serviceHandler authenticates the calls of a Twirp service. A call without any service grant is refused before its
+// body is decoded.
 func (d *server) serviceHandler(calls http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p, err := d.authenticate(r.Context(), r)
-		if err == nil && !p.Video.RoomAdmin && !p.Video.RoomCreate && !p.Video.RoomList {
+		if err == nil && !p.Video.RoomAdmin && !p.Video.RoomCreate && !p.Video.RoomList && !p.Video.RoomRecord {
 			err = bridge.Errorf(bridge.Unauthenticated, "permissions denied")
 		}
 		if err != nil {
@@ -82,12 +82,12 @@ func refuseFields(q proto.Message, names ...protoreflect.Name) error {
 	return nil
 }
 
-// CreateRoom implements livekit.RoomService. An existing room is returned unchanged.
+// CreateRoom implements livekit.RoomService. Of an existing room, only the automatic egress changes.
 func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (*livekit.Room, error) {
 	if err := requireGrant(ctx, canCreate); err != nil {
 		return nil, err
 	}
-	if err := refuseFields(q, "egress", "room_preset", "replay_enabled"); err != nil {
+	if err := refuseFields(q, "room_preset", "replay_enabled"); err != nil {
 		return nil, err
 	}
 	id, err := bridge.Normalize(q.GetName())
@@ -97,20 +97,36 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 	if err != nil {
 		return nil, twirpError(err)
 	}
-	err = s.d.env.Host.Create(ctx, s.d.withAccessRules(roomSpec(id, &livekit.RoomConfiguration{
-		EmptyTimeout: q.GetEmptyTimeout(), DepartureTimeout: q.GetDepartureTimeout(), MaxParticipants: q.GetMaxParticipants(), Metadata: q.GetMetadata(),
-	})))
-	if err != nil && bridge.CodeOf(err) != bridge.Exists {
+	if err := s.ensureRoom(ctx, id, q); err != nil {
 		return nil, twirpError(err)
-	}
-	if info, err := s.d.env.Host.Lookup(ctx, id); err == nil && info.Public && !s.d.isOpen(id) {
-		return nil, twirpError(bridge.Errorf(bridge.Exists, "cannot create the room: a client without a credential has created a room of this name"))
 	}
 	// NotFound: the room is stored but not running, so its first client chooses the agents.
 	if err := s.d.dispatchConfigured(ctx, id, q.GetAgents()); err != nil && (bridge.CodeOf(err) != bridge.NotFound || len(q.GetAgents()) > 0) {
 		return nil, twirpError(err)
 	}
 	return s.room(ctx, id)
+}
+
+// ensureRoom creates a room unless it exists, and sets its automatic egress.
+func (s service) ensureRoom(ctx context.Context, id bridge.RoomID, q *livekit.CreateRoomRequest) error {
+	plan, err := s.d.parseEgressPlan(q.GetEgress())
+	if err != nil {
+		return err
+	}
+	err = s.d.env.Host.Create(ctx, s.d.withAccessRules(roomSpec(id, &livekit.RoomConfiguration{
+		EmptyTimeout: q.GetEmptyTimeout(), DepartureTimeout: q.GetDepartureTimeout(), MaxParticipants: q.GetMaxParticipants(), Metadata: q.GetMetadata(),
+	})))
+	created := err == nil
+	if !created && bridge.CodeOf(err) != bridge.Exists {
+		return err
+	}
+	if info, err := s.d.env.Host.Lookup(ctx, id); err == nil && !s.d.admitsTokens(info) {
+		return bridge.Errorf(bridge.Exists, "cannot create the room: a client without a credential has created a room of this name")
+	}
+	if err = s.d.setEgressPlan(ctx, id, plan); err != nil && created {
+		_ = s.d.runCommand(ctx, id, bridge.CloseRoom{Reason: bridge.ByEnd}) // otherwise the room ends at its empty timeout
+	}
+	return err
 }
 
 func (s service) room(ctx context.Context, id bridge.RoomID) (*livekit.Room, error) {

@@ -9,14 +9,14 @@ import (
 
 // missingServices maps the path prefixes of the services that a LiveKit server has, and this one lacks, to their
 // names.
-var missingServices = map[string]string{livekit.EgressPathPrefix: "Egress", livekit.IngressPathPrefix: "Ingress", livekit.SIPPathPrefix: "SIP"}
+var missingServices = map[string]string{livekit.IngressPathPrefix: "Ingress", livekit.SIPPathPrefix: "SIP"}
 
 // unimplementedHandler responds to every authenticated call of a service with Twirp's "unimplemented".
-func (d *server) unimplementedHandler(name string) http.HandlerFunc {
+func (d *server) unimplementedHandler(reason string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		_, err := d.authenticate(r.Context(), r)
 		if err == nil {
-			err = twirp.Unimplemented.Errorf("this server does not implement the %s service", name)
+			err = twirp.Unimplemented.Error(reason)
 		}
 		_ = twirp.WriteError(w, twirpError(err)) // fails only if the caller has disconnected
 	}

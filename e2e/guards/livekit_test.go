@@ -34,7 +34,8 @@ func livekitTable() *dialectTable {
 	for _, path := range []string{"/agent", "/livekitagent", livekit.AgentDispatchServicePathPrefix} {
 		idle[path] = "needs a token with that grant, signed by the operator; an agent joins at /rtc"
 	}
-	for _, prefix := range []string{livekit.EgressPathPrefix, livekit.IngressPathPrefix, livekit.SIPPathPrefix} {
+	idle[livekit.EgressPathPrefix] = "needs a token with roomRecord, signed by the operator; the recorder applies the room's consent rule"
+	for _, prefix := range []string{livekit.IngressPathPrefix, livekit.SIPPathPrefix} {
 		idle[prefix] = "is refused"
 	}
 	calls := livekit.File_livekit_room_proto.Services().ByName("RoomService").Methods()

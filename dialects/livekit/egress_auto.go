@@ -1,0 +1,157 @@
+package livekit
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/livekit/protocol/livekit"
+	"github.com/twitchtv/twirp"
+	"google.golang.org/protobuf/proto"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/recording"
+)
+
+// egressPlan is a validated RoomEgress: the egresses that a room starts automatically (PROTOCOL.md 16).
+type egressPlan struct {
+	encoded []byte
+	samples []*egressSpec // one for each kind
+}
+
+// parseEgressPlan validates the egress of a room configuration. It returns nil if that starts nothing.
+func (d *server) parseEgressPlan(e *livekit.RoomEgress) (*egressPlan, error) {
+	var requests []egressRequest
+	if e.GetRoom() != nil {
+		requests = append(requests, e.GetRoom())
+	}
+	if e.GetParticipant() != nil {
+		requests = append(requests, participantEgress(e.GetParticipant(), "", "sample"))
+	}
+	if e.GetTracks() != nil {
+		requests = append(requests, trackEgress(e.GetTracks(), "", "sample"))
+	}
+	if len(requests) == 0 {
+		return nil, nil
+	}
+	if d.env.Recorder == nil {
+		return nil, twirp.InvalidArgumentError("egress", "cannot be used, because "+recordingOff)
+	}
+	if err := cmp.Or(checkEgressFields(&livekit.RoomConfiguration{Egress: e}), d.checkEgressWebhooks(e.GetRoom().GetWebhooks())); err != nil {
+		return nil, err
+	}
+	encoded, err := proto.Marshal(e)
+	plan := &egressPlan{encoded: encoded}
+	for _, q := range requests {
+		sample, invalid := parseEgress(q)
+		plan.samples, err = append(plan.samples, sample), cmp.Or(err, invalid)
+	}
+	return plan, err
+}
+
+// setEgressPlan passes a plan, which may be nil, to the recorder.
+func (d *server) setEgressPlan(ctx context.Context, room bridge.RoomID, plan *egressPlan) error {
+	if plan == nil {
+		return nil
+	}
+	var samples []recording.Request
+	for _, s := range plan.samples {
+		s.Room, s.Path = room, s.expandPath(nil)
+		samples = append(samples, s.Request)
+	}
+	return d.env.Recorder.SetPlan(ctx, room, Name, plan.encoded, samples...)
+}
+
+// planBeforeJoin creates the room of a token whose configuration has an egress, so that the plan precedes the first
+// participant. As on a LiveKit server, a failure does not affect the client, and an existing room is not changed.
+func (d *server) planBeforeJoin(ctx context.Context, v connectParams, spec *bridge.Spec) {
+	if spec == nil || v.GetRoomConfiguration().GetEgress() == nil {
+		return
+	}
+	if _, err := d.env.Host.Lookup(ctx, spec.ID); bridge.CodeOf(err) != bridge.NotFound {
+		return
+	}
+	plan, err := d.parseEgressPlan(v.GetRoomConfiguration().GetEgress())
+	if err == nil && plan != nil {
+		if err = d.env.Host.Create(ctx, *spec); err == nil {
+			err = d.setEgressPlan(ctx, spec.ID, plan)
+		}
+	}
+	if err != nil && bridge.CodeOf(err) != bridge.Exists {
+		d.env.Log.Warn("the egress of a token's room configuration was not started", "room", string(spec.ID), "err", err)
+	}
+}
+
+// PlanRecordings implements dialects.RecordingPlanner.
+func (*Dialect) PlanRecordings(plan []byte, c persist.RoomChange) (all []recording.Request) {
+	e, p := &livekit.RoomEgress{}, c.Participant
+	if proto.Unmarshal(plan, e) != nil {
+		return nil
+	}
+	room, at := string(c.Room.ID), bridge.Snapshot{Room: c.Room, Participants: []bridge.Participant{p}}
+	add := func(key string, q egressRequest) {
+		s, err := parseEgress(q)
+		if err != nil { // parseEgressPlan has refused such a plan
+			return
+		}
+		s.Key = Name + "/" + key
+		if req, err := s.resolve(at, c.At); err == nil {
+			all = append(all, req)
+		}
+	}
+	if q := e.GetRoom(); q != nil {
+		q.RoomName = room
+		add("room", q)
+	}
+	pub := publicationOf(c.Event)
+	if pub.ID.IsZero() || p.ID.IsZero() {
+		return all
+	}
+	at.Publications = []bridge.Publication{pub}
+	if auto := e.GetParticipant(); auto != nil && pub.Source == bridge.Camera {
+		add(fmt.Sprint(p.ID, "/", p.Joined.UnixMilli()), participantEgress(auto, room, viewOf(p).identity))
+	}
+	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
+		if sid := trackSID(pub.ID, t); e.GetTracks() != nil && pub.State(t) != bridge.Absent {
+			add(sid, trackEgress(e.GetTracks(), room, sid))
+		}
+	}
+	return all
+}
+
+// publicationOf returns the publication that an event adds or changes. It is zero for other events.
+func publicationOf(e bridge.Event) bridge.Publication {
+	switch e := e.(type) {
+	case bridge.Published:
+		return e.Pub
+	case bridge.PublicationChanged:
+		return e.Pub
+	}
+	return bridge.Publication{}
+}
+
+func participantEgress(auto *livekit.AutoParticipantEgress, room, identity string) *livekit.ParticipantEgressRequest {
+	q := &livekit.ParticipantEgressRequest{RoomName: room, Identity: identity, FileOutputs: auto.GetFileOutputs()}
+	switch o := auto.GetOptions().(type) {
+	case *livekit.AutoParticipantEgress_Preset:
+		q.Options = &livekit.ParticipantEgressRequest_Preset{Preset: o.Preset}
+	case *livekit.AutoParticipantEgress_Advanced:
+		q.Options = &livekit.ParticipantEgressRequest_Advanced{Advanced: o.Advanced}
+	}
+	return q
+}
+
+// trackEgress returns the request for one track. The file name always contains the track's sid.
+func trackEgress(auto *livekit.AutoTrackEgress, room, sid string) *livekit.TrackEgressRequest {
+	file := &livekit.DirectFileOutput{Filepath: auto.GetFilepath()}
+	if name := file.Filepath; name != "" && !strings.HasSuffix(name, "/") && !strings.Contains(name, "{track_id}") {
+		file.Filepath = strings.TrimSuffix(name, path.Ext(name)) + "-{track_id}" + path.Ext(name)
+	}
+	if auto.GetS3() != nil {
+		file.Output = &livekit.DirectFileOutput_S3{S3: auto.GetS3()}
+	}
+	return &livekit.TrackEgressRequest{RoomName: room, TrackId: sid, Output: &livekit.TrackEgressRequest_File{File: file}}
+}

@@ -1,0 +1,195 @@
+package livekit
+
+import (
+	"context"
+	"encoding/hex"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/livekit/protocol/livekit"
+	"github.com/twitchtv/twirp"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+)
+
+// egressService implements the Egress service with the node's recorder (PROTOCOL.md 16). An egress is a recording
+// that this dialect has started; the service cannot see other recordings.
+type egressService struct{ d *server }
+
+// recordingOff explains why an egress is refused on a node without a recorder.
+const recordingOff = "recording is disabled on this server: set recorder.dir"
+
+func canRecord(p accessToken) bool { return p.Video.RoomRecord }
+
+// canRecordIn confines a token that names a room to that room. The tokens of the server SDKs name none.
+func canRecordIn(room bridge.RoomID) func(accessToken) bool {
+	return func(p accessToken) bool {
+		own, _ := bridge.Normalize(p.Video.Room) // an invalid name matches no room
+		return p.Video.RoomRecord && (p.Video.Room == "" || own != "" && own == room)
+	}
+}
+
+// StartEgress implements livekit.Egress.
+func (s egressService) StartEgress(ctx context.Context, q *livekit.StartEgressRequest) (*livekit.EgressInfo, error) {
+	return s.start(ctx, q)
+}
+
+// StartRoomCompositeEgress implements livekit.Egress.
+func (s egressService) StartRoomCompositeEgress(ctx context.Context, q *livekit.RoomCompositeEgressRequest) (*livekit.EgressInfo, error) {
+	return s.start(ctx, q)
+}
+
+// StartParticipantEgress implements livekit.Egress.
+func (s egressService) StartParticipantEgress(ctx context.Context, q *livekit.ParticipantEgressRequest) (*livekit.EgressInfo, error) {
+	return s.start(ctx, q)
+}
+
+// StartTrackCompositeEgress implements livekit.Egress.
+func (s egressService) StartTrackCompositeEgress(ctx context.Context, q *livekit.TrackCompositeEgressRequest) (*livekit.EgressInfo, error) {
+	return s.start(ctx, q)
+}
+
+// StartTrackEgress implements livekit.Egress.
+func (s egressService) StartTrackEgress(ctx context.Context, q *livekit.TrackEgressRequest) (*livekit.EgressInfo, error) {
+	return s.start(ctx, q)
+}
+
+func (s egressService) start(ctx context.Context, q egressRequest) (*livekit.EgressInfo, error) {
+	room, invalid := bridge.Normalize(q.GetRoomName())
+	if err := requireGrant(ctx, canRecordIn(room)); err != nil {
+		return nil, err
+	}
+	if invalid != nil {
+		return nil, twirp.InvalidArgumentError("room_name", "is missing or invalid")
+	}
+	if err := s.d.checkEgressWebhooks(q.GetWebhooks()); err != nil {
+		return nil, err
+	}
+	spec, err := parseEgress(q)
+	if err != nil {
+		return nil, twirpError(err)
+	}
+	var req recording.Request
+	err = s.d.asModerator(ctx, room, func(x *bridge.Session) (err error) {
+		if !s.d.admitsTokens(x.At.Room) {
+			return twirp.FailedPrecondition.Error("cannot start an egress: a client without a credential has created this room; see dialects.livekit.open_rooms")
+		}
+		req, err = spec.resolve(x.At, time.Now())
+		return err
+	})
+	if err != nil {
+		return nil, twirpError(err)
+	}
+	r, err := s.d.env.Recorder.Start(ctx, req)
+	if err != nil {
+		return nil, twirpError(err)
+	}
+	return egressInfo(r), nil
+}
+
+// StopEgress implements livekit.Egress.
+func (s egressService) StopEgress(ctx context.Context, q *livekit.StopEgressRequest) (*livekit.EgressInfo, error) {
+	r, err := s.find(ctx, q.GetEgressId())
+	if err != nil {
+		return nil, err
+	}
+	stopped, err := s.d.env.Recorder.Control(ctx, r.ID, recording.Stop)
+	if err == nil {
+		return egressInfo(stopped), nil
+	}
+	if bridge.CodeOf(err) != bridge.Closed {
+		return nil, twirpError(err)
+	}
+	if r, err = s.find(ctx, q.GetEgressId()); err != nil {
+		return nil, err
+	}
+	if r.State.Finished() {
+		return nil, twirp.FailedPrecondition.Errorf("egress with status %s cannot be stopped", egressStatuses[r.State])
+	}
+	return egressInfo(r), nil
+}
+
+// find returns an egress that the caller may access.
+func (s egressService) find(ctx context.Context, egressID string) (r recording.Recording, err error) {
+	if err := requireGrant(ctx, canRecord); err != nil {
+		return r, err
+	}
+	missing := twirp.NotFoundError("egress does not exist")
+	var id bridge.UUID
+	text, prefixed := strings.CutPrefix(egressID, egressPrefix)
+	if raw, err := hex.DecodeString(text); !prefixed || err != nil || id.UnmarshalBinary(raw) != nil {
+		return r, missing
+	}
+	r, err = s.d.env.Recorder.Get(ctx, id)
+	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
+		return r, twirpError(err)
+	}
+	if err != nil || r.Dialect != Name || requireGrant(ctx, canRecordIn(r.Room)) != nil {
+		return r, missing
+	}
+	return r, nil
+}
+
+// ListEgress implements livekit.Egress. As on a LiveKit server, egress_id overrides the other filters.
+func (s egressService) ListEgress(ctx context.Context, q *livekit.ListEgressRequest) (*livekit.ListEgressResponse, error) {
+	if q.GetEgressId() != "" {
+		r, err := s.find(ctx, q.GetEgressId())
+		if err != nil {
+			return nil, err
+		}
+		return &livekit.ListEgressResponse{Items: []*livekit.EgressInfo{egressInfo(r)}}, nil
+	}
+	room, invalid := bridge.Normalize(q.GetRoomName())
+	if err := requireGrant(ctx, canRecordIn(room)); err != nil {
+		return nil, err
+	}
+	out := &livekit.ListEgressResponse{}
+	if invalid != nil && q.GetRoomName() != "" {
+		return out, nil
+	}
+	filter := recording.Filter{Room: room, Dialect: Name, Unfinished: q.GetActive()}
+	if token := q.GetPageToken().GetToken(); token != "" {
+		offset, err := strconv.ParseUint(token, 10, 31)
+		if err != nil {
+			return nil, twirp.InvalidArgumentError("page_token", "is not from this server")
+		}
+		filter.Offset = int(offset)
+	}
+	page, total, err := s.d.env.Recorder.List(ctx, filter)
+	for _, r := range page {
+		out.Items = append(out.Items, egressInfo(r))
+	}
+	if next := filter.Offset + len(page); next < total {
+		out.NextPageToken = &livekit.TokenPagination{Token: strconv.Itoa(next)}
+	}
+	return out, twirpError(err)
+}
+
+// StartWebEgress implements livekit.Egress.
+func (egressService) StartWebEgress(ctx context.Context, _ *livekit.WebEgressRequest) (*livekit.EgressInfo, error) {
+	return nil, refuseEgressMethod(ctx, "StartWebEgress")
+}
+
+// UpdateLayout implements livekit.Egress.
+func (egressService) UpdateLayout(ctx context.Context, _ *livekit.UpdateLayoutRequest) (*livekit.EgressInfo, error) {
+	return nil, refuseEgressMethod(ctx, "UpdateLayout")
+}
+
+// UpdateStream implements livekit.Egress.
+func (egressService) UpdateStream(ctx context.Context, _ *livekit.UpdateStreamRequest) (*livekit.EgressInfo, error) {
+	return nil, refuseEgressMethod(ctx, "UpdateStream")
+}
+
+func refuseEgressMethod(ctx context.Context, name string) error {
+	if err := requireGrant(ctx, canRecord); err != nil {
+		return err
+	}
+	return errUnimplemented(name)
+}
+
+// errUnimplemented returns the error for a method or field of the Egress service that this server lacks.
+func errUnimplemented(name string) error {
+	return twirp.Unimplemented.Errorf("%s is not supported by this server", name).WithMeta("argument", name)
+}
