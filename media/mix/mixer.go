@@ -40,7 +40,7 @@ type Config struct {
 
 	// Delay selects how inputs are aligned. Zero is for live listeners: each input has its own jitter buffer of 60 to
 	// 200 ms. A positive value is for recording: audio is mixed this long after its capture, so a frame holds what
-	// all inputs captured at Frame.Time, within 30 ms. Packets that arrive later than Delay are lost.
+	// all inputs captured at Frame.Time, within 30 ms. An input whose latency exceeds Delay is aligned by arrival.
 	Delay time.Duration
 }
 
