@@ -11,6 +11,9 @@ import (
 )
 
 func (c Say) apply(r *room, m *member) error {
+	if answer := ChatConsent(c.Text); answer != ConsentUnknown && r.recording {
+		return SetConsent{answer}.apply(r, m)
+	}
 	needs := Chatting
 	if !c.To.IsZero() {
 		needs = ChattingPrivately

@@ -179,7 +179,8 @@ type (
 	// Touch restarts the timeout of an empty room. It requires no permission. It is meant for hidden participants,
 	// whose presence does not keep a room open.
 	Touch struct{}
-	// Record announces that a recording starts or stops.
+	// Record adds the sender to the room's recorders, or removes it. The room is being recorded while it has a
+	// recorder. If the sender is no recorder and not of the kind Recorder, it removes all recorders.
 	Record struct{ On bool }
 	// CloseRoom ends the room for all participants. Only an internal service can end a room with Spec.Keep; other
 	// senders only end its current meeting.

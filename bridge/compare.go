@@ -22,6 +22,9 @@ func ParticipantChanges(a, b Participant) (what ChangeMask) {
 	if a.Away != b.Away {
 		what |= PresenceChanged
 	}
+	if a.Consent != b.Consent || a.MissedRecording != b.MissedRecording {
+		what |= ConsentChanged
+	}
 	return what
 }
 
@@ -37,5 +40,5 @@ func SamePublication(a, b Publication) bool {
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.
 func SameSettings(a, b Info) bool {
 	return a.Settings == b.Settings && a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && maps.Equal(a.Attrs, b.Attrs) &&
-		a.PreviousEnd.Equal(b.PreviousEnd)
+		a.PreviousEnd.Equal(b.PreviousEnd) && a.KnowsConsent == b.KnowsConsent
 }

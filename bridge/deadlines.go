@@ -17,6 +17,7 @@ func (r *room) nextDeadline() time.Time {
 	sooner(r.deadlines.warn)
 	sooner(r.deadlines.empty)
 	sooner(r.deadlines.rejoin)
+	sooner(r.deadlines.recorders)
 	for _, t := range r.deadlines.away {
 		sooner(t)
 	}

@@ -252,6 +252,7 @@ func (h *sessionState) pendingReports() (say []Command) {
 func (h *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Event, error) {
 	events, err := h.out.take(keep)
 	events = h.hideEncrypted(slices.DeleteFunc(events, func(e Event) bool { return !h.enforce(e) }))
+	events = h.recordable.filterEvents(events)
 	if err == nil {
 		h.reportHeard(ctx)
 		return events, nil

@@ -53,6 +53,7 @@ const (
 	HandChanged
 	AttrsChanged
 	PresenceChanged // Away
+	ConsentChanged  // Consent or MissedRecording
 )
 
 type (
@@ -68,7 +69,7 @@ type (
 	// the client may reconnect. A zero time cancels the warning. The node sends it, not the room, which may
 	// continue on another node.
 	Restarting struct{ At time.Time }
-	// Recording reports that a recording started or stopped.
+	// Recording reports that the room's first recording started or its last one stopped.
 	Recording struct {
 		On bool
 		By ParticipantID

@@ -33,7 +33,7 @@ func (l *Local) Leftovers(ctx context.Context, id RoomID) (left string, err erro
 				left += fmt.Sprint(n, " ", what, " ")
 			}
 		}
-		if r.recorder != nil || r.recording || !r.speaker.IsZero() {
+		if len(r.recorders) > 0 || r.recording || !r.speaker.IsZero() {
 			left += "a recorder or a speaker"
 		}
 		return nil

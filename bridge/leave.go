@@ -42,9 +42,7 @@ func (r *room) releaseMember(m *member) {
 		r.removeSubscriber(p, m)
 	}
 	delete(r.deadlines.away, m)
-	if r.recorder == m {
-		r.setRecorder(nil, m)
-	}
+	r.removeRecorder(m)
 }
 
 // announceDeparture updates the counts and notifies the others after a member has left the room or the waiting
@@ -76,7 +74,7 @@ func (r *room) setAway(m *member, away bool, grace time.Duration) {
 		r.startGrace(m, grace)
 	}
 	if m.Away != away {
-		m.Away = away
+		m.Away, m.MissedRecording = away, away && m.MissedRecording
 		r.announceChange(m, PresenceChanged, ParticipantID{})
 	}
 }

@@ -21,7 +21,8 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 		return nil, err
 	}
 	h := newSessionState(l, link, req.Room, at, out)
-	s := &Session{Link: link, At: h.withoutEncrypted(at), state: h}
+	h.recordable = newRecordFilter(req)
+	s := &Session{Link: link, At: h.recordable.filterSnapshot(h.withoutEncrypted(at)), state: h}
 	h.holder = s
 	l.mu.Lock()
 	closed := l.closed

@@ -183,8 +183,11 @@ func (r *room) addMember(m *member, p admission, fresh bool) error {
 	}
 	r.restoreMutes(m, p)
 	r.noteRejoined(m)
-	if old != nil && r.replaceMember(old, m) {
-		return nil
+	if old != nil {
+		m.Consent = old.Consent
+		if r.replaceMember(old, m) {
+			return nil
+		}
 	}
 	if m.occupies() {
 		r.emptySince = time.Time{}
@@ -222,7 +225,7 @@ func (r *room) addOrResume(m *member, p admission, req JoinRequest) error {
 	out, since := m.out, m.since
 	*m = *old
 	m.out, m.since, m.pubs, m.score, m.expected = out, since, 0, -1, false
-	m.Away, m.Talking = false, false
+	m.Away, m.Talking, m.MissedRecording = false, false, false
 	m.Attrs = maps.Clone(old.Attrs)
 	r.replaceMember(old, m)
 	return nil

@@ -117,6 +117,9 @@ func (r *room) expire(now time.Time) {
 			r.remove(m, ByLoss, Errorf(Closed, "the connection was lost for too long"))
 		}
 	}
+	if past(r.deadlines.recorders) {
+		r.stopRecording(ParticipantID{})
+	}
 	if past(r.deadlines.rejoin) {
 		r.expireRejoining()
 	}

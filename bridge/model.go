@@ -86,7 +86,7 @@ const (
 	ShowsTalking
 	ShowsTyping
 	ShowsPrivateChat
-	ShowsRecording
+	ShowsRecording // the user is notified of a recording; no other client is recorded
 	ShowsWaiting
 	ShowsEncrypted // end-to-end encrypted publications; the session hides them from other clients
 )
@@ -112,6 +112,9 @@ type Participant struct {
 	Joined    time.Time
 	Remote    netip.Addr        // the client's address; may be invalid. Dialects decide whom to show it to
 	Attrs     map[string]string // avatar, status, device …; at most MaxAttrs bytes. Shared, do not modify
+
+	Consent         Consent // to being recorded; see Info.Records
+	MissedRecording bool    // the client was Away when the recording started, and has not returned since
 }
 
 // Size limits of data from participants.
@@ -249,6 +252,10 @@ type Info struct {
 	// PreviousEnd is when the meeting before the latest one ended; see FindMeetingEnd. It is zero during the first
 	// meeting, and if the room's owner runs an older version.
 	PreviousEnd time.Time
+
+	// KnowsConsent is false if the room's owner runs an older version, which drops Settings.Consent and
+	// Participant.Consent. Nothing may be recorded then.
+	KnowsConsent bool
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -18,6 +18,9 @@ func (r *room) restoreState(s State) {
 	now := time.Now()
 	r.setEnd(e.Ends, now)
 	r.deadlines.empty = now.Add(r.emptyGrace())
+	if s.Room.Recording {
+		r.expectRecorders(now)
+	}
 	r.mergeChatAndDocs(s)
 	r.reserveMembers(s)
 	r.sortStreams(s.Publications)
@@ -99,13 +102,6 @@ func (r *room) claimMember(c Claim, out *Outbox) (*member, bool) {
 	}
 	r.resumeRecording(m, c)
 	return m, true
-}
-
-// resumeRecording continues a recording, unless the recording member was moved to the waiting room.
-func (r *room) resumeRecording(m *member, c Claim) {
-	if c.Recording && m.Can.Has(Managing) && !m.waiting && !r.recording {
-		r.setRecorder(m, m)
-	}
 }
 
 // republish restores a member's streams.

@@ -73,7 +73,7 @@ func (h *sessionState) resume(ctx context.Context, away *detachment) (*Session, 
 		}
 		return nil, err
 	}
-	s := &Session{Link: h.link, At: h.withoutEncrypted(at), state: h}
+	s := &Session{Link: h.link, At: h.recordable.filterSnapshot(h.withoutEncrypted(at)), state: h}
 	h.out.setWakeChannel(make(chan struct{}, 1))
 	h.mu.Lock()
 	over := h.over

@@ -48,8 +48,8 @@ type room struct {
 	priorEnd  time.Time // see Info.PreviousEnd
 	lastJoin  time.Time // time of the latest join
 	locked    bool
-	recorder  *member // the recording member; may already have been removed
-	recording bool
+	recorders []*member
+	recording bool // the room has recorders, or expects them after a failover
 	speaker   ParticipantID
 
 	deadlines deadlines
@@ -293,12 +293,13 @@ func (m *member) checkPermission(want Permissions) error {
 
 // deadlines holds a room's timers. A zero time is inactive.
 type deadlines struct {
-	ends   time.Time // the end of the room, if it has one
-	warn   time.Time // when to send the next Ending warning
-	empty  time.Time // when the empty room ends
-	away   map[*member]time.Time
-	rejoin time.Time // the end of the wait for room.rejoining
-	armed  time.Time // the time that the loop's timer is set to
+	ends      time.Time // the end of the room, if it has one
+	warn      time.Time // when to send the next Ending warning
+	empty     time.Time // when the empty room ends
+	away      map[*member]time.Time
+	rejoin    time.Time // the end of the wait for room.rejoining
+	recorders time.Time // the end of the wait for the recorders of a reopened room
+	armed     time.Time // the time that the loop's timer is set to
 }
 
 // markDirty records that the ReplicatedSettings have changed. They are sent to the nodes after the current
@@ -310,6 +311,7 @@ func (r *room) info() Info {
 	i := r.spec.Info()
 	i.ID, i.Locked, i.Members, i.Ends = r.id, r.locked, r.inside, r.deadlines.ends
 	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
+	i.KnowsConsent = true
 	return i
 }
 
@@ -358,12 +360,6 @@ func (r *room) snapshot(m *member) Snapshot {
 // announceWaiting notifies the members with Admitting that m has entered or left the waiting room.
 func (r *room) announceWaiting(m *member, gone bool) {
 	r.broadcastIf(Knocked{P: m.Participant, Gone: gone}, func(o *member) bool { return o.Can.Has(Admitting) })
-}
-
-// setRecorder sets the recording member, or nil for none, and broadcasts Recording.
-func (r *room) setRecorder(recorder, by *member) {
-	r.recorder, r.recording = recorder, recorder != nil
-	r.broadcast(Recording{On: r.recording, By: by.actorID()})
 }
 
 func errNoMember() error { return Errorf(NotFound, "the participant is no longer in the room") }

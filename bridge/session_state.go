@@ -27,6 +27,7 @@ type sessionState struct {
 	maxBitrate int      // the room's video limit in bit/s; 0: no limit
 	codecs     []string // the room's preferred codecs
 	out        *Outbox
+	recordable *recordFilter // nil unless the session is a recording service
 
 	showsEncrypted  bool // the participant has ShowsEncrypted
 	noticedMessages bool // the notice for TopicEncrypted was passed on; used only by drain

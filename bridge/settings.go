@@ -40,6 +40,11 @@ type Settings struct {
 	// LiveKit server to federate this room with: NAME or NAME/REMOTE_ROOM, where NAME is a livekit[].name. Empty:
 	// livekit[].rooms decides.
 	Home string `json:"home,omitempty" reload:"empty"`
+	// Participants that a recording includes: with ask only those who consent, with notice all except those who
+	// object. Empty: notice. One of: ask, notice.
+	Consent string `json:"consent,omitempty" reload:"empty"`
+	// Record every meeting from the first join.
+	AutoRecord bool `json:"auto_record,omitempty"`
 }
 
 func settingKey(f reflect.StructField) string {
@@ -169,19 +174,6 @@ func (c SetMax) apply(r *room, m *member) error {
 	s := r.spec.Settings
 	s.Max = c.Max
 	return Configure{s}.apply(r, m)
-}
-
-func (c Record) apply(r *room, m *member) error {
-	if err := m.checkPermission(Managing); err != nil {
-		return err
-	}
-	switch {
-	case c.On && !r.recording:
-		r.setRecorder(m, m)
-	case !c.On && r.recording:
-		r.setRecorder(nil, m)
-	}
-	return nil
 }
 
 func (c CloseRoom) apply(r *room, m *member) error {

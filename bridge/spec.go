@@ -60,6 +60,8 @@ func checkSpec(s Spec) error {
 		return Errorf(BadRequest, "the room's durations must not be negative")
 	case s.KeepChat < 0 || s.KeepChat > MaxKeepChat:
 		return Errorf(BadRequest, "a room can store at most %d chat messages", MaxKeepChat)
+	case !ValidConsentRule(s.Consent):
+		return Errorf(BadRequest, "the consent rule must be ask or notice")
 	case len(s.NegativeKeys()) > 0:
 		return Errorf(BadRequest, "the room's limits must not be negative")
 	case !s.Ends.IsZero() && !s.Ends.After(time.Now()):

@@ -122,7 +122,7 @@ func (r *room) state() State {
 	r.recent.CopyTo(&s)
 	for _, m := range r.order {
 		s.Members = append(s.Members, Member{
-			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.parent, Records: r.recorder == m,
+			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.parent, Records: slices.Contains(r.recorders, m),
 		})
 	}
 	for _, p := range r.pubOrder {

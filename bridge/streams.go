@@ -279,7 +279,7 @@ func (r *room) findSubscribable(m *member, id PublicationID) (*publication, erro
 	if p == nil {
 		return nil, Errorf(NotFound, "there is no such stream")
 	}
-	return p, nil
+	return p, r.checkRecordable(m, p)
 }
 
 // removeSubscriber records that a member no longer receives a stream.

@@ -287,6 +287,9 @@ func (c *Config) checkRooms(p *Problems) {
 			p.add(path+".secrets."+bridge.RoleNames()[role], gate.Valid(secret))
 		}
 		r.checkPassword(p, path)
+		if !bridge.ValidConsentRule(r.Consent) {
+			p.addf(path+".consent", "must be ask or notice")
+		}
 		for _, key := range r.NegativeKeys() {
 			p.addf(path+"."+key, "must not be negative")
 		}

@@ -364,6 +364,8 @@ components:
         keep_chat: {type: integer, description: Chat messages to keep for late joiners.}
         unlisted: {type: boolean}
         home: {type: string, description: "LiveKit server to federate with: NAME or NAME/REMOTE_ROOM."}
+        consent: {type: string, enum: [ask, notice], description: "Record only participants who consent, or all who do not object. Default notice."}
+        auto_record: {type: boolean, description: Record every meeting from the first join.}
     Room:
       type: object
       additionalProperties: false
@@ -394,6 +396,8 @@ components:
         no_chat: {type: boolean, description: The opposite of chat.}
         keep_chat: {type: integer}
         home: {type: string}
+        consent: {type: string, enum: [ask, notice]}
+        auto_record: {type: boolean}
         created: {type: string, format: date-time}
         ends: {type: string, format: date-time, nullable: true, description: null if no end is set.}
         participants:

@@ -174,7 +174,7 @@ func (c *crowd) joinRandom() {
 	req := bridge.JoinRequest{
 		Name: fmt.Sprint(c.IntN(1000)), Kind: pick(c, []bridge.Kind{0, 0, 0, 0, 1, 2, 3, 4, 5}),
 		AtMost: bridge.Role(c.IntN(4)), Dialect: pick(c, []string{"ahoy", "spreed"}), Secret: pick(c, []bridge.Secret{"", "a", "b"}),
-		Shows: pick(c, []bridge.Features{0, bridge.ShowsPrivateChat}), User: pick(c, []bridge.UserID{"", "u", "v", "w"}),
+		Shows: pick(c, []bridge.Features{0, bridge.ShowsPrivateChat | bridge.ShowsRecording}), User: pick(c, []bridge.UserID{"", "u", "v", "w"}),
 		Attrs: map[string]string{bridge.AttrGroups: pick(c, []string{"", "g", "g\nh"})},
 	}
 	if c.IntN(8) == 0 {
@@ -295,12 +295,27 @@ func (c *crowd) check() {
 		if err != nil {
 			c.t.Fatalf("%s was removed from the room without a notification: %v", h.At.Self.ID, err)
 		}
+		if fresh.Self.Kind == bridge.Recorder && c.grants[fresh.Self.ID].AtMost != bridge.NoRole {
+			fresh.Publications = recordable(fresh, h.view)
+		}
 		if err := h.view.Diff(fresh); err != nil {
 			c.t.Fatalf("%s: %v", h.At.Self.ID, err)
 		}
 		c.checkPermissions(fresh)
 		c.checkEnforced(h, fresh)
 	}
+}
+
+// recordable returns the publications that a recording service sees, in the order in which its view learned of them.
+func recordable(at bridge.Snapshot, v *View) []bridge.Publication {
+	pubs := slices.DeleteFunc(slices.Clone(at.Publications), func(p bridge.Publication) bool {
+		return !slices.ContainsFunc(at.Participants, func(owner bridge.Participant) bool { return at.Room.MayRecord(owner, p) })
+	})
+	index := func(p bridge.Publication) int {
+		return slices.IndexFunc(v.Publications, func(o bridge.Publication) bool { return o.ID == p.ID })
+	}
+	slices.SortFunc(pubs, func(a, b bridge.Publication) int { return index(a) - index(b) })
+	return pubs
 }
 
 // checkPermissions checks that no participant has, or publishes with, more permissions than were granted.

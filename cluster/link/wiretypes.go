@@ -104,6 +104,7 @@ func commands() map[string]any {
 		"AllowChat":        bridge.AllowChat{},
 		"SetMax":           bridge.SetMax{},
 		"Record":           bridge.Record{},
+		"SetConsent":       bridge.SetConsent{},
 		"CloseRoom":        bridge.CloseRoom{},
 		"Touch":            bridge.Touch{},
 		"ReportCongestion": bridge.ReportCongestion{},

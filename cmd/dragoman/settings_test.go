@@ -36,6 +36,9 @@ func sampleSettings(t *testing.T) (values bridge.Settings, all []setting) {
 		switch to := v.Addr().Interface().(type) {
 		case *string:
 			*to = "main/" + key // valid for home, too
+			if key == "consent" {
+				*to = bridge.ConsentAsk
+			}
 		case *bool:
 			*to = true
 		case *int:

@@ -106,7 +106,9 @@ func (d *server) byName(r *request) (reply, error) {
 	if _, err = d.env.Host.Lookup(r.ctx(), room); bridge.CodeOf(err) == bridge.NotFound && d.cfg.Create {
 		c := d.cfg.Room
 		err = d.env.Host.Create(r.ctx(), bridge.Spec{
-			ID: room, Settings: bridge.Settings{Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat},
+			ID: room, Settings: bridge.Settings{
+				Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat, Consent: bridge.ConsentAsk,
+			},
 			EmptyTimeout: c.namedRoomTimeout(), Secrets: passwordSecrets(secured.password()), Maker: bridge.Maker{Remote: dialects.Remote(r.Request)},
 		})
 		if bridge.CodeOf(err) == bridge.Exists {

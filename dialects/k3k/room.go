@@ -119,7 +119,7 @@ func (d *server) newRoom(who persist.AccountID, title, password string, waiting 
 	r := persist.StoredRoom{Creator: who, Created: now, Updated: now, Spec: bridge.Spec{
 		ID: id, Invited: !c.Open, EmptyTimeout: c.EmptyTimeout, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: owner},
 		Settings: bridge.Settings{
-			Title: title, Default: bridge.Speaker, WaitingRoom: waiting, Unlisted: true,
+			Title: title, Default: bridge.Speaker, WaitingRoom: waiting, Unlisted: true, Consent: bridge.ConsentAsk,
 			Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat,
 		},
 	}}

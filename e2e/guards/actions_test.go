@@ -249,6 +249,7 @@ var byServer = map[string]string{
 	"Amend":            "only RoomService sends it, for the holder of an API key",
 	"ReportQuality":    "the server sends it for a participant's connection quality",
 	"Unsubscribe":      "it only ends the sender's own subscription",
+	"SetConsent":       "it only concerns the sender's own consent",
 	"Want":             "it only affects the sender's own subscription",
 	"Configure":        "only a configuration reload sends it",
 	"LiftBans":         "only the admin API sends it",

@@ -1,0 +1,166 @@
+package bridge
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// Consent is a participant's answer to being recorded. It is reset when the room's last recording stops.
+type Consent uint8
+
+// The answers.
+const (
+	ConsentUnknown Consent = iota
+	ConsentYes
+	ConsentNo
+)
+
+// The values of Settings.Consent.
+const (
+	ConsentAsk    = "ask"    // record only participants with ConsentYes
+	ConsentNotice = "notice" // record all participants except those with ConsentNo
+)
+
+// ValidConsentRule reports whether rule is a value of Settings.Consent.
+func ValidConsentRule(rule string) bool {
+	return rule == "" || rule == ConsentAsk || rule == ConsentNotice
+}
+
+// The chat commands for clients that have no request for consent. During a recording the room applies such a Say as
+// SetConsent and does not deliver it, even if the sender may not chat.
+const (
+	ChatConsentYes = "/consent yes"
+	ChatConsentNo  = "/consent no"
+)
+
+// ChatConsent returns the answer that a chat message gives, or ConsentUnknown for an ordinary message.
+func ChatConsent(text string) Consent {
+	switch text = strings.TrimSpace(text); {
+	case strings.EqualFold(text, ChatConsentYes):
+		return ConsentYes
+	case strings.EqualFold(text, ChatConsentNo):
+		return ConsentNo
+	}
+	return ConsentUnknown
+}
+
+// SetConsent gives or withdraws the sender's consent to being recorded. It requires no permission. NotSupported
+// means that the room's owner is a node of an older version.
+type SetConsent struct{ Consent Consent }
+
+func (c SetConsent) apply(r *room, m *member) error {
+	if err := m.checkPermission(0); err != nil {
+		return err
+	}
+	if c.Consent > ConsentNo {
+		return Errorf(BadRequest, "consent must be yes, no or unknown")
+	}
+	if m.Consent != c.Consent {
+		m.Consent = c.Consent
+		r.announceChange(m, ConsentChanged, m.actorID())
+	}
+	return nil
+}
+
+// Records reports whether the room is being recorded and the recording may include a participant: its client shows
+// the recording, and its answer satisfies the room's consent rule.
+func (i Info) Records(p Participant) bool {
+	switch {
+	case !i.Recording || !i.KnowsConsent || p.Kind.Hidden() || !p.Shows.Has(ShowsRecording):
+		return false
+	case p.Consent != ConsentUnknown:
+		return p.Consent == ConsentYes
+	}
+	return i.Consent != ConsentAsk && (!p.Away || !p.MissedRecording)
+}
+
+// MayRecord reports whether a publication may be recorded now: the room Records its owner, and the publication is
+// neither restricted to an audience nor encrypted.
+//
+// The rule is enforced on recording services, which join with the kind Recorder and AtMost. Their session hides all
+// other publications: it has none before the room is being recorded, reports Published when a publication may be
+// recorded, and reports Unpublished when that ends. The same id can therefore be published again. Subscribe and
+// Want return NotFound for a hidden publication, and until the service has sent Record.
+func (i Info) MayRecord(owner Participant, p Publication) bool {
+	return p.Owner == owner.ID && i.Records(owner) && p.Audience == nil && !p.ID.Encrypted()
+}
+
+// checkRecordable returns NotFound if m is a recording service that may not record a publication.
+func (r *room) checkRecordable(m *member, p *publication) error {
+	if m.Kind != Recorder || !m.isService() || slices.Contains(r.recorders, m) && r.info().MayRecord(p.owner.Participant, p.Publication) {
+		return nil
+	}
+	return Errorf(NotFound, "the stream may not be recorded")
+}
+
+func (c Record) apply(r *room, m *member) error {
+	if err := m.checkPermission(Managing); err != nil {
+		return err
+	}
+	switch {
+	case c.On:
+		r.addRecorder(m)
+	case m.Kind == Recorder || slices.Contains(r.recorders, m):
+		r.removeRecorder(m)
+	default:
+		r.stopRecording(m.actorID())
+	}
+	return nil
+}
+
+// addRecorder adds a member to the recorders. The first one starts the recording.
+func (r *room) addRecorder(m *member) {
+	if !slices.Contains(r.recorders, m) {
+		r.recorders = append(r.recorders, m)
+	}
+	r.deadlines.recorders = time.Time{}
+	if r.recording {
+		return
+	}
+	for _, o := range r.order {
+		if o.isInside() && o.MissedRecording != o.Away {
+			o.MissedRecording = o.Away
+			r.announceChange(o, ConsentChanged, ParticipantID{})
+		}
+	}
+	r.recording = true
+	r.broadcast(Recording{On: true, By: m.actorID()})
+}
+
+// removeRecorder removes a member from the recorders. The last one stops the recording.
+func (r *room) removeRecorder(m *member) {
+	if i := slices.Index(r.recorders, m); i >= 0 {
+		if r.recorders = slices.Delete(r.recorders, i, i+1); len(r.recorders) == 0 {
+			r.stopRecording(m.actorID())
+		}
+	}
+}
+
+// stopRecording removes all recorders and resets the consent of all members.
+func (r *room) stopRecording(by ParticipantID) {
+	if !r.recording {
+		return
+	}
+	r.recorders, r.recording, r.deadlines.recorders = nil, false, time.Time{}
+	r.broadcast(Recording{By: by})
+	for _, m := range r.order {
+		if m.Consent != ConsentUnknown {
+			m.Consent = ConsentUnknown
+			r.announceChange(m, ConsentChanged, ParticipantID{})
+		}
+	}
+}
+
+// expectRecorders keeps a reopened room's recording on until a recorder's node has had time to claim it. Otherwise
+// clients would see the recording stop and start, and would be asked for consent again.
+func (r *room) expectRecorders(now time.Time) {
+	r.recording, r.deadlines.recorders = true, now.Add(expectGrace)
+}
+
+// resumeRecording continues a recording, unless the recording member was moved to the waiting room.
+func (r *room) resumeRecording(m *member, c Claim) {
+	if c.Recording && m.Can.Has(Managing) && !m.waiting {
+		r.addRecorder(m)
+	}
+}

@@ -1,0 +1,117 @@
+package bridge
+
+import "slices"
+
+// recordFilter hides the publications that may not be recorded from a recording service; see Info.MayRecord. A nil
+// filter hides nothing. Only the goroutine that drains the session uses it.
+type recordFilter struct {
+	room   Info
+	people map[ParticipantID]Participant
+	pubs   []filteredPublication // oldest first
+}
+
+type filteredPublication struct {
+	Publication
+	shown bool // the service knows it as published
+}
+
+// newRecordFilter returns the filter for a session, which is nil unless the session is a recording service.
+func newRecordFilter(req JoinRequest) *recordFilter {
+	if req.Kind != Recorder || !req.isTrustedService() {
+		return nil
+	}
+	return &recordFilter{}
+}
+
+// filterSnapshot resets the filter to a snapshot, and returns the snapshot without the hidden publications.
+func (f *recordFilter) filterSnapshot(at Snapshot) Snapshot {
+	if f == nil {
+		return at
+	}
+	*f = recordFilter{room: at.Room, people: map[ParticipantID]Participant{}}
+	for _, p := range at.Participants {
+		f.people[p.ID] = p
+	}
+	var shown []Publication
+	for _, p := range at.Publications {
+		may := f.mayRecord(p)
+		f.pubs = append(f.pubs, filteredPublication{p, may})
+		if may {
+			shown = append(shown, p)
+		}
+	}
+	at.Publications = shown
+	return at
+}
+
+func (f *recordFilter) mayRecord(p Publication) bool { return f.room.MayRecord(f.people[p.Owner], p) }
+
+// filterEvents removes the events of hidden publications, and adds events for those that become hidden or visible.
+func (f *recordFilter) filterEvents(events []Event) (kept []Event) {
+	if f == nil {
+		return events
+	}
+	for _, e := range events {
+		if f.apply(e) {
+			kept = append(kept, e)
+		}
+		switch e.(type) {
+		case RoomChanged, Recording, Joined, Changed, Published, PublicationChanged:
+			kept = f.appendDifferences(kept)
+		}
+	}
+	return kept
+}
+
+// apply updates the filter's state, and reports whether the service receives the event.
+func (f *recordFilter) apply(e Event) bool {
+	switch e := e.(type) {
+	case RoomChanged:
+		e.Room.Recording = f.room.Recording // a merged RoomChanged may be newer than the next Recording event
+		f.room = e.Room
+	case Recording:
+		f.room.Recording = e.On
+	case Joined:
+		f.people[e.P.ID] = e.P
+	case Changed:
+		f.people[e.P.ID] = e.P
+	case Left:
+		delete(f.people, e.P.ID)
+	case Published:
+		f.update(e.Pub)
+		return false
+	case PublicationChanged:
+		return f.update(e.Pub) && f.mayRecord(e.Pub)
+	case Unpublished:
+		shown := f.update(e.Pub)
+		f.pubs = slices.DeleteFunc(f.pubs, func(p filteredPublication) bool { return p.ID == e.Pub.ID })
+		return shown
+	}
+	return true
+}
+
+// update stores a publication's state, and reports whether the service knows the publication.
+func (f *recordFilter) update(pub Publication) (shown bool) {
+	i := slices.IndexFunc(f.pubs, func(p filteredPublication) bool { return p.ID == pub.ID })
+	if i < 0 {
+		f.pubs = append(f.pubs, filteredPublication{Publication: pub})
+		return false
+	}
+	f.pubs[i].Publication = pub
+	return f.pubs[i].shown
+}
+
+// appendDifferences appends an event for each publication that has become visible or hidden.
+func (f *recordFilter) appendDifferences(events []Event) []Event {
+	for i, p := range f.pubs {
+		may := f.mayRecord(p.Publication)
+		switch {
+		case may && !p.shown:
+			events = append(events, Published{Pub: p.Publication})
+		case !may && p.shown:
+			events = append(events, Unpublished{Pub: p.Publication})
+		}
+		f.pubs[i].shown = may
+	}
+	return events
+}

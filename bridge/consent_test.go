@@ -1,0 +1,89 @@
+package bridge_test
+
+import (
+	"testing"
+
+	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
+)
+
+func startRecorder(r *bridgetest.Room) *bridgetest.Member {
+	m := r.Join(bridge.JoinRequest{Kind: bridge.Recorder, AtMost: bridge.Moderator})
+	m.Does(bridge.Record{On: true})
+	return m
+}
+
+// expectRecorded checks that the recorder sees a publication and may subscribe to it, or neither.
+func expectRecorded(t *testing.T, what string, rec *bridgetest.Member, id bridge.PublicationID, want bool) {
+	t.Helper()
+	eventTypes(rec)
+	equal(t, what+": published", rec.View.Publication(id) != nil, want)
+	equal(t, what+": subscribed", rec.Try(bridge.Subscribe{ID: id}) == nil, want)
+}
+
+func publishCamera(m *bridgetest.Member, p bridge.Publication) bridge.PublicationID {
+	if p.ID.IsZero() {
+		p.ID = bridge.NewPublicationID()
+	}
+	p.Audio = bridge.Live
+	m.Does(bridge.Publish{Publication: p})
+	return p.ID
+}
+
+func TestConsentRules(t *testing.T) {
+	for rule, byDefault := range map[string]bool{"": true, bridge.ConsentNotice: true, bridge.ConsentAsk: false} {
+		r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{Consent: rule, NoChat: true}})
+		ann := r.Enter("ann", bridge.Speaker)
+		cam := publishCamera(ann, bridge.Publication{})
+		rec := r.Join(bridge.JoinRequest{Kind: bridge.Recorder, AtMost: bridge.Moderator})
+		expectRecorded(t, "before Record", rec, cam, false)
+		rec.Does(bridge.Record{On: true})
+		expectRecorded(t, "without an answer", rec, cam, byDefault)
+		ann.Does(bridge.SetConsent{Consent: bridge.ConsentYes})
+		expectRecorded(t, "yes", rec, cam, true)
+		ann.Does(bridge.Say{ID: bridge.NewMessageID(), Text: " /Consent no"})
+		expectRecorded(t, "no", rec, cam, false)
+		expectRecorded(t, "a later recorder", startRecorder(r), cam, false)
+		expectCode(t, ann.Try(bridge.SetConsent{Consent: 3}), bridge.BadRequest)
+	}
+}
+
+func TestUnrecordablePublications(t *testing.T) {
+	r := bridgetest.NewRoom(t, bridge.Spec{})
+	ann, old := r.Enter("ann", bridge.Speaker), r.Join(bridge.JoinRequest{Name: "old"})
+	away := r.Enter("away", bridge.Speaker)
+	missed := publishCamera(away, bridge.Publication{})
+	token := away.Detach(t.Context(), bridge.DefaultEmptyTimeout)
+	rec := startRecorder(r)
+	expectRecorded(t, "away at the start", rec, missed, false)
+	if _, err := r.Local.Resume(t.Context(), token); err != nil {
+		t.Fatal(err)
+	}
+	expectRecorded(t, "resumed", rec, missed, true)
+	unaware := publishCamera(old, bridge.Publication{})
+	expectRecorded(t, "cannot be notified", rec, unaware, false)
+	expectRecorded(t, "encrypted", rec, publishCamera(ann, bridge.Publication{ID: bridge.NewEncryptedPublicationID()}), false)
+	cam := publishCamera(ann, bridge.Publication{})
+	expectRecorded(t, "open", rec, cam, true)
+	only := []bridge.ParticipantID{rec.At.Self.ID}
+	publishCamera(ann, bridge.Publication{ID: cam, Audience: &bridge.Audience{Audio: only, Video: only}})
+	expectRecorded(t, "restricted", rec, cam, false)
+	client := r.Join(bridge.JoinRequest{Kind: bridge.Recorder, AtMost: bridge.Listener, Authorized: true})
+	expectRecorded(t, "a client with a recorder grant", client, unaware, true)
+
+	info := rec.View.Room
+	info.KnowsConsent = false
+	equal(t, "at an older owner", info.Records(ann.At.Self), false)
+}
+
+func TestRecordingLastsUntilTheLastRecorderStops(t *testing.T) {
+	r := bridgetest.NewRoom(t, bridge.Spec{})
+	ann := r.Enter("ann", bridge.Speaker)
+	first, second := startRecorder(r), startRecorder(r)
+	ann.Does(bridge.SetConsent{Consent: bridge.ConsentYes})
+	first.Does(bridge.Record{}, bridge.Record{})
+	equal(t, "events", eventTypes(ann), "Recording Changed")
+	second.Leaves()
+	equal(t, "events", eventTypes(ann), "Recording Changed")
+	equal(t, "consent", ann.View.Self.Consent, bridge.ConsentUnknown)
+}
