@@ -93,8 +93,18 @@ func (o *Outlet) addDemand(w Demand) Demand {
 		return w
 	}
 	w.Video = true
-	if !slices.Contains(w.Layers, o.cfg.RID) {
-		w.Layers = append(w.Layers, o.cfg.RID)
+	if rid := o.wantedRID(); !slices.Contains(w.Layers, rid) {
+		w.Layers = append(w.Layers, rid)
 	}
 	return w
+}
+
+// wantedRID returns the layer to request from the publisher's node.
+func (o *Outlet) wantedRID() string {
+	if s := o.pub.tracks[o.cfg.Track].Source(); o.cfg.Best && s != nil {
+		if offered := s.Offered(); len(offered) > 0 {
+			return offered[len(offered)-1].RID
+		}
+	}
+	return o.cfg.RID
 }

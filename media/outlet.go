@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/pion/rtp"
 
@@ -21,10 +22,30 @@ type OutletConfig struct {
 	// Selective passes on a microphone only while it is among the loudest of its room, as for a client. Otherwise the
 	// outlet gets all audio, also from other nodes.
 	Selective bool
+	// Best follows the best simulcast layer that flows, in place of RID.
+	Best bool
 	// Write receives each packet. It must not block on the network, call any Outlet method except RequestKeyFrame,
 	// or retain its arguments. It may modify the header, but the payload is shared. level is the audio level (RFC
 	// 6464). Errors are only counted.
 	Write func(h *rtp.Header, payload []byte, level uint8, hasLevel bool) error
+	// WriteTimed replaces Write for a consumer that needs each packet's codec and time. The same rules apply.
+	WriteTimed func(p *TimedPacket)
+}
+
+// TimedPacket is an RTP packet with its codec and its place on the node's clock.
+type TimedPacket struct {
+	Codec     string // "opus", "VP8", … (RFC 4855)
+	Rate      int    // of the RTP clock, in Hz
+	Seq       uint16
+	Timestamp uint32
+	Marker    bool
+	Level     uint8 // RFC 6464
+	HasLevel  bool
+	Payload   []byte // empty for padding
+	Arrived   time.Time
+	// Sampled is the time of Timestamp according to the publisher's sender reports (RFC 3550, 6.4.1), plus the
+	// shortest network delay. Until the first report it is derived from the arrival of the newest packet.
+	Sampled time.Time
 }
 
 // Outlet passes one layer of a publication to a function, starting at a key frame. Sequence numbers are rewritten
@@ -42,12 +63,15 @@ type Outlet struct {
 }
 
 func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, error) {
-	if cfg.Write == nil || cfg.Publication.IsZero() || cfg.Track > bridge.Video {
+	if cfg.Write == nil && cfg.WriteTimed == nil || cfg.Publication.IsZero() || cfg.Track > bridge.Video {
 		return nil, bridge.Errorf(bridge.BadRequest, "an outlet requires a publication, a valid track and a Write function")
 	}
 	pub, err := e.pubs.acquire(cfg.Publication, bridge.ParticipantID{})
 	if err != nil {
 		return nil, err
+	}
+	if cfg.Best {
+		cfg.RID = ""
 	}
 	sound := cfg.Track == bridge.Audio
 	rate := 90000
@@ -55,9 +79,11 @@ func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, err
 		rate = 48000
 	}
 	o := &Outlet{e: e, cfg: cfg, pub: pub, onClose: onClose}
-	o.down = forward.NewDown(forward.DownConfig{
-		SSRC: rand.Uint32(), Rate: rate, Sound: sound, Exact: true, Writer: &outletWriter{write: cfg.Write},
-	})
+	var w forward.Writer = &outletWriter{write: cfg.Write}
+	if cfg.WriteTimed != nil {
+		w = &timedWriter{o: o}
+	}
+	o.down = forward.NewDown(forward.DownConfig{SSRC: rand.Uint32(), Rate: rate, Sound: sound, Exact: !cfg.Best, Writer: w})
 	o.down.SetFormats(codec.DefaultTypes())
 	o.down.SetTarget(cfg.RID, false)
 	o.down.SetSelective(cfg.Selective)
@@ -125,4 +151,30 @@ func (w *outletWriter) Write(p *forward.Packet) error {
 		payload = w.buf
 	}
 	return w.write(&w.h, payload, p.Level, p.HasLevel)
+}
+
+// timedWriter is the forward.Writer for OutletConfig.WriteTimed.
+type timedWriter struct {
+	o   *Outlet
+	out TimedPacket
+	buf []byte
+}
+
+// Write implements forward.Writer.
+func (w *timedWriter) Write(p *forward.Packet) error {
+	format, sampled, ok := w.o.down.Origin(p)
+	if !ok {
+		return nil
+	}
+	f, begin := &codec.Formats[format], w.o.e.begin
+	w.out = TimedPacket{
+		Codec: f.Name, Rate: f.Rate, Seq: p.Seq, Timestamp: p.TS, Marker: p.Marker, Level: p.Level, HasLevel: p.HasLevel,
+		Payload: p.Body, Arrived: begin.Add(time.Duration(p.At)), Sampled: begin.Add(time.Duration(sampled)),
+	}
+	if len(p.Head) > 0 {
+		w.buf = append(append(w.buf[:0], p.Head...), p.Body...)
+		w.out.Payload = w.buf
+	}
+	w.o.cfg.WriteTimed(&w.out)
+	return nil
 }

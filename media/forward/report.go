@@ -45,6 +45,17 @@ func (d *Down) Report(now int64) (ts, packets, octets uint32, ok bool) {
 	return ts, uint32(c.Packets - c.Repeated), uint32(c.Bytes - c.RepeatedBytes), true
 }
 
+// Origin returns the format of the packet that is being written, and the local time of its timestamp. Only the
+// subscription's Writer may call it, during Write. It reports false if no layer is being sent.
+func (d *Down) Origin(p *Packet) (format int, sampled int64, ok bool) {
+	l := d.current
+	if l == nil {
+		return 0, 0, false
+	}
+	age := int32(l.timestampAt(p.At) + d.now.ts - p.TS)
+	return l.Format, p.At - int64(age)*1e9/d.rate, true
+}
+
 // ReportAhead returns the timestamp that a Down which has not sent yet will have at now. It reports false if the
 // track lacks the target layer.
 func (t *Track) ReportAhead(d *Down, now int64) (ts uint32, ok bool) {
