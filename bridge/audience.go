@@ -39,25 +39,28 @@ func (d deniedTracks) restrict(w LayerWish) LayerWish {
 // applyAudience pauses or resumes the tracks of a publication on all peers that send it. A denied
 // track stays negotiated, so it resumes in every dialect without a new offer.
 func (h *sessionState) applyAudience(pub Publication) {
-	denied := deniedTracks{!pub.Allows(h.self, Audio), !pub.Allows(h.self, Video)}
+	h.denyTracks(pub.ID, deniedTracks{!pub.Allows(h.self, Audio), !pub.Allows(h.self, Video)})
+}
+
+func (h *sessionState) denyTracks(pub PublicationID, denied deniedTracks) {
 	h.mu.Lock()
-	if h.denied[pub.ID] == denied {
+	if h.denied[pub] == denied {
 		h.mu.Unlock()
 		return
 	}
-	h.denied[pub.ID] = denied
+	h.denied[pub] = denied
 	if denied == (deniedTracks{}) {
-		delete(h.denied, pub.ID)
+		delete(h.denied, pub)
 	}
 	wishes := map[*peerConn]LayerWish{}
 	for _, l := range h.peers {
-		if _, sends := l.sends[pub.ID]; sends {
-			wishes[l] = denied.restrict(l.wishes[pub.ID])
+		if _, sends := l.sends[pub]; sends {
+			wishes[l] = denied.restrict(l.wishes[pub])
 		}
 	}
 	h.mu.Unlock()
 	for l, w := range wishes {
-		_ = l.Peer.Prefer(pub.ID, w) // fails only if the peer no longer sends the publication
+		_ = l.Peer.Prefer(pub, w) // fails only if the peer no longer sends the publication
 	}
 }
 
@@ -69,13 +72,19 @@ func (h *sessionState) applyAudiences(at Snapshot) {
 	}
 }
 
-// forgetAudience evicts the entries of a publication that has ended. A peer that still sends it stays paused,
-// because the publisher's last packets may be in flight.
+// forgetAudience evicts the entries of a publication that has ended. A peer that still sends it is paused, because
+// the stream may continue in another room.
 func (h *sessionState) forgetAudience(pub PublicationID) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	delete(h.denied, pub)
 	delete(h.known, pub)
+	sends := h.subs[pub] > 0
+	if !sends {
+		delete(h.denied, pub)
+	}
+	h.mu.Unlock()
+	if sends {
+		h.denyTracks(pub, deniedTracks{true, true})
+	}
 }
 
 // Prefer passes a wish to the engine, restricted to the tracks that this participant may receive.

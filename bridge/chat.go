@@ -108,7 +108,11 @@ func (r *room) recipient(id ParticipantID) (*member, error) {
 	if id.IsZero() {
 		return nil, nil
 	}
-	return r.findMember(id)
+	m, err := r.findMember(id)
+	if err == nil && !m.In.IsZero() {
+		return nil, Errorf(NotFound, "the participant is in a breakout room")
+	}
+	return m, err
 }
 
 // storeMessage stores a message for late joiners.

@@ -19,7 +19,7 @@ func ParticipantChanges(a, b Participant) (what ChangeMask) {
 	if !maps.Equal(a.Attrs, b.Attrs) || a.Dialect != b.Dialect || a.Shows != b.Shows || a.User != b.User || a.Remote != b.Remote {
 		what |= AttrsChanged
 	}
-	if a.Away != b.Away {
+	if a.Away != b.Away || a.In != b.In || a.ForcedMutes != b.ForcedMutes {
 		what |= PresenceChanged
 	}
 	if a.Consent != b.Consent || a.MissedRecording != b.MissedRecording {
@@ -40,5 +40,5 @@ func SamePublication(a, b Publication) bool {
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.
 func SameSettings(a, b Info) bool {
 	return a.Settings == b.Settings && a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && maps.Equal(a.Attrs, b.Attrs) &&
-		a.PreviousEnd.Equal(b.PreviousEnd) && a.KnowsConsent == b.KnowsConsent
+		a.PreviousEnd.Equal(b.PreviousEnd) && a.KnowsConsent == b.KnowsConsent && a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
 }

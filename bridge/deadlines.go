@@ -17,6 +17,7 @@ func (r *room) nextDeadline() time.Time {
 	sooner(r.deadlines.warn)
 	sooner(r.deadlines.empty)
 	sooner(r.deadlines.rejoin)
+	sooner(r.breakouts.orZero().Ends)
 	sooner(r.deadlines.recorders)
 	for _, t := range r.deadlines.away {
 		sooner(t)
@@ -78,6 +79,7 @@ func (r *room) checkEmpty(left *member, now time.Time) {
 	if r.isOccupied() {
 		return
 	}
+	r.closeBreakouts(false)
 	if !left.Dependent {
 		r.emptySince, r.deadlines.empty = now, now.Add(r.spec.EmptyTimeout)
 	}

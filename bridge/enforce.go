@@ -132,7 +132,7 @@ func (h *sessionState) setPublication(pub Publication) {
 		// This client cannot signal an unmute, so the track follows the engine's silence detection.
 		f.autoMuted = true
 	}
-	f.pub, f.published = pub, true
+	f.pub, f.published, f.carried = pub, true, false
 	h.mu.Unlock()
 	h.updateGates(f)
 }
@@ -145,7 +145,7 @@ func (h *sessionState) endPublication(pub Publication) {
 	h.mu.Lock()
 	f := h.ownPubs[pub.ID]
 	if f != nil {
-		f.published, f.autoMuted, f.pub = false, false, pub
+		f.published, f.carried, f.autoMuted, f.pub = false, false, false, pub
 		f.pub.Audio, f.pub.Video = Muted, Muted
 		if f.peer == nil {
 			delete(h.ownPubs, pub.ID)
@@ -167,7 +167,7 @@ func (h *sessionState) updateGates(f *ownPublication) {
 	for _, t := range tracks() {
 		heard := t == Audio && f.autoMuted
 		quiet := f.pub.State(t) == ForceMuted || f.pub.State(t) == Muted && !heard
-		shut := !f.published || quiet || h.waiting || !h.can.Has(permissionFor(f.pub.Source, t))
+		shut := !f.published || f.carried || quiet || h.waiting || !h.can.Has(permissionFor(f.pub.Source, t))
 		if shut != f.gateClosed[t] || f.resendGate {
 			f.gateClosed[t] = shut
 			changed = append(changed, t)
@@ -229,7 +229,7 @@ func (h *sessionState) pendingReports() (say []Command) {
 	}
 	talking := false
 	for id, f := range h.ownPubs {
-		if !f.published {
+		if !f.published || f.carried {
 			continue
 		}
 		say = f.appendCodecReports(say)
@@ -250,17 +250,36 @@ func (h *sessionState) pendingReports() (say []Command) {
 
 // drain takes the unread events, enforces them, and returns those meant for the dialect.
 func (h *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Event, error) {
-	events, err := h.out.take(keep)
-	events = h.hideEncrypted(slices.DeleteFunc(events, func(e Event) bool { return !h.enforce(e) }))
-	events = h.recordable.filterEvents(events)
+	events, err := h.takeEvents(keep)
+	if err == nil {
+		h.followRoute(ctx, keep != nil)
+		events = append(events, h.takePending()...)
+	}
+	events = h.recordable.filterEvents(h.hideEncrypted(events))
 	if err == nil {
 		h.reportHeard(ctx)
 		return events, nil
 	}
-	if CodeOf(err) == Lagged {
-		// If a peer's events caused the overflow, the room has not noticed it yet.
-		_ = h.link.Leave(ctx, TooSlow)
+	if CodeOf(err) == Lagged || h.group != nil || h.route.aborted {
+		// A room has not noticed the end: a peer's events caused the overflow, or only one membership has ended.
+		_ = h.link.Leave(ctx, reasonOfEnd(events, err))
 	}
 	h.finish()
 	return events, err
+}
+
+// reasonOfEnd returns why a session has ended, given its last events and its error.
+func reasonOfEnd(events []Event, err error) Reason {
+	if CodeOf(err) == Lagged {
+		return TooSlow
+	}
+	for _, e := range slices.Backward(events) {
+		switch e := e.(type) {
+		case Kicked:
+			return ByModerator
+		case Ended:
+			return e.Reason
+		}
+	}
+	return ByLoss
 }

@@ -52,7 +52,7 @@ const (
 	RoleChanged            // role or permissions
 	HandChanged
 	AttrsChanged
-	PresenceChanged // Away
+	PresenceChanged // Away, In or ForcedMutes
 	ConsentChanged  // Consent or MissedRecording
 )
 
@@ -120,7 +120,10 @@ type (
 		By  ParticipantID
 	}
 	// Unpublished reports that a stream has ended.
-	Unpublished struct{ Pub Publication }
+	Unpublished struct {
+		Pub   Publication
+		Moved bool // it continues in a breakout group
+	}
 	// Talking reports that a participant started or stopped talking, also to that participant.
 	Talking struct {
 		ID ParticipantID

@@ -7,7 +7,7 @@ import (
 
 // Fresh returns the snapshot that the session would get if it joined now. It omits the session's own publications.
 func (s *Session) Fresh(ctx context.Context) (at Snapshot, err error) {
-	st := s.Link.(localLink)
+	st := s.state.home.(localLink)
 	err = st.room.do(ctx, request{call: func(r *room) error {
 		if r.members[st.m.ID] != st.m {
 			return errNoMember()

@@ -59,16 +59,17 @@ func (s *Session) PauseIntake(paused bool) {
 // and Resume. By default they are discarded. Other goroutines call match, so it must depend only
 // on its argument.
 func (s *Session) RetainMessages(match func(Event) bool) {
-	o := s.state.out
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.intake.retain = match
+	for _, o := range [...]*Outbox{s.state.out, s.state.currentOutbox()} {
+		o.mu.Lock()
+		o.intake.retain = match
+		o.mu.Unlock()
+	}
 }
 
 // Requeue takes back drained events that were not handled because the connection ended. Those
 // that RetainMessages selects go to the front of the queue.
 func (s *Session) Requeue(events []Event) {
-	o := s.state.out
+	o := s.state.currentOutbox()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	events = slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return !o.retains(e) })

@@ -54,6 +54,14 @@ type JoinRequest struct {
 	// Dependent marks a visible program that serves the other participants. It does not keep the room open or
 	// locked, does not start its time limit, and does not count towards its maximum.
 	Dependent bool
+	// Group is the breakout group that a client with ShowsBreakouts joins; zero means the main room. The join fails with
+	// NotFound if that group is not open. Once the room has had groups, such a client keeps the role of the member
+	// that it replaces (see ID) and bypasses the waiting room. Any other client joins the group that it is assigned to.
+	Group GroupID
+	// Parent and Movable are set by the session. Parent is the main room when Room is that of a group. Movable is
+	// false for the clients of nodes of an older version.
+	Parent  RoomID
+	Movable bool
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

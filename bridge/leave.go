@@ -62,7 +62,7 @@ func (r *room) announceDeparture(m *member, waited bool, why Reason) {
 			r.speaker = ParticipantID{}
 		}
 		r.gone = AddDeparted(r.gone, m.Participant, time.Now())
-		r.broadcastExcept(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason})
+		r.announceLeft(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason})
 	}
 	r.checkEmpty(m, time.Now())
 }

@@ -58,7 +58,10 @@ type Local struct {
 	stop  context.CancelFunc
 	tasks sync.WaitGroup // room loops and the goroutines of detached sessions
 
-	maxPeers atomic.Int64 // per session
+	maxPeers    atomic.Int64 // per session
+	maxGroups   atomic.Int64 // per room
+	preferRoom  atomic.Pointer[func(RoomID) bool]
+	resolveSpec atomic.Pointer[func(context.Context, RoomID, *Spec) (*Spec, error)]
 
 	mu       sync.Mutex // held only for short lookups and updates
 	closed   bool
@@ -87,6 +90,7 @@ func NewLocal(cfg LocalConfig) *Local {
 		away:     map[ResumeToken]*sessionState{},
 	}
 	l.LimitPeers(cfg.Peers)
+	l.LimitGroups(0)
 	return l
 }
 

@@ -15,14 +15,22 @@ func (l *Local) Join(ctx context.Context, req JoinRequest) (*Session, error) {
 // remote rooms. The session belongs to the Local.
 func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Session, error) {
 	out := newOutbox(l.cfg.Outbox, req.Wake, &l.count)
+	req.Parent, req.Movable = "", true
 	link, at, err := l.addWithLimiter(ctx, p, req, out)
 	if err != nil {
 		l.count.refused.Add(1)
 		return nil, err
 	}
 	h := newSessionState(l, link, req.Room, at, out)
-	h.recordable = newRecordFilter(req)
-	s := &Session{Link: link, At: h.recordable.filterSnapshot(h.withoutEncrypted(at)), state: h}
+	h.recordable, h.route.admitter = newRecordFilter(req), p
+	h.route.start(req, at)
+	if at, err = h.enterInitialGroup(ctx, at); err != nil {
+		l.count.refused.Add(1)
+		_ = h.leave(ctx, ByLoss)
+		return nil, err
+	}
+	h.applyAudiences(at)
+	s := &Session{Link: h.link, At: h.recordable.filterSnapshot(h.withoutEncrypted(at)), state: h}
 	h.holder = s
 	l.mu.Lock()
 	closed := l.closed
@@ -32,7 +40,7 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	}
 	l.mu.Unlock()
 	if closed {
-		_ = link.Leave(ctx, ByShutdown)
+		_ = h.link.Leave(ctx, ByShutdown)
 		return nil, errShutdown()
 	}
 	return s, nil

@@ -88,6 +88,9 @@ func (s localLink) post(ctx context.Context, f func(*room) error) error {
 // loadAdmissionRules returns the rules that a join request must satisfy, or Banned.
 func (r *room) loadAdmissionRules(ctx context.Context, req JoinRequest) (admissionRules, error) {
 	return callRoom(ctx, r, func(r *room) (admissionRules, error) {
+		if req.Parent != r.spec.Parent && !req.isTrustedService() {
+			return admissionRules{}, errNoRoom()
+		}
 		if req.Private && r.spec.Public() {
 			return admissionRules{}, ErrPublic()
 		}
@@ -119,6 +122,7 @@ func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, p ad
 		if err := r.addOrResume(m, p, req); err != nil {
 			return Snapshot{}, err
 		}
+		m.exportMutes()
 		m.out = discardOutbox() // the snapshot includes the effects of the next call
 		r.dropStaleMember(m)
 		if m.out = out; m.out.nodeQueue != nil && m.out.nodeQueue.markStarted() {
@@ -150,6 +154,7 @@ func newMember(req JoinRequest, p admission, out *Outbox) *member {
 			Attrs:   maps.Clone(req.Attrs),
 
 			Dependent: req.Dependent,
+			In:        req.Group,
 		},
 		out:     out,
 		maxRole: req.AtMost,
@@ -157,6 +162,7 @@ func newMember(req JoinRequest, p admission, out *Outbox) *member {
 		score:   -1,
 		since:   req.Since,
 		parent:  req.Of,
+		movable: req.Movable,
 	}
 	if m.since.IsZero() {
 		m.since = now
@@ -173,18 +179,21 @@ func newMember(req JoinRequest, p admission, out *Outbox) *member {
 // addMember adds a new member to the room or the waiting room. It runs in the loop.
 func (r *room) addMember(m *member, p admission, fresh bool) error {
 	old := r.members[m.ID]
-	waits := (r.spec.WaitingRoom || r.mustWait(m)) && !p.isVerified()
-	if waits && m.Kind.Hidden() && m.parent.IsZero() {
-		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
+	if err := r.decideWaiting(m, old, p); err != nil {
+		return err
 	}
-	m.waiting = waits && !m.Kind.Hidden()
 	if err := r.checkJoin(m, old, p, fresh); err != nil {
+		return err
+	}
+	if err := r.placeInGroup(m); err != nil {
 		return err
 	}
 	r.restoreMutes(m, p)
 	r.noteRejoined(m)
 	if old != nil {
-		m.Consent = old.Consent
+		if m.In == old.In {
+			m.Consent = old.Consent
+		}
 		if r.replaceMember(old, m) {
 			return nil
 		}
@@ -207,8 +216,22 @@ func (r *room) addMember(m *member, p admission, fresh bool) error {
 	case m.isInside():
 		r.inside++
 		r.gone = RemoveDeparted(r.gone, m.ID)
-		r.broadcastExcept(m, Joined{P: m.Participant})
+		r.announceArrival(m)
 	}
+	return nil
+}
+
+// decideWaiting determines whether a new member starts in the waiting room.
+func (r *room) decideWaiting(m, old *member, p admission) error {
+	if r.changesGroup(m, old) {
+		m.Role, m.Can = old.Role, old.Can
+		return nil
+	}
+	waits := (r.spec.WaitingRoom || r.mustWait(m)) && !p.isVerified()
+	if waits && m.Kind.Hidden() && m.parent.IsZero() {
+		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
+	}
+	m.waiting = waits && !m.Kind.Hidden()
 	return nil
 }
 
@@ -227,6 +250,9 @@ func (r *room) addOrResume(m *member, p admission, req JoinRequest) error {
 	m.out, m.since, m.pubs, m.score, m.expected = out, since, 0, -1, false
 	m.Away, m.Talking, m.MissedRecording = false, false, false
 	m.Attrs = maps.Clone(old.Attrs)
+	if m.movable = req.Movable; !m.movable || r.checkGroup(m.In) != nil {
+		m.Participant = withoutGroup(m.Participant)
+	}
 	r.replaceMember(old, m)
 	return nil
 }
@@ -293,7 +319,9 @@ func (r *room) replaceMember(old, m *member) bool {
 	m.forceMuted.add(old.forceMuted)
 	r.members[m.ID] = m
 	r.order[slices.Index(r.order, old)] = m
-	if what := ParticipantChanges(old.Participant, m.Participant); what != 0 {
+	if m.In != old.In {
+		r.announceGroupChange(old.Participant, m.Participant, m)
+	} else if what := ParticipantChanges(old.Participant, m.Participant); what != 0 && m.In.IsZero() {
 		r.broadcastExcept(m, Changed{P: m.Participant, Changes: what})
 	}
 	return true

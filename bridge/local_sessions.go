@@ -39,8 +39,8 @@ func (s LocalSession) Dismiss(ctx context.Context) error {
 	if over {
 		return nil
 	}
-	s.state.out.Push(Ended{Reason: ByShutdown})
-	s.state.out.End(Errorf(Closed, "the server is shutting down"))
+	s.state.push(Ended{Reason: ByShutdown})
+	s.state.outbox().End(Errorf(Closed, "the server is shutting down"))
 	return s.state.link.Leave(ctx, ByShutdown)
 }
 
@@ -68,7 +68,7 @@ func (l *Local) Meeting(ctx context.Context, id RoomID, moment time.Duration) bo
 }
 
 // Warn notifies the session of the time at which its node shuts down.
-func (s LocalSession) Warn(at time.Time) { s.state.out.Push(Restarting{At: at}) }
+func (s LocalSession) Warn(at time.Time) { s.state.push(Restarting{At: at}) }
 
 // SeatInfo describes the membership of a client of this process in a local or remote room.
 type SeatInfo struct {

@@ -120,6 +120,9 @@ func (r *room) expire(now time.Time) {
 	if past(r.deadlines.recorders) {
 		r.stopRecording(ParticipantID{})
 	}
+	if past(r.breakouts.orZero().Ends) {
+		r.closeBreakouts(true)
+	}
 	if past(r.deadlines.rejoin) {
 		r.expireRejoining()
 	}

@@ -89,6 +89,8 @@ const (
 	ShowsRecording // the user is notified of a recording; no other client is recorded
 	ShowsWaiting
 	ShowsEncrypted // end-to-end encrypted publications; the session hides them from other clients
+	ShowsBreakouts // the client changes its breakout group by joining again; see JoinRequest.Group
+	ShowsMoves     // the dialect replaces its whole view after a move to another room; see SessionMoved
 )
 
 // Has reports whether all of want can be shown.
@@ -115,6 +117,11 @@ type Participant struct {
 
 	Consent         Consent // to being recorded; see Info.Records
 	MissedRecording bool    // the client was Away when the recording started, and has not returned since
+
+	// In is the participant's breakout group, as the main room reports it. Zero means the main room.
+	In GroupID
+	// ForcedMutes passes the forced mutes of a participant in a group to its session; see SyncGroup.
+	ForcedMutes uint8
 }
 
 // Size limits of data from participants.
@@ -222,6 +229,8 @@ type Spec struct {
 	Users        bool              `json:"users,omitempty"`   // joining requires an account (JoinRequest.User) or the moderator secret
 
 	LongAbout bool `json:"long_about,omitempty"` // About is an application's metadata, and may have MaxMetadata bytes
+
+	Parent RoomID `json:"-"` // the main room, if this is the room of a breakout group
 }
 
 // Maker identifies the client that creates a room, by user and address.
@@ -237,7 +246,7 @@ type Info struct {
 	Settings
 	Secured   map[Role]bool // the roles that have a secret. Shared, do not modify
 	Locked    bool
-	Members   int       // excluding hidden and waiting participants
+	Members   int       // excluding hidden and waiting participants, including those in breakout groups
 	Ends      time.Time // zero: no end known (yet)
 	Recording bool
 	Created   time.Time
@@ -256,6 +265,9 @@ type Info struct {
 	// KnowsConsent is false if the room's owner runs an older version, which drops Settings.Consent and
 	// Participant.Consent. Nothing may be recorded then.
 	KnowsConsent bool
+
+	Breakouts *Breakouts // nil: the room has never had breakout groups
+	Parent    RoomID     // see Spec.Parent
 }
 
 // Remaining returns how long the room has before its end, and false when it has
@@ -281,6 +293,8 @@ type Snapshot struct {
 	Docs         []Doc
 	Gone         []Departed    // the participants that left this meeting most recently. Shared, do not modify
 	Hidden       []Participant // hidden clients, oldest first; only for this server's moderating services, and no event updates it
+	Elsewhere    []Participant // the participants in the meeting's other rooms; see Participant.In
+	Group        Group         // the session's breakout group; zero: the main room
 }
 
 // Doc is a shared document of a room, such as a poll or a timer. The room stores it and orders its versions; only

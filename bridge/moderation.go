@@ -15,7 +15,7 @@ func (c Mute) apply(r *room, m *member) error {
 	case c.Source == Screen && !c.Force && !c.Off:
 		return Errorf(BadRequest, "a screen share can only be force-muted")
 	}
-	targets, err := r.findAll(c.Targets, func(t *member) bool { return t != m && t.Role < Moderator })
+	targets, err := r.findAll(c.Targets, func(t *member) bool { return t != m && t.Role < Moderator && m.isSameRoom(t) })
 	if err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func (c Mute) apply(r *room, m *member) error {
 		if c.Force || c.Off {
 			r.forceMute(t, c.Source, c.Track, !c.Off, m.actorID())
 		} else {
-			r.sendTo(t, MuteAsked{By: m.actorID(), Track: c.Track})
+			r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: c.Track})
 		}
 	}
 	return nil
@@ -39,6 +39,9 @@ func (c Mute) apply(r *room, m *member) error {
 func (r *room) forceMute(t *member, src Source, track Track, on bool, by ParticipantID) {
 	t.forceMuted[src][track] = on
 	r.markDirty()
+	if t.exportMutes() {
+		r.announceChange(t, PresenceChanged, ParticipantID{})
+	}
 	for _, p := range r.pubOrder {
 		if p.owner != t {
 			continue
@@ -237,6 +240,6 @@ func (c MoveTo) apply(r *room, m *member) error {
 	if err != nil {
 		return err
 	}
-	r.sendTo(t, Invited{By: m.actorID(), Room: id})
+	r.sendTo(t, Invited{By: m.actorIDFor(t), Room: id})
 	return nil
 }

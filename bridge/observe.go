@@ -1,5 +1,7 @@
 package bridge
 
+import "slices"
+
 // An Observer receives the events that change a room's settings, participants, waiting list and publications, in
 // order and without gaps. The last event is Ended, whose reason is ByMove if the room continues on another node.
 // An Observer runs in the room's loop, so it must neither block nor call the Local.
@@ -11,7 +13,7 @@ func (l *Local) startObserver(r *room) {
 		return
 	}
 	at := r.snapshot(&member{Participant: Participant{Can: Admitting}})
-	r.observer = l.cfg.Observe(Snapshot{Room: at.Room, Participants: at.Participants, Knocking: at.Knocking, Publications: at.Publications})
+	r.observer = l.cfg.Observe(Snapshot{Room: at.Room, Participants: slices.Concat(at.Participants, at.Elsewhere), Knocking: at.Knocking, Publications: at.Publications})
 }
 
 func (r *room) notifyObserver(e Event) {

@@ -48,7 +48,10 @@ func (l *peerConn) Send(pub PublicationID, o SendOptions) error {
 }
 
 // Limit calls the engine's Limit with the bitrate clamped to the room's limit.
-func (l *peerConn) Limit(bps int) error { return l.Peer.Limit(l.state.clampBitrate(bps)) }
+func (l *peerConn) Limit(bps int) error {
+	l.bitrate = bps
+	return l.Peer.Limit(l.state.clampBitrate(bps))
+}
 
 // Drop stops receiving or sending a publication.
 func (l *peerConn) Drop(pub PublicationID) error {
@@ -149,6 +152,9 @@ func (h *sessionState) removePublication(l *peerConn, pub PublicationID) []Publi
 		return nil
 	}
 	delete(h.subs, pub)
+	if _, exists := h.known[pub]; !exists {
+		delete(h.denied, pub)
+	}
 	return []PublicationID{pub}
 }
 
@@ -189,11 +195,12 @@ func (h *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error)
 	if err := h.reservePeer(id, o.Waits); err != nil {
 		return nil, err
 	}
+	bitrate := o.MaxBitrate
 	o.MaxBitrate, o.Preferred = h.clampBitrate(o.MaxBitrate), h.codecs
 	p, err := h.local.cfg.Media.NewPeer(ctx, PeerConfig{
-		ID: id, Room: h.room, Owner: h.self,
-		Notify:      func(e Event) { h.out.Push(e) },
-		AwaitIntake: h.out.awaitIntake,
+		ID: id, Room: h.currentRoom(), Owner: h.mediaOwner,
+		Notify:      h.push,
+		AwaitIntake: func(done <-chan struct{}) { h.outbox().awaitIntake(done) },
 		PeerOptions: o,
 	})
 	if err != nil {
@@ -201,7 +208,7 @@ func (h *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error)
 		return nil, err
 	}
 	l := &peerConn{
-		Peer: p, state: h, detect: o.DetectMute,
+		Peer: p, state: h, detect: o.DetectMute, bitrate: bitrate,
 		receives: map[PublicationID]struct{}{}, sends: map[PublicationID]struct{}{}, wishes: map[PublicationID]LayerWish{},
 	}
 	if !h.commitPeer(id, l) {

@@ -14,6 +14,7 @@ import (
 //   - No event refers to an object that the session does not know.
 //   - Private messages reach only their recipients, and waiting participants see nothing of the room.
 //   - No participant has more permissions than were granted.
+//   - Participants in a breakout group see exactly that group, and have the rights that the main room gives them.
 //   - No state remains after all participants have left.
 func TestRandomCommands(t *testing.T) {
 	const steps = 500

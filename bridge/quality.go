@@ -97,8 +97,6 @@ func (h *sessionState) checkQuality() {
 	h.scheduleQualityCheck()
 	h.mu.Unlock()
 	if changed {
-		h.out.mu.Lock()
-		defer h.out.mu.Unlock()
-		h.out.signal()
+		h.wake()
 	}
 }

@@ -13,6 +13,7 @@ func (r *room) restoreState(s State) {
 	r.created, r.firstJoin, r.locked = e.Created, e.Joined, e.Locked
 	r.banned, r.sentToWaiting, r.bans = setOfKeys(e.Banned), setOfKeys(e.Sent), len(e.Banned)
 	r.gone, r.priorEnd = s.Gone, s.Room.PreviousEnd
+	r.breakouts = s.Room.Breakouts
 	r.loadMutes(e.ForcedMutes)
 	r.allowRejoin(e.Rejoining...)
 	now := time.Now()
@@ -29,6 +30,7 @@ func (r *room) restoreState(s State) {
 // mergeChatAndDocs merges the data of another instance of this room: messages that this instance lacks, in time
 // order, and newer documents.
 func (r *room) mergeChatAndDocs(s State) {
+	r.mergeBreakouts(s.Room.Breakouts)
 	r.mergeChat(s)
 	for _, d := range s.Docs {
 		old := r.docs[d.Key]
@@ -72,7 +74,7 @@ func (r *room) claimMember(c Claim, out *Outbox) (*member, bool) {
 	m = &member{
 		Participant: c.Member.Participant, out: out, maxRole: c.Member.Most, extra: c.Member.Extra,
 		waiting: c.Member.Waiting, admitted: c.Member.Admitted, parent: c.Member.Of, since: c.Since, score: -1,
-		forceMuted: r.takeMutesOf(c.Member.Participant.ID), lastSaid: c.LastSaid,
+		forceMuted: r.takeMutesOf(c.Member.Participant.ID), lastSaid: c.LastSaid, movable: c.Member.Movable,
 	}
 	m.Talking = false // the session that detects speech reports it again
 	away := m.Away
@@ -94,7 +96,7 @@ func (r *room) claimMember(c Claim, out *Outbox) (*member, bool) {
 	case m.isInside():
 		r.inside++
 		r.gone = RemoveDeparted(r.gone, m.ID)
-		r.broadcastExcept(m, Joined{P: m.Participant})
+		r.announceArrival(m)
 	}
 	r.republish(m, c.Publications)
 	if away {
@@ -192,6 +194,7 @@ func (r *room) reserveMembers(s State) {
 		m := &member{
 			Participant: was.Participant, out: discardOutbox(), maxRole: was.Most, extra: was.Extra,
 			waiting: was.Waiting, admitted: was.Admitted, parent: was.Of, score: -1, forceMuted: r.takeMutesOf(id), expected: true,
+			movable: was.Movable,
 		}
 		m.Talking = false
 		r.members[id] = m
@@ -205,7 +208,7 @@ func (r *room) reserveMembers(s State) {
 		default:
 			r.noteArrival(m)
 			r.inside++
-			r.broadcastExcept(m, Joined{P: m.Participant})
+			r.announceArrival(m)
 		}
 		r.republish(m, sends)
 		r.startGrace(m, expectGrace)
@@ -220,9 +223,10 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox) bool {
 		r.remove(m, ByMove, Errorf(Closed, "you have reconnected on another connection"))
 		return false
 	}
+	r.setGroup(m, c.Member.Participant.In)
 	old := m.Participant
 	m.Participant, m.out, m.since, m.expected = c.Member.Participant, out, c.Since, false
-	m.Joined, m.Talking = old.Joined, false
+	m.Joined, m.Talking, m.movable = old.Joined, false, c.Member.Movable
 	m.maxRole, m.extra, m.admitted, m.lastSaid = c.Member.Most, c.Member.Extra, c.Member.Admitted, c.LastSaid
 	delete(r.deadlines.away, m)
 	if m.Away {

@@ -19,7 +19,7 @@ func (h *sessionState) detach(ctx context.Context, s *Session, grace time.Durati
 		return ""
 	}
 	wake := make(chan struct{}, 1)
-	h.out.setWakeChannel(wake)
+	h.setWakeChannel(wake)
 	if !h.local.watchDetached(h, away, wake) {
 		_ = h.leave(ctx, ByLoss)
 		return ""
@@ -57,15 +57,8 @@ func keepWhileDetached(e Event) bool {
 func (h *sessionState) resume(ctx context.Context, away *detachment) (*Session, error) {
 	close(away.stop)
 	<-away.done
-	retaker, ok := h.link.(Resumer)
-	if !ok {
-		_ = h.leave(ctx, ByLoss)
-		return nil, errNoMember()
-	}
-	at, err := retaker.Retake(ctx, h.out)
-	for _, e := range h.out.takeDiscarded() {
-		h.enforce(e)
-	}
+	at, _, err := h.retakeView(ctx)
+	h.pending = nil // the snapshot includes their effects
 	if err != nil {
 		_ = h.leave(ctx, ByLoss)
 		if CodeOf(err) == Closed || CodeOf(err) == Lagged {
@@ -74,7 +67,7 @@ func (h *sessionState) resume(ctx context.Context, away *detachment) (*Session, 
 		return nil, err
 	}
 	s := &Session{Link: h.link, At: h.recordable.filterSnapshot(h.withoutEncrypted(at)), state: h}
-	h.out.setWakeChannel(make(chan struct{}, 1))
+	h.setWakeChannel(make(chan struct{}, 1))
 	h.mu.Lock()
 	over := h.over
 	h.holder, h.away, s.Memo, h.memo = s, nil, h.memo, nil

@@ -51,6 +51,7 @@ type room struct {
 	recorders []*member
 	recording bool // the room has recorders, or expects them after a failover
 	speaker   ParticipantID
+	breakouts *Breakouts // replaced on every change; may be nil
 
 	deadlines deadlines
 	over      bool   // ended by a command or a timer
@@ -86,6 +87,7 @@ type member struct {
 	pubs       int
 	parent     ParticipantID // the participant that this hidden member belongs to; may be zero
 	score      int           // connection quality; -1: unknown
+	movable    bool          // see JoinRequest.Movable
 	kick       Kicked        // the event that it received when it was kicked
 
 	congestion congestion
@@ -226,22 +228,26 @@ func (r *room) announceChange(m *member, what ChangeMask, by ParticipantID) {
 		}
 	case m.Kind.Hidden():
 		r.sendTo(m, e)
+	case !m.In.IsZero():
+		r.notifyObserver(e)
+		r.sendTo(m, e)
 	default:
 		r.broadcast(e)
 	}
 }
 
-// actorID returns the id for an event's By field. It is zero for a hidden member.
+// actorID returns the id for an event's By field. It is zero for a member that is hidden or in a breakout group.
 func (m *member) actorID() ParticipantID {
-	if m.Kind.Hidden() {
+	if m.Kind.Hidden() || !m.In.IsZero() {
 		return ParticipantID{}
 	}
 	return m.ID
 }
 
-// actorIDFor is actorID for an event sent to t. It is zero if t is waiting, because t knows no participants.
+// actorIDFor is actorID for an event sent to t. It is zero if t is waiting or in a breakout group, because t
+// does not know m then.
 func (m *member) actorIDFor(t *member) ParticipantID {
-	if t.waiting {
+	if t.waiting || !t.In.IsZero() {
 		return ParticipantID{}
 	}
 	return m.actorID()
@@ -311,6 +317,7 @@ func (r *room) info() Info {
 	i := r.spec.Info()
 	i.ID, i.Locked, i.Members, i.Ends = r.id, r.locked, r.inside, r.deadlines.ends
 	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
+	i.Breakouts = r.breakouts
 	i.KnowsConsent = true
 	return i
 }
@@ -331,7 +338,7 @@ func (m *member) seesHidden() bool {
 func (r *room) snapshot(m *member) Snapshot {
 	s := Snapshot{Version: r.version, Room: r.info(), Self: m.Participant, Waiting: m.waiting}
 	if m.waiting {
-		s.Room.Speaker = ParticipantID{}
+		s.Room.Speaker, s.Room.Breakouts = ParticipantID{}, nil
 		return s
 	}
 	for _, o := range r.order {
@@ -339,6 +346,8 @@ func (r *room) snapshot(m *member) Snapshot {
 		case o.isHiddenClient() && m.seesHidden():
 			s.Hidden = append(s.Hidden, o.Participant)
 		case o == m || o.Kind.Hidden():
+		case !o.In.IsZero():
+			s.Elsewhere = append(s.Elsewhere, o.Participant)
 		case !o.waiting:
 			s.Participants = append(s.Participants, o.Participant)
 		case !o.admitted && m.Can.Has(Admitting):

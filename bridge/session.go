@@ -31,13 +31,13 @@ type Session struct {
 }
 
 // Ready is signalled when there are events to Drain.
-func (s *Session) Ready() <-chan struct{} { return s.state.out.Ready() }
+func (s *Session) Ready() <-chan struct{} { return s.state.outbox().Ready() }
 
 // WakeBy makes the session signal the given channel, which has a capacity of 1, instead of its own. It is for a
 // dialect that resumes one of several sessions.
 func (s *Session) WakeBy(wake chan struct{}) {
 	if s.state.heldBy(s) {
-		s.state.out.setWakeChannel(wake)
+		s.state.setWakeChannel(wake)
 	}
 }
 

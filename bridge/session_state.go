@@ -19,14 +19,20 @@ const commandTimeout = 10 * time.Second
 // goroutines, which close peers or the Local. It is never held during a call to the link or the media engine.
 type sessionState struct {
 	local      *Local
-	link       Link
-	room       RoomID
-	self       ParticipantID
+	link       Link          // a sessionLink
+	room       RoomID        // changed by a move, with the mutexes of the session and the Local held
+	self       ParticipantID // the same
+	mediaOwner ParticipantID // the first value of self, by which the engine knows the client
 	kind       Kind
 	dialect    string
 	maxBitrate int      // the room's video limit in bit/s; 0: no limit
 	codecs     []string // the room's preferred codecs
-	out        *Outbox
+
+	outMu sync.Mutex // held to replace out, and to use it outside the session's goroutine
+	out   *Outbox    // for the events of room and of the peers
+
+	route      route
+	pending    []Event       // already enforced; the next Drain returns them first
 	recordable *recordFilter // nil unless the session is a recording service
 
 	showsEncrypted  bool // the participant has ShowsEncrypted
@@ -34,7 +40,9 @@ type sessionState struct {
 	noticedTracks   bool // the same for the notice about encrypted publications
 
 	mu      sync.Mutex
-	holder  *Session // the session that may use it; nil while the client is away
+	home    Link             // to room
+	group   *groupMembership // nil: the session is in no breakout group
+	holder  *Session         // the session that may use it; nil while the client is away
 	memo    any
 	away    *detachment
 	over    bool
@@ -52,7 +60,8 @@ type sessionState struct {
 
 func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *sessionState {
 	h := &sessionState{
-		local: l, link: link, room: room, self: at.Self.ID, kind: at.Self.Kind, dialect: at.Self.Dialect, out: out,
+		local: l, home: link, room: room, self: at.Self.ID, mediaOwner: at.Self.ID,
+		kind: at.Self.Kind, dialect: at.Self.Dialect, out: out,
 		maxBitrate: at.Room.MaxBitrate, codecs: at.Room.Codecs(), waiting: at.Waiting, can: at.Self.Can,
 		showsEncrypted: at.Self.Shows.Has(ShowsEncrypted),
 
@@ -62,7 +71,7 @@ func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox)
 		denied:  map[PublicationID]deniedTracks{},
 		known:   map[PublicationID]knownPublication{},
 	}
-	h.applyAudiences(at)
+	h.link = sessionLink{h}
 	return h
 }
 
@@ -83,6 +92,9 @@ func (h *sessionState) finish() {
 	h.mu.Lock()
 	over := h.over
 	h.over = true
+	if h.route.timer != nil {
+		h.route.timer.Stop()
+	}
 	h.mu.Unlock()
 	h.closePeers()
 	if !over {
@@ -240,6 +252,7 @@ type ownPublication struct {
 	reported   [2]Codec  // by Track: the codec of the last ReportCodec, until the room has it
 	gateClosed [2]bool
 	backup     bool // the engine also receives its backup encodings
+	carried    bool // it was published in the session's previous room, and not yet in this one
 	resendGate bool // call Media.Gate even if the state is unchanged
 }
 
@@ -248,6 +261,7 @@ type ownPublication struct {
 type peerConn struct {
 	Peer
 	state    *sessionState
+	bitrate  int  // the video limit that the dialect has requested, in bit/s
 	detect   bool // the client mutes without signalling it
 	receives map[PublicationID]struct{}
 	sends    map[PublicationID]struct{}

@@ -14,7 +14,9 @@ func prepareSpec(s, usual Spec) (Spec, error) {
 		return s, err
 	}
 	s.ID = id
-	fillZeroFields(reflect.ValueOf(&s).Elem(), reflect.ValueOf(usual))
+	if s.Parent == "" { // a breakout group has the settings of its main room
+		fillZeroFields(reflect.ValueOf(&s).Elem(), reflect.ValueOf(usual))
+	}
 	s.Title = SingleLine(s.Title)
 	s.NeverJoined, s.EmptyTimeout = cmp.Or(s.NeverJoined, DefaultNeverJoined), cmp.Or(s.EmptyTimeout, DefaultEmptyTimeout)
 	s.Attrs = maps.Clone(s.Attrs)
@@ -45,6 +47,7 @@ func (s Spec) Info() Info {
 	return Info{
 		ID: s.ID, Settings: s.Settings, Secured: secured, Ends: s.Ends, Attrs: s.Attrs,
 		Invited: s.Invited, Users: s.Users, Public: s.Public(), NeverJoined: s.NeverJoined, EmptyTimeout: s.EmptyTimeout,
+		Parent: s.Parent,
 	}
 }
 

@@ -49,6 +49,7 @@ type Member struct {
 	Admitted    bool          // is waiting and may Enter
 	Of          ParticipantID // see JoinRequest.Of
 	Records     bool          // this member is recording the room
+	Movable     bool          // see JoinRequest.Movable
 }
 
 // State is the complete state of a room, as needed by a node that represents several members. It includes waiting
@@ -122,7 +123,8 @@ func (r *room) state() State {
 	r.recent.CopyTo(&s)
 	for _, m := range r.order {
 		s.Members = append(s.Members, Member{
-			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.parent, Records: slices.Contains(r.recorders, m),
+			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.parent,
+			Movable: m.movable, Records: slices.Contains(r.recorders, m),
 		})
 	}
 	for _, p := range r.pubOrder {

@@ -19,6 +19,10 @@ type Stats struct {
 	ChatGaps     uint64 // catch-ups after which participants still lacked chat messages
 	Unsaved      uint64 // failed writes of checkpoints
 	Unplayable   uint64 // tracks that a subscriber could not play, once per subscriber
+
+	Moves         uint64 // sessions that moved to a breakout group or another room
+	MovesFailed   uint64 // participants that could not be moved
+	GroupsRefused uint64 // requests for more breakout groups than the limit
 }
 
 // counters holds the metrics that rooms, outboxes and sessions update.
@@ -26,6 +30,8 @@ type counters struct {
 	rooms, participants, sessions, detached, peers atomic.Int64
 
 	commands, refused, events, merged, lagged, unkept, unsaved, unplayable, peersRefused, chatGaps atomic.Uint64
+
+	moves, movesFailed, groupsRefused atomic.Uint64
 }
 
 func (c *counters) stats() Stats {
@@ -45,5 +51,9 @@ func (c *counters) stats() Stats {
 		ChatGaps:     c.chatGaps.Load(),
 		Unsaved:      c.unsaved.Load(),
 		Unplayable:   c.unplayable.Load(),
+
+		Moves:         c.moves.Load(),
+		MovesFailed:   c.movesFailed.Load(),
+		GroupsRefused: c.groupsRefused.Load(),
 	}
 }

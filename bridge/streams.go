@@ -224,7 +224,7 @@ func (r *room) unpublish(p *publication) {
 	delete(r.pubs, p.ID)
 	r.pubOrder = slices.DeleteFunc(r.pubOrder, func(o *publication) bool { return o == p })
 	p.owner.pubs--
-	r.broadcast(Unpublished{Pub: p.Publication})
+	r.broadcast(Unpublished{Pub: p.Publication, Moved: !p.owner.In.IsZero()})
 	r.stopTalkingIfMuted(p.owner)
 }
 

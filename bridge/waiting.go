@@ -114,6 +114,7 @@ func (c SendToWaiting) apply(r *room, m *member) error {
 	r.setMustWait(t, true)
 	r.removeHidden(func(o *member) bool { return o.parent == t.ID })
 	r.announceDeparture(t, false, ByModerator)
+	t.Participant = withoutGroup(t.Participant)
 	r.sendTo(t, Knocked{P: t.Participant})
 	r.announceWaiting(t, false)
 	return nil

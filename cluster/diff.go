@@ -21,7 +21,7 @@ func diffRoom(was, is *mirror) (events []bridge.Event) {
 	}
 	for _, p := range was.pubs {
 		if !slices.ContainsFunc(is.pubs, func(o bridge.Publication) bool { return o.ID == p.ID }) {
-			add(bridge.Unpublished{Pub: p})
+			add(bridge.Unpublished{Pub: p, Moved: indexOf(is.inGroups, p.Owner) >= 0})
 		}
 	}
 	for _, p := range was.people {
@@ -29,7 +29,7 @@ func diffRoom(was, is *mirror) (events []bridge.Event) {
 			add(bridge.Left{P: p, Reason: bridge.ByLoss})
 		}
 	}
-	events = append(events, diffParticipants(was, is)...)
+	events = slices.Concat(events, diffGroups(was, is, true), diffGroups(is, was, false), diffParticipants(was, is))
 	for _, p := range is.pubs {
 		switch i := slices.IndexFunc(was.pubs, func(o bridge.Publication) bool { return o.ID == p.ID }); {
 		case i < 0:
@@ -82,16 +82,11 @@ func diffChatAndDocs(was, is *mirror) (events []bridge.Event) {
 	return events
 }
 
-// diffWaiting returns the events that turn one waiting room list into another.
-func diffWaiting(was, is []bridge.Participant) (events []bridge.Event) {
-	for _, p := range was {
-		if indexOf(is, p.ID) < 0 {
-			events = append(events, bridge.Knocked{P: p, Gone: true})
-		}
-	}
-	for _, p := range is {
-		if i := indexOf(was, p.ID); i < 0 || bridge.ParticipantChanges(was[i], p) != 0 {
-			events = append(events, bridge.Knocked{P: p})
+// diffGroups returns an event for each participant of from that is not in the same breakout group in to.
+func diffGroups(from, to *mirror, gone bool) (events []bridge.Event) {
+	for _, p := range from.inGroups {
+		if i := indexOf(to.inGroups, p.ID); i < 0 || to.inGroups[i].In != p.In {
+			events = append(events, bridge.Elsewhere{P: p, Gone: gone})
 		}
 	}
 	return events

@@ -165,6 +165,13 @@ func (h *Host) locate(ctx context.Context, room bridge.RoomID, create bool) (lin
 	}
 }
 
+// isHomeOf reports whether this node is a room's home. Breakout groups use such rooms, so that they do not open on a
+// node of an older version.
+func (h *Host) isHomeOf(room bridge.RoomID) bool {
+	home, ok := placement.Home(room, h.usableNodes(true))
+	return !ok || home.ID == h.self
+}
+
 // Create creates a room on the node that its home node chooses. It returns Exists if the ID is in use.
 func (h *Host) Create(ctx context.Context, s bridge.Spec) error {
 	id, err := bridge.Normalize(string(s.ID))

@@ -31,6 +31,7 @@ func New(cfg Config) *Host {
 	h.mesh = link.New(link.Config{
 		Self: h.self, Identity: cfg.Identity, Listener: cfg.Listener, Dial: cfg.Dial, Handler: h, Beat: cfg.Beat, Log: h.log,
 	})
+	h.local.PreferRooms(h.isHomeOf)
 	h.tasks.Go(h.reconcileLoop)
 	return h
 }

@@ -204,6 +204,7 @@ func (s *member) claim() bridge.Claim {
 		Seat: s.n, Since: s.req.Since, Recording: s.recording, LastSaid: s.lastSaid,
 		Member: bridge.Member{
 			Participant: s.self, Most: s.req.AtMost, Extra: s.req.Add, Waiting: s.waiting, Admitted: s.admitted, Of: s.req.Of,
+			Movable: s.req.Movable,
 		},
 		Publications: s.p.mirror.published(s.self.ID),
 	}
@@ -296,7 +297,7 @@ func (s *member) resync(m bridge.Member, events []bridge.Event, now *mirror) {
 		s.deliver(bridge.Entered{At: now.snapshot(s.self)})
 	case !was && m.Waiting:
 		s.deliver(bridge.Knocked{P: s.self})
-	case m.Waiting || s.self.Kind.Hidden():
+	case m.Waiting || s.self.Kind.Hidden() || !s.self.In.IsZero():
 		if what := bridge.ParticipantChanges(self, s.self); what != 0 {
 			s.deliver(bridge.Changed{P: s.self, Changes: what})
 		}
@@ -307,7 +308,7 @@ func (s *member) resync(m bridge.Member, events []bridge.Event, now *mirror) {
 	for _, e := range events {
 		s.deliver(e)
 	}
-	for _, e := range diffWaiting(knocking, s.knocking) {
+	for _, e := range bridge.DiffWaiting(knocking, s.knocking) {
 		s.deliver(e)
 	}
 }

@@ -17,6 +17,7 @@ type mirror struct {
 	settings bridge.ReplicatedSettings
 	room     bridge.Info
 	people   []bridge.Participant // excludes waiting and hidden participants; oldest first
+	inGroups []bridge.Participant // the participants in breakout groups
 	knocking []bridge.Participant
 	pubs     []bridge.Publication
 	chat     []bridge.Said
@@ -34,6 +35,8 @@ func mirrorOf(s bridge.State, catchUp bridge.CatchUpLimit) mirror {
 	for _, p := range s.Members {
 		switch {
 		case p.Participant.Kind.Hidden():
+		case !p.Participant.In.IsZero():
+			m.inGroups = append(m.inGroups, p.Participant)
 		case !p.Waiting:
 			m.people = append(m.people, p.Participant)
 		case !p.Admitted:
@@ -51,7 +54,7 @@ func (m *mirror) enter(at bridge.Snapshot) {
 	}
 	m.live, m.version, m.room = true, at.Version, at.Room
 	m.people, m.pubs = slices.Clone(at.Participants), slices.Clone(at.Publications)
-	m.chat, m.docs = slices.Clone(at.Chat), slices.Clone(at.Docs)
+	m.chat, m.docs, m.inGroups = slices.Clone(at.Chat), slices.Clone(at.Docs), slices.Clone(at.Elsewhere)
 	m.knocking, m.recent, m.gone = slices.Clone(at.Knocking), bridge.RecentChat{}, at.Gone
 	for _, said := range at.Chat {
 		m.recent.Add(said, m.catchUp)
@@ -73,7 +76,7 @@ func (m *mirror) state() bridge.State {
 	if !m.live {
 		return s // the participant list is unknown
 	}
-	for _, p := range m.people {
+	for _, p := range slices.Concat(m.people, m.inGroups) {
 		s.Members = append(s.Members, bridge.Member{Participant: p})
 	}
 	for _, p := range m.knocking {
@@ -118,7 +121,13 @@ func (m *mirror) applyPeople(e bridge.Event) {
 		m.gone = bridge.RemoveDeparted(m.gone, e.P.ID)
 	case bridge.Left:
 		m.people = without(m.people, e.P.ID)
-		m.gone = bridge.AddDeparted(m.gone, e.P, time.Now())
+		if e.P.In.IsZero() {
+			m.gone = bridge.AddDeparted(m.gone, e.P, time.Now())
+		}
+	case bridge.Elsewhere:
+		if m.inGroups = without(m.inGroups, e.P.ID); !e.Gone {
+			m.inGroups = append(m.inGroups, e.P)
+		}
 	case bridge.Changed:
 		if i := indexOf(m.people, e.P.ID); i >= 0 {
 			m.people[i] = e.P
@@ -186,6 +195,10 @@ func (m *mirror) putPublication(p bridge.Publication) {
 }
 
 func (m *mirror) putParticipant(p bridge.Participant) {
+	if m.inGroups = without(m.inGroups, p.ID); !p.In.IsZero() {
+		m.people, m.inGroups = without(m.people, p.ID), append(m.inGroups, p)
+		return
+	}
 	if i := indexOf(m.people, p.ID); i >= 0 {
 		m.people[i] = p
 		return
@@ -209,7 +222,7 @@ func (m *mirror) snapshot(self bridge.Participant) bridge.Snapshot {
 		Version: m.version, Room: m.room, Self: self,
 		Participants: without(slices.Clone(m.people), self.ID), Chat: slices.Clone(m.chat), Docs: slices.Clone(m.docs), Gone: slices.Clip(m.gone),
 	}
-	s.Room.Members, s.Knocking = len(m.people), m.knockingFor(self)
+	s.Room.Members, s.Knocking, s.Elsewhere = len(m.people)+len(m.inGroups), m.knockingFor(self), slices.Clone(m.inGroups)
 	for _, p := range m.pubs {
 		if p.Owner != self.ID {
 			s.Publications = append(s.Publications, p)

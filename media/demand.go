@@ -52,7 +52,9 @@ func (p *peer) addDemands(now int64, all map[bridge.PublicationID]Demand) {
 	for _, l := range far {
 		id := l.send.source(trackOf(l.kind)).id
 		w := all[id]
-		w.Room = p.cfg.Room
+		if paused := l.send.wish.Silent && l.send.wish.NoMore; !paused { // a paused stream may be in another room by now
+			w.Room = p.cfg.Room
+		}
 		if w.add(l) {
 			all[id] = w
 		}

@@ -51,6 +51,18 @@ func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...strin
 	}, p.events.flush)
 }
 
+// ChangeRoom implements bridge.RoomChanger.
+func (p *peer) ChangeRoom(room bridge.RoomID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.cfg.Room = room
+	for _, r := range p.receives {
+		if r.src == bridge.Camera {
+			p.e.pubs.setMicrophone(r.pub, room)
+		}
+	}
+}
+
 // lineRequests converts the mids passed to Receive.
 func lineRequests(mids []string) (all []*lineRequest) {
 	if len(mids) == 0 {

@@ -114,6 +114,10 @@ func (c *crowd) join(req bridge.JoinRequest) *actor {
 		switch bridge.CodeOf(err) {
 		case bridge.Banned, bridge.Forbidden, bridge.RoomLocked, bridge.RoomFull, bridge.WrongSecret, bridge.Unauthenticated:
 			return nil
+		case bridge.NotFound:
+			if !req.Group.IsZero() {
+				return nil
+			}
 		}
 		c.t.Fatalf("join: %v", err)
 	}
@@ -179,6 +183,9 @@ func (c *crowd) joinRandom() {
 	}
 	if c.IntN(8) == 0 {
 		req.Add = bridge.Permissions(c.Uint32()) & bridge.Moderator.Permissions()
+	}
+	if c.IntN(6) == 0 {
+		req.Shows, req.Group = req.Shows|bridge.ShowsBreakouts, c.pickGroup(c.service)
 	}
 	if c.IntN(5) == 0 && len(c.actors) > 0 {
 		req.ID = pick(c, c.actors).At.Self.ID // rejoins with an existing id
@@ -294,6 +301,10 @@ func (c *crowd) check() {
 		fresh, err := c.freshSnapshot(h)
 		if err != nil {
 			c.t.Fatalf("%s was removed from the room without a notification: %v", h.At.Self.ID, err)
+		}
+		if !fresh.Self.In.IsZero() {
+			c.checkGroup(h, fresh)
+			continue
 		}
 		if fresh.Self.Kind == bridge.Recorder && c.grants[fresh.Self.ID].AtMost != bridge.NoRole {
 			fresh.Publications = recordable(fresh, h.view)

@@ -59,6 +59,7 @@ func (c *crowd) command(h *actor) bridge.Command {
 		bridge.AllowChat{On: c.IntN(4) > 0},
 		bridge.SetMax{Max: c.IntN(3) * 6},
 		bridge.Record{On: on},
+		c.breakoutCommand(h), c.breakoutCommand(h),
 		bridge.SetConsent{Consent: bridge.Consent(c.IntN(4))},
 	})
 }

@@ -31,6 +31,8 @@ func SnapshotFor(s bridge.State, id bridge.ParticipantID) (bridge.Snapshot, bool
 	for _, m := range s.Members {
 		switch {
 		case m.Participant.ID == id || m.Participant.Kind.Hidden():
+		case !m.Participant.In.IsZero():
+			at.Elsewhere = append(at.Elsewhere, m.Participant)
 		case !m.Waiting:
 			at.Participants = append(at.Participants, m.Participant)
 		case !m.Admitted && self.Participant.Can.Has(bridge.Admitting):

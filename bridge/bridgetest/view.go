@@ -32,7 +32,7 @@ func NewView(at bridge.Snapshot) *View {
 func (v *View) set(at bridge.Snapshot) {
 	at.Knocking, at.Participants = slices.Clone(at.Knocking), slices.Clone(at.Participants)
 	at.Publications, at.Docs = slices.Clone(at.Publications), slices.Clone(at.Docs)
-	at.Chat = slices.Clone(at.Chat)
+	at.Chat, at.Elsewhere = slices.Clone(at.Chat), slices.Clone(at.Elsewhere)
 	v.Snapshot = at
 }
 
@@ -44,7 +44,7 @@ func (v *View) Apply(e bridge.Event) error {
 	if v.Waiting && !v.mayWaitingHear(e) {
 		return errors.New("room event for a waiting participant")
 	}
-	for _, apply := range []func(bridge.Event) (bool, error){v.applyRoom, v.applyPeople, v.applyStreams, v.applyTalk} {
+	for _, apply := range []func(bridge.Event) (bool, error){v.applyRoom, v.applyMoves, v.applyPeople, v.applyStreams, v.applyTalk} {
 		if known, err := apply(e); known {
 			return err
 		}
@@ -184,6 +184,7 @@ func (v *View) knocked(e bridge.Knocked) {
 	if e.P.ID == v.Self.ID {
 		v.Waiting, v.Self = true, e.P
 		v.Knocking, v.Participants, v.Publications, v.Chat, v.Docs = nil, nil, nil, nil, nil
+		v.Elsewhere, v.Group = nil, bridge.Group{}
 		return
 	}
 	i := slices.IndexFunc(v.Knocking, func(p bridge.Participant) bool { return p.ID == e.P.ID })
@@ -318,8 +319,16 @@ func (v *View) Diff(fresh bridge.Snapshot) error {
 	}
 	have, want := v.Room, fresh.Room
 	have.Speaker, want.Speaker = bridge.ParticipantID{}, bridge.ParticipantID{} // events do not report every change of it
+	if want.Breakouts != nil {
+		have.Members = want.Members // a group's participants are briefly counted twice
+	}
 	compare("room", have, want)
-	compare("participants", v.Participants, fresh.Participants)
+	if fresh.Room.Breakouts == nil {
+		compare("participants", v.Participants, fresh.Participants)
+	} else { // a participant that returns from a group keeps its place in a snapshot
+		compare("participants", byID(v.Participants), byID(fresh.Participants))
+	}
+	compare("elsewhere", groupsByID(v.Elsewhere), groupsByID(fresh.Elsewhere))
 	compare("publications", slices.DeleteFunc(slices.Clone(v.Publications), func(p bridge.Publication) bool {
 		return p.Owner == v.Self.ID
 	}), fresh.Publications)

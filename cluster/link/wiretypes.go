@@ -108,6 +108,14 @@ func commands() map[string]any {
 		"CloseRoom":        bridge.CloseRoom{},
 		"Touch":            bridge.Touch{},
 		"ReportCongestion": bridge.ReportCongestion{},
+
+		"Transfer":          bridge.Transfer{},
+		"OpenBreakouts":     bridge.OpenBreakouts{},
+		"AssignGroup":       bridge.AssignGroup{},
+		"CloseBreakouts":    bridge.CloseBreakouts{},
+		"ReportGroup":       bridge.ReportGroup{},
+		"ReportMoveFailure": bridge.ReportMoveFailure{},
+		"SyncGroup":         bridge.SyncGroup{},
 	}
 }
 
@@ -144,5 +152,9 @@ func events() map[string]any {
 		"Invited":            bridge.Invited{},
 		"Estate":             bridge.ReplicatedSettings{},
 		"Restarting":         bridge.Restarting{},
+		"Elsewhere":          bridge.Elsewhere{},
+		"MoveFailed":         bridge.MoveFailed{},
+		"MoveOrdered":        bridge.MoveOrdered{},
+		"SessionMoved":       bridge.SessionMoved{},
 	}
 }

@@ -213,10 +213,15 @@ func listen[T any](s *link.Stream, heard chan<- T, done <-chan struct{}) error {
 func (p *puller) reconcile(now time.Time, q *link.RelayPull) {
 	wants := p.wanted()
 	for id, w := range wants {
-		if p.of[id] == nil && p.lane.relay.Watch(id) == nil {
+		switch it := p.of[id]; {
+		case it == nil && p.lane.relay.Watch(id) == nil:
 			p.of[id] = &pulled{room: w.Room, takes: map[layer]*pulledLayer{}}
-			q.Watch = append(q.Watch, link.RelayWatch{Room: w.Room, ID: id, Encrypted: id.Encrypted()})
+		case it != nil && it.room != w.Room: // the publisher has moved
+			it.room = w.Room
+		default:
+			continue
 		}
+		q.Watch = append(q.Watch, link.RelayWatch{Room: w.Room, ID: id, Encrypted: id.Encrypted()})
 	}
 	for id, it := range p.of {
 		w, wanted := wants[id]

@@ -96,10 +96,12 @@ type mountedDialects struct {
 
 // startDialects mounts the dialects and the lobby.
 func startDialects(_ context.Context, s *Server) error {
-	var rooms bridge.Host = federatedHost{&host{
+	defined := &host{
 		Host: s.allRooms(), stored: s.db, local: s.rooms, configuredSpec: s.configured.findConfiguredSpec,
 		draining: s.drainer.isDraining, isLastNode: s.drainer.isLastNode,
-	}, &s.federation.running}
+	}
+	s.rooms.ResolveSpecs(defined.specForJoin)
+	var rooms bridge.Host = federatedHost{defined, &s.federation.running}
 	rooms = admittingHost{rooms, s.load, s.hasBetterNode}
 	if s.tracer != nil {
 		rooms = tracedHost{rooms, s.tracer}

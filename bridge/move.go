@@ -1,0 +1,277 @@
+package bridge
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+)
+
+// SessionMoved reports that the session has moved to a breakout group, to the main room or to another room. It follows
+// the ordinary events that replace the old room's participants and streams with the new ones. The chat of the new
+// room is not replayed.
+//
+// After a move to another room, a session with ShowsMoves receives no such events: its dialect drops the streams that
+// it sends, which are paused, and loads At.
+type SessionMoved struct {
+	At Snapshot
+	// Title is the title of the other room, or else its id. It is empty for a move within a meeting; see At.Group.
+	Title string
+}
+
+func (SessionMoved) key() string { return "" }
+
+// A RoomChanger is a Peer that depends on PeerConfig.Room.
+type RoomChanger interface {
+	// ChangeRoom replaces PeerConfig.Room.
+	ChangeRoom(room RoomID)
+}
+
+// Room returns the room whose streams the session sends and receives. After a move, or in a breakout group, it differs
+// from the id that the client sees.
+func (s *Session) Room() RoomID { return s.state.currentRoom() }
+
+// Move takes the participant to another room on any node. Its peers and publications are kept, and it receives no
+// further packet of the old room. If the target refuses the join, Move returns that error and nothing changes. The
+// next Drain returns the events of the move; see SessionMoved.
+//
+// A zero req.ID keeps the participant's id. The request's Kind, Dialect, Shows, Remote and Wake are taken from the
+// session. Only a session with ShowsMoves can change its id or move into a waiting room, where it keeps its peers. Any
+// other continues to see the id and title of the room that it joined.
+func (s *Session) Move(ctx context.Context, req JoinRequest) error {
+	h := s.state
+	if !h.heldBy(s) {
+		return errDetached()
+	}
+	err := h.move(ctx, req)
+	h.republish(ctx)
+	if len(h.pending) > 0 {
+		h.wake()
+	}
+	return err
+}
+
+// Transfer sends the command and waits until the participant has left the room, or returns why it stays. It discards
+// the session's events, so it is for a service that has joined for this purpose.
+func (s *Session) Transfer(ctx context.Context, c Transfer) error {
+	if err := s.Do(ctx, c); err != nil {
+		return err
+	}
+	for {
+		events, lost := s.Drain(ctx)
+		for _, e := range events {
+			if done, err := c.outcome(e); done {
+				return err
+			}
+		}
+		if lost != nil {
+			return lost
+		}
+		select {
+		case <-s.Ready():
+		case <-ctx.Done():
+			return errInterrupted(ctx.Err())
+		}
+	}
+}
+
+// outcome reports whether an event ends the wait for a transfer, and with which result.
+func (c Transfer) outcome(e Event) (done bool, err error) {
+	switch e := e.(type) {
+	case MoveFailed:
+		return e.ID == c.Target, &Error{Code: e.Code, Msg: e.Text}
+	case Left:
+		if e.Reason != ByMove {
+			err = errNoMember()
+		}
+		return e.P.ID == c.Target && e.P.In.IsZero(), err
+	case Elsewhere:
+		return e.P.ID == c.Target && e.Gone, nil
+	}
+	return false, nil
+}
+
+// ResolveSpecs sets the function that returns the spec from which a move opens a room that is not running, or nil. It
+// receives JoinRequest.Create. Without it, that field is used as it is.
+func (l *Local) ResolveSpecs(resolve func(ctx context.Context, room RoomID, requested *Spec) (*Spec, error)) {
+	l.resolveSpec.Store(&resolve)
+}
+
+// transferRequest returns the request that executes a Transfer. Credentials for the old room do not apply to the new
+// one, and permissions that the participant has lost stay withheld.
+func (r *route) transferRequest(c Transfer) JoinRequest {
+	req := JoinRequest{
+		Room: c.Room, Create: c.Create, ID: c.ID, User: r.self.User, Name: r.self.Name, Attrs: r.self.Attrs, Dependent: r.self.Dependent,
+		AtMost: min(r.req.AtMost, Speaker), Without: r.self.Role.Permissions() &^ r.self.Can, Private: r.req.Private,
+	}
+	if c.Role != NoRole {
+		req.AtMost, req.Authorized, req.Add = c.Role, true, r.req.Add&r.self.Can
+	}
+	return req
+}
+
+// move implements Move, except for publishing the streams again.
+func (h *sessionState) move(ctx context.Context, req JoinRequest) error {
+	self, shows := h.route.self, h.route.self.Shows.Has(ShowsMoves)
+	req.ID, req.Kind, req.Dialect, req.Shows, req.Remote = cmp.Or(req.ID, self.ID), self.Kind, self.Dialect, self.Shows, self.Remote
+	req.Wake, req.Parent, req.Movable = nil, "", true
+	switch {
+	case req.Room == h.room:
+		return errSameRoom()
+	case req.ID != self.ID && !shows:
+		return errFixedID()
+	case h.waiting && !shows:
+		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
+	}
+	link, out, at, err := h.joinTarget(ctx, req)
+	if err != nil {
+		return err
+	}
+	var was Snapshot
+	if at.Waiting && !shows {
+		err = Errorf(Forbidden, "the room has a waiting room, into which this client cannot be moved")
+	} else {
+		was, _, err = h.retakeView(ctx)
+	}
+	if err != nil {
+		_ = link.Leave(ctx, ByMove)
+		return err
+	}
+	h.pauseSubscriptions()
+	h.replaceHome(ctx, req, link, out, at)
+	if !shows {
+		h.route.alias = &was.Room
+	}
+	is, err := h.enterInitialGroup(ctx, at)
+	if err != nil {
+		h.abort()
+		return err
+	}
+	h.enterRoom(was, SessionMoved{At: is, Title: cmp.Or(at.Room.Title, string(at.Room.ID))})
+	return nil
+}
+
+// joinTarget adds a membership in the target of a move.
+func (h *sessionState) joinTarget(ctx context.Context, req JoinRequest) (Link, *Outbox, Snapshot, error) {
+	requested, resolve, out := req.Create, h.local.resolveSpec.Load(), h.out.newSibling()
+	if resolve != nil {
+		var err error
+		if req.Create, err = (*resolve)(ctx, req.Room, requested); err != nil {
+			return nil, nil, Snapshot{}, err
+		}
+	}
+	link, at, err := h.local.addWithLimiter(ctx, h.route.admitter, req, out)
+	return link, out, at, err
+}
+
+// replaceHome makes a new membership the session's only one, and leaves the previous rooms.
+func (h *sessionState) replaceHome(ctx context.Context, req JoinRequest, link Link, out *Outbox, at Snapshot) {
+	home, group := h.links()
+	defer h.out.End(errNoMember()) // after leaving; wakes the peers that wait to queue a message
+	h.replaceOutbox(out)
+	h.local.mu.Lock() // Sessions and Seats read the room and the id
+	h.mu.Lock()
+	h.home, h.group, h.room, h.self = link, nil, req.Room, at.Self.ID
+	limited := h.maxBitrate != at.Room.MaxBitrate
+	h.maxBitrate, h.codecs = at.Room.MaxBitrate, at.Room.Codecs()
+	h.route.start(req, at)
+	peers := slices.Clone(h.peers)
+	h.mu.Unlock()
+	h.local.mu.Unlock()
+	for _, l := range []Link{group, home} {
+		if l != nil {
+			_ = l.Leave(ctx, ByMove) // fails only if the membership has ended
+		}
+	}
+	for _, l := range peers {
+		if limited {
+			_ = l.Limit(l.bitrate) // fails only if the peer is closed
+		}
+	}
+}
+
+// start resets the route to a room that the session has just joined.
+func (r *route) start(req JoinRequest, at Snapshot) {
+	req.Secret, req.Create = "", nil
+	*r = route{admitter: r.admitter, alias: r.alias, timer: r.timer, req: req, info: at.Room, self: at.Self}
+}
+
+// pauseSubscriptions stops all media to the client. A stream resumes if the next room has it too.
+func (h *sessionState) pauseSubscriptions() {
+	h.mu.Lock()
+	pubs := slices.Collect(maps.Keys(h.subs))
+	h.mu.Unlock()
+	for _, pub := range pubs {
+		h.forgetAudience(pub)
+	}
+}
+
+// enterRoom applies the session's new room to its peers and queues the events of the move. The session's own streams
+// stay closed until republish has announced them.
+func (h *sessionState) enterRoom(was Snapshot, moved SessionMoved) {
+	room := h.currentRoom()
+	h.mu.Lock()
+	h.waiting, h.talking, h.quality.reported = moved.At.Waiting, false, 0
+	for _, f := range h.ownPubs {
+		f.carried, f.reported = f.published, [2]Codec{}
+	}
+	peers := slices.Clone(h.peers)
+	h.mu.Unlock()
+	for _, l := range peers {
+		if p, ok := l.Peer.(RoomChanger); ok {
+			p.ChangeRoom(room)
+		}
+	}
+	h.applyPermissions(moved.At.Self.Can)
+	events := slices.DeleteFunc(diffViews(was, moved.At), func(e Event) bool { return !h.enforce(e) })
+	if moved.Title == "" || !moved.At.Self.Shows.Has(ShowsMoves) {
+		h.pending = append(h.pending, events...)
+	}
+	moved.At = h.withoutEncrypted(moved.At)
+	h.pending = append(h.pending, moved)
+	h.route.unsynced, h.route.unsent = true, true
+	h.local.count.moves.Add(1)
+}
+
+// republish announces the streams that the session has carried to its room, without the tracks that are not permitted
+// there. A stream that the room refuses ends.
+func (h *sessionState) republish(ctx context.Context) {
+	if !h.route.unsent || h.waiting {
+		return
+	}
+	if h.syncGroup(ctx); h.group != nil && h.route.unsynced {
+		return // the group must have the forced mutes first
+	}
+	h.route.unsent = false
+	for _, was := range h.carriedPublications() {
+		p, err := was, error(errNoTrack)
+		for _, t := range tracks() {
+			if p.set(t, min(p.State(t), Muted)); !h.can.Has(permissionFor(p.Source, t)) {
+				p.set(t, Absent)
+			}
+		}
+		if p.Audio != Absent || p.Video != Absent || was.Audio == Absent && was.Video == Absent {
+			err = h.link.Do(ctx, Publish{Publication: p})
+		}
+		switch CodeOf(err) {
+		case 0, Closed:
+		case Unavailable:
+			h.route.unsent = true
+			h.wakeAfter(moveRetry)
+		default:
+			was.Owner = h.self
+			h.endPublication(was)
+			h.pending = append(h.pending, Unpublished{Pub: was})
+		}
+	}
+}
+
+var errNoTrack = Errorf(Forbidden, "you are not allowed to publish")
+
+// carriedPublications returns the streams that the session's room has not announced yet.
+func (h *sessionState) carriedPublications() []Publication {
+	return slices.DeleteFunc(h.published(), func(p Publication) (announced bool) {
+		h.updateOwnPub(p.ID, func(f *ownPublication) { announced = !f.carried })
+		return announced
+	})
+}

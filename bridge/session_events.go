@@ -1,0 +1,309 @@
+package bridge
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// This file merges the events of a session's memberships into those of one room. Only the session's goroutine runs it.
+
+// takeEvents takes the unread events of all memberships, enforces them, and returns those meant for the dialect.
+func (h *sessionState) takeEvents(keep func(Event) bool) ([]Event, error) {
+	var inGroup []Event
+	var groupErr error
+	if h.group != nil { // first, because an event of the main room may end this membership or the session
+		inGroup, groupErr = h.group.out.take(keep)
+		inGroup = h.acceptAll(inGroup, h.fromGroup)
+	}
+	if groupErr != nil {
+		return append(h.takePending(), inGroup...), groupErr
+	}
+	events, err := h.out.take(keep)
+	events = h.acceptAll(events, h.fromHome)
+	if len(h.pending)+len(inGroup) > 0 {
+		events = slices.Concat(h.takePending(), inGroup, events)
+	}
+	return events, err
+}
+
+func (h *sessionState) takePending() []Event {
+	events := h.pending
+	h.pending = nil
+	return events
+}
+
+// acceptAll translates and enforces events, and returns those meant for the dialect. It reuses the slice.
+func (h *sessionState) acceptAll(events []Event, translate func(Event) Event) []Event {
+	kept := events[:0]
+	for i, e := range events {
+		if k, ok := e.(Knocked); ok && h.group != nil && k.P.ID == h.self {
+			kept = append(slices.Clip(kept), h.leaveGroupToWait()...)
+			return append(kept, h.acceptAll(events[i:], translate)...)
+		}
+		if e = translate(e); e == nil {
+			continue
+		}
+		if e, show := h.convertCarried(e); h.enforce(e) && show {
+			kept = append(kept, e)
+		}
+	}
+	return kept
+}
+
+// leaveGroupToWait leaves the breakout group of a participant that was sent to the waiting room. It returns the events
+// for the end of the participant's streams.
+func (h *sessionState) leaveGroupToWait() (events []Event) {
+	ctx, cancel := context.WithTimeout(h.local.ctx, commandTimeout)
+	defer cancel()
+	_ = h.setGroup(nil).link.Leave(ctx, ByModerator) // fails only if the membership has ended
+	for _, p := range h.published() {
+		h.endPublication(p)
+		events = append(events, Unpublished{Pub: p})
+	}
+	return events
+}
+
+// fromHome translates an event of the session's room. It returns nil for one that the client must not see.
+func (h *sessionState) fromHome(e Event) Event {
+	if e = h.trackHome(e); e == nil {
+		return nil
+	}
+	if h.group != nil {
+		return h.fromMainRoom(e)
+	}
+	switch is := e.(type) {
+	case RoomChanged:
+		if h.route.alias != nil {
+			return RoomChanged{Room: h.route.shownInfo(is.Room), By: is.By}
+		}
+	case Entered:
+		is.At.Room = h.route.shownInfo(is.At.Room)
+		return is
+	case Changed:
+		if is.P.ID == h.self {
+			is.P = withoutGroup(is.P)
+			return is
+		}
+	case Unpublished:
+		if is.Moved && is.Pub.Owner == h.self {
+			return nil // the stream continues in the group
+		}
+	}
+	return e
+}
+
+func withoutGroup(p Participant) Participant {
+	p.In, p.ForcedMutes = GroupID{}, 0
+	return p
+}
+
+// trackHome updates the route from an event of the session's room. It returns nil for an event that only concerns the
+// route, or that reports the session's own move.
+func (h *sessionState) trackHome(e Event) Event {
+	about := ParticipantID{}
+	switch e := e.(type) {
+	case RoomChanged:
+		h.route.setInfo(e.Room)
+	case Ending:
+		h.route.info.Ends = e.At
+	case Entered:
+		h.route.setSnapshot(e.At)
+		h.route.due = time.Time{}
+	case Changed:
+		if e.P.ID == h.self {
+			h.route.self, h.route.unsynced = e.P, true
+		}
+	case MoveOrdered:
+		h.route.order = &e.Order
+		return nil
+	case Joined:
+		about = e.P.ID
+	case Left:
+		about = e.P.ID
+	case Elsewhere:
+		about = e.P.ID
+	}
+	if about == h.self {
+		return nil
+	}
+	return e
+}
+
+// fromMainRoom translates an event of the main room for a client in a breakout group. The cause of an event is left
+// out, because the client may not know that participant.
+func (h *sessionState) fromMainRoom(e Event) Event {
+	switch is := e.(type) {
+	case RoomChanged:
+		return RoomChanged{Room: h.groupInfo(h.group)}
+	case Joined:
+		return Elsewhere{P: is.P}
+	case Left:
+		return Elsewhere{P: withoutGroup(is.P), Gone: true}
+	case Elsewhere:
+		if is.P.In != h.group.ID {
+			return e
+		}
+	case Kicked, Ended, Relocated, Ending, Restarting, Knocked, MuteAsked, Invited, MoveFailed, Unplayable:
+		return e
+	}
+	if isPeerEvent(e) {
+		return e
+	}
+	return nil
+}
+
+// fromGroup translates an event of the group's room.
+func (h *sessionState) fromGroup(e Event) Event {
+	switch is := e.(type) {
+	case RoomChanged:
+		h.group.info = is.Room
+		return RoomChanged{Room: h.groupInfo(h.group), By: is.By}
+	case Recording:
+		h.group.info.Recording = is.On
+	}
+	return e
+}
+
+// groupInfo returns the room that a client in a group sees: the main room, with the group's recording.
+func (h *sessionState) groupInfo(g *groupMembership) Info {
+	i := h.route.shownInfo(h.route.info)
+	i.Recording, i.KnowsConsent, i.Speaker = g.info.Recording, g.info.KnowsConsent, ParticipantID{}
+	return i
+}
+
+// homeView returns a snapshot of the session's room as the client sees it.
+func (h *sessionState) homeView(at Snapshot) Snapshot {
+	at.Room, at.Self = h.route.shownInfo(at.Room), withoutGroup(at.Self)
+	return at
+}
+
+// groupView returns a snapshot of a group's room as the client sees it.
+func (h *sessionState) groupView(g *groupMembership, at, main Snapshot) Snapshot {
+	g.info = at.Room
+	at.Room, at.Group, at.Knocking = h.groupInfo(g), g.Group, main.Knocking
+	at.Room.Speaker = g.info.Speaker
+	at.Elsewhere = slices.DeleteFunc(slices.Concat(main.Participants, main.Elsewhere), func(p Participant) bool { return p.In == g.ID })
+	return at
+}
+
+// convertCarried converts the announcement of a stream that the session has brought from another room, because the
+// dialect knows the stream already. It also reports whether the dialect receives the event.
+func (h *sessionState) convertCarried(e Event) (_ Event, show bool) {
+	is, ok := e.(Published)
+	if !ok || is.Pub.Owner != h.self {
+		return e, true
+	}
+	show = true
+	h.updateOwnPub(is.Pub.ID, func(f *ownPublication) {
+		if f.carried {
+			e, show = PublicationChanged{Pub: is.Pub}, !SamePublication(f.pub, is.Pub)
+		}
+	})
+	return e, show
+}
+
+// retake returns a current snapshot of a membership, and adds the events that precede it to h.pending.
+func (h *sessionState) retake(ctx context.Context, link Link, out *Outbox, translate func(Event) Event) (Snapshot, error) {
+	resumer, ok := link.(Resumer)
+	if !ok {
+		return Snapshot{}, errNoMember()
+	}
+	at, err := resumer.Retake(ctx, out)
+	h.pending = append(h.pending, h.acceptAll(out.takeDiscarded(), translate)...)
+	return at, err
+}
+
+// retakeView is retake for all memberships. It returns the room as the client sees it, and the snapshot of the
+// session's room, which differs if the client is in a group.
+func (h *sessionState) retakeView(ctx context.Context) (view, home Snapshot, err error) {
+	if home, err = h.retake(ctx, h.home, h.out, h.fromHome); err != nil {
+		return view, home, err
+	}
+	h.route.setSnapshot(home)
+	if h.group == nil {
+		return h.homeView(home), home, nil
+	}
+	view, err = h.retake(ctx, h.group.link, h.group.out, h.fromGroup)
+	return h.groupView(h.group, view, home), home, err
+}
+
+// diffViews returns the events that replace everything in one room with the content of another. No event refers to a
+// participant or publication that the client does not know.
+func diffViews(was, is Snapshot) (events []Event) {
+	events = appendRemovals(events, was)
+	if was.Room.Recording {
+		events = append(events, Recording{})
+	}
+	if what := ParticipantChanges(was.Self, is.Self); what != 0 {
+		events = append(events, Changed{P: is.Self, Changes: what})
+	}
+	for _, p := range is.Participants {
+		p.Talking = false
+		events = append(events, Joined{P: p})
+	}
+	for _, p := range is.Elsewhere {
+		events = append(events, Elsewhere{P: p})
+	}
+	room := is.Room
+	room.Recording = false
+	events = append(events, RoomChanged{Room: room})
+	if !was.Room.Ends.Equal(is.Room.Ends) {
+		events = append(events, Ending{At: is.Room.Ends})
+	}
+	if is.Room.Recording {
+		events = append(events, Recording{On: true})
+	}
+	return appendContent(events, was, is)
+}
+
+// appendRemovals appends the events that empty a room.
+func appendRemovals(events []Event, was Snapshot) []Event {
+	for _, p := range was.Publications {
+		events = append(events, Unpublished{Pub: p})
+	}
+	for _, d := range was.Docs {
+		events = append(events, DocChanged{Doc: Doc{Key: d.Key, Version: d.Version + 1, Owner: d.Owner}})
+	}
+	for _, p := range was.Participants {
+		events = append(events, Left{P: p, Reason: ByMove})
+	}
+	for _, p := range was.Elsewhere {
+		events = append(events, Elsewhere{P: p, Gone: true})
+	}
+	return events
+}
+
+// appendContent appends the events for a room's streams, talkers, documents and waiting list.
+func appendContent(events []Event, was, is Snapshot) []Event {
+	for _, p := range is.Publications {
+		events = append(events, Published{Pub: p})
+	}
+	for _, p := range is.Participants {
+		if p.Talking {
+			events = append(events, Talking{ID: p.ID, On: true})
+		}
+	}
+	for _, d := range is.Docs {
+		events = append(events, DocChanged{Doc: d})
+	}
+	return append(events, DiffWaiting(was.Knocking, is.Knocking)...)
+}
+
+// DiffWaiting returns the events that turn one waiting room list into another.
+func DiffWaiting(was, is []Participant) (events []Event) {
+	index := func(list []Participant, id ParticipantID) int {
+		return slices.IndexFunc(list, func(p Participant) bool { return p.ID == id })
+	}
+	for _, p := range was {
+		if index(is, p.ID) < 0 {
+			events = append(events, Knocked{P: p, Gone: true})
+		}
+	}
+	for _, p := range is {
+		if i := index(was, p.ID); i < 0 || ParticipantChanges(was[i], p) != 0 {
+			events = append(events, Knocked{P: p})
+		}
+	}
+	return events
+}

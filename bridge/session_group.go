@@ -1,0 +1,337 @@
+package bridge
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"time"
+)
+
+const (
+	// groupTimeout is how long a group's room outlives its last participant.
+	groupTimeout = 30 * time.Second
+	// moveTimeout limits one move, including the retries during a failover.
+	moveTimeout = 30 * time.Second
+	// moveRetry is the pause before a request is repeated that a room did not answer.
+	moveRetry = time.Second
+
+	// Each move makes every client of some dialects negotiate once. When more than unspreadMoves participants change
+	// rooms together, their moves are spread over spreadPerMove each, and over maxSpread in all.
+	unspreadMoves = 25
+	spreadPerMove = 20 * time.Millisecond
+	maxSpread     = 10 * time.Second
+)
+
+// groupMembership is a session's membership in the room of a breakout group.
+type groupMembership struct {
+	Group
+	link Link
+	out  *Outbox
+	info Info // of the group's room
+}
+
+// route is the state from which a session decides to move. The main room only publishes assignments, so a failover
+// loses no move. Only the session's goroutine uses a route.
+type route struct {
+	admitter Admitter
+	req      JoinRequest // of the session's room, without its secret
+	info     Info        // of the session's room
+	self     Participant // in the session's room
+	alias    *Info       // the room that the client believes to be in after a move; nil: the session's room
+
+	due      time.Time   // when to follow the assignment
+	timer    *time.Timer // wakes the session; may be nil
+	failed   uint64      // the Breakouts.Version whose assignment could not be followed
+	unsynced bool        // the group's room lacks a change of info or self
+	unsent   bool        // the streams that were carried along are not published yet
+	aborted  bool        // the session has ended itself
+	order    *Transfer   // not executed yet; may be nil
+}
+
+// assigned returns the group that the session belongs in.
+func (r *route) assigned() GroupID { return r.info.Breakouts.GroupOf(followedID(r.self, r.req.Of)) }
+
+// mustMove reports whether the session, which is in the given group, has an assignment to follow.
+func (r *route) mustMove(in GroupID) bool {
+	return r.assigned() != in && (r.assigned().IsZero() || r.failed != r.info.Breakouts.Version)
+}
+
+func (r *route) hasWork(in GroupID) bool {
+	return r.order != nil || r.unsent || r.mustMove(in) || r.unsynced && !in.IsZero()
+}
+
+func (r *route) setSnapshot(at Snapshot) {
+	r.self = at.Self
+	r.setInfo(at.Room)
+}
+
+// setInfo stores the state of the session's room, and sets the time of the next move.
+func (r *route) setInfo(i Info) {
+	was, assigned := r.info, r.assigned()
+	r.info, r.unsynced = i, r.unsynced || was.Settings != i.Settings
+	switch {
+	case !was.Breakouts.SameRound(i.Breakouts):
+		moves := max(len(was.Breakouts.orZero().Assigned), len(i.Breakouts.orZero().Assigned))
+		r.due = time.Now().Add(r.moveDelay(moves))
+	case r.assigned() != assigned:
+		r.due = time.Time{}
+	}
+}
+
+// moveDelay returns how long this session waits when the given number of participants change rooms together.
+func (r *route) moveDelay(moves int) (delay time.Duration) {
+	if r.self.Shows.Has(ShowsBreakouts) {
+		delay = SelfMoveTimeout
+	}
+	if moves <= unspreadMoves {
+		return delay
+	}
+	id := followedID(r.self, r.req.Of)
+	share := time.Duration(binary.BigEndian.Uint16(id.uuid[14:]))
+	return delay + min(time.Duration(moves)*spreadPerMove, maxSpread)*share>>16
+}
+
+// shownInfo returns the session's room as the client sees it.
+func (r *route) shownInfo(i Info) Info {
+	if r.alias != nil {
+		i.ID, i.Title, i.Created = r.alias.ID, r.alias.Title, r.alias.Created
+	}
+	return i
+}
+
+// groupID returns the id of the session's group, or zero.
+func (h *sessionState) groupID() GroupID {
+	if h.group == nil {
+		return GroupID{}
+	}
+	return h.group.ID
+}
+
+// setGroup replaces the session's group and returns the previous one. Either may be nil.
+func (h *sessionState) setGroup(g *groupMembership) (was *groupMembership) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	was, h.group = h.group, g
+	return was
+}
+
+// currentRoom returns the room whose streams the session sends and receives.
+func (h *sessionState) currentRoom() RoomID {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.group != nil {
+		return h.group.Room
+	}
+	return h.room
+}
+
+// wakeAfter makes the session's goroutine call Drain after d.
+func (h *sessionState) wakeAfter(d time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case h.over:
+	case h.route.timer == nil:
+		h.route.timer = time.AfterFunc(d, h.wake)
+	default:
+		h.route.timer.Reset(d)
+	}
+}
+
+// followRoute does the work that the drained events have left. A detached session moves when it is resumed.
+func (h *sessionState) followRoute(ctx context.Context, detached bool) {
+	if !h.route.hasWork(h.groupID()) || h.waiting {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
+	defer cancel()
+	var err error
+	switch order, wait := h.route.order, time.Until(h.route.due); {
+	case detached:
+	case order != nil:
+		h.route.order = nil
+		err = h.move(ctx, h.route.transferRequest(*order))
+	case !h.route.mustMove(h.groupID()):
+	case wait > 0:
+		h.wakeAfter(wait)
+	default:
+		err = h.followAssignment(ctx)
+	}
+	if err != nil {
+		h.reportMoveFailure(ctx, err)
+	}
+	h.syncGroup(ctx)
+	h.republish(ctx)
+}
+
+func (h *sessionState) reportMoveFailure(ctx context.Context, err error) {
+	h.local.cfg.Log.Warn("cannot move a participant", "room", string(h.room), "participant", h.self.String(), "err", err)
+	_ = h.home.Do(ctx, ReportMoveFailure{Code: CodeOf(err), Text: MessageOf(err)}) // the membership may have ended
+}
+
+// followAssignment moves the session to its assigned group or to the main room. If that group refuses it, a session in
+// a group that has closed returns to the main room.
+func (h *sessionState) followAssignment(ctx context.Context) error {
+	b := h.route.info.Breakouts
+	g, _ := b.Find(h.route.assigned())
+	err := h.changeGroup(ctx, g)
+	if err == nil || g.ID.IsZero() {
+		return err
+	}
+	if !h.route.info.Breakouts.SameRound(b) || CodeOf(err) == NotFound { // the groups have changed meanwhile
+		err = nil
+	}
+	h.route.failed = b.Version
+	if _, open := b.Find(h.groupID()); !open && h.group != nil {
+		return cmp.Or(err, h.changeGroup(ctx, Group{}))
+	}
+	return err
+}
+
+// joinGroup adds a membership in a group's room, and opens the room if necessary.
+func (h *sessionState) joinGroup(ctx context.Context, g Group) (*groupMembership, Snapshot, error) {
+	self, out := h.route.self, h.out.newSibling()
+	spec := Spec{
+		Settings: groupSettings(h.route.info.Settings, g.Name), Attrs: h.route.info.Attrs, Parent: h.room,
+		NeverJoined: groupTimeout, EmptyTimeout: groupTimeout,
+	}
+	link, at, err := h.route.admitter.AddMember(ctx, JoinRequest{
+		Room: g.Room, Create: &spec, Parent: h.room, ID: self.ID, User: self.User, Name: self.Name, Kind: self.Kind,
+		Dialect: self.Dialect, Shows: self.Shows, Remote: self.Remote, Attrs: self.Attrs, Dependent: self.Dependent,
+		Authorized: true, AtMost: self.Role, Add: self.Can, Without: ^self.Can,
+	}, out)
+	if err == nil && at.Room.Parent != h.room {
+		_ = link.Leave(ctx, ByMove)
+		err = errOldGroupOwner()
+	}
+	if err != nil {
+		return nil, at, err
+	}
+	return &groupMembership{Group: g, link: link, out: out}, at, nil
+}
+
+func errOldGroupOwner() error {
+	return Errorf(NotSupported, "the breakout room runs on a node of an older version")
+}
+
+// changeGroup moves the session to a group, or to the main room for the zero Group. If the target refuses the session,
+// nothing changes.
+func (h *sessionState) changeGroup(ctx context.Context, g Group) error {
+	var next *groupMembership
+	var is Snapshot
+	var err error
+	if !g.ID.IsZero() {
+		if next, is, err = h.joinGroup(ctx, g); err != nil {
+			return err
+		}
+	}
+	was, main, err := h.reportGroup(ctx, g.ID)
+	if err != nil {
+		if next != nil {
+			_ = next.link.Leave(ctx, ByMove)
+		}
+		return err
+	}
+	h.pauseSubscriptions()
+	if old := h.setGroup(next); old != nil {
+		_ = old.link.Leave(ctx, ByMove) // fails only if the membership has ended
+	}
+	if next == nil {
+		is = h.homeView(main)
+	} else {
+		is = h.groupView(next, is, main)
+	}
+	h.enterRoom(was, SessionMoved{At: is})
+	return nil
+}
+
+// reportGroup notifies the main room of the session's new group, and then calls retakeView. If the outcome is unknown,
+// the session ends so that the client reconnects.
+func (h *sessionState) reportGroup(ctx context.Context, group GroupID) (view, main Snapshot, err error) {
+	err = retryUnavailable(ctx, func() error { return h.home.Do(ctx, ReportGroup{Group: group}) })
+	switch code := CodeOf(err); {
+	case code == 0, code == NotSupported && group.IsZero(): // an owner of an older version has no groups
+		err = retryUnavailable(ctx, func() (err error) {
+			view, main, err = h.retakeView(ctx)
+			return err
+		})
+	case code != Unavailable:
+		return view, main, err
+	}
+	switch {
+	case err != nil:
+		h.abort()
+	case main.Waiting:
+		err = Errorf(Forbidden, "the participant is in the waiting room")
+	}
+	return view, main, err
+}
+
+// abort ends a session whose rooms may disagree about its place. It does nothing if a room has already ended the
+// session, so that the client learns the reason.
+func (h *sessionState) abort() {
+	h.route.aborted = true
+	if h.group == nil || !h.group.out.Over() {
+		h.out.Push(Ended{Reason: ByShutdown})
+		h.out.End(Errorf(Closed, "the move to another room was interrupted"))
+	}
+}
+
+// retryUnavailable repeats an idempotent request while the room does not respond.
+func retryUnavailable(ctx context.Context, request func() error) error {
+	for {
+		err := request()
+		if CodeOf(err) != Unavailable {
+			return err
+		}
+		select {
+		case <-time.After(moveRetry):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+// syncGroup applies the rules of the main room to the session's membership in a group. If the group's room has moved to
+// a node that cannot do that, the session ends.
+func (h *sessionState) syncGroup(ctx context.Context) {
+	if h.group == nil || !h.route.unsynced {
+		return
+	}
+	switch err := h.group.link.Do(ctx, SyncGroup{Self: h.route.self, Settings: h.route.info.Settings}); CodeOf(err) {
+	case Unavailable:
+		h.wakeAfter(moveRetry)
+	case NotSupported:
+		h.reportMoveFailure(ctx, errOldGroupOwner())
+		h.route.failed = h.route.info.Breakouts.orZero().Version
+		if h.changeGroup(ctx, Group{}) != nil {
+			h.abort()
+		}
+	default:
+		h.route.unsynced = false
+	}
+}
+
+// enterInitialGroup completes the join of a session that the main room has placed in a group, and returns the room as
+// the client sees it. If the group refuses a session that did not choose it, the session stays in the main room.
+func (h *sessionState) enterInitialGroup(ctx context.Context, main Snapshot) (Snapshot, error) {
+	g, open := main.Room.Breakouts.Find(main.Self.In)
+	if !open {
+		return h.homeView(main), nil
+	}
+	next, at, err := h.joinGroup(ctx, g)
+	if err == nil {
+		h.setGroup(next)
+		at, h.route.unsynced = h.groupView(next, at, main), true
+		h.syncGroup(ctx)
+		return at, nil
+	}
+	if !h.route.req.Group.IsZero() {
+		return at, err
+	}
+	h.reportMoveFailure(ctx, err)
+	h.route.failed = main.Room.Breakouts.Version
+	at, _, err = h.reportGroup(ctx, GroupID{})
+	h.pending = nil
+	return at, err
+}

@@ -1,0 +1,172 @@
+package bridge
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"slices"
+	"time"
+)
+
+const (
+	defaultGroups = 100
+	// groupRoomTries is how many random ids are tried for each group's room; see Local.PreferRooms.
+	groupRoomTries = 256
+)
+
+// sessionLink is a session's Link. It passes each request to the membership that it concerns.
+type sessionLink struct{ h *sessionState }
+
+// links returns the link to the session's room, and the link to its breakout group or nil.
+func (h *sessionState) links() (home, group Link) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.group != nil {
+		group = h.group.link
+	}
+	return h.home, group
+}
+
+// Do implements Link.
+func (l sessionLink) Do(ctx context.Context, c Command) error {
+	if open, ok := c.(OpenBreakouts); ok {
+		var err error
+		if c, err = l.h.local.completeGroups(open); err != nil {
+			return err
+		}
+	}
+	home, group := l.h.links()
+	if group != nil && !concernsMeeting(c) {
+		return group.Do(ctx, c)
+	}
+	return home.Do(ctx, c)
+}
+
+// concernsMeeting reports whether a command that is sent from a breakout group goes to the main room.
+func concernsMeeting(c Command) bool {
+	switch c.(type) {
+	case Enter, Rename, SetAttrs, Mute, SetRole, Permit, Amend, Kick, LiftBans, Admit, SendToWaiting, MoveTo, Transfer,
+		Lock, SetSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, SetMax, CloseRoom,
+		OpenBreakouts, AssignGroup, CloseBreakouts:
+		return true
+	}
+	return false
+}
+
+// Leave implements Link.
+func (l sessionLink) Leave(ctx context.Context, why Reason) error {
+	home, group := l.h.links()
+	var err error
+	if group != nil {
+		err = group.Leave(ctx, why)
+	}
+	return cmp.Or(home.Leave(ctx, why), err)
+}
+
+// Away implements Link.
+func (l sessionLink) Away(ctx context.Context, away bool, grace time.Duration) error {
+	home, group := l.h.links()
+	if err := home.Away(ctx, away, grace); err != nil || group == nil {
+		return err
+	}
+	return group.Away(ctx, away, grace)
+}
+
+// outbox returns h.out to goroutines other than the session's.
+func (h *sessionState) outbox() *Outbox {
+	h.outMu.Lock()
+	defer h.outMu.Unlock()
+	return h.out
+}
+
+// push queues an event from a goroutine other than the session's.
+func (h *sessionState) push(e Event) {
+	h.outMu.Lock()
+	defer h.outMu.Unlock()
+	h.out.Push(e)
+}
+
+// wake signals the session's goroutine although there may be no event.
+func (h *sessionState) wake() {
+	o := h.outbox()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.woken = false
+	o.signal()
+}
+
+// currentOutbox returns the outbox of the room whose messages the client receives.
+func (h *sessionState) currentOutbox() *Outbox {
+	if h.group != nil {
+		return h.group.out
+	}
+	return h.out
+}
+
+func (h *sessionState) setWakeChannel(wake chan struct{}) {
+	h.out.setWakeChannel(wake)
+	if h.group != nil {
+		h.group.out.setWakeChannel(wake)
+	}
+	if len(h.pending) > 0 || h.route.hasWork(h.groupID()) {
+		h.wake()
+	}
+}
+
+// newSibling returns an empty outbox with the same wake channel and retention, for another membership of the session.
+func (o *Outbox) newSibling() *Outbox {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	next := newOutbox(o.size, o.wake, o.count)
+	next.intake.retain = o.intake.retain
+	return next
+}
+
+// replaceOutbox makes next the session's outbox, and moves the unread events that are not from the room to it.
+func (h *sessionState) replaceOutbox(next *Outbox) {
+	h.outMu.Lock()
+	defer h.outMu.Unlock()
+	old := h.out
+	old.mu.Lock()
+	paused := old.intake.paused
+	old.mu.Unlock()
+	events, _ := old.take(nil)
+	for _, e := range events {
+		if _, warns := e.(Restarting); warns || isPeerEvent(e) {
+			next.Push(e)
+		}
+	}
+	next.mu.Lock()
+	next.intake.paused = paused
+	next.mu.Unlock()
+	h.out = next
+}
+
+// LimitGroups changes the maximum number of a room's breakout groups; 0 selects the default.
+func (l *Local) LimitGroups(groups int) { l.maxGroups.Store(int64(cmp.Or(groups, defaultGroups))) }
+
+// PreferRooms makes breakout groups that are opened through this process use room ids for which prefer returns true,
+// if one is found.
+func (l *Local) PreferRooms(prefer func(RoomID) bool) { l.preferRoom.Store(&prefer) }
+
+// completeGroups returns the command with an id and a room for each group.
+func (l *Local) completeGroups(c OpenBreakouts) (OpenBreakouts, error) {
+	if most := int(l.maxGroups.Load()); len(c.Groups) > most {
+		l.count.groupsRefused.Add(1)
+		return c, Errorf(TooMany, "a room may have at most %d breakout rooms (limits.breakout_rooms)", most)
+	}
+	c.Groups = slices.Clone(c.Groups)
+	prefer := l.preferRoom.Load()
+	for i := range c.Groups {
+		g := &c.Groups[i]
+		if g.ID.IsZero() {
+			g.ID = NewGroupID()
+		}
+		for range groupRoomTries {
+			if g.Room = RoomID(groupRoomPrefix + rand.Text()); prefer == nil || (*prefer)(g.Room) {
+				break
+			}
+		}
+	}
+	return c, nil
+}
