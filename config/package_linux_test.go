@@ -4,7 +4,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"testing"
 )
@@ -71,18 +70,18 @@ func TestPurge(t *testing.T) {
 	}
 }
 
-// TestNotices uses the modules of the test binary.
+// TestNotices uses the modules of this package. A test binary does not list its modules, so a stand-in for
+// "go version" does. TestRelease in cmd/dragoman uses the program.
 func TestNotices(t *testing.T) {
 	deployFile(t, "Dockerfile", "notices.sh /root-of-image/dragoman >/root-of-image/")
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out := runShell(t, "deploy/notices.sh", self)
-	want := []string{"Go: LICENSE", "Permission is hereby granted"}
-	info, _ := debug.ReadBuildInfo()
-	for _, m := range info.Deps {
-		want = append(want, m.Path+"@"+m.Version+": ")
+	deps := runShell(t, "-c", `go list -deps -f '{{with .Module}}{{if not .Main}}dep {{.Path}} {{.Version}}{{end}}{{end}}' . 2>/dev/null | sort -u`)
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{"deps": deps, "go": "#!/bin/sh\n[ $1 = version ] || exec go \"$@\"\ncat \"$3\"\n"})
+	t.Setenv("GO", dir+"/go")
+	out := runShell(t, "deploy/notices.sh", dir+"/deps")
+	want := []string{"Go: LICENSE", "Permission is hereby granted", "github.com/spf13/viper@"}
+	for line := range strings.Lines(deps) {
+		want = append(want, strings.Join(strings.Fields(line)[1:], "@")+": ")
 	}
 	for _, w := range want {
 		if !strings.Contains(out, w) {
