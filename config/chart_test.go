@@ -7,9 +7,11 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -135,17 +137,17 @@ func loadPod(t *testing.T, podIP, values string) *Loaded {
 }
 
 func TestChartAddresses(t *testing.T) {
-	for _, c := range []struct{ podIP, values, listen, turn, advertise string }{
-		{"10.0.0.7", "hostNetwork=true", "10.0.0.7", "192.0.2.7", ""},
-		{"fd00::7", "media.advertise={[2001:db8::1]:7002}", "fd00::7", "2001:db8::1", "[2001:db8::1]:7002"},
-		{"10.0.0.7", "config.media.turn.host=turn.example.org", "10.0.0.7", "turn.example.org", ""},
-		{"10.0.0.7", "hostNetwork=false", "", "192.0.2.7", "192.0.2.7"},
+	for _, c := range []struct{ podIP, values, turn, advertise string }{
+		{"10.0.0.7", "hostNetwork=true", "192.0.2.7", ""},
+		{"fd00::7", "media.advertise={[2001:db8::1]:7002}", "2001:db8::1", "[2001:db8::1]:7002"},
+		{"10.0.0.7", "config.media.turn.host=turn.example.org", "turn.example.org", ""},
+		{"10.0.0.7", "hostNetwork=false", "192.0.2.7", "192.0.2.7"},
 	} {
 		t.Run(c.values, func(t *testing.T) {
 			l := loadPod(t, c.podIP, c.values)
 			for _, a := range [][3]string{
-				{l.HTTP.Listen, c.listen, "8080"},
-				{l.Admin.Listen, c.listen, "9090"},
+				{l.HTTP.Listen, "", "8080"},
+				{l.Admin.Listen, "", "9090"},
 				{l.Cluster.Bind, c.podIP, "7000"},
 				{l.Cluster.Advertise, c.podIP, "7000"},
 				{l.Cluster.Link.Listen, c.podIP, "7001"},
@@ -157,6 +159,32 @@ func TestChartAddresses(t *testing.T) {
 			}
 			if l.Media.TURN.Host != c.turn || strings.Join(l.Media.Advertise, ",") != c.advertise {
 				t.Errorf("TURN host %q, advertised %q", l.Media.TURN.Host, l.Media.Advertise)
+			}
+		})
+	}
+}
+
+func TestChartHidesPlainHTTPAndMetrics(t *testing.T) {
+	const pod, ingress, outsider = "2001:db8::7", "10.1.2.3", "198.51.100.1"
+	for _, c := range []struct {
+		values, peer string
+		http, admin  bool
+	}{
+		{"hostNetwork=true", outsider, false, false},
+		{"hostNetwork=true", ingress, true, true},
+		{"hostNetwork=true", pod, true, true},
+		{"hostNetwork=true", "127.0.0.1", true, true},
+		{"clusterNetworks={198.51.100.0/24}", outsider, true, true},
+		{"config.admin.allow_from={198.51.100.1}", outsider, false, true},
+		{"config.tls.mode=acme,config.tls.acme.names={meet.example.org}", outsider, true, false},
+	} {
+		t.Run(c.values+" "+c.peer, func(t *testing.T) {
+			allows := func(list []string) bool {
+				networks, _ := ParseNetworks(list) // Load has checked them
+				return len(list) == 0 || slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(netip.MustParseAddr(c.peer)) })
+			}
+			if l := loadPod(t, pod, c.values); allows(l.HTTP.AllowFrom) != c.http || allows(l.Admin.AllowFrom) != c.admin {
+				t.Errorf("http.allow_from is %q, and admin.allow_from %q", l.HTTP.AllowFrom, l.Admin.AllowFrom)
 			}
 		})
 	}

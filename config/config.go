@@ -69,6 +69,9 @@ type HTTP struct {
 	// URL at which clients reach the shared listener, through any reverse proxy: scheme, host and port. Empty:
 	// derived from each request.
 	PublicURL string
+	// IP addresses or networks (10.0.0.0/8) that may connect to listen. Other connections are closed without a
+	// response. Behind a reverse proxy, this is the proxy's address, not a client's. Empty: all may connect.
+	AllowFrom []string
 	// IP addresses or networks (10.0.0.0/8) of reverse proxies. The client address (proxy_header) and scheme
 	// (X-Forwarded-Proto) are accepted only from these. Empty: no proxy is trusted.
 	TrustedProxies []string
@@ -123,6 +126,9 @@ type Admin struct {
 	// Address and port of the admin listener. An address other than loopback requires admin.keys. If TLS is
 	// enabled, the port accepts both HTTPS and HTTP.
 	Listen string
+	// IP addresses or networks (10.0.0.0/8) that may connect to listen, where the health checks and /metrics need no
+	// key. Other connections are closed without a response. Empty: all may connect.
+	AllowFrom []string
 	// API keys for the admin API and the dashboard. Empty: the API refuses all requests, except in development
 	// mode, where it needs no key.
 	Keys []AdminKey

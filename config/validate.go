@@ -65,15 +65,14 @@ func (c *Config) Validate() error {
 
 func (h HTTP) check(p *Problems) {
 	p.checkAddress("http.listen", h.Listen)
+	p.checkNetworks("http.allow_from", h.AllowFrom)
 	if h.PublicURL != "" {
 		u, err := url.Parse(h.PublicURL)
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || strings.Trim(u.Path, "/") != "" {
 			p.addf("http.public_url", "%q is not a URL like https://meet.example.org", h.PublicURL)
 		}
 	}
-	if _, err := h.Proxies(); err != nil {
-		p.addf("http.trusted_proxies", "%v", err)
-	}
+	p.checkNetworks("http.trusted_proxies", h.TrustedProxies)
 	p.oneOf("http.proxy_header", h.ProxyHeader, "auto", "X-Forwarded-For", "Forwarded")
 	p.positive("http.header_timeout", int64(h.HeaderTimeout))
 	p.positive("http.body_timeout", int64(h.BodyTimeout))
@@ -83,10 +82,19 @@ func (h HTTP) check(p *Problems) {
 	}
 }
 
+func (p *Problems) checkNetworks(path string, list []string) {
+	if _, err := ParseNetworks(list); err != nil {
+		p.addf(path, "%v", err)
+	}
+}
+
 // Proxies returns the trusted proxies as networks.
-func (h HTTP) Proxies() ([]netip.Prefix, error) {
-	out := make([]netip.Prefix, 0, len(h.TrustedProxies))
-	for _, s := range h.TrustedProxies {
+func (h HTTP) Proxies() ([]netip.Prefix, error) { return ParseNetworks(h.TrustedProxies) }
+
+// ParseNetworks parses a list of IP addresses and networks.
+func ParseNetworks(list []string) ([]netip.Prefix, error) {
+	out := make([]netip.Prefix, 0, len(list))
+	for _, s := range list {
 		if a, err := netip.ParseAddr(s); err == nil {
 			out = append(out, netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()))
 			continue
@@ -114,6 +122,7 @@ func (t TLS) check(p *Problems) {
 
 func (a Admin) check(p *Problems, dev bool) {
 	p.checkAddress("admin.listen", a.Listen)
+	p.checkNetworks("admin.allow_from", a.AllowFrom)
 	if a.AgentListen != "" {
 		p.checkAddress("admin.agent_listen", a.AgentListen)
 	}

@@ -35,7 +35,8 @@ type binding struct {
 	allowPlain bool        // also accept plain HTTP; see tlsSniffListener
 	slots      *connSlots  // nil for no limit
 
-	proxyProtocolPeers []netip.Prefix // proxies that may use the PROXY protocol; empty disables it
+	proxyProtocolPeers []netip.Prefix                  // proxies that may use the PROXY protocol; empty disables it
+	filter             func(net.Listener) net.Listener // nil allows all peers
 }
 
 // listen opens the listener and starts serving. Request contexts end with base.
@@ -52,6 +53,9 @@ func listen(ctx, base context.Context, b binding, c config.HTTP, log *slog.Logge
 		IdleTimeout:       c.IdleTimeout,
 		BaseContext:       func(net.Listener) context.Context { return base },
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug), // failed handshakes, mostly from port scanners
+	}
+	if b.filter != nil {
+		l = b.filter(l)
 	}
 	if b.slots != nil {
 		l = limitedListener{l, b.slots}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"sync"
+	"sync/atomic"
 )
 
 // listeners owns the TCP listeners of a server.
@@ -12,6 +13,8 @@ type listeners struct {
 	tls  clientTLS
 	http []*listener
 	raw  []*rawListener
+
+	disallowed atomic.Uint64 // connections that a filteredListener has closed
 }
 
 func newListeners(e *env, tls clientTLS) *listeners {
@@ -26,6 +29,7 @@ func newListeners(e *env, tls clientTLS) *listeners {
 func startListeners(ctx context.Context, s *Server) error {
 	ls := newListeners(s.env, s.tls)
 	s.listeners = ls
+	export(s.metrics, []metric[uint64]{disallowedMetric()}, ls.disallowed.Load)
 	raw, err := rawPorts(&s.cfg, s.mounted.routes)
 	if err != nil {
 		return err
@@ -95,7 +99,10 @@ func (ls *listeners) openPublic(ctx context.Context, name, key, address string, 
 	return ls.open(ctx, b)
 }
 
-func (ls *listeners) open(ctx context.Context, b binding) error {
+func (ls *listeners) open(ctx context.Context, b binding) (err error) {
+	if b.filter, err = ls.newPeerFilter(b.name); err != nil {
+		return err
+	}
 	l, err := listen(ctx, ls.life.ctx, b, ls.cfg.HTTP, ls.log)
 	if err != nil {
 		return err

@@ -40,6 +40,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, peeringMetrics()...)
 	appendUnique(&all, drainMetrics()...)
 	appendUnique(&all, loadMetrics()...)
+	appendUnique(&all, disallowedMetric())
 	appendUnique(&all, peopleMetric())
 	appendUnique(&all, buildMetric())
 	slices.SortFunc(all, func(a, b about) int { return cmp.Compare(a.name, b.name) })

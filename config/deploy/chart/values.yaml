@@ -16,9 +16,11 @@ publicURL: https://meet.example.org
 # The networks of the ingress's requests. In an IPv6 cluster, set its pod network.
 trustedProxies: [10.0.0.0/8]
 
-# true: the pods use the host's network, and the ports below listen only on the host's address in
-# the cluster. false: only media and TURN use host ports; choose this if that address is public.
+# true: the pods use the host's network. false: only media and TURN use host ports.
 hostNetwork: true
+# On the host's network, plain HTTP and the admin listener with /metrics accept connections only
+# from the host, from trustedProxies and from these networks. Narrow them to the pods and hosts.
+clusterNetworks: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, "fc00::/7"]
 # On the host's network these ports must be free. MetalLB, for example, also uses 7946.
 ports: {http: 8080, admin: 9090, gossip: 7946, link: 7947}
 

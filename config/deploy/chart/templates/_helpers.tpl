@@ -36,9 +36,12 @@ cluster:
 {{- define "dragoman.addresses" -}}
 {{- $ports := .Values.ports }}
 {{- $config := .Values.config }}
-{{- range $name := list "http" "admin" }}
-{{- if and $.Values.hostNetwork (not (dig $name "listen" "" $config)) }}
-- {name: DRAGOMAN_{{ upper $name }}_LISTEN, value: "[$(POD_IP)]:{{ get $ports $name }}"}
+{{- /* A host's address may be public. Probes come from the host itself. */}}
+{{- $inside := concat (list "127.0.0.0/8" "::1" "$(POD_IP)" "$(HOST_IP)") .Values.clusterNetworks .Values.trustedProxies | uniq | join "," }}
+{{- $plain := eq (dig "tls" "mode" "off" $config | toString | replace "false" "off") "off" }}
+{{- range $name := ternary (list "http" "admin") (list "admin") $plain }}
+{{- if and $.Values.hostNetwork (not (hasKey (get $config $name | default dict) "allow_from")) }}
+- {name: DRAGOMAN_{{ upper $name }}_ALLOW_FROM, value: {{ $inside | quote }}}
 {{- end }}
 {{- end }}
 {{- if gt (int .Values.replicas) 1 }}
