@@ -175,6 +175,13 @@ paths:
       responses:
         "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Reloaded"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/nodes/pending:
+    get:
+      operationId: getPending
+      summary: List this node's changed configuration keys that wait for a reload or a restart
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Pending"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/traffic:
     get:
       operationId: getTraffic
@@ -537,6 +544,14 @@ components:
       required: [taken, restart]
       properties:
         taken: {type: array, items: {type: string}, description: Changed keys that now apply.}
+        restart: {type: array, items: {type: string}, description: Changed keys that need a restart.}
+    Pending:
+      type: object
+      additionalProperties: false
+      required: [invalid, reload, restart]
+      properties:
+        invalid: {type: boolean, description: The configuration cannot be loaded.}
+        reload: {type: array, items: {type: string}, description: Changed keys that a reload applies.}
         restart: {type: array, items: {type: string}, description: Changed keys that need a restart.}
     Revoke:
       type: object

@@ -114,6 +114,11 @@ func (c *Client) Reload(ctx context.Context) (out admin.Reloaded, err error) {
 	return out, c.Do(ctx, http.MethodPost, "/api/v1/nodes/reload", struct{}{}, &out)
 }
 
+// Pending returns the configuration keys that have changed since the node loaded them.
+func (c *Client) Pending(ctx context.Context) (out admin.Pending, err error) {
+	return out, c.Do(ctx, http.MethodGet, "/api/v1/nodes/pending", nil, &out)
+}
+
 // Peerings lists the configured LiveKit servers and the rooms that are federated with them.
 func (c *Client) Peerings(ctx context.Context) (servers []string, all []admin.Peering, err error) {
 	var out struct {

@@ -23,7 +23,7 @@ func checkClients(ctx context.Context, p *checkup) []Finding {
 		if p.failed { // probably the same cause
 			return []Finding{{"clients", "warn", "could not test client connectivity: " + err.Error(), ""}}
 		}
-		return []Finding{{"start-up", "fail", "the node cannot start: " + err.Error(), ""}}
+		return []Finding{{"start-up", "fail", "the node cannot start: " + err.Error(), "correct this key or file; do not restart a running node before that"}}
 	}
 	defer func() { _ = r.Close() }() // the results are complete by then
 	found := checkPublic(ctx, p, r)
@@ -64,7 +64,7 @@ func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []Finding {
 		// With ACME, the node selects its certificate by SNI.
 		direct, err := route{tls: &tls.Config{ServerName: p.publicEndpoints().Public.Hostname(), InsecureSkipVerify: true}}.whoami(ctx, here.String()) // the node is local, and no secret is sent
 		if err != nil {
-			return []Finding{{what, "warn", "the running node did not report its ID: " + err.Error(), "check that it runs the same version as this command"}}
+			return []Finding{{what, "warn", "the running node did not report its ID: " + err.Error(), "restart the node if http.listen or tls.mode has changed, or if it runs an older version; http.allow_from must include this host"}}
 		}
 		node = direct.Node
 	}

@@ -6,47 +6,91 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
+	"syscall"
 	"time"
 
 	"dragoman/bridge/store"
 	"dragoman/cmd/serve"
 )
 
-// Modes of access, as in access(2).
-const mayRead, mayWrite, mayEnter = 4, 2, 1
-
-// checkData checks that the data directory and the SQLite files are writable, without writing to them.
+// checkData checks that the data directory and the files of the store are usable, without writing to them.
 func checkData(_ context.Context, p *checkup) []Finding {
 	const what = "data directory"
-	dir := filepath.Clean(p.cfg.DataDir)
-	if p.cfg.DataDir == "" {
-		if p.cfg.Dev {
-			return nil
-		}
-		return []Finding{{what, "warn", "not set: clients' IDs and tokens become invalid at every restart", "set data_dir"}}
-	}
-	existing, owner := nearestExisting(dir), userName()+":"+groupName()
-	err := access(existing, mayWrite|mayEnter)
-	switch {
-	case existing != dir && (err == nil || isBelow(dir, p.unit.stateDirs()...)):
-		return []Finding{{what, "ok", dir + " does not exist; it is created at the first start", ""}}
-	case existing != dir:
-		return []Finding{{what, "fail", "cannot create " + dir + ": " + err.Error(), "mkdir -p " + dir + " && chown " + owner + " " + dir}}
-	case err != nil:
-		return []Finding{{what, "fail", "cannot write to " + dir + ": " + err.Error(), "make " + dir + " writable for user " + userName()}}
-	}
 	var found []Finding
-	if file := serve.SQLiteFile(p.cfg); file != "" {
-		for _, name := range []string{file, file + "-wal", file + "-shm"} {
-			if err := access(name, mayRead|mayWrite); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				found = append(found, Finding{what, "fail", "cannot write to " + name + ": " + err.Error(), "chown " + owner + " " + name + " && chmod u+rw " + name})
-			}
+	switch {
+	case p.cfg.DataDir != "":
+		found = append(found, checkDirectory(p, what, p.cfg.DataDir))
+	case !p.cfg.Dev:
+		found = append(found, Finding{what, "warn", "not set: clients' IDs and tokens become invalid at every restart", "set data_dir"})
+	}
+	file := serve.SQLiteFile(p.cfg)
+	if file != "" && filepath.Dir(file) != filepath.Clean(p.cfg.DataDir) { // SQLite creates its log beside the file
+		found = append(found, checkDirectory(p, "store.url", filepath.Dir(file)))
+	}
+	if file != "" {
+		found = append(found, checkOwnFiles(what, mayRead|mayWrite, "cannot write to ", file, file+"-wal", file+"-shm")...)
+	}
+	if p.cfg.DataDir != "" && !p.cfg.Cluster.Enabled() {
+		found = append(found, checkOwnFiles(what, mayRead, "cannot read ", filepath.Join(p.cfg.DataDir, "identity.key"))...)
+	}
+	return found
+}
+
+// checkOwnFiles checks the access to files that the node has created. It skips those that it cannot find.
+func checkOwnFiles(what string, mode uint32, failure string, names ...string) (found []Finding) {
+	for _, name := range names {
+		if _, err := os.Stat(name); err != nil {
+			continue
+		}
+		if err := access(name, mode); errors.Is(err, fs.ErrPermission) {
+			found = append(found, Finding{what, "fail", failure + name + ": " + err.Error(), ownAdvice(name, "rw")})
 		}
 	}
-	if len(found) > 0 {
-		return found
+	return found
+}
+
+// checkRecordingDir checks recording.dir. The node needs it to start only if it records from the start.
+func checkRecordingDir(_ context.Context, p *checkup) []Finding {
+	c := p.cfg.Recording
+	if c.Dir == "" {
+		return nil
 	}
-	return []Finding{{what, "ok", dir + " is writable", ""}}
+	f := checkDirectory(p, "recording.dir", c.Dir)
+	if f.Grade == "fail" && len(c.Dialects)+len(c.Rooms) == 0 {
+		f.Grade = "warn"
+	}
+	return []Finding{f}
+}
+
+// checkDirectory checks that the node can write to a directory, or create it.
+func checkDirectory(p *checkup, what, dir string) Finding {
+	dir = absolute(dir)
+	existing := nearestExisting(dir)
+	info, unreachable := os.Stat(existing)
+	switch err := access(existing, mayRead|mayWrite|mayEnter); {
+	case errors.Is(unreachable, fs.ErrPermission):
+		return Finding{what, "fail", "user " + userName() + " cannot reach " + dir, grantAdvice(dir)}
+	case unreachable != nil || !info.IsDir():
+		return Finding{what, "fail", dir + " is not a directory", "configure another path"}
+	case errors.Is(err, syscall.EROFS):
+		return Finding{what, "fail", dir + " is on a read-only file system", "mount it writable, or configure another path"}
+	case existing != dir && (err == nil || isBelow(dir, p.unit.stateDirs()...)):
+		return Finding{what, "ok", dir + " does not exist; it is created at the first start", ""}
+	case existing != dir:
+		return Finding{what, "fail", "cannot create " + dir + ": " + err.Error(), "install -d -m 700 -o " + userName() + " -g " + groupName() + " " + quote(dir)}
+	case err != nil:
+		return Finding{what, "fail", "cannot write to " + dir + ": " + err.Error(), ownAdvice(dir, "rwx")}
+	}
+	return Finding{what, "ok", dir + " is writable", ""}
+}
+
+// absolute returns the absolute form of a path, or the path itself if the working directory is unknown.
+func absolute(path string) string {
+	if abs, err := filepath.Abs(path); err == nil {
+		return abs
+	}
+	return path
 }
 
 // nearestExisting returns a path if it exists, and otherwise its closest ancestor that does.
@@ -66,17 +110,30 @@ func checkStore(ctx context.Context, p *checkup) []Finding {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	what, advice := "store.url", "start the database, or correct store.url: the user and the database must exist, and the password must match"
-	if file := serve.SQLiteFile(p.cfg); file != "" {
-		what, advice = "store", "check the owner of "+file+", and run \"dragoman store check\""
+	return []Finding{describeStore(serve.SQLiteFile(p.cfg), serve.PingStore(ctx, p.cfg, p.running))}
+}
+
+// describeStore grades the result of serve.PingStore. file is empty for PostgreSQL.
+func describeStore(file string, err error) Finding {
+	what := "store.url"
+	if file != "" {
+		what = "store"
 	}
-	switch err := serve.PingStore(ctx, p.cfg, p.running); {
+	switch {
+	case err == nil:
+		return Finding{what, "ok", "the database is reachable, and its schema and key fit this node", ""}
 	case errors.Is(err, store.ErrNoStore):
-		return []Finding{{what, "ok", "the database is empty; the node creates the store at its first start", ""}}
+		return Finding{what, "ok", "the database is empty; the node creates the store at its first start", ""}
 	case errors.Is(err, store.ErrWrongKey):
-		return []Finding{{what, "fail", err.Error(), ""}} // the error includes advice
-	case err != nil:
-		return []Finding{{what, "fail", errorCause(err), advice}}
+		return Finding{what, "fail", err.Error(), ""} // the error includes advice
+	case file == "":
+		return Finding{what, "fail", errorCause(err), "start the database, or correct store.url: the user and the database must exist, and the password must match"}
+	case errors.Is(err, syscall.ENOSPC):
+		return Finding{what, "warn", "not checked: " + err.Error(), "free some space, or set TMPDIR"}
+	case errors.Is(err, fs.ErrPermission):
+		return Finding{what, "fail", err.Error(), "fix the permissions of this file"}
+	case strings.Contains(err.Error(), "not a database") || strings.Contains(err.Error(), "malformed"): // SQLite's texts
+		return Finding{what, "fail", file + " is corrupt: " + errorCause(err), "move it and its -wal and -shm files away, and run \"dragoman store restore\" with a backup"}
 	}
-	return []Finding{{what, "ok", "the database is reachable, and its schema and key fit this node", ""}}
+	return Finding{what, "fail", errorCause(err), ""}
 }

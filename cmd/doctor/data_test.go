@@ -4,12 +4,15 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
+	"dragoman/bridge"
 	"dragoman/cluster"
 	"dragoman/cmd/serve"
 	"dragoman/config"
@@ -69,6 +72,8 @@ func TestChecksWriteNothing(t *testing.T) {
 	}
 	before := fingerprint(t, p.cfg.DataDir)
 	contains(t, run(), "is writable", "store ok the database is reachable")
+	p.running = true // with another store
+	contains(t, run(), "store ok")
 	if after := fingerprint(t, p.cfg.DataDir); after != before {
 		t.Errorf("the data directory changed from\n%s\nto\n%s", before, after)
 	}
@@ -91,13 +96,20 @@ func TestStartFailureFails(t *testing.T) {
 	p, invalid := &checkup{cfg: loopbackConfig(t)}, write(t, "cert.pem", "not PEM")
 	p.cfg.Media.TURN.TLS, p.cfg.Media.TURN.CertFile, p.cfg.Media.TURN.KeyFile = "127.0.0.1:0", invalid, invalid
 	contains(t, fmt.Sprint(checkClients(t.Context(), p)), "fail the node cannot start", "TLS certificate")
+	p.running = true
+	contains(t, fmt.Sprint(checkClients(t.Context(), p)), "fail the node cannot start", "media.turn.cert_file")
+	p.cfg = loopbackConfig(t)
+	p.cfg.TLS.Mode, p.cfg.TLS.ACME.Names, p.cfg.TLS.ACME.CAFile = "acme", []string{"meet.example.org"}, invalid
+	contains(t, fmt.Sprint(checkClients(t.Context(), p)), "fail the node cannot start", "tls.acme.ca_file")
 	s := cluster.Settings{Node: "a"}
 	s.Link.CertFile, s.Link.PrivateKeyFile, s.Link.CAFile = invalid, invalid, invalid
 	contains(t, fmt.Sprint(checkLinkIdentity(s)), "cluster.link.cert_file fail")
 }
 
 func TestOutdatedConfiguration(t *testing.T) {
+	const key = "the admin key of this test"
 	c := loopbackConfig(t)
+	c.Admin.Keys = []config.AdminKey{{Name: "ops", Hash: fmt.Sprintf("%x", sha256.Sum256([]byte(key))), ReadOnly: true}}
 	var file atomic.Pointer[config.Config]
 	file.Store(&c)
 	s := startNode(t, c, serve.Options{Read: func() (config.Config, error) {
@@ -106,9 +118,11 @@ func TestOutdatedConfiguration(t *testing.T) {
 		}
 		return config.Config{}, errors.New("invalid")
 	}})
-	check := func() string {
-		return fmt.Sprint(checkPending(t.Context(), &checkup{running: true, admin: "http://" + s.Ports().Admin}))
-	}
+	p := &checkup{running: true, admin: "http://" + s.Ports().Admin}
+	check := func() string { return fmt.Sprint(checkPending(t.Context(), p)) }
+	p.adminKey = findAdminKey(c.Admin.Keys, write(t, "admin.key", "the key of another node"))
+	contains(t, check(), "warn not compared", "needs a key", "--key-file")
+	p.adminKey = findAdminKey(c.Admin.Keys, write(t, "admin.key", key+"\n"))
 	contains(t, check(), "ok is up to date")
 	changed := c
 	changed.Log.Level, changed.Lobby.Rooms = "debug", !c.Lobby.Rooms
@@ -132,4 +146,40 @@ func TestEmptyUserFile(t *testing.T) {
 			t.Errorf("%q: got %v, want %d findings", text, found, want)
 		}
 	}
+}
+
+func TestDirectories(t *testing.T) {
+	p, file := &checkup{cfg: loopbackConfig(t)}, write(t, "file", "")
+	p.cfg.Recording.Dir = file
+	contains(t, fmt.Sprint(checkRecordingDir(t.Context(), p)), "recording.dir warn", "is not a directory")
+	p.cfg.Recording.Rooms = []string{"daily"}
+	contains(t, fmt.Sprint(checkRecordingDir(t.Context(), p)), "recording.dir fail")
+	p.cfg.Store.URL = bridge.Secret("sqlite:" + filepath.Join(file, "below", "store.db"))
+	contains(t, fmt.Sprint(checkData(t.Context(), p)), "store.url fail", "is not a directory")
+}
+
+func TestListenAdvice(t *testing.T) {
+	contains(t, listenAdvice("http.listen", syscall.EACCES), "CAP_NET_BIND_SERVICE")
+	contains(t, listenAdvice("media.udp", syscall.EADDRNOTAVAIL), "an address of this host")
+}
+
+func TestRestoreIsAdvisedOnlyForACorruptStore(t *testing.T) {
+	p := &checkup{cfg: loopbackConfig(t)}
+	p.cfg.DataDir, p.cfg.Store.Key = filepath.Dir(write(t, "dragoman.db", strings.Repeat("not SQLite", 100))), "a key of enough bytes"
+	contains(t, fmt.Sprint(checkStore(t.Context(), p)), "is corrupt", "store restore")
+	for _, err := range []error{syscall.ENOSPC, syscall.EACCES, errors.New("the schema is too new")} {
+		if f := describeStore("dragoman.db", err); f.Grade == "ok" || strings.Contains(f.Advice, "restore") {
+			t.Errorf("%v: %v", err, f)
+		}
+	}
+}
+
+func TestAdviceFollowsTheConfiguration(t *testing.T) {
+	p := &checkup{cfg: loopbackConfig(t)}
+	if found := checkDependencies(t.Context(), p); len(found) > 0 {
+		t.Errorf("k3k is disabled: %v", found)
+	}
+	p.cfg.HTTP.AllowFrom = []string{"10.0.0.0/8"}
+	e := endpoint{"dialects.ahoy.hosts", url.URL{Scheme: "https", Host: "uc.example.org"}, true}
+	contains(t, e.describeFailure(p, errOtherServer).Advice, "add uc.example.org to the reverse proxy's server names", "http.allow_from")
 }

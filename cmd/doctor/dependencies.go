@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge/gate"
 	"dragoman/cmd/serve"
+	"dragoman/dialects/k3k"
 )
 
 // checkDependencies contacts the identity provider.
@@ -27,7 +28,7 @@ func checkDependencies(ctx context.Context, p *checkup) []Finding {
 	case p.cfg.OIDC.Issuer != "":
 		found = append(found, Finding{"oidc.issuer", "ok", p.cfg.OIDC.Issuer + " is reachable", ""})
 		found = append(found, checkIssuersClock(ctx, p)...)
-	case !p.cfg.Dev:
+	case !p.cfg.Dev && p.dialectEnabled(k3k.Name):
 		found = append(found, Finding{"oidc.issuer", "warn", "not set: k3k clients can join only as guests", "set oidc.issuer and oidc.client_ids"})
 	}
 	return found

@@ -2,14 +2,19 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"dragoman/bridge"
 	"dragoman/cmd/serve"
@@ -28,30 +33,69 @@ type Finding struct {
 // checks returns the checks in the order in which they run. checkNode is early, because others use its result.
 func checks() []func(context.Context, *checkup) []Finding {
 	return []func(context.Context, *checkup) []Finding{
-		checkUser, checkNode, checkPending, checkPorts, checkAddresses, checkCertificate, checkClients, checkReadable, checkSecrets, checkSandbox,
-		checkProxy, checkClock, checkSystem, checkStop, checkData, checkDisk, checkStore, checkUserFiles,
+		checkUser, checkNode, checkPending, checkReadable, checkPorts, checkAddresses, checkCertificate, checkClients, checkSecrets, checkSandbox,
+		checkProxy, checkClock, checkSystem, checkStop, checkData, checkRecordingDir, checkDisk, checkStore, checkUserFiles,
 		checkDependencies, checkCluster, checkLiveKit, checkLogins, checkLiveKitKeys, checkMeetings, checkMail,
 	}
 }
 
-// Run runs all checks and returns their findings in order. An error means that the configuration is invalid.
-func Run(ctx context.Context, loaded *config.Loaded) ([]Finding, error) {
-	raw, err := serve.RawListeners(loaded.Config)
+// Options holds the parameters of Run.
+type Options struct {
+	// Load reads the configuration from the file in the flag "config", the other Flags and the environment.
+	Load  func() (*config.Loaded, error)
+	Flags *pflag.FlagSet
+	// User is the name or ID of the user that runs the node. It may be empty.
+	User string
+	// AdminKey is a key of the running node's admin API. It may be empty.
+	AdminKey bridge.Secret
+}
+
+// Run runs all checks and returns their findings in order. An error means that the configuration is invalid. Run
+// permanently gives the process the node's user and, if a systemd unit runs the node, its environment.
+func Run(ctx context.Context, o Options) ([]Finding, error) {
+	_, err := os.Stat("/run/systemd/system")
+	p := &checkup{now: time.Now(), systemd: err == nil, kernel: "/proc/sys", notifies: unitNotifies("/"), namedUser: o.User != ""}
+	p.unit = readUnit("/", o.Flags.Lookup("config").Value.String())
+	found, err := p.unit.apply(o.Flags)
 	if err != nil {
-		return nil, loaded.Explain(err)
+		return nil, fmt.Errorf("cannot apply dragoman.service: %w", err)
 	}
-	_, err = os.Stat("/run/systemd/system")
-	p := &checkup{
-		cfg: loaded.Config, raw: raw, now: time.Now(), systemd: err == nil,
-		files: loaded.Files(), inlineSecret: loaded.HasInlineSecret(), kernel: "/proc/sys", notifies: unitNotifies("/"),
-		unit: readUnit("/", loaded.Files()[""]),
+	loaded, err := o.Load()
+	if err != nil {
+		return nil, err
 	}
-	found := []Finding{{"configuration", "ok", "is valid", ""}}
+	p.cfg, p.files, p.inlineSecret = loaded.Config, loaded.Files(), loaded.HasInlineSecret()
+	p.adminKey = cmp.Or(o.AdminKey, findAdminKey(p.cfg.Admin.Keys, p.files[""])) // only root may be able to read it
+	if err := switchUser(o.User, p.unit, p.cfg.DataDir); err != nil {
+		return nil, err
+	}
+	if loaded, err = o.Load(); err == nil { // the node's user may be unable to read the files
+		p.raw, err = serve.RawListeners(loaded.Config)
+		err = loaded.Explain(err)
+	}
+	if err != nil {
+		return explainLoadFailure(ctx, p, err)
+	}
+	found = slices.Insert(found, 0, Finding{"configuration", "ok", "is valid", ""})
 	for _, check := range checks() {
 		found = append(found, check(ctx, p)...)
-		p.failed = slices.ContainsFunc(found, func(f Finding) bool { return f.Grade == "fail" })
+		p.failed = hasFailure(found)
 	}
 	return found, nil
+}
+
+func hasFailure(found []Finding) bool {
+	return slices.ContainsFunc(found, func(f Finding) bool { return f.Grade == "fail" })
+}
+
+// explainLoadFailure returns the permissions that keep the node from loading its configuration, or else the error.
+func explainLoadFailure(ctx context.Context, p *checkup, err error) ([]Finding, error) {
+	found := slices.Concat(checkUser(ctx, p), checkReadable(ctx, p), checkData(ctx, p))
+	if !hasFailure(found) {
+		return nil, err
+	}
+	text := "the node cannot start as user " + userName() + ": " + strings.Join(strings.Fields(err.Error()), " ")
+	return append(found, Finding{"start-up", "fail", text, "fix the failures above, and run the doctor again for the remaining checks"}), nil
 }
 
 // checkup is the input of the checks.
@@ -67,6 +111,8 @@ type checkup struct {
 	inlineSecret bool                                                     // the configuration file contains a secret
 	kernel       string                                                   // directory of the kernel's settings, normally /proc/sys
 	unit         unit                                                     // the systemd unit that runs this configuration; nil if there is none
+	namedUser    bool                                                     // the operator has named the node's user
+	adminKey     bridge.Secret                                            // empty if none was found
 	failed       bool                                                     // an earlier check has failed
 	lookup       func(ctx context.Context, host string) ([]string, error) // nil selects the system's resolver
 	roots        *x509.CertPool                                           // nil selects the system's CAs

@@ -130,6 +130,12 @@ func (e endpoint) describeFailure(p *checkup, err error) Finding {
 		return describeRejection(e.url.Hostname(), rejected)
 	}
 	advice := "point the DNS record at the reverse proxy, and the proxy at http.listen (" + p.cfg.HTTP.Listen + "), or correct " + e.key
+	if e.byHost {
+		advice = "add " + e.url.Hostname() + " to the reverse proxy's server names, " + advice
+	}
+	if len(p.cfg.HTTP.AllowFrom) > 0 {
+		advice += "; http.allow_from must include the proxy's address"
+	}
 	if errors.Is(err, errOtherNode) {
 		return Finding{e.key, "fail", e.root() + " reaches a different node", advice}
 	}

@@ -2,12 +2,18 @@ package doctor
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/cmd/ctl"
-	"dragoman/cmd/serve"
+	"dragoman/config"
+	"dragoman/config/textfile"
 	"dragoman/dialects"
 )
 
@@ -33,9 +39,13 @@ func checkPending(ctx context.Context, p *checkup) (found []Finding) {
 	if !p.running {
 		return nil
 	}
-	var pending serve.Pending
-	if err := (&ctl.Client{Base: p.admin}).Do(ctx, http.MethodGet, serve.PendingPath, nil, &pending); err != nil {
-		return []Finding{{what, "warn", "not compared with the file: " + err.Error(), "if the node runs an older version than this command, restart it"}}
+	pending, err := (&ctl.Client{Base: p.admin, Key: p.adminKey}).Pending(ctx)
+	if err != nil {
+		advice := "if the node runs an older version than this command, restart it"
+		if r, ok := errors.AsType[*ctl.Refusal](err); ok && r.Status == http.StatusUnauthorized {
+			advice = "pass a key of the running node with --key-file or DRAGOMAN_ADMIN_KEY; if admin.keys has changed, reload the node with SIGHUP"
+		}
+		return []Finding{{what, "warn", "not compared with the file: " + err.Error(), advice}}
 	}
 	if pending.Invalid {
 		return []Finding{{what, "fail", "the node cannot load its configuration again, so a restart would fail", "run \"dragoman node reload\" to see the error"}}
@@ -50,4 +60,20 @@ func checkPending(ctx context.Context, p *checkup) (found []Finding) {
 		return []Finding{{what, "ok", "is up to date", ""}}
 	}
 	return found
+}
+
+// findAdminKey returns a key that the configuration contains, or the file admin.key that "config init" writes beside
+// it, if the configuration has its hash. It returns "" if there is neither.
+func findAdminKey(keys []config.AdminKey, configFile string) bridge.Secret {
+	beside, err := textfile.ReadSecret(filepath.Join(filepath.Dir(configFile), "admin.key"))
+	sum := sha256.Sum256([]byte(beside))
+	for _, k := range keys {
+		switch {
+		case k.Key != "":
+			return k.Key
+		case err == nil && strings.EqualFold(k.Hash, hex.EncodeToString(sum[:])):
+			return bridge.Secret(beside)
+		}
+	}
+	return ""
 }

@@ -2,10 +2,13 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net"
 	"slices"
+	"syscall"
 
 	"dragoman/config"
 )
@@ -16,10 +19,15 @@ func checkPorts(ctx context.Context, p *checkup) []Finding {
 		return nil
 	}
 	type place struct{ what, network, address string }
+	var acmeListen string
+	if p.cfg.TLS.Mode == "acme" {
+		acmeListen = p.cfg.TLS.ACME.HTTPListen
+	}
 	places := []place{
 		{"http.listen", "tcp", p.cfg.HTTP.Listen},
 		{"admin.listen", "tcp", p.cfg.Admin.Listen},
 		{"admin.agent_listen", "tcp", p.cfg.Admin.AgentListen},
+		{"tls.acme.http_listen", "tcp", acmeListen},
 		{"media.udp", "udp", p.cfg.Media.UDP},
 		{"media.tcp", "tcp", p.cfg.Media.TCP},
 		{"media.turn.udp", "udp", p.cfg.Media.TURN.UDP},
@@ -47,13 +55,24 @@ func checkPorts(ctx context.Context, p *checkup) []Finding {
 		if err := tryListen(ctx, at.network, at.address); err != nil {
 			found = append(found, Finding{
 				at.what, "fail", fmt.Sprintf("cannot listen on %s %s: %v", at.network, at.address, err),
-				"stop the process that uses the port, or choose another with " + config.EnvName(at.what) + " or --" + config.FlagName(at.what),
+				listenAdvice(at.what, err),
 			})
 			continue
 		}
 		found = append(found, Finding{at.what, "ok", at.network + " " + at.address + " is free", ""})
 	}
 	return found
+}
+
+func listenAdvice(key string, err error) string {
+	other := config.EnvName(key) + " or --" + config.FlagName(key)
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return "stop the process that uses the port, or choose another with " + other
+	case errors.Is(err, fs.ErrPermission):
+		return "a port below 1024 needs AmbientCapabilities=CAP_NET_BIND_SERVICE, as in the packaged unit; or choose another with " + other
+	}
+	return "set " + key + " to an address of this host, or to only a port; behind NAT, the public address belongs in media.advertise"
 }
 
 func tryListen(ctx context.Context, network, address string) error {

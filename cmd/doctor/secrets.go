@@ -3,7 +3,6 @@ package doctor
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io/fs"
 	"maps"
 	"os"
@@ -27,23 +26,9 @@ func checkSecrets(_ context.Context, p *checkup) (found []Finding) {
 		case mode&0o002 != 0:
 			found = append(found, Finding{what, "fail", "every user of this host can modify " + name, restrictAdvice(name, info, "chmod o-rwx ")})
 		case isReplaceable(name):
-			found = append(found, Finding{what, "fail", "every user of this host can replace " + name, "chmod o-w " + filepath.Dir(name)})
+			found = append(found, Finding{what, "fail", "every user of this host can replace " + name, "chmod o-w " + quote(filepath.Dir(name))})
 		case mode&0o004 != 0 && !open:
 			found = append(found, Finding{what, "fail", "every user of this host can read " + name + ", which holds a secret", restrictAdvice(name, info, "chmod o-rwx ")})
-		}
-	}
-	return found
-}
-
-// checkReadable checks that the node's user can read the files that the configuration refers to.
-func checkReadable(_ context.Context, p *checkup) (found []Finding) {
-	for _, key := range slices.Sorted(maps.Keys(p.files)) {
-		name := p.files[key]
-		if err := access(name, mayRead); errors.Is(err, fs.ErrPermission) {
-			found = append(found, Finding{
-				cmp.Or(key, "configuration"), "fail", "user " + userName() + " cannot read " + name,
-				"chgrp " + groupName() + " " + name + " && chmod g+r " + name + "; the user must also be able to enter its directories",
-			})
 		}
 	}
 	return found

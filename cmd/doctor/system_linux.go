@@ -44,6 +44,13 @@ func checkSystem(_ context.Context, p *checkup) []Finding {
 	var found []Finding
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err == nil {
+		if soft, hard, both := strings.Cut(p.unit.last("LimitNOFILE"), ":"); soft != "" {
+			if !both {
+				hard = soft
+			}
+			limit.Max, _ = strconv.ParseUint(strings.Replace(hard, "infinity", "1048576", 1), 10, 64) // 0 warns
+			limit.Cur = limit.Max                                                                     // Go raises the soft limit
+		}
 		f := Finding{"open files", "ok", fmt.Sprintf("the limit is %d", limit.Cur), ""}
 		if limit.Max < enoughFiles {
 			f.Grade, f.Advice = "warn", fmt.Sprintf("each client needs a file descriptor: raise the limit to %d (LimitNOFILE= in the unit, or ulimit -n)", enoughFiles)

@@ -1,19 +1,23 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+
+	"dragoman/cmd/serve"
 )
 
 // unit holds the settings of a systemd unit: the words of all assignments to each key, in order.
 type unit map[string][]string
 
-// readUnit reads dragoman.service and its drop-ins under root. It returns nil unless the unit's command line names
-// the configuration file.
+// readUnit reads dragoman.service and its drop-ins under root. It returns nil unless the unit's command line or
+// Environment= names the configuration file.
 func readUnit(root, configFile string) unit {
 	files := map[string]string{} // by base name; a later directory overrides an earlier one
 	var service string
@@ -33,8 +37,12 @@ func readUnit(root, configFile string) unit {
 		u.read(files[base])
 	}
 	wanted, err := os.Stat(configFile)
-	for _, word := range u["ExecStart"] {
-		if named, failed := os.Stat(strings.TrimPrefix(word, "--config=")); err == nil && failed == nil && os.SameFile(wanted, named) {
+	for _, word := range slices.Concat(u["ExecStart"], u["Environment"]) {
+		name := strings.TrimPrefix(strings.TrimPrefix(word, "--config="), "DRAGOMAN_CONFIG=")
+		if !filepath.IsAbs(name) {
+			name = filepath.Join(u.workingDir(), name)
+		}
+		if named, failed := os.Stat(name); err == nil && failed == nil && os.SameFile(wanted, named) {
 			return u
 		}
 	}
@@ -47,16 +55,47 @@ func (u unit) read(name string) {
 	if err != nil {
 		return
 	}
+	specifiers := strings.NewReplacer("%%", "%", "%E", "/etc", "%S", "/var/lib", "%t", "/run", "%N", "dragoman", "%p", "dragoman", "%d", credentialsDir)
 	for line := range strings.Lines(strings.ReplaceAll(string(data), "\\\n", " ")) {
 		key, value, _ := strings.Cut(line, "=")
 		key = strings.TrimSpace(key)
-		words := strings.Fields(strings.ReplaceAll(value, `"`, ""))
+		words := splitWords(specifiers.Replace(value))
 		if len(words) == 0 {
 			delete(u, key)
 			continue
 		}
 		u[key] = append(u[key], words...)
 	}
+}
+
+// credentialsDir holds the files of LoadCredential= while the service runs.
+const credentialsDir = "/run/credentials/dragoman.service"
+
+var (
+	unitWord   = regexp.MustCompile(`(?:\\.|"(?:\\.|[^"\\])*"|'[^']*'|\S)+`)
+	unitQuoted = regexp.MustCompile(`\\.|"(?:\\.|[^"\\])*"|'[^']*'`)
+	unitEscape = regexp.MustCompile(`\\(.)`)
+)
+
+// splitWords splits a value at the white space outside quotes, and removes the quotes and backslashes.
+func splitWords(value string) []string {
+	words := unitWord.FindAllString(value, -1)
+	for i, w := range words {
+		words[i] = unitQuoted.ReplaceAllStringFunc(w, func(part string) string {
+			switch part[0] {
+			case '\'':
+				return part[1 : len(part)-1]
+			case '"':
+				part = part[1 : len(part)-1]
+			}
+			return unitEscape.ReplaceAllString(part, "$1")
+		})
+	}
+	return words
+}
+
+func (u unit) workingDir() string {
+	return cmp.Or(strings.TrimPrefix(u.last("WorkingDirectory"), "-"), "/")
 }
 
 // last returns the value of a key that has a single value.
@@ -86,17 +125,31 @@ func isBelow(path string, dirs ...string) bool {
 // checkSandbox checks that the unit's sandbox, which does not apply to the doctor, allows the configured paths.
 func checkSandbox(_ context.Context, p *checkup) (found []Finding) {
 	const what = "systemd unit"
-	dir, writable := p.cfg.DataDir, slices.Concat(p.unit.stateDirs(), p.unit["ReadWritePaths"], p.unit["BindPaths"])
-	if p.unit.last("ProtectSystem") == "strict" && filepath.IsAbs(dir) && !isBelow(dir, writable...) {
-		found = append(found, Finding{
-			what, "fail", "ProtectSystem=strict makes " + dir + " read-only for the node",
-			"add ReadWritePaths=" + dir + " with \"systemctl edit dragoman\", or change data_dir",
-		})
+	dirs := []string{p.cfg.DataDir, p.cfg.Recording.Dir}
+	if file := serve.SQLiteFile(p.cfg); file != "" {
+		dirs = append(dirs, filepath.Dir(file))
+	}
+	dirs = slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" })
+	for i, dir := range dirs {
+		dirs[i] = absolute(dir)
+	}
+	dirs = slices.Compact(slices.Sorted(slices.Values(dirs)))
+	writable := slices.Concat(p.unit.stateDirs(), p.unit["ReadWritePaths"], p.unit["BindPaths"])
+	for _, name := range p.unit["LogsDirectory"] {
+		writable = append(writable, filepath.Join("/var/log", name))
+	}
+	for _, dir := range dirs {
+		if p.unit.last("ProtectSystem") == "strict" && !isBelow(dir, writable...) {
+			found = append(found, Finding{
+				what, "fail", "ProtectSystem=strict makes " + dir + " read-only for the node",
+				"add ReadWritePaths=" + dir + " with \"systemctl edit dragoman\", or use a directory below /var/lib/dragoman",
+			})
+		}
 	}
 	if !slices.Contains([]string{"yes", "true", "on", "1"}, p.unit.last("ProtectHome")) {
 		return found
 	}
-	for _, name := range append(slices.Sorted(maps.Values(p.files)), dir) {
+	for _, name := range append(slices.Sorted(maps.Values(p.files)), dirs...) {
 		if isBelow(name, "/home", "/root", "/run/user") {
 			found = append(found, Finding{what, "fail", "ProtectHome= hides " + name + " from the node", "move it out of the home directory"})
 		}

@@ -14,8 +14,8 @@ func checkUser(_ context.Context, p *checkup) []Finding {
 	switch service := p.unit.last("User"); {
 	case service != "" && service != userName() && service != strconv.Itoa(os.Geteuid()):
 		return []Finding{{what, "warn", text + ", but the service runs as " + service, "run the doctor as root and without --user"}}
-	case os.Geteuid() == 0 && !p.cfg.Dev:
-		return []Finding{{what, "ok", text, "if another user runs the node, pass --user"}}
+	case os.Geteuid() == 0 && !p.cfg.Dev && !p.namedUser && p.unit == nil:
+		return []Finding{{what, "warn", text + ", who can access every file", "pass --user with the user that runs the node; otherwise the advice on permissions may lock that user out"}}
 	}
 	return []Finding{{what, "ok", text, ""}}
 }

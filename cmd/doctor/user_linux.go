@@ -13,32 +13,25 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
-
-	"dragoman/config"
 )
 
-// SwitchUser permanently switches the process to the node's user, and returns that user's name. It returns "" if
-// the user stays the same. If name is empty, root switches to the user of the systemd unit, or else to the owner of
-// the data directory.
-func SwitchUser(loaded *config.Loaded, name string) (string, error) {
-	u := readUnit("/", loaded.Files()[""])
+// switchUser permanently switches the process to the node's user. If name is empty, root switches to the user of
+// the systemd unit, or else to the owner of the data directory.
+func switchUser(name string, u unit, dataDir string) error {
 	if name == "" && os.Geteuid() == 0 {
-		name = defaultUser(u, loaded.DataDir)
+		name = defaultUser(u, dataDir)
 	}
 	if name == "" {
-		return "", nil
+		return nil
 	}
 	uid, groups, err := lookupAccount(name, u)
-	if err == nil && uid == os.Geteuid() {
-		return "", nil
-	}
-	if err == nil {
+	if err == nil && uid != os.Geteuid() {
 		err = setCredentials(uid, groups, slices.Contains(u["AmbientCapabilities"], "CAP_NET_BIND_SERVICE"))
 	}
 	if err != nil {
-		return "", fmt.Errorf("cannot run the checks as user %s: %w", name, err)
+		return fmt.Errorf("cannot run the checks as user %s: %w", name, err)
 	}
-	return userName(), nil
+	return nil
 }
 
 func defaultUser(u unit, dataDir string) string {
@@ -109,19 +102,4 @@ func ownerOf(info fs.FileInfo) (uid, gid int) {
 		return int(s.Uid), int(s.Gid)
 	}
 	return 0, 0
-}
-
-// isSharedWithGroup reports whether a group other than the node's has access to a file.
-func isSharedWithGroup(info fs.FileInfo) bool {
-	_, gid := ownerOf(info)
-	return info.Mode().Perm()&0o070 != 0 && gid != os.Getegid()
-}
-
-// restrictAdvice returns commands that close a file to other users, but not to the node. chmod is the command that
-// suffices if the node's user owns the file.
-func restrictAdvice(name string, info fs.FileInfo, chmod string) string {
-	if uid, _ := ownerOf(info); uid == os.Geteuid() {
-		return chmod + name
-	}
-	return "chgrp " + groupName() + " " + name + " && chmod g+r,o-rwx " + name
 }

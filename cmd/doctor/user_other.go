@@ -6,16 +6,14 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-
-	"dragoman/config"
 )
 
-// SwitchUser is not implemented on this system. It fails if a user is named.
-func SwitchUser(_ *config.Loaded, name string) (string, error) {
+// switchUser is not implemented on this system. It fails if a user is named.
+func switchUser(name string, _ unit, _ string) error {
 	if name != "" {
-		return "", errors.New("--user needs Linux: run the doctor as that user instead")
+		return errors.New("--user needs Linux: run the doctor as that user instead")
 	}
-	return "", nil
+	return nil
 }
 
 // access checks that a file has the requested permission bits for its owner.
@@ -27,6 +25,5 @@ func access(name string, mode uint32) error {
 	return err
 }
 
-func isSharedWithGroup(info fs.FileInfo) bool { return info.Mode().Perm()&0o070 != 0 }
-
-func restrictAdvice(name string, _ fs.FileInfo, chmod string) string { return chmod + name }
+// ownerOf reports the process's user as the owner of every file.
+func ownerOf(fs.FileInfo) (uid, gid int) { return os.Geteuid(), os.Getegid() }

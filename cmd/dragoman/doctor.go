@@ -1,10 +1,8 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io/fs"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -12,7 +10,10 @@ import (
 )
 
 func doctorCommand() *cobra.Command {
-	var output, user string
+	var (
+		output, user string
+		node         adminTarget
+	)
 	c := &cobra.Command{
 		Use: "doctor", Short: "Diagnose the configuration, network and dependencies of a node", Args: cobra.NoArgs,
 		Long: "Checks whether a node with this configuration works on this host, and suggests fixes. The node\n" +
@@ -21,13 +22,19 @@ func doctorCommand() *cobra.Command {
 			"and LiveKit servers. It also checks certificates, DNS records, secret files, the disk, the clock and\n" +
 			"system limits, and whether a running node's configuration is out of date. It changes no data.\n\n" +
 			"Started as root, it runs the checks as the node's user: --user, the user of the systemd unit that\n" +
-			"runs this configuration, or the owner of data_dir.",
+			"runs this configuration, or the owner of data_dir. It also uses that unit's variables and flags.",
 	}
 	src := sourceFlags(c)
 	outputFlag(c, &output)
 	c.Flags().StringVar(&user, "user", "", "name or ID of the user that runs the node")
+	c.Flags().StringVar(&node.keyFile, "key-file", os.Getenv("DRAGOMAN_ADMIN_KEY_FILE"),
+		"file with an admin key of the running node (DRAGOMAN_ADMIN_KEY_FILE); or put the key in DRAGOMAN_ADMIN_KEY")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		found, err := runDoctor(c.Context(), src, user)
+		client, err := node.client()
+		if err != nil {
+			return err
+		}
+		found, err := doctor.Run(c.Context(), doctor.Options{Load: src.load, Flags: c.Flags(), User: user, AdminKey: client.Key})
 		if err != nil {
 			return err
 		}
@@ -51,29 +58,4 @@ func doctorCommand() *cobra.Command {
 		return err
 	}
 	return c
-}
-
-// runDoctor switches to the node's user, and runs the checks.
-func runDoctor(ctx context.Context, src *configSource, user string) ([]doctor.Finding, error) {
-	loaded, err := src.load()
-	if err != nil {
-		return nil, err
-	}
-	if user, err = doctor.SwitchUser(loaded, user); err != nil {
-		return nil, err
-	}
-	if user == "" {
-		return doctor.Run(ctx, loaded)
-	}
-	var found []doctor.Finding
-	if loaded, err = src.load(); err == nil { // this user may be unable to read the files
-		found, err = doctor.Run(ctx, loaded)
-	}
-	if errors.Is(err, fs.ErrPermission) {
-		err = fmt.Errorf("%w; give this user access to the file and its directories, for example with chown", err)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("the node cannot start as user %s: %w", user, err)
-	}
-	return found, nil
 }

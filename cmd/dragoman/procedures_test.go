@@ -247,3 +247,12 @@ func TestProcedurePersonalData(t *testing.T) {
 		t.Error("the token of an erased user is valid")
 	}
 }
+
+func TestProcedureDoctor(t *testing.T) {
+	s := newSite(t, "")
+	p := s.ports["node1"]
+	s.exports = fmt.Sprintf("export DRAGOMAN_ADMIN_LISTEN=%s DRAGOMAN_HTTP_LISTEN=%s DRAGOMAN_MEDIA_UDP=%s DRAGOMAN_MEDIA_TCP=%s DRAGOMAN_MEDIA_ADVERTISE=127.0.0.1\n",
+		p.Admin, p.HTTP, p.UDP, p.TCP)
+	s.configure("log: {level: debug}\n")
+	contains(t, s.follow(read(t, docsDir, "doctor.md")), "running and ready", "is out of date: log.level", "only from inside")
+}

@@ -43,15 +43,9 @@ func newACMEManager(c config.Config, storage certmagic.Storage, log *slog.Logger
 	if u, err := url.Parse(c.HTTP.PublicURL); err == nil {
 		a.public = u.Hostname()
 	}
-	var trusted *x509.CertPool
-	if file := c.TLS.ACME.CAFile; file != "" {
-		text, err := textfile.Read(file)
-		if err != nil {
-			return nil, fmt.Errorf("tls.acme.ca_file: %w", err)
-		}
-		if trusted = x509.NewCertPool(); !trusted.AppendCertsFromPEM([]byte(text)) {
-			return nil, fmt.Errorf("tls.acme.ca_file: %s contains no PEM certificate", file)
-		}
+	trusted, err := readACMERoots(c.TLS.ACME.CAFile)
+	if err != nil {
+		return nil, err
 	}
 	a.cache = certmagic.NewCache(certmagic.CacheOptions{
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return a.magic, nil },
@@ -78,6 +72,22 @@ func newACMEManager(c config.Config, storage certmagic.Storage, log *slog.Logger
 	})
 	a.magic.Issuers = []certmagic.Issuer{a.issuer}
 	return a, nil
+}
+
+// readACMERoots reads tls.acme.ca_file. It returns nil, which selects the system's CAs, if file is empty.
+func readACMERoots(file string) (*x509.CertPool, error) {
+	if file == "" {
+		return nil, nil
+	}
+	text, err := textfile.Read(file)
+	if err != nil {
+		return nil, fmt.Errorf("tls.acme.ca_file: %w", err)
+	}
+	trusted := x509.NewCertPool()
+	if !trusted.AppendCertsFromPEM([]byte(text)) {
+		return nil, fmt.Errorf("tls.acme.ca_file: %s contains no PEM certificate", file)
+	}
+	return trusted, nil
 }
 
 // config returns the TLS configuration of a listener. A client without SNI gets the certificate for host or, if

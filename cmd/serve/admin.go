@@ -28,7 +28,7 @@ func startAdmin(_ context.Context, s *Server) error {
 	c := admin.Config{
 		Keys: keys, Open: s.cfg.Dev, Version: s.version, Local: s.rooms, Ready: s.checkReady, Started: s.life.up.Load,
 		Metrics: metricsHandler(s.env), Drain: s.drainer.drainNode, Reload: s.Reload, Peerings: s.federation,
-		Degraded: s.degraded, Load: s.loadReport,
+		Degraded: s.degraded, Load: s.loadReport, Pending: s.findPending,
 		Failures: s.taps.Failures, Taps: s.taps, Revoke: s.db.revoked.Revoke,
 		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },
@@ -45,7 +45,6 @@ func startAdmin(_ context.Context, s *Server) error {
 		c.Nodes = func(ctx context.Context) []admin.Node { return listNodes(ctx, s.node) }
 	}
 	d, mux := admin.New(c), http.NewServeMux()
-	mux.HandleFunc("GET "+PendingPath, s.servePending)
 	s.admin = adminAPI{d, mux}
 	return d.Mount(mux, dialects.Env{Host: s.allRooms(), Store: s.db, Log: s.log.With("dialect", d.Name())})
 }

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net"
 	"net/http"
@@ -38,14 +39,28 @@ func StartDryRun(ctx context.Context, cfg config.Config, running bool) (*DryRun,
 		return nil, err
 	}
 	r := &DryRun{server: s}
-	list := []service{startTracing, r.startMedia, startTLS, startTURN, r.startListener}
+	list := []service{startTracing, readCertificates, r.startMedia, startTLS, startTURN, r.startListener}
 	if running {
-		list = []service{startTracing, r.computeAddrs}
+		list = []service{startTracing, readCertificates, r.computeAddrs}
 	}
 	if err := s.start(ctx, list); err != nil {
 		return nil, err
 	}
 	return r, nil
+}
+
+// readCertificates reads the certificates of the services that a dry run may skip.
+func readCertificates(_ context.Context, s *Server) error {
+	if c := s.cfg.Media.TURN; c.On() && c.CertFile != "" {
+		if _, err := newCertificate(config.TLS{Mode: "files", CertFile: c.CertFile, KeyFile: c.KeyFile}, s.log); err != nil {
+			return fmt.Errorf("media.turn.cert_file and key_file: %w", err)
+		}
+	}
+	if s.cfg.TLS.Mode != "acme" {
+		return nil
+	}
+	_, err := readACMERoots(s.cfg.TLS.ACME.CAFile)
+	return err
 }
 
 func (r *DryRun) startMedia(_ context.Context, s *Server) error {

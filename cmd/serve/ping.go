@@ -36,7 +36,7 @@ func SQLiteFile(cfg config.Config) string {
 }
 
 // PingStore checks the connection, schema and key of the database, without creating or migrating it. It returns
-// store.ErrNoStore if no node has created the store yet. running tells whether a node has the store open.
+// store.ErrNoStore if no node has created the store yet. running tells whether the node is running.
 func PingStore(ctx context.Context, cfg config.Config, running bool) (err error) {
 	identity, err := peekIdentityKey(cfg)
 	if err != nil {
@@ -50,7 +50,9 @@ func PingStore(ctx context.Context, cfg config.Config, running bool) (err error)
 	if _, err := os.Stat(file); c.URL == "" || file != "" && errors.Is(err, fs.ErrNotExist) {
 		return store.ErrNoStore
 	}
-	if file != "" && !running { // the only connection to a SQLite file creates and checkpoints its write-ahead log
+	// The only connection to a SQLite file creates and checkpoints its write-ahead log. A running node may still use
+	// another file.
+	if _, unused := os.Stat(file + "-shm"); file != "" && (!running || unused != nil) {
 		dir, failed := makeScratchDir()
 		if failed != nil {
 			return fmt.Errorf("cannot copy the store for the check; set TMPDIR: %w", failed)

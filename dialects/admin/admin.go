@@ -59,6 +59,8 @@ type Config struct {
 	Drain func(ctx context.Context, node string, on bool) error
 	// Reload reloads this node's configuration. It may be nil.
 	Reload func(ctx context.Context) (Reloaded, error)
+	// Pending compares this node's configuration with its sources. It may be nil.
+	Pending func() Pending
 	// Revoke invalidates a user's logins on all nodes; see gate.Revocations.Revoke. It may be nil.
 	Revoke func(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error)
 	// Peerings is the federation with LiveKit. It may be nil.
@@ -132,6 +134,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"GET /api/v1/nodes":                             d.nodes,
 		"POST /api/v1/nodes/drain":                      d.drain,
 		"POST /api/v1/nodes/reload":                     d.reload,
+		"GET /api/v1/nodes/pending":                     d.pending,
 		"POST /api/v1/users/revoke":                     d.revokeUser,
 		"POST /api/v1/rooms/{room}/move":                d.move,
 		"GET /api/v1/peerings":                          d.peerings,

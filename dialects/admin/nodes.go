@@ -96,3 +96,18 @@ func (d *Dialect) reload(w http.ResponseWriter, r *http.Request) error {
 	writeJSON(w, http.StatusOK, out)
 	return nil
 }
+
+// Pending lists the keys whose configured values differ from those in effect. It contains no values.
+type Pending struct {
+	Invalid bool     `json:"invalid"` // the configuration cannot be loaded
+	Reload  []string `json:"reload"`  // a reload applies these
+	Restart []string `json:"restart"` // need a restart
+}
+
+func (d *Dialect) pending(w http.ResponseWriter, _ *http.Request) error {
+	if d.cfg.Pending == nil {
+		return bridge.Errorf(bridge.NotSupported, "this node cannot read its configuration again")
+	}
+	writeJSON(w, http.StatusOK, d.cfg.Pending())
+	return nil
+}

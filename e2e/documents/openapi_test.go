@@ -85,7 +85,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"Kick": admin.Kick{}, "Mute": admin.Mute{}, "Lock": admin.Lock{}, "Move": admin.Move{},
 		"InviteRequest": admin.InviteRequest{}, "Invite": admin.Invite{}, "Revoke": admin.Revoke{}, "Revoked": admin.Revoked{},
 		"Node": admin.Node{}, "Drain": admin.Drain{},
-		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
+		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Pending": admin.Pending{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
 		"Traffic": admin.Traffic{}, "LayerTraffic": admin.LayerTraffic{}, "FailedConnection": admin.FailedConnection{},
 		"Recordings": admin.Recordings{}, "Recording": admin.Recording{}, "RecordingFile": admin.RecordingFile{},
 	}
@@ -215,6 +215,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("GET /api/v1/recordings/{file}", "", 200)
 	c.call("DELETE /api/v1/recordings/{file}", "", 204)
 	c.call("POST /api/v1/users/revoke", `{"user": "file:ann"}`, 200)
+	c.call("GET /api/v1/nodes/pending", "", 200)
 	c.call("POST /api/v1/nodes/reload", `{}`, 200)
 	c.call("POST /api/v1/nodes/drain", `{"on": false}`, 204)
 	c.call("DELETE "+room, "", 204)
