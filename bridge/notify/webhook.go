@@ -21,10 +21,13 @@ import (
 type Webhook struct {
 	// URL to which events are posted: http:// or https://.
 	URL string
-	// Key for signing events, with which the receiver verifies their origin. Generate it with "dragoman token webhook". Other texts of at least 16 characters are used as raw keys.
+	// Key for signing events, with which the receiver verifies their origin. Generate it with "dragoman token
+	// webhook". Other texts of at least 16 characters are used as raw keys.
 	Secret bridge.Secret
-	// Rooms whose events are posted: names or prefixes (team-*). If empty, all rooms, including unlisted ones.
+	// Rooms whose events are posted: names or prefixes (team-*). If empty, all rooms.
 	Rooms []string
+	// Also post the events of unlisted rooms, such as those of k3k events.
+	Unlisted bool
 	// Maximum number of queued events; further events are dropped and counted. 0 means 10000.
 	Queue int
 	// Age of an event after which a failed delivery is not retried; at most 168h. 0 means 24h.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -174,7 +175,7 @@ func (w *Webhooks) Post(ctx context.Context, format string, room bridge.RoomID, 
 	return w.update(ctx, room, "", func(r *persist.ReportedRoom) error {
 		for _, out := range w.outputs {
 			if out.Name == format {
-				out.enqueue(r, room, out.newEvents(r, persist.RoomChange{Room: bridge.Info{ID: room}, At: time.Now()}, messages))
+				out.enqueue(r, room, false, out.newEvents(r, persist.RoomChange{Room: bridge.Info{ID: room}, At: time.Now()}, messages))
 			}
 		}
 		return nil
@@ -202,12 +203,13 @@ func (w *Webhooks) update(ctx context.Context, room bridge.RoomID, own string, c
 
 // render converts changes to the events of all receivers.
 func (w *Webhooks) render(r *persist.ReportedRoom, room bridge.RoomID, changes []persist.RoomChange) {
+	unlisted := slices.ContainsFunc(changes, func(c persist.RoomChange) bool { return c.Room.Unlisted })
 	for _, out := range w.outputs {
 		var events []persist.WebhookEvent
 		for _, c := range changes {
 			events = append(events, out.newEvents(r, c, out.Render(c))...)
 		}
-		out.enqueue(r, room, events)
+		out.enqueue(r, room, unlisted, events)
 	}
 }
 
@@ -227,9 +229,9 @@ func (o output) newEvents(r *persist.ReportedRoom, c persist.RoomChange, message
 	return events
 }
 
-func (o output) enqueue(r *persist.ReportedRoom, room bridge.RoomID, events []persist.WebhookEvent) {
+func (o output) enqueue(r *persist.ReportedRoom, room bridge.RoomID, unlisted bool, events []persist.WebhookEvent) {
 	for _, d := range o.dispatchers {
-		if len(events) > 0 && d.wants(room) && !d.gone.Load() {
+		if len(events) > 0 && d.wants(room) && (d.Unlisted || !unlisted) && !d.gone.Load() {
 			r.Enqueue = append(r.Enqueue, persist.WebhookEvents{Receiver: d.id, Limit: d.Queue, Events: events})
 		}
 	}

@@ -51,8 +51,8 @@ func TestWebhooksReportRooms(t *testing.T) {
 	until("left")
 }
 
-// Unlisted rooms are reported, but internal rooms and health checks are not. A node that stops delivers the end of
-// its rooms.
+// Unlisted rooms are reported to the receivers that ask for them, and internal rooms and health checks to none. A node
+// that stops delivers the end of its rooms.
 func TestWebhooksReportUnlistedRoomsUntilShutdown(t *testing.T) {
 	got := make(chan string, 100)
 	hooks := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -60,11 +60,13 @@ func TestWebhooksReportUnlistedRoomsUntilShutdown(t *testing.T) {
 		if err := json.NewDecoder(r.Body).Decode(&e); err != nil {
 			t.Error(err)
 		}
-		got <- e.Room + " " + e.Type
+		got <- r.URL.Path + " " + e.Room + " " + e.Type
 	}))
 	defer hooks.Close()
 	c := free()
-	c.DataDir, c.Webhooks = t.TempDir(), []notify.Webhook{{URL: hooks.URL, Secret: notify.NewSecret()}}
+	c.DataDir, c.Webhooks = t.TempDir(), []notify.Webhook{
+		{URL: hooks.URL + "/listed", Secret: notify.NewSecret()}, {URL: hooks.URL + "/all", Secret: notify.NewSecret(), Unlisted: true},
+	}
 	s := start(t, c)
 	if err := admin.Beat(t.Context(), s.rooms); err != nil {
 		t.Fatal(err)
@@ -88,7 +90,7 @@ func TestWebhooksReportUnlistedRoomsUntilShutdown(t *testing.T) {
 			t.Fatalf("only %q arrived", events)
 		}
 	}
-	if want := []string{"unlisted room", "unlisted closed"}; !slices.Equal(events, want) {
+	if want := []string{"/all unlisted room", "/all unlisted closed"}; !slices.Equal(events, want) {
 		t.Errorf("%q, want %q", events, want)
 	}
 }
