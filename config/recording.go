@@ -15,7 +15,7 @@ type Recording struct {
 	// Maximum size of one transcript file. A recording stops when one of its files reaches it. Must be positive.
 	FileSize Size
 	// Maximum total size of the transcripts in dir. Recordings stop when it is reached; only
-	// retention.recordings deletes files. Must be positive.
+	// retention.transcripts deletes files. Must be positive.
 	TotalSize Size
 	// Maximum number of concurrent recordings and live views. 0: none is allowed.
 	Taps int

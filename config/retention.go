@@ -10,7 +10,7 @@ type Retention struct {
 	// and chat. At least 1h. 0: never.
 	Meetings time.Duration
 	// Age at which complete transcripts in recording.dir are deleted. At least 1h. 0: never.
-	Recordings time.Duration
+	Transcripts time.Duration
 }
 
 func (r Retention) check(p *Problems) {
@@ -21,5 +21,5 @@ func (r Retention) check(p *Problems) {
 	}
 	check("retention.chat", r.Chat)
 	check("retention.meetings", r.Meetings)
-	check("retention.recordings", r.Recordings)
+	check("retention.transcripts", r.Transcripts)
 }

@@ -108,11 +108,11 @@ func TestRetention(t *testing.T) {
 		noError(t, s.db.History().Append(t.Context(), "hall", bridge.Said{ID: bridge.NewMessageID(), At: at}, 10))
 	}
 	noError(t, s.Close())
-	cfg.Retention = config.Retention{Chat: time.Hour, Recordings: time.Hour}
+	cfg.Retention = config.Retention{Chat: time.Hour, Transcripts: time.Hour}
 	s = start(t, cfg)
 	wait(t, "the expiry", func() bool {
 		_, metrics := get(t, "http://"+s.Ports().Admin+"/metrics")
-		return strings.Contains(metrics, "dragoman_expired_recordings_total 1") && strings.Contains(metrics, "dragoman_expired_messages_total 2")
+		return strings.Contains(metrics, "dragoman_expired_transcripts_total 1") && strings.Contains(metrics, "dragoman_expired_messages_total 2")
 	})
 	left, err := fs.Glob(os.DirFS(cfg.Recording.Dir), "*")
 	if chat := joinHall(t, s, "").At.Chat; err != nil || len(chat) != 1 || !slices.Equal(left, []string{"20260101-000000-new.jsonl", "notes.txt"}) {
@@ -166,7 +166,7 @@ func TestPruneMirroredChat(t *testing.T) {
 			return true
 		})
 	}
-	if !slices.Equal(mirrored, []bridge.UserID{"file:jane"}) {
-		t.Errorf("the copy had the messages of %v; want one, which the first pass deletes", mirrored)
+	if !slices.Equal(mirrored, []bridge.UserID{"file:jane", "file:jane"}) {
+		t.Errorf("the copy had the messages of %v; want one in the history and one for catching up, which the first pass deletes", mirrored)
 	}
 }

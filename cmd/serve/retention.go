@@ -20,8 +20,8 @@ const (
 // retention deletes old data, and applies erasures to the running rooms. Every node runs it, because rooms and
 // transcripts are local.
 type retention struct {
-	s                          *Server
-	chat, meetings, recordings atomic.Int64 // deleted so far
+	s                           *Server
+	chat, meetings, transcripts atomic.Int64 // deleted so far
 
 	// The state of the last pass.
 	at      time.Time
@@ -63,7 +63,7 @@ func (r *retention) run(ctx context.Context) {
 		r.pruneRooms(ctx),
 		expire(ages.Chat, &r.chat, r.s.db.ExpireChat),
 		expire(ages.Meetings, &r.meetings, r.s.db.ExpireMeetings),
-		expire(ages.Recordings, &r.recordings, func(_ context.Context, before time.Time) (int64, error) { return r.s.taps.Expire(before) }),
+		expire(ages.Transcripts, &r.transcripts, func(_ context.Context, before time.Time) (int64, error) { return r.s.taps.Expire(before) }),
 	)
 	if err != nil && ctx.Err() == nil && !r.s.life.closing.Load() {
 		r.s.log.Warn("deleting expired data failed; retrying in ten minutes", "err", err)
@@ -90,6 +90,6 @@ func retentionMetrics() []metric[*retention] {
 	return []metric[r]{
 		newMetric(counter, "expired_messages_total", "Stored chat messages deleted because of retention.chat.", func(s r) int64 { return s.chat.Load() }),
 		newMetric(counter, "expired_meetings_total", "Meetings deleted because of retention.meetings.", func(s r) int64 { return s.meetings.Load() }),
-		newMetric(counter, "expired_recordings_total", "Transcripts deleted because of retention.recordings.", func(s r) int64 { return s.recordings.Load() }),
+		newMetric(counter, "expired_transcripts_total", "Transcripts deleted because of retention.transcripts.", func(s r) int64 { return s.transcripts.Load() }),
 	}
 }
