@@ -16,7 +16,7 @@ func TestFullDisk(t *testing.T) {
 		if db.Stats().Engine != "sqlite" {
 			return // the test cannot limit a PostgreSQL server's disk
 		}
-		ok(t, db.OnAll(t.Context(), "PRAGMA max_page_count = 60"))
+		ok(t, db.OnAll(t.Context(), "PRAGMA max_page_count = 200"))
 		for i := 0; ; i++ {
 			err := db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: bridge.RoomID(fmt.Sprint(i)), Settings: bridge.Settings{About: strings.Repeat("x", 9000)}}})
 			if err == nil && i < 100 {
