@@ -74,7 +74,9 @@ func (h *half) read(b []byte) (int, error) {
 			return 0, os.ErrDeadlineExceeded
 		case len(h.data) > 0 && h.open():
 			n := copy(b, h.data)
-			h.data = h.data[n:]
+			if h.data = h.data[n:]; len(h.data) == 0 {
+				h.data = nil // or tests that measure a server's memory would count the buffer
+			}
 			h.changed.Broadcast()
 			return n, nil
 		case h.eof && len(h.data) == 0 && h.open():
