@@ -26,8 +26,9 @@ import (
 // faultyMeeting is a meeting of all dialects on three nodes, each with its own key file and a firewall.
 type faultyMeeting struct {
 	*testCluster
-	firewall *firewall
-	people   []*person
+	firewall  *firewall
+	receivers map[string]*receiver // by format
+	people    []*person
 }
 
 const (
@@ -87,12 +88,14 @@ func startFaultyNodes(t *testing.T) *faultyMeeting {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var webhooks string
+	m.receivers, webhooks = m.startReceivers()
 	for _, name := range []string{"node1", "node2", "node3"} {
 		etc := filepath.Join(m.dir, name)
 		if err := os.CopyFS(etc, fstest.MapFS{"cluster.keys": {Data: key}, "admin.key": {Data: []byte(adminKey)}}); err != nil {
 			t.Fatal(err)
 		}
-		m.firewall.register(m.add(name, append(m.firewall.guard(name), "DRAGOMAN_CLUSTER_KEY_FILE="+etc+"/cluster.keys")...))
+		m.firewall.register(m.add(name, append(m.firewall.guard(name), webhooks, "DRAGOMAN_CLUSTER_KEY_FILE="+etc+"/cluster.keys")...))
 	}
 	m.repairLinks()
 	return m
@@ -175,13 +178,19 @@ func (m *faultyMeeting) owners() (count int) {
 	return count
 }
 
-// checkAgreement checks that the room runs once, that all nodes and clients know all participants, and that all
-// clients can read each other.
+// checkAgreement checks that the room runs once, that all nodes, clients and webhook receivers know all participants,
+// and that all clients can read each other.
 func (m *faultyMeeting) checkAgreement(when string) {
 	m.Helper()
 	m.waitForRoster(testkit.Timeout, faultyRoom, names(m.people)...)
 	if n := m.owners(); n != 1 {
 		m.Errorf("%s: the room runs on %d nodes", when, n)
+	}
+	for format, r := range m.receivers {
+		took := m.within(healTimeout, fmt.Sprintf("%s: the %s receiver lists all participants", when, format), func() bool {
+			return slices.Equal(r.names(), slices.Sorted(slices.Values(names(m.people))))
+		})
+		m.Logf("%s: the %s receiver agreed after %s", when, format, took.Round(time.Millisecond))
 	}
 	for _, p := range talkers(m.people) {
 		m.say(p, when+", "+p.Name)
