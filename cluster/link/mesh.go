@@ -7,6 +7,8 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -145,15 +147,16 @@ type countingCredentials struct {
 
 func (c countingCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	secured, info, err := c.m.credentials("").ServerHandshake(conn)
-	if err != nil && !isHangUp(err) {
+	if err != nil && !isNetworkFailure(err) {
 		c.m.refuse("", err)
 	}
 	return secured, info, err
 }
 
-// isHangUp reports whether the caller closed the connection, as it does after a timeout.
-func isHangUp(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+// isNetworkFailure reports whether a handshake timed out or was closed by the caller, which says nothing about its keys.
+func isNetworkFailure(err error) bool {
+	return slices.ContainsFunc([]error{io.EOF, io.ErrClosedPipe, os.ErrDeadlineExceeded, syscall.ECONNRESET, syscall.EPIPE},
+		func(target error) bool { return errors.Is(err, target) })
 }
 
 func (m *Mesh) refuse(id bridge.NodeID, err error) {
