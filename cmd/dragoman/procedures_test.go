@@ -113,15 +113,15 @@ func (s *site) follow(page string) (out string) {
 			continue
 		}
 		for line := range strings.Lines(block[2]) {
-			switch words := strings.Fields(line); {
-			case words[0] == "export":
+			switch words := strings.Fields(line); words[0] {
+			case "export":
 				s.exports += line
-			case words[0] == "apt":
+			case "apt":
 				s.onApt()
-			case words[0] == "scp": // the nodes share the directory
-			case words[0] == "ssh":
+			case "scp": // the nodes share the directory
+			case "ssh":
 				s.start(words[1])
-			case words[0] == "systemctl":
+			case "systemctl":
 				s.systemctl(words[1])
 			default:
 				out += s.shell(line)

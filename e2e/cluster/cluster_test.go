@@ -164,6 +164,11 @@ func (n *node) start() {
 		}
 	})
 	n.t.until(n.name+" serves", func() bool {
+		select {
+		case <-over:
+			n.t.Fatalf("%s has exited", n.name)
+		default:
+		}
 		data, err := os.ReadFile(file)
 		return err == nil && json.Unmarshal(data, &n.ports) == nil
 	})

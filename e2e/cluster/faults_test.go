@@ -65,6 +65,7 @@ func TestFaults(t *testing.T) {
 		m.repairLinks()
 	}
 	for _, n := range m.nodes {
+		m.expectOutput(n.get("metrics"), "dragoman_cluster_links_refused_total 0") // a timeout is no failed authentication
 		m.expectOutput(n.get("metrics"), "dragoman_cluster_rooms_reborn_total 0") // the room has never run twice
 	}
 	m.expectCount(m.people, driver.Sight{What: driver.Left}, 0)
@@ -187,6 +188,11 @@ func (m *faultyMeeting) checkAgreement(when string) {
 		m.Errorf("%s: the room runs on %d nodes", when, n)
 	}
 	for format, r := range m.receivers {
+		m.Cleanup(func() {
+			if m.Failed() {
+				m.Logf("the %s receiver lists %q", format, r.names())
+			}
+		})
 		took := m.within(healTimeout, fmt.Sprintf("%s: the %s receiver lists all participants", when, format), func() bool {
 			return slices.Equal(r.names(), slices.Sorted(slices.Values(names(m.people))))
 		})

@@ -45,8 +45,9 @@ func (c *testCluster) startReceivers() (all map[string]*receiver, env string) {
 		return s.URL
 	}
 	file := filepath.Join(c.dir, "webhooks.yaml")
-	text := fmt.Appendf(nil, "webhooks: [{url: %q, secret: the secret of this test}]\ndialects: {livekit: {webhooks: [{url: %q}]}}\n",
-		start("Dragoman", (*receiver).applyOwn), start("LiveKit", (*receiver).applyLiveKit))
+	text := fmt.Appendf(nil, `webhooks: [{url: %q, secret: the secret of this test}]
+dialects: [{name: ahoy}, {name: asn}, {name: k3k}, {name: nkmedia}, {name: spreed}, {name: livekit, webhooks: [{url: %q}]}]
+`, start("Dragoman", (*receiver).applyOwn), start("LiveKit", (*receiver).applyLiveKit))
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		c.Fatal(err)
 	}
@@ -79,7 +80,7 @@ func (r *receiver) applyOwn(req *http.Request) error {
 		for _, p := range e.Data.Is.Participants {
 			r.present[p.ID] = p.Name
 		}
-	case "joined":
+	case "joined", "participant":
 		r.present[e.Data.Participant.ID] = e.Data.Participant.Name
 	case "left":
 		delete(r.present, e.Data.ID)
@@ -97,6 +98,10 @@ func (r *receiver) applyLiveKit(req *http.Request) error {
 	switch e.Event {
 	case "participant_joined":
 		r.present[e.Participant.Sid] = e.Participant.Name
+	case "track_published": // a Spreed client sets its name after it has joined
+		if _, known := r.present[e.Participant.Sid]; known {
+			r.present[e.Participant.Sid] = e.Participant.Name
+		}
 	case "participant_left":
 		delete(r.present, e.Participant.Sid)
 	case "room_finished":
