@@ -80,7 +80,7 @@ const (
 	// Tracks with one track, and no FFmpeg.
 	Native Format = "native"
 	MP4    Format = "mp4"  // H.264 and AAC; needs FFmpeg
-	WebM   Format = "webm" // VP8 and Opus; needs FFmpeg
+	WebM   Format = "webm" // needs FFmpeg, unless one publication was captured as one WebM file
 	Ogg    Format = "ogg"  // Opus; implies AudioOnly
 	MP3    Format = "mp3"  // implies AudioOnly; needs FFmpeg
 )
@@ -97,7 +97,7 @@ type Request struct {
 
 	AudioOnly bool   `json:"audio_only,omitempty"`
 	VideoOnly bool   `json:"video_only,omitempty"`
-	Layout    Layout `json:"layout,omitempty"` // empty: Speaker while a screen is shared, otherwise Grid
+	Layout    Layout `json:"layout,omitempty"` // empty: Grid
 	Format    Format `json:"format,omitempty"`
 
 	// Path is the file's name relative to the directory or bucket, with slashes. It may be empty. A leading slash is

@@ -1,0 +1,63 @@
+package store_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+	"dragoman/bridge/store"
+)
+
+func TestRecordings(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ctx, s := t.Context(), db.Recordings()
+		entry := func(key, location string) (e recording.Entry) {
+			e.ID, e.Room, e.Group, e.Key, e.Location, e.By, e.ByName = bridge.NewUUID(), "r", "g", key, location, "file:ann", "Ann"
+			e.State, e.Created, e.Holder, e.Lease, e.Volume = recording.Active, time.Now(), "me", time.Hour, "v"
+			return e
+		}
+		first := entry("k", "a")
+		ok(t, s.Create(ctx, first))
+		fails(t, bridge.Exists, s.Create(ctx, entry("k", "b")))
+		fails(t, bridge.Exists, s.Create(ctx, entry("", "a")))
+		if held := must(s.Renew(ctx, "me", 0))(t); len(held) != 1 || must(s.Pending(ctx, "other"))(t)[0].Lease != 0 {
+			t.Errorf("renewed %v", held)
+		}
+		must(s.Change(ctx, first.ID, func(e *recording.Entry) error {
+			e.State, e.Files = recording.Complete, []recording.File{{Name: "a"}}
+			return nil
+		}))(t)
+		second := entry("k", "b")
+		ok(t, s.Create(ctx, second))
+		for f, want := range map[recording.Filter]int{
+			{}: 2, {Room: "r", Group: "g", Offset: 5}: 2, {Key: "k"}: 1, {Unfinished: true}: 1, {WithFiles: true}: 1, {Dialect: "d"}: 0, {Room: "\x00"}: 0,
+		} {
+			if _, total, err := s.List(ctx, f); total != want || err != nil {
+				t.Errorf("%+v: %d, %v", f, total, err)
+			}
+		}
+		if must(s.Latest(ctx, "r", "k"))(t).ID != second.ID || must(s.Expire(ctx, time.Now()))(t) != 1 || !must(s.Get(ctx, first.ID))(t).Deleted {
+			t.Error("the finished recording has not expired")
+		}
+		if len(must(s.Pending(ctx, "v"))(t)) != 2 || len(must(s.Pending(ctx, "other"))(t)) != 1 {
+			t.Error("a deletion is pending for the wrong volume")
+		}
+
+		ann := store.Person{Users: []bridge.UserID{"file:ann"}}
+		if data := must(json.Marshal(must(db.Export(ctx, ann))(t)))(t); !strings.Contains(string(data), second.ID.String()) {
+			t.Errorf("export: %s", data)
+		}
+		_, _, err := db.Erase(ctx, ann)
+		ok(t, err)
+		e := must(s.Change(ctx, second.ID, func(e *recording.Entry) error {
+			*e = second
+			return nil
+		}))(t)
+		if e.By != "" || must(s.Get(ctx, second.ID))(t).ByName != "" {
+			t.Errorf("after the erasure: %+v", e)
+		}
+	})
+}
