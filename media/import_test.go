@@ -17,6 +17,7 @@ func TestImports(t *testing.T) {
 		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "hugepages": {"golang.org/x/sys/"},
 		"record":             {"dragoman/bridge", "dragoman/media", "github.com/bluenviron/mediacommon/", "github.com/pion/rtp", "github.com/thesyncim/gopus", "github.com/zaf/g711"},
 		"mix":                {"github.com/thesyncim/gopus", "github.com/zaf/g711"},
+		"recorder":           {"dragoman/bridge", "dragoman/media", "github.com/minio/minio-go/v7"},
 		"internal/codec":     {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},
 		"mediatest":          {"dragoman/e2e/testkit/leaks", "dragoman/media/synth", "github.com/pion/", "go.uber.org/goleak"},
 		"internal/transport": {"dragoman/media/internal/secure", "dragoman/media/srtp", "github.com/pion/"},

@@ -19,8 +19,9 @@ type Format string
 
 // The formats.
 const (
-	MP4      Format = "mp4" // H.264 and AAC
-	AudioMP4 Format = "m4a" // AAC
+	MP4      Format = "mp4"  // H.264 and AAC
+	WebM     Format = "webm" // VP8 and Opus; encodes the video twice
+	AudioMP4 Format = "m4a"  // AAC
 	MP3      Format = "mp3"
 	Ogg      Format = "ogg" // the mix as it is; needs no FFmpeg
 )
@@ -49,8 +50,8 @@ type Composition struct {
 func (o ComposeOptions) Validate() error {
 	o.setDefaults()
 	switch {
-	case !slices.Contains([]Format{MP4, AudioMP4, MP3, Ogg}, o.Format):
-		return fmt.Errorf("invalid format %q; expected mp4, m4a, mp3 or ogg", o.Format)
+	case !slices.Contains([]Format{MP4, WebM, AudioMP4, MP3, Ogg}, o.Format):
+		return fmt.Errorf("invalid format %q; expected mp4, webm, m4a, mp3 or ogg", o.Format)
 	case !slices.Contains([]Layout{Grid, Speaker, SingleSpeaker, Single}, o.Layout):
 		return fmt.Errorf("invalid layout %q; expected grid, speaker, single-speaker or single", o.Layout)
 	case min(o.Width, o.Height) < 160 || max(o.Width, o.Height) > 3840:
@@ -108,7 +109,7 @@ func (c *composer) prepare() (err error) {
 	switch {
 	case !c.index.Ended:
 		return errors.New("cannot compose: the capture has not ended")
-	case c.index.Duration < audioFrame, !c.index.HasMix && c.opts.Format != MP4:
+	case c.index.Duration < audioFrame, !c.index.HasMix && c.opts.Format != MP4 && c.opts.Format != WebM:
 		return errors.New("cannot compose: nothing was captured")
 	}
 	if c.opts.Format != Ogg {
@@ -143,7 +144,11 @@ func (c *composer) writeResult(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		return c.runFFmpeg(ctx, slices.Concat(args, inputArgs("concat", list), []string{"-c:v", "copy"}, aac))
+		output := append([]string{"-c:v", "copy"}, aac...)
+		if c.opts.Format == WebM {
+			output = []string{"-c:v", "libvpx", "-deadline", "realtime", "-cpu-used", "8", "-b:v", "1500k", "-c:a", "copy", name}
+		}
+		return c.runFFmpeg(ctx, slices.Concat(args, inputArgs("concat", list), output))
 	}
 }
 

@@ -1,0 +1,271 @@
+package recorder
+
+import (
+	"context"
+	"encoding/json"
+	"strconv"
+	"sync"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/recording"
+)
+
+const (
+	// AutoKey is the Key of the recording that bridge.Settings.AutoRecord starts.
+	AutoKey = "auto"
+
+	maxPlan       = 32 << 10
+	planLife      = 30 * 24 * time.Hour
+	retryInterval = 5 * time.Second
+	batchInterval = 100 * time.Millisecond // between the passes for one room
+)
+
+type storedPlan struct {
+	Dialect string
+	Plan    []byte
+}
+
+func (s *Service) planTicket(room bridge.Info) bridge.Secret {
+	return s.ticket(strconv.FormatInt(room.Created.UnixMicro(), 10) + "/" + string(room.ID))
+}
+
+// SetPlan implements recording.Service.
+func (s *Service) SetPlan(ctx context.Context, room bridge.RoomID, dialect string, plan []byte, samples ...recording.Request) error {
+	if len(plan) > maxPlan {
+		return bridge.Errorf(bridge.BadRequest, "the automatic recordings are described by more than %d bytes", maxPlan)
+	}
+	for _, sample := range samples {
+		if _, err := s.normalize(sample); err != nil {
+			return err
+		}
+	}
+	info, err := s.cfg.Rooms.Lookup(ctx, room)
+	if err != nil {
+		return err
+	}
+	if !info.KnowsConsent {
+		return errOldOwner
+	}
+	value, err := json.Marshal(storedPlan{dialect, plan})
+	if err != nil {
+		return err
+	}
+	return s.cfg.Tickets.Put(ctx, s.planTicket(info), value, time.Now().Add(planLife))
+}
+
+// A Planner passes a plan to its dialect; see dialects.RecordingPlanner.
+type Planner func(dialect string, plan []byte, c persist.RoomChange) []recording.Request
+
+// Starter starts the automatic recordings of the rooms that this node owns. It observes rooms before the Service
+// exists, because rooms are opened earlier.
+type Starter struct {
+	ready chan struct{} // closed when s and plan are set
+	s     *Service
+	plan  Planner
+
+	ctx    context.Context
+	cancel context.CancelFunc
+	mu     sync.Mutex // orders new tasks and Close
+	tasks  sync.WaitGroup
+}
+
+// NewStarter returns a Starter that waits for Run. The caller must call Close.
+func NewStarter() *Starter {
+	a := &Starter{ready: make(chan struct{})}
+	a.ctx, a.cancel = context.WithCancel(context.Background())
+	return a
+}
+
+// Run lets the Starter work. It must be called at most once.
+func (a *Starter) Run(s *Service, plan Planner) {
+	a.s, a.plan = s, plan
+	close(a.ready)
+}
+
+// Close stops the Starter, and waits for its goroutines.
+func (a *Starter) Close() {
+	a.mu.Lock()
+	a.cancel()
+	a.mu.Unlock()
+	a.tasks.Wait()
+}
+
+// Observe implements bridge.LocalConfig.Observe.
+func (a *Starter) Observe(at bridge.Snapshot) bridge.Observer {
+	w := &watch{Starter: a, room: at.Room, people: attendance{}}
+	for _, p := range at.Participants {
+		w.observe(bridge.Joined{P: p})
+	}
+	return w.observe
+}
+
+// watch is the state of one room. It has a goroutine only while there is work.
+type watch struct {
+	*Starter
+
+	state    sync.Mutex
+	room     bridge.Info
+	people   attendance
+	meeting  *meeting  // nil before the first join
+	over     time.Time // from when a join starts a new meeting
+	due      bool      // a pass is needed
+	working  bool
+	unneeded bool // the meeting has no plan
+}
+
+// meeting holds the automatic recordings of one meeting. Only the watch's goroutine uses its plan and keys.
+type meeting struct {
+	since   time.Time // of the earliest join
+	stopped bool      // the room's recording has stopped since the last pass
+
+	plan    *storedPlan // nil until it is loaded
+	settled map[string]bool
+	warned  bool
+}
+
+func (w *watch) observe(event bridge.Event) {
+	w.state.Lock()
+	defer w.state.Unlock()
+	switch e := event.(type) {
+	case bridge.Joined:
+		w.noteJoin(e.P)
+	case bridge.Left:
+		delete(w.people, e.P.ID)
+		w.over = time.Now().Add(graceAfter(e.Reason))
+		return
+	case bridge.RoomChanged:
+		w.room = e.Room
+	case bridge.Recording:
+		if w.meeting != nil && !e.On {
+			w.meeting.stopped = true
+		}
+	case bridge.Ended:
+		clear(w.people)
+	case bridge.Published, bridge.PublicationChanged:
+		if w.unneeded {
+			return
+		}
+	default:
+		return
+	}
+	if w.due = len(w.people) > 0 && (w.room.AutoRecord || !w.unneeded); w.due && !w.working {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if w.working = w.ctx.Err() == nil; w.working {
+			w.tasks.Go(w.work)
+		}
+	}
+}
+
+func (w *watch) noteJoin(p bridge.Participant) {
+	if len(w.people) == 0 && !time.Now().Before(w.over) {
+		w.meeting, w.unneeded = &meeting{since: p.Joined, settled: map[string]bool{}}, false
+	}
+	w.people.add(p)
+	if w.meeting != nil && p.Joined.Before(w.meeting.since) { // after a failover, participants return in any order
+		w.meeting.since = p.Joined
+	}
+}
+
+func (w *watch) work() {
+	select {
+	case <-w.ready:
+	case <-w.ctx.Done():
+		return
+	}
+	for again := false; ; {
+		w.state.Lock()
+		if w.working = (w.due || again) && len(w.people) > 0 && w.meeting != nil; !w.working {
+			w.state.Unlock()
+			return
+		}
+		m, room, since := w.meeting, w.room, w.meeting.since
+		if m.stopped {
+			clear(m.settled)
+		}
+		w.due, m.stopped = false, false
+		w.state.Unlock()
+		wait := batchInterval
+		if again = !w.pass(m, room, since); again {
+			wait = retryInterval
+		}
+		if !sleep(w.ctx, wait) {
+			return
+		}
+	}
+}
+
+// pass starts the recordings that the room lacks, and reports whether none is left to retry.
+func (w *watch) pass(m *meeting, room bridge.Info, since time.Time) (done bool) {
+	requests, err := w.plannedRequests(m, room)
+	if room.AutoRecord {
+		requests = append(requests, recording.Request{Key: AutoKey})
+	}
+	done = err == nil
+	for _, req := range requests {
+		if req.Room = room.ID; m.settled[req.Key] {
+			continue
+		}
+		settled, err := w.ensure(req, since)
+		if err != nil && !m.warned && w.ctx.Err() == nil && bridge.CodeOf(err) != bridge.NotFound {
+			m.warned = true
+			w.s.log.Warn("starting an automatic recording failed", "room", string(room.ID), "err", err)
+		}
+		m.settled[req.Key], done = settled, done && settled
+	}
+	return done
+}
+
+func (w *watch) plannedRequests(m *meeting, room bridge.Info) (requests []recording.Request, err error) {
+	if m.plan == nil {
+		value, err := w.s.cfg.Tickets.Get(w.ctx, w.s.planTicket(room))
+		if err != nil && bridge.CodeOf(err) != bridge.NotFound {
+			return nil, err
+		}
+		m.plan = &storedPlan{}
+		_ = json.Unmarshal(value, m.plan) // fails if there is no plan
+		w.state.Lock()
+		w.unneeded = m.plan.Dialect == "" && w.meeting == m
+		w.state.Unlock()
+	}
+	if m.plan.Dialect == "" {
+		return nil, nil
+	}
+	at, err := readRoom(w.ctx, w.s.cfg.Rooms, room.ID)
+	for _, p := range at.Participants {
+		c := persist.RoomChange{Event: bridge.Joined{P: p}, At: time.Now(), Room: at.Room, Participant: p}
+		requests = append(requests, w.plan(m.plan.Dialect, m.plan.Plan, c)...)
+		for _, pub := range at.Publications {
+			if pub.Owner == p.ID {
+				c.Event = bridge.Published{Pub: pub}
+				requests = append(requests, w.plan(m.plan.Dialect, m.plan.Plan, c)...)
+			}
+		}
+	}
+	return requests, err
+}
+
+// ensure starts a recording unless the meeting already has it, and reports whether that needs no further attempt.
+func (w *watch) ensure(req recording.Request, since time.Time) (settled bool, err error) {
+	switch last, err := w.s.cfg.Store.Latest(w.ctx, req.Room, req.Key); {
+	case bridge.CodeOf(err) == bridge.NotFound:
+	case err != nil:
+		return false, err
+	case last.State.Running(): // a local capture reports its end by an event; another node may have died
+		j := w.s.findJob(last.ID)
+		return j != nil && j.isCapturing(), nil
+	case !last.Interrupted && last.Ended.After(since):
+		return true, nil
+	}
+	_, err = w.s.Start(w.ctx, req)
+	switch bridge.CodeOf(err) {
+	case bridge.Exists:
+		return false, nil
+	case bridge.Unavailable, bridge.TooMany, bridge.Internal:
+		return false, err
+	default:
+		return true, err
+	}
+}

@@ -1,0 +1,205 @@
+package recorder
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+)
+
+const (
+	awsEndpoint = "https://s3.amazonaws.com"
+	partSize    = 16 << 20 // bytes; 10 000 parts make 160 GiB
+	s3Attempts  = 5
+)
+
+// bucket is an S3 bucket. Its client follows no redirects and looks for no credentials in the environment.
+type bucket struct {
+	client       *minio.Client
+	transport    *http.Transport
+	name, prefix string
+}
+
+// endpointOf returns the URL of a bucket's server in a form that can be compared.
+func endpointOf(endpoint string) string {
+	endpoint = strings.TrimSuffix(strings.ToLower(cmp.Or(endpoint, awsEndpoint)), "/")
+	if !strings.Contains(endpoint, "://") {
+		return "https://" + endpoint
+	}
+	return endpoint
+}
+
+// isSameEndpoint reports whether a bucket is on a listed server. AWS includes its regional endpoints.
+func isSameEndpoint(listed string, b recording.S3) bool {
+	listed, given := endpointOf(listed), endpointOf(b.Endpoint)
+	return listed == given || listed == awsEndpoint && b.Region != "" && given == "https://s3."+b.Region+".amazonaws.com"
+}
+
+var regionName = regexp.MustCompile(`^[\w-]{0,64}$`)
+
+func newBucket(c recording.S3, prefix string) (*bucket, error) {
+	u, err := url.Parse(endpointOf(c.Endpoint))
+	switch {
+	case err != nil || !regionName.MatchString(c.Region):
+		return nil, bridge.Errorf(bridge.BadRequest, "the S3 endpoint or region is invalid")
+	case s3utils.CheckValidBucketName(c.Bucket) != nil || strings.Contains(c.Bucket, ":"):
+		return nil, bridge.Errorf(bridge.BadRequest, "the name of the S3 bucket is invalid")
+	case c.AccessKey == "" || c.Secret == "":
+		return nil, bridge.Errorf(bridge.BadRequest, "the S3 bucket needs an access key and a secret")
+	}
+	b := &bucket{name: c.Bucket, prefix: prefix}
+	if b.transport, err = minio.DefaultTransport(u.Scheme == "https"); err != nil {
+		return nil, err
+	}
+	o := &minio.Options{
+		Creds:  credentials.NewStaticV4(string(c.AccessKey), string(c.Secret), string(c.SessionToken)),
+		Secure: u.Scheme == "https", Region: c.Region, Transport: b.transport, MaxRetries: s3Attempts,
+	}
+	if c.PathStyle {
+		o.BucketLookup = minio.BucketLookupPath
+	}
+	if b.client, err = minio.New(u.Host, o); err != nil {
+		return nil, &bridge.Error{Code: bridge.BadRequest, Msg: "the S3 endpoint is invalid", Err: err}
+	}
+	return b, nil
+}
+
+func (b *bucket) close() { b.transport.CloseIdleConnections() }
+
+// CheckBucket reports why a bucket cannot be used. It writes nothing.
+func CheckBucket(ctx context.Context, c recording.S3) error {
+	b, err := newBucket(c, "")
+	if err != nil {
+		return err
+	}
+	defer b.close()
+	exists, err := b.client.BucketExists(ctx, b.name)
+	switch {
+	case err != nil:
+		return errors.New(describeS3Error(err))
+	case !exists:
+		return errors.New("the bucket does not exist")
+	}
+	return nil
+}
+
+// upload copies a file of the directory to an object.
+func (b *bucket) upload(ctx context.Context, d *directory, from, to string) error {
+	f, err := d.root.Open(from)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	const slowest = 100 << 10 // bytes per second
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute+time.Duration(info.Size()/slowest)*time.Second)
+	defer cancel()
+	_, err = b.client.PutObject(ctx, b.name, b.prefix+to, f, info.Size(), minio.PutObjectOptions{ContentType: mediaType(to), PartSize: partSize, NumThreads: 2})
+	if err != nil {
+		return errors.New("the upload to S3 failed: " + describeS3Error(err))
+	}
+	return nil
+}
+
+// uploadNew returns fs.ErrExist if the object exists.
+func (b *bucket) uploadNew(ctx context.Context, d *directory, from, to string) error {
+	if _, err := b.client.StatObject(ctx, b.name, b.prefix+to, minio.StatObjectOptions{}); err == nil {
+		return fs.ErrExist
+	}
+	return b.upload(ctx, d, from, to)
+}
+
+func (b *bucket) open(ctx context.Context, name string) (io.ReadSeekCloser, error) {
+	object, err := b.client.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+	if err == nil {
+		if _, err = object.Stat(); err == nil {
+			return object, nil
+		}
+		_ = object.Close() // the first error is more useful
+	}
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		return nil, errNoFile
+	}
+	return nil, &bridge.Error{Code: bridge.Unavailable, Msg: "the download from S3 failed: " + describeS3Error(err)}
+}
+
+func (b *bucket) remove(ctx context.Context, name string) error {
+	return b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
+}
+
+var errorCode = regexp.MustCompile(`^[A-Za-z]{1,64}$`)
+
+// describeS3Error omits the server's message, which may quote the access key.
+func describeS3Error(err error) string {
+	e, ok := errors.AsType[minio.ErrorResponse](err)
+	switch {
+	case !ok:
+		return rootCause(err).Error()
+	case errorCode.MatchString(e.Code):
+		return e.Code
+	}
+	return cmp.Or(http.StatusText(e.StatusCode), "invalid response")
+}
+
+// locate returns the Location of a path in a requester's bucket or, if that is nil, in the operator's storage.
+func (s *Service) locate(target *recording.S3, name string) string {
+	switch {
+	case target != nil:
+	case s.bucket != nil:
+		target, name = &s.cfg.S3, s.cfg.S3Prefix+name
+	default:
+		return s.dir.absolute(name)
+	}
+	endpoint, object := endpointOf(target.Endpoint), s3utils.EncodePath(name)
+	if endpoint == awsEndpoint && !target.PathStyle {
+		return "https://" + target.Bucket + ".s3.amazonaws.com/" + object
+	}
+	return endpoint + "/" + target.Bucket + "/" + object
+}
+
+// storedS3 is recording.S3 with its secrets readable, for the encrypted store.
+type storedS3 struct {
+	recording.S3
+	Secrets [3]string
+}
+
+// credentialsLife is how long a requester's credentials outlast the longest capture, for a node that restarts late.
+const credentialsLife = 7 * 24 * time.Hour
+
+// ticket returns the name of an encrypted value. Clients present tickets to dialects, so the name includes a secret.
+func (s *Service) ticket(name string) bridge.Secret { return s.cfg.TicketKey + bridge.Secret("/"+name) }
+
+func (s *Service) storeCredentials(ctx context.Context, id bridge.UUID, b recording.S3) error {
+	value, err := json.Marshal(storedS3{b, [3]string{string(b.AccessKey), string(b.Secret), string(b.SessionToken)}})
+	if err != nil {
+		return err
+	}
+	return s.cfg.Tickets.Put(ctx, s.ticket(id.String()), value, time.Now().Add(s.cfg.MaxDuration+credentialsLife))
+}
+
+func (s *Service) loadCredentials(ctx context.Context, id bridge.UUID) (*recording.S3, error) {
+	var b storedS3
+	value, err := s.cfg.Tickets.Get(ctx, s.ticket(id.String()))
+	if err != nil || json.Unmarshal(value, &b) != nil {
+		return nil, errors.New("the stored credentials cannot be read")
+	}
+	b.AccessKey, b.Secret, b.SessionToken = bridge.Secret(b.Secrets[0]), bridge.Secret(b.Secrets[1]), bridge.Secret(b.Secrets[2])
+	return &b.S3, s.checkBucket(&b.S3) // the list may have changed
+}

@@ -1,0 +1,266 @@
+package recorder
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+	"dragoman/media/record"
+)
+
+const (
+	// emptyGrace is how long a meeting outlasts its last participant, as in bridge.FindMeetingEnd.
+	emptyGrace = 20 * time.Second
+	// firstJoinTimeout is how long a recording of an empty room waits for a participant.
+	firstJoinTimeout = 10 * time.Minute
+)
+
+// attendance is the set of participants that keep a meeting going.
+type attendance map[bridge.ParticipantID]struct{}
+
+func (a attendance) add(p bridge.Participant) {
+	if !p.Dependent {
+		a[p.ID] = struct{}{}
+	}
+}
+
+// graceAfter returns how long a meeting continues after its last participant has left for a reason.
+func graceAfter(why bridge.Reason) time.Duration {
+	if why == bridge.ByEnd || why == bridge.ByTimeLimit {
+		return 0
+	}
+	return emptyGrace
+}
+
+// follower passes a room's publications to a capture. Its session reports only those that may be recorded, and
+// none before the room has announced the recording; see bridge.Info.MayRecord.
+type follower struct {
+	*job
+	req     recording.Request
+	session *bridge.Session
+	capture *record.Capture
+	owners  []bridge.ParticipantID // see findSubject
+
+	room     bridge.Info
+	names    map[bridge.ParticipantID]string
+	people   attendance
+	empty    *time.Timer
+	pubs     map[bridge.PublicationID]bridge.Publication // those in the capture
+	wanted   map[bridge.PublicationID]string             // the layers that were requested from the room
+	isPaused bool
+	hadTrack bool
+	failure  error
+}
+
+// follow captures until the recording ends, and returns the reason.
+func follow(j *job, session *bridge.Session, owners []bridge.ParticipantID) ending {
+	req := j.current().Request
+	capture, err := record.Start(record.Config{
+		Dir: j.directory(), Media: j.s.cfg.Media, Room: req.Room, NoMix: req.VideoOnly || req.Format == recording.Native,
+	})
+	if err != nil {
+		return j.writeFailed(err)
+	}
+	f := &follower{
+		job: j, req: req, session: session, capture: capture, owners: owners, room: session.At.Room, empty: time.NewTimer(firstJoinTimeout),
+		names: map[bridge.ParticipantID]string{}, people: attendance{},
+		pubs: map[bridge.PublicationID]bridge.Publication{}, wanted: map[bridge.PublicationID]string{},
+	}
+	defer f.empty.Stop()
+	for _, p := range session.At.Participants {
+		f.apply(bridge.Joined{P: p})
+	}
+	for _, pub := range session.At.Publications {
+		f.setPublication(pub)
+	}
+	capture.SetSpeaker(f.room.Speaker)
+	why := f.loop()
+	if err := capture.Close(); err != nil {
+		j.repair()
+		return j.writeFailed(err)
+	}
+	return why
+}
+
+func (j *job) writeFailed(err error) ending {
+	j.s.log.Warn("writing a recording failed", "recording", j.id, "err", err)
+	return ending{outcome: recording.Failed, reason: "cannot write the recording: " + rootCause(err).Error()}
+}
+
+var shutDown = ending{recording.Complete, "the node that was recording has shut down", true}
+
+func (f *follower) loop() ending {
+	limit := time.NewTimer(f.s.cfg.MaxDuration)
+	defer limit.Stop()
+	for {
+		if why := f.drain(); why.outcome != "" {
+			return why
+		}
+		select {
+		case <-f.session.Ready():
+		case f.isPaused = <-f.pause:
+			for _, pub := range f.pubs {
+				f.setPublication(pub)
+			}
+			f.paused <- struct{}{}
+		case why := <-f.stop:
+			return why
+		case <-f.empty.C:
+			return ending{recording.Complete, "the meeting has ended", true}
+		case <-limit.C:
+			return ending{outcome: recording.LimitReached, reason: "the recording has reached its maximum duration (recorder.max_duration)"}
+		case <-f.capture.Done(): // Close returns the reason
+			return ending{outcome: recording.Failed}
+		case <-f.ctx.Done():
+			return shutDown
+		}
+	}
+}
+
+// drain applies the session's events. The result has an outcome if the recording has ended.
+func (f *follower) drain() ending {
+	events, err := f.session.Drain(f.ctx)
+	for _, e := range events {
+		if ended, ok := e.(bridge.Ended); ok {
+			if ended.Reason == bridge.ByShutdown {
+				return shutDown
+			}
+			return ending{recording.Complete, "the meeting has ended", true}
+		}
+		f.apply(e)
+	}
+	switch {
+	case f.ctx.Err() != nil:
+		return shutDown
+	case cmp.Or(err, f.failure) != nil:
+		return ending{recording.Failed, "the recorder has lost the room: " + bridge.MessageOf(cmp.Or(err, f.failure)), true}
+	case !f.room.KnowsConsent:
+		return ending{recording.Failed, errOldOwner.Msg, true}
+	case !f.room.Recording && !f.isAnnounced():
+		return ending{recording.Failed, "the room no longer shows that it is being recorded", true}
+	case f.hasSubjectEnded():
+		return ending{outcome: recording.Complete, reason: "the recorded participant or track has left"}
+	}
+	f.requestLayers()
+	return ending{}
+}
+
+// isAnnounced asks the room, because the event that reports this recording may still be on its way.
+func (f *follower) isAnnounced() bool {
+	ctx, cancel := context.WithTimeout(f.ctx, roomTimeout)
+	defer cancel()
+	info, err := f.s.cfg.Rooms.Lookup(ctx, f.req.Room)
+	return err == nil && info.Recording
+}
+
+func (f *follower) hasSubjectEnded() bool {
+	present := func(id bridge.ParticipantID) bool {
+		_, ok := f.names[id]
+		return ok
+	}
+	return len(f.owners) > 0 && !slices.ContainsFunc(f.owners, present) || f.req.Scope == recording.Tracks && f.hadTrack && len(f.pubs) == 0
+}
+
+func (f *follower) apply(event bridge.Event) {
+	switch e := event.(type) {
+	case bridge.RoomChanged:
+		f.room.KnowsConsent = e.Room.KnowsConsent
+	case bridge.Recording:
+		f.room.Recording = e.On
+	case bridge.Joined:
+		f.names[e.P.ID] = e.P.Name
+		if f.people.add(e.P); len(f.people) > 0 {
+			f.empty.Stop()
+		}
+	case bridge.Changed:
+		f.rename(e.P)
+	case bridge.Left:
+		delete(f.names, e.P.ID)
+		if delete(f.people, e.P.ID); len(f.people) == 0 && !e.P.Dependent {
+			f.empty.Reset(graceAfter(e.Reason))
+		}
+	case bridge.Published:
+		f.setPublication(e.Pub)
+	case bridge.PublicationChanged:
+		f.setPublication(e.Pub)
+	case bridge.Unpublished:
+		f.removePublication(e.Pub.ID)
+	case bridge.Talking:
+		if e.On && !f.isPaused {
+			f.capture.SetSpeaker(e.ID)
+		}
+	}
+}
+
+func (f *follower) rename(p bridge.Participant) {
+	if name, inside := f.names[p.ID]; !inside || name == p.Name {
+		return
+	}
+	f.names[p.ID] = p.Name
+	for _, pub := range f.pubs {
+		if pub.Owner == p.ID {
+			f.setPublication(pub)
+		}
+	}
+}
+
+// trackState returns the state in which a track is captured: Absent unless the request includes it.
+func (f *follower) trackState(pub bridge.Publication, track bridge.Track) bridge.TrackState {
+	r := f.req
+	named, excluded := r.Audio, r.VideoOnly
+	if track == bridge.Video {
+		named, excluded = r.Video, r.AudioOnly
+	}
+	switch {
+	case excluded, r.Scope == recording.Tracks && pub.ID != named:
+		return bridge.Absent
+	case r.Scope == recording.Participant && (pub.Owner != r.Participant || pub.Source != r.Source):
+		return bridge.Absent
+	case f.isPaused && pub.State(track) == bridge.Live:
+		return bridge.Muted
+	}
+	return pub.State(track)
+}
+
+func (f *follower) setPublication(pub bridge.Publication) {
+	src := record.Source{
+		Publication: pub.ID, Participant: pub.Owner, Name: f.names[pub.Owner], Kind: pub.Source,
+		Audio: f.trackState(pub, bridge.Audio), Video: f.trackState(pub, bridge.Video),
+	}
+	if src.Audio == bridge.Absent && src.Video == bridge.Absent {
+		f.removePublication(pub.ID)
+		return
+	}
+	f.pubs[pub.ID], f.hadTrack = pub, true
+	f.failure = errors.Join(f.failure, f.capture.Set(src))
+}
+
+func (f *follower) removePublication(id bridge.PublicationID) {
+	delete(f.pubs, id)
+	f.capture.Remove(id)
+}
+
+// requestLayers subscribes to the highest layer of each video, so that publishers with dynacast send it. A failed
+// command only lowers the quality, and is repeated after the next event.
+func (f *follower) requestLayers() {
+	ctx, cancel := context.WithTimeout(f.ctx, roomTimeout)
+	defer cancel()
+	for id := range f.wanted {
+		if _, ok := f.pubs[id]; !ok && f.session.Do(ctx, bridge.Unsubscribe{ID: id}) == nil {
+			delete(f.wanted, id)
+		}
+	}
+	for id, pub := range f.pubs {
+		layer := ""
+		if len(pub.Layers) > 0 && f.trackState(pub, bridge.Video) != bridge.Absent {
+			layer = pub.Layers[len(pub.Layers)-1].RID
+		}
+		if old, ok := f.wanted[id]; (!ok || old != layer) && f.session.Do(ctx, bridge.Want{ID: id, Layer: layer}) == nil {
+			f.wanted[id] = layer
+		}
+	}
+}

@@ -1,0 +1,170 @@
+package recorder
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"slices"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+)
+
+// Cluster sends requests to the Respond method of other nodes.
+type Cluster interface {
+	Request(ctx context.Context, node bridge.NodeID, request []byte) ([]byte, error)
+	// RequestAll returns the responses of the other nodes that succeed.
+	RequestAll(ctx context.Context, request []byte) map[bridge.NodeID][]byte
+}
+
+// nodeRequest has an Action, a Path to read, or neither: then a non-empty response confirms access to Volume.
+type nodeRequest struct {
+	ID     bridge.UUID      `json:"id,omitzero"`
+	Action recording.Action `json:"action,omitempty"`
+	Volume string           `json:"volume,omitempty"`
+	Path   string           `json:"path,omitempty"`
+	Offset int64            `json:"offset,omitempty"`
+}
+
+func (r nodeRequest) encode() []byte {
+	data, _ := json.Marshal(r) // all fields can be encoded
+	return data
+}
+
+// chunkSize is the number of bytes of a file in one response. It is small, because rooms share the link.
+const chunkSize = 256 << 10
+
+var (
+	errNoFile   = bridge.Errorf(bridge.NotFound, "the recording has no such file")
+	errNodeDown = bridge.Errorf(bridge.Unavailable, "the node that has the recording is unreachable")
+)
+
+// Respond serves a request of another node.
+func (s *Service) Respond(ctx context.Context, request []byte) ([]byte, error) {
+	var r nodeRequest
+	switch err := json.Unmarshal(request, &r); {
+	case err != nil:
+		return nil, bridge.Errorf(bridge.BadRequest, "invalid recorder request")
+	case r.Action != "":
+		j := s.findJob(r.ID)
+		if j == nil {
+			return nil, errEnded
+		}
+		changed, err := j.control(ctx, r.Action)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(changed)
+	case r.Volume != s.dir.volume || s.ctx.Err() != nil:
+		return nil, nil
+	case r.Path == "":
+		return []byte{1}, nil
+	}
+	f, err := s.openLocal(r.Path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	if _, err := f.Seek(r.Offset, io.SeekStart); err != nil {
+		return nil, err
+	}
+	return io.ReadAll(io.LimitReader(f, chunkSize))
+}
+
+func (s *Service) controlRemote(ctx context.Context, e recording.Entry, a recording.Action) (r recording.Recording, err error) {
+	if s.cfg.Cluster == nil || e.NodeName == s.cfg.NodeName {
+		return r, errEnded // its process has died
+	}
+	response, err := s.cfg.Cluster.Request(ctx, e.Node, nodeRequest{ID: e.ID, Action: a}.encode())
+	if err == nil {
+		err = json.Unmarshal(response, &r)
+	}
+	return r, err
+}
+
+// Open implements recording.Service.
+func (s *Service) Open(ctx context.Context, id bridge.UUID, name string) (content io.ReadSeekCloser, _ recording.File, err error) {
+	e, err := s.getEntry(ctx, id)
+	if err != nil {
+		return nil, recording.File{}, err
+	}
+	i := slices.IndexFunc(e.Files, func(f recording.File) bool { return f.Name == name || name == "" })
+	switch {
+	case i < 0:
+		return nil, recording.File{}, errNoFile
+	case e.External && e.HasResult:
+		err = bridge.Errorf(bridge.NotSupported, "the file is in the S3 bucket of the application that requested it")
+	case e.Volume == s.dir.volume:
+		content, err = s.openLocal(filePath(e, i))
+	case e.Volume != "":
+		content, err = s.openRemote(ctx, nodeRequest{Volume: e.Volume, Path: filePath(e, i)}, e.Files[i].Size)
+	case s.bucket == nil:
+		err = bridge.Errorf(bridge.Unavailable, "the file is in S3, but this node has no recorder.s3")
+	default:
+		content, err = s.bucket.open(ctx, filePath(e, i))
+	}
+	return content, e.Files[i], err
+}
+
+func (s *Service) openLocal(name string) (io.ReadSeekCloser, error) {
+	f, err := s.dir.root.Open(name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, errNoFile
+	case err != nil:
+		return nil, &bridge.Error{Code: bridge.Internal, Msg: "cannot read the recording: " + rootCause(err).Error(), Err: err}
+	}
+	return f, nil
+}
+
+func (s *Service) openRemote(ctx context.Context, r nodeRequest, size int64) (io.ReadSeekCloser, error) {
+	if s.cfg.Cluster == nil {
+		return nil, errNodeDown
+	}
+	for node, has := range s.cfg.Cluster.RequestAll(ctx, nodeRequest{Volume: r.Volume}.encode()) {
+		if len(has) == 0 {
+			continue
+		}
+		f := &remoteFile{fetch: func(offset int64) ([]byte, error) {
+			r.Offset = offset
+			return s.cfg.Cluster.Request(ctx, node, r.encode())
+		}}
+		var err error
+		if f.chunk, err = f.fetch(0); err != nil { // fails before a response has started
+			return nil, err
+		}
+		return sectionCloser{io.NewSectionReader(f, 0, size)}, nil
+	}
+	return nil, errNodeDown
+}
+
+// remoteFile reads a file of another node, and caches one chunk. It is not safe for concurrent use.
+type remoteFile struct {
+	fetch func(offset int64) ([]byte, error)
+	start int64
+	chunk []byte
+}
+
+// ReadAt implements io.ReaderAt.
+func (f *remoteFile) ReadAt(p []byte, offset int64) (n int, err error) {
+	for n < len(p) {
+		at := offset + int64(n)
+		if at < f.start || at >= f.start+int64(len(f.chunk)) {
+			f.start = at
+			if f.chunk, err = f.fetch(at); err != nil {
+				return n, err
+			}
+			if len(f.chunk) == 0 {
+				return n, io.ErrUnexpectedEOF
+			}
+		}
+		n += copy(p[n:], f.chunk[at-f.start:])
+	}
+	return n, nil
+}
+
+type sectionCloser struct{ *io.SectionReader }
+
+func (sectionCloser) Close() error { return nil }

@@ -1,0 +1,284 @@
+// Package recorder implements recording.Service. It joins rooms, passes their publications to package record, and
+// manages the resulting files. See README.md.
+package recorder
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/recording"
+	"dragoman/media"
+)
+
+// Config holds the settings, which config.Recorder describes, and the dependencies of a Service.
+type Config struct {
+	Dir                  string
+	Keep, MaxDuration    time.Duration
+	MaxActive, MaxQueued int
+	MinFree              uint64
+	FFmpeg               string // the program's path; empty: none
+	DiscardTracks        bool
+	S3                   recording.S3 // no Bucket: none
+	S3Prefix             string
+	S3Endpoints          []string
+
+	Node      bridge.NodeID
+	NodeName  string // the same after a restart, and unique among the running nodes
+	Rooms     bridge.Host
+	Media     *media.Engine
+	Store     recording.Store
+	Tickets   persist.Tickets
+	TicketKey bridge.Secret // prefix of the tickets; the same on all nodes
+	Cluster   Cluster       // nil for a single node
+	Log       *slog.Logger
+	// DiskFree returns the free bytes of a directory's file system.
+	DiskFree func(dir string) (n uint64, known bool)
+	// Draining reports whether the node refuses new work.
+	Draining func() bool
+	// Notify is called after a recording's new state has been stored.
+	Notify func(context.Context, recording.Recording)
+}
+
+// Stats holds the metrics of a Service.
+type Stats struct {
+	Active, Queued                    int64
+	Started, Refused, Failed, Limited uint64
+	Expired                           uint64
+}
+
+// Service is the recording service of one node.
+type Service struct {
+	cfg    Config
+	log    *slog.Logger
+	holder string // identifies this process in the store
+	dir    *directory
+	bucket *bucket       // nil without recorder.s3
+	turn   chan struct{} // held by the running composition
+
+	ctx    context.Context // ends the captures and the slow work
+	cancel context.CancelFunc
+	// storeCtx outlasts ctx, so that the last states can be stored.
+	storeCtx  context.Context
+	stopStore context.CancelFunc
+	tasks     sync.WaitGroup
+
+	mu   sync.Mutex
+	jobs map[bridge.UUID]*job
+
+	started, refused, failed, limited, expired atomic.Uint64
+}
+
+var _ recording.Service = (*Service)(nil)
+
+// New opens the directory. The caller must call Close.
+func New(cfg Config) (*Service, error) {
+	s := &Service{cfg: cfg, log: cfg.Log, holder: rand.Text(), turn: make(chan struct{}, 1), jobs: map[bridge.UUID]*job{}}
+	var err error
+	if cfg.S3.Bucket != "" {
+		if s.bucket, err = newBucket(cfg.S3, cfg.S3Prefix); err != nil {
+			return nil, err
+		}
+	}
+	if s.dir, err = openDirectory(cfg.Dir); err != nil {
+		return nil, err
+	}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.storeCtx, s.stopStore = context.WithCancel(context.Background())
+	return s, nil
+}
+
+// Run starts the background work: leases, repair, deletion and expiry. It must be called at most once.
+func (s *Service) Run() {
+	s.tasks.Go(s.renewLeases)
+	s.tasks.Go(s.watchDisk)
+	s.tasks.Go((&sweeper{Service: s}).run)
+}
+
+// closeTimeout is how long Close waits for the store.
+const closeTimeout = 4 * time.Second
+
+// Close stops the captures and closes their files. The next process composes and uploads them.
+func (s *Service) Close() error {
+	s.mu.Lock()
+	s.cancel()
+	s.mu.Unlock()
+	timeout := time.AfterFunc(closeTimeout, s.stopStore)
+	defer timeout.Stop()
+	s.tasks.Wait()
+	s.stopStore()
+	if s.bucket != nil {
+		s.bucket.close()
+	}
+	return s.dir.root.Close()
+}
+
+// Stats returns the current metrics.
+func (s *Service) Stats() Stats {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	st := Stats{Started: s.started.Load(), Refused: s.refused.Load(), Failed: s.failed.Load(), Limited: s.limited.Load(), Expired: s.expired.Load()}
+	st.Active, st.Queued = s.countJobs()
+	return st
+}
+
+// IsIdle reports whether no recording is being captured, composed or uploaded.
+func (s *Service) IsIdle() bool { return len(s.listJobs()) == 0 }
+
+// countJobs needs s.mu.
+func (s *Service) countJobs() (active, queued int64) {
+	for _, j := range s.jobs {
+		if j.isCapturing() {
+			active++
+		}
+	}
+	return active, int64(len(s.jobs)) - active
+}
+
+// addJob registers a job, which must end with removeJob. The limits apply only to new captures.
+func (s *Service) addJob(j *job) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch active, queued := s.countJobs(); {
+	case s.ctx.Err() != nil:
+		return errDraining
+	case s.jobs[j.id] != nil:
+		return bridge.Errorf(bridge.Exists, "the recording is already in progress")
+	case j.isCapturing() && active >= int64(s.cfg.MaxActive):
+		return s.refuse(bridge.TooMany, "the server has reached its limit of concurrent recordings (recorder.max_active)")
+	case j.isCapturing() && queued >= int64(s.cfg.MaxQueued):
+		return s.refuse(bridge.TooMany, "too many recordings wait for composition or upload (recorder.max_queued)")
+	}
+	s.jobs[j.id] = j
+	s.tasks.Add(1)
+	return nil
+}
+
+func (s *Service) removeJob(j *job) {
+	j.cancel(nil)
+	s.mu.Lock()
+	delete(s.jobs, j.id)
+	s.mu.Unlock()
+	s.tasks.Done()
+}
+
+func (s *Service) findJob(id bridge.UUID) *job {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.jobs[id]
+}
+
+func (s *Service) listJobs() []*job {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Values(s.jobs))
+}
+
+// refuse counts a refusal at a limit.
+func (s *Service) refuse(code bridge.Code, message string) error {
+	s.refused.Add(1)
+	return &bridge.Error{Code: code, Msg: message}
+}
+
+var (
+	errDraining = bridge.Errorf(bridge.Unavailable, "the server is shutting down: try again in a moment")
+	errUnknown  = bridge.Errorf(bridge.NotFound, "there is no such recording")
+	errEnded    = bridge.Errorf(bridge.Closed, "the recording has already ended")
+)
+
+func (s *Service) getEntry(ctx context.Context, id bridge.UUID) (recording.Entry, error) {
+	e, err := s.cfg.Store.Get(ctx, id)
+	if err == nil && e.Deleted {
+		return recording.Entry{}, errUnknown
+	}
+	return e, err
+}
+
+// Get implements recording.Service.
+func (s *Service) Get(ctx context.Context, id bridge.UUID) (recording.Recording, error) {
+	e, err := s.getEntry(ctx, id)
+	return e.Recording, err
+}
+
+// List implements recording.Service.
+func (s *Service) List(ctx context.Context, f recording.Filter) ([]recording.Recording, int, error) {
+	return s.cfg.Store.List(ctx, f)
+}
+
+// Control implements recording.Service. A local recording is controlled even while the store is unreachable.
+func (s *Service) Control(ctx context.Context, id bridge.UUID, a recording.Action) (recording.Recording, error) {
+	if j := s.findJob(id); j != nil {
+		return j.control(ctx, a)
+	}
+	e, err := s.getEntry(ctx, id)
+	switch {
+	case err != nil:
+		return recording.Recording{}, err
+	case !e.State.Running():
+		return e.Recording, errEnded
+	}
+	return s.controlRemote(ctx, e, a)
+}
+
+// Delete implements recording.Service. Files on another node are removed by that node's sweeper.
+func (s *Service) Delete(ctx context.Context, id bridge.UUID) error {
+	e, err := s.cfg.Store.Change(ctx, id, func(e *recording.Entry) error {
+		switch {
+		case e.Deleted:
+			return errUnknown
+		case !e.State.Finished() || e.Holder != "" && e.Lease > 0:
+			return bridge.Errorf(bridge.BadRequest, "the recording has not finished: stop it, and wait for its files")
+		}
+		e.Deleted = true
+		return nil
+	})
+	if err == nil && s.canReach(e) {
+		if err := s.purge(ctx, e); err != nil {
+			s.log.Warn("deleting the files of a recording failed; retrying later", "recording", id, "err", err)
+		}
+	}
+	return err
+}
+
+// notify counts, logs and reports a new state.
+func (s *Service) notify(r recording.Recording) {
+	level := slog.LevelInfo
+	switch r.State {
+	case recording.Starting:
+		s.started.Add(1)
+	case recording.LimitReached:
+		s.limited.Add(1)
+	case recording.Failed:
+		s.failed.Add(1)
+		level = slog.LevelWarn
+	default:
+	}
+	s.log.Log(s.storeCtx, level, "recording "+string(r.State), "recording", r.ID, "room", string(r.Room), "reason", r.Reason)
+	s.cfg.Notify(s.storeCtx, r)
+}
+
+// sleep waits, and reports false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// rootCause returns the innermost error, which has no paths or addresses.
+func rootCause(err error) error {
+	for inner := errors.Unwrap(err); inner != nil; inner = errors.Unwrap(err) {
+		err = inner
+	}
+	return err
+}

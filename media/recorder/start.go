@@ -1,0 +1,179 @@
+package recorder
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+)
+
+// Dialect is the dialect of the service's hidden participants.
+const Dialect = "recorder"
+
+// roomTimeout bounds a command to a room, which may be on another node.
+const roomTimeout = 5 * time.Second
+
+// Start implements recording.Service.
+func (s *Service) Start(ctx context.Context, req recording.Request) (recording.Recording, error) {
+	req, err := s.normalize(req)
+	switch {
+	case err != nil:
+		return recording.Recording{}, err
+	case s.cfg.Draining():
+		return recording.Recording{}, errDraining
+	case s.isDiskFull():
+		return recording.Recording{}, s.refuse(bridge.Unavailable, diskFull)
+	}
+	at, err := readRoom(ctx, s.cfg.Rooms, req.Room)
+	if err != nil {
+		return recording.Recording{}, err
+	}
+	owners, err := findSubject(req, at)
+	if err != nil {
+		return recording.Recording{}, err
+	}
+	now := time.Now().UTC()
+	j := s.newJob(recording.Entry{
+		Recording: recording.Recording{
+			Request: req, ID: bridge.NewUUID(), Node: s.cfg.Node, RoomCreated: at.Room.Created, State: recording.Starting, Created: now, Updated: now,
+		},
+		Holder: s.holder, Lease: lease, Volume: s.dir.volume, NodeName: s.cfg.NodeName, External: req.S3 != nil,
+	})
+	if err := s.addJob(j); err != nil {
+		return recording.Recording{}, err
+	}
+	session, err := j.begin(ctx)
+	if err != nil {
+		s.removeJob(j)
+		return recording.Recording{}, err
+	}
+	started := j.current().Recording
+	go j.run(func() { j.capture(session, owners) })
+	return started, nil
+}
+
+// readRoom returns a snapshot with all publications; a recorder's session hides some.
+func readRoom(ctx context.Context, rooms bridge.Host, room bridge.RoomID) (bridge.Snapshot, error) {
+	session, err := rooms.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, Dialect: Dialect, AtMost: bridge.Moderator, Shows: bridge.ShowsEncrypted})
+	if err != nil {
+		return bridge.Snapshot{}, err
+	}
+	leave(ctx, session)
+	return session.At, nil
+}
+
+func leave(ctx context.Context, session *bridge.Session) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_ = session.Leave(ctx, bridge.ByWish) // an unreachable room removes the member by itself
+}
+
+var errOldOwner = bridge.Errorf(bridge.NotSupported, "the room runs on a node of an older version, which cannot enforce consent to recording")
+
+// findSubject checks that a request's subject can be recorded. Unless that is the whole room, it returns the
+// participants that the recording ends with.
+func findSubject(req recording.Request, at bridge.Snapshot) (owners []bridge.ParticipantID, err error) {
+	switch {
+	case !at.Room.KnowsConsent:
+		return nil, errOldOwner
+	case req.Scope == recording.Room:
+		return nil, nil
+	case req.Scope == recording.Participant:
+		if !slices.ContainsFunc(at.Participants, func(p bridge.Participant) bool { return p.ID == req.Participant }) {
+			return nil, bridge.Errorf(bridge.NotFound, "there is no such participant")
+		}
+		return []bridge.ParticipantID{req.Participant}, nil
+	}
+	for track, id := range map[bridge.Track]bridge.PublicationID{bridge.Audio: req.Audio, bridge.Video: req.Video} {
+		if id.IsZero() {
+			continue
+		}
+		owner, err := findTrackOwner(at, id, track)
+		if err != nil {
+			return nil, err
+		}
+		owners = append(owners, owner)
+	}
+	if len(owners) == 0 {
+		return nil, bridge.Errorf(bridge.BadRequest, "the request names no track")
+	}
+	return owners, nil
+}
+
+func findTrackOwner(at bridge.Snapshot, id bridge.PublicationID, track bridge.Track) (owner bridge.ParticipantID, err error) {
+	i := slices.IndexFunc(at.Publications, func(p bridge.Publication) bool { return p.ID == id && p.State(track) != bridge.Absent })
+	if i < 0 {
+		return owner, bridge.Errorf(bridge.NotFound, "there is no such track")
+	}
+	pub := at.Publications[i]
+	if pub.Audience != nil || id.Encrypted() || !slices.ContainsFunc(at.Participants, func(p bridge.Participant) bool { return p.ID == pub.Owner }) {
+		return owner, bridge.Errorf(bridge.Forbidden, "the track is encrypted, restricted to certain subscribers or hidden, and cannot be recorded")
+	}
+	return pub.Owner, nil
+}
+
+// begin stores a new job's entry, and then announces the recording in its room.
+func (j *job) begin(ctx context.Context) (*bridge.Session, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	target := j.entry.S3
+	j.entry.S3 = nil
+	if err := j.create(ctx, target); err != nil {
+		return nil, err
+	}
+	session, err := j.announce(ctx, target)
+	if err != nil {
+		_ = j.s.cfg.Store.Remove(j.s.storeCtx, j.id) // otherwise a sweeper reports it as failed
+		return nil, err
+	}
+	j.stored.Store(true)
+	j.s.notify(j.entry.Recording)
+	return session, nil
+}
+
+// create stores the entry under a path that no other recording has.
+func (j *job) create(ctx context.Context, target *recording.S3) error {
+	s, e := j.s, &j.entry
+	e.Path = intendedPath(e.Recording)
+	if target == nil && s.bucket == nil {
+		switch taken, err := s.dir.exists(e.Path); {
+		case err != nil:
+			return &bridge.Error{Code: bridge.BadRequest, Msg: "the file's path cannot be used: " + rootCause(err).Error(), Err: err}
+		case taken:
+			e.Path = withID(e.Path, e.ID)
+		}
+	}
+	e.Location = s.locate(target, e.Path)
+	err := s.cfg.Store.Create(ctx, *e)
+	if bridge.CodeOf(err) == bridge.Exists {
+		e.Path = withID(e.Path, e.ID)
+		e.Location = s.locate(target, e.Path)
+		err = s.cfg.Store.Create(ctx, *e)
+	}
+	if bridge.CodeOf(err) == bridge.Exists {
+		return bridge.Errorf(bridge.Exists, "the recording is already running")
+	}
+	return err
+}
+
+func (j *job) announce(ctx context.Context, target *recording.S3) (*bridge.Session, error) {
+	if target != nil {
+		if err := j.s.storeCredentials(ctx, j.id, *target); err != nil {
+			return nil, err
+		}
+	}
+	session, err := j.s.cfg.Rooms.Join(ctx, bridge.JoinRequest{Room: j.entry.Room, Kind: bridge.Recorder, Dialect: Dialect, Name: "Recorder", AtMost: bridge.Moderator})
+	if err != nil {
+		return nil, err
+	}
+	if err = errOldOwner; session.At.Room.KnowsConsent {
+		err = session.Do(ctx, bridge.Record{On: true})
+	}
+	if err != nil {
+		leave(ctx, session)
+		return nil, err
+	}
+	return session, nil
+}
