@@ -250,6 +250,15 @@ func (h *Host) Reports(ctx context.Context, topic string) map[bridge.NodeID][]by
 	return reports
 }
 
+// ReportOf returns the result of Config.Report for a topic from one node.
+func (h *Host) ReportOf(ctx context.Context, node bridge.NodeID, topic string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	answer, err := h.request(ctx, node, link.Report{Topic: topic})
+	reported, _ := answer.(link.Reported)
+	return reported.Data, err
+}
+
 // requestAll sends a request to several nodes concurrently and returns the successful responses that arrive in
 // time.
 func requestAll[T any](ctx context.Context, h *Host, nodes []membership.Node, question any) map[bridge.NodeID]T {

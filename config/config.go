@@ -52,6 +52,7 @@ type Config struct {
 	Brake    Brake
 	Runtime  Runtime
 
+	Recorder  Recorder
 	Recording Recording
 	Retention Retention
 
@@ -204,7 +205,7 @@ type Log struct {
 	// Minimum log level. One of: debug, info, warn, error.
 	Level string
 	// Log levels for individual components, such as media=debug. Components: each dialect, admin, livekit, media,
-	// turn, store, mail, cluster, webhooks and traces. Empty: log.level applies to all.
+	// turn, store, mail, cluster, webhooks, recorder and traces. Empty: log.level applies to all.
 	Parts []string
 	// Log format. auto selects text on a terminal and JSON otherwise. One of: auto, text, json.
 	Format string
@@ -343,6 +344,7 @@ func Default() Config {
 		Brake: Brake{
 			Failures: 10, RoomFailures: 100, Window: time.Minute, Pause: 5 * time.Minute, Size: 20_000,
 		},
+		Recorder:  defaultRecorder(),
 		Recording: Recording{FileSize: 64 << 20, TotalSize: 1 << 30, Taps: 8, Buffer: 8 << 20, History: 32 << 10},
 	}
 }

@@ -43,6 +43,7 @@ func (c *Config) Validate() error {
 	p.notNegative("drain.spread", int64(c.Drain.Spread))
 	c.Limits.check(&p)
 	c.Load.check(&p)
+	c.Recorder.check(&p, c.Dev)
 	c.Recording.check(&p)
 	c.Retention.check(&p)
 	c.checkBrake(&p)

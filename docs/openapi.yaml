@@ -216,6 +216,75 @@ paths:
                 properties:
                   failures: {type: array, items: {$ref: "#/components/schemas/FailedConnection"}}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/recorder:
+    get:
+      operationId: listMediaRecordings
+      summary: "List recordings of audio and video, newest first"
+      parameters:
+        - {name: room, in: query, description: Only this room., schema: {type: string}}
+        - {name: running, in: query, description: Only recordings that are starting or active., schema: {type: boolean}}
+        - {name: offset, in: query, schema: {type: integer, minimum: 0}}
+        - {name: limit, in: query, description: "At most 1000, which is the default.", schema: {type: integer, minimum: 0}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/MediaRecordings"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: startMediaRecording
+      summary: Start recording a room or a participant
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/StartRecording"}}}}
+      responses:
+        "201": {description: Started., content: {application/json: {schema: {$ref: "#/components/schemas/MediaRecording"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/recorder/{id}":
+    parameters: [{$ref: "#/components/parameters/recording"}]
+    get:
+      operationId: getMediaRecording
+      summary: Show a recording
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/MediaRecording"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteMediaRecording
+      summary: Delete a finished recording and its files
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/recorder/{id}/stop":
+    parameters: [{$ref: "#/components/parameters/recording"}]
+    post:
+      operationId: stopMediaRecording
+      summary: Stop a recording; 410 if it has ended
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/MediaRecording"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/recorder/{id}/pause":
+    parameters: [{$ref: "#/components/parameters/recording"}]
+    post:
+      operationId: pauseMediaRecording
+      summary: Pause a recording; 410 if it has ended
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/MediaRecording"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/recorder/{id}/resume":
+    parameters: [{$ref: "#/components/parameters/recording"}]
+    post:
+      operationId: resumeMediaRecording
+      summary: Resume a recording; 410 if it has ended
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/MediaRecording"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/recorder/{id}/files/{name}":
+    parameters:
+      - {$ref: "#/components/parameters/recording"}
+      - {name: name, in: path, required: true, description: The name of one of the recording's files., schema: {type: string}}
+    get:
+      operationId: downloadMediaRecording
+      summary: Download a file of a recording; needs a key without read_only
+      responses:
+        "200": {description: The file., content: {"*/*": {schema: {type: string, format: binary}}}}
+        "206": {description: The requested range., content: {"*/*": {schema: {type: string, format: binary}}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/recordings:
     get:
       operationId: listRecordings
@@ -323,6 +392,7 @@ components:
   parameters:
     room: {name: room, in: path, required: true, description: "The room name, percent-encoded.", schema: {type: string}}
     server: {name: server, in: path, required: true, description: The name of a configured LiveKit server., schema: {type: string}}
+    recording: {name: id, in: path, required: true, description: A recording id., schema: {type: string}}
     file: {name: file, in: path, required: true, description: A name from the list of recordings., schema: {type: string}}
     id: {name: id, in: path, required: true, description: A participant id., schema: {type: string}}
   responses:
@@ -628,6 +698,51 @@ components:
         name: {type: string}
         room: {type: string}
         reason: {type: string}
+    StartRecording:
+      type: object
+      additionalProperties: false
+      required: [room]
+      properties:
+        room: {type: string}
+        participant: {type: string, description: "The id of the only participant to record, with camera and microphone."}
+        audio_only: {type: boolean}
+        layout: {type: string, enum: [grid, speaker, single-speaker], description: Default grid.}
+        format: {type: string, enum: [mp4, webm, ogg, mp3], description: "Default mp4, or ogg for audio only. With a format, only the result is kept."}
+        path: {type: string, description: "The file's name, relative to recorder.dir or the bucket."}
+    MediaRecordings:
+      type: object
+      additionalProperties: false
+      required: [enabled, total, recordings]
+      properties:
+        enabled: {type: boolean, description: This node can record.}
+        total: {type: integer, description: The number of recordings on all pages.}
+        recordings: {type: array, items: {$ref: "#/components/schemas/MediaRecording"}}
+    MediaRecording:
+      type: object
+      additionalProperties: false
+      required: [id, room, scope, state, created, seconds, files]
+      properties:
+        id: {type: string}
+        room: {type: string}
+        scope: {type: string, enum: [room, participant, tracks]}
+        state: {type: string, enum: [starting, active, ending, complete, failed, aborted, limit_reached]}
+        paused: {type: boolean}
+        reason: {type: string, description: Why it has ended or failed.}
+        node: {type: string, description: "The node that captured it, in a cluster."}
+        dialect: {type: string, description: The dialect that started it; absent for the room's setting.}
+        by: {type: string, description: The user that started it.}
+        created: {type: string, format: date-time}
+        ended: {type: string, format: date-time}
+        seconds: {type: number, description: The length; 0 until the capture has ended.}
+        location: {type: string, description: The path or URL of the first file.}
+        files:
+          type: array
+          description: Empty until the recording has finished. The first is the result.
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, type, size]
+            properties: {name: {type: string}, type: {type: string}, size: {type: integer}}
     Recordings:
       type: object
       additionalProperties: false

@@ -46,7 +46,7 @@ func startAdmin(_ context.Context, s *Server) error {
 	}
 	d, mux := admin.New(c), http.NewServeMux()
 	s.admin = adminAPI{d, mux}
-	return d.Mount(mux, dialects.Env{Host: s.allRooms(), Store: s.db, Log: s.log.With("dialect", d.Name())})
+	return d.Mount(mux, dialects.Env{Host: s.allRooms(), Store: s.db, Recorder: s.recordingService(), Log: s.log.With("dialect", d.Name())})
 }
 
 // adminKeys converts the configured keys to the admin API's form.

@@ -18,11 +18,11 @@ func startCluster(_ context.Context, s *Server) error {
 	}
 	// This is the only dependency cycle: the drainer and the federation need the cluster, and the cluster calls them
 	// for other nodes. Those calls (s.Drain, report and isLiveKitStream) therefore wait for the end of the start-up.
-	report := func(_ context.Context, topic string) ([]byte, error) {
+	report := func(ctx context.Context, topic string) ([]byte, error) {
 		if !s.life.waitForStart() {
 			return nil, bridge.Errorf(bridge.Unavailable, "the node failed to start")
 		}
-		return s.federation.report(topic)
+		return s.report(ctx, topic)
 	}
 	isLiveKitStream := func(room bridge.RoomID, id bridge.PublicationID) bool {
 		return s.life.waitForStart() && s.federation.feeds(room, id)

@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster"
+	"dragoman/media/recorder"
 )
 
 // drainer empties the node, at an operator's request or before the node exits.
@@ -18,6 +19,7 @@ type drainer struct {
 	rooms    *bridge.Local
 	node     *cluster.Running // nil without a cluster
 	dialects *dialectSet
+	recorder *recorder.Service // set during start-up; nil if recording is off
 
 	draining  atomic.Bool
 	finalCtx  context.Context // context of the drain before shutdown
@@ -105,7 +107,11 @@ func (d *drainer) runDrain(ctx context.Context, final bool) {
 			d.log.Warn("drain: could not hand over some rooms", "err", err)
 		}
 	}
-	d.waitForMeetings(ctx, time.Now().Add(d.currentConfig().Drain.Timeout))
+	end := time.Now().Add(d.currentConfig().Drain.Timeout)
+	d.waitForMeetings(ctx, end)
+	if d.recorder != nil { // recordings of meetings on other nodes, compositions and uploads
+		waitUntil(ctx, end, d.recorder.IsIdle)
+	}
 	if d.rooms.CountParticipants() == 0 && (final || d.node == nil) {
 		return
 	}

@@ -108,7 +108,7 @@ func startDialects(_ context.Context, s *Server) error {
 	}
 	routes := s.dialects.routes(dialects.Env{
 		Host: rooms, Gate: s.auth.gate, Store: s.db, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
-		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log,
+		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recordingService(),
 	})
 	for i, r := range routes {
 		routes[i].Env.Observer = s.taps.Observer(r.Dialect.Name())

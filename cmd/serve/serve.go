@@ -24,6 +24,7 @@ import (
 	"dragoman/dialects/all"
 	"dragoman/dialects/transcript/tap"
 	"dragoman/media"
+	"dragoman/media/recorder"
 )
 
 // A service starts one component of a server. It may use the components of the services before it. It registers
@@ -42,6 +43,7 @@ func services() []service {
 		startAdvertising,
 		startMail,
 		openWebhooks,
+		openRecorder,
 		startRooms,
 		startCluster,
 		startFederation,
@@ -49,11 +51,13 @@ func services() []service {
 		startLoad,
 		startConfiguredRooms,
 		startRetention,
+		startRecorder,
 		startDialects,
 		startRecordings, // stops before any client is disconnected, because a shutdown cannot be replayed
 		startAdmin,
 		startListeners,
 		startWebhooks,
+		runRecorder,
 	}
 }
 
@@ -112,6 +116,9 @@ type Server struct {
 	mounted    *mountedDialects
 	admin      adminAPI
 	listeners  *listeners
+
+	autoRecorder *recorder.Starter // nil if recording is off
+	recorder     *recorder.Service // likewise
 }
 
 // New builds a server without opening any port. It returns an error if the configuration is invalid.

@@ -53,7 +53,7 @@ func (s *Server) observeRoom(at bridge.Snapshot) bridge.Observer {
 	if id := at.Room.ID; at.Room.Unlisted && (id.Internal() || strings.HasPrefix(string(id), admin.Heartbeat)) {
 		return nil
 	}
-	return s.webhooks.Observe(at)
+	return s.observeForRecorder(at, s.webhooks.Observe(at))
 }
 
 // roomMayBeRunning returns false only if the cluster confirms that no node runs a room.

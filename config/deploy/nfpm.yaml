@@ -12,6 +12,8 @@ description: |
 license: Apache-2.0
 # For ACME, OpenID Connect, mail and webhooks over TLS.
 recommends: [ca-certificates]
+# Composes recordings into one file.
+suggests: [ffmpeg]
 # The install script needs a shell and useradd.
 overrides:
   deb:

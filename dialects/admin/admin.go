@@ -152,6 +152,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		mux.Handle(pattern, d.guard(h))
 	}
 	d.mountTaps(mux)
+	d.mountRecorder(mux, env.Recorder)
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, _ *http.Request) {
 		writeError(w, bridge.Errorf(bridge.NotFound, "unknown API path"))
 	})

@@ -87,6 +87,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"Node": admin.Node{}, "Drain": admin.Drain{},
 		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Pending": admin.Pending{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
 		"Traffic": admin.Traffic{}, "LayerTraffic": admin.LayerTraffic{}, "FailedConnection": admin.FailedConnection{},
+		"StartRecording": admin.StartRecording{}, "MediaRecordings": admin.MediaRecordings{}, "MediaRecording": admin.MediaRecording{},
 		"Recordings": admin.Recordings{}, "Recording": admin.Recording{}, "RecordingFile": admin.RecordingFile{},
 	}
 	for name, schema := range loadOpenAPI(t).Components.Schemas {
@@ -181,6 +182,18 @@ func decode[T any](t *testing.T, data []byte) (v T) {
 	return v
 }
 
+func callRecorder(c *apiClient) {
+	const one = "/api/v1/recorder/{id}"
+	c.params["id"], c.params["name"] = decode[admin.MediaRecording](c.t, c.call("POST /api/v1/recorder", `{"room": "demo"}`, 201)).ID, "mix.ogg"
+	c.call("GET /api/v1/recorder", "", 200)
+	c.call("GET "+one, "", 200)
+	c.call("GET "+one+"/files/{name}", "", 404)
+	c.call("DELETE "+one, "", 400)
+	for _, action := range []string{"pause", "resume", "stop"} {
+		c.call("POST "+one+"/"+action, `{}`, 200)
+	}
+}
+
 func TestOpenAPIResponses(t *testing.T) {
 	n := node.Cluster(t, 1, func(c *config.Config) { c.Recording.Dir = t.TempDir() })[0]
 	c := &apiClient{t: t, doc: loadOpenAPI(t), base: n.Admin(), params: map[string]string{"room": "demo", "server": "main"}}
@@ -214,6 +227,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.params["file"] = decode[admin.Recordings](t, c.call("POST /api/v1/recordings", `{"room": "demo", "on": false}`, 200)).Files[0].Name
 	c.call("GET /api/v1/recordings/{file}", "", 200)
 	c.call("DELETE /api/v1/recordings/{file}", "", 204)
+	callRecorder(c)
 	c.call("POST /api/v1/users/revoke", `{"user": "file:ann"}`, 200)
 	c.call("GET /api/v1/nodes/pending", "", 200)
 	c.call("POST /api/v1/nodes/reload", `{}`, 200)

@@ -35,6 +35,10 @@ drain:
   timeout: 1800
   spread: 60
 
+recorder:
+  # Record meetings into each pod's volume; raise storage.size too. Composing one MP4 file needs an image with FFmpeg.
+  enabled: false
+
 # Further keys of dragoman.yaml.
 config: {}
 

@@ -2,6 +2,7 @@
 
 import { $, act, call, el, grid, key, open, setKey, size } from "./common.js";
 import { graph } from "./graphs.js";
+import { recorder } from "./recorder.js";
 import { failures, recordings } from "./recordings.js";
 import { watch } from "./wire.js";
 
@@ -345,7 +346,7 @@ async function main() {
       $("login").hidden = true;
       document.body.dataset.state = "open";
       wait = 500;
-      for (const refresh of [traffic, failures, recordings]) refresh();
+      for (const refresh of [traffic, failures, recorder, recordings]) refresh();
       await listen();
     } catch (e) {
       if (e.status === 401) {
@@ -385,6 +386,7 @@ health();
 setInterval(health, 5000);
 setInterval(traffic, 2000);
 setInterval(failures, 2000);
+setInterval(recorder, 2000);
 setInterval(recordings, 2000);
 setInterval(nodes, 2000);
 setInterval(peerings, 2000);

@@ -2,12 +2,12 @@
 
 import { $, act, call, el, grid, open, size } from "./common.js";
 
-const cell = (text, className = "") => el("td", { className }, text || "–");
+export const cell = (text, className = "") => el("td", { className }, text || "–");
 const clock = (at) => cell(new Date(at).toLocaleTimeString(), "state");
-const button = (textContent, onclick, className = "") => el("button", { type: "button", textContent, onclick, className });
+export const button = (textContent, onclick, className = "") => el("button", { type: "button", textContent, onclick, className });
 
 // show draws a table if it has changed, and keeps focus and scroll position.
-function show(id, titles, rows, empty = "") {
+export function show(id, titles, rows, empty = "") {
   const box = $(id);
   const next = rows.length ? el("article", {}, grid(titles.map((t) => el("th", { scope: "col" }, t)), rows)) : el("p", { className: "hint" }, empty);
   if (next.isEqualNode(box.firstChild)) return;
@@ -37,13 +37,13 @@ async function change(method, path, body) {
 }
 
 // A link cannot send the key, so the file is fetched first.
-async function download(name) {
+export async function download(path, name, problem) {
   try {
-    const href = URL.createObjectURL(await (await call("GET", "recordings/" + name)).blob());
+    const href = URL.createObjectURL(await (await call("GET", path)).blob());
     el("a", { href, download: name }).click();
     setTimeout(() => URL.revokeObjectURL(href), 60000);
   } catch (e) {
-    $("record-problem").textContent = e.message;
+    $(problem).textContent = e.message;
   }
 }
 
@@ -59,7 +59,7 @@ export async function recordings() {
     el("td", { className: "actions" }, button(stopped ? "Dismiss" : "Stop", () => change("POST", "recordings", { dialect, room, on: false }))))));
   show("files", ["Transcript", "Size", ""], all.files.map(({ name, bytes }) => el("tr", {},
     cell(name, "text"), cell(size(bytes), "state"),
-    el("td", { className: "actions" }, button("Download", () => download(name)),
+    el("td", { className: "actions" }, button("Download", () => download("recordings/" + name, name, "record-problem")),
       button("Delete", () => confirm(`Delete ${name}?`) && change("DELETE", "recordings/" + name), "danger")))));
 }
 

@@ -22,6 +22,10 @@ drain:
   timeout: {{ .Values.drain.timeout }}s
   spread: {{ .Values.drain.spread }}s
 data_dir: /data
+{{- if dig "enabled" false (.Values.recorder | default dict) }}
+recorder:
+  dir: /data/recordings
+{{- end }}
 {{- if gt (int .Values.replicas) 1 }}
 store:
   url_file: /run/secrets/dragoman/store.url

@@ -1,0 +1,33 @@
+package doctor
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"dragoman/config"
+)
+
+func TestCheckRecorder(t *testing.T) {
+	s3 := httptest.NewServer(http.NotFoundHandler())
+	defer s3.Close()
+	p := &checkup{cfg: config.Default()}
+	want := func(grades string) {
+		t.Helper()
+		var got []string
+		for _, f := range checkRecorder(t.Context(), p) {
+			got = append(got, f.What+" "+f.Grade)
+		}
+		if strings.Join(got, ", ") != grades {
+			t.Errorf("got %q, want %q", got, grades)
+		}
+	}
+	want("")
+	r := &p.cfg.Recorder
+	r.Dir, r.FFmpeg, r.MinFree = t.TempDir()+"/new", "", 0
+	want("recorder.dir ok, recorder.ffmpeg warn")
+	r.FFmpeg, r.S3 = "true", config.RecorderS3{Endpoint: s3.URL, Region: "here", Bucket: "missing", AccessKey: "a", Secret: "b"}
+	p.unit = unit{"ProtectSystem": {"strict"}}
+	want("recorder.dir fail, recorder.ffmpeg fail, recorder.s3 fail")
+}

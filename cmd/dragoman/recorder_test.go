@@ -1,0 +1,23 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestRecorderCommands(t *testing.T) {
+	t.Setenv("DRAGOMAN_ADMIN_URL", startNode(t).Admin)
+	want(t, exitNotFound, "recorder", "start", "demo")
+	want(t, exitOK, "room", "create", "demo")
+	contains(t, want(t, exitFailed, "recorder", "start", "demo", "--path", "../x"), `must not contain ".."`)
+	want(t, exitUsage, "recorder", "start", "demo", "--participant", "Ann")
+	id := strings.TrimSpace(want(t, exitOK, "recorder", "start", "demo", "--audio-only"))
+	want(t, exitOK, "recorder", "pause", id)
+	contains(t, want(t, exitOK, "recorder", "list", "demo"), id, "paused")
+	contains(t, want(t, exitOK, "recorder", "show", id, "-o", "json"), ".ogg")
+	contains(t, want(t, exitFailed, "recorder", "download", id), "no files")
+	contains(t, want(t, exitFailed, "recorder", "delete", id), "has not finished")
+	want(t, exitOK, "recorder", "stop", "demo")
+	contains(t, want(t, exitFailed, "recorder", "stop", id), "already ended")
+	want(t, exitNotFound, "recorder", "stop", "demo")
+}

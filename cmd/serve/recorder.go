@@ -1,0 +1,174 @@
+package serve
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/recording"
+	"dragoman/cluster"
+	"dragoman/config"
+	"dragoman/dialects"
+	"dragoman/media/recorder"
+)
+
+// openRecorder precedes startRooms, so that automatic recordings see every room.
+func openRecorder(_ context.Context, s *Server) error {
+	if s.cfg.Recorder.Dir != "" || s.cfg.Dev {
+		s.autoRecorder = recorder.NewStarter()
+		s.life.onClose(func(context.Context) error {
+			s.autoRecorder.Close() // for a failed start-up
+			return nil
+		})
+	}
+	return nil
+}
+
+// startRecorder opens the recording service. It stops before the rooms and the webhooks.
+func startRecorder(_ context.Context, s *Server) error {
+	if s.autoRecorder == nil {
+		return nil
+	}
+	c := recorderConfig(s)
+	if c.Dir == "" {
+		dir, err := makeScratchDir()
+		if err != nil {
+			return err
+		}
+		c.Dir = dir
+		s.life.onClose(func(context.Context) error { return os.RemoveAll(dir) })
+	}
+	service, err := recorder.New(c)
+	if err != nil {
+		return fmt.Errorf("recorder.dir or recorder.s3: %w", err)
+	}
+	s.recorder, s.drainer.recorder = service, service
+	s.life.onStop(func(context.Context) error {
+		s.autoRecorder.Close()
+		return service.Close()
+	})
+	export(s.metrics, recorderMetrics(), service.Stats)
+	return nil
+}
+
+// runRecorder follows startWebhooks, because the service reports to the dialects' receivers.
+func runRecorder(_ context.Context, s *Server) error {
+	if s.recorder != nil {
+		s.recorder.Run()
+		s.autoRecorder.Run(s.recorder, s.planRecordings)
+	}
+	return nil
+}
+
+func recorderConfig(s *Server) recorder.Config {
+	r := s.cfg.Recorder
+	c := recorder.Config{
+		Dir: r.Dir, Keep: r.Keep, MaxDuration: r.MaxDuration, MaxActive: r.MaxActive, MaxQueued: r.MaxQueued, MinFree: uint64(r.MinFree),
+		DiscardTracks: r.DiscardTracks, S3: RecorderBucket(r), S3Prefix: r.S3.Prefix, S3Endpoints: r.S3Endpoints,
+		Rooms: s.allRooms(), Media: s.engine, Store: s.db.Recordings(), Tickets: s.db.Tickets(), Log: s.log.With("part", "recorder"),
+		TicketKey: bridge.Secret("recorder/" + hex.EncodeToString(s.key)), DiskFree: diskFree, Notify: s.reportRecording,
+		Draining: func() bool { return s.drainer.isDraining() || !s.life.up.Load() },
+	}
+	if program, err := exec.LookPath(r.FFmpeg); err == nil {
+		c.FFmpeg = program
+	}
+	if s.node != nil {
+		self := s.node.Gossip.Self()
+		c.Node, c.NodeName, c.Cluster = self.ID, self.Name, recorderLinks{s.node}
+	}
+	return c
+}
+
+// RecorderBucket returns the bucket of recorder.s3.
+func RecorderBucket(r config.Recorder) recording.S3 {
+	b := r.S3
+	return recording.S3{Endpoint: b.Endpoint, Region: b.Region, Bucket: b.Bucket, AccessKey: b.AccessKey, Secret: b.Secret, PathStyle: b.PathStyle}
+}
+
+// DiskFree returns the free space, in bytes, of the file system that contains dir.
+func DiskFree(dir string) (n uint64, known bool) { return diskFree(dir) }
+
+// recordingService returns Env.Recorder, which is nil if recording is off.
+func (s *Server) recordingService() recording.Service {
+	if s.recorder == nil {
+		return nil
+	}
+	return s.recorder
+}
+
+// observeForRecorder adds the observer for automatic recordings to another one, which may be nil.
+func (s *Server) observeForRecorder(at bridge.Snapshot, other bridge.Observer) bridge.Observer {
+	if s.autoRecorder == nil {
+		return other
+	}
+	own := s.autoRecorder.Observe(at)
+	return func(e bridge.Event) {
+		if own(e); other != nil {
+			other(e)
+		}
+	}
+}
+
+func (s *Server) planRecordings(dialect string, plan []byte, c persist.RoomChange) []recording.Request {
+	for _, r := range s.mounted.routes {
+		if p, ok := r.Dialect.(dialects.RecordingPlanner); ok && p.Name() == dialect {
+			return p.PlanRecordings(plan, c)
+		}
+	}
+	return nil
+}
+
+// reportRecording queues the webhooks for a recording's new state.
+func (s *Server) reportRecording(ctx context.Context, r recording.Recording) {
+	for _, route := range s.mounted.routes {
+		n, ok := route.Dialect.(dialects.RecordingNotifier)
+		if !ok || len(n.Webhooks()) == 0 {
+			continue
+		}
+		if messages := n.RenderRecordingWebhook(r); len(messages) > 0 {
+			if err := s.webhooks.Post(ctx, n.Name(), r.Room, messages...); err != nil {
+				s.log.Warn("queuing the webhook of a recording failed", "recording", r.ID, "err", err)
+			}
+		}
+	}
+}
+
+// recorderTopic starts the report topics that carry a request to the recording service.
+const recorderTopic = "recorder "
+
+// recorderLinks implements recorder.Cluster.
+type recorderLinks struct{ node *cluster.Running }
+
+func (l recorderLinks) Request(ctx context.Context, node bridge.NodeID, request []byte) ([]byte, error) {
+	return l.node.ReportOf(ctx, node, recorderTopic+string(request))
+}
+
+func (l recorderLinks) RequestAll(ctx context.Context, request []byte) map[bridge.NodeID][]byte {
+	return l.node.Reports(ctx, recorderTopic+string(request))
+}
+
+// report responds to another node.
+func (s *Server) report(ctx context.Context, topic string) ([]byte, error) {
+	if request, ok := strings.CutPrefix(topic, recorderTopic); ok && s.recorder != nil {
+		return s.recorder.Respond(ctx, []byte(request))
+	}
+	return s.federation.report(topic)
+}
+
+func recorderMetrics() []metric[recorder.Stats] {
+	type r = recorder.Stats
+	return []metric[r]{
+		newMetric(gauge, "recorder_active", "Recordings that this node is capturing.", func(s r) int64 { return s.Active }),
+		newMetric(gauge, "recorder_queued", "Recordings that wait for, or are in, composition or upload.", func(s r) int64 { return s.Queued }),
+		newMetric(counter, "recorder_started_total", "Recordings started.", func(s r) uint64 { return s.Started }),
+		newMetric(counter, "recorder_refused_total", "Recordings refused by recorder.max_active, max_queued or min_free.", func(s r) uint64 { return s.Refused }),
+		newMetric(counter, "recorder_failed_total", "Recordings that ended in the state failed.", func(s r) uint64 { return s.Failed }),
+		newMetric(counter, "recorder_limited_total", "Recordings stopped by recorder.max_duration.", func(s r) uint64 { return s.Limited }),
+		newMetric(counter, "recorder_expired_total", "Recordings deleted because of recorder.keep.", func(s r) uint64 { return s.Expired }),
+	}
+}

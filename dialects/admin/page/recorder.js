@@ -1,0 +1,84 @@
+// Recordings of audio and video.
+
+import { $, act, call, el, open, size } from "./common.js";
+import { button, cell, download, show } from "./recordings.js";
+
+/**
+ * @typedef {object} Recording
+ * @property {string} id
+ * @property {string} room
+ * @property {string} state
+ * @property {boolean} [paused]
+ * @property {string} [reason]
+ * @property {string} created
+ * @property {number} seconds
+ * @property {{name: string, size: number}[]} files
+ */
+
+const pageSize = 50;
+const problem = "recorder-problem";
+
+/** @type {Record<string, string>} */
+const grades = { active: "good", failed: "bad", limit_reached: "bad" };
+
+/** @param {string} id */
+const input = (id) => /** @type {HTMLInputElement} */ ($(id));
+
+/**
+ * @param {string} method
+ * @param {string} path
+ * @param {object} [body]
+ */
+async function change(method, path, body) {
+  await act(method, "recorder" + path, body, problem);
+  await recorder();
+}
+
+/** @param {number} seconds */
+function formatLength(seconds) {
+  const s = Math.round(seconds);
+  return `${Math.floor(s / 60)}:${String(s % 60).padStart(2, "0")}`;
+}
+
+/** @param {Recording} r */
+function actions(r) {
+  if (r.state === "starting" || r.state === "active") return [button("Stop", () => change("POST", `/${r.id}/stop`, {}))];
+  if (r.state === "ending") return [];
+  const remove = button("Delete", () => confirm(`Delete this recording of ${r.room}?`) && change("DELETE", "/" + r.id), "danger");
+  if (!r.files.length) return [remove];
+  const { name } = r.files[0];
+  return [button("Download", () => download(`recorder/${r.id}/files/${encodeURIComponent(name)}`, name, problem)), remove];
+}
+
+/** @param {Recording} r */
+function row(r) {
+  const state = el("td", { className: "text" },
+    el("span", { className: "badge " + (grades[r.state] ?? "") }, r.paused ? "paused" : r.state.replace("_", " ")), " " + (r.reason ?? ""));
+  const file = r.files.length ? `${r.files[0].name} (${size(r.files[0].size)})` : "";
+  const tr = el("tr", {}, cell(r.room, "text"), cell(new Date(r.created).toLocaleString(), "state"), state,
+    cell(r.seconds ? formatLength(r.seconds) : "", "state"), cell(file, "text"), el("td", { className: "actions" }, ...actions(r)));
+  tr.dataset.id = r.id; // show replaces only rows that differ
+  return tr;
+}
+
+/** Refreshes the list of recordings. */
+export async function recorder() {
+  if (document.hidden || !open()) return;
+  /** @type {{enabled: boolean, total: number, recordings: Recording[]}} */
+  let all;
+  try {
+    all = await (await call("GET", `recorder?limit=${pageSize}`)).json();
+  } catch {
+    return; // the header reports a lost connection
+  }
+  input("recorder-off").hidden = all.enabled;
+  input("recorder-start").hidden = !all.enabled;
+  input("recorder-more").hidden = all.total <= pageSize;
+  show("recorder-list", ["Room", "Started", "State", "Length", "File", ""], all.recordings.map(row));
+}
+
+input("recorder-start").onsubmit = (e) => {
+  e.preventDefault();
+  const content = input("recorder-content").value;
+  change("POST", "", { room: input("recorder-room").value, ...content === "audio" ? { audio_only: true } : { layout: content } });
+};

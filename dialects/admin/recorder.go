@@ -1,0 +1,187 @@
+package admin
+
+import (
+	"cmp"
+	"mime"
+	"net/http"
+	"strconv"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+)
+
+// StartRecording is the request to record a room's audio and video.
+type StartRecording struct {
+	Room        string               `json:"room"`
+	Participant bridge.ParticipantID `json:"participant,omitzero"` // zero: the whole room
+	AudioOnly   bool                 `json:"audio_only,omitempty"`
+	Layout      recording.Layout     `json:"layout,omitempty"`
+	Format      recording.Format     `json:"format,omitempty"`
+	Path        string               `json:"path,omitempty"`
+}
+
+// MediaRecording is a recording of audio and video.
+type MediaRecording struct {
+	ID       string           `json:"id"`
+	Room     string           `json:"room"`
+	Scope    recording.Scope  `json:"scope"`
+	State    recording.State  `json:"state"`
+	Paused   bool             `json:"paused,omitempty"`
+	Reason   string           `json:"reason,omitempty"`
+	Node     string           `json:"node,omitempty"`
+	Dialect  string           `json:"dialect,omitempty"` // empty: started by the room's setting
+	By       string           `json:"by,omitempty"`
+	Created  time.Time        `json:"created"`
+	Ended    time.Time        `json:"ended,omitzero"`
+	Seconds  float64          `json:"seconds"`
+	Location string           `json:"location,omitempty"`
+	Files    []recording.File `json:"files"`
+}
+
+// MediaRecordings is a page of recordings, newest first.
+type MediaRecordings struct {
+	Enabled    bool             `json:"enabled"` // this node can record
+	Total      int              `json:"total"`
+	Recordings []MediaRecording `json:"recordings"`
+}
+
+func mediaRecordingOf(r recording.Recording) MediaRecording {
+	return MediaRecording{
+		ID: r.ID.String(), Room: string(r.Room), Scope: r.Scope, State: r.State, Paused: r.Paused, Reason: r.Reason, Node: string(r.Node),
+		Dialect: r.Dialect, By: cmp.Or(r.ByName, string(r.By)), Created: r.Created, Ended: r.Ended, Seconds: r.Duration.Round(time.Millisecond).Seconds(),
+		Location: r.Location, Files: append([]recording.File{}, r.Files...),
+	}
+}
+
+// recorderAPI serves /api/v1/recorder.
+type recorderAPI struct {
+	*Dialect
+	service recording.Service // nil if recording is off
+}
+
+var errRecorderOff = bridge.Errorf(bridge.NotSupported, "recording is disabled on this node: set recorder.dir")
+
+func (d *Dialect) mountRecorder(mux *http.ServeMux, service recording.Service) {
+	a := recorderAPI{d, service}
+	mux.Handle("GET /api/v1/recorder", d.guard(a.listRecordings))
+	mux.Handle("POST /api/v1/recorder", d.guard(a.startRecording))
+	mux.Handle("GET /api/v1/recorder/{id}", a.withID(a.showRecording))
+	mux.Handle("DELETE /api/v1/recorder/{id}", a.withID(a.deleteRecording))
+	mux.Handle("POST /api/v1/recorder/{id}/stop", a.control(recording.Stop))
+	mux.Handle("POST /api/v1/recorder/{id}/pause", a.control(recording.Pause))
+	mux.Handle("POST /api/v1/recorder/{id}/resume", a.control(recording.Resume))
+	mux.Handle("GET /api/v1/recorder/{id}/files/{name}", a.withID(a.serveFile))
+}
+
+// withID is guard for requests that name a recording.
+func (a recorderAPI) withID(h func(http.ResponseWriter, *http.Request, bridge.UUID) error) http.Handler {
+	return a.guard(func(w http.ResponseWriter, r *http.Request) error {
+		var id bridge.UUID
+		if a.service == nil {
+			return errRecorderOff
+		}
+		if id.UnmarshalText([]byte(r.PathValue("id"))) != nil {
+			return bridge.Errorf(bridge.NotFound, "there is no such recording")
+		}
+		return h(w, r, id)
+	})
+}
+
+func (a recorderAPI) listRecordings(w http.ResponseWriter, r *http.Request) error {
+	query := r.URL.Query()
+	f := recording.Filter{Room: bridge.RoomID(query.Get("room")), Running: query.Get("running") == "true"}
+	for name, to := range map[string]*int{"offset": &f.Offset, "limit": &f.Limit} {
+		var err error
+		if *to, err = strconv.Atoi(cmp.Or(query.Get(name), "0")); err != nil || *to < 0 {
+			return bridge.Errorf(bridge.BadRequest, "%s must be a number that is not negative", name)
+		}
+	}
+	out := MediaRecordings{Enabled: a.service != nil, Recordings: []MediaRecording{}}
+	if out.Enabled {
+		page, total, err := a.service.List(r.Context(), f)
+		if err != nil {
+			return err
+		}
+		out.Total = total
+		for _, one := range page {
+			out.Recordings = append(out.Recordings, mediaRecordingOf(one))
+		}
+	}
+	writeJSON(w, http.StatusOK, out)
+	return nil
+}
+
+func (a recorderAPI) startRecording(w http.ResponseWriter, r *http.Request) error {
+	if a.service == nil {
+		return errRecorderOff
+	}
+	var in StartRecording
+	if err := readJSON(w, r, &in); err != nil {
+		return err
+	}
+	room, err := bridge.Normalize(in.Room)
+	if err != nil {
+		return err
+	}
+	req := recording.Request{Room: room, AudioOnly: in.AudioOnly, Layout: in.Layout, Format: in.Format, Path: in.Path, Dialect: a.Name()}
+	if !in.Participant.IsZero() {
+		req.Scope, req.Participant = recording.Participant, in.Participant
+	}
+	started, err := a.service.Start(r.Context(), req)
+	if err == nil {
+		writeJSON(w, http.StatusCreated, mediaRecordingOf(started))
+	}
+	return err
+}
+
+func (a recorderAPI) showRecording(w http.ResponseWriter, r *http.Request, id bridge.UUID) error {
+	found, err := a.service.Get(r.Context(), id)
+	if err == nil {
+		writeJSON(w, http.StatusOK, mediaRecordingOf(found))
+	}
+	return err
+}
+
+func (a recorderAPI) control(action recording.Action) http.Handler {
+	return a.withID(func(w http.ResponseWriter, r *http.Request, id bridge.UUID) error {
+		changed, err := a.service.Control(r.Context(), id, action)
+		if err == nil {
+			writeJSON(w, http.StatusOK, mediaRecordingOf(changed))
+		}
+		return err
+	})
+}
+
+func (a recorderAPI) deleteRecording(w http.ResponseWriter, r *http.Request, id bridge.UUID) error {
+	err := a.service.Delete(r.Context(), id)
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return err
+}
+
+// serveFile refuses read-only keys, and logs the access.
+func (a recorderAPI) serveFile(w http.ResponseWriter, r *http.Request, id bridge.UUID) error {
+	who, err := a.authorize(r, true)
+	if err != nil {
+		return bridge.Errorf(bridge.Forbidden, "a read-only key cannot download recordings: use a key without read_only")
+	}
+	content, file, err := a.service.Open(r.Context(), id, r.PathValue("name"))
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	a.log.Info("admin", "who", who, "method", r.Method, "path", r.URL.Path)
+	w.Header().Set("Content-Type", file.Type)
+	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": file.Name}))
+	http.ServeContent(deadlineWriter{w}, r, "", time.Time{}, content)
+	return nil
+}
+
+// deadlineWriter ends a response to a client that has stopped reading.
+type deadlineWriter struct{ http.ResponseWriter }
+
+func (d deadlineWriter) Write(data []byte) (int, error) {
+	return flushWriter{d.ResponseWriter}.Write(data)
+}
