@@ -12,6 +12,7 @@ type (
 	noFields struct{}
 	join     struct {
 		DisplayName string `json:"display_name"`
+		Breakout    *bool  `json:"breakout"` // a Dragoman extension; false: the server moves the client between breakout rooms
 	}
 	target struct {
 		Target bridge.ParticipantID `json:"target"`

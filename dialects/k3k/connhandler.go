@@ -45,6 +45,7 @@ var modules = map[string]map[string]handler{
 	nsModeration: moderationActions,
 	nsTimer:      timerActions,
 	nsPolls:      pollActions,
+	nsBreakout:   breakoutActions,
 }
 
 // Open implements dialects.ConnHandler.
@@ -147,9 +148,10 @@ func (s *connHandler) Lost(_ context.Context, _ *dialects.Conn, _ *bridge.Sessio
 }
 
 // Close implements dialects.ConnHandler.
-func (s *connHandler) Close(ctx context.Context, _ *dialects.Conn, _ error) {
+func (s *connHandler) Close(ctx context.Context, _ *dialects.Conn, cause error) {
 	if s.membership != nil {
 		s.membership.end()
+		s.membership.holdForSwitch(ctx, cause)
 	}
 	s.releaseResumption(ctx)
 }

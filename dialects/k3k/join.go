@@ -62,7 +62,7 @@ func (s *connHandler) join(ctx context.Context, payload json.RawMessage) error {
 			return err
 		}
 	}
-	session, err := s.joinRoom(ctx, truncate(name, bridge.MaxName))
+	session, err := s.joinRoom(ctx, truncate(name, bridge.MaxName), s.changesRoomsItself(q))
 	if err != nil {
 		return s.refuseJoin(err)
 	}
@@ -89,7 +89,7 @@ func truncate(s string, limit int) string {
 }
 
 // joinRoom joins the room that the ticket was issued for.
-func (s *connHandler) joinRoom(ctx context.Context, name string) (*bridge.Session, error) {
+func (s *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts bool) (*bridge.Session, error) {
 	p := s.claims
 	req := bridge.JoinRequest{
 		Room: p.Room, ID: p.ID, User: p.User, Name: name, Kind: bridge.Guest, Dialect: Name,
@@ -105,6 +105,9 @@ func (s *connHandler) joinRoom(ctx context.Context, name string) (*bridge.Sessio
 	}
 	if p.User != "" {
 		req.Kind = bridge.Person
+	}
+	if showsBreakouts {
+		req.Shows, req.Group = req.Shows|bridge.ShowsBreakouts, p.Group
 	}
 	if p.Owner {
 		req.Attrs[attrOwner] = "true"

@@ -70,6 +70,7 @@ var (
 		"moderation": "10 kick ban enable_waiting_room disable_waiting_room accept enable_raise_hands disable_raise_hands reset_raised_hands debrief send_to_waiting_room change_display_name",
 		"polls":      "11.3 start vote finish",
 		"timer":      "11.4 start stop update_ready_status",
+		"breakout":   "11.5 start stop",
 	}
 	messages = map[string]string{
 		"control":    "7.3 join_success join_blocked joined update left role_updated room_deleted time_limit_quota_elapsed",
@@ -78,6 +79,7 @@ var (
 		"moderation": "10 kicked banned waiting_room_enabled waiting_room_disabled accepted in_waiting_room joined_waiting_room left_waiting_room raise_hands_enabled raise_hands_disabled raised_hand_reset_by_moderator session_ended debriefing_started sent_to_waiting_room",
 		"polls":      "11.3 started live_update done",
 		"timer":      "11.4 started stopped updated_ready_status",
+		"breakout":   "11.5 started stopped expired joined left",
 	}
 	failures = map[string]string{
 		"control":    "7.3 invalid_json invalid_namespace invalid_username already_joined not_yet_joined not_accepted_or_not_in_waiting_room raise_hands_disabled insufficient_permissions target_is_room_owner nothing_to_do",
@@ -86,6 +88,7 @@ var (
 		"moderation": "10 cannot_ban_guest cannot_send_room_owner_to_waiting_room cannot_change_name_of_registered_users invalid_display_name",
 		"polls":      "11.3 insufficient_permissions invalid_choice_count invalid_poll_id invalid_choice_id invalid_choice_description invalid_duration invalid_topic_length voted_already still_running",
 		"timer":      "11.4 insufficient_permissions invalid_duration timer_already_running",
+		"breakout":   "11.5 insufficient_permissions inactive",
 	}
 	// requests lists the REST requests of section 4, as method and path with {} for IDs.
 	requests = map[string]string{
@@ -98,7 +101,7 @@ var (
 		"0":   "POST /names", // a Dragoman extension
 	}
 	// codes lists the codes of REST error bodies.
-	codes = "bad_request unauthorized not_found validation_failed invalid_json invalid_content_type payload_overflow unknown_sub invalid_claims query_too_short invalid_event banned_from_room no_breakout_rooms session_running wrong_room_password missing_protocol missing_ticket invalid_ticket internal_server_error"
+	codes = "bad_request unauthorized not_found validation_failed invalid_json invalid_content_type payload_overflow unknown_sub invalid_claims query_too_short invalid_event banned_from_room no_breakout_rooms invalid_breakout_room_id session_running wrong_room_password missing_protocol missing_ticket invalid_ticket internal_server_error"
 	// elsewhere lists the messages and codes that no transcript expects, with the reason. DECISIONS.md 8 explains
 	// why candidates are never sent.
 	elsewhere = map[string]string{

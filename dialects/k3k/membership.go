@@ -30,6 +30,7 @@ type membership struct {
 	focus         focus
 	timer         *timer // nil if the room has no timer
 	poll          *poll
+	breakout      breakoutView
 	notifier      *member // the author of notices about failures; nil until the first
 	server        *member // the author of the restart notice; nil unless a restart is pending
 }
@@ -50,6 +51,7 @@ func newMembership(ctx context.Context, s *connHandler, session *bridge.Session,
 		peers:         map[bridge.PeerID]peerOwner{},
 		publications:  map[sessionType]*publication{},
 		subscriptions: map[sessionKey]*subscription{},
+		breakout:      breakoutView{shown: at.Self.Shows.Has(bridge.ShowsBreakouts)},
 	}
 	t.queue.urgent = t.urgentSessions
 	var err error
@@ -168,6 +170,7 @@ func (t *membership) buildJoinSuccess(at bridge.Snapshot) joinSuccess {
 		j.Participants = append(j.Participants, d)
 	}
 	j.Participants = append(j.Participants, t.departed(at)...)
+	t.addBreakoutState(&j, at)
 	return j
 }
 

@@ -64,6 +64,7 @@ type joinSuccess struct {
 	Moderation   moderationDoc        `json:"moderation"`
 	Timer        *timerDoc            `json:"timer,omitempty"`
 	Polls        *pollDoc             `json:"polls,omitempty"`
+	Breakout     *breakoutState       `json:"breakout,omitempty"`
 	Participants []person             `json:"participants"`
 }
 

@@ -20,6 +20,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On(func(t *membership, _ context.Context, e bridge.Kicked) error { return t.s.onKicked(e) }),
 	dialects.On((*membership).onJoined),
 	dialects.On((*membership).onLeft),
+	dialects.On((*membership).onElsewhere),
 	dialects.On((*membership).onKnocked),
 	dialects.On((*membership).onChanged),
 	dialects.On((*membership).onHandsLowered),
@@ -113,7 +114,7 @@ func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) erro
 			return err
 		}
 	}
-	return nil
+	return t.sendBreakoutChange(was.Breakouts)
 }
 
 func (t *membership) onJoined(_ context.Context, e bridge.Joined) error {
@@ -147,6 +148,9 @@ func (t *membership) onLeft(ctx context.Context, e bridge.Left) error {
 	t.order = slices.DeleteFunc(t.order, func(o *member) bool { return o == m })
 	maps.DeleteFunc(t.owners, func(_ bridge.PublicationID, o *member) bool { return o == m })
 	if err := t.s.send(nsControl, "left", idDoc{e.P.ID}); err != nil {
+		return err
+	}
+	if err := t.sendDelayedArrival(e.P.ID); err != nil {
 		return err
 	}
 	t.focus.end(e.P.ID)

@@ -3,7 +3,6 @@ package k3k
 import (
 	"context"
 	"maps"
-	"mime"
 	"net/http"
 	"strings"
 	"time"
@@ -80,7 +79,7 @@ func (d *server) upsertAccount(ctx context.Context, grant bridge.Grant, attrs ma
 // (PROTOCOL.md 4).
 func (d *server) storeClientType(r *request, a persist.Account) error {
 	client := ""
-	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "text/json" {
+	if sendsTextJSON(r) {
 		client = mustang
 	}
 	if a.Attrs[attrClient] == client {

@@ -186,17 +186,10 @@ func (d *server) tariff(room bridge.Info) tariffDoc {
 // enabledModules returns the names of the supported modules.
 func enabledModules() []string { return append(sortedKeys(modules), nsEcho) }
 
-// startFields are the body fields that start and start_invited share. Breakout rooms are not supported.
+// startFields are the body fields that start and start_invited share.
 type startFields struct {
-	Room       *persist.MeetingID `json:"breakout_room"`
-	Resumption string             `json:"resumption"`
-}
-
-func (b startFields) check() error {
-	if b.Room != nil {
-		return &restError{http.StatusBadRequest, "no_breakout_rooms", "breakout rooms are not supported"}
-	}
-	return nil
+	Group      bridge.GroupID `json:"breakout_room"` // zero: the main room
+	Resumption string         `json:"resumption"`
 }
 
 // start handles POST rooms/{id}/start (PROTOCOL.md 4.5).
@@ -226,10 +219,11 @@ func (d *server) start(r *request) (reply, error) {
 
 // issueIfAllowed issues a ticket, unless the room would refuse the client or the ticket quota is used up.
 func (d *server) issueIfAllowed(r *request, at roomRef, p ticketClaims, q startFields) (reply, error) {
-	if err := q.check(); err != nil {
+	p.Group, p.Mustang = q.Group, sendsTextJSON(r) || r.me.Attrs[attrClient] == mustang
+	if err := d.probeJoin(r, p); err != nil {
 		return reply{}, err
 	}
-	if err := d.probeJoin(r, p); err != nil {
+	if err := d.checkBreakoutRoom(r.ctx(), p); err != nil {
 		return reply{}, err
 	}
 	if err := d.tickets.Take(bridge.Maker{User: p.User, Remote: dialects.Remote(r.Request)}); err != nil {

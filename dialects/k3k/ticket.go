@@ -35,6 +35,8 @@ type ticketClaims struct {
 	Groups     []string             `json:"groups,omitempty"`
 	Secret     string               `json:"secret,omitempty"` // the room secret to join with
 	Resumption string               `json:"resumption"`
+	Group      bridge.GroupID       `json:"group,omitzero"`    // the breakout room; zero: the main room
+	Mustang    bool                 `json:"mustang,omitempty"` // the login or the request came from Mustang
 
 	// State that survives a resumption.
 	Admitted bool      `json:"admitted,omitempty"` // admitted from the waiting room
@@ -71,7 +73,7 @@ func (d *server) issueTicket(ctx context.Context, p ticketClaims, old string) (s
 	p.ID, p.Resumption = bridge.NewParticipantID(), newToken()
 	if was != nil {
 		// The store expires the token, so no node's clock is compared here.
-		p.ID, p.Seen, p.Admitted = was.ID, was.Seen, was.Admitted
+		p.ID, p.Seen, p.Admitted = was.ID, was.Seen, was.Admitted && !was.Live // an open connection can still be kicked
 	}
 	t := startResponse{newToken(), p.Resumption}
 	return t, d.storeToken(ctx, t.Ticket, p, time.Now().Add(ticketLife))
@@ -104,7 +106,9 @@ func (d *server) redeemResumption(ctx context.Context, p ticketClaims, token str
 	case r.Room != p.Room || r.User != p.User:
 		return nil, nil
 	case r.Live:
-		return nil, errRunning
+		if err := d.checkTakeover(ctx, r.ticketClaims, p); err != nil {
+			return nil, err
+		}
 	}
 	r, err = readRecord(kept.Take(ctx, bridge.Secret(token)))
 	if bridge.CodeOf(err) == bridge.NotFound {
@@ -113,14 +117,13 @@ func (d *server) redeemResumption(ctx context.Context, p ticketClaims, token str
 	return r, err
 }
 
-// isResumingGuest reports whether a resumption token belongs to a guest who has left the room in the request's
-// path.
+// isResumingGuest reports whether a resumption token belongs to a guest of the room in the request's path.
 func (d *server) isResumingGuest(r *request, token string) bool {
 	if len(token) != tokenLength {
 		return false
 	}
 	was, err := readRecord(d.env.Store.Tickets().Get(r.ctx(), bridge.Secret(token)))
-	return err == nil && !was.Live && was.User == "" && RoomUUID(was.Room) == r.PathValue("room")
+	return err == nil && was.User == "" && RoomUUID(was.Room) == r.PathValue("room")
 }
 
 func readRecord(data []byte, err error) (*resumptionRecord, error) {

@@ -131,7 +131,7 @@ func eventGaps(all, rendered []string, ignored map[string]string, readme string)
 			gaps = append(gaps, name+" is ignored, and README.md does not say so")
 		}
 	}
-	for _, name := range slices.Concat(rendered, slices.Sorted(maps.Keys(ignored))) {
+	for _, name := range slices.Sorted(maps.Keys(ignored)) { // the compiler checks the rendered ones
 		if !slices.Contains(all, name) {
 			gaps = append(gaps, name+" is not an event of the room model")
 		}

@@ -236,7 +236,7 @@ func actions() []*action {
 		meets, reads, hears, finds, enters, renames, describesItself, raisesHand, speaks, films, shares, unmutes, receives,
 		endsStream, mutes, setsRole, permits, lowersHands, kicks, admits, sendsToWait, renamesOther, takesOver, invites, says, whispers, types,
 		hasSeen, clearsChat, sends, puts, locks, setsSecrets, describes, setsWaiting, allowsHands, allowsChat, setsMax,
-		setsEnd, records, endsRoom,
+		setsEnd, records, endsRoom, opensGroups, closesGroups, entersGroup,
 	}
 }
 
@@ -254,8 +254,6 @@ var byServer = map[string]string{
 	"Configure":         "only a configuration reload sends it",
 	"LiftBans":          "only the admin API sends it",
 	"Transfer":          "only the admin API and RoomService send it",
-	"OpenBreakouts":     "no dialect sends it yet",
-	"CloseBreakouts":    "no dialect sends it yet",
 	"AssignGroup":       "only the admin API sends it",
 	"ReportGroup":       "the session sends it when it has moved",
 	"ReportMoveFailure": "the session sends it when it cannot move",

@@ -33,14 +33,17 @@ func k3kTable() *dialectTable {
 	}
 }
 
-func k3kEnter(p *person) {
+func k3kEnter(p *person) { k3kEnterIn(p, "null") }
+
+// k3kEnterIn joins a breakout room, which is given as JSON.
+func k3kEnterIn(p *person, group string) {
 	p.vars["room"], p.vars["invite"] = k3k.RoomUUID(p.s.room), k3k.InviteUUID(p.s.room)
 	p.vars["name"], p.vars["secret"], p.vars["winnie"] = p.name, p.secret, p.s.winnie.id().String()
 	if p.guest || p.secret != "" {
-		p.request("POST /v1/rooms/$room/start_invited", "", `{"invite_code":"$invite","breakout_room":null,"password":"$secret"}`)
+		p.request("POST /v1/rooms/$room/start_invited", "", `{"invite_code":"$invite","breakout_room":`+group+`,"password":"$secret"}`)
 	} else {
 		k3kLogin(p)
-		p.request("POST /v1/rooms/$room/start", "Bearer "+p.name, `{"breakout_room":null,"resumption":"$resume"}`)
+		p.request("POST /v1/rooms/$room/start", "Bearer "+p.name, `{"breakout_room":`+group+`,"resumption":"$resume"}`)
 	}
 	p.capture("resume", `"resumption":"(\w+)"`)
 	k3kJoin(p)
@@ -174,7 +177,7 @@ func k3kModeration() []route {
 	waiting := host(func(*fixture) bridge.Command { return bridge.SetWaitingRoom{On: true} })
 	hands := host(func(*fixture) bridge.Command { return bridge.AllowHands{} })
 	do := func(action, fields string) func(*person) { return k3kDo("moderation", action, fields) }
-	return []route{
+	return append(k3kBreakout(), []route{
 		{request: "control/enter_room", does: []*action{enters}, do: k3kDo("control", "enter_room", "")},
 		{request: "POST /rooms/{room}/start  as another", does: []*action{takesOver}, peer: true, never: true, do: func(p *person) {
 			p.vars["resume"] = p.vars["piet"]
@@ -197,5 +200,5 @@ func k3kModeration() []route {
 		{request: "moderation/debrief", does: []*action{kicks}, extraPermissions: bridge.Managing, do: do("debrief", `,"kick_scope":"all"`)},
 		{request: "moderation/send_to_waiting_room", does: []*action{sendsToWait}, do: do("send_to_waiting_room", winnie)},
 		{request: "moderation/change_display_name", does: []*action{renamesOther}, peer: true, do: do("change_display_name", `,"target":"$piet","new_name":"`+actorText+`"`)},
-	}
+	}...)
 }

@@ -67,7 +67,7 @@ export class Client extends Emitter {
         socket.onmessage = (m) => this.#take(m);
         socket.onclose = () => reject(new Trouble("unreachable", "The server closed the connection before it let you in."));
         this.#check();
-        this.send("control", "join", { display_name: this.name });
+        this.send("control", "join", { display_name: this.name, breakout: false });
       });
     } catch (e) {
       socket.close();

@@ -1,0 +1,183 @@
+package k3k
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+)
+
+const nsBreakout = "breakout"
+
+// longestBreakout is the maximum duration of breakout rooms, in seconds.
+const longestBreakout = 365 * 24 * 60 * 60
+
+// breakoutActions maps the actions of the breakout namespace to their handlers (PROTOCOL.md 11.5).
+var breakoutActions = map[string]handler{
+	"start": decoded((*membership).startBreakouts),
+	"stop":  decoded((*membership).stopBreakouts),
+}
+
+type startBreakouts struct {
+	Rooms []struct {
+		Name        string                 `json:"name"`
+		Assignments []bridge.ParticipantID `json:"assignments"`
+	} `json:"rooms"`
+	Duration uint64 `json:"duration"` // in seconds; 0: no limit
+}
+
+func (c startBreakouts) complete() bool { return len(c.Rooms) > 0 && c.Duration <= longestBreakout }
+
+// Payloads of the breakout namespace. A nil group is the main room.
+type (
+	groupDoc struct {
+		ID   bridge.GroupID `json:"id"`
+		Name string         `json:"name"`
+	}
+	breakoutStarted struct {
+		Rooms      []groupDoc      `json:"rooms"`
+		Expires    *stamp          `json:"expires"`
+		Assignment *bridge.GroupID `json:"assignment"`
+	}
+	// breakoutState is the breakout part of join_success.
+	breakoutState struct {
+		Current      *bridge.GroupID `json:"current"`
+		Expires      *stamp          `json:"expires"`
+		Rooms        []groupDoc      `json:"rooms"`
+		Participants []elsewhereDoc  `json:"participants"`
+	}
+	breakoutLeft struct {
+		Group *bridge.GroupID      `json:"breakout_room"`
+		ID    bridge.ParticipantID `json:"id"`
+	}
+	elsewhereDoc struct {
+		breakoutLeft
+		DisplayName string `json:"display_name"`
+		Role        string `json:"role"`
+		AvatarURL   string `json:"avatar_url,omitempty"`
+		Kind        string `json:"participation_kind"`
+		JoinedAt    stamp  `json:"joined_at"`
+		LeftAt      *stamp `json:"left_at"` // always null
+	}
+)
+
+func groupOrNil(id bridge.GroupID) *bridge.GroupID {
+	if id.IsZero() {
+		return nil
+	}
+	return &id
+}
+
+func groupDocs(b *bridge.Breakouts) (all []groupDoc) {
+	for _, g := range b.Groups {
+		all = append(all, groupDoc{g.ID, g.Name})
+	}
+	return all
+}
+
+func elsewhereDocOf(p bridge.Participant) elsewhereDoc {
+	c := newMember(p).control()
+	return elsewhereDoc{
+		breakoutLeft: breakoutLeft{groupOrNil(p.In), p.ID},
+		DisplayName:  c.DisplayName, Role: c.Role, AvatarURL: c.AvatarURL, Kind: c.Kind, JoinedAt: c.JoinedAt,
+	}
+}
+
+// breakoutView is a client's view of the other rooms of its meeting.
+type breakoutView struct {
+	shown bool // the client has bridge.ShowsBreakouts; no other receives events of this namespace
+	// arrivals holds the announcements of participants that have entered another room, but have not left the client's
+	// room yet. The two events come from different rooms, in any order.
+	arrivals map[bridge.ParticipantID]elsewhereDoc
+}
+
+func (t *membership) startBreakouts(ctx context.Context, q startBreakouts) error {
+	c := bridge.OpenBreakouts{Duration: time.Duration(q.Duration) * time.Second}
+	for _, r := range q.Rooms {
+		c.Groups = append(c.Groups, bridge.GroupPlan{Group: bridge.Group{Name: truncate(r.Name, bridge.MaxName)}, Members: r.Assignments})
+	}
+	return t.reportBreakoutFailure("opened", t.session.Do(ctx, c))
+}
+
+func (t *membership) stopBreakouts(ctx context.Context, _ noFields) error {
+	err := t.session.Do(ctx, bridge.CloseBreakouts{})
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return refuse("inactive")
+	}
+	return t.reportBreakoutFailure("closed", err)
+}
+
+// reportBreakoutFailure sends a chat line for a failure that the protocol has no code for.
+func (t *membership) reportBreakoutFailure(action string, err error) error {
+	if err == nil || bridge.CodeOf(err) == bridge.Forbidden {
+		return err
+	}
+	t.s.countRefusal(nsBreakout, err)
+	return t.sendNotice("The breakout rooms were not " + action + ": " + bridge.MessageOf(err) + ".")
+}
+
+// addBreakoutState completes join_success. A participant in another room is not also listed as departed, because the
+// web client stores one entry per ID.
+func (t *membership) addBreakoutState(j *joinSuccess, at bridge.Snapshot) {
+	b := at.Room.Breakouts
+	if !t.breakout.shown || !b.IsOpen() {
+		return
+	}
+	j.Breakout = &breakoutState{Current: groupOrNil(at.Group.ID), Expires: stampOrNil(b.Ends), Rooms: groupDocs(b), Participants: []elsewhereDoc{}}
+	elsewhere := map[bridge.ParticipantID]bool{}
+	for _, p := range at.Elsewhere {
+		elsewhere[p.ID] = true
+		j.Breakout.Participants = append(j.Breakout.Participants, elsewhereDocOf(p))
+	}
+	j.Participants = slices.DeleteFunc(j.Participants, func(p person) bool { return p.Control.LeftAt != nil && elsewhere[p.ID] })
+}
+
+// sendBreakoutChange notifies the client that the breakout rooms have changed since was. The protocol has no message
+// for a new assignment, so started is repeated; the web client then reconnects to that room and shows its name.
+func (t *membership) sendBreakoutChange(was *bridge.Breakouts) error {
+	is, me := t.room.Breakouts, t.me.info().ID
+	switch {
+	case !t.breakout.shown, is.SameRound(was) && is.GroupOf(me) == was.GroupOf(me):
+		return nil
+	case is.IsOpen():
+		return t.s.send(nsBreakout, "started", breakoutStarted{groupDocs(is), stampOrNil(is.Ends), groupOrNil(is.GroupOf(me))})
+	case !was.IsOpen():
+		return nil
+	case is != nil && is.Expired:
+		return t.s.send(nsBreakout, "expired", nil)
+	}
+	return t.s.send(nsBreakout, "stopped", nil)
+}
+
+// onElsewhere reports a participant that enters or leaves another room. The web client stores one entry per ID, so
+// nothing is sent about a participant that it sees in its own room.
+func (t *membership) onElsewhere(_ context.Context, e bridge.Elsewhere) error {
+	v, here := &t.breakout, t.members[e.P.ID] != nil
+	switch {
+	case !v.shown, e.P.In == t.s.claims.Group: // after a move by the server, the client would show that room as its own
+		return nil
+	case here && e.Gone:
+		delete(v.arrivals, e.P.ID)
+		return nil
+	case here:
+		if v.arrivals == nil {
+			v.arrivals = map[bridge.ParticipantID]elsewhereDoc{}
+		}
+		v.arrivals[e.P.ID] = elsewhereDocOf(e.P)
+		return nil
+	case e.Gone:
+		return t.s.send(nsBreakout, "left", breakoutLeft{groupOrNil(e.P.In), e.P.ID})
+	}
+	return t.s.send(nsBreakout, "joined", elsewhereDocOf(e.P))
+}
+
+// sendDelayedArrival announces the new room of a participant that has just left the client's room, if it is known.
+func (t *membership) sendDelayedArrival(id bridge.ParticipantID) error {
+	d, known := t.breakout.arrivals[id]
+	if !known {
+		return nil
+	}
+	delete(t.breakout.arrivals, id)
+	return t.s.send(nsBreakout, "joined", d)
+}

@@ -1,0 +1,85 @@
+package k3k
+
+import (
+	"context"
+	"errors"
+	"mime"
+	"net/http"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// The web client changes between the rooms of a meeting with a new ticket and a new connection (PROTOCOL.md 11.5).
+
+// switchTime is how long the main room keeps a participant whose connection has closed and may be replaced by one to
+// another breakout room.
+const switchTime = 10 * time.Second
+
+// sendsTextJSON reports whether a request has the content type that only Mustang uses (PROTOCOL.md 4).
+func sendsTextJSON(r *request) bool {
+	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	return kind == "text/json"
+}
+
+// breakoutsOf returns the breakout state of a room. It is nil if the room is not running or has never had groups.
+func (d *server) breakoutsOf(ctx context.Context, room bridge.RoomID) (*bridge.Breakouts, error) {
+	info, err := d.env.Host.Lookup(ctx, room)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		err = nil
+	}
+	return info.Breakouts, err
+}
+
+// checkBreakoutRoom refuses a ticket for a breakout room that is not open.
+func (d *server) checkBreakoutRoom(ctx context.Context, p ticketClaims) error {
+	if p.Group.IsZero() {
+		return nil
+	}
+	b, err := d.breakoutsOf(ctx, p.Room)
+	switch _, open := b.Find(p.Group); {
+	case err != nil || open:
+		return err
+	case !b.IsOpen():
+		return &restError{http.StatusBadRequest, "no_breakout_rooms", "no breakout rooms are open"}
+	}
+	return &restError{http.StatusBadRequest, "invalid_breakout_room_id", "there is no such breakout room"}
+}
+
+// checkTakeover returns errRunning unless a client whose connection is still open may be changing rooms. The web
+// client does not wait for its old connection to close.
+func (d *server) checkTakeover(ctx context.Context, was, next ticketClaims) error {
+	if was.Group != next.Group {
+		return nil
+	}
+	b, err := d.breakoutsOf(ctx, next.Room)
+	if err == nil && !b.IsOpen() {
+		return errRunning
+	}
+	return err
+}
+
+// changesRoomsItself reports whether the client knows the breakout namespace. The server moves any other client as
+// soon as it is assigned.
+func (s *connHandler) changesRoomsItself(q join) bool {
+	if !s.claims.Group.IsZero() {
+		return true
+	}
+	return (q.Breakout == nil || *q.Breakout) && (s.modern || !s.claims.Mustang)
+}
+
+// holdForSwitch keeps the participant of a closed connection in the meeting for switchTime, if the client may be
+// changing rooms. It thereby keeps its role, and passes neither the lock nor the waiting room again. cause is the
+// error that ended the connection.
+func (t *membership) holdForSwitch(ctx context.Context, cause error) {
+	maySwitch := t.breakout.shown && (t.room.Breakouts.IsOpen() || !t.s.claims.Group.IsZero())
+	if !maySwitch || !errors.Is(cause, dialects.ErrGone) {
+		return
+	}
+	for _, p := range t.session.Published() {
+		_ = t.session.Do(ctx, bridge.Unpublish{ID: p.ID}) // otherwise the stream ends with the membership
+	}
+	t.s.c.Release(t.session)
+	t.session.Detach(ctx, switchTime) // the next join replaces the member by its ID, so the token is not needed
+}
