@@ -181,6 +181,9 @@ func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinReques
 	if req.Kind != bridge.Recorder && v.via == "" {
 		req.Shows |= bridge.ShowsEncrypted
 	}
+	if v.knowsRoomMoved(r) {
+		req.Shows |= bridge.ShowsMoves
+	}
 	if d.cfg.Create {
 		spec := d.withAccessRules(roomSpec(v.room, v.GetRoomConfiguration()))
 		req.Create = &spec

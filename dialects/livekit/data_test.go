@@ -296,7 +296,7 @@ func TestRoomService(t *testing.T) {
 		}{
 			"nobody": {func() error { _, err := api.GetParticipant(ctx, her); return err }, "not_found"},
 			"cannot": {func() error {
-				_, err := api.MoveParticipant(ctx, &livekit.MoveParticipantRequest{Room: "r"})
+				_, err := api.ForwardParticipant(ctx, &livekit.ForwardParticipantRequest{Room: "r"})
 				return err
 			}, "unimplemented"},
 			"no right": {func() error {

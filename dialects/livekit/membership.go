@@ -111,15 +111,19 @@ func (t *membership) sendJoin(ctx context.Context) error {
 	return nil
 }
 
-// refreshToken sends the client a token with its current name, metadata and grants, for use in reconnects, and
-// schedules the next refresh.
-func (t *membership) refreshToken(context.Context) error {
+// signToken returns a token with the client's current room, name, metadata and grants.
+func (t *membership) signToken() (string, error) {
 	grant := t.s.Video.Clone()
 	p := t.me.view().permission()
 	p.Hidden = grant.Hidden // a recorder is hidden without this grant
 	grant.UpdateFromPermission(p)
 	grant.RoomAdmin = grant.RoomAdmin && t.self.Role == bridge.Moderator
-	token, err := t.s.renew(t.me, grant, t.isFederation())
+	return t.s.renew(t.me, grant, t.isFederation())
+}
+
+// refreshToken sends the client a token for use in reconnects, and schedules the next refresh.
+func (t *membership) refreshToken(context.Context) error {
+	token, err := t.signToken()
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onKnocked),
 	dialects.On((*membership).onAdmitted),
 	dialects.On((*membership).onEntered),
+	dialects.On((*membership).onSessionMoved),
 	dialects.On((*membership).onChanged),
 	dialects.On((*membership).onPublished),
 	dialects.On((*membership).onPublicationChanged),

@@ -333,9 +333,4 @@ func (service) ForwardParticipant(context.Context, *livekit.ForwardParticipantRe
 	return nil, errUnsupported()
 }
 
-// MoveParticipant implements livekit.RoomService.
-func (service) MoveParticipant(context.Context, *livekit.MoveParticipantRequest) (*livekit.MoveParticipantResponse, error) {
-	return nil, errUnsupported()
-}
-
 var _ livekit.RoomService = service{}

@@ -27,6 +27,7 @@ const (
 	Attributes   What = "attributes"   // attributes or metadata have changed
 	Reconnecting What = "reconnecting" // this client is reconnecting
 	Reconnected  What = "reconnected"  // this client has reconnected
+	Moved        What = "moved"        // this client was moved; Text is the new room
 	Gone         What = "gone"         // this client was disconnected; Text is the protocol's reason
 )
 
@@ -111,6 +112,7 @@ func (c *Client) callbacks() *lksdk.RoomCallback {
 	cb.OnParticipantDisconnected = func(p *lksdk.RemoteParticipant) { c.record(Left, p, "") }
 	cb.OnReconnecting = func() { c.record(Reconnecting, nil, "") }
 	cb.OnReconnected = c.reconnected
+	cb.OnRoomMoved = func(room, _ string) { c.record(Moved, nil, room) }
 	cb.OnDisconnectedWithReason = func(lksdk.DisconnectionReason) { c.record(Gone, nil, c.Room.DisconnectReason().String()) }
 	cb.OnActiveSpeakersChanged = c.speakers
 	cb.OnTrackMuted = func(pub lksdk.TrackPublication, p lksdk.Participant) { c.record(Muted, p, pub.Source().String()) }
