@@ -88,9 +88,35 @@ paths:
     parameters: [{$ref: "#/components/parameters/room"}]
     post:
       operationId: move
-      summary: Invite a participant to another room
+      summary: Invite a participant to another room, or move it there
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Move"}}}}
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/breakouts":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    get:
+      operationId: showBreakouts
+      summary: List the breakout rooms and their participants
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Breakouts"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: openBreakouts
+      summary: Open breakout rooms, replacing any that are open
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/OpenBreakouts"}}}}
+      responses:
+        "201": {description: Opened. The participants move afterwards., content: {application/json: {schema: {$ref: "#/components/schemas/Breakouts"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: closeBreakouts
+      summary: Close the breakout rooms
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/breakouts/assign":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: assignBreakout
+      summary: Move a participant to a breakout room or to the main room
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Assignment"}}}}
+      responses: {"204": {description: Assigned. The participant moves afterwards.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/invites":
     parameters: [{$ref: "#/components/parameters/room"}]
     post:
@@ -485,6 +511,7 @@ components:
           type: array
           items: {$ref: "#/components/schemas/Participant"}
           description: Hidden clients. Only when a single room is requested.
+        breakout_rooms: {type: object, additionalProperties: {type: string}, description: "The names of the open breakout rooms, by id."}
     Participant:
       type: object
       additionalProperties: false
@@ -504,6 +531,7 @@ components:
         away: {type: boolean, description: The connection is lost and may resume.}
         waiting: {type: boolean}
         streams: {type: array, items: {$ref: "#/components/schemas/Stream"}}
+        group: {type: string, description: The id of the breakout room that the participant is in. Its streams are not listed then.}
     Stream:
       type: object
       additionalProperties: false
@@ -549,6 +577,48 @@ components:
       properties:
         participant: {type: string}
         room: {type: string}
+        force: {type: boolean, description: Move the participant instead of inviting it.}
+    Breakouts:
+      type: object
+      additionalProperties: false
+      required: [groups, ends, main]
+      properties:
+        groups: {type: array, items: {$ref: "#/components/schemas/Group"}, description: Empty if none are open.}
+        ends: {type: string, format: date-time, nullable: true}
+        main: {type: array, items: {$ref: "#/components/schemas/Participant"}, description: The participants in the main room.}
+        returning: {type: array, items: {$ref: "#/components/schemas/Participant"}, description: The participants in a breakout room that has closed.}
+        unmoved: {type: array, items: {$ref: "#/components/schemas/Participant"}, description: The participants of this request that cannot be moved.}
+    Group:
+      type: object
+      additionalProperties: false
+      required: [id, name, assigned, participants]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        assigned: {type: array, items: {type: string}, description: Participant ids.}
+        participants: {type: array, items: {$ref: "#/components/schemas/Participant"}, description: The participants that are in the group now.}
+    OpenBreakouts:
+      type: object
+      additionalProperties: false
+      description: Give either groups or count.
+      properties:
+        groups: {type: array, items: {$ref: "#/components/schemas/GroupSpec"}}
+        distribute: {type: boolean, description: "Distribute the remaining participants, except moderators, evenly."}
+        count: {type: integer, minimum: 1, description: "Open this many numbered groups, and distribute the participants."}
+        duration: {type: string, description: "Such as 15m. Without it, the groups stay open until they are closed."}
+    GroupSpec:
+      type: object
+      additionalProperties: false
+      properties:
+        name: {type: string, description: "The default is Room 1, Room 2 and so on."}
+        participants: {type: array, items: {type: string}, description: Participant ids.}
+    Assignment:
+      type: object
+      additionalProperties: false
+      required: [participant]
+      properties:
+        participant: {type: string}
+        group: {type: string, description: "The id of a breakout room. Without it, the main room."}
     InviteRequest:
       type: object
       additionalProperties: false

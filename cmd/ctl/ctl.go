@@ -84,7 +84,7 @@ func (c *Client) Lock(ctx context.Context, room string, on bool) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/lock", admin.Lock{On: on}, nil)
 }
 
-// Move invites a participant to move to another room.
+// Move invites a participant to another room, or moves it there.
 func (c *Client) Move(ctx context.Context, room string, m admin.Move) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/move", m, nil)
 }

@@ -114,7 +114,7 @@ func newRoot() *cobra.Command {
 	}
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	root.AddCommand(
-		serveCommand(), roomCommand(), nodeCommand(), userCommand(), storeCommand(), configCommand(), tokenCommand(), doctorCommand(),
+		serveCommand(), roomCommand(), breakoutCommand(), nodeCommand(), userCommand(), storeCommand(), configCommand(), tokenCommand(), doctorCommand(),
 		recorderCommand(), recordCommand(), learnCommand(), replayCommand(), importCommand(), benchCommand(), demoCommand(), healthcheckCommand(), versionCommand(), manualCommand(),
 		&cobra.Command{Use: "exit-codes", Short: "List the exit codes", Long: exitCodes},
 	)

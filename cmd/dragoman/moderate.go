@@ -77,17 +77,21 @@ func roomLock(n *adminTarget, on bool) *cobra.Command {
 }
 
 func roomMove(n *adminTarget) *cobra.Command {
-	return &cobra.Command{
-		Use: "move ROOM WHO OTHER", Short: "Invite a participant to move to another room", Args: cobra.ExactArgs(3),
+	var force bool
+	c := &cobra.Command{
+		Use: "move ROOM WHO OTHER", Short: "Invite a participant to another room, or move it there", Args: cobra.ExactArgs(3),
 		Long: "Invites a participant to move to the room OTHER. Clients that do not support this stay where they\n" +
-			"are. WHO is a display name, or an ID from \"dragoman room show\".",
+			"are. With --force, the server moves a client of any dialect without a reconnect. WHO is a display name,\n" +
+			"or an ID from \"dragoman room show\".",
 		RunE: func(c *cobra.Command, args []string) error {
 			return withParticipants(c.Context(), n, args[0], args[1:2], func(client *ctl.Client, ids []bridge.ParticipantID) error {
-				return client.Move(c.Context(), args[0], admin.Move{Participant: ids[0], Room: args[2]})
+				return client.Move(c.Context(), args[0], admin.Move{Participant: ids[0], Room: args[2], Force: force})
 			})
 		},
 		ValidArgsFunction: n.completeParticipants,
 	}
+	c.Flags().BoolVar(&force, "force", false, "move the participant instead of inviting it; it needs no password for OTHER")
+	return c
 }
 
 // withParticipants resolves display names or IDs in a room, and calls do with the IDs.

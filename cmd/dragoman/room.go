@@ -141,6 +141,9 @@ func writeRoom(t *table, r admin.Room) {
 		if i >= len(r.Participants) {
 			name = cmp.Or(name, p.User) + " (hidden)"
 		}
+		if p.Group != "" {
+			name += " (in " + cmp.Or(r.BreakoutRooms[p.Group], "a closed breakout room") + ")"
+		}
 		if p.Waiting {
 			name += " (waiting)"
 		}

@@ -10,6 +10,7 @@ import (
 	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/admin"
+	"dragoman/dialects/livekit"
 )
 
 // adminAPI is the admin API, with the dashboard, the health checks and the metrics.
@@ -28,7 +29,7 @@ func startAdmin(_ context.Context, s *Server) error {
 	c := admin.Config{
 		Keys: keys, Open: s.cfg.Dev, Version: s.version, Local: s.rooms, Ready: s.checkReady, Started: s.life.up.Load,
 		Metrics: metricsHandler(s.env), Drain: s.drainer.drainNode, Reload: s.Reload, Peerings: s.federation,
-		Degraded: s.degraded, Load: s.loadReport, Pending: s.findPending,
+		Degraded: s.degraded, Load: s.loadReport, Pending: s.findPending, MovedID: livekit.MovedID,
 		Failures: s.taps.Failures, Taps: s.taps, Revoke: s.db.revoked.Revoke,
 		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },

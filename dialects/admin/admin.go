@@ -65,6 +65,8 @@ type Config struct {
 	Revoke func(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error)
 	// Peerings is the federation with LiveKit. It may be nil.
 	Peerings Peerings
+	// MovedID returns bridge.Transfer.ID for a participant that is moved to a room. It may be nil.
+	MovedID func(p bridge.Participant, to bridge.RoomID) bridge.ParticipantID
 	// Version is shown on the dashboard.
 	Version string
 }
@@ -153,6 +155,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	}
 	d.mountTaps(mux)
 	d.mountRecorder(mux, env.Recorder)
+	d.mountBreakouts(mux)
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, _ *http.Request) {
 		writeError(w, bridge.Errorf(bridge.NotFound, "unknown API path"))
 	})

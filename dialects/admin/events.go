@@ -211,6 +211,8 @@ func render(e bridge.Event) []streamEvent {
 		return []streamEvent{participantEvent("joined", e.P, true)}
 	case bridge.Left:
 		return []streamEvent{{Kind: "left", ID: e.P.ID.String(), Reason: enumName(reasonNames, e.Reason)}}
+	case bridge.Elsewhere:
+		return []streamEvent{elsewhereEvent(e)}
 	case bridge.Published:
 		return []streamEvent{publicationEvent("stream", e.Pub)}
 	case bridge.PublicationChanged:
@@ -223,6 +225,14 @@ func render(e bridge.Event) []streamEvent {
 		return []streamEvent{{Kind: "recording", On: &e.On}}
 	}
 	return nil
+}
+
+// elsewhereEvent reports that a participant has entered or left a breakout room.
+func elsewhereEvent(e bridge.Elsewhere) streamEvent {
+	if e.Gone {
+		return streamEvent{Kind: "left", ID: e.P.ID.String(), Reason: "left breakout room"}
+	}
+	return participantEvent("joined", e.P, false)
 }
 
 func participantEvent(kind string, p bridge.Participant, waiting bool) streamEvent {

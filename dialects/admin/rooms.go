@@ -304,10 +304,11 @@ func (d *Dialect) lock(w http.ResponseWriter, r *http.Request) error {
 	return d.command(w, r, bridge.Lock{On: in.On})
 }
 
-// Move is the request to invite a participant to another room.
+// Move is the request to invite a participant to another room or, with Force, to move it there.
 type Move struct {
 	Participant bridge.ParticipantID `json:"participant"`
 	Room        string               `json:"room"`
+	Force       bool                 `json:"force,omitempty"`
 }
 
 func (d *Dialect) move(w http.ResponseWriter, r *http.Request) error {
@@ -321,6 +322,9 @@ func (d *Dialect) move(w http.ResponseWriter, r *http.Request) error {
 	}
 	if in.Participant.IsZero() {
 		return bridge.Errorf(bridge.BadRequest, "participant is missing")
+	}
+	if in.Force {
+		return d.transfer(w, r, bridge.Transfer{Target: in.Participant, Room: to})
 	}
 	return d.command(w, r, bridge.MoveTo{Target: in.Participant, Room: to})
 }

@@ -25,6 +25,8 @@ type Room struct {
 	Ends         *time.Time    `json:"ends"` // null if the room has no end time
 	Participants []Participant `json:"participants,omitempty"`
 	Hidden       []Participant `json:"hidden,omitempty"` // hidden clients; only in the response to GET rooms/{room}
+
+	BreakoutRooms map[string]string `json:"breakout_rooms,omitempty"` // the names of the open breakout rooms, by ID
 }
 
 // Participant is a participant as the API shows it.
@@ -43,6 +45,7 @@ type Participant struct {
 	Away    bool      `json:"away"`
 	Waiting bool      `json:"waiting"`
 	Streams []Stream  `json:"streams"`
+	Group   string    `json:"group,omitempty"` // ID of the breakout room that it is in; its streams are not listed then
 }
 
 // Stream is a publication as the API shows it.
@@ -97,6 +100,7 @@ func roomOf(i bridge.Info) Room {
 		ID: string(i.ID), Settings: settingsOf(i.Settings), Members: i.Members, Locked: i.Locked, Hands: !i.NoHands, Chat: !i.NoChat,
 		Secured: []string{}, Recording: i.Recording, Created: i.Created, PasswordGap: bridge.PasswordGap(i.Secured),
 	}
+	r.BreakoutRooms = groupNames(i.Breakouts)
 	for role := bridge.Listener; role <= bridge.Moderator; role++ {
 		if i.Secured[role] {
 			r.Secured = append(r.Secured, enumName(roleNames, role))
@@ -139,6 +143,9 @@ func participantOf(p bridge.Participant, waiting bool) Participant {
 	if p.Kind == bridge.Federated {
 		out.From = p.Attrs["livekit.server"]
 	}
+	if !p.In.IsZero() {
+		out.Group = p.In.String()
+	}
 	if p.Remote.IsValid() {
 		out.Remote = p.Remote.String()
 	}
@@ -152,7 +159,7 @@ func streamOf(p bridge.Publication) Stream {
 	}
 }
 
-// viewOf returns a room with its participants, including waiting ones.
+// viewOf returns a room with its participants, including those that wait or are in its breakout rooms.
 func viewOf(s bridge.Snapshot) Room {
 	r := roomOf(s.Room)
 	r.Participants = []Participant{}
@@ -160,7 +167,7 @@ func viewOf(s bridge.Snapshot) Room {
 	for _, p := range s.Publications {
 		streams[p.Owner] = append(streams[p.Owner], streamOf(p))
 	}
-	for _, p := range s.Participants {
+	for _, p := range meetingOf(s) {
 		v := participantOf(p, false)
 		v.Streams = append(v.Streams, streams[p.ID]...)
 		r.Participants = append(r.Participants, v)

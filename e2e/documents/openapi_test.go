@@ -84,6 +84,9 @@ func TestOpenAPIFields(t *testing.T) {
 		"Spec": admin.Spec{}, "Room": admin.Room{}, "Participant": admin.Participant{}, "Stream": admin.Stream{}, "Way": admin.Way{},
 		"Kick": admin.Kick{}, "Mute": admin.Mute{}, "Lock": admin.Lock{}, "Move": admin.Move{},
 		"InviteRequest": admin.InviteRequest{}, "Invite": admin.Invite{}, "Revoke": admin.Revoke{}, "Revoked": admin.Revoked{},
+		"Breakouts": admin.Breakouts{}, "Group": admin.Group{}, "OpenBreakouts": admin.OpenBreakouts{}, "GroupSpec": admin.GroupSpec{},
+		"Assignment": admin.Assignment{},
+
 		"Node": admin.Node{}, "Drain": admin.Drain{},
 		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Pending": admin.Pending{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
 		"Traffic": admin.Traffic{}, "LayerTraffic": admin.LayerTraffic{}, "FailedConnection": admin.FailedConnection{},
@@ -220,6 +223,10 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("POST "+room+"/lock", `{"on": true}`, 204)
 	c.call("POST "+room+"/mute", `{"track": "audio", "force": true}`, 204)
 	c.call("POST "+room+"/move", `{`+participant+`, "room": "other"}`, 204)
+	c.call("POST "+room+"/breakouts", `{"count": 2, "duration": "5m"}`, 201)
+	c.call("GET "+room+"/breakouts", "", 200)
+	c.call("POST "+room+"/breakouts/assign", `{`+participant+`}`, 204)
+	c.call("DELETE "+room+"/breakouts", "", 204)
 	c.call("POST "+room+"/kick", `{`+participant+`, "ban": true}`, 204)
 	c.call("DELETE "+room+"/bans", "", 204)
 	c.call("POST "+room+"/peerings", `{"server": "main"}`, 501)

@@ -1,5 +1,6 @@
 // The dashboard: what /api/v1/events tells, as tables. No library, no build step.
 
+import { showBreakouts } from "./breakouts.js";
 import { $, act, call, el, grid, key, open, setKey, size } from "./common.js";
 import { graph } from "./graphs.js";
 import { recorder } from "./recorder.js";
@@ -169,10 +170,15 @@ async function peerings() {
   $("peerings").querySelectorAll("button")[focused]?.focus();
 }
 
+function move(room, p) {
+  const to = prompt(`Move ${p.name || "this participant"} to the room:`);
+  if (to) act("POST", inRoom(room.id, "/move"), { participant: p.id, room: to, force: true });
+}
+
 function row(room, p) {
   const silenced = p.streams.some((s) => s.source === "camera" && s.audio === "silenced");
   const name = el("td", { className: p.talking ? "talking" : "" }, p.name || "(no name)");
-  for (const [on, text] of [[p.kind === "federated", p.from ? "from " + p.from : "federated"], [p.hand, "hand up"], [p.away, "away"], [p.waiting, "waits"], [room.hidden?.includes(p), "hidden"]]) {
+  for (const [on, text] of [[p.kind === "federated", p.from ? "from " + p.from : "federated"], [p.group, room.breakout_rooms?.[p.group] ?? "returning"], [p.hand, "hand up"], [p.away, "away"], [p.waiting, "waits"], [room.hidden?.includes(p), "hidden"]]) {
     if (on) name.append(" ", el("span", { className: "badge" }, text));
   }
   if (unreached.includes(p.id)) {
@@ -187,6 +193,7 @@ function row(room, p) {
         type: "button", textContent: silenced ? "Unmute" : "Mute",
         onclick: () => act("POST", inRoom(room.id, "/mute"), { participants: [p.id], track: "audio", force: true, off: silenced }),
       }),
+      p.kind === "federated" ? null : el("button", { type: "button", textContent: "Move", title: "Move this participant to another room", onclick: () => move(room, p) }),
       el("button", {
         type: "button", className: "danger", textContent: "Kick",
         onclick: () => confirm(`Kick ${p.name || "this participant"} from ${room.id}?`) && act("POST", inRoom(room.id, "/kick"), { participant: p.id }).then(() => room.hidden && loadHidden(room)),
@@ -206,12 +213,13 @@ async function loadHidden(room) {
 
 function card(room) {
   const people = room.participants || [];
-  const flags = [homes.get(room.id) && "on " + homes.get(room.id), room.locked && "locked", room.requires ? room.requires + " required" : room.secured.length && !room.password_gap && "password", room.waiting_room && "waiting room", room.recording && "recording"].filter(Boolean);
+  const flags = [homes.get(room.id) && "on " + homes.get(room.id), room.locked && "locked", room.requires ? room.requires + " required" : room.secured.length && !room.password_gap && "password", room.waiting_room && "waiting room", room.breakout_rooms && "breakout rooms", room.recording && "recording"].filter(Boolean);
   const head = el("header", {}, el("h3", {}, room.title && room.title !== room.id ? `${room.title} (${room.id})` : room.id),
     el("span", { className: "badge" }, `${room.members}${room.max ? " of " + room.max : ""}`),
     ...flags.map((f) => el("span", { className: "badge" }, f)),
     ...(room.password_gap ? [el("span", { className: "badge bad" }, room.password_gap)] : []),
     el("span", { className: "actions" },
+      el("button", { type: "button", textContent: "Breakout rooms", onclick: () => showBreakouts(room.id) }),
       el("button", { type: "button", textContent: "Show hidden", onclick: () => loadHidden(room) }),
       el("button", { type: "button", textContent: room.locked ? "Unlock" : "Lock", onclick: () => act("POST", inRoom(room.id, "/lock"), { on: !room.locked }) }),
       el("button", {
@@ -261,7 +269,7 @@ const find = (room, id) => room?.participants.find((p) => p.id === id);
 const on = {
   room: (e) => { rooms.set(e.room, e.is); note(`${e.room} is open`); },
   closed: (e) => { rooms.delete(e.room); note(`${e.room} is closed: ${e.reason || ""}`); },
-  changed: (e, room) => { if (room) Object.assign(room, e.is, { participants: room.participants }); },
+  changed: (e, room) => { if (room) Object.assign(room, { breakout_rooms: undefined }, e.is, { participants: room.participants }); },
   joined: (e, room) => {
     room.participants = room.participants.filter((p) => p.id !== e.participant.id).concat(e.participant);
     note(`${e.participant.name || "(no name)"} ${e.participant.waiting ? "is waiting for" : "joined"} ${e.room} (${e.participant.dialect})`);
