@@ -41,6 +41,7 @@ type decoded struct {
 type report struct {
 	Joined         bool
 	Reconnects     int
+	Moved          string // the room of the last RoomEvent.Moved
 	Layers         []bool // which layers of its own camera are sent
 	Problems, Data []string
 	Chat           []struct{ Name, Text string }

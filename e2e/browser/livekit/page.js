@@ -12,6 +12,7 @@
   let joined = false;
   let screen;
   let reconnects = 0;
+  let moved = "";
   const data = [];
 
   const tile = (participant, track) => {
@@ -34,6 +35,7 @@
     .on(RoomEvent.EncryptionError, (e) => problems.push(`encryption: ${e}`))
     .on(RoomEvent.DataReceived, (payload) => data.push(new TextDecoder().decode(payload)))
     .on(RoomEvent.Reconnected, () => reconnects++)
+    .on(RoomEvent.Moved, (name) => { moved = name; })
     .on(RoomEvent.Disconnected, (reason) => {
       joined = false;
       problems.push(`disconnected: ${reason}`);
@@ -154,7 +156,7 @@
     unshare: () => room.localParticipant.unpublishTrack(screen),
     leave: () => room.disconnect(),
     stats: async () => ({
-      joined, chat, data, problems, reconnects,
+      joined, chat, data, problems, reconnects, moved,
       layers: room.localParticipant.getTrackPublication(Track.Source.Camera)?.track?.sender?.getParameters().encodings.map((e) => e.active),
       participants: await Promise.all([...room.remoteParticipants.values()].map(describe)),
     }),
