@@ -80,7 +80,7 @@ const (
 	// Tracks with one track, and no FFmpeg.
 	Native Format = "native"
 	MP4    Format = "mp4"  // H.264 and AAC; needs FFmpeg
-	WebM   Format = "webm" // needs FFmpeg, unless one publication was captured as one WebM file
+	WebM   Format = "webm" // needs FFmpeg, unless one publication was captured as one WebM file; Ogg for audio only
 	Ogg    Format = "ogg"  // Opus; implies AudioOnly
 	MP3    Format = "mp3"  // implies AudioOnly; needs FFmpeg
 )
@@ -118,6 +118,14 @@ type Request struct {
 	// By and ByName identify the user that starts the recording. They may be empty.
 	By     bridge.UserID `json:"by,omitempty"`
 	ByName string        `json:"by_name,omitempty"`
+}
+
+// RoomName returns the room's name for users. For an internal room, whose id is secret, that is Group.
+func (r Request) RoomName() string {
+	if r.Room.Internal() {
+		return r.Group
+	}
+	return string(r.Room)
 }
 
 // MaxMeta is the size limit of Request.Meta, in bytes.

@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -38,19 +37,12 @@ func checkRecorder(ctx context.Context, p *checkup) []Finding {
 
 func checkRecorderDir(p *checkup) Finding {
 	const what = "recorder.dir"
-	dir := filepath.Clean(p.cfg.Recorder.Dir)
-	existing := nearestExisting(dir)
-	writable := slices.Concat(p.unit.stateDirs(), p.unit["ReadWritePaths"], p.unit["BindPaths"])
-	if p.unit.last("ProtectSystem") == "strict" && filepath.IsAbs(dir) && !isBelow(dir, writable...) {
-		return Finding{what, "fail", "ProtectSystem=strict makes " + dir + " read-only for the node", "add ReadWritePaths=" + dir + ` with "systemctl edit dragoman"`}
-	}
-	if err := access(existing, mayWrite|mayEnter); err != nil && (existing == dir || !isBelow(dir, p.unit.stateDirs()...)) {
-		return Finding{what, "fail", "cannot write to " + dir + ": " + err.Error(), "mkdir -p " + dir + " && chown " + userName() + ":" + groupName() + " " + dir}
-	}
-	if free, known := serve.DiskFree(existing); known && free < uint64(p.cfg.Recorder.MinFree) {
+	dir := absolute(p.cfg.Recorder.Dir)
+	f := checkDirectory(p, what, dir)
+	if free, known := serve.DiskFree(nearestExisting(dir)); f.Grade == "ok" && known && free < uint64(p.cfg.Recorder.MinFree) {
 		return Finding{what, "fail", dir + " has less free space than recorder.min_free, so no recording starts", "free some space, or set recorder.keep"}
 	}
-	return Finding{what, "ok", dir + " is writable", ""}
+	return f
 }
 
 func checkFFmpeg(ctx context.Context, name string) Finding {

@@ -3,6 +3,7 @@ package doctor
 import (
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 
@@ -28,6 +29,6 @@ func TestCheckRecorder(t *testing.T) {
 	r.Dir, r.FFmpeg, r.MinFree = t.TempDir()+"/new", "", 0
 	want("recorder.dir ok, recorder.ffmpeg warn")
 	r.FFmpeg, r.S3 = "true", config.RecorderS3{Endpoint: s3.URL, Region: "here", Bucket: "missing", AccessKey: "a", Secret: "b"}
-	p.unit = unit{"ProtectSystem": {"strict"}}
+	r.Dir = os.Args[0] // not a directory
 	want("recorder.dir fail, recorder.ffmpeg fail, recorder.s3 fail")
 }

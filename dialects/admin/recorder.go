@@ -48,7 +48,7 @@ type MediaRecordings struct {
 
 func mediaRecordingOf(r recording.Recording) MediaRecording {
 	return MediaRecording{
-		ID: r.ID.String(), Room: string(r.Room), Scope: r.Scope, State: r.State, Paused: r.Paused, Reason: r.Reason, Node: string(r.Node),
+		ID: r.ID.String(), Room: r.RoomName(), Scope: r.Scope, State: r.State, Paused: r.Paused, Reason: r.Reason, Node: string(r.Node),
 		Dialect: r.Dialect, By: cmp.Or(r.ByName, string(r.By)), Created: r.Created, Ended: r.Ended, Seconds: r.Duration.Round(time.Millisecond).Seconds(),
 		Location: r.Location, Files: append([]recording.File{}, r.Files...),
 	}

@@ -74,6 +74,9 @@ func follow(j *job, session *bridge.Session, owners []bridge.ParticipantID) endi
 	for _, p := range session.At.Participants {
 		f.apply(bridge.Joined{P: p})
 	}
+	for _, p := range session.At.Elsewhere {
+		f.apply(bridge.Elsewhere{P: p})
+	}
 	for _, pub := range session.At.Publications {
 		f.setPublication(pub)
 	}
@@ -173,16 +176,14 @@ func (f *follower) apply(event bridge.Event) {
 		f.room.Recording = e.On
 	case bridge.Joined:
 		f.names[e.P.ID] = e.P.Name
-		if f.people.add(e.P); len(f.people) > 0 {
-			f.empty.Stop()
-		}
+		f.noteAttendance(e.P, true, 0)
+	case bridge.Elsewhere: // the meeting continues in breakout rooms
+		f.noteAttendance(e.P, !e.Gone, emptyGrace)
 	case bridge.Changed:
 		f.rename(e.P)
 	case bridge.Left:
 		delete(f.names, e.P.ID)
-		if delete(f.people, e.P.ID); len(f.people) == 0 && !e.P.Dependent {
-			f.empty.Reset(graceAfter(e.Reason))
-		}
+		f.noteAttendance(e.P, false, graceAfter(e.Reason))
 	case bridge.Published:
 		f.setPublication(e.Pub)
 	case bridge.PublicationChanged:
@@ -192,6 +193,20 @@ func (f *follower) apply(event bridge.Event) {
 	case bridge.Talking:
 		if e.On && !f.isPaused {
 			f.capture.SetSpeaker(e.ID)
+		}
+	}
+}
+
+// noteAttendance ends the recording after grace if the last participant has left.
+func (f *follower) noteAttendance(p bridge.Participant, present bool, grace time.Duration) {
+	switch {
+	case p.Dependent:
+	case present:
+		f.people.add(p)
+		f.empty.Stop()
+	default:
+		if delete(f.people, p.ID); len(f.people) == 0 {
+			f.empty.Reset(grace)
 		}
 	}
 }

@@ -25,6 +25,7 @@ type job struct {
 
 	ctx      context.Context // ends at shutdown, or with errLost
 	cancel   context.CancelCauseFunc
+	refused  chan struct{}       // closed if Start fails
 	stop     chan ending         // capacity 1
 	pause    chan bool           // received by the capture loop
 	paused   chan struct{}       // acknowledges pause; capacity 1
@@ -44,7 +45,7 @@ var errLost = errors.New("another node has taken over the recording")
 
 func (s *Service) newJob(e recording.Entry) *job {
 	j := &job{
-		s: s, id: e.ID, entry: e, reported: e.State,
+		s: s, id: e.ID, entry: e, reported: e.State, refused: make(chan struct{}),
 		stop: make(chan ending, 1), pause: make(chan bool), paused: make(chan struct{}, 1), closed: make(chan struct{}), ended: make(chan struct{}),
 	}
 	j.ctx, j.cancel = context.WithCancelCause(s.ctx)
@@ -73,7 +74,9 @@ func (j *job) current() recording.Entry {
 // run calls produce, which leaves complete files in the recording's directory, and then finishes the recording.
 func (j *job) run(produce func()) {
 	defer j.s.removeJob(j)
-	produce()
+	if produce(); errors.Is(context.Cause(j.ctx), errLost) {
+		return
+	}
 	final, ok := j.finish()
 	change := func(e *recording.Entry) { *e = final }
 	if !ok { // the next holder starts again
@@ -136,6 +139,8 @@ func (j *job) control(ctx context.Context, a recording.Action) (recording.Record
 	select {
 	case <-j.ended:
 		return j.last, nil
+	case <-j.refused:
+		return recording.Recording{}, errUnknown
 	case <-ctx.Done():
 		return recording.Recording{}, errTimeout
 	}
@@ -151,6 +156,8 @@ func (j *job) setPaused(ctx context.Context, on bool) (recording.Recording, erro
 		<-j.paused
 	case <-j.closed:
 		return j.current().Recording, errEnded
+	case <-j.refused:
+		return recording.Recording{}, errUnknown
 	case <-ctx.Done():
 		return recording.Recording{}, errTimeout
 	}

@@ -15,9 +15,11 @@ import (
 // normalize validates a request, except for its subject, and fills in the defaults.
 func (s *Service) normalize(req recording.Request) (_ recording.Request, err error) {
 	req.Scope, req.Group = cmp.Or(req.Scope, recording.Room), cmp.Or(req.Group, string(req.Room))
-	req.AudioOnly = req.AudioOnly || req.Format == recording.Ogg || req.Format == recording.MP3 || req.Scope == recording.Tracks && req.Video.IsZero()
-	req.VideoOnly = req.VideoOnly || req.Scope == recording.Tracks && req.Audio.IsZero() && !req.Video.IsZero()
-	if req.Format == recording.Auto && req.AudioOnly {
+	if req.Scope == recording.Tracks && req.Audio.IsZero() != req.Video.IsZero() {
+		req.AudioOnly, req.VideoOnly = req.Video.IsZero(), req.Audio.IsZero()
+	}
+	req.AudioOnly = req.AudioOnly || req.Format == recording.Ogg || req.Format == recording.MP3
+	if req.AudioOnly && (req.Format == recording.Auto || req.Format == recording.WebM) {
 		req.Format = recording.Ogg
 	}
 	if req.Path, err = cleanPath(req.Path); err != nil {
@@ -34,8 +36,6 @@ func checkFields(req recording.Request) error {
 		return bridge.Errorf(bridge.BadRequest, "the layout must be grid, speaker or single-speaker")
 	case req.AudioOnly && req.VideoOnly:
 		return bridge.Errorf(bridge.BadRequest, "the request excludes both audio and video")
-	case req.AudioOnly && req.Format == recording.WebM:
-		return bridge.Errorf(bridge.BadRequest, "the format of audio without video must be ogg, mp3 or mp4")
 	case len(req.Meta) > recording.MaxMeta:
 		return bridge.Errorf(bridge.BadRequest, "the request is larger than %d bytes", recording.MaxMeta)
 	case max(len(req.Key), len(req.Group)) > maxPath:
@@ -141,7 +141,7 @@ func intendedPath(r recording.Recording) string {
 				return c
 			}
 			return '_'
-		}, string(r.Room)))
+		}, r.RoomName()))
 		name += string(room[:min(len(room), 40)]) + r.Created.UTC().Format("-2006-01-02T150405")
 	}
 	switch {

@@ -261,7 +261,7 @@ func (s *Service) notify(r recording.Recording) {
 		level = slog.LevelWarn
 	default:
 	}
-	s.log.Log(s.storeCtx, level, "recording "+string(r.State), "recording", r.ID, "room", string(r.Room), "reason", r.Reason)
+	s.log.Log(s.storeCtx, level, "recording "+string(r.State), "recording", r.ID, "room", r.RoomName(), "reason", r.Reason)
 	s.cfg.Notify(s.storeCtx, r)
 }
 

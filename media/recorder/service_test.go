@@ -127,6 +127,25 @@ func TestRecordingEndsWithItsSubject(t *testing.T) {
 	}
 }
 
+func TestRecordingOutlastsBreakouts(t *testing.T) {
+	t.Parallel()
+	f := &follower{people: attendance{}, names: map[bridge.ParticipantID]string{}, empty: time.NewTimer(time.Hour)}
+	ann := bridge.Participant{ID: bridge.NewParticipantID()}
+	for _, e := range []bridge.Event{bridge.Joined{P: ann}, bridge.Left{P: ann, Reason: bridge.ByMove}, bridge.Elsewhere{P: ann}} {
+		f.apply(e)
+	}
+	if f.empty.Stop() {
+		t.Error("the recording would end while the meeting continues in groups")
+	}
+	if f.apply(bridge.Elsewhere{P: ann, Gone: true}); !f.empty.Stop() {
+		t.Error("the recording would outlast the meeting")
+	}
+	r := recording.Recording{Request: recording.Request{Room: "breakout*secret", Group: "../main"}}
+	if got := intendedPath(r); got != "___main-0001-01-01T000000.mp4" {
+		t.Errorf("the file of a breakout room is named %s", got)
+	}
+}
+
 func TestStartRefuses(t *testing.T) {
 	w := newWorld(t, bridge.Settings{})
 	s, ann := w.node("a", func(c *Config) { c.MaxActive = 1 }), w.join("Ann")

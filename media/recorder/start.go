@@ -46,6 +46,7 @@ func (s *Service) Start(ctx context.Context, req recording.Request) (recording.R
 	}
 	session, err := j.begin(ctx)
 	if err != nil {
+		close(j.refused)
 		s.removeJob(j)
 		return recording.Recording{}, err
 	}
@@ -126,6 +127,7 @@ func (j *job) begin(ctx context.Context) (*bridge.Session, error) {
 	session, err := j.announce(ctx, target)
 	if err != nil {
 		_ = j.s.cfg.Store.Remove(j.s.storeCtx, j.id) // otherwise a sweeper reports it as failed
+		j.cleanUp(j.entry)
 		return nil, err
 	}
 	j.stored.Store(true)

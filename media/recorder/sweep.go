@@ -81,12 +81,12 @@ func (s *sweeper) sweep() {
 	s.overdue = map[bridge.UUID]bool{}
 	for _, e := range pending {
 		s.overdue[e.ID] = e.Lease == 0
-		restarted := e.Holder != s.holder && e.NodeName == s.cfg.NodeName
+		abandoned := e.Holder == "" || e.NodeName == s.cfg.NodeName // this node has no job for it
 		switch {
 		case s.findJob(e.ID) != nil:
 		case e.Deleted:
 			s.purgeOrPostpone(e)
-		case e.Holder == "" || restarted || e.Lease == 0 && before[e.ID]:
+		case abandoned || e.Lease == 0 && before[e.ID]:
 			s.takeOver(e)
 		}
 	}
