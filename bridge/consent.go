@@ -63,16 +63,16 @@ func (c SetConsent) apply(r *room, m *member) error {
 	return nil
 }
 
-// Records reports whether the room is being recorded and the recording may include a participant: its client shows
-// the recording, and its answer satisfies the room's consent rule.
+// Records reports whether the room is being recorded and the recording may include a participant. A participant
+// that has not answered is included only under the rule ConsentNotice, and only if its client was notified.
 func (i Info) Records(p Participant) bool {
 	switch {
-	case !i.Recording || !i.KnowsConsent || p.Kind.Hidden() || !p.Shows.Has(ShowsRecording):
+	case !i.Recording || !i.KnowsConsent || p.Kind.Hidden():
 		return false
 	case p.Consent != ConsentUnknown:
 		return p.Consent == ConsentYes
 	}
-	return i.Consent != ConsentAsk && (!p.Away || !p.MissedRecording)
+	return i.Consent != ConsentAsk && p.Shows.Has(ShowsRecording) && (!p.Away || !p.MissedRecording)
 }
 
 // MayRecord reports whether a publication may be recorded now: the room Records its owner, and the publication is

@@ -86,7 +86,7 @@ const (
 	ShowsTalking
 	ShowsTyping
 	ShowsPrivateChat
-	ShowsRecording // the user is notified of a recording; no other client is recorded
+	ShowsRecording // the user is notified of a recording; other clients are recorded only with ConsentYes
 	ShowsWaiting
 	ShowsEncrypted // end-to-end encrypted publications; the session hides them from other clients
 	ShowsBreakouts // the client changes its breakout group by joining again; see JoinRequest.Group

@@ -24,6 +24,7 @@ func TestFailoverRestoresAllParticipants(t *testing.T) {
 		away := join(2, "away", bridge.Person, bridge.Moderator)
 		join(0, "dies", bridge.Person, bridge.Moderator)
 		rec.must(bridge.Record{On: true})
+		mo.must(bridge.SetConsent{Consent: bridge.ConsentYes}) // the recorder sees the publication only while this lasts
 		mo.must(bridge.Admit{Target: let.At.Self.ID, OK: true})
 		pub := bridge.Publication{ID: bridge.NewPublicationID(), Video: bridge.Live, Layers: []bridge.Layer{{RID: "q"}, {RID: "h"}}}
 		mo.must(bridge.Publish{Publication: pub})

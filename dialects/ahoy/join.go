@@ -181,6 +181,9 @@ func (s *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody
 		Shows:  bridge.ShowsMute | bridge.ShowsTalking,
 		Secret: bridge.Secret(q.Password), AtMost: grant.Role, Add: grant.Add,
 	}
+	if s.cfg.Notes {
+		req.Shows |= bridge.ShowsRecording
+	}
 	if grant.User != "" {
 		req.Kind = bridge.Person
 	}

@@ -329,6 +329,7 @@ func TestHiddenStream(t *testing.T) {
 		if got := displayedText(t, a.expect("CHAT_MESSAGE_indication", object{"from": object{"memberID": a.id}})); got != "[A participant started recording this conference]" {
 			t.Errorf("got chat text %q", got)
 		}
+		expectNotice(t, a.expect, "is being recorded")
 		s.Must(bridge.Say{ID: bridge.NewMessageID(), Text: "to all"})
 		if got := displayedText(t, a.expect("CHAT_MESSAGE_indication", object{"from": object{"name": "player"}})); got != "to all" {
 			t.Errorf("got chat text %q", got)

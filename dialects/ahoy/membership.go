@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // membership is the state of a client that has joined a conference.
@@ -21,6 +22,8 @@ type membership struct {
 	publisher      publisher                        // the client's own stream
 	lastFailure    time.Time                        // when the last failure note was sent
 	initialMembers []*member                        // the members at the time of the join, in order
+
+	recording dialects.RecordingNotices
 }
 
 // A peerOwner handles the events of a peer connection. It is the publisher or a receiver.
@@ -40,6 +43,7 @@ func newMembership(s *connHandler, session *bridge.Session, at bridge.Snapshot) 
 	t.publisher.t, t.publisher.queue.c = t, s.c
 	t.initialMembers = t.loadSnapshot(at)
 	t.me = t.addMember(at.Self)
+	t.recording.Attach(s.c, session, at, t.showRecordingNotice)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // release the rest of the snapshot
 	return t
 }

@@ -65,6 +65,14 @@ func (t *membership) onRecording(_ context.Context, e bridge.Recording) error {
 	return t.sendNote(m, "The recording has ended")
 }
 
+// showRecordingNotice adds the user's choices to the note of onRecording.
+func (t *membership) showRecordingNotice(_ context.Context, n dialects.RecordingNotice) error {
+	if n.Topic == dialects.RecordingStopped {
+		return nil
+	}
+	return t.sendNotice(n.Text)
+}
+
 // onKnocked sends a note about a participant in the waiting room. A client that is itself moved to the waiting
 // room is disconnected, and waits when it joins again.
 func (t *membership) onKnocked(_ context.Context, e bridge.Knocked) error {

@@ -22,6 +22,16 @@ func displayedText(t *testing.T, m object) string {
 	return body.Chat
 }
 
+// expectNotice reads a chat message from the server, and the join and leave of its sender.
+func expectNotice(t *testing.T, expect func(string, object) object, want string) {
+	t.Helper()
+	expect("CONFERENCE_JOIN_indication", nil)
+	if got := displayedText(t, expect("CHAT_MESSAGE_indication", nil)); !strings.Contains(got, want) {
+		t.Errorf("got the notice %q, want %q", got, want)
+	}
+	expect("CONFERENCE_LEAVE_indication", nil)
+}
+
 // TestNotes checks that events without a protocol message are sent as chat messages from the member concerned.
 func TestNotes(t *testing.T) {
 	for _, notes := range []bool{true, false} {
@@ -50,12 +60,16 @@ func TestNotes(t *testing.T) {
 			expectNote("[Bob is now known as Robert]")
 			g.Must(bridge.Record{On: true})
 			expectNote("[Robert started recording this conference]")
+			if notes {
+				expectNotice(t, a.expect, bridge.ChatConsentNo)
+			}
 			b := w.joinClient("r", "B")
 			a.expect("CONFERENCE_JOIN_indication", nil)
 			if notes {
 				if got := displayedText(t, b.expect("CHAT_MESSAGE_indication", nil)); got != "[This conference is being recorded]" {
 					t.Errorf("a late joiner got note %q", got)
 				}
+				expectNotice(t, b.expect, bridge.ChatConsentNo)
 			}
 			b.expectNothing()
 			g.Must(bridge.Record{})

@@ -37,7 +37,10 @@ var renderers = dialects.NewRenderers(
 
 // handleEvent renders a room event for the client.
 func (t *membership) handleEvent(ctx context.Context, e bridge.Event) error {
-	return renderers.Render(ctx, t, e)
+	if err := renderers.Render(ctx, t, e); err != nil {
+		return err
+	}
+	return t.recording.Observe(ctx, e)
 }
 
 func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {

@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/dialects"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -45,6 +46,9 @@ type membership struct {
 	ending     bool
 	inBusCall  bool // a bus call is running and needs the inbox for its reply
 	rebuilt    bool // rebuilt from another node's session; the uplink is not open yet
+
+	recording       dialects.RecordingNotices
+	recordingMarker *bridge.Participant // the fake party that shows a recording; may be nil
 }
 
 // A peerConn is the owner of a peer connection: an uplink or a downlink.
@@ -117,10 +121,13 @@ func (t *membership) loadSnapshot(at bridge.Snapshot) {
 		later = len(t.order)
 	}
 	t.order = slices.Insert(t.order, later, t.me)
-	if t.restartAnnouncer != nil {
-		t.members[t.restartAnnouncer.ID] = newMember(*t.restartAnnouncer)
-		t.order = append(t.order, t.members[t.restartAnnouncer.ID])
+	for _, fake := range []*bridge.Participant{t.restartAnnouncer, t.recordingMarker} {
+		if fake != nil {
+			t.members[fake.ID] = newMember(*fake)
+			t.order = append(t.order, t.members[fake.ID])
+		}
 	}
+	t.recording.Attach(t.s.c, t.session, at, t.showRecordingNotice)
 	for _, p := range slices.Concat(at.Publications, t.session.Published()) {
 		if m := t.findMember(p.Owner); m != nil {
 			m.putPublication(p)

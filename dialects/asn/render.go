@@ -34,7 +34,10 @@ var renderers = dialects.NewRenderers(
 
 // handleEvent renders a room event for the client.
 func (t *membership) handleEvent(ctx context.Context, e bridge.Event) error {
-	return renderers.Render(ctx, t, e)
+	if err := renderers.Render(ctx, t, e); err != nil {
+		return err
+	}
+	return t.recording.Observe(ctx, e)
 }
 
 // onEnded notifies the party that the conference has ended. On a shutdown or a move it sends nothing; the
@@ -117,7 +120,12 @@ const noticeTime = 30 * time.Second
 
 // onUnplayable shows the notice as the name of a fake party, like onRestarting.
 func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
-	p := dialects.RestartAnnouncer(dialects.UnplayableNotice(e))
+	return t.showNotice(ctx, dialects.UnplayableNotice(e))
+}
+
+// showNotice adds a fake party with the text as its name, for noticeTime.
+func (t *membership) showNotice(ctx context.Context, text string) error {
+	p := dialects.RestartAnnouncer(text)
 	t.s.c.After(noticeTime, func(ctx context.Context) error {
 		if !slices.Contains(t.s.memberships, t) {
 			return nil

@@ -9,7 +9,7 @@ import (
 func TestEveryEvent(t *testing.T) {
 	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
 		"Ending":       "no message",
-		"Recording":    "no message",
+		"Recording":    "dialects.RecordingNotices handles it",
 		"HandsLowered": "no message",
 		"Quality":      "no message",
 		"Wanted":       "no message",

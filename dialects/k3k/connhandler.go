@@ -40,6 +40,7 @@ func decoded[T command](f func(*membership, context.Context, T) error) handler {
 // modules maps the namespaces that need a membership to their actions. Any other namespace counts as a disabled
 // module (PROTOCOL.md 6).
 var modules = map[string]map[string]handler{
+	nsRecording:  recordingActions,
 	nsMedia:      mediaActions,
 	nsChat:       chatActions,
 	nsModeration: moderationActions,
@@ -70,7 +71,7 @@ func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 		return nil
 	}
 	actions, on := modules[e.namespace]
-	if !on {
+	if !on || !s.membership.hasModule(e.namespace) {
 		return s.reportError(nsControl, refuse("invalid_namespace"))
 	}
 	do := actions[actionOf(e.payload)]

@@ -93,7 +93,7 @@ func (s *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 	p := s.claims
 	req := bridge.JoinRequest{
 		Room: p.Room, ID: p.ID, User: p.User, Name: name, Kind: bridge.Guest, Dialect: Name,
-		Shows: bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsWaiting,
+		Shows: bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsWaiting | bridge.ShowsRecording,
 		Attrs: map[string]string{}, Secret: bridge.Secret(p.Secret), Invited: !p.ByName,
 	}
 	for k, v := range map[string]string{

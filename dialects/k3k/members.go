@@ -48,12 +48,13 @@ type participant struct {
 	Avatar  string
 	Groups  string // as in bridge.AttrGroups
 	Owner   bool   // created the room
+	Consent bridge.Consent
 }
 
 func internParticipant(p bridge.Participant) unique.Handle[participant] {
 	s := participant{
 		ID: p.ID, User: p.User, Name: p.Name, Dialect: p.Dialect, Kind: p.Kind, Role: p.Role, Can: p.Can, Joined: p.Joined.UnixNano(),
-		Avatar: p.Attrs[attrAvatar], Groups: p.Attrs[bridge.AttrGroups], Owner: p.Attrs[attrOwner] != "",
+		Avatar: p.Attrs[attrAvatar], Groups: p.Attrs[bridge.AttrGroups], Owner: p.Attrs[attrOwner] != "", Consent: p.Consent,
 	}
 	if !p.Hand.IsZero() {
 		s.Hand = p.Hand.UnixNano()

@@ -33,6 +33,8 @@ type membership struct {
 	breakout      breakoutView
 	notifier      *member // the author of notices about failures; nil until the first
 	server        *member // the author of the restart notice; nil unless a restart is pending
+
+	recording recordingView
 }
 
 // A peerOwner handles the events of a peer connection. It is a publication or a subscription.
@@ -79,6 +81,7 @@ func newMembership(ctx context.Context, s *connHandler, session *bridge.Session,
 	for _, d := range at.Docs {
 		t.loadDoc(d)
 	}
+	t.recording.Attach(s.c, session, at, t.showRecordingNotice)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // release the rest of the snapshot
 	return t, nil
 }
@@ -152,7 +155,7 @@ func (t *membership) buildJoinSuccess(at bridge.Snapshot) joinSuccess {
 		ClosesAt: stampOrNil(t.room.Ends), Tariff: t.s.d.tariff(t.room), IsRoomOwner: t.me.isOwner(), EventInfo: t.meeting,
 		Chat: t.chatState(at), Media: mediaDoc{IsPresenter: t.me.isPresenter()},
 		Moderation: moderationDoc{RaiseHands: !t.room.NoHands},
-		Timer:      t.timer.doc(), Polls: t.poll.doc(), Participants: []person{},
+		Timer:      t.timer.doc(), Polls: t.poll.doc(), Participants: []person{}, Recording: t.recordingState(),
 	}
 	if t.me.isModerator() {
 		waiting := []person{}
@@ -202,7 +205,7 @@ func (t *membership) departed(at bridge.Snapshot) (all []person) {
 
 // person returns the wire object of a participant for an update message.
 func (t *membership) person(m *member) person {
-	d := person{ID: m.info().ID, Control: m.control(), Media: &mediaDoc{IsPresenter: m.isPresenter()}}
+	d := person{ID: m.info().ID, Control: m.control(), Media: &mediaDoc{IsPresenter: m.isPresenter()}, Recording: m.consent()}
 	d.Media.Video, d.Media.Screen = m.announced[camera].doc(), m.announced[screen].doc()
 	return d
 }

@@ -12,6 +12,8 @@ type person struct {
 	Media   *mediaDoc            `json:"media,omitempty"`
 	Chat    *groupsDoc           `json:"chat,omitempty"`
 	Timer   *readyDoc            `json:"timer,omitempty"`
+	// Recording is set once the participant has given or refused consent.
+	Recording *consentDoc `json:"recording,omitempty"`
 	// Waiting is set only for participants in the waiting room (PROTOCOL.md 10).
 	Waiting string `json:"waiting_room_state,omitempty"`
 }
@@ -62,6 +64,7 @@ type joinSuccess struct {
 	Chat         chatState            `json:"chat"`
 	Media        mediaDoc             `json:"media"`
 	Moderation   moderationDoc        `json:"moderation"`
+	Recording    **recordingState     `json:"recording,omitempty"`
 	Timer        *timerDoc            `json:"timer,omitempty"`
 	Polls        *pollDoc             `json:"polls,omitempty"`
 	Breakout     *breakoutState       `json:"breakout,omitempty"`

@@ -33,6 +33,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onData),
 	dialects.On((*membership).onDocChanged),
 	dialects.On((*membership).onMuteAsked),
+	dialects.On((*membership).onRecording),
 	dialects.On((*membership).onRestarting),
 	dialects.On((*membership).onUnplayable),
 	dialects.On((*membership).onChatGap),
@@ -43,7 +44,10 @@ var renderers = dialects.NewRenderers(
 
 // onEvent translates a room event into messages to the client.
 func (t *membership) onEvent(ctx context.Context, e bridge.Event) error {
-	return renderers.Render(ctx, t, e)
+	if err := renderers.Render(ctx, t, e); err != nil {
+		return err
+	}
+	return t.recording.Observe(ctx, e)
 }
 
 // onEnded closes the connection when the room ends. On a shutdown the close code makes clients reconnect

@@ -11,7 +11,6 @@ func TestEveryEvent(t *testing.T) {
 		"Admitted":      "handled in the waiting room (join.go)",
 		"Entered":       "handled in the waiting room (join.go)",
 		"Ending":        "join_success has closes_at; Ended reports the end itself",
-		"Recording":     "the module is off",
 		"Quality":       "no message",
 		"Wanted":        "no message to pause a layer",
 		"SeenBy":        "clients know their own marks only",

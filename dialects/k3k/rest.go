@@ -53,7 +53,9 @@ var routes = []route{
 	{"DELETE " + internalPath + "rooms/{room}", (*server).deleteRoom, false},
 	{"GET /rooms/{room}/tariff", (*server).roomTariff, true},
 	{"GET /rooms/{room}/event", (*server).roomEvent, true},
-	{"GET /rooms/{room}/assets", (*server).listNone, false},
+	{"GET /rooms/{room}/assets", (*server).listAssets, false},
+	{"GET /rooms/{room}/assets/{asset}", (*server).getAsset, false},
+	{"DELETE /rooms/{room}/assets/{asset}", (*server).deleteAsset, false},
 	{"GET /rooms/{room}/streaming_targets", (*server).listNone, false},
 	{"GET /rooms/{room}/invites", (*server).listInvites, false},
 	{"POST /rooms/{room}/invites", (*server).createInvite, false},
@@ -87,9 +89,10 @@ type request struct {
 
 // reply is a REST response. A nil body sends no content.
 type reply struct {
-	status int // 0 means 200
-	body   any
-	header http.Header
+	status  int // 0 means 200
+	body    any
+	header  http.Header
+	content io.ReadSeekCloser // a file that is sent instead of body, and then closed
 }
 
 // noContent returns a 204 response.
@@ -188,6 +191,11 @@ func (d *server) handle(r route) http.Handler {
 		}
 		for k, v := range a.header {
 			w.Header()[k] = v
+		}
+		if a.content != nil {
+			defer a.content.Close()
+			http.ServeContent(w, q, "", time.Time{}, a.content)
+			return
 		}
 		d.write(w, a.status, "application/json", a.body)
 	})

@@ -69,8 +69,8 @@ func (d *server) roomEvent(r *request) (reply, error) {
 	return reply{body: event}, err
 }
 
-// listNone handles the requests for a room's assets and streaming targets. Dragoman stores neither, and the web
-// client hides an empty list.
+// listNone handles a request for a list that is always empty, such as a room's streaming targets. The web client hides
+// an empty list.
 func (d *server) listNone(r *request) (reply, error) {
 	_, err := d.loadRoom(r, true)
 	return reply{body: []struct{}{}}, err

@@ -159,11 +159,7 @@ func (d *server) loadRoom(r *request, guest bool) (persist.StoredRoom, error) {
 }
 
 func (d *server) listRooms(r *request) (reply, error) {
-	per, err := queryInt(r, "per_page", 30, 1, 100)
-	if err != nil {
-		return reply{}, err
-	}
-	page, err := queryInt(r, "page", 1, 1, 1<<20)
+	page, per, err := queryPage(r)
 	if err != nil {
 		return reply{}, err
 	}
@@ -180,6 +176,14 @@ func (d *server) listRooms(r *request) (reply, error) {
 		all = append(all, doc)
 	}
 	return reply{body: all, header: pageLinks(r, page, max(1, (n+per-1)/per))}, nil
+}
+
+// queryPage returns the page number and the page size that a request asks for.
+func queryPage(r *request) (page, per int, err error) {
+	if per, err = queryInt(r, "per_page", 30, 1, 100); err == nil {
+		page, err = queryInt(r, "page", 1, 1, 1<<20)
+	}
+	return page, per, err
 }
 
 // pageLinks returns the Link header of a paginated response (RFC 8288).

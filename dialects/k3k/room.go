@@ -6,6 +6,7 @@ import (
 	"crypto/sha1" // version 5 UUIDs require SHA-1 (RFC 9562)
 	"math"
 	"net/http"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -104,6 +105,9 @@ func (d *server) findInvite(ctx context.Context, code persist.InviteCode) (persi
 // spec returns the bridge.Spec with which a stored room is started.
 func (d *server) spec(r persist.StoredRoom) bridge.Spec {
 	r.Spec.Invited = r.Spec.Invited && !d.cfg.Room.Open
+	if r.Spec.Consent == "" && r.Creator != (persist.AccountID{}) { // created through k3k before rooms had the setting
+		r.Spec.Consent = bridge.ConsentAsk
+	}
 	return r.Spec
 }
 
@@ -168,7 +172,7 @@ func (d *server) meetingOf(ctx context.Context, room bridge.RoomID) (*eventInfo,
 // tariff returns the quotas and modules that apply to a room.
 func (d *server) tariff(room bridge.Info) tariffDoc {
 	t := tariffDoc{
-		Name: "dragoman", Quotas: map[string]int64{}, Enabled: enabledModules(),
+		Name: "dragoman", Quotas: map[string]int64{}, Enabled: d.enabledModules(),
 		Disabled: []string{}, Modules: map[string]moduleFeature{},
 	}
 	if room.Max > 0 {
@@ -184,7 +188,9 @@ func (d *server) tariff(room bridge.Info) tariffDoc {
 }
 
 // enabledModules returns the names of the supported modules.
-func enabledModules() []string { return append(sortedKeys(modules), nsEcho) }
+func (d *server) enabledModules() []string {
+	return slices.DeleteFunc(append(sortedKeys(modules), nsEcho), func(name string) bool { return name == nsRecording && d.env.Recorder == nil })
+}
 
 // startFields are the body fields that start and start_invited share.
 type startFields struct {

@@ -184,6 +184,9 @@ func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinReques
 	if v.knowsRoomMoved(r) {
 		req.Shows |= bridge.ShowsMoves
 	}
+	if req.Kind == bridge.Phone || v.via != "" { // a gateway does not pass the notice on to its user
+		req.Shows &^= bridge.ShowsRecording
+	}
 	if d.cfg.Create {
 		spec := d.withAccessRules(roomSpec(v.room, v.GetRoomConfiguration()))
 		req.Create = &spec

@@ -7,6 +7,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // membership is one client's participation in a room. It outlives the connection for keepTime, so that the client
@@ -30,6 +31,8 @@ type membership struct {
 	joinOffer   *livekit.SessionDescription // not answered yet; see handleJoinOffer
 	hold        *reconnectHold              // nil unless the client has just reconnected
 	subscribers *subscribers                // nil: every participant may receive the client's tracks
+
+	recording dialects.RecordingNotices
 }
 
 func newMembership(s *connHandler) *membership {

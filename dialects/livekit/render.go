@@ -45,7 +45,10 @@ var renderers = dialects.NewRenderers(
 
 // onEvent translates a room event for the client.
 func (t *membership) onEvent(ctx context.Context, e bridge.Event) error {
-	return renderers.Render(ctx, t, e)
+	if err := renderers.Render(ctx, t, e); err != nil {
+		return err
+	}
+	return t.recording.Observe(ctx, e)
 }
 
 func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {
@@ -60,6 +63,15 @@ func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) erro
 func (t *membership) onRecording(_ context.Context, e bridge.Recording) error {
 	t.room.Recording = e.On
 	return t.sendRoomUpdate()
+}
+
+// showRecordingNotice sends a notice as a chat line. Applications need not show active_recording, and the protocol
+// has no request for consent.
+func (t *membership) showRecordingNotice(ctx context.Context, n dialects.RecordingNotice) error {
+	if t.self.Dependent { // an agent would respond to the text
+		return nil
+	}
+	return t.sendNotice(ctx, n.Text)
 }
 
 // onEnded disconnects the client when the room ends. If only the room's node is going away, the client is asked to

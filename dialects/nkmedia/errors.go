@@ -25,6 +25,7 @@ const (
 	invalidOperation  = 100040
 	invalidParameters = 100041
 	unknownCommand    = 100042
+	invalidAction     = 100043
 	syntaxError       = 100044
 	missingField      = 100045
 	sessionTimeout    = 100060
@@ -37,6 +38,7 @@ const (
 	answerSet         = 300013
 	noCandidates      = 300014
 	missingSDP        = 300015
+	noRecorder        = 300030
 	confNotFound      = 304001
 	confExists        = 304002
 	confDestroyed     = 304003
@@ -61,6 +63,7 @@ var texts = map[int]string{
 	invalidOperation:  "Invalid operation",
 	invalidParameters: "Invalid parameters",
 	unknownCommand:    "Unknown command '~'",
+	invalidAction:     "Invalid action '~'",
 	syntaxError:       "Syntax error: ~",
 	missingField:      "Missing field: ~",
 	sessionTimeout:    "Session timeout",
@@ -73,6 +76,7 @@ var texts = map[int]string{
 	answerSet:         "Answer already set",
 	noCandidates:      "No ICE candidates",
 	missingSDP:        "Missing SDP",
+	noRecorder:        "No active recorder",
 	confNotFound:      "Conference not found",
 	confExists:        "Conference already exists",
 	confDestroyed:     "Conference destroyed",

@@ -150,7 +150,7 @@ func (m *mediaSession) onBusRequest(ctx context.Context, d bridge.Data) error {
 		return reply(ctx, busReply{Denied: true})
 	}
 	q := &request{
-		s: m.s, class: mediaClass, subclass: sessionClass, cmd: a.Cmd, named: a.Cmd,
+		s: m.s, class: mediaClass, subclass: sessionClass, cmd: a.Cmd, named: a.Cmd, by: a.By,
 		from: func(ctx context.Context, data any, f *fault) error {
 			raw, err := rawOf(data)
 			if err != nil {

@@ -21,6 +21,8 @@ type membership struct {
 	sessions        []*mediaSession
 	reads           bool   // also kept for reading the message log
 	cancelReadTimer func() // cancels the timer that ends reads; may be nil
+
+	recording dialects.RecordingNotices
 }
 
 // maxSessionsPerMembership is the maximum number of sessions that share a membership. A room allows a participant
@@ -52,12 +54,17 @@ func (s *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs
 	t := &membership{s: s, room: room}
 	x, err := s.join(ctx, bridge.JoinRequest{
 		Room: room, User: s.grant.User, Name: s.user, Secret: s.secrets[room], AtMost: s.grant.Role, Add: s.grant.Add, Attrs: attrs,
-		Without: s.revokedIn(ctx, room),
+		Without: s.revokedIn(ctx, room), Shows: bridge.ShowsRecording,
 	}, t)
 	if err != nil {
 		return nil, s.recordWrongPassword(room, err)
 	}
 	t.session, t.waiting, t.conf, t.self = x, x.At.Waiting, confOf(x.At.Room), x.At.Self
+	if err := t.inheritConsent(ctx); err != nil {
+		s.leave(ctx, x)
+		return nil, err
+	}
+	t.recording.Attach(s.c, x, x.At, t.showRecordingNotice)
 	dropSnapshot(x)
 	s.memberships = append(s.memberships, t)
 	if _, barred := s.barred[room]; barred {
@@ -170,7 +177,10 @@ var membershipRenderers = dialects.NewRenderers(
 
 // onEvent implements eventHandler.
 func (t *membership) onEvent(ctx context.Context, e bridge.Event) error {
-	return membershipRenderers.Render(ctx, t, e)
+	if err := membershipRenderers.Render(ctx, t, e); err != nil {
+		return err
+	}
+	return t.recording.Observe(ctx, e)
 }
 
 func (t *membership) onAdmitted(ctx context.Context, _ bridge.Admitted) error {
@@ -280,6 +290,10 @@ func (t *membership) stopListening(ctx context.Context) error {
 // onEntered starts the sessions that have waited for admission.
 func (t *membership) onEntered(ctx context.Context, at bridge.Snapshot) error {
 	t.waiting, t.conf, t.self = false, confOf(at.Room), at.Self
+	if err := t.inheritConsent(ctx); err != nil {
+		return t.end(ctx, userStop, err)
+	}
+	t.recording.Attach(t.s.c, t.session, at, t.showRecordingNotice)
 	return t.forEachSession(func(m *mediaSession) bool { return m.begin != nil }, func(m *mediaSession) error {
 		begin := m.begin
 		m.begin = nil

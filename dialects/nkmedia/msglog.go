@@ -110,6 +110,9 @@ func (s *connHandler) sendToLog(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if answer := bridge.ChatConsent(say.Text); answer != bridge.ConsentUnknown {
+		return s.setConsent(ctx, room, answer)
+	}
 	x, err := s.chatSession(ctx, room)
 	if err != nil {
 		return nil, err

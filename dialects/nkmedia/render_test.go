@@ -12,7 +12,7 @@ func TestEveryEvent(t *testing.T) {
 	rendered := slices.Concat(dialecttest.Rendered(membershipRenderers), dialecttest.Rendered(watchRenderers), []string{"Data"})
 	dialecttest.EveryEvent(t, rendered, map[string]string{
 		"Ending":        "no message; Ended reports the end itself",
-		"Recording":     "no message",
+		"Recording":     "dialects.RecordingNotices handles it",
 		"Relocated":     "the membership is lost, and its sessions end",
 		"HandsLowered":  "no hands",
 		"Talking":       "no message",

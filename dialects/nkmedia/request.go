@@ -21,6 +21,7 @@ type request struct {
 	v                    values
 
 	from  func(ctx context.Context, data any, f *fault) error // responds to another connection; nil for this client's requests
+	by    requester                                           // the sender of a request from another connection
 	then  []func(context.Context) error
 	done  bool
 	timer func() // cancels the next ack; may be nil

@@ -34,6 +34,10 @@ func sessionCommands() map[string]command {
 			field{name: "type", must: true, kind: isWord, words: append([]string{publish, listen, echo}, unimplementedTypes...)},
 			field{name: "publisher_id", also: "publisher", max: maxID},
 		), onSession((*mediaSession).setType)},
+		"media/session/recorder_action": {
+			with(field{name: "action", max: maxID}, field{name: "uri", max: maxURI}),
+			orForeign((*mediaSession).recorderAction, (*connHandler).recorderActionForeign),
+		},
 		"media/session/get_info": {with(), orForeign((*mediaSession).info, (*connHandler).foreignInfo)},
 		"media/session/get_list": {nil, (*connHandler).listSessions},
 	}

@@ -231,7 +231,7 @@ func (s *connHandler) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Ses
 	case s.waiting != nil && x == s.waiting.session:
 		return s.waiting.onEvent(ctx, e)
 	case s.meeting != nil && x == s.meeting.session:
-		return renderers.Render(ctx, s.meeting, e)
+		return s.meeting.onEvent(ctx, e)
 	}
 	return nil
 }

@@ -214,6 +214,9 @@ func (s *connHandler) joinRequest(t joinAttempt, g bridge.Grant) bridge.JoinRequ
 		Dialect: Name, Shows: shows, Attrs: attrs, Secret: t.secret,
 		AtMost: g.Role, Add: g.Add,
 	}
+	if s.cfg.Notes {
+		req.Shows |= bridge.ShowsRecording
+	}
 	if g.User != "" {
 		req.User = g.User
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -29,6 +30,8 @@ type meeting struct {
 	permits permits
 	blocked []kickedMember
 	moved   bool // the session moved to another node, or to another connection of the same client
+
+	recording dialects.RecordingNotices
 }
 
 func newMeeting(s *connHandler, t joinAttempt, session *bridge.Session) *meeting {
@@ -57,6 +60,7 @@ func (m *meeting) loadSnapshot(at bridge.Snapshot) {
 			m.order = append(m.order, x)
 		}
 	}
+	m.recording.Attach(m.s.c, m.session, at, m.showRecordingNotice)
 	m.session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // frees the rest of the snapshot
 }
 

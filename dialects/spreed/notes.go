@@ -1,6 +1,7 @@
 package spreed
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -30,11 +31,22 @@ func (m *meeting) onMuteAsked(e bridge.MuteAsked) error {
 	return m.sendNote(m.members[e.By], "asks you to mute your microphone")
 }
 
+// onRecording names the participant that has started or stopped a recording. A recording service is hidden.
 func (m *meeting) onRecording(e bridge.Recording) error {
-	if e.On {
+	switch {
+	case e.By.IsZero():
+		return nil
+	case e.On:
 		return m.sendNote(m.members[e.By], "is recording this meeting")
 	}
 	return m.sendNote(m.members[e.By], "stopped recording")
+}
+
+func (m *meeting) showRecordingNotice(_ context.Context, n dialects.RecordingNotice) error {
+	if !m.s.cfg.Notes {
+		return nil
+	}
+	return m.sendNotice(n.Text)
 }
 
 func (m *meeting) onEnding(e bridge.Ending) error {

@@ -51,6 +51,14 @@ var renderers = dialects.NewRenderers(
 	}),
 )
 
+// onEvent translates a room event for the client.
+func (m *meeting) onEvent(ctx context.Context, e bridge.Event) error {
+	if err := renderers.Render(ctx, m, e); err != nil {
+		return err
+	}
+	return m.recording.Observe(ctx, e)
+}
+
 // on is dialects.On for a renderer that needs no context.
 func on[E bridge.Event](render func(*meeting, E) error) dialects.Renderer[*meeting] {
 	return dialects.On(func(m *meeting, _ context.Context, e E) error { return render(m, e) })

@@ -236,7 +236,7 @@ func actions() []*action {
 		meets, reads, hears, finds, enters, renames, describesItself, raisesHand, speaks, films, shares, unmutes, receives,
 		endsStream, mutes, setsRole, permits, lowersHands, kicks, admits, sendsToWait, renamesOther, takesOver, invites, says, whispers, types,
 		hasSeen, clearsChat, sends, puts, locks, setsSecrets, describes, setsWaiting, allowsHands, allowsChat, setsMax,
-		setsEnd, records, endsRoom, opensGroups, closesGroups, entersGroup,
+		setsEnd, records, stopsRecording, consents, endsRoom, opensGroups, closesGroups, entersGroup,
 	}
 }
 
@@ -249,7 +249,6 @@ var byServer = map[string]string{
 	"Amend":             "only RoomService sends it, for the holder of an API key",
 	"ReportQuality":     "the server sends it for a participant's connection quality",
 	"Unsubscribe":       "it only ends the sender's own subscription",
-	"SetConsent":        "it only concerns the sender's own consent",
 	"Want":              "it only affects the sender's own subscription",
 	"Configure":         "only a configuration reload sends it",
 	"LiftBans":          "only the admin API sends it",

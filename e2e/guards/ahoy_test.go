@@ -41,6 +41,7 @@ func ahoyRoutes() []route {
 		{request: "MEDIA_SHARE_request", does: []*action{speaks, films}, do: ask("MEDIA_SHARE", `,"audio":true,"video":true`)},
 		{request: "MEDIA_request", does: []*action{receives}, do: ask("MEDIA", `,"members":[{"memberID":"$winnie","audio":true,"video":true}]`)},
 		{request: "CHAT_MESSAGE_request", does: []*action{says}, do: ask("CHAT_MESSAGE", `,"message":{"text":"{\"chat\":\"`+actorText+`\"}"}`)},
+		{request: "CHAT_MESSAGE_request  with consent", does: []*action{consents}, do: ask("CHAT_MESSAGE", `,"message":{"text":"{\"chat\":\"/consent yes\"}"}`)},
 		{request: "CONFERENCE_KICK_request", does: []*action{kicks}, do: ask("CONFERENCE_KICK", `,"memberID":"$winnie"`)},
 		{request: "CONFERENCE_LOCK_request", does: []*action{locks}, do: ask("CONFERENCE_LOCK", `,"lock":true`)},
 		{request: "CONFERENCE_DESCRIPTION_request", does: []*action{describes}, do: ask("CONFERENCE_DESCRIPTION", `,"description":"`+actorText+`"`)},

@@ -16,18 +16,20 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/dialects"
 	"dragoman/dialects/all"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript/replay"
 )
 
 // node serves all dialects in memory, with a fake media engine that records calls and forwards nothing.
 type node struct {
-	t     *testing.T
-	rooms *bridge.Local
-	media *bridgetest.Media
-	db    *store.DB
-	world *replay.Local
-	n     int             // number of fixtures created
-	known map[string]bool // accounts that have logged in
+	t        *testing.T
+	rooms    *bridge.Local
+	media    *bridgetest.Media
+	db       *store.DB
+	world    *replay.Local
+	recorder *dialecttest.Recorder
+	n        int             // number of fixtures created
+	known    map[string]bool // accounts that have logged in
 }
 
 // gate admits every user except eve, with an account of that name.
@@ -120,6 +122,7 @@ func newNode(t *testing.T, empty []byte) *node {
 		t.Fatal(err)
 	}
 	n.rooms = bridge.NewLocal(bridge.LocalConfig{Media: n.media, Invite: persist.CheckInvite(n.db.Invites().Get)})
+	n.recorder = &dialecttest.Recorder{Host: n.rooms}
 	var routes []dialects.Route
 	for _, e := range all.List() {
 		d := e.New()
@@ -130,7 +133,7 @@ func newNode(t *testing.T, empty []byte) *node {
 		routes = append(routes, dialects.Route{Dialect: d, Env: dialects.Env{
 			Host: n.rooms, Gate: gate{}, Dev: true, Store: n.db, Login: issuer{},
 			IDs: ids(), Log: slog.New(slog.DiscardHandler),
-			Counts: new(dialects.Counts), Config: configure,
+			Counts: new(dialects.Counts), Config: configure, Recorder: n.recorder,
 		}})
 	}
 	router, err := dialects.NewRouter(routes, nil)

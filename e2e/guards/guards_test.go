@@ -16,6 +16,7 @@ type dialectTable struct {
 	enter            func(p *person)                        // joins the room, as far as the server allows
 	pullsState       bool                                   // a client learns nothing about other participants until it sends a request
 	react            func(p *person, frame string) []string // automatic replies of real clients; may be nil
+	receivedData     func(p *person, text string) bool      // whether a data channel carried the text; may be nil
 	routes           []route                                // requests that affect or reveal other participants
 	idle             map[string]string                      // the remaining requests, each with the reason why it needs no route
 	useInternalRooms func(p *person)                        // makes the dialect create its internal rooms, after enter; may be nil

@@ -1,6 +1,11 @@
 package guards
 
-import "strings"
+import (
+	"strings"
+
+	"dragoman/bridge"
+	"dragoman/e2e/dialecttest"
+)
 
 // k3kCreate creates a meeting and invites one user by account and one by email address.
 func k3kCreate(p *person) {
@@ -17,6 +22,8 @@ func k3kCreate(p *person) {
 	p.request("POST /v1/events/$event/invites", me, `{"email":"`+mallory+`@example.org"}`)
 	p.request("POST /v1/rooms/$room/invites", me, `{}`)
 	p.capture("code", `"invite_code":"([^"]+)"`)
+	p.vars["asset"] = p.s.node.recorder.Add(bridge.RoomID(p.vars["room"])).String()
+	p.vars["foreign"] = p.s.node.recorder.Add("another room").String()
 }
 
 func k3kResources() []resource {
@@ -27,7 +34,7 @@ func k3kResources() []resource {
 				login = "Bearer " + p.name
 			}
 			method, path, _ := strings.Cut(request, " ")
-			for _, name := range []string{"room", "event", "code", "user"} {
+			for _, name := range []string{"room", "event", "code", "user", "asset"} {
 				path = strings.ReplaceAll(path, "{"+name+"}", "$"+name)
 			}
 			path = strings.ReplaceAll(path, "{instance}", "20990112T090000Z")
@@ -54,7 +61,12 @@ func k3kResources() []resource {
 		}},
 		ask("GET /rooms/{room}/tariff", ownerAndInvited, "", ""),
 		ask("GET /rooms/{room}/event", ownerAndInvited, "", liveText),
-		ask("GET /rooms/{room}/assets", ownerAndInvited, "", ""),
+		ask("GET /rooms/{room}/assets", ownerAndInvited, "", "$asset"),
+		ask("GET /rooms/{room}/assets/{asset}", ownerAndInvited, "", dialecttest.RecordedContent),
+		ask("DELETE /rooms/{room}/assets/{asset}", ownerOnly, "", ""),
+		{request: "GET /rooms/{room}/assets/{asset}  of another room", do: func(p *person) bool {
+			return p.request("GET /v1/rooms/$room/assets/$foreign", "Bearer "+p.name, "")/100 == 2
+		}},
 		ask("GET /rooms/{room}/streaming_targets", ownerAndInvited, "", ""),
 		ask("GET /rooms/{room}/invites", ownerOnly, "", "$code"),
 		ask("POST /rooms/{room}/invites", ownerAndInvited, `{}`, "$room"),

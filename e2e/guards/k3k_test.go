@@ -158,6 +158,16 @@ func k3kTalk() []route {
 			request: "chat/enable_chat", does: []*action{allowsChat}, do: k3kDo("chat", "enable_chat", ""),
 			prepare: host(func(*fixture) bridge.Command { return bridge.AllowChat{} }),
 		},
+		{request: "recording/set_consent", does: []*action{consents}, do: k3kDo("recording", "set_consent", `,"consent":true`)},
+		{request: "chat/send_message  with consent", does: []*action{consents}, do: k3kDo("chat", "send_message", `,"content":"/consent yes","scope":"global"`)},
+		{request: "recording/start", does: []*action{records}, do: k3kDo("recording", "start", "")},
+		{
+			request: "recording/stop", does: []*action{stopsRecording}, do: k3kDo("recording", "stop", `,"recording_id":"$recording"`),
+			prepare: func(p *person) {
+				p.s.startRecording("")
+				p.capture("recording", `"recording_id":"([^"]+)"`)
+			},
+		},
 		{request: "chat/disable_chat", does: []*action{allowsChat}, do: k3kDo("chat", "disable_chat", "")},
 		{request: "chat/clear_history", does: []*action{clearsChat}, do: k3kDo("chat", "clear_history", "")},
 		{

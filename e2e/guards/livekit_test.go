@@ -42,7 +42,10 @@ func livekitTable() *dialectTable {
 	for i := range calls.Len() {
 		idle["RoomService "+string(calls.Get(i).Name())] = "needs a token with that grant, signed by the operator"
 	}
-	return &dialectTable{name: "livekit", usesTokens: true, enter: lkEnter, react: lkReact, routes: lkRoutes(), idle: idle}
+	return &dialectTable{
+		name: "livekit", usesTokens: true, enter: lkEnter, react: lkReact, routes: lkRoutes(), idle: idle,
+		receivedData: func(p *person, text string) bool { lkOpen(p); return lkGot(p, text) },
+	}
 }
 
 // lkEnter joins with a token that carries the client's permissions.
@@ -191,6 +194,9 @@ func lkRoutes() []route {
 		{request: "update_metadata  with a hand", does: []*action{raisesHand}, do: say(`{"updateMetadata":{"attributes":{"bridge.hand":"1"}}}`)},
 		{request: "answer", does: []*action{lkReads}, do: lkOpen},
 		{request: "data chat_message", does: []*action{says}, do: text()},
+		{request: "data chat_message  with consent", does: []*action{consents}, do: lkPacket(func(*person) *livekit.DataPacket {
+			return &livekit.DataPacket{Value: &livekit.DataPacket_ChatMessage{ChatMessage: &livekit.ChatMessage{Id: "2", Message: bridge.ChatConsentYes}}}
+		})},
 		{request: "data chat_message  to one", does: []*action{whispers}, do: text("winnie")},
 		{
 			request: "data stream_trailer", does: []*action{says},

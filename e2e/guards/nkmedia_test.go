@@ -77,6 +77,7 @@ func nkRooms() []route {
 		{request: "media/conf/get_list", does: []*action{finds}, do: nkDo("media/conf/get_list", "")},
 		{request: "media/conf/get_info", shows: true, does: []*action{meets}, do: nkDo("media/conf/get_info", conf)},
 		{request: "media/conf/msglog_send", shows: true, does: []*action{says}, do: nkDo("media/conf/msglog_send", conf+`,"msg":{"type":"text","text":"`+actorText+`"}`)},
+		{request: "media/conf/msglog_send  with consent", does: []*action{consents}, do: nkDo("media/conf/msglog_send", conf+`,"msg":{"text":"/consent yes"}`)},
 		{request: "media/conf/msglog_get", shows: true, does: []*action{reads}, do: nkDo("media/conf/msglog_get", conf)},
 		{request: "media/session/create", joins: true, does: []*action{speaks, films}, do: nkDo("media/session/create", nkPublish+offer("sendrecv")+`"}`)},
 		{request: "media/session/create  to listen", joins: true, does: []*action{receives}, do: func(p *person) {
@@ -91,6 +92,12 @@ func nkRooms() []route {
 			},
 		},
 		{request: "media/session/update_media  of another dialect", does: []*action{mutes}, do: nkDo("media/session/update_media", `"session_id":"$camera","mute_audio":true`)},
+		{request: "media/session/recorder_action", does: []*action{records}, do: nkDo("media/session/recorder_action", `"session_id":"$camera","action":"start"`)},
+		{
+			request: "media/session/recorder_action  to stop", does: []*action{stopsRecording},
+			prepare: func(p *person) { p.s.startRecording("nkmedia/session-" + p.s.camera.String()) },
+			do:      nkDo("media/session/recorder_action", `"session_id":"$camera","action":"stop"`),
+		},
 		{request: "media/session/destroy  of another dialect", does: []*action{endsStream}, do: nkDo("media/session/destroy", `"session_id":"$camera"`)},
 		{request: "media/session/get_info  of another dialect", shows: true, does: []*action{meets}, do: nkDo("media/session/get_info", `"session_id":"$camera"`)},
 	}

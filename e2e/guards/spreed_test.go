@@ -102,6 +102,7 @@ func spreedRoom() []route {
 		{request: "Offer", does: []*action{speaks, films}, do: spreedCall("$winnie")},
 		{request: "Offer  to see", does: []*action{receives}, do: spreedCall("$winnie")},
 		{request: "Chat", does: []*action{says}, do: chat("", text)},
+		{request: "Chat  with consent", does: []*action{consents}, do: chat("", `"Message":"/consent yes"`)},
 		{request: "Chat  to one", does: []*action{whispers}, do: chat("$winnie", text)},
 		{request: "Chat  typing indicator", does: []*action{typesToOne}, do: chat("$winnie", `"NoEcho":true,"Status":{"Typing":"start"}`)},
 		{request: "Chat  read receipt", does: []*action{hasSeen}, do: chat("$winnie", `"NoEcho":true,"Status":{"SeenMids":["x"]}`)},

@@ -44,19 +44,7 @@ func (r REST) Do(ctx context.Context, method, path string, body, answer any) err
 	if err != nil {
 		return err
 	}
-	q, err := http.NewRequestWithContext(ctx, method, r.Base+"/v1"+path, bytes.NewReader(data))
-	if err != nil {
-		return err
-	}
-	q.Header.Set("Content-Type", "text/json") // as Mustang does
-	if r.Token != "" {
-		q.Header.Set("Authorization", "Bearer "+r.Token)
-	}
-	c := r.HTTP
-	if c == nil {
-		c = http.DefaultClient
-	}
-	a, err := c.Do(q)
+	a, err := r.send(ctx, method, path, data)
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", method, path, err)
 	}
@@ -77,6 +65,23 @@ func (r REST) Do(ctx context.Context, method, path string, body, answer any) err
 		return nil
 	}
 	return json.Unmarshal(data, answer)
+}
+
+// send sends a request with the user's token.
+func (r REST) send(ctx context.Context, method, path string, data []byte) (*http.Response, error) {
+	q, err := http.NewRequestWithContext(ctx, method, r.Base+"/v1"+path, bytes.NewReader(data))
+	if err != nil {
+		return nil, err
+	}
+	q.Header.Set("Content-Type", "text/json") // as Mustang does
+	if r.Token != "" {
+		q.Header.Set("Authorization", "Bearer "+r.Token)
+	}
+	c := r.HTTP
+	if c == nil {
+		c = http.DefaultClient
+	}
+	return c.Do(q)
 }
 
 // Login logs in with an ID token, which creates the user's account if necessary.

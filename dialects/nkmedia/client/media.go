@@ -269,6 +269,15 @@ func (c *Client) Update(ctx context.Context, id string, audio, video *bool, bitr
 	return c.Do(ctx, "media/session/update_media", data, nil)
 }
 
+// Record sends recorder_action with the action start, stop, pause or resume. For start it returns the file's URI.
+func (c *Client) Record(ctx context.Context, id, action string) (uri string, err error) {
+	var answer struct {
+		URI string `json:"uri"`
+	}
+	err = c.Do(ctx, "media/session/recorder_action", object{"session_id": id, "action": action}, &answer)
+	return answer.URI, err
+}
+
 // Destroy ends a session.
 func (c *Client) Destroy(ctx context.Context, id string) error {
 	cmd, data := "media/session/destroy", object{"session_id": id}

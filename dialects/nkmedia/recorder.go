@@ -1,0 +1,175 @@
+package nkmedia
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+	"dragoman/dialects"
+)
+
+// maxURI is the maximum length of a recording's uri, in bytes.
+const maxURI = 1024
+
+// recorderActions maps the actions of recorder_action that control a running recording (PROTOCOL.md 8.11).
+var recorderActions = map[string]recording.Action{"stop": recording.Stop, "pause": recording.Pause, "resume": recording.Resume}
+
+// recorded is the stream of a session that recorder_action names.
+type recorded struct {
+	room bridge.RoomID
+	pub  bridge.PublicationID
+	has  kinds
+	in   *membership // this connection's participant in the room; nil for a controller outside it
+	own  bool        // the publisher has sent the request itself
+}
+
+// recorderAction handles recorder_action for a session of this connection.
+func (m *mediaSession) recorderAction(ctx context.Context, q *request) (any, error) {
+	if m.kind == echo || m.membership == nil || m.membership.waiting || m.pub.IsZero() {
+		return nil, refuse(invalidOperation)
+	}
+	return m.s.runRecorderAction(ctx, q, recorded{pub: m.pub, has: m.tracks, in: m.membership, own: m.kind == publish && q.from == nil})
+}
+
+// recorderActionForeign handles recorder_action for a member of another user or dialect.
+func (s *connHandler) recorderActionForeign(ctx context.Context, q *request) (any, error) {
+	p, err := s.requestedMember(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	if p.role != publisher {
+		return nil, refuse(invalidOperation)
+	}
+	return s.runRecorderAction(ctx, q, recorded{room: p.room, pub: p.pub, has: p.has, in: s.membershipIn(p.room)})
+}
+
+// runRecorderAction authorizes and executes an action. Only moderators of the room and controllers may record.
+func (s *connHandler) runRecorderAction(ctx context.Context, q *request, of recorded) (any, error) {
+	service, action := s.d.env.Recorder, q.v.text("action")
+	control, known := recorderActions[action]
+	switch {
+	case action == "" || action == "get_actions":
+		return object{"actions": []string{"start", "stop", "pause", "resume", "get_actions"}}, nil
+	case !known && action != "start":
+		return nil, refuse(invalidAction, action)
+	case !s.actsAsController(q) && (of.in == nil || !of.in.self.Can.Has(bridge.Managing)):
+		return nil, refuse(unauthorized)
+	}
+	if of.in != nil {
+		of.room = of.in.session.Room() // the server may have moved the participant
+	}
+	key := Name + "/" + q.v.text("session_id")
+	running, _, err := service.List(ctx, recording.Filter{Room: of.room, Key: key})
+	switch {
+	case err != nil:
+		return nil, err
+	case !known:
+		return s.startRecording(ctx, q, of, key, running)
+	case len(running) == 0:
+		return nil, refuse(noRecorder)
+	}
+	_, err = service.Control(ctx, running[0].ID, control)
+	return nil, remapError(err, map[bridge.Code]int{bridge.Closed: noRecorder, bridge.NotFound: noRecorder})
+}
+
+// actsAsController reports whether the sender of a request is in Config.Controllers.
+func (s *connHandler) actsAsController(q *request) bool {
+	if q.from != nil {
+		return q.by.Controls
+	}
+	return s.controls
+}
+
+// startRecording replaces a session's running recording with a new one.
+func (s *connHandler) startRecording(ctx context.Context, q *request, of recorded, key string, running []recording.Recording) (any, error) {
+	service, uri := s.d.env.Recorder, q.v.text("uri")
+	req := recording.Request{
+		Room: of.room, Scope: recording.Tracks, Format: recording.WebM, Key: key, Group: key, Dialect: Name, By: s.grant.User, ByName: s.user,
+	}
+	if of.has.audio {
+		req.Audio = of.pub
+	}
+	if of.has.video {
+		req.Video = of.pub
+	}
+	var err error
+	if req.Path, err = s.recordingPath(ctx, q, key); err != nil {
+		return nil, err
+	}
+	for _, r := range running {
+		if _, err := service.Control(ctx, r.ID, recording.Stop); err != nil && bridge.CodeOf(err) != bridge.Closed {
+			return nil, err
+		}
+	}
+	if of.own { // a publisher that records itself consents
+		if err := of.in.session.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes}); err != nil {
+			return nil, err
+		}
+	}
+	r, err := service.Start(ctx, req)
+	if bridge.CodeOf(err) == bridge.NotSupported { // without FFmpeg, the captured files are the result
+		req.Format = recording.Auto
+		r, err = service.Start(ctx, req)
+	}
+	if err != nil {
+		return nil, remapError(err, map[bridge.Code]int{bridge.NotFound: sessionNotFound, bridge.Exists: invalidOperation})
+	}
+	if uri == "" {
+		if uri = r.Location; !strings.Contains(uri, "://") {
+			uri = "file://" + uri
+		}
+	}
+	return object{"uri": uri}, nil
+}
+
+// recordingPath returns the file name for a recording, relative to the recorder's storage. Without a uri, the name
+// has the session's ID and the number of its earlier recordings.
+func (s *connHandler) recordingPath(ctx context.Context, q *request, group string) (string, error) {
+	if uri := q.v.text("uri"); uri != "" {
+		path := strings.TrimPrefix(uri, "file://")
+		if strings.Contains(path, "://") {
+			return "", refuse(invalidParameters)
+		}
+		return path, nil
+	}
+	_, n, err := s.d.env.Recorder.List(ctx, recording.Filter{Group: group, Limit: 1})
+	return fmt.Sprintf("%s_p%04d.webm", url.PathEscape(q.v.text("session_id")), n), err
+}
+
+// showRecordingNotice sends a notice as a session's info event and, once per room, as a chat message.
+func (t *membership) showRecordingNotice(ctx context.Context, n dialects.RecordingNotice) error {
+	err := t.sendNotice(ctx, n.Text)
+	if w := t.s.watches[t.room]; err == nil && w != nil && t.s.membershipIn(t.room) == t {
+		err = w.sendNotice(n.Text)
+	}
+	return t.s.ignoreRefusal(err)
+}
+
+// setConsent applies a chat command to all of the client's participants in a room. The message is not logged, so its
+// msg_id is 0.
+func (s *connHandler) setConsent(ctx context.Context, room bridge.RoomID, answer bridge.Consent) (any, error) {
+	if !s.inRoom(room) {
+		return nil, refuse(invalidOperation)
+	}
+	for _, t := range s.memberships {
+		if t.room == room && !t.waiting {
+			if err := t.session.Do(ctx, bridge.SetConsent{Consent: answer}); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return object{"msg_id": 0}, nil
+}
+
+// inheritConsent gives a new membership the answer that the client has given in the room, before it publishes.
+func (t *membership) inheritConsent(ctx context.Context) error {
+	for _, o := range t.s.memberships {
+		if o.room == t.room && o.self.Consent != bridge.ConsentUnknown && !t.waiting {
+			return t.session.Do(ctx, bridge.SetConsent{Consent: o.self.Consent})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,43 @@
+package nkmedia_test
+
+import (
+	"testing"
+
+	"dragoman/bridge"
+	"dragoman/e2e/dialecttest"
+)
+
+func TestRecorderAction(t *testing.T) {
+	const path = "media/session/recorder_action"
+	inBubble(t, func(w *world) { w.Env.Recorder = &dialecttest.Recorder{Host: w.Env.Host} }, func(t *testing.T, w *world) {
+		ann := w.login("ann")
+		ann.publishIn("c")
+		do := func(action string) object { return object{"session_id": "s", "action": action} }
+		like(t, ann.request(path, object{"session_id": "s"}), object{"data": object{"actions": []any{"start", "stop", "pause", "resume", "get_actions"}}})
+		ann.expectCode(100043, path, do("rewind"))
+		ann.expectCode(300030, path, do("pause"))
+		like(t, ann.request(path, do("start")), object{"data": object{"uri": "file:///recordings/s_p0000.webm"}})
+		like(t, ann.request(path, do("start")), object{"data": object{"uri": "file:///recordings/s_p0001.webm"}})
+		for _, action := range []string{"pause", "resume", "stop"} {
+			ann.expectCode(0, path, do(action))
+		}
+		ann.expectCode(300030, path, do("stop"))
+		ann.expectCode(codeParameters, path, object{"session_id": "s", "action": "start", "uri": "https://example.org/x"})
+		like(t, ann.request(path, object{"session_id": "s", "action": "start", "uri": "file:///x.webm"}), object{"data": object{"uri": "file:///x.webm"}})
+	})
+}
+
+// A second publishing session is a second participant, and has the client's answer.
+func TestConsentAppliesToAllSessions(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		ann := w.login("ann")
+		ann.publishIn("c")
+		ann.expectCode(0, "media/conf/msglog_send", object{"conf_id": "c", "msg": object{"text": bridge.ChatConsentNo}})
+		ann.advance(0)
+		ann.expectCode(0, "media/session/create", object{"type": "publish", "conf_id": "c", "offer": object{"sdp": wishOffer()}})
+		all := w.Join(bridge.JoinRequest{Room: "c"}).At.Participants
+		if len(all) != 2 || all[0].Consent != bridge.ConsentNo || all[1].Consent != bridge.ConsentNo {
+			t.Errorf("the participants are %+v", all)
+		}
+	})
+}
