@@ -98,7 +98,10 @@ type Request struct {
 	AudioOnly bool   `json:"audio_only,omitempty"`
 	VideoOnly bool   `json:"video_only,omitempty"`
 	Layout    Layout `json:"layout,omitempty"` // empty: Grid
+	Light     bool   `json:"light,omitempty"`  // a light background instead of a dark one
 	Format    Format `json:"format,omitempty"`
+
+	Encoding Encoding `json:"encoding,omitzero"`
 
 	// Path is the file's name relative to the directory or bucket, with slashes. It may be empty. A leading slash is
 	// dropped, and a path that leaves the directory is BadRequest. The service corrects the extension, and inserts
@@ -126,6 +129,18 @@ func (r Request) RoomName() string {
 		return r.Group
 	}
 	return string(r.Room)
+}
+
+// Encoding configures the encoders of a composed file. A zero field selects the default.
+type Encoding struct {
+	Width           int     `json:"width,omitempty"`  // pixels
+	Height          int     `json:"height,omitempty"` // pixels
+	FrameRate       int     `json:"frame_rate,omitempty"`
+	VideoBitrate    int     `json:"video_bitrate,omitempty"` // upper limit, in kbit/s
+	KeyFrameSeconds float64 `json:"key_frame_seconds,omitempty"`
+	Profile         string  `json:"profile,omitempty"`       // of H.264: baseline, main or high
+	AudioBitrate    int     `json:"audio_bitrate,omitempty"` // kbit/s
+	SampleRate      int     `json:"sample_rate,omitempty"`   // Hz
 }
 
 // MaxMeta is the size limit of Request.Meta, in bytes.

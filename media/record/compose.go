@@ -37,6 +37,7 @@ type ComposeOptions struct {
 	Light         bool   // a light background instead of a dark one
 	Width, Height int    // 160 to 3840 pixels; default 1280x720
 	FrameRate     int    // 1 to 60; default 30
+	Encoder       EncoderOptions
 }
 
 // Composition describes the result of Compose.
@@ -59,7 +60,7 @@ func (o ComposeOptions) Validate() error {
 	case o.FrameRate < 1 || o.FrameRate > 60:
 		return fmt.Errorf("invalid frame rate %d; expected 1 to 60", o.FrameRate)
 	}
-	return nil
+	return o.Encoder.validate()
 }
 
 func (o *ComposeOptions) setDefaults() {
@@ -131,12 +132,12 @@ func (c *composer) writeResult(ctx context.Context, name string) error {
 	if c.index.HasMix {
 		args = inputArgs("ogg", "../"+MixFile)
 	}
-	aac := []string{"-c:a", "aac", "-b:a", "96k", "-movflags", "+faststart", "-f", "mp4", name}
+	aac := append(c.opts.Encoder.audioArgs("aac"), "-movflags", "+faststart", "-f", "mp4", name)
 	switch c.opts.Format {
 	case Ogg:
 		return copyFile(filepath.Join(c.work, "..", MixFile), filepath.Join(c.work, name))
 	case MP3:
-		return c.runFFmpeg(ctx, append(args, "-c:a", "libmp3lame", "-b:a", "96k", name))
+		return c.runFFmpeg(ctx, slices.Concat(args, c.opts.Encoder.audioArgs("libmp3lame"), []string{name}))
 	case AudioMP4:
 		return c.runFFmpeg(ctx, append(args, aac...))
 	default:
@@ -178,11 +179,11 @@ func (c *composer) renderScenes(ctx context.Context) (string, error) {
 
 // renderScene encodes a scene. If that fails, it replaces the video that cannot be decoded and tries again.
 func (c *composer) renderScene(ctx context.Context, s scene, frames int, name string) error {
-	encode := []string{
+	encode := append(c.opts.Encoder.videoArgs(c.opts.FrameRate),
 		"-frames:v", strconv.Itoa(frames), "-r", strconv.Itoa(c.opts.FrameRate), "-c:v", "libx264", "-preset", "veryfast",
-		"-crf", "23", "-bf", "0", "-g", strconv.Itoa(2 * c.opts.FrameRate), "-pix_fmt", "yuv420p",
-		"-video_track_timescale", strconv.Itoa(1000 * c.opts.FrameRate), name,
-	}
+		"-crf", "23", "-bf", "0", "-pix_fmt", "yuv420p",
+		"-video_track_timescale", strconv.Itoa(1000*c.opts.FrameRate), name,
+	)
 	err := c.runScene(ctx, s, encode)
 	if err == nil || ctx.Err() != nil {
 		return err

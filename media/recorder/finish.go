@@ -140,7 +140,12 @@ func (f *finisher) createResult() error {
 }
 
 func composeOptions(r recording.Request, ffmpeg string) record.ComposeOptions {
-	o := record.ComposeOptions{FFmpeg: ffmpeg, Format: record.Format(r.Format), Layout: record.Layout(r.Layout)}
+	o := record.ComposeOptions{FFmpeg: ffmpeg, Format: record.Format(r.Format), Layout: record.Layout(r.Layout), Light: r.Light}
+	e := r.Encoding
+	o.Width, o.Height, o.FrameRate = e.Width, e.Height, e.FrameRate
+	o.Encoder = record.EncoderOptions{
+		VideoBitrate: e.VideoBitrate, KeyFrameSeconds: e.KeyFrameSeconds, Profile: e.Profile, AudioBitrate: e.AudioBitrate, SampleRate: e.SampleRate,
+	}
 	if r.Scope != recording.Room {
 		o.Layout = record.Single
 	}

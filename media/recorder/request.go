@@ -25,7 +25,7 @@ func (s *Service) normalize(req recording.Request) (_ recording.Request, err err
 	if req.Path, err = cleanPath(req.Path); err != nil {
 		return req, err
 	}
-	return req, cmp.Or(checkFields(req), s.checkFormat(req), s.checkBucket(req.S3))
+	return req, cmp.Or(checkFields(req), checkEncoding(req.Encoding), s.checkFormat(req), s.checkBucket(req.S3))
 }
 
 func checkFields(req recording.Request) error {
@@ -40,6 +40,13 @@ func checkFields(req recording.Request) error {
 		return bridge.Errorf(bridge.BadRequest, "the request is larger than %d bytes", recording.MaxMeta)
 	case max(len(req.Key), len(req.Group)) > maxPath:
 		return bridge.Errorf(bridge.BadRequest, "the recording's key or group is longer than %d bytes", maxPath)
+	}
+	return nil
+}
+
+func checkEncoding(e recording.Encoding) error {
+	if err := composeOptions(recording.Request{Encoding: e}, "").Validate(); err != nil {
+		return bridge.Errorf(bridge.BadRequest, "%v", err)
 	}
 	return nil
 }
