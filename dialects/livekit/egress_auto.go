@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
@@ -65,22 +66,28 @@ func (d *server) setEgressPlan(ctx context.Context, room bridge.RoomID, plan *eg
 	return d.env.Recorder.SetPlan(ctx, room, Name, plan.encoded, samples...)
 }
 
+// openingTime is how long an empty room counts as being created by a concurrent join, which may not have set the
+// plan yet.
+const openingTime = 2 * time.Second
+
 // planBeforeJoin creates the room of a token whose configuration has an egress, so that the plan precedes the first
 // participant. As on a LiveKit server, a failure does not affect the client, and an existing room is not changed.
 func (d *server) planBeforeJoin(ctx context.Context, v connectParams, spec *bridge.Spec) {
 	if spec == nil || v.GetRoomConfiguration().GetEgress() == nil {
 		return
 	}
-	if _, err := d.env.Host.Lookup(ctx, spec.ID); bridge.CodeOf(err) != bridge.NotFound {
+	info, err := d.env.Host.Lookup(ctx, spec.ID)
+	opening := err == nil && info.Members == 0 && time.Since(info.Created) < openingTime && d.admitsTokens(info)
+	if !opening && bridge.CodeOf(err) != bridge.NotFound {
 		return
 	}
 	plan, err := d.parseEgressPlan(v.GetRoomConfiguration().GetEgress())
 	if err == nil && plan != nil {
-		if err = d.env.Host.Create(ctx, *spec); err == nil {
+		if err = d.env.Host.Create(ctx, *spec); err == nil || bridge.CodeOf(err) == bridge.Exists {
 			err = d.setEgressPlan(ctx, spec.ID, plan)
 		}
 	}
-	if err != nil && bridge.CodeOf(err) != bridge.Exists {
+	if err != nil {
 		d.env.Log.Warn("the egress of a token's room configuration was not started", "room", string(spec.ID), "err", err)
 	}
 }

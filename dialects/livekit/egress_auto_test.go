@@ -58,14 +58,17 @@ func TestCreateRoomWithEgress(t *testing.T) {
 func TestTokenWithEgress(t *testing.T) {
 	withRecorder(t, func(t *testing.T, w *world, rec *stubRecorder) {
 		w.join("ann")
-		for _, room := range []bridge.RoomID{"r", "new"} {
+		if err := w.Env.Host.Create(t.Context(), bridge.Spec{ID: "opening"}); err != nil {
+			t.Fatal(err)
+		}
+		for _, room := range []bridge.RoomID{"r", "opening", "new"} {
 			text, err := auth.NewAccessToken("devkey", "secret").SetIdentity("bob").SetVideoGrant(&auth.VideoGrant{RoomJoin: true, Room: string(room)}).
 				SetRoomConfig(&livekit.RoomConfiguration{Egress: autoEgress()}).ToJWT()
 			if err != nil {
 				t.Fatal(err)
 			}
 			w.connect("bob", "/rtc?protocol=17", text)
-			if planned := rec.plan(room) != nil; planned != (room == "new") {
+			if planned := rec.plan(room) != nil; planned != (room != "r") {
 				t.Errorf("the room %s has a plan: %t", room, planned)
 			}
 		}
