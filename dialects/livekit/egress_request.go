@@ -36,7 +36,7 @@ type egressSpec struct {
 // unsupportedEgressFields are the fields, at any depth of a request, that this server cannot honour. They include
 // all fields with credentials other than those that encodeEgressMeta removes.
 var unsupportedEgressFields = []protoreflect.Name{
-	"web", "custom_base_url", "audio_mixing", "prefer_screen_share", "participant_kind", "channel",
+	"audio_quality", "video_quality", "web", "custom_base_url", "audio_mixing", "prefer_screen_share", "participant_kind", "channel",
 	"websocket_url", "stream", "stream_outputs", "segments", "segment_outputs", "images", "image_outputs",
 	"gcp", "azure", "aliOSS", "proxy", "assume_role_arn", "assume_role_external_id", "metadata", "tagging", "content_disposition",
 }
@@ -61,20 +61,23 @@ func parseEgress(q egressRequest) (*egressSpec, error) {
 	switch q := q.(type) {
 	case *livekit.RoomCompositeEgressRequest:
 		info.Request = &livekit.EgressInfo_RoomComposite{RoomComposite: q}
-		err = cmp.Or(s.setRoom(q), s.setEncoding(q), s.setEncodedFile(q.GetFileOutputs(), q.GetFile())) //nolint:staticcheck // old applications set this field
+		err = cmp.Or(s.setRoom(q), s.setEncodedFile(q.GetFileOutputs(), q.GetFile())) //nolint:staticcheck // old applications set this field
 	case *livekit.ParticipantEgressRequest:
 		info.Request = &livekit.EgressInfo_Participant{Participant: q}
-		err = cmp.Or(s.setParticipant(q.GetIdentity(), q.GetScreenShare()), s.setEncoding(q), s.setEncodedFile(q.GetFileOutputs(), nil))
+		err = cmp.Or(s.setParticipant(q.GetIdentity(), q.GetScreenShare()), s.setEncodedFile(q.GetFileOutputs(), nil))
 	case *livekit.TrackCompositeEgressRequest:
 		info.Request = &livekit.EgressInfo_TrackComposite{TrackComposite: q}
-		err = cmp.Or(s.setTracks(q.GetAudioTrackId(), q.GetVideoTrackId()), s.setEncoding(q),
+		err = cmp.Or(s.setTracks(q.GetAudioTrackId(), q.GetVideoTrackId()),
 			s.setEncodedFile(q.GetFileOutputs(), q.GetFile())) //nolint:staticcheck // old applications set this field
 	case *livekit.TrackEgressRequest:
 		info.Request = &livekit.EgressInfo_Track{Track: q}
 		err = s.setNativeTrack(q)
 	case *livekit.StartEgressRequest:
 		info.Request = &livekit.EgressInfo_Egress{Egress: q}
-		err = cmp.Or(s.setSource(q), s.setEncoding(q), s.setOutput(q))
+		err = cmp.Or(s.setSource(q), s.setOutput(q))
+	}
+	if encoded, ok := q.(encodedRequest); ok && err == nil {
+		err = s.setEncoding(encoded)
 	}
 	if err != nil {
 		return nil, err
@@ -94,6 +97,7 @@ type roomSource interface {
 func (s *egressSpec) setRoom(q roomSource) error {
 	s.Scope, s.AudioOnly, s.VideoOnly = recording.Room, q.GetAudioOnly(), q.GetVideoOnly()
 	s.Layout = recording.Layout(strings.TrimSuffix(strings.TrimSuffix(q.GetLayout(), "-dark"), "-light"))
+	s.Light = strings.HasSuffix(q.GetLayout(), "-light")
 	if !slices.Contains([]recording.Layout{"", recording.Grid, recording.Speaker, recording.SingleSpeaker}, s.Layout) {
 		return twirp.InvalidArgumentError("layout", "must be grid, speaker or single-speaker, optionally with -dark or -light")
 	}
@@ -175,20 +179,4 @@ func firstOf[T any](list []*T) *T {
 		return nil
 	}
 	return list[0]
-}
-
-// encodedRequest is a request with encoding options.
-type encodedRequest interface {
-	GetPreset() livekit.EncodingOptionsPreset
-	GetAdvanced() *livekit.EncodingOptions
-}
-
-func (s *egressSpec) setEncoding(q encodedRequest) error {
-	if q.GetPreset() != livekit.EncodingOptionsPreset_H264_720P_30 {
-		return errUnimplemented("preset")
-	}
-	if proto.Size(q.GetAdvanced()) > 0 {
-		return errUnimplemented("advanced")
-	}
-	return nil
 }

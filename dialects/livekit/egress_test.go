@@ -224,6 +224,9 @@ func TestEgressRequests(t *testing.T) {
 			{"UpdateStream", file, "unimplemented", "UpdateStream"},
 			{room, `"custom_base_url":"https://app.test",` + file, "unimplemented", "custom_base_url"},
 			{room, `"stream_outputs":[{}],` + file, "unimplemented", "stream_outputs"},
+			{room, `"advanced":{"video_codec":"VP8"},` + file, "unimplemented", "advanced.video_codec"},
+			{room, `"advanced":{"audio_codec":"OPUS"},` + file, "unimplemented", "advanced.audio_codec"},
+			{room, `"audio_only":true,"advanced":{"audio_bitrate":64},` + file, "unimplemented", "advanced.audio_bitrate"},
 			{room, `"segments":{}`, "unimplemented", "segments"},
 			{room, `"file_outputs":[{"gcp":{}}]`, "unimplemented", "file_outputs[0].gcp"},
 			{room, `"file":{"s3":{"bucket":"b","proxy":{}}}`, "unimplemented", "file.s3.proxy"},
@@ -248,6 +251,26 @@ func TestEgressRequests(t *testing.T) {
 		}
 		if rec.last().ID != accepted {
 			t.Error("a refused request has started a recording")
+		}
+	})
+}
+
+func TestEgressEncoding(t *testing.T) {
+	withRecorder(t, func(t *testing.T, w *world, rec *stubRecorder) {
+		w.join("ann")
+		for members, want := range map[string]recording.Encoding{
+			`"preset":"PORTRAIT_H264_1080P_60"`: {Width: 1080, Height: 1920, FrameRate: 60, VideoBitrate: 6000},
+			`"advanced":{"width":640,"depth":24,"framerate":15,"audio_codec":"AAC","audio_bitrate":64,"audio_frequency":44100,` +
+				`"video_codec":"H264_MAIN","video_bitrate":900,"key_frame_interval":0.5}`: {
+				Width: 640, Height: 720, FrameRate: 15, VideoBitrate: 900, KeyFrameSeconds: 0.5, Profile: "main", AudioBitrate: 64, SampleRate: 44100,
+			},
+		} {
+			if _, err := w.egress().call("StartRoomCompositeEgress", `"file":{},"layout":"grid-light",`+members); err != nil {
+				t.Fatal(err)
+			}
+			if got := rec.last(); got.Encoding != want || !got.Light {
+				t.Errorf("%s: got %+v, light: %t", members, got.Encoding, got.Light)
+			}
 		}
 	})
 }

@@ -1,0 +1,65 @@
+package livekit
+
+import (
+	"cmp"
+
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge/recording"
+)
+
+// encodedRequest is a request with encoding options.
+type encodedRequest interface {
+	GetPreset() livekit.EncodingOptionsPreset
+	GetAdvanced() *livekit.EncodingOptions
+}
+
+// presets has the video options of each preset (livekit_egress.proto).
+var presets = map[livekit.EncodingOptionsPreset]recording.Encoding{
+	livekit.EncodingOptionsPreset_H264_720P_30:           {Width: 1280, Height: 720, FrameRate: 30, VideoBitrate: 3000},
+	livekit.EncodingOptionsPreset_H264_720P_60:           {Width: 1280, Height: 720, FrameRate: 60, VideoBitrate: 4500},
+	livekit.EncodingOptionsPreset_H264_1080P_30:          {Width: 1920, Height: 1080, FrameRate: 30, VideoBitrate: 4500},
+	livekit.EncodingOptionsPreset_H264_1080P_60:          {Width: 1920, Height: 1080, FrameRate: 60, VideoBitrate: 6000},
+	livekit.EncodingOptionsPreset_PORTRAIT_H264_720P_30:  {Width: 720, Height: 1280, FrameRate: 30, VideoBitrate: 3000},
+	livekit.EncodingOptionsPreset_PORTRAIT_H264_720P_60:  {Width: 720, Height: 1280, FrameRate: 60, VideoBitrate: 4500},
+	livekit.EncodingOptionsPreset_PORTRAIT_H264_1080P_30: {Width: 1080, Height: 1920, FrameRate: 30, VideoBitrate: 4500},
+	livekit.EncodingOptionsPreset_PORTRAIT_H264_1080P_60: {Width: 1080, Height: 1920, FrameRate: 60, VideoBitrate: 6000},
+}
+
+var h264Profiles = map[livekit.VideoCodec]string{
+	livekit.VideoCodec_DEFAULT_VC: "", livekit.VideoCodec_H264_BASELINE: "baseline", livekit.VideoCodec_H264_MAIN: "main", livekit.VideoCodec_H264_HIGH: "high",
+}
+
+var audioCodecs = map[recording.Format]livekit.AudioCodec{
+	recording.MP4: livekit.AudioCodec_AAC, recording.Ogg: livekit.AudioCodec_OPUS, recording.MP3: livekit.AudioCodec_AC_MP3,
+}
+
+// setEncoding must be called after the format is set. The recorder checks the ranges.
+func (s *egressSpec) setEncoding(q encodedRequest) error {
+	e, known := presets[q.GetPreset()]
+	if !known {
+		return errUnimplemented("preset")
+	}
+	s.Encoding = e
+	a := q.GetAdvanced()
+	if a == nil {
+		return nil
+	}
+	profile, known := h264Profiles[a.GetVideoCodec()]
+	switch {
+	case !known:
+		return errUnimplemented("advanced.video_codec other than H.264")
+	case a.GetAudioCodec() != livekit.AudioCodec_DEFAULT_AC && a.GetAudioCodec() != audioCodecs[s.Format]:
+		return errUnimplemented("advanced.audio_codec other than " + audioCodecs[s.Format].String() + " in this file type")
+	case cmp.Or(a.GetDepth(), 24) != 24:
+		return errUnimplemented("advanced.depth other than 24")
+	case s.Format == recording.Ogg && (a.GetAudioBitrate() != 0 || cmp.Or(a.GetAudioFrequency(), 48000) != 48000):
+		return errUnimplemented("advanced.audio_bitrate or audio_frequency in an OGG file")
+	}
+	s.Encoding = recording.Encoding{
+		Width: cmp.Or(int(a.GetWidth()), e.Width), Height: cmp.Or(int(a.GetHeight()), e.Height), FrameRate: int(a.GetFramerate()),
+		VideoBitrate: int(a.GetVideoBitrate()), KeyFrameSeconds: a.GetKeyFrameInterval(), Profile: profile,
+		AudioBitrate: int(a.GetAudioBitrate()), SampleRate: int(a.GetAudioFrequency()),
+	}
+	return nil
+}
