@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"dragoman/cluster/livekit/livekittest"
+	"dragoman/cmd/serve"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
@@ -37,13 +38,20 @@ type process struct {
 	name  string
 	cmd   *exec.Cmd
 	over  chan struct{} // closed when the process has exited
-	ports struct{ HTTP, Admin, Gossip string }
+	log   bytes.Buffer  // read only after the process has exited
+	ports serve.Ports
 }
 
 func (p *process) root() string { return "http://" + p.ports.Admin }
 
 // newTestCluster starts nodes that federate all rooms with a LiveKit server, and waits until they form a cluster.
 func newTestCluster(t *testing.T, lk *livekittest.Server, size int) *testCluster {
+	t.Helper()
+	return startTestCluster(t, size, fmt.Sprintf("livekit: [{name: lk, url: %q, key: %s, secret: %q, rooms: ['*']}]\n", lk.URL(), livekittest.Key, lk.Secret()))
+}
+
+// startTestCluster starts nodes with a configuration file, and waits until they form a cluster.
+func startTestCluster(t *testing.T, size int, yaml string) *testCluster {
 	t.Helper()
 	c := &testCluster{stage: newStage(t), dir: t.TempDir()}
 	c.binary = filepath.Join(c.dir, "dragoman")
@@ -54,7 +62,7 @@ func newTestCluster(t *testing.T, lk *livekittest.Server, size int) *testCluster
 	var key [32]byte
 	rand.Read(key[:])
 	c.write("keys", base64.StdEncoding.EncodeToString(key[:])+"\n")
-	c.write("dragoman.yaml", fmt.Sprintf("livekit: [{name: lk, url: %q, key: %s, secret: %q, rooms: ['*']}]\n", lk.URL(), livekittest.Key, lk.Secret()))
+	c.write("dragoman.yaml", yaml)
 	for i := range size {
 		c.start(fmt.Sprint("n", i))
 	}
@@ -93,7 +101,7 @@ func (c *testCluster) start(name string) {
 	if len(c.nodes) > 0 {
 		p.cmd.Env = append(p.cmd.Env, "DRAGOMAN_CLUSTER_SEEDS="+c.nodes[0].ports.Gossip)
 	}
-	log := &bytes.Buffer{} // read only after the process has exited
+	log := &p.log
 	p.cmd.Stderr = log
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := p.cmd.Start(); err != nil {
