@@ -143,6 +143,9 @@ type Encoding struct {
 	SampleRate      int     `json:"sample_rate,omitempty"`   // Hz
 }
 
+// ReservedDir is the directory with which Request.Path must not start, in any letter case.
+const ReservedDir = "captures"
+
 // MaxMeta is the size limit of Request.Meta, in bytes.
 const MaxMeta = 16 << 10
 

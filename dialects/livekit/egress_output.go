@@ -132,6 +132,9 @@ func toPathElement(name string) string {
 	if strings.HasPrefix(name, ".") {
 		name = "_" + name[1:]
 	}
+	if strings.EqualFold(name, recording.ReservedDir) { // the recorder would refuse the path
+		name = "_" + name
+	}
 	return strings.Map(func(c rune) rune {
 		if c == '/' || c == '\\' || unicode.IsControl(c) {
 			return '_'

@@ -191,11 +191,13 @@ func TestEgressRequests(t *testing.T) {
 	const room, track, composite, participant = "StartRoomCompositeEgress", "StartTrackEgress", "StartTrackCompositeEgress", "StartParticipantEgress"
 	const file, output, now = `"file_outputs":[{"filepath":"f"}]`, `"outputs":[{"file":{"filepath":"f"}}]`, "2000-01-01T000000"
 	withRecorder(t, func(t *testing.T, w *world, rec *stubRecorder) {
+		w.join("Captures")
 		sids := w.publishBoth("../ann")
 		for _, c := range [][3]string{
 			{room, `"layout":"single-speaker-dark","file_outputs":[{}]`, "room mp4 single-speaker: r-" + now},
 			{room, `"audio_only":true,"file":{"filepath":"a/"}`, "room ogg +audio_only: a/r-" + now},
-			{room, `"audio_only":true,"file":{},"file_outputs":[{"file_type":"MP3","filepath":"{utc}"}]`, "room mp3 +audio_only: 20000101000000400"},
+			{room, `"audio_only":true,"file":{},"file_outputs":[{"file_type":"MP3","filepath":"{utc}"}]`, "room mp3 +audio_only: 20000101000000500"},
+			{participant, `"identity":"Captures","file_outputs":[{"filepath":"{publisher_identity}/f"}]`, "participant mp4 +participant: _Captures/f"},
 			{room, `"video_only":true,"webhooks":[{"url":"` + listedWebhook + `"}],` + file, "room mp4 +video_only: f"},
 			{participant, `"identity":"../ann","screen_share":true,"file_outputs":[{}]`, "participant mp4 +participant +screen: _._ann-" + now},
 			{composite, `"audio_track_id":"$mic","video_track_id":"$cam",` + file, "tracks mp4 +audio +video: f"},

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	capturesDir = "captures"               // has one directory per recording
+	capturesDir = recording.ReservedDir    // has one directory per recording
 	volumeFile  = capturesDir + "/.volume" // has the directory's random id
 	// The umask decides whether the group may read recordings.
 	dirMode, fileMode = 0o750, 0o640
