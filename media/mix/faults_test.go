@@ -101,7 +101,7 @@ func FuzzInput(f *testing.F) {
 		for _, bitrate := range []int{8000, 24000, 80000} {
 			src := newSender(f, c, tone(300, 0.4))
 			if c == Opus {
-				src.encoder, _ = newOpusEncoder(clockRate, bitrate) // a nil encoder fails the test
+				src.encoder, _ = newOpusEncoder(clockRate, bitrate, mixComplexity) // a nil encoder fails the test
 			}
 			var stream []byte
 			for i := range 6 {

@@ -35,7 +35,7 @@ func newSender(t testing.TB, c Codec, s signal) *sender {
 	if c != Opus {
 		return &sender{codec: c, signal: s, samples: 160, rate: narrowRate, seq: 65500}
 	}
-	e, err := newOpusEncoder(clockRate, 32000)
+	e, err := newOpusEncoder(clockRate, 32000, mixComplexity)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,6 +24,8 @@ type ListenerConfig struct {
 	// All makes every input audible, also future ones, unless SetAudible excludes it. Otherwise the listener hears
 	// only the inputs that SetAudible names.
 	All bool
+	// Prompts adds recorded audio that only this listener hears. It may be nil.
+	Prompts *Player
 	// Write receives each frame in the mixer's goroutine. It must not block or call a method of this package,
 	// except Input.Write.
 	Write func(Frame)

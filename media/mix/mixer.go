@@ -118,7 +118,7 @@ func newMixer(cfg Config) (*Mixer, error) {
 	}
 	m.out = newOutput(m.size)
 	m.decoders.create = func() (decoder, error) { return newOpusDecoder(cfg.Rate) }
-	m.encoders.create = func() (encoder, error) { return newOpusEncoder(cfg.Rate, cfg.Bitrate) }
+	m.encoders.create = func() (encoder, error) { return newOpusEncoder(cfg.Rate, cfg.Bitrate, mixComplexity) }
 	return m, nil
 }
 

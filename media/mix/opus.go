@@ -10,8 +10,8 @@ const (
 	// maxDTXPayload is the size up to which an Opus packet has no audio.
 	maxDTXPayload = 2
 	maxOpusTicks  = 120 * millisecond
-	// complexity trades the encoder's quality for CPU time, from 0 to 10.
-	complexity = 5
+	// mixComplexity trades the encoder's quality for CPU time, from 0 to 10.
+	mixComplexity = 5
 )
 
 // opusDuration returns the duration that a packet declares (RFC 6716, 3.1), or 0 if it is invalid.
@@ -60,7 +60,7 @@ func (o opusDecoder) reset() { o.d.Reset() }
 
 type opusEncoder struct{ e *gopus.Encoder }
 
-func newOpusEncoder(rate, bitrate int) (encoder, error) {
+func newOpusEncoder(rate, bitrate, complexity int) (encoder, error) {
 	e, err := gopus.NewEncoder(gopus.EncoderConfig{SampleRate: rate, Channels: 1, Application: gopus.ApplicationVoIP})
 	if err != nil {
 		return nil, err

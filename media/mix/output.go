@@ -14,10 +14,13 @@ var opusSilence = []byte{0xf8, 0xff, 0xfe}
 
 // group is the listeners that get the same frame.
 type group struct {
-	voices  uint32 // bit i stands for Mixer.voices[i]
+	voices  uint32  // bit i stands for Mixer.voices[i]
+	prompts *Player // nil unless a prompt is playing
 	codec   Codec
 	encoder *sharedEncoder
 }
+
+func (g *group) silent() bool { return g.voices == 0 && g.prompts == nil }
 
 // sharedEncoder is the Opus encoder of a group. A listener that changes encoders hears a slight discontinuity,
 // so an encoder stays with the majority of its listeners.
@@ -63,6 +66,9 @@ func (m *Mixer) groupListeners() {
 				g.voices |= 1 << i
 			}
 		}
+		if p := l.cfg.Prompts; p != nil && p.playing() {
+			g.prompts = p
+		}
 		if l.group = slices.Index(m.groups, g); l.group < 0 {
 			l.group, m.groups = len(m.groups), append(m.groups, g)
 		}
@@ -77,7 +83,7 @@ func (m *Mixer) assignEncoders() {
 		m.out.votes = votes
 		best := -1
 		for _, l := range m.listeners {
-			if g := &m.groups[l.group]; l.encoder == e && g.encoder == nil && g.voices != 0 {
+			if g := &m.groups[l.group]; l.encoder == e && g.encoder == nil && !g.silent() {
 				if votes[l.group]++; best < 0 || votes[l.group] > votes[best] {
 					best = l.group
 				}
@@ -96,6 +102,9 @@ func (m *Mixer) assignEncoders() {
 func (m *Mixer) mixGroup(g *group) Frame {
 	o := &m.out
 	clear(o.sum)
+	if g.prompts != nil {
+		g.prompts.addFrame(o.sum, m.cfg.Rate)
+	}
 	for i, in := range m.voices {
 		if g.voices&(1<<i) != 0 {
 			for j, s := range in.frame {
@@ -119,7 +128,7 @@ func (m *Mixer) mixGroup(g *group) Frame {
 
 // encodeGroup returns the group's Opus frame, or silence if the encoder fails.
 func (m *Mixer) encodeGroup(g *group) []byte {
-	if g.voices == 0 {
+	if g.silent() {
 		return opusSilence
 	}
 	if g.encoder == nil {

@@ -1,0 +1,197 @@
+package mix
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	narrowStep  = clockRate / narrowRate
+	narrowFrame = frameTicks / narrowStep
+
+	// A call's own encoder runs for every caller, so it uses less CPU time and more bits than that of a mix.
+	callBitrate    = 20000
+	callComplexity = 0
+
+	// G.711 that has been quieter than gateLevel for gateDelay is not encoded.
+	gateLevel = 60
+	gateDelay = 500 * millisecond
+
+	// A sender has restarted if its timestamps differ from the arrival times by maxSkew, or its sequence numbers jump
+	// by maxSeqJump.
+	maxSkew    = 1000 * millisecond
+	maxSeqJump = 100
+
+	// maxCredit is how much audio a sender may deliver at once. In the long run it may exceed real time by a quarter.
+	maxCredit     = 2000 * millisecond
+	minPacketCost = 5 * millisecond
+)
+
+// Transcoder turns a telephone's RTP into one Opus stream with audio levels, which every client can receive. G.711
+// of any packet time is encoded into frames of 20 ms; Opus passes unchanged. Sequence numbers and timestamps stay
+// continuous when the sender changes its SSRC, codec or clock. A Transcoder adds no buffer, so it drops G.711
+// packets that arrive out of order. It is not safe for concurrent use.
+type Transcoder struct {
+	// Write receives each Opus packet. It must not retain the payload.
+	Write func(Packet)
+	// Muted saves the work of encoding G.711: packets carry silence, and still have the real level.
+	Muted bool
+
+	started  bool
+	ssrc     uint32
+	last     Packet // the newest packet, without its payload
+	lastAt   time.Time
+	start    int64  // of last, on the output's timeline
+	end      int64  // of last
+	seq      uint16 // of the newest output packet
+	credit   int64
+	creditAt time.Time
+
+	decoder decoder
+	encoder encoder // nil until there is audio to encode
+	quiet   int64   // for how long the audio has been below gateLevel
+	paused  bool    // the previous frame was not encoded
+	pcm     []float32
+	payload [maxPayload]byte
+}
+
+// Push handles a packet that arrived at now. It reports false if the packet is invalid, late or exceeds real time.
+func (t *Transcoder) Push(p Packet, ssrc uint32, now time.Time) bool {
+	duration := p.Codec.duration(p.Payload)
+	if duration == 0 || len(p.Payload) > maxPayload || !t.spendCredit(max(duration, minPacketCost), now) {
+		return false
+	}
+	elapsed := now.Sub(t.lastAt).Milliseconds() * millisecond
+	steps := int16(p.Seq - t.last.Seq)
+	start := t.start + int64(int32(p.Timestamp-t.last.Timestamp))*p.Codec.ticksPerUnit()
+	if t.isRestart(p, ssrc, steps, start-t.start, elapsed) {
+		start, steps = t.end, 1
+		if t.started {
+			start = max(t.end, t.start+elapsed)
+		}
+		t.started, t.ssrc, t.decoder, t.pcm = true, ssrc, nil, t.pcm[:0]
+	}
+	switch {
+	case p.Codec == Opus:
+		t.forwardOpus(p, steps, start, duration)
+	case steps <= 0 || start < t.end:
+		return false
+	default:
+		t.encodeG711(p, steps > 1, start)
+	}
+	if steps > 0 {
+		p.Payload = nil
+		t.last, t.lastAt, t.start, t.end = p, now, start, start+duration
+	}
+	return true
+}
+
+func (t *Transcoder) spendCredit(cost int64, now time.Time) bool {
+	earned := min(now.Sub(t.creditAt), time.Minute).Microseconds() * millisecond / 1000 * 5 / 4
+	t.credit, t.creditAt = min(t.credit+earned, maxCredit), now
+	if t.credit < cost {
+		return false
+	}
+	t.credit -= cost
+	return true
+}
+
+// isRestart reports whether a packet starts a new timeline. steps and advance are its distance from the newest packet.
+func (t *Transcoder) isRestart(p Packet, ssrc uint32, steps int16, advance, elapsed int64) bool {
+	switch {
+	case !t.started || ssrc != t.ssrc || p.Codec != t.last.Codec || steps > maxSeqJump || steps < -maxSeqJump:
+		return true
+	case steps <= 0:
+		return elapsed > maxSkew
+	}
+	return advance < t.end-t.start || advance > elapsed+maxSkew || advance < elapsed-maxSkew
+}
+
+// forwardOpus keeps gaps and the order of packets, since the receivers have jitter buffers.
+func (t *Transcoder) forwardOpus(p Packet, steps int16, start, duration int64) {
+	p.Seq, p.Timestamp, p.Level, p.HasLevel = t.seq+uint16(steps), uint32(start), t.measureOpus(p.Payload, duration), true
+	if steps > 0 {
+		t.seq = p.Seq
+	}
+	t.Write(p)
+}
+
+func (t *Transcoder) measureOpus(payload []byte, duration int64) uint8 {
+	if len(payload) <= maxDTXPayload {
+		return silentLevel
+	}
+	var err error
+	if t.decoder == nil {
+		t.decoder, err = newOpusDecoder(narrowRate)
+	}
+	pcm := slices.Grow(t.pcm[:0], int(duration/narrowStep))[:duration/narrowStep]
+	t.pcm = pcm[:0]
+	if err != nil {
+		t.decoder = nil
+		return silentLevel
+	}
+	if decodePacket(t.decoder, payload, pcm) != nil {
+		t.decoder.reset()
+		return silentLevel
+	}
+	return levelOf(pcm)
+}
+
+// encodeG711 appends a packet to the pending samples, and writes all complete frames.
+func (t *Transcoder) encodeG711(p Packet, afterLoss bool, start int64) {
+	if t.decoder == nil {
+		t.decoder = newG711Decoder(p.Codec, narrowRate)
+	}
+	switch gap := start - t.end; {
+	case gap == 0:
+	case afterLoss && gap <= maxConcealment:
+		t.credit -= gap
+		_ = t.decoder.conceal(nil, t.extend(int(gap/narrowStep))) // G.711 cannot fail
+	default: // silence suppression, or a long outage
+		t.pcm = t.pcm[:0]
+	}
+	_ = t.decoder.decode(p.Payload, t.extend(len(p.Payload)))
+	at := start + int64(len(p.Payload)-len(t.pcm))*narrowStep
+	for ; len(t.pcm) >= narrowFrame; at += frameTicks {
+		level, payload := t.encodeFrame(t.pcm[:narrowFrame])
+		t.seq++
+		t.Write(Packet{Seq: t.seq, Timestamp: uint32(at), Payload: payload, Level: level, HasLevel: true})
+		t.pcm = slices.Delete(t.pcm, 0, narrowFrame)
+	}
+}
+
+// extend appends n samples to the pending ones and returns them.
+func (t *Transcoder) extend(n int) []float32 {
+	from := len(t.pcm)
+	t.pcm = slices.Grow(t.pcm, n)[:from+n]
+	return t.pcm[from:]
+}
+
+func (t *Transcoder) encodeFrame(pcm []float32) (level uint8, payload []byte) {
+	level = levelOf(pcm)
+	if t.quiet += frameTicks; level < gateLevel {
+		t.quiet = 0
+	}
+	resumed := t.paused
+	switch t.paused = t.Muted || t.quiet > gateDelay; {
+	case t.quiet > gateDelay:
+		return silentLevel, opusSilence
+	case t.Muted:
+		return level, opusSilence
+	}
+	var err error
+	if t.encoder == nil {
+		t.encoder, err = newOpusEncoder(narrowRate, callBitrate, callComplexity)
+	} else if resumed {
+		t.encoder.reset() // the receivers' decoders have lost their state during the silence
+	}
+	n := 0
+	if err == nil {
+		n, err = encodeFrame(t.encoder, pcm, t.payload[:])
+	}
+	if err != nil {
+		t.encoder = nil
+		return level, opusSilence
+	}
+	return level, t.payload[:n]
+}
