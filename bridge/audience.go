@@ -70,6 +70,8 @@ func (h *sessionState) applyAudiences(at Snapshot) {
 		h.rememberCodecs(pub)
 		h.applyAudience(pub)
 	}
+	h.loadSpeakers(at)
+	h.switchVideos()
 }
 
 // forgetAudience evicts the entries of a publication that has ended. A peer that still sends it is paused, because
@@ -95,6 +97,7 @@ func (l *peerConn) Prefer(pub PublicationID, w LayerWish) error {
 	}
 	w = l.state.denied[pub].restrict(w)
 	l.state.mu.Unlock()
+	defer l.state.switchVideos()
 	return l.Peer.Prefer(pub, w)
 }
 

@@ -141,7 +141,7 @@ func (h *sessionState) rememberCodecs(pub Publication) {
 			known.unplayable[t] = false // the new codec may need its own notice
 		}
 	}
-	known.shared = unique.Make(encodings{codecs, [2]string{pub.AudioBackup, pub.VideoBackup}})
+	known.shared = unique.Make(encodings{codecs, [2]string{pub.AudioBackup, pub.VideoBackup}, videoState{pub.Owner, pub.Source, pub.Video == Live}})
 	h.known[pub.ID] = known
 }
 
@@ -151,10 +151,11 @@ type knownPublication struct {
 	unplayable [2]bool                  // by Track: the notice has been sent
 }
 
-// encodings lists the codecs and the backup codecs of a publication, by Track.
+// encodings lists the codecs and the backup codecs of a publication, by Track, and has the state of its video.
 type encodings struct {
 	codecs  [2]Codec
 	backups [2]string
+	video   videoState
 }
 
 func (k knownPublication) encodings() encodings {

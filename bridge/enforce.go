@@ -7,6 +7,7 @@ import (
 
 // enforce applies an event to the session's peers. It reports whether the event is passed on to the dialect.
 func (h *sessionState) enforce(e Event) bool {
+	defer h.followRoom(e)
 	switch e := e.(type) {
 	case PeerHeard:
 		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.heard = e.Talking })

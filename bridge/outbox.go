@@ -265,7 +265,7 @@ func peerOf(e Event) (id PeerID, ok bool) {
 	case PeerMessage:
 		return e.Peer, true
 	}
-	return id, false
+	return plainPeerOf(e)
 }
 
 // isPeerEvent reports whether an event comes from the session's own peers.

@@ -106,7 +106,20 @@ type PeerOptions struct {
 	// MaxTracks is the number of tracks that the dialect may send on this peer, for clients that receive a whole
 	// room on one connection. The engine's limits on streams and on the client's SDP grow with it.
 	MaxTracks int
-	// Timeout is how long the transport may take to connect before the peer fails. The default is 30 s.
+	// Mix sends the audio of all publications that Send names as one mix of the loudest four, on one m-line. The
+	// first offer or answer has that m-line even before a Send, so Send and Drop need no negotiation for audio. Mutes,
+	// audiences and LayerWish.Silent apply; end-to-end encrypted audio is left out. The client hears exactly what Send
+	// names, so a dialect omits the client's own publications unless it wants an echo. MaxTracks need not cover them.
+	Mix bool
+	// SwitchVideo does the same for video: one m-line carries one of the publications that Send names with video.
+	// That is the shared screen that was sent last, or else the camera of the participant who talks or talked last,
+	// or else any camera. Video that is muted, paused by LayerWish.NoMore or in a codec that the client lacks is skipped.
+	// The session switches while its events are drained.
+	SwitchVideo bool
+	// Plain creates a peer for RTP without ICE and DTLS, if it is not nil.
+	Plain *PlainOptions
+	// Timeout is how long the transport may take to connect before the peer fails, and how long a plain peer
+	// waits for RTP. The default is 30 s.
 	Timeout time.Duration
 }
 

@@ -42,9 +42,9 @@ func (l *peerConn) Send(pub PublicationID, o SendOptions) error {
 	}
 	if err != nil {
 		l.state.unsubscribe(l.state.removePublication(l, pub))
-		return err
 	}
-	return nil
+	l.setVideoCandidate(pub, err == nil && !o.NoVideo)
+	return err
 }
 
 // Limit calls the engine's Limit with the bitrate clamped to the room's limit.
@@ -56,6 +56,7 @@ func (l *peerConn) Limit(bps int) error {
 // Drop stops receiving or sending a publication.
 func (l *peerConn) Drop(pub PublicationID) error {
 	err := l.Peer.Drop(pub)
+	l.setVideoCandidate(pub, false)
 	l.state.unsubscribe(l.state.removePublication(l, pub))
 	return err
 }
@@ -210,6 +211,9 @@ func (h *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error)
 	l := &peerConn{
 		Peer: p, state: h, detect: o.DetectMute, bitrate: bitrate,
 		receives: map[PublicationID]struct{}{}, sends: map[PublicationID]struct{}{}, wishes: map[PublicationID]LayerWish{},
+	}
+	if o.SwitchVideo {
+		l.video = &videoSwitch{}
 	}
 	if !h.commitPeer(id, l) {
 		_ = p.Close()

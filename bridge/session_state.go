@@ -39,23 +39,24 @@ type sessionState struct {
 	noticedMessages bool // the notice for TopicEncrypted was passed on; used only by drain
 	noticedTracks   bool // the same for the notice about encrypted publications
 
-	mu      sync.Mutex
-	home    Link             // to room
-	group   *groupMembership // nil: the session is in no breakout group
-	holder  *Session         // the session that may use it; nil while the client is away
-	memo    any
-	away    *detachment
-	over    bool
-	waiting bool
-	can     Permissions
-	talking bool // as last reported to the room
-	quality qualityMeter
-	peers   []*peerConn
-	opening map[PeerID]struct{} // peers that are being created
-	ownPubs map[PublicationID]*ownPublication
-	subs    map[PublicationID]int              // number of peers that send each publication
-	denied  map[PublicationID]deniedTracks     // only publications with a denied track
-	known   map[PublicationID]knownPublication // the publications of the room
+	mu       sync.Mutex
+	home     Link             // to room
+	group    *groupMembership // nil: the session is in no breakout group
+	holder   *Session         // the session that may use it; nil while the client is away
+	memo     any
+	away     *detachment
+	over     bool
+	waiting  bool
+	can      Permissions
+	talking  bool            // as last reported to the room
+	speakers []ParticipantID // the room's participants who are talking, in the order in which they started
+	quality  qualityMeter
+	peers    []*peerConn
+	opening  map[PeerID]struct{} // peers that are being created
+	ownPubs  map[PublicationID]*ownPublication
+	subs     map[PublicationID]int              // number of peers that send each publication
+	denied   map[PublicationID]deniedTracks     // only publications with a denied track
+	known    map[PublicationID]knownPublication // the publications of the room
 }
 
 func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *sessionState {
@@ -261,8 +262,9 @@ type ownPublication struct {
 type peerConn struct {
 	Peer
 	state    *sessionState
-	bitrate  int  // the video limit that the dialect has requested, in bit/s
-	detect   bool // the client mutes without signalling it
+	bitrate  int          // the video limit that the dialect has requested, in bit/s
+	detect   bool         // the client mutes without signalling it
+	video    *videoSwitch // nil without PeerOptions.SwitchVideo
 	receives map[PublicationID]struct{}
 	sends    map[PublicationID]struct{}
 	wishes   map[PublicationID]LayerWish // as requested by the dialect

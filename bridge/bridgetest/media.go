@@ -38,6 +38,7 @@ func (m *Media) NewPeer(_ context.Context, cfg bridge.PeerConfig) (bridge.Peer, 
 		return nil, m.Refuse
 	}
 	p := &Peer{Config: cfg, connects: m.Connects, offerErr: m.RefuseOffers, table: table{mark: cfg.Mark}}
+	p.claimSharedLines()
 	m.peers = append(m.peers, p)
 	return p, nil
 }

@@ -35,6 +35,8 @@ type Peer struct {
 	usage      bridge.Usage
 	metered    bool
 	window     int // bytes; see Grant
+	mix        mixState
+	plain      plainState
 }
 
 // Message is one call of Peer.Message.
@@ -90,8 +92,11 @@ func (p *Peer) Send(pub bridge.PublicationID, o bridge.SendOptions) error {
 			p.options = map[bridge.PublicationID]bridge.SendOptions{}
 		}
 		p.options[pub] = o
-		p.table.setSending(pub, "audio", !o.NoAudio)
-		p.table.setSending(pub, "video", !o.NoVideo)
+		if !slices.Contains(p.mix.sends, pub) {
+			p.mix.sends = append(p.mix.sends, pub)
+		}
+		p.table.setSending(pub, "audio", !o.NoAudio && !p.mixes())
+		p.table.setSending(pub, "video", !o.NoVideo && !p.switches())
 		return nil
 	})
 }
@@ -100,6 +105,7 @@ func (p *Peer) Send(pub bridge.PublicationID, o bridge.SendOptions) error {
 func (p *Peer) Drop(pub bridge.PublicationID) error {
 	return p.with(func() error {
 		p.table.drop(pub)
+		p.mix.sends = slices.DeleteFunc(p.mix.sends, func(o bridge.PublicationID) bool { return o == pub })
 		return nil
 	})
 }
@@ -153,6 +159,9 @@ func (p *Peer) Offer(context.Context) (sdp bridge.SDP, err error) {
 	if p.offerErr != nil {
 		return "", p.offerErr
 	}
+	if p.Config.Plain != nil {
+		return p.offerPlain()
+	}
 	err = p.with(func() error {
 		if p.offering {
 			return bridge.Errorf(bridge.BadRequest, "an offer has not been answered yet")
@@ -179,6 +188,9 @@ func (p *Peer) Restart(ctx context.Context) (bridge.SDP, error) {
 
 // Answer applies an offer and returns the answer.
 func (p *Peer) Answer(_ context.Context, offer bridge.SDP) (sdp bridge.SDP, err error) {
+	if p.Config.Plain != nil {
+		return p.negotiatePlain(offer, false)
+	}
 	err = p.with(func() error {
 		if p.offering {
 			return bridge.Errorf(bridge.BadRequest, "an offer has not been answered yet")
@@ -201,6 +213,10 @@ func (p *Peer) Answer(_ context.Context, offer bridge.SDP) (sdp bridge.SDP, err 
 
 // Accept applies the answer to the last offer.
 func (p *Peer) Accept(_ context.Context, answer bridge.SDP) error {
+	if p.Config.Plain != nil {
+		_, err := p.negotiatePlain(answer, true)
+		return err
+	}
 	err := p.with(func() error {
 		if !p.offering {
 			return bridge.Errorf(bridge.BadRequest, "there is no offer to be answered")
@@ -323,6 +339,9 @@ func (p *Peer) Receives() []bridge.PublicationID {
 func (p *Peer) Sends() []bridge.PublicationID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !p.mix.stream.IsZero() {
+		return slices.Clone(p.mix.sends)
+	}
 	return p.table.carried(false)
 }
 
@@ -381,6 +400,15 @@ func (p *Peer) Fire(e bridge.Event) {
 		t.Peer = p.ID()
 		e = t
 	case bridge.PeerChannel:
+		t.Peer = p.ID()
+		e = t
+	case bridge.PeerDTMF:
+		t.Peer = p.ID()
+		e = t
+	case bridge.PeerHold:
+		t.Peer = p.ID()
+		e = t
+	case bridge.PeerPlayed:
 		t.Peer = p.ID()
 		e = t
 	case bridge.PeerMessage:
