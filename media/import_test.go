@@ -16,6 +16,7 @@ func TestImports(t *testing.T) {
 	rules := map[string][]string{
 		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "hugepages": {"golang.org/x/sys/"},
 		"record":             {"dragoman/bridge", "dragoman/media", "github.com/bluenviron/mediacommon/", "github.com/pion/rtp", "github.com/thesyncim/gopus", "github.com/zaf/g711"},
+		"internal/plain":     {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/internal/socket", "dragoman/media/mix", "dragoman/media/sdp", "dragoman/media/srtp"},
 		"mix":                {"github.com/thesyncim/gopus", "github.com/zaf/g711"},
 		"recorder":           {"dragoman/bridge", "dragoman/media", "github.com/minio/minio-go/v7"},
 		"internal/codec":     {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},

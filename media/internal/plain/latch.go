@@ -1,0 +1,39 @@
+package plain
+
+import (
+	"net/netip"
+	"time"
+)
+
+// rebindAfter is how long the client's address must be silent before its RTP is accepted from another one.
+const rebindAfter = time.Second
+
+// latch selects the one address with which RTP is exchanged. A client behind NAT does not send from the address in
+// its SDP, so the first source is accepted. No other host may then take over the call.
+type latch struct {
+	declared netip.AddrPort // in the client's SDP
+	source   netip.AddrPort // of the client's RTP; invalid until it arrives
+	ssrc     uint32
+	seen     time.Time
+	moving   bool // the SDP has a new address, from which nothing has arrived
+}
+
+// declare sets the address from the client's SDP.
+func (l *latch) declare(addr netip.AddrPort) {
+	if addr != l.declared && !addr.Addr().IsUnspecified() {
+		l.declared, l.moving = addr, l.source.IsValid() && l.source != addr
+	}
+}
+
+// admit reports whether a valid packet is from the client, and makes its source the destination.
+func (l *latch) admit(from netip.AddrPort, ssrc uint32, now time.Time) bool {
+	if from != l.source {
+		rebound := now.Sub(l.seen) > rebindAfter && (from.Addr() == l.source.Addr() || ssrc == l.ssrc)
+		if l.source.IsValid() && from != l.declared && !l.moving && !rebound {
+			return false
+		}
+		l.source, l.moving = from, false
+	}
+	l.ssrc, l.seen = ssrc, now
+	return true
+}
