@@ -26,7 +26,7 @@ func (e *Engine) Availability(id bridge.PublicationID) (o Availability) {
 			continue
 		}
 		switch owner := in.flow.owner.(type) {
-		case *peer:
+		case *peer, *plainPeer:
 			o.FromClient = true
 			o.Talking = o.Talking || in.talking()
 		case *Inlet:

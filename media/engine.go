@@ -29,6 +29,7 @@ type Engine struct {
 	mu     sync.Mutex // guards the fields below
 	closed bool
 	peers  map[*peer]bool
+	plains map[*plainPeer]bool
 	relays map[*Relay]bool
 	inlets map[*Inlet]bool
 	past   Stats // counters of closed peers, inlets and outlets
@@ -47,11 +48,13 @@ func New(cfg Config) (*Engine, error) {
 			timebase: timebase{time.Now()}, cfg: cfg, log: cfg.Log,
 			blank: forward.Black(160, 90), allocator: layer.New(layer.Config{}), pubs: registry{maxSpeakers: cfg.MaxSpeakers},
 		},
-		quit: make(chan struct{}), peers: map[*peer]bool{}, relays: map[*Relay]bool{}, inlets: map[*Inlet]bool{},
+		quit: make(chan struct{}), peers: map[*peer]bool{}, plains: map[*plainPeer]bool{},
+		relays: map[*Relay]bool{}, inlets: map[*Inlet]bool{},
 	}
 	if e.log == nil {
 		e.log = slog.New(slog.DiscardHandler)
 	}
+	e.mixers = mixers{log: e.log, newOutlet: e.NewOutlet, all: map[mixerKey]*roomMixer{}}
 	e.snapshot.Store(&[]*flow{})
 	e.outlets.Store(&[]*Outlet{})
 	e.advertise = newAdvertiser(cfg, e.log)
@@ -73,6 +76,9 @@ func (e *Engine) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Pee
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	if cfg.Plain != nil {
+		return e.newPlainPeer(cfg)
+	}
 	p, err := newPeer(&e.shared, cfg, e.removePeer)
 	if err != nil {
 		return nil, err
@@ -86,10 +92,32 @@ func (e *Engine) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Pee
 	return p, nil
 }
 
+func (e *Engine) newPlainPeer(cfg bridge.PeerConfig) (bridge.Peer, error) {
+	p, err := newPlainPeer(&e.shared, cfg, e.removePlainPeer)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.register(func() { e.plains[p] = true }); err != nil {
+		return nil, errors.Join(err, p.Close())
+	}
+	return p, nil
+}
+
+func (e *Engine) removePlainPeer(p *plainPeer) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	delete(e.plains, p)
+	e.updateSnapshot()
+	e.past.add(p.counts())
+}
+
 // updateSnapshot rebuilds the ticker's list of flows. The lock is held.
 func (e *Engine) updateSnapshot() {
-	list := make([]*flow, 0, len(e.peers)+len(e.relays)+len(e.inlets))
+	list := make([]*flow, 0, len(e.peers)+len(e.plains)+len(e.relays)+len(e.inlets))
 	for p := range e.peers {
+		list = append(list, &p.flow)
+	}
+	for p := range e.plains {
 		list = append(list, &p.flow)
 	}
 	for r := range e.relays {
@@ -215,7 +243,10 @@ func (e *Engine) Close() error {
 		return nil
 	}
 	e.closed = true
-	peers := make([]*peer, 0, len(e.peers))
+	peers := make([]bridge.Peer, 0, len(e.peers)+len(e.plains))
+	for p := range e.plains {
+		peers = append(peers, p)
+	}
 	for p := range e.peers {
 		peers = append(peers, p)
 	}

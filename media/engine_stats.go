@@ -28,7 +28,10 @@ func (e *Engine) Stats() Stats {
 		flows = append(flows, &in.flow)
 	}
 	s := e.past
-	s.Peers = len(e.peers)
+	s.Peers = len(e.peers) + len(e.plains)
+	for p := range e.plains {
+		s.add(p.counts())
+	}
 	outlets := *e.outlets.Load()
 	e.mu.Unlock()
 	for _, f := range flows {
@@ -56,7 +59,7 @@ func (e *Engine) Stats() Stats {
 func (e *Engine) PeerStats() []PeerStats {
 	var all []PeerStats
 	for _, f := range *e.snapshot.Load() {
-		if p, ok := f.owner.(*peer); ok {
+		if p, ok := f.owner.(interface{ stats() PeerStats }); ok {
 			all = append(all, p.stats())
 		}
 	}

@@ -57,6 +57,7 @@ type peer struct {
 	sends     []*sendClaim
 	viewer    *viewer // nil: no video is sent
 	listening listening
+	sharing   sharedLines
 	replaced  int // number of replaced senders; see maxReplaced
 }
 
@@ -124,6 +125,8 @@ type sendClaim struct {
 	pub    *publication // nil: not known yet
 	wish   bridge.LayerWish
 	needs  []*lineRequest
+
+	internal bool // it belongs to sharedLines, and pub is not in the registry
 }
 
 const defaultTimeout = 30 * time.Second
@@ -215,6 +218,7 @@ func (p *peer) update() {
 			l.out.setLive(up && l.outgoing, now)
 		}
 	}
+	p.updateMixer()
 	p.mu.Unlock()
 	p.events.flush()
 }

@@ -168,6 +168,9 @@ func allowRedundancy(now int64, rate, sound int, outs []*sender) {
 func (p *peer) allocateLayers(now int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.cfg.Mix {
+		p.sharing.audio.pub.tracks[bridge.Audio].Tick(now)
+	}
 	p.allocate(now)
 }
 

@@ -74,7 +74,9 @@ func (p *peer) addSlots() {
 		}
 		if l.mid == "" {
 			l.mid = p.freeMid(p.cfg.Mark, i)
-			l.restrict(p.codecs.Preferred())
+			if !p.sharesLine(trackOf(l.kind)) {
+				l.restrict(p.codecs.Preferred())
+			}
 			l.allowBackup()
 		}
 		p.slots = append(p.slots, slot{mid: l.mid, line: l})
@@ -115,6 +117,9 @@ func (p *peer) addSenders() error {
 		}
 		own := l.send.o.Streams[trackOf(l.kind)]
 		out := newSender(&p.flow, l.kind, cmp.Or(own, l.send.o.Stream, l.send.id.String()))
+		if p.sharesLine(trackOf(l.kind)) {
+			out.stream = p.sharing.stream
+		}
 		if out.named = own != ""; out.named {
 			out.trackID = l.send.o.TrackIDs[trackOf(l.kind)]
 		}

@@ -173,6 +173,7 @@ func (p *peer) completeNegotiation(mine, theirs sdp.Summary, weAnswer bool) {
 		}
 	}
 	p.bindReceives()
+	p.updateMixer()
 	p.weOffered, p.mixed = !weAnswer, theirs.Mixed
 	p.mu.Unlock()
 }

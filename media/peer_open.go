@@ -37,6 +37,7 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 		fc.placeholder = e.blank
 	}
 	p.flow.init(fc)
+	p.openSharedLines()
 	p.setMaxBitrate(cfg.MaxBitrate)
 	p.flow.openLink(e.port)
 	var err error
@@ -87,6 +88,7 @@ func (p *peer) release() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.e.now()
+	p.updateMixer()
 	for len(p.receives) > 0 {
 		p.dropReceive(p.receives[0], now)
 	}

@@ -56,6 +56,7 @@ func (p *peer) ChangeRoom(room bridge.RoomID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.cfg.Room = room
+	p.updateMixer()
 	for _, r := range p.receives {
 		if r.src == bridge.Camera {
 			p.e.pubs.setMicrophone(r.pub, room)
@@ -85,7 +86,11 @@ func unmet(n *lineRequest) bool { return n.line == nil }
 
 // checkLimit returns TooMany if the peer has no room for another claim. The lock is held.
 func (p *peer) checkLimit() error {
-	if len(p.receives)+len(p.sends) >= maxClaims+p.cfg.MaxTracks {
+	limit := maxClaims + p.cfg.MaxTracks
+	if p.cfg.Mix {
+		limit += maxMixed
+	}
+	if len(p.receives)+len(p.sends) >= limit {
 		return bridge.Errorf(bridge.TooMany, "too many streams on one peer")
 	}
 	return nil
@@ -133,8 +138,7 @@ func (p *peer) Send(id bridge.PublicationID, o bridge.SendOptions) error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if i := slices.IndexFunc(p.sends, func(s *sendClaim) bool { return s.id == id }); i >= 0 {
-			p.setSendOptions(p.sends[i], o)
-			return nil
+			return p.setSendOptions(p.sends[i], o)
 		}
 		if err := p.checkLimit(); err != nil {
 			return err
@@ -148,13 +152,12 @@ func (p *peer) Send(id bridge.PublicationID, o bridge.SendOptions) error {
 			s.pub = pub
 		}
 		p.sends = append(p.sends, s)
-		p.setSendOptions(s, o)
-		return nil
+		return p.setSendOptions(s, o)
 	}, p.events.flush)
 }
 
 // setSendOptions adds or removes a publication's outgoing tracks to match o. The lock is held.
-func (p *peer) setSendOptions(s *sendClaim, o bridge.SendOptions) {
+func (p *peer) setSendOptions(s *sendClaim, o bridge.SendOptions) error {
 	backups := s.o.Backups
 	s.o = o
 	for _, t := range []struct {
@@ -163,6 +166,8 @@ func (p *peer) setSendOptions(s *sendClaim, o bridge.SendOptions) {
 	}{{audio, o.NoAudio}, {video, o.NoVideo}} {
 		i := slices.IndexFunc(s.needs, func(n *lineRequest) bool { return n.kind == t.kind })
 		switch {
+		case p.sharesLine(trackOf(t.kind)):
+			s.o.Streams[trackOf(t.kind)] = ""
 		case i < 0 && !t.no:
 			s.needs = append(s.needs, &lineRequest{kind: t.kind})
 		case i >= 0 && t.no:
@@ -175,9 +180,10 @@ func (p *peer) setSendOptions(s *sendClaim, o bridge.SendOptions) {
 	}
 	p.countAudio()
 	p.reuseIdleLines(s)
-	if p.agreed && slices.ContainsFunc(s.needs, unmet) {
+	if p.agreed && slices.ContainsFunc(s.needs, p.needsLine) {
 		p.events.enqueue(bridge.PeerNegotiate{Peer: p.cfg.ID})
 	}
+	return p.updateSharedLines(s, false)
 }
 
 // validStreamID reports whether a text is a MediaStream id (RFC 8830, 2).
@@ -287,11 +293,12 @@ func (p *peer) dropReceive(r *receiveClaim, now int64) {
 
 // dropSend frees the lines of a publication. The lock is held.
 func (p *peer) dropSend(s *sendClaim, _ int64) {
+	_ = p.updateSharedLines(s, true) // only adding to a mix can fail
 	p.sends = slices.DeleteFunc(p.sends, func(o *sendClaim) bool { return o == s })
 	for _, n := range s.needs {
 		s.free(n)
 	}
-	if s.pub != nil {
+	if s.pub != nil && !s.internal {
 		p.e.pubs.release(s.pub)
 	}
 	if s.backup.pub != nil {
@@ -322,6 +329,6 @@ func (p *peer) Prefer(id bridge.PublicationID, w bridge.LayerWish) error {
 		p.sends[i].wish = w
 		p.countAudio()
 		p.allocate(p.e.now())
-		return nil
+		return p.updateSharedLines(p.sends[i], false)
 	})
 }

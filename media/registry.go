@@ -29,6 +29,10 @@ type publication struct {
 	microphoneOf bridge.RoomID // see setMicrophone
 }
 
+func newPublication(id bridge.PublicationID) *publication {
+	return &publication{id: id, tracks: [2]*forward.Track{forward.NewTrack(), forward.NewTrack()}}
+}
+
 // acquire returns a publication and increments its reference count. A publisher passes its ID as feeder; only the
 // first publisher may feed the publication.
 func (r *registry) acquire(id bridge.PublicationID, feeder bridge.ParticipantID) (*publication, error) {
@@ -36,7 +40,7 @@ func (r *registry) acquire(id bridge.PublicationID, feeder bridge.ParticipantID)
 	defer r.mu.Unlock()
 	p := r.pubs[id]
 	if p == nil {
-		p = &publication{id: id, tracks: [2]*forward.Track{forward.NewTrack(), forward.NewTrack()}}
+		p = newPublication(id)
 		if r.pubs == nil {
 			r.pubs = map[bridge.PublicationID]*publication{}
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/pion/transport/v5/stdnet"
 
 	"dragoman/bridge"
+	"dragoman/media/internal/plain"
 	"dragoman/media/internal/secure"
 	"dragoman/media/internal/socket"
 	"dragoman/media/internal/transport"
@@ -38,6 +39,8 @@ type shared struct {
 	pubs            registry
 	viewers         viewers
 	listeners       listeners
+	mixers          mixers
+	ports           plain.Ports
 	allocator       *layer.Allocator
 	demand          broadcast    // signalled when subscriptions change
 	warnedUnreached atomic.Int64 // when a client without media was last logged; 0: never
