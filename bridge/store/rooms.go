@@ -189,6 +189,10 @@ func (db *DB) deleteRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) erro
 	if _, err := tx.ExecContext(ctx, `DELETE FROM chats WHERE room = $1`, string(id)); err != nil {
 		return err
 	}
+	// The operator's keys must not admit to a later room of the same name. An application deletes its own.
+	if _, err := tx.ExecContext(ctx, `DELETE FROM stream_keys WHERE room = $1 AND dialect = ''`, string(id)); err != nil {
+		return err
+	}
 	n, err := execCount(ctx, tx, `DELETE FROM rooms WHERE id = $1`, string(id))
 	if err == nil && n == 0 {
 		return sql.ErrNoRows

@@ -53,6 +53,7 @@ func tables() []table {
 		{name: "webhook_queues", impersonal: "rooms and receivers"},
 		{name: "webhook_events", export: (*DB).exportWebhookEvents, erase: eraseByAccount(`DELETE FROM webhook_events WHERE accounts LIKE '%' || $1 || '%'`)},
 		{name: "recordings", export: (*DB).exportRecordings, erase: eraseByAccount(`UPDATE recordings SET account = '', user_id = '', user_name = '' WHERE account = $1`)},
+		{name: "stream_keys", impersonal: "credentials of the operator and of applications, not of accounts"},
 		{name: "erasures", impersonal: "account IDs, for a day"},
 		{name: "open_nodes", transient: true, impersonal: "nodes"},
 		{name: "leases", transient: true, impersonal: "nodes"},

@@ -1,0 +1,45 @@
+package persist
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// StreamKey admits a WHIP encoder or a WHEP player to a room. The JSON form is the stored form.
+type StreamKey struct {
+	ID      bridge.UUID   `json:"-"`
+	Hash    string        `json:"-"` // see HashStreamKey
+	Room    bridge.RoomID `json:"-"` // need not exist
+	Dialect string        `json:"-"` // the dialect that manages the key; empty for the operator's keys
+	Created time.Time     `json:"-"`
+	Expires time.Time     `json:"-"` // zero: never
+
+	Name    string        `json:"name,omitempty"`    // of the participant
+	Play    bool          `json:"play,omitempty"`    // the key is for playing, not for publishing
+	Source  bridge.Source `json:"source,omitempty"`  // of the published stream
+	Consent bool          `json:"consent,omitempty"` // the publisher has agreed to being recorded
+	Meta    []byte        `json:"meta,omitempty"`    // only Dialect interprets it
+}
+
+// HashStreamKey returns the stored form of a key's secret. Secrets are random, so the hash needs no salt.
+func HashStreamKey(secret bridge.Secret) string {
+	sum := sha256.Sum256([]byte(secret))
+	return hex.EncodeToString(sum[:])
+}
+
+// StreamKeys stores stream keys. Its methods behave like those of Store, and treat an expired key as missing.
+type StreamKeys interface {
+	Create(ctx context.Context, k StreamKey) error
+	Get(ctx context.Context, id bridge.UUID) (StreamKey, error)
+	// Find returns the key that has a secret.
+	Find(ctx context.Context, secret bridge.Secret) (StreamKey, error)
+	// List returns up to 100 keys of a dialect, oldest first, and their total number. An empty room selects all rooms.
+	List(ctx context.Context, dialect string, room bridge.RoomID, offset int) (keys []StreamKey, all int, err error)
+	// Change changes a key's Room and the fields of its JSON form.
+	Change(ctx context.Context, id bridge.UUID, change func(*StreamKey) error) (StreamKey, error)
+	Delete(ctx context.Context, id bridge.UUID) error
+}
