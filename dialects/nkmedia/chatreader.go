@@ -47,7 +47,7 @@ func (s *connHandler) joinAsReader(ctx context.Context, room bridge.RoomID) (*me
 	case info.Members == 0:
 		return nil, nil
 	}
-	t, err := s.joinVisible(ctx, room, map[string]string{attrReads: "1"})
+	t, err := s.joinVisible(ctx, room, map[string]string{attrReads: "1"}, false)
 	if err != nil {
 		return nil, err
 	}

@@ -13,13 +13,22 @@ import (
 var (
 	audioCodecs = []string{"opus", "isac32", "isac16", "pcmu", "pcma"}
 	videoCodecs = []string{"vp8", "vp9", "h264"}
-	backends    = []string{janus, "nkmedia_kms", "nkmedia_fs"}
+	backends    = []string{janus, "nkmedia_kms", freeSWITCH}
 )
 
 const (
-	janus = "nkmedia_janus"
-	sfu   = "sfu"
+	janus      = "nkmedia_janus"
+	freeSWITCH = "nkmedia_fs"
+	sfu        = "sfu"
 )
+
+// defaultBackend returns the backend of a conference class or session type.
+func defaultBackend(class string) string {
+	if class == mcu {
+		return freeSWITCH
+	}
+	return janus
+}
 
 // codecNames maps the supported codecs to their names in the room model.
 var codecNames = map[string]string{
@@ -28,6 +37,7 @@ var codecNames = map[string]string{
 
 // Room attributes that hold the settings of a conference.
 const (
+	attrClass   = Name + "/class" // absent for sfu
 	attrBackend = Name + "/backend"
 	attrAudio   = Name + "/audio_codec"
 	attrVideo   = Name + "/video_codec"
@@ -35,6 +45,7 @@ const (
 
 // conference holds the settings of a conference.
 type conference struct {
+	class                 string
 	backend, audio, video string
 	bitrate               int
 	foreign               bool // another dialect has created the room, so its codecs are only defaults
@@ -43,14 +54,14 @@ type conference struct {
 // confOf returns a room's conference settings. Rooms of other dialects have the default codecs.
 func confOf(i bridge.Info) conference {
 	return conference{
-		backend: cmp.Or(i.Attrs[attrBackend], janus), audio: cmp.Or(i.Attrs[attrAudio], "opus"),
+		class: cmp.Or(i.Attrs[attrClass], sfu), backend: cmp.Or(i.Attrs[attrBackend], janus), audio: cmp.Or(i.Attrs[attrAudio], "opus"),
 		video: cmp.Or(i.Attrs[attrVideo], "vp8"), bitrate: i.MaxBitrate, foreign: i.Attrs[attrVideo] == "",
 	}
 }
 
 // created returns the body of the "created" event.
 func (c conference) created() object {
-	return object{"class": sfu, "backend": c.backend, "audio_codec": c.audio, "video_codec": c.video, "bitrate": c.bitrate}
+	return object{"class": c.class, "backend": c.backend, "audio_codec": c.audio, "video_codec": c.video, "bitrate": c.bitrate}
 }
 
 // codecs returns the only codecs that NkMEDIA publishers may negotiate, or nil for all.
@@ -65,6 +76,9 @@ func (c conference) codecs() []string {
 // codecs are listed for them.
 func (c conference) attrs() map[string]string {
 	attrs := map[string]string{attrBackend: c.backend, attrAudio: c.audio, attrVideo: c.video}
+	if c.class == mcu {
+		attrs[attrClass] = mcu
+	}
 	if other := slices.DeleteFunc(c.codecs(), func(name string) bool { return name == "opus" || name == "VP8" }); len(other) > 0 {
 		attrs[bridge.AttrCodecs] = strings.Join(other, ",")
 	}
@@ -84,7 +98,7 @@ func confOptions(prefix string) []field {
 func confCommands() map[string]command {
 	id := []field{{name: "conf_id", must: true, max: maxID}, {name: "password", max: maxID}}
 	create := append([]field{
-		{name: "class", must: true, kind: isWord, words: []string{sfu, "mcu"}},
+		{name: "class", must: true, kind: isWord, words: []string{sfu, mcu}},
 		{name: "conf_id", max: maxID},
 		{name: "backend", kind: isWord, words: backends},
 	}, confOptions("")...)
@@ -109,9 +123,6 @@ func roomNamed(v values, name string) (bridge.RoomID, error) {
 
 // createConf handles conf/create (PROTOCOL.md 6.1).
 func (s *connHandler) createConf(ctx context.Context, q *request) (any, error) {
-	if q.v.text("class") == "mcu" {
-		return nil, refuse(notImplemented)
-	}
 	room := bridge.RoomID("conf-" + newID())
 	if q.v.has("conf_id") {
 		var err error
@@ -128,8 +139,12 @@ func (s *connHandler) createConf(ctx context.Context, q *request) (any, error) {
 
 // conference returns the settings that a command requests, with defaults.
 func (s *connHandler) conference(v values, prefix string) conference {
+	class := sfu
+	if v.text("class") == mcu || v.text("type") == mcu {
+		class = mcu
+	}
 	return conference{
-		backend: cmp.Or(v.text("backend"), janus), audio: cmp.Or(v.text(prefix+"audio_codec"), "opus"),
+		class: class, backend: cmp.Or(v.text("backend"), defaultBackend(class)), audio: cmp.Or(v.text(prefix+"audio_codec"), "opus"),
 		video: cmp.Or(v.text(prefix+"video_codec"), "vp8"), bitrate: cmp.Or(v.number(prefix+"bitrate"), s.d.cfg.Room.MaxBitrate),
 	}
 }
@@ -140,7 +155,7 @@ func (s *connHandler) createRoom(ctx context.Context, room bridge.RoomID, v valu
 		return s.limitExceeded("conferences", most)
 	}
 	c := s.conference(v, prefix)
-	if c.backend == "nkmedia_fs" || codecNames[c.audio] == "" {
+	if c.backend == freeSWITCH && c.class != mcu || codecNames[c.audio] == "" {
 		return refuse(notImplemented)
 	}
 	idle, maker := s.d.cfg.Room.Idle, bridge.Maker{User: s.grant.User, Remote: s.c.Remote}
@@ -232,7 +247,7 @@ func (s *connHandler) listConfs(ctx context.Context, q *request) (any, error) {
 	all := make([]object, 0, len(infos))
 	for _, i := range infos {
 		if !i.Invited { // the name of a LiveKit token's room is not public
-			all = append(all, q.addConfID(string(i.ID), object{"class": sfu}))
+			all = append(all, q.addConfID(string(i.ID), object{"class": confOf(i).class}))
 		}
 	}
 	return all, nil

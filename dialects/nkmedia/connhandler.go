@@ -172,7 +172,7 @@ func unimplemented(q *request) bool {
 	case "media/call":
 		return strings.Contains(" create ringing accepted rejected hangup set_candidate set_candidate_end get_info get_list ", " "+q.cmd+" ")
 	case "media/session":
-		return q.cmd == "recorder_action" && q.s.d.env.Recorder == nil || q.cmd == "player_action" || q.cmd == "conf_action"
+		return q.cmd == "recorder_action" && q.s.d.env.Recorder == nil || q.cmd == "player_action"
 	case "core/session":
 		return q.cmd == "cmd"
 	}

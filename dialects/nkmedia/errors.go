@@ -39,6 +39,7 @@ const (
 	noCandidates      = 300014
 	missingSDP        = 300015
 	noRecorder        = 300030
+	noConference      = 300032
 	confNotFound      = 304001
 	confExists        = 304002
 	confDestroyed     = 304003
@@ -77,6 +78,7 @@ var texts = map[int]string{
 	noCandidates:      "No ICE candidates",
 	missingSDP:        "Missing SDP",
 	noRecorder:        "No active recorder",
+	noConference:      "No active conf",
 	confNotFound:      "Conference not found",
 	confExists:        "Conference already exists",
 	confDestroyed:     "Conference destroyed",

@@ -13,6 +13,7 @@ const (
 	publish = "publish"
 	listen  = "listen"
 	echo    = "echo"
+	mcu     = "mcu" // also a conference class
 )
 
 // Media timeouts (PROTOCOL.md 10.7, 13).

@@ -22,6 +22,7 @@ type membership struct {
 	reads           bool   // also kept for reading the message log
 	cancelReadTimer func() // cancels the timer that ends reads; may be nil
 
+	feed      *dialects.RoomFeed // for an mcu session, which shares its membership with no other; otherwise nil
 	recording dialects.RecordingNotices
 }
 
@@ -32,14 +33,14 @@ const maxSessionsPerMembership = 250
 // assignMembership adds a session to a membership in a room. It joins the room if no membership has space.
 func (s *connHandler) assignMembership(ctx context.Context, room bridge.RoomID, m *mediaSession) error {
 	i := slices.IndexFunc(s.memberships, func(t *membership) bool {
-		return t.room == room && len(t.sessions) < maxSessionsPerMembership && (m.kind == listen || t.publisher() == nil)
+		return t.room == room && t.feed == nil && m.kind != mcu && len(t.sessions) < maxSessionsPerMembership && (m.kind == listen || t.publisher() == nil)
 	})
 	if i < 0 {
 		var attrs map[string]string
 		if m.kind == publish { // set at the join, which saves the other participants a separate event
 			attrs, m.attrSet = map[string]string{attrSession + m.id: m.publisherAttr()}, true
 		}
-		if _, err := s.joinVisible(ctx, room, attrs); err != nil {
+		if _, err := s.joinVisible(ctx, room, attrs, m.kind == mcu); err != nil {
 			return err
 		}
 		i = len(s.memberships) - 1
@@ -49,17 +50,26 @@ func (s *connHandler) assignMembership(ctx context.Context, room bridge.RoomID, 
 	return nil
 }
 
-// joinVisible joins a room as a visible participant.
-func (s *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs map[string]string) (*membership, error) {
-	t := &membership{s: s, room: room}
+// joinVisible joins a room as a visible participant. With mixed, the membership gets a feed.
+func (s *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs map[string]string, mixed bool) (*membership, error) {
+	t, without := &membership{s: s, room: room}, s.revokedIn(ctx, room)
+	for _, other := range s.memberships {
+		if other.room == room && !other.waiting { // a further membership must not restore a revoked permission
+			without |= other.session.At.Self.Can &^ other.self.Can
+		}
+	}
 	x, err := s.join(ctx, bridge.JoinRequest{
 		Room: room, User: s.grant.User, Name: s.user, Secret: s.secrets[room], AtMost: s.grant.Role, Add: s.grant.Add, Attrs: attrs,
-		Without: s.revokedIn(ctx, room), Shows: bridge.ShowsRecording,
+		Without: without, Shows: bridge.ShowsRecording,
 	}, t)
 	if err != nil {
 		return nil, s.recordWrongPassword(room, err)
 	}
 	t.session, t.waiting, t.conf, t.self = x, x.At.Waiting, confOf(x.At.Room), x.At.Self
+	if mixed {
+		t.feed = &dialects.RoomFeed{}
+		t.feed.Load(x.At)
+	}
 	if err := t.inheritConsent(ctx); err != nil {
 		s.leave(ctx, x)
 		return nil, err
@@ -101,7 +111,7 @@ func (t *membership) publisher() *mediaSession {
 // removeSession removes a session from the membership. After the last session, the membership leaves the room or
 // becomes a reader.
 func (t *membership) removeSession(ctx context.Context, m *mediaSession) {
-	t.sessions = slices.DeleteFunc(t.sessions, func(o *mediaSession) bool { return o == m })
+	t.sessions, t.feed = slices.DeleteFunc(t.sessions, func(o *mediaSession) bool { return o == m }), nil
 	if w := t.s.watches[t.room]; w != nil && !t.waiting && !t.reads && len(t.sessions) == 0 && !w.controls && w.wantsMessages() && w.roster.inUse() {
 		t.reads = t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrReads: "1"}}) == nil
 	}
@@ -179,6 +189,11 @@ var membershipRenderers = dialects.NewRenderers(
 func (t *membership) onEvent(ctx context.Context, e bridge.Event) error {
 	if err := membershipRenderers.Render(ctx, t, e); err != nil {
 		return err
+	}
+	if t.feed != nil {
+		if err := t.feed.Observe(e); err != nil {
+			return t.end(ctx, sessionFailed, err)
+		}
 	}
 	return t.recording.Observe(ctx, e)
 }
@@ -290,6 +305,9 @@ func (t *membership) stopListening(ctx context.Context) error {
 // onEntered starts the sessions that have waited for admission.
 func (t *membership) onEntered(ctx context.Context, at bridge.Snapshot) error {
 	t.waiting, t.conf, t.self = false, confOf(at.Room), at.Self
+	if t.feed != nil {
+		t.feed.Load(at)
+	}
 	if err := t.inheritConsent(ctx); err != nil {
 		return t.end(ctx, userStop, err)
 	}

@@ -65,7 +65,7 @@ var (
 		100060: "Session timeout", 100062: "Session not found", 300001: "No mediaserver available", 300003: "Session has failed",
 		300004: "Incompatible session", 300010: "Offer not set", 300013: "Answer already set", 300014: "No ICE candidates",
 		300015: "Missing SDP", 304001: "Conference not found", 304002: "Conference already exists", 304003: "Conference destroyed",
-		304005: "Invalid publisher", 304006: "Publisher stopped",
+		304005: "Invalid publisher", 304006: "Publisher stopped", 100043: "Invalid action '", 300032: "No active conf",
 	}
 	// elsewhere lists the events and codes that no transcript expects, with the reason.
 	elsewhere = map[string]string{

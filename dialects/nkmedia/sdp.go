@@ -26,5 +26,11 @@ func receivedKinds(answer bridge.SDP) (k kinds) {
 	return k
 }
 
+// sentKinds returns the tracks that the answerer will send.
+func sentKinds(answer bridge.SDP) (k kinds) {
+	k.audio, k.video = sdpscan.Kinds(answer, sdpscan.Section.Sends)
+	return k
+}
+
 // hasCandidates reports whether an SDP contains ICE candidates.
 func hasCandidates(sdp string) bool { return strings.Contains(sdp, "a=candidate:") }

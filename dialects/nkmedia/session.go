@@ -31,12 +31,15 @@ func sessionCommands() map[string]command {
 			field{name: "bitrate", kind: isNumber},
 		), orForeign((*mediaSession).update, (*connHandler).updateForeign)},
 		"media/session/set_type": {with(
-			field{name: "type", must: true, kind: isWord, words: append([]string{publish, listen, echo}, unimplementedTypes...)},
+			field{name: "type", must: true, kind: isWord, words: append([]string{publish, listen, echo, mcu}, unimplementedTypes...)},
 			field{name: "publisher_id", also: "publisher", max: maxID},
 		), onSession((*mediaSession).setType)},
 		"media/session/recorder_action": {
 			with(field{name: "action", max: maxID}, field{name: "uri", max: maxURI}),
 			orForeign((*mediaSession).recorderAction, (*connHandler).recorderActionForeign),
+		},
+		"media/session/conf_action": {
+			with(field{name: "action", max: maxID}, field{name: "layout", max: maxID}), onSession((*mediaSession).confAction),
 		},
 		"media/session/get_info": {with(), orForeign((*mediaSession).info, (*connHandler).foreignInfo)},
 		"media/session/get_list": {nil, (*connHandler).listSessions},
@@ -140,6 +143,12 @@ func (m *mediaSession) setAnswer(ctx context.Context, q *request) (any, error) {
 	if err := m.peer.Accept(bounded, bridge.SDP(answer.SDP)); err != nil {
 		m.s.log.Info("SDP answer refused", "peer", m.peer.ID(), "err", err)
 		return nil, mediaFault(err)
+	}
+	if m.kind == mcu {
+		if err := m.joinMix(ctx, sentKinds(bridge.SDP(answer.SDP))); err != nil {
+			q.after(func(ctx context.Context) error { return m.end(ctx, sessionFailed) })
+			return nil, err
+		}
 	}
 	m.answer = answer
 	m.setTimeout("ready_timeout", 86_400)
@@ -245,7 +254,7 @@ func (m *mediaSession) info(_ context.Context, q *request) (any, error) {
 		}
 	}
 	role := "offeree"
-	if m.kind == listen && m.options.in("offer") == nil {
+	if m.options.in("offer") == nil {
 		role = "offerer"
 	}
 	for name, v := range (object{

@@ -9,7 +9,7 @@ import (
 )
 
 // unimplementedTypes are the session types that are not implemented (PROTOCOL.md 11).
-var unimplementedTypes = []string{"mcu", "park", "bridge", "proxy", "play", "connect", "p2p"}
+var unimplementedTypes = []string{"park", "bridge", "proxy", "play", "connect", "p2p"}
 
 const rtp = "rtp" // an sdp_type that is not implemented
 
@@ -35,7 +35,7 @@ func createFields() []field {
 		return all
 	}
 	return slices.Concat([]field{
-		{name: "type", must: true, kind: isWord, words: append([]string{publish, listen, echo}, unimplementedTypes...)},
+		{name: "type", must: true, kind: isWord, words: append([]string{publish, listen, echo, mcu}, unimplementedTypes...)},
 		{name: "offer", kind: isObject, sub: descriptionFields()},
 		{name: "conf_id", max: maxID},
 		{name: "publisher_id", also: "publisher", max: maxID},
@@ -91,17 +91,17 @@ func (s *connHandler) newMediaSession(q *request) (*mediaSession, error) {
 	v := q.v
 	kind, offer := v.text("type"), v.in("offer")
 	m := &mediaSession{
-		s: s, kind: kind, options: v, id: v.text("session_id"), backend: cmp.Or(v.text("backend"), janus),
+		s: s, kind: kind, options: v, id: v.text("session_id"), backend: cmp.Or(v.text("backend"), defaultBackend(kind)),
 		publisherID: v.text("publisher_id"), mute: kinds{v.flag("mute_audio"), v.flag("mute_video")},
 	}
 	switch {
-	case slices.Contains(unimplementedTypes, kind), v.text("backend") == "nkmedia_fs", v.text("sdp_type") == rtp, offer.text("sdp_type") == rtp:
+	case slices.Contains(unimplementedTypes, kind), v.text("backend") == freeSWITCH && kind != mcu, v.text("sdp_type") == rtp, offer.text("sdp_type") == rtp:
 		return nil, refuse(notImplemented)
 	case v.has("session_id") && m.id == "":
 		return nil, refuse(syntaxError, "session_id")
 	case kind == listen && m.publisherID == "":
 		return nil, refuse(missingField, "publisher_id")
-	case kind != listen && offer == nil:
+	case kind != listen && kind != mcu && offer == nil:
 		return nil, refuse(invalidOperation)
 	case offer != nil && offer.text("sdp") == "":
 		return nil, refuse(missingSDP)
@@ -155,7 +155,7 @@ func (s *connHandler) roomFor(ctx context.Context, m *mediaSession, q *request) 
 	case echo:
 		return s.echoRoom(ctx, m)
 	}
-	create := q.v.flag("create_conf")
+	create := q.v.flag("create_conf") || m.kind == mcu
 	if room == "" {
 		room, create = bridge.RoomID(newID()), true
 	}
@@ -180,7 +180,7 @@ func (s *connHandler) echoRoom(ctx context.Context, m *mediaSession) (bridge.Roo
 // start negotiates the peer connection and returns the response. On failure the session is
 // discarded without an event.
 func (m *mediaSession) start(ctx context.Context, q *request) (any, error) {
-	open := map[string]func(context.Context) error{publish: m.publish, listen: m.listen, echo: m.echo}[m.kind]
+	open := map[string]func(context.Context) error{publish: m.publish, listen: m.listen, echo: m.echo, mcu: m.startMCU}[m.kind]
 	if err := open(ctx); err != nil {
 		m.s.log.Info("could not start media session", "type", m.kind, "err", err)
 		m.discard(ctx)
@@ -319,20 +319,26 @@ func (m *mediaSession) listen(ctx context.Context) error {
 	if err := m.sendStream(m.pub, m.tracks); err != nil {
 		return err
 	}
-	if m.offer != nil {
-		answer, err := m.peer.Answer(ctx, bridge.SDP(m.offer.SDP))
-		if err != nil {
-			return err
-		}
-		m.answer = m.description(answer)
-	} else {
-		offer, err := m.peer.Offer(ctx)
-		if err != nil {
-			return err
-		}
-		m.offer = m.description(offer)
+	if err := m.negotiate(ctx); err != nil {
+		return err
 	}
 	return m.membership.setSessionAttr(ctx, m, "l"+m.publisherID)
+}
+
+// negotiate answers the client's offer, or creates an offer if the client has sent none.
+func (m *mediaSession) negotiate(ctx context.Context) error {
+	if m.offer != nil {
+		answer, err := m.peer.Answer(ctx, bridge.SDP(m.offer.SDP))
+		if err == nil {
+			m.answer = m.description(answer)
+		}
+		return err
+	}
+	offer, err := m.peer.Offer(ctx)
+	if err == nil {
+		m.offer = m.description(offer)
+	}
+	return err
 }
 
 // sendStream sends a publication on the peer connection, without the tracks that the client has muted.

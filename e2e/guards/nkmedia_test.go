@@ -20,6 +20,7 @@ func nkmediaTable() *dialectTable {
 			"core/event/get_subscriptions": "only affects the sender's event subscriptions",
 			"core/core/event":              "only gets a response",
 			"core/session/log":             "goes to the log of the server",
+			"media/session/conf_action":    "changes nothing",
 			"media/conf/create":            "creates a new room",
 		},
 	}
@@ -80,6 +81,10 @@ func nkRooms() []route {
 		{request: "media/conf/msglog_send  with consent", does: []*action{consents}, do: nkDo("media/conf/msglog_send", conf+`,"msg":{"text":"/consent yes"}`)},
 		{request: "media/conf/msglog_get", shows: true, does: []*action{reads}, do: nkDo("media/conf/msglog_get", conf)},
 		{request: "media/session/create", joins: true, does: []*action{speaks, films}, do: nkDo("media/session/create", nkPublish+offer("sendrecv")+`"}`)},
+		{
+			request: "media/session/create  of an mcu", joins: true, does: []*action{speaks, films, receives},
+			do: nkDo("media/session/create", strings.Replace(nkPublish, "publish", "mcu", 1)+offer("sendrecv")+`"}`),
+		},
 		{request: "media/session/create  to listen", joins: true, does: []*action{receives}, do: func(p *person) {
 			nkDo("media/session/create", `"type":"listen","conf_id":"$room","publisher_id":"$camera","password":"$secret"`)(p)
 			nkAnswer(p)
