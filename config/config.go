@@ -52,6 +52,7 @@ type Config struct {
 	Brake    Brake
 	Runtime  Runtime
 
+	WHIP      WHIP `yaml:"whip"`
 	Recorder  Recorder
 	Recording Recording
 	Retention Retention
@@ -344,6 +345,7 @@ func Default() Config {
 		Brake: Brake{
 			Failures: 10, RoomFailures: 100, Window: time.Minute, Pause: 5 * time.Minute, Size: 20_000,
 		},
+		WHIP:      WHIP{MaxSessions: 1000, MaxKeys: 10_000},
 		Recorder:  defaultRecorder(),
 		Recording: Recording{FileSize: 64 << 20, TotalSize: 1 << 30, Taps: 8, Buffer: 8 << 20, History: 32 << 10},
 	}
@@ -364,6 +366,7 @@ func Development() Config {
 	c.Media = media.Default()
 	c.Lobby.Rooms = true
 	c.Recording.Live = true
+	c.WHIP.Enabled = true
 	c.Cluster.Bind, c.Cluster.Link.Listen = "127.0.0.1:7946", "127.0.0.1:7947"
 	c.Drain = Drain{Timeout: time.Second}
 	c.Load.Cores = -1 // the demo and tests run their clients in the same process

@@ -44,6 +44,7 @@ func (c *Config) Validate() error {
 	c.Limits.check(&p)
 	c.Load.check(&p)
 	c.Recorder.check(&p, c.Dev)
+	c.WHIP.check(&p)
 	c.Recording.check(&p)
 	c.Retention.check(&p)
 	c.checkBrake(&p)

@@ -41,12 +41,30 @@ type Ending struct {
 	Failure  string // for the operator, without client-supplied text; empty for an orderly close
 }
 
+// A SecretPathDialect is a Dialect with requests that its Observer must not see.
+type SecretPathDialect interface {
+	Dialect
+	// HasSecretPath reports whether the path of a request, or of its response's Location, may contain a secret.
+	HasSecretPath(r *http.Request) bool
+}
+
 // withObserver wraps a dialect's routes with its Observer, if it has one.
-func withObserver(env Env, routes http.Handler) http.Handler {
-	if env.Observer == nil {
+func withObserver(route Route, routes http.Handler) http.Handler {
+	if route.Env.Observer == nil {
 		return routes
 	}
-	return env.Observer.Handler(routes)
+	observed := route.Env.Observer.Handler(routes)
+	d, ok := route.Dialect.(SecretPathDialect)
+	if !ok {
+		return observed
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if d.HasSecretPath(r) {
+			routes.ServeHTTP(w, r)
+			return
+		}
+		observed.ServeHTTP(w, r)
+	})
 }
 
 // ending describes the error that has ended the connection.

@@ -7,7 +7,17 @@ import (
 	"net/url"
 	"os"
 	"strings"
+
+	"dragoman/bridge"
 )
+
+// CheckOrigin returns Forbidden in development mode for a request from a page of another host.
+func (e *Env) CheckOrigin(r *http.Request) error {
+	if e.Dev && !hasLocalOrigin(r) {
+		return bridge.Errorf(bridge.Forbidden, "origin not allowed: in development mode only pages on this host may connect; use a configuration file to allow others")
+	}
+	return nil
+}
 
 // hasLocalOrigin reports whether a request has no Origin header or comes from a page on this host. Development
 // mode admits every client that can reach the server, which would otherwise include any web page open in the

@@ -49,7 +49,7 @@ func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 		if err := route.Dialect.Mount(mux, route.Env); err != nil {
 			return nil, fmt.Errorf("dialect %s: %w", name, err)
 		}
-		handler := withObserver(route.Env, mux)
+		handler := withObserver(route, mux)
 		root := withPages(route.Dialect, withBase("/", handler), fallback)
 		if err := claim(r.roots, name, root, "name"); err != nil {
 			return nil, err
@@ -98,6 +98,11 @@ func claim[H any](m map[string]H, key string, h H, what string) error {
 	}
 	m[key] = h
 	return nil
+}
+
+// WrapFallback puts a handler in front of the fallback. It must be called before the first request.
+func (r *Router) WrapFallback(wrap func(next http.Handler) http.Handler) {
+	r.fallback = wrap(r.fallback)
 }
 
 // Only returns one dialect's handler at the root, for its own listener, or nil if it is not mounted.

@@ -35,8 +35,8 @@ var lastConn atomic.Uint64 // makes ConnIDs unique in this process
 // Serve upgrades the request and runs the handler until either side closes. It returns when the connection has
 // ended and all its sessions have left.
 func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s ConnHandler) {
-	if env.Dev && !hasLocalOrigin(r) {
-		http.Error(w, "origin not allowed: in development mode only pages on this host may connect; use a configuration file to allow others", http.StatusForbidden)
+	if err := env.CheckOrigin(r); err != nil {
+		http.Error(w, bridge.MessageOf(err), http.StatusForbidden)
 		return
 	}
 	if o.Before != nil && !o.Before() {

@@ -311,6 +311,29 @@ paths:
         "200": {description: The file., content: {"*/*": {schema: {type: string, format: binary}}}}
         "206": {description: The requested range., content: {"*/*": {schema: {type: string, format: binary}}}}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/stream-keys:
+    get:
+      operationId: listStreamKeys
+      summary: "List up to 100 stream keys, oldest first"
+      parameters:
+        - {name: room, in: query, description: Only this room., schema: {type: string}}
+        - {name: offset, in: query, schema: {type: integer, minimum: 0}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/StreamKeys"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: createStreamKey
+      summary: Create a key for a WHIP encoder or a WHEP player; 501 without whip.enabled
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/StreamKeyRequest"}}}}
+      responses:
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/StreamKey"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/stream-keys/{id}":
+    parameters: [{name: id, in: path, required: true, description: The ID of a stream key., schema: {type: string}}]
+    delete:
+      operationId: deleteStreamKey
+      summary: Delete a stream key and end its sessions
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   /api/v1/recordings:
     get:
       operationId: listRecordings
@@ -619,6 +642,39 @@ components:
       properties:
         participant: {type: string}
         group: {type: string, description: "The id of a breakout room. Without it, the main room."}
+    StreamKeyRequest:
+      type: object
+      additionalProperties: false
+      required: [room]
+      properties:
+        room: {type: string}
+        name: {type: string, description: The participant's name.}
+        play: {type: boolean, description: For WHEP instead of WHIP.}
+        screen: {type: boolean, description: The stream is a shared screen.}
+        consent: {type: boolean, description: The publisher agrees to being recorded.}
+        valid_for: {type: string, description: A duration. Default unlimited.}
+    StreamKey:
+      type: object
+      additionalProperties: false
+      required: [id, room, created]
+      properties:
+        id: {type: string}
+        room: {type: string}
+        name: {type: string}
+        play: {type: boolean}
+        screen: {type: boolean}
+        consent: {type: boolean}
+        created: {type: string, format: date-time}
+        expires: {type: string, format: date-time}
+        url: {type: string, description: The endpoint to which the client posts.}
+        key: {type: string, description: The bearer token. Only in the response to its creation.}
+    StreamKeys:
+      type: object
+      additionalProperties: false
+      required: [total, keys]
+      properties:
+        total: {type: integer}
+        keys: {type: array, items: {$ref: "#/components/schemas/StreamKey"}}
     InviteRequest:
       type: object
       additionalProperties: false

@@ -26,6 +26,14 @@ func writeOutput(c *cobra.Command, output string, value any, fill func(*table)) 
 		fill(t)
 		return t.w.Flush()
 	}
+	return checkOutput(output)
+}
+
+// checkOutput validates the value of the flag -o.
+func checkOutput(output string) error {
+	if output == "json" || output == "table" {
+		return nil
+	}
 	return usageError{fmt.Errorf("invalid --output %q: expected table or json", output)}
 }
 

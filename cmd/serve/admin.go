@@ -5,12 +5,14 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
+	"strings"
 
 	"dragoman/bridge"
 	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/livekit"
+	"dragoman/dialects/whip"
 )
 
 // adminAPI is the admin API, with the dashboard, the health checks and the metrics.
@@ -34,6 +36,13 @@ func startAdmin(_ context.Context, s *Server) error {
 		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },
 		RoundTrips: func() map[string]float64 { return roundTrips(s.engine) },
+		StreamURL: func(room bridge.RoomID, play bool) string {
+			root := s.dialects.publicEndpoints(enabledDialect{}).Shared(nil)
+			if root == nil { // the listeners are closing
+				return ""
+			}
+			return strings.TrimSuffix(root.String(), "/") + whip.Path(room, play)
+		},
 		Ways: func(room bridge.Info, invite string) []admin.Way {
 			var out []admin.Way
 			for _, w := range s.dialects.joinMethods(nil, room, invite) {
@@ -47,7 +56,7 @@ func startAdmin(_ context.Context, s *Server) error {
 	}
 	d, mux := admin.New(c), http.NewServeMux()
 	s.admin = adminAPI{d, mux}
-	return d.Mount(mux, dialects.Env{Host: s.allRooms(), Store: s.db, Recorder: s.recordingService(), Log: s.log.With("dialect", d.Name())})
+	return d.Mount(mux, dialects.Env{Host: s.allRooms(), Store: s.db, Recorder: s.recordingService(), WHIP: s.whipService(), Log: s.log.With("dialect", d.Name())})
 }
 
 // adminKeys converts the configured keys to the admin API's form.

@@ -34,6 +34,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, mailMetrics()...)
 	appendUnique(&all, webhookMetrics()...)
 	appendUnique(&all, recorderMetrics()...)
+	appendUnique(&all, whipMetrics()...)
 	appendUnique(&all, agentMetrics()...)
 	appendUnique(&all, traceMetrics()...)
 	appendUnique(&all, clusterMetrics()...)

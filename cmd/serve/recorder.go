@@ -79,7 +79,7 @@ func recorderConfig(s *Server) recorder.Config {
 	}
 	if s.node != nil {
 		self := s.node.Gossip.Self()
-		c.Node, c.NodeName, c.Cluster = self.ID, self.Name, recorderLinks{s.node}
+		c.Node, c.NodeName, c.Cluster = self.ID, self.Name, reportLinks{s.node, recorderTopic}
 	}
 	return c
 }
@@ -141,21 +141,27 @@ func (s *Server) reportRecording(ctx context.Context, r recording.Recording) {
 // recorderTopic starts the report topics that carry a request to the recording service.
 const recorderTopic = "recorder "
 
-// recorderLinks implements recorder.Cluster.
-type recorderLinks struct{ node *cluster.Running }
-
-func (l recorderLinks) Request(ctx context.Context, node bridge.NodeID, request []byte) ([]byte, error) {
-	return l.node.ReportOf(ctx, node, recorderTopic+string(request))
+// reportLinks sends requests to a service on other nodes. It implements recorder.Cluster and whip.Cluster.
+type reportLinks struct {
+	node  *cluster.Running
+	topic string // the prefix that identifies the service
 }
 
-func (l recorderLinks) RequestAll(ctx context.Context, request []byte) map[bridge.NodeID][]byte {
-	return l.node.Reports(ctx, recorderTopic+string(request))
+func (l reportLinks) Request(ctx context.Context, node bridge.NodeID, request []byte) ([]byte, error) {
+	return l.node.ReportOf(ctx, node, l.topic+string(request))
+}
+
+func (l reportLinks) RequestAll(ctx context.Context, request []byte) map[bridge.NodeID][]byte {
+	return l.node.Reports(ctx, l.topic+string(request))
 }
 
 // report responds to another node.
 func (s *Server) report(ctx context.Context, topic string) ([]byte, error) {
 	if request, ok := strings.CutPrefix(topic, recorderTopic); ok && s.recorder != nil {
 		return s.recorder.Respond(ctx, []byte(request))
+	}
+	if request, ok := strings.CutPrefix(topic, whipTopic); ok && s.whip.Load() != nil {
+		return s.whip.Load().Respond(ctx, []byte(request))
 	}
 	return s.federation.report(topic)
 }

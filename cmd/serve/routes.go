@@ -52,10 +52,16 @@ func (set *dialectSet) countConnections() (n int64) {
 	return n
 }
 
-// routes returns a new instance of each dialect. Its environment is shared, plus what the configuration provides.
-func (set *dialectSet) routes(shared dialects.Env) (routes []dialects.Route) {
+// completeEnv adds the settings that all dialects share to an environment.
+func (set *dialectSet) completeEnv(shared dialects.Env) dialects.Env {
 	shared.Dev, shared.IDs, shared.Limits = set.cfg.Dev, dialects.NewIDs(set.key), limits(set.cfg.Limits)
 	shared.Now = func() dialects.Limits { return limits(set.currentConfig().Limits) }
+	return shared
+}
+
+// routes returns a new instance of each dialect. Its environment is shared, plus what the configuration provides.
+func (set *dialectSet) routes(shared dialects.Env) (routes []dialects.Route) {
+	shared = set.completeEnv(shared)
 	for _, d := range set.enabled {
 		e, name := shared, d.settings.Name
 		e.Outside, e.Log, e.Counts, e.Config = set.publicEndpoints(d), shared.Log.With("dialect", name), d.counts, set.cfg.Section(name)
@@ -106,10 +112,13 @@ func startDialects(_ context.Context, s *Server) error {
 	if s.tracer != nil {
 		rooms = tracedHost{rooms, s.tracer}
 	}
-	routes := s.dialects.routes(dialects.Env{
+	shared := dialects.Env{
 		Host: rooms, Gate: s.auth.gate, Store: s.db, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
 		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recordingService(),
-	})
+	}
+	s.openWHIP(shared)
+	shared.WHIP = s.whipService()
+	routes := s.dialects.routes(shared)
 	for i, r := range routes {
 		routes[i].Env.Observer = s.taps.Observer(r.Dialect.Name())
 		routes[i].Env.Redirect = func() string {
@@ -126,6 +135,9 @@ func startDialects(_ context.Context, s *Server) error {
 	router, err := dialects.NewRouter(routes, page)
 	if err != nil {
 		return err
+	}
+	if service := s.whip.Load(); service != nil {
+		router.WrapFallback(service.Handler)
 	}
 	s.mounted = &mountedDialects{rooms, routes, router}
 	exportDialects(s.dialects, s.rooms)

@@ -23,6 +23,7 @@ import (
 	"dragoman/dialects/admin"
 	"dragoman/dialects/all"
 	"dragoman/dialects/transcript/tap"
+	"dragoman/dialects/whip"
 	"dragoman/media"
 	"dragoman/media/recorder"
 )
@@ -119,6 +120,8 @@ type Server struct {
 
 	autoRecorder *recorder.Starter // nil if recording is off
 	recorder     *recorder.Service // likewise
+
+	whip atomic.Pointer[whip.Service] // nil if WHIP is off; other nodes send requests before it is set
 }
 
 // New builds a server without opening any port. It returns an error if the configuration is invalid.

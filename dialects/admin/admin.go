@@ -41,6 +41,8 @@ type Config struct {
 	// Ways returns how to join a room from each dialect. invite is a stored invitation code, or empty. It may be
 	// nil.
 	Ways func(room bridge.Info, invite string) []Way
+	// StreamURL returns the URL of a room's WHIP endpoint or, with play, its WHEP endpoint. It may be nil.
+	StreamURL func(room bridge.RoomID, play bool) string
 	// Traffic returns the receive statistics of this node's publications. It may be nil.
 	Traffic func() []Traffic
 	// Unreached returns the IDs of this node's participants whose media connection could not be established. It
@@ -156,6 +158,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	d.mountTaps(mux)
 	d.mountRecorder(mux, env.Recorder)
 	d.mountBreakouts(mux)
+	d.mountStreamKeys(mux, env.WHIP)
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, _ *http.Request) {
 		writeError(w, bridge.Errorf(bridge.NotFound, "unknown API path"))
 	})

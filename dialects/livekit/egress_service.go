@@ -189,7 +189,7 @@ func refuseEgressMethod(ctx context.Context, name string) error {
 	return errUnimplemented(name)
 }
 
-// errUnimplemented returns the error for a method or field of the Egress service that this server lacks.
+// errUnimplemented returns the error for a method or field of the Egress or Ingress service that this server lacks.
 func errUnimplemented(name string) error {
 	return twirp.Unimplemented.Errorf("%s is not supported by this server", name).WithMeta("argument", name)
 }

@@ -12,6 +12,7 @@
 //	dataChannels  chat and other data packets (chat.go, data.go)
 //	service       RoomService
 //	egressService the Egress service
+//	ingressService the Ingress service, whose encoders Env.WHIP serves (whip.go)
 //	webhookEvents the webhooks of one change of a room
 package livekit
 
@@ -181,6 +182,7 @@ func (d *server) registerRoutes(mux dialects.Mux) {
 		egress = d.unimplementedHandler(recordingOff)
 	}
 	mux.Handle(livekit.EgressPathPrefix, withCORS(egress))
+	d.registerWHIP(mux)
 }
 
 // limits returns the connection limits. The burst is large because a client sends three track_setting requests for

@@ -132,7 +132,7 @@ func (t *membership) storeGrants(ctx context.Context, p *livekit.ParticipantPerm
 }
 
 // MutePublishedTrack implements livekit.RoomService. LiveKit clients may unmute themselves afterwards.
-// Participants of other dialects stay force-muted until a call lifts the mute, because not all of their clients
+// Encoders and participants of other dialects stay force-muted until a call lifts the mute, because not all of their clients
 // can signal an unmute.
 func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrackRequest) (*livekit.MuteRoomTrackResponse, error) {
 	out := &livekit.MuteRoomTrackResponse{}
@@ -158,14 +158,14 @@ func setMuted(ctx context.Context, x *bridge.Session, p bridge.Participant, pub 
 	lift := force
 	lift.Force, lift.Off = false, true
 	switch state := pub.State(track); {
-	case muted && state == bridge.ForceMuted, !muted && state == bridge.Live && !isNative(p):
+	case muted && state == bridge.ForceMuted, !muted && state == bridge.Live && !unmutesItself(p):
 		return nil
-	case !muted && state == bridge.ForceMuted && !isNative(p):
+	case !muted && state == bridge.ForceMuted && !unmutesItself(p):
 		return x.Do(ctx, lift)
 	case !muted:
 		return twirp.FailedPrecondition.Error("remote unmute is not supported: only the participant can unmute its track")
 	}
-	if err := x.Do(ctx, force); err != nil || !isNative(p) {
+	if err := x.Do(ctx, force); err != nil || !unmutesItself(p) {
 		return err
 	}
 	return x.Do(ctx, lift)

@@ -9,7 +9,7 @@ import (
 
 // missingServices maps the path prefixes of the services that a LiveKit server has, and this one lacks, to their
 // names.
-var missingServices = map[string]string{livekit.IngressPathPrefix: "Ingress", livekit.SIPPathPrefix: "SIP"}
+var missingServices = map[string]string{livekit.SIPPathPrefix: "SIP"}
 
 // unimplementedHandler responds to every authenticated call of a service with Twirp's "unimplemented".
 func (d *server) unimplementedHandler(reason string) http.HandlerFunc {

@@ -99,12 +99,14 @@ func (w *webhookEvents) roomFinished(at bridge.Snapshot, reason bridge.Reason) {
 
 func (w *webhookEvents) participantJoined(p bridge.Participant) {
 	w.emit("participant_joined", p.User, viewOf(p).info(nil), nil)
+	w.ingressChanged(p, true)
 }
 
 func (w *webhookEvents) participantLeft(p bridge.Participant, why livekit.DisconnectReason) {
 	i := viewOf(p).info(nil)
 	i.State, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, why
 	w.emit("participant_left", p.User, i, nil)
+	w.ingressChanged(p, false)
 }
 
 // tracksChanged reports the tracks that a publication has gained or lost, unless its owner is hidden.

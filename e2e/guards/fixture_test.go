@@ -16,6 +16,7 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/dialects"
 	"dragoman/dialects/all"
+	"dragoman/dialects/whip"
 	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript/replay"
 )
@@ -28,6 +29,7 @@ type node struct {
 	db       *store.DB
 	world    *replay.Local
 	recorder *dialecttest.Recorder
+	whip     *whip.Service
 	n        int             // number of fixtures created
 	known    map[string]bool // accounts that have logged in
 }
@@ -123,6 +125,10 @@ func newNode(t *testing.T, empty []byte) *node {
 	}
 	n.rooms = bridge.NewLocal(bridge.LocalConfig{Media: n.media, Invite: persist.CheckInvite(n.db.Invites().Get)})
 	n.recorder = &dialecttest.Recorder{Host: n.rooms}
+	n.whip = whip.New(whip.Options{
+		Env:  dialects.Env{Host: n.rooms, Gate: gate{}, Dev: true, IDs: ids(), Log: slog.New(slog.DiscardHandler)},
+		Keys: n.db.StreamKeys(), MaxSessions: 1000, MaxKeys: 1000,
+	})
 	var routes []dialects.Route
 	for _, e := range all.List() {
 		d := e.New()
@@ -133,18 +139,20 @@ func newNode(t *testing.T, empty []byte) *node {
 		routes = append(routes, dialects.Route{Dialect: d, Env: dialects.Env{
 			Host: n.rooms, Gate: gate{}, Dev: true, Store: n.db, Login: issuer{},
 			IDs: ids(), Log: slog.New(slog.DiscardHandler),
-			Counts: new(dialects.Counts), Config: configure, Recorder: n.recorder,
+			Counts: new(dialects.Counts), Config: configure, Recorder: n.recorder, WHIP: n.whip,
 		}})
 	}
 	router, err := dialects.NewRouter(routes, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+	router.WrapFallback(n.whip.Handler)
 	n.world = replay.Handler(router)
 	return n
 }
 
 func (n *node) close() {
+	n.whip.Close()
 	for _, err := range []error{n.world.Close(), n.rooms.Close(context.Background())} {
 		if err != nil {
 			n.t.Error(err)

@@ -21,6 +21,7 @@ type dialectTable struct {
 	idle             map[string]string                      // the remaining requests, each with the reason why it needs no route
 	useInternalRooms func(p *person)                        // makes the dialect create its internal rooms, after enter; may be nil
 	usesTokens       bool                                   // clients carry an operator's token, which opens rooms that require a credential
+	neverModerates   bool                                   // clients cannot be given the moderator role
 	create           func(p *person)                        // creates the resources
 	resources        []resource                             // requests for stored objects that have an owner
 }
@@ -96,7 +97,7 @@ func testRow(t *testing.T, l *dialectTable, w route) {
 		for _, d := range w.does {
 			cells := map[bool][]string{}
 			for _, r := range rules() {
-				if r.guest && l.pullsState || r.needsCredential && l.usesTokens {
+				if r.guest && l.pullsState || r.needsCredential && l.usesTokens || r.moderator && l.neverModerates {
 					continue // NkMEDIA has no guests, and LiveKit clients cannot join without a token
 				}
 				if may, concerns := w.allowedUnder(r, d); concerns {

@@ -35,8 +35,10 @@ func livekitTable() *dialectTable {
 		idle[path] = "needs a token with that grant, signed by the operator; an agent joins at /rtc"
 	}
 	idle[livekit.EgressPathPrefix] = "needs a token with roomRecord, signed by the operator; the recorder applies the room's consent rule"
-	for _, prefix := range []string{livekit.IngressPathPrefix, livekit.SIPPathPrefix} {
-		idle[prefix] = "is refused"
+	idle[livekit.SIPPathPrefix] = "is refused"
+	idle[livekit.IngressPathPrefix] = "needs a token with ingressAdmin, signed by the operator"
+	for _, path := range []string{"/whip/v1", "/whip/v1/{secret...}", "/w", "/w/{secret...}"} {
+		idle[path] = "is covered by TestWHIP"
 	}
 	calls := livekit.File_livekit_room_proto.Services().ByName("RoomService").Methods()
 	for i := range calls.Len() {

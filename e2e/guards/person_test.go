@@ -151,7 +151,7 @@ func (p *person) requestWithHeader(header http.Header, request, body string) int
 		p.s.node.t.Fatal(err)
 	}
 	req.Header = header
-	if body != "" {
+	if body != "" && header.Get("Content-Type") == "" {
 		req.Header.Set("Content-Type", "application/json")
 	}
 	tr := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {

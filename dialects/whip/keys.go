@@ -1,0 +1,77 @@
+package whip
+
+import (
+	"context"
+	"net/http"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects"
+)
+
+// VerifyKey implements dialects.WHIP.
+func (s *Service) VerifyKey(r *http.Request, secret bridge.Secret, accept func(persist.StreamKey) bool) (persist.StreamKey, error) {
+	if secret == "" {
+		return persist.StreamKey{}, bridge.Errorf(bridge.Unauthenticated, "the request has no stream key: send one as the bearer token")
+	}
+	k, err := s.opts.Keys.Find(r.Context(), secret)
+	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
+		return persist.StreamKey{}, err
+	}
+	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: secret}
+	switch err := bridge.VerifySecret(r.Context(), s.env.Gate, who, err == nil && accept(k)); bridge.CodeOf(err) {
+	case 0:
+		return k, nil
+	case bridge.WrongSecret:
+		return persist.StreamKey{}, bridge.Errorf(bridge.Unauthenticated, "the stream key is unknown, has expired, or is for another URL")
+	default:
+		return persist.StreamKey{}, err
+	}
+}
+
+// Keys implements dialects.WHIP.
+func (s *Service) Keys() persist.StreamKeys { return managedKeys{s.opts.Keys, s} }
+
+// managedKeys limits the number of keys, and ends the sessions of deleted ones.
+type managedKeys struct {
+	persist.StreamKeys
+	s *Service
+}
+
+// Create implements persist.StreamKeys.
+func (m managedKeys) Create(ctx context.Context, k persist.StreamKey) error {
+	_, stored, err := m.List(ctx, k.Dialect, "", 0)
+	if err != nil {
+		return err
+	}
+	if most := m.s.opts.MaxKeys; stored >= most {
+		m.s.limited.Add(1)
+		return bridge.Errorf(bridge.TooMany, "the limit of %d stream keys is reached (whip.max_keys)", most)
+	}
+	return m.StreamKeys.Create(ctx, k)
+}
+
+// Delete implements persist.StreamKeys. A node that misses the request notices the deletion within keyCheckInterval.
+func (m managedKeys) Delete(ctx context.Context, id bridge.UUID) error {
+	if err := m.StreamKeys.Delete(ctx, id); err != nil {
+		return err
+	}
+	m.s.endSessionsOf(ctx, id)
+	return m.s.broadcast(ctx, request{DeletedKey: id})
+}
+
+// endSessionsOf ends this node's sessions of a key, and waits until they have left.
+func (s *Service) endSessionsOf(ctx context.Context, key bridge.UUID) {
+	var ending []*session
+	s.withTable(func(t sessionTable) {
+		for _, x := range t {
+			if x.Key.ID == key {
+				x.cancel(endReason(bridge.ByModerator))
+				ending = append(ending, x)
+			}
+		}
+	})
+	for _, x := range ending {
+		x.wait(ctx)
+	}
+}

@@ -1,0 +1,39 @@
+package whip
+
+import (
+	"context"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// player is the role of a WHEP session: it receives the room's audio mix and one video.
+type player struct {
+	x      *session
+	tracks kinds
+	feed   dialects.RoomFeed
+}
+
+func (p *player) peerOptions() bridge.PeerOptions {
+	return bridge.PeerOptions{Mix: p.tracks[bridge.Audio], SwitchVideo: p.tracks[bridge.Video]}
+}
+
+// checkAnswer accepts a player that can decode at least one of its tracks.
+func (p *player) checkAnswer(answered kinds) error {
+	for t := range p.tracks {
+		p.tracks[t] = p.tracks[t] && answered[t]
+	}
+	if p.tracks == (kinds{}) {
+		return errNoCodec("audio or video")
+	}
+	return nil
+}
+
+func (p *player) enter(_ context.Context, at bridge.Snapshot) error {
+	p.feed.Load(at)
+	return p.feed.Attach(p.x.peer, bridge.SendOptions{NoAudio: !p.tracks[bridge.Audio], NoVideo: !p.tracks[bridge.Video]})
+}
+
+func (p *player) observe(_ context.Context, e bridge.Event) error {
+	return p.feed.Observe(e)
+}

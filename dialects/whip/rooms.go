@@ -1,0 +1,97 @@
+package whip
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects"
+)
+
+// The path prefixes of the rooms' endpoints.
+const (
+	publishPrefix = "/whip/"
+	playPrefix    = "/whep/"
+)
+
+// Path returns the escaped path of a room's endpoint for publishing or for playing.
+func Path(room bridge.RoomID, play bool) string {
+	if play {
+		return playPrefix + url.PathEscape(string(room))
+	}
+	return publishPrefix + url.PathEscape(string(room))
+}
+
+// Handler serves /whip/ROOM and /whep/ROOM, and passes all other requests to next.
+func (s *Service) Handler(next http.Handler) http.Handler {
+	publish := s.Endpoint(func(r *http.Request) (dialects.WHIPSession, error) { return s.admit(r, publishPrefix) })
+	play := s.Endpoint(func(r *http.Request) (dialects.WHIPSession, error) { return s.admit(r, playPrefix) })
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case strings.HasPrefix(r.URL.Path, publishPrefix):
+			publish.ServeHTTP(w, r)
+		case strings.HasPrefix(r.URL.Path, playPrefix):
+			play.ServeHTTP(w, r)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+// admit verifies the stream key of a request to a room's endpoint.
+func (s *Service) admit(r *http.Request, prefix string) (d dialects.WHIPSession, err error) {
+	room, err := bridge.Normalize(strings.TrimPrefix(r.URL.Path, prefix))
+	if err != nil {
+		return d, err
+	}
+	if room.Internal() {
+		return d, bridge.Errorf(bridge.BadRequest, "a room name must not contain *")
+	}
+	query := r.URL.Query()
+	d = dialects.WHIPSession{Path: Path(room, prefix == playPrefix), Play: prefix == playPrefix, Only: query.Get("participant")}
+	if len(d.Only) > bridge.MaxName {
+		return d, bridge.Errorf(bridge.BadRequest, "the participant parameter is longer than %d bytes", bridge.MaxName)
+	}
+	d.Join = joinRequest(room, d.Play)
+	d.Join.Remote = dialects.Remote(r)
+	secret := dialects.BearerToken(r)
+	if s.env.Dev {
+		d.Join.Create = &bridge.Spec{Maker: bridge.Maker{Remote: d.Join.Remote}}
+		if secret == "" {
+			return asGuest(d, query)
+		}
+	}
+	d.Key, err = s.VerifyKey(r, secret, func(k persist.StreamKey) bool { return k.Dialect == "" && k.Room == room && k.Play == d.Play })
+	d.Source, d.Join.Name = d.Key.Source, cmp.Or(d.Key.Name, d.Join.Name)
+	d.Join.User, d.Join.Authorized, d.Join.Invited = bridge.UserID(Name+":"+d.Key.ID.String()), true, true
+	if !d.Play { // encoders reconnect without a DELETE, so the new session replaces the old one
+		sealed := s.env.IDs.Seal(d.Key.ID, Name, "participant")
+		d.Join.ID, _ = bridge.ParticipantIDFrom(sealed[len(d.Key.ID):])
+	}
+	return d, err
+}
+
+// joinRequest returns the join of an encoder or a player, with only the permissions that it can use.
+func joinRequest(room bridge.RoomID, play bool) bridge.JoinRequest {
+	req := bridge.JoinRequest{Room: room, Dialect: Name, Name: "Stream", AtMost: bridge.Speaker, Without: bridge.Listener.Permissions()}
+	if play {
+		req.Name, req.AtMost, req.Without = "Viewer", bridge.Listener, req.Without&^bridge.Subscribing
+	}
+	return req
+}
+
+// asGuest completes a session without a stream key, for development mode. The room's passwords apply to it.
+func asGuest(d dialects.WHIPSession, query url.Values) (dialects.WHIPSession, error) {
+	d.Join.Kind, d.Join.Name = bridge.Guest, cmp.Or(query.Get("name"), d.Join.Name)
+	switch query.Get("source") {
+	case "", "camera":
+	case "screen":
+		d.Source = bridge.Screen
+	default:
+		return d, bridge.Errorf(bridge.BadRequest, "the source parameter must be camera or screen")
+	}
+	return d, nil
+}

@@ -1,0 +1,232 @@
+package whip_test
+
+import (
+	"crypto/rand"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/store"
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/whip"
+	"dragoman/e2e/dialecttest"
+)
+
+// world is a service with a fake media engine, and the room "demo" with a moderator.
+type world struct {
+	*dialecttest.World
+	service   *whip.Service
+	moderator *dialecttest.Guest
+}
+
+func inWorld(t *testing.T, f func(*testing.T, world)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "store.db"), Key: dialecttest.Key})
+		check(t, err)
+		w := world{World: dialecttest.New(t, dialecttest.Options{})}
+		w.service = whip.New(whip.Options{Env: w.Env, Keys: db.StreamKeys(), MaxSessions: 2, MaxKeys: 3})
+		defer func() {
+			w.service.Close()
+			check(t, w.Rooms.Close(t.Context()))
+			check(t, db.Close())
+		}()
+		w.moderator = w.Join(bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}, Name: "Mo"})
+		f(t, w)
+	})
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func offer(direction string) string {
+	return transcript.Wish{Type: "offer", Audio: direction, Video: direction}.Offer()
+}
+
+// key stores a key for the room "demo" and returns its secret.
+func (w world) key(k persist.StreamKey) string {
+	secret := rand.Text()
+	k.ID, k.Room, k.Hash = bridge.NewUUID(), "demo", persist.HashStreamKey(bridge.Secret(secret))
+	if err := w.service.Keys().Create(w.T.Context(), k); err != nil {
+		w.T.Fatal(err)
+	}
+	return secret
+}
+
+// request sends a request and checks its status. header lists names and values.
+func (w world) request(want int, method, path, body string, header ...string) *httptest.ResponseRecorder {
+	w.T.Helper()
+	r, res := httptest.NewRequest(method, path, strings.NewReader(body)), httptest.NewRecorder()
+	for pair := range slices.Chunk(header, 2) {
+		r.Header.Set(pair[0], pair[1])
+	}
+	w.service.Handler(http.NotFoundHandler()).ServeHTTP(res, r)
+	if synctest.Wait(); res.Code != want {
+		w.T.Fatalf("%s %s: status %d, want %d: %s", method, path, res.Code, want, res.Body)
+	}
+	return res
+}
+
+func (w world) post(want int, path, key, sdp string) *httptest.ResponseRecorder {
+	w.T.Helper()
+	return w.request(want, "POST", path, sdp, "Content-Type", "application/sdp", "Authorization", "Bearer "+key)
+}
+
+func (w world) connect(path, key, direction string) *bridgetest.Peer {
+	w.T.Helper()
+	return w.PeerOf(w.post(201, path, key, offer(direction)).Body.String())
+}
+
+// room returns the state of the room.
+func (w world) room() bridge.Snapshot {
+	synctest.Wait()
+	g := w.Join(bridge.JoinRequest{Room: "demo", Kind: bridge.Service, AtMost: bridge.Moderator})
+	defer func() { _ = g.Leave(w.T.Context(), bridge.ByWish) }()
+	return g.At
+}
+
+func TestRefusals(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		publish, play, sends := w.key(persist.StreamKey{}), w.key(persist.StreamKey{Play: true}), offer("sendonly")
+		w.post(401, "/whip/demo", "", sends)
+		w.post(401, "/whip/demo", "guessed", sends)
+		w.post(401, "/whip/other", publish, sends)
+		w.post(401, "/whip/demo", play, sends)
+		w.post(401, "/whep/demo", publish, offer("recvonly"))
+		w.post(401, "/whip/demo", w.key(persist.StreamKey{Dialect: "livekit"}), sends)
+		if n := w.Gate.Failures(); n != 5 {
+			t.Errorf("%d failed logins, want 5", n)
+		}
+		w.post(400, "/whip/", publish, sends)
+		w.post(400, "/whip/demo", publish, "hello")
+		w.post(400, "/whip/demo", publish, offer("recvonly"))
+		w.post(400, "/whip/demo", publish, sends+"m=broken\r\n")
+		w.post(422, "/whip/demo", publish, sends+"m=video 9 UDP/TLS/RTP/SAVPF 96\r\n")
+		w.post(413, "/whip/demo", publish, sends+strings.Repeat("a=x\r\n", 60_000))
+		w.request(415, "POST", "/whip/demo", sends, "Authorization", "Bearer "+publish)
+		w.request(405, "PUT", "/whip/demo", "")
+		w.request(404, "DELETE", "/whip/demo/"+strings.Repeat("A", 43), "")
+		w.request(204, "OPTIONS", "/whip/demo", "")
+		if n := len(w.room().Participants); n != 1 || w.service.Stats().Sessions != 0 {
+			t.Errorf("refused requests left %d participants and %+v", n-1, w.service.Stats())
+		}
+
+		w.connect("/whep/demo", play, "recvonly")
+		w.connect("/whep/demo", play, "recvonly")
+		if res := w.post(503, "/whip/demo", publish, sends); res.Header().Get("Retry-After") == "" || !strings.Contains(res.Body.String(), "whip.max_sessions") {
+			t.Errorf("at the limit: %v %s", res.Header(), res.Body)
+		}
+		err := w.service.Keys().Create(t.Context(), persist.StreamKey{ID: bridge.NewUUID(), Room: "demo", Hash: "third"})
+		check(t, err)
+		if err := w.service.Keys().Create(t.Context(), persist.StreamKey{}); !strings.Contains(bridge.MessageOf(err), "whip.max_keys") {
+			t.Errorf("fourth key: %v", err)
+		}
+	})
+}
+
+func TestTrickleAndDelete(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		res := w.post(201, "/whip/demo", w.key(persist.StreamKey{}), offer("sendonly"))
+		session, peer := res.Header().Get("Location"), w.PeerOf(res.Body.String())
+		const candidate = "a=candidate:1 1 udp 1 192.0.2.1 9 typ host\r\n"
+		patch := func(want int, match, body string) {
+			t.Helper()
+			w.request(want, "PATCH", session, body, "Content-Type", "application/trickle-ice-sdpfrag", "If-Match", match)
+		}
+		patch(428, "", candidate)
+		patch(412, `"old"`, candidate)
+		patch(400, "*", "nonsense")
+		patch(400, "*", "a=ice-ufrag:other\r\n")
+		patch(204, res.Header().Get("ETag"), candidate)
+		if got := peer.Candidates(); len(got) != 1 {
+			t.Errorf("candidates: %v", got)
+		}
+		w.request(200, "DELETE", session, "")
+		w.request(404, "DELETE", session, "")
+		if !peer.Closed() || len(w.room().Participants) != 1 {
+			t.Error("the session outlives its DELETE")
+		}
+	})
+}
+
+func TestEncoder(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		key := w.key(persist.StreamKey{Name: "Stage", Consent: true, Expires: time.Now().Add(time.Hour)})
+		first, second := w.connect("/whip/demo", key, "sendonly"), w.connect("/whip/demo", key, "sendonly")
+		at := w.room()
+		if !first.Closed() || second.Closed() || len(at.Participants) != 2 || len(at.Publications) != 1 || at.Participants[1].Name != "Stage" {
+			t.Fatalf("after a reconnect: %+v", at)
+		}
+		for _, step := range []struct {
+			mute bridge.Mute
+			want bridge.TrackState
+		}{{bridge.Mute{}, bridge.Muted}, {bridge.Mute{Force: true}, bridge.ForceMuted}, {bridge.Mute{Off: true}, bridge.Live}} {
+			if w.moderator.Must(step.mute); w.room().Publications[0].Audio != step.want {
+				t.Errorf("after %+v: %+v", step.mute, w.room().Publications[0])
+			}
+		}
+		second.Fire(bridge.PeerTrack{Track: bridge.Video, Live: true, Layers: []bridge.Layer{{RID: "0"}, {RID: "1"}}})
+		w.moderator.Must(bridge.Record{On: true})
+		if at := w.room(); !at.Room.Records(at.Participants[1]) || len(at.Publications[0].Layers) != 2 {
+			t.Errorf("no consent or no layers: %+v", at)
+		}
+		time.Sleep(time.Hour + time.Minute) // virtual time
+		if len(w.room().Participants) != 1 {
+			t.Error("the session outlives its key")
+		}
+		w.post(401, "/whip/demo", key, offer("sendonly"))
+	})
+}
+
+func TestWaitingRoomAndLostConnection(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		w.moderator.Must(bridge.SetWaitingRoom{On: true})
+		encoder := w.connect("/whip/demo", w.key(persist.StreamKey{Source: bridge.Screen}), "sendonly")
+		player := w.connect("/whep/demo", w.key(persist.StreamKey{Play: true}), "recvonly")
+		if at := w.room(); len(at.Knocking) != 2 || len(at.Publications) != 0 {
+			t.Fatalf("before the admission: %+v", at)
+		}
+		w.moderator.Must(bridge.SetWaitingRoom{})
+		if at := w.room(); len(at.Publications) != 1 || at.Publications[0].Source != bridge.Screen || player.Shown() != at.Publications[0].ID {
+			t.Fatalf("after the admission: %+v", at)
+		}
+		encoder.Fire(bridge.PeerChanged{State: bridge.PeerFailed})
+		if len(w.room().Participants) != 2 || len(player.Sends()) != 0 {
+			t.Error("the encoder outlives its connection")
+		}
+	})
+}
+
+func TestPlayerOfOneParticipant(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		w.moderator.Share(bridge.Screen, bridge.Live, bridge.Live)
+		player := w.connect("/whep/demo?participant=Ann", w.key(persist.StreamKey{Play: true}), "recvonly")
+		ann := w.Join(bridge.JoinRequest{Room: "demo", Name: "Ann"})
+		camera := ann.Share(bridge.Camera, bridge.Live, bridge.Live)
+		expect := func(want ...bridge.PublicationID) {
+			t.Helper()
+			if synctest.Wait(); !slices.Equal(player.Mixed(), want) {
+				t.Errorf("the player hears %v, want %v", player.Mixed(), want)
+			}
+		}
+		expect(camera)
+		w.moderator.Must(bridge.Permit{Target: player.Config.Owner, Remove: bridge.Subscribing})
+		expect()
+		w.moderator.Must(bridge.Permit{Target: player.Config.Owner, Add: bridge.Subscribing})
+		expect(camera)
+		ann.Must(bridge.Rename{Name: "Bea"})
+		expect()
+	})
+}
