@@ -1,5 +1,5 @@
 # Every target works on a fresh Debian host with Go and make. A target installs the
-# other programs that it needs, and reports that. Only test-long also needs micromamba or SeaweedFS.
+# other programs that it needs, and reports that. Only test-long also needs micromamba.
 
 GO      ?= go
 BIN     := bin/dragoman
@@ -18,7 +18,7 @@ export CGO_ENABLED := 0
 RACE    := CGO_ENABLED=1 $(GO) test -race
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy espeak-ng ffmpeg gstreamer seaweedfs clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy espeak-ng ffmpeg gstreamer seaweedfs ffmpeg-whip clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-12s %s\n", $$1, $$2}'
@@ -52,7 +52,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: espeak-ng ffmpeg gstreamer chromium firefox postgresql iproute2 nginx haproxy seaweedfs $(LIVEKIT) $(LIVEKIT_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng ffmpeg gstreamer chromium firefox postgresql iproute2 nginx haproxy seaweedfs ffmpeg-whip $(LIVEKIT) $(LIVEKIT_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -160,6 +160,14 @@ seaweedfs: # an S3 server for the Egress test; Debian has no package
 	    echo "SeaweedFS is missing: install micromamba (https://mamba.readthedocs.io), or put weed $(SEAWEEDFS) on the PATH"; exit 1; }; \
 	  echo "SeaweedFS is missing: installing conda-forge's package into bin/seaweedfs"; \
 	  micromamba create -q -y -p $(CURDIR)/bin/seaweedfs --override-channels -c conda-forge seaweedfs=$(SEAWEEDFS); }
+
+FFMPEG_WHIP := 9.0.2
+ffmpeg-whip: # an FFmpeg that publishes by WHIP, which needs version 8 or later; Debian 12 has 5.1
+	@[ -x bin/ffmpeg/bin/ffmpeg ] || ffmpeg -hide_banner -muxers 2>/dev/null | grep -qw whip || { \
+	  command -v micromamba >/dev/null 2>&1 || { \
+	    echo "FFmpeg with WHIP is missing: install micromamba (https://mamba.readthedocs.io), or put FFmpeg $(FFMPEG_WHIP) on the PATH"; exit 1; }; \
+	  echo "FFmpeg with WHIP is missing: installing conda-forge's package into bin/ffmpeg"; \
+	  micromamba create -q -y -p $(CURDIR)/bin/ffmpeg --override-channels -c conda-forge ffmpeg=$(FFMPEG_WHIP); }
 
 iproute2: # network namespaces for partition tests
 	@command -v ip >/dev/null 2>&1 || $(call install,iproute2)
