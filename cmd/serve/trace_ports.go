@@ -120,6 +120,14 @@ func (p *tracedPeer) Accept(ctx context.Context, answer bridge.SDP) error {
 	return err
 }
 
+// ShowVideo implements bridge.VideoSwitcher.
+func (p *tracedPeer) ShowVideo(pub bridge.PublicationID) error {
+	if s, ok := p.Peer.(bridge.VideoSwitcher); ok {
+		return s.ShowVideo(pub)
+	}
+	return bridge.Errorf(bridge.NotSupported, "this connection cannot switch its video")
+}
+
 // Restart implements bridge.Restarter.
 func (p *tracedPeer) Restart(ctx context.Context) (bridge.SDP, error) {
 	r, ok := p.Peer.(bridge.Restarter)
