@@ -94,17 +94,8 @@ func (s *connHandler) newMediaSession(q *request) (*mediaSession, error) {
 		s: s, kind: kind, options: v, id: v.text("session_id"), backend: cmp.Or(v.text("backend"), defaultBackend(kind)),
 		publisherID: v.text("publisher_id"), mute: kinds{v.flag("mute_audio"), v.flag("mute_video")},
 	}
-	switch {
-	case slices.Contains(unimplementedTypes, kind), v.text("backend") == freeSWITCH && kind != mcu, v.text("sdp_type") == rtp, offer.text("sdp_type") == rtp:
-		return nil, refuse(notImplemented)
-	case v.has("session_id") && m.id == "":
-		return nil, refuse(syntaxError, "session_id")
-	case kind == listen && m.publisherID == "":
-		return nil, refuse(missingField, "publisher_id")
-	case kind != listen && kind != mcu && offer == nil:
-		return nil, refuse(invalidOperation)
-	case offer != nil && offer.text("sdp") == "":
-		return nil, refuse(missingSDP)
+	if err := checkCreate(v); err != nil {
+		return nil, err
 	}
 	if offer != nil {
 		m.offer = descriptionOf(offer)
@@ -118,6 +109,24 @@ func (s *connHandler) newMediaSession(q *request) (*mediaSession, error) {
 		m.id = memberID(m.pub)
 	}
 	return m, nil
+}
+
+// checkCreate validates the combination of a create request's fields.
+func checkCreate(v values) error {
+	kind, offer := v.text("type"), v.in("offer")
+	switch {
+	case slices.Contains(unimplementedTypes, kind), v.text("backend") == freeSWITCH && kind != mcu, v.text("sdp_type") == rtp, offer.text("sdp_type") == rtp:
+		return refuse(notImplemented)
+	case v.has("session_id") && v.text("session_id") == "":
+		return refuse(syntaxError, "session_id")
+	case kind == listen && v.text("publisher_id") == "":
+		return refuse(missingField, "publisher_id")
+	case kind != listen && kind != mcu && offer == nil:
+		return refuse(invalidOperation)
+	case offer != nil && offer.text("sdp") == "":
+		return refuse(missingSDP)
+	}
+	return nil
 }
 
 // descriptionOf returns the offer or the answer that the client has sent.
