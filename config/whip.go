@@ -3,7 +3,7 @@ package config
 // WHIP is publishing into rooms by WHIP (RFC 9725) and playing them by WHEP.
 type WHIP struct {
 	// Serve /whip/ROOM and /whep/ROOM on the shared listener, and LiveKit's /whip/v1 and Ingress service. In
-	// development mode the default is true, and clients need no stream key.
+	// development mode, clients need no stream key.
 	Enabled bool
 	// Maximum number of concurrent encoders and players on this node. Must be positive.
 	MaxSessions int
