@@ -1,0 +1,62 @@
+//go:build long && !race
+
+package browser
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
+)
+
+// TestDashboardRecords starts, stops, downloads and deletes a recording of browsers.
+func TestDashboardRecords(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
+	defer cancel()
+	n := node.Start(t, node.Options{})
+	page := chromium.tab(t, "dashboard")
+	waitFor := func(text string) {
+		t.Helper()
+		check(t, page.Wait(ctx, fmt.Sprintf("document.querySelector('#recorder-list').parentNode.innerText.includes(%q)", text)))
+	}
+	run := func(script string) {
+		t.Helper()
+		_, err := Eval[bool](ctx, page, "("+script+", true)")
+		check(t, err)
+	}
+	click := func(label string) {
+		t.Helper()
+		waitFor(label)
+		run(fmt.Sprintf("[...document.querySelector('#recorder-list').parentNode.querySelectorAll('button')].findLast(b => b.textContent === %q).click()", label))
+	}
+	check(t, page.Open(ctx, n.Admin()))
+	waitFor("Start recording")
+	run("document.querySelector('#recorder-content').value = 'audio'") // composing video is slow on a busy host
+	run("window.confirm = () => true, document.querySelector('#recorder-room').value = 'demo'")
+	click("Start recording")
+	waitFor("no such room")
+
+	anna := enter(t, n, "demo", "Anna", "livekit")
+	click("Start recording")
+	waitFor("active")
+	anna.meets(enter(t, n, "demo", "Ben", "livekit"))
+	click("Stop")
+	waitFor(".ogg")
+	for name, screen := range screens {
+		check(t, page.Show(ctx, screen), page.Wait(ctx, "document.documentElement.scrollWidth <= document.documentElement.clientWidth"))
+		if pictures() {
+			run("document.querySelector('#recorder-title').scrollIntoView()")
+			check(t, page.Save(ctx, filepath.Join(os.TempDir(), "dragoman-e2e", t.Name()), name))
+		}
+	}
+	run("URL.createObjectURL = (blob) => { window.downloaded = blob; return '' }, HTMLAnchorElement.prototype.click = () => {}")
+	click("Download")
+	check(t, page.Wait(ctx, "window.downloaded?.type === 'audio/ogg' && window.downloaded.size > 1000"))
+	click("Delete")
+	check(t, page.Wait(ctx, "!document.querySelector('#recorder-list').innerText.includes('.ogg')"))
+}
