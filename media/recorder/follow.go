@@ -140,7 +140,7 @@ func (f *follower) drain() ending {
 	case f.ctx.Err() != nil:
 		return shutDown
 	case cmp.Or(err, f.failure) != nil:
-		return ending{recording.Failed, "the recorder has lost the room: " + bridge.MessageOf(cmp.Or(err, f.failure)), true}
+		return ending{recording.Failed, "the capture was interrupted: " + bridge.MessageOf(cmp.Or(err, f.failure)), true}
 	case !f.room.KnowsConsent:
 		return ending{recording.Failed, errOldOwner.Msg, true}
 	case !f.room.Recording && !f.isAnnounced():
