@@ -520,8 +520,8 @@ func TestPage(t *testing.T) {
 func TestImports(t *testing.T) {
 	for _, path := range testkit.Imports(t, "dialects/admin")["dragoman/dialects/admin"] {
 		foreign := strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")
-		if foreign && path != "dragoman/bridge" && path != "dragoman/bridge/persist" && path != "dragoman/dialects" {
-			t.Errorf("admin imports %s: a dialect may use only bridge, bridge/persist and dialects", path)
+		if foreign && path != "dragoman/bridge" && path != "dragoman/bridge/persist" && path != "dragoman/bridge/recording" && path != "dragoman/dialects" {
+			t.Errorf("admin imports %s: a dialect may use only bridge, bridge/persist, bridge/recording and dialects", path)
 		}
 		if path == "sync" {
 			t.Error("admin imports sync: state must belong to a room or to a single goroutine")
