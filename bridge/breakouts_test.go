@@ -180,6 +180,16 @@ func TestRulesReachGroups(t *testing.T) {
 	})
 }
 
+func TestLiftedMuteLeavesTrackMutedInGroup(t *testing.T) {
+	inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
+		w.open(0, members(w.mo, w.ann), nil)
+		ann := []bridge.ParticipantID{id(w.ann)}
+		w.mo.Does(bridge.Mute{Targets: ann, Force: true}, bridge.Mute{Targets: ann, Off: true})
+		w.settle()
+		equal(t, "Ann's microphone", w.mo.View.Publication(w.annCam).Audio, bridge.Muted)
+	})
+}
+
 func TestWaitingRoomReachesGroups(t *testing.T) {
 	inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
 		w.open(0, members(w.ann, w.bob), nil)

@@ -39,7 +39,12 @@ func (l sessionLink) Do(ctx context.Context, c Command) error {
 	if group != nil && !concernsMeeting(c) {
 		return group.Do(ctx, c)
 	}
-	return home.Do(ctx, c)
+	err := home.Do(ctx, c)
+	if mute, ok := c.(Mute); ok && err == nil && group != nil && (mute.Force || mute.Off) {
+		// A forced mute that is lifted immediately is over before the target's session passes it on to the group.
+		_ = group.Do(ctx, c) // fails if a target is in another room
+	}
+	return err
 }
 
 // concernsMeeting reports whether a command that is sent from a breakout group goes to the main room.
