@@ -193,3 +193,29 @@ func TestTooManyBreakoutRooms(t *testing.T) {
 		}
 	})
 }
+
+// The web client stores one entry per participant, so the last message about it must be the one of its new room.
+func TestArrivalFollowsDeparture(t *testing.T) {
+	inClass(t, func(c *class) {
+		gus, mustang := c.guest("Gus", client.LaterProtocol, ""), c.guest("Max", client.Protocol, "")
+		assign := bridge.AssignGroup{Target: participantID(c.T, mustang.id)}
+		group := c.open(gus.id)
+		pass, err := c.w.rest("").StartInvitedIn(c.Context(), c.at, "", group, gus.resumption)
+		must(c.T, err)
+		gus = c.join("Gus", client.LaterProtocol, pass)
+		must(c.T, assign.Group.UnmarshalText([]byte(group)))
+		c.do(assign)
+		c.do(bridge.AssignGroup{Target: assign.Target})
+		log, err := gus.Log(c.Context())
+		must(c.T, err)
+		var got string
+		for _, m := range log {
+			if m.ID == mustang.id {
+				got += " " + m.Namespace + "/" + m.Name
+			}
+		}
+		if strings.TrimPrefix(got, " breakout/left") != " control/joined control/left breakout/joined" {
+			c.Errorf("got%s", got)
+		}
+	})
+}
