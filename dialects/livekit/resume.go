@@ -92,8 +92,7 @@ func (d *server) reclaimSession(ctx context.Context, room bridge.RoomID, identit
 			return nil, err
 		}
 		if !asked {
-			err = d.runCommand(ctx, room, bridge.Send{To: participantID(room, identity), Topic: topicYield})
-			if err != nil {
+			if err := d.requestYield(ctx, room, participantID(room, identity)); err != nil {
 				return nil, err
 			}
 		}

@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -199,7 +200,7 @@ func (s service) ListParticipants(ctx context.Context, q *livekit.ListParticipan
 		return nil, err
 	}
 	out := &livekit.ListParticipantsResponse{}
-	err := s.d.asModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+	err := s.d.withMeeting(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
 		out.Participants, _ = participantInfos(x.At)
 		return nil
 	})
@@ -214,7 +215,7 @@ func (s service) withParticipant(ctx context.Context, room, identity string, f f
 	if err := requireGrant(ctx, isAdminOf(room)); err != nil {
 		return err
 	}
-	return twirpError(s.d.asModerator(ctx, bridge.RoomID(room), func(x *bridge.Session) error {
+	return twirpError(s.d.withMeeting(ctx, bridge.RoomID(room), func(x *bridge.Session) error {
 		all, _ := participantInfos(x.At)
 		i := slices.IndexFunc(all, func(info *livekit.ParticipantInfo) bool { return info.GetIdentity() == identity })
 		if i < 0 {
@@ -242,7 +243,7 @@ func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipa
 		return nil, err
 	}
 	room := bridge.RoomID(q.GetRoom())
-	return &livekit.RemoveParticipantResponse{}, twirpError(s.d.asModerator(ctx, room, func(x *bridge.Session) error {
+	return &livekit.RemoveParticipantResponse{}, twirpError(s.d.withMeeting(ctx, room, func(x *bridge.Session) error {
 		_, ids := participantInfos(x.At)
 		id, listed := ids[q.GetIdentity()]
 		if !listed { // in the waiting room, or hidden in a room whose owner runs an older version
@@ -268,7 +269,9 @@ func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubsc
 		case len(sids) > maxPreferences:
 			return bridge.Errorf(bridge.BadRequest, "a call may name at most %d tracks", maxPreferences)
 		}
-		return sendToSession(ctx, x, p, topicUpdateSubscriptions, &livekit.UpdateSubscriptionsRequest{TrackSids: sids, Subscribe: q.GetSubscribe()})
+		return s.d.inRoomOf(ctx, x, p.ID, func(x *bridge.Session) error {
+			return sendToSession(ctx, x, p, topicUpdateSubscriptions, &livekit.UpdateSubscriptionsRequest{TrackSids: sids, Subscribe: q.GetSubscribe()})
+		})
 	})
 }
 
@@ -291,7 +294,7 @@ func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*liv
 	if q.GetKind() == livekit.DataPacket_LOSSY {
 		topic = topicLossy
 	}
-	return &livekit.SendDataResponse{}, twirpError(s.d.asModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+	send := func(x *bridge.Session) error {
 		all, ids := participantInfos(x.At)
 		to := []bridge.ParticipantID{{}}
 		if len(q.GetDestinationIdentities())+len(q.GetDestinationSids()) > 0 { //nolint:staticcheck // old applications set this field
@@ -308,6 +311,9 @@ func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*liv
 			}
 		}
 		return nil
+	}
+	return &livekit.SendDataResponse{}, twirpError(s.d.asModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+		return cmp.Or(send(x), s.d.inEachGroup(ctx, x.At, send))
 	}))
 }
 

@@ -42,25 +42,32 @@ func (s service) PerformRpc(ctx context.Context, q *livekit.PerformRpcRequest) (
 		if !isNative(p) {
 			return bridge.Errorf(bridge.NotSupported, "participants of other dialects have no RPC methods")
 		}
-		request := &livekit.RpcRequest{
-			Id: rand.Text(), Method: q.GetMethod(), Payload: q.GetPayload(), ResponseTimeoutMs: uint32(limit.Milliseconds()), Version: 1,
-		}
-		packet := &livekit.DataPacket{
-			ParticipantIdentity: foreignPrefix + x.At.Self.ID.String(), Value: &livekit.DataPacket_RpcRequest{RpcRequest: request},
-		}
-		if err := sendToSession(ctx, x, p, topicPacket, packet); err != nil {
+		return s.d.inRoomOf(ctx, x, p.ID, func(x *bridge.Session) (err error) {
+			out, err = callParticipant(ctx, x, p, q, limit)
 			return err
-		}
-		waitCtx, cancel := context.WithTimeout(ctx, limit)
-		defer cancel()
-		r, err := awaitRPCResponse(waitCtx, x, p.ID, request.GetId())
-		if e := r.GetError(); e != nil {
-			return cmp.Or(rpcCodes[e.GetCode()], twirp.Internal).Errorf("RpcError %d: %s", e.GetCode(), e.GetMessage())
-		}
-		out = &livekit.PerformRpcResponse{Payload: r.GetPayload()}
-		return err
+		})
 	})
 	return out, err
+}
+
+// callParticipant sends an RPC request and waits up to limit for the response.
+func callParticipant(ctx context.Context, x *bridge.Session, p bridge.Participant, q *livekit.PerformRpcRequest, limit time.Duration) (*livekit.PerformRpcResponse, error) {
+	request := &livekit.RpcRequest{
+		Id: rand.Text(), Method: q.GetMethod(), Payload: q.GetPayload(), ResponseTimeoutMs: uint32(limit.Milliseconds()), Version: 1,
+	}
+	packet := &livekit.DataPacket{
+		ParticipantIdentity: foreignPrefix + x.At.Self.ID.String(), Value: &livekit.DataPacket_RpcRequest{RpcRequest: request},
+	}
+	if err := sendToSession(ctx, x, p, topicPacket, packet); err != nil {
+		return nil, err
+	}
+	waitCtx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	r, err := awaitRPCResponse(waitCtx, x, p.ID, request.GetId())
+	if e := r.GetError(); e != nil {
+		return nil, cmp.Or(rpcCodes[e.GetCode()], twirp.Internal).Errorf("RpcError %d: %s", e.GetCode(), e.GetMessage())
+	}
+	return &livekit.PerformRpcResponse{Payload: r.GetPayload()}, err
 }
 
 // awaitRPCResponse waits for a participant's response to a request.

@@ -144,7 +144,11 @@ func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrac
 				}
 				out.Track = trackInfo(pub, track)
 				out.Track.Muted = out.Track.Muted || q.GetMuted()
-				return setMuted(ctx, x, p, pub, track, q.GetMuted())
+				mute := func(x *bridge.Session) error { return setMuted(ctx, x, p, pub, track, q.GetMuted()) }
+				if isNative(p) { // its forced mute is lifted immediately, so the main room need not store it
+					return s.d.inRoomOf(ctx, x, p.ID, mute)
+				}
+				return mute(x)
 			}
 		}
 		return bridge.Errorf(bridge.NotFound, "track is not found")
