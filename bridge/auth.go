@@ -26,6 +26,7 @@ type Grant struct {
 	Issued  time.Time // of the token; zero: unknown
 	Expires time.Time // zero: never
 	Profile *Profile  // user data from the authenticator; may be nil. Shared, do not modify
+	Roles   []string  // Keycloak's realm roles. Shared, do not modify
 	// Complete reports that an access token has all the claims required for a login, so it can be used in place of
 	// one.
 	Complete bool

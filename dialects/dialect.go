@@ -64,6 +64,7 @@ type Env struct {
 	Revocations *gate.Revocations // may be nil; see VerifyLogin and Conn.WatchLogin
 	Recorder    recording.Service // nil if recording is off
 	WHIP        WHIP              // nil if WHIP is off
+	Telephone   string            // the number that callers dial; may be empty
 
 	// Redirect returns this dialect's root URL on a node that new clients should use, or "" if this node is as good
 	// as any. The URL has the scheme http or https, and ends with a slash. It may be nil; see OtherNode.

@@ -56,6 +56,7 @@ paths:
                   room: {type: string}
                   ways: {type: array, items: {$ref: "#/components/schemas/Way"}}
                   note: {type: string, description: "What else a client needs, or why a link is missing."}
+                  dial_in: {$ref: "#/components/schemas/DialIn"}
         default: {$ref: "#/components/responses/Error"}
   "/api/v1/rooms/{room}/lock":
     parameters: [{$ref: "#/components/parameters/room"}]
@@ -132,6 +133,26 @@ paths:
       operationId: revokeInvite
       summary: Invalidate an invitation code
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Invite"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/dial-in":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    get:
+      operationId: getDialIn
+      summary: Show the room's dial-in ID and PIN
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/DialIn"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: setDialIn
+      summary: Create or change the room's dial-in ID and PIN; the room need not exist
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/DialInRequest"}}}}
+      responses:
+        "200": {description: The room had a number., content: {application/json: {schema: {$ref: "#/components/schemas/DialIn"}}}}
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/DialIn"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteDialIn
+      summary: Delete the room's dial-in ID and PIN
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/peerings":
     parameters: [{$ref: "#/components/parameters/room"}]
@@ -680,6 +701,20 @@ components:
       additionalProperties: false
       properties:
         valid_for: {type: string, description: A duration. Default 24h.}
+    DialIn:
+      type: object
+      additionalProperties: false
+      required: [id]
+      properties:
+        number: {type: string, description: "The telephone number, if sip.number is set."}
+        id: {type: string}
+        pin: {type: string, description: Omitted for a read-only key.}
+    DialInRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        id: {type: string, description: "Ten digits. Omitted: unchanged, or random in a new number."}
+        pin: {type: string, description: "Ten digits. Omitted: unchanged, or random in a new number."}
     Invite:
       type: object
       additionalProperties: false

@@ -30,18 +30,19 @@ type claims struct {
 	Nonce    string     `json:"nonce"`
 	Hash     string     `json:"at_hash"`
 
-	Mail     string     `json:"email"`
-	Verified looseBool  `json:"email_verified"`
-	Given    string     `json:"given_name"`
-	Family   string     `json:"family_name"`
-	Name     string     `json:"name"`
-	Nickname string     `json:"nickname"`
-	Username string     `json:"preferred_username"`
-	Phone    string     `json:"phone_number"`
-	Groups   stringList `json:"x_grp"`
-	Groups2  stringList `json:"groups"`
-	Tenant   string     `json:"tenant_id"`
-	Tariff   string     `json:"tariff_id"`
+	Mail     string      `json:"email"`
+	Verified looseBool   `json:"email_verified"`
+	Given    string      `json:"given_name"`
+	Family   string      `json:"family_name"`
+	Name     string      `json:"name"`
+	Nickname string      `json:"nickname"`
+	Username string      `json:"preferred_username"`
+	Phone    string      `json:"phone_number"`
+	Groups   stringList  `json:"x_grp"`
+	Groups2  stringList  `json:"groups"`
+	Tenant   string      `json:"tenant_id"`
+	Tariff   string      `json:"tariff_id"`
+	Realm    realmAccess `json:"realm_access"`
 
 	kind    string // typ of the JWT header: "JWT", "at+jwt"
 	expires time.Time
@@ -59,6 +60,18 @@ func (s *stringList) UnmarshalJSON(data []byte) error {
 		*s = stringList{one}
 	} else if json.Unmarshal(data, &many) == nil {
 		*s = many
+	}
+	return nil
+}
+
+// realmAccess is Keycloak's claim realm_access. A value of another form is treated as absent.
+type realmAccess struct{ roles stringList }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (r *realmAccess) UnmarshalJSON(data []byte) error {
+	var v struct{ Roles stringList }
+	if json.Unmarshal(data, &v) == nil {
+		r.roles = v.Roles
 	}
 	return nil
 }
@@ -143,6 +156,7 @@ func (c *claims) grant(user bridge.UserID) bridge.Grant {
 	}
 	return bridge.Grant{
 		User: user, Issued: issued, Name: truncateName(cmp.Or(c.Nickname, c.Name, both, c.Username, c.Mail)), Expires: c.expires,
+		Roles: c.Realm.roles,
 		Profile: &bridge.Profile{
 			Mail: c.Mail, MailVerified: bool(c.Verified), First: c.Given, Last: c.Family, Nickname: c.Nickname,
 			Phone: c.Phone, Tenant: c.Tenant, Tariff: c.Tariff, Groups: groups,

@@ -25,6 +25,7 @@ type Store interface {
 	Meetings() Meetings
 	Rooms() Rooms
 	Invites() Invites
+	DialIns() DialIns
 	History() bridge.History
 	Checkpoints() bridge.Checkpoints
 	Tickets() Tickets

@@ -41,6 +41,8 @@ func tables() []table {
 		{name: "invites", export: (*DB).exportInvites, erase: eraseByAccount(`UPDATE invites SET
 			creator = CASE WHEN creator = $1 THEN '' ELSE creator END, updated_by = CASE WHEN updated_by = $1 THEN '' ELSE updated_by END
 			WHERE creator = $1 OR updated_by = $1`)},
+		{name: "dial_ins", encrypted: []encryptedColumn{{"pin", "id", "dial-in "}}, impersonal: "numbers of rooms, which are deleted with a stored room"},
+		{name: "call_routes", encrypted: []encryptedColumn{{"body", "id", "call route "}}, impersonal: "the operator's trunks and rules"},
 		{name: "letters", export: (*DB).exportLetters, erase: (*DB).eraseLetters},
 		{name: "mails", impersonal: "exported and erased with letters"},
 		{name: "accounts", export: (*DB).exportAccounts, erase: eraseByAccount(`DELETE FROM accounts WHERE id = $1`)},

@@ -48,6 +48,9 @@ func importK3K() *cobra.Command {
 				c.PrintErrln(escapeControl(why, ""))
 			}
 			c.Printf("events: %d, rooms without an event: %d, invites: %d, already present: %d\n", done.Events, done.Rooms, done.Invites, done.Present)
+			if done.DialIns > 0 {
+				c.Printf("dial-in numbers: %d\n", done.DialIns)
+			}
 			if done.Exceptions > 0 {
 				c.Printf("changed dates of series: %d\n", done.Exceptions)
 			}

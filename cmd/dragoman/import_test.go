@@ -60,7 +60,10 @@ func TestImportK3K(t *testing.T) {
 		t.Errorf("an invite code is printed: %s", refused)
 	}
 	ask(fresh, 200, "POST", "auth/login", `{"id_token":"ann"}`)
-	contains(t, run(exitOK, export), "events: 1, rooms without an event: 1, invites: 2", "changed dates of series: 1")
+	contains(t, run(exitOK, export), "events: 1, rooms without an event: 1, invites: 2", "changed dates of series: 1", "dial-in numbers: 1")
+	ask(fresh, 204, "DELETE", room+"/sip", "") // as after an import by an older version
+	contains(t, run(exitOK, export), "already present: 6", "dial-in numbers: 1")
+	contains(t, ask(fresh, 200, "GET", room+"/sip", ""), ask(old, 200, "GET", room+"/sip", ""))
 	contains(t, run(exitOK, export), "already present: 6")
 
 	contains(t, ask(fresh, 200, "GET", event+"?invitees_max=9", ""), "Weekly", "FREQ=WEEKLY", "2099-01-05T09:00", "guest@example.org", `"waiting_room":true`, `"can_edit":true`)

@@ -56,7 +56,7 @@ func roomCommand() *cobra.Command {
 	c := &cobra.Command{Use: "room", Short: "Manage rooms through the admin API"}
 	n := nodeFlags(c)
 	c.AddCommand(roomList(n), roomShow(n), roomCreate(n), roomClose(n), roomCard(n),
-		roomInvite(n), roomUnban(n),
+		roomInvite(n), roomDialIn(n), roomUnban(n),
 		roomKick(n), roomMute(n, false), roomMute(n, true), roomLock(n, true), roomLock(n, false), roomMove(n), roomPeer(n), roomUnpeer(n), roomPeerings(n))
 	return c
 }
@@ -274,6 +274,9 @@ func roomCard(n *adminTarget) *cobra.Command {
 			card, err := client.Card(c.Context(), args[0])
 			if err != nil {
 				return err
+			}
+			if d := card.DialIn; d != nil {
+				card.Ways = append(card.Ways, admin.Way{Dialect: "sip", How: "Telephone", URL: d.Number, Room: d.ID, Code: d.PIN})
 			}
 			err = writeOutput(c, output, card.Ways, func(t *table) {
 				t.row("DIALECT", "HOW", "ADDRESS", "ROOM", "INVITATION CODE")

@@ -97,6 +97,8 @@ type Dialect struct {
 	log     *slog.Logger
 	streams chan struct{} // semaphore for open event streams
 	keys    atomic.Pointer[[]Key]
+
+	telephone string // see dialects.Env.Telephone
 }
 
 // New returns the dialect.
@@ -117,7 +119,7 @@ func (*Dialect) Subprotocols() []string { return nil }
 
 // Mount implements dialects.Dialect.
 func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
-	d.host, d.store, d.log = env.Host, env.Store, env.Log
+	d.host, d.store, d.log, d.telephone = env.Host, env.Store, env.Log, env.Telephone
 	mux.HandleFunc("GET /livez", d.livez)
 	mux.HandleFunc("GET /readyz", d.readyz)
 	mux.HandleFunc("GET /startupz", d.startupz)
@@ -159,6 +161,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	d.mountRecorder(mux, env.Recorder)
 	d.mountBreakouts(mux)
 	d.mountStreamKeys(mux, env.WHIP)
+	d.mountDialIn(mux)
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, _ *http.Request) {
 		writeError(w, bridge.Errorf(bridge.NotFound, "unknown API path"))
 	})

@@ -14,6 +14,8 @@ type Card struct {
 	Room string `json:"room"`
 	Ways []Way  `json:"ways"`
 	Note string `json:"note,omitempty"` // what else a client needs, or why a link is missing
+
+	DialIn *DialIn `json:"dial_in,omitempty"`
 }
 
 // Notes of a Card.
@@ -45,6 +47,9 @@ func (d *Dialect) card(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	card := Card{Room: string(id), Ways: []Way{}, Note: note}
+	if card.DialIn, err = d.cardDialIn(r, id); err != nil {
+		return err
+	}
 	if d.cfg.Ways != nil {
 		card.Ways = append(card.Ways, d.cfg.Ways(info, code)...)
 	}

@@ -42,7 +42,7 @@ func withPlanner(t *testing.T, change func(*k3k.Config), f func(p *planner)) {
 		must(t, err)
 		defer db.Close()
 		p := &planner{world: newWorld(t), t: t}
-		p.Env.Store, p.Env.Mail = db, p
+		p.Env.Store, p.Env.Mail, p.Env.Telephone = db, p, telephone
 		p.configure(change)
 		p.open()
 		defer p.Close()

@@ -17,6 +17,7 @@ import (
 type Imported struct {
 	Events, Rooms, Invites int
 	Exceptions             int      // changes to single dates of series
+	DialIns                int      // dial-in numbers, also of events that were already in the store
 	Present                int      // number of items that were already in the store
 	Skipped                []string // skipped items, each with the reason
 }
@@ -32,6 +33,7 @@ type exported struct {
 	CreatedAt time.Time    `json:"created_at"`
 	Room      struct {
 		roomFields
+		dialInFields
 		ID string `json:"id"`
 	} `json:"room"`
 	Truncated bool `json:"invitees_truncated"`
@@ -55,8 +57,8 @@ type exportedUser struct {
 }
 
 // Import stores events, rooms and invites that were exported from an OpenTalk controller. The items may be in any
-// order, and keep their IDs and invite codes. Items that are already stored are not changed. Import uses only
-// env.Store and env.Config.
+// order, and keep their IDs and invite codes. Items that are already stored are not changed, except that an event
+// without a dial-in number gets the exported one. Import uses only env.Store and env.Config.
 func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (done Imported, err error) {
 	d := &server{cfg: DefaultConfig(), env: env}
 	if err := env.Config(&d.cfg); err != nil {
@@ -79,7 +81,7 @@ func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (don
 		}
 	}
 	for _, x := range events { // first, because an event gives its room a title
-		done.count(&done.Events, "event "+x.ID, d.importEvent(ctx, x))
+		d.importEventAndDialIn(ctx, x, &done)
 	}
 	for _, x := range exceptions {
 		done.count(&done.Exceptions, "exception "+x.ID, d.importException(ctx, x))
@@ -148,6 +150,20 @@ func (d *server) importedRoom(ctx context.Context, x exported, id string, f room
 	room = d.newRoom(owner.ID, "", f.password(), f.waits())
 	room.Spec.ID, room.Created = bridge.RoomID(uuid.String()), x.CreatedAt
 	return room, errors.Join(err, f.check())
+}
+
+// importEventAndDialIn imports an event, and its dial-in number even if an earlier import has stored the event.
+func (d *server) importEventAndDialIn(ctx context.Context, x exported, done *Imported) {
+	err := d.importEvent(ctx, x)
+	if done.count(&done.Events, "event "+x.ID, err); err != nil && bridge.CodeOf(err) != bridge.Exists {
+		return
+	}
+	switch added, err := d.importDialIn(ctx, bridge.RoomID(RoomUUID(bridge.RoomID(x.Room.ID))), x.Room.dialInFields); {
+	case err != nil:
+		done.Skipped = append(done.Skipped, "dial-in number of event "+x.ID+": "+err.Error())
+	case added:
+		done.DialIns++
+	}
 }
 
 func (d *server) importEvent(ctx context.Context, x exported) error {

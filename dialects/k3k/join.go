@@ -109,6 +109,9 @@ func (s *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 	if showsBreakouts {
 		req.Shows, req.Group = req.Shows|bridge.ShowsBreakouts, p.Group
 	}
+	if p.Caller != bridge.NoRole {
+		s.asCaller(&req)
+	}
 	if p.Owner {
 		req.Attrs[attrOwner] = "true"
 	}

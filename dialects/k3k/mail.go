@@ -106,6 +106,10 @@ func (d *server) buildMails(ctx context.Context, r *request, n notice) (mails []
 	if err != nil {
 		return nil, err
 	}
+	dialIn, err := d.dialInText(ctx, n)
+	if err != nil {
+		return nil, err
+	}
 	for _, a := range n.to {
 		to, err := d.recipientOf(ctx, a)
 		if err != nil {
@@ -119,11 +123,11 @@ func (d *server) buildMails(ctx context.Context, r *request, n notice) (mails []
 			return nil, err
 		}
 		mail := persist.Mail{
-			To: to, ReplyTo: organizer, Subject: string(n.kind) + ": " + n.event.Title, Text: mailText(n, organizer, link), Sender: r.me.ID,
+			To: to, ReplyTo: organizer, Subject: string(n.kind) + ": " + n.event.Title, Text: mailText(n, organizer, link, dialIn), Sender: r.me.ID,
 		}
 		if entry != nil {
 			who := ical.Person{Name: to.Name, Mail: to.Mail, Chair: a.Role == bridge.Moderator}
-			mail.Calendar, mail.Method = addressEntry(*entry, who, link).String(), entry.Method
+			mail.Calendar, mail.Method = addressEntry(*entry, who, link, dialIn).String(), entry.Method
 		}
 		mails = append(mails, mail)
 	}
@@ -205,7 +209,7 @@ func (d *server) mailedInvite(ctx context.Context, n notice, address string) (pe
 
 // mailText returns the plain text of a mail. It omits the room's password, because queued mail is stored
 // unencrypted.
-func mailText(n notice, organizer persist.Contact, link string) string {
+func mailText(n notice, organizer persist.Contact, link, dialIn string) string {
 	m := n.event
 	lines := []string{string(n.kind) + ": " + m.Title, ""}
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
@@ -228,6 +232,9 @@ func mailText(n notice, organizer persist.Contact, link string) string {
 	}
 	if password(m.Room) != nil && n.invites() {
 		add("Guests need the meeting's password. Ask the organizer for it.")
+	}
+	if dialIn != "" {
+		add("\n%s", dialIn)
 	}
 	return strings.Join(lines, "\n") + "\n"
 }
@@ -311,12 +318,13 @@ func entryOf(m persist.Meeting, organizer persist.Contact) ical.Event {
 }
 
 // addressEntry returns a copy of a calendar entry for one recipient.
-func addressEntry(e ical.Event, to ical.Person, link string) ical.Event {
+func addressEntry(e ical.Event, to ical.Person, link, dialIn string) ical.Event {
 	e.Attendees, e.URL, e.Description = []ical.Person{to}, link, strings.TrimSpace(e.Description+"\n\n"+link)
+	e.Description = strings.TrimSpace(e.Description + "\n\n" + dialIn)
 	changed := e.Changed
 	e.Changed = nil
 	for _, c := range changed {
-		e.Changed = append(e.Changed, addressEntry(c, to, link))
+		e.Changed = append(e.Changed, addressEntry(c, to, link, dialIn))
 	}
 	return e
 }

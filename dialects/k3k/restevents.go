@@ -40,6 +40,7 @@ type eventRoom struct {
 	ID          bridge.RoomID `json:"id"`
 	Password    *string       `json:"password,omitempty"`
 	WaitingRoom bool          `json:"waiting_room"`
+	dialInFields
 }
 
 type invitee struct {
@@ -82,9 +83,13 @@ func (d *server) eventDoc(r *request, e persist.Entry, most int) (eventDoc, erro
 		return eventDoc{}, err
 	}
 	room := e.Room
+	dialIn, err := d.loadDialIn(r.ctx(), room.Spec.ID)
+	if err != nil {
+		return eventDoc{}, err
+	}
 	doc := eventDoc{
 		ID: e.ID, CreatedBy: creator, CreatedAt: stamp(e.Created), UpdatedBy: updater, UpdatedAt: stamp(e.Updated),
-		Title: e.Title, Description: e.About, Room: eventRoom{room.Spec.ID, password(room), room.Spec.WaitingRoom},
+		Title: e.Title, Description: e.About, Room: eventRoom{room.Spec.ID, password(room), room.Spec.WaitingRoom, dialIn},
 		Truncated: most == 0 || max(e.Invited, len(e.Attendees)) > most, Invitees: []invitee{},
 		Timeless: e.Timeless, Recurrence: e.Recurrence, Adhoc: e.Adhoc, Type: "single",
 		InviteStatus: statuses[e.Answer], Favorite: e.Favorite, CanEdit: e.Creator == r.me.ID,
@@ -308,6 +313,9 @@ func (d *server) createEvent(r *request) (reply, error) {
 		return reply{}, err
 	}
 	if err := d.env.Store.Meetings().Create(r.ctx(), m); err != nil {
+		return reply{}, err
+	}
+	if _, _, err := d.env.Store.DialIns().Put(r.ctx(), m.Room.Spec.ID, nil); err != nil {
 		return reply{}, err
 	}
 	doc, err := d.eventDoc(r, persist.Entry{Meeting: m, Involved: true, Answer: persist.Accepted}, mostInvitees)

@@ -262,7 +262,10 @@ func (f roomFields) apply(room *persist.StoredRoom) {
 }
 
 func (d *server) createRoom(r *request) (reply, error) {
-	q, err := decodeBody[roomFields](r)
+	q, err := decodeBody[struct {
+		roomFields
+		EnableSIP bool `json:"enable_sip"`
+	}](r)
 	if err == nil {
 		err = q.check()
 	}
@@ -275,6 +278,11 @@ func (d *server) createRoom(r *request) (reply, error) {
 	room := d.newRoom(r.me.ID, "", q.password(), q.waits())
 	if err := d.env.Store.Rooms().Create(r.ctx(), room); err != nil {
 		return reply{}, err
+	}
+	if q.EnableSIP {
+		if _, _, err := d.env.Store.DialIns().Put(r.ctx(), room.Spec.ID, nil); err != nil {
+			return reply{}, err
+		}
 	}
 	doc, err := d.roomDoc(r, room)
 	return reply{body: doc}, err

@@ -20,6 +20,7 @@ type memory struct {
 	favored map[string]bool
 	stored  []persist.StoredRoom
 	codes   []persist.Invite
+	numbers []persist.DialIn
 	secrets map[bridge.Secret]kept
 	broken  error // if not nil, ticket operations return it
 }
@@ -41,6 +42,7 @@ func (m *memory) Accounts() persist.Accounts      { return accounts{m} }
 func (m *memory) Meetings() persist.Meetings      { return meetings{m} }
 func (m *memory) Rooms() persist.Rooms            { return rooms{m} }
 func (m *memory) Invites() persist.Invites        { return invites{m} }
+func (m *memory) DialIns() persist.DialIns        { return dialIns{memory: m} }
 func (m *memory) Checkpoints() bridge.Checkpoints { return nil }
 func (m *memory) History() bridge.History         { return nil }
 func (m *memory) Tickets() persist.Tickets        { return tickets{m} }

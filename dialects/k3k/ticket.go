@@ -37,6 +37,7 @@ type ticketClaims struct {
 	Resumption string               `json:"resumption"`
 	Group      bridge.GroupID       `json:"group,omitzero"`    // the breakout room; zero: the main room
 	Mustang    bool                 `json:"mustang,omitempty"` // the login or the request came from Mustang
+	Caller     bridge.Role          `json:"caller,omitempty"`  // the role of a gateway's caller; zero for other clients
 
 	// State that survives a resumption.
 	Admitted bool      `json:"admitted,omitempty"` // admitted from the waiting room

@@ -50,6 +50,9 @@ func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Grant, e
 func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
 	g, err := i.ByIDToken(ctx, token)
 	g.Complete = token == "wes"
+	if token == "gateway" {
+		g.Roles = []string{"opentalk-call-in"}
+	}
 	return g, err
 }
 

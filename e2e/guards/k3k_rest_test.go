@@ -67,6 +67,10 @@ func k3kResources() []resource {
 		{request: "GET /rooms/{room}/assets/{asset}  of another room", do: func(p *person) bool {
 			return p.request("GET /v1/rooms/$room/assets/$foreign", "Bearer "+p.name, "")/100 == 2
 		}},
+		ask("GET /rooms/{room}/sip", ownerAndInvited, "", "sip_id"),
+		ask("PUT /rooms/{room}/sip", ownerOnly, `{"lobby":true}`, "sip_id"),
+		ask("DELETE /rooms/{room}/sip", ownerOnly, "", ""),
+		ask("POST /services/call_in/start", nil, `{"id":"1234567890","pin":"1234567890"}`, ""),
 		ask("GET /rooms/{room}/streaming_targets", ownerAndInvited, "", ""),
 		ask("GET /rooms/{room}/invites", ownerOnly, "", "$code"),
 		ask("POST /rooms/{room}/invites", ownerAndInvited, `{}`, "$room"),

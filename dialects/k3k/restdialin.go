@@ -1,0 +1,197 @@
+package k3k
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"slices"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects"
+)
+
+// dialInFields are the dial-in fields of an event's room. Each version of the web client reads one of the two forms
+// (PROTOCOL.md 4.4).
+type dialInFields struct {
+	Tel      string  `json:"sip_tel,omitempty"`
+	SIPID    string  `json:"sip_id,omitempty"`
+	Password string  `json:"sip_password,omitempty"`
+	CallIn   *callIn `json:"call_in,omitempty"`
+}
+
+type callIn struct {
+	Tel      string `json:"tel"`
+	ID       string `json:"id"`
+	Password string `json:"password"`
+}
+
+// loadDialIn returns the dial-in fields of a room. CallIn is nil unless the room has a number and the operator has
+// configured a telephone number.
+func (d *server) loadDialIn(ctx context.Context, room bridge.RoomID) (f dialInFields, err error) {
+	n, err := d.env.Store.DialIns().OfRoom(ctx, room)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return f, nil
+	}
+	f = dialInFields{Tel: d.env.Telephone, SIPID: n.ID, Password: string(n.PIN)}
+	if f.Tel != "" {
+		f.CallIn = &callIn{f.Tel, f.SIPID, f.Password}
+	}
+	return f, err
+}
+
+// dialInText returns the paragraph of a mail that explains how to dial in, or "".
+func (d *server) dialInText(ctx context.Context, n notice) (string, error) {
+	if d.env.Telephone == "" || !n.invites() {
+		return "", nil
+	}
+	f, err := d.loadDialIn(ctx, n.event.Room.Spec.ID)
+	if err != nil || f.CallIn == nil {
+		return "", err
+	}
+	return fmt.Sprintf("Join by telephone: %s\nMeeting ID: %s\nPIN: %s\nOne tap: %[1]s,,%[2]s,,%[3]s", f.Tel, f.SIPID, f.Password), nil
+}
+
+// sipDoc is the REST resource of a room's dial-in number (PROTOCOL.md 4.5).
+type sipDoc struct {
+	Room     bridge.RoomID `json:"room"`
+	ID       string        `json:"sip_id"`
+	Password string        `json:"password"`
+	Lobby    bool          `json:"lobby"`
+}
+
+func sipDocOf(n persist.DialIn) sipDoc { return sipDoc{n.Room, n.ID, string(n.PIN), n.Lobby} }
+
+func (d *server) getDialIn(r *request) (reply, error) {
+	room, err := d.loadRoom(r, true)
+	if err != nil {
+		return reply{}, err
+	}
+	n, err := d.env.Store.DialIns().OfRoom(r.ctx(), room.Spec.ID)
+	return reply{body: sipDocOf(n)}, err
+}
+
+func (d *server) putDialIn(r *request) (reply, error) {
+	q, err := decodeBody[struct {
+		Password *string `json:"password"`
+		Lobby    *bool   `json:"lobby"`
+	}](r)
+	switch {
+	case err != nil:
+		return reply{}, err
+	case q.Password == nil && q.Lobby == nil:
+		return reply{}, &invalidField{"", "value_required", "give password, lobby or both"}
+	case q.Password != nil && !persist.IsDialInNumber(*q.Password):
+		return reply{}, &invalidField{"password", "invalid_value", "the password must have ten digits"}
+	}
+	room, err := d.loadRoom(r, false)
+	if err != nil {
+		return reply{}, err
+	}
+	n, created, err := d.env.Store.DialIns().Put(r.ctx(), room.Spec.ID, func(n *persist.DialIn, _ bool) error {
+		if q.Password != nil {
+			n.PIN = bridge.Secret(*q.Password)
+		}
+		if q.Lobby != nil {
+			n.Lobby = *q.Lobby
+		}
+		return nil
+	})
+	if created {
+		return reply{status: http.StatusCreated, body: sipDocOf(n)}, err
+	}
+	return reply{body: sipDocOf(n)}, err
+}
+
+func (d *server) deleteDialIn(r *request) (reply, error) {
+	room, err := d.loadRoom(r, false)
+	if err == nil {
+		err = d.env.Store.DialIns().Delete(r.ctx(), room.Spec.ID)
+	}
+	return noContent(), err
+}
+
+// gatewayRole is the realm role of OpenTalk's SIP gateway.
+const gatewayRole = "opentalk-call-in"
+
+// authorizeGateway checks that a request comes from a SIP gateway. It has a client-credentials token and no account.
+func (d *server) authorizeGateway(r *request) error {
+	token := bearer(r.Request)
+	if token == "" {
+		return &tokenError{"invalid_request"}
+	}
+	grant, err := d.env.Login.ByAccessToken(r.ctx(), bridge.Secret(token))
+	switch code := bridge.CodeOf(err); {
+	case code == bridge.Unauthenticated || code == bridge.BadRequest:
+		d.logRefusedToken(r.Request, err)
+		return &tokenError{"invalid_token"}
+	case err != nil:
+		return err
+	case !slices.Contains(grant.Roles, gatewayRole):
+		return errDenied
+	}
+	return nil
+}
+
+// startCallIn handles POST services/call_in/start, by which a gateway joins for a caller (PROTOCOL.md 4.5).
+func (d *server) startCallIn(r *request) (reply, error) {
+	if err := d.authorizeGateway(r); err != nil {
+		return reply{}, err
+	}
+	q, err := decodeBody[struct {
+		ID  string `json:"id"`
+		PIN string `json:"pin"`
+	}](r)
+	if err != nil {
+		return reply{}, err
+	}
+	n, err := d.env.Store.DialIns().ByID(r.ctx(), q.ID)
+	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
+		return reply{}, err
+	}
+	pin := bridge.Secret(q.PIN)
+	if d.env.VerifyPIN(r.ctx(), Name, netip.Addr{}, q.ID, pin, err == nil && bridge.EqualSecrets(n.PIN, pin)) != nil {
+		return reply{}, &restError{http.StatusBadRequest, "invalid_credentials", "the ID or the PIN is wrong"}
+	}
+	room, err := d.env.Host.Lookup(r.ctx(), n.Room)
+	if err != nil {
+		return reply{}, err
+	}
+	role, err := dialects.CallerRole(room)
+	if err == nil {
+		err = d.tickets.Take(bridge.Maker{Remote: dialects.Remote(r.Request)})
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	t, err := d.issueTicket(r.ctx(), ticketClaims{Room: n.Room, Caller: role}, "")
+	return reply{body: t}, err
+}
+
+// asCaller turns a gateway's join request into that of its caller. The gateway names the caller by its number, and
+// does not pass on the notice of a recording.
+func (s *connHandler) asCaller(req *bridge.JoinRequest) {
+	req.Kind, req.Authorized, req.AtMost = bridge.Phone, true, s.claims.Caller
+	req.Shows &^= bridge.ShowsRecording
+	if dialects.LastDigits(req.Name) != "" {
+		req.Name = dialects.CallerName(req.Name)
+	}
+}
+
+// importDialIn stores the number of an imported event, unless its room has one. It reports whether it did.
+func (d *server) importDialIn(ctx context.Context, room bridge.RoomID, f dialInFields) (bool, error) {
+	if f.CallIn != nil {
+		f.SIPID, f.Password = f.CallIn.ID, f.CallIn.Password
+	}
+	if f.SIPID == "" && f.Password == "" {
+		return false, nil
+	}
+	_, created, err := d.env.Store.DialIns().Put(ctx, room, func(n *persist.DialIn, created bool) error {
+		if created {
+			n.ID, n.PIN = f.SIPID, bridge.Secret(f.Password)
+		}
+		return nil
+	})
+	return created && err == nil, err
+}
