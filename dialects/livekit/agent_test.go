@@ -268,7 +268,7 @@ func TestWorkerNeedsAgentGrant(t *testing.T) {
 
 func TestUnimplementedServices(t *testing.T) {
 	inBubble(t, func(w *world) {
-		for call := range strings.FieldsSeq("Egress/ListEgress Ingress/ListIngress SIP/ListSIPTrunk") {
+		for call := range strings.FieldsSeq("Egress/ListEgress Ingress/ListIngress") {
 			r := w.get(http.MethodPost, "/twirp/livekit."+call, http.Header{"Authorization": {"Bearer " + token(t, "ann")}})
 			if r.StatusCode != http.StatusNotImplemented {
 				w.T.Errorf("%s: status %d", call, r.StatusCode)

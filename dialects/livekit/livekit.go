@@ -51,6 +51,8 @@ type Config struct {
 	MaxTrackInfoBytes int
 	// Maximum number of tracks that one client receives, at most 1500. Beyond it, video is left out before audio.
 	MaxTracks int
+	// Maximum number of SIP trunks and dispatch rules that can be created through the API.
+	MaxSIPRoutes int `yaml:"max_sip_routes"`
 	// How long the server keeps refreshing a token, counted from when the application issued it. A client stays
 	// connected beyond that, but needs a new token to reconnect. This never shortens the token's own lifetime.
 	LoginLife time.Duration
@@ -72,7 +74,7 @@ type Key struct {
 func DefaultConfig() Config {
 	return Config{
 		Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour,
-		MaxTracks: 600, Agents: AgentConfig{MaxDispatches: 32, MaxJobs: 1000},
+		MaxTracks: 600, MaxSIPRoutes: 1000, Agents: AgentConfig{MaxDispatches: 32, MaxJobs: 1000},
 	}
 }
 
@@ -93,6 +95,9 @@ func (c Config) Validate() error {
 	}
 	if c.MaxTracks <= 0 || c.MaxTracks > highestMaxTracks {
 		return fmt.Errorf("max_tracks: must be between 1 and %d", highestMaxTracks)
+	}
+	if c.MaxSIPRoutes < 0 {
+		return errors.New("max_sip_routes: must not be negative")
 	}
 	if c.LoginLife <= 0 {
 		return errors.New("login_life: must be positive")
@@ -172,11 +177,9 @@ func (d *server) registerRoutes(mux dialects.Mux) {
 	mux.Handle("/{$}", withCORS(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("OK")) })) // the client may have disconnected
 	mux.Handle(livekit.RoomServicePathPrefix, withCORS(d.serviceHandler(livekit.NewRoomServiceServer(service{d})).ServeHTTP))
 	mux.Handle(livekit.AgentDispatchServicePathPrefix, withCORS(d.serviceHandler(livekit.NewAgentDispatchServiceServer(dispatchService{d})).ServeHTTP))
+	mux.Handle(livekit.SIPPathPrefix, withCORS(d.serviceHandler(livekit.NewSIPServer(sipService{d})).ServeHTTP))
 	mux.Handle("/agent", withCORS(d.workerHandler))
 	mux.Handle(joinedAgentPath, withCORS(d.workerHandler))
-	for prefix, name := range missingServices {
-		mux.Handle(prefix, withCORS(d.unimplementedHandler("this server does not implement the "+name+" service")))
-	}
 	egress := d.serviceHandler(livekit.NewEgressServer(egressService{d})).ServeHTTP
 	if d.env.Recorder == nil {
 		egress = d.unimplementedHandler(recordingOff)

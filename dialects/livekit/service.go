@@ -28,7 +28,7 @@ type tokenKey struct{}
 func (d *server) serviceHandler(calls http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p, err := d.authenticate(r.Context(), r)
-		if err == nil && !p.Video.RoomAdmin && !p.Video.RoomCreate && !p.Video.RoomList && !p.Video.RoomRecord && !p.Video.IngressAdmin {
+		if err == nil && !p.Video.RoomAdmin && !p.Video.RoomCreate && !p.Video.RoomList && !p.Video.RoomRecord && !p.Video.IngressAdmin && !isSIPAdmin(p) {
 			err = bridge.Errorf(bridge.Unauthenticated, "permissions denied")
 		}
 		if err != nil {

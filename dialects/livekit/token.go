@@ -108,5 +108,8 @@ func roleOf(g *auth.VideoGrant) bridge.Role {
 
 // kindOf returns a participant's LiveKit kind from attrKind, which the LiveKit federation also sets.
 func kindOf(p bridge.Participant) livekit.ParticipantInfo_Kind {
+	if p.Kind == bridge.Phone {
+		return livekit.ParticipantInfo_SIP
+	}
 	return livekit.ParticipantInfo_Kind(livekit.ParticipantInfo_Kind_value[strings.ToUpper(cmp.Or(p.Attrs[attrKind], "standard"))])
 }

@@ -3,13 +3,8 @@ package livekit
 import (
 	"net/http"
 
-	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
 )
-
-// missingServices maps the path prefixes of the services that a LiveKit server has, and this one lacks, to their
-// names.
-var missingServices = map[string]string{livekit.SIPPathPrefix: "SIP"}
 
 // unimplementedHandler responds to every authenticated call of a service with Twirp's "unimplemented".
 func (d *server) unimplementedHandler(reason string) http.HandlerFunc {

@@ -35,7 +35,7 @@ func livekitTable() *dialectTable {
 		idle[path] = "needs a token with that grant, signed by the operator; an agent joins at /rtc"
 	}
 	idle[livekit.EgressPathPrefix] = "needs a token with roomRecord, signed by the operator; the recorder applies the room's consent rule"
-	idle[livekit.SIPPathPrefix] = "is refused"
+	idle[livekit.SIPPathPrefix] = "needs a token with sip.admin, signed by the operator; see TestCallers"
 	idle[livekit.IngressPathPrefix] = "needs a token with ingressAdmin, signed by the operator"
 	for _, path := range []string{"/whip/v1", "/whip/v1/{secret...}", "/w", "/w/{secret...}"} {
 		idle[path] = "is covered by TestWHIP"
