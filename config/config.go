@@ -53,6 +53,7 @@ type Config struct {
 	Runtime  Runtime
 
 	WHIP      WHIP `yaml:"whip"`
+	SIP       SIP
 	Recorder  Recorder
 	Recording Recording
 	Retention Retention
@@ -346,6 +347,7 @@ func Default() Config {
 			Failures: 10, RoomFailures: 100, Window: time.Minute, Pause: 5 * time.Minute, Size: 20_000,
 		},
 		WHIP:      WHIP{MaxSessions: 1000, MaxKeys: 10_000},
+		SIP:       defaultSIP(),
 		Recorder:  defaultRecorder(),
 		Recording: Recording{FileSize: 64 << 20, TotalSize: 1 << 30, Taps: 8, Buffer: 8 << 20, History: 32 << 10},
 	}
@@ -369,6 +371,7 @@ func Development() Config {
 	c.WHIP.Enabled = true
 	c.Cluster.Bind, c.Cluster.Link.Listen = "127.0.0.1:7946", "127.0.0.1:7947"
 	c.Drain = Drain{Timeout: time.Second}
+	c.SIP.RTPPorts = ""
 	c.Load.Cores = -1 // the demo and tests run their clients in the same process
 	return c
 }

@@ -93,6 +93,7 @@ func Load(o Options) (*Loaded, error) {
 	l := &Loaded{Config: Default(), Origins: map[string]string{}, sections: o.Sections}
 	if o.Dev != nil && *o.Dev || o.Dev == nil && o.File == "" {
 		l.Config = Development()
+		l.SIP.Listen = DevSIPListen
 	}
 	l.Insecure = o.Insecure
 	for _, s := range o.Sections {

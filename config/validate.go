@@ -46,6 +46,7 @@ func (c *Config) Validate() error {
 	c.Recorder.check(&p, c.Dev)
 	c.WHIP.check(&p)
 	c.Recording.check(&p)
+	c.checkSIP(&p)
 	c.Retention.check(&p)
 	c.checkBrake(&p)
 	c.checkStore(&p)
@@ -349,6 +350,7 @@ func (c *Config) checkLoopback(p *Problems) {
 		"http.listen": c.HTTP.Listen, "admin.listen": c.Admin.Listen, "admin.agent_listen": c.Admin.AgentListen,
 		"media.udp": c.Media.UDP, "media.tcp": c.Media.TCP,
 		"media.turn.udp": c.Media.TURN.UDP, "media.turn.tcp": c.Media.TURN.TCP, "media.turn.tls": c.Media.TURN.TLS,
+		"sip.listen": c.SIP.Listen, "sip.tls_listen": c.SIP.TLSListen,
 	}
 	if c.TLS.ACME.HTTPListen != "" {
 		listeners["tls.acme.http_listen"] = c.TLS.ACME.HTTPListen

@@ -140,7 +140,7 @@ func TestDoctorBesideANode(t *testing.T) {
 	p := startNode(t)
 	flags := []string{
 		"doctor", "--admin-listen=" + p.Admin, "--http-listen=" + p.HTTP, "--http-public-url=http://" + p.HTTP,
-		"--media-udp=" + p.UDP, "--media-tcp=" + p.TCP,
+		"--media-udp=" + p.UDP, "--media-tcp=" + p.TCP, "--sip-listen=" + p.SIP,
 	}
 	contains(t, want(t, exitOK, flags...), "running and ready", "reaches this node, including WebSockets", "reach this node")
 	other := startNode(t)

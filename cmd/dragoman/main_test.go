@@ -201,7 +201,7 @@ func ports(t *testing.T, name string) (p serve.Ports) {
 // anyPorts returns flags that make a node use free ports.
 func anyPorts() []string {
 	const free = "-listen=127.0.0.1:0"
-	flags := []string{"--http" + free, "--admin" + free, "--media-udp=127.0.0.1:0", "--media-tcp=127.0.0.1:0"}
+	flags := []string{"--http" + free, "--admin" + free, "--media-udp=127.0.0.1:0", "--media-tcp=127.0.0.1:0", "--sip-listen=127.0.0.1:0"}
 	for _, s := range sections() {
 		flags = append(flags, "--dialects-"+s.Name+free)
 	}

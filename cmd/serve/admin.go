@@ -56,7 +56,10 @@ func startAdmin(_ context.Context, s *Server) error {
 	}
 	d, mux := admin.New(c), http.NewServeMux()
 	s.admin = adminAPI{d, mux}
-	return d.Mount(mux, dialects.Env{Host: s.allRooms(), Store: s.db, Recorder: s.recordingService(), WHIP: s.whipService(), Log: s.log.With("dialect", d.Name())})
+	return d.Mount(mux, dialects.Env{
+		Host: s.allRooms(), Store: s.db, Recorder: s.recordingService(), WHIP: s.whipService(), Telephone: s.cfg.SIP.Number,
+		Log: s.log.With("dialect", d.Name()),
+	})
 }
 
 // adminKeys converts the configured keys to the admin API's form.

@@ -35,6 +35,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, webhookMetrics()...)
 	appendUnique(&all, recorderMetrics()...)
 	appendUnique(&all, whipMetrics()...)
+	appendUnique(&all, sipMetrics()...)
 	appendUnique(&all, agentMetrics()...)
 	appendUnique(&all, traceMetrics()...)
 	appendUnique(&all, clusterMetrics()...)

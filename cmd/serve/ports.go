@@ -22,6 +22,8 @@ type Ports struct {
 	Agent    string            `json:"agent,omitempty"`  // for HAProxy's agent-check
 	Gossip   string            `json:"gossip,omitempty"` // as advertised to other nodes; empty without a cluster
 	Link     string            `json:"link,omitempty"`
+	SIP      string            `json:"sip,omitempty"` // UDP and TCP
+	SIPTLS   string            `json:"sip_tls,omitempty"`
 	PID      int               `json:"pid"`
 }
 

@@ -114,7 +114,7 @@ func startDialects(_ context.Context, s *Server) error {
 	}
 	shared := dialects.Env{
 		Host: rooms, Gate: s.auth.gate, Store: s.db, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
-		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recordingService(),
+		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recordingService(), Telephone: s.cfg.SIP.Number,
 	}
 	s.openWHIP(shared)
 	shared.WHIP = s.whipService()

@@ -55,6 +55,7 @@ func services() []service {
 		startRecorder,
 		startDialects,
 		startRecordings, // stops before any client is disconnected, because a shutdown cannot be replayed
+		startSIP,
 		startAdmin,
 		startListeners,
 		startWebhooks,

@@ -17,6 +17,8 @@ USER 65532:65532
 VOLUME /data
 ENV DRAGOMAN_DATA_DIR=/data
 EXPOSE 8080/tcp 7000/udp 7000/tcp
+# Dial-in, if sip.listen or sip.tls_listen is set. Its RTP ports (sip.rtp_ports) are published separately.
+EXPOSE 5060/udp 5060/tcp 5061/tcp
 HEALTHCHECK --start-period=30s CMD ["/dragoman", "healthcheck"]
 ENTRYPOINT ["/dragoman"]
 CMD ["serve", "--config", "/etc/dragoman.yaml"]

@@ -10,6 +10,8 @@ services:
     restart: unless-stopped
     stop_grace_period: 35m # more than drain.timeout and drain.spread
     ports: ["127.0.0.1:8080:8080", "127.0.0.1:9090:9090", "7000:7000", "7000:7000/udp"]
+    # For dial-in, add "5060:5060", "5060:5060/udp" and "20000-20099:20000-20099/udp", and set
+    # sip.listen, sip.address, sip.trunks and sip.rtp_ports: 20000-20099 below.
     volumes: ["data:/data"]
     configs:
       - source: dragoman

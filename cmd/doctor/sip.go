@@ -1,0 +1,79 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+
+	"dragoman/cmd/serve"
+	"dragoman/config"
+)
+
+// checkSIP checks the ports, the trunks and the prompts of dial-in.
+func checkSIP(ctx context.Context, p *checkup) []Finding {
+	s := p.cfg.SIP
+	if !s.Enabled() {
+		return nil
+	}
+	var found []Finding
+	for _, at := range [][3]string{{"sip.listen", "udp", s.Listen}, {"sip.listen", "tcp", s.Listen}, {"sip.tls_listen", "tcp", s.TLSListen}} {
+		if at[2] != "" {
+			found = append(found, checkSIPPort(ctx, p, at[0], at[1], at[2]))
+		}
+	}
+	if s.RTPPorts != "" {
+		found = append(found, checkRTPPorts(ctx, s))
+	}
+	if len(s.Trunks) == 0 && !p.cfg.Dev {
+		found = append(found, Finding{"sip.trunks", "warn", "is empty: only trunks created through LiveKit's API can call", "add the provider or the PBX to sip.trunks"})
+	}
+	if s.Number == "" && !p.cfg.Dev {
+		found = append(found, Finding{"sip.number", "warn", "not set: invitations do not mention dial-in", "set sip.number to the number that callers dial"})
+	}
+	if err := serve.CheckSIPPrompts(s.Prompts); err != nil {
+		found = append(found, Finding{"sip.prompts", "fail", err.Error(), "correct the directory, or remove sip.prompts"})
+	}
+	return found
+}
+
+// checkSIPPort checks that a port is free or, if the node is running, in use.
+func checkSIPPort(ctx context.Context, p *checkup, key, network, address string) Finding {
+	place, err := network+" "+address, tryListen(ctx, network, address)
+	switch _, port, _ := net.SplitHostPort(address); {
+	case port == "0":
+		return Finding{key, "ok", place + " selects a free port", ""}
+	case p.running && err == nil:
+		return Finding{key, "warn", "the running node does not listen on " + place, "restart the node"}
+	case p.running:
+		return Finding{key, "ok", place + " is open", ""}
+	case err == nil:
+		return Finding{key, "ok", place + " is free", ""}
+	case p.cfg.Dev && address == config.DevSIPListen:
+		return Finding{key, "warn", place + " is in use, so dial-in is off", listenAdvice(key, err)}
+	}
+	return Finding{key, "fail", fmt.Sprintf("cannot listen on %s: %v", place, err), listenAdvice(key, err)}
+}
+
+// checkRTPPorts counts the ports that calls can use now.
+func checkRTPPorts(ctx context.Context, s config.SIP) Finding {
+	const what = "sip.rtp_ports"
+	host, free := "", 0
+	if a := serve.SIPInterface(s); a.IsValid() {
+		host = a.String()
+	}
+	first, last, _ := s.PortRange() // validated
+	for port := int(first) + int(first)%2; port <= int(last) && free < s.MaxCalls; port += 2 {
+		if tryListen(ctx, "udp", net.JoinHostPort(host, strconv.Itoa(port))) == nil {
+			free++
+		}
+	}
+	switch {
+	case free == 0:
+		return Finding{what, "fail", "no even UDP port of " + s.RTPPorts + " is free", "choose another range"}
+	case free < s.MaxCalls:
+		text := fmt.Sprintf("%s has free ports for %d calls, but sip.max_calls is %d", s.RTPPorts, free, s.MaxCalls)
+		return Finding{what, "warn", text, "widen the range to two ports per call, or lower sip.max_calls"}
+	}
+	return Finding{what, "ok", fmt.Sprintf("udp %s has free ports for %d calls; the firewall must admit the trunks to them", s.RTPPorts, s.MaxCalls), ""}
+}

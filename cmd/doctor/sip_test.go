@@ -1,0 +1,36 @@
+package doctor
+
+import (
+	"fmt"
+	"net"
+	"testing"
+
+	"dragoman/config"
+	"dragoman/e2e/testkit/vacant"
+)
+
+func TestSIPPortsInUse(t *testing.T) {
+	port := 1
+	for port%2 == 1 {
+		port, _ = vacant.Port() // listening reports a failure
+	}
+	p := &checkup{cfg: config.Development()}
+	p.cfg.SIP.Listen, p.cfg.SIP.RTPPorts = fmt.Sprint("127.0.0.1:", port), fmt.Sprintf("%d-%[1]d", port)
+	grades := func() (all string) {
+		for _, f := range checkSIP(t.Context(), p) {
+			all += f.Grade + " "
+		}
+		return all
+	}
+	if got := grades(); got != "ok ok warn " {
+		t.Errorf("with one free RTP port: %s", got)
+	}
+	taken, err := net.ListenPacket("udp", p.cfg.SIP.Listen)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	if got := grades(); got != "fail ok fail " {
+		t.Errorf("with the UDP port in use: %s", got)
+	}
+}

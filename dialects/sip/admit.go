@@ -1,0 +1,156 @@
+package sip
+
+import (
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/emiago/sipgo/sip"
+	"github.com/icholy/digest"
+
+	"dragoman/bridge"
+)
+
+// runAdmitter handles the requests outside of dialogs. It keeps no state for a request until that is authenticated.
+func (s *Server) runAdmitter(ctx context.Context) {
+	for {
+		select {
+		case m := <-s.pending:
+			s.admit(ctx, m)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (s *Server) admit(ctx context.Context, m message) {
+	routes := s.loadRoutes(ctx)
+	switch known, _ := routes.knows(m.flow.remote.Addr()); {
+	case !known:
+		s.forbid(m, "no trunk has this address")
+	case m.req.Method == sip.BYE || m.req.Method == sip.UPDATE || m.req.Method == sip.INFO:
+		m.respond(sip.StatusCallTransactionDoesNotExists)
+	case m.req.Method != sip.INVITE && m.req.Method != sip.OPTIONS:
+		m.respond(sip.StatusMethodNotAllowed, allowHeader())
+	case s.cfg.Draining():
+		m.respond(sip.StatusServiceUnavailable, warning("the node is draining"))
+	case m.req.Method == sip.OPTIONS:
+		m.respond(sip.StatusOK, allowHeader(), sip.NewHeader("Accept", typeSDP), sip.NewHeader("Supported", "timer"))
+	default:
+		s.admitCall(ctx, m, routes)
+	}
+}
+
+func (s *Server) forbid(m message, why string) {
+	s.count.forbidden.Add(1)
+	s.env.Log.Debug("SIP request refused", "remote", m.flow.remote.Addr(), "reason", why)
+	m.respond(sip.StatusForbidden)
+}
+
+// maxNumber is the length to which numbers are cut, in bytes.
+const maxNumber = 64
+
+// numberOf returns the user part of a SIP URI, or the number of a tel URI, without parameters.
+func numberOf(u sip.Uri) string {
+	number := u.User
+	if u.Scheme == "tel" {
+		number = cmp.Or(u.User, u.Host)
+	}
+	number, _, _ = strings.Cut(number, ";")
+	if plain, err := url.PathUnescape(number); err == nil {
+		number = plain
+	}
+	return strings.Clone(bridge.SingleLine(strings.ToValidUTF8(number[:min(len(number), maxNumber)], "")))
+}
+
+func (s *Server) admitCall(ctx context.Context, m message, routes *routeTable) {
+	caller, called := numberOf(m.req.From().Address), numberOf(m.req.Recipient)
+	t, ok := s.authenticate(ctx, m, routes.candidates(m.flow.remote.Addr(), caller, called))
+	if !ok {
+		return
+	}
+	if t, ok = routes.refine(t, caller, called); !ok {
+		s.forbid(m, "the trunk does not allow this caller")
+		return
+	}
+	m.flow.keepOpen()
+	c := newCall(s, m, t)
+	c.caller, c.called, c.rules = caller, called, routes.rulesFor(t, caller, called)
+	select {
+	case s.admitted <- c:
+	case <-ctx.Done():
+	}
+}
+
+const (
+	realm     = "dragoman"
+	nonceLife = 32 * time.Second
+)
+
+// authenticate returns the trunk of an INVITE, or refuses or challenges the request (RFC 3261, 22.4).
+func (s *Server) authenticate(ctx context.Context, m message, candidates []trunk) (trunk, bool) {
+	given := findCredentials(m.req)
+	named := func(t trunk) bool { return given != nil && t.Username != "" && t.Username == given.Username }
+	open := slices.IndexFunc(candidates, func(t trunk) bool { return t.Username == "" })
+	switch {
+	case len(candidates) == 0:
+		s.forbid(m, "no trunk has these numbers")
+	case open >= 0 && !slices.ContainsFunc(candidates, named):
+		return candidates[open], true
+	case given == nil || !s.isFreshNonce(m, given.Nonce):
+		challenge := digest.Challenge{Realm: realm, Nonce: s.newNonce(m, time.Now().Unix()), Algorithm: "MD5", QOP: []string{"auth"}, Stale: given != nil}
+		m.respond(sip.StatusUnauthorized, sip.NewHeader("WWW-Authenticate", challenge.String()))
+	default:
+		i := slices.IndexFunc(candidates, func(t trunk) bool { return named(t) && isValidDigest(given, t.Password) })
+		who := bridge.Credentials{Dialect: Name, Remote: m.flow.remote.Addr(), Secret: "wrong"}
+		if i >= 0 {
+			who.Secret = "trunk " + candidates[i].Password // the same for each call, so that the rate limit recognizes it
+		}
+		if bridge.VerifySecret(ctx, s.env.Gate, who, i >= 0) == nil {
+			return candidates[i], true
+		}
+		s.forbid(m, "wrong credentials")
+	}
+	return trunk{}, false
+}
+
+// findCredentials returns a request's credentials for this server, or nil.
+func findCredentials(req *sip.Request) *digest.Credentials {
+	for _, h := range req.GetHeaders("Authorization") {
+		if c, err := digest.ParseCredentials(h.Value()); err == nil && c.Realm == realm {
+			return c
+		}
+	}
+	return nil
+}
+
+func isValidDigest(given *digest.Credentials, password bridge.Secret) bool {
+	challenge := &digest.Challenge{Realm: realm, Nonce: given.Nonce, Algorithm: "MD5"}
+	if given.QOP != "" {
+		challenge.QOP = []string{"auth"}
+	}
+	want, err := digest.Digest(challenge, digest.Options{
+		Method: string(sip.INVITE), URI: given.URI, Username: given.Username, Password: string(password), Count: given.Nc, Cnonce: given.Cnonce,
+	})
+	return err == nil && bridge.EqualSecrets(bridge.Secret(want.Response), bridge.Secret(strings.ToLower(given.Response)))
+}
+
+// newNonce returns a nonce that all nodes accept, for one call from one address.
+func (s *Server) newNonce(m message, issued int64) string {
+	h := hmac.New(sha256.New, s.nonceKey)
+	h.Write(fmt.Appendf(nil, "%d %s %q %q", issued, m.flow.remote.Addr(), m.req.CallID().Value(), m.req.Recipient.User))
+	return fmt.Sprintf("%d.%x", issued, h.Sum(nil)[:16])
+}
+
+func (s *Server) isFreshNonce(m message, nonce string) bool {
+	text, _, _ := strings.Cut(nonce, ".")
+	issued, err := strconv.ParseInt(text, 10, 64)
+	return err == nil && time.Since(time.Unix(issued, 0)).Abs() < nonceLife && hmac.Equal([]byte(nonce), []byte(s.newNonce(m, issued)))
+}

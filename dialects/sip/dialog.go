@@ -1,0 +1,284 @@
+package sip
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/emiago/sipgo/sip"
+
+	"dragoman/bridge"
+)
+
+// dialog is the SIP state of a call (RFC 3261, 12).
+type dialog struct {
+	invite              message // the first one
+	flow                *flow
+	localTag            string
+	target              sip.Uri
+	remoteSeq, localSeq uint32
+	closed              bool // the other side knows that the call has ended
+
+	answer       retransmitter // the 2xx response that waits for its ACK
+	awaitsAnswer bool          // that response has an offer
+	request      retransmitter // the re-INVITE, UPDATE or BYE that waits for its response
+	lastACK      *sip.Request
+	offeredTo    bridge.Peer // the peer when the request was sent
+	retries      bool        // sessionTimer repeats a request that got status 491
+	needsOffer   bool        // the caller does not know the current peer
+
+	sessionTimer *time.Timer
+	expiry       sessionExpiry
+}
+
+// refuse sends an error response within the dialog.
+func (c *call) refuse(m message, status int, headers ...sip.Header) {
+	res := m.newResponse(status, nil, headers...)
+	res.To().Params.Add("tag", c.localTag)
+	_ = m.tx.Respond(res) // the client gives up if the response is lost
+}
+
+func (c *call) onMessage(ctx context.Context, m message) {
+	from := m.flow.remote.Addr()
+	switch trusted := from == c.invite.flow.remote.Addr() || contains(c.trunk.Networks, from); {
+	case !trusted && m.req != nil:
+		c.s.forbid(m, "the address is not that of the call's trunk")
+	case !trusted:
+	case m.res != nil:
+		c.onResponse(ctx, m.res)
+	case m.req.IsAck():
+		c.onACK(ctx, m.req)
+	case m.req.CSeq().SeqNo < c.remoteSeq:
+		m.respond(sip.StatusInternalServerError, warning("the request is out of order"))
+	default:
+		c.remoteSeq = m.req.CSeq().SeqNo
+		if m.flow.transport == c.flow.transport { // keys in the SDP must not leave TLS
+			c.flow = m.flow
+			m.flow.keepOpen()
+		}
+		c.onRequest(ctx, m)
+	}
+}
+
+func (c *call) onRequest(ctx context.Context, m message) {
+	switch m.req.Method {
+	case sip.BYE:
+		m.respond(sip.StatusOK)
+		c.closed = true
+		c.end(endedByCaller)
+	case sip.INVITE, sip.UPDATE:
+		c.onSessionRequest(ctx, m)
+	case sip.INFO:
+		c.onInfo(ctx, m)
+	case sip.OPTIONS:
+		m.respond(sip.StatusOK, allowHeader())
+	default:
+		m.respond(sip.StatusMethodNotAllowed, allowHeader())
+	}
+}
+
+func (c *call) onInfo(ctx context.Context, m message) {
+	switch kind, key := contentType(m.req), parseInfoKey(string(m.req.Body())); {
+	case len(m.req.Body()) == 0: // a keep-alive
+		m.respond(sip.StatusOK)
+	case kind != "application/dtmf-relay" && kind != "application/dtmf":
+		m.respond(sip.StatusUnsupportedMediaType, sip.NewHeader("Accept", "application/dtmf-relay, application/dtmf"))
+	case key == "":
+		m.respond(sip.StatusBadRequest)
+	default:
+		m.respond(sip.StatusOK)
+		c.drainEvents(ctx) // the previous key may have moved the call to a room
+		c.onKey(ctx, bridge.Secret(key))
+	}
+}
+
+// onSessionRequest handles a re-INVITE or an UPDATE.
+func (c *call) onSessionRequest(ctx context.Context, m message) {
+	negotiates := m.req.IsInvite() || len(m.req.Body()) > 0
+	switch {
+	case negotiates && m.flow.transport != viaTLS && c.invite.flow.transport == viaTLS:
+		m.respond(sip.StatusForbidden, warning("the call requires TLS"))
+	case negotiates && (c.awaitsAnswer || c.request.msg != nil && len(c.request.msg.Body()) > 0):
+		m.respond(sip.StatusRequestPending)
+	case c.checkSessionRequest(m):
+		c.negotiate(ctx, m)
+	}
+}
+
+// checkSessionRequest refuses an INVITE or UPDATE with unacceptable headers, and reports whether it is acceptable.
+func (c *call) checkSessionRequest(m message) bool {
+	switch expiry, valid := parseSessionExpiry(m.req); {
+	case unsupportedExtensions(m.req) != "":
+		c.refuse(m, sip.StatusBadExtension, sip.NewHeader("Unsupported", unsupportedExtensions(m.req)))
+	case len(m.req.Body()) > 0 && contentType(m.req) != typeSDP:
+		c.refuse(m, sip.StatusUnsupportedMediaType, sip.NewHeader("Accept", typeSDP))
+	case !valid:
+		c.refuse(m, sip.StatusBadRequest, warning("the Session-Expires header is invalid"))
+	case expiry.interval != 0 && expiry.interval < minSessionInterval:
+		c.refuse(m, statusIntervalTooSmall, sip.NewHeader("Min-SE", seconds(minSessionInterval)))
+	default:
+		return true
+	}
+	return false
+}
+
+// negotiate sends the final response to an INVITE or UPDATE, and reports whether that was a success. An INVITE
+// without an offer gets one.
+func (c *call) negotiate(ctx context.Context, m message) bool {
+	var sdp bridge.SDP
+	var err error
+	offer := bridge.SDP(m.req.Body())
+	if offer != "" {
+		sdp, err = c.peer.Answer(ctx, offer)
+	} else if m.req.IsInvite() {
+		sdp, err = c.peer.Offer(ctx)
+	}
+	if err != nil {
+		c.refuseOffer(m, err)
+		return false
+	}
+	expiry, _ := parseSessionExpiry(m.req) // checkSessionRequest has validated it
+	res := m.newResponse(sip.StatusOK, []byte(sdp), append(c.sessionHeaders(sdp), expiry.responseHeaders()...)...)
+	res.To().Params.Add("tag", c.localTag)
+	if m.tx.Respond(res) != nil { // cancelled, or the connection is lost
+		return false
+	}
+	if contact := m.req.Contact(); contact != nil {
+		c.target = contact.Address
+	}
+	if m.req.IsInvite() {
+		c.awaitsAnswer = offer == ""
+		c.answer.start(res)
+	}
+	c.expiry, c.needsOffer = expiry, c.needsOffer && sdp == ""
+	c.startSessionTimer()
+	return true
+}
+
+// refuseOffer does not pass on the error's text, which may quote a key of the SDP.
+func (c *call) refuseOffer(m message, err error) {
+	c.log.Info("SDP offer refused", "code", bridge.CodeOf(err))
+	switch bridge.CodeOf(err) {
+	case bridge.NotSupported:
+		c.refuse(m, sip.StatusNotAcceptableHere, warning("offer Opus, PCMA or PCMU; SRTP requires TLS"))
+	case bridge.BadRequest:
+		c.s.count.junk.Add(1)
+		c.refuse(m, sip.StatusBadRequest, warning("the SDP is invalid"))
+	default:
+		c.refuse(m, sip.StatusInternalServerError)
+	}
+}
+
+// sessionHeaders returns the headers of an INVITE or UPDATE, or of its 2xx response. sdp may be empty.
+func (c *call) sessionHeaders(sdp bridge.SDP) []sip.Header {
+	all := []sip.Header{&sip.ContactHeader{Address: c.s.localURI(c.flow)}, allowHeader(), sip.NewHeader("Supported", "timer")}
+	if sdp != "" {
+		all = append(all, sip.NewHeader("Content-Type", typeSDP))
+	}
+	return all
+}
+
+func (c *call) onACK(ctx context.Context, ack *sip.Request) {
+	if !c.answer.matches(ack) {
+		return
+	}
+	c.answer.stop()
+	if c.awaitsAnswer && !c.needsOffer && c.peer.Accept(ctx, bridge.SDP(ack.Body())) != nil {
+		c.end("the ACK has no acceptable SDP answer")
+	}
+	c.awaitsAnswer = false
+	c.offerIfNeeded(ctx)
+}
+
+// newDialogRequest returns a request within the dialog.
+func (c *call) newDialogRequest(method sip.RequestMethod, seq uint32) *sip.Request {
+	first := c.invite.req
+	from := first.To().AsFrom()
+	from.Params = from.Params.Clone()
+	from.Params.Add("tag", c.localTag)
+	req := c.s.newRequest(c.flow, c.target, from, first.From().AsTo(), first.CallID().Value(), sip.CSeqHeader{SeqNo: seq, MethodName: method})
+	for _, h := range first.GetHeaders("Record-Route") {
+		req.AppendHeader(sip.NewHeader("Route", h.Value()))
+	}
+	return req
+}
+
+// offerIfNeeded offers a new peer to the caller, as soon as no other negotiation is in progress.
+func (c *call) offerIfNeeded(ctx context.Context) {
+	if c.needsOffer && c.why == "" && c.request.msg == nil && c.answer.msg == nil {
+		c.sendSessionRequest(ctx)
+	}
+}
+
+// sendSessionRequest refreshes the session, by UPDATE if that suffices and the caller allows it.
+func (c *call) sendSessionRequest(ctx context.Context) {
+	method, sdp := sip.UPDATE, bridge.SDP("")
+	if c.needsOffer || !slices.Contains(headerTokens(c.invite.req, "Allow"), "update") {
+		var err error
+		if sdp, err = c.peer.Offer(ctx); err != nil {
+			c.end("could not create an SDP offer")
+			return
+		}
+		method = sip.INVITE
+	}
+	c.localSeq++
+	req := c.newDialogRequest(method, c.localSeq)
+	for _, h := range append(c.sessionHeaders(sdp), c.expiry.requestHeaders()...) {
+		req.AppendHeader(h)
+	}
+	req.SetBody([]byte(sdp))
+	c.request.send(c.flow, req)
+	c.offeredTo = c.peer
+}
+
+// glareDelay is the time after which a request that has crossed the caller's is sent again (RFC 3261, 14.1).
+const glareDelay = time.Second
+
+func (c *call) onResponse(ctx context.Context, res *sip.Response) {
+	if res.IsProvisional() {
+		return
+	}
+	if !c.request.matches(res) {
+		if c.lastACK != nil && c.lastACK.CSeq().SeqNo == res.CSeq().SeqNo {
+			_ = c.flow.WriteMsg(c.lastACK) // the response is repeated until an ACK arrives
+		}
+		return
+	}
+	sent := c.request.msg
+	c.request.stop()
+	if sent.CSeq().MethodName == sip.INVITE {
+		c.acknowledge(ctx, sent, res)
+	}
+	switch status := res.StatusCode; {
+	case status == sip.StatusRequestPending:
+		c.sessionTimer.Reset(glareDelay)
+		c.retries = true
+	case status == sip.StatusCallTransactionDoesNotExists || status == sip.StatusRequestTimeout || !res.IsSuccess() && c.needsOffer:
+		c.end("the caller refused a re-INVITE or UPDATE")
+	default:
+		c.startSessionTimer()
+		c.offerIfNeeded(ctx)
+	}
+}
+
+// acknowledge sends the ACK for the final response to a re-INVITE, and applies its answer.
+func (c *call) acknowledge(ctx context.Context, invite sip.Message, res *sip.Response) {
+	c.lastACK = c.newDialogRequest(sip.ACK, res.CSeq().SeqNo)
+	if !res.IsSuccess() {
+		c.lastACK.ReplaceHeader(invite.Via().Clone()) // it belongs to the INVITE's transaction
+	}
+	_ = c.flow.WriteMsg(c.lastACK) // a lost ACK is requested again
+	if !res.IsSuccess() || c.offeredTo != c.peer {
+		return
+	}
+	if c.needsOffer = false; c.peer.Accept(ctx, bridge.SDP(res.Body())) != nil {
+		c.end("the response to a re-INVITE has no acceptable SDP answer")
+	}
+}
+
+// hangUp sends BYE and waits for the response.
+func (c *call) hangUp(ctx context.Context) {
+	c.localSeq++
+	c.request.send(c.flow, c.newDialogRequest(sip.BYE, c.localSeq))
+	c.request.await(ctx, c.flow, c.mailbox)
+}

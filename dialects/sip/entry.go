@@ -1,0 +1,248 @@
+package sip
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects"
+)
+
+// stage is the progress of a call.
+type stage uint8
+
+const (
+	askingID      stage = iota
+	askingPIN           // of a dial-in number: ten digits
+	askingRulePIN       // of a dispatch rule: digits and #
+	awaitingRoom        // the PIN was correct, but the room is not running
+	joined              // in a meeting or its waiting room
+	sayingGoodbye
+)
+
+const (
+	maxTries       = 3 // wrong entries, or questions without an answer
+	maxClears      = 10
+	maxRulePIN     = 16
+	answerTimeout  = 20 * time.Second // from a question or the last key
+	roomPollPeriod = 3 * time.Second
+	goodbyeTimeout = 10 * time.Second // prompts do not play on hold
+)
+
+// entry is the state of a call before it joins a meeting.
+type entry struct {
+	stage      stage
+	digits     bridge.Secret // of the current field
+	id         string
+	fixedID    bool // the ID was dialled
+	tries      int
+	clears     int           // how often # has cleared a field
+	byRule     bool          // a dispatch rule has selected the room
+	room       bridge.RoomID // of a correct ID and PIN
+	refusal    string        // why the call ends after the goodbye
+	entryTimer *time.Timer
+}
+
+// startEntry asks the first question. A call to a dial-in ID skips it.
+func (c *call) startEntry(ctx context.Context) {
+	switch {
+	case slices.ContainsFunc(c.rules, func(r persist.CallRoute) bool { return r.Secret != "" }):
+		c.stage = askingRulePIN
+	case len(c.rules) > 0:
+		c.joinByRule(ctx, c.rules[0])
+		return
+	case persist.IsDialInNumber(c.called): // a telephone number may have ten digits too
+		if _, err := c.s.env.Store.DialIns().ByID(ctx, c.called); err == nil {
+			c.stage, c.id, c.fixedID = askingPIN, c.called, true
+		}
+	}
+	c.ask()
+}
+
+// ask plays the stage's question, after the given prompts.
+func (c *call) ask(first ...string) {
+	c.digits = ""
+	c.interrupt(append(first, [...]string{askingID: promptID, askingPIN: promptPIN, askingRulePIN: promptPINHash}[c.stage])...)
+	c.entryTimer.Reset(answerTimeout)
+}
+
+// askAgain starts over, or ends the call after too many tries.
+func (c *call) askAgain(first ...string) {
+	if c.tries++; c.tries >= maxTries {
+		c.sayGoodbye("no valid ID and PIN were entered", first...)
+		return
+	}
+	if c.stage == askingPIN && !c.fixedID {
+		c.stage = askingID
+	}
+	c.ask(first...)
+}
+
+func (c *call) sayGoodbye(why string, first ...string) {
+	c.stage, c.refusal, c.digits = sayingGoodbye, why, ""
+	c.interrupt(append(first, promptGoodbye)...)
+	c.entryTimer.Reset(goodbyeTimeout)
+}
+
+func (c *call) onEntryTimer(ctx context.Context) {
+	switch c.stage {
+	case sayingGoodbye:
+		c.end(c.refusal)
+	case awaitingRoom:
+		c.joinByNumber(ctx)
+	default:
+		c.askAgain()
+	}
+}
+
+// onEntryKey collects digits. The key # clears an incomplete field, and is ignored after a complete one.
+func (c *call) onEntryKey(ctx context.Context, key bridge.Secret) {
+	switch {
+	case key == "#" && c.stage == askingRulePIN:
+		c.checkRulePIN(ctx)
+	case key == "#" && c.digits != "":
+		if c.clears++; c.clears > maxClears {
+			c.askAgain()
+		} else {
+			c.ask()
+		}
+	case key < "0" || key > "9":
+	case c.stage == askingRulePIN && len(c.digits) == maxRulePIN:
+		c.askAgain(promptWrong)
+	default:
+		c.addDigit(ctx, key)
+	}
+}
+
+func (c *call) addDigit(ctx context.Context, key bridge.Secret) {
+	if c.digits += key; len(c.digits) == 1 {
+		c.interrupt()
+	}
+	c.entryTimer.Reset(answerTimeout)
+	switch {
+	case c.stage == askingRulePIN || len(c.digits) < persist.DialInDigits:
+	case c.stage == askingID: // checked with the PIN, so that IDs cannot be found on their own
+		c.stage, c.id = askingPIN, string(c.digits)
+		c.ask()
+	default:
+		c.checkPIN(ctx)
+	}
+}
+
+func (c *call) checkPIN(ctx context.Context) {
+	n, err := c.s.env.Store.DialIns().ByID(ctx, c.id)
+	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
+		c.refuseJoin(err)
+		return
+	}
+	if c.verifyPIN(ctx, c.id, err == nil && bridge.EqualSecrets(n.PIN, c.digits)) {
+		c.room = n.Room
+		c.joinByNumber(ctx)
+	}
+}
+
+func (c *call) checkRulePIN(ctx context.Context) {
+	i := slices.IndexFunc(c.rules, func(r persist.CallRoute) bool { return bridge.EqualSecrets(r.Secret, c.digits) })
+	if c.verifyPIN(ctx, c.rules[0].ID, i >= 0) {
+		c.joinByRule(ctx, c.rules[i])
+	}
+}
+
+// verifyPIN applies the rate limit to the entered digits, and tells the caller if they are refused.
+func (c *call) verifyPIN(ctx context.Context, id string, holds bool) bool {
+	err := c.s.env.VerifyPIN(ctx, Name, c.pseudoAddress(), id, c.digits, holds)
+	c.digits = ""
+	switch bridge.CodeOf(err) {
+	case 0:
+	case bridge.TooMany:
+		c.s.count.limited.Add(1)
+		c.sayGoodbye("too many wrong PINs (brake.failures)", promptLimited)
+	default:
+		c.s.count.wrongPINs.Add(1)
+		c.askAgain(promptWrong)
+	}
+	return err == nil
+}
+
+// joinByNumber joins the room of a dial-in number. A caller does not create a room that has no definition, and waits
+// for it instead.
+func (c *call) joinByNumber(ctx context.Context) {
+	err := c.join(ctx, bridge.JoinRequest{Room: c.room, Attrs: map[string]string{}})
+	switch {
+	case bridge.CodeOf(err) != bridge.NotFound:
+		c.refuseJoin(err)
+	case c.stage != awaitingRoom:
+		c.stage = awaitingRoom
+		c.interrupt(promptNotStarted)
+		fallthrough
+	default:
+		c.entryTimer.Reset(roomPollPeriod)
+	}
+}
+
+func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
+	rule := route.Rule
+	shown, label := "***"+dialects.LastDigits(c.caller), hex.EncodeToString(c.pseudoAddress().AsSlice()[1:8])
+	if c.s.cfg.ShowNumbers && !rule.HideNumber {
+		shown, label = c.caller, c.caller
+	}
+	parts := []string{rule.Room, map[string]string{persist.AppendCaller: label, persist.AppendCallee: c.called}[rule.Append]}
+	if rule.Random {
+		parts = append(parts, rand.Text()[:12])
+	}
+	room, err := bridge.Normalize(strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "_"))
+	if err != nil || room.Internal() {
+		c.refuseJoin(bridge.Errorf(bridge.BadRequest, "the dispatch rule yields an invalid room name"))
+		return
+	}
+	req := bridge.JoinRequest{Room: room, Create: new(rule.Spec), Private: rule.Private, Attrs: map[string]string{}}
+	maps.Copy(req.Attrs, rule.Attrs)
+	for name, value := range map[string]string{
+		"callID": "SCL_" + c.session.At.Self.ID.String(), "callStatus": "active", "trunkID": c.trunk.Name, "ruleID": route.ID,
+		"phoneNumber": shown, "trunkPhoneNumber": c.called,
+	} {
+		req.Attrs[rule.AttrPrefix+name] = value
+	}
+	c.byRule = true
+	c.refuseJoin(c.join(ctx, req))
+}
+
+// join moves the call from the entry room to a meeting.
+func (c *call) join(ctx context.Context, req bridge.JoinRequest) error {
+	info, err := c.s.env.Host.Lookup(ctx, req.Room)
+	if err != nil && (req.Create == nil || bridge.CodeOf(err) != bridge.NotFound) {
+		return err
+	}
+	if req.AtMost, err = dialects.CallerRole(info); err != nil {
+		return err
+	}
+	req.Name, req.Authorized = dialects.CallerName(c.caller), true
+	if err := c.session.Move(ctx, req); err != nil {
+		return err
+	}
+	c.stage = joined
+	c.entryTimer.Stop()
+	c.s.count.joined.Add(1)
+	c.log = c.log.With("room", req.Room, "participant", c.session.At.Self.ID)
+	c.log.Info("joined")
+	return nil
+}
+
+// refuseJoin tells the caller why a join has failed, and ends the call. It does nothing if err is nil.
+func (c *call) refuseJoin(err error) {
+	switch bridge.CodeOf(err) {
+	case 0:
+	case bridge.RoomLocked:
+		c.sayGoodbye(bridge.MessageOf(err), promptLocked)
+	case bridge.RoomFull:
+		c.sayGoodbye(bridge.MessageOf(err), promptFull)
+	default:
+		c.sayGoodbye(bridge.MessageOf(err), promptRefused)
+	}
+}

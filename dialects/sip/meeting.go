@@ -1,0 +1,260 @@
+package sip
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// meeting is the state of a call in a room.
+type meeting struct {
+	self         bridge.Participant // zero in the entry room
+	waiting      bool
+	pub          bridge.PublicationID
+	audio        bridge.TrackState             // of pub
+	streams      map[bridge.PublicationID]bool // the others' publications with audio; true if the peer sends it
+	consentRule  string
+	recording    bool
+	noticeQueued bool // the notice of a recording has not been played to its end
+}
+
+func (c *call) onMoved(ctx context.Context, e bridge.SessionMoved) {
+	switch {
+	case e.Title != "":
+		c.enterRoom(ctx, e.At, promptJoined)
+	case e.At.Group.ID.IsZero():
+		c.enterRoom(ctx, e.At, promptMainRoom)
+	default:
+		c.enterRoom(ctx, e.At, promptBreakout)
+	}
+}
+
+// enterRoom replaces the call's view of its room.
+func (c *call) enterRoom(ctx context.Context, at bridge.Snapshot, greeting string) {
+	c.self, c.waiting, c.consentRule, c.recording = at.Self, at.Waiting, at.Room.Consent, at.Room.Recording
+	for id := range c.streams {
+		c.dropStream(id)
+	}
+	if c.waiting {
+		c.interrupt(promptWaiting)
+		return
+	}
+	for _, p := range at.Publications {
+		c.updateStream(p)
+	}
+	if c.interrupt(); c.recording {
+		c.playRecordingNotice()
+	}
+	first := c.pub.IsZero()
+	_ = c.publish(ctx, !first || c.s.cfg.StartMuted && !c.byRule) // a listener cannot publish
+	if c.byRule && greeting == promptJoined {
+		return // the application greets its caller
+	}
+	if c.play(greeting); c.audio != bridge.Live {
+		c.play(promptMuted)
+	}
+	if first {
+		c.play(promptHelp)
+	}
+}
+
+func (c *call) onRoomEvent(ctx context.Context, e bridge.Event) {
+	switch e := e.(type) {
+	case bridge.Published:
+		c.updateStream(e.Pub)
+	case bridge.PublicationChanged:
+		c.updateStream(e.Pub)
+	case bridge.Unpublished:
+		c.onUnpublished(e.Pub.ID)
+	case bridge.Changed:
+		c.onChanged(ctx, e.P)
+	case bridge.MuteAsked:
+		if e.Track == bridge.Audio && c.audio == bridge.Live {
+			c.setMuted(ctx, true)
+		}
+	case bridge.Recording:
+		c.onRecording(e.On)
+	case bridge.Admitted:
+		if err := c.session.Do(ctx, bridge.Enter{}); bridge.CodeOf(err) != bridge.Forbidden { // Forbidden: the admission was withdrawn
+			c.refuseJoin(err)
+		}
+	case bridge.Entered:
+		c.enterRoom(ctx, e.At, promptJoined)
+	case bridge.Knocked:
+		if e.P.ID == c.self.ID && !e.Gone {
+			c.returnToWaitingRoom(ctx)
+		}
+	}
+}
+
+// returnToWaitingRoom replaces the peer, which the session has closed.
+func (c *call) returnToWaitingRoom(ctx context.Context) {
+	c.waiting = true
+	if slices.Contains(c.session.Peers(), c.peer) {
+		return
+	}
+	c.pub, c.audio = bridge.PublicationID{}, bridge.Absent
+	clear(c.streams)
+	if err := c.connect(ctx); err != nil {
+		c.end(bridge.MessageOf(err))
+		return
+	}
+	c.needsOffer = true
+	c.offerIfNeeded(ctx)
+	c.play(promptWaiting)
+}
+
+// updateStream adds another participant's audio to the mix, or announces a change of the caller's own.
+func (c *call) updateStream(p bridge.Publication) {
+	switch {
+	case p.ID == c.pub:
+		c.setAudioState(p.Audio)
+	case p.Owner == c.self.ID || p.Audio == bridge.Absent:
+		c.dropStream(p.ID)
+	case !c.streams[p.ID]:
+		c.streams[p.ID] = c.peer.Send(p.ID, bridge.SendOptions{NoVideo: true}) == nil
+	}
+}
+
+func (c *call) dropStream(id bridge.PublicationID) {
+	if c.streams[id] {
+		_ = c.peer.Drop(id) // the session may have dropped it
+	}
+	delete(c.streams, id)
+}
+
+func (c *call) onUnpublished(id bridge.PublicationID) {
+	if id != c.pub {
+		c.dropStream(id)
+		return
+	}
+	c.setAudioState(bridge.Absent)
+}
+
+// setAudioState announces a change of the caller's microphone.
+func (c *call) setAudioState(is bridge.TrackState) {
+	was := c.audio
+	switch c.audio = is; {
+	case is == was:
+	case is == bridge.Live:
+		c.interrupt(promptUnmuted)
+	case is == bridge.ForceMuted:
+		c.play(promptForceMuted)
+	case was == bridge.Live:
+		c.play(promptMuted)
+	}
+}
+
+func (c *call) onChanged(ctx context.Context, p bridge.Participant) {
+	if p.ID != c.self.ID {
+		return
+	}
+	was := c.self
+	c.self = p
+	if p.Hand.IsZero() && !was.Hand.IsZero() {
+		c.play(promptHandDown)
+	}
+	if p.Can == was.Can || c.waiting {
+		return
+	}
+	for id := range c.streams { // the session drops all streams when Subscribing is lost
+		c.streams[id] = c.peer.Send(id, bridge.SendOptions{NoVideo: true}) == nil
+	}
+	_ = c.publish(ctx, true) // a listener cannot publish
+}
+
+func (c *call) onRecording(on bool) {
+	if c.recording = on; on {
+		c.playRecordingNotice()
+	} else {
+		c.play(promptRecordingOff)
+	}
+}
+
+// publish announces the caller's audio, unless it is published.
+func (c *call) publish(ctx context.Context, muted bool) error {
+	if c.audio != bridge.Absent {
+		return nil
+	}
+	if c.pub.IsZero() {
+		c.pub = bridge.NewPublicationID()
+	}
+	p := bridge.Publication{ID: c.pub, Source: bridge.Camera, Audio: bridge.Live}
+	if muted {
+		p.Audio = bridge.Muted
+	}
+	err := c.peer.Receive(p.ID, p.Source)
+	if err == nil {
+		err = c.session.Do(ctx, bridge.Publish{Publication: p})
+	}
+	if err == nil {
+		c.audio = p.Audio
+	}
+	return err
+}
+
+func (c *call) onMeetingKey(ctx context.Context, key bridge.Secret) {
+	if c.self.ID.IsZero() || c.waiting {
+		return
+	}
+	switch key {
+	case "0":
+		c.interrupt()
+	case "*":
+		c.interrupt(promptHelp)
+	case "1":
+		c.interrupt()
+		c.setMuted(ctx, c.audio == bridge.Live)
+	case "2":
+		c.toggleHand(ctx)
+	case "3":
+		c.setConsent(ctx, bridge.ConsentYes, promptConsentYes)
+	case "4":
+		c.setConsent(ctx, bridge.ConsentNo, promptConsentNo)
+	}
+}
+
+func (c *call) setMuted(ctx context.Context, muted bool) {
+	err := c.publish(ctx, true)
+	if err == nil {
+		err = c.session.Do(ctx, bridge.SetTrack{ID: c.pub, Track: bridge.Audio, Muted: muted})
+	}
+	switch {
+	case err != nil && c.audio == bridge.ForceMuted:
+		c.play(promptForceMuted)
+	case err != nil:
+		c.play(promptNotAllowed)
+	case muted:
+		c.setAudioState(bridge.Muted)
+	default:
+		c.setAudioState(bridge.Live)
+	}
+}
+
+func (c *call) toggleHand(ctx context.Context) {
+	up := c.self.Hand.IsZero()
+	switch err := c.session.Do(ctx, bridge.RaiseHand{Up: up}); {
+	case err != nil:
+		c.interrupt(promptNotAllowed)
+	case up:
+		c.self.Hand = time.Now()
+		c.interrupt(promptHandUp)
+	default:
+		c.self.Hand = time.Time{}
+		c.interrupt(promptHandDown)
+	}
+}
+
+// setConsent answers the notice of a recording. Without a recording the keys have no function.
+func (c *call) setConsent(ctx context.Context, answer bridge.Consent, confirmation string) {
+	switch {
+	case !c.recording:
+	case c.session.Do(ctx, bridge.SetConsent{Consent: answer}) != nil:
+		c.interrupt(promptNotAllowed)
+	default:
+		c.noticeQueued = false // the confirmation says the same
+		c.interrupt(confirmation)
+	}
+}

@@ -1,0 +1,129 @@
+package sip
+
+import (
+	"bytes"
+	"embed"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+
+	"dragoman/bridge"
+)
+
+//go:generate sh -c "cd prompts && ./generate.sh"
+//go:embed prompts/*.opus
+var promptFiles embed.FS
+
+// The prompts. Their texts are in prompts/prompts.txt.
+const (
+	promptID           = "id"
+	promptPIN          = "pin"
+	promptPINHash      = "pin-hash"
+	promptWrong        = "wrong"
+	promptLimited      = "limited"
+	promptNotStarted   = "not-started"
+	promptLocked       = "locked"
+	promptFull         = "full"
+	promptRefused      = "refused"
+	promptWaiting      = "waiting"
+	promptJoined       = "joined"
+	promptHelp         = "help"
+	promptMuted        = "muted"
+	promptUnmuted      = "unmuted"
+	promptForceMuted   = "force-muted"
+	promptNotAllowed   = "not-allowed"
+	promptHandUp       = "hand-up"
+	promptHandDown     = "hand-down"
+	promptRecording    = "recording"
+	promptRecordingAsk = "recording-ask"
+	promptRecordingOff = "recording-off"
+	promptConsentYes   = "consent-yes"
+	promptConsentNo    = "consent-no"
+	promptBreakout     = "breakout"
+	promptMainRoom     = "main-room"
+	promptGoodbye      = "goodbye"
+)
+
+// LoadPrompts returns the embedded prompts by name, replaced by the files NAME.opus in dir, which may be empty.
+func LoadPrompts(dir string) (map[string][]byte, error) {
+	embedded, err := fs.Sub(promptFiles, "prompts")
+	if err != nil {
+		return nil, err
+	}
+	all, err := readPrompts(embedded)
+	if err != nil || dir == "" {
+		return all, err
+	}
+	own, err := readPrompts(os.DirFS(dir))
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the prompts in %s: %w", dir, err)
+	}
+	for name, audio := range own {
+		if all[name] == nil {
+			return nil, fmt.Errorf("%s.opus in %s is not the name of a prompt", name, dir)
+		}
+		all[name] = audio
+	}
+	return all, nil
+}
+
+func readPrompts(dir fs.FS) (map[string][]byte, error) {
+	entries, err := fs.ReadDir(dir, ".")
+	if err != nil {
+		return nil, err
+	}
+	all := map[string][]byte{}
+	for _, e := range entries {
+		name, ok := strings.CutSuffix(e.Name(), ".opus")
+		if !ok {
+			continue
+		}
+		if all[name], err = fs.ReadFile(dir, e.Name()); err != nil {
+			return nil, err
+		}
+		if !bytes.HasPrefix(all[name], []byte("OggS")) || !bytes.Contains(all[name], []byte("OpusHead")) {
+			return nil, fmt.Errorf("%s is not an Ogg Opus file", e.Name())
+		}
+	}
+	return all, nil
+}
+
+// play queues prompts.
+func (c *call) play(names ...string) {
+	for _, name := range names {
+		if err := c.prompter.Play(bridge.Prompt{Name: name, Audio: c.s.prompts[name]}); err != nil {
+			c.log.Debug("could not play a prompt", "prompt", name, "err", err)
+		}
+	}
+}
+
+// interrupt replaces the queued prompts. The notice of a recording is never cut off.
+func (c *call) interrupt(names ...string) {
+	if !c.noticeQueued {
+		_ = c.prompter.StopPrompts() // fails only if the peer is closed
+	}
+	c.play(names...)
+}
+
+// playRecordingNotice notifies the caller of a recording, ahead of all other prompts.
+func (c *call) playRecordingNotice() {
+	if c.noticeQueued {
+		return
+	}
+	name := promptRecording
+	if c.consentRule == bridge.ConsentAsk {
+		name = promptRecordingAsk
+	}
+	c.interrupt(name)
+	c.noticeQueued = true
+}
+
+func (c *call) onPlayed(name string) {
+	switch name {
+	case promptRecording, promptRecordingAsk:
+		c.noticeQueued = false
+	case promptGoodbye:
+		c.end(c.refusal)
+	}
+}

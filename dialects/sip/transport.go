@@ -1,0 +1,281 @@
+package sip
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/emiago/sipgo/sip"
+)
+
+// The transports, as in a Via header.
+const (
+	viaUDP = "UDP"
+	viaTCP = "TCP"
+	viaTLS = "TLS"
+)
+
+const (
+	writeTimeout = 10 * time.Second
+	writeQueue   = 1024             // messages that wait for one connection; it is closed if there are more
+	loginTimeout = 30 * time.Second // for a connection from an unlisted address to authenticate a call
+	retryDelay   = 100 * time.Millisecond
+)
+
+// A flow is the way back to the sender of a message (RFC 5626, 3). All responses and requests take it, so no header
+// can direct a message to another host. It implements sip.Connection.
+type flow struct {
+	transport string
+	remote    netip.AddrPort
+	local     net.Addr
+	send      func([]byte) error // does not block
+	keepOpen  func()             // lifts loginTimeout
+}
+
+// LocalAddr implements sip.Connection.
+func (f *flow) LocalAddr() net.Addr { return f.local }
+
+// WriteMsg implements sip.Connection.
+func (f *flow) WriteMsg(m sip.Message) error { return f.send([]byte(m.String())) }
+
+// Ref implements sip.Connection. A flow's reader owns the socket, so references are not counted.
+func (*flow) Ref(int) int { return 1 }
+
+// TryClose implements sip.Connection.
+func (*flow) TryClose() (int, error) { return 1, nil }
+
+// Close implements sip.Connection.
+func (*flow) Close() error { return nil }
+
+func addrPortOf(a net.Addr) netip.AddrPort {
+	at, _ := netip.ParseAddrPort(a.String()) // UDP and TCP addresses are valid
+	return netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
+}
+
+// localURI returns the URI under which the other end of a flow reaches this node.
+func (s *Server) localURI(f *flow) sip.Uri {
+	u := sip.Uri{Scheme: "sip", Host: s.cfg.Address(f.remote.Addr()).String(), Port: int(addrPortOf(f.local).Port())}
+	if strings.Contains(u.Host, ":") {
+		u.Host = "[" + u.Host + "]"
+	}
+	if f.transport != viaUDP {
+		u.UriParams.Add("transport", strings.ToLower(f.transport))
+	}
+	return u
+}
+
+func (s *Server) startReaders(ctx context.Context) {
+	if s.cfg.UDP != nil {
+		s.spawn(func() { s.readDatagrams(ctx) })
+	}
+	if s.cfg.TCP != nil {
+		s.spawn(func() { s.accept(ctx, s.cfg.TCP, viaTCP) })
+	}
+	if s.cfg.TLS != nil {
+		s.spawn(func() { s.accept(ctx, s.cfg.TLS, viaTLS) })
+	}
+}
+
+func (s *Server) closeSockets() {
+	if s.cfg.UDP != nil {
+		_ = s.cfg.UDP.Close() // nothing is buffered
+	}
+	for _, l := range []net.Listener{s.cfg.TCP, s.cfg.TLS} {
+		if l != nil {
+			_ = l.Close()
+		}
+	}
+}
+
+// pause waits for a duration, and reports false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (s *Server) datagramFlow(to net.Addr) *flow {
+	return &flow{transport: viaUDP, remote: addrPortOf(to), local: s.cfg.UDP.LocalAddr(), keepOpen: func() {}, send: func(data []byte) error {
+		_, err := s.cfg.UDP.WriteTo(data, to)
+		return err
+	}}
+}
+
+func (s *Server) readDatagrams(ctx context.Context) {
+	buf := make([]byte, sip.ParseMaxMessageLength)
+	for {
+		n, from, err := s.cfg.UDP.ReadFrom(buf)
+		switch {
+		case err != nil && !pause(ctx, retryDelay):
+			return
+		case err == nil && len(bytes.Trim(buf[:n], "\r\n\x00 ")) > 0: // not a keep-alive
+			msg, err := s.parser.ParseSIP(bytes.Clone(buf[:n]))
+			s.deliver(ctx, s.datagramFlow(from), msg, err)
+		}
+	}
+}
+
+// deliver passes a parser's result to the dispatcher. Neither a message nor a parser's error may be logged, because
+// they can contain keys of a PIN.
+func (s *Server) deliver(ctx context.Context, f *flow, msg sip.Message, parseErr error) {
+	m := message{flow: f}
+	switch msg := msg.(type) {
+	case *sip.Request:
+		m.req = msg
+	case *sip.Response:
+		m.res = msg
+	default:
+		s.count.junk.Add(1)
+		return
+	}
+	msg.SetTransport(f.transport)
+	msg.SetSource(f.remote.String())
+	if parseErr != nil || !isComplete(msg) {
+		if s.count.junk.Add(1); m.req != nil && m.req.Via() != nil {
+			m.respond(sip.StatusBadRequest)
+		}
+		return
+	}
+	select {
+	case s.inbox <- m:
+	case <-ctx.Done():
+	}
+}
+
+// isComplete reports whether a message has the mandatory headers (RFC 3261, 8.1.1).
+func isComplete(m sip.Message) bool {
+	if m.Via() == nil || m.From() == nil || m.To() == nil || m.CallID() == nil || m.CSeq() == nil {
+		return false
+	}
+	req, ok := m.(*sip.Request)
+	return !ok || req.CSeq().MethodName == req.Method
+}
+
+func (s *Server) accept(ctx context.Context, l net.Listener, transport string) {
+	for {
+		conn, err := l.Accept()
+		if err != nil {
+			if !pause(ctx, retryDelay) {
+				return
+			}
+			continue
+		}
+		from := addrPortOf(conn.RemoteAddr()).Addr()
+		known, listed := s.loadRoutes(ctx).knows(from)
+		if !s.admitConnection(known, listed) {
+			_ = conn.Close() // nothing was written
+			continue
+		}
+		if transport == viaTLS {
+			conn = tls.Server(conn, s.cfg.TLSConfig)
+		}
+		if !listed {
+			_ = conn.SetReadDeadline(time.Now().Add(loginTimeout)) // fails only if the connection is closed
+		}
+		s.serveConnection(ctx, conn, transport)
+	}
+}
+
+// admitConnection allows two connections per call. Unlisted addresses cannot use up the second half.
+func (s *Server) admitConnection(known, listed bool) bool {
+	open := int(s.count.connections.Load())
+	switch {
+	case !known:
+		s.count.forbidden.Add(1)
+	case open >= 2*s.cfg.MaxCalls || !listed && open >= s.cfg.MaxCalls:
+		s.count.limited.Add(1)
+		s.env.Log.Debug("SIP connection refused: too many connections (sip.max_calls)")
+	default:
+		return true
+	}
+	return false
+}
+
+// serveConnection starts the reader and the writer of a connection. The context that it returns ends with them.
+func (s *Server) serveConnection(ctx context.Context, conn net.Conn, transport string) (*flow, context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	queue := make(chan []byte, writeQueue)
+	f := &flow{transport: transport, remote: addrPortOf(conn.RemoteAddr()), local: conn.LocalAddr()}
+	f.keepOpen = func() { _ = conn.SetReadDeadline(time.Time{}) } // fails only if the connection is closed
+	f.send = func(data []byte) error {
+		select {
+		case queue <- data:
+			return ctx.Err()
+		default:
+			cancel()
+			return net.ErrClosed
+		}
+	}
+	s.count.connections.Add(1)
+	s.spawn(func() {
+		defer cancel()
+		s.readStream(ctx, conn, f)
+	})
+	s.spawn(func() {
+		defer s.count.connections.Add(-1)
+		defer conn.Close()
+		writeStream(ctx, conn, queue)
+	})
+	return f, ctx
+}
+
+// writeStream writes the queue until ctx ends, and then the remaining messages, such as the response to a syntax error.
+func writeStream(ctx context.Context, conn net.Conn, queue <-chan []byte) {
+	defer context.AfterFunc(ctx, func() { _ = conn.SetWriteDeadline(time.Now().Add(retryDelay)) })()
+	for ctx.Err() == nil || len(queue) > 0 {
+		select {
+		case data := <-queue:
+			if ctx.Err() == nil {
+				_ = conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // Write reports a closed connection
+			}
+			if _, err := conn.Write(data); err != nil {
+				return
+			}
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *Server) readStream(ctx context.Context, conn net.Conn, f *flow) {
+	stream, buf := s.parser.NewSIPStream(), make([]byte, 4096)
+	defer stream.Close()
+	for partial := false; ; {
+		n, err := conn.Read(buf)
+		if err != nil {
+			return
+		}
+		if !partial && len(bytes.Trim(buf[:n], "\r\n")) == 0 {
+			if n >= len("\r\n\r\n") { // RFC 5626, 4.4.1
+				_ = f.send([]byte("\r\n")) // the next Read reports a closed connection
+			}
+			continue
+		}
+		_, _ = stream.Write(buf[:n]) // a buffer accepts all data
+		if partial, err = s.parseStream(ctx, stream, f); err != nil {
+			return
+		}
+	}
+}
+
+// parseStream delivers the complete messages of a stream, and reports whether an incomplete one follows.
+func (s *Server) parseStream(ctx context.Context, stream *sip.ParserStream, f *flow) (partial bool, err error) {
+	for stream.Buffer().Len() > 0 {
+		msg, _, err := stream.ParseNext()
+		if errors.Is(err, io.ErrUnexpectedEOF) {
+			return true, nil
+		}
+		if s.deliver(ctx, f, msg, err); err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}
