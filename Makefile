@@ -18,7 +18,7 @@ export CGO_ENABLED := 0
 RACE    := CGO_ENABLED=1 $(GO) test -race
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy espeak-ng ffmpeg gstreamer seaweedfs ffmpeg-whip clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy baresip sipp kamailio espeak-ng ffmpeg gstreamer seaweedfs ffmpeg-whip clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-12s %s\n", $$1, $$2}'
@@ -52,7 +52,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: espeak-ng ffmpeg gstreamer chromium firefox postgresql iproute2 nginx haproxy seaweedfs ffmpeg-whip $(LIVEKIT) $(LIVEKIT_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng ffmpeg gstreamer chromium firefox postgresql iproute2 nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip $(LIVEKIT) $(LIVEKIT_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -142,6 +142,16 @@ nginx: # Debian installs it in /usr/sbin
 
 haproxy:
 	@[ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || $(call install,haproxy)
+
+baresip:
+	@command -v baresip >/dev/null 2>&1 || $(call install,baresip-core)
+
+sipp:
+	@command -v sipp >/dev/null 2>&1 || $(call install,sip-tester)
+
+kamailio: # unpacked, not installed: the package would start a SIP server on all interfaces
+	@[ -x /usr/sbin/kamailio ] || [ -x bin/kamailio/usr/sbin/kamailio ] || { echo "kamailio is missing: unpacking Debian's package into bin/kamailio"; \
+	  mkdir -p bin/kamailio && cd bin/kamailio && apt-get update -qq && apt-get download -qq kamailio && dpkg-deb -x kamailio_*.deb .; }
 
 espeak-ng: # speech for the tests of audio
 	@command -v espeak-ng >/dev/null 2>&1 || $(call install,espeak-ng)

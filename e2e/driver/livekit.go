@@ -46,7 +46,7 @@ type Guest struct {
 func newLivekit(o Options) Driver {
 	quiet.SDK()
 	addr, err := o.Addr, error(nil)
-	g := NewGuest(guest.Door{}, o.Name, guest.JoinOptions{Media: o.Media})
+	g := NewGuest(guest.Door{}, o.Name, guest.JoinOptions{Media: o.Media, Sound: o.Media.Voice})
 	if o.Dial != nil {
 		if g.relay, err = newRelay(o.Dial, o.Addr); err == nil {
 			addr = g.relay.addr()

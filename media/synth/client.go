@@ -36,6 +36,8 @@ type Config struct {
 	FewCodecs bool
 	// Level is the loudness of the microphone in -dBov, default 30.
 	Level uint8
+	// Voice holds Opus packets of 20 ms that the microphone repeats instead of Sound, for a receiver that decodes them.
+	Voice [][]byte
 	// NoCandidates leaves candidates out of every description, as the clients of
 	// dialects/ahoy/PROTOCOL.md 7.5 do.
 	NoCandidates bool
@@ -252,6 +254,9 @@ func (c *Client) sendAudio(n uint32) {
 		return
 	}
 	level, payload := c.cfg.Level, Sound(c.source, n)
+	if v := c.cfg.Voice; len(v) > 0 {
+		payload = v[int(n)%len(v)]
+	}
 	if c.silent.Load() {
 		level, payload = 127, payload[:3]
 	}

@@ -1,0 +1,2 @@
+// Package dialin tests dial-in on real nodes. The long tier uses baresip, SIPp and Kamailio on loopback.
+package dialin

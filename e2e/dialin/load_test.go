@@ -1,0 +1,198 @@
+//go:build long
+
+package dialin
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/zaf/g711"
+
+	"dragoman/dialects/sip/siptest"
+	"dragoman/e2e/node"
+)
+
+// sippScenario returns a call that enters a PIN and hangs up.
+func sippScenario(pin string) string {
+	seq := 0
+	request := func(method, toTag, kind, body string) string {
+		if method != "ACK" {
+			seq++
+		}
+		text := fmt.Sprintf("%[1]s sip:[service]@[remote_ip]:[remote_port] SIP/2.0\nVia: SIP/2.0/[transport] [local_ip]:[local_port];branch=[branch]\n"+
+			"From: <sip:4930123[call_number]@[local_ip]>;tag=[call_number]\nTo: <sip:[service]@[remote_ip]>%[2]s\nCall-ID: [call_id]\nCSeq: %[3]d %[1]s\n"+
+			"Contact: <sip:[local_ip]:[local_port]>\n%[4]sContent-Length: [len]\n\n%[5]s", method, toTag, seq, kind, body)
+		if method == "ACK" {
+			return "<send><![CDATA[\n" + text + "\n]]></send>\n"
+		}
+		return "<send retrans=\"500\"><![CDATA[\n" + text + "\n]]></send>\n<recv response=\"100\" optional=\"true\"/>\n<recv response=\"200\"/>\n"
+	}
+	const tag = "[peer_tag_param]"
+	all := request("INVITE", "", "Content-Type: application/sdp\n", strings.ReplaceAll(siptest.Offer("sendrecv"), "\r", "")) + request("ACK", tag, "", "")
+	for _, key := range pin {
+		all += request("INFO", tag, "Content-Type: application/dtmf-relay\n", "Signal="+string(key)+"\n")
+	}
+	return "<?xml version=\"1.0\"?>\n<scenario name=\"dial-in\">\n" + all + request("BYE", tag, "", "") + "</scenario>\n"
+}
+
+func TestThousandCallsLeaveNothingBehind(t *testing.T) {
+	n := node.Start(t, node.Options{Config: listenForCalls, Level: slog.LevelWarn})
+	operator, number := openRoom(t, n)
+	dir := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(dir, "call.xml"), []byte(sippScenario(number.PIN)), 0o600))
+	sockets := func() (count int) {
+		all, _ := filepath.Glob("/proc/self/fd/*")
+		for _, fd := range all {
+			if target, _ := os.Readlink(fd); strings.HasPrefix(target, "socket:") {
+				count++
+			}
+		}
+		return count
+	}
+	goroutinesBefore, socketsBefore := runtime.NumGoroutine(), sockets()
+	for _, transport := range []string{"u1", "t1"} {
+		port := vacantRange(t)
+		sipp := exec.CommandContext(t.Context(), "sipp", n.Ports().SIP, "-sf", "call.xml", "-s", number.ID, "-t", transport, "-m", "500", "-l", "1", "-r", "1000",
+			"-i", "127.0.0.1", "-bind_local", "-p", strconv.Itoa(port), "-ci", "127.0.0.1", "-cp", strconv.Itoa(port+1),
+			"-mi", "127.0.0.1", "-mp", strconv.Itoa(vacantRange(t)), "-nostdin", "-timeout", "80s", "-timeout_error")
+		sipp.Dir = dir
+		if output, err := sipp.CombinedOutput(); err != nil {
+			t.Fatalf("sipp (make sipp installs it): %v\n%s", err, output)
+		}
+	}
+	await(t, "goroutines and sockets are released", func() bool { return runtime.NumGoroutine() <= goroutinesBefore && sockets() <= socketsBefore })
+	r, err := operator.Room(t.Context(), room)
+	if must(t, err); len(r.Participants) > 0 {
+		t.Errorf("participants remain: %+v", r.Participants)
+	}
+	resp, err := http.Get(n.Admin() + "/metrics")
+	must(t, err)
+	defer resp.Body.Close()
+	metrics, _ := io.ReadAll(resp.Body)
+	for _, want := range []string{"sip_calls 0\n", "sip_joined_total 1000\n"} {
+		if !strings.Contains(string(metrics), want) {
+			t.Errorf("the metrics lack %q", want)
+		}
+	}
+}
+
+func cpuTime() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// dialWithRTP joins a caller, and returns its RTP socket.
+func dialWithRTP(b *testing.B, n *node.Node, i int, id, keys string) net.Conn {
+	conn, err := net.Dial("udp", n.Ports().SIP)
+	must(b, err)
+	phone := siptest.NewPhone(b, conn, fmt.Sprint(49301234000+i), id)
+	port := regexp.MustCompile(`m=audio (\d+)`).FindStringSubmatch(phone.Call())[1]
+	phone.Press(keys)
+	rtp, err := net.Dial("udp", "127.0.0.1:"+port)
+	must(b, err)
+	b.Cleanup(func() { rtp.Close() })
+	return rtp
+}
+
+// pcmaFrame returns 20 ms of a tone with the noise of a telephone line.
+func pcmaFrame(loudness float64) []byte {
+	frame := make([]byte, 160)
+	for i := range frame {
+		frame[i] = g711.EncodeAlawFrame(int16(32767*loudness*sine(500, i, 8000) + 20*rand.NormFloat64()))
+	}
+	return frame
+}
+
+func isLoud(pcma []byte) bool {
+	return slices.ContainsFunc(pcma, func(b byte) bool { return g711.DecodeAlawFrame(b) > 3000 })
+}
+
+// BenchmarkHundredCalls measures 100 G.711 calls in one room. In each iteration of one second, one caller speaks for
+// half of it. The latency runs from sending the first loud packet to its arrival at another caller, plus the 20 ms
+// in which a telephone fills a packet. The CPU time includes that of the simulated telephones.
+func BenchmarkHundredCalls(b *testing.B) {
+	for name, keys := range map[string]string{"99 muted": "0", "all unmuted": "10"} {
+		b.Run(name, func(b *testing.B) {
+			n := node.Start(b, node.Options{Config: listenForCalls, Level: slog.LevelWarn})
+			_, number := openRoom(b, n)
+			lines := []net.Conn{dialWithRTP(b, n, 0, number.ID, number.PIN+"10")}
+			for i := 1; i < 100; i++ {
+				lines = append(lines, dialWithRTP(b, n, i, number.ID, number.PIN+keys))
+			}
+			measureCalls(b, lines)
+		})
+	}
+}
+
+func measureCalls(b *testing.B, lines []net.Conn) {
+	var heard atomic.Pointer[time.Time]
+	go func() { // until the socket is closed
+		for buf := make([]byte, 1500); ; {
+			size, err := lines[len(lines)-1].Read(buf)
+			if err != nil {
+				return
+			}
+			if isLoud(buf[12:size]) {
+				heard.CompareAndSwap(nil, new(time.Now()))
+			}
+		}
+	}()
+	quiet, loud, packet, seq := pcmaFrame(0), pcmaFrame(1), make([]byte, 12, 172), uint32(0)
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	second := func() time.Duration {
+		heard.Store(nil)
+		var spoke time.Time
+		for frame := range 50 {
+			if <-tick.C; frame == 0 {
+				spoke = time.Now()
+			}
+			seq++
+			binary.BigEndian.PutUint32(packet, 0x8008<<16|seq&0xffff)
+			binary.BigEndian.PutUint32(packet[4:], seq*160)
+			for i, line := range lines {
+				binary.BigEndian.PutUint32(packet[8:], uint32(i+1))
+				payload := quiet
+				if i == 0 && frame < 25 {
+					payload = loud
+				}
+				_, err := line.Write(append(packet, payload...))
+				must(b, err)
+			}
+		}
+		if heard.Load() == nil {
+			return time.Hour
+		}
+		return heard.Load().Sub(spoke) + 20*time.Millisecond
+	}
+	for range 3 {
+		second()
+	}
+	var latencies []time.Duration
+	cpu, start := cpuTime(), time.Now()
+	for b.Loop() {
+		latencies = append(latencies, second())
+	}
+	b.ReportMetric(float64(cpuTime()-cpu)/float64(time.Since(start)), "cores")
+	slices.Sort(latencies)
+	b.ReportMetric(latencies[len(latencies)/2].Seconds()*1000, "median-ms")
+	b.ReportMetric(slices.Max(latencies).Seconds()*1000, "max-ms")
+}
