@@ -16,6 +16,7 @@ const telephone = "+49301234000"
 
 func TestDialInOfAnEvent(t *testing.T) {
 	withPlanner(t, func(*k3k.Config) {}, func(p *planner) {
+		t := p.t
 		event, room := p.createSeries()
 		p.do("PUT "+room+"/sip", `{"password":"0148622352"}`)
 		if doc := p.do("GET "+event, ""); !strings.Contains(doc, `"sip_password":"0148622352","call_in":{"tel":"`+telephone) {
@@ -47,6 +48,7 @@ func TestDialInOfAnEvent(t *testing.T) {
 
 func TestGatewayJoinsForACaller(t *testing.T) {
 	withPlanner(t, func(*k3k.Config) {}, func(p *planner) {
+		t := p.t
 		ctx, secrets := t.Context(), map[bridge.Role]bridge.Secret{bridge.Speaker: "s", bridge.Listener: "s"}
 		must(t, p.Env.Host.Create(ctx, bridge.Spec{ID: "r", Invited: true, Secrets: secrets}))
 		number, _, err := p.Env.Store.DialIns().Put(ctx, "r", nil)

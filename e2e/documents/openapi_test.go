@@ -86,6 +86,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"InviteRequest": admin.InviteRequest{}, "Invite": admin.Invite{}, "Revoke": admin.Revoke{}, "Revoked": admin.Revoked{},
 		"Breakouts": admin.Breakouts{}, "Group": admin.Group{}, "OpenBreakouts": admin.OpenBreakouts{}, "GroupSpec": admin.GroupSpec{},
 		"Assignment": admin.Assignment{}, "StreamKeyRequest": admin.StreamKeyRequest{}, "StreamKey": admin.StreamKey{}, "StreamKeys": admin.StreamKeys{},
+		"DialIn": admin.DialIn{}, "DialInRequest": admin.DialInRequest{},
 
 		"Node": admin.Node{}, "Drain": admin.Drain{},
 		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Pending": admin.Pending{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
@@ -238,6 +239,9 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.params["id"] = decode[admin.StreamKey](t, c.call("POST /api/v1/stream-keys", `{"room": "demo", "valid_for": "1h"}`, 201)).ID
 	c.call("GET /api/v1/stream-keys", "", 200)
 	c.call("DELETE /api/v1/stream-keys/{id}", "", 204)
+	c.call("POST /api/v1/rooms/{room}/dial-in", `{"id": "1234567890"}`, 201)
+	c.call("GET /api/v1/rooms/{room}/dial-in", "", 200)
+	c.call("DELETE /api/v1/rooms/{room}/dial-in", "", 204)
 	c.call("POST /api/v1/users/revoke", `{"user": "file:ann"}`, 200)
 	c.call("GET /api/v1/nodes/pending", "", 200)
 	c.call("POST /api/v1/nodes/reload", `{}`, 200)

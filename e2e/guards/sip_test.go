@@ -11,10 +11,10 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
-	"dragoman/bridge/gate"
 	"dragoman/dialects"
 	"dragoman/dialects/sip"
 	"dragoman/dialects/sip/siptest"
+	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/memnet"
 )
 
@@ -73,7 +73,7 @@ func callInto(t *testing.T, rule callerRule) (got callerEffects) {
 	server, err := sip.Start(sip.Config{
 		TCP: listener, Address: func(a netip.Addr) netip.Addr { return a }, Draining: func() bool { return false }, StartMuted: true,
 		Trunks: []sip.Trunk{{Networks: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}}, MaxCalls: 1, MaxDuration: time.Hour,
-	}, dialects.Env{Host: rooms, Gate: gate.AllowAll{}, Store: &siptest.Store{Room: "r"}, Log: slog.New(slog.DiscardHandler)})
+	}, dialects.Env{Host: rooms, Gate: &dialecttest.Gate{}, Store: &siptest.Store{Room: "r"}, Log: slog.New(slog.DiscardHandler)})
 	check(err)
 	defer server.Close()
 	moderator, err := rooms.Join(ctx, bridge.JoinRequest{Room: "r", Create: &rule.spec, Authorized: true, AtMost: bridge.Moderator})
