@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"reflect"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,10 +21,10 @@ import (
 func TestAllowAll(t *testing.T) {
 	var g bridge.Gate = gate.AllowAll{}
 	grant, err := g.Admit(t.Context(), bridge.Credentials{User: "ann"})
-	if err != nil || grant != (bridge.Grant{User: "open:ann", Name: "ann"}) {
+	if err != nil || !reflect.DeepEqual(grant, bridge.Grant{User: "open:ann", Name: "ann"}) {
 		t.Errorf("granted %+v, %v", grant, err)
 	}
-	if grant, err = g.Admit(t.Context(), bridge.Credentials{Secret: "x"}); err != nil || grant != (bridge.Grant{}) {
+	if grant, err = g.Admit(t.Context(), bridge.Credentials{Secret: "x"}); err != nil || !reflect.DeepEqual(grant, bridge.Grant{}) {
 		t.Errorf("granted %+v, %v", grant, err)
 	}
 	ended, cancel := context.WithCancel(t.Context())
@@ -37,7 +38,7 @@ func TestAllowAll(t *testing.T) {
 func TestDenyAll(t *testing.T) {
 	var g bridge.Gate = gate.DenyAll{}
 	grant, err := g.Admit(t.Context(), bridge.Credentials{User: "ann", Secret: "x"})
-	if bridge.CodeOf(err) != bridge.Forbidden || grant != (bridge.Grant{}) {
+	if bridge.CodeOf(err) != bridge.Forbidden || !reflect.DeepEqual(grant, bridge.Grant{}) {
 		t.Errorf("granted %+v, %v", grant, err)
 	}
 	g.Failed(bridge.Credentials{})
