@@ -99,8 +99,8 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// dialWithRTP joins a caller, and returns its RTP socket.
-func dialWithRTP(b *testing.B, n *node.Node, i int, id, keys string) net.Conn {
+// dialWithRTP joins a caller, and returns its signalling and its RTP socket.
+func dialWithRTP(b testing.TB, n *node.Node, i int, id, keys string) (*siptest.Phone, net.Conn) {
 	conn, err := net.Dial("udp", n.Ports().SIP)
 	must(b, err)
 	phone := siptest.NewPhone(b, conn, fmt.Sprint(49301234000+i), id)
@@ -109,7 +109,7 @@ func dialWithRTP(b *testing.B, n *node.Node, i int, id, keys string) net.Conn {
 	rtp, err := net.Dial("udp", "127.0.0.1:"+port)
 	must(b, err)
 	b.Cleanup(func() { rtp.Close() })
-	return rtp
+	return phone, rtp
 }
 
 // pcmaFrame returns 20 ms of a tone with the noise of a telephone line.
@@ -125,6 +125,39 @@ func isLoud(pcma []byte) bool {
 	return slices.ContainsFunc(pcma, func(b byte) bool { return g711.DecodeAlawFrame(b) > 3000 })
 }
 
+func TestAudioResumesAfterHold(t *testing.T) {
+	n := node.Start(t, node.Options{Config: listenForCalls})
+	_, number := openRoom(t, n)
+	_, speaker := dialWithRTP(t, n, 0, number.ID, number.PIN+"10")
+	phone, listener := dialWithRTP(t, n, 1, number.ID, number.PIN+"0")
+	seq, buf, tick := uint32(0), make([]byte, 1500), time.NewTicker(20*time.Millisecond)
+	defer tick.Stop()
+	hears := func() bool { // most of half a second
+		loud := 0
+		for range 25 {
+			<-tick.C
+			seq++
+			header := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(nil, 0x8008<<16|seq), uint64(seq*160)<<32|1)
+			for line, loudness := range map[net.Conn]float64{speaker: 1, listener: 0} {
+				_, err := line.Write(slices.Concat(header, pcmaFrame(loudness)))
+				must(t, err)
+			}
+			must(t, listener.SetReadDeadline(time.Now().Add(5*time.Millisecond)))
+			for size, err := listener.Read(buf); err == nil; size, err = listener.Read(buf) {
+				if isLoud(buf[12:size]) {
+					loud++
+				}
+			}
+		}
+		return loud > 15
+	}
+	await(t, "audio before hold", hears)
+	phone.Do(200, "INVITE", siptest.Offer("sendonly"))
+	await(t, "no audio on hold", func() bool { return !hears() && !hears() })
+	phone.Do(200, "INVITE", siptest.Offer("sendrecv"))
+	await(t, "audio after hold", hears)
+}
+
 // BenchmarkHundredCalls measures 100 G.711 calls in one room. In each iteration of one second, one caller speaks for
 // half of it. The latency runs from sending the first loud packet to its arrival at another caller, plus the 20 ms
 // in which a telephone fills a packet. The CPU time includes that of the simulated telephones.
@@ -133,9 +166,11 @@ func BenchmarkHundredCalls(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			n := node.Start(b, node.Options{Config: listenForCalls, Level: slog.LevelWarn})
 			_, number := openRoom(b, n)
-			lines := []net.Conn{dialWithRTP(b, n, 0, number.ID, number.PIN+"10")}
+			_, speaker := dialWithRTP(b, n, 0, number.ID, number.PIN+"10")
+			lines := []net.Conn{speaker}
 			for i := 1; i < 100; i++ {
-				lines = append(lines, dialWithRTP(b, n, i, number.ID, number.PIN+keys))
+				_, line := dialWithRTP(b, n, i, number.ID, number.PIN+keys)
+				lines = append(lines, line)
 			}
 			measureCalls(b, lines)
 		})
