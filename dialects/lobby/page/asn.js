@@ -124,6 +124,8 @@ export class Client extends Emitter {
     this.url = socketURL(path + "ws");
     this.members = new Map(); // party id → name
     this.talking = new Set(); // party ids
+    /** @type {Map<string, string>} */
+    this.notices = new Map(); // party id → text, of the server's own parties
     this.muted = { audio: false, video: false }; // as the server was told
     this.media = new Media(this);
     this.ice = [];
@@ -252,7 +254,7 @@ export class Client extends Emitter {
     }
     const name = p.contact.u8sDisplayName || "(no name)";
     if (p.properties?.some((x) => x.key === "dialect" && x.value === "server")) { // what it has to say is its name
-      this.server = id;
+      this.notices.set(id, name + ".");
       this.emit("notice", { text: name + "." });
       return;
     }
@@ -280,7 +282,7 @@ export class Client extends Emitter {
   }
 
   gone(id) {
-    if (id === this.server) this.emit("notice", { text: "" });
+    if (this.notices.delete(id)) this.emit("notice", { text: [...this.notices.values()].at(-1) || "" });
     if (!this.members.has(id)) return;
     const tile = tileOf(id, this.members.get(id));
     this.members.delete(id);

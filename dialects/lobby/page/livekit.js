@@ -7,6 +7,7 @@ import { refusal, token } from "./lktoken.js";
 
 const DISCONNECTED = 3; // ParticipantInfo.State
 const CHAT = "lk.chat";
+const SERVER = "~server"; // the identity of the server's own chat messages
 const MAX_STREAMS = 64; // unfinished texts that are kept
 const LOST = ["lost", "The connection to the server is lost."];
 
@@ -200,7 +201,8 @@ export class Client extends Emitter {
     if (!trailer) return;
     this.#texts.delete(id);
     const from = this.#people.get(participantIdentity);
-    this.emit("chat", { from: from?.sid, name: from?.name || "Somebody", text });
+    if (participantIdentity === SERVER) this.emit("notice", { text });
+    else this.emit("chat", { from: from?.sid, name: from?.name || "Somebody", text });
   }
 
   async say(text) {
