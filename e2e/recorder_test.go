@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,6 +63,16 @@ func TestRecorderAcrossNodes(t *testing.T) {
 	operator.Key = readOnly
 	if refusal, ok := errors.AsType[*ctl.Refusal](operator.DownloadRecording(m.ctx, r.ID, "mix.ogg", io.Discard)); !ok || refusal.Status != http.StatusForbidden {
 		t.Errorf("download with a read-only key: %v", refusal)
+	}
+
+	// A drain ends the node's recordings after drain.timeout.
+	operator.Key = full
+	m.must(operator.DeleteRecording(m.ctx, r.ID), "delete")
+	_, err = operator.StartRecording(m.ctx, admin.StartRecording{Room: m.room})
+	m.must(err, "start")
+	other.Drain(true)
+	if r = m.awaitRecording(operator, recording.Complete); !strings.Contains(r.Reason, "shut down") {
+		t.Errorf("after the drain: %+v", r)
 	}
 }
 

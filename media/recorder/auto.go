@@ -122,6 +122,7 @@ type meeting struct {
 
 	plan    *storedPlan // nil until it is loaded
 	settled map[string]bool
+	started map[string]time.Time // Created of the recording that this node started last
 	warned  bool
 }
 
@@ -161,7 +162,7 @@ func (w *watch) observe(event bridge.Event) {
 
 func (w *watch) noteJoin(p bridge.Participant) {
 	if len(w.people) == 0 && !time.Now().Before(w.over) {
-		w.meeting, w.unneeded = &meeting{since: p.Joined, settled: map[string]bool{}}, false
+		w.meeting, w.unneeded = &meeting{since: p.Joined, settled: map[string]bool{}, started: map[string]time.Time{}}, false
 	}
 	w.people.add(p)
 	if w.meeting != nil && p.Joined.Before(w.meeting.since) { // after a failover, participants return in any order
@@ -208,7 +209,7 @@ func (w *watch) pass(m *meeting, room bridge.Info, since time.Time) (done bool) 
 		if req.Room = room.ID; m.settled[req.Key] {
 			continue
 		}
-		settled, err := w.ensure(req, since)
+		settled, err := w.ensure(m, req, since)
 		if err != nil && !m.warned && w.ctx.Err() == nil && bridge.CodeOf(err) != bridge.NotFound {
 			m.warned = true
 			w.s.log.Warn("starting an automatic recording failed", "room", string(room.ID), "err", err)
@@ -248,19 +249,23 @@ func (w *watch) plannedRequests(m *meeting, room bridge.Info) (requests []record
 }
 
 // ensure starts a recording unless the meeting already has it, and reports whether that needs no further attempt.
-func (w *watch) ensure(req recording.Request, since time.Time) (settled bool, err error) {
+func (w *watch) ensure(m *meeting, req recording.Request, since time.Time) (settled bool, err error) {
 	switch last, err := w.s.cfg.Store.Latest(w.ctx, req.Room, req.Key); {
-	case bridge.CodeOf(err) == bridge.NotFound:
-	case err != nil:
+	case err != nil && bridge.CodeOf(err) != bridge.NotFound:
 		return false, err
+	case last.Created.Before(m.started[req.Key]): // stopped and deleted
+		return true, nil
 	case last.State.Running(): // a local capture reports its end by an event; another node may have died
 		j := w.s.findJob(last.ID)
 		return j != nil && j.isCapturing(), nil
 	case !last.Interrupted && last.Ended.After(since):
 		return true, nil
 	}
-	_, err = w.s.Start(w.ctx, req)
+	r, err := w.s.Start(w.ctx, req)
 	switch bridge.CodeOf(err) {
+	case 0:
+		m.started[req.Key] = r.Created
+		return true, nil
 	case bridge.Exists:
 		return false, nil
 	case bridge.Unavailable, bridge.TooMany, bridge.Internal:

@@ -293,12 +293,26 @@ func TestOneAutomaticRecordingPerMeeting(t *testing.T) {
 	ann := w.join("Ann")
 	w.control(s, w.awaitRunning(s, AutoKey, 1), recording.Stop)
 	newOwner := &watch{Starter: w.starter}
-	if settled, err := newOwner.ensure(recording.Request{Room: room, Key: AutoKey}, ann.At.Self.Joined); !settled || err != nil || w.isRecorded() {
+	if settled, err := newOwner.ensure(&meeting{}, recording.Request{Room: room, Key: AutoKey}, ann.At.Self.Joined); !settled || err != nil || w.isRecorded() {
 		t.Errorf("a stopped recording starts again: %v", err)
 	}
 	w.ok(ann.Do(t.Context(), bridge.CloseRoom{}))
 	w.join("Ben")
 	w.awaitRunning(s, AutoKey, 2)
+}
+
+func TestDeletedAutomaticRecordingDoesNotStartAgain(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	s, m := w.node("a"), &meeting{started: map[string]time.Time{}}
+	owner, req := &watch{Starter: &Starter{s: s, ctx: t.Context()}}, recording.Request{Room: room, Key: AutoKey}
+	_, err := owner.ensure(m, req, time.Time{})
+	w.ok(err)
+	id := w.awaitRunning(s, AutoKey, 1)
+	w.control(s, id, recording.Stop)
+	w.ok(s.Delete(t.Context(), w.finished(s, id).ID))
+	if settled, err := owner.ensure(m, req, time.Time{}); !settled || err != nil || w.isRecorded() {
+		t.Errorf("settled %t, %v", settled, err)
+	}
 }
 
 func TestPlanStartsRecordings(t *testing.T) {
