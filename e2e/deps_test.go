@@ -41,7 +41,7 @@ func TestImports(t *testing.T) {
 		"dialecttest": {
 			[]string{
 				"dragoman/bridge", "dragoman/bridge/bridgetest", "dragoman/cluster/clustertest", "dragoman/e2e/testkit", "dragoman/dialects",
-				"dragoman/bridge/gate", "dragoman/bridge/persist", "github.com/santhosh-tekuri/jsonschema/v6", "github.com/gorilla/websocket",
+				"dragoman/bridge/gate", "dragoman/bridge/persist", "dragoman/bridge/recording", "github.com/santhosh-tekuri/jsonschema/v6", "github.com/gorilla/websocket",
 				"dragoman/dialects/transcript", "dragoman/e2e/transcript/replay",
 			},
 			"the tests of every dialect use it, so it must not import a dialect",
