@@ -15,6 +15,7 @@ func TestImports(t *testing.T) {
 	pure := []string{"dragoman/bridge"}
 	rules := map[string][]string{
 		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "hugepages": {"golang.org/x/sys/"},
+		"record/recordtest":  {"github.com/thesyncim/gopus"},
 		"record":             {"dragoman/bridge", "dragoman/media", "github.com/bluenviron/mediacommon/", "github.com/pion/rtp", "github.com/thesyncim/gopus", "github.com/zaf/g711"},
 		"mix":                {"github.com/thesyncim/gopus", "github.com/zaf/g711"},
 		"recorder":           {"dragoman/bridge", "dragoman/media", "github.com/minio/minio-go/v7"},

@@ -192,6 +192,30 @@ func TestDamagedPackets(t *testing.T) {
 	})
 }
 
+func TestPublisherCannotFloodTheIndex(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, createFile)
+		r.publish("Ann", bridge.Camera, absent, live).send(stream{codec: "VP8", interval: 5 * time.Millisecond, frame: func(at time.Duration) []byte {
+			return []byte{0, 0, 0, 0x9d, 0x01, 0x2a, byte(at / (5 * time.Millisecond) % 3), 0, 180, 0} // a width of 0 is invalid
+		}})
+		time.Sleep(5 * time.Second)
+		if x := r.finish(); len(x.Events) > 15 || r.Stats().Gaps < 300 {
+			t.Errorf("%d events, %+v", len(x.Events), r.Stats())
+		}
+	})
+}
+
+func TestVP9FrameWithoutMarker(t *testing.T) {
+	v := newVideoTrack(func(_ time.Duration, reason error) { t.Error(reason) })
+	key := []byte{0x0c, 0x82, 0x49, 0x83, 0x42, 0x00, 0x77, 0xf0, 0x32, 0x34}
+	for i, payload := range [][]byte{key, {0x4c, 0x86, 0}, {0x4c, 0x86, 0}} {
+		v.addPacket(packet{codec: codecVP9, rate: videoRate, ts: uint32(3000 * i), marker: i != 1, payload: payload}, false)
+	}
+	if len(v.frames) != 3 {
+		t.Errorf("%d frames", len(v.frames))
+	}
+}
+
 func FuzzParseFrame(f *testing.F) {
 	random := rand.NewChaCha8([32]byte{})
 	for n := range 50 {

@@ -177,7 +177,7 @@ func (c *composer) renderScenes(ctx context.Context) (string, error) {
 	return name, os.WriteFile(filepath.Join(c.work, name), []byte(list.String()), 0o600)
 }
 
-// renderScene encodes a scene. If that fails, it replaces the video that cannot be decoded and tries again.
+// renderScene encodes a scene. If that fails, it replaces the video that cannot be read and tries again.
 func (c *composer) renderScene(ctx context.Context, s scene, frames int, name string) error {
 	encode := append(c.opts.Encoder.videoArgs(c.opts.FrameRate),
 		"-frames:v", strconv.Itoa(frames), "-r", strconv.Itoa(c.opts.FrameRate), "-c:v", "libx264", "-preset", "veryfast",
@@ -196,7 +196,7 @@ func (c *composer) renderScene(ctx context.Context, s scene, frames int, name st
 		}
 		alone := scene{from: s.from, to: s.to, tiles: []tile{t}}
 		if c.runScene(ctx, alone, []string{"-frames:v", strconv.Itoa(frames), "-f", "null", "-"}) != nil {
-			c.warn("part of " + t.video.file + " cannot be decoded and was left out")
+			c.warn("part of " + t.video.file + " cannot be read and was left out")
 			s.tiles[i].video, damaged = video{}, true
 		}
 	}

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,9 @@ func (c *composer) runFFmpeg(ctx context.Context, args []string) error {
 	err := runAtLowPriority(cmd)
 	switch {
 	case err == nil:
+		if bytes.Contains(bytes.ToLower(stderr), []byte("decod")) {
+			c.warn("some frames cannot be decoded and were left out")
+		}
 		return nil
 	case ctx.Err() != nil:
 		return fmt.Errorf("composition stopped: %w", context.Cause(ctx))

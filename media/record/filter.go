@@ -14,6 +14,9 @@ import (
 // demuxers maps file extensions to FFmpeg's demuxers, so that it does not guess the format from the content.
 var demuxers = map[string]string{extWebM: "matroska", extMP4: "mov"}
 
+// maxPixels bounds the memory of a decoder. It admits a 5K screen.
+const maxPixels = "16777216"
+
 func seconds(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), 'f', 6, 64) }
 
 // checkLabels tests whether FFmpeg has the drawtext filter and a font.
@@ -46,7 +49,7 @@ func (c *composer) runScene(ctx context.Context, s scene, output []string) error
 			// and a gap need no special case. Half a frame is subtracted to select the nearest one.
 			b = b.fit(t.video.aspect)
 			offset := s.from - t.video.start
-			args = append(args, "-threads", "1", "-an", "-reinit_filter", "0", "-max_pixels", strconv.Itoa(maxDimension*maxDimension/2))
+			args = append(args, "-threads", "1", "-an", "-reinit_filter", "0", "-max_pixels", maxPixels)
 			if offset > 0 {
 				args = append(args, "-noaccurate_seek", "-seek_timestamp", "1", "-ss", seconds(offset))
 			}

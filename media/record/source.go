@@ -11,6 +11,9 @@ import (
 // maxFiles is the number of files of one source. It bounds a publisher that keeps changing its codec.
 const maxFiles = 100
 
+// noteInterval is the shortest time between a source's size events, and between its gap events. It bounds the index.
+const noteInterval = time.Second
+
 // The Opus packets that fill holes in audio; each lasts one audioFrame. A player conceals a packet without data
 // (RFC 7845, 4.1). The other has the silence flag (RFC 6716, 4.3).
 var (
@@ -28,14 +31,15 @@ type muxer interface {
 
 // mediaFile is the file that a source is writing.
 type mediaFile struct {
-	out           *output
-	muxer         muxer
-	codec         string // of the video; empty: none
-	hasAudio      bool
-	start         time.Duration
-	audioEnd      time.Duration
-	concealed     int // packets since the last real one
-	width, height int
+	out             *output
+	muxer           muxer
+	codec           string // of the video; empty: none
+	hasAudio        bool
+	start           time.Duration
+	audioEnd        time.Duration
+	concealed       int           // packets since the last real one
+	size, notedSize [2]int        // width and height
+	nextNote        time.Duration // of a size
 }
 
 // source writes the tracks of one publication to a file. It starts another file when a track appears that the file
@@ -58,9 +62,12 @@ func newSource(s *session, number int) *source {
 		s.note(at, Event{Type: EventGap, Source: number, Track: track, Reason: reason.Error()})
 	}
 	src.audio = newAudioTrack(func(at time.Duration, reason error) { noteGap(at, "audio", reason) })
+	var nextNote time.Duration
 	src.video = newVideoTrack(func(at time.Duration, reason error) {
-		s.disk.counts.gaps.Add(1)
-		noteGap(at, "video", reason)
+		if s.disk.counts.gaps.Add(1); at >= nextNote {
+			nextNote = at + noteInterval
+			noteGap(at, "video", reason)
+		}
 	})
 	return src
 }
@@ -148,9 +155,12 @@ func (s *source) writeVideo(v *frame) {
 	if f == nil || f.codec != v.codec {
 		return
 	}
-	if v.key && (v.width != f.width || v.height != f.height) {
-		f.width, f.height = v.width, v.height
-		s.session.note(v.at, Event{Type: EventSize, Source: s.number, Width: v.width, Height: v.height})
+	if v.key {
+		f.size = [2]int{v.width, v.height}
+	}
+	if f.size != f.notedSize && v.at >= f.nextNote {
+		f.notedSize, f.nextNote = f.size, v.at+noteInterval
+		s.session.note(v.at, Event{Type: EventSize, Source: s.number, Width: f.size[0], Height: f.size[1]})
 	}
 	f.fillAudio(v.at)
 	f.muxer.writeVideo(max(v.at-f.start, 0), v)

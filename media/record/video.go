@@ -66,7 +66,7 @@ func (v *videoTrack) addPacket(p packet, gap bool) {
 		return
 	}
 	if len(v.payloads) > 0 && (p.ts != v.first.ts || p.codec != v.first.codec) {
-		v.interrupt(p.arrived, errors.New("a frame has no last packet"))
+		v.endUnmarkedFrame(p.arrived)
 	}
 	if len(v.payloads) == 0 {
 		v.first = p
@@ -78,6 +78,17 @@ func (v *videoTrack) addPacket(p packet, gap bool) {
 	case p.marker:
 		v.addFrame()
 	}
+}
+
+// endUnmarkedFrame handles a frame that ends without a marker bit. A VP9 encoder that drops an upper spatial layer
+// sends such frames; the E bit of the last packet shows that the lower layer is complete (RFC 9628, 4.2).
+func (v *videoTrack) endUnmarkedFrame(at time.Duration) {
+	const endOfLayer = 0x04
+	if v.first.codec == codecVP9 && v.payloads[len(v.payloads)-1][0]&endOfLayer != 0 {
+		v.addFrame()
+		return
+	}
+	v.interrupt(at, errors.New("a frame has no last packet"))
 }
 
 // interrupt skips frames until the next key frame.
