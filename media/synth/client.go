@@ -27,6 +27,8 @@ type Config struct {
 	// a client with the same Departures until the kernel has received the whole frame (until it is read, except on
 	// Linux). Audio latency is then measured too. If it is nil, latency runs from creating a frame to reading it.
 	Departures *Departures
+	// OnDelay, if set, receives each measured latency, from the goroutines of all tracks. kind is "audio" or "video".
+	OnDelay func(kind string, d time.Duration)
 	// Sparse sends a third of the audio packets, eight small frames a second unless FPS is set,
 	// and half of the feedback. It is for tests that are not about media quality.
 	Sparse bool
@@ -56,6 +58,16 @@ type Config struct {
 	// Codec of the video that is sent: webrtc.MimeTypeVP8, the default, or H264,
 	// whose packets are counted on reception, but not checked.
 	Codec string
+	// Real, if set, supplies encoded media in place of synthetic frames, for tests that decode it.
+	Real RealMedia
+}
+
+// RealMedia supplies a client's frames by their time since its start. It cannot respond to key frame requests.
+type RealMedia interface {
+	// Audio returns an Opus packet of 20 ms.
+	Audio(at time.Duration) []byte
+	// Video returns a VP8 frame, or nil for a synthetic one. layer is the simulcast layer from 0, or 3 for the screen.
+	Video(layer int, at time.Duration) []byte
 }
 
 // A Client is a client's devices: a camera with a microphone, and a screen. Each
@@ -239,7 +251,7 @@ func (c *Client) record() {
 		for ; time.Duration(picture)*gap <= passed; picture++ {
 			for _, l := range append(c.camera[:len(c.camera):len(c.camera)], c.screen) {
 				if l == c.screen || !c.dark.Load() {
-					c.sendFrame(l, uint32(picture)*uint32(90000/c.cfg.FPS))
+					c.sendFrame(l, picture)
 				}
 			}
 		}
@@ -254,12 +266,14 @@ func (c *Client) sendAudio(n uint32) {
 	level, payload := c.cfg.Level, Sound(c.source, n)
 	if c.silent.Load() {
 		level, payload = 127, payload[:3]
+	} else if c.cfg.Real != nil {
+		payload = c.cfg.Real.Audio(time.Duration(n) * SoundGap)
 	}
 	c.mic.write(n*960, level, func() { c.cfg.Departures.record(c.source, soundLayer, n) }, payload)
 }
 
-func (c *Client) sendFrame(l *layer, ts uint32) {
-	rate := int(l.bitrate.Load())
+func (c *Client) sendFrame(l *layer, picture int) {
+	ts, rate := uint32(picture)*uint32(90000/c.cfg.FPS), int(l.bitrate.Load())
 	if rate == 0 || !l.bound() {
 		return
 	}
@@ -276,6 +290,11 @@ func (c *Client) sendFrame(l *layer, ts uint32) {
 		size *= 3
 	}
 	frame := f.Append(nil, size)
+	if c.cfg.Real != nil {
+		if encoded := c.cfg.Real.Video(int(l.index), time.Duration(picture)*time.Second/time.Duration(c.cfg.FPS)); encoded != nil {
+			frame = encoded
+		}
+	}
 	last := func() { c.cfg.Departures.record(f.Source, f.Layer, f.Number) }
 	if c.cfg.Codec == webrtc.MimeTypeH264 {
 		l.write(ts, 0, last, packetizeH264(frame, f.Key)...)

@@ -274,6 +274,9 @@ func (p *Peer) receive(t *webrtc.TrackRemote, r *webrtc.RTPReceiver) {
 				p.delays[in.stats.Kind] = append(all, in.delay)
 			}
 		})
+		if report := p.c.cfg.OnDelay; report != nil && in.delay > 0 {
+			report(in.stats.Kind, in.delay)
+		}
 		in.delay = 0
 		// Request a key frame, like a stalled decoder.
 		if now := time.Now(); in.Stuck() && now.Sub(asked) > keyGap {

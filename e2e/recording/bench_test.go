@@ -1,0 +1,115 @@
+//go:build long && !race && linux
+
+package recording
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"dragoman/e2e/driver"
+	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
+	"dragoman/media/record/recordtest"
+	"dragoman/media/synth"
+)
+
+// realAudio sends Opus that the mixer can decode, with synthetic video, which carries the time of its departure.
+type realAudio struct{ recordtest.Clip }
+
+func (a realAudio) Audio(at time.Duration) []byte { return a.At(at) }
+func (realAudio) Video(int, time.Duration) []byte { return nil }
+
+// readUsage returns the CPU time and the resident memory of a process.
+func readUsage(b *testing.B, pid int) (cpu time.Duration, mebibytes float64) {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	check(b, err)
+	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
+	field := func(number int) int { // as in proc_pid_stat(5)
+		n, err := strconv.Atoi(fields[number-3])
+		check(b, err)
+		return n
+	}
+	return time.Duration(field(14)+field(15)) * 10 * time.Millisecond, float64(field(24)*os.Getpagesize()) / (1 << 20)
+}
+
+// latencies collects the video latency of all clients.
+type latencies struct {
+	mu  sync.Mutex
+	all []time.Duration
+}
+
+func (l *latencies) add(kind string, d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if kind == "video" {
+		l.all = append(l.all, d)
+	}
+}
+
+func (l *latencies) take() (sorted []time.Duration) {
+	l.mu.Lock()
+	sorted, l.all = l.all, nil
+	l.mu.Unlock()
+	slices.Sort(sorted)
+	return sorted
+}
+
+// BenchmarkCapture measures a node in its own process during a meeting of ten, alternately with and without a
+// recording. All ten talk all the time. The last recording lasts 43 s, to show its memory. Use -benchtime=1x.
+func BenchmarkCapture(b *testing.B) {
+	const rounds, settle, window = 3, 2 * time.Second, 5 * time.Second
+	process, ports := startProcess(b, b.TempDir(), "")
+	operator, pid := node.Operator("http://"+ports.Admin), process.Process.Pid
+	var delays latencies
+	media := synth.Config{Bitrate: 800_000, Departures: new(synth.Departures), OnDelay: delays.add, Real: realAudio{recordtest.Audio(b, 440)}}
+	var members []driver.Member
+	for i := range 10 {
+		name := fmt.Sprint("Participant ", i)
+		members = append(members, driver.Member{Driver: join(b, "ahoy", ports.HTTP, name, media), Name: name})
+	}
+	ctx, cancel := context.WithTimeout(b.Context(), testkit.Timeout)
+	defer cancel()
+	check(b, driver.Look(ctx, members, members).Err())
+	results := map[string][]float64{}
+	measure := func(mode string) {
+		time.Sleep(settle)
+		delays.take()
+		before, _ := readUsage(b, pid)
+		time.Sleep(window)
+		after, _ := readUsage(b, pid)
+		all := delays.take()
+		if len(all) == 0 {
+			b.Fatal("no frames arrived")
+		}
+		for unit, value := range map[string]float64{
+			"frames/s": float64(len(all)) / window.Seconds(), // 2250 unless the host is too busy
+			"cores":    (after - before).Seconds() / window.Seconds(), "p50-ms": all[len(all)/2].Seconds() * 1000, "p99-ms": all[len(all)*99/100].Seconds() * 1000,
+		} {
+			results[mode+"-"+unit] = append(results[mode+"-"+unit], value)
+		}
+	}
+	for round := range rounds {
+		measure("off")
+		id := startRecording(b, operator)
+		measure("on")
+		for i := 0; round == rounds-1 && i < 3; i++ {
+			time.Sleep(12 * time.Second)
+			_, resident := readUsage(b, pid)
+			b.ReportMetric(resident, fmt.Sprintf("MiB-after-%ds", 19+12*i))
+		}
+		_, err := operator.ControlRecording(b.Context(), id, "stop")
+		check(b, err)
+	}
+	for unit, values := range results {
+		slices.Sort(values)
+		b.Logf("%s: %.3f", unit, values)
+		b.ReportMetric(values[rounds/2], unit)
+	}
+}
