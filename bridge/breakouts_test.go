@@ -2,6 +2,7 @@ package bridge_test
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -246,6 +247,22 @@ func TestResumeReturnsToGroup(t *testing.T) {
 		again := w.add(bridge.JoinRequest{Room: room, ID: self, Again: true})
 		w.settle()
 		equal(t, "on another node", place(again)+place(w.bob), "Red[Bob]1Red[Ann]0")
+	})
+}
+
+func TestSamePersonJoinsItsGroup(t *testing.T) {
+	inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
+		from := netip.MustParseAddr("192.0.2.1")
+		guest := w.add(bridge.JoinRequest{Name: "Gus", Remote: from})
+		w.open(0, members(w.ann), members(guest))
+		w.ann.Leaves()
+		for want, req := range map[string]bridge.JoinRequest{
+			"Red":  {Name: "Ann", User: "ann"},
+			"Blue": {Name: "Gus (screen)", Person: "Gus", Remote: from},
+			"":     {Name: "Gustav", Remote: from},
+		} {
+			equal(t, req.Name, w.add(req).At.Group.Name, want)
+		}
 	})
 }
 

@@ -3,6 +3,7 @@ package bridge
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"time"
 )
 
@@ -211,12 +212,33 @@ func (r *room) placeInGroup(m *member) error {
 			return err
 		}
 		r.assign(m.ID, m.In, ParticipantID{})
+	} else if r.breakouts.IsOpen() && r.members[m.ID] == nil && r.breakouts.GroupOf(m.ID).IsZero() && m.checkMovable() == nil {
+		r.assign(m.ID, r.groupOfPerson(m), ParticipantID{})
 	}
 	m.In = GroupID{}
 	if m.movable && !m.waiting {
 		m.In = r.breakouts.GroupOf(followedID(m.Participant, m.parent))
 	}
 	return nil
+}
+
+// groupOfPerson returns the assignment of the latest participant that is the same person as m; see JoinRequest.Person.
+func (r *room) groupOfPerson(m *member) GroupID {
+	same := func(p Participant) bool {
+		known := m.User != "" || m.person != "" && m.Remote.IsValid() && p.Remote == m.Remote
+		return known && !p.Kind.Hidden() && p.Dialect == m.Dialect && p.User == m.User && p.Name == m.person
+	}
+	for _, o := range slices.Backward(r.order) {
+		if same(o.Participant) {
+			return r.breakouts.GroupOf(o.ID)
+		}
+	}
+	for _, d := range slices.Backward(r.gone) {
+		if same(d.P) {
+			return r.breakouts.GroupOf(d.P.ID)
+		}
+	}
+	return GroupID{}
 }
 
 // followedID returns the participant whose assignment applies to p. For a hidden participant that is of, which may be

@@ -62,6 +62,10 @@ type JoinRequest struct {
 	// false for the clients of nodes of an older version.
 	Parent  RoomID
 	Movable bool
+	// Person is the name of the person for whom this client joins, if Name differs from it. A client without an
+	// assignment joins the breakout group of a present or departed participant with the same dialect and name, and
+	// the same user or, for guests, address. That covers a reload and a second connection for a screen.
+	Person string
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

@@ -163,6 +163,7 @@ func newMember(req JoinRequest, p admission, out *Outbox) *member {
 		since:   req.Since,
 		parent:  req.Of,
 		movable: req.Movable,
+		person:  SingleLine(cmp.Or(req.Person, req.Name)),
 	}
 	if m.since.IsZero() {
 		m.since = now

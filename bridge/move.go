@@ -140,7 +140,7 @@ func (h *sessionState) move(ctx context.Context, req JoinRequest) error {
 	h.pauseSubscriptions()
 	h.replaceHome(ctx, req, link, out, at)
 	if !shows {
-		h.route.alias = &was.Room
+		h.route.alias = new(was.Room)
 	}
 	is, err := h.enterInitialGroup(ctx, at)
 	if err != nil {

@@ -87,6 +87,7 @@ type member struct {
 	pubs       int
 	parent     ParticipantID // the participant that this hidden member belongs to; may be zero
 	score      int           // connection quality; -1: unknown
+	person     string        // see JoinRequest.Person
 	movable    bool          // see JoinRequest.Movable
 	kick       Kicked        // the event that it received when it was kicked
 

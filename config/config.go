@@ -294,6 +294,8 @@ type Limits struct {
 	// Maximum number of peer connections of one participant. Clients of all dialects but LiveKit need one for each
 	// camera and screen that they receive. 0: 512.
 	PeerConnections int
+	// Maximum number of breakout rooms of one room. Each also counts towards limits.rooms while it is used. 0: 100.
+	BreakoutRooms int
 }
 
 // Brake is the rate limit for failed logins and wrong room passwords, per IP address and per room. It is disabled
@@ -339,7 +341,7 @@ func Default() Config {
 		OIDC:    OIDC{Skew: time.Minute, Timeout: 5 * time.Second},
 		Mail:    notify.DefaultConfig(),
 		Traces:  Traces{SampleRatio: 1, Queue: 4096},
-		Limits:  Limits{Rooms: 10_000, UnusedRooms: 1000, PeerConnections: 512},
+		Limits:  Limits{Rooms: 10_000, UnusedRooms: 1000, PeerConnections: 512, BreakoutRooms: 100},
 		Load:    Capacity{Busy: 0.75, Full: 0.9},
 		Brake: Brake{
 			Failures: 10, RoomFailures: 100, Window: time.Minute, Pause: 5 * time.Minute, Size: 20_000,

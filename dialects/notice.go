@@ -36,6 +36,29 @@ func RestartNotice(e bridge.Restarting) string {
 // ChatGapNotice is the text for users about a ChatGap event.
 const ChatGapNotice = "Some chat messages are missing here, because the connection between the servers was interrupted."
 
+// MovedNotice returns the text for users about a SessionMoved event.
+func MovedNotice(e bridge.SessionMoved) string {
+	switch {
+	case e.Title != "":
+		return `You have been moved to the room "` + e.Title + `".`
+	case e.At.Group.ID.IsZero():
+		return "You are back in the main room."
+	}
+	text := "You are now in a breakout room."
+	if name := e.At.Group.Name; name != "" {
+		text = `You are now in the breakout room "` + name + `".`
+	}
+	if b := e.At.Room.Breakouts; b.IsOpen() && !b.Ends.IsZero() {
+		text += " It closes " + relativeTime(time.Until(b.Ends)) + "."
+	}
+	return text
+}
+
+// MoveFailedNotice returns the text for moderators about a MoveFailed event.
+func MoveFailedNotice(e bridge.MoveFailed) string {
+	return cmp.Or(e.Name, "A participant") + " was not moved: " + e.Text + "."
+}
+
 // UnplayableNotice returns the text for users about an Unplayable event.
 func UnplayableNotice(e bridge.Unplayable) string {
 	if e.Why == bridge.EncryptedMessages {

@@ -30,6 +30,15 @@ func TestVoicesByRoom(t *testing.T) {
 	}
 }
 
+func TestMicrophoneFollowsItsPeer(t *testing.T) {
+	p, id := newIdlePeers(t, Default(), 1)[0], bridge.NewPublicationID()
+	mustSucceed(t, p.Receive(id, bridge.Camera))
+	p.ChangeRoom("group")
+	if room := p.e.pubs.microphoneOf(id); room != "group" || p.stats().Room != "group" {
+		t.Errorf("the microphone competes in %q", room)
+	}
+}
+
 func TestEncryptedVoiceIsExempt(t *testing.T) {
 	r := registry{maxSpeakers: 1}
 	p, err := r.acquire(bridge.NewEncryptedPublicationID(), bridge.ParticipantID{})

@@ -190,6 +190,7 @@ func (s *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody
 	if grant.Name != "" {
 		req.Name = grant.Name
 	}
+	req.Person = strings.TrimSuffix(req.Name, screenSuffix)
 	session, err := s.c.Join(ctx, req)
 	if bridge.CodeOf(err) == bridge.WrongSecret {
 		s.c.Env.Gate.Failed(s.credentials(id))

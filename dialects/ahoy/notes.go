@@ -111,6 +111,14 @@ func (t *membership) onChatGap(context.Context, bridge.ChatGap) error {
 	return t.sendNotice(dialects.ChatGapNotice)
 }
 
+func (t *membership) onSessionMoved(_ context.Context, e bridge.SessionMoved) error {
+	return t.sendNotice(dialects.MovedNotice(e))
+}
+
+func (t *membership) onMoveFailed(_ context.Context, e bridge.MoveFailed) error {
+	return t.sendNotice(dialects.MoveFailedNotice(e))
+}
+
 // sendNotice sends a chat message from the server. The sender is a fake member that joins for this one message,
 // because some clients drop messages of unknown members.
 func (t *membership) sendNotice(text string) error {

@@ -31,6 +31,8 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onRestarting),
 	dialects.On((*membership).onUnplayable),
 	dialects.On((*membership).onChatGap),
+	dialects.On((*membership).onSessionMoved),
+	dialects.On((*membership).onMoveFailed),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerTrack),
 )

@@ -27,6 +27,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onData),
 	dialects.On((*membership).onRestarting),
 	dialects.On((*membership).onUnplayable),
+	dialects.On((*membership).onSessionMoved),
 	dialects.On((*membership).onCandidate),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerNegotiate),
@@ -118,12 +119,15 @@ func (t *membership) onRestarting(ctx context.Context, e bridge.Restarting) erro
 // noticeTime is how long the fake party of a notice stays.
 const noticeTime = 30 * time.Second
 
-// onUnplayable shows the notice as the name of a fake party, like onRestarting.
 func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
 	return t.showNotice(ctx, dialects.UnplayableNotice(e))
 }
 
-// showNotice adds a fake party with the text as its name, for noticeTime.
+func (t *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
+	return t.showNotice(ctx, dialects.MovedNotice(e))
+}
+
+// showNotice shows a text as the name of a fake party, like onRestarting.
 func (t *membership) showNotice(ctx context.Context, text string) error {
 	p := dialects.RestartAnnouncer(text)
 	t.s.c.After(noticeTime, func(ctx context.Context) error {

@@ -128,6 +128,9 @@ func TestServerMovesClientsThatDoNotChangeRooms(t *testing.T) {
 		if n := c.count(mustang, func(m client.Message) bool { return m.Namespace == "breakout" }); n > 0 {
 			c.Errorf("Mustang received %d breakout messages", n)
 		}
+		if n := c.count(mustang, func(m client.Message) bool { return m.Name == "message_sent" }); n != 1 {
+			c.Errorf("Mustang received %d notices, want one", n)
+		}
 	})
 }
 

@@ -113,6 +113,14 @@ func saidDoc(e bridge.Said) chatMessage {
 	return d
 }
 
+func (t *membership) onSessionMoved(_ context.Context, e bridge.SessionMoved) error {
+	return t.sendNotice(dialects.MovedNotice(e))
+}
+
+func (t *membership) onMoveFailed(_ context.Context, e bridge.MoveFailed) error {
+	return t.sendNotice(dialects.MoveFailedNotice(e))
+}
+
 func (t *membership) onChatGap(context.Context, bridge.ChatGap) error {
 	return t.sendNotice(dialects.ChatGapNotice)
 }

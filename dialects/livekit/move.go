@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // moveProtocol is the first protocol version with room_moved (PROTOCOL.md 16).
@@ -86,12 +87,16 @@ func (d *server) transferTo(ctx context.Context, name string) (c bridge.Transfer
 }
 
 // onSessionMoved sends room_moved after a move to another room. A move between breakout rooms, and any move of a client
-// without room_moved, has already been rendered by ordinary events.
+// without room_moved, has already been rendered by ordinary events, and gets a notice.
 func (t *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
 	if e.Title != "" && t.self.Shows.Has(bridge.ShowsMoves) {
 		return t.sendRoomMoved(ctx, e.At)
 	}
-	return nil
+	return t.sendNotice(ctx, dialects.MovedNotice(e))
+}
+
+func (t *membership) onMoveFailed(ctx context.Context, e bridge.MoveFailed) error {
+	return t.sendNotice(ctx, dialects.MoveFailedNotice(e))
 }
 
 // sendRoomMoved replaces the client's view with that of another room. The client keeps its peer connections and its

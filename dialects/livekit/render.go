@@ -24,6 +24,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onAdmitted),
 	dialects.On((*membership).onEntered),
 	dialects.On((*membership).onSessionMoved),
+	dialects.On((*membership).onMoveFailed),
 	dialects.On((*membership).onChanged),
 	dialects.On((*membership).onPublished),
 	dialects.On((*membership).onPublicationChanged),

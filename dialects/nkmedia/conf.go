@@ -181,7 +181,7 @@ func (s *connHandler) destroyConf(ctx context.Context, q *request) (any, error) 
 		}
 		return send(ctx, s.mailbox, bridge.ParticipantID{}, topicGone, confNotice{room, body})
 	})
-	return nil, s.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
+	destroy := func(x *bridge.Session) error {
 		if !x.At.Self.Can.Has(bridge.Managing) {
 			return refuse(unauthorized)
 		}
@@ -191,7 +191,11 @@ func (s *connHandler) destroyConf(ctx context.Context, q *request) (any, error) 
 		}
 		defer s.d.rooms.Renew()
 		return x.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd})
-	})
+	}
+	if t := s.membershipIn(room); t != nil && t.isMoved() { // a hidden participant would close only the breakout group
+		return nil, t.session.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd})
+	}
+	return nil, s.withHiddenJoin(ctx, room, destroy)
 }
 
 // requestedRoom returns the room that a request names, and caches the room's password if the request has one.
@@ -279,7 +283,7 @@ func (s *connHandler) joinHidden(ctx context.Context, room bridge.RoomID, p even
 	}
 	t := s.membershipIn(room)
 	req := bridge.JoinRequest{
-		Room: room, Kind: bridge.Service, User: s.grant.User, Name: s.user, Secret: s.secrets[room], Dialect: Name, Remote: s.c.Remote,
+		Room: s.actualRoom(room), Kind: bridge.Service, User: s.grant.User, Name: s.user, Secret: s.secrets[room], Dialect: Name, Remote: s.c.Remote,
 	}
 	if t != nil { // an explicit role bypasses all admission checks, so only a client in the room gets one
 		req.AtMost, req.Add, req.Without = t.self.Role, t.self.Can, ^t.self.Can
@@ -290,6 +294,9 @@ func (s *connHandler) joinHidden(ctx context.Context, room bridge.RoomID, p even
 		x, err = s.join(ctx, req, p)
 	} else {
 		x, err = s.d.env.Host.Join(ctx, req)
+	}
+	if err == nil && req.Room != room {
+		x.At.Room.ID, x.At.Room.Title, x.At.Room.Created = room, t.session.At.Room.Title, t.session.At.Room.Created
 	}
 	return x, s.recordWrongPassword(room, err)
 }

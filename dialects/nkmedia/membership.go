@@ -20,6 +20,8 @@ type membership struct {
 	self            bridge.Participant // as the room sees it
 	sessions        []*mediaSession
 	reads           bool   // also kept for reading the message log
+	stays           bool   // a listener that is kept without sessions, because it would lose its breakout group
+	transferred     bool   // moved to another room than a breakout group
 	cancelReadTimer func() // cancels the timer that ends reads; may be nil
 
 	recording dialects.RecordingNotices
@@ -45,12 +47,16 @@ func (s *connHandler) assignMembership(ctx context.Context, room bridge.RoomID, 
 		i = len(s.memberships) - 1
 	}
 	m.membership = s.memberships[i]
+	m.membership.stays = false
 	m.membership.sessions = append(m.membership.sessions, m)
 	return nil
 }
 
 // joinVisible joins a room as a visible participant.
 func (s *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs map[string]string) (*membership, error) {
+	if t := s.membershipIn(room); t != nil && t.transferred { // the new membership would be in the room that the client has left
+		return nil, refuse(invalidOperation)
+	}
 	t := &membership{s: s, room: room}
 	x, err := s.join(ctx, bridge.JoinRequest{
 		Room: room, User: s.grant.User, Name: s.user, Secret: s.secrets[room], AtMost: s.grant.Role, Add: s.grant.Add, Attrs: attrs,
@@ -73,7 +79,7 @@ func (s *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs
 			s.watchRoom(ctx, room, false)
 		}
 	}
-	return t, nil
+	return t, s.moveWatch(ctx, room)
 }
 
 // membershipIn returns one of this client's memberships in a room, or nil. Memberships in the waiting room do not
@@ -110,7 +116,7 @@ func (t *membership) removeSession(ctx context.Context, m *mediaSession) {
 
 // leaveIfUnused leaves the room if the membership has no sessions and is not a reader.
 func (t *membership) leaveIfUnused(ctx context.Context) {
-	if len(t.sessions) > 0 || t.reads || !slices.Contains(t.s.memberships, t) {
+	if len(t.sessions) > 0 || t.reads || t.stays || !slices.Contains(t.s.memberships, t) {
 		return
 	}
 	if t.cancelReadTimer != nil {
@@ -118,6 +124,7 @@ func (t *membership) leaveIfUnused(ctx context.Context) {
 	}
 	t.s.memberships = slices.DeleteFunc(t.s.memberships, func(o *membership) bool { return o == t })
 	t.s.leave(ctx, t.session)
+	_ = t.s.moveWatch(ctx, t.room) // the read loop detects a closed socket
 }
 
 // revocation holds the permissions that a moderator has revoked from the client in a room. A listener leaves the
@@ -171,6 +178,8 @@ var membershipRenderers = dialects.NewRenderers(
 	dialects.On((*membership).onEnded),
 	dialects.On((*membership).onRestarting),
 	dialects.On((*membership).onUnplayable),
+	dialects.On((*membership).onSessionMoved),
+	dialects.On((*membership).onMoveFailed),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerNegotiate),
 )
@@ -207,7 +216,13 @@ func (t *membership) onKicked(ctx context.Context, _ bridge.Kicked) error {
 	return t.end(ctx, userStop, refuse(unauthorized))
 }
 
-func (t *membership) onEnded(ctx context.Context, _ bridge.Ended) error {
+func (t *membership) onEnded(ctx context.Context, e bridge.Ended) error {
+	if w := t.s.watches[t.room]; w != nil && t.isMoved() { // the room of a breakout group outlives the meeting
+		t.s.leave(ctx, w.session)
+		if err := w.onEvent(ctx, e); err != nil {
+			return err
+		}
+	}
 	return t.end(ctx, confDestroyed, refuse(confNotFound))
 }
 
@@ -272,6 +287,7 @@ func (t *membership) onPublicationChanged(ctx context.Context, pub bridge.Public
 // onUnpublished ends the sessions that listen to a stream and, if a moderator has ended the stream, the session
 // that published it.
 func (t *membership) onUnpublished(ctx context.Context, pub bridge.Publication) error {
+	t.stays = t.stays || t.isMoved() && t.publisher() == nil && t.s.watches[t.room] != nil
 	return t.forEachSession(func(m *mediaSession) bool { return m.pub == pub.ID }, func(m *mediaSession) error {
 		if m.kind == listen {
 			return m.end(ctx, publisherStopped)
@@ -303,7 +319,7 @@ func (t *membership) onEntered(ctx context.Context, at bridge.Snapshot) error {
 
 // end ends all sessions of the membership: running sessions with code, and sessions in the waiting room with err.
 func (t *membership) end(ctx context.Context, code int, err error) error {
-	t.reads = false
+	t.reads, t.stays = false, false
 	defer t.leaveIfUnused(ctx)
 	return t.forEachSession(func(*mediaSession) bool { return true }, func(m *mediaSession) error {
 		if m.pendingCreate != nil {

@@ -73,6 +73,7 @@ func (s *connHandler) unwatch(ctx context.Context) {
 		if !s.wants(string(room)) {
 			w.stop()
 			s.leave(ctx, w.session)
+			s.releaseListeners(ctx, room)
 		}
 		w.syncReader(ctx)
 	}
@@ -324,6 +325,10 @@ func (w *watch) stop() {
 	if w.watches[w.room] == w {
 		delete(w.watches, w.room)
 	}
+	w.stopTimers()
+}
+
+func (w *watch) stopTimers() {
 	for _, cancel := range w.soon {
 		cancel()
 	}

@@ -116,7 +116,7 @@ func (k *calls) extendCall(ctx context.Context) error {
 		}
 	}
 	if from == nil {
-		return nil
+		return k.callBack(ctx)
 	}
 	missing := false
 	ids := k.sessionIDs(func(x *member) bool {
@@ -132,6 +132,16 @@ func (k *calls) extendCall(ctx context.Context) error {
 	}
 	doc := wire.Conference{ID: k.conference, Type: wire.TypeConference, Conference: ids}
 	return m.s.write(wire.Envelope{Data: doc, From: from.remote.id, To: m.s.id, A: m.attestationOf(from.remote)})
+}
+
+// callBack calls a client whose calls were all ended by a move, on behalf of a member of another dialect. In a room
+// with manual calls the client would otherwise stay without media until its user calls again.
+func (k *calls) callBack(ctx context.Context) error {
+	i := slices.IndexFunc(k.m.order, (*member).virtual)
+	if !k.interrupted || len(k.conns) > 0 || i < 0 {
+		return nil
+	}
+	return k.sendOffer(ctx, k.m.order[i], "")
 }
 
 // inMeeting reports whether a member takes part in the meeting. A Spreed session does so only while it sends

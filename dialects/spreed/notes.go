@@ -78,6 +78,20 @@ func (m *meeting) onChatGap(bridge.ChatGap) error {
 	return m.sendNotice(dialects.ChatGapNotice)
 }
 
+func (m *meeting) onSessionMoved(e bridge.SessionMoved) error {
+	if !m.s.cfg.Notes {
+		return nil
+	}
+	return m.sendNotice(dialects.MovedNotice(e))
+}
+
+func (m *meeting) onMoveFailed(e bridge.MoveFailed) error {
+	if !m.s.cfg.Notes {
+		return nil
+	}
+	return m.sendNotice(dialects.MoveFailedNotice(e))
+}
+
 // sendNotice sends a chat line from a session that joins for this one message. Clients open
 // their chat only for messages of others, and show only the names of known sessions.
 func (m *meeting) sendNotice(text string) error {

@@ -52,15 +52,17 @@ const maxEarly = 32
 
 // calls holds a client's peer connections in one room.
 type calls struct {
-	m          *meeting
-	conns      map[bridge.ParticipantID]*peerConn
-	order      []*peerConn // the values of conns, oldest first
-	up         upload
-	conference string // conference id in a room with manual calls; empty if there is none
-	tried      map[bridge.ParticipantID]int
-	rung       bool
-	flow       *dialects.DataFlow
-	idle       func() // cancels the timer of watchIdle
+	m           *meeting
+	conns       map[bridge.ParticipantID]*peerConn
+	order       []*peerConn // the values of conns, oldest first
+	up          upload
+	conference  string // conference id in a room with manual calls; empty if there is none
+	tried       map[bridge.ParticipantID]int
+	rung        bool
+	moving      bool // a move is ending a call
+	interrupted bool // a move has ended the last call; see callBack
+	flow        *dialects.DataFlow
+	idle        func() // cancels the timer of watchIdle
 
 	screenCodec     string // the video codec that the client sends; see selectCodecs
 	videoKnown      bool   // screenCodec comes from the client's SDP
@@ -96,6 +98,7 @@ func (k *calls) add(ctx context.Context, x *member, state negotiationState, conf
 	if old := k.conns[x.ID]; old != nil {
 		k.remove(ctx, old)
 	}
+	k.interrupted = false
 	l := &peerConn{remote: x, state: state, conference: conference, stop: func() {}}
 	l.queue = k.flow.NewQueue(func(ctx context.Context, _ error) error { return k.handleFailure(ctx, l, "failed") })
 	k.conns[x.ID] = l

@@ -42,6 +42,8 @@ var renderers = dialects.NewRenderers(
 	on((*meeting).onRestarting),
 	on((*meeting).onUnplayable),
 	on((*meeting).onChatGap),
+	on((*meeting).onSessionMoved),
+	on((*meeting).onMoveFailed),
 	onPeer((*screens).onPeerChanged, (*calls).onPeerChanged),
 	onPeer((*screens).onPeerTrack, (*calls).onPeerTrack),
 	onPeer((*screens).onPeerChannel, (*calls).onPeerChannel),
@@ -114,6 +116,10 @@ func (m *meeting) onLeft(ctx context.Context, e bridge.Left) error {
 	how := wire.Hard
 	if !x.virtual() && (e.Reason == bridge.ByWish || e.Reason == bridge.ByMove || e.Reason == bridge.ByModerator) {
 		how = wire.Soft
+	}
+	if k := &m.calls; e.Reason == bridge.ByMove && k.conns[x.ID] != nil {
+		k.moving, k.interrupted, k.rung = true, len(k.conns) == 1, false
+		defer func() { k.moving = false }()
 	}
 	return m.removeMember(ctx, x, how)
 }

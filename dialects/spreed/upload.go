@@ -202,9 +202,10 @@ func (u *upload) attach(ctx context.Context) {
 	}
 }
 
-// markTracksOff publishes both tracks as absent after the client has ended all its calls.
+// markTracksOff publishes both tracks as absent after the client has ended all its calls. Calls that a move has
+// ended resume shortly, and clients of some dialects would reconnect twice.
 func (u *upload) markTracksOff(ctx context.Context) {
-	if u.off[bridge.Audio] && u.off[bridge.Video] || u.m.s.meeting != u.m {
+	if u.off[bridge.Audio] && u.off[bridge.Video] || u.m.calls.moving || u.m.s.meeting != u.m {
 		return
 	}
 	u.off = [2]bool{true, true}

@@ -72,6 +72,9 @@ func commands(a Act, to bridge.ParticipantID) map[string]bridge.Command {
 		"end":      bridge.SetEnd{At: time.Now().Add(time.Minute)},
 		"close":    bridge.CloseRoom{Reason: cmp.Or(a.Reason, bridge.ByEnd)},
 		"shutdown": bridge.CloseRoom{Reason: bridge.ByShutdown},
+		// One breakout room, named Text, with the participant To.
+		"split":  bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: a.Text}, Members: targets}}},
+		"recall": bridge.CloseBreakouts{},
 	}
 }
 

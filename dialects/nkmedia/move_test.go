@@ -1,0 +1,50 @@
+package nkmedia_test
+
+import (
+	"testing"
+
+	"dragoman/bridge"
+)
+
+// TestListenerFollowsBreakouts checks that a client that only listens stays in its group after its last session has
+// ended, and that its subscription and requests then concern the group.
+func TestListenerFollowsBreakouts(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		mo := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo", Create: &bridge.Spec{}})
+		bob := w.Join(bridge.JoinRequest{Room: "r", Name: "Bob"})
+		main := "session-" + mo.Share(bridge.Camera, bridge.Live, bridge.Live).String()
+		mate := "session-" + bob.Share(bridge.Camera, bridge.Live, bridge.Live).String()
+		ann := w.login("ann")
+		ann.expectCode(0, "core/event/subscribe", object{"class": "media", "subclass": "conf", "obj_id": "r"})
+		listen := func(id string) int {
+			return ann.code("media/session/create", object{"type": "listen", "publisher_id": id, "conf_id": "r"})
+		}
+		awaitMember := func(kind, id string) {
+			for ann.event(kind)["body"].(object)["session_id"] != id {
+			}
+		}
+		listen(main)
+		plan := bridge.GroupPlan{Group: bridge.Group{Name: "Red"}, Members: []bridge.ParticipantID{bob.At.Self.ID}}
+		for _, e := range mo.Events() {
+			if e, ok := e.(bridge.Joined); ok && e.P.Name == "ann" {
+				plan.Members = append(plan.Members, e.P.ID)
+			}
+		}
+		mo.Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{plan}})
+		awaitMember("stopped_member", main)
+		like(t, ann.event("msglog_new_msg")["body"].(object), object{"text": `You are now in the breakout room "Red".`})
+		bob.Events()
+		awaitMember("started_member", mate)
+		if inMain, inGroup := listen(main), listen(mate); inMain == 0 || inGroup != 0 {
+			t.Errorf("listening to the main room gives %d, and to the group %d", inMain, inGroup)
+		}
+		mo.Must(bridge.Say{ID: bridge.NewMessageID(), Text: "for the main room"})
+		bob.Must(bridge.Say{ID: bridge.NewMessageID(), Text: "for the group"})
+		like(t, ann.event("msglog_new_msg")["body"].(object), object{"text": "for the group"})
+
+		mo.Must(bridge.CloseBreakouts{})
+		awaitMember("started_member", main)
+		bob.Events()
+		awaitMember("started_member", mate)
+	})
+}
