@@ -29,6 +29,9 @@ type Config struct {
 	Departures *Departures
 	// OnDelay, if set, receives each measured latency, from the goroutines of all tracks. kind is "audio" or "video".
 	OnDelay func(kind string, d time.Duration)
+	// OnAudio, if not nil, is called with the sender's Source for each synthetic audio packet that arrives. It must
+	// not block.
+	OnAudio func(source uint32)
 	// Sparse sends a third of the audio packets, eight small frames a second unless FPS is set,
 	// and half of the feedback. It is for tests that are not about media quality.
 	Sparse bool

@@ -252,7 +252,7 @@ func (p *Peer) receive(t *webrtc.TrackRemote, r *webrtc.RTPReceiver) {
 	}
 	_, codec, _ := strings.Cut(t.Codec().MimeType, "/")
 	in := NewReceiver(t.StreamID(), t.Kind().String(), codec, levelID(r))
-	in.left = p.c.cfg.Departures
+	in.left, in.OnAudio = p.c.cfg.Departures, p.c.cfg.OnAudio
 	buf, asked := make([]byte, 1600), time.Now()
 	for {
 		n, _, err := t.Read(buf)

@@ -48,6 +48,9 @@ const lossTimeout = 4 * time.Second
 // A Receiver reorders a track's packets and checks their origin, integrity and completeness. A Peer has one per
 // track; it is exported for clients built on other libraries. It is not safe for concurrent use.
 type Receiver struct {
+	// OnAudio is as in Config. Set it before the first packet.
+	OnAudio func(source uint32)
+
 	stats Stats
 	level uint8 // header extension id of the audio level; 0: none
 
@@ -123,6 +126,9 @@ func (r *Receiver) checkAudio(p *rtp.Packet, now time.Time) {
 		return
 	}
 	n, source := binary.BigEndian.Uint32(p.Payload[1:]), binary.BigEndian.Uint32(p.Payload[5:])
+	if r.OnAudio != nil {
+		r.OnAudio(source)
+	}
 	begin := p.Timestamp - n*960
 	if !r.spoken {
 		r.spoken, r.begin, r.source = true, begin, source

@@ -34,7 +34,7 @@ type JoinOptions struct {
 	Single bool
 	// Grant modifies the token's grant. The default allows publishing, subscribing, data and metadata updates.
 	Grant func(g *auth.VideoGrant)
-	// Media configures the synthetic devices. Only Simulcast, Bitrate, FPS, Level and Sparse are used.
+	// Media configures the synthetic devices. Only Simulcast, Bitrate, FPS, Level, Sparse and OnAudio are used.
 	Media synth.Config
 	// Picture is a VP8 key frame and Sound is a list of Opus packets, sent in place of synthetic media for
 	// receivers that decode. If they are nil, the media is synthetic.
@@ -151,7 +151,7 @@ func (d Door) Token(room, identity string, o JoinOptions) (string, error) {
 // Identity returns the client's LiveKit identity.
 func (c *Client) Identity() string { return c.identity }
 
-// Source returns the number that marks all video frames of this client.
+// Source returns the number that marks all video frames and audio packets of this client.
 func (c *Client) Source() uint32 { return c.source }
 
 // Leave leaves the room. It is idempotent.

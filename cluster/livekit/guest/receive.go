@@ -71,6 +71,7 @@ func (c *Client) read(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, 
 	defer update(func(f *Flow) { f.Ended = true })
 	_, codec, _ := strings.Cut(t.Codec().MimeType, "/")
 	in := synth.NewReceiver(pub.SID(), t.Kind().String(), codec, levelID(pub.Receiver()))
+	in.OnAudio = c.o.Media.OnAudio
 	if t.Kind() == webrtc.RTPCodecTypeVideo {
 		p.WritePLI(t.SSRC())
 	}

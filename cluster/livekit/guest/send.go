@@ -125,7 +125,7 @@ func (c *Client) addMicrophone(d *device) error {
 		return err
 	}
 	d.tracks = []*lksdk.LocalTrack{t}
-	m := &mic{feeder: feeder{gone: &c.over}, sound: c.o.Sound, source: rand.Uint32(), step: uint32(c.o.Media.SoundStep())}
+	m := &mic{feeder: feeder{gone: &c.over}, sound: c.o.Sound, source: c.source, step: uint32(c.o.Media.SoundStep())}
 	if c.o.NoLevels {
 		return t.StartWrite(m, nil)
 	}
