@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
@@ -76,7 +77,14 @@ func BenchmarkCapture(b *testing.B) {
 	}
 	ctx, cancel := context.WithTimeout(b.Context(), testkit.Timeout)
 	defer cancel()
-	check(b, driver.Look(ctx, members, members).Err())
+	for _, viewer := range members {
+		for _, other := range members {
+			if other.Name != viewer.Name {
+				_, err := viewer.Sees(ctx, other.Name, bridge.Camera)
+				check(b, err)
+			}
+		}
+	}
 	results := map[string][]float64{}
 	measure := func(mode string) {
 		time.Sleep(settle)
