@@ -1,12 +1,14 @@
 package bridge
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
 )
 
-// Consent is a participant's answer to being recorded. It is reset when the room's last recording stops.
+// Consent is a participant's answer to being recorded. ConsentYes is reset when the room's last recording stops;
+// ConsentNo lasts until the participant changes it or leaves.
 type Consent uint8
 
 // The answers.
@@ -137,7 +139,7 @@ func (r *room) removeRecorder(m *member) {
 	}
 }
 
-// stopRecording removes all recorders and resets the consent of all members.
+// stopRecording removes all recorders and resets the consent of all members, but not their objections.
 func (r *room) stopRecording(by ParticipantID) {
 	if !r.recording {
 		return
@@ -145,7 +147,7 @@ func (r *room) stopRecording(by ParticipantID) {
 	r.recorders, r.recording, r.deadlines.recorders = nil, false, time.Time{}
 	r.broadcast(Recording{By: by})
 	for _, m := range r.order {
-		if m.Consent != ConsentUnknown {
+		if m.Consent == ConsentYes {
 			m.Consent = ConsentUnknown
 			r.announceChange(m, ConsentChanged, ParticipantID{})
 		}
@@ -162,5 +164,20 @@ func (r *room) expectRecorders(now time.Time) {
 func (r *room) resumeRecording(m *member, c Claim) {
 	if c.Recording && m.Can.Has(Managing) && !m.waiting {
 		r.addRecorder(m)
+	}
+}
+
+// carryObjection repeats the objection of a session that has moved to or from a breakout group, before its streams
+// are published there. If that fails, the new room's notice reports that the participant is included.
+func (h *sessionState) carryObjection(ctx context.Context, was Participant, is *Participant) {
+	if was.Consent != ConsentNo || is.Consent == ConsentNo {
+		return
+	}
+	link := h.home
+	if h.group != nil {
+		link = h.group.link
+	}
+	if retryUnavailable(ctx, func() error { return link.Do(ctx, SetConsent{ConsentNo}) }) == nil {
+		is.Consent = ConsentNo
 	}
 }

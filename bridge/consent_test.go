@@ -90,3 +90,30 @@ func TestRecordingLastsUntilTheLastRecorderStops(t *testing.T) {
 	equal(t, "events", eventTypes(ann), "Recording Changed")
 	equal(t, "consent", ann.View.Self.Consent, bridge.ConsentUnknown)
 }
+
+// An automatic recording restarts after a node's failure without any action of the participants.
+func TestObjectionOutlastsTheRecording(t *testing.T) {
+	r := bridgetest.NewRoom(t, bridge.Spec{})
+	ann := r.Enter("ann", bridge.Speaker)
+	cam, first := publishCamera(ann, bridge.Publication{}), startRecorder(r)
+	ann.Does(bridge.SetConsent{Consent: bridge.ConsentNo})
+	first.Leaves()
+	expectRecorded(t, "the next recording", startRecorder(r), cam, false)
+}
+
+func TestObjectionOutlastsBreakouts(t *testing.T) {
+	inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
+		w.ann.Does(bridge.SetConsent{Consent: bridge.ConsentNo})
+		w.bob.Does(bridge.SetConsent{Consent: bridge.ConsentYes})
+		w.open(0, members(w.ann, w.bob), nil)
+		equal(t, "an objection in the group", w.ann.View.Self.Consent, bridge.ConsentNo)
+		equal(t, "consent in the group", w.bob.View.Self.Consent, bridge.ConsentUnknown)
+		w.bob.Does(bridge.SetConsent{Consent: bridge.ConsentNo})
+		w.mo.Does(bridge.CloseBreakouts{})
+		w.settle()
+		for _, m := range members(w.ann, w.bob) {
+			equal(t, "the group", m.View.Group.ID, bridge.GroupID{})
+			equal(t, "an objection after the return", m.View.Self.Consent, bridge.ConsentNo)
+		}
+	})
+}

@@ -146,7 +146,10 @@ func (r *room) setGroup(m *member, group GroupID) {
 	if was.In == group {
 		return
 	}
-	m.In, m.Talking, m.Hand, m.Consent = group, false, time.Time{}, ConsentUnknown
+	m.In, m.Talking, m.Hand = group, false, time.Time{}
+	if m.Consent == ConsentYes {
+		m.Consent = ConsentUnknown
+	}
 	m.exportMutes()
 	r.releaseMember(m)
 	if m.isInside() {

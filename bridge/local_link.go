@@ -192,7 +192,7 @@ func (r *room) addMember(m *member, p admission, fresh bool) error {
 	r.restoreMutes(m, p)
 	r.noteRejoined(m)
 	if old != nil {
-		if m.In == old.In {
+		if m.In == old.In || old.Consent == ConsentNo {
 			m.Consent = old.Consent
 		}
 		if r.replaceMember(old, m) {

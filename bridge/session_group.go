@@ -241,6 +241,7 @@ func (h *sessionState) changeGroup(ctx context.Context, g Group) error {
 	} else {
 		is = h.groupView(next, is, main)
 	}
+	h.carryObjection(ctx, was.Self, &is.Self)
 	h.enterRoom(was, SessionMoved{At: is})
 	return nil
 }
