@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
 	"dragoman/bridge/store"
 )
@@ -58,6 +59,27 @@ func TestRecordings(t *testing.T) {
 		}))(t)
 		if e.By != "" || must(s.Get(ctx, second.ID))(t).ByName != "" {
 			t.Errorf("after the erasure: %+v", e)
+		}
+	})
+}
+
+func TestConsentRuleOfRoomsFromOlderVersions(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ann := account(t, db, "ann")
+		for id, c := range map[bridge.RoomID]struct {
+			creator  persist.AccountID
+			settings bridge.Settings
+			want     string
+		}{
+			"k3k":      {ann, bridge.Settings{Unlisted: true}, bridge.ConsentAsk},
+			"explicit": {ann, bridge.Settings{Unlisted: true, Consent: bridge.ConsentNotice}, bridge.ConsentNotice},
+			"asn":      {creator: ann},
+			"operator": {settings: bridge.Settings{Unlisted: true}},
+		} {
+			ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Creator: c.creator, Spec: bridge.Spec{ID: id, Settings: c.settings}}))
+			if got := must(db.Rooms().Get(t.Context(), id))(t).Spec.Consent; got != c.want {
+				t.Errorf("%s: the rule is %q, want %q", id, got, c.want)
+			}
 		}
 	})
 }

@@ -105,9 +105,6 @@ func (d *server) findInvite(ctx context.Context, code persist.InviteCode) (persi
 // spec returns the bridge.Spec with which a stored room is started.
 func (d *server) spec(r persist.StoredRoom) bridge.Spec {
 	r.Spec.Invited = r.Spec.Invited && !d.cfg.Room.Open
-	if r.Spec.Consent == "" && r.Creator != (persist.AccountID{}) { // created through k3k before rooms had the setting
-		r.Spec.Consent = bridge.ConsentAsk
-	}
 	return r.Spec
 }
 
