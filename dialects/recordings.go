@@ -1,6 +1,11 @@
 package dialects
 
 import (
+	"io"
+	"mime"
+	"net/http"
+	"time"
+
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
 )
@@ -21,4 +26,27 @@ type RecordingPlanner interface {
 	// Joined, Published and PublicationChanged; Participant is the joiner or the publisher. Each request needs a Key,
 	// and is started at most once in a meeting. PlanRecordings must be safe for concurrent use.
 	PlanRecordings(plan []byte, c persist.RoomChange) []recording.Request
+}
+
+// ServeRecording sends a file of a recording as an attachment, and closes it. It supports range requests.
+func ServeRecording(w http.ResponseWriter, r *http.Request, file recording.File, content io.ReadSeekCloser) {
+	defer content.Close()
+	head := w.Header()
+	head.Set("Content-Type", file.Type)
+	head.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": file.Name}))
+	head.Set("X-Content-Type-Options", "nosniff")
+	head.Set("Cache-Control", "private, no-store")
+	http.ServeContent(deadlineWriter{w}, r, "", time.Time{}, content)
+}
+
+// downloadTimeout limits one write of a download.
+const downloadTimeout = time.Minute
+
+// deadlineWriter ends a response to a client that has stopped reading.
+type deadlineWriter struct{ http.ResponseWriter }
+
+func (d deadlineWriter) Write(data []byte) (int, error) {
+	// The write reports a closed connection. The server clears the deadline after the response.
+	_ = http.NewResponseController(d.ResponseWriter).SetWriteDeadline(time.Now().Add(downloadTimeout))
+	return d.ResponseWriter.Write(data)
 }

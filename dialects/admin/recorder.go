@@ -2,13 +2,13 @@ package admin
 
 import (
 	"cmp"
-	"mime"
 	"net/http"
 	"strconv"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/dialects"
 )
 
 // StartRecording is the request to record a room's audio and video.
@@ -171,17 +171,7 @@ func (a recorderAPI) serveFile(w http.ResponseWriter, r *http.Request, id bridge
 	if err != nil {
 		return err
 	}
-	defer content.Close()
 	a.log.Info("admin", "who", who, "method", r.Method, "path", r.URL.Path)
-	w.Header().Set("Content-Type", file.Type)
-	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": file.Name}))
-	http.ServeContent(deadlineWriter{w}, r, "", time.Time{}, content)
+	dialects.ServeRecording(w, r, file, content)
 	return nil
-}
-
-// deadlineWriter ends a response to a client that has stopped reading.
-type deadlineWriter struct{ http.ResponseWriter }
-
-func (d deadlineWriter) Write(data []byte) (int, error) {
-	return flushWriter{d.ResponseWriter}.Write(data)
 }

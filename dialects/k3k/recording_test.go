@@ -29,7 +29,7 @@ func TestRecording(t *testing.T) {
 		defer w.Close()
 		rest := w.rest("ann")
 		must(t, rest.Login(ctx, "ann"))
-		at, err := rest.Meet(ctx, "Team", "")
+		at, err := rest.Meet(ctx, "../Team: Zoë", "")
 		must(t, err)
 		join := func(pass client.Pass, err error) *client.Client {
 			must(t, err)
@@ -62,7 +62,7 @@ func TestRecording(t *testing.T) {
 		expectText(t, gus, "stopped", id)
 
 		assets, err := rest.Assets(ctx, at.Room)
-		if err != nil || len(assets) != 1 {
+		if err != nil || len(assets) != 1 || assets[0].Filename != "Team Zoë-2000-01-01T000000.mp4" {
 			t.Fatalf("assets %v, %v", assets, err)
 		}
 		var file strings.Builder

@@ -89,10 +89,10 @@ type request struct {
 
 // reply is a REST response. A nil body sends no content.
 type reply struct {
-	status  int // 0 means 200
-	body    any
-	header  http.Header
-	content io.ReadSeekCloser // a file that is sent instead of body, and then closed
+	status int // 0 means 200
+	body   any
+	header http.Header
+	serve  http.HandlerFunc // sends the response instead; may be nil
 }
 
 // noContent returns a 204 response.
@@ -192,9 +192,8 @@ func (d *server) handle(r route) http.Handler {
 		for k, v := range a.header {
 			w.Header()[k] = v
 		}
-		if a.content != nil {
-			defer a.content.Close()
-			http.ServeContent(w, q, "", time.Time{}, a.content)
+		if a.serve != nil {
+			a.serve(w, q)
 			return
 		}
 		d.write(w, a.status, "application/json", a.body)

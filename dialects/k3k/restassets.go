@@ -2,11 +2,15 @@ package k3k
 
 import (
 	"cmp"
-	"mime"
 	"net/http"
+	"path"
+	"strings"
+	"time"
+	"unicode"
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/dialects"
 )
 
 // assetDoc is the REST resource of a recording (PROTOCOL.md 4.5).
@@ -35,52 +39,58 @@ func (d *server) listAssets(r *request) (reply, error) {
 	found, n, err := d.env.Recorder.List(r.ctx(), recording.Filter{Group: string(room.Spec.ID), WithFiles: true, Offset: (page - 1) * per, Limit: per})
 	all := []assetDoc{}
 	for _, a := range found {
-		all = append(all, assetDoc{a.ID, a.Files[0].Name, nsRecording, stamp(a.Created), a.Files[0].Size})
+		all = append(all, assetDoc{a.ID, assetName(room.Spec.Title, a.Created, a.Files[0]), nsRecording, stamp(a.Created), a.Files[0].Size})
 	}
 	return reply{body: all, header: pageLinks(r, page, max(1, (n+per-1)/per))}, err
 }
 
-// loadAsset returns the recording in the request's path. See loadRoom for guest.
-func (d *server) loadAsset(r *request, guest bool) (bridge.UUID, error) {
-	var id bridge.UUID
-	room, err := d.loadRoom(r, guest)
-	if err != nil {
-		return id, err
-	}
-	missing := bridge.Errorf(bridge.NotFound, "there is no such asset")
-	if d.env.Recorder == nil || id.UnmarshalText([]byte(r.PathValue("asset"))) != nil {
-		return id, missing
-	}
-	a, err := d.env.Recorder.Get(r.ctx(), id)
-	if bridge.CodeOf(err) == bridge.NotFound || err == nil && cmp.Or(a.Group, string(a.Room)) != string(room.Spec.ID) {
-		return id, missing
-	}
-	return id, err
+// maxAssetTitle is the number of a title's characters in a file name.
+const maxAssetTitle = 50
+
+// assetName returns the name under which a user saves a recording. The stored name has the room's UUID.
+func assetName(title string, created time.Time, file recording.File) string {
+	words := strings.FieldsFunc(title, func(c rune) bool { return c != '-' && !unicode.In(c, unicode.Letter, unicode.Mark, unicode.Digit) })
+	name := []rune(cmp.Or(strings.Join(words, " "), nsRecording))
+	return string(name[:min(len(name), maxAssetTitle)]) + created.UTC().Format("-2006-01-02T150405") + path.Ext(file.Name)
 }
 
-// getAsset handles GET rooms/{id}/assets/{asset}. It supports range requests.
+// loadAsset returns the recording in the request's path, and the title of its room. See loadRoom for guest.
+func (d *server) loadAsset(r *request, guest bool) (a recording.Recording, title string, err error) {
+	room, err := d.loadRoom(r, guest)
+	if err != nil {
+		return a, "", err
+	}
+	var id bridge.UUID
+	missing := bridge.Errorf(bridge.NotFound, "there is no such asset")
+	if d.env.Recorder == nil || id.UnmarshalText([]byte(r.PathValue("asset"))) != nil {
+		return a, "", missing
+	}
+	a, err = d.env.Recorder.Get(r.ctx(), id)
+	if bridge.CodeOf(err) == bridge.NotFound || err == nil && cmp.Or(a.Group, string(a.Room)) != string(room.Spec.ID) {
+		return a, "", missing
+	}
+	return a, room.Spec.Title, err
+}
+
+// getAsset handles GET rooms/{id}/assets/{asset}.
 func (d *server) getAsset(r *request) (reply, error) {
-	id, err := d.loadAsset(r, true)
+	a, title, err := d.loadAsset(r, true)
 	if err != nil {
 		return reply{}, err
 	}
-	content, file, err := d.env.Recorder.Open(r.ctx(), id, "")
+	content, file, err := d.env.Recorder.Open(r.ctx(), a.ID, "")
 	if err != nil {
 		return reply{}, err
 	}
-	return reply{content: content, header: http.Header{
-		"Content-Type":           {file.Type},
-		"Content-Disposition":    {mime.FormatMediaType("attachment", map[string]string{"filename": file.Name})},
-		"X-Content-Type-Options": {"nosniff"},
-		"Cache-Control":          {"private, no-store"},
-	}}, nil
+	file.Name = assetName(title, a.Created, file)
+	return reply{serve: func(w http.ResponseWriter, q *http.Request) { dialects.ServeRecording(w, q, file, content) }}, nil
 }
 
 // deleteAsset handles DELETE rooms/{id}/assets/{asset}.
 func (d *server) deleteAsset(r *request) (reply, error) {
-	id, err := d.loadAsset(r, false)
+	a, _, err := d.loadAsset(r, false)
 	if err == nil {
-		err = d.env.Recorder.Delete(r.ctx(), id)
+		err = d.env.Recorder.Delete(r.ctx(), a.ID)
 	}
 	return noContent(), err
 }
