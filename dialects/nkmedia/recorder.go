@@ -104,11 +104,6 @@ func (s *connHandler) startRecording(ctx context.Context, q *request, of recorde
 			return nil, err
 		}
 	}
-	if of.own { // a publisher that records itself consents
-		if err := of.in.session.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes}); err != nil {
-			return nil, err
-		}
-	}
 	r, err := service.Start(ctx, req)
 	if bridge.CodeOf(err) == bridge.NotSupported { // without FFmpeg, the captured files are the result
 		req.Format = recording.Auto
@@ -116,6 +111,11 @@ func (s *connHandler) startRecording(ctx context.Context, q *request, of recorde
 	}
 	if err != nil {
 		return nil, remapError(err, map[bridge.Code]int{bridge.NotFound: sessionNotFound, bridge.Exists: invalidOperation})
+	}
+	if of.own { // a publisher that records itself consents, unless the request was refused
+		if err := of.in.session.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes}); err != nil {
+			return nil, err
+		}
 	}
 	if uri == "" {
 		if uri = r.Location; !strings.Contains(uri, "://") {

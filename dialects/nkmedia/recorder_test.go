@@ -1,9 +1,11 @@
 package nkmedia_test
 
 import (
+	"context"
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/bridge/recording"
 	"dragoman/e2e/dialecttest"
 )
 
@@ -38,6 +40,23 @@ func TestConsentAppliesToAllSessions(t *testing.T) {
 		all := w.Join(bridge.JoinRequest{Room: "c"}).At.Participants
 		if len(all) != 2 || all[0].Consent != bridge.ConsentNo || all[1].Consent != bridge.ConsentNo {
 			t.Errorf("the participants are %+v", all)
+		}
+	})
+}
+
+type refusingRecorder struct{ dialecttest.Recorder }
+
+func (*refusingRecorder) Start(context.Context, recording.Request) (recording.Recording, error) {
+	return recording.Recording{}, bridge.Errorf(bridge.Exists, "the recording is already running")
+}
+
+func TestRefusedRecordingGivesNoConsent(t *testing.T) {
+	inBubble(t, func(w *world) { w.Env.Recorder = &refusingRecorder{} }, func(t *testing.T, w *world) {
+		ann := w.login("ann")
+		ann.publishIn("c")
+		ann.expectCode(100040, "media/session/recorder_action", object{"session_id": "s", "action": "start"})
+		if got := w.Join(bridge.JoinRequest{Room: "c"}).At.Participants[0].Consent; got != bridge.ConsentUnknown {
+			t.Errorf("the consent is %d", got)
 		}
 	})
 }
