@@ -121,6 +121,9 @@ type Request struct {
 	// By and ByName identify the user that starts the recording. They may be empty.
 	By     bridge.UserID `json:"by,omitempty"`
 	ByName string        `json:"by_name,omitempty"`
+
+	// Refusal is set by a plan that its dialect could not accept. The recording fails with this reason.
+	Refusal string `json:"-"`
 }
 
 // RoomName returns the room's name for users. For an internal room, whose id is secret, that is Group.

@@ -45,7 +45,7 @@ type Entry struct {
 	NodeName    string `json:"node_name,omitempty"`   // unlike Node, the same after a restart
 	Outcome     State  `json:"outcome,omitempty"`     // while Ending: the final state, unless a later step fails
 	Interrupted bool   `json:"interrupted,omitempty"` // an automatic recording starts again if the meeting continues
-	Unrepaired  bool   `json:"unrepaired,omitempty"`  // reported as failed by a node without access to Volume
+	Unrepaired  bool   `json:"unrepaired,omitempty"`  // reported as failed by a node that could not read the files
 	HasResult   bool   `json:"has_result,omitempty"`  // Files[0] is at Path; all other files are captured ones
 	External    bool   `json:"external,omitempty"`    // the result belongs in the bucket of Request.S3
 }

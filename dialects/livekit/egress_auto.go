@@ -3,6 +3,7 @@ package livekit
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"strings"
@@ -81,19 +82,41 @@ func (d *server) planBeforeJoin(ctx context.Context, v connectParams, spec *brid
 	if !opening && bridge.CodeOf(err) != bridge.NotFound {
 		return
 	}
-	plan, err := d.parseEgressPlan(v.GetRoomConfiguration().GetEgress())
-	if err == nil && plan != nil {
-		if err = d.env.Host.Create(ctx, *spec); err == nil || bridge.CodeOf(err) == bridge.Exists {
-			err = d.setEgressPlan(ctx, spec.ID, plan)
-		}
-	}
-	if err != nil {
+	if err := d.createWithPlan(ctx, *spec, v.GetRoomConfiguration().GetEgress()); err != nil {
 		d.env.Log.Warn("the egress of a token's room configuration was not started", "room", string(spec.ID), "err", err)
 	}
 }
 
+// refusedPlan starts a plan that has only the reason why an egress was refused. No protobuf message starts like this.
+const refusedPlan = "\x00"
+
+// createWithPlan creates a room, unless it exists, and sets its plan. For an invalid egress it sets a plan that
+// fails at the first join, so that the application receives egress_ended.
+func (d *server) createWithPlan(ctx context.Context, spec bridge.Spec, e *livekit.RoomEgress) error {
+	plan, refusal := d.parseEgressPlan(e)
+	if d.env.Recorder == nil || plan == nil && refusal == nil {
+		return refusal
+	}
+	if err := d.env.Host.Create(ctx, spec); err != nil && bridge.CodeOf(err) != bridge.Exists {
+		return err
+	}
+	if refusal == nil {
+		if refusal = d.setEgressPlan(ctx, spec.ID, plan); refusal == nil {
+			return nil
+		}
+	}
+	reason := bridge.MessageOf(refusal)
+	if e, ok := errors.AsType[twirp.Error](refusal); ok {
+		reason = e.Msg()
+	}
+	return errors.Join(refusal, d.env.Recorder.SetPlan(ctx, spec.ID, Name, []byte(refusedPlan+reason)))
+}
+
 // PlanRecordings implements dialects.RecordingPlanner.
 func (*Dialect) PlanRecordings(plan []byte, c persist.RoomChange) (all []recording.Request) {
+	if reason, refused := strings.CutPrefix(string(plan), refusedPlan); refused {
+		return []recording.Request{{Key: Name + "/refused", Dialect: Name, Refusal: reason}}
+	}
 	e, p := &livekit.RoomEgress{}, c.Participant
 	if proto.Unmarshal(plan, e) != nil {
 		return nil

@@ -74,3 +74,20 @@ func TestTokenWithEgress(t *testing.T) {
 		}
 	})
 }
+
+func TestTokenWithInvalidEgress(t *testing.T) {
+	withRecorder(t, func(t *testing.T, w *world, rec *stubRecorder) {
+		egress := autoEgress()
+		egress.Tracks.Output = &livekit.AutoTrackEgress_Azure{Azure: &livekit.AzureBlobUpload{}}
+		text, err := auth.NewAccessToken("devkey", "secret").SetIdentity("bob").SetVideoGrant(&auth.VideoGrant{RoomJoin: true, Room: "new"}).
+			SetRoomConfig(&livekit.RoomConfiguration{Egress: egress}).ToJWT()
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.connect("bob", "/rtc?protocol=17", text)
+		got := dialect.New().PlanRecordings(rec.plan("new"), persist.RoomChange{Event: bridge.Joined{}})
+		if len(got) != 1 || got[0].Dialect != dialect.Name || got[0].Refusal != "egress.tracks.azure is not supported by this server" {
+			t.Errorf("the plan starts %+v", got)
+		}
+	})
+}

@@ -1,8 +1,10 @@
 package recorder
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"strconv"
 	"sync"
 	"time"
@@ -123,7 +125,12 @@ type meeting struct {
 	plan    *storedPlan // nil until it is loaded
 	settled map[string]bool
 	started map[string]time.Time // Created of the recording that this node started last
+	failed  map[string]bool      // a failure to start was stored
 	warned  bool
+}
+
+func newMeeting(since time.Time) *meeting {
+	return &meeting{since: since, settled: map[string]bool{}, started: map[string]time.Time{}, failed: map[string]bool{}}
 }
 
 func (w *watch) observe(event bridge.Event) {
@@ -162,7 +169,7 @@ func (w *watch) observe(event bridge.Event) {
 
 func (w *watch) noteJoin(p bridge.Participant) {
 	if len(w.people) == 0 && !time.Now().Before(w.over) {
-		w.meeting, w.unneeded = &meeting{since: p.Joined, settled: map[string]bool{}, started: map[string]time.Time{}}, false
+		w.meeting, w.unneeded = newMeeting(p.Joined), false
 	}
 	w.people.add(p)
 	if w.meeting != nil && p.Joined.Before(w.meeting.since) { // after a failover, participants return in any order
@@ -209,7 +216,7 @@ func (w *watch) pass(m *meeting, room bridge.Info, since time.Time) (done bool) 
 		if req.Room = room.ID; m.settled[req.Key] {
 			continue
 		}
-		settled, err := w.ensure(m, req, since)
+		settled, err := w.ensure(m, req, room.Created, since)
 		if err != nil && !m.warned && w.ctx.Err() == nil && bridge.CodeOf(err) != bridge.NotFound {
 			m.warned = true
 			w.s.log.Warn("starting an automatic recording failed", "room", string(room.ID), "err", err)
@@ -249,7 +256,7 @@ func (w *watch) plannedRequests(m *meeting, room bridge.Info) (requests []record
 }
 
 // ensure starts a recording unless the meeting already has it, and reports whether that needs no further attempt.
-func (w *watch) ensure(m *meeting, req recording.Request, since time.Time) (settled bool, err error) {
+func (w *watch) ensure(m *meeting, req recording.Request, roomCreated, since time.Time) (settled bool, err error) {
 	switch last, err := w.s.cfg.Store.Latest(w.ctx, req.Room, req.Key); {
 	case err != nil && bridge.CodeOf(err) != bridge.NotFound:
 		return false, err
@@ -260,7 +267,14 @@ func (w *watch) ensure(m *meeting, req recording.Request, since time.Time) (sett
 		return j != nil && j.isCapturing(), nil
 	case !last.Interrupted && last.Ended.After(since):
 		return true, nil
+	case last.Outcome == recording.Failed && time.Since(m.started[req.Key]) < retryInterval: // it may fail every time
+		return false, nil
 	}
+	return w.start(m, req, roomCreated)
+}
+
+// start starts a recording. Its first failure in a meeting is stored as a failed recording.
+func (w *watch) start(m *meeting, req recording.Request, roomCreated time.Time) (settled bool, err error) {
 	r, err := w.s.Start(w.ctx, req)
 	switch bridge.CodeOf(err) {
 	case 0:
@@ -268,9 +282,29 @@ func (w *watch) ensure(m *meeting, req recording.Request, since time.Time) (sett
 		return true, nil
 	case bridge.Exists:
 		return false, nil
-	case bridge.Unavailable, bridge.TooMany, bridge.Internal:
-		return false, err
-	default:
+	case bridge.NotFound: // the subject has left
 		return true, err
+	case bridge.Unavailable, bridge.TooMany, bridge.Internal:
+	default:
+		settled = true
 	}
+	if !m.failed[req.Key] && !errors.Is(err, errDraining) { // the room of a draining node moves to another one
+		m.failed[req.Key] = w.s.storeFailedStart(w.ctx, req, roomCreated, err, !settled) == nil
+	}
+	return settled, err
+}
+
+// storeFailedStart stores and reports a failed recording for a request that Start has refused.
+func (s *Service) storeFailedStart(ctx context.Context, req recording.Request, roomCreated time.Time, cause error, retried bool) error {
+	req.Scope, req.Group, req.Path, req.S3 = cmp.Or(req.Scope, recording.Room), cmp.Or(req.Group, string(req.Room)), "", nil
+	now := time.Now().UTC()
+	r := recording.Recording{
+		Request: req, ID: bridge.NewUUID(), Node: s.cfg.Node, RoomCreated: roomCreated, Created: now, Updated: now, Ended: now,
+		State: recording.Failed, Reason: "the recording could not start: " + bridge.MessageOf(cause),
+	}
+	err := s.cfg.Store.Create(ctx, recording.Entry{Recording: r, Interrupted: retried})
+	if err == nil {
+		s.notify(r)
+	}
+	return err
 }

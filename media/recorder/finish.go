@@ -43,7 +43,12 @@ func (j *job) finish() (recording.Entry, bool) {
 	if !e.State.Finished() { // otherwise another node has reported the failure
 		e.State = e.Outcome
 	}
-	e.Holder, e.Unrepaired, e.Files = "", false, f.listCaptured()
+	entries, err := fs.ReadDir(j.s.dir.root.FS(), capturePath(j.id, ""))
+	if e.Holder, e.Unrepaired = "", err != nil && !errors.Is(err, fs.ErrNotExist); e.Unrepaired { // a sweeper tries again
+		f.fail("reading", rootCause(err))
+		return f.e, true
+	}
+	e.Files = f.listCaptured(entries)
 	if len(e.Files) == 0 {
 		e.Volume, e.Path, e.Location = "", "", ""
 		if e.State != recording.Failed {
@@ -79,8 +84,7 @@ func (f *finisher) fail(step string, err error) {
 }
 
 // listCaptured returns the captured files, the most useful one first, or none if they have no media.
-func (f *finisher) listCaptured() (files []recording.File) {
-	entries, _ := fs.ReadDir(f.s.dir.root.FS(), capturePath(f.id, "")) // missing if the capture never started
+func (f *finisher) listCaptured(entries []fs.DirEntry) (files []recording.File) {
 	hasMedia := false
 	for _, entry := range entries {
 		name := entry.Name()

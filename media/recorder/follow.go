@@ -17,6 +17,8 @@ const (
 	emptyGrace = 20 * time.Second
 	// firstJoinTimeout is how long a recording of an empty room waits for a participant.
 	firstJoinTimeout = 10 * time.Minute
+	// trackInterval is how often a recording asks whether the tracks that it may not capture yet still exist.
+	trackInterval = 2 * time.Second
 )
 
 // attendance is the set of participants that keep a meeting going.
@@ -94,11 +96,16 @@ func (j *job) writeFailed(err error) ending {
 	return ending{outcome: recording.Failed, reason: "cannot write the recording: " + rootCause(err).Error()}
 }
 
-var shutDown = ending{recording.Complete, "the node that was recording has shut down", true}
+var (
+	shutDown    = ending{recording.Complete, "the node that was recording has shut down", true}
+	subjectLeft = ending{outcome: recording.Complete, reason: "the recorded participant or track has left"}
+)
 
 func (f *follower) loop() ending {
 	limit := time.NewTimer(f.s.cfg.MaxDuration)
 	defer limit.Stop()
+	check := time.NewTicker(trackInterval)
+	defer check.Stop()
 	for {
 		if why := f.drain(); why.outcome != "" {
 			return why
@@ -112,6 +119,10 @@ func (f *follower) loop() ending {
 			f.paused <- struct{}{}
 		case why := <-f.stop:
 			return why
+		case <-check.C:
+			if f.areHiddenTracksGone() {
+				return subjectLeft
+			}
 		case <-f.empty.C:
 			return ending{recording.Complete, "the meeting has ended", true}
 		case <-limit.C:
@@ -146,7 +157,7 @@ func (f *follower) drain() ending {
 	case !f.room.Recording && !f.isAnnounced():
 		return ending{recording.Failed, "the room no longer shows that it is being recorded", true}
 	case f.hasSubjectEnded():
-		return ending{outcome: recording.Complete, reason: "the recorded participant or track has left"}
+		return subjectLeft
 	}
 	f.requestLayers()
 	return ending{}
@@ -166,6 +177,17 @@ func (f *follower) hasSubjectEnded() bool {
 		return ok
 	}
 	return len(f.owners) > 0 && !slices.ContainsFunc(f.owners, present) || f.req.Scope == recording.Tracks && f.hadTrack && len(f.pubs) == 0
+}
+
+// areHiddenTracksGone asks the room, because the session does not report the end of a track that lacks consent.
+func (f *follower) areHiddenTracksGone() bool {
+	if f.req.Scope != recording.Tracks || f.hadTrack {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(f.ctx, roomTimeout)
+	defer cancel()
+	at, err := readRoom(ctx, f.s.cfg.Rooms, f.req.Room)
+	return err == nil && !slices.ContainsFunc(at.Publications, func(p bridge.Publication) bool { return p.ID == f.req.Audio || p.ID == f.req.Video })
 }
 
 func (f *follower) apply(event bridge.Event) {

@@ -86,7 +86,7 @@ func (j *job) run(produce func()) {
 	for err != nil && !errors.Is(err, errLost) && sleep(j.s.ctx, time.Second) {
 		err = j.save(change)
 	}
-	if e := j.current(); err == nil && e.Holder == "" {
+	if e := j.current(); err == nil && e.Holder == "" && !e.Unrepaired {
 		j.cleanUp(e)
 	}
 }

@@ -14,6 +14,9 @@ import (
 
 // normalize validates a request, except for its subject, and fills in the defaults.
 func (s *Service) normalize(req recording.Request) (_ recording.Request, err error) {
+	if req.Refusal != "" {
+		return req, &bridge.Error{Code: bridge.BadRequest, Msg: req.Refusal}
+	}
 	req.Scope, req.Group = cmp.Or(req.Scope, recording.Room), cmp.Or(req.Group, string(req.Room))
 	if req.Scope == recording.Tracks && req.Audio.IsZero() != req.Video.IsZero() {
 		req.AudioOnly, req.VideoOnly = req.Video.IsZero(), req.Audio.IsZero()

@@ -293,7 +293,7 @@ func TestOneAutomaticRecordingPerMeeting(t *testing.T) {
 	ann := w.join("Ann")
 	w.control(s, w.awaitRunning(s, AutoKey, 1), recording.Stop)
 	newOwner := &watch{Starter: w.starter}
-	if settled, err := newOwner.ensure(&meeting{}, recording.Request{Room: room, Key: AutoKey}, ann.At.Self.Joined); !settled || err != nil || w.isRecorded() {
+	if settled, err := newOwner.ensure(&meeting{}, recording.Request{Room: room, Key: AutoKey}, time.Time{}, ann.At.Self.Joined); !settled || err != nil || w.isRecorded() {
 		t.Errorf("a stopped recording starts again: %v", err)
 	}
 	w.ok(ann.Do(t.Context(), bridge.CloseRoom{}))
@@ -303,14 +303,14 @@ func TestOneAutomaticRecordingPerMeeting(t *testing.T) {
 
 func TestDeletedAutomaticRecordingDoesNotStartAgain(t *testing.T) {
 	w := newWorld(t, bridge.Settings{})
-	s, m := w.node("a"), &meeting{started: map[string]time.Time{}}
+	s, m := w.node("a"), newMeeting(time.Time{})
 	owner, req := &watch{Starter: &Starter{s: s, ctx: t.Context()}}, recording.Request{Room: room, Key: AutoKey}
-	_, err := owner.ensure(m, req, time.Time{})
+	_, err := owner.ensure(m, req, time.Time{}, time.Time{})
 	w.ok(err)
 	id := w.awaitRunning(s, AutoKey, 1)
 	w.control(s, id, recording.Stop)
 	w.ok(s.Delete(t.Context(), w.finished(s, id).ID))
-	if settled, err := owner.ensure(m, req, time.Time{}); !settled || err != nil || w.isRecorded() {
+	if settled, err := owner.ensure(m, req, time.Time{}, time.Time{}); !settled || err != nil || w.isRecorded() {
 		t.Errorf("settled %t, %v", settled, err)
 	}
 }
@@ -329,5 +329,64 @@ func TestPlanStartsRecordings(t *testing.T) {
 	for i, name := range []string{"Ann", "Ben"} {
 		w.join(name)
 		w.awaitRunning(s, "track of "+name, i+1)
+	}
+}
+
+func TestAutomaticRecordingReportsThatItCannotStart(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	s, m := w.node("a"), newMeeting(time.Time{})
+	owner := &watch{Starter: &Starter{s: s, ctx: t.Context()}}
+	w.full.Store(true)
+	for i, req := range []recording.Request{{Key: "invalid", Refusal: "no such storage"}, {Key: AutoKey}} {
+		req.Room = room
+		for range 2 {
+			_, _ = owner.ensure(m, req, time.Time{}, time.Time{})
+		}
+		all, _, err := s.List(t.Context(), recording.Filter{})
+		if w.ok(err); len(all) != i+1 || !slices.Equal(w.reported[all[0].ID], []recording.State{recording.Failed}) {
+			t.Fatalf("stored %+v, reported %v", all, w.reported)
+		}
+		w.wantState(all[0], recording.Failed, []string{req.Refusal, "recorder.min_free"}[i])
+	}
+	w.full.Store(false)
+	_, err := owner.ensure(m, recording.Request{Room: room, Key: AutoKey}, time.Time{}, time.Time{})
+	w.ok(err)
+	w.awaitRunning(s, AutoKey, 3)
+}
+
+func TestFailingAutomaticRecordingIsNotRestartedImmediately(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	s, m := w.node("a"), newMeeting(time.Time{})
+	owner, req := &watch{Starter: &Starter{s: s, ctx: t.Context()}}, recording.Request{Room: room, Key: AutoKey}
+	last := recording.Recording{Request: req, ID: bridge.NewUUID(), State: recording.Failed, Created: time.Now().Add(time.Hour)}
+	w.ok(s.cfg.Store.Create(t.Context(), recording.Entry{Recording: last, Outcome: recording.Failed, Interrupted: true}))
+	m.started[AutoKey] = last.Created // recent however slow the test runs
+	if settled, err := owner.ensure(m, req, time.Time{}, time.Time{}); settled || err != nil || w.isRecorded() {
+		t.Errorf("settled %t, %v", settled, err)
+	}
+}
+
+// Otherwise a participant could use up recorder.max_active by publishing repeatedly in a room with a plan.
+func TestRecordingEndsWithTrackThatLacksConsent(t *testing.T) {
+	w := newWorld(t, bridge.Settings{Consent: bridge.ConsentAsk})
+	s, ann := w.node("a"), w.join("Ann")
+	id := w.start(s, recording.Request{Scope: recording.Tracks, Audio: ann.pub})
+	w.ok(ann.Do(t.Context(), bridge.Unpublish{ID: ann.pub}))
+	w.wantState(w.finished(s, id), recording.Aborted, "has left")
+}
+
+func TestUnreadableDirectoryIsNotDeleted(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	id, sameDir := w.interrupt(func(*recording.Entry) {})
+	s, dir := w.node("a", sameDir), capturePath(id, "")
+	w.ok(s.dir.root.Rename(dir, "aside"))
+	w.ok(s.dir.root.Symlink(id.String(), dir)) // a loop, which not even the superuser can read
+	(&sweeper{Service: s}).sweep()
+	w.wantState(w.finished(s, id), recording.Failed, "reading the recording failed")
+	w.ok(s.dir.root.Remove(dir))
+	w.ok(s.dir.root.Rename("aside", dir))
+	(&sweeper{Service: s}).sweep()
+	if w.finished(s, id); !strings.HasPrefix(w.read(s, id, ""), "OggS") {
+		t.Error("the mix is lost")
 	}
 }
