@@ -11,6 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/livekit/protocol/auth"
+	protocol "github.com/livekit/protocol/livekit"
+	"github.com/twitchtv/twirp"
+
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
 	"dragoman/cmd/ctl"
@@ -74,6 +78,55 @@ func TestRecorderAcrossNodes(t *testing.T) {
 	if r = m.awaitRecording(operator, recording.Complete); !strings.Contains(r.Reason, "shut down") {
 		t.Errorf("after the drain: %+v", r)
 	}
+}
+
+// The dialects' own tests use a recorder that captures nothing.
+func TestDialectsDriveTheRecorder(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Recorder.FFmpeg = "" }})
+	nkmedia, _ := driver.Lookup("nkmedia")
+	m, operator := newMeeting(t, n, nkmedia, nkmedia), node.Operator(n.Admin())
+	m.room = "recorded"
+	anna := m.enter(nkmedia, "Anna")
+	// finish stops the room's only recording when it has some media, checks the main file, and deletes it.
+	finish := func(stop func() error) {
+		t.Helper()
+		m.awaitRecording(operator, recording.Active)
+		ben := m.enter(nkmedia, "Ben")
+		m.do("Ben hears Anna", func(ctx context.Context) error { return ben.Hears(ctx, anna.Name) })
+		m.leaveAndClose(ben)
+		m.must(stop(), "stop")
+		r, file := m.awaitRecording(operator, recording.Complete), &strings.Builder{}
+		m.must(operator.DownloadRecording(m.ctx, r.ID, r.Files[0].Name, file), "download")
+		if !strings.HasPrefix(file.String(), "OggS") && !strings.HasPrefix(file.String(), "\x1a\x45\xdf\xa3") {
+			t.Errorf("the file of %+v is neither Ogg nor WebM: %.4q", r, file)
+		}
+		m.must(operator.DeleteRecording(m.ctx, r.ID), "delete")
+	}
+
+	act := func(action string) error {
+		_, err := anna.Driver.(interface {
+			Record(ctx context.Context, action string) (string, error)
+		}).Record(m.ctx, action)
+		return err
+	}
+	m.must(errors.Join(act("start"), act("pause"), act("resume")), "recorder_action")
+	finish(func() error { return act("stop") })
+
+	token, err := auth.NewAccessToken("devkey", "secret").SetVideoGrant(&auth.VideoGrant{RoomRecord: true}).ToJWT()
+	m.must(err, "sign the token")
+	ctx, err := twirp.WithHTTPRequestHeaders(m.ctx, http.Header{"Authorization": {"Bearer " + token}, "Connection": {"close"}})
+	m.must(err, "set the token")
+	egress := protocol.NewEgressProtobufClient(n.URL()+"/livekit", http.DefaultClient)
+	info, err := egress.StartEgress(ctx, &protocol.StartEgressRequest{
+		RoomName: m.room, Source: &protocol.StartEgressRequest_Template{Template: &protocol.TemplateSource{AudioOnly: true}},
+		Outputs: []*protocol.Output{{Config: &protocol.Output_File{File: &protocol.FileOutput{Filepath: "out/{room_name}"}}}},
+	})
+	m.must(err, "StartEgress")
+	finish(func() error {
+		_, err := egress.StopEgress(ctx, &protocol.StopEgressRequest{EgressId: info.GetEgressId()})
+		return err
+	})
 }
 
 // awaitRecording waits until the room's only recording has a state.

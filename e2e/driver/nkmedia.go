@@ -120,6 +120,15 @@ func (n *nkmedia) Unpublish(ctx context.Context, src bridge.Source) error {
 	return c.Destroy(ctx, id)
 }
 
+// Record sends recorder_action for the client's publishing session.
+func (n *nkmedia) Record(ctx context.Context, action string) (uri string, err error) {
+	err = n.with(func(c *client.Client) error {
+		uri, err = c.Record(ctx, n.session(), action)
+		return err
+	})
+	return uri, err
+}
+
 // Mute only notifies the server. The microphone keeps sending, so tests catch a server that still forwards it.
 func (n *nkmedia) Mute(ctx context.Context, on bool) error {
 	return n.with(func(c *client.Client) error { return c.Update(ctx, n.session(), &on, nil, nil) })
