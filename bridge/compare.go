@@ -16,7 +16,7 @@ func ParticipantChanges(a, b Participant) (what ChangeMask) {
 	if !a.Hand.Equal(b.Hand) {
 		what |= HandChanged
 	}
-	if !maps.Equal(a.Attrs, b.Attrs) || a.Dialect != b.Dialect || a.Shows != b.Shows || a.User != b.User || a.Remote != b.Remote {
+	if !maps.Equal(a.Attrs, b.Attrs) || !sameClient(a, b) {
 		what |= AttrsChanged
 	}
 	if a.Away != b.Away || a.In != b.In || a.ForcedMutes != b.ForcedMutes {
@@ -26,6 +26,10 @@ func ParticipantChanges(a, b Participant) (what ChangeMask) {
 		what |= ConsentChanged
 	}
 	return what
+}
+
+func sameClient(a, b Participant) bool {
+	return a.Dialect == b.Dialect && a.Shows == b.Shows && a.User == b.User && a.Remote == b.Remote
 }
 
 // SamePublication reports whether two states of a publication are equal. It ignores the ids.

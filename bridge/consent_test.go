@@ -56,7 +56,7 @@ func TestUnrecordablePublications(t *testing.T) {
 	token := away.Detach(t.Context(), bridge.DefaultEmptyTimeout)
 	rec := startRecorder(r)
 	expectRecorded(t, "away at the start", rec, missed, false)
-	if _, err := r.Local.Resume(t.Context(), token); err != nil {
+	if _, err := r.Resume(t.Context(), token); err != nil {
 		t.Fatal(err)
 	}
 	expectRecorded(t, "resumed", rec, missed, true)

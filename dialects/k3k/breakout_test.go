@@ -119,9 +119,9 @@ func TestServerMovesClientsThatDoNotChangeRooms(t *testing.T) {
 		mustang, idle := c.guest("Max", client.Protocol, ""), c.guest("Ida", client.LaterProtocol, "")
 		c.open(mustang.id, idle.id)
 		c.expect(c.ann, mustang, inGroup)
-		time.Sleep(bridge.SelfMoveTimeout - time.Second)
+		time.Sleep(bridge.SelfMoveTimeout - time.Second) // virtual time
 		c.expect(c.ann, idle, inMain)
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // virtual time
 		c.expect(c.ann, idle, inGroup)
 		c.expect(mustang, idle, "control/joined control/left control/joined")
 		c.expect(idle, c.ann, "control/left") // not breakout/joined: the client still takes itself to be in the main room
@@ -142,7 +142,7 @@ func TestChangingRoomsKeepsRoleAndAdmission(t *testing.T) {
 		c.do(bridge.Lock{On: true})
 		group := c.open(gus.id)
 		must(c.T, gus.Leave(c.Context()))
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // virtual time
 		pass, err := c.w.rest("").StartInvitedIn(c.Context(), c.at, "", group, gus.resumption)
 		must(c.T, err)
 		gus = c.join("Gus", client.LaterProtocol, pass)
@@ -150,7 +150,7 @@ func TestChangingRoomsKeepsRoleAndAdmission(t *testing.T) {
 		must(c.T, gus.StopBreakouts(c.Context())) // needs the granted role
 		synctest.Wait()
 		must(c.T, gus.Leave(c.Context()))
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // virtual time
 		gus = c.guest("Gus", client.LaterProtocol, gus.resumption)
 		c.expect(c.ann, gus, inGroup+" breakout/left control/joined")
 		if c.count(c.ann, func(m client.Message) bool { return m.Name == "stopped" }) != 1 {

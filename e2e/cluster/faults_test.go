@@ -66,7 +66,7 @@ func TestFaults(t *testing.T) {
 	}
 	for _, n := range m.nodes {
 		m.expectOutput(n.get("metrics"), "dragoman_cluster_links_refused_total 0") // a timeout is no failed authentication
-		m.expectOutput(n.get("metrics"), "dragoman_cluster_rooms_reborn_total 0") // the room has never run twice
+		m.expectOutput(n.get("metrics"), "dragoman_cluster_rooms_reborn_total 0")  // the room has never run twice
 	}
 	m.expectCount(m.people, driver.Sight{What: driver.Left}, 0)
 	m.until("media has returned to UDP", func() bool { return !strings.Contains(m.nodes[0].get("readyz"), "tunneled") })

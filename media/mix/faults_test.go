@@ -6,12 +6,14 @@ import (
 	"time"
 )
 
+func fault() error { panic("codec fault") } //nolint:forbidigo // the mixer must recover from it
+
 // faultyCodec panics whenever it is used.
 type faultyCodec struct{}
 
-func (faultyCodec) decode([]byte, []float32) error        { panic("decode") }
-func (faultyCodec) conceal([]byte, []float32) error       { panic("conceal") }
-func (faultyCodec) encode([]float32, []byte) (int, error) { panic("encode") }
+func (faultyCodec) decode([]byte, []float32) error        { return fault() }
+func (faultyCodec) conceal([]byte, []float32) error       { return fault() }
+func (faultyCodec) encode([]float32, []byte) (int, error) { return 0, fault() }
 func (faultyCodec) reset()                                {}
 
 func TestCodecPanicAffectsOneFrame(t *testing.T) {

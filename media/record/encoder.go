@@ -23,7 +23,7 @@ func (o EncoderOptions) validate() error {
 	switch {
 	case o.VideoBitrate != 0 && (o.VideoBitrate < 50 || o.VideoBitrate > 100_000):
 		return fmt.Errorf("invalid video bitrate %d; expected 50 to 100000 kbit/s", o.VideoBitrate)
-	case !(o.KeyFrameSeconds >= 0 && o.KeyFrameSeconds <= 600): //nolint:staticcheck // this form also refuses NaN
+	case !(o.KeyFrameSeconds >= 0 && o.KeyFrameSeconds <= 600): // this form also refuses NaN
 		return fmt.Errorf("invalid key frame interval %g; expected at most 600 seconds", o.KeyFrameSeconds)
 	case !slices.Contains([]string{"", "baseline", "main", "high"}, o.Profile):
 		return fmt.Errorf("invalid H.264 profile %q; expected baseline, main or high", o.Profile)

@@ -159,11 +159,15 @@ func (w *watch) observe(event bridge.Event) {
 		return
 	}
 	if w.due = len(w.people) > 0 && (w.room.AutoRecord || !w.unneeded); w.due && !w.working {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if w.working = w.ctx.Err() == nil; w.working {
-			w.tasks.Go(w.work)
-		}
+		w.startWork()
+	}
+}
+
+func (w *watch) startWork() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.working = w.ctx.Err() == nil; w.working {
+		w.tasks.Go(w.work)
 	}
 }
 

@@ -154,8 +154,19 @@ func TestStartRefuses(t *testing.T) {
 	w.ok(os.Symlink(t.TempDir(), s.dir.absolute("outside")))
 	for code, requests := range map[bridge.Code][]recording.Request{
 		bridge.BadRequest: {
-			{Path: "../a"}, {Path: "a/../../b"}, {Path: `a\b`}, {Path: "a\x00"}, {Path: "./Captures/a"}, {Path: strings.Repeat("a", 300)}, {Path: "outside/a"},
-			{Layout: "x"}, {Format: "avi"}, {Scope: "x"}, {Scope: recording.Tracks}, {Format: recording.Native}, {Format: recording.Ogg, VideoOnly: true},
+			{Path: "../a"},
+			{Path: "a/../../b"},
+			{Path: `a\b`},
+			{Path: "a\x00"},
+			{Path: "./Captures/a"},
+			{Path: strings.Repeat("a", 300)},
+			{Path: "outside/a"},
+			{Layout: "x"},
+			{Format: "avi"},
+			{Scope: "x"},
+			{Scope: recording.Tracks},
+			{Format: recording.Native},
+			{Format: recording.Ogg, VideoOnly: true},
 		},
 		bridge.NotSupported: {{Format: recording.MP4}, {Format: recording.WebM}},
 		bridge.NotFound:     {{Scope: recording.Participant}, {Scope: recording.Tracks, Video: ann.pub}},
