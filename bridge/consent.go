@@ -167,7 +167,7 @@ func (r *room) resumeRecording(m *member, c Claim) {
 	}
 }
 
-// carryObjection repeats the objection of a session that has moved to or from a breakout group, before its streams
+// carryObjection repeats the objection of a session that has moved to another room or group, before its streams
 // are published there. If that fails, the new room's notice reports that the participant is included.
 func (h *sessionState) carryObjection(ctx context.Context, was Participant, is *Participant) {
 	if was.Consent != ConsentNo || is.Consent == ConsentNo {

@@ -209,11 +209,8 @@ func (m *member) choosesGroup() bool { return m.Shows.Has(ShowsBreakouts) && m.c
 
 // placeInGroup sets the group of a joining member. A client that chooses its group has it in m.In; any other goes
 // where it is assigned, and a hidden membership follows its participant.
-func (r *room) placeInGroup(m *member) error {
+func (r *room) placeInGroup(m *member) {
 	if m.choosesGroup() {
-		if err := r.checkGroup(m.In); err != nil {
-			return err
-		}
 		r.assign(m.ID, m.In, ParticipantID{})
 	} else if r.breakouts.IsOpen() && r.members[m.ID] == nil && r.breakouts.GroupOf(m.ID).IsZero() && m.checkMovable() == nil {
 		r.assign(m.ID, r.groupOfPerson(m), ParticipantID{})
@@ -222,7 +219,6 @@ func (r *room) placeInGroup(m *member) error {
 	if m.movable && !m.waiting {
 		m.In = r.breakouts.GroupOf(followedID(m.Participant, m.parent))
 	}
-	return nil
 }
 
 // groupOfPerson returns the assignment of the latest participant that is the same person as m; see JoinRequest.Person.

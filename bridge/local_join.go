@@ -43,6 +43,9 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 		_ = h.link.Leave(ctx, ByShutdown)
 		return nil, errShutdown()
 	}
+	if h.route.mustMove(h.groupID()) { // the assignment has changed while the client was changing nodes
+		h.wake()
+	}
 	return s, nil
 }
 

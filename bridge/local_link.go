@@ -186,9 +186,13 @@ func (r *room) addMember(m *member, p admission, fresh bool) error {
 	if err := r.checkJoin(m, old, p, fresh); err != nil {
 		return err
 	}
-	if err := r.placeInGroup(m); err != nil {
+	if err := r.checkGroup(m.In); err != nil && m.choosesGroup() {
 		return err
 	}
+	if old != nil {
+		r.sendTo(old, Relocated{}) // first, so that its session does not follow the assignment of m
+	}
+	r.placeInGroup(m)
 	r.restoreMutes(m, p)
 	r.noteRejoined(m)
 	if old != nil {
@@ -254,6 +258,7 @@ func (r *room) addOrResume(m *member, p admission, req JoinRequest) error {
 	if m.movable = req.Movable; !m.movable || r.checkGroup(m.In) != nil {
 		m.Participant = withoutGroup(m.Participant)
 	}
+	r.sendTo(old, Relocated{})
 	r.replaceMember(old, m)
 	return nil
 }
@@ -305,9 +310,8 @@ func (r *room) errFull() error {
 
 // replaceMember replaces old with m, which has the same id: the client has reconnected before the loss of its old
 // connection was detected. If both are inside, the others receive Changed instead of Left and Joined, and the
-// result is true. Otherwise old leaves, and the caller must add m.
+// result is true. Otherwise old leaves, and the caller must add m. The caller has sent Relocated to old.
 func (r *room) replaceMember(old, m *member) bool {
-	r.sendTo(old, Relocated{})
 	over := Errorf(Closed, "you have joined this room on another connection")
 	if !m.isInside() || !old.isInside() || m.Dependent != old.Dependent {
 		r.remove(old, ByMove, over)

@@ -31,6 +31,13 @@ type RoomChanger interface {
 // from the id that the client sees.
 func (s *Session) Room() RoomID { return s.state.currentRoom() }
 
+// MainRoom returns the room that holds the participant's role and permissions. It differs from Room in a breakout group.
+func (s *Session) MainRoom() RoomID {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	return s.state.room
+}
+
 // Move takes the participant to another room on any node. Its peers and publications are kept, and it receives no
 // further packet of the old room. If the target refuses the join, Move returns that error and nothing changes. The
 // next Drain returns the events of the move; see SessionMoved.
@@ -98,14 +105,14 @@ func (l *Local) ResolveSpecs(resolve func(ctx context.Context, room RoomID, requ
 }
 
 // transferRequest returns the request that executes a Transfer. Credentials for the old room do not apply to the new
-// one, and permissions that the participant has lost stay withheld.
+// one, nor do permissions to moderate. Permissions that the participant has lost stay withheld.
 func (r *route) transferRequest(c Transfer) JoinRequest {
 	req := JoinRequest{
 		Room: c.Room, Create: c.Create, ID: c.ID, User: r.self.User, Name: r.self.Name, Attrs: r.self.Attrs, Dependent: r.self.Dependent,
 		AtMost: min(r.req.AtMost, Speaker), Without: r.self.Role.Permissions() &^ r.self.Can, Private: r.req.Private,
 	}
 	if c.Role != NoRole {
-		req.AtMost, req.Authorized, req.Add = c.Role, true, r.req.Add&r.self.Can
+		req.AtMost, req.Authorized, req.Add = c.Role, true, r.req.Add&r.self.Can&Speaker.Permissions()
 	}
 	return req
 }
@@ -115,6 +122,9 @@ func (h *sessionState) move(ctx context.Context, req JoinRequest) error {
 	self, shows := h.route.self, h.route.self.Shows.Has(ShowsMoves)
 	req.ID, req.Kind, req.Dialect, req.Shows, req.Remote = cmp.Or(req.ID, self.ID), self.Kind, self.Dialect, self.Shows, self.Remote
 	req.Wake, req.Parent, req.Movable = nil, "", true
+	if !shows {
+		req.Shows &^= ShowsBreakouts // the client would look for the group in the room that it joined
+	}
 	switch {
 	case req.Room == h.room:
 		return errSameRoom()
@@ -127,12 +137,7 @@ func (h *sessionState) move(ctx context.Context, req JoinRequest) error {
 	if err != nil {
 		return err
 	}
-	var was Snapshot
-	if at.Waiting && !shows {
-		err = Errorf(Forbidden, "the room has a waiting room, into which this client cannot be moved")
-	} else {
-		was, _, err = h.retakeView(ctx)
-	}
+	was, err := h.viewBeforeMove(ctx, at)
 	if err != nil {
 		_ = link.Leave(ctx, ByMove)
 		return err
@@ -147,8 +152,22 @@ func (h *sessionState) move(ctx context.Context, req JoinRequest) error {
 		h.abort()
 		return err
 	}
+	h.carryObjection(ctx, was.Self, &is.Self)
 	h.enterRoom(was, SessionMoved{At: is, Title: cmp.Or(at.Room.Title, string(at.Room.ID))})
 	return nil
+}
+
+// viewBeforeMove returns the client's view of the room that it leaves for target, or the reason why it stays.
+func (h *sessionState) viewBeforeMove(ctx context.Context, target Snapshot) (Snapshot, error) {
+	if target.Waiting && !target.Self.Shows.Has(ShowsMoves) {
+		return Snapshot{}, Errorf(Forbidden, "the room has a waiting room, into which this client cannot be moved")
+	}
+	waited := h.waiting
+	view, _, err := h.retakeView(ctx)
+	if err == nil && view.Waiting && !waited {
+		err = Errorf(Forbidden, "the participant was sent to the waiting room")
+	}
+	return view, err
 }
 
 // joinTarget adds a membership in the target of a move.

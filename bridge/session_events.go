@@ -104,6 +104,9 @@ func (h *sessionState) trackHome(e Event) Event {
 	about := ParticipantID{}
 	switch e := e.(type) {
 	case RoomChanged:
+		if h.route.ending {
+			return nil // the assignment of the session that replaces this one
+		}
 		h.route.setInfo(e.Room)
 	case Ending:
 		h.route.info.Ends = e.At
@@ -114,6 +117,8 @@ func (h *sessionState) trackHome(e Event) Event {
 		if e.P.ID == h.self {
 			h.route.self, h.route.unsynced = e.P, true
 		}
+	case Kicked, Ended, Relocated:
+		h.route.ending = true
 	case MoveOrdered:
 		h.route.order = &e.Order
 		return nil

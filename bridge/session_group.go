@@ -45,6 +45,7 @@ type route struct {
 	unsynced bool        // the group's room lacks a change of info or self
 	unsent   bool        // the streams that were carried along are not published yet
 	aborted  bool        // the session has ended itself
+	ending   bool        // the room has announced the end of the membership
 	order    *Transfer   // not executed yet; may be nil
 }
 
@@ -138,18 +139,22 @@ func (h *sessionState) wakeAfter(d time.Duration) {
 	}
 }
 
-// followRoute does the work that the drained events have left. A detached session moves when it is resumed.
+// followRoute does the work that the drained events have left. A detached or waiting session follows its
+// assignment when it is back, but cancels a transfer, whose sender no longer waits by then.
 func (h *sessionState) followRoute(ctx context.Context, detached bool) {
-	if !h.route.hasWork(h.groupID()) || h.waiting {
+	if !h.route.hasWork(h.groupID()) || h.route.ending {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
 	defer cancel()
 	var err error
-	switch order, wait := h.route.order, time.Until(h.route.due); {
-	case detached:
+	order, absent := h.route.order, detached || h.waiting
+	h.route.order = nil
+	switch wait := time.Until(h.route.due); {
+	case absent && order != nil:
+		err = Errorf(Unavailable, "the participant is disconnected or in the waiting room; try again later")
+	case absent:
 	case order != nil:
-		h.route.order = nil
 		err = h.move(ctx, h.route.transferRequest(*order))
 	case !h.route.mustMove(h.groupID()):
 	case wait > 0:
@@ -194,6 +199,7 @@ func (h *sessionState) joinGroup(ctx context.Context, g Group) (*groupMembership
 	spec := Spec{
 		Settings: groupSettings(h.route.info.Settings, g.Name), Attrs: h.route.info.Attrs, Parent: h.room,
 		NeverJoined: groupTimeout, EmptyTimeout: groupTimeout,
+		Invited: true, // keeps the room closed on a node of an older version, which drops Parent
 	}
 	link, at, err := h.route.admitter.AddMember(ctx, JoinRequest{
 		Room: g.Room, Create: &spec, Parent: h.room, ID: self.ID, User: self.User, Name: self.Name, Kind: self.Kind,
@@ -325,6 +331,7 @@ func (h *sessionState) enterInitialGroup(ctx context.Context, main Snapshot) (Sn
 		h.setGroup(next)
 		at, h.route.unsynced = h.groupView(next, at, main), true
 		h.syncGroup(ctx)
+		h.carryObjection(ctx, main.Self, &at.Self)
 		return at, nil
 	}
 	if !h.route.req.Group.IsZero() {
