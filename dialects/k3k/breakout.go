@@ -181,3 +181,33 @@ func (t *membership) sendDelayedArrival(id bridge.ParticipantID) error {
 	delete(t.breakout.arrivals, id)
 	return t.s.send(nsBreakout, "joined", d)
 }
+
+// membersElsewhere returns the participants in the meeting's other rooms. It asks the main room, because no event
+// reports a change of their roles.
+func (t *membership) membersElsewhere(ctx context.Context) (all []*member, err error) {
+	if t.room.Breakouts == nil {
+		return nil, nil
+	}
+	s, err := t.s.d.joinAsModerator(ctx, t.session.MainRoom())
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range slices.Concat(s.At.Participants, s.At.Elsewhere) {
+		if t.member(p.ID) == nil {
+			all = append(all, newMember(p))
+		}
+	}
+	return all, s.Leave(ctx, bridge.ByWish)
+}
+
+// memberOfMeeting returns a participant in any room of the meeting, or nil.
+func (t *membership) memberOfMeeting(ctx context.Context, id bridge.ParticipantID) (*member, error) {
+	if m := t.member(id); m != nil {
+		return m, nil
+	}
+	all, err := t.membersElsewhere(ctx)
+	if i := slices.IndexFunc(all, func(m *member) bool { return m.info().ID == id }); i >= 0 {
+		return all[i], nil
+	}
+	return nil, err
+}

@@ -222,3 +222,40 @@ func TestArrivalFollowsDeparture(t *testing.T) {
 		}
 	})
 }
+
+func TestModerationReachesBreakoutRooms(t *testing.T) {
+	for action, want := range map[string]string{"debrief": "kicked", "send_to_waiting_room": "in_waiting_room"} {
+		inClass(t, func(c *class) {
+			mustang := c.guest("Max", client.Protocol, "")
+			c.open(mustang.id)
+			must(c.T, c.ann.Act(c.Context(), "moderation", action, map[string]any{"kick_scope": "guests", "target": mustang.id}))
+			c.expect(c.ann, mustang, inGroup+" breakout/left")
+			if c.count(mustang, func(m client.Message) bool { return m.Name == want }) != 1 {
+				c.Errorf("%s: the client did not receive %s", action, want)
+			}
+		})
+	}
+}
+
+// The client's tickets are for the room that it joined, so the server moves it to the groups of its new room.
+func TestOwnerIsMovedToAnotherRoom(t *testing.T) {
+	inClass(t, func(c *class) {
+		req := bridge.JoinRequest{Room: "other", Create: &bridge.Spec{}, Kind: bridge.Service, AtMost: bridge.Moderator}
+		other, err := c.w.Rooms.Join(c.Context(), req)
+		must(c.T, err)
+		ann := participantID(c.T, c.ann.id)
+		c.do(bridge.Transfer{Target: ann, Room: "other", Role: bridge.Speaker})
+		must(c.T, other.Do(c.Context(), bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Members: []bridge.ParticipantID{ann}}}}))
+		synctest.Wait()
+		now, err := c.w.Rooms.Join(c.Context(), req)
+		must(c.T, err)
+		if all := now.At.Elsewhere; len(all) != 1 || all[0].Attrs["k3k/owner"] != "" {
+			c.Errorf("want one participant in a group, who is not the owner; got %+v", all)
+		}
+		if n := c.count(c.ann, func(m client.Message) bool { return m.Namespace == "breakout" }); n > 0 {
+			c.Errorf("the client received %d breakout messages", n)
+		}
+		must(c.T, other.Leave(c.Context(), bridge.ByWish))
+		must(c.T, now.Leave(c.Context(), bridge.ByWish))
+	})
+}

@@ -113,7 +113,10 @@ func saidDoc(e bridge.Said) chatMessage {
 	return d
 }
 
-func (t *membership) onSessionMoved(_ context.Context, e bridge.SessionMoved) error {
+func (t *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
+	if e.Title != "" && t.me.isOwner() { // the owner of the previous room has no privileges in this one
+		_ = t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOwner: ""}}) // the membership may have ended
+	}
 	return t.sendNotice(dialects.MovedNotice(e))
 }
 

@@ -129,7 +129,7 @@ func (s *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 
 // runAsModerator runs a command in a room as a hidden moderator.
 func (d *server) runAsModerator(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
-	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
+	s, err := d.joinAsModerator(ctx, room)
 	if err != nil {
 		return err
 	}
@@ -138,6 +138,11 @@ func (d *server) runAsModerator(ctx context.Context, room bridge.RoomID, c bridg
 		err = left
 	}
 	return err
+}
+
+// joinAsModerator joins a room as an internal service. The caller must leave.
+func (d *server) joinAsModerator(ctx context.Context, room bridge.RoomID) (*bridge.Session, error) {
+	return d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
 }
 
 // refuseJoin reports a failed join. If the room is full, the client may retry (PROTOCOL.md 7.3). Any other failure

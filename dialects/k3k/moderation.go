@@ -3,6 +3,7 @@ package k3k
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/gorilla/websocket"
@@ -48,9 +49,9 @@ func (t *membership) kick(ctx context.Context, q target) error {
 
 // ban handles the ban action. The protocol refuses to ban guests, because they can rejoin under another name.
 func (t *membership) ban(ctx context.Context, q target) error {
-	m := t.member(q.Target)
+	m, err := t.memberOfMeeting(ctx, q.Target)
 	if m == nil {
-		return nil
+		return err
 	}
 	if m.info().User == "" {
 		return refuse("cannot_ban_guest")
@@ -64,8 +65,8 @@ func (t *membership) accept(ctx context.Context, q target) error {
 
 // sendToWaiting handles send_to_waiting_room, which also enables the waiting room.
 func (t *membership) sendToWaiting(ctx context.Context, q target) error {
-	if m := t.member(q.Target); m == nil {
-		return nil
+	if m, err := t.memberOfMeeting(ctx, q.Target); m == nil {
+		return err
 	} else if m.isOwner() {
 		return refuse("cannot_send_room_owner_to_waiting_room")
 	}
@@ -94,7 +95,7 @@ func (t *membership) changeName(ctx context.Context, q rename) error {
 }
 
 // debrief handles the debrief action: it enables the waiting room and removes the participants in scope. k3k
-// clients receive the reason; clients of other dialects are kicked.
+// clients in the sender's room receive the reason; all other clients are kicked.
 func (t *membership) debrief(ctx context.Context, q debrief) error {
 	if err := t.session.Do(ctx, bridge.SetWaitingRoom{On: true}); err != nil {
 		return err
@@ -102,8 +103,12 @@ func (t *membership) debrief(ctx context.Context, q debrief) error {
 	if err := t.session.Do(ctx, bridge.Send{Topic: topicDebrief, Data: []byte(q.Scope)}); err != nil {
 		return err
 	}
-	for _, m := range t.order {
-		if m.info().Dialect == Name || !q.Scope.includes(m) {
+	elsewhere, err := t.membersElsewhere(ctx)
+	if err != nil {
+		return err
+	}
+	for _, m := range slices.Concat(t.order, elsewhere) {
+		if notified := m.info().Dialect == Name && t.members[m.info().ID] != nil; notified || !q.Scope.includes(m) {
 			continue
 		}
 		err := t.session.Do(ctx, bridge.Kick{Target: m.info().ID})

@@ -218,6 +218,7 @@ func (m *member) update(p bridge.Participant) {
 func (t *membership) selfChanged(p bridge.Participant) error {
 	role, presents := t.me.role(), t.me.isPresenter()
 	t.me.update(p)
+	t.breakout.shown = p.Shows.Has(bridge.ShowsBreakouts) // a move to another room clears it
 	if now := t.me.role(); now != role {
 		if err := t.s.send(nsControl, "role_updated", roleDoc{now}); err != nil {
 			return err
