@@ -119,7 +119,7 @@ func (t *membership) setPublisher(ctx context.Context, on *bool) error {
 			return nil
 		}
 		t.restorable |= t.me.info().Can & publishing
-		return t.d.runCommand(ctx, t.room.ID, bridge.Permit{Target: t.id, Remove: publishing})
+		return t.d.runCommand(ctx, t.session.MainRoom(), bridge.Permit{Target: t.id, Remove: publishing})
 	}
 	if t.me.info().Can&publishing == 0 {
 		if err := t.restorePermissions(ctx, publishing); err != nil {
@@ -144,7 +144,7 @@ func (t *membership) restorePermissions(ctx context.Context, want bridge.Permiss
 	if missing == 0 {
 		return nil
 	}
-	if err := t.d.runCommand(ctx, t.room.ID, bridge.Permit{Target: t.id, Add: missing}); err != nil {
+	if err := t.d.runCommand(ctx, t.session.MainRoom(), bridge.Permit{Target: t.id, Add: missing}); err != nil {
 		return err
 	}
 	return t.sync(ctx)
@@ -295,7 +295,7 @@ func (t *membership) changePermissions(ctx context.Context, m *member, add, remo
 	if t.me.info().Can.Has(add) {
 		return t.session.Do(ctx, c)
 	}
-	return t.d.runCommand(ctx, t.room.ID, c)
+	return t.d.runCommand(ctx, t.session.MainRoom(), c)
 }
 
 // muteOther mutes and unmutes another party. Only asn parties can be unmuted by others; the target's own
