@@ -8,6 +8,7 @@ import (
 
 func TestEveryEvent(t *testing.T) {
 	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
+		"Elsewhere":     "clients see only their own room",
 		"Ending":        "remainingSeconds is sent in the join response; the end itself is Ended",
 		"Admitted":      "handled in the waiting room (join.go)",
 		"Entered":       "handled in the waiting room (join.go)",

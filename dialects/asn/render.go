@@ -28,6 +28,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onRestarting),
 	dialects.On((*membership).onUnplayable),
 	dialects.On((*membership).onSessionMoved),
+	dialects.On((*membership).onMoveFailed),
 	dialects.On((*membership).onCandidate),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerNegotiate),
@@ -125,6 +126,10 @@ func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) erro
 
 func (t *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
 	return t.showNotice(ctx, dialects.MovedNotice(e))
+}
+
+func (t *membership) onMoveFailed(ctx context.Context, e bridge.MoveFailed) error {
+	return t.showNotice(ctx, dialects.MoveFailedNotice(e))
 }
 
 // showNotice shows a text as the name of a fake party, like onRestarting.

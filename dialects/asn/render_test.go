@@ -8,6 +8,7 @@ import (
 
 func TestEveryEvent(t *testing.T) {
 	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
+		"Elsewhere":    "clients see only their own room",
 		"Ending":       "no message",
 		"Recording":    "dialects.RecordingNotices handles it",
 		"HandsLowered": "no message",

@@ -8,6 +8,7 @@ import (
 
 func TestEveryEvent(t *testing.T) {
 	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
+		"Elsewhere":     "clients see only their own room",
 		"Ending":        "the protocol has no equivalent",
 		"Restarting":    "the protocol has no equivalent; clients reconnect by themselves",
 		"Invited":       "a token is valid for one room only",

@@ -8,6 +8,7 @@ import (
 
 func TestEveryEvent(t *testing.T) {
 	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
+		"Elsewhere":     "clients see only their own room",
 		"Admitted":      "handled in the waiting room (hello.go)",
 		"Entered":       "handled in the waiting room (hello.go)",
 		"Knocked":       "the protocol has no equivalent",

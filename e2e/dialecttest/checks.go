@@ -9,6 +9,7 @@ import (
 	"go/token"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -139,17 +140,24 @@ func eventGaps(all, rendered []string, ignored map[string]string, readme string)
 	return gaps
 }
 
-// eventNames returns the types that implement bridge.Event in the file of events for clients.
+// eventNames returns the types that implement bridge.Event, except those that never reach a dialect.
 func eventNames(t testing.TB) (names []string) {
 	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), "../../bridge/events.go", nil, 0)
-	if err != nil {
-		t.Fatal(err)
+	internal := []string{"MoveOrdered", "PeerCodec", "PeerUndecodable", "ReplicatedSettings"}
+	paths, err := filepath.Glob("../../bridge/*.go")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("cannot find the files of package bridge: %v", err)
 	}
-	for _, d := range file.Decls {
-		if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil && f.Name.Name == "key" {
-			if id, ok := f.Recv.List[0].Type.(*ast.Ident); ok {
-				names = append(names, id.Name)
+	for _, path := range slices.DeleteFunc(paths, func(p string) bool { return strings.HasSuffix(p, "_test.go") }) {
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, d := range file.Decls {
+			if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil && f.Name.Name == "key" {
+				if id, ok := f.Recv.List[0].Type.(*ast.Ident); ok && !slices.Contains(internal, id.Name) {
+					names = append(names, id.Name)
+				}
 			}
 		}
 	}
