@@ -120,6 +120,13 @@ func (p *tracedPeer) Accept(ctx context.Context, answer bridge.SDP) error {
 	return err
 }
 
+// ChangeRoom implements bridge.RoomChanger.
+func (p *tracedPeer) ChangeRoom(room bridge.RoomID) {
+	if c, ok := p.Peer.(bridge.RoomChanger); ok {
+		c.ChangeRoom(room)
+	}
+}
+
 // Restart implements bridge.Restarter.
 func (p *tracedPeer) Restart(ctx context.Context) (bridge.SDP, error) {
 	r, ok := p.Peer.(bridge.Restarter)
