@@ -184,9 +184,13 @@ func (d *server) tariff(room bridge.Info) tariffDoc {
 	return t
 }
 
-// enabledModules returns the names of the supported modules.
+// enabledModules returns the names of the supported modules. New ones are appended, so that positions are stable.
 func (d *server) enabledModules() []string {
-	return slices.DeleteFunc(append(sortedKeys(modules), nsEcho), func(name string) bool { return name == nsRecording && d.env.Recorder == nil })
+	names := slices.DeleteFunc(sortedKeys(modules), func(name string) bool { return name == nsBreakout || name == nsRecording })
+	if names = append(names, nsEcho, nsBreakout); d.env.Recorder != nil {
+		names = append(names, nsRecording)
+	}
+	return names
 }
 
 // startFields are the body fields that start and start_invited share.
