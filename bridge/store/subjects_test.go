@@ -53,6 +53,9 @@ func fillValue(v reflect.Value, n *int) {
 		for i := range v.NumField() {
 			fillValue(v.Field(i), n)
 		}
+		if spec, is := v.Addr().Interface().(*bridge.Spec); is {
+			spec.Parent = "" // the room of a breakout group is never stored
+		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
 		fillValue(v.Index(0), n)
