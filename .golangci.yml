@@ -91,3 +91,5 @@ formatters:
   settings:
     gofumpt:
       module-path: dragoman
+issues:
+  max-same-issues: 0

@@ -167,7 +167,7 @@ func TestClientThatLeavesDuringBreakoutsIsRemoved(t *testing.T) {
 		gus := c.guest("Gus", client.LaterProtocol, "")
 		c.open()
 		must(c.T, gus.Leave(c.Context()))
-		time.Sleep(11 * time.Second)
+		time.Sleep(11 * time.Second) // virtual time
 		c.expect(c.ann, gus, inMain+" control/left")
 	})
 }

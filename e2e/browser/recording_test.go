@@ -46,7 +46,7 @@ func TestCaptureOfEveryCodec(t *testing.T) {
 			g.run(fmt.Sprintf("window.scalable.publish(%q, %q, %q, %q)", door.URL, token, tt.codec, tt.mode))
 			r, err := operator.StartRecording(t.Context(), admin.StartRecording{Room: tt.codec})
 			check(t, err)
-			time.Sleep(6 * time.Second)
+			time.Sleep(6 * time.Second) //nolint:forbidigo // a period of the recording
 			_, err = operator.ControlRecording(t.Context(), r.ID, "stop")
 			check(t, err)
 			capture := filepath.Join(dir, "captures", r.ID)

@@ -87,10 +87,10 @@ func BenchmarkCapture(b *testing.B) {
 	}
 	results := map[string][]float64{}
 	measure := func(mode string) {
-		time.Sleep(settle)
+		time.Sleep(settle) //nolint:forbidigo // a period of the measurement
 		delays.take()
 		before, _ := readUsage(b, pid)
-		time.Sleep(window)
+		time.Sleep(window) //nolint:forbidigo // a period of the measurement
 		after, _ := readUsage(b, pid)
 		all := delays.take()
 		if len(all) == 0 {
@@ -108,7 +108,7 @@ func BenchmarkCapture(b *testing.B) {
 		id := startRecording(b, operator)
 		measure("on")
 		for i := 0; round == rounds-1 && i < 3; i++ {
-			time.Sleep(12 * time.Second)
+			time.Sleep(12 * time.Second) //nolint:forbidigo // a period of the measurement
 			_, resident := readUsage(b, pid)
 			b.ReportMetric(resident, fmt.Sprintf("MiB-after-%ds", 19+12*i))
 		}

@@ -61,7 +61,7 @@ func TestKill(t *testing.T) {
 	process, ports := startProcess(t, data, "ffmpeg")
 	join(t, "ahoy", ports.HTTP, "Ann", synth.Config{Real: media})
 	id := startRecording(t, node.Operator("http://"+ports.Admin))
-	time.Sleep(10900 * time.Millisecond) // just before a flush
+	time.Sleep(10900 * time.Millisecond) //nolint:forbidigo // a period of the recording; just before a flush
 	killed := time.Now()
 	check(t, process.Process.Kill())
 	_ = process.Wait()

@@ -64,7 +64,7 @@ func TestMixedMeeting(t *testing.T) {
 		ann := join(t, "spreed", nodes[1].Ports().HTTP, "Ann", synth.Config{Real: annClips})
 		id, begin = startRecording(t, operator), time.Now()
 		after := func(d time.Duration) time.Duration {
-			time.Sleep(d)
+			time.Sleep(d) //nolint:forbidigo // a period of the recording
 			return time.Since(begin)
 		}
 		late = after(8 * time.Second)

@@ -69,7 +69,7 @@ func withMixer(t *testing.T, cfg Config, test func(*testing.T, *Mixer)) {
 			t.Fatal(err)
 		}
 		defer m.Close()
-		time.Sleep(time.Millisecond)
+		time.Sleep(time.Millisecond) // virtual time
 		test(t, m)
 	})
 }
@@ -78,7 +78,7 @@ func withMixer(t *testing.T, cfg Config, test func(*testing.T, *Mixer)) {
 func play(frames int, step func(i int)) {
 	for i := range frames {
 		step(i)
-		time.Sleep(FrameDuration)
+		time.Sleep(FrameDuration) // virtual time
 	}
 	synctest.Wait()
 }

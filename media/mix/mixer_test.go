@@ -82,7 +82,7 @@ func TestCaptureTimeWithDrift(t *testing.T) {
 				if c.reports {
 					p.Captured, latency = captured, latency+200*time.Millisecond
 				}
-				time.Sleep(time.Until(captured.Add(latency)))
+				time.Sleep(time.Until(captured.Add(latency))) // virtual time
 				if i%20 != 13 {
 					in.Write(p)
 				}

@@ -168,7 +168,7 @@ func TestPacketDurations(t *testing.T) {
 			}
 			for range 600 / c.ms {
 				in.Write(src.next())
-				time.Sleep(time.Duration(c.ms) * time.Millisecond)
+				time.Sleep(time.Duration(c.ms) * time.Millisecond) // virtual time
 			}
 			if st := m.Stats(); st.Concealed+st.Late+st.Invalid != 0 || quietest(s, 6) > 19 || s.amplitude(440) < 0.17 {
 				t.Errorf("%+v: amplitude %.2f, %+v", c, s.amplitude(440), st)

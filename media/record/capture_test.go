@@ -28,7 +28,7 @@ func TestCaptureFollowsSenderReports(t *testing.T) {
 		a.drift, a.delay = -2e-3, retransmitted(0.05)
 		p.send(v)
 		p.send(a)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // virtual time
 		x := r.finish()
 		if len(x.Files) != 1 || x.Files[0].Name != "source-1-1.webm" || x.Duration != time.Minute || r.Stats().Gaps != 0 {
 			t.Fatalf("files %+v, duration %v, %+v", x.Files, x.Duration, r.Stats())
@@ -69,7 +69,7 @@ func TestLossSkipsToKeyFrame(t *testing.T) {
 			return 0
 		}
 		p.send(v)
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // virtual time
 		x := r.finish()
 		_, video := readWebM(t, r.dir, x.Files[0])
 		next := video[slices.IndexFunc(video, func(b block) bool { return b.sent() >= 2*time.Second })]
@@ -90,12 +90,12 @@ func TestNothingFromBeforeSetOrDuringMute(t *testing.T) {
 		p.send(p.fakeVP8())
 		p.send(fakeOpus())
 		for _, state := range []bridge.TrackState{live, muted, live} {
-			time.Sleep(1010 * time.Millisecond / 2)
+			time.Sleep(1010 * time.Millisecond / 2) // virtual time
 			p.set(state, state)
-			time.Sleep(1010 * time.Millisecond / 2)
+			time.Sleep(1010 * time.Millisecond / 2) // virtual time
 		}
 		r.Remove(p.Publication)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // virtual time
 		x := r.finish()
 		audio, video := readWebM(t, r.dir, x.Files[0])
 		excluded := func(at time.Duration) bool {
@@ -124,12 +124,12 @@ func TestNewTrackStartsNewFile(t *testing.T) {
 		ann, ben := r.publish("Ann", bridge.Camera, live, muted), r.publish("Ben", bridge.Camera, absent, live)
 		ann.send(fakeOpus())
 		ben.send(ben.fakeVP8())
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // virtual time
 		ann.set(live, live)
 		ann.send(ann.fakeVP8())
 		ben.set(live, live)
 		ben.send(fakeOpus())
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // virtual time
 		var got []string
 		for _, f := range r.finish().Files {
 			got = append(got, f.Name+" "+f.Audio+" "+f.Video)
@@ -151,7 +151,7 @@ func TestAudioCodecs(t *testing.T) {
 				frame: func(time.Duration) []byte { return bytes.Repeat([]byte{0x20, 0x20, 0x20, 0xa0, 0xa0, 0xa0}, 40) },
 			})
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // virtual time
 		x := r.finish()
 		if len(x.Files) != 1 || x.Files[0].Size < 1500 {
 			t.Fatalf("files: %+v", x.Files)
@@ -180,7 +180,7 @@ func TestDamagedPackets(t *testing.T) {
 		a.frame = func(time.Duration) []byte { return []byte{0xfb, 0xff} }
 		p.send(v)
 		p.send(a)
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // virtual time
 		x := r.finish()
 		gaps := eventsOf(x, EventGap)
 		if len(gaps) != 2 || gaps[0].Reason != "damaged Opus packet" || gaps[1].Reason != "damaged VP8 frame: invalid key frame header" {
@@ -198,7 +198,7 @@ func TestPublisherCannotFloodTheIndex(t *testing.T) {
 		r.publish("Ann", bridge.Camera, absent, live).send(stream{codec: "VP8", interval: 5 * time.Millisecond, frame: func(at time.Duration) []byte {
 			return []byte{0, 0, 0, 0x9d, 0x01, 0x2a, byte(at / (5 * time.Millisecond) % 3), 0, 180, 0} // a width of 0 is invalid
 		}})
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // virtual time
 		if x := r.finish(); len(x.Events) > 15 || r.Stats().Gaps < 300 {
 			t.Errorf("%d events, %+v", len(x.Events), r.Stats())
 		}
@@ -288,21 +288,21 @@ func TestBlockedDisk(t *testing.T) {
 		var block atomic.Bool
 		r := newRig(t, faultyDisk(func(n int) int {
 			if block.Swap(false) {
-				time.Sleep(20 * time.Second)
+				time.Sleep(20 * time.Second) // virtual time
 			}
 			return n
 		}))
 		p := r.publish("Ann", bridge.Camera, live, live)
 		p.send(p.fakeVP8())
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // virtual time
 		block.Store(true)
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // virtual time
 		before := time.Now()
 		r.publish("Ben", bridge.Camera, live, live)
 		if time.Since(before) != 0 {
 			t.Error("Set waited for the disk")
 		}
-		time.Sleep(22 * time.Second)
+		time.Sleep(22 * time.Second) // virtual time
 		x := r.finish()
 		_, video := readWebM(t, r.dir, x.Files[0])
 		for i, b := range video[1:] {
@@ -337,7 +337,7 @@ func TestRepair(t *testing.T) {
 		r.publish("Cem", bridge.Camera, live, absent).send(fakeOpus())
 		r.SetSpeaker(ann.Participant)
 		const crash = 9950 * time.Millisecond
-		time.Sleep(crash)
+		time.Sleep(crash) // virtual time
 		dir := filepath.Join(t.TempDir(), "copy")
 		if err := os.CopyFS(dir, os.DirFS(r.dir)); err != nil {
 			t.Fatal(err)

@@ -83,13 +83,13 @@ func TestTenMinutesStayInSync(t *testing.T) {
 		}
 		p.send(v)
 		p.send(a)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // virtual time
 		before := liveHeap()
-		time.Sleep(4 * time.Minute)
+		time.Sleep(4 * time.Minute) // virtual time
 		p.set(muted, live)
-		time.Sleep(33333 * time.Millisecond)
+		time.Sleep(33333 * time.Millisecond) // virtual time
 		p.set(live, live)
-		time.Sleep(length - time.Since(r.start))
+		time.Sleep(length - time.Since(r.start)) // virtual time
 		if after := liveHeap(); after > before+256<<10 {
 			t.Errorf("the heap has grown from %d to %d bytes", before, after)
 		}
@@ -118,10 +118,10 @@ func TestCodecs(t *testing.T) {
 					}
 					return clips[min(int(at/(4*second)), 2)].At(at)
 				}})
-				time.Sleep(10 * second)
-				p.Name = "Ann B." // starts a scene during the rest
+				time.Sleep(10 * second) // virtual time
+				p.Name = "Ann B."       // starts a scene during the rest
 				p.set(live, live)
-				time.Sleep(5 * second)
+				time.Sleep(5 * second) // virtual time
 			})
 			x, _ := ReadIndex(dir)
 			file := filepath.Join(dir, x.Files[0].Name)
@@ -160,21 +160,21 @@ func TestComposeMeeting(t *testing.T) {
 		}
 		ann, ben := join("Ann", "red", bridge.Camera), join("x':textfile=../index.jsonl,%{pts}\n$(id) \\", "green", bridge.Camera)
 		ann.send(clipStream("opus", audio))
-		time.Sleep(2 * second)
+		time.Sleep(2 * second) // virtual time
 		r.SetSpeaker(ben.Participant)
 		cem := join("Cem Çelik with a name that is much longer than the tile is wide", "blue", bridge.Camera)
-		time.Sleep(2 * second)
+		time.Sleep(2 * second) // virtual time
 		screen := join("Ann", "purple", bridge.Screen)
-		time.Sleep(2 * second)
+		time.Sleep(2 * second) // virtual time
 		r.Remove(screen.Publication)
 		ben.set(live, muted)
-		time.Sleep(2 * second)
+		time.Sleep(2 * second) // virtual time
 		r.Remove(cem.Publication)
 		bad := r.publish("Damaged", bridge.Camera, absent, live)
 		bad.send(stream{codec: "VP8", interval: recordtest.VideoInterval, frame: func(time.Duration) []byte {
 			return []byte{0xf0, 0xff, 0xff, 0x9d, 0x01, 0x2a, 64, 1, 180, 0, 1, 2, 3} // the first partition exceeds the frame
 		}})
-		time.Sleep(2 * second)
+		time.Sleep(2 * second) // virtual time
 	})
 	type probe struct {
 		at    time.Duration
@@ -183,8 +183,15 @@ func TestComposeMeeting(t *testing.T) {
 	}
 	probes := map[Layout][]probe{
 		Grid: {
-			{1, 10, 100, "red"}, {1, 330, 100, "green"}, {3, 10, 10, "red"}, {3, 170, 190, "blue"},
-			{5, 10, 50, "purple"}, {5, 520, 80, "red"}, {7, 10, 10, "red"}, {7, 330, 10, "dark"}, {9, 10, 10, "red"},
+			{1, 10, 100, "red"},
+			{1, 330, 100, "green"},
+			{3, 10, 10, "red"},
+			{3, 170, 190, "blue"},
+			{5, 10, 50, "purple"},
+			{5, 520, 80, "red"},
+			{7, 10, 10, "red"},
+			{7, 330, 10, "dark"},
+			{9, 10, 10, "red"},
 		},
 		Speaker:       {{1, 10, 50, "red"}, {3, 10, 50, "green"}, {3, 520, 115, "red"}, {5, 10, 50, "purple"}, {7, 10, 50, "dark"}},
 		SingleSpeaker: {{1, 630, 10, "red"}, {3, 630, 10, "green"}, {5, 630, 10, "purple"}},

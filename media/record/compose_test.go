@@ -82,7 +82,7 @@ func placeholderCapture(t *testing.T, name string) string {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		r.publish(name, bridge.Camera, muted, muted)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // virtual time
 		r.finish()
 		os.CopyFS(dir, os.DirFS(r.dir))
 	})

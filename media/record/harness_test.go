@@ -174,7 +174,7 @@ func (p *publisher) send(s stream) (stop func()) {
 	p.r.wg.Go(func() {
 		for n := time.Duration(0); !stopped.Load() && !p.r.quit.Load(); n++ {
 			at := begin + time.Duration(float64(n*s.interval)/(1+s.drift))
-			time.Sleep(at + s.latency - time.Since(p.r.start))
+			time.Sleep(at + s.latency - time.Since(p.r.start)) // virtual time
 			ts := ts0 + uint32(int64((n*s.interval).Seconds()*float64(c.rate)+0.5))
 			if n*s.interval%time.Second < s.interval {
 				ntp := uint64(time.Since(p.r.epoch).Seconds() * (1 + 50e-6) * (1 << 32))
@@ -206,7 +206,7 @@ func (p *publisher) deliver(layer *forward.Layer, h *forward.Header, s stream, a
 		push()
 	} else if delay > 0 {
 		p.r.wg.Go(func() {
-			time.Sleep(delay)
+			time.Sleep(delay) // virtual time
 			push()
 		})
 	}
