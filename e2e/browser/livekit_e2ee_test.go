@@ -59,7 +59,7 @@ func TestLiveKitEncryption(t *testing.T) {
 	})
 	sam.until("reads the notices", func(s stats) error {
 		chat := fmt.Sprint(s.Chat)
-		if strings.Count(chat, "end-to-end encryption") != len(clients) || !strings.Contains(chat, "encrypted messages") || strings.Contains(chat, "a secret") {
+		if strings.Count(chat, "end-to-end encryption") != 1 || !strings.Contains(chat, "encrypted messages") || strings.Contains(chat, "a secret") {
 			return fmt.Errorf("chat is %s", chat)
 		}
 		return nil
