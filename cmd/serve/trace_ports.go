@@ -128,6 +128,13 @@ func (p *tracedPeer) ShowVideo(pub bridge.PublicationID) error {
 	return bridge.Errorf(bridge.NotSupported, "this connection cannot switch its video")
 }
 
+// ChangeRoom implements bridge.RoomChanger.
+func (p *tracedPeer) ChangeRoom(room bridge.RoomID) {
+	if c, ok := p.Peer.(bridge.RoomChanger); ok {
+		c.ChangeRoom(room)
+	}
+}
+
 // Restart implements bridge.Restarter.
 func (p *tracedPeer) Restart(ctx context.Context) (bridge.SDP, error) {
 	r, ok := p.Peer.(bridge.Restarter)

@@ -119,14 +119,17 @@ func TestServerMovesClientsThatDoNotChangeRooms(t *testing.T) {
 		mustang, idle := c.guest("Max", client.Protocol, ""), c.guest("Ida", client.LaterProtocol, "")
 		c.open(mustang.id, idle.id)
 		c.expect(c.ann, mustang, inGroup)
-		time.Sleep(bridge.SelfMoveTimeout - time.Second)
+		time.Sleep(bridge.SelfMoveTimeout - time.Second) // virtual time
 		c.expect(c.ann, idle, inMain)
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // virtual time
 		c.expect(c.ann, idle, inGroup)
 		c.expect(mustang, idle, "control/joined control/left control/joined")
 		c.expect(idle, c.ann, "control/left") // not breakout/joined: the client still takes itself to be in the main room
 		if n := c.count(mustang, func(m client.Message) bool { return m.Namespace == "breakout" }); n > 0 {
 			c.Errorf("Mustang received %d breakout messages", n)
+		}
+		if n := c.count(mustang, func(m client.Message) bool { return m.Name == "message_sent" }); n != 1 {
+			c.Errorf("Mustang received %d notices, want one", n)
 		}
 	})
 }
@@ -139,7 +142,7 @@ func TestChangingRoomsKeepsRoleAndAdmission(t *testing.T) {
 		c.do(bridge.Lock{On: true})
 		group := c.open(gus.id)
 		must(c.T, gus.Leave(c.Context()))
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // virtual time
 		pass, err := c.w.rest("").StartInvitedIn(c.Context(), c.at, "", group, gus.resumption)
 		must(c.T, err)
 		gus = c.join("Gus", client.LaterProtocol, pass)
@@ -147,7 +150,7 @@ func TestChangingRoomsKeepsRoleAndAdmission(t *testing.T) {
 		must(c.T, gus.StopBreakouts(c.Context())) // needs the granted role
 		synctest.Wait()
 		must(c.T, gus.Leave(c.Context()))
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // virtual time
 		gus = c.guest("Gus", client.LaterProtocol, gus.resumption)
 		c.expect(c.ann, gus, inGroup+" breakout/left control/joined")
 		if c.count(c.ann, func(m client.Message) bool { return m.Name == "stopped" }) != 1 {
@@ -164,7 +167,7 @@ func TestClientThatLeavesDuringBreakoutsIsRemoved(t *testing.T) {
 		gus := c.guest("Gus", client.LaterProtocol, "")
 		c.open()
 		must(c.T, gus.Leave(c.Context()))
-		time.Sleep(11 * time.Second)
+		time.Sleep(11 * time.Second) // virtual time
 		c.expect(c.ann, gus, inMain+" control/left")
 	})
 }
@@ -217,5 +220,42 @@ func TestArrivalFollowsDeparture(t *testing.T) {
 		if strings.TrimPrefix(got, " breakout/left") != " control/joined control/left breakout/joined" {
 			c.Errorf("got%s", got)
 		}
+	})
+}
+
+func TestModerationReachesBreakoutRooms(t *testing.T) {
+	for action, want := range map[string]string{"debrief": "kicked", "send_to_waiting_room": "in_waiting_room"} {
+		inClass(t, func(c *class) {
+			mustang := c.guest("Max", client.Protocol, "")
+			c.open(mustang.id)
+			must(c.T, c.ann.Act(c.Context(), "moderation", action, map[string]any{"kick_scope": "guests", "target": mustang.id}))
+			c.expect(c.ann, mustang, inGroup+" breakout/left")
+			if c.count(mustang, func(m client.Message) bool { return m.Name == want }) != 1 {
+				c.Errorf("%s: the client did not receive %s", action, want)
+			}
+		})
+	}
+}
+
+// The client's tickets are for the room that it joined, so the server moves it to the groups of its new room.
+func TestOwnerIsMovedToAnotherRoom(t *testing.T) {
+	inClass(t, func(c *class) {
+		req := bridge.JoinRequest{Room: "other", Create: &bridge.Spec{}, Kind: bridge.Service, AtMost: bridge.Moderator}
+		other, err := c.w.Rooms.Join(c.Context(), req)
+		must(c.T, err)
+		ann := participantID(c.T, c.ann.id)
+		c.do(bridge.Transfer{Target: ann, Room: "other", Role: bridge.Speaker})
+		must(c.T, other.Do(c.Context(), bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Members: []bridge.ParticipantID{ann}}}}))
+		synctest.Wait()
+		now, err := c.w.Rooms.Join(c.Context(), req)
+		must(c.T, err)
+		if all := now.At.Elsewhere; len(all) != 1 || all[0].Attrs["k3k/owner"] != "" {
+			c.Errorf("want one participant in a group, who is not the owner; got %+v", all)
+		}
+		if n := c.count(c.ann, func(m client.Message) bool { return m.Namespace == "breakout" }); n > 0 {
+			c.Errorf("the client received %d breakout messages", n)
+		}
+		must(c.T, other.Leave(c.Context(), bridge.ByWish))
+		must(c.T, now.Leave(c.Context(), bridge.ByWish))
 	})
 }

@@ -37,6 +37,8 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onRestarting),
 	dialects.On((*membership).onUnplayable),
 	dialects.On((*membership).onChatGap),
+	dialects.On((*membership).onSessionMoved),
+	dialects.On((*membership).onMoveFailed),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerTrack),
 	dialects.On((*membership).onPeerStarved),
@@ -216,6 +218,7 @@ func (m *member) update(p bridge.Participant) {
 func (t *membership) selfChanged(p bridge.Participant) error {
 	role, presents := t.me.role(), t.me.isPresenter()
 	t.me.update(p)
+	t.breakout.shown = p.Shows.Has(bridge.ShowsBreakouts) // a move to another room clears it
 	if now := t.me.role(); now != role {
 		if err := t.s.send(nsControl, "role_updated", roleDoc{now}); err != nil {
 			return err

@@ -105,9 +105,6 @@ func (d *server) findInvite(ctx context.Context, code persist.InviteCode) (persi
 // spec returns the bridge.Spec with which a stored room is started.
 func (d *server) spec(r persist.StoredRoom) bridge.Spec {
 	r.Spec.Invited = r.Spec.Invited && !d.cfg.Room.Open
-	if r.Spec.Consent == "" && r.Creator != (persist.AccountID{}) { // created through k3k before rooms had the setting
-		r.Spec.Consent = bridge.ConsentAsk
-	}
 	return r.Spec
 }
 
@@ -187,9 +184,13 @@ func (d *server) tariff(room bridge.Info) tariffDoc {
 	return t
 }
 
-// enabledModules returns the names of the supported modules.
+// enabledModules returns the names of the supported modules. New ones are appended, so that positions are stable.
 func (d *server) enabledModules() []string {
-	return slices.DeleteFunc(append(sortedKeys(modules), nsEcho), func(name string) bool { return name == nsRecording && d.env.Recorder == nil })
+	names := slices.DeleteFunc(sortedKeys(modules), func(name string) bool { return name == nsBreakout || name == nsRecording })
+	if names = append(names, nsEcho, nsBreakout); d.env.Recorder != nil {
+		names = append(names, nsRecording)
+	}
+	return names
 }
 
 // startFields are the body fields that start and start_invited share.

@@ -252,7 +252,7 @@ func (p *Peer) receive(t *webrtc.TrackRemote, r *webrtc.RTPReceiver) {
 	}
 	_, codec, _ := strings.Cut(t.Codec().MimeType, "/")
 	in := NewReceiver(t.StreamID(), t.Kind().String(), codec, levelID(r))
-	in.left = p.c.cfg.Departures
+	in.left, in.OnAudio = p.c.cfg.Departures, p.c.cfg.OnAudio
 	buf, asked := make([]byte, 1600), time.Now()
 	for {
 		n, _, err := t.Read(buf)
@@ -274,6 +274,9 @@ func (p *Peer) receive(t *webrtc.TrackRemote, r *webrtc.RTPReceiver) {
 				p.delays[in.stats.Kind] = append(all, in.delay)
 			}
 		})
+		if report := p.c.cfg.OnDelay; report != nil && in.delay > 0 {
+			report(in.stats.Kind, in.delay)
+		}
 		in.delay = 0
 		// Request a key frame, like a stalled decoder.
 		if now := time.Now(); in.Stuck() && now.Sub(asked) > keyGap {
