@@ -1,6 +1,7 @@
 package mix
 
 import (
+	"errors"
 	"slices"
 	"time"
 )
@@ -130,8 +131,10 @@ func (t *Transcoder) measureOpus(payload []byte, duration int64) uint8 {
 		t.decoder = nil
 		return silentLevel
 	}
-	if decodePacket(t.decoder, payload, pcm) != nil {
-		t.decoder.reset()
+	if err := decodePacket(t.decoder, payload, pcm); err != nil {
+		if errors.Is(err, errPanic) {
+			t.decoder = nil
+		}
 		return silentLevel
 	}
 	return levelOf(pcm)
