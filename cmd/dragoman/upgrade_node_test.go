@@ -80,7 +80,7 @@ func (e exchange) replay(t *testing.T, p serve.Ports) {
 
 func TestUpgradeKeepsDataAndRoutes(t *testing.T) {
 	t.Setenv("DRAGOMAN_DEV", "true") // users log in without an identity provider
-	p := upgradedNode(t, "")
+	p := upgradedNode(t, "", "--sip-listen=127.0.0.1:0")
 	for line := range strings.Lines(read(t, released, "requests.jsonl")) {
 		// The release wrote the times of k3k events with a zero fraction, which the web frontend rejects.
 		line = strings.ReplaceAll(line, `.000000Z","timezone"`, `Z","timezone"`)

@@ -17,7 +17,7 @@ for n in 0 1 2; do
     export "DRAGOMAN_DIALECTS_${d%=*}_LISTEN=$(port "${d#*=}")"
   done
   DRAGOMAN_HTTP_LISTEN=$(port 8080) DRAGOMAN_ADMIN_LISTEN=$(port 9090) \
-  DRAGOMAN_MEDIA_UDP=$(port 7000) DRAGOMAN_MEDIA_TCP=$(port 7000) \
+  DRAGOMAN_MEDIA_UDP=$(port 7000) DRAGOMAN_MEDIA_TCP=$(port 7000) DRAGOMAN_SIP_LISTEN=$(port 5060) \
   DRAGOMAN_STORE_URL="sqlite:$dir/dragoman.db" DRAGOMAN_STORE_KEY=nodes-of-one-machine-to-play-with \
   DRAGOMAN_CLUSTER_NODE="n$n" DRAGOMAN_CLUSTER_KEY_FILE="$dir/keys" \
   DRAGOMAN_CLUSTER_SEEDS="127.0.0.1:$((7946 + shift_by))" \

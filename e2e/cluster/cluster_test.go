@@ -141,7 +141,7 @@ func (n *node) start() {
 		"DRAGOMAN_DIALECTS_NKMEDIA_LISTEN="+free, "DRAGOMAN_DIALECTS_SPREED_LISTEN="+free, "DRAGOMAN_DRAIN_TIMEOUT=1s", "DRAGOMAN_DRAIN_SPREAD=1s",
 		"DRAGOMAN_STORE_URL="+n.t.database, "DRAGOMAN_STORE_KEY=a key that all nodes share",
 		"DRAGOMAN_CLUSTER_NODE="+n.name, "DRAGOMAN_CLUSTER_KEY_FILE="+n.t.keys,
-		"DRAGOMAN_CLUSTER_BIND="+free, "DRAGOMAN_CLUSTER_LINK_LISTEN="+free)
+		"DRAGOMAN_CLUSTER_BIND="+free, "DRAGOMAN_CLUSTER_LINK_LISTEN="+free, "DRAGOMAN_SIP_LISTEN="+free)
 	n.cmd.Env = append(n.cmd.Env, n.extra...)
 	log := &tail{}
 	n.cmd.Stderr = log

@@ -97,7 +97,7 @@ func (c *testCluster) start(name string) {
 		"DRAGOMAN_DIALECTS_NKMEDIA_LISTEN="+free, "DRAGOMAN_DIALECTS_SPREED_LISTEN="+free,
 		"DRAGOMAN_STORE_URL=sqlite:"+filepath.Join(c.dir, "store.db"), "DRAGOMAN_STORE_KEY=a key that all nodes share",
 		"DRAGOMAN_CLUSTER_NODE="+name, "DRAGOMAN_CLUSTER_KEY_FILE="+filepath.Join(c.dir, "keys"),
-		"DRAGOMAN_CLUSTER_BIND="+free, "DRAGOMAN_CLUSTER_LINK_LISTEN="+free)
+		"DRAGOMAN_CLUSTER_BIND="+free, "DRAGOMAN_CLUSTER_LINK_LISTEN="+free, "DRAGOMAN_SIP_LISTEN="+free)
 	if len(c.nodes) > 0 {
 		p.cmd.Env = append(p.cmd.Env, "DRAGOMAN_CLUSTER_SEEDS="+c.nodes[0].ports.Gossip)
 	}
