@@ -164,6 +164,27 @@ func TestChartAddresses(t *testing.T) {
 	}
 }
 
+func TestChartPublishesDialIn(t *testing.T) {
+	const sip = "config.sip.listen=:5060,config.sip.tls_listen=:5061,config.sip.rtp_ports=30001-30004"
+	for values, want := range map[string][]int{
+		"hostNetwork=false": nil, sip: {5060, 5060, 5061}, sip + ",hostNetwork=false": {5060, 5060, 5061, 30002, 30004},
+	} {
+		all, err := renderChart(t, "--set", values)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []int
+		for _, p := range all["StatefulSet meet"].Spec.Template.Spec.Containers[0].Ports {
+			if strings.HasPrefix(p.Name, "sip-") || strings.HasPrefix(p.Name, "rtp-") {
+				got = append(got, p.ContainerPort)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: the ports are %v, want %v", values, got, want)
+		}
+	}
+}
+
 func TestChartHidesPlainHTTPAndMetrics(t *testing.T) {
 	const pod, ingress, outsider = "2001:db8::7", "10.1.2.3", "198.51.100.1"
 	for _, c := range []struct {

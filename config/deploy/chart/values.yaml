@@ -16,7 +16,7 @@ publicURL: https://meet.example.org
 # The networks of the ingress's requests. In an IPv6 cluster, set its pod network.
 trustedProxies: [10.0.0.0/8]
 
-# true: the pods use the host's network. false: only media and TURN use host ports.
+# true: the pods use the host's network. false: only media, TURN and dial-in use host ports.
 hostNetwork: true
 # On the host's network, plain HTTP and the admin listener with /metrics accept connections only
 # from the host, from trustedProxies and from these networks. Narrow them to the pods and hosts.

@@ -67,3 +67,15 @@ cluster:
 - {name: DRAGOMAN_MEDIA_TURN_HOST, value: {{ regexReplaceAll `^(?:\[(.*)\]|([^:]*)):\d+$` $first "${1}${2}" | quote }}}
 {{- end }}
 {{- end }}
+
+{{- /* The host ports for the RTP of calls. Kubernetes has no port ranges, and the host's network needs no entries. */}}
+{{- define "dragoman.rtpPorts" -}}
+{{- $sip := .Values.config.sip | default dict }}
+{{- if and (not .Values.hostNetwork) (or $sip.listen $sip.tls_listen) }}
+{{- $range := dig "rtp_ports" "20000-20999" $sip | required "config.sip.rtp_ports must be a range unless hostNetwork is true" | nospace | splitList "-" }}
+{{- $first := first $range | atoi }}
+{{- range untilStep (add $first (mod $first 2) | int) (last $range | atoi | add1 | int) 2 }}
+- {name: rtp-{{ . }}, containerPort: {{ . }}, hostPort: {{ . }}, protocol: UDP}
+{{- end }}
+{{- end }}
+{{- end }}

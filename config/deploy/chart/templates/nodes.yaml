@@ -51,6 +51,14 @@ spec:
             - {name: turn-{{ $transport }}, containerPort: {{ . }}, hostPort: {{ . }}, protocol: {{ $protocol }}}
             {{- end }}
             {{- end }}
+            {{- with dig "sip" "listen" "" .Values.config | splitList ":" | last }}
+            - {name: sip-udp, containerPort: {{ . }}, hostPort: {{ . }}, protocol: UDP}
+            - {name: sip-tcp, containerPort: {{ . }}, hostPort: {{ . }}}
+            {{- end }}
+            {{- with dig "sip" "tls_listen" "" .Values.config | splitList ":" | last }}
+            - {name: sip-tls, containerPort: {{ . }}, hostPort: {{ . }}}
+            {{- end }}
+            {{- include "dragoman.rtpPorts" . | trim | nindent 12 }}
             - {name: media-udp, hostPort: {{ .Values.media.port }}, containerPort: {{ .Values.media.port }}, protocol: UDP}
             - {name: media-tcp, hostPort: {{ .Values.media.port }}, containerPort: {{ .Values.media.port }}}
           startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 2, failureThreshold: 60}
