@@ -8,7 +8,11 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
+
+// TopicKey is the topic of a bridge.Send with one key that a caller has pressed: 0 to 9, *, # or A to D.
+const TopicKey = "phone/key"
 
 // PseudoAddress returns a private IPv6 address that stands for a telephone number or a dial-in ID. Bans, forced mutes
 // and the login rate limit recognize a guest by address, and all callers of a trunk share the real one.
@@ -30,7 +34,11 @@ func (e *Env) VerifyPIN(ctx context.Context, dialect string, caller netip.Addr, 
 			return err
 		}
 	}
-	c.Remote = e.IDs.PseudoAddress("id " + id)
+	// The limiter exempts a secret that was correct before, so a guess that is not refused is correct. That keeps a
+	// large meeting reachable despite mistyped PINs, but a short PIN would be found by one guess per call.
+	if c.Remote = e.IDs.PseudoAddress("id " + id); len(pin) < persist.DialInDigits {
+		c.Secret += bridge.Secret(" " + caller.String())
+	}
 	return bridge.VerifySecret(ctx, e.Gate, c, holds)
 }
 

@@ -3,6 +3,7 @@ package livekit
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/livekit/protocol/livekit"
@@ -52,7 +53,7 @@ func isReliable(e bridge.Event) bool {
 	case bridge.Said:
 		return true
 	case bridge.Data:
-		return e.Topic == topicPacket || e.Topic == topicChat
+		return e.Topic == topicPacket || e.Topic == topicChat || e.Topic == dialects.TopicKey
 	case bridge.PeerMessage:
 		return e.Label != lossy
 	}
@@ -238,10 +239,28 @@ func (t *membership) onData(ctx context.Context, e bridge.Data) error {
 		return t.onTalking(ctx, bridge.Talking{ID: e.From, On: e.Topic == topicSpeaking})
 	case e.Topic == topicLossy:
 		t.data.sendLossy(e.Data)
+	case e.Topic == dialects.TopicKey:
+		return t.onCallerKey(ctx, e)
 	case t.members[e.From] == nil:
 		return t.onServiceMessage(ctx, e)
 	}
 	return nil
+}
+
+// onCallerKey sends a telephone's key as a sip_dtmf packet. Its code is the event of RFC 4733, 3.2.
+func (t *membership) onCallerKey(ctx context.Context, e bridge.Data) error {
+	from, code := t.members[e.From], strings.Index("0123456789*#ABCD", string(e.Data))
+	if from == nil || from.view().kind != livekit.ParticipantInfo_SIP || len(e.Data) != 1 || code < 0 {
+		return nil
+	}
+	raw, err := proto.Marshal(&livekit.DataPacket{
+		ParticipantIdentity: from.view().identity, ParticipantSid: from.view().sid,
+		Value: &livekit.DataPacket_SipDtmf{SipDtmf: &livekit.SipDTMF{Code: uint32(code), Digit: string(e.Data)}},
+	})
+	if err == nil {
+		t.data.queue.Send(ctx, raw)
+	}
+	return err
 }
 
 // onServiceMessage handles the topics that only the server's own hidden participants may send.

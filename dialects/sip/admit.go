@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/hmac"
+	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"net/url"
@@ -83,6 +84,9 @@ func (s *Server) admitCall(ctx context.Context, m message, routes *routeTable) {
 	m.flow.keepOpen()
 	c := newCall(s, m, t)
 	c.caller, c.called, c.rules = caller, called, routes.rulesFor(t, caller, called)
+	if t.Username != "" {
+		c.digest = strings.ToLower(findCredentials(m.req).Response)
+	}
 	select {
 	case s.admitted <- c:
 	case <-ctx.Done():
@@ -105,8 +109,7 @@ func (s *Server) authenticate(ctx context.Context, m message, candidates []trunk
 	case open >= 0 && !slices.ContainsFunc(candidates, named):
 		return candidates[open], true
 	case given == nil || !s.isFreshNonce(m, given.Nonce):
-		challenge := digest.Challenge{Realm: realm, Nonce: s.newNonce(m, time.Now().Unix()), Algorithm: "MD5", QOP: []string{"auth"}, Stale: given != nil}
-		m.respond(sip.StatusUnauthorized, sip.NewHeader("WWW-Authenticate", challenge.String()))
+		s.challenge(m, given != nil)
 	default:
 		i := slices.IndexFunc(candidates, func(t trunk) bool { return named(t) && isValidDigest(given, t.Password) })
 		who := bridge.Credentials{Dialect: Name, Remote: m.flow.remote.Addr(), Secret: "wrong"}
@@ -119,6 +122,13 @@ func (s *Server) authenticate(ctx context.Context, m message, candidates []trunk
 		s.forbid(m, "wrong credentials")
 	}
 	return trunk{}, false
+}
+
+// challenge requests credentials for a new nonce.
+func (s *Server) challenge(m message, stale bool) {
+	nonce := s.signNonce(m, time.Now().Unix(), rand.Text()[:8])
+	c := digest.Challenge{Realm: realm, Nonce: nonce, Algorithm: "MD5", QOP: []string{"auth"}, Stale: stale}
+	m.respond(sip.StatusUnauthorized, sip.NewHeader("WWW-Authenticate", c.String()))
 }
 
 // findCredentials returns a request's credentials for this server, or nil.
@@ -142,15 +152,17 @@ func isValidDigest(given *digest.Credentials, password bridge.Secret) bool {
 	return err == nil && bridge.EqualSecrets(bridge.Secret(want.Response), bridge.Secret(strings.ToLower(given.Response)))
 }
 
-// newNonce returns a nonce that all nodes accept, for one call from one address.
-func (s *Server) newNonce(m message, issued int64) string {
+// signNonce returns a nonce for one call from one address.
+func (s *Server) signNonce(m message, issued int64, salt string) string {
 	h := hmac.New(sha256.New, s.nonceKey)
-	h.Write(fmt.Appendf(nil, "%d %s %q %q", issued, m.flow.remote.Addr(), m.req.CallID().Value(), m.req.Recipient.User))
-	return fmt.Sprintf("%d.%x", issued, h.Sum(nil)[:16])
+	h.Write(fmt.Appendf(nil, "%d %q %s %q %q %q", issued, salt, m.flow.remote.Addr(), m.req.CallID().Value(),
+		numberOf(m.req.From().Address), numberOf(m.req.Recipient)))
+	return fmt.Sprintf("%d.%s.%x", issued, salt, h.Sum(nil)[:16])
 }
 
 func (s *Server) isFreshNonce(m message, nonce string) bool {
-	text, _, _ := strings.Cut(nonce, ".")
+	text, rest, _ := strings.Cut(nonce, ".")
+	salt, _, _ := strings.Cut(rest, ".")
 	issued, err := strconv.ParseInt(text, 10, 64)
-	return err == nil && time.Since(time.Unix(issued, 0)).Abs() < nonceLife && hmac.Equal([]byte(nonce), []byte(s.newNonce(m, issued)))
+	return err == nil && time.Since(time.Unix(issued, 0)).Abs() < nonceLife && hmac.Equal([]byte(nonce), []byte(s.signNonce(m, issued, salt)))
 }

@@ -22,6 +22,7 @@ type call struct {
 	mailbox chan message
 
 	trunk          trunk
+	digest         string // the response that has authenticated the call; empty: none
 	caller, called string // numbers; others and the log see only the end of caller
 	rules          []persist.CallRoute
 
@@ -65,7 +66,6 @@ func (c *call) run(ctx context.Context) {
 	if answered {
 		c.s.count.answered.Add(1)
 		c.log.Info("call answered", "transport", c.flow.transport)
-		c.startEntry(ctx)
 		c.serve(ctx)
 		c.log.Info("call ended", "reason", c.why)
 	}
@@ -100,10 +100,14 @@ func (c *call) serve(ctx context.Context) {
 	limit := time.NewTimer(c.s.cfg.MaxDuration)
 	defer limit.Stop()
 	for c.why == "" {
+		var ready <-chan struct{}
+		if c.confirmed { // until then, keys stay queued
+			ready = c.session.Ready()
+		}
 		select {
 		case m := <-c.mailbox:
 			c.onMessage(ctx, m)
-		case <-c.session.Ready():
+		case <-ready:
 			c.drainEvents(ctx)
 		case <-c.answer.timer.C:
 			if !c.answer.resend(c.flow) {

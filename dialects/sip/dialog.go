@@ -17,6 +17,7 @@ type dialog struct {
 	localTag            string
 	target              sip.Uri
 	remoteSeq, localSeq uint32
+	confirmed           bool // the other side has shown that it receives responses
 	closed              bool // the other side knows that the call has ended
 
 	answer       retransmitter // the 2xx response that waits for its ACK
@@ -48,6 +49,7 @@ func (c *call) onMessage(ctx context.Context, m message) {
 		c.onResponse(ctx, m.res)
 	case m.req.IsAck():
 		c.onACK(ctx, m.req)
+		c.confirm(ctx)
 	case m.req.CSeq().SeqNo < c.remoteSeq:
 		m.respond(sip.StatusInternalServerError, warning("the request is out of order"))
 	default:
@@ -56,7 +58,19 @@ func (c *call) onMessage(ctx context.Context, m message) {
 			c.flow = m.flow
 			m.flow.keepOpen()
 		}
+		if m.req.Method != sip.BYE {
+			c.confirm(ctx) // the ACK may be lost
+		}
 		c.onRequest(ctx, m)
+	}
+}
+
+// confirm starts the entry at the first request that has the local tag. The source address of a datagram can be forged,
+// but the forger does not receive the tag.
+func (c *call) confirm(ctx context.Context) {
+	if !c.confirmed && c.why == "" {
+		c.confirmed = true
+		c.startEntry(ctx)
 	}
 }
 

@@ -3,6 +3,7 @@ package sip
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"time"
 
 	"github.com/emiago/sipgo/sip"
@@ -10,16 +11,32 @@ import (
 
 const (
 	mailboxSize = 64 // messages that wait for one call; further requests get status 503
-	// transactionsPerCall bounds the server transactions together with Config.MaxCalls. Each lasts 32 s, also after
-	// its call.
+	// transactionsPerCall bounds the server transactions of one call, and times Config.MaxCalls those of the server.
+	// Each lasts up to 32 s, also after its call.
 	transactionsPerCall = 100
 )
 
 // dispatcher routes messages to transactions, calls and registrations. One goroutine owns its tables, and never blocks.
 type dispatcher struct {
 	s            *Server
-	transactions map[string]*sip.ServerTx
+	transactions map[string]*transaction
 	mailboxes    map[string]chan message
+	inDialog     map[string]int       // the number of transactions, by the key of their mailbox
+	usedDigests  map[string]time.Time // the digest responses that have admitted a call, until their nonce has expired
+}
+
+func newDispatcher(s *Server) *dispatcher {
+	return &dispatcher{
+		s: s, transactions: map[string]*transaction{}, mailboxes: map[string]chan message{}, inDialog: map[string]int{},
+		usedDigests: map[string]time.Time{},
+	}
+}
+
+// transaction is a server transaction.
+type transaction struct {
+	*sip.ServerTx
+	dialog string // the key of its mailbox
+	acked  bool
 }
 
 // run returns when ctx and all calls have ended.
@@ -67,12 +84,24 @@ func (d *dispatcher) closeMailbox(key string) {
 func (d *dispatcher) evictTransactions() {
 	for key, tx := range d.transactions {
 		if hasEnded(tx) {
-			delete(d.transactions, key)
+			d.evictTransaction(key)
 		}
+	}
+	maps.DeleteFunc(d.usedDigests, func(_ string, used time.Time) bool { return time.Since(used) > nonceLife })
+}
+
+func (d *dispatcher) evictTransaction(key string) {
+	tx := d.transactions[key]
+	if tx == nil {
+		return
+	}
+	delete(d.transactions, key)
+	if d.inDialog[tx.dialog]--; d.inDialog[tx.dialog] == 0 {
+		delete(d.inDialog, tx.dialog)
 	}
 }
 
-func hasEnded(tx *sip.ServerTx) bool {
+func hasEnded(tx *transaction) bool {
 	select {
 	case <-tx.Done():
 		return true
@@ -102,7 +131,8 @@ func (d *dispatcher) dispatch(m message) {
 		return
 	}
 	key, tag := transactionKey(m), m.req.To().Params.GetOr("tag", "")
-	tx, mailbox := d.transactions[key], d.mailboxes[mailboxKey(m.req.CallID().Value(), tag)]
+	dialog := mailboxKey(m.req.CallID().Value(), tag)
+	tx, mailbox := d.transactions[key], d.mailboxes[dialog]
 	switch {
 	case key == "":
 		d.s.count.junk.Add(1)
@@ -115,18 +145,22 @@ func (d *dispatcher) dispatch(m message) {
 		m.respond(sip.StatusCallTransactionDoesNotExists)
 	case tag == "":
 		d.post(d.s.pending, m)
-	case d.startTransaction(&m):
+	case d.startTransaction(&m, dialog):
 		d.post(mailbox, m)
 	}
 }
 
 // continueTransaction handles a retransmission, an ACK or a CANCEL.
-func (d *dispatcher) continueTransaction(tx *sip.ServerTx, mailbox chan message, m message) {
+func (d *dispatcher) continueTransaction(tx *transaction, mailbox chan message, m message) {
 	switch {
 	case m.req.IsCancel():
 		m.respond(sip.StatusOK)
 	case m.req.IsAck():
 		d.post(mailbox, m) // some clients acknowledge a 2xx response within the INVITE's transaction
+		if tx.acked {
+			return // sipgo would start a goroutine for each repetition
+		}
+		tx.acked = true
 	}
 	_ = tx.Receive(m.req) // fails only for another method, which has another key
 }
@@ -148,28 +182,46 @@ func (d *dispatcher) refuseForLimit(m message, why string) {
 	m.respond(sip.StatusServiceUnavailable, warning(why))
 }
 
-// startTransaction sets m.tx, or refuses the request.
-func (d *dispatcher) startTransaction(m *message) bool {
-	if len(d.transactions) >= transactionsPerCall*d.s.cfg.MaxCalls {
-		d.refuseForLimit(*m, "too many transactions (sip.max_calls)")
-		return false
+// startTransaction sets m.tx, or refuses the request. At a limit, a BYE proceeds without a transaction, so that a
+// call can always end.
+func (d *dispatcher) startTransaction(m *message, dialog string) bool {
+	var why string
+	switch {
+	case d.inDialog[dialog] >= transactionsPerCall:
+		why = "too many requests in this call"
+	case max(len(d.transactions), len(d.usedDigests)) >= transactionsPerCall*d.s.cfg.MaxCalls:
+		why = "too many transactions (sip.max_calls)"
+	default:
+		key := transactionKey(*m)
+		d.evictTransaction(key) // an ended one
+		m.tx = sip.NewServerTx(key, m.req, m.flow, slog.New(slog.DiscardHandler))
+		d.transactions[key] = &transaction{ServerTx: m.tx, dialog: dialog}
+		d.inDialog[dialog]++
+		return m.tx.Init() == nil
 	}
-	key := transactionKey(*m)
-	m.tx = sip.NewServerTx(key, m.req, m.flow, slog.New(slog.DiscardHandler))
-	d.transactions[key] = m.tx
-	return m.tx.Init() == nil
+	if m.req.Method != sip.BYE {
+		d.refuseForLimit(*m, why)
+	}
+	return m.req.Method == sip.BYE
 }
 
 func (d *dispatcher) startCall(ctx context.Context, c *call) {
+	dialog := mailboxKey(c.invite.req.CallID().Value(), c.localTag)
+	_, replayed := d.usedDigests[c.digest]
 	switch tx := d.transactions[transactionKey(c.invite)]; {
 	case tx != nil && !hasEnded(tx): // a retransmission that waited for the admitter together with the original
+	case replayed:
+		d.s.challenge(c.invite, true)
 	case ctx.Err() != nil:
 		c.invite.respond(sip.StatusServiceUnavailable)
 	case d.s.count.calls.Load() >= int64(d.s.cfg.MaxCalls):
 		d.s.env.Log.Warn("call refused: too many calls (sip.max_calls)", "trunk", c.trunk.Name)
 		d.refuseForLimit(c.invite, "too many calls (sip.max_calls)")
-	case d.startTransaction(&c.invite):
+	case d.startTransaction(&c.invite, dialog):
+		if c.digest != "" {
+			d.usedDigests[c.digest] = time.Now()
+		}
 		d.s.count.calls.Add(1)
-		d.open(mailboxKey(c.invite.req.CallID().Value(), c.localTag), c.mailbox, func() { c.run(ctx) })
+		d.open(dialog, c.mailbox, func() { c.run(ctx) })
 	}
 }

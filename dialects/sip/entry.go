@@ -42,10 +42,10 @@ type entry struct {
 	id         string
 	fixedID    bool // the ID was dialled
 	tries      int
-	clears     int           // how often # has cleared a field
-	byRule     bool          // a dispatch rule has selected the room
-	room       bridge.RoomID // of a correct ID and PIN
-	refusal    string        // why the call ends after the goodbye
+	clears     int            // how often # has cleared a field
+	byRule     bool           // a dispatch rule has selected the room
+	number     persist.DialIn // whose PIN was entered
+	refusal    string         // why the call ends after the goodbye
 	entryTimer *time.Timer
 }
 
@@ -95,7 +95,7 @@ func (c *call) onEntryTimer(ctx context.Context) {
 	case sayingGoodbye:
 		c.end(c.refusal)
 	case awaitingRoom:
-		c.joinByNumber(ctx)
+		c.pollRoom(ctx)
 	default:
 		c.askAgain()
 	}
@@ -142,7 +142,7 @@ func (c *call) checkPIN(ctx context.Context) {
 		return
 	}
 	if c.verifyPIN(ctx, c.id, err == nil && bridge.EqualSecrets(n.PIN, c.digits)) {
-		c.room = n.Room
+		c.number = n
 		c.joinByNumber(ctx)
 	}
 }
@@ -173,7 +173,7 @@ func (c *call) verifyPIN(ctx context.Context, id string, holds bool) bool {
 // joinByNumber joins the room of a dial-in number. A caller does not create a room that has no definition, and waits
 // for it instead.
 func (c *call) joinByNumber(ctx context.Context) {
-	err := c.join(ctx, bridge.JoinRequest{Room: c.room, Attrs: map[string]string{}})
+	err := c.join(ctx, bridge.JoinRequest{Room: c.number.Room, Attrs: map[string]string{}}, true)
 	switch {
 	case bridge.CodeOf(err) != bridge.NotFound:
 		c.refuseJoin(err)
@@ -183,6 +183,18 @@ func (c *call) joinByNumber(ctx context.Context) {
 		fallthrough
 	default:
 		c.entryTimer.Reset(roomPollPeriod)
+	}
+}
+
+// pollRoom tries to join again, unless the number was deleted or its PIN replaced meanwhile.
+func (c *call) pollRoom(ctx context.Context) {
+	switch n, err := c.s.env.Store.DialIns().ByID(ctx, c.id); {
+	case err != nil && bridge.CodeOf(err) != bridge.NotFound:
+		c.entryTimer.Reset(roomPollPeriod)
+	case err != nil || n.Room != c.number.Room || !bridge.EqualSecrets(n.PIN, c.number.PIN):
+		c.sayGoodbye("the PIN is no longer valid", promptRefused)
+	default:
+		c.joinByNumber(ctx)
 	}
 }
 
@@ -210,14 +222,18 @@ func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
 		req.Attrs[rule.AttrPrefix+name] = value
 	}
 	c.byRule = true
-	c.refuseJoin(c.join(ctx, req))
+	c.refuseJoin(c.join(ctx, req, rule.Append == ""))
 }
 
-// join moves the call from the entry room to a meeting.
-func (c *call) join(ctx context.Context, req bridge.JoinRequest) error {
+// join moves the call from the entry room to a meeting. skipsPassword is false if the caller has influenced the
+// room's name, which could then be that of any room.
+func (c *call) join(ctx context.Context, req bridge.JoinRequest, skipsPassword bool) error {
 	info, err := c.s.env.Host.Lookup(ctx, req.Room)
 	if err != nil && (req.Create == nil || bridge.CodeOf(err) != bridge.NotFound) {
 		return err
+	}
+	if !skipsPassword && (info.Secured[bridge.Speaker] || info.Secured[bridge.Listener]) {
+		return bridge.Errorf(bridge.Forbidden, "the room has a password, and the dispatch rule does not name it")
 	}
 	if req.AtMost, err = dialects.CallerRole(info); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // meeting is the state of a call in a room.
@@ -199,6 +200,9 @@ func (c *call) onMeetingKey(ctx context.Context, key bridge.Secret) {
 	if c.self.ID.IsZero() || c.waiting {
 		return
 	}
+	if c.byRule && !c.forwardKey(ctx, key) {
+		return
+	}
 	switch key {
 	case "0":
 		c.interrupt()
@@ -214,6 +218,13 @@ func (c *call) onMeetingKey(ctx context.Context, key bridge.Secret) {
 	case "4":
 		c.setConsent(ctx, bridge.ConsentNo, promptConsentNo)
 	}
+}
+
+// forwardKey passes a key to the application behind a dispatch rule, and reports whether the key keeps its function.
+// The application's menus use all keys, so only unmuting and consent remain.
+func (c *call) forwardKey(ctx context.Context, key bridge.Secret) bool {
+	_ = c.session.Do(ctx, bridge.Send{Topic: dialects.TopicKey, Data: []byte(key)}) // the caller may lack the permission
+	return key == "1" && c.audio != bridge.Live || key == "3" || key == "4"
 }
 
 func (c *call) setMuted(ctx context.Context, muted bool) {

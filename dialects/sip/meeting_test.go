@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects"
 	"dragoman/dialects/sip"
 	"dragoman/dialects/sip/siptest"
 )
@@ -145,6 +146,39 @@ func TestRecordingNoticeAndConsent(t *testing.T) {
 		}
 		w.do(bridge.Record{})
 		w.hears("consent-yes", "recording-off")
+	})
+}
+
+func TestRestartedRecordingIsAnnouncedLast(t *testing.T) {
+	inWorld(t, nil, func(w *world) {
+		w.join()
+		for _, on := range []bool{true, false, true} {
+			w.do(bridge.Record{On: on})
+		}
+		w.hears("recording")
+	})
+}
+
+func TestKeysBelongToTheApplicationOfARule(t *testing.T) {
+	inWorld(t, withRule("42", persist.DispatchRule{Room: "r"}), func(w *world) {
+		w.phone().Call()
+		w.press("42#")
+		w.press("12*")
+		w.hears()
+		w.do(bridge.Mute{})
+		w.press("1")
+		w.hears("unmuted")
+		events, err := w.mo.Drain(w.Context())
+		w.must(err)
+		var keys string
+		for _, e := range events {
+			if d, ok := e.(bridge.Data); ok && d.Topic == dialects.TopicKey {
+				keys += string(d.Data)
+			}
+		}
+		if keys != "12*1" {
+			w.Errorf("the room has received the keys %q", keys)
+		}
 	})
 }
 

@@ -108,9 +108,7 @@ func (c *call) interrupt(names ...string) {
 
 // playRecordingNotice notifies the caller of a recording, ahead of all other prompts.
 func (c *call) playRecordingNotice() {
-	if c.noticeQueued {
-		return
-	}
+	c.noticeQueued = false // an earlier notice may be followed by the announcement of that recording's end
 	name := promptRecording
 	if c.consentRule == bridge.ConsentAsk {
 		name = promptRecordingAsk

@@ -154,7 +154,7 @@ func (r *registrar) connect(ctx, sockets context.Context) error {
 	if err != nil {
 		return err
 	}
-	f, open := r.s.serveConnection(sockets, conn, transport)
+	f, open := r.s.serveConnection(sockets, conn, transport, func() {})
 	r.flow, r.lost, r.disconnect = f, open.Done(), func() { _ = conn.Close() } // it may be closed already
 	return nil
 }

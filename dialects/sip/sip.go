@@ -74,9 +74,10 @@ type Server struct {
 	prompts   map[string][]byte
 	parser    *sip.Parser
 	entryRoom bridge.RoomID // holds the calls that have not joined a meeting yet
-	nonceKey  []byte
+	nonceKey  []byte        // differs between nodes, because each knows only its own used nonces
 	routes    atomic.Pointer[routeTable]
 	count     counters
+	strangers strangers
 
 	inbox    chan message // to the dispatcher
 	pending  chan message // to the admitter
@@ -93,9 +94,10 @@ const queueSize = 256
 // Start serves the sockets of cfg until Close. Of env it uses Host, Gate, Store, IDs and Log.
 func Start(cfg Config, env dialects.Env) (*Server, error) {
 	s := &Server{
-		cfg: cfg, env: env, parser: sip.NewParser(), entryRoom: bridge.RoomID(Name + "*" + rand.Text()), nonceKey: env.IDs.Key("sip nonce"),
+		cfg: cfg, env: env, parser: sip.NewParser(), entryRoom: bridge.RoomID(Name + "*" + rand.Text()), nonceKey: []byte(rand.Text()),
 		inbox: make(chan message, queueSize), pending: make(chan message, queueSize), admitted: make(chan *call), ended: make(chan string),
 	}
+	s.parser.MaxMessageLength = maxMessage
 	var err error
 	if s.prompts, err = LoadPrompts(cfg.Prompts); err != nil {
 		s.closeSockets()
@@ -105,7 +107,7 @@ func Start(cfg Config, env dialects.Env) (*Server, error) {
 	calls, stop := context.WithCancel(context.Background())
 	sockets, closeSockets := context.WithCancel(context.Background())
 	s.stop = stop
-	d := &dispatcher{s: s, transactions: map[string]*sip.ServerTx{}, mailboxes: map[string]chan message{}}
+	d := newDispatcher(s)
 	for _, t := range cfg.Trunks {
 		if t.Register.Server != "" {
 			r := newRegistrar(s, t)

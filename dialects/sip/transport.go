@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/emiago/sipgo/sip"
@@ -22,6 +23,7 @@ const (
 )
 
 const (
+	maxMessage   = 16 << 10 // bytes; a transaction retains its request
 	writeTimeout = 10 * time.Second
 	writeQueue   = 1024             // messages that wait for one connection; it is closed if there are more
 	loginTimeout = 30 * time.Second // for a connection from an unlisted address to authenticate a call
@@ -35,7 +37,7 @@ type flow struct {
 	remote    netip.AddrPort
 	local     net.Addr
 	send      func([]byte) error // does not block
-	keepOpen  func()             // lifts loginTimeout
+	keepOpen  func()             // lifts the limits of a connection that has not authenticated a call
 }
 
 // LocalAddr implements sip.Connection.
@@ -171,7 +173,8 @@ func (s *Server) accept(ctx context.Context, l net.Listener, transport string) {
 		}
 		from := addrPortOf(conn.RemoteAddr()).Addr()
 		known, listed := s.loadRoutes(ctx).knows(from)
-		if !s.admitConnection(known, listed) {
+		release, ok := s.admitConnection(from, known, listed)
+		if !ok {
 			_ = conn.Close() // nothing was written
 			continue
 		}
@@ -181,31 +184,66 @@ func (s *Server) accept(ctx context.Context, l net.Listener, transport string) {
 		if !listed {
 			_ = conn.SetReadDeadline(time.Now().Add(loginTimeout)) // fails only if the connection is closed
 		}
-		s.serveConnection(ctx, conn, transport)
+		s.serveConnection(ctx, conn, transport, release)
 	}
 }
 
-// admitConnection allows two connections per call. Unlisted addresses cannot use up the second half.
-func (s *Server) admitConnection(known, listed bool) bool {
-	open := int(s.count.connections.Load())
-	switch {
+// admitConnection allows two connections per call. Unlisted addresses cannot use up the second half, and one of
+// them gets only a tenth of the first until it authenticates. release ends that count; it may be called repeatedly.
+func (s *Server) admitConnection(from netip.Addr, known, listed bool) (release func(), ok bool) {
+	switch open := int(s.count.connections.Load()); {
 	case !known:
 		s.count.forbidden.Add(1)
-	case open >= 2*s.cfg.MaxCalls || !listed && open >= s.cfg.MaxCalls:
-		s.count.limited.Add(1)
-		s.env.Log.Debug("SIP connection refused: too many connections (sip.max_calls)")
-	default:
-		return true
+		return nil, false
+	case listed:
+		release, ok = func() {}, open < 2*s.cfg.MaxCalls
+	case open < s.cfg.MaxCalls:
+		release, ok = s.strangers.add(from, max(2, s.cfg.MaxCalls/10))
 	}
-	return false
+	if !ok {
+		s.count.limited.Add(1)
+		s.env.Log.Debug("SIP connection refused: too many connections (sip.max_calls)", "remote", from)
+	}
+	return release, ok
+}
+
+// strangers counts the connections that have not authenticated a call, by address (for IPv6 the /64).
+type strangers struct {
+	mu   sync.Mutex
+	open map[netip.Prefix]int
+}
+
+// add counts a connection until release is called, unless its address has reached the limit.
+func (s *strangers) add(from netip.Addr, limit int) (release func(), ok bool) {
+	key, _ := from.Prefix(min(from.BitLen(), 64)) // the length is valid
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.open[key] >= limit {
+		return nil, false
+	}
+	if s.open == nil {
+		s.open = map[netip.Prefix]int{}
+	}
+	s.open[key]++
+	return sync.OnceFunc(func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.open[key]--; s.open[key] == 0 {
+			delete(s.open, key)
+		}
+	}), true
 }
 
 // serveConnection starts the reader and the writer of a connection. The context that it returns ends with them.
-func (s *Server) serveConnection(ctx context.Context, conn net.Conn, transport string) (*flow, context.Context) {
+// It calls release when the connection authenticates a call or ends.
+func (s *Server) serveConnection(ctx context.Context, conn net.Conn, transport string, release func()) (*flow, context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	queue := make(chan []byte, writeQueue)
 	f := &flow{transport: transport, remote: addrPortOf(conn.RemoteAddr()), local: conn.LocalAddr()}
-	f.keepOpen = func() { _ = conn.SetReadDeadline(time.Time{}) } // fails only if the connection is closed
+	f.keepOpen = func() {
+		release()
+		_ = conn.SetReadDeadline(time.Time{}) // fails only if the connection is closed
+	}
 	f.send = func(data []byte) error {
 		select {
 		case queue <- data:
@@ -218,6 +256,7 @@ func (s *Server) serveConnection(ctx context.Context, conn net.Conn, transport s
 	s.count.connections.Add(1)
 	s.spawn(func() {
 		defer cancel()
+		defer release()
 		s.readStream(ctx, conn, f)
 	})
 	s.spawn(func() {

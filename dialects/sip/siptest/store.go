@@ -3,6 +3,7 @@ package siptest
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -14,11 +15,12 @@ const (
 	PIN = "0148622352"
 )
 
-// Store is a persist.Store that has only one dial-in number and routes. It does not synchronize changes.
+// Store is a persist.Store that has only one dial-in number and routes. Only Deleted may change during a test.
 type Store struct {
 	persist.Store
 	Room       bridge.RoomID
 	CallRoutes []persist.CallRoute
+	Deleted    atomic.Bool // the number no longer exists
 }
 
 // DialIns implements persist.Store.
@@ -30,7 +32,7 @@ type dialIns struct {
 }
 
 func (d dialIns) ByID(_ context.Context, id string) (persist.DialIn, error) {
-	if id != ID {
+	if id != ID || d.s.Deleted.Load() {
 		return persist.DialIn{}, bridge.Errorf(bridge.NotFound, "there is no such dial-in number")
 	}
 	return persist.DialIn{Room: d.s.Room, ID: ID, PIN: PIN}, nil
