@@ -26,9 +26,6 @@ type PlainOptions struct {
 	// Networks lists the only addresses from which RTP is accepted and to which it is sent. It is required. RTP goes
 	// to the source of the client's RTP (RFC 4961), so nothing is sent until the client has sent a packet.
 	Networks []netip.Prefix
-	// SendFirst sends to the address in the client's SDP, if Networks includes it, until the client's RTP arrives. A
-	// client that only receives needs it. Set it only if the author of the SDP may direct traffic to those networks.
-	SendFirst bool
 	// SRTP selects encryption with keys in the SDP (RFC 4568). Both sides' SDP then holds secrets in its a=crypto
 	// lines, and must not reach a log or a transcript.
 	SRTP SRTPMode

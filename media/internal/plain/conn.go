@@ -153,16 +153,7 @@ func sameKey(a, b sdp.Crypto) bool { return a.Suite == b.Suite && bytes.Equal(a.
 func (c *Conn) HasDestination() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.destination().IsValid()
-}
-
-// destination returns the address to send to; it is invalid if there is none. The lock is held.
-func (c *Conn) destination() netip.AddrPort {
-	l := &c.latch
-	if c.options.SendFirst && (!l.source.IsValid() || l.moving) && c.permits(l.declared.Addr()) {
-		return l.declared
-	}
-	return l.source
+	return c.latch.source.IsValid()
 }
 
 func (c *Conn) permits(a netip.Addr) bool {
@@ -174,7 +165,7 @@ func (c *Conn) permits(a netip.Addr) bool {
 func (c *Conn) Send(codec mix.Codec, frame []byte, skipped int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	a, to := c.agreed, c.destination()
+	a, to := c.agreed, c.latch.source
 	if a == nil || !a.Sends || a.Codec != codec || !to.IsValid() {
 		return
 	}

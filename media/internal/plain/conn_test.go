@@ -54,7 +54,7 @@ func TestSymmetricRTP(t *testing.T) {
 		t.Helper()
 		before := r.audio
 		c.receivePacket(packet(pt, 1, 1, ssrc, 0xd5), netip.MustParseAddrPort(from), now)
-		if got, _ := c.destination().MarshalText(); string(got) != want || (r.audio > before) != (from == want) {
+		if got, _ := c.latch.source.MarshalText(); string(got) != want || (r.audio > before) != (from == want) {
 			t.Errorf("%s: the destination is %q; want %q; %+v", what, got, want, r)
 		}
 	}
@@ -71,16 +71,13 @@ func TestSymmetricRTP(t *testing.T) {
 	negotiate(pcma + "c=IN IP4 10.0.0.1\n")
 	expect("in flight during a transfer", "192.0.2.7:4000", 8, 3, "192.0.2.7:4000")
 	expect("after a transfer", "192.0.2.9:1", 8, 4, "192.0.2.9:1")
+	negotiate(pcma + "c=IN IP4 10.0.0.2\n")
+	expect("a new address behind the same NAT", "192.0.2.9:1", 8, 4, "192.0.2.9:1")
+	now = now.Add(2 * stayAfter)
+	expect("the client has stayed", "192.0.2.9:1", 8, 4, "192.0.2.9:1")
+	expect("another host afterwards", "192.0.2.10:1", 8, 5, "192.0.2.9:1")
 	if r.connected != 1 {
 		t.Errorf("%+v", r)
-	}
-
-	c, _, negotiate = socketless(t, pcma)
-	if c.options.SendFirst = true; c.destination().String() != "192.0.2.7:4000" {
-		t.Error("SendFirst does not use the address in the SDP")
-	}
-	if negotiate(pcma + "c=IN IP4 198.51.100.1\n"); c.HasDestination() {
-		t.Error("SendFirst uses an address outside Networks")
 	}
 }
 
@@ -113,7 +110,7 @@ func TestDTMF(t *testing.T) {
 
 func loopbackOptions() bridge.PlainOptions {
 	return bridge.PlainOptions{
-		Address: netip.MustParseAddr("127.0.0.1"), Networks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, SendFirst: true,
+		Address: netip.MustParseAddr("127.0.0.1"), Networks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
 	}
 }
 
@@ -134,6 +131,12 @@ func TestSendWithPacketTimeAndSRTP(t *testing.T) {
 	if err != nil || c.Apply(a) != nil || client.SetDeadline(time.Now().Add(testkit.Timeout)) != nil {
 		t.Fatal(err)
 	}
+	if c.HasDestination() {
+		t.Fatal("the address in the SDP is used before the client has sent")
+	}
+	c.mu.Lock()
+	c.latch.admit(a.remote, 1, time.Now())
+	c.mu.Unlock()
 	first := c.timestamp
 	for i, skipped := range []int64{0, 0, 0, 5, 0} {
 		c.Send(mix.PCMU, bytes.Repeat([]byte{byte(i)}, 160), skipped)
