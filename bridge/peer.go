@@ -90,6 +90,9 @@ type PeerOptions struct {
 	// DetectMute analyzes the received audio of clients that mute without signalling it (dialects/ahoy/PROTOCOL.md
 	// 8.2). A detected mute is set in the room as if the client had signalled it.
 	DetectMute bool
+	// MeasureAudio detects speech by decoding some of the client's Opus packets, if they carry no audio level
+	// (RFC 6464). It is for peers that receive one audio track.
+	MeasureAudio bool
 	// Trickle sends local ICE candidates individually as PeerCandidate events. Without it, the SDP contains all
 	// candidates and no such events occur.
 	Trickle bool

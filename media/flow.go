@@ -11,6 +11,7 @@ import (
 	"dragoman/media/estimate"
 	"dragoman/media/forward"
 	"dragoman/media/internal/secure"
+	"dragoman/media/mix"
 )
 
 // flowOwner is the peer, Relay or Inlet that a flow belongs to. Its methods are not on the forwarding path.
@@ -37,7 +38,8 @@ type flowConfig struct {
 	client      bool
 	peerID      bridge.PeerID
 	detectMute  bool
-	placeholder []byte // the key frame sent while there is no video; nil: none
+	sampler     *mix.LevelSampler // nil without bridge.PeerOptions.MeasureAudio; guarded by recvMu
+	placeholder []byte            // the key frame sent while there is no video; nil: none
 }
 
 // flow handles the packets of one transport: it routes incoming RTP to tracks, owns the outgoing streams, and

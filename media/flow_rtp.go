@@ -3,8 +3,10 @@ package media
 import (
 	"encoding/binary"
 	"errors"
+	"time"
 
 	"dragoman/media/forward"
+	"dragoman/media/internal/codec"
 	"dragoman/media/internal/secure"
 	"dragoman/media/port"
 	"dragoman/media/srtp"
@@ -97,10 +99,18 @@ func (s *sink) deliver(h *forward.Header, a forward.Arrival, size int) {
 	}
 	s.readAudioLevel(h, &a)
 	if s.stream.Push(h, a) && s.sound {
-		in.meterPacket(a.At, a.Level, a.HasLevel, len(h.Payload))
+		s.meterAudio(h.Payload, a.At, a.Level, a.HasLevel)
 	}
 	s.flow.packetsIn.Add(1)
 	s.flow.bytesIn.Add(uint64(size))
+}
+
+// meterAudio passes an audio packet to the speech detection.
+func (s *sink) meterAudio(payload []byte, now int64, level uint8, known bool) {
+	if !known && s.flow.sampler != nil && s.stream.Format == codec.Opus {
+		level, known = s.flow.sampler.Level(payload, time.Duration(now)), true
+	}
+	s.in.meterPacket(now, level, known, len(payload))
 }
 
 // layer returns the sink's layer, or nil before the first packet.

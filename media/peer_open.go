@@ -9,6 +9,7 @@ import (
 	"dragoman/media/forward"
 	"dragoman/media/internal/codec"
 	"dragoman/media/internal/transport"
+	"dragoman/media/mix"
 	"dragoman/media/srtp"
 )
 
@@ -35,6 +36,9 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 		fc.placeholder = forward.NoCamera()
 	case cfg.Placeholder:
 		fc.placeholder = e.blank
+	}
+	if cfg.MeasureAudio {
+		fc.sampler = &mix.LevelSampler{}
 	}
 	p.flow.init(fc)
 	p.openSharedLines()

@@ -87,7 +87,7 @@ func unmet(n *lineRequest) bool { return n.line == nil }
 // checkLimit returns TooMany if the peer has no room for another claim. The lock is held.
 func (p *peer) checkLimit() error {
 	limit := maxClaims + p.cfg.MaxTracks
-	if p.cfg.Mix {
+	if p.cfg.Mix || p.cfg.SwitchVideo {
 		limit += maxMixed
 	}
 	if len(p.receives)+len(p.sends) >= limit {

@@ -83,7 +83,7 @@ func benchmarkCalls(b *testing.B, speakers int) {
 	second := func() {
 		for frame := range 50 {
 			next = next.Add(20 * time.Millisecond)
-			time.Sleep(time.Until(next))
+			time.Sleep(time.Until(next)) //nolint:forbidigo // the benchmark sends at the pace of a telephone
 			if frame == 10 {
 				changed.Store(new(time.Now()))
 			}

@@ -5,6 +5,7 @@ package media_test
 import (
 	"bytes"
 	"math"
+	"regexp"
 	"testing"
 	"time"
 
@@ -58,11 +59,9 @@ func TestPhonesHearEachOther(t *testing.T) {
 	}
 }
 
-func oggTone(t *testing.T, hz float64, frames int) []byte {
+// opusTone returns a tone as Opus packets of 20 ms.
+func opusTone(t *testing.T, hz float64, frames int) (packets [][]byte) {
 	t.Helper()
-	var file bytes.Buffer
-	w, err := ogg.NewWriter(&file, 48000, 1)
-	must(t, err)
 	enc, err := gopus.NewEncoder(gopus.EncoderConfig{SampleRate: 48000, Channels: 1, Application: gopus.ApplicationAudio})
 	must(t, err)
 	pcm := make([]float32, 960)
@@ -72,7 +71,18 @@ func oggTone(t *testing.T, hz float64, frames int) []byte {
 	for range frames {
 		packet, err := enc.EncodeFloat32(pcm)
 		must(t, err)
-		must(t, w.WritePacket(packet, len(pcm)))
+		packets = append(packets, bytes.Clone(packet))
+	}
+	return packets
+}
+
+func oggTone(t *testing.T, hz float64, frames int) []byte {
+	t.Helper()
+	var file bytes.Buffer
+	w, err := ogg.NewWriter(&file, 48000, 1)
+	must(t, err)
+	for _, packet := range opusTone(t, hz, frames) {
+		must(t, w.WritePacket(packet, 960))
 	}
 	must(t, w.Close())
 	return file.Bytes()
@@ -200,4 +210,27 @@ func expectOnlyShownDemand(t *testing.T, e *media.Engine, s *side) {
 	if d := e.Demands(); len(d) != 2 || !d[shown].Video || !d[shown].Sound || d[hidden].Video || !d[hidden].Sound {
 		t.Errorf("demands: %+v", d)
 	}
+}
+
+func TestSwitchedVideoChoosesAmongManyPublications(t *testing.T) {
+	s := newSide(t, newEngine(t), bridge.NewParticipantID(), bridge.PeerOptions{SwitchVideo: true})
+	for range 200 {
+		must(t, s.Send(bridge.NewPublicationID(), bridge.SendOptions{NoAudio: true}))
+	}
+}
+
+func TestEncoderWithoutAudioLevelsTalks(t *testing.T) {
+	ctx, e, id := testContext(t), newEngine(t), bridge.NewPublicationID()
+	levels := regexp.MustCompile(`a=extmap:\d+ urn:ietf:params:rtp-hdrext:ssrc-audio-level\r\n`)
+	c := newPeer(t, newClient(t, synth.Config{
+		FewCodecs: true, Voice: opusTone(t, 400, 10)[9:], // all packets have the same size
+		Munge: func(text string) string { return levels.ReplaceAllString(text, "") },
+	}))
+	s := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{MeasureAudio: true})
+	must(t, s.Receive(id, bridge.Camera))
+	must(t, c.Publish(true, false))
+	if _, answer := clientOffers(ctx, t, s, c); levels.MatchString(answer) {
+		t.Fatal("audio levels were negotiated")
+	}
+	s.await(ctx, "talking", func(e bridge.Event) bool { return e == bridge.PeerHeard{Pub: id, Talking: true} })
 }

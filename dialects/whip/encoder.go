@@ -18,7 +18,9 @@ type encoder struct {
 	inside bool // has entered the room
 }
 
-func (*encoder) peerOptions() bridge.PeerOptions { return bridge.PeerOptions{Simulcast: true} }
+func (c *encoder) peerOptions() bridge.PeerOptions {
+	return bridge.PeerOptions{Simulcast: true, MeasureAudio: c.x.Source == bridge.Camera}
+}
 
 // checkAnswer refuses a partial success (RFC 9725, 4.4.3), because encoders would not notice it.
 func (c *encoder) checkAnswer(answered kinds) error {

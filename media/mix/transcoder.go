@@ -1,7 +1,6 @@
 package mix
 
 import (
-	"errors"
 	"slices"
 	"time"
 )
@@ -48,7 +47,8 @@ type Transcoder struct {
 	credit   int64
 	creditAt time.Time
 
-	decoder decoder
+	meter   opusMeter
+	decoder decoder // of G.711
 	encoder encoder // nil until there is audio to encode
 	quiet   int64   // for how long the audio has been below gateLevel
 	paused  bool    // the previous frame was not encoded
@@ -70,7 +70,7 @@ func (t *Transcoder) Push(p Packet, ssrc uint32, now time.Time) bool {
 		if t.started {
 			start = max(t.end, t.start+elapsed)
 		}
-		t.started, t.ssrc, t.decoder, t.pcm = true, ssrc, nil, t.pcm[:0]
+		t.started, t.ssrc, t.decoder, t.meter.decoder, t.pcm = true, ssrc, nil, nil, t.pcm[:0]
 	}
 	switch {
 	case p.Codec == Opus:
@@ -110,34 +110,11 @@ func (t *Transcoder) isRestart(p Packet, ssrc uint32, steps int16, advance, elap
 
 // forwardOpus keeps gaps and the order of packets, since the receivers have jitter buffers.
 func (t *Transcoder) forwardOpus(p Packet, steps int16, start, duration int64) {
-	p.Seq, p.Timestamp, p.Level, p.HasLevel = t.seq+uint16(steps), uint32(start), t.measureOpus(p.Payload, duration), true
+	p.Seq, p.Timestamp, p.Level, p.HasLevel = t.seq+uint16(steps), uint32(start), t.meter.measure(p.Payload, duration), true
 	if steps > 0 {
 		t.seq = p.Seq
 	}
 	t.Write(p)
-}
-
-func (t *Transcoder) measureOpus(payload []byte, duration int64) uint8 {
-	if len(payload) <= maxDTXPayload {
-		return silentLevel
-	}
-	var err error
-	if t.decoder == nil {
-		t.decoder, err = newOpusDecoder(narrowRate)
-	}
-	pcm := slices.Grow(t.pcm[:0], int(duration/narrowStep))[:duration/narrowStep]
-	t.pcm = pcm[:0]
-	if err != nil {
-		t.decoder = nil
-		return silentLevel
-	}
-	if err := decodePacket(t.decoder, payload, pcm); err != nil {
-		if errors.Is(err, errPanic) {
-			t.decoder = nil
-		}
-		return silentLevel
-	}
-	return levelOf(pcm)
 }
 
 // encodeG711 appends a packet to the pending samples, and writes all complete frames.
