@@ -17,7 +17,8 @@ type WHIP interface {
 	// VerifyKey returns the stream key that has a secret, if accept returns true for it. Any other secret counts
 	// towards the login rate limit.
 	VerifyKey(r *http.Request, secret bridge.Secret, accept func(persist.StreamKey) bool) (persist.StreamKey, error)
-	// Keys returns the stream keys. Their number is limited, and deleting a key ends its sessions on all nodes.
+	// Keys returns the stream keys. Their number is limited, and the sessions of a key end on all nodes when it is
+	// deleted, disabled or given another room.
 	Keys() persist.StreamKeys
 }
 
@@ -26,7 +27,7 @@ type WHIPSession struct {
 	Join bridge.JoinRequest
 	Path string // escaped path of the endpoint, below which the session gets its URL
 
-	Key   persist.StreamKey // the session ends when this key is deleted, expires or changes its room; may be zero
+	Key   persist.StreamKey // the session ends when this key no longer admits to the room; may be zero
 	Login gate.Login        // the session ends when this login is revoked; may be zero
 
 	Play bool   // the client receives the room instead of publishing

@@ -105,6 +105,7 @@ func (p *Peer) Send(pub bridge.PublicationID, o bridge.SendOptions) error {
 func (p *Peer) Drop(pub bridge.PublicationID) error {
 	return p.with(func() error {
 		p.table.drop(pub)
+		delete(p.wishes, pub)
 		p.mix.sends = slices.DeleteFunc(p.mix.sends, func(o bridge.PublicationID) bool { return o == pub })
 		return nil
 	})

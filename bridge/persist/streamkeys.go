@@ -18,11 +18,12 @@ type StreamKey struct {
 	Created time.Time     `json:"-"`
 	Expires time.Time     `json:"-"` // zero: never
 
-	Name    string        `json:"name,omitempty"`    // of the participant
-	Play    bool          `json:"play,omitempty"`    // the key is for playing, not for publishing
-	Source  bridge.Source `json:"source,omitempty"`  // of the published stream
-	Consent bool          `json:"consent,omitempty"` // the publisher has agreed to being recorded
-	Meta    []byte        `json:"meta,omitempty"`    // only Dialect interprets it
+	Name     string        `json:"name,omitempty"`     // of the participant
+	Play     bool          `json:"play,omitempty"`     // the key is for playing, not for publishing
+	Source   bridge.Source `json:"source,omitempty"`   // of the published stream
+	Consent  bool          `json:"consent,omitempty"`  // the publisher has agreed to being recorded
+	Disabled bool          `json:"disabled,omitempty"` // the key admits no client
+	Meta     []byte        `json:"meta,omitempty"`     // only Dialect interprets it
 }
 
 // HashStreamKey returns the stored form of a key's secret. Secrets are random, so the hash needs no salt.

@@ -67,7 +67,8 @@ func (s ingressService) CreateIngress(ctx context.Context, q *livekit.CreateIngr
 	return s.info(k, nil), nil
 }
 
-// UpdateIngress implements livekit.Ingress. Empty fields stay unchanged. The change applies to the next connection.
+// UpdateIngress implements livekit.Ingress. Empty fields stay unchanged. The change applies to the next connection,
+// but disabling the ingress or changing its room disconnects the encoder.
 func (s ingressService) UpdateIngress(ctx context.Context, q *livekit.UpdateIngressRequest) (*livekit.IngressInfo, error) {
 	k, err := s.find(ctx, q.GetIngressId())
 	if err == nil {

@@ -80,9 +80,6 @@ func (d *server) admitIngress(r *http.Request) (s dialects.WHIPSession, err erro
 		return s, err
 	}
 	info := storedIngress(s.Key)
-	if info.Enabled != nil && !info.GetEnabled() {
-		return s, bridge.Errorf(bridge.Forbidden, "the ingress is disabled")
-	}
 	grant := &auth.VideoGrant{RoomJoin: true, CanSubscribe: new(false), CanPublishData: new(false)}
 	s.Join = d.whipJoinRequest(connectParams{room: s.Key.Room, accessToken: accessToken{ClaimGrants: &auth.ClaimGrants{
 		Identity: info.GetParticipantIdentity(), Name: info.GetParticipantName(), Metadata: info.GetParticipantMetadata(), Kind: "ingress", Video: grant,

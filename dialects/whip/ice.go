@@ -47,8 +47,8 @@ func (x *session) patch(ctx context.Context, q request) response {
 
 // restartICE applies the offer again with new credentials, and returns the new local credentials and candidates.
 func (x *session) restartICE(ctx context.Context, ufrag, password string) (response, error) {
-	if password == "" || max(len(ufrag), len(password)) > maxCredential {
-		return response{}, bridge.Errorf(bridge.BadRequest, "an ICE restart requires ice-ufrag and ice-pwd, of at most %d characters each", maxCredential)
+	if !validCredential(ufrag) || !validCredential(password) {
+		return response{}, bridge.Errorf(bridge.BadRequest, "an ICE restart requires ice-ufrag and ice-pwd, each of at most %d printable ASCII characters", maxCredential)
 	}
 	offer := withCredentials(x.offer, ufrag, password)
 	answer, err := x.peer.Answer(ctx, offer)
@@ -57,6 +57,11 @@ func (x *session) restartICE(ctx context.Context, ufrag, password string) (respo
 	}
 	x.offer, x.etag = offer, newETag()
 	return response{Status: http.StatusOK, Type: typeFragment, ETag: x.etag, Body: iceFragment(answer)}, nil
+}
+
+// validCredential reports whether a value can be written into an SDP line. It accepts more characters than the RFC.
+func validCredential(value string) bool {
+	return value != "" && len(value) <= maxCredential && !strings.ContainsFunc(value, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
 // withCredentials returns an SDP with other ICE credentials and without candidates.

@@ -21,6 +21,9 @@ func (s *Service) VerifyKey(r *http.Request, secret bridge.Secret, accept func(p
 	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: secret}
 	switch err := bridge.VerifySecret(r.Context(), s.env.Gate, who, err == nil && accept(k)); bridge.CodeOf(err) {
 	case 0:
+		if k.Disabled {
+			return persist.StreamKey{}, bridge.Errorf(bridge.Forbidden, "the stream key is disabled")
+		}
 		return k, nil
 	case bridge.WrongSecret:
 		return persist.StreamKey{}, bridge.Errorf(bridge.Unauthenticated, "the stream key is unknown, has expired, or is for another URL")
@@ -32,7 +35,7 @@ func (s *Service) VerifyKey(r *http.Request, secret bridge.Secret, accept func(p
 // Keys implements dialects.WHIP.
 func (s *Service) Keys() persist.StreamKeys { return managedKeys{s.opts.Keys, s} }
 
-// managedKeys limits the number of keys, and ends the sessions of deleted ones.
+// managedKeys limits the number of keys, and ends the sessions of keys that no longer admit to their room.
 type managedKeys struct {
 	persist.StreamKeys
 	s *Service
@@ -51,13 +54,33 @@ func (m managedKeys) Create(ctx context.Context, k persist.StreamKey) error {
 	return m.StreamKeys.Create(ctx, k)
 }
 
-// Delete implements persist.StreamKeys. A node that misses the request notices the deletion within keyCheckInterval.
+// Change implements persist.StreamKeys.
+func (m managedKeys) Change(ctx context.Context, id bridge.UUID, change func(*persist.StreamKey) error) (persist.StreamKey, error) {
+	var room bridge.RoomID
+	k, err := m.StreamKeys.Change(ctx, id, func(k *persist.StreamKey) error {
+		room = k.Room
+		return change(k)
+	})
+	if err != nil || admitsTo(k, room) {
+		return k, err
+	}
+	return k, m.s.revokeKey(ctx, id)
+}
+
+func admitsTo(k persist.StreamKey, room bridge.RoomID) bool { return !k.Disabled && k.Room == room }
+
+// Delete implements persist.StreamKeys.
 func (m managedKeys) Delete(ctx context.Context, id bridge.UUID) error {
 	if err := m.StreamKeys.Delete(ctx, id); err != nil {
 		return err
 	}
-	m.s.endSessionsOf(ctx, id)
-	return m.s.broadcast(ctx, request{DeletedKey: id})
+	return m.s.revokeKey(ctx, id)
+}
+
+// revokeKey ends the sessions of a key on all nodes. A node that misses the request notices within keyCheckInterval.
+func (s *Service) revokeKey(ctx context.Context, id bridge.UUID) error {
+	s.endSessionsOf(ctx, id)
+	return s.broadcast(ctx, request{RevokedKey: id})
 }
 
 // endSessionsOf ends this node's sessions of a key, and waits until they have left.

@@ -9,14 +9,14 @@ import (
 	"dragoman/bridge"
 )
 
-// request is a PATCH, a DELETE or the deletion of a key. Nodes exchange its JSON form.
+// request is a PATCH, a DELETE or the revocation of a key. Nodes exchange its JSON form.
 type request struct {
 	Session  bridge.UUID `json:"session,omitzero"`
 	Delete   bool        `json:"delete,omitempty"`
 	IfMatch  string      `json:"if_match,omitempty"`
 	Fragment string      `json:"fragment,omitempty"`
 
-	DeletedKey bridge.UUID `json:"deleted_key,omitzero"`
+	RevokedKey bridge.UUID `json:"revoked_key,omitzero"`
 }
 
 // sealSession returns the last segment of a session's URL. It contains the session's ID and node, and is the
@@ -94,8 +94,8 @@ func (s *Service) Respond(ctx context.Context, data []byte) ([]byte, error) {
 	if err := json.Unmarshal(data, &q); err != nil {
 		return nil, bridge.Errorf(bridge.BadRequest, "cannot decode the session request")
 	}
-	if !q.DeletedKey.IsZero() {
-		s.endSessionsOf(ctx, q.DeletedKey)
+	if !q.RevokedKey.IsZero() {
+		s.endSessionsOf(ctx, q.RevokedKey)
 		return nil, nil
 	}
 	return json.Marshal(s.handle(ctx, q))

@@ -186,7 +186,7 @@ func (x *session) checkKey(ctx context.Context) error {
 		return nil
 	}
 	k, err := x.s.opts.Keys.Get(ctx, x.Key.ID)
-	if bridge.CodeOf(err) == bridge.NotFound || err == nil && k.Room != x.Key.Room {
+	if bridge.CodeOf(err) == bridge.NotFound || err == nil && !admitsTo(k, x.Key.Room) {
 		return endReason(bridge.ByModerator)
 	}
 	return nil

@@ -149,6 +149,7 @@ func TestTrickleAndDelete(t *testing.T) {
 		patch(412, `"old"`, candidate)
 		patch(400, "*", "nonsense")
 		patch(400, "*", "a=ice-ufrag:other\r\n")
+		patch(400, "*", "a=ice-ufrag:other\ra=x\r\na=ice-pwd:secret\r\n")
 		patch(204, res.Header().Get("ETag"), candidate)
 		if got := peer.Candidates(); len(got) != 1 {
 			t.Errorf("candidates: %v", got)
@@ -168,6 +169,9 @@ func TestEncoder(t *testing.T) {
 		at := w.room()
 		if !first.Closed() || second.Closed() || len(at.Participants) != 2 || len(at.Publications) != 1 || at.Participants[1].Name != "Stage" {
 			t.Fatalf("after a reconnect: %+v", at)
+		}
+		if !second.Config.MeasureAudio {
+			t.Error("the encoder cannot become the active speaker")
 		}
 		for _, step := range []struct {
 			mute bridge.Mute
@@ -229,4 +233,67 @@ func TestPlayerOfOneParticipant(t *testing.T) {
 		ann.Must(bridge.Rename{Name: "Bea"})
 		expect()
 	})
+}
+
+// expectFeed checks the publications that a player hears, and that it sees the first of them.
+func expectFeed(t *testing.T, what string, player *bridgetest.Peer, want ...bridge.PublicationID) {
+	t.Helper()
+	if synctest.Wait(); player.Closed() || !slices.Equal(player.Mixed(), want) || player.Shown() != append(want, bridge.PublicationID{})[0] {
+		t.Errorf("%s: the player hears %v and sees %v; want %v", what, player.Mixed(), player.Shown(), want)
+	}
+}
+
+func TestPlayerGetsNoRestrictedTracks(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		pub := bridge.Publication{ID: bridge.NewPublicationID(), Source: bridge.Screen, Audio: bridge.Live, Video: bridge.Live, Audience: &bridge.Audience{}}
+		w.moderator.Must(bridge.Publish{Publication: pub})
+		player := w.connect("/whep/demo", w.key(persist.StreamKey{Play: true}), "recvonly")
+		expectFeed(t, "outside the audience", player)
+		only := []bridge.ParticipantID{player.Config.Owner}
+		pub.Audience = &bridge.Audience{Audio: only, Video: only}
+		w.moderator.Must(bridge.Publish{Publication: pub})
+		expectFeed(t, "in the audience", player, pub.ID)
+		pub.Audience = &bridge.Audience{}
+		w.moderator.Must(bridge.Publish{Publication: pub})
+		expectFeed(t, "removed from the audience", player)
+	})
+}
+
+func TestSessionsFollowMoves(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		main := w.moderator.Share(bridge.Screen, bridge.Live, bridge.Live)
+		encoder := w.connect("/whip/demo", w.key(persist.StreamKey{}), "sendonly")
+		player := w.connect("/whep/demo", w.key(persist.StreamKey{Play: true}), "recvonly")
+		stream := encoder.Receives()[0]
+		members := []bridge.ParticipantID{encoder.Config.Owner, player.Config.Owner}
+		w.moderator.Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: "Red"}, Members: members}}})
+		expectFeed(t, "in a group", player, stream)
+		w.moderator.Must(bridge.CloseBreakouts{})
+		expectFeed(t, "back in the main room", player, main, stream)
+
+		other := w.Join(bridge.JoinRequest{Room: "other", Create: &bridge.Spec{}, Name: "Ann"}).Share(bridge.Camera, bridge.Live, bridge.Live)
+		w.moderator.Must(bridge.Transfer{Target: player.Config.Owner, Room: "other"})
+		expectFeed(t, "in another room", player, other)
+	})
+}
+
+func TestChangedKeyEndsItsSession(t *testing.T) {
+	for name, change := range map[string]func(*persist.StreamKey){
+		"disabled":     func(k *persist.StreamKey) { k.Disabled = true },
+		"another room": func(k *persist.StreamKey) { k.Room = "other" },
+		"renamed":      func(k *persist.StreamKey) { k.Name = "Stage" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w world) {
+				secret := w.key(persist.StreamKey{})
+				encoder := w.connect("/whip/demo", secret, "sendonly")
+				k, err := w.service.Keys().Find(t.Context(), bridge.Secret(secret))
+				check(t, err)
+				_, err = w.service.Keys().Change(t.Context(), k.ID, func(k *persist.StreamKey) error { change(k); return nil })
+				if check(t, err); encoder.Closed() == (name == "renamed") {
+					t.Errorf("closed: %v", encoder.Closed())
+				}
+			})
+		})
+	}
 }

@@ -244,6 +244,11 @@ func TestIngress(t *testing.T) {
 	expect("ingress_ended", livekit.IngressState_ENDPOINT_INACTIVE)
 
 	encoder = connect(t, in.GetUrl(), in.GetStreamKey())
+	must(api.UpdateIngress(ctx, &livekit.UpdateIngressRequest{IngressId: id, Enabled: new(false)}))(t)
+	send(t, 404, "DELETE", n.URL()+encoder.location, "")
+	must(api.UpdateIngress(ctx, &livekit.UpdateIngressRequest{IngressId: id, Enabled: new(true)}))(t)
+
+	encoder = connect(t, in.GetUrl(), in.GetStreamKey())
 	must(api.DeleteIngress(ctx, &livekit.DeleteIngressRequest{IngressId: id}))(t)
 	send(t, 404, "DELETE", n.URL()+encoder.location, "")
 	post(t, 401, in.GetUrl(), in.GetStreamKey(), encoder.offer)
