@@ -175,7 +175,8 @@ const peeringsTopic = "peerings"
 // report responds to a report request from another node.
 func (p *federator) report(topic string) ([]byte, error) {
 	if topic != peeringsTopic {
-		return nil, bridge.Errorf(bridge.NotSupported, "unknown report topic %q", topic)
+		service, _, _ := strings.Cut(topic, " ") // the rest is a request, which may contain secrets
+		return nil, bridge.Errorf(bridge.NotSupported, "unknown report topic %q", service)
 	}
 	return json.Marshal(append([]admin.Peering{}, p.Here()...))
 }
