@@ -1,9 +1,12 @@
 package nkmedia_test
 
 import (
+	"slices"
 	"testing"
+	"testing/synctest"
 
 	"dragoman/bridge"
+	"dragoman/dialects/transcript"
 )
 
 // TestListenerFollowsBreakouts checks that a client that only listens stays in its group after its last session has
@@ -46,5 +49,30 @@ func TestListenerFollowsBreakouts(t *testing.T) {
 		awaitMember("started_member", main)
 		bob.Events()
 		awaitMember("started_member", mate)
+	})
+}
+
+// TestMCUFollowsBreakouts checks that an mcu session continues in its group, and receives only the group's streams.
+func TestMCUFollowsBreakouts(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		mo := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo", Create: &bridge.Spec{}})
+		bob := w.Join(bridge.JoinRequest{Room: "r", Name: "Bob"})
+		main, mate := mo.Share(bridge.Screen, bridge.Live, bridge.Live), bob.Share(bridge.Camera, bridge.Live, bridge.Live)
+		offer := transcript.Wish{Type: "offer", Audio: "sendrecv", Video: "sendrecv"}.Offer()
+		created := w.login("ann").request("media/session/create", object{"type": "mcu", "conf_id": "r", "offer": object{"sdp": offer}})
+		peer := w.PeerOf(created["data"].(object)["answer"].(object)["sdp"].(string))
+		expect := func(want ...bridge.PublicationID) {
+			t.Helper()
+			bob.Events()
+			if synctest.Wait(); peer.Closed() || !slices.Equal(peer.Mixed(), want) || peer.Shown() != want[0] {
+				t.Errorf("the session hears %v and sees %v; want %v", peer.Mixed(), peer.Shown(), want)
+			}
+		}
+		expect(main, mate)
+		members := []bridge.ParticipantID{bob.At.Self.ID, peer.Config.Owner}
+		mo.Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: "Red"}, Members: members}}})
+		expect(mate)
+		mo.Must(bridge.CloseBreakouts{})
+		expect(main, mate)
 	})
 }
