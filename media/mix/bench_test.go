@@ -54,20 +54,6 @@ func meeting(t testing.TB, cfg Config, participants, listeners int, out Codec) f
 	return next
 }
 
-func TestNoAllocations(t *testing.T) {
-	if n := testing.AllocsPerRun(50, meeting(t, Config{Rate: 8000}, 6, 6, Opus)); n != 0 {
-		t.Errorf("a frame allocates %v times", n)
-	}
-	m, err := newMixer(Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	in, p := m.AddInput(), Packet{Payload: make([]byte, 80), Captured: time.Now()}
-	if n := testing.AllocsPerRun(50, func() { in.Write(p) }); n != 0 {
-		t.Errorf("Write allocates %v times", n)
-	}
-}
-
 // BenchmarkMix reports the share of a core that a mixer uses while everyone speaks.
 func BenchmarkMix(b *testing.B) {
 	for _, c := range []struct {

@@ -25,7 +25,7 @@ func TestCodecPanicAffectsOneFrame(t *testing.T) {
 		s := listen(t, m, Opus, true)
 		_, a := addTone(t, m, Opus, 440, 0.2)
 		_, b := addTone(t, m, Opus, 700, 0.2)
-		play(20, func(int) { a(); b() })
+		play(m, 20, func(int) { a(); b() })
 		s.expect(t, []float64{440, 700}, 440, 700)
 		if st := m.Stats(); st.Failures != 2 || len(s.frames) != 20 {
 			t.Errorf("%d frames, %+v", len(s.frames), st)
@@ -41,7 +41,7 @@ func TestInvalidPacketsAndFloods(t *testing.T) {
 		bad.Write(Packet{Payload: []byte{0xfb}})
 		bad.Write(Packet{Payload: []byte{0xfb, 63}})
 		bad.Write(Packet{Payload: make([]byte, maxPayload+1)})
-		play(20, func(i int) {
+		play(m, 20, func(i int) {
 			good()
 			for j := range 200 {
 				bad.Write(Packet{Codec: PCMU, Timestamp: uint32(200*i + j), Payload: []byte{0xff}})

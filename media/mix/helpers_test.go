@@ -75,9 +75,10 @@ func withMixer(t *testing.T, cfg Config, test func(*testing.T, *Mixer)) {
 }
 
 // play calls step every 20 ms.
-func play(frames int, step func(i int)) {
+func play(m *Mixer, frames int, step func(i int)) {
 	for i := range frames {
 		step(i)
+		m.Stats()                 // its lock orders the test's earlier reads before the mixer's next writes
 		time.Sleep(FrameDuration) // virtual time
 	}
 	synctest.Wait()

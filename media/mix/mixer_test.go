@@ -18,7 +18,7 @@ func TestCodecsAndRates(t *testing.T) {
 				_, a := addTone(t, m, Opus, 440, 0.2)
 				_, b := addTone(t, m, PCMU, 700, 0.2)
 				_, d := addTone(t, m, PCMA, 1100, 0.2)
-				play(30, func(int) { a(); b(); d() })
+				play(m, 30, func(int) { a(); b(); d() })
 				for _, hz := range []float64{440, 700, 1100} {
 					if a := s.amplitude(hz); math.Abs(a-0.2) > 0.04 {
 						t.Errorf("%v Hz has the amplitude %.3f; want 0.2", hz, a)
@@ -43,7 +43,7 @@ func TestListenersHearOnlyTheirInputs(t *testing.T) {
 		all, minus, only, none := listen(t, m, Opus, true), listen(t, m, Opus, true), listen(t, m, Opus, false), listen(t, m, Opus, false)
 		minus.SetAudible(inA, false)
 		only.SetAudible(inA, true)
-		play(25, func(int) { a(); b() })
+		play(m, 25, func(int) { a(); b() })
 		all.expect(t, tones, 440, 700)
 		minus.expect(t, tones, 700)
 		only.expect(t, tones, 440)
@@ -52,7 +52,7 @@ func TestListenersHearOnlyTheirInputs(t *testing.T) {
 		only.SetAudible(inA, false)
 		minus.SetAudible(inA, true)
 		all.Close()
-		play(15, func(int) { a(); b() })
+		play(m, 15, func(int) { a(); b() })
 		only.expect(t, tones)
 		minus.expect(t, tones, 440, 700)
 		if len(all.frames) != 25 {

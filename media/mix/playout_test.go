@@ -23,7 +23,7 @@ func TestReorderedAndDuplicatePackets(t *testing.T) {
 		got.SetAudible(shuffled, true)
 		src := newSender(t, Opus, tone(440, 0.2))
 		var held Packet
-		play(40, func(i int) {
+		play(m, 40, func(i int) {
 			p := src.next()
 			ordered.Write(p)
 			if i%4 == 2 {
@@ -44,7 +44,7 @@ func TestLossIsConcealed(t *testing.T) {
 	for _, c := range []Codec{Opus, PCMA} {
 		withMixer(t, Config{}, func(t *testing.T, m *Mixer) {
 			s, in, src := listen(t, m, PCM, true), m.AddInput(), newSender(t, c, tone(200, 0.2))
-			play(55, func(i int) {
+			play(m, 55, func(i int) {
 				if p := src.next(); i%10 != 9 {
 					in.Write(p)
 				}
@@ -52,7 +52,7 @@ func TestLossIsConcealed(t *testing.T) {
 			if level, st := quietest(s, 6), m.Stats(); level > 26 || st.Concealed != 5 {
 				t.Errorf("codec %d: quietest frame at -%d dBov, %+v", c, level, st)
 			}
-			play(10, func(int) {})
+			play(m, 10, func(int) {})
 			if level := s.frames[len(s.frames)-1].Level; level != silentLevel {
 				t.Errorf("codec %d: concealment goes on at -%d dBov", c, level)
 			}
@@ -73,7 +73,7 @@ func TestLossIsRepairedByFEC(t *testing.T) {
 			if err := e.SetPacketLoss(20); err != nil {
 				t.Fatal(err)
 			}
-			play(50, func(i int) {
+			play(m, 50, func(i int) {
 				p := src.next()
 				if whole.Write(p); i%7 != 6 {
 					lossy.Write(p)
@@ -93,7 +93,7 @@ func TestLossIsRepairedByFEC(t *testing.T) {
 func TestDTXIsSilentAndKeepsTime(t *testing.T) {
 	withMixer(t, Config{Delay: 600 * time.Millisecond}, func(t *testing.T, m *Mixer) {
 		s, in, src := listen(t, m, PCM, true), m.AddInput(), newSender(t, Opus, tone(440, 0.3))
-		play(50, func(i int) {
+		play(m, 50, func(i int) {
 			if p := src.next(); i < 10 || i >= 30 {
 				in.Write(p)
 			} else {
@@ -128,7 +128,7 @@ func TestJitterBufferAdapts(t *testing.T) {
 		s, in, src, start := listen(t, m, PCM, true), m.AddInput(), newSender(t, PCMU, beeps), time.Now()
 		var queue []Packet
 		var late uint64
-		play(800, func(i int) {
+		play(m, 800, func(i int) {
 			// From 2 to 7 s, packets arrive in bursts every 160 ms.
 			if queue = append(queue, src.next()); i < 100 || i > 350 || i%8 == 0 {
 				for _, p := range queue {
@@ -193,7 +193,7 @@ func TestTimelineChanges(t *testing.T) {
 		for _, delay := range []time.Duration{0, 300 * time.Millisecond} {
 			withMixer(t, Config{Rate: 8000, Delay: delay}, func(t *testing.T, m *Mixer) {
 				s, in, src := listen(t, m, PCM, true), m.AddInput(), newSender(t, PCMU, tone(440, 0.2))
-				play(75, func(i int) {
+				play(m, 75, func(i int) {
 					p := src.next()
 					if i >= 20 {
 						change(i, &p)
@@ -213,11 +213,11 @@ func TestClosedInputPlaysOut(t *testing.T) {
 		s := listen(t, m, PCM, false)
 		in, write := addTone(t, m, PCMU, 440, 0.2)
 		s.SetAudible(in, true)
-		play(20, func(int) { write() })
+		play(m, 20, func(int) { write() })
 		in.Close()
-		play(47, func(int) {})
+		play(m, 47, func(int) {})
 		s.expect(t, []float64{440}, 440)
-		play(5, func(int) {})
+		play(m, 5, func(int) {})
 		s.SetAudible(in, true)
 		if st := m.Stats(); st.Inputs != 0 || len(s.exceptions) != 0 {
 			t.Errorf("the input remains: %+v", st)

@@ -22,19 +22,19 @@ func TestLoudestFour(t *testing.T) {
 					in.Write(senders[i].next())
 				}
 			}
-			play(20, step)
+			play(m, 20, step)
 			s.expect(t, tones, 500, 700, 900, 1100)
 			if n := m.Stats().Decoded; !noLevel && n > 4*20 {
 				t.Errorf("%d packets were decoded in 20 frames", n)
 			}
 			amplitudes[0] = 0.3
-			play(20, step)
+			play(m, 20, step)
 			s.expect(t, tones, 500, 700, 900, 1100) // the hold time
-			play(30, step)
+			play(m, 30, step)
 			s.expect(t, tones, 300, 700, 900, 1100)
 
 			s.SetAudible(inputs[0], false) // an input without listeners gives up its place
-			play(15, step)
+			play(m, 15, step)
 			s.expect(t, tones, 500, 700, 900, 1100)
 		})
 	}
@@ -45,8 +45,8 @@ func TestSpeechDisplacesNoiseImmediately(t *testing.T) {
 		s := listen(t, m, PCM, true)
 		_, noise := addTone(t, m, PCMU, 300, 0.001)
 		_, speech := addTone(t, m, PCMU, 500, 0.2)
-		play(10, func(int) { noise() })
-		play(14, func(int) { noise(); speech() })
+		play(m, 10, func(int) { noise() })
+		play(m, 14, func(int) { noise(); speech() })
 		if a := s.amplitude(500); a < 0.19 {
 			t.Errorf("the start of speech is missing: amplitude %.2f", a)
 		}
@@ -61,21 +61,21 @@ func TestListenersShareEncoders(t *testing.T) {
 		for range 5 {
 			sinks = append(sinks, listen(t, m, Opus, true))
 		}
-		play(10, func(int) { write(); other() })
+		play(m, 10, func(int) { write(); other() })
 		before, shared := m.Stats().Encoded, sinks[0].encoder
 		sinks[0].SetAudible(in, false)
-		play(10, func(int) { write(); other() })
+		play(m, 10, func(int) { write(); other() })
 		if n := m.Stats().Encoded - before; n != 20 || sinks[4].encoder != shared {
 			t.Errorf("%d frames were encoded for two groups in 10 ticks; the majority kept its encoder: %v", n, sinks[4].encoder == shared)
 		}
-		play(60, func(int) {})
+		play(m, 60, func(int) {})
 		before = m.Stats().Encoded
-		play(10, func(int) {})
+		play(m, 10, func(int) {})
 		if n := m.Stats().Encoded - before; n != 0 {
 			t.Errorf("%d frames of silence were encoded", n)
 		}
-		play(20, func(int) { other() }) // with an encoder and a timeline that are reused
-		play(20, func(int) { other() })
+		play(m, 20, func(int) { other() }) // with an encoder and a timeline that are reused
+		play(m, 20, func(int) { other() })
 		sinks[4].expect(t, []float64{440, 700}, 700)
 	})
 }
