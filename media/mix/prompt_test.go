@@ -43,14 +43,14 @@ func TestPrompts(t *testing.T) {
 		own.cfg.Prompts = &player
 		m.mu.Unlock()
 		_, voice := addTone(t, m, PCMU, 440, 0.2)
-		play(19, func(int) { voice() })
+		play(m, 19, func(int) { voice() })
 		own.expect(t, tones, 440, 700)
 		other.expect(t, tones, 440)
-		play(20, func(int) { voice() })
+		play(m, 20, func(int) { voice() })
 		own.expect(t, tones, 440, 900)
-		play(2, func(int) { voice() })
+		play(m, 2, func(int) { voice() })
 		player.Stop()
-		play(25, func(int) { voice() })
+		play(m, 25, func(int) { voice() })
 		own.expect(t, tones, 440)
 		if !slices.Equal(ended, []float64{700, 900}) {
 			t.Errorf("ended prompts: %v", ended)
