@@ -12,7 +12,8 @@ type (
 	noFields struct{}
 	join     struct {
 		DisplayName string `json:"display_name"`
-		Breakout    *bool  `json:"breakout"` // a Dragoman extension; false: the server moves the client between breakout rooms
+		RoomInfo    bool   `json:"room_info"` // an extension: the client wants room_info
+		Breakout    *bool  `json:"breakout"`  // a Dragoman extension; false: the server moves the client between breakout rooms
 	}
 	target struct {
 		Target bridge.ParticipantID `json:"target"`

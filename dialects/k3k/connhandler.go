@@ -19,6 +19,8 @@ type connHandler struct {
 	claims ticketClaims // from the ticket
 	modern bool         // the client uses newProtocol
 
+	wantsRoomInfo bool // the client has requested room_info, and shows the state of recordings itself
+
 	wait       *waitingJoin // nil unless the client is in the waiting room
 	membership *membership  // nil unless the client is in the room
 }

@@ -55,6 +55,7 @@ func (s *connHandler) join(ctx context.Context, payload json.RawMessage) error {
 	if s.membership != nil || s.wait != nil {
 		return refuse("already_joined")
 	}
+	s.wantsRoomInfo = q.RoomInfo
 	name := strings.Clone(strings.Join(strings.Fields(q.DisplayName), " ")) // without the clone, a one-word name would retain the whole input
 	if given := strings.Contains(string(payload), `"display_name"`); given && name == "" || len(name) > longestName {
 		// The original server reports the error and continues with the join.

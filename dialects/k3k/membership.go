@@ -10,15 +10,16 @@ import (
 
 // membership is the state of a client in a room.
 type membership struct {
-	s       *connHandler
-	session *bridge.Session
-	room    bridge.Info // as last sent to the client
-	meeting *eventInfo  // the room's stored event, or nil
-	me      *member
-	members map[bridge.ParticipantID]*member        // the other participants
-	order   []*member                               // the values of members, oldest first
-	owners  map[bridge.PublicationID]*member        // the owner of each stream of other participants
-	pending map[bridge.ParticipantID]*pendingMember // participants who are not announced yet
+	s        *connHandler
+	session  *bridge.Session
+	room     bridge.Info // as last sent to the client
+	sentInfo roomInfoDoc // the last room_info
+	meeting  *eventInfo  // the room's stored event, or nil
+	me       *member
+	members  map[bridge.ParticipantID]*member        // the other participants
+	order    []*member                               // the values of members, oldest first
+	owners   map[bridge.PublicationID]*member        // the owner of each stream of other participants
+	pending  map[bridge.ParticipantID]*pendingMember // participants who are not announced yet
 
 	queue         *queue
 	offers        uint                         // number of offers created
@@ -99,6 +100,9 @@ func (t *membership) addMember(m *member) {
 func (t *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) error {
 	waiting := t.announceFirst()
 	if err := t.s.send(nsControl, "join_success", t.buildJoinSuccess(at)); err != nil {
+		return err
+	}
+	if err := t.sendRoomInfo(); err != nil {
 		return err
 	}
 	for _, k := range waiting {

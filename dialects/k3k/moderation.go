@@ -23,6 +23,8 @@ var moderationActions = map[string]handler{
 	"enable_raise_hands":   moderatorOnly(runCommand(bridge.AllowHands{On: true})),
 	"disable_raise_hands":  moderatorOnly(runCommand(bridge.AllowHands{})),
 	"reset_raised_hands":   moderatorOnly(runCommand(bridge.LowerHands{})),
+	"lock_room":            moderatorOnly(runCommand(bridge.Lock{On: true})),
+	"unlock_room":          moderatorOnly(runCommand(bridge.Lock{})),
 	"debrief":              moderatorOnly((*membership).debrief),
 	"send_to_waiting_room": moderatorOnly((*membership).sendToWaiting),
 	"change_display_name":  moderatorOnly((*membership).changeName),

@@ -160,6 +160,9 @@ func (t *membership) showRecordingNotice(_ context.Context, n dialects.Recording
 	if t.s.membership != t { // sent to the waiting room
 		return nil
 	}
+	if n.Topic != dialects.RecordingOmits && t.s.wantsRoomInfo {
+		return nil
+	}
 	if n.Topic != dialects.RecordingOmits && !t.s.modern {
 		if err := t.setRecordingMarker(n.Label); err != nil {
 			return err

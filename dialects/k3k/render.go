@@ -120,6 +120,9 @@ func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) erro
 			return err
 		}
 	}
+	if err := t.sendRoomInfo(); err != nil {
+		return err
+	}
 	return t.sendBreakoutChange(was.Breakouts)
 }
 

@@ -37,6 +37,7 @@ var routes = []route{
 	{"POST /invite/verify", (*server).verify, true},
 	{"POST /rooms/{room}/start_invited", (*server).startInvited, true},
 	{"POST /names", (*server).byName, true},
+	{"POST /names/start", (*server).startByName, true},
 	{"POST /rooms/{room}/start", (*server).start, false},
 	{"GET /users/me", (*server).me, false},
 	{"PATCH /users/me", (*server).changeMe, false},

@@ -114,12 +114,17 @@ func (d *server) turn(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	return turnReply(who, d.turnServers(who.Attrs[attrClient] == mustang)), nil
+}
+
+// turnServers returns the STUN and TURN servers for a client.
+func (d *server) turnServers(isMustang bool) []turnServer {
 	all := []turnServer{}
 	if d.env.ICE == nil {
-		return turnReply(who, all), nil
+		return all
 	}
 	for _, s := range d.env.ICE() {
-		if s.Username != "" && who.Attrs[attrClient] == mustang {
+		if s.Username != "" && isMustang {
 			continue // Mustang drops the credentials, and its browser rejects a TURN server without them (PROTOCOL.md 4.6)
 		}
 		t := turnServer{URIs: s.URLs}
@@ -129,7 +134,7 @@ func (d *server) turn(r *request) (reply, error) {
 		}
 		all = append(all, t)
 	}
-	return turnReply(who, all), nil
+	return all
 }
 
 // turnReply returns the response to GET turn. If there are no servers, a user of the web client gets no body.

@@ -221,23 +221,23 @@ func (d *server) start(r *request) (reply, error) {
 		p.Owner = at.stored.Creator == r.me.ID
 		p.Secret = string(at.stored.Spec.Secrets[role])
 	}
-	return d.issueIfAllowed(r, at, p, q)
+	t, err := d.admitTicket(r, p, q)
+	return reply{body: t}, err
 }
 
-// issueIfAllowed issues a ticket, unless the room would refuse the client or the ticket quota is used up.
-func (d *server) issueIfAllowed(r *request, at roomRef, p ticketClaims, q startFields) (reply, error) {
+// admitTicket issues a ticket, unless the room would refuse the client or the ticket quota is used up.
+func (d *server) admitTicket(r *request, p ticketClaims, q startFields) (startResponse, error) {
 	p.Group, p.Mustang = q.Group, sendsTextJSON(r) || r.me.Attrs[attrClient] == mustang
 	if err := d.probeJoin(r, p); err != nil {
-		return reply{}, err
+		return startResponse{}, err
 	}
 	if err := d.checkBreakoutRoom(r.ctx(), p); err != nil {
-		return reply{}, err
+		return startResponse{}, err
 	}
 	if err := d.tickets.Take(bridge.Maker{User: p.User, Remote: dialects.Remote(r.Request)}); err != nil {
-		return reply{}, err
+		return startResponse{}, err
 	}
-	t, err := d.issueTicket(r.ctx(), p, q.Resumption)
-	return reply{body: t}, err
+	return d.issueTicket(r.ctx(), p, q.Resumption)
 }
 
 // startInvited handles POST rooms/{id}/start_invited. The protocol fixes the order of the checks (PROTOCOL.md
@@ -276,7 +276,8 @@ func (d *server) startInvited(r *request) (reply, error) {
 	if p.Secret, err = d.verifyPassword(r, at, p.Secret); err != nil {
 		return reply{}, err
 	}
-	return d.issueIfAllowed(r, at, p, q.startFields)
+	t, err := d.admitTicket(r, p, q.startFields)
+	return reply{body: t}, err
 }
 
 // checkInvite returns the invite with the given code, subject to the login rate limit. A resuming guest may use an

@@ -65,7 +65,23 @@ func (s *connHandler) login(ctx context.Context, q *request, data json.RawMessag
 	}
 	s.watchLogin(at)
 	q.after(s.ping)
-	return q.respond(ctx, object{"session_id": s.api}, nil)
+	result := object{"session_id": s.api}
+	if servers := s.iceServers(); len(servers) > 0 {
+		result["ice_servers"] = servers
+	}
+	return q.respond(ctx, result, nil)
+}
+
+// iceServers returns the STUN and TURN servers as W3C RTCIceServer objects. They are an extension for the lobby
+// page; the original clients have theirs configured.
+func (s *connHandler) iceServers() (all []object) {
+	if s.c.Env.ICE == nil {
+		return nil
+	}
+	for _, server := range s.c.Env.ICE() {
+		all = append(all, object{"urls": server.URLs, "username": server.Username, "credential": server.Credential})
+	}
+	return all
 }
 
 // watchLogin closes the connection when its login is revoked or the user is deleted.

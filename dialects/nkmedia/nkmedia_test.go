@@ -26,6 +26,11 @@ var settings = map[string]func(*world){
 	"testdata/broken": func(w *world) {
 		w.Engine.Refuse = bridge.Errorf(bridge.Unavailable, "there is no port")
 	},
+	"testdata/turn": func(w *world) {
+		w.Env.ICE = func() []dialects.ICEServer {
+			return []dialects.ICEServer{{URLs: []string{"turn:turn.example.org"}, Username: "u", Credential: "c"}}
+		}
+	},
 }
 
 func TestTranscripts(t *testing.T) {

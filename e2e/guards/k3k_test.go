@@ -28,6 +28,7 @@ func k3kTable() *dialectTable {
 			"POST /turn":                       "is about relays, not rooms",
 			"POST /invite/verify":              "returns the room of an invite code",
 			"POST /names":                      "resolves a room name",
+			"POST /names/start":                "issues a ticket, which control/join uses",
 			"POST /rooms/{room}/start_invited": "joins the room",
 		},
 	}
@@ -204,6 +205,8 @@ func k3kModeration() []route {
 		{request: "moderation/accept", does: []*action{admits}, do: do("accept", knut)},
 		{request: "moderation/enable_waiting_room", does: []*action{setsWaiting}, do: do("enable_waiting_room", "")},
 		{request: "moderation/disable_waiting_room", does: []*action{setsWaiting}, prepare: waiting, do: do("disable_waiting_room", "")},
+		{request: "moderation/lock_room", does: []*action{locks}, do: do("lock_room", "")},
+		{request: "moderation/unlock_room", does: []*action{locks}, prepare: host(func(*fixture) bridge.Command { return bridge.Lock{On: true} }), do: do("unlock_room", "")},
 		{request: "moderation/enable_raise_hands", does: []*action{allowsHands}, prepare: hands, do: do("enable_raise_hands", "")},
 		{request: "moderation/disable_raise_hands", does: []*action{allowsHands}, do: do("disable_raise_hands", "")},
 		{request: "moderation/reset_raised_hands", does: []*action{lowersHands}, do: do("reset_raised_hands", "")},

@@ -1,0 +1,74 @@
+package k3k
+
+import (
+	"cmp"
+
+	"dragoman/bridge"
+)
+
+// Dragoman's extensions of the protocol for its lobby page (PROTOCOL.md 4.5, 10).
+
+// namedStart is the response to POST names/start.
+type namedStart struct {
+	startResponse
+	Room   string       `json:"room_id"`
+	Invite string       `json:"invite_code,omitempty"` // absent for an unlisted room, which the code would not find
+	TURN   []turnServer `json:"turn"`
+}
+
+// startByName handles POST names/start. Unlike a derived invite code, a name also finds a room that is unlisted or not
+// running. The request never creates a room, and the room checks the password as it does for any other dialect.
+func (d *server) startByName(r *request) (reply, error) {
+	q, err := decodeBody[struct {
+		startFields
+		Name     string `json:"name"`
+		Password string `json:"password"`
+	}](r)
+	if err != nil {
+		return reply{}, err
+	}
+	who := d.credentials(r)
+	if who.Room, err = bridge.Normalize(q.Name); err != nil {
+		return reply{}, err
+	}
+	if len(q.Password) > longestTitle {
+		return reply{}, &invalidField{"password", "invalid_length", "the password is too long"}
+	}
+	if _, err := d.env.Gate.Admit(r.ctx(), who); err != nil {
+		return reply{}, err
+	}
+	room, err := d.env.Host.Lookup(r.ctx(), who.Room)
+	if err != nil {
+		return reply{}, err
+	}
+	out := namedStart{Room: RoomUUID(who.Room), TURN: d.turnServers(false)}
+	if !room.Unlisted {
+		out.Invite = InviteUUID(who.Room)
+	}
+	if out.startResponse, err = d.admitTicket(r, ticketClaims{Room: who.Room, ByName: true, Secret: q.Password}, q.startFields); err != nil {
+		return reply{}, err
+	}
+	return reply{body: out}, nil
+}
+
+// roomInfoDoc is the payload of room_info.
+type roomInfoDoc struct {
+	Title       string `json:"title"`
+	Locked      bool   `json:"locked"`
+	WaitingRoom bool   `json:"waiting_room"`
+	Consent     string `json:"consent"` // the room's rule: ask or notice
+}
+
+func roomInfoOf(i bridge.Info) roomInfoDoc {
+	return roomInfoDoc{i.Title, i.Locked, i.WaitingRoom, cmp.Or(i.Consent, bridge.ConsentNotice)}
+}
+
+// sendRoomInfo sends room_info to a client that has requested it, unless the client already has these values.
+func (t *membership) sendRoomInfo() error {
+	info := roomInfoOf(t.room)
+	if !t.s.wantsRoomInfo || info == t.sentInfo {
+		return nil
+	}
+	t.sentInfo = info
+	return t.s.send(nsModeration, "room_info", info)
+}
