@@ -22,7 +22,7 @@ type admissionRules struct {
 // admission is the result of checking a join request against the admissionRules.
 type admission struct {
 	role            Role
-	moderatorSecret bool // gave the moderator secret, which bypasses the lock
+	moderatorSecret bool // gave the moderator secret, or has JoinRequest.PassesLock; bypasses the lock
 	namedModerator  bool // the gate granted the moderator role
 	trusted         bool // an internal service
 }
@@ -104,7 +104,7 @@ func checkAdmission(d admissionRules, req JoinRequest, check func(stored, given 
 		return admission{role: req.AtMost, trusted: true}, nil
 	}
 	if req.hasGrantedRole() {
-		return admission{role: req.AtMost, namedModerator: req.AtMost == Moderator}, nil
+		return admission{role: req.AtMost, namedModerator: req.AtMost == Moderator, moderatorSecret: req.PassesLock}, nil
 	}
 	named := req.AtMost == Moderator && d.secrets[Moderator] == ""
 	if named {

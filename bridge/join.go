@@ -66,6 +66,8 @@ type JoinRequest struct {
 	// assignment joins the breakout group of a present or departed participant with the same dialect and name, and
 	// the same user or, for guests, address. That covers a reload and a second connection for a screen.
 	Person string
+	// PassesLock lets an Authorized client join a locked room, as the moderator secret does.
+	PassesLock bool
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

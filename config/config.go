@@ -198,6 +198,10 @@ type Lobby struct {
 	Enabled bool
 	// Show the list of rooms, except unlisted ones, to every visitor of the lobby page.
 	Rooms bool
+	// Name of the site, shown in the page's header and in the browser's tab.
+	Title string
+	// Path of an SVG, PNG, JPEG or WebP file of at most 1 MiB, shown beside the title. Empty: Dragoman's icon.
+	Logo string
 }
 
 // Log is the log, which is written to standard error.
@@ -333,7 +337,7 @@ func Default() Config {
 		TLS:     TLS{Mode: "off"},
 		Admin:   Admin{Listen: "127.0.0.1:9090"},
 		Media:   onAllInterfaces(media.Default()),
-		Lobby:   Lobby{Enabled: true},
+		Lobby:   Lobby{Enabled: true, Title: "Dragoman"},
 		Log:     Log{Level: "info", Format: "auto"},
 		Drain:   Drain{Timeout: 30 * time.Minute, Spread: time.Minute},
 		Cluster: cluster.DefaultSettings(),

@@ -71,6 +71,29 @@ paths:
       summary: Kick a participant
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Kick"}}}}
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/admit":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: admit
+      summary: Admit or reject a waiting participant
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Admit"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/links":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: createLink
+      summary: Create a guest or moderator link
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/LinkRequest"}}}}
+      responses:
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/Link"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/rooms/{room}/links/revoke":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: revokeLink
+      summary: Invalidate a link
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Link"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/bans":
     parameters: [{$ref: "#/components/parameters/room"}]
     delete:
@@ -552,6 +575,27 @@ components:
         url: {type: string}
         room: {type: string, description: The value to enter in the client.}
         code: {type: string, description: The invitation code. A read-only key does not get a stored code.}
+    Admit:
+      type: object
+      additionalProperties: false
+      required: [participant]
+      properties:
+        participant: {type: string}
+        reject: {type: boolean, description: Disconnect the participant instead.}
+    LinkRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        moderator: {type: boolean}
+        valid_for: {type: string, description: "A duration, or 0 for a link that does not expire. Default 168h."}
+    Link:
+      type: object
+      additionalProperties: false
+      required: [key]
+      properties:
+        url: {type: string, description: Only in responses.}
+        key: {type: string}
+        expires: {type: string, format: date-time, description: Only in responses. Absent if the link does not expire.}
     Kick:
       type: object
       additionalProperties: false

@@ -24,3 +24,20 @@ func (c *Client) RevokeInvite(ctx context.Context, room, code string) error {
 func (c *Client) LiftBans(ctx context.Context, room string) error {
 	return c.Do(ctx, http.MethodDelete, roomPath(room)+"/bans", nil, nil)
 }
+
+// Link creates a link to a room.
+func (c *Client) Link(ctx context.Context, room string, q admin.LinkRequest) (admin.Link, error) {
+	var link admin.Link
+	err := c.Do(ctx, http.MethodPost, roomPath(room)+"/links", q, &link)
+	return link, err
+}
+
+// RevokeLink invalidates the link with the given key.
+func (c *Client) RevokeLink(ctx context.Context, room, key string) error {
+	return c.Do(ctx, http.MethodPost, roomPath(room)+"/links/revoke", admin.Link{Key: key}, nil)
+}
+
+// Admit admits or rejects a participant in a room's waiting room.
+func (c *Client) Admit(ctx context.Context, room string, a admin.Admit) error {
+	return c.Do(ctx, http.MethodPost, roomPath(room)+"/admit", a, nil)
+}

@@ -2,9 +2,12 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"dragoman/dialects/admin"
 )
 
 func roomInvite(n *adminTarget) *cobra.Command {
@@ -32,6 +35,38 @@ func roomInvite(n *adminTarget) *cobra.Command {
 	}
 	c.Flags().DurationVar(&validFor, "valid-for", 24*time.Hour, "time until the code expires")
 	c.Flags().StringVar(&revoke, "revoke", "", "invalidate this `code` instead of creating one")
+	return c
+}
+
+func roomLink(n *adminTarget) *cobra.Command {
+	var (
+		moderator bool
+		validFor  time.Duration
+		revoke    string
+	)
+	c := &cobra.Command{
+		Use: "link ROOM", Short: "Create a guest or moderator link to a room", Args: cobra.ExactArgs(1),
+		Long: "Prints a link to the lobby page that replaces the room's password. A guest still passes the waiting room.\n" +
+			"The link starts with http.public_url.",
+		RunE: func(c *cobra.Command, args []string) error {
+			client, err := n.client()
+			if err != nil {
+				return err
+			}
+			if c.Flags().Changed("revoke") {
+				return client.RevokeLink(c.Context(), args[0], revoke[strings.LastIndex(revoke, "=")+1:])
+			}
+			link, err := client.Link(c.Context(), args[0], admin.LinkRequest{Moderator: moderator, ValidFor: validFor.String()})
+			if err == nil {
+				_, err = fmt.Fprintln(c.OutOrStdout(), link.URL)
+			}
+			return err
+		},
+		ValidArgsFunction: n.completeRooms,
+	}
+	c.Flags().BoolVar(&moderator, "moderator", false, "grant the moderator role")
+	c.Flags().DurationVar(&validFor, "valid-for", 7*24*time.Hour, "time until the link expires; 0 for never")
+	c.Flags().StringVar(&revoke, "revoke", "", "invalidate this `link` instead of creating one")
 	return c
 }
 

@@ -108,8 +108,8 @@ func TestDocsYAML(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := pair(t)
 	files := map[string]string{"cert.pem": cert, "key.pem": key, "dragoman": dir, "recordings": dir}
-	content := map[string]string{"users": "", "store.url": "postgres://dragoman@db.example.org/dragoman"}
-	fileKey := regexp.MustCompile(`(_file|dir): ([\w./-]+)`)
+	content := map[string]string{"users": "", "logo.svg": "<svg/>", "store.url": "postgres://dragoman@db.example.org/dragoman"}
+	fileKey := regexp.MustCompile(`(_file|dir|logo): ([\w./-]+)`)
 	for path, text := range writtenPages(t) {
 		for _, example := range submatches("(?s)```yaml\n(.*?)```", text) {
 			example = fileKey.ReplaceAllStringFunc(example, func(s string) string {

@@ -31,6 +31,41 @@ func roomKick(n *adminTarget) *cobra.Command {
 	return c
 }
 
+func roomBan(n *adminTarget) *cobra.Command {
+	return &cobra.Command{
+		Use: "ban ROOM WHO", Short: "Kick a participant, and refuse its user or address", Args: cobra.ExactArgs(2),
+		Long: "Kicks a participant, and refuses this user, or this guest's address, until the room ends or \"room unban\" is run.\n" +
+			"WHO is a display name, or an ID from \"dragoman room show\".",
+		RunE: func(c *cobra.Command, args []string) error {
+			return withParticipants(c.Context(), n, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
+				return client.Kick(c.Context(), args[0], admin.Kick{Participant: ids[0], Ban: true})
+			})
+		},
+		ValidArgsFunction: n.completeParticipants,
+	}
+}
+
+func roomAdmit(n *adminTarget) *cobra.Command {
+	var reject bool
+	c := &cobra.Command{
+		Use: "admit ROOM WHO…", Short: "Admit participants from the waiting room", Args: cobra.MinimumNArgs(2),
+		Long: "Admits participants from the waiting room. WHO is a display name, or an ID from \"dragoman room show\".",
+		RunE: func(c *cobra.Command, args []string) error {
+			return withParticipants(c.Context(), n, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
+				for _, id := range ids {
+					if err := client.Admit(c.Context(), args[0], admin.Admit{Participant: id, Reject: reject}); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+		},
+		ValidArgsFunction: n.completeParticipants,
+	}
+	c.Flags().BoolVar(&reject, "reject", false, "disconnect the participants instead")
+	return c
+}
+
 func roomMute(n *adminTarget, off bool) *cobra.Command {
 	var video, ask bool
 	c := &cobra.Command{

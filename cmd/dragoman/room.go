@@ -56,7 +56,7 @@ func roomCommand() *cobra.Command {
 	c := &cobra.Command{Use: "room", Short: "Manage rooms through the admin API"}
 	n := nodeFlags(c)
 	c.AddCommand(roomList(n), roomShow(n), roomCreate(n), roomClose(n), roomCard(n),
-		roomInvite(n), roomUnban(n),
+		roomInvite(n), roomLink(n), roomAdmit(n), roomBan(n), roomUnban(n),
 		roomKick(n), roomMute(n, false), roomMute(n, true), roomLock(n, true), roomLock(n, false), roomMove(n), roomPeer(n), roomUnpeer(n), roomPeerings(n))
 	return c
 }

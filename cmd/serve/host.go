@@ -8,7 +8,9 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// host is the bridge.Host that dialects use. It adds two rules.
+// host is the bridge.Host that dialects use. It adds three rules.
+//
+// The key of an operator's link replaces the room's password.
 //
 // While the server drains, no new meeting can start. Running meetings stay open to returning and late
 // participants, unless another node can take them.
@@ -74,6 +76,10 @@ func (h *host) Create(ctx context.Context, s bridge.Spec) error {
 
 // Join implements bridge.Host.
 func (h *host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
+	req, err := applyLink(ctx, persist.RoomLinks{Tickets: h.stored.Tickets()}, req)
+	if err != nil {
+		return nil, err
+	}
 	// Dialects use hidden sessions in internal rooms on behalf of clients that have already joined.
 	program := req.Kind.Hidden() && req.AtMost != bridge.NoRole && !req.Authorized
 	if program {
@@ -93,7 +99,6 @@ func (h *host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Sessio
 			return s, err
 		}
 	}
-	var err error
 	if req.Create, err = h.specForJoin(ctx, req.Room, requested); err != nil {
 		return nil, err
 	}

@@ -9,11 +9,11 @@ import (
 	"slices"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/all"
-	"dragoman/dialects/lobby"
 )
 
 // dialectSet holds the enabled dialects.
@@ -78,6 +78,9 @@ func (set *dialectSet) check(a *auth) ([]rawPort, error) {
 	if _, err := dialects.NewRouter(routes, http.NotFoundHandler()); err != nil {
 		return nil, err
 	}
+	if _, err := set.loadLogo(); err != nil {
+		return nil, err
+	}
 	raw, err := rawPorts(&set.cfg, routes)
 	for _, name := range set.cfg.Recording.Dialects {
 		if !slices.ContainsFunc(set.enabled, func(d enabledDialect) bool { return d.settings.Name == name }) {
@@ -119,7 +122,7 @@ func startDialects(_ context.Context, s *Server) error {
 			return ""
 		}
 	}
-	page, err := s.dialects.lobbyHandler(s.allRooms())
+	page, err := s.dialects.lobbyHandler(defined, persist.RoomLinks{Tickets: s.db.Tickets()})
 	if err != nil {
 		return err
 	}
@@ -133,32 +136,4 @@ func startDialects(_ context.Context, s *Server) error {
 		export(s.metrics, agentMetrics(), d.AgentCounts)
 	}
 	return nil
-}
-
-// lobbyHandler returns the handler for the requests to the shared listener that match no dialect.
-func (set *dialectSet) lobbyHandler(rooms bridge.Host) (http.Handler, error) {
-	if !set.cfg.Lobby.Enabled {
-		return http.NotFoundHandler(), nil
-	}
-	c := lobby.Config{
-		Version: set.version, Dev: set.cfg.Dev,
-		Ways: func(r *http.Request, room bridge.RoomID) []lobby.Way {
-			info, err := rooms.Lookup(r.Context(), room)
-			if err != nil {
-				info = bridge.Info{ID: room} // the room need not exist
-			}
-			return set.joinMethods(r, info, "") // the lobby is public, so it never shows a stored invitation
-		},
-		Dialects: func() []lobby.Dialect {
-			var out []lobby.Dialect
-			for _, d := range set.enabled {
-				out = append(out, lobby.Dialect{Name: d.settings.Name, Title: d.Title, Path: d.settings.RoutePrefix()})
-			}
-			return out
-		},
-	}
-	if set.cfg.Lobby.Rooms {
-		c.Rooms = rooms.List
-	}
-	return lobby.New(c)
 }

@@ -59,6 +59,8 @@ func (s *Server) WriteBanner(w io.Writer) error {
 	line := func(what, where string) { fmt.Fprintf(&b, "  %-12s %s\n", what, where) }
 	if s.cfg.Lobby.Enabled {
 		line("open", root)
+	}
+	if s.cfg.Lobby.Enabled && s.cfg.Dev {
 		line("", "in two tabs, and join the same room with two different dialects")
 	}
 	for _, e := range s.dialects.enabled {

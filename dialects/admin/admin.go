@@ -67,6 +67,8 @@ type Config struct {
 	Peerings Peerings
 	// MovedID returns bridge.Transfer.ID for a participant that is moved to a room. It may be nil.
 	MovedID func(p bridge.Participant, to bridge.RoomID) bridge.ParticipantID
+	// LobbyURL returns the address of the lobby page, or "" if it is not served. It may be nil.
+	LobbyURL func() string
 	// Version is shown on the dashboard.
 	Version string
 }
@@ -143,6 +145,9 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"POST /api/v1/rooms":                            d.create,
 		"DELETE /api/v1/rooms/{room}":                   d.close,
 		"POST /api/v1/rooms/{room}/kick":                d.kick,
+		"POST /api/v1/rooms/{room}/admit":               d.admit,
+		"POST /api/v1/rooms/{room}/links":               d.createLink,
+		"POST /api/v1/rooms/{room}/links/revoke":        d.revokeLink,
 		"POST /api/v1/rooms/{room}/mute":                d.mute,
 		"POST /api/v1/rooms/{room}/lock":                d.lock,
 		"DELETE /api/v1/rooms/{room}/bans":              d.liftBans,

@@ -270,6 +270,36 @@ func (d *Dialect) kick(w http.ResponseWriter, r *http.Request) error {
 	return d.command(w, r, bridge.Kick{Target: in.Participant, Ban: in.Ban, Reason: in.Reason})
 }
 
+// Admit is the request to admit a participant from the waiting room or, with Reject, to disconnect it.
+type Admit struct {
+	Participant bridge.ParticipantID `json:"participant"`
+	Reject      bool                 `json:"reject,omitempty"`
+}
+
+func (d *Dialect) admit(w http.ResponseWriter, r *http.Request) error {
+	var in Admit
+	if err := readJSON(w, r, &in); err != nil {
+		return err
+	}
+	if in.Participant.IsZero() {
+		return bridge.Errorf(bridge.BadRequest, "participant is missing")
+	}
+	id, err := roomIn(r)
+	if err != nil {
+		return err
+	}
+	err = d.withSession(r.Context(), id, func(s *bridge.Session) error {
+		if slices.ContainsFunc(s.At.Participants, func(p bridge.Participant) bool { return p.ID == in.Participant }) {
+			return bridge.Errorf(bridge.BadRequest, "the participant is not in the waiting room")
+		}
+		return s.Do(r.Context(), bridge.Admit{Target: in.Participant, OK: !in.Reject})
+	})
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return err
+}
+
 // Mute is the request to ask participants to mute a track or, with Force, to force-mute it. Empty Participants
 // means all except moderators.
 type Mute struct {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -44,11 +45,14 @@ func (c *caller) identifyJoiner(ctx context.Context, room bridge.RoomID, a *rose
 	return j, err
 }
 
-// isPassword reports whether u8sToken holds a password or an invitation code, which is how a client without
-// u8sPassword presents one. In an open room it never does, so that a damaged token is reported.
+// isPassword reports whether u8sToken holds a password, an invitation code or a link's key, which is how a client without
+// u8sPassword presents one. In an open room only a key counts, so that a damaged token is reported.
 func (d *server) isPassword(ctx context.Context, room bridge.RoomID, token bridge.Secret) bool {
 	if token == "" || strings.HasPrefix(string(token), "eyJ") && strings.Count(string(token), ".") == 2 {
 		return false // a JWT
+	}
+	if persist.IsLinkKey(token) {
+		return true
 	}
 	c, err := d.findConference(ctx, room)
 	info := c.info()
@@ -91,8 +95,8 @@ func (d *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w admis
 	if j.claims != nil {
 		w.moderator = w.moderator || j.claims.grantsModerator(c) || c.moderates(j.account)
 	}
-	if c.info().Secured[bridge.Moderator] {
-		w.passwordRole = bridge.NoRole // only the moderator password gives that role
+	if c.info().Secured[bridge.Moderator] || persist.IsLinkKey(j.password) {
+		w.passwordRole = bridge.NoRole // only the moderator password or a moderator link gives that role
 	}
 	w.secret = d.secretFor(c, j, w)
 	return w, nil

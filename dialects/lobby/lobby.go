@@ -24,9 +24,17 @@ type Config struct {
 	Rooms func(context.Context) ([]bridge.Info, error)
 	// Ways returns the address of a room for each dialect.
 	Ways func(r *http.Request, room bridge.RoomID) []Way
+	// Lookup returns a room that is running or defined.
+	Lookup func(context.Context, bridge.RoomID) (bridge.Info, error)
+	// Link checks the key of an operator's link, and returns NotFound for an invalid one. For a moderator link, it
+	// returns the key for guests.
+	Link func(ctx context.Context, room bridge.RoomID, key bridge.Secret) (guestKey string, err error)
+	// Title and Logo identify the site in the page's header.
+	Title string
+	Logo  Logo
 	// Version is shown on the page.
 	Version string
-	// Dev enables development mode, in which the page signs LiveKit tokens itself.
+	// Dev enables development mode, in which the page signs LiveKit tokens itself and opens in the developer view.
 	Dev bool
 }
 
@@ -35,6 +43,8 @@ type Dialect struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
 	Path  string `json:"path"` // the dialect's root on this listener, with a slash at both ends
+	// Creates reports whether visitors can create rooms through the dialect without an account.
+	Creates bool `json:"creates"`
 }
 
 // Way is the address of a room for the clients of one dialect.
@@ -87,6 +97,8 @@ func newLobby(cfg Config, page fs.FS) lobby {
 	})
 	mux.HandleFunc("GET /lobby/server.json", cfg.server)
 	mux.HandleFunc("GET /lobby/card.json", cfg.card)
+	mux.HandleFunc("GET /lobby/room.json", cfg.room)
+	mux.HandleFunc("GET /lobby/logo", cfg.Logo.serve)
 	mux.HandleFunc("GET /invite/{code}", redirectInvite)
 	return lobby{withSecurityHeaders(mux), cfg, page}
 }
@@ -149,7 +161,9 @@ func (c Config) server(w http.ResponseWriter, r *http.Request) {
 		Dialects []Dialect `json:"dialects"`
 		Rooms    []string  `json:"rooms"`
 		Dev      bool      `json:"development"`
-	}{c.Version, []Dialect{}, []string{}, c.Dev}
+		Title    string    `json:"title"`
+		Logo     bool      `json:"logo"`
+	}{c.Version, []Dialect{}, []string{}, c.Dev, c.Title, c.Logo.data != nil}
 	for _, d := range c.Dialects() {
 		if Speaks(d.Name) {
 			out.Dialects = append(out.Dialects, d)

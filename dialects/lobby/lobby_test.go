@@ -19,7 +19,9 @@ import (
 func page(t *testing.T, cfg Config) http.Handler {
 	t.Helper()
 	if cfg.Dialects == nil {
-		cfg.Dialects = func() []Dialect { return []Dialect{{"ahoy", "Ahoy!", "/ahoy/"}, {"esperanto", "Esperanto", "/eo/"}} }
+		cfg.Dialects = func() []Dialect {
+			return []Dialect{{"ahoy", "Ahoy!", "/ahoy/", true}, {"esperanto", "Esperanto", "/eo/", false}}
+		}
 	}
 	h, err := New(cfg)
 	if err != nil {

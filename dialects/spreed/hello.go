@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -135,7 +136,7 @@ func checkPIN(t joinAttempt, info bridge.Info, exists bool) *wire.Error {
 	switch {
 	case !t.hasCredentials:
 		return nil
-	case exists && len(info.Secured) == 0 && !info.Invited: // an invitation code is entered as the PIN
+	case exists && len(info.Secured) == 0 && !info.Invited && !persist.IsLinkKey(t.secret): // a code or a link's key is entered as the PIN
 	case t.secret != "":
 		return nil
 	case needsSecret(info):

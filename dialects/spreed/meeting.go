@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 	"dragoman/dialects/spreed/wire"
 )
@@ -36,7 +37,7 @@ type meeting struct {
 
 func newMeeting(s *connHandler, t joinAttempt, session *bridge.Session) *meeting {
 	m := &meeting{s: s, session: session, key: t.key, mids: map[bridge.ParticipantID][]string{}}
-	if at := session.At; at.Self.Role == bridge.Moderator && at.Room.Secured[bridge.Moderator] {
+	if at := session.At; at.Self.Role == bridge.Moderator && at.Room.Secured[bridge.Moderator] && !persist.IsLinkKey(t.secret) {
 		m.moderatorSecret = t.secret
 	}
 	m.calls = newCalls(m)

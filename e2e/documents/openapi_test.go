@@ -83,6 +83,7 @@ func TestOpenAPIFields(t *testing.T) {
 	types := map[string]any{
 		"Spec": admin.Spec{}, "Room": admin.Room{}, "Participant": admin.Participant{}, "Stream": admin.Stream{}, "Way": admin.Way{},
 		"Kick": admin.Kick{}, "Mute": admin.Mute{}, "Lock": admin.Lock{}, "Move": admin.Move{},
+		"Admit": admin.Admit{}, "LinkRequest": admin.LinkRequest{}, "Link": admin.Link{},
 		"InviteRequest": admin.InviteRequest{}, "Invite": admin.Invite{}, "Revoke": admin.Revoke{}, "Revoked": admin.Revoked{},
 		"Breakouts": admin.Breakouts{}, "Group": admin.Group{}, "OpenBreakouts": admin.OpenBreakouts{}, "GroupSpec": admin.GroupSpec{},
 		"Assignment": admin.Assignment{},
@@ -220,6 +221,9 @@ func TestOpenAPIResponses(t *testing.T) {
 		c.call("GET "+path, "", 200)
 	}
 	participant := `"participant": "` + c.params["id"] + `"`
+	c.call("POST "+room+"/admit", `{`+participant+`}`, 400) // not waiting
+	link := decode[admin.Link](t, c.call("POST "+room+"/links", `{"moderator": true, "valid_for": "1h"}`, 201))
+	c.call("POST "+room+"/links/revoke", `{"key": "`+link.Key+`"}`, 204)
 	c.call("POST "+room+"/lock", `{"on": true}`, 204)
 	c.call("POST "+room+"/mute", `{"track": "audio", "force": true}`, 204)
 	c.call("POST "+room+"/move", `{`+participant+`, "room": "other"}`, 204)

@@ -37,6 +37,7 @@ export function grid(head, rows) {
     if (row.className === "more") continue;
     [...row.cells].forEach((cell, i) => { cell.dataset.title = head[i]?.textContent || ""; });
   }
+  for (const title of head) if (!title.textContent) title.append(el("span", { className: "sr" }, "Actions"));
   return el("table", {}, el("thead", {}, el("tr", {}, ...head)), el("tbody", {}, ...rows));
 }
 

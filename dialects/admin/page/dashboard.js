@@ -188,16 +188,28 @@ function row(room, p) {
     el("td", {}, p.dialect), el("td", {}, p.role), el("td", {}, ...tracks(p)),
     el("td", { className: "state" }, millis(trips[p.id])), el("td", { className: "state" }, new Date(p.joined).toLocaleTimeString()),
     el("td", { className: "actions" },
+      p.waiting ? el("button", { type: "button", textContent: "Admit", onclick: () => act("POST", inRoom(room.id, "/admit"), { participant: p.id }) }) : null,
       p.kind === "federated" ? null : el("button", { type: "button", textContent: "Wire", title: "Show this client's signalling frames", onclick: () => watch(p) }),
-      el("button", {
+      p.waiting ? null : el("button", {
         type: "button", textContent: silenced ? "Unmute" : "Mute",
         onclick: () => act("POST", inRoom(room.id, "/mute"), { participants: [p.id], track: "audio", force: true, off: silenced }),
       }),
-      p.kind === "federated" ? null : el("button", { type: "button", textContent: "Move", title: "Move this participant to another room", onclick: () => move(room, p) }),
+      p.kind === "federated" || p.waiting ? null : el("button", { type: "button", textContent: "Move", title: "Move this participant to another room", onclick: () => move(room, p) }),
       el("button", {
         type: "button", className: "danger", textContent: "Kick",
         onclick: () => confirm(`Kick ${p.name || "this participant"} from ${room.id}?`) && act("POST", inRoom(room.id, "/kick"), { participant: p.id }).then(() => room.hidden && loadHidden(room)),
+      }),
+      p.kind === "federated" ? null : el("button", {
+        type: "button", className: "danger", textContent: "Ban",
+        onclick: () => confirm(`Ban ${p.name || "this participant"} from ${room.id}? The ban also applies to guests from the same address.`)
+          && act("POST", inRoom(room.id, "/kick"), { participant: p.id, ban: true }).then(() => room.hidden && loadHidden(room)),
       })));
+}
+
+async function liftBans(room) {
+  if (!confirm(`Lift all bans in ${room.id}?`)) return;
+  await act("DELETE", inRoom(room.id, "/bans"));
+  if (!$("problem").textContent) note(`the bans in ${room.id} are lifted`);
 }
 
 // No event reports hidden participants, so they are fetched on request.
@@ -220,6 +232,7 @@ function card(room) {
     ...(room.password_gap ? [el("span", { className: "badge bad" }, room.password_gap)] : []),
     el("span", { className: "actions" },
       el("button", { type: "button", textContent: "Breakout rooms", onclick: () => showBreakouts(room.id) }),
+      el("button", { type: "button", textContent: "Lift bans", onclick: () => liftBans(room) }),
       el("button", { type: "button", textContent: "Show hidden", onclick: () => loadHidden(room) }),
       el("button", { type: "button", textContent: room.locked ? "Unlock" : "Lock", onclick: () => act("POST", inRoom(room.id, "/lock"), { on: !room.locked }) }),
       el("button", {

@@ -1,0 +1,79 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"reflect"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects/lobby"
+)
+
+// lobbyHandler returns the handler for the requests to the shared listener that match no dialect.
+func (set *dialectSet) lobbyHandler(rooms bridge.Host, links persist.RoomLinks) (http.Handler, error) {
+	if !set.cfg.Lobby.Enabled {
+		return http.NotFoundHandler(), nil
+	}
+	var offered []lobby.Dialect
+	for _, d := range set.enabled {
+		offered = append(offered, lobby.Dialect{Name: d.settings.Name, Title: d.Title, Path: d.settings.RoutePrefix(), Creates: set.createsRooms(d)})
+	}
+	logo, err := set.loadLogo()
+	if err != nil {
+		return nil, err
+	}
+	c := lobby.Config{
+		Version: set.version, Dev: set.cfg.Dev, Title: set.cfg.Lobby.Title, Logo: logo, Lookup: rooms.Lookup,
+		Dialects: func() []lobby.Dialect { return offered },
+		Ways: func(r *http.Request, room bridge.RoomID) []lobby.Way {
+			info, err := rooms.Lookup(r.Context(), room)
+			if err != nil {
+				info = bridge.Info{ID: room} // the room need not exist
+			}
+			return set.joinMethods(r, info, "") // the lobby is public, so it never shows a stored invitation
+		},
+		Link: func(ctx context.Context, room bridge.RoomID, key bridge.Secret) (string, error) {
+			link, err := links.Get(ctx, room, key)
+			return link.GuestKey, err
+		},
+	}
+	if set.cfg.Lobby.Rooms {
+		c.Rooms = rooms.List
+	}
+	return lobby.New(c)
+}
+
+// loadLogo reads the file of lobby.logo. Without that key, it returns the zero Logo.
+func (set *dialectSet) loadLogo() (logo lobby.Logo, err error) {
+	if c := set.cfg.Lobby; c.Enabled && c.Logo != "" {
+		if logo, err = lobby.LoadLogo(c.Logo); err != nil {
+			err = fmt.Errorf("lobby.logo: %w", err)
+		}
+	}
+	return logo, err
+}
+
+// createsRooms reports whether the dialect's section has a key create that is on.
+func (set *dialectSet) createsRooms(d enabledDialect) bool {
+	defaults := reflect.ValueOf(d.Config)
+	if defaults.Kind() != reflect.Struct {
+		return false
+	}
+	section := reflect.New(defaults.Type())
+	section.Elem().Set(defaults)
+	if set.cfg.Section(d.settings.Name)(section.Interface()) != nil {
+		return false // mounting the dialect reports the error
+	}
+	create := section.Elem().FieldByName("Create")
+	return create.Kind() == reflect.Bool && create.Bool()
+}
+
+// lobbyURL returns the address of the lobby page, or "" if it is not served.
+func (set *dialectSet) lobbyURL() string {
+	if page := set.publicEndpoints(enabledDialect{}).Page(nil); page != nil {
+		return page.String()
+	}
+	return ""
+}

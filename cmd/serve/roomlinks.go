@@ -1,0 +1,29 @@
+package serve
+
+import (
+	"context"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// applyLink replaces a password that is the key of an operator's link with the link's role.
+func applyLink(ctx context.Context, links persist.RoomLinks, req bridge.JoinRequest) (bridge.JoinRequest, error) {
+	if !persist.IsLinkKey(req.Secret) {
+		return req, nil
+	}
+	link, err := links.Get(ctx, req.Room, req.Secret)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return req, bridge.Errorf(bridge.WrongSecret, "the link has expired or was revoked: ask for a new one")
+	}
+	if err != nil {
+		return req, err
+	}
+	if req.AtMost == bridge.NoRole || req.AtMost > link.Role { // otherwise the gate's limit applies
+		req.AtMost = link.Role
+	}
+	req.Secret, req.Authorized, req.Invited = "", true, true
+	req.PassesLock = req.AtMost == bridge.Moderator
+	req.Private = true // a client may have created a room of the same name since the link was issued
+	return req, nil
+}
