@@ -8,6 +8,7 @@ LINT    := GOLANGCI_LINT_CACHE=$(CURDIR)/bin/lint $(GO) tool -modfile=.ci/lint/g
 FUZZ    ?= 10s
 LIVEKIT := bin/livekit-server
 LIVEKIT_JS := e2e/browser/livekit/node_modules/livekit-client/dist/livekit-client.umd.js
+AXE_JS  := e2e/browser/axe/node_modules/axe-core/axe.min.js
 AGENTS_JS := e2e/agents/worker/node_modules/.package-lock.json
 BENCH   ?= --rounds 3
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
@@ -52,7 +53,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: espeak-ng ffmpeg gstreamer chromium firefox postgresql iproute2 nginx haproxy seaweedfs $(LIVEKIT) $(LIVEKIT_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng ffmpeg gstreamer chromium firefox postgresql iproute2 nginx haproxy seaweedfs $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -87,6 +88,10 @@ $(LIVEKIT): e2e/livekitd/go.mod
 # npm ci installs exactly the versions in the lock file.
 $(LIVEKIT_JS): e2e/browser/livekit/package-lock.json | npm
 	npm ci --prefix e2e/browser/livekit --ignore-scripts --no-audit --no-fund --loglevel=error
+	@touch $@
+
+$(AXE_JS): e2e/browser/axe/package-lock.json | npm
+	npm ci --prefix e2e/browser/axe --ignore-scripts --no-audit --no-fund --loglevel=error
 	@touch $@
 
 $(AGENTS_JS): e2e/agents/worker/package-lock.json | npm
@@ -171,4 +176,4 @@ install = { echo "$(1) is missing: installing Debian's package"; \
 include config/deploy/package.mk
 
 clean: ## remove build outputs
-	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules e2e/agents/worker/node_modules
+	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules e2e/browser/axe/node_modules e2e/agents/worker/node_modules

@@ -105,14 +105,14 @@ const fps = 15
 // busy pages each hold one. Chromium has at most ten cameras; number 1 is a depth camera and number 2 sends JPEG.
 var cameras = []int{0, 3, 4, 5, 6, 7, 8, 9}
 
-// devices is a script that gives a page the numbered camera and disables audio processing. Echo cancellation takes
+// devices is a script that gives a page the numbered camera by default, and disables audio processing. Echo cancellation takes
 // a tenth of a meeting's CPU time and would treat the other participants' beeps as echo.
 const devices = `if (navigator.mediaDevices) {
 	const get = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
 	const audio = { echoCancellation: false, noiseSuppression: false, autoGainControl: false };
 	navigator.mediaDevices.getUserMedia = async (wish) => {
 		const { deviceId } = (await navigator.mediaDevices.enumerateDevices()).find((d) => d.label === "fake_device_%d");
-		return get({ audio: wish.audio && audio, video: wish.video && { ...wish.video, deviceId: { exact: deviceId } } });
+		return get({ audio: wish.audio && audio, video: wish.video && { ...wish.video, deviceId: wish.video.deviceId ?? { exact: deviceId } } });
 	};
 }`
 

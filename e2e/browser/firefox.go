@@ -26,7 +26,10 @@ user_pref("dom.ipc.processPrelaunch.enabled", false);
 `
 
 // Firefox starts Firefox. The caller must close it.
-func Firefox(ctx context.Context) (*Browser, error) {
+func Firefox(ctx context.Context) (*Browser, error) { return startFirefox(ctx, "") }
+
+// startFirefox starts Firefox with additional lines in its user.js.
+func startFirefox(ctx context.Context, more string) (*Browser, error) {
 	path, err := findProgram("firefox-esr", "firefox-esr", "firefox")
 	if err != nil {
 		return nil, err
@@ -44,7 +47,7 @@ func Firefox(ctx context.Context) (*Browser, error) {
 		_ = cmd.Wait()        // it was killed
 		os.RemoveAll(profile) //nolint:errcheck // a temporary folder
 	}}
-	err = os.WriteFile(filepath.Join(profile, "user.js"), []byte(preferences), 0o600)
+	err = os.WriteFile(filepath.Join(profile, "user.js"), []byte(preferences+more), 0o600)
 	said, wrong := cmd.StderrPipe()
 	if err = errors.Join(err, wrong); err == nil {
 		err = cmd.Start()

@@ -21,11 +21,12 @@ import (
 type person struct {
 	ID, Name      string
 	Screen, Muted bool
-	Seen          bool
+	Seen, Visible bool
 	Trouble       string
 	Frames        int
 	Width, Height int
 	AudioEnergy   float64
+	AudioPackets  int
 	NonSilent     bool
 	Connection    string
 }

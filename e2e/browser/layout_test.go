@@ -83,5 +83,5 @@ func TestLayout(t *testing.T) {
 		}
 		return nil
 	})
-	looks("meeting", "h1, #room-name, #badge, .tile, .tile .name, .tile .kick, #controls button, [role=tab], #say input, #say button")
+	looks("meeting", "h1, #room-name, #badge, .tile, .tile .name, .tile .pin, #controls button, [role=tab], #say input, #say button")
 }

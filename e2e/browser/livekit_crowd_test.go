@@ -38,15 +38,20 @@ func (f lkClient) joinWithDefaults(d lkguest.Door) {
 // publishSample publishes a track that repeats one sample every second, until the test ends.
 func publishSample(t *testing.T, c *lkguest.Client, source livekit.TrackSource, mime string, sample []byte) {
 	t.Helper()
+	publishSampleEvery(t, time.Second, c, source, mime, sample)
+}
+
+func publishSampleEvery(t *testing.T, interval time.Duration, c *lkguest.Client, source livekit.TrackSource, mime string, sample []byte) {
+	t.Helper()
 	track, err := lksdk.NewLocalTrack(webrtc.RTPCodecCapability{MimeType: mime})
 	check(t, err)
 	_, err = c.Room.LocalParticipant.PublishTrack(track, &lksdk.TrackPublicationOptions{Source: source})
 	check(t, err)
 	go func() {
-		for tick := time.Tick(time.Second); ; {
+		for tick := time.Tick(interval); ; {
 			select {
 			case <-tick:
-				_ = track.WriteSample(media.Sample{Data: sample, Duration: time.Second}, nil) // the viewer checks the arrival
+				_ = track.WriteSample(media.Sample{Data: sample, Duration: interval}, nil) // the viewer checks the arrival
 			case <-t.Context().Done():
 				return
 			}

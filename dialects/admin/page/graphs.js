@@ -17,7 +17,7 @@ export function graph(into, title, say) {
   const caption = document.createElement("figcaption");
   caption.append(title + " ", now);
   const line = svg("polyline", { fill: "none", "vector-effect": "non-scaling-stroke" });
-  const picture = svg("svg", { viewBox: `0 0 ${most - 1} ${height}`, preserveAspectRatio: "none", role: "img" });
+  const picture = svg("svg", { viewBox: `0 0 ${most - 1} ${height}`, preserveAspectRatio: "none", role: "img", "aria-label": title });
   picture.append(line);
   const figure = document.createElement("figure");
   figure.append(caption, picture);

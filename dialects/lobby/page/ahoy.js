@@ -2,18 +2,20 @@
 // clients do: create on one socket, join on a second, answer every offer of the
 // server with a new RTCPeerConnection, and share a screen as a second member.
 
+import { text as tr } from "./texts.js";
 import { Emitter, Socket, Trouble, randomHex, socketURL } from "./wire.js";
 
 const SUBPROTOCOL = "conference-protocol";
 const PATIENCE = 10000; // ms until a response is given up
+const WAITING = 1500; // ms without a response to the join, after which the client is taken to be in the waiting room
 
 // What the status codes mean for people.
 const refusals = {
-  403: ["password", "The password is wrong, or the room needs one."],
-  404: ["missing", "There is no such room any more."],
-  470: ["locked", "The room is locked. Ask a moderator to unlock it."],
-  486: ["full", "The room is full."],
-  503: ["unreachable", "The server is not accepting participants right now. Try again in a moment."],
+  403: ["password", tr("refused.password")],
+  404: ["missing", tr("refused.gone")],
+  470: ["locked", tr("refused.locked")],
+  486: ["full", tr("refused.full")],
+  503: ["unreachable", tr("refused.unavailable")],
 };
 
 // Link is one socket with requests and responses.
@@ -24,6 +26,7 @@ class Link {
     l.handlers = {};
     l.socket = await Socket.open(url, [SUBPROTOCOL], frames);
     l.socket.onmessage = (m) => l.take(m);
+    l.socket.onclose = () => l.abandon();
     return l;
   }
 
@@ -37,37 +40,54 @@ class Link {
     this.handlers[m.messageType]?.(m);
   }
 
-  // request sends "<name>_request" and resolves with the "<name>_response".
-  request(name, fields = {}, transactionID = "id-" + randomHex(8)) {
+  // request sends "<name>_request" and resolves with the "<name>_response". With onlong, which is
+  // called if the response is late, the request has no deadline.
+  request(name, fields = {}, transactionID = "id-" + randomHex(8), onlong = null) {
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
+      const timer = onlong ? setTimeout(onlong, WAITING) : setTimeout(() => {
         this.waiting.delete(transactionID);
-        reject(new Trouble("unreachable", `The server did not answer ${name}.`));
+        reject(new Trouble("unreachable", tr("server.noAnswer", { request: name })));
       }, PATIENCE);
       const done = (m) => {
         clearTimeout(timer);
         resolve(m);
       };
-      this.waiting.set(transactionID, { type: name + "_response", done });
+      const abandon = onlong && (() => {
+        clearTimeout(timer);
+        reject(new Trouble("unreachable", tr("server.closedEarly")));
+      });
+      this.waiting.set(transactionID, { type: name + "_response", done, abandon });
       this.socket.send({ messageType: name + "_request", ...fields, transactionID });
     });
   }
 
-  close() { this.socket.close(); }
+  // abandon rejects the requests that have no deadline.
+  abandon() { for (const wait of this.waiting.values()) wait.abandon?.(); }
+
+  close() {
+    this.socket.close();
+    this.abandon();
+  }
 }
 
 function check(m, expected = [200]) {
   if (expected.includes(m.status ?? 200)) return m;
-  const [code, text] = refusals[m.status] || ["refused", `The server refused: ${m.status} ${m.reason || ""}`];
+  const [code, text] = refusals[m.status] || ["refused", tr("refused.other", { reason: `${m.status} ${m.reason || ""}` })];
   throw new Trouble(code, text);
 }
 
-// join opens a socket and joins. A 302 is followed, as the real clients do.
-async function join(url, frames, fields) {
+// join opens a socket and joins. A 302 is followed, as the real clients do. The response is
+// delayed while the client is in the waiting room; onwaiting then gets the link, which it may close.
+async function join(url, frames, fields, onwaiting) {
   for (let hops = 0; hops < 4; hops++) {
     const link = await Link.open(url, frames);
     try {
-      const m = await link.request("CONFERENCE_JOIN", fields);
+      let waited = false;
+      const m = await link.request("CONFERENCE_JOIN", fields, undefined, () => {
+        waited = true;
+        onwaiting(link);
+      });
+      if (waited && m.status === 470) throw new Trouble("refused", tr("waiting.rejected"));
       if (m.status !== 302) return { link, me: check(m) };
       url = m.url;
     } catch (e) {
@@ -76,16 +96,16 @@ async function join(url, frames, fields) {
     }
     link.close();
   }
-  throw new Trouble("unreachable", "Cannot join: too many redirects.");
+  throw new Trouble("unreachable", tr("refused.redirects"));
 }
 
 export class Client extends Emitter {
   dialect = "ahoy";
   can = { kick: false, lock: false, screen: true, secret: false };
 
-  constructor({ path, frames, room, name, password, stream }) {
+  constructor({ path, frames, room, name, password, stream, create = true }) {
     super();
-    Object.assign(this, { frames, room, name, password: password || null, stream });
+    Object.assign(this, { frames, room, name, password: password || null, stream, create });
     this.url = socketURL(path);
     this.members = new Map(); // memberID → {id, name, pc, stream}
     this.publishing = null;
@@ -93,8 +113,8 @@ export class Client extends Emitter {
     this.ice = [];
   }
 
-  async join() {
-    // The room may be there already: then its own passwords stay.
+  // The room may be there already: then its own passwords stay.
+  async #create() {
     const maker = await Link.open(this.url, this.frames);
     try {
       check(await maker.request("CONFERENCE_CREATE", {
@@ -104,19 +124,33 @@ export class Client extends Emitter {
     } finally {
       maker.close();
     }
-    const { link, me } = await join(this.url, this.frames, { conferenceID: this.room, name: this.name, password: this.password });
+  }
+
+  async join() {
+    if (this.create) await this.#create();
+    const { link, me } = await join(this.url, this.frames, { conferenceID: this.room, name: this.name, password: this.password }, (waiting) => {
+      this.link = waiting;
+      if (this.done) waiting.close();
+      else this.emit("waiting", {});
+    });
     this.link = link;
+    if (this.done) {
+      link.close();
+      throw new Trouble("refused", tr("over.left"));
+    }
     this.id = me.memberID;
     this.conference = me.conferenceID;
     this.moderator = me.moderator;
     this.can = { ...this.can, kick: me.moderator, lock: me.moderator, screen: me.speaker };
     this.ice = me.iceServers || [];
-    link.socket.onclose = () => this.over("lost", "The connection to the server is lost.");
+    link.socket.onclose = () => this.over("lost", tr("server.lost"));
     link.handlers = this.#handlers();
-    this.emit("joined", { id: this.id, moderator: me.moderator, speaker: me.speaker, locked: me.locked, remaining: me.remainingSeconds });
+    this.emit("joined", { id: this.id, moderator: me.moderator, speaker: me.speaker, locked: me.locked, remaining: me.remainingSeconds, title: me.conferenceName });
     for (const m of me.members) this.#add(m);
     if (me.speaker && this.stream?.getTracks().length) await this.#offerMedia();
   }
+
+  async republish() { if (this.id) await this.#offerMedia(); }
 
   async #offerMedia() {
     try {
@@ -124,7 +158,7 @@ export class Client extends Emitter {
         audio: this.stream.getAudioTracks().length > 0, video: this.stream.getVideoTracks().length > 0, maxVideoBitrate: 1000,
       }));
     } catch (e) {
-      this.emit("problem", { text: "The others cannot see or hear you. " + e.message });
+      this.emit("problem", { text: tr("media.unseen") + " " + e.message });
     }
   }
 
@@ -133,8 +167,8 @@ export class Client extends Emitter {
       CONFERENCE_JOIN_indication: (m) => this.#add(m.member),
       CONFERENCE_LEAVE_indication: (m) => this.#remove(m.member.memberID),
       CONFERENCE_KICK_indication: (m) => m.timeout
-        ? this.over("time", "The room has reached its time limit.")
-        : this.over("kicked", "A moderator has removed you from the room."),
+        ? this.over("time", tr("over.timeLimit"))
+        : this.over("kicked", tr("over.kicked")),
       CONFERENCE_LOCK_indication: (m) => this.emit("room", { locked: m.locked }),
       CONFERENCE_DESCRIPTION_indication: (m) => this.emit("room", { about: m.description }),
       MEDIA_indication: (m) => {
@@ -155,8 +189,8 @@ export class Client extends Emitter {
     if (m.memberID === this.screen?.id) return; // our own second member
     this.members.set(m.memberID, { id: m.memberID, name: m.name });
     this.emit("member", {
-      id: m.memberID, name: m.name || "(no name)", moderator: m.moderator, screen: m.name.endsWith(" (screen)"),
-      audioMuted: m.audio.available && m.audio.muted, talking: m.audio.speaking,
+      id: m.memberID, name: m.name || tr("people.noName"), moderator: m.moderator, screen: m.name.endsWith(" (screen)"),
+      audioMuted: !m.audio.available || m.audio.muted, videoMuted: !m.video.available, talking: m.audio.speaking,
     });
     if (m.audio.available || m.video.available) this.#available(m.memberID, m.audio, m.video);
   }
@@ -179,10 +213,23 @@ export class Client extends Emitter {
 
   #available(id, audio, video) {
     if (!this.members.has(id)) return;
-    this.emit("member", { id, audioMuted: audio.available && audio.muted });
-    this.link.request("MEDIA", { members: [{ memberID: id, audio: audio.available, video: video.available }] }, id).catch(() => {});
-    if (!audio.available && !video.available) {
-      const m = this.members.get(id);
+    this.emit("member", { id, audioMuted: !audio.available || audio.muted, videoMuted: !video.available });
+    Object.assign(this.members.get(id), { audio: audio.available, video: video.available });
+    this.#receiveWanted(this.members.get(id));
+  }
+
+  // configure pauses or resumes a member's video. The protocol has no layers.
+  configure(id, { video }) {
+    const m = this.members.get(id);
+    if (!m || video === undefined || !!m.paused === !video) return;
+    m.paused = !video;
+    if (m.video) this.#receiveWanted(m);
+  }
+
+  #receiveWanted(m) {
+    const { id, audio } = m, video = m.video && !m.paused;
+    this.link.request("MEDIA", { members: [{ memberID: id, audio, video }] }, id).catch(() => {});
+    if (!audio && !video) {
       m.pc?.close();
       m.pc = null;
       this.emit("media", { id, stream: null });
@@ -272,6 +319,9 @@ export class Client extends Emitter {
     if (this.screen) await this.unshare();
     const { link, me } = await join(this.url, this.frames, {
       conferenceID: this.conference, name: this.name + " (screen)", password: this.password,
+    }, (waiting) => {
+      this.waitingScreen = waiting;
+      this.emit("problem", { text: tr("waiting.screen") });
     });
     const screen = this.screen = { id: me.memberID, link, pc: null, stream };
     this.#remove(me.memberID); // its join may have been told before we knew the id
@@ -321,6 +371,7 @@ export class Client extends Emitter {
     this.done = true;
     this.unshare();
     this.link?.close();
+    this.waitingScreen?.close();
     this.publishing?.close();
     for (const m of this.members.values()) m.pc?.close();
     this.emit("over", { why, message });

@@ -1,6 +1,7 @@
 // The one question that the lobby asks in a window of its own.
 
 import { $ } from "./dom.js";
+import { text as tr } from "./texts.js";
 
 function open(title, text, withUser) {
   const d = $("ask");
@@ -22,5 +23,5 @@ export async function ask(title, text) {
 
 // askAccount asks for a user's name and password; null as above.
 export async function askAccount(text) {
-  return await open("Log in to this server", text, true) ? { user: $("ask-user").value.trim(), password: $("ask-value").value } : null;
+  return await open(tr("dialog.logIn"), text, true) ? { user: $("ask-user").value.trim(), password: $("ask-value").value } : null;
 }

@@ -2,6 +2,7 @@
 // events of ROSE in JSON over one WebSocket, one connection for all that it sends,
 // and one for each camera and each screen that it gets.
 
+import { text as tr } from "./texts.js";
 import { Emitter, Socket, Trouble, WAITS, socketURL } from "./wire.js";
 import { Media, kinds } from "./asnmedia.js";
 
@@ -17,11 +18,11 @@ const operations = {
 
 // What the error numbers mean for people who want to come in.
 const refusals = {
-  401: ["password", "The password is wrong, or the room needs one."],
-  403: ["locked", "The room is locked, or you may not enter it."],
-  410: ["missing", "This meeting is over, or it was cancelled."],
+  401: ["password", tr("refused.password")],
+  403: ["locked", tr("refused.lockedOrForbidden")],
+  410: ["missing", tr("refused.cancelled")],
   429: ["full"], // of people, or of guesses: the server says which
-  503: ["unreachable", "The server is not accepting participants right now. Try again in a moment."],
+  503: ["unreachable", tr("refused.unavailable")],
 };
 
 const sentence = (text) => text[0].toUpperCase() + text.slice(1) + ".";
@@ -59,7 +60,7 @@ class Rose {
     if (invoke) this.onevent(invoke.operationName, invoke.argument);
     else if (result) this.#answered(result.invokeID)?.resolve(result.result.result);
     else if (error) this.#answered(error.invokedID)?.reject(new Refusal(error.error.u8sErrorString, { number: error.error.iErrorDetail }));
-    else if (reject) this.#answered(reject.invokedID?.invokedID)?.reject(new Refusal(reject.details || "The server rejected the request as invalid.", { problem: reject.reject?.invokeProblem }));
+    else if (reject) this.#answered(reject.invokedID?.invokedID)?.reject(new Refusal(reject.details || tr("refused.invalid"), { problem: reject.reject?.invokeProblem }));
   }
 
   #answered(id) {
@@ -70,14 +71,14 @@ class Rose {
   }
 
   #giveUp() {
-    for (const id of [...this.waiting.keys()]) this.#answered(id).reject(new Trouble("unreachable", "The connection to the server is lost."));
+    for (const id of [...this.waiting.keys()]) this.#answered(id).reject(new Trouble("unreachable", tr("server.lost")));
   }
 
   // call resolves with the result. A patient one waits for as long as the socket is open.
   call(name, argument, { authentication, patient } = {}) {
     return new Promise((resolve, reject) => {
       const id = ++this.last;
-      const timer = patient ? null : setTimeout(() => this.#answered(id)?.reject(new Trouble("unreachable", `The server did not answer ${name}.`)), PATIENCE);
+      const timer = patient ? null : setTimeout(() => this.#answered(id)?.reject(new Trouble("unreachable", tr("server.noAnswer", { request: name }))), PATIENCE);
       this.waiting.set(id, { resolve, reject, timer });
       this.#send(id, name, argument, authentication);
     });
@@ -116,11 +117,11 @@ export class Client extends Emitter {
   dialect = "asn";
   can = { kick: false, lock: false, screen: true, secret: false, chat: false };
 
-  constructor({ path, frames, room, name, account, password, stream }) {
+  constructor({ path, frames, room, name, account, password, stream, create = true }) {
     super();
     // Where everybody is believed, one's own name does for an account.
     account ||= { user: name, password: password || "" };
-    Object.assign(this, { frames, room, name, account, password, stream });
+    Object.assign(this, { frames, room, name, account, password, stream, create });
     this.url = socketURL(path + "ws");
     this.members = new Map(); // party id → name
     this.talking = new Set(); // party ids
@@ -150,6 +151,7 @@ export class Client extends Emitter {
       this.#entered(await this.#sit());
     } catch (e) {
       rose.close();
+      if (e.number === 403 && e.message.includes("waiting room")) throw new Trouble("refused", tr("waiting.unsupported"));
       const [code, text = sentence(e.message)] = refusals[e.number] || [];
       throw code ? new Trouble(code, text) : e;
     }
@@ -157,7 +159,7 @@ export class Client extends Emitter {
   }
 
   // check ends what somebody has thought better of.
-  #check() { if (this.done) throw new Trouble("refused", "You have left."); }
+  #check() { if (this.done) throw new Trouble("refused", tr("over.left")); }
 
   // sit joins. Who has been here before comes back as who it was, if the server still
   // knows; who finds no such conference makes one with a token of its account.
@@ -180,6 +182,7 @@ export class Client extends Emitter {
       return await this.rose.call("asnJoinConference", want);
     } catch (e) {
       if (e.number !== 404) throw e;
+      if (!this.create) throw new Trouble("missing", tr("refused.gone"));
     }
     return this.rose.call("asnJoinConference", { ...want, u8sToken: await this.#token() });
   }
@@ -192,7 +195,7 @@ export class Client extends Emitter {
       return (await this.rose.call("asnRequestAuthToken", {}, { authentication: { auth: { method: "Basic", authdata } } })).u8sToken;
     } catch (e) {
       if (e.problem !== NO_ACCOUNT) throw e;
-      throw new Trouble("account", "The room does not exist yet. Log in to create it.");
+      throw new Trouble("account", tr("refused.logInToCreate"));
     }
   }
 
@@ -206,7 +209,7 @@ export class Client extends Emitter {
     this.id = r.u8sPartyID;
     this.session = r.u8sSessionToken;
     this.ice = (r.iceServers || []).map(({ urls, username, credential }) => ({ urls, ...(username && { username, credential }) }));
-    this.can.kick = r.eRole === MODERATOR;
+    this.can.kick = this.can.muteOthers = r.eRole === MODERATOR;
     this.can.screen = !!r.u8sPublishID;
     this.inside = true;
     this.emit("problem", { text: "" });
@@ -252,7 +255,7 @@ export class Client extends Emitter {
       if (by && by !== id) this.#overruled(has);
       return;
     }
-    const name = p.contact.u8sDisplayName || "(no name)";
+    const name = p.contact.u8sDisplayName || tr("people.noName");
     if (p.properties?.some((x) => x.key === "dialect" && x.value === "server")) { // what it has to say is its name
       this.notices.set(id, name + ".");
       this.emit("notice", { text: name + "." });
@@ -260,7 +263,8 @@ export class Client extends Emitter {
     }
     this.members.set(id, name);
     this.emit("member", {
-      id, name, screen: onlyScreen(name), moderator: p.eRole === MODERATOR, audioMuted: !!has("audio")?.bMuted, videoMuted: !!has("video")?.bMuted,
+      id, name, screen: onlyScreen(name), moderator: p.eRole === MODERATOR, audioMuted: !has("audio") || !!has("audio").bMuted,
+      videoMuted: !onlyScreen(name) && (!has("video") || !!has("video").bMuted), hand: !!p.properties?.some((x) => x.key === "hand"),
     });
     const tile = tileOf(id, name);
     if (tile !== id) this.emit(has("screen") ? "member" : "gone", { id: tile, name: name + " (screen)", screen: true });
@@ -275,9 +279,8 @@ export class Client extends Emitter {
       const m = has(kind);
       if (!m || m.bMuted === this.muted[kind]) continue;
       this.muted[kind] = m.bMuted;
-      const what = kind === "audio" ? "microphone" : "camera";
       if (m.bMuted) this.emit("muted", { kind });
-      this.emit("problem", { text: m.bMuted ? `A moderator has switched your ${what} off.` : `A moderator asks you to switch your ${what} on.` });
+      this.emit("problem", { text: tr(`moderated.${m.bMuted ? "off" : "on"}.${kind}`) });
     }
   }
 
@@ -294,8 +297,8 @@ export class Client extends Emitter {
 
   removed({ u8sPartyID: id, eReason, u8sReason }) {
     if (id !== this.id) this.gone(id);
-    else if (eReason === REMOVED) this.over("kicked", "A moderator has removed you from the room." + (u8sReason ? ` “${u8sReason}”` : ""));
-    else if (eReason === ENDED) this.over("time", "The meeting is over.");
+    else if (eReason === REMOVED) this.over("kicked", tr("over.kicked") + (u8sReason ? ` “${u8sReason}”` : ""));
+    else if (eReason === ENDED) this.over("time", tr("over.ended"));
     else this.#lost();
   }
 
@@ -321,13 +324,19 @@ export class Client extends Emitter {
       if (!e.number || this.muted[kind] !== on) return; // it is told when the connection is back
       this.muted[kind] = !on;
       if (!on) this.emit("muted", { kind });
-      this.emit("problem", { text: e.number === 403 ? "A moderator has disabled this." : e.message });
+      this.emit("problem", { text: e.number === 403 ? tr("moderated.disabled") : e.message });
     }
   }
 
-  async say() { throw new Trouble("refused", "This protocol has no chat."); }
+  async say() { throw new Trouble("refused", tr("chat.unsupported")); }
 
   async kick(id) { await this.call("asnRemoveParty", { u8sPartyID: id }); }
+
+  async muteOthers(ids) {
+    await Promise.all(ids.map((id) => this.call("asnConfigurePublishing", { u8sPartyID: id, media: [{ eMediaType: kinds.audio, bMuted: true }] })));
+  }
+
+  async republish() { if (this.inside) await this.media.publishAgain(); }
 
   async share(stream) { await this.media.share(stream); }
 
@@ -352,7 +361,7 @@ export class Client extends Emitter {
     clearInterval(this.timer);
     this.rose.close();
     this.talk([]);
-    this.emit("problem", { text: WAITS });
+    this.emit("problem", { text: WAITS, lasting: true });
     this.#comeBack();
   }
 
@@ -368,7 +377,7 @@ export class Client extends Emitter {
         return;
       }
     }
-    this.over("lost", "The connection to the server is lost.");
+    this.over("lost", tr("server.lost"));
   }
 
   leave() {

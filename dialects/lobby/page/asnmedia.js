@@ -2,6 +2,7 @@
 // that we send, and a subscription for each camera (with its microphone) and each
 // screen that we get. A leg has an id, and is one connection.
 
+import { text as tr } from "./texts.js";
 import { Trouble } from "./wire.js";
 
 export const kinds = { audio: 1, video: 2, screen: 3 }; // eMediaType
@@ -73,7 +74,7 @@ class Leg {
   close() {
     this.closed = true;
     this.disconnect();
-    this.answer?.reject(new Trouble("refused", "The connection has ended."));
+    this.answer?.reject(new Trouble("refused", tr("server.lost")));
   }
 }
 
@@ -103,7 +104,7 @@ class Publication extends Leg {
     await this.pc.setLocalDescription(await this.pc.createOffer());
     const sdp = await new Promise((resolve, reject) => {
       this.answer = { resolve, reject };
-      setTimeout(() => reject(new Trouble("unreachable", "The server does not answer the offer.")), PATIENCE);
+      setTimeout(() => reject(new Trouble("unreachable", tr("media.offerUnanswered"))), PATIENCE);
       this.tell("asnSDPOffer", {
         u8sSDP: this.pc.localDescription.sdp,
         sections: this.lines.map((l) => ({ sdpMid: l.transceiver.mid, eMediaType: kinds[l.kind] })),
@@ -114,7 +115,7 @@ class Publication extends Leg {
       return;
     }
     await this.pc.setLocalDescription({ type: "rollback" });
-    throw new Trouble("refused", "The server rejected the browser's media offer.");
+    throw new Trouble("refused", tr("media.offerRejected"));
   }
 
   answered(sdp) { this.answer?.resolve(sdp); }
@@ -225,7 +226,7 @@ export class Media {
     this.#drop(p);
     this.giving = null;
     const again = ++this.tries < TRIES;
-    this.client.emit("problem", { text: `The others are not receiving your media. ${again ? "Trying again…" : why}` });
+    this.client.emit("problem", { text: `${tr("media.notSent")} ${again ? tr("media.retrying") : why}` });
     if (!again) return;
     await new Promise((r) => setTimeout(r, AGAIN));
     await this.#replace();
@@ -238,6 +239,9 @@ export class Media {
     await this.#replace();
   }
 
+  // publishAgain sends the client's stream after it has gained a track.
+  publishAgain() { return this.giving ? this.#again(this.giving) : this.#replace(); }
+
   async #replace() {
     if (this.giving || !this.client.inside) return;
     try {
@@ -245,14 +249,14 @@ export class Media {
       const { u8sPublishID: id } = await this.client.order("asnConfigurePublishing", { bPublisher: true });
       if (id && !this.giving) await this.publish(id, this.client.stream);
     } catch (e) {
-      this.client.emit("problem", { text: `The others are not receiving your media. ${e.message}` });
+      this.client.emit("problem", { text: `${tr("media.notSent")} ${e.message}` });
     }
   }
 
   async share(stream) {
     if (this.screen) await this.unshare();
     const p = this.giving;
-    if (!p) throw new Trouble("refused", "You cannot send media right now.");
+    if (!p) throw new Trouble("refused", tr("media.cannotSend"));
     this.screen = stream;
     const e = await p.then(async () => {
       const fresh = [];

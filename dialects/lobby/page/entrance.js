@@ -2,59 +2,102 @@
 
 import { $, el } from "./dom.js";
 import { linked } from "./links.js";
+import { loadPreferences, storePreferences } from "./preferences.js";
+import { lookUpRoom, pickDialect } from "./rooms.js";
+import { text as tr } from "./texts.js";
+
+const STORAGE = "dragoman-lobby";
 
 let server = { dialects: [], rooms: [] };
-let invited = null; // by the link that has led here: its code
+let followed = null; // the link that has led here, if it decides the room; see linked
+let requested = ""; // the dialect that the page's URL names
 
-// fill asks the server what there is to choose from.
+export const site = { title: "Dragoman", developer: false };
+
+// fill asks the server what there is to choose from. It reports whether a link has led to an existing room.
 export async function fill(params) {
-  const last = remembered();
+  const last = loadPreferences(STORAGE);
   try {
     server = await (await fetch("lobby/server.json")).json();
   } catch {
-    throw new Error("The server does not answer. Load the page again when it is back.");
+    throw new Error(tr("entrance.noServer"));
   }
-  const wanted = params.get("dialect") || last.dialect;
-  $("dialects").replaceChildren(...server.dialects.map((d, i) => {
-    const radio = el("input", { type: "radio", name: "dialect", value: d.name, required: true });
-    radio.checked = server.dialects.some((x) => x.name === wanted) ? d.name === wanted : i === 0;
-    return el("label", {}, radio, el("span", {}, d.title));
-  }));
+  showSite(params.get("view"));
+  requested = params.get("dialect") || "";
   $("rooms").replaceChildren(...server.rooms.map((r) => el("option", { value: r })));
-  $("room").value = params.get("room") ?? last.room ?? "demo";
+  $("room").value = params.get("room") ?? last.room ?? (site.developer ? "demo" : "");
   $("name").value = params.get("name") ?? last.name ?? "";
   $("with-audio").checked = params.get("audio") !== "0";
   $("with-video").checked = params.get("video") !== "0";
-  if (params.get("invite")) invite(params.get("invite"));
-  if (!server.dialects.length) throw new Error("This server has no enabled dialect that the lobby supports.");
+  $("room").oninput = () => { $("create").hidden = true; };
+  try {
+    if (!server.dialects.length) throw new Error(tr("entrance.noDialect"));
+    return await follow(linked(location.href));
+  } finally {
+    showDialects(requested || last.dialect);
+    $("entrance").classList.remove("loading");
+  }
 }
 
-// invite shows who has followed the link of an invitation what is left to say.
-function invite(code) {
-  invited = code;
-  $("which").hidden = $("speak").hidden = true;
-  $("room").disabled = true;
-  for (const radio of document.getElementsByName("dialect")) radio.disabled = true;
-  $("headline").textContent = "You are invited to a meeting";
-  $("what").textContent = "Enter your name, check your camera and microphone, and join.";
+function showSite(view) {
+  site.title = server.title || site.title;
+  site.developer = view ? view === "developer" : server.development;
+  $("site-title").textContent = document.title = site.title;
+  if (server.logo) $("logo").src = $("favicon").href = "lobby/logo";
+  for (const id of ["speak", "badge", "tab-wire", "tab-ways"]) $(id).hidden = !site.developer;
+  if (!site.developer) return;
+  $("headline").textContent = tr("developer.headline");
+  $("what").textContent = tr("developer.what");
 }
 
-// choice is what the form says. Where a room is asked for there may be the link to one.
-export function choice() {
-  const link = invited ? { dialect: "k3k", invite: invited } : linked($("room").value);
-  const name = link?.dialect || new FormData($("join")).get("dialect");
-  const dialect = server.dialects.find((d) => d.name === name);
-  if (!dialect) throw new Error(`This link needs the ${name} dialect, which is not enabled on this server.`);
-  const want = { room: link ? link.room || "" : $("room").value.trim(), name: $("name").value.trim(), password: $("password").value };
-  return { dialect, want: link?.invite ? { ...want, invite: link.invite } : want };
+function showDialects(wanted) {
+  $("dialects").replaceChildren(...server.dialects.map((d, i) => {
+    const radio = el("input", { type: "radio", name: "dialect", value: d.name });
+    radio.checked = server.dialects.some((x) => x.name === wanted) ? d.name === wanted : i === 0;
+    return el("label", {}, radio, el("span", {}, d.title));
+  }));
+}
+
+// follow shows who has followed a link what is left to say. In the developer view, a room's name only fills in the form.
+async function follow(link) {
+  if (!link || site.developer && !link.invite && !link.key) return false;
+  const room = link.invite ? {} : await checkRoom(link);
+  followed = link;
+  $("which").hidden = $("speak").hidden = $("room").disabled = true;
+  $("have-password").hidden = !!link.key;
+  $("headline").textContent = room.title || link.room || tr("entrance.invited");
+  $("what").textContent = tr(room.waiting_room && !room.guest_key ? "entrance.readyToWait" : "entrance.ready");
+  return true;
+}
+
+// checkRoom returns the state of a room. If there is none, it throws, and offers to create the room.
+async function checkRoom({ room: name, key }) {
+  const room = await lookUpRoom(name, key);
+  if (room.link_invalid) throw new Error(tr("entrance.linkInvalid"));
+  if (room.exists) return room;
+  $("create").hidden = !!key || !pickDialect(server.dialects, { creates: true });
+  throw new Error(tr("entrance.noRoom", { room: name }));
+}
+
+// choice is what the form says. Where a room is asked for there may be the link to one. A room is created only
+// on request, or in the developer view.
+export async function choice(createRequested) {
+  const link = followed || linked($("room").value) || { room: $("room").value.trim() };
+  const manual = site.developer && !link.key, create = manual || createRequested;
+  const room = link.invite || create ? {} : await checkRoom(link);
+  const name = link.dialect || (manual ? new FormData($("join")).get("dialect") : requested);
+  const dialect = name ? server.dialects.find((d) => d.name === name) : pickDialect(server.dialects, { waits: room.waiting_room, creates: create });
+  if (!dialect) throw new Error(name ? tr("entrance.needsDialect", { name }) : tr("entrance.noDialect"));
+  $("create").hidden = true;
+  const { invite, key } = link;
+  return {
+    dialect, title: room.title,
+    want: { room: link.room || "", name: $("name").value.trim(), password: key || $("password").value, create, invite, key },
+    access: { room: link.room, invite, guestKey: room.guest_key || key, needsPassword: !key && !!room.password },
+  };
 }
 
 // remember fills in the form the next time.
 export function remember(dialect, want) {
-  if (!want.room) return;
-  localStorage.setItem("dragoman-lobby", JSON.stringify({ dialect, name: want.name, room: want.room }));
-}
-
-function remembered() {
-  try { return JSON.parse(localStorage.getItem("dragoman-lobby")) || {}; } catch { return {}; }
+  storePreferences(STORAGE, { name: want.name, ...(want.room && !want.key && { dialect, room: want.room }) });
 }

@@ -2,11 +2,12 @@
 // over REST, then JSON in name spaces over one WebSocket, one connection for what
 // it sends and one for each media session that it gets.
 
+import { text as tr } from "./texts.js";
 import { Emitter, Socket, Trouble, WAITS, socketURL } from "./wire.js";
-import { Rest } from "./k3krest.js";
+import { Rest, dialInOf } from "./k3krest.js";
 import { Media, sorts } from "./k3kmedia.js";
 
-const SUBPROTOCOL = "k3k-signaling-json-v1.0";
+const SUBPROTOCOL = "opentalk-signaling-json-v1.0";
 const PATIENCE = 10000; // ms until the answer to the join is given up
 const TRIES = 20; // to come back; a server notices that somebody has vanished after half a minute
 
@@ -14,10 +15,11 @@ const TRIES = 20; // to come back; a server notices that somebody has vanished a
 const passing = new Set([1001, 1005, 1006, 1007, 1012, 1013]);
 
 const refusals = {
-  participant_limit_reached: "The room is full.",
-  chat_disabled: "The chat is switched off.",
-  permission_denied: "You may not do that here.",
-  insufficient_permissions: "Only moderators may do that.",
+  participant_limit_reached: tr("refused.full"),
+  chat_disabled: tr("chat.undelivered"),
+  target_is_room_owner: tr("refused.owner"),
+  permission_denied: tr("refused.permission"),
+  insufficient_permissions: tr("refused.moderatorsOnly"),
 };
 
 // Clients that have no word for a screen send it as one more participant, and call
@@ -29,11 +31,13 @@ const tileOf = (id, name) => (onlyScreen(name) ? id : id + "#screen");
 
 export class Client extends Emitter {
   dialect = "k3k";
-  can = { kick: false, lock: false, screen: true, secret: false, admit: false };
+  can = { kick: false, lock: false, screen: true, secret: false, admit: false, whisper: true, hand: true, releaseCamera: true };
+  group = null; // the breakout room to join; null: the main room
+  modules = [];
 
-  constructor({ path, frames, room, invite, name, password, stream }) {
+  constructor({ path, frames, room, invite, name, password, stream, create = true }) {
     super();
-    Object.assign(this, { path, frames, room, invite, name, password: password || "", stream });
+    Object.assign(this, { path, frames, room, invite, name, password: password || "", stream, create });
     this.rest = new Rest(path, frames);
     this.members = new Map(); // id → {name}
     this.media = new Media(this);
@@ -54,10 +58,12 @@ export class Client extends Emitter {
   // enter gets a ticket and joins with it. Who has been here before stays who it
   // was, if the server still knows.
   async #enter() {
-    const room = await (this.invite ? this.rest.invited(this.invite, this.password) : this.rest.room(this.room, this.password));
-    this.ice = await this.rest.turn(room);
-    const { ticket, resumption } = await this.rest.start(room, this.password, this.resumption);
-    this.resumption = resumption;
+    const { ticket, resumption, room, ice } = await this.#start().catch((e) => {
+      if (e.code !== "breakout") throw e;
+      this.group = null; // the breakout room was closed meanwhile
+      return this.#start();
+    });
+    Object.assign(this, { resumption, place: room, ice });
     this.#check();
     const socket = this.socket = await Socket.open(socketURL(this.path + "signaling"), ["ticket#" + ticket, SUBPROTOCOL], this.frames);
     try {
@@ -65,9 +71,9 @@ export class Client extends Emitter {
         this.entry = { resolve, reject };
         this.#patience();
         socket.onmessage = (m) => this.#take(m);
-        socket.onclose = () => reject(new Trouble("unreachable", "The server closed the connection before it let you in."));
+        socket.onclose = (e) => reject(e.code === 1000 ? new Trouble("locked", tr("refused.lockedOrForbidden")) : new Trouble("unreachable", tr("server.closedEarly")));
         this.#check();
-        this.send("control", "join", { display_name: this.name, breakout: false });
+        this.send("control", "join", { display_name: this.name, room_info: true });
       });
     } catch (e) {
       socket.close();
@@ -79,11 +85,20 @@ export class Client extends Emitter {
     socket.onclose = (e) => this.#lost(e.code);
   }
 
+  async #start() {
+    if (!this.invite && !this.create) return this.rest.startByName(this.room, this.password, this.resumption, this.group);
+    // An invitation that has expired since the join cannot be verified again, but still lets its guest resume.
+    const resumes = this.invite && this.place && this.resumption;
+    const room = resumes ? this.place : await (this.invite ? this.rest.invited(this.invite, this.password) : this.rest.room(this.room, this.password));
+    const ice = await this.rest.turn(room).catch((e) => (resumes ? this.ice : Promise.reject(e)));
+    return { room, ice, ...await this.rest.start(room, this.password, this.resumption, this.group) };
+  }
+
   // check ends what somebody has thought better of.
-  #check() { if (this.done) throw new Trouble("refused", "You have left."); }
+  #check() { if (this.done) throw new Trouble("refused", tr("over.left")); }
 
   #patience() {
-    this.timer = setTimeout(() => this.entry?.reject(new Trouble("unreachable", "The server did not answer the join.")), PATIENCE);
+    this.timer = setTimeout(() => this.entry?.reject(new Trouble("unreachable", tr("server.noAnswer", { request: "join" }))), PATIENCE);
   }
 
   send(namespace, action, fields) { this.socket?.send({ namespace, payload: { action, ...fields } }); }
@@ -98,7 +113,7 @@ export class Client extends Emitter {
   #refused(m) {
     const text = refusals[m.error];
     if (m.error === "invalid_request_offer") this.media.link(m)?.down(); // it ended while we asked
-    else if (m.error === "invalid_sdp_offer") this.media.refused("The server rejected the browser's media offer.");
+    else if (m.error === "invalid_sdp_offer") this.media.refused(tr("media.offerRejected"));
     else if (m.error === "permission_denied") this.media.refused(text, true);
     else if (text) this.emit("problem", { text });
   }
@@ -107,17 +122,23 @@ export class Client extends Emitter {
   entered(m) {
     if (this.id && this.id !== m.id) this.emit("gone", { id: this.id });
     this.id = m.id;
+    this.modules = m.tariff?.enabled_modules || [];
+    this.recordingID = m.recording?.recording_id;
+    this.callIn = dialInOf(m.event_info);
+    this.can.hand = m.moderation?.raise_hands_enabled !== false;
     this.role(m.role, false);
     this.can.screen = m.media.is_presenter;
     this.emit("problem", { text: "" });
     this.emit("joined", {
-      id: m.id, moderator: this.can.kick, speaker: true, locked: false, title: m.event_info?.title,
+      id: m.id, moderator: this.can.kick, speaker: true, locked: false, title: m.event_info?.title, recording: !!this.recordingID,
       remaining: m.closes_at ? (Date.parse(m.closes_at) - Date.now()) / 1000 : 0,
     });
     const here = new Set(m.participants.filter((p) => !p.control.left_at).map((p) => p.id));
     for (const id of this.members.keys()) if (!here.has(id)) this.gone(id);
     this.inside = true;
+    for (const p of m.participants) this.members.set(p.id, { name: p.control.display_name }); // Media needs their number
     for (const p of m.participants) this.know(p);
+    this.breakoutsAre(m.breakout || null);
     for (const line of m.chat.room_history.toReversed()) this.said(line);
     this.waiting.clear();
     for (const p of m.moderation?.waiting_room_participants || []) this.knocks(p.id, p.control.display_name);
@@ -126,11 +147,39 @@ export class Client extends Emitter {
   }
 
   // wait: somebody has to let us in, which may take long.
-  wait(text) {
+  wait() {
     clearTimeout(this.timer);
     this.#out(); // who was inside is not any more
     for (const id of [...this.members.keys()]) this.gone(id);
-    this.emit("problem", { text });
+    this.emit("waiting", {});
+  }
+
+  // breakoutsAre takes the breakout rooms of join_success or started, or null when they have closed.
+  breakoutsAre(state) {
+    if (state?.current !== undefined) this.group = state.current;
+    this.emit("breakouts", state && { current: this.group, ...state });
+    if (!state && this.group) this.visit(null);
+  }
+
+  // visit joins a breakout room, or with null the main room, with a new ticket and the same participant ID.
+  async visit(group) {
+    this.group = group;
+    if (!this.inside) return; // a reconnect is running
+    this.#out();
+    this.socket.close();
+    for (const id of [...this.members.keys()]) this.gone(id);
+    await this.#comeBack(0);
+  }
+
+  recordingIs(id) {
+    this.recordingID = id;
+    this.emit("recording", { on: !!id });
+  }
+
+  handsAre(allowed) {
+    this.can.hand = allowed;
+    this.emit("can", {});
+    if (!allowed) this.emit("member", { id: this.id, hand: false });
   }
 
   goIn() {
@@ -139,13 +188,17 @@ export class Client extends Emitter {
   }
 
   role(role, tell = true) {
-    this.can.kick = this.can.admit = role === "moderator";
+    const moderator = role === "moderator";
+    for (const action of ["kick", "admit", "lock", "muteOthers", "promote", "lowerHands", "waitingRoom"]) this.can[action] = moderator;
+    this.can.record = moderator && this.modules.includes("recording");
+    this.can.breakouts = moderator && this.modules.includes("breakout");
+    if (tell && moderator) this.emit("problem", { text: tr("moderated.promoted") });
     if (tell) this.emit("can", {});
   }
 
   // know takes what is told of somebody, which is always all of it.
   know(p) {
-    const name = p.control.display_name || "(no name)";
+    const name = p.control.display_name || tr("people.noName");
     if (p.control.left_at) { // what they said may be in the history
       this.members.set(p.id, { name });
       return;
@@ -154,13 +207,14 @@ export class Client extends Emitter {
     this.members.set(id, { name });
     this.emit("member", {
       id, name, screen: onlyScreen(name), moderator: p.control.role === "moderator",
-      audioMuted: !!media.video && !media.video.audio, videoMuted: !!media.video && !media.video.video,
+      audioMuted: !media.video?.audio, videoMuted: !(media.video || onlyScreen(name) && media.screen)?.video,
+      hand: p.control.hand_is_up && Date.parse(p.control.hand_updated_at),
     });
     const tile = tileOf(id, name);
     if (tile !== id) this.emit(media.screen ? "member" : "gone", { id: tile, name: name + " (screen)", screen: true });
-    if (media.video) this.media.follow(id, "video", id);
+    if (media.video) this.media.follow({ who: id, sort: "video", shown: id, audible: media.video.audio });
     else this.media.unfollow(id, "video");
-    if (media.screen) this.media.follow(id, "screen", tile);
+    if (media.screen) this.media.follow({ who: id, sort: "screen", shown: tile, audible: media.screen.audio });
     else this.media.unfollow(id, "screen");
   }
 
@@ -169,6 +223,7 @@ export class Client extends Emitter {
     if (!m) return;
     this.members.delete(id);
     for (const sort of sorts) this.media.unfollow(id, sort);
+    for (const tile of [id, tileOf(id, m.name)]) this.media.wishes.delete(tile);
     this.emit("gone", { id: tileOf(id, m.name) });
     this.emit("gone", { id });
   }
@@ -188,7 +243,7 @@ export class Client extends Emitter {
     if (id) this.emit("member", { id, talking: true });
   }
 
-  said({ id, source, content, scope, notice }) {
+  said({ id, source, content, scope, target, notice, timestamp }) {
     if (this.read.has(id)) return; // before the connection was lost
     this.read.add(id);
     if (notice) { // of the server, which is a participant only for those who have no chat
@@ -197,18 +252,18 @@ export class Client extends Emitter {
       return;
     }
     const own = source === this.id;
-    if (own && scope === "private") return;
     this.emit("chat", {
-      from: source, name: own ? this.name : this.label(source), text: content, own, private: scope === "private",
+      from: source, name: own ? this.name : this.label(source), text: content, own, private: scope === "private", to: target && this.label(target),
+      at: timestamp,
     });
   }
 
-  label(id) { return this.members.get(id)?.name || "Somebody"; }
+  label(id) { return this.members.get(id)?.name || tr("people.somebody"); }
 
   // asked: a moderator wants us to be quiet. Clients of this protocol obey.
   asked(issuer) {
     this.emit("muted", { kind: "audio" });
-    this.emit("problem", { text: `${this.label(issuer)} has asked you to mute. Your microphone is now off.` });
+    this.emit("problem", { text: tr("moderated.askedToMute", { name: this.label(issuer) }) });
   }
 
   presents(on) {
@@ -217,7 +272,42 @@ export class Client extends Emitter {
   }
 
   // say shows nothing: the server tells us, too, what we have said.
-  async say(text) { this.send("chat", "send_message", { scope: "global", content: text }); }
+  async say(text, to) { this.send("chat", "send_message", { ...(to ? { scope: "private", target: to } : { scope: "global" }), content: text }); }
+
+  async raiseHand(on) {
+    this.send("control", on ? "raise_hand" : "lower_hand");
+    this.emit("member", { id: this.id, hand: on }); // the sender gets no update
+  }
+
+  async lowerHands() {
+    this.send("moderation", "reset_raised_hands");
+    this.emit("member", { id: this.id, hand: false });
+  }
+
+  async muteOthers(ids) { this.send("media", "moderator_mute", { targets: ids, force: true }); }
+
+  async promote(id, on) { this.send("control", on ? "grant_moderator_role" : "revoke_moderator_role", { target: id }); }
+
+  async lock(on) { this.send("moderation", on ? "lock_room" : "unlock_room"); }
+
+  async setWaitingRoom(on) { this.send("moderation", on ? "enable_waiting_room" : "disable_waiting_room"); }
+
+  async record(on) { this.send("recording", on ? "start" : "stop", on ? {} : { recording_id: this.recordingID }); }
+
+  async consent(yes) { this.send("recording", "set_consent", { consent: yes }); }
+
+  async openBreakouts(rooms, seconds) { this.send("breakout", "start", { strategy: "manual", rooms, ...(seconds && { duration: seconds }) }); }
+
+  async closeBreakouts() { this.send("breakout", "stop"); }
+
+  async dialIn() { return this.callIn ||= this.rest.dialIn(this.place); }
+
+  // republish replaces the camera's session, because its tracks cannot be renegotiated.
+  republish() {
+    if (!this.inside) return;
+    this.media.withdraw("video");
+    this.media.publish("video", this.stream);
+  }
 
   mute(kind, on) {
     for (const t of this.stream?.getTracks() || []) if (t.kind === kind) t.enabled = !on;
@@ -245,16 +335,16 @@ export class Client extends Emitter {
   #lost(code) {
     if (this.done) return;
     if (!passing.has(code)) {
-      this.over(code === 1000 ? "time" : "lost", "The meeting is over.");
+      this.over(code === 1000 ? "time" : "lost", tr("over.ended"));
       return;
     }
-    this.emit("problem", { text: WAITS });
+    this.emit("problem", { text: WAITS, lasting: true });
     this.#out();
     this.#comeBack();
   }
 
-  async #comeBack() {
-    for (let wait = 200, tries = 0; tries < TRIES && !this.done; tries++, wait = Math.min(wait + 500, 5000)) {
+  async #comeBack(delay = 200) {
+    for (let wait = delay, tries = 0; tries < TRIES && !this.done; tries++, wait = Math.min(wait + 500, 5000)) {
       await new Promise((r) => setTimeout(r, wait));
       if (this.done) return;
       try {
@@ -267,7 +357,7 @@ export class Client extends Emitter {
         }
       }
     }
-    this.over("lost", "The connection to the server is lost.");
+    this.over("lost", tr("server.lost"));
   }
 
   // moved: the browser has another network. The server gives nobody a seat back while it takes
@@ -307,13 +397,13 @@ export class Client extends Emitter {
 // What each message of the server does.
 const messages = {
   "control/join_success": (c, m) => c.entered(m),
-  "control/join_blocked": (c, m) => c.entry?.reject(new Trouble("full", refusals[m.reason] || "The server is not accepting participants.")),
+  "control/join_blocked": (c, m) => c.entry?.reject(new Trouble("full", refusals[m.reason] || tr("refused.unavailable"))),
   "control/joined": (c, m) => c.know(m),
   "control/update": (c, m) => c.know(m),
   "control/left": (c, m) => c.gone(m.id),
   "control/role_updated": (c, m) => c.role(m.new_role),
-  "control/time_limit_quota_elapsed": (c) => c.over("time", "The room has reached its time limit."),
-  "control/room_deleted": (c) => c.over("time", "The room is closed."),
+  "control/time_limit_quota_elapsed": (c) => c.over("time", tr("over.timeLimit")),
+  "control/room_deleted": (c) => c.over("time", tr("over.closed")),
   "media/sdp_answer": (c, m) => c.media.link(m)?.answered?.(m.sdp),
   "media/sdp_offer": (c, m) => c.media.link(m)?.offered?.(m.sdp),
   "media/webrtc_slow": (c) => c.emit("slow", {}),
@@ -326,12 +416,22 @@ const messages = {
   "media/presenter_revoked": (c) => c.presents(false),
   "chat/message_sent": (c, m) => c.said(m),
   "chat/chat_enabled": (c) => c.emit("problem", { text: "" }),
-  "chat/chat_disabled": (c) => c.emit("problem", { text: "The chat is switched off." }),
-  "moderation/in_waiting_room": (c) => c.wait("You are in the waiting room until a moderator lets you in."),
+  "chat/chat_disabled": (c) => c.emit("problem", { text: tr("chat.off") }),
+  "moderation/in_waiting_room": (c) => c.wait(),
+  "moderation/sent_to_waiting_room": (c) => c.wait(),
+  "moderation/room_info": (c, m) => c.emit("room", { title: m.title, locked: m.locked, waitingRoom: m.waiting_room, consent: m.consent }),
+  "moderation/raise_hands_enabled": (c) => c.handsAre(true),
+  "moderation/raise_hands_disabled": (c) => c.handsAre(false),
+  "moderation/raised_hand_reset_by_moderator": (c) => c.emit("member", { id: c.id, hand: false }),
+  "recording/started": (c, m) => c.recordingIs(m.recording_id),
+  "recording/stopped": (c) => c.recordingIs(undefined),
+  "breakout/started": (c, m) => c.breakoutsAre(m),
+  "breakout/stopped": (c) => c.breakoutsAre(null),
+  "breakout/expired": (c) => c.breakoutsAre(null),
   "moderation/accepted": (c) => c.goIn(),
   "moderation/joined_waiting_room": (c, m) => c.knocks(m.id, m.control.display_name),
   "moderation/left_waiting_room": (c, m) => c.knocked(m.id),
-  "moderation/kicked": (c) => c.over("kicked", "A moderator has removed you from the room."),
-  "moderation/banned": (c) => c.over("banned", "A moderator has banned you from the room."),
-  "moderation/session_ended": (c, m) => c.over("kicked", `${c.label(m.issued_by)} has ended the meeting.`),
+  "moderation/kicked": (c) => c.over("kicked", tr(c.id ? "over.kicked" : "waiting.rejected")),
+  "moderation/banned": (c) => c.over("banned", tr("over.banned")),
+  "moderation/session_ended": (c, m) => c.over("kicked", tr("over.endedBy", { name: c.label(m.issued_by) })),
 };

@@ -3,10 +3,13 @@
 // what one participant sends of one sort: "video", the camera with its microphone,
 // or "screen".
 
+import { text as tr } from "./texts.js";
+
 export const sorts = ["video", "screen"];
 
 const AGAIN = 1000; // ms until what has ended is tried again
 const TRIES = 3; // to publish
+const EAGER = 12; // participants up to which muted ones are subscribed to even while their tile is hidden
 
 // The layers of the camera, the best first, as the web client names them. Together
 // they stay below what servers allow a camera.
@@ -96,7 +99,7 @@ class Publication extends Link {
 
   failed(e) { this.media.unpublished(this, e.message); }
 
-  down() { this.media.unpublished(this, "The server is not receiving your media."); }
+  down() { this.media.unpublished(this, tr("media.notReceived")); }
 }
 
 // Subscription is what we get of somebody's media session.
@@ -109,7 +112,10 @@ class Subscription extends Link {
     this.pc.onconnectionstatechange = () => { if (this.pc.connectionState === "failed") this.restart(); };
   }
 
-  open() { this.say("subscribe"); }
+  open() {
+    this.say("subscribe");
+    this.configure(this.media.wishes.get(this.shown) || { video: this.media.client.members.size <= EAGER });
+  }
 
   // restart asks for a fresh way through the network.
   restart() { this.say("resubscribe"); }
@@ -124,11 +130,12 @@ class Subscription extends Link {
     });
   }
 
-  ready() { this.configure({}); }
+  ready() {}
 
   configure(wish) {
+    const before = JSON.stringify(this.wish);
     Object.assign(this.wish, wish);
-    if (this.up) this.say("configure", { configuration: this.wish.video ? this.wish : { video: false } });
+    if (JSON.stringify(this.wish) !== before) this.say("configure", { configuration: this.wish.video ? this.wish : { video: false } });
   }
 
   failed() { this.media.unsubscribed(this); }
@@ -144,7 +151,8 @@ export class Media {
     this.client = client;
     this.giving = new Map(); // sort → Publication
     this.getting = new Map(); // "<id> <sort>" → Subscription
-    this.announced = new Set(); // the same keys, of what others are said to send
+    this.announced = new Map(); // the same keys, of what others are said to send → {who, sort, shown, audible}
+    this.wishes = new Map(); // id of a tile → the last argument of configure
     this.tries = 0; // to publish the camera
   }
 
@@ -161,7 +169,7 @@ export class Media {
     this.giving.delete(p.sort);
     p.close();
     const again = !once && p.sort === "video" && ++this.tries < TRIES;
-    if (why) this.client.emit("problem", { text: `The others are not receiving your media. ${again ? "Trying again…" : why}` });
+    if (why) this.client.emit("problem", { text: `${tr("media.notSent")} ${again ? tr("media.retrying") : why}` });
     if (p.sort === "screen") {
       for (const t of p.stream.getTracks()) t.stop();
       this.client.emit("unshared", {});
@@ -178,11 +186,12 @@ export class Media {
     this.unpublished(p, "", true);
   }
 
-  // follow gets what somebody sends, to show it in a tile.
-  follow(who, sort, shown) {
+  // follow gets what somebody sends, to show it in a tile. In a large room, a session gets its peer
+  // connection only when it is audible or its tile is visible.
+  follow({ who, sort, shown, audible }) {
     const key = keyOf(who, sort);
-    this.announced.add(key);
-    if (this.getting.has(key)) return;
+    this.announced.set(key, { who, sort, shown, audible });
+    if (this.getting.has(key) || this.client.members.size > EAGER && !audible && !this.wishes.get(shown)?.video) return;
     const s = new Subscription(this, who, sort, shown);
     this.getting.set(key, s);
     s.open();
@@ -207,7 +216,7 @@ export class Media {
     const key = keyOf(s.who, s.sort);
     if (this.getting.get(key) !== s) return;
     this.#drop(s);
-    setTimeout(() => { if (this.client.inside && this.announced.has(key)) this.follow(s.who, s.sort, s.shown); }, AGAIN);
+    setTimeout(() => { if (this.client.inside && this.announced.has(key)) this.follow(this.announced.get(key)); }, AGAIN);
   }
 
   // link returns the connection that a message is about.
@@ -242,7 +251,11 @@ export class Media {
 
   // configure asks for a layer, substream 2 for the best and 0 for the lowest, or
   // with video false for no picture.
-  configure(shown, wish) { for (const s of this.getting.values()) if (s.shown === shown) s.configure(wish); }
+  configure(shown, wish) {
+    this.wishes.set(shown, { ...this.wishes.get(shown), ...wish });
+    for (const s of this.getting.values()) if (s.shown === shown) s.configure(wish);
+    for (const session of this.announced.values()) if (session.shown === shown) this.follow(session);
+  }
 
   connections() {
     const list = [...this.getting.values()].map((s) => ({ id: s.shown, pc: s.pc }));

@@ -1,6 +1,7 @@
 // The REST half of the k3k dialect: how somebody who knows the name of a room gets
 // a ticket for its signalling.
 
+import { text as tr } from "./texts.js";
 import { Trouble } from "./wire.js";
 
 const PATIENCE = 10000; // ms until an answer is given up
@@ -8,14 +9,16 @@ const PATIENCE = 10000; // ms until an answer is given up
 // What the codes of refusals mean for people. What is not here is said in the
 // server's own words.
 const refusals = {
-  wrong_room_password: ["password", "The password is wrong, or the room needs one."],
-  banned_from_room: ["banned", "You have been banned from this room."],
-  not_found: ["missing", "There is no such room, or it cannot be opened from here."],
-  conflict: ["full", "The room is full."],
-  forbidden: ["refused", "The server does not let you into this room."],
-  too_many_requests: ["refused", "Too many attempts. Wait a minute, then try again."],
-  service_unavailable: ["unreachable", "The server is not accepting participants right now. Try again in a moment."],
-  session_running: ["running", "Your previous connection has not timed out yet."],
+  wrong_room_password: ["password", tr("refused.password")],
+  banned_from_room: ["banned", tr("refused.banned")],
+  not_found: ["missing", tr("refused.missing")],
+  conflict: ["full", tr("refused.full")],
+  forbidden: ["refused", tr("refused.forbidden")],
+  too_many_requests: ["refused", tr("refused.tooMany")],
+  service_unavailable: ["unreachable", tr("refused.unavailable")],
+  no_breakout_rooms: ["breakout", tr("breakout.closed")],
+  invalid_breakout_room_id: ["breakout", tr("breakout.closed")],
+  session_running: ["running", tr("refused.running")],
 };
 
 export class Rest {
@@ -26,13 +29,13 @@ export class Rest {
 
   // call makes a request and shows it, and what is answered, among the frames. It
   // resolves with the document, or null where the answer is empty.
-  async call(method, what, body, bearer) {
+  async call(method, what, body, bearer, scheme = "Bearer") {
     const title = `${method} v1/${what.replace(/[0-9a-f-]{36}/g, "…")}`;
     const text = body === undefined ? "" : JSON.stringify(body);
     this.frames.add("out", "http", text, title);
     const headers = {};
     if (text) headers["Content-Type"] = "application/json";
-    if (bearer) headers.Authorization = "Bearer " + bearer;
+    if (bearer) headers.Authorization = scheme + " " + bearer;
     let response, answer;
     try {
       response = await fetch(this.path + "v1/" + what, {
@@ -41,7 +44,7 @@ export class Rest {
       answer = await response.text();
     } catch (e) {
       this.frames.add("note", "http", `${title}: ${e.message}`);
-      throw new Trouble("unreachable", "The server does not answer. Is it still running? Try again in a moment.");
+      throw new Trouble("unreachable", tr("server.unreachable"));
     }
     this.frames.add("in", "http", answer, `${response.status} ${title}`);
     let doc = null;
@@ -60,22 +63,44 @@ export class Rest {
   // invited finds the room of an invitation.
   async invited(code, password) {
     const { room_id, password_required } = await this.call("POST", "invite/verify", { invite_code: code });
-    if (password_required && !password) throw new Trouble("password", "The room needs a password.");
+    if (password_required && !password) throw new Trouble("password", tr("refused.needsPassword"));
     return { id: room_id, code };
   }
 
   // start gets a ticket. The old resumption token keeps a participant what it was.
-  start(room, password, resumption) {
+  start(room, password, resumption, group) {
     return this.call("POST", `rooms/${room.id}/start_invited`, {
-      invite_code: room.code, breakout_room: null, ...(password && { password }), ...(resumption && { resumption }),
+      invite_code: room.code, breakout_room: group, ...(password && { password }), ...(resumption && { resumption }),
     });
   }
 
   // turn lists what helps to get through firewalls, as a browser wants it.
   async turn(room) {
     const list = await this.call("GET", "turn", undefined, room.code);
-    return (list || []).map((s) => ({ urls: s.uris, username: s.username, credential: s.password }));
+    return iceServers(list);
   }
+
+  // startByName gets a ticket for an existing room with one request, which is Dragoman's extension.
+  async startByName(name, password, resumption, group) {
+    const r = await this.call("POST", "names/start", { name, breakout_room: group, ...(password && { password }), ...(resumption && { resumption }) });
+    return { ticket: r.ticket, resumption: r.resumption, room: { id: r.room_id, code: r.invite_code }, ice: iceServers(r.turn) };
+  }
+
+  // dialIn returns the telephone access of a room, or null if it has none that a guest may read.
+  async dialIn(room) {
+    if (!room.code) return null;
+    const get = (what) => this.call("GET", `rooms/${room.id}/${what}`, undefined, room.code, "InviteCode").catch(() => null);
+    const [event, sip] = await Promise.all([get("event"), get("sip")]);
+    return dialInOf({ ...sip, ...event, ...event?.room });
+  }
+}
+
+const iceServers = (list) => (list || []).map((s) => ({ urls: s.uris, username: s.username, credential: s.password }));
+
+// dialInOf reads either form in which the server describes a room's telephone access.
+export function dialInOf(doc) {
+  if (doc?.call_in) return doc.call_in;
+  return doc?.sip_id ? { tel: doc.sip_tel || "", id: doc.sip_id, password: doc.sip_password ?? doc.password ?? "" } : null;
 }
 
 // refused is the trouble behind a status and the body of an error. The layer of
@@ -84,5 +109,5 @@ function refused(status, doc) {
   const code = doc?.code || { 403: "forbidden", 404: "not_found", 429: "too_many_requests", 503: "service_unavailable" }[status];
   if (refusals[code]) return new Trouble(...refusals[code]);
   const field = doc?.errors?.[0];
-  return new Trouble("refused", `The server refused: ${field?.message || doc?.message || "status " + status}`);
+  return new Trouble("refused", tr("refused.other", { reason: field?.message || doc?.message || status }));
 }

@@ -1,7 +1,7 @@
 // Links that people are sent: those of k3k end with /invite/CODE, those of asn name the
 // dialect and the room.
 
-// linked returns what a link says: {dialect, invite} or {dialect, room}; null: it is no
+// linked returns what a link says: {dialect, invite} or {dialect, room, key}; null: it is no
 // link, or one that leads elsewhere.
 export function linked(text) {
   if (!/^https?:\/\//i.test(text.trim())) return null;
@@ -10,7 +10,8 @@ export function linked(text) {
   const invite = url.searchParams.get("invite") || decode(/\/invite\/([^/]+)\/?$/.exec(url.pathname)?.[1]);
   if (invite) return { dialect: "k3k", invite };
   const room = url.searchParams.get("room");
-  return room ? { dialect: url.searchParams.get("dialect") || "", room } : null;
+  const key = new URLSearchParams(url.hash.slice(1)).get("key");
+  return room ? { dialect: url.searchParams.get("dialect") || "", room, ...(key && { key }) } : null;
 }
 
 function decode(text) {

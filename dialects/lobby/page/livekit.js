@@ -1,6 +1,7 @@
 // A small LiveKit client: protobuf over one WebSocket at /rtc, one RTCPeerConnection on which it
 // offers and sends, one on which the server does, and chat as text streams on their data channels.
 
+import { text as tr } from "./texts.js";
 import { Emitter, Trouble, randomHex, socketURL } from "./wire.js";
 import { CAMERA, DataPacket, MICROPHONE, SCREEN, SCREEN_AUDIO, SignalRequest, SignalResponse, decode, encode } from "./lkproto.js";
 import { refusal, token } from "./lktoken.js";
@@ -8,23 +9,27 @@ import { refusal, token } from "./lktoken.js";
 const DISCONNECTED = 3; // ParticipantInfo.State
 const CHAT = "lk.chat";
 const SERVER = "~server"; // the identity of the server's own chat messages
+const HAND = "bridge.hand"; // the attribute of a raised hand
 const MAX_STREAMS = 64; // unfinished texts that are kept
-const LOST = ["lost", "The connection to the server is lost."];
+const LOST = ["lost", tr("server.lost")];
 
 // Why the server sends us away for good, by DisconnectReason.
 const farewells = {
-  2: ["kicked", "You have joined this room from elsewhere."],
-  4: ["kicked", "A moderator has removed you from the room."],
-  7: ["failed", "The media connection to the server failed."],
+  2: ["kicked", tr("over.elsewhere")],
+  4: ["kicked", tr("over.kicked")],
+  7: ["failed", tr("media.failed")],
 };
 
+const hasHandUp = (p) => !!p.attributes?.some((a) => a.key === HAND && a.value);
+const hasRights = ({ permission: p = {} }) => !!(p.canSubscribe || p.canPublish || p.canPublishData);
 const isScreen = (track) => track.source === SCREEN || track.source === SCREEN_AUDIO;
 
 export class Client extends Emitter {
   dialect = "livekit";
-  can = { kick: false, lock: false, screen: false, secret: false };
+  can = { kick: false, lock: false, screen: false, secret: false, whisper: true, releaseCamera: true };
   #people = new Map(); // identity → ParticipantInfo
   #tiles = new Map(); // id → the receivers that it shows
+  #videos = new Map(); // id of a tile → sid of its video track
   #mids = new Map(); // track sid → mid
   #own = new Map(); // cid → {track, source, sid, sender}
   #texts = new Map(); // stream id → text so far
@@ -46,7 +51,7 @@ export class Client extends Emitter {
       ws.onmessage = ({ data }) => {
         for (const [kind, body] of Object.entries(this.#read("ws", SignalResponse, data))) this.#later(() => this.#handlers[kind]?.(body));
       };
-      this.on("joined", resolve).on("over", ({ message }) => reject(new Trouble("unreachable", message)));
+      this.on("joined", resolve).on("over", ({ why, message }) => reject(why === "kicked" ? new Trouble("refused", tr("waiting.rejected")) : new Trouble("unreachable", message)));
     });
   }
 
@@ -89,9 +94,9 @@ export class Client extends Emitter {
     requestResponse: (m) => {
       if (!m.addTrack) return;
       this.#unpublish((x) => x.track.id === m.addTrack.cid);
-      this.emit("problem", { text: `The server rejected a track: ${m.message}.` });
+      this.emit("problem", { text: tr("media.trackRejected", { reason: m.message }) });
     },
-    leave: (m) => this.over(...(m.action ? LOST : farewells[m.reason] || ["time", "The meeting is over."])),
+    leave: (m) => this.over(...(m.action ? LOST : farewells[m.reason] || ["time", tr("over.ended")])),
   };
 
   #joined({ room, participant, otherParticipants = [], iceServers, pingInterval }) {
@@ -109,8 +114,9 @@ export class Client extends Emitter {
       channel.onmessage = ({ data }) => this.#heard(this.#read(channel.label, DataPacket, data));
     };
     this.pings = setInterval(() => this.#send({ ping: Date.now() }), pingInterval * 1000);
-    this.emit("joined", { id: this.id, title: room.name });
-    this.#update([participant, ...otherParticipants]);
+    this.title = room.name;
+    if (hasRights(participant) || otherParticipants.length) this.#update([participant, ...otherParticipants]);
+    else this.emit("waiting", {}); // the waiting room is an empty room without permissions
   }
 
   async #offer() {
@@ -128,8 +134,13 @@ export class Client extends Emitter {
   }
 
   #update(participants = []) {
+    if (!this.inside) {
+      if (participants.every((p) => p.sid === this.id && !hasRights(p))) return;
+      this.inside = true;
+      this.emit("joined", { id: this.id, title: this.title });
+    }
     for (const p of participants) {
-      if (p.sid === this.id) this.#permitted(!!p.permission?.canPublish);
+      if (p.sid === this.id) this.#permitted(p);
       else if (p.state === DISCONNECTED) this.#people.delete(p.identity);
       else this.#people.set(p.identity, p);
     }
@@ -137,31 +148,55 @@ export class Client extends Emitter {
   }
 
   // permitted publishes as soon as we may: at once, or after the waiting room.
-  #permitted(publish) {
-    if (publish === this.can.screen) return;
-    this.can = { ...this.can, screen: publish };
+  #permitted(self) {
+    const publish = !!self.permission?.canPublish, before = this.can.screen;
+    this.can = { ...this.can, screen: publish, hand: !!self.permission?.canUpdateMetadata };
     this.emit("can", {});
-    if (publish) this.#publish(this.stream, { video: CAMERA, audio: MICROPHONE });
+    this.emit("member", { id: this.id, hand: hasHandUp(self) });
+    if (publish && !before) this.republish();
+  }
+
+  // republish publishes the devices that are not published yet.
+  republish() {
+    if (!this.can.screen) return;
+    const tracks = this.stream?.getTracks().filter((t) => !this.#device(t.kind)) || [];
+    this.#publish({ getTracks: () => tracks }, { video: CAMERA, audio: MICROPHONE });
+  }
+
+  #device(kind) { return [...this.#own.values()].find((x) => !isScreen(x) && x.track.kind === kind); }
+
+  trackReplaced() {
+    for (const track of this.stream.getTracks()) Object.assign(this.#device(track.kind) || {}, { track });
+  }
+
+  async raiseHand(on) { this.#send({ updateMetadata: { attributes: [{ key: HAND, value: on ? String(Date.now()) : "" }] } }); }
+
+  configure(id, { video = true, substream = 2 }) {
+    const sid = this.#videos.get(id);
+    if (sid) this.#send({ trackSetting: { trackSids: [sid], disabled: !video, quality: substream } });
   }
 
   // draw makes a tile for each person and each screen.
   #draw() {
     const before = this.#tiles, lines = this.subscriber.getTransceivers();
     this.#tiles = new Map();
-    const tile = (id, name, screen, tracks) => {
+    this.#videos.clear();
+    const tile = (id, name, screen, tracks, hand) => {
       const [audio, video] = [tracks.find((t) => !t.type), tracks.find((t) => t.type)];
       const receivers = [audio, video].flatMap((t) => lines.find((l) => l.mid === this.#mids.get(t?.sid))?.receiver || []);
       const had = before.get(id) || [];
       this.#tiles.set(id, receivers);
-      this.emit("member", { id, name, screen, audioMuted: !!audio?.muted, videoMuted: !!video?.muted });
+      this.#videos.set(id, video?.sid);
+      this.emit("member", { id, name, screen, hand, audioMuted: !audio || !!audio.muted, videoMuted: !video || !!video.muted });
       if (had.length === receivers.length && had.every((r, i) => r === receivers[i])) return;
       this.emit("media", { id, stream: receivers.length ? new MediaStream(receivers.map((r) => r.track)) : null });
     };
-    for (const { sid, identity, name = identity, tracks = [] } of this.#people.values()) {
+    for (const p of this.#people.values()) {
+      const { sid, identity, name = identity, tracks = [] } = p;
       const screen = tracks.filter(isScreen), camera = tracks.filter((t) => !isScreen(t));
       if (screen.length) tile(sid + "#screen", name, true, screen);
       // Some dialects share a screen as a second member.
-      if (camera.length || !name.endsWith(" (screen)")) tile(sid, name, false, camera);
+      if (camera.length || !name.endsWith(" (screen)")) tile(sid, name, false, camera, hasHandUp(p));
     }
     for (const id of before.keys()) if (!this.#tiles.has(id)) this.emit("gone", { id });
   }
@@ -184,15 +219,15 @@ export class Client extends Emitter {
 
   // unpublish has no request: the next offer lacks the tracks.
   #unpublish(which) {
-    for (const x of [...this.#own.values()].filter(which)) {
-      this.#own.delete(x.track.id);
+    for (const [cid, x] of [...this.#own].filter(([, o]) => which(o))) {
+      this.#own.delete(cid);
       if (x.sender) this.publisher.removeTrack(x.sender);
       if (isScreen(x)) x.track.stop();
       if (x.source === SCREEN) this.emit("unshared", {});
     }
   }
 
-  #heard({ participantIdentity, streamHeader: header, streamChunk: chunk, streamTrailer: trailer }) {
+  #heard({ participantIdentity, destinationIdentities, streamHeader: header, streamChunk: chunk, streamTrailer: trailer }) {
     const id = (header || chunk || trailer)?.streamId, text = this.#texts.get(id);
     if (header?.topic === CHAT && header.textHeader) this.#texts.set(id, "");
     if (this.#texts.size > MAX_STREAMS) this.#texts.delete(this.#texts.keys().next().value);
@@ -202,18 +237,20 @@ export class Client extends Emitter {
     this.#texts.delete(id);
     const from = this.#people.get(participantIdentity);
     if (participantIdentity === SERVER) this.emit("notice", { text });
-    else this.emit("chat", { from: from?.sid, name: from?.name || "Somebody", text });
+    else this.emit("chat", { from: from?.sid, name: from?.name || tr("people.somebody"), text, private: !!destinationIdentities });
   }
 
-  async say(text) {
+  async say(text, to) {
+    const recipient = to && [...this.#people.values()].find((p) => p.sid === to);
+    if (to && !recipient) throw new Trouble("refused", tr("chat.undelivered"));
     const streamId = randomHex(16), parts = text.match(/.{1,3750}/gsu); // at most 15 000 bytes each
-    this.#unsent.push(
+    this.#unsent.push(...[
       { streamHeader: { streamId, timestamp: Date.now(), topic: CHAT, mimeType: "text/plain", textHeader: {} } },
       ...parts.map((content, chunkIndex) => ({ streamChunk: { streamId, chunkIndex, content } })),
       { streamTrailer: { streamId } },
-    );
+    ].map((packet) => (to ? { ...packet, destinationIdentities: [recipient.identity] } : packet)));
     this.#flush();
-    this.emit("chat", { from: this.id, name: this.name, text, own: true });
+    this.emit("chat", { from: this.id, name: this.name, text, own: true, private: !!to, to: recipient?.name });
   }
 
   #flush() {
@@ -224,7 +261,7 @@ export class Client extends Emitter {
   mute(kind, on) {
     for (const t of this.stream?.getTracks().filter((x) => x.kind === kind) || []) {
       t.enabled = !on;
-      const sid = this.#own.get(t.id)?.sid;
+      const sid = this.#device(kind)?.sid;
       if (sid) this.#send({ mute: { sid, muted: on } });
     }
   }

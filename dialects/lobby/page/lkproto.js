@@ -9,15 +9,18 @@ const Description = { 1: ["type", TEXT], 2: ["sdp", TEXT], 3: ["id", INT], 4: ["
 const Mute = { 1: ["sid", TEXT], 2: ["muted", BOOL] };
 const Leave = { 2: ["reason", INT], 3: ["action", INT] };
 const Track = { 1: ["sid", TEXT], 2: ["type", INT], 4: ["muted", BOOL], 9: ["source", INT] };
+const Attribute = { 1: ["key", TEXT], 2: ["value", TEXT] };
 const Participant = {
   1: ["sid", TEXT], 2: ["identity", TEXT], 3: ["state", INT], 4: ["tracks", [Track]], 9: ["name", TEXT],
-  11: ["permission", { 1: ["canSubscribe", BOOL], 2: ["canPublish", BOOL], 3: ["canPublishData", BOOL] }],
+  11: ["permission", { 1: ["canSubscribe", BOOL], 2: ["canPublish", BOOL], 3: ["canPublishData", BOOL], 10: ["canUpdateMetadata", BOOL] }],
+  15: ["attributes", [Attribute]],
 };
 const AddTrack = { 1: ["cid", TEXT], 3: ["type", INT], 4: ["width", INT], 5: ["height", INT], 6: ["muted", BOOL], 8: ["source", INT] };
 
 export const SignalRequest = {
   1: ["offer", Description], 2: ["answer", Description], 3: ["trickle", { 1: ["candidateInit", TEXT], 2: ["target", INT] }],
-  4: ["addTrack", AddTrack], 5: ["mute", Mute], 8: ["leave", Leave], 14: ["ping", INT],
+  4: ["addTrack", AddTrack], 5: ["mute", Mute], 7: ["trackSetting", { 1: ["trackSids", [TEXT]], 3: ["disabled", BOOL], 4: ["quality", INT] }],
+  8: ["leave", Leave], 14: ["ping", INT], 15: ["updateMetadata", { 3: ["attributes", [Attribute]] }],
 };
 
 export const SignalResponse = {
@@ -34,7 +37,7 @@ export const SignalResponse = {
 };
 
 export const DataPacket = {
-  4: ["participantIdentity", TEXT],
+  4: ["participantIdentity", TEXT], 5: ["destinationIdentities", [TEXT]],
   13: ["streamHeader", { 1: ["streamId", TEXT], 2: ["timestamp", INT], 3: ["topic", TEXT], 4: ["mimeType", TEXT], 9: ["textHeader", {}] }],
   14: ["streamChunk", { 1: ["streamId", TEXT], 2: ["chunkIndex", INT], 3: ["content", TEXT] }],
   15: ["streamTrailer", { 1: ["streamId", TEXT] }],

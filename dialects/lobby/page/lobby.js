@@ -1,32 +1,58 @@
 // The lobby: who, where, in which dialect; then the meeting.
 
-import { $, el } from "./dom.js";
+import { $ } from "./dom.js";
 import { Frames, WAITS } from "./wire.js";
 import { Panel } from "./panel.js";
 import { Stage } from "./stage.js";
-import { capture, startMeter, stopMeter } from "./devices.js";
 import { expose } from "./testing.js";
 import { ask, askAccount } from "./ask.js";
-import { choice, fill, remember } from "./entrance.js";
-import { forget, line } from "./chat.js";
+import { choice, fill, remember, site } from "./entrance.js";
+import { forget, line, say, whisper, wireChat } from "./chat.js";
 import { comeBack, goesAway } from "./returning.js";
 import { Watch } from "./watch.js";
 import { Network } from "./network.js";
-import { show, showWays, togglePanel, wireTabs } from "./tabs.js";
+import { show, showWays, wireTabs } from "./tabs.js";
+import { Breakouts } from "./breakouts.js";
+import { Consent } from "./consent.js";
+import { Controls } from "./controls.js";
+import { setPressed } from "./elements.js";
+import { Gallery } from "./gallery.js";
+import { showInvitation } from "./invitation.js";
+import { LocalMedia, kinds } from "./localmedia.js";
+import { Moderation } from "./moderation.js";
+import { hideBanner, showBanner, showStatus as status } from "./notices.js";
+import { Presence } from "./presence.js";
+import { Roster } from "./roster.js";
+import { text as tr, translatePage } from "./texts.js";
+
+let client = null;
+let state = "idle"; // idle, joining, joined, waiting for the server to come back
+let visit = null; // the form's choice, from joining until leaving
 
 const params = new URLSearchParams(location.search);
-const height = Number(params.get("height")) || 0; // of our picture at most
 const frames = new Frames();
-new Panel(frames);
-const stage = new Stage({ onkick: kick });
+const stage = new Stage({
+  onchange: () => { for (const view of [gallery, roster, presence]) view.update(); },
+  onpin: (id) => gallery.togglePin(id),
+});
+const session = { client: () => client, people: stage.people, run };
+const media = new LocalMedia(session.client, Number(params.get("height")) || 0);
+const gallery = new Gallery(session);
+const roster = new Roster(session, gallery, whisper);
+const presence = new Presence(stage.people);
+const controls = new Controls(session, media, stage);
+const moderation = new Moderation(session);
+const consent = new Consent(session);
+const breakouts = new Breakouts(session);
 const watch = new Watch((id, text) => stage.trouble(id, text));
 const network = new Network(() => (state === "joined" ? client : null));
 
-let client = null;
-let stream = null; // camera and microphone
-let state = "idle"; // idle, joining, joined, waiting for the server to come back
-let returning = null; // something else each time that we wait; null: we do not
-const muted = { audio: false, video: false };
+// run calls the client, and shows a failure.
+async function run(action) {
+  try {
+    if (client) await action(client);
+  } catch (e) { status(e.message); }
+}
 
 function setState(s) {
   state = s;
@@ -35,77 +61,49 @@ function setState(s) {
   $("entrance").hidden = inside;
   $("meeting").hidden = $("where").hidden = !inside;
   $("waiting").hidden = s !== "waiting";
-  $("enter").disabled = s === "joining";
-  $("enter").textContent = s === "joining" ? "Joining…" : "Join";
+  $("admission").hidden = true;
+  $("fields").hidden = false;
+  $("enter").ariaDisabled = String(s === "joining"); // a disabled button would lose the focus
+  $("enter").textContent = tr(s === "joining" ? "entrance.joining" : "entrance.join");
 }
 
-const status = (text) => { $("status").textContent = text; };
 const problem = (text) => { $("problem").textContent = text; };
 
-function stopStream() {
-  for (const t of stream?.getTracks() || []) t.stop();
-  stream = null;
-  showPreview();
-}
-
-function showPreview() {
-  $("preview").srcObject = stream;
-  $("try").hidden = !!stream;
-  stopMeter();
-  if (stream?.getAudioTracks().length && state === "idle") startMeter(stream);
-}
-
-async function tryDevices() {
-  problem("");
-  stopStream();
-  try {
-    stream = await capture($("with-audio").checked, $("with-video").checked, status, height);
-  } catch (e) {
-    problem(e.message);
-  }
-  showPreview();
-}
-
-// wanted reports whether what was tried is what is to be sent.
-function wanted(kind) {
-  return (stream?.getTracks().some((t) => t.kind === kind && t.readyState === "live") || false) === $("with-" + kind).checked;
-}
-
-async function join() {
+async function join(create = false) {
   if (state !== "idle") return;
   problem("");
   setState("joining");
+  const mine = visit = {};
   try {
-    const { dialect, want } = choice();
-    if (!wanted("audio") || !wanted("video")) {
-      stopStream();
-      stream = await capture($("with-audio").checked, $("with-video").checked, status, height);
-    }
-    stream ||= new MediaStream();
-    showPreview();
-    await enter(dialect, want, informed);
-    remember(dialect.name, want);
+    Object.assign(mine, await choice(create));
+    await controls.openDevices();
+    await enter(mine, informed);
+    remember(mine.dialect.name, mine.want);
   } catch (e) {
-    stopStream();
+    if (visit !== mine) return; // the user has cancelled
+    if (state !== "joining") return finish(e.message);
+    visit = null;
     setState("idle");
+    status("");
     problem(e.message);
+    $("enter").focus();
   }
 }
 
 // enter joins with a client of the dialect. What the server wants to know besides,
 // learn finds out; it says whether that is worth another try.
-async function enter(dialect, want, learn) {
-  const { Client } = await import(`./${dialect.name}.js`);
-  for (;;) {
-    const c = client = new Client({ path: dialect.path, frames, stream, ...want });
-    listen(c, dialect, want);
+async function enter(mine, learn) {
+  const { Client } = await import(`./${mine.dialect.name}.js`);
+  while (visit === mine) {
+    const c = client = new Client({ path: mine.dialect.path, frames, stream: media.stream, ...mine.want });
+    listen(c);
     try {
       await c.join();
       return;
     } catch (e) {
       if (client === c) client = null; // what it still says is nobody's business
       c.leave();
-      if (!(await learn(e, want))) throw e;
+      if (visit !== mine || !(await learn(e, mine.want))) throw e;
     }
   }
 }
@@ -113,7 +111,7 @@ async function enter(dialect, want, learn) {
 // informed asks our user for what is missing.
 async function informed(e, want) {
   if (e.code === "password") {
-    const answer = await ask("This room needs a password", e.message);
+    const answer = await ask(tr("dialog.needsPassword"), e.message);
     if (answer !== null) want.password = answer;
     return answer !== null;
   }
@@ -123,137 +121,150 @@ async function informed(e, want) {
   return !!account;
 }
 
-function listen(c, dialect, want) {
-  const mine = (f) => (x) => { if (c === client) f(x); };
-  c.on("joined", mine((x) => entered(c, dialect, want, x)));
-  c.on("member", mine((x) => {
-    stage.change(x.id === c.id ? { ...x, name: undefined } : x);
-    announce();
-  }));
-  c.on("gone", mine((x) => stage.remove(x.id)));
-  c.on("media", mine((x) => stage.media(x.id, x.stream)));
-  c.on("chat", mine(line));
-  c.on("problem", mine((x) => status(x.text)));
-  c.on("slow", mine(() => { // not every protocol says when it is over
-    const text = "Your connection is slow. Video is paused to keep the audio clear.";
-    status(text);
-    setTimeout(() => { if ($("status").textContent === text) status(""); }, 15000);
-  }));
-  c.on("notice", mine((x) => notice(c, x.text)));
-  c.on("room", mine((x) => {
-    if (x.locked !== undefined) showLock(x.locked);
-  }));
-  c.on("can", mine(() => showRights(c)));
-  c.on("muted", mine((x) => setMuted(x.kind, true)));
-  c.on("knock", mine((x) => knock(c, x)));
-  c.on("unshared", mine(() => shared(false)));
-  c.on("over", mine((x) => left(x, dialect, want)));
+function listen(c) {
+  const handlers = {
+    joined: (x) => entered(c, x),
+    waiting: awaitAdmission,
+    member(x) {
+      stage.change(x.id === c.id ? { id: x.id, talking: x.talking, hand: x.hand } : x);
+      if (x.id === c.id && x.hand !== undefined) setPressed("hand", x.hand);
+    },
+    gone: (x) => stage.remove(x.id),
+    media(x) {
+      stage.media(x.id, x.stream);
+      gallery.repeatRequest(x.id);
+    },
+    chat: line,
+    problem: (x) => status(x.text, x.lasting),
+    slow: () => status(tr("meeting.slow")),
+    notice: (x) => notice(c, x.text),
+    room: showRoom,
+    can: () => showRights(c),
+    muted: (x) => media.setMuted(x.kind, true),
+    knock: (x) => moderation.showWaiting(x),
+    unshared: () => controls.showScreen(null),
+    recording: (x) => consent.setRunning(x.on),
+    breakouts: (x) => breakouts.show(x),
+    over: left,
+  };
+  for (const [event, handle] of Object.entries(handlers)) c.on(event, (x) => { if (c === client) handle(x); });
+}
+
+// awaitAdmission shows that the user is in the waiting room, before the meeting or sent back from it.
+function awaitAdmission() {
+  if (state !== "joining") {
+    showBanner("admission", tr("waiting.text"));
+    return;
+  }
+  $("fields").hidden = true;
+  $("admission").hidden = false;
+  $("admission-title").focus();
+  status(tr("waiting.text"), true);
 }
 
 // notice shows what the server itself has to say; nothing: it has been taken back.
 function notice(c, text) {
-  $("notice").textContent = text;
+  $("notice-text").textContent = text;
   $("notice").hidden = !text;
-  if (text && able(c).chat) line({ from: "server", name: "Server", text });
+  if (text && able(c).chat) line({ from: "server", name: tr("chat.server"), text });
 }
 
-function entered(c, dialect, want, x) {
+function entered(c, x) {
   // A client that has lost its connection and is back has joined again: what its
   // user has switched off stays off.
-  const again = state !== "joining";
+  const again = state !== "joining", { dialect, want } = visit;
   if (state !== "joined") stage.clear();
   if (!again) forget();
   setState("joined");
-  const title = want.room || x.title || "Meeting";
-  $("room-name").textContent = $("room-name").title = title;
+  showRoom({ title: visit.title || x.title || want.room || tr("meeting.title"), locked: !!x.locked });
   $("badge").textContent = dialect.title;
-  document.title = `${title} · Dragoman`;
-  stage.change({ id: c.id, name: want.name, self: true });
-  stage.media(c.id, stream.getTracks().length ? stream : null);
-  $("knocking").replaceChildren();
+  stage.change({ id: c.id, name: want.name, self: true, hand: false });
+  setPressed("hand", false);
+  presence.reset();
+  moderation.clearWaiting();
+  hideBanner("admission");
   $("notice").hidden = true;
-  for (const kind of ["audio", "video"]) {
-    const has = stream.getTracks().some((t) => t.kind === kind);
-    $("mute-" + kind).disabled = !has;
-    setMuted(kind, again && muted[kind]);
-  }
-  if (!again) shared(false);
+  for (const kind of kinds) media.applyMute(kind);
+  controls.showMedia();
   showRights(c);
-  showLock(!!x.locked);
-  status(x.remaining > 0 ? `This room closes in ${Math.ceil(x.remaining / 60)} min.` : "");
-  showWays(want.room);
+  status(x.remaining > 0 ? tr("meeting.closes", { minutes: Math.ceil(x.remaining / 60) }) : "");
+  consent.show(!!x.recording);
+  if (site.developer) showWays(want.room);
+  if (!again) $("room-name").focus();
   watch.start(c);
+}
+
+function showRoom(room) {
+  moderation.showRoom(room);
+  if (room.consent) consent.setRule(room.consent);
+  if (!room.title) return;
+  $("room-name").textContent = $("room-name").title = room.title;
+  document.title = `${room.title} · ${site.title}`;
 }
 
 // showRights offers what our user may do.
 function showRights(c) {
-  stage.setModerator(c.can.kick);
-  $("share").disabled = !c.can.screen || !navigator.mediaDevices?.getDisplayMedia;
-  $("lock").hidden = !c.can.lock && !c.can.secret;
-  $("knocking").hidden = !c.can.admit;
+  controls.showButtons();
+  moderation.showControls();
+  if (c) stage.change({ id: c.id, moderator: !!c.can.kick });
   const chats = able(c).chat;
-  if (chats && $("tab-chat").hidden) show("chat");
-  else if (!chats && !$("chat").hidden) show("wire");
-  $("tab-chat").hidden = !chats;
+  if (!chats && !$("chat").hidden) show("people");
+  $("tab-chat").hidden = $("show-chat").hidden = !chats;
 }
 
 // able says what a client can do: chat, unless it says otherwise.
 const able = (c) => ({ chat: true, ...c?.can });
 
-// knock shows who waits to be let in.
-function knock(c, { id, name, gone }) {
-  [...$("knocking").children].find((x) => x.dataset.id === id)?.remove();
-  if (gone) return;
-  const item = el("li", {}, el("span", {}, name + " waits to be let in."), el("button", { type: "button", onclick: () => c.admit(id) }, "Let in"));
-  item.dataset.id = id;
-  $("knocking").append(item);
-}
-
-function announce() { $("alone").hidden = stage.people.size > 1; }
-
-function left({ why, message }, dialect, want) {
+function left({ why, message }) {
+  if (state !== "joined") return; // the client's join reports it
+  const mine = visit;
   client = null;
   watch.stop();
-  if (why === "lost") wait(dialect, want);
+  if (why === "lost") wait(mine);
   else finish(why === "left" ? "" : message);
-  if (why === "time") ended(dialect, want);
+  if (why === "time") ended(mine);
 }
 
 // ended comes back to a meeting that was only over because the server is restarted.
-async function ended(dialect, want) {
-  const told = $("problem").textContent;
+async function ended(mine) {
+  const told = $("problem").textContent, was = { ...media.muted };
   if (!(await goesAway(() => state === "idle" && $("problem").textContent === told))) return;
-  try {
-    stream = await capture($("with-audio").checked, $("with-video").checked, status, height);
-  } catch { return; /* the form is there */ }
+  await media.open({ audio: !was.audio, video: !was.video });
+  if (state !== "idle") return;
   problem("");
-  wait(dialect, want);
+  wait(visit = mine);
 }
 
 // wait stays in the meeting, alone, until the server is back.
-async function wait(dialect, want) {
-  const mine = returning = {};
+async function wait(mine) {
   $("waiting").textContent = WAITS;
   setState("waiting");
-  shared(false);
-  $("share").disabled = $("lock").hidden = true;
-  stage.clear();
-  stage.change({ id: "own", name: want.name, self: true });
-  stage.media("own", stream);
+  clearMeeting();
+  stage.change({ id: "own", name: mine.want.name, self: true });
+  controls.showMedia();
   try {
     await comeBack({
-      enter: () => enter(dialect, want, async () => false),
+      enter: () => enter(mine, async () => false),
       say: (text) => { $("waiting").textContent = text; },
-      going: () => returning === mine,
+      going: () => visit === mine,
     });
   } catch (e) {
-    if (returning === mine) finish(e.message);
+    if (visit === mine) finish(e.message);
   }
+}
+
+function clearMeeting() {
+  controls.showScreen(null);
+  stage.clear();
+  presence.reset();
+  breakouts.reset();
+  showRights(null);
+  status("");
 }
 
 function leave() {
   const c = client;
-  if (state === "waiting") {
+  if (state !== "joined") {
     client = null;
     finish("");
   }
@@ -261,133 +272,62 @@ function leave() {
 }
 
 function finish(message) {
-  returning = null;
-  stopStream();
-  stage.clear();
+  visit = null;
+  for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
+  controls.closeDevices();
+  clearMeeting();
+  consent.leave();
+  hideBanner("admission");
   setState("idle");
-  document.title = "Dragoman: lobby";
-  status("");
+  document.title = site.title;
   problem(message);
   $("enter").focus();
 }
-
-function setMuted(kind, on) {
-  muted[kind] = on;
-  const b = $("mute-" + kind);
-  b.setAttribute("aria-pressed", String(on));
-  const words = { audio: ["Mute", "Unmute"], video: ["Camera off", "Camera on"] }[kind];
-  b.querySelector("span").textContent = words[on ? 1 : 0];
-  client?.mute(kind, on);
-  if (client?.id && kind === "audio") stage.change({ id: client.id, audioMuted: on });
-  if (client?.id && kind === "video") stage.change({ id: client.id });
-}
-
-async function kick(id) {
-  try { await client.kick(id); } catch (e) { status(e.message); }
-}
-
-function showLock(on) {
-  $("lock").setAttribute("aria-pressed", String(on));
-  $("lock").querySelector("span").textContent = client?.can.secret ? (on ? "Remove PIN" : "Set PIN") : (on ? "Unlock" : "Lock");
-  $("locked").hidden = !on;
-}
-
-async function lock() {
-  const on = $("lock").getAttribute("aria-pressed") !== "true";
-  try {
-    if (client.can.lock) {
-      await client.lock(on);
-    } else {
-      const pin = on ? await ask("Set a PIN", "New participants will need it to join.") : "";
-      if (pin === null || on && !pin) return;
-      await client.secret(pin);
-    }
-  } catch (e) { status(e.message); }
-}
-
-function shared(on) {
-  $("share").setAttribute("aria-pressed", String(on));
-  $("share").querySelector("span").textContent = on ? "Stop sharing" : "Share screen";
-  if (!client) return;
-  if (!on) stage.remove("own-screen");
-}
-
-async function share() {
-  if ($("share").getAttribute("aria-pressed") === "true") {
-    await client.unshare();
-    return;
-  }
-  let screen;
-  try {
-    screen = await navigator.mediaDevices.getDisplayMedia({ video: { frameRate: { max: 15 } }, audio: false });
-  } catch (e) {
-    if (e.name !== "NotAllowedError") status(e.message); // who closes the browser's question knows it
-    return;
-  }
-  try {
-    await client.share(screen);
-    shared(true);
-    stage.change({ id: "own-screen", name: "Your screen", self: true, screen: true });
-    stage.media("own-screen", screen);
-    screen.getVideoTracks()[0].addEventListener("ended", () => client?.unshare());
-  } catch (e) {
-    for (const t of screen.getTracks()) t.stop();
-    status(e.message);
-  }
-}
-
-async function say(text) {
-  text = text.trim();
-  if (!text || !client || !able(client).chat) return;
-  try { await client.say(text); } catch (e) { status(e.message); }
-}
-
-const keys = {
-  m: () => !$("mute-audio").disabled && setMuted("audio", !muted.audio),
-  v: () => !$("mute-video").disabled && setMuted("video", !muted.video),
-  s: () => !$("share").disabled && share(),
-  l: () => !$("lock").hidden && lock(),
-  p: togglePanel,
-};
 
 function wire() {
   $("join").onsubmit = (e) => {
     e.preventDefault();
     join();
   };
-  $("say").onsubmit = (e) => {
-    e.preventDefault();
-    say($("text").value);
-    $("text").value = "";
+  $("create").onclick = () => $("join").reportValidity() && join(true);
+  $("leave").onclick = $("cancel").onclick = leave;
+  $("invite").onclick = $("invite-alone").onclick = () => {
+    const { access, want } = visit;
+    showInvitation({ ...access, needsPassword: access.needsPassword || !!(want.invite || want.create) && !!want.password }, client);
   };
-  for (const kind of ["audio", "video"]) $("mute-" + kind).onclick = () => setMuted(kind, !muted[kind]);
-  $("share").onclick = share;
-  $("lock").onclick = lock;
-  $("panel").onclick = togglePanel;
-  $("leave").onclick = leave;
-  $("try").onclick = tryDevices;
-  $("ask-cancel").onclick = () => $("ask").close();
+  $("dismiss-notice").onclick = () => {
+    $("notice").hidden = true;
+    $("room-name").focus();
+  };
+  for (const b of document.querySelectorAll("dialog .close")) b.onclick = () => b.closest("dialog").close();
+  addEventListener("hashchange", () => state === "idle" && location.reload()); // another link to the same room
+  new Panel(frames);
   wireTabs();
+  wireChat(session);
   network.listen();
-  addEventListener("keydown", (e) => {
-    const typing = /^(INPUT|TEXTAREA|SELECT)$/.test(e.target.tagName);
-    if (state !== "joined" || typing || e.ctrlKey || e.metaKey || e.altKey || $("ask").open) return;
-    keys[e.key.toLowerCase()]?.();
-  });
 }
 
 async function start() {
+  translatePage();
   wire();
   setState("idle");
+  let invited;
   try {
-    await fill(params);
+    invited = await fill(params);
   } catch (e) {
     problem(e.message);
-    return;
   }
-  if (params.get("autojoin") === "1") await join();
-  else ($("name").value ? $("enter") : $("name")).focus();
+  gallery.adaptive = !site.developer;
+  $("side").hidden = !site.developer || innerWidth < 900;
+  show(site.developer ? "chat" : "people");
+  if (invited === undefined) return;
+  if (params.get("autojoin") === "1") return join();
+  ([$("room"), $("name")].find((field) => !field.disabled && !field.value) || $("enter")).focus();
+  if (invited && !site.developer) await controls.openDevices();
 }
 
-expose({ client: () => client, state: () => state, able, stage, frames, join, leave, say, setMuted, kick, shared });
+expose({
+  client: () => client, state: () => state, able, stage, frames, join, leave, say,
+  setMuted: (kind, on) => media.setMuted(kind, on), kick: (id) => run((c) => c.kick(id)), shared: (screen) => controls.showScreen(screen),
+});
 start();

@@ -1,5 +1,6 @@
 // Requests and answers of the NkMEDIA protocol, which go both ways.
 
+import { text as tr } from "./texts.js";
 import { Socket, Trouble, randomHex } from "./wire.js";
 
 const PATIENCE = 10000; // ms until an answer is given up
@@ -64,7 +65,7 @@ export class Calls {
         this.waiting.delete(tid);
         f(x);
       };
-      const silence = () => end(reject, new Trouble("unreachable", `The server did not answer ${what}.`));
+      const silence = () => end(reject, new Trouble("unreachable", tr("server.noAnswer", { request: what })));
       timer = setTimeout(silence, patient ? LONGER : PATIENCE);
       this.waiting.set(tid, {
         ack: () => {
@@ -73,7 +74,7 @@ export class Calls {
           onlong();
         },
         answer: (m) => (m.result === "ok" ? end(resolve, m.data || {}) : end(reject, new Refusal(m.data))),
-        end: () => end(reject, new Trouble("unreachable", "The server closed the connection.")),
+        end: () => end(reject, new Trouble("unreachable", tr("server.closed"))),
       });
       this.socket.send({ class: sort, subclass, cmd, data, tid });
     });

@@ -3,7 +3,9 @@
 // WebSocket, one connection for what it sends and one for each publisher that it
 // listens to. Nothing is ever negotiated anew.
 
+import { text as tr } from "./texts.js";
 import { Emitter, Trouble, socketURL } from "./wire.js";
+import { lookUpRoom } from "./rooms.js";
 import { Calls, Refusal, codes, sessionID } from "./nkcalls.js";
 
 // Clients that have no word for a screen send it as one more participant, and call
@@ -18,11 +20,11 @@ const STILL = 3000; // ms without one until a camera is taken for off
 function people(e) {
   if (!(e instanceof Refusal)) return e;
   switch (e.number) {
-    case codes.unauthorized: return new Trouble("password", "The password is wrong, or the room needs one.");
-    case codes.invalidOperation: return new Trouble("full", "The room is full.");
-    case codes.noConference: return new Trouble("missing", "There is no such room any more.");
-    case codes.noServer: return new Trouble("unreachable", "The server is not accepting participants right now. Try again in a moment.");
-    default: return new Trouble("refused", "The server refused: " + e.message);
+    case codes.unauthorized: return new Trouble("password", tr("refused.password"));
+    case codes.invalidOperation: return new Trouble("full", tr("refused.full"));
+    case codes.noConference: return new Trouble("missing", tr("refused.gone"));
+    case codes.noServer: return new Trouble("unreachable", tr("refused.unavailable"));
+    default: return new Trouble("refused", tr("refused.other", { reason: e.message }));
   }
 }
 
@@ -30,11 +32,11 @@ export class Client extends Emitter {
   dialect = "nkmedia";
   can = { kick: false, lock: false, screen: false, secret: false, admit: false };
 
-  constructor({ path, frames, room, name, account, password, stream }) {
+  constructor({ path, frames, room, name, account, password, stream, create = true }) {
     super();
     // Where everybody may log in, one's own name does, and any password.
     account ||= { user: name, password: "lobby" };
-    Object.assign(this, { path, frames, room, account, password: password || "", stream });
+    Object.assign(this, { path, frames, room, account, password: password || "", stream, create });
     this.members = new Map(); // session id → {id, role, name, peer}
     this.shown = new Map(); // id of a tile → is it a screen?
     this.listening = new Map(); // publisher's session id → {id, pc}
@@ -47,28 +49,35 @@ export class Client extends Emitter {
   async join() {
     try {
       await this.#login();
-      await this.#conference();
+      if (this.create) await this.#conference();
       // Who has to wait to be let in does so here; only then is there something to see.
       if (this.stream?.getTracks().length) await this.#publish();
-      else await this.#conf("get_info"); // the server remembers the password for the rest
+      else await this.#conf("get_info").catch((e) => this.#refuseViewer(e)); // the server remembers the password for the rest
       await this.#lookAround();
     } catch (e) {
       this.#quit();
-      throw people(e);
+      throw this.waited && e.number === codes.unauthorized ? new Trouble("refused", tr("waiting.rejected")) : people(e);
     }
+  }
+
+  // refuseViewer explains a refusal that the error's number does not: only a session can wait for admission.
+  async #refuseViewer(e) {
+    const { waiting_room: waits } = await lookUpRoom(this.room).catch(() => ({}));
+    throw waits ? new Trouble("refused", tr("waiting.needsMedia")) : e;
   }
 
   async #login() {
     this.calls = await Calls.open(socketURL(this.path + "nkapi/ws"), this.frames);
-    this.calls.onclosed = () => this.over("lost", "The connection to the server is lost.");
+    this.calls.onclosed = () => this.over("lost", tr("server.lost"));
     this.calls.onevent = (e) => this.#event(e);
     try {
       const { user, password } = this.account; // which is not the room's
-      const { session_id } = await this.calls.request("core/user/login", { user, pass: password });
+      const { session_id, ice_servers } = await this.calls.request("core/user/login", { user, pass: password });
       this.api = session_id;
+      this.ice = ice_servers || [];
     } catch (e) {
       if (e.number !== codes.unauthorized) throw e;
-      throw new Trouble("account", "The user name or password is wrong or missing. This is your account's password, not the room's.");
+      throw new Trouble("account", tr("refused.account"));
     }
   }
 
@@ -107,7 +116,7 @@ export class Client extends Emitter {
       const at = l.pc.getReceivers().find((r) => r.track.kind === "video")?.getSynchronizationSources()[0]?.timestamp;
       const now = performance.now();
       if (at !== undefined && at !== l.at) Object.assign(l, { at, seen: now });
-      const dark = l.seen !== undefined && now - l.seen > STILL && this.shown.get(id) === false;
+      const dark = !l.paused && l.seen !== undefined && now - l.seen > STILL && this.shown.get(id) === false;
       if (dark !== l.dark) this.emit("member", { id, videoMuted: l.dark = dark });
     }
   }
@@ -115,16 +124,40 @@ export class Client extends Emitter {
   // publish sends camera and microphone.
   async #publish() {
     const id = this.#session();
-    const pc = new RTCPeerConnection();
+    const pc = new RTCPeerConnection({ iceServers: this.ice });
     this.publishing = { id, pc };
     for (const t of this.stream.getTracks()) pc.addTransceiver(t, { direction: "sendonly", streams: [this.stream] });
     await pc.setLocalDescription();
     const offer = { sdp: await gathered(pc) };
-    const waits = () => this.emit("problem", { text: "Still joining. A moderator may need to admit you." });
+    const waits = () => {
+      this.waited = !this.id;
+      if (this.waited) this.emit("waiting", {});
+    };
     const request = this.#secret({ type: "publish", session_id: id, conf_id: this.room, wait_reply: true, offer, ...this.#mutes() });
     const { answer } = await this.calls.request("media/session/create", request, { onlong: waits });
     await pc.setRemoteDescription({ type: "answer", sdp: answer.sdp });
     this.emit("problem", { text: "" });
+  }
+
+  // republish ends the old session first, because the others would see a second one as another participant.
+  async republish() {
+    if (!this.id) return;
+    const old = this.publishing;
+    if (old) {
+      this.replaced = old.id;
+      await this.calls.request("media/session/destroy", { session_id: old.id });
+      old.pc.close();
+    }
+    await this.#publish();
+  }
+
+  // configure pauses or resumes a publisher's video. The protocol has no layers.
+  async configure(publisher, { video }) {
+    const l = this.listening.get(publisher);
+    if (!l || video === undefined || !!l.paused === !video) return;
+    l.paused = !video;
+    l.seen = undefined; // the pause does not mean that the camera is off
+    await this.calls.request("media/session/update_media", { session_id: l.id, mute_video: l.paused });
   }
 
   #mutes() { return { mute_audio: this.muted.audio, mute_video: this.muted.video }; }
@@ -138,7 +171,7 @@ export class Client extends Emitter {
   // listen gets what a publisher sends.
   async #listen(publisher) {
     const id = this.#session();
-    const pc = new RTCPeerConnection();
+    const pc = new RTCPeerConnection({ iceServers: this.ice });
     const l = { id, pc, dark: false };
     this.listening.set(publisher, l);
     const stream = new MediaStream();
@@ -194,7 +227,7 @@ export class Client extends Emitter {
   // only listens has a session for each publisher, and is one tile.
   #meet(id) {
     const m = this.members.get(id);
-    if (this.own.has(id)) return;
+    if (this.own.has(id) || id === this.replaced) return;
     if (m.role === "publisher") {
       if (this.shown.has(id)) this.#tell(id);
       else if (!this.listening.has(id)) this.#listen(id);
@@ -240,8 +273,8 @@ export class Client extends Emitter {
   // ended: a session is over. That of a publisher who goes is told by its conference,
   // too; others are tried once more.
   ended(id, { code }) {
-    if (!this.own.delete(id)) return;
-    if (code === codes.stopped) this.over("kicked", "A moderator has removed you from the room.");
+    if (!this.own.delete(id) || id === this.replaced) return;
+    if (code === codes.stopped) this.over("kicked", tr("over.kicked"));
     else if (code === codes.destroyed) this.closed();
     else if (id === this.publishing?.id) this.#again();
     else this.#lost(id, code);
@@ -256,14 +289,14 @@ export class Client extends Emitter {
   }
 
   // closed: the room has ended. A server that goes away says so a moment later.
-  closed() { setTimeout(() => this.over("time", "The room is closed."), FAREWELL); }
+  closed() { setTimeout(() => this.over("time", tr("over.closed")), FAREWELL); }
 
   async #again() {
     this.publishing.pc.close();
     try {
       await this.#publish();
     } catch (e) {
-      this.emit("problem", { text: "The others cannot see or hear you. " + people(e).message });
+      this.emit("problem", { text: tr("media.unseen") + " " + people(e).message });
     }
   }
 

@@ -1,6 +1,7 @@
 // The panel with the frames on the wire: what the protocol really says.
 
 import { $, el } from "./dom.js";
+import { text as tr } from "./texts.js";
 import { title } from "./titles.js";
 
 const SHOWN = 300; // rows kept in the page
@@ -15,7 +16,7 @@ export class Panel {
     $("pause").onclick = () => {
       this.paused = !this.paused;
       $("pause").setAttribute("aria-pressed", String(this.paused));
-      $("pause").textContent = this.paused ? "Resume" : "Pause";
+      $("pause").textContent = this.paused ? tr("developer.resume") : tr("developer.pause");
       if (!this.paused) this.#refill();
     };
     $("clear").onclick = () => {
@@ -29,7 +30,7 @@ export class Panel {
     if (this.queue.push(f) > 1) return;
     requestAnimationFrame(() => {
       const batch = this.queue.splice(0);
-      $("counts").textContent = `${this.frames.counts.out} sent, ${this.frames.counts.in} received`;
+      $("counts").textContent = tr("developer.counts", { sent: this.frames.counts.out, received: this.frames.counts.in });
       if (this.paused) return;
       this.#append(batch.filter((x) => this.#matches(x)));
     });

@@ -1,5 +1,7 @@
 // Coming back to a meeting whose server has gone away, as it does when it is restarted.
 
+import { text as tr } from "./texts.js";
+
 const EVERY = 2000; // ms between looks whether the server answers
 const LONGEST = 15 * 60000; // ms until nobody waits any more
 
@@ -32,16 +34,16 @@ export async function goesAway(still, { every = 1000, within = 90000 } = {}) {
 export async function comeBack({ enter, say, going, every = EVERY }) {
   for (const begun = Date.now(); going(); await pause(every)) {
     if (!(await answers())) {
-      say("The server does not answer. It may be restarting. You will be reconnected automatically.");
+      say(tr("server.restarting"));
     } else if (going()) {
       try {
         await enter();
         return;
       } catch (e) {
         if (!passing.has(e.code)) throw e;
-        say("The server is not accepting participants yet. You will be reconnected automatically. " + e.message);
+        say(tr("server.notYet") + " " + e.message);
       }
     }
-    if (Date.now() - begun > LONGEST) throw new Error("The server has not come back.");
+    if (Date.now() - begun > LONGEST) throw new Error(tr("server.gone"));
   }
 }

@@ -2,17 +2,19 @@
 // RTCPeerConnection per other session, the smaller id offers, a data channel
 // "default" on each, Bye to end a call, tokens for screens.
 
+import { text as tr } from "./texts.js";
 import { Emitter, Socket, Trouble, WAITS, randomHex, socketURL } from "./wire.js";
 
 const QUIET = 5000; // ms without a document until Alive is sent
 const DEAD = 11500; // ms without a document until the socket is given up
+const WAITING = 1500; // ms without a Welcome, after which the client is taken to be in the waiting room
 
 const refusals = {
-  authorization_required: ["password", "The room needs a PIN."],
-  invalid_credentials: ["password", "The PIN is wrong, or the room is locked."],
-  room_join_requires_account: ["refused", "This server lets only users with an account into this room."],
-  unknown: ["busy", "Cannot join: the room is full or closed, or the server is shutting down."],
-  default_room_disabled: ["missing", "The room needs a name."],
+  authorization_required: ["password", tr("refused.needsPin")],
+  invalid_credentials: ["password", tr("refused.pin")],
+  room_join_requires_account: ["refused", tr("refused.accountsOnly")],
+  unknown: ["busy", tr("refused.busy")],
+  default_room_disabled: ["missing", tr("refused.noName")],
 };
 
 // Call is one peer connection to one other session.
@@ -102,7 +104,7 @@ class Call {
 export class Client extends Emitter {
   dialect = "spreed";
   sendsOnAll = true; // on each connection to one of the others
-  can = { kick: false, lock: false, screen: true, secret: true };
+  can = { kick: false, lock: false, screen: true, secret: true, whisper: true };
 
   constructor({ path, frames, room, name, password, stream }) {
     super();
@@ -138,7 +140,7 @@ export class Client extends Emitter {
     this.socket = await Socket.open(socketURL(this.path + "ws" + query), [], this.frames);
     this.heard = Date.now();
     await new Promise((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Trouble("unreachable", "The server did not assign a session.")), 5000);
+      const timer = setTimeout(() => reject(new Trouble("unreachable", tr("server.noSession"))), 5000);
       this.socket.onmessage = (m) => {
         this.#take(m);
         if (m.Data?.Type === "Self") {
@@ -146,10 +148,10 @@ export class Client extends Emitter {
           resolve();
         }
       };
-      this.socket.onclose = () => reject(new Trouble("unreachable", "The server closed the connection."));
+      this.socket.onclose = () => reject(new Trouble("unreachable", tr("server.closed")));
     });
     this.socket.onmessage = (m) => this.#take(m);
-    this.socket.onclose = () => this.#reconnect();
+    this.socket.onclose = () => (this.abandon ? this.abandon() : this.#reconnect());
     clearInterval(this.heart);
     this.heart = setInterval(() => this.#beat(), 1000);
   }
@@ -164,7 +166,7 @@ export class Client extends Emitter {
   async #reconnect() {
     clearInterval(this.heart);
     const { id } = this;
-    this.emit("problem", { text: WAITS });
+    this.emit("problem", { text: WAITS, lasting: true });
     for (let wait = 200, tries = 0; tries < 12 && !this.done; tries++, wait = Math.min(wait + 500, 5000)) {
       await new Promise((r) => setTimeout(r, wait));
       if (this.done) return;
@@ -180,7 +182,7 @@ export class Client extends Emitter {
         if (e.code !== "unreachable") break;
       }
     }
-    this.over("lost", "The connection to the server is lost.");
+    this.over("lost", tr("server.lost"));
   }
 
   // moved: the browser has another network. The calls that there were lead nowhere, and are
@@ -196,19 +198,37 @@ export class Client extends Emitter {
     for (const peer of peers) if (this.users.has(peer)) this.#call(peer, extra);
   }
 
+  // republish replaces the calls, because the protocol cannot add a track to one.
+  republish() {
+    for (const peer of this.calls.keys()) this.#bye(peer);
+    this.#callAgain();
+  }
+
+  trackReplaced() {
+    clearInterval(this.ear);
+    this.audio?.close();
+    this.#listen();
+  }
+
   async #hello() {
     // Said before Hello, it is in what the others are told of us.
     this.#send("Status", { Type: "Status", Status: { displayName: this.name, buddyPicture: null, message: null } });
     const hello = { Version: this.version, Ua: agent(), Name: this.room, Type: "" };
     if (this.password) hello.Credentials = { PIN: this.password };
-    let m = await this.#request("Hello", hello);
+    let waited = false;
+    const onlong = () => {
+      waited = true;
+      this.emit("waiting", {});
+    };
+    let m = await this.#request("Hello", hello, onlong);
     if (m.Type === "Error" && m.Code === "authorization_not_required") {
       this.password = "";
       delete hello.Credentials;
-      m = await this.#request("Hello", hello);
+      m = await this.#request("Hello", hello, onlong);
     }
+    if (waited && m.Code === "unknown") throw new Trouble("refused", tr("waiting.rejected"));
     if (m.Type !== "Welcome") {
-      const [code, text] = refusals[m.Code] || ["refused", `The server refused: ${m.Message || m.Code || "no reason given"}`];
+      const [code, text] = refusals[m.Code] || ["refused", tr("refused.other", { reason: m.Message || m.Code })];
       throw new Trouble(code, text);
     }
   }
@@ -235,15 +255,24 @@ export class Client extends Emitter {
     this.socket?.send(m);
   }
 
-  #request(type, doc) {
+  // With onlong, which is called if the reply is late, a request has no deadline; it fails with the socket.
+  #request(type, doc, onlong) {
     return new Promise((resolve, reject) => {
       const iid = String(this.iids++);
-      const timer = setTimeout(() => {
+      const timer = onlong ? setTimeout(onlong, WAITING) : setTimeout(() => {
         this.waiting.delete(iid);
-        reject(new Trouble("unreachable", `The server did not answer ${type}.`));
+        reject(new Trouble("unreachable", tr("server.noAnswer", { request: type })));
       }, 10000);
+      if (onlong) {
+        this.abandon = () => {
+          this.abandon = null;
+          clearTimeout(timer);
+          reject(new Trouble("unreachable", tr("server.closedEarly")));
+        };
+      }
       this.waiting.set(iid, (m) => {
         clearTimeout(timer);
+        if (onlong) this.abandon = null;
         resolve(m);
       });
       this.#send(type, doc, iid);
@@ -522,9 +551,9 @@ export class Client extends Emitter {
     }
   }
 
-  async say(text) {
-    this.#send("Chat", { To: "", Type: "Chat", Chat: { Message: text, NoEcho: true, Mid: randomHex(20), Status: null } });
-    this.emit("chat", { from: this.id, name: this.name, text, own: true });
+  async say(text, to) {
+    this.#send("Chat", { To: to || "", Type: "Chat", Chat: { Message: text, NoEcho: true, Mid: randomHex(20), Status: null } });
+    this.emit("chat", { from: this.id, name: this.name, text, own: true, private: !!to, to: to && this.label(to) });
   }
 
   // mute says nothing: the track is switched off, the peers hear silence.
@@ -559,6 +588,7 @@ export class Client extends Emitter {
     removeEventListener("pagehide", this.onunload);
     this.audio?.close();
     this.socket?.close();
+    this.abandon?.();
   }
 
   over(why, message) {

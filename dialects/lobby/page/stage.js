@@ -1,42 +1,14 @@
 // The tiles: one per participant, with picture, name, who talks and who is muted.
 
 import { $, el, icon } from "./dom.js";
-
-const GAP = 12; // px between tiles
-const LEAST = 136; // px: a tile that is narrower has no room for a name
+import { text as tr } from "./texts.js";
 
 export class Stage {
-  // onkick is called with a participant's id when a moderator wants it out.
-  constructor({ onkick }) {
-    this.onkick = onkick;
-    this.people = new Map(); // id → {id, name, muted, dark, talking, stream, tile, video}
-    this.moderator = false;
-    new ResizeObserver(() => this.#arrange()).observe($("tiles"));
-  }
-
-  // arrange gives all tiles the largest size at which they fit, between 4:3 and
-  // 16:9. Where they would be too small they scroll. What a scroll bar leaves has no say in
-  // whether there is one.
-  #arrange() {
-    const box = $("tiles"), n = this.people.size;
-    let best = { area: 0, width: 0, height: 0 };
-    for (let columns = 1; columns <= n; columns++) {
-      const rows = Math.ceil(n / columns);
-      const w = (box.offsetWidth - GAP * (columns - 1)) / columns;
-      const h = (box.offsetHeight - GAP * (rows - 1)) / rows;
-      const width = Math.floor(Math.min(w, h * 16 / 9));
-      const height = Math.floor(Math.min(h, width * 3 / 4));
-      if (width * height > best.area) best = { area: width * height, width, height };
-    }
-    const many = n > 1 && best.width < LEAST;
-    box.classList.toggle("many", many);
-    if (many) {
-      const columns = Math.max(1, Math.floor((box.clientWidth + GAP) / (LEAST + GAP)));
-      const width = Math.floor((box.clientWidth - GAP * (columns - 1)) / columns);
-      best = { width, height: Math.floor(width * 3 / 4) };
-    }
-    box.style.setProperty("--width", best.width + "px");
-    box.style.setProperty("--height", best.height + "px");
+  // onchange is called after every change, and onpin with the id of a tile whose pin is pressed.
+  constructor({ onchange = () => {}, onpin }) {
+    Object.assign(this, { onchange, onpin });
+    this.people = new Map(); // id → Person; see types.js
+    this.speaker = ""; // the device ID of the audio output
   }
 
   clear() {
@@ -44,7 +16,7 @@ export class Stage {
   }
 
   // change adds a participant or changes what is known of one.
-  change({ id, name, audioMuted, videoMuted, talking, screen, self, moderator }) {
+  change({ id, name, audioMuted, videoMuted, talking, screen, self, moderator, hand }) {
     let p = this.people.get(id);
     if (!p) {
       if (name === undefined) return;
@@ -53,7 +25,8 @@ export class Stage {
     if (name !== undefined) p.name = name;
     if (audioMuted !== undefined) p.muted = audioMuted;
     if (videoMuted !== undefined) p.dark = videoMuted;
-    if (talking !== undefined) p.talking = talking;
+    if (talking !== undefined && talking !== p.talking) Object.assign(p, { talking, spoke: Date.now() });
+    if (hand !== undefined) p.hand = hand === true ? p.hand || Date.now() : hand || 0; // true, false or the time
     if (moderator !== undefined) p.moderator = moderator;
     this.#draw(p);
   }
@@ -99,24 +72,38 @@ export class Stage {
     p.trouble.hidden = !text;
   }
 
+  // useSpeaker plays all audio on a device; "": the default one.
+  useSpeaker(deviceId) {
+    if (deviceId === this.speaker) return;
+    this.speaker = deviceId;
+    for (const p of this.people.values()) this.#route(p);
+  }
+
+  #route(p) { p.sound.setSinkId?.(this.speaker).catch(() => {}); } // an unplugged device; the list of devices follows
+
   #add(id, { self = false, screen = false }) {
-    const video = el("video", { autoplay: true, playsInline: true, muted: true });
+    const video = el("video", { autoplay: true, playsInline: true, muted: true, ariaHidden: "true", tabIndex: -1 });
     const sound = el("audio", { autoplay: true });
     const trouble = el("p", { className: "trouble", role: "status", hidden: true });
-    const mark = el("span", { className: "mark" }, icon("muted"), el("span", { className: "sr" }, "muted"));
+    const mark = el("span", { className: "mark", role: "img", ariaLabel: tr("people.muted") }, icon("muted"));
+    const raised = el("span", { className: "raised", role: "img", ariaLabel: tr("people.hand") }, icon("hand"));
     const label = el("span", { className: "name" });
-    const kick = el("button", {
-      type: "button", className: "kick", title: "Remove from the room", onclick: () => this.onkick(id),
-    }, icon("remove"));
-    const tile = el("li", { className: "tile" }, el("div", { className: "initials" }), video, sound, trouble,
-      el("div", { className: "caption" }, mark, label, kick));
+    const pin = el("button", { type: "button", className: "pin", onclick: () => this.onpin(id) }, icon("pin"));
+    const enlarge = () => (document.fullscreenElement ? document.exitFullscreen() : tile.requestFullscreen?.())?.catch(() => {}); // the browser may forbid it
+    const full = el("button", { type: "button", className: "full", hidden: !document.fullscreenEnabled, onclick: enlarge }, icon("full"));
+    const tile = el("li", { className: "tile", hidden: true }, el("div", { className: "initials", ariaHidden: "true" }), video, sound, trouble, raised,
+      el("div", { className: "caption" }, mark, label), el("div", { className: "tile-actions" }, pin, full));
     tile.classList.toggle("self", self && !screen);
     tile.classList.toggle("screen", screen);
+    video.ondblclick = enlarge;
     video.onresize = video.onplaying = () => this.#draw(this.people.get(id));
-    const p = { id, name: "", self, screen, muted: false, dark: false, talking: false, stream: null, tile, video, sound, trouble, mark, label, kick };
+    const p = {
+      id, name: "", self, screen, muted: false, dark: false, talking: false, spoke: 0, hand: 0, stream: null,
+      tile, video, sound, trouble, mark, raised, label, pin, full,
+    };
     this.people.set(id, p);
-    if (screen) $("tiles").prepend(tile);
-    else $("tiles").append(tile);
+    if (this.speaker) this.#route(p);
+    $("tiles").append(tile);
     this.#count();
     return p;
   }
@@ -124,25 +111,25 @@ export class Stage {
   #draw(p) {
     if (!p) return;
     const shown = !p.dark && !!p.stream?.getVideoTracks().some((t) => t.readyState === "live" && t.enabled) && (p.self || p.video.videoWidth > 0);
+    const name = p.screen && !p.self ? tr("tile.screen", { name: p.name.replace(/ \(screen\)$/, "") }) : p.name;
+    const label = p.self && !p.screen ? tr("tile.you", { name }) : name;
     p.tile.classList.toggle("seen", shown);
     p.tile.classList.toggle("talking", p.talking && !p.muted);
-    p.tile.firstChild.textContent = initials(p.name);
-    p.tile.firstChild.dataset.hue = hue(p.name);
-    p.mark.hidden = !p.muted;
-    p.label.textContent = p.label.title = p.self ? p.name + " (you)" : p.name;
-    p.kick.hidden = !this.moderator || p.self || p.id.endsWith("#screen");
-    p.kick.setAttribute("aria-label", `Remove ${p.name} from the room`);
-    p.tile.setAttribute("aria-label", p.name + (p.muted ? ", muted" : "") + (p.talking ? ", talks" : ""));
-  }
-
-  setModerator(on) {
-    this.moderator = on;
-    for (const p of this.people.values()) this.#draw(p);
+    p.mark.hidden = !p.muted || p.screen;
+    p.raised.hidden = !p.hand;
+    if (p.label.textContent !== label) {
+      p.tile.firstChild.textContent = initials(p.name);
+      p.tile.firstChild.dataset.hue = hue(p.name);
+      p.label.textContent = p.label.title = label;
+      p.pin.ariaLabel = p.pin.title = tr("tile.pin", { name });
+      p.full.ariaLabel = p.full.title = tr("tile.fullScreen", { name });
+    }
+    this.onchange();
   }
 
   #count() {
     $("alone").hidden = [...this.people.values()].some((p) => !p.self);
-    this.#arrange();
+    this.onchange();
   }
 }
 

@@ -1,8 +1,9 @@
-// The panels at the side: chat, frames on the wire, ways in.
+// The panels at the side: participants, chat, frames on the wire, ways in.
 
 import { $, el } from "./dom.js";
+import { text as tr } from "./texts.js";
 
-const tabs = ["chat", "wire", "ways"];
+const tabs = ["people", "chat", "wire", "ways"];
 
 // show shows one of the panels.
 export function show(tab) {
@@ -12,17 +13,35 @@ export function show(tab) {
     $("tab-" + t).setAttribute("aria-selected", String(on));
     $("tab-" + t).tabIndex = on ? 0 : -1;
   }
-  if (tab === "chat") {
+  showButtons();
+  if (tab === "chat" && !$("side").hidden) {
     $("unread").hidden = true;
     $("unread").textContent = "";
+    $("lines").scrollTop = $("lines").scrollHeight;
   }
   if (tab === "wire") $("frames").scrollTop = $("frames").scrollHeight;
 }
 
-export function togglePanel() {
-  const on = $("panel").getAttribute("aria-pressed") !== "true";
-  $("panel").setAttribute("aria-pressed", String(on));
-  $("side").hidden = !on;
+function showButtons() {
+  for (const t of ["people", "chat"]) $("show-" + t).setAttribute("aria-expanded", String(!$("side").hidden && !$(t).hidden));
+}
+
+// openPanel opens the side at a panel, and moves the focus there.
+export function openPanel(tab) {
+  $("side").hidden = false;
+  show(tab);
+  $(tab === "chat" ? "text" : "tab-" + tab).focus();
+}
+
+function closeSide() {
+  $("side").hidden = true;
+  showButtons();
+  $($("chat").hidden ? "show-people" : "show-chat").focus();
+}
+
+export function togglePanel(tab) {
+  if ($("side").hidden || $(tab).hidden) openPanel(tab);
+  else closeSide();
 }
 
 // showWays lists the ways into a room.
@@ -33,13 +52,16 @@ export async function showWays(room) {
   try {
     const r = await fetch("lobby/card.json?room=" + encodeURIComponent(room));
     const { ways } = await r.json();
-    list.replaceChildren(...ways.map((w) => el("li", {}, el("strong", {}, w.dialect), el("span", {}, w.how), el("code", {}, w.url), w.room ? el("span", {}, "room: ", el("code", {}, w.room)) : null,
-      w.code ? el("span", {}, "invitation code: ", el("code", {}, w.code)) : null)));
+    list.replaceChildren(...ways.map((w) => el("li", {}, el("strong", {}, w.dialect), el("span", {}, w.how), el("code", {}, w.url), w.room ? el("span", {}, tr("entrance.room") + ": ", el("code", {}, w.room)) : null,
+      w.code ? el("span", {}, tr("developer.code") + ": ", el("code", {}, w.code)) : null)));
   } catch { /* the tab stays empty */ }
 }
 
 export function wireTabs() {
   for (const t of tabs) $("tab-" + t).onclick = () => show(t);
+  for (const t of ["people", "chat"]) $("show-" + t).onclick = () => togglePanel(t);
+  $("close-side").onclick = closeSide;
+  $("side").onkeydown = (e) => { if (e.key === "Escape") closeSide(); };
   document.querySelector("[role=tablist]").onkeydown = (e) => {
     const step = { ArrowRight: 1, ArrowLeft: -1 }[e.key];
     if (!step) return;

@@ -12,7 +12,7 @@ export function expose({ client, state, able, stage, frames, join, leave, say, s
       const participants = [...stage.people.values()].filter((p) => !p.self).map((p) => {
         const m = measured.get(p.id);
         return {
-          id: p.id, name: p.name, screen: p.screen, muted: p.muted, talking: p.talking, trouble: p.trouble.textContent, seen: p.tile.classList.contains("seen"),
+          id: p.id, name: p.name, screen: p.screen, muted: p.muted, talking: p.talking, hand: p.hand > 0, visible: !p.tile.hidden, trouble: p.trouble.textContent, seen: p.tile.classList.contains("seen"),
           frames: m?.frames || 0, width: m?.width || 0, height: m?.height || 0, audioEnergy: m?.audioEnergy || 0,
           audioPackets: m?.audioPackets || 0, videoPackets: m?.videoPackets || 0, nonSilent: nonSilent(m), connection: m?.state || "",
         };
@@ -33,7 +33,7 @@ export function expose({ client, state, able, stage, frames, join, leave, say, s
     lock: (on) => client()?.lock(on),
     share: async (screen) => {
       await client().share(screen);
-      shared(true);
+      shared(screen);
     },
     unshare: () => client()?.unshare(),
     configure: (id, wish) => client().configure(id, wish),

@@ -1,12 +1,14 @@
 // Connections that carry no sound and picture, and what to do about them. A browser
 // says nothing for half a minute, and then only that it has failed.
 
+import { text as tr } from "./texts.js";
+
 const LOOK = 500; // ms between looks
 const PATIENCE = 7000; // ms that a connection may take
 const GAP = 5000; // ms between the end of one and its next try
 
-const UNSEEN = "The others cannot see or hear you. ";
-const UNHEARD = "Audio and video are not arriving. ";
+const UNSEEN = tr("media.unseen") + " ";
+const UNHEARD = tr("media.unheard") + " ";
 
 // addresses lists those that a description offers for media.
 export function addresses(sdp = "") {
@@ -19,12 +21,12 @@ const isHere = (address) => /^(127\.|\[::1\])/.test(address);
 // why says why nothing gets through.
 export function why(pc, browser = navigator.userAgent) {
   const offered = addresses(pc.remoteDescription?.sdp);
-  if (!pc.remoteDescription) return "The server has not answered yet.";
-  if (!offered.length) return "The server offered no media address.";
+  if (!pc.remoteDescription) return tr("media.pending");
+  if (!offered.length) return tr("media.noAddress");
   if (offered.every(isHere) && browser.includes("Firefox")) {
-    return `The server offers media only at ${offered[0]}, which Firefox ignores unless media.peerconnection.ice.loopback is enabled in about:config.`;
+    return tr("media.loopback", { address: offered[0] });
   }
-  return `No answer from ${offered.slice(0, 3).join(", ")}. A firewall may block it, or the server's media.advertise may be wrong.`;
+  return tr("media.firewall", { addresses: offered.slice(0, 3).join(", ") });
 }
 
 // Watch tells for each tile what is wrong with its connection, and "" once it is well.

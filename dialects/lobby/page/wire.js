@@ -1,5 +1,7 @@
 // Sockets with a log of every frame, and the peer connections' share of it.
 
+import { text as tr } from "./texts.js";
+
 // Frames keeps what went over the wire, newest last, for the panel and for tests.
 export class Frames {
   static limit = 500;
@@ -38,7 +40,7 @@ export class Trouble extends Error {
 }
 
 // What a client says while it tries to come back.
-export const WAITS = "The server does not answer. You will be reconnected automatically.";
+export const WAITS = tr("server.reconnecting");
 
 let sockets = 0;
 
@@ -60,8 +62,7 @@ export class Socket {
         frames.add("note", via, `open ${url}${ws.protocol ? " (" + ws.protocol + ")" : ""}`);
         resolve(s);
       };
-      ws.onerror = () => reject(new Trouble("unreachable",
-        "The server does not answer. Is it still running? Try again in a moment."));
+      ws.onerror = () => reject(new Trouble("unreachable", tr("server.unreachable")));
     });
   }
 

@@ -1,0 +1,142 @@
+// The buttons for the user's own media and hand, their keyboard shortcuts, and the camera preview of the join form.
+
+import { DevicePicker } from "./devicepicker.js";
+import { button, byId, inputById, isPressed, keepFocus, setPressed } from "./elements.js";
+import { kinds } from "./localmedia.js";
+import { hideBanner, showBanner, showStatus } from "./notices.js";
+import { text } from "./texts.js";
+
+const OWN_SCREEN = "own-screen"; // the ID of the tile
+
+export class Controls {
+  #session;
+  #media;
+  #stage;
+  #picker;
+  #problem = ""; // the device problem that is displayed
+  #previewing = false;
+
+  /**
+   * @param {import("./types.js").Session} session
+   * @param {import("./localmedia.js").LocalMedia} media
+   * @param {import("./types.js").Tiles} stage
+   */
+  constructor(session, media, stage) {
+    this.#session = session;
+    this.#media = media;
+    this.#stage = stage;
+    this.#picker = new DevicePicker(media);
+    this.#picker.onspeaker = (id) => stage.useSpeaker(id);
+    media.onchange = () => this.showMedia();
+    media.onswitch = (name) => showStatus(text("device.switched", { name }));
+    for (const kind of kinds) {
+      byId("mute-" + kind).onclick = () => media.setMuted(kind, !media.muted[kind]).catch((e) => showStatus(e.message));
+      byId("with-" + kind).onchange = () => this.#previewing && this.openDevices();
+    }
+    byId("try").onclick = () => this.openDevices();
+    byId("share").onclick = () => session.run((c) => (isPressed("share") ? c.unshare() : this.#pickScreen()));
+    byId("hand").onclick = () => session.run((c) => c.raiseHand(!isPressed("hand")));
+    addEventListener("keydown", pressShortcut);
+  }
+
+  /** Opens the devices that the join form selects, and deselects those that fail. */
+  async openDevices() {
+    const wanted = { audio: inputById("with-audio").checked, video: inputById("with-video").checked };
+    this.#previewing = true;
+    await this.#media.open(wanted);
+    for (const kind of kinds) if (wanted[kind] && this.#media.muted[kind]) inputById("with-" + kind).checked = false;
+  }
+
+  closeDevices() {
+    this.#previewing = false;
+    this.#media.close();
+  }
+
+  /** Shows only the buttons that the dialect, the user's role and the browser offer. */
+  showButtons() {
+    const can = this.#session.client()?.can ?? {}, share = /** @type {HTMLButtonElement} */ (byId("share"));
+    keepFocus(() => {
+      share.hidden = share.disabled = !can.screen || !navigator.mediaDevices?.getDisplayMedia;
+      byId("hand").hidden = !can.hand;
+    });
+  }
+
+  /** Shows the state of the devices in the form, the buttons and the user's tile. */
+  showMedia() {
+    const media = this.#media, self = [...this.#session.people.values()].find((p) => p.self && !p.screen);
+    const camera = media.track("video"), preview = /** @type {HTMLVideoElement} */ (byId("preview"));
+    for (const kind of kinds) setPressed("mute-" + kind, media.muted[kind]);
+    const shown = camera ? streamOf(camera) : null;
+    if (preview.srcObject !== (self ? null : shown)) preview.srcObject = self ? null : shown;
+    keepFocus(() => { byId("try").hidden = this.#previewing; }, () => byId("name"));
+    byId("camera-off").hidden = !this.#previewing || !media.muted.video;
+    if (self) {
+      this.#stage.change({ id: self.id, audioMuted: media.muted.audio, videoMuted: media.muted.video });
+      this.#stage.media(self.id, shown);
+    }
+    this.#showProblem([...new Set(Object.values(media.problems))].join(" ").trim());
+    this.#picker.update();
+  }
+
+  /** @param {string} problem */
+  #showProblem(problem) {
+    if (problem === this.#problem) return;
+    this.#problem = byId("device-problem").textContent = problem;
+    if (!problem) return hideBanner("device");
+    showBanner("device", problem, button(text("meeting.dismiss"), () => {
+      this.#media.problems = { audio: "", video: "" };
+      this.#showProblem("");
+    }));
+  }
+
+  /** @param {MediaStream | null} screen the screen that the user shares */
+  showScreen(screen) {
+    setPressed("share", !!screen);
+    if (!screen) return this.#stage.remove(OWN_SCREEN);
+    this.#stage.change({ id: OWN_SCREEN, name: text("tile.ownScreen"), self: true, screen: true });
+    this.#stage.media(OWN_SCREEN, screen);
+  }
+
+  async #pickScreen() {
+    const screen = await navigator.mediaDevices.getDisplayMedia({ video: { frameRate: { max: 15 } }, audio: false }).catch((e) => {
+      if (e.name !== "NotAllowedError") throw e; // otherwise the user has closed the browser's dialog
+    });
+    if (!screen) return;
+    try {
+      const client = this.#session.client(); // the session may have ended while the dialog was open
+      if (!client) throw new Error(text("media.cannotSend"));
+      await client.share(screen);
+      screen.getVideoTracks()[0].addEventListener("ended", () => client.unshare());
+      this.showScreen(screen);
+    } catch (e) {
+      for (const track of screen.getTracks()) track.stop();
+      throw e;
+    }
+  }
+}
+
+/** @type {WeakMap<MediaStreamTrack, MediaStream>} */
+const streams = new WeakMap();
+
+/**
+ * Returns the same stream for the same track, so that a video element restarts only when the camera changes.
+ * @param {MediaStreamTrack} track
+ */
+function streamOf(track) {
+  const stream = streams.get(track) ?? new MediaStream([track]);
+  streams.set(track, stream);
+  return stream;
+}
+
+/**
+ * Presses the button whose aria-keyshortcuts attribute names the key.
+ * @param {KeyboardEvent} e
+ */
+function pressShortcut(e) {
+  const typing = e.target instanceof Element && e.target.matches("input, textarea, select");
+  if (typing || e.repeat || e.ctrlKey || e.metaKey || e.altKey || byId("meeting").hidden || document.querySelector("dialog[open]")) return;
+  const target = [...byId("controls").querySelectorAll("button")].find((b) => b.getAttribute("aria-keyshortcuts") === e.key.toUpperCase());
+  if (!target || target.hidden) return;
+  e.preventDefault();
+  target.click();
+}

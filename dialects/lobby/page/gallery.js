@@ -1,0 +1,144 @@
+// Decides which tiles are visible and how large, and requests only that video.
+
+import { byId, coalesce, keepFocus, setPressed } from "./elements.js";
+import { gridCapacity, placeAroundMain, placeGrid, promoteToFirstPage, stripOf, substreamFor } from "./layout.js";
+import { text } from "./texts.js";
+
+/** @typedef {import("./types.js").Person} Person */
+/** @typedef {import("./types.js").Wish} Wish */
+
+const RECENT = 30000; // ms for which a participant who has spoken keeps a place on the first page
+
+/** The video that a client receives without a request. */
+const EVERYTHING = { video: true, substream: 2 };
+
+/** @param {Person} p */
+function rankOf(p) {
+  if (p.self || p.screen) return 8;
+  return (p.talking ? 4 : 0) + (Date.now() - p.spoke < RECENT ? 2 : 0) + (p.dark ? 0 : 1);
+}
+
+export class Gallery {
+  /** Whether layers follow the size of the tiles, and video pauses in a background tab. */
+  adaptive = true;
+  /** @type {string | null} */
+  pinned = null;
+  /** Arranges the tiles soon. */
+  update = coalesce(() => this.#arrange(), 30);
+
+  #session;
+  #page = 0;
+  #speakerView = false;
+  /** @type {Person[]} */
+  #order = [];
+  /** @type {Person | undefined} the tile that is shown large */
+  #main;
+  /** @type {WeakSet<Person>} screens that the user has sent back to the grid */
+  #dismissed = new WeakSet();
+  /** @type {WeakMap<Person, Wish>} */
+  #requested = new WeakMap();
+
+  /** @param {import("./types.js").Session} session */
+  constructor(session) {
+    this.#session = session;
+    new ResizeObserver(() => this.#arrange()).observe(byId("tiles"));
+    for (const event of ["visibilitychange", "fullscreenchange"]) document.addEventListener(event, () => this.#arrange());
+    byId("previous-page").onclick = () => this.#turnPage(-1);
+    byId("next-page").onclick = () => this.#turnPage(1);
+    byId("speaker-view").onclick = () => this.#toggleView();
+  }
+
+  /** @param {string} id */
+  togglePin(id) {
+    this.pinned = this.pinned === id ? null : id;
+    this.#page = 0;
+    this.#arrange();
+  }
+
+  /**
+   * Repeats the request for a tile, because a new subscription starts with the server's default.
+   * @param {string} id
+   */
+  repeatRequest(id) {
+    const p = this.#session.people.get(id);
+    if (p) this.#requested.delete(p);
+    this.update();
+  }
+
+  /** @param {number} step */
+  #turnPage(step) {
+    this.#page += step;
+    this.#arrange();
+  }
+
+  #toggleView() {
+    this.#speakerView = !this.#main;
+    this.pinned = null;
+    this.#page = 0;
+    this.#dismissed = new WeakSet(this.#speakerView ? [] : this.#order.filter((p) => p.screen));
+    this.#arrange();
+  }
+
+  #chooseMain() {
+    const others = this.#order.filter((p) => !p.self);
+    const chosen = this.#order.find((p) => p.id === this.pinned) ?? others.findLast((p) => p.screen && !this.#dismissed.has(p));
+    if (chosen || !this.#speakerView) return chosen;
+    if (this.#main?.talking && others.includes(this.#main)) return this.#main;
+    return others.find((p) => p.talking) ?? others.toSorted((a, b) => b.spoke - a.spoke)[0] ?? this.#order[0];
+  }
+
+  #arrange() {
+    const { people } = this.#session, known = new Set(this.#order);
+    this.#order = [...this.#order.filter((p) => people.get(p.id) === p), ...[...people.values()].filter((p) => !known.has(p))];
+    const box = { width: byId("tiles").clientWidth, height: byId("tiles").clientHeight };
+    if (box.width === 0) return; // the meeting is not displayed
+    const main = this.#main = this.#chooseMain();
+    const rest = this.#order.filter((p) => p !== main), pageSize = main ? stripOf(box).capacity : gridCapacity(box);
+    const pages = Math.max(1, Math.ceil(rest.length / pageSize));
+    this.#page = (this.#page + pages) % pages;
+    if (this.#page === 0) {
+      promoteToFirstPage(rest, pageSize, rankOf);
+      let next = 0;
+      this.#order = this.#order.map((p) => (p === main ? p : rest[next++]));
+    }
+    const onPage = rest.slice(this.#page * pageSize, (this.#page + 1) * pageSize);
+    const rects = main ? placeAroundMain(onPage.length, box) : placeGrid(onPage.length, box);
+    const places = new Map((main ? [main, ...onPage] : onPage).map((p, i) => [p, rects[i]]));
+    keepFocus(() => {
+      for (const p of this.#order) this.#place(p, places.get(p));
+      byId("pager").hidden = pages === 1;
+    });
+    setPressed("speaker-view", !!main);
+    const number = text("page.number", { page: this.#page + 1, pages });
+    if (byId("page-number").textContent !== number) byId("page-number").textContent = number; // a live region
+  }
+
+  /**
+   * @param {Person} p
+   * @param {import("./layout.js").Rect | undefined} rect undefined if the tile is on another page
+   */
+  #place(p, rect) {
+    const full = document.fullscreenElement;
+    p.tile.hidden = !rect && full !== p.tile;
+    p.tile.classList.toggle("main", p === this.#main);
+    p.pin.setAttribute("aria-pressed", String(p.id === this.pinned));
+    for (const [name, value] of Object.entries(rect ?? {})) p.tile.style.setProperty(name, value + "px");
+    if (p.self) return;
+    const visible = full ? full === p.tile : !!rect;
+    if (!visible || this.adaptive && document.hidden && !document.pictureInPictureElement) this.#request(p, { video: false, substream: 0 });
+    else if (!rect || full || p.screen || !this.adaptive) this.#request(p, EVERYTHING);
+    else this.#request(p, { video: true, substream: substreamFor(rect, devicePixelRatio) });
+  }
+
+  /**
+   * @param {Person} p
+   * @param {Wish} wish
+   */
+  #request(p, wish) {
+    const last = this.#requested.get(p);
+    if (last?.video === wish.video && last.substream === wish.substream) return;
+    this.#requested.set(p, wish);
+    // This can fail only while the subscription ends or the client reconnects, after which it is repeated.
+    Promise.resolve(this.#session.client()?.configure?.(p.id, wish)).catch(() => {});
+  }
+}

@@ -1,0 +1,209 @@
+// The user's camera and microphone: opening, muting and replacing them, also while a client sends them.
+
+import { loadPreferences, storePreferences } from "./preferences.js";
+import { text } from "./texts.js";
+
+/** @typedef {import("./types.js").Kind} Kind */
+
+/** @type {Kind[]} */
+export const kinds = ["audio", "video"];
+
+const STORAGE = "dragoman-devices";
+
+/**
+ * @param {Kind} kind
+ * @param {unknown} error of getUserMedia
+ */
+function describeFailure(kind, error) {
+  if (!navigator.mediaDevices) return text("device.insecure");
+  const name = error instanceof Error ? error.name : "";
+  if (name === "NotAllowedError" || name === "SecurityError") return text(`device.blocked.${kind}`);
+  return text(name === "NotFoundError" ? `device.missing.${kind}` : `device.busy.${kind}`);
+}
+
+export class LocalMedia {
+  /** The tracks to send. Clients hold this object, so it is changed in place. */
+  stream = new MediaStream();
+  /** Whether each device is muted or not open. */
+  muted = { audio: true, video: true };
+  /** The device ID that the user has chosen for audio, video and speaker. */
+  chosen = loadPreferences(STORAGE);
+  /** Why a device could not be opened. */
+  problems = { audio: "", video: "" };
+  /** Called after every change. */
+  onchange = () => {};
+  /** @type {(label: string) => void} called when a plugged or unplugged device has caused a switch */
+  onswitch = () => {};
+
+  #client;
+  #maxHeight;
+  #work = Promise.resolve();
+
+  /**
+   * @param {() => import("./types.js").Client | null} client
+   * @param {number} maxHeight of the video; 0 lets the client choose
+   */
+  constructor(client, maxHeight) {
+    this.#client = client;
+    this.#maxHeight = maxHeight;
+  }
+
+  /** @param {Kind} kind */
+  track(kind) { return this.stream.getTracks().find((t) => t.kind === kind); }
+
+  /**
+   * Opens the wanted devices and closes the others, before joining. A device that fails stays muted.
+   * @param {Record<Kind, boolean>} wanted
+   */
+  open(wanted) {
+    return this.#enqueue(async () => {
+      for (const kind of kinds) {
+        this.muted[kind] = !wanted[kind];
+        if (!wanted[kind] || !this.#isLive(kind)) this.#remove(kind);
+      }
+      const missing = kinds.filter((kind) => wanted[kind] && !this.track(kind));
+      // One request shows one permission prompt. Separate requests then find out which device has failed.
+      const both = missing.length > 1 ? await this.#request(missing, true).catch(() => null) : null;
+      for (const track of both?.getTracks() ?? []) await this.#install(track);
+      if (!both) for (const kind of missing) await this.#acquire(kind);
+    });
+  }
+
+  close() { return this.open({ audio: false, video: false }); }
+
+  /**
+   * Mutes a device immediately, or opens it if necessary and unmutes it.
+   * @param {Kind} kind
+   * @param {boolean} on
+   */
+  setMuted(kind, on) {
+    this.muted[kind] = on;
+    if (on) this.applyMute(kind);
+    this.onchange();
+    return this.#enqueue(async () => {
+      if (!this.muted[kind] && !this.#isLive(kind)) await this.#acquire(kind);
+      this.applyMute(kind);
+      // Stopping the camera turns its light off. Audio packets keep the publication alive meanwhile.
+      if (this.muted.video && this.#client()?.can.releaseCamera && this.#isLive("audio")) this.track("video")?.stop();
+    });
+  }
+
+  /**
+   * Passes the mute state to the track and the client.
+   * @param {Kind} kind
+   */
+  applyMute(kind) {
+    const track = this.track(kind);
+    if (!track) return;
+    track.enabled = !this.muted[kind];
+    this.#client()?.mute(kind, this.muted[kind]);
+  }
+
+  /**
+   * Stores the user's choice, and switches to it if the device is open.
+   * @param {Kind | "speaker"} kind
+   * @param {string} deviceId
+   */
+  choose(kind, deviceId) {
+    this.chosen[kind] = deviceId;
+    storePreferences(STORAGE, { [kind]: deviceId });
+    return this.#enqueue(async () => {
+      if (kind !== "speaker" && this.#isLive(kind)) await this.#acquire(kind);
+    });
+  }
+
+  /**
+   * Switches to a chosen device that has been plugged in, and away from one that has been unplugged.
+   * @param {MediaDeviceInfo[]} devices
+   */
+  follow(devices) {
+    return this.#enqueue(async () => {
+      for (const kind of kinds.filter((k) => this.#isLive(k))) {
+        const ids = devices.filter((d) => d.kind === kind + "input").map((d) => d.deviceId);
+        const current = this.track(kind)?.getSettings().deviceId ?? "", chosen = this.chosen[kind];
+        if (chosen && ids.includes(chosen) ? current !== chosen : !ids.includes(current)) await this.#switchAutomatically(kind);
+      }
+    });
+  }
+
+  /** @param {Kind} kind */
+  async #switchAutomatically(kind) {
+    if (await this.#acquire(kind)) this.onswitch(this.track(kind)?.label ?? "");
+  }
+
+  /**
+   * Runs changes one at a time, because a permission prompt can stay open for long.
+   * @param {() => Promise<void>} change
+   */
+  #enqueue(change) {
+    const done = this.#work.then(change).finally(() => this.onchange());
+    this.#work = done.catch(() => {}); // the caller receives the error
+    return done;
+  }
+
+  /** @param {Kind} kind */
+  #isLive(kind) { return this.track(kind)?.readyState === "live"; }
+
+  /** @param {Kind} kind */
+  #remove(kind) {
+    const track = this.track(kind);
+    track?.stop();
+    if (track) this.stream.removeTrack(track);
+  }
+
+  /**
+   * @param {Kind[]} wanted
+   * @param {boolean} useChosen otherwise the browser selects the devices
+   */
+  async #request(wanted, useChosen) {
+    const height = this.#maxHeight;
+    const size = height
+      ? { width: { max: height * 4 / 3 }, height: { max: height }, frameRate: { max: 15 } }
+      : { width: { ideal: 640 }, height: { ideal: 360 }, frameRate: { max: 30 } };
+    // A client may have raised the resolution for simulcast.
+    const base = { audio: { echoCancellation: true }, video: { ...size, ...this.track("video")?.getConstraints() } };
+    return navigator.mediaDevices.getUserMedia(Object.fromEntries(wanted.map((kind) => {
+      const exact = useChosen && this.chosen[kind];
+      return [kind, { ...base[kind], deviceId: exact ? { exact } : undefined }];
+    })));
+  }
+
+  /**
+   * Opens the chosen device or else the default one, and reports whether that has worked.
+   * @param {Kind} kind
+   */
+  async #acquire(kind) {
+    this.track(kind)?.stop(); // phones cannot open two cameras
+    let stream;
+    try {
+      stream = await this.#request([kind], true).catch((error) => {
+        if (!this.chosen[kind] || error.name === "NotAllowedError") throw error;
+        return this.#request([kind], false);
+      });
+    } catch (error) {
+      this.problems[kind] = describeFailure(kind, error);
+      this.muted[kind] = true;
+      this.applyMute(kind);
+      return false;
+    }
+    await this.#install(stream.getTracks().filter((t) => t.kind === kind)[0]);
+    return true;
+  }
+
+  /** @param {MediaStreamTrack} track */
+  async #install(track) {
+    const kind = /** @type {Kind} */ (track.kind), old = this.track(kind), client = this.#client();
+    this.#remove(kind);
+    this.problems[kind] = "";
+    track.enabled = !this.muted[kind];
+    track.addEventListener("ended", () => this.#enqueue(async () => {
+      if (this.track(kind) === track) await this.#switchAutomatically(kind);
+    }));
+    this.stream.addTrack(track);
+    if (!client) return;
+    const senders = client.connections().flatMap(({ pc }) => pc.getSenders()).filter((s) => old && s.track === old);
+    await Promise.allSettled(senders.map((s) => s.replaceTrack(track))); // a connection may close meanwhile
+    if (!old) await client.republish();
+    client.trackReplaced?.();
+  }
+}

@@ -1,0 +1,110 @@
+// The list of participants, and the dialog with the actions for one of them.
+
+import { icon } from "./dom.js";
+import { button, byId, coalesce, create, dialogById, keepFocus, labelledIcon } from "./elements.js";
+import { QualityMeter } from "./quality.js";
+import { text } from "./texts.js";
+
+/** @typedef {import("./types.js").Person} Person */
+
+const QUALITY_INTERVAL = 4000; // ms
+
+/**
+ * Sorts the user first, then raised hands in the order of raising, then by name.
+ * @param {Person} a
+ * @param {Person} b
+ */
+const compare = (a, b) => Number(b.self) - Number(a.self) || (a.hand || Infinity) - (b.hand || Infinity) || a.name.localeCompare(b.name);
+
+export class Roster {
+  /** Redraws the list soon. */
+  update = coalesce(() => this.#draw(), 100);
+
+  #session;
+  #gallery;
+  #whisper;
+  /** @type {Map<string, import("./quality.js").Quality>} */
+  #quality = new Map();
+  /** @type {WeakMap<Person, {row: HTMLElement, content: HTMLElement, more: HTMLElement, shown: string}>} */
+  #rows = new WeakMap();
+
+  /**
+   * @param {import("./types.js").Session} session
+   * @param {import("./gallery.js").Gallery} gallery
+   * @param {(p: Person) => void} whisper starts a private message
+   */
+  constructor(session, gallery, whisper) {
+    this.#session = session;
+    this.#gallery = gallery;
+    this.#whisper = whisper;
+    this.#measureQuality(new QualityMeter());
+  }
+
+  /**
+   * Statistics are expensive, so they are read only while the list is visible.
+   * @param {QualityMeter} meter
+   */
+  async #measureQuality(meter) {
+    const client = this.#session.client(), visible = client && byId("roster").offsetParent !== null;
+    if (visible) {
+      this.#quality = await meter.measure(client);
+      this.update();
+    }
+    setTimeout(() => this.#measureQuality(meter), visible ? QUALITY_INTERVAL : 1000);
+  }
+
+  #draw() {
+    const people = [...this.#session.people.values()].filter((p) => !p.screen).sort(compare);
+    const rows = people.map((p) => this.#drawRow(p)), list = byId("roster"), hands = people.filter((p) => p.hand).length;
+    if (rows.length !== list.childElementCount || rows.some((row, i) => row !== list.children[i])) {
+      keepFocus(() => list.replaceChildren(...rows), () => byId("tab-people"));
+    }
+    byId("people-count").textContent = String(people.length);
+    byId("people-count").classList.toggle("hands", hands > 0);
+    byId("lower-hands").hidden = hands === 0 || !this.#session.client()?.can.lowerHands;
+  }
+
+  /** @param {Person} p */
+  #drawRow(p) {
+    let entry = this.#rows.get(p);
+    if (!entry) {
+      const content = create("div", { className: "person" });
+      const more = create("button", { type: "button", className: "plain", ariaHasPopup: "dialog", onclick: () => this.#showActions(p) }, icon("more"));
+      this.#rows.set(p, entry = { row: create("li", {}, content, more), content, more, shown: "" });
+    }
+    entry.row.classList.toggle("talking", p.talking && !p.muted);
+    const quality = this.#quality.get(p.id), shown = JSON.stringify([p.name, p.moderator, p.hand, p.muted, p.dark, quality]);
+    if (entry.shown === shown) return entry.row;
+    entry.shown = shown;
+    entry.more.ariaLabel = entry.more.title = text("people.actions", { name: p.name });
+    const name = create("span", { className: "who" }, p.self ? text("tile.you", { name: p.name }) : p.name,
+      p.moderator && create("small", {}, text("people.moderator")));
+    entry.content.replaceChildren(name, ...[
+      p.hand > 0 && labelledIcon("hand", text("people.hand")),
+      p.dark && labelledIcon("camera-off", text("people.cameraOff")),
+      p.muted && labelledIcon("muted", text("people.muted")),
+      quality && labelledIcon(quality, text(`people.quality.${quality}`)),
+    ].flatMap((mark) => mark || []));
+    return entry.row;
+  }
+
+  /** @param {Person} p */
+  #showActions(p) {
+    const { client, run } = this.#session, can = p.self ? {} : client()?.can ?? {}, dialog = dialogById("person");
+    /** @type {[boolean | undefined, import("./texts.js").TextKey, () => unknown, string?][]} */
+    const actions = [
+      [true, this.#gallery.pinned === p.id ? "people.unpin" : "people.pin", () => this.#gallery.togglePin(p.id)],
+      [can.whisper, "people.whisper", () => this.#whisper(p)],
+      [can.muteOthers && !p.muted, "moderate.mute", () => run((c) => c.muteOthers([p.id]))],
+      [can.promote && !p.moderator, "moderate.promote", () => run((c) => c.promote(p.id, true))],
+      [can.promote && p.moderator, "moderate.demote", () => run((c) => c.promote(p.id, false))],
+      [can.kick, "moderate.kick", () => run((c) => c.kick(p.id)), "danger"],
+    ];
+    byId("person-title").textContent = p.name;
+    byId("person-actions").replaceChildren(...actions.filter(([offered]) => offered).map(([, key, act, className]) => button(text(key), () => {
+      dialog.close();
+      act();
+    }, className)));
+    dialog.showModal();
+  }
+}

@@ -1,0 +1,82 @@
+// The types that the page's modules share. README.md describes the members of a client.
+
+/** @typedef {"audio" | "video"} Kind */
+
+/**
+ * A participant or a shared screen, with its tile.
+ * @typedef {object} Person
+ * @property {string} id
+ * @property {string} name
+ * @property {boolean} self
+ * @property {boolean} screen
+ * @property {boolean} muted
+ * @property {boolean} dark the camera is off
+ * @property {boolean} talking
+ * @property {number} spoke when the participant last started or stopped talking, in ms since the epoch; 0 if never
+ * @property {number} hand when the hand was raised, in ms since the epoch; 0 if it is down
+ * @property {boolean} [moderator]
+ * @property {HTMLElement} tile
+ * @property {HTMLElement} pin the tile's button
+ */
+
+/**
+ * The video that the page requests for a tile. Substream 2 is the highest simulcast layer.
+ * @typedef {{video: boolean, substream: number}} Wish
+ */
+
+/** @typedef {{id: string, pc: RTCPeerConnection, receivers?: RTCRtpReceiver[]}} Connection */
+
+/** @typedef {{tel: string, id: string, password: string}} DialIn */
+
+/**
+ * @typedef {"kick" | "lock" | "secret" | "admit" | "screen" | "chat" | "whisper" | "hand" | "muteOthers" | "promote"
+ *   | "lowerHands" | "waitingRoom" | "record" | "breakouts" | "releaseCamera"} Capability
+ */
+
+/**
+ * The client of a dialect. A method exists if the client has the corresponding capability.
+ * @typedef {object} Client
+ * @property {string} id
+ * @property {Partial<Record<Capability, boolean>>} can
+ * @property {() => Connection[]} connections
+ * @property {(kind: Kind, on: boolean) => void} mute
+ * @property {() => Promise<void> | void} republish
+ * @property {() => void} [trackReplaced]
+ * @property {(id: string, wish: Wish) => Promise<void> | void} [configure]
+ * @property {(screen: MediaStream) => Promise<void>} share
+ * @property {() => Promise<void>} unshare
+ * @property {(on: boolean) => Promise<void>} raiseHand
+ * @property {(id: string) => Promise<void>} kick
+ * @property {(id: string) => Promise<void>} admit
+ * @property {(on: boolean) => Promise<void>} lock
+ * @property {(pin: string) => Promise<void>} secret
+ * @property {(ids: string[]) => Promise<void>} muteOthers
+ * @property {(id: string, on: boolean) => Promise<void>} promote
+ * @property {() => Promise<void>} lowerHands
+ * @property {(on: boolean) => Promise<void>} setWaitingRoom
+ * @property {(on: boolean) => Promise<void>} record
+ * @property {(yes: boolean) => Promise<void>} consent
+ * @property {(rooms: {name: string, assignments: string[]}[], seconds: number) => Promise<void>} openBreakouts
+ * @property {() => Promise<void>} closeBreakouts
+ * @property {(room: string | null) => Promise<void>} visit
+ * @property {() => Promise<DialIn | null>} [dialIn]
+ */
+
+/**
+ * The page's access to the meeting.
+ * @typedef {object} Session
+ * @property {() => Client | null} client null outside a meeting
+ * @property {Map<string, Person>} people
+ * @property {(action: (client: Client) => unknown) => Promise<void>} run calls the client, and shows a failure
+ */
+
+/**
+ * The tiles; see stage.js.
+ * @typedef {object} Tiles
+ * @property {(change: {id: string} & Record<string, unknown>) => void} change
+ * @property {(id: string, stream: MediaStream | null) => void} media
+ * @property {(id: string) => void} remove
+ * @property {(deviceId: string) => void} useSpeaker
+ */
+
+export {};

@@ -1,0 +1,126 @@
+//go:build long && !race
+
+package browser
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"dragoman/bridge"
+	"dragoman/config"
+	"dragoman/e2e/node"
+)
+
+// TestWaitingInEveryDialect checks that each of the page's clients shows the waiting room, and that the dashboard
+// admits, rejects, bans and unbans.
+func TestWaitingInEveryDialect(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{Config: func(c *config.Config) {
+		c.Rooms = []config.Room{{Name: "office", Settings: bridge.Settings{WaitingRoom: true}}}
+	}})
+	dashboard := &guest{T: t, Tab: chromium.tab(t, "dashboard"), name: "the operator"}
+	check(t, dashboard.Open(t.Context(), n.Admin()))
+	dashboard.run("window.confirm = () => true")
+	var g *guest
+	for _, dialect := range []string{"ahoy", "livekit", "nkmedia", "spreed", "k3k"} {
+		g = open(t, n, "Gus "+dialect, dialect, url.Values{"room": {"office"}, "video": {"0"}})
+		waits := func() {
+			t.Helper()
+			g.submitsForm().shows("#admission", "waiting room")
+			dashboard.shows("#rooms tr", "waits")
+		}
+		gone := func() { dashboard.waitFor(`!document.querySelector("#rooms tbody tr")`) }
+		waits()
+		g.presses("#cancel", "")
+		gone()
+		waits()
+		dashboard.presses("#rooms button", "Kick")
+		g.shows("#problem", "did not let you in")
+		gone()
+		waits()
+		dashboard.presses("#rooms button", "Admit")
+		g.waitJoined()
+		if dialect != "k3k" {
+			g.presses("#leave", "")
+			gone()
+		}
+	}
+	dashboard.presses("#rooms button", "Ban")
+	g.shows("#problem", "has banned you")
+	g.submitsForm().shows("#problem", "You have been banned")
+	dashboard.presses("#rooms button", "Lift bans")
+	dashboard.shows("#log", "are lifted")
+	g.submitsForm().shows("#admission", "waiting room")
+
+	open(t, n, "Greta", "asn", url.Values{"room": {"office"}, "video": {"0"}}).submitsForm().shows("#problem", "has a waiting room")
+}
+
+// TestDevicesInEveryDialect checks that each of the page's clients can add a camera after joining and replace it,
+// and that it pauses hidden video if its dialect allows that.
+func TestDevicesInEveryDialect(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{})
+	for _, dialect := range []string{"ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"} {
+		t.Run(dialect, func(t *testing.T) {
+			g := open(t, n, "Gus", dialect, url.Values{"room": {t.Name()}, "autojoin": {"1"}, "video": {"0"}, "height": {small}})
+			g.waitJoined()
+			vera := enter(t, n, t.Name(), "Vera", map[bool]string{true: "livekit", false: "k3k"}[dialect == "livekit"])
+			waitForAudio([]*guest{vera}, g)
+			g.presses("#mute-video", "")
+			vera.seesRed(g, false)
+			g.switchesToUSBCamera()
+			vera.seesRed(g, true)
+			checkVideoMute(g, vera)
+			g.meets(vera)
+			if dialect == "spreed" {
+				return
+			}
+			g.run(`Object.defineProperty(document, "fullscreenElement", { value: document.querySelector(".tile.self"), configurable: true })`)
+			g.run(`document.dispatchEvent(new Event("fullscreenchange"))`)
+			g.until("receives only audio", onlyAudioFlows(vera.name))
+			g.run(`(delete document.fullscreenElement, document.dispatchEvent(new Event("fullscreenchange")))`)
+			g.until("receives video again", mediaFlows(vera.name))
+		})
+	}
+}
+
+// onlyAudioFlows returns a condition that holds when a participant's audio arrives for a second without a frame.
+func onlyAudioFlows(name string) func(s stats) error {
+	var start *person
+	return func(s stats) error {
+		p, err := s.find(name, false)
+		if start == nil || p.Frames != start.Frames || p.AudioPackets < start.AudioPackets {
+			start = &p
+		}
+		if err == nil && p.AudioPackets < start.AudioPackets+50 {
+			err = fmt.Errorf("%+v after %+v", p, *start)
+		}
+		return err
+	}
+}
+
+// TestGerman checks that the page follows the browser's language.
+func TestGerman(t *testing.T) {
+	t.Parallel()
+	german := shared{start: func(ctx context.Context) (*Browser, error) {
+		return startChromium(ctx, chromedp.Flag("accept-lang", "de-AT,en"))
+	}}
+	t.Cleanup(func() {
+		if german.browser != nil {
+			german.browser.Close()
+		}
+	})
+	g := startSite(t, false).follow(t, &german, "Jörg", true)
+	g.shows("#enter", "Beitreten")
+	g.submitsForm().presses("#show-people", "Personen")
+	g.shows("#roster", "Jörg (Sie)")
+	if text := eval[string](g, "document.documentElement.lang + document.body.textContent"); !strings.HasPrefix(text, "de") || strings.Contains(text, "undefined") {
+		t.Errorf("the page has the language and text %q", text)
+	}
+	g.checkAccessibility("german")
+}

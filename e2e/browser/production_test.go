@@ -1,0 +1,240 @@
+//go:build long && !race
+
+package browser
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/cmd/ctl"
+	"dragoman/config"
+	"dragoman/dialects/admin"
+	"dragoman/e2e/node"
+	"dragoman/e2e/testkit/vacant"
+)
+
+// site is a node with the defaults of production, behind nginx with the sample configuration. Its room "board" has a
+// password and a waiting room.
+type site struct {
+	*node.Node
+	url        string
+	adminKey   string
+	recordings string // the directory
+	operator   *ctl.Client
+}
+
+// startSite starts a site. An unlisted room is on neither the dashboard nor the list in which k3k finds invite codes.
+func startSite(t *testing.T, unlisted bool) site {
+	t.Helper()
+	https := vacant.Addr(t)
+	s := site{url: "https://" + https, adminKey: rand.Text() + rand.Text(), recordings: t.TempDir()}
+	s.Node = node.Start(t, node.Options{Config: func(c *config.Config) {
+		*c = config.Default()
+		c.HTTP.Listen, c.Admin.Listen, c.Media.UDP, c.Media.TCP = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+		c.HTTP.PublicURL, c.HTTP.TrustedProxies = s.url, []string{"127.0.0.1"}
+		c.DataDir, c.Recorder.Dir, c.Drain.Timeout = t.TempDir(), s.recordings, time.Millisecond
+		c.Admin.Keys = []config.AdminKey{{Name: "test", Key: bridge.Secret(s.adminKey)}}
+		c.Lobby.Title = "City Library"
+		c.Rooms = []config.Room{{
+			Name: "board", Secrets: config.Secrets{Speaker: "unknown to guests", Listener: "unknown to guests"},
+			Settings: bridge.Settings{Title: "Board meeting", WaitingRoom: true, Unlisted: unlisted, Consent: bridge.ConsentAsk},
+		}}
+	}})
+	s.operator = node.Operator(s.Admin())
+	s.operator.Key = bridge.Secret(s.adminKey)
+	startNginx(t, https, s.Ports().HTTP)
+	return s
+}
+
+func startNginx(t *testing.T, https, upstream string) {
+	t.Helper()
+	dir, pair := t.TempDir(), certificate(t)
+	_, sample := config.Setup{Proxy: "nginx", Domain: "localhost"}.ProxyFile()
+	sample = strings.NewReplacer(
+		"listen 443 ssl", "listen "+https+" ssl", "listen [::]:443 ssl;", "", "listen 80;", "listen "+vacant.Addr(t)+";", "listen [::]:80;", "",
+		"/etc/letsencrypt/live/localhost/fullchain.pem", pair.CertFile, "/etc/letsencrypt/live/localhost/privkey.pem", pair.KeyFile,
+		"127.0.0.1:8080", upstream,
+	).Replace(sample)
+	file := filepath.Join(dir, "nginx.conf")
+	check(t, os.WriteFile(file, fmt.Appendf(nil, `daemon off; master_process off; pid %[1]s/pid; error_log stderr crit; events {}
+		http { access_log off; client_body_temp_path %[1]s/b; proxy_temp_path %[1]s/p; fastcgi_temp_path %[1]s/f;
+		uwsgi_temp_path %[1]s/u; scgi_temp_path %[1]s/s;
+		%[2]s }`, dir, sample), 0o600))
+	path, _ := exec.LookPath("nginx")
+	nginx := exec.CommandContext(t.Context(), cmp.Or(path, "/usr/sbin/nginx"), "-c", file, "-p", dir)
+	nginx.Stderr = t.Output()
+	if err := nginx.Start(); err != nil {
+		t.Fatalf("install Debian's package nginx: %v", err)
+	}
+	t.Cleanup(func() { _ = nginx.Wait() }) // the end of the test kills it
+	for ctx, tick := timeoutContext(t), time.Tick(20*time.Millisecond); ctx.Err() == nil; <-tick {
+		if c, err := net.Dial("tcp", https); err == nil {
+			check(t, c.Close())
+			return
+		}
+	}
+	t.Fatal("nginx does not listen")
+}
+
+// follow opens a new link to the room, with small video.
+func (s site) follow(t *testing.T, in *shared, name string, moderator bool) *guest {
+	t.Helper()
+	link, err := s.operator.Link(t.Context(), "board", admin.LinkRequest{Moderator: moderator, ValidFor: "1h"})
+	check(t, err)
+	return openLink(t, in, withSmallVideo(link.URL), name, "k3k")
+}
+
+func withSmallVideo(link string) string { return strings.Replace(link, "?", "?height="+small+"&", 1) }
+
+// loopbackFirefox returns a Firefox that accepts media from loopback.
+func loopbackFirefox(t *testing.T) *shared {
+	s := &shared{start: func(ctx context.Context) (*Browser, error) {
+		return startFirefox(ctx, `user_pref("media.peerconnection.ice.loopback", true);`)
+	}}
+	t.Cleanup(func() {
+		if s.browser != nil {
+			s.browser.Close()
+		}
+	})
+	return s
+}
+
+// TestGuestInProduction takes a guest through a meeting, from a moderator's invitation to being removed.
+func TestGuestInProduction(t *testing.T) {
+	for name, in := range map[string]*shared{"chromium": &chromium, "firefox": loopbackFirefox(t)} {
+		t.Run(name, func(t *testing.T) {
+			s := startSite(t, true)
+			mona := s.follow(t, &chromium, "Mona", true).submitsForm()
+			mona.waitJoined()
+			mona.presses("#invite", "")
+			link := eval[string](mona, `document.getElementById("invite-link").value`)
+			mona.presses("#invitation button", "Close")
+			mona.presses("#show-people", "")
+
+			gus := openLink(t, in, withSmallVideo(link), "Gus", "k3k")
+			waitsAndIsAdmitted(gus, mona)
+			gus.switchesToUSBCamera()
+			mona.seesRed(gus, true)
+			gus.run("window.plug(false)")
+			mona.seesRed(gus, false)
+
+			gus.presses("#hand", "")
+			mona.shows("#roster [role=img]", "hand raised")
+			mona.shows("#roster [role=img]", "connection")
+			mona.presses("#lower-hands", "")
+			gus.shows("#hand[aria-pressed=false]", "")
+
+			mona.sharesSlide()
+			gus.shows(".tile.main.seen", "Screen of Mona")
+			mona.presses("#share", "")
+			gus.waitFor(`!document.querySelector(".tile.main")`)
+
+			consentsToRecording(s, gus, mona)
+			visitsBreakoutRoom(gus, mona)
+
+			mona.actsOn(gus, "Remove from the meeting")
+			gus.shows("#problem", "A moderator has removed you")
+			mona.waitFor(`document.getElementById("announcements").textContent.endsWith("Gus left.")`)
+		})
+	}
+}
+
+func waitsAndIsAdmitted(gus, mona *guest) {
+	gus.Helper()
+	gus.shows("h1", "City Library")
+	gus.shows("#headline", "Board meeting")
+	gus.waitFor(`document.getElementById("preview").videoWidth > 0 && !` + visibleWith("#speak, #room", ""))
+	gus.submitsForm().shows("#admission", "waiting room")
+	mona.presses("#knocking button", "Let in")
+	gus.waitJoined()
+	gus.waitFor(`document.activeElement.id === "room-name" && document.activeElement.textContent === "Board meeting"`)
+	gus.waitFor(`document.getElementById("moderation").hidden`)
+	mona.waitFor(`document.getElementById("announcements").textContent.includes("Gus joined.")`)
+	meet([]*guest{gus, mona}, []*guest{gus, mona})
+}
+
+func consentsToRecording(s site, gus, mona *guest) {
+	gus.Helper()
+	mona.presses("#record", "")
+	gus.shows("#recording-banner", "May the recording include")
+	mona.presses("#recording-banner button", "Leave me out")
+	gus.presses("#recording-banner button", "Include me")
+	gus.shows("#recording", "Recording")
+	gus.until("is the only participant in the recording", func(stats) error {
+		var cameras []string
+		err := filepath.WalkDir(s.recordings, func(path string, _ fs.DirEntry, err error) error {
+			if filepath.Ext(path) == ".webm" {
+				cameras = append(cameras, path)
+			}
+			return err
+		})
+		if err == nil && len(cameras) != 1 {
+			err = fmt.Errorf("captured: %q", cameras)
+		}
+		return err
+	})
+	mona.presses("#record", "")
+	gus.shows("#status", "The recording has ended")
+}
+
+func visitsBreakoutRoom(gus, mona *guest) {
+	gus.Helper()
+	mona.presses("#breakouts", "")
+	mona.presses("#breakout button", "Open rooms")
+	gus.presses("#breakout-banner button", "Go now")
+	gus.shows("#breakout-banner", "You are in Room 1")
+	mona.waitForLeave(gus)
+	mona.presses("#breakouts", "")
+	mona.presses("#breakout button", "Go to Room 1")
+	meet([]*guest{gus, mona}, []*guest{gus, mona})
+	mona.presses("#breakouts", "")
+	mona.presses("#breakout button", "Close all rooms")
+	for _, g := range []*guest{gus, mona} {
+		g.waitFor(`window.lobby.frames().filter((f) => f.text.includes('"join_success"')).length === 3 && !document.getElementById("breakout-banner")`)
+	}
+	meet([]*guest{gus, mona}, []*guest{gus, mona})
+}
+
+// TestFrontPageInProduction checks that a mistyped name creates no room, and the messages for a revoked link, a
+// blocked camera and a locked room.
+func TestFrontPageInProduction(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, true)
+	ann := openLink(t, &chromium, s.url+"/?audio=0&video=0", "Ann", "k3k")
+	ann.waitFor(`document.getElementById("room").value === "" && !` + visibleWith("#speak", ""))
+	ann.types("room", "baord")
+	ann.submitsForm().shows("#problem", "There is no room named “baord”")
+	if _, err := s.operator.Room(t.Context(), "baord"); err == nil {
+		t.Error("a mistyped name has created a room")
+	}
+	ann.presses("#create", "")
+	ann.waitJoined()
+
+	link, err := s.operator.Link(t.Context(), "board", admin.LinkRequest{})
+	check(t, err, s.operator.RevokeLink(t.Context(), "board", link.Key), ann.Open(t.Context(), link.URL))
+	ann.shows("#problem", "This link has expired or was revoked")
+
+	mona := s.follow(t, &chromium, "Mona", true)
+	mona.waitFor(`document.getElementById("preview").videoWidth > 0`)
+	mona.run(`document.getElementById("with-video").click()`)
+	mona.run(`navigator.mediaDevices.getUserMedia = async () => { throw new DOMException("", "NotAllowedError"); }`)
+	mona.submitsForm().waitJoined()
+	mona.presses("#mute-video", "")
+	mona.shows("#device-banner", "The browser blocks your camera")
+	mona.presses("#show-people", "")
+	mona.presses("#lock", "")
+	mona.shows("#locked", "Locked")
+	s.follow(t, &chromium, "Gus", false).submitsForm().shows("#problem", "The room is locked")
+	s.follow(t, &chromium, "Max", true).submitsForm().waitJoined()
+}
