@@ -152,7 +152,9 @@ func TestCallerMeetsAllDialects(t *testing.T) {
 	phone.enter("/hold\n")
 	each(members, deaf)
 	phone.enter("/resume\n")
-	each(members, hear) // baresip records nothing after hold; see TestAudioResumesAfterHold
+	each(members, hear)
+	phone.echo()
+	phone.hears(tones[3:], append([]float64{own}, tones[:3]...))
 
 	must(t, operator.Mute(t.Context(), room, admin.Mute{Participants: []bridge.ParticipantID{id}, Track: "audio", Force: true}))
 	phone.press("1")

@@ -119,6 +119,7 @@ type softphone struct {
 	dir     string
 	console net.Conn
 	output  func() string
+	dump    string // the direction whose recording has the received audio: "dec" or "enc"
 }
 
 // sine returns sample i of a tone, between -0.2 and 0.2.
@@ -162,7 +163,7 @@ module_path /usr/lib/baresip/modules
 	for name, data := range map[string][]byte{"config": []byte(config), "accounts": []byte(account + ";regint=0\n"), "tone.wav": toneFile(hz)} {
 		must(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
 	}
-	p := &softphone{t: t, dir: dir, output: startProgram(t, dir, "stdbuf", "-o0", "baresip", "-4", "-f", dir)}
+	p := &softphone{t: t, dir: dir, dump: "dec", output: startProgram(t, dir, "stdbuf", "-o0", "baresip", "-4", "-f", dir)}
 	p.awaitOutput("baresip is ready")
 	var err error
 	p.console, err = net.Dial("udp", console)
@@ -198,9 +199,16 @@ func (p *softphone) press(keys string) {
 	}
 }
 
+// echo sends the received audio back instead of the tone, and records it in that direction. baresip 1.0 does not
+// restore the filters of received audio after hold, and its recorder is such a filter.
+func (p *softphone) echo() {
+	p.enter("/ausrc aubridge,nowhere\n")
+	p.dump = "enc"
+}
+
 // recording returns the size of the latest recording, and its last half second.
 func (p *softphone) recording() (size, rate int, samples []int16) {
-	files, _ := filepath.Glob(filepath.Join(p.dir, "*-dec.wav"))
+	files, _ := filepath.Glob(filepath.Join(p.dir, "*-"+p.dump+".wav"))
 	if len(files) == 0 {
 		return 0, 0, nil
 	}
