@@ -115,6 +115,9 @@ func (d *generalizer) recordTarget(s *transcript.Step, req *http.Request) {
 
 // path replaces known values in the segments of a URL path with placeholders.
 func (d *generalizer) path(u *url.URL) string {
+	if text, ok := d.whipPath(u.EscapedPath()); ok {
+		return text
+	}
 	parts := strings.Split(u.EscapedPath(), "/")
 	for i, part := range parts {
 		text, err := url.PathUnescape(part)
@@ -197,6 +200,9 @@ func (d *generalizer) cookies(value string) string {
 // responseHeaderPattern converts a response header into a pattern. Cookie values are captured.
 func (d *generalizer) responseHeaderPattern(name, value string) any {
 	if name != "Set-Cookie" {
+		if pattern, ok := d.whipLocationPattern(value); ok {
+			return pattern
+		}
 		return d.text(value, true)
 	}
 	cookie, _, _ := strings.Cut(value, ";")
