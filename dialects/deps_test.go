@@ -70,6 +70,9 @@ func importViolation(from, path string) string {
 	if from == "dragoman/dialects/livekit" && strings.HasPrefix(path, "github.com/livekit/protocol/") {
 		return ""
 	}
+	if from == "dragoman/dialects/sip" && path == "sync" { // it has its own listeners, which share a connection limit
+		return ""
+	}
 	for _, f := range forbidden {
 		if path == f.prefix || strings.HasSuffix(f.prefix, "/") && strings.HasPrefix(path, f.prefix) ||
 			strings.HasPrefix(f.prefix, "dragoman/") && strings.HasPrefix(path, f.prefix+"/") {

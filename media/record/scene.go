@@ -40,7 +40,7 @@ type scene struct {
 	tiles    []tile
 }
 
-// sourceState is what the index says about a source at some time.
+// sourceState is the state of a source at one time, as the index records it.
 type sourceState struct {
 	info  Event
 	video video
