@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dragoman/bridge"
 	"dragoman/dialects/k3k"
@@ -71,6 +72,35 @@ func TestGatewayJoinsForACaller(t *testing.T) {
 		must(t, err)
 		if got := s.At.Participants[0]; got.Kind != bridge.Phone || got.Name != "Phone ***567" || got.Role != bridge.Speaker {
 			t.Errorf("the caller is %+v", got)
+		}
+	})
+}
+
+func TestOnlyModeratorsGetTheDialInNumber(t *testing.T) {
+	withPlanner(t, func(*k3k.Config) {}, func(p *planner) {
+		t, ctx := p.t, p.t.Context()
+		place, err := p.rest("ann").Meet(ctx, "Board", "")
+		must(t, err)
+		p.do("PUT /rooms/"+place.Room+"/sip", `{"password":"0148622352"}`)
+		responses := func(pass client.Pass, err error) (all string) {
+			must(t, err)
+			c, err := client.Join(ctx, client.Config{URL: "ws://k3k.test/signaling", Dialer: dialecttest.Dialer(p.world), Name: "A"}, pass)
+			must(t, err)
+			defer c.Close()
+			must(t, c.Act(ctx, "moderation", "get_call_in", nil))
+			synctest.Wait()
+			log, err := c.Log(ctx)
+			must(t, err)
+			for _, m := range log {
+				all += string(m.Raw)
+			}
+			return all
+		}
+		if got := responses(p.rest("ann").Start(ctx, place.Room, "")); !strings.Contains(got, telephone) || !strings.Contains(got, "0148622352") {
+			t.Errorf("the moderator got %s", got)
+		}
+		if got := responses(p.rest("").StartInvited(ctx, place.Invite, "", "")); strings.Contains(got, "0148622352") {
+			t.Errorf("the guest got %s", got)
 		}
 	})
 }

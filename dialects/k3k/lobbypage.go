@@ -2,6 +2,7 @@ package k3k
 
 import (
 	"cmp"
+	"context"
 
 	"dragoman/bridge"
 )
@@ -71,4 +72,21 @@ func (t *membership) sendRoomInfo() error {
 	}
 	t.sentInfo = info
 	return t.s.send(nsModeration, "room_info", info)
+}
+
+// callInDoc is the payload of call_in_info.
+type callInDoc struct {
+	CallIn *callIn `json:"call_in"` // nil if the room cannot be dialled
+}
+
+// sendCallIn handles get_call_in. The PIN replaces the room's password, so only moderators may request it.
+func (t *membership) sendCallIn(ctx context.Context, _ noFields) error {
+	var f dialInFields
+	if d := t.s.d; d.env.Telephone != "" {
+		var err error
+		if f, err = d.loadDialIn(ctx, t.room.ID); err != nil {
+			return err
+		}
+	}
+	return t.s.send(nsModeration, "call_in_info", callInDoc{f.CallIn})
 }

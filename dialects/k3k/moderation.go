@@ -25,6 +25,7 @@ var moderationActions = map[string]handler{
 	"reset_raised_hands":   moderatorOnly(runCommand(bridge.LowerHands{})),
 	"lock_room":            moderatorOnly(runCommand(bridge.Lock{On: true})),
 	"unlock_room":          moderatorOnly(runCommand(bridge.Lock{})),
+	"get_call_in":          moderatorOnly((*membership).sendCallIn),
 	"debrief":              moderatorOnly((*membership).debrief),
 	"send_to_waiting_room": moderatorOnly((*membership).sendToWaiting),
 	"change_display_name":  moderatorOnly((*membership).changeName),

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"dragoman/dialects/admin"
 )
 
 // drawnCamera is a script that replaces the camera with a silhouette in the colour of a hue.
@@ -86,6 +88,12 @@ func TestAccessibility(t *testing.T) {
 	mona.waitFor(`document.querySelector("#lines a").href === "https://example.org/report" && !document.querySelector("#lines b")`)
 	mona.presses("#speaker-view", "")
 	mona.checkAccessibility("chat")
+	_, err := s.operator.SetDialIn(t.Context(), "board", admin.DialInRequest{})
+	check(t, err)
+	mona.presses("#invite", "")
+	mona.shows("#dial-in", "PIN")
+	mona.checkAccessibility("invitation")
+	mona.presses("#invitation button", "Close")
 	mona.presses("#show-people", "")
 	mona.presses("#breakouts", "")
 	mona.checkAccessibility("breakouts")

@@ -45,7 +45,7 @@ func startSite(t *testing.T, unlisted bool) site {
 		c.HTTP.PublicURL, c.HTTP.TrustedProxies = s.url, []string{"127.0.0.1"}
 		c.DataDir, c.Recorder.Dir, c.Drain.Timeout = t.TempDir(), s.recordings, time.Millisecond
 		c.Admin.Keys = []config.AdminKey{{Name: "test", Key: bridge.Secret(s.adminKey)}}
-		c.Lobby.Title = "City Library"
+		c.Lobby.Title, c.SIP.Number = "City Library", "+49301234000"
 		c.Rooms = []config.Room{{
 			Name: "board", Secrets: config.Secrets{Speaker: "unknown to guests", Listener: "unknown to guests"},
 			Settings: bridge.Settings{Title: "Board meeting", WaitingRoom: true, Unlisted: unlisted, Consent: bridge.ConsentAsk},
@@ -117,7 +117,12 @@ func TestGuestInProduction(t *testing.T) {
 			s := startSite(t, true)
 			mona := s.follow(t, &chromium, "Mona", true).submitsForm()
 			mona.waitJoined()
+			number, err := s.operator.SetDialIn(t.Context(), "board", admin.DialInRequest{})
+			check(t, err)
 			mona.presses("#invite", "")
+			for _, text := range []string{"+49301234000", number.ID, number.PIN} {
+				mona.shows("#dial-in", text)
+			}
 			link := eval[string](mona, `document.getElementById("invite-link").value`)
 			mona.presses("#invitation button", "Close")
 			mona.presses("#show-people", "")

@@ -22,6 +22,7 @@ func k3kTable() *dialectTable {
 			"media/sdp_end_of_candidates":      "only affects the sender's peer connection",
 			"media/configure":                  "only affects the sender's subscriptions",
 			"chat/set_last_seen_timestamp":     "is stored only for the sender",
+			"moderation/get_call_in":           "only reads; TestOnlyModeratorsGetTheDialInNumber checks the role",
 			"GET /auth/login":                  "returns the login provider",
 			"POST /auth/login":                 "logs in",
 			"GET /turn":                        "is about relays, not rooms",

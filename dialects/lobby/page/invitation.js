@@ -43,6 +43,6 @@ export async function showInvitation(access, client) {
   dialogById("invitation").showModal();
   const dialIn = await client?.dialIn?.();
   if (!dialIn) return;
-  details = [[text("invite.tel"), dialIn.tel], [text("invite.id"), dialIn.id], [text("invite.pin"), dialIn.password]].filter(([, value]) => value);
+  details = [[text("invite.tel"), dialIn.tel], [text("invite.id"), dialIn.id], [text("invite.pin"), dialIn.password]];
   byId("dial-in").replaceChildren(...details.flatMap(([name, value]) => [create("dt", {}, name), create("dd", {}, value)]));
 }

@@ -4,7 +4,7 @@
 
 import { text as tr } from "./texts.js";
 import { Emitter, Socket, Trouble, WAITS, socketURL } from "./wire.js";
-import { Rest, dialInOf } from "./k3krest.js";
+import { Rest } from "./k3krest.js";
 import { Media, sorts } from "./k3kmedia.js";
 
 const SUBPROTOCOL = "opentalk-signaling-json-v1.0";
@@ -124,7 +124,6 @@ export class Client extends Emitter {
     this.id = m.id;
     this.modules = m.tariff?.enabled_modules || [];
     this.recordingID = m.recording?.recording_id;
-    this.callIn = dialInOf(m.event_info);
     this.can.hand = m.moderation?.raise_hands_enabled !== false;
     this.role(m.role, false);
     this.can.screen = m.media.is_presenter;
@@ -300,7 +299,14 @@ export class Client extends Emitter {
 
   async closeBreakouts() { this.send("breakout", "stop"); }
 
-  async dialIn() { return this.callIn ||= this.rest.dialIn(this.place); }
+  // dialIn requests the room's dial-in number, which only moderators get.
+  dialIn() {
+    return new Promise((resolve) => {
+      this.onDialIn = resolve;
+      if (this.can.admit) this.send("moderation", "get_call_in");
+      else resolve(null);
+    });
+  }
 
   // republish replaces the camera's session, because its tracks cannot be renegotiated.
   republish() {
@@ -420,6 +426,7 @@ const messages = {
   "moderation/in_waiting_room": (c) => c.wait(),
   "moderation/sent_to_waiting_room": (c) => c.wait(),
   "moderation/room_info": (c, m) => c.emit("room", { title: m.title, locked: m.locked, waitingRoom: m.waiting_room, consent: m.consent }),
+  "moderation/call_in_info": (c, m) => c.onDialIn?.(m.call_in),
   "moderation/raise_hands_enabled": (c) => c.handsAre(true),
   "moderation/raise_hands_disabled": (c) => c.handsAre(false),
   "moderation/raised_hand_reset_by_moderator": (c) => c.emit("member", { id: c.id, hand: false }),

@@ -85,23 +85,9 @@ export class Rest {
     const r = await this.call("POST", "names/start", { name, breakout_room: group, ...(password && { password }), ...(resumption && { resumption }) });
     return { ticket: r.ticket, resumption: r.resumption, room: { id: r.room_id, code: r.invite_code }, ice: iceServers(r.turn) };
   }
-
-  // dialIn returns the telephone access of a room, or null if it has none that a guest may read.
-  async dialIn(room) {
-    if (!room.code) return null;
-    const get = (what) => this.call("GET", `rooms/${room.id}/${what}`, undefined, room.code, "InviteCode").catch(() => null);
-    const [event, sip] = await Promise.all([get("event"), get("sip")]);
-    return dialInOf({ ...sip, ...event, ...event?.room });
-  }
 }
 
 const iceServers = (list) => (list || []).map((s) => ({ urls: s.uris, username: s.username, credential: s.password }));
-
-// dialInOf reads either form in which the server describes a room's telephone access.
-export function dialInOf(doc) {
-  if (doc?.call_in) return doc.call_in;
-  return doc?.sip_id ? { tel: doc.sip_tel || "", id: doc.sip_id, password: doc.sip_password ?? doc.password ?? "" } : null;
-}
 
 // refused is the trouble behind a status and the body of an error. The layer of
 // permissions answers without a body.

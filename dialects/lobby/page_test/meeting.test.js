@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { invitationLink } from "../page/invitation.js";
-import { dialInOf } from "../page/k3krest.js";
 import { splitLinks } from "../page/linkify.js";
 import { linked } from "../page/links.js";
 import { describeChange } from "../page/presence.js";
@@ -26,14 +25,6 @@ test("an invitation has neither the user's name nor the moderator's key", () => 
   assert.deepEqual(linked(invitationLink(page, { room: "a&b", guestKey: "guest" })), { dialect: "", room: "a&b", key: "guest" });
   assert.equal(invitationLink(page, { room: "a&b" }), "https://meet.example/?room=a%26b");
   assert.equal(invitationLink(page, { invite: "code" }), "https://meet.example/?invite=code");
-});
-
-test("a dial-in number is read from each form", () => {
-  const dialIn = { tel: "+49 30 1", id: "123", password: "456" };
-  for (const doc of [{ call_in: dialIn }, { sip_tel: "+49 30 1", sip_id: "123", sip_password: "456" }, { sip_tel: "+49 30 1", sip_id: "123", password: "456" }]) {
-    assert.deepEqual(dialInOf(doc), dialIn);
-  }
-  assert.equal(dialInOf({ title: "Board" }), null);
 });
 
 test("the page picks the dialect that can do most", () => {
