@@ -18,7 +18,7 @@ func TestWHIPCredentialsAreNotRecorded(t *testing.T) {
 		created := &http.Response{StatusCode: http.StatusCreated, Header: http.Header{"Location": {session}}}
 		r.request(httptest.NewRequestWithContext(t.Context(), http.MethodPost, endpoint, nil), nil, created, nil)
 		r.request(httptest.NewRequestWithContext(t.Context(), http.MethodDelete, session, nil), nil, &http.Response{StatusCode: http.StatusOK}, nil)
-		if text := writtenText(t, r); strings.Contains(text, "planted") || !strings.Contains(text, `/${session}"`) {
+		if text := writtenText(t, r); strings.Contains(text, "planted") || !strings.Contains(text, `/${session1}"`) {
 			t.Errorf("%s:\n%s", endpoint, text)
 		}
 	}
