@@ -130,7 +130,7 @@ const usbCamera = `(() => {
 		plugged = on;
 		if (!on) {
 			track.stop();
-			track.dispatchEvent(new Event("ended"));
+			track.dispatchEvent(new Event("ended")); // Firefox does not deliver this one
 		}
 		devices.dispatchEvent(new Event("devicechange"));
 	};

@@ -118,7 +118,7 @@ export class LocalMedia {
    */
   follow(devices) {
     return this.#enqueue(async () => {
-      for (const kind of kinds.filter((k) => this.#isLive(k))) {
+      for (const kind of kinds.filter((k) => this.#isLive(k) || this.track(k) && !this.muted[k])) { // an unplugged track has ended
         const ids = devices.filter((d) => d.kind === kind + "input").map((d) => d.deviceId);
         const current = this.track(kind)?.getSettings().deviceId ?? "", chosen = this.chosen[kind];
         if (chosen && ids.includes(chosen) ? current !== chosen : !ids.includes(current)) await this.#switchAutomatically(kind);
