@@ -40,7 +40,7 @@ func TestWaitingInEveryDialect(t *testing.T) {
 		gone()
 		waits()
 		dashboard.presses("#rooms button", "Kick")
-		g.shows("#problem", "did not let you in")
+		g.shows("#problem", "did not admit you")
 		gone()
 		waits()
 		dashboard.presses("#rooms button", "Admit")

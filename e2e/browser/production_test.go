@@ -161,7 +161,7 @@ func waitsAndIsAdmitted(gus, mona *guest) {
 	gus.shows("#headline", "Board meeting")
 	gus.waitFor(`document.getElementById("preview").videoWidth > 0 && !` + visibleWith("#speak, #room", ""))
 	gus.submitsForm().shows("#admission", "waiting room")
-	mona.presses("#knocking button", "Let in")
+	mona.presses("#knocking button", "Admit")
 	gus.waitJoined()
 	gus.waitFor(`document.activeElement.id === "room-name" && document.activeElement.textContent === "Board meeting"`)
 	gus.waitFor(`document.getElementById("moderation").hidden`)
