@@ -126,7 +126,8 @@ func (h *sessionState) chooseVideo(l *peerConn) PublicationID {
 		}
 	}
 	hasCamera := func(id ParticipantID) bool { return !cameras[id].IsZero() }
-	if i := slices.IndexFunc(h.speakers, hasCamera); i >= 0 && !(hasCamera(v.speaker) && slices.Contains(h.speakers, v.speaker)) {
+	stillSpeaks := hasCamera(v.speaker) && slices.Contains(h.speakers, v.speaker)
+	if i := slices.IndexFunc(h.speakers, hasCamera); i >= 0 && !stillSpeaks {
 		v.speaker = h.speakers[i]
 	}
 	return cmp.Or(screen, cameras[v.speaker], shown, first)

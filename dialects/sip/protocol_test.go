@@ -68,7 +68,7 @@ func TestBadRequestsLeaveOtherCallsAlone(t *testing.T) {
 		}
 		for _, broken := range [][2]string{{"Call-ID", "X"}, {"CSeq: ", "CSeq: x"}} {
 			p.Send(strings.Replace(p.Text("INVITE", offer), broken[0], broken[1], 1))
-			if res := p.Response(); res.StatusCode != 400 {
+			if res := p.Response(); res.StatusCode != wire.StatusBadRequest {
 				w.Errorf("%v: %s", broken, res)
 			}
 		}

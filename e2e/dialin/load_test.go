@@ -153,7 +153,10 @@ func TestAudioResumesAfterHold(t *testing.T) {
 	}
 	await(t, "audio before hold", hears)
 	phone.Do(200, "INVITE", siptest.Offer("sendonly"))
-	await(t, "no audio on hold", func() bool { return !hears() && !hears() })
+	await(t, "no audio on hold", func() bool { return !hears() })
+	if hears() {
+		t.Error("audio arrives on hold")
+	}
 	phone.Do(200, "INVITE", siptest.Offer("sendrecv"))
 	await(t, "audio after hold", hears)
 }
