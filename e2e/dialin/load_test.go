@@ -82,15 +82,20 @@ func TestThousandCallsLeaveNothingBehind(t *testing.T) {
 	if must(t, err); len(r.Participants) > 0 {
 		t.Errorf("participants remain: %+v", r.Participants)
 	}
-	resp, err := http.Get(n.Admin() + "/metrics")
-	must(t, err)
-	defer resp.Body.Close()
-	metrics, _ := io.ReadAll(resp.Body)
 	for _, want := range []string{"sip_calls 0\n", "sip_joined_total 1000\n"} {
-		if !strings.Contains(string(metrics), want) {
+		if !strings.Contains(readMetrics(t, n), want) {
 			t.Errorf("the metrics lack %q", want)
 		}
 	}
+}
+
+func readMetrics(t *testing.T, n *node.Node) string {
+	resp, err := http.Get(n.Admin() + "/metrics")
+	must(t, err)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	must(t, err)
+	return string(text)
 }
 
 func cpuTime() time.Duration {

@@ -135,7 +135,7 @@ func TestCallerMeetsAllDialects(t *testing.T) {
 
 	const own = 440
 	phone := startSoftphone(t, own, "<sip:+49301234567@127.0.0.1>;audio_codecs=PCMA")
-	phone.dial("sip:100@" + startKamailio(t, nodes[1].Ports().SIP))
+	phone.dial("sip:100@" + startKamailio(t, `$du = "sip:`+nodes[1].Ports().SIP+`";`))
 	phone.press(number.ID + number.PIN)
 	id := awaitCaller(t, operator, "waits", func(p admin.Participant) bool { return p.Waiting })
 	phone.hears(nil, tones)

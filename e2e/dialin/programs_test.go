@@ -76,8 +76,9 @@ func startProgram(t *testing.T, dir, name string, args ...string) (output func()
 	return output
 }
 
-// startKamailio starts a proxy that stays in the route of the calls that it forwards, and returns its address.
-func startKamailio(t *testing.T, upstream string) string {
+// startKamailio starts a proxy that stays in the route of the calls that it forwards, and returns its address. route is
+// the script that selects the destination of a request outside of a dialog.
+func startKamailio(t *testing.T, route string) string {
 	root, err := filepath.Abs("../../bin/kamailio")
 	must(t, err)
 	if _, err := os.Stat(root); err != nil {
@@ -100,14 +101,17 @@ loadmodule "tm.so"
 loadmodule "sl.so"
 loadmodule "pv.so"
 loadmodule "rr.so"
+loadmodule "auth.so"
+loadmodule "usrloc.so"
+loadmodule "registrar.so"
 request_route {
 	if (!loose_route()) {
+		%s
 		record_route();
-		$du = "sip:%s";
 	}
 	t_relay();
 }
-`, address, modules[0], upstream), 0o600))
+`, address, modules[0], route), 0o600))
 	output := startProgram(t, dir, root+"/usr/sbin/kamailio", "-f", "proxy.cfg", "-DD", "-E", "-Y", dir, "-w", dir)
 	await(t, "Kamailio starts", func() bool { return strings.Contains(output(), "Listening on") })
 	return address
