@@ -95,7 +95,7 @@ func TestWaitingRoom(t *testing.T) {
 	}
 	other := startK3kJoin(t, n, "office", "Kai", "")
 	waits(other)
-	knocks("Kai waits")
+	knocks("Kai is waiting")
 	if pictures() {
 		moderator.save("knocking")
 	}

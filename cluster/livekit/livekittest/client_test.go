@@ -45,7 +45,7 @@ func TestClients(t *testing.T) {
 	a.Say("to all")
 	b.Say("to anna", "anna")
 	must(t, Send(a, lksdk.ChatMessage(time.Now(), "as before")), Send(b, &lksdk.UserDataPacket{Topic: "topic", Payload: []byte("data")}))
-	must(t, b.WaitTold(ctx, Told{What: Said, Who: "anna", Text: "to all"}), a.WaitTold(ctx, Told{What: Said, Name: "Ben", Text: "to anna"}),
+	must(t, b.WaitTold(ctx, Told{What: Said, Who: "anna", Text: "to all"}), a.WaitTold(ctx, Told{What: Whispered, Name: "Ben", Text: "to anna"}),
 		b.WaitTold(ctx, Told{What: Said, Who: "anna", Text: "as before"}), a.WaitTold(ctx, Told{What: Sent, Who: "ben", Text: "topic/data"}))
 	must(t, a.Publish(Screen), a.Publish(ScreenSound), b.WaitVideo(ctx, "anna", Screen, 5), b.WaitSound(ctx, "anna", ScreenSound))
 	if f := b.Received("anna", Screen); f.Last.Layer != 3 {
