@@ -120,16 +120,20 @@ func (p production) refuses(dialect, name, room, password string) {
 	}
 }
 
+// participant waits for a participant with the name: a Spreed client sends its name only after it has joined.
 func (p production) participant(room, name string) admin.Participant {
 	p.t.Helper()
-	r, err := p.operator().Room(p.t.Context(), room)
-	for _, found := range r.Participants {
-		if found.Name == name {
-			return found
+	for tick, start := time.Tick(10*time.Millisecond), time.Now(); ; <-tick {
+		r, err := p.operator().Room(p.t.Context(), room)
+		for _, found := range r.Participants {
+			if found.Name == name {
+				return found
+			}
+		}
+		if err != nil || time.Since(start) > testkit.Timeout {
+			p.t.Fatalf("%s is not in %q: %v", name, room, err)
 		}
 	}
-	p.t.Fatalf("%s is not in %q: %v", name, room, err)
-	return admin.Participant{}
 }
 
 func (p production) roomService() *lksdk.RoomServiceClient {

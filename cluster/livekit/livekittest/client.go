@@ -36,6 +36,7 @@ const (
 	Came         = guest.Came
 	Left         = guest.Left
 	Said         = guest.Said
+	Whispered    = guest.Whispered
 	Sent         = guest.Sent
 	Muted        = guest.Muted
 	Unmuted      = guest.Unmuted
