@@ -278,30 +278,29 @@ func (f *Federation) updateOverrides(
 		return bridge.Errorf(bridge.NotFound, "unknown LiveKit server %q", server)
 	}
 	for {
-		s, err := f.cfg.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, Dialect: dialect, Name: "LiveKit", AtMost: bridge.Moderator})
-		if err != nil {
-			return err
-		}
-		was := bridge.Doc{}
-		for _, d := range s.At.Docs {
-			if d.Key == docKey {
-				was = d
+		var a overrides
+		err := bridge.AsService(ctx, f.cfg.Host, room, dialect, func(s *bridge.Session) (err error) {
+			was := bridge.Doc{}
+			for _, d := range s.At.Docs {
+				if d.Key == docKey {
+					was = d
+				}
 			}
-		}
-		if was.Version == 0 {
-			was.Value = []byte(s.At.Room.Attrs[Agreed])
-		}
-		a, _ := decodeOverrides(was.Value)
-		a, err = change(s.At.Room.Home, a)
-		value := a.encode()
-		if len(value) == 0 && s.At.Room.Attrs[Agreed] != "" {
-			value = []byte("{}") // an empty value would delete the document, and the attribute would apply again
-		}
-		if err == nil && (len(value) > 0 || was.Version > 0) {
-			err = s.Do(ctx, bridge.PutDoc{Key: docKey, Value: value, IfVersion: was.Version})
-		}
-		_ = s.Leave(context.WithoutCancel(ctx), bridge.ByWish) // the participant is hidden, so a failure is harmless
-		if bridge.CodeOf(err) == bridge.Exists {               // concurrent update; retry
+			if was.Version == 0 {
+				was.Value = []byte(s.At.Room.Attrs[Agreed])
+			}
+			a, _ = decodeOverrides(was.Value)
+			a, err = change(s.At.Room.Home, a)
+			value := a.encode()
+			if len(value) == 0 && s.At.Room.Attrs[Agreed] != "" {
+				value = []byte("{}") // an empty value would delete the document, and the attribute would apply again
+			}
+			if err == nil && (len(value) > 0 || was.Version > 0) {
+				err = s.Do(ctx, bridge.PutDoc{Key: docKey, Value: value, IfVersion: was.Version})
+			}
+			return err
+		})
+		if bridge.CodeOf(err) == bridge.Exists { // concurrent update; retry
 			continue
 		}
 		if err == nil && f.cfg.Keep != nil {

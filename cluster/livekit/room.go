@@ -176,9 +176,9 @@ func (r *room) joinHidden() bool {
 	var wait backoff
 	for {
 		ctx, cancel := context.WithTimeout(r.ctx, hostTime)
-		s, err := r.f.cfg.Host.Join(ctx, bridge.JoinRequest{
-			Room: r.id, Kind: bridge.Service, Dialect: dialect, Name: "LiveKit", AtMost: bridge.Moderator,
-		})
+		req := bridge.ServiceRequest(r.id, dialect)
+		req.Name, req.Shows = "LiveKit", 0 // encrypted publications are not federated
+		s, err := r.f.cfg.Host.Join(ctx, req)
 		cancel()
 		if err == nil {
 			r.loadSnapshot(s)

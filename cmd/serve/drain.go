@@ -246,11 +246,7 @@ func (d *drainer) sessionClosers() (ends []func()) {
 func (d *drainer) closeRoom(room bridge.RoomID) {
 	ctx, cancel := context.WithTimeout(d.life.ctx, time.Second)
 	defer cancel()
-	x, err := d.rooms.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: "admin"})
-	if err == nil {
-		err = x.Do(ctx, bridge.CloseRoom{Reason: bridge.ByShutdown})
-		_ = x.Leave(ctx, bridge.ByShutdown) // the session ended with the room
-	}
+	err := bridge.RunCommands(ctx, d.rooms, room, "admin", bridge.CloseRoom{Reason: bridge.ByShutdown})
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		d.log.Warn("drain: could not close a room", "room", string(room), "err", err)
 	}

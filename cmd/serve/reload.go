@@ -263,15 +263,5 @@ func (s *configuredRooms) reconfigureRoom(ctx context.Context, id bridge.RoomID,
 
 // runCommands runs commands in a room as a hidden moderator.
 func (s *configuredRooms) runCommands(ctx context.Context, room bridge.RoomID, all ...bridge.Command) error {
-	x, err := s.allRooms.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: "admin"})
-	if err != nil {
-		return err
-	}
-	for _, c := range all {
-		if err = x.Do(ctx, c); err != nil {
-			break
-		}
-	}
-	_ = x.Leave(ctx, bridge.ByWish) // the session may have ended with the room
-	return err
+	return bridge.RunCommands(ctx, s.allRooms, room, "admin", all...)
 }

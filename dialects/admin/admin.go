@@ -194,23 +194,5 @@ func withSecurityHeaders(h http.Handler) http.Handler {
 
 // withSession joins a room as a hidden moderator, calls f with the session, and leaves.
 func (d *Dialect) withSession(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
-	s, err := d.host.Join(ctx, asService(room, nil))
-	if err != nil {
-		return err
-	}
-	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		if err := s.Leave(ctx, bridge.ByWish); err != nil {
-			d.log.Warn("admin request could not leave the room", "room", string(room), "err", err)
-		}
-	}()
-	return f(s)
-}
-
-func asService(room bridge.RoomID, wake chan struct{}) bridge.JoinRequest {
-	return bridge.JoinRequest{
-		Room: room, Kind: bridge.Service, Dialect: "admin", Name: "admin", AtMost: bridge.Moderator, Wake: wake,
-		Shows: bridge.ShowsEncrypted,
-	}
+	return bridge.AsService(ctx, d.host, room, "admin", f)
 }

@@ -128,7 +128,9 @@ func (s *stream) joinNewRooms(ctx context.Context) error {
 		if s.rooms[id] != nil || len(s.rooms) >= MaxWatched {
 			continue
 		}
-		x, err := s.d.host.Join(ctx, asService(id, s.wake))
+		req := bridge.ServiceRequest(id, "admin")
+		req.Wake = s.wake
+		x, err := s.d.host.Join(ctx, req)
 		if err != nil {
 			continue // the room has just ended, or does not exist yet
 		}

@@ -26,7 +26,7 @@ func (d *Dialect) livez(w http.ResponseWriter, r *http.Request) {
 func Beat(ctx context.Context, rooms bridge.Host) error {
 	id := bridge.RoomID(Heartbeat + bridge.NewParticipantID().String())
 	spec := bridge.Spec{ID: id, Settings: bridge.Settings{Unlisted: true}, NeverJoined: 2 * livenessTimeout}
-	req := asService(id, nil)
+	req := bridge.ServiceRequest(id, "admin")
 	req.Create = &spec
 	s, err := rooms.Join(ctx, req)
 	if err != nil {

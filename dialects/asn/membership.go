@@ -347,15 +347,7 @@ func (t *membership) closePeer(p bridge.Peer) {
 
 // runCommand runs a command in a room as a hidden moderator.
 func (d *server) runCommand(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
-	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
-	if err != nil {
-		return err
-	}
-	err = s.Do(ctx, c)
-	if left := s.Leave(ctx, bridge.ByWish); err == nil {
-		err = left
-	}
-	return err
+	return bridge.RunCommands(ctx, d.env.Host, room, Name, c)
 }
 
 // errIgnored marks a client event that is invalid or does not apply. It gets no response.

@@ -188,16 +188,13 @@ func (t *membership) membersElsewhere(ctx context.Context) (all []*member, err e
 	if t.room.Breakouts == nil {
 		return nil, nil
 	}
-	s, err := t.s.d.joinAsModerator(ctx, t.session.MainRoom())
-	if err != nil {
-		return nil, err
-	}
-	for _, p := range slices.Concat(s.At.Participants, s.At.Elsewhere) {
+	at, err := bridge.ReadRoom(ctx, t.s.d.env.Host, t.session.MainRoom(), Name)
+	for _, p := range slices.Concat(at.Participants, at.Elsewhere) {
 		if t.member(p.ID) == nil {
 			all = append(all, newMember(p))
 		}
 	}
-	return all, s.Leave(ctx, bridge.ByWish)
+	return all, err
 }
 
 // memberOfMeeting returns a participant in any room of the meeting, or nil.

@@ -133,20 +133,7 @@ func (s *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 
 // runAsModerator runs a command in a room as a hidden moderator.
 func (d *server) runAsModerator(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
-	s, err := d.joinAsModerator(ctx, room)
-	if err != nil {
-		return err
-	}
-	err = s.Do(ctx, c)
-	if left := s.Leave(ctx, bridge.ByWish); err == nil {
-		err = left
-	}
-	return err
-}
-
-// joinAsModerator joins a room as an internal service. The caller must leave.
-func (d *server) joinAsModerator(ctx context.Context, room bridge.RoomID) (*bridge.Session, error) {
-	return d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
+	return bridge.RunCommands(ctx, d.env.Host, room, Name, c)
 }
 
 // refuseJoin reports a failed join. If the room is full, the client may retry (PROTOCOL.md 7.3). Any other failure

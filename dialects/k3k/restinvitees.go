@@ -301,16 +301,14 @@ func (d *server) setRunningRole(ctx context.Context, room persist.StoredRoom, wh
 	if who.User == "" || who.ID == room.Creator {
 		return nil
 	}
-	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room.Spec.ID, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name})
-	if err != nil {
-		return ignoreNotRunning(err)
-	}
-	for _, p := range s.At.Participants {
-		if p.User == who.User && (p.Role == bridge.Moderator) != (role == bridge.Moderator) {
-			err = errors.Join(err, ignoreNotRunning(s.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
+	return ignoreNotRunning(bridge.AsService(ctx, d.env.Host, room.Spec.ID, Name, func(s *bridge.Session) (err error) {
+		for _, p := range s.At.Participants {
+			if p.User == who.User && (p.Role == bridge.Moderator) != (role == bridge.Moderator) {
+				err = errors.Join(err, ignoreNotRunning(s.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
+			}
 		}
-	}
-	return errors.Join(err, ignoreNotRunning(s.Leave(ctx, bridge.ByWish)))
+		return err
+	}))
 }
 
 func (d *server) acceptEvent(r *request) (reply, error) {

@@ -164,13 +164,12 @@ func (s *connHandler) globalUsers(ctx context.Context, not bridge.RoomID) (all [
 	if s.cfg.GlobalRoom == "" || err != nil || room == not {
 		return nil
 	}
-	x, err := s.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Listener, Dialect: Name})
+	at, err := bridge.ReadRoom(ctx, s.env.Host, room, Name)
 	if err != nil {
 		return nil // the global room is not open
 	}
-	defer func() { _ = x.Leave(ctx, bridge.ByWish) }() // a hidden participant causes no events
 	m := &meeting{s: s, members: map[bridge.ParticipantID]*member{}}
-	for _, p := range x.At.Participants {
+	for _, p := range at.Participants {
 		if p.ID != s.me {
 			all = append(all, m.user(m.addMember(p)))
 		}

@@ -245,7 +245,7 @@ func (w *watch) plannedRequests(m *meeting, room bridge.Info) (requests []record
 	if m.plan.Dialect == "" {
 		return nil, nil
 	}
-	at, err := readRoom(w.ctx, w.s.cfg.Rooms, room.ID)
+	at, err := bridge.ReadRoom(w.ctx, w.s.cfg.Rooms, room.ID, Dialect)
 	for _, p := range at.Participants {
 		c := persist.RoomChange{Event: bridge.Joined{P: p}, At: time.Now(), Room: at.Room, Participant: p}
 		requests = append(requests, w.plan(m.plan.Dialect, m.plan.Plan, c)...)

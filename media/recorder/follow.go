@@ -186,7 +186,7 @@ func (f *follower) areHiddenTracksGone() bool {
 	}
 	ctx, cancel := context.WithTimeout(f.ctx, roomTimeout)
 	defer cancel()
-	at, err := readRoom(ctx, f.s.cfg.Rooms, f.req.Room)
+	at, err := bridge.ReadRoom(ctx, f.s.cfg.Rooms, f.req.Room, Dialect)
 	return err == nil && !slices.ContainsFunc(at.Publications, func(p bridge.Publication) bool { return p.ID == f.req.Audio || p.ID == f.req.Video })
 }
 

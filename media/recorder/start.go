@@ -26,7 +26,7 @@ func (s *Service) Start(ctx context.Context, req recording.Request) (recording.R
 	case s.isDiskFull():
 		return recording.Recording{}, s.refuse(bridge.Unavailable, diskFull)
 	}
-	at, err := readRoom(ctx, s.cfg.Rooms, req.Room)
+	at, err := bridge.ReadRoom(ctx, s.cfg.Rooms, req.Room, Dialect)
 	if err != nil {
 		return recording.Recording{}, err
 	}
@@ -53,16 +53,6 @@ func (s *Service) Start(ctx context.Context, req recording.Request) (recording.R
 	started := j.current().Recording
 	go j.run(func() { j.capture(session, owners) })
 	return started, nil
-}
-
-// readRoom returns a snapshot with all publications; a recorder's session hides some.
-func readRoom(ctx context.Context, rooms bridge.Host, room bridge.RoomID) (bridge.Snapshot, error) {
-	session, err := rooms.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, Dialect: Dialect, AtMost: bridge.Moderator, Shows: bridge.ShowsEncrypted})
-	if err != nil {
-		return bridge.Snapshot{}, err
-	}
-	leave(ctx, session)
-	return session.At, nil
 }
 
 func leave(ctx context.Context, session *bridge.Session) {
