@@ -274,7 +274,7 @@ func TestCheckpointIsRetried(t *testing.T) {
 }
 
 func TestPublicAndClosedRoomsDoNotMerge(t *testing.T) {
-	public, closed := bridge.Spec{Maker: bridge.Maker{Client: true}}, bridge.Spec{Invited: true}
+	public, closed := bridge.Spec{Creator: bridge.Creator{Client: true}}, bridge.Spec{Invited: true}
 	for name, c := range map[string]struct {
 		older, younger bridge.Spec
 		merges         bool

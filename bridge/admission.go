@@ -29,8 +29,8 @@ type admission struct {
 
 // isVerified reports whether the client is an internal service, or a moderator by secret or by grant. A client
 // that is a moderator only because the room has no moderator secret is not verified.
-func (p admission) isVerified() bool {
-	return p.trusted || p.role == Moderator && (p.moderatorSecret || p.namedModerator)
+func (a admission) isVerified() bool {
+	return a.trusted || a.role == Moderator && (a.moderatorSecret || a.namedModerator)
 }
 
 // EqualSecrets compares plain-text secrets in constant time, regardless of their lengths.
@@ -110,19 +110,19 @@ func checkAdmission(d admissionRules, req JoinRequest, check func(stored, given 
 	if named {
 		d.defaultRole = Moderator
 	}
-	p, err := roleBySecret(d, req.Secret, check)
+	a, err := roleBySecret(d, req.Secret, check)
 	switch {
 	case err != nil:
 		return admission{}, err
-	case d.invited && !req.Invited && !p.moderatorSecret:
+	case d.invited && !req.Invited && !a.moderatorSecret:
 		return admission{}, errUninvited(req.Secret)
-	case d.users && req.User == "" && !p.moderatorSecret:
+	case d.users && req.User == "" && !a.moderatorSecret:
 		return admission{}, Errorf(Unauthenticated, "the room requires an account: log in, or enter the moderator password")
 	case req.AtMost != NoRole:
-		p.role = min(p.role, req.AtMost)
+		a.role = min(a.role, req.AtMost)
 	}
-	p.namedModerator = named
-	return p, nil
+	a.namedModerator = named
+	return a, nil
 }
 
 // errUninvited returns the error for a client without a valid invitation. It uses the codes of password errors, so

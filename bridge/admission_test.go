@@ -62,15 +62,15 @@ func TestRoleBySecret(t *testing.T) {
 			}
 		}
 		t.Run(fmt.Sprintf("%s given %q", r.secrets, string(r.given)), func(t *testing.T) {
-			p, err := roleBySecret(d, r.given, EqualSecrets)
+			a, err := roleBySecret(d, r.given, EqualSecrets)
 			switch {
 			case r.want == wrong && CodeOf(err) == WrongSecret:
 			case r.want == none && CodeOf(err) == Unauthenticated:
-			case err != nil || p.role != r.want:
-				t.Errorf("role %d, %v; want %d", p.role, err, r.want)
+			case err != nil || a.role != r.want:
+				t.Errorf("role %d, %v; want %d", a.role, err, r.want)
 			}
-			if key := r.given != "" && r.given == d.secrets[Moderator]; p.moderatorSecret != key {
-				t.Errorf("key %v, want %v", p.moderatorSecret, key)
+			if key := r.given != "" && r.given == d.secrets[Moderator]; a.moderatorSecret != key {
+				t.Errorf("key %v, want %v", a.moderatorSecret, key)
 			}
 		})
 	}
@@ -90,9 +90,9 @@ func TestDefaultRole(t *testing.T) {
 		{map[Role]Secret{Speaker: "s"}, "s", Speaker}, // the default role prevents the promotion to moderator
 	}
 	for _, r := range rows {
-		p, err := roleBySecret(admissionRules{secrets: r.secrets, defaultRole: Listener}, r.given, EqualSecrets)
-		if err != nil || p.role != r.want {
-			t.Errorf("%v given %q: role %d, %v; want %d", r.secrets, string(r.given), p.role, err, r.want)
+		a, err := roleBySecret(admissionRules{secrets: r.secrets, defaultRole: Listener}, r.given, EqualSecrets)
+		if err != nil || a.role != r.want {
+			t.Errorf("%v given %q: role %d, %v; want %d", r.secrets, string(r.given), a.role, err, r.want)
 		}
 	}
 	// If speakers need a secret, the default role does not bypass it.
@@ -120,9 +120,9 @@ func TestAdmissionWithGrants(t *testing.T) {
 		{"a wrong secret", secured, JoinRequest{Secret: "x", AtMost: Moderator}, admission{}, WrongSecret},
 	}
 	for _, r := range rows {
-		p, err := checkAdmission(r.door, r.req, EqualSecrets)
-		if p != r.want || CodeOf(err) != r.code {
-			t.Errorf("%s: %+v, %v; want %+v, %v", r.name, p, err, r.want, r.code)
+		a, err := checkAdmission(r.door, r.req, EqualSecrets)
+		if a != r.want || CodeOf(err) != r.code {
+			t.Errorf("%s: %+v, %v; want %+v, %v", r.name, a, err, r.want, r.code)
 		}
 	}
 }

@@ -38,81 +38,81 @@ func (d deniedTracks) restrict(w LayerWish) LayerWish {
 
 // applyAudience pauses or resumes the tracks of a publication on all peers that send it. A denied
 // track stays negotiated, so it resumes in every dialect without a new offer.
-func (h *sessionState) applyAudience(pub Publication) {
-	h.denyTracks(pub.ID, deniedTracks{!pub.Allows(h.self, Audio), !pub.Allows(h.self, Video)})
+func (st *sessionState) applyAudience(pub Publication) {
+	st.denyTracks(pub.ID, deniedTracks{!pub.Allows(st.self, Audio), !pub.Allows(st.self, Video)})
 }
 
-func (h *sessionState) denyTracks(pub PublicationID, denied deniedTracks) {
-	h.mu.Lock()
-	if h.denied[pub] == denied {
-		h.mu.Unlock()
+func (st *sessionState) denyTracks(pub PublicationID, denied deniedTracks) {
+	st.mu.Lock()
+	if st.denied[pub] == denied {
+		st.mu.Unlock()
 		return
 	}
-	h.denied[pub] = denied
+	st.denied[pub] = denied
 	if denied == (deniedTracks{}) {
-		delete(h.denied, pub)
+		delete(st.denied, pub)
 	}
 	wishes := map[*peerConn]LayerWish{}
-	for _, l := range h.peers {
-		if _, sends := l.sends[pub]; sends {
-			wishes[l] = denied.restrict(l.wishes[pub])
+	for _, pc := range st.peers {
+		if _, sends := pc.sends[pub]; sends {
+			wishes[pc] = denied.restrict(pc.wishes[pub])
 		}
 	}
-	h.mu.Unlock()
-	for l, w := range wishes {
-		_ = l.Peer.Prefer(pub, w) // fails only if the peer no longer sends the publication
+	st.mu.Unlock()
+	for pc, w := range wishes {
+		_ = pc.Peer.Prefer(pub, w) // fails only if the peer no longer sends the publication
 	}
 }
 
 // applyAudiences applies the audiences and stores the codecs of all publications in a snapshot.
-func (h *sessionState) applyAudiences(at Snapshot) {
+func (st *sessionState) applyAudiences(at Snapshot) {
 	for _, pub := range at.Publications {
-		h.rememberCodecs(pub)
-		h.applyAudience(pub)
+		st.rememberCodecs(pub)
+		st.applyAudience(pub)
 	}
-	h.loadSpeakers(at)
-	h.switchVideos()
+	st.loadSpeakers(at)
+	st.switchVideos()
 }
 
 // forgetAudience evicts the entries of a publication that has ended. A peer that still sends it is paused, because
 // the stream may continue in another room.
-func (h *sessionState) forgetAudience(pub PublicationID) {
-	h.mu.Lock()
-	delete(h.known, pub)
-	sends := h.subs[pub] > 0
+func (st *sessionState) forgetAudience(pub PublicationID) {
+	st.mu.Lock()
+	delete(st.known, pub)
+	sends := st.subs[pub] > 0
 	if !sends {
-		delete(h.denied, pub)
+		delete(st.denied, pub)
 	}
-	h.mu.Unlock()
+	st.mu.Unlock()
 	if sends {
-		h.denyTracks(pub, deniedTracks{true, true})
+		st.denyTracks(pub, deniedTracks{true, true})
 	}
 }
 
 // Prefer passes a wish to the engine, restricted to the tracks that this participant may receive.
-func (l *peerConn) Prefer(pub PublicationID, w LayerWish) error {
-	l.state.mu.Lock()
-	if _, sends := l.sends[pub]; sends {
-		l.wishes[pub] = w
+func (pc *peerConn) Prefer(pub PublicationID, w LayerWish) error {
+	pc.state.mu.Lock()
+	if _, sends := pc.sends[pub]; sends {
+		pc.wishes[pub] = w
 	}
-	w = l.state.denied[pub].restrict(w)
-	l.state.mu.Unlock()
-	defer l.state.switchVideos()
-	return l.Peer.Prefer(pub, w)
+	w = pc.state.denied[pub].restrict(w)
+	pc.state.mu.Unlock()
+	defer pc.state.switchVideos()
+	return pc.Peer.Prefer(pub, w)
 }
 
 // pauseDenied pauses the denied tracks of a publication before the peer starts to send it. The
 // engine accepts a wish only for a known publication, so that is first added without tracks.
-func (l *peerConn) pauseDenied(pub PublicationID) error {
-	l.state.mu.Lock()
-	denied := l.state.denied[pub]
-	_, sends := l.sends[pub]
-	l.state.mu.Unlock()
+func (pc *peerConn) pauseDenied(pub PublicationID) error {
+	pc.state.mu.Lock()
+	denied := pc.state.denied[pub]
+	_, sends := pc.sends[pub]
+	pc.state.mu.Unlock()
 	if sends || denied == (deniedTracks{}) {
 		return nil
 	}
-	if err := l.Peer.Send(pub, SendOptions{NoAudio: true, NoVideo: true}); err != nil {
+	if err := pc.Peer.Send(pub, SendOptions{NoAudio: true, NoVideo: true}); err != nil {
 		return err
 	}
-	return l.Peer.Prefer(pub, denied.restrict(LayerWish{}))
+	return pc.Peer.Prefer(pub, denied.restrict(LayerWish{}))
 }

@@ -26,41 +26,41 @@ func (p *publication) clearBackupWishes(next Publication) {
 
 // receiveBackup receives the backup encodings of one of the session's publications. It returns false if id is not
 // such a backup. A backup shares the gates of its publication.
-func (l *peerConn) receiveBackup(id PublicationID, src Source, mids []string) (bool, error) {
-	h := l.state
-	h.mu.Lock()
-	f := h.ownPubs[id.Backup()]
-	h.mu.Unlock()
-	if f == nil {
+func (pc *peerConn) receiveBackup(id PublicationID, src Source, mids []string) (bool, error) {
+	st := pc.state
+	st.mu.Lock()
+	p := st.ownPubs[id.Backup()]
+	st.mu.Unlock()
+	if p == nil {
 		return false, nil
 	}
-	if err := l.Peer.Receive(id, src, mids...); err != nil {
+	if err := pc.Peer.Receive(id, src, mids...); err != nil {
 		return true, err
 	}
-	h.mu.Lock()
-	f.backup, f.resendGate = true, true
-	h.mu.Unlock()
-	h.updateGates(f)
+	st.mu.Lock()
+	p.backup, p.resendGate = true, true
+	st.mu.Unlock()
+	st.updateGates(p)
 	return true, nil
 }
 
 // onUndecodable requests the backup codec of a track that the client cannot play, or else reports the track.
-func (h *sessionState) onUndecodable(e PeerUndecodable) {
+func (st *sessionState) onUndecodable(e PeerUndecodable) {
 	switch {
-	case h.withholds(e.Pub):
-		if h.reportUnplayable(ReportUnplayable{ID: e.Pub, Track: e.Track, Why: EncryptedTrack}) {
-			h.markEncryptedReported(e.Track)
+	case st.withholds(e.Pub):
+		if st.reportUnplayable(ReportUnplayable{ID: e.Pub, Track: e.Track, Why: EncryptedTrack}) {
+			st.markEncryptedReported(e.Track)
 		}
 	case e.Backup:
-		_ = h.do(Want{ID: e.Pub, Layer: BackupLayer}) // if no backup arrives, the engine reports the track again
+		_ = st.do(Want{ID: e.Pub, Layer: BackupLayer}) // if no backup arrives, the engine reports the track again
 	default:
-		h.reportUnplayable(ReportUnplayable{ID: e.Pub, Track: e.Track, Why: UnsupportedCodec, Codec: e.Codec})
+		st.reportUnplayable(ReportUnplayable{ID: e.Pub, Track: e.Track, Why: UnsupportedCodec, Codec: e.Codec})
 	}
 }
 
 // backupsOf returns the backup codecs of a publication, by Track.
-func (h *sessionState) backupsOf(pub PublicationID) [2]string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.known[pub].encodings().backups
+func (st *sessionState) backupsOf(pub PublicationID) [2]string {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.known[pub].encodings().backups
 }

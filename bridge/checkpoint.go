@@ -143,25 +143,25 @@ func (l *Local) newCheckpointer(r *room) *checkpointer {
 
 // put queues a checkpoint; one without restrictions deletes the stored one. The returned function,
 // which may be nil, waits briefly for the write.
-func (w *checkpointer) put(c Checkpoint) func(context.Context) {
+func (cp *checkpointer) put(c Checkpoint) func(context.Context) {
 	restricts := c.restricts()
-	if !restricts && !w.stored {
+	if !restricts && !cp.stored {
 		return nil
 	}
-	w.stored = restricts
-	w.mu.Lock()
-	if w.latest = c; w.written == nil {
-		w.written = make(chan struct{})
+	cp.stored = restricts
+	cp.mu.Lock()
+	if cp.latest = c; cp.written == nil {
+		cp.written = make(chan struct{})
 	}
-	written := w.written
-	w.mu.Unlock()
+	written := cp.written
+	cp.mu.Unlock()
 	select {
-	case w.wake <- struct{}{}:
+	case cp.wake <- struct{}{}:
 	default:
 	}
-	if !w.running {
-		w.running = true
-		go w.run()
+	if !cp.running {
+		cp.running = true
+		go cp.run()
 	}
 	return func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, archiveWait)
@@ -174,28 +174,28 @@ func (w *checkpointer) put(c Checkpoint) func(context.Context) {
 }
 
 // close writes a pending checkpoint, for at most archiveDrainTime, and stops the goroutine.
-func (w *checkpointer) close() {
-	if w.running {
-		close(w.stop)
-		<-w.done
+func (cp *checkpointer) close() {
+	if cp.running {
+		close(cp.stop)
+		<-cp.done
 	}
 }
 
-func (w *checkpointer) run() {
-	defer close(w.done)
+func (cp *checkpointer) run() {
+	defer close(cp.done)
 	timer := time.NewTimer(checkpointRefresh)
 	defer timer.Stop()
 	for {
 		refresh := false
 		select {
-		case <-w.wake:
+		case <-cp.wake:
 		case <-timer.C:
 			refresh = true
-		case <-w.stop:
-			w.write(false)
+		case <-cp.stop:
+			cp.write(false)
 			return
 		}
-		if w.write(refresh) {
+		if cp.write(refresh) {
 			timer.Reset(checkpointRefresh)
 		} else {
 			timer.Reset(maxArchiveBackoff)
@@ -204,11 +204,11 @@ func (w *checkpointer) run() {
 }
 
 // write stores the latest checkpoint if it is pending or due for a refresh, and reports success.
-func (w *checkpointer) write(refresh bool) bool {
-	w.mu.Lock()
-	c, written := w.latest, w.written
-	w.written = nil
-	w.mu.Unlock()
+func (cp *checkpointer) write(refresh bool) bool {
+	cp.mu.Lock()
+	c, written := cp.latest, cp.written
+	cp.written = nil
+	cp.mu.Unlock()
 	if written == nil && (!refresh || !c.restricts()) {
 		return true
 	}
@@ -216,9 +216,9 @@ func (w *checkpointer) write(refresh bool) bool {
 	defer cancel()
 	var err error
 	if c.Saved = time.Now(); c.restricts() {
-		err = w.store.Save(ctx, c, c.expiry(c.Saved))
+		err = cp.store.Save(ctx, c, c.expiry(c.Saved))
 	} else {
-		err = w.store.Delete(ctx, c.Spec.ID)
+		err = cp.store.Delete(ctx, c.Spec.ID)
 	}
 	if written != nil {
 		close(written)
@@ -226,12 +226,12 @@ func (w *checkpointer) write(refresh bool) bool {
 	if err == nil {
 		return true
 	}
-	w.count.unsaved.Add(1)
-	w.log.Warn("cannot store the room's passwords, bans, lock and forced mutes; a restart would lose the latest changes", "err", err)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.written == nil {
-		w.written = make(chan struct{})
+	cp.count.unsaved.Add(1)
+	cp.log.Warn("cannot store the room's passwords, bans, lock and forced mutes; a restart would lose the latest changes", "err", err)
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	if cp.written == nil {
+		cp.written = make(chan struct{})
 	}
 	return false
 }

@@ -118,23 +118,23 @@ func (s *Session) Do(ctx context.Context, c Command) error {
 }
 
 // appendCodecReports appends the commands for the received codecs that the room does not have.
-func (f *ownPublication) appendCodecReports(all []Command) []Command {
+func (p *ownPublication) appendCodecReports(all []Command) []Command {
 	for _, t := range tracks() {
-		switch c := f.codecs[t]; {
-		case c == Codec{}, c == f.pub.Codec(t), f.pub.State(t) == Absent:
-			f.reported[t] = Codec{}
-		case c != f.reported[t]:
-			all = append(all, ReportCodec{ID: f.pub.ID, Track: t, Codec: c})
+		switch c := p.codecs[t]; {
+		case c == Codec{}, c == p.pub.Codec(t), p.pub.State(t) == Absent:
+			p.reported[t] = Codec{}
+		case c != p.reported[t]:
+			all = append(all, ReportCodec{ID: p.pub.ID, Track: t, Codec: c})
 		}
 	}
 	return all
 }
 
 // rememberCodecs stores the codecs of a publication for SendOptions.
-func (h *sessionState) rememberCodecs(pub Publication) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	known := h.known[pub.ID]
+func (st *sessionState) rememberCodecs(pub Publication) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	known := st.known[pub.ID]
 	was, codecs := known.encodings().codecs, [2]Codec{pub.AudioCodec, pub.VideoCodec}
 	for _, t := range tracks() {
 		if was[t] != codecs[t] && was[t] != (Codec{}) {
@@ -142,7 +142,7 @@ func (h *sessionState) rememberCodecs(pub Publication) {
 		}
 	}
 	known.shared = unique.Make(encodings{codecs, [2]string{pub.AudioBackup, pub.VideoBackup}, videoState{pub.Owner, pub.Source, pub.Video == Live}})
-	h.known[pub.ID] = known
+	st.known[pub.ID] = known
 }
 
 // knownPublication is a session's state for a publication that it may subscribe to.
@@ -166,8 +166,8 @@ func (k knownPublication) encodings() encodings {
 }
 
 // codecsOf returns the codecs of a publication, by Track.
-func (h *sessionState) codecsOf(pub PublicationID) [2]Codec {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.known[pub].encodings().codecs
+func (st *sessionState) codecsOf(pub PublicationID) [2]Codec {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.known[pub].encodings().codecs
 }

@@ -88,8 +88,8 @@ func (o *Outbox) congested() bool {
 	return o.bytes > pacedBytes || o.unread > burst*o.size/4
 }
 
-func (t *NodeQueue) congested(ignoreLoss bool) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.lost != nil && !ignoreLoss || t.bytes > pacedBytes || t.unread > t.size/4
+func (q *NodeQueue) congested(ignoreLoss bool) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.lost != nil && !ignoreLoss || q.bytes > pacedBytes || q.unread > q.size/4
 }

@@ -169,13 +169,13 @@ func (r *room) resumeRecording(m *member, c Claim) {
 
 // carryObjection repeats the objection of a session that has moved to another room or group, before its streams
 // are published there. If that fails, the new room's notice reports that the participant is included.
-func (h *sessionState) carryObjection(ctx context.Context, was Participant, is *Participant) {
+func (st *sessionState) carryObjection(ctx context.Context, was Participant, is *Participant) {
 	if was.Consent != ConsentNo || is.Consent == ConsentNo {
 		return
 	}
-	link := h.home
-	if h.group != nil {
-		link = h.group.link
+	link := st.home
+	if st.group != nil {
+		link = st.group.link
 	}
 	if retryUnavailable(ctx, func() error { return link.Do(ctx, SetConsent{ConsentNo}) }) == nil {
 		is.Consent = ConsentNo

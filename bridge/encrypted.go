@@ -25,14 +25,14 @@ func (id PublicationID) Encrypted() bool {
 }
 
 // withholds reports whether a publication is hidden from this session, because its client cannot decrypt it.
-func (h *sessionState) withholds(id PublicationID) bool { return id.Encrypted() && !h.showsEncrypted }
+func (st *sessionState) withholds(id PublicationID) bool { return id.Encrypted() && !st.showsEncrypted }
 
 // withoutEncrypted returns a snapshot without the publications that are hidden from this session.
-func (h *sessionState) withoutEncrypted(at Snapshot) Snapshot {
-	hidden := func(p Publication) bool { return h.withholds(p.ID) }
+func (st *sessionState) withoutEncrypted(at Snapshot) Snapshot {
+	hidden := func(p Publication) bool { return st.withholds(p.ID) }
 	if slices.ContainsFunc(at.Publications, hidden) {
 		for _, p := range at.Publications {
-			h.noticeEncrypted(p)
+			st.noticeEncrypted(p)
 		}
 		at.Publications = slices.DeleteFunc(slices.Clone(at.Publications), hidden)
 	}
@@ -40,8 +40,8 @@ func (h *sessionState) withoutEncrypted(at Snapshot) Snapshot {
 }
 
 // hideEncrypted removes the publications that are hidden from this session from events, in place.
-func (h *sessionState) hideEncrypted(events []Event) []Event {
-	if h.showsEncrypted {
+func (st *sessionState) hideEncrypted(events []Event) []Event {
+	if st.showsEncrypted {
 		return events
 	}
 	kept := events[:0]
@@ -49,21 +49,21 @@ func (h *sessionState) hideEncrypted(events []Event) []Event {
 		var id PublicationID
 		switch is := e.(type) {
 		case Entered:
-			e = Entered{At: h.withoutEncrypted(is.At)}
+			e = Entered{At: st.withoutEncrypted(is.At)}
 		case Data:
 			if is.Topic == TopicEncrypted {
-				if h.noticedMessages || h.kind == Service {
+				if st.noticedMessages || st.kind == Service {
 					continue
 				}
-				e, h.noticedMessages = Unplayable{Why: EncryptedMessages}, true
+				e, st.noticedMessages = Unplayable{Why: EncryptedMessages}, true
 			}
 		case Unplayable:
-			if h.repeatsEncryptedNotice(is) {
+			if st.repeatsEncryptedNotice(is) {
 				continue
 			}
 		case Published:
 			id = is.Pub.ID
-			h.noticeEncrypted(is.Pub)
+			st.noticeEncrypted(is.Pub)
 		case PublicationChanged:
 			id = is.Pub.ID
 		case Unpublished:
@@ -78,32 +78,32 @@ func (h *sessionState) hideEncrypted(events []Event) []Event {
 
 // noticeEncrypted queues the notice about a publication that is hidden from this session. The notice stands for both
 // tracks. A service of this server has no user to notify.
-func (h *sessionState) noticeEncrypted(p Publication) {
-	if h.withholds(p.ID) && h.kind != Service {
-		h.out.Push(PeerUndecodable{Pub: p.ID, Track: Video})
+func (st *sessionState) noticeEncrypted(p Publication) {
+	if st.withholds(p.ID) && st.kind != Service {
+		st.out.Push(PeerUndecodable{Pub: p.ID, Track: Video})
 	}
 }
 
 // repeatsEncryptedNotice reports whether e is a notice about a hidden publication other than the session's first.
-func (h *sessionState) repeatsEncryptedNotice(e Unplayable) bool {
+func (st *sessionState) repeatsEncryptedNotice(e Unplayable) bool {
 	if !e.ID.Encrypted() {
 		return false
 	}
-	repeated := h.noticedTracks
-	h.noticedTracks = true
+	repeated := st.noticedTracks
+	st.noticedTracks = true
 	return repeated
 }
 
 // markEncryptedReported counts all known encrypted publications as reported, because one report stands for all. That
 // saves a round trip to the room for each.
-func (h *sessionState) markEncryptedReported(t Track) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for id, known := range h.known {
+func (st *sessionState) markEncryptedReported(t Track) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for id, known := range st.known {
 		if id.Encrypted() && !known.unplayable[t] {
 			known.unplayable[t] = true
-			h.known[id] = known
-			h.local.count.unplayable.Add(1)
+			st.known[id] = known
+			st.local.count.unplayable.Add(1)
 		}
 	}
 }

@@ -6,90 +6,90 @@ import (
 )
 
 // enforce applies an event to the session's peers. It reports whether the event is passed on to the dialect.
-func (h *sessionState) enforce(e Event) bool {
-	defer h.followRoom(e)
+func (st *sessionState) enforce(e Event) bool {
+	defer st.followRoom(e)
 	switch e := e.(type) {
 	case PeerHeard:
-		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.heard = e.Talking })
+		st.updateOwnPub(e.Pub, func(p *ownPublication) { p.heard = e.Talking })
 		return false
 	case PeerSilence:
-		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.silent = e.Silent })
+		st.updateOwnPub(e.Pub, func(f *ownPublication) { f.silent = e.Silent })
 		return false
 	case PeerCodec:
-		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.codecs[e.Track] = e.Codec })
+		st.updateOwnPub(e.Pub, func(f *ownPublication) { f.codecs[e.Track] = e.Codec })
 		return false
 	case PeerUndecodable:
-		h.onUndecodable(e)
+		st.onUndecodable(e)
 		return false
 	case PeerTrack:
-		h.trackStarted(e)
+		st.trackStarted(e)
 	case Published:
-		h.setPublication(e.Pub)
-		h.rememberCodecs(e.Pub)
-		h.applyAudience(e.Pub)
+		st.setPublication(e.Pub)
+		st.rememberCodecs(e.Pub)
+		st.applyAudience(e.Pub)
 	case PublicationChanged:
-		h.setPublication(e.Pub)
-		h.rememberCodecs(e.Pub)
-		h.applyAudience(e.Pub)
+		st.setPublication(e.Pub)
+		st.rememberCodecs(e.Pub)
+		st.applyAudience(e.Pub)
 	case Unpublished:
-		h.endPublication(e.Pub)
-		h.forgetAudience(e.Pub.ID)
+		st.endPublication(e.Pub)
+		st.forgetAudience(e.Pub.ID)
 	case Kicked, Ended, Relocated:
-		h.closePeers()
+		st.closePeers()
 	default:
-		h.enforceSelf(e)
+		st.enforceSelf(e)
 	}
 	id, ok := peerOf(e)
-	return !ok || h.hasPeerID(id)
+	return !ok || st.hasPeerID(id)
 }
 
 // trackStarted handles the first packet of a track. A peer that takes over a publication restarts audio detection
 // and reports only changes. A closed previous peer never reports the end of silence or speech, so both are reset
 // here.
-func (h *sessionState) trackStarted(e PeerTrack) {
-	if e.Live && e.Track == Audio && h.hasPeerID(e.Peer) {
-		h.updateOwnPub(e.Pub, func(f *ownPublication) { f.silent, f.heard = false, false })
+func (st *sessionState) trackStarted(e PeerTrack) {
+	if e.Live && e.Track == Audio && st.hasPeerID(e.Peer) {
+		st.updateOwnPub(e.Pub, func(p *ownPublication) { p.silent, p.heard = false, false })
 	}
 }
 
 // enforceSelf applies the events that concern this participant.
-func (h *sessionState) enforceSelf(e Event) {
+func (st *sessionState) enforceSelf(e Event) {
 	switch e := e.(type) {
 	case Changed:
-		if e.P.ID == h.self {
-			h.applyPermissions(e.P.Can)
+		if e.P.ID == st.self {
+			st.applyPermissions(e.P.Can)
 		}
 	case Entered:
-		h.mu.Lock()
-		h.waiting = false
-		h.mu.Unlock()
-		h.applyPermissions(e.At.Self.Can)
-		h.applyAudiences(e.At)
+		st.mu.Lock()
+		st.waiting = false
+		st.mu.Unlock()
+		st.applyPermissions(e.At.Self.Can)
+		st.applyAudiences(e.At)
 	case Knocked:
-		if e.P.ID == h.self {
-			h.enterWaitingRoom()
+		if e.P.ID == st.self {
+			st.enterWaitingRoom()
 		}
 	}
 }
 
 // enterWaitingRoom stops all media of a participant that was moved to the waiting room.
-func (h *sessionState) enterWaitingRoom() {
-	h.mu.Lock()
-	h.waiting, h.talking = true, false
-	clear(h.denied)
-	clear(h.known)
-	h.mu.Unlock()
-	h.closePeers()
+func (st *sessionState) enterWaitingRoom() {
+	st.mu.Lock()
+	st.waiting, st.talking = true, false
+	clear(st.denied)
+	clear(st.known)
+	st.mu.Unlock()
+	st.closePeers()
 }
 
 // applyPermissions updates subscriptions and track gates after a change of permissions.
-func (h *sessionState) applyPermissions(can Permissions) {
-	h.mu.Lock()
-	lost := h.can &^ can
-	h.can = can
-	feeds := make([]*ownPublication, 0, len(h.ownPubs))
-	for _, f := range h.ownPubs {
-		feeds = append(feeds, f)
+func (st *sessionState) applyPermissions(can Permissions) {
+	st.mu.Lock()
+	lost := st.can &^ can
+	st.can = can
+	feeds := make([]*ownPublication, 0, len(st.ownPubs))
+	for _, p := range st.ownPubs {
+		feeds = append(feeds, p)
 	}
 	type sending struct {
 		peer Peer
@@ -97,64 +97,64 @@ func (h *sessionState) applyPermissions(can Permissions) {
 	}
 	var end []sending
 	if lost.Has(Subscribing) {
-		for _, l := range h.peers {
-			for _, pub := range sortedIDs(l.sends) {
-				end = append(end, sending{l.Peer, pub})
+		for _, pc := range st.peers {
+			for _, pub := range sortedIDs(pc.sends) {
+				end = append(end, sending{pc.Peer, pub})
 			}
-			clear(l.sends)
-			clear(l.wishes)
+			clear(pc.sends)
+			clear(pc.wishes)
 		}
-		clear(h.subs)
+		clear(st.subs)
 	}
-	h.mu.Unlock()
+	st.mu.Unlock()
 	for _, s := range end {
 		_ = s.peer.Drop(s.pub)
 	}
-	for _, f := range feeds {
-		h.updateGates(f)
+	for _, p := range feeds {
+		st.updateGates(p)
 	}
 }
 
 // setPublication records the state of one of this session's publications.
-func (h *sessionState) setPublication(pub Publication) {
-	if pub.Owner != h.self {
+func (st *sessionState) setPublication(pub Publication) {
+	if pub.Owner != st.self {
 		return
 	}
-	h.mu.Lock()
-	f := h.ownPubs[pub.ID]
-	if f == nil {
-		f = &ownPublication{resendGate: true} // the engine may still have the gate state from an earlier Unpublish
-		h.ownPubs[pub.ID] = f
+	st.mu.Lock()
+	p := st.ownPubs[pub.ID]
+	if p == nil {
+		p = &ownPublication{resendGate: true} // the engine may still have the gate state from an earlier Unpublish
+		st.ownPubs[pub.ID] = p
 	}
-	switch lifted := f.published && f.pub.Audio == ForceMuted && pub.Audio == Muted; {
+	switch lifted := p.published && p.pub.Audio == ForceMuted && pub.Audio == Muted; {
 	case pub.Audio != Muted:
-		f.autoMuted = false
-	case lifted && f.peer != nil && f.peer.detect:
+		p.autoMuted = false
+	case lifted && p.peer != nil && p.peer.detect:
 		// This client cannot signal an unmute, so the track follows the engine's silence detection.
-		f.autoMuted = true
+		p.autoMuted = true
 	}
-	f.pub, f.published, f.carried = pub, true, false
-	h.mu.Unlock()
-	h.updateGates(f)
+	p.pub, p.published, p.carried = pub, true, false
+	st.mu.Unlock()
+	st.updateGates(p)
 }
 
 // endPublication records that one of this session's publications has ended.
-func (h *sessionState) endPublication(pub Publication) {
-	if pub.Owner != h.self {
+func (st *sessionState) endPublication(pub Publication) {
+	if pub.Owner != st.self {
 		return
 	}
-	h.mu.Lock()
-	f := h.ownPubs[pub.ID]
-	if f != nil {
-		f.published, f.carried, f.autoMuted, f.pub = false, false, false, pub
-		f.pub.Audio, f.pub.Video = Muted, Muted
-		if f.peer == nil {
-			delete(h.ownPubs, pub.ID)
+	st.mu.Lock()
+	p := st.ownPubs[pub.ID]
+	if p != nil {
+		p.published, p.carried, p.autoMuted, p.pub = false, false, false, pub
+		p.pub.Audio, p.pub.Video = Muted, Muted
+		if p.peer == nil {
+			delete(st.ownPubs, pub.ID)
 		}
 	}
-	h.mu.Unlock()
-	if f != nil {
-		h.updateGates(f)
+	st.mu.Unlock()
+	if p != nil {
+		st.updateGates(p)
 	}
 }
 
@@ -162,110 +162,110 @@ func (h *sessionState) endPublication(pub Publication) {
 // published, permitted and not muted. A mute that the engine detected leaves the track open, so that the engine
 // can detect the unmute. A track that was never published in the room is closed: it can have no subscriber, and
 // the engine asks the client to send at a low bitrate.
-func (h *sessionState) updateGates(f *ownPublication) {
-	h.mu.Lock()
+func (st *sessionState) updateGates(p *ownPublication) {
+	st.mu.Lock()
 	var changed []Track
 	for _, t := range tracks() {
-		heard := t == Audio && f.autoMuted
-		quiet := f.pub.State(t) == ForceMuted || f.pub.State(t) == Muted && !heard
-		shut := !f.published || f.carried || quiet || h.waiting || !h.can.Has(permissionFor(f.pub.Source, t))
-		if shut != f.gateClosed[t] || f.resendGate {
-			f.gateClosed[t] = shut
+		heard := t == Audio && p.autoMuted
+		quiet := p.pub.State(t) == ForceMuted || p.pub.State(t) == Muted && !heard
+		shut := !p.published || p.carried || quiet || st.waiting || !st.can.Has(permissionFor(p.pub.Source, t))
+		if shut != p.gateClosed[t] || p.resendGate {
+			p.gateClosed[t] = shut
 			changed = append(changed, t)
 		}
 	}
-	f.resendGate = false
-	pub, shut, backup := f.pub.ID, f.gateClosed, f.backup
-	h.mu.Unlock()
+	p.resendGate = false
+	pub, shut, backup := p.pub.ID, p.gateClosed, p.backup
+	st.mu.Unlock()
 	for _, t := range changed {
-		if h.local.cfg.Media != nil {
-			h.local.cfg.Media.Gate(pub, t, !shut[t])
+		if st.local.cfg.Media != nil {
+			st.local.cfg.Media.Gate(pub, t, !shut[t])
 			if backup {
-				h.local.cfg.Media.Gate(pub.Backup(), t, !shut[t])
+				st.local.cfg.Media.Gate(pub.Backup(), t, !shut[t])
 			}
 		}
 	}
 }
 
 // updateOwnPub calls note, with the mutex held, on one of this session's publications if it exists.
-func (h *sessionState) updateOwnPub(pub PublicationID, note func(*ownPublication)) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if f := h.ownPubs[pub]; f != nil {
-		note(f)
+func (st *sessionState) updateOwnPub(pub PublicationID, note func(*ownPublication)) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if p := st.ownPubs[pub]; p != nil {
+		note(p)
 	}
 }
 
 // reportHeard sends the engine's audio detection to the room: talking, and mutes that the client did not signal.
 // It unmutes only tracks that it muted itself.
-func (h *sessionState) reportHeard(ctx context.Context) {
-	for _, c := range h.pendingReports() {
-		if err := h.link.Do(ctx, c); err != nil && CodeOf(err) != NotSupported { // an older owner lacks ReportCodec
+func (st *sessionState) reportHeard(ctx context.Context) {
+	for _, c := range st.pendingReports() {
+		if err := st.link.Do(ctx, c); err != nil && CodeOf(err) != NotSupported { // an older owner lacks ReportCodec
 			continue // retried after the next event
 		}
 		switch c := c.(type) {
 		case SetTrack:
-			h.updateOwnPub(c.ID, func(f *ownPublication) { f.autoMuted = c.Muted })
+			st.updateOwnPub(c.ID, func(p *ownPublication) { p.autoMuted = c.Muted })
 		case ReportCodec:
-			h.updateOwnPub(c.ID, func(f *ownPublication) { f.reported[c.Track] = c.Codec })
+			st.updateOwnPub(c.ID, func(f *ownPublication) { f.reported[c.Track] = c.Codec })
 		case ReportQuality:
-			h.mu.Lock()
-			h.quality.reported = c.Score
-			h.mu.Unlock()
+			st.mu.Lock()
+			st.quality.reported = c.Score
+			st.mu.Unlock()
 		case ReportTalking:
-			h.mu.Lock()
-			h.talking = c.On
-			h.mu.Unlock()
+			st.mu.Lock()
+			st.talking = c.On
+			st.mu.Unlock()
 		}
 	}
 }
 
 // pendingReports returns the commands that bring the room up to date with the engine's audio detection and
 // codecs.
-func (h *sessionState) pendingReports() (say []Command) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.waiting || h.over {
+func (st *sessionState) pendingReports() (say []Command) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.waiting || st.over {
 		return nil
 	}
 	talking := false
-	for id, f := range h.ownPubs {
-		if !f.published || f.carried {
+	for id, p := range st.ownPubs {
+		if !p.published || p.carried {
 			continue
 		}
-		say = f.appendCodecReports(say)
-		switch audio := f.pub.Audio; {
-		case audio == Live && f.silent:
+		say = p.appendCodecReports(say)
+		switch audio := p.pub.Audio; {
+		case audio == Live && p.silent:
 			say = append(say, SetTrack{ID: id, Track: Audio, Muted: true})
-		case audio == Muted && f.autoMuted && !f.silent:
+		case audio == Muted && p.autoMuted && !p.silent:
 			say = append(say, SetTrack{ID: id, Track: Audio})
-		case audio == Live && f.heard && f.pub.Source == Camera:
+		case audio == Live && p.heard && p.pub.Source == Camera:
 			talking = true
 		}
 	}
-	if talking != h.talking {
+	if talking != st.talking {
 		say = append(say, ReportTalking{On: talking})
 	}
-	return slices.Clip(append(say, h.quality.pendingReport()...))
+	return slices.Clip(append(say, st.quality.pendingReport()...))
 }
 
 // drain takes the unread events, enforces them, and returns those meant for the dialect.
-func (h *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Event, error) {
-	events, err := h.takeEvents(keep)
+func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Event, error) {
+	events, err := st.takeEvents(keep)
 	if err == nil {
-		h.followRoute(ctx, keep != nil)
-		events = append(events, h.takePending()...)
+		st.followRoute(ctx, keep != nil)
+		events = append(events, st.takePending()...)
 	}
-	events = h.recordable.filterEvents(h.hideEncrypted(events))
+	events = st.recordable.filterEvents(st.hideEncrypted(events))
 	if err == nil {
-		h.reportHeard(ctx)
+		st.reportHeard(ctx)
 		return events, nil
 	}
-	if CodeOf(err) == Lagged || h.group != nil || h.route.aborted {
+	if CodeOf(err) == Lagged || st.group != nil || st.route.aborted {
 		// A room has not noticed the end: a peer's events caused the overflow, or only one membership has ended.
-		_ = h.link.Leave(ctx, reasonOfEnd(events, err))
+		_ = st.link.Leave(ctx, reasonOfEnd(events, err))
 	}
-	h.finish()
+	st.finish()
 	return events, err
 }
 

@@ -9,10 +9,10 @@ import (
 func (s *Session) Fresh(ctx context.Context) (at Snapshot, err error) {
 	st := s.state.home.(localLink)
 	err = st.room.do(ctx, request{call: func(r *room) error {
-		if r.members[st.m.ID] != st.m {
+		if r.members[st.member.ID] != st.member {
 			return errNoMember()
 		}
-		at = r.snapshot(st.m)
+		at = r.snapshot(st.member)
 		return nil
 	}})
 	return at, err
@@ -62,12 +62,12 @@ func (l *Local) Stall(ctx context.Context, id RoomID) (release func()) {
 
 // Carries returns the publications that a peer of the session receives and sends.
 func (s *Session) Carries(id PeerID) (receives, sends []PublicationID) {
-	h := s.state
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, l := range h.peers {
-		if l.ID() == id {
-			return sortedIDs(l.receives), sortedIDs(l.sends)
+	st := s.state
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for _, pc := range st.peers {
+		if pc.ID() == id {
+			return sortedIDs(pc.receives), sortedIDs(pc.sends)
 		}
 	}
 	return nil, nil

@@ -83,8 +83,8 @@ func (r *room) takeMutesOf(id ParticipantID) forcedMutes {
 }
 
 // restoreMutes force-mutes a joining member who was muted before (DECISIONS.md 5).
-func (r *room) restoreMutes(m *member, p admission) {
-	if p.trusted || m.Kind.Hidden() && m.User == "" {
+func (r *room) restoreMutes(m *member, a admission) {
+	if a.trusted || m.Kind.Hidden() && m.User == "" {
 		return
 	}
 	if !r.emptySince.IsZero() && time.Since(r.emptySince) > r.spec.EmptyTimeout {
@@ -98,7 +98,7 @@ func (r *room) restoreMutes(m *member, p admission) {
 			m.forceMuted.add(o.forceMuted)
 		}
 	}
-	if m.forceMuted == (forcedMutes{}) && !p.isVerified() {
+	if m.forceMuted == (forcedMutes{}) && !a.isVerified() {
 		m.forceMuted = r.takeMutesByAddress(joiner)
 	}
 	if m.forceMuted != (forcedMutes{}) {

@@ -82,13 +82,13 @@ func (r *room) setAway(m *member, away bool, grace time.Duration) {
 // nodeLost reports whether a member's events have no reader, because its node is lost or has not claimed the
 // member yet.
 func (m *member) nodeLost() bool {
-	t := m.out.nodeQueue
-	if t == nil {
+	q := m.out.nodeQueue
+	if q == nil {
 		return false
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.lost != nil
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.lost != nil
 }
 
 // samePerson reports whether two members are one person: the same user, or a guest of the same

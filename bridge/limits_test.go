@@ -19,26 +19,26 @@ import (
 func TestUnusedRoomsCountAgainstTheirCreator(t *testing.T) {
 	l := newLocal(t, bridge.LocalConfig{Unused: 3})
 	n := 0
-	makes := func(who bridge.Maker, want bridge.Code) {
+	makes := func(who bridge.Creator, want bridge.Code) {
 		t.Helper()
 		n++
-		expectCode(t, l.Create(ctx(t), bridge.Spec{ID: bridge.RoomID(fmt.Sprint(n)), Maker: who}), want)
+		expectCode(t, l.Create(ctx(t), bridge.Spec{ID: bridge.RoomID(fmt.Sprint(n)), Creator: who}), want)
 	}
 	at := func(a string) netip.Addr { return netip.MustParseAddr(a) }
 	for range 3 {
-		makes(bridge.Maker{Remote: at("192.0.2.1")}, 0)
-		makes(bridge.Maker{User: "eve"}, 0)
-		makes(bridge.Maker{}, 0) // created by the operator
+		makes(bridge.Creator{Remote: at("192.0.2.1")}, 0)
+		makes(bridge.Creator{User: "eve"}, 0)
+		makes(bridge.Creator{}, 0) // created by the operator
 	}
-	makes(bridge.Maker{Remote: at("192.0.2.1")}, bridge.TooMany)
-	makes(bridge.Maker{User: "eve", Remote: at("192.0.2.9")}, bridge.TooMany)
-	makes(bridge.Maker{User: "ann", Remote: at("192.0.2.2")}, 0)
-	makes(bridge.Maker{}, 0)
+	makes(bridge.Creator{Remote: at("192.0.2.1")}, bridge.TooMany)
+	makes(bridge.Creator{User: "eve", Remote: at("192.0.2.9")}, bridge.TooMany)
+	makes(bridge.Creator{User: "ann", Remote: at("192.0.2.2")}, 0)
+	makes(bridge.Creator{}, 0)
 	ann, err := l.Join(ctx(t), bridge.JoinRequest{Room: "1"})
 	expectCode(t, err, 0)
-	makes(bridge.Maker{Remote: at("192.0.2.1")}, 0)
+	makes(bridge.Creator{Remote: at("192.0.2.1")}, 0)
 	expectCode(t, ann.Leave(ctx(t), bridge.ByWish), 0)
-	makes(bridge.Maker{Remote: at("192.0.2.1")}, bridge.TooMany)
+	makes(bridge.Creator{Remote: at("192.0.2.1")}, bridge.TooMany)
 	_, err = l.Join(ctx(t), bridge.JoinRequest{Room: "by a join", Create: &bridge.Spec{}, Remote: at("192.0.2.1")})
 	expectCode(t, err, bridge.TooMany)
 }

@@ -102,8 +102,8 @@ func (l *Local) Close(ctx context.Context) error {
 	holds := slices.Collect(maps.Keys(l.sessions))
 	l.mu.Unlock()
 	l.stop()
-	for _, h := range holds {
-		h.closePeers()
+	for _, st := range holds {
+		st.closePeers()
 	}
 	done := make(chan struct{})
 	go func() {
@@ -182,7 +182,7 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	if len(l.rooms) >= l.cfg.Rooms {
 		return nil, Errorf(Unavailable, "cannot create the room: the server already has %d rooms (limits.rooms)", l.cfg.Rooms)
 	}
-	if err := l.checkUnusedLimit(s.Maker); err != nil {
+	if err := l.checkUnusedLimit(s.Creator); err != nil {
 		return nil, err
 	}
 	r := newRoom(s, l.cfg.Mailbox, l.cfg.Log, &l.count)
@@ -214,11 +214,11 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 
 // checkUnusedLimit returns TooMany if this user or address has created too many rooms that
 // are empty. The mutex is held.
-func (l *Local) checkUnusedLimit(who Maker) error {
+func (l *Local) checkUnusedLimit(who Creator) error {
 	user, from := 0, 0
 	address, known := guestKey(who.Remote)
 	for _, r := range l.rooms {
-		if !r.idle.Load() || r.creator == (Maker{}) {
+		if !r.idle.Load() || r.creator == (Creator{}) {
 			continue
 		}
 		if who.User != "" && r.creator.User == who.User {

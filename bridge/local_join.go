@@ -21,30 +21,30 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 		l.count.refused.Add(1)
 		return nil, err
 	}
-	h := newSessionState(l, link, req.Room, at, out)
-	h.recordable, h.route.admitter = newRecordFilter(req), p
-	h.route.start(req, at)
-	if at, err = h.enterInitialGroup(ctx, at); err != nil {
+	st := newSessionState(l, link, req.Room, at, out)
+	st.recordable, st.route.admitter = newRecordFilter(req), p
+	st.route.start(req, at)
+	if at, err = st.enterInitialGroup(ctx, at); err != nil {
 		l.count.refused.Add(1)
-		_ = h.leave(ctx, ByLoss)
+		_ = st.leave(ctx, ByLoss)
 		return nil, err
 	}
-	h.applyAudiences(at)
-	s := &Session{Link: h.link, At: h.recordable.filterSnapshot(h.withoutEncrypted(at)), state: h}
-	h.holder = s
+	st.applyAudiences(at)
+	s := &Session{Link: st.link, At: st.recordable.filterSnapshot(st.withoutEncrypted(at)), state: st}
+	st.holder = s
 	l.mu.Lock()
 	closed := l.closed
 	if !closed {
-		l.sessions[h] = struct{}{}
+		l.sessions[st] = struct{}{}
 		l.count.sessions.Add(1)
 	}
 	l.mu.Unlock()
 	if closed {
-		_ = h.link.Leave(ctx, ByShutdown)
+		_ = st.link.Leave(ctx, ByShutdown)
 		return nil, errShutdown()
 	}
-	if h.route.mustMove(h.groupID()) { // the assignment has changed while the client was changing nodes
-		h.wake()
+	if st.route.mustMove(st.groupID()) { // the assignment has changed while the client was changing nodes
+		st.wake()
 	}
 	return s, nil
 }
@@ -99,11 +99,11 @@ func (l *Local) tryAddMember(ctx context.Context, req JoinRequest, out *Outbox) 
 			return localLink{}, Snapshot{}, err
 		}
 	}
-	p, err := checkAdmission(d, req, l.cfg.Check)
+	a, err := checkAdmission(d, req, l.cfg.Check)
 	if err != nil {
 		return localLink{}, Snapshot{}, err
 	}
-	return r.join(ctx, req, d, p, out)
+	return r.join(ctx, req, d, a, out)
 }
 
 // findOrCreateRoom returns the requested room, and creates it if the request allows that.
@@ -115,7 +115,7 @@ func (l *Local) findOrCreateRoom(ctx context.Context, req JoinRequest) (*room, e
 	s := *req.Create
 	s.ID = req.Room
 	if !req.isTrustedService() {
-		s.Maker.User, s.Maker.Remote = req.User, req.Remote
+		s.Creator.User, s.Creator.Remote = req.User, req.Remote
 	}
 	if s, err = prepareSpec(s, l.cfg.Defaults); err != nil {
 		return nil, err

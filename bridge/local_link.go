@@ -10,51 +10,51 @@ import (
 
 // localLink is the Link to a room of this process.
 type localLink struct {
-	room *room
-	m    *member
+	room   *room
+	member *member
 }
 
 // Do sends a command and waits until it is applied.
-func (s localLink) Do(ctx context.Context, c Command) error {
+func (l localLink) Do(ctx context.Context, c Command) error {
 	if c == nil {
 		return Errorf(BadRequest, "there is no command")
 	}
-	return s.room.do(ctx, request{from: s.m, cmd: c})
+	return l.room.do(ctx, request{from: l.member, cmd: c})
 }
 
 // Leave removes the member, even if ctx is done. Otherwise the member would stay in the room forever, and the room
 // loop never blocks for long.
-func (s localLink) Leave(ctx context.Context, why Reason) error {
-	return s.post(ctx, func(r *room) error {
-		r.remove(s.m, why, Errorf(Closed, "you have left the room"))
+func (l localLink) Leave(ctx context.Context, why Reason) error {
+	return l.post(ctx, func(r *room) error {
+		r.remove(l.member, why, Errorf(Closed, "you have left the room"))
 		return nil
 	})
 }
 
 // Away reports whether the client's connection is lost. If so, the room removes the member after the grace period.
-func (s localLink) Away(ctx context.Context, away bool, grace time.Duration) error {
-	return s.post(ctx, func(r *room) error {
-		r.setAway(s.m, away, grace)
+func (l localLink) Away(ctx context.Context, away bool, grace time.Duration) error {
+	return l.post(ctx, func(r *room) error {
+		r.setAway(l.member, away, grace)
 		return nil
 	})
 }
 
 // Retake resumes the membership for a client that has reconnected.
-func (s localLink) Retake(ctx context.Context, out *Outbox) (Snapshot, error) {
-	return callRoom(ctx, s.room, func(r *room) (at Snapshot, err error) {
-		if r.members[s.m.ID] != s.m {
+func (l localLink) Retake(ctx context.Context, out *Outbox) (Snapshot, error) {
+	return callRoom(ctx, l.room, func(r *room) (at Snapshot, err error) {
+		if r.members[l.member.ID] != l.member {
 			return at, Errorf(NotFound, "the participant is no longer in the room")
 		}
-		if s.m.out != out {
-			s.m.out.End(Errorf(Closed, "you have reconnected on another connection"))
-			s.m.out = out
+		if l.member.out != out {
+			l.member.out.End(Errorf(Closed, "you have reconnected on another connection"))
+			l.member.out = out
 		}
-		r.setAway(s.m, false, 0)
+		r.setAway(l.member, false, 0)
 		if err := out.Restart(); err != nil {
 			return at, err
 		}
-		at = r.snapshot(s.m)
-		r.resendState(s.m)
+		at = r.snapshot(l.member)
+		r.resendState(l.member)
 		return at, nil
 	})
 }
@@ -72,9 +72,9 @@ func (r *room) resendState(m *member) {
 }
 
 // post runs f in the room loop. It does nothing if the member was removed or the room has ended.
-func (s localLink) post(ctx context.Context, f func(*room) error) error {
-	err := s.room.do(context.WithoutCancel(ctx), request{call: func(r *room) error {
-		if r.members[s.m.ID] != s.m {
+func (l localLink) post(ctx context.Context, f func(*room) error) error {
+	err := l.room.do(context.WithoutCancel(ctx), request{call: func(r *room) error {
+		if r.members[l.member.ID] != l.member {
 			return nil
 		}
 		return f(r)
@@ -113,13 +113,13 @@ func ErrPublic() error {
 var errSecretsChanged = Errorf(Unavailable, "the room is busy")
 
 // join adds a client that has passed the admission check.
-func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, p admission, out *Outbox) (localLink, Snapshot, error) {
-	m := newMember(req, p, out)
+func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, a admission, out *Outbox) (localLink, Snapshot, error) {
+	m := newMember(req, a, out)
 	at, err := callRoom(ctx, r, func(r *room) (Snapshot, error) {
 		if d.version != r.secretsVersion {
 			return Snapshot{}, errSecretsChanged
 		}
-		if err := r.addOrResume(m, p, req); err != nil {
+		if err := r.addOrResume(m, a, req); err != nil {
 			return Snapshot{}, err
 		}
 		m.exportMutes()
@@ -137,7 +137,7 @@ func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, p ad
 	return localLink{r, m}, at, err
 }
 
-func newMember(req JoinRequest, p admission, out *Outbox) *member {
+func newMember(req JoinRequest, a admission, out *Outbox) *member {
 	now := time.Now()
 	m := &member{
 		Participant: Participant{
@@ -145,8 +145,8 @@ func newMember(req JoinRequest, p admission, out *Outbox) *member {
 			User:    req.User,
 			Name:    SingleLine(req.Name),
 			Kind:    req.Kind,
-			Role:    p.role,
-			Can:     (p.role.Permissions() | req.Add) &^ req.Without,
+			Role:    a.role,
+			Can:     (a.role.Permissions() | req.Add) &^ req.Without,
 			Dialect: req.Dialect,
 			Shows:   req.Shows,
 			Joined:  now,
@@ -178,12 +178,12 @@ func newMember(req JoinRequest, p admission, out *Outbox) *member {
 }
 
 // addMember adds a new member to the room or the waiting room. It runs in the loop.
-func (r *room) addMember(m *member, p admission, fresh bool) error {
+func (r *room) addMember(m *member, a admission, fresh bool) error {
 	old := r.members[m.ID]
-	if err := r.decideWaiting(m, old, p); err != nil {
+	if err := r.decideWaiting(m, old, a); err != nil {
 		return err
 	}
-	if err := r.checkJoin(m, old, p, fresh); err != nil {
+	if err := r.checkJoin(m, old, a, fresh); err != nil {
 		return err
 	}
 	if err := r.checkGroup(m.In); err != nil && m.choosesGroup() {
@@ -193,7 +193,7 @@ func (r *room) addMember(m *member, p admission, fresh bool) error {
 		r.sendTo(old, Relocated{}) // first, so that its session does not follow the assignment of m
 	}
 	r.placeInGroup(m)
-	r.restoreMutes(m, p)
+	r.restoreMutes(m, a)
 	r.noteRejoined(m)
 	if old != nil {
 		if m.In == old.In || old.Consent == ConsentNo {
@@ -227,12 +227,12 @@ func (r *room) addMember(m *member, p admission, fresh bool) error {
 }
 
 // decideWaiting determines whether a new member starts in the waiting room.
-func (r *room) decideWaiting(m, old *member, p admission) error {
+func (r *room) decideWaiting(m, old *member, a admission) error {
 	if r.changesGroup(m, old) {
 		m.Role, m.Can = old.Role, old.Can
 		return nil
 	}
-	waits := (r.spec.WaitingRoom || r.mustWait(m)) && !p.isVerified()
+	waits := (r.spec.WaitingRoom || r.mustWait(m)) && !a.isVerified()
 	if waits && m.Kind.Hidden() && m.parent.IsZero() {
 		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
 	}
@@ -242,9 +242,9 @@ func (r *room) decideWaiting(m, old *member, p admission) error {
 
 // addOrResume adds a new member or, with req.Again, resumes the member with the same id for a client that has
 // moved from another node.
-func (r *room) addOrResume(m *member, p admission, req JoinRequest) error {
+func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	if !req.Again {
-		return r.addMember(m, p, req.New)
+		return r.addMember(m, a, req.New)
 	}
 	old := r.members[m.ID]
 	if old == nil || !old.isInside() {
@@ -275,11 +275,11 @@ func (r *room) uniqueJoinTime(at time.Time) time.Time {
 
 // checkJoin returns an error if a new member may not join. If fresh is set, the member must not replace an
 // existing one. A member that replaces old bypasses the lock and does not count twice towards the maximum.
-func (r *room) checkJoin(m, old *member, p admission, fresh bool) error {
+func (r *room) checkJoin(m, old *member, a admission, fresh bool) error {
 	if fresh && old != nil {
 		return Errorf(Exists, "a participant with that id is already in the room")
 	}
-	if r.locked && !p.moderatorSecret && !p.trusted && old == nil && r.findRejoining(m.Participant) < 0 {
+	if r.locked && !a.moderatorSecret && !a.trusted && old == nil && r.findRejoining(m.Participant) < 0 {
 		return Errorf(RoomLocked, "the room is locked")
 	}
 	if (old == nil || !old.isInside() || old.Dependent) && m.isInside() && r.fullFor(m) {

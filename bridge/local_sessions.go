@@ -22,8 +22,8 @@ func (l *Local) Sessions() []LocalSession {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	list := make([]LocalSession, 0, len(l.sessions))
-	for h := range l.sessions {
-		list = append(list, LocalSession{Room: h.room, Self: h.self, Kind: h.kind, Dialect: h.dialect, state: h})
+	for st := range l.sessions {
+		list = append(list, LocalSession{Room: st.room, Self: st.self, Kind: st.kind, Dialect: st.dialect, state: st})
 	}
 	slices.SortFunc(list, func(a, b LocalSession) int { return cmp.Compare(a.Self.String(), b.Self.String()) })
 	return list
@@ -49,8 +49,8 @@ func (s LocalSession) Dismiss(ctx context.Context) error {
 func (l *Local) CountParticipants() (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for h := range l.sessions {
-		if !h.kind.Hidden() && h.kind != Federated {
+	for st := range l.sessions {
+		if !st.kind.Hidden() && st.kind != Federated {
 			n++
 		}
 	}
@@ -84,8 +84,8 @@ func (l *Local) Seats() []SeatInfo {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	all := make([]SeatInfo, 0, len(l.sessions))
-	for h := range l.sessions {
-		all = append(all, SeatInfo{Room: h.room, Participant: h.self, Kind: h.kind, Dialect: h.dialect})
+	for st := range l.sessions {
+		all = append(all, SeatInfo{Room: st.room, Participant: st.self, Kind: st.kind, Dialect: st.dialect})
 	}
 	return all
 }

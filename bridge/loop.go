@@ -10,7 +10,7 @@ func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
 	r := &room{
 		id:            s.ID,
 		spec:          s,
-		creator:       s.Maker,
+		creator:       s.Creator,
 		log:           log.With("room", string(s.ID)),
 		count:         count,
 		requests:      make(chan request, mailbox),

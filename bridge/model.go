@@ -225,7 +225,7 @@ type Spec struct {
 	Keep         bool              `json:"keep,omitempty"`          // the room persists when it is empty and after a meeting ends
 	Attrs        map[string]string `json:"attrs,omitempty"`
 	Invited      bool              `json:"invited,omitempty"` // joining requires an invitation or the moderator secret; see JoinRequest.Invited
-	Maker        Maker             `json:"-"`                 // the client that created the room; zero: an internal service. See LocalConfig.Unused
+	Creator      Creator           `json:"-"`                 // the client that created the room; zero: an internal service. See LocalConfig.Unused
 	Users        bool              `json:"users,omitempty"`   // joining requires an account (JoinRequest.User) or the moderator secret
 
 	LongAbout bool `json:"long_about,omitempty"` // About is an application's metadata, and may have MaxMetadata bytes
@@ -233,8 +233,8 @@ type Spec struct {
 	Parent RoomID `json:"-"` // the main room, if this is the room of a breakout group
 }
 
-// Maker identifies the client that creates a room, by user and address.
-type Maker struct {
+// Creator identifies the client that creates a room, by user and address.
+type Creator struct {
 	User   UserID
 	Remote netip.Addr
 	Client bool // a client chose the room's name and passwords, not the operator

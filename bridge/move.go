@@ -46,14 +46,14 @@ func (s *Session) MainRoom() RoomID {
 // session. Only a session with ShowsMoves can change its id or move into a waiting room, where it keeps its peers. Any
 // other continues to see the id and title of the room that it joined.
 func (s *Session) Move(ctx context.Context, req JoinRequest) error {
-	h := s.state
-	if !h.heldBy(s) {
+	st := s.state
+	if !st.heldBy(s) {
 		return errDetached()
 	}
-	err := h.move(ctx, req)
-	h.republish(ctx)
-	if len(h.pending) > 0 {
-		h.wake()
+	err := st.move(ctx, req)
+	st.republish(ctx)
+	if len(st.pending) > 0 {
+		st.wake()
 	}
 	return err
 }
@@ -118,52 +118,52 @@ func (r *route) transferRequest(c Transfer) JoinRequest {
 }
 
 // move implements Move, except for publishing the streams again.
-func (h *sessionState) move(ctx context.Context, req JoinRequest) error {
-	self, shows := h.route.self, h.route.self.Shows.Has(ShowsMoves)
+func (st *sessionState) move(ctx context.Context, req JoinRequest) error {
+	self, shows := st.route.self, st.route.self.Shows.Has(ShowsMoves)
 	req.ID, req.Kind, req.Dialect, req.Shows, req.Remote = cmp.Or(req.ID, self.ID), self.Kind, self.Dialect, self.Shows, self.Remote
 	req.Wake, req.Parent, req.Movable = nil, "", true
 	if !shows {
 		req.Shows &^= ShowsBreakouts // the client would look for the group in the room that it joined
 	}
 	switch {
-	case req.Room == h.room:
+	case req.Room == st.room:
 		return errSameRoom()
 	case req.ID != self.ID && !shows:
 		return errFixedID()
-	case h.waiting && !shows:
+	case st.waiting && !shows:
 		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
 	}
-	link, out, at, err := h.joinTarget(ctx, req)
+	link, out, at, err := st.joinTarget(ctx, req)
 	if err != nil {
 		return err
 	}
-	was, err := h.viewBeforeMove(ctx, at)
+	was, err := st.viewBeforeMove(ctx, at)
 	if err != nil {
 		_ = link.Leave(ctx, ByMove)
 		return err
 	}
-	h.pauseSubscriptions()
-	h.replaceHome(ctx, req, link, out, at)
+	st.pauseSubscriptions()
+	st.replaceHome(ctx, req, link, out, at)
 	if !shows {
-		h.route.alias = new(was.Room)
+		st.route.alias = new(was.Room)
 	}
-	is, err := h.enterInitialGroup(ctx, at)
+	is, err := st.enterInitialGroup(ctx, at)
 	if err != nil {
-		h.abort()
+		st.abort()
 		return err
 	}
-	h.carryObjection(ctx, was.Self, &is.Self)
-	h.enterRoom(was, SessionMoved{At: is, Title: cmp.Or(at.Room.Title, string(at.Room.ID))})
+	st.carryObjection(ctx, was.Self, &is.Self)
+	st.enterRoom(was, SessionMoved{At: is, Title: cmp.Or(at.Room.Title, string(at.Room.ID))})
 	return nil
 }
 
 // viewBeforeMove returns the client's view of the room that it leaves for target, or the reason why it stays.
-func (h *sessionState) viewBeforeMove(ctx context.Context, target Snapshot) (Snapshot, error) {
+func (st *sessionState) viewBeforeMove(ctx context.Context, target Snapshot) (Snapshot, error) {
 	if target.Waiting && !target.Self.Shows.Has(ShowsMoves) {
 		return Snapshot{}, Errorf(Forbidden, "the room has a waiting room, into which this client cannot be moved")
 	}
-	waited := h.waiting
-	view, _, err := h.retakeView(ctx)
+	waited := st.waiting
+	view, _, err := st.retakeView(ctx)
 	if err == nil && view.Waiting && !waited {
 		err = Errorf(Forbidden, "the participant was sent to the waiting room")
 	}
@@ -171,40 +171,40 @@ func (h *sessionState) viewBeforeMove(ctx context.Context, target Snapshot) (Sna
 }
 
 // joinTarget adds a membership in the target of a move.
-func (h *sessionState) joinTarget(ctx context.Context, req JoinRequest) (Link, *Outbox, Snapshot, error) {
-	requested, resolve, out := req.Create, h.local.resolveSpec.Load(), h.out.newSibling()
+func (st *sessionState) joinTarget(ctx context.Context, req JoinRequest) (Link, *Outbox, Snapshot, error) {
+	requested, resolve, out := req.Create, st.local.resolveSpec.Load(), st.out.newSibling()
 	if resolve != nil {
 		var err error
 		if req.Create, err = (*resolve)(ctx, req.Room, requested); err != nil {
 			return nil, nil, Snapshot{}, err
 		}
 	}
-	link, at, err := h.local.addWithLimiter(ctx, h.route.admitter, req, out)
+	link, at, err := st.local.addWithLimiter(ctx, st.route.admitter, req, out)
 	return link, out, at, err
 }
 
 // replaceHome makes a new membership the session's only one, and leaves the previous rooms.
-func (h *sessionState) replaceHome(ctx context.Context, req JoinRequest, link Link, out *Outbox, at Snapshot) {
-	home, group := h.links()
-	defer h.out.End(errNoMember()) // after leaving; wakes the peers that wait to queue a message
-	h.replaceOutbox(out)
-	h.local.mu.Lock() // Sessions and Seats read the room and the id
-	h.mu.Lock()
-	h.home, h.group, h.room, h.self = link, nil, req.Room, at.Self.ID
-	limited := h.maxBitrate != at.Room.MaxBitrate
-	h.maxBitrate, h.codecs = at.Room.MaxBitrate, at.Room.Codecs()
-	h.route.start(req, at)
-	peers := slices.Clone(h.peers)
-	h.mu.Unlock()
-	h.local.mu.Unlock()
+func (st *sessionState) replaceHome(ctx context.Context, req JoinRequest, link Link, out *Outbox, at Snapshot) {
+	home, group := st.links()
+	defer st.out.End(errNoMember()) // after leaving; wakes the peers that wait to queue a message
+	st.replaceOutbox(out)
+	st.local.mu.Lock() // Sessions and Seats read the room and the id
+	st.mu.Lock()
+	st.home, st.group, st.room, st.self = link, nil, req.Room, at.Self.ID
+	limited := st.maxBitrate != at.Room.MaxBitrate
+	st.maxBitrate, st.codecs = at.Room.MaxBitrate, at.Room.Codecs()
+	st.route.start(req, at)
+	peers := slices.Clone(st.peers)
+	st.mu.Unlock()
+	st.local.mu.Unlock()
 	for _, l := range []Link{group, home} {
 		if l != nil {
 			_ = l.Leave(ctx, ByMove) // fails only if the membership has ended
 		}
 	}
-	for _, l := range peers {
+	for _, pc := range peers {
 		if limited {
-			_ = l.Limit(l.bitrate) // fails only if the peer is closed
+			_ = pc.Limit(pc.bitrate) // fails only if the peer is closed
 		}
 	}
 }
@@ -216,71 +216,71 @@ func (r *route) start(req JoinRequest, at Snapshot) {
 }
 
 // pauseSubscriptions stops all media to the client. A stream resumes if the next room has it too.
-func (h *sessionState) pauseSubscriptions() {
-	h.mu.Lock()
-	pubs := slices.Collect(maps.Keys(h.subs))
-	h.mu.Unlock()
+func (st *sessionState) pauseSubscriptions() {
+	st.mu.Lock()
+	pubs := slices.Collect(maps.Keys(st.subs))
+	st.mu.Unlock()
 	for _, pub := range pubs {
-		h.forgetAudience(pub)
+		st.forgetAudience(pub)
 	}
 }
 
 // enterRoom applies the session's new room to its peers and queues the events of the move. The session's own streams
 // stay closed until republish has announced them.
-func (h *sessionState) enterRoom(was Snapshot, moved SessionMoved) {
-	room := h.currentRoom()
-	h.mu.Lock()
-	h.waiting, h.talking, h.quality.reported = moved.At.Waiting, false, 0
-	for _, f := range h.ownPubs {
-		f.carried, f.reported = f.published, [2]Codec{}
+func (st *sessionState) enterRoom(was Snapshot, moved SessionMoved) {
+	room := st.currentRoom()
+	st.mu.Lock()
+	st.waiting, st.talking, st.quality.reported = moved.At.Waiting, false, 0
+	for _, p := range st.ownPubs {
+		p.carried, p.reported = p.published, [2]Codec{}
 	}
-	peers := slices.Clone(h.peers)
-	h.mu.Unlock()
-	for _, l := range peers {
-		if p, ok := l.Peer.(RoomChanger); ok {
+	peers := slices.Clone(st.peers)
+	st.mu.Unlock()
+	for _, pc := range peers {
+		if p, ok := pc.Peer.(RoomChanger); ok {
 			p.ChangeRoom(room)
 		}
 	}
-	h.applyPermissions(moved.At.Self.Can)
-	events := slices.DeleteFunc(diffViews(was, moved.At), func(e Event) bool { return !h.enforce(e) })
+	st.applyPermissions(moved.At.Self.Can)
+	events := slices.DeleteFunc(diffViews(was, moved.At), func(e Event) bool { return !st.enforce(e) })
 	if moved.Title == "" || !moved.At.Self.Shows.Has(ShowsMoves) {
-		h.pending = append(h.pending, events...)
+		st.pending = append(st.pending, events...)
 	}
-	moved.At = h.withoutEncrypted(moved.At)
-	h.pending = append(h.pending, moved)
-	h.route.unsynced, h.route.unsent = true, true
-	h.local.count.moves.Add(1)
+	moved.At = st.withoutEncrypted(moved.At)
+	st.pending = append(st.pending, moved)
+	st.route.unsynced, st.route.unsent = true, true
+	st.local.count.moves.Add(1)
 }
 
 // republish announces the streams that the session has carried to its room, without the tracks that are not permitted
 // there. A stream that the room refuses ends.
-func (h *sessionState) republish(ctx context.Context) {
-	if !h.route.unsent || h.waiting {
+func (st *sessionState) republish(ctx context.Context) {
+	if !st.route.unsent || st.waiting {
 		return
 	}
-	if h.syncGroup(ctx); h.group != nil && h.route.unsynced {
+	if st.syncGroup(ctx); st.group != nil && st.route.unsynced {
 		return // the group must have the forced mutes first
 	}
-	h.route.unsent = false
-	for _, was := range h.carriedPublications() {
+	st.route.unsent = false
+	for _, was := range st.carriedPublications() {
 		p, err := was, error(errNoTrack)
 		for _, t := range tracks() {
-			if p.set(t, min(p.State(t), Muted)); !h.can.Has(permissionFor(p.Source, t)) {
+			if p.set(t, min(p.State(t), Muted)); !st.can.Has(permissionFor(p.Source, t)) {
 				p.set(t, Absent)
 			}
 		}
 		if p.Audio != Absent || p.Video != Absent || was.Audio == Absent && was.Video == Absent {
-			err = h.link.Do(ctx, Publish{Publication: p})
+			err = st.link.Do(ctx, Publish{Publication: p})
 		}
 		switch CodeOf(err) {
 		case 0, Closed:
 		case Unavailable:
-			h.route.unsent = true
-			h.wakeAfter(moveRetry)
+			st.route.unsent = true
+			st.wakeAfter(moveRetry)
 		default:
-			was.Owner = h.self
-			h.endPublication(was)
-			h.pending = append(h.pending, Unpublished{Pub: was})
+			was.Owner = st.self
+			st.endPublication(was)
+			st.pending = append(st.pending, Unpublished{Pub: was})
 		}
 	}
 }
@@ -288,9 +288,9 @@ func (h *sessionState) republish(ctx context.Context) {
 var errNoTrack = Errorf(Forbidden, "you are not allowed to publish")
 
 // carriedPublications returns the streams that the session's room has not announced yet.
-func (h *sessionState) carriedPublications() []Publication {
-	return slices.DeleteFunc(h.published(), func(p Publication) (announced bool) {
-		h.updateOwnPub(p.ID, func(f *ownPublication) { announced = !f.carried })
+func (st *sessionState) carriedPublications() []Publication {
+	return slices.DeleteFunc(st.published(), func(p Publication) (announced bool) {
+		st.updateOwnPub(p.ID, func(f *ownPublication) { announced = !f.carried })
 		return announced
 	})
 }

@@ -47,129 +47,129 @@ func NewNodeQueue(size int) *NodeQueue {
 }
 
 // Ready is signalled when there are messages to take.
-func (t *NodeQueue) Ready() <-chan struct{} { return t.wake }
+func (q *NodeQueue) Ready() <-chan struct{} { return q.wake }
 
 // Put adds a note from the queue's owner, in order with the room's events. A note added after a command has
 // returned follows all events that the command caused.
-func (t *NodeQueue) Put(note any) { t.add(NodeMessage{Note: note}) }
+func (q *NodeQueue) Put(note any) { q.add(NodeMessage{Note: note}) }
 
 // Take returns all unread messages. The error is Lagged if the queue was read too slowly, or the argument of Lose.
-func (t *NodeQueue) Take() ([]NodeMessage, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	queue := slices.DeleteFunc(t.queue, func(p NodeMessage) bool {
+func (q *NodeQueue) Take() ([]NodeMessage, error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	queue := slices.DeleteFunc(q.queue, func(p NodeMessage) bool {
 		return p.Event == nil && p.Over == nil && !p.Restart && p.Note == nil // merged into a newer one
 	})
-	t.reset()
-	return queue, t.lost
+	q.reset()
+	return queue, q.lost
 }
 
 // Lose makes the queue discard all current and future messages. Its members stay in the room.
-func (t *NodeQueue) Lose(why error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.lose(why)
+func (q *NodeQueue) Lose(why error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.lose(why)
 }
 
-func (t *NodeQueue) lose(why error) {
-	if t.lost == nil {
-		t.lost = why
-		t.reset()
-		t.signal()
+func (q *NodeQueue) lose(why error) {
+	if q.lost == nil {
+		q.lost = why
+		q.reset()
+		q.signal()
 	}
 }
 
-func (t *NodeQueue) reset() {
-	t.queue, t.unread, t.bytes = nil, 0, 0
-	clear(t.at)
+func (q *NodeQueue) reset() {
+	q.queue, q.unread, q.bytes = nil, 0, 0
+	clear(q.at)
 }
 
-func (t *NodeQueue) signal() {
+func (q *NodeQueue) signal() {
 	select {
-	case t.wake <- struct{}{}:
+	case q.wake <- struct{}{}:
 	default: // a signal is already pending
 	}
 }
 
 // add appends a message that is not an event.
-func (t *NodeQueue) add(p NodeMessage) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.lost == nil {
-		clear(t.at) // events are never merged across this message
-		t.queue = append(t.queue, p)
-		t.signal()
+func (q *NodeQueue) add(p NodeMessage) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.lost == nil {
+		clear(q.at) // events are never merged across this message
+		q.queue = append(q.queue, p)
+		q.signal()
 	}
 }
 
 // markStarted returns true on the first call only.
-func (t *NodeQueue) markStarted() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	begun := t.begun
-	t.begun = true
+func (q *NodeQueue) markStarted() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	begun := q.begun
+	q.begun = true
 	return !begun
 }
 
 // pushToNode adds an event for the node itself.
-func (t *NodeQueue) pushToNode(e Event) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.lost == nil {
-		t.unread++
-		t.enqueue(NodeMessage{Event: e}, e.key())
+func (q *NodeQueue) pushToNode(e Event) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.lost == nil {
+		q.unread++
+		q.enqueue(NodeMessage{Event: e}, e.key())
 	}
 }
 
 // push adds an event for the given slots. It cannot fail, because the members of a lost queue stay in the room.
-func (t *NodeQueue) push(to []uint32, e Event, key string, version uint64) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.lost != nil {
+func (q *NodeQueue) push(to []uint32, e Event, key string, version uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.lost != nil {
 		return
 	}
-	if t.unread >= t.size || t.bytes > maxNodeQueueBytes {
-		t.lose(Errorf(Lagged, "the link to another node is too slow for this room"))
+	if q.unread >= q.size || q.bytes > maxNodeQueueBytes {
+		q.lose(Errorf(Lagged, "the link to another node is too slow for this room"))
 		return
 	}
-	t.unread++
-	t.bytes += eventSize(e)
-	t.enqueue(NodeMessage{Version: version, Event: e, To: to}, key)
+	q.unread++
+	q.bytes += eventSize(e)
+	q.enqueue(NodeMessage{Version: version, Event: e, To: to}, key)
 }
 
 // enqueue appends an event, and merges an older one with the same key and slots into it.
-func (t *NodeQueue) enqueue(p NodeMessage, key string) {
-	if was, ok := t.at[key]; ok && slices.Equal(t.queue[was].To, p.To) {
-		p.Event = mergeEvents(t.queue[was].Event, p.Event)
-		t.bytes -= eventSize(t.queue[was].Event)
-		t.queue[was] = NodeMessage{}
-		t.unread--
+func (q *NodeQueue) enqueue(p NodeMessage, key string) {
+	if was, ok := q.at[key]; ok && slices.Equal(q.queue[was].To, p.To) {
+		p.Event = mergeEvents(q.queue[was].Event, p.Event)
+		q.bytes -= eventSize(q.queue[was].Event)
+		q.queue[was] = NodeMessage{}
+		q.unread--
 	}
 	if key != "" {
-		t.at[key] = len(t.queue)
+		q.at[key] = len(q.queue)
 	}
-	t.queue = append(t.queue, p)
-	if key != "" && len(t.queue) >= 4*t.size {
-		t.compact()
+	q.queue = append(q.queue, p)
+	if key != "" && len(q.queue) >= 4*q.size {
+		q.compact()
 	}
-	t.signal()
+	q.signal()
 }
 
 // compact removes the empty entries that merging has left.
-func (t *NodeQueue) compact() {
-	at, n := make(map[string]int, len(t.at)), 0
-	for i, p := range t.queue {
+func (q *NodeQueue) compact() {
+	at, n := make(map[string]int, len(q.at)), 0
+	for i, p := range q.queue {
 		if p.Event == nil && p.Over == nil && !p.Restart && p.Note == nil {
 			continue
 		}
-		t.queue[n] = p
-		if p.Event != nil && p.Event.key() != "" && t.at[p.Event.key()] == i {
+		q.queue[n] = p
+		if p.Event != nil && p.Event.key() != "" && q.at[p.Event.key()] == i {
 			at[p.Event.key()] = n
 		}
 		n++
 	}
-	clear(t.queue[n:])
-	t.queue, t.at = t.queue[:n], at
+	clear(q.queue[n:])
+	q.queue, q.at = q.queue[:n], at
 }
 
 // eventSize returns the approximate payload size of an event in bytes, without the fixed overhead.

@@ -280,26 +280,26 @@ func isPeerEvent(e Event) bool {
 
 // Branch returns an outbox that forwards a member's events into the queue, addressed to the given slot number. The
 // outbox is passed to an Admitter and is never drained.
-func (t *NodeQueue) Branch(slot uint32) *Outbox {
+func (q *NodeQueue) Branch(slot uint32) *Outbox {
 	o := NewOutbox(1, nil)
-	o.nodeQueue, o.slot = t, slot
+	o.nodeQueue, o.slot = q, slot
 	return o
 }
 
 // discardOutbox returns an outbox that discards all events.
 func discardOutbox() *Outbox {
-	t := NewNodeQueue(1)
-	t.Lose(Errorf(Closed, "the node queue has no reader"))
-	return t.Branch(0)
+	q := NewNodeQueue(1)
+	q.Lose(Errorf(Closed, "the node queue has no reader"))
+	return q.Branch(0)
 }
 
 // discards reports whether the outbox belongs to a NodeQueue that has no reader.
 func (o *Outbox) discards() bool {
-	t := o.nodeQueue
-	if t == nil {
+	q := o.nodeQueue
+	if q == nil {
 		return false
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.lost != nil
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.lost != nil
 }

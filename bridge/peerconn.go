@@ -6,64 +6,64 @@ import "context"
 const maxOwnPubs = 2 * MaxPublications
 
 // Receive calls the engine's Receive if this participant may publish the source.
-func (l *peerConn) Receive(pub PublicationID, src Source, mids ...string) error {
-	if err := l.state.mayReceive(l, pub, src); err != nil {
+func (pc *peerConn) Receive(pub PublicationID, src Source, mids ...string) error {
+	if err := pc.state.mayReceive(pc, pub, src); err != nil {
 		return err
 	}
-	if is, err := l.receiveBackup(pub, src, mids); is {
+	if is, err := pc.receiveBackup(pub, src, mids); is {
 		return err
 	}
-	if err := l.Peer.Receive(pub, src, mids...); err != nil {
+	if err := pc.Peer.Receive(pub, src, mids...); err != nil {
 		return err
 	}
-	l.state.addReceived(l, pub, src)
+	pc.state.addReceived(pc, pub, src)
 	return nil
 }
 
 // Send calls the engine's Send if the room accepts the subscription.
-func (l *peerConn) Send(pub PublicationID, o SendOptions) error {
-	if !l.state.hasPeerID(l.ID()) {
+func (pc *peerConn) Send(pub PublicationID, o SendOptions) error {
+	if !pc.state.hasPeerID(pc.ID()) {
 		return Errorf(Closed, "the connection is closed")
 	}
-	if l.state.withholds(pub) {
+	if pc.state.withholds(pub) {
 		return Errorf(Forbidden, "the stream is end-to-end encrypted")
 	}
-	o.Backups = l.state.backupsOf(pub)
+	o.Backups = pc.state.backupsOf(pub)
 	if !pub.IsZero() { // the zero id is a placeholder for a publication that does not exist yet
-		if err := l.state.do(Subscribe{ID: pub}); err != nil {
+		if err := pc.state.do(Subscribe{ID: pub}); err != nil {
 			return err
 		}
 	}
-	err := l.pauseDenied(pub)
-	l.state.addSent(l, pub)
+	err := pc.pauseDenied(pub)
+	pc.state.addSent(pc, pub)
 	if err == nil {
-		o.Codecs = l.state.codecsOf(pub)
-		err = l.Peer.Send(pub, o)
+		o.Codecs = pc.state.codecsOf(pub)
+		err = pc.Peer.Send(pub, o)
 	}
 	if err != nil {
-		l.state.unsubscribe(l.state.removePublication(l, pub))
+		pc.state.unsubscribe(pc.state.removePublication(pc, pub))
 	}
-	l.setVideoCandidate(pub, err == nil && !o.NoVideo)
+	pc.setVideoCandidate(pub, err == nil && !o.NoVideo)
 	return err
 }
 
 // Limit calls the engine's Limit with the bitrate clamped to the room's limit.
-func (l *peerConn) Limit(bps int) error {
-	l.bitrate = bps
-	return l.Peer.Limit(l.state.clampBitrate(bps))
+func (pc *peerConn) Limit(bps int) error {
+	pc.bitrate = bps
+	return pc.Peer.Limit(pc.state.clampBitrate(bps))
 }
 
 // Drop stops receiving or sending a publication.
-func (l *peerConn) Drop(pub PublicationID) error {
-	err := l.Peer.Drop(pub)
-	l.setVideoCandidate(pub, false)
-	l.state.unsubscribe(l.state.removePublication(l, pub))
+func (pc *peerConn) Drop(pub PublicationID) error {
+	err := pc.Peer.Drop(pub)
+	pc.setVideoCandidate(pub, false)
+	pc.state.unsubscribe(pc.state.removePublication(pc, pub))
 	return err
 }
 
 // Restart performs an ICE restart if the engine supports it.
-func (l *peerConn) Restart(ctx context.Context) (SDP, error) {
-	r, ok := l.Peer.(Restarter)
+func (pc *peerConn) Restart(ctx context.Context) (SDP, error) {
+	r, ok := pc.Peer.(Restarter)
 	if !ok {
 		return "", Errorf(NotSupported, "the peer connection does not support an ICE restart")
 	}
@@ -71,34 +71,34 @@ func (l *peerConn) Restart(ctx context.Context) (SDP, error) {
 }
 
 // Close closes the peer.
-func (l *peerConn) Close() error {
-	gone := l.state.removePeer(l)
-	err := l.Peer.Close()
-	l.state.unsubscribe(gone)
+func (pc *peerConn) Close() error {
+	gone := pc.state.removePeer(pc)
+	err := pc.Peer.Close()
+	pc.state.unsubscribe(gone)
 	return err
 }
 
 // mayReceive returns an error if this session's client may not publish on a peer.
-func (h *sessionState) mayReceive(l *peerConn, pub PublicationID, src Source) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (st *sessionState) mayReceive(pc *peerConn, pub PublicationID, src Source) error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
 	any := permissionFor(src, Audio) | permissionFor(src, Video)
-	_, known := h.ownPubs[pub]
+	_, known := st.ownPubs[pub]
 	switch {
-	case h.over || !h.hasPeer(l):
+	case st.over || !st.hasPeer(pc):
 		return Errorf(Closed, "the connection is closed")
-	case h.waiting || h.can&any == 0:
+	case st.waiting || st.can&any == 0:
 		return Errorf(Forbidden, "you are not allowed to publish")
-	case !known && len(h.ownPubs) >= maxOwnPubs:
+	case !known && len(st.ownPubs) >= maxOwnPubs:
 		return Errorf(TooMany, "there are too many streams")
 	}
 	return nil
 }
 
 // hasPeer reports whether the peer is open. The caller holds the mutex.
-func (h *sessionState) hasPeer(l *peerConn) bool {
-	for _, o := range h.peers {
-		if o == l {
+func (st *sessionState) hasPeer(pc *peerConn) bool {
+	for _, o := range st.peers {
+		if o == pc {
 			return true
 		}
 	}
@@ -106,118 +106,118 @@ func (h *sessionState) hasPeer(l *peerConn) bool {
 }
 
 // addReceived records that a peer receives a publication.
-func (h *sessionState) addReceived(l *peerConn, pub PublicationID, src Source) {
-	h.mu.Lock()
-	f := h.ownPubs[pub]
-	if f == nil {
-		f = &ownPublication{pub: Publication{ID: pub, Source: src}}
-		h.ownPubs[pub] = f
+func (st *sessionState) addReceived(pc *peerConn, pub PublicationID, src Source) {
+	st.mu.Lock()
+	p := st.ownPubs[pub]
+	if p == nil {
+		p = &ownPublication{pub: Publication{ID: pub, Source: src}}
+		st.ownPubs[pub] = p
 	}
-	if f.peer != nil {
-		delete(f.peer.receives, pub)
+	if p.peer != nil {
+		delete(p.peer.receives, pub)
 	}
-	f.peer = l
-	l.receives[pub] = struct{}{}
-	f.resendGate = true // the engine may have no gate state for it, or a stale one
-	h.mu.Unlock()
-	h.updateGates(f)
+	p.peer = pc
+	pc.receives[pub] = struct{}{}
+	p.resendGate = true // the engine may have no gate state for it, or a stale one
+	st.mu.Unlock()
+	st.updateGates(p)
 }
 
 // addSent records that a peer sends a publication.
-func (h *sessionState) addSent(l *peerConn, pub PublicationID) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if _, again := l.sends[pub]; !again {
-		l.sends[pub] = struct{}{}
-		h.subs[pub]++
+func (st *sessionState) addSent(pc *peerConn, pub PublicationID) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if _, again := pc.sends[pub]; !again {
+		pc.sends[pub] = struct{}{}
+		st.subs[pub]++
 	}
 }
 
 // removePublication records that a peer no longer carries a publication. It returns the publication's id if that
 // ended the session's subscription to it.
-func (h *sessionState) removePublication(l *peerConn, pub PublicationID) []PublicationID {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	delete(l.receives, pub)
-	if f := h.ownPubs[pub]; f != nil && f.peer == l {
-		if f.peer = nil; !f.published {
-			delete(h.ownPubs, pub)
+func (st *sessionState) removePublication(pc *peerConn, pub PublicationID) []PublicationID {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	delete(pc.receives, pub)
+	if p := st.ownPubs[pub]; p != nil && p.peer == pc {
+		if p.peer = nil; !p.published {
+			delete(st.ownPubs, pub)
 		}
 	}
-	if _, sends := l.sends[pub]; !sends {
+	if _, sends := pc.sends[pub]; !sends {
 		return nil
 	}
-	delete(l.sends, pub)
-	delete(l.wishes, pub)
-	if h.subs[pub]--; h.subs[pub] > 0 {
+	delete(pc.sends, pub)
+	delete(pc.wishes, pub)
+	if st.subs[pub]--; st.subs[pub] > 0 {
 		return nil
 	}
-	delete(h.subs, pub)
-	if _, exists := h.known[pub]; !exists {
-		delete(h.denied, pub)
+	delete(st.subs, pub)
+	if _, exists := st.known[pub]; !exists {
+		delete(st.denied, pub)
 	}
 	return []PublicationID{pub}
 }
 
 // removePeer records that a peer is closed. It returns the publications that no peer of the session sends any
 // more.
-func (h *sessionState) removePeer(l *peerConn) (gone []PublicationID) {
-	h.mu.Lock()
+func (st *sessionState) removePeer(pc *peerConn) (gone []PublicationID) {
+	st.mu.Lock()
 	open := false
-	for i, o := range h.peers {
-		if o == l {
-			h.peers = append(h.peers[:i:i], h.peers[i+1:]...)
-			h.local.count.peers.Add(-1)
+	for i, o := range st.peers {
+		if o == pc {
+			st.peers = append(st.peers[:i:i], st.peers[i+1:]...)
+			st.local.count.peers.Add(-1)
 			open = true
 			break
 		}
 	}
-	carried := append(sortedIDs(l.receives), sortedIDs(l.sends)...)
-	h.mu.Unlock()
+	carried := append(sortedIDs(pc.receives), sortedIDs(pc.sends)...)
+	st.mu.Unlock()
 	if !open {
 		return nil // already closed, so the room's subscriptions are up to date
 	}
 	for _, pub := range carried {
-		gone = append(gone, h.removePublication(l, pub)...)
+		gone = append(gone, st.removePublication(pc, pub)...)
 	}
 	return gone
 }
 
 // unsubscribe notifies the room that this session no longer receives the publications.
-func (h *sessionState) unsubscribe(pubs []PublicationID) {
+func (st *sessionState) unsubscribe(pubs []PublicationID) {
 	for _, pub := range pubs {
-		_ = h.do(Unsubscribe{ID: pub}) // a removed member has no subscriptions anyway
+		_ = st.do(Unsubscribe{ID: pub}) // a removed member has no subscriptions anyway
 	}
 }
 
 // connect creates a peer.
-func (h *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error) {
+func (st *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error) {
 	id := NewPeerID()
-	if err := h.reservePeer(id, o.Waits); err != nil {
+	if err := st.reservePeer(id, o.Waits); err != nil {
 		return nil, err
 	}
 	bitrate := o.MaxBitrate
-	o.MaxBitrate, o.Preferred = h.clampBitrate(o.MaxBitrate), h.codecs
-	p, err := h.local.cfg.Media.NewPeer(ctx, PeerConfig{
-		ID: id, Room: h.currentRoom(), Owner: h.mediaOwner,
-		Notify:      h.push,
-		AwaitIntake: func(done <-chan struct{}) { h.outbox().awaitIntake(done) },
+	o.MaxBitrate, o.Preferred = st.clampBitrate(o.MaxBitrate), st.codecs
+	p, err := st.local.cfg.Media.NewPeer(ctx, PeerConfig{
+		ID: id, Room: st.currentRoom(), Owner: st.mediaOwner,
+		Notify:      st.push,
+		AwaitIntake: func(done <-chan struct{}) { st.outbox().awaitIntake(done) },
 		PeerOptions: o,
 	})
 	if err != nil {
-		h.commitPeer(id, nil)
+		st.commitPeer(id, nil)
 		return nil, err
 	}
-	l := &peerConn{
-		Peer: p, state: h, detect: o.DetectMute, bitrate: bitrate,
+	pc := &peerConn{
+		Peer: p, state: st, detect: o.DetectMute, bitrate: bitrate,
 		receives: map[PublicationID]struct{}{}, sends: map[PublicationID]struct{}{}, wishes: map[PublicationID]LayerWish{},
 	}
 	if o.SwitchVideo {
-		l.video = &videoSwitch{}
+		pc.video = &videoSwitch{}
 	}
-	if !h.commitPeer(id, l) {
+	if !st.commitPeer(id, pc) {
 		_ = p.Close()
 		return nil, Errorf(Closed, "you are not in the room any more")
 	}
-	return l, nil
+	return pc, nil
 }

@@ -96,16 +96,16 @@ func plainPeerOf(e Event) (id PeerID, ok bool) {
 }
 
 // Play implements Prompter.
-func (l *peerConn) Play(p Prompt) error {
-	if engine, ok := l.Peer.(Prompter); ok {
+func (pc *peerConn) Play(p Prompt) error {
+	if engine, ok := pc.Peer.(Prompter); ok {
 		return engine.Play(p)
 	}
 	return errNoPrompts()
 }
 
 // StopPrompts implements Prompter.
-func (l *peerConn) StopPrompts() error {
-	if engine, ok := l.Peer.(Prompter); ok {
+func (pc *peerConn) StopPrompts() error {
+	if engine, ok := pc.Peer.(Prompter); ok {
 		return engine.StopPrompts()
 	}
 	return errNoPrompts()

@@ -65,38 +65,38 @@ func scoreLoss(ratio float64) int {
 }
 
 // scheduleQualityCheck sets the timer while a visible participant has peers. The caller holds the mutex.
-func (h *sessionState) scheduleQualityCheck() {
-	if h.quality.timer == nil && len(h.peers) > 0 && !h.kind.Hidden() {
-		h.quality.timer = time.AfterFunc(qualityInterval, h.checkQuality)
+func (st *sessionState) scheduleQualityCheck() {
+	if st.quality.timer == nil && len(st.peers) > 0 && !st.kind.Hidden() {
+		st.quality.timer = time.AfterFunc(qualityInterval, st.checkQuality)
 	}
 }
 
 // checkQuality measures the quality. If it has changed, the session's goroutine is woken to report it.
-func (h *sessionState) checkQuality() {
-	h.mu.Lock()
-	peers := slices.Clone(h.peers)
-	h.mu.Unlock()
+func (st *sessionState) checkQuality() {
+	st.mu.Lock()
+	peers := slices.Clone(st.peers)
+	st.mu.Unlock()
 	usage := make([]Usage, len(peers))
-	for i, l := range peers {
-		usage[i] = l.Usage()
+	for i, pc := range peers {
+		usage[i] = pc.Usage()
 	}
-	h.mu.Lock()
-	q, connected, interrupted := &h.quality, false, false
-	for i, l := range peers {
+	st.mu.Lock()
+	q, connected, interrupted := &st.quality, false, false
+	for i, pc := range peers {
 		u := usage[i]
-		if u.Packets >= l.packets && u.Lost >= l.lost { // the counters decrease when a stream is replaced
-			q.packets, q.lost = q.packets+u.Packets-l.packets, q.lost+u.Lost-l.lost
+		if u.Packets >= pc.packets && u.Lost >= pc.lost { // the counters decrease when a stream is replaced
+			q.packets, q.lost = q.packets+u.Packets-pc.packets, q.lost+u.Lost-pc.lost
 		}
-		l.packets, l.lost = u.Packets, u.Lost
+		pc.packets, pc.lost = u.Packets, u.Lost
 		connected = connected || u.State == PeerConnected
 		interrupted = interrupted || u.State == PeerDisconnected || u.State == PeerFailed
 	}
 	q.update(connected, interrupted)
 	changed := q.score != q.reported
 	q.stop()
-	h.scheduleQualityCheck()
-	h.mu.Unlock()
+	st.scheduleQualityCheck()
+	st.mu.Unlock()
 	if changed {
-		h.wake()
+		st.wake()
 	}
 }

@@ -29,7 +29,7 @@ func NewQuota(most int, what string) *Quota {
 }
 
 // Take counts one operation. It returns TooMany if the quota is exhausted.
-func (q *Quota) Take(who Maker) error {
+func (q *Quota) Take(who Creator) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if now := time.Now(); now.Sub(q.since) >= quotaTime || len(q.count) >= maxCounted {

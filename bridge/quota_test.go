@@ -15,11 +15,11 @@ import (
 func TestQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := bridge.NewQuota(2, "tickets (limits.tickets)")
-		at := func(user, from string) bridge.Maker {
-			return bridge.Maker{User: bridge.UserID(user), Remote: netip.MustParseAddr(from)}
+		at := func(user, from string) bridge.Creator {
+			return bridge.Creator{User: bridge.UserID(user), Remote: netip.MustParseAddr(from)}
 		}
 		for _, c := range []struct {
-			who  bridge.Maker
+			who  bridge.Creator
 			want bridge.Code
 		}{
 			{at("", "192.0.2.1"), 0},

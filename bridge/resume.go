@@ -6,40 +6,40 @@ import (
 )
 
 // detach releases the state from its session and starts runDetached.
-func (h *sessionState) detach(ctx context.Context, s *Session, grace time.Duration) ResumeToken {
-	if !h.heldBy(s) {
+func (st *sessionState) detach(ctx context.Context, s *Session, grace time.Duration) ResumeToken {
+	if !st.heldBy(s) {
 		return ""
 	}
 	away := &detachment{token: newResumeToken(), stop: make(chan struct{}), done: make(chan struct{})}
-	h.mu.Lock()
-	h.holder, h.memo, h.away = nil, s.Memo, away
-	h.mu.Unlock()
-	if grace <= 0 || h.link.Away(ctx, true, grace) != nil {
-		_ = h.leave(ctx, ByLoss)
+	st.mu.Lock()
+	st.holder, st.memo, st.away = nil, s.Memo, away
+	st.mu.Unlock()
+	if grace <= 0 || st.link.Away(ctx, true, grace) != nil {
+		_ = st.leave(ctx, ByLoss)
 		return ""
 	}
 	wake := make(chan struct{}, 1)
-	h.setWakeChannel(wake)
-	if !h.local.watchDetached(h, away, wake) {
-		_ = h.leave(ctx, ByLoss)
+	st.setWakeChannel(wake)
+	if !st.local.watchDetached(st, away, wake) {
+		_ = st.leave(ctx, ByLoss)
 		return ""
 	}
 	return away.token
 }
 
 // runDetached enforces events while the client is away. It returns when the membership ends or the client resumes.
-func (h *sessionState) runDetached(ctx context.Context, away *detachment, wake <-chan struct{}) {
+func (st *sessionState) runDetached(ctx context.Context, away *detachment, wake <-chan struct{}) {
 	defer close(away.done)
 	for {
 		select {
 		case <-wake:
-			if _, err := h.drain(ctx, keepWhileDetached); err != nil {
+			if _, err := st.drain(ctx, keepWhileDetached); err != nil {
 				return
 			}
 		case <-away.stop:
 			return
 		case <-ctx.Done():
-			h.finish()
+			st.finish()
 			return
 		}
 	}
@@ -54,30 +54,30 @@ func keepWhileDetached(e Event) bool {
 }
 
 // resume attaches the state to a new session.
-func (h *sessionState) resume(ctx context.Context, away *detachment) (*Session, error) {
+func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session, error) {
 	close(away.stop)
 	<-away.done
-	at, _, err := h.retakeView(ctx)
-	h.pending = nil // the snapshot includes their effects
+	at, _, err := st.retakeView(ctx)
+	st.pending = nil // the snapshot includes their effects
 	if err != nil {
-		_ = h.leave(ctx, ByLoss)
+		_ = st.leave(ctx, ByLoss)
 		if CodeOf(err) == Closed || CodeOf(err) == Lagged {
 			return nil, errNoMember()
 		}
 		return nil, err
 	}
-	s := &Session{Link: h.link, At: h.recordable.filterSnapshot(h.withoutEncrypted(at)), state: h}
-	h.setWakeChannel(make(chan struct{}, 1))
-	h.mu.Lock()
-	over := h.over
-	h.holder, h.away, s.Memo, h.memo = s, nil, h.memo, nil
-	h.waiting = at.Waiting
-	h.mu.Unlock()
+	s := &Session{Link: st.link, At: st.recordable.filterSnapshot(st.withoutEncrypted(at)), state: st}
+	st.setWakeChannel(make(chan struct{}, 1))
+	st.mu.Lock()
+	over := st.over
+	st.holder, st.away, s.Memo, st.memo = s, nil, st.memo, nil
+	st.waiting = at.Waiting
+	st.mu.Unlock()
 	if over {
 		return nil, errNoMember()
 	}
-	h.applyPermissions(at.Self.Can)
-	h.applyAudiences(at)
+	st.applyPermissions(at.Self.Can)
+	st.applyAudiences(at)
 	return s, nil
 }
 
@@ -86,48 +86,48 @@ func (h *sessionState) resume(ctx context.Context, away *detachment) (*Session, 
 // the session no longer exists.
 func (l *Local) Release(token ResumeToken) (RoomID, ParticipantID, error) {
 	l.mu.Lock()
-	h := l.away[token]
+	st := l.away[token]
 	delete(l.away, token)
 	l.mu.Unlock()
-	if h == nil {
+	if st == nil {
 		return "", ParticipantID{}, errNoMember()
 	}
 	l.count.detached.Add(-1)
-	h.mu.Lock()
-	away := h.away
-	h.mu.Unlock()
+	st.mu.Lock()
+	away := st.away
+	st.mu.Unlock()
 	close(away.stop)
 	<-away.done
-	h.finish()
-	return h.room, h.self, nil
+	st.finish()
+	return st.room, st.self, nil
 }
 
 // Resume resumes a detached session. It returns NotFound if the session no longer exists.
 func (l *Local) Resume(ctx context.Context, token ResumeToken) (*Session, error) {
 	l.mu.Lock()
-	h := l.away[token]
+	st := l.away[token]
 	delete(l.away, token)
 	l.mu.Unlock()
-	if h == nil {
+	if st == nil {
 		return nil, errNoMember()
 	}
 	l.count.detached.Add(-1)
-	h.mu.Lock()
-	away := h.away
-	h.mu.Unlock()
-	return h.resume(ctx, away)
+	st.mu.Lock()
+	away := st.away
+	st.mu.Unlock()
+	return st.resume(ctx, away)
 }
 
 // watchDetached registers a detached session and starts its runDetached goroutine.
-func (l *Local) watchDetached(h *sessionState, away *detachment, wake chan struct{}) bool {
+func (l *Local) watchDetached(st *sessionState, away *detachment, wake chan struct{}) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, held := l.sessions[h]; l.closed || !held {
+	if _, held := l.sessions[st]; l.closed || !held {
 		return false
 	}
-	l.away[away.token] = h
+	l.away[away.token] = st
 	l.count.detached.Add(1)
-	l.tasks.Go(func() { h.runDetached(l.ctx, away, wake) })
+	l.tasks.Go(func() { st.runDetached(l.ctx, away, wake) })
 	return true
 }
 

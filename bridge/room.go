@@ -42,7 +42,7 @@ type room struct {
 	inside          int                 // members that are neither hidden nor waiting
 	waiting         int                 // members in the waiting room
 
-	creator   Maker // never changes
+	creator   Creator // never changes
 	created   time.Time
 	firstJoin time.Time // time of the first join
 	priorEnd  time.Time // see Info.PreviousEnd
@@ -138,12 +138,12 @@ func (r *room) do(ctx context.Context, l request) error {
 		return errInterrupted(ctx.Err())
 	}
 	select {
-	case a := <-l.done:
-		return a.finish(ctx)
+	case r := <-l.done:
+		return r.finish(ctx)
 	case <-r.quit:
 		select {
-		case a := <-l.done: // the request was served just before the room ended
-			return a.finish(ctx)
+		case r := <-l.done: // the request was served just before the room ended
+			return r.finish(ctx)
 		default:
 			return errRoomOver()
 		}
@@ -167,11 +167,11 @@ func callRoom[T any](ctx context.Context, r *room, f func(*room) (T, error)) (T,
 }
 
 // finish runs the follow-up work even if ctx is done, because the room has already applied the command.
-func (a response) finish(ctx context.Context) error {
-	if a.followUp != nil {
-		a.followUp(context.WithoutCancel(ctx))
+func (r response) finish(ctx context.Context) error {
+	if r.followUp != nil {
+		r.followUp(context.WithoutCancel(ctx))
 	}
-	return a.err
+	return r.err
 }
 
 func errRoomOver() error { return Errorf(Closed, "the room has ended") }
@@ -197,16 +197,16 @@ func (r *room) broadcastIf(e Event, match func(*member) bool) {
 	// One message per node: if its link breaks, either all of its members get the event or none does.
 	remote := map[*NodeQueue][]uint32{}
 	for _, m := range r.order {
-		switch t := m.out.nodeQueue; {
+		switch q := m.out.nodeQueue; {
 		case m.waiting || match != nil && !match(m):
-		case t != nil && !m.out.Over():
-			remote[t] = append(remote[t], m.out.slot)
+		case q != nil && !m.out.Over():
+			remote[q] = append(remote[q], m.out.slot)
 		case !m.out.push(e, key, r.version):
 			r.slow = append(r.slow, m)
 		}
 	}
-	for t, slots := range remote {
-		t.push(slots, e, key, r.version)
+	for q, slots := range remote {
+		q.push(slots, e, key, r.version)
 	}
 }
 

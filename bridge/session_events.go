@@ -9,42 +9,42 @@ import (
 // This file merges the events of a session's memberships into those of one room. Only the session's goroutine runs it.
 
 // takeEvents takes the unread events of all memberships, enforces them, and returns those meant for the dialect.
-func (h *sessionState) takeEvents(keep func(Event) bool) ([]Event, error) {
+func (st *sessionState) takeEvents(keep func(Event) bool) ([]Event, error) {
 	var inGroup []Event
 	var groupErr error
-	if h.group != nil { // first, because an event of the main room may end this membership or the session
-		inGroup, groupErr = h.group.out.take(keep)
-		inGroup = h.acceptAll(inGroup, h.fromGroup)
+	if st.group != nil { // first, because an event of the main room may end this membership or the session
+		inGroup, groupErr = st.group.out.take(keep)
+		inGroup = st.acceptAll(inGroup, st.fromGroup)
 	}
 	if groupErr != nil {
-		return append(h.takePending(), inGroup...), groupErr
+		return append(st.takePending(), inGroup...), groupErr
 	}
-	events, err := h.out.take(keep)
-	events = h.acceptAll(events, h.fromHome)
-	if len(h.pending)+len(inGroup) > 0 {
-		events = slices.Concat(h.takePending(), inGroup, events)
+	events, err := st.out.take(keep)
+	events = st.acceptAll(events, st.fromHome)
+	if len(st.pending)+len(inGroup) > 0 {
+		events = slices.Concat(st.takePending(), inGroup, events)
 	}
 	return events, err
 }
 
-func (h *sessionState) takePending() []Event {
-	events := h.pending
-	h.pending = nil
+func (st *sessionState) takePending() []Event {
+	events := st.pending
+	st.pending = nil
 	return events
 }
 
 // acceptAll translates and enforces events, and returns those meant for the dialect. It reuses the slice.
-func (h *sessionState) acceptAll(events []Event, translate func(Event) Event) []Event {
+func (st *sessionState) acceptAll(events []Event, translate func(Event) Event) []Event {
 	kept := events[:0]
 	for i, e := range events {
-		if k, ok := e.(Knocked); ok && h.group != nil && k.P.ID == h.self {
-			kept = append(slices.Clip(kept), h.leaveGroupToWait()...)
-			return append(kept, h.acceptAll(events[i:], translate)...)
+		if k, ok := e.(Knocked); ok && st.group != nil && k.P.ID == st.self {
+			kept = append(slices.Clip(kept), st.leaveGroupToWait()...)
+			return append(kept, st.acceptAll(events[i:], translate)...)
 		}
 		if e = translate(e); e == nil {
 			continue
 		}
-		if e, show := h.convertCarried(e); h.enforce(e) && show {
+		if e, show := st.convertCarried(e); st.enforce(e) && show {
 			kept = append(kept, e)
 		}
 	}
@@ -53,40 +53,40 @@ func (h *sessionState) acceptAll(events []Event, translate func(Event) Event) []
 
 // leaveGroupToWait leaves the breakout group of a participant that was sent to the waiting room. It returns the events
 // for the end of the participant's streams.
-func (h *sessionState) leaveGroupToWait() (events []Event) {
-	ctx, cancel := context.WithTimeout(h.local.ctx, commandTimeout)
+func (st *sessionState) leaveGroupToWait() (events []Event) {
+	ctx, cancel := context.WithTimeout(st.local.ctx, commandTimeout)
 	defer cancel()
-	_ = h.setGroup(nil).link.Leave(ctx, ByModerator) // fails only if the membership has ended
-	for _, p := range h.published() {
-		h.endPublication(p)
+	_ = st.setGroup(nil).link.Leave(ctx, ByModerator) // fails only if the membership has ended
+	for _, p := range st.published() {
+		st.endPublication(p)
 		events = append(events, Unpublished{Pub: p})
 	}
 	return events
 }
 
 // fromHome translates an event of the session's room. It returns nil for one that the client must not see.
-func (h *sessionState) fromHome(e Event) Event {
-	if e = h.trackHome(e); e == nil {
+func (st *sessionState) fromHome(e Event) Event {
+	if e = st.trackHome(e); e == nil {
 		return nil
 	}
-	if h.group != nil {
-		return h.fromMainRoom(e)
+	if st.group != nil {
+		return st.fromMainRoom(e)
 	}
 	switch is := e.(type) {
 	case RoomChanged:
-		if h.route.alias != nil {
-			return RoomChanged{Room: h.route.shownInfo(is.Room), By: is.By}
+		if st.route.alias != nil {
+			return RoomChanged{Room: st.route.shownInfo(is.Room), By: is.By}
 		}
 	case Entered:
-		is.At.Room = h.route.shownInfo(is.At.Room)
+		is.At.Room = st.route.shownInfo(is.At.Room)
 		return is
 	case Changed:
-		if is.P.ID == h.self {
+		if is.P.ID == st.self {
 			is.P = withoutGroup(is.P)
 			return is
 		}
 	case Unpublished:
-		if is.Moved && is.Pub.Owner == h.self {
+		if is.Moved && is.Pub.Owner == st.self {
 			return nil // the stream continues in the group
 		}
 	}
@@ -100,27 +100,27 @@ func withoutGroup(p Participant) Participant {
 
 // trackHome updates the route from an event of the session's room. It returns nil for an event that only concerns the
 // route, or that reports the session's own move.
-func (h *sessionState) trackHome(e Event) Event {
+func (st *sessionState) trackHome(e Event) Event {
 	about := ParticipantID{}
 	switch e := e.(type) {
 	case RoomChanged:
-		if h.route.ending {
+		if st.route.ending {
 			return nil // the assignment of the session that replaces this one
 		}
-		h.route.setInfo(e.Room)
+		st.route.setInfo(e.Room)
 	case Ending:
-		h.route.info.Ends = e.At
+		st.route.info.Ends = e.At
 	case Entered:
-		h.route.setSnapshot(e.At)
-		h.route.due = time.Time{}
+		st.route.setSnapshot(e.At)
+		st.route.due = time.Time{}
 	case Changed:
-		if e.P.ID == h.self {
-			h.route.self, h.route.unsynced = e.P, true
+		if e.P.ID == st.self {
+			st.route.self, st.route.unsynced = e.P, true
 		}
 	case Kicked, Ended, Relocated:
-		h.route.ending = true
+		st.route.ending = true
 	case MoveOrdered:
-		h.route.order = &e.Order
+		st.route.order = &e.Order
 		return nil
 	case Joined:
 		about = e.P.ID
@@ -129,7 +129,7 @@ func (h *sessionState) trackHome(e Event) Event {
 	case Elsewhere:
 		about = e.P.ID
 	}
-	if about == h.self {
+	if about == st.self {
 		return nil
 	}
 	return e
@@ -137,16 +137,16 @@ func (h *sessionState) trackHome(e Event) Event {
 
 // fromMainRoom translates an event of the main room for a client in a breakout group. The cause of an event is left
 // out, because the client may not know that participant.
-func (h *sessionState) fromMainRoom(e Event) Event {
+func (st *sessionState) fromMainRoom(e Event) Event {
 	switch is := e.(type) {
 	case RoomChanged:
-		return RoomChanged{Room: h.groupInfo(h.group)}
+		return RoomChanged{Room: st.groupInfo(st.group)}
 	case Joined:
 		return Elsewhere{P: is.P}
 	case Left:
 		return Elsewhere{P: withoutGroup(is.P), Gone: true}
 	case Elsewhere:
-		if is.P.In != h.group.ID {
+		if is.P.In != st.group.ID {
 			return e
 		}
 	case Kicked, Ended, Relocated, Ending, Restarting, Knocked, MuteAsked, Invited, MoveFailed, Unplayable:
@@ -159,34 +159,34 @@ func (h *sessionState) fromMainRoom(e Event) Event {
 }
 
 // fromGroup translates an event of the group's room.
-func (h *sessionState) fromGroup(e Event) Event {
+func (st *sessionState) fromGroup(e Event) Event {
 	switch is := e.(type) {
 	case RoomChanged:
-		h.group.info = is.Room
-		return RoomChanged{Room: h.groupInfo(h.group), By: is.By}
+		st.group.info = is.Room
+		return RoomChanged{Room: st.groupInfo(st.group), By: is.By}
 	case Recording:
-		h.group.info.Recording = is.On
+		st.group.info.Recording = is.On
 	}
 	return e
 }
 
 // groupInfo returns the room that a client in a group sees: the main room, with the group's recording.
-func (h *sessionState) groupInfo(g *groupMembership) Info {
-	i := h.route.shownInfo(h.route.info)
+func (st *sessionState) groupInfo(g *groupMembership) Info {
+	i := st.route.shownInfo(st.route.info)
 	i.Recording, i.KnowsConsent, i.Speaker = g.info.Recording, g.info.KnowsConsent, ParticipantID{}
 	return i
 }
 
 // homeView returns a snapshot of the session's room as the client sees it.
-func (h *sessionState) homeView(at Snapshot) Snapshot {
-	at.Room, at.Self = h.route.shownInfo(at.Room), withoutGroup(at.Self)
+func (st *sessionState) homeView(at Snapshot) Snapshot {
+	at.Room, at.Self = st.route.shownInfo(at.Room), withoutGroup(at.Self)
 	return at
 }
 
 // groupView returns a snapshot of a group's room as the client sees it.
-func (h *sessionState) groupView(g *groupMembership, at, main Snapshot) Snapshot {
+func (st *sessionState) groupView(g *groupMembership, at, main Snapshot) Snapshot {
 	g.info = at.Room
-	at.Room, at.Group, at.Knocking = h.groupInfo(g), g.Group, main.Knocking
+	at.Room, at.Group, at.Knocking = st.groupInfo(g), g.Group, main.Knocking
 	at.Room.Speaker = g.info.Speaker
 	at.Elsewhere = slices.DeleteFunc(slices.Concat(main.Participants, main.Elsewhere), func(p Participant) bool { return p.In == g.ID })
 	return at
@@ -194,43 +194,43 @@ func (h *sessionState) groupView(g *groupMembership, at, main Snapshot) Snapshot
 
 // convertCarried converts the announcement of a stream that the session has brought from another room, because the
 // dialect knows the stream already. It also reports whether the dialect receives the event.
-func (h *sessionState) convertCarried(e Event) (_ Event, show bool) {
+func (st *sessionState) convertCarried(e Event) (_ Event, show bool) {
 	is, ok := e.(Published)
-	if !ok || is.Pub.Owner != h.self {
+	if !ok || is.Pub.Owner != st.self {
 		return e, true
 	}
 	show = true
-	h.updateOwnPub(is.Pub.ID, func(f *ownPublication) {
-		if f.carried {
-			e, show = PublicationChanged{Pub: is.Pub}, !SamePublication(f.pub, is.Pub)
+	st.updateOwnPub(is.Pub.ID, func(p *ownPublication) {
+		if p.carried {
+			e, show = PublicationChanged{Pub: is.Pub}, !SamePublication(p.pub, is.Pub)
 		}
 	})
 	return e, show
 }
 
-// retake returns a current snapshot of a membership, and adds the events that precede it to h.pending.
-func (h *sessionState) retake(ctx context.Context, link Link, out *Outbox, translate func(Event) Event) (Snapshot, error) {
+// retake returns a current snapshot of a membership, and adds the events that precede it to st.pending.
+func (st *sessionState) retake(ctx context.Context, link Link, out *Outbox, translate func(Event) Event) (Snapshot, error) {
 	resumer, ok := link.(Resumer)
 	if !ok {
 		return Snapshot{}, errNoMember()
 	}
 	at, err := resumer.Retake(ctx, out)
-	h.pending = append(h.pending, h.acceptAll(out.takeDiscarded(), translate)...)
+	st.pending = append(st.pending, st.acceptAll(out.takeDiscarded(), translate)...)
 	return at, err
 }
 
 // retakeView is retake for all memberships. It returns the room as the client sees it, and the snapshot of the
 // session's room, which differs if the client is in a group.
-func (h *sessionState) retakeView(ctx context.Context) (view, home Snapshot, err error) {
-	if home, err = h.retake(ctx, h.home, h.out, h.fromHome); err != nil {
+func (st *sessionState) retakeView(ctx context.Context) (view, home Snapshot, err error) {
+	if home, err = st.retake(ctx, st.home, st.out, st.fromHome); err != nil {
 		return view, home, err
 	}
-	h.route.setSnapshot(home)
-	if h.group == nil {
-		return h.homeView(home), home, nil
+	st.route.setSnapshot(home)
+	if st.group == nil {
+		return st.homeView(home), home, nil
 	}
-	view, err = h.retake(ctx, h.group.link, h.group.out, h.fromGroup)
-	return h.groupView(h.group, view, home), home, err
+	view, err = st.retake(ctx, st.group.link, st.group.out, st.fromGroup)
+	return st.groupView(st.group, view, home), home, err
 }
 
 // diffViews returns the events that replace everything in one room with the content of another. No event refers to a

@@ -101,112 +101,112 @@ func (r *route) shownInfo(i Info) Info {
 }
 
 // groupID returns the id of the session's group, or zero.
-func (h *sessionState) groupID() GroupID {
-	if h.group == nil {
+func (st *sessionState) groupID() GroupID {
+	if st.group == nil {
 		return GroupID{}
 	}
-	return h.group.ID
+	return st.group.ID
 }
 
 // setGroup replaces the session's group and returns the previous one. Either may be nil.
-func (h *sessionState) setGroup(g *groupMembership) (was *groupMembership) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	was, h.group = h.group, g
+func (st *sessionState) setGroup(g *groupMembership) (was *groupMembership) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	was, st.group = st.group, g
 	return was
 }
 
 // currentRoom returns the room whose streams the session sends and receives.
-func (h *sessionState) currentRoom() RoomID {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.group != nil {
-		return h.group.Room
+func (st *sessionState) currentRoom() RoomID {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.group != nil {
+		return st.group.Room
 	}
-	return h.room
+	return st.room
 }
 
 // wakeAfter makes the session's goroutine call Drain after d.
-func (h *sessionState) wakeAfter(d time.Duration) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (st *sessionState) wakeAfter(d time.Duration) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
 	switch {
-	case h.over:
-	case h.route.timer == nil:
-		h.route.timer = time.AfterFunc(d, h.wake)
+	case st.over:
+	case st.route.timer == nil:
+		st.route.timer = time.AfterFunc(d, st.wake)
 	default:
-		h.route.timer.Reset(d)
+		st.route.timer.Reset(d)
 	}
 }
 
 // followRoute does the work that the drained events have left. A detached or waiting session follows its
 // assignment when it is back, but cancels a transfer, whose sender no longer waits by then.
-func (h *sessionState) followRoute(ctx context.Context, detached bool) {
-	if !h.route.hasWork(h.groupID()) || h.route.ending {
+func (st *sessionState) followRoute(ctx context.Context, detached bool) {
+	if !st.route.hasWork(st.groupID()) || st.route.ending {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
 	defer cancel()
 	var err error
-	order, absent := h.route.order, detached || h.waiting
-	h.route.order = nil
-	switch wait := time.Until(h.route.due); {
+	order, absent := st.route.order, detached || st.waiting
+	st.route.order = nil
+	switch wait := time.Until(st.route.due); {
 	case absent && order != nil:
 		err = Errorf(Unavailable, "the participant is disconnected or in the waiting room; try again later")
 	case absent:
 	case order != nil:
-		err = h.move(ctx, h.route.transferRequest(*order))
-	case !h.route.mustMove(h.groupID()):
+		err = st.move(ctx, st.route.transferRequest(*order))
+	case !st.route.mustMove(st.groupID()):
 	case wait > 0:
-		h.wakeAfter(wait)
+		st.wakeAfter(wait)
 	default:
-		err = h.followAssignment(ctx)
+		err = st.followAssignment(ctx)
 	}
 	if err != nil {
-		h.reportMoveFailure(ctx, err)
+		st.reportMoveFailure(ctx, err)
 	}
-	h.syncGroup(ctx)
-	h.republish(ctx)
+	st.syncGroup(ctx)
+	st.republish(ctx)
 }
 
-func (h *sessionState) reportMoveFailure(ctx context.Context, err error) {
-	h.local.cfg.Log.Warn("cannot move a participant", "room", string(h.room), "participant", h.self.String(), "err", err)
-	_ = h.home.Do(ctx, ReportMoveFailure{Code: CodeOf(err), Text: MessageOf(err)}) // the membership may have ended
+func (st *sessionState) reportMoveFailure(ctx context.Context, err error) {
+	st.local.cfg.Log.Warn("cannot move a participant", "room", string(st.room), "participant", st.self.String(), "err", err)
+	_ = st.home.Do(ctx, ReportMoveFailure{Code: CodeOf(err), Text: MessageOf(err)}) // the membership may have ended
 }
 
 // followAssignment moves the session to its assigned group or to the main room. If that group refuses it, a session in
 // a group that has closed returns to the main room.
-func (h *sessionState) followAssignment(ctx context.Context) error {
-	b := h.route.info.Breakouts
-	g, _ := b.Find(h.route.assigned())
-	err := h.changeGroup(ctx, g)
+func (st *sessionState) followAssignment(ctx context.Context) error {
+	b := st.route.info.Breakouts
+	g, _ := b.Find(st.route.assigned())
+	err := st.changeGroup(ctx, g)
 	if err == nil || g.ID.IsZero() {
 		return err
 	}
-	if !h.route.info.Breakouts.SameRound(b) || CodeOf(err) == NotFound { // the groups have changed meanwhile
+	if !st.route.info.Breakouts.SameRound(b) || CodeOf(err) == NotFound { // the groups have changed meanwhile
 		err = nil
 	}
-	h.route.failed = b.Version
-	if _, open := b.Find(h.groupID()); !open && h.group != nil {
-		return cmp.Or(err, h.changeGroup(ctx, Group{}))
+	st.route.failed = b.Version
+	if _, open := b.Find(st.groupID()); !open && st.group != nil {
+		return cmp.Or(err, st.changeGroup(ctx, Group{}))
 	}
 	return err
 }
 
 // joinGroup adds a membership in a group's room, and opens the room if necessary.
-func (h *sessionState) joinGroup(ctx context.Context, g Group) (*groupMembership, Snapshot, error) {
-	self, out := h.route.self, h.out.newSibling()
+func (st *sessionState) joinGroup(ctx context.Context, g Group) (*groupMembership, Snapshot, error) {
+	self, out := st.route.self, st.out.newSibling()
 	spec := Spec{
-		Settings: groupSettings(h.route.info.Settings, g.Name), Attrs: h.route.info.Attrs, Parent: h.room,
+		Settings: groupSettings(st.route.info.Settings, g.Name), Attrs: st.route.info.Attrs, Parent: st.room,
 		NeverJoined: groupTimeout, EmptyTimeout: groupTimeout,
 		Invited: true, // keeps the room closed on a node of an older version, which drops Parent
 	}
-	link, at, err := h.route.admitter.AddMember(ctx, JoinRequest{
-		Room: g.Room, Create: &spec, Parent: h.room, ID: self.ID, User: self.User, Name: self.Name, Kind: self.Kind,
+	link, at, err := st.route.admitter.AddMember(ctx, JoinRequest{
+		Room: g.Room, Create: &spec, Parent: st.room, ID: self.ID, User: self.User, Name: self.Name, Kind: self.Kind,
 		Dialect: self.Dialect, Shows: self.Shows, Remote: self.Remote, Attrs: self.Attrs, Dependent: self.Dependent,
 		Authorized: true, AtMost: self.Role, Add: self.Can, Without: ^self.Can,
 	}, out)
-	if err == nil && at.Room.Parent != h.room {
+	if err == nil && at.Room.Parent != st.room {
 		_ = link.Leave(ctx, ByMove)
 		err = errOldGroupOwner()
 	}
@@ -222,44 +222,44 @@ func errOldGroupOwner() error {
 
 // changeGroup moves the session to a group, or to the main room for the zero Group. If the target refuses the session,
 // nothing changes.
-func (h *sessionState) changeGroup(ctx context.Context, g Group) error {
+func (st *sessionState) changeGroup(ctx context.Context, g Group) error {
 	var next *groupMembership
 	var is Snapshot
 	var err error
 	if !g.ID.IsZero() {
-		if next, is, err = h.joinGroup(ctx, g); err != nil {
+		if next, is, err = st.joinGroup(ctx, g); err != nil {
 			return err
 		}
 	}
-	was, main, err := h.reportGroup(ctx, g.ID)
+	was, main, err := st.reportGroup(ctx, g.ID)
 	if err != nil {
 		if next != nil {
 			_ = next.link.Leave(ctx, ByMove)
 		}
 		return err
 	}
-	h.pauseSubscriptions()
-	if old := h.setGroup(next); old != nil {
+	st.pauseSubscriptions()
+	if old := st.setGroup(next); old != nil {
 		_ = old.link.Leave(ctx, ByMove) // fails only if the membership has ended
 	}
 	if next == nil {
-		is = h.homeView(main)
+		is = st.homeView(main)
 	} else {
-		is = h.groupView(next, is, main)
+		is = st.groupView(next, is, main)
 	}
-	h.carryObjection(ctx, was.Self, &is.Self)
-	h.enterRoom(was, SessionMoved{At: is})
+	st.carryObjection(ctx, was.Self, &is.Self)
+	st.enterRoom(was, SessionMoved{At: is})
 	return nil
 }
 
 // reportGroup notifies the main room of the session's new group, and then calls retakeView. If the outcome is unknown,
 // the session ends so that the client reconnects.
-func (h *sessionState) reportGroup(ctx context.Context, group GroupID) (view, main Snapshot, err error) {
-	err = retryUnavailable(ctx, func() error { return h.home.Do(ctx, ReportGroup{Group: group}) })
+func (st *sessionState) reportGroup(ctx context.Context, group GroupID) (view, main Snapshot, err error) {
+	err = retryUnavailable(ctx, func() error { return st.home.Do(ctx, ReportGroup{Group: group}) })
 	switch code := CodeOf(err); {
 	case code == 0, code == NotSupported && group.IsZero(): // an owner of an older version has no groups
 		err = retryUnavailable(ctx, func() (err error) {
-			view, main, err = h.retakeView(ctx)
+			view, main, err = st.retakeView(ctx)
 			return err
 		})
 	case code != Unavailable:
@@ -267,7 +267,7 @@ func (h *sessionState) reportGroup(ctx context.Context, group GroupID) (view, ma
 	}
 	switch {
 	case err != nil:
-		h.abort()
+		st.abort()
 	case main.Waiting:
 		err = Errorf(Forbidden, "the participant is in the waiting room")
 	}
@@ -276,11 +276,11 @@ func (h *sessionState) reportGroup(ctx context.Context, group GroupID) (view, ma
 
 // abort ends a session whose rooms may disagree about its place. It does nothing if a room has already ended the
 // session, so that the client learns the reason.
-func (h *sessionState) abort() {
-	h.route.aborted = true
-	if h.group == nil || !h.group.out.Over() {
-		h.out.Push(Ended{Reason: ByShutdown})
-		h.out.End(Errorf(Closed, "the move to another room was interrupted"))
+func (st *sessionState) abort() {
+	st.route.aborted = true
+	if st.group == nil || !st.group.out.Over() {
+		st.out.Push(Ended{Reason: ByShutdown})
+		st.out.End(Errorf(Closed, "the move to another room was interrupted"))
 	}
 }
 
@@ -301,45 +301,45 @@ func retryUnavailable(ctx context.Context, request func() error) error {
 
 // syncGroup applies the rules of the main room to the session's membership in a group. If the group's room has moved to
 // a node that cannot do that, the session ends.
-func (h *sessionState) syncGroup(ctx context.Context) {
-	if h.group == nil || !h.route.unsynced {
+func (st *sessionState) syncGroup(ctx context.Context) {
+	if st.group == nil || !st.route.unsynced {
 		return
 	}
-	switch err := h.group.link.Do(ctx, SyncGroup{Self: h.route.self, Settings: h.route.info.Settings}); CodeOf(err) {
+	switch err := st.group.link.Do(ctx, SyncGroup{Self: st.route.self, Settings: st.route.info.Settings}); CodeOf(err) {
 	case Unavailable:
-		h.wakeAfter(moveRetry)
+		st.wakeAfter(moveRetry)
 	case NotSupported:
-		h.reportMoveFailure(ctx, errOldGroupOwner())
-		h.route.failed = h.route.info.Breakouts.orZero().Version
-		if h.changeGroup(ctx, Group{}) != nil {
-			h.abort()
+		st.reportMoveFailure(ctx, errOldGroupOwner())
+		st.route.failed = st.route.info.Breakouts.orZero().Version
+		if st.changeGroup(ctx, Group{}) != nil {
+			st.abort()
 		}
 	default:
-		h.route.unsynced = false
+		st.route.unsynced = false
 	}
 }
 
 // enterInitialGroup completes the join of a session that the main room has placed in a group, and returns the room as
 // the client sees it. If the group refuses a session that did not choose it, the session stays in the main room.
-func (h *sessionState) enterInitialGroup(ctx context.Context, main Snapshot) (Snapshot, error) {
+func (st *sessionState) enterInitialGroup(ctx context.Context, main Snapshot) (Snapshot, error) {
 	g, open := main.Room.Breakouts.Find(main.Self.In)
 	if !open {
-		return h.homeView(main), nil
+		return st.homeView(main), nil
 	}
-	next, at, err := h.joinGroup(ctx, g)
+	next, at, err := st.joinGroup(ctx, g)
 	if err == nil {
-		h.setGroup(next)
-		at, h.route.unsynced = h.groupView(next, at, main), true
-		h.syncGroup(ctx)
-		h.carryObjection(ctx, main.Self, &at.Self)
+		st.setGroup(next)
+		at, st.route.unsynced = st.groupView(next, at, main), true
+		st.syncGroup(ctx)
+		st.carryObjection(ctx, main.Self, &at.Self)
 		return at, nil
 	}
-	if !h.route.req.Group.IsZero() {
+	if !st.route.req.Group.IsZero() {
 		return at, err
 	}
-	h.reportMoveFailure(ctx, err)
-	h.route.failed = main.Room.Breakouts.Version
-	at, _, err = h.reportGroup(ctx, GroupID{})
-	h.pending = nil
+	st.reportMoveFailure(ctx, err)
+	st.route.failed = main.Room.Breakouts.Version
+	at, _, err = st.reportGroup(ctx, GroupID{})
+	st.pending = nil
 	return at, err
 }

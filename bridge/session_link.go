@@ -18,13 +18,13 @@ const (
 type sessionLink struct{ h *sessionState }
 
 // links returns the link to the session's room, and the link to its breakout group or nil.
-func (h *sessionState) links() (home, group Link) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.group != nil {
-		group = h.group.link
+func (st *sessionState) links() (home, group Link) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.group != nil {
+		group = st.group.link
 	}
-	return h.home, group
+	return st.home, group
 }
 
 // Do implements Link.
@@ -77,23 +77,23 @@ func (l sessionLink) Away(ctx context.Context, away bool, grace time.Duration) e
 	return group.Away(ctx, away, grace)
 }
 
-// outbox returns h.out to goroutines other than the session's.
-func (h *sessionState) outbox() *Outbox {
-	h.outMu.Lock()
-	defer h.outMu.Unlock()
-	return h.out
+// outbox returns st.out to goroutines other than the session's.
+func (st *sessionState) outbox() *Outbox {
+	st.outMu.Lock()
+	defer st.outMu.Unlock()
+	return st.out
 }
 
 // push queues an event from a goroutine other than the session's.
-func (h *sessionState) push(e Event) {
-	h.outMu.Lock()
-	defer h.outMu.Unlock()
-	h.out.Push(e)
+func (st *sessionState) push(e Event) {
+	st.outMu.Lock()
+	defer st.outMu.Unlock()
+	st.out.Push(e)
 }
 
 // wake signals the session's goroutine although there may be no event.
-func (h *sessionState) wake() {
-	o := h.outbox()
+func (st *sessionState) wake() {
+	o := st.outbox()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.woken = false
@@ -101,20 +101,20 @@ func (h *sessionState) wake() {
 }
 
 // currentOutbox returns the outbox of the room whose messages the client receives.
-func (h *sessionState) currentOutbox() *Outbox {
-	if h.group != nil {
-		return h.group.out
+func (st *sessionState) currentOutbox() *Outbox {
+	if st.group != nil {
+		return st.group.out
 	}
-	return h.out
+	return st.out
 }
 
-func (h *sessionState) setWakeChannel(wake chan struct{}) {
-	h.out.setWakeChannel(wake)
-	if h.group != nil {
-		h.group.out.setWakeChannel(wake)
+func (st *sessionState) setWakeChannel(wake chan struct{}) {
+	st.out.setWakeChannel(wake)
+	if st.group != nil {
+		st.group.out.setWakeChannel(wake)
 	}
-	if len(h.pending) > 0 || h.route.hasWork(h.groupID()) {
-		h.wake()
+	if len(st.pending) > 0 || st.route.hasWork(st.groupID()) {
+		st.wake()
 	}
 }
 
@@ -128,10 +128,10 @@ func (o *Outbox) newSibling() *Outbox {
 }
 
 // replaceOutbox makes next the session's outbox, and moves the unread events that are not from the room to it.
-func (h *sessionState) replaceOutbox(next *Outbox) {
-	h.outMu.Lock()
-	defer h.outMu.Unlock()
-	old := h.out
+func (st *sessionState) replaceOutbox(next *Outbox) {
+	st.outMu.Lock()
+	defer st.outMu.Unlock()
+	old := st.out
 	old.mu.Lock()
 	paused := old.intake.paused
 	old.mu.Unlock()
@@ -144,7 +144,7 @@ func (h *sessionState) replaceOutbox(next *Outbox) {
 	next.mu.Lock()
 	next.intake.paused = paused
 	next.mu.Unlock()
-	h.out = next
+	st.out = next
 }
 
 // LimitGroups changes the maximum number of a room's breakout groups; 0 selects the default.

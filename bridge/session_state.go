@@ -60,7 +60,7 @@ type sessionState struct {
 }
 
 func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *sessionState {
-	h := &sessionState{
+	st := &sessionState{
 		local: l, home: link, room: room, self: at.Self.ID, mediaOwner: at.Self.ID,
 		kind: at.Self.Kind, dialect: at.Self.Dialect, out: out,
 		maxBitrate: at.Room.MaxBitrate, codecs: at.Room.Codecs(), waiting: at.Waiting, can: at.Self.Can,
@@ -72,121 +72,121 @@ func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox)
 		denied:  map[PublicationID]deniedTracks{},
 		known:   map[PublicationID]knownPublication{},
 	}
-	h.link = sessionLink{h}
-	return h
+	st.link = sessionLink{st}
+	return st
 }
 
 // heldBy reports whether s is the current holder of the state.
-func (h *sessionState) heldBy(s *Session) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.holder == s
+func (st *sessionState) heldBy(s *Session) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.holder == s
 }
 
-func (h *sessionState) leave(ctx context.Context, why Reason) error {
-	h.finish()
-	return h.link.Leave(ctx, why)
+func (st *sessionState) leave(ctx context.Context, why Reason) error {
+	st.finish()
+	return st.link.Leave(ctx, why)
 }
 
 // finish closes the peers and unregisters the session. It is idempotent.
-func (h *sessionState) finish() {
-	h.mu.Lock()
-	over := h.over
-	h.over = true
-	if h.route.timer != nil {
-		h.route.timer.Stop()
+func (st *sessionState) finish() {
+	st.mu.Lock()
+	over := st.over
+	st.over = true
+	if st.route.timer != nil {
+		st.route.timer.Stop()
 	}
-	h.mu.Unlock()
-	h.closePeers()
+	st.mu.Unlock()
+	st.closePeers()
 	if !over {
-		h.local.removeSession(h)
+		st.local.removeSession(st)
 	}
 }
 
 // do sends a command on the session's behalf, with commandTimeout.
-func (h *sessionState) do(c Command) error {
-	ctx, cancel := context.WithTimeout(h.local.ctx, commandTimeout)
+func (st *sessionState) do(c Command) error {
+	ctx, cancel := context.WithTimeout(st.local.ctx, commandTimeout)
 	defer cancel()
-	return h.link.Do(ctx, c)
+	return st.link.Do(ctx, c)
 }
 
 // clampBitrate restricts a video bitrate, in bit/s, to the room's limit.
-func (h *sessionState) clampBitrate(bps int) int {
-	if h.maxBitrate > 0 && (bps <= 0 || bps > h.maxBitrate) {
-		return h.maxBitrate
+func (st *sessionState) clampBitrate(bps int) int {
+	if st.maxBitrate > 0 && (bps <= 0 || bps > st.maxBitrate) {
+		return st.maxBitrate
 	}
 	return bps
 }
 
 // reservePeer reserves capacity for a new peer. If waits is set, the participant may be in the waiting room.
-func (h *sessionState) reservePeer(id PeerID, waits bool) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (st *sessionState) reservePeer(id PeerID, waits bool) error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
 	switch {
-	case h.local.cfg.Media == nil:
+	case st.local.cfg.Media == nil:
 		return Errorf(NotSupported, "media is not available on this server")
-	case h.over:
+	case st.over:
 		return Errorf(Closed, "you are not in the room any more")
-	case h.waiting && !waits:
+	case st.waiting && !waits:
 		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
-	case len(h.peers)+len(h.opening) >= int(h.local.maxPeers.Load()):
-		h.local.count.peersRefused.Add(1)
-		return Errorf(TooMany, "a participant may have at most %d peer connections (limits.peer_connections)", h.local.maxPeers.Load())
+	case len(st.peers)+len(st.opening) >= int(st.local.maxPeers.Load()):
+		st.local.count.peersRefused.Add(1)
+		return Errorf(TooMany, "a participant may have at most %d peer connections (limits.peer_connections)", st.local.maxPeers.Load())
 	}
-	h.opening[id] = struct{}{}
+	st.opening[id] = struct{}{}
 	return nil
 }
 
-// commitPeer completes a reservation, or cancels it if l is nil. It returns false if the session has ended in the
+// commitPeer completes a reservation, or cancels it if pc is nil. It returns false if the session has ended in the
 // meantime.
-func (h *sessionState) commitPeer(id PeerID, l *peerConn) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	_, wanted := h.opening[id]
-	delete(h.opening, id)
-	if l == nil || !wanted {
+func (st *sessionState) commitPeer(id PeerID, pc *peerConn) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	_, wanted := st.opening[id]
+	delete(st.opening, id)
+	if pc == nil || !wanted {
 		return false
 	}
-	h.peers = append(h.peers, l)
-	h.local.count.peers.Add(1)
-	h.scheduleQualityCheck()
+	st.peers = append(st.peers, pc)
+	st.local.count.peers.Add(1)
+	st.scheduleQualityCheck()
 	return true
 }
 
 // hasPeerID reports whether the session has an open or opening peer with this id.
-func (h *sessionState) hasPeerID(id PeerID) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	_, opening := h.opening[id]
-	return opening || slices.ContainsFunc(h.peers, func(l *peerConn) bool { return l.ID() == id })
+func (st *sessionState) hasPeerID(id PeerID) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	_, opening := st.opening[id]
+	return opening || slices.ContainsFunc(st.peers, func(pc *peerConn) bool { return pc.ID() == id })
 }
 
 // closePeers closes all peers. Peers that are being created are closed as soon as they exist.
-func (h *sessionState) closePeers() {
-	h.mu.Lock()
-	peers := h.peers
-	h.peers = nil
-	h.quality.stop()
-	clear(h.opening)
-	clear(h.subs)
-	for id, f := range h.ownPubs {
-		if f.peer = nil; !f.published {
-			delete(h.ownPubs, id)
+func (st *sessionState) closePeers() {
+	st.mu.Lock()
+	peers := st.peers
+	st.peers = nil
+	st.quality.stop()
+	clear(st.opening)
+	clear(st.subs)
+	for id, p := range st.ownPubs {
+		if p.peer = nil; !p.published {
+			delete(st.ownPubs, id)
 		}
 	}
-	h.mu.Unlock()
-	for _, l := range peers {
-		h.local.count.peers.Add(-1)
-		_ = l.Peer.Close()
+	st.mu.Unlock()
+	for _, pc := range peers {
+		st.local.count.peers.Add(-1)
+		_ = pc.Peer.Close()
 	}
 }
 
-func (h *sessionState) openPeers() []Peer {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	peers := make([]Peer, len(h.peers))
-	for i, l := range h.peers {
-		peers[i] = l
+func (st *sessionState) openPeers() []Peer {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	peers := make([]Peer, len(st.peers))
+	for i, pc := range st.peers {
+		peers[i] = pc
 	}
 	return peers
 }
@@ -200,13 +200,13 @@ func sortedIDs(set map[PublicationID]struct{}) []PublicationID {
 	return ids
 }
 
-func (h *sessionState) published() []Publication {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (st *sessionState) published() []Publication {
+	st.mu.Lock()
+	defer st.mu.Unlock()
 	var pubs []Publication
-	for _, f := range h.ownPubs {
-		if f.published {
-			pubs = append(pubs, f.pub)
+	for _, p := range st.ownPubs {
+		if p.published {
+			pubs = append(pubs, p.pub)
 		}
 	}
 	slices.SortFunc(pubs, func(a, b Publication) int { return cmp.Compare(a.ID.String(), b.ID.String()) })
@@ -214,16 +214,16 @@ func (h *sessionState) published() []Publication {
 }
 
 // removeSession unregisters a session that has ended.
-func (l *Local) removeSession(h *sessionState) {
-	h.mu.Lock()
-	away := h.away
-	h.mu.Unlock()
+func (l *Local) removeSession(st *sessionState) {
+	st.mu.Lock()
+	away := st.away
+	st.mu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, held := l.sessions[h]; !held {
+	if _, held := l.sessions[st]; !held {
 		return
 	}
-	delete(l.sessions, h)
+	delete(l.sessions, st)
 	l.count.sessions.Add(-1)
 	if away == nil {
 		return

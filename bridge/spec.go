@@ -53,7 +53,7 @@ func (s Spec) Info() Info {
 
 // Public reports whether a client created the room and it requires neither an invitation nor an
 // account. Its passwords do not count, because any client could have chosen them.
-func (s Spec) Public() bool { return s.Maker.Client && !s.Keep && !s.Invited && !s.Users }
+func (s Spec) Public() bool { return s.Creator.Client && !s.Keep && !s.Invited && !s.Users }
 
 func checkSpec(s Spec) error {
 	switch {

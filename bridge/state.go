@@ -145,14 +145,14 @@ func (r *room) replicateSettings() {
 	told := map[*NodeQueue]bool{}
 	var e ReplicatedSettings
 	for _, m := range r.order {
-		t := m.out.nodeQueue
-		if t == nil || told[t] {
+		q := m.out.nodeQueue
+		if q == nil || told[q] {
 			continue
 		}
 		if len(told) == 0 {
 			e = r.replicatedSettings()
 		}
-		told[t] = true
-		t.pushToNode(e)
+		told[q] = true
+		q.pushToNode(e)
 	}
 }

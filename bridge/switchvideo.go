@@ -28,73 +28,73 @@ type videoState struct {
 }
 
 // setVideoCandidate records whether a peer sends the video of a publication, and chooses the video again.
-func (l *peerConn) setVideoCandidate(pub PublicationID, on bool) {
-	v := l.video
+func (pc *peerConn) setVideoCandidate(pub PublicationID, on bool) {
+	v := pc.video
 	if v == nil {
 		return
 	}
-	l.state.mu.Lock()
+	pc.state.mu.Lock()
 	switch i := slices.Index(v.candidates, pub); {
 	case on && i < 0:
 		v.candidates = append(v.candidates, pub)
 	case !on && i >= 0:
 		v.candidates = slices.Delete(v.candidates, i, i+1)
 	}
-	l.state.mu.Unlock()
-	l.state.switchVideos()
+	pc.state.mu.Unlock()
+	pc.state.switchVideos()
 }
 
 // followRoom updates the speakers and the switched videos after an event has been enforced.
-func (h *sessionState) followRoom(e Event) {
+func (st *sessionState) followRoom(e Event) {
 	switch e := e.(type) {
 	case Talking:
-		h.setSpeaker(e.ID, e.On)
+		st.setSpeaker(e.ID, e.On)
 	case Left:
-		h.setSpeaker(e.P.ID, false)
+		st.setSpeaker(e.P.ID, false)
 	case Published, PublicationChanged, Unpublished, Changed, PeerUndecodable:
 	default:
 		return
 	}
-	h.switchVideos()
+	st.switchVideos()
 }
 
-func (h *sessionState) setSpeaker(id ParticipantID, on bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.speakers = slices.DeleteFunc(h.speakers, func(o ParticipantID) bool { return o == id }); on {
-		h.speakers = append(h.speakers, id)
+func (st *sessionState) setSpeaker(id ParticipantID, on bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.speakers = slices.DeleteFunc(st.speakers, func(o ParticipantID) bool { return o == id }); on {
+		st.speakers = append(st.speakers, id)
 	}
 }
 
 // loadSpeakers replaces the speakers with those of a snapshot.
-func (h *sessionState) loadSpeakers(at Snapshot) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.speakers = nil
+func (st *sessionState) loadSpeakers(at Snapshot) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.speakers = nil
 	for _, p := range at.Participants {
 		if p.Talking {
-			h.speakers = append(h.speakers, p.ID)
+			st.speakers = append(st.speakers, p.ID)
 		}
 	}
 }
 
 // switchVideos chooses the video of each peer with PeerOptions.SwitchVideo.
-func (h *sessionState) switchVideos() {
+func (st *sessionState) switchVideos() {
 	type change struct {
 		peer Peer
 		pub  PublicationID
 	}
 	var changes []change
-	h.mu.Lock()
-	for _, l := range h.peers {
-		if l.video == nil {
+	st.mu.Lock()
+	for _, pc := range st.peers {
+		if pc.video == nil {
 			continue
 		}
-		if pub := h.chooseVideo(l); pub != l.video.shown {
-			l.video.shown, changes = pub, append(changes, change{l.Peer, pub})
+		if pub := st.chooseVideo(pc); pub != pc.video.shown {
+			pc.video.shown, changes = pub, append(changes, change{pc.Peer, pub})
 		}
 	}
-	h.mu.Unlock()
+	st.mu.Unlock()
 	for _, c := range changes {
 		if engine, ok := c.peer.(VideoSwitcher); ok {
 			_ = engine.ShowVideo(c.pub) // fails only if the peer is closed
@@ -105,18 +105,18 @@ func (h *sessionState) switchVideos() {
 // chooseVideo returns the newest shared screen, or else a camera: that of the speaker, the one that is shown, or the
 // first. A speaker is replaced only after falling silent, so an interjection does not switch. The caller holds the
 // mutex.
-func (h *sessionState) chooseVideo(l *peerConn) PublicationID {
-	v := l.video
+func (st *sessionState) chooseVideo(pc *peerConn) PublicationID {
+	v := pc.video
 	var screen, first, shown PublicationID
 	cameras := map[ParticipantID]PublicationID{}
 	v.candidates = slices.DeleteFunc(v.candidates, func(pub PublicationID) bool {
-		_, sends := l.sends[pub] // a lost permission ends subscriptions without a Drop
+		_, sends := pc.sends[pub] // a lost permission ends subscriptions without a Drop
 		return !sends
 	})
 	for _, pub := range v.candidates {
-		known := h.known[pub]
+		known := st.known[pub]
 		switch state := known.encodings().video; {
-		case !state.live || known.unplayable[Video] || h.denied[pub][Video] || l.wishes[pub].NoMore:
+		case !state.live || known.unplayable[Video] || st.denied[pub][Video] || pc.wishes[pub].NoMore:
 		case state.source == Screen:
 			screen = pub
 		case pub == v.shown:
@@ -126,9 +126,9 @@ func (h *sessionState) chooseVideo(l *peerConn) PublicationID {
 		}
 	}
 	hasCamera := func(id ParticipantID) bool { return !cameras[id].IsZero() }
-	stillSpeaks := hasCamera(v.speaker) && slices.Contains(h.speakers, v.speaker)
-	if i := slices.IndexFunc(h.speakers, hasCamera); i >= 0 && !stillSpeaks {
-		v.speaker = h.speakers[i]
+	stillSpeaks := hasCamera(v.speaker) && slices.Contains(st.speakers, v.speaker)
+	if i := slices.IndexFunc(st.speakers, hasCamera); i >= 0 && !stillSpeaks {
+		v.speaker = st.speakers[i]
 	}
 	return cmp.Or(screen, cameras[v.speaker], shown, first)
 }

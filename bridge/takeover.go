@@ -63,11 +63,11 @@ func (l *Local) HandOver(ctx context.Context, id RoomID) (State, error) {
 // AbandonNodeQueue reports that a NodeQueue no longer has a reader. Its members are marked as away and kept for
 // the grace period. Members that were claimed through another queue since are unaffected. It returns NotFound if
 // there is no such room.
-func (l *Local) AbandonNodeQueue(ctx context.Context, id RoomID, t *NodeQueue, grace time.Duration) error {
-	t.Lose(Errorf(Closed, "the node queue was abandoned"))
+func (l *Local) AbandonNodeQueue(ctx context.Context, id RoomID, q *NodeQueue, grace time.Duration) error {
+	q.Lose(Errorf(Closed, "the node queue was abandoned"))
 	return l.call(ctx, id, func(r *room) error {
 		for _, m := range slices.Clone(r.order) {
-			if m.out.nodeQueue == t {
+			if m.out.nodeQueue == q {
 				r.setAway(m, true, grace)
 			}
 		}

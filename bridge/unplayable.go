@@ -94,23 +94,23 @@ func (s *Session) ReportUnplayable(pub PublicationID, t Track, why Obstacle) {
 }
 
 // reportUnplayable sends a report once for each track. It returns whether the subscriber gets a notice for it.
-func (h *sessionState) reportUnplayable(c ReportUnplayable) bool {
-	h.mu.Lock()
-	known, exists := h.known[c.ID]
+func (st *sessionState) reportUnplayable(c ReportUnplayable) bool {
+	st.mu.Lock()
+	known, exists := st.known[c.ID]
 	first := exists && !known.unplayable[c.Track]
 	if first {
 		known.unplayable[c.Track] = true
-		h.known[c.ID] = known
+		st.known[c.ID] = known
 	}
-	h.mu.Unlock()
+	st.mu.Unlock()
 	if !first {
 		return false
 	}
-	h.local.count.unplayable.Add(1)
+	st.local.count.unplayable.Add(1)
 	// If the room's owner is unreachable or runs an older version, only the subscriber is notified.
-	err := h.do(c)
+	err := st.do(c)
 	if code := CodeOf(err); code == NotSupported || code == Unavailable {
-		h.out.Push(Unplayable{ID: c.ID, Track: c.Track, Why: c.Why, Codec: c.Codec})
+		st.out.Push(Unplayable{ID: c.ID, Track: c.Track, Why: c.Why, Codec: c.Codec})
 		return true
 	}
 	return err == nil

@@ -25,8 +25,8 @@ type Demand struct {
 }
 
 // Usage returns the engine's usage report, or the zero value if the engine has none.
-func (l *peerConn) Usage() Usage {
-	if r, ok := l.Peer.(UsageReporter); ok {
+func (pc *peerConn) Usage() Usage {
+	if r, ok := pc.Peer.(UsageReporter); ok {
 		return r.Usage()
 	}
 	return Usage{}

@@ -75,16 +75,16 @@ type callbackResponse struct {
 }
 
 // Admit implements bridge.Gate.
-func (g *Callback) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (cb *Callback) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
 	select {
-	case g.busy <- struct{}{}:
-		defer func() { <-g.busy }()
+	case cb.busy <- struct{}{}:
+		defer func() { <-cb.busy }()
 	default:
 		return bridge.Grant{}, bridge.Errorf(bridge.Unavailable, "cannot verify the login: too many concurrent authentication requests")
 	}
-	ctx, cancel := context.WithTimeout(ctx, g.cfg.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, cb.cfg.Timeout)
 	defer cancel()
-	res, err := g.post(ctx, c)
+	res, err := cb.post(ctx, c)
 	if err != nil {
 		return bridge.Grant{}, callbackUnavailable(err)
 	}
@@ -104,7 +104,7 @@ func callbackUnavailable(err error) error {
 	return &bridge.Error{Code: bridge.Unavailable, Msg: "cannot verify the login: the authentication service is unavailable", Err: err}
 }
 
-func (g *Callback) post(ctx context.Context, c bridge.Credentials) (*http.Response, error) {
+func (cb *Callback) post(ctx context.Context, c bridge.Credentials) (*http.Response, error) {
 	q := callbackRequest{Dialect: c.Dialect, User: c.User, Password: string(c.Secret), Room: string(c.Room)}
 	if c.Remote.IsValid() {
 		q.Remote = c.Remote.String()
@@ -113,15 +113,15 @@ func (g *Callback) post(ctx context.Context, c bridge.Credentials) (*http.Respon
 	if err != nil {
 		return nil, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, g.cfg.URL, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, cb.cfg.URL, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	req.Header.Set("Content-Type", "application/json")
-	if g.cfg.Secret != "" {
-		req.Header.Set("Authorization", "Bearer "+string(g.cfg.Secret))
+	if cb.cfg.Secret != "" {
+		req.Header.Set("Authorization", "Bearer "+string(cb.cfg.Secret))
 	}
-	return g.cfg.Client.Do(req)
+	return cb.cfg.Client.Do(req)
 }
 
 // withFields encodes a request with additional fields, which never override the standard ones.

@@ -80,8 +80,8 @@ func (r *realmAccess) UnmarshalJSON(data []byte) error {
 type looseBool bool
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *looseBool) UnmarshalJSON(data []byte) error {
-	*t = strings.Trim(string(data), `"`) == "true"
+func (b *looseBool) UnmarshalJSON(data []byte) error {
+	*b = strings.Trim(string(data), `"`) == "true"
 	return nil
 }
 

@@ -24,8 +24,8 @@ func (DenyAll) ByIDToken(context.Context, bridge.Secret) (bridge.Grant, error) {
 }
 
 // ByAccessToken implements bridge.Identity.
-func (n DenyAll) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
-	return n.ByIDToken(ctx, token)
+func (d DenyAll) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+	return d.ByIDToken(ctx, token)
 }
 
 // Admit implements bridge.Gate. It returns Forbidden rather than Unauthenticated, so that the attempt does not

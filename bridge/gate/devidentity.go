@@ -44,8 +44,8 @@ func (DevIdentity) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.G
 }
 
 // ByAccessToken implements bridge.Identity.
-func (a DevIdentity) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
-	g, err := a.ByIDToken(ctx, token)
+func (d DevIdentity) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+	g, err := d.ByIDToken(ctx, token)
 	g.Complete = err == nil
 	return g, err
 }

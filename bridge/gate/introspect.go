@@ -37,21 +37,21 @@ type introspectionResult struct {
 	until time.Time
 }
 
-func (a *introspectionCache) get(token [sha256.Size]byte, now time.Time) (introspectionResult, bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	one, ok := a.of[token]
+func (c *introspectionCache) get(token [sha256.Size]byte, now time.Time) (introspectionResult, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	one, ok := c.of[token]
 	return one, ok && now.Before(one.until)
 }
 
 // put caches a result. If the cache is full, it evicts the expired entries, or else all of them: repeating a
 // request is better than unbounded memory use.
-func (a *introspectionCache) put(token [sha256.Size]byte, one introspectionResult, now time.Time) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.of == nil || len(a.of) >= maxCacheEntries {
+func (c *introspectionCache) put(token [sha256.Size]byte, one introspectionResult, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.of == nil || len(c.of) >= maxCacheEntries {
 		kept := make(map[[sha256.Size]byte]introspectionResult)
-		for k, v := range a.of {
+		for k, v := range c.of {
 			if now.Before(v.until) {
 				kept[k] = v
 			}
@@ -59,9 +59,9 @@ func (a *introspectionCache) put(token [sha256.Size]byte, one introspectionResul
 		if len(kept) >= maxCacheEntries {
 			clear(kept)
 		}
-		a.of = kept
+		c.of = kept
 	}
-	a.of[token] = one
+	c.of[token] = one
 }
 
 // introspect verifies an access token by introspection. A JWT's signature is checked first, so that forged tokens

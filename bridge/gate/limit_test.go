@@ -10,12 +10,12 @@ import (
 // At most one hash per CPU is computed concurrently, and every waiting call eventually runs.
 func TestConcurrentHashesAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, held := make(semaphore, 2), make(chan struct{})
+		s, held := make(semaphore, 2), make(chan struct{})
 		var running, done atomic.Int32
 		var all sync.WaitGroup
 		for range 5 {
 			all.Go(func() {
-				l.run(func() {
+				s.run(func() {
 					running.Add(1)
 					<-held
 					running.Add(-1)

@@ -75,9 +75,9 @@ type failureRecord struct {
 
 // NewLoginLimiter wraps a gate in a LoginLimiter.
 func NewLoginLimiter(g bridge.Gate, cfg LoginLimiterConfig) *LoginLimiter {
-	b := &LoginLimiter{gate: g, cfg: cfg.withDefaults(), known: map[limiterKey]*list.Element{}, correct: map[[sha256.Size]byte]struct{}{}}
-	rand.Read(b.salt[:]) // never fails since Go 1.24
-	return b
+	l := &LoginLimiter{gate: g, cfg: cfg.withDefaults(), known: map[limiterKey]*list.Element{}, correct: map[[sha256.Size]byte]struct{}{}}
+	rand.Read(l.salt[:]) // never fails since Go 1.24
+	return l
 }
 
 // withDefaults fills the zero fields.
@@ -91,143 +91,143 @@ func (c LoginLimiterConfig) withDefaults() LoginLimiterConfig {
 }
 
 // Configure changes the thresholds. Recorded failures are kept.
-func (b *LoginLimiter) Configure(cfg LoginLimiterConfig) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.cfg = cfg.withDefaults()
+func (l *LoginLimiter) Configure(cfg LoginLimiterConfig) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.cfg = cfg.withDefaults()
 }
 
 // Admit returns TooMany while the client is rate-limited, and otherwise the result of the wrapped gate. Invalid
 // credentials count as a failure.
-func (b *LoginLimiter) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
-	if err := b.Try(c); err != nil {
+func (l *LoginLimiter) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
+	if err := l.Try(c); err != nil {
 		return bridge.Grant{}, err
 	}
-	g, err := b.gate.Admit(ctx, c)
+	g, err := l.gate.Admit(ctx, c)
 	switch bridge.CodeOf(err) {
 	case 0:
 		if g.User != "" {
-			b.Opened(c)
+			l.Opened(c)
 		}
 	case bridge.Unauthenticated, bridge.WrongSecret:
-		b.Failed(c)
+		l.Failed(c)
 	}
 	return g, err
 }
 
 // Try implements bridge.LoginLimiter.
-func (b *LoginLimiter) Try(c bridge.Credentials) error {
-	if c.Secret == "" || !b.isLimited(c, time.Now()) {
+func (l *LoginLimiter) Try(c bridge.Credentials) error {
+	if c.Secret == "" || !l.isLimited(c, time.Now()) {
 		return nil
 	}
 	return bridge.Errorf(bridge.TooMany, "there were too many attempts: try again in a minute")
 }
 
 // Opened implements bridge.LoginLimiter.
-func (b *LoginLimiter) Opened(c bridge.Credentials) {
+func (l *LoginLimiter) Opened(c bridge.Credentials) {
 	if c.Secret == "" {
 		return
 	}
-	sum := b.digest(c)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if len(b.correct) >= b.cfg.Size {
-		clear(b.correct) // each secret is recorded again after its next successful use
+	sum := l.digest(c)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.correct) >= l.cfg.Size {
+		clear(l.correct) // each secret is recorded again after its next successful use
 	}
-	b.correct[sum] = struct{}{}
+	l.correct[sum] = struct{}{}
 }
 
 // digest returns the HMAC of a secret together with its address, room and user.
-func (b *LoginLimiter) digest(c bridge.Credentials) (sum [sha256.Size]byte) {
-	h := hmac.New(sha256.New, b.salt[:])
+func (l *LoginLimiter) digest(c bridge.Credentials) (sum [sha256.Size]byte) {
+	h := hmac.New(sha256.New, l.salt[:])
 	h.Write(fmt.Appendf(nil, "%q %q %q %q", addressKey(c.Remote).from, c.Room, c.User, string(c.Secret)))
 	h.Sum(sum[:0])
 	return sum
 }
 
 // Failed counts a secret that the room has refused.
-func (b *LoginLimiter) Failed(c bridge.Credentials) {
-	b.gate.Failed(c)
+func (l *LoginLimiter) Failed(c bridge.Credentials) {
+	l.gate.Failed(c)
 	now := time.Now()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.stats.Failures++
-	b.countFailure(addressKey(c.Remote), b.cfg.Failures, now)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.stats.Failures++
+	l.countFailure(addressKey(c.Remote), l.cfg.Failures, now)
 	if c.Room != "" {
-		b.countFailure(limiterKey{room: c.Room}, b.cfg.RoomFailures, now)
+		l.countFailure(limiterKey{room: c.Room}, l.cfg.RoomFailures, now)
 	}
 }
 
 // Stats returns the current counters.
-func (b *LoginLimiter) Stats() LoginLimiterStats {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s := b.stats
-	s.Known = b.recent.Len()
+func (l *LoginLimiter) Stats() LoginLimiterStats {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.stats
+	s.Known = l.recent.Len()
 	return s
 }
 
 // retryInterval is the time between two attempts of a limited address. It gives the same guessing rate as a full
 // lockout for Pause after each series of failures.
-func (b *LoginLimiter) retryInterval() time.Duration {
-	return b.cfg.Pause / time.Duration(b.cfg.Failures)
+func (l *LoginLimiter) retryInterval() time.Duration {
+	return l.cfg.Pause / time.Duration(l.cfg.Failures)
 }
 
 // isLimited reports whether an attempt must be refused.
-func (b *LoginLimiter) isLimited(c bridge.Credentials, now time.Time) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	from := b.find(addressKey(c.Remote))
+func (l *LoginLimiter) isLimited(c bridge.Credentials, now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	from := l.find(addressKey(c.Remote))
 	if from == nil {
 		return false
 	}
 	refused := now.Before(from.until)
-	if room := b.find(limiterKey{room: c.Room}); !refused && room != nil {
+	if room := l.find(limiterKey{room: c.Room}); !refused && room != nil {
 		// While a room is rate-limited, each address gets one attempt. An address with a recent failure has used it.
-		refused = now.Before(room.until) && now.Sub(from.since) < b.cfg.Window+b.cfg.Pause
+		refused = now.Before(room.until) && now.Sub(from.since) < l.cfg.Window+l.cfg.Pause
 	}
 	if !refused {
 		return false
 	}
-	if _, right := b.correct[b.digest(c)]; right {
+	if _, right := l.correct[l.digest(c)]; right {
 		return false
 	}
 	if !now.Before(from.next) {
-		from.next = now.Add(b.retryInterval())
+		from.next = now.Add(l.retryInterval())
 		return false
 	}
-	b.stats.Refused++
+	l.stats.Refused++
 	return true
 }
 
-func (b *LoginLimiter) find(k limiterKey) *failureRecord {
-	if e, ok := b.known[k]; ok {
+func (l *LoginLimiter) find(k limiterKey) *failureRecord {
+	if e, ok := l.known[k]; ok {
 		return e.Value.(*failureRecord)
 	}
 	return nil
 }
 
 // countFailure records a failure, and starts the limit when there are most of them in the window.
-func (b *LoginLimiter) countFailure(k limiterKey, most int, now time.Time) {
-	e, ok := b.known[k]
+func (l *LoginLimiter) countFailure(k limiterKey, most int, now time.Time) {
+	e, ok := l.known[k]
 	if !ok {
-		for b.recent.Len() >= b.cfg.Size {
-			oldest := b.recent.Back()
-			b.recent.Remove(oldest)
-			delete(b.known, oldest.Value.(*failureRecord).limiterKey)
-			b.stats.Forgotten++
+		for l.recent.Len() >= l.cfg.Size {
+			oldest := l.recent.Back()
+			l.recent.Remove(oldest)
+			delete(l.known, oldest.Value.(*failureRecord).limiterKey)
+			l.stats.Forgotten++
 		}
-		e = b.recent.PushFront(&failureRecord{limiterKey: k, since: now})
-		b.known[k] = e
+		e = l.recent.PushFront(&failureRecord{limiterKey: k, since: now})
+		l.known[k] = e
 	}
-	b.recent.MoveToFront(e)
+	l.recent.MoveToFront(e)
 	r := e.Value.(*failureRecord)
-	if now.Sub(r.since) >= b.cfg.Window {
+	if now.Sub(r.since) >= l.cfg.Window {
 		r.count, r.since = 0, now
 	}
-	r.next = now.Add(b.retryInterval())
+	r.next = now.Add(l.retryInterval())
 	if r.count++; r.count >= most {
-		r.until = now.Add(b.cfg.Pause)
+		r.until = now.Add(l.cfg.Pause)
 	}
 }
 

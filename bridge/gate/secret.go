@@ -17,9 +17,9 @@ import (
 // semaphore limits how many functions run concurrently.
 type semaphore chan struct{}
 
-func (l semaphore) run(f func()) {
-	l <- struct{}{}
-	defer func() { <-l }()
+func (s semaphore) run(f func()) {
+	s <- struct{}{}
+	defer func() { <-s }()
 	f()
 }
 

@@ -14,7 +14,7 @@ import (
 
 // The introspection cache is bounded. It evicts the expired entries first, or else all.
 func TestIntrospectionCacheIsBounded(t *testing.T) {
-	var a introspectionCache
+	var c introspectionCache
 	now := time.Now()
 	key := func(n int) (k [sha256.Size]byte) {
 		binary.BigEndian.PutUint64(k[:], uint64(n))
@@ -25,29 +25,29 @@ func TestIntrospectionCacheIsBounded(t *testing.T) {
 		if n >= maxCacheEntries/2 {
 			until = now.Add(time.Second)
 		}
-		a.put(key(n), introspectionResult{until: until}, now)
+		c.put(key(n), introspectionResult{until: until}, now)
 	}
 	later := now.Add(2 * time.Second)
-	a.put(key(maxCacheEntries), introspectionResult{until: later.Add(time.Minute)}, later)
-	if len(a.of) != maxCacheEntries/2+1 {
-		t.Errorf("%d answers are left", len(a.of))
+	c.put(key(maxCacheEntries), introspectionResult{until: later.Add(time.Minute)}, later)
+	if len(c.of) != maxCacheEntries/2+1 {
+		t.Errorf("%d answers are left", len(c.of))
 	}
-	if _, ok := a.get(key(1), later); !ok {
+	if _, ok := c.get(key(1), later); !ok {
 		t.Error("a valid entry was evicted")
 	}
-	if _, ok := a.get(key(maxCacheEntries-1), later); ok {
+	if _, ok := c.get(key(maxCacheEntries-1), later); ok {
 		t.Error("an expired entry is still cached")
 	}
 	for n := range maxCacheEntries {
-		a.put(key(maxCacheEntries+n), introspectionResult{until: later.Add(time.Minute)}, later)
-		if len(a.of) > maxCacheEntries {
-			t.Fatalf("there are %d", len(a.of))
+		c.put(key(maxCacheEntries+n), introspectionResult{until: later.Add(time.Minute)}, later)
+		if len(c.of) > maxCacheEntries {
+			t.Fatalf("there are %d", len(c.of))
 		}
 	}
-	if _, ok := a.get(key(2*maxCacheEntries-1), later); !ok {
+	if _, ok := c.get(key(2*maxCacheEntries-1), later); !ok {
 		t.Error("the newest entry was evicted")
 	}
-	if _, ok := a.get(key(2*maxCacheEntries-1), later.Add(time.Minute)); ok {
+	if _, ok := c.get(key(2*maxCacheEntries-1), later.Add(time.Minute)); ok {
 		t.Error("an expired entry is still cached")
 	}
 }

@@ -209,8 +209,8 @@ func (u *Users) Lookup(name string) (bridge.Grant, bool) {
 	return who.grant(name), true
 }
 
-func (p userEntry) grant(name string) bridge.Grant {
-	return bridge.Grant{User: bridge.UserID(fileUserPrefix + name), Name: cmp.Or(p.name, name), Profile: profileOf(p.mail)}
+func (u userEntry) grant(name string) bridge.Grant {
+	return bridge.Grant{User: bridge.UserID(fileUserPrefix + name), Name: cmp.Or(u.name, name), Profile: profileOf(u.mail)}
 }
 
 // profileOf returns the profile for an email address that the operator supplied, or nil for none.

@@ -33,12 +33,12 @@ func authMechanisms() []authMechanism {
 }
 
 // logIn authenticates with the strongest mechanism that the server offers.
-func (c *smtpSession) logIn(host string) error {
-	_, known := c.Extension("AUTH")
-	state, err := c.GetTLSConnectionState()
+func (s *smtpSession) logIn(host string) error {
+	_, known := s.Extension("AUTH")
+	state, err := s.GetTLSConnectionState()
 	for _, w := range authMechanisms() {
 		if slices.Contains(strings.Fields(known), w.name) && (w.safeWithoutTLS || err == nil) {
-			return c.Auth(w.with(c.m.cfg.User, string(c.m.cfg.Password), host, state))
+			return s.Auth(w.with(s.mailer.cfg.User, string(s.mailer.cfg.Password), host, state))
 		}
 	}
 	return errors.New("cannot authenticate: the SMTP server offers no supported mechanism that protects the password on this connection")

@@ -12,9 +12,9 @@ const reachTime = 10 * time.Second
 func Reach(ctx context.Context, cfg Config) error {
 	cfg.Timeout = min(cfg.Timeout, reachTime)
 	m := &Mailer{cfg: cfg, sessionCtx: ctx}
-	c, err := m.connect()
+	s, err := m.connect()
 	if err == nil {
-		c.quit()
+		s.quit()
 	}
 	return err
 }

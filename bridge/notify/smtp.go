@@ -18,7 +18,7 @@ import (
 type permanentError struct{ error }
 
 // Unwrap returns the cause.
-func (r *permanentError) Unwrap() error { return r.error }
+func (e *permanentError) Unwrap() error { return e.error }
 
 // isPermanent reports whether a mail was rejected permanently.
 func isPermanent(err error) bool {
@@ -36,43 +36,43 @@ type timeoutConn struct {
 }
 
 // Write restarts the timeout.
-func (l *timeoutConn) Write(p []byte) (int, error) {
-	l.resetDeadline()
-	return l.Conn.Write(p)
+func (c *timeoutConn) Write(p []byte) (int, error) {
+	c.resetDeadline()
+	return c.Conn.Write(p)
 }
 
-func (l *timeoutConn) resetDeadline() { _ = l.SetDeadline(time.Now().Add(l.timeout)) } // the next read or write reports the error
+func (c *timeoutConn) resetDeadline() { _ = c.SetDeadline(time.Now().Add(c.timeout)) } // the next read or write reports the error
 
 // smtpSession is a connection to the mail server.
 type smtpSession struct {
 	*smtp.Client
-	m    *Mailer
-	conn *timeoutConn
-	stop func() bool
+	mailer *Mailer
+	conn   *timeoutConn
+	stop   func() bool
 }
 
 // sendBatch sends mails on one connection. It returns how many it has handled; the rest need a new connection.
 func (m *Mailer) sendBatch(letters []persist.QueuedMail) int {
 	began := time.Now()
-	c, err := m.connect()
+	s, err := m.connect()
 	if err != nil {
 		for _, l := range letters {
 			m.recordResult(l, began, err)
 		}
 		return len(letters)
 	}
-	defer c.quit()
+	defer s.quit()
 	for i, l := range letters {
 		if m.ctx.Err() != nil {
 			break
 		}
-		err := c.deliver(l)
+		err := s.deliver(l)
 		if i > 0 && errors.Is(err, errEnded) {
 			return i
 		}
 		m.recordResult(l, began, err) // record it now, so that a later error cannot undo an acceptance
 		began = time.Now()
-		if err != nil && (isBroken(err) || c.Reset() != nil) {
+		if err != nil && (isBroken(err) || s.Reset() != nil) {
 			return i + 1
 		}
 	}
@@ -95,91 +95,91 @@ func (m *Mailer) connect() (*smtpSession, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &smtpSession{m: m, conn: &timeoutConn{conn, m.cfg.Timeout}}
-	c.stop = context.AfterFunc(m.sessionCtx, func() { conn.Close() })
-	if err := c.open(host); err != nil {
-		c.stop()
+	s := &smtpSession{mailer: m, conn: &timeoutConn{conn, m.cfg.Timeout}}
+	s.stop = context.AfterFunc(m.sessionCtx, func() { conn.Close() })
+	if err := s.open(host); err != nil {
+		s.stop()
 		conn.Close()
 		return nil, err
 	}
-	return c, nil
+	return s, nil
 }
 
-func (c *smtpSession) open(host string) (err error) {
+func (s *smtpSession) open(host string) (err error) {
 	cfg := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
-	c.conn.resetDeadline()
-	var conn net.Conn = c.conn
-	if c.m.cfg.Security == TLS {
-		conn = tls.Client(c.conn, cfg)
+	s.conn.resetDeadline()
+	var conn net.Conn = s.conn
+	if s.mailer.cfg.Security == TLS {
+		conn = tls.Client(s.conn, cfg)
 	}
-	if c.Client, err = smtp.NewClient(conn, host); err != nil {
+	if s.Client, err = smtp.NewClient(conn, host); err != nil {
 		return err
 	}
-	hello := c.m.cfg.Hello
+	hello := s.mailer.cfg.Hello
 	if hello == "" {
 		if hello, err = os.Hostname(); err != nil {
 			return err
 		}
 	}
-	if err := c.Hello(hello); err != nil {
+	if err := s.Hello(hello); err != nil {
 		return err
 	}
-	if c.m.cfg.Security == StartTLS {
-		if ok, _ := c.Extension("STARTTLS"); !ok {
+	if s.mailer.cfg.Security == StartTLS {
+		if ok, _ := s.Extension("STARTTLS"); !ok {
 			return errors.New("the SMTP server does not offer STARTTLS, which mail.security requires")
 		}
-		if err := c.StartTLS(cfg); err != nil {
+		if err := s.StartTLS(cfg); err != nil {
 			return err
 		}
 	}
-	if c.m.cfg.User == "" {
+	if s.mailer.cfg.User == "" {
 		return nil
 	}
-	return c.logIn(host)
+	return s.logIn(host)
 }
 
 // quit ends the session. All mails have been handled by now, so the reply is ignored.
-func (c *smtpSession) quit() {
-	c.conn.timeout = quitTimeout
-	_ = c.Quit()
-	c.stop()
-	c.conn.Close()
+func (s *smtpSession) quit() {
+	s.conn.timeout = quitTimeout
+	_ = s.Quit()
+	s.stop()
+	s.conn.Close()
 }
 
 // quitTimeout is how long the server may take to reply to QUIT.
 const quitTimeout = 5 * time.Second
 
 // deliver sends one mail.
-func (c *smtpSession) deliver(l persist.QueuedMail) error {
+func (s *smtpSession) deliver(l persist.QueuedMail) error {
 	to, err := parseRecipient(l.To.Mail)
 	if err != nil {
 		return &permanentError{err}
 	}
-	from := c.m.from.Address
-	can, _ := c.Extension("SMTPUTF8")
+	from := s.mailer.from.Address
+	can, _ := s.Extension("SMTPUTF8")
 	wide := !isASCII(to.Address) || !isASCII(from)
 	if wide && !can {
 		return &permanentError{errors.New("cannot use a non-ASCII address: the SMTP server does not support SMTPUTF8")}
 	}
-	c.SkipSMTPUTF8(!wide)
-	if err := c.Mail("<" + from + ">"); err != nil {
+	s.SkipSMTPUTF8(!wide)
+	if err := s.Mail("<" + from + ">"); err != nil {
 		if isBroken(err) {
 			return errors.Join(errEnded, err)
 		}
 		return classifyReply(err)
 	}
-	if err := c.Rcpt("<" + to.Address + ">"); err != nil {
+	if err := s.Rcpt("<" + to.Address + ">"); err != nil {
 		return classifyReply(err)
 	}
-	w, err := c.Data()
+	w, err := s.Data()
 	if err != nil {
 		return classifyReply(err)
 	}
-	if _, err := c.m.buildMessage(l, to, wide).WriteTo(w); err != nil {
+	if _, err := s.mailer.buildMessage(l, to, wide).WriteTo(w); err != nil {
 		return err
 	}
-	c.conn.timeout = 2 * c.m.cfg.Timeout
-	defer func() { c.conn.timeout = c.m.cfg.Timeout }()
+	s.conn.timeout = 2 * s.mailer.cfg.Timeout
+	defer func() { s.conn.timeout = s.mailer.cfg.Timeout }()
 	return classifyReply(w.Close())
 }
 

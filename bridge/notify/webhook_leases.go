@@ -72,8 +72,8 @@ func (w *Webhooks) renew(ctx context.Context) error {
 	for _, id := range held {
 		delete(writers, id)
 	}
-	for _, t := range writers {
-		signalOnce(t.wake)
+	for _, w := range writers {
+		signalOnce(w.wake)
 	}
 	return nil
 }

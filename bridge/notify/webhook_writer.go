@@ -122,53 +122,53 @@ func (w *Webhooks) removeWriter(t *roomWriter) {
 const storeBehind = "webhook events cannot be stored fast enough; merging changes: check the database or raise webhooks[].queue"
 
 // observe implements bridge.Observer.
-func (t *roomWriter) observe(e bridge.Event) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.live == nil {
+func (w *roomWriter) observe(e bridge.Event) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.live == nil {
 		return
 	}
-	defer signalOnce(t.wake)
+	defer signalOnce(w.wake)
 	s := step{event: e, at: time.Now()}
 	if _, ended := e.(bridge.Ended); ended {
-		if t.end = &s; t.hooks.unstored.Add(1) > 2*t.hooks.maxUnstored.Load() {
-			t.hooks.countLost(len(t.pending)+1, storeBehind)
-			t.cancel() // the instance expires
+		if w.end = &s; w.hooks.unstored.Add(1) > 2*w.hooks.maxUnstored.Load() {
+			w.hooks.countLost(len(w.pending)+1, storeBehind)
+			w.cancel() // the instance expires
 		}
 		return
 	}
-	s.key, s.value = t.live.entryAfter(e)
-	t.live.set(s.key, s.value)
-	if t.dropped = t.dropped || t.hooks.unstored.Load() >= t.hooks.maxUnstored.Load(); t.dropped {
-		t.hooks.countLost(1, storeBehind)
+	s.key, s.value = w.live.entryAfter(e)
+	w.live.set(s.key, s.value)
+	if w.dropped = w.dropped || w.hooks.unstored.Load() >= w.hooks.maxUnstored.Load(); w.dropped {
+		w.hooks.countLost(1, storeBehind)
 		return
 	}
-	t.hooks.unstored.Add(1)
-	t.pending = append(t.pending, s)
+	w.hooks.unstored.Add(1)
+	w.pending = append(w.pending, s)
 }
 
 // nextUpdate removes the oldest changes from the queue.
-func (t *roomWriter) nextUpdate() (u roomUpdate) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	n := min(len(t.pending), maxStepsPerUpdate)
-	u.steps, t.pending = t.pending[:n], t.pending[n:]
-	t.hooks.unstored.Add(-int64(n))
-	if len(t.pending) > 0 {
-		signalOnce(t.wake)
+func (w *roomWriter) nextUpdate() (u roomUpdate) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	n := min(len(w.pending), maxStepsPerUpdate)
+	u.steps, w.pending = w.pending[:n], w.pending[n:]
+	w.hooks.unstored.Add(-int64(n))
+	if len(w.pending) > 0 {
+		signalOnce(w.wake)
 		return u
 	}
-	if t.dropped {
-		u.state = maps.Clone(t.live)
+	if w.dropped {
+		u.state = maps.Clone(w.live)
 	}
-	u.end, t.pending, t.dropped = t.end, nil, false
+	u.end, w.pending, w.dropped = w.end, nil, false
 	return u
 }
 
-func (t *roomWriter) run(ctx context.Context) {
+func (w *roomWriter) run(ctx context.Context) {
 	for {
-		u := t.nextUpdate()
-		if !t.write(ctx, u) || u.end != nil || !sleep(ctx, writeInterval) || !await(ctx, t.wake) {
+		u := w.nextUpdate()
+		if !w.write(ctx, u) || u.end != nil || !sleep(ctx, writeInterval) || !await(ctx, w.wake) {
 			return
 		}
 	}
@@ -178,21 +178,21 @@ func (t *roomWriter) run(ctx context.Context) {
 var errCommitted = errors.New("the update is already stored")
 
 // write stores an update, and retries until ctx ends.
-func (t *roomWriter) write(ctx context.Context, u roomUpdate) bool {
+func (w *roomWriter) write(ctx context.Context, u roomUpdate) bool {
 	for backoff, logged := writeInterval, false; ; backoff = min(2*backoff, maxWriteBackoff) {
 		var next roster
-		err := t.hooks.update(ctx, t.room, t.id, func(r *persist.ReportedRoom) (err error) {
-			next, err = t.applyUpdate(r, u)
+		err := w.hooks.update(ctx, w.room, w.id, func(r *persist.ReportedRoom) (err error) {
+			next, err = w.applyUpdate(r, u)
 			return err
 		})
 		if err == nil && next != nil || errors.Is(err, errCommitted) {
-			t.stored, t.version = next, t.version+1
-			clear(t.leases)
+			w.stored, w.version = next, w.version+1
+			clear(w.leases)
 			return true
 		}
 		if err != nil && !logged && ctx.Err() == nil {
 			logged = true
-			t.hooks.log.Warn("cannot store webhook events; retrying", "room", string(t.room), "err", err)
+			w.hooks.log.Warn("cannot store webhook events; retrying", "room", string(w.room), "err", err)
 		}
 		if !sleep(ctx, backoff) {
 			return false
@@ -201,49 +201,49 @@ func (t *roomWriter) write(ctx context.Context, u roomUpdate) bool {
 }
 
 // applyUpdate changes the room's record and returns the instance's new roster, or nil if it must wait.
-func (t *roomWriter) applyUpdate(r *persist.ReportedRoom, u roomUpdate) (roster, error) {
-	own := t.renewInstance(r)
-	was, committed := t.stored, own.Version > t.version
+func (w *roomWriter) applyUpdate(r *persist.ReportedRoom, u roomUpdate) (roster, error) {
+	own := w.renewInstance(r)
+	was, committed := w.stored, own.Version > w.version
 	if own.Version == 0 { // new, or removed after its lease expired
-		if was = nil; t.mustWait(r) {
+		if was = nil; w.mustWait(r) {
 			return nil, nil
 		}
 	}
-	l := newLedger(r, map[string]roster{t.id: maps.Clone(was)})
+	l := newLedger(r, map[string]roster{w.id: maps.Clone(was)})
 	if own.Version == 0 {
-		if l.first = !r.Known && t.version == 0; t.version == 0 {
-			l.at = t.opened
+		if l.first = !r.Known && w.version == 0; w.version == 0 {
+			l.at = w.opened
 		}
 		l.reconcile(bridge.ByLoss, func() {
-			l.rosters[t.id] = maps.Clone(t.stored)
+			l.rosters[w.id] = maps.Clone(w.stored)
 			l.removeInstances(func(in *persist.RoomInstance) bool { return in.Retired || isExpired(r, in) })
 		})
 	}
 	for _, s := range u.steps {
-		l.apply(t.id, s)
+		l.apply(w.id, s)
 	}
 	if u.state != nil {
-		l.reconcile(bridge.ByLoss, func() { l.rosters[t.id] = u.state })
+		l.reconcile(bridge.ByLoss, func() { l.rosters[w.id] = u.state })
 	}
 	if u.end != nil {
 		endInstance(l, own, *u.end)
 	}
-	next := l.rosters[t.id]
+	next := l.rosters[w.id]
 	if committed {
 		return next, errCommitted
 	}
-	t.hooks.render(r, t.room, l.changes)
+	w.hooks.render(r, w.room, l.changes)
 	var err error
-	own.Version = t.version + 1
+	own.Version = w.version + 1
 	own.Changed, err = next.encodeChanges(was)
 	return next, err
 }
 
 // renewInstance returns the record of this instance, and adds it if it is missing.
-func (t *roomWriter) renewInstance(r *persist.ReportedRoom) *persist.RoomInstance {
-	i := slices.IndexFunc(r.Instances, func(in *persist.RoomInstance) bool { return in.ID == t.id })
+func (w *roomWriter) renewInstance(r *persist.ReportedRoom) *persist.RoomInstance {
+	i := slices.IndexFunc(r.Instances, func(in *persist.RoomInstance) bool { return in.ID == w.id })
 	if i < 0 {
-		i, r.Instances = len(r.Instances), append(r.Instances, &persist.RoomInstance{ID: t.id, Started: r.Now})
+		i, r.Instances = len(r.Instances), append(r.Instances, &persist.RoomInstance{ID: w.id, Started: r.Now})
 	}
 	own := r.Instances[i]
 	own.Expires, own.Retired = r.Now.Add(instanceLease), false
@@ -252,12 +252,12 @@ func (t *roomWriter) renewInstance(r *persist.ReportedRoom) *persist.RoomInstanc
 
 // mustWait reports whether another instance has neither ended nor renewed its lease since this one first saw it.
 // Until then, it is unknown whether this instance replaces the other or runs beside it.
-func (t *roomWriter) mustWait(r *persist.ReportedRoom) (wait bool) {
+func (w *roomWriter) mustWait(r *persist.ReportedRoom) (wait bool) {
 	for _, in := range r.Instances {
-		if _, seen := t.leases[in.ID]; !seen {
-			t.leases[in.ID] = in.Expires
+		if _, seen := w.leases[in.ID]; !seen {
+			w.leases[in.ID] = in.Expires
 		}
-		wait = wait || in.Version > 0 && !in.Retired && !isExpired(r, in) && in.Expires.Equal(t.leases[in.ID])
+		wait = wait || in.Version > 0 && !in.Retired && !isExpired(r, in) && in.Expires.Equal(w.leases[in.ID])
 	}
 	return wait
 }

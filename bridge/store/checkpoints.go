@@ -30,7 +30,7 @@ type checkpoint struct {
 }
 
 func encodeCheckpoint(c bridge.Checkpoint) ([]byte, error) {
-	row := checkpoint{Checkpoint: c, Secrets: map[bridge.Role]string{}, ByClient: c.Spec.Maker.Client}
+	row := checkpoint{Checkpoint: c, Secrets: map[bridge.Role]string{}, ByClient: c.Spec.Creator.Client}
 	for role, secret := range c.Spec.Secrets {
 		row.Secrets[role] = string(secret)
 	}
@@ -46,7 +46,7 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (bridge.Checkpoint, error
 	for i, m := range c.ForcedMutes {
 		c.ForcedMutes[i].ID = m.Of.ID
 	}
-	c.Spec.ID, c.Spec.Maker.Client, c.Spec.Secrets = room, row.ByClient, map[bridge.Role]bridge.Secret{}
+	c.Spec.ID, c.Spec.Creator.Client, c.Spec.Secrets = room, row.ByClient, map[bridge.Role]bridge.Secret{}
 	for role, secret := range row.Secrets {
 		c.Spec.Secrets[role] = bridge.Secret(secret)
 	}

@@ -17,7 +17,7 @@ func TestCheckpoints(t *testing.T) {
 		ann := bridge.Visitor{ID: bridge.NewParticipantID(), User: "test:ann", From: from, Name: "Ann", Dialect: "ahoy"}
 		want := bridge.Checkpoint{
 			Spec: bridge.Spec{
-				ID: "room", Maker: bridge.Maker{Client: true},
+				ID: "room", Creator: bridge.Creator{Client: true},
 				Secrets:  map[bridge.Role]bridge.Secret{bridge.Moderator: "hunter2"},
 				Settings: bridge.Settings{Default: bridge.Speaker},
 			},

@@ -17,7 +17,7 @@ import (
 func fillValue(v reflect.Value, n *int) {
 	*n++
 	switch v.Interface().(type) {
-	case bridge.Maker: // not stored
+	case bridge.Creator: // not stored
 		return
 	case time.Time:
 		v.Set(reflect.ValueOf(noon.Add(time.Duration(*n) * time.Second)))

@@ -42,7 +42,7 @@ type field struct {
 // expect them. "!" marks an inverted field. A field that is not listed has its index plus 32, or plus 64 if it is a setting.
 var fixedNumbers = map[reflect.Type]string{
 	reflect.TypeFor[bridge.Spec](): "ID Title About Secrets Default Max Ends Limit WaitingRoom NoHands NoChat MaxBitrate " +
-		"NeverJoined EmptyTimeout Keep KeepChat Unlisted Home Attrs Invited Maker Users",
+		"NeverJoined EmptyTimeout Keep KeepChat Unlisted Home Attrs Invited Creator Users",
 	reflect.TypeFor[bridge.Info](): "ID Title About Secured Locked Members Max Ends WaitingRoom !NoHands !NoChat MaxBitrate " +
 		"Recording Created Speaker Unlisted Attrs Home Invited Users Public",
 	reflect.TypeFor[bridge.Participant](): "ID User Name Kind Role Can Dialect Shows Hand Talking Away Joined Remote Attrs " +

@@ -234,7 +234,7 @@ func TestSettingsKeepTheirEncoding(t *testing.T) {
 		{
 			link.Create{Spec: bridge.Spec{
 				ID: "r", Settings: all, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s"}, Ends: at, NeverJoined: 5, EmptyTimeout: 6,
-				Keep: true, Attrs: attrs, Invited: true, Maker: bridge.Maker{Client: true}, Users: true,
+				Keep: true, Attrs: attrs, Invited: true, Creator: bridge.Creator{Client: true}, Users: true,
 			}},
 			"0106070643726561746500016001020172020201740302016104040102017305010106010407100f010000000eb791f70000000000ffff" +
 				"0801060901010a01010b01010c01080d010a0e010c0f010110010e11010112020168130501016b01761401011504030101001601010000",

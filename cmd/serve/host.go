@@ -117,13 +117,13 @@ func (h *host) specForJoin(ctx context.Context, id bridge.RoomID, requested *bri
 // clientSpec marks a spec as a client's. If the operator has issued invitation codes for the name,
 // it replaces the client's access rules.
 func (h *host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) (bridge.Spec, error) {
-	s.Maker.Client = true
+	s.Creator.Client = true
 	if s.Invited {
 		return s, nil
 	}
 	until, err := persist.RoomCodes{Tickets: h.stored.Tickets()}.ReservedUntil(ctx, id)
 	if !until.IsZero() {
-		s = bridge.Spec{ID: id, Maker: s.Maker, Invited: true, Settings: bridge.Settings{Default: bridge.Speaker}}
+		s = bridge.Spec{ID: id, Creator: s.Creator, Invited: true, Settings: bridge.Settings{Default: bridge.Speaker}}
 	}
 	return s, err
 }
@@ -144,7 +144,7 @@ func (h *host) definedSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec,
 	r, err := h.stored.Rooms().Get(ctx, id)
 	switch bridge.CodeOf(err) {
 	case 0:
-		r.Spec.Maker.Client = !r.Spec.Keep // only the operator stores rooms with Keep
+		r.Spec.Creator.Client = !r.Spec.Keep // only the operator stores rooms with Keep
 		return &r.Spec, nil
 	case bridge.NotFound, bridge.BadRequest:
 		return nil, nil

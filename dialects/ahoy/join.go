@@ -49,7 +49,7 @@ func (s *connHandler) create(ctx context.Context, m message) (result, error) {
 		return result{}, fmt.Errorf("create %q: %w", id, err)
 	}
 	spec := s.cfg.spec(id, q)
-	spec.Maker = bridge.Maker{User: grant.User, Remote: s.c.Remote}
+	spec.Creator = bridge.Creator{User: grant.User, Remote: s.c.Remote}
 	if err := s.c.Env.Host.Create(ctx, spec); err != nil {
 		if bridge.CodeOf(err) == bridge.Exists {
 			err = &existsError{room: id, err: err}

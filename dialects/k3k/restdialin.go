@@ -160,7 +160,7 @@ func (d *server) startCallIn(r *request) (reply, error) {
 	}
 	role, err := dialects.CallerRole(room)
 	if err == nil {
-		err = d.tickets.Take(bridge.Maker{Remote: dialects.Remote(r.Request)})
+		err = d.tickets.Take(bridge.Creator{Remote: dialects.Remote(r.Request)})
 	}
 	if err != nil {
 		return reply{}, err

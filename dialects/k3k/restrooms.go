@@ -109,7 +109,7 @@ func (d *server) byName(r *request) (reply, error) {
 			ID: room, Settings: bridge.Settings{
 				Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat, Consent: bridge.ConsentAsk,
 			},
-			EmptyTimeout: c.namedRoomTimeout(), Secrets: passwordSecrets(secured.password()), Maker: bridge.Maker{Remote: dialects.Remote(r.Request)},
+			EmptyTimeout: c.namedRoomTimeout(), Secrets: passwordSecrets(secured.password()), Creator: bridge.Creator{Remote: dialects.Remote(r.Request)},
 		})
 		if bridge.CodeOf(err) == bridge.Exists {
 			err = nil

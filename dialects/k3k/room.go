@@ -234,7 +234,7 @@ func (d *server) admitTicket(r *request, p ticketClaims, q startFields) (startRe
 	if err := d.checkBreakoutRoom(r.ctx(), p); err != nil {
 		return startResponse{}, err
 	}
-	if err := d.tickets.Take(bridge.Maker{User: p.User, Remote: dialects.Remote(r.Request)}); err != nil {
+	if err := d.tickets.Take(bridge.Creator{User: p.User, Remote: dialects.Remote(r.Request)}); err != nil {
 		return startResponse{}, err
 	}
 	return d.issueTicket(r.ctx(), p, q.Resumption)

@@ -298,7 +298,7 @@ func TestEgressAuthorization(t *testing.T) {
 		_, err = other.api().StopEgress(t.Context(), &livekit.StopEgressRequest{EgressId: info.GetEgressId()})
 		wantTwirpError(t, "stop in another room", err, twirp.NotFound, "egress")
 
-		w.guest("Gus", func(r *bridge.JoinRequest) { r.Room, r.Create.Maker.Client = "strangers", true })
+		w.guest("Gus", func(r *bridge.JoinRequest) { r.Room, r.Create.Creator.Client = "strangers", true })
 		for room, code := range map[string]twirp.ErrorCode{"strangers": twirp.FailedPrecondition, "absent": twirp.NotFound, "": twirp.InvalidArgument} {
 			_, err = w.egress().api().StartRoomCompositeEgress(t.Context(), &livekit.RoomCompositeEgressRequest{RoomName: room, FileOutputs: []*livekit.EncodedFileOutput{{}}})
 			wantTwirpError(t, room, err, code, "room")

@@ -158,12 +158,12 @@ func (s *connHandler) createRoom(ctx context.Context, room bridge.RoomID, v valu
 	if c.backend == freeSWITCH && c.class != mcu || codecNames[c.audio] == "" {
 		return refuse(notImplemented)
 	}
-	idle, maker := s.d.cfg.Room.Idle, bridge.Maker{User: s.grant.User, Remote: s.c.Remote}
+	idle, creator := s.d.cfg.Room.Idle, bridge.Creator{User: s.grant.User, Remote: s.c.Remote}
 	if s.controls {
-		maker = bridge.Maker{} // exempt from the quota: an application creates rooms for many users
+		creator = bridge.Creator{} // exempt from the quota: an application creates rooms for many users
 	}
 	err := s.d.env.Host.Create(ctx, bridge.Spec{
-		ID: room, NeverJoined: idle, EmptyTimeout: idle, Maker: maker, Users: !s.d.cfg.Room.Open && !s.d.env.Dev,
+		ID: room, NeverJoined: idle, EmptyTimeout: idle, Creator: creator, Users: !s.d.cfg.Room.Open && !s.d.env.Dev,
 		Attrs:    c.attrs(),
 		Settings: bridge.Settings{MaxBitrate: c.bitrate, KeepChat: s.d.cfg.Room.KeepLog},
 	})

@@ -309,7 +309,7 @@ type makers struct {
 }
 
 func (m *makers) Create(ctx context.Context, s bridge.Spec) error {
-	m.all = append(m.all, s.Maker.User)
+	m.all = append(m.all, s.Creator.User)
 	return m.Host.Create(ctx, s)
 }
 

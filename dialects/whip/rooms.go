@@ -59,7 +59,7 @@ func (s *Service) admit(r *http.Request, prefix string) (d dialects.WHIPSession,
 	d.Join.Remote = dialects.Remote(r)
 	secret := dialects.BearerToken(r)
 	if s.env.Dev {
-		d.Join.Create = &bridge.Spec{Maker: bridge.Maker{Remote: d.Join.Remote}}
+		d.Join.Create = &bridge.Spec{Creator: bridge.Creator{Remote: d.Join.Remote}}
 		if secret == "" {
 			return asGuest(d, query)
 		}

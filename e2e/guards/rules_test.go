@@ -204,7 +204,7 @@ func permissions() []permission {
 // ofSpec maps each field of bridge.Spec to the rule that covers it, or to "" if it forbids nothing.
 var ofSpec = map[string]string{
 	"ID": "", "Title": "", "About": "", "LongAbout": "", "Attrs": "", "Home": "", "Keep": "", "KeepChat": "",
-	"Parent": "", "Maker": "", "MaxBitrate": "", "NeverJoined": "", "EmptyTimeout": "", "Ends": "", "Limit": "",
+	"Parent": "", "Creator": "", "MaxBitrate": "", "NeverJoined": "", "EmptyTimeout": "", "Ends": "", "Limit": "",
 	"AutoRecord": "", "Consent": "", // TestConsent covers the rule, which restricts recorders
 	"Default": "a speaker", "Secrets": "without the PIN", "Max": "room is full", "WaitingRoom": "waiting",
 	"NoHands": "while hands are off", "NoChat": "while chat is off", "Unlisted": "unlisted", "Invited": "not invited", "Users": "without an account",
