@@ -21,12 +21,6 @@ type SessionMoved struct {
 
 func (SessionMoved) key() string { return "" }
 
-// A RoomChanger is a Peer that depends on PeerConfig.Room.
-type RoomChanger interface {
-	// ChangeRoom replaces PeerConfig.Room.
-	ChangeRoom(room RoomID)
-}
-
 // Room returns the room whose streams the session sends and receives. After a move, or in a breakout group, it differs
 // from the id that the client sees.
 func (s *Session) Room() RoomID { return s.state.currentRoom() }
@@ -237,9 +231,7 @@ func (st *sessionState) enterRoom(was Snapshot, moved SessionMoved) {
 	peers := slices.Clone(st.peers)
 	st.mu.Unlock()
 	for _, pc := range peers {
-		if p, ok := pc.Peer.(RoomChanger); ok {
-			p.ChangeRoom(room)
-		}
+		pc.ChangeRoom(room)
 	}
 	st.applyPermissions(moved.At.Self.Can)
 	events := slices.DeleteFunc(diffViews(was, moved.At), func(e Event) bool { return !st.enforce(e) })

@@ -169,6 +169,9 @@ type LayerWish struct {
 
 // A Peer is one peer connection. The dialect decides which streams it carries and which side offers. Its methods,
 // except Close, must not be called concurrently.
+//
+// A peer has no optional interfaces, because a wrapper would hide them. A method that does not apply to a kind of peer
+// returns NotSupported.
 type Peer interface {
 	// ID is the id that the peer's events carry.
 	ID() PeerID
@@ -202,6 +205,9 @@ type Peer interface {
 	// Offer creates an offer with all media and data channels requested by Receive, Send and Channels. The next
 	// call must be Accept.
 	Offer(ctx context.Context) (SDP, error)
+	// Restart is Offer with an ICE restart (RFC 8839, 4.4.3.1.1), which finds a new candidate pair and keeps the
+	// negotiated media.
+	Restart(ctx context.Context) (SDP, error)
 	// Answer applies the client's offer and returns the answer. Each sent track uses the first free m-line of its
 	// kind on which the client receives.
 	Answer(ctx context.Context, offer SDP) (SDP, error)
@@ -214,12 +220,22 @@ type Peer interface {
 	// read earlier messages; a retry may succeed. It returns BadRequest if the message exceeds the client's
 	// maximum message size.
 	Message(label string, text bool, data []byte) error
+
+	// Play queues a prompt on a plain peer. Prompts are added to the client's mix one after another, and wait while
+	// nothing is sent: before the peer is connected, and on hold. Play returns BadRequest for an invalid file, and
+	// TooMany if 32 prompts are queued.
+	Play(p Prompt) error
+	// StopPrompts discards the current and all queued prompts, without a PeerPlayed.
+	StopPrompts() error
+
+	// ShowVideo puts the video of a publication that Send has named on the m-line of PeerOptions.SwitchVideo, starting
+	// at a key frame. The zero id shows nothing. Only the session calls it, because it knows the speakers of all nodes.
+	ShowVideo(pub PublicationID) error
+	// ChangeRoom replaces PeerConfig.Room. Only the session calls it.
+	ChangeRoom(room RoomID)
+
+	// Usage reports the demand for the client's tracks, and the packet loss.
+	Usage() Usage
 	// Close closes the peer. It is idempotent, and no event is emitted after it returns.
 	Close() error
-}
-
-// A Restarter is a Peer that supports an ICE restart (RFC 8839, 4.4.3.1.1), which finds a new candidate pair and
-// keeps the negotiated media. After Restart, as after Offer, the next call must be Accept.
-type Restarter interface {
-	Restart(ctx context.Context) (SDP, error)
 }

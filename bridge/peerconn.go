@@ -61,15 +61,6 @@ func (pc *peerConn) Drop(pub PublicationID) error {
 	return err
 }
 
-// Restart performs an ICE restart if the engine supports it.
-func (pc *peerConn) Restart(ctx context.Context) (SDP, error) {
-	r, ok := pc.Peer.(Restarter)
-	if !ok {
-		return "", Errorf(NotSupported, "the peer connection does not support an ICE restart")
-	}
-	return r.Restart(ctx)
-}
-
 // Close closes the peer.
 func (pc *peerConn) Close() error {
 	gone := pc.state.removePeer(pc)

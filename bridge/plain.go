@@ -13,7 +13,7 @@ import "net/netip"
 //     error the previous negotiation still applies. The local SDP keeps its version while it is unchanged.
 //   - The peer is PeerConnected once it knows where to send, and PeerFailed after PeerOptions.Timeout without RTP
 //     from a client that has agreed to send and is not on hold.
-//   - It implements Prompter, and emits PeerDTMF, PeerHold and PeerPlayed.
+//   - It plays prompts, and emits PeerDTMF, PeerHold and PeerPlayed.
 //
 // Session.Connect returns Unavailable if all ports are in use. Of the other PeerOptions, Codecs, Waits and DetectMute apply.
 type PlainOptions struct {
@@ -45,17 +45,8 @@ const (
 type Prompt struct {
 	Name  string // identifies it in PeerPlayed
 	Audio []byte // an Ogg Opus file (RFC 7845)
-}
-
-// A Prompter is a Peer that can play prompts to its client. Every Peer of a session implements it, and returns
-// NotSupported unless it is a plain peer.
-type Prompter interface {
-	// Play queues a prompt. Prompts are added to the client's mix one after another, and wait while nothing is sent:
-	// before the peer is connected, and on hold. Play returns BadRequest for an invalid file, and TooMany if 32 prompts
-	// are queued.
-	Play(p Prompt) error
-	// StopPrompts discards the current and all queued prompts, without a PeerPlayed.
-	StopPrompts() error
+	// Required makes Play return Unavailable on a one-way call, whose client is heard while the prompt would wait.
+	Required bool
 }
 
 // Events of plain peers. Only a dialect that creates such peers receives them.
@@ -94,21 +85,3 @@ func plainPeerOf(e Event) (id PeerID, ok bool) {
 	}
 	return id, false
 }
-
-// Play implements Prompter.
-func (pc *peerConn) Play(p Prompt) error {
-	if engine, ok := pc.Peer.(Prompter); ok {
-		return engine.Play(p)
-	}
-	return errNoPrompts()
-}
-
-// StopPrompts implements Prompter.
-func (pc *peerConn) StopPrompts() error {
-	if engine, ok := pc.Peer.(Prompter); ok {
-		return engine.StopPrompts()
-	}
-	return errNoPrompts()
-}
-
-func errNoPrompts() error { return Errorf(NotSupported, "only a plain RTP peer can play prompts") }

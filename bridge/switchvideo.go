@@ -5,14 +5,6 @@ import (
 	"slices"
 )
 
-// A VideoSwitcher is an engine's Peer with PeerOptions.SwitchVideo. The session chooses the video, because it knows
-// the speakers and the publications of all nodes; dialects do not use this interface.
-type VideoSwitcher interface {
-	// ShowVideo puts the video of a publication that Send has named on the peer's video m-line, starting at a key
-	// frame. The zero id shows nothing.
-	ShowVideo(pub PublicationID) error
-}
-
 // videoSwitch is the session's state for a peer with PeerOptions.SwitchVideo.
 type videoSwitch struct {
 	candidates []PublicationID // sent with video, in the order of Send
@@ -96,9 +88,7 @@ func (st *sessionState) switchVideos() {
 	}
 	st.mu.Unlock()
 	for _, c := range changes {
-		if engine, ok := c.peer.(VideoSwitcher); ok {
-			_ = engine.ShowVideo(c.pub) // fails only if the peer is closed
-		}
+		_ = c.peer.ShowVideo(c.pub) // fails only if the peer is closed or has no video
 	}
 }
 

@@ -76,7 +76,7 @@ func TestAudienceAppliesToMixAndSwitchedVideo(t *testing.T) {
 
 func TestPlainPeer(t *testing.T) {
 	c := connect(t, bridge.Spec{}, bridge.PeerOptions{Plain: &bridge.PlainOptions{}})
-	expectCode(t, c.down.(bridge.Prompter).Play(bridge.Prompt{}), bridge.NotSupported)
+	expectCode(t, c.down.Play(bridge.Prompt{}), bridge.NotSupported)
 	const offer = "v=0\r\nm=audio 4000 RTP/AVP 18 0\r\n"
 	answer, err := c.up.Answer(ctx(t), offer)
 	expectCode(t, err, 0)
@@ -87,7 +87,7 @@ func TestPlainPeer(t *testing.T) {
 	expectCode(t, err, 0)
 	equal(t, "hold", bridgetest.ExpectEvent[bridge.PeerHold](c.ann, nil), bridge.PeerHold{Peer: c.up.ID(), On: true})
 
-	expectCode(t, c.up.(bridge.Prompter).Play(bridge.Prompt{Name: "welcome"}), 0)
+	expectCode(t, c.up.Play(bridge.Prompt{Name: "welcome"}), 0)
 	c.upF.FinishPrompt()
 	c.upF.Press("11")
 	equal(t, "events", eventTypes(c.ann), "PeerPlayed PeerDTMF PeerDTMF")

@@ -1,10 +1,5 @@
 package bridge
 
-// A UsageReporter is a Peer that reports the demand for its client's tracks and its packet loss.
-type UsageReporter interface {
-	Usage() Usage
-}
-
 // Usage is the state of a peer at one moment.
 type Usage struct {
 	// Demand has the tracks that the client sends, by publication and Track.
@@ -22,12 +17,4 @@ type Demand struct {
 	// RIDs are the requested simulcast layers, without duplicates; the empty RID means the highest. Another node
 	// or server always requests the highest, because it selects among the active layers itself.
 	RIDs []string
-}
-
-// Usage returns the engine's usage report, or the zero value if the engine has none.
-func (pc *peerConn) Usage() Usage {
-	if r, ok := pc.Peer.(UsageReporter); ok {
-		return r.Usage()
-	}
-	return Usage{}
 }

@@ -92,7 +92,7 @@ func (p *peer) updateMixer() {
 	}
 }
 
-// ShowVideo implements bridge.VideoSwitcher.
+// ShowVideo implements bridge.Peer.
 func (p *peer) ShowVideo(id bridge.PublicationID) error {
 	return p.runSerialized(func() error {
 		p.mu.Lock()
@@ -164,3 +164,13 @@ func (*mixSource) RequestKey(*forward.Layer) {}
 
 // Began implements forward.Upstream.
 func (*mixSource) Began(*forward.Source, *forward.Layer) {}
+
+// Play implements bridge.Peer.
+func (*peer) Play(bridge.Prompt) error { return errNoPrompts() }
+
+// StopPrompts implements bridge.Peer.
+func (*peer) StopPrompts() error { return errNoPrompts() }
+
+func errNoPrompts() error {
+	return bridge.Errorf(bridge.NotSupported, "only a plain RTP peer can play prompts")
+}

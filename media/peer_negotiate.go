@@ -13,7 +13,7 @@ import (
 // Offer implements bridge.Peer. Like Answer, it waits only for local candidates to be gathered.
 func (p *peer) Offer(context.Context) (bridge.SDP, error) { return p.createOffer(false) }
 
-// Restart implements bridge.Restarter. Until the answer arrives, media keeps using the old candidate pair.
+// Restart implements bridge.Peer. Until the answer arrives, media keeps using the old candidate pair.
 func (p *peer) Restart(context.Context) (bridge.SDP, error) { return p.createOffer(true) }
 
 func errOffering() error {

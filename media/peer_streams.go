@@ -51,7 +51,7 @@ func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...strin
 	}, p.events.flush)
 }
 
-// ChangeRoom implements bridge.RoomChanger.
+// ChangeRoom implements bridge.Peer.
 func (p *peer) ChangeRoom(room bridge.RoomID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

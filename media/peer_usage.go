@@ -2,9 +2,7 @@ package media
 
 import "dragoman/bridge"
 
-var _ bridge.UsageReporter = (*peer)(nil)
-
-// Usage implements bridge.UsageReporter.
+// Usage implements bridge.Peer.
 func (p *peer) Usage() bridge.Usage {
 	u := bridge.Usage{Demand: map[bridge.PublicationID][2]bridge.Demand{}}
 	p.mu.Lock()

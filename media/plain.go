@@ -17,7 +17,7 @@ import (
 	"dragoman/media/mix"
 )
 
-// plainPeer is a peer with bridge.PeerOptions.Plain: a telephone call. It implements bridge.Peer and bridge.Prompter.
+// plainPeer is a peer with bridge.PeerOptions.Plain: a telephone call. It implements bridge.Peer.
 type plainPeer struct {
 	flow flow
 
@@ -179,7 +179,7 @@ func (*plainPeer) sendRTCP([]rtcp.Packet)                    {}
 func (*plainPeer) requestKeyFrame(*receiver, *forward.Layer) {}
 func (*plainPeer) allocateLayers(int64)                      {}
 
-// Play implements bridge.Prompter.
+// Play implements bridge.Peer.
 func (p *plainPeer) Play(prompt bridge.Prompt) error {
 	audio, err := mix.ParsePrompt(prompt.Audio)
 	if err != nil {
@@ -187,6 +187,9 @@ func (p *plainPeer) Play(prompt bridge.Prompt) error {
 	}
 	played := bridge.PeerPlayed{Peer: p.ID(), Name: prompt.Name}
 	return p.runLocked(func() error {
+		if prompt.Required && p.agreed.Receives && !p.agreed.Sends {
+			return bridge.Errorf(bridge.Unavailable, "cannot play the prompt %q: the client does not receive audio", prompt.Name)
+		}
 		if !p.prompts.Play(audio, func() { p.flow.events.enqueue(played); p.flow.due.Mark() }) {
 			return bridge.Errorf(bridge.TooMany, "cannot play the prompt %q: %d prompts are queued", prompt.Name, mix.MaxPrompts)
 		}
@@ -194,7 +197,7 @@ func (p *plainPeer) Play(prompt bridge.Prompt) error {
 	})
 }
 
-// StopPrompts implements bridge.Prompter.
+// StopPrompts implements bridge.Peer.
 func (p *plainPeer) StopPrompts() error {
 	return p.runLocked(func() error {
 		p.prompts.Stop()
@@ -210,6 +213,12 @@ func (*plainPeer) TuneAudio(map[string]bridge.AudioOptions) error { return errPl
 
 // AddCandidate implements bridge.Peer.
 func (*plainPeer) AddCandidate(context.Context, bridge.Candidate) error { return errPlain("ICE") }
+
+// Restart implements bridge.Peer.
+func (*plainPeer) Restart(context.Context) (bridge.SDP, error) { return "", errPlain("ICE") }
+
+// ShowVideo implements bridge.Peer.
+func (*plainPeer) ShowVideo(bridge.PublicationID) error { return errPlain("video") }
 
 // Message implements bridge.Peer.
 func (*plainPeer) Message(string, bool, []byte) error { return errPlain("data channels") }

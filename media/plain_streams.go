@@ -94,7 +94,7 @@ func (p *plainPeer) Drop(id bridge.PublicationID) error {
 	})
 }
 
-// ChangeRoom implements bridge.RoomChanger.
+// ChangeRoom implements bridge.Peer.
 func (p *plainPeer) ChangeRoom(room bridge.RoomID) {
 	err := p.runLocked(func() error {
 		p.cfg.Room = room
@@ -106,7 +106,7 @@ func (p *plainPeer) ChangeRoom(room bridge.RoomID) {
 	}
 }
 
-// Usage implements bridge.UsageReporter. It reports no loss, since there is no RTCP.
+// Usage implements bridge.Peer. It reports no loss, since there is no RTCP.
 func (p *plainPeer) Usage() bridge.Usage {
 	c := p.counts()
 	p.mu.Lock()

@@ -91,19 +91,30 @@ func oggTone(t *testing.T, hz float64, frames int) []byte {
 func TestPhonePromptsAndKeys(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
 	p := dial(t, e, plainOptions())
-	prompter := p.Peer.(bridge.Prompter)
-	if err := prompter.Play(bridge.Prompt{Name: "text", Audio: []byte("hello")}); bridge.CodeOf(err) != bridge.BadRequest {
+	if err := p.Play(bridge.Prompt{Name: "text", Audio: []byte("hello")}); bridge.CodeOf(err) != bridge.BadRequest {
 		t.Error("an invalid prompt:", err)
 	}
-	must(t, prompter.Play(bridge.Prompt{Name: "welcome", Audio: oggTone(t, 700, 30)}))
+	must(t, p.Play(bridge.Prompt{Name: "welcome", Audio: oggTone(t, 700, 30)}))
 	p.send(8, pcmaTone(400, 0))
 	p.awaitState(ctx, bridge.PeerConnected)
-	p.Peer.(bridge.RoomChanger).ChangeRoom("other") // the prompt continues
+	p.ChangeRoom("other") // the prompt continues
 	p.awaitEvent(ctx, bridge.PeerPlayed{Peer: p.ID(), Name: "welcome"})
 	p.awaitTones(ctx, map[float64]bool{700: true})
 	p.awaitTones(ctx, map[float64]bool{700: false})
 	p.send(101, []byte{11, 0x80, 1, 0})
 	p.awaitEvent(ctx, bridge.PeerDTMF{Peer: p.ID(), Key: "#"})
+}
+
+func TestRequiredPromptFailsOnOneWayCall(t *testing.T) {
+	e := newEngine(t)
+	for direction, want := range map[bridge.SDP]bridge.Code{"sendonly": bridge.Unavailable, "sendrecv": 0, "inactive": 0} {
+		p := newSide(t, e, bridge.NewParticipantID(), plainOptions())
+		_, err := p.Answer(t.Context(), "v=0\nc=IN IP4 127.0.0.1\nm=audio 9 RTP/AVP 8\na="+direction+"\n")
+		must(t, err)
+		if err := p.Play(bridge.Prompt{Audio: oggTone(t, 700, 3), Required: true}); bridge.CodeOf(err) != want {
+			t.Errorf("%s: got %v, want %v", direction, err, want)
+		}
+	}
 }
 
 func TestPhoneTimesOutUnlessOnHold(t *testing.T) {
@@ -129,7 +140,7 @@ func TestCallsLeaveNothingBehind(t *testing.T) {
 		must(t, p.Send(remote, bridge.SendOptions{}))
 		p.send(8, pcmaTone(400, 0.2))
 		p.awaitState(ctx, bridge.PeerConnected)
-		p.Peer.(bridge.RoomChanger).ChangeRoom("other")
+		p.ChangeRoom("other")
 		if d := e.Demands()[remote]; !d.Sound || d.AllSound || d.Video || d.Room != "other" {
 			t.Fatalf("the demand for another node's audio is %+v", d)
 		}
@@ -183,7 +194,7 @@ func TestMixAndSwitchedVideoNeedNoNegotiation(t *testing.T) {
 			ann, bob := publish(ctx, t, e, cfg, bridge.PeerOptions{}), publish(ctx, t, e, cfg, bridge.PeerOptions{})
 			for _, p := range []published{ann, bob, ann} {
 				must(t, s.Send(p.id, bridge.SendOptions{NoAudio: true, Streams: [2]string{"a", "v"}}))
-				must(t, s.Peer.(bridge.VideoSwitcher).ShowVideo(p.id))
+				must(t, s.ShowVideo(p.id))
 				until("switch", func() bool { return only(t, c, "video").Last.Source == p.client.Source() })
 			}
 			must(t, s.Drop(ann.id))
@@ -206,7 +217,7 @@ func expectOnlyShownDemand(t *testing.T, e *media.Engine, s *side) {
 	shown, hidden := bridge.NewPublicationID(), bridge.NewPublicationID()
 	must(t, s.Send(shown, bridge.SendOptions{}))
 	must(t, s.Send(hidden, bridge.SendOptions{}))
-	must(t, s.Peer.(bridge.VideoSwitcher).ShowVideo(shown))
+	must(t, s.ShowVideo(shown))
 	if d := e.Demands(); len(d) != 2 || !d[shown].Video || !d[shown].Sound || d[hidden].Video || !d[hidden].Sound {
 		t.Errorf("demands: %+v", d)
 	}

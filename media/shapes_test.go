@@ -265,11 +265,7 @@ func testICERestartByServer(t *testing.T, engine func(*media.Config)) {
 	for begin := time.Now(); time.Since(begin) < 4*time.Second; { // wait until the pair is old enough for roaming to apply
 		must(t, c.WaitVideo(ctx, a.id.String(), 10))
 	}
-	r, ok := s.Peer.(bridge.Restarter)
-	if !ok {
-		t.Fatal("the engine's peers cannot restart")
-	}
-	offer, err := r.Restart(ctx)
+	offer, err := s.Restart(ctx)
 	must(t, err)
 	if _, err := s.Offer(ctx); bridge.CodeOf(err) != bridge.BadRequest {
 		t.Errorf("an offer while one waits for its answer: %v", err)

@@ -29,7 +29,7 @@ func (p *Peer) claimSharedLines() {
 	p.table.setSending(p.mix.stream, "video", p.Config.SwitchVideo)
 }
 
-// ShowVideo implements bridge.VideoSwitcher.
+// ShowVideo implements bridge.Peer.
 func (p *Peer) ShowVideo(pub bridge.PublicationID) error {
 	return p.with(func() error {
 		p.mix.shown = pub

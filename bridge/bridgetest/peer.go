@@ -122,6 +122,9 @@ func (p *Peer) Prefer(pub bridge.PublicationID, w bridge.LayerWish) error {
 	})
 }
 
+// ChangeRoom does nothing: a fake peer has no mixer, and Config keeps the first room.
+func (*Peer) ChangeRoom(bridge.RoomID) {}
+
 // Limit records the limit.
 func (p *Peer) Limit(bps int) error {
 	return p.with(func() error {
@@ -178,7 +181,7 @@ func (p *Peer) Offer(context.Context) (sdp bridge.SDP, err error) {
 	return sdp, err
 }
 
-// Restart implements bridge.Restarter.
+// Restart implements bridge.Peer.
 func (p *Peer) Restart(ctx context.Context) (bridge.SDP, error) {
 	sdp, err := p.Offer(ctx)
 	if err == nil {

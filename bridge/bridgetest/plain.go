@@ -14,6 +14,7 @@ import (
 type plainState struct {
 	prompts []bridge.Prompt // queued
 	twoWay  bool            // the client's SDP has been sendrecv
+	oneWay  bool            // the client only sends, and is not on hold
 	hold    bool
 }
 
@@ -68,6 +69,7 @@ func (p *Peer) negotiatePlain(remote bridge.SDP, isAnswer bool) (sdp bridge.SDP,
 		s := &p.plain
 		hold = direction == "inactive" || direction == "sendonly" && s.twoWay
 		changed, s.hold, s.twoWay = hold != s.hold, hold, s.twoWay || direction == "sendrecv"
+		s.oneWay = direction == "sendonly" && !hold
 		p.offering, p.remote, sdp = false, remote, p.plainSDP(media)
 		return nil
 	})
@@ -111,23 +113,28 @@ func choosePlainCodec(s sdpscan.Section) (pt, encoding string) {
 	return "", ""
 }
 
-// Play implements bridge.Prompter. The prompt stays queued until FinishPrompt.
+// Play implements bridge.Peer. The prompt stays queued until FinishPrompt.
 func (p *Peer) Play(prompt bridge.Prompt) error {
-	return p.withPlain(func() { p.plain.prompts = append(p.plain.prompts, prompt) })
+	return p.withPlain(func() error {
+		if prompt.Required && p.plain.oneWay {
+			return bridge.Errorf(bridge.Unavailable, "the client does not receive audio")
+		}
+		p.plain.prompts = append(p.plain.prompts, prompt)
+		return nil
+	})
 }
 
-// StopPrompts implements bridge.Prompter.
+// StopPrompts implements bridge.Peer.
 func (p *Peer) StopPrompts() error {
-	return p.withPlain(func() { p.plain.prompts = nil })
+	return p.withPlain(func() error { p.plain.prompts = nil; return nil })
 }
 
-func (p *Peer) withPlain(f func()) error {
+func (p *Peer) withPlain(f func() error) error {
 	return p.with(func() error {
 		if p.Config.Plain == nil {
 			return bridge.Errorf(bridge.NotSupported, "the peer is not a plain RTP peer")
 		}
-		f()
-		return nil
+		return f()
 	})
 }
 

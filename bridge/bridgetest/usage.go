@@ -9,7 +9,7 @@ func (p *Peer) SetUsage(u bridge.Usage) {
 	p.usage = u
 }
 
-// Usage implements bridge.UsageReporter.
+// Usage implements bridge.Peer.
 func (p *Peer) Usage() bridge.Usage {
 	p.mu.Lock()
 	defer p.mu.Unlock()

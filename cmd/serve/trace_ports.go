@@ -79,8 +79,6 @@ type tracedPeer struct {
 	finished sync.Once
 }
 
-var _ bridge.Restarter = (*tracedPeer)(nil)
-
 func (p *tracedPeer) changed(state bridge.PeerState) {
 	switch state {
 	case bridge.PeerConnected:
@@ -120,36 +118,9 @@ func (p *tracedPeer) Accept(ctx context.Context, answer bridge.SDP) error {
 	return err
 }
 
-// ShowVideo implements bridge.VideoSwitcher.
-func (p *tracedPeer) ShowVideo(pub bridge.PublicationID) error {
-	if s, ok := p.Peer.(bridge.VideoSwitcher); ok {
-		return s.ShowVideo(pub)
-	}
-	return bridge.Errorf(bridge.NotSupported, "this connection cannot switch its video")
-}
-
-// ChangeRoom implements bridge.RoomChanger.
-func (p *tracedPeer) ChangeRoom(room bridge.RoomID) {
-	if c, ok := p.Peer.(bridge.RoomChanger); ok {
-		c.ChangeRoom(room)
-	}
-}
-
-// Restart implements bridge.Restarter.
+// Restart implements bridge.Peer.
 func (p *tracedPeer) Restart(ctx context.Context) (bridge.SDP, error) {
-	r, ok := p.Peer.(bridge.Restarter)
-	if !ok {
-		return "", bridge.Errorf(bridge.NotSupported, "this connection cannot restart ICE")
-	}
-	return p.step(ctx, "restart", r.Restart)
-}
-
-// Usage implements bridge.UsageReporter.
-func (p *tracedPeer) Usage() bridge.Usage {
-	if r, ok := p.Peer.(bridge.UsageReporter); ok {
-		return r.Usage()
-	}
-	return bridge.Usage{}
+	return p.step(ctx, "restart", p.Peer.Restart)
 }
 
 // Close implements bridge.Peer.

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"reflect"
 	"strings"
 	"sync"
@@ -178,17 +179,19 @@ func TestTraceOfAFailedNegotiation(t *testing.T) {
 	collector.await(t, flatSpan{"name": "negotiation", "dragoman.outcome": "failed", "error": "unavailable"})
 }
 
-// TestTracedPeerHidesNothing checks that the wrapper has all of the peer's methods. Optional interfaces are found
-// by type assertion, so a missing method would disable a feature whenever tracing is on.
+// A method outside bridge.Peer could only be found by a type assertion, which fails whenever tracing is on.
 func TestTracedPeerHidesNothing(t *testing.T) {
-	peer, err := start(t, free()).engine.NewPeer(t.Context(), bridge.PeerConfig{ID: bridge.NewPeerID(), Notify: func(bridge.Event) {}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer peer.Close()
-	for method := range reflect.TypeOf(peer).Methods() {
-		if _, ok := reflect.TypeFor[*tracedPeer]().MethodByName(method.Name); !ok {
-			t.Errorf("tracedPeer does not pass on %s", method.Name)
+	engine, loopback := start(t, free()).engine, netip.MustParsePrefix("127.0.0.1/32")
+	for _, o := range []bridge.PeerOptions{{}, {Plain: &bridge.PlainOptions{Address: loopback.Addr(), Networks: []netip.Prefix{loopback}}}} {
+		peer, err := engine.NewPeer(t.Context(), bridge.PeerConfig{ID: bridge.NewPeerID(), Notify: func(bridge.Event) {}, PeerOptions: o})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer peer.Close()
+		for method := range reflect.TypeOf(peer).Methods() {
+			if _, ok := reflect.TypeFor[bridge.Peer]().MethodByName(method.Name); !ok {
+				t.Errorf("a wrapper hides %T.%s: add it to bridge.Peer", peer, method.Name)
+			}
 		}
 	}
 }

@@ -81,11 +81,7 @@ func (t *membership) resubscribe(ctx context.Context, q session) error {
 func (s *subscription) restart(ctx context.Context) (bridge.SDP, error) {
 	ctx, cancel := context.WithTimeout(ctx, offerTime)
 	defer cancel()
-	r, ok := s.peer.(bridge.Restarter)
-	if !ok {
-		return "", bridge.Errorf(bridge.NotSupported, "the peer connection does not support ICE restarts")
-	}
-	return r.Restart(ctx)
+	return s.peer.Restart(ctx)
 }
 
 // startSubscription creates a peer connection for a media session and sends its offer. It replaces an existing

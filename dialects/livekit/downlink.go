@@ -390,13 +390,12 @@ func (d *downlink) onAnswerSent(ctx context.Context, offer, answer bridge.SDP) e
 // restartICE sends an ICE restart offer to a client that has resumed its session.
 func (d *downlink) restartICE(ctx context.Context) error {
 	d.pending, d.expire, d.owed = nil, nil, [2]int{} // these timers and requests belonged to the lost connection
-	r, ok := d.peer.(bridge.Restarter)
-	if !ok || d.t.s.single {
+	if d.peer == nil || d.t.s.single {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
-	sdp, err := r.Restart(ctx)
+	sdp, err := d.peer.Restart(ctx)
 	if err != nil { // an earlier offer was never answered
 		d.t.s.c.Log.Info("ICE restart failed; asking the client to reconnect", "err", err)
 		return d.t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)

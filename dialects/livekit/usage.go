@@ -18,13 +18,6 @@ const (
 	lingerTime = 5 * time.Second        // how long a layer stays enabled after it was last requested
 )
 
-func usageOf(p bridge.Peer) bridge.Usage {
-	if r, ok := p.(bridge.UsageReporter); ok {
-		return r.Usage()
-	}
-	return bridge.Usage{}
-}
-
 // demand is the subscriber state of one track, as last sent to its publisher.
 type demand struct {
 	subscribed bool
@@ -41,7 +34,10 @@ func (u *uplink) watchDemand() {
 	u.t.s.c.After(demandTime, func(context.Context) error {
 		u.watching = false
 		u.watchDemand()
-		all := usageOf(u.peer).Demand
+		if u.peer == nil {
+			return nil
+		}
+		all := u.peer.Usage().Demand
 		for _, x := range u.tracks {
 			if d, known := all[x.pub.id]; known && x.mid != "" {
 				if err := u.sendDemand(x, d[x.kind]); err != nil {

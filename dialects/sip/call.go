@@ -26,10 +26,9 @@ type call struct {
 	caller, called string // numbers; others and the log see only the end of caller
 	rules          []persist.CallRoute
 
-	session  *bridge.Session
-	peer     bridge.Peer
-	prompter bridge.Prompter
-	why      string // the reason for which the call ends; empty while it runs
+	session *bridge.Session
+	peer    bridge.Peer
+	why     string // the reason for which the call ends; empty while it runs
 
 	dialog
 	entry
@@ -184,11 +183,7 @@ func (c *call) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	prompter, ok := peer.(bridge.Prompter)
-	if !ok {
-		return bridge.Errorf(bridge.NotSupported, "the media engine cannot play prompts")
-	}
-	c.peer, c.prompter, c.noticeQueued = peer, prompter, false
+	c.peer, c.noticeQueued = peer, false
 	return nil
 }
 

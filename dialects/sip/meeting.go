@@ -46,7 +46,7 @@ func (c *call) enterRoom(ctx context.Context, at bridge.Snapshot, greeting strin
 		c.updateStream(p)
 	}
 	if c.interrupt(); c.recording {
-		c.playRecordingNotice()
+		c.playRecordingNotice(ctx)
 	}
 	first := c.pub.IsZero()
 	_ = c.publish(ctx, !first || c.s.cfg.StartMuted && !c.byRule) // a listener cannot publish
@@ -76,7 +76,7 @@ func (c *call) onRoomEvent(ctx context.Context, e bridge.Event) {
 			c.setMuted(ctx, true)
 		}
 	case bridge.Recording:
-		c.onRecording(e.On)
+		c.onRecording(ctx, e.On)
 	case bridge.Admitted:
 		if err := c.session.Do(ctx, bridge.Enter{}); bridge.CodeOf(err) != bridge.Forbidden { // Forbidden: the admission was withdrawn
 			c.refuseJoin(err)
@@ -166,9 +166,9 @@ func (c *call) onChanged(ctx context.Context, p bridge.Participant) {
 	_ = c.publish(ctx, true) // a listener cannot publish
 }
 
-func (c *call) onRecording(on bool) {
+func (c *call) onRecording(ctx context.Context, on bool) {
 	if c.recording = on; on {
-		c.playRecordingNotice()
+		c.playRecordingNotice(ctx)
 	} else {
 		c.play(promptRecordingOff)
 	}

@@ -149,6 +149,23 @@ func TestRecordingNoticeAndConsent(t *testing.T) {
 	})
 }
 
+func TestCallerWithoutNoticeIsNotRecorded(t *testing.T) {
+	for _, startsFirst := range []bool{true, false} {
+		inWorld(t, nil, func(w *world) {
+			w.do(bridge.Record{On: startsFirst})
+			w.phone().Do(200, "INVITE", siptest.Offer("sendonly"))
+			w.press(siptest.ID + siptest.PIN)
+			w.do(bridge.Record{On: true})
+			if w.look("r").Room.Records(w.caller()) {
+				w.Error("the caller is recorded without a notice")
+			}
+			if w.press("3"); !w.look("r").Room.Records(w.caller()) {
+				w.Error("the caller is not recorded after consenting")
+			}
+		})
+	}
+}
+
 func TestRestartedRecordingIsAnnouncedLast(t *testing.T) {
 	inWorld(t, nil, func(w *world) {
 		w.join()

@@ -2,6 +2,7 @@ package sip
 
 import (
 	"bytes"
+	"context"
 	"embed"
 	"fmt"
 	"io/fs"
@@ -92,7 +93,7 @@ func readPrompts(dir fs.FS) (map[string][]byte, error) {
 // play queues prompts.
 func (c *call) play(names ...string) {
 	for _, name := range names {
-		if err := c.prompter.Play(bridge.Prompt{Name: name, Audio: c.s.prompts[name]}); err != nil {
+		if err := c.peer.Play(bridge.Prompt{Name: name, Audio: c.s.prompts[name]}); err != nil {
 			c.log.Debug("could not play a prompt", "prompt", name, "err", err)
 		}
 	}
@@ -101,20 +102,28 @@ func (c *call) play(names ...string) {
 // interrupt replaces the queued prompts. The notice of a recording is never cut off.
 func (c *call) interrupt(names ...string) {
 	if !c.noticeQueued {
-		_ = c.prompter.StopPrompts() // fails only if the peer is closed
+		_ = c.peer.StopPrompts() // fails only if the peer is closed
 	}
 	c.play(names...)
 }
 
-// playRecordingNotice notifies the caller of a recording, ahead of all other prompts.
-func (c *call) playRecordingNotice() {
+// playRecordingNotice notifies the caller of a recording, ahead of all other prompts. A caller that cannot be
+// notified counts as objecting, until it consents.
+func (c *call) playRecordingNotice(ctx context.Context) {
 	c.noticeQueued = false // an earlier notice may be followed by the announcement of that recording's end
 	name := promptRecording
 	if c.consentRule == bridge.ConsentAsk {
 		name = promptRecordingAsk
 	}
-	c.interrupt(name)
-	c.noticeQueued = true
+	c.interrupt()
+	err := c.peer.Play(bridge.Prompt{Name: name, Audio: c.s.prompts[name], Required: true})
+	if c.noticeQueued = err == nil; c.noticeQueued {
+		return
+	}
+	c.log.Warn("could not play the recording notice; the caller is recorded only after consenting", "err", err)
+	if c.session.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentNo}) != nil {
+		c.end("the caller could be neither notified of the recording nor left out of it")
+	}
 }
 
 func (c *call) onPlayed(name string) {
