@@ -35,7 +35,7 @@ func startCluster(_ context.Context, s *Server) error {
 	}
 	s.node = node
 	s.life.onStop(node.Leave) // the rooms continue on other nodes
-	relays, err := relay.Start(relay.Config{Settings: s.cfg.Relay, Cluster: node, Media: s.engine, Elsewhere: isLiveKitStream, Connected: s.tracer.relay, Log: s.log})
+	relays, err := relay.Start(relay.Config{Settings: s.cfg.Relay, Cluster: node, Media: s.engine, Elsewhere: isLiveKitStream, Connected: s.tracer.Relay, Log: s.log})
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ func startMail(_ context.Context, s *Server) error {
 	if s.cfg.Mail.Server == "" {
 		return nil
 	}
-	m := notify.New(s.cfg.Mail, s.db.Mails(), notify.Options{Log: s.log.With("part", "mail"), Attempted: s.tracer.mail})
+	m := notify.New(s.cfg.Mail, s.db.Mails(), notify.Options{Log: s.log.With("part", "mail"), Attempted: s.tracer.Mail})
 	s.mailer = m
 	s.life.onClose(func(context.Context) error {
 		m.Close() // the next process sends any mail that is still queued

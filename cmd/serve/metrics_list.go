@@ -6,6 +6,7 @@ import (
 	"dragoman/bridge/notify"
 	"dragoman/bridge/store"
 	"dragoman/cluster/livekit"
+	"dragoman/cmd/serve/tracing"
 	"dragoman/dialects"
 	lkdialect "dragoman/dialects/livekit"
 	"dragoman/media"
@@ -214,12 +215,12 @@ func agentMetrics() []metric[*lkdialect.AgentCounts] {
 	}
 }
 
-func traceMetrics() []metric[*spanExporter] {
-	type e = *spanExporter
+func traceMetrics() []metric[tracing.Stats] {
+	type e = tracing.Stats
 	return []metric[e]{
-		newMetric(counter, "spans_sent_total", "Spans that the trace collector accepted.", func(s e) uint64 { return s.sent.Load() }),
-		newMetric(counter, "spans_failed_total", "Spans that the trace collector refused, or did not accept in time.", func(s e) uint64 { return s.failed.Load() }),
-		newMetric(counter, "spans_dropped_total", "Spans that did not fit in traces.queue.", func(s e) uint64 { return s.dropped.Load() }),
+		newMetric(counter, "spans_sent_total", "Spans that the trace collector accepted.", func(s e) uint64 { return s.Sent }),
+		newMetric(counter, "spans_failed_total", "Spans that the trace collector refused, or did not accept in time.", func(s e) uint64 { return s.Failed }),
+		newMetric(counter, "spans_dropped_total", "Spans that did not fit in traces.queue.", func(s e) uint64 { return s.Dropped }),
 	}
 }
 

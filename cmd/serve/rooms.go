@@ -16,12 +16,9 @@ import (
 // startRooms starts the host of this node's rooms.
 func startRooms(_ context.Context, s *Server) error {
 	c := bridge.LocalConfig{
-		Media: s.engine, Check: gate.Check, History: s.db.History(), Checkpoints: s.db.Checkpoints(), Invite: s.db.checkInvite, Observe: s.observeRoom,
+		Media: s.tracer.Media(s.engine), Check: gate.Check, History: s.db.History(), Checkpoints: s.db.Checkpoints(), Invite: s.db.checkInvite, Observe: s.observeRoom,
 		Peers: s.cfg.Limits.PeerConnections, Rooms: s.cfg.Limits.Rooms, Unused: s.cfg.Limits.UnusedRooms, Log: slog.New(roomLog{s.log.Handler()}),
 		CatchUp: bridge.CatchUpLimit(s.cfg.Cluster.CatchUp),
-	}
-	if s.tracer != nil {
-		c.Media = tracedMedia{s.engine, s.tracer}
 	}
 	if s.auth.limiter != nil {
 		c.LoginLimiter = s.auth.limiter

@@ -112,9 +112,7 @@ func startDialects(_ context.Context, s *Server) error {
 	s.rooms.ResolveSpecs(defined.specForJoin)
 	var rooms bridge.Host = federatedHost{defined, &s.federation.running}
 	rooms = admittingHost{rooms, s.load, s.hasBetterNode}
-	if s.tracer != nil {
-		rooms = tracedHost{rooms, s.tracer}
-	}
+	rooms = s.tracer.Host(rooms)
 	shared := dialects.Env{
 		Host: rooms, Gate: s.auth.gate, Store: s.db, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
 		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recordingService(), Telephone: s.cfg.SIP.Number,

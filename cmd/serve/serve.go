@@ -19,6 +19,7 @@ import (
 	"dragoman/cluster"
 	"dragoman/cluster/load"
 	"dragoman/cluster/relay"
+	"dragoman/cmd/serve/tracing"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/all"
@@ -101,7 +102,7 @@ type Server struct {
 	dialects *dialectSet
 
 	// Each of these is set once, by its service.
-	tracer     *tracer // nil if tracing is off
+	tracer     *tracing.Tracer // nil if tracing is off
 	db         *database
 	engine     *media.Engine
 	tls        clientTLS

@@ -13,7 +13,7 @@ import (
 // openWebhooks precedes startRooms, so that the webhooks observe every room and stop after the rooms have ended.
 func openWebhooks(_ context.Context, s *Server) error {
 	s.webhooks = notify.NewWebhooks(notify.WebhookOptions{
-		Store: s.db.Webhooks(), Log: s.log.With("part", "webhooks"), Trace: s.tracer.webhook, Running: s.roomMayBeRunning,
+		Store: s.db.Webhooks(), Log: s.log.With("part", "webhooks"), Trace: s.tracer.Webhook, Running: s.roomMayBeRunning,
 	})
 	s.life.onStop(func(context.Context) error {
 		s.webhooks.Close()

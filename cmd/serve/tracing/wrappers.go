@@ -1,4 +1,4 @@
-package serve
+package tracing
 
 import (
 	"context"
@@ -17,10 +17,18 @@ type participantRef struct {
 	participant bridge.ParticipantID
 }
 
+// Host wraps h to record its joins.
+func (t *Tracer) Host(h bridge.Host) bridge.Host {
+	if t == nil {
+		return h
+	}
+	return tracedHost{h, t}
+}
+
 // tracedHost records a span for each join.
 type tracedHost struct {
 	bridge.Host
-	tracer *tracer
+	tracer *Tracer
 }
 
 // Join implements bridge.Host.
@@ -28,7 +36,7 @@ func (h tracedHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.S
 	if req.Kind == bridge.Service { // the server's own observers
 		return h.Host.Join(ctx, req)
 	}
-	ctx, span := h.tracer.Start(ctx, "join", trace.WithSpanKind(trace.SpanKindServer), trace.WithAttributes(
+	ctx, span := h.tracer.spans.Start(ctx, "join", trace.WithSpanKind(trace.SpanKindServer), trace.WithAttributes(
 		roomKey.String(strings.ToValidUTF8(string(req.Room), "?")), // protobuf would refuse the whole batch
 		attribute.String("dragoman.dialect", req.Dialect),
 	))
@@ -42,18 +50,26 @@ func (h tracedHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.S
 	return session, err
 }
 
+// Media wraps m to record its negotiations.
+func (t *Tracer) Media(m bridge.Media) bridge.Media {
+	if t == nil {
+		return m
+	}
+	return tracedMedia{m, t}
+}
+
 // tracedMedia records a span for each peer connection, from its creation until DTLS is up.
 // Packets do not pass through it.
 type tracedMedia struct {
 	bridge.Media
-	tracer *tracer
+	tracer *Tracer
 }
 
 // NewPeer implements bridge.Media.
 func (m tracedMedia) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Peer, error) {
 	cached, _ := m.tracer.joins.Get(participantRef{cfg.Room, cfg.Owner})
 	join, _ := cached.(trace.SpanContext)
-	ctx, span := m.tracer.Start(trace.ContextWithSpanContext(ctx, join), "negotiation", trace.WithAttributes(
+	ctx, span := m.tracer.spans.Start(trace.ContextWithSpanContext(ctx, join), "negotiation", trace.WithAttributes(
 		roomKey.String(string(cfg.Room)), participantKey.String(cfg.Owner.String()), attribute.String("dragoman.peer", cfg.ID.String()),
 	))
 	p, notify := &tracedPeer{tracer: m.tracer, span: span}, cfg.Notify
@@ -74,7 +90,7 @@ func (m tracedMedia) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge
 // tracedPeer records each step of offer and answer, renegotiations included.
 type tracedPeer struct {
 	bridge.Peer
-	tracer   *tracer
+	tracer   *Tracer
 	span     trace.Span
 	finished sync.Once
 }
@@ -96,7 +112,7 @@ func (p *tracedPeer) finish(outcome string, err error) {
 }
 
 func (p *tracedPeer) step(ctx context.Context, name string, do func(context.Context) (bridge.SDP, error)) (bridge.SDP, error) {
-	ctx, span := p.tracer.Start(trace.ContextWithSpan(ctx, p.span), name)
+	ctx, span := p.tracer.spans.Start(trace.ContextWithSpan(ctx, p.span), name)
 	sdp, err := do(ctx)
 	endSpan(span, err)
 	return sdp, err

@@ -1,9 +1,11 @@
-package serve
+// Package tracing exports OpenTelemetry spans for joins, negotiations, relays, mail and webhooks.
+package tracing
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/textproto"
@@ -19,6 +21,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/notify"
+	"dragoman/config"
 )
 
 // Attributes that several spans share; docs/monitoring.md lists all of them.
@@ -33,35 +36,30 @@ const (
 	maxAttribute = 256     // characters; clients choose the names of rooms
 )
 
-// tracer records OpenTelemetry spans. Its hooks do nothing on a nil tracer.
-type tracer struct {
-	trace.Tracer
+// Tracer records OpenTelemetry spans. Host, Media, Relay, Mail and Webhook do nothing on a nil Tracer.
+type Tracer struct {
+	spans    trace.Tracer
 	provider *sdktrace.TracerProvider
 	exporter *spanExporter
 	joins    *lru.Cache // maps a participantRef to the trace.SpanContext of its join
 }
 
-// startTracing starts the export of spans, if a collector is configured.
-func startTracing(ctx context.Context, s *Server) error {
-	cfg := s.cfg.Traces
-	if cfg.Endpoint == "" {
-		return nil
-	}
-	node, _ := s.cfg.Cluster.NodeName() // spans are useful without a host name, too
+// Start starts the export of spans to the collector at cfg.Endpoint. version and node identify their source.
+func Start(ctx context.Context, cfg config.Traces, version, node string, log *slog.Logger) (*Tracer, error) {
 	service, err := resource.New(ctx, resource.WithAttributes(
-		attribute.String("service.name", "dragoman"), attribute.String("service.version", s.version), attribute.String("service.instance.id", node),
+		attribute.String("service.name", "dragoman"), attribute.String("service.version", version), attribute.String("service.instance.id", node),
 	), resource.WithFromEnv())
 	if errors.Is(err, resource.ErrPartialResource) { // the error quotes the entries, which may hold a secret
-		s.log.Warn("ignoring entries of OTEL_RESOURCE_ATTRIBUTES that are not KEY=VALUE", "part", "traces")
+		log.Warn("ignoring entries of OTEL_RESOURCE_ATTRIBUTES that are not KEY=VALUE")
 	} else if err != nil {
-		return fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
+		return nil, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
 	}
-	t := &tracer{}
+	t := &Tracer{}
 	if t.joins, err = lru.New(cachedJoins); err != nil {
-		return err
+		return nil, err
 	}
-	if t.exporter, err = newSpanExporter(ctx, cfg, s.log.With("part", "traces")); err != nil {
-		return err
+	if t.exporter, err = newSpanExporter(ctx, cfg, log); err != nil {
+		return nil, err
 	}
 	limits := sdktrace.NewSpanLimits()
 	limits.AttributeValueLengthLimit = maxAttribute
@@ -69,40 +67,49 @@ func startTracing(ctx context.Context, s *Server) error {
 		sdktrace.WithResource(service), sdktrace.WithRawSpanLimits(limits), sdktrace.WithSpanProcessor(newSpanQueue(t.exporter)),
 		sdktrace.WithSampler(sdktrace.ParentBased(sdktrace.TraceIDRatioBased(cfg.SampleRatio))),
 	)
-	t.Tracer = t.provider.Tracer("dragoman")
-	s.tracer = t
-	// The queued spans are sent even if the shutdown has used up its deadline; flushTimeout bounds that.
-	s.life.onClose(func(ctx context.Context) error { return t.provider.Shutdown(context.WithoutCancel(ctx)) })
-	export(s.metrics, traceMetrics(), func() *spanExporter { return t.exporter })
-	return nil
+	t.spans = t.provider.Tracer("dragoman")
+	return t, nil
 }
 
-// relay records the setup of the media connection to another node.
-func (t *tracer) relay(peer bridge.NodeID, began time.Time, err error) {
+// Close sends the queued spans, even if ctx is done; flushTimeout bounds that.
+func (t *Tracer) Close(ctx context.Context) error {
+	return t.provider.Shutdown(context.WithoutCancel(ctx))
+}
+
+// Stats counts the spans that were accepted by the collector, not accepted, and dropped at a full queue.
+type Stats struct{ Sent, Failed, Dropped uint64 }
+
+// Stats returns the counters.
+func (t *Tracer) Stats() Stats {
+	return Stats{t.exporter.sent.Load(), t.exporter.failed.Load(), t.exporter.dropped.Load()}
+}
+
+// Relay records the setup of the media connection to another node.
+func (t *Tracer) Relay(peer bridge.NodeID, began time.Time, err error) {
 	t.record("relay", began, err, attribute.String("dragoman.node", string(peer)))
 }
 
-// mail records one attempt to hand a mail to the mail server.
-func (t *tracer) mail(id string, attempt int, began time.Time, err error) {
+// Mail records one attempt to hand a mail to the mail server.
+func (t *Tracer) Mail(id string, attempt int, began time.Time, err error) {
 	t.record("mail", began, err, attribute.String("dragoman.mail", id), attemptKey.Int(attempt))
 }
 
 // record adds a span for a call that has just ended.
-func (t *tracer) record(name string, began time.Time, err error, attrs ...attribute.KeyValue) {
+func (t *Tracer) record(name string, began time.Time, err error, attrs ...attribute.KeyValue) {
 	if t == nil {
 		return
 	}
-	_, span := t.Start(context.Background(), name, trace.WithSpanKind(trace.SpanKindClient), trace.WithTimestamp(began), trace.WithAttributes(attrs...))
+	_, span := t.spans.Start(context.Background(), name, trace.WithSpanKind(trace.SpanKindClient), trace.WithTimestamp(began), trace.WithAttributes(attrs...))
 	endSpan(span, err)
 }
 
-// webhook starts the span of one request, and adds the header by which the receiver continues
+// Webhook starts the span of one request, and adds the header by which the receiver continues
 // the trace. Only the host is recorded: path and query may hold a secret.
-func (t *tracer) webhook(r *http.Request, e notify.Event, attempt int) (done func(error)) {
+func (t *Tracer) Webhook(r *http.Request, e notify.Event, attempt int) (done func(error)) {
 	if t == nil {
 		return func(error) {}
 	}
-	ctx, span := t.Start(r.Context(), "webhook", trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(
+	ctx, span := t.spans.Start(r.Context(), "webhook", trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(
 		roomKey.String(e.Room), attribute.String("dragoman.event", e.Type), attemptKey.Int(attempt), attribute.String("server.address", r.URL.Hostname()),
 	))
 	propagation.TraceContext{}.Inject(ctx, propagation.HeaderCarrier(r.Header))

@@ -96,7 +96,7 @@ func TestTrailingCommaInResourceAttributes(t *testing.T) {
 	collector, traces := newOTLPReceiver(t)
 	c := free()
 	c.Traces = traces
-	start(t, c).tracer.relay("n1", time.Now(), nil)
+	start(t, c).tracer.Relay("n1", time.Now(), nil)
 	collector.await(t, flatSpan{"name": "relay", "region": "north", "service.name": "dragoman"})
 }
 
