@@ -17,8 +17,8 @@ import (
 	"dragoman/dialects/admin"
 	"dragoman/e2e/node"
 	"dragoman/media/mediatest"
-	"dragoman/media/record"
-	"dragoman/media/record/recordtest"
+	"dragoman/media/recorder/capture"
+	"dragoman/media/recorder/capture/capturetest"
 )
 
 // TestCaptureOfEveryCodec checks that Chromium's best simulcast or spatial layer is captured despite 2 % loss, and decodes
@@ -49,23 +49,23 @@ func TestCaptureOfEveryCodec(t *testing.T) {
 			time.Sleep(6 * time.Second) //nolint:forbidigo // a period of the recording
 			_, err = operator.ControlRecording(t.Context(), r.ID, "stop")
 			check(t, err)
-			capture := filepath.Join(dir, "captures", r.ID)
-			x, err := record.ReadIndex(capture)
+			captured := filepath.Join(dir, "captures", r.ID)
+			x, err := capture.ReadIndex(captured)
 			if err != nil || len(x.Files) != 1 {
 				t.Fatalf("%+v, %v", x, err)
 			}
-			frames := recordtest.FFmpeg(t, "-i", filepath.Join(capture, x.Files[0].Name), "-autoscale", "0", "-fps_mode", "passthrough",
+			frames := capturetest.FFmpeg(t, "-i", filepath.Join(captured, x.Files[0].Name), "-autoscale", "0", "-fps_mode", "passthrough",
 				"-enc_time_base", "1/90000", "-f", "framecrc", "-")
 			if best := bytes.Count(frames, fmt.Appendf(nil, " %d,", 640*360*3/2)); best < 15 {
 				t.Errorf("%d frames of 640x360:\n%s\n%+v", best, frames, x.Events)
 			}
 			for _, e := range x.Events {
-				if e.Type == record.EventGap {
+				if e.Type == capture.EventGap {
 					t.Logf("%+v; %d packets were lost so far", e, proxy.Drops())
 				}
 			}
-			out := filepath.Join(capture, "out.mp4")
-			result, err := record.Compose(t.Context(), capture, out, record.ComposeOptions{Layout: record.Single, Width: 320, Height: 180, FrameRate: 10})
+			out := filepath.Join(captured, "out.mp4")
+			result, err := capture.Compose(t.Context(), captured, out, capture.ComposeOptions{Layout: capture.Single, Width: 320, Height: 180, FrameRate: 10})
 			if err != nil || len(result.Warnings) > 0 {
 				t.Errorf("%+v, %v", result, err)
 			}

@@ -17,12 +17,12 @@ import (
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
-	"dragoman/media/record/recordtest"
+	"dragoman/media/recorder/capture/capturetest"
 	"dragoman/media/synth"
 )
 
 // realAudio sends Opus that the mixer can decode, with synthetic video, which carries the time of its departure.
-type realAudio struct{ recordtest.Clip }
+type realAudio struct{ capturetest.Clip }
 
 func (a realAudio) Audio(at time.Duration) []byte { return a.At(at) }
 func (realAudio) Video(int, time.Duration) []byte { return nil }
@@ -69,7 +69,7 @@ func BenchmarkCapture(b *testing.B) {
 	process, ports := startProcess(b, b.TempDir(), "")
 	operator, pid := node.Operator("http://"+ports.Admin), process.Process.Pid
 	var delays latencies
-	media := synth.Config{Bitrate: 800_000, Departures: new(synth.Departures), OnDelay: delays.add, Real: realAudio{recordtest.Audio(b, 440)}}
+	media := synth.Config{Bitrate: 800_000, Departures: new(synth.Departures), OnDelay: delays.add, Real: realAudio{capturetest.Audio(b, 440)}}
 	var members []driver.Member
 	for i := range 10 {
 		name := fmt.Sprint("Participant ", i)

@@ -16,8 +16,8 @@ import (
 	"dragoman/cmd/serve"
 	"dragoman/config"
 	"dragoman/e2e/node"
-	"dragoman/media/record"
-	"dragoman/media/record/recordtest"
+	"dragoman/media/recorder/capture"
+	"dragoman/media/recorder/capture/capturetest"
 	"dragoman/media/synth"
 )
 
@@ -67,23 +67,23 @@ func TestKill(t *testing.T) {
 	_ = process.Wait()
 
 	r, dir := download(t, node.Operator(startNode(t, data, "ffmpeg").Admin()), id)
-	x, err := record.ReadIndex(dir)
+	x, err := capture.ReadIndex(dir)
 	check(t, err)
 	result, recorded := filepath.Join(dir, r.Files[0].Name), killed.Sub(x.Start)
 	if r.State != "failed" || r.Reason == "" || filepath.Ext(result) != ".mp4" || len(x.Files) == 0 {
 		t.Fatalf("%+v", r)
 	}
 	source := x.Files[len(x.Files)-1]
-	for name, start := range map[string]time.Duration{r.Files[0].Name: 0, record.MixFile: 0, source.Name: source.Start} {
-		pcm := recordtest.FFmpeg(t, "-i", filepath.Join(dir, name), "-ar", "1000", "-ac", "1", "-f", "s8", "-")
+	for name, start := range map[string]time.Duration{r.Files[0].Name: 0, capture.MixFile: 0, source.Name: source.Start} {
+		pcm := capturetest.FFmpeg(t, "-i", filepath.Join(dir, name), "-ar", "1000", "-ac", "1", "-f", "s8", "-")
 		missing := recorded - start - time.Duration(len(pcm))*time.Millisecond
 		if t.Logf("%s lacks the last %v", name, missing.Round(10*time.Millisecond)); missing > 5*time.Second {
 			t.Errorf("%s lacks the last %v", name, missing)
 		}
 	}
-	frames := bytes.Count(recordtest.FFmpeg(t, "-i", filepath.Join(dir, source.Name), "-an", "-c", "copy", "-f", "framecrc", "-"), []byte("\n0,"))
-	flashes := recordtest.Flashes(t, result, image.Pt(20, 20), recorded-5*time.Second-recordtest.Period, time.Minute)
-	if len(flashes) == 0 || time.Duration(frames)*recordtest.VideoInterval < recorded-source.Start-5*time.Second {
+	frames := bytes.Count(capturetest.FFmpeg(t, "-i", filepath.Join(dir, source.Name), "-an", "-c", "copy", "-f", "framecrc", "-"), []byte("\n0,"))
+	flashes := capturetest.Flashes(t, result, image.Pt(20, 20), recorded-5*time.Second-capturetest.Period, time.Minute)
+	if len(flashes) == 0 || time.Duration(frames)*capturetest.VideoInterval < recorded-source.Start-5*time.Second {
 		t.Errorf("%d frames; the last flashes are at %v", frames, flashes)
 	}
 }

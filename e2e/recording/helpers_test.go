@@ -18,7 +18,7 @@ import (
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/testkit"
-	"dragoman/media/record/recordtest"
+	"dragoman/media/recorder/capture/capturetest"
 	"dragoman/media/synth"
 )
 
@@ -38,8 +38,8 @@ func check(tb testing.TB, errs ...error) {
 
 // clips implements synth.RealMedia.
 type clips struct {
-	audio  recordtest.Clip
-	layers [4]recordtest.Clip
+	audio  capturetest.Clip
+	layers [4]capturetest.Clip
 }
 
 func (c clips) Audio(at time.Duration) []byte            { return c.audio.At(at) }
@@ -47,14 +47,14 @@ func (c clips) Video(layer int, at time.Duration) []byte { return c.layers[layer
 
 // newClips returns a camera of a color, and a microphone that beeps at a frequency.
 func newClips(tb testing.TB, color string, frequency float64) clips {
-	return clips{audio: recordtest.Audio(tb, frequency), layers: [4]recordtest.Clip{recordtest.Video(tb, "VP8", color, 320, 180)}}
+	return clips{audio: capturetest.Audio(tb, frequency), layers: [4]capturetest.Clip{capturetest.Video(tb, "VP8", color, 320, 180)}}
 }
 
 // join connects a client to the shared listener at addr, and publishes its camera and microphone.
 func join(tb testing.TB, dialect, addr, name string, media synth.Config) driver.Driver {
 	tb.Helper()
 	d, _ := driver.Lookup(dialect)
-	media.FewCodecs, media.FPS = true, cmp.Or(media.FPS, int(time.Second/recordtest.VideoInterval))
+	media.FewCodecs, media.FPS = true, cmp.Or(media.FPS, int(time.Second/capturetest.VideoInterval))
 	client := d.New(driver.Options{Addr: addr, Path: "/" + dialect, Name: name, Media: media})
 	tb.Cleanup(sync.OnceFunc(client.Close))
 	ctx, cancel := context.WithTimeout(tb.Context(), testkit.Timeout)

@@ -22,8 +22,8 @@ import (
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 	"dragoman/media/mediatest"
-	"dragoman/media/record"
-	"dragoman/media/record/recordtest"
+	"dragoman/media/recorder/capture"
+	"dragoman/media/recorder/capture/capturetest"
 	"dragoman/media/synth"
 )
 
@@ -52,8 +52,8 @@ func withoutRTX(sdp string) string { return strings.ReplaceAll(sdp, " rtx/90000"
 // Node 0 records. Ann and Cem are on node 1, so their media crosses a relay.
 func TestMixedMeeting(t *testing.T) {
 	annClips, benClips, cemClips := newClips(t, "red", 1000), newClips(t, "green", 2000), newClips(t, "yellow", 3000)
-	annClips.layers[3] = recordtest.Video(t, "VP8", "purple", 640, 360)
-	cemClips.layers[1], cemClips.layers[2] = cemClips.layers[0], recordtest.Video(t, "VP8", "blue", 640, 360)
+	annClips.layers[3] = capturetest.Video(t, "VP8", "purple", 640, 360)
+	cemClips.layers[1], cemClips.layers[2] = cemClips.layers[0], capturetest.Video(t, "VP8", "blue", 640, 360)
 	nodes, proxies := lossyCluster(t)
 	ctx, operator := t.Context(), node.Operator(nodes[0].Admin())
 	var id string
@@ -98,7 +98,7 @@ func TestMixedMeeting(t *testing.T) {
 			t.Errorf("before %v: %s, want %s", probe.at, got, probe.colors)
 		}
 	}
-	if beeps := recordtest.Beeps(t, file, 2000, muted+time.Second, shared-muted-time.Second); len(beeps) > 0 {
+	if beeps := capturetest.Beeps(t, file, 2000, muted+time.Second, shared-muted-time.Second); len(beeps) > 0 {
 		t.Errorf("Ben is heard at %v while muted", beeps)
 	}
 	checkSync(t, file, "Ann at the start", 1000, findColor(t, file, late, "red"), late-5*time.Second)
@@ -106,11 +106,11 @@ func TestMixedMeeting(t *testing.T) {
 	for i, color := range []string{"red", "green", "blue"} {
 		checkSync(t, file, color+" at the end", 1000*(i+1), findColor(t, file, end, color), end-5*time.Second)
 	}
-	x, err := record.ReadIndex(dir)
+	x, err := capture.ReadIndex(dir)
 	check(t, err)
 	files := []string{r.Files[0].Name}
 	for _, f := range x.Files {
-		recordtest.FFmpeg(t, "-i", filepath.Join(dir, f.Name), "-fps_mode", "passthrough", "-enc_time_base:v", "1/90000", "-f", "null", "-") // no frame is damaged
+		capturetest.FFmpeg(t, "-i", filepath.Join(dir, f.Name), "-fps_mode", "passthrough", "-enc_time_base:v", "1/90000", "-f", "null", "-") // no frame is damaged
 		if f.Video != "" && len(files) == 1 {
 			files = append(files, f.Name)
 		}
@@ -122,16 +122,16 @@ func TestMixedMeeting(t *testing.T) {
 
 // framesBefore returns two frames from shortly before a time. At most one of them is within a client's flash.
 func framesBefore(t *testing.T, file string, at time.Duration) [2]*image.RGBA {
-	return [2]*image.RGBA{recordtest.Frame(t, file, at-1500*time.Millisecond, 1280, 720), recordtest.Frame(t, file, at-time.Second, 1280, 720)}
+	return [2]*image.RGBA{capturetest.Frame(t, file, at-1500*time.Millisecond, 1280, 720), capturetest.Frame(t, file, at-time.Second, 1280, 720)}
 }
 
 func colorsBefore(t *testing.T, file string, at time.Duration, points []image.Point) string {
 	frames := framesBefore(t, file, at)
 	var colors []string
 	for _, p := range points {
-		color := recordtest.ColorAt(frames[0], p.X, p.Y)
+		color := capturetest.ColorAt(frames[0], p.X, p.Y)
 		if color == "white" {
-			color = recordtest.ColorAt(frames[1], p.X, p.Y)
+			color = capturetest.ColorAt(frames[1], p.X, p.Y)
 		}
 		colors = append(colors, color)
 	}
@@ -143,8 +143,8 @@ func colorsBefore(t *testing.T, file string, at time.Duration, points []image.Po
 func findColor(t *testing.T, file string, before time.Duration, color string) image.Point {
 	frames := framesBefore(t, file, before)
 	for _, p := range []image.Point{{20, 200}, {660, 200}, {1040, 160}, {1040, 300}, {1040, 445}} {
-		beside := recordtest.ColorAt(frames[0], 20, 100) == "purple" || recordtest.ColorAt(frames[1], 20, 100) == "purple"
-		if beside == (p.X > 1000) && (recordtest.ColorAt(frames[0], p.X, p.Y) == color || recordtest.ColorAt(frames[1], p.X, p.Y) == color) {
+		beside := capturetest.ColorAt(frames[0], 20, 100) == "purple" || capturetest.ColorAt(frames[1], 20, 100) == "purple"
+		if beside == (p.X > 1000) && (capturetest.ColorAt(frames[0], p.X, p.Y) == color || capturetest.ColorAt(frames[1], p.X, p.Y) == color) {
 			return p
 		}
 	}
@@ -154,9 +154,9 @@ func findColor(t *testing.T, file string, before time.Duration, color string) im
 
 func checkSync(t *testing.T, file, what string, frequency int, p image.Point, from time.Duration) {
 	t.Helper()
-	flashes := recordtest.Flashes(t, file, p, from, 4500*time.Millisecond)
-	beeps := recordtest.Beeps(t, file, frequency, from-time.Second, 6*time.Second)
-	offset := recordtest.LargestOffset(t, flashes, beeps)
+	flashes := capturetest.Flashes(t, file, p, from, 4500*time.Millisecond)
+	beeps := capturetest.Beeps(t, file, frequency, from-time.Second, 6*time.Second)
+	offset := capturetest.LargestOffset(t, flashes, beeps)
 	if t.Logf("%s: the beep follows the flash by %v", what, offset); offset.Abs() > 80*time.Millisecond {
 		t.Errorf("%s: flashes at %v, beeps at %v", what, flashes, beeps)
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dragoman/bridge/recording"
-	"dragoman/media/record"
+	"dragoman/media/recorder/capture"
 )
 
 // resultName is the name of a composed file, without its extension, among the captured files.
@@ -23,7 +23,7 @@ func (j *job) directory() string { return j.s.dir.absolute(capturePath(j.id, "")
 
 // repair completes files that were not closed. If it fails, they are still offered for download.
 func (j *job) repair() {
-	if _, err := record.Repair(j.directory()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if _, err := capture.Repair(j.directory()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		j.s.log.Warn("repairing a recording failed", "recording", j.id, "err", err)
 	}
 }
@@ -90,21 +90,21 @@ func (f *finisher) listCaptured(entries []fs.DirEntry) (files []recording.File) 
 		name := entry.Name()
 		if info, err := entry.Info(); err == nil && info.Mode().IsRegular() && !strings.HasPrefix(name, resultName) {
 			files = append(files, recording.File{Name: name, Type: mediaType(name), Size: info.Size()})
-			hasMedia = hasMedia || name != record.IndexFile && name != record.MixFile
+			hasMedia = hasMedia || name != capture.IndexFile && name != capture.MixFile
 		}
 	}
 	if !hasMedia {
 		return nil
 	}
-	if index, err := record.ReadIndex(f.directory()); err == nil {
+	if index, err := capture.ReadIndex(f.directory()); err == nil {
 		f.e.Duration = index.Duration
 		f.e.Started = cmp.Or(f.e.Started, index.Start)
 	}
 	rank := func(file recording.File) int64 {
 		switch {
-		case file.Name == record.MixFile && f.e.Scope == recording.Room:
+		case file.Name == capture.MixFile && f.e.Scope == recording.Room:
 			return 1 << 62
-		case file.Name == record.MixFile || file.Name == record.IndexFile:
+		case file.Name == capture.MixFile || file.Name == capture.IndexFile:
 			return -1
 		}
 		return file.Size
@@ -116,7 +116,7 @@ func (f *finisher) listCaptured(entries []fs.DirEntry) (files []recording.File) 
 // sourceFiles returns the captured files of publications.
 func (f *finisher) sourceFiles() []recording.File {
 	return slices.DeleteFunc(slices.Clone(f.e.Files), func(file recording.File) bool {
-		return file.Name == record.MixFile || file.Name == record.IndexFile
+		return file.Name == capture.MixFile || file.Name == capture.IndexFile
 	})
 }
 
@@ -126,7 +126,7 @@ func (f *finisher) createResult() error {
 	case format == recording.Native:
 		f.result = sources[0].Name
 	case format == recording.Ogg:
-		f.result = record.MixFile
+		f.result = capture.MixFile
 	case format == recording.WebM && f.e.Scope != recording.Room && len(sources) == 1 && path.Ext(sources[0].Name) == ".webm":
 		f.result = sources[0].Name
 	case f.s.cfg.FFmpeg == "":
@@ -143,18 +143,18 @@ func (f *finisher) createResult() error {
 	return nil
 }
 
-func composeOptions(r recording.Request, ffmpeg string) record.ComposeOptions {
-	o := record.ComposeOptions{FFmpeg: ffmpeg, Format: record.Format(r.Format), Layout: record.Layout(r.Layout), Light: r.Light}
+func composeOptions(r recording.Request, ffmpeg string) capture.ComposeOptions {
+	o := capture.ComposeOptions{FFmpeg: ffmpeg, Format: capture.Format(r.Format), Layout: capture.Layout(r.Layout), Light: r.Light}
 	e := r.Encoding
 	o.Width, o.Height, o.FrameRate = e.Width, e.Height, e.FrameRate
-	o.Encoder = record.EncoderOptions{
+	o.Encoder = capture.EncoderOptions{
 		VideoBitrate: e.VideoBitrate, KeyFrameSeconds: e.KeyFrameSeconds, Profile: e.Profile, AudioBitrate: e.AudioBitrate, SampleRate: e.SampleRate,
 	}
 	if r.Scope != recording.Room {
-		o.Layout = record.Single
+		o.Layout = capture.Single
 	}
 	if r.AudioOnly && r.Format == recording.MP4 {
-		o.Format = record.AudioMP4
+		o.Format = capture.AudioMP4
 	}
 	return o
 }
@@ -182,7 +182,7 @@ func (f *finisher) compose(name string) error {
 		}
 	})
 	defer cancel(nil)
-	done, err := record.Compose(ctx, f.directory(), f.s.dir.absolute(capturePath(f.id, name)), composeOptions(f.e.Request, f.s.cfg.FFmpeg))
+	done, err := capture.Compose(ctx, f.directory(), f.s.dir.absolute(capturePath(f.id, name)), composeOptions(f.e.Request, f.s.cfg.FFmpeg))
 	for _, warning := range done.Warnings[:min(len(done.Warnings), 3)] {
 		f.addReason(warning)
 	}

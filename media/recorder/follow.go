@@ -9,7 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
-	"dragoman/media/record"
+	"dragoman/media/recorder/capture"
 )
 
 const (
@@ -44,7 +44,7 @@ type follower struct {
 	*job
 	req     recording.Request
 	session *bridge.Session
-	capture *record.Capture
+	capture *capture.Capture
 	owners  []bridge.ParticipantID // see findSubject
 
 	room     bridge.Info
@@ -61,14 +61,14 @@ type follower struct {
 // follow captures until the recording ends, and returns the reason.
 func follow(j *job, session *bridge.Session, owners []bridge.ParticipantID) ending {
 	req := j.current().Request
-	capture, err := record.Start(record.Config{
+	files, err := capture.Start(capture.Config{
 		Dir: j.directory(), Media: j.s.cfg.Media, Room: req.Room, NoMix: req.VideoOnly || req.Format == recording.Native,
 	})
 	if err != nil {
 		return j.writeFailed(err)
 	}
 	f := &follower{
-		job: j, req: req, session: session, capture: capture, owners: owners, room: session.At.Room, empty: time.NewTimer(firstJoinTimeout),
+		job: j, req: req, session: session, capture: files, owners: owners, room: session.At.Room, empty: time.NewTimer(firstJoinTimeout),
 		names: map[bridge.ParticipantID]string{}, people: attendance{},
 		pubs: map[bridge.PublicationID]bridge.Publication{}, wanted: map[bridge.PublicationID]string{},
 	}
@@ -82,9 +82,9 @@ func follow(j *job, session *bridge.Session, owners []bridge.ParticipantID) endi
 	for _, pub := range session.At.Publications {
 		f.setPublication(pub)
 	}
-	capture.SetSpeaker(f.room.Speaker)
+	files.SetSpeaker(f.room.Speaker)
 	why := f.loop()
-	if err := capture.Close(); err != nil {
+	if err := files.Close(); err != nil {
 		j.repair()
 		return j.writeFailed(err)
 	}
@@ -264,7 +264,7 @@ func (f *follower) trackState(pub bridge.Publication, track bridge.Track) bridge
 }
 
 func (f *follower) setPublication(pub bridge.Publication) {
-	src := record.Source{
+	src := capture.Source{
 		Publication: pub.ID, Participant: pub.Owner, Name: f.names[pub.Owner], Kind: pub.Source,
 		Audio: f.trackState(pub, bridge.Audio), Video: f.trackState(pub, bridge.Video),
 	}

@@ -1,4 +1,4 @@
-// Package recorder implements recording.Service. It joins rooms, passes their publications to package record, and
+// Package recorder implements recording.Service. It joins rooms, passes their publications to package capture, and
 // manages the resulting files. See README.md.
 package recorder
 

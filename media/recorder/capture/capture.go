@@ -1,0 +1,266 @@
+// Package capture captures publications into files without transcoding video, and composes the files into one.
+//
+// A Capture writes one file per publication, the audio mix and an index into a directory. Repair completes such a
+// directory after a crash, and Compose turns it into one file with FFmpeg.
+//
+// All times in this package are durations since the start of the capture.
+package capture
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/media"
+	"dragoman/media/mix"
+)
+
+const (
+	// tickInterval is how often the queues are emptied.
+	tickInterval = 100 * time.Millisecond
+	// delay is how far the files lag behind the clock, so that late packets still find their place.
+	delay = 1500 * time.Millisecond
+	// flushInterval is how often buffered data is written. A crash loses at most delay plus flushInterval.
+	flushInterval = time.Second
+	// maxChanges is the number of calls to Set, Remove and SetSpeaker that may wait for a blocked disk.
+	maxChanges = 1 << 14
+)
+
+// Media supplies the packets. *media.Engine implements it.
+type Media interface {
+	NewOutlet(media.OutletConfig) (*media.Outlet, error)
+}
+
+// Config configures a Capture.
+type Config struct {
+	Dir   string // created if necessary; it must not contain another capture
+	Media Media
+	Room  bridge.RoomID // of the publications
+	NoMix bool          // do not write MixFile; a composition then has no audio
+}
+
+// Source is a publication to capture.
+type Source struct {
+	Publication bridge.PublicationID
+	Participant bridge.ParticipantID
+	Name        string // the participant's display name
+	Kind        bridge.Source
+	// Audio and Video are captured only while they are Live. Absent also releases the track; use it for a track that
+	// is not to be captured.
+	Audio, Video bridge.TrackState
+}
+
+// Stats holds the counters of a Capture.
+type Stats struct {
+	Bytes   int64  // written to all files
+	Dropped uint64 // packets that did not fit into a queue because the disk was too slow
+	Gaps    uint64 // interruptions of video by lost or damaged packets
+}
+
+// counters is the concurrent form of Stats.
+type counters struct {
+	bytes         atomic.Int64
+	dropped, gaps atomic.Uint64
+}
+
+// outlet is the part of *media.Outlet that a capture uses.
+type outlet interface {
+	RequestKeyFrame()
+	Close()
+}
+
+// Capture is a running capture. Its methods are safe for concurrent use, and only Close waits for the disk.
+type Capture struct {
+	room      bridge.RoomID
+	subscribe func(media.OutletConfig) (outlet, error)
+	start     time.Time
+	mixer     *mix.Mixer // nil: none
+	counts    counters
+	quit      chan struct{}
+	done      chan struct{}
+	err       error // valid after done is closed
+
+	mu      sync.Mutex
+	closed  bool
+	inputs  map[bridge.PublicationID]*[2]*input // by bridge.Track
+	changes []func(*session)
+}
+
+// Start starts a capture without sources. The caller must call Close.
+func Start(cfg Config) (*Capture, error) {
+	return start(cfg, func(c media.OutletConfig) (outlet, error) { return cfg.Media.NewOutlet(c) }, createFile)
+}
+
+func start(cfg Config, subscribe func(media.OutletConfig) (outlet, error), create createFunc) (*Capture, error) {
+	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
+		return nil, fmt.Errorf("cannot create the recording's directory: %w", err)
+	}
+	c := &Capture{
+		room: cfg.Room, subscribe: subscribe, start: time.Now(), quit: make(chan struct{}), done: make(chan struct{}),
+		inputs: map[bridge.PublicationID]*[2]*input{},
+	}
+	s, err := newSession(&disk{dir: cfg.Dir, create: create, counts: &c.counts}, c.start, !cfg.NoMix)
+	if err != nil {
+		return nil, err
+	}
+	if s.mix != nil {
+		c.mixer = s.mix.mixer
+	}
+	go c.run(s)
+	return c, nil
+}
+
+// Set adds a source, or updates the name and the track states of one that was added. Media from before the call is
+// not captured.
+func (c *Capture) Set(src Source) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := c.checkOpen(); err != nil {
+		return err
+	}
+	inputs := c.inputs[src.Publication]
+	if inputs == nil {
+		inputs = new([2]*input)
+		c.inputs[src.Publication] = inputs
+	}
+	now := time.Since(c.start)
+	var errs error
+	for track, state := range [...]bridge.TrackState{bridge.Audio: src.Audio, bridge.Video: src.Video} {
+		switch in := inputs[track]; {
+		case in == nil && state == bridge.Live:
+			var err error
+			inputs[track], err = c.openInput(src.Publication, bridge.Track(track), now)
+			errs = errors.Join(errs, err)
+		case in != nil && state == bridge.Absent:
+			in.close()
+			inputs[track] = nil
+		case in != nil:
+			in.setMuted(state != bridge.Live, now)
+		}
+	}
+	current := *inputs
+	c.changes = append(c.changes, func(s *session) { s.setSource(src, current, now) })
+	return errs
+}
+
+func (c *Capture) openInput(id bridge.PublicationID, track bridge.Track, now time.Duration) (*input, error) {
+	in := newInput([...]queueSize{bridge.Audio: audioQueue, bridge.Video: videoQueue}[track], c.start, now, &c.counts)
+	if track == bridge.Audio && c.mixer != nil {
+		in.voice = c.mixer.AddInput()
+	}
+	out, err := c.subscribe(media.OutletConfig{Publication: id, Track: track, Room: c.room, Best: true, WriteTimed: in.push})
+	if err != nil {
+		in.close()
+		return nil, fmt.Errorf("cannot subscribe to publication %s: %w", id, err)
+	}
+	in.outlet = out
+	return in, nil
+}
+
+// checkOpen returns an error if the capture accepts no more changes. The lock is held.
+func (c *Capture) checkOpen() error {
+	switch {
+	case c.closed:
+		return bridge.Errorf(bridge.Closed, "the capture has ended")
+	case len(c.changes) >= maxChanges:
+		return bridge.Errorf(bridge.Unavailable, "cannot change the capture: the disk does not respond")
+	}
+	return nil
+}
+
+// Remove ends the capture of a publication. It ignores an unknown one.
+func (c *Capture) Remove(id bridge.PublicationID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.inputs[id] == nil {
+		return
+	}
+	c.closeInputs(id)
+	now := time.Since(c.start)
+	c.changes = append(c.changes, func(s *session) { s.removeSource(id, now) })
+}
+
+// closeInputs unsubscribes from a publication. The lock is held.
+func (c *Capture) closeInputs(id bridge.PublicationID) {
+	for _, in := range c.inputs[id] {
+		if in != nil {
+			in.close()
+		}
+	}
+	delete(c.inputs, id)
+}
+
+// SetSpeaker notes the participant who is talking, for the speaker layouts. It ignores one without a source.
+func (c *Capture) SetSpeaker(id bridge.ParticipantID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.checkOpen() == nil {
+		now := time.Since(c.start)
+		c.changes = append(c.changes, func(s *session) { s.setSpeaker(id, now) })
+	}
+}
+
+// Stats returns the capture's counters.
+func (c *Capture) Stats() Stats {
+	return Stats{Bytes: c.counts.bytes.Load(), Dropped: c.counts.dropped.Load(), Gaps: c.counts.gaps.Load()}
+}
+
+// Done is closed when the capture has ended: after Close, or because a write failed. Close then returns the reason.
+func (c *Capture) Done() <-chan struct{} { return c.done }
+
+// Close ends the capture and completes its files. If it returns an error, the files keep what was written until then.
+// It is idempotent.
+func (c *Capture) Close() error {
+	c.stop()
+	<-c.done
+	return c.err
+}
+
+// stop unsubscribes from all publications and signals run.
+func (c *Capture) stop() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return
+	}
+	c.closed = true
+	for id := range c.inputs {
+		c.closeInputs(id)
+	}
+	close(c.quit)
+}
+
+// run owns the session and does all disk I/O.
+func (c *Capture) run(s *session) {
+	defer close(c.done)
+	ticker := time.NewTicker(tickInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			if s.advance(c.applyChanges(s)); s.disk.err == nil {
+				continue
+			}
+			c.stop()
+		case <-c.quit:
+		}
+		c.err = s.close(c.applyChanges(s))
+		return
+	}
+}
+
+// applyChanges applies the pending changes, and returns a time that is not before any of them.
+func (c *Capture) applyChanges(s *session) time.Duration {
+	c.mu.Lock()
+	changes, now := c.changes, time.Since(c.start)
+	c.changes = nil
+	c.mu.Unlock()
+	for _, apply := range changes {
+		apply(s)
+	}
+	return now
+}

@@ -1,0 +1,130 @@
+package capture
+
+import (
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// session is the state of a capture. Only the capture's goroutine uses it.
+type session struct {
+	disk    *disk
+	index   *output
+	mix     *mixdown // nil: none
+	sources []*source
+	count   int // of all sources so far
+	speaker bridge.ParticipantID
+	flushed time.Duration
+}
+
+func newSession(d *disk, start time.Time, mixed bool) (*session, error) {
+	s := &session{disk: d, index: d.open(IndexFile)}
+	if d.err != nil {
+		return nil, d.err
+	}
+	s.note(0, Event{Type: EventStart, Version: indexVersion, Time: start.UTC()})
+	if mixed {
+		var err error
+		s.mix, err = newMixdown(d, start)
+		d.fail(MixFile, err)
+	}
+	if d.err != nil {
+		return nil, s.close(0)
+	}
+	return s, nil
+}
+
+func (s *session) findSource(id bridge.PublicationID) *source {
+	at := slices.IndexFunc(s.sources, func(src *source) bool { return src.info.Publication == id && src.removed == forever })
+	if at < 0 {
+		return nil
+	}
+	return s.sources[at]
+}
+
+func (s *session) setSource(info Source, inputs [2]*input, now time.Duration) {
+	src := s.findSource(info.Publication)
+	if src == nil {
+		s.count++
+		src = newSource(s, s.count)
+		s.sources = append(s.sources, src)
+	}
+	src.setInputs(inputs)
+	if src.info == info {
+		return
+	}
+	src.info = info
+	s.note(now, Event{
+		Type: EventSource, Source: src.number, Publication: info.Publication, Participant: info.Participant, Name: info.Name,
+		Screen: info.Kind == bridge.Screen, Audio: stateName(info.Audio), Video: stateName(info.Video),
+	})
+}
+
+func (s *session) removeSource(id bridge.PublicationID, now time.Duration) {
+	if src := s.findSource(id); src != nil {
+		src.setInputs([2]*input{})
+		src.removed = now
+		s.note(now, Event{Type: EventRemove, Source: src.number})
+	}
+}
+
+func (s *session) setSpeaker(id bridge.ParticipantID, now time.Duration) {
+	if id != s.speaker && slices.ContainsFunc(s.sources, func(src *source) bool { return src.info.Participant == id }) {
+		s.speaker = id
+		s.note(now, Event{Type: EventSpeaker, Participant: id})
+	}
+}
+
+// advance reads the queues and writes the media that is older than delay.
+func (s *session) advance(now time.Duration) {
+	for _, src := range s.sources {
+		src.receive(now)
+	}
+	if s.mix != nil {
+		s.mix.receive()
+	}
+	s.writeUntil(now - delay)
+	if now-s.flushed < flushInterval {
+		return
+	}
+	s.flushed = now
+	for _, src := range s.sources {
+		src.flush()
+	}
+	if s.mix != nil {
+		s.mix.file.muxer.flush()
+	}
+}
+
+func (s *session) writeUntil(horizon time.Duration) {
+	for _, src := range s.sources {
+		src.writeUntil(min(horizon, src.removed))
+	}
+	s.sources = slices.DeleteFunc(s.sources, func(src *source) bool {
+		if src.removed > horizon {
+			return false
+		}
+		src.closeFile()
+		return true
+	})
+}
+
+// close writes the remaining media and completes all files.
+func (s *session) close(now time.Duration) error {
+	for _, src := range s.sources {
+		src.setInputs([2]*input{})
+		src.removed = min(src.removed, now)
+	}
+	s.writeUntil(now)
+	if s.mix != nil {
+		s.mix.close()
+	}
+	end := Event{Type: EventEnd}
+	if s.disk.err != nil {
+		end.Reason = s.disk.err.Error()
+	}
+	s.note(now, end)
+	s.index.close()
+	return s.disk.err
+}

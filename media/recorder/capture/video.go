@@ -1,0 +1,134 @@
+package capture
+
+import (
+	"errors"
+	"time"
+)
+
+const (
+	// videoWait is how long a missing video packet may take to be retransmitted.
+	videoWait = 800 * time.Millisecond
+	// maxVideoLag exceeds the age of a cached key frame that has crossed a relay.
+	maxVideoLag = 5 * time.Second
+	// keyInterval is the longest distance between key frames, which seeking needs. Browsers send them only on request.
+	keyInterval = 20 * time.Second
+	// keyRetry is the interval between requests while frames are being skipped.
+	keyRetry      = time.Second
+	maxFrameBytes = 8 << 20
+)
+
+var errPacketLoss = errors.New("packet loss")
+
+// frame is a complete video frame in the form that its container stores.
+type frame struct {
+	at    time.Duration
+	codec string
+	data  []byte
+	key   bool
+	// Of a key frame:
+	width, height int
+	config        [][]byte // H.264: SPS and PPS; AV1: the codec configuration record
+}
+
+// videoTrack assembles the packets of one input into decodable frames.
+type videoTrack struct {
+	in     *input
+	onGap  func(at time.Duration, reason error)
+	order  reorderer
+	clock  trackClock
+	parser frameParser
+	frames []frame // not yet written
+
+	first    packet // of the frame being assembled
+	payloads [][]byte
+	size     int
+
+	decodable   bool // no frame is missing since the last key frame
+	last        time.Duration
+	keyAt       time.Duration
+	nextRequest time.Duration
+}
+
+func newVideoTrack(onGap func(time.Duration, error)) *videoTrack {
+	v := &videoTrack{onGap: onGap, clock: trackClock{maxLag: maxVideoLag}, last: -time.Millisecond}
+	v.order = reorderer{wait: videoWait, emit: v.addPacket}
+	return v
+}
+
+func (v *videoTrack) addPacket(p packet, gap bool) {
+	switch {
+	case p.restart:
+		v.interrupt(p.arrived, nil)
+	case gap:
+		v.interrupt(p.arrived, errPacketLoss)
+	}
+	if len(p.payload) == 0 {
+		return
+	}
+	if len(v.payloads) > 0 && (p.ts != v.first.ts || p.codec != v.first.codec) {
+		v.endUnmarkedFrame(p.arrived)
+	}
+	if len(v.payloads) == 0 {
+		v.first = p
+	}
+	v.payloads, v.size = append(v.payloads, p.payload), v.size+len(p.payload)
+	switch {
+	case v.size > maxFrameBytes:
+		v.interrupt(p.arrived, errors.New("a frame is larger than 8 MiB"))
+	case p.marker:
+		v.addFrame()
+	}
+}
+
+// endUnmarkedFrame handles a frame that ends without a marker bit. A VP9 encoder that drops an upper spatial layer
+// sends such frames; the E bit of the last packet shows that the lower layer is complete (RFC 9628, 4.2).
+func (v *videoTrack) endUnmarkedFrame(at time.Duration) {
+	const endOfLayer = 0x04
+	if v.first.codec == codecVP9 && v.payloads[len(v.payloads)-1][0]&endOfLayer != 0 {
+		v.addFrame()
+		return
+	}
+	v.interrupt(at, errors.New("a frame has no last packet"))
+}
+
+// interrupt skips frames until the next key frame.
+func (v *videoTrack) interrupt(at time.Duration, reason error) {
+	if v.decodable && reason != nil {
+		v.onGap(at, reason)
+	}
+	v.decodable, v.payloads, v.size = false, nil, 0
+}
+
+func (v *videoTrack) addFrame() {
+	p := &v.first
+	f, err := v.parser.parse(p.codec, v.payloads)
+	v.payloads, v.size = v.payloads[:0], 0
+	f.at = v.clock.timeOf(p)
+	if err != nil || !f.key && !v.decodable || f.at < p.since-maxHistory {
+		v.interrupt(p.arrived, err)
+		v.requestKeyFrame(p.arrived, keyRetry)
+		return
+	}
+	if len(f.data) == 0 {
+		return // only parameter sets
+	}
+	f.at = max(f.at, v.last+time.Millisecond, p.since) // WebM counts milliseconds
+	if f.at > p.arrived+time.Second {
+		v.interrupt(p.arrived, errors.New("more than 1000 frames per second"))
+		return
+	}
+	v.frames, v.last, v.decodable = append(v.frames, f), f.at, true
+	if f.key {
+		v.keyAt, v.nextRequest = f.at, 0
+	} else if f.at-v.keyAt >= keyInterval {
+		v.requestKeyFrame(p.arrived, keyInterval)
+	}
+}
+
+// requestKeyFrame requests a key frame, unless an earlier request is still pending.
+func (v *videoTrack) requestKeyFrame(now, retry time.Duration) {
+	if v.in != nil && (now >= v.nextRequest || v.nextRequest > now+retry) {
+		v.nextRequest = now + retry
+		v.in.outlet.RequestKeyFrame()
+	}
+}
