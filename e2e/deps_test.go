@@ -21,13 +21,13 @@ func TestImports(t *testing.T) {
 		},
 		"transcript/replay": {
 			[]string{
-				"dragoman/dialects", "dragoman/dialects/transcript", "dragoman/dialects/transcript/habits", "dragoman/dialects/transcript/transport",
+				"dragoman/dialects", "dragoman/dialects/transcript", "dragoman/dialects/transcript/quirks", "dragoman/dialects/transcript/transport",
 				"dragoman/dialects/transcript/lkview", "dragoman/e2e/memnet", "github.com/gorilla/websocket",
 			},
 			"transcripts depend only on the wire format, so that they can be played against any server",
 		},
 		"transcript/ber":    {[]string{"dragoman/dialects/transcript/ber"}, "it only forwards the released API"},
-		"transcript/habits": {[]string{"dragoman/dialects/transcript/habits"}, "it only forwards the released API"},
+		"transcript/habits": {[]string{"dragoman/dialects/transcript/quirks"}, "it only forwards the released API"},
 		"transcript/tap":    {[]string{"dragoman/dialects/transcript/tap"}, "it only forwards the released API"},
 		"transcript/report": {[]string{"dragoman/dialects/transcript", "dragoman/e2e/transcript/replay"}, "it only formats results"},
 		"transcript/transcripttest": {

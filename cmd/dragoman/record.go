@@ -18,7 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dragoman/dialects/transcript/habits"
+	"dragoman/dialects/transcript/quirks"
 	"dragoman/dialects/transcript/record"
 	"dragoman/dialects/transcript/transport"
 	"dragoman/e2e/transcript/replay"
@@ -50,7 +50,7 @@ func recordCommand() *cobra.Command {
 	f.StringVar(&r.listen, "listen", "127.0.0.1:9000", "address on which to accept clients")
 	f.StringVar(&r.address, "upstream", "", "URL of the server: http, https, ws or wss; tcp or tls for asn over plain TCP")
 	f.StringVar(&r.out, "out", "", "transcript file to write; it must not exist")
-	f.StringVar(&r.dialect, "dialect", "", "the clients' dialect: "+strings.Join(habits.Names(), ", ")+"; with any other name, secrets may remain in the file")
+	f.StringVar(&r.dialect, "dialect", "", "the clients' dialect: "+strings.Join(quirks.Names(), ", ")+"; with any other name, secrets may remain in the file")
 	f.StringVar(&r.title, "title", "recorded", "title for the transcript's header")
 	f.StringVar(&r.secretsFile, "secrets", "", "save the secrets in this new file, for replay --secrets (default: discard them)")
 	f.StringVar(&r.certificate, "certificate", "", "PEM certificate, to accept clients over TLS")
@@ -154,9 +154,9 @@ func (r *recorder) awaitEnd(ctx context.Context, c *cobra.Command, rec *record.R
 
 // warnOfSecrets warns if the file may contain secrets that the recorder could not find.
 func (r *recorder) warnOfSecrets(c *cobra.Command, undecoded int) {
-	if !slices.Contains(habits.Names(), r.dialect) {
+	if !slices.Contains(quirks.Names(), r.dialect) {
 		c.PrintErrf("WARNING: unknown dialect %q: %s may contain passwords, tokens and client addresses. Do not share it unchecked. Known dialects: %s\n",
-			r.dialect, r.out, strings.Join(habits.Names(), ", "))
+			r.dialect, r.out, strings.Join(quirks.Names(), ", "))
 	}
 	if undecoded > 0 {
 		c.PrintErrf("WARNING: %d binary messages could not be decoded: %s may contain their secrets, in base64. Do not share it unchecked, and check --dialect\n",

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dragoman/dialects/transcript/habits"
+	"dragoman/dialects/transcript/quirks"
 )
 
 // Freshen returns a copy of the script in which the room names, user names and IDs chosen by clients are unique to
@@ -17,7 +17,7 @@ func (s *Script) Freshen() (*Script, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &freshener{habits: habits.Of(s.Dialect), names: map[string]string{}}
+	f := &freshener{quirks: quirks.Of(s.Dialect), names: map[string]string{}}
 	steps := out.Steps
 	out.Steps = nil
 	for i := range steps {
@@ -41,7 +41,7 @@ func (s *Script) Freshen() (*Script, error) {
 }
 
 type freshener struct {
-	habits *habits.Dialect
+	quirks *quirks.Dialect
 	names  map[string]string // original value → variable name
 	before []Step
 }
@@ -70,8 +70,8 @@ func (f *freshener) value(path []string, v any, sent bool) any {
 }
 
 func (f *freshener) text(path []string, s string, sent bool) string {
-	sort := f.habits.Member(path...)
-	if s == "" || strings.Contains(s, "${") || sort != habits.Chosen && sort != habits.Given {
+	sort := f.quirks.Member(path...)
+	if s == "" || strings.Contains(s, "${") || sort != quirks.Chosen && sort != quirks.Given {
 		return s
 	}
 	if name, ok := f.names[s]; ok {
@@ -80,7 +80,7 @@ func (f *freshener) text(path []string, s string, sent bool) string {
 	if kind, room, ok := strings.Cut(s, ":"); ok && f.names[room] != "" {
 		return kind + ":${" + f.names[room] + "}"
 	}
-	if !sent || sort != habits.Chosen {
+	if !sent || sort != quirks.Chosen {
 		return s
 	}
 	f.names[s] = fmt.Sprint("made", len(f.names)+1)

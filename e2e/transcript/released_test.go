@@ -69,10 +69,13 @@ func TestReleasedAPI(t *testing.T) {
 // qualifier matches the package of a type that is released through an alias.
 var qualifier = regexp.MustCompile(`\b(transcript|record|replay|transport)\.`)
 
+// renamed maps the name of a type to that of its released alias.
+var renamed = strings.NewReplacer("quirks.", "habits.")
+
 // describe returns one line for a name, and one for each exported field and method of a type.
 func describe(name string, v any) (lines []string) {
 	add := func(format string, args ...any) {
-		lines = append(lines, name+strings.TrimSpace(qualifier.ReplaceAllString(fmt.Sprintf(format, args...), "")))
+		lines = append(lines, name+strings.TrimSpace(qualifier.ReplaceAllString(renamed.Replace(fmt.Sprintf(format, args...)), "")))
 	}
 	switch pointer := reflect.TypeOf(v); pointer.Kind() {
 	case reflect.Func:

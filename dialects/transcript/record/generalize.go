@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"dragoman/dialects/transcript"
-	"dragoman/dialects/transcript/habits"
+	"dragoman/dialects/transcript/quirks"
 )
 
 // generalizer converts recorded messages into steps that can be replayed. Server-assigned IDs are captured and
 // compared, client-chosen names and IDs are regenerated, secrets become placeholders, and times, addresses and SDP
 // become matchers. It works in one pass and knows only earlier messages.
 type generalizer struct {
-	habits  *habits.Dialect
+	quirks  *quirks.Dialect
 	hosts   []string                 // host names of the server
 	known   *cache[variable]         // values that a variable replaces
 	said    *cache[struct{}]         // values that a client sent before the server did
@@ -45,7 +45,7 @@ type namedSecret struct{ text, name string }
 
 func newGeneralizer(dialect string) *generalizer {
 	return &generalizer{
-		habits: habits.Of(dialect), known: newCache[variable](), said: newCache[struct{}](), counts: map[string]int{}, clients: map[string]*clientState{},
+		quirks: quirks.Of(dialect), known: newCache[variable](), said: newCache[struct{}](), counts: map[string]int{}, clients: map[string]*clientState{},
 		escape: strings.NewReplacer("${", "$${"),
 		roster: roster{own: newCache[struct{}](), outsiders: map[string]time.Time{}}, leaving: newCache[struct{}](),
 	}
@@ -77,7 +77,7 @@ func below(path []string, key string) []string { return append(path[:len(path):l
 
 // serverPattern converts a value that the server sent into a pattern.
 func (d *generalizer) serverPattern(path []string, v any) any {
-	if d.habits.Member(path...) == habits.Passing && v != nil {
+	if d.quirks.Member(path...) == quirks.Passing && v != nil {
 		return transcript.MatcherOf("$any", true)
 	}
 	switch v := v.(type) {
@@ -86,7 +86,7 @@ func (d *generalizer) serverPattern(path []string, v any) any {
 		for i, x := range v {
 			out[i] = d.serverPattern(path, x)
 		}
-		if len(out) > 1 && d.habits.Heap(last(path)) {
+		if len(out) > 1 && d.quirks.Heap(last(path)) {
 			return transcript.MatcherOf("$unordered", out)
 		}
 		return out
@@ -125,7 +125,7 @@ func isRandomKey(k string) bool {
 
 func (d *generalizer) serverNumberPattern(path []string, n json.Number) any {
 	key := transcript.KeyOf(n)
-	if k, ok := d.known.get(key); ok && d.habits.Member(path...) == habits.Given {
+	if k, ok := d.known.get(key); ok && d.quirks.Member(path...) == quirks.Given {
 		return transcript.MatcherOf("$ref", k.name)
 	}
 	if isNumericSecret(last(path)) {
@@ -134,7 +134,7 @@ func (d *generalizer) serverNumberPattern(path []string, n json.Number) any {
 	if _, ok := d.said.get(key); ok {
 		return n
 	}
-	if d.habits.Member(path...) == habits.Given {
+	if d.quirks.Member(path...) == quirks.Given {
 		return d.capture(path, n)
 	}
 	if p := transcript.TimePattern(n, d.at); p != nil {
@@ -148,22 +148,22 @@ func (d *generalizer) serverTextPattern(path []string, s string) any {
 	if s == "" {
 		return s
 	}
-	sort := d.habits.Member(path...)
+	sort := d.quirks.Member(path...)
 	if k, ok := d.known.get(transcript.KeyOf(s)); ok {
 		switch {
-		case !k.plain || sort != habits.Plain:
+		case !k.plain || sort != quirks.Plain:
 			return transcript.MatcherOf("$ref", k.name)
 		case k.secret:
 			return transcript.MatcherOf("$any", true) // an ordinary word that is also a password
 		}
 	}
-	if _, ok := d.said.get(transcript.KeyOf(s)); ok && sort != habits.Secret {
+	if _, ok := d.said.get(transcript.KeyOf(s)); ok && sort != quirks.Secret {
 		return d.insertPlaceholders(s)
 	}
 	switch sort {
-	case habits.Secret, habits.Given:
+	case quirks.Secret, quirks.Given:
 		return d.capture(path, s)
-	case habits.Chosen:
+	case quirks.Chosen:
 		if text := d.replaceKnownName(s); text != s {
 			return text
 		}
@@ -226,7 +226,7 @@ func (d *generalizer) capture(path []string, v any) any {
 	name := d.newVarName(last(path))
 	d.known.put(transcript.KeyOf(v), variable{name: name, plain: !transcript.LooksRandom(transcript.Stringify(v))})
 	made := transcript.MatcherOf("$cap", name)
-	if own := d.client(d.who).members; d.habits.Ranks() && len(own) > 0 && own[0] == transcript.Stringify(v) {
+	if own := d.client(d.who).members; d.quirks.Ranks() && len(own) > 0 && own[0] == transcript.Stringify(v) {
 		d.addSortOrder(made, own[0])
 	}
 	return made
@@ -270,7 +270,7 @@ func (d *generalizer) clientTemplate(path []string, v any) any {
 	case string:
 		return d.clientValue(path, v)
 	case json.Number:
-		if k, ok := d.known.get(transcript.KeyOf(v)); ok && d.habits.Member(path...) == habits.Given {
+		if k, ok := d.known.get(transcript.KeyOf(v)); ok && d.quirks.Member(path...) == quirks.Given {
 			return transcript.MatcherOf("$ref", k.name)
 		}
 		if isNumericSecret(last(path)) {
@@ -285,7 +285,7 @@ func (d *generalizer) clientValue(path []string, s string) any {
 	if m, err := transcript.Meaning(s); err == nil {
 		return d.sdpWish(s, m)
 	}
-	if k, ok := d.known.get(transcript.KeyOf(s)); ok && (!k.plain || d.habits.Member(path...) != habits.Plain) {
+	if k, ok := d.known.get(transcript.KeyOf(s)); ok && (!k.plain || d.quirks.Member(path...) != quirks.Plain) {
 		return transcript.MatcherOf("$ref", k.name)
 	}
 	if inside := d.nestedJSON(path, s, d.clientTemplate); inside != nil {
@@ -296,8 +296,8 @@ func (d *generalizer) clientValue(path []string, s string) any {
 
 // clientText is clientValue for positions that only allow a string.
 func (d *generalizer) clientText(path []string, s string) string {
-	sort := d.habits.Member(path...)
-	if k, ok := d.known.get(transcript.KeyOf(s)); ok && (!k.plain || k.secret || sort != habits.Plain) {
+	sort := d.quirks.Member(path...)
+	if k, ok := d.known.get(transcript.KeyOf(s)); ok && (!k.plain || k.secret || sort != quirks.Plain) {
 		return "${" + k.name + "}"
 	}
 	switch {
@@ -305,9 +305,9 @@ func (d *generalizer) clientText(path []string, s string) string {
 		return s
 	case isCandidate(s): // do not record the client's addresses
 		return transcript.DummyCandidate
-	case sort == habits.Secret:
+	case sort == quirks.Secret:
 		return d.declareSecret(path, s)
-	case sort == habits.Chosen:
+	case sort == quirks.Chosen:
 		if text := d.replaceKnownName(s); text != s {
 			return text
 		}

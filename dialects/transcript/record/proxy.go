@@ -97,7 +97,7 @@ func (p *proxy) rewrite(r *httputil.ProxyRequest) {
 
 func (p *proxy) modifyResponse(resp *http.Response) error {
 	from, _ := resp.Request.Context().Value(requestKey{}).(clientRequest)
-	if err := p.recordResponse(resp, from.body); err != nil || !p.recording.d.habits.PageHasHost() {
+	if err := p.recordResponse(resp, from.body); err != nil || !p.recording.d.quirks.PageHasHost() {
 		return err
 	}
 	return from.origin.redirectPage(resp, p.world.Base().Host)

@@ -79,7 +79,7 @@ func newRecording(to sink, dialect string) *Recording {
 	d := newGeneralizer(dialect)
 	return &Recording{
 		dialect: dialect, to: to, d: d, start: now, now: time.Now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
-		omitBinary: d.habits.OmitsBinary(),
+		omitBinary: d.quirks.OmitsBinary(),
 	}
 }
 
@@ -299,10 +299,10 @@ func (r *Recording) opened(id dialects.ConnID, req *http.Request, status int, no
 		r.deleteConn(id)
 		return
 	}
-	for _, s := range r.d.habits.Ground() {
+	for _, s := range r.d.quirks.Ground() {
 		r.add(false, transcript.Step{Who: r.name(id), Do: "ignore", Msg: transcript.Value{Set: true, V: s}}, nil)
 	}
-	if reply := r.d.habits.Reply(); reply != nil {
+	if reply := r.d.quirks.Reply(); reply != nil {
 		r.add(false, transcript.Step{Who: r.name(id), Do: "answer", To: transcript.Value{Set: true, V: reply.To}, Msg: transcript.Value{Set: true, V: reply.Msg}}, nil)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dragoman/dialects/transcript"
-	"dragoman/dialects/transcript/habits"
+	"dragoman/dialects/transcript/quirks"
 )
 
 // fillMessageStep converts a JSON message into a step. It returns false for messages that are not recorded:
@@ -21,29 +21,29 @@ func (d *generalizer) fillMessageStep(s *transcript.Step, server bool, v any) bo
 		return true
 	}
 	if !server {
-		if m, ok := v.(map[string]any); ok && d.habits.Answers(m) {
+		if m, ok := v.(map[string]any); ok && d.quirks.Answers(m) {
 			return false
 		}
 		s.Msg = transcript.Value{Set: true, V: d.clientTemplate(nil, v)}
 		return true
 	}
 	fits := func(pattern any) bool { return len(transcript.MatchDryRun(pattern, v, transcript.Vars{}, d.at)) == 0 }
-	if slices.ContainsFunc(d.habits.Noise(), fits) {
+	if slices.ContainsFunc(d.quirks.Noise(), fits) {
 		return false
 	}
-	if slices.ContainsFunc(d.habits.Once(), fits) {
-		kind := d.habits.Frame(v).Kind
+	if slices.ContainsFunc(d.quirks.Once(), fits) {
+		kind := d.quirks.Frame(v).Kind
 		if p.once[kind] {
 			return false
 		}
 		p.once[kind], s.Free = true, true
 	}
-	own, announced := d.habits.Roster(v)
+	own, announced := d.quirks.Roster(v)
 	d.roster.add(own, announced, d.at)
 	d.trackOwnID(p, v)
 	d.trackSilence(v)
 	made := d.serverPattern(nil, v)
-	if reply := d.habits.Reply(); reply != nil && fits(reply.To) {
+	if reply := d.quirks.Reply(); reply != nil && fits(reply.To) {
 		if m, ok := made.(map[string]any); ok {
 			m[reply.Key] = transcript.MatcherOf("$any", true)
 		}
@@ -54,7 +54,7 @@ func (d *generalizer) fillMessageStep(s *transcript.Step, server bool, v any) bo
 
 // trackOwnID stores the member IDs that the server assigns to a client.
 func (d *generalizer) trackOwnID(p *clientState, v any) {
-	if id := d.habits.Self(v); id != "" && !slices.Contains(p.members, id) {
+	if id := d.quirks.Self(v); id != "" && !slices.Contains(p.members, id) {
 		p.members = append(p.members, id)
 	}
 }
@@ -62,7 +62,7 @@ func (d *generalizer) trackOwnID(p *clientState, v any) {
 // trackSilence adds a media step when the server reports that a participant went silent or resumed. Clients of
 // some dialects mute without signalling, so the replayed microphone must do the same.
 func (d *generalizer) trackSilence(v any) {
-	id, silent, ok := d.habits.Quiet(v)
+	id, silent, ok := d.quirks.Quiet(v)
 	if !ok {
 		return
 	}
@@ -97,7 +97,7 @@ func (d *generalizer) recordTarget(s *transcript.Step, req *http.Request) {
 				sep = "&"
 			}
 			text := url.QueryEscape(more)
-			if d.habits.Member(k) == habits.Secret {
+			if d.quirks.Member(k) == quirks.Secret {
 				text = d.secret([]string{k}, more)
 			}
 			s.Path += sep + url.QueryEscape(k) + "=" + text
@@ -171,7 +171,7 @@ func (d *generalizer) header(name, value string) string {
 	case name == "Cookie":
 		return d.cookies(value)
 	}
-	if scheme, rest, ok := strings.Cut(value, " "); ok && habits.IsSecret(name) && !strings.ContainsAny(scheme, "=,") {
+	if scheme, rest, ok := strings.Cut(value, " "); ok && quirks.IsSecret(name) && !strings.ContainsAny(scheme, "=,") {
 		return scheme + " " + d.secret([]string{name}, rest)
 	}
 	return d.secret([]string{name}, value)

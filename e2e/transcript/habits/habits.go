@@ -1,33 +1,33 @@
-// Package habits is the released import path of [dragoman/dialects/transcript/habits].
+// Package habits is the released import path of [dragoman/dialects/transcript/quirks].
 package habits
 
-import "dragoman/dialects/transcript/habits"
+import "dragoman/dialects/transcript/quirks"
 
 // The classes of fields.
 const (
-	Plain   = habits.Plain
-	Secret  = habits.Secret
-	Chosen  = habits.Chosen
-	Given   = habits.Given
-	Passing = habits.Passing
+	Plain   = quirks.Plain
+	Secret  = quirks.Secret
+	Chosen  = quirks.Chosen
+	Given   = quirks.Given
+	Passing = quirks.Passing
 )
 
 type (
-	// Dialect is [habits.Dialect].
-	Dialect = habits.Dialect
-	// Frame is [habits.Frame].
-	Frame = habits.Frame
-	// Reply is [habits.Reply].
-	Reply = habits.Reply
-	// Sort is [habits.Sort].
-	Sort = habits.Sort
+	// Dialect is [quirks.Dialect].
+	Dialect = quirks.Dialect
+	// Frame is [quirks.Frame].
+	Frame = quirks.Frame
+	// Reply is [quirks.Reply].
+	Reply = quirks.Reply
+	// Sort is [quirks.Sort].
+	Sort = quirks.Sort
 )
 
-// IsSecret calls [habits.IsSecret].
-func IsSecret(key string) bool { return habits.IsSecret(key) }
+// IsSecret calls [quirks.IsSecret].
+func IsSecret(key string) bool { return quirks.IsSecret(key) }
 
-// Of calls [habits.Of].
-func Of(name string) *Dialect { return habits.Of(name) }
+// Of calls [quirks.Of].
+func Of(name string) *Dialect { return quirks.Of(name) }
 
-// Refuses calls [habits.Refuses].
-func Refuses(v any) bool { return habits.Refuses(v) }
+// Refuses calls [quirks.Refuses].
+func Refuses(v any) bool { return quirks.Refuses(v) }

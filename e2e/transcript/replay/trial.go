@@ -14,7 +14,7 @@ import (
 
 	"dragoman/dialects"
 	"dragoman/dialects/transcript"
-	"dragoman/dialects/transcript/habits"
+	"dragoman/dialects/transcript/quirks"
 	"dragoman/dialects/transcript/transport"
 )
 
@@ -51,7 +51,7 @@ type Options struct {
 // trial plays a script to its end and collects all differences.
 type trial struct {
 	player
-	habits       *habits.Dialect
+	quirks       *quirks.Dialect
 	report       *Report
 	trialConns   map[string]*trialConn
 	inbox        chan event
@@ -71,7 +71,7 @@ type trial struct {
 func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report {
 	begin := time.Now()
 	t := &trial{
-		player: *newPlayer(s, w), habits: habits.Of(s.Dialect), report: &Report{Script: s},
+		player: *newPlayer(s, w), quirks: quirks.Of(s.Dialect), report: &Report{Script: s},
 		trialConns: map[string]*trialConn{}, inbox: make(chan event, transport.MaxQueuedFrames), quit: make(chan struct{}), missingKinds: map[string]bool{},
 	}
 	t.Options, t.slow = o, time.NewTimer(firstProgress)
@@ -284,7 +284,7 @@ func (t *trial) pauseMatters() bool {
 	}
 	for i := range steps[:min(lookahead, len(steps))] {
 		if s := &steps[i]; s.Who == next.Who && s != next {
-			return transcript.StepKind(s) == "closed" || transcript.StepKind(s) == "hear" && habits.Refuses(s.Msg.V)
+			return transcript.StepKind(s) == "closed" || transcript.StepKind(s) == "hear" && quirks.Refuses(s.Msg.V)
 		}
 	}
 	return false

@@ -85,14 +85,14 @@ func (t *trial) expectFrame(ctx context.Context, e *trialConn, s *transcript.Ste
 	if e = t.redialUntilSorted(ctx, e, s); e == nil {
 		return
 	}
-	if want := t.habits.Frame(resolve(stepPattern(s), t.vars)); e.view != nil && want.State != "" {
+	if want := t.quirks.Frame(resolve(stepPattern(s), t.vars)); e.view != nil && want.State != "" {
 		t.expectState(ctx, e, s, want.State)
 	} else {
 		t.expectKind(ctx, e, s, want.Kind)
 	}
 }
 
-// expectKind is expectFrame for a frame of a known habits.Frame.Kind.
+// expectKind is expectFrame for a frame of a known quirks.Frame.Kind.
 func (t *trial) expectKind(ctx context.Context, e *trialConn, s *transcript.Step, kind string) {
 	within := orDefault(s.Within, tryTimeout)
 	if t.missingKinds[kind] {
@@ -160,18 +160,18 @@ func hasSortMatcher(v any) bool {
 // isSuperseded reports whether the server skipped the state update that a step expects, and a later update has
 // already arrived.
 func (t *trial) isSuperseded(e *trialConn, s *transcript.Step) bool {
-	state := t.habits.Frame(resolve(stepPattern(s), t.vars)).State
+	state := t.quirks.Frame(resolve(stepPattern(s), t.vars)).State
 	if state == "" || len(e.waiting) == 0 {
 		return false
 	}
 	return slices.ContainsFunc(t.upcomingFrames(e), func(later *transcript.Step) bool {
-		return later.Msg.Set && t.habits.Frame(resolve(later.Msg.V, t.vars)).State == state && t.findMatch(e, later, 0) >= 0
+		return later.Msg.Set && t.quirks.Frame(resolve(later.Msg.V, t.vars)).State == state && t.findMatch(e, later, 0) >= 0
 	})
 }
 
 // expectedName returns the name of the frame that a step expects.
 func (t *trial) expectedName(s *transcript.Step) string {
-	f := t.habits.Frame(resolve(stepPattern(s), t.vars))
+	f := t.quirks.Frame(resolve(stepPattern(s), t.vars))
 	return frameName(f, s.Binary != nil)
 }
 

@@ -6,8 +6,8 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/dialects/transcript"
-	"dragoman/dialects/transcript/habits"
 	"dragoman/dialects/transcript/lkview"
+	"dragoman/dialects/transcript/quirks"
 	"dragoman/dialects/transcript/transport"
 )
 
@@ -33,7 +33,7 @@ type trialConn struct {
 	// Only a LiveKit client has the following.
 	view    *lkview.View
 	session Session                   // nil once it is closed or resumed by another connection
-	states  map[string]*receivedFrame // the last consumed frame of each habits.Frame.State
+	states  map[string]*receivedFrame // the last consumed frame of each quirks.Frame.State
 }
 
 // canPlay reports whether the connection is open, or the step also applies after the server has closed it.
@@ -51,7 +51,7 @@ func (e *trialConn) canPlay(s *transcript.Step) bool {
 // receivedFrame is one frame from the server.
 type receivedFrame struct {
 	transport.Message
-	habits.Frame
+	quirks.Frame
 	n     int // position on its connection, from 1
 	line  int // line of the step that consumed it
 	value any // decoded
@@ -79,7 +79,7 @@ type overdueStep struct {
 func (x *receivedFrame) name() string { return frameName(x.Frame, x.Type == websocket.BinaryMessage) }
 
 // frameName returns the name under which a frame is reported.
-func frameName(f habits.Frame, binary bool) string {
+func frameName(f quirks.Frame, binary bool) string {
 	switch {
 	case f.Name != "":
 		return f.Name
@@ -151,7 +151,7 @@ func (t *trial) findMatch(e *trialConn, s *transcript.Step, from int) int {
 // the fewest differences, that no later step expects.
 func (t *trial) findClosest(e *trialConn, s *transcript.Step) int {
 	best, fewest := -1, transcript.MaxDiffs+1
-	want := t.habits.Frame(resolve(stepPattern(s), t.vars)).Kind
+	want := t.quirks.Frame(resolve(stepPattern(s), t.vars)).Kind
 	for i, x := range e.waiting {
 		if _, ok := x.payloadFor(s); !ok || x.Kind != want {
 			continue

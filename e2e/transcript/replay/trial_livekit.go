@@ -107,7 +107,7 @@ func (t *trial) handleViewFrame(ctx context.Context, e *trialConn, x *receivedFr
 	}
 	for _, msg := range e.view.Receive(x.value) {
 		e.count++
-		t.queueFrame(e, &receivedFrame{Message: x.Message, Frame: t.habits.Frame(msg), n: e.count, value: msg, decoded: true})
+		t.queueFrame(e, &receivedFrame{Message: x.Message, Frame: t.quirks.Frame(msg), n: e.count, value: msg, decoded: true})
 	}
 }
 

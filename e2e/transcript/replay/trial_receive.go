@@ -51,7 +51,7 @@ func (t *trial) handleEvent(ctx context.Context, ev event) {
 		return
 	}
 	if x.bad == nil {
-		x.Frame = t.habits.Frame(x.value)
+		x.Frame = t.quirks.Frame(x.value)
 		e.c.collectSDP(x.value)
 		if err := t.deliverAnswers(ctx, e.c, e.who); err != nil {
 			t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, Finding{Kind: transcript.Changed, Frame: x.name(), Got: err.Error()})

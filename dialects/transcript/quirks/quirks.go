@@ -1,7 +1,7 @@
-// Package habits describes the protocols that are recorded and replayed: which fields are secrets, server-assigned
+// Package quirks describes the protocols that are recorded and replayed: which fields are secrets, server-assigned
 // IDs or client-chosen names, which values vary between runs, and which frames have no fixed order. It works on
 // decoded JSON and does not depend on any server.
-package habits
+package quirks
 
 import (
 	"encoding/json"
