@@ -29,9 +29,9 @@ func startAdmin(_ context.Context, s *Server) error {
 	}
 	export(s.metrics, []metric[bool]{buildMetric().with(s.version)}, func() bool { return true })
 	c := admin.Config{
-		Keys: keys, Open: s.cfg.Dev, Version: s.version, Local: s.rooms, Ready: s.checkReady, Started: s.life.up.Load,
+		Keys: keys, Open: s.cfg.Dev, Version: s.version, Local: s.rooms, Ready: s.monitor.checkReady, Started: s.life.up.Load,
 		Metrics: metricsHandler(s.env), Drain: s.drainer.drainNode, Reload: s.Reload, Peerings: s.federation,
-		Degraded: s.degraded, Load: s.loadReport, Pending: s.findPending, MovedID: livekit.MovedID,
+		Degraded: s.monitor.degraded, Load: s.monitor.loadReport, Pending: s.findPending, MovedID: livekit.MovedID,
 		Failures: s.taps.Failures, Taps: s.taps, Revoke: s.db.revoked.Revoke, LobbyURL: s.dialects.lobbyURL,
 		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },
@@ -57,7 +57,7 @@ func startAdmin(_ context.Context, s *Server) error {
 	d, mux := admin.New(c), http.NewServeMux()
 	s.admin = adminAPI{d, mux}
 	return d.Mount(mux, dialects.Env{
-		Host: s.allRooms(), Store: s.db, Recorder: s.recordingService(), WHIP: s.whipService(), Telephone: s.cfg.SIP.Number,
+		Host: s.allRooms(), Store: s.db, Recorder: s.recorder.forDialects(), WHIP: s.whip.forDialects(), Telephone: s.cfg.SIP.Number,
 		Log: s.log.With("dialect", d.Name()),
 	})
 }
@@ -74,27 +74,4 @@ func adminKeys(configured []config.AdminKey) (keys []admin.Key, err error) {
 		keys = append(keys, key)
 	}
 	return keys, nil
-}
-
-// checkReady returns the reason why the server should not get new clients, or nil.
-func (s *Server) checkReady() error {
-	switch {
-	case s.drainer.isDraining():
-		return bridge.Errorf(bridge.Unavailable, "draining")
-	case !s.life.up.Load():
-		return bridge.Errorf(bridge.Unavailable, "starting")
-	}
-	if err := s.checkLinks(); err != nil {
-		return err
-	}
-	return s.storeUnready()
-}
-
-// degraded returns what the server cannot do although it is ready.
-func (s *Server) degraded() []string {
-	all := s.linkFaults()
-	if err := s.db.health.state(); err != nil {
-		all = append(all, bridge.MessageOf(err)+"; only running rooms are served")
-	}
-	return all
 }

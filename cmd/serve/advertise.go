@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dragoman/config"
+	"dragoman/media"
 )
 
 // advertiseInterval is how often the host names in media.advertise are resolved.
@@ -14,26 +15,22 @@ const advertiseInterval = 10 * time.Second
 func startAdvertising(_ context.Context, s *Server) error {
 	s.life.spawn(func(ctx context.Context) {
 		for pause(ctx, advertiseInterval) {
-			s.refreshAdvertised(ctx)
+			s.engine.ResolveAdvertise(ctx)
+			s.turn.updateMedia(s.engine)
 		}
 	})
 	return nil
 }
 
-func (s *Server) refreshAdvertised(ctx context.Context) {
-	s.engine.ResolveAdvertise(ctx)
-	s.updateTURNMedia()
-}
-
 // applyAdvertise changes the addresses for new peer connections.
 func applyAdvertise(ctx context.Context, s *Server, _, is *config.Config) ([]string, error) {
-	defer s.updateTURNMedia()
+	defer s.turn.updateMedia(s.engine)
 	return nil, s.engine.SetAdvertise(ctx, is.Media.Advertise)
 }
 
-// updateTURNMedia passes the advertised addresses to the TURN server, which relays to no others.
-func (s *Server) updateTURNMedia() {
-	if s.turn != nil {
-		s.turn.SetMedia(s.engine.AdvertisedAddrs())
+// updateMedia passes the advertised addresses to the TURN server, if any, which relays to no others.
+func (t *turnServer) updateMedia(engine *media.Engine) {
+	if t != nil {
+		t.SetMedia(engine.AdvertisedAddrs())
 	}
 }

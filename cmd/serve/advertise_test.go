@@ -45,7 +45,7 @@ func TestAdvertiseFollowsDNSAndReloads(t *testing.T) {
 	}
 	expect(" 127.0.0.7 17000 ", "meet.example.org")
 	record.Store("127.0.0.8")
-	s.refreshAdvertised(t.Context())
+	s.engine.ResolveAdvertise(t.Context())
 	expect(" 127.0.0.8 17000 ", "meet.example.org")
 
 	c.Media.Advertise = []string{"127.0.0.9"}

@@ -15,6 +15,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/cluster/load"
 	"dragoman/cluster/membership"
+	"dragoman/cmd/serve/listen"
 	"dragoman/dialects/admin"
 )
 
@@ -23,9 +24,9 @@ import (
 
 // otherNodes returns the capacity of the other nodes that are reachable, are not draining, and report one.
 // The node is in a cluster.
-func (s *Server) otherNodes() (all []membership.Capacity) {
-	for _, n := range s.node.Gossip.View().Nodes {
-		if n.ID != s.node.Self() && n.State == membership.Up && n.Capacity.Known && s.node.Usable(n.ID) {
+func (m *monitor) otherNodes() (all []membership.Capacity) {
+	for _, n := range m.node.Gossip.View().Nodes {
+		if n.ID != m.node.Self() && n.State == membership.Up && n.Capacity.Known && m.node.Usable(n.ID) {
 			all = append(all, n.Capacity)
 		}
 	}
@@ -33,24 +34,24 @@ func (s *Server) otherNodes() (all []membership.Capacity) {
 }
 
 // betterNodes returns the nodes that admit clients which this node refuses.
-func (s *Server) betterNodes() []membership.Capacity {
-	if s.node == nil {
+func (m *monitor) betterNodes() []membership.Capacity {
+	if m.node == nil {
 		return nil
 	}
-	level, noStore := s.load.Status().Level, s.db.health.state() != nil
-	if s.drainer.isDraining() || s.storeUnready() != nil {
+	level, noStore := m.load.Status().Level, m.db.health.state() != nil
+	if m.drainer.isDraining() || m.storeUnready() != nil {
 		level = load.Full
 	}
-	return slices.DeleteFunc(s.otherNodes(), func(c membership.Capacity) bool {
+	return slices.DeleteFunc(m.otherNodes(), func(c membership.Capacity) bool {
 		return load.Level(c.Level) >= level || c.NoStore && !noStore
 	})
 }
 
-func (s *Server) hasBetterNode() bool { return len(s.betterNodes()) > 0 }
+func (m *monitor) hasBetterNode() bool { return len(m.betterNodes()) > 0 }
 
 // redirectURL returns the URL of the least loaded of betterNodes that has one, or "".
-func (s *Server) redirectURL() string {
-	nodes := slices.DeleteFunc(s.betterNodes(), func(c membership.Capacity) bool { return c.URL == "" })
+func (m *monitor) redirectURL() string {
+	nodes := slices.DeleteFunc(m.betterNodes(), func(c membership.Capacity) bool { return c.URL == "" })
 	if len(nodes) == 0 {
 		return ""
 	}
@@ -61,15 +62,15 @@ func (s *Server) redirectURL() string {
 }
 
 // loadReport returns the node's load for load balancers.
-func (s *Server) loadReport() admin.Load {
-	status := s.load.Status()
+func (m *monitor) loadReport() admin.Load {
+	status := m.load.Status()
 	r := admin.Load{
 		Level: status.Level.String(), Load: status.Load, CPU: status.CPU, Bandwidth: status.Bandwidth, Connections: status.Connections,
 	}
-	switch err := s.checkReady(); {
+	switch err := m.checkReady(); {
 	case err != nil:
 		r.Reason = bridge.MessageOf(err)
-	case status.Level != load.Open && s.hasBetterNode():
+	case status.Level != load.Open && m.hasBetterNode():
 		r.Reason = fmt.Sprintf("%s (%s), and another node has capacity", status.Level, status.Key)
 	default:
 		r.Weight = max(1, 100-percent(status.Load))
@@ -82,9 +83,9 @@ const retryHeader = "Dragoman-Retry"
 
 // withProxyRetry hands WebSocket connections back to such a proxy while another node is better. After the upgrade,
 // the proxy could no longer move the client.
-func (s *Server) withProxyRetry(h http.Handler) http.Handler {
+func (m *monitor) withProxyRetry(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(retryHeader) != "" && websocket.IsWebSocketUpgrade(r) && s.hasBetterNode() {
+		if r.Header.Get(retryHeader) != "" && websocket.IsWebSocketUpgrade(r) && m.hasBetterNode() {
 			http.Error(w, "this node accepts no new clients now; try another node", http.StatusServiceUnavailable)
 			return
 		}
@@ -97,11 +98,8 @@ func (ls *listeners) openAgent(ctx context.Context, report func() admin.Load) er
 	if ls.cfg.Admin.AgentListen == "" {
 		return nil
 	}
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", ls.cfg.Admin.AgentListen)
-	if err != nil {
-		return fmt.Errorf("cannot open the agent listener: %w", withPortAdvice(err, "admin.agent_listen"))
-	}
-	ls.serveRaw(l, "agent", func(_ context.Context, c net.Conn) {
+	b := listen.Binding{Name: "agent", Key: "admin.agent_listen", Address: ls.cfg.Admin.AgentListen}
+	at, err := ls.group.OpenRaw(ctx, b, func(_ context.Context, c net.Conn) {
 		line := "drain\n"
 		if r := report(); r.Weight > 0 {
 			line = fmt.Sprintf("ready %d%%\n", r.Weight)
@@ -109,6 +107,57 @@ func (ls *listeners) openAgent(ctx context.Context, report func() admin.Load) er
 		_ = c.SetWriteDeadline(time.Now().Add(time.Second))
 		_, _ = c.Write([]byte(line)) // HAProxy repeats a failed check
 	})
-	ls.ports.update(func(p *Ports) { p.Agent = l.Addr().String() })
-	return nil
+	ls.ports.update(func(p *Ports) { p.Agent = at })
+	return err
+}
+
+// checkReady returns the reason why the server should not get new clients, or nil.
+func (m *monitor) checkReady() error {
+	switch {
+	case m.drainer.isDraining():
+		return bridge.Errorf(bridge.Unavailable, "draining")
+	case !m.life.up.Load():
+		return bridge.Errorf(bridge.Unavailable, "starting")
+	}
+	if m.node != nil {
+		if err := m.node.CheckLinks(); err != nil {
+			return err
+		}
+	}
+	return m.storeUnready()
+}
+
+// degraded returns what the server cannot do although it is ready.
+func (m *monitor) degraded() []string {
+	all := m.linkFaults()
+	if err := m.db.health.state(); err != nil {
+		all = append(all, bridge.MessageOf(err)+"; only running rooms are served")
+	}
+	return all
+}
+
+// outageNoticeTime is the time in which all nodes notice a common outage and announce it.
+const outageNoticeTime = 6 * time.Second
+
+// storeUnready returns the database's error if that makes the node unready: another node can use the database, or
+// there is no room that the node could serve without it.
+func (m *monitor) storeUnready() error {
+	lasted, err := m.db.health.outage()
+	switch {
+	case err == nil:
+		return nil
+	case m.node != nil: // rooms may run on any node
+		if lasted > outageNoticeTime && slices.ContainsFunc(m.otherNodes(), func(c membership.Capacity) bool { return !c.NoStore }) {
+			return err
+		}
+		return nil
+	case m.rooms.CountParticipants() > 0:
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(m.life.ctx, time.Second)
+	defer cancel()
+	if listed, _ := m.rooms.List(ctx); len(listed) > 0 {
+		return nil
+	}
+	return err
 }

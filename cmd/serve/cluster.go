@@ -2,12 +2,14 @@ package serve
 
 import (
 	"context"
+	"strings"
 
 	"dragoman/bridge"
 	"dragoman/cluster"
 	"dragoman/cluster/load"
 	"dragoman/cluster/membership"
 	"dragoman/cluster/relay"
+	"dragoman/cmd/serve/listen"
 	"dragoman/dialects/admin"
 )
 
@@ -22,7 +24,13 @@ func startCluster(_ context.Context, s *Server) error {
 		if !s.life.waitForStart() {
 			return nil, bridge.Errorf(bridge.Unavailable, "the node failed to start")
 		}
-		return s.report(ctx, topic)
+		if request, ok := strings.CutPrefix(topic, recorderTopic); ok && s.recorder.service != nil {
+			return s.recorder.service.Respond(ctx, []byte(request))
+		}
+		if request, ok := strings.CutPrefix(topic, whipTopic); ok && s.whip.Load() != nil {
+			return s.whip.Load().Respond(ctx, []byte(request))
+		}
+		return s.federation.report(topic)
 	}
 	isLiveKitStream := func(room bridge.RoomID, id bridge.PublicationID) bool {
 		return s.life.waitForStart() && s.federation.feeds(room, id)
@@ -31,7 +39,7 @@ func startCluster(_ context.Context, s *Server) error {
 		Local: s.rooms, Version: s.version, Asked: s.Drain, Report: report, Log: s.log.With("part", "cluster"),
 	})
 	if err != nil {
-		return withPortAdvice(err, "cluster.bind")
+		return listen.WithPortAdvice(err, "cluster.bind")
 	}
 	s.node = node
 	s.life.onStop(node.Leave) // the rooms continue on other nodes

@@ -128,7 +128,7 @@ func TestCluster(t *testing.T) {
 			t.Errorf("the metrics have no %q", want)
 		}
 	}
-	if err := nodes[0].rekey(); err != nil {
+	if err := nodes[0].node.Rekey(); err != nil {
 		t.Error(err)
 	}
 	if status := nodes[0].adminRequest(t, "POST", "nodes/drain", admin.Drain{Node: "nobody", On: true}, nil); status != 404 {

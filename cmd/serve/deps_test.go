@@ -21,7 +21,7 @@ func TestLibraryImports(t *testing.T) {
 		{"github.com/emiago/", []string{"dragoman/dialects/sip", "dragoman/dialects/sip/siptest"}, "only the SIP dialect parses SIP"},
 		{"github.com/spf13/viper", []string{"dragoman/config"}, "only config reads configurations"},
 		{"go.yaml.in/yaml", []string{"dragoman/config"}, "only config reads configurations"},
-		{"github.com/caddyserver/", []string{"dragoman/cmd/serve"}, "certificates come from one place"},
+		{"github.com/caddyserver/", []string{"dragoman/cmd/serve/certs"}, "certificates come from one place"},
 		{"github.com/spf13/cobra", []string{"dragoman/cmd/dragoman"}, "the command line is one folder"},
 		{"dragoman/dialects/all", []string{"dragoman/cmd/serve", "dragoman/cmd/dragoman", "dragoman/cmd/doctor"}, "only the commands list the dialects"},
 		{"github.com/santhosh-tekuri/", []string{"dragoman/e2e/dialecttest"}, "only tests validate frames against a schema"},
@@ -29,7 +29,7 @@ func TestLibraryImports(t *testing.T) {
 		{"dragoman/bridge/gate/oidctest", nil, "only tests need an issuer of their own"},
 		{"github.com/livekit/server-sdk-go", []string{"dragoman/cluster/livekit", "dragoman/cluster/livekit/quiet", "dragoman/cluster/livekit/guest", "dragoman/cluster/livekit/livekittest", "dragoman/e2e/driver"}, "only the federation and LiveKit's scripted clients know its SDK"},
 		{"dragoman/cluster/livekit/livekittest", []string{"dragoman/e2e/livekit"}, "only tests start a LiveKit server"},
-		{"dragoman/cmd/", []string{"dragoman/cmd/dragoman", "dragoman/cmd/doctor", "dragoman/e2e/node"}, "commands are not a library"},
+		{"dragoman/cmd/", []string{"dragoman/cmd/dragoman", "dragoman/cmd/doctor", "dragoman/cmd/serve", "dragoman/cmd/serve/certs", "dragoman/e2e/node"}, "commands are not a library"},
 	}
 	for who, imports := range testkit.Imports(t, ".") {
 		for _, path := range imports {

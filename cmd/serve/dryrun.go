@@ -8,8 +8,9 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strconv"
 
+	"dragoman/cmd/serve/certs"
+	"dragoman/cmd/serve/listen"
 	"dragoman/config"
 )
 
@@ -52,14 +53,14 @@ func StartDryRun(ctx context.Context, cfg config.Config, running bool) (*DryRun,
 // readCertificates reads the certificates of the services that a dry run may skip.
 func readCertificates(_ context.Context, s *Server) error {
 	if c := s.cfg.Media.TURN; c.On() && c.CertFile != "" {
-		if _, err := newCertificate(config.TLS{Mode: "files", CertFile: c.CertFile, KeyFile: c.KeyFile}, s.log); err != nil {
+		if _, err := certs.ReadFiles(c.CertFile, c.KeyFile, s.log); err != nil {
 			return fmt.Errorf("media.turn.cert_file and key_file: %w", err)
 		}
 	}
 	if s.cfg.TLS.Mode != "acme" {
 		return nil
 	}
-	_, err := readACMERoots(s.cfg.TLS.ACME.CAFile)
+	_, err := certs.ReadACMERoots(s.cfg.TLS.ACME.CAFile)
 	return err
 }
 
@@ -70,7 +71,7 @@ func (r *DryRun) startMedia(_ context.Context, s *Server) error {
 		return err
 	}
 	p := s.Ports()
-	r.setMediaAddrs(portOf(p.UDP), portOf(p.TCP))
+	r.setMediaAddrs(listen.PortOf(p.UDP), listen.PortOf(p.TCP))
 	return nil
 }
 
@@ -95,25 +96,9 @@ func (r *DryRun) computeAddrs(_ context.Context, s *Server) error {
 	if err := openMedia(s, c); err != nil {
 		return err
 	}
-	r.setMediaAddrs(portOf(s.cfg.Media.UDP), portOf(s.cfg.Media.TCP))
+	r.setMediaAddrs(listen.PortOf(s.cfg.Media.UDP), listen.PortOf(s.cfg.Media.TCP))
 	r.setTURNAddrs(c.TURN.UDP, c.TURN.TCP, c.TURN.TLS)
 	return nil
-}
-
-// hostOf returns the IP address of a listen address, or the unspecified address if it has none.
-func hostOf(address string) netip.Addr {
-	host, _, _ := net.SplitHostPort(address)
-	if at, err := netip.ParseAddr(host); err == nil {
-		return at
-	}
-	return netip.IPv6Unspecified()
-}
-
-// portOf returns the port of an address, or 0.
-func portOf(address string) uint16 {
-	_, port, _ := net.SplitHostPort(address)
-	n, _ := strconv.ParseUint(port, 10, 16)
-	return uint16(n)
 }
 
 // setMediaAddrs records the advertised media addresses. A port of 0 means unknown.
@@ -128,7 +113,7 @@ func (r *DryRun) setMediaAddrs(udp, tcp uint16) {
 		if to := at(udp); to.Port() != 0 { // unknown if a running node was configured with port 0
 			r.UDP = append(r.UDP, to)
 		}
-		if host := hostOf(r.server.cfg.Media.TCP); tcp != 0 && (host.IsUnspecified() || host == local.Addr()) {
+		if host := listen.HostOf(r.server.cfg.Media.TCP); tcp != 0 && (host.IsUnspecified() || host == local.Addr()) {
 			r.TCP = append(r.TCP, at(tcp))
 		}
 	}

@@ -7,27 +7,19 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// checkLinks returns an error if the node is cut off from the rest of its cluster.
-func (s *Server) checkLinks() error {
-	if s.node == nil {
-		return nil
-	}
-	return s.node.CheckLinks()
-}
-
 // linkFaults describes the broken connections to other nodes, for /readyz.
-func (s *Server) linkFaults() (all []string) {
-	if s.node == nil {
+func (m *monitor) linkFaults() (all []string) {
+	if m.node == nil {
 		return nil
 	}
-	for _, f := range s.node.Faults() {
+	for _, f := range m.node.Faults() {
 		if f.Via == "" {
 			all = append(all, "no cluster link to "+link.NameOf(f.Node))
 			continue
 		}
 		all = append(all, fmt.Sprintf("the cluster link to %s is routed through %s", link.NameOf(f.Node), link.NameOf(f.Via)))
 	}
-	for _, node := range s.relays.Tunneled() {
+	for _, node := range m.relays.Tunneled() {
 		all = append(all, fmt.Sprintf("media to %s is tunneled through the cluster link", link.NameOf(node)))
 	}
 	return all

@@ -3,24 +3,25 @@ package serve
 import (
 	"context"
 	"net/http"
-	"sync"
-	"sync/atomic"
+
+	"dragoman/cmd/serve/listen"
 )
 
 // listeners owns the TCP listeners of a server.
 type listeners struct {
 	*env
-	tls  clientTLS
-	http []*listener
-	raw  []*rawListener
-
-	disallowed atomic.Uint64 // connections that a filteredListener has closed
+	group *listen.Group
+	tls   clientTLS
 }
 
 func newListeners(e *env, tls clientTLS) *listeners {
-	ls := &listeners{env: e, tls: tls}
-	ls.slots.set(e.cfg.Limits.Connections)
-	e.life.onClose(ls.close)
+	ls := &listeners{e, listen.NewGroup(e.life.ctx, e.cfg.HTTP, e.log), tls}
+	e.slots.Set(e.cfg.Limits.Connections)
+	e.life.onClose(func(ctx context.Context) error {
+		e.ports.update(func(p *Ports) { p.HTTP, p.Admin, p.Agent, p.Dialects, p.Raw = "", "", "", nil, nil })
+		ls.group.Close(ctx)
+		return nil
+	})
 	return ls
 }
 
@@ -28,41 +29,42 @@ func newListeners(e *env, tls clientTLS) *listeners {
 // opens last, so that a response from it means that the others are open.
 func startListeners(ctx context.Context, s *Server) error {
 	ls := newListeners(s.env, s.tls)
-	s.listeners = ls
-	export(s.metrics, []metric[uint64]{disallowedMetric()}, ls.disallowed.Load)
+	export(s.metrics, []metric[uint64]{disallowedMetric()}, ls.group.Disallowed)
 	raw, err := rawPorts(&s.cfg, s.mounted.routes)
 	if err != nil {
 		return err
 	}
 	for _, p := range raw {
-		if err := ls.openRaw(ctx, p); err != nil {
+		at, err := ls.group.OpenRaw(ctx, listen.Binding{Name: p.name, Key: p.key, Address: p.address, Slots: &s.slots, Proxied: true}, p.serve)
+		if err != nil {
 			return err
 		}
+		s.ports.update(func(all *Ports) { all.Raw = withEntry(all.Raw, p.name, at) })
 	}
-	if err := ls.openPublic(ctx, "http", "http.listen", s.cfg.HTTP.Listen, sharedHandler(s.env, s.federation, s.withProxyRetry(s.mounted.router))); err != nil {
+	if err := ls.openPublic(ctx, "http", "http.listen", s.cfg.HTTP.Listen, sharedHandler(s.env, s.federation, s.monitor.withProxyRetry(s.mounted.router))); err != nil {
 		return err
 	}
 	for _, e := range s.dialects.enabled {
 		if d := e.settings; d.Listen != "" {
-			if err := ls.openPublic(ctx, d.Name, "dialects."+d.Name+".listen", d.Listen, s.withProxyRetry(s.mounted.router.Only(d.Name))); err != nil {
+			if err := ls.openPublic(ctx, d.Name, "dialects."+d.Name+".listen", d.Listen, s.monitor.withProxyRetry(s.mounted.router.Only(d.Name))); err != nil {
 				return err
 			}
 		}
 	}
-	if err := ls.openAgent(ctx, s.loadReport); err != nil {
+	if err := ls.openAgent(ctx, s.monitor.loadReport); err != nil {
 		return err
 	}
 	acme := s.tls.acme
 	if at := s.cfg.TLS.ACME.HTTPListen; acme != nil && at != "" {
-		if err := ls.open(ctx, binding{name: "acme", key: "tls.acme.http_listen", address: at, handler: acme.httpHandler(), slots: &ls.slots}); err != nil {
+		if err := ls.open(ctx, listen.Binding{Name: "acme", Key: "tls.acme.http_listen", Address: at, Slots: &s.slots}, acme.HTTPHandler()); err != nil {
 			return err
 		}
 	}
-	err = ls.open(ctx, binding{name: "admin", key: "admin.listen", address: s.cfg.Admin.Listen, handler: s.admin.handler, tls: s.tls.config, allowPlain: true})
+	err = ls.open(ctx, listen.Binding{Name: "admin", Key: "admin.listen", Address: s.cfg.Admin.Listen, TLS: s.tls.config, AllowPlain: true}, s.admin.handler)
 	if err != nil || acme == nil {
 		return err
 	}
-	acme.start(ls.life)
+	s.life.spawn(acme.Obtain)
 	return nil
 }
 
@@ -88,34 +90,23 @@ func sharedHandler(e *env, fed *federator, router http.Handler) http.Handler {
 
 // openPublic opens a client listener, with TLS, reverse proxy support and the connection limit.
 func (ls *listeners) openPublic(ctx context.Context, name, key, address string, h http.Handler) error {
-	trusted, err := ls.cfg.HTTP.Proxies()
-	if err != nil {
-		return err
-	}
-	b := binding{name: name, key: key, address: address, handler: withProxyHeaders(trusted, ls.cfg.HTTP.ProxyHeader, h), tls: ls.tls.config, slots: &ls.slots}
-	if ls.cfg.HTTP.ProxyProtocol {
-		b.proxyProtocolPeers = trusted
-	}
-	return ls.open(ctx, b)
+	return ls.open(ctx, listen.Binding{Name: name, Key: key, Address: address, TLS: ls.tls.config, Slots: &ls.slots, Proxied: true}, h)
 }
 
-func (ls *listeners) open(ctx context.Context, b binding) (err error) {
-	if b.filter, err = ls.newPeerFilter(b.name); err != nil {
-		return err
-	}
-	l, err := listen(ctx, ls.life.ctx, b, ls.cfg.HTTP, ls.log)
+func (ls *listeners) open(ctx context.Context, b listen.Binding, h http.Handler) error {
+	b.AllowFrom = map[string][]string{"http": ls.cfg.HTTP.AllowFrom, "admin": ls.cfg.Admin.AllowFrom}[b.Name]
+	at, err := ls.group.OpenHTTP(ctx, b, h)
 	if err != nil {
 		return err
 	}
-	ls.http = append(ls.http, l)
 	ls.ports.update(func(p *Ports) {
-		switch at := l.net.Addr().String(); b.name {
+		switch b.Name {
 		case "http":
 			p.HTTP = at
 		case "admin":
 			p.Admin = at
 		default:
-			p.Dialects = withEntry(p.Dialects, b.name, at)
+			p.Dialects = withEntry(p.Dialects, b.Name, at)
 		}
 	})
 	return nil
@@ -130,16 +121,6 @@ func withEntry(m map[string]string, key, value string) map[string]string {
 	return m
 }
 
-// close closes all listeners concurrently, and waits for their connections.
-func (ls *listeners) close(ctx context.Context) error {
-	ls.ports.update(func(p *Ports) { p.HTTP, p.Admin, p.Agent, p.Dialects, p.Raw = "", "", "", nil, nil })
-	var wg sync.WaitGroup
-	for _, l := range ls.http {
-		wg.Go(func() { l.close(ctx) })
-	}
-	for _, l := range ls.raw {
-		wg.Go(l.close)
-	}
-	wg.Wait()
-	return nil
+func disallowedMetric() metric[uint64] {
+	return newMetric(counter, "disallowed_connections_total", "Connections closed because of http.allow_from or admin.allow_from.", func(n uint64) uint64 { return n })
 }

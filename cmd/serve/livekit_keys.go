@@ -39,8 +39,8 @@ func (m *mountedDialects) liveKitDialect() *livekit.Dialect {
 }
 
 // withChangedSecrets adds liveKitKeys to the changed keys if only the content of a secret_file has changed.
-func (s *Server) withChangedSecrets(changed []string, read *config.Config) []string {
-	d := s.mounted.liveKitDialect()
+func (m *mountedDialects) withChangedSecrets(changed []string, read *config.Config) []string {
+	d := m.liveKitDialect()
 	if c, err := LiveKitSection(read); d != nil && err == nil && !d.UsesKeys(c) && !slices.Contains(changed, liveKitKeys) {
 		return append(changed, liveKitKeys)
 	}

@@ -6,16 +6,32 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/cluster"
 	"dragoman/cluster/load"
 	"dragoman/cluster/membership"
+	"dragoman/cluster/relay"
+	"dragoman/media"
 )
+
+// monitor determines the node's load and readiness, for admission control, load balancers and other nodes.
+type monitor struct {
+	*env
+	db      *database
+	engine  *media.Engine
+	rooms   *bridge.Local
+	node    *cluster.Running // nil without a cluster
+	relays  *relay.Relays    // likewise
+	drainer *drainer
+	load    *load.Controller
+}
 
 // startLoad starts measuring the node's load, and gossips it in a cluster.
 func startLoad(_ context.Context, s *Server) error {
-	s.load = load.New(s.loadLimits, s.slots.count)
-	s.gossipLoad(s.load.Status())
-	s.life.spawn(s.watchLoad)
-	export(s.metrics, loadMetrics(), func() loadStats { return loadStats{s.load.Status(), s.load.Refusals(), s.slots.refused.Load()} })
+	m := &monitor{s.env, s.db, s.engine, s.rooms, s.node, s.relays, s.drainer, load.New(s.loadLimits, s.slots.Count)}
+	s.monitor = m
+	m.gossipLoad(m.load.Status())
+	s.life.spawn(m.watchLoad)
+	export(s.metrics, loadMetrics(), func() loadStats { return loadStats{m.load.Status(), m.load.Refusals(), s.slots.Refused()} })
 	return nil
 }
 
@@ -28,23 +44,23 @@ func (e *env) loadLimits() load.Limits {
 }
 
 // watchLoad measures the node's usage until ctx ends, and logs each change of the level.
-func (s *Server) watchLoad(ctx context.Context) {
-	at, cpu, sent, level := time.Now(), cpuTime(), s.bytesSent(), load.Open
+func (m *monitor) watchLoad(ctx context.Context) {
+	at, cpu, sent, level := time.Now(), cpuTime(), m.bytesSent(), load.Open
 	for pause(ctx, load.SampleInterval) {
-		now, cpuNow, sentNow := time.Now(), cpuTime(), s.bytesSent()
-		u := load.Usage{Period: now.Sub(at), CPU: cpuNow - cpu, Seats: s.rooms.Seats()}
+		now, cpuNow, sentNow := time.Now(), cpuTime(), m.bytesSent()
+		u := load.Usage{Period: now.Sub(at), CPU: cpuNow - cpu, Seats: m.rooms.Seats()}
 		if sent > 0 && sentNow > sent { // the sum is 0 while bandwidth is ignored
 			u.Sent = sentNow - sent
 		}
 		at, cpu, sent = now, cpuNow, sentNow
-		s.load.Record(u)
-		status := s.load.Status()
-		s.gossipLoad(status)
+		m.load.Record(u)
+		status := m.load.Status()
+		m.gossipLoad(status)
 		switch {
 		case status.Level > level:
-			s.log.Warn("load is high; refusing some new clients", "level", status.Level.String(), "percent", percent(status.Load), "limit", status.Key)
+			m.log.Warn("load is high; refusing some new clients", "level", status.Level.String(), "percent", percent(status.Load), "limit", status.Key)
 		case status.Level < level:
-			s.log.Info("load has fallen", "level", status.Level.String(), "percent", percent(status.Load))
+			m.log.Info("load has fallen", "level", status.Level.String(), "percent", percent(status.Load))
 		}
 		level = status.Level
 	}
@@ -59,14 +75,14 @@ const (
 
 // bytesSent estimates the media bytes that the node has sent. It returns 0 if bandwidth is ignored, because reading
 // the counters visits every subscription.
-func (s *Server) bytesSent() uint64 {
-	if s.currentConfig().Load.BandwidthMbit == 0 {
+func (m *monitor) bytesSent() uint64 {
+	if m.currentConfig().Load.BandwidthMbit == 0 {
 		return 0
 	}
-	m := s.engine.Stats()
-	n := m.BytesOut + m.PacketsOut*packetOverhead + m.Repeated*retransmitPacket + m.Padding*paddingPacket
-	if s.relays != nil {
-		r := s.relays.Stats()
+	e := m.engine.Stats()
+	n := e.BytesOut + e.PacketsOut*packetOverhead + e.Repeated*retransmitPacket + e.Padding*paddingPacket
+	if m.relays != nil {
+		r := m.relays.Stats()
 		n += r.BytesOut + r.PacketsOut*packetOverhead + r.Repeated*retransmitPacket
 	}
 	return n
@@ -80,15 +96,15 @@ const (
 )
 
 // gossipLoad announces this node's load, by which the other nodes place new rooms and redirect clients.
-func (s *Server) gossipLoad(status load.Status) {
-	if s.node == nil {
+func (m *monitor) gossipLoad(status load.Status) {
+	if m.node == nil {
 		return
 	}
 	steps := percent(status.Load) / percentPerLoadStep
-	s.node.Gossip.SetLoad(uint8(min(255, int(s.rooms.Stats().Sessions)/sessionsPerLoadStep+steps)))
-	s.node.Gossip.SetCapacity(membership.Capacity{
-		Known: true, NoStore: s.db.health.state() != nil, Level: uint8(status.Level), Percent: uint8(steps * percentPerLoadStep),
-		URL: s.currentConfig().Load.NodeURL,
+	m.node.Gossip.SetLoad(uint8(min(255, int(m.rooms.Stats().Sessions)/sessionsPerLoadStep+steps)))
+	m.node.Gossip.SetCapacity(membership.Capacity{
+		Known: true, NoStore: m.db.health.state() != nil, Level: uint8(status.Level), Percent: uint8(steps * percentPerLoadStep),
+		URL: m.currentConfig().Load.NodeURL,
 	})
 }
 

@@ -24,12 +24,16 @@ import (
 // limited gives a node 1000 connections, of which addLoad can occupy some.
 func limited(c *config.Config) { c.Limits.Connections, c.Admin.AgentListen = 1000, "127.0.0.1:0" }
 
+type endlessListener struct{ net.Listener }
+
+func (endlessListener) Accept() (net.Conn, error) { return &net.TCPConn{}, nil }
+
 // addLoad adds to the load of a limited node, and announces the result.
 func (s *Server) addLoad(percent int) {
-	s.slots.mu.Lock()
-	s.slots.used += 10 * percent
-	s.slots.mu.Unlock()
-	s.gossipLoad(s.load.Status())
+	for range 10 * percent {
+		s.slots.Limit(endlessListener{}).Accept()
+	}
+	s.monitor.gossipLoad(s.monitor.load.Status())
 }
 
 // balancerView returns the statuses of /readyz and /loadz, and the line for HAProxy.
@@ -90,7 +94,7 @@ func TestABusyNodeRefusesNewMeetingsInEveryDialect(t *testing.T) {
 	join(t, ahoy(s), "daily", "Ann")
 	s.addLoad(80)
 	for _, d := range driver.Dialects() {
-		before := s.load.Refusals().Busy
+		before := s.monitor.load.Refusals().Busy
 		p := d.New(driver.Options{Addr: s.Ports().HTTP, Path: "/" + d.Name, Name: "Ben", Media: synth.Config{Sparse: true, FewCodecs: true}})
 		err := p.Join(t.Context(), "new-"+d.Name, bridge.NoRole)
 		if err == nil && d.JoinsByMedia {
@@ -98,7 +102,7 @@ func TestABusyNodeRefusesNewMeetingsInEveryDialect(t *testing.T) {
 		}
 		p.Close()
 		want := map[string]string{"ahoy": "503", "asn": "503", "nkmedia": "300001", "k3k": "1013", "livekit": "503", "spreed": "unknown"}[d.Name]
-		if r, ok := errors.AsType[*driver.Refused](err); !ok || r.Code != want || s.load.Refusals().Busy == before {
+		if r, ok := errors.AsType[*driver.Refused](err); !ok || r.Code != want || s.monitor.load.Refusals().Busy == before {
 			t.Errorf("%s: %v, want the refusal %s", d.Name, err, want)
 		}
 	}
@@ -125,7 +129,7 @@ func TestABusyNodeSendsClientsToAnEmptierOne(t *testing.T) {
 	busy, other := nodes[0], nodes[1]
 	join(t, ahoy(other), "daily", "Ann")
 	busy.addLoad(80)
-	wait(t, "the other node is known", busy.hasBetterNode)
+	wait(t, "the other node is known", busy.monitor.hasBetterNode)
 	wait(t, "the level is gossiped", func() bool { return other.nodesByName(t)["n0"].Level == "busy" })
 	busy.expectView(t, 200, 503, "drain\n")
 	other.expectView(t, 200, 200, "ready 100%\n")
@@ -140,7 +144,7 @@ func TestABusyNodeSendsClientsToAnEmptierOne(t *testing.T) {
 	}
 
 	other.addLoad(80)
-	wait(t, "both are busy", func() bool { return !busy.hasBetterNode() })
+	wait(t, "both are busy", func() bool { return !busy.monitor.hasBetterNode() })
 	busy.expectView(t, 200, 200, "ready ")
 	if status := upgradeStatus(t, busy); status != 101 {
 		t.Errorf("a WebSocket while all nodes are busy: %d", status)
@@ -170,9 +174,9 @@ func TestCPUIsMeasured(t *testing.T) {
 
 // withoutStore returns a copy of a server that sees a database outage of a given age. The real health check would
 // overwrite it.
-func withoutStore(s *Server, age time.Duration) *Server {
+func withoutStore(s *Server, age time.Duration) *monitor {
 	db := &database{health: dbHealth{err: bridge.Errorf(bridge.Unavailable, "the database did not answer in time"), since: time.Now().Add(-age)}}
-	return &Server{env: s.env, db: db, rooms: s.rooms, node: s.node, drainer: s.drainer, load: s.load}
+	return &monitor{env: s.env, db: db, rooms: s.rooms, node: s.node, drainer: s.drainer, load: s.monitor.load}
 }
 
 func TestReadinessOfOneNodeWithoutTheStore(t *testing.T) {
@@ -188,7 +192,7 @@ func TestReadinessOfOneNodeWithoutTheStore(t *testing.T) {
 
 func TestReadinessOfAClusterWithoutTheStore(t *testing.T) {
 	nodes := newCluster(t, "n0", "n1")
-	wait(t, "the other node is known", func() bool { return len(nodes[0].otherNodes()) == 1 })
+	wait(t, "the other node is known", func() bool { return len(nodes[0].monitor.otherNodes()) == 1 })
 	if err := withoutStore(nodes[0], 0).checkReady(); err != nil {
 		t.Errorf("before the other node can have noticed the outage: %v", err)
 	}
@@ -202,27 +206,5 @@ func TestReadinessOfAClusterWithoutTheStore(t *testing.T) {
 	wait(t, "the node is ready because no node has the database", func() bool { return cut.checkReady() == nil })
 	if status, text := get(t, "http://"+nodes[1].Ports().Admin+"/readyz"); status == 200 && !strings.Contains(text, "degraded: ") {
 		t.Errorf("/readyz hides the outage: %s", text)
-	}
-}
-
-func TestExcessConnectionsAreBounded(t *testing.T) {
-	slots := &connSlots{most: 1}
-	var all []*slotConn
-	for range 1 + maxExcess {
-		c, _ := net.Pipe()
-		all = append(all, slots.add(c))
-	}
-	if slots.add(nil) != nil || all[1].takeSlot() {
-		t.Fatal("a connection is served above the limit")
-	}
-	all[0].Close()
-	if !all[1].takeSlot() || all[2].takeSlot() {
-		t.Error("the free slot did not go to exactly one waiting connection")
-	}
-	for _, c := range all {
-		c.Close()
-	}
-	if slots.used != 0 || slots.excess != 0 {
-		t.Errorf("%d and %d connections are still counted", slots.used, slots.excess)
 	}
 }

@@ -124,28 +124,6 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-// Files from data_dir are copied to the store once, and never replace newer ones.
-func TestACMEStorageImportsDataDir(t *testing.T) {
-	cfg := free()
-	cfg.DataDir = t.TempDir()
-	dir := filepath.Join(cfg.DataDir, "acme/certificates/ca.invalid-dir/localhost")
-	noError(t, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "localhost.key"), []byte("key"), 0o600))
-	storage := newACMEStorage(start(t, cfg).db.DB)
-	noError(t, storage.importDir(t.Context(), filepath.Join(cfg.DataDir, "acme")))
-	noError(t, os.WriteFile(filepath.Join(dir, "localhost.key"), []byte("older key"), 0o600), storage.importDir(t.Context(), filepath.Join(cfg.DataDir, "acme")))
-	key, err := storage.Load(t.Context(), "certificates/ca.invalid-dir/localhost/localhost.key")
-	noError(t, err)
-	folders, err := storage.List(t.Context(), "certificates", false)
-	noError(t, err)
-	info, err := storage.Stat(t.Context(), folders[0])
-	if string(key) != "key" || !slices.Equal(folders, []string{"certificates/ca.invalid-dir"}) || info.IsTerminal || err != nil {
-		t.Errorf("%q, %v, %+v, %v", key, folders, info, err)
-	}
-	if _, err := storage.Load(t.Context(), "absent"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("%v", err)
-	}
-}
-
 // The copy from which a room would fail over names the sender of each message, and can be pruned.
 func TestPruneMirroredChat(t *testing.T) {
 	nodes := newClusterWith(t, func(c *config.Config) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/cmd/serve/listen"
 	"dragoman/dialects/admin"
 	"dragoman/media"
 )
@@ -15,7 +16,7 @@ func startMedia(_ context.Context, s *Server) error {
 	cfg := s.cfg.Media
 	cfg.Log = s.log.With("part", "media")
 	cfg.OnHandshakeFailure = s.taps.MediaFailed
-	return withPortAdvice(openMedia(s, cfg), "media.udp") // the error names the socket that failed
+	return listen.WithPortAdvice(openMedia(s, cfg), "media.udp") // the error names the socket that failed
 }
 
 func openMedia(s *Server, cfg media.Config) error {

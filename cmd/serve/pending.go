@@ -18,7 +18,7 @@ func (s *Server) findPending() admin.Pending {
 		p.Invalid = true
 		return p
 	}
-	for _, key := range s.withChangedSecrets(config.Changes(s.currentConfig(), &read), &read) {
+	for _, key := range s.mounted.withChangedSecrets(config.Changes(s.currentConfig(), &read), &read) {
 		if isReloadable(key) {
 			p.Reload = append(p.Reload, key)
 		} else {

@@ -53,7 +53,7 @@ func TestRawTCP(t *testing.T) {
 		t.Errorf("a connection above the limit was not closed: %v", err)
 	}
 	first.Close()
-	wait(t, "the slot is released", func() bool { return s.slots.count() == 0 })
+	wait(t, "the slot is released", func() bool { return s.slots.Count() == 0 })
 	second := dial()
 	defer second.Close()
 	if _, err := io.ReadFull(second, head); err != nil {

@@ -4,11 +4,12 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/exec"
-	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
 	"dragoman/cluster"
@@ -17,12 +18,18 @@ import (
 	"dragoman/media/recorder"
 )
 
+// recorderService records audio and video. Its fields are nil if recording is off.
+type recorderService struct {
+	service *recorder.Service
+	starter *recorder.Starter // starts automatic recordings
+}
+
 // openRecorder precedes startRooms, so that automatic recordings see every room.
 func openRecorder(_ context.Context, s *Server) error {
 	if s.cfg.Recorder.Dir != "" || s.cfg.Dev {
-		s.autoRecorder = recorder.NewStarter()
+		s.recorder.starter = recorder.NewStarter()
 		s.life.onClose(func(context.Context) error {
-			s.autoRecorder.Close() // for a failed start-up
+			s.recorder.starter.Close() // for a failed start-up
 			return nil
 		})
 	}
@@ -31,7 +38,7 @@ func openRecorder(_ context.Context, s *Server) error {
 
 // startRecorder opens the recording service. It stops before the rooms and the webhooks.
 func startRecorder(_ context.Context, s *Server) error {
-	if s.autoRecorder == nil {
+	if s.recorder.starter == nil {
 		return nil
 	}
 	c := recorderConfig(s)
@@ -47,9 +54,9 @@ func startRecorder(_ context.Context, s *Server) error {
 	if err != nil {
 		return fmt.Errorf("recorder.dir or recorder.s3: %w", err)
 	}
-	s.recorder, s.drainer.recorder = service, service
+	s.recorder.service, s.drainer.recorder = service, service
 	s.life.onStop(func(context.Context) error {
-		s.autoRecorder.Close()
+		s.recorder.starter.Close()
 		return service.Close()
 	})
 	export(s.metrics, recorderMetrics(), service.Stats)
@@ -58,9 +65,9 @@ func startRecorder(_ context.Context, s *Server) error {
 
 // runRecorder follows startWebhooks, because the service reports to the dialects' receivers.
 func runRecorder(_ context.Context, s *Server) error {
-	if s.recorder != nil {
-		s.recorder.Run()
-		s.autoRecorder.Run(s.recorder, s.planRecordings)
+	if s.recorder.service != nil {
+		s.recorder.service.Run()
+		s.recorder.starter.Run(s.recorder.service, s.mounted.planRecordings)
 	}
 	return nil
 }
@@ -71,7 +78,8 @@ func recorderConfig(s *Server) recorder.Config {
 		Dir: r.Dir, Keep: r.Keep, MaxDuration: r.MaxDuration, MaxActive: r.MaxActive, MaxQueued: r.MaxQueued, MinFree: uint64(r.MinFree),
 		DiscardTracks: r.DiscardTracks, S3: RecorderBucket(r), S3Prefix: r.S3.Prefix, S3Endpoints: r.S3Endpoints,
 		Rooms: s.allRooms(), Media: s.engine, Store: s.db.Recordings(), Tickets: s.db.Tickets(), Log: s.log.With("part", "recorder"),
-		TicketKey: bridge.Secret("recorder/" + hex.EncodeToString(s.key)), DiskFree: diskFree, Notify: s.reportRecording,
+		TicketKey: bridge.Secret("recorder/" + hex.EncodeToString(s.key)), DiskFree: diskFree,
+		Notify:   func(ctx context.Context, r recording.Recording) { s.mounted.reportRecording(ctx, r, s.webhooks, s.log) },
 		Draining: func() bool { return s.drainer.isDraining() || !s.life.up.Load() },
 	}
 	if program, err := exec.LookPath(r.FFmpeg); err == nil {
@@ -93,20 +101,20 @@ func RecorderBucket(r config.Recorder) recording.S3 {
 // DiskFree returns the free space, in bytes, of the file system that contains dir.
 func DiskFree(dir string) (n uint64, known bool) { return diskFree(dir) }
 
-// recordingService returns Env.Recorder, which is nil if recording is off.
-func (s *Server) recordingService() recording.Service {
-	if s.recorder == nil {
+// forDialects returns Env.Recorder, which is nil if recording is off.
+func (r *recorderService) forDialects() recording.Service {
+	if r.service == nil {
 		return nil
 	}
-	return s.recorder
+	return r.service
 }
 
-// observeForRecorder adds the observer for automatic recordings to another one, which may be nil.
-func (s *Server) observeForRecorder(at bridge.Snapshot, other bridge.Observer) bridge.Observer {
-	if s.autoRecorder == nil {
+// observeRoom adds the observer for automatic recordings to another one, which may be nil.
+func (r *recorderService) observeRoom(at bridge.Snapshot, other bridge.Observer) bridge.Observer {
+	if r.starter == nil {
 		return other
 	}
-	own := s.autoRecorder.Observe(at)
+	own := r.starter.Observe(at)
 	return func(e bridge.Event) {
 		if own(e); other != nil {
 			other(e)
@@ -114,8 +122,8 @@ func (s *Server) observeForRecorder(at bridge.Snapshot, other bridge.Observer) b
 	}
 }
 
-func (s *Server) planRecordings(dialect string, plan []byte, c persist.RoomChange) []recording.Request {
-	for _, r := range s.mounted.routes {
+func (m *mountedDialects) planRecordings(dialect string, plan []byte, c persist.RoomChange) []recording.Request {
+	for _, r := range m.routes {
 		if p, ok := r.Dialect.(dialects.RecordingPlanner); ok && p.Name() == dialect {
 			return p.PlanRecordings(plan, c)
 		}
@@ -124,15 +132,15 @@ func (s *Server) planRecordings(dialect string, plan []byte, c persist.RoomChang
 }
 
 // reportRecording queues the webhooks for a recording's new state.
-func (s *Server) reportRecording(ctx context.Context, r recording.Recording) {
-	for _, route := range s.mounted.routes {
+func (m *mountedDialects) reportRecording(ctx context.Context, r recording.Recording, hooks *notify.Webhooks, log *slog.Logger) {
+	for _, route := range m.routes {
 		n, ok := route.Dialect.(dialects.RecordingNotifier)
 		if !ok || len(n.Webhooks()) == 0 {
 			continue
 		}
 		if messages := n.RenderRecordingWebhook(r); len(messages) > 0 {
-			if err := s.webhooks.Post(ctx, n.Name(), r.Room, messages...); err != nil {
-				s.log.Warn("queuing the webhook of a recording failed", "recording", r.ID, "err", err)
+			if err := hooks.Post(ctx, n.Name(), r.Room, messages...); err != nil {
+				log.Warn("queuing the webhook of a recording failed", "recording", r.ID, "err", err)
 			}
 		}
 	}
@@ -153,17 +161,6 @@ func (l reportLinks) Request(ctx context.Context, node bridge.NodeID, request []
 
 func (l reportLinks) RequestAll(ctx context.Context, request []byte) map[bridge.NodeID][]byte {
 	return l.node.Reports(ctx, l.topic+string(request))
-}
-
-// report responds to another node.
-func (s *Server) report(ctx context.Context, topic string) ([]byte, error) {
-	if request, ok := strings.CutPrefix(topic, recorderTopic); ok && s.recorder != nil {
-		return s.recorder.Respond(ctx, []byte(request))
-	}
-	if request, ok := strings.CutPrefix(topic, whipTopic); ok && s.whip.Load() != nil {
-		return s.whip.Load().Respond(ctx, []byte(request))
-	}
-	return s.federation.report(topic)
 }
 
 func recorderMetrics() []metric[recorder.Stats] {

@@ -80,7 +80,7 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	}
 	was := s.currentConfig()
 	is := *was
-	changed := s.withChangedSecrets(config.Changes(was, &read), &read)
+	changed := s.mounted.withChangedSecrets(config.Changes(was, &read), &read)
 	for _, p := range reloadables() {
 		keys := p.matchingKeys(changed)
 		if len(keys) == 0 {
@@ -106,21 +106,18 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	return out, nil
 }
 
-// reloadKeys calls rekey in a cluster, and adds the key file to out if its keys have changed.
+// reloadKeys reloads a cluster's key file and link certificate, and adds the key file to out if its keys have changed.
 func (s *Server) reloadKeys(out *admin.Reloaded) error {
 	if s.node == nil {
 		return nil
 	}
 	was := s.node.KeyIDs()
-	err := s.rekey()
+	err := s.node.Rekey()
 	if !slices.Equal(was, s.node.KeyIDs()) {
 		out.Taken = append(out.Taken, "cluster.key_file")
 	}
 	return err
 }
-
-// rekey reloads the cluster's key file and link certificate, which are not watched.
-func (s *Server) rekey() error { return s.node.Rekey() }
 
 // matchingKeys returns the changed keys that belong to the part.
 func (p reloadable) matchingKeys(changed []string) (keys []string) {
@@ -147,7 +144,7 @@ func applyLimits(_ context.Context, s *Server, was, is *config.Config) ([]string
 	s.rooms.LimitPeers(is.Limits.PeerConnections)
 	s.rooms.LimitGroups(is.Limits.BreakoutRooms)
 	if was.Limits.Connections != is.Limits.Connections {
-		s.slots.set(is.Limits.Connections)
+		s.slots.Set(is.Limits.Connections)
 	}
 	return nil, nil
 }

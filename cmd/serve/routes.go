@@ -111,19 +111,19 @@ func startDialects(_ context.Context, s *Server) error {
 	}
 	s.rooms.ResolveSpecs(defined.specForJoin)
 	var rooms bridge.Host = federatedHost{defined, &s.federation.running}
-	rooms = admittingHost{rooms, s.load, s.hasBetterNode}
+	rooms = admittingHost{rooms, s.monitor.load, s.monitor.hasBetterNode}
 	rooms = s.tracer.Host(rooms)
 	shared := dialects.Env{
 		Host: rooms, Gate: s.auth.gate, Store: s.db, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
-		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recordingService(), Telephone: s.cfg.SIP.Number,
+		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recorder.forDialects(), Telephone: s.cfg.SIP.Number,
 	}
-	s.openWHIP(shared)
-	shared.WHIP = s.whipService()
+	openWHIP(s, shared)
+	shared.WHIP = s.whip.forDialects()
 	routes := s.dialects.routes(shared)
 	for i, r := range routes {
 		routes[i].Env.Observer = s.taps.Observer(r.Dialect.Name())
 		routes[i].Env.Redirect = func() string {
-			if node := s.redirectURL(); node != "" {
+			if node := s.monitor.redirectURL(); node != "" {
 				return node + r.Prefix
 			}
 			return ""

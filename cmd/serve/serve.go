@@ -17,16 +17,14 @@ import (
 	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
 	"dragoman/cluster"
-	"dragoman/cluster/load"
 	"dragoman/cluster/relay"
+	"dragoman/cmd/serve/listen"
 	"dragoman/cmd/serve/tracing"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/all"
 	"dragoman/dialects/transcript/tap"
-	"dragoman/dialects/whip"
 	"dragoman/media"
-	"dragoman/media/recorder"
 )
 
 // A service starts one component of a server. It may use the components of the services before it. It registers
@@ -86,8 +84,8 @@ type env struct {
 	life    *lifecycle
 	metrics *prometheus.Registry
 	ports   boundPorts
-	slots   connSlots // connection limit of all client listeners
-	cores   int       // available to the process
+	slots   listen.Slots // connection limit of all client listeners
+	cores   int          // available to the process
 }
 
 // Server is one node. Its methods may be called from any goroutine.
@@ -112,18 +110,14 @@ type Server struct {
 	rooms      *bridge.Local
 	node       *cluster.Running // nil without a cluster
 	relays     *relay.Relays    // nil without a cluster
-	load       *load.Controller
+	monitor    *monitor
 	federation *federator
 	drainer    *drainer
 	configured *configuredRooms
 	mounted    *mountedDialects
 	admin      adminAPI
-	listeners  *listeners
-
-	autoRecorder *recorder.Starter // nil if recording is off
-	recorder     *recorder.Service // likewise
-
-	whip atomic.Pointer[whip.Service] // nil if WHIP is off; other nodes send requests before it is set
+	recorder   recorderService
+	whip       whipService
 }
 
 // New builds a server without opening any port. It returns an error if the configuration is invalid.

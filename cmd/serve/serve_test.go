@@ -20,6 +20,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -28,6 +29,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/livekit/quiet"
+	"dragoman/cmd/serve/certs"
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
 	"dragoman/dialects/all"
@@ -382,7 +384,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 		t.Error("the refusal is not counted")
 	}
 	ann.Close()
-	wait(t, "the slot is released", func() bool { return s.slots.count() == 0 })
+	wait(t, "the slot is released", func() bool { return s.slots.Count() == 0 })
 	if status, _ := get(t, "http://"+p.HTTP+"/"); status != 200 {
 		t.Errorf("the slot was not released: %d", status)
 	}
@@ -487,22 +489,25 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-func TestCertificateIsReadAgain(t *testing.T) {
+func TestCertificateIsReadAgain(t *testing.T) { synctest.Test(t, testCertificateIsReadAgain) }
+
+func testCertificateIsReadAgain(t *testing.T) {
 	dir := t.TempDir()
 	pair(t, dir, 1)
-	c, err := newCertificate(config.TLS{Mode: "files", CertFile: filepath.Join(dir, "cert.pem"), KeyFile: filepath.Join(dir, "key.pem")}, slog.New(slog.DiscardHandler))
+	certFile, keyFile := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	c, err := certs.ReadFiles(certFile, keyFile, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	serial := func(changed time.Time) int64 {
 		t.Helper()
-		for _, name := range []string{c.certFile, c.keyFile} {
+		for _, name := range []string{certFile, keyFile} {
 			if err := os.Chtimes(name, changed, changed); err != nil && !os.IsNotExist(err) {
 				t.Fatal(err)
 			}
 		}
-		c.checkedAt = time.Time{} // force a check of the files
-		got, err := c.get(nil)
+		time.Sleep(5 * time.Second) // virtual time
+		got, err := c.Config().GetCertificate(nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -516,7 +521,7 @@ func TestCertificateIsReadAgain(t *testing.T) {
 	if n := serial(now.Add(time.Second)); n != 2 {
 		t.Errorf("serial %d, want the new one", n)
 	}
-	if err := os.WriteFile(c.certFile, []byte("half a file"), 0o600); err != nil {
+	if err := os.WriteFile(certFile, []byte("half a file"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if n := serial(now.Add(2 * time.Second)); n != 2 {

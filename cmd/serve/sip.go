@@ -11,6 +11,7 @@ import (
 	"slices"
 	"syscall"
 
+	"dragoman/cmd/serve/listen"
 	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/sip"
@@ -117,7 +118,7 @@ func listenSIP(ctx context.Context, in config.SIP, c *sip.Config) (err error) {
 	var l net.ListenConfig
 	if in.TLSListen != "" {
 		if c.TLS, err = l.Listen(ctx, "tcp", in.TLSListen); err != nil {
-			return withPortAdvice(fmt.Errorf("sip.tls_listen: %w", err), "sip.tls_listen")
+			return listen.WithPortAdvice(fmt.Errorf("sip.tls_listen: %w", err), "sip.tls_listen")
 		}
 	}
 	if in.Listen == "" {
@@ -136,7 +137,7 @@ func listenSIP(ctx context.Context, in config.SIP, c *sip.Config) (err error) {
 	if c.TLS != nil {
 		_ = c.TLS.Close()
 	}
-	return withPortAdvice(fmt.Errorf("sip.listen: %w", err), "sip.listen")
+	return listen.WithPortAdvice(fmt.Errorf("sip.listen: %w", err), "sip.listen")
 }
 
 // CheckSIPPrompts returns an error if a directory of prompts is unusable.

@@ -5,13 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/cluster/membership"
 )
 
 // dbHealth is the result of the database health checks. While they fail, running rooms continue; see
@@ -75,32 +73,6 @@ func (h *dbHealth) outage() (time.Duration, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return time.Since(h.since), h.err
-}
-
-// outageNoticeTime is the time in which all nodes notice a common outage and announce it.
-const outageNoticeTime = 6 * time.Second
-
-// storeUnready returns the database's error if that makes the node unready: another node can use the database, or
-// there is no room that the node could serve without it.
-func (s *Server) storeUnready() error {
-	lasted, err := s.db.health.outage()
-	switch {
-	case err == nil:
-		return nil
-	case s.node != nil: // rooms may run on any node
-		if lasted > outageNoticeTime && slices.ContainsFunc(s.otherNodes(), func(c membership.Capacity) bool { return !c.NoStore }) {
-			return err
-		}
-		return nil
-	case s.rooms.CountParticipants() > 0:
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(s.life.ctx, time.Second)
-	defer cancel()
-	if listed, _ := s.rooms.List(ctx); len(listed) > 0 {
-		return nil
-	}
-	return err
 }
 
 // record stores the result of a check, and logs each change of state once.

@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"strings"
 	"sync"
@@ -90,29 +89,5 @@ func TestBodyTimeout(t *testing.T) {
 		if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("%s: the connection stays open: %v", at, err)
 		}
-	}
-	// The body timeout no longer applies once the body has been read.
-	slow := withBodyTimeout(c.HTTP.BodyTimeout, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body)
-		select {
-		case <-time.After(3 * c.HTTP.BodyTimeout):
-			w.WriteHeader(http.StatusNoContent)
-		case <-r.Context().Done():
-		}
-	}))
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := &http.Server{Handler: slow}
-	go func() { _ = server.Serve(l) }()
-	defer server.Close()
-	r, err := plain.Post("http://"+l.Addr().String(), "text/plain", strings.NewReader("all"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Body.Close()
-	if r.StatusCode != http.StatusNoContent {
-		t.Errorf("a slow answer: %s", r.Status)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"dragoman/cmd/serve/certs"
+	"dragoman/cmd/serve/listen"
 	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/media/turn"
@@ -26,21 +28,21 @@ func startTURN(_ context.Context, s *Server) error {
 	}
 	keys := s.tls.config
 	if c.CertFile != "" {
-		own, err := newCertificate(config.TLS{Mode: "files", CertFile: c.CertFile, KeyFile: c.KeyFile}, s.log)
+		own, err := certs.ReadFiles(c.CertFile, c.KeyFile, s.log)
 		if err != nil {
 			return err
 		}
-		keys = own.config()
-		export(s.metrics, []metric[time.Time]{turnCertificateMetric()}, own.expiry)
+		keys = own.Config()
+		export(s.metrics, []metric[time.Time]{turnCertificateMetric()}, own.Expiry)
 	} else if s.tls.acme != nil {
-		keys = s.tls.acme.config(c.Host)
+		keys = s.tls.acme.Config(c.Host)
 	}
 	server, err := turn.Start(turn.Config{
 		UDP: c.UDP, TCP: c.TCP, TLS: c.TLS, Key: keys, Media: s.engine.AdvertisedAddrs(),
 		Secret: c.Secret, Life: c.Life, Allocations: c.Allocations, Log: s.log.With("part", "turn"),
 	})
 	if err != nil {
-		return withPortAdvice(err, "media.turn.udp")
+		return listen.WithPortAdvice(err, "media.turn.udp")
 	}
 	s.turn = &turnServer{server, s.currentConfig}
 	s.life.onClose(func(context.Context) error { return server.Close() })

@@ -13,7 +13,11 @@ import (
 // openWebhooks precedes startRooms, so that the webhooks observe every room and stop after the rooms have ended.
 func openWebhooks(_ context.Context, s *Server) error {
 	s.webhooks = notify.NewWebhooks(notify.WebhookOptions{
-		Store: s.db.Webhooks(), Log: s.log.With("part", "webhooks"), Trace: s.tracer.Webhook, Running: s.roomMayBeRunning,
+		Store: s.db.Webhooks(), Log: s.log.With("part", "webhooks"), Trace: s.tracer.Webhook,
+		Running: func(ctx context.Context, id bridge.RoomID) bool { // false only if the cluster confirms that no node runs the room
+			_, err := s.allRooms().Lookup(ctx, id)
+			return bridge.CodeOf(err) != bridge.NotFound || s.life.closing.Load()
+		},
 	})
 	s.life.onStop(func(context.Context) error {
 		s.webhooks.Close()
@@ -53,11 +57,5 @@ func (s *Server) observeRoom(at bridge.Snapshot) bridge.Observer {
 	if id := at.Room.ID; at.Room.Unlisted && (id.Internal() || strings.HasPrefix(string(id), admin.Heartbeat)) {
 		return nil
 	}
-	return s.observeForRecorder(at, s.webhooks.Observe(at))
-}
-
-// roomMayBeRunning returns false only if the cluster confirms that no node runs a room.
-func (s *Server) roomMayBeRunning(ctx context.Context, id bridge.RoomID) bool {
-	_, err := s.allRooms().Lookup(ctx, id)
-	return bridge.CodeOf(err) != bridge.NotFound || s.life.closing.Load()
+	return s.recorder.observeRoom(at, s.webhooks.Observe(at))
 }

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"sync/atomic"
 
 	"dragoman/dialects"
 	"dragoman/dialects/whip"
@@ -11,7 +12,7 @@ import (
 const whipTopic = "whip "
 
 // openWHIP creates the WHIP service with the dialects' environment, unless it is disabled.
-func (s *Server) openWHIP(shared dialects.Env) {
+func openWHIP(s *Server, shared dialects.Env) {
 	c := s.cfg.WHIP
 	if !c.Enabled {
 		return
@@ -30,9 +31,12 @@ func (s *Server) openWHIP(shared dialects.Env) {
 	export(s.metrics, whipMetrics(), service.Stats)
 }
 
-// whipService returns Env.WHIP, which is nil if WHIP is disabled.
-func (s *Server) whipService() dialects.WHIP {
-	if service := s.whip.Load(); service != nil {
+// whipService holds nil if WHIP is disabled. It is atomic because other nodes send requests before it is set.
+type whipService struct{ atomic.Pointer[whip.Service] }
+
+// forDialects returns Env.WHIP, which is nil if WHIP is disabled.
+func (w *whipService) forDialects() dialects.WHIP {
+	if service := w.Load(); service != nil {
 		return service
 	}
 	return nil

@@ -1,4 +1,5 @@
-package serve
+// Package certs provides a node's TLS certificates, from files or by ACME.
+package certs
 
 import (
 	"crypto/tls"
@@ -9,11 +10,10 @@ import (
 	"time"
 
 	"dragoman/cluster/link"
-	"dragoman/config"
 )
 
-// certificate is a key pair that is reloaded when its files change.
-type certificate struct {
+// Files is a key pair that is reloaded when its files change.
+type Files struct {
 	certFile, keyFile string
 	log               *slog.Logger
 
@@ -26,12 +26,9 @@ type certificate struct {
 // certCheckInterval is the minimum time between checks of the files.
 const certCheckInterval = 5 * time.Second
 
-// newCertificate reads the key pair. It returns nil if TLS is off.
-func newCertificate(c config.TLS, log *slog.Logger) (*certificate, error) {
-	if c.Mode == "off" {
-		return nil, nil
-	}
-	cert := &certificate{certFile: c.CertFile, keyFile: c.KeyFile, log: log}
+// ReadFiles reads a key pair.
+func ReadFiles(certFile, keyFile string, log *slog.Logger) (*Files, error) {
+	cert := &Files{certFile: certFile, keyFile: keyFile, log: log}
 	if err := cert.read(); err != nil {
 		return nil, fmt.Errorf("cannot load the TLS certificate: %w", err)
 	}
@@ -39,7 +36,7 @@ func newCertificate(c config.TLS, log *slog.Logger) (*certificate, error) {
 	return cert, nil
 }
 
-func (c *certificate) read() error {
+func (c *Files) read() error {
 	changed, err := c.modTimes()
 	if err != nil {
 		return err
@@ -52,7 +49,7 @@ func (c *certificate) read() error {
 	return nil
 }
 
-func (c *certificate) modTimes() (at [2]time.Time, err error) {
+func (c *Files) modTimes() (at [2]time.Time, err error) {
 	for i, name := range []string{c.certFile, c.keyFile} {
 		info, err := os.Stat(name)
 		if err != nil {
@@ -65,7 +62,7 @@ func (c *certificate) modTimes() (at [2]time.Time, err error) {
 
 // get implements tls.Config.GetCertificate. If the files cannot be read, for example while they are being
 // replaced, the previous pair stays in use.
-func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (c *Files) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now := time.Now(); now.Sub(c.checkedAt) >= certCheckInterval {
@@ -84,24 +81,13 @@ func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return c.pair, nil
 }
 
-// expiry returns the end of the served certificate's validity.
-func (c *certificate) expiry() time.Time {
+// Expiry returns the end of the served certificate's validity.
+func (c *Files) Expiry() time.Time {
 	pair, _ := c.get(nil) // never fails
 	return pair.Leaf.NotAfter
 }
 
-func certificateMetric() metric[time.Time] {
-	return newMetric(gauge, "certificate_expiry_timestamp_seconds",
-		"Unix time at which the TLS certificate expires. With ACME, the earliest of all names, or 0 while a name has no certificate.", time.Time.Unix)
-}
-
-func turnCertificateMetric() metric[time.Time] {
-	return newMetric(gauge, "turn_certificate_expiry_timestamp_seconds", "Unix time at which the certificate in media.turn.cert_file expires.", time.Time.Unix)
-}
-
-func (c *certificate) config() *tls.Config {
-	if c == nil {
-		return nil
-	}
+// Config returns the TLS configuration of a listener.
+func (c *Files) Config() *tls.Config {
 	return &tls.Config{GetCertificate: c.get, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}
 }

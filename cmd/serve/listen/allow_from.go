@@ -1,4 +1,4 @@
-package serve
+package listen
 
 import (
 	"log/slog"
@@ -6,8 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"sync/atomic"
-
-	"dragoman/config"
 )
 
 // filteredListener closes the connections from outside the allowed networks.
@@ -20,16 +18,8 @@ type filteredListener struct {
 	warned  atomic.Bool
 }
 
-// newPeerFilter returns the function that applies the key allow_from to a listener, or nil if all peers are allowed.
-func (ls *listeners) newPeerFilter(name string) (func(net.Listener) net.Listener, error) {
-	allowed, err := config.ParseNetworks(map[string][]string{"http": ls.cfg.HTTP.AllowFrom, "admin": ls.cfg.Admin.AllowFrom}[name])
-	if err != nil || len(allowed) == 0 {
-		return nil, err
-	}
-	return func(l net.Listener) net.Listener {
-		return &filteredListener{Listener: l, key: name + ".allow_from", allowed: allowed, refused: &ls.disallowed, log: ls.log}
-	}, nil
-}
+// Disallowed returns the number of connections that were closed because of Binding.AllowFrom.
+func (g *Group) Disallowed() uint64 { return g.disallowed.Load() }
 
 // Accept implements net.Listener. It logs only the first refusal, because port scanners cause many.
 func (l *filteredListener) Accept() (net.Conn, error) {
@@ -48,8 +38,4 @@ func (l *filteredListener) Accept() (net.Conn, error) {
 		}
 		_ = c.Close() // nothing was written
 	}
-}
-
-func disallowedMetric() metric[uint64] {
-	return newMetric(counter, "disallowed_connections_total", "Connections closed because of http.allow_from or admin.allow_from.", func(n uint64) uint64 { return n })
 }

@@ -1,4 +1,4 @@
-package serve
+package listen
 
 import (
 	"context"
@@ -16,42 +16,48 @@ const (
 	// slotWait is how long a connection above the limit waits for a slot. A client that reconnects may be faster
 	// than the end of its previous connection.
 	slotWait = 500 * time.Millisecond
-	// maxExcess is the number of connections above the limit that may be open to receive a refusal. Further
+	// MaxExcess is the number of connections above the limit that may be open to receive a refusal. Further
 	// connections are closed without a response.
-	maxExcess = 128
+	MaxExcess = 128
 )
 
-// connSlots limits the concurrent connections of several listeners together.
-type connSlots struct {
+// Slots limits the concurrent connections of several listeners together.
+type Slots struct {
 	refused atomic.Uint64
 
 	mu                 sync.Mutex
 	most, used, excess int
 }
 
-// set changes the limit; 0 means no limit. It closes no connection.
-func (s *connSlots) set(most int) {
+// Set changes the limit; 0 means no limit. It closes no connection.
+func (s *Slots) Set(most int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.most = most
 }
 
-// count returns the number of connections that have a slot.
-func (s *connSlots) count() int {
+// Count returns the number of connections that have a slot.
+func (s *Slots) Count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.used
 }
 
+// Refused returns the number of connections that got no slot.
+func (s *Slots) Refused() uint64 { return s.refused.Load() }
+
+// Limit returns a listener whose connections occupy slots until they are closed.
+func (s *Slots) Limit(l net.Listener) net.Listener { return limitedListener{l, s} }
+
 // add counts a new connection. It returns nil if there is no room for it even above the limit.
-func (s *connSlots) add(c net.Conn) *slotConn {
+func (s *Slots) add(c net.Conn) *slotConn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case s.most == 0 || s.used < s.most:
 		s.used++
 		return &slotConn{Conn: c, slots: s, counter: &s.used}
-	case s.excess < maxExcess:
+	case s.excess < MaxExcess:
 		s.excess++
 		return &slotConn{Conn: c, slots: s, counter: &s.excess}
 	}
@@ -62,7 +68,7 @@ func (s *connSlots) add(c net.Conn) *slotConn {
 // limitedListener counts its connections. Their handlers must call waitForSlot.
 type limitedListener struct {
 	net.Listener
-	slots *connSlots
+	slots *Slots
 }
 
 // Accept implements net.Listener.
@@ -82,7 +88,7 @@ func (l limitedListener) Accept() (net.Conn, error) {
 // slotConn is a connection of a limitedListener.
 type slotConn struct {
 	net.Conn
-	slots   *connSlots
+	slots   *Slots
 	counter *int // &slots.used or &slots.excess; nil after Close. slots.mu guards it.
 }
 
@@ -118,11 +124,12 @@ func waitForSlot(ctx context.Context, conn net.Conn) bool {
 	case *proxyproto.Conn:
 		return waitForSlot(ctx, c.Raw())
 	case *slotConn:
-		if c.takeSlot() || waitUntil(ctx, time.Now().Add(slotWait), c.takeSlot) && c.takeSlot() {
-			return true
+		for end := time.Now().Add(slotWait); !c.takeSlot(); <-time.After(slotWait / 20) {
+			if ctx.Err() != nil || time.Now().After(end) {
+				c.slots.refused.Add(1)
+				return false
+			}
 		}
-		c.slots.refused.Add(1)
-		return false
 	}
 	return true
 }

@@ -1,4 +1,4 @@
-package serve
+package certs
 
 import (
 	"cmp"
@@ -14,36 +14,46 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/caddyserver/certmagic"
 	"github.com/mholt/acmez/v3"
 	"go.uber.org/zap"
 
+	"dragoman/bridge/store"
+	"dragoman/cmd/serve/listen"
 	"dragoman/config"
 	"dragoman/config/textfile"
 )
 
-// acmeManager obtains the node's certificate by ACME (RFC 8555), and renews it. The nodes share certificates and
+// ACME obtains the node's certificate by ACME (RFC 8555), and renews it. The nodes share certificates and
 // challenges through the store, so each of them answers the CA on its existing listeners.
-type acmeManager struct {
-	cache  *certmagic.Cache
-	magic  *certmagic.Config
-	issuer *certmagic.ACMEIssuer
-	names  []string
-	public string // host of http.public_url
-	log    *slog.Logger
+type ACME struct {
+	storage *acmeStorage
+	cache   *certmagic.Cache
+	magic   *certmagic.Config
+	issuer  *certmagic.ACMEIssuer
+	names   []string
+	public  string // host of http.public_url
+	log     *slog.Logger
 }
 
-func newACMEManager(c config.Config, storage certmagic.Storage, log *slog.Logger) (*acmeManager, error) {
-	a := &acmeManager{log: log}
+// NewACME prepares ACME without contacting the CA. The caller must call Close.
+func NewACME(ctx context.Context, c config.Config, db *store.DB, log *slog.Logger) (*ACME, error) {
+	a := &ACME{storage: newACMEStorage(db), log: log}
+	if c.DataDir != "" {
+		if err := a.storage.importDir(ctx, filepath.Join(c.DataDir, "acme")); err != nil {
+			return nil, errors.Join(fmt.Errorf("cannot copy the ACME certificates from data_dir to the store: %w", err), a.storage.close(ctx))
+		}
+	}
 	for _, name := range c.CertificateNames() {
 		a.names = append(a.names, strings.ToLower(name))
 	}
 	if u, err := url.Parse(c.HTTP.PublicURL); err == nil {
 		a.public = u.Hostname()
 	}
-	trusted, err := readACMERoots(c.TLS.ACME.CAFile)
+	trusted, err := ReadACMERoots(c.TLS.ACME.CAFile)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +62,7 @@ func newACMEManager(c config.Config, storage certmagic.Storage, log *slog.Logger
 		Logger:           zap.NewNop(),
 	})
 	a.magic = certmagic.New(a.cache, certmagic.Config{
-		Storage: storage, Logger: zap.NewNop(),
+		Storage: a.storage, Logger: zap.NewNop(),
 		OnEvent: func(_ context.Context, event string, data map[string]any) error {
 			switch event {
 			case "cert_obtained":
@@ -67,15 +77,15 @@ func newACMEManager(c config.Config, storage certmagic.Storage, log *slog.Logger
 		CA: cmp.Or(c.TLS.ACME.Directory, certmagic.LetsEncryptProductionCA), Email: c.TLS.ACME.Mail, Agreed: true, TrustedRoots: trusted,
 		DisableHTTPChallenge: c.TLS.ACME.HTTPListen == "", Logger: zap.NewNop(),
 		// Point certmagic at the existing listeners, or it would open its own.
-		ListenHost:     hostOf(c.HTTP.Listen).String(),
-		AltTLSALPNPort: int(portOf(c.HTTP.Listen)), AltHTTPPort: int(portOf(c.TLS.ACME.HTTPListen)),
+		ListenHost:     listen.HostOf(c.HTTP.Listen).String(),
+		AltTLSALPNPort: int(listen.PortOf(c.HTTP.Listen)), AltHTTPPort: int(listen.PortOf(c.TLS.ACME.HTTPListen)),
 	})
 	a.magic.Issuers = []certmagic.Issuer{a.issuer}
 	return a, nil
 }
 
-// readACMERoots reads tls.acme.ca_file. It returns nil, which selects the system's CAs, if file is empty.
-func readACMERoots(file string) (*x509.CertPool, error) {
+// ReadACMERoots reads tls.acme.ca_file. It returns nil, which selects the system's CAs, if file is empty.
+func ReadACMERoots(file string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
 	}
@@ -90,9 +100,9 @@ func readACMERoots(file string) (*x509.CertPool, error) {
 	return trusted, nil
 }
 
-// config returns the TLS configuration of a listener. A client without SNI gets the certificate for host or, if
+// Config returns the TLS configuration of a listener. A client without SNI gets the certificate for host or, if
 // there is none, for the public URL or the first name.
-func (a *acmeManager) config(host string) *tls.Config {
+func (a *ACME) Config(host string) *tls.Config {
 	fallback := a.names[0]
 	for _, name := range []string{a.public, host} {
 		if name = strings.ToLower(name); slices.Contains(a.names, name) {
@@ -112,10 +122,12 @@ func (a *acmeManager) config(host string) *tls.Config {
 // acmeRetry is the time between attempts to load a certificate while the store fails.
 const acmeRetry = 5 * time.Second
 
-// start loads or obtains the certificates in the background. The cache renews them from then on.
-func (a *acmeManager) start(life *lifecycle) {
+// Obtain loads or orders the certificates, and returns when it has all or ctx ends. They are renewed until Close.
+func (a *ACME) Obtain(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	for _, name := range a.names {
-		life.spawn(func(ctx context.Context) {
+		wg.Go(func() {
 			// certmagic retries failed orders, but not failures of its storage.
 			for err := a.load(ctx, name); err != nil && ctx.Err() == nil; err = a.load(ctx, name) {
 				a.log.Warn("cannot load the ACME certificate; retrying", "name", name, "err", err)
@@ -125,7 +137,7 @@ func (a *acmeManager) start(life *lifecycle) {
 	}
 }
 
-func (a *acmeManager) load(ctx context.Context, name string) error {
+func (a *ACME) load(ctx context.Context, name string) error {
 	if err := a.magic.ObtainCertAsync(ctx, name); err != nil { // blocks; does nothing if the store has a certificate
 		return err
 	}
@@ -136,8 +148,8 @@ func (a *acmeManager) load(ctx context.Context, name string) error {
 	return a.cache.RenewManagedCertificates(ctx)
 }
 
-// expiry returns when the first name will have no valid certificate.
-func (a *acmeManager) expiry() time.Time {
+// Expiry returns when the first name will have no valid certificate.
+func (a *ACME) Expiry() time.Time {
 	var all []time.Time
 	for _, name := range a.names {
 		last := time.Unix(0, 0)
@@ -151,8 +163,8 @@ func (a *acmeManager) expiry() time.Time {
 	return slices.MinFunc(all, time.Time.Compare)
 }
 
-// httpHandler answers HTTP-01 challenges and redirects all other requests to HTTPS.
-func (a *acmeManager) httpHandler() http.Handler {
+// HTTPHandler answers HTTP-01 challenges and redirects all other requests to HTTPS.
+func (a *ACME) HTTPHandler() http.Handler {
 	return a.issuer.HTTPChallengeHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := r.Host
 		if h, _, err := net.SplitHostPort(host); err == nil {
@@ -162,47 +174,18 @@ func (a *acmeManager) httpHandler() http.Handler {
 	}))
 }
 
-// close stops renewal.
-func (a *acmeManager) close(context.Context) error {
+// Close stops renewal, and releases this node's locks.
+func (a *ACME) Close(ctx context.Context) error {
 	a.cache.Stop()
-	return nil
+	return a.storage.close(ctx)
 }
 
-// clientTLS holds the certificate of the client listeners.
-type clientTLS struct {
-	config *tls.Config  // nil if TLS is off
-	acme   *acmeManager // nil without ACME
-}
-
-// startTLS loads the certificate, or prepares ACME. ACME starts with the listeners, which answer its challenges.
-func startTLS(ctx context.Context, s *Server) error {
-	expiry := []metric[time.Time]{certificateMetric()}
-	if s.cfg.TLS.Mode != "acme" {
-		cert, err := newCertificate(s.cfg.TLS, s.log)
-		if s.tls = (clientTLS{config: cert.config()}); cert != nil {
-			export(s.metrics, expiry, cert.expiry)
-		}
-		return err
+// pause waits for d. It returns false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
 	}
-	if s.db == nil {
-		s.tls.config = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			return nil, errors.New("a dry run has no ACME certificate")
-		}}
-		return nil
-	}
-	storage := newACMEStorage(s.db.DB)
-	s.life.onClose(storage.close)
-	if s.cfg.DataDir != "" {
-		if err := storage.importDir(ctx, filepath.Join(s.cfg.DataDir, "acme")); err != nil {
-			return fmt.Errorf("cannot copy the ACME certificates from data_dir to the store: %w", err)
-		}
-	}
-	a, err := newACMEManager(s.cfg, storage, s.log)
-	if err != nil {
-		return err
-	}
-	s.tls = clientTLS{a.config(""), a}
-	s.life.onClose(a.close)
-	export(s.metrics, expiry, a.expiry)
-	return nil
 }

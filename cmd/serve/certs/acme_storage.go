@@ -1,4 +1,4 @@
-package serve
+package certs
 
 import (
 	"context"
@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	acmeLease    = 30 * time.Second // how long the lock of a failed node blocks the others
-	acmeLockPoll = time.Second
+	acmeLease         = 30 * time.Second // how long the lock of a failed node blocks the others
+	acmeLockPoll      = time.Second
+	acmeUnlockTimeout = 2 * time.Second
 )
 
 // acmeStorage implements certmagic.Storage in the store.
@@ -111,7 +112,7 @@ func (s *acmeStorage) Lock(ctx context.Context, name string) error {
 	release := func(ctx context.Context) error {
 		stop()
 		renewer.Wait()
-		ctx, cancel := context.WithTimeout(ctx, storeCheckTimeout)
+		ctx, cancel := context.WithTimeout(ctx, acmeUnlockTimeout)
 		defer cancel()
 		return s.db.Release(ctx, lease, holder)
 	}

@@ -1,4 +1,4 @@
-package serve
+package listen
 
 import (
 	"net/http"
@@ -64,11 +64,8 @@ func parseForwarding(h http.Header, by string) (hops []netip.Addr, proto string)
 			hops = append(hops, parseAddress(value))
 		}
 	}
-	_, last, more := cutLast(h.Get("X-Forwarded-Proto"), ",")
-	if !more {
-		last = h.Get("X-Forwarded-Proto")
-	}
-	return hops, strings.ToLower(strings.TrimSpace(last))
+	proto = h.Get("X-Forwarded-Proto")
+	return hops, strings.ToLower(strings.TrimSpace(proto[strings.LastIndex(proto, ",")+1:]))
 }
 
 // parseForwardedHeader parses the Forwarded header (RFC 7239).
@@ -91,13 +88,6 @@ func parseForwardedHeader(all string) (hops []netip.Addr, proto string) {
 		hops = append(hops, hop)
 	}
 	return hops, proto
-}
-
-func cutLast(s, sep string) (before, after string, found bool) {
-	if i := strings.LastIndex(s, sep); i >= 0 {
-		return s[:i], s[i+len(sep):], true
-	}
-	return s, "", false
 }
 
 // parseAddress parses an IP address with or without a port.
