@@ -1,13 +1,13 @@
 package bridge
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"slices"
 	"time"
 )
 
-// LocalSession is a handle to a session of this process, for draining the node. The room may be remote.
+// LocalSession is a handle to a session of this process. The room may be remote.
 type LocalSession struct {
 	Room    RoomID
 	Self    ParticipantID
@@ -17,15 +17,21 @@ type LocalSession struct {
 	state *sessionState
 }
 
-// Sessions lists all sessions, including detached ones, sorted by participant id.
+// Sessions lists the sessions of visible participants, including detached and waiting ones, sorted by participant id.
 func (l *Local) Sessions() []LocalSession {
+	return slices.DeleteFunc(l.SessionsWithHidden(), func(s LocalSession) bool { return s.Kind.Hidden() })
+}
+
+// SessionsWithHidden is like Sessions, but includes hidden clients and services. Participant ids are not unique in
+// this list: a client's session on a bus can have the id of its session in a meeting.
+func (l *Local) SessionsWithHidden() []LocalSession {
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	list := make([]LocalSession, 0, len(l.sessions))
-	for st := range l.sessions {
-		list = append(list, LocalSession{Room: st.room, Self: st.self, Kind: st.kind, Dialect: st.dialect, state: st})
+	for s := range l.sessions {
+		list = append(list, LocalSession{Room: s.room, Self: s.self, Kind: s.kind, Dialect: s.dialect, state: s})
 	}
-	slices.SortFunc(list, func(a, b LocalSession) int { return cmp.Compare(a.Self.String(), b.Self.String()) })
+	l.mu.Unlock()
+	slices.SortFunc(list, func(a, b LocalSession) int { return bytes.Compare(a.Self.uuid[:], b.Self.uuid[:]) })
 	return list
 }
 
@@ -67,25 +73,14 @@ func (l *Local) Meeting(ctx context.Context, id RoomID, moment time.Duration) bo
 	return on && err == nil
 }
 
-// Warn notifies the session of the time at which its node shuts down.
-func (s LocalSession) Warn(at time.Time) { s.state.push(Restarting{At: at}) }
-
-// SeatInfo describes the membership of a client of this process in a local or remote room.
-type SeatInfo struct {
-	Room        RoomID
-	Participant ParticipantID
-	Kind        Kind
-	Dialect     string
-}
-
-// Seats returns the memberships of this process's clients, including detached and waiting ones, in no particular
-// order.
-func (l *Local) Seats() []SeatInfo {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	all := make([]SeatInfo, 0, len(l.sessions))
-	for st := range l.sessions {
-		all = append(all, SeatInfo{Room: st.room, Participant: st.self, Kind: st.kind, Dialect: st.dialect})
+// Warn notifies the session of the time at which its node shuts down, unless the session already knows that time. A
+// zero time cancels the warning, if there was one.
+func (s LocalSession) Warn(at time.Time) {
+	s.state.mu.Lock()
+	known := s.state.restartAt.Equal(at)
+	s.state.restartAt = at
+	s.state.mu.Unlock()
+	if !known {
+		s.state.push(Restarting{At: at})
 	}
-	return all
 }

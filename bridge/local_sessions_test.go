@@ -37,3 +37,13 @@ func TestDismiss(t *testing.T) {
 	c.bob.Does(bridge.RaiseHand{Up: true})
 	expectCode(t, ann.Dismiss(ctx(t)), 0)
 }
+
+func TestHiddenSessionsAreListedOnRequest(t *testing.T) {
+	c := newScene(t, bridge.Spec{})
+	service, err := c.Local.Join(ctx(t), bridge.JoinRequest{Room: c.ID, Kind: bridge.Service})
+	expectCode(t, err, 0)
+	equal(t, "visible sessions", len(c.Sessions()), 4)
+	equal(t, "all sessions", len(c.SessionsWithHidden()), 5)
+	expectCode(t, service.Leave(ctx(t), bridge.ByWish), 0)
+	equal(t, "all sessions after a leave", len(c.SessionsWithHidden()), 4)
+}

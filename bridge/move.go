@@ -182,7 +182,7 @@ func (st *sessionState) replaceHome(ctx context.Context, req JoinRequest, link L
 	home, group := st.links()
 	defer st.out.End(errNoMember()) // after leaving; wakes the peers that wait to queue a message
 	st.replaceOutbox(out)
-	st.local.mu.Lock() // Sessions and Seats read the room and the id
+	st.local.mu.Lock() // Sessions reads the room and the id
 	st.mu.Lock()
 	st.home, st.group, st.room, st.self = link, nil, req.Room, at.Self.ID
 	limited := st.maxBitrate != at.Room.MaxBitrate

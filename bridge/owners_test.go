@@ -28,28 +28,6 @@ func TestOwnersAndPermissions(t *testing.T) {
 	expectCode(t, err, bridge.NotFound)
 }
 
-// Seats lists a participant with a local client until it leaves.
-func TestSeatsListsLocalClients(t *testing.T) {
-	c := newScene(t, bridge.Spec{})
-	there := func(who bridge.ParticipantID) (all []bridge.SeatInfo) {
-		for _, s := range c.Seats() {
-			if s.Participant == who {
-				all = append(all, s)
-			}
-		}
-		return all
-	}
-	lis := c.lis.At.Self
-	want := []bridge.SeatInfo{{Room: c.ID, Participant: lis.ID, Kind: lis.Kind, Dialect: lis.Dialect}}
-	if is := there(lis.ID); !reflect.DeepEqual(is, want) {
-		t.Errorf("Seats = %v, want %v", is, want)
-	}
-	expectCode(t, c.lis.Leave(ctx(t), bridge.ByWish), 0)
-	if is := there(lis.ID); len(is) > 0 {
-		t.Errorf("Seats still lists a participant that has left: %v", is)
-	}
-}
-
 // Participants of a federated server need no secret and get the granted role, but the lock applies to them.
 func TestFederatedAdmission(t *testing.T) {
 	c := newScene(t, bridge.Spec{Settings: bridge.Settings{Home: "there/room"}, Secrets: map[bridge.Role]bridge.Secret{

@@ -57,6 +57,8 @@ type sessionState struct {
 	subs     map[PublicationID]int              // number of peers that send each publication
 	denied   map[PublicationID]deniedTracks     // only publications with a denied track
 	known    map[PublicationID]knownPublication // the publications of the room
+
+	restartAt time.Time // of the last Restarting event; guarded by mu
 }
 
 func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *sessionState {

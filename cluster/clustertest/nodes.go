@@ -237,7 +237,7 @@ func loseChat(ctx context.Context, l *bridge.Local) error {
 }
 
 func warn(l *bridge.Local, at time.Time) {
-	for _, s := range l.Sessions() {
+	for _, s := range l.SessionsWithHidden() {
 		s.Warn(at)
 	}
 }

@@ -143,14 +143,11 @@ func (f *Federation) scan() {
 		runs[id] = true
 	}
 	sits := map[bridge.RoomID]map[bridge.ParticipantID]bool{}
-	for _, s := range f.cfg.Local.Seats() {
-		if s.Kind.Hidden() {
-			continue
-		}
+	for _, s := range f.cfg.Local.Sessions() {
 		if sits[s.Room] == nil {
 			sits[s.Room] = map[bridge.ParticipantID]bool{}
 		}
-		sits[s.Room][s.Participant] = true
+		sits[s.Room][s.Self] = true
 	}
 	all := maps.Clone(runs)
 	for id := range sits {

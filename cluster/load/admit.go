@@ -92,12 +92,12 @@ func (c *Controller) reserve(req bridge.JoinRequest, running bool) (int, error) 
 }
 
 // refresh updates the tables of clients and rooms, and returns the number of participants. The lock is held.
-func (c *Controller) refresh(seats []bridge.SeatInfo) (participants int) {
-	now, present := time.Now(), make(map[bridge.ParticipantID]bool, len(seats))
-	for _, s := range seats {
-		if !s.Kind.Hidden() && s.Kind != bridge.Federated {
+func (c *Controller) refresh(sessions []bridge.LocalSession) (participants int) {
+	now, present := time.Now(), make(map[bridge.ParticipantID]bool, len(sessions))
+	for _, s := range sessions {
+		if s.Kind != bridge.Federated {
 			participants++
-			present[s.Participant], c.rooms[s.Room] = true, now
+			present[s.Self], c.rooms[s.Room] = true, now
 		}
 	}
 	for who, p := range c.clients {

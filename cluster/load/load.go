@@ -52,10 +52,10 @@ type Status struct {
 
 // Usage is what a node has used since the previous Usage.
 type Usage struct {
-	Period time.Duration // about SampleInterval
-	CPU    time.Duration
-	Sent   uint64            // bytes
-	Seats  []bridge.SeatInfo // at the end of the period
+	Period   time.Duration // about SampleInterval
+	CPU      time.Duration
+	Sent     uint64                // bytes
+	Sessions []bridge.LocalSession // at the end of the period
 }
 
 // SampleInterval is how often Record must be called.
@@ -99,7 +99,7 @@ func New(limits func() Limits, connections func() int) *Controller {
 func (c *Controller) Record(u Usage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.samples = append(last(c.samples, cpuSamples-1), sample{u.Period, u.CPU, u.Sent, c.refresh(u.Seats)})
+	c.samples = append(last(c.samples, cpuSamples-1), sample{u.Period, u.CPU, u.Sent, c.refresh(u.Sessions)})
 	c.joined = 0
 }
 

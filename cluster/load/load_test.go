@@ -13,9 +13,9 @@ import (
 // node is a controller with two cores, 100 Mbit/s and 100 connections.
 type node struct {
 	*Controller
-	t     *testing.T
-	open  int
-	seats []bridge.SeatInfo
+	t        *testing.T
+	open     int
+	sessions []bridge.LocalSession
 }
 
 func withNode(t *testing.T, f func(n *node)) {
@@ -33,7 +33,7 @@ func withNode(t *testing.T, f func(n *node)) {
 func (n *node) run(seconds int, cores, mbit float64) {
 	for range seconds {
 		<-time.After(time.Second)
-		n.Record(Usage{Period: time.Second, CPU: time.Duration(cores * 1e9), Sent: uint64(mbit * 1e6 / 8), Seats: n.seats})
+		n.Record(Usage{Period: time.Second, CPU: time.Duration(cores * 1e9), Sent: uint64(mbit * 1e6 / 8), Sessions: n.sessions})
 	}
 }
 
@@ -41,7 +41,7 @@ func (n *node) join(room bridge.RoomID, name string, running bool) error {
 	_, err := n.Join(bridge.JoinRequest{Room: room, Name: name}, running, func() (*bridge.Session, error) {
 		s := &bridge.Session{}
 		s.At.Self.ID = bridge.NewParticipantID()
-		n.seats = append(n.seats, bridge.SeatInfo{Room: room, Participant: s.At.Self.ID})
+		n.sessions = append(n.sessions, bridge.LocalSession{Room: room, Self: s.At.Self.ID})
 		return s, nil
 	})
 	return err
@@ -87,10 +87,10 @@ func TestAParticipantReturnsToAFullNode(t *testing.T) {
 	withNode(t, func(n *node) {
 		n.expect("daily", "Ann", "")
 		n.run(100, 2, 0)
-		n.seats = nil
+		n.sessions = nil
 		n.run(20, 2, 0)
 		n.expect("daily", "Ann", "")
-		n.seats = nil
+		n.sessions = nil
 		n.run(31, 2, 0)
 		n.expect("daily", "Ann", "full")
 		if len(n.clients)+len(n.rooms) > 0 {

@@ -57,7 +57,7 @@ func (d *drainer) set(on bool) {
 		d.cancelDrain()
 		d.cancelDrain = nil
 		d.setDraining(false)
-		d.announceRestart(time.Time{}, map[bridge.ParticipantID]bool{})
+		d.announceRestart(time.Time{})
 		d.log.Info("drain cancelled")
 	}
 }
@@ -148,9 +148,12 @@ func (d *drainer) waitForMeetings(ctx context.Context, end time.Time) {
 	if !waitUntil(ctx, end.Add(-restartNotice), over) {
 		return
 	}
-	told := map[bridge.ParticipantID]bool{}
 	for !over() && time.Now().Before(end) {
-		d.announceRestart(end, told)
+		d.mu.Lock()
+		if ctx.Err() == nil { // a warning must not follow its cancellation
+			d.announceRestart(end)
+		}
+		d.mu.Unlock()
 		next := time.Now().Add(time.Second) // then warn participants who have joined since
 		if next.After(end) {
 			next = end
@@ -161,11 +164,11 @@ func (d *drainer) waitForMeetings(ctx context.Context, end time.Time) {
 	}
 }
 
-// announceRestart notifies each of this node's clients once of the time at which it will be disconnected.
-func (d *drainer) announceRestart(at time.Time, told map[bridge.ParticipantID]bool) {
-	for _, x := range d.rooms.Sessions() {
-		if !told[x.Self] && x.Dialect != federation {
-			told[x.Self] = true
+// announceRestart notifies this node's clients of the time at which they will be disconnected. Some clients have only
+// a hidden session. It must be called with d.mu held.
+func (d *drainer) announceRestart(at time.Time) {
+	for _, x := range d.rooms.SessionsWithHidden() {
+		if x.Dialect != federation {
 			x.Warn(at)
 		}
 	}
@@ -202,9 +205,7 @@ func waitUntil(ctx context.Context, at time.Time, done func() bool) bool {
 func (d *drainer) roomClosers(ctx context.Context, final bool) (ends []func()) {
 	rooms := map[bridge.RoomID]bool{}
 	for _, x := range d.rooms.Sessions() {
-		if !x.Kind.Hidden() {
-			rooms[x.Room] = true
-		}
+		rooms[x.Room] = true
 	}
 	if final {
 		listed, _ := d.rooms.List(ctx) // fails only if the drain was aborted
@@ -222,7 +223,7 @@ func (d *drainer) roomClosers(ctx context.Context, final bool) (ends []func()) {
 // follows several rooms through such a session, and ending it closes the client's connection.
 func (d *drainer) sessionClosers() (ends []func()) {
 	var later []func()
-	for _, x := range d.rooms.Sessions() {
+	for _, x := range d.rooms.SessionsWithHidden() {
 		end := func() {
 			ctx, cancel := context.WithTimeout(d.life.ctx, time.Second)
 			defer cancel()

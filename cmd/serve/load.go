@@ -48,7 +48,7 @@ func (m *monitor) watchLoad(ctx context.Context) {
 	at, cpu, sent, level := time.Now(), cpuTime(), m.bytesSent(), load.Open
 	for pause(ctx, load.SampleInterval) {
 		now, cpuNow, sentNow := time.Now(), cpuTime(), m.bytesSent()
-		u := load.Usage{Period: now.Sub(at), CPU: cpuNow - cpu, Seats: m.rooms.Seats()}
+		u := load.Usage{Period: now.Sub(at), CPU: cpuNow - cpu, Sessions: m.rooms.Sessions()}
 		if sent > 0 && sentNow > sent { // the sum is 0 while bandwidth is ignored
 			u.Sent = sentNow - sent
 		}

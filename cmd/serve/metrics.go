@@ -76,10 +76,8 @@ func exportDialects(set *dialectSet, rooms *bridge.Local) {
 				send(to, d.counts, m.with(d.settings.Name))
 			}
 		}
-		for _, x := range rooms.Seats() {
-			if !x.Kind.Hidden() {
-				visible[x.Dialect]++
-			}
+		for _, x := range rooms.Sessions() {
+			visible[x.Dialect]++
 		}
 		for name, n := range visible {
 			send(to, n, people.with(name))

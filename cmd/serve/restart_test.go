@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -134,5 +135,34 @@ func TestDrainWarnsParticipants(t *testing.T) {
 	if !noticed {
 		t.Error("no Restarting event arrived")
 	}
+	<-over
+}
+
+// Each session is warned once, even if another has the same participant id. Only a warning is cancelled.
+func TestRestartWarningReachesEverySession(t *testing.T) {
+	_, over := startDraining(t, 0, nil, func(s *Server) {
+		id, at := bridge.NewParticipantID(), time.Now().Add(time.Minute)
+		var sessions []*bridge.Session
+		for _, req := range []bridge.JoinRequest{{Room: "demo"}, {Room: "bus", Kind: bridge.Service}} {
+			req.ID, req.Create = id, &bridge.Spec{}
+			x, err := s.rooms.Join(t.Context(), req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			sessions = append(sessions, x)
+		}
+		for i, step := range []struct {
+			at   time.Time
+			want bool
+		}{{time.Time{}, false}, {at, true}, {at, false}, {time.Time{}, true}} {
+			s.drainer.announceRestart(step.at)
+			for _, x := range sessions {
+				events, _ := x.Drain(t.Context())
+				if got := slices.Contains(events, bridge.Event(bridge.Restarting{At: step.at})); got != step.want {
+					t.Errorf("step %d, room %s: notified = %v, want %v", i, x.Room(), got, step.want)
+				}
+			}
+		}
+	})
 	<-over
 }

@@ -191,11 +191,11 @@ func TestRestartNote(t *testing.T) {
 		inBubble(t, func(c *ahoy.Config) { c.Notes = notes }, func(t *testing.T, w *world) {
 			w.createRoom(bridge.Spec{})
 			a := w.joinClient("r", "A")
-			for at, want := range map[time.Time]string{
-				time.Now().Add(time.Minute): "The server restarts in a minute. You can come back right after that.",
-				{}:                          "The server stays after all.",
+			for i, want := range []string{
+				"The server restarts in a minute. You can come back right after that.",
+				"The server stays after all.",
 			} {
-				w.Rooms.Warn(at)
+				w.Rooms.Warn([]time.Time{time.Now().Add(time.Minute), {}}[i])
 				if !notes {
 					a.expectNothing()
 					continue
