@@ -305,7 +305,11 @@ func (w *watch) destroyedBody(why bridge.Reason) object {
 	case why == bridge.Unused:
 		code = timeout
 	}
-	return reason(code)
+	body := reason(code)
+	if why == bridge.ByShutdown || why == bridge.ByMove {
+		body["shutdown"] = true
+	}
+	return body
 }
 
 // reason returns the body of a destroyed event.

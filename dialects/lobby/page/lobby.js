@@ -8,7 +8,7 @@ import { expose } from "./testing.js";
 import { ask, askAccount } from "./ask.js";
 import { choice, fill, remember, site } from "./entrance.js";
 import { forget, line, say, whisper, wireChat } from "./chat.js";
-import { comeBack, goesAway } from "./returning.js";
+import { comeBack } from "./returning.js";
 import { Watch } from "./watch.js";
 import { Network } from "./network.js";
 import { show, showWays, wireTabs } from "./tabs.js";
@@ -217,22 +217,10 @@ const able = (c) => ({ chat: true, ...c?.can });
 
 function left({ why, message }) {
   if (state !== "joined") return; // the client's join reports it
-  const mine = visit;
   client = null;
   watch.stop();
-  if (why === "lost") wait(mine);
+  if (why === "lost") wait(visit);
   else finish(why === "left" ? "" : message);
-  if (why === "time") ended(mine);
-}
-
-// ended comes back to a meeting that was only over because the server is restarted.
-async function ended(mine) {
-  const told = $("problem").textContent, was = { ...media.muted };
-  if (!(await goesAway(() => state === "idle" && $("problem").textContent === told))) return;
-  await media.open({ audio: !was.audio, video: !was.video });
-  if (state !== "idle") return;
-  problem("");
-  wait(visit = mine);
 }
 
 // wait stays in the meeting, alone, until the server is back.

@@ -32,9 +32,9 @@ export class Calls {
     c.onclosed = () => {};
     c.socket = await Socket.open(url, [], frames);
     c.socket.onmessage = (m) => c.#take(m);
-    c.socket.onclose = () => {
+    c.socket.onclose = (e) => {
       c.#end();
-      c.onclosed();
+      c.onclosed(e.code);
     };
     return c;
   }

@@ -13,7 +13,7 @@ import { Calls, Refusal, codes, sessionID } from "./nkcalls.js";
 const isScreen = (name) => name.endsWith(" (screen)");
 
 const LOOK = 500; // ms between looks at whether pictures arrive
-const FAREWELL = 500; // ms from the end of a room to that of the server, if it goes
+const FAREWELL = 500; // ms to wait for the event that says why a room has ended
 const STILL = 3000; // ms without one until a camera is taken for off
 
 // people turns what the server refuses into words for people.
@@ -68,7 +68,7 @@ export class Client extends Emitter {
 
   async #login() {
     this.calls = await Calls.open(socketURL(this.path + "nkapi/ws"), this.frames);
-    this.calls.onclosed = () => this.over("lost", tr("server.lost"));
+    this.calls.onclosed = (code) => this.closed(!this.closing || code === 1001);
     this.calls.onevent = (e) => this.#event(e);
     try {
       const { user, password } = this.account; // which is not the room's
@@ -275,7 +275,7 @@ export class Client extends Emitter {
   ended(id, { code }) {
     if (!this.own.delete(id) || id === this.replaced) return;
     if (code === codes.stopped) this.over("kicked", tr("over.kicked"));
-    else if (code === codes.destroyed) this.closed();
+    else if (code === codes.destroyed) this.closing ||= setTimeout(() => this.closed(false), FAREWELL);
     else if (id === this.publishing?.id) this.#again();
     else this.#lost(id, code);
   }
@@ -288,8 +288,8 @@ export class Client extends Emitter {
     if (code !== codes.publisherStopped && this.members.has(publisher)) this.#listen(publisher);
   }
 
-  // closed: the room has ended. A server that goes away says so a moment later.
-  closed() { setTimeout(() => this.over("time", tr("over.closed")), FAREWELL); }
+  // closed ends the session. The page rejoins only if the meeting was interrupted.
+  closed(interrupted) { this.over(interrupted ? "lost" : "time", tr(interrupted ? "server.lost" : "over.closed")); }
 
   async #again() {
     this.publishing.pc.close();
@@ -361,7 +361,7 @@ const events = {
   "media/conf/started_member": (c, body) => c.started(body),
   "media/conf/stopped_member": (c, body) => c.stopped(body),
   "media/conf/msglog_new_msg": (c, body) => c.said(body),
-  "media/conf/destroyed": (c) => c.closed(),
+  "media/conf/destroyed": (c, body) => c.closed(!!body?.shutdown),
   "media/session/destroyed": (c, body, id) => c.ended(id, body),
 };
 

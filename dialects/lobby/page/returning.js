@@ -19,16 +19,6 @@ export async function answers() {
   }
 }
 
-// goesAway resolves with true when the server stops to answer soon after a meeting has
-// ended: then it has ended with the server. still says whether anybody wants to know.
-export async function goesAway(still, { every = 1000, within = 90000 } = {}) {
-  for (const begun = Date.now(); Date.now() - begun < within; await pause(every)) {
-    if (!still()) return false;
-    if (!(await answers())) return still();
-  }
-  return false;
-}
-
 // comeBack enters again as soon as that can be. say is called with what is waited for,
 // and going says whether anybody still wants to. It throws what keeps us out for good.
 export async function comeBack({ enter, say, going, every = EVERY }) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { comeBack, goesAway } from "../page/returning.js";
+import { comeBack } from "../page/returning.js";
 
 const trouble = (code) => Object.assign(new Error(code), { code });
 
@@ -22,14 +22,6 @@ test("who has lost the server waits, is told what for, and comes back", async (t
   assert.equal(tries.length, 0);
   assert.match(said[0], /does not answer.*reconnected automatically/);
   assert.match(said.at(-1), /not accepting participants yet/);
-});
-
-test("a meeting that has ended with its server is told from others", async (t) => {
-  const answers = [true, true, false];
-  t.mock.method(globalThis, "fetch", async () => ({ ok: answers.length ? answers.shift() : true }));
-  assert.equal(await goesAway(() => true, { every: 0 }), true);
-  assert.equal(await goesAway(() => true, { every: 0, within: 20 }), false);
-  assert.equal(await goesAway(() => false, { every: 0 }), false);
 });
 
 test("what keeps us out for good ends waiting, and so does our user", async (t) => {
