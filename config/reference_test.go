@@ -26,6 +26,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 	s.parse("../cluster")
 	s.parse("../cluster/relay")
 	s.parse("../cluster/livekit")
+	s.parse("../dialects/livekit/agents")
 	s.walk(reflect.TypeFor[Config](), "")
 	for _, e := range all.List() {
 		s.parse("../dialects/" + e.New().Name())

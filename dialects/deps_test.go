@@ -67,7 +67,7 @@ func importViolation(from, path string) string {
 		}
 		return "transcripts depend only on wire formats: see transcriptImports"
 	}
-	if from == "dragoman/dialects/livekit" && strings.HasPrefix(path, "github.com/livekit/protocol/") {
+	if strings.HasPrefix(from+"/", "dragoman/dialects/livekit/") && strings.HasPrefix(path, "github.com/livekit/protocol/") {
 		return ""
 	}
 	if from == "dragoman/dialects/sip" && path == "sync" { // it has its own listeners, which share a connection limit

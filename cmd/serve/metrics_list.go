@@ -8,7 +8,7 @@ import (
 	"dragoman/cluster/livekit"
 	"dragoman/cmd/serve/tracing"
 	"dragoman/dialects"
-	lkdialect "dragoman/dialects/livekit"
+	"dragoman/dialects/livekit/agents"
 	"dragoman/media"
 	"dragoman/media/turn"
 )
@@ -205,8 +205,8 @@ func webhookMetrics() []metric[notify.WebhookStats] {
 	}
 }
 
-func agentMetrics() []metric[*lkdialect.AgentCounts] {
-	type c = *lkdialect.AgentCounts
+func agentMetrics() []metric[*agents.Counts] {
+	type c = *agents.Counts
 	return []metric[c]{
 		newMetric(gauge, "agent_workers", "LiveKit agent workers that are registered at this node.", func(s c) int64 { return s.Workers.Load() }),
 		newMetric(gauge, "agent_jobs", "Running jobs of this node's agent workers.", func(s c) int64 { return s.Jobs.Load() }),

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // onAddTrack handles the announcement of a track (PROTOCOL.md 9). The response is sent before the track is
@@ -72,7 +73,7 @@ func (u *uplink) refuseTrack(q *livekit.AddTrackRequest, err error) error {
 	u.t.s.c.Log.Info("track refused", "source", q.GetSource(), "err", err)
 	echo := &livekit.AddTrackRequest{Cid: q.GetCid(), Type: q.GetType(), Source: q.GetSource()}
 	return u.t.refuse(&livekit.RequestResponse{
-		Reason: reasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_AddTrack{AddTrack: echo},
+		Reason: api.ReasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_AddTrack{AddTrack: echo},
 	})
 }
 
@@ -116,7 +117,7 @@ const codecTime = time.Second
 func (u *uplink) announce(q *livekit.AddTrackRequest) error {
 	src, kind := placeOf(q)
 	x := &track{cid: q.GetCid(), kind: kind, pub: u.publicationFor(src, kind, q.GetEncryption() != livekit.Encryption_NONE)}
-	x.info = announcedInfo(q, trackSID(x.pub.id, kind), u.t.mimeFor(kind, requestedCodec(q)))
+	x.info = announcedInfo(q, api.TrackSID(x.pub.id, kind), u.t.mimeFor(kind, requestedCodec(q)))
 	x.requested = codecName(kind, requestedCodec(q))
 	x.declareBackup(q)
 	u.tracks = append(u.tracks, x)
@@ -152,7 +153,7 @@ func (u *uplink) adoptSection(ctx context.Context, x *track, l mediaSection) err
 			}
 			return u.endTrack(ctx, x)
 		}
-		setMime(x.info, u.t.mimeFor(x.kind, l.codec))
+		api.SetMime(x.info, u.t.mimeFor(x.kind, l.codec))
 	}
 	x.mid, x.rids, x.sdpTrack, x.ssrc = l.mid, l.rids, l.track, l.ssrc
 	x.info.Mid, x.info.Codecs[0].Mid = l.mid, l.mid

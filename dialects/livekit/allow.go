@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // attrOnly is the attribute that holds a client's subscription permissions. It decides which tracks LiveKit
@@ -28,20 +29,20 @@ func (s *subscribers) audience(pub bridge.PublicationID) *bridge.Audience {
 		return nil
 	}
 	return &bridge.Audience{
-		Audio: slices.Concat(s.all, s.byTrack[trackSID(pub, bridge.Audio)]),
-		Video: slices.Concat(s.all, s.byTrack[trackSID(pub, bridge.Video)]),
+		Audio: slices.Concat(s.all, s.byTrack[api.TrackSID(pub, bridge.Audio)]),
+		Video: slices.Concat(s.all, s.byTrack[api.TrackSID(pub, bridge.Video)]),
 	}
 }
 
 // resolveSubscriber returns the participant that a permission names. An identity need not have joined yet.
 func (t *membership) resolveSubscriber(p *livekit.TrackPermission) (id bridge.ParticipantID, ok bool) {
 	identity := p.GetParticipantIdentity()
-	if text, isForeign := strings.CutPrefix(identity, foreignPrefix); isForeign {
+	if text, isForeign := strings.CutPrefix(identity, api.ForeignPrefix); isForeign {
 		err := id.UnmarshalText([]byte(text))
 		return id, err == nil
 	}
 	if identity != "" {
-		return participantID(t.room.ID, identity), true
+		return api.ParticipantID(t.room.ID, identity), true
 	}
 	for id, m := range t.members {
 		if m.view().sid == p.GetParticipantSid() {
@@ -123,7 +124,7 @@ func (t *membership) mayReceive(pub bridge.Publication, track bridge.Track) bool
 	}
 	return slices.ContainsFunc(q.GetTrackPermissions(), func(p *livekit.TrackPermission) bool {
 		mine := p.GetParticipantIdentity() == me.identity || p.GetParticipantIdentity() == "" && p.GetParticipantSid() == me.sid
-		return mine && (p.GetAllTracks() || slices.Contains(p.GetTrackSids(), trackSID(pub.ID, track)))
+		return mine && (p.GetAllTracks() || slices.Contains(p.GetTrackSids(), api.TrackSID(pub.ID, track)))
 	})
 }
 
@@ -137,7 +138,7 @@ func (t *membership) sendSubscriptionPermissions(ctx context.Context, m *member)
 			}
 			err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionPermissionUpdate{
 				SubscriptionPermissionUpdate: &livekit.SubscriptionPermissionUpdate{
-					ParticipantSid: m.view().sid, TrackSid: trackSID(pub.ID, track), Allowed: t.mayReceive(pub, track),
+					ParticipantSid: m.view().sid, TrackSid: api.TrackSID(pub.ID, track), Allowed: t.mayReceive(pub, track),
 				},
 			}})
 			if err != nil {

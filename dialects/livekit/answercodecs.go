@@ -8,6 +8,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/sdpscan"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // preferAnnouncedCodecs puts the codec that add_track has named first in each m-line of an answer. The browser SDK
@@ -42,7 +43,7 @@ func (u *uplink) firstCodecFor(l mediaSection) string {
 		x = u.findTrack(func(x *track) bool { return x.mid == l.mid })
 	}
 	if x == nil {
-		x = u.findTrack(func(x *track) bool { return x.mid == "" && kinds[x.kind] == l.kind })
+		x = u.findTrack(func(x *track) bool { return x.mid == "" && api.MediaTypes[x.kind] == l.kind })
 	}
 	switch {
 	case x == nil:

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // backup is a second encoding of a track, which the client sends when a subscriber cannot decode the first
@@ -27,7 +28,7 @@ func (b backup) owns(l mediaSection) bool { return b.cid != "" && (l.track == b.
 func (x *track) declareBackup(q *livekit.AddTrackRequest) {
 	for _, c := range q.GetSimulcastCodecs() {
 		name := codecName(x.kind, c.GetCodec())
-		if mime := kinds[x.kind] + "/" + name; name != "" && mime != x.info.GetMimeType() && !x.pub.id.Encrypted() {
+		if mime := api.MediaTypes[x.kind] + "/" + name; name != "" && mime != x.info.GetMimeType() && !x.pub.id.Encrypted() {
 			x.backup.codec = name
 			x.info.Codecs = append(x.info.Codecs, &livekit.SimulcastCodecInfo{MimeType: mime, Cid: c.GetCid(), Layers: sortedLayers(c.GetLayers())})
 			return
@@ -99,7 +100,7 @@ func (u *uplink) matchBackups() {
 	for _, x := range u.tracks {
 		i := slices.IndexFunc(u.unmatched, x.backup.owns)
 		if i < 0 && x.backup.cid != "" && x.backup.mid == "" && u.findTrack(func(o *track) bool { return o.mid == "" && o.kind == x.kind }) == nil {
-			i = slices.IndexFunc(u.unmatched, func(l mediaSection) bool { return l.kind == kinds[x.kind] })
+			i = slices.IndexFunc(u.unmatched, func(l mediaSection) bool { return l.kind == api.MediaTypes[x.kind] })
 		}
 		if i < 0 {
 			continue

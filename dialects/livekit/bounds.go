@@ -6,63 +6,11 @@ import (
 	"strings"
 
 	"github.com/livekit/protocol/livekit"
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
-
-// decodeRequest decodes a client's message and drops its unknown fields. It counts the elements first, because two
-// bytes on the wire can decode to a struct of hundreds of bytes. It returns TooMany if there are more than limit.
-func decodeRequest(data []byte, isJSON bool, limit int, m proto.Message) error {
-	switch {
-	case isJSON && countJSONElements(data) <= limit:
-		return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, m)
-	case !isJSON && countElements(data, m.ProtoReflect().Descriptor(), limit) <= limit:
-		return proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, m)
-	}
-	return bridge.Errorf(bridge.TooMany, "the request has more than %d elements (dialects.livekit.max_request_elements)", limit)
-}
-
-// countElements counts the fields of an encoded message, including nested ones. It stops above
-// limit, and at invalid data, which the decoder reports.
-func countElements(data []byte, d protoreflect.MessageDescriptor, limit int) (count int) {
-	for len(data) > 0 && count <= limit {
-		number, kind, tagLen := protowire.ConsumeTag(data)
-		if tagLen < 0 {
-			break
-		}
-		valueLen := protowire.ConsumeFieldValue(number, kind, data[tagLen:])
-		if valueLen < 0 {
-			break
-		}
-		count++
-		if f := d.Fields().ByNumber(number); f != nil && f.Message() != nil && kind == protowire.BytesType {
-			nested, _ := protowire.ConsumeBytes(data[tagLen:])
-			count += countElements(nested, f.Message(), limit-count)
-		}
-		data = data[tagLen+valueLen:]
-	}
-	return count
-}
-
-// countJSONElements counts the members of all objects and arrays; an empty one counts as one.
-func countJSONElements(data []byte) (count int) {
-	quoted := false
-	for i := 0; i < len(data); i++ {
-		switch c := data[i]; {
-		case c == '"':
-			quoted = !quoted
-		case quoted && c == '\\':
-			i++
-		case !quoted && (c == '{' || c == '[' || c == ','):
-			count++
-		}
-	}
-	return count
-}
 
 // checkTrackSize limits the memory that an announced track retains.
 func checkTrackSize(q *livekit.AddTrackRequest, limit int) error {
@@ -94,7 +42,7 @@ func (v *connectParams) dropJoinData() {
 
 // isTrackSID reports whether s has the form of this server's track ids.
 func isTrackSID(s string) bool {
-	return len(s) == len(trackPrefix)+16 && strings.HasPrefix(s, trackPrefix)
+	return len(s) == len(api.TrackPrefix)+16 && strings.HasPrefix(s, api.TrackPrefix)
 }
 
 func errTrackSID() error {
@@ -118,7 +66,7 @@ func storePreference[V any](t *membership, byTrack map[string]V, sids []string, 
 	present := map[string]bool{}
 	for _, m := range t.members {
 		for _, pub := range m.pubs {
-			present[trackSID(pub.ID, bridge.Audio)], present[trackSID(pub.ID, bridge.Video)] = true, true
+			present[api.TrackSID(pub.ID, bridge.Audio)], present[api.TrackSID(pub.ID, bridge.Video)] = true, true
 		}
 	}
 	maps.DeleteFunc(byTrack, func(sid string, _ V) bool { return !present[sid] })

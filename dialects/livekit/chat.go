@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // The chat topics: one for text streams, and one for the copies that components-js sends for old clients
@@ -156,14 +157,14 @@ func (d *dataChannels) sendToRoom(ctx context.Context, m *chatStream) error {
 		return d.discard(ctx, m, err)
 	}
 	// The room stores the ID, and a substring would retain the client's whole string.
-	attrs := map[string]string{attrStreamID: strings.Clone(truncate(m.id[:min(len(m.id), 2*maxKey)], maxKey))}
+	attrs := map[string]string{attrStreamID: strings.Clone(api.Truncate(m.id[:min(len(m.id), 2*maxKey)], maxKey))}
 	if m.extra != "" {
 		attrs[attrStreamAttrs] = m.extra
 	}
 	// The failure may be reported after this connection's context has ended.
 	failed := func(err error) error { return d.chatFailed(context.WithoutCancel(ctx), err) }
 	for _, one := range m.to {
-		say := bridge.Say{ID: messageID(d.t.self.ID, m.id, one), To: one, Text: text, Attrs: attrs, Paced: true}
+		say := bridge.Say{ID: api.MessageID(d.t.self.ID, m.id, one), To: one, Text: text, Attrs: attrs, Paced: true}
 		if err := d.flow.Do(ctx, say, failed); err != nil {
 			return err
 		}
@@ -216,7 +217,7 @@ func (d *dataChannels) sendChat(ctx context.Context, e bridge.Said) error {
 	if e.Attrs[attrTranscription] != "" {
 		return nil
 	}
-	who := participantView{identity: foreignPrefix + e.From.String()}
+	who := participantView{identity: api.ForeignPrefix + e.From.String()}
 	if m := d.t.members[e.From]; m != nil {
 		who = m.view()
 	}

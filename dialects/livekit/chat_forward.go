@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // topicChat carries the original packets of a new chat message. The room also delivers a translated copy as
@@ -187,8 +188,8 @@ func (d *dataChannels) onChatPacket(ctx context.Context, e bridge.Data) {
 		if len(d.forwarded) >= maxForwarded {
 			d.forwarded = d.forwarded[1:]
 		}
-		d.forwarded = append(d.forwarded, messageID(e.From, key, e.To))
-	} else if !slices.Contains(d.forwarded, messageID(e.From, p.GetStreamChunk().GetStreamId()+p.GetStreamTrailer().GetStreamId(), e.To)) {
+		d.forwarded = append(d.forwarded, api.MessageID(e.From, key, e.To))
+	} else if !slices.Contains(d.forwarded, api.MessageID(e.From, p.GetStreamChunk().GetStreamId()+p.GetStreamTrailer().GetStreamId(), e.To)) {
 		return // the client did not get the header
 	}
 	d.queue.Send(ctx, e.Data)

@@ -20,13 +20,11 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/internal/api"
 )
 
-// Size limits of a connect request, in bytes (PROTOCOL.md 17).
-const (
-	maxIdentity = 256
-	maxJoin     = 1 << 20 // after decompression
-)
+// maxJoin is the maximum size of a join request after decompression, in bytes (PROTOCOL.md 17).
+const maxJoin = 1 << 20
 
 // connectParams holds the parameters of a client's connect request (PROTOCOL.md 4).
 type connectParams struct {
@@ -49,17 +47,17 @@ func (d *server) parseConnect(r *http.Request, v1 bool) (v connectParams, err er
 	switch {
 	case !v.Video.RoomJoin:
 		return v, bridge.Errorf(bridge.Forbidden, "permissions denied: the token lacks roomJoin")
-	case v.Identity == "" || len(v.Identity) > maxIdentity || !utf8.ValidString(v.Identity):
-		return v, bridge.Errorf(bridge.BadRequest, "the token's identity is empty, invalid UTF-8, or longer than %d bytes", maxIdentity)
-	case strings.HasPrefix(v.Identity, foreignPrefix):
-		return v, bridge.Errorf(bridge.BadRequest, "identities that start with %s are reserved for other dialects", foreignPrefix)
+	case v.Identity == "" || len(v.Identity) > api.MaxIdentity || !utf8.ValidString(v.Identity):
+		return v, bridge.Errorf(bridge.BadRequest, "the token's identity is empty, invalid UTF-8, or longer than %d bytes", api.MaxIdentity)
+	case strings.HasPrefix(v.Identity, api.ForeignPrefix):
+		return v, bridge.Errorf(bridge.BadRequest, "identities that start with %s are reserved for other dialects", api.ForeignPrefix)
 	case r.FormValue("publish") != "": // it would replace the identity's main connection
 		return v, bridge.Errorf(bridge.BadRequest, "publish-only connections (the publish parameter) are not supported")
 	}
 	if v.room, err = bridge.Normalize(v.Video.Room); err != nil {
 		return v, err
 	}
-	if err = d.checkDispatches(v.GetRoomConfiguration().GetAgents()...); err != nil {
+	if err = d.agents.CheckDispatches(v.GetRoomConfiguration().GetAgents()...); err != nil {
 		return v, err
 	}
 	v.via = v.Attributes[attrCluster] // read from the token, before the client's attributes are merged
@@ -113,7 +111,7 @@ func (v *connectParams) readJoin(text string, maxElements int) error {
 			return bad
 		}
 	}
-	if err := decodeRequest(data, false, maxElements, q); bridge.CodeOf(err) == bridge.TooMany {
+	if err := api.DecodeRequest(data, false, maxElements, q); bridge.CodeOf(err) == bridge.TooMany {
 		return bridge.Errorf(bridge.BadRequest, "%s", bridge.MessageOf(err))
 	} else if err != nil {
 		return bad
@@ -150,9 +148,9 @@ const shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridg
 // joinRequest returns the room join for a token. A valid token bypasses the room's passwords (PROTOCOL.md 18.1).
 func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinRequest {
 	req := bridge.JoinRequest{
-		Room: v.room, ID: participantID(v.room, v.Identity), User: bridge.UserID("livekit:" + v.Identity), Name: truncate(v.Name, bridge.MaxName),
-		Dialect: Name, Shows: shows, Remote: dialects.Remote(r), Authorized: true, Invited: true, Private: !d.isOpen(v.room), AtMost: roleOf(v.Video),
-		Attrs: map[string]string{attrIdentity: v.Identity, attrSession: rand.Text(), attrKind: cmp.Or(v.Kind, "standard")},
+		Room: v.room, ID: api.ParticipantID(v.room, v.Identity), User: bridge.UserID("livekit:" + v.Identity), Name: api.Truncate(v.Name, bridge.MaxName),
+		Dialect: Name, Shows: shows, Remote: dialects.Remote(r), Authorized: true, Invited: true, Private: !d.rooms.IsOpen(v.room), AtMost: roleOf(v.Video),
+		Attrs: map[string]string{api.AttrIdentity: v.Identity, api.AttrSession: rand.Text(), api.AttrKind: cmp.Or(v.Kind, "standard")},
 	}
 	can, exact := splitPermission(tokenPermission(v.Video))
 	req.Without, req.Attrs[attrGrants] = grantable&^can, exact.encode()
@@ -188,20 +186,10 @@ func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinReques
 		req.Shows &^= bridge.ShowsRecording
 	}
 	if d.cfg.Create {
-		spec := d.withAccessRules(roomSpec(v.room, v.GetRoomConfiguration()))
+		spec := d.rooms.WithAccessRules(api.RoomSpec(v.room, v.GetRoomConfiguration()))
 		req.Create = &spec
 	}
 	return req
-}
-
-// truncate replaces invalid UTF-8 in s, and shortens it to at most most bytes at a character boundary.
-func truncate(s string, most int) string {
-	s = strings.ToValidUTF8(s, "?")
-	for len(s) > most {
-		_, n := utf8.DecodeLastRuneInString(s)
-		s = s[:len(s)-n]
-	}
-	return s
 }
 
 // connectHandler serves the signalling WebSocket. Admission is decided before the upgrade, because clients
@@ -217,12 +205,12 @@ func (d *server) connectHandler(v1 bool) http.HandlerFunc {
 			var err error
 			if s.connectParams, err = d.parseConnect(r, v1); err == nil && !s.resuming {
 				req := d.joinRequest(s.connectParams, r)
-				d.planBeforeJoin(r.Context(), s.connectParams, req.Create)
+				d.egress.PlanBeforeJoin(r.Context(), s.GetRoomConfiguration().GetEgress(), req.Create)
 				s.session, err = d.env.Host.Join(r.Context(), req)
 			}
 			if err != nil {
 				d.env.Log.Debug("connection refused", "err", bridge.MessageOf(err))
-				writeRefusal(w, err)
+				api.WriteRefusal(w, err)
 			}
 			return err == nil
 		}
@@ -242,7 +230,7 @@ func (d *server) validateHandler(v1 bool) http.HandlerFunc {
 			err = d.checkJoin(r.Context(), d.joinRequest(v, r))
 		}
 		if err != nil {
-			writeRefusal(w, err)
+			api.WriteRefusal(w, err)
 			return
 		}
 		_, _ = w.Write([]byte("success")) // the client may have disconnected

@@ -10,6 +10,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // downlink manages the tracks that are sent to the client (PROTOCOL.md 10). It reconciles the wanted tracks with
@@ -74,7 +75,7 @@ func (d *downlink) wants(pub bridge.Publication, t bridge.Track) bool {
 	if pub.State(t) == bridge.Absent || d.t.waiting || !d.t.self.Can.Has(bridge.Subscribing) || !d.t.mayReceive(pub, t) {
 		return false
 	}
-	sid := trackSID(pub.ID, t)
+	sid := api.TrackSID(pub.ID, t)
 	if _, failed := d.failed[sid]; failed || !d.t.hold.allows(sid) {
 		return false
 	}
@@ -141,15 +142,15 @@ func (d *downlink) sendTracks(ctx context.Context, pub bridge.Publication, want 
 	sid := d.t.members[pub.Owner].view().sid
 	err := d.peer.Send(pub.ID, bridge.SendOptions{
 		NoAudio: !want[bridge.Audio], NoVideo: !want[bridge.Video],
-		Streams:  [2]string{sid + "|" + trackSID(pub.ID, bridge.Audio), sid + "|" + trackSID(pub.ID, bridge.Video)},
-		TrackIDs: [2]string{trackSID(pub.ID, bridge.Audio), trackSID(pub.ID, bridge.Video)},
+		Streams:  [2]string{sid + "|" + api.TrackSID(pub.ID, bridge.Audio), sid + "|" + api.TrackSID(pub.ID, bridge.Video)},
+		TrackIDs: [2]string{api.TrackSID(pub.ID, bridge.Audio), api.TrackSID(pub.ID, bridge.Video)},
 	})
 	if err != nil {
 		return d.reportSubscriptionFailure(pub, want, err)
 	}
 	for t, had := range d.sent[pub.ID] {
 		if want[t] && !had {
-			d.fresh[trackSID(pub.ID, bridge.Track(t))] = true
+			d.fresh[api.TrackSID(pub.ID, bridge.Track(t))] = true
 		}
 	}
 	d.recordSent(pub, want)
@@ -164,7 +165,7 @@ func (d *downlink) recordSent(pub bridge.Publication, now [2]bool) {
 			d.count[t]++
 		case had && !now[t]:
 			d.count[t]--
-			d.markEnded(trackSID(pub.ID, bridge.Track(t)))
+			d.markEnded(api.TrackSID(pub.ID, bridge.Track(t)))
 		}
 	}
 	d.sent[pub.ID] = now
@@ -172,11 +173,11 @@ func (d *downlink) recordSent(pub bridge.Publication, now [2]bool) {
 		delete(d.sent, pub.ID)
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		delete(d.bySID, trackSID(pub.ID, t))
+		delete(d.bySID, api.TrackSID(pub.ID, t))
 		if now[t] {
-			d.bySID[trackSID(pub.ID, t)] = trackRef{pub, t}
+			d.bySID[api.TrackSID(pub.ID, t)] = trackRef{pub, t}
 		} else {
-			delete(d.fresh, trackSID(pub.ID, t))
+			delete(d.fresh, api.TrackSID(pub.ID, t))
 		}
 	}
 	d.scheduleNegotiation()

@@ -10,6 +10,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // attrGrants is the participant attribute that holds grants as a decimal number. Participants of
@@ -104,7 +105,7 @@ func splitPermission(p *livekit.ParticipantPermission) (can bridge.Permissions, 
 
 func grantsOf(p bridge.Participant) (g grants, ok bool) {
 	text, ok := p.Attrs[attrGrants]
-	if !ok || !isNative(p) {
+	if !ok || !api.IsNative(p) {
 		return 0, false
 	}
 	n, err := strconv.ParseUint(text, 10, 16)
@@ -159,7 +160,7 @@ func (p participantView) permission() *livekit.ParticipantPermission {
 func (t *membership) mayPublish(declared livekit.TrackSource, src bridge.Source, kind bridge.Track) bool {
 	who := t.me.view()
 	return !t.waiting && who.can.Has(trackPermission(src, kind)) && who.grants.allows(declared) &&
-		(declared == livekit.TrackSource_UNKNOWN || who.grants.allows(sourceOf(src, kind)))
+		(declared == livekit.TrackSource_UNKNOWN || who.grants.allows(api.SourceOf(src, kind)))
 }
 
 // revokeForbidden ends the tracks that the client may no longer publish.

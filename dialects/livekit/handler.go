@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // connHandler serves one signalling connection, which belongs to one membership.
@@ -81,7 +82,7 @@ func (s *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
 	q := &livekit.SignalRequest{}
 	s.useJSON = !f.Binary
-	err := decodeRequest(f.Data, s.useJSON, s.d.cfg.MaxRequestElements, q)
+	err := api.DecodeRequest(f.Data, s.useJSON, s.d.cfg.MaxRequestElements, q)
 	if bridge.CodeOf(err) == bridge.TooMany {
 		return s.membership.reportFailure(err)
 	}
@@ -171,7 +172,7 @@ func (t *membership) reportFailure(err error) error {
 	if err == nil {
 		return nil
 	}
-	return t.refuse(&livekit.RequestResponse{Reason: reasonOf(err), Message: bridge.MessageOf(err)})
+	return t.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: bridge.MessageOf(err)})
 }
 
 // refuseUnsupported responds to a request that the protocol defines and this server lacks.

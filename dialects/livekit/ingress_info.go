@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 const ingressPrefix = "IN_"
@@ -40,10 +41,10 @@ func storeIngress(k *persist.StreamKey, info *livekit.IngressInfo) (err error) {
 	switch k.Room, err = bridge.Normalize(info.GetRoomName()); {
 	case err != nil || k.Room.Internal():
 		return twirp.InvalidArgumentError("room_name", "is missing or invalid")
-	case identity == "" || len(identity) > maxIdentity || !utf8.ValidString(identity) || strings.HasPrefix(identity, foreignPrefix):
+	case identity == "" || len(identity) > api.MaxIdentity || !utf8.ValidString(identity) || strings.HasPrefix(identity, api.ForeignPrefix):
 		return twirp.InvalidArgumentError("participant_identity", "is missing or invalid")
 	case info.GetEnableTranscoding():
-		return errUnimplemented("enable_transcoding")
+		return api.ErrUnimplemented("enable_transcoding")
 	case max(len(info.GetAudio().GetName()), len(info.GetVideo().GetName())) > bridge.MaxName:
 		return bridge.Errorf(bridge.BadRequest, "a track's name may have at most %d bytes", bridge.MaxName)
 	case proto.Size(info) > maxIngress:
@@ -58,12 +59,12 @@ func storeIngress(k *persist.StreamKey, info *livekit.IngressInfo) (err error) {
 func ingressOf(room bridge.Info, p bridge.Participant) *livekit.IngressInfo {
 	info := &livekit.IngressInfo{}
 	raw, err := base64.StdEncoding.DecodeString(p.Attrs[attrIngress])
-	if !isNative(p) || err != nil || len(raw) == 0 || proto.Unmarshal(raw, info) != nil {
+	if !api.IsNative(p) || err != nil || len(raw) == 0 || proto.Unmarshal(raw, info) != nil {
 		return nil
 	}
 	info.State = &livekit.IngressState{
-		Status: livekit.IngressState_ENDPOINT_PUBLISHING, RoomId: roomSID(room), StartedAt: unixNano(p.Joined), UpdatedAt: unixNano(p.Joined),
-		ResourceId: deriveSID("WH_", participantSID(p)),
+		Status: livekit.IngressState_ENDPOINT_PUBLISHING, RoomId: api.RoomSID(room), StartedAt: api.UnixNano(p.Joined), UpdatedAt: api.UnixNano(p.Joined),
+		ResourceId: api.DeriveSID("WH_", api.ParticipantSID(p)),
 	}
 	return info
 }
@@ -76,10 +77,10 @@ func (w *webhookEvents) ingressChanged(p bridge.Participant, joined bool) {
 	}
 	if state := info.GetState(); !joined {
 		kind, state.Status = "ingress_ended", livekit.IngressState_ENDPOINT_INACTIVE
-		state.EndedAt, state.UpdatedAt = unixNano(w.change.At), unixNano(w.change.At)
+		state.EndedAt, state.UpdatedAt = api.UnixNano(w.change.At), api.UnixNano(w.change.At)
 	}
 	body, err := protojson.Marshal(&livekit.WebhookEvent{
-		Event: kind, IngressInfo: info, CreatedAt: w.change.At.Unix(), Id: deriveSID("EV_", kind, info.GetState().GetResourceId(), w.change.At.String()),
+		Event: kind, IngressInfo: info, CreatedAt: w.change.At.Unix(), Id: api.DeriveSID("EV_", kind, info.GetState().GetResourceId(), w.change.At.String()),
 	})
 	if err == nil { // fails only for invalid UTF-8, which proto.Unmarshal rejects
 		w.messages = append(w.messages, persist.WebhookMessage{Type: kind, Body: body, Users: []bridge.UserID{p.User}})

@@ -9,11 +9,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // ingressService implements the Ingress service for WHIP (PROTOCOL.md 16). An ingress is a stream key of this dialect.
@@ -31,8 +33,8 @@ func (d *server) ingressHandler() http.HandlerFunc {
 }
 
 // canManageIngress confines a token that names a room to that room. The tokens of the server SDKs name none.
-func canManageIngress(room string) func(accessToken) bool {
-	return func(p accessToken) bool {
+func canManageIngress(room string) func(*auth.ClaimGrants) bool {
+	return func(p *auth.ClaimGrants) bool {
 		return p.Video.IngressAdmin && (p.Video.Room == "" || strings.TrimSpace(p.Video.Room) == strings.TrimSpace(room))
 	}
 }
@@ -44,11 +46,11 @@ func (s ingressService) streamKey(id bridge.UUID) bridge.Secret {
 
 // CreateIngress implements livekit.Ingress.
 func (s ingressService) CreateIngress(ctx context.Context, q *livekit.CreateIngressRequest) (*livekit.IngressInfo, error) {
-	if err := requireGrant(ctx, canManageIngress(q.GetRoomName())); err != nil {
+	if err := api.RequireGrant(ctx, canManageIngress(q.GetRoomName())); err != nil {
 		return nil, err
 	}
 	if q.GetInputType() != livekit.IngressInput_WHIP_INPUT {
-		return nil, errUnimplemented("input_type " + q.GetInputType().String())
+		return nil, api.ErrUnimplemented("input_type " + q.GetInputType().String())
 	}
 	k := persist.StreamKey{ID: bridge.NewUUID(), Dialect: Name}
 	k.Hash = persist.HashStreamKey(s.streamKey(k.ID))
@@ -62,7 +64,7 @@ func (s ingressService) CreateIngress(ctx context.Context, q *livekit.CreateIngr
 		err = s.d.env.WHIP.Keys().Create(ctx, k)
 	}
 	if err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
 	return s.info(k, nil), nil
 }
@@ -72,7 +74,7 @@ func (s ingressService) CreateIngress(ctx context.Context, q *livekit.CreateIngr
 func (s ingressService) UpdateIngress(ctx context.Context, q *livekit.UpdateIngressRequest) (*livekit.IngressInfo, error) {
 	k, err := s.find(ctx, q.GetIngressId())
 	if err == nil {
-		err = requireGrant(ctx, canManageIngress(cmp.Or(q.GetRoomName(), string(k.Room))))
+		err = api.RequireGrant(ctx, canManageIngress(cmp.Or(q.GetRoomName(), string(k.Room))))
 	}
 	if err != nil {
 		return nil, err
@@ -88,7 +90,7 @@ func (s ingressService) UpdateIngress(ctx context.Context, q *livekit.UpdateIngr
 		return storeIngress(k, i)
 	})
 	if err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
 	all, err := s.withStates(ctx, k)
 	if err != nil {
@@ -104,7 +106,7 @@ func (s ingressService) DeleteIngress(ctx context.Context, q *livekit.DeleteIngr
 		return nil, err
 	}
 	if err := s.d.env.WHIP.Keys().Delete(ctx, k.ID); err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
 	return s.info(k, nil), nil
 }
@@ -119,7 +121,7 @@ func (s ingressService) ListIngress(ctx context.Context, q *livekit.ListIngressR
 		}
 		return out, err
 	}
-	if err := requireGrant(ctx, canManageIngress(q.GetRoomName())); err != nil {
+	if err := api.RequireGrant(ctx, canManageIngress(q.GetRoomName())); err != nil {
 		return nil, err
 	}
 	room, invalid := bridge.Normalize(q.GetRoomName())
@@ -132,7 +134,7 @@ func (s ingressService) ListIngress(ctx context.Context, q *livekit.ListIngressR
 	}
 	page, total, err := s.d.env.WHIP.Keys().List(ctx, Name, room, int(offset))
 	if err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
 	if next := int(offset) + len(page); next < total {
 		out.NextPageToken = &livekit.TokenPagination{Token: strconv.Itoa(next)}
@@ -143,7 +145,7 @@ func (s ingressService) ListIngress(ctx context.Context, q *livekit.ListIngressR
 
 // find returns an ingress that the caller may access.
 func (s ingressService) find(ctx context.Context, ingressID string) (k persist.StreamKey, err error) {
-	if err := requireGrant(ctx, func(p accessToken) bool { return p.Video.IngressAdmin }); err != nil {
+	if err := api.RequireGrant(ctx, func(p *auth.ClaimGrants) bool { return p.Video.IngressAdmin }); err != nil {
 		return k, err
 	}
 	missing := twirp.NotFoundError("ingress does not exist")
@@ -154,9 +156,9 @@ func (s ingressService) find(ctx context.Context, ingressID string) (k persist.S
 	}
 	k, err = s.d.env.WHIP.Keys().Get(ctx, id)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
-		return k, twirpError(err)
+		return k, api.TwirpError(err)
 	}
-	if err != nil || k.Dialect != Name || requireGrant(ctx, canManageIngress(string(k.Room))) != nil {
+	if err != nil || k.Dialect != Name || api.RequireGrant(ctx, canManageIngress(string(k.Room))) != nil {
 		return k, missing
 	}
 	return k, nil
@@ -169,7 +171,7 @@ func (s ingressService) withStates(ctx context.Context, keys ...persist.StreamKe
 		if !visited[k.Room] {
 			visited[k.Room] = true
 			if err := s.readStates(ctx, k.Room, states); err != nil && bridge.CodeOf(err) != bridge.NotFound {
-				return nil, twirpError(err)
+				return nil, api.TwirpError(err)
 			}
 		}
 		all = append(all, s.info(k, states[ingressID(k)]))
@@ -179,7 +181,7 @@ func (s ingressService) withStates(ctx context.Context, keys ...persist.StreamKe
 
 // readStates adds the states of the ingresses that publish into a room, by ID.
 func (s ingressService) readStates(ctx context.Context, room bridge.RoomID, states map[string]*livekit.IngressState) error {
-	return s.d.asModerator(ctx, room, func(x *bridge.Session) error {
+	return s.d.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
 		for _, p := range slices.Concat(x.At.Participants, x.At.Elsewhere) {
 			if info := ingressOf(x.At.Room, p); info != nil {
 				pubs := slices.DeleteFunc(slices.Clone(x.At.Publications), func(pub bridge.Publication) bool { return pub.Owner != p.ID })

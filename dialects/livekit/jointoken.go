@@ -1,14 +1,13 @@
 package livekit
 
 import (
-	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // JoinClaims describes the participant that a join token admits.
@@ -24,8 +23,8 @@ func (k Key) JoinToken(c JoinClaims, life time.Duration) (bridge.Secret, error) 
 	if err != nil {
 		return "", err
 	}
-	if !isValidIdentity(c.Identity) {
-		return "", bridge.Errorf(bridge.BadRequest, "the identity must be UTF-8 of at most %d bytes, and must not start with %s", maxIdentity, foreignPrefix)
+	if !api.IsValidIdentity(c.Identity) {
+		return "", bridge.Errorf(bridge.BadRequest, "the identity must be UTF-8 of at most %d bytes, and must not start with %s", api.MaxIdentity, api.ForeignPrefix)
 	}
 	grant := &auth.VideoGrant{RoomJoin: true, Room: string(room), RoomAdmin: c.Role == bridge.Moderator}
 	grant.SetCanPublish(c.Role >= bridge.Speaker)
@@ -42,8 +41,4 @@ func (k Key) JoinToken(c JoinClaims, life time.Duration) (bridge.Secret, error) 
 	}
 	token, err := t.ToJWT()
 	return bridge.Secret(token), err
-}
-
-func isValidIdentity(s string) bool {
-	return s != "" && len(s) <= maxIdentity && utf8.ValidString(s) && !strings.HasPrefix(s, foreignPrefix)
 }

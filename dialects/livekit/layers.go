@@ -9,6 +9,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // layers returns a video track's simulcast or spatial layers, lowest first, with their announced sizes. It returns
@@ -53,7 +54,7 @@ func (d *downlink) selectLayer(pub bridge.Publication) error {
 	if d.sent[pub.ID] == [2]bool{} {
 		return nil
 	}
-	video, audio := trackSID(pub.ID, bridge.Video), trackSID(pub.ID, bridge.Audio)
+	video, audio := api.TrackSID(pub.ID, bridge.Video), api.TrackSID(pub.ID, bridge.Audio)
 	look := d.settings[video]
 	w := bridge.LayerWish{NoMore: look.GetDisabled() || d.fresh[video], Silent: d.settings[audio].GetDisabled() || d.fresh[audio]}
 	if look != nil && len(pub.Layers) > 0 {
@@ -61,7 +62,7 @@ func (d *downlink) selectLayer(pub bridge.Publication) error {
 	}
 	for _, kind := range []bridge.Track{bridge.Audio, bridge.Video} {
 		if state := pub.State(kind); d.t.s.isGoSDK() && (state == bridge.Muted || state == bridge.ForceMuted) {
-			w.Announce[kind] = codecName(kind, trackInfo(pub, kind).GetMimeType()) // Pion reports a track at its first packet
+			w.Announce[kind] = codecName(kind, api.TrackInfo(pub, kind).GetMimeType()) // Pion reports a track at its first packet
 		}
 	}
 	return d.peer.Prefer(pub.ID, w)
@@ -69,16 +70,16 @@ func (d *downlink) selectLayer(pub bridge.Publication) error {
 
 // reselectLayer selects the layer again if the layers or mute states of a sent publication have changed.
 func (d *downlink) reselectLayer(pub bridge.Publication) {
-	at, sent := d.bySID[trackSID(pub.ID, bridge.Video)]
+	at, sent := d.bySID[api.TrackSID(pub.ID, bridge.Video)]
 	if !sent {
-		at, sent = d.bySID[trackSID(pub.ID, bridge.Audio)]
+		at, sent = d.bySID[api.TrackSID(pub.ID, bridge.Audio)]
 	}
 	if !sent || slices.Equal(at.pub.Layers, pub.Layers) && at.pub.Audio == pub.Audio && at.pub.Video == pub.Video {
 		return
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		if d.sent[pub.ID][t] {
-			d.bySID[trackSID(pub.ID, t)] = trackRef{pub, t}
+			d.bySID[api.TrackSID(pub.ID, t)] = trackRef{pub, t}
 		}
 	}
 	if err := d.selectLayer(pub); err != nil {
@@ -113,7 +114,7 @@ func (d *downlink) reportSubscriptionFailure(pub bridge.Publication, want [2]boo
 			continue
 		}
 		err := d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{
-			SubscriptionResponse: &livekit.SubscriptionResponse{TrackSid: trackSID(pub.ID, bridge.Track(track))},
+			SubscriptionResponse: &livekit.SubscriptionResponse{TrackSid: api.TrackSID(pub.ID, bridge.Track(track))},
 		}})
 		if err != nil {
 			return err

@@ -11,7 +11,6 @@
 //	downlink      the tracks that the client subscribes to
 //	dataChannels  chat and other data packets (chat.go, data.go)
 //	service       RoomService
-//	egressService the Egress service
 //	ingressService the Ingress service, whose encoders Env.WHIP serves (whip.go)
 //	webhookEvents the webhooks of one change of a room
 package livekit
@@ -21,17 +20,19 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"time"
 
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/agents"
+	"dragoman/dialects/livekit/egress"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // Name is the name of the dialect.
-const Name = "livekit"
+const Name = api.Name
 
 // Config is the dialects.livekit section of the configuration.
 type Config struct {
@@ -59,7 +60,7 @@ type Config struct {
 	// Receivers of LiveKit-format webhooks. Events cover all rooms and participants of all dialects.
 	Webhooks []Webhook
 	// Workers of LiveKit's agents framework.
-	Agents AgentConfig
+	Agents agents.Config
 }
 
 // Key is an API key.
@@ -74,7 +75,7 @@ type Key struct {
 func DefaultConfig() Config {
 	return Config{
 		Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour,
-		MaxTracks: 600, MaxSIPRoutes: 1000, Agents: AgentConfig{MaxDispatches: 32, MaxJobs: 1000},
+		MaxTracks: 600, MaxSIPRoutes: 1000, Agents: agents.Config{MaxDispatches: 32, MaxJobs: 1000},
 	}
 }
 
@@ -105,14 +106,15 @@ func (c Config) Validate() error {
 	if c.Lossy <= 0 {
 		return errors.New("lossy: must be positive")
 	}
-	return c.Agents.validate()
+	return c.Agents.Validate()
 }
 
 // Dialect is the LiveKit dialect.
 type Dialect struct {
+	egress.Hooks
 	webhooks []dialects.Webhook
 	keys     keyring
-	agents   AgentCounts
+	agents   agents.Counts
 }
 
 // New returns the dialect.
@@ -126,11 +128,12 @@ func (*Dialect) Subprotocols() []string { return nil }
 
 // server is the state that all connections and requests share.
 type server struct {
-	cfg       Config
-	env       dialects.Env
-	keys      *keyring // replaces cfg.Keys
-	pool      *workerPool
-	openRooms *regexp.Regexp // nil if no room is open
+	cfg    Config
+	env    dialects.Env
+	keys   *keyring // replaces cfg.Keys
+	rooms  api.Rooms
+	agents *agents.Service
+	egress *egress.Service
 
 	forcedRelays forcedRelays
 }
@@ -156,15 +159,21 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		}
 		d.webhooks = append(d.webhooks, dialects.Webhook{URL: w.URL, Queue: w.Queue, RetryFor: w.RetryFor, Sign: d.keys.webhookSigner(key)})
 	}
-	openRooms, err := compileOpenRooms(cfg.OpenRooms)
+	openRooms, err := api.CompilePatterns(cfg.OpenRooms)
 	if err != nil {
 		return fmt.Errorf("open_rooms: %w", err)
 	}
-	pool, err := newWorkerPool(env, cfg.Agents, &d.agents)
+	rooms := api.Rooms{Host: env.Host, Dev: env.Dev, Open: openRooms}
+	workers, err := agents.New(env, rooms, agents.Options{
+		Config: cfg.Agents, Create: cfg.Create, MaxRequestElements: cfg.MaxRequestElements,
+		Describe: func(p bridge.Participant, pubs []bridge.Publication) *livekit.ParticipantInfo {
+			return viewOf(p).info(pubs)
+		},
+	}, &d.agents)
 	if err != nil {
 		return fmt.Errorf("agents.rooms: %w", err)
 	}
-	(&server{cfg: cfg, env: env, keys: &d.keys, pool: pool, openRooms: openRooms}).registerRoutes(mux)
+	(&server{cfg: cfg, env: env, keys: &d.keys, rooms: rooms, agents: workers, egress: egress.New(env, rooms, cfg.hasWebhook)}).registerRoutes(mux)
 	return nil
 }
 
@@ -176,15 +185,15 @@ func (d *server) registerRoutes(mux dialects.Mux) {
 	mux.Handle("/rtc/v1/validate", withCORS(d.validateHandler(true)))
 	mux.Handle("/{$}", withCORS(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("OK")) })) // the client may have disconnected
 	mux.Handle(livekit.RoomServicePathPrefix, withCORS(d.serviceHandler(livekit.NewRoomServiceServer(service{d})).ServeHTTP))
-	mux.Handle(livekit.AgentDispatchServicePathPrefix, withCORS(d.serviceHandler(livekit.NewAgentDispatchServiceServer(dispatchService{d})).ServeHTTP))
+	mux.Handle(livekit.AgentDispatchServicePathPrefix, withCORS(d.serviceHandler(livekit.NewAgentDispatchServiceServer(d.agents)).ServeHTTP))
 	mux.Handle(livekit.SIPPathPrefix, withCORS(d.serviceHandler(livekit.NewSIPServer(sipService{d})).ServeHTTP))
 	mux.Handle("/agent", withCORS(d.workerHandler))
 	mux.Handle(joinedAgentPath, withCORS(d.workerHandler))
-	egress := d.serviceHandler(livekit.NewEgressServer(egressService{d})).ServeHTTP
+	egressHandler := d.serviceHandler(livekit.NewEgressServer(d.egress)).ServeHTTP
 	if d.env.Recorder == nil {
-		egress = d.unimplementedHandler(recordingOff)
+		egressHandler = d.unimplementedHandler(egress.RecordingOff)
 	}
-	mux.Handle(livekit.EgressPathPrefix, withCORS(egress))
+	mux.Handle(livekit.EgressPathPrefix, withCORS(egressHandler))
 	d.registerWHIP(mux)
 }
 

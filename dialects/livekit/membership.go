@@ -8,6 +8,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // membership is one client's participation in a room. It outlives the connection for keepTime, so that the client
@@ -43,18 +44,11 @@ func newMembership(s *connHandler) *membership {
 	return t
 }
 
-// Values for the join response. Clients infer the server's features from the version, and some crash their process
-// unless it is three numbers (PROTOCOL.md 5.3).
+// Values for the join response.
 const (
-	protocol     = 17
-	version      = "1.13.5"
 	pingInterval = 5  // seconds
 	pingTimeout  = 15 // seconds
 )
-
-func serverInfo() *livekit.ServerInfo {
-	return &livekit.ServerInfo{Version: version, Protocol: protocol}
-}
 
 func (t *membership) iceServers() (all []*livekit.ICEServer) {
 	if t.s.c.Env.ICE == nil {
@@ -74,7 +68,7 @@ func (t *membership) sendJoin(ctx context.Context) error {
 	t.s.c.Log = t.s.c.Log.With("room", at.Room.ID, "participant", at.Self.ID)
 	t.s.c.Log.Info("joined")
 	j := &livekit.JoinResponse{
-		Room: roomInfo(t.room), Participant: t.nextInfo(t.me), ServerInfo: serverInfo(), ServerVersion: version, IceServers: t.iceServers(),
+		Room: api.RoomInfo(t.room), Participant: t.nextInfo(t.me), ServerInfo: api.ServerInfo(), ServerVersion: api.ServerInfo().Version, IceServers: t.iceServers(),
 		PingInterval: pingInterval, PingTimeout: pingTimeout, FastPublish: true, SubscriberPrimary: !t.s.single,
 		EnabledPublishCodecs: t.enabledPublishCodecs(), ClientConfiguration: t.s.d.forcedRelays.takeConfiguration(t.self.ID),
 	}
@@ -146,7 +140,7 @@ func (t *membership) sendUpdate(all ...*livekit.ParticipantInfo) error {
 }
 
 func (t *membership) sendRoomUpdate() error {
-	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RoomUpdate{RoomUpdate: &livekit.RoomUpdate{Room: roomInfo(t.room)}}})
+	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RoomUpdate{RoomUpdate: &livekit.RoomUpdate{Room: api.RoomInfo(t.room)}}})
 }
 
 // onUpdateMetadata changes the client's name, metadata and attributes (PROTOCOL.md 11). The participant update is
@@ -157,7 +151,7 @@ func (t *membership) onUpdateMetadata(ctx context.Context, q *livekit.UpdatePart
 		err = t.applyMetadata(ctx, q)
 	}
 	answer := &livekit.RequestResponse{
-		RequestId: q.GetRequestId(), Reason: reasonOf(err), Message: bridge.MessageOf(err),
+		RequestId: q.GetRequestId(), Reason: api.ReasonOf(err), Message: bridge.MessageOf(err),
 		Request: &livekit.RequestResponse_UpdateMetadata{UpdateMetadata: q},
 	}
 	if err != nil {

@@ -7,12 +7,14 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // moveProtocol is the first protocol version with room_moved (PROTOCOL.md 16).
@@ -33,17 +35,17 @@ func (v connectParams) knowsRoomMoved(r *http.Request) bool {
 // MovedID returns the value of bridge.Transfer.ID for a participant that moves to a room. The id of a LiveKit client
 // depends on its room. It is zero for any other participant.
 func MovedID(p bridge.Participant, to bridge.RoomID) bridge.ParticipantID {
-	if !isNative(p) || !p.Shows.Has(bridge.ShowsMoves) {
+	if !api.IsNative(p) || !p.Shows.Has(bridge.ShowsMoves) {
 		return bridge.ParticipantID{}
 	}
-	return participantID(to, p.Attrs[attrIdentity])
+	return api.ParticipantID(to, p.Attrs[api.AttrIdentity])
 }
 
 // MoveParticipant implements livekit.RoomService. The caller administers only the source room, so a moderator arrives
 // as a speaker.
 func (s service) MoveParticipant(ctx context.Context, q *livekit.MoveParticipantRequest) (*livekit.MoveParticipantResponse, error) {
-	err := requireGrant(ctx, func(p accessToken) bool {
-		return isAdminOf(q.GetRoom())(p) && p.Video.DestinationRoom == q.GetDestinationRoom()
+	err := api.RequireGrant(ctx, func(p *auth.ClaimGrants) bool {
+		return api.IsAdminOf(q.GetRoom())(p) && p.Video.DestinationRoom == q.GetDestinationRoom()
 	})
 	if err != nil {
 		return nil, err
@@ -55,16 +57,16 @@ func (s service) MoveParticipant(ctx context.Context, q *livekit.MoveParticipant
 	defer cancel()
 	c, err := s.d.transferTo(ctx, q.GetDestinationRoom())
 	if err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
-	return &livekit.MoveParticipantResponse{}, twirpError(s.d.asModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+	return &livekit.MoveParticipantResponse{}, api.TwirpError(s.d.rooms.AsModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
 		all := slices.Concat(x.At.Participants, x.At.Elsewhere, x.At.Hidden)
 		i := slices.IndexFunc(all, func(p bridge.Participant) bool { return viewOf(p).identity == q.GetIdentity() })
 		if i < 0 {
 			return bridge.Errorf(bridge.NotFound, "participant does not exist")
 		}
 		p := all[i]
-		if isNative(p) && !p.Shows.Has(bridge.ShowsMoves) {
+		if api.IsNative(p) && !p.Shows.Has(bridge.ShowsMoves) {
 			return twirp.FailedPrecondition.Errorf("cannot move the participant: its client needs protocol %d or later, on a node of this version", moveProtocol)
 		}
 		c.Target, c.Role, c.ID = p.ID, min(p.Role, bridge.Speaker), MovedID(p, c.Room)
@@ -77,11 +79,11 @@ func (d *server) transferTo(ctx context.Context, name string) (c bridge.Transfer
 	if c.Room, err = bridge.Normalize(name); err != nil {
 		return c, err
 	}
-	if info, err := d.env.Host.Lookup(ctx, c.Room); err == nil && info.Public && !d.isOpen(c.Room) {
+	if info, err := d.env.Host.Lookup(ctx, c.Room); err == nil && info.Public && !d.rooms.IsOpen(c.Room) {
 		return c, bridge.ErrPublic()
 	}
 	if d.cfg.Create {
-		c.Create = new(d.withAccessRules(roomSpec(c.Room, nil)))
+		c.Create = new(d.rooms.WithAccessRules(api.RoomSpec(c.Room, nil)))
 	}
 	return c, nil
 }
@@ -114,7 +116,7 @@ func (t *membership) sendRoomMoved(ctx context.Context, at bridge.Snapshot) erro
 	if err != nil {
 		return err
 	}
-	moved := &livekit.RoomMovedResponse{Room: roomInfo(t.room), Token: token, Participant: t.nextInfo(t.me)}
+	moved := &livekit.RoomMovedResponse{Room: api.RoomInfo(t.room), Token: token, Participant: t.nextInfo(t.me)}
 	for _, m := range t.members {
 		if m != t.me {
 			moved.OtherParticipants = append(moved.OtherParticipants, t.nextInfo(m))

@@ -7,11 +7,12 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // codecName returns the name in bridge.CodecNames of a codec such as "vp8" or "video/VP8", or "".
 func codecName(kind bridge.Track, codec string) string {
-	codec = strings.TrimPrefix(strings.ToLower(codec), kinds[kind]+"/")
+	codec = strings.TrimPrefix(strings.ToLower(codec), api.MediaTypes[kind]+"/")
 	if kind == bridge.Audio && codec == "red" {
 		codec = "opus"
 	}
@@ -57,7 +58,7 @@ func (t *membership) mimeFor(kind bridge.Track, codec string) string {
 	if name == "" {
 		name = t.roomCodecs(kind)[0]
 	}
-	return kinds[kind] + "/" + name
+	return api.MediaTypes[kind] + "/" + name
 }
 
 // enabledPublishCodecs returns the codec list of the join response. Video comes first, because the Flutter SDK falls
@@ -65,7 +66,7 @@ func (t *membership) mimeFor(kind bridge.Track, codec string) string {
 func (t *membership) enabledPublishCodecs() (all []*livekit.Codec) {
 	for _, kind := range []bridge.Track{bridge.Video, bridge.Audio} {
 		for _, name := range t.roomCodecs(kind) {
-			all = append(all, &livekit.Codec{Mime: kinds[kind] + "/" + name})
+			all = append(all, &livekit.Codec{Mime: api.MediaTypes[kind] + "/" + name})
 			if name == "opus" {
 				all = append(all, &livekit.Codec{Mime: "audio/red"})
 			}

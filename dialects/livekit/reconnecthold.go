@@ -9,6 +9,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // holdTime is livekit-client's fixed wait of 2 s after a full reconnect, with a margin. It counts from the first
@@ -32,7 +33,7 @@ func (t *membership) holdAfterReconnect(at bridge.Snapshot) {
 	t.hold = &reconnectHold{tracks: map[string]bool{}, updates: map[string]*livekit.ParticipantInfo{}}
 	for _, pub := range at.Publications {
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
-			t.hold.tracks[trackSID(pub.ID, track)] = pub.State(track) != bridge.Absent
+			t.hold.tracks[api.TrackSID(pub.ID, track)] = pub.State(track) != bridge.Absent
 		}
 	}
 }

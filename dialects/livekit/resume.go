@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // keepTime is how long a disconnected client can resume its session. yieldTime is how long a resuming client waits
@@ -28,7 +29,7 @@ type storedSession struct {
 
 // sessionKey returns the store key of a storedSession. Any valid token for the identity may resume the session.
 func sessionKey(room bridge.RoomID, identity string) bridge.Secret {
-	return bridge.Secret("livekit " + participantID(room, identity).String())
+	return bridge.Secret("livekit " + api.ParticipantID(room, identity).String())
 }
 
 // storeForResume detaches the session and stores it for the client's next connection, on any node.
@@ -40,7 +41,7 @@ func (s *connHandler) storeForResume(ctx context.Context) {
 	if token == "" || s.d.env.Store == nil {
 		return // the participant has left, or leaves after keepTime
 	}
-	value, err := json.Marshal(storedSession{participantSID(t.self), string(token)})
+	value, err := json.Marshal(storedSession{api.ParticipantSID(t.self), string(token)})
 	if err == nil {
 		err = s.d.env.Store.Tickets().Put(ctx, sessionKey(t.room.ID, s.Identity), value, time.Now().Add(keepTime))
 	}
@@ -92,7 +93,7 @@ func (d *server) reclaimSession(ctx context.Context, room bridge.RoomID, identit
 			return nil, err
 		}
 		if !asked {
-			if err := d.requestYield(ctx, room, participantID(room, identity)); err != nil {
+			if err := d.requestYield(ctx, room, api.ParticipantID(room, identity)); err != nil {
 				return nil, err
 			}
 		}
@@ -116,7 +117,7 @@ func (t *membership) resume(ctx context.Context) error {
 	t.loadSnapshot(at)
 	t.down.dropEnded()
 	err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Reconnect{Reconnect: &livekit.ReconnectResponse{
-		IceServers: t.iceServers(), ServerInfo: serverInfo(), LastMessageSeq: t.lastSequence,
+		IceServers: t.iceServers(), ServerInfo: api.ServerInfo(), LastMessageSeq: t.lastSequence,
 	}}})
 	if err != nil {
 		return err

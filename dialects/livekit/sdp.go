@@ -7,6 +7,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/sdpscan"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // mediaSection holds the parts of an SDP media section that identify its track.
@@ -68,9 +69,6 @@ func copyID(s string) string { return strings.Clone(s[:min(len(s), maxID)]) }
 
 func fromFirefox(s bridge.SDP) bool { return strings.Contains(string(s), "\no=mozilla") }
 
-// kinds maps bridge.Track to the SDP media type.
-var kinds = [...]string{bridge.Audio: "audio", bridge.Video: "video"}
-
 // tracksByMid maps each mid in a server SDP to the sid of its track. Some clients have no other way to identify a
 // track (PROTOCOL.md 8).
 func tracksByMid(s bridge.SDP) map[string]string {
@@ -88,7 +86,7 @@ func freeSections(offer, answer bridge.SDP) (n [2]int) {
 	taken := tracksByMid(answer)
 	for _, l := range mediaSections(offer) {
 		if _, is := taken[l.mid]; !is && l.gets && !l.sends {
-			n[slices.Index(kinds[:], l.kind)]++
+			n[slices.Index(api.MediaTypes[:], l.kind)]++
 		}
 	}
 	return n

@@ -6,12 +6,14 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // service implements RoomService, the API with which applications manage rooms (PROTOCOL.md 16). It acts in a room
@@ -21,56 +23,24 @@ type service struct{ d *server }
 // maxCall is the maximum size of a request body, in bytes.
 const maxCall = 1 << 20
 
-type tokenKey struct{}
-
 // serviceHandler authenticates the calls of a Twirp service. A call without any service grant is refused before its
 // body is decoded.
 func (d *server) serviceHandler(calls http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p, err := d.authenticate(r.Context(), r)
-		if err == nil && !p.Video.RoomAdmin && !p.Video.RoomCreate && !p.Video.RoomList && !p.Video.RoomRecord && !p.Video.IngressAdmin && !isSIPAdmin(p) {
+		if err == nil && !p.Video.RoomAdmin && !p.Video.RoomCreate && !p.Video.RoomList && !p.Video.RoomRecord && !p.Video.IngressAdmin && !isSIPAdmin(p.ClaimGrants) {
 			err = bridge.Errorf(bridge.Unauthenticated, "permissions denied")
 		}
 		if err != nil {
-			_ = twirp.WriteError(w, twirpError(err)) // fails only if the caller has disconnected
+			_ = twirp.WriteError(w, api.TwirpError(err)) // fails only if the caller has disconnected
 			return
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxCall)
-		calls.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), tokenKey{}, p)))
+		calls.ServeHTTP(w, r.WithContext(api.WithGrants(r.Context(), p.ClaimGrants)))
 	})
 }
 
-// requireGrant returns an error unless the call's token satisfies grant.
-func requireGrant(ctx context.Context, grant func(accessToken) bool) error {
-	if p, ok := ctx.Value(tokenKey{}).(accessToken); ok && p.ClaimGrants != nil && grant(p) {
-		return nil
-	}
-	return twirpError(bridge.Errorf(bridge.Unauthenticated, "permissions denied"))
-}
-
-func canCreate(p accessToken) bool { return p.Video.RoomCreate }
-
-func isAdminOf(room string) func(accessToken) bool {
-	return func(p accessToken) bool { return p.Video.RoomAdmin && p.Video.Room == room }
-}
-
-// asModerator joins a room as a hidden moderator, calls f, and leaves.
-func (d *server) asModerator(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
-	s, err := d.env.Host.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name, Shows: bridge.ShowsEncrypted})
-	if err != nil {
-		return err
-	}
-	err = f(s)
-	if left := s.Leave(ctx, bridge.ByWish); err == nil {
-		err = left
-	}
-	return err
-}
-
-// runCommand runs one command in a room as a hidden moderator.
-func (d *server) runCommand(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
-	return d.asModerator(ctx, room, func(s *bridge.Session) error { return s.Do(ctx, c) })
-}
+func canCreate(p *auth.ClaimGrants) bool { return p.Video.RoomCreate }
 
 // refuseFields fails if a request sets one of the named fields, which this server cannot honour.
 func refuseFields(q proto.Message, names ...protoreflect.Name) error {
@@ -85,7 +55,7 @@ func refuseFields(q proto.Message, names ...protoreflect.Name) error {
 
 // CreateRoom implements livekit.RoomService. Of an existing room, only the automatic egress changes.
 func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (*livekit.Room, error) {
-	if err := requireGrant(ctx, canCreate); err != nil {
+	if err := api.RequireGrant(ctx, canCreate); err != nil {
 		return nil, err
 	}
 	if err := refuseFields(q, "room_preset", "replay_enabled"); err != nil {
@@ -93,39 +63,39 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 	}
 	id, err := bridge.Normalize(q.GetName())
 	if err == nil {
-		err = s.d.checkDispatches(q.GetAgents()...)
+		err = s.d.agents.CheckDispatches(q.GetAgents()...)
 	}
 	if err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
 	if err := s.ensureRoom(ctx, id, q); err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
 	// NotFound: the room is stored but not running, so its first client chooses the agents.
-	if err := s.d.dispatchConfigured(ctx, id, q.GetAgents()); err != nil && (bridge.CodeOf(err) != bridge.NotFound || len(q.GetAgents()) > 0) {
-		return nil, twirpError(err)
+	if err := s.d.agents.DispatchConfigured(ctx, id, q.GetAgents()); err != nil && (bridge.CodeOf(err) != bridge.NotFound || len(q.GetAgents()) > 0) {
+		return nil, api.TwirpError(err)
 	}
 	return s.room(ctx, id)
 }
 
 // ensureRoom creates a room unless it exists, and sets its automatic egress.
 func (s service) ensureRoom(ctx context.Context, id bridge.RoomID, q *livekit.CreateRoomRequest) error {
-	plan, err := s.d.parseEgressPlan(q.GetEgress())
+	plan, err := s.d.egress.ParsePlan(q.GetEgress())
 	if err != nil {
 		return err
 	}
-	err = s.d.env.Host.Create(ctx, s.d.withAccessRules(roomSpec(id, &livekit.RoomConfiguration{
+	err = s.d.env.Host.Create(ctx, s.d.rooms.WithAccessRules(api.RoomSpec(id, &livekit.RoomConfiguration{
 		EmptyTimeout: q.GetEmptyTimeout(), DepartureTimeout: q.GetDepartureTimeout(), MaxParticipants: q.GetMaxParticipants(), Metadata: q.GetMetadata(),
 	})))
 	created := err == nil
 	if !created && bridge.CodeOf(err) != bridge.Exists {
 		return err
 	}
-	if info, err := s.d.env.Host.Lookup(ctx, id); err == nil && !s.d.admitsTokens(info) {
+	if info, err := s.d.env.Host.Lookup(ctx, id); err == nil && !s.d.rooms.AdmitsTokens(info) {
 		return bridge.Errorf(bridge.Exists, "cannot create the room: a client without a credential has created a room of this name")
 	}
-	if err = s.d.setEgressPlan(ctx, id, plan); err != nil && created {
-		_ = s.d.runCommand(ctx, id, bridge.CloseRoom{Reason: bridge.ByEnd}) // otherwise the room ends at its empty timeout
+	if err = s.d.egress.SetPlan(ctx, id, plan); err != nil && created {
+		_ = bridge.RunCommands(ctx, s.d.env.Host, id, Name, bridge.CloseRoom{Reason: bridge.ByEnd}) // otherwise the room ends at its empty timeout
 	}
 	return err
 }
@@ -133,14 +103,14 @@ func (s service) ensureRoom(ctx context.Context, id bridge.RoomID, q *livekit.Cr
 func (s service) room(ctx context.Context, id bridge.RoomID) (*livekit.Room, error) {
 	info, err := s.d.env.Host.Lookup(ctx, id)
 	if err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
-	return roomInfo(info), nil
+	return api.RoomInfo(info), nil
 }
 
 // ListRooms implements livekit.RoomService. Unlisted rooms are returned only if requested by name.
 func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*livekit.ListRoomsResponse, error) {
-	if err := requireGrant(ctx, func(p accessToken) bool { return p.Video.RoomList }); err != nil {
+	if err := api.RequireGrant(ctx, func(p *auth.ClaimGrants) bool { return p.Video.RoomList }); err != nil {
 		return nil, err
 	}
 	out := &livekit.ListRoomsResponse{}
@@ -152,9 +122,9 @@ func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*l
 		seen[name] = true
 		info, err := s.d.env.Host.Lookup(ctx, bridge.RoomID(name))
 		if code := bridge.CodeOf(err); err == nil {
-			out.Rooms = append(out.Rooms, roomInfo(info))
+			out.Rooms = append(out.Rooms, api.RoomInfo(info))
 		} else if code != bridge.NotFound && code != bridge.BadRequest && code != bridge.Closed {
-			return nil, twirpError(err)
+			return nil, api.TwirpError(err)
 		}
 	}
 	if len(q.GetNames()) > 0 {
@@ -162,22 +132,17 @@ func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*l
 	}
 	all, err := s.d.env.Host.List(ctx)
 	for _, info := range all {
-		out.Rooms = append(out.Rooms, roomInfo(info))
+		out.Rooms = append(out.Rooms, api.RoomInfo(info))
 	}
-	return out, twirpError(err)
+	return out, api.TwirpError(err)
 }
 
 // DeleteRoom implements livekit.RoomService.
 func (s service) DeleteRoom(ctx context.Context, q *livekit.DeleteRoomRequest) (*livekit.DeleteRoomResponse, error) {
-	if err := requireGrant(ctx, canCreate); err != nil {
+	if err := api.RequireGrant(ctx, canCreate); err != nil {
 		return nil, err
 	}
-	return &livekit.DeleteRoomResponse{}, twirpError(s.d.runCommand(ctx, bridge.RoomID(q.GetRoom()), bridge.CloseRoom{Reason: bridge.ByEnd}))
-}
-
-// allParticipants returns a room's participants, the hidden ones last.
-func allParticipants(at bridge.Snapshot) []bridge.Participant {
-	return slices.Concat(at.Participants, at.Hidden)
+	return &livekit.DeleteRoomResponse{}, api.TwirpError(bridge.RunCommands(ctx, s.d.env.Host, bridge.RoomID(q.GetRoom()), Name, bridge.CloseRoom{Reason: bridge.ByEnd}))
 }
 
 // participantInfos returns a room's participants, and their ids by identity.
@@ -187,7 +152,7 @@ func participantInfos(at bridge.Snapshot) (all []*livekit.ParticipantInfo, ids m
 		pubs[p.Owner] = append(pubs[p.Owner], p)
 	}
 	ids = map[string]bridge.ParticipantID{}
-	for _, p := range allParticipants(at) {
+	for _, p := range api.AllParticipants(at) {
 		i := viewOf(p).info(pubs[p.ID])
 		all, ids[i.Identity] = append(all, i), p.ID
 	}
@@ -196,7 +161,7 @@ func participantInfos(at bridge.Snapshot) (all []*livekit.ParticipantInfo, ids m
 
 // ListParticipants implements livekit.RoomService. It returns an empty list for an unknown room.
 func (s service) ListParticipants(ctx context.Context, q *livekit.ListParticipantsRequest) (*livekit.ListParticipantsResponse, error) {
-	if err := requireGrant(ctx, isAdminOf(q.GetRoom())); err != nil {
+	if err := api.RequireGrant(ctx, api.IsAdminOf(q.GetRoom())); err != nil {
 		return nil, err
 	}
 	out := &livekit.ListParticipantsResponse{}
@@ -207,21 +172,21 @@ func (s service) ListParticipants(ctx context.Context, q *livekit.ListParticipan
 	if bridge.CodeOf(err) == bridge.NotFound {
 		err = nil
 	}
-	return out, twirpError(err)
+	return out, api.TwirpError(err)
 }
 
 // withParticipant calls f with a hidden moderator session and the participant that has the identity.
 func (s service) withParticipant(ctx context.Context, room, identity string, f func(*bridge.Session, bridge.Participant, *livekit.ParticipantInfo) error) error {
-	if err := requireGrant(ctx, isAdminOf(room)); err != nil {
+	if err := api.RequireGrant(ctx, api.IsAdminOf(room)); err != nil {
 		return err
 	}
-	return twirpError(s.d.withMeeting(ctx, bridge.RoomID(room), func(x *bridge.Session) error {
+	return api.TwirpError(s.d.withMeeting(ctx, bridge.RoomID(room), func(x *bridge.Session) error {
 		all, _ := participantInfos(x.At)
 		i := slices.IndexFunc(all, func(info *livekit.ParticipantInfo) bool { return info.GetIdentity() == identity })
 		if i < 0 {
 			return bridge.Errorf(bridge.NotFound, "participant does not exist")
 		}
-		return f(x, allParticipants(x.At)[i], all[i])
+		return f(x, api.AllParticipants(x.At)[i], all[i])
 	}))
 }
 
@@ -236,18 +201,18 @@ func (s service) GetParticipant(ctx context.Context, q *livekit.RoomParticipantI
 
 // RemoveParticipant implements livekit.RoomService.
 func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipantIdentity) (*livekit.RemoveParticipantResponse, error) {
-	if err := requireGrant(ctx, isAdminOf(q.GetRoom())); err != nil {
+	if err := api.RequireGrant(ctx, api.IsAdminOf(q.GetRoom())); err != nil {
 		return nil, err
 	}
 	if err := refuseFields(q, "revoke_token_ts"); err != nil {
 		return nil, err
 	}
 	room := bridge.RoomID(q.GetRoom())
-	return &livekit.RemoveParticipantResponse{}, twirpError(s.d.withMeeting(ctx, room, func(x *bridge.Session) error {
+	return &livekit.RemoveParticipantResponse{}, api.TwirpError(s.d.withMeeting(ctx, room, func(x *bridge.Session) error {
 		_, ids := participantInfos(x.At)
 		id, listed := ids[q.GetIdentity()]
 		if !listed { // in the waiting room, or hidden in a room whose owner runs an older version
-			id = participantID(room, q.GetIdentity())
+			id = api.ParticipantID(room, q.GetIdentity())
 		}
 		return x.Do(ctx, bridge.Kick{Target: id})
 	}))
@@ -256,7 +221,7 @@ func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipa
 // UpdateSubscriptions implements livekit.RoomService.
 func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubscriptionsRequest) (*livekit.UpdateSubscriptionsResponse, error) {
 	return &livekit.UpdateSubscriptionsResponse{}, s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
-		if !isNative(p) {
+		if !api.IsNative(p) {
 			return bridge.Errorf(bridge.NotSupported, "cannot change the subscriptions of participants of other dialects")
 		}
 		sids := slices.Clone(q.GetTrackSids())
@@ -277,7 +242,7 @@ func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubsc
 
 // SendData implements livekit.RoomService. The packet has no sender.
 func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*livekit.SendDataResponse, error) {
-	if err := requireGrant(ctx, isAdminOf(q.GetRoom())); err != nil {
+	if err := api.RequireGrant(ctx, api.IsAdminOf(q.GetRoom())); err != nil {
 		return nil, err
 	}
 	if n := len(q.GetNonce()); n != 0 && n != 16 {
@@ -288,7 +253,7 @@ func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*liv
 		Value:                 &livekit.DataPacket_User{User: &livekit.UserPacket{Payload: q.GetData(), Topic: q.Topic, Nonce: q.GetNonce()}},
 	})
 	if err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
 	topic := topicPacket
 	if q.GetKind() == livekit.DataPacket_LOSSY {
@@ -312,26 +277,26 @@ func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*liv
 		}
 		return nil
 	}
-	return &livekit.SendDataResponse{}, twirpError(s.d.asModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+	return &livekit.SendDataResponse{}, api.TwirpError(s.d.rooms.AsModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
 		return cmp.Or(send(x), s.d.inEachGroup(ctx, x.At, send))
 	}))
 }
 
 // UpdateRoomMetadata implements livekit.RoomService. The metadata is stored as the room's description.
 func (s service) UpdateRoomMetadata(ctx context.Context, q *livekit.UpdateRoomMetadataRequest) (*livekit.Room, error) {
-	if err := requireGrant(ctx, isAdminOf(q.GetRoom())); err != nil {
+	if err := api.RequireGrant(ctx, api.IsAdminOf(q.GetRoom())); err != nil {
 		return nil, err
 	}
 	about := q.GetMetadata()
-	if err := s.d.runCommand(ctx, bridge.RoomID(q.GetRoom()), bridge.Describe{About: &about, LongAbout: true}); err != nil {
-		return nil, twirpError(err)
+	if err := bridge.RunCommands(ctx, s.d.env.Host, bridge.RoomID(q.GetRoom()), Name, bridge.Describe{About: &about, LongAbout: true}); err != nil {
+		return nil, api.TwirpError(err)
 	}
 	return s.room(ctx, bridge.RoomID(q.GetRoom()))
 }
 
 // errUnsupported returns the error for RoomService methods that are not implemented.
 func errUnsupported() error {
-	return twirpError(bridge.Errorf(bridge.NotSupported, "this server does not support this RoomService method"))
+	return api.TwirpError(bridge.Errorf(bridge.NotSupported, "this server does not support this RoomService method"))
 }
 
 // ForwardParticipant implements livekit.RoomService.

@@ -19,16 +19,16 @@ func (d *server) inEachGroup(ctx context.Context, at bridge.Snapshot, f func(*br
 			continue
 		}
 		visited[g.ID] = true
-		if err := d.asModerator(ctx, g.Room, f); err != nil && bridge.CodeOf(err) != bridge.NotFound { // NotFound: its room has just ended
+		if err := d.rooms.AsModerator(ctx, g.Room, f); err != nil && bridge.CodeOf(err) != bridge.NotFound { // NotFound: its room has just ended
 			return err
 		}
 	}
 	return nil
 }
 
-// withMeeting is asModerator with a snapshot that includes the participants and streams of the breakout rooms.
+// withMeeting is AsModerator with a snapshot that includes the participants and streams of the breakout rooms.
 func (d *server) withMeeting(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
-	return d.asModerator(ctx, room, func(x *bridge.Session) error {
+	return d.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
 		x.At.Participants = slices.Concat(x.At.Participants, x.At.Elsewhere)
 		err := d.inEachGroup(ctx, x.At, func(group *bridge.Session) error {
 			x.At.Publications = slices.Concat(x.At.Publications, group.At.Publications)
@@ -51,12 +51,12 @@ func (d *server) inRoomOf(ctx context.Context, x *bridge.Session, id bridge.Part
 	if !open {
 		return bridge.Errorf(bridge.Unavailable, "the participant is returning from a breakout room; try again")
 	}
-	return d.asModerator(ctx, g.Room, f)
+	return d.rooms.AsModerator(ctx, g.Room, f)
 }
 
 // requestYield asks a participant's session to close its connection.
 func (d *server) requestYield(ctx context.Context, room bridge.RoomID, id bridge.ParticipantID) error {
-	return d.asModerator(ctx, room, func(x *bridge.Session) error {
+	return d.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
 		return d.inRoomOf(ctx, x, id, func(x *bridge.Session) error { return x.Do(ctx, bridge.Send{To: id, Topic: topicYield}) })
 	})
 }

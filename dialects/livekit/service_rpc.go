@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // Limits of an RPC (PROTOCOL.md 13.4).
@@ -28,7 +29,7 @@ var rpcCodes = map[uint32]twirp.ErrorCode{
 
 // PerformRpc implements livekit.RoomService.
 func (s service) PerformRpc(ctx context.Context, q *livekit.PerformRpcRequest) (out *livekit.PerformRpcResponse, err error) { //nolint:revive // the name is fixed by the interface
-	if err := requireGrant(ctx, isAdminOf(q.GetRoom())); err != nil {
+	if err := api.RequireGrant(ctx, api.IsAdminOf(q.GetRoom())); err != nil {
 		return nil, err
 	}
 	switch {
@@ -39,7 +40,7 @@ func (s service) PerformRpc(ctx context.Context, q *livekit.PerformRpcRequest) (
 	}
 	limit := min(maxRPCTime, cmp.Or(time.Duration(q.GetResponseTimeoutMs())*time.Millisecond, defaultRPCTime))
 	err = s.withParticipant(ctx, q.GetRoom(), q.GetDestinationIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
-		if !isNative(p) {
+		if !api.IsNative(p) {
 			return bridge.Errorf(bridge.NotSupported, "participants of other dialects have no RPC methods")
 		}
 		return s.d.inRoomOf(ctx, x, p.ID, func(x *bridge.Session) (err error) {
@@ -56,7 +57,7 @@ func callParticipant(ctx context.Context, x *bridge.Session, p bridge.Participan
 		Id: rand.Text(), Method: q.GetMethod(), Payload: q.GetPayload(), ResponseTimeoutMs: uint32(limit.Milliseconds()), Version: 1,
 	}
 	packet := &livekit.DataPacket{
-		ParticipantIdentity: foreignPrefix + x.At.Self.ID.String(), Value: &livekit.DataPacket_RpcRequest{RpcRequest: request},
+		ParticipantIdentity: api.ForeignPrefix + x.At.Self.ID.String(), Value: &livekit.DataPacket_RpcRequest{RpcRequest: request},
 	}
 	if err := sendToSession(ctx, x, p, topicPacket, packet); err != nil {
 		return nil, err

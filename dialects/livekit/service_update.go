@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // UpdateParticipant implements livekit.RoomService. It applies the whole request or none of it.
@@ -46,7 +47,7 @@ func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdatePartici
 // amendment translates a request into a room command, or refuses it.
 func amendment(p bridge.Participant, q *livekit.UpdateParticipantRequest) (bridge.Amend, error) {
 	c := bridge.Amend{Target: p.ID, Name: strings.TrimSpace(q.GetName()), Attrs: toRoomAttrs(q.GetAttributes())}
-	if !isNative(p) && (q.GetName() != "" || q.GetMetadata() != "" || len(q.GetAttributes()) > 0) {
+	if !api.IsNative(p) && (q.GetName() != "" || q.GetMetadata() != "" || len(q.GetAttributes()) > 0) {
 		return c, bridge.Errorf(bridge.NotSupported, "cannot change the name, metadata or attributes of participants of other dialects")
 	}
 	if q.GetMetadata() != "" {
@@ -63,7 +64,7 @@ func amendment(p bridge.Participant, q *livekit.UpdateParticipantRequest) (bridg
 	}
 	can, g := splitPermission(q.GetPermission())
 	c.Add, c.Remove = can, grantable&^can
-	if isNative(p) {
+	if api.IsNative(p) {
 		c.Attrs[attrGrants] = g.encode()
 	}
 	return c, nil
@@ -95,7 +96,7 @@ func checkPermission(p bridge.Participant, want *livekit.ParticipantPermission) 
 // to the participant's session, which applies it asynchronously.
 func applyAmendment(ctx context.Context, x *bridge.Session, p bridge.Participant, c bridge.Amend, q *livekit.UpdateParticipantRequest) error {
 	permit := bridge.Permit{Target: p.ID, Add: c.Add, Remove: c.Remove}
-	if !isNative(p) {
+	if !api.IsNative(p) {
 		return x.Do(ctx, permit)
 	}
 	if _, known := grantsOf(p); known {
@@ -139,13 +140,13 @@ func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrac
 	return out, s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
 		for _, pub := range x.At.Publications {
 			for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
-				if pub.Owner != p.ID || pub.State(track) == bridge.Absent || trackSID(pub.ID, track) != q.GetTrackSid() {
+				if pub.Owner != p.ID || pub.State(track) == bridge.Absent || api.TrackSID(pub.ID, track) != q.GetTrackSid() {
 					continue
 				}
-				out.Track = trackInfo(pub, track)
+				out.Track = api.TrackInfo(pub, track)
 				out.Track.Muted = out.Track.Muted || q.GetMuted()
 				mute := func(x *bridge.Session) error { return setMuted(ctx, x, p, pub, track, q.GetMuted()) }
-				if isNative(p) { // its forced mute is lifted immediately, so the main room need not store it
+				if api.IsNative(p) { // its forced mute is lifted immediately, so the main room need not store it
 					return s.d.inRoomOf(ctx, x, p.ID, mute)
 				}
 				return mute(x)

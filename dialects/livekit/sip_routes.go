@@ -12,6 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // maxRulePIN is the number of digits that a caller can enter.
@@ -87,7 +88,7 @@ func (d *server) ruleRoute(r *livekit.SIPDispatchRuleInfo) (*persist.CallRoute, 
 	}
 	room := bridge.RoomID(rule.Room)
 	rule.Trunks, rule.Numbers, rule.Callers, rule.HideNumber = r.GetTrunkIds(), r.GetNumbers(), r.GetInboundNumbers(), r.GetHidePhoneNumber()
-	rule.Spec, rule.Private = d.withAccessRules(roomSpec(room, r.GetRoomConfig())), !d.isOpen(room)
+	rule.Spec, rule.Private = d.rooms.WithAccessRules(api.RoomSpec(room, r.GetRoomConfig())), !d.rooms.IsOpen(room)
 	rule.Attrs, rule.AttrPrefix = map[string]string{}, attrOwn+"sip."
 	for key, value := range r.GetAttributes() {
 		rule.Attrs[attrOwn+key] = value

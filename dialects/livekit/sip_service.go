@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
 	"google.golang.org/protobuf/types/known/emptypb"
@@ -13,6 +14,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // sipService implements the inbound part of the SIP service. It stores trunks and dispatch rules, which the SIP
@@ -24,7 +26,7 @@ const (
 	rulePrefix  = "SDR_"
 )
 
-func isSIPAdmin(p accessToken) bool { return p.SIP != nil && p.SIP.Admin }
+func isSIPAdmin(p *auth.ClaimGrants) bool { return p.SIP != nil && p.SIP.Admin }
 
 func errNoOutbound() error {
 	return twirp.Unimplemented.Error("this server does not place or transfer calls")
@@ -35,19 +37,19 @@ func errNoRoute() error {
 }
 
 func (s sipService) routes(ctx context.Context) ([]persist.CallRoute, error) {
-	if err := requireGrant(ctx, isSIPAdmin); err != nil {
+	if err := api.RequireGrant(ctx, isSIPAdmin); err != nil {
 		return nil, err
 	}
 	all, err := s.d.env.Store.DialIns().Routes(ctx)
-	return all, twirpError(err)
+	return all, api.TwirpError(err)
 }
 
 // change replaces a route by the result of f, or deletes it if that is nil. f receives the zero route if there is none.
 func (s sipService) change(ctx context.Context, id string, f func(old persist.CallRoute) (*persist.CallRoute, error)) error {
-	if err := requireGrant(ctx, isSIPAdmin); err != nil {
+	if err := api.RequireGrant(ctx, isSIPAdmin); err != nil {
 		return err
 	}
-	return twirpError(s.d.env.Store.DialIns().ChangeRoute(ctx, id, func(all []persist.CallRoute) (*persist.CallRoute, error) {
+	return api.TwirpError(s.d.env.Store.DialIns().ChangeRoute(ctx, id, func(all []persist.CallRoute) (*persist.CallRoute, error) {
 		var old persist.CallRoute
 		if i := slices.IndexFunc(all, func(r persist.CallRoute) bool { return r.ID == id }); i >= 0 {
 			old = all[i]
@@ -106,7 +108,7 @@ func (s sipService) GetSIPInboundTrunk(ctx context.Context, q *livekit.GetSIPInb
 			return &livekit.GetSIPInboundTrunkResponse{Trunk: trunkInfo(r)}, nil
 		}
 	}
-	return nil, twirpError(errNoRoute())
+	return nil, api.TwirpError(errNoRoute())
 }
 
 // listPage returns the items that a list request selects. A list by IDs has the order of the IDs; any other is sorted

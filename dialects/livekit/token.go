@@ -1,7 +1,6 @@
 package livekit
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/livekit/protocol/auth"
-	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
 	"dragoman/dialects"
@@ -104,12 +102,4 @@ func roleOf(g *auth.VideoGrant) bridge.Role {
 		return bridge.Speaker
 	}
 	return bridge.Listener
-}
-
-// kindOf returns a participant's LiveKit kind from attrKind, which the LiveKit federation also sets.
-func kindOf(p bridge.Participant) livekit.ParticipantInfo_Kind {
-	if p.Kind == bridge.Phone {
-		return livekit.ParticipantInfo_SIP
-	}
-	return livekit.ParticipantInfo_Kind(livekit.ParticipantInfo_Kind_value[strings.ToUpper(cmp.Or(p.Attrs[attrKind], "standard"))])
 }

@@ -7,11 +7,8 @@ import (
 	"github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/proto"
 
-	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
-
-// defaultStreams holds the stream names of tracks whose publisher has chosen none, by bridge.Source.
-var defaultStreams = [...]string{bridge.Camera: "camera", bridge.Screen: "screen"}
 
 // announcedInfo returns the TrackInfo of a track that a client announces.
 //
@@ -46,7 +43,7 @@ func announcedInfo(q *livekit.AddTrackRequest, sid, mime string) *livekit.TrackI
 	}
 	i.Simulcast = len(primary.Layers) > 1 && primary.VideoLayerMode != livekit.VideoLayer_MULTIPLE_SPATIAL_LAYERS_PER_STREAM
 	i.Codecs = []*livekit.SimulcastCodecInfo{primary}
-	setMime(i, mime)
+	api.SetMime(i, mime)
 	return i
 }
 
@@ -56,19 +53,12 @@ func streamOf(q *livekit.AddTrackRequest) string {
 		return cmp.Or(q.GetStream(), "unknown")
 	}
 	src, _ := placeOf(q)
-	return cmp.Or(q.GetStream(), defaultStreams[src])
+	return cmp.Or(q.GetStream(), api.DefaultStreams[src])
 }
 
 // sortedLayers returns layers by quality, lowest first.
 func sortedLayers(all []*livekit.VideoLayer) []*livekit.VideoLayer {
 	return slices.SortedStableFunc(slices.Values(all), func(a, b *livekit.VideoLayer) int { return cmp.Compare(a.GetQuality(), b.GetQuality()) })
-}
-
-// setMime sets the MIME type of a track's primary codec.
-func setMime(i *livekit.TrackInfo, mime string) {
-	if i.MimeType = mime; len(i.Codecs) > 0 {
-		i.Codecs[0].MimeType = mime
-	}
 }
 
 // description returns the track's TrackInfo as the room stores it. It omits the mute state, which the room changes.
@@ -77,43 +67,4 @@ func (x *track) description() string {
 	i.Sid, i.Muted = "", false
 	raw, _ := proto.MarshalOptions{Deterministic: true}.Marshal(i) // the strings were validated by the decoder
 	return string(raw)
-}
-
-// trackInfo returns the TrackInfo of any participant's track.
-func trackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
-	i := &livekit.TrackInfo{}
-	if raw := pub.Description(t); raw == "" || proto.Unmarshal([]byte(raw), i) != nil {
-		i = derivedInfo(pub, t)
-	}
-	if pub.Codec(t).Name != "" {
-		setMime(i, pub.MIMEType(t))
-	}
-	state := pub.State(t)
-	i.Sid, i.Muted = trackSID(pub.ID, t), state == bridge.Muted || state == bridge.ForceMuted
-	return i
-}
-
-// derivedInfo returns the TrackInfo of a track without a description: one of another dialect, or one in a room whose
-// owner runs an older version.
-//
-//nolint:staticcheck // old clients read the deprecated fields
-func derivedInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
-	i := &livekit.TrackInfo{Source: sourceOf(pub.Source, t), Stream: defaultStreams[pub.Source], MimeType: pub.MIMEType(t)}
-	if pub.ID.Encrypted() {
-		i.Encryption = livekit.Encryption_GCM
-	}
-	if t == bridge.Audio {
-		i.Name = pub.AudioName
-		return i
-	}
-	i.Name = pub.VideoName
-	i.Type, i.Simulcast = livekit.TrackType_VIDEO, len(pub.Layers) > 1
-	for n, l := range pub.Layers {
-		i.Width, i.Height = uint32(l.Width), uint32(l.Height)
-		i.Layers = append(i.Layers, &livekit.VideoLayer{
-			Quality: layerQuality(n, len(pub.Layers)), Width: i.Width, Height: i.Height, Rid: l.RID, SpatialLayer: int32(n),
-		})
-	}
-	i.Codecs = []*livekit.SimulcastCodecInfo{{MimeType: i.MimeType, Layers: i.Layers}}
-	return i
 }

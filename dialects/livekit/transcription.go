@@ -9,6 +9,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 const (
@@ -145,7 +146,7 @@ func (t *membership) postSegment(ctx context.Context, s *segment) {
 	if m := t.byIdentity(s.speaker); m != nil && m.view().name != "" {
 		text = m.view().name + ": " + text
 	} else if s.speaker != "" {
-		text = truncate(s.speaker[:min(len(s.speaker), maxIdentity)], maxIdentity) + ": " + text
+		text = api.Truncate(s.speaker[:min(len(s.speaker), api.MaxIdentity)], api.MaxIdentity) + ": " + text
 	}
 	for _, to := range s.to {
 		say := bridge.Say{ID: bridge.NewMessageID(), To: to, Text: text, Attrs: map[string]string{attrTranscription: "true"}}
@@ -163,7 +164,7 @@ func (t *membership) transcriptionFailed(err error) {
 		t.s.c.Log.Warn(what, "err", err)
 	}
 	// A failed write also ends the connection's reader.
-	_ = t.refuse(&livekit.RequestResponse{Reason: reasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
+	_ = t.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
 }
 
 // isOnBehalf reports whether an agent sends a packet in the name of another participant, as it does with the

@@ -8,16 +8,17 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // serverIdentity is the sender of chat notices. No token can have this identity.
-const serverIdentity = foreignPrefix + "server"
+const serverIdentity = api.ForeignPrefix + "server"
 
 // report sends the client an error about its data. The protocol has no reply to a data packet,
 // so the response has no request ID.
 func (d *dataChannels) report(what string, err error) error {
 	d.t.s.c.Log.Info(what, "err", err)
-	return d.t.refuse(&livekit.RequestResponse{Reason: reasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
+	return d.t.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
 }
 
 // packetFailed reports a reliable packet that the room did not accept. If the room is

@@ -4,6 +4,8 @@ import (
 	"net/http"
 
 	"github.com/twitchtv/twirp"
+
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // unimplementedHandler responds to every authenticated call of a service with Twirp's "unimplemented".
@@ -13,6 +15,6 @@ func (d *server) unimplementedHandler(reason string) http.HandlerFunc {
 		if err == nil {
 			err = twirp.Unimplemented.Error(reason)
 		}
-		_ = twirp.WriteError(w, twirpError(err)) // fails only if the caller has disconnected
+		_ = twirp.WriteError(w, api.TwirpError(err)) // fails only if the caller has disconnected
 	}
 }

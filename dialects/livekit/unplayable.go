@@ -8,6 +8,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // trackCodecs names the codecs in which a track is available.
@@ -21,7 +22,7 @@ func codecsOf(pub bridge.Publication, t bridge.Track) trackCodecs {
 // error and loses the subscription.
 func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
 	if !e.Own && e.Why == bridge.UnsupportedCodec {
-		failed := &livekit.SubscriptionResponse{TrackSid: trackSID(e.ID, e.Track), Err: livekit.SubscriptionError_SE_CODEC_UNSUPPORTED}
+		failed := &livekit.SubscriptionResponse{TrackSid: api.TrackSID(e.ID, e.Track), Err: livekit.SubscriptionError_SE_CODEC_UNSUPPORTED}
 		if err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{SubscriptionResponse: failed}}); err != nil {
 			return err
 		}
@@ -34,7 +35,7 @@ func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) erro
 
 // dropFailed removes a track that the client cannot decode from its SDP.
 func (d *downlink) dropFailed(ctx context.Context, e bridge.Unplayable) error {
-	sid := trackSID(e.ID, e.Track)
+	sid := api.TrackSID(e.ID, e.Track)
 	at, sent := d.bySID[sid]
 	if !sent || d.t.members[at.pub.Owner] == nil {
 		return nil
@@ -55,7 +56,7 @@ func (d *downlink) retryFailed(pub bridge.Publication) {
 		return
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		sid, now := trackSID(pub.ID, t), codecsOf(pub, t)
+		sid, now := api.TrackSID(pub.ID, t), codecsOf(pub, t)
 		if was := d.failed[sid]; pub.State(t) == bridge.Absent || now.primary != "" && now != was {
 			delete(d.failed, sid)
 		}

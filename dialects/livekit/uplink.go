@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // uplink manages the tracks that the client publishes (PROTOCOL.md 9). The client announces each track with
@@ -189,7 +190,7 @@ func (u *uplink) matchTracks(ctx context.Context) error {
 	for _, exact := range []bool{true, false} {
 		for _, x := range slices.Clone(u.tracks) {
 			i := slices.IndexFunc(u.unmatched, func(l mediaSection) bool {
-				return l.kind == kinds[x.kind] && (l.track == x.cid || !exact && !u.hasCID(l.track))
+				return l.kind == api.MediaTypes[x.kind] && (l.track == x.cid || !exact && !u.hasCID(l.track))
 			})
 			if x.mid != "" || i < 0 {
 				continue
@@ -354,7 +355,7 @@ func (t *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) er
 	if code := bridge.CodeOf(err); err == nil || code == bridge.NotFound || code == bridge.Closed {
 		return nil // done, or the track has just ended
 	}
-	failure := &livekit.RequestResponse{Reason: reasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_Mute{Mute: q}}
+	failure := &livekit.RequestResponse{Reason: api.ReasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_Mute{Mute: q}}
 	if err := t.refuse(failure); err != nil || q.GetMuted() {
 		return err
 	}

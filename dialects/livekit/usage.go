@@ -10,6 +10,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // Intervals of dynacast (PROTOCOL.md 17).
@@ -152,7 +153,7 @@ func (t *membership) sendQualities(members ...*member) error {
 
 // onPeerStarved notifies the client that a video track was paused for lack of bandwidth, or has resumed.
 func (t *membership) onPeerStarved(_ context.Context, e bridge.PeerStarved) error {
-	state := &livekit.StreamStateInfo{TrackSid: trackSID(e.Pub, bridge.Video)}
+	state := &livekit.StreamStateInfo{TrackSid: api.TrackSID(e.Pub, bridge.Video)}
 	owner := t.members[t.down.bySID[state.TrackSid].pub.Owner]
 	if owner == nil {
 		return nil // the publication has ended

@@ -1,27 +1,22 @@
 package livekit
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unique"
 
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
-// Participant attributes of this dialect. The LiveKit federation also sets the first two on the participants that
-// it imports.
+// Participant attributes of this dialect.
 const (
-	attrIdentity = "livekit.identity"
-	attrKind     = "livekit.kind"
 	attrVia      = "livekit.via" // the cluster whose federation signed the token; such a participant is not exported again
-	attrSession  = "livekit/session"
 	attrMetadata = bridge.AttrMetadata
 	attrOwn      = "livekit/own/" // prefix of the attributes that LiveKit clients see
 )
@@ -72,13 +67,12 @@ func (m *member) update(p bridge.Participant) { m.handle = unique.Make(viewOf(p)
 // viewOf returns the client-visible part of a participant.
 func viewOf(p bridge.Participant) participantView {
 	who := participantView{
-		id: p.ID, sid: participantSID(p), identity: foreignPrefix + p.ID.String(), name: p.Name, metadata: p.Attrs[attrMetadata],
-		only: p.Attrs[attrOnly], kind: kindOf(p), can: p.Can, joined: p.Joined.UnixMilli(),
+		id: p.ID, sid: api.ParticipantSID(p), identity: api.IdentityOf(p), name: p.Name, metadata: p.Attrs[attrMetadata],
+		only: p.Attrs[attrOnly], kind: api.KindOf(p), can: p.Can, joined: p.Joined.UnixMilli(),
 	}
 	who.grants, _ = grantsOf(p)
 	who.hidden = p.Kind.Hidden()
-	if isNative(p) {
-		who.identity = cmp.Or(p.Attrs[attrIdentity], who.identity)
+	if api.IsNative(p) {
 		who.client = p.Attrs[attrClient]
 	}
 	own := map[string]string{}
@@ -104,10 +98,6 @@ func (p participantView) attributes() (all map[string]string) {
 	}
 	return all
 }
-
-// isNative reports whether a participant is a client of this dialect. Participants imported by the LiveKit
-// federation have the same dialect name, but are not.
-func isNative(p bridge.Participant) bool { return p.Dialect == Name && p.Kind != bridge.Federated }
 
 // isFederation reports whether the client is another Dragoman server.
 func (t *membership) isFederation() bool { return t.self.Attrs[attrVia] != "" }
@@ -148,11 +138,11 @@ func (t *membership) loadSnapshot(at bridge.Snapshot) {
 
 // byIdentity returns the member with an identity, which may be the client itself, or nil.
 func (t *membership) byIdentity(identity string) *member {
-	if m := t.members[participantID(t.room.ID, identity)]; m != nil && m.view().identity == identity {
+	if m := t.members[api.ParticipantID(t.room.ID, identity)]; m != nil && m.view().identity == identity {
 		return m
 	}
 	var id bridge.ParticipantID
-	if text, ok := strings.CutPrefix(identity, foreignPrefix); ok && id.UnmarshalText([]byte(text)) == nil {
+	if text, ok := strings.CutPrefix(identity, api.ForeignPrefix); ok && id.UnmarshalText([]byte(text)) == nil {
 		return t.members[id]
 	}
 	return nil
@@ -182,7 +172,7 @@ func (p participantView) info(pubs []bridge.Publication) *livekit.ParticipantInf
 	for _, pub := range pubs {
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
 			if pub.State(track) != bridge.Absent {
-				i.Tracks = append(i.Tracks, trackInfo(pub, track))
+				i.Tracks = append(i.Tracks, api.TrackInfo(pub, track))
 			}
 		}
 	}
@@ -209,44 +199,6 @@ func disconnectReason(why bridge.Reason) livekit.DisconnectReason {
 		return livekit.DisconnectReason_MIGRATION
 	}
 	return livekit.DisconnectReason_CLIENT_INITIATED
-}
-
-// sourceOf returns the LiveKit source of a publication's track.
-func sourceOf(src bridge.Source, t bridge.Track) livekit.TrackSource {
-	return map[bridge.Source][2]livekit.TrackSource{
-		bridge.Camera: {livekit.TrackSource_MICROPHONE, livekit.TrackSource_CAMERA},
-		bridge.Screen: {livekit.TrackSource_SCREEN_SHARE_AUDIO, livekit.TrackSource_SCREEN_SHARE},
-	}[src][t]
-}
-
-// layerQuality returns the quality of layer n, counted from the lowest. The top layer is always HIGH (PROTOCOL.md
-// 9).
-func layerQuality(n, of int) livekit.VideoQuality {
-	return livekit.VideoQuality(max(0, int(livekit.VideoQuality_HIGH)-(of-1-n)))
-}
-
-// roomInfo converts a room's state to a livekit.Room.
-func roomInfo(r bridge.Info) *livekit.Room {
-	return &livekit.Room{
-		Sid: roomSID(r), Name: string(r.ID), Metadata: r.About, CreationTime: r.Created.Unix(), CreationTimeMs: r.Created.UnixMilli(),
-		NumParticipants: uint32(r.Members), MaxParticipants: uint32(r.Max), ActiveRecording: r.Recording,
-		EmptyTimeout: uint32(r.NeverJoined / time.Second), DepartureTimeout: uint32(r.EmptyTimeout / time.Second),
-	}
-}
-
-// The default timeouts of a LiveKit server's rooms, in seconds.
-const (
-	defaultEmptyTimeout     = 300
-	defaultDepartureTimeout = 20
-)
-
-// roomSpec returns the specification of a room that a join or RoomService creates.
-func roomSpec(id bridge.RoomID, c *livekit.RoomConfiguration) bridge.Spec {
-	return bridge.Spec{
-		ID: id, Settings: bridge.Settings{About: c.GetMetadata(), Max: int(c.GetMaxParticipants())}, LongAbout: true,
-		NeverJoined:  time.Duration(cmp.Or(c.GetEmptyTimeout(), defaultEmptyTimeout)) * time.Second,
-		EmptyTimeout: time.Duration(cmp.Or(c.GetDepartureTimeout(), defaultDepartureTimeout)) * time.Second,
-	}
 }
 
 // raisedHandKeys returns the attributes that signal a raised hand.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/livekit/protocol/auth"
+	"github.com/livekit/protocol/livekit"
 
 	"dragoman/dialects"
 )
@@ -77,3 +78,11 @@ func (r *keyring) webhookSigner(initial Key) func(http.Header, []byte) error {
 
 // Webhooks implements dialects.Notifier.
 func (d *Dialect) Webhooks() []dialects.Webhook { return d.webhooks }
+
+// hasWebhook reports whether a receiver that a request names is configured.
+func (c Config) hasWebhook(asked *livekit.WebhookConfig) bool {
+	return slices.ContainsFunc(c.Webhooks, func(w Webhook) bool {
+		key, err := w.signingKey(c.Keys)
+		return err == nil && w.URL == asked.GetUrl() && (asked.GetSigningKey() == "" || asked.GetSigningKey() == key.Key)
+	})
+}

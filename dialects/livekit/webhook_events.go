@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // webhookEvents collects the webhook events of one change of a room (PROTOCOL.md 16).
@@ -29,7 +30,7 @@ func (*Dialect) RenderWebhook(c persist.RoomChange) []persist.WebhookMessage {
 	case bridge.Joined:
 		w.participantJoined(e.P)
 	case bridge.Changed:
-		if participantSID(e.P) != participantSID(c.Participant) { // a new connection of the same identity
+		if api.ParticipantSID(e.P) != api.ParticipantSID(c.Participant) { // a new connection of the same identity
 			w.room.Members--
 			w.participantLeft(c.Participant, livekit.DisconnectReason_DUPLICATE_IDENTITY)
 			w.room.Members++
@@ -51,13 +52,13 @@ func (*Dialect) RenderWebhook(c persist.RoomChange) []persist.WebhookMessage {
 // derive, because those repeat the events when they take a room over. All other ids are random: a receiver that
 // ignores known ids must not miss the return of a participant that it has seen leave.
 func (w *webhookEvents) emit(kind string, user bridge.UserID, p *livekit.ParticipantInfo, t *livekit.TrackInfo) {
-	room, unique := roomInfo(w.room), rand.Text()
+	room, unique := api.RoomInfo(w.room), rand.Text()
 	if w.change.First && t == nil {
 		unique = strconv.FormatInt(p.GetJoinedAtMs(), 10)
 	}
 	body, err := protojson.Marshal(&livekit.WebhookEvent{
 		Event: kind, Room: room, Participant: p, Track: t, CreatedAt: w.change.At.Unix(),
-		Id: deriveSID("EV_", kind, room.Sid, p.GetSid(), unique),
+		Id: api.DeriveSID("EV_", kind, room.Sid, p.GetSid(), unique),
 	})
 	if err == nil { // fails only for invalid UTF-8, which rooms reject
 		w.messages = append(w.messages, persist.WebhookMessage{Type: kind, Body: body, Users: []bridge.UserID{user}})
@@ -117,9 +118,9 @@ func (w *webhookEvents) tracksChanged(owner bridge.Participant, was, is bridge.P
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		switch had, has := was.State(t) != bridge.Absent, is.State(t) != bridge.Absent; {
 		case has && !had:
-			w.emit("track_published", owner.User, viewOf(owner).info(nil), trackInfo(is, t))
+			w.emit("track_published", owner.User, viewOf(owner).info(nil), api.TrackInfo(is, t))
 		case had && !has:
-			w.emit("track_unpublished", owner.User, viewOf(owner).info(nil), trackInfo(was, t))
+			w.emit("track_unpublished", owner.User, viewOf(owner).info(nil), api.TrackInfo(was, t))
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // The WHIP endpoints, relative to the dialect's root (PROTOCOL.md 16).
@@ -62,7 +63,7 @@ func (d *server) admitToken(r *http.Request) (dialects.WHIPSession, error) {
 		return dialects.WHIPSession{}, bridge.Errorf(bridge.Forbidden, "permissions denied: the token lacks canPublish")
 	}
 	s := dialects.WHIPSession{Join: d.whipJoinRequest(v, r), Path: dialects.Base(r) + tokenWHIPPath, Login: v.login()}
-	d.planBeforeJoin(r.Context(), v, s.Join.Create)
+	d.egress.PlanBeforeJoin(r.Context(), v.GetRoomConfiguration().GetEgress(), s.Join.Create)
 	return s, nil
 }
 
@@ -95,4 +96,4 @@ func (d *server) admitIngress(r *http.Request) (s dialects.WHIPSession, err erro
 }
 
 // unmutesItself reports whether a participant's client can unmute a track that the server has muted.
-func unmutesItself(p bridge.Participant) bool { return isNative(p) && p.Attrs[attrWHIP] == "" }
+func unmutesItself(p bridge.Participant) bool { return api.IsNative(p) && p.Attrs[attrWHIP] == "" }

@@ -1,4 +1,4 @@
-package livekit
+package egress
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge/recording"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // encodedRequest is a request with encoding options.
@@ -38,7 +39,7 @@ var audioCodecs = map[recording.Format]livekit.AudioCodec{
 func (s *egressSpec) setEncoding(q encodedRequest) error {
 	e, known := presets[q.GetPreset()]
 	if !known {
-		return errUnimplemented("preset")
+		return api.ErrUnimplemented("preset")
 	}
 	s.Encoding = e
 	a := q.GetAdvanced()
@@ -48,13 +49,13 @@ func (s *egressSpec) setEncoding(q encodedRequest) error {
 	profile, known := h264Profiles[a.GetVideoCodec()]
 	switch {
 	case !known:
-		return errUnimplemented("advanced.video_codec other than H.264")
+		return api.ErrUnimplemented("advanced.video_codec other than H.264")
 	case a.GetAudioCodec() != livekit.AudioCodec_DEFAULT_AC && a.GetAudioCodec() != audioCodecs[s.Format]:
-		return errUnimplemented("advanced.audio_codec other than " + audioCodecs[s.Format].String() + " in this file type")
+		return api.ErrUnimplemented("advanced.audio_codec other than " + audioCodecs[s.Format].String() + " in this file type")
 	case cmp.Or(a.GetDepth(), 24) != 24:
-		return errUnimplemented("advanced.depth other than 24")
+		return api.ErrUnimplemented("advanced.depth other than 24")
 	case s.Format == recording.Ogg && (a.GetAudioBitrate() != 0 || cmp.Or(a.GetAudioFrequency(), 48000) != 48000):
-		return errUnimplemented("advanced.audio_bitrate or audio_frequency in an OGG file")
+		return api.ErrUnimplemented("advanced.audio_bitrate or audio_frequency in an OGG file")
 	}
 	s.Encoding = recording.Encoding{
 		Width: cmp.Or(int(a.GetWidth()), e.Width), Height: cmp.Or(int(a.GetHeight()), e.Height), FrameRate: int(a.GetFramerate()),

@@ -1,4 +1,4 @@
-package livekit
+package agents
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 const (
@@ -33,16 +34,16 @@ type job struct {
 func (w *worker) onOffer(ctx context.Context, o jobOffer) error {
 	if err := w.checkKey(); err != nil {
 		_ = deleteDoc(ctx, w.bus, w.id()) // Close tries again
-		w.d.pool.offer(ctx, o)
+		w.service.offer(ctx, o)
 		return err
 	}
 	if !o.isWatch() && (w.effectiveLoad() >= 1 || w.atJobLimit()) {
-		w.d.pool.offer(ctx, o)
+		w.service.offer(ctx, o)
 		return nil
 	}
 	r, err := w.enterRoom(ctx, o.Room)
 	if err != nil {
-		w.d.pool.reportUnassigned(o.Room, o.Kind.Name, err)
+		w.service.reportUnassigned(o.Room, o.Kind.Name, err)
 		return nil
 	}
 	defer w.releaseRoom(ctx, r)
@@ -57,7 +58,7 @@ func (w *worker) onOffer(ctx context.Context, o jobOffer) error {
 	j := w.newJob(r, o)
 	j.Metadata, j.Attributes = a.GetMetadata(), a.GetAttributes()
 	if !o.Target.IsZero() {
-		if j.Participant = r.participantInfo(o.Target); j.Participant == nil {
+		if j.Participant = w.participantInfo(r, o.Target); j.Participant == nil {
 			return nil // the participant has left
 		}
 	}
@@ -65,18 +66,18 @@ func (w *worker) onOffer(ctx context.Context, o jobOffer) error {
 }
 
 func (w *worker) atJobLimit() bool {
-	if len(w.jobs) < w.d.cfg.Agents.MaxJobs {
+	if len(w.jobs) < w.service.cfg.MaxJobs {
 		return false
 	}
-	w.d.pool.counts.Limited.Add(1)
-	w.c.Log.Warn("job declined: the worker has reached dialects.livekit.agents.max_jobs")
+	w.service.counts.Limited.Add(1)
+	w.conn.Log.Warn("job declined: the worker has reached dialects.livekit.agents.max_jobs")
 	return true
 }
 
 func (w *worker) newJob(r *jobRoom, o jobOffer) *job {
 	now := time.Now().UnixNano()
 	return &job{offer: o, room: r, Job: &livekit.Job{
-		Id: newAgentID("AJ_"), DispatchId: o.Dispatch, Type: o.Kind.Type, Room: roomInfo(r.at.Room), AgentName: o.Kind.Name,
+		Id: newAgentID("AJ_"), DispatchId: o.Dispatch, Type: o.Kind.Type, Room: api.RoomInfo(r.at.Room), AgentName: o.Kind.Name,
 		Deployment: o.Kind.Deployment, Namespace: o.Kind.Namespace, // old workers read it
 		State: &livekit.JobState{Status: livekit.JobStatus_JS_RUNNING, WorkerId: w.id(), StartedAt: now, UpdatedAt: now},
 	}}
@@ -84,7 +85,7 @@ func (w *worker) newJob(r *jobRoom, o jobOffer) *job {
 
 // onSimulateJob offers the worker a job without a dispatch, in a room that exists.
 func (w *worker) onSimulateJob(ctx context.Context, q *livekit.SimulateJobRequest) error {
-	if !w.d.env.Dev {
+	if !w.service.env.Dev {
 		return w.refuse("cannot simulate a job: simulate_job works only in development mode")
 	}
 	if w.atJobLimit() {
@@ -104,7 +105,7 @@ func (w *worker) onSimulateJob(ctx context.Context, q *livekit.SimulateJobReques
 
 func (w *worker) requestAvailability(j *job) error {
 	w.jobs[j.Id], j.room.jobs[j.Id] = j, j
-	j.cancel = w.c.After(availabilityTime, func(ctx context.Context) error {
+	j.cancel = w.conn.After(availabilityTime, func(ctx context.Context) error {
 		w.decline(ctx, j)
 		return nil
 	})
@@ -115,7 +116,7 @@ func (w *worker) requestAvailability(j *job) error {
 func (w *worker) decline(ctx context.Context, j *job) {
 	w.removeJob(ctx, j)
 	if j.offer.Dispatch != "" {
-		w.d.pool.offer(ctx, j.offer)
+		w.service.offer(ctx, j.offer)
 	}
 }
 
@@ -124,7 +125,7 @@ func (w *worker) removeJob(ctx context.Context, j *job) {
 	delete(w.jobs, j.Id)
 	delete(j.room.jobs, j.Id)
 	if j.assigned {
-		w.d.pool.counts.Jobs.Add(-1)
+		w.service.counts.Jobs.Add(-1)
 	}
 	w.releaseRoom(ctx, j.room)
 }
@@ -141,8 +142,8 @@ func (w *worker) onAvailability(ctx context.Context, q *livekit.AvailabilityResp
 	case !q.GetAvailable():
 		w.decline(ctx, j)
 		return nil
-	case !isValidIdentity(q.GetParticipantIdentity()):
-		w.c.Refused()
+	case !api.IsValidIdentity(q.GetParticipantIdentity()):
+		w.conn.Refused()
 		w.endJob(ctx, j, livekit.JobStatus_JS_FAILED, "participant_identity is too long or reserved")
 		return nil
 	}
@@ -151,10 +152,10 @@ func (w *worker) onAvailability(ctx context.Context, q *livekit.AvailabilityResp
 		return err
 	}
 	j.cancel()
-	j.assigned, j.agent, j.State.ParticipantIdentity = true, participantID(j.room.at.Room.ID, q.GetParticipantIdentity()), q.GetParticipantIdentity()
-	w.d.pool.counts.Jobs.Add(1)
+	j.assigned, j.agent, j.State.ParticipantIdentity = true, api.ParticipantID(j.room.at.Room.ID, q.GetParticipantIdentity()), q.GetParticipantIdentity()
+	w.service.counts.Jobs.Add(1)
 	w.storeJob(ctx, j)
-	w.c.Log.Info("agent job assigned", "job", j.Id, "room", j.Room.GetName())
+	w.conn.Log.Info("agent job assigned", "job", j.Id, "room", j.Room.GetName())
 	return w.send(&livekit.ServerMessage{Message: &livekit.ServerMessage_Assignment{Assignment: &livekit.JobAssignment{Job: j.Job, Token: token}}})
 }
 
@@ -165,12 +166,12 @@ func (w *worker) signJobToken(j *job, q *livekit.AvailabilityResponse) (string, 
 	attributes := map[string]string{}
 	maps.Copy(attributes, q.GetParticipantAttributes())
 	attributes[attrAgentName] = w.entry.Kind.Name
-	return auth.NewAccessToken(w.key.Key, string(w.key.Secret)).SetVideoGrant(grant).SetKind(livekit.ParticipantInfo_AGENT).SetValidFor(jobTokenLife).
+	return auth.NewAccessToken(w.key.Name, string(w.key.Secret)).SetVideoGrant(grant).SetKind(livekit.ParticipantInfo_AGENT).SetValidFor(jobTokenLife).
 		SetIdentity(q.GetParticipantIdentity()).SetName(q.GetParticipantName()).SetMetadata(q.GetParticipantMetadata()).SetAttributes(attributes).ToJWT()
 }
 
 func (w *worker) onUpdateJob(ctx context.Context, q *livekit.UpdateJobStatus) {
-	j, failure := w.jobs[q.GetJobId()], truncate(q.GetError()[:min(len(q.GetError()), maxJobError)], maxJobError)
+	j, failure := w.jobs[q.GetJobId()], api.Truncate(q.GetError()[:min(len(q.GetError()), maxJobError)], maxJobError)
 	switch status := q.GetStatus(); {
 	case j == nil || !j.assigned:
 	case status == livekit.JobStatus_JS_SUCCESS || status == livekit.JobStatus_JS_FAILED:
@@ -184,7 +185,7 @@ func (w *worker) onUpdateJob(ctx context.Context, q *livekit.UpdateJobStatus) {
 func (w *worker) endJob(ctx context.Context, j *job, status livekit.JobStatus, failure string) {
 	now := time.Now().UnixNano()
 	j.State.Status, j.State.Error, j.State.UpdatedAt, j.State.EndedAt = status, failure, now, now
-	w.c.Log.Info("agent job ended", "job", j.Id, "status", status.String(), "error", failure)
+	w.conn.Log.Info("agent job ended", "job", j.Id, "status", status.String(), "error", failure)
 	w.storeJob(ctx, j)
 	w.removeJob(ctx, j)
 }
@@ -216,6 +217,6 @@ func (w *worker) storeJob(ctx context.Context, j *job) {
 		stored.Participant = &livekit.ParticipantInfo{Sid: p.GetSid(), Identity: p.GetIdentity(), Name: p.GetName()}
 	}
 	if err := putProto(ctx, j.room.session, docJob+j.Id, stored); err != nil {
-		w.c.Log.Warn("could not store the state of an agent job", "job", j.Id, "err", err)
+		w.conn.Log.Warn("could not store the state of an agent job", "job", j.Id, "err", err)
 	}
 }

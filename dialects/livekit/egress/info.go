@@ -1,10 +1,8 @@
-package livekit
+package egress
 
 import (
 	"encoding/hex"
 	"net/http"
-	"slices"
-	"time"
 
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
@@ -17,6 +15,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 const egressPrefix = "EG_"
@@ -70,8 +69,8 @@ func egressInfo(r recording.Recording) *livekit.EgressInfo {
 	i := &livekit.EgressInfo{}
 	_ = proto.Unmarshal(r.Meta, i) // erased or damaged data leaves only the request out
 	i.EgressId, i.Status = egressPrefix+hex.EncodeToString(r.ID.Bytes()), egressStatuses[r.State]
-	i.RoomName, i.RoomId = string(r.Room), roomSID(bridge.Info{ID: r.Room, Created: r.RoomCreated})
-	i.StartedAt, i.UpdatedAt = unixNano(r.Created), unixNano(r.Updated)
+	i.RoomName, i.RoomId = string(r.Room), api.RoomSID(bridge.Info{ID: r.Room, Created: r.RoomCreated})
+	i.StartedAt, i.UpdatedAt = api.UnixNano(r.Created), api.UnixNano(r.Updated)
 	if r.Scope != recording.Room || r.AudioOnly {
 		i.SourceType = livekit.EgressSourceType_EGRESS_SOURCE_TYPE_SDK
 	}
@@ -83,7 +82,7 @@ func egressInfo(r recording.Recording) *livekit.EgressInfo {
 	} else {
 		i.Details = r.Reason
 	}
-	file := &livekit.FileInfo{Filename: r.Path, StartedAt: unixNano(r.Started), EndedAt: unixNano(r.Ended), Duration: int64(r.Duration)}
+	file := &livekit.FileInfo{Filename: r.Path, StartedAt: api.UnixNano(r.Started), EndedAt: api.UnixNano(r.Ended), Duration: int64(r.Duration)}
 	if (r.State == recording.Complete || r.State == recording.LimitReached) && len(r.Files) > 0 {
 		file.Location, file.Size = r.Location, r.Files[0].Size
 	}
@@ -91,17 +90,9 @@ func egressInfo(r recording.Recording) *livekit.EgressInfo {
 	return i
 }
 
-// unixNano returns 0 for the zero time.
-func unixNano(t time.Time) int64 {
-	if t.IsZero() {
-		return 0
-	}
-	return t.UnixNano()
-}
-
 // RenderRecordingWebhook implements dialects.RecordingNotifier.
-func (*Dialect) RenderRecordingWebhook(r recording.Recording) []persist.WebhookMessage {
-	if r.Dialect != Name {
+func (Hooks) RenderRecordingWebhook(r recording.Recording) []persist.WebhookMessage {
+	if r.Dialect != api.Name {
 		return nil
 	}
 	kind, info := "egress_updated", egressInfo(r)
@@ -111,7 +102,7 @@ func (*Dialect) RenderRecordingWebhook(r recording.Recording) []persist.WebhookM
 		kind = "egress_ended"
 	}
 	body, err := protojson.Marshal(&livekit.WebhookEvent{
-		Event: kind, EgressInfo: info, CreatedAt: r.Updated.Unix(), Id: deriveSID("EV_", info.GetEgressId(), string(r.State)),
+		Event: kind, EgressInfo: info, CreatedAt: r.Updated.Unix(), Id: api.DeriveSID("EV_", info.GetEgressId(), string(r.State)),
 	})
 	if err != nil { // fails only for invalid UTF-8, which a stored recording cannot contain
 		return nil
@@ -125,12 +116,9 @@ func (*Dialect) RenderRecordingWebhook(r recording.Recording) []persist.WebhookM
 
 // checkEgressWebhooks accepts the additional receivers of a request if they are configured, and thus get its events
 // anyway. The server never posts to a URL that only a request names.
-func (d *server) checkEgressWebhooks(all []*livekit.WebhookConfig) error {
+func (s *Service) checkEgressWebhooks(all []*livekit.WebhookConfig) error {
 	for i, asked := range all {
-		if !slices.ContainsFunc(d.cfg.Webhooks, func(w Webhook) bool {
-			key, err := w.signingKey(d.cfg.Keys)
-			return err == nil && w.URL == asked.GetUrl() && (asked.GetSigningKey() == "" || asked.GetSigningKey() == key.Key)
-		}) {
+		if !s.hasWebhook(asked) {
 			return twirp.PermissionDenied.Errorf("webhooks[%d] is not listed with this URL and key in dialects.livekit.webhooks", i)
 		}
 	}

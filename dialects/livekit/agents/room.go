@@ -1,4 +1,4 @@
-package livekit
+package agents
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 const (
@@ -34,13 +35,13 @@ type dispatchWatch struct {
 }
 
 func (w *worker) joinRoom(ctx context.Context, id bridge.RoomID) (*bridge.Session, error) {
-	return w.c.Join(ctx, bridge.JoinRequest{Room: id, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: Name, Shows: bridge.ShowsEncrypted})
+	return w.conn.Join(ctx, bridge.ServiceRequest(id, api.Name))
 }
 
 // enterRoom returns a room with a current snapshot, and starts to follow it if necessary.
 func (w *worker) enterRoom(ctx context.Context, id bridge.RoomID) (*jobRoom, error) {
 	if r := w.rooms[id]; r != nil {
-		return r, w.d.asModerator(ctx, id, func(x *bridge.Session) error {
+		return r, w.service.rooms.AsModerator(ctx, id, func(x *bridge.Session) error {
 			r.at = x.At
 			return nil
 		})
@@ -57,7 +58,7 @@ func (w *worker) enterRoom(ctx context.Context, id bridge.RoomID) (*jobRoom, err
 func (w *worker) releaseRoom(ctx context.Context, r *jobRoom) {
 	if id := r.session.At.Room.ID; len(r.jobs)+len(r.watches) == 0 && w.rooms[id] == r {
 		delete(w.rooms, id)
-		_ = w.c.Leave(ctx, r.session, bridge.ByWish) // the room may have ended
+		_ = w.conn.Leave(ctx, r.session, bridge.ByWish) // the room may have ended
 	}
 }
 
@@ -72,12 +73,12 @@ func (r *jobRoom) findDispatch(id string) *livekit.AgentDispatch {
 	return nil
 }
 
-func (r *jobRoom) participantInfo(id bridge.ParticipantID) *livekit.ParticipantInfo {
+func (w *worker) participantInfo(r *jobRoom, id bridge.ParticipantID) *livekit.ParticipantInfo {
 	i := slices.IndexFunc(r.at.Participants, func(p bridge.Participant) bool { return p.ID == id })
 	if i < 0 {
 		return nil
 	}
-	return viewOf(r.at.Participants[i]).info(slices.DeleteFunc(slices.Clone(r.at.Publications), func(p bridge.Publication) bool { return p.Owner != id }))
+	return w.service.cfg.Describe(r.at.Participants[i], slices.DeleteFunc(slices.Clone(r.at.Publications), func(p bridge.Publication) bool { return p.Owner != id }))
 }
 
 // watch starts to create the jobs of a dispatch. Participants that already have one get no second.
@@ -85,22 +86,22 @@ func (w *worker) watch(ctx context.Context, r *jobRoom, o jobOffer, a *livekit.A
 	x := &dispatchWatch{offer: o, served: map[bridge.ParticipantID]bool{}}
 	r.watches[o.Dispatch] = x
 	for _, p := range r.at.Participants {
-		sid := participantSID(p)
+		sid := api.ParticipantSID(p)
 		if slices.ContainsFunc(a.GetState().GetJobs(), func(j *livekit.Job) bool { return j.GetType() == o.Kind.Type && j.GetParticipant().GetSid() == sid }) {
 			x.served[p.ID] = true
 		}
-		x.onEvent(ctx, w.d.pool, bridge.Joined{P: p})
+		x.onEvent(ctx, w.service, bridge.Joined{P: p})
 	}
 	for _, pub := range r.at.Publications {
-		x.onEvent(ctx, w.d.pool, bridge.Published{Pub: pub})
+		x.onEvent(ctx, w.service, bridge.Published{Pub: pub})
 	}
 }
 
-func (x *dispatchWatch) onEvent(ctx context.Context, pool *workerPool, e bridge.Event) {
+func (x *dispatchWatch) onEvent(ctx context.Context, s *Service, e bridge.Event) {
 	o := jobOffer{Kind: x.offer.Kind, Room: x.offer.Room, Dispatch: x.offer.Dispatch}
 	switch e := e.(type) {
 	case bridge.Joined:
-		if _, known := x.served[e.P.ID]; !known && !e.P.Dependent && kindOf(e.P) != livekit.ParticipantInfo_AGENT {
+		if _, known := x.served[e.P.ID]; !known && !e.P.Dependent && api.KindOf(e.P) != livekit.ParticipantInfo_AGENT {
 			x.served[e.P.ID] = false
 		}
 		if o.Kind.Type == livekit.JobType_JT_PARTICIPANT {
@@ -113,13 +114,13 @@ func (x *dispatchWatch) onEvent(ctx context.Context, pool *workerPool, e bridge.
 	}
 	if served, known := x.served[o.Target]; known && !served {
 		x.served[o.Target] = true
-		pool.offer(ctx, o)
+		s.offer(ctx, o)
 	}
 }
 
 func (w *worker) onRoomEvent(ctx context.Context, r *jobRoom, e bridge.Event) error {
 	for _, x := range r.watches {
-		x.onEvent(ctx, w.d.pool, e)
+		x.onEvent(ctx, w.service, e)
 	}
 	switch e := e.(type) {
 	case bridge.Joined:
@@ -150,7 +151,7 @@ func (w *worker) onAgentLeft(r *jobRoom, e bridge.Left) {
 	for _, j := range r.jobs {
 		if j.agent == e.P.ID {
 			j.cancel()
-			j.cancel = w.c.After(wait, func(ctx context.Context) error {
+			j.cancel = w.conn.After(wait, func(ctx context.Context) error {
 				return w.terminate(ctx, j, livekit.JobStatus_JS_FAILED, "agent worker left the room")
 			})
 		}
@@ -168,7 +169,7 @@ func (w *worker) onDispatchDeleted(ctx context.Context, r *jobRoom, id string) (
 		err = errors.Join(err, w.terminate(ctx, j, livekit.JobStatus_JS_SUCCESS, ""))
 		if j.assigned {
 			terminated := time.Now()
-			w.c.After(agentLeaveTime, func(ctx context.Context) error {
+			w.conn.After(agentLeaveTime, func(ctx context.Context) error {
 				w.kickAgent(ctx, j, terminated)
 				return nil
 			})
@@ -180,7 +181,7 @@ func (w *worker) onDispatchDeleted(ctx context.Context, r *jobRoom, id string) (
 
 // kickAgent removes the agent of a terminated job, unless a newer job uses the same identity.
 func (w *worker) kickAgent(ctx context.Context, j *job, terminated time.Time) {
-	_ = w.d.asModerator(ctx, j.offer.Room, func(x *bridge.Session) error { // fails if the agent has left
+	_ = w.service.rooms.AsModerator(ctx, j.offer.Room, func(x *bridge.Session) error { // fails if the agent has left
 		for _, a := range readDispatches(x.At.Docs) {
 			if slices.ContainsFunc(a.State.Jobs, func(o *livekit.Job) bool {
 				return o.GetState().GetParticipantIdentity() == j.State.ParticipantIdentity && o.GetState().GetStartedAt() >= terminated.UnixNano()

@@ -1,4 +1,4 @@
-package livekit
+package egress
 
 import (
 	"cmp"
@@ -16,16 +16,17 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
+	"dragoman/dialects/livekit/internal/api"
 )
 
-// egressPlan is a validated RoomEgress: the egresses that a room starts automatically (PROTOCOL.md 16).
-type egressPlan struct {
+// Plan is a validated RoomEgress: the egresses that a room starts automatically (PROTOCOL.md 16).
+type Plan struct {
 	encoded []byte
 	samples []*egressSpec // one for each kind
 }
 
-// parseEgressPlan validates the egress of a room configuration. It returns nil if that starts nothing.
-func (d *server) parseEgressPlan(e *livekit.RoomEgress) (*egressPlan, error) {
+// ParsePlan validates the egress of a room configuration. It returns nil if that starts nothing.
+func (s *Service) ParsePlan(e *livekit.RoomEgress) (*Plan, error) {
 	var requests []egressRequest
 	if e.GetRoom() != nil {
 		requests = append(requests, e.GetRoom())
@@ -39,14 +40,14 @@ func (d *server) parseEgressPlan(e *livekit.RoomEgress) (*egressPlan, error) {
 	if len(requests) == 0 {
 		return nil, nil
 	}
-	if d.env.Recorder == nil {
-		return nil, twirp.InvalidArgumentError("egress", "cannot be used, because "+recordingOff)
+	if s.env.Recorder == nil {
+		return nil, twirp.InvalidArgumentError("egress", "cannot be used, because "+RecordingOff)
 	}
-	if err := cmp.Or(checkEgressFields(&livekit.RoomConfiguration{Egress: e}), d.checkEgressWebhooks(e.GetRoom().GetWebhooks())); err != nil {
+	if err := cmp.Or(checkEgressFields(&livekit.RoomConfiguration{Egress: e}), s.checkEgressWebhooks(e.GetRoom().GetWebhooks())); err != nil {
 		return nil, err
 	}
 	encoded, err := proto.Marshal(e)
-	plan := &egressPlan{encoded: encoded}
+	plan := &Plan{encoded: encoded}
 	for _, q := range requests {
 		sample, invalid := parseEgress(q)
 		plan.samples, err = append(plan.samples, sample), cmp.Or(err, invalid)
@@ -54,36 +55,36 @@ func (d *server) parseEgressPlan(e *livekit.RoomEgress) (*egressPlan, error) {
 	return plan, err
 }
 
-// setEgressPlan passes a plan, which may be nil, to the recorder.
-func (d *server) setEgressPlan(ctx context.Context, room bridge.RoomID, plan *egressPlan) error {
+// SetPlan passes a plan, which may be nil, to the recorder.
+func (s *Service) SetPlan(ctx context.Context, room bridge.RoomID, plan *Plan) error {
 	if plan == nil {
 		return nil
 	}
 	var samples []recording.Request
-	for _, s := range plan.samples {
-		s.Room, s.Path = room, s.expandPath(nil)
-		samples = append(samples, s.Request)
+	for _, sample := range plan.samples {
+		sample.Room, sample.Path = room, sample.expandPath(nil)
+		samples = append(samples, sample.Request)
 	}
-	return d.env.Recorder.SetPlan(ctx, room, Name, plan.encoded, samples...)
+	return s.env.Recorder.SetPlan(ctx, room, api.Name, plan.encoded, samples...)
 }
 
 // openingTime is how long an empty room counts as being created by a concurrent join, which may not have set the
 // plan yet.
 const openingTime = 2 * time.Second
 
-// planBeforeJoin creates the room of a token whose configuration has an egress, so that the plan precedes the first
+// PlanBeforeJoin creates the room of a token whose configuration has an egress, so that the plan precedes the first
 // participant. As on a LiveKit server, a failure does not affect the client, and an existing room is not changed.
-func (d *server) planBeforeJoin(ctx context.Context, v connectParams, spec *bridge.Spec) {
-	if spec == nil || v.GetRoomConfiguration().GetEgress() == nil {
+func (s *Service) PlanBeforeJoin(ctx context.Context, e *livekit.RoomEgress, spec *bridge.Spec) {
+	if spec == nil || e == nil {
 		return
 	}
-	info, err := d.env.Host.Lookup(ctx, spec.ID)
-	opening := err == nil && info.Members == 0 && time.Since(info.Created) < openingTime && d.admitsTokens(info)
+	info, err := s.env.Host.Lookup(ctx, spec.ID)
+	opening := err == nil && info.Members == 0 && time.Since(info.Created) < openingTime && s.rooms.AdmitsTokens(info)
 	if !opening && bridge.CodeOf(err) != bridge.NotFound {
 		return
 	}
-	if err := d.createWithPlan(ctx, *spec, v.GetRoomConfiguration().GetEgress()); err != nil {
-		d.env.Log.Warn("the egress of a token's room configuration was not started", "room", string(spec.ID), "err", err)
+	if err := s.createWithPlan(ctx, *spec, e); err != nil {
+		s.env.Log.Warn("the egress of a token's room configuration was not started", "room", string(spec.ID), "err", err)
 	}
 }
 
@@ -92,16 +93,16 @@ const refusedPlan = "\x00"
 
 // createWithPlan creates a room, unless it exists, and sets its plan. For an invalid egress it sets a plan that
 // fails at the first join, so that the application receives egress_ended.
-func (d *server) createWithPlan(ctx context.Context, spec bridge.Spec, e *livekit.RoomEgress) error {
-	plan, refusal := d.parseEgressPlan(e)
-	if d.env.Recorder == nil || plan == nil && refusal == nil {
+func (s *Service) createWithPlan(ctx context.Context, spec bridge.Spec, e *livekit.RoomEgress) error {
+	plan, refusal := s.ParsePlan(e)
+	if s.env.Recorder == nil || plan == nil && refusal == nil {
 		return refusal
 	}
-	if err := d.env.Host.Create(ctx, spec); err != nil && bridge.CodeOf(err) != bridge.Exists {
+	if err := s.env.Host.Create(ctx, spec); err != nil && bridge.CodeOf(err) != bridge.Exists {
 		return err
 	}
 	if refusal == nil {
-		if refusal = d.setEgressPlan(ctx, spec.ID, plan); refusal == nil {
+		if refusal = s.SetPlan(ctx, spec.ID, plan); refusal == nil {
 			return nil
 		}
 	}
@@ -109,13 +110,16 @@ func (d *server) createWithPlan(ctx context.Context, spec bridge.Spec, e *liveki
 	if e, ok := errors.AsType[twirp.Error](refusal); ok {
 		reason = e.Msg()
 	}
-	return errors.Join(refusal, d.env.Recorder.SetPlan(ctx, spec.ID, Name, []byte(refusedPlan+reason)))
+	return errors.Join(refusal, s.env.Recorder.SetPlan(ctx, spec.ID, api.Name, []byte(refusedPlan+reason)))
 }
 
+// Hooks has the methods of the dialect that the recorder calls.
+type Hooks struct{}
+
 // PlanRecordings implements dialects.RecordingPlanner.
-func (*Dialect) PlanRecordings(plan []byte, c persist.RoomChange) (all []recording.Request) {
+func (Hooks) PlanRecordings(plan []byte, c persist.RoomChange) (all []recording.Request) {
 	if reason, refused := strings.CutPrefix(string(plan), refusedPlan); refused {
-		return []recording.Request{{Key: Name + "/refused", Dialect: Name, Refusal: reason}}
+		return []recording.Request{{Key: api.Name + "/refused", Dialect: api.Name, Refusal: reason}}
 	}
 	e, p := &livekit.RoomEgress{}, c.Participant
 	if proto.Unmarshal(plan, e) != nil {
@@ -124,10 +128,10 @@ func (*Dialect) PlanRecordings(plan []byte, c persist.RoomChange) (all []recordi
 	room, at := string(c.Room.ID), bridge.Snapshot{Room: c.Room, Participants: []bridge.Participant{p}}
 	add := func(key string, q egressRequest) {
 		s, err := parseEgress(q)
-		if err != nil { // parseEgressPlan has refused such a plan
+		if err != nil { // ParsePlan has refused such a plan
 			return
 		}
-		s.Key = Name + "/" + key
+		s.Key = api.Name + "/" + key
 		if req, err := s.resolve(at, c.At); err == nil {
 			all = append(all, req)
 		}
@@ -142,10 +146,10 @@ func (*Dialect) PlanRecordings(plan []byte, c persist.RoomChange) (all []recordi
 	}
 	at.Publications = []bridge.Publication{pub}
 	if auto := e.GetParticipant(); auto != nil && pub.Source == bridge.Camera {
-		add(fmt.Sprint(p.ID, "/", p.Joined.UnixMilli()), participantEgress(auto, room, viewOf(p).identity))
+		add(fmt.Sprint(p.ID, "/", p.Joined.UnixMilli()), participantEgress(auto, room, api.IdentityOf(p)))
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		if sid := trackSID(pub.ID, t); e.GetTracks() != nil && pub.State(t) != bridge.Absent {
+		if sid := api.TrackSID(pub.ID, t); e.GetTracks() != nil && pub.State(t) != bridge.Absent {
 			add(sid, trackEgress(e.GetTracks(), room, sid))
 		}
 	}

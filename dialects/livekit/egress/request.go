@@ -1,4 +1,4 @@
-package livekit
+package egress
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // egressRequest is the request of any method that starts an egress.
@@ -45,7 +46,7 @@ var unsupportedEgressFields = []protoreflect.Name{
 func checkEgressFields(q proto.Message) error {
 	return protorange.Options{Stable: true}.Range(q.ProtoReflect(), func(v protopath.Values) error {
 		if f := v.Index(-1).Step.FieldDescriptor(); f != nil && slices.Contains(unsupportedEgressFields, f.Name()) {
-			return errUnimplemented(strings.TrimPrefix(v.Path[1:].String(), "."))
+			return api.ErrUnimplemented(strings.TrimPrefix(v.Path[1:].String(), "."))
 		}
 		return nil
 	}, nil)
@@ -82,7 +83,7 @@ func parseEgress(q egressRequest) (*egressSpec, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Dialect = Name
+	s.Dialect = api.Name
 	s.Meta, err = encodeEgressMeta(info)
 	return s, err
 }
@@ -154,10 +155,10 @@ func (s *egressSpec) setSource(q *livekit.StartEgressRequest) error {
 func (s *egressSpec) setMedia(media *livekit.MediaSource) error {
 	routes := media.GetAudio().GetRoutes()
 	if media.GetAudio().GetCaptureAll() {
-		return errUnimplemented("media.audio.capture_all with video or routes")
+		return api.ErrUnimplemented("media.audio.capture_all with video or routes")
 	}
 	if len(routes) > 1 {
-		return errUnimplemented("media.audio.routes[1]")
+		return api.ErrUnimplemented("media.audio.routes[1]")
 	}
 	route := firstOf(routes)
 	seen, heard := media.GetParticipantVideo().GetIdentity(), route.GetParticipantIdentity()
@@ -168,7 +169,7 @@ func (s *egressSpec) setMedia(media *livekit.MediaSource) error {
 		return s.setTracks(route.GetTrackId(), media.GetVideoTrackId())
 	}
 	if s.AudioOnly, s.VideoOnly = media.GetVideo() == nil, route == nil; !s.AudioOnly && !s.VideoOnly && seen != heard {
-		return errUnimplemented("media.audio.routes[0] with another subject than the video's")
+		return api.ErrUnimplemented("media.audio.routes[0] with another subject than the video's")
 	}
 	return s.setParticipant(cmp.Or(seen, heard), false)
 }

@@ -1,4 +1,6 @@
-package livekit
+// Package egress implements LiveKit's Egress service with the node's recorder (PROTOCOL.md 16). An egress is a
+// recording that this dialect has started; the service cannot see other recordings.
+package egress
 
 import (
 	"context"
@@ -7,100 +9,111 @@ import (
 	"strings"
 	"time"
 
+	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/dialects"
+	"dragoman/dialects/livekit/internal/api"
 )
 
-// egressService implements the Egress service with the node's recorder (PROTOCOL.md 16). An egress is a recording
-// that this dialect has started; the service cannot see other recordings.
-type egressService struct{ d *server }
+// Service implements livekit.Egress.
+type Service struct {
+	env        dialects.Env
+	rooms      api.Rooms
+	hasWebhook func(*livekit.WebhookConfig) bool
+}
 
-// recordingOff explains why an egress is refused on a node without a recorder.
-const recordingOff = "recording is disabled on this server: set recorder.dir"
+// New returns the service. hasWebhook reports whether a receiver is configured.
+func New(env dialects.Env, rooms api.Rooms, hasWebhook func(*livekit.WebhookConfig) bool) *Service {
+	return &Service{env, rooms, hasWebhook}
+}
 
-func canRecord(p accessToken) bool { return p.Video.RoomRecord }
+// RecordingOff explains why an egress is refused on a node without a recorder.
+const RecordingOff = "recording is disabled on this server: set recorder.dir"
+
+func canRecord(p *auth.ClaimGrants) bool { return p.Video.RoomRecord }
 
 // canRecordIn confines a token that names a room to that room. The tokens of the server SDKs name none.
-func canRecordIn(room bridge.RoomID) func(accessToken) bool {
-	return func(p accessToken) bool {
+func canRecordIn(room bridge.RoomID) func(*auth.ClaimGrants) bool {
+	return func(p *auth.ClaimGrants) bool {
 		own, _ := bridge.Normalize(p.Video.Room) // an invalid name matches no room
 		return p.Video.RoomRecord && (p.Video.Room == "" || own != "" && own == room)
 	}
 }
 
 // StartEgress implements livekit.Egress.
-func (s egressService) StartEgress(ctx context.Context, q *livekit.StartEgressRequest) (*livekit.EgressInfo, error) {
+func (s *Service) StartEgress(ctx context.Context, q *livekit.StartEgressRequest) (*livekit.EgressInfo, error) {
 	return s.start(ctx, q)
 }
 
 // StartRoomCompositeEgress implements livekit.Egress.
-func (s egressService) StartRoomCompositeEgress(ctx context.Context, q *livekit.RoomCompositeEgressRequest) (*livekit.EgressInfo, error) {
+func (s *Service) StartRoomCompositeEgress(ctx context.Context, q *livekit.RoomCompositeEgressRequest) (*livekit.EgressInfo, error) {
 	return s.start(ctx, q)
 }
 
 // StartParticipantEgress implements livekit.Egress.
-func (s egressService) StartParticipantEgress(ctx context.Context, q *livekit.ParticipantEgressRequest) (*livekit.EgressInfo, error) {
+func (s *Service) StartParticipantEgress(ctx context.Context, q *livekit.ParticipantEgressRequest) (*livekit.EgressInfo, error) {
 	return s.start(ctx, q)
 }
 
 // StartTrackCompositeEgress implements livekit.Egress.
-func (s egressService) StartTrackCompositeEgress(ctx context.Context, q *livekit.TrackCompositeEgressRequest) (*livekit.EgressInfo, error) {
+func (s *Service) StartTrackCompositeEgress(ctx context.Context, q *livekit.TrackCompositeEgressRequest) (*livekit.EgressInfo, error) {
 	return s.start(ctx, q)
 }
 
 // StartTrackEgress implements livekit.Egress.
-func (s egressService) StartTrackEgress(ctx context.Context, q *livekit.TrackEgressRequest) (*livekit.EgressInfo, error) {
+func (s *Service) StartTrackEgress(ctx context.Context, q *livekit.TrackEgressRequest) (*livekit.EgressInfo, error) {
 	return s.start(ctx, q)
 }
 
-func (s egressService) start(ctx context.Context, q egressRequest) (*livekit.EgressInfo, error) {
+func (s *Service) start(ctx context.Context, q egressRequest) (*livekit.EgressInfo, error) {
 	room, invalid := bridge.Normalize(q.GetRoomName())
-	if err := requireGrant(ctx, canRecordIn(room)); err != nil {
+	if err := api.RequireGrant(ctx, canRecordIn(room)); err != nil {
 		return nil, err
 	}
 	if invalid != nil {
 		return nil, twirp.InvalidArgumentError("room_name", "is missing or invalid")
 	}
-	if err := s.d.checkEgressWebhooks(q.GetWebhooks()); err != nil {
+	if err := s.checkEgressWebhooks(q.GetWebhooks()); err != nil {
 		return nil, err
 	}
 	spec, err := parseEgress(q)
 	if err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
 	var req recording.Request
-	err = s.d.asModerator(ctx, room, func(x *bridge.Session) (err error) {
-		if !s.d.admitsTokens(x.At.Room) {
+	err = s.rooms.AsModerator(ctx, room, func(x *bridge.Session) (err error) {
+		if !s.rooms.AdmitsTokens(x.At.Room) {
 			return twirp.FailedPrecondition.Error("cannot start an egress: a client without a credential has created this room; see dialects.livekit.open_rooms")
 		}
 		req, err = spec.resolve(x.At, time.Now())
 		return err
 	})
 	if err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
-	r, err := s.d.env.Recorder.Start(ctx, req)
+	r, err := s.env.Recorder.Start(ctx, req)
 	if err != nil {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
 	return egressInfo(r), nil
 }
 
 // StopEgress implements livekit.Egress.
-func (s egressService) StopEgress(ctx context.Context, q *livekit.StopEgressRequest) (*livekit.EgressInfo, error) {
+func (s *Service) StopEgress(ctx context.Context, q *livekit.StopEgressRequest) (*livekit.EgressInfo, error) {
 	r, err := s.find(ctx, q.GetEgressId())
 	if err != nil {
 		return nil, err
 	}
-	stopped, err := s.d.env.Recorder.Control(ctx, r.ID, recording.Stop)
+	stopped, err := s.env.Recorder.Control(ctx, r.ID, recording.Stop)
 	if err == nil {
 		return egressInfo(stopped), nil
 	}
 	if bridge.CodeOf(err) != bridge.Closed {
-		return nil, twirpError(err)
+		return nil, api.TwirpError(err)
 	}
 	if r, err = s.find(ctx, q.GetEgressId()); err != nil {
 		return nil, err
@@ -112,8 +125,8 @@ func (s egressService) StopEgress(ctx context.Context, q *livekit.StopEgressRequ
 }
 
 // find returns an egress that the caller may access.
-func (s egressService) find(ctx context.Context, egressID string) (r recording.Recording, err error) {
-	if err := requireGrant(ctx, canRecord); err != nil {
+func (s *Service) find(ctx context.Context, egressID string) (r recording.Recording, err error) {
+	if err := api.RequireGrant(ctx, canRecord); err != nil {
 		return r, err
 	}
 	missing := twirp.NotFoundError("egress does not exist")
@@ -122,18 +135,18 @@ func (s egressService) find(ctx context.Context, egressID string) (r recording.R
 	if raw, err := hex.DecodeString(text); !prefixed || err != nil || id.UnmarshalBinary(raw) != nil {
 		return r, missing
 	}
-	r, err = s.d.env.Recorder.Get(ctx, id)
+	r, err = s.env.Recorder.Get(ctx, id)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
-		return r, twirpError(err)
+		return r, api.TwirpError(err)
 	}
-	if err != nil || r.Dialect != Name || requireGrant(ctx, canRecordIn(r.Room)) != nil {
+	if err != nil || r.Dialect != api.Name || api.RequireGrant(ctx, canRecordIn(r.Room)) != nil {
 		return r, missing
 	}
 	return r, nil
 }
 
 // ListEgress implements livekit.Egress. As on a LiveKit server, egress_id overrides the other filters.
-func (s egressService) ListEgress(ctx context.Context, q *livekit.ListEgressRequest) (*livekit.ListEgressResponse, error) {
+func (s *Service) ListEgress(ctx context.Context, q *livekit.ListEgressRequest) (*livekit.ListEgressResponse, error) {
 	if q.GetEgressId() != "" {
 		r, err := s.find(ctx, q.GetEgressId())
 		if err != nil {
@@ -142,14 +155,14 @@ func (s egressService) ListEgress(ctx context.Context, q *livekit.ListEgressRequ
 		return &livekit.ListEgressResponse{Items: []*livekit.EgressInfo{egressInfo(r)}}, nil
 	}
 	room, invalid := bridge.Normalize(q.GetRoomName())
-	if err := requireGrant(ctx, canRecordIn(room)); err != nil {
+	if err := api.RequireGrant(ctx, canRecordIn(room)); err != nil {
 		return nil, err
 	}
 	out := &livekit.ListEgressResponse{}
 	if invalid != nil && q.GetRoomName() != "" {
 		return out, nil
 	}
-	filter := recording.Filter{Room: room, Dialect: Name, Unfinished: q.GetActive()}
+	filter := recording.Filter{Room: room, Dialect: api.Name, Unfinished: q.GetActive()}
 	if token := q.GetPageToken().GetToken(); token != "" {
 		offset, err := strconv.ParseUint(token, 10, 31)
 		if err != nil {
@@ -157,39 +170,34 @@ func (s egressService) ListEgress(ctx context.Context, q *livekit.ListEgressRequ
 		}
 		filter.Offset = int(offset)
 	}
-	page, total, err := s.d.env.Recorder.List(ctx, filter)
+	page, total, err := s.env.Recorder.List(ctx, filter)
 	for _, r := range page {
 		out.Items = append(out.Items, egressInfo(r))
 	}
 	if next := filter.Offset + len(page); next < total {
 		out.NextPageToken = &livekit.TokenPagination{Token: strconv.Itoa(next)}
 	}
-	return out, twirpError(err)
+	return out, api.TwirpError(err)
 }
 
 // StartWebEgress implements livekit.Egress.
-func (egressService) StartWebEgress(ctx context.Context, _ *livekit.WebEgressRequest) (*livekit.EgressInfo, error) {
+func (*Service) StartWebEgress(ctx context.Context, _ *livekit.WebEgressRequest) (*livekit.EgressInfo, error) {
 	return nil, refuseEgressMethod(ctx, "StartWebEgress")
 }
 
 // UpdateLayout implements livekit.Egress.
-func (egressService) UpdateLayout(ctx context.Context, _ *livekit.UpdateLayoutRequest) (*livekit.EgressInfo, error) {
+func (*Service) UpdateLayout(ctx context.Context, _ *livekit.UpdateLayoutRequest) (*livekit.EgressInfo, error) {
 	return nil, refuseEgressMethod(ctx, "UpdateLayout")
 }
 
 // UpdateStream implements livekit.Egress.
-func (egressService) UpdateStream(ctx context.Context, _ *livekit.UpdateStreamRequest) (*livekit.EgressInfo, error) {
+func (*Service) UpdateStream(ctx context.Context, _ *livekit.UpdateStreamRequest) (*livekit.EgressInfo, error) {
 	return nil, refuseEgressMethod(ctx, "UpdateStream")
 }
 
 func refuseEgressMethod(ctx context.Context, name string) error {
-	if err := requireGrant(ctx, canRecord); err != nil {
+	if err := api.RequireGrant(ctx, canRecord); err != nil {
 		return err
 	}
-	return errUnimplemented(name)
-}
-
-// errUnimplemented returns the error for a method or field of the Egress or Ingress service that this server lacks.
-func errUnimplemented(name string) error {
-	return twirp.Unimplemented.Errorf("%s is not supported by this server", name).WithMeta("argument", name)
+	return api.ErrUnimplemented(name)
 }

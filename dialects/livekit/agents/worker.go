@@ -1,4 +1,4 @@
-package livekit
+package agents
 
 import (
 	"context"
@@ -15,26 +15,20 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/internal/api"
 )
-
-// joinedAgentPath is where a worker of @livekit/agents connects if its URL ends in the default prefix: it appends
-// "agent" without a slash.
-const joinedAgentPath = "/" + Name + "agent"
-
-// Paths implements dialects.PathDialect.
-func (*Dialect) Paths() []string { return []string{joinedAgentPath} }
 
 const (
 	agentProtocol = 1
 	registerTime  = 10 * time.Second
-	meetingScan   = time.Second // between searches for meetings in AgentConfig.Rooms
+	meetingScan   = time.Second // between searches for meetings in Config.Rooms
 	loadStep      = 0.05        // a smaller change of the load is not advertised immediately
 )
 
 // worker serves the connection of one agent worker.
 type worker struct {
-	d          *server
-	c          *dialects.Conn
+	service    *Service
+	conn       *dialects.Conn
 	key        Key // signs the tokens of the worker's jobs
 	useJSON    bool
 	bus        *bridge.Session // nil until the worker has registered
@@ -47,45 +41,36 @@ type worker struct {
 	meetings   map[bridge.RoomID]time.Time // creation times of the occupied rooms at the last scan
 }
 
-// workerHandler serves the worker protocol. Its frames are not recorded, because they contain tokens.
-func (d *server) workerHandler(w http.ResponseWriter, r *http.Request) {
-	if !websocket.IsWebSocketUpgrade(r) {
-		w.WriteHeader(http.StatusNotFound)
-		return
-	}
-	p, err := d.authenticate(r.Context(), r)
-	switch {
-	case err != nil:
-	case !p.Video.Agent:
-		err = bridge.Errorf(bridge.Forbidden, "permissions denied: the token lacks the agent grant")
-	case p.Video.RoomJoin || p.Video.Room != "": // a participant can have the agent grant too, but a worker serves all rooms
-		err = bridge.Errorf(bridge.Forbidden, "permissions denied: a worker's token must have neither roomJoin nor a room")
-	}
-	if err != nil {
-		writeRefusal(w, err)
-		return
-	}
-	env, l := d.env, limits(0)
+// Key is the API key with which a worker has connected.
+type Key struct {
+	Name   string
+	Secret bridge.Secret
+	Valid  func() bool // false after a reload has removed or changed the key
+}
+
+// ServeWorker serves the worker protocol. Its frames are not recorded, because they contain tokens.
+func (s *Service) ServeWorker(w http.ResponseWriter, r *http.Request, l dialects.Limits, key Key) {
+	env := s.env
 	env.Observer, env.Tap, l.Join = nil, nil, registerTime
-	dialects.Serve(w, r, env, dialects.Options{Limits: l}, &worker{d: d, key: p.key, jobs: map[string]*job{}, rooms: map[bridge.RoomID]*jobRoom{}})
+	dialects.Serve(w, r, env, dialects.Options{Limits: l}, &worker{service: s, key: key, jobs: map[string]*job{}, rooms: map[bridge.RoomID]*jobRoom{}})
 }
 
 // Open implements dialects.ConnHandler.
 func (w *worker) Open(_ context.Context, c *dialects.Conn) error {
-	w.c = c
+	w.conn = c
 	return nil
 }
 
 func (w *worker) refuse(reason string) error {
-	w.c.Refused()
-	return &dialects.Hangup{Code: websocket.ClosePolicyViolation, Reason: truncate(reason, 123)}
+	w.conn.Refused()
+	return &dialects.Hangup{Code: websocket.ClosePolicyViolation, Reason: api.Truncate(reason, 123)}
 }
 
 // Frame implements dialects.ConnHandler. Like LiveKit's server, it ignores migrate_job.
 func (w *worker) Frame(ctx context.Context, _ *dialects.Conn, f dialects.Frame) error {
 	q := &livekit.WorkerMessage{}
 	w.useJSON = !f.Binary
-	switch err := decodeRequest(f.Data, w.useJSON, w.d.cfg.MaxRequestElements, q); {
+	switch err := api.DecodeRequest(f.Data, w.useJSON, w.service.cfg.MaxRequestElements, q); {
 	case err != nil:
 		return w.refuse("invalid WorkerMessage")
 	case q.GetPing() != nil:
@@ -118,7 +103,7 @@ func (w *worker) send(m *livekit.ServerMessage) error {
 	if err != nil {
 		return err
 	}
-	return w.c.WriteFrame(dialects.Frame{Binary: !w.useJSON, Data: data})
+	return w.conn.WriteFrame(dialects.Frame{Binary: !w.useJSON, Data: data})
 }
 
 func (w *worker) id() string { return workerPrefix + w.entry.ID.String() }
@@ -127,19 +112,19 @@ func (w *worker) onRegister(ctx context.Context, q *livekit.RegisterWorkerReques
 	if err := checkAgentName(q.GetAgentName(), q.GetDeployment()); err != nil {
 		return w.refuse(bridge.MessageOf(err))
 	}
-	if livekit.JobType_name[int32(q.GetType())] == "" || len(q.GetNamespace()) > maxIdentity {
+	if livekit.JobType_name[int32(q.GetType())] == "" || len(q.GetNamespace()) > api.MaxIdentity {
 		return w.refuse("unknown job type, or the namespace is too long")
 	}
 	if w.permission = q.GetAllowedPermissions(); w.permission == nil {
 		w.permission = &livekit.ParticipantPermission{CanSubscribe: true, CanPublish: true, CanPublishData: true, CanUpdateMetadata: true}
 	}
 	w.entry = workerEntry{ID: bridge.NewParticipantID(), Kind: workerKind{q.GetAgentName(), q.GetNamespace(), q.GetDeployment(), q.GetType()}}
-	bus, err := w.c.Join(ctx, w.d.pool.bus.JoinRequest(w.entry.ID))
+	bus, err := w.conn.Join(ctx, w.service.bus.JoinRequest(w.entry.ID))
 	if err != nil {
 		return err
 	}
-	w.bus, w.c.Log = bus, w.c.Log.With("worker", w.id(), "agent", q.GetAgentName())
-	w.d.pool.counts.Workers.Add(1)
+	w.bus, w.conn.Log = bus, w.conn.Log.With("worker", w.id(), "agent", q.GetAgentName())
+	w.service.counts.Workers.Add(1)
 	for _, other := range readWorkers(bus.At) {
 		if time.Since(other.At) > 2*advertiseTime {
 			_ = sendToWorker(ctx, bus, other.ID, topicProbe, nil) // deletes the document of a lost worker
@@ -149,18 +134,18 @@ func (w *worker) onRegister(ctx context.Context, q *livekit.RegisterWorkerReques
 	if err := w.heartbeat(ctx); err != nil {
 		return err
 	}
-	if q.GetAgentName() == "" && w.d.pool.rooms != nil {
-		w.c.After(meetingScan, w.scanMeetings)
+	if q.GetAgentName() == "" && w.service.automatic != nil {
+		w.conn.After(meetingScan, w.scanMeetings)
 	}
-	w.c.Log.Info("agent worker registered", "type", q.GetType().String())
-	info := serverInfo()
+	w.conn.Log.Info("agent worker registered", "type", q.GetType().String())
+	info := api.ServerInfo()
 	info.AgentProtocol = agentProtocol
 	return w.send(&livekit.ServerMessage{Message: &livekit.ServerMessage_Register{Register: &livekit.RegisterWorkerResponse{WorkerId: w.id(), ServerInfo: info}}})
 }
 
 // checkKey ends the connection if a reload has removed or changed the worker's key.
 func (w *worker) checkKey() error {
-	if now, _ := w.d.keys.find(w.key.Key); now != w.key {
+	if !w.key.Valid() {
 		return w.refuse("the API key is no longer valid")
 	}
 	return nil
@@ -170,7 +155,7 @@ func (w *worker) heartbeat(ctx context.Context) error {
 	if err := w.checkKey(); err != nil {
 		return err
 	}
-	w.c.After(advertiseTime, w.heartbeat)
+	w.conn.After(advertiseTime, w.heartbeat)
 	return w.advertise(ctx)
 }
 
@@ -203,25 +188,25 @@ func (w *worker) onUpdateWorker(ctx context.Context, q *livekit.UpdateWorkerStat
 	return w.advertise(ctx)
 }
 
-// scanMeetings dispatches the unnamed agent to the meetings in AgentConfig.Rooms that other dialects have started.
+// scanMeetings dispatches the unnamed agent to the meetings in Config.Rooms that other dialects have started.
 func (w *worker) scanMeetings(ctx context.Context) error {
-	w.c.After(meetingScan, w.scanMeetings)
-	all, err := w.d.pool.directory.List(ctx)
+	w.conn.After(meetingScan, w.scanMeetings)
+	all, err := w.service.directory.List(ctx)
 	if err != nil {
-		w.c.Log.Warn("automatic dispatch: could not list the rooms", "err", err)
+		w.conn.Log.Warn("automatic dispatch: could not list the rooms", "err", err)
 		return nil
 	}
 	before := w.meetings
 	w.meetings = map[bridge.RoomID]time.Time{}
 	for _, r := range all {
-		if r.Members == 0 || !w.d.pool.rooms.MatchString(string(r.ID)) || !w.d.admitsTokens(r) {
+		if r.Members == 0 || !w.service.automatic.MatchString(string(r.ID)) || !w.service.rooms.AdmitsTokens(r) {
 			continue
 		}
-		if before[r.ID].Equal(r.Created) || w.d.asModerator(ctx, r.ID, func(x *bridge.Session) error {
-			if _, configured := findMarker(x.At, docConfigured); configured || slices.ContainsFunc(x.At.Participants, isNative) {
+		if before[r.ID].Equal(r.Created) || w.service.rooms.AsModerator(ctx, r.ID, func(x *bridge.Session) error {
+			if IsConfigured(x.At) || slices.ContainsFunc(x.At.Participants, api.IsNative) {
 				return nil
 			}
-			return w.d.dispatchAutomatically(ctx, x)
+			return w.service.dispatchAutomatically(ctx, x)
 		}) == nil {
 			w.meetings[r.ID] = r.Created
 		}
@@ -254,18 +239,18 @@ func (w *worker) Close(ctx context.Context, _ *dialects.Conn, _ error) {
 	if w.bus == nil {
 		return
 	}
-	w.d.pool.counts.Workers.Add(-1)
+	w.service.counts.Workers.Add(-1)
 	_ = deleteDoc(ctx, w.bus, w.id()) // on failure, the next offer deletes it
 	for _, j := range w.jobs {
 		if j.assigned {
-			w.d.pool.counts.Jobs.Add(-1)
+			w.service.counts.Jobs.Add(-1)
 		} else {
 			w.decline(ctx, j)
 		}
 	}
 	for _, r := range w.rooms {
 		for _, x := range r.watches {
-			w.d.pool.offer(ctx, x.offer)
+			w.service.offer(ctx, x.offer)
 		}
 	}
 }

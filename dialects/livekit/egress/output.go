@@ -1,4 +1,4 @@
-package livekit
+package egress
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // setEncodedFile reads file_outputs or, if that is empty, the deprecated field. The JavaScript SDK sets both.
@@ -72,11 +73,11 @@ func (s *egressSpec) setDestination(template string, bucket *livekit.S3Upload) e
 func (s *egressSpec) resolve(at bridge.Snapshot, now time.Time) (recording.Request, error) {
 	req, now := s.Request, now.UTC()
 	values := map[string]string{
-		"{room_name}": string(at.Room.ID), "{room_id}": roomSID(at.Room), "{time}": now.Format("2006-01-02T150405"),
+		"{room_name}": string(at.Room.ID), "{room_id}": api.RoomSID(at.Room), "{time}": now.Format("2006-01-02T150405"),
 		"{utc}": strings.Replace(now.Format("20060102150405.000"), ".", "", 1),
 	}
 	if s.Scope == recording.Participant {
-		i := slices.IndexFunc(at.Participants, func(p bridge.Participant) bool { return viewOf(p).identity == s.identity })
+		i := slices.IndexFunc(at.Participants, func(p bridge.Participant) bool { return api.IdentityOf(p) == s.identity })
 		if i < 0 {
 			return req, bridge.Errorf(bridge.NotFound, "participant does not exist")
 		}
@@ -84,12 +85,12 @@ func (s *egressSpec) resolve(at bridge.Snapshot, now time.Time) (recording.Reque
 	}
 	for t, target := range []*bridge.PublicationID{bridge.Audio: &req.Audio, bridge.Video: &req.Video} {
 		t, sid := bridge.Track(t), cmp.Or(s.nativeSID, s.trackSIDs[t])
-		i := slices.IndexFunc(at.Publications, func(p bridge.Publication) bool { return p.State(t) != bridge.Absent && trackSID(p.ID, t) == sid })
+		i := slices.IndexFunc(at.Publications, func(p bridge.Publication) bool { return p.State(t) != bridge.Absent && api.TrackSID(p.ID, t) == sid })
 		if i >= 0 {
 			*target = at.Publications[i].ID
 			addTrackValues(values, at, at.Publications[i], t)
 		} else if s.trackSIDs[t] != "" {
-			return req, bridge.Errorf(bridge.NotFound, "%s track does not exist", kinds[t])
+			return req, bridge.Errorf(bridge.NotFound, "%s track does not exist", api.MediaTypes[t])
 		}
 	}
 	if s.nativeSID != "" && req.Audio.IsZero() && req.Video.IsZero() {
@@ -101,11 +102,11 @@ func (s *egressSpec) resolve(at bridge.Snapshot, now time.Time) (recording.Reque
 
 // addTrackValues adds the placeholders of a track.
 func addTrackValues(values map[string]string, at bridge.Snapshot, pub bridge.Publication, t bridge.Track) {
-	values["{track_id}"], values["{track_type}"] = trackSID(pub.ID, t), kinds[t]
-	values["{track_source}"] = strings.ToLower(trackInfo(pub, t).GetSource().String())
-	for _, p := range allParticipants(at) {
+	values["{track_id}"], values["{track_type}"] = api.TrackSID(pub.ID, t), api.MediaTypes[t]
+	values["{track_source}"] = strings.ToLower(api.TrackInfo(pub, t).GetSource().String())
+	for _, p := range api.AllParticipants(at) {
 		if p.ID == pub.Owner {
-			values["{publisher_identity}"] = viewOf(p).identity
+			values["{publisher_identity}"] = api.IdentityOf(p)
 		}
 	}
 }
@@ -140,5 +141,5 @@ func toPathElement(name string) string {
 			return '_'
 		}
 		return c
-	}, truncate(name, maxPathValue))
+	}, api.Truncate(name, maxPathValue))
 }

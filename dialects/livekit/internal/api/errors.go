@@ -1,4 +1,4 @@
-package livekit
+package api
 
 import (
 	"errors"
@@ -34,8 +34,8 @@ var statuses = map[bridge.Code]int{
 // noRoom is the text that clients look for in a 404 response. It must not change.
 const noRoom = "requested room does not exist"
 
-// writeRefusal writes the HTTP response for a refused connection.
-func writeRefusal(w http.ResponseWriter, err error) {
+// WriteRefusal writes the HTTP response for a refused connection.
+func WriteRefusal(w http.ResponseWriter, err error) {
 	status, ok := statuses[bridge.CodeOf(err)]
 	if !ok {
 		status = http.StatusInternalServerError
@@ -47,8 +47,8 @@ func writeRefusal(w http.ResponseWriter, err error) {
 	http.Error(w, text, status)
 }
 
-// reasonOf maps an error to the reason of a RequestResponse.
-func reasonOf(err error) livekit.RequestResponse_Reason {
+// ReasonOf maps an error to the reason of a RequestResponse.
+func ReasonOf(err error) livekit.RequestResponse_Reason {
 	switch bridge.CodeOf(err) {
 	case 0:
 		return livekit.RequestResponse_OK
@@ -80,8 +80,8 @@ var twirpCodes = map[bridge.Code]twirp.ErrorCode{
 	bridge.Closed:          twirp.NotFound,
 }
 
-// twirpError converts an error to a RoomService error. It returns nil for nil.
-func twirpError(err error) error {
+// TwirpError converts an error to a RoomService error. It returns nil for nil.
+func TwirpError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -93,4 +93,9 @@ func twirpError(err error) error {
 		code = twirp.Internal
 	}
 	return twirp.NewError(code, bridge.MessageOf(err))
+}
+
+// ErrUnimplemented returns the error for a method or field of the Egress or Ingress service that this server lacks.
+func ErrUnimplemented(name string) error {
+	return twirp.Unimplemented.Errorf("%s is not supported by this server", name).WithMeta("argument", name)
 }

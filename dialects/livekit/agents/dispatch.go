@@ -1,4 +1,4 @@
-package livekit
+package agents
 
 import (
 	"cmp"
@@ -13,11 +13,12 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // Keys of the room documents that hold the dispatches. They move with the room and end with the meeting.
 const (
-	docAgents     = Name + "/agents/"
+	docAgents     = api.Name + "/agents/"
 	docConfigured = docAgents + "configured" // when the first token or CreateRoom chose the meeting's agents
 	docAutomatic  = docAgents + "automatic"  // when the unnamed agent was dispatched
 	docDispatch   = docAgents + "dispatch/"  // and an id: an AgentDispatch
@@ -34,8 +35,8 @@ func newAgentID(prefix string) string { return prefix + rand.Text()[:12] }
 
 func checkAgentName(name, deployment string) error {
 	invalid := func(c rune) bool { return c == '_' || c == ' ' || unicode.IsControl(c) }
-	if len(name) > maxIdentity {
-		return bridge.Errorf(bridge.BadRequest, "agent_name is longer than %d bytes", maxIdentity)
+	if len(name) > api.MaxIdentity {
+		return bridge.Errorf(bridge.BadRequest, "agent_name is longer than %d bytes", api.MaxIdentity)
 	}
 	if len(deployment) > maxDeployment || strings.ContainsFunc(deployment, invalid) {
 		return bridge.Errorf(bridge.BadRequest, "deployment must have at most %d bytes, without underscores or white space", maxDeployment)
@@ -43,10 +44,10 @@ func checkAgentName(name, deployment string) error {
 	return nil
 }
 
-// checkDispatches validates the agents of a request or a room configuration.
-func (d *server) checkDispatches(all ...*livekit.RoomAgentDispatch) error {
-	if len(all) > d.cfg.Agents.MaxDispatches {
-		return d.errTooManyDispatches()
+// CheckDispatches validates the agents of a request or a room configuration.
+func (s *Service) CheckDispatches(all ...*livekit.RoomAgentDispatch) error {
+	if len(all) > s.cfg.MaxDispatches {
+		return s.errTooManyDispatches()
 	}
 	for _, a := range all {
 		size := 0
@@ -63,9 +64,9 @@ func (d *server) checkDispatches(all ...*livekit.RoomAgentDispatch) error {
 	return nil
 }
 
-func (d *server) errTooManyDispatches() error {
-	d.pool.counts.Limited.Add(1)
-	return bridge.Errorf(bridge.TooMany, "a room may have at most %d agent dispatches (dialects.livekit.agents.max_dispatches)", d.cfg.Agents.MaxDispatches)
+func (s *Service) errTooManyDispatches() error {
+	s.counts.Limited.Add(1)
+	return bridge.Errorf(bridge.TooMany, "a room may have at most %d agent dispatches (dialects.livekit.agents.max_dispatches)", s.cfg.MaxDispatches)
 }
 
 func putProto(ctx context.Context, x *bridge.Session, key string, m proto.Message) error {
@@ -98,7 +99,7 @@ func readDispatches(docs []bridge.Doc) (all []*livekit.AgentDispatch) {
 }
 
 // addDispatch stores a dispatch and offers it to the workers.
-func (d *server) addDispatch(ctx context.Context, x *bridge.Session, a *livekit.RoomAgentDispatch) (*livekit.AgentDispatch, error) {
+func (s *Service) addDispatch(ctx context.Context, x *bridge.Session, a *livekit.RoomAgentDispatch) (*livekit.AgentDispatch, error) {
 	out := &livekit.AgentDispatch{
 		Id: newAgentID("AD_"), Room: string(x.At.Room.ID), AgentName: a.GetAgentName(), Metadata: a.GetMetadata(), Attributes: a.GetAttributes(),
 		RestartPolicy: a.GetRestartPolicy(), Deployment: a.GetDeployment(), State: &livekit.AgentDispatchState{CreatedAt: time.Now().UnixNano()},
@@ -106,7 +107,7 @@ func (d *server) addDispatch(ctx context.Context, x *bridge.Session, a *livekit.
 	if err := putProto(ctx, x, docDispatch+out.Id, out); err != nil {
 		return nil, err
 	}
-	d.pool.launch(ctx, x.At.Room.ID, out)
+	s.launch(ctx, x.At.Room.ID, out)
 	return out, nil
 }
 
@@ -162,26 +163,26 @@ func claimMarker(ctx context.Context, x *bridge.Session, key string) (bool, erro
 }
 
 // dispatchAutomatically dispatches the unnamed agent, once per meeting.
-func (d *server) dispatchAutomatically(ctx context.Context, x *bridge.Session) error {
+func (s *Service) dispatchAutomatically(ctx context.Context, x *bridge.Session) error {
 	first, err := claimMarker(ctx, x, docAutomatic)
 	if first {
-		_, err = d.addDispatch(ctx, x, nil)
+		_, err = s.addDispatch(ctx, x, nil)
 	}
 	return err
 }
 
-// dispatchConfigured dispatches the agents of a room configuration, or else the unnamed agent. Only the first
+// DispatchConfigured dispatches the agents of a room configuration, or else the unnamed agent. Only the first
 // configuration of a meeting has an effect.
-func (d *server) dispatchConfigured(ctx context.Context, room bridge.RoomID, agents []*livekit.RoomAgentDispatch) error {
-	return d.asModerator(ctx, room, func(x *bridge.Session) error {
+func (s *Service) DispatchConfigured(ctx context.Context, room bridge.RoomID, agents []*livekit.RoomAgentDispatch) error {
+	return s.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
 		if first, err := claimMarker(ctx, x, docConfigured); !first {
 			return err
 		}
 		if len(agents) == 0 {
-			return d.dispatchAutomatically(ctx, x)
+			return s.dispatchAutomatically(ctx, x)
 		}
 		for _, a := range agents {
-			if _, err := d.addDispatch(ctx, x, a); err != nil {
+			if _, err := s.addDispatch(ctx, x, a); err != nil {
 				return err
 			}
 		}
@@ -189,17 +190,8 @@ func (d *server) dispatchConfigured(ctx context.Context, room bridge.RoomID, age
 	})
 }
 
-// dispatchAtJoin applies the room configuration of the client's token. A failure does not affect the client.
-func (s *connHandler) dispatchAtJoin(ctx context.Context) {
-	at := s.session.At
-	if _, done := findMarker(at, docConfigured); done || s.isAgent() {
-		return
-	}
-	if err := s.d.dispatchConfigured(ctx, at.Room.ID, s.GetRoomConfiguration().GetAgents()); err != nil {
-		s.c.Log.Warn("agent dispatch failed", "room", string(at.Room.ID), "err", err)
-	}
-}
-
-func (p accessToken) isAgent() bool {
-	return p.Video.Agent || p.GetParticipantKind() == livekit.ParticipantInfo_AGENT
+// IsConfigured reports whether the agents of a room's current meeting have been chosen.
+func IsConfigured(at bridge.Snapshot) bool {
+	_, current := findMarker(at, docConfigured)
+	return current
 }

@@ -1,4 +1,4 @@
-package livekit
+package api
 
 import (
 	"errors"
@@ -17,14 +17,14 @@ func TestEveryCode(t *testing.T) {
 		if statuses[c] < http.StatusBadRequest {
 			t.Errorf("%v has the status %d", c, statuses[c])
 		}
-		if err := twirpError(bridge.Errorf(c, "why")); err == nil || reasonOf(bridge.Errorf(c, "why")) == livekit.RequestResponse_OK {
+		if err := TwirpError(bridge.Errorf(c, "why")); err == nil || ReasonOf(bridge.Errorf(c, "why")) == livekit.RequestResponse_OK {
 			t.Errorf("%v maps to success", c)
 		}
 	}
 	if len(statuses) != len(bridge.Codes()) {
 		t.Errorf("the table has %d codes, want %d", len(statuses), len(bridge.Codes()))
 	}
-	if e, ok := twirpError(errors.New("the secret cause")).(twirp.Error); !ok || e.Code() != twirp.Internal || e.Msg() != "internal" { //nolint:errorlint // twirpError does not wrap its result
+	if e, ok := TwirpError(errors.New("the secret cause")).(twirp.Error); !ok || e.Code() != twirp.Internal || e.Msg() != "internal" { //nolint:errorlint // TwirpError does not wrap its result
 		t.Errorf("an error without a code maps to %v, want internal", e)
 	}
 }

@@ -1,0 +1,67 @@
+package api
+
+import (
+	"crypto/sha256"
+	"encoding/base32"
+	"encoding/binary"
+	"time"
+
+	"github.com/google/uuid"
+
+	"dragoman/bridge"
+)
+
+// The id prefixes by which clients recognize the type of an id (PROTOCOL.md 18.1).
+const (
+	roomPrefix        = "RM_"
+	participantPrefix = "PA_"
+	TrackPrefix       = "TR_"
+)
+
+// DeriveSID derives a LiveKit-style id from values that all nodes know, so no table is needed.
+func DeriveSID(of string, parts ...string) string {
+	h := sha256.New()
+	for _, p := range parts {
+		h.Write(binary.BigEndian.AppendUint32(nil, uint32(len(p))))
+		h.Write([]byte(p))
+	}
+	return of + base32.StdEncoding.EncodeToString(h.Sum(nil)[:10])
+}
+
+// RoomSID returns an id that changes each time the room is created.
+func RoomSID(r bridge.Info) string {
+	return DeriveSID(roomPrefix, string(r.ID), r.Created.UTC().Format(time.RFC3339Nano))
+}
+
+// ParticipantSID returns an id that changes with each full join, because other clients track packet sequence
+// numbers per sid.
+func ParticipantSID(p bridge.Participant) string {
+	return DeriveSID(participantPrefix, p.ID.String(), p.Attrs[AttrSession])
+}
+
+// TrackSID returns the id of a publication's track.
+func TrackSID(pub bridge.PublicationID, t bridge.Track) string {
+	return DeriveSID(TrackPrefix, pub.String(), [...]string{"audio", "video"}[t])
+}
+
+// uuidNamespace is the namespace (RFC 9562, 5.5) of ids derived from identities. It must never change, because all
+// nodes must derive the same ids.
+var uuidNamespace = uuid.NewSHA1(uuid.NameSpaceURL, []byte("https://dragoman.invalid/dialects/livekit"))
+
+// ParticipantID returns the participant id of an identity in a room. A second join with the same identity
+// therefore replaces the first (PROTOCOL.md 14).
+func ParticipantID(room bridge.RoomID, identity string) bridge.ParticipantID {
+	u := uuid.NewSHA1(uuidNamespace, []byte(string(room)+"\x00"+identity))
+	id, _ := bridge.ParticipantIDFrom(u[:]) // cannot fail for 16 bytes
+	return id
+}
+
+// MessageID derives a chat message's id from its sender, stream id and recipient.
+func MessageID(from bridge.ParticipantID, stream string, to bridge.ParticipantID) (id bridge.MessageID) {
+	u := uuid.NewSHA1(uuidNamespace, []byte(from.String()+to.String()+stream))
+	_ = id.UnmarshalBinary(u[:]) // cannot fail for 16 bytes
+	return id
+}
+
+// ForeignPrefix starts the identities of participants of other dialects. Tokens with this prefix are refused.
+const ForeignPrefix = "~"

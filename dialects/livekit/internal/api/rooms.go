@@ -1,0 +1,79 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+)
+
+// CompilePatterns compiles room names in which * matches any text. It returns nil if there is no pattern.
+func CompilePatterns(patterns []string) (*regexp.Regexp, error) {
+	if len(patterns) == 0 {
+		return nil, nil
+	}
+	quoted := make([]string, len(patterns))
+	for i, p := range patterns {
+		quoted[i] = strings.ReplaceAll(regexp.QuoteMeta(p), `\*`, `.*`)
+	}
+	return regexp.Compile(`^(?:` + strings.Join(quoted, "|") + `)$`)
+}
+
+// Rooms gives token holders access to rooms.
+type Rooms struct {
+	Host bridge.Host
+	Dev  bool           // in development mode all rooms are open
+	Open *regexp.Regexp // nil if no room is open
+}
+
+// IsOpen reports whether token holders may share a room with clients that have no credential.
+func (r Rooms) IsOpen(room bridge.RoomID) bool {
+	return r.Dev || r.Open != nil && r.Open.MatchString(string(room))
+}
+
+// AdmitsTokens reports whether token holders, including agents and egresses, may enter a room.
+func (r Rooms) AdmitsTokens(room bridge.Info) bool { return !room.Public || r.IsOpen(room.ID) }
+
+// WithAccessRules adds the access rules of a room that a token or RoomService creates. As on a LiveKit
+// server, only the roomAdmin grant makes a moderator.
+func (r Rooms) WithAccessRules(s bridge.Spec) bridge.Spec {
+	s.Invited = !r.IsOpen(s.ID)
+	if !r.Dev {
+		s.Default = bridge.Speaker
+	}
+	return s
+}
+
+// AsModerator joins a room as a hidden moderator, calls f, and leaves.
+func (r Rooms) AsModerator(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
+	return bridge.AsService(ctx, r.Host, room, Name, f)
+}
+
+// RoomInfo converts a room's state to a livekit.Room.
+func RoomInfo(r bridge.Info) *livekit.Room {
+	return &livekit.Room{
+		Sid: RoomSID(r), Name: string(r.ID), Metadata: r.About, CreationTime: r.Created.Unix(), CreationTimeMs: r.Created.UnixMilli(),
+		NumParticipants: uint32(r.Members), MaxParticipants: uint32(r.Max), ActiveRecording: r.Recording,
+		EmptyTimeout: uint32(r.NeverJoined / time.Second), DepartureTimeout: uint32(r.EmptyTimeout / time.Second),
+	}
+}
+
+// The default timeouts of a LiveKit server's rooms, in seconds.
+const (
+	defaultEmptyTimeout     = 300
+	defaultDepartureTimeout = 20
+)
+
+// RoomSpec returns the specification of a room that a join or RoomService creates.
+func RoomSpec(id bridge.RoomID, c *livekit.RoomConfiguration) bridge.Spec {
+	return bridge.Spec{
+		ID: id, Settings: bridge.Settings{About: c.GetMetadata(), Max: int(c.GetMaxParticipants())}, LongAbout: true,
+		NeverJoined:  time.Duration(cmp.Or(c.GetEmptyTimeout(), defaultEmptyTimeout)) * time.Second,
+		EmptyTimeout: time.Duration(cmp.Or(c.GetDepartureTimeout(), defaultDepartureTimeout)) * time.Second,
+	}
+}

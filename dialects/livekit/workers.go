@@ -1,0 +1,63 @@
+package livekit
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+	"dragoman/dialects/livekit/agents"
+	"dragoman/dialects/livekit/internal/api"
+)
+
+// joinedAgentPath is where a worker of @livekit/agents connects if its URL ends in the default prefix: it appends
+// "agent" without a slash.
+const joinedAgentPath = "/" + Name + "agent"
+
+// Paths implements dialects.PathDialect.
+func (*Dialect) Paths() []string { return []string{joinedAgentPath} }
+
+// AgentCounts returns the dialect's agent metrics.
+func (d *Dialect) AgentCounts() *agents.Counts { return &d.agents }
+
+// workerHandler admits an agent worker.
+func (d *server) workerHandler(w http.ResponseWriter, r *http.Request) {
+	if !websocket.IsWebSocketUpgrade(r) {
+		w.WriteHeader(http.StatusNotFound)
+		return
+	}
+	p, err := d.authenticate(r.Context(), r)
+	switch {
+	case err != nil:
+	case !p.Video.Agent:
+		err = bridge.Errorf(bridge.Forbidden, "permissions denied: the token lacks the agent grant")
+	case p.Video.RoomJoin || p.Video.Room != "": // a participant can have the agent grant too, but a worker serves all rooms
+		err = bridge.Errorf(bridge.Forbidden, "permissions denied: a worker's token must have neither roomJoin nor a room")
+	}
+	if err != nil {
+		api.WriteRefusal(w, err)
+		return
+	}
+	valid := func() bool {
+		now, _ := d.keys.find(p.key.Key)
+		return now == p.key
+	}
+	d.agents.ServeWorker(w, r, limits(0), agents.Key{Name: p.key.Key, Secret: p.key.Secret, Valid: valid})
+}
+
+// dispatchAtJoin applies the room configuration of the client's token. A failure does not affect the client.
+func (s *connHandler) dispatchAtJoin(ctx context.Context) {
+	at := s.session.At
+	if agents.IsConfigured(at) || s.isAgent() {
+		return
+	}
+	if err := s.d.agents.DispatchConfigured(ctx, at.Room.ID, s.GetRoomConfiguration().GetAgents()); err != nil {
+		s.c.Log.Warn("agent dispatch failed", "room", string(at.Room.ID), "err", err)
+	}
+}
+
+func (p accessToken) isAgent() bool {
+	return p.Video.Agent || p.GetParticipantKind() == livekit.ParticipantInfo_AGENT
+}
