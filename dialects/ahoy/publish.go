@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // Timeouts of the media setup.
@@ -39,8 +40,8 @@ type publisher struct {
 // peerConn is a peer connection on which the client publishes.
 type peerConn struct {
 	peer       bridge.Peer
-	kinds      kinds // the requested kinds; after the answer, the negotiated ones
-	received   kinds // the kinds whose first packet has arrived
+	kinds      dialects.Kinds // the requested kinds; after the answer, the negotiated ones
+	received   dialects.Kinds // the kinds whose first packet has arrived
 	layers     []bridge.Layer
 	published  bool   // its tracks were published in the room
 	cancelWait func() // cancels the wait for the second track; may be nil
@@ -53,15 +54,15 @@ func (t *membership) share(ctx context.Context, m message) (result, error) {
 		return result{}, err
 	}
 	g := &t.publisher
-	want := kinds{bool(q.Audio), bool(q.Video)}
-	if want.none() {
+	want := dialects.Kinds{bool(q.Audio), bool(q.Video)}
+	if want.None() {
 		if !maySpeak(t.me.info().Can) {
 			return result{}, bridge.Errorf(bridge.Forbidden, "listeners may not share media")
 		}
 		return result{then: g.stop}, nil
 	}
 	src := bridge.Camera
-	if isScreen(t.me.info().Name) && !want.audio {
+	if isScreen(t.me.info().Name) && !want[bridge.Audio] {
 		src = bridge.Screen
 	}
 	if !maySend(t.me.info().Can, src, want) {
@@ -82,14 +83,14 @@ func (t *membership) share(ctx context.Context, m message) (result, error) {
 }
 
 // maySend reports whether the permissions allow all kinds of the source.
-func maySend(can bridge.Permissions, src bridge.Source, k kinds) bool {
+func maySend(can bridge.Permissions, src bridge.Source, k dialects.Kinds) bool {
 	var need bridge.Permissions
 	switch {
 	case src == bridge.Screen:
 		need = bridge.PublishScreen
-	case k.audio && k.video:
+	case k[bridge.Audio] && k[bridge.Video]:
 		need = bridge.PublishAudio | bridge.PublishVideo
-	case k.audio:
+	case k[bridge.Audio]:
 		need = bridge.PublishAudio
 	default:
 		need = bridge.PublishVideo
@@ -115,18 +116,18 @@ func (g *publisher) bitrate() int {
 func (g *publisher) open(ctx context.Context) (*peerConn, bridge.SDP, error) {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
-	l := &peerConn{kinds: kinds{bool(g.request.Audio), bool(g.request.Video)}}
+	l := &peerConn{kinds: dialects.Kinds{bool(g.request.Audio), bool(g.request.Video)}}
 	if g.pub.IsZero() {
 		g.pub = bridge.NewPublicationID()
 	}
 	var err error
 	l.peer, err = g.t.openPeer(ctx, g, bridge.PeerOptions{
-		MaxBitrate: g.bitrate(), DetectMute: l.kinds.audio, Timeout: connectTimeout,
+		MaxBitrate: g.bitrate(), DetectMute: l.kinds[bridge.Audio], Timeout: connectTimeout,
 	})
 	if err != nil {
 		return nil, "", err
 	}
-	if err = l.peer.Receive(g.pub, g.source, l.kinds.names()...); err == nil {
+	if err = l.peer.Receive(g.pub, g.source, l.kinds.Names()...); err == nil {
 		var offer bridge.SDP
 		if offer, err = l.peer.Offer(ctx); err == nil {
 			return l, offer, nil
@@ -189,8 +190,8 @@ func (g *publisher) applyAnswer(ctx context.Context, l *peerConn, m message) {
 		return
 	}
 	sdp := plainSDP(a.SDP)
-	l.kinds = l.kinds.and(sentKinds(sdp))
-	if l.kinds.none() && strings.Contains(string(sdp), "\nm=") {
+	l.kinds = l.kinds.And(sentKinds(sdp))
+	if l.kinds.None() && strings.Contains(string(sdp), "\nm=") {
 		g.close(l)
 		g.endStream(ctx) // the answer sends none of the requested kinds
 		return
@@ -267,11 +268,11 @@ func (g *publisher) onTrack(ctx context.Context, e bridge.PeerTrack) error {
 		return nil
 	}
 	if e.Track == bridge.Video {
-		l.received.video, l.layers = true, e.Layers
+		l.received[bridge.Video], l.layers = true, e.Layers
 	} else {
-		l.received.audio = true
+		l.received[bridge.Audio] = true
 	}
-	if l.kinds.and(l.received) == l.kinds {
+	if l.received.Covers(l.kinds) {
 		return g.publish(ctx, l)
 	}
 	g.schedulePublish(l)
@@ -295,10 +296,10 @@ func (g *publisher) publish(ctx context.Context, l *peerConn) error {
 	}
 	l.published, g.retried = true, false
 	p := bridge.Publication{ID: g.pub, Source: g.source, Layers: l.layers}
-	if l.kinds.audio {
+	if l.kinds[bridge.Audio] {
 		p.Audio = bridge.Live
 	}
-	if l.kinds.video {
+	if l.kinds[bridge.Video] {
 		p.Video = bridge.Live
 	}
 	if err := g.t.session.Do(ctx, bridge.Publish{Publication: p}); err != nil {

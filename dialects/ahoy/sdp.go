@@ -5,6 +5,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/sdpscan"
+	"dragoman/dialects"
 	"dragoman/dialects/ahoy/percent"
 )
 
@@ -18,27 +19,9 @@ func plainSDP(s string) bridge.SDP {
 	return bridge.SDP(s)
 }
 
-// kinds is a set of media kinds.
-type kinds struct{ audio, video bool }
-
-func (k kinds) none() bool { return !k.audio && !k.video }
-
-func (k kinds) and(o kinds) kinds { return kinds{k.audio && o.audio, k.video && o.video} }
-
-// names returns the kinds as bridge.Peer.Receive names them.
-func (k kinds) names() (all []string) {
-	if k.audio {
-		all = append(all, "audio")
-	}
-	if k.video {
-		all = append(all, "video")
-	}
-	return all
-}
-
 // sentKinds returns the kinds that the author of an SDP sends. An m-line with port 0, a=inactive or a=recvonly
 // sends nothing (PROTOCOL.md 7.6).
-func sentKinds(s bridge.SDP) (k kinds) {
-	k.audio, k.video = sdpscan.Kinds(s, func(m sdpscan.Section) bool { return m.Port != "0" && m.Sends() })
+func sentKinds(s bridge.SDP) (k dialects.Kinds) {
+	k[bridge.Audio], k[bridge.Video] = sdpscan.Kinds(s, func(m sdpscan.Section) bool { return m.Port != "0" && m.Sends() })
 	return k
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // receiver manages the client's subscription to one member. It has one peer connection, or two while one replaces
@@ -21,7 +22,7 @@ type receiver struct {
 // receiverConn is a peer connection that carries a member's media to the client.
 type receiverConn struct {
 	peer  bridge.Peer
-	kinds kinds
+	kinds dialects.Kinds
 }
 
 // media handles MEDIA_request (PROTOCOL.md 4.5). The response comes before the offers.
@@ -49,16 +50,16 @@ func (t *membership) subscribe(ctx context.Context, w mediaEntry) error {
 	if m == nil || m == t.me {
 		return nil
 	}
-	want := kinds{bool(w.Audio), bool(w.Video)}
+	want := dialects.Kinds{bool(w.Audio), bool(w.Video)}
 	r := t.receivers[w.MemberID]
 	switch {
-	case want.none():
+	case want.None():
 		if r != nil {
 			r.queue.dropQueued()
 			r.close()
 		}
 		return nil
-	case want.and(m.sharedKinds()).none():
+	case want.And(m.sharedKinds()).None():
 		return nil // the client requests again when the member shares media
 	case r == nil:
 		r = &receiver{t: t, id: w.MemberID, queue: requestQueue{c: t.s.c}}
@@ -68,15 +69,15 @@ func (t *membership) subscribe(ctx context.Context, w mediaEntry) error {
 }
 
 // sharedKinds returns the kinds that the member shares.
-func (m *member) sharedKinds() kinds {
-	return kinds{m.stream.audio != bridge.Absent, m.stream.video != bridge.Absent}
+func (m *member) sharedKinds() dialects.Kinds {
+	return dialects.Kinds{m.stream.audio != bridge.Absent, m.stream.video != bridge.Absent}
 }
 
 // sendOffer offers the requested tracks that the member shares on a new peer connection. The previous one
 // continues until the client answers.
-func (r *receiver) sendOffer(ctx context.Context, m *member, want kinds) error {
-	want = want.and(m.sharedKinds())
-	if want.none() {
+func (r *receiver) sendOffer(ctx context.Context, m *member, want dialects.Kinds) error {
+	want = want.And(m.sharedKinds())
+	if want.None() {
 		r.close()
 		return nil
 	}
@@ -98,14 +99,14 @@ func (r *receiver) sendOffer(ctx context.Context, m *member, want kinds) error {
 func (r *receiver) onOfferTimeout(m *member) error {
 	missed := r.offered
 	r.drop(&r.offered)
-	if missed == nil || r.current == nil || r.hinted || missed.kinds.and(r.current.kinds) == missed.kinds {
+	if missed == nil || r.current == nil || r.hinted || r.current.kinds.Covers(missed.kinds) {
 		return nil
 	}
 	r.hinted = true
 	return r.t.sendMediaIndication(m)
 }
 
-func (r *receiver) open(ctx context.Context, m *member, want kinds) (bridge.SDP, error) {
+func (r *receiver) open(ctx context.Context, m *member, want dialects.Kinds) (bridge.SDP, error) {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
 	// No message announces that a camera is off, so the video would freeze without a placeholder.
@@ -114,7 +115,7 @@ func (r *receiver) open(ctx context.Context, m *member, want kinds) (bridge.SDP,
 		return "", err
 	}
 	r.offered = &receiverConn{peer, want}
-	o := bridge.SendOptions{NoAudio: !want.audio, NoVideo: !want.video, Stream: r.id}
+	o := bridge.SendOptions{NoAudio: !want[bridge.Audio], NoVideo: !want[bridge.Video], Stream: r.id}
 	if err := peer.Send(m.stream.id, o); err != nil {
 		return "", err
 	}

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 func TestFlag(t *testing.T) {
@@ -68,22 +69,22 @@ func TestSentKinds(t *testing.T) {
 	const head = "v=0\r\no=- 1 2 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\n"
 	for name, c := range map[string]struct {
 		sdp  string
-		want kinds
+		want dialects.Kinds
 	}{
-		"nothing":                           {"", kinds{}},
-		"no m-lines":                        {head, kinds{}},
-		"both":                              {head + "m=audio 9 RTP 0\r\na=sendonly\r\nm=video 9 RTP 1\r\na=sendrecv\r\n", kinds{true, true}},
-		"without a direction":               {head + "m=audio 9 RTP 0\r\nm=video 9 RTP 1\r\na=mid:1\r\n", kinds{true, true}},
-		"inactive":                          {head + "m=audio 9 RTP 0\r\na=inactive\r\nm=video 9 RTP 1\r\na=sendonly\r\n", kinds{video: true}},
-		"recvonly":                          {head + "m=audio 9 RTP 0\r\na=sendonly\r\nm=video 9 RTP 1\r\na=recvonly\r\n", kinds{audio: true}},
-		"port 0":                            {head + "m=audio 0 RTP 0\r\na=sendonly\r\nm=video 9 RTP 1\r\na=sendonly\r\n", kinds{video: true}},
-		"session-level direction":           {head + "a=recvonly\r\nm=audio 9 RTP 0\r\nm=video 9 RTP 1\r\na=sendonly\r\n", kinds{video: true}},
-		"line feeds alone":                  {strings.ReplaceAll(head+"m=audio 9 RTP 0\r\na=sendonly\r\n", "\r\n", "\n"), kinds{audio: true}},
-		"other media":                       {head + "m=application 9 UDP/DTLS/SCTP x\r\na=sendrecv\r\n", kinds{}},
-		"two of a kind":                     {head + "m=video 0 RTP 0\r\nm=video 9 RTP 0\r\na=sendonly\r\n", kinds{video: true}},
-		"a broken m-line":                   {head + "m=audio \r\na=sendonly\r\n", kinds{}},
-		"port 0 with bundle-only":           {head + "m=audio 9 RTP 0\r\nm=video 0 RTP 1\r\na=bundle-only\r\n", kinds{audio: true}},
-		"a direction after a rejected line": {head + "m=audio 0 RTP 0\r\na=inactive\r\nm=video 9 RTP 1\r\n", kinds{video: true}},
+		"nothing":                           {"", dialects.Kinds{}},
+		"no m-lines":                        {head, dialects.Kinds{}},
+		"both":                              {head + "m=audio 9 RTP 0\r\na=sendonly\r\nm=video 9 RTP 1\r\na=sendrecv\r\n", dialects.Kinds{true, true}},
+		"without a direction":               {head + "m=audio 9 RTP 0\r\nm=video 9 RTP 1\r\na=mid:1\r\n", dialects.Kinds{true, true}},
+		"inactive":                          {head + "m=audio 9 RTP 0\r\na=inactive\r\nm=video 9 RTP 1\r\na=sendonly\r\n", dialects.Kinds{bridge.Video: true}},
+		"recvonly":                          {head + "m=audio 9 RTP 0\r\na=sendonly\r\nm=video 9 RTP 1\r\na=recvonly\r\n", dialects.Kinds{bridge.Audio: true}},
+		"port 0":                            {head + "m=audio 0 RTP 0\r\na=sendonly\r\nm=video 9 RTP 1\r\na=sendonly\r\n", dialects.Kinds{bridge.Video: true}},
+		"session-level direction":           {head + "a=recvonly\r\nm=audio 9 RTP 0\r\nm=video 9 RTP 1\r\na=sendonly\r\n", dialects.Kinds{bridge.Video: true}},
+		"line feeds alone":                  {strings.ReplaceAll(head+"m=audio 9 RTP 0\r\na=sendonly\r\n", "\r\n", "\n"), dialects.Kinds{bridge.Audio: true}},
+		"other media":                       {head + "m=application 9 UDP/DTLS/SCTP x\r\na=sendrecv\r\n", dialects.Kinds{}},
+		"two of a kind":                     {head + "m=video 0 RTP 0\r\nm=video 9 RTP 0\r\na=sendonly\r\n", dialects.Kinds{bridge.Video: true}},
+		"a broken m-line":                   {head + "m=audio \r\na=sendonly\r\n", dialects.Kinds{}},
+		"port 0 with bundle-only":           {head + "m=audio 9 RTP 0\r\nm=video 0 RTP 1\r\na=bundle-only\r\n", dialects.Kinds{bridge.Audio: true}},
+		"a direction after a rejected line": {head + "m=audio 0 RTP 0\r\na=inactive\r\nm=video 9 RTP 1\r\n", dialects.Kinds{bridge.Video: true}},
 	} {
 		if got := sentKinds(bridge.SDP(c.sdp)); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
@@ -143,7 +144,7 @@ func FuzzSDP(f *testing.F) {
 			t.Errorf("a plain SDP was changed: %q", plain)
 		}
 		packed := strings.Join(strings.Fields(string(plain)), "") // any white space separates the fields of an m-line
-		if k := sentKinds(plain); k.audio && !strings.Contains(packed, "m=audio") || k.video && !strings.Contains(packed, "m=video") {
+		if k := sentKinds(plain); k[bridge.Audio] && !strings.Contains(packed, "m=audio") || k[bridge.Video] && !strings.Contains(packed, "m=video") {
 			t.Errorf("got kinds %+v without a matching m-line in %q", k, plain)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"unique"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // Roles and kinds of participation on the wire (PROTOCOL.md 7).
@@ -116,7 +117,7 @@ func (m *member) removeStream(p bridge.Publication) {
 // stream returns the stream that the client sees for a session type. Clients support only one stream of each type.
 func (m *member) stream(sort sessionType) (bridge.Publication, bool) {
 	for _, p := range m.streams {
-		if sessionTypeOf(p.Source) == sort && !kindsOf(p).none() {
+		if sessionTypeOf(p.Source) == sort && !dialects.KindsOf(p).None() {
 			return p, true
 		}
 	}

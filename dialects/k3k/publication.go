@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // Limits of the video that a client sends, in bit/s (PROTOCOL.md 12.2).
@@ -22,9 +23,9 @@ type publication struct {
 	t         *membership
 	sort      sessionType
 	pub       bridge.PublicationID
-	peer      bridge.Peer // nil until the negotiation starts
-	offer     bridge.SDP  // the client's latest offer
-	kinds     kinds       // negotiated
+	peer      bridge.Peer    // nil until the negotiation starts
+	offer     bridge.SDP     // the client's latest offer
+	kinds     dialects.Kinds // negotiated
 	layers    []bridge.Layer
 	early     []bridge.Candidate // received before the peer connection was created
 	up        bool
@@ -84,7 +85,7 @@ func (t *membership) publish(ctx context.Context, q sdpCommand) error {
 // negotiate creates a peer connection and answers the client's offer.
 func (p *publication) negotiate(ctx context.Context) error {
 	answer, err := p.open(ctx)
-	if err == nil && p.kinds.none() {
+	if err == nil && p.kinds.None() {
 		err = errors.New("the offer sends no audio and no video")
 	}
 	if err == nil {
@@ -124,7 +125,7 @@ func (p *publication) open(ctx context.Context) (bridge.SDP, error) {
 	if err != nil {
 		return "", err
 	}
-	p.kinds, p.layers = receivedKinds(answer), simulcastLayers(p.offer)
+	p.kinds, p.layers = dialects.ReceivedKinds(answer), simulcastLayers(p.offer)
 	for _, c := range p.early {
 		if err := peer.AddCandidate(ctx, c); err != nil {
 			p.t.s.c.Log.Debug("could not add buffered ICE candidate", "peer", peer.ID(), "err", err)
@@ -147,7 +148,7 @@ func (p *publication) renegotiate(ctx context.Context) error {
 		p.t.s.c.Log.Info("renegotiation offer refused", "peer", p.peer.ID(), "err", err)
 		return refuse("invalid_sdp_offer")
 	}
-	p.kinds, p.layers = receivedKinds(answer), simulcastLayers(p.offer)
+	p.kinds, p.layers = dialects.ReceivedKinds(answer), simulcastLayers(p.offer)
 	return p.sendAnswer(answer)
 }
 
@@ -155,7 +156,7 @@ func (p *publication) renegotiate(ctx context.Context) error {
 // published, because subscriptions to it would fail (PROTOCOL.md 12.5).
 func (t *membership) publishComplete(ctx context.Context, q stateCommand) error {
 	p := t.publications[q.Sort]
-	if p == nil || p.peer == nil || p.kinds.none() {
+	if p == nil || p.peer == nil || p.kinds.None() {
 		return nil
 	}
 	if err := p.publishState(ctx, q); err != nil {
@@ -169,10 +170,10 @@ func (t *membership) publishComplete(ctx context.Context, q stateCommand) error 
 // publishState publishes the state of both tracks in the room.
 func (p *publication) publishState(ctx context.Context, q stateCommand) error {
 	pub := bridge.Publication{ID: p.pub, Source: p.sort.source(), Layers: p.layers}
-	if p.kinds.audio {
+	if p.kinds[bridge.Audio] {
 		pub.Audio = trackState(*q.State.Audio)
 	}
-	if p.kinds.video {
+	if p.kinds[bridge.Video] {
 		pub.Video = trackState(*q.State.Video)
 	}
 	return p.t.session.Do(ctx, bridge.Publish{Publication: pub})

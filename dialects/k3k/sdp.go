@@ -8,26 +8,6 @@ import (
 	"dragoman/dialects"
 )
 
-// kinds records which tracks are present or requested.
-type kinds struct{ audio, video bool }
-
-func (k kinds) none() bool { return !k.audio && !k.video }
-
-// covers reports whether k has every track that o has.
-func (k kinds) covers(o kinds) bool { return (k.audio || !o.audio) && (k.video || !o.video) }
-
-// kindsOf returns the tracks that a publication has.
-func kindsOf(p bridge.Publication) kinds {
-	return kinds{p.Audio != bridge.Absent, p.Video != bridge.Absent}
-}
-
-// receivedKinds returns the tracks that the answerer will receive. A publication is announced with these tracks,
-// because other participants subscribe before its first packets arrive (PROTOCOL.md 12.2).
-func receivedKinds(answer bridge.SDP) (k kinds) {
-	k.audio, k.video = sdpscan.Kinds(answer, sdpscan.Section.Receives)
-	return k
-}
-
 // simulcastLayers returns the RIDs that an offer sends, lowest layer first. Clients list the highest layer first
 // (PROTOCOL.md 12.2).
 func simulcastLayers(offer bridge.SDP) []bridge.Layer {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // onPublished records a new stream of another participant and announces it.
@@ -57,7 +58,7 @@ func (t *membership) syncSession(ctx context.Context, m *member, sort sessionTyp
 		return t.withdraw(ctx, m, sort)
 	case told.pub.IsZero():
 		return t.announce(ctx, m, sort)
-	case told.pub != p.ID, sub != nil && !sub.covers(kindsOf(p)):
+	case told.pub != p.ID, sub != nil && !sub.covers(dialects.KindsOf(p)):
 		// A subscription cannot be renegotiated, so it is replaced (PROTOCOL.md 12.5).
 		if err := t.withdraw(ctx, m, sort); err != nil {
 			return err

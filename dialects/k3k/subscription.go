@@ -18,10 +18,10 @@ type subscription struct {
 	key            sessionKey
 	pub            bridge.PublicationID
 	peer           bridge.Peer
-	mark           string // prefix of the MIDs in the offer
-	kinds          kinds  // offered
-	audio          bool   // the client requested audio only
-	offering       bool   // the offer is not answered yet
+	mark           string         // prefix of the MIDs in the offer
+	kinds          dialects.Kinds // offered
+	audio          bool           // the client requested audio only
+	offering       bool           // the offer is not answered yet
 	up             bool
 	paused         bool
 	sub            int    // the requested substream
@@ -40,11 +40,11 @@ func (s *subscription) stopReminder() {
 }
 
 // covers reports whether the peer connection has an m-line for each track in k that the client wants.
-func (s *subscription) covers(k kinds) bool {
+func (s *subscription) covers(k dialects.Kinds) bool {
 	if s.audio {
-		k.video = false
+		k[bridge.Video] = false
 	}
-	return s.kinds.covers(k)
+	return s.kinds.Covers(k)
 }
 
 // subscribe handles the subscribe action (PROTOCOL.md 8.4).
@@ -91,13 +91,13 @@ func (t *membership) startSubscription(ctx context.Context, k sessionKey, audio 
 	t.queue.occupy(k, connectTime) // in case this is not the session that was just announced
 	t.queue.extend(k, connectTime)
 	p, ok := t.members[k.who].stream(k.sort)
-	s := &subscription{t: t, key: k, pub: p.ID, kinds: kindsOf(p), audio: audio, offering: true, sub: bestSubstream}
+	s := &subscription{t: t, key: k, pub: p.ID, kinds: dialects.KindsOf(p), audio: audio, offering: true, sub: bestSubstream}
 	if audio {
-		s.kinds.video = false
+		s.kinds[bridge.Video] = false
 	}
 	var offer bridge.SDP
 	err := error(bridge.Errorf(bridge.NotFound, "there is no such media session"))
-	if ok && !s.kinds.none() {
+	if ok && !s.kinds.None() {
 		offer, err = s.open(ctx)
 	}
 	if err != nil {
@@ -132,7 +132,7 @@ func (s *subscription) open(ctx context.Context) (bridge.SDP, error) {
 	}
 	s.peer = peer
 	var offer bridge.SDP
-	err = peer.Send(s.pub, bridge.SendOptions{NoAudio: !s.kinds.audio, NoVideo: !s.kinds.video})
+	err = peer.Send(s.pub, bridge.SendOptions{NoAudio: !s.kinds[bridge.Audio], NoVideo: !s.kinds[bridge.Video]})
 	if err == nil {
 		offer, err = peer.Offer(ctx)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects"
 )
 
 func FuzzDecode(f *testing.F) {
@@ -43,7 +44,7 @@ func FuzzCommands(f *testing.F) {
 	}
 	f.Fuzz(func(_ *testing.T, data []byte) {
 		if v, err := decodeCommand[sdpCommand](data); err == nil {
-			_, _ = len(*v.SDP), receivedKinds(*v.SDP)
+			_, _ = len(*v.SDP), dialects.ReceivedKinds(*v.SDP)
 		}
 		if v, err := decodeCommand[candidate](data); err == nil {
 			_, _ = *v.Candidate.Index, *v.Candidate.Text
@@ -100,7 +101,7 @@ func FuzzSDP(f *testing.F) {
 	f.Add("m=")
 	f.Fuzz(func(_ *testing.T, text string) {
 		s := bridge.SDP(text)
-		receivedKinds(s)
+		dialects.ReceivedKinds(s)
 		simulcastLayers(s)
 		fingerprint(s)
 	})
@@ -151,13 +152,13 @@ func TestSDP(t *testing.T) {
 	if fingerprint(offer) != "sha-256 aa:bb" {
 		t.Errorf("the fingerprint is %q", fingerprint(offer))
 	}
-	for answer, want := range map[bridge.SDP]kinds{
+	for answer, want := range map[bridge.SDP]dialects.Kinds{
 		"m=audio 9 x 111\r\na=recvonly\r\nm=video 9 x 96\r\na=recvonly\r\n": {true, true},
 		"m=audio 9 x 111\r\na=recvonly\r\nm=video 0 x 96\r\na=recvonly\r\n": {true, false},
 		"m=audio 9 x 111\r\na=inactive\r\nm=video 9 x 96\r\na=sendonly\r\n": {},
 		"v=0\r\n": {},
 	} {
-		if got := receivedKinds(answer); got != want {
+		if got := dialects.ReceivedKinds(answer); got != want {
 			t.Errorf("%q receives %v, want %v", answer, got, want)
 		}
 	}

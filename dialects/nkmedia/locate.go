@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // memberLocation is a member with its room and its participant.
@@ -13,7 +14,7 @@ type memberLocation struct {
 	room bridge.RoomID
 	member
 	owner bridge.ParticipantID
-	has   kinds // the published tracks
+	has   dialects.Kinds // the published tracks
 }
 
 // maxCached bounds each of a connection's caches about members and rooms.

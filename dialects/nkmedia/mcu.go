@@ -6,6 +6,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/sdpscan"
+	"dragoman/dialects"
 )
 
 // startMCU starts a session that publishes, and receives the conference's audio mix and one video on the same peer
@@ -33,14 +34,14 @@ func (m *mediaSession) startMCU(ctx context.Context) error {
 	if err := t.feed.Attach(m.peer, bridge.SendOptions{NoAudio: !o.Mix, NoVideo: !o.SwitchVideo}); err != nil || m.answer == nil {
 		return err
 	}
-	return m.joinMix(ctx, receivedKinds(bridge.SDP(m.answer.SDP)))
+	return m.joinMix(ctx, dialects.ReceivedKinds(bridge.SDP(m.answer.SDP)))
 }
 
 // joinMix makes a negotiated mcu session a member. It publishes the tracks that the client sends and may publish;
 // without any, the member is a listener.
-func (m *mediaSession) joinMix(ctx context.Context, sent kinds) error {
+func (m *mediaSession) joinMix(ctx context.Context, sent dialects.Kinds) error {
 	can := m.membership.self.Can
-	if m.tracks = sent.and(kinds{can.Has(bridge.PublishAudio), can.Has(bridge.PublishVideo)}); m.tracks.none() {
+	if m.tracks = sent.And(dialects.Kinds{can.Has(bridge.PublishAudio), can.Has(bridge.PublishVideo)}); m.tracks.None() {
 		return m.membership.setSessionAttr(ctx, m, "l")
 	}
 	if err := m.membership.setSessionAttr(ctx, m, m.publisherAttr()); err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // The supported session types (PROTOCOL.md 8.2).
@@ -37,9 +38,9 @@ type mediaSession struct {
 	publisherID string // for a listener, the publisher's session ID
 
 	offer, answer *description
-	tracks        kinds // the negotiated tracks
-	heard         kinds // tracks that the publisher may have without ending this listener
-	mute          kinds // the tracks that the client has muted
+	tracks        dialects.Kinds // the negotiated tracks
+	heard         dialects.Kinds // tracks that the publisher may have without ending this listener
+	mute          dialects.Kinds // the tracks that the client has muted
 	published     bool
 	attrSet       bool // its attrSession is set
 	made          bool // the conference was created for this session

@@ -293,8 +293,8 @@ func (t *membership) forEachSession(match func(*mediaSession) bool, f func(*medi
 // onPublicationChanged ends the listeners of a stream that has gained a track, so that the client listens again to
 // all tracks.
 func (t *membership) onPublicationChanged(ctx context.Context, pub bridge.Publication) error {
-	has := kindsOf(pub)
-	return t.forEachSession(func(m *mediaSession) bool { return m.kind == listen && m.pub == pub.ID && m.heard.and(has) != has }, func(m *mediaSession) error {
+	has := dialects.KindsOf(pub)
+	return t.forEachSession(func(m *mediaSession) bool { return m.kind == listen && m.pub == pub.ID && m.heard.And(has) != has }, func(m *mediaSession) error {
 		return m.end(ctx, publisherStopped)
 	})
 }

@@ -21,7 +21,7 @@ var recorderActions = map[string]recording.Action{"stop": recording.Stop, "pause
 type recorded struct {
 	room bridge.RoomID
 	pub  bridge.PublicationID
-	has  kinds
+	has  dialects.Kinds
 	in   *membership // this connection's participant in the room; nil for a controller outside it
 	own  bool        // the publisher has sent the request itself
 }
@@ -89,10 +89,10 @@ func (s *connHandler) startRecording(ctx context.Context, q *request, of recorde
 	req := recording.Request{
 		Room: of.room, Scope: recording.Tracks, Format: recording.WebM, Key: key, Group: key, Dialect: Name, By: s.grant.User, ByName: s.user,
 	}
-	if of.has.audio {
+	if of.has[bridge.Audio] {
 		req.Audio = of.pub
 	}
-	if of.has.video {
+	if of.has[bridge.Video] {
 		req.Video = of.pub
 	}
 	var err error

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // Roles of members (PROTOCOL.md 6.4).
@@ -26,7 +27,7 @@ type member struct {
 	pub                  bridge.PublicationID // set for publishers
 	provisional          bool                 // provisional: the participant may be about to publish, leave or send its name
 	nameless             bool                 // user is a placeholder
-	tracks               kinds                // set for publishers of other dialects
+	tracks               dialects.Kinds       // set for publishers of other dialects
 	over                 bool                 // stopped_member was sent, and started_member follows shortly
 	reader               bool                 // only reads the message log
 	listed               bool                 // the client knows the member from get_info, not from started_member
@@ -34,7 +35,7 @@ type member struct {
 
 // gainedTrack reports whether a stream of another dialect has gained audio or video. Its listeners must start
 // again, because sessions are never renegotiated.
-func (m member) gainedTrack(was member) bool { return m.tracks.and(was.tracks) != m.tracks }
+func (m member) gainedTrack(was member) bool { return m.tracks.And(was.tracks) != m.tracks }
 
 // restarts reports whether a known member is being stopped and started again. late is true once the pause in
 // between has passed.
@@ -84,7 +85,7 @@ type rosterEntry struct {
 // stream is a publication with its tracks.
 type stream struct {
 	id  bridge.PublicationID
-	has kinds
+	has dialects.Kinds
 }
 
 func (p *rosterEntry) set(now bridge.Participant) {
@@ -209,7 +210,7 @@ func (r *roster) apply(e bridge.Event) *rosterEntry {
 }
 
 func (p *rosterEntry) put(pub bridge.Publication) {
-	s := stream{pub.ID, kindsOf(pub)}
+	s := stream{pub.ID, dialects.KindsOf(pub)}
 	if i := slices.IndexFunc(p.pubs, func(o stream) bool { return o.id == s.id }); i >= 0 {
 		p.pubs[i] = s
 		return
@@ -224,7 +225,7 @@ func (p *rosterEntry) members() (all []member) {
 		return p.sessionMembers()
 	}
 	for _, pub := range p.pubs {
-		if !pub.has.none() {
+		if !pub.has.None() {
 			all = append(all, member{id: memberID(pub.id), role: publisher, user: p.user(), pub: pub.id, provisional: p.namePending(), nameless: p.name == "", tracks: pub.has})
 		}
 	}
@@ -303,11 +304,11 @@ func (r *roster) member(id string) (member, *rosterEntry) {
 }
 
 // tracksOf returns the tracks of one of the participant's streams.
-func (p *rosterEntry) tracksOf(id bridge.PublicationID) kinds {
+func (p *rosterEntry) tracksOf(id bridge.PublicationID) dialects.Kinds {
 	for _, pub := range p.pubs {
 		if pub.id == id {
 			return pub.has
 		}
 	}
-	return kinds{}
+	return dialects.Kinds{}
 }

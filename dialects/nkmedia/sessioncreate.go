@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // unimplementedTypes are the session types that are not implemented (PROTOCOL.md 11).
@@ -92,7 +93,7 @@ func (s *connHandler) newMediaSession(q *request) (*mediaSession, error) {
 	kind, offer := v.text("type"), v.in("offer")
 	m := &mediaSession{
 		s: s, kind: kind, options: v, id: v.text("session_id"), backend: cmp.Or(v.text("backend"), defaultBackend(kind)),
-		publisherID: v.text("publisher_id"), mute: kinds{v.flag("mute_audio"), v.flag("mute_video")},
+		publisherID: v.text("publisher_id"), mute: dialects.Kinds{v.flag("mute_audio"), v.flag("mute_video")},
 	}
 	if err := checkCreate(v); err != nil {
 		return nil, err
@@ -271,8 +272,8 @@ func (m *mediaSession) answerOffer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.answer, m.tracks = m.description(answer), receivedKinds(answer)
-	if m.tracks.none() {
+	m.answer, m.tracks = m.description(answer), dialects.ReceivedKinds(answer)
+	if m.tracks.None() {
 		return refuse(invalidParameters)
 	}
 	return nil
@@ -291,7 +292,7 @@ func (m *mediaSession) publishTracks(ctx context.Context) error {
 	}
 	err := m.membership.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
 		ID: m.pub, Source: bridge.Camera,
-		Audio: state(m.tracks.audio, m.mute.audio), Video: state(m.tracks.video, m.mute.video),
+		Audio: state(m.tracks[bridge.Audio], m.mute[bridge.Audio]), Video: state(m.tracks[bridge.Video], m.mute[bridge.Video]),
 	}})
 	m.published = m.published || err == nil
 	return err
@@ -304,7 +305,7 @@ func (m *mediaSession) echo(ctx context.Context) error {
 	if err := m.connect(ctx, bridge.PeerOptions{MaxBitrate: m.options.number("bitrate")}); err != nil {
 		return err
 	}
-	m.tracks = kinds{true, true}
+	m.tracks = dialects.Kinds{true, true}
 	if err := m.publishTracks(ctx); err != nil {
 		return err
 	}
@@ -351,8 +352,8 @@ func (m *mediaSession) negotiate(ctx context.Context) error {
 }
 
 // sendStream sends a publication on the peer connection, without the tracks that the client has muted.
-func (m *mediaSession) sendStream(pub bridge.PublicationID, tracks kinds) error {
-	err := m.peer.Send(pub, bridge.SendOptions{NoAudio: !tracks.audio, NoVideo: !tracks.video})
+func (m *mediaSession) sendStream(pub bridge.PublicationID, tracks dialects.Kinds) error {
+	err := m.peer.Send(pub, bridge.SendOptions{NoAudio: !tracks[bridge.Audio], NoVideo: !tracks[bridge.Video]})
 	if err != nil {
 		return remapError(err, map[bridge.Code]int{bridge.NotFound: invalidPublisher})
 	}
@@ -360,5 +361,5 @@ func (m *mediaSession) sendStream(pub bridge.PublicationID, tracks kinds) error 
 }
 
 func (m *mediaSession) applyMute(pub bridge.PublicationID) error {
-	return m.peer.Prefer(pub, bridge.LayerWish{NoMore: m.mute.video, Silent: m.mute.audio})
+	return m.peer.Prefer(pub, bridge.LayerWish{NoMore: m.mute[bridge.Video], Silent: m.mute[bridge.Audio]})
 }

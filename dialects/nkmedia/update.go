@@ -12,10 +12,10 @@ import (
 func (m *mediaSession) update(ctx context.Context, q *request) (any, error) {
 	was := m.mute
 	if q.v.has("mute_audio") {
-		m.mute.audio = q.v.flag("mute_audio")
+		m.mute[bridge.Audio] = q.v.flag("mute_audio")
 	}
 	if q.v.has("mute_video") {
-		m.mute.video = q.v.flag("mute_video")
+		m.mute[bridge.Video] = q.v.flag("mute_video")
 	}
 	if m.peer == nil {
 		if q.v.has("bitrate") {
@@ -37,11 +37,11 @@ func (m *mediaSession) update(ctx context.Context, q *request) (any, error) {
 }
 
 // setTracks applies the mute states in a request to the room. was holds the previous states.
-func (m *mediaSession) setTracks(ctx context.Context, q *request, was kinds) error {
+func (m *mediaSession) setTracks(ctx context.Context, q *request, was dialects.Kinds) error {
 	changes := m.mute != was || q.v.has("bitrate")
 	for track, k := range map[bridge.Track]struct{ told, muted, before bool }{
-		bridge.Audio: {m.tracks.audio && q.v.has("mute_audio"), m.mute.audio, was.audio},
-		bridge.Video: {m.tracks.video && q.v.has("mute_video"), m.mute.video, was.video},
+		bridge.Audio: {m.tracks[bridge.Audio] && q.v.has("mute_audio"), m.mute[bridge.Audio], was[bridge.Audio]},
+		bridge.Video: {m.tracks[bridge.Video] && q.v.has("mute_video"), m.mute[bridge.Video], was[bridge.Video]},
 	} {
 		if !k.told {
 			continue
@@ -98,7 +98,7 @@ func (m *mediaSession) setType(ctx context.Context, q *request) (any, error) {
 	if err != nil || p.role != publisher {
 		return nil, refuse(invalidPublisher)
 	}
-	if m.tracks.and(p.has).none() {
+	if m.tracks.And(p.has).None() {
 		return nil, refuse(incompatible)
 	}
 	if p.pub == m.pub {
@@ -106,7 +106,7 @@ func (m *mediaSession) setType(ctx context.Context, q *request) (any, error) {
 		return nil, nil
 	}
 	old := m.pub
-	if err := m.switchStream(p.pub, m.tracks.and(p.has)); err != nil {
+	if err := m.switchStream(p.pub, m.tracks.And(p.has)); err != nil {
 		return nil, err
 	}
 	m.changing = true
@@ -115,7 +115,7 @@ func (m *mediaSession) setType(ctx context.Context, q *request) (any, error) {
 }
 
 // switchStream sends another publication on the existing m-lines.
-func (m *mediaSession) switchStream(to bridge.PublicationID, tracks kinds) error {
+func (m *mediaSession) switchStream(to bridge.PublicationID, tracks dialects.Kinds) error {
 	m.unfit = false
 	if err := m.peer.Drop(m.pub); err != nil {
 		return mediaFault(err)
@@ -124,7 +124,7 @@ func (m *mediaSession) switchStream(to bridge.PublicationID, tracks kinds) error
 		_ = m.sendStream(m.pub, m.tracks) // the first error is more useful
 		return err
 	}
-	m.pub, m.heard = to, kinds{true, true} // the m-lines are fixed, so a new track must not end the listener
+	m.pub, m.heard = to, dialects.Kinds{true, true} // the m-lines are fixed, so a new track must not end the listener
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 func FuzzDecode(f *testing.F) {
@@ -147,8 +148,8 @@ func FuzzSDP(f *testing.F) {
 	f.Add("v=0\r\nm=audio 9 UDP/TLS/RTP/SAVPF 111\r\na=recvonly\r\nm=video 0 x\r\n")
 	f.Add("m=\nm=audio\n")
 	f.Fuzz(func(t *testing.T, s string) {
-		k := receivedKinds(bridge.SDP(s))
-		if k.audio && !strings.Contains(s, "audio") || k.video && !strings.Contains(s, "video") {
+		k := dialects.ReceivedKinds(bridge.SDP(s))
+		if k[bridge.Audio] && !strings.Contains(s, "audio") || k[bridge.Video] && !strings.Contains(s, "video") {
 			t.Errorf("%q receives %+v", s, k)
 		}
 		hasCandidates(s)
@@ -156,14 +157,14 @@ func FuzzSDP(f *testing.F) {
 }
 
 func TestReceived(t *testing.T) {
-	for sdp, want := range map[string]kinds{
+	for sdp, want := range map[string]dialects.Kinds{
 		"m=audio 9 x 1\r\na=recvonly\r\nm=video 9 x 2\r\na=sendrecv\r\n":  {true, true},
 		"m=audio 0 x 1\r\na=recvonly\r\nm=video 9 x 2\r\na=recvonly\r\n":  {false, true},
 		"m=audio 9 x 1\r\na=inactive\r\nm=video 9 x 2\r\na=sendonly\r\n":  {},
 		"m=audio 9 x 1\na=sendonly\nm=audio 9 x 1\nm=application 9 x y\n": {true, false},
 		"": {},
 	} {
-		if got := receivedKinds(bridge.SDP(sdp)); got != want {
+		if got := dialects.ReceivedKinds(bridge.SDP(sdp)); got != want {
 			t.Errorf("%q receives %+v", sdp, got)
 		}
 	}

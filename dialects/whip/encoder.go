@@ -12,8 +12,8 @@ import (
 type encoder struct {
 	x      *session
 	id     bridge.PublicationID
-	tracks kinds
-	muted  kinds // at a moderator's request
+	tracks dialects.Kinds
+	muted  dialects.Kinds // at a moderator's request
 	layers []bridge.Layer
 	inside bool // has entered the room
 }
@@ -23,7 +23,7 @@ func (c *encoder) peerOptions() bridge.PeerOptions {
 }
 
 // checkAnswer refuses a partial success (RFC 9725, 4.4.3), because encoders would not notice it.
-func (c *encoder) checkAnswer(answered kinds) error {
+func (c *encoder) checkAnswer(answered dialects.Kinds) error {
 	for t, kind := range kindNames() {
 		if c.tracks[t] && !answered[t] {
 			return errNoCodec(kind)

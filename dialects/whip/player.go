@@ -10,7 +10,7 @@ import (
 // player is the role of a WHEP session: it receives the room's audio mix and one video.
 type player struct {
 	x      *session
-	tracks kinds
+	tracks dialects.Kinds
 	feed   dialects.RoomFeed
 }
 
@@ -19,11 +19,9 @@ func (p *player) peerOptions() bridge.PeerOptions {
 }
 
 // checkAnswer accepts a player that can decode at least one of its tracks.
-func (p *player) checkAnswer(answered kinds) error {
-	for t := range p.tracks {
-		p.tracks[t] = p.tracks[t] && answered[t]
-	}
-	if p.tracks == (kinds{}) {
+func (p *player) checkAnswer(answered dialects.Kinds) error {
+	p.tracks = p.tracks.And(answered)
+	if p.tracks.None() {
 		return errNoCodec("audio or video")
 	}
 	return nil

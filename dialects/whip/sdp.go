@@ -6,16 +6,14 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/sdpscan"
+	"dragoman/dialects"
 )
-
-// kinds is a set of tracks, indexed by bridge.Track.
-type kinds [2]bool
 
 // kindNames returns the media types of m-lines, indexed by bridge.Track.
 func kindNames() []string { return []string{"audio", "video"} }
 
 // offeredKinds returns the tracks that an encoder sends or a player receives (RFC 9725, 4.4.2).
-func offeredKinds(offer bridge.SDP, play bool) (k kinds, err error) {
+func offeredKinds(offer bridge.SDP, play bool) (k dialects.Kinds, err error) {
 	if !strings.HasPrefix(string(offer), "v=0") {
 		return k, bridge.Errorf(bridge.BadRequest, "the body is not an SDP offer")
 	}
@@ -33,14 +31,14 @@ func offeredKinds(offer bridge.SDP, play bool) (k kinds, err error) {
 			k[t] = true
 		}
 	}
-	if k == (kinds{}) {
+	if k.None() {
 		return k, bridge.Errorf(bridge.BadRequest, "the offer %s neither audio nor video", verb)
 	}
 	return k, nil
 }
 
 // acceptedKinds returns the tracks that an answer does not reject.
-func acceptedKinds(answer bridge.SDP) (k kinds) {
+func acceptedKinds(answer bridge.SDP) (k dialects.Kinds) {
 	k[bridge.Audio], k[bridge.Video] = sdpscan.Kinds(answer, func(m sdpscan.Section) bool { return !m.Rejected() })
 	return k
 }

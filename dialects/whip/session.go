@@ -29,7 +29,7 @@ type role interface {
 	// peerOptions returns the settings of the peer connection.
 	peerOptions() bridge.PeerOptions
 	// checkAnswer returns an error if the negotiation has lost a track that the client needs.
-	checkAnswer(answered kinds) error
+	checkAnswer(answered dialects.Kinds) error
 	// enter starts the media, when the participant is in the room.
 	enter(ctx context.Context, at bridge.Snapshot) error
 	// observe applies an event.
