@@ -52,11 +52,11 @@ type Config struct {
 	Brake    Brake
 	Runtime  Runtime
 
-	WHIP      WHIP `yaml:"whip"`
-	SIP       SIP
-	Recorder  Recorder
-	Recording Recording
-	Retention Retention
+	WHIP        WHIP `yaml:"whip"`
+	SIP         SIP
+	Recorder    Recorder
+	Transcripts Transcripts
+	Retention   Retention
 
 	// Dev selects development mode, which needs no configuration file and listens on loopback only.
 	Dev bool `yaml:"-"`
@@ -352,10 +352,10 @@ func Default() Config {
 		Brake: Brake{
 			Failures: 10, RoomFailures: 100, Window: time.Minute, Pause: 5 * time.Minute, Size: 20_000,
 		},
-		WHIP:      WHIP{MaxSessions: 1000, MaxKeys: 10_000},
-		SIP:       defaultSIP(),
-		Recorder:  defaultRecorder(),
-		Recording: Recording{FileSize: 64 << 20, TotalSize: 1 << 30, Taps: 8, Buffer: 8 << 20, History: 32 << 10},
+		WHIP:        WHIP{MaxSessions: 1000, MaxKeys: 10_000},
+		SIP:         defaultSIP(),
+		Recorder:    defaultRecorder(),
+		Transcripts: Transcripts{FileSize: 64 << 20, TotalSize: 1 << 30, Taps: 8, Buffer: 8 << 20, History: 32 << 10},
 	}
 }
 
@@ -373,7 +373,7 @@ func Development() Config {
 	c.HTTP.Listen = "127.0.0.1:8080"
 	c.Media = media.Default()
 	c.Lobby.Rooms = true
-	c.Recording.Live = true
+	c.Transcripts.Live = true
 	c.WHIP.Enabled = true
 	c.Cluster.Bind, c.Cluster.Link.Listen = "127.0.0.1:7946", "127.0.0.1:7947"
 	c.Drain = Drain{Timeout: time.Second}

@@ -104,6 +104,9 @@ func (r *reader) section(n *yaml.Node, fields []field, path string, into map[str
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i], n.Content[i+1]
+		if path == "" && key.Value == sectionAlias {
+			key.Value = aliasedSection
+		}
 		at := join(path, key.Value)
 		if _, twice := into[key.Value]; twice {
 			r.addf(key, at, "is set twice, first in line %d", r.doc.lines[at])

@@ -229,14 +229,11 @@ func (in *layers) secretFile(one leaf, from origin, keep func(any)) {
 }
 
 func (in *layers) bind(path string, flag bool) {
-	env := EnvName(path)
-	in.known = append(in.known, env)
+	in.known = append(in.known, EnvName(path), EnvName(aliasOf(path)))
 	// Both calls fail only if an argument is missing.
-	_ = in.viper.BindEnv(path, env)
-	if flag && in.flags != nil {
-		if f := in.flags.Lookup(FlagName(path)); f != nil {
-			_ = in.viper.BindPFlag(path, f)
-		}
+	_ = in.viper.BindEnv(path, variableOf(path))
+	if f := in.givenFlag(path); flag && f != nil {
+		_ = in.viper.BindPFlag(path, f)
 	}
 }
 
@@ -255,12 +252,10 @@ type origin struct {
 }
 
 func (in *layers) origin(path string) origin {
-	if in.flags != nil {
-		if f := in.flags.Lookup(FlagName(path)); f != nil && f.Changed {
-			return origin{byFlag, "--" + f.Name}
-		}
+	if f := in.givenFlag(path); f != nil {
+		return origin{byFlag, "--" + f.Name}
 	}
-	if env := EnvName(path); slices.Contains(in.known, env) && os.Getenv(env) != "" {
+	if env := variableOf(path); slices.Contains(in.known, env) && os.Getenv(env) != "" {
 		return origin{byVariable, env}
 	}
 	if in.doc != nil && in.doc.lines[path] > 0 {

@@ -42,7 +42,7 @@ rooms: [{name: data}]
 		{string(l.Store.Key), "in-the-working-directory"},
 		{string(l.Store.URL), "sqlite:" + filepath.Join(dir, "data/store.db")},
 		{l.DataDir, filepath.Join(dir, "data")},
-		{l.Recording.Dir, "new"},
+		{l.Transcripts.Dir, "new"},
 		{l.Rooms[0].Name, "data"},
 	} {
 		if c[0] != c[1] {

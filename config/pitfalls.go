@@ -157,11 +157,11 @@ func (in *layers) checkOverrides(one leaf) {
 		paths = append(paths, one.path+"_file")
 	}
 	for _, path := range paths {
-		if value, set := os.LookupEnv(EnvName(path)); set {
-			in.checkOverride(one, secret, EnvName(path), value)
+		if value, set := os.LookupEnv(variableOf(path)); set {
+			in.checkOverride(one, secret, variableOf(path), value)
 		}
 		if from := in.origin(path); from.layer == byFlag {
-			in.checkOverride(one, secret, from.name, in.flags.Lookup(FlagName(path)).Value.String())
+			in.checkOverride(one, secret, from.name, in.givenFlag(path).Value.String())
 		}
 	}
 }

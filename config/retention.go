@@ -9,7 +9,7 @@ type Retention struct {
 	// Time after its end, and its last change, at which a scheduled meeting is deleted with its room, invitations
 	// and chat. At least 1h. 0: never.
 	Meetings time.Duration
-	// Age at which complete transcripts in recording.dir are deleted. At least 1h. 0: never.
+	// Age at which complete transcripts in transcripts.dir are deleted. At least 1h. 0: never.
 	Transcripts time.Duration
 }
 

@@ -45,7 +45,7 @@ func (c *Config) Validate() error {
 	c.Load.check(&p)
 	c.Recorder.check(&p, c.Dev)
 	c.WHIP.check(&p)
-	c.Recording.check(&p)
+	c.Transcripts.check(&p)
 	c.checkSIP(&p)
 	c.Retention.check(&p)
 	c.checkBrake(&p)

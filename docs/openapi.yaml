@@ -378,16 +378,17 @@ paths:
       operationId: deleteStreamKey
       summary: Delete a stream key and end its sessions
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
-  /api/v1/recordings:
+  /api/v1/transcripts:
+    description: This path and those below it are also served as /api/v1/recordings.
     get:
-      operationId: listRecordings
-      summary: List signalling recordings and their files
+      operationId: listTranscripts
+      summary: List the taps and the transcript files
       responses:
-        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Recordings"}}}}
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Transcripts"}}}}
         default: {$ref: "#/components/responses/Error"}
     post:
       operationId: record
-      summary: "Start or stop recording a dialect, a room, or a dialect in a room"
+      summary: "Start or stop the tap of a dialect, a room, or a dialect in a room"
       requestBody:
         required: true
         content:
@@ -401,18 +402,18 @@ paths:
                 room: {type: string}
                 "on": {type: boolean}
       responses:
-        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Recordings"}}}}
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Transcripts"}}}}
         default: {$ref: "#/components/responses/Error"}
-  "/api/v1/recordings/{file}":
+  "/api/v1/transcripts/{file}":
     parameters: [{$ref: "#/components/parameters/file"}]
     get:
-      operationId: downloadRecording
+      operationId: downloadTranscript
       summary: Download a transcript; needs a key without read_only
       responses:
         "200": {description: OK., content: {application/x-ndjson: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
     delete:
-      operationId: deleteRecording
+      operationId: deleteTranscript
       summary: Delete a transcript
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/participants/{id}/wire":
@@ -948,16 +949,16 @@ components:
             additionalProperties: false
             required: [name, type, size]
             properties: {name: {type: string}, type: {type: string}, size: {type: integer}}
-    Recordings:
+    Transcripts:
       type: object
       additionalProperties: false
       required: [enabled, dialects, recordings, files]
       properties:
-        enabled: {type: boolean, description: recording.dir is set.}
+        enabled: {type: boolean, description: transcripts.dir is set.}
         dialects: {type: array, items: {type: string}}
-        recordings: {type: array, items: {$ref: "#/components/schemas/Recording"}}
-        files: {type: array, items: {$ref: "#/components/schemas/RecordingFile"}}
-    Recording:
+        recordings: {type: array, items: {$ref: "#/components/schemas/Tap"}}
+        files: {type: array, items: {$ref: "#/components/schemas/TranscriptFile"}}
+    Tap:
       type: object
       additionalProperties: false
       required: [since]
@@ -965,8 +966,8 @@ components:
         dialect: {type: string}
         room: {type: string}
         since: {type: string, format: date-time}
-        stopped: {type: string, description: Why the recording stopped by itself.}
-    RecordingFile:
+        stopped: {type: string, description: Why the tap stopped by itself.}
+    TranscriptFile:
       type: object
       additionalProperties: false
       required: [name, bytes]

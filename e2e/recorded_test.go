@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/lkproto"
 	"dragoman/dialects/transcript/record"
@@ -105,7 +106,7 @@ func TestRecorder(t *testing.T) {
 	for _, d := range driver.Dialects() {
 		t.Run(d.Name, func(t *testing.T) {
 			t.Parallel()
-			rec := record.NewRecording(d.Name, "two meet")
+			rec := record.NewTranscriber(d.Name, "two meet")
 			rec.Decode(codecsOf(d.Name))
 			proxy := httptest.NewServer(rec.Proxy(server))
 			defer proxy.Close()
@@ -144,7 +145,7 @@ func TestRecorderFindsOutsiders(t *testing.T) {
 		t.Run(d.Name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
-			rec := record.NewRecording(d.Name, "one among others")
+			rec := record.NewTranscriber(d.Name, "one among others")
 			rec.Decode(codecsOf(d.Name))
 			proxy := httptest.NewServer(rec.Proxy(server))
 			defer proxy.Close()
@@ -181,7 +182,7 @@ func TestRecorderRedactsLiveKit(t *testing.T) {
 		t.Fatal(err)
 	}
 	d, _ := driver.Lookup("livekit")
-	rec := record.NewRecording(d.Name, "two meet")
+	rec := record.NewTranscriber(d.Name, "two meet")
 	rec.Decode(codecsOf(d.Name))
 	proxy := httptest.NewServer(rec.Proxy(server))
 	defer proxy.Close()
@@ -198,7 +199,7 @@ func TestRecorderRedactsLiveKit(t *testing.T) {
 }
 
 // runShortMeeting runs a short meeting with audio, video, a chat message, a mute and a screen share.
-func runShortMeeting(t *testing.T, d driver.Dialect, addr string, rec *record.Recording) {
+func runShortMeeting(t *testing.T, d driver.Dialect, addr string, rec *record.Transcriber) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()

@@ -247,7 +247,7 @@ func TestStandIns(t *testing.T) {
 			t.Parallel()
 			old := replay.Handler(c.old)
 			defer old.Close()
-			rec := record.NewRecording(c.dialect, "an old server")
+			rec := record.NewTranscriber(c.dialect, "an old server")
 			proxy := replay.Handler(rec.Proxy(old))
 			talk, err := transcript.Read(strings.NewReader(c.talk))
 			if err != nil {

@@ -30,7 +30,7 @@ import (
 func TestTaps(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Recording.Dir = dir }})
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Transcripts.Dir = dir }})
 	for _, d := range driver.Dialects() {
 		t.Run(d.Name, func(t *testing.T) {
 			room := "tapped " + d.Name

@@ -50,13 +50,13 @@ func checkOwnFiles(what string, mode uint32, failure string, names ...string) (f
 	return found
 }
 
-// checkRecordingDir checks recording.dir. The node needs it to start only if it records from the start.
-func checkRecordingDir(_ context.Context, p *checkup) []Finding {
-	c := p.cfg.Recording
+// checkTranscriptDir checks transcripts.dir. The node needs it to start only if it records from the start.
+func checkTranscriptDir(_ context.Context, p *checkup) []Finding {
+	c := p.cfg.Transcripts
 	if c.Dir == "" {
 		return nil
 	}
-	f := checkDirectory(p, "recording.dir", c.Dir)
+	f := checkDirectory(p, "transcripts.dir", c.Dir)
 	if f.Grade == "fail" && len(c.Dialects)+len(c.Rooms) == 0 {
 		f.Grade = "warn"
 	}

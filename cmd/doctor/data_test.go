@@ -150,10 +150,10 @@ func TestEmptyUserFile(t *testing.T) {
 
 func TestDirectories(t *testing.T) {
 	p, file := &checkup{cfg: loopbackConfig(t)}, write(t, "file", "")
-	p.cfg.Recording.Dir = file
-	contains(t, fmt.Sprint(checkRecordingDir(t.Context(), p)), "recording.dir warn", "is not a directory")
-	p.cfg.Recording.Rooms = []string{"daily"}
-	contains(t, fmt.Sprint(checkRecordingDir(t.Context(), p)), "recording.dir fail")
+	p.cfg.Transcripts.Dir = file
+	contains(t, fmt.Sprint(checkTranscriptDir(t.Context(), p)), "transcripts.dir warn", "is not a directory")
+	p.cfg.Transcripts.Rooms = []string{"daily"}
+	contains(t, fmt.Sprint(checkTranscriptDir(t.Context(), p)), "transcripts.dir fail")
 	p.cfg.Store.URL = bridge.Secret("sqlite:" + filepath.Join(file, "below", "store.db"))
 	contains(t, fmt.Sprint(checkData(t.Context(), p)), "store.url fail", "is not a directory")
 }

@@ -125,7 +125,7 @@ func isBelow(path string, dirs ...string) bool {
 // checkSandbox checks that the unit's sandbox, which does not apply to the doctor, allows the configured paths.
 func checkSandbox(_ context.Context, p *checkup) (found []Finding) {
 	const what = "systemd unit"
-	dirs := []string{p.cfg.DataDir, p.cfg.Recording.Dir, p.cfg.Recorder.Dir}
+	dirs := []string{p.cfg.DataDir, p.cfg.Transcripts.Dir, p.cfg.Recorder.Dir}
 	if file := serve.SQLiteFile(p.cfg); file != "" {
 		dirs = append(dirs, filepath.Dir(file))
 	}

@@ -107,7 +107,7 @@ func submatches(pattern, text string) (all []string) {
 func TestDocsYAML(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := pair(t)
-	files := map[string]string{"cert.pem": cert, "key.pem": key, "dragoman": dir, "recordings": dir}
+	files := map[string]string{"cert.pem": cert, "key.pem": key, "dragoman": dir, "recordings": dir, "transcripts": dir}
 	content := map[string]string{"users": "", "logo.svg": "<svg/>", "store.url": "postgres://dragoman@db.example.org/dragoman"}
 	fileKey := regexp.MustCompile(`(_file|dir|logo): ([\w./-]+)`)
 	for path, text := range writtenPages(t) {

@@ -110,9 +110,9 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 	return errors.Join(err, r.checkReplayable(c, rec))
 }
 
-// checkReplayable reports why a finished recording cannot be replayed. A recording with outsiders is no error,
+// checkReplayable reports why a finished transcript cannot be replayed. A transcript with outsiders is no error,
 // because it can still be read.
-func (r *recorder) checkReplayable(c *cobra.Command, rec *record.Recording) error {
+func (r *recorder) checkReplayable(c *cobra.Command, rec *record.Transcriber) error {
 	if rec.Steps() == 0 || !rec.HasSignalling() && !r.httpOnly {
 		return noSignallingError(r.out)
 	}
@@ -131,8 +131,8 @@ func (r *recorder) warnOfOutsiders(c *cobra.Command, n int) {
 // outsiderDelay is how long a participant must be unknown to the recorder before the warning about it.
 const outsiderDelay = 2 * time.Second
 
-// awaitEnd waits until the recording ends, and returns the proxy's error. Meanwhile it warns of the first outsider.
-func (r *recorder) awaitEnd(ctx context.Context, c *cobra.Command, rec *record.Recording, served <-chan error) error {
+// awaitEnd waits until the transcript ends, and returns the proxy's error. Meanwhile it warns of the first outsider.
+func (r *recorder) awaitEnd(ctx context.Context, c *cobra.Command, rec *record.Transcriber, served <-chan error) error {
 	check := time.NewTicker(outsiderDelay / 2)
 	defer check.Stop()
 	for {
@@ -165,7 +165,7 @@ func (r *recorder) warnOfSecrets(c *cobra.Command, undecoded int) {
 }
 
 // countUpstreamErrors prints errors in reaching the server, and returns a function that counts them.
-func (r *recorder) countUpstreamErrors(c *cobra.Command, rec *record.Recording) func() int {
+func (r *recorder) countUpstreamErrors(c *cobra.Command, rec *record.Transcriber) func() int {
 	var mu sync.Mutex
 	n := 0
 	rec.Trouble(func(err error) {
@@ -194,7 +194,7 @@ func (r *recorder) listener(c *cobra.Command) (net.Listener, error) {
 }
 
 // serveProxy runs the proxy until a signal arrives or the transcript can no longer be written.
-func (r *recorder) serveProxy(c *cobra.Command, l net.Listener, rec *record.Recording, world replay.World) error {
+func (r *recorder) serveProxy(c *cobra.Command, l net.Listener, rec *record.Transcriber, world replay.World) error {
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	c.PrintErrf("recording: clients connect to %s and are proxied to %s; press Ctrl-C to stop\n", l.Addr(), r.address)

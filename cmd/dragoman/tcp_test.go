@@ -31,7 +31,7 @@ func TestRecordPlainTCP(t *testing.T) {
 	start := func(taps ...string) *testnode.Node {
 		return testnode.Start(t, testnode.Options{Config: func(c *config.Config) {
 			c.Dialects = []config.Dialect{{Name: "asn", Enabled: true, Settings: map[string]any{"raw_listen": "127.0.0.1:0"}}}
-			c.Recording.Dir, c.Recording.Dialects = dir, taps
+			c.Transcripts.Dir, c.Transcripts.Dialects = dir, taps
 		}})
 	}
 	old, fresh := start("asn"), start()

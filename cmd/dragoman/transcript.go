@@ -129,7 +129,7 @@ func (p *playOptions) addPlayFlags(c *cobra.Command) {
 }
 
 func httpOnlyFlag(c *cobra.Command, value *bool) {
-	c.Flags().BoolVar(value, "http-only", false, "accept a recording that has HTTP requests but no signalling")
+	c.Flags().BoolVar(value, "http-only", false, "accept a transcript that has HTTP requests but no signalling")
 }
 
 // loadKey reads the API key that signs LiveKit's access tokens, if there is one.
@@ -153,10 +153,10 @@ func (p *playOptions) loadKey() error {
 	return nil
 }
 
-// noSignallingError explains a recording whose clients have not sent their signalling through the recorder.
+// noSignallingError explains a transcript whose clients have not sent their signalling through the recorder.
 func noSignallingError(name string) error {
 	return fmt.Errorf("%s has no signalling: no client exchanged a message with the server through the recorder. "+
-		"Check that clients open their WebSocket at the recorder's address, or pass --http-only to accept a recording of HTTP requests", name)
+		"Check that clients open their WebSocket at the recorder's address, or pass --http-only to accept a transcript of HTTP requests", name)
 }
 
 // load reads a transcript, and rejects it if playing it would prove nothing or needs a missing API key.

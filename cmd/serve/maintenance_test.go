@@ -100,10 +100,10 @@ func TestErasureReachesRunningRooms(t *testing.T) {
 
 func TestRetention(t *testing.T) {
 	cfg, old := free(), time.Now().Add(-2*time.Hour)
-	cfg.DataDir, cfg.Recording.Dir, cfg.Rooms = t.TempDir(), t.TempDir(), []config.Room{{Name: "hall", Settings: bridge.Settings{KeepChat: 10}}}
+	cfg.DataDir, cfg.Transcripts.Dir, cfg.Rooms = t.TempDir(), t.TempDir(), []config.Room{{Name: "hall", Settings: bridge.Settings{KeepChat: 10}}}
 	s := start(t, cfg)
 	for name, at := range map[string]time.Time{"20260101-000000-old.jsonl": old, "20260101-000000-new.jsonl": time.Now(), "notes.txt": old} {
-		file := filepath.Join(cfg.Recording.Dir, name)
+		file := filepath.Join(cfg.Transcripts.Dir, name)
 		noError(t, os.WriteFile(file, nil, 0o600), os.Chtimes(file, at, at))
 		noError(t, s.db.History().Append(t.Context(), "hall", bridge.Said{ID: bridge.NewMessageID(), At: at}, 10))
 	}
@@ -114,7 +114,7 @@ func TestRetention(t *testing.T) {
 		_, metrics := get(t, "http://"+s.Ports().Admin+"/metrics")
 		return strings.Contains(metrics, "dragoman_expired_transcripts_total 1") && strings.Contains(metrics, "dragoman_expired_messages_total 2")
 	})
-	left, err := fs.Glob(os.DirFS(cfg.Recording.Dir), "*")
+	left, err := fs.Glob(os.DirFS(cfg.Transcripts.Dir), "*")
 	if chat := joinHall(t, s, "").At.Chat; err != nil || len(chat) != 1 || !slices.Equal(left, []string{"20260101-000000-new.jsonl", "notes.txt"}) {
 		t.Errorf("chat %+v, files %v, %v", chat, left, err)
 	}

@@ -88,9 +88,9 @@ func (set *dialectSet) check(a *auth) ([]rawPort, error) {
 		return nil, err
 	}
 	raw, err := rawPorts(&set.cfg, routes)
-	for _, name := range set.cfg.Recording.Dialects {
+	for _, name := range set.cfg.Transcripts.Dialects {
 		if !slices.ContainsFunc(set.enabled, func(d enabledDialect) bool { return d.settings.Name == name }) {
-			return nil, errors.Join(fmt.Errorf("recording.dialects: %q is not an enabled dialect", name), err)
+			return nil, errors.Join(fmt.Errorf("transcripts.dialects: %q is not an enabled dialect", name), err)
 		}
 	}
 	return raw, err

@@ -53,7 +53,7 @@ func services() []service {
 		startRetention,
 		startRecorder,
 		startDialects,
-		startRecordings, // stops before any client is disconnected, because a shutdown cannot be replayed
+		startTaps, // stops before any client is disconnected, because a shutdown cannot be replayed
 		startSIP,
 		startAdmin,
 		startListeners,
@@ -143,7 +143,7 @@ func build(cfg config.Config, o Options, identity func(config.Config) ([]byte, e
 	e := &env{cfg: cfg, log: o.Log, version: o.Version, process: rand.Text(), key: key, life: newLifecycle(), metrics: prometheus.NewRegistry()}
 	e.live.Store(&cfg)
 	e.cores = min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // before the media engine raises GOMAXPROCS
-	s := &Server{env: e, reloader: reloader{read: o.Read, tune: o.Tune}, taps: newTaps(cfg.Recording, o.Log), dialects: newDialectSet(e, o.Dialects)}
+	s := &Server{env: e, reloader: reloader{read: o.Read, tune: o.Tune}, taps: newTaps(cfg.Transcripts, o.Log), dialects: newDialectSet(e, o.Dialects)}
 	s.shutdown = sync.OnceValue(func() error {
 		defer e.log.Info("stopped")
 		return e.life.shutdown()

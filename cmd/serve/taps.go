@@ -9,22 +9,22 @@ import (
 	"dragoman/dialects/transcript/tap"
 )
 
-func newTaps(c config.Recording, log *slog.Logger) *tap.Hub {
+func newTaps(c config.Transcripts, log *slog.Logger) *tap.Hub {
 	return tap.New(tap.Config{
 		Dir: c.Dir, FileSize: int64(c.FileSize), TotalSize: int64(c.TotalSize),
 		Taps: c.Taps, Buffer: int(c.Buffer), History: int(c.History), Live: c.Live, Log: log,
 	})
 }
 
-// startRecordings starts the recordings that the configuration lists.
-func startRecordings(_ context.Context, s *Server) error {
+// startTaps starts the taps that the configuration lists.
+func startTaps(_ context.Context, s *Server) error {
 	s.life.onStop(func(context.Context) error { return s.taps.Close() })
 	export(s.metrics, tapMetrics(), s.taps.Stats)
 	var all []admin.Selection
-	for _, name := range s.cfg.Recording.Dialects {
+	for _, name := range s.cfg.Transcripts.Dialects {
 		all = append(all, admin.Selection{Dialect: name})
 	}
-	for _, name := range s.cfg.Recording.Rooms {
+	for _, name := range s.cfg.Transcripts.Rooms {
 		all = append(all, admin.Selection{Room: name})
 	}
 	for _, of := range all {
@@ -37,8 +37,8 @@ func startRecordings(_ context.Context, s *Server) error {
 
 func tapMetrics() []metric[tap.Stats] {
 	return []metric[tap.Stats]{
-		newMetric(gauge, "taps", "Running signalling recordings and live views.", func(s tap.Stats) int64 { return s.Running }),
-		newMetric(counter, "taps_refused_total", "Recordings and live views refused because of the limit recording.taps.", func(s tap.Stats) int64 { return s.Refused }),
-		newMetric(counter, "taps_stopped_total", "Recordings and live views stopped by a size limit or a write error.", func(s tap.Stats) int64 { return s.Stopped }),
+		newMetric(gauge, "taps", "Running transcript taps and live views.", func(s tap.Stats) int64 { return s.Running }),
+		newMetric(counter, "taps_refused_total", "Transcript taps and live views refused because of the limit transcripts.taps.", func(s tap.Stats) int64 { return s.Refused }),
+		newMetric(counter, "taps_stopped_total", "Transcript taps and live views stopped by a size limit or a write error.", func(s tap.Stats) int64 { return s.Stopped }),
 	}
 }

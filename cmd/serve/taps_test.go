@@ -21,7 +21,7 @@ func TestRecordingByAPI(t *testing.T) {
 	const full, readOnly = "a-key-that-may-do-everything-there-is", "a-key-that-may-only-look-at-things"
 	c := free()
 	c.Admin.Keys = []config.AdminKey{{Name: "ops", Key: full}, {Name: "eyes", Key: readOnly, ReadOnly: true}}
-	c.Recording.Dir, c.Recording.Dialects = t.TempDir(), []string{"ahoy"}
+	c.Transcripts.Dir, c.Transcripts.Dialects = t.TempDir(), []string{"ahoy"}
 	s := start(t, c)
 	api := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testkit.Timeout}
 	ask := func(status int, key, method, path, body string) io.Reader {
@@ -55,25 +55,25 @@ func TestRecordingByAPI(t *testing.T) {
 	}
 	reads(view, "good morning")
 
-	ask(403, readOnly, "POST", "recordings", `{"dialect":"ahoy","on":false}`)
-	reads(ask(200, full, "POST", "recordings", `{"dialect":"ahoy","on":false}`), `"recordings": []`)
-	files, _ := filepath.Glob(filepath.Join(c.Recording.Dir, "*"))
+	ask(403, readOnly, "POST", "transcripts", `{"dialect":"ahoy","on":false}`)
+	reads(ask(200, full, "POST", "transcripts", `{"dialect":"ahoy","on":false}`), `"recordings": []`)
+	files, _ := filepath.Glob(filepath.Join(c.Transcripts.Dir, "*"))
 	if len(files) != 1 {
 		t.Fatalf("files: %q", files)
 	}
-	file := "recordings/" + filepath.Base(files[0])
+	file := "transcripts/" + filepath.Base(files[0])
 	ask(401, "wrong", "GET", file, "")
 	ask(403, readOnly, "GET", file, "")
 	reads(ask(200, full, "GET", file, ""), "good morning")
 	ask(204, full, "DELETE", file, "")
-	reads(ask(200, readOnly, "GET", "recordings", ""), `"files": []`)
+	reads(ask(200, readOnly, "GET", "transcripts", ""), `"files": []`)
 }
 
 func TestRecordingIsChecked(t *testing.T) {
 	c := free()
-	c.Recording.Dialects = []string{"ahoi"}
-	for dir, want := range map[string]string{"": "recording.dir", t.TempDir(): `recording.dialects: "ahoi"`} {
-		c.Recording.Dir = dir
+	c.Transcripts.Dialects = []string{"ahoi"}
+	for dir, want := range map[string]string{"": "transcripts.dir", t.TempDir(): `transcripts.dialects: "ahoi"`} {
+		c.Transcripts.Dir = dir
 		if err := Check(c); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%v, want %s", err, want)
 		}

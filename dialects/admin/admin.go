@@ -52,7 +52,7 @@ type Config struct {
 	RoundTrips func() map[string]float64
 	// Failures returns the most recent failed connections, newest first. It may be nil.
 	Failures func() []FailedConnection
-	// Taps records signalling. If it is nil, the recording routes do not exist.
+	// Taps records signalling. If it is nil, the transcript routes do not exist.
 	Taps Taps
 	// Nodes lists the nodes of the cluster. It is nil without a cluster.
 	Nodes func(ctx context.Context) []Node

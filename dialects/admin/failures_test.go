@@ -24,7 +24,7 @@ func (unreadableTaps) Open(string) (io.ReadCloser, error) {
 
 func TestTruncatedDownloadFails(t *testing.T) {
 	n := start(t, func(c *Config) { c.Taps = unreadableTaps{} })
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.URL+"/api/v1/recordings/x.jsonl", nil)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.URL+"/api/v1/transcripts/x.jsonl", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

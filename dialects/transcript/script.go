@@ -48,7 +48,7 @@ type Step struct {
 	Who  string  `json:"who,omitempty"`
 	Do   string  `json:"do,omitempty"`
 	Dir  string  `json:"dir,omitempty"`
-	T    float64 `json:"t,omitempty"` // milliseconds since the start of the recording; 0 in handwritten steps
+	T    float64 `json:"t,omitempty"` // milliseconds since the start of the transcript; 0 in handwritten steps
 	Note string  `json:"note,omitempty"`
 
 	Msg      Value    `json:"msg,omitzero"`

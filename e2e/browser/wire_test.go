@@ -21,7 +21,7 @@ func TestDashboardShowsTheWire(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n := node.Start(t, node.Options{Config: func(c *config.Config) {
-		c.Recording.Dir, c.Rooms = dir, []config.Room{{Name: "board", Secrets: config.Secrets{Speaker: "s3same"}}}
+		c.Transcripts.Dir, c.Rooms = dir, []config.Room{{Name: "board", Secrets: config.Secrets{Speaker: "s3same"}}}
 	}})
 	b := chromium.tab(t, "dashboard")
 	ctx, cancel := context.WithTimeout(t.Context(), 3*testkit.Timeout)

@@ -93,7 +93,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Pending": admin.Pending{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
 		"Traffic": admin.Traffic{}, "LayerTraffic": admin.LayerTraffic{}, "FailedConnection": admin.FailedConnection{},
 		"StartRecording": admin.StartRecording{}, "MediaRecordings": admin.MediaRecordings{}, "MediaRecording": admin.MediaRecording{},
-		"Recordings": admin.Recordings{}, "Recording": admin.Recording{}, "RecordingFile": admin.RecordingFile{},
+		"Transcripts": admin.Transcripts{}, "Tap": admin.Tap{}, "TranscriptFile": admin.TranscriptFile{},
 	}
 	for name, schema := range loadOpenAPI(t).Components.Schemas {
 		if name == "Error" { // unexported; TestOpenAPIResponses covers it
@@ -200,7 +200,7 @@ func callRecorder(c *apiClient) {
 }
 
 func TestOpenAPIResponses(t *testing.T) {
-	n := node.Cluster(t, 1, func(c *config.Config) { c.Recording.Dir = t.TempDir() })[0]
+	n := node.Cluster(t, 1, func(c *config.Config) { c.Transcripts.Dir = t.TempDir() })[0]
 	c := &apiClient{t: t, doc: loadOpenAPI(t), base: n.Admin(), params: map[string]string{"room": "demo", "server": "main"}}
 	const room = "/api/v1/rooms/{room}"
 
@@ -208,7 +208,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("POST "+room+"/invites/revoke", `{"code": "`+invite.Code+`"}`, 204)
 	c.call("POST /api/v1/rooms", `{"id": "demo", "limit": "1h", "secrets": {"speaker": "open sesame"}}`, 201)
 	c.call("POST /api/v1/rooms", `{"id": "demo"}`, 409)
-	c.call("POST /api/v1/recordings", `{"room": "demo", "on": true}`, 200)
+	c.call("POST /api/v1/transcripts", `{"room": "demo", "on": true}`, 200)
 	ann, err := ahoy.Join(t.Context(), ahoy.Config{URL: "ws" + strings.TrimPrefix(n.URL(), "http") + "/ahoy/"}, ahoy.Ticket{Room: "demo", Name: "Ann"})
 	if err != nil {
 		t.Fatal(err)
@@ -216,7 +216,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	defer ann.Close()
 	c.params["id"] = decode[admin.Room](t, c.call("GET "+room, "", 200)).Participants[0].ID
 	for _, path := range []string{
-		"/api/v1/rooms", room + "/card", "/api/v1/peerings", "/api/v1/nodes", "/api/v1/traffic", "/api/v1/failures", "/api/v1/recordings",
+		"/api/v1/rooms", room + "/card", "/api/v1/peerings", "/api/v1/nodes", "/api/v1/traffic", "/api/v1/failures", "/api/v1/transcripts",
 		"/api/v1/participants/{id}/wire", "/api/v1/events", "/api/v1/version", "/livez", "/readyz", "/loadz", "/startupz", "/metrics",
 	} {
 		c.call("GET "+path, "", 200)
@@ -236,9 +236,9 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("DELETE "+room+"/bans", "", 204)
 	c.call("POST "+room+"/peerings", `{"server": "main"}`, 501)
 	c.call("DELETE "+room+"/peerings/{server}", "", 501)
-	c.params["file"] = decode[admin.Recordings](t, c.call("POST /api/v1/recordings", `{"room": "demo", "on": false}`, 200)).Files[0].Name
-	c.call("GET /api/v1/recordings/{file}", "", 200)
-	c.call("DELETE /api/v1/recordings/{file}", "", 204)
+	c.params["file"] = decode[admin.Transcripts](t, c.call("POST /api/v1/transcripts", `{"room": "demo", "on": false}`, 200)).Files[0].Name
+	c.call("GET /api/v1/transcripts/{file}", "", 200)
+	c.call("DELETE /api/v1/transcripts/{file}", "", 204)
 	callRecorder(c)
 	c.params["id"] = decode[admin.StreamKey](t, c.call("POST /api/v1/stream-keys", `{"room": "demo", "valid_for": "1h"}`, 201)).ID
 	c.call("GET /api/v1/stream-keys", "", 200)

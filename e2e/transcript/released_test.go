@@ -70,7 +70,7 @@ func TestReleasedAPI(t *testing.T) {
 var qualifier = regexp.MustCompile(`\b(transcript|record|replay|transport)\.`)
 
 // renamed maps the name of a type to that of its released alias.
-var renamed = strings.NewReplacer("quirks.", "habits.")
+var renamed = strings.NewReplacer("quirks.", "habits.", "record.Transcriber", "Recording", "admin.Transcripts", "admin.Recordings")
 
 // describe returns one line for a name, and one for each exported field and method of a type.
 func describe(name string, v any) (lines []string) {

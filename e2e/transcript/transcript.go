@@ -55,8 +55,8 @@ type (
 	Feed = record.Feed
 	// File is [record.File].
 	File = record.File
-	// Recording is [record.Recording].
-	Recording = record.Recording
+	// Recording is [record.Transcriber].
+	Recording = record.Transcriber
 	// Cluster is [replay.Cluster].
 	Cluster = replay.Cluster
 	// Coder is [replay.Coder].
@@ -117,8 +117,8 @@ func RemoteTLS(address string, config *tls.Config) (World, error) {
 	return transport.RemoteTLS(address, config)
 }
 
-// NewRecording calls [record.NewRecording].
-func NewRecording(dialect, title string) *Recording { return record.NewRecording(dialect, title) }
+// NewRecording calls [record.NewTranscriber].
+func NewRecording(dialect, title string) *Recording { return record.NewTranscriber(dialect, title) }
 
 // RecordTo calls [record.ToFile].
 func RecordTo(f File, dialect, title string) (*Recording, error) {

@@ -209,7 +209,7 @@ func TestIngress(t *testing.T) {
 	transcripts := t.TempDir()
 	n := node.Start(t, node.Options{Config: func(c *config.Config) {
 		c.Dialects = []config.Dialect{{Name: "livekit", Enabled: true, Settings: map[string]any{"webhooks": []any{map[string]any{"url": receiver}}}}}
-		c.Recording.Dir, c.Recording.Dialects = transcripts, []string{"livekit"}
+		c.Transcripts.Dir, c.Transcripts.Dialects = transcripts, []string{"livekit"}
 	}})
 	api, ctx := livekit.NewIngressProtobufClient(n.URL()+"/livekit", http.DefaultClient), withGrant(t, &auth.VideoGrant{IngressAdmin: true})
 	q := &livekit.CreateIngressRequest{InputType: livekit.IngressInput_WHIP_INPUT, RoomName: "demo", ParticipantIdentity: "obs"}

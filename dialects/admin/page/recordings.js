@@ -48,7 +48,7 @@ export async function download(path, name, problem) {
 }
 
 export async function recordings() {
-  const all = await ask("recordings");
+  const all = await ask("transcripts");
   if (!all) return;
   $("recording").hidden = false;
   $("recording-off").hidden = all.enabled;
@@ -56,14 +56,14 @@ export async function recordings() {
   if ($("record-dialect").length === 1) $("record-dialect").append(...all.dialects.map((d) => el("option", {}, d)));
   show("recordings", ["Dialect", "Room", "Since", "State", ""], all.recordings.map(({ dialect, room, since, stopped }) => el("tr", {},
     cell(dialect || "any"), cell(room || "any", "text"), clock(since), stopped ? cell("stopped: " + stopped, "text bad") : cell("recording", "good"),
-    el("td", { className: "actions" }, button(stopped ? "Dismiss" : "Stop", () => change("POST", "recordings", { dialect, room, on: false }))))));
+    el("td", { className: "actions" }, button(stopped ? "Dismiss" : "Stop", () => change("POST", "transcripts", { dialect, room, on: false }))))));
   show("files", ["Transcript", "Size", ""], all.files.map(({ name, bytes }) => el("tr", {},
     cell(name, "text"), cell(size(bytes), "state"),
-    el("td", { className: "actions" }, button("Download", () => download("recordings/" + name, name, "record-problem")),
-      button("Delete", () => confirm(`Delete ${name}?`) && change("DELETE", "recordings/" + name), "danger")))));
+    el("td", { className: "actions" }, button("Download", () => download("transcripts/" + name, name, "record-problem")),
+      button("Delete", () => confirm(`Delete ${name}?`) && change("DELETE", "transcripts/" + name), "danger")))));
 }
 
 $("record").onsubmit = (e) => {
   e.preventDefault();
-  change("POST", "recordings", { dialect: $("record-dialect").value, room: $("record-room").value, on: true });
+  change("POST", "transcripts", { dialect: $("record-dialect").value, room: $("record-room").value, on: true });
 };

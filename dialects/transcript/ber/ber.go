@@ -15,7 +15,7 @@ import (
 // maxCalls bounds the number of stored calls that await a response.
 const maxCalls = 10_000
 
-// Codec translates the frames of one recording or one script. It implements transcript.Codec and is safe for
+// Codec translates the frames of one transcript or one script. It implements transcript.Codec and is safe for
 // concurrent use by several connections.
 type Codec struct {
 	mu    sync.Mutex

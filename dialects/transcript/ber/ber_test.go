@@ -78,7 +78,7 @@ func TestSecretsInBER(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := record.NewRecording("asn", "a login")
+	r := record.NewTranscriber("asn", "a login")
 	r.Decode(map[string]transcript.Codec{"ber": ber.New()})
 	r.Frame(1, dialects.In, data)
 	var b strings.Builder

@@ -14,8 +14,8 @@ import (
 func isProtobuf(h http.Header) bool { return strings.Contains(h.Get("Content-Type"), "protobuf") }
 
 // callAsJSON converts a protobuf call, which may pass for text but has no keys by which to
-// find secrets. Bodies that no codec converts are dropped if the recording omits binary data.
-func (r *Recording) callAsJSON(req *http.Request, body, answer []byte) (_ *http.Request, jsonBody, jsonAnswer []byte) {
+// find secrets. Bodies that no codec converts are dropped if the transcript omits binary data.
+func (r *Transcriber) callAsJSON(req *http.Request, body, answer []byte) (_ *http.Request, jsonBody, jsonAnswer []byte) {
 	for _, c := range r.codecs {
 		calls, ok := c.(transcript.CallDecoder)
 		if !ok {
@@ -38,13 +38,13 @@ func (r *Recording) callAsJSON(req *http.Request, body, answer []byte) (_ *http.
 
 // Undecoded returns how many binary messages were recorded that no codec could decode. They
 // may contain secrets.
-func (r *Recording) Undecoded() int {
+func (r *Transcriber) Undecoded() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.undecoded
 }
 
-func (r *Recording) decodeBinary(who string, server bool, data []byte) (v any, encoding string, err error) {
+func (r *Transcriber) decodeBinary(who string, server bool, data []byte) (v any, encoding string, err error) {
 	for name, c := range r.codecs {
 		decode := c.Decode
 		if requests, ok := c.(transcript.RequestDecoder); ok && !server {
@@ -58,7 +58,7 @@ func (r *Recording) decodeBinary(who string, server bool, data []byte) (v any, e
 }
 
 // recordBinary stores in a step the data that no codec has decoded.
-func (r *Recording) recordBinary(s *transcript.Step, data []byte) {
+func (r *Transcriber) recordBinary(s *transcript.Step, data []byte) {
 	if r.omitBinary || len(data) == 0 {
 		s.Text, s.Note = transcript.Value{Set: true, V: ""}, fmt.Sprintf("%d bytes of binary data omitted", len(data))
 		return

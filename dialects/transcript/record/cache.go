@@ -1,6 +1,6 @@
 package record
 
-// cacheSize is the minimum number of entries that a cache holds. The oldest are evicted, so that a recording of
+// cacheSize is the minimum number of entries that a cache holds. The oldest are evicted, so that a transcript of
 // days needs no more memory than one of minutes.
 const cacheSize = 1 << 15
 

@@ -10,7 +10,7 @@ import (
 	"dragoman/dialects/transcript"
 )
 
-func writtenText(t *testing.T, r *Recording) string {
+func writtenText(t *testing.T, r *Transcriber) string {
 	t.Helper()
 	var b bytes.Buffer
 	if err := r.Script().Write(&b); err != nil {
@@ -37,7 +37,7 @@ func TestEmbeddedSecrets(t *testing.T) {
 	} {
 		for _, dialect := range []string{"ahoy", "asn", "k3k", "nkmedia", "spreed", "livekit", "other"} {
 			for _, fromServer := range []bool{false, true} {
-				r := NewRecording(dialect, "t")
+				r := NewTranscriber(dialect, "t")
 				r.frame(1, fromServer, frame[0] == 0xff, []byte(frame))
 				text := writtenText(t, r)
 				for _, step := range r.Script().Steps {
@@ -54,7 +54,7 @@ func TestEmbeddedSecrets(t *testing.T) {
 }
 
 func TestSecretInRedirect(t *testing.T) {
-	r := NewRecording("k3k", "t")
+	r := NewTranscriber("k3k", "t")
 	resp := &http.Response{StatusCode: http.StatusFound, Header: http.Header{"Location": {"/room?access_token=planted-1"}}}
 	r.request(httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/login", nil), nil, resp, nil)
 	if text := writtenText(t, r); strings.Contains(text, "planted") {

@@ -9,16 +9,16 @@ import (
 	"dragoman/dialects"
 )
 
-// A Feed fills a recording with traffic that a server captured earlier. It is not safe for concurrent use. Unlike
+// A Feed fills a transcript with traffic that a server captured earlier. It is not safe for concurrent use. Unlike
 // a Proxy it omits binary data that no codec decodes: it records third parties, and their secrets could not be
 // found in such data.
 type Feed struct {
-	r  *Recording
+	r  *Transcriber
 	at time.Time
 }
 
-// Feed returns the recording's Feed. Call it before anything is recorded.
-func (r *Recording) Feed() *Feed {
+// Feed returns the transcriber's Feed. Call it before anything is recorded.
+func (r *Transcriber) Feed() *Feed {
 	f := &Feed{r: r}
 	r.now, r.omitBinary = func() time.Time { return f.at }, true
 	return f

@@ -232,7 +232,7 @@ func (d *generalizer) capture(path []string, v any) any {
 	return made
 }
 
-// addSortOrder requires a client's ID to sort relative to the other clients' IDs as it did in the recording.
+// addSortOrder requires a client's ID to sort relative to the other clients' IDs as it did in the transcript.
 func (d *generalizer) addSortOrder(made map[string]any, own string) {
 	for _, who := range slices.Sorted(maps.Keys(d.clients)) {
 		others := d.clients[who].members

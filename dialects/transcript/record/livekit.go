@@ -14,15 +14,15 @@ import (
 // viewEncoding is the encoding of the connections that are recorded through an lkview.View.
 const viewEncoding = "livekit"
 
-// Verbatim makes a LiveKit recording keep every frame, for reading. Such a recording cannot be replayed. Call it
+// Verbatim makes a LiveKit recording keep every frame, for reading. Such a transcript cannot be replayed. Call it
 // before anything is recorded.
-func (r *Recording) Verbatim() { r.verbatim = true }
+func (r *Transcriber) Verbatim() { r.verbatim = true }
 
 // usesViews reports whether LiveKit's messages are reduced to those of an lkview.View.
-func (r *Recording) usesViews() bool { return r.codecs[viewEncoding] != nil && !r.verbatim }
+func (r *Transcriber) usesViews() bool { return r.codecs[viewEncoding] != nil && !r.verbatim }
 
 // decodeQuery returns a request in whose query the binary values are replaced by their JSON form.
-func (r *Recording) decodeQuery(req *http.Request) *http.Request {
+func (r *Transcriber) decodeQuery(req *http.Request) *http.Request {
 	codec, ok := r.codecs[viewEncoding].(transcript.QueryCodec)
 	if !ok || req == nil {
 		return req
@@ -38,7 +38,7 @@ func (r *Recording) decodeQuery(req *http.Request) *http.Request {
 
 // viewFrame records a frame of a connection that has a view. It returns false if there is no view, or if the frame
 // cannot be decoded.
-func (r *Recording) viewFrame(who string, server, binary bool, data []byte) bool {
+func (r *Transcriber) viewFrame(who string, server, binary bool, data []byte) bool {
 	if !r.usesViews() {
 		return false
 	}
@@ -61,7 +61,7 @@ func (r *Recording) viewFrame(who string, server, binary bool, data []byte) bool
 }
 
 // applyToView returns the steps for a message. Their values are not yet replaced by placeholders.
-func (r *Recording) applyToView(who string, server bool, msg any, decodeErr error) (steps []transcript.Step, ok bool) {
+func (r *Transcriber) applyToView(who string, server bool, msg any, decodeErr error) (steps []transcript.Step, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	view := r.d.client(who).view
@@ -113,7 +113,7 @@ func sentSteps(who string, view *lkview.View, msg any) (steps []transcript.Step)
 }
 
 // hasLeft reports whether leave was sent on a connection. It is then a race which side closes first.
-func (r *Recording) hasLeft(who string) bool {
+func (r *Transcriber) hasLeft(who string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	view := r.d.client(who).view

@@ -14,7 +14,7 @@ import (
 // After leave, either side may close first, and at any time. The transcript always has the client close.
 func TestLiveKitCloseAfterLeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := NewRecording("livekit", "t")
+		r := NewTranscriber("livekit", "t")
 		r.Decode(map[string]transcript.Codec{lkproto.Name: lkproto.Codec{}})
 		r.Frame(1, dialects.In, []byte(`{"leave":{}}`))
 		r.Frame(1, dialects.Out, []byte(`{"leave":{"reason":"CLIENT_INITIATED"}}`))

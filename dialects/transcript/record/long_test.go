@@ -12,7 +12,7 @@ import (
 	"dragoman/dialects/transcript"
 )
 
-// A recording of any length is written to disk immediately and uses no more memory than a short one.
+// A transcript of any length is written to disk immediately and uses no more memory than a short one.
 func TestLongRecordingUsesBoundedMemory(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "long.jsonl"))
 	if err != nil {
@@ -41,7 +41,7 @@ func TestLongRecordingUsesBoundedMemory(t *testing.T) {
 	if grown := int64(after.HeapAlloc) - int64(before.HeapAlloc); grown > 4<<20 {
 		t.Errorf("the heap grew by %d bytes in the last quarter of the recording", grown)
 	}
-	data, err := os.ReadFile(f.Name()) // read while the recording is still open
+	data, err := os.ReadFile(f.Name()) // read while the transcript is still open
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ func TestSpreedPageNamesTheRecorder(t *testing.T) {
 		fmt.Fprintf(w, page, r.Host, true, "https")
 	}))
 	defer server.Close()
-	proxy := NewRecording("spreed", "t").Proxy(server)
+	proxy := NewTranscriber("spreed", "t").Proxy(server)
 	for secure, state := range map[string]*tls.ConnectionState{"": nil, "s": {}} {
 		req, w := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://recorder.test:9000/team", nil), httptest.NewRecorder()
 		req.TLS = state
@@ -33,7 +33,7 @@ func TestSpreedPageNamesTheRecorder(t *testing.T) {
 }
 
 func TestTemplatesAndIconsAreNotRecorded(t *testing.T) {
-	r := NewRecording("spreed", "t")
+	r := NewTranscriber("spreed", "t")
 	for path, status := range map[string]int{
 		"/static/ver=1/partials/ui.html": 200, "/static/translation/messages-de.json": 200, "/favicon.ico": 404, "/api/v1/config": 200,
 	} {

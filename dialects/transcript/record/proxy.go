@@ -26,8 +26,8 @@ const maxBody = transport.ReadLimit
 
 // Proxy returns a handler that forwards clients to the world's server and records the traffic: WebSocket frames
 // except pings, and HTTP requests with their responses.
-func (r *Recording) Proxy(w transport.World) http.Handler {
-	p := &proxy{recording: r, world: w}
+func (r *Transcriber) Proxy(w transport.World) http.Handler {
+	p := &proxy{transcriber: r, world: w}
 	p.plain = &httputil.ReverseProxy{
 		Transport:      transport.RoundTripper(w),
 		Rewrite:        p.rewrite,
@@ -41,10 +41,10 @@ func (r *Recording) Proxy(w transport.World) http.Handler {
 }
 
 type proxy struct {
-	recording *Recording
-	world     transport.World
-	plain     *httputil.ReverseProxy
-	calls     pendingCalls
+	transcriber *Transcriber
+	world       transport.World
+	plain       *httputil.ReverseProxy
+	calls       pendingCalls
 }
 
 // ServeHTTP implements http.Handler.
@@ -77,8 +77,8 @@ type requestKey struct{}
 // unreachable responds with 502 if the server cannot be reached. The error is reported but not recorded, because
 // the response is not the server's.
 func (p *proxy) unreachable(w http.ResponseWriter, what string, err error) {
-	if p.recording.trouble != nil {
-		p.recording.trouble(fmt.Errorf("%s: cannot reach the server at %s: %w", what, p.world.Base().Host, err))
+	if p.transcriber.trouble != nil {
+		p.transcriber.trouble(fmt.Errorf("%s: cannot reach the server at %s: %w", what, p.world.Base().Host, err))
 	}
 	http.Error(w, "the recorder cannot reach the server", http.StatusBadGateway)
 }
@@ -97,7 +97,7 @@ func (p *proxy) rewrite(r *httputil.ProxyRequest) {
 
 func (p *proxy) modifyResponse(resp *http.Response) error {
 	from, _ := resp.Request.Context().Value(requestKey{}).(clientRequest)
-	if err := p.recordResponse(resp, from.body); err != nil || !p.recording.d.quirks.PageHasHost() {
+	if err := p.recordResponse(resp, from.body); err != nil || !p.transcriber.d.quirks.PageHasHost() {
 		return err
 	}
 	return from.origin.redirectPage(resp, p.world.Base().Host)
@@ -109,7 +109,7 @@ func (p *proxy) recordResponse(resp *http.Response, sent []byte) error {
 	req := resp.Request.Clone(context.Background())
 	req.URL.Path = trimBase(p.world, req.URL.Path)
 	req.URL.RawPath = ""
-	record := func(answer []byte) { p.recording.request(req, sent, resp, answer) }
+	record := func(answer []byte) { p.transcriber.request(req, sent, resp, answer) }
 	if resp.ContentLength < 0 || resp.ContentLength > maxBody {
 		answer := &capturingBody{ReadCloser: resp.Body}
 		answer.done = func() { record(answer.data.Bytes()) }
@@ -172,7 +172,7 @@ func hopByHopHeaders() []string {
 }
 
 func (p *proxy) socket(w http.ResponseWriter, r *http.Request) {
-	id := p.recording.newConn()
+	id := p.transcriber.newConn()
 	offered := websocket.Subprotocols(r)
 	target := *r.URL
 	target.Scheme, target.Host = "ws", p.world.Base().Host
@@ -194,7 +194,7 @@ func (p *proxy) socket(w http.ResponseWriter, r *http.Request) {
 			p.unreachable(w, "dial "+r.URL.Path, err)
 			return
 		}
-		p.recording.opened(id, r, status, "")
+		p.transcriber.opened(id, r, status, "")
 		http.Error(w, http.StatusText(status), status)
 		return
 	}
@@ -213,7 +213,7 @@ func (p *proxy) socket(w http.ResponseWriter, r *http.Request) {
 	down.SetReadLimit(transport.ReadLimit)
 	go up.Read()
 	defer func() { up.CloseAndDrain(0) }()
-	p.recording.opened(id, r, 0, "")
+	p.transcriber.opened(id, r, 0, "")
 	recorded()
 	p.relayFrames(id, up, down)
 }
@@ -254,12 +254,12 @@ func (p *proxy) relayFrames(id dialects.ConnID, up *transport.Conn, down transpo
 func (p *proxy) relayFrame(id dialects.ConnID, server bool, f transport.Message, open bool, from *transport.Conn, to transport.Socket) bool {
 	_ = to.SetWriteDeadline(time.Now().Add(transport.WriteTimeout)) // the write reports any failure
 	if open {
-		p.recording.frame(id, server, f.Type == websocket.BinaryMessage, f.Data)
+		p.transcriber.frame(id, server, f.Type == websocket.BinaryMessage, f.Data)
 		err := to.WriteMessage(f.Type, f.Data)
 		return err == nil || !transport.IsTimeout(err) // if the destination has closed, its reader reports the close code
 	}
 	code, reason := from.CloseCode()
-	p.recording.closed(id, server, code)
+	p.transcriber.closed(id, server, code)
 	if code != websocket.CloseAbnormalClosure && code != websocket.CloseNoStatusReceived {
 		msg := websocket.FormatCloseMessage(code, reason)
 		_ = to.WriteControl(websocket.CloseMessage, msg, time.Now().Add(transport.WriteTimeout)) // the relay ends in any case
@@ -269,8 +269,8 @@ func (p *proxy) relayFrame(id dialects.ConnID, server bool, f transport.Message,
 
 // ProxyTCP is Proxy for plain TCP clients. It returns the listener's error once the listener is closed and all
 // connections have ended.
-func (r *Recording) ProxyTCP(l net.Listener, w transport.World, f dialects.Framer) error {
-	p := &proxy{recording: r, world: w}
+func (r *Transcriber) ProxyTCP(l net.Listener, w transport.World, f dialects.Framer) error {
+	p := &proxy{transcriber: r, world: w}
 	ctx, cancel := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
 	defer clients.Wait()
@@ -289,14 +289,14 @@ func (p *proxy) stream(ctx context.Context, down net.Conn, f dialects.Framer) {
 	defer context.AfterFunc(ctx, func() { down.Close() })()
 	up, err := transport.ConnectTCP(ctx, p.world, f)
 	if err != nil {
-		if p.recording.trouble != nil && ctx.Err() == nil {
-			p.recording.trouble(fmt.Errorf("dial: cannot reach the server at %s: %w", p.world.Base().Host, err))
+		if p.transcriber.trouble != nil && ctx.Err() == nil {
+			p.transcriber.trouble(fmt.Errorf("dial: cannot reach the server at %s: %w", p.world.Base().Host, err))
 		}
 		return
 	}
 	go up.Read()
 	defer up.CloseAndDrain(0)
-	id := p.recording.newConn()
-	p.recording.opened(id, nil, 0, "")
+	id := p.transcriber.newConn()
+	p.transcriber.opened(id, nil, 0, "")
 	p.relayFrames(id, up, transport.NewStream(down, f))
 }

@@ -22,14 +22,14 @@ import (
 )
 
 const (
-	maxRecorded   = 64 << 20               // bytes that a recording holds in memory
+	maxRecorded   = 64 << 20               // bytes that a transcript holds in memory
 	pause         = 5 * time.Second        // gaps of this length are kept
 	groupCloseGap = 100 * time.Millisecond // maximum gap between clients that disconnect as a group
 )
 
-// A Recording builds a script from the traffic between clients and a server. Its input comes from a Proxy or a
+// A Transcriber builds a script from the traffic between clients and a server. Its input comes from a Proxy or a
 // Feed, or it is used as a dialects.Tap. Its methods may be called from any goroutine.
-type Recording struct {
+type Transcriber struct {
 	mu      sync.Mutex
 	dialect string
 	to      sink
@@ -57,7 +57,7 @@ type Recording struct {
 	signalling bool // a step with signalling was recorded
 }
 
-// sink stores the steps of a recording.
+// sink stores the steps of a transcript.
 type sink interface {
 	step(s *transcript.Step) error
 	// mark saves the current position; cut discards the steps written since.
@@ -65,47 +65,47 @@ type sink interface {
 	cut() error
 }
 
-// NewRecording starts an in-memory recording. The dialect and title go into the script's header.
-func NewRecording(dialect, title string) *Recording {
-	return newRecording(&memorySink{script: transcript.Script{Header: header(dialect, title)}}, dialect)
+// NewTranscriber starts an in-memory transcript. The dialect and title go into the script's header.
+func NewTranscriber(dialect, title string) *Transcriber {
+	return newTranscriber(&memorySink{script: transcript.Script{Header: header(dialect, title)}}, dialect)
 }
 
 func header(dialect, title string) transcript.Header {
 	return transcript.Header{Version: transcript.Version, Dialect: dialect, Title: title, Needs: []string{}}
 }
 
-func newRecording(to sink, dialect string) *Recording {
+func newTranscriber(to sink, dialect string) *Transcriber {
 	now := time.Now()
 	d := newGeneralizer(dialect)
-	return &Recording{
+	return &Transcriber{
 		dialect: dialect, to: to, d: d, start: now, now: time.Now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
 		omitBinary: d.quirks.OmitsBinary(),
 	}
 }
 
-// ToFile starts a recording that writes each step to a file immediately, so the file is a valid transcript at
+// ToFile starts a transcript that writes each step to a file immediately, so the file is a valid transcript at
 // all times. Close stops it.
-func ToFile(f File, dialect, title string) (*Recording, error) {
+func ToFile(f File, dialect, title string) (*Transcriber, error) {
 	w := &fileSink{to: f}
 	h := header(dialect, title)
 	if err := w.line(h); err != nil {
 		return nil, err
 	}
-	return newRecording(w, dialect), nil
+	return newTranscriber(w, dialect), nil
 }
 
 // Reveal registers a function that receives every secret which the script replaces with a placeholder. Call it
 // before anything is recorded.
-func (r *Recording) Reveal(f func(name, value string)) { r.d.reveal = f }
+func (r *Transcriber) Reveal(f func(name, value string)) { r.d.reveal = f }
 
 // Decode sets the codecs with which binary frames are decoded for recording. Each such step names its encoding.
-func (r *Recording) Decode(codecs map[string]transcript.Codec) { r.codecs = codecs }
+func (r *Transcriber) Decode(codecs map[string]transcript.Codec) { r.codecs = codecs }
 
 // Trouble registers a function that receives connection errors between the recorder and the server.
-func (r *Recording) Trouble(f func(error)) { r.trouble = f }
+func (r *Transcriber) Trouble(f func(error)) { r.trouble = f }
 
-// Script returns the script of an in-memory recording, or nil for a recording to a file.
-func (r *Recording) Script() *transcript.Script {
+// Script returns the script of an in-memory transcript, or nil for a transcript to a file.
+func (r *Transcriber) Script() *transcript.Script {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	h, ok := r.to.(*memorySink)
@@ -121,8 +121,8 @@ func (r *Recording) Script() *transcript.Script {
 	return &s
 }
 
-// Close stops the recording. Later traffic is still forwarded but not recorded. It returns the first write error.
-func (r *Recording) Close() error {
+// Close ends the transcript. Later traffic is still forwarded but not recorded. It returns the first write error.
+func (r *Transcriber) Close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.ended && r.going > 1 && r.err == nil {
@@ -135,10 +135,10 @@ func (r *Recording) Close() error {
 
 // Broken returns a channel that is closed when recording fails because the file cannot be written. Close returns
 // the error.
-func (r *Recording) Broken() <-chan struct{} { return r.broken }
+func (r *Transcriber) Broken() <-chan struct{} { return r.broken }
 
-// Lost returns the number of steps dropped because an in-memory recording was full.
-func (r *Recording) Lost() int {
+// Lost returns the number of steps dropped because an in-memory transcript was full.
+func (r *Transcriber) Lost() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if h, ok := r.to.(*memorySink); ok {
@@ -148,14 +148,14 @@ func (r *Recording) Lost() int {
 }
 
 // Steps returns how many steps were recorded.
-func (r *Recording) Steps() int {
+func (r *Transcriber) Steps() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.steps
 }
 
 // Parts returns the number of web page assets that were omitted, such as style sheets, scripts and images.
-func (r *Recording) Parts() int {
+func (r *Transcriber) Parts() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.parts
@@ -163,7 +163,7 @@ func (r *Recording) Parts() int {
 
 // add writes a step, preceded by the declarations it needs. fill, if not nil, completes the step, or returns false
 // to drop it.
-func (r *Recording) add(server bool, s transcript.Step, fill func(d *generalizer, s *transcript.Step) bool) {
+func (r *Transcriber) add(server bool, s transcript.Step, fill func(d *generalizer, s *transcript.Step) bool) {
 	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -196,9 +196,9 @@ func (r *Recording) add(server bool, s transcript.Step, fill func(d *generalizer
 }
 
 // trackGroupClose marks the position at which clients start to disconnect as a group. If no client acts
-// afterwards, the recording is cut there, because it is a race which of them is still notified that the others
+// afterwards, the transcript is cut there, because it is a race which of them is still notified that the others
 // left.
-func (r *Recording) trackGroupClose(server, leaves bool, now time.Time) {
+func (r *Transcriber) trackGroupClose(server, leaves bool, now time.Time) {
 	switch {
 	case server:
 	case !leaves:
@@ -214,7 +214,7 @@ func (r *Recording) trackGroupClose(server, leaves bool, now time.Time) {
 }
 
 // name returns a connection's name in the script: a, b, … z, c26, c27.
-func (r *Recording) name(id dialects.ConnID) string {
+func (r *Transcriber) name(id dialects.ConnID) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n, ok := r.names[id]; ok {
@@ -231,7 +231,7 @@ func (r *Recording) name(id dialects.ConnID) string {
 
 // Frame records a frame, as binary if it is not valid UTF-8. It implements dialects.Tap. A connection seen for the
 // first time is recorded as having dialled "/".
-func (r *Recording) Frame(id dialects.ConnID, dir dialects.Direction, data []byte) {
+func (r *Transcriber) Frame(id dialects.ConnID, dir dialects.Direction, data []byte) {
 	r.mu.Lock()
 	_, known := r.names[id]
 	r.mu.Unlock()
@@ -241,7 +241,7 @@ func (r *Recording) Frame(id dialects.ConnID, dir dialects.Direction, data []byt
 	r.frame(id, dir == dialects.Out, !utf8.Valid(data), data)
 }
 
-func (r *Recording) frame(id dialects.ConnID, server, binary bool, data []byte) {
+func (r *Transcriber) frame(id dialects.ConnID, server, binary bool, data []byte) {
 	s := transcript.Step{Who: r.name(id), Dir: ">"}
 	if r.viewFrame(s.Who, server, binary, data) {
 		return
@@ -266,8 +266,8 @@ func (r *Recording) frame(id dialects.ConnID, server, binary bool, data []byte) 
 	})
 }
 
-// newConn returns an ID for a connection that the recording's proxy accepted.
-func (r *Recording) newConn() dialects.ConnID {
+// newConn returns an ID for a connection that the transcriber's proxy accepted.
+func (r *Transcriber) newConn() dialects.ConnID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.next++
@@ -275,7 +275,7 @@ func (r *Recording) newConn() dialects.ConnID {
 }
 
 // opened records that a client connects. A non-zero status means that it was refused; req is nil for plain TCP.
-func (r *Recording) opened(id dialects.ConnID, req *http.Request, status int, note string) {
+func (r *Transcriber) opened(id dialects.ConnID, req *http.Request, status int, note string) {
 	req = r.decodeQuery(req)
 	r.add(false, transcript.Step{Who: r.name(id), Do: "dial", Note: note}, func(d *generalizer, s *transcript.Step) bool {
 		if req == nil {
@@ -308,14 +308,14 @@ func (r *Recording) opened(id dialects.ConnID, req *http.Request, status int, no
 }
 
 // deleteConn drops the name and state of a connection.
-func (r *Recording) deleteConn(id dialects.ConnID) {
+func (r *Transcriber) deleteConn(id dialects.ConnID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.d.clients, r.names[id])
 	delete(r.names, id)
 }
 
-func (r *Recording) closed(id dialects.ConnID, server bool, code int) {
+func (r *Transcriber) closed(id dialects.ConnID, server bool, code int) {
 	step := transcript.Step{Who: r.name(id), Do: "close", Code: code}
 	switch {
 	case r.hasLeft(step.Who):
@@ -329,7 +329,7 @@ func (r *Recording) closed(id dialects.ConnID, server bool, code int) {
 	r.deleteConn(id)
 }
 
-func (r *Recording) request(req *http.Request, body []byte, resp *http.Response, answer []byte) {
+func (r *Transcriber) request(req *http.Request, body []byte, resp *http.Response, answer []byte) {
 	if isPageAsset(req, resp, answer) {
 		r.mu.Lock()
 		r.parts++
@@ -358,7 +358,7 @@ func (r *Recording) request(req *http.Request, body []byte, resp *http.Response,
 }
 
 // recordResponseBody records the body of a server's HTTP response.
-func (r *Recording) recordResponseBody(d *generalizer, s *transcript.Step, answer []byte) {
+func (r *Transcriber) recordResponseBody(d *generalizer, s *transcript.Step, answer []byte) {
 	switch v, err := transcript.DecodeResponseBody(r.codecs, "", answer); {
 	case err != nil && !utf8.Valid(answer):
 		s.Expect.Body = transcript.Value{Set: true, V: transcript.Digest(answer)}
@@ -375,7 +375,7 @@ func (r *Recording) recordResponseBody(d *generalizer, s *transcript.Step, answe
 }
 
 // recordRequestBody records the body of a client's HTTP request.
-func (r *Recording) recordRequestBody(d *generalizer, s *transcript.Step, kind string, body []byte) {
+func (r *Transcriber) recordRequestBody(d *generalizer, s *transcript.Step, kind string, body []byte) {
 	v, err := transcript.DecodeJSON(body)
 	if err != nil && !utf8.Valid(body) {
 		v, s.Encoding, err = r.decodeBinary("", false, body)
@@ -398,7 +398,7 @@ func (r *Recording) recordRequestBody(d *generalizer, s *transcript.Step, kind s
 	}
 }
 
-// File is where a recording is written.
+// File is where a transcript is written.
 type File interface {
 	io.WriteSeeker
 	Truncate(size int64) error

@@ -38,7 +38,7 @@ func TestGeneralize(t *testing.T) {
 	const hex = "00112233445566778899aabbccddeeff"
 	const token = "QWxhZGRpbjpvcGVuIHNlc2FtZQ1234567890"
 	synctest.Test(t, func(t *testing.T) {
-		r := NewRecording("x", "t")
+		r := NewTranscriber("x", "t")
 		tap := dialects.Tap(r)
 		in := func(v any) { tapped(t, tap, dialects.In, v) }
 		out := func(v any) { tapped(t, tap, dialects.Out, v) }
@@ -94,7 +94,7 @@ func tapped(t *testing.T, tap dialects.Tap, dir dialects.Direction, v any) {
 // Clients that disconnect together at the end are omitted; a client that disconnects earlier is not.
 func TestGroupCloseAtEndIsOmitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := NewRecording("x", "t")
+		r := NewTranscriber("x", "t")
 		for id := range dialects.ConnID(3) {
 			r.Frame(id, dialects.In, []byte("1"))
 		}
@@ -117,7 +117,7 @@ func TestGroupCloseAtEndIsOmitted(t *testing.T) {
 }
 
 func TestRecordingInMemoryIsBounded(t *testing.T) {
-	r := NewRecording("x", "t")
+	r := NewTranscriber("x", "t")
 	r.to.(*memorySink).script.Steps = make([]transcript.Step, transcript.MaxSteps-2)
 	for i := range 40 {
 		r.Frame(dialects.ConnID(i), dialects.In, []byte("1"))
@@ -128,7 +128,7 @@ func TestRecordingInMemoryIsBounded(t *testing.T) {
 	if got := r.name(30); got != "c30" {
 		t.Errorf("the 31st connection is named %s", got)
 	}
-	big := NewRecording("x", "t")
+	big := NewTranscriber("x", "t")
 	big.to.(*memorySink).size = maxRecorded - 100
 	big.Frame(1, dialects.In, []byte(`"`+strings.Repeat("x ", 100)+`"`))
 	if big.Lost() == 0 {
@@ -138,7 +138,7 @@ func TestRecordingInMemoryIsBounded(t *testing.T) {
 
 // TestRecordBinary checks that a tap records both text and binary frames.
 func TestRecordBinary(t *testing.T) {
-	r := NewRecording("x", "t")
+	r := NewTranscriber("x", "t")
 	r.Frame(1, dialects.In, []byte{0xa1, 0x00})
 	r.Frame(1, dialects.Out, []byte(`"x"`))
 	steps := r.Script().Steps

@@ -27,7 +27,7 @@ func (r *roster) add(own, announced []string, now time.Time) {
 
 // Outsiders returns the number of participants that are not connected through the recorder, among those announced
 // at least age ago. A recorded client may be announced to others shortly before it receives its own ID.
-func (r *Recording) Outsiders(age time.Duration) (n int) {
+func (r *Transcriber) Outsiders(age time.Duration) (n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, since := range r.d.roster.outsiders {
@@ -38,8 +38,8 @@ func (r *Recording) Outsiders(age time.Duration) (n int) {
 	return n
 }
 
-// MarkOutsiders ends a closed recording with an "incomplete" step if it has outsiders, and returns their number.
-func (r *Recording) MarkOutsiders() (int, error) {
+// MarkOutsiders ends a closed transcript with an "incomplete" step if it has outsiders, and returns their number.
+func (r *Transcriber) MarkOutsiders() (int, error) {
 	n := r.Outsiders(0)
 	if n == 0 {
 		return 0, nil
@@ -50,7 +50,7 @@ func (r *Recording) MarkOutsiders() (int, error) {
 }
 
 // HasSignalling reports whether a step for which transcript.IsSignalling holds was recorded.
-func (r *Recording) HasSignalling() bool {
+func (r *Transcriber) HasSignalling() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.signalling

@@ -135,7 +135,7 @@ func TestSecrets(t *testing.T) {
 	server := replay.Handler(secretsServer(t))
 	defer server.Close()
 	for _, dialect := range []string{"nkmedia", "asn", "ahoy", "x"} {
-		r := NewRecording(dialect, "t")
+		r := NewTranscriber(dialect, "t")
 		secrets := map[string]string{}
 		r.Reveal(func(name, value string) { secrets[name] = value })
 		proxy := replay.Handler(r.Proxy(server))
@@ -164,7 +164,7 @@ func TestSecrets(t *testing.T) {
 
 // An ordinary word is not replaced in other text, even if it is also a password.
 func TestOrdinaryWordsAreNotRedacted(t *testing.T) {
-	r := NewRecording("nkmedia", "t")
+	r := NewTranscriber("nkmedia", "t")
 	for _, v := range []string{`{"cmd":"x","data":{"pass":"guest"}}`, `{"cmd":"y","data":{"text":"a guest of guests"}}`} {
 		r.Frame(1, dialects.In, []byte(v))
 	}

@@ -8,7 +8,7 @@ import (
 	"dragoman/dialects/transcript"
 )
 
-// memorySink stores a recording in memory.
+// memorySink stores a transcript in memory.
 type memorySink struct {
 	script transcript.Script
 	size   int

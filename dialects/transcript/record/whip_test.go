@@ -14,7 +14,7 @@ func TestWHIPCredentialsAreNotRecorded(t *testing.T) {
 		"/livekit/whip/v1": "https://meet.example.org/livekit/whip/v1/planted-1",
 		"/whep/standup":    "/whep/standup/planted-1",
 	} {
-		r := NewRecording("livekit", "t")
+		r := NewTranscriber("livekit", "t")
 		created := &http.Response{StatusCode: http.StatusCreated, Header: http.Header{"Location": {session}}}
 		r.request(httptest.NewRequestWithContext(t.Context(), http.MethodPost, endpoint, nil), nil, created, nil)
 		r.request(httptest.NewRequestWithContext(t.Context(), http.MethodDelete, session, nil), nil, &http.Response{StatusCode: http.StatusOK}, nil)

@@ -20,15 +20,15 @@ import (
 )
 
 var (
-	errFileSize  = errors.New("the transcript has reached its size limit, recording.file_size")
-	errTotalSize = errors.New("the recording directory has reached recording.total_size; delete transcripts or raise the limit")
+	errFileSize  = errors.New("the transcript has reached its size limit, transcripts.file_size")
+	errTotalSize = errors.New("the transcript directory has reached transcripts.total_size; delete transcripts or raise the limit")
 
 	// fileName matches the names that create generates. The API cannot access other files.
 	fileName  = regexp.MustCompile(`^\d{8}-\d{6}-[\w-]+\.jsonl$`)
 	notInName = regexp.MustCompile(`\W+`)
 )
 
-// folder manages the directory recording.dir.
+// folder manages the directory transcripts.dir.
 type folder struct {
 	cfg Config
 
@@ -38,13 +38,13 @@ type folder struct {
 }
 
 func dirError(err error) error {
-	return &bridge.Error{Code: bridge.Unavailable, Msg: "recording.dir: " + err.Error(), Err: err}
+	return &bridge.Error{Code: bridge.Unavailable, Msg: "transcripts.dir: " + err.Error(), Err: err}
 }
 
 // prepare creates the directory and measures its transcripts.
 func (d *folder) prepare() error {
 	if d.cfg.Dir == "" {
-		return bridge.Errorf(bridge.NotSupported, "recording is not enabled: set recording.dir")
+		return bridge.Errorf(bridge.NotSupported, "transcripts are not enabled: set transcripts.dir")
 	}
 	if err := os.MkdirAll(d.cfg.Dir, 0o700); err != nil {
 		return dirError(err)
@@ -65,15 +65,15 @@ func (d *folder) measure() error {
 }
 
 // list returns the transcripts, the newest first.
-func (d *folder) list() ([]admin.RecordingFile, error) {
-	files := []admin.RecordingFile{}
+func (d *folder) list() ([]admin.TranscriptFile, error) {
+	files := []admin.TranscriptFile{}
 	entries, err := os.ReadDir(d.cfg.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return files, dirError(err)
 	}
 	for _, e := range slices.Backward(entries) {
 		if info, err := d.stat(e.Name()); err == nil {
-			files = append(files, admin.RecordingFile{Name: e.Name(), Bytes: info.Size()})
+			files = append(files, admin.TranscriptFile{Name: e.Name(), Bytes: info.Size()})
 		}
 	}
 	return files, nil
@@ -85,7 +85,7 @@ func (d *folder) stat(name string) (fs.FileInfo, error) {
 			return info, nil
 		}
 	}
-	return nil, bridge.Errorf(bridge.NotFound, "transcript not found in recording.dir")
+	return nil, bridge.Errorf(bridge.NotFound, "transcript not found in transcripts.dir")
 }
 
 // open returns a reader for the lines that a transcript contains now.
@@ -113,7 +113,7 @@ func (d *folder) remove(name string) error {
 		return err
 	}
 	if d.writing[name] {
-		return bridge.Errorf(bridge.Exists, "cannot delete the transcript while it is being written; stop its recording first")
+		return bridge.Errorf(bridge.Exists, "cannot delete the transcript while it is being written; stop its tap first")
 	}
 	if err := os.Remove(filepath.Join(d.cfg.Dir, name)); err != nil {
 		return dirError(err)

@@ -22,7 +22,7 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// Config holds the keys of the "recording" configuration section. Sizes are in bytes.
+// Config holds the keys of the "transcripts" configuration section. Sizes are in bytes.
 type Config struct {
 	Dir                   string
 	FileSize, TotalSize   int64
@@ -45,7 +45,7 @@ type Hub struct {
 	mu           sync.Mutex
 	closed       bool
 	dialects     []string
-	recordings   []*tap // running, or stopped by a limit and not yet switched off
+	fileTaps     []*tap // running, or stopped by a limit and not yet switched off
 	participants map[string]*conn
 	failures     []admin.FailedConnection
 }
@@ -85,10 +85,10 @@ func (h *Hub) Stats() Stats {
 	return Stats{Running: int64(len(*h.running.Load())), Refused: h.refused.Load(), Stopped: h.stopped.Load()}
 }
 
-// Record implements admin.Taps. When it switches a recording off, it waits until the files are complete.
+// Record implements admin.Taps. When it switches a tap off, it waits until the files are complete.
 func (h *Hub) Record(of admin.Selection, on bool) error {
 	if of == (admin.Selection{}) {
-		return bridge.Errorf(bridge.BadRequest, "nothing selected for recording: specify a dialect, a room or both")
+		return bridge.Errorf(bridge.BadRequest, "nothing selected for a transcript: specify a dialect, a room or both")
 	}
 	if of.Room != "" {
 		id, err := bridge.Normalize(of.Room)
@@ -101,8 +101,8 @@ func (h *Hub) Record(of admin.Selection, on bool) error {
 		return h.start(of)
 	}
 	h.mu.Lock()
-	t := h.recording(of)
-	h.recordings = without(h.recordings, t)
+	t := h.findTap(of)
+	h.fileTaps = without(h.fileTaps, t)
 	h.mu.Unlock()
 	if t != nil {
 		t.stop(nil)
@@ -120,7 +120,7 @@ func (h *Hub) start(of admin.Selection) error {
 	if of.Dialect != "" && !slices.Contains(h.dialects, of.Dialect) {
 		return bridge.Errorf(bridge.NotFound, "dialect %q is not enabled on this node; enabled: %s", of.Dialect, strings.Join(h.dialects, ", "))
 	}
-	old := h.recording(of)
+	old := h.findTap(of)
 	if old != nil && old.failure() == "" {
 		return nil
 	}
@@ -128,11 +128,11 @@ func (h *Hub) start(of admin.Selection) error {
 	if err := h.add(t); err != nil {
 		return err
 	}
-	h.recordings = append(without(h.recordings, old), t)
-	if len(h.recordings) > h.cfg.Taps {
-		h.recordings = slices.DeleteFunc(h.recordings, func(t *tap) bool { return t.failure() != "" })
+	h.fileTaps = append(without(h.fileTaps, old), t)
+	if len(h.fileTaps) > h.cfg.Taps {
+		h.fileTaps = slices.DeleteFunc(h.fileTaps, func(t *tap) bool { return t.failure() != "" })
 	}
-	h.cfg.Log.Info("signalling recording started", "dialect", of.Dialect, "room", of.Room)
+	h.cfg.Log.Info("transcript tap started", "dialect", of.Dialect, "room", of.Room)
 	title := "all clients of a node"
 	if of.Room != "" {
 		title = "the clients in room " + of.Room
@@ -143,9 +143,9 @@ func (h *Hub) start(of admin.Selection) error {
 	return nil
 }
 
-// recording returns the recording with the given selection, or nil. h.mu must be held.
-func (h *Hub) recording(of admin.Selection) *tap {
-	for _, t := range h.recordings {
+// findTap returns the tap with the given selection, or nil. h.mu must be held.
+func (h *Hub) findTap(of admin.Selection) *tap {
+	for _, t := range h.fileTaps {
 		if t.of == of {
 			return t
 		}
@@ -161,7 +161,7 @@ func (h *Hub) add(t *tap) error {
 		return bridge.Errorf(bridge.Unavailable, "the node is stopping")
 	case len(running) >= h.cfg.Taps:
 		h.refused.Add(1)
-		return bridge.Errorf(bridge.TooMany, "too many recordings and live views (%d running); stop one or raise recording.taps", len(running))
+		return bridge.Errorf(bridge.TooMany, "too many taps and live views (%d running); stop one or raise transcripts.taps", len(running))
 	}
 	running = append(slices.Clone(running), t)
 	h.running.Store(&running)
@@ -183,7 +183,7 @@ func (h *Hub) run(t *tap, w *writer) {
 	t.stop(errors.Join(err, w.close()))
 	if why := t.failure(); why != "" {
 		h.stopped.Add(1)
-		h.cfg.Log.Warn("signalling recording stopped", "dialect", t.of.Dialect, "room", t.of.Room, "reason", why)
+		h.cfg.Log.Warn("transcript tap stopped", "dialect", t.of.Dialect, "room", t.of.Room, "reason", why)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -194,7 +194,7 @@ func (h *Hub) run(t *tap, w *writer) {
 // Watch implements admin.Taps.
 func (h *Hub) Watch(ctx context.Context, participant string, to io.Writer) error {
 	if !h.cfg.Live {
-		return bridge.Errorf(bridge.NotSupported, "the live view of signalling is disabled on this node: set recording.live")
+		return bridge.Errorf(bridge.NotSupported, "the live view of signalling is disabled on this node: set transcripts.live")
 	}
 	h.mu.Lock()
 	c := h.participants[participant]
@@ -215,14 +215,17 @@ func errNotHere() error {
 	return bridge.Errorf(bridge.NotFound, "the participant is not connected to this node; in a cluster, use the node that the client is connected to")
 }
 
-// Recordings implements admin.Taps.
-func (h *Hub) Recordings() (admin.Recordings, error) {
+// Recordings is the released name of Transcripts.
+func (h *Hub) Recordings() (admin.Transcripts, error) { return h.Transcripts() }
+
+// Transcripts implements admin.Taps.
+func (h *Hub) Transcripts() (admin.Transcripts, error) {
 	files, err := h.folder.list()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	all := admin.Recordings{Enabled: h.cfg.Dir != "", Dialects: slices.Clone(h.dialects), Recordings: []admin.Recording{}, Files: files}
-	for _, t := range h.recordings {
-		all.Recordings = append(all.Recordings, admin.Recording{Selection: t.of, Since: t.since, Stopped: t.failure()})
+	all := admin.Transcripts{Enabled: h.cfg.Dir != "", Dialects: slices.Clone(h.dialects), Recordings: []admin.Tap{}, Files: files}
+	for _, t := range h.fileTaps {
+		all.Recordings = append(all.Recordings, admin.Tap{Selection: t.of, Since: t.since, Stopped: t.failure()})
 	}
 	return all, err
 }

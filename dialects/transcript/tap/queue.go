@@ -72,10 +72,10 @@ func (b *backlog) add(e event, limit int) {
 	}
 }
 
-// tap is the queue between the connections and one recording or live view.
+// tap is the queue between the connections and transcript files or a live view.
 type tap struct {
 	of    admin.Selection
-	only  *conn // the connection of a live view; nil for a recording
+	only  *conn // the connection of a live view; nil for files
 	since time.Time
 	limit int           // maximum queue size in bytes
 	wake  chan struct{} // signals new events, or that the tap has stopped
@@ -103,7 +103,7 @@ func (t *tap) push(e event) {
 	switch {
 	case t.stopped:
 	case t.size+e.size() > t.limit:
-		t.stopped, t.err = true, errors.New("the recording cannot keep up with the traffic; record fewer clients or raise recording.buffer")
+		t.stopped, t.err = true, errors.New("the tap cannot keep up with the traffic; record fewer clients or raise transcripts.buffer")
 	default:
 		t.queue, t.size = append(t.queue, e), t.size+e.size()
 		t.stopped = t.only != nil && e.kind == closed

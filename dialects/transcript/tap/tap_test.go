@@ -162,9 +162,9 @@ func TestLiveKitIsReadable(t *testing.T) {
 
 func TestLimitsStopARecording(t *testing.T) {
 	for key, change := range map[string]func(*Config){
-		"recording.file_size":  func(c *Config) { c.FileSize = 4000 },
-		"recording.total_size": func(c *Config) { c.TotalSize = 4000 },
-		"recording.buffer":     func(c *Config) { c.Buffer = 4000 },
+		"transcripts.file_size":  func(c *Config) { c.FileSize = 4000 },
+		"transcripts.total_size": func(c *Config) { c.TotalSize = 4000 },
+		"transcripts.buffer":     func(c *Config) { c.Buffer = 4000 },
 	} {
 		inRig(t, "ahoy", change, func(t *testing.T, r *rig) {
 			of := admin.Selection{Dialect: "ahoy"}
@@ -186,14 +186,14 @@ func TestLimitsStopARecording(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	inRig(t, "ahoy", func(c *Config) { c.Dir, c.Live = "", false }, func(t *testing.T, r *rig) {
-		checkWords(t, fmt.Sprint(r.Watch(t.Context(), joinRoom(r.dial("/"), "a").At.Self.ID.String(), io.Discard)), "recording.live", "")
-		checkWords(t, fmt.Sprint(r.Record(admin.Selection{Room: "a"}, true)), "recording.dir", "")
+		checkWords(t, fmt.Sprint(r.Watch(t.Context(), joinRoom(r.dial("/"), "a").At.Self.ID.String(), io.Discard)), "transcripts.live", "")
+		checkWords(t, fmt.Sprint(r.Record(admin.Selection{Room: "a"}, true)), "transcripts.dir", "")
 	})
 	inRig(t, "ahoy", nil, func(t *testing.T, r *rig) {
 		for _, room := range []string{"../a", "../a", "b"} {
 			r.must(r.Record(admin.Selection{Room: room}, true))
 		}
-		checkWords(t, fmt.Sprint(r.Record(admin.Selection{Room: "c"}, true), r.Stats()), "recording.taps {2 1 0}", "")
+		checkWords(t, fmt.Sprint(r.Record(admin.Selection{Room: "c"}, true), r.Stats()), "transcripts.taps {2 1 0}", "")
 		checkWords(t, fmt.Sprint(r.Record(admin.Selection{Dialect: "x"}, true)), "enabled: ahoy", "")
 		checkWords(t, fmt.Sprint(r.Record(admin.Selection{}, true)), "dialect room", "")
 		r.must(os.WriteFile(filepath.Join(r.cfg.Dir, "identity.key"), nil, 0o600))
@@ -246,7 +246,7 @@ func TestStuckViewerDoesNotBlockClients(t *testing.T) {
 		for range 100 {
 			sendText(c, "1")
 		}
-		checkWords(t, (*r.running.Load())[0].failure(), "recording.buffer", "")
+		checkWords(t, (*r.running.Load())[0].failure(), "transcripts.buffer", "")
 		from.Close()
 	})
 }

@@ -28,8 +28,8 @@ type writer struct {
 
 type script struct {
 	*record.Feed
-	recording *record.Recording
-	out       output
+	transcriber *record.Transcriber
+	out         output
 }
 
 func newWriter(title string, create func(string) (output, error)) *writer {
@@ -82,7 +82,7 @@ func (w *writer) write(e event) error {
 		w.connection(s, e)
 	}
 	select {
-	case <-s.recording.Broken():
+	case <-s.transcriber.Broken():
 		delete(w.scripts, dialect)
 		return s.close()
 	default:
@@ -117,7 +117,7 @@ func (s *script) exchange(x *exchange) {
 	s.Request(x.request, x.body, x.response, x.answer)
 }
 
-func (s *script) close() error { return errors.Join(s.recording.Close(), s.out.Close()) }
+func (s *script) close() error { return errors.Join(s.transcriber.Close(), s.out.Close()) }
 
 func (w *writer) close() (err error) {
 	for _, s := range w.scripts {

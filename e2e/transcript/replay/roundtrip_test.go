@@ -21,7 +21,7 @@ func recordFile(t *testing.T, name string) *transcript.Script {
 	var made *transcript.Script
 	synctest.Test(t, func(t *testing.T) {
 		server := Handler(newToy())
-		r := record.NewRecording(s.Dialect, s.Title)
+		r := record.NewTranscriber(s.Dialect, s.Title)
 		proxy := Handler(r.Proxy(server))
 		if err := Play(t.Context(), s, proxy); err != nil {
 			t.Error(err)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -12,10 +13,10 @@ import (
 
 // Taps record the signalling of this node's clients as transcripts.
 type Taps interface {
-	Recordings() (Recordings, error)
-	// Record starts or stops a recording. It is idempotent.
+	Transcripts() (Transcripts, error)
+	// Record starts or stops a tap. It is idempotent.
 	Record(of Selection, on bool) error
-	// Open and Remove take the name of a file as Recordings lists it.
+	// Open and Remove take the name of a file as Transcripts lists it.
 	Open(name string) (io.ReadCloser, error)
 	Remove(name string) error
 	// Watch writes the transcript of one participant's connection until the connection or ctx ends. If it returns
@@ -29,23 +30,26 @@ type Selection struct {
 	Room    string `json:"room,omitempty"`
 }
 
-// Recordings lists the recordings and the transcript files.
-type Recordings struct {
-	Enabled    bool            `json:"enabled"` // recording.dir is set
-	Dialects   []string        `json:"dialects"`
-	Recordings []Recording     `json:"recordings"`
-	Files      []RecordingFile `json:"files"`
+// Transcripts lists the taps and the transcript files.
+type Transcripts struct {
+	Enabled    bool             `json:"enabled"` // transcripts.dir is set
+	Dialects   []string         `json:"dialects"`
+	Recordings []Tap            `json:"recordings"`
+	Files      []TranscriptFile `json:"files"`
 }
 
-// Recording is a recording that was started.
-type Recording struct {
+// Recordings is the released name of Transcripts.
+type Recordings = Transcripts
+
+// Tap writes the transcripts of a selection.
+type Tap struct {
 	Selection
 	Since   time.Time `json:"since"`
 	Stopped string    `json:"stopped,omitempty"` // the reason, if it stopped by itself
 }
 
-// RecordingFile is a transcript in recording.dir.
-type RecordingFile struct {
+// TranscriptFile is a transcript in transcripts.dir.
+type TranscriptFile struct {
 	Name  string `json:"name"`
 	Bytes int64  `json:"bytes"`
 }
@@ -73,10 +77,14 @@ func (d *Dialect) mountTaps(mux *http.ServeMux) {
 	if d.cfg.Taps == nil {
 		return
 	}
-	mux.Handle("GET /api/v1/recordings", d.guard(d.recordings))
-	mux.Handle("POST /api/v1/recordings", d.guard(d.record))
-	mux.Handle("DELETE /api/v1/recordings/{file}", d.guard(d.removeRecording))
-	mux.Handle("GET /api/v1/recordings/{file}", d.guardPrivate(d.download))
+	handle := func(route string, h http.Handler) {
+		mux.Handle(route, h)
+		mux.Handle(strings.Replace(route, "transcripts", "recordings", 1), h) // a released alias
+	}
+	handle("GET /api/v1/transcripts", d.guard(d.listTranscripts))
+	handle("POST /api/v1/transcripts", d.guard(d.record))
+	handle("DELETE /api/v1/transcripts/{file}", d.guard(d.removeTranscript))
+	handle("GET /api/v1/transcripts/{file}", d.guardPrivate(d.download))
 	mux.Handle("GET /api/v1/participants/{id}/wire", d.guardPrivate(d.wire))
 }
 
@@ -93,8 +101,8 @@ func (d *Dialect) guardPrivate(h handler) http.Handler {
 	})
 }
 
-func (d *Dialect) recordings(w http.ResponseWriter, _ *http.Request) error {
-	all, err := d.cfg.Taps.Recordings()
+func (d *Dialect) listTranscripts(w http.ResponseWriter, _ *http.Request) error {
+	all, err := d.cfg.Taps.Transcripts()
 	if err == nil {
 		writeJSON(w, http.StatusOK, all)
 	}
@@ -112,10 +120,10 @@ func (d *Dialect) record(w http.ResponseWriter, r *http.Request) error {
 	if err := d.cfg.Taps.Record(in.Selection, in.On); err != nil {
 		return err
 	}
-	return d.recordings(w, r)
+	return d.listTranscripts(w, r)
 }
 
-func (d *Dialect) removeRecording(w http.ResponseWriter, r *http.Request) error {
+func (d *Dialect) removeTranscript(w http.ResponseWriter, r *http.Request) error {
 	err := d.cfg.Taps.Remove(r.PathValue("file"))
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)
@@ -132,7 +140,7 @@ func (d *Dialect) download(w http.ResponseWriter, r *http.Request) error {
 	defer f.Close()
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 	if _, err := io.Copy(flushWriter{w}, f); err != nil {
-		d.log.Warn("download of a recording failed", "err", err)
+		d.log.Warn("download of a transcript failed", "err", err)
 		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http breaks the connection, so the client sees that the file is incomplete
 	}
 	return nil
