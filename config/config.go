@@ -210,7 +210,7 @@ type Lobby struct {
 type Log struct {
 	// Minimum log level. One of: debug, info, warn, error.
 	Level string
-	// Log levels for individual components, such as media=debug. Components: each dialect, admin, livekit, media,
+	// Log levels for individual components, such as media=debug. Components: each dialect, admin, sip, whip, media,
 	// turn, store, mail, cluster, webhooks, recorder and traces. Empty: log.level applies to all.
 	Parts []string
 	// Log format. auto selects text on a terminal and JSON otherwise. One of: auto, text, json.

@@ -114,6 +114,7 @@ func Load(o Options) (*Loaded, error) {
 	l.Unused = in.unused()
 	in.warnOfOpenRooms(l.Rooms)
 	l.Warnings = in.warnings
+	l.warnOfUnknownLogParts()
 	if err := l.Validate(); err != nil {
 		in.problems.add("", err)
 	}

@@ -1,7 +1,9 @@
 package config
 
 import (
+	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 )
 
@@ -24,6 +26,17 @@ func (l Log) check(p *Problems) {
 		part, level, ok := strings.Cut(one, "=")
 		if _, known := levels[strings.ToLower(strings.TrimSpace(level))]; !ok || !known || strings.TrimSpace(part) == "" {
 			p.addf("log.parts", "%q is invalid: expected COMPONENT=LEVEL, such as media=debug, with the level debug, info, warn or error", one)
+		}
+	}
+}
+
+// warnOfUnknownLogParts only warns, so that a misspelled component does not keep an upgraded node from starting.
+func (l *Loaded) warnOfUnknownLogParts() {
+	known := append(sectionNames(l.sections), "admin", "cluster", "mail", "media", "recorder", "sip", "store", "traces", "turn", "webhooks", "whip")
+	for _, one := range l.Log.Parts {
+		part, _, _ := strings.Cut(one, "=")
+		if part = strings.TrimSpace(part); !slices.Contains(known, part) {
+			l.Warn("log.parts", fmt.Sprintf("unknown component %q is ignored: use one of %s", part, strings.Join(known, ", ")))
 		}
 	}
 }

@@ -136,3 +136,10 @@ func TestGeneratedFilesHaveNoWarnings(t *testing.T) {
 		}
 	}
 }
+
+func TestUnknownLogPart(t *testing.T) {
+	l, err := Load(Options{Sections: sections(), File: file(t, "log: {parts: [media=debug, ahoy=warn, sip=info, meida=debug]}")})
+	if err != nil || len(l.Warnings) != 1 || !strings.Contains(l.Warnings.Error(), `dragoman.yaml:1: log.parts: unknown component "meida"`) {
+		t.Errorf("%v, %v", l.Warnings, err)
+	}
+}
