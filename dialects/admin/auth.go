@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/json"
@@ -134,7 +135,13 @@ const maxBody = 64 << 10
 
 // readJSON decodes a request body. Unknown fields and trailing data are errors.
 func readJSON(w http.ResponseWriter, r *http.Request, to any) error {
-	dec := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return bridge.Errorf(bridge.BadRequest, "the request body is larger than %d KiB", maxBody>>10)
+	} else if err != nil {
+		return &bridge.Error{Code: bridge.BadRequest, Msg: "cannot read the request body", Err: err}
+	}
+	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(to); err != nil {
 		return &bridge.Error{Code: bridge.BadRequest, Msg: describeJSONError(err), Err: err}

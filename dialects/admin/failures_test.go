@@ -56,3 +56,12 @@ func TestEventStreamThatCannotStartFails(t *testing.T) {
 		t.Errorf("status %d, want 503", w.Code)
 	}
 }
+
+func TestLargeBodyNamesTheLimit(t *testing.T) {
+	n, padding := start(t, func(*Config) {}), strings.Repeat(" ", maxBody)
+	for _, body := range []string{`{"id": "` + padding + `"}`, `{"id": "a"}` + padding} {
+		if status, text := n.do("POST", "/api/v1/rooms", full, body); status != 400 || !strings.Contains(text, "larger than 64 KiB") {
+			t.Errorf("%d %s", status, text)
+		}
+	}
+}
