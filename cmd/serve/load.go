@@ -3,6 +3,7 @@ package serve
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"time"
 
 	"dragoman/bridge"
@@ -56,13 +57,17 @@ func (m *monitor) watchLoad(ctx context.Context) {
 		m.load.Record(u)
 		status := m.load.Status()
 		m.gossipLoad(status)
-		switch {
-		case status.Level > level:
-			m.log.Warn("load is high; refusing some new clients", "level", status.Level.String(), "percent", percent(status.Load), "limit", status.Key)
-		case status.Level < level:
-			m.log.Info("load has fallen", "level", status.Level.String(), "percent", percent(status.Load))
-		}
+		logLoadChange(m.log, level, status)
 		level = status.Level
+	}
+}
+
+func logLoadChange(log *slog.Logger, was load.Level, status load.Status) {
+	switch {
+	case status.Level > was:
+		log.Warn("load is high; refusing some new clients", "load", status.Level.String(), "percent", percent(status.Load), "limit", status.Key)
+	case status.Level < was:
+		log.Info("load has fallen", "load", status.Level.String(), "percent", percent(status.Load))
 	}
 }
 

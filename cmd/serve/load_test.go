@@ -1,9 +1,11 @@
 package serve
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"strings"
@@ -206,5 +208,16 @@ func TestReadinessOfAClusterWithoutTheStore(t *testing.T) {
 	wait(t, "the node is ready because no node has the database", func() bool { return cut.checkReady() == nil })
 	if status, text := get(t, "http://"+nodes[1].Ports().Admin+"/readyz"); status == 200 && !strings.Contains(text, "degraded: ") {
 		t.Errorf("/readyz hides the outage: %s", text)
+	}
+}
+
+func TestLoadLogKeepsItsSeverity(t *testing.T) {
+	for was, want := range map[load.Level]string{load.Open: "WARN", load.Full: "INFO"} {
+		var out bytes.Buffer
+		logLoadChange(slog.New(slog.NewJSONHandler(&out, nil)), was, load.Status{Level: load.Busy})
+		var line struct{ Level, Load string }
+		if err := json.Unmarshal(out.Bytes(), &line); err != nil || line.Level != want || line.Load != "busy" {
+			t.Errorf("%s: %v", &out, err)
+		}
 	}
 }
