@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/lkproto"
 	"dragoman/dialects/transcript/record"
