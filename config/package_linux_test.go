@@ -3,8 +3,10 @@ package config
 import (
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -91,6 +93,10 @@ func TestNotices(t *testing.T) {
 }
 
 func TestUnitReloadsWithoutKillProgram(t *testing.T) {
+	// A shell cannot trap a signal that it inherits as ignored, as under nohup. A handled signal is reset by exec.
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
 	const prefix = "\nExecReload=/bin/sh -c '"
 	_, rest, _ := strings.Cut(deployFile(t, "dragoman.service", prefix, "\nSystemCallFilter=@system-service mincore\n"), prefix)
 	command, _, _ := strings.Cut(rest, "'\n")
