@@ -47,6 +47,13 @@ func (f *RoomFeed) Attach(peer bridge.Peer, o bridge.SendOptions) error {
 	return f.sync()
 }
 
+// Detach drops all streams from the peer. The feed then ignores events until the next Load.
+func (f *RoomFeed) Detach() {
+	f.allowed = false
+	_ = f.sync() // the session may have dropped the streams, or closed the peer
+	*f = RoomFeed{Only: f.Only}
+}
+
 // Observe applies a room event.
 func (f *RoomFeed) Observe(e bridge.Event) error {
 	if f.named == nil { // not loaded
@@ -67,14 +74,22 @@ func (f *RoomFeed) Observe(e bridge.Event) error {
 	case bridge.Published:
 		f.streams = append(f.streams, feedStream{id: e.Pub.ID, owner: e.Pub.Owner})
 		return f.update(&f.streams[len(f.streams)-1], f.wants(e.Pub.Owner))
+	case bridge.PublicationChanged: // a skipped stream may be available now
+		if i := f.find(e.Pub.ID); i >= 0 {
+			return f.update(&f.streams[i], f.wants(e.Pub.Owner))
+		}
 	case bridge.Unpublished:
-		if i := slices.IndexFunc(f.streams, func(s feedStream) bool { return s.id == e.Pub.ID }); i >= 0 {
+		if i := f.find(e.Pub.ID); i >= 0 {
 			err := f.update(&f.streams[i], false)
 			f.streams = slices.Delete(f.streams, i, i+1)
 			return err
 		}
 	}
 	return nil
+}
+
+func (f *RoomFeed) find(id bridge.PublicationID) int {
+	return slices.IndexFunc(f.streams, func(s feedStream) bool { return s.id == id })
 }
 
 // match records whether a participant matches Only, and reports whether that has changed.

@@ -42,8 +42,7 @@ func newCall(s *Server, invite message, t trunk) *call {
 			invite: invite, flow: invite.flow, localTag: rand.Text(), remoteSeq: invite.req.CSeq().SeqNo,
 			answer: newRetransmitter(), request: newRetransmitter(), sessionTimer: newStoppedTimer(),
 		},
-		entry:   entry{entryTimer: newStoppedTimer()},
-		meeting: meeting{streams: map[bridge.PublicationID]bool{}},
+		entry: entry{entryTimer: newStoppedTimer()},
 	}
 }
 

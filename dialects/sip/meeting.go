@@ -14,8 +14,8 @@ type meeting struct {
 	self         bridge.Participant // zero in the entry room
 	waiting      bool
 	pub          bridge.PublicationID
-	audio        bridge.TrackState             // of pub
-	streams      map[bridge.PublicationID]bool // the others' publications with audio; true if the peer sends it
+	audio        bridge.TrackState // of pub
+	feed         dialects.RoomFeed
 	consentRule  string
 	recording    bool
 	noticeQueued bool // the notice of a recording has not been played to its end
@@ -35,15 +35,15 @@ func (c *call) onMoved(ctx context.Context, e bridge.SessionMoved) {
 // enterRoom replaces the call's view of its room.
 func (c *call) enterRoom(ctx context.Context, at bridge.Snapshot, greeting string) {
 	c.self, c.waiting, c.consentRule, c.recording = at.Self, at.Waiting, at.Room.Consent, at.Room.Recording
-	for id := range c.streams {
-		c.dropStream(id)
-	}
+	c.feed.Detach()
 	if c.waiting {
 		c.interrupt(promptWaiting)
 		return
 	}
+	c.feed.Load(at)
+	c.logFeedError(c.feed.Attach(c.peer, bridge.SendOptions{NoVideo: true}))
 	for _, p := range at.Publications {
-		c.updateStream(p)
+		c.followOwnAudio(p.ID, p.Audio)
 	}
 	if c.interrupt(); c.recording {
 		c.playRecordingNotice(ctx)
@@ -62,13 +62,14 @@ func (c *call) enterRoom(ctx context.Context, at bridge.Snapshot, greeting strin
 }
 
 func (c *call) onRoomEvent(ctx context.Context, e bridge.Event) {
+	c.logFeedError(c.feed.Observe(e))
 	switch e := e.(type) {
 	case bridge.Published:
-		c.updateStream(e.Pub)
+		c.followOwnAudio(e.Pub.ID, e.Pub.Audio)
 	case bridge.PublicationChanged:
-		c.updateStream(e.Pub)
+		c.followOwnAudio(e.Pub.ID, e.Pub.Audio)
 	case bridge.Unpublished:
-		c.onUnpublished(e.Pub.ID)
+		c.followOwnAudio(e.Pub.ID, bridge.Absent)
 	case bridge.Changed:
 		c.onChanged(ctx, e.P)
 	case bridge.MuteAsked:
@@ -93,11 +94,11 @@ func (c *call) onRoomEvent(ctx context.Context, e bridge.Event) {
 // returnToWaitingRoom replaces the peer, which the session has closed.
 func (c *call) returnToWaitingRoom(ctx context.Context) {
 	c.waiting = true
+	c.feed.Detach()
 	if slices.Contains(c.session.Peers(), c.peer) {
 		return
 	}
 	c.pub, c.audio = bridge.PublicationID{}, bridge.Absent
-	clear(c.streams)
 	if err := c.connect(ctx); err != nil {
 		c.end(bridge.MessageOf(err))
 		return
@@ -107,31 +108,17 @@ func (c *call) returnToWaitingRoom(ctx context.Context) {
 	c.play(promptWaiting)
 }
 
-// updateStream adds another participant's audio to the mix, or announces a change of the caller's own.
-func (c *call) updateStream(p bridge.Publication) {
-	switch {
-	case p.ID == c.pub:
-		c.setAudioState(p.Audio)
-	case p.Owner == c.self.ID || p.Audio == bridge.Absent:
-		c.dropStream(p.ID)
-	case !c.streams[p.ID]:
-		c.streams[p.ID] = c.peer.Send(p.ID, bridge.SendOptions{NoVideo: true}) == nil
+func (c *call) logFeedError(err error) {
+	if err != nil {
+		c.log.Warn("could not update the caller's audio mix", "err", err)
 	}
 }
 
-func (c *call) dropStream(id bridge.PublicationID) {
-	if c.streams[id] {
-		_ = c.peer.Drop(id) // the session may have dropped it
+// followOwnAudio applies a publication's audio state, if the publication is the caller's.
+func (c *call) followOwnAudio(id bridge.PublicationID, is bridge.TrackState) {
+	if id == c.pub {
+		c.setAudioState(is)
 	}
-	delete(c.streams, id)
-}
-
-func (c *call) onUnpublished(id bridge.PublicationID) {
-	if id != c.pub {
-		c.dropStream(id)
-		return
-	}
-	c.setAudioState(bridge.Absent)
 }
 
 // setAudioState announces a change of the caller's microphone.
@@ -157,13 +144,9 @@ func (c *call) onChanged(ctx context.Context, p bridge.Participant) {
 	if p.Hand.IsZero() && !was.Hand.IsZero() {
 		c.play(promptHandDown)
 	}
-	if p.Can == was.Can || c.waiting {
-		return
+	if p.Can != was.Can && !c.waiting {
+		_ = c.publish(ctx, true) // a listener cannot publish
 	}
-	for id := range c.streams { // the session drops all streams when Subscribing is lost
-		c.streams[id] = c.peer.Send(id, bridge.SendOptions{NoVideo: true}) == nil
-	}
-	_ = c.publish(ctx, true) // a listener cannot publish
 }
 
 func (c *call) onRecording(ctx context.Context, on bool) {
