@@ -272,7 +272,7 @@ func (e *Engine) Close() error {
 		})
 	}
 	wg.Wait()
-	err := e.closeUDP()
+	err := e.port.Close()
 	if e.tcpMux != nil {
 		err = errors.Join(err, e.tcpMux.Close())
 	}

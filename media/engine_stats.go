@@ -6,11 +6,9 @@ import (
 	"dragoman/bridge"
 )
 
-// Sockets returns the counters of the engine's sockets. The portable engine fills in only the TCP counters.
-func (e *Engine) Sockets() (s Sockets) {
-	if e.port != nil {
-		s = socketsOf(e.port.Stats())
-	}
+// Sockets returns the counters of the engine's sockets.
+func (e *Engine) Sockets() Sockets {
+	s := socketsOf(e.port.Stats())
 	if e.tcp != nil {
 		s.TCP, s.TCPRefused = e.tcp.Connections()
 	}
@@ -44,11 +42,7 @@ func (e *Engine) Stats() Stats {
 		s.Publications++
 		s.Subscriptions += max(pub.tracks[bridge.Audio].Receivers(), pub.tracks[bridge.Video].Receivers())
 	}
-	if e.port != nil {
-		s.Dropped.addPortDrops(e.port.Stats())
-	} else {
-		s.Dropped.Socket = e.udp.Dropped()
-	}
+	s.Dropped.addPortDrops(e.port.Stats())
 	if e.tcp != nil {
 		s.Dropped.Socket += e.tcp.Dropped()
 	}

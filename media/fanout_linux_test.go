@@ -12,7 +12,6 @@ import (
 	"dragoman/media/estimate"
 	"dragoman/media/forward"
 	"dragoman/media/internal/secure"
-	"dragoman/media/internal/socket"
 	"dragoman/media/port"
 	"dragoman/media/srtp"
 )
@@ -76,7 +75,7 @@ func newFanOut(tb testing.TB, n int) *fanOut {
 	track := forward.NewTrack()
 	track.Feed(source, 1)
 	clock := timebase{time.Now()}
-	if f.port, err = port.Open(port.Config{Addr: "127.0.0.1:0", Buffer: socket.BufferSize, Now: clock.now}); err != nil {
+	if f.port, err = port.Open(port.Config{Addr: "127.0.0.1:0", Buffer: socketBuffer, Now: clock.now}); err != nil {
 		tb.Fatal(err)
 	}
 	for i := range n {

@@ -235,7 +235,7 @@ func (f *flow) ReceiveRTCP(b []byte, out *port.Batch) {
 	f.readRTCP(b, out)
 }
 
-// openLink creates the flow's link. p is nil on the portable engine.
+// openLink creates the flow's link.
 func (f *flow) openLink(p *port.Port) {
 	f.link = secure.NewLink(secure.Config{Lock: &f.recvMu, Receiver: f, Port: p, Now: f.now})
 }

@@ -17,14 +17,14 @@ func TestImports(t *testing.T) {
 		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "hugepages": {"golang.org/x/sys/"},
 		"recorder/capture/capturetest": {"github.com/thesyncim/gopus"},
 		"recorder/capture":             {"dragoman/bridge", "dragoman/media", "github.com/bluenviron/mediacommon/", "github.com/pion/rtp", "github.com/thesyncim/gopus", "github.com/zaf/g711"},
-		"internal/plain":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/internal/socket", "dragoman/media/mix", "dragoman/media/sdp", "dragoman/media/srtp"},
+		"internal/plain":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/mix", "dragoman/media/port", "dragoman/media/sdp", "dragoman/media/srtp"},
 		"mix":                          {"github.com/thesyncim/gopus", "github.com/zaf/g711"},
 		"recorder":                     {"dragoman/bridge", "dragoman/media", "github.com/minio/minio-go/v7"},
 		"internal/codec":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},
 		"mediatest":                    {"dragoman/e2e/testkit/leaks", "dragoman/media/synth", "github.com/pion/", "go.uber.org/goleak"},
 		"internal/transport":           {"dragoman/media/internal/secure", "dragoman/media/srtp", "github.com/pion/"},
-		"internal/socket":              {"dragoman/media/port", "github.com/pion/", "golang.org/x/"},
-		"internal/secure":              {"dragoman/media/estimate", "dragoman/media/forward", "dragoman/media/internal/socket", "dragoman/media/port", "dragoman/media/srtp", "github.com/pion/"},
+		"internal/socket":              {"dragoman/media/port"},
+		"internal/secure":              {"dragoman/media/estimate", "dragoman/media/forward", "dragoman/media/port", "dragoman/media/srtp", "github.com/pion/"},
 	}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.IsDir() || strings.Contains(path, "testdata") {

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/pion/ice/v4"
 	"github.com/pion/rtcp"
 	"github.com/pion/webrtc/v4"
 
@@ -240,7 +239,6 @@ type candidates struct {
 // minute later.
 type roaming struct {
 	chosen atomic.Pointer[udpPath] // nil while ICE has selected no pair, or a TCP pair
-	remote ice.Candidate           // remote candidate of chosen, if known; used only by the agent's goroutine
 	ufrag  string                  // local ufrag, changed by an ICE restart; guarded by the peer's negotiationMu
 }
 

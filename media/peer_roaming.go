@@ -42,11 +42,7 @@ func (m *roaming) setLocalUfrag(ufrag string) bool {
 func (p *peer) shouldSwitchPair(request *stun.Message, _, remote ice.Candidate, _ *ice.CandidatePair) bool {
 	m, was := &p.roaming, p.roaming.chosen.Load()
 	at, ok := secure.AddrOf(remote)
-	if was == nil || !ok || !remote.NetworkType().IsUDP() {
-		return false
-	}
-	if at == was.at {
-		m.remote = remote
+	if was == nil || !ok || at == was.at || !remote.NetworkType().IsUDP() {
 		return false
 	}
 	after := movedAfter
@@ -57,21 +53,11 @@ func (p *peer) shouldSwitchPair(request *stun.Message, _, remote ice.Candidate, 
 		return false
 	}
 	p.log.Info("client address changed", "from", was.at.String())
-	m.remote = remote
 	m.chosen.Store(&udpPath{at, p.e.now()}) // Pion reports the change later, possibly after the next request
 	return true
 }
 
 // silence returns the time since the last packet from the client's previous address.
 func (p *peer) silence(was udpPath) time.Duration {
-	var last time.Duration
-	switch m := &p.roaming; {
-	case p.e.port != nil:
-		last = time.Duration(p.e.port.Heard(p.flow.link, was.at))
-	case m.remote != nil:
-		last = m.remote.LastReceived().Sub(p.e.begin)
-	default:
-		return 0
-	}
-	return time.Duration(p.e.now()) - max(last, time.Duration(was.since))
+	return time.Duration(p.e.now() - max(p.e.port.Heard(p.flow.link, was.at), was.since))
 }

@@ -8,25 +8,18 @@ import (
 
 	"github.com/pion/ice/v4"
 	"github.com/pion/stun/v4"
+
+	"dragoman/media/port"
 )
-
-// silentFor is a candidate from which nothing has come for a time.
-type silentFor struct {
-	ice.Candidate
-	time time.Duration
-}
-
-func (c silentFor) LastReceived() time.Time { return time.Now().Add(-c.time) }
 
 const oldAddress, otherAddress = "192.0.2.1", "192.0.2.2"
 
-// roamingPeer is a peer whose ICE has chosen a path some time ago.
+// roamingPeer is a peer whose ICE has chosen a path some time ago, and has received nothing since.
 func roamingPeer(ago time.Duration) *peer {
-	p := &peer{e: &shared{timebase: timebase{time.Now().Add(-time.Hour)}}, log: slog.New(slog.DiscardHandler)}
+	p := &peer{e: &shared{port: &port.Port{}, timebase: timebase{time.Now().Add(-time.Hour)}}, log: slog.New(slog.DiscardHandler)}
 	p.roaming.setLocalUfrag("first")
 	was, _ := ice.NewCandidateHost(&ice.CandidateHostConfig{Network: "udp", Address: oldAddress, Port: 1000})
 	p.roaming.setSelectedPair(was, was, p.e.now()-int64(ago))
-	p.roaming.remote = silentFor{time: time.Hour}
 	return p
 }
 
@@ -52,8 +45,7 @@ func TestWhenAClientIsFollowed(t *testing.T) {
 				request.Add(stun.AttrUseCandidate, nil)
 			}
 			for silence, want := range map[time.Duration]bool{tt.after - 1: false, tt.after: true} {
-				p := roamingPeer(time.Minute)
-				p.roaming.remote = silentFor{time: silence}
+				p := roamingPeer(silence)
 				if got := p.shouldSwitchPair(request, nil, candidateAt(t, tt.address), nil); got != want {
 					t.Errorf("%+v: followed after %s: %t", tt, silence, got)
 				}

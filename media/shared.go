@@ -29,11 +29,8 @@ type shared struct {
 	advertise *advertiser
 	blank     []byte // a black VP8 key frame
 
-	reach  *port.Reach // the local addresses that clients can use
-	port   *port.Port  // nil on the portable engine
-	udp    *socket.UDP // portable engine only
+	port   *port.Port
 	tcp    *socket.TCP // nil: none
-	udpMux ice.UDPMux  // portable engine only
 	tcpMux *ice.TCPMuxDefault
 
 	pubs            registry
@@ -82,21 +79,17 @@ func (e *shared) agentOptions(link *secure.Link, tcp bool) ([]ice.AgentOption, e
 	if err != nil {
 		return nil, err
 	}
-	udpMux, tcpMux := e.udpMux, ice.TCPMux(e.tcpMux)
-	if e.port != nil {
-		udpMux, tcpMux = e.port.Mux(link), link.TCPMux(e.tcpMux)
-	}
 	all := []ice.AgentOption{
-		ice.WithNet(network), ice.WithUDPMux(udpMux), ice.WithCandidateTypes([]ice.CandidateType{ice.CandidateTypeHost}),
+		ice.WithNet(network), ice.WithUDPMux(e.port.Mux(link)), ice.WithCandidateTypes([]ice.CandidateType{ice.CandidateTypeHost}),
 		ice.WithMulticastDNSMode(ice.MulticastDNSModeDisabled), ice.WithDisableActiveTCP(),
 		ice.WithHostAcceptanceMinWait(0), ice.WithPrflxAcceptanceMinWait(0),
 		ice.WithSrflxAcceptanceMinWait(0), ice.WithRelayAcceptanceMinWait(0),
 	}
 	networks := []ice.NetworkType{ice.NetworkTypeUDP4, ice.NetworkTypeUDP6}
 	if tcp && e.tcpMux != nil {
-		all, networks = append(all, ice.WithTCPMux(tcpMux)), append(networks, ice.NetworkTypeTCP4, ice.NetworkTypeTCP6)
+		all, networks = append(all, ice.WithTCPMux(link.TCPMux(e.tcpMux))), append(networks, ice.NetworkTypeTCP4, ice.NetworkTypeTCP6)
 	}
-	if e.cfg.Loopback || e.reach.At.Addr().IsLoopback() {
+	if e.cfg.Loopback || e.port.Reach().At.Addr().IsLoopback() {
 		all = append(all, ice.WithIncludeLoopback())
 	}
 	return append(all, ice.WithNetworkTypes(networks)), nil

@@ -32,7 +32,7 @@ type Drops struct {
 	Malformed uint64 // not RTP or RTCP
 	Forged    uint64 // failed SRTP authentication
 	Replayed  uint64 // rejected by SRTP replay protection
-	Unknown   uint64 // from addresses that belong to no connection; counted by the fast engine only
+	Unknown   uint64 // from addresses that belong to no connection
 	Unrouted  uint64 // matching no negotiated m-line or codec
 	Duplicate uint64
 	Stale     uint64 // too late, or beyond the queue that waits for a new connection's SRTP keys
@@ -76,7 +76,7 @@ func (s *Stats) add(o Stats) {
 	s.Dropped.Failed += o.Dropped.Failed
 }
 
-// addPortDrops copies the drop counters of the fast engine's port. Its other counters are in Sockets.
+// addPortDrops copies the drop counters of the UDP port. Its other counters are in Sockets.
 func (d *Drops) addPortDrops(c port.Stats) { d.Socket, d.Unknown = c.Full, c.Unknown }
 
 // counts returns the sum of the flow's counters.
@@ -156,7 +156,7 @@ type Sockets struct {
 	TCPRefused uint64 // TCP connections refused at the limit
 }
 
-// socketsOf converts the counters of the fast engine's port, except those reported in Drops.
+// socketsOf converts the counters of the UDP port, except those reported in Drops.
 func socketsOf(c port.Stats) Sockets {
 	return Sockets{Strangers: c.Strangers, Overrun: c.QueueFull, Truncated: c.Truncated, Unsent: c.Failed, Splits: c.Splits}
 }

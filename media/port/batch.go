@@ -33,6 +33,8 @@ type Target struct {
 	from atomic.Pointer[netip.Addr]   // source address; nil: the system chooses
 	last atomic.Int64                 // when a packet last arrived from the address, to a second; 0: never
 	at   [LoopsMost + 1]batchPosition // indexed by batch, each used only by its own loop; the last is for the spare batch
+
+	control atomic.Pointer[sourceControl] // cached by the portable device
 }
 
 // batchPosition locates a target's packets in a batch.

@@ -32,6 +32,11 @@ func open(t testing.TB, cfg Config) *Port {
 	return p
 }
 
+func forBothDevices(t *testing.T, test func(t *testing.T, portable bool)) {
+	t.Run("batched", func(t *testing.T) { test(t, false) })
+	t.Run("portable", func(t *testing.T) { test(t, true) })
+}
+
 func client(t testing.TB, network string) *net.UDPConn {
 	t.Helper()
 	ip := net.IPv4(127, 0, 0, 1)
@@ -49,7 +54,9 @@ func client(t testing.TB, network string) *net.UDPConn {
 
 // Packets that a client sends come back, a hundred of each, in one batch over
 // real sockets: whole, in order, none twice.
-func TestSockets(t *testing.T) {
+func TestSockets(t *testing.T) { forBothDevices(t, testSockets) }
+
+func testSockets(t *testing.T, portable bool) {
 	for _, x := range []struct{ addr, network, to string }{
 		{"127.0.0.1:0", "udp4", "127.0.0.1"}, {":0", "udp4", "127.0.0.1"}, {":0", "udp6", "::1"}, {"[::1]:0", "udp6", "::1"},
 	} {
@@ -60,7 +67,7 @@ func TestSockets(t *testing.T) {
 			c.Close()
 		}
 		t.Run(x.addr+" "+x.network, func(t *testing.T) {
-			p := open(t, Config{Addr: x.addr, Loops: 2, Loopback: true})
+			p := open(t, Config{Addr: x.addr, Portable: portable, Loops: 2, Loopback: true})
 			const copies = 100
 			c := client(t, x.network)
 			from := c.LocalAddr().(*net.UDPAddr).AddrPort()
@@ -182,10 +189,13 @@ func TestWritersDoNotQueue(t *testing.T) {
 }
 
 // Nothing is allocated per packet.
-func TestSocketAllocations(t *testing.T) {
-	p := open(t, Config{Addr: "127.0.0.1:0"})
+func TestSocketAllocations(t *testing.T) { forBothDevices(t, testSocketAllocations) }
+
+func testSocketAllocations(t *testing.T, portable bool) {
+	p := open(t, Config{Addr: ":0", Portable: portable})
 	c := client(t, "udp4")
 	to, body := NewTarget(c.LocalAddr().(*net.UDPAddr).AddrPort()), make([]byte, 1000)
+	to.from.Store(new(to.to.Addr()))
 	q := &Port{cfg: p.cfg}
 	var b Batch
 	b.init(q, p.loops[0].dev, 0)
@@ -236,4 +246,18 @@ func TestReadWithin(t *testing.T) {
 	if err != nil || string(in.bufs[0][:in.size[0]]) != "one" {
 		t.Errorf("read %q, %v", in.bufs[0][:in.size[0]], err)
 	}
+}
+
+func TestLongPacketIsCounted(t *testing.T) {
+	forBothDevices(t, func(t *testing.T, portable bool) {
+		p := open(t, Config{Addr: "127.0.0.1:0", Portable: portable})
+		if _, err := client(t, "udp4").WriteTo(make([]byte, bufferSize+1), p.LocalAddr()); err != nil {
+			t.Fatal(err)
+		}
+		for deadline := time.Now().Add(testkit.Timeout); p.Stats() != (Stats{Truncated: 1}); <-time.After(time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatalf("the counters are %+v", p.Stats())
+			}
+		}
+	})
 }

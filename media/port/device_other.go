@@ -11,3 +11,9 @@ import (
 func listen(string, string, int, int) ([]device, *net.UDPAddr, error) {
 	return nil, nil, errors.ErrUnsupported
 }
+
+// setBuffers requests large socket buffers. Getting smaller ones is not an error.
+func setBuffers(c *net.UDPConn, size int) {
+	_ = c.SetReadBuffer(size)
+	_ = c.SetWriteBuffer(size)
+}

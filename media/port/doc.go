@@ -1,5 +1,5 @@
-// Package port implements the UDP port that all connections share. It reads and writes many packets per system
-// call, handles RTP and RTCP itself, and passes other packets to ICE through ice.UDPMux.
+// Package port implements the UDP port that all connections share. On Linux it reads and writes many packets per
+// system call. It handles RTP and RTCP itself and passes other packets to ICE through ice.UDPMux.
 //
 // A Port has one loop per socket; the kernel spreads clients over them (SO_REUSEPORT). A loop classifies packets
 // by their first byte (RFC 7983). STUN and DTLS are queued for the connection's agent; RTP and RTCP go to the

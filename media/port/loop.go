@@ -9,7 +9,7 @@ import (
 
 // device is the platform-specific socket.
 type device interface {
-	// receive waits for packets and reads as many as fit. If within is not 0, it returns empty after that time.
+	// receive waits for packets and reads as many as fit. If within is not 0, it may return empty after that time.
 	receive(in *inbox, within time.Duration) error
 	// send sends messages without blocking. It returns the number sent, and the error of the first unsent one.
 	send(messages []message, pieces [][]byte) (int, error)

@@ -16,6 +16,8 @@ import (
 type Config struct {
 	// Addr is where to listen, "host:port", as for net.ListenUDP.
 	Addr string
+	// Portable selects one socket with one system call per packet, even if the system has batched I/O.
+	Portable bool
 	// Loops is how many sockets share the port; 0: one.
 	Loops int
 	// Buffer is the requested buffer size of each socket, in bytes.
@@ -84,10 +86,15 @@ type Stats struct {
 	Splits    uint64 // messages that had to be sent packet by packet
 }
 
-// Open opens a port and starts its loops. It returns errors.ErrUnsupported on systems without batched sockets.
+// Open opens a port and starts its loops.
 func Open(cfg Config) (*Port, error) {
-	devices, reach, err := Listen(cfg.Addr, cfg.Here, func(network, addr string) ([]device, *net.UDPAddr, error) {
-		return listen(network, addr, max(cfg.Loops, 1), cfg.Buffer)
+	devices, reach, err := bind(cfg.Addr, cfg.Here, func(network, addr string) ([]device, *net.UDPAddr, error) {
+		if !cfg.Portable {
+			if all, at, err := listen(network, addr, max(cfg.Loops, 1), cfg.Buffer); !errors.Is(err, errors.ErrUnsupported) {
+				return all, at, err
+			}
+		}
+		return listenPortable(network, addr, cfg.Buffer)
 	})
 	if err != nil {
 		return nil, err
@@ -106,7 +113,9 @@ func start(cfg Config, reach *Reach, devices []device) *Port {
 		p.loops = append(p.loops, newLoop(p, i, d))
 	}
 	p.spare.init(p, devices[0], LoopsMost)
-	allowThreads(len(p.loops))
+	if p.Batched() {
+		allowThreads(len(p.loops))
+	}
 	for _, l := range p.loops {
 		p.wg.Go(l.run)
 	}
@@ -118,6 +127,12 @@ func (p *Port) LocalAddr() net.Addr { return net.UDPAddrFromAddrPort(p.reach.At)
 
 // Reach returns the addresses on which the port is reachable.
 func (p *Port) Reach() *Reach { return p.reach }
+
+// Batched reports whether the port uses batched system calls.
+func (p *Port) Batched() bool {
+	_, single := p.loops[0].dev.(*portable)
+	return !single
+}
 
 // Segments reports whether UDP segmentation offload is in use.
 func (p *Port) Segments() bool { return p.loops[0].dev.segments() }
@@ -157,7 +172,9 @@ func (p *Port) Close() error {
 		errs = append(errs, l.dev.close())
 	}
 	p.wg.Wait()
-	allowThreads(-len(p.loops))
+	if p.Batched() {
+		allowThreads(-len(p.loops))
+	}
 	return errors.Join(errs...)
 }
 

@@ -91,9 +91,9 @@ func (r *Reach) addresses() []netip.Addr {
 	return m.all
 }
 
-// Listen opens a socket on addr, "host:port". If that is a loopback address and here is set, it first tries to
+// bind opens sockets on addr, "host:port". If that is a loopback address and here is set, it first tries to
 // listen on all interfaces with Reach.Here, which fails if the port is taken on any of them.
-func Listen[S any](addr string, here bool, open func(network, addr string) (S, *net.UDPAddr, error)) (S, *Reach, error) {
+func bind(addr string, here bool, open func(network, addr string) ([]device, *net.UDPAddr, error)) ([]device, *Reach, error) {
 	if want, err := netip.ParseAddrPort(addr); err == nil && here && want.Addr().IsLoopback() {
 		network, all := "udp4", netip.IPv4Unspecified()
 		if want.Addr().Is6() {

@@ -1,15 +1,8 @@
-//go:build long
-
 package port
 
 import (
-	"fmt"
 	"net"
 	"net/netip"
-	"os"
-	"os/exec"
-	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -17,28 +10,29 @@ import (
 )
 
 // A host with several addresses answers from the one that received the request, and sends later packets from it
-// too, singly and in batches. The test runs in its own network namespace, so it needs root or user namespaces, and
-// Debian's iproute2.
+// too, singly and in batches.
 func TestAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
-	if !ownNetwork(t, "10.1.0.1/24", "10.1.0.5/24", "fd01::1/64", "fd01::5/64") {
-		return
-	}
-	for _, x := range []struct{ listen, client, first, second string }{
-		{"0.0.0.0:0", "10.1.0.1", "10.1.0.1", "10.1.0.5"},
-		{":0", "10.1.0.1", "10.1.0.1", "10.1.0.5"},
-		{":0", "127.0.0.1", "127.0.0.1", "127.0.0.2"},
-		{":0", "fd01::1", "fd01::1", "fd01::5"},
-	} {
+	forBothDevices(t, func(t *testing.T, portable bool) {
+		// With Config.Here, the first case has an IPv4 socket on all interfaces. The second has a dual-stack socket.
+		checkSources(t, portable, []sourceCase{{"127.0.0.1:0", "127.0.0.1", "127.0.0.2"}, {":0", "127.0.0.1", "127.0.0.2"}})
+	})
+}
+
+// sourceCase is a listen address and two addresses of the host. The client uses the first.
+type sourceCase struct{ listen, first, second string }
+
+func checkSources(t *testing.T, portable bool, cases []sourceCase) {
+	for _, x := range cases {
 		t.Run(x.listen+" at "+x.second, func(t *testing.T) {
-			p := open(t, Config{Addr: x.listen, Loops: 2, Loopback: true})
+			p := open(t, Config{Addr: x.listen, Portable: portable, Here: true, Loops: 2, Loopback: true})
 			h := &taker{answer: func(b []byte, out *Batch) {}}
-			conn, err := p.Mux(h).GetConn("a", &net.UDPAddr{IP: net.ParseIP(x.client)})
+			conn, err := p.Mux(h).GetConn("a", &net.UDPAddr{IP: net.ParseIP(x.first)})
 			if err != nil {
 				t.Fatal(err)
 			}
 			a := conn.(*handle)
 			defer a.Close()
-			c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(x.client)})
+			c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(x.first)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -72,12 +66,12 @@ func TestAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
 				t.Fatal(err)
 			}
 			hears(t, c, x.second, 1)
-			dev := p.loops[0].dev
 			for _, n := range []int{1, 2} {
-				pieces := [][]byte{[]byte("123"), []byte("456")}
-				if sent, err := dev.send([]message{{to, 0, n}}, pieces); sent != 1 || err != nil {
-					t.Fatal(sent, err)
-				}
+				p.Together(func(out *Batch) {
+					for range n {
+						add(out, smallPacket, 'x', to, nil)
+					}
+				})
 				hears(t, c, x.second, n)
 			}
 			// A check to another address does not change the source address; only a nomination does.
@@ -89,6 +83,10 @@ func TestAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
 			if got := to.source().String(); got != x.first {
 				t.Errorf("packets leave from %s, not where the client has chosen to send", got)
 			}
+			if err := p.Send(make([]byte, smallPacket), to); err != nil {
+				t.Fatal(err)
+			}
+			hears(t, c, x.first, 1)
 		})
 	}
 }
@@ -106,35 +104,4 @@ func hears(t *testing.T, c *net.UDPConn, from string, n int) {
 			t.Errorf("it came from %s, not from %s", got, from)
 		}
 	}
-}
-
-// ownNetwork runs the test once more, in a network of its own that has these addresses. It
-// reports whether this is that run.
-func ownNetwork(t *testing.T, addresses ...string) bool {
-	t.Helper()
-	const mark = "PORT_TEST_NETWORK"
-	if os.Getenv(mark) != "" {
-		for _, args := range append([]string{"link set lo up"}, addresses...) {
-			if strings.Contains(args, "/") {
-				args = fmt.Sprintf("addr add %s dev lo", args)
-			}
-			if out, err := exec.Command("ip", strings.Fields(args)...).CombinedOutput(); err != nil {
-				t.Fatalf("ip %s: %v: %s", args, err, out)
-			}
-		}
-		return true
-	}
-	c := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-	c.Env = append(os.Environ(), mark+"=1")
-	c.SysProcAttr = &syscall.SysProcAttr{
-		Cloneflags:  syscall.CLONE_NEWNET | syscall.CLONE_NEWUSER,
-		UidMappings: []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}},
-		GidMappings: []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getgid(), Size: 1}},
-	}
-	out, err := c.CombinedOutput()
-	if err != nil {
-		t.Fatalf("in a network of its own: %v\n%s(this needs user namespaces, and Debian's iproute2)", err, out)
-	}
-	t.Logf("in a network of its own:\n%s", out)
-	return false
 }

@@ -13,8 +13,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
-	"dragoman/media/internal/socket"
 	"dragoman/media/mix"
+	"dragoman/media/port"
 	"dragoman/media/sdp"
 	"dragoman/media/srtp"
 )
@@ -53,7 +53,7 @@ type Stats struct {
 type Conn struct {
 	options bridge.PlainOptions
 	udp     *net.UDPConn
-	sender  *socket.Sender
+	sender  port.Sender
 	handler Handler
 	done    chan struct{}
 	keys    keyDetector // used only by the reading goroutine
@@ -83,7 +83,7 @@ func Open(ports *Ports, o bridge.PlainOptions, h Handler) (*Conn, error) {
 		options: o, udp: udp, handler: h, done: make(chan struct{}),
 		ssrc: rand.Uint32(), seq: uint16(rand.N(1 << 15)), timestamp: rand.Uint32(), restarted: true,
 	}
-	if c.sender, err = socket.NewSender(udp); err != nil {
+	if c.sender, err = port.NewSender(udp); err != nil {
 		return nil, errors.Join(err, udp.Close())
 	}
 	go c.read()
@@ -201,7 +201,7 @@ func (c *Conn) sendPacket(payload []byte, timestamp uint32, to netip.AddrPort) {
 	} else {
 		b = append(b, payload...)
 	}
-	if c.sender.Send(b, to) != nil {
+	if c.sender.Send(b, nil, to) != nil {
 		c.stats.Unsent++
 		return
 	}

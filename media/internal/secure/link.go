@@ -10,7 +10,6 @@ import (
 	"github.com/pion/ice/v4"
 	"github.com/pion/rtcp"
 
-	"dragoman/media/internal/socket"
 	"dragoman/media/port"
 	"dragoman/media/srtp"
 )
@@ -30,7 +29,7 @@ type Config struct {
 	// one lock and not two.
 	Lock     *sync.Mutex
 	Receiver Receiver
-	Port     *port.Port   // nil: the portable engine
+	Port     *port.Port
 	Now      func() int64 // the engine's clock, in nanoseconds
 }
 
@@ -60,11 +59,10 @@ const maxEarly = 128
 // NewLink returns a link that carries nothing until it is started.
 func NewLink(cfg Config) *Link { return &Link{cfg: cfg} }
 
-// detour is the destination of packets that bypass the fast engine's UDP port.
+// detour is the destination of packets that are sent by TCP.
 type detour struct {
-	path *tcpPath // nil: not by TCP
+	path *tcpPath
 	addr net.Addr // remote address on path
-	conn net.Conn // the ICE connection, on the portable engine
 }
 
 // Start makes the link encrypt and decrypt from now on.
@@ -99,13 +97,6 @@ func (l *Link) Close() { l.closed, l.receive, l.early = true, nil, nil }
 // SelectTarget sends to an address through the port from now on.
 func (l *Link) SelectTarget(to *port.Target) { l.udp.Store(to) }
 
-// SelectConn sends through ICE's own connection, if the engine has no port.
-func (l *Link) SelectConn(conn net.Conn) {
-	if l.cfg.Port == nil {
-		l.detour.Store(&detour{conn: conn})
-	}
-}
-
 // Active reports whether the link has its keys. It is false for a nil link.
 func (l *Link) Active() bool { return l != nil && l.send.Load() != nil }
 
@@ -113,7 +104,7 @@ func (l *Link) Active() bool { return l != nil && l.send.Load() != nil }
 func (l *Link) SelectPair(local, remote ice.Candidate) {
 	l.overTCP.Store(local.NetworkType().IsTCP())
 	to, ok := AddrOf(remote)
-	if !ok || l.cfg.Port == nil {
+	if !ok {
 		return
 	}
 	if c := l.consent.Load(); c != nil {
@@ -161,9 +152,6 @@ func (l *Link) Packet(b []byte, now int64, out *port.Batch) bool {
 	return true
 }
 
-// Take handles a packet that ICE has read, and reports whether it was RTP or RTCP.
-func (l *Link) Take(b []byte) bool { return l.Packet(b, l.cfg.Now(), nil) }
-
 // open decrypts a packet for the Receiver. Config.Lock is held.
 func (l *Link) open(b []byte, now int64, out *port.Batch) {
 	var err error
@@ -207,14 +195,7 @@ func (l *Link) write(b []byte) error {
 		return l.cfg.Port.Send(b, to)
 	}
 	to := l.detour.Load()
-	if to.path != nil {
-		_, err := to.path.WriteTo(b, to.addr)
-		return err
-	}
-	n, err := to.conn.Write(b)
-	if n == 0 && err == nil { // ICE hides the socket's write error
-		return socket.ErrFull
-	}
+	_, err := to.path.WriteTo(b, to.addr)
 	return err
 }
 

@@ -38,7 +38,7 @@ func TestMediaBeforeTheKeys(t *testing.T) {
 	room := make([]byte, 0, 64) // reused for every packet, as in a read loop
 	for seq := range uint16(maxEarly + 2) {
 		header := append(binary.BigEndian.AppendUint16(append(room, 0x80, 96), seq), 0, 0, 0, 0, 0, 0, 0, 7)
-		l.Take(theirs.Stream(7).Seal(header, []byte("sound")))
+		l.Packet(theirs.Stream(7).Seal(header, []byte("sound")), 1, nil)
 	}
 	l.Start(theirs, receive)
 	if len(n.got) != maxEarly || n.got[0] != 0 || n.got[maxEarly-1] != maxEarly-1 || n.rejected != 2 {

@@ -9,7 +9,6 @@ import (
 
 	"dragoman/media/estimate"
 	"dragoman/media/forward"
-	"dragoman/media/internal/socket"
 	"dragoman/media/port"
 	"dragoman/media/srtp"
 )
@@ -112,7 +111,7 @@ func (w *Writer) seal(p *forward.Packet) error {
 		return nil
 	}
 	err := w.link.write(b)
-	if errors.Is(err, port.ErrFull) || errors.Is(err, socket.ErrFull) {
+	if errors.Is(err, port.ErrFull) {
 		return forward.ErrCongested
 	}
 	return err

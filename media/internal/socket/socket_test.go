@@ -4,11 +4,11 @@ import (
 	"errors"
 	"io"
 	"net"
-	"net/netip"
 	"testing"
 	"time"
 
 	"dragoman/e2e/testkit"
+	"dragoman/media/port"
 )
 
 // If a client does not read its TCP connection, video is dropped first, then all packets, and Write never blocks.
@@ -32,7 +32,7 @@ func TestTCPWriteDoesNotWait(t *testing.T) {
 	fill := func(b []byte) (n int) {
 		for {
 			if _, err := c.Write(b); err != nil {
-				if !errors.Is(err, ErrFull) {
+				if !errors.Is(err, port.ErrFull) {
 					t.Fatal(err)
 				}
 				return n
@@ -87,40 +87,5 @@ func TestTCPConnectionsAreCounted(t *testing.T) {
 	}
 	if _, err := c.Write([]byte{1}); !errors.Is(err, io.ErrClosedPipe) {
 		t.Error(err)
-	}
-}
-
-func TestUDPWrite(t *testing.T) {
-	for _, network := range []string{"127.0.0.1:0", ":0"} {
-		a, err := ListenUDP(network, false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer a.Close()
-		b, err := ListenUDP("127.0.0.1:0", false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer b.Close()
-		to := b.LocalAddr().(*net.UDPAddr).AddrPort()
-		buf := make([]byte, 2000)
-		for _, size := range []int{1, smallPacket - 1, smallPacket, 1400} {
-			if n, err := a.WriteToAddrPort(make([]byte, size), to); n != size || err != nil {
-				t.Fatal(n, err)
-			}
-			if n, _, err := b.ReadFromAddrPort(buf); n != size || err != nil {
-				t.Fatal(n, err)
-			}
-		}
-		if n, err := a.WriteTo(make([]byte, 1400), b.LocalAddr()); n != 1400 || err != nil {
-			t.Fatal(n, err)
-		}
-		packet := make([]byte, 1200)
-		if n := testing.AllocsPerRun(100, func() { _, _ = a.WriteToAddrPort(packet, to) }); n != 0 {
-			t.Errorf("%v allocations per packet", n)
-		}
-		if _, err := a.WriteToAddrPort(packet, netip.MustParseAddrPort("0.0.0.0:0")); err == nil {
-			t.Error("a write to 0.0.0.0:0 succeeded")
-		}
 	}
 }

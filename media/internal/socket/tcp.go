@@ -1,3 +1,5 @@
+// Package socket implements the ICE-TCP listener. A packet whose write would block is dropped, because waiting would
+// delay every subscriber of the same publisher.
 package socket
 
 import (
@@ -6,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dragoman/media/port"
 )
 
 // TCP accepts a limited number of ICE-TCP connections. Each has its own send queue, so a client that does not read
@@ -19,6 +23,8 @@ type TCP struct {
 
 const (
 	maxTCP = 4096
+	// smallPacket is the size, in bytes, below which a packet counts as audio, RTCP or STUN.
+	smallPacket = 400
 	// tcpQueue is how many bytes may wait for a client; above videoQueue only small
 	// packets are taken.
 	tcpQueue   = 128 << 10
@@ -59,7 +65,7 @@ func (l *TCP) Accept() (net.Conn, error) {
 // Connections returns how many connections are open, and how many were refused at the limit.
 func (l *TCP) Connections() (open int64, refused uint64) { return l.open.Load(), l.refused.Load() }
 
-// Dropped counts the writes that ended in ErrFull.
+// Dropped counts the writes that ended in port.ErrFull.
 func (l *TCP) Dropped() uint64 { return l.full.Load() }
 
 // tcpConn is a connection that is written to by a goroutine of its own.
@@ -88,7 +94,7 @@ func (c *tcpConn) Write(b []byte) (int, error) {
 	}
 	if len(c.queue)+len(b) > limit {
 		c.l.full.Add(1)
-		return 0, ErrFull
+		return 0, port.ErrFull
 	}
 	c.queue = append(c.queue, b...)
 	c.ready.Signal()

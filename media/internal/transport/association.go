@@ -40,9 +40,8 @@ func newAssociation(path net.Conn, log logging.LoggerFactory) *association {
 // maxPacket is the longest packet that is read from a path, in bytes. Clients keep to less than 1500.
 const maxPacket = 2048
 
-// read reads packets until the ICE connection closes. media handles RTP and RTCP, and reports false for other
-// packets.
-func (a *association) read(media func([]byte) bool) {
+// read reads packets until the ICE connection closes. RTP and RTCP do not pass through ICE.
+func (a *association) read() {
 	for b := make([]byte, maxPacket); ; {
 		n, err := a.path.Read(b)
 		switch {
@@ -53,7 +52,7 @@ func (a *association) read(media func([]byte) bool) {
 			a.ended = true
 			_ = a.wire.in.Close()
 			return
-		case n > 0 && !media(b[:n]) && b[0] >= 20 && b[0] < 64: // RFC 7983, 7
+		case n > 0 && b[0] >= 20 && b[0] < 64: // RFC 7983, 7
 			a.handleRecord(b[:n])
 		}
 	}

@@ -115,12 +115,11 @@ func (t *Transport) Start(r Remote) error {
 	if err != nil {
 		return err
 	}
-	t.cfg.Link.SelectConn(conn)
 	a := newAssociation(conn, t.cfg.Log)
 	t.mu.Lock()
 	t.dtls = a
 	t.mu.Unlock()
-	t.spawn(func() { a.read(t.cfg.Link.Take) })
+	t.spawn(a.read)
 	t.spawn(func() {
 		select {
 		case <-t.routed:

@@ -1,6 +1,6 @@
 //go:build unix
 
-package socket
+package port
 
 import (
 	"errors"
@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sender sends without waiting.
-type sender struct {
+// Sender writes to a UDP socket without waiting for buffer space.
+type Sender struct {
 	raw  syscall.RawConn
 	ops  *sync.Pool // of *sendOp
 	ipv6 bool
@@ -31,13 +31,14 @@ type sendOp struct {
 	run     func(fd uintptr) bool
 }
 
-func newSender(conn *net.UDPConn) (sender, error) {
+// NewSender returns a Sender for a socket.
+func NewSender(conn *net.UDPConn) (Sender, error) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
-		return sender{}, err
+		return Sender{}, err
 	}
 	local, _ := conn.LocalAddr().(*net.UDPAddr)
-	return sender{raw: raw, ipv6: local != nil && local.IP.To4() == nil, ops: &sync.Pool{New: func() any {
+	return Sender{raw: raw, ipv6: local != nil && local.IP.To4() == nil, ops: &sync.Pool{New: func() any {
 		op := &sendOp{}
 		op.run = func(fd uintptr) bool {
 			_, op.err = unix.SendmsgN(int(fd), op.b, op.control, op.to, unix.MSG_DONTWAIT)
@@ -47,7 +48,11 @@ func newSender(conn *net.UDPConn) (sender, error) {
 	}}}, nil
 }
 
-func (s *sender) send(b, control []byte, to netip.AddrPort) (int, error) {
+// Send sends a packet with an optional control message. It returns ErrFull if it would have to wait.
+func (s *Sender) Send(b, control []byte, to netip.AddrPort) error {
+	if !s.ipv6 && !to.Addr().Unmap().Is4() {
+		return unix.EAFNOSUPPORT
+	}
 	op := s.ops.Get().(*sendOp)
 	defer s.ops.Put(op)
 	op.b, op.control = b, control
@@ -63,11 +68,8 @@ func (s *sender) send(b, control []byte, to netip.AddrPort) (int, error) {
 	if err == nil {
 		err = op.err
 	}
-	switch {
-	case err == nil:
-		return len(b), nil
-	case errors.Is(err, unix.EAGAIN), errors.Is(err, unix.ENOBUFS):
-		return 0, ErrFull
+	if errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.ENOBUFS) {
+		return ErrFull
 	}
-	return 0, err
+	return err
 }

@@ -1,0 +1,122 @@
+package port
+
+import (
+	"errors"
+	"net"
+	"net/netip"
+	"time"
+
+	"golang.org/x/net/ipv4"
+	"golang.org/x/net/ipv6"
+)
+
+// portable is a device for all systems, with one system call per packet.
+type portable struct {
+	conn    *net.UDPConn
+	sender  Sender
+	packet  [1 << 16]byte // fits any datagram, because systems report truncation in different ways
+	control []byte        // nil: the socket has one address, or cannot report destinations
+}
+
+func listenPortable(network, addr string, buffer int) ([]device, *net.UDPAddr, error) {
+	at, err := net.ResolveUDPAddr(network, addr)
+	if err != nil {
+		return nil, nil, err
+	}
+	d := &portable{}
+	if d.conn, err = net.ListenUDP(network, at); err != nil {
+		return nil, nil, err
+	}
+	if d.sender, err = NewSender(d.conn); err != nil {
+		return nil, nil, errors.Join(err, d.close())
+	}
+	if buffer > 0 {
+		setBuffers(d.conn, buffer)
+	}
+	local, _ := d.conn.LocalAddr().(*net.UDPAddr)
+	if local.IP.IsUnspecified() {
+		v6 := ipv6.NewPacketConn(d.conn).SetControlMessage(ipv6.FlagDst, true)
+		v4 := ipv4.NewPacketConn(d.conn).SetControlMessage(ipv4.FlagDst, true)
+		if v4 == nil || v6 == nil {
+			d.control = make([]byte, 128) // for the messages of both families
+		}
+	}
+	return []device{d}, local, nil
+}
+
+// receive implements device. It needs no timeout, because waiting in Go's poller yields.
+func (d *portable) receive(in *inbox, _ time.Duration) error {
+	n, m, _, from, err := d.conn.ReadMsgUDPAddrPort(d.packet[:], d.control)
+	if err != nil {
+		return err
+	}
+	if n > bufferSize {
+		n = 0
+	}
+	in.n, in.size[0] = 1, copy(in.bufs[0][:], d.packet[:n])
+	in.from[0] = netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), from.Port())
+	if d.control != nil && kindOf(d.packet[:n]) == request {
+		in.at[0] = parseDestination(d.control[:m])
+	}
+	return nil
+}
+
+// parseDestination returns the destination address in control messages, or the zero Addr.
+func parseDestination(control []byte) (at netip.Addr) {
+	var v4 ipv4.ControlMessage
+	var v6 ipv6.ControlMessage
+	if v4.Parse(control) == nil && v4.Dst != nil {
+		at, _ = netip.AddrFromSlice(v4.Dst)
+	} else if v6.Parse(control) == nil {
+		at, _ = netip.AddrFromSlice(v6.Dst)
+	}
+	return at.Unmap()
+}
+
+// send implements device.
+func (d *portable) send(messages []message, pieces [][]byte) (int, error) {
+	for i, m := range messages {
+		if err := d.write(pieces[m.first], m.to, false); err != nil {
+			return i, err
+		}
+	}
+	return len(messages), nil
+}
+
+// write implements device.
+func (d *portable) write(b []byte, to *Target, wait bool) error {
+	if !wait {
+		return d.sender.Send(b, to.controlMessage(), to.to)
+	}
+	_, _, err := d.conn.WriteMsgUDPAddrPort(b, to.controlMessage(), to.to)
+	return err
+}
+
+func (*portable) segments() bool { return false }
+
+func (d *portable) close() error { return d.conn.Close() }
+
+// sourceControl is the control message that selects a source address.
+type sourceControl struct {
+	from    netip.Addr
+	message []byte
+}
+
+// controlMessage returns the control message for the target's source address, or nil if the system chooses.
+func (t *Target) controlMessage() []byte {
+	from := t.source()
+	if !from.IsValid() {
+		return nil
+	}
+	c := t.control.Load()
+	if c == nil || c.from != from {
+		c = &sourceControl{from: from}
+		if from.Is4() {
+			c.message = (&ipv4.ControlMessage{Src: from.AsSlice()}).Marshal()
+		} else {
+			c.message = (&ipv6.ControlMessage{Src: from.AsSlice()}).Marshal()
+		}
+		t.control.Store(c)
+	}
+	return c.message
+}
