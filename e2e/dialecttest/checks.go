@@ -109,27 +109,21 @@ func Rendered[S any](table dialects.Renderers[S]) (names []string) {
 }
 
 // EveryEvent fails unless each event of the room model is either rendered, or is in ignored
-// with a reason and named in README.md. It runs in the dialect's folder.
+// with a reason. It runs in the dialect's folder.
 func EveryEvent(t testing.TB, rendered []string, ignored map[string]string) {
 	t.Helper()
-	readme, err := os.ReadFile("README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, gap := range eventGaps(eventNames(t), rendered, ignored, string(readme)) {
+	for _, gap := range eventGaps(eventNames(t), rendered, ignored) {
 		t.Error(gap)
 	}
 }
 
-func eventGaps(all, rendered []string, ignored map[string]string, readme string) (gaps []string) {
+func eventGaps(all, rendered []string, ignored map[string]string) (gaps []string) {
 	for _, name := range all {
 		switch has, why := slices.Contains(rendered, name), ignored[name]; {
 		case has && why != "":
 			gaps = append(gaps, name+" is both rendered and listed as ignored")
 		case !has && why == "":
 			gaps = append(gaps, name+" is not rendered: add a renderer, or list it as ignored with the reason")
-		case !has && !strings.Contains(readme, "`"+name+"`"):
-			gaps = append(gaps, name+" is ignored, and README.md does not say so")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(ignored)) { // the compiler checks the rendered ones

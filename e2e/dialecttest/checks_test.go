@@ -10,16 +10,15 @@ import (
 
 func TestEventGaps(t *testing.T) {
 	gaps := eventGaps(
-		[]string{"Rendered", "Ignored", "Both", "Neither", "Undocumented"},
+		[]string{"Rendered", "Ignored", "Both", "Neither"},
 		[]string{"Rendered", "Both"},
-		map[string]string{"Ignored": "why", "Both": "why", "Undocumented": "why", "Gone": "why"},
-		"`Ignored`",
+		map[string]string{"Ignored": "why", "Both": "why", "Gone": "why"},
 	)
 	var names []string
 	for _, gap := range gaps {
 		names = append(names, strings.Fields(gap)[0])
 	}
-	if strings.Join(names, " ") != "Both Neither Undocumented Gone" {
+	if strings.Join(names, " ") != "Both Neither Gone" {
 		t.Errorf("the gaps are %q", gaps)
 	}
 }
