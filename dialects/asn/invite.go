@@ -41,8 +41,8 @@ func (c *caller) outcomeWithMail(value rose.Value, missed *[]string, wanted bool
 	return out
 }
 
-// notice describes an invitation, update or cancellation mail.
-type notice struct {
+// mailNotice describes an invitation, update or cancellation mail.
+type mailNotice struct {
 	method        string // iCalendar METHOD
 	subjectPrefix string // prefix of the subject
 	reason        string
@@ -52,7 +52,7 @@ type notice struct {
 // invitations returns the mails about a new or changed meeting. Attendees in before that are no longer invited get
 // a cancellation.
 func (c *caller) invitations(m persist.Meeting, before []persist.Attendee) []persist.Mail {
-	n := notice{method: ical.Request, subjectPrefix: "Invitation"}
+	n := mailNotice{method: ical.Request, subjectPrefix: "Invitation"}
 	if m.Sequence > 0 {
 		n.subjectPrefix = "Updated invitation"
 	}
@@ -63,7 +63,7 @@ func (c *caller) invitations(m persist.Meeting, before []persist.Attendee) []per
 	mails := c.buildMails(m, m.Attendees, n)
 	for _, a := range before {
 		if !stays[strings.ToLower(a.Mail)] { // one calendar object each, so that it names no other removed attendee
-			mails = append(mails, c.buildMails(m, []persist.Attendee{a}, notice{method: ical.Cancel, subjectPrefix: "Cancelled", uninvited: true})...)
+			mails = append(mails, c.buildMails(m, []persist.Attendee{a}, mailNotice{method: ical.Cancel, subjectPrefix: "Cancelled", uninvited: true})...)
 		}
 	}
 	return mails
@@ -71,12 +71,12 @@ func (c *caller) invitations(m persist.Meeting, before []persist.Attendee) []per
 
 // cancellations returns the mails that cancel a meeting.
 func (c *caller) cancellations(m persist.Meeting, reason string) []persist.Mail {
-	return c.buildMails(m, m.Attendees, notice{method: ical.Cancel, subjectPrefix: "Cancelled", reason: reason})
+	return c.buildMails(m, m.Attendees, mailNotice{method: ical.Cancel, subjectPrefix: "Cancelled", reason: reason})
 }
 
 // buildMails returns the same mail for each recipient that has an address. The mail contains no token, so the
 // recipient joins as a guest.
-func (c *caller) buildMails(m persist.Meeting, to []persist.Attendee, n notice) []persist.Mail {
+func (c *caller) buildMails(m persist.Meeting, to []persist.Attendee, n mailNotice) []persist.Mail {
 	to = slices.DeleteFunc(slices.Clone(to), func(a persist.Attendee) bool { return !isMailAddress(a.Mail) })
 	if len(to) == 0 {
 		return nil
@@ -100,7 +100,7 @@ func (c *caller) buildMails(m persist.Meeting, to []persist.Attendee, n notice) 
 }
 
 // mailBody returns the plain text of the mail.
-func (c *caller) mailBody(m persist.Meeting, n notice) string {
+func (c *caller) mailBody(m persist.Meeting, n mailNotice) string {
 	var text strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
 	const format = "Monday, 2 January 2006, 15:04 MST"
@@ -122,7 +122,7 @@ func (c *caller) mailBody(m persist.Meeting, n notice) string {
 }
 
 // calendarEvent returns the calendar attachment.
-func (c *caller) calendarEvent(m persist.Meeting, listed []persist.Attendee, n notice) ical.Event {
+func (c *caller) calendarEvent(m persist.Meeting, listed []persist.Attendee, n mailNotice) ical.Event {
 	link := c.joinURL(m.Room.Spec.ID)
 	e := ical.Event{
 		Method: n.method, UID: string(m.Room.Spec.ID) + "@" + c.d.cfg.Domain, Sequence: m.Sequence,

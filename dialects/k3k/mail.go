@@ -30,8 +30,8 @@ const (
 	removalNotice      noticeKind = "Invitation withdrawn"
 )
 
-// notice describes the mails about an event, or about one instance of it.
-type notice struct {
+// mailNotice describes the mails about an event, or about one instance of it.
+type mailNotice struct {
 	kind  noticeKind
 	event persist.Meeting
 	to    []persist.Attendee
@@ -40,11 +40,11 @@ type notice struct {
 }
 
 // invites reports whether the recipients are still expected to join.
-func (n notice) invites() bool { return n.kind == invitationNotice || n.kind == updateNotice }
+func (n mailNotice) invites() bool { return n.kind == invitationNotice || n.kind == updateNotice }
 
 // notifyOfChange notifies the invitees if an event or an instance has changed in a way that their mails show.
 func (d *server) notifyOfChange(r *request, was, m persist.Meeting) {
-	n := notice{kind: updateNotice, event: m, to: m.Attendees}
+	n := mailNotice{kind: updateNotice, event: m, to: m.Attendees}
 	samePassword := was.Room.Spec.Secrets[bridge.Speaker] == m.Room.Spec.Secrets[bridge.Speaker]
 	switch {
 	case m.Cancelled && was.Cancelled:
@@ -63,16 +63,16 @@ func (d *server) notifyOfChange(r *request, was, m persist.Meeting) {
 // notifyOfDeletion sends the cancellation of a deleted event.
 func (d *server) notifyOfDeletion(r *request, m persist.Meeting) {
 	m.Sequence++
-	d.notify(r, notice{kind: cancellationNotice, event: m, to: m.Attendees})
+	d.notify(r, mailNotice{kind: cancellationNotice, event: m, to: m.Attendees})
 }
 
 // notify sends a notice about a change that stands even if the mail fails.
-func (d *server) notify(r *request, n notice) {
+func (d *server) notify(r *request, n mailNotice) {
 	_ = d.sendNotice(r, n) // sendNotice has logged the error
 }
 
 // sendNotice sends one mail to each recipient that has a trusted address. It logs and returns the first error.
-func (d *server) sendNotice(r *request, n notice) error {
+func (d *server) sendNotice(r *request, n mailNotice) error {
 	if suppress, err := strconv.ParseBool(r.URL.Query().Get("suppress_email_notification")); err == nil && suppress || len(n.to) == 0 {
 		return nil
 	}
@@ -100,7 +100,7 @@ func (d *server) sendNotice(r *request, n notice) error {
 
 // buildMails returns the mails of a notice. Each names only the organizer and its recipient, who may be a guest
 // without access to the list of invitees.
-func (d *server) buildMails(ctx context.Context, r *request, n notice) (mails []persist.Mail, err error) {
+func (d *server) buildMails(ctx context.Context, r *request, n mailNotice) (mails []persist.Mail, err error) {
 	organizer := contactOf(r.me)
 	entry, err := d.calendarEntry(ctx, n, organizer)
 	if err != nil {
@@ -156,7 +156,7 @@ func (d *server) recipientOf(ctx context.Context, a persist.Attendee) (persist.C
 
 // joinLink returns the link in a recipient's mail, or "" if there is none. Users get the web frontend's page of the
 // room, if its address is known. All others get an invite of their own.
-func (d *server) joinLink(ctx context.Context, r *request, n notice, a persist.Attendee, address string) (string, error) {
+func (d *server) joinLink(ctx context.Context, r *request, n mailNotice, a persist.Attendee, address string) (string, error) {
 	base := d.env.Outside.Page(r.Request)
 	if frontend, err := url.Parse(d.cfg.FrontendURL); err == nil && d.cfg.FrontendURL != "" {
 		base = frontend
@@ -176,7 +176,7 @@ func (d *server) joinLink(ctx context.Context, r *request, n notice, a persist.A
 
 // mailedInvite returns the code of a recipient's invite, which it creates if necessary. The code is zero if the owner
 // has revoked the invite, which only a new invitation renews, and in an update that exceeds the limit of invites.
-func (d *server) mailedInvite(ctx context.Context, n notice, address string) (persist.InviteCode, error) {
+func (d *server) mailedInvite(ctx context.Context, n mailNotice, address string) (persist.InviteCode, error) {
 	m, now, invites := n.event, time.Now(), d.env.Store.Invites()
 	code := mailed.Code(d.env.IDs, m.Room.Spec.ID, address)
 	expires := now.AddDate(100, 0, 0) // W offers the first invite without an expiry as the link for all guests
@@ -209,7 +209,7 @@ func (d *server) mailedInvite(ctx context.Context, n notice, address string) (pe
 
 // mailText returns the plain text of a mail. It omits the room's password, because queued mail is stored
 // unencrypted.
-func mailText(n notice, organizer persist.Contact, link, dialIn string) string {
+func mailText(n mailNotice, organizer persist.Contact, link, dialIn string) string {
 	m := n.event
 	lines := []string{string(n.kind) + ": " + m.Title, ""}
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
@@ -258,7 +258,7 @@ const maxChangedDescriptions = 32 << 10
 
 // calendarEntry returns the calendar entry of a notice, without a recipient. It returns nil for a time-independent
 // event.
-func (d *server) calendarEntry(ctx context.Context, n notice, organizer persist.Contact) (*ical.Event, error) {
+func (d *server) calendarEntry(ctx context.Context, n mailNotice, organizer persist.Contact) (*ical.Event, error) {
 	m, method := n.event, ical.Request
 	if n.dropped != nil {
 		m = *n.dropped

@@ -42,7 +42,7 @@ func (d *server) loadDialIn(ctx context.Context, room bridge.RoomID) (f dialInFi
 }
 
 // dialInText returns the paragraph of a mail that explains how to dial in, or "".
-func (d *server) dialInText(ctx context.Context, n notice) (string, error) {
+func (d *server) dialInText(ctx context.Context, n mailNotice) (string, error) {
 	if d.env.Telephone == "" || !n.invites() {
 		return "", nil
 	}

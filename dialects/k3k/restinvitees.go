@@ -137,7 +137,7 @@ func (d *server) addInvitee(r *request, event persist.MeetingID, who persist.Acc
 	if err != nil {
 		return reply{}, err
 	}
-	if err := d.sendNotice(r, notice{kind: invitationNotice, event: m, to: []persist.Attendee{added}}); err != nil && who.ID.IsZero() {
+	if err := d.sendNotice(r, mailNotice{kind: invitationNotice, event: m, to: []persist.Attendee{added}}); err != nil && who.ID.IsZero() {
 		_, _, undo := d.removeInvitee(context.WithoutCancel(r.ctx()), event, who)
 		return reply{}, errors.Join(err, undo)
 	}
@@ -227,7 +227,7 @@ func (d *server) withdrawInvitation(r *request, event persist.MeetingID, who per
 	if err != nil {
 		return err
 	}
-	d.notify(r, notice{kind: removalNotice, event: m, to: removed})
+	d.notify(r, mailNotice{kind: removalNotice, event: m, to: removed})
 	if slices.ContainsFunc(removed, func(a persist.Attendee) bool { return a.Role == bridge.Moderator }) {
 		return d.setRunningRole(r.ctx(), m.Room, who, bridge.Speaker)
 	}
