@@ -82,7 +82,7 @@ func importViolation(from, path string) string {
 	const root = "dragoman/dialects"
 	mine, isDialect := strings.CutPrefix(from, root+"/")
 	other, ofDialect := strings.CutPrefix(path, root+"/")
-	if !ofDialect || from == root+"/all" || isDialect && strings.HasPrefix(other, "internal/") {
+	if !ofDialect || from == root+"/all" || isDialect && (other == "notice" || strings.HasPrefix(other, "internal/")) {
 		return ""
 	}
 	mine, _, _ = strings.Cut(mine, "/")

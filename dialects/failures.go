@@ -16,8 +16,3 @@ func IsServerFailure(err error) bool {
 	}
 	return true
 }
-
-// UndeliveredNotice returns the text that explains to a user why a chat message was not delivered.
-func UndeliveredNotice(err error) string {
-	return "Your message was not delivered: " + bridge.MessageOf(err) + "."
-}

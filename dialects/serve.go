@@ -173,12 +173,12 @@ func (c *Conn) requireWithin(d time.Duration, ok func() bool) {
 func (c *Conn) dispatchEvents(ctx context.Context, s ConnHandler) error {
 	c.unread = append(c.unread[:0], c.sessions...) // a copy, because the handler may join and leave
 	for _, x := range c.unread {
-		if !c.has(x) {
+		if !c.Has(x) {
 			continue
 		}
 		events, lost := x.Drain(ctx)
 		for i, e := range events {
-			if !c.has(x) {
+			if !c.Has(x) {
 				break
 			}
 			if err := c.checkLiveness(x, e); err != nil {
@@ -190,7 +190,7 @@ func (c *Conn) dispatchEvents(ctx context.Context, s ConnHandler) error {
 				return err
 			}
 		}
-		if lost == nil || !c.has(x) {
+		if lost == nil || !c.Has(x) {
 			continue
 		}
 		if n := c.Env.Counts; n != nil && bridge.CodeOf(lost) == bridge.Lagged {
@@ -205,7 +205,8 @@ func (c *Conn) dispatchEvents(ctx context.Context, s ConnHandler) error {
 	return nil
 }
 
-func (c *Conn) has(x *bridge.Session) bool { return slices.Contains(c.sessions, x) }
+// Has reports whether a session is attached to the connection.
+func (c *Conn) Has(x *bridge.Session) bool { return slices.Contains(c.sessions, x) }
 
 // read passes frames to the main loop one at a time. It reads the next frame only after the previous one was
 // accepted, which applies backpressure to the client.

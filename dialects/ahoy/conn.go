@@ -25,6 +25,8 @@ type connHandler struct {
 	cancelJoinTimer func()       // cancels the join timer; may be nil
 
 	malformed minuteCounter
+
+	isWebUI bool // the client is ahoy-ui
 }
 
 // A handler executes a request. The response is written before any message that the request causes (PROTOCOL.md

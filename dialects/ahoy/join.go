@@ -124,12 +124,13 @@ func (s *connHandler) join(ctx context.Context, m message) (result, error) {
 		return result{}, err
 	}
 	s.stopJoinTimer()
+	s.isWebUI = webUITransaction.MatchString(m.transaction())
 	if session.At.Waiting {
 		s.wait = &waitingJoin{session: session, request: m}
 		return result{later: true}, nil
 	}
 	s.startMembership(session, session.At)
-	return result{body: s.membership.buildJoinResponse(), then: s.membership.sendJoinNotes}, nil
+	return result{body: s.membership.buildJoinResponse()}, nil
 }
 
 // startMembership creates the membership for an admitted session.
@@ -266,10 +267,7 @@ func (s *connHandler) onWaitingEvent(ctx context.Context, e bridge.Event) error 
 		w := s.wait
 		s.wait = nil
 		s.startMembership(w.session, e.At)
-		if err := s.reply(w.request, s.membership.buildJoinResponse(), outcome{statusOK, "OK"}); err != nil {
-			return err
-		}
-		return s.membership.sendJoinNotes(ctx)
+		return s.reply(w.request, s.membership.buildJoinResponse(), outcome{statusOK, "OK"})
 	case bridge.Kicked:
 		return s.refuseWaiting(outcomes[bridge.RoomLocked])
 	case bridge.Ended:

@@ -326,9 +326,6 @@ func TestHiddenStream(t *testing.T) {
 		pub := s.Share(bridge.Camera, bridge.Live, bridge.Live)
 		s.Must(bridge.SetTrack{ID: pub, Track: bridge.Audio, Muted: true})
 		s.Must(bridge.Record{On: true})
-		if got := displayedText(t, a.expect("CHAT_MESSAGE_indication", object{"from": object{"memberID": a.id}})); got != "[A participant started recording this conference]" {
-			t.Errorf("got chat text %q", got)
-		}
 		expectNotice(t, a.expect, "is being recorded")
 		s.Must(bridge.Say{ID: bridge.NewMessageID(), Text: "to all"})
 		if got := displayedText(t, a.expect("CHAT_MESSAGE_indication", object{"from": object{"name": "player"}})); got != "to all" {

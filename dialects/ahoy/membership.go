@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
 
 // membership is the state of a client that has joined a conference.
@@ -23,7 +23,8 @@ type membership struct {
 	lastFailure    time.Time                        // when the last failure note was sent
 	initialMembers []*member                        // the members at the time of the join, in order
 
-	recording dialects.RecordingNotices
+	notices notice.Feed
+	markers notice.Markers
 }
 
 // A peerOwner handles the events of a peer connection. It is the publisher or a receiver.
@@ -43,7 +44,7 @@ func newMembership(s *connHandler, session *bridge.Session, at bridge.Snapshot) 
 	t.publisher.t, t.publisher.queue.c = t, s.c
 	t.initialMembers = t.loadSnapshot(at)
 	t.me = t.addMember(at.Self)
-	t.recording.Attach(s.c, session, at, t.showRecordingNotice)
+	t.notices.Attach(s.c, session, at, t.showNotice)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // release the rest of the snapshot
 	return t
 }
@@ -94,14 +95,6 @@ func (t *membership) iceServers() (all []iceServer) {
 		}
 	}
 	return all
-}
-
-// sendJoinNotes sends the notes that follow the response to a join.
-func (t *membership) sendJoinNotes(context.Context) error {
-	if t.room.Recording {
-		return t.sendNote(t.me, "This conference is being recorded")
-	}
-	return nil
 }
 
 // openPeer opens a peer connection whose events go to p.

@@ -2,10 +2,12 @@ package ahoy
 
 import (
 	"context"
+	"regexp"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
 
 // The events in this file have no message in the protocol and are sent as chat messages, called notes (see
@@ -57,20 +59,12 @@ func (t *membership) noteSender(id bridge.ParticipantID) (*member, string) {
 	return t.me, nameForNote("")
 }
 
+// onRecording names the participant that has started a recording. A recording service is hidden.
 func (t *membership) onRecording(_ context.Context, e bridge.Recording) error {
-	m, name := t.noteSender(e.By)
-	if e.On {
-		return t.sendNote(m, name+" started recording this conference")
+	if m := t.participants[e.By]; m != nil && e.On {
+		return t.sendNote(m, nameForNote(m.info().Name)+" started recording this conference")
 	}
-	return t.sendNote(m, "The recording has ended")
-}
-
-// showRecordingNotice adds the user's choices to the note of onRecording.
-func (t *membership) showRecordingNotice(_ context.Context, n dialects.RecordingNotice) error {
-	if n.Topic == dialects.RecordingStopped {
-		return nil
-	}
-	return t.sendNotice(n.Text)
+	return nil
 }
 
 // onKnocked sends a note about a participant in the waiting room. A client that is itself moved to the waiting
@@ -94,50 +88,58 @@ func (t *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
 	return t.sendNote(m, name+" asks you to turn off your "+what)
 }
 
-func (t *membership) onInvited(_ context.Context, e bridge.Invited) error {
-	m, name := t.noteSender(e.By)
-	return t.sendNote(m, name+" asks you to join "+string(e.Room))
-}
+// webUITransaction matches the transaction IDs of ahoy-ui. Those of ahoy-js contain a decimal point.
+var webUITransaction = regexp.MustCompile(`^[0-9A-Za-z]{32}$`)
 
-func (t *membership) onRestarting(_ context.Context, e bridge.Restarting) error {
-	return t.sendNotice(dialects.RestartNotice(e))
-}
-
-func (t *membership) onUnplayable(_ context.Context, e bridge.Unplayable) error {
-	return t.sendNotice(dialects.UnplayableNotice(e))
-}
-
-func (t *membership) onChatGap(context.Context, bridge.ChatGap) error {
-	return t.sendNotice(dialects.ChatGapNotice)
-}
-
-func (t *membership) onSessionMoved(_ context.Context, e bridge.SessionMoved) error {
-	return t.sendNotice(dialects.MovedNotice(e))
-}
-
-func (t *membership) onMoveFailed(_ context.Context, e bridge.MoveFailed) error {
-	return t.sendNotice(dialects.MoveFailedNotice(e))
-}
-
-// sendNotice sends a chat message from the server. The sender is a fake member that joins for this one message,
-// because some clients drop messages of unknown members.
-func (t *membership) sendNotice(text string) error {
+// showNotice sends a chat message from the server. Its sender joins for this one message, because ahoy-js drops
+// messages of unknown members. ahoy-ui accepts them, and would add a line for each join and leave.
+func (t *membership) showNotice(_ context.Context, n notice.Notice) error {
 	if !t.s.cfg.Notes {
 		return nil
 	}
-	message, err := wrapChat(text)
+	message, err := wrapChat(n.Text)
 	if err != nil {
 		return err
 	}
-	m := &member{lastSent: noMedia()}
-	m.update(t, dialects.RestartAnnouncer(dialects.ServerName))
-	if err := t.sendJoin(m); err != nil {
+	m := t.syntheticMember(notice.NewSender(notice.ServerName))
+	if !t.s.isWebUI {
+		err = t.sendJoin(m)
+	} else if n.Lasting {
+		err = t.replaceMarker(n)
+	}
+	if err != nil {
 		return err
 	}
-	if err := t.s.send("CHAT_MESSAGE_indication", &chatIndication{From: m.ref(), Message: message, Notice: true}); err != nil {
+	if err := t.s.send("CHAT_MESSAGE_indication", &chatIndication{From: m.ref(), Message: message, Notice: true}); err != nil || t.s.isWebUI {
 		return err
 	}
 	return t.sendLeave(m)
+}
+
+// replaceMarker shows a lasting notice as a member's name, because ahoy-ui hides its chat in a narrow window.
+func (t *membership) replaceMarker(n notice.Notice) error {
+	left, joined := t.markers.Replace(n)
+	if left != nil {
+		if err := t.sendLeave(t.syntheticMember(*left)); err != nil {
+			return err
+		}
+	}
+	if joined == nil {
+		return nil
+	}
+	m := t.syntheticMember(*joined)
+	if err := t.sendJoin(m); err != nil {
+		return err
+	}
+	// ahoy-ui cannot request the room's media while it has a member without a MEDIA_indication.
+	audio, video := m.tracks(noMedia())
+	return t.s.send("MEDIA_indication", &mediaIndication{Member: m.ref(), Audio: audio, Video: video})
+}
+
+func (t *membership) syntheticMember(p bridge.Participant) *member {
+	m := &member{lastSent: noMedia()}
+	m.update(t, p)
+	return m
 }
 
 // failureNoteGap is the minimum time between two notes about failures. One request can fail for every member of a

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
 	"dragoman/dialects/ahoy"
 )
 
@@ -66,21 +65,22 @@ func TestNotes(t *testing.T) {
 			b := w.joinClient("r", "B")
 			a.expect("CONFERENCE_JOIN_indication", nil)
 			if notes {
-				if got := displayedText(t, b.expect("CHAT_MESSAGE_indication", nil)); got != "[This conference is being recorded]" {
-					t.Errorf("a late joiner got note %q", got)
-				}
 				expectNotice(t, b.expect, bridge.ChatConsentNo)
 			}
 			b.expectNothing()
 			g.Must(bridge.Record{})
-			expectNote("[The recording has ended]")
+			if notes {
+				expectNotice(t, a.expect, "The recording has ended")
+			}
 			me := participant(t, g, "A")
 			g.Must(bridge.Mute{Targets: []bridge.ParticipantID{me}, Track: bridge.Audio})
 			expectNote("[Robert asks you to turn off your microphone]")
 			g.Must(bridge.Mute{Targets: []bridge.ParticipantID{me}, Track: bridge.Video})
 			expectNote("[Robert asks you to turn off your camera]")
 			g.Must(bridge.MoveTo{Target: me, Room: "other"})
-			expectNote("[Robert asks you to join other]")
+			if notes {
+				expectNotice(t, a.expect, `join the room "other"`)
+			}
 			g.Must(bridge.Rename{Name: ""})
 			expectNote("[Robert is now known as A participant]")
 			g.Must(bridge.SetAttrs{Attrs: map[string]string{"status": "x"}})
@@ -193,7 +193,7 @@ func TestRestartNote(t *testing.T) {
 			a := w.joinClient("r", "A")
 			for i, want := range []string{
 				"The server restarts in a minute. You can come back right after that.",
-				"The server stays after all.",
+				"The server restart was cancelled.",
 			} {
 				w.Rooms.Warn([]time.Time{time.Now().Add(time.Minute), {}}[i])
 				if !notes {
@@ -221,9 +221,30 @@ func TestChatGapNote(t *testing.T) {
 			t.Fatal(err)
 		}
 		a.expect("CONFERENCE_JOIN_indication", object{"member": object{"name": "Server"}})
-		if got := displayedText(t, a.expect("CHAT_MESSAGE_indication", object{"notice": true})); got != dialects.ChatGapNotice {
+		if got := displayedText(t, a.expect("CHAT_MESSAGE_indication", object{"notice": true})); !strings.Contains(got, "messages are missing") {
 			t.Errorf("got note %q", got)
 		}
 		a.expect("CONFERENCE_LEAVE_indication", object{"member": object{"name": "Server"}})
+	})
+}
+
+// ahoy-ui gets notices without a join and a leave of their sender, and a lasting member during a recording.
+func TestNoticesForWebUI(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		w.createRoom(bridge.Spec{})
+		recorder := w.Join(bridge.JoinRequest{Room: "r", Kind: bridge.Service, AtMost: bridge.Moderator})
+		a := w.dial()
+		a.send(object{"messageType": "CONFERENCE_JOIN_request", "conferenceID": "r", "transactionID": strings.Repeat("aZ3x", 8)})
+		a.expect("CONFERENCE_JOIN_response", nil)
+		marker, line := object{"member": object{"name": "This meeting is being recorded"}}, object{"from": object{"name": "Server"}}
+		recorder.Must(bridge.Record{On: true})
+		a.expect("CONFERENCE_JOIN_indication", marker)
+		a.expect("MEDIA_indication", marker)
+		a.expect("CHAT_MESSAGE_indication", line)
+		a.expectNothing()
+		recorder.Must(bridge.Record{})
+		a.expect("CONFERENCE_LEAVE_indication", marker)
+		a.expect("CHAT_MESSAGE_indication", line)
+		a.expectNothing()
 	})
 }

@@ -27,12 +27,6 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onData),
 	dialects.On((*membership).onKicked),
 	dialects.On((*membership).onMuteAsked),
-	dialects.On((*membership).onInvited),
-	dialects.On((*membership).onRestarting),
-	dialects.On((*membership).onUnplayable),
-	dialects.On((*membership).onChatGap),
-	dialects.On((*membership).onSessionMoved),
-	dialects.On((*membership).onMoveFailed),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerTrack),
 )
@@ -42,7 +36,7 @@ func (t *membership) handleEvent(ctx context.Context, e bridge.Event) error {
 	if err := renderers.Render(ctx, t, e); err != nil {
 		return err
 	}
-	return t.recording.Observe(ctx, e)
+	return t.notices.Observe(ctx, e)
 }
 
 func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {

@@ -18,7 +18,6 @@ func TestEveryEvent(t *testing.T) {
 		"ChatCleared":   "no message",
 		"SeenBy":        "no message",
 		"TypingNow":     "no message",
-		"DocChanged":    "no message",
 		"PeerCandidate": "candidates are in the SDP",
 		"PeerNegotiate": "there is no renegotiation",
 		"PeerChannel":   "no data channels",

@@ -9,8 +9,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
-	"dragoman/dialects"
 	"dragoman/dialects/asn/rose"
+	"dragoman/dialects/notice"
 )
 
 // membership is the state of one party. It outlives its connection: a client that reconnects takes it over
@@ -27,16 +27,15 @@ type membership struct {
 	login     gate.Login // the login with which the party joined
 	stopWatch func()     // stops watching login for revocation; may be nil
 
-	deadline         time.Time            // when the party is removed unless the client sends a call
-	self             rose.ConferenceParty // the details that the client has set
-	room             bridge.Info
-	me               *member
-	members          map[bridge.ParticipantID]*member              // the other parties
-	order            []*member                                     // all parties, in the order of joining
-	dirty            []*member                                     // parties with a pending asnPartyChanged
-	changedBy        map[bridge.ParticipantID]bridge.ParticipantID // by party: the moderator who is changing it
-	restartAnnouncer *bridge.Participant                           // the fake party that announces a restart; nil if none
-	talk             *talkerList
+	deadline  time.Time            // when the party is removed unless the client sends a call
+	self      rose.ConferenceParty // the details that the client has set
+	room      bridge.Info
+	me        *member
+	members   map[bridge.ParticipantID]*member              // the other parties
+	order     []*member                                     // all parties, in the order of joining
+	dirty     []*member                                     // parties with a pending asnPartyChanged
+	changedBy map[bridge.ParticipantID]bridge.ParticipantID // by party: the moderator who is changing it
+	talk      *talkerList
 
 	up         *uplink // nil for a receive-only member
 	wants      map[rose.ConferenceMediaType]sendSettings
@@ -47,8 +46,8 @@ type membership struct {
 	inBusCall  bool // a bus call is running and needs the inbox for its reply
 	rebuilt    bool // rebuilt from another node's session; the uplink is not open yet
 
-	recording       dialects.RecordingNotices
-	recordingMarker *bridge.Participant // the fake party that shows a recording; may be nil
+	notices notice.Feed
+	markers notice.Markers
 }
 
 // A peerConn is the owner of a peer connection: an uplink or a downlink.
@@ -121,13 +120,11 @@ func (t *membership) loadSnapshot(at bridge.Snapshot) {
 		later = len(t.order)
 	}
 	t.order = slices.Insert(t.order, later, t.me)
-	for _, fake := range []*bridge.Participant{t.restartAnnouncer, t.recordingMarker} {
-		if fake != nil {
-			t.members[fake.ID] = newMember(*fake)
-			t.order = append(t.order, t.members[fake.ID])
-		}
+	for _, fake := range t.markers {
+		t.members[fake.ID] = newMember(*fake)
+		t.order = append(t.order, t.members[fake.ID])
 	}
-	t.recording.Attach(t.s.c, t.session, at, t.showRecordingNotice)
+	t.notices.Attach(t.s.c, t.session, at, t.showNotice)
 	for _, p := range slices.Concat(at.Publications, t.session.Published()) {
 		if m := t.findMember(p.Owner); m != nil {
 			m.putPublication(p)

@@ -25,10 +25,6 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onUnpublished),
 	dialects.On((*membership).onTalking),
 	dialects.On((*membership).onData),
-	dialects.On((*membership).onRestarting),
-	dialects.On((*membership).onUnplayable),
-	dialects.On((*membership).onSessionMoved),
-	dialects.On((*membership).onMoveFailed),
 	dialects.On((*membership).onCandidate),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerNegotiate),
@@ -39,7 +35,7 @@ func (t *membership) handleEvent(ctx context.Context, e bridge.Event) error {
 	if err := renderers.Render(ctx, t, e); err != nil {
 		return err
 	}
-	return t.recording.Observe(ctx, e)
+	return t.notices.Observe(ctx, e)
 }
 
 // onEnded notifies the party that the conference has ended. On a shutdown or a move it sends nothing; the
@@ -100,48 +96,6 @@ func (t *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	t.order = append(t.order, m)
 	m.lastSent = m.view()
 	return t.sendEvent(rose.OpPartyAdded, &rose.PartyAddedArgument{RoomID: string(t.room.ID), Party: t.d.cache.wireForm(m)})
-}
-
-// onRestarting announces a server restart. The protocol has no chat, so the notice is the name of a fake party
-// that joins.
-func (t *membership) onRestarting(ctx context.Context, e bridge.Restarting) error {
-	switch {
-	case e.At.IsZero() && t.restartAnnouncer != nil:
-		gone := t.restartAnnouncer.ID
-		t.restartAnnouncer = nil
-		return t.onLeft(ctx, bridge.Left{P: bridge.Participant{ID: gone}})
-	case !e.At.IsZero() && t.restartAnnouncer == nil:
-		t.restartAnnouncer = new(dialects.RestartAnnouncer(dialects.RestartSoon))
-		return t.onJoined(ctx, bridge.Joined{P: *t.restartAnnouncer})
-	}
-	return nil
-}
-
-// noticeTime is how long the fake party of a notice stays.
-const noticeTime = 30 * time.Second
-
-func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
-	return t.showNotice(ctx, dialects.UnplayableNotice(e))
-}
-
-func (t *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
-	return t.showNotice(ctx, dialects.MovedNotice(e))
-}
-
-func (t *membership) onMoveFailed(ctx context.Context, e bridge.MoveFailed) error {
-	return t.showNotice(ctx, dialects.MoveFailedNotice(e))
-}
-
-// showNotice shows a text as the name of a fake party, like onRestarting.
-func (t *membership) showNotice(ctx context.Context, text string) error {
-	p := dialects.RestartAnnouncer(text)
-	t.s.c.After(noticeTime, func(ctx context.Context) error {
-		if !slices.Contains(t.s.memberships, t) {
-			return nil
-		}
-		return t.onLeft(ctx, bridge.Left{P: p})
-	})
-	return t.onJoined(ctx, bridge.Joined{P: p})
 }
 
 // removalReasons maps the room model's reasons for leaving to the protocol's (PROTOCOL.md 12).

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
 
 // longestMessage is the maximum length of a chat message, in bytes (PROTOCOL.md 9).
@@ -60,29 +60,7 @@ func (t *membership) reportUndelivered(cause error) error {
 	if err := t.s.reportError(nsChat, refuse(wireErrorOf(cause).code)); err != nil {
 		return err
 	}
-	return t.sendNotice(dialects.UndeliveredNotice(cause))
-}
-
-func (t *membership) onUnplayable(_ context.Context, e bridge.Unplayable) error {
-	return t.sendNotice(dialects.UnplayableNotice(e))
-}
-
-// sendNotice sends this client a chat message from the server. Clients look up the author of a message, so a
-// participant for the server joins before it and leaves after it.
-func (t *membership) sendNotice(text string) error {
-	if t.notifier == nil {
-		t.notifier = newMember(dialects.RestartAnnouncer(dialects.ServerName))
-	}
-	id := t.notifier.info().ID
-	if err := t.s.send(nsControl, "joined", t.joinedPerson(t.notifier)); err != nil {
-		return err
-	}
-	d := saidDoc(bridge.Said{ID: bridge.NewMessageID(), From: id, Text: text})
-	d.Notice = true
-	if err := t.s.send(nsChat, "message_sent", d); err != nil {
-		return err
-	}
-	return t.s.send(nsControl, "left", idDoc{id})
+	return t.sendNotice(notice.Undelivered(cause))
 }
 
 // onSaid sends a chat message to the client. The sender receives its own message, too.
@@ -117,15 +95,7 @@ func (t *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) 
 	if e.Title != "" && t.me.isOwner() { // the owner of the previous room has no privileges in this one
 		_ = t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOwner: ""}}) // the membership may have ended
 	}
-	return t.sendNotice(dialects.MovedNotice(e))
-}
-
-func (t *membership) onMoveFailed(_ context.Context, e bridge.MoveFailed) error {
-	return t.sendNotice(dialects.MoveFailedNotice(e))
-}
-
-func (t *membership) onChatGap(context.Context, bridge.ChatGap) error {
-	return t.sendNotice(dialects.ChatGapNotice)
+	return nil
 }
 
 func (t *membership) onChatCleared(_ context.Context, e bridge.ChatCleared) error {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects/notice"
 )
 
 // membership is the state of a client in a room.
@@ -32,10 +33,10 @@ type membership struct {
 	timer         *timer // nil if the room has no timer
 	poll          *poll
 	breakout      breakoutView
-	notifier      *member // the author of notices about failures; nil until the first
-	server        *member // the author of the restart notice; nil unless a restart is pending
+	noticeSender  bridge.ParticipantID // zero until the first notice
 
-	recording recordingView
+	notices notice.Feed
+	markers notice.Markers
 }
 
 // A peerOwner handles the events of a peer connection. It is a publication or a subscription.
@@ -82,7 +83,7 @@ func newMembership(ctx context.Context, s *connHandler, session *bridge.Session,
 	for _, d := range at.Docs {
 		t.loadDoc(d)
 	}
-	t.recording.Attach(s.c, session, at, t.showRecordingNotice)
+	t.notices.Attach(s.c, session, at, t.showNotice)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // release the rest of the snapshot
 	return t, nil
 }

@@ -7,7 +7,6 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
-	"dragoman/dialects"
 )
 
 const nsRecording = "recording"
@@ -39,12 +38,6 @@ type (
 func (c recordingRef) complete() bool   { return c.ID != persist.MeetingID{} }
 func (c consentCommand) complete() bool { return c.Consent != nil }
 
-// recordingView is a client's view of the room's recording.
-type recordingView struct {
-	dialects.RecordingNotices
-	marker *member // the synthetic participant whose name is the notice; may be nil
-}
-
 // recordingID returns the id under which clients know the room's recordings. The protocol has one recording at a
 // time, so the id stands for all that run, whichever dialect has started them.
 func (t *membership) recordingID() recordingRef {
@@ -54,7 +47,7 @@ func (t *membership) recordingID() recordingRef {
 // hasModule reports whether a namespace is enabled. Consent is possible during any recording, also if this node has
 // no recorder.
 func (t *membership) hasModule(namespace string) bool {
-	return namespace != nsRecording || t.s.d.env.Recorder != nil || t.recording.Running()
+	return namespace != nsRecording || t.s.d.env.Recorder != nil || t.notices.IsRecording()
 }
 
 // recordingState returns the value of join_success.recording. The outer pointer is nil if the module is off.
@@ -63,7 +56,7 @@ func (t *membership) recordingState() **recordingState {
 	if !t.hasModule(nsRecording) {
 		return nil
 	}
-	if t.recording.Running() {
+	if t.notices.IsRecording() {
 		state = &recordingState{"recording", t.recordingID()}
 	}
 	return &state
@@ -83,7 +76,7 @@ func (t *membership) startRecording(ctx context.Context, _ noFields) error {
 	switch {
 	case !me.Can.Has(bridge.Managing):
 		return refuse(insufficient)
-	case t.recording.Running():
+	case t.notices.IsRecording():
 		return refuse("already_recording")
 	}
 	room, err := t.s.d.env.Host.Lookup(ctx, t.session.Room()) // after a move, this is not the room that the client sees
@@ -103,7 +96,7 @@ func (t *membership) stopRecording(ctx context.Context, q recordingRef) error {
 	switch {
 	case !t.me.info().Can.Has(bridge.Managing):
 		return refuse(insufficient)
-	case !t.recording.Running() || q != t.recordingID():
+	case !t.notices.IsRecording() || q != t.recordingID():
 		return refuse("invalid_recording_id")
 	}
 	if err := t.stopRecorders(ctx); err != nil {
@@ -152,36 +145,4 @@ func (t *membership) onRecording(_ context.Context, e bridge.Recording) error {
 		return t.s.send(nsRecording, "started", t.recordingID())
 	}
 	return t.s.send(nsRecording, "stopped", t.recordingID())
-}
-
-// showRecordingNotice sends a notice as a chat line. Mustang has neither this module nor a chat, so clients of its
-// protocol version also get a synthetic participant whose name is the notice.
-func (t *membership) showRecordingNotice(_ context.Context, n dialects.RecordingNotice) error {
-	if t.s.membership != t { // sent to the waiting room
-		return nil
-	}
-	if n.Topic != dialects.RecordingOmits && t.s.wantsRoomInfo {
-		return nil
-	}
-	if n.Topic != dialects.RecordingOmits && !t.s.modern {
-		if err := t.setRecordingMarker(n.Label); err != nil {
-			return err
-		}
-	}
-	return t.sendNotice(n.Text)
-}
-
-// setRecordingMarker replaces the synthetic participant, or removes it if name is empty.
-func (t *membership) setRecordingMarker(name string) error {
-	if old := t.recording.marker; old != nil {
-		t.recording.marker = nil
-		if err := t.s.send(nsControl, "left", idDoc{old.info().ID}); err != nil {
-			return err
-		}
-	}
-	if name == "" {
-		return nil
-	}
-	t.recording.marker = newMember(dialects.RestartAnnouncer(name))
-	return t.s.send(nsControl, "joined", t.joinedPerson(t.recording.marker))
 }

@@ -34,11 +34,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onDocChanged),
 	dialects.On((*membership).onMuteAsked),
 	dialects.On((*membership).onRecording),
-	dialects.On((*membership).onRestarting),
-	dialects.On((*membership).onUnplayable),
-	dialects.On((*membership).onChatGap),
 	dialects.On((*membership).onSessionMoved),
-	dialects.On((*membership).onMoveFailed),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerTrack),
 	dialects.On((*membership).onPeerStarved),
@@ -49,7 +45,7 @@ func (t *membership) onEvent(ctx context.Context, e bridge.Event) error {
 	if err := renderers.Render(ctx, t, e); err != nil {
 		return err
 	}
-	return t.recording.Observe(ctx, e)
+	return t.notices.Observe(ctx, e)
 }
 
 // onEnded closes the connection when the room ends. On a shutdown the close code makes clients reconnect

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects/notice"
 )
 
-// Keys of the room documents that hold state specific to this dialect.
+// Keys of the room documents of this dialect. Package notice reads them, too.
 const (
-	docTimer = Name + "/timer"
-	docPoll  = Name + "/poll"
+	docTimer = notice.TimerDoc
+	docPoll  = notice.PollDoc
 )
 
 // Number of retries after a conflicting change of a document, and the pause before each.

@@ -10,12 +10,9 @@ func TestEveryEvent(t *testing.T) {
 	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
 		"Elsewhere":     "clients see only their own room",
 		"Ending":        "the protocol has no equivalent",
-		"Restarting":    "the protocol has no equivalent; clients reconnect by themselves",
-		"Invited":       "a token is valid for one room only",
 		"TypingNow":     "the protocol has no equivalent",
 		"SeenBy":        "the protocol has no equivalent",
 		"ChatCleared":   "the protocol has no equivalent",
-		"DocChanged":    "the protocol has no equivalent",
 		"HandsLowered":  "a Changed event follows for each participant",
 		"PeerCandidate": "candidates are included in the SDP",
 		"PeerTrack":     "a track is published by its m-line",

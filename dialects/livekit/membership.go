@@ -7,8 +7,8 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
 	"dragoman/dialects/livekit/internal/api"
+	"dragoman/dialects/notice"
 )
 
 // membership is one client's participation in a room. It outlives the connection for keepTime, so that the client
@@ -33,7 +33,7 @@ type membership struct {
 	hold        *reconnectHold              // nil unless the client has just reconnected
 	subscribers *subscribers                // nil: every participant may receive the client's tracks
 
-	recording dialects.RecordingNotices
+	notices notice.Feed
 }
 
 func newMembership(s *connHandler) *membership {

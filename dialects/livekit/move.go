@@ -13,7 +13,6 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
 	"dragoman/dialects/livekit/internal/api"
 )
 
@@ -94,11 +93,7 @@ func (t *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) 
 	if e.Title != "" && t.self.Shows.Has(bridge.ShowsMoves) {
 		return t.sendRoomMoved(ctx, e.At)
 	}
-	return t.sendNotice(ctx, dialects.MovedNotice(e))
-}
-
-func (t *membership) onMoveFailed(ctx context.Context, e bridge.MoveFailed) error {
-	return t.sendNotice(ctx, dialects.MoveFailedNotice(e))
+	return nil
 }
 
 // sendRoomMoved replaces the client's view with that of another room. The client keeps its peer connections and its

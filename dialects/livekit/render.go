@@ -24,7 +24,6 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onAdmitted),
 	dialects.On((*membership).onEntered),
 	dialects.On((*membership).onSessionMoved),
-	dialects.On((*membership).onMoveFailed),
 	dialects.On((*membership).onChanged),
 	dialects.On((*membership).onPublished),
 	dialects.On((*membership).onPublicationChanged),
@@ -34,7 +33,6 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onQuality),
 	dialects.On((*membership).onMuteAsked),
 	dialects.On((*membership).onUnplayable),
-	dialects.On((*membership).onChatGap),
 	dialects.On((*membership).onSaid),
 	dialects.On((*membership).onData),
 	dialects.On((*membership).onPeerChanged),
@@ -49,7 +47,7 @@ func (t *membership) onEvent(ctx context.Context, e bridge.Event) error {
 	if err := renderers.Render(ctx, t, e); err != nil {
 		return err
 	}
-	return t.recording.Observe(ctx, e)
+	return t.notices.Observe(ctx, e)
 }
 
 func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {
@@ -64,15 +62,6 @@ func (t *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) erro
 func (t *membership) onRecording(_ context.Context, e bridge.Recording) error {
 	t.room.Recording = e.On
 	return t.sendRoomUpdate()
-}
-
-// showRecordingNotice sends a notice as a chat line. Applications need not show active_recording, and the protocol
-// has no request for consent.
-func (t *membership) showRecordingNotice(ctx context.Context, n dialects.RecordingNotice) error {
-	if t.self.Dependent { // an agent would respond to the text
-		return nil
-	}
-	return t.sendNotice(ctx, n.Text)
 }
 
 // onEnded disconnects the client when the room ends. If only the room's node is going away, the client is asked to

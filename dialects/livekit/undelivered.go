@@ -7,8 +7,8 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
 	"dragoman/dialects/livekit/internal/api"
+	"dragoman/dialects/notice"
 )
 
 // serverIdentity is the sender of chat notices. No token can have this identity.
@@ -36,13 +36,10 @@ func (d *dataChannels) packetFailed(err error) error {
 }
 
 // chatFailed reports a chat message that was not delivered. The sender's UI already shows the message, so the user
-// also gets a notice in the chat. A federated server gets none, because it would forward the notice as a message.
+// also gets a notice in the chat.
 func (d *dataChannels) chatFailed(ctx context.Context, err error) error {
-	if !d.t.isFederation() {
-		notice := bridge.Said{ID: bridge.NewMessageID(), To: d.t.self.ID, Text: dialects.UndeliveredNotice(err), At: time.Now()}
-		if err := d.sendText(ctx, participantView{identity: serverIdentity}, notice); err != nil {
-			return err
-		}
+	if err := d.t.showNotice(ctx, notice.Notice{Text: notice.Undelivered(err)}); err != nil {
+		return err
 	}
 	return d.report("chat message not delivered", err)
 }
@@ -57,16 +54,12 @@ func (d *dataChannels) onStalled(_ context.Context, err error) error {
 	return d.t.s.disconnect(livekit.DisconnectReason_CONNECTION_TIMEOUT, livekit.LeaveRequest_RECONNECT)
 }
 
-func (t *membership) onChatGap(ctx context.Context, _ bridge.ChatGap) error {
-	return t.sendNotice(ctx, dialects.ChatGapNotice)
-}
-
-// sendNotice sends the client a chat message from the server. A federated server gets none, because it would forward
-// the notice as a message.
-func (t *membership) sendNotice(ctx context.Context, text string) error {
-	if t.isFederation() {
+// showNotice sends the client a chat message from the server. A federated server would forward the message and an
+// agent would respond to it, so they get none.
+func (t *membership) showNotice(ctx context.Context, n notice.Notice) error {
+	if t.isFederation() || t.self.Dependent {
 		return nil
 	}
-	notice := bridge.Said{ID: bridge.NewMessageID(), To: t.self.ID, Text: text, At: time.Now()}
-	return t.data.sendText(ctx, participantView{identity: serverIdentity}, notice)
+	message := bridge.Said{ID: bridge.NewMessageID(), To: t.self.ID, Text: n.Text, At: time.Now()}
+	return t.data.sendText(ctx, participantView{identity: serverIdentity}, message)
 }

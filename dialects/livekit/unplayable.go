@@ -7,7 +7,6 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
 	"dragoman/dialects/livekit/internal/api"
 )
 
@@ -18,19 +17,16 @@ func codecsOf(pub bridge.Publication, t bridge.Track) trackCodecs {
 	return trackCodecs{pub.Codec(t).Name, [2]string{pub.AudioBackup, pub.VideoBackup}[t]}
 }
 
-// onUnplayable sends the notice as a chat message. As on a LiveKit server, a subscriber also gets a subscription
-// error and loses the subscription.
+// onUnplayable sends a subscriber a subscription error and ends the subscription, as a LiveKit server does.
 func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
 	if !e.Own && e.Why == bridge.UnsupportedCodec {
 		failed := &livekit.SubscriptionResponse{TrackSid: api.TrackSID(e.ID, e.Track), Err: livekit.SubscriptionError_SE_CODEC_UNSUPPORTED}
 		if err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{SubscriptionResponse: failed}}); err != nil {
 			return err
 		}
-		if err := t.down.dropFailed(ctx, e); err != nil {
-			return err
-		}
+		return t.down.dropFailed(ctx, e)
 	}
-	return t.sendNotice(ctx, dialects.UnplayableNotice(e))
+	return nil
 }
 
 // dropFailed removes a track that the client cannot decode from its SDP.

@@ -132,7 +132,7 @@ func (t *membership) loadSnapshot(at bridge.Snapshot) {
 			m.version, m.talks, m.talked = was.version, was.talks, was.talked
 		}
 	}
-	t.recording.Attach(t.s.c, t.session, at, t.showRecordingNotice)
+	t.notices.Attach(t.s.c, t.session, at, t.showNotice)
 	t.session.At = bridge.Snapshot{} // each member would otherwise retain a copy of the whole room
 }
 

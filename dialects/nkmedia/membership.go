@@ -7,6 +7,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
 
 // membership is one of this client's participants in a room. At most one of its sessions publishes. Some dialects
@@ -24,8 +25,8 @@ type membership struct {
 	transferred     bool   // moved to another room than a breakout group
 	cancelReadTimer func() // cancels the timer that ends reads; may be nil
 
-	feed      *dialects.RoomFeed // for an mcu session, which shares its membership with no other; otherwise nil
-	recording dialects.RecordingNotices
+	feed    *dialects.RoomFeed // for an mcu session, which shares its membership with no other; otherwise nil
+	notices notice.Feed
 }
 
 // maxSessionsPerMembership is the maximum number of sessions that share a membership. A room allows a participant
@@ -80,7 +81,7 @@ func (s *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs
 		s.leave(ctx, x)
 		return nil, err
 	}
-	t.recording.Attach(s.c, x, x.At, t.showRecordingNotice)
+	t.notices.Attach(s.c, x, x.At, t.showNotice)
 	dropSnapshot(x)
 	s.memberships = append(s.memberships, t)
 	if _, barred := s.barred[room]; barred {
@@ -186,10 +187,7 @@ var membershipRenderers = dialects.NewRenderers(
 	dialects.On((*membership).onChanged),
 	dialects.On((*membership).onKicked),
 	dialects.On((*membership).onEnded),
-	dialects.On((*membership).onRestarting),
-	dialects.On((*membership).onUnplayable),
 	dialects.On((*membership).onSessionMoved),
-	dialects.On((*membership).onMoveFailed),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerNegotiate),
 )
@@ -204,7 +202,7 @@ func (t *membership) onEvent(ctx context.Context, e bridge.Event) error {
 			return t.end(ctx, sessionFailed, err)
 		}
 	}
-	return t.recording.Observe(ctx, e)
+	return t.notices.Observe(ctx, e)
 }
 
 func (t *membership) onAdmitted(ctx context.Context, _ bridge.Admitted) error {
@@ -327,7 +325,7 @@ func (t *membership) onEntered(ctx context.Context, at bridge.Snapshot) error {
 	if err := t.inheritConsent(ctx); err != nil {
 		return t.end(ctx, userStop, err)
 	}
-	t.recording.Attach(t.s.c, t.session, at, t.showRecordingNotice)
+	t.notices.Attach(t.s.c, t.session, at, t.showNotice)
 	return t.forEachSession(func(m *mediaSession) bool { return m.begin != nil }, func(m *mediaSession) error {
 		begin := m.begin
 		m.begin = nil

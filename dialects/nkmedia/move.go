@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
 )
 
 // A client that the server has moved keeps using the conference's ID. Its watch and its hidden participants go to the
@@ -27,15 +26,8 @@ func (t *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) 
 	if err := t.s.moveWatch(ctx, t.room); err != nil {
 		return err
 	}
-	defer t.leaveIfUnused(ctx)
-	if w := t.s.watches[t.room]; w != nil && w.wantsMessages() {
-		return w.sendNotice(dialects.MovedNotice(e))
-	}
-	return t.sendNotice(ctx, dialects.MovedNotice(e))
-}
-
-func (t *membership) onMoveFailed(ctx context.Context, e bridge.MoveFailed) error {
-	return t.sendNotice(ctx, dialects.MoveFailedNotice(e))
+	t.leaveIfUnused(ctx)
+	return nil
 }
 
 // releaseListeners leaves a room with the memberships that only stayed for the conference's watch.

@@ -4,36 +4,16 @@ import (
 	"context"
 	"time"
 
-	"dragoman/bridge"
-	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
-
-func (w *watch) onRestarting(e bridge.Restarting) error {
-	return w.sendNotice(dialects.RestartNotice(e))
-}
-
-func (w *watch) onChatGap(context.Context, bridge.ChatGap) error {
-	if !w.mayRead() {
-		return nil
-	}
-	return w.sendNotice(dialects.ChatGapNotice)
-}
 
 // sendNotice sends a chat message from the server. The message is not in the log, so its msg_id is 0.
 func (w *watch) sendNotice(text string) error {
 	at := time.Now().UnixMicro()
 	return w.sendConfEvent("msglog_new_msg", object{
-		"type": "text", "text": text, "msg_id": 0, "user_id": dialects.ServerName, "session_id": dialects.ServerDialect,
+		"type": "text", "text": text, "msg_id": 0, "user_id": notice.ServerName, "session_id": notice.ServerDialect,
 		"timestamp": at, misspelled: at,
 	})
-}
-
-func (t *membership) onRestarting(ctx context.Context, e bridge.Restarting) error {
-	return t.sendNotice(ctx, dialects.RestartNotice(e))
-}
-
-func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
-	return t.sendNotice(ctx, dialects.UnplayableNotice(e))
 }
 
 // sendNotice sends a text as an info event of one of the client's sessions.
@@ -44,4 +24,21 @@ func (t *membership) sendNotice(ctx context.Context, text string) error {
 		}
 	}
 	return nil
+}
+
+// showNotice sends a notice as a session's info event and, once per room, as a chat message. The watch sends the chat
+// messages of the topics Chat and Restart itself.
+func (t *membership) showNotice(ctx context.Context, n notice.Notice) error {
+	w := t.s.watches[t.room]
+	switch {
+	case n.Topic == notice.Chat:
+		return nil
+	case n.Topic == notice.Move && w != nil && w.wantsMessages():
+		return w.sendNotice(n.Text)
+	}
+	err := t.sendNotice(ctx, n.Text)
+	if err == nil && w != nil && n.Topic != notice.Restart && t.s.membershipIn(t.room) == t {
+		err = w.sendNotice(n.Text)
+	}
+	return t.s.ignoreRefusal(err)
 }

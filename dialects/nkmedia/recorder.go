@@ -139,15 +139,6 @@ func (s *connHandler) recordingPath(ctx context.Context, q *request, group strin
 	return fmt.Sprintf("%s_p%04d.webm", url.PathEscape(q.v.text("session_id")), n), err
 }
 
-// showRecordingNotice sends a notice as a session's info event and, once per room, as a chat message.
-func (t *membership) showRecordingNotice(ctx context.Context, n dialects.RecordingNotice) error {
-	err := t.sendNotice(ctx, n.Text)
-	if w := t.s.watches[t.room]; err == nil && w != nil && t.s.membershipIn(t.room) == t {
-		err = w.sendNotice(n.Text)
-	}
-	return t.s.ignoreRefusal(err)
-}
-
 // setConsent applies a chat command to all of the client's participants in a room. The message is not logged, so its
 // msg_id is 0.
 func (s *connHandler) setConsent(ctx context.Context, room bridge.RoomID, answer bridge.Consent) (any, error) {

@@ -13,7 +13,6 @@ func TestEveryEvent(t *testing.T) {
 	dialecttest.EveryEvent(t, rendered, map[string]string{
 		"Elsewhere":     "clients see only their own room",
 		"Ending":        "no message; Ended reports the end itself",
-		"Recording":     "dialects.RecordingNotices handles it",
 		"Relocated":     "the membership is lost, and its sessions end",
 		"HandsLowered":  "no hands",
 		"Talking":       "no message",
@@ -23,7 +22,6 @@ func TestEveryEvent(t *testing.T) {
 		"SeenBy":        "no message",
 		"TypingNow":     "no message",
 		"MuteAsked":     "no message",
-		"Invited":       "no message",
 		"PeerCandidate": "candidates are in the SDP",
 		"PeerTrack":     "the published tracks are known from the SDP",
 		"PeerChannel":   "data channels carry nothing",

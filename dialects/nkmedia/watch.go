@@ -8,6 +8,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
 
 // Intervals and delays of watches.
@@ -242,8 +243,6 @@ func (w *watch) sendConfEvent(kind string, body any) error {
 // watchRenderers holds the handlers of a watch's room events.
 var watchRenderers = dialects.NewRenderers(
 	dialects.On((*watch).onSaid),
-	dialects.On((*watch).onChatGap),
-	dialects.On(func(w *watch, _ context.Context, e bridge.Restarting) error { return w.onRestarting(e) }),
 	dialects.On(func(w *watch, _ context.Context, e bridge.DocChanged) error {
 		w.api = w.api || e.Doc.Key == docEnd
 		return nil
@@ -263,6 +262,10 @@ var watchRenderers = dialects.NewRenderers(
 
 // onEvent implements eventHandler.
 func (w *watch) onEvent(ctx context.Context, e bridge.Event) error {
+	// A client without a membership needs these notices, too.
+	if n, ok := notice.ForEvent(e); ok && (n.Topic == notice.Restart || n.Topic == notice.Chat && w.mayRead()) {
+		return w.sendNotice(n.Text)
+	}
 	return watchRenderers.Render(ctx, w, e)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/notice"
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -37,15 +38,15 @@ func (s *connHandler) reportChat(iid string, c wire.Chat, cause error) error {
 	if err := s.sendError(iid, cause); err != nil || !hasText || !s.cfg.Notes {
 		return err
 	}
-	notice := dialects.UndeliveredNotice(cause)
+	text := notice.Undelivered(cause)
 	switch to, ok := s.route(c.To); {
 	case c.To == "" && s.meeting != nil:
-		return s.meeting.sendNotice(notice)
+		return s.meeting.sendNotice(text)
 	case to.x != nil:
-		return s.meeting.sendPrivateNote(to.x, notice)
+		return s.meeting.sendPrivateNote(to.x, text)
 	case ok:
 		// The line is from the client itself: one from the recipient would carry its attestation.
-		return s.unicast(address{id: s.me}, s.id, noteTo(c.To, notice))
+		return s.unicast(address{id: s.me}, s.id, noteTo(c.To, text))
 	}
 	return nil
 }

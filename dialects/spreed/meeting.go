@@ -7,7 +7,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects"
+	"dragoman/dialects/notice"
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -32,7 +32,7 @@ type meeting struct {
 	blocked []kickedMember
 	moved   bool // the session moved to another node, or to another connection of the same client
 
-	recording dialects.RecordingNotices
+	notices notice.Feed
 }
 
 func newMeeting(s *connHandler, t joinAttempt, session *bridge.Session) *meeting {
@@ -61,7 +61,7 @@ func (m *meeting) loadSnapshot(at bridge.Snapshot) {
 			m.order = append(m.order, x)
 		}
 	}
-	m.recording.Attach(m.s.c, m.session, at, m.showRecordingNotice)
+	m.notices.Attach(m.s.c, m.session, at, m.showNotice)
 	m.session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // frees the rest of the snapshot
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
+	"dragoman/dialects/notice"
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -42,13 +42,6 @@ func (m *meeting) onRecording(e bridge.Recording) error {
 	return m.sendNote(m.members[e.By], "stopped recording")
 }
 
-func (m *meeting) showRecordingNotice(_ context.Context, n dialects.RecordingNotice) error {
-	if !m.s.cfg.Notes {
-		return nil
-	}
-	return m.sendNotice(n.Text)
-}
-
 func (m *meeting) onEnding(e bridge.Ending) error {
 	if !e.At.IsZero() {
 		return m.sendNote(nil, "the meeting ends at %s", formatTime(e.At))
@@ -56,46 +49,17 @@ func (m *meeting) onEnding(e bridge.Ending) error {
 	return nil
 }
 
-// onRestarting announces a server restart.
-func (m *meeting) onRestarting(e bridge.Restarting) error {
+func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
 	if !m.s.cfg.Notes {
 		return nil
 	}
-	return m.sendNotice(dialects.RestartNotice(e))
-}
-
-func (m *meeting) onUnplayable(e bridge.Unplayable) error {
-	if !m.s.cfg.Notes {
-		return nil
-	}
-	return m.sendNotice(dialects.UnplayableNotice(e))
-}
-
-func (m *meeting) onChatGap(bridge.ChatGap) error {
-	if !m.s.cfg.Notes {
-		return nil
-	}
-	return m.sendNotice(dialects.ChatGapNotice)
-}
-
-func (m *meeting) onSessionMoved(e bridge.SessionMoved) error {
-	if !m.s.cfg.Notes {
-		return nil
-	}
-	return m.sendNotice(dialects.MovedNotice(e))
-}
-
-func (m *meeting) onMoveFailed(e bridge.MoveFailed) error {
-	if !m.s.cfg.Notes {
-		return nil
-	}
-	return m.sendNotice(dialects.MoveFailedNotice(e))
+	return m.sendNotice(n.Text)
 }
 
 // sendNotice sends a chat line from a session that joins for this one message. Clients open
 // their chat only for messages of others, and show only the names of known sessions.
 func (m *meeting) sendNotice(text string) error {
-	p := dialects.RestartAnnouncer(dialects.ServerName)
+	p := notice.NewSender(notice.ServerName)
 	x := &member{id: m.s.ids.of(p)}
 	x.update(p)
 	for _, doc := range []any{

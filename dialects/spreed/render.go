@@ -39,11 +39,6 @@ var renderers = dialects.NewRenderers(
 	on((*meeting).onMuteAsked),
 	on((*meeting).onRecording),
 	on((*meeting).onEnding),
-	on((*meeting).onRestarting),
-	on((*meeting).onUnplayable),
-	on((*meeting).onChatGap),
-	on((*meeting).onSessionMoved),
-	on((*meeting).onMoveFailed),
 	onPeer((*screens).onPeerChanged, (*calls).onPeerChanged),
 	onPeer((*screens).onPeerTrack, (*calls).onPeerTrack),
 	onPeer((*screens).onPeerChannel, (*calls).onPeerChannel),
@@ -58,7 +53,7 @@ func (m *meeting) onEvent(ctx context.Context, e bridge.Event) error {
 	if err := renderers.Render(ctx, m, e); err != nil {
 		return err
 	}
-	return m.recording.Observe(ctx, e)
+	return m.notices.Observe(ctx, e)
 }
 
 // on is dialects.On for a renderer that needs no context.

@@ -15,8 +15,6 @@ func TestEveryEvent(t *testing.T) {
 		"Quality":       "the protocol has no equivalent",
 		"Wanted":        "the protocol has no equivalent",
 		"ChatCleared":   "the protocol has no equivalent",
-		"DocChanged":    "the protocol has no equivalent",
-		"Invited":       "the protocol has no equivalent",
 		"HandsLowered":  "a Changed event follows for each participant",
 		"PeerCandidate": "candidates are included in the SDP",
 		"PeerHeard":     "the session converts it to Talking",

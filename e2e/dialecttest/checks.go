@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -108,13 +109,30 @@ func Rendered[S any](table dialects.Renderers[S]) (names []string) {
 	return names
 }
 
-// EveryEvent fails unless each event of the room model is either rendered, or is in ignored
+// EveryEvent fails unless each event of the room model is rendered, has a notice, or is in ignored
 // with a reason. It runs in the dialect's folder.
 func EveryEvent(t testing.TB, rendered []string, ignored map[string]string) {
 	t.Helper()
-	for _, gap := range eventGaps(eventNames(t), rendered, ignored) {
+	// A dialect may still list an event as ignored when it gets a notice.
+	noticed := slices.DeleteFunc(noticedEvents(t), func(name string) bool { return ignored[name] != "" })
+	for _, gap := range eventGaps(eventNames(t), slices.Concat(rendered, noticed), ignored) {
 		t.Error(gap)
 	}
+}
+
+// noticedEvents returns the events that package notice handles for all dialects: two that a Feed tracks, and the
+// cases of ForEvent.
+func noticedEvents(t testing.TB) []string {
+	t.Helper()
+	source, err := os.ReadFile("../notice/texts.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := []string{"Recording", "DocChanged"}
+	for _, match := range regexp.MustCompile(`case bridge\.(\w+):`).FindAllSubmatch(source, -1) {
+		names = append(names, string(match[1]))
+	}
+	return names
 }
 
 func eventGaps(all, rendered []string, ignored map[string]string) (gaps []string) {

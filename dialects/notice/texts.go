@@ -1,43 +1,55 @@
-package dialects
+package notice
 
 import (
 	"cmp"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
 )
 
-// The sender of notices from the server itself.
-const (
-	ServerName    = "Server"
-	ServerDialect = "server" // the dialect of a RestartAnnouncer; no client uses it
-)
-
-// RestartSoon is the name of a RestartAnnouncer for clients that show only names. It contains no time, so it needs
-// no update.
-const RestartSoon = "The server restarts soon"
-
-// RestartAnnouncer returns a synthetic participant that is in no room. It is the sender of server notices, because
-// most clients show only messages from participants that they know.
-func RestartAnnouncer(name string) bridge.Participant {
-	return bridge.Participant{ID: bridge.NewParticipantID(), Name: name, Dialect: ServerDialect, Joined: time.Now()}
-}
-
-// RestartNotice returns the text for users about a Restarting event.
-func RestartNotice(e bridge.Restarting) string {
-	if e.At.IsZero() {
-		return "The server stays after all."
+// ForEvent returns the notice for an event that needs no context, and whether there is one.
+func ForEvent(e bridge.Event) (Notice, bool) {
+	switch e := e.(type) {
+	case bridge.Restarting:
+		return restartNotice(e.At), true
+	case bridge.ChatGap:
+		return Notice{Topic: Chat, Text: "Some chat messages are missing here, because the connection between the servers was interrupted."}, true
+	case bridge.Invited:
+		return brief(Invitation, fmt.Sprintf("A moderator asks you to join the room %q.", e.Room)), true
+	case bridge.SessionMoved:
+		return brief(Move, movedText(e)), e.Title == "" || !e.At.Self.Shows.Has(bridge.ShowsMoves)
+	case bridge.MoveFailed:
+		return brief(General, cmp.Or(e.Name, "A participant")+" was not moved: "+e.Text+"."), true
+	case bridge.Unplayable:
+		return brief(General, unplayableText(e)), true
 	}
-	return "The server restarts " + relativeTime(time.Until(e.At)) + ". You can come back right after that."
+	return Notice{}, false
 }
 
-// ChatGapNotice is the text for users about a ChatGap event.
-const ChatGapNotice = "Some chat messages are missing here, because the connection between the servers was interrupted."
+// Undelivered returns the text that explains why a user's chat message was not delivered.
+func Undelivered(err error) string {
+	return "Your message was not delivered: " + bridge.MessageOf(err) + "."
+}
 
-// MovedNotice returns the text for users about a SessionMoved event.
-func MovedNotice(e bridge.SessionMoved) string {
+// brief returns a notice whose label is its text, cut to the length of a name.
+func brief(topic Topic, text string) Notice {
+	return Notice{Topic: topic, Text: text, Label: strings.ToValidUTF8(text[:min(len(text), bridge.MaxName)], "")}
+}
+
+func restartNotice(at time.Time) Notice {
+	if at.IsZero() {
+		return Notice{Topic: Restart, Lasting: true, Text: "The server restart was cancelled."}
+	}
+	return Notice{
+		Topic: Restart, Lasting: true, Label: "The server restarts soon",
+		Text: "The server restarts " + relativeTime(time.Until(at)) + ". You can come back right after that.",
+	}
+}
+
+func movedText(e bridge.SessionMoved) string {
 	switch {
 	case e.Title != "":
 		return `You have been moved to the room "` + e.Title + `".`
@@ -54,13 +66,7 @@ func MovedNotice(e bridge.SessionMoved) string {
 	return text
 }
 
-// MoveFailedNotice returns the text for moderators about a MoveFailed event.
-func MoveFailedNotice(e bridge.MoveFailed) string {
-	return cmp.Or(e.Name, "A participant") + " was not moved: " + e.Text + "."
-}
-
-// UnplayableNotice returns the text for users about an Unplayable event.
-func UnplayableNotice(e bridge.Unplayable) string {
+func unplayableText(e bridge.Unplayable) string {
 	if e.Why == bridge.EncryptedMessages {
 		return "Some participants send end-to-end encrypted messages, which your client cannot read."
 	}

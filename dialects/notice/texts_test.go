@@ -1,4 +1,4 @@
-package dialects_test
+package notice_test
 
 import (
 	"testing"
@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
 
 func TestRestartNotice(t *testing.T) {
@@ -18,12 +18,12 @@ func TestRestartNotice(t *testing.T) {
 			1500 * time.Millisecond: "The server restarts in 2 seconds. You can come back right after that.",
 			-time.Second:            "The server restarts now. You can come back right after that.",
 		} {
-			if got := dialects.RestartNotice(bridge.Restarting{At: time.Now().Add(d)}); got != want {
-				t.Errorf("in %s: %q, want %q", d, got, want)
+			if got, _ := notice.ForEvent(bridge.Restarting{At: time.Now().Add(d)}); got.Text != want {
+				t.Errorf("in %s: %q, want %q", d, got.Text, want)
 			}
 		}
-		if got := dialects.RestartNotice(bridge.Restarting{}); got != "The server stays after all." {
-			t.Errorf("notice for a canceled restart: %q", got)
+		if got, _ := notice.ForEvent(bridge.Restarting{}); got.Text != "The server restart was cancelled." {
+			t.Errorf("notice for a canceled restart: %q", got.Text)
 		}
 	})
 }

@@ -1,0 +1,119 @@
+// Package notice holds the texts that the server sends to users, and decides when to send them. A dialect passes its
+// events to a Feed and implements one method that shows a Notice. To add a notice, add a case to ForEvent.
+package notice
+
+import (
+	"context"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// A Notice is a message from the server to one user.
+type Notice struct {
+	Topic Topic
+	Text  string // for a chat line
+	Label string // a short form, to be shown as a participant's name; empty if the notice needs a chat or ends a state
+	// Lasting marks a state, which holds until the next notice of the same topic. An empty Label ends the state.
+	Lasting bool
+}
+
+// Topic is the subject of a notice. Dialects use it to omit notices that their clients show by other means.
+type Topic uint8
+
+// The topics.
+const (
+	General    Topic = iota
+	Chat             // messages are missing
+	Move             // the user is in another room
+	Invitation       // the user is asked to join another room
+	Restart          // the node restarts
+	Recording        // the room is recorded, with or without the user
+	Activity         // a poll or a timer
+)
+
+// The sender of notices.
+const (
+	ServerName    = "Server"
+	ServerDialect = "server" // no client uses it
+)
+
+// LabelTime is how long a participant shows the label of a notice that is not lasting.
+const LabelTime = 30 * time.Second
+
+// NewSender returns a synthetic participant that is in no room. Most clients show only messages from participants
+// that they know, and some show only names.
+func NewSender(name string) bridge.Participant {
+	return bridge.Participant{ID: bridge.NewParticipantID(), Name: name, Dialect: ServerDialect, Joined: time.Now()}
+}
+
+// Markers holds the synthetic participants whose names show lasting notices to one client. The zero value is ready.
+type Markers map[Topic]*bridge.Participant
+
+// Replace applies a lasting notice. It returns the marker that leaves and the one that joins; each may be nil.
+func (m *Markers) Replace(n Notice) (left, joined *bridge.Participant) {
+	if *m == nil {
+		*m = Markers{}
+	}
+	left = (*m)[n.Topic]
+	delete(*m, n.Topic)
+	if n.Label != "" {
+		joined = new(NewSender(n.Label))
+		(*m)[n.Topic] = joined
+	}
+	return left, joined
+}
+
+// A Feed converts the events of one session to notices. A dialect calls Attach with every snapshot, and Observe after
+// it has rendered an event. The zero value shows nothing.
+type Feed struct {
+	conn    *dialects.Conn
+	session *bridge.Session
+	show    func(context.Context, Notice) error
+
+	self       bridge.Participant
+	waiting    bool
+	activities map[string]activity // the running ones, by document key
+	recordingState
+}
+
+// Attach starts with a snapshot of a session that c has attached. Notices about the snapshot are shown after the
+// current frame or event, so that they follow the response to the join.
+func (f *Feed) Attach(c *dialects.Conn, s *bridge.Session, at bridge.Snapshot, show func(context.Context, Notice) error) {
+	if f.conn == c { // the timers of another connection belong to its goroutine
+		for _, a := range f.activities {
+			a.cancel()
+		}
+	}
+	f.conn, f.session, f.show, f.self, f.waiting = c, s, show, at.Self, at.Waiting
+	f.loadRecording(at)
+	f.loadActivities(at.Docs)
+}
+
+// Observe shows the notices that result from an event.
+func (f *Feed) Observe(ctx context.Context, e bridge.Event) error {
+	if f.show == nil {
+		return nil
+	}
+	if n, ok := ForEvent(e); ok {
+		if err := f.show(ctx, n); err != nil {
+			return err
+		}
+	}
+	if e, ok := e.(bridge.DocChanged); ok {
+		return f.observeDoc(ctx, e.Doc)
+	}
+	return f.observeRecording(ctx, e)
+}
+
+// after calls do later, unless the session has left the connection by then.
+func (f *Feed) after(d time.Duration, do func(context.Context) error) (cancel func()) {
+	c, s := f.conn, f.session
+	return c.After(d, func(ctx context.Context) error {
+		if !c.Has(s) { // first, because another connection may own f now
+			return nil
+		}
+		return do(ctx)
+	})
+}

@@ -1,0 +1,71 @@
+package guards
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/dialects/notice"
+)
+
+// inEachDialect runs a test with the actor in the room.
+func inEachDialect(t *testing.T, test func(dialect string, s *fixture)) {
+	for name, table := range dialectTables {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(n *node) {
+				s := n.newFixture(table, nil)
+				defer s.close()
+				table.enter(s.actor)
+				s.perform(speaks)
+				test(name, s)
+			})
+		})
+	}
+}
+
+func (s *fixture) expectNotice(text string, want bool) {
+	s.node.t.Helper()
+	waitIdle()
+	if got := s.wasNotified(text); got != want {
+		s.node.t.Errorf("notice %q: received = %v, want %v%s", text, got, want, s.actor.recentFrames())
+	}
+}
+
+func TestNoticesOfInvitationAndRestart(t *testing.T) {
+	inEachDialect(t, func(_ string, s *fixture) {
+		s.must(bridge.MoveTo{Target: s.others()[0].ID, Room: "other"})
+		s.expectNotice("asks you to join the room", true)
+		for _, x := range s.node.rooms.Sessions() {
+			x.Warn(time.Now().Add(time.Minute))
+		}
+		s.expectNotice("The server restarts", true)
+	})
+}
+
+func TestNoticesOfPollAndTimer(t *testing.T) {
+	inEachDialect(t, func(dialect string, s *fixture) {
+		want := dialect != "k3k"
+		s.must(bridge.PutDoc{Key: notice.TimerDoc, Value: []byte(k3kTimer)})
+		s.expectNotice("The timer is running", want)
+		poll := strings.Replace(k3kPoll, "2100-01-01T00:00:00Z", time.Now().Add(3*time.Second).Format(time.RFC3339), 1)
+		s.must(bridge.PutDoc{Key: notice.PollDoc, Value: []byte(poll)})
+		s.expectNotice("Your client cannot vote", want)
+		s.expectNotice("has ended", false)
+		<-time.After(4 * time.Second)
+		s.expectNotice("has ended", want)
+	})
+}
+
+func TestNoticeOfUnrecordedBreakoutRoom(t *testing.T) {
+	inEachDialect(t, func(dialect string, s *fixture) {
+		s.startRecording("")
+		s.expectNotice("is being recorded", true)
+		s.must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: "Red"}}}})
+		for _, p := range s.others() {
+			s.must(bridge.AssignGroup{Target: p.ID, Group: s.snapshot().Room.Breakouts.Groups[0].ID})
+		}
+		s.expectNotice("This breakout room is not recorded", dialect != "asn") // asn only removes its marker
+		s.expectNotice("The recording has ended", false)
+	})
+}
