@@ -34,16 +34,18 @@ const (
 var errUnsupported = errors.New("transparent huge pages are unavailable")
 
 // Maintain collapses the heap into huge pages as it grows, until quit is closed.
-func Maintain(quit <-chan struct{}) {
+func Maintain(quit <-chan struct{}) { repeatPass(quit, new(pass).run) }
+
+func repeatPass(quit <-chan struct{}, run func() (int, error)) {
 	t := time.NewTicker(every)
 	defer t.Stop()
-	for p := (pass{}); ; {
+	for {
 		select {
 		case <-quit:
 			return
 		case <-t.C:
 		}
-		if _, err := p.run(); errors.Is(err, errUnsupported) {
+		if _, err := run(); errors.Is(err, errUnsupported) {
 			return
 		} // other errors are retried in the next pass
 	}

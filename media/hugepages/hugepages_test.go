@@ -1,6 +1,7 @@
 package hugepages
 
 import (
+	"errors"
 	"math"
 	"runtime/debug"
 	"slices"
@@ -61,14 +62,14 @@ func TestDense(t *testing.T) {
 
 // Maintain returns when quit is closed.
 func TestMaintain(t *testing.T) {
-	synctest.Test(t, func(*testing.T) {
-		quit, done := make(chan struct{}), make(chan struct{})
-		go func() {
-			defer close(done)
-			Maintain(quit)
-		}()
-		time.Sleep(3 * every) // synctest
-		close(quit)
-		<-done
-	})
+	for err, want := range map[error]int{nil: 3, errors.New("temporary"): 3, errUnsupported: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			quit, passes := make(chan struct{}), 0
+			time.AfterFunc(3*every+every/2, func() { close(quit) })
+			repeatPass(quit, func() (int, error) { passes++; return 0, err })
+			if passes != want {
+				t.Errorf("%d passes with the result %v, want %d", passes, err, want)
+			}
+		})
+	}
 }
