@@ -91,7 +91,7 @@ func (r *DryRun) computeAddrs(_ context.Context, s *Server) error {
 	c := s.cfg.Media
 	host, _, _ := net.SplitHostPort(c.UDP)
 	c.Engine, c.UDP, c.TCP = "auto", net.JoinHostPort(host, "0"), ""
-	if err := openMedia(s, s.cfg.Media); err != nil {
+	if err := openMedia(s, c); err != nil {
 		return err
 	}
 	r.setMediaAddrs(listen.PortOf(s.cfg.Media.UDP), listen.PortOf(s.cfg.Media.TCP))
