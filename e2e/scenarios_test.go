@@ -14,10 +14,11 @@ import (
 	"dragoman/e2e/node"
 )
 
-// TestScenarios plays each dialect with itself and with the next one. matrix_test.go has the other pairs.
+// TestScenarios plays each dialect with itself and with the next one, on a node with every optional service.
+// matrix_test.go has the other pairs.
 func TestScenarios(t *testing.T) {
 	t.Parallel()
-	playScenarios(t, pairs(0, 1), node.Start(t, node.Options{}))
+	playScenarios(t, pairs(0, 1), startWithAllServices(t))
 }
 
 // TestScenariosOverNodes plays the scenarios in a cluster. The two participants join through different nodes, and
