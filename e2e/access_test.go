@@ -36,7 +36,7 @@ type production struct {
 	t *testing.T
 }
 
-func startProduction(t *testing.T, dir string) production {
+func startProduction(t *testing.T, dir string, edit ...func(*config.Config)) production {
 	t.Helper()
 	var lines []string
 	for _, name := range []string{"Anna", "Ben"} {
@@ -63,6 +63,9 @@ func startProduction(t *testing.T, dir string) production {
 			{Name: "livekit", Enabled: true, Settings: map[string]any{
 				"keys": []any{map[string]any{"key": "key", "secret": apiSecret}}, "open_rooms": []any{"open/*"},
 			}},
+		}
+		for _, f := range edit {
+			f(c)
 		}
 	}})}
 }
