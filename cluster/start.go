@@ -44,9 +44,9 @@ type Settings struct {
 type CatchUpSettings struct {
 	// Maximum time between the oldest and the newest message. 0: 5m.
 	Time time.Duration
-	// Maximum size of a room's messages in bytes, at most 8388608. Each message counts 128 bytes more than its
-	// content, and at most 8192 messages are stored. 0: 1048576.
-	Bytes int
+	// Maximum size of a room's messages, at most 8MiB. Each message counts 128 bytes more than its
+	// content, and at most 8192 messages are stored. 0: 1MiB.
+	Bytes bridge.Size
 }
 
 func (c CatchUpSettings) check() error {

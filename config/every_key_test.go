@@ -251,3 +251,17 @@ func TestSecretsOfTwoLayers(t *testing.T) {
 		t.Errorf("given twice: %v", err)
 	}
 }
+
+// A numeric key whose name or description refers to bytes accepts a unit.
+func TestByteKeysAcceptUnits(t *testing.T) {
+	c, docs := Default(), reference()
+	everyKey(&c, Section.ownDefaults, func(path string, value reflect.Value) {
+		about := strings.ToLower(fmt.Sprint(path, " ", docs[docKey(path)]))
+		if !value.CanInt() || !strings.Contains(about, "bytes") && !strings.Contains(about, "size of") && !strings.HasSuffix(path, "_size") {
+			return
+		}
+		if err := assign(value, "64KiB"); err != nil || value.Int() != 64<<10 {
+			t.Errorf("%s: %v, %v", path, value, err)
+		}
+	})
+}

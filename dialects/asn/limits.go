@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
 )
@@ -17,12 +18,12 @@ type Limits struct {
 	Elements int
 	// Maximum number of upcoming meetings that one user may schedule.
 	Meetings int
-	// Maximum size of a meeting list in JSON, in bytes.
-	ListSize int
+	// Maximum size of a meeting list in JSON.
+	ListSize bridge.Size
 }
 
 func (l Limits) validate() error {
-	if min(l.Elements, l.Meetings, l.ListSize) < 1 {
+	if min(l.Elements, l.Meetings, int(l.ListSize)) < 1 {
 		return errors.New("limits: elements, meetings and list_size must be positive")
 	}
 	return nil

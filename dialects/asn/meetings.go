@@ -337,7 +337,7 @@ func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument
 		q.From = *a.From
 	}
 	r := &rose.ListScheduledMeetingsResult{Meetings: []rose.Meeting{}}
-	size, limit := 0, c.d.cfg.Limits.ListSize
+	size, limit := 0, int(c.d.cfg.Limits.ListSize)
 	for {
 		page, err := c.d.env.Store.Meetings().List(ctx, q)
 		if err != nil {

@@ -51,7 +51,7 @@ func placeOf(q *livekit.AddTrackRequest) (src bridge.Source, kind bridge.Track) 
 
 // checkAddTrack returns the reason why a track cannot be published, or nil.
 func (u *uplink) checkAddTrack(q *livekit.AddTrackRequest) error {
-	if err := checkTrackSize(q, u.t.s.d.cfg.MaxTrackInfoBytes); err != nil {
+	if err := checkTrackSize(q, int(u.t.s.d.cfg.MaxTrackInfoBytes)); err != nil {
 		return err
 	}
 	src, kind := placeOf(q)

@@ -75,7 +75,7 @@ func (b backup) subscribedCodec() *livekit.SubscribedCodec {
 // announceBackup handles an add_track request that names the sid of a published track.
 func (u *uplink) announceBackup(q *livekit.AddTrackRequest) error {
 	x := u.bySID(q.GetSid())
-	if err := checkTrackSize(q, u.t.s.d.cfg.MaxTrackInfoBytes); err != nil {
+	if err := checkTrackSize(q, int(u.t.s.d.cfg.MaxTrackInfoBytes)); err != nil {
 		return u.refuseTrack(q, err)
 	}
 	switch {

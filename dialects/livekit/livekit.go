@@ -48,8 +48,8 @@ type Config struct {
 	Lossy int
 	// Maximum number of fields and list entries in one signalling request. A larger request is refused before it is decoded.
 	MaxRequestElements int
-	// Maximum size in bytes of the request that announces a track, with its name and layers.
-	MaxTrackInfoBytes int
+	// Maximum size of the request that announces a track, with its name and layers.
+	MaxTrackInfoBytes bridge.Size
 	// Maximum number of tracks that one client receives, at most 1500. Beyond it, video is left out before audio.
 	MaxTracks int
 	// Maximum number of SIP trunks and dispatch rules that can be created through the API.

@@ -77,8 +77,8 @@ type Limits struct {
 	// Maximum number of searches through all rooms per minute. A search is needed when a client names a stream of
 	// another dialect that was never announced to it.
 	Searches int
-	// Maximum total size of the ICE candidates queued for sessions in waiting rooms, in bytes.
-	CandidateBytes int
+	// Maximum total size of the ICE candidates queued for sessions in waiting rooms.
+	CandidateBytes bridge.Size
 }
 
 // DefaultConfig returns the defaults (PROTOCOL.md 13).
@@ -103,7 +103,7 @@ func (c Config) Validate() error {
 	case c.Ping < time.Second || c.Ping > 2*time.Minute:
 		return errors.New("ping: must be between 1s and 2m, because a connection that is idle for 3m is closed")
 	}
-	if l := c.Limits; min(l.Sessions, l.Conferences, l.Subscriptions, l.Watches, l.Searches, l.CandidateBytes) < 1 {
+	if l := c.Limits; min(l.Sessions, l.Conferences, l.Subscriptions, l.Watches, l.Searches, int(l.CandidateBytes)) < 1 {
 		return errors.New("limits: every limit must be at least 1")
 	}
 	return c.Room.validate()

@@ -215,7 +215,7 @@ func (m *mediaSession) setCandidate(ctx context.Context, q *request) (any, error
 	if c.Text == "" {
 		return m.endCandidates(ctx, q)
 	}
-	if most := m.s.d.cfg.Limits.CandidateBytes; m.peer == nil && m.s.earlyCandidateBytes()+len(c.Text)+len(c.Mid) > most {
+	if most := int(m.s.d.cfg.Limits.CandidateBytes); m.peer == nil && m.s.earlyCandidateBytes()+len(c.Text)+len(c.Mid) > most {
 		return nil, m.s.limitExceeded("candidate_bytes", most)
 	}
 	m.gotCandidate = true

@@ -58,10 +58,10 @@ type Config struct {
 
 // Limits bounds the memory of one connection.
 type Limits struct {
-	// Maximum length of an id, a token, a room name, a user agent or an ICE candidate, in bytes.
-	FieldSize int
-	// Maximum total size of the offers and ICE candidates of calls that are still ringing, in bytes.
-	PendingSize int
+	// Maximum length of an id, a token, a room name, a user agent or an ICE candidate.
+	FieldSize bridge.Size
+	// Maximum total size of the offers and ICE candidates of calls that are still ringing.
+	PendingSize bridge.Size
 }
 
 // RoomType assigns a type to rooms by name.

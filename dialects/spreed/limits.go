@@ -10,7 +10,7 @@ import (
 // checkFields returns an error if one of the fields exceeds Limits.FieldSize.
 func (s *connHandler) checkFields(fields ...string) error {
 	for _, f := range fields {
-		if limit := s.cfg.Limits.FieldSize; len(f) > limit {
+		if limit := int(s.cfg.Limits.FieldSize); len(f) > limit {
 			return bridge.Errorf(bridge.BadRequest, "a field is longer than %d bytes (dialects.spreed.limits.field_size)", limit)
 		}
 	}
@@ -59,7 +59,7 @@ func (k *calls) checkPending(size int) error {
 			size += len(c.Text) + len(c.Mid)
 		}
 	}
-	if limit := k.s().cfg.Limits.PendingSize; size > limit {
+	if limit := int(k.s().cfg.Limits.PendingSize); size > limit {
 		return bridge.Errorf(bridge.BadRequest, "unanswered calls exceed %d bytes (dialects.spreed.limits.pending_size)", limit)
 	}
 	return nil
