@@ -24,7 +24,7 @@ func (p *roomProxy) readLoop(stream *link.Stream) error {
 			continue // an unknown event type from a newer node
 		}
 		if idle := p.handleMessage(e); idle {
-			p.h.removeProxy(p)
+			p.host.removeProxy(p)
 			p.stop()
 			return nil
 		}
@@ -37,12 +37,12 @@ func (p *roomProxy) handleMessage(e *link.Envelope) (idle bool) {
 	defer p.mu.Unlock()
 	switch body := e.Body.(type) {
 	case link.Restart:
-		if s := p.members[e.Seat]; s != nil {
-			_ = s.out.Restart() // a closed outbox reports its error to its reader
+		if mb := p.members[e.Seat]; mb != nil {
+			_ = mb.out.Restart() // a closed outbox reports its error to its reader
 		}
 	case link.Over:
-		if s := p.members[e.Seat]; s != nil {
-			s.end(e.Err)
+		if mb := p.members[e.Seat]; mb != nil {
+			mb.end(e.Err)
 			delete(p.members, e.Seat)
 		}
 	case bridge.Event:
@@ -68,26 +68,26 @@ func (p *roomProxy) applyEvent(env *link.Envelope, e bridge.Event) {
 	// An owner that runs the first release may split an event's recipients over two messages.
 	applied := p.mirror.version == env.Version
 	for _, n := range env.To {
-		s := p.members[n]
+		mb := p.members[n]
 		switch {
-		case s == nil && p.pendingJoin(n) != nil: // the response to the join is still pending
-			s = p.pendingJoin(n)
-			s.early = append(s.early, earlyEvent{e, env.Version})
-		case s == nil:
+		case mb == nil && p.pendingJoin(n) != nil: // the response to the join is still pending
+			mb = p.pendingJoin(n)
+			mb.early = append(mb.early, earlyEvent{e, env.Version})
+		case mb == nil:
 		case applied:
-			s.updateState(e)
-			s.deliver(e)
+			mb.updateState(e)
+			mb.deliver(e)
 		default:
-			p.applyEventFor(s, e)
+			p.applyEventFor(mb, e)
 			p.mirror.version, applied = env.Version, true
 		}
 	}
 }
 
 // applyEventFor applies an event to the mirror and delivers it to its first recipient.
-func (p *roomProxy) applyEventFor(s *member, e bridge.Event) {
+func (p *roomProxy) applyEventFor(mb *member, e bridge.Event) {
 	switch k, own := e.(bridge.Knocked); {
-	case own && k.P.ID == s.self.ID: // the recipient itself was moved to the waiting room
+	case own && k.P.ID == mb.self.ID: // the recipient itself was moved to the waiting room
 	default:
 		if entered, ok := e.(bridge.Entered); ok {
 			p.mirror.enter(entered.At)
@@ -95,14 +95,14 @@ func (p *roomProxy) applyEventFor(s *member, e bridge.Event) {
 		}
 		p.mirror.apply(e)
 	}
-	s.updateState(e)
-	s.deliver(e)
+	mb.updateState(e)
+	mb.deliver(e)
 }
 
 // pendingJoin returns the member with number n if its join is pending, or nil.
 func (p *roomProxy) pendingJoin(n uint32) *member {
 	for _, c := range p.calls {
-		if _, ok := c.body.(link.Join); ok && c.member.n == n {
+		if _, ok := c.body.(link.Join); ok && c.member.number == n {
 			return c.member
 		}
 	}
@@ -116,7 +116,7 @@ func (p *roomProxy) completeCall(e *link.Envelope) {
 	if c == nil {
 		// The caller has given up. If the call was a successful join, leave the room again.
 		if _, ok := e.Body.(link.Seated); ok && p.members[e.Seat] == nil {
-			p.sendAsync(&member{p: p, n: e.Seat}, link.Leave{Reason: bridge.ByLoss})
+			p.sendAsync(&member{proxy: p, number: e.Seat}, link.Leave{Reason: bridge.ByLoss})
 		}
 		return
 	}
@@ -129,25 +129,25 @@ func (p *roomProxy) completeCall(e *link.Envelope) {
 
 // confirmMember records the snapshot of a successful join or resume, then delivers the events that arrived before
 // the response.
-func (p *roomProxy) confirmMember(s *member, at bridge.Snapshot) {
-	if p.members[s.n] == nil {
-		s.self, s.waiting, s.knocking = at.Self, at.Waiting, slices.Clone(at.Knocking)
-		s.req.Secret, s.req.Create = "", nil // no longer needed
-		p.members[s.n] = s
-		if !s.waiting {
+func (p *roomProxy) confirmMember(mb *member, at bridge.Snapshot) {
+	if p.members[mb.number] == nil {
+		mb.self, mb.waiting, mb.knocking = at.Self, at.Waiting, slices.Clone(at.Knocking)
+		mb.req.Secret, mb.req.Create = "", nil // no longer needed
+		p.members[mb.number] = mb
+		if !mb.waiting {
 			p.mirror.enter(at)
 			p.mirror.add(at.Self)
 		}
 	}
-	early := s.early
-	s.early = nil
+	early := mb.early
+	mb.early = nil
 	for _, e := range early {
 		if e.version <= p.mirror.version {
-			s.updateState(e.Event)
-			s.deliver(e.Event)
+			mb.updateState(e.Event)
+			mb.deliver(e.Event)
 			continue
 		}
-		p.applyEventFor(s, e.Event)
+		p.applyEventFor(mb, e.Event)
 		p.mirror.version = e.version
 	}
 }

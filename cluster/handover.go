@@ -30,10 +30,10 @@ func (h *Host) handOver(to link.Holding) {
 		return
 	}
 	h.yielded.Add(1)
-	h.log.Info("room handed over", "room", string(to.Room), "peer", string(to.Owner))
+	h.log.Info("room handed over", "room", string(to.Room), "remote_node", string(to.Owner))
 	h.sendRoom(to, state)
-	for _, g := range guests {
-		g.sendMoving(to)
+	for _, es := range guests {
+		es.sendMoving(to)
 	}
 	if p != nil {
 		p.followMove(to, state)
@@ -57,8 +57,8 @@ func (h *Host) stopRoom(to link.Holding) (state bridge.State, guests []*edgeStre
 	}
 	h.dir.Moved(to)
 	guests = h.edgesOf(to.Room)
-	for _, g := range guests {
-		g.moving.Store(true)
+	for _, es := range guests {
+		es.moving.Store(true)
 	}
 	if p != nil && !p.beginMove() {
 		p = nil
@@ -91,7 +91,7 @@ func (h *Host) sendRoom(to link.Holding, state bridge.State) {
 	ctx, cancel := context.WithTimeout(h.ctx, requestTimeout)
 	defer cancel()
 	if _, err := h.request(ctx, to.Owner, link.Adopt{At: to, Was: state}); err != nil {
-		h.log.Warn("could not send a room's state to its new owner", "room", string(to.Room), "peer", string(to.Owner), "err", err)
+		h.log.Warn("could not send a room's state to its new owner", "room", string(to.Room), "remote_node", string(to.Owner), "err", err)
 	}
 }
 
@@ -99,15 +99,15 @@ func (h *Host) sendRoom(to link.Holding, state bridge.State) {
 func (p *roomProxy) followMove(to link.Holding, state bridge.State) {
 	p.mu.Lock()
 	p.mirror, p.known = mirrorOf(state, p.mirror.catchUp), 0
-	for n, s := range p.members {
-		i := slices.IndexFunc(state.Members, func(m bridge.Member) bool { return m.Participant.ID == s.self.ID })
-		if i < 0 || s.out.Over() {
+	for n, mb := range p.members {
+		i := slices.IndexFunc(state.Members, func(m bridge.Member) bool { return m.Participant.ID == mb.self.ID })
+		if i < 0 || mb.out.Over() {
 			delete(p.members, n)
 			continue
 		}
 		m := state.Members[i]
-		s.self, s.waiting, s.admitted, s.recording = m.Participant, m.Waiting, m.Admitted, m.Records
-		s.knocking = p.mirror.knockingFor(s.self)
+		mb.self, mb.waiting, mb.admitted, mb.recording = m.Participant, m.Waiting, m.Admitted, m.Records
+		mb.knocking = p.mirror.knockingFor(mb.self)
 	}
 	p.at, p.local, p.moving = to, false, false
 	idle := len(p.members) == 0
@@ -115,11 +115,11 @@ func (p *roomProxy) followMove(to link.Holding, state bridge.State) {
 	p.notifyChanged()
 	p.mu.Unlock()
 	if idle {
-		p.h.removeProxy(p)
+		p.host.removeProxy(p)
 		p.stop()
 		return
 	}
-	p.h.tasks.Go(p.run)
+	p.host.tasks.Go(p.run)
 }
 
 // Drain prepares the node for shutdown, or cancels that if on is false. A draining node accepts no new rooms or

@@ -232,7 +232,7 @@ func (h *Host) completeList(ctx context.Context, node bridge.NodeID, page link.L
 		answer, err := h.request(ctx, node, link.ListRooms{After: rooms[len(rooms)-1].ID, MaxBytes: listPageBytes})
 		cancel()
 		if err != nil {
-			h.log.Warn("the room list of a cluster node is incomplete", "peer", string(node), "err", err)
+			h.log.Warn("the room list of a cluster node is incomplete", "remote_node", string(node), "err", err)
 		}
 		page, _ = answer.(link.Listed)
 		rooms = append(rooms, page.Rooms...)
@@ -275,7 +275,7 @@ func requestAll[T any](ctx context.Context, h *Host, nodes []membership.Node, qu
 				return
 			}
 			if err != nil || !ok {
-				h.log.Warn("request to a cluster node failed", "peer", string(n.ID), "question", fmt.Sprintf("%T", question), "err", err)
+				h.log.Warn("request to a cluster node failed", "remote_node", string(n.ID), "question", fmt.Sprintf("%T", question), "err", err)
 				return
 			}
 			mu.Lock()

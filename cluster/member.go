@@ -15,10 +15,10 @@ import (
 // member is a local client's membership in a room on any node. It implements bridge.Link and bridge.Resumer. The
 // proxy's mutex guards the fields below out.
 type member struct {
-	p   *roomProxy
-	n   uint32
-	req bridge.JoinRequest
-	out *bridge.Outbox
+	proxy  *roomProxy
+	number uint32
+	req    bridge.JoinRequest
+	out    *bridge.Outbox
 
 	link          bridge.Link // used while the room runs on this node
 	self          bridge.Participant
@@ -44,32 +44,32 @@ var (
 )
 
 // localLink returns the link to the room if it runs on this node, and the number of completed handovers.
-func (s *member) localLink() (in bridge.Link, moves uint64) {
-	s.p.mu.Lock()
-	defer s.p.mu.Unlock()
-	if !s.p.local {
-		return nil, s.p.moves
+func (mb *member) localLink() (in bridge.Link, moves uint64) {
+	mb.proxy.mu.Lock()
+	defer mb.proxy.mu.Unlock()
+	if !mb.proxy.local {
+		return nil, mb.proxy.moves
 	}
-	if s.p.moving { // the current handover is already counted
-		return s.link, s.p.moves - 1
+	if mb.proxy.moving { // the current handover is already counted
+		return mb.link, mb.proxy.moves - 1
 	}
-	return s.link, s.p.moves
+	return mb.link, mb.proxy.moves
 }
 
 // waitForPause waits for the end of reopenPause if the room was reopened on this node.
-func (s *member) waitForPause(ctx context.Context) {
-	s.p.mu.Lock()
-	t := s.p.pausedUntil
-	s.p.mu.Unlock()
+func (mb *member) waitForPause(ctx context.Context) {
+	mb.proxy.mu.Lock()
+	t := mb.proxy.pausedUntil
+	mb.proxy.mu.Unlock()
 	pauseUntil(ctx, t)
 }
 
 // movedSince waits for a running handover to finish and reports whether the handover count differs from since.
-func (s *member) movedSince(ctx context.Context, since uint64) bool {
+func (mb *member) movedSince(ctx context.Context, since uint64) bool {
 	for {
-		s.p.mu.Lock()
-		moving, moved, changed := s.p.moving, s.p.moves != since, s.p.changed
-		s.p.mu.Unlock()
+		mb.proxy.mu.Lock()
+		moving, moved, changed := mb.proxy.moving, mb.proxy.moves != since, mb.proxy.changed
+		mb.proxy.mu.Unlock()
 		if !moving {
 			return moved
 		}
@@ -82,16 +82,16 @@ func (s *member) movedSince(ctx context.Context, since uint64) bool {
 
 // execute runs a request in the local room or sends it to the owner. If the room moves meanwhile, execute retries
 // at the new location.
-func (s *member) execute(ctx context.Context, body any) (at bridge.Snapshot, err error) {
+func (mb *member) execute(ctx context.Context, body any) (at bridge.Snapshot, err error) {
 	for {
-		if in, moves := s.localLink(); in != nil {
+		if in, moves := mb.localLink(); in != nil {
 			var reportsClosed bool
-			at, reportsClosed, err = s.executeLocal(ctx, in, body)
-			if reportsClosed && bridge.CodeOf(err) != bridge.Closed || !s.movedSince(ctx, moves) {
+			at, reportsClosed, err = mb.executeLocal(ctx, in, body)
+			if reportsClosed && bridge.CodeOf(err) != bridge.Closed || !mb.movedSince(ctx, moves) {
 				return at, err
 			}
 		}
-		if at, err = s.p.roundTrip(ctx, s, body); !errors.Is(err, errHere) {
+		if at, err = mb.proxy.roundTrip(ctx, mb, body); !errors.Is(err, errHere) {
 			return at, err
 		}
 	}
@@ -99,27 +99,27 @@ func (s *member) execute(ctx context.Context, body any) (at bridge.Snapshot, err
 
 // executeLocal runs a request in a local room. reportsClosed is true if the request returns Closed from a stopped
 // room; Leave and Away do not.
-func (s *member) executeLocal(ctx context.Context, in bridge.Link, body any) (at bridge.Snapshot, reportsClosed bool, err error) {
+func (mb *member) executeLocal(ctx context.Context, in bridge.Link, body any) (at bridge.Snapshot, reportsClosed bool, err error) {
 	switch body := body.(type) {
 	case link.Leave:
 		return at, false, in.Leave(ctx, body.Reason)
 	case link.Away:
 		return at, false, in.Away(ctx, body.Away, body.Grace)
 	case link.Retake:
-		s.p.mu.Lock()
-		out := s.out
-		s.p.mu.Unlock()
+		mb.proxy.mu.Lock()
+		out := mb.out
+		mb.proxy.mu.Unlock()
 		at, err = in.(bridge.Resumer).Retake(ctx, out)
 		return at, true, err
 	case bridge.Command:
-		s.waitForPause(ctx)
+		mb.waitForPause(ctx)
 		return at, true, in.Do(ctx, body)
 	}
 	return at, true, bridge.Errorf(bridge.BadRequest, "unsupported request type for a room member")
 }
 
 // Do sends a command and waits until it is applied. It returns Unavailable if the room's owner does not respond.
-func (s *member) Do(ctx context.Context, c bridge.Command) error {
+func (mb *member) Do(ctx context.Context, c bridge.Command) error {
 	if c == nil {
 		return bridge.Errorf(bridge.BadRequest, "the command is nil")
 	}
@@ -128,39 +128,39 @@ func (s *member) Do(ctx context.Context, c bridge.Command) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	_, err := s.execute(ctx, c)
-	return s.recordCommand(c, err)
+	_, err := mb.execute(ctx, c)
+	return mb.recordCommand(c, err)
 }
 
 // recordCommand records the effects of a successful command that a claim must restore at a new owner.
-func (s *member) recordCommand(c bridge.Command, err error) error {
+func (mb *member) recordCommand(c bridge.Command, err error) error {
 	if err != nil {
 		return err
 	}
-	s.p.mu.Lock()
-	defer s.p.mu.Unlock()
+	mb.proxy.mu.Lock()
+	defer mb.proxy.mu.Unlock()
 	switch c := c.(type) {
 	case bridge.Subscribe:
-		if _, ok := s.subscriptions[c.ID]; !ok {
-			s.subscriptions[c.ID] = ""
+		if _, ok := mb.subscriptions[c.ID]; !ok {
+			mb.subscriptions[c.ID] = ""
 		}
 	case bridge.Want:
-		s.subscriptions[c.ID] = c.Layer
+		mb.subscriptions[c.ID] = c.Layer
 	case bridge.Unsubscribe:
-		delete(s.subscriptions, c.ID)
+		delete(mb.subscriptions, c.ID)
 	case bridge.Record:
-		s.recording = c.On
+		mb.recording = c.On
 	}
 	return nil
 }
 
 // Leave leaves the room even if ctx is done. If the owner is unreachable, the leave takes effect when the node
 // reconnects.
-func (s *member) Leave(ctx context.Context, why bridge.Reason) error {
+func (mb *member) Leave(ctx context.Context, why bridge.Reason) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ownerTimeout)
 	defer cancel()
-	_, err := s.execute(ctx, link.Leave{Reason: why})
-	s.p.release(s)
+	_, err := mb.execute(ctx, link.Leave{Reason: why})
+	mb.proxy.release(mb)
 	if code := bridge.CodeOf(err); code == bridge.Unavailable || code == bridge.Closed {
 		return nil
 	}
@@ -168,30 +168,30 @@ func (s *member) Leave(ctx context.Context, why bridge.Reason) error {
 }
 
 // Away sets whether the client is temporarily disconnected.
-func (s *member) Away(ctx context.Context, away bool, grace time.Duration) error {
+func (mb *member) Away(ctx context.Context, away bool, grace time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ownerTimeout)
 	defer cancel()
-	_, err := s.execute(ctx, link.Away{Away: away, Grace: grace})
+	_, err := mb.execute(ctx, link.Away{Away: away, Grace: grace})
 	switch bridge.CodeOf(err) {
 	case bridge.Closed:
 		return nil
 	case bridge.Unavailable: // the claim carries the state after the reconnect
-		s.p.mu.Lock()
-		defer s.p.mu.Unlock()
-		s.self.Away = away
+		mb.proxy.mu.Lock()
+		defer mb.proxy.mu.Unlock()
+		mb.self.Away = away
 		return nil
 	}
 	return err
 }
 
 // Retake attaches the outbox of a reconnected client and returns a fresh snapshot.
-func (s *member) Retake(ctx context.Context, out *bridge.Outbox) (bridge.Snapshot, error) {
+func (mb *member) Retake(ctx context.Context, out *bridge.Outbox) (bridge.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	s.p.mu.Lock()
-	s.out = out
-	s.p.mu.Unlock()
-	at, err := s.execute(ctx, link.Retake{})
+	mb.proxy.mu.Lock()
+	mb.out = out
+	mb.proxy.mu.Unlock()
+	at, err := mb.execute(ctx, link.Retake{})
 	if bridge.CodeOf(err) == bridge.Closed {
 		err = bridge.Errorf(bridge.NotFound, "session not found")
 	}
@@ -199,129 +199,129 @@ func (s *member) Retake(ctx context.Context, out *bridge.Outbox) (bridge.Snapsho
 }
 
 // claim returns the state needed to restore the member at an owner. The caller holds the mutex.
-func (s *member) claim() bridge.Claim {
+func (mb *member) claim() bridge.Claim {
 	c := bridge.Claim{
-		Seat: s.n, Since: s.req.Since, Recording: s.recording, LastSaid: s.lastSaid,
+		Seat: mb.number, Since: mb.req.Since, Recording: mb.recording, LastSaid: mb.lastSaid,
 		Member: bridge.Member{
-			Participant: s.self, Most: s.req.AtMost, Extra: s.req.Add, Waiting: s.waiting, Admitted: s.admitted, Of: s.req.Of,
-			Movable: s.req.Movable,
+			Participant: mb.self, Most: mb.req.AtMost, Extra: mb.req.Add, Waiting: mb.waiting, Admitted: mb.admitted, Of: mb.req.Of,
+			Movable: mb.req.Movable,
 		},
-		Publications: s.p.mirror.published(s.self.ID),
+		Publications: mb.proxy.mirror.published(mb.self.ID),
 	}
-	if s.req.Authorized { // AtMost is then the initial role, not a limit
+	if mb.req.Authorized { // AtMost is then the initial role, not a limit
 		c.Member.Most = bridge.NoRole
 	}
-	for _, id := range slices.SortedFunc(maps.Keys(s.subscriptions), func(a, b bridge.PublicationID) int {
+	for _, id := range slices.SortedFunc(maps.Keys(mb.subscriptions), func(a, b bridge.PublicationID) int {
 		return strings.Compare(a.String(), b.String())
 	}) {
-		c.Subscriptions = append(c.Subscriptions, bridge.Subscription{ID: id, Layer: s.subscriptions[id]})
+		c.Subscriptions = append(c.Subscriptions, bridge.Subscription{ID: id, Layer: mb.subscriptions[id]})
 	}
 	return c
 }
 
 // deliver pushes an event to the client. A client that reads too slowly is disconnected, as in a local room. The
 // caller holds the mutex.
-func (s *member) deliver(e bridge.Event) {
-	if s.over != nil || s.out.Push(e) {
+func (mb *member) deliver(e bridge.Event) {
+	if mb.over != nil || mb.out.Push(e) {
 		return
 	}
-	s.over = bridge.Errorf(bridge.Lagged, "the connection is too slow for this room")
-	s.p.sendAsync(s, link.Leave{Reason: bridge.TooSlow})
+	mb.over = bridge.Errorf(bridge.Lagged, "the connection is too slow for this room")
+	mb.proxy.sendAsync(mb, link.Leave{Reason: bridge.TooSlow})
 }
 
 // end delivers the final events and ends the session. The caller holds the mutex.
-func (s *member) end(err error, last ...bridge.Event) {
-	if s.over != nil {
+func (mb *member) end(err error, last ...bridge.Event) {
+	if mb.over != nil {
 		return
 	}
 	for _, e := range last {
-		s.out.Push(e)
+		mb.out.Push(e)
 	}
-	s.over = err
-	s.out.End(err)
+	mb.over = err
+	mb.out.End(err)
 }
 
 // updateState updates the member's own state from an event. The caller holds the mutex.
-func (s *member) updateState(e bridge.Event) {
+func (mb *member) updateState(e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.Changed:
-		if e.P.ID == s.self.ID {
-			s.self = e.P
+		if e.P.ID == mb.self.ID {
+			mb.self = e.P
 		}
 	case bridge.Knocked:
-		if e.P.ID == s.self.ID {
-			s.self, s.waiting, s.admitted = e.P, true, false
+		if e.P.ID == mb.self.ID {
+			mb.self, mb.waiting, mb.admitted = e.P, true, false
 		} else {
-			s.knocking = withKnock(s.knocking, e)
+			mb.knocking = withKnock(mb.knocking, e)
 		}
 	case bridge.Admitted:
-		s.admitted = true
+		mb.admitted = true
 	case bridge.Entered:
-		s.self, s.waiting, s.admitted = e.At.Self, false, false
-		s.knocking = slices.Clone(e.At.Knocking)
+		mb.self, mb.waiting, mb.admitted = e.At.Self, false, false
+		mb.knocking = slices.Clone(e.At.Knocking)
 	case bridge.Recording:
-		s.recording = s.recording && e.On
+		mb.recording = mb.recording && e.On
 	case bridge.Unpublished:
-		delete(s.subscriptions, e.Pub.ID)
+		delete(mb.subscriptions, e.Pub.ID)
 	default:
-		s.updateActivity(e)
+		mb.updateActivity(e)
 	}
 }
 
 // updateActivity updates the member's talking state, quality and last message. The caller holds the mutex.
-func (s *member) updateActivity(e bridge.Event) {
+func (mb *member) updateActivity(e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.Talking:
-		if e.ID == s.self.ID {
-			s.self.Talking = e.On
+		if e.ID == mb.self.ID {
+			mb.self.Talking = e.On
 		}
 	case bridge.Quality:
-		if e.ID == s.self.ID {
-			s.self.Quality = uint8(e.Score)
+		if e.ID == mb.self.ID {
+			mb.self.Quality = uint8(e.Score)
 		}
 	case bridge.Said:
-		if e.From == s.self.ID {
-			s.lastSaid = e.ID
+		if e.From == mb.self.ID {
+			mb.lastSaid = e.ID
 		}
 	}
 }
 
 // resync sends the client the changes to the room (events), to the waiting room and to its own participant. The
 // caller holds the mutex.
-func (s *member) resync(m bridge.Member, events []bridge.Event, now *mirror) {
-	was, self, knocking := s.waiting, s.self, s.knocking
-	s.self, s.waiting, s.admitted = m.Participant, m.Waiting, m.Admitted
-	s.knocking = now.knockingFor(s.self)
+func (mb *member) resync(m bridge.Member, events []bridge.Event, now *mirror) {
+	was, self, knocking := mb.waiting, mb.self, mb.knocking
+	mb.self, mb.waiting, mb.admitted = m.Participant, m.Waiting, m.Admitted
+	mb.knocking = now.knockingFor(mb.self)
 	switch {
 	case was && !m.Waiting:
-		s.deliver(bridge.Entered{At: now.snapshot(s.self)})
+		mb.deliver(bridge.Entered{At: now.snapshot(mb.self)})
 	case !was && m.Waiting:
-		s.deliver(bridge.Knocked{P: s.self})
-	case m.Waiting || s.self.Kind.Hidden() || !s.self.In.IsZero():
-		if what := bridge.ParticipantChanges(self, s.self); what != 0 {
-			s.deliver(bridge.Changed{P: s.self, Changes: what})
+		mb.deliver(bridge.Knocked{P: mb.self})
+	case m.Waiting || mb.self.Kind.Hidden() || !mb.self.In.IsZero():
+		if what := bridge.ParticipantChanges(self, mb.self); what != 0 {
+			mb.deliver(bridge.Changed{P: mb.self, Changes: what})
 		}
 	}
 	if was || m.Waiting {
 		return
 	}
 	for _, e := range events {
-		s.deliver(e)
+		mb.deliver(e)
 	}
-	for _, e := range bridge.DiffWaiting(knocking, s.knocking) {
-		s.deliver(e)
+	for _, e := range bridge.DiffWaiting(knocking, mb.knocking) {
+		mb.deliver(e)
 	}
 }
 
 // deliverMissed delivers the chat messages that the client has missed, and reports whether a gap remains. The caller
 // holds the mutex.
-func (s *member) deliverMissed(missed bridge.MissedChat) (gap bool) {
-	if gap = missed.HasGap(s.self.Joined); gap {
-		s.deliver(bridge.ChatGap{})
+func (mb *member) deliverMissed(missed bridge.MissedChat) (gap bool) {
+	if gap = missed.HasGap(mb.self.Joined); gap {
+		mb.deliver(bridge.ChatGap{})
 	}
 	for _, said := range missed.Messages {
-		if missed.IsFor(said, s.self.Joined) {
-			s.deliver(said)
+		if missed.IsFor(said, mb.self.Joined) {
+			mb.deliver(said)
 		}
 	}
 	return gap

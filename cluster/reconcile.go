@@ -116,8 +116,8 @@ func (h *Host) expire(now time.Time) {
 	maps.DeleteFunc(h.paused, func(_ bridge.RoomID, t time.Time) bool { return now.After(t) })
 	maps.DeleteFunc(h.moved, func(_ bridge.RoomID, p movedRoom) bool { return now.Sub(p.at) > movedRoomTTL })
 	inUse := map[*replyCache]bool{}
-	for g := range h.edges {
-		inUse[g.replies] = true
+	for es := range h.edges {
+		inUse[es.replies] = true
 	}
 	maps.DeleteFunc(h.replyCaches, func(_ replyCacheKey, r *replyCache) bool {
 		r.mu.Lock()
@@ -139,7 +139,7 @@ func (h *Host) announce(home bridge.NodeID, a link.Announce) {
 	answer, err := h.request(ctx, home, a)
 	conflicts, ok := answer.(link.Conflicts)
 	if err != nil || !ok {
-		h.log.Debug("could not announce rooms to their home node", "peer", string(home), "err", err)
+		h.log.Debug("could not announce rooms to their home node", "remote_node", string(home), "err", err)
 		return
 	}
 	h.mu.Lock()

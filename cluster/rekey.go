@@ -12,44 +12,44 @@ import (
 // Rekey reloads the key file and the link certificate files; see membership.ParseKeys for key rotation. Gossip and
 // new link connections use them immediately, and established links continue. Rekey changes nothing if a file is
 // invalid, or if the keys would separate this node from a node that it reaches now.
-func (n *Running) Rekey() error {
-	keys, err := n.settings.readKeys()
+func (r *Running) Rekey() error {
+	keys, err := r.settings.readKeys()
 	if err != nil {
 		return err
 	}
-	identity, err := n.settings.identity(keys)
+	identity, err := r.settings.identity(keys)
 	if err != nil {
 		return err
 	}
 	if len(keys) > 0 {
-		if err := n.rekeyGossip(keys); err != nil {
+		if err := r.rekeyGossip(keys); err != nil {
 			return err
 		}
 	}
 	if identity != nil {
-		n.mesh.SetIdentity(identity)
+		r.mesh.SetIdentity(identity)
 	}
 	return nil
 }
 
 // KeyIDs returns the IDs of the gossip keys in use, in the order of the key file.
-func (n *Running) KeyIDs() []string { return slices.Clone(*n.keyIDs.Load()) }
+func (r *Running) KeyIDs() []string { return slices.Clone(*r.keyIDs.Load()) }
 
-func (n *Running) rekeyGossip(keys []membership.Key) error {
+func (r *Running) rekeyGossip(keys []membership.Key) error {
 	ids := keyIDs(keys)
-	if slices.Equal(ids, n.KeyIDs()) {
+	if slices.Equal(ids, r.KeyIDs()) {
 		return nil
 	}
-	others := n.Inspect(n.ctx)
-	delete(others, n.self)
+	others := r.Inspect(r.ctx)
+	delete(others, r.self)
 	if err := checkKeys(ids, others); err != nil {
 		return err
 	}
-	if err := n.Gossip.Rekey(keys); err != nil {
+	if err := r.Gossip.Rekey(keys); err != nil {
 		return err
 	}
-	n.keyIDs.Store(&ids)
-	n.log.Info("cluster keys reloaded", "ids", ids)
+	r.keyIDs.Store(&ids)
+	r.log.Info("cluster keys reloaded", "ids", ids)
 	return nil
 }
 

@@ -77,9 +77,9 @@ func (h *Host) participantNodes(room bridge.RoomID, node bridge.NodeID) (at map[
 	h.mu.Lock()
 	here := h.rooms[room]
 	var there []*edgeStream
-	for g := range h.edges {
-		if g.room == room {
-			there = append(there, g)
+	for es := range h.edges {
+		if es.room == room {
+			there = append(there, es)
 		}
 	}
 	h.mu.Unlock()
@@ -90,18 +90,18 @@ func (h *Host) participantNodes(room bridge.RoomID, node bridge.NodeID) (at map[
 			sitting = append(sitting, id)
 		}
 	}
-	for _, g := range there {
-		g.mu.Lock()
-		for _, s := range g.members {
-			note(s.id, g.s.Peer)
+	for _, es := range there {
+		es.mu.Lock()
+		for _, s := range es.members {
+			note(s.id, es.stream.Peer)
 		}
-		g.mu.Unlock()
+		es.mu.Unlock()
 	}
 	if here != nil {
 		here.mu.Lock()
-		for _, s := range here.members {
+		for _, mb := range here.members {
 			if here.local {
-				note(s.self.ID, h.self)
+				note(mb.self.ID, h.self)
 			}
 		}
 		here.mu.Unlock()

@@ -36,7 +36,7 @@ func (p *roomProxy) run() {
 			p.closeWithError(bridge.Errorf(bridge.Closed, "the server that runs the room is unreachable"), bridge.Relocated{})
 			return
 		default:
-			p.h.log.Debug("could not attach to a room's owner node; retrying", "room", string(p.room), "err", err)
+			p.host.log.Debug("could not attach to a room's owner node; retrying", "room", string(p.room), "err", err)
 			pause(p.ctx, 50*time.Millisecond+rand.N(150*time.Millisecond))
 		}
 		if p.findOwner(err) && (p.closeIfEmpty() || p.openHere()) {
@@ -51,10 +51,10 @@ func (p *roomProxy) findOwner(err error) (here bool) {
 	p.mu.Lock()
 	at := p.at
 	p.mu.Unlock()
-	if at.Owner != p.h.self && err != nil && !p.h.mesh.Usable(at.Owner) {
+	if at.Owner != p.host.self && err != nil && !p.host.mesh.Usable(at.Owner) {
 		ctx, cancel := context.WithTimeout(p.ctx, 2*requestTimeout)
 		defer cancel()
-		found, err := p.h.locate(ctx, p.room, true)
+		found, err := p.host.locate(ctx, p.room, true)
 		if err != nil {
 			return false
 		}
@@ -63,7 +63,7 @@ func (p *roomProxy) findOwner(err error) (here bool) {
 		p.at = at
 		p.mu.Unlock()
 	}
-	return at.Owner == p.h.self
+	return at.Owner == p.host.self
 }
 
 // attach opens a stream to the owner, restores the members there and processes events until the stream ends. It
@@ -78,7 +78,7 @@ func (p *roomProxy) attach() error {
 		hello.Was = &was
 	}
 	p.mu.Unlock()
-	stream, err := p.h.mesh.Open(p.ctx, at.Owner)
+	stream, err := p.host.mesh.Open(p.ctx, at.Owner)
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (p *roomProxy) attach() error {
 	}
 	p.mu.Unlock()
 	defer p.detach(stream)
-	p.h.tasks.Go(func() { p.resendCalls(stream) })
+	p.host.tasks.Go(func() { p.resendCalls(stream) })
 	return p.readLoop(stream)
 }
 
@@ -155,8 +155,8 @@ func (p *roomProxy) detach(stream *link.Stream) {
 func (p *roomProxy) closeWithError(err error, last bridge.Event) {
 	p.mu.Lock()
 	p.closed = true
-	for _, s := range p.members {
-		s.end(err, last)
+	for _, mb := range p.members {
+		mb.end(err, last)
 	}
 	for _, c := range p.calls {
 		c.done <- err
@@ -165,7 +165,7 @@ func (p *roomProxy) closeWithError(err error, last bridge.Event) {
 	clear(p.calls)
 	p.notifyChanged()
 	p.mu.Unlock()
-	p.h.removeProxy(p)
+	p.host.removeProxy(p)
 	p.stop()
 }
 
@@ -188,7 +188,7 @@ func (p *roomProxy) closeIfEmpty() bool {
 	clear(p.calls)
 	p.notifyChanged()
 	p.mu.Unlock()
-	p.h.removeProxy(p)
+	p.host.removeProxy(p)
 	p.stop()
 	return true
 }
@@ -196,7 +196,7 @@ func (p *roomProxy) closeIfEmpty() bool {
 // openHere reopens the room on this node and restores the local members. Other nodes restore theirs when they
 // attach. It reports whether the room now runs here.
 func (p *roomProxy) openHere() bool {
-	defer p.h.roomLocks.lock(p.room)()
+	defer p.host.roomLocks.lock(p.room)()
 	p.mu.Lock()
 	was, at := p.mirror.state(), p.at
 	claims, seats := p.claims()
@@ -204,21 +204,21 @@ func (p *roomProxy) openHere() bool {
 	if len(claims) == 0 {
 		return false
 	}
-	if to, gone := p.h.markOwnedUnlessMoved(at); gone {
+	if to, gone := p.host.markOwnedUnlessMoved(at); gone {
 		p.mu.Lock()
 		p.at, p.known = to, 0
 		p.mu.Unlock()
 		return false
 	}
-	if err := p.h.reopen(was); err != nil {
-		p.h.log.Warn("could not reopen a room on this node", "room", string(p.room), "err", err)
+	if err := p.host.reopen(was); err != nil {
+		p.host.log.Warn("could not reopen a room on this node", "room", string(p.room), "err", err)
 		return false
 	}
 	outs := make([]*bridge.Outbox, len(seats))
-	for i, s := range seats {
-		outs[i] = s.out
+	for i, mb := range seats {
+		outs[i] = mb.out
 	}
-	_, links, err := p.h.local.ClaimMembers(p.ctx, p.room, claims, outs, &was, func(is bridge.State, links []bridge.Link) {
+	_, links, err := p.host.local.ClaimMembers(p.ctx, p.room, claims, outs, &was, func(is bridge.State, links []bridge.Link) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.resync(is, seats, func(i int) bool { return links[i] != nil })
@@ -227,18 +227,18 @@ func (p *roomProxy) openHere() bool {
 		return false
 	}
 	p.mu.Lock()
-	for i, s := range seats {
-		s.link = links[i]
+	for i, mb := range seats {
+		mb.link = links[i]
 	}
-	p.local, p.pausedUntil = true, p.h.pausedUntil(p.room)
+	p.local, p.pausedUntil = true, p.host.pausedUntil(p.room)
 	pending := p.calls
 	p.calls = map[uint64]*call{}
 	p.notifyChanged()
 	p.mu.Unlock()
-	p.h.markRunning(p.room)
-	p.h.log.Info("room reopened on this node", "room", string(p.room))
+	p.host.markRunning(p.room)
+	p.host.log.Info("room reopened on this node", "room", string(p.room))
 	for _, c := range pending {
-		p.h.tasks.Go(func() { p.retryLocally(c) })
+		p.host.tasks.Go(func() { p.retryLocally(c) })
 	}
 	return true
 }

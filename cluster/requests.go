@@ -84,7 +84,7 @@ func (h *Host) answerAnnounce(_ context.Context, from bridge.NodeID, q link.Anno
 				ctx, cancel := context.WithTimeout(h.ctx, requestTimeout)
 				defer cancel()
 				if _, err := h.request(ctx, loser, link.Yield{To: have}); err != nil {
-					h.log.Warn("could not ask a node to hand over a duplicate room", "peer", string(loser), "room", string(have.Room), "err", err)
+					h.log.Warn("could not ask a node to hand over a duplicate room", "remote_node", string(loser), "room", string(have.Room), "err", err)
 				}
 			})
 		}
@@ -158,7 +158,7 @@ func (h *Host) answerDrain(_ context.Context, from bridge.NodeID, q link.Drain) 
 	if h.cfg.Asked == nil {
 		return nil, bridge.Errorf(bridge.NotSupported, "this node does not accept drain requests from other nodes")
 	}
-	h.log.Info("drain request received from another node", "on", q.On, "peer", string(from))
+	h.log.Info("drain request received from another node", "on", q.On, "remote_node", string(from))
 	h.cfg.Asked(q.On)
 	return nil, nil // the response has no body
 }

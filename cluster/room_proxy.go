@@ -16,7 +16,7 @@ import (
 //
 // The mutex guards the fields below it. It may be held while pushing to an outbox, which never blocks.
 type roomProxy struct {
-	h        *Host
+	host     *Host
 	room     bridge.RoomID
 	ctx      context.Context
 	stop     context.CancelFunc
@@ -51,7 +51,7 @@ type call struct {
 
 func newRoomProxy(h *Host, at link.Holding) *roomProxy {
 	p := &roomProxy{
-		h: h, room: at.Room, at: at, local: at.Owner == h.self, sendLock: make(chan struct{}, 1),
+		host: h, room: at.Room, at: at, local: at.Owner == h.self, sendLock: make(chan struct{}, 1),
 		members: map[uint32]*member{}, calls: map[uint64]*call{}, changed: make(chan struct{}),
 		mirror: mirror{catchUp: h.local.CatchUpLimit()},
 	}
@@ -84,59 +84,59 @@ func (p *roomProxy) join(ctx context.Context, req bridge.JoinRequest, out *bridg
 		return nil, bridge.Snapshot{}, errGone
 	}
 	p.lastN++
-	s := &member{p: p, n: p.lastN, req: req, out: out, subscriptions: map[bridge.PublicationID]string{}}
+	mb := &member{proxy: p, number: p.lastN, req: req, out: out, subscriptions: map[bridge.PublicationID]string{}}
 	local := p.local
 	if local {
 		p.entering++
 	}
 	p.mu.Unlock()
 	if local {
-		return p.joinLocal(ctx, s)
+		return p.joinLocal(ctx, mb)
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	at, err := p.roundTrip(ctx, s, link.Join{Request: req})
+	at, err := p.roundTrip(ctx, mb, link.Join{Request: req})
 	if err != nil {
-		p.release(s)
+		p.release(mb)
 		return nil, bridge.Snapshot{}, err
 	}
-	return s, at, nil
+	return mb, at, nil
 }
 
 // joinLocal adds a local client to a room that runs on this node.
-func (p *roomProxy) joinLocal(ctx context.Context, s *member) (bridge.Link, bridge.Snapshot, error) {
+func (p *roomProxy) joinLocal(ctx context.Context, mb *member) (bridge.Link, bridge.Snapshot, error) {
 	p.mu.Lock()
 	moves, gone := p.moves, p.moving
 	p.mu.Unlock()
-	in, at, err := p.h.local.AddMember(ctx, s.req, s.out)
+	in, at, err := p.host.local.AddMember(ctx, mb.req, mb.out)
 	p.mu.Lock()
 	p.entering--
 	moved, closed := gone || p.moves != moves || !p.local, p.closed
 	if err == nil && !moved && !closed {
-		s.link, s.self = in, at.Self
-		s.req.Secret, s.req.Create = "", nil // no longer needed
-		p.members[s.n] = s
+		mb.link, mb.self = in, at.Self
+		mb.req.Secret, mb.req.Create = "", nil // no longer needed
+		p.members[mb.number] = mb
 		p.mu.Unlock()
-		p.h.markRunning(p.room)
-		return s, at, nil
+		p.host.markRunning(p.room)
+		return mb, at, nil
 	}
 	p.mu.Unlock()
 	switch {
 	case moved: // the new member moved with the room and gets a fresh snapshot from the new owner
-		_, _ = s.out.Drain()
-		p.h.discardUnowned(p.room)
+		_, _ = mb.out.Drain()
+		p.host.discardUnowned(p.room)
 		err = errGone
 	case err == nil:
 		_ = in.Leave(ctx, bridge.ByMove)
 		err = errGone
 	}
-	p.release(s)
+	p.release(mb)
 	return nil, at, err
 }
 
 // roundTrip sends a member's request to the owner and waits for the response.
-func (p *roomProxy) roundTrip(ctx context.Context, s *member, body any) (bridge.Snapshot, error) {
-	c, err := p.startCall(ctx, s, body)
+func (p *roomProxy) roundTrip(ctx context.Context, mb *member, body any) (bridge.Snapshot, error) {
+	c, err := p.startCall(ctx, mb, body)
 	if err != nil {
 		return bridge.Snapshot{}, err
 	}
@@ -152,20 +152,20 @@ func (p *roomProxy) roundTrip(ctx context.Context, s *member, body any) (bridge.
 }
 
 // startCall sends a request to the owner, or queues it until a stream is available.
-func (p *roomProxy) startCall(ctx context.Context, s *member, body any) (*call, error) {
+func (p *roomProxy) startCall(ctx context.Context, mb *member, body any) (*call, error) {
 	p.mu.Lock()
-	if p.local && s.link != nil && s.over == nil {
+	if p.local && mb.link != nil && mb.over == nil {
 		p.mu.Unlock()
 		return nil, errHere
 	}
-	if s.over != nil || p.closed || p.local {
+	if mb.over != nil || p.closed || p.local {
 		p.mu.Unlock()
 		if _, joins := body.(link.Join); joins {
 			return nil, errGone // the last local member has just left
 		}
 		return nil, bridge.Errorf(bridge.Closed, "you are no longer in the room")
 	}
-	c := &call{number: p.h.calls.Add(1), member: s, body: body, done: make(chan error, 1), on: p.stream}
+	c := &call{number: p.host.calls.Add(1), member: mb, body: body, done: make(chan error, 1), on: p.stream}
 	p.calls[c.number] = c
 	stream := p.stream
 	p.mu.Unlock()
@@ -185,18 +185,18 @@ func (p *roomProxy) send(ctx context.Context, stream *link.Stream, c *call) {
 		return
 	}
 	defer func() { <-p.sendLock }()
-	if err := stream.Send(&link.Envelope{Seat: c.member.n, Number: c.number, Body: c.body}); err != nil {
+	if err := stream.Send(&link.Envelope{Seat: c.member.number, Number: c.number, Body: c.body}); err != nil {
 		stream.Close()
 	}
 }
 
 // release removes a member, and closes the proxy if it was the last.
-func (p *roomProxy) release(s *member) {
+func (p *roomProxy) release(mb *member) {
 	p.mu.Lock()
-	delete(p.members, s.n)
+	delete(p.members, mb.number)
 	p.mirror.live = p.mirror.live && p.hasActiveMember()
-	if s.over == nil {
-		s.over = bridge.Errorf(bridge.Closed, "you have left the room")
+	if mb.over == nil {
+		mb.over = bridge.Errorf(bridge.Closed, "you have left the room")
 	}
 	idle := !p.closed && !p.moving && len(p.members) == 0 && len(p.calls) == 0 && p.entering == 0
 	if idle {
@@ -205,7 +205,7 @@ func (p *roomProxy) release(s *member) {
 	}
 	p.mu.Unlock()
 	if idle {
-		p.h.removeProxy(p)
+		p.host.removeProxy(p)
 		p.stop()
 	}
 }
@@ -214,30 +214,30 @@ func (p *roomProxy) release(s *member) {
 func (p *roomProxy) sweep() {
 	p.mu.Lock()
 	var over []*member
-	for _, s := range p.members {
-		if p.local && s.out.Over() {
-			over = append(over, s)
+	for _, mb := range p.members {
+		if p.local && mb.out.Over() {
+			over = append(over, mb)
 		}
 	}
 	p.mu.Unlock()
-	for _, s := range over {
-		p.release(s)
+	for _, mb := range over {
+		p.release(mb)
 	}
 }
 
 // claims returns the members to restore at a new owner, oldest first, and a claim for each. The caller holds the
 // mutex.
 func (p *roomProxy) claims() (claims []bridge.Claim, seats []*member) {
-	for _, s := range p.members {
-		if s.over == nil && !s.self.ID.IsZero() {
-			seats = append(seats, s)
+	for _, mb := range p.members {
+		if mb.over == nil && !mb.self.ID.IsZero() {
+			seats = append(seats, mb)
 		}
 	}
 	// Use the room's participant order where it is known.
 	at := func(s *member) int { return indexOf(p.mirror.people, s.self.ID) }
-	slices.SortFunc(seats, func(a, b *member) int { return cmp.Or(at(a)-at(b), int(a.n)-int(b.n)) })
-	for _, s := range seats {
-		claims = append(claims, s.claim())
+	slices.SortFunc(seats, func(a, b *member) int { return cmp.Or(at(a)-at(b), int(a.number)-int(b.number)) })
+	for _, mb := range seats {
+		claims = append(claims, mb.claim())
 	}
 	return claims, seats
 }
@@ -248,22 +248,22 @@ func (p *roomProxy) resync(is bridge.State, seats []*member, taken func(i int) b
 	now := mirrorOf(is, p.mirror.catchUp)
 	events, missed, gap := diffRoom(&p.mirror, &now), p.mirror.recent.Missed(p.mirror.chat, is), false
 	p.mirror, p.known = now, p.at.Epoch
-	for i, s := range seats {
+	for i, mb := range seats {
 		if !taken(i) {
-			s.end(bridge.Errorf(bridge.Closed, "you have joined this room from another connection"), bridge.Relocated{})
-			delete(p.members, s.n)
+			mb.end(bridge.Errorf(bridge.Closed, "you have joined this room from another connection"), bridge.Relocated{})
+			delete(p.members, mb.number)
 			continue
 		}
 		for _, m := range is.Members {
-			if m.Participant.ID == s.self.ID {
-				inside := !s.waiting && !m.Waiting // a member that enters now gets the history in its snapshot
-				s.resync(m, events, &p.mirror)
-				gap = inside && s.deliverMissed(missed) || gap
+			if m.Participant.ID == mb.self.ID {
+				inside := !mb.waiting && !m.Waiting // a member that enters now gets the history in its snapshot
+				mb.resync(m, events, &p.mirror)
+				gap = inside && mb.deliverMissed(missed) || gap
 			}
 		}
 	}
 	if gap {
-		p.h.local.ReportChatGap(p.room)
+		p.host.local.ReportChatGap(p.room)
 	}
 	p.mirror.live = p.hasActiveMember()
 }
@@ -280,8 +280,8 @@ func (h *Host) removeProxy(p *roomProxy) {
 // hasActiveMember reports whether a member is past the waiting room, so that this node receives the room's
 // broadcasts.
 func (p *roomProxy) hasActiveMember() bool {
-	for _, s := range p.members {
-		if !s.waiting {
+	for _, mb := range p.members {
+		if !mb.waiting {
 			return true
 		}
 	}
@@ -289,10 +289,10 @@ func (p *roomProxy) hasActiveMember() bool {
 }
 
 // sendAsync sends a request without waiting for the response. The caller holds the mutex.
-func (p *roomProxy) sendAsync(s *member, body any) {
-	c := &call{number: p.h.calls.Add(1), member: s, body: body, done: make(chan error, 1), on: p.stream}
+func (p *roomProxy) sendAsync(mb *member, body any) {
+	c := &call{number: p.host.calls.Add(1), member: mb, body: body, done: make(chan error, 1), on: p.stream}
 	p.calls[c.number] = c
 	if stream := p.stream; stream != nil {
-		p.h.tasks.Go(func() { p.send(stream.Context(), stream, c) })
+		p.host.tasks.Go(func() { p.send(stream.Context(), stream, c) })
 	}
 }

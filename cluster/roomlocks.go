@@ -11,17 +11,17 @@ import (
 // node.
 type roomLocks [64]chan struct{} // capacity 1 each
 
-func (t *roomLocks) init() {
-	for i := range t {
-		t[i] = make(chan struct{}, 1)
+func (l *roomLocks) init() {
+	for i := range l {
+		l[i] = make(chan struct{}, 1)
 	}
 }
 
 // lock locks a room and returns the function that unlocks it.
-func (t *roomLocks) lock(room bridge.RoomID) (done func()) {
+func (l *roomLocks) lock(room bridge.RoomID) (done func()) {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(room)) // never fails
-	turn := t[h.Sum32()%uint32(len(t))]
+	turn := l[h.Sum32()%uint32(len(l))]
 	turn <- struct{}{}
 	return func() { <-turn }
 }

@@ -241,10 +241,10 @@ func outboundIP() string {
 }
 
 // Leave drains the node, closes its links and announces its departure. It does not close the Local.
-func (n *Running) Leave(ctx context.Context) error {
-	err := n.Drain(ctx, true)
-	n.Close()
-	return errors.Join(err, n.Gossip.Leave(ctx))
+func (r *Running) Leave(ctx context.Context) error {
+	err := r.Drain(ctx, true)
+	r.Close()
+	return errors.Join(err, r.Gossip.Leave(ctx))
 }
 
 // Probe returns the nodes that a seed knows, using the cluster name and keys of s; see membership.Probe.

@@ -17,7 +17,7 @@ const (
 // DataFlow is the flow control of one session's reliable data channel messages, in both directions. README.md
 // describes the mechanism. Like a Conn, it belongs to the handler's goroutine.
 type DataFlow struct {
-	c       *Conn
+	conn    *Conn
 	session *bridge.Session
 
 	pending  []pendingCommand // from the client, waiting for a congested receiver
@@ -37,7 +37,7 @@ type pendingCommand struct {
 // timers end with their connection.
 func (f *DataFlow) Attach(c *Conn, s *bridge.Session) {
 	f.Stop()
-	f.c, f.session = c, s
+	f.conn, f.session = c, s
 	for _, q := range f.queues {
 		q.since = time.Time{}
 	}
@@ -91,7 +91,7 @@ func (f *DataFlow) sendPending(ctx context.Context) error {
 func (f *DataFlow) schedule() {
 	busy := len(f.pending) > 0 || !f.reported.IsZero() || slices.ContainsFunc(f.queues, (*DataQueue).needsTimer)
 	if busy && f.cancel == nil {
-		f.cancel = f.c.After(f.retry, f.tick)
+		f.cancel = f.conn.After(f.retry, f.tick)
 	}
 }
 
@@ -120,7 +120,7 @@ func (f *DataFlow) reportCongestion(ctx context.Context) {
 	}
 	// An owner of an older version refuses the command. Limits.DataBuffer then is the only bound.
 	if err := f.session.Do(ctx, bridge.ReportCongestion{On: on}); err != nil {
-		f.c.Log.Debug("congestion report failed", "err", err)
+		f.conn.Log.Debug("congestion report failed", "err", err)
 	}
 }
 

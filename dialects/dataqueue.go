@@ -57,7 +57,7 @@ func (q *DataQueue) Send(ctx context.Context, data []byte) {
 	if q.closed || q.overflow {
 		return
 	}
-	q.overflow = f.bytes+size > f.c.limits.DataBuffer
+	q.overflow = f.bytes+size > f.conn.limits.DataBuffer
 	if !q.overflow {
 		q.messages = append(q.messages, data)
 		q.bytes += size
@@ -85,8 +85,8 @@ func (q *DataQueue) flush() {
 		data := q.messages[0]
 		if err := q.write(data); bridge.CodeOf(err) == bridge.BadRequest {
 			// Disconnecting the receiver would let any sender remove it from the room.
-			f.c.Log.Warn("data message not delivered", "bytes", len(data), "err", err)
-			f.c.Refused()
+			f.conn.Log.Warn("data message not delivered", "bytes", len(data), "err", err)
+			f.conn.Refused()
 		} else if err != nil {
 			break
 		}
@@ -96,7 +96,7 @@ func (q *DataQueue) flush() {
 		f.bytes, f.retry = f.bytes-size, minRetry
 	}
 	// A client that is still connecting has the chat history queued, and must not pause senders.
-	threshold := f.c.limits.DataBuffer / 2
+	threshold := f.conn.limits.DataBuffer / 2
 	if q.write != nil {
 		threshold = min(threshold, congestedBytes)
 	}
@@ -112,7 +112,7 @@ func (q *DataQueue) needsTimer() bool {
 
 // checkProgress fails the queue if it has overflowed or the client has stalled.
 func (q *DataQueue) checkProgress(ctx context.Context) error {
-	c := q.flow.c
+	c := q.flow.conn
 	var err error
 	switch {
 	case q.overflow:

@@ -31,37 +31,37 @@ type JoinMethod struct {
 
 // Root returns the http or https URL of the dialect's root, with a trailing slash. It uses the same route as the
 // request r. If r is nil, it uses the configured route, and returns nil if there is no configuration.
-func (o PublicEndpoints) Root(r *http.Request) *url.URL {
-	root := o.Shared(r)
+func (e PublicEndpoints) Root(r *http.Request) *url.URL {
+	root := e.Shared(r)
 	switch {
 	case root == nil:
 		return nil
-	case r == nil && len(o.Hosts) > 0:
-		root.Host = withPort(o.Hosts[0], root.Port())
-	case r != nil && slices.ContainsFunc(o.Hosts, func(h string) bool { return strings.EqualFold(h, requestRoot(r).Hostname()) }):
+	case r == nil && len(e.Hosts) > 0:
+		root.Host = withPort(e.Hosts[0], root.Port())
+	case r != nil && slices.ContainsFunc(e.Hosts, func(h string) bool { return strings.EqualFold(h, requestRoot(r).Hostname()) }):
 		root.Host = withPort(requestRoot(r).Hostname(), root.Port())
-	case r != nil && (o.Prefix == "" || o.Public == nil && o.isOwn(r)):
+	case r != nil && (e.Prefix == "" || e.Public == nil && e.isOwn(r)):
 		root = requestRoot(r)
 		root.Path = Base(r)
 	default:
-		root.Path = o.Prefix
+		root.Path = e.Prefix
 	}
 	return root
 }
 
 // Page returns the URL of the lobby page for joining from a browser, with a trailing slash. It returns nil if
 // there is no lobby or its address is unknown.
-func (o PublicEndpoints) Page(r *http.Request) *url.URL {
-	if o.NoLobby {
+func (e PublicEndpoints) Page(r *http.Request) *url.URL {
+	if e.NoLobby {
 		return nil
 	}
-	return o.Shared(r)
+	return e.Shared(r)
 }
 
 // JoinMethods lists all routes to the dialect: its host names, its own listener, and its prefix on the shared
 // listener.
-func (o PublicEndpoints) JoinMethods(r *http.Request) []JoinMethod {
-	shared := o.Shared(r)
+func (e PublicEndpoints) JoinMethods(r *http.Request) []JoinMethod {
+	shared := e.Shared(r)
 	if shared == nil {
 		return nil
 	}
@@ -69,74 +69,74 @@ func (o PublicEndpoints) JoinMethods(r *http.Request) []JoinMethod {
 	add := func(how, scheme, host, path string) {
 		out = append(out, JoinMethod{how, url.URL{Scheme: scheme, Host: host, Path: path}})
 	}
-	for _, h := range o.hostNames(shared.Hostname()) {
+	for _, h := range e.hostNames(shared.Hostname()) {
 		add("by host name", shared.Scheme, withPort(h, shared.Port()), "/")
 	}
-	if _, own := o.bound(); own != "" {
+	if _, own := e.bound(); own != "" {
 		host, port, _ := net.SplitHostPort(own)
 		if ip, err := netip.ParseAddr(host); err != nil || !ip.IsLoopback() { // other hosts can connect
 			host = shared.Hostname()
 		}
-		add("on its own port", o.scheme(), withPort(host, port), "/")
+		add("on its own port", e.scheme(), withPort(host, port), "/")
 	}
-	add("by path", shared.Scheme, shared.Host, o.Prefix)
+	add("by path", shared.Scheme, shared.Host, e.Prefix)
 	return out
 }
 
 // hostNames returns the dialect's configured host names, plus LABEL.SHARED_HOST if the dialect has a label and the
 // shared host has a name.
-func (o PublicEndpoints) hostNames(shared string) []string {
-	if o.Label == "" {
-		return o.Hosts
+func (e PublicEndpoints) hostNames(shared string) []string {
+	if e.Label == "" {
+		return e.Hosts
 	}
 	if ip, err := netip.ParseAddr(shared); err == nil {
 		if !ip.IsLoopback() {
-			return o.Hosts
+			return e.Hosts
 		}
 		shared = "localhost"
 	}
-	name := o.Label + "." + shared
-	if slices.Contains(o.Hosts, name) {
-		return o.Hosts
+	name := e.Label + "." + shared
+	if slices.Contains(e.Hosts, name) {
+		return e.Hosts
 	}
-	return append(slices.Clip(o.Hosts), name)
+	return append(slices.Clip(e.Hosts), name)
 }
 
 // Shared returns the root URL of the shared listener as the client sees it, or nil if it is unknown.
-func (o PublicEndpoints) Shared(r *http.Request) *url.URL {
-	at, _ := o.bound()
+func (e PublicEndpoints) Shared(r *http.Request) *url.URL {
+	at, _ := e.bound()
 	switch {
-	case o.Public != nil:
-		return &url.URL{Scheme: o.Public.Scheme, Host: o.Public.Host, Path: "/"}
-	case r != nil && o.isOwn(r):
+	case e.Public != nil:
+		return &url.URL{Scheme: e.Public.Scheme, Host: e.Public.Host, Path: "/"}
+	case r != nil && e.isOwn(r):
 		_, port, _ := net.SplitHostPort(at)
-		return &url.URL{Scheme: o.scheme(), Host: withPort(requestRoot(r).Hostname(), port), Path: "/"}
+		return &url.URL{Scheme: e.scheme(), Host: withPort(requestRoot(r).Hostname(), port), Path: "/"}
 	case r != nil:
 		return requestRoot(r)
 	case at != "":
-		return &url.URL{Scheme: o.scheme(), Host: Reachable(at), Path: "/"}
+		return &url.URL{Scheme: e.scheme(), Host: Reachable(at), Path: "/"}
 	}
 	return nil
 }
 
-func (o PublicEndpoints) bound() (shared, own string) {
-	if o.Bound == nil {
+func (e PublicEndpoints) bound() (shared, own string) {
+	if e.Bound == nil {
 		return "", ""
 	}
-	return o.Bound()
+	return e.Bound()
 }
 
-func (o PublicEndpoints) scheme() string {
-	if o.TLS {
+func (e PublicEndpoints) scheme() string {
+	if e.TLS {
 		return "https"
 	}
 	return "http"
 }
 
 // isOwn reports whether a request arrived on the dialect's own listener.
-func (o PublicEndpoints) isOwn(r *http.Request) bool {
+func (e PublicEndpoints) isOwn(r *http.Request) bool {
 	at, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
-	_, own := o.bound()
+	_, own := e.bound()
 	if at == nil || own == "" {
 		return false
 	}

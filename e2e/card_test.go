@@ -117,7 +117,7 @@ func TestCardLeadsIntoEveryKindOfRoom(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			card, err := n.operator.Card(t.Context(), c.room)
 			mustCard(t, err)
-			for _, w := range card.Ways {
+			for _, w := range card.JoinMethods {
 				if err := n.follow(t, c.room, w, c.password); err != nil {
 					t.Errorf("%s %s: %v", w.Dialect, w.URL, err)
 				}
@@ -131,7 +131,7 @@ func TestCardLeadsIntoEveryKindOfRoom(t *testing.T) {
 }
 
 // follow joins a room as a row of its card describes.
-func (n cardNode) follow(t *testing.T, room string, w admin.Way, password string) error {
+func (n cardNode) follow(t *testing.T, room string, w admin.JoinMethod, password string) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
@@ -230,7 +230,7 @@ func TestCardWithoutACode(t *testing.T) {
 		if err != nil || card.Note == "" {
 			t.Errorf("%s: the card has no note: %v", room, err)
 		}
-		for _, w := range card.Ways {
+		for _, w := range card.JoinMethods {
 			if w.Code != "" || strings.Contains(w.URL, "/invite/") {
 				t.Errorf("%s: %+v", room, w)
 			}

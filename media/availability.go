@@ -9,14 +9,14 @@ import (
 )
 
 // Availability returns the tracks and layers of a publication that this node's clients or inlets supply.
-func (e *Engine) Availability(id bridge.PublicationID) (o Availability) {
-	o.MicrophoneOf, o.MaxSpeakers = e.pubs.microphoneOf(id), e.cfg.MaxSpeakers
+func (e *Engine) Availability(id bridge.PublicationID) (a Availability) {
+	a.MicrophoneOf, a.MaxSpeakers = e.pubs.microphoneOf(id), e.cfg.MaxSpeakers
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		track := e.pubs.track(id, t)
 		if track == nil {
-			return o
+			return a
 		}
-		o.Open[t] = track.Open()
+		a.Open[t] = track.Open()
 		s := track.Source()
 		if s == nil {
 			continue
@@ -27,35 +27,35 @@ func (e *Engine) Availability(id bridge.PublicationID) (o Availability) {
 		}
 		switch owner := in.flow.owner.(type) {
 		case *peer, *plainPeer:
-			o.FromClient = true
-			o.Talking = o.Talking || in.talking()
+			a.FromClient = true
+			a.Talking = a.Talking || in.talking()
 		case *Inlet:
-			o.FromInlet = true
-			o.Open[t] = o.Open[t] && owner.open(t)
+			a.FromInlet = true
+			a.Open[t] = a.Open[t] && owner.open(t)
 		default:
 			continue
 		}
-		o.add(t, s, e.now())
+		a.add(t, s, e.now())
 	}
-	return o
+	return a
 }
 
 // add adds the codec and layers of a source.
-func (o *Availability) add(t bridge.Track, s *forward.Source, now int64) {
+func (a *Availability) add(t bridge.Track, s *forward.Source, now int64) {
 	layers := s.Layers()
 	if len(layers) > 0 {
 		f := &codec.Formats[layers[0].Format]
-		o.Codecs[t], o.Params[t] = f.Name, f.Params
+		a.Codecs[t], a.Params[t] = f.Name, f.Params
 	}
 	if t == bridge.Audio {
-		o.Sound = len(layers) > 0
+		a.Sound = len(layers) > 0
 		return
 	}
-	if o.Layers = slices.Clone(s.Offered()); len(o.Layers) > 0 {
+	if a.Layers = slices.Clone(s.Offered()); len(a.Layers) > 0 {
 		return
 	}
 	for _, l := range s.ActiveLayers(now) {
 		w, h := l.Size()
-		o.Layers = append(o.Layers, forward.Offer{RID: l.RID, Width: w, Height: h, Bitrate: l.Bitrate()})
+		a.Layers = append(a.Layers, forward.Offer{RID: l.RID, Width: w, Height: h, Bitrate: l.Bitrate()})
 	}
 }

@@ -51,12 +51,12 @@ func (p *peer) addDemands(now int64, all map[bridge.PublicationID]Demand) {
 	p.allocate(now)
 	for _, l := range far {
 		id := l.send.source(trackOf(l.kind)).id
-		w := all[id]
+		d := all[id]
 		if paused := l.send.wish.Silent && l.send.wish.NoMore; !paused { // a paused stream may be in another room by now
-			w.Room = p.cfg.Room
+			d.Room = p.cfg.Room
 		}
-		if w.add(l) {
-			all[id] = w
+		if d.add(l) {
+			all[id] = d
 		}
 	}
 }
@@ -68,37 +68,37 @@ func (l *line) sendsRemote() bool {
 }
 
 // add adds the demand of one line. It reports whether any track is wanted.
-func (w *Demand) add(l *line) bool {
+func (d *Demand) add(l *line) bool {
 	wish := l.send.wish
 	if l.kind == audio {
-		w.Sound = w.Sound || !wish.Silent
-		w.Exempt = w.Exempt || !wish.Silent && l.out.exempt
-		return w.Sound || w.Video
+		d.Sound = d.Sound || !wish.Silent
+		d.Exempt = d.Exempt || !wish.Silent && l.out.exempt
+		return d.Sound || d.Video
 	}
 	if wish.NoMore {
-		return w.Sound || w.Video
+		return d.Sound || d.Video
 	}
-	w.Video = true
-	if rid, ok := l.out.target(); ok && !slices.Contains(w.Layers, rid) {
-		w.Layers = append(w.Layers, rid)
+	d.Video = true
+	if rid, ok := l.out.target(); ok && !slices.Contains(d.Layers, rid) {
+		d.Layers = append(d.Layers, rid)
 	}
 	return true
 }
 
-// addDemand returns w with the outlet's track and layer added.
-func (o *Outlet) addDemand(w Demand) Demand {
+// addDemand returns d with the outlet's track and layer added.
+func (o *Outlet) addDemand(d Demand) Demand {
 	if o.cfg.Room != "" {
-		w.Room = o.cfg.Room
+		d.Room = o.cfg.Room
 	}
 	if o.cfg.Track == bridge.Audio {
-		w.Sound, w.AllSound = true, w.AllSound || !o.cfg.Selective
-		return w
+		d.Sound, d.AllSound = true, d.AllSound || !o.cfg.Selective
+		return d
 	}
-	w.Video = true
-	if rid := o.wantedRID(); !slices.Contains(w.Layers, rid) {
-		w.Layers = append(w.Layers, rid)
+	d.Video = true
+	if rid := o.wantedRID(); !slices.Contains(d.Layers, rid) {
+		d.Layers = append(d.Layers, rid)
 	}
-	return w
+	return d
 }
 
 // wantedRID returns the layer to request from the publisher's node.

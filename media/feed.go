@@ -59,25 +59,25 @@ func newFeed(f *flow, pubs *registry, id bridge.PublicationID, occupied func(*pu
 }
 
 // setAvailability stores the gate states and the layers that the origin offers.
-func (t *feed) setAvailability(o Availability) {
-	for i, in := range t.ins {
-		if t.open[i] && !o.Open[i] {
+func (fd *feed) setAvailability(a Availability) {
+	for i, in := range fd.ins {
+		if fd.open[i] && !a.Open[i] {
 			in.source.Forget() // new subscribers must not start with packets from before the mute
 		}
 	}
-	if !t.pub.fromClient() { // a local client may have taken over
-		t.pubs.setMicrophone(t.pub, o.MicrophoneOf)
-		if !o.Open[bridge.Audio] {
-			t.pub.tracks[bridge.Audio].ReleaseVoice()
+	if !fd.pub.fromClient() { // a local client may have taken over
+		fd.pubs.setMicrophone(fd.pub, a.MicrophoneOf)
+		if !a.Open[bridge.Audio] {
+			fd.pub.tracks[bridge.Audio].ReleaseVoice()
 		}
 	}
-	t.open = o.Open
-	t.ins[bridge.Video].source.Offer(o.Layers)
+	fd.open = a.Open
+	fd.ins[bridge.Video].source.Offer(a.Layers)
 }
 
 // route creates the route of a layer with its own SSRC.
-func (t *feed) route(track bridge.Track, rid string, ssrc uint32) *route {
-	r := &route{in: t.ins[track], rid: rid, declared: []uint32{ssrc}, pli: true}
+func (fd *feed) route(track bridge.Track, rid string, ssrc uint32) *route {
+	r := &route{in: fd.ins[track], rid: rid, declared: []uint32{ssrc}, pli: true}
 	for i := range codec.Formats {
 		if f := &codec.Formats[i]; f.Kind == r.in.kind {
 			r.payloads[f.PT] = payload{ok: true, format: i}
@@ -105,9 +105,9 @@ type RelayStream struct {
 }
 
 // stats returns the statistics of the incoming layer with the given SSRC.
-func (t receivedLayer) stats(ssrc uint32) RelayStream {
-	s := RelayStream{Publication: t.of, Track: t.track, RID: t.rid, SSRC: ssrc}
-	for _, l := range *t.in.layers.Load() {
+func (rl receivedLayer) stats(ssrc uint32) RelayStream {
+	s := RelayStream{Publication: rl.of, Track: rl.track, RID: rl.rid, SSRC: ssrc}
+	for _, l := range *rl.in.layers.Load() {
 		if l.SSRC == ssrc {
 			s.In = l.Stats()
 		}

@@ -54,25 +54,25 @@ type negotiatedLine struct {
 func makeRoutes(lines []negotiatedLine, simulcast bool) *routes {
 	r := &routes{mids: map[string]*route{}, lines: map[*receiver]*route{}, ssrcs: map[uint32]*route{}}
 	var shared [128]bool
-	for _, a := range lines {
-		id := func(uri string) uint8 { return extensionID(a.answer, uri) }
+	for _, l := range lines {
+		id := func(uri string) uint8 { return extensionID(l.answer, uri) }
 		r.mid, r.rid = max(r.mid, id(codec.URIMid)), max(r.rid, id(codec.URIRID))
 		r.repaired, r.transport = max(r.repaired, id(codec.URIRepaired)), max(r.transport, id(codec.URITransport))
-		if a.in == nil {
+		if l.in == nil {
 			continue
 		}
-		in := &route{in: a.in, level: id(codec.URILevel), stereo: codec.RequestsStereo(a.local), declared: a.remote.SSRCs}
+		in := &route{in: l.in, level: id(codec.URILevel), stereo: codec.RequestsStereo(l.local), declared: l.remote.SSRCs}
 		if simulcast {
-			for _, rid := range a.remote.RIDs {
+			for _, rid := range l.remote.RIDs {
 				if rid.Send {
 					in.rids = append(in.rids, rid.ID)
 				}
 			}
 			in.simulcast = len(in.rids) > 0
 		}
-		in.addCodecs(a.local.Codecs, a.answer.Codecs)
-		r.mids[a.mid], r.lines[a.in] = in, in
-		for _, ssrc := range a.remote.SSRCs {
+		in.addCodecs(l.local.Codecs, l.answer.Codecs)
+		r.mids[l.mid], r.lines[l.in] = in, in
+		for _, ssrc := range l.remote.SSRCs {
 			r.ssrcs[ssrc] = in
 		}
 		for pt, p := range in.payloads {

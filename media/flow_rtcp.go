@@ -67,20 +67,20 @@ func (f *flow) handleSenderReport(r *rtcp.SenderReport, now int64) {
 }
 
 // handleFeedback handles a subscriber's PLI, FIR or NACK.
-func (o *sender) handleFeedback(packet rtcp.Packet, now int64, via any) {
+func (snd *sender) handleFeedback(packet rtcp.Packet, now int64, via any) {
 	switch r := packet.(type) {
 	case *rtcp.PictureLossIndication:
-		o.down.WantKey(now)
+		snd.down.WantKey(now)
 	case *rtcp.FullIntraRequest:
 		asked := len(r.FIR) == 0
 		for _, e := range r.FIR {
-			asked = asked || e.SSRC == o.down.SSRC()
+			asked = asked || e.SSRC == snd.down.SSRC()
 		}
 		if asked {
-			o.down.WantKey(now)
+			snd.down.WantKey(now)
 		}
 	case *rtcp.TransportLayerNack:
-		o.down.Repeat(expandNACK(r.Nacks), now, via)
+		snd.down.Repeat(expandNACK(r.Nacks), now, via)
 	}
 }
 
@@ -133,9 +133,9 @@ func (f *flow) stream(ssrc uint32) *stream {
 }
 
 func (f *flow) out(ssrc uint32) *sender {
-	for _, o := range *f.outs.Load() {
-		if o.down.SSRC() == ssrc {
-			return o
+	for _, snd := range *f.outs.Load() {
+		if snd.down.SSRC() == ssrc {
+			return snd
 		}
 	}
 	return nil

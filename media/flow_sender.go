@@ -40,100 +40,100 @@ func newSender(f *flow, kind webrtc.RTPCodecType, stream string) *sender {
 }
 
 // pausedBy reports whether w turns this track off.
-func (o *sender) pausedBy(w bridge.LayerWish) bool {
-	return o.kind == video && w.NoMore || o.kind == audio && w.Silent
+func (snd *sender) pausedBy(w bridge.LayerWish) bool {
+	return snd.kind == video && w.NoMore || snd.kind == audio && w.Silent
 }
 
 // initStream creates the outgoing stream. repair is the RTX SSRC, or 0 for none.
-func (o *sender) initStream(ssrc, repair uint32) {
-	cfg := forward.DownConfig{SSRC: ssrc, Rate: 48000, Sound: o.kind == audio, Writer: &o.writer, Exact: !o.flow.client, Due: &o.flow.due}
-	if o.kind == video {
-		cfg.Rate, cfg.Repair, o.repair = 90000, repair, repair
-		cfg.Blank = o.flow.placeholder
+func (snd *sender) initStream(ssrc, repair uint32) {
+	cfg := forward.DownConfig{SSRC: ssrc, Rate: 48000, Sound: snd.kind == audio, Writer: &snd.writer, Exact: !snd.flow.client, Due: &snd.flow.due}
+	if snd.kind == video {
+		cfg.Rate, cfg.Repair, snd.repair = 90000, repair, repair
+		cfg.Blank = snd.flow.placeholder
 	}
-	o.writer.Init(o.flow.link, ssrc)
-	o.down = forward.NewDown(cfg)
-	o.down.SetSelective(o.flow.client)
+	snd.writer.Init(snd.flow.link, ssrc)
+	snd.down = forward.NewDown(cfg)
+	snd.down.SetSelective(snd.flow.client)
 }
 
 // canCarry reports whether a codec of the publication was negotiated for this sender.
-func (o *sender) canCarry(pub *publication) bool {
+func (snd *sender) canCarry(pub *publication) bool {
 	if pub == nil {
 		return true
 	}
-	all := pub.tracks[trackOf(o.kind)].Formats()
-	return len(all) == 0 || o.down.HasFormat(all)
+	all := pub.tracks[trackOf(snd.kind)].Formats()
+	return len(all) == 0 || snd.down.HasFormat(all)
 }
 
 // attach subscribes to a track, in place of the current one.
-func (o *sender) attach(t *forward.Track, now int64) {
-	o.detach()
-	o.track, o.missed, o.starved = t, false, false
-	t.Add(o.down, now)
-	o.flow.demand.signal()
+func (snd *sender) attach(t *forward.Track, now int64) {
+	snd.detach()
+	snd.track, snd.missed, snd.starved = t, false, false
+	t.Add(snd.down, now)
+	snd.flow.demand.signal()
 }
 
 // detach ends the subscription.
-func (o *sender) detach() {
-	if o.track != nil {
-		o.track.Remove(o.down)
-		o.track = nil
-		o.flow.demand.signal()
+func (snd *sender) detach() {
+	if snd.track != nil {
+		snd.track.Remove(snd.down)
+		snd.track = nil
+		snd.flow.demand.signal()
 	}
 }
 
 // setLive sets whether the client is connected and receives this track.
-func (o *sender) setLive(up bool, now int64) {
-	if o.down == nil || o.up == up {
+func (snd *sender) setLive(up bool, now int64) {
+	if snd.down == nil || snd.up == up {
 		return
 	}
-	o.up = up
-	o.flow.demand.signal()
-	o.down.SetLive(up)
-	if o.track != nil {
-		o.track.Update(now)
+	snd.up = up
+	snd.flow.demand.signal()
+	snd.down.SetLive(up)
+	if snd.track != nil {
+		snd.track.Update(now)
 	}
-	o.down.Blank(now, codec.VP8)
+	snd.down.Blank(now, codec.VP8)
 }
 
 // announce sends the packets that LayerWish.Announce requests. Silence would not decrypt in an encrypted track.
-func (o *sender) announce(s *sendClaim, now int64) {
-	name := s.wish.Announce[trackOf(o.kind)]
-	if name == "" || o.pausedBy(s.wish) {
+func (snd *sender) announce(s *sendClaim, now int64) {
+	name := s.wish.Announce[trackOf(snd.kind)]
+	if name == "" || snd.pausedBy(s.wish) {
 		return
 	}
 	for i := range codec.Formats {
-		if codec.Formats[i].Name == name && o.down.Announce(now, i, i == codec.Opus && !o.encrypted) {
+		if codec.Formats[i].Name == name && snd.down.Announce(now, i, i == codec.Opus && !snd.encrypted) {
 			return
 		}
 	}
 }
 
 // setNegotiated applies the negotiated codecs and header extensions.
-func (o *sender) setNegotiated(a negotiatedLine, now int64) {
-	f := codec.PayloadTypes(a.sendableCodecs())
+func (snd *sender) setNegotiated(l negotiatedLine, now int64) {
+	f := codec.PayloadTypes(l.sendableCodecs())
 	var rtx []sdp.Codec
-	if o.repair != 0 { // RTX needs its own SSRC
-		rtx = a.remote.Codecs
+	if snd.repair != 0 { // RTX needs its own SSRC
+		rtx = l.remote.Codecs
 	}
 	repairs := codec.RTXTypes(rtx, f)
 	ids := forward.Extensions{
-		Level: extensionID(a.answer, codec.URILevel),
-		Time:  extensionID(a.answer, codec.URITime),
+		Level: extensionID(l.answer, codec.URILevel),
+		Time:  extensionID(l.answer, codec.URITime),
 	}
-	if o.kind == video && hasTWCC(a.answer) && allHaveRTX(f, repairs) {
-		ids.Number = extensionID(a.answer, codec.URITransport)
+	if snd.kind == video && hasTWCC(l.answer) && allHaveRTX(f, repairs) {
+		ids.Number = extensionID(l.answer, codec.URITransport)
 	}
-	o.down.SetFormats(f)
-	if red, ok := codec.RedundantType(a.remote); ok && o.kind == audio && o.flow.client {
-		if _, agreed := a.answer.Codec("red"); agreed {
-			o.down.SetRedundant(red, codec.Opus)
+	snd.down.SetFormats(f)
+	if red, ok := codec.RedundantType(l.remote); ok && snd.kind == audio && snd.flow.client {
+		if _, agreed := l.answer.Codec("red"); agreed {
+			snd.down.SetRedundant(red, codec.Opus)
 		}
 	}
-	o.down.SetRepairs(repairs, ids.Number != 0)
-	o.writer.SetExtensions(ids, o.flow.history(ids.Number != 0))
-	if o.track != nil {
-		o.track.Update(now)
+	snd.down.SetRepairs(repairs, ids.Number != 0)
+	snd.writer.SetExtensions(ids, snd.flow.history(ids.Number != 0))
+	if snd.track != nil {
+		snd.track.Update(now)
 	}
 }
 
@@ -154,17 +154,17 @@ func allHaveRTX(f, repairs forward.Formats) bool {
 }
 
 // applyAllocation applies the layer that the allocator chose.
-func (o *sender) applyAllocation(now int64) {
-	rid, _ := o.target()
-	paused := o.pausedBy(o.sub.Wish) || o.kind == video && o.sub.Starved()
-	if o.kind == video {
-		o.down.SetLimit(o.limit(), now) // first, so that a start from the cache has the limit
+func (snd *sender) applyAllocation(now int64) {
+	rid, _ := snd.target()
+	paused := snd.pausedBy(snd.sub.Wish) || snd.kind == video && snd.sub.Starved()
+	if snd.kind == video {
+		snd.down.SetLimit(snd.limit(), now) // first, so that a start from the cache has the limit
 	}
-	if o.down.SetTarget(rid, paused) {
-		o.track.Update(now)
-		o.flow.demand.signal()
+	if snd.down.SetTarget(rid, paused) {
+		snd.track.Update(now)
+		snd.flow.demand.signal()
 	}
-	if o.kind == video {
-		o.track.Still(o.down, o.sub.StillRate(), now)
+	if snd.kind == video {
+		snd.track.Still(snd.down, snd.sub.StillRate(), now)
 	}
 }

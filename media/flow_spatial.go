@@ -18,38 +18,38 @@ type spatial struct {
 }
 
 // applySpatial names the subscription's layers if they are spatial, and limits its wish to those that exist.
-func (o *sender) applySpatial(choices []forward.Choice) {
-	o.spatial = spatial{}
+func (snd *sender) applySpatial(choices []forward.Choice) {
+	snd.spatial = spatial{}
 	if len(choices) == 0 || choices[0].Spatial == 0 {
 		return
 	}
-	o.spatial = spatial{layers: len(choices), rid: choices[0].RID}
-	for i := range o.sub.Layers {
-		o.sub.Layers[i].RID = spatialRIDs[i]
+	snd.spatial = spatial{layers: len(choices), rid: choices[0].RID}
+	for i := range snd.sub.Layers {
+		snd.sub.Layers[i].RID = spatialRIDs[i]
 	}
-	at := slices.Index(spatialRIDs[:len(spatialRIDs)-1], o.sub.Wish.RID)
-	if o.spatial.wished = uint8(at + 1); at < 0 || at >= len(choices) {
-		o.sub.Wish.RID = ""
+	at := slices.Index(spatialRIDs[:len(spatialRIDs)-1], snd.sub.Wish.RID)
+	if snd.spatial.wished = uint8(at + 1); at < 0 || at >= len(choices) {
+		snd.sub.Wish.RID = ""
 	}
 }
 
 // target returns the rid of the stream that the allocator chose, or false if it chose none.
-func (o *sender) target() (rid string, ok bool) {
-	switch at := o.sub.Target(); {
+func (snd *sender) target() (rid string, ok bool) {
+	switch at := snd.sub.Target(); {
 	case at < 0:
 		return "", false
-	case o.spatial.layers > 0:
-		return o.spatial.rid, true
+	case snd.spatial.layers > 0:
+		return snd.spatial.rid, true
 	default:
-		return o.sub.Layers[at].RID, true
+		return snd.sub.Layers[at].RID, true
 	}
 }
 
 // limit returns the spatial and temporal layers that the allocator chose. The highest spatial layer sets no limit,
 // so that a layer which the publisher adds needs no key frame.
-func (o *sender) limit() forward.Limit {
-	m := forward.Limit{Spatial: o.spatial.wished, Temporal: uint8(o.sub.TemporalLayers())}
-	if n := max(o.sub.Target(), 0) + 1; n < o.spatial.layers {
+func (snd *sender) limit() forward.Limit {
+	m := forward.Limit{Spatial: snd.spatial.wished, Temporal: uint8(snd.sub.TemporalLayers())}
+	if n := max(snd.sub.Target(), 0) + 1; n < snd.spatial.layers {
 		m.Spatial = uint8(n)
 	}
 	return m

@@ -15,12 +15,12 @@ func TestSpatialLayerFollowsWishAndBandwidth(t *testing.T) {
 		bps  int
 		want uint8
 	}{{"", 1e6, 0}, {"f", 1e6, 0}, {"h", 1e6, 2}, {"q", 1e6, 1}, {"", 200_000, 1}} {
-		o := &sender{sub: layer.Subscription{Layers: []layer.Layer{{Bitrate: choices[0].Bitrate}, {Bitrate: choices[1].Bitrate}}}}
-		o.sub.Wish.RID = tt.wish
-		o.applySpatial(choices)
-		layer.New(layer.Config{}).Allocate(time.Second, tt.bps, true, []*layer.Subscription{&o.sub})
-		if rid, _ := o.target(); rid != "a" || o.limit().Spatial != tt.want {
-			t.Errorf("%+v: stream %q with %+v", tt, rid, o.limit())
+		snd := &sender{sub: layer.Subscription{Layers: []layer.Layer{{Bitrate: choices[0].Bitrate}, {Bitrate: choices[1].Bitrate}}}}
+		snd.sub.Wish.RID = tt.wish
+		snd.applySpatial(choices)
+		layer.New(layer.Config{}).Allocate(time.Second, tt.bps, true, []*layer.Subscription{&snd.sub})
+		if rid, _ := snd.target(); rid != "a" || snd.limit().Spatial != tt.want {
+			t.Errorf("%+v: stream %q with %+v", tt, rid, snd.limit())
 		}
 	}
 }

@@ -26,14 +26,14 @@ func (f *flow) tick(now int64) {
 	}
 	f.sendNACKs(now)
 	f.probe(now)
-	for _, o := range *f.outs.Load() {
-		if o.down.Tick(now); o.down.TakeRetimed() {
-			o.report(now)
+	for _, snd := range *f.outs.Load() {
+		if snd.down.Tick(now); snd.down.TakeRetimed() {
+			snd.report(now)
 		}
 	}
 	if n%everyTenth == 0 {
-		for _, o := range *f.outs.Load() {
-			o.down.Blank(now, codec.VP8)
+		for _, snd := range *f.outs.Load() {
+			snd.down.Blank(now, codec.VP8)
 		}
 		for _, in := range *f.ins.Load() {
 			in.meterTick(now)
@@ -153,24 +153,24 @@ func (in *receiver) allowedBitrate() int {
 
 // senderReports sends a sender report for each outgoing stream.
 func (f *flow) senderReports(now int64) {
-	for _, o := range *f.outs.Load() {
-		o.report(now)
+	for _, snd := range *f.outs.Load() {
+		snd.report(now)
 	}
 }
 
 // report sends a sender report, unless nothing has been sent.
-func (o *sender) report(now int64) {
-	if ts, packets, octets, ok := o.down.Report(now); ok {
-		o.writeReport(now, ts, packets, octets)
+func (snd *sender) report(now int64) {
+	if ts, packets, octets, ok := snd.down.Report(now); ok {
+		snd.writeReport(now, ts, packets, octets)
 	}
 }
 
-func (o *sender) writeReport(now int64, ts, packets, octets uint32) {
-	ssrc, ntp := o.down.SSRC(), ntpTime(o.flow.begin.Add(time.Duration(now)))
-	o.flow.writeRTCP(
+func (snd *sender) writeReport(now int64, ts, packets, octets uint32) {
+	ssrc, ntp := snd.down.SSRC(), ntpTime(snd.flow.begin.Add(time.Duration(now)))
+	snd.flow.writeRTCP(
 		&rtcp.SenderReport{SSRC: ssrc, NTPTime: ntp, RTPTime: ts, PacketCount: packets, OctetCount: octets},
 		&rtcp.SourceDescription{Chunks: []rtcp.SourceDescriptionChunk{{
-			Source: ssrc, Items: []rtcp.SourceDescriptionItem{{Type: rtcp.SDESCNAME, Text: o.stream}},
+			Source: ssrc, Items: []rtcp.SourceDescriptionItem{{Type: rtcp.SDESCNAME, Text: snd.stream}},
 		}}},
 	)
 }
@@ -191,12 +191,12 @@ func (f *flow) probe(now int64) {
 		f.due.Mark()
 	}
 	f.capacity.Unlock()
-	for _, o := range *f.outs.Load() {
+	for _, snd := range *f.outs.Load() {
 		if n <= 0 {
 			return
 		}
-		if o.kind == video {
-			n -= o.down.Pad(now, n)
+		if snd.kind == video {
+			n -= snd.down.Pad(now, n)
 		}
 	}
 }
@@ -205,9 +205,9 @@ func (f *flow) probe(now int64) {
 // Retransmissions on the media SSRC hide loss from receiver reports.
 func (f *flow) estimateLoss(now int64) {
 	var packets, repeated uint64
-	for _, o := range *f.outs.Load() {
-		if o.kind == video {
-			c := o.down.Stats()
+	for _, snd := range *f.outs.Load() {
+		if snd.kind == video {
+			c := snd.down.Stats()
 			packets += c.Packets
 			repeated += c.Repeated - c.Retransmitted
 		}

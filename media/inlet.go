@@ -19,7 +19,7 @@ import (
 type Inlet struct {
 	flow flow
 
-	e       *shared
+	engine  *shared
 	onClose func(*Inlet)
 	done    chan struct{} // closed after Close
 	key     func(rid string)
@@ -45,7 +45,7 @@ type InletStream struct {
 }
 
 func newInlet(e *shared, id bridge.PublicationID, key func(rid string), onClose func(*Inlet)) (*Inlet, error) {
-	in := &Inlet{e: e, key: key, onClose: onClose, done: make(chan struct{}), streams: map[uint32]*InletStream{}}
+	in := &Inlet{engine: e, key: key, onClose: onClose, done: make(chan struct{}), streams: map[uint32]*InletStream{}}
 	e.initServerFlow(&in.flow, in)
 	var err error
 	if in.feed, err = newFeed(&in.flow, &e.pubs, id, (*publication).fed); err != nil {
@@ -59,9 +59,9 @@ func newInlet(e *shared, id bridge.PublicationID, key func(rid string), onClose 
 // start makes the inlet the source of its publication.
 func (in *Inlet) start() {
 	for _, t := range in.feed.ins {
-		t.attach(in.feed.pub, in.e.now())
+		t.attach(in.feed.pub, in.engine.now())
 	}
-	in.e.demand.signal()
+	in.engine.demand.signal()
 }
 
 // requestKeyFrame implements flowOwner.
@@ -74,7 +74,7 @@ func (*Inlet) allocateLayers(int64)   {}
 
 // SetAvailability sets the available layers, lowest first, and the gate states. Packets written to a closed gate
 // are dropped. Both gates start closed.
-func (in *Inlet) SetAvailability(o Availability) {
+func (in *Inlet) SetAvailability(a Availability) {
 	in.mu.Lock()
 	if in.closed {
 		in.mu.Unlock()
@@ -82,14 +82,14 @@ func (in *Inlet) SetAvailability(o Availability) {
 	}
 	in.flow.recvMu.Lock()
 	for i, was := range in.feed.open {
-		if was && !o.Open[i] {
+		if was && !a.Open[i] {
 			in.clear(bridge.Track(i))
 		}
 	}
-	in.feed.setAvailability(o)
+	in.feed.setAvailability(a)
 	in.flow.recvMu.Unlock()
 	in.mu.Unlock()
-	in.e.demand.signal()
+	in.engine.demand.signal()
 }
 
 // clear removes all layers of a track; each restarts with its next packet. Both locks are held.
@@ -99,7 +99,7 @@ func (in *Inlet) clear(track bridge.Track) {
 			s.sink.stream = nil
 		}
 	}
-	to, now := in.feed.ins[track], in.e.now()
+	to, now := in.feed.ins[track], in.engine.now()
 	for _, l := range *to.layers.Load() {
 		to.drop(l.RID, now)
 	}
@@ -167,7 +167,7 @@ func (s *InletStream) Write(rtp []byte, level uint8, hasLevel bool) error {
 		return nil
 	}
 	h.PT, h.SSRC = s.pt, s.sink.ssrc
-	s.sink.deliver(&h, forward.Arrival{At: s.in.e.now(), Level: level, HasLevel: hasLevel}, len(rtp))
+	s.sink.deliver(&h, forward.Arrival{At: s.in.engine.now(), Level: level, HasLevel: hasLevel}, len(rtp))
 	return nil
 }
 
@@ -178,7 +178,7 @@ func (s *InletStream) SenderReport(ntp uint64, rtp uint32) {
 	f.recvMu.Lock()
 	defer f.recvMu.Unlock()
 	if l := s.sink.stream; l != nil && !s.closed {
-		l.SenderReport(ntp, rtp, s.in.e.now())
+		l.SenderReport(ntp, rtp, s.in.engine.now())
 	}
 }
 
@@ -202,7 +202,7 @@ func (s *InletStream) Close() {
 	s.end()
 	in.flow.recvMu.Lock()
 	defer in.flow.recvMu.Unlock()
-	in.feed.ins[s.track].drop(s.rid, in.e.now())
+	in.feed.ins[s.track].drop(s.rid, in.engine.now())
 }
 
 // Close ends the inlet and all its streams. It is idempotent.
@@ -220,14 +220,14 @@ func (in *Inlet) Close() {
 	}
 	in.mu.Unlock()
 	in.flow.connected.Store(false)
-	now := in.e.now()
+	now := in.engine.now()
 	for _, t := range in.feed.ins {
 		t.detach(in.feed.pub, now)
 	}
-	in.e.pubs.release(in.feed.pub)
+	in.engine.pubs.release(in.feed.pub)
 	in.flow.close()
 	in.onClose(in)
-	in.e.demand.signal()
+	in.engine.demand.signal()
 	close(in.done)
 }
 

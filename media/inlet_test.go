@@ -73,7 +73,7 @@ func TestInletReports(t *testing.T) {
 	const ntp = 5000 << 32
 	after := func(h *hop, rate float64) float64 {
 		h.in.SenderReport(ntp, binary.BigEndian.Uint32(h.buf[4:])+uint32(rate)) // a second after its packet
-		ts, _, _, ok := h.out.down.Report(h.in.in.e.now())
+		ts, _, _, ok := h.out.down.Report(h.in.in.engine.now())
 		if !ok || h.at.Timestamp == 0 {
 			t.Fatal("nothing was sent")
 		}

@@ -50,10 +50,10 @@ func (p *peer) countAudio() {
 	if n == p.listening.own {
 		return
 	}
-	p.listening = listening{own: n, total: p.e.listeners.add(p.cfg.Owner, n-p.listening.own)}
+	p.listening = listening{own: n, total: p.engine.listeners.add(p.cfg.Owner, n-p.listening.own)}
 	for _, l := range p.lines {
 		if l.out != nil {
-			p.updateSelective(l.out, p.e.now())
+			p.updateSelective(l.out, p.engine.now())
 		}
 	}
 }
@@ -61,15 +61,15 @@ func (p *peer) countAudio() {
 // updateSelective exempts an audio sender from the selection of the loudest voices while the participant has at most
 // MaxSpeakers audio subscriptions. Tracks that a client does not receive would otherwise silence those that it does.
 // The lock is held.
-func (p *peer) updateSelective(o *sender, now int64) {
-	exempt := p.listening.own > 0 && p.listening.total.Load() <= int64(p.e.cfg.MaxSpeakers)
-	if o.kind != audio || o.exempt == exempt {
+func (p *peer) updateSelective(snd *sender, now int64) {
+	exempt := p.listening.own > 0 && p.listening.total.Load() <= int64(p.engine.cfg.MaxSpeakers)
+	if snd.kind != audio || snd.exempt == exempt {
 		return
 	}
-	o.exempt = exempt
-	o.down.SetSelective(!exempt)
-	if o.track != nil {
-		o.track.Update(now)
-		o.flow.demand.signal()
+	snd.exempt = exempt
+	snd.down.SetSelective(!exempt)
+	if snd.track != nil {
+		snd.track.Update(now)
+		snd.flow.demand.signal()
 	}
 }

@@ -19,51 +19,51 @@ type mailbox struct {
 }
 
 func newMailbox(notify func(bridge.Event)) *mailbox {
-	b := &mailbox{notify: notify}
-	b.idle.L = &b.mu
-	return b
+	m := &mailbox{notify: notify}
+	m.idle.L = &m.mu
+	return m
 }
 
 // enqueue queues an event. The caller must call flush after releasing its locks.
-func (b *mailbox) enqueue(e bridge.Event) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if !b.closed {
-		b.queue = append(b.queue, e)
+func (m *mailbox) enqueue(e bridge.Event) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.closed {
+		m.queue = append(m.queue, e)
 	}
 }
 
 // post queues an event and flushes the queue.
-func (b *mailbox) post(e bridge.Event) {
-	b.enqueue(e)
-	b.flush()
+func (m *mailbox) post(e bridge.Event) {
+	m.enqueue(e)
+	m.flush()
 }
 
 // flush delivers the queued events.
-func (b *mailbox) flush() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.delivering {
+func (m *mailbox) flush() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.delivering {
 		return
 	}
-	b.delivering = true
-	for len(b.queue) > 0 {
-		next := b.queue[0]
-		b.queue = b.queue[1:]
-		b.mu.Unlock()
-		b.notify(next)
-		b.mu.Lock()
+	m.delivering = true
+	for len(m.queue) > 0 {
+		next := m.queue[0]
+		m.queue = m.queue[1:]
+		m.mu.Unlock()
+		m.notify(next)
+		m.mu.Lock()
 	}
-	b.delivering = false
-	b.idle.Broadcast()
+	m.delivering = false
+	m.idle.Broadcast()
 }
 
 // close discards the queued events and waits for a running delivery to end.
-func (b *mailbox) close() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.closed, b.queue = true, nil
-	for b.delivering {
-		b.idle.Wait()
+func (m *mailbox) close() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.closed, m.queue = true, nil
+	for m.delivering {
+		m.idle.Wait()
 	}
 }

@@ -49,14 +49,14 @@ func TestMailbox(t *testing.T) {
 
 // The callback may post further events.
 func TestMailboxIsReentrant(t *testing.T) {
-	var b *mailbox
+	var m *mailbox
 	n := 0
-	b = newMailbox(func(bridge.Event) {
+	m = newMailbox(func(bridge.Event) {
 		if n++; n < 10 {
-			b.post(bridge.PeerMessage{})
+			m.post(bridge.PeerMessage{})
 		}
 	})
-	b.post(bridge.PeerMessage{})
+	m.post(bridge.PeerMessage{})
 	if n != 10 {
 		t.Errorf("%d events", n)
 	}

@@ -52,7 +52,7 @@ type TimedPacket struct {
 // and have gaps only for lost packets. If no local client publishes the layer, the outlet counts as demand for it.
 // The function runs in the goroutine that received the packet. All methods are safe for concurrent use.
 type Outlet struct {
-	e       *shared
+	engine  *shared
 	cfg     OutletConfig
 	pub     *publication
 	down    *forward.Down
@@ -78,10 +78,10 @@ func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, err
 	if sound {
 		rate = 48000
 	}
-	o := &Outlet{e: e, cfg: cfg, pub: pub, onClose: onClose}
+	o := &Outlet{engine: e, cfg: cfg, pub: pub, onClose: onClose}
 	var w forward.Writer = &outletWriter{write: cfg.Write}
 	if cfg.WriteTimed != nil {
-		w = &timedWriter{o: o}
+		w = &timedWriter{outlet: o}
 	}
 	o.down = forward.NewDown(forward.DownConfig{SSRC: rand.Uint32(), Rate: rate, Sound: sound, Exact: !cfg.Best, Writer: w})
 	o.down.SetFormats(codec.DefaultTypes())
@@ -104,8 +104,8 @@ func (o *Outlet) Pause(on bool) {
 		return
 	}
 	o.down.SetTarget(o.cfg.RID, on)
-	o.pub.tracks[o.cfg.Track].Update(o.e.now())
-	o.e.demand.signal()
+	o.pub.tracks[o.cfg.Track].Update(o.engine.now())
+	o.engine.demand.signal()
 }
 
 // tick sends paced packets and a pending key frame request.
@@ -125,9 +125,9 @@ func (o *Outlet) Close() { o.end() }
 func (o *Outlet) close() {
 	o.down.SetLive(false) // final: nothing sets it live again
 	o.pub.tracks[o.cfg.Track].Remove(o.down)
-	o.e.pubs.release(o.pub)
+	o.engine.pubs.release(o.pub)
 	o.onClose(o)
-	o.e.demand.signal()
+	o.engine.demand.signal()
 }
 
 // outletWriter hands packets to a function. It implements forward.Writer, which is called
@@ -155,18 +155,18 @@ func (w *outletWriter) Write(p *forward.Packet) error {
 
 // timedWriter is the forward.Writer for OutletConfig.WriteTimed.
 type timedWriter struct {
-	o   *Outlet
-	out TimedPacket
-	buf []byte
+	outlet *Outlet
+	out    TimedPacket
+	buf    []byte
 }
 
 // Write implements forward.Writer.
 func (w *timedWriter) Write(p *forward.Packet) error {
-	format, sampled, ok := w.o.down.Origin(p)
+	format, sampled, ok := w.outlet.down.Origin(p)
 	if !ok {
 		return nil
 	}
-	f, begin := &codec.Formats[format], w.o.e.begin
+	f, begin := &codec.Formats[format], w.outlet.engine.begin
 	w.out = TimedPacket{
 		Codec: f.Name, Rate: f.Rate, Seq: p.Seq, Timestamp: p.TS, Marker: p.Marker, Level: p.Level, HasLevel: p.HasLevel,
 		Payload: p.Body, Arrived: begin.Add(time.Duration(p.At)), Sampled: begin.Add(time.Duration(sampled)),
@@ -175,6 +175,6 @@ func (w *timedWriter) Write(p *forward.Packet) error {
 		w.buf = append(append(w.buf[:0], p.Head...), p.Body...)
 		w.out.Payload = w.buf
 	}
-	w.o.cfg.WriteTimed(&w.out)
+	w.outlet.cfg.WriteTimed(&w.out)
 	return nil
 }

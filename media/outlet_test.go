@@ -19,7 +19,7 @@ func TestTimedOutlet(t *testing.T) {
 	}
 	sound := &hop{in: s, buf: append([]byte{0x80}, make([]byte, 171)...)}
 	var last TimedPacket
-	o, err := newOutlet(in.e, OutletConfig{Publication: in.feed.pub.id, WriteTimed: func(p *TimedPacket) { last = *p }}, func(*Outlet) {})
+	o, err := newOutlet(in.engine, OutletConfig{Publication: in.feed.pub.id, WriteTimed: func(p *TimedPacket) { last = *p }}, func(*Outlet) {})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestBestOutletFollowsLayers(t *testing.T) {
 	_, picture := newHops(t)
 	in := picture.in.in
 	picture.in.Close()
-	o, err := newOutlet(in.e, OutletConfig{Publication: in.feed.pub.id, Track: bridge.Video, Best: true, WriteTimed: func(*TimedPacket) {}}, func(*Outlet) {})
+	o, err := newOutlet(in.engine, OutletConfig{Publication: in.feed.pub.id, Track: bridge.Video, Best: true, WriteTimed: func(*TimedPacket) {}}, func(*Outlet) {})
 	if err != nil {
 		t.Fatal(err)
 	}

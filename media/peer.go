@@ -22,7 +22,7 @@ import (
 type peer struct {
 	flow flow
 
-	e         *shared
+	engine    *shared
 	cfg       bridge.PeerConfig
 	log       *slog.Logger
 	identity  *transport.Identity
@@ -195,7 +195,7 @@ func (p *peer) setState(s bridge.PeerState) {
 	p.log.Info("peer connection state changed", "state", stateNames[s])
 	if err := p.transport.Err(); err != nil {
 		p.log.Info("peer connection failed", "error", err)
-		if report := p.e.cfg.OnHandshakeFailure; report != nil && errors.Is(err, transport.ErrHandshake) {
+		if report := p.engine.cfg.OnHandshakeFailure; report != nil && errors.Is(err, transport.ErrHandshake) {
 			report(p.cfg.Room, p.cfg.Owner, err.Error())
 		}
 	}
@@ -210,7 +210,7 @@ var stateNames = [...]string{
 // update starts or stops the senders to match the transport state, and flushes the events.
 func (p *peer) update() {
 	up := p.flow.connected.Load()
-	now := p.e.now()
+	now := p.engine.now()
 	p.mu.Lock()
 	for _, l := range p.lines {
 		if l.out != nil {

@@ -17,28 +17,28 @@ func (p *peer) allocate(now int64) {
 	var choices []forward.Choice // scratch buffer, reused for each line
 	spare := p.flow.history(false) != nil
 	for _, l := range p.lines {
-		o := l.out
-		if o == nil {
+		snd := l.out
+		if snd == nil {
 			continue
 		}
 		if !l.outgoing {
 			p.reportRejected(l)
 			continue
 		}
-		c := o.down.Stats()
+		c := snd.down.Stats()
 		sent += c.Bytes - c.RepeatedBytes // excluding retransmissions
-		if l.send == nil || o.track == nil {
+		if l.send == nil || snd.track == nil {
 			continue
 		}
 		if !p.awaitsBackup(l, now) {
-			p.reportMismatch(o, l.send)
+			p.reportMismatch(snd, l.send)
 		}
-		p.reportStarved(o, l.send)
-		p.updateSelective(o, now)
-		o.announce(l.send, now)
-		o.sub.Audio, o.sub.Wish, o.sub.Spare = l.kind == audio, l.send.wish, spare
-		choices = o.updateLayers(choices, now)
-		subs, outs = append(subs, &o.sub), append(outs, o)
+		p.reportStarved(snd, l.send)
+		p.updateSelective(snd, now)
+		snd.announce(l.send, now)
+		snd.sub.Audio, snd.sub.Wish, snd.sub.Spare = l.kind == audio, l.send.wish, spare
+		choices = snd.updateLayers(choices, now)
+		subs, outs = append(subs, &snd.sub), append(outs, snd)
 	}
 	p.countSiblings(subs)
 	f := &p.flow
@@ -59,38 +59,38 @@ func (p *peer) allocate(now int64) {
 	if numbered {
 		aside = totalAudioBitrate(subs)
 	}
-	p.e.allocator.Allocate(time.Duration(now), rate+aside, known, subs)
-	if want := p.e.allocator.Wanted(subs) - aside; known && want > 0 {
+	p.engine.allocator.Allocate(time.Duration(now), rate+aside, known, subs)
+	if want := p.engine.allocator.Wanted(subs) - aside; known && want > 0 {
 		p.probeFor(want, now)
 	}
-	for _, o := range outs {
-		o.down.SetLossy(lossy)
-		o.down.SetDemand(o.sub.Wish.RID)
-		o.down.SetPace(rate, int64(tick))
-		if o.down.SetBudget(o.sub.Budget()); o.sub.Wish.NoMore {
-			o.down.SetBudget(forward.Unwatched)
+	for _, snd := range outs {
+		snd.down.SetLossy(lossy)
+		snd.down.SetDemand(snd.sub.Wish.RID)
+		snd.down.SetPace(rate, int64(tick))
+		if snd.down.SetBudget(snd.sub.Budget()); snd.sub.Wish.NoMore {
+			snd.down.SetBudget(forward.Unwatched)
 		}
-		o.applyAllocation(now)
+		snd.applyAllocation(now)
 	}
 }
 
 // updateLayers copies the track's layers to the subscription. choices is a scratch buffer.
-func (o *sender) updateLayers(choices []forward.Choice, now int64) []forward.Choice {
-	if o.sub.Starved() || o.sub.TemporalLayers() > 0 {
-		source := o.track.Source()
-		o.sub.Fixed = source == nil || source.Budget() == 0
+func (snd *sender) updateLayers(choices []forward.Choice, now int64) []forward.Choice {
+	if snd.sub.Starved() || snd.sub.TemporalLayers() > 0 {
+		source := snd.track.Source()
+		snd.sub.Fixed = source == nil || source.Budget() == 0
 	}
-	o.sub.Layers = o.sub.Layers[:0]
-	choices = o.track.Choices(choices[:0], now)
+	snd.sub.Layers = snd.sub.Layers[:0]
+	choices = snd.track.Choices(choices[:0], now)
 	for _, c := range choices {
-		o.sub.Layers = append(o.sub.Layers, layer.Layer{
+		snd.sub.Layers = append(snd.sub.Layers, layer.Layer{
 			RID: c.RID, Bitrate: c.Bitrate, Base: c.Base, Middle: c.Middle, Last: time.Duration(c.Last),
 		})
 	}
-	if o.track.Withheld() && !o.exempt && len(o.sub.Layers) > 0 {
-		o.sub.Layers[0].Bitrate = 0 // the bandwidth is free for video
+	if snd.track.Withheld() && !snd.exempt && len(snd.sub.Layers) > 0 {
+		snd.sub.Layers[0].Bitrate = 0 // the bandwidth is free for video
 	}
-	o.applySpatial(choices)
+	snd.applySpatial(choices)
 	return choices
 }
 
@@ -99,13 +99,13 @@ func (o *sender) updateLayers(choices []forward.Choice, now int64) []forward.Cho
 func (p *peer) countSiblings(subs []*layer.Subscription) {
 	if !slices.ContainsFunc(subs, func(s *layer.Subscription) bool { return !s.Audio }) {
 		if p.viewer != nil {
-			p.e.viewers.release(p.cfg.Owner)
+			p.engine.viewers.release(p.cfg.Owner)
 			p.viewer = nil
 		}
 		return
 	}
 	if p.viewer == nil {
-		p.viewer = p.e.viewers.acquire(p.cfg.Owner)
+		p.viewer = p.engine.viewers.acquire(p.cfg.Owner)
 	}
 	for _, s := range subs {
 		s.Siblings = int(p.viewer.peers.Load()) - 1
@@ -131,10 +131,10 @@ func (p *peer) probeFor(bps int, now int64) {
 }
 
 // reportStarved reports when video is paused for lack of bandwidth, and when it resumes. The lock is held.
-func (p *peer) reportStarved(o *sender, s *sendClaim) {
-	if o.starved != o.sub.Starved() {
-		o.starved = !o.starved
-		p.events.enqueue(bridge.PeerStarved{Peer: p.cfg.ID, Pub: s.id, Paused: o.starved})
+func (p *peer) reportStarved(snd *sender, s *sendClaim) {
+	if snd.starved != snd.sub.Starved() {
+		snd.starved = !snd.starved
+		p.events.enqueue(bridge.PeerStarved{Peer: p.cfg.ID, Pub: s.id, Paused: snd.starved})
 	}
 }
 
@@ -153,13 +153,13 @@ func totalAudioBitrate(subs []*layer.Subscription) (sum int) {
 // without RED, both in bit/s.
 func allowRedundancy(now int64, rate, sound int, outs []*sender) {
 	room := rate == 0 || forward.RedundantCost*sound <= rate/2
-	for _, o := range outs {
-		if !o.sub.Audio {
+	for _, snd := range outs {
+		if !snd.sub.Audio {
 			continue
 		}
-		times := o.down.AllowRedundancy(room && !o.encrypted, now)
-		for i := range o.sub.Layers {
-			o.sub.Layers[i].Bitrate *= times
+		times := snd.down.AllowRedundancy(room && !snd.encrypted, now)
+		for i := range snd.sub.Layers {
+			snd.sub.Layers[i].Bitrate *= times
 		}
 	}
 }
@@ -175,15 +175,15 @@ func (p *peer) allocateLayers(now int64) {
 }
 
 // reportMismatch reports, once, that the client has no codec for a track. The lock is held.
-func (p *peer) reportMismatch(o *sender, s *sendClaim) {
-	mismatch := o.down.Mismatch()
-	if mismatch == o.missed {
+func (p *peer) reportMismatch(snd *sender, s *sendClaim) {
+	mismatch := snd.down.Mismatch()
+	if mismatch == snd.missed {
 		return
 	}
-	if o.missed = mismatch; mismatch {
-		p.log.Warn("track not forwarded: the client does not support its codec", "publication", s.id, "kind", o.kind)
-		for _, n := range o.track.Formats() {
-			p.events.enqueue(bridge.PeerUndecodable{Pub: s.id, Track: trackOf(o.kind), Codec: codec.Formats[n].Name})
+	if snd.missed = mismatch; mismatch {
+		p.log.Warn("track not forwarded: the client does not support its codec", "publication", s.id, "kind", snd.kind)
+		for _, n := range snd.track.Formats() {
+			p.events.enqueue(bridge.PeerUndecodable{Pub: s.id, Track: trackOf(snd.kind), Codec: codec.Formats[n].Name})
 		}
 	}
 }

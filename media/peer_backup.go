@@ -71,7 +71,7 @@ func (p *peer) resetBackup(s *sendClaim, t bridge.Track) {
 func (p *peer) switchToBackup(l *line, now int64) bool {
 	s, t := l.send, trackOf(l.kind)
 	if s.backup.pub == nil {
-		pub, err := p.e.pubs.acquire(s.id.Backup(), bridge.ParticipantID{})
+		pub, err := p.engine.pubs.acquire(s.id.Backup(), bridge.ParticipantID{})
 		if err != nil {
 			return false
 		}

@@ -24,7 +24,7 @@ func (p *peer) AddCandidate(_ context.Context, c bridge.Candidate) error {
 	return p.runSerialized(func() error {
 		k := &p.candidates
 		switch {
-		case text == "" || p.e.cfg.ICELite:
+		case text == "" || p.engine.cfg.ICELite:
 			return nil
 		case len(k.taken) >= maxCandidates || len(k.early) >= maxEarly:
 			return bridge.Errorf(bridge.TooMany, "too many candidates")

@@ -57,9 +57,9 @@ func (p *peer) setOpusParams(m *sdp.Media, l *line) {
 }
 
 // sendableCodecs returns the client's codecs without the formats that the answer has omitted.
-func (a negotiatedLine) sendableCodecs() []sdp.Codec {
-	agreed := codec.SetOf(a.answer.Codecs)
-	return slices.DeleteFunc(slices.Clone(a.remote.Codecs), func(c sdp.Codec) bool {
+func (l negotiatedLine) sendableCodecs() []sdp.Codec {
+	agreed := codec.SetOf(l.answer.Codecs)
+	return slices.DeleteFunc(slices.Clone(l.remote.Codecs), func(c sdp.Codec) bool {
 		return codec.SetOf([]sdp.Codec{c})&^agreed != 0
 	})
 }

@@ -47,7 +47,7 @@ func (p *peer) openSharedLines() {
 	if p.cfg.Mix {
 		s.audio = newClaim(bridge.Audio)
 		s.audio.pub = newPublication(s.audio.id)
-		s.listener = newMixListener(&p.e.mixers, nil, newMixSource(&p.e.timebase, s.audio.pub.tracks[bridge.Audio]).write)
+		s.listener = newMixListener(&p.engine.mixers, nil, newMixSource(&p.engine.timebase, s.audio.pub.tracks[bridge.Audio]).write)
 	}
 	if p.cfg.SwitchVideo {
 		s.idle = newClaim(bridge.Video)
@@ -107,7 +107,7 @@ func (p *peer) ShowVideo(id bridge.PublicationID) error {
 			return bridge.Errorf(bridge.NotFound, "the video is not sent on this peer")
 		default:
 			p.moveVideoLine(p.sends[i])
-			p.allocate(p.e.now())
+			p.allocate(p.engine.now())
 		}
 		return nil
 	}, p.events.flush)

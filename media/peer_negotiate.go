@@ -129,7 +129,7 @@ func (p *peer) applyRemoteSDP(d sdp.Normalized, offer bool) error {
 
 // setMaxBitrate limits each video of the client, in bit/s; 0: the engine's limit.
 func (p *peer) setMaxBitrate(bps int) {
-	p.flow.maxBitrate.Store(int64(cmp.Or(max(0, bps), p.e.cfg.MaxBitrate)))
+	p.flow.maxBitrate.Store(int64(cmp.Or(max(0, bps), p.engine.cfg.MaxBitrate)))
 }
 
 // Limit implements bridge.Peer.
@@ -154,7 +154,7 @@ func (p *peer) TuneAudio(byMid map[string]bridge.AudioOptions) error {
 func (p *peer) completeNegotiation(mine, theirs sdp.Summary, weAnswer bool) {
 	p.openChannels(mine, theirs)
 	p.mu.Lock()
-	now := p.e.now()
+	now := p.engine.now()
 	if !p.agreed {
 		p.agreed, p.begun, p.deadline = true, now, now+int64(p.timeout())
 	}

@@ -22,7 +22,7 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 		return nil, err
 	}
 	p := &peer{
-		e: e, cfg: cfg, log: e.log.With("peer", cfg.ID, "room", cfg.Room, "participant", cfg.Owner),
+		engine: e, cfg: cfg, log: e.log.With("peer", cfg.ID, "room", cfg.Room, "participant", cfg.Owner),
 		events: newMailbox(cfg.Notify), onClose: onClose, done: make(chan struct{}),
 		codecs: codec.NewCatalog(cfg.Codecs), session: session{id: rand.Uint64() >> 1},
 	}
@@ -91,7 +91,7 @@ func (p *peer) Close() error {
 func (p *peer) release() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now := p.e.now()
+	now := p.engine.now()
 	p.updateMixer()
 	for len(p.receives) > 0 {
 		p.dropReceive(p.receives[0], now)

@@ -19,28 +19,28 @@ const movedAfter = 3500 * time.Millisecond
 const nominatedAfter = 1100 * time.Millisecond
 
 // setSelectedPair records the candidate pair that ICE has selected.
-func (m *roaming) setSelectedPair(local, remote ice.Candidate, now int64) {
+func (r *roaming) setSelectedPair(local, remote ice.Candidate, now int64) {
 	if at, ok := secure.AddrOf(remote); ok && local.NetworkType().IsUDP() {
-		m.chosen.Store(&udpPath{at, now})
+		r.chosen.Store(&udpPath{at, now})
 		return
 	}
-	m.chosen.Store(nil)
+	r.chosen.Store(nil)
 }
 
 // setLocalUfrag records the ufrag of a local SDP and reports whether it changed. After a restart, roaming waits
 // for ICE to select a pair: switching without a nomination would leave the client checking until it gives up.
-func (m *roaming) setLocalUfrag(ufrag string) bool {
-	if ufrag == m.ufrag {
+func (r *roaming) setLocalUfrag(ufrag string) bool {
+	if ufrag == r.ufrag {
 		return false
 	}
-	m.ufrag = ufrag
-	m.chosen.Store(nil)
+	r.ufrag = ufrag
+	r.chosen.Store(nil)
 	return true
 }
 
 // shouldSwitchPair reports whether ICE should switch to the pair on which an authenticated request arrived.
 func (p *peer) shouldSwitchPair(request *stun.Message, _, remote ice.Candidate, _ *ice.CandidatePair) bool {
-	m, was := &p.roaming, p.roaming.chosen.Load()
+	r, was := &p.roaming, p.roaming.chosen.Load()
 	at, ok := secure.AddrOf(remote)
 	if was == nil || !ok || at == was.at || !remote.NetworkType().IsUDP() {
 		return false
@@ -53,11 +53,11 @@ func (p *peer) shouldSwitchPair(request *stun.Message, _, remote ice.Candidate, 
 		return false
 	}
 	p.log.Info("client address changed", "from", was.at.String())
-	m.chosen.Store(&udpPath{at, p.e.now()}) // Pion reports the change later, possibly after the next request
+	r.chosen.Store(&udpPath{at, p.engine.now()}) // Pion reports the change later, possibly after the next request
 	return true
 }
 
 // silence returns the time since the last packet from the client's previous address.
 func (p *peer) silence(was udpPath) time.Duration {
-	return time.Duration(p.e.now() - max(p.e.port.Heard(p.flow.link, was.at), was.since))
+	return time.Duration(p.engine.now() - max(p.engine.port.Heard(p.flow.link, was.at), was.since))
 }

@@ -28,17 +28,17 @@ func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...strin
 				p.bindReceives()
 				return nil
 			}
-			p.dropReceive(p.receives[i], p.e.now())
+			p.dropReceive(p.receives[i], p.engine.now())
 		}
 		if err := p.checkLimit(); err != nil {
 			return err
 		}
-		pub, err := p.e.pubs.acquire(id, p.cfg.Owner)
+		pub, err := p.engine.pubs.acquire(id, p.cfg.Owner)
 		if err != nil {
 			return err
 		}
 		if src == bridge.Camera && !id.Encrypted() { // the silence that replaces a quiet voice would not decrypt
-			p.e.pubs.setMicrophone(pub, p.cfg.Room)
+			p.engine.pubs.setMicrophone(pub, p.cfg.Room)
 		}
 		r := &receiveClaim{id: id, src: src, pub: pub, needs: lineRequests(mids)}
 		p.receives = append(p.receives, r)
@@ -59,7 +59,7 @@ func (p *peer) ChangeRoom(room bridge.RoomID) {
 	p.updateMixer()
 	for _, r := range p.receives {
 		if r.src == bridge.Camera {
-			p.e.pubs.setMicrophone(r.pub, room)
+			p.engine.pubs.setMicrophone(r.pub, room)
 		}
 	}
 }
@@ -98,7 +98,7 @@ func (p *peer) checkLimit() error {
 
 // bindReceives assigns the lines on which the client sends to the receive claims. The lock is held.
 func (p *peer) bindReceives() {
-	now := p.e.now()
+	now := p.engine.now()
 	for _, r := range p.receives {
 		for _, n := range r.needs {
 			if n.line == nil {
@@ -145,7 +145,7 @@ func (p *peer) Send(id bridge.PublicationID, o bridge.SendOptions) error {
 		}
 		s := &sendClaim{id: id}
 		if !id.IsZero() {
-			pub, err := p.e.pubs.acquire(id, bridge.ParticipantID{})
+			pub, err := p.engine.pubs.acquire(id, bridge.ParticipantID{})
 			if err != nil {
 				return err
 			}
@@ -233,11 +233,11 @@ func (p *peer) attach(l *line, s *sendClaim) {
 		// Apply the layer preference now: it may predate the line, and a pause cannot wait for the next
 		// allocation.
 		if l.out.encrypted = s.id.Encrypted(); l.out.encrypted {
-			l.out.down.AllowRedundancy(false, p.e.now())
+			l.out.down.AllowRedundancy(false, p.engine.now())
 		}
-		p.updateSelective(l.out, p.e.now())
+		p.updateSelective(l.out, p.engine.now())
 		l.out.down.SetTarget(s.wish.RID, l.out.pausedBy(s.wish))
-		l.out.attach(s.source(trackOf(l.kind)).tracks[trackOf(l.kind)], p.e.now())
+		l.out.attach(s.source(trackOf(l.kind)).tracks[trackOf(l.kind)], p.engine.now())
 	}
 }
 
@@ -246,7 +246,7 @@ func (p *peer) Drop(id bridge.PublicationID) error {
 	return p.runSerialized(func() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		now := p.e.now()
+		now := p.engine.now()
 		found := false
 		for _, r := range slices.Clone(p.receives) {
 			if r.id == id {
@@ -288,7 +288,7 @@ func (p *peer) dropReceive(r *receiveClaim, now int64) {
 			}
 		}
 	}
-	p.e.pubs.release(r.pub)
+	p.engine.pubs.release(r.pub)
 }
 
 // dropSend frees the lines of a publication. The lock is held.
@@ -299,10 +299,10 @@ func (p *peer) dropSend(s *sendClaim, _ int64) {
 		s.free(n)
 	}
 	if s.pub != nil && !s.internal {
-		p.e.pubs.release(s.pub)
+		p.engine.pubs.release(s.pub)
 	}
 	if s.backup.pub != nil {
-		p.e.pubs.release(s.backup.pub)
+		p.engine.pubs.release(s.backup.pub)
 	}
 }
 
@@ -328,7 +328,7 @@ func (p *peer) Prefer(id bridge.PublicationID, w bridge.LayerWish) error {
 		}
 		p.sends[i].wish = w
 		p.countAudio()
-		p.allocate(p.e.now())
+		p.allocate(p.engine.now())
 		return p.updateSharedLines(p.sends[i], false)
 	})
 }

@@ -22,7 +22,7 @@ func (p *peer) warnUnreached(now int64) {
 	}
 	p.stuck = true
 	p.log.Info("ICE has not connected yet")
-	e := p.e
+	e := p.engine
 	last := e.warnedUnreached.Load()
 	if last != 0 && now-last < unreachedGap || !e.warnedUnreached.CompareAndSwap(last, max(now, 1)) {
 		return

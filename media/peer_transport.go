@@ -20,7 +20,7 @@ func (p *peer) connect(theirs sdp.Summary, offer bool) error {
 		s.dtlsClient = slices.ContainsFunc(theirs.Media, func(m sdp.Media) bool { return m.Setup == "passive" })
 		// The offerer is controlling, unless exactly one side is ICE-lite (RFC 8445, 6.1.1).
 		controlling := !offer
-		if theirs.Lite != p.e.cfg.ICELite {
+		if theirs.Lite != p.engine.cfg.ICELite {
 			controlling = theirs.Lite
 		}
 		err = p.transport.Start(transport.Remote{
@@ -52,7 +52,7 @@ func (p *peer) writeSDP(lines sdp.Summary, setup string) (string, error) {
 	p.flow.link.SetCredentials(local.Ufrag, local.Password)
 	sent := []string{}
 	for _, c := range local.Candidates {
-		for _, t := range advertised(c, p.e.advertise.current()) {
+		for _, t := range advertised(c, p.engine.advertise.current()) {
 			if !slices.Contains(sent, t) {
 				sent = append(sent, t)
 			}
@@ -65,7 +65,7 @@ func (p *peer) writeSDP(lines sdp.Summary, setup string) (string, error) {
 		sent = nil
 	}
 	p.session.version++
-	lines.Lite = p.e.cfg.ICELite
+	lines.Lite = p.engine.cfg.ICELite
 	return sdp.Own{
 		Summary: lines, ID: p.session.id, Version: p.session.version, Setup: setup,
 		Ufrag: local.Ufrag, Password: local.Password, Fingerprint: p.identity.Fingerprint.String(), Candidates: sent,

@@ -21,7 +21,7 @@ import (
 type plainPeer struct {
 	flow flow
 
-	e       *shared
+	engine  *shared
 	log     *slog.Logger
 	conn    *plain.Conn
 	input   plainInput
@@ -48,7 +48,7 @@ func newPlainPeer(e *shared, cfg bridge.PeerConfig, onClose func(*plainPeer)) (*
 	options := *cfg.Plain
 	options.Address, options.Listen, options.Networks = options.Address.Unmap(), options.Listen.Unmap(), slices.Clone(options.Networks)
 	p := &plainPeer{
-		e: e, cfg: cfg, log: e.log.With("peer", cfg.ID, "room", cfg.Room, "participant", cfg.Owner),
+		engine: e, cfg: cfg, log: e.log.With("peer", cfg.ID, "room", cfg.Room, "participant", cfg.Owner),
 		negotiator: plain.Negotiator{Options: options, Codecs: cfg.Codecs, ID: uint64(rand.Uint32())},
 		sends:      map[bridge.PublicationID]plainSend{},
 	}

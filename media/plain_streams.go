@@ -18,7 +18,7 @@ func (p *plainPeer) Receive(id bridge.PublicationID, src bridge.Source, _ ...str
 		case id.IsZero() || id.Encrypted():
 			return bridge.Errorf(bridge.BadRequest, "cannot receive: the publication ID is empty or end-to-end encrypted")
 		case p.pub == nil:
-			pub, err := p.e.pubs.acquire(id, p.cfg.Owner)
+			pub, err := p.engine.pubs.acquire(id, p.cfg.Owner)
 			if err != nil {
 				return err
 			}
@@ -27,7 +27,7 @@ func (p *plainPeer) Receive(id bridge.PublicationID, src bridge.Source, _ ...str
 		case p.pub.id != id:
 			return bridge.Errorf(bridge.TooMany, "a plain RTP peer receives only one stream")
 		}
-		p.input.receiver.attach(p.pub, p.e.now())
+		p.input.receiver.attach(p.pub, p.engine.now())
 		return nil
 	})
 }
@@ -35,15 +35,15 @@ func (p *plainPeer) Receive(id bridge.PublicationID, src bridge.Source, _ ...str
 // setMicrophone makes the caller compete with the room's other microphones. The lock is held.
 func (p *plainPeer) setMicrophone() {
 	if p.pub != nil && p.src == bridge.Camera {
-		p.e.pubs.setMicrophone(p.pub, p.cfg.Room)
+		p.engine.pubs.setMicrophone(p.pub, p.cfg.Room)
 	}
 }
 
 // dropReceive stops feeding the publication. The lock is held.
 func (p *plainPeer) dropReceive() {
 	if p.pub != nil {
-		p.input.receiver.detach(p.pub, p.e.now())
-		p.e.pubs.release(p.pub)
+		p.input.receiver.detach(p.pub, p.engine.now())
+		p.engine.pubs.release(p.pub)
 		p.pub = nil
 	}
 }

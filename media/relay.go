@@ -20,7 +20,7 @@ import (
 type Relay struct {
 	flow flow
 
-	e         *shared
+	engine    *shared
 	cfg       RelayConfig
 	log       *slog.Logger
 	onClose   func(*Relay)

@@ -17,7 +17,7 @@ import (
 
 func newRelay(e *shared, cfg RelayConfig, onClose func(*Relay)) (*Relay, error) {
 	r := &Relay{
-		e: e, cfg: cfg, log: e.log.With("relay", cfg.Peer), onClose: onClose, closeDone: make(chan struct{}),
+		engine: e, cfg: cfg, log: e.log.With("relay", cfg.Peer), onClose: onClose, closeDone: make(chan struct{}),
 		feeds: map[bridge.PublicationID]*feed{}, receiving: map[uint32]*receivedLayer{}, sending: map[uint32]*sentLayer{},
 	}
 	e.initServerFlow(&r.flow, r)
@@ -64,7 +64,7 @@ func (r *Relay) gather(identity *transport.Identity) error {
 	}
 	r.local = RelayParams{Ufrag: local.Ufrag, Password: bridge.Secret(local.Password), Fingerprint: hex.EncodeToString(identity.Fingerprint.Sum)}
 	for _, text := range local.Candidates {
-		for _, candidate := range append([]string{text}, advertised(text, r.e.advertise.current())...) {
+		for _, candidate := range append([]string{text}, advertised(text, r.engine.advertise.current())...) {
 			if !slices.Contains(r.local.Candidates, candidate) {
 				r.local.Candidates = append(r.local.Candidates, candidate)
 			}

@@ -24,27 +24,27 @@ func (r *Relay) Watch(id bridge.PublicationID) error {
 	case r.feeds[id] != nil:
 		return nil
 	}
-	t, err := newFeed(&r.flow, &r.e.pubs, id, (*publication).fromClient)
+	fd, err := newFeed(&r.flow, &r.engine.pubs, id, (*publication).fromClient)
 	if err != nil {
 		return err
 	}
-	for i, in := range t.ins {
-		t.pub.tracks[i].Feed(in.source, r.e.now())
+	for i, in := range fd.ins {
+		fd.pub.tracks[i].Feed(in.source, r.engine.now())
 	}
-	r.feeds[id] = t
+	r.feeds[id] = fd
 	r.updateTracks()
 	return nil
 }
 
 // SetAvailability sets the layers and gate states that the other node reports for a watched publication.
-func (r *Relay) SetAvailability(id bridge.PublicationID, o Availability) {
+func (r *Relay) SetAvailability(id bridge.PublicationID, a Availability) {
 	r.mu.Lock()
-	t := r.feeds[id]
-	if t != nil {
-		t.setAvailability(o)
+	fd := r.feeds[id]
+	if fd != nil {
+		fd.setAvailability(a)
 	}
 	r.mu.Unlock()
-	r.e.demand.signal()
+	r.engine.demand.signal()
 }
 
 // Receive prepares for a layer of a watched publication, and returns the SSRC that the other
@@ -52,11 +52,11 @@ func (r *Relay) SetAvailability(id bridge.PublicationID, o Availability) {
 func (r *Relay) Receive(id bridge.PublicationID, track bridge.Track, rid string) (ssrc uint32, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t := r.feeds[id]
+	fd := r.feeds[id]
 	switch {
 	case r.closed:
 		return 0, errClosed()
-	case t == nil || track > bridge.Video:
+	case fd == nil || track > bridge.Video:
 		return 0, bridge.Errorf(bridge.NotFound, "the stream is not watched")
 	case len(r.receiving) >= maxRelayed/2:
 		return 0, bridge.Errorf(bridge.TooMany, "too many streams from one node")
@@ -64,7 +64,7 @@ func (r *Relay) Receive(id bridge.PublicationID, track bridge.Track, rid string)
 		return 0, bridge.Errorf(bridge.TooMany, "the relay has run out of SSRCs")
 	}
 	r.next++
-	r.receiving[r.next] = &receivedLayer{of: id, track: track, rid: rid, in: t.ins[track]}
+	r.receiving[r.next] = &receivedLayer{of: id, track: track, rid: rid, in: fd.ins[track]}
 	r.reroute()
 	return r.next, nil
 }
@@ -77,8 +77,8 @@ func (r *Relay) StopReceiving(ssrc uint32) {
 }
 
 func (r *Relay) stopReceiving(ssrc uint32) {
-	t := r.receiving[ssrc]
-	if t == nil {
+	rl := r.receiving[ssrc]
+	if rl == nil {
 		return
 	}
 	delete(r.receiving, ssrc)
@@ -86,7 +86,7 @@ func (r *Relay) stopReceiving(ssrc uint32) {
 	r.flow.removeSSRC(ssrc) // after this, no packet of the SSRC is being handled
 	r.flow.recvMu.Lock()
 	defer r.flow.recvMu.Unlock()
-	t.in.drop(t.rid, r.e.now())
+	rl.in.drop(rl.rid, r.engine.now())
 }
 
 // Unwatch undoes Watch.
@@ -97,8 +97,8 @@ func (r *Relay) Unwatch(id bridge.PublicationID) {
 }
 
 func (r *Relay) unwatch(id bridge.PublicationID) {
-	t := r.feeds[id]
-	if t == nil {
+	fd := r.feeds[id]
+	if fd == nil {
 		return
 	}
 	for ssrc, o := range r.receiving {
@@ -107,10 +107,10 @@ func (r *Relay) unwatch(id bridge.PublicationID) {
 		}
 	}
 	delete(r.feeds, id)
-	for i, in := range t.ins {
-		t.pub.tracks[i].RemoveSource(in.source, r.e.now())
+	for i, in := range fd.ins {
+		fd.pub.tracks[i].RemoveSource(in.source, r.engine.now())
 	}
-	r.e.pubs.release(t.pub)
+	r.engine.pubs.release(fd.pub)
 	r.updateTracks()
 }
 
@@ -118,15 +118,15 @@ func (r *Relay) unwatch(id bridge.PublicationID) {
 func (r *Relay) reroute() {
 	all := &routes{ssrcs: make(map[uint32]*route, len(r.receiving))}
 	before := r.flow.routes.Load()
-	for ssrc, t := range r.receiving {
+	for ssrc, rl := range r.receiving {
 		to := before.ssrcs[ssrc]
 		if to == nil {
-			to = r.feeds[t.of].route(t.track, t.rid, ssrc)
+			to = r.feeds[rl.of].route(rl.track, rl.rid, ssrc)
 			to.level = relayLevel
 			for i := range to.nack {
 				to.nack[i] = true
 			}
-			t.in.route.Store(to)
+			rl.in.route.Store(to)
 		}
 		all.ssrcs[ssrc] = to
 	}
@@ -136,8 +136,8 @@ func (r *Relay) reroute() {
 // updateTracks gives the flow the current tracks. The lock is held.
 func (r *Relay) updateTracks() {
 	var ins []*receiver
-	for _, t := range r.feeds {
-		ins = append(ins, t.ins[:]...)
+	for _, fd := range r.feeds {
+		ins = append(ins, fd.ins[:]...)
 	}
 	outs := make([]*sender, 0, len(r.sending))
 	for _, s := range r.sending {
@@ -160,28 +160,28 @@ func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ss
 		return bridge.Errorf(bridge.TooMany, "too many streams to one node")
 	}
 	r.newest = ssrc
-	pub, err := r.e.pubs.acquire(id, bridge.ParticipantID{})
+	pub, err := r.engine.pubs.acquire(id, bridge.ParticipantID{})
 	if err != nil {
 		return err
 	}
 	if !pub.fromClient() {
-		r.e.pubs.release(pub)
+		r.engine.pubs.release(pub)
 		return bridge.Errorf(bridge.NotFound, "no client of this node publishes the stream")
 	}
-	o := newSender(&r.flow, kindOf(track), id.String())
-	o.initStream(ssrc, 0)
-	o.writer.SetExtensions(forward.Extensions{Level: relayLevel}, nil)
-	o.down.SetFormats(codec.DefaultTypes())
-	o.down.SetTarget(rid, false)
-	r.sending[ssrc] = &sentLayer{sender: o, of: pub, rid: rid}
+	snd := newSender(&r.flow, kindOf(track), id.String())
+	snd.initStream(ssrc, 0)
+	snd.writer.SetExtensions(forward.Extensions{Level: relayLevel}, nil)
+	snd.down.SetFormats(codec.DefaultTypes())
+	snd.down.SetTarget(rid, false)
+	r.sending[ssrc] = &sentLayer{sender: snd, of: pub, rid: rid}
 	r.updateTracks()
-	o.attach(pub.tracks[track], r.e.now())
+	snd.attach(pub.tracks[track], r.engine.now())
 	// The other node needs the layer's timing with the first packet, at which its subscribers may switch.
-	now := r.e.now()
-	if ts, ok := o.track.ReportAhead(o.down, now); ok {
-		o.writeReport(now, ts, 0, 0)
+	now := r.engine.now()
+	if ts, ok := snd.track.ReportAhead(snd.down, now); ok {
+		snd.writeReport(now, ts, 0, 0)
 	}
-	o.setLive(true, now)
+	snd.setLive(true, now)
 	return nil
 }
 
@@ -201,7 +201,7 @@ func (r *Relay) stopSending(ssrc uint32) {
 	r.updateTracks()
 	s.detach()
 	r.flow.link.RetireOutgoing(ssrc)
-	r.e.pubs.release(s.of)
+	r.engine.pubs.release(s.of)
 	c := s.down.Stats()
 	r.past.PacketsOut += c.Packets
 	r.past.BytesOut += c.Bytes

@@ -16,10 +16,10 @@ const oldAddress, otherAddress = "192.0.2.1", "192.0.2.2"
 
 // roamingPeer is a peer whose ICE has chosen a path some time ago, and has received nothing since.
 func roamingPeer(ago time.Duration) *peer {
-	p := &peer{e: &shared{port: &port.Port{}, timebase: timebase{time.Now().Add(-time.Hour)}}, log: slog.New(slog.DiscardHandler)}
+	p := &peer{engine: &shared{port: &port.Port{}, timebase: timebase{time.Now().Add(-time.Hour)}}, log: slog.New(slog.DiscardHandler)}
 	p.roaming.setLocalUfrag("first")
 	was, _ := ice.NewCandidateHost(&ice.CandidateHostConfig{Network: "udp", Address: oldAddress, Port: 1000})
-	p.roaming.setSelectedPair(was, was, p.e.now()-int64(ago))
+	p.roaming.setSelectedPair(was, was, p.engine.now()-int64(ago))
 	return p
 }
 

@@ -20,7 +20,7 @@ const socketBuffer = 4 << 20
 func (e *shared) listen() (err error) {
 	e.port, err = port.Open(port.Config{
 		Addr: e.cfg.UDP, Portable: e.cfg.Engine == "portable", Loops: loops(), Buffer: socketBuffer, Loopback: e.cfg.Loopback, Now: e.now, Log: e.log,
-		Here: len(e.cfg.Advertise) == 0, // with Advertise set, offer only those addresses
+		HostOnly: len(e.cfg.Advertise) == 0, // with Advertise set, offer only those addresses
 	})
 	if err != nil {
 		return fmt.Errorf("listen for media on udp %s: %w", e.cfg.UDP, err)

@@ -97,8 +97,8 @@ func (f *flow) counts() (s Stats) {
 			s.Dropped.Quiet += l.Withheld()
 		}
 	}
-	for _, o := range *f.outs.Load() {
-		s.addSent(o.down.Stats())
+	for _, snd := range *f.outs.Load() {
+		s.addSent(snd.down.Stats())
 	}
 	return s
 }

@@ -64,7 +64,7 @@ func (r *Relay) SetSelective(ssrc uint32, on bool) {
 	defer r.mu.Unlock()
 	if s := r.sending[ssrc]; s != nil && s.kind == audio {
 		s.down.SetSelective(on)
-		s.track.Update(r.e.now())
+		s.track.Update(r.engine.now())
 	}
 }
 

@@ -34,7 +34,7 @@ func TestMicrophoneFollowsItsPeer(t *testing.T) {
 	p, id := newIdlePeers(t, Default(), 1)[0], bridge.NewPublicationID()
 	mustSucceed(t, p.Receive(id, bridge.Camera))
 	p.ChangeRoom("group")
-	if room := p.e.pubs.microphoneOf(id); room != "group" || p.stats().Room != "group" {
+	if room := p.engine.pubs.microphoneOf(id); room != "group" || p.stats().Room != "group" {
 		t.Errorf("the microphone competes in %q", room)
 	}
 }
@@ -64,7 +64,7 @@ func TestSelectionFollowsSubscriptions(t *testing.T) {
 	expect := func(err error, exempt bool) {
 		t.Helper()
 		mustSucceed(t, err)
-		if p.allocateLayers(p.e.now()); p.lines[0].out.exempt != exempt {
+		if p.allocateLayers(p.engine.now()); p.lines[0].out.exempt != exempt {
 			t.Errorf("exempt is %t", !exempt)
 		}
 	}
@@ -75,7 +75,7 @@ func TestSelectionFollowsSubscriptions(t *testing.T) {
 	expect(other.Drop(id), true)
 	expect(other.Send(id, bridge.SendOptions{}), false)
 	expect(other.Close(), true)
-	if mustSucceed(t, p.Close()); len(p.e.listeners.all) != 0 {
+	if mustSucceed(t, p.Close()); len(p.engine.listeners.all) != 0 {
 		t.Error("a participant without peers is still counted")
 	}
 }

@@ -20,6 +20,6 @@ func (m *Mesh) compareClocks(p *peer, b Beat, now time.Time) {
 	m.mu.Unlock()
 	if first {
 		m.cfg.Log.Warn("clock skew between cluster nodes is too large; enable time synchronization on both hosts (chrony, systemd-timesyncd)",
-			"peer", string(p.ID), "ahead", skew.Round(time.Millisecond).String())
+			"remote_node", string(p.ID), "ahead", skew.Round(time.Millisecond).String())
 	}
 }

@@ -22,7 +22,7 @@ func TestClockSkewWarning(t *testing.T) {
 		lines int
 	}{{time.Second, 0}, {-10 * time.Minute, 1}, {-10 * time.Minute, 1}, {0, 1}, {time.Minute, 2}} {
 		m.compareClocks(p, Beat{At: now.Add(c.ahead).UnixMilli()}, now)
-		if n := strings.Count(log.String(), "peer=n2"); n != c.lines {
+		if n := strings.Count(log.String(), "remote_node=n2"); n != c.lines {
 			t.Errorf("%s: %d lines, want %d: %s", c.ahead, n, c.lines, log.String())
 		}
 		if got := m.Stats().Skew; (got - c.ahead.Abs()).Abs() > time.Millisecond {

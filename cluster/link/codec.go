@@ -224,9 +224,9 @@ func (c *Codec) appendMap(b []byte, v reflect.Value) ([]byte, error) {
 
 // reader decodes values. After the first error it behaves as if the input were empty.
 type reader struct {
-	c   *Codec
-	b   []byte
-	err error
+	codec *Codec
+	b     []byte
+	err   error
 }
 
 func errMalformed(what string) error {
@@ -269,7 +269,7 @@ func (r *reader) bytes() []byte {
 
 // value decodes into v, which must be settable.
 func (r *reader) value(v reflect.Value) {
-	p := r.c.plans[v.Type()]
+	p := r.codec.plans[v.Type()]
 	switch {
 	case r.err != nil:
 		return
@@ -348,7 +348,7 @@ func (r *reader) structure(p *plan, v reflect.Value) {
 		if !known || r.err != nil {
 			continue
 		}
-		inner := reader{c: r.c, b: raw}
+		inner := reader{codec: r.codec, b: raw}
 		inner.value(v.FieldByIndex(p.fields[i].index))
 		if len(inner.b) > 0 {
 			inner.fail("a field is longer than its value")

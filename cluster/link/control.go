@@ -111,7 +111,7 @@ func (m *Mesh) runControl(live *session, stream raw) (up bool, err error) {
 	if !m.addSession(live, hello) {
 		return false, status.Error(codes.AlreadyExists, "a link to this node already exists")
 	}
-	log := m.cfg.Log.With("peer", string(s.Peer))
+	log := m.cfg.Log.With("remote_node", string(s.Peer))
 	if live.via == "" {
 		log.Info("cluster link established")
 		defer log.Info("cluster link lost")

@@ -36,7 +36,7 @@ func (m *Mesh) maintainDetour(p *peer) {
 				wait = minRetry
 				break
 			}
-			m.cfg.Log.Debug("could not route a link through a third node", "peer", string(p.ID), "via", string(via.peer.ID), "err", err)
+			m.cfg.Log.Debug("could not route a link through a third node", "remote_node", string(p.ID), "via", string(via.peer.ID), "err", err)
 		}
 		pause(p.ctx, wait/2+rand.N(wait/2))
 		wait = min(2*wait, maxRetry)

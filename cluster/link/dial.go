@@ -44,7 +44,7 @@ func (m *Mesh) maintainDirect(p *peer) {
 			return
 		}
 		m.failures.Add(1)
-		m.cfg.Log.Debug("link to a cluster node failed; retrying", "peer", string(p.ID), "err", err)
+		m.cfg.Log.Debug("link to a cluster node failed; retrying", "remote_node", string(p.ID), "err", err)
 		if up {
 			wait = minRetry / 2
 		}

@@ -53,11 +53,11 @@ func toWireError(err error) *wireError {
 	return f
 }
 
-func (f *wireError) error() error {
-	if f == nil {
+func (e *wireError) error() error {
+	if e == nil {
 		return nil
 	}
-	return &bridge.Error{Code: f.Code, Msg: f.Msg, Node: f.Node}
+	return &bridge.Error{Code: e.Code, Msg: e.Msg, Node: e.Node}
 }
 
 // Encode encodes an envelope.
@@ -83,7 +83,7 @@ func (c *Codec) Decode(b []byte) (*Envelope, error) {
 	if len(b) == 0 || b[0] != wireVersion {
 		return nil, errMalformed("unsupported wire version")
 	}
-	r := reader{c: c, b: b[1:]}
+	r := reader{codec: c, b: b[1:]}
 	var h head
 	r.value(reflect.ValueOf(&h).Elem())
 	if r.err != nil {

@@ -142,13 +142,13 @@ func (m *Mesh) credentials(name string) credentials.TransportCredentials {
 // countingCredentials uses the current identity for each server handshake, and counts and logs those that fail.
 type countingCredentials struct {
 	credentials.TransportCredentials
-	m *Mesh
+	mesh *Mesh
 }
 
 func (c countingCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	secured, info, err := c.m.credentials("").ServerHandshake(conn)
+	secured, info, err := c.mesh.credentials("").ServerHandshake(conn)
 	if err != nil && !isNetworkFailure(err) {
-		c.m.refuse("", err)
+		c.mesh.refuse("", err)
 	}
 	return secured, info, err
 }
@@ -161,7 +161,7 @@ func isNetworkFailure(err error) bool {
 
 func (m *Mesh) refuse(id bridge.NodeID, err error) {
 	m.refused.Add(1)
-	m.cfg.Log.Warn("cluster link refused: authentication failed", "peer", string(id), "err", err)
+	m.cfg.Log.Warn("cluster link refused: authentication failed", "remote_node", string(id), "err", err)
 }
 
 // Close ends all streams and links.

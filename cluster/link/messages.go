@@ -160,13 +160,13 @@ type (
 	}
 	// RelayOffer is the state of a publication on its origin node.
 	RelayOffer struct {
-		ID        bridge.PublicationID
-		Here      bool // a client of the sender publishes it, and the subscribing node may receive it
-		Talking   bool
-		Open      bool // the audio is not muted
-		OpenVideo bool
-		Sound     bool
-		Layers    []RelayLayer // video layers, lowest first
+		ID         bridge.PublicationID
+		FromClient bool // a client of the sender publishes it, and the subscribing node may receive it
+		Talking    bool
+		Open       bool // the audio is not muted
+		OpenVideo  bool
+		Sound      bool
+		Layers     []RelayLayer // video layers, lowest first
 		// MaxSpeakers is the number of a room's microphones that the sender selects; 0: it selects none.
 		MaxSpeakers int
 		Microphone  bool // the audio is subject to that selection

@@ -32,8 +32,8 @@ func newConnEvents(count *counts) *connEvents {
 }
 
 // callbacks returns the SDK callbacks for a connection.
-func (f *connEvents) callbacks() *lksdk.RoomCallback {
-	changed := func() { signal(f.changed) }
+func (ce *connEvents) callbacks() *lksdk.RoomCallback {
+	changed := func() { signal(ce.changed) }
 	cb := lksdk.NewRoomCallback()
 	cb.OnParticipantConnected = func(*lksdk.RemoteParticipant) { changed() }
 	cb.OnParticipantDisconnected = func(*lksdk.RemoteParticipant) { changed() }
@@ -44,37 +44,37 @@ func (f *connEvents) callbacks() *lksdk.RoomCallback {
 	cb.OnAttributesChanged = func(map[string]string, lksdk.Participant) { changed() }
 	cb.OnMetadataChanged = func(string, lksdk.Participant) { changed() }
 	cb.OnReconnecting = func() {
-		f.lost.CompareAndSwap(0, time.Now().UnixNano())
+		ce.lost.CompareAndSwap(0, time.Now().UnixNano())
 		changed()
 	}
 	cb.OnReconnected = func() {
-		f.count.reconnects.Add(1)
-		f.lost.Store(0)
-		f.back.Store(true)
+		ce.count.reconnects.Add(1)
+		ce.lost.Store(0)
+		ce.back.Store(true)
 		changed()
 	}
 	cb.OnDisconnected = func() {
-		f.lost.CompareAndSwap(0, time.Now().UnixNano())
-		signal(f.over)
+		ce.lost.CompareAndSwap(0, time.Now().UnixNano())
+		signal(ce.over)
 	}
 	return cb
 }
 
 // put queues a received chat message.
-func (f *connEvents) put(c chat) {
+func (ce *connEvents) put(c chat) {
 	if c.from == "" || c.text == "" || len(c.text) > bridge.MaxText {
 		return
 	}
 	select {
-	case f.chats <- c:
+	case ce.chats <- c:
 	default:
-		f.count.dropped.Add(1)
+		ce.count.dropped.Add(1)
 	}
 }
 
 // lostAt returns when the connection was lost, or false if it is connected.
-func (f *connEvents) lostAt() (time.Time, bool) {
-	ns := f.lost.Load()
+func (ce *connEvents) lostAt() (time.Time, bool) {
+	ns := ce.lost.Load()
 	return time.Unix(0, ns), ns != 0
 }
 
@@ -87,15 +87,15 @@ type connection struct {
 
 // connect joins a LiveKit room. It blocks until the attempt ends. If hears is true, the connection receives chat.
 func (s *server) connect(ctx context.Context, who identity, hears bool, edit func(*lksdk.RoomCallback)) connection {
-	f := newConnEvents(s.count)
-	cb := f.callbacks()
+	ce := newConnEvents(s.count)
+	cb := ce.callbacks()
 	if edit != nil {
 		edit(cb)
 	}
-	listen := f.chatOption
+	listen := ce.chatOption
 	if !hears {
 		listen = nil
 	}
 	room, err := s.dial(ctx, who, cb, listen)
-	return connection{room: room, feed: f, err: err}
+	return connection{room: room, feed: ce, err: err}
 }

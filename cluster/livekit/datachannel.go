@@ -29,8 +29,8 @@ const reliable = "_reliable"
 //
 // Only the goroutine that reads the channel uses a chatReader.
 type chatReader struct {
-	f    *connEvents
-	open []*stream // oldest first
+	events *connEvents
+	open   []*stream // oldest first
 }
 
 // stream is a partly received text stream.
@@ -56,31 +56,31 @@ func (f connectHook) NewInterceptor(string) (interceptor.Interceptor, error) {
 // The SDK holds a lock while it creates a connection and sets its handlers, and GetSubscriberPeerConnection takes
 // that lock. This handler therefore replaces the SDK's. It is set before any channel opens, because that requires
 // negotiation to complete. The goroutine waits only for that lock.
-func (f *connEvents) chatOption(room *lksdk.Room) lksdk.ConnectOption {
+func (ce *connEvents) chatOption(room *lksdk.Room) lksdk.ConnectOption {
 	return lksdk.WithInterceptors([]interceptor.Factory{connectHook(func() {
 		go func() {
 			if pc := room.LocalParticipant.GetSubscriberPeerConnection(); pc != nil {
-				pc.OnDataChannel(f.onDataChannel)
+				pc.OnDataChannel(ce.onDataChannel)
 			}
 		}()
 	})})
 }
 
 // onDataChannel starts reading the reliable data channel and ignores the others.
-func (f *connEvents) onDataChannel(c *webrtc.DataChannel) {
+func (ce *connEvents) onDataChannel(c *webrtc.DataChannel) {
 	if c.Label() != reliable {
 		return
 	}
-	e := &chatReader{f: f}
+	r := &chatReader{events: ce}
 	c.OnMessage(func(m webrtc.DataChannelMessage) {
 		if !m.IsString {
-			e.handlePacket(m.Data, time.Now())
+			r.handlePacket(m.Data, time.Now())
 		}
 	})
 }
 
 // handlePacket processes one data packet.
-func (e *chatReader) handlePacket(data []byte, now time.Time) {
+func (r *chatReader) handlePacket(data []byte, now time.Time) {
 	var p livekit.DataPacket
 	if proto.Unmarshal(data, &p) != nil || p.ParticipantIdentity == "" {
 		return
@@ -88,70 +88,70 @@ func (e *chatReader) handlePacket(data []byte, now time.Time) {
 	from := p.ParticipantIdentity
 	switch v := p.Value.(type) {
 	case *livekit.DataPacket_ChatMessage:
-		e.f.put(chat{key: v.ChatMessage.GetId(), from: from, text: v.ChatMessage.GetMessage()})
+		r.events.put(chat{key: v.ChatMessage.GetId(), from: from, text: v.ChatMessage.GetMessage()})
 	case *livekit.DataPacket_User:
 		if v.User.GetTopic() != oldChatTopic {
 			return
 		}
 		if c, ok := decodeOldChat(v.User.GetPayload()); ok {
 			c.from = from
-			e.f.put(c)
+			r.events.put(c)
 		}
 	case *livekit.DataPacket_StreamHeader:
-		e.startStream(v.StreamHeader, from, now)
+		r.startStream(v.StreamHeader, from, now)
 	case *livekit.DataPacket_StreamChunk:
-		e.appendChunk(v.StreamChunk, from)
+		r.appendChunk(v.StreamChunk, from)
 	case *livekit.DataPacket_StreamTrailer:
-		if s := e.removeStream(v.StreamTrailer.GetStreamId(), from); s != nil {
-			e.f.put(chat{key: s.id, from: from, text: string(s.text)})
+		if s := r.removeStream(v.StreamTrailer.GetStreamId(), from); s != nil {
+			r.events.put(chat{key: s.id, from: from, text: string(s.text)})
 		}
 	}
 }
 
 // startStream records a new chat stream. At the limit it evicts the oldest stream if that has expired, and
 // otherwise drops the new one.
-func (e *chatReader) startStream(h *livekit.DataStream_Header, from string, now time.Time) {
+func (r *chatReader) startStream(h *livekit.DataStream_Header, from string, now time.Time) {
 	if h.GetTopic() != chatTopic || h.GetTextHeader() == nil || h.GetStreamId() == "" || len(h.GetStreamId()) > maxKey {
 		return
 	}
-	e.removeStream(h.GetStreamId(), from)
-	if len(e.open) >= maxStreams && now.Sub(e.open[0].began) > streamTime {
-		e.open = slices.Delete(e.open, 0, 1)
-		e.f.count.dropped.Add(1)
+	r.removeStream(h.GetStreamId(), from)
+	if len(r.open) >= maxStreams && now.Sub(r.open[0].began) > streamTime {
+		r.open = slices.Delete(r.open, 0, 1)
+		r.events.count.dropped.Add(1)
 	}
-	if len(e.open) >= maxStreams || h.GetTotalLength() > bridge.MaxText {
-		e.f.count.dropped.Add(1)
+	if len(r.open) >= maxStreams || h.GetTotalLength() > bridge.MaxText {
+		r.events.count.dropped.Add(1)
 		return
 	}
-	e.open = append(e.open, &stream{id: h.GetStreamId(), from: from, began: now})
+	r.open = append(r.open, &stream{id: h.GetStreamId(), from: from, began: now})
 }
 
 // appendChunk appends to a stream, or drops the stream if it would become too long.
-func (e *chatReader) appendChunk(c *livekit.DataStream_Chunk, from string) {
-	i := e.index(c.GetStreamId(), from)
+func (r *chatReader) appendChunk(c *livekit.DataStream_Chunk, from string) {
+	i := r.index(c.GetStreamId(), from)
 	if i < 0 {
 		return
 	}
-	s := e.open[i]
+	s := r.open[i]
 	if len(s.text)+len(c.GetContent()) > bridge.MaxText {
-		e.removeStream(s.id, from)
-		e.f.count.dropped.Add(1)
+		r.removeStream(s.id, from)
+		r.events.count.dropped.Add(1)
 		return
 	}
 	s.text = append(s.text, c.GetContent()...)
 }
 
-func (e *chatReader) index(id, from string) int {
-	return slices.IndexFunc(e.open, func(s *stream) bool { return s.id == id && s.from == from })
+func (r *chatReader) index(id, from string) int {
+	return slices.IndexFunc(r.open, func(s *stream) bool { return s.id == id && s.from == from })
 }
 
 // removeStream removes and returns an open stream, or nil if there is none.
-func (e *chatReader) removeStream(id, from string) *stream {
-	i := e.index(id, from)
+func (r *chatReader) removeStream(id, from string) *stream {
+	i := r.index(id, from)
 	if i < 0 {
 		return nil
 	}
-	s := e.open[i]
-	e.open = slices.Delete(e.open, i, i+1)
+	s := r.open[i]
+	r.open = slices.Delete(r.open, i, i+1)
 	return s
 }

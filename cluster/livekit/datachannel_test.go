@@ -21,7 +21,7 @@ type chatFixture struct {
 }
 
 func newChatFixture(t *testing.T) *chatFixture {
-	return &chatFixture{chatReader: &chatReader{f: newConnEvents(new(counts))}, t: t, now: time.Now()}
+	return &chatFixture{chatReader: &chatReader{events: newConnEvents(new(counts))}, t: t, now: time.Now()}
 }
 
 func (l *chatFixture) takes(from string, p *livekit.DataPacket) {
@@ -56,7 +56,7 @@ func (l *chatFixture) ends(from, id string, attributes map[string]string) {
 func (l *chatFixture) received() (all []string) {
 	for {
 		select {
-		case c := <-l.f.chats:
+		case c := <-l.events.chats:
 			all = append(all, fmt.Sprintf("%s %s: %.20s", c.from, c.key, c.text))
 		default:
 			return all
@@ -69,7 +69,7 @@ func (l *chatFixture) expect(what string, dropped uint64, want ...string) {
 	if got := l.received(); !slices.Equal(got, want) {
 		l.t.Errorf("%s: received %q, want %q", what, got, want)
 	}
-	if got := l.f.count.dropped.Swap(0); got != dropped {
+	if got := l.events.count.dropped.Swap(0); got != dropped {
 		l.t.Errorf("%s: %d were dropped, want %d", what, got, dropped)
 	}
 }

@@ -246,36 +246,36 @@ func (f *Federation) Peer(ctx context.Context, room bridge.RoomID, server, remot
 	if remote != "" && !validRemoteRoom(remote) {
 		return bridge.Errorf(bridge.BadRequest, "invalid LiveKit room name: it must be UTF-8 of at most 256 bytes without control characters")
 	}
-	return f.updateOverrides(ctx, room, server, func(_ string, a overrides) (overrides, error) {
-		a = a.with(server, remote)
-		if len(a.Peers) > maxPeerings {
-			return a, bridge.Errorf(bridge.TooMany, "a room can be peered with at most %d LiveKit rooms", maxPeerings)
+	return f.updateOverrides(ctx, room, server, func(_ string, o overrides) (overrides, error) {
+		o = o.with(server, remote)
+		if len(o.Peers) > maxPeerings {
+			return o, bridge.Errorf(bridge.TooMany, "a room can be peered with at most %d LiveKit rooms", maxPeerings)
 		}
-		return a, nil
+		return o, nil
 	})
 }
 
 // Unpeer ends a peering for the lifetime of the room, even one that comes from a rule or the room's spec. It
 // returns NotFound if there is no such peering.
 func (f *Federation) Unpeer(ctx context.Context, room bridge.RoomID, server string) error {
-	return f.updateOverrides(ctx, room, server, func(home string, a overrides) (overrides, error) {
-		if _, there := peersOf(f.servers, room, home, a)[server]; !there {
-			return a, bridge.Errorf(bridge.NotFound, "the room is not peered with %q", server)
+	return f.updateOverrides(ctx, room, server, func(home string, o overrides) (overrides, error) {
+		if _, there := peersOf(f.servers, room, home, o)[server]; !there {
+			return o, bridge.Errorf(bridge.NotFound, "the room is not peered with %q", server)
 		}
-		_, again := peersOf(f.servers, room, home, a.forget(server))[server]
-		return a.without(server, again), nil
+		_, again := peersOf(f.servers, room, home, o.forget(server))[server]
+		return o.without(server, again), nil
 	})
 }
 
 // updateOverrides changes a room's peering overrides, wherever the room runs.
 func (f *Federation) updateOverrides(
-	ctx context.Context, room bridge.RoomID, server string, change func(home string, a overrides) (overrides, error),
+	ctx context.Context, room bridge.RoomID, server string, change func(home string, o overrides) (overrides, error),
 ) error {
 	if !slices.ContainsFunc(f.cfg.Servers, func(s Settings) bool { return s.Name == server }) {
 		return bridge.Errorf(bridge.NotFound, "unknown LiveKit server %q", server)
 	}
 	for {
-		var a overrides
+		var o overrides
 		err := bridge.AsService(ctx, f.cfg.Host, room, dialect, func(s *bridge.Session) (err error) {
 			was := bridge.Doc{}
 			for _, d := range s.At.Docs {
@@ -286,9 +286,9 @@ func (f *Federation) updateOverrides(
 			if was.Version == 0 {
 				was.Value = []byte(s.At.Room.Attrs[Agreed])
 			}
-			a, _ = decodeOverrides(was.Value)
-			a, err = change(s.At.Room.Home, a)
-			value := a.encode()
+			o, _ = decodeOverrides(was.Value)
+			o, err = change(s.At.Room.Home, o)
+			value := o.encode()
 			if len(value) == 0 && s.At.Room.Attrs[Agreed] != "" {
 				value = []byte("{}") // an empty value would delete the document, and the attribute would apply again
 			}
@@ -301,7 +301,7 @@ func (f *Federation) updateOverrides(
 			continue
 		}
 		if err == nil && f.cfg.Keep != nil {
-			err = f.cfg.Keep(ctx, room, string(a.encode()))
+			err = f.cfg.Keep(ctx, room, string(o.encode()))
 		}
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 // host wraps the dialects' Host so that a join triggers a scan immediately.
 type host struct {
 	bridge.Host
-	f *Federation
+	federation *Federation
 }
 
 // Host wraps next for use by dialects, so that the federation learns of joins on this node.
@@ -18,14 +18,14 @@ func (f *Federation) Host(next bridge.Host) bridge.Host {
 	if len(f.servers) == 0 {
 		return next
 	}
-	return host{Host: next, f: f}
+	return host{Host: next, federation: f}
 }
 
 // Join implements bridge.Host.
 func (h host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
 	s, err := h.Host.Join(ctx, req)
 	if err == nil && !req.Kind.Hidden() {
-		h.f.recordArrival(req.Room, s.At.Self.ID)
+		h.federation.recordArrival(req.Room, s.At.Self.ID)
 	}
 	return s, err
 }
@@ -34,7 +34,7 @@ func (h host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session
 func (h host) Resume(ctx context.Context, token bridge.ResumeToken) (*bridge.Session, error) {
 	s, err := h.Host.Resume(ctx, token)
 	if err == nil {
-		signal(h.f.wake)
+		signal(h.federation.wake)
 	}
 	return s, err
 }

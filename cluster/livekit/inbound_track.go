@@ -38,28 +38,28 @@ const forever = time.Duration(math.MaxInt64)
 
 // run reads the stream until it ends, and forwards it to the engine while there is demand. The demand and the
 // inlet may disappear and return without the server noticing.
-func (s *inboundTrack) run(pub *lksdk.RemoteTrackPublication) {
+func (t *inboundTrack) run(pub *lksdk.RemoteTrackPublication) {
 	pub.OnRTCP(func(p rtcp.Packet) {
-		if in := s.in.Load(); in != nil {
+		if in := t.in.Load(); in != nil {
 			if r, ok := p.(*rtcp.SenderReport); ok {
 				in.SenderReport(r.NTPTime, r.RTPTime)
 			}
 		}
 	})
 	for level := levelID(pub.Receiver()); ; {
-		f, err := s.attach()
+		p, err := t.attach()
 		if err != nil {
-			s.view.v.count.refused.Add(1)
-			s.view.v.cfg.log.Warn("cannot forward a LiveKit track", "publication", s.at.pub, "err", err)
-			s.discard(forever)
+			t.view.views.count.refused.Add(1)
+			t.view.views.cfg.log.Warn("cannot forward a LiveKit track", "publication", t.at.pub, "err", err)
+			t.discard(forever)
 			return
 		}
 		var more bool
-		if f == nil {
-			more = s.discard(demandPollInterval)
+		if p == nil {
+			more = t.discard(demandPollInterval)
 		} else {
-			more = s.forwardPackets(level)
-			s.detach(f)
+			more = t.forwardPackets(level)
+			t.detach(p)
 		}
 		if !more {
 			return
@@ -69,56 +69,56 @@ func (s *inboundTrack) run(pub *lksdk.RemoteTrackPublication) {
 
 // attach connects the stream to the engine if it matches a current subscription and there is demand. Otherwise it
 // returns nil.
-func (s *inboundTrack) attach() (*remotePublication, error) {
-	c := s.view
-	c.mu.Lock()
-	asked := c.asked[s.at] == s.sid
-	c.mu.Unlock()
-	f, in := c.v.inlet(s.at)
+func (t *inboundTrack) attach() (*remotePublication, error) {
+	v := t.view
+	v.mu.Lock()
+	asked := v.asked[t.at] == t.sid
+	v.mu.Unlock()
+	p, in := v.views.inlet(t.at)
 	if !asked || in == nil {
 		return nil, nil // the stream is not needed
 	}
-	_, codec, _ := strings.Cut(s.track.Codec().MimeType, "/")
-	if line := s.track.Codec().SDPFmtpLine; line != "" && s.at.track == bridge.Video {
+	_, codec, _ := strings.Cut(t.track.Codec().MimeType, "/")
+	if line := t.track.Codec().SDPFmtpLine; line != "" && t.at.track == bridge.Video {
 		codec += ";" + line
 	}
-	to, err := in.AddStream(s.at.track, s.at.rid, codec)
+	to, err := in.AddStream(t.at.track, t.at.rid, codec)
 	if bridge.CodeOf(err) == bridge.Closed {
 		return nil, nil // the inlet has just closed
 	} else if err != nil {
 		return nil, err
 	}
-	s.in.Store(to)
-	f.keys.Lock()
-	f.flows[s.at] = s
-	f.keys.Unlock()
-	s.key.Store(s.at.track == bridge.Video)
-	c.nudge()
-	return f, nil
+	t.in.Store(to)
+	p.keys.Lock()
+	p.flows[t.at] = t
+	p.keys.Unlock()
+	t.key.Store(t.at.track == bridge.Video)
+	v.nudge()
+	return p, nil
 }
 
 // detach disconnects the stream from the engine.
-func (s *inboundTrack) detach(f *remotePublication) {
-	f.keys.Lock()
-	if f.flows[s.at] == s {
-		delete(f.flows, s.at)
+func (t *inboundTrack) detach(p *remotePublication) {
+	p.keys.Lock()
+	if p.flows[t.at] == t {
+		delete(p.flows, t.at)
 	}
-	f.keys.Unlock()
-	s.in.Swap(nil).Close()
+	p.keys.Unlock()
+	t.in.Swap(nil).Close()
 }
 
 // forwardPackets writes packets to the engine until it refuses them. It reports false if the stream has ended.
 // level is the ID of the audio level header extension, or 0.
-func (s *inboundTrack) forwardPackets(level uint8) bool {
-	count, in := &s.view.v.count, s.in.Load()
+func (t *inboundTrack) forwardPackets(level uint8) bool {
+	count, in := &t.view.views.count, t.in.Load()
 	var h forward.Header
 	for buf := make([]byte, 1600); ; {
-		n, _, err := s.track.Read(buf)
+		n, _, err := t.track.Read(buf)
 		if err != nil {
 			return false
 		}
-		s.packets.Add(1)
-		s.bytes.Add(uint64(n))
+		t.packets.Add(1)
+		t.bytes.Add(uint64(n))
 		count.packets.Add(1)
 		count.bytes.Add(uint64(n))
 		var loud []byte
@@ -138,10 +138,10 @@ func (s *inboundTrack) forwardPackets(level uint8) bool {
 
 // discard reads and drops packets for up to the given time, because the SDK would buffer them. It reports false if
 // the stream has ended.
-func (s *inboundTrack) discard(most time.Duration) bool {
+func (t *inboundTrack) discard(most time.Duration) bool {
 	began := time.Now()
 	for buf := make([]byte, 1600); time.Since(began) < most; {
-		if _, _, err := s.track.Read(buf); err != nil {
+		if _, _, err := t.track.Read(buf); err != nil {
 			return false
 		}
 	}

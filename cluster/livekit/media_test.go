@@ -90,8 +90,8 @@ func TestTracks(t *testing.T) {
 func (p *tracksFixture) layers(id bridge.PublicationID) []*publishedLayer {
 	p.tracks.mu.Lock()
 	defer p.tracks.mu.Unlock()
-	if u := p.byKey[trackKey{id, bridge.Video}]; u != nil {
-		return u.currentLayers()
+	if t := p.byKey[trackKey{id, bridge.Video}]; t != nil {
+		return t.currentLayers()
 	}
 	return nil
 }

@@ -37,20 +37,20 @@ func (r *roster) runAPICalls() {
 }
 
 // applyForceMute mutes in LiveKit the tracks that a local moderator has force-muted.
-func (r *roster) applyForceMute(s *remoteMember, p bridge.Publication) {
+func (r *roster) applyForceMute(m *remoteMember, p bridge.Publication) {
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		if p.State(t) == bridge.ForceMuted {
-			r.muteRemote(s, p.ID, t)
+			r.muteRemote(m, p.ID, t)
 		}
 	}
 }
 
 // muteRemote mutes a participant's tracks in LiveKit. The participant can unmute them.
-func (r *roster) muteRemote(s *remoteMember, pub bridge.PublicationID, tracks ...bridge.Track) {
-	who := s.info.identity // copied, because the call runs in another goroutine
-	for _, info := range s.info.tracks {
+func (r *roster) muteRemote(m *remoteMember, pub bridge.PublicationID, tracks ...bridge.Track) {
+	who := m.info.identity // copied, because the call runs in another goroutine
+	for _, info := range m.info.tracks {
 		_, kind := sourceOf(info)
-		of := streamID(r.server.Name, r.room, who, s.info.camera, info)
+		of := streamID(r.server.Name, r.room, who, m.info.camera, info)
 		for _, t := range tracks {
 			if of != pub || kind != t || info.Muted {
 				continue
@@ -67,8 +67,8 @@ func (r *roster) muteRemote(s *remoteMember, pub bridge.PublicationID, tracks ..
 }
 
 // kickRemote removes a participant from the LiveKit room after a local moderator has kicked it.
-func (r *roster) kickRemote(s *remoteMember) {
-	who := s.info.identity
+func (r *roster) kickRemote(m *remoteMember) {
+	who := m.info.identity
 	r.count.removed.Add(1)
 	r.queueAPICall("remove", func(ctx context.Context, api livekit.RoomService) error {
 		_, err := api.RemoveParticipant(ctx, &livekit.RoomParticipantIdentity{Room: r.remoteRoom, Identity: who})
@@ -77,15 +77,15 @@ func (r *roster) kickRemote(s *remoteMember) {
 }
 
 // lowerRemoteHand lowers a participant's hand in LiveKit.
-func (r *roster) lowerRemoteHand(s *remoteMember) {
+func (r *roster) lowerRemoteHand(m *remoteMember) {
 	down := map[string]string{}
-	for _, key := range raisedHandKeys(s.info.attrs) {
+	for _, key := range raisedHandKeys(m.info.attrs) {
 		down[key] = ""
 	}
 	if len(down) == 0 {
 		return
 	}
-	who := s.info.identity
+	who := m.info.identity
 	r.queueAPICall("lower the hand", func(ctx context.Context, api livekit.RoomService) error {
 		_, err := api.UpdateParticipant(ctx, &livekit.UpdateParticipantRequest{Room: r.remoteRoom, Identity: who, Attributes: down})
 		return err

@@ -33,27 +33,27 @@ type peerWith struct {
 }
 
 // decodeOverrides decodes the room document. For an invalid document it returns no overrides and false.
-func decodeOverrides(b []byte) (a overrides, ok bool) {
-	if len(b) > bridge.MaxText || json.Unmarshal(b, &a) != nil || len(a.Peers) > maxPeerings || len(a.Not) > maxPeerings {
+func decodeOverrides(b []byte) (o overrides, ok bool) {
+	if len(b) > bridge.MaxText || json.Unmarshal(b, &o) != nil || len(o.Peers) > maxPeerings || len(o.Not) > maxPeerings {
 		return overrides{}, false
 	}
-	for _, p := range a.Peers {
+	for _, p := range o.Peers {
 		if !validName(p.Server) || p.Room != "" && !validRemoteRoom(p.Room) {
 			return overrides{}, false
 		}
 	}
-	if slices.ContainsFunc(a.Not, func(s string) bool { return !validName(s) }) {
+	if slices.ContainsFunc(o.Not, func(s string) bool { return !validName(s) }) {
 		return overrides{}, false
 	}
-	return a, true
+	return o, true
 }
 
 // encode returns the document, or nil if there are no overrides.
-func (a overrides) encode() []byte {
-	if len(a.Peers) == 0 && len(a.Not) == 0 {
+func (o overrides) encode() []byte {
+	if len(o.Peers) == 0 && len(o.Not) == 0 {
 		return nil
 	}
-	b, err := json.Marshal(a)
+	b, err := json.Marshal(o)
 	if err != nil {
 		return nil // unreachable: all fields can be encoded
 	}
@@ -61,26 +61,26 @@ func (a overrides) encode() []byte {
 }
 
 // with adds a peering.
-func (a overrides) with(server, remote string) overrides {
-	a = a.forget(server)
-	a.Peers = append(a.Peers, peerWith{Server: server, Room: remote})
-	return a
+func (o overrides) with(server, remote string) overrides {
+	o = o.forget(server)
+	o.Peers = append(o.Peers, peerWith{Server: server, Room: remote})
+	return o
 }
 
 // without removes a peering. again means that the settings or the room's spec would recreate it, so it must be
 // blocked.
-func (a overrides) without(server string, again bool) overrides {
-	a = a.forget(server)
+func (o overrides) without(server string, again bool) overrides {
+	o = o.forget(server)
 	if again {
-		a.Not = append(a.Not, server)
+		o.Not = append(o.Not, server)
 	}
-	return a
+	return o
 }
 
-func (a overrides) forget(server string) overrides {
+func (o overrides) forget(server string) overrides {
 	return overrides{
-		Peers: slices.DeleteFunc(slices.Clone(a.Peers), func(p peerWith) bool { return p.Server == server }),
-		Not:   slices.DeleteFunc(slices.Clone(a.Not), func(s string) bool { return s == server }),
+		Peers: slices.DeleteFunc(slices.Clone(o.Peers), func(p peerWith) bool { return p.Server == server }),
+		Not:   slices.DeleteFunc(slices.Clone(o.Not), func(s string) bool { return s == server }),
 	}
 }
 
@@ -98,7 +98,7 @@ type desiredPeering struct {
 
 // peersOf returns the peerings that a room should have, by server. The admin API overrides the room's spec, which
 // overrides the settings.
-func peersOf(servers []*server, room bridge.RoomID, home string, a overrides) map[string]desiredPeering {
+func peersOf(servers []*server, room bridge.RoomID, home string, o overrides) map[string]desiredPeering {
 	all := map[string]desiredPeering{}
 	with, their, _ := strings.Cut(home, "/")
 	for _, s := range servers {
@@ -112,10 +112,10 @@ func peersOf(servers []*server, room bridge.RoomID, home string, a overrides) ma
 				remote = their
 			}
 		}
-		if slices.Contains(a.Not, s.Name) {
+		if slices.Contains(o.Not, s.Name) {
 			origin = ""
 		}
-		for _, p := range a.Peers {
+		for _, p := range o.Peers {
 			if p.Server == s.Name {
 				origin = ByAdmin
 				if p.Room != "" {

@@ -58,7 +58,7 @@ func (p *peering) reconcile(runs bool, sits map[bridge.ParticipantID]bool) {
 }
 
 func (p *peering) startRoster() {
-	f := p.room.f
+	f := p.room.federation
 	p.roster = &roster{
 		server: p.server, host: f.cfg.Host, room: p.room.id, remoteRoom: p.remoteRoom, cluster: f.cfg.Cluster, count: &f.count,
 		log: p.room.log.With("livekit", p.server.Name, "theirs", p.remoteRoom),
@@ -109,7 +109,7 @@ func (p *peering) exports(who bridge.Participant) bool {
 		return false
 	case who.Attrs[attrVia] != "": // two Dragomans that federate with each other would otherwise export it in a loop
 		return false
-	case remote && (!p.server.Transit || server == p.server.Name || slices.Contains(pathOf(who.Attrs), p.room.f.cfg.Cluster)):
+	case remote && (!p.server.Transit || server == p.server.Name || slices.Contains(pathOf(who.Attrs), p.room.federation.cfg.Cluster)):
 		return false
 	case p.server.Export == exportPublishers:
 		return slices.ContainsFunc(slices.Collect(maps.Values(p.room.pubs)), func(pub bridge.Publication) bool { return pub.Owner == who.ID })
@@ -121,7 +121,7 @@ func (p *peering) exports(who bridge.Participant) bool {
 func (p *peering) updatePuppet(who bridge.Participant) {
 	one := p.puppets[who.ID]
 	if one != nil {
-		if _, halted := one.ready(); !halted.IsZero() && p.room.f.joinedSince(p.room.id, who.ID, halted) {
+		if _, halted := one.ready(); !halted.IsZero() && p.room.federation.joinedSince(p.room.id, who.ID, halted) {
 			p.removePuppet(who.ID) // the client has rejoined on this node
 			one = nil
 		}
@@ -149,7 +149,7 @@ func (p *peering) streams(owner bridge.ParticipantID) (pubs []bridge.Publication
 
 // newPuppet starts a puppet. It returns nil if max_puppets is reached.
 func (p *peering) newPuppet(who bridge.Participant) *puppet {
-	f := p.room.f
+	f := p.room.federation
 	if !p.server.reservePuppet() {
 		if !p.full {
 			f.count.full.Add(1)
@@ -185,7 +185,7 @@ func (p *peering) applyRemoteKick(id bridge.ParticipantID) {
 	if !p.server.Moderates || !there || p.isAuthenticatedModerator(who) {
 		return
 	}
-	p.room.f.count.removed.Add(1)
+	p.room.federation.count.removed.Add(1)
 	p.room.do(bridge.Kick{Target: id, Reason: "removed by a moderator in LiveKit"})
 }
 
@@ -250,7 +250,7 @@ func (p *peering) syncViews(wishes map[bridge.PublicationID]media.Demand, foreig
 			return
 		}
 		p.views = newViews(viewsConfig{
-			engine: p.room.f.cfg.Media, room: p.room.id, log: p.room.log.With("livekit", p.server.Name), dial: p.dial,
+			engine: p.room.federation.cfg.Media, room: p.room.id, log: p.room.log.With("livekit", p.server.Name), dial: p.dial,
 			ids: func(identity string, info *livekit.TrackInfo) bridge.PublicationID {
 				first, _ := p.cameras.Load().(map[string]string)
 				return streamID(p.server.Name, p.room.id, identity, first[identity], info)
@@ -264,7 +264,7 @@ func (p *peering) syncViews(wishes map[bridge.PublicationID]media.Demand, foreig
 
 // dial opens a hidden connection for receiving media.
 func (p *peering) dial(ctx context.Context, name string, cb *lksdk.RoomCallback) (*lksdk.Room, error) {
-	f := p.room.f
+	f := p.room.federation
 	return p.server.dial(ctx, identity{
 		id: observerIdentity(f.cfg.Cluster, f.cfg.Node, p.room.id, "media-"+name), grant: observerGrant(p.remoteRoom),
 		attrs: map[string]string{attrCluster: f.cfg.Cluster},
@@ -274,7 +274,7 @@ func (p *peering) dial(ctx context.Context, name string, cb *lksdk.RoomCallback)
 // close stops the views, the roster and the puppets.
 func (p *peering) close() {
 	if p.views != nil {
-		p.room.f.tasks.Go(p.views.close) // in a goroutine, because it waits for the connections to close
+		p.room.federation.tasks.Go(p.views.close) // in a goroutine, because it waits for the connections to close
 	}
 	if p.roster != nil {
 		p.endRoster(false)
@@ -311,7 +311,7 @@ func (p *peering) account() traffic {
 			is.bytesOut += s.Bytes
 		}
 	}
-	p.room.f.count.account(p.counted, is)
+	p.room.federation.count.account(p.counted, is)
 	p.counted = is
 	return is
 }

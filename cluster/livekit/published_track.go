@@ -25,7 +25,7 @@ import (
 // publishedTrack is a local track published to a LiveKit room. Fields without a lock belong to the goroutine of
 // tracks.
 type publishedTrack struct {
-	t      *tracks
+	tracks *tracks
 	key    trackKey
 	room   *lksdk.Room
 	source livekit.TrackSource
@@ -67,18 +67,18 @@ type demandProbe struct {
 }
 
 // NextSample implements lksdk.SampleProvider.
-func (g *demandProbe) NextSample(ctx context.Context) (sdkmedia.Sample, error) {
-	if g.over.Load() {
+func (p *demandProbe) NextSample(ctx context.Context) (sdkmedia.Sample, error) {
+	if p.over.Load() {
 		return sdkmedia.Sample{}, io.EOF
 	}
 	return sdkmedia.Sample{Duration: probeInterval}, ctx.Err()
 }
 
 // CurrentAudioLevel implements lksdk.AudioSampleProvider.
-func (g *demandProbe) CurrentAudioLevel() uint8 {
+func (p *demandProbe) CurrentAudioLevel() uint8 {
 	now := time.Now().UnixNano()
-	if now-g.at.Swap(now) > int64(4*probeInterval) {
-		g.note()
+	if now-p.at.Swap(now) > int64(4*probeInterval) {
+		p.note()
 	}
 	return 0
 }
@@ -108,21 +108,21 @@ func (l *publishedLayer) write(h *rtp.Header, payload []byte, level uint8, hasLe
 	return l.track.WriteRTP(&l.packet, o)
 }
 
-func (u *publishedTrack) published() bool { return len(u.currentLayers()) > 0 }
+func (t *publishedTrack) published() bool { return len(t.currentLayers()) > 0 }
 
-func (u *publishedTrack) currentLayers() []*publishedLayer {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.layers
+func (t *publishedTrack) currentLayers() []*publishedLayer {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.layers
 }
 
 // matches reports whether pub is the SDK's publication of this track.
-func (u *publishedTrack) matches(pub lksdk.TrackPublication) bool {
+func (t *publishedTrack) matches(pub lksdk.TrackPublication) bool {
 	local, ok := pub.(*lksdk.LocalTrackPublication)
 	if !ok {
 		return false
 	}
-	for _, l := range u.currentLayers() {
+	for _, l := range t.currentLayers() {
 		if local.TrackLocal() == webrtc.TrackLocal(l.track) || slices.Contains(local.TrackLocalForSimulcast(), l.track) {
 			return true
 		}
@@ -131,79 +131,79 @@ func (u *publishedTrack) matches(pub lksdk.TrackPublication) bool {
 }
 
 // requestKeyFrames requests a key frame on every layer.
-func (u *publishedTrack) requestKeyFrames() {
-	for _, l := range u.currentLayers() {
+func (t *publishedTrack) requestKeyFrames() {
+	for _, l := range t.currentLayers() {
 		l.out.RequestKeyFrame()
 	}
 }
 
 // outdated reports whether the source has a different codec or a layer that was not published.
-func (u *publishedTrack) outdated(codec webrtc.RTPCodecCapability, offer media.Availability) bool {
-	if codec.MimeType != u.codec.MimeType {
+func (t *publishedTrack) outdated(codec webrtc.RTPCodecCapability, offer media.Availability) bool {
+	if codec.MimeType != t.codec.MimeType {
 		return true
 	}
-	return u.key.track == bridge.Video && slices.ContainsFunc(offer.Layers, func(o forward.Offer) bool {
-		return !slices.ContainsFunc(u.currentLayers(), func(l *publishedLayer) bool { return l.rid == o.RID })
+	return t.key.track == bridge.Video && slices.ContainsFunc(offer.Layers, func(o forward.Offer) bool {
+		return !slices.ContainsFunc(t.currentLayers(), func(l *publishedLayer) bool { return l.rid == o.RID })
 	})
 }
 
 // ready reports whether enough is known about the track to publish it.
-func (u *publishedTrack) ready(pub bridge.Publication, offer media.Availability, now time.Time) bool {
-	if u.seen.IsZero() {
-		u.seen = now
+func (t *publishedTrack) ready(pub bridge.Publication, offer media.Availability, now time.Time) bool {
+	if t.seen.IsZero() {
+		t.seen = now
 	}
-	if now.Before(u.retry) {
+	if now.Before(t.retry) {
 		return false
 	}
-	if u.key.track == bridge.Audio || now.Sub(u.seen) > sizesTime {
+	if t.key.track == bridge.Audio || now.Sub(t.seen) > sizesTime {
 		return true
 	}
 	return len(offer.Layers) >= len(pub.Layers) && !slices.ContainsFunc(offer.Layers, func(o forward.Offer) bool { return o.Width == 0 })
 }
 
 // prime turns temporary demand for an on-demand track on or off, so that its codec becomes known.
-func (u *publishedTrack) prime(on bool, offer media.Availability) {
+func (t *publishedTrack) prime(on bool, offer media.Availability) {
 	rid := ""
-	if u.key.track == bridge.Video && len(offer.Layers) > 0 {
+	if t.key.track == bridge.Video && len(offer.Layers) > 0 {
 		rid = offer.Layers[0].RID
 	}
-	if u.primed != nil && (!on || rid != u.rid) {
-		u.primed.Close()
-		u.primed = nil
+	if t.primed != nil && (!on || rid != t.rid) {
+		t.primed.Close()
+		t.primed = nil
 	}
-	if on && u.primed == nil {
-		u.rid = rid
-		u.primed, _ = u.t.cfg.engine.NewOutlet(media.OutletConfig{ // fails only if the engine is closed
-			Publication: u.key.pub, Track: u.key.track, RID: rid, Room: u.t.cfg.room, Selective: true,
+	if on && t.primed == nil {
+		t.rid = rid
+		t.primed, _ = t.tracks.cfg.engine.NewOutlet(media.OutletConfig{ // fails only if the engine is closed
+			Publication: t.key.pub, Track: t.key.track, RID: rid, Room: t.tracks.cfg.room, Selective: true,
 			Write: func(*rtp.Header, []byte, uint8, bool) error { return nil },
 		})
 	}
 }
 
 // publish publishes the track. It blocks until the server responds.
-func (u *publishedTrack) publish(codec webrtc.RTPCodecCapability, layers []forward.Offer, now time.Time) {
-	made, err := u.createLayers(codec, layers)
+func (t *publishedTrack) publish(codec webrtc.RTPCodecCapability, layers []forward.Offer, now time.Time) {
+	made, err := t.createLayers(codec, layers)
 	if err == nil {
-		u.codec, u.missed = codec, time.Time{}
-		u.mu.Lock()
-		u.layers = made
-		u.mu.Unlock()
-		u.muted.Store(false)
-		err = u.publishLayers(made, layers)
+		t.codec, t.missed = codec, time.Time{}
+		t.mu.Lock()
+		t.layers = made
+		t.mu.Unlock()
+		t.muted.Store(false)
+		err = t.publishLayers(made, layers)
 	}
 	if err != nil {
-		u.t.count.refused.Add(1)
-		u.t.cfg.log.Warn("could not publish a track to LiveKit", "publication", u.key.pub, "source", u.source.String(), "err", err)
-		u.release()
-		u.retry = now.Add(publishRetry)
+		t.tracks.count.refused.Add(1)
+		t.tracks.cfg.log.Warn("could not publish a track to LiveKit", "publication", t.key.pub, "source", t.source.String(), "err", err)
+		t.release()
+		t.retry = now.Add(publishRetry)
 		return
 	}
-	u.t.count.published.Add(1)
-	u.requestKeyFrames()
+	t.tracks.count.published.Add(1)
+	t.requestKeyFrames()
 }
 
 // createLayers creates the SDK track and the engine outlet of each layer.
-func (u *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []forward.Offer) (all []*publishedLayer, err error) {
+func (t *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []forward.Offer) (all []*publishedLayer, err error) {
 	defer func() {
 		if err != nil {
 			closeLayers(all)
@@ -213,7 +213,7 @@ func (u *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []
 	id := "TR" + strconv.FormatUint(rand.Uint64(), 36)
 	for i, o := range layers {
 		l := &publishedLayer{rid: o.RID}
-		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(func(p rtcp.Packet) { u.handleRTCP(l, p) })}
+		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(func(p rtcp.Packet) { t.handleRTCP(l, p) })}
 		if len(layers) > 1 {
 			options = append(options, lksdk.WithSimulcast(id, &livekit.VideoLayer{
 				Quality: livekit.VideoQuality(i),
@@ -223,8 +223,8 @@ func (u *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []
 		if l.track, err = lksdk.NewLocalTrack(codec, options...); err != nil {
 			return all, err
 		}
-		l.out, err = u.t.cfg.engine.NewOutlet(media.OutletConfig{
-			Publication: u.key.pub, Track: u.key.track, RID: o.RID, Room: u.t.cfg.room, Write: l.write, Selective: true,
+		l.out, err = t.tracks.cfg.engine.NewOutlet(media.OutletConfig{
+			Publication: t.key.pub, Track: t.key.track, RID: o.RID, Room: t.tracks.cfg.room, Write: l.write, Selective: true,
 		})
 		if err != nil {
 			return all, err
@@ -232,7 +232,7 @@ func (u *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []
 		all = append(all, l)
 		l.track.OnBind(l.out.RequestKeyFrame)
 		if len(layers) > 1 {
-			l.probe = &demandProbe{note: u.t.nudge}
+			l.probe = &demandProbe{note: t.tracks.nudge}
 			l.probe.at.Store(time.Now().UnixNano())
 			if err := l.track.StartWrite(l.probe, nil); err != nil {
 				return all, err
@@ -243,99 +243,99 @@ func (u *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []
 }
 
 // handleRTCP handles LiveKit's key frame requests for a layer.
-func (u *publishedTrack) handleRTCP(l *publishedLayer, p rtcp.Packet) {
+func (t *publishedTrack) handleRTCP(l *publishedLayer, p rtcp.Packet) {
 	switch p.(type) {
 	case *rtcp.PictureLossIndication, *rtcp.FullIntraRequest:
 		before := l.asked.Swap(time.Now().UnixNano())
 		l.out.RequestKeyFrame()
 		if l.probe != nil && time.Now().UnixNano()-before > int64(askedTime) {
-			u.t.nudge()
+			t.tracks.nudge()
 		}
 	}
 }
 
 // publishLayers publishes the created layers through the SDK.
-func (u *publishedTrack) publishLayers(made []*publishedLayer, layers []forward.Offer) (err error) {
+func (t *publishedTrack) publishLayers(made []*publishedLayer, layers []forward.Offer) (err error) {
 	names := map[livekit.TrackSource]string{
 		livekit.TrackSource_MICROPHONE: "microphone", livekit.TrackSource_CAMERA: "camera",
 		livekit.TrackSource_SCREEN_SHARE: "screen", livekit.TrackSource_SCREEN_SHARE_AUDIO: "screen sound",
 	}
 	best := layers[len(layers)-1]
-	o := &lksdk.TrackPublicationOptions{Name: names[u.source], Source: u.source, VideoWidth: best.Width, VideoHeight: best.Height}
+	o := &lksdk.TrackPublicationOptions{Name: names[t.source], Source: t.source, VideoWidth: best.Width, VideoHeight: best.Height}
 	var pub *lksdk.LocalTrackPublication
 	if len(made) == 1 {
-		pub, err = u.room.LocalParticipant.PublishTrack(made[0].track, o)
+		pub, err = t.room.LocalParticipant.PublishTrack(made[0].track, o)
 	} else {
 		all := make([]*lksdk.LocalTrack, len(made))
 		for i, l := range made {
 			all[i] = l.track
 		}
-		pub, err = u.room.LocalParticipant.PublishSimulcastTrack(all, o)
+		pub, err = t.room.LocalParticipant.PublishSimulcastTrack(all, o)
 	}
-	u.mu.Lock()
-	u.pub = pub
-	u.mu.Unlock()
+	t.mu.Lock()
+	t.pub = pub
+	t.mu.Unlock()
 	return err
 }
 
 // setMuted sends the mute state to LiveKit. again means that the SDK may have republished the track, which resets
 // that state.
-func (u *publishedTrack) setMuted(on, again bool) {
+func (t *publishedTrack) setMuted(on, again bool) {
 	if again {
-		for _, pub := range u.room.LocalParticipant.TrackPublications() {
-			if local, ok := pub.(*lksdk.LocalTrackPublication); ok && u.matches(local) {
-				u.mu.Lock()
-				u.pub = local
-				u.mu.Unlock()
+		for _, pub := range t.room.LocalParticipant.TrackPublications() {
+			if local, ok := pub.(*lksdk.LocalTrackPublication); ok && t.matches(local) {
+				t.mu.Lock()
+				t.pub = local
+				t.mu.Unlock()
 			}
 		}
 	}
-	if u.muted.Swap(on) != on || again && on {
-		u.pub.SetMuted(on)
+	if t.muted.Swap(on) != on || again && on {
+		t.pub.SetMuted(on)
 	}
 }
 
 // isLost reports whether the track has been unpublished for longer than republishTimeout while connected.
-func (u *publishedTrack) isLost(now time.Time) bool {
-	if u.room.ConnectionState() != lksdk.ConnectionStateConnected || slices.ContainsFunc(u.room.LocalParticipant.TrackPublications(), u.matches) {
-		u.missed = time.Time{}
+func (t *publishedTrack) isLost(now time.Time) bool {
+	if t.room.ConnectionState() != lksdk.ConnectionStateConnected || slices.ContainsFunc(t.room.LocalParticipant.TrackPublications(), t.matches) {
+		t.missed = time.Time{}
 		return false
 	}
-	if u.missed.IsZero() {
-		u.missed = now
+	if t.missed.IsZero() {
+		t.missed = now
 	}
-	return now.Sub(u.missed) > republishTimeout
+	return now.Sub(t.missed) > republishTimeout
 }
 
 // pauseUnwanted pauses the layers that are muted or that LiveKit does not want, and resumes the others.
-func (u *publishedTrack) pauseUnwanted(now time.Time) {
-	for _, l := range u.currentLayers() {
-		l.out.Pause(u.muted.Load() || !l.wanted(now))
+func (t *publishedTrack) pauseUnwanted(now time.Time) {
+	for _, l := range t.currentLayers() {
+		l.out.Pause(t.muted.Load() || !l.wanted(now))
 	}
 }
 
 // unpublish removes the track from the LiveKit room.
-func (u *publishedTrack) unpublish() {
-	u.mu.Lock()
-	pub := u.pub
-	u.mu.Unlock()
-	u.release()
+func (t *publishedTrack) unpublish() {
+	t.mu.Lock()
+	pub := t.pub
+	t.mu.Unlock()
+	t.release()
 	if pub != nil {
-		_ = u.room.LocalParticipant.UnpublishTrack(pub.SID()) // it may have ended with the connection
+		_ = t.room.LocalParticipant.UnpublishTrack(pub.SID()) // it may have ended with the connection
 	}
 }
 
 // release closes the track's layers and keeps their counters.
-func (u *publishedTrack) release() {
-	u.mu.Lock()
-	all := u.layers
-	u.layers, u.pub = nil, nil
-	u.mu.Unlock()
+func (t *publishedTrack) release() {
+	t.mu.Lock()
+	all := t.layers
+	t.layers, t.pub = nil, nil
+	t.mu.Unlock()
 	packets, bytes := closeLayers(all)
-	u.t.mu.Lock()
-	u.t.past.Packets += packets
-	u.t.past.Bytes += bytes
-	u.t.mu.Unlock()
+	t.tracks.mu.Lock()
+	t.tracks.past.Packets += packets
+	t.tracks.past.Bytes += bytes
+	t.tracks.mu.Unlock()
 }
 
 func closeLayers(all []*publishedLayer) (packets, bytes uint64) {

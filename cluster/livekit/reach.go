@@ -90,7 +90,7 @@ func translateAPIError(err error) error {
 type skewTransport struct{ skew time.Duration }
 
 // RoundTrip implements http.RoundTripper.
-func (c *skewTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+func (st *skewTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
 	asked := time.Now()
 	answer, err := t.RoundTrip(r)
@@ -99,7 +99,7 @@ func (c *skewTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	if at, err := http.ParseTime(answer.Header.Get("Date")); err == nil {
 		here := asked.Add(time.Since(asked) / 2)
-		c.skew = at.Sub(here).Truncate(time.Second) // the Date header has a resolution of one second
+		st.skew = at.Sub(here).Truncate(time.Second) // the Date header has a resolution of one second
 	}
 	return answer, nil
 }

@@ -49,8 +49,8 @@ func (r *roster) newMember(p participantInfo) *remoteMember {
 
 // audible reports whether the local room knows of an unmuted microphone. Until then the room drops talking
 // reports, and LiveKit may report a speaker before the unmute.
-func (s *remoteMember) audible() bool {
-	for _, p := range s.sent {
+func (m *remoteMember) audible() bool {
+	for _, p := range m.sent {
 		if p.Source == bridge.Camera && p.Audio == bridge.Live {
 			return true
 		}
@@ -59,42 +59,42 @@ func (s *remoteMember) audible() bool {
 }
 
 // join adds a LiveKit participant to the local room.
-func (r *roster) join(s *remoteMember, now time.Time) {
-	if s.removed == s.info.sid || now.Before(s.retry) {
+func (r *roster) join(m *remoteMember, now time.Time) {
+	if m.removed == m.info.sid || now.Before(m.retry) {
 		return
 	}
 	shows := bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking
 	if r.server.Export == exportAll {
 		shows |= bridge.ShowsPrivateChat // every sender has a puppet that can forward the message
 	}
-	name, attrs := s.info.displayName(), s.info.localAttrs(r.server.Name)
+	name, attrs := m.info.displayName(), m.info.localAttrs(r.server.Name)
 	ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
 	defer cancel()
 	session, err := r.host.Join(ctx, bridge.JoinRequest{
-		Room: r.room, ID: s.id, User: userID(r.server.Name, s.info.identity), Name: name, Kind: bridge.Federated,
+		Room: r.room, ID: m.id, User: userID(r.server.Name, m.info.identity), Name: name, Kind: bridge.Federated,
 		Dialect: dialect, Shows: shows, Attrs: attrs, AtMost: bridge.Speaker, Wake: r.wake,
 	})
 	if err != nil {
-		s.retry = now.Add(retryTime)
+		m.retry = now.Add(retryTime)
 		r.count.unseated.Add(1)
-		r.log.Info("could not add a LiveKit participant to the local room", "participant", s.id.String(), "err", err)
+		r.log.Info("could not add a LiveKit participant to the local room", "participant", m.id.String(), "err", err)
 		return
 	}
 	self := session.At.Self
-	s.session, s.can, s.waiting = session, self.Can, session.At.Waiting
-	s.name, s.attrs, s.hand, s.away, s.talking, s.removed = name, attrs, false, false, false, ""
-	clear(s.sent)
+	m.session, m.can, m.waiting = session, self.Can, session.At.Waiting
+	m.name, m.attrs, m.hand, m.away, m.talking, m.removed = name, attrs, false, false, false, ""
+	clear(m.sent)
 	r.seated.Add(1)
 	signal(r.wake) // read the events that arrived during the join
 }
 
 // do sends a member's command. It reports false if the command should be retried.
-func (r *roster) do(s *remoteMember, c bridge.Command) bool {
+func (r *roster) do(m *remoteMember, c bridge.Command) bool {
 	ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
 	defer cancel()
-	err := s.session.Do(ctx, c)
+	err := m.session.Do(ctx, c)
 	if err != nil {
-		r.log.Debug("a command for a LiveKit participant failed", "participant", s.id.String(), "err", err)
+		r.log.Debug("a command for a LiveKit participant failed", "participant", m.id.String(), "err", err)
 	}
 	switch bridge.CodeOf(err) {
 	case bridge.Unavailable, bridge.Closed, bridge.Internal, bridge.Moved:
@@ -104,53 +104,53 @@ func (r *roster) do(s *remoteMember, c bridge.Command) bool {
 }
 
 // leave removes a member from the local room.
-func (r *roster) leave(s *remoteMember, why bridge.Reason) {
-	if s.session == nil {
+func (r *roster) leave(m *remoteMember, why bridge.Reason) {
+	if m.session == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), commandTimeout)
 	defer cancel()
-	if err := s.session.Leave(ctx, why); err != nil {
-		r.log.Debug("could not remove a LiveKit participant from the local room", "participant", s.id.String(), "err", err)
+	if err := m.session.Leave(ctx, why); err != nil {
+		r.log.Debug("could not remove a LiveKit participant from the local room", "participant", m.id.String(), "err", err)
 	}
-	r.clearSession(s)
+	r.clearSession(m)
 }
 
 // clearSession clears a session that has ended.
-func (r *roster) clearSession(s *remoteMember) {
-	if s.session != nil {
-		s.session, s.waiting, s.away = nil, false, false
+func (r *roster) clearSession(m *remoteMember) {
+	if m.session != nil {
+		m.session, m.waiting, m.away = nil, false, false
 		r.seated.Add(-1)
 	}
 }
 
 // syncMember joins a member if necessary and sends its changes to the local room.
-func (r *roster) syncMember(s *remoteMember, now time.Time) {
-	if s.session == nil {
-		r.join(s, now)
+func (r *roster) syncMember(m *remoteMember, now time.Time) {
+	if m.session == nil {
+		r.join(m, now)
 	}
-	if s.session == nil || s.waiting {
+	if m.session == nil || m.waiting {
 		return
 	}
-	if s.away {
+	if m.away {
 		ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
-		s.away = s.session.Away(ctx, false, 0) != nil
+		m.away = m.session.Away(ctx, false, 0) != nil
 		cancel()
 	}
-	if name := s.info.displayName(); name != s.name && r.do(s, bridge.Rename{Name: name}) {
-		s.name = name
+	if name := m.info.displayName(); name != m.name && r.do(m, bridge.Rename{Name: name}) {
+		m.name = name
 	}
-	if attrs := s.info.localAttrs(r.server.Name); !maps.Equal(attrs, s.attrs) && r.do(s, bridge.SetAttrs{Attrs: attrChanges(s.attrs, attrs)}) {
-		s.attrs = attrs
+	if attrs := m.info.localAttrs(r.server.Name); !maps.Equal(attrs, m.attrs) && r.do(m, bridge.SetAttrs{Attrs: attrChanges(m.attrs, attrs)}) {
+		m.attrs = attrs
 	}
-	up := len(raisedHandKeys(s.info.attrs)) > 0
+	up := len(raisedHandKeys(m.info.attrs)) > 0
 	if !up {
-		s.lowered = time.Time{}
+		m.lowered = time.Time{}
 	}
-	if up = up && now.After(s.lowered); up != s.hand && r.do(s, bridge.RaiseHand{Up: up}) {
-		s.hand = up
+	if up = up && now.After(m.lowered); up != m.hand && r.do(m, bridge.RaiseHand{Up: up}) {
+		m.hand = up
 	}
-	r.syncPublications(s, now)
+	r.syncPublications(m, now)
 }
 
 // attrChanges returns the SetAttrs argument that turns was into is.
@@ -165,31 +165,31 @@ func attrChanges(was, is map[string]string) map[string]string {
 }
 
 // syncPublications sends a member's publication changes to the local room.
-func (r *roster) syncPublications(s *remoteMember, at time.Time) {
+func (r *roster) syncPublications(m *remoteMember, at time.Time) {
 	var now []bridge.PublicationID
-	for _, p := range s.info.publications(r.server.Name, r.room) {
+	for _, p := range m.info.publications(r.server.Name, r.room) {
 		now = append(now, p.ID)
-		delete(s.gone, p.ID)
-		p, ok := permitted(p, s.can)
-		if was, told := s.sent[p.ID]; !ok || s.cut[p.ID] || told && samePublication(was, p) {
+		delete(m.gone, p.ID)
+		p, ok := permitted(p, m.can)
+		if was, told := m.sent[p.ID]; !ok || m.cut[p.ID] || told && samePublication(was, p) {
 			continue
 		}
-		if r.do(s, bridge.Publish{Publication: p}) {
-			s.sent[p.ID] = p
+		if r.do(m, bridge.Publish{Publication: p}) {
+			m.sent[p.ID] = p
 		}
 	}
-	for id, p := range s.sent {
-		since, is := s.gone[id]
+	for id, p := range m.sent {
+		since, is := m.gone[id]
 		switch {
 		case slices.Contains(now, id):
 		case !is:
-			s.gone[id] = at
-		case at.Sub(since) >= backTime && r.do(s, bridge.Unpublish{ID: p.ID}):
-			delete(s.sent, id)
-			delete(s.gone, id)
+			m.gone[id] = at
+		case at.Sub(since) >= backTime && r.do(m, bridge.Unpublish{ID: p.ID}):
+			delete(m.sent, id)
+			delete(m.gone, id)
 		}
 	}
-	maps.DeleteFunc(s.cut, func(id bridge.PublicationID, _ bool) bool { return !slices.Contains(now, id) })
+	maps.DeleteFunc(m.cut, func(id bridge.PublicationID, _ bool) bool { return !slices.Contains(now, id) })
 }
 
 func samePublication(a, b bridge.Publication) bool {
@@ -212,79 +212,79 @@ func permitted(p bridge.Publication, can bridge.Permissions) (bridge.Publication
 
 // readEvents handles the pending events of all members.
 func (r *roster) readEvents() {
-	for _, s := range r.members {
-		if s.session == nil {
+	for _, m := range r.members {
+		if m.session == nil {
 			continue
 		}
-		events, err := s.session.Drain(r.ctx)
+		events, err := m.session.Drain(r.ctx)
 		for _, e := range events {
-			r.handleEvent(s, e)
+			r.handleEvent(m, e)
 		}
 		if err != nil {
-			r.clearSession(s)
-			s.retry = time.Now().Add(lookTime)
+			r.clearSession(m)
+			m.retry = time.Now().Add(lookTime)
 		}
 	}
 }
 
 // handleEvent handles a local room event for a member.
-func (r *roster) handleEvent(s *remoteMember, e bridge.Event) {
+func (r *roster) handleEvent(m *remoteMember, e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.Said:
-		if e.To == s.id && e.From != s.id {
-			r.private(nodeMessage{Server: r.server.Name, From: e.From, Identity: s.info.identity, Key: e.ID.String(), Text: e.Text})
+		if e.To == m.id && e.From != m.id {
+			r.private(nodeMessage{Server: r.server.Name, From: e.From, Identity: m.info.identity, Key: e.ID.String(), Text: e.Text})
 		}
 	case bridge.Changed:
-		if e.P.ID == s.id {
-			r.handleChanged(s, e)
+		if e.P.ID == m.id {
+			r.handleChanged(m, e)
 		}
 	case bridge.PublicationChanged:
-		if e.Pub.Owner == s.id && e.By != s.id {
-			delete(s.sent, e.Pub.ID) // so that the next sync sends the current state
-			r.applyForceMute(s, e.Pub)
+		if e.Pub.Owner == m.id && e.By != m.id {
+			delete(m.sent, e.Pub.ID) // so that the next sync sends the current state
+			r.applyForceMute(m, e.Pub)
 		}
 	case bridge.Unpublished:
-		if _, was := s.sent[e.Pub.ID]; e.Pub.Owner == s.id && was {
-			delete(s.sent, e.Pub.ID)
-			s.cut[e.Pub.ID] = true
-			r.muteRemote(s, e.Pub.ID, bridge.Audio, bridge.Video)
+		if _, was := m.sent[e.Pub.ID]; e.Pub.Owner == m.id && was {
+			delete(m.sent, e.Pub.ID)
+			m.cut[e.Pub.ID] = true
+			r.muteRemote(m, e.Pub.ID, bridge.Audio, bridge.Video)
 		}
 	default:
-		r.handleModeration(s, e)
+		r.handleModeration(m, e)
 	}
 }
 
 // handleModeration applies a local moderator's action to a member.
-func (r *roster) handleModeration(s *remoteMember, e bridge.Event) {
+func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.MuteAsked:
-		r.muteRemote(s, publicationID(r.server.Name, r.room, s.info.identity, bridge.Camera), e.Track)
+		r.muteRemote(m, publicationID(r.server.Name, r.room, m.info.identity, bridge.Camera), e.Track)
 	case bridge.Kicked:
-		s.removed = s.info.sid
-		r.kickRemote(s)
+		m.removed = m.info.sid
+		r.kickRemote(m)
 	case bridge.Admitted:
-		r.do(s, bridge.Enter{})
+		r.do(m, bridge.Enter{})
 	case bridge.Entered:
-		s.waiting, s.can = false, e.At.Self.Can
-		clear(s.cut)
+		m.waiting, m.can = false, e.At.Self.Can
+		clear(m.cut)
 		signal(r.feed.changed)
 	case bridge.Knocked:
-		if e.P.ID == s.id && !e.Gone {
-			s.waiting = true
-			clear(s.sent)
+		if e.P.ID == m.id && !e.Gone {
+			m.waiting = true
+			clear(m.sent)
 		}
 	}
 }
 
 // handleChanged handles a change to a member's role or hand in the local room.
-func (r *roster) handleChanged(s *remoteMember, e bridge.Changed) {
+func (r *roster) handleChanged(m *remoteMember, e bridge.Changed) {
 	if e.Changes&bridge.RoleChanged != 0 {
-		s.can = e.P.Can
-		clear(s.cut) // a restored permission allows the ended publications again
+		m.can = e.P.Can
+		clear(m.cut) // a restored permission allows the ended publications again
 		signal(r.feed.changed)
 	}
-	if e.Changes&bridge.HandChanged != 0 && e.By != s.id && e.P.Hand.IsZero() {
-		s.hand, s.lowered = false, time.Now().Add(lowerTime)
-		r.lowerRemoteHand(s)
+	if e.Changes&bridge.HandChanged != 0 && e.By != m.id && e.P.Hand.IsZero() {
+		m.hand, m.lowered = false, time.Now().Add(lowerTime)
+		r.lowerRemoteHand(m)
 	}
 }

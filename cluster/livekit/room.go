@@ -25,13 +25,13 @@ const (
 // room is the actor that watches a local room as a hidden participant and manages its peerings. It exists on the
 // node that runs the room and on each node with clients in it.
 type room struct {
-	f     *Federation
-	id    bridge.RoomID
-	log   *slog.Logger
-	ctx   context.Context
-	stop  context.CancelFunc
-	wake  chan struct{} // runs, sits or wants has changed; capacity 1
-	calls chan func()   // work posted by the peerings' goroutines
+	federation *Federation
+	id         bridge.RoomID
+	log        *slog.Logger
+	ctx        context.Context
+	stop       context.CancelFunc
+	wake       chan struct{} // runs, sits or wants has changed; capacity 1
+	calls      chan func()   // work posted by the peerings' goroutines
 
 	mu    sync.Mutex
 	runs  bool                                  // the room runs on this node
@@ -63,7 +63,7 @@ type whisper struct {
 
 func newRoom(f *Federation, id bridge.RoomID) *room {
 	r := &room{
-		f: f, id: id, log: f.log.With("room", string(id)), wake: make(chan struct{}, 1), calls: make(chan func(), maxCalls),
+		federation: f, id: id, log: f.log.With("room", string(id)), wake: make(chan struct{}, 1), calls: make(chan func(), maxCalls),
 		people: map[bridge.ParticipantID]bridge.Participant{}, pubs: map[bridge.PublicationID]bridge.Publication{},
 		peerings: map[string]*peering{},
 	}
@@ -112,7 +112,7 @@ func (r *room) post(f func()) {
 	select {
 	case r.calls <- f:
 	default:
-		r.f.count.dropped.Add(1)
+		r.federation.count.dropped.Add(1)
 	}
 }
 
@@ -167,7 +167,7 @@ func (r *room) end() {
 		_ = r.session.Leave(ctx, bridge.ByWish) // the session ends even on an error
 		cancel()
 	}
-	r.f.setRemotePublications(r.id, nil)
+	r.federation.setRemotePublications(r.id, nil)
 }
 
 // joinHidden joins the room as a hidden participant, retrying until it succeeds. It reports false if the room has
@@ -178,7 +178,7 @@ func (r *room) joinHidden() bool {
 		ctx, cancel := context.WithTimeout(r.ctx, hostTime)
 		req := bridge.ServiceRequest(r.id, dialect)
 		req.Name, req.Shows = "LiveKit", 0 // encrypted publications are not federated
-		s, err := r.f.cfg.Host.Join(ctx, req)
+		s, err := r.federation.cfg.Host.Join(ctx, req)
 		cancel()
 		if err == nil {
 			r.loadSnapshot(s)
@@ -282,7 +282,7 @@ func (r *room) tick(now time.Time) {
 func (r *room) reconcile(now time.Time) {
 	r.dirty, r.settled = false, now
 	runs, sits := r.localState()
-	want := peersOf(r.f.servers, r.id, r.home, r.overrides)
+	want := peersOf(r.federation.servers, r.id, r.home, r.overrides)
 	if len(r.people) == 0 {
 		// Rules apply only to rooms with visible participants. Dialects create internal rooms that have none and
 		// whose names are secret.
@@ -302,8 +302,8 @@ func (r *room) reconcile(now time.Time) {
 		r.peerings[name].reconcile(runs, sits)
 	}
 	foreign, wishes := r.remotePublications(), r.demands()
-	r.f.setRemotePublications(r.id, foreign)
-	if r.f.cfg.Media != nil {
+	r.federation.setRemotePublications(r.id, foreign)
+	if r.federation.cfg.Media != nil {
 		for _, p := range r.peerings {
 			p.syncViews(wishes, foreign)
 		}

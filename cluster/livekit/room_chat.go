@@ -52,7 +52,7 @@ func (r *room) holdWhisper(server string, to bridge.ParticipantID, c chat) {
 		return
 	}
 	if len(r.whispers) >= maxWhispers {
-		r.f.count.dropped.Add(1)
+		r.federation.count.dropped.Add(1)
 		return
 	}
 	r.whispers = append(r.whispers, whisper{server: server, to: to, chat: c, due: time.Now().Add(whisperTime)})

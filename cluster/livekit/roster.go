@@ -251,19 +251,19 @@ func (r *roster) dropConn() {
 // markAway marks all members as temporarily disconnected after the connection is lost.
 func (r *roster) markAway(lost time.Time) {
 	r.grace = lost.Add(keepTime)
-	for _, s := range r.members {
-		if s.session == nil || s.away {
+	for _, m := range r.members {
+		if m.session == nil || m.away {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
-		s.away = s.session.Away(ctx, true, time.Until(r.grace)) == nil
+		m.away = m.session.Away(ctx, true, time.Until(r.grace)) == nil
 		cancel()
 	}
 }
 
 func (r *roster) leaveAll(why bridge.Reason) {
-	for _, s := range r.members {
-		r.leave(s, why)
+	for _, m := range r.members {
+		r.leave(m, why)
 	}
 	clear(r.members)
 }
@@ -284,12 +284,12 @@ func (r *roster) handOver() {
 	for r.seated.Load() > 0 {
 		select {
 		case <-r.wake:
-			for _, s := range r.members {
-				if s.session == nil {
+			for _, m := range r.members {
+				if m.session == nil {
 					continue
 				}
-				if _, err := s.session.Drain(r.ctx); err != nil {
-					r.clearSession(s)
+				if _, err := m.session.Drain(r.ctx); err != nil {
+					r.clearSession(m)
 				}
 			}
 		case <-ctx.Done():

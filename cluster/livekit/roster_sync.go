@@ -73,26 +73,26 @@ func (r *roster) sync(now time.Time) {
 	}
 	there := r.importable()
 	for who, p := range there {
-		s := r.members[who]
-		if s == nil {
-			s = r.newMember(p)
-			r.members[who] = s
+		m := r.members[who]
+		if m == nil {
+			m = r.newMember(p)
+			r.members[who] = m
 		}
-		p.keepFirstCamera(s.info)
-		s.info = p
-		r.syncMember(s, now)
+		p.keepFirstCamera(m.info)
+		m.info = p
+		r.syncMember(m, now)
 	}
-	for who, s := range r.members {
+	for who, m := range r.members {
 		if _, is := there[who]; is {
 			continue
 		}
 		switch {
-		case now.Before(r.grace) && s.session != nil: // it may still be reconnecting
-		case !r.grace.IsZero() && s.away:
-			r.leave(s, bridge.ByLoss)
+		case now.Before(r.grace) && m.session != nil: // it may still be reconnecting
+		case !r.grace.IsZero() && m.away:
+			r.leave(m, bridge.ByLoss)
 			delete(r.members, who)
 		default:
-			r.leave(s, bridge.ByWish)
+			r.leave(m, bridge.ByWish)
 			delete(r.members, who)
 		}
 	}
@@ -140,11 +140,11 @@ func (r *roster) handleChat(c chat) {
 
 // deliver posts a message as its author. It reports false if the author is not in the local room.
 func (r *roster) deliver(c chat) bool {
-	s := r.members[c.from]
-	if s == nil || s.session == nil {
+	m := r.members[c.from]
+	if m == nil || m.session == nil {
 		return false
 	}
-	if !s.waiting && r.do(s, bridge.Say{ID: messageID(r.server.Name, c.from, c.key), Text: c.text}) {
+	if !m.waiting && r.do(m, bridge.Say{ID: messageID(r.server.Name, c.from, c.key), Text: c.text}) {
 		r.count.chats.Add(1)
 	}
 	return true
@@ -186,11 +186,11 @@ func (r *roster) handleNodeMessage(n receivedMessage) {
 		r.list = time.Now()
 		signal(r.listNow)
 	case topicWhisper:
-		s := r.members[n.note.Identity]
-		if s == nil || s.session == nil || s.waiting || slices.Contains(r.keys, n.note.Identity+"/"+n.note.Key) {
+		m := r.members[n.note.Identity]
+		if m == nil || m.session == nil || m.waiting || slices.Contains(r.keys, n.note.Identity+"/"+n.note.Key) {
 			return
 		}
-		if r.do(s, bridge.Say{ID: messageID(r.server.Name, n.note.Identity, n.note.Key), To: n.note.To, Text: n.note.Text}) {
+		if r.do(m, bridge.Say{ID: messageID(r.server.Name, n.note.Identity, n.note.Key), To: n.note.To, Text: n.note.Text}) {
 			r.count.chats.Add(1)
 		}
 	}
@@ -205,10 +205,10 @@ func (r *roster) syncTalking(now time.Time) {
 			on[who] = true
 		}
 	}
-	for who, s := range r.members {
-		talks := on[who] && s.audible()
-		if s.session != nil && !s.waiting && s.talking != talks && r.do(s, bridge.ReportTalking{On: talks}) {
-			s.talking = talks
+	for who, m := range r.members {
+		talks := on[who] && m.audible()
+		if m.session != nil && !m.waiting && m.talking != talks && r.do(m, bridge.ReportTalking{On: talks}) {
+			m.talking = talks
 		}
 	}
 }

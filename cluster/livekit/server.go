@@ -68,14 +68,14 @@ type signer struct{ s *server }
 type roomKey struct{}
 
 // Do implements livekit.HTTPClient.
-func (c signer) Do(r *http.Request) (*http.Response, error) {
+func (s signer) Do(r *http.Request) (*http.Response, error) {
 	remote, _ := r.Context().Value(roomKey{}).(string)
-	token, err := c.s.token(identity{grant: auth.VideoGrant{RoomAdmin: true, Room: remote}})
+	token, err := s.s.token(identity{grant: auth.VideoGrant{RoomAdmin: true, Room: remote}})
 	if err != nil {
 		return nil, err
 	}
 	r.Header.Set("Authorization", "Bearer "+string(token))
-	return (&http.Client{Transport: c.s.http, Timeout: apiTime}).Do(r)
+	return (&http.Client{Transport: s.s.http, Timeout: apiTime}).Do(r)
 }
 
 // callAPI runs an API call for a LiveKit room. The returned error contains no secret.

@@ -213,7 +213,7 @@ func (t *tracks) trackFor(key trackKey, pub bridge.Publication, room *lksdk.Room
 	if u != nil {
 		u.release()
 	}
-	next := &publishedTrack{t: t, key: key, room: room, source: trackSource(pub.Source, key.track)}
+	next := &publishedTrack{tracks: t, key: key, room: room, source: trackSource(pub.Source, key.track)}
 	if u != nil {
 		next.primed, next.rid = u.primed, u.rid
 	}

@@ -95,18 +95,18 @@ func TestPeersOf(t *testing.T) {
 }
 
 func TestOverrides(t *testing.T) {
-	a := overrides{}.with("a", "r").with("b", "").with("a", "")
-	if want := (overrides{Peers: []peerWith{{"b", ""}, {"a", ""}}}); !reflect.DeepEqual(a.Peers, want.Peers) {
-		t.Errorf("peered %+v", a)
+	o := overrides{}.with("a", "r").with("b", "").with("a", "")
+	if want := (overrides{Peers: []peerWith{{"b", ""}, {"a", ""}}}); !reflect.DeepEqual(o.Peers, want.Peers) {
+		t.Errorf("peered %+v", o)
 	}
-	a = a.without("a", true).without("b", false)
-	if len(a.Peers) != 0 || !slices.Equal(a.Not, []string{"a"}) {
-		t.Errorf("ended: %+v", a)
+	o = o.without("a", true).without("b", false)
+	if len(o.Peers) != 0 || !slices.Equal(o.Not, []string{"a"}) {
+		t.Errorf("ended: %+v", o)
 	}
-	if b := a.with("a", "").without("a", false).encode(); b != nil {
+	if b := o.with("a", "").without("a", false).encode(); b != nil {
 		t.Errorf("empty overrides are encoded as %s, want nil", b)
 	}
-	if back, ok := decodeOverrides(a.encode()); !ok || !reflect.DeepEqual(back.Not, a.Not) {
+	if back, ok := decodeOverrides(o.encode()); !ok || !reflect.DeepEqual(back.Not, o.Not) {
 		t.Errorf("read back as %+v", back)
 	}
 }
@@ -291,14 +291,14 @@ func FuzzDecode(f *testing.F) {
 	f.Add(nodeMessage{Server: "a", Speakers: []string{"x"}, Text: "t"}.encode())
 	f.Add([]byte(`{"id":"1","message":"m","timestamp":1}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if a, ok := decodeOverrides(b); ok {
-			for _, p := range a.Peers {
+		if o, ok := decodeOverrides(b); ok {
+			for _, p := range o.Peers {
 				if !validName(p.Server) || p.Room != "" && !validRemoteRoom(p.Room) {
 					t.Errorf("peered with %+v", p)
 				}
 			}
-			if back, ok := decodeOverrides(a.encode()); len(a.encode()) > 0 && (!ok || len(back.Peers) != len(a.Peers)) {
-				t.Errorf("%+v is read back as %+v", a, back)
+			if back, ok := decodeOverrides(o.encode()); len(o.encode()) > 0 && (!ok || len(back.Peers) != len(o.Peers)) {
+				t.Errorf("%+v is read back as %+v", o, back)
 			}
 		}
 		if n, ok := decodeNodeMessage(b); ok {

@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -19,7 +20,7 @@ import (
 // view is a hidden connection that receives the streams of one video quality. Fields without a lock belong to its
 // goroutine.
 type view struct {
-	v        *views
+	views    *views
 	quality  livekit.VideoQuality
 	wake     chan struct{} // capacity 1
 	ctx      context.Context
@@ -43,6 +44,8 @@ type view struct {
 	over   bool                           // the connection has ended; new tracks are ignored
 }
 
+func (v *view) log() *slog.Logger { return v.views.cfg.log }
+
 // subscription is a track requested from the server.
 type subscription struct {
 	sid   string
@@ -64,207 +67,207 @@ const (
 )
 
 func newView(v *views, q livekit.VideoQuality) *view {
-	c := &view{v: v, quality: q, wake: make(chan struct{}, 1), tracks: map[*webrtc.TrackRemote]string{}}
+	c := &view{views: v, quality: q, wake: make(chan struct{}, 1), tracks: map[*webrtc.TrackRemote]string{}}
 	c.ctx, c.stop = context.WithCancel(v.ctx)
 	return c
 }
 
-func (c *view) want(all map[target]bool) {
-	c.mu.Lock()
-	c.wanted = all
-	c.mu.Unlock()
-	c.nudge()
+func (v *view) want(all map[target]bool) {
+	v.mu.Lock()
+	v.wanted = all
+	v.mu.Unlock()
+	v.nudge()
 }
 
-func (c *view) nudge() { signal(c.wake) }
+func (v *view) nudge() { signal(v.wake) }
 
 // run maintains the connection until the view is stopped.
-func (c *view) run() {
-	for wait := minWait; c.ctx.Err() == nil; wait = min(2*wait, maxWait) {
+func (v *view) run() {
+	for wait := minWait; v.ctx.Err() == nil; wait = min(2*wait, maxWait) {
 		began := time.Now()
-		c.runConnection()
+		v.runConnection()
 		if time.Since(began) > steady {
 			wait = minWait
 		}
 		late := time.NewTimer(wait/2 + rand.N(wait))
 		select {
 		case <-late.C:
-		case <-c.ctx.Done():
+		case <-v.ctx.Done():
 			late.Stop()
 		}
 	}
 }
 
 // runConnection connects and serves one connection until it ends.
-func (c *view) runConnection() {
+func (v *view) runConnection() {
 	lost := make(chan struct{})
 	end := sync.OnceFunc(func() { close(lost) })
-	name := "view-" + strings.ToLower(c.quality.String())
-	room, err := c.v.cfg.dial(c.ctx, name, c.callbacks(end))
+	name := "view-" + strings.ToLower(v.quality.String())
+	room, err := v.views.cfg.dial(v.ctx, name, v.callbacks(end))
 	if err != nil {
-		if c.ctx.Err() == nil {
-			c.v.count.failed.Add(1)
-			c.v.cfg.log.Warn("could not open a media connection to LiveKit; retrying", "view", name, "err", err)
+		if v.ctx.Err() == nil {
+			v.views.count.failed.Add(1)
+			v.log().Warn("could not open a media connection to LiveKit; retrying", "view", name, "err", err)
 		}
 		return
 	}
-	c.v.count.connections.Add(1)
-	c.up.Store(true)
-	c.watchdog = watchdog{since: time.Now(), wait: c.watchdog.wait}
-	c.subs, c.left = map[target]*subscription{}, map[string]time.Time{}
-	c.news.Store(true)
-	c.mu.Lock()
-	c.over = false
-	c.mu.Unlock()
-	c.reconcileLoop(room, lost)
-	c.up.Store(false)
-	c.stopReaders()
+	v.views.count.connections.Add(1)
+	v.up.Store(true)
+	v.watchdog = watchdog{since: time.Now(), wait: v.watchdog.wait}
+	v.subs, v.left = map[target]*subscription{}, map[string]time.Time{}
+	v.news.Store(true)
+	v.mu.Lock()
+	v.over = false
+	v.mu.Unlock()
+	v.reconcileLoop(room, lost)
+	v.up.Store(false)
+	v.stopReaders()
 	room.Disconnect()
-	c.reportSpeakers(nil)
+	v.reportSpeakers(nil)
 }
 
 // reconcileLoop maintains the subscriptions until the connection is lost.
-func (c *view) reconcileLoop(room *lksdk.Room, lost <-chan struct{}) {
+func (v *view) reconcileLoop(room *lksdk.Room, lost <-chan struct{}) {
 	ticker := time.NewTicker(reconcileTime)
 	defer ticker.Stop()
 	for {
 		now := time.Now()
-		c.reconcile(room, now)
-		if c.watchdog.check(c, now) {
-			c.v.cfg.log.Warn("no media arrives on a LiveKit connection; reconnecting", "view", c.quality.String())
+		v.reconcile(room, now)
+		if v.watchdog.check(v, now) {
+			v.log().Warn("no media arrives on a LiveKit connection; reconnecting", "view", v.quality.String())
 			return
 		}
 		select {
-		case <-c.wake:
+		case <-v.wake:
 		case <-ticker.C:
 		case <-lost:
-			c.v.count.lost.Add(1)
+			v.views.count.lost.Add(1)
 			return
-		case <-c.ctx.Done():
+		case <-v.ctx.Done():
 			return
 		}
 	}
 }
 
 // callbacks returns SDK callbacks that only signal the view's goroutine. lost is called when the connection ends.
-func (c *view) callbacks(lost func()) *lksdk.RoomCallback {
+func (v *view) callbacks(lost func()) *lksdk.RoomCallback {
 	return &lksdk.RoomCallback{
 		OnDisconnected: lost,
 		OnReconnected: func() {
-			c.v.count.reconnected.Add(1)
-			c.again.Store(true)
-			c.changed()
+			v.views.count.reconnected.Add(1)
+			v.again.Store(true)
+			v.changed()
 		},
-		OnParticipantConnected:    func(*lksdk.RemoteParticipant) { c.changed() },
-		OnParticipantDisconnected: func(*lksdk.RemoteParticipant) { c.changed() },
-		OnActiveSpeakersChanged:   func([]lksdk.Participant) { c.nudge() },
+		OnParticipantConnected:    func(*lksdk.RemoteParticipant) { v.changed() },
+		OnParticipantDisconnected: func(*lksdk.RemoteParticipant) { v.changed() },
+		OnActiveSpeakersChanged:   func([]lksdk.Participant) { v.nudge() },
 		ParticipantCallback: lksdk.ParticipantCallback{
-			OnTrackPublished:   func(*lksdk.RemoteTrackPublication, *lksdk.RemoteParticipant) { c.changed() },
-			OnTrackUnpublished: func(*lksdk.RemoteTrackPublication, *lksdk.RemoteParticipant) { c.changed() },
-			OnTrackMuted:       func(lksdk.TrackPublication, lksdk.Participant) { c.changed() },
-			OnTrackUnmuted:     func(lksdk.TrackPublication, lksdk.Participant) { c.changed() },
-			OnTrackSubscribed:  c.receive,
+			OnTrackPublished:   func(*lksdk.RemoteTrackPublication, *lksdk.RemoteParticipant) { v.changed() },
+			OnTrackUnpublished: func(*lksdk.RemoteTrackPublication, *lksdk.RemoteParticipant) { v.changed() },
+			OnTrackMuted:       func(lksdk.TrackPublication, lksdk.Participant) { v.changed() },
+			OnTrackUnmuted:     func(lksdk.TrackPublication, lksdk.Participant) { v.changed() },
+			OnTrackSubscribed:  v.receive,
 		},
 	}
 }
 
 // changed signals that the room's tracks may have changed.
-func (c *view) changed() {
-	c.news.Store(true)
-	c.nudge()
+func (v *view) changed() {
+	v.news.Store(true)
+	v.nudge()
 }
 
 // reconcile subscribes and unsubscribes to match the wanted streams.
-func (c *view) reconcile(room *lksdk.Room, now time.Time) {
-	if c.again.Swap(false) {
-		c.subs = map[target]*subscription{} // subscribe to everything again
+func (v *view) reconcile(room *lksdk.Room, now time.Time) {
+	if v.again.Swap(false) {
+		v.subs = map[target]*subscription{} // subscribe to everything again
 	}
-	if c.news.Swap(false) || now.Sub(c.looked) > surveyTime {
-		c.all, c.looked = c.scanTracks(room), now
+	if v.news.Swap(false) || now.Sub(v.looked) > surveyTime {
+		v.all, v.looked = v.scanTracks(room), now
 	}
-	for sid, since := range c.left {
+	for sid, since := range v.left {
 		if now.Sub(since) > leaveTime {
-			delete(c.left, sid)
+			delete(v.left, sid)
 		}
 	}
-	c.mu.Lock()
-	wanted := c.wanted
-	c.mu.Unlock()
+	v.mu.Lock()
+	wanted := v.wanted
+	v.mu.Unlock()
 	for at := range wanted {
-		c.subscribe(at, now)
+		v.subscribe(at, now)
 	}
-	for at, s := range c.subs {
+	for at, s := range v.subs {
 		if !wanted[at] {
 			_ = s.pub.SetSubscribed(false) // fails only without a connection, which has no subscriptions
-			delete(c.subs, at)
-			c.left[s.sid] = now
-			c.stopForwarding(at, s.sid)
+			delete(v.subs, at)
+			v.left[s.sid] = now
+			v.stopForwarding(at, s.sid)
 		}
 	}
-	c.shareSubscriptions()
-	c.sendKeyFrameRequests(now)
-	if c.quality == livekit.VideoQuality_HIGH && c.v.cfg.speakers != nil {
-		c.pollSpeakers(room)
+	v.shareSubscriptions()
+	v.sendKeyFrameRequests(now)
+	if v.quality == livekit.VideoQuality_HIGH && v.views.cfg.speakers != nil {
+		v.pollSpeakers(room)
 	}
 }
 
 // shareSubscriptions publishes the current subscriptions to the reader goroutines.
-func (c *view) shareSubscriptions() {
-	asked := make(map[target]string, len(c.subs))
-	for at, s := range c.subs {
+func (v *view) shareSubscriptions() {
+	asked := make(map[target]string, len(v.subs))
+	for at, s := range v.subs {
 		asked[at] = s.sid
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.asked = asked
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.asked = asked
 }
 
 // subscribe subscribes to a wanted stream if it exists and is not subscribed yet.
-func (c *view) subscribe(at target, now time.Time) {
-	found, is := c.all[target{pub: at.pub, track: at.track}]
+func (v *view) subscribe(at target, now time.Time) {
+	found, is := v.all[target{pub: at.pub, track: at.track}]
 	if !is {
 		return
 	}
-	if s := c.subs[at]; s != nil && s.sid == found.pub.SID() {
-		if !s.renew.IsZero() && now.After(s.renew) && c.requestTrack(at, s) == nil {
+	if s := v.subs[at]; s != nil && s.sid == found.pub.SID() {
+		if !s.renew.IsZero() && now.After(s.renew) && v.requestTrack(at, s) == nil {
 			s.renew = time.Time{}
 		}
 		return
 	}
-	if c.isUnsubscribing(found.pub.SID(), now) {
+	if v.isUnsubscribing(found.pub.SID(), now) {
 		return
 	}
 	s := &subscription{sid: found.pub.SID(), pub: found.pub, rp: found.rp, watch: stallState{since: now}}
-	if c.requestTrack(at, s) == nil {
-		c.subs[at] = s
+	if v.requestTrack(at, s) == nil {
+		v.subs[at] = s
 	}
 }
 
 // isUnsubscribing reports whether the server has yet to remove a recently unsubscribed track. Subscribing now
 // would not restart it.
-func (c *view) isUnsubscribing(sid string, now time.Time) bool {
-	since, is := c.left[sid]
+func (v *view) isUnsubscribing(sid string, now time.Time) bool {
+	since, is := v.left[sid]
 	if !is {
 		return false
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, read := range c.tracks {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, read := range v.tracks {
 		if read == sid && now.Sub(since) < leaveTime {
 			return true
 		}
 	}
-	delete(c.left, sid)
+	delete(v.left, sid)
 	return false
 }
 
 // requestTrack sends the subscription and the video quality to the server.
-func (c *view) requestTrack(at target, s *subscription) error {
+func (v *view) requestTrack(at target, s *subscription) error {
 	if err := s.pub.SetSubscribed(true); err != nil {
 		return err
 	}
 	if at.track == bridge.Video {
-		return s.pub.SetVideoQuality(c.quality)
+		return s.pub.SetVideoQuality(v.quality)
 	}
 	return nil
 }
@@ -276,7 +279,7 @@ type remoteTrack struct {
 }
 
 // scanTracks returns the room's usable tracks, by publication and kind. End-to-end encrypted tracks are skipped.
-func (c *view) scanTracks(room *lksdk.Room) map[target]remoteTrack {
+func (v *view) scanTracks(room *lksdk.Room) map[target]remoteTrack {
 	all, known := map[target]remoteTrack{}, map[bridge.PublicationID][2]*livekit.TrackInfo{}
 	for _, rp := range room.GetRemoteParticipants() {
 		for _, p := range rp.TrackPublications() {
@@ -289,7 +292,7 @@ func (c *view) scanTracks(room *lksdk.Room) map[target]remoteTrack {
 				continue
 			}
 			_, track := sourceOf(info)
-			at := target{pub: c.v.cfg.ids(rp.Identity(), info), track: track}
+			at := target{pub: v.views.cfg.ids(rp.Identity(), info), track: track}
 			if other, is := all[at]; is && other.pub.SID() < pub.SID() {
 				continue // the first of the two is not known yet; pick the same one on all connections
 			}
@@ -299,98 +302,98 @@ func (c *view) scanTracks(room *lksdk.Room) map[target]remoteTrack {
 			known[at.pub] = of
 		}
 	}
-	if c.quality == livekit.VideoQuality_HIGH && c.watchdog.updateKnown(known) {
-		c.v.setKnownTracks(known)
+	if v.quality == livekit.VideoQuality_HIGH && v.watchdog.updateKnown(known) {
+		v.views.setKnownTracks(known)
 	}
 	return all
 }
 
 // pollSpeakers reports the SDK's active speakers.
-func (c *view) pollSpeakers(room *lksdk.Room) {
+func (v *view) pollSpeakers(room *lksdk.Room) {
 	var all []string
 	for _, p := range room.ActiveSpeakers() {
 		all = append(all, p.Identity())
 	}
 	slices.Sort(all)
-	c.reportSpeakers(all)
+	v.reportSpeakers(all)
 }
 
 // reportSpeakers reports the active speakers if they have changed.
-func (c *view) reportSpeakers(all []string) {
-	if !slices.Equal(all, c.talking) {
-		c.talking = all
-		c.v.cfg.speakers(all)
+func (v *view) reportSpeakers(all []string) {
+	if !slices.Equal(all, v.talking) {
+		v.talking = all
+		v.views.cfg.speakers(all)
 	}
 }
 
 // receive starts reading a newly subscribed track. The SDK calls it.
-func (c *view) receive(track *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, rp *lksdk.RemoteParticipant) {
+func (v *view) receive(track *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, rp *lksdk.RemoteParticipant) {
 	info := pub.TrackInfo()
 	if info == nil {
 		return
 	}
 	_, kind := sourceOf(info)
-	at := target{pub: c.v.cfg.ids(rp.Identity(), info), track: kind}
+	at := target{pub: v.views.cfg.ids(rp.Identity(), info), track: kind}
 	if kind == bridge.Video && len(offersOf(info)) > 1 {
-		at.rid = rids()[c.quality]
+		at.rid = rids()[v.quality]
 	}
-	s := &inboundTrack{view: c, at: at, sid: pub.SID(), track: track, rp: rp}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.over {
+	t := &inboundTrack{view: v, at: at, sid: pub.SID(), track: track, rp: rp}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.over {
 		return
 	}
-	c.tracks[track] = s.sid
-	c.reads.Go(func() {
-		s.run(pub)
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		delete(c.tracks, track)
+	v.tracks[track] = t.sid
+	v.reads.Go(func() {
+		t.run(pub)
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		delete(v.tracks, track)
 	})
 }
 
 // inboundFor returns the inbound track of a subscription, or nil if it has not started.
-func (c *view) inboundFor(at target, sid string) *inboundTrack {
-	f, _ := c.v.inlet(at)
-	if f == nil {
+func (v *view) inboundFor(at target, sid string) *inboundTrack {
+	p, _ := v.views.inlet(at)
+	if p == nil {
 		return nil
 	}
-	f.keys.Lock()
-	defer f.keys.Unlock()
-	if s := f.flows[at]; s != nil && s.view == c && s.sid == sid {
-		return s
+	p.keys.Lock()
+	defer p.keys.Unlock()
+	if t := p.flows[at]; t != nil && t.view == v && t.sid == sid {
+		return t
 	}
 	return nil
 }
 
 // stopForwarding stops an unwanted stream without waiting for the server.
-func (c *view) stopForwarding(at target, sid string) {
-	if s := c.inboundFor(at, sid); s != nil {
-		if in := s.in.Load(); in != nil {
+func (v *view) stopForwarding(at target, sid string) {
+	if t := v.inboundFor(at, sid); t != nil {
+		if in := t.in.Load(); in != nil {
 			in.Close()
 		}
 	}
 }
 
 // sendKeyFrameRequests sends the PLIs that are due.
-func (c *view) sendKeyFrameRequests(now time.Time) {
-	for at, sub := range c.subs {
-		s := c.inboundFor(at, sub.sid)
-		if s != nil && s.key.Load() && now.Sub(s.asked) >= keyTime {
-			s.key.Store(false)
-			s.asked = now
-			s.rp.WritePLI(s.track.SSRC())
+func (v *view) sendKeyFrameRequests(now time.Time) {
+	for at, sub := range v.subs {
+		t := v.inboundFor(at, sub.sid)
+		if t != nil && t.key.Load() && now.Sub(t.asked) >= keyTime {
+			t.key.Store(false)
+			t.asked = now
+			t.rp.WritePLI(t.track.SSRC())
 		}
 	}
 }
 
 // stopReaders stops all track readers and waits for them.
-func (c *view) stopReaders() {
-	c.mu.Lock()
-	c.over = true
-	for t := range c.tracks {
+func (v *view) stopReaders() {
+	v.mu.Lock()
+	v.over = true
+	for t := range v.tracks {
 		_ = t.SetReadDeadline(time.Now()) // on an error the read ends with the connection
 	}
-	c.mu.Unlock()
-	c.reads.Wait()
+	v.mu.Unlock()
+	v.reads.Wait()
 }

@@ -161,15 +161,15 @@ func (v *views) run() {
 func (v *views) clear() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	for id, f := range v.feeds {
-		f.close()
+	for id, p := range v.feeds {
+		p.close()
 		delete(v.feeds, id)
 	}
 }
 
-func (f *remotePublication) close() {
-	if f.in != nil {
-		f.in.Close()
+func (p *remotePublication) close() {
+	if p.in != nil {
+		p.in.Close()
 	}
 }
 
@@ -183,17 +183,17 @@ func (v *views) reconcile(now time.Time) {
 		}
 	}
 	wanted := map[livekit.VideoQuality]map[target]bool{}
-	for id, f := range v.feeds {
+	for id, p := range v.feeds {
 		w, is := v.wants[id]
 		if is {
-			f.idle = time.Time{}
-		} else if lingerExpired(&f.idle, now) {
-			f.close()
+			p.idle = time.Time{}
+		} else if lingerExpired(&p.idle, now) {
+			p.close()
 			delete(v.feeds, id)
 			continue
 		}
-		v.updateInlet(id, f, now)
-		for at := range f.wanted(v.streams(id, w), now) {
+		v.updateInlet(id, p, now)
+		for at := range p.wanted(v.streams(id, w), now) {
 			q := qualityOf(at.rid)
 			if wanted[q] == nil {
 				wanted[q] = map[target]bool{}
@@ -236,34 +236,34 @@ func (v *views) streams(id bridge.PublicationID, w media.Demand) (all []target) 
 }
 
 // wanted returns the given streams plus those that were wanted within lingerTime.
-func (f *remotePublication) wanted(now []target, at time.Time) map[target]*time.Time {
+func (p *remotePublication) wanted(now []target, at time.Time) map[target]*time.Time {
 	for _, s := range now {
-		f.takes[s] = &time.Time{}
+		p.takes[s] = &time.Time{}
 	}
-	for s, idle := range f.takes {
+	for s, idle := range p.takes {
 		if !slices.Contains(now, s) && lingerExpired(idle, at) {
-			delete(f.takes, s)
+			delete(p.takes, s)
 		}
 	}
-	return f.takes
+	return p.takes
 }
 
 // updateInlet opens a publication's inlet if necessary and updates its availability. The caller holds the lock.
-func (v *views) updateInlet(id bridge.PublicationID, f *remotePublication, now time.Time) {
-	if f.in != nil && !f.in.Stats().Feeds {
-		f.in.Close() // a client of this node has taken over the publication
-		f.in, f.hold = nil, now.Add(yieldTime)
+func (v *views) updateInlet(id bridge.PublicationID, p *remotePublication, now time.Time) {
+	if p.in != nil && !p.in.Stats().Feeds {
+		p.in.Close() // a client of this node has taken over the publication
+		p.in, p.hold = nil, now.Add(yieldTime)
 	}
-	if f.in == nil && !now.Before(f.hold) {
-		in, err := v.cfg.engine.NewInlet(id, func(rid string) { v.requestKeyFrame(f, target{id, bridge.Video, rid}) })
+	if p.in == nil && !now.Before(p.hold) {
+		in, err := v.cfg.engine.NewInlet(id, func(rid string) { v.requestKeyFrame(p, target{id, bridge.Video, rid}) })
 		if err != nil {
-			f.hold = now.Add(yieldTime)
+			p.hold = now.Add(yieldTime)
 			v.cfg.log.Debug("could not open an inlet for a LiveKit publication", "publication", id, "err", err)
 			return
 		}
-		f.in, f.offer = in, media.Availability{}
+		p.in, p.offer = in, media.Availability{}
 	}
-	if f.in == nil {
+	if p.in == nil {
 		return
 	}
 	info := v.known[id]
@@ -273,20 +273,20 @@ func (v *views) updateInlet(id bridge.PublicationID, f *remotePublication, now t
 			o.MicrophoneOf = v.cfg.room
 		}
 	}
-	if o.Open != f.offer.Open || o.MicrophoneOf != f.offer.MicrophoneOf || !slices.Equal(o.Layers, f.offer.Layers) {
-		f.offer = o
-		f.in.SetAvailability(o)
+	if o.Open != p.offer.Open || o.MicrophoneOf != p.offer.MicrophoneOf || !slices.Equal(o.Layers, p.offer.Layers) {
+		p.offer = o
+		p.in.SetAvailability(o)
 	}
 }
 
 // requestKeyFrame asks the view that receives a layer to send a PLI. The engine calls it, possibly with its locks
 // held.
-func (v *views) requestKeyFrame(f *remotePublication, at target) {
-	f.keys.Lock()
-	defer f.keys.Unlock()
-	if s := f.flows[at]; s != nil {
-		s.key.Store(true)
-		s.view.nudge()
+func (v *views) requestKeyFrame(p *remotePublication, at target) {
+	p.keys.Lock()
+	defer p.keys.Unlock()
+	if t := p.flows[at]; t != nil {
+		t.key.Store(true)
+		t.view.nudge()
 	}
 }
 
@@ -327,11 +327,11 @@ func (v *views) setKnownTracks(known map[bridge.PublicationID][2]*livekit.TrackI
 func (v *views) inlet(at target) (*remotePublication, *media.Inlet) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	f := v.feeds[at.pub]
-	if f == nil || f.takes[at] == nil || v.closed {
+	p := v.feeds[at.pub]
+	if p == nil || p.takes[at] == nil || v.closed {
 		return nil, nil
 	}
-	return f, f.in
+	return p, p.in
 }
 
 // stats returns the current counters.
@@ -348,14 +348,14 @@ func (v *views) stats() viewStats {
 			s.Connections++
 		}
 	}
-	for _, f := range v.feeds {
-		f.keys.Lock()
-		for at, w := range f.flows {
+	for _, p := range v.feeds {
+		p.keys.Lock()
+		for at, w := range p.flows {
 			s.Streams = append(s.Streams, viewStream{
 				Publication: at.pub, Track: at.track, Layer: at.rid, Packets: w.packets.Load(), Bytes: w.bytes.Load(),
 			})
 		}
-		f.keys.Unlock()
+		p.keys.Unlock()
 	}
 	return s
 }

@@ -35,12 +35,12 @@ type watchdog struct {
 }
 
 // updateKnown stores the room's tracks and reports whether they have changed.
-func (d *watchdog) updateKnown(known map[bridge.PublicationID][2]*livekit.TrackInfo) bool {
-	same := maps.EqualFunc(known, d.known, func(a, b [2]*livekit.TrackInfo) bool {
+func (w *watchdog) updateKnown(known map[bridge.PublicationID][2]*livekit.TrackInfo) bool {
+	same := maps.EqualFunc(known, w.known, func(a, b [2]*livekit.TrackInfo) bool {
 		return proto.Equal(a[0], b[0]) && proto.Equal(a[1], b[1])
 	})
-	if !same || d.known == nil {
-		d.known = known
+	if !same || w.known == nil {
+		w.known = known
 		return true
 	}
 	return false
@@ -57,54 +57,54 @@ const (
 
 // check takes a stream's packet count; quiet means that no packets are expected. It returns the recovery action
 // and whether the stream is stalled.
-func (w *stallState) check(packets uint64, quiet bool, now time.Time) (do recovery, silent bool) {
+func (s *stallState) check(packets uint64, quiet bool, now time.Time) (do recovery, silent bool) {
 	switch {
-	case packets != w.packets:
-		*w = stallState{packets: packets, since: now}
+	case packets != s.packets:
+		*s = stallState{packets: packets, since: now}
 		return nothing, false
 	case quiet:
-		w.since = now
+		s.since = now
 		return nothing, false
-	case now.Sub(w.since) < max(w.wait, silentTime):
-		return nothing, w.done > 0
+	case now.Sub(s.since) < max(s.wait, silentTime):
+		return nothing, s.done > 0
 	}
-	w.since = now
-	if w.done++; w.done == 1 {
+	s.since = now
+	if s.done++; s.done == 1 {
 		return askKey, true
 	}
-	w.wait = min(2*max(w.wait, silentTime), mostSilent)
+	s.wait = min(2*max(s.wait, silentTime), mostSilent)
 	return askAgain, true
 }
 
 // shouldReconnect takes the numbers of stalled and of all streams, and their total packet count. It reports
 // whether to replace the connection.
-func (d *watchdog) shouldReconnect(silent, all int, packets uint64, now time.Time) bool {
-	if packets != d.heard || silent == 0 || silent < all {
-		if packets != d.heard {
-			d.wait = 0
+func (w *watchdog) shouldReconnect(silent, all int, packets uint64, now time.Time) bool {
+	if packets != w.heard || silent == 0 || silent < all {
+		if packets != w.heard {
+			w.wait = 0
 		}
-		d.heard, d.since = packets, now
+		w.heard, w.since = packets, now
 		return false
 	}
-	timeout := max(d.wait, 2*silentTime)
-	if now.Sub(d.since) < timeout {
+	timeout := max(w.wait, 2*silentTime)
+	if now.Sub(w.since) < timeout {
 		return false
 	}
-	d.wait = min(2*timeout, mostSilent)
+	w.wait = min(2*timeout, mostSilent)
 	return true
 }
 
 // check checks all subscriptions. It reports whether to replace the connection.
-func (d *watchdog) check(c *view, now time.Time) bool {
+func (w *watchdog) check(v *view, now time.Time) bool {
 	silent, total := 0, uint64(0)
-	for at, s := range c.subs {
-		f := c.inboundFor(at, s.sid)
+	for at, s := range v.subs {
+		f := v.inboundFor(at, s.sid)
 		var packets uint64
 		if f != nil {
 			packets = f.packets.Load()
 		}
 		total += packets
-		do, is := s.watch.check(packets, s.pub.IsMuted() || !c.v.isOpen(at), now)
+		do, is := s.watch.check(packets, s.pub.IsMuted() || !v.views.isOpen(at), now)
 		if is {
 			silent++
 		}
@@ -112,12 +112,12 @@ func (d *watchdog) check(c *view, now time.Time) bool {
 		case do == askKey && f != nil && at.track == bridge.Video:
 			f.key.Store(true)
 		case do == askAgain:
-			c.v.count.resubscribed.Add(1)
+			v.views.count.resubscribed.Add(1)
 			_ = s.pub.SetSubscribed(false) // fails only if the connection is lost
 			s.renew = now.Add(renewTime)
 		}
 	}
-	return d.shouldReconnect(silent, len(c.subs), total, now)
+	return w.shouldReconnect(silent, len(v.subs), total, now)
 }
 
 // isOpen reports whether the local room has a track unmuted.

@@ -45,19 +45,19 @@ func TestStalledStreamRecovery(t *testing.T) {
 // A connection is replaced, with backoff, only if all its streams stall.
 func TestWatchdog(t *testing.T) {
 	begin := time.Now()
-	d := watchdog{since: begin}
+	w := watchdog{since: begin}
 	after := func(s int) time.Time { return begin.Add(time.Duration(s) * time.Second) }
-	if d.shouldReconnect(1, 2, 10, after(1)) || d.shouldReconnect(1, 2, 10, after(60)) || d.shouldReconnect(0, 0, 10, after(120)) {
+	if w.shouldReconnect(1, 2, 10, after(1)) || w.shouldReconnect(1, 2, 10, after(60)) || w.shouldReconnect(0, 0, 10, after(120)) {
 		t.Error("reconnected although a stream is alive or there is none")
 	}
-	if d.shouldReconnect(2, 2, 10, after(125)) || !d.shouldReconnect(2, 2, 10, after(130)) {
+	if w.shouldReconnect(2, 2, 10, after(125)) || !w.shouldReconnect(2, 2, 10, after(130)) {
 		t.Error("no reconnect after 10 s")
 	}
-	d = watchdog{since: after(131), heard: 10, wait: d.wait}
-	if d.shouldReconnect(2, 2, 10, after(145)) || !d.shouldReconnect(2, 2, 10, after(151)) {
+	w = watchdog{since: after(131), heard: 10, wait: w.wait}
+	if w.shouldReconnect(2, 2, 10, after(145)) || !w.shouldReconnect(2, 2, 10, after(151)) {
 		t.Error("no reconnect after another 20 s")
 	}
-	if d.shouldReconnect(2, 2, 11, after(152)) || d.wait != 0 {
+	if w.shouldReconnect(2, 2, 11, after(152)) || w.wait != 0 {
 		t.Error("a packet did not reset the backoff")
 	}
 }

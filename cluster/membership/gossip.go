@@ -235,17 +235,17 @@ func (g *Gossip) logChange(old *View, nodes []Node) {
 	for _, n := range nodes {
 		switch was, known := old.Get(n.ID); {
 		case !known && n.ID != g.id:
-			g.log.Info("node joined", "peer", string(n.ID), "link", n.Link, "version", n.Version)
+			g.log.Info("node joined", "remote_node", string(n.ID), "link", n.Link, "version", n.Version)
 			if !n.Compatible() {
-				g.log.Warn("not linking to a node with an incompatible protocol version", "peer", string(n.ID), "proto", n.Proto)
+				g.log.Warn("not linking to a node with an incompatible protocol version", "remote_node", string(n.ID), "proto", n.Proto)
 			}
 		case known && was.State != n.State:
-			g.log.Info("node state changed", "peer", string(n.ID), "state", n.State.String())
+			g.log.Info("node state changed", "remote_node", string(n.ID), "state", n.State.String())
 		}
 	}
 	for _, n := range old.Nodes {
 		if _, there := now.Get(n.ID); !there {
-			g.log.Info("node left or failed", "peer", string(n.ID), "state", n.State.String())
+			g.log.Info("node left or failed", "remote_node", string(n.ID), "state", n.State.String())
 		}
 	}
 }

@@ -105,7 +105,7 @@ func (g *Gossip) findDuplicateNames(before map[bridge.NodeID]bool) map[bridge.No
 		if now[n.ID] = known; known {
 			count++
 			if !before[n.ID] {
-				g.log.Warn("two nodes have the same name; change cluster.node on one of them", "peer", string(n.ID), "gossip", n.Gossip)
+				g.log.Warn("two nodes have the same name; change cluster.node on one of them", "remote_node", string(n.ID), "gossip", n.Gossip)
 			}
 		}
 	}

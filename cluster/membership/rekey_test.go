@@ -38,7 +38,7 @@ func TestDuplicateNodeNames(t *testing.T) {
 	for range 3 {
 		seen = g.findDuplicateNames(seen)
 	}
-	if g.twins.Load() != 1 || strings.Count(log.String(), "peer=a-2") != 1 {
+	if g.twins.Load() != 1 || strings.Count(log.String(), "remote_node=a-2") != 1 {
 		t.Errorf("%d duplicates: %s", g.twins.Load(), log.String())
 	}
 	g.view.Store(&View{Nodes: []Node{{ID: "a-1", Name: "a"}}})

@@ -157,20 +157,20 @@ func (r *Relays) finishOpening(l *lane, err error) {
 	if err != nil {
 		if wanted && bridge.CodeOf(err) != bridge.Exists {
 			r.count.failed.Add(1)
-			r.log.Warn("could not open a media relay to a node", "peer", string(l.node), "err", err)
+			r.log.Warn("could not open a media relay to a node", "remote_node", string(l.node), "err", err)
 		}
 		r.remove(l)
 		r.closeLane(l)
 		return
 	}
 	r.count.opened.Add(1)
-	r.log.Info("media relay connected", "peer", string(l.node))
+	r.log.Info("media relay connected", "remote_node", string(l.node))
 	r.tasks.Go(func() {
 		select {
 		case <-l.relay.Done():
 			if l.ctx.Err() == nil && !r.isLeaving(l) {
 				r.count.lost.Add(1)
-				r.log.Warn("media relay connection lost", "peer", string(l.node))
+				r.log.Warn("media relay connection lost", "remote_node", string(l.node))
 			}
 		case <-l.ctx.Done():
 		}
@@ -198,7 +198,7 @@ func (r *Relays) closeLane(l *lane) {
 		return
 	}
 	if err := relay.Close(); err != nil {
-		r.log.Debug("could not close a media relay cleanly", "peer", string(l.node), "err", err)
+		r.log.Debug("could not close a media relay cleanly", "remote_node", string(l.node), "err", err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -350,7 +350,7 @@ func (r *Relays) servePull(ctx context.Context, first link.RelayPull, s *link.St
 		return bridge.Errorf(bridge.Unavailable, "the relay is not connected")
 	}
 	if err := l.serve.run(ctx, first, s); err != nil && !errors.Is(err, context.Canceled) {
-		r.log.Debug("a node's media request stream ended", "peer", string(s.Peer), "err", err)
+		r.log.Debug("a node's media request stream ended", "remote_node", string(s.Peer), "err", err)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 // origins caches the origin node of each publication. It queries the room's owner once per publication, and again
 // if the publication disappears from its origin.
 type origins struct {
-	r *Relays
+	relays *Relays
 
 	mu     sync.Mutex
 	known  map[bridge.PublicationID]origin
@@ -31,97 +31,97 @@ type origin struct {
 }
 
 func newOrigins(r *Relays) *origins {
-	return &origins{r: r, known: map[bridge.PublicationID]origin{}, asking: map[bridge.RoomID]bool{}}
+	return &origins{relays: r, known: map[bridge.PublicationID]origin{}, asking: map[bridge.RoomID]bool{}}
 }
 
 // find returns the known origins of the demanded publications and starts queries for the others. It evicts
 // publications that have no demand.
-func (p *origins) find(wishes map[bridge.PublicationID]media.Demand, now time.Time) map[bridge.PublicationID]bridge.NodeID {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (o *origins) find(wishes map[bridge.PublicationID]media.Demand, now time.Time) map[bridge.PublicationID]bridge.NodeID {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	at := map[bridge.PublicationID]bridge.NodeID{}
 	ask := map[bridge.RoomID][]bridge.PublicationID{}
 	for id, w := range wishes {
-		if p.r.cfg.Elsewhere != nil && p.r.cfg.Elsewhere(w.Room, id) {
+		if o.relays.cfg.Elsewhere != nil && o.relays.cfg.Elsewhere(w.Room, id) {
 			continue
 		}
-		is := p.known[id]
+		is := o.known[id]
 		switch {
-		case p.usableRemote(is.node):
+		case o.usableRemote(is.node):
 			at[id] = is.node
 			continue
-		case is.node != "" && is.node != p.r.cfg.Cluster.Self():
+		case is.node != "" && is.node != o.relays.cfg.Cluster.Self():
 			at[id] = is.node // keep using it until another origin is known
 		}
 		switch {
-		case now.Before(is.next) || p.asking[w.Room]:
+		case now.Before(is.next) || o.asking[w.Room]:
 		default:
 			ask[w.Room] = append(ask[w.Room], id)
 		}
 	}
-	maps.DeleteFunc(p.known, func(id bridge.PublicationID, _ origin) bool {
+	maps.DeleteFunc(o.known, func(id bridge.PublicationID, _ origin) bool {
 		_, wanted := wishes[id]
 		return !wanted
 	})
 	for room, ids := range ask {
-		if p.r.ctx.Err() == nil {
-			p.asking[room] = true
-			p.r.tasks.Go(func() { p.query(room, ids) })
+		if o.relays.ctx.Err() == nil {
+			o.asking[room] = true
+			o.relays.tasks.Go(func() { o.query(room, ids) })
 		}
 	}
 	return at
 }
 
 // usableRemote reports whether node is a reachable node other than this one.
-func (p *origins) usableRemote(node bridge.NodeID) bool {
-	return node != "" && node != p.r.cfg.Cluster.Self() && p.r.cfg.Cluster.Usable(node)
+func (o *origins) usableRemote(node bridge.NodeID) bool {
+	return node != "" && node != o.relays.cfg.Cluster.Self() && o.relays.cfg.Cluster.Usable(node)
 }
 
 // query asks a room's owner for the origins of publications.
-func (p *origins) query(room bridge.RoomID, ids []bridge.PublicationID) {
-	placed, err := p.r.cfg.Cluster.Place(p.r.ctx, link.Place{Room: room, Pubs: ids})
+func (o *origins) query(room bridge.RoomID, ids []bridge.PublicationID) {
+	placed, err := o.relays.cfg.Cluster.Place(o.relays.ctx, link.Place{Room: room, Pubs: ids})
 	if err != nil {
-		p.r.log.Debug("could not look up the origin nodes of publications", "room", string(room), "err", err)
+		o.relays.log.Debug("could not look up the origin nodes of publications", "room", string(room), "err", err)
 		placed.At = make([]bridge.NodeID, len(ids))
 	}
-	p.mu.Lock()
-	delete(p.asking, room)
+	o.mu.Lock()
+	delete(o.asking, room)
 	for i, id := range ids {
-		p.record(id, placed.At[i])
+		o.record(id, placed.At[i])
 	}
-	p.mu.Unlock()
-	p.r.nudge()
+	o.mu.Unlock()
+	o.relays.nudge()
 }
 
 // record stores the result of a query. The caller holds the mutex.
-func (p *origins) record(id bridge.PublicationID, node bridge.NodeID) {
-	is := p.known[id]
+func (o *origins) record(id bridge.PublicationID, node bridge.NodeID) {
+	is := o.known[id]
 	is.node = cmp.Or(node, is.node)
-	if !p.usableRemote(node) {
+	if !o.usableRemote(node) {
 		is.wait = min(max(2*is.wait, minWait), maxWait)
 		is.next = time.Now().Add(is.wait)
 	}
-	p.known[id] = is
+	o.known[id] = is
 }
 
 // invalidate records that a node no longer has a publication.
-func (p *origins) invalidate(id bridge.PublicationID, node bridge.NodeID) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if is := p.known[id]; is.node == node {
+func (o *origins) invalidate(id bridge.PublicationID, node bridge.NodeID) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if is := o.known[id]; is.node == node {
 		is.node = ""
-		p.known[id] = is
-		p.record(id, "")
+		o.known[id] = is
+		o.record(id, "")
 	}
 }
 
 // confirm resets a publication's backoff when its origin has confirmed it.
-func (p *origins) confirm(id bridge.PublicationID) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if is, ok := p.known[id]; ok {
+func (o *origins) confirm(id bridge.PublicationID) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if is, ok := o.known[id]; ok {
 		is.wait = 0
-		p.known[id] = is
+		o.known[id] = is
 	}
 }
 

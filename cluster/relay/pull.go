@@ -21,9 +21,9 @@ type want struct {
 
 // puller pulls the demanded media from one origin node. The fields below talking belong to its goroutine.
 type puller struct {
-	r    *Relays
-	node bridge.NodeID
-	wake chan struct{} // capacity 1
+	relays *Relays
+	node   bridge.NodeID
+	wake   chan struct{} // capacity 1
 
 	mu      sync.Mutex
 	wants   map[bridge.PublicationID]want
@@ -56,12 +56,12 @@ type pulledLayer struct {
 }
 
 // request returns the request for the layer at of a publication.
-func (t *pulledLayer) request(id bridge.PublicationID, at layer) link.RelayTake {
-	return link.RelayTake{ID: id, Track: at.track, RID: at.rid, SSRC: t.ssrc, Selective: t.selective}
+func (l *pulledLayer) request(id bridge.PublicationID, at layer) link.RelayTake {
+	return link.RelayTake{ID: id, Track: at.track, RID: at.rid, SSRC: l.ssrc, Selective: l.selective}
 }
 
 func newPuller(r *Relays, node bridge.NodeID) *puller {
-	return &puller{r: r, node: node, wake: make(chan struct{}, 1), of: map[bridge.PublicationID]*pulled{}}
+	return &puller{relays: r, node: node, wake: make(chan struct{}, 1), of: map[bridge.PublicationID]*pulled{}}
 }
 
 // setWants sets the demand.
@@ -96,32 +96,32 @@ func (p *puller) run() {
 		if err == nil || time.Since(began) > maxWait {
 			wait = minWait / 2
 		}
-		if err != nil && p.r.ctx.Err() == nil {
-			p.r.log.Debug("pulling media from a node failed; retrying", "peer", string(p.node), "err", err)
+		if err != nil && p.relays.ctx.Err() == nil {
+			p.relays.log.Debug("pulling media from a node failed; retrying", "remote_node", string(p.node), "err", err)
 		}
-		pause(p.r.ctx, wait)
+		pause(p.relays.ctx, wait)
 	}
 }
 
 // done reports whether the demand has ended, and if so removes the puller.
 func (p *puller) done() bool {
-	p.r.mu.Lock()
-	defer p.r.mu.Unlock()
-	if p.r.ctx.Err() == nil && len(p.wanted()) > 0 {
+	p.relays.mu.Lock()
+	defer p.relays.mu.Unlock()
+	if p.relays.ctx.Err() == nil && len(p.wanted()) > 0 {
 		return false
 	}
 	for id := range p.of {
 		p.lane.relay.Unwatch(id)
 	}
-	delete(p.r.pullers, p.node)
+	delete(p.relays.pullers, p.node)
 	return true
 }
 
 // runStream runs one request stream until it fails or the demand ends.
 func (p *puller) runStream() error {
-	ctx, cancel := context.WithCancel(p.r.ctx)
+	ctx, cancel := context.WithCancel(p.relays.ctx)
 	defer cancel()
-	l, err := p.r.laneTo(ctx, p.node)
+	l, err := p.relays.laneTo(ctx, p.node)
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (p *puller) runStream() error {
 		p.setTalkers(nil)
 	}
 	defer context.AfterFunc(l.ctx, cancel)()
-	s, err := p.r.cfg.Cluster.Open(ctx, p.node)
+	s, err := p.relays.cfg.Cluster.Open(ctx, p.node)
 	if err != nil {
 		return err
 	}
@@ -148,8 +148,8 @@ func (p *puller) runStream() error {
 func (p *puller) fullRequest() (q link.RelayPull) {
 	for id, it := range p.of {
 		q.Watch = append(q.Watch, link.RelayWatch{Room: it.room, ID: id, Encrypted: id.Encrypted()})
-		for at, t := range it.takes {
-			q.Take = append(q.Take, t.request(id, at))
+		for at, l := range it.takes {
+			q.Take = append(q.Take, l.request(id, at))
 		}
 	}
 	return q
@@ -160,7 +160,7 @@ func (p *puller) reconcileLoop(ctx context.Context, s *link.Stream) error {
 	heard, failed := make(chan link.RelayOffers), make(chan error, 1)
 	done := make(chan struct{})
 	defer close(done)
-	p.r.tasks.Go(func() { failed <- listen(s, heard, done) })
+	p.relays.tasks.Go(func() { failed <- listen(s, heard, done) })
 	ticker := time.NewTicker(reconcileInterval)
 	defer ticker.Stop()
 	for {
@@ -231,7 +231,7 @@ func (p *puller) reconcile(now time.Time, q *link.RelayPull) {
 			continue
 		}
 		if lingerExpired(&it.idle, now) {
-			p.r.count.dropped.Add(uint64(len(it.takes)))
+			p.relays.count.dropped.Add(uint64(len(it.takes)))
 			p.lane.relay.Unwatch(id)
 			delete(p.of, id)
 			q.Unwatch = append(q.Unwatch, id)
@@ -251,15 +251,15 @@ func lingerExpired(idle *time.Time, now time.Time) bool {
 
 // reconcileLayers reconciles the layers of one publication.
 func (p *puller) reconcileLayers(id bridge.PublicationID, it *pulled, w want, now time.Time, q *link.RelayPull) {
-	w.loud = w.loud || w.AllSound || p.r.cfg.allows(it.offer.MaxSpeakers)
+	w.loud = w.loud || w.AllSound || p.relays.cfg.allows(it.offer.MaxSpeakers)
 	wanted := it.wanted(w)
 	for _, at := range wanted {
-		selective := at.track == bridge.Audio && !w.AllSound && !w.Exempt && p.r.cfg.MaxSpeakers > 0
-		if t := it.takes[at]; t != nil {
-			t.idle = time.Time{}
-			if t.selective != selective {
-				t.selective = selective
-				q.Take = append(q.Take, t.request(id, at))
+		selective := at.track == bridge.Audio && !w.AllSound && !w.Exempt && p.relays.cfg.MaxSpeakers > 0
+		if l := it.takes[at]; l != nil {
+			l.idle = time.Time{}
+			if l.selective != selective {
+				l.selective = selective
+				q.Take = append(q.Take, l.request(id, at))
 			}
 			continue
 		}
@@ -269,10 +269,10 @@ func (p *puller) reconcileLayers(id bridge.PublicationID, it *pulled, w want, no
 		ssrc, err := p.lane.relay.Receive(id, at.track, at.rid)
 		if err != nil {
 			it.hold = now.Add(maxWait)
-			p.r.log.Warn("cannot receive a relayed track", "peer", string(p.node), "err", err)
+			p.relays.log.Warn("cannot receive a relayed track", "remote_node", string(p.node), "err", err)
 			continue
 		}
-		p.r.count.pulled.Add(1)
+		p.relays.count.pulled.Add(1)
 		it.takes[at] = &pulledLayer{ssrc: ssrc, selective: selective}
 		q.Take = append(q.Take, it.takes[at].request(id, at))
 	}
@@ -281,12 +281,12 @@ func (p *puller) reconcileLayers(id bridge.PublicationID, it *pulled, w want, no
 
 // dropUnwanted stops the layers of a publication that have not been wanted for lingerTime.
 func (p *puller) dropUnwanted(it *pulled, wanted []layer, now time.Time, q *link.RelayPull) {
-	for at, t := range it.takes {
-		if !slices.Contains(wanted, at) && lingerExpired(&t.idle, now) {
-			p.r.count.dropped.Add(1)
-			p.lane.relay.StopReceiving(t.ssrc)
+	for at, l := range it.takes {
+		if !slices.Contains(wanted, at) && lingerExpired(&l.idle, now) {
+			p.relays.count.dropped.Add(1)
+			p.lane.relay.StopReceiving(l.ssrc)
 			delete(it.takes, at)
-			q.Drop = append(q.Drop, t.ssrc)
+			q.Drop = append(q.Drop, l.ssrc)
 		}
 	}
 }
@@ -316,16 +316,16 @@ func (p *puller) applyOffers(o link.RelayOffers) {
 		}
 		it.offer = availabilityOf(of, it.room)
 		p.lane.relay.SetAvailability(of.ID, it.offer)
-		if of.Here {
-			p.r.origins.confirm(of.ID)
+		if of.FromClient {
+			p.relays.origins.confirm(of.ID)
 		} else {
-			p.r.origins.invalidate(of.ID, p.node)
+			p.relays.origins.invalidate(of.ID, p.node)
 		}
 	}
 	for _, ssrc := range o.Refused {
 		for _, it := range p.of {
-			for at, t := range it.takes {
-				if t.ssrc == ssrc {
+			for at, l := range it.takes {
+				if l.ssrc == ssrc {
 					p.lane.relay.StopReceiving(ssrc)
 					delete(it.takes, at)
 					it.hold = time.Now().Add(time.Second)
@@ -340,7 +340,7 @@ func (p *puller) applyOffers(o link.RelayOffers) {
 		}
 	}
 	p.setTalkers(talking)
-	p.r.nudge()
+	p.relays.nudge()
 }
 
 func (p *puller) setTalkers(who []bridge.PublicationID) {
@@ -350,7 +350,7 @@ func (p *puller) setTalkers(who []bridge.PublicationID) {
 }
 
 func availabilityOf(o link.RelayOffer, room bridge.RoomID) media.Availability {
-	m := media.Availability{FromClient: o.Here, Talking: o.Talking, Open: [2]bool{o.Open, o.OpenVideo}, Sound: o.Sound}
+	m := media.Availability{FromClient: o.FromClient, Talking: o.Talking, Open: [2]bool{o.Open, o.OpenVideo}, Sound: o.Sound}
 	if m.MaxSpeakers = o.MaxSpeakers; o.Microphone {
 		m.MicrophoneOf = room
 	}

@@ -280,7 +280,7 @@ func TestNoMediaWithoutParticipant(t *testing.T) {
 	}
 
 	w.join(1, room, synth.Config{}, bridge.PeerOptions{})
-	h.awaitOffers("offer", func(o link.RelayOffers) bool { return len(o.Of) == 1 && o.Of[0].Here && len(o.Of[0].Layers) == 1 })
+	h.awaitOffers("offer", func(o link.RelayOffers) bool { return len(o.Of) == 1 && o.Of[0].FromClient && len(o.Of[0].Layers) == 1 })
 	stranger := link.RelayTake{ID: bridge.NewPublicationID(), SSRC: 100_000}
 	first := take()
 	h.send(link.RelayPull{Relay: 7, Take: []link.RelayTake{first, stranger}})
@@ -291,7 +291,7 @@ func TestNoMediaWithoutParticipant(t *testing.T) {
 	h.s.Close()
 	h.s = nil
 	h.send(link.RelayPull{Relay: 7, Watch: []link.RelayWatch{watch}, Take: []link.RelayTake{first}})
-	h.awaitOffers("offer on another stream", func(o link.RelayOffers) bool { return len(o.Of) == 1 && o.Of[0].Here })
+	h.awaitOffers("offer on another stream", func(o link.RelayOffers) bool { return len(o.Of) == 1 && o.Of[0].FromClient })
 	before := packets()
 	w.until("more packets", func() bool { return packets() > before+20 })
 	h.send(link.RelayPull{Relay: 7, Drop: []uint32{first.SSRC}, Take: []link.RelayTake{{ID: cam.pub, Track: bridge.Video, SSRC: first.SSRC}}})

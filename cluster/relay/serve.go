@@ -14,8 +14,8 @@ import (
 // forwards media from a third node. When the request stream breaks, it keeps sending for lostTime, so that a new
 // stream can take over.
 type server struct {
-	r *Relays
-	l *lane
+	relays *Relays
+	lane   *lane
 
 	turn chan struct{} // held by the stream being served; capacity 1
 	news chan struct{} // the offers may have changed; capacity 1
@@ -52,7 +52,7 @@ const (
 
 func newServer(r *Relays, l *lane) *server {
 	return &server{
-		r: r, l: l, turn: make(chan struct{}, 1), news: make(chan struct{}, 1),
+		relays: r, lane: l, turn: make(chan struct{}, 1), news: make(chan struct{}, 1),
 		watches: map[bridge.PublicationID]*watched{}, serves: map[uint32]bridge.PublicationID{},
 		rooms: map[bridge.RoomID]*roomAccess{},
 	}
@@ -62,7 +62,7 @@ func newServer(r *Relays, l *lane) *server {
 func (s *server) run(ctx context.Context, first link.RelayPull, stream *link.Stream) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(s.l.ctx, cancel)()
+	defer context.AfterFunc(s.lane.ctx, cancel)()
 	s.mu.Lock()
 	if s.stop != nil {
 		s.stop()
@@ -153,16 +153,16 @@ func (s *server) apply(q link.RelayPull) (refused []uint32) {
 	}
 	for _, t := range q.Take {
 		if _, on := s.serves[t.SSRC]; on {
-			s.l.relay.SetSelective(t.SSRC, t.Selective)
+			s.lane.relay.SetSelective(t.SSRC, t.Selective)
 			continue
 		}
 		w := s.watches[t.ID]
-		if w == nil || !s.authorized(w.room, t.ID, time.Now()) || s.l.relay.Send(t.ID, t.Track, t.RID, t.SSRC) != nil {
-			s.r.count.refused.Add(1)
+		if w == nil || !s.authorized(w.room, t.ID, time.Now()) || s.lane.relay.Send(t.ID, t.Track, t.RID, t.SSRC) != nil {
+			s.relays.count.refused.Add(1)
 			refused = append(refused, t.SSRC)
 			continue
 		}
-		s.l.relay.SetSelective(t.SSRC, t.Selective)
+		s.lane.relay.SetSelective(t.SSRC, t.Selective)
 		s.serves[t.SSRC] = t.ID
 	}
 	return refused
@@ -172,7 +172,7 @@ func (s *server) apply(q link.RelayPull) (refused []uint32) {
 func (s *server) drop(ssrc uint32) {
 	if _, on := s.serves[ssrc]; on {
 		delete(s.serves, ssrc)
-		s.l.relay.StopSending(ssrc)
+		s.lane.relay.StopSending(ssrc)
 	}
 }
 
@@ -202,8 +202,8 @@ func (s *server) authorized(room bridge.RoomID, id bridge.PublicationID, now tim
 				pubs = append(pubs, id)
 			}
 		}
-		s.r.spawn(func() {
-			there, sits, known := s.r.checkAccess(s.l.ctx, room, s.l.node, pubs)
+		s.relays.spawn(func() {
+			there, sits, known := s.relays.checkAccess(s.lane.ctx, room, s.lane.node, pubs)
 			s.updateAccess(room, there, sits, known)
 		})
 	}
@@ -283,15 +283,15 @@ func (s *server) offers(refused []uint32, now time.Time) link.RelayOffers {
 }
 
 // knows reports whether a query for the publication has completed.
-func (s *roomAccess) knows(id bridge.PublicationID) bool {
-	_, asked := s.pubs[id]
-	return asked && !s.next.IsZero()
+func (a *roomAccess) knows(id bridge.PublicationID) bool {
+	_, asked := a.pubs[id]
+	return asked && !a.next.IsZero()
 }
 
 func (s *server) offer(id bridge.PublicationID) link.RelayOffer {
-	m := s.r.cfg.Media.Availability(id)
+	m := s.relays.cfg.Media.Availability(id)
 	o := link.RelayOffer{
-		ID: id, Here: m.FromClient, Talking: m.Talking, Open: m.Open[bridge.Audio], OpenVideo: m.Open[bridge.Video], Sound: m.Sound,
+		ID: id, FromClient: m.FromClient, Talking: m.Talking, Open: m.Open[bridge.Audio], OpenVideo: m.Open[bridge.Video], Sound: m.Sound,
 		MaxSpeakers: m.MaxSpeakers, Microphone: m.MicrophoneOf != "",
 	}
 	for _, l := range m.Layers {

@@ -72,7 +72,7 @@ func (r *Relays) openTunnelSocket(l *lane, remote *link.RelayEnd) (net.Conn, err
 		r.mu.Lock()
 		l.tunneled = true
 		r.mu.Unlock()
-		r.log.Warn("UDP to a cluster node is blocked; tunneling media through the cluster link", "peer", string(l.node))
+		r.log.Warn("UDP to a cluster node is blocked; tunneling media through the cluster link", "remote_node", string(l.node))
 		return socket, nil
 	}
 	return nil, bridge.Errorf(bridge.Unavailable, "cannot tunnel media: no local UDP socket reaches the media port")
@@ -89,7 +89,7 @@ func (r *Relays) runTunnel(l *lane, s *link.Stream, socket net.Conn) {
 func (r *Relays) probeUntilDirect(l *lane) {
 	for pause(l.ctx, probeInterval); l.ctx.Err() == nil; pause(l.ctx, probeInterval) {
 		if r.probe(l) == nil {
-			r.log.Info("UDP to a cluster node works again; closing the media tunnel", "peer", string(l.node))
+			r.log.Info("UDP to a cluster node works again; closing the media tunnel", "remote_node", string(l.node))
 			r.remove(l)
 			l.stop() // the other end closes with the tunnel's stream
 		}

@@ -8,12 +8,12 @@ import (
 )
 
 // checkAddresses reports the media addresses that are advertised to clients.
-func checkAddresses(_ context.Context, p *checkup) []Finding {
+func checkAddresses(_ context.Context, c *checkup) []Finding {
 	const what = "media address"
-	if len(p.cfg.Media.Advertise) > 0 {
-		return []Finding{{what, "ok", "advertising " + strings.Join(p.cfg.Media.Advertise, ", "), ""}}
+	if len(c.cfg.Media.Advertise) > 0 {
+		return []Finding{{what, "ok", "advertising " + strings.Join(c.cfg.Media.Advertise, ", "), ""}}
 	}
-	host, _, err := net.SplitHostPort(p.cfg.Media.UDP)
+	host, _, err := net.SplitHostPort(c.cfg.Media.UDP)
 	if err != nil {
 		return nil // already reported by validation
 	}
@@ -34,7 +34,7 @@ func checkAddresses(_ context.Context, p *checkup) []Finding {
 	switch {
 	case len(told) == 0:
 		return []Finding{{what, "fail", "this host has only loopback addresses", "connect it to a network, or set media.advertise"}}
-	case loopback && p.cfg.Dev:
+	case loopback && c.cfg.Dev:
 		return []Finding{{what, "ok", text + ": reachable from this host only", ""}}
 	case loopback:
 		return []Finding{{what, "fail", text + ": clients on other hosts get no audio or video", "set media.udp to :7000"}}

@@ -16,19 +16,19 @@ import (
 const expiryWarning = 14 * 24 * time.Hour
 
 // checkCertificate checks the certificate as a client would.
-func checkCertificate(_ context.Context, p *checkup) []Finding {
+func checkCertificate(_ context.Context, c *checkup) []Finding {
 	const what = "certificate"
-	if p.cfg.TLS.Mode != "files" {
+	if c.cfg.TLS.Mode != "files" {
 		return nil
 	}
-	pair, err := link.ReadPair(p.cfg.TLS.CertFile, p.cfg.TLS.KeyFile)
+	pair, err := link.ReadPair(c.cfg.TLS.CertFile, c.cfg.TLS.KeyFile)
 	if err != nil {
 		return []Finding{{what, "fail", err.Error(), "tls.cert_file must contain the certificate and its chain, and tls.key_file the matching private key"}}
 	}
 	leaf := pair.Leaf
 	var found []Finding
-	switch left := leaf.NotAfter.Sub(p.now); {
-	case p.now.Before(leaf.NotBefore):
+	switch left := leaf.NotAfter.Sub(c.now); {
+	case c.now.Before(leaf.NotBefore):
 		found = append(found, Finding{what, "fail", "is not valid before " + leaf.NotBefore.Format(time.DateTime), "check this host's clock"})
 	case left < 0:
 		found = append(found, Finding{what, "fail", "expired on " + leaf.NotAfter.Format(time.DateTime), "renew it; the node reloads it automatically"})
@@ -40,16 +40,16 @@ func checkCertificate(_ context.Context, p *checkup) []Finding {
 	if len(pair.Certificate) == 1 && leaf.Issuer.String() != leaf.Subject.String() {
 		found = append(found, Finding{what, "warn", "has no chain: some clients will not trust it", "append the issuer's certificates to tls.cert_file"})
 	}
-	return append(found, checkHostNames(p, leaf)...)
+	return append(found, checkHostNames(c, leaf)...)
 }
 
 // checkHostNames reports the configured host names that the certificate does not cover.
-func checkHostNames(p *checkup, leaf *x509.Certificate) (found []Finding) {
+func checkHostNames(c *checkup, leaf *x509.Certificate) (found []Finding) {
 	var hosts []string
-	if u, err := url.Parse(p.cfg.HTTP.PublicURL); err == nil && u.Hostname() != "" {
+	if u, err := url.Parse(c.cfg.HTTP.PublicURL); err == nil && u.Hostname() != "" {
 		hosts = append(hosts, u.Hostname())
 	}
-	for _, d := range p.cfg.Dialects {
+	for _, d := range c.cfg.Dialects {
 		if d.Enabled {
 			hosts = append(hosts, d.Hosts...)
 		}
@@ -59,12 +59,12 @@ func checkHostNames(p *checkup, leaf *x509.Certificate) (found []Finding) {
 			found = append(found, Finding{"certificate", "fail", "is not valid for " + h, "obtain a certificate that includes this name"})
 		}
 	}
-	return append(found, checkSubdomains(p, leaf)...)
+	return append(found, checkSubdomains(c, leaf)...)
 }
 
 // checkSubdomains reports uncovered subdomains that clients derive from the public host name.
-func checkSubdomains(p *checkup, leaf *x509.Certificate) (found []Finding) {
-	public := p.publicEndpoints().Public
+func checkSubdomains(c *checkup, leaf *x509.Certificate) (found []Finding) {
+	public := c.publicEndpoints().Public
 	if public == nil {
 		return nil
 	}
@@ -73,7 +73,7 @@ func checkSubdomains(p *checkup, leaf *x509.Certificate) (found []Finding) {
 	}
 	for _, e := range all.List() {
 		name := e.Label + "." + public.Hostname()
-		if e.Label != "" && p.dialectEnabled(e.New().Name()) && leaf.VerifyHostname(name) != nil {
+		if e.Label != "" && c.dialectEnabled(e.New().Name()) && leaf.VerifyHostname(name) != nil {
 			found = append(found, Finding{
 				"certificate", "warn", "is not valid for " + name + ": " + e.Title + " clients connect to this name when they open a link",
 				"obtain a certificate that includes this name, and point its DNS record at this node",

@@ -17,21 +17,21 @@ import (
 
 // checkClients connects as a client would: through http.public_url, and to the advertised media and TURN
 // addresses. If no node is running, a dry run opens the ports temporarily.
-func checkClients(ctx context.Context, p *checkup) []Finding {
-	r, err := serve.StartDryRun(ctx, p.cfg, p.running)
+func checkClients(ctx context.Context, c *checkup) []Finding {
+	r, err := serve.StartDryRun(ctx, c.cfg, c.running)
 	if err != nil {
-		if p.failed { // probably the same cause
+		if c.failed { // probably the same cause
 			return []Finding{{"clients", "warn", "could not test client connectivity: " + err.Error(), ""}}
 		}
 		return []Finding{{"start-up", "fail", "the node cannot start: " + err.Error(), "correct this key or file; do not restart a running node before that"}}
 	}
 	defer func() { _ = r.Close() }() // the results are complete by then
-	found := checkPublic(ctx, p, r)
+	found := checkPublic(ctx, c, r)
 	arrived := r.Arrived
-	if p.running {
-		arrived = func() uint64 { return scrapeUnknownPackets(ctx, p.admin) }
+	if c.running {
+		arrived = func() uint64 { return scrapeUnknownPackets(ctx, c.admin) }
 	}
-	if !p.running && p.cfg.TLS.Mode == "acme" && p.cfg.Media.TURN.CertFile == "" { // no certificate yet
+	if !c.running && c.cfg.TLS.Mode == "acme" && c.cfg.Media.TURN.CertFile == "" { // no certificate yet
 		r.TURN = slices.DeleteFunc(r.TURN, func(l serve.TURNListener) bool { return l.Transport == "tls" })
 	}
 	return slices.Concat(found, checkMedia(ctx, r, arrived), checkTURN(ctx, r), []Finding{{
@@ -44,31 +44,31 @@ func checkClients(ctx context.Context, p *checkup) []Finding {
 const probeTimeout = 5 * time.Second
 
 // checkPublic checks that HTTP requests and WebSockets reach the node through http.public_url.
-func checkPublic(ctx context.Context, p *checkup, r *serve.DryRun) []Finding {
+func checkPublic(ctx context.Context, c *checkup, r *serve.DryRun) []Finding {
 	const what = "http.public_url"
-	public := strings.TrimSuffix(p.cfg.HTTP.PublicURL, "/")
+	public := strings.TrimSuffix(c.cfg.HTTP.PublicURL, "/")
 	if public == "" {
 		return nil
 	}
 	var node string
 	switch {
-	case !p.running && p.cfg.TLS.Mode == "acme":
+	case !c.running && c.cfg.TLS.Mode == "acme":
 		return []Finding{{what, "warn", "not tested: only a running node has its ACME certificate", "start the node, and run \"dragoman doctor\" again"}}
-	case !p.running:
+	case !c.running:
 		node = r.Node()
 	default:
-		here := url.URL{Scheme: "http", Host: dialects.Reachable(p.cfg.HTTP.Listen)}
-		if p.cfg.TLS.Mode != "off" {
+		here := url.URL{Scheme: "http", Host: dialects.Reachable(c.cfg.HTTP.Listen)}
+		if c.cfg.TLS.Mode != "off" {
 			here.Scheme = "https"
 		}
 		// With ACME, the node selects its certificate by SNI.
-		direct, err := route{tls: &tls.Config{ServerName: p.publicEndpoints().Public.Hostname(), InsecureSkipVerify: true}}.whoami(ctx, here.String()) // the node is local, and no secret is sent
+		direct, err := route{tls: &tls.Config{ServerName: c.publicEndpoints().Public.Hostname(), InsecureSkipVerify: true}}.whoami(ctx, here.String()) // the node is local, and no secret is sent
 		if err != nil {
 			return []Finding{{what, "warn", "the running node did not report its ID: " + err.Error(), "restart the node if http.listen or tls.mode has changed, or if it runs an older version; http.allow_from must include this host"}}
 		}
 		node = direct.Node
 	}
-	return checkEndpoints(ctx, p, node)
+	return checkEndpoints(ctx, c, node)
 }
 
 // scrapeUnknownPackets returns a running node's count of media packets from unknown addresses, or 0 on error.

@@ -23,12 +23,12 @@ func TestDoctorWithACME(t *testing.T) {
 	}}
 	node.StartTLS()
 	defer node.Close()
-	p := &checkup{}
-	p.cfg.TLS.Mode, p.cfg.HTTP.Listen = "acme", node.Listener.Addr().String()
-	p.cfg.HTTP.PublicURL = strings.Replace(node.URL, "127.0.0.1", "localhost", 1)
-	contains(t, fmt.Sprint(checkPublic(t.Context(), p, nil)), "warn", "start the node")
-	p.running = true
-	if found := checkPublic(t.Context(), p, nil); len(names) == 0 || <-names != "localhost" {
+	c := &checkup{}
+	c.cfg.TLS.Mode, c.cfg.HTTP.Listen = "acme", node.Listener.Addr().String()
+	c.cfg.HTTP.PublicURL = strings.Replace(node.URL, "127.0.0.1", "localhost", 1)
+	contains(t, fmt.Sprint(checkPublic(t.Context(), c, nil)), "warn", "start the node")
+	c.running = true
+	if found := checkPublic(t.Context(), c, nil); len(names) == 0 || <-names != "localhost" {
 		t.Errorf("the node was not contacted with its host name in SNI: %v", found)
 	}
 }

@@ -14,8 +14,8 @@ import (
 )
 
 // checkCluster checks the cluster's keys, advertised addresses and seeds.
-func checkCluster(ctx context.Context, p *checkup) []Finding {
-	s := p.cfg.Cluster
+func checkCluster(ctx context.Context, c *checkup) []Finding {
+	s := c.cfg.Cluster
 	if !s.Enabled() {
 		return nil
 	}
@@ -25,7 +25,7 @@ func checkCluster(ctx context.Context, p *checkup) []Finding {
 			found = append(found, checkName(ctx, a.key, a.address))
 		}
 	}
-	return append(found, checkSeeds(ctx, s, p.running)...)
+	return append(found, checkSeeds(ctx, s, c.running)...)
 }
 
 func checkKeys(s cluster.Settings) []Finding {

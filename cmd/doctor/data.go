@@ -15,24 +15,24 @@ import (
 )
 
 // checkData checks that the data directory and the files of the store are usable, without writing to them.
-func checkData(_ context.Context, p *checkup) []Finding {
+func checkData(_ context.Context, c *checkup) []Finding {
 	const what = "data directory"
 	var found []Finding
 	switch {
-	case p.cfg.DataDir != "":
-		found = append(found, checkDirectory(p, what, p.cfg.DataDir))
-	case !p.cfg.Dev:
+	case c.cfg.DataDir != "":
+		found = append(found, checkDirectory(c, what, c.cfg.DataDir))
+	case !c.cfg.Dev:
 		found = append(found, Finding{what, "warn", "not set: clients' IDs and tokens become invalid at every restart", "set data_dir"})
 	}
-	file := serve.SQLiteFile(p.cfg)
-	if file != "" && filepath.Dir(file) != filepath.Clean(p.cfg.DataDir) { // SQLite creates its log beside the file
-		found = append(found, checkDirectory(p, "store.url", filepath.Dir(file)))
+	file := serve.SQLiteFile(c.cfg)
+	if file != "" && filepath.Dir(file) != filepath.Clean(c.cfg.DataDir) { // SQLite creates its log beside the file
+		found = append(found, checkDirectory(c, "store.url", filepath.Dir(file)))
 	}
 	if file != "" {
 		found = append(found, checkOwnFiles(what, mayRead|mayWrite, "cannot write to ", file, file+"-wal", file+"-shm")...)
 	}
-	if p.cfg.DataDir != "" && !p.cfg.Cluster.Enabled() {
-		found = append(found, checkOwnFiles(what, mayRead, "cannot read ", filepath.Join(p.cfg.DataDir, "identity.key"))...)
+	if c.cfg.DataDir != "" && !c.cfg.Cluster.Enabled() {
+		found = append(found, checkOwnFiles(what, mayRead, "cannot read ", filepath.Join(c.cfg.DataDir, "identity.key"))...)
 	}
 	return found
 }
@@ -64,7 +64,7 @@ func checkTranscriptDir(_ context.Context, p *checkup) []Finding {
 }
 
 // checkDirectory checks that the node can write to a directory, or create it.
-func checkDirectory(p *checkup, what, dir string) Finding {
+func checkDirectory(c *checkup, what, dir string) Finding {
 	dir = absolute(dir)
 	existing := nearestExisting(dir)
 	info, unreachable := os.Stat(existing)
@@ -75,7 +75,7 @@ func checkDirectory(p *checkup, what, dir string) Finding {
 		return Finding{what, "fail", dir + " is not a directory", "configure another path"}
 	case errors.Is(err, syscall.EROFS):
 		return Finding{what, "fail", dir + " is on a read-only file system", "mount it writable, or configure another path"}
-	case existing != dir && (err == nil || isBelow(dir, p.unit.stateDirs()...)):
+	case existing != dir && (err == nil || isBelow(dir, c.unit.stateDirs()...)):
 		return Finding{what, "ok", dir + " does not exist; it is created at the first start", ""}
 	case existing != dir:
 		return Finding{what, "fail", "cannot create " + dir + ": " + err.Error(), "install -d -m 700 -o " + userName() + " -g " + groupName() + " " + quote(dir)}
@@ -104,13 +104,13 @@ func nearestExisting(path string) string {
 }
 
 // checkStore checks that the node can open its database.
-func checkStore(ctx context.Context, p *checkup) []Finding {
-	if p.cfg.DataDir == "" && p.cfg.Store.URL == "" {
+func checkStore(ctx context.Context, c *checkup) []Finding {
+	if c.cfg.DataDir == "" && c.cfg.Store.URL == "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	return []Finding{describeStore(serve.SQLiteFile(p.cfg), serve.PingStore(ctx, p.cfg, p.running))}
+	return []Finding{describeStore(serve.SQLiteFile(c.cfg), serve.PingStore(ctx, c.cfg, c.running))}
 }
 
 // describeStore grades the result of serve.PingStore. file is empty for PostgreSQL.

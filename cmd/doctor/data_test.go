@@ -58,49 +58,49 @@ func fingerprint(t *testing.T, dir string) string {
 }
 
 func TestChecksWriteNothing(t *testing.T) {
-	p := &checkup{cfg: loopbackConfig(t)}
+	c := &checkup{cfg: loopbackConfig(t)}
 	run := func() string {
-		_, err := serve.RawListeners(p.cfg)
-		return fmt.Sprint(errors.Join(err, serve.Check(p.cfg)), checkClients(t.Context(), p), checkData(t.Context(), p), checkStore(t.Context(), p))
+		_, err := serve.RawListeners(c.cfg)
+		return fmt.Sprint(errors.Join(err, serve.Check(c.cfg)), checkClients(t.Context(), c), checkData(t.Context(), c), checkStore(t.Context(), c))
 	}
 	contains(t, run(), "<nil>", "is created at the first start", "the database is empty", "only from inside")
-	if _, err := os.Stat(p.cfg.DataDir); err == nil {
+	if _, err := os.Stat(c.cfg.DataDir); err == nil {
 		t.Fatal("the checks created the data directory")
 	}
-	if err := startNode(t, p.cfg, serve.Options{}).Close(); err != nil {
+	if err := startNode(t, c.cfg, serve.Options{}).Close(); err != nil {
 		t.Fatal(err)
 	}
-	before := fingerprint(t, p.cfg.DataDir)
+	before := fingerprint(t, c.cfg.DataDir)
 	contains(t, run(), "is writable", "store ok the database is reachable")
-	p.running = true // with another store
+	c.running = true // with another store
 	contains(t, run(), "store ok")
-	if after := fingerprint(t, p.cfg.DataDir); after != before {
+	if after := fingerprint(t, c.cfg.DataDir); after != before {
 		t.Errorf("the data directory changed from\n%s\nto\n%s", before, after)
 	}
-	if err := os.WriteFile(filepath.Join(p.cfg.DataDir, "identity.key"), make([]byte, 32), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(c.cfg.DataDir, "identity.key"), make([]byte, 32), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	contains(t, run(), "store fail", "identity.key")
 }
 
 func TestStoreIsNotMigrated(t *testing.T) {
-	p, file := &checkup{cfg: loopbackConfig(t), running: true}, write(t, "dragoman.db", "")
-	p.cfg.DataDir = filepath.Dir(file)
-	p.cfg.Store.Key = "a key of enough bytes"
+	c, file := &checkup{cfg: loopbackConfig(t), running: true}, write(t, "dragoman.db", "")
+	c.cfg.DataDir = filepath.Dir(file)
+	c.cfg.Store.Key = "a key of enough bytes"
 	for range 2 {
-		contains(t, fmt.Sprint(checkStore(t.Context(), p)), "the database is empty")
+		contains(t, fmt.Sprint(checkStore(t.Context(), c)), "the database is empty")
 	}
 }
 
 func TestStartFailureFails(t *testing.T) {
-	p, invalid := &checkup{cfg: loopbackConfig(t)}, write(t, "cert.pem", "not PEM")
-	p.cfg.Media.TURN.TLS, p.cfg.Media.TURN.CertFile, p.cfg.Media.TURN.KeyFile = "127.0.0.1:0", invalid, invalid
-	contains(t, fmt.Sprint(checkClients(t.Context(), p)), "fail the node cannot start", "TLS certificate")
-	p.running = true
-	contains(t, fmt.Sprint(checkClients(t.Context(), p)), "fail the node cannot start", "media.turn.cert_file")
-	p.cfg = loopbackConfig(t)
-	p.cfg.TLS.Mode, p.cfg.TLS.ACME.Names, p.cfg.TLS.ACME.CAFile = "acme", []string{"meet.example.org"}, invalid
-	contains(t, fmt.Sprint(checkClients(t.Context(), p)), "fail the node cannot start", "tls.acme.ca_file")
+	c, invalid := &checkup{cfg: loopbackConfig(t)}, write(t, "cert.pem", "not PEM")
+	c.cfg.Media.TURN.TLS, c.cfg.Media.TURN.CertFile, c.cfg.Media.TURN.KeyFile = "127.0.0.1:0", invalid, invalid
+	contains(t, fmt.Sprint(checkClients(t.Context(), c)), "fail the node cannot start", "TLS certificate")
+	c.running = true
+	contains(t, fmt.Sprint(checkClients(t.Context(), c)), "fail the node cannot start", "media.turn.cert_file")
+	c.cfg = loopbackConfig(t)
+	c.cfg.TLS.Mode, c.cfg.TLS.ACME.Names, c.cfg.TLS.ACME.CAFile = "acme", []string{"meet.example.org"}, invalid
+	contains(t, fmt.Sprint(checkClients(t.Context(), c)), "fail the node cannot start", "tls.acme.ca_file")
 	s := cluster.Settings{Node: "a"}
 	s.Link.CertFile, s.Link.PrivateKeyFile, s.Link.CAFile = invalid, invalid, invalid
 	contains(t, fmt.Sprint(checkLinkIdentity(s)), "cluster.link.cert_file fail")
@@ -140,22 +140,22 @@ func TestOutdatedConfiguration(t *testing.T) {
 
 func TestEmptyUserFile(t *testing.T) {
 	for text, want := range map[string]int{"": 1, "\ufeff# a comment\r\n\r\n": 1, "# a comment\nann:hash\n": 0} {
-		p := &checkup{}
-		p.cfg.Dialects = []config.Dialect{{Name: "asn", Enabled: true, Settings: map[string]any{"user_file": write(t, "users", text)}}}
-		if found := checkUserFiles(t.Context(), p); len(found) != want {
+		c := &checkup{}
+		c.cfg.Dialects = []config.Dialect{{Name: "asn", Enabled: true, Settings: map[string]any{"user_file": write(t, "users", text)}}}
+		if found := checkUserFiles(t.Context(), c); len(found) != want {
 			t.Errorf("%q: got %v, want %d findings", text, found, want)
 		}
 	}
 }
 
 func TestDirectories(t *testing.T) {
-	p, file := &checkup{cfg: loopbackConfig(t)}, write(t, "file", "")
-	p.cfg.Transcripts.Dir = file
-	contains(t, fmt.Sprint(checkTranscriptDir(t.Context(), p)), "transcripts.dir warn", "is not a directory")
-	p.cfg.Transcripts.Rooms = []string{"daily"}
-	contains(t, fmt.Sprint(checkTranscriptDir(t.Context(), p)), "transcripts.dir fail")
-	p.cfg.Store.URL = bridge.Secret("sqlite:" + filepath.Join(file, "below", "store.db"))
-	contains(t, fmt.Sprint(checkData(t.Context(), p)), "store.url fail", "is not a directory")
+	c, file := &checkup{cfg: loopbackConfig(t)}, write(t, "file", "")
+	c.cfg.Transcripts.Dir = file
+	contains(t, fmt.Sprint(checkTranscriptDir(t.Context(), c)), "transcripts.dir warn", "is not a directory")
+	c.cfg.Transcripts.Rooms = []string{"daily"}
+	contains(t, fmt.Sprint(checkTranscriptDir(t.Context(), c)), "transcripts.dir fail")
+	c.cfg.Store.URL = bridge.Secret("sqlite:" + filepath.Join(file, "below", "store.db"))
+	contains(t, fmt.Sprint(checkData(t.Context(), c)), "store.url fail", "is not a directory")
 }
 
 func TestListenAdvice(t *testing.T) {
@@ -164,9 +164,9 @@ func TestListenAdvice(t *testing.T) {
 }
 
 func TestRestoreIsAdvisedOnlyForACorruptStore(t *testing.T) {
-	p := &checkup{cfg: loopbackConfig(t)}
-	p.cfg.DataDir, p.cfg.Store.Key = filepath.Dir(write(t, "dragoman.db", strings.Repeat("not SQLite", 100))), "a key of enough bytes"
-	contains(t, fmt.Sprint(checkStore(t.Context(), p)), "is corrupt", "store restore")
+	c := &checkup{cfg: loopbackConfig(t)}
+	c.cfg.DataDir, c.cfg.Store.Key = filepath.Dir(write(t, "dragoman.db", strings.Repeat("not SQLite", 100))), "a key of enough bytes"
+	contains(t, fmt.Sprint(checkStore(t.Context(), c)), "is corrupt", "store restore")
 	for _, err := range []error{syscall.ENOSPC, syscall.EACCES, errors.New("the schema is too new")} {
 		if f := describeStore("dragoman.db", err); f.Grade == "ok" || strings.Contains(f.Advice, "restore") {
 			t.Errorf("%v: %v", err, f)
@@ -175,11 +175,11 @@ func TestRestoreIsAdvisedOnlyForACorruptStore(t *testing.T) {
 }
 
 func TestAdviceFollowsTheConfiguration(t *testing.T) {
-	p := &checkup{cfg: loopbackConfig(t)}
-	if found := checkDependencies(t.Context(), p); len(found) > 0 {
+	c := &checkup{cfg: loopbackConfig(t)}
+	if found := checkDependencies(t.Context(), c); len(found) > 0 {
 		t.Errorf("k3k is disabled: %v", found)
 	}
-	p.cfg.HTTP.AllowFrom = []string{"10.0.0.0/8"}
+	c.cfg.HTTP.AllowFrom = []string{"10.0.0.0/8"}
 	e := endpoint{"dialects.ahoy.hosts", url.URL{Scheme: "https", Host: "uc.example.org"}, true}
-	contains(t, e.describeFailure(p, errOtherServer).Advice, "add uc.example.org to the reverse proxy's server names", "http.allow_from")
+	contains(t, e.describeFailure(c, errOtherServer).Advice, "add uc.example.org to the reverse proxy's server names", "http.allow_from")
 }

@@ -14,40 +14,40 @@ import (
 )
 
 // checkDependencies contacts the identity provider.
-func checkDependencies(ctx context.Context, p *checkup) []Finding {
+func checkDependencies(ctx context.Context, c *checkup) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	var found []Finding
-	issuer := serve.PingIssuer(ctx, p.cfg)
+	issuer := serve.PingIssuer(ctx, c.cfg)
 	switch {
 	case issuer != nil:
 		found = append(found, Finding{
-			"oidc.issuer", "fail", p.cfg.OIDC.Issuer + ": " + errorCause(issuer),
+			"oidc.issuer", "fail", c.cfg.OIDC.Issuer + ": " + errorCause(issuer),
 			"the provider must serve /.well-known/openid-configuration under this URL, and report exactly this URL as its issuer",
 		})
-	case p.cfg.OIDC.Issuer != "":
-		found = append(found, Finding{"oidc.issuer", "ok", p.cfg.OIDC.Issuer + " is reachable", ""})
-		found = append(found, checkIssuersClock(ctx, p)...)
-	case !p.cfg.Dev && p.dialectEnabled(k3k.Name):
+	case c.cfg.OIDC.Issuer != "":
+		found = append(found, Finding{"oidc.issuer", "ok", c.cfg.OIDC.Issuer + " is reachable", ""})
+		found = append(found, checkIssuersClock(ctx, c)...)
+	case !c.cfg.Dev && c.dialectEnabled(k3k.Name):
 		found = append(found, Finding{"oidc.issuer", "warn", "not set: k3k clients can join only as guests", "set oidc.issuer and oidc.client_ids"})
 	}
 	return found
 }
 
 // checkIssuersClock compares the local clock with the identity provider's, because tokens have a validity period.
-func checkIssuersClock(ctx context.Context, p *checkup) []Finding {
-	answer, err := request(ctx, http.MethodGet, strings.TrimSuffix(p.cfg.OIDC.Issuer, "/")+"/.well-known/openid-configuration")
+func checkIssuersClock(ctx context.Context, c *checkup) []Finding {
+	answer, err := request(ctx, http.MethodGet, strings.TrimSuffix(c.cfg.OIDC.Issuer, "/")+"/.well-known/openid-configuration")
 	if err != nil {
 		return nil // discovery has just succeeded, and tokens do not depend on this request
 	}
 	theirs, err := http.ParseTime(answer.Header.Get("Date"))
 	apart := time.Since(theirs).Round(time.Second)
-	skew := cmp.Or(p.cfg.OIDC.Skew, gate.DefaultSkew)
+	skew := cmp.Or(c.cfg.OIDC.Skew, gate.DefaultSkew)
 	if err != nil || apart.Abs() <= skew+time.Second { // the Date header has a resolution of one second
 		return nil
 	}
 	return []Finding{{
-		"oidc.skew", "fail", fmt.Sprintf("this host's clock is %s off from that of %s, so the issuer's tokens are rejected", apart, p.cfg.OIDC.Issuer),
+		"oidc.skew", "fail", fmt.Sprintf("this host's clock is %s off from that of %s, so the issuer's tokens are rejected", apart, c.cfg.OIDC.Issuer),
 		"synchronize both clocks with NTP (chrony, systemd-timesyncd), or raise oidc.skew",
 	}}
 }

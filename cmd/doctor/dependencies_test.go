@@ -12,9 +12,9 @@ func TestDoctorUsesDefaultSkewForZero(t *testing.T) {
 		w.Header().Set("Date", time.Now().Add(-5*time.Second).UTC().Format(http.TimeFormat))
 	}))
 	defer issuer.Close()
-	p := &checkup{}
-	p.cfg.OIDC.Issuer = issuer.URL
-	if found := checkIssuersClock(t.Context(), p); len(found) > 0 {
+	c := &checkup{}
+	c.cfg.OIDC.Issuer = issuer.URL
+	if found := checkIssuersClock(t.Context(), c); len(found) > 0 {
 		t.Errorf("a skew of 5 s is reported: %v", found)
 	}
 }

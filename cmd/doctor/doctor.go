@@ -54,9 +54,9 @@ type Options struct {
 // permanently gives the process the node's user and, if a systemd unit runs the node, its environment.
 func Run(ctx context.Context, o Options) ([]Finding, error) {
 	_, err := os.Stat("/run/systemd/system")
-	p := &checkup{now: time.Now(), systemd: err == nil, kernel: "/proc/sys", notifies: unitNotifies("/"), namedUser: o.User != ""}
-	p.unit = readUnit("/", o.Flags.Lookup("config").Value.String())
-	found, err := p.unit.apply(o.Flags)
+	c := &checkup{now: time.Now(), systemd: err == nil, kernel: "/proc/sys", notifies: unitNotifies("/"), namedUser: o.User != ""}
+	c.unit = readUnit("/", o.Flags.Lookup("config").Value.String())
+	found, err := c.unit.apply(o.Flags)
 	if err != nil {
 		return nil, fmt.Errorf("cannot apply dragoman.service: %w", err)
 	}
@@ -64,22 +64,22 @@ func Run(ctx context.Context, o Options) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.cfg, p.files, p.inlineSecret = loaded.Config, loaded.Files(), loaded.HasInlineSecret()
-	p.adminKey = cmp.Or(o.AdminKey, findAdminKey(p.cfg.Admin.Keys, p.files[""])) // only root may be able to read it
-	if err := switchUser(o.User, p.unit, p.cfg.DataDir); err != nil {
+	c.cfg, c.files, c.inlineSecret = loaded.Config, loaded.Files(), loaded.HasInlineSecret()
+	c.adminKey = cmp.Or(o.AdminKey, findAdminKey(c.cfg.Admin.Keys, c.files[""])) // only root may be able to read it
+	if err := switchUser(o.User, c.unit, c.cfg.DataDir); err != nil {
 		return nil, err
 	}
 	if loaded, err = o.Load(); err == nil { // the node's user may be unable to read the files
-		p.raw, err = serve.RawListeners(loaded.Config)
+		c.raw, err = serve.RawListeners(loaded.Config)
 		err = loaded.Explain(err)
 	}
 	if err != nil {
-		return explainLoadFailure(ctx, p, err)
+		return explainLoadFailure(ctx, c, err)
 	}
 	found = slices.Insert(found, 0, Finding{"configuration", "ok", "is valid", ""})
 	for _, check := range checks() {
-		found = append(found, check(ctx, p)...)
-		p.failed = hasFailure(found)
+		found = append(found, check(ctx, c)...)
+		c.failed = hasFailure(found)
 	}
 	return found, nil
 }
@@ -89,8 +89,8 @@ func hasFailure(found []Finding) bool {
 }
 
 // explainLoadFailure returns the permissions that keep the node from loading its configuration, or else the error.
-func explainLoadFailure(ctx context.Context, p *checkup, err error) ([]Finding, error) {
-	found := slices.Concat(checkUser(ctx, p), checkReadable(ctx, p), checkData(ctx, p))
+func explainLoadFailure(ctx context.Context, c *checkup, err error) ([]Finding, error) {
+	found := slices.Concat(checkUser(ctx, c), checkReadable(ctx, c), checkData(ctx, c))
 	if !hasFailure(found) {
 		return nil, err
 	}
@@ -119,17 +119,17 @@ type checkup struct {
 }
 
 // publicEndpoints describes how clients reach the shared listener.
-func (p *checkup) publicEndpoints() dialects.PublicEndpoints {
-	o := dialects.PublicEndpoints{TLS: p.cfg.TLS.Mode != "off", Bound: func() (shared, own string) { return p.cfg.HTTP.Listen, "" }}
-	if u, err := url.Parse(p.cfg.HTTP.PublicURL); err == nil && u.Host != "" {
+func (c *checkup) publicEndpoints() dialects.PublicEndpoints {
+	o := dialects.PublicEndpoints{TLS: c.cfg.TLS.Mode != "off", Bound: func() (shared, own string) { return c.cfg.HTTP.Listen, "" }}
+	if u, err := url.Parse(c.cfg.HTTP.PublicURL); err == nil && u.Host != "" {
 		o.Public = u
 	}
 	return o
 }
 
 // dialectEnabled reports whether a dialect is enabled.
-func (p *checkup) dialectEnabled(dialect string) bool {
-	return slices.ContainsFunc(p.cfg.Dialects, func(d config.Dialect) bool { return d.Name == dialect && d.Enabled })
+func (c *checkup) dialectEnabled(dialect string) bool {
+	return slices.ContainsFunc(c.cfg.Dialects, func(d config.Dialect) bool { return d.Name == dialect && d.Enabled })
 }
 
 // errorCause returns the text of the error that a bridge.Error wraps, rather than its message for clients.

@@ -25,8 +25,8 @@ type endpoint struct {
 func (e endpoint) root() string { return strings.TrimSuffix(e.url.String(), "/") }
 
 // checkEndpoints checks http.public_url and the dialects' host names. node is the ID of this node.
-func checkEndpoints(ctx context.Context, p *checkup, node string) []Finding {
-	public := p.publicEndpoints().Public
+func checkEndpoints(ctx context.Context, c *checkup, node string) []Finding {
+	public := c.publicEndpoints().Public
 	if public == nil {
 		return nil
 	}
@@ -36,12 +36,12 @@ func checkEndpoints(ctx context.Context, p *checkup, node string) []Finding {
 		}
 		return endpoint{key, url.URL{Scheme: public.Scheme, Host: host}, true}
 	}
-	found := endpoint{"http.public_url", *public, false}.check(ctx, p, node)
+	found := endpoint{"http.public_url", *public, false}.check(ctx, c, node)
 	reached := found[0].Grade == "ok"
-	for _, d := range p.cfg.Dialects {
+	for _, d := range c.cfg.Dialects {
 		for _, host := range d.Hosts {
 			if d.Enabled {
-				found = append(found, at("dialects."+d.Name+".hosts", host).check(ctx, p, node)...)
+				found = append(found, at("dialects."+d.Name+".hosts", host).check(ctx, c, node)...)
 			}
 		}
 	}
@@ -49,8 +49,8 @@ func checkEndpoints(ctx context.Context, p *checkup, node string) []Finding {
 		return found
 	}
 	for _, e := range all.List() {
-		if name := e.New().Name(); e.Label != "" && p.dialectEnabled(name) {
-			found = append(found, asWarnings(at("dialects."+name, e.Label+"."+public.Hostname()).check(ctx, p, node), e.Title)...)
+		if name := e.New().Name(); e.Label != "" && c.dialectEnabled(name) {
+			found = append(found, asWarnings(at("dialects."+name, e.Label+"."+public.Hostname()).check(ctx, c, node), e.Title)...)
 		}
 	}
 	return found
@@ -67,17 +67,17 @@ func asWarnings(found []Finding, dialect string) []Finding {
 }
 
 // check connects to each address of the endpoint. The first finding is "ok" if one of them works.
-func (e endpoint) check(ctx context.Context, p *checkup, node string) []Finding {
-	ips, err := p.resolve(ctx, e.url.Hostname())
+func (e endpoint) check(ctx context.Context, c *checkup, node string) []Finding {
+	ips, err := c.resolve(ctx, e.url.Hostname())
 	if err != nil {
 		return []Finding{{e.key, "fail", e.root() + " does not reach this node: " + err.Error(), "create a DNS record for " + e.url.Hostname() + ", or correct " + e.key}}
 	}
 	var found, stale []Finding
 	var cause error
 	for _, ip := range ips {
-		r := route{ip, &tls.Config{RootCAs: p.roots, MinVersion: tls.VersionTLS12}}
+		r := route{ip, &tls.Config{RootCAs: c.roots, MinVersion: tls.VersionTLS12}}
 		seen, err := r.whoami(ctx, e.root())
-		if err == nil && seen.Node != node && !p.cfg.Cluster.Enabled() {
+		if err == nil && seen.Node != node && !c.cfg.Cluster.Enabled() {
 			err = errOtherNode
 		}
 		switch {
@@ -87,24 +87,24 @@ func (e endpoint) check(ctx context.Context, p *checkup, node string) []Finding 
 				cause = err
 			}
 		case found == nil:
-			found = e.checkReply(ctx, p, r, seen)
+			found = e.checkReply(ctx, c, r, seen)
 		}
 	}
 	if found == nil {
-		return []Finding{e.describeFailure(p, cause)}
+		return []Finding{e.describeFailure(c, cause)}
 	}
 	return slices.Concat(found, stale)
 }
 
 // resolve returns the addresses of a host. For localhost, which has no DNS records, it leaves the choice to the dialer.
-func (p *checkup) resolve(ctx context.Context, host string) ([]string, error) {
+func (c *checkup) resolve(ctx context.Context, host string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	switch {
 	case host == "localhost":
 		return []string{host}, nil
-	case p.lookup != nil:
-		return p.lookup(ctx, host)
+	case c.lookup != nil:
+		return c.lookup(ctx, host)
 	}
 	return net.DefaultResolver.LookupHost(ctx, host)
 }
@@ -125,15 +125,15 @@ func (e endpoint) describeStale(ip string, err error) Finding {
 	return f
 }
 
-func (e endpoint) describeFailure(p *checkup, err error) Finding {
+func (e endpoint) describeFailure(c *checkup, err error) Finding {
 	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return describeRejection(e.url.Hostname(), rejected)
 	}
-	advice := "point the DNS record at the reverse proxy, and the proxy at http.listen (" + p.cfg.HTTP.Listen + "), or correct " + e.key
+	advice := "point the DNS record at the reverse proxy, and the proxy at http.listen (" + c.cfg.HTTP.Listen + "), or correct " + e.key
 	if e.byHost {
 		advice = "add " + e.url.Hostname() + " to the reverse proxy's server names, " + advice
 	}
-	if len(p.cfg.HTTP.AllowFrom) > 0 {
+	if len(c.cfg.HTTP.AllowFrom) > 0 {
 		advice += "; http.allow_from must include the proxy's address"
 	}
 	if errors.Is(err, errOtherNode) {
@@ -143,7 +143,7 @@ func (e endpoint) describeFailure(p *checkup, err error) Finding {
 }
 
 // checkReply checks a route that reaches the node.
-func (e endpoint) checkReply(ctx context.Context, p *checkup, r route, seen reply) []Finding {
+func (e endpoint) checkReply(ctx context.Context, c *checkup, r route, seen reply) []Finding {
 	if host := (&url.URL{Host: seen.Host}).Hostname(); e.byHost && host != "" && !strings.EqualFold(host, e.url.Hostname()) {
 		return []Finding{{
 			e.key, "fail", "the reverse proxy at " + e.root() + " replaces the host name with " + host + ", so the node cannot select the dialect",
@@ -164,7 +164,7 @@ func (e endpoint) checkReply(ctx context.Context, p *checkup, r route, seen repl
 		})
 	}
 	if seen.tls != nil {
-		found = append(found, checkServedExpiry(e.url.Hostname(), seen.tls.PeerCertificates[0], p.now))
+		found = append(found, checkServedExpiry(e.url.Hostname(), seen.tls.PeerCertificates[0], c.now))
 	}
 	return append(found, checkPolicies(e.url.Scheme+"://"+e.url.Host, seen.header)...)
 }

@@ -90,16 +90,16 @@ func (s *site) check(t *testing.T, root *x509.Certificate) string {
 	server.StartTLS()
 	defer server.Close()
 	_, port, _ := net.SplitHostPort(server.Listener.Addr().String())
-	p := &checkup{now: time.Now(), roots: x509.NewCertPool(), lookup: func(_ context.Context, host string) ([]string, error) {
+	c := &checkup{now: time.Now(), roots: x509.NewCertPool(), lookup: func(_ context.Context, host string) ([]string, error) {
 		if ips := s.dns[host]; len(ips) > 0 {
 			return ips, nil
 		}
 		return nil, errors.New("no such host")
 	}}
-	p.roots.AddCert(root)
-	p.cfg.HTTP.PublicURL = "https://meet.test:" + port
-	p.cfg.Dialects = []config.Dialect{{Name: "spreed", Enabled: true, Hosts: []string{"spreed.test"}}, {Name: "asn", Hosts: []string{"off.test"}}}
-	return fmt.Sprint(checkEndpoints(t.Context(), p, "node"))
+	c.roots.AddCert(root)
+	c.cfg.HTTP.PublicURL = "https://meet.test:" + port
+	c.cfg.Dialects = []config.Dialect{{Name: "spreed", Enabled: true, Hosts: []string{"spreed.test"}}, {Name: "asn", Hosts: []string{"off.test"}}}
+	return fmt.Sprint(checkEndpoints(t.Context(), c, "node"))
 }
 
 func TestEndpoints(t *testing.T) {

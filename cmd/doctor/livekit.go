@@ -16,14 +16,14 @@ import (
 const maxLiveKitSkew = 30 * time.Second
 
 // checkLiveKit checks that each LiveKit server accepts the API key, and that the webhook URL is reachable.
-func checkLiveKit(ctx context.Context, p *checkup) []Finding {
+func checkLiveKit(ctx context.Context, c *checkup) []Finding {
 	var found []Finding
-	for i, s := range p.cfg.LiveKit {
+	for i, s := range c.cfg.LiveKit {
 		what := fmt.Sprintf("livekit[%d]", i)
 		found = append(found, checkServer(ctx, what, s)...)
 	}
 	if len(found) > 0 {
-		found = append(found, checkWebhook(ctx, p))
+		found = append(found, checkWebhook(ctx, c))
 	}
 	return found
 }
@@ -74,14 +74,14 @@ func isUnencrypted(to string) bool {
 }
 
 // checkWebhook reports the URL for LiveKit's webhooks and, if a node is running, checks that it is reachable.
-func checkWebhook(ctx context.Context, p *checkup) Finding {
+func checkWebhook(ctx context.Context, c *checkup) Finding {
 	const what = "livekit webhook"
-	at := p.publicEndpoints().Shared(nil).String() + "livekit/webhook"
+	at := c.publicEndpoints().Shared(nil).String() + "livekit/webhook"
 	hint := "to detect departures and restarts sooner, add this to LiveKit's configuration: webhook: {api_key: …, urls: [" + at + "]}"
-	if p.cfg.HTTP.PublicURL == "" && !p.cfg.Dev {
+	if c.cfg.HTTP.PublicURL == "" && !c.cfg.Dev {
 		return Finding{what, "warn", "the URL at which LiveKit servers reach this node is unknown", "set http.public_url; " + hint}
 	}
-	if !p.running {
+	if !c.running {
 		return Finding{what, "ok", at + ", once a node is running", hint}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)

@@ -26,14 +26,14 @@ func checkLogins(_ context.Context, p *checkup) []Finding {
 }
 
 // checkUserFiles warns of user files without users.
-func checkUserFiles(_ context.Context, p *checkup) (found []Finding) {
+func checkUserFiles(_ context.Context, c *checkup) (found []Finding) {
 	a, n := asn.DefaultConfig(), nkmedia.DefaultConfig()
-	if p.cfg.Section(asn.Name)(&a) != nil || p.cfg.Section(nkmedia.Name)(&n) != nil {
+	if c.cfg.Section(asn.Name)(&a) != nil || c.cfg.Section(nkmedia.Name)(&n) != nil {
 		return nil // already reported by validation
 	}
 	files := map[string]string{asn.Name: a.UserFile, nkmedia.Name: n.UserFile}
 	for _, dialect := range slices.Sorted(maps.Keys(files)) {
-		if name := files[dialect]; name != "" && p.dialectEnabled(dialect) && hasOnlyComments(name) {
+		if name := files[dialect]; name != "" && c.dialectEnabled(dialect) && hasOnlyComments(name) {
 			found = append(found, Finding{
 				"dialects." + dialect + ".user_file", "warn", name + " lists no users, so every password login is refused",
 				"add a line NAME:HASH; generate the hash with \"dragoman token hash\"",
@@ -59,8 +59,8 @@ func hasOnlyComments(name string) bool {
 }
 
 // checkLiveKitKeys checks that the LiveKit dialect has a key with which to verify tokens.
-func checkLiveKitKeys(_ context.Context, p *checkup) []Finding {
-	if !serve.LacksLiveKitKeys(&p.cfg) {
+func checkLiveKitKeys(_ context.Context, c *checkup) []Finding {
+	if !serve.LacksLiveKitKeys(&c.cfg) {
 		return nil
 	}
 	return []Finding{{

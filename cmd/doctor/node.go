@@ -18,15 +18,15 @@ import (
 )
 
 // checkNode reports whether a node is running, and records that for the later checks.
-func checkNode(ctx context.Context, p *checkup) []Finding {
+func checkNode(ctx context.Context, c *checkup) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	p.admin = "http://" + dialects.Reachable(p.cfg.Admin.Listen)
-	client := &ctl.Client{Base: p.admin}
+	c.admin = "http://" + dialects.Reachable(c.cfg.Admin.Listen)
+	client := &ctl.Client{Base: c.admin}
 	if err := client.Health(ctx, "livez"); err != nil {
 		return []Finding{{"node", "ok", "not running", ""}}
 	}
-	p.running = true
+	c.running = true
 	if err := client.Health(ctx, "readyz"); err != nil {
 		return []Finding{{"node", "warn", "running, but not ready for new clients: " + err.Error(), ""}}
 	}
@@ -34,12 +34,12 @@ func checkNode(ctx context.Context, p *checkup) []Finding {
 }
 
 // checkPending checks that a running node uses the current content of its configuration file.
-func checkPending(ctx context.Context, p *checkup) (found []Finding) {
+func checkPending(ctx context.Context, c *checkup) (found []Finding) {
 	const what = "running configuration"
-	if !p.running {
+	if !c.running {
 		return nil
 	}
-	pending, err := (&ctl.Client{Base: p.admin, Key: p.adminKey}).Pending(ctx)
+	pending, err := (&ctl.Client{Base: c.admin, Key: c.adminKey}).Pending(ctx)
 	if err != nil {
 		advice := "if the node runs an older version than this command, restart it"
 		if r, ok := errors.AsType[*ctl.Refusal](err); ok && r.Status == http.StatusUnauthorized {

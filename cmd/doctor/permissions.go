@@ -19,9 +19,9 @@ import (
 const mayRead, mayWrite, mayEnter = 4, 2, 1
 
 // checkReadable checks that the node's user can read the files that the configuration refers to.
-func checkReadable(_ context.Context, p *checkup) (found []Finding) {
-	for _, key := range slices.Sorted(maps.Keys(p.files)) {
-		name := p.files[key]
+func checkReadable(_ context.Context, c *checkup) (found []Finding) {
+	for _, key := range slices.Sorted(maps.Keys(c.files)) {
+		name := c.files[key]
 		if err := access(name, mayRead); errors.Is(err, fs.ErrPermission) {
 			found = append(found, Finding{cmp.Or(key, "configuration"), "fail", "user " + userName() + " cannot read " + name, grantAdvice(name)})
 		}

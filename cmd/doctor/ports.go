@@ -14,38 +14,38 @@ import (
 )
 
 // checkPorts checks that every listen address can be bound, unless the node is running.
-func checkPorts(ctx context.Context, p *checkup) []Finding {
-	if p.running {
+func checkPorts(ctx context.Context, c *checkup) []Finding {
+	if c.running {
 		return nil
 	}
 	type place struct{ what, network, address string }
 	var acmeListen string
-	if p.cfg.TLS.Mode == "acme" {
-		acmeListen = p.cfg.TLS.ACME.HTTPListen
+	if c.cfg.TLS.Mode == "acme" {
+		acmeListen = c.cfg.TLS.ACME.HTTPListen
 	}
 	places := []place{
-		{"http.listen", "tcp", p.cfg.HTTP.Listen},
-		{"admin.listen", "tcp", p.cfg.Admin.Listen},
-		{"admin.agent_listen", "tcp", p.cfg.Admin.AgentListen},
+		{"http.listen", "tcp", c.cfg.HTTP.Listen},
+		{"admin.listen", "tcp", c.cfg.Admin.Listen},
+		{"admin.agent_listen", "tcp", c.cfg.Admin.AgentListen},
 		{"tls.acme.http_listen", "tcp", acmeListen},
-		{"media.udp", "udp", p.cfg.Media.UDP},
-		{"media.tcp", "tcp", p.cfg.Media.TCP},
-		{"media.turn.udp", "udp", p.cfg.Media.TURN.UDP},
-		{"media.turn.tcp", "tcp", p.cfg.Media.TURN.TCP},
-		{"media.turn.tls", "tcp", p.cfg.Media.TURN.TLS},
+		{"media.udp", "udp", c.cfg.Media.UDP},
+		{"media.tcp", "tcp", c.cfg.Media.TCP},
+		{"media.turn.udp", "udp", c.cfg.Media.TURN.UDP},
+		{"media.turn.tcp", "tcp", c.cfg.Media.TURN.TCP},
+		{"media.turn.tls", "tcp", c.cfg.Media.TURN.TLS},
 	}
-	if p.cfg.Cluster.Enabled() {
+	if c.cfg.Cluster.Enabled() {
 		places = append(places,
-			place{"cluster.bind", "tcp", p.cfg.Cluster.Bind}, place{"cluster.bind", "udp", p.cfg.Cluster.Bind},
-			place{"cluster.link.listen", "tcp", p.cfg.Cluster.Link.Listen})
+			place{"cluster.bind", "tcp", c.cfg.Cluster.Bind}, place{"cluster.bind", "udp", c.cfg.Cluster.Bind},
+			place{"cluster.link.listen", "tcp", c.cfg.Cluster.Link.Listen})
 	}
-	for _, d := range p.cfg.Dialects {
+	for _, d := range c.cfg.Dialects {
 		if d.Enabled && d.Listen != "" {
 			places = append(places, place{"dialects." + d.Name + ".listen", "tcp", d.Listen})
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(p.raw)) {
-		places = append(places, place{key, "tcp", p.raw[key]})
+	for _, key := range slices.Sorted(maps.Keys(c.raw)) {
+		places = append(places, place{key, "tcp", c.raw[key]})
 	}
 	var found []Finding
 	for _, at := range places {

@@ -12,12 +12,12 @@ import (
 )
 
 // checkRecorder checks the directory, FFmpeg and the bucket of the recording service, without writing.
-func checkRecorder(ctx context.Context, p *checkup) []Finding {
-	r := p.cfg.Recorder
+func checkRecorder(ctx context.Context, c *checkup) []Finding {
+	r := c.cfg.Recorder
 	if r.Dir == "" {
 		var found []Finding
-		for _, room := range p.cfg.Rooms {
-			if room.AutoRecord && !p.cfg.Dev {
+		for _, room := range c.cfg.Rooms {
+			if room.AutoRecord && !c.cfg.Dev {
 				found = append(found, Finding{"recorder.dir", "warn", "not set: auto_record of room " + room.Name + " has no effect", "set recorder.dir"})
 			}
 		}
@@ -25,7 +25,7 @@ func checkRecorder(ctx context.Context, p *checkup) []Finding {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
-	found := []Finding{checkRecorderDir(p), checkFFmpeg(ctx, r.FFmpeg)}
+	found := []Finding{checkRecorderDir(c), checkFFmpeg(ctx, r.FFmpeg)}
 	if r.S3.Bucket == "" {
 		return found
 	}
@@ -35,11 +35,11 @@ func checkRecorder(ctx context.Context, p *checkup) []Finding {
 	return append(found, Finding{"recorder.s3", "ok", "bucket " + r.S3.Bucket + " exists and accepts the credentials", ""})
 }
 
-func checkRecorderDir(p *checkup) Finding {
+func checkRecorderDir(c *checkup) Finding {
 	const what = "recorder.dir"
-	dir := absolute(p.cfg.Recorder.Dir)
-	f := checkDirectory(p, what, dir)
-	if free, known := serve.DiskFree(nearestExisting(dir)); f.Grade == "ok" && known && free < uint64(p.cfg.Recorder.MinFree) {
+	dir := absolute(c.cfg.Recorder.Dir)
+	f := checkDirectory(c, what, dir)
+	if free, known := serve.DiskFree(nearestExisting(dir)); f.Grade == "ok" && known && free < uint64(c.cfg.Recorder.MinFree) {
 		return Finding{what, "fail", dir + " has less free space than recorder.min_free, so no recording starts", "free some space, or set recorder.keep"}
 	}
 	return f

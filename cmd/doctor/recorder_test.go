@@ -13,11 +13,11 @@ import (
 func TestCheckRecorder(t *testing.T) {
 	s3 := httptest.NewServer(http.NotFoundHandler())
 	defer s3.Close()
-	p := &checkup{cfg: config.Default()}
+	c := &checkup{cfg: config.Default()}
 	want := func(grades string) {
 		t.Helper()
 		var got []string
-		for _, f := range checkRecorder(t.Context(), p) {
+		for _, f := range checkRecorder(t.Context(), c) {
 			got = append(got, f.What+" "+f.Grade)
 		}
 		if strings.Join(got, ", ") != grades {
@@ -25,7 +25,7 @@ func TestCheckRecorder(t *testing.T) {
 		}
 	}
 	want("")
-	r := &p.cfg.Recorder
+	r := &c.cfg.Recorder
 	r.Dir, r.FFmpeg, r.MinFree = t.TempDir()+"/new", "", 0
 	want("recorder.dir ok, recorder.ffmpeg warn")
 	r.FFmpeg, r.S3 = "true", config.RecorderS3{Endpoint: s3.URL, Region: "here", Bucket: "missing", AccessKey: "a", Secret: "b"}

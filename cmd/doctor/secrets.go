@@ -12,16 +12,16 @@ import (
 )
 
 // checkSecrets checks the permissions of the configuration file and of the files that it refers to.
-func checkSecrets(_ context.Context, p *checkup) (found []Finding) {
-	for _, key := range slices.Sorted(maps.Keys(p.files)) {
-		name := p.files[key]
+func checkSecrets(_ context.Context, c *checkup) (found []Finding) {
+	for _, key := range slices.Sorted(maps.Keys(c.files)) {
+		name := c.files[key]
 		info, err := os.Stat(name)
 		if err != nil || key == "cluster.key_file" { // other checks cover these
 			continue
 		}
 		what, mode := cmp.Or(key, "configuration"), info.Mode().Perm()
 		lower := strings.ToLower(strings.ReplaceAll(key, "-", "_"))
-		open := key == "" && !p.inlineSecret || strings.HasSuffix(lower, "cert_file") || strings.HasSuffix(lower, "ca_file")
+		open := key == "" && !c.inlineSecret || strings.HasSuffix(lower, "cert_file") || strings.HasSuffix(lower, "ca_file")
 		switch {
 		case mode&0o002 != 0:
 			found = append(found, Finding{what, "fail", "every user of this host can modify " + name, restrictAdvice(name, info, "chmod o-rwx ")})

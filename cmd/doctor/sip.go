@@ -11,24 +11,24 @@ import (
 )
 
 // checkSIP checks the ports, the trunks and the prompts of dial-in.
-func checkSIP(ctx context.Context, p *checkup) []Finding {
-	s := p.cfg.SIP
+func checkSIP(ctx context.Context, c *checkup) []Finding {
+	s := c.cfg.SIP
 	if !s.Enabled() {
 		return nil
 	}
 	var found []Finding
 	for _, at := range [][3]string{{"sip.listen", "udp", s.Listen}, {"sip.listen", "tcp", s.Listen}, {"sip.tls_listen", "tcp", s.TLSListen}} {
 		if at[2] != "" {
-			found = append(found, checkSIPPort(ctx, p, at[0], at[1], at[2]))
+			found = append(found, checkSIPPort(ctx, c, at[0], at[1], at[2]))
 		}
 	}
 	if s.RTPPorts != "" {
 		found = append(found, checkRTPPorts(ctx, s))
 	}
-	if len(s.Trunks) == 0 && !p.cfg.Dev {
+	if len(s.Trunks) == 0 && !c.cfg.Dev {
 		found = append(found, Finding{"sip.trunks", "warn", "is empty: only trunks created through LiveKit's API can call", "add the provider or the PBX to sip.trunks"})
 	}
-	if s.Number == "" && !p.cfg.Dev {
+	if s.Number == "" && !c.cfg.Dev {
 		found = append(found, Finding{"sip.number", "warn", "not set: invitations do not mention dial-in", "set sip.number to the number that callers dial"})
 	}
 	if err := serve.CheckSIPPrompts(s.Prompts); err != nil {
@@ -38,18 +38,18 @@ func checkSIP(ctx context.Context, p *checkup) []Finding {
 }
 
 // checkSIPPort checks that a port is free or, if the node is running, in use.
-func checkSIPPort(ctx context.Context, p *checkup, key, network, address string) Finding {
+func checkSIPPort(ctx context.Context, c *checkup, key, network, address string) Finding {
 	place, err := network+" "+address, tryListen(ctx, network, address)
 	switch _, port, _ := net.SplitHostPort(address); {
 	case port == "0":
 		return Finding{key, "ok", place + " selects a free port", ""}
-	case p.running && err == nil:
+	case c.running && err == nil:
 		return Finding{key, "warn", "the running node does not listen on " + place, "restart the node"}
-	case p.running:
+	case c.running:
 		return Finding{key, "ok", place + " is open", ""}
 	case err == nil:
 		return Finding{key, "ok", place + " is free", ""}
-	case p.cfg.Dev && address == config.DevSIPListen:
+	case c.cfg.Dev && address == config.DevSIPListen:
 		return Finding{key, "warn", place + " is in use, so dial-in is off", listenAdvice(key, err)}
 	}
 	return Finding{key, "fail", fmt.Sprintf("cannot listen on %s: %v", place, err), listenAdvice(key, err)}

@@ -14,10 +14,10 @@ func TestSIPPortsInUse(t *testing.T) {
 	for port%2 == 1 {
 		port, _ = vacant.Port() // listening reports a failure
 	}
-	p := &checkup{cfg: config.Development()}
-	p.cfg.SIP.Listen, p.cfg.SIP.RTPPorts = fmt.Sprint("127.0.0.1:", port), fmt.Sprintf("%d-%[1]d", port)
+	c := &checkup{cfg: config.Development()}
+	c.cfg.SIP.Listen, c.cfg.SIP.RTPPorts = fmt.Sprint("127.0.0.1:", port), fmt.Sprintf("%d-%[1]d", port)
 	grades := func() (all string) {
-		for _, f := range checkSIP(t.Context(), p) {
+		for _, f := range checkSIP(t.Context(), c) {
 			all += f.Grade + " "
 		}
 		return all
@@ -25,7 +25,7 @@ func TestSIPPortsInUse(t *testing.T) {
 	if got := grades(); got != "ok ok warn " {
 		t.Errorf("with one free RTP port: %s", got)
 	}
-	taken, err := net.ListenPacket("udp", p.cfg.SIP.Listen)
+	taken, err := net.ListenPacket("udp", c.cfg.SIP.Listen)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,10 +10,10 @@ import (
 )
 
 // checkStop warns if systemd would kill the node before its drain ends.
-func checkStop(_ context.Context, p *checkup) []Finding {
+func checkStop(_ context.Context, c *checkup) []Finding {
 	const usual = 90 * time.Second // DefaultTimeoutStopSec
-	needs := p.cfg.Drain.Timeout + p.cfg.Drain.Spread
-	if !p.systemd || needs <= usual || p.notifies {
+	needs := c.cfg.Drain.Timeout + c.cfg.Drain.Spread
+	if !c.systemd || needs <= usual || c.notifies {
 		return nil
 	}
 	return []Finding{{

@@ -16,12 +16,12 @@ const (
 )
 
 // checkDisk checks the free space on the file system of the data directory.
-func checkDisk(_ context.Context, p *checkup) []Finding {
+func checkDisk(_ context.Context, c *checkup) []Finding {
 	var s unix.Statfs_t
-	if p.cfg.DataDir == "" || unix.Statfs(nearestExisting(p.cfg.DataDir), &s) != nil || s.Blocks == 0 {
+	if c.cfg.DataDir == "" || unix.Statfs(nearestExisting(c.cfg.DataDir), &s) != nil || s.Blocks == 0 {
 		return nil // checkData reports an unusable directory, and some file systems have no size
 	}
-	return []Finding{gradeDisk(p.cfg.DataDir, s.Bavail*uint64(s.Bsize), s.Files > 0 && s.Ffree == 0)}
+	return []Finding{gradeDisk(c.cfg.DataDir, s.Bavail*uint64(s.Bsize), s.Files > 0 && s.Ffree == 0)}
 }
 
 // gradeDisk grades the free space, in bytes.
@@ -40,11 +40,11 @@ func gradeDisk(dir string, free uint64, noInodes bool) Finding {
 }
 
 // checkSystem checks system limits that matter only under load.
-func checkSystem(_ context.Context, p *checkup) []Finding {
+func checkSystem(_ context.Context, c *checkup) []Finding {
 	var found []Finding
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err == nil {
-		if soft, hard, both := strings.Cut(p.unit.last("LimitNOFILE"), ":"); soft != "" {
+		if soft, hard, both := strings.Cut(c.unit.last("LimitNOFILE"), ":"); soft != "" {
 			if !both {
 				hard = soft
 			}
@@ -58,7 +58,7 @@ func checkSystem(_ context.Context, p *checkup) []Finding {
 		found = append(found, f)
 	}
 	for _, key := range []string{"net.core.rmem_max", "net.core.wmem_max"} {
-		data, err := os.ReadFile(p.kernel + "/" + strings.ReplaceAll(key, ".", "/"))
+		data, err := os.ReadFile(c.kernel + "/" + strings.ReplaceAll(key, ".", "/"))
 		n, bad := strconv.Atoi(strings.TrimSpace(string(data)))
 		if err != nil || bad != nil {
 			continue // not exposed in this container

@@ -9,8 +9,8 @@ import (
 
 // TestDoctorAndSmallBuffers uses a fake /proc/sys, because a test cannot change the kernel's limits.
 func TestDoctorAndSmallBuffers(t *testing.T) {
-	p := &checkup{kernel: t.TempDir()}
-	core := filepath.Join(p.kernel, "net", "core")
+	c := &checkup{kernel: t.TempDir()}
+	core := filepath.Join(c.kernel, "net", "core")
 	if err := os.MkdirAll(core, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -20,7 +20,7 @@ func TestDoctorAndSmallBuffers(t *testing.T) {
 		}
 	}
 	var advice []string
-	for _, f := range checkSystem(t.Context(), p) {
+	for _, f := range checkSystem(t.Context(), c) {
 		if f.What == "udp buffer" && f.Grade == "warn" {
 			advice = append(advice, f.Advice)
 		}

@@ -123,10 +123,10 @@ func isBelow(path string, dirs ...string) bool {
 }
 
 // checkSandbox checks that the unit's sandbox, which does not apply to the doctor, allows the configured paths.
-func checkSandbox(_ context.Context, p *checkup) (found []Finding) {
+func checkSandbox(_ context.Context, c *checkup) (found []Finding) {
 	const what = "systemd unit"
-	dirs := []string{p.cfg.DataDir, p.cfg.Transcripts.Dir, p.cfg.Recorder.Dir}
-	if file := serve.SQLiteFile(p.cfg); file != "" {
+	dirs := []string{c.cfg.DataDir, c.cfg.Transcripts.Dir, c.cfg.Recorder.Dir}
+	if file := serve.SQLiteFile(c.cfg); file != "" {
 		dirs = append(dirs, filepath.Dir(file))
 	}
 	dirs = slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" })
@@ -134,22 +134,22 @@ func checkSandbox(_ context.Context, p *checkup) (found []Finding) {
 		dirs[i] = absolute(dir)
 	}
 	dirs = slices.Compact(slices.Sorted(slices.Values(dirs)))
-	writable := slices.Concat(p.unit.stateDirs(), p.unit["ReadWritePaths"], p.unit["BindPaths"])
-	for _, name := range p.unit["LogsDirectory"] {
+	writable := slices.Concat(c.unit.stateDirs(), c.unit["ReadWritePaths"], c.unit["BindPaths"])
+	for _, name := range c.unit["LogsDirectory"] {
 		writable = append(writable, filepath.Join("/var/log", name))
 	}
 	for _, dir := range dirs {
-		if p.unit.last("ProtectSystem") == "strict" && !isBelow(dir, writable...) {
+		if c.unit.last("ProtectSystem") == "strict" && !isBelow(dir, writable...) {
 			found = append(found, Finding{
 				what, "fail", "ProtectSystem=strict makes " + dir + " read-only for the node",
 				"add ReadWritePaths=" + dir + " with \"systemctl edit dragoman\", or use a directory below /var/lib/dragoman",
 			})
 		}
 	}
-	if !slices.Contains([]string{"yes", "true", "on", "1"}, p.unit.last("ProtectHome")) {
+	if !slices.Contains([]string{"yes", "true", "on", "1"}, c.unit.last("ProtectHome")) {
 		return found
 	}
-	for _, name := range append(slices.Sorted(maps.Values(p.files)), dirs...) {
+	for _, name := range append(slices.Sorted(maps.Values(c.files)), dirs...) {
 		if isBelow(name, "/home", "/root", "/run/user") {
 			found = append(found, Finding{what, "fail", "ProtectHome= hides " + name + " from the node", "move it out of the home directory"})
 		}

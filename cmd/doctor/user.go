@@ -8,13 +8,13 @@ import (
 )
 
 // checkUser reports the user whose permissions the checks have.
-func checkUser(_ context.Context, p *checkup) []Finding {
+func checkUser(_ context.Context, c *checkup) []Finding {
 	const what = "user"
 	text := "the checks run as user " + userName()
-	switch service := p.unit.last("User"); {
+	switch service := c.unit.last("User"); {
 	case service != "" && service != userName() && service != strconv.Itoa(os.Geteuid()):
 		return []Finding{{what, "warn", text + ", but the service runs as " + service, "run the doctor as root and without --user"}}
-	case os.Geteuid() == 0 && !p.cfg.Dev && !p.namedUser && p.unit == nil:
+	case os.Geteuid() == 0 && !c.cfg.Dev && !c.namedUser && c.unit == nil:
 		return []Finding{{what, "warn", text + ", who can access every file", "pass --user with the user that runs the node; otherwise the advice on permissions may lock that user out"}}
 	}
 	return []Finding{{what, "ok", text, ""}}

@@ -32,14 +32,14 @@ func TestUnit(t *testing.T) {
 	if u := readUnit(root, write(t, "other.yaml", "")); u != nil {
 		t.Error("the unit applies to another configuration")
 	}
-	p := &checkup{unit: readUnit(root, file)}
-	if got := defaultUser(p.unit, ""); got != "meet" {
+	c := &checkup{unit: readUnit(root, file)}
+	if got := defaultUser(c.unit, ""); got != "meet" {
 		t.Errorf("got user %q, want meet", got)
 	}
-	contains(t, fmt.Sprint(checkUser(t.Context(), p)), "warn", "the service runs as meet")
+	contains(t, fmt.Sprint(checkUser(t.Context(), c)), "warn", "the service runs as meet")
 	for dir, want := range map[string]int{"/var/lib/dragoman": 0, "/srv/meet/data": 0, "/srv/meeting": 1, "/home/ann/data": 2} {
-		p.cfg.DataDir = dir
-		if found := checkSandbox(t.Context(), p); len(found) != want {
+		c.cfg.DataDir = dir
+		if found := checkSandbox(t.Context(), c); len(found) != want {
 			t.Errorf("%s: got %v, want %d findings", dir, found, want)
 		}
 	}

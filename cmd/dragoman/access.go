@@ -10,7 +10,7 @@ import (
 	"dragoman/dialects/admin"
 )
 
-func roomInvite(n *adminTarget) *cobra.Command {
+func roomInvite(t *adminTarget) *cobra.Command {
 	var validFor time.Duration
 	var revoke string
 	c := &cobra.Command{
@@ -18,7 +18,7 @@ func roomInvite(n *adminTarget) *cobra.Command {
 		Long: "Prints an invitation code. A client of any dialect sends it as the room's password.\n" +
 			"The room need not exist yet: until the code expires, a room that a client creates under that name requires an invitation.",
 		RunE: func(c *cobra.Command, args []string) error {
-			client, err := n.client()
+			client, err := t.client()
 			if err != nil {
 				return err
 			}
@@ -31,14 +31,14 @@ func roomInvite(n *adminTarget) *cobra.Command {
 			}
 			return err
 		},
-		ValidArgsFunction: n.completeRooms,
+		ValidArgsFunction: t.completeRooms,
 	}
 	c.Flags().DurationVar(&validFor, "valid-for", 24*time.Hour, "time until the code expires")
 	c.Flags().StringVar(&revoke, "revoke", "", "invalidate this `code` instead of creating one")
 	return c
 }
 
-func roomLink(n *adminTarget) *cobra.Command {
+func roomLink(t *adminTarget) *cobra.Command {
 	var (
 		moderator bool
 		validFor  time.Duration
@@ -49,7 +49,7 @@ func roomLink(n *adminTarget) *cobra.Command {
 		Long: "Prints a link to the lobby page that replaces the room's password. A guest still passes the waiting room.\n" +
 			"The link starts with http.public_url.",
 		RunE: func(c *cobra.Command, args []string) error {
-			client, err := n.client()
+			client, err := t.client()
 			if err != nil {
 				return err
 			}
@@ -62,7 +62,7 @@ func roomLink(n *adminTarget) *cobra.Command {
 			}
 			return err
 		},
-		ValidArgsFunction: n.completeRooms,
+		ValidArgsFunction: t.completeRooms,
 	}
 	c.Flags().BoolVar(&moderator, "moderator", false, "grant the moderator role")
 	c.Flags().DurationVar(&validFor, "valid-for", 7*24*time.Hour, "time until the link expires; 0 for never")
@@ -70,16 +70,16 @@ func roomLink(n *adminTarget) *cobra.Command {
 	return c
 }
 
-func roomUnban(n *adminTarget) *cobra.Command {
+func roomUnban(t *adminTarget) *cobra.Command {
 	return &cobra.Command{
 		Use: "unban ROOM", Short: "Lift all bans in a room", Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			client, err := n.client()
+			client, err := t.client()
 			if err != nil {
 				return err
 			}
 			return client.LiftBans(c.Context(), args[0])
 		},
-		ValidArgsFunction: n.completeRooms,
+		ValidArgsFunction: t.completeRooms,
 	}
 }

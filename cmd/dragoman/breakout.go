@@ -15,8 +15,8 @@ import (
 
 func breakoutCommand() *cobra.Command {
 	c := &cobra.Command{Use: "breakout", Short: "Split a room into breakout rooms"}
-	n := nodeFlags(c)
-	c.AddCommand(breakoutOpen(n), breakoutList(n), breakoutAssign(n), breakoutClose(n))
+	t := nodeFlags(c)
+	c.AddCommand(breakoutOpen(t), breakoutList(t), breakoutAssign(t), breakoutClose(t))
 	return c
 }
 
@@ -142,14 +142,14 @@ func writeBreakouts(t *table, b admin.Breakouts) {
 	}
 }
 
-func breakoutAssign(n *adminTarget) *cobra.Command {
+func breakoutAssign(t *adminTarget) *cobra.Command {
 	return &cobra.Command{
 		Use: "assign ROOM WHO [GROUP]", Short: "Move a participant to a breakout room, or back to the main room", Args: cobra.RangeArgs(2, 3),
 		Long: "Moves a participant to the breakout room GROUP or, without GROUP, to the main room. WHO and GROUP are\n" +
 			"names, or IDs from \"dragoman breakout list -o json\".",
-		ValidArgsFunction: n.completeRooms,
+		ValidArgsFunction: t.completeRooms,
 		RunE: func(c *cobra.Command, args []string) error {
-			client, err := n.client()
+			client, err := t.client()
 			if err != nil {
 				return err
 			}
@@ -186,12 +186,12 @@ func findGroup(b admin.Breakouts, group string) (string, error) {
 	return "", usageError{fmt.Errorf("%d breakout rooms are named %q: specify one by ID: %s", len(found), group, strings.Join(found, ", "))}
 }
 
-func breakoutClose(n *adminTarget) *cobra.Command {
+func breakoutClose(t *adminTarget) *cobra.Command {
 	return &cobra.Command{
 		Use: "close ROOM", Short: "Close the breakout rooms and return their participants to the main room", Args: cobra.ExactArgs(1),
-		ValidArgsFunction: n.completeRooms,
+		ValidArgsFunction: t.completeRooms,
 		RunE: func(c *cobra.Command, args []string) error {
-			client, err := n.client()
+			client, err := t.client()
 			if err != nil {
 				return err
 			}

@@ -14,21 +14,21 @@ import (
 const completionTimeout = time.Second
 
 // completeFrom returns the completions that list fetches from the node, or none if the request fails.
-func (n *adminTarget) completeFrom(list func(ctx context.Context, client *ctl.Client) []string) ([]string, cobra.ShellCompDirective) {
+func (t *adminTarget) completeFrom(list func(ctx context.Context, client *ctl.Client) []string) ([]string, cobra.ShellCompDirective) {
 	ctx, cancel := context.WithTimeout(context.Background(), completionTimeout)
 	defer cancel()
-	client, err := n.client()
+	client, err := t.client()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	return list(ctx, client), cobra.ShellCompDirectiveNoFileComp
 }
 
-func (n *adminTarget) completeRooms(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+func (t *adminTarget) completeRooms(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return n.completeFrom(func(ctx context.Context, client *ctl.Client) (names []string) {
+	return t.completeFrom(func(ctx context.Context, client *ctl.Client) (names []string) {
 		if rooms, err := client.Rooms(ctx); err == nil {
 			for _, r := range rooms {
 				names = append(names, r.ID)
@@ -39,11 +39,11 @@ func (n *adminTarget) completeRooms(_ *cobra.Command, args []string, _ string) (
 }
 
 // completeParticipants completes a room name, and then the names of its participants.
-func (n *adminTarget) completeParticipants(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+func (t *adminTarget) completeParticipants(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 	if len(args) == 0 {
-		return n.completeRooms(c, args, typed)
+		return t.completeRooms(c, args, typed)
 	}
-	return n.completeFrom(func(ctx context.Context, client *ctl.Client) (names []string) {
+	return t.completeFrom(func(ctx context.Context, client *ctl.Client) (names []string) {
 		if r, err := client.Room(ctx, args[0]); err == nil {
 			for _, p := range slices.Concat(r.Participants, r.Hidden) {
 				names = append(names, p.Name)
@@ -53,11 +53,11 @@ func (n *adminTarget) completeParticipants(c *cobra.Command, args []string, type
 	})
 }
 
-func (n *adminTarget) completeNodes(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+func (t *adminTarget) completeNodes(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return n.completeFrom(func(ctx context.Context, client *ctl.Client) (names []string) {
+	return t.completeFrom(func(ctx context.Context, client *ctl.Client) (names []string) {
 		if nodes, err := client.Nodes(ctx); err == nil {
 			for _, one := range nodes {
 				names = append(names, one.Name)

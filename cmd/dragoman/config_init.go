@@ -83,17 +83,17 @@ type prompter struct {
 	out io.Writer
 }
 
-func (q prompter) ask(to *string, text, usual string) error {
+func (p prompter) ask(to *string, text, usual string) error {
 	if *to != "" {
 		return nil
 	}
 	if usual != "" {
 		text += " [" + usual + "]"
 	}
-	if _, err := fmt.Fprint(q.out, text+": "); err != nil {
+	if _, err := fmt.Fprint(p.out, text+": "); err != nil {
 		return err
 	}
-	line, err := q.in.ReadString('\n')
+	line, err := p.in.ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
@@ -102,22 +102,22 @@ func (q prompter) ask(to *string, text, usual string) error {
 }
 
 // askCertificate prompts for the source of the certificate, unless a flag has set it.
-func (q prompter) askCertificate(s *config.Setup) error {
+func (p prompter) askCertificate(s *config.Setup) error {
 	source := s.Proxy
 	if s.ACME {
 		source = "acme"
 	} else if s.CertFile != "" {
 		source = "files"
 	}
-	if err := q.ask(&source, "Source of the TLS certificate: a reverse proxy ("+strings.Join(config.Proxies(), ", ")+"), acme or files", "nginx"); err != nil {
+	if err := p.ask(&source, "Source of the TLS certificate: a reverse proxy ("+strings.Join(config.Proxies(), ", ")+"), acme or files", "nginx"); err != nil {
 		return err
 	}
 	switch source = strings.ToLower(source); source {
 	case "acme":
 		s.ACME = true
-		return q.ask(&s.ACMEMail, "Email address for Let's Encrypt (optional; continuing accepts its terms)", "")
+		return p.ask(&s.ACMEMail, "Email address for Let's Encrypt (optional; continuing accepts its terms)", "")
 	case "files", "none":
-		return errors.Join(q.ask(&s.CertFile, "File with the certificate and its chain", ""), q.ask(&s.KeyFile, "File with the certificate's private key", ""))
+		return errors.Join(p.ask(&s.CertFile, "File with the certificate and its chain", ""), p.ask(&s.KeyFile, "File with the certificate's private key", ""))
 	}
 	s.Proxy = source
 	return nil
@@ -125,18 +125,18 @@ func (q prompter) askCertificate(s *config.Setup) error {
 
 // askSetup prompts for the site-specific values. It stops if the domain is left empty.
 func askSetup(s *config.Setup, dialects *[]string, in io.Reader, out io.Writer) error {
-	q := prompter{bufio.NewReader(in), out}
-	if err := q.ask(&s.Domain, "Host name at which clients reach the node, such as meet.example.org (empty writes all defaults)", ""); err != nil || s.Domain == "" {
+	p := prompter{bufio.NewReader(in), out}
+	if err := p.ask(&s.Domain, "Host name at which clients reach the node, such as meet.example.org (empty writes all defaults)", ""); err != nil || s.Domain == "" {
 		return err
 	}
-	if err := q.askCertificate(s); err != nil {
+	if err := p.askCertificate(s); err != nil {
 		return err
 	}
 	if len(*dialects) > 0 {
 		return nil
 	}
 	var all string
-	err := q.ask(&all, "Dialects to enable, separated by spaces (NAME=HOST keeps the host name of an old server)", "all")
+	err := p.ask(&all, "Dialects to enable, separated by spaces (NAME=HOST keeps the host name of an old server)", "all")
 	if all != "all" {
 		*dialects = strings.Fields(strings.ReplaceAll(all, ",", " "))
 	}

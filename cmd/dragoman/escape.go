@@ -13,8 +13,8 @@ import (
 type escapingWriter struct{ to io.Writer }
 
 // Write implements io.Writer.
-func (p escapingWriter) Write(data []byte) (int, error) {
-	if _, err := io.WriteString(p.to, escapeControl(string(data), "\n\t")); err != nil {
+func (w escapingWriter) Write(data []byte) (int, error) {
+	if _, err := io.WriteString(w.to, escapeControl(string(data), "\n\t")); err != nil {
 		return 0, err
 	}
 	return len(data), nil

@@ -17,11 +17,11 @@ func healthcheckCommand() *cobra.Command {
 		Long: "Exits with 0 if the node is alive or, with --ready, if it accepts new clients. It prints\n" +
 			"only errors.",
 	}
-	n := nodeFlags(c)
+	t := nodeFlags(c)
 	c.Flags().BoolVar(&ready, "ready", false, "check readiness instead of liveness")
 	c.Flags().DurationVar(&timeout, "timeout", 3*time.Second, "timeout of the request")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		client, err := n.client()
+		client, err := t.client()
 		if err != nil {
 			return err
 		}

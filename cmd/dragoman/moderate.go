@@ -13,45 +13,45 @@ import (
 	"dragoman/dialects/admin"
 )
 
-func roomKick(n *adminTarget) *cobra.Command {
+func roomKick(t *adminTarget) *cobra.Command {
 	var kick admin.Kick
 	c := &cobra.Command{
 		Use: "kick ROOM WHO", Short: "Kick a participant from a room", Args: cobra.ExactArgs(2),
 		Long: "Kicks a participant from a room. WHO is a display name, or an ID from \"dragoman room show\".",
 		RunE: func(c *cobra.Command, args []string) error {
-			return withParticipants(c.Context(), n, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
+			return withParticipants(c.Context(), t, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
 				kick.Participant = ids[0]
 				return client.Kick(c.Context(), args[0], kick)
 			})
 		},
-		ValidArgsFunction: n.completeParticipants,
+		ValidArgsFunction: t.completeParticipants,
 	}
 	c.Flags().BoolVar(&kick.Ban, "ban", false, "refuse this user, or this guest's address, until the room ends or \"room unban\" is run")
 	c.Flags().StringVar(&kick.Reason, "reason", "", "reason shown to the participant, if the client supports it")
 	return c
 }
 
-func roomBan(n *adminTarget) *cobra.Command {
+func roomBan(t *adminTarget) *cobra.Command {
 	return &cobra.Command{
 		Use: "ban ROOM WHO", Short: "Kick a participant, and refuse its user or address", Args: cobra.ExactArgs(2),
 		Long: "Kicks a participant, and refuses this user, or this guest's address, until the room ends or \"room unban\" is run.\n" +
 			"WHO is a display name, or an ID from \"dragoman room show\".",
 		RunE: func(c *cobra.Command, args []string) error {
-			return withParticipants(c.Context(), n, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
+			return withParticipants(c.Context(), t, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
 				return client.Kick(c.Context(), args[0], admin.Kick{Participant: ids[0], Ban: true})
 			})
 		},
-		ValidArgsFunction: n.completeParticipants,
+		ValidArgsFunction: t.completeParticipants,
 	}
 }
 
-func roomAdmit(n *adminTarget) *cobra.Command {
+func roomAdmit(t *adminTarget) *cobra.Command {
 	var reject bool
 	c := &cobra.Command{
 		Use: "admit ROOM WHO…", Short: "Admit participants from the waiting room", Args: cobra.MinimumNArgs(2),
 		Long: "Admits participants from the waiting room. WHO is a display name, or an ID from \"dragoman room show\".",
 		RunE: func(c *cobra.Command, args []string) error {
-			return withParticipants(c.Context(), n, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
+			return withParticipants(c.Context(), t, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
 				for _, id := range ids {
 					if err := client.Admit(c.Context(), args[0], admin.Admit{Participant: id, Reject: reject}); err != nil {
 						return err
@@ -60,19 +60,19 @@ func roomAdmit(n *adminTarget) *cobra.Command {
 				return nil
 			})
 		},
-		ValidArgsFunction: n.completeParticipants,
+		ValidArgsFunction: t.completeParticipants,
 	}
 	c.Flags().BoolVar(&reject, "reject", false, "disconnect the participants instead")
 	return c
 }
 
-func roomMute(n *adminTarget, off bool) *cobra.Command {
+func roomMute(t *adminTarget, off bool) *cobra.Command {
 	var video, ask bool
 	c := &cobra.Command{
 		Use: "mute ROOM [WHO…]", Short: "Force-mute participants, by default all except moderators", Args: cobra.MinimumNArgs(1),
 		Long: "Force-mutes the named participants, or all except moderators. Their media is not forwarded until\n" +
 			"\"dragoman room unmute\". WHO is a display name, or an ID from \"dragoman room show\".",
-		ValidArgsFunction: n.completeParticipants,
+		ValidArgsFunction: t.completeParticipants,
 	}
 	if off {
 		c.Use, c.Short = "unmute ROOM [WHO…]", "Lift a forced mute"
@@ -82,7 +82,7 @@ func roomMute(n *adminTarget, off bool) *cobra.Command {
 	}
 	c.Flags().BoolVar(&video, "video", false, "apply to video instead of audio")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		return withParticipants(c.Context(), n, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
+		return withParticipants(c.Context(), t, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
 			mute := admin.Mute{Participants: ids, Track: "audio", Force: !ask, Off: off}
 			if video {
 				mute.Track = "video"
@@ -93,17 +93,17 @@ func roomMute(n *adminTarget, off bool) *cobra.Command {
 	return c
 }
 
-func roomLock(n *adminTarget, on bool) *cobra.Command {
+func roomLock(t *adminTarget, on bool) *cobra.Command {
 	c := &cobra.Command{
 		Use: "lock ROOM", Short: "Lock a room; joining then requires the moderator password", Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			client, err := n.client()
+			client, err := t.client()
 			if err != nil {
 				return err
 			}
 			return client.Lock(c.Context(), args[0], on)
 		},
-		ValidArgsFunction: n.completeRooms,
+		ValidArgsFunction: t.completeRooms,
 	}
 	if !on {
 		c.Use, c.Short = "unlock ROOM", "Unlock a room"
@@ -111,7 +111,7 @@ func roomLock(n *adminTarget, on bool) *cobra.Command {
 	return c
 }
 
-func roomMove(n *adminTarget) *cobra.Command {
+func roomMove(t *adminTarget) *cobra.Command {
 	var force bool
 	c := &cobra.Command{
 		Use: "move ROOM WHO OTHER", Short: "Invite a participant to another room, or move it there", Args: cobra.ExactArgs(3),
@@ -119,19 +119,19 @@ func roomMove(n *adminTarget) *cobra.Command {
 			"are. With --force, the server moves a client of any dialect without a reconnect. WHO is a display name,\n" +
 			"or an ID from \"dragoman room show\".",
 		RunE: func(c *cobra.Command, args []string) error {
-			return withParticipants(c.Context(), n, args[0], args[1:2], func(client *ctl.Client, ids []bridge.ParticipantID) error {
+			return withParticipants(c.Context(), t, args[0], args[1:2], func(client *ctl.Client, ids []bridge.ParticipantID) error {
 				return client.Move(c.Context(), args[0], admin.Move{Participant: ids[0], Room: args[2], Force: force})
 			})
 		},
-		ValidArgsFunction: n.completeParticipants,
+		ValidArgsFunction: t.completeParticipants,
 	}
 	c.Flags().BoolVar(&force, "force", false, "move the participant instead of inviting it; it needs no password for OTHER")
 	return c
 }
 
 // withParticipants resolves display names or IDs in a room, and calls do with the IDs.
-func withParticipants(ctx context.Context, n *adminTarget, room string, named []string, do func(*ctl.Client, []bridge.ParticipantID) error) error {
-	client, err := n.client()
+func withParticipants(ctx context.Context, t *adminTarget, room string, named []string, do func(*ctl.Client, []bridge.ParticipantID) error) error {
+	client, err := t.client()
 	if err != nil {
 		return err
 	}

@@ -12,8 +12,8 @@ import (
 
 func nodeCommand() *cobra.Command {
 	c := &cobra.Command{Use: "node", Short: "Manage nodes through the admin API"}
-	n := nodeFlags(c)
-	c.AddCommand(nodeList(n), nodeDrain(n), nodeUndrain(n), nodeReload(n))
+	t := nodeFlags(c)
+	c.AddCommand(nodeList(t), nodeDrain(t), nodeUndrain(t), nodeReload(t))
 	return c
 }
 
@@ -62,28 +62,28 @@ func formatBrokenLinks(links []admin.BrokenLink) string {
 	return cmp.Or(strings.Join(all, ", "), "-")
 }
 
-func nodeDrain(n *adminTarget) *cobra.Command {
+func nodeDrain(t *adminTarget) *cobra.Command {
 	var undo bool
 	c := &cobra.Command{
-		Use: "drain [NODE]", Short: "Drain a node for maintenance", Args: cobra.MaximumNArgs(1), ValidArgsFunction: n.completeNodes,
+		Use: "drain [NODE]", Short: "Drain a node for maintenance", Args: cobra.MaximumNArgs(1), ValidArgsFunction: t.completeNodes,
 		Long: "Drains NODE, by default the node at --url. No new meetings start on it. In a cluster it accepts\n" +
 			"no new clients, and its rooms move to other nodes. After drain.timeout its remaining clients are\n" +
 			"disconnected, spread over drain.spread, and must reconnect. The process keeps running.",
-		RunE: func(c *cobra.Command, args []string) error { return drain(c, n, args, !undo) },
+		RunE: func(c *cobra.Command, args []string) error { return drain(c, t, args, !undo) },
 	}
 	c.Flags().BoolVar(&undo, "undrain", false, "cancel the drain")
 	return c
 }
 
-func nodeUndrain(n *adminTarget) *cobra.Command {
+func nodeUndrain(t *adminTarget) *cobra.Command {
 	return &cobra.Command{
-		Use: "undrain [NODE]", Short: "Cancel the drain of a node", Args: cobra.MaximumNArgs(1), ValidArgsFunction: n.completeNodes,
-		RunE: func(c *cobra.Command, args []string) error { return drain(c, n, args, false) },
+		Use: "undrain [NODE]", Short: "Cancel the drain of a node", Args: cobra.MaximumNArgs(1), ValidArgsFunction: t.completeNodes,
+		RunE: func(c *cobra.Command, args []string) error { return drain(c, t, args, false) },
 	}
 }
 
-func drain(c *cobra.Command, n *adminTarget, args []string, on bool) error {
-	client, err := n.client()
+func drain(c *cobra.Command, t *adminTarget, args []string, on bool) error {
+	client, err := t.client()
 	if err != nil {
 		return err
 	}

@@ -60,14 +60,14 @@ func formatTime(t time.Time) string {
 	return t.Local().Format(time.DateTime)
 }
 
-func roomPeer(n *adminTarget) *cobra.Command {
+func roomPeer(t *adminTarget) *cobra.Command {
 	var server, theirs string
 	c := &cobra.Command{
-		Use: "peer ROOM --server NAME", Short: "Federate a room with a room on a LiveKit server", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
+		Use: "peer ROOM --server NAME", Short: "Federate a room with a room on a LiveKit server", Args: cobra.ExactArgs(1), ValidArgsFunction: t.completeRooms,
 		Long: "Federates a room with a room on one of the servers in the configuration key livekit. The peering\n" +
 			"is stored with the room, and applies to all nodes of a cluster.",
 		RunE: func(c *cobra.Command, args []string) error {
-			return withServer(c.Context(), n, server, func(client *ctl.Client, server string) error {
+			return withServer(c.Context(), t, server, func(client *ctl.Client, server string) error {
 				return client.Peer(c.Context(), args[0], server, theirs)
 			})
 		},
@@ -77,14 +77,14 @@ func roomPeer(n *adminTarget) *cobra.Command {
 	return c
 }
 
-func roomUnpeer(n *adminTarget) *cobra.Command {
+func roomUnpeer(t *adminTarget) *cobra.Command {
 	var server string
 	c := &cobra.Command{
-		Use: "unpeer ROOM --server NAME", Short: "End a room's federation with a LiveKit server", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
+		Use: "unpeer ROOM --server NAME", Short: "End a room's federation with a LiveKit server", Args: cobra.ExactArgs(1), ValidArgsFunction: t.completeRooms,
 		Long: "Ends a room's federation with a LiveKit server. A peering that comes from the configuration\n" +
 			"stays disabled until the room ends.",
 		RunE: func(c *cobra.Command, args []string) error {
-			return withServer(c.Context(), n, server, func(client *ctl.Client, server string) error {
+			return withServer(c.Context(), t, server, func(client *ctl.Client, server string) error {
 				return client.Unpeer(c.Context(), args[0], server)
 			})
 		},
@@ -98,8 +98,8 @@ func serverFlag(c *cobra.Command, server *string) {
 }
 
 // withServer calls do with the name of a configured LiveKit server. named may be empty if only one is configured.
-func withServer(ctx context.Context, n *adminTarget, named string, do func(client *ctl.Client, server string) error) error {
-	client, err := n.client()
+func withServer(ctx context.Context, t *adminTarget, named string, do func(client *ctl.Client, server string) error) error {
+	client, err := t.client()
 	if err != nil {
 		return err
 	}

@@ -22,16 +22,16 @@ func recorderCommand() *cobra.Command {
 		Use: "recorder", Short: "Record meetings' audio and video through the admin API",
 		Example: "  dragoman recorder start standup\n  dragoman recorder stop standup\n  dragoman recorder list\n  dragoman recorder download ID",
 	}
-	n := nodeFlags(c)
-	c.AddCommand(recorderStart(n), recorderControl(n, recording.Stop, "Stop"), recorderControl(n, recording.Pause, "Pause"),
-		recorderControl(n, recording.Resume, "Resume"), recorderList(n), recorderShow(n), recorderDownload(n), recorderDelete(n))
+	t := nodeFlags(c)
+	c.AddCommand(recorderStart(t), recorderControl(t, recording.Stop, "Stop"), recorderControl(t, recording.Pause, "Pause"),
+		recorderControl(t, recording.Resume, "Resume"), recorderList(t), recorderShow(t), recorderDownload(t), recorderDelete(t))
 	return c
 }
 
 // runWithClient returns a command's RunE.
-func (n *adminTarget) runWithClient(run func(c *cobra.Command, client *ctl.Client, args []string) error) func(*cobra.Command, []string) error {
+func (t *adminTarget) runWithClient(run func(c *cobra.Command, client *ctl.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
-		client, err := n.client()
+		client, err := t.client()
 		if err != nil {
 			return err
 		}
@@ -39,12 +39,12 @@ func (n *adminTarget) runWithClient(run func(c *cobra.Command, client *ctl.Clien
 	}
 }
 
-func recorderStart(n *adminTarget) *cobra.Command {
+func recorderStart(t *adminTarget) *cobra.Command {
 	var in admin.StartRecording
 	var participant string
 	c := &cobra.Command{
-		Use: "start ROOM", Short: "Start recording a room, and print the recording's ID", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
-		RunE: n.runWithClient(func(c *cobra.Command, client *ctl.Client, args []string) error {
+		Use: "start ROOM", Short: "Start recording a room, and print the recording's ID", Args: cobra.ExactArgs(1), ValidArgsFunction: t.completeRooms,
+		RunE: t.runWithClient(func(c *cobra.Command, client *ctl.Client, args []string) error {
 			if in.Room = args[0]; participant != "" && in.Participant.UnmarshalText([]byte(participant)) != nil {
 				return usageError{errors.New(`invalid --participant: expected an ID from "dragoman room show"`)}
 			}
@@ -64,10 +64,10 @@ func recorderStart(n *adminTarget) *cobra.Command {
 	return c
 }
 
-func recorderControl(n *adminTarget, action recording.Action, verb string) *cobra.Command {
+func recorderControl(t *adminTarget, action recording.Action, verb string) *cobra.Command {
 	return &cobra.Command{
-		Use: string(action) + " ID|ROOM", Short: verb + " a recording, or all recordings of a room", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
-		RunE: n.runWithClient(func(c *cobra.Command, client *ctl.Client, args []string) error {
+		Use: string(action) + " ID|ROOM", Short: verb + " a recording, or all recordings of a room", Args: cobra.ExactArgs(1), ValidArgsFunction: t.completeRooms,
+		RunE: t.runWithClient(func(c *cobra.Command, client *ctl.Client, args []string) error {
 			running, err := client.Recordings(c.Context(), recording.Filter{Room: bridge.RoomID(args[0]), Running: true})
 			if err != nil {
 				return err
@@ -148,11 +148,11 @@ func recorderShow(n *adminTarget) *cobra.Command {
 	return c
 }
 
-func recorderDownload(n *adminTarget) *cobra.Command {
+func recorderDownload(t *adminTarget) *cobra.Command {
 	var out string
 	c := &cobra.Command{
 		Use: "download ID [FILE]", Short: "Download a recording's main file, or another one of its files", Args: cobra.RangeArgs(1, 2),
-		RunE: n.runWithClient(func(c *cobra.Command, client *ctl.Client, args []string) error {
+		RunE: t.runWithClient(func(c *cobra.Command, client *ctl.Client, args []string) error {
 			r, err := client.Recording(c.Context(), args[0])
 			switch {
 			case err != nil:
@@ -177,10 +177,10 @@ func recorderDownload(n *adminTarget) *cobra.Command {
 	return c
 }
 
-func recorderDelete(n *adminTarget) *cobra.Command {
+func recorderDelete(t *adminTarget) *cobra.Command {
 	return &cobra.Command{
 		Use: "delete ID", Short: "Delete a finished recording and its files", Args: cobra.ExactArgs(1),
-		RunE: n.runWithClient(func(c *cobra.Command, client *ctl.Client, args []string) error {
+		RunE: t.runWithClient(func(c *cobra.Command, client *ctl.Client, args []string) error {
 			return client.DeleteRecording(c.Context(), args[0])
 		}),
 	}

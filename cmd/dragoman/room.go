@@ -25,27 +25,27 @@ type adminTarget struct{ url, keyFile string }
 const adminURL = "http://127.0.0.1:9090"
 
 func nodeFlags(c *cobra.Command) *adminTarget {
-	n := &adminTarget{}
+	t := &adminTarget{}
 	base := os.Getenv("DRAGOMAN_ADMIN_URL")
 	if base == "" {
 		base = adminURL
 	}
-	c.PersistentFlags().StringVar(&n.url, "url", base, "URL of the node's admin listener (DRAGOMAN_ADMIN_URL)")
-	c.PersistentFlags().StringVar(&n.keyFile, "key-file", os.Getenv("DRAGOMAN_ADMIN_KEY_FILE"),
+	c.PersistentFlags().StringVar(&t.url, "url", base, "URL of the node's admin listener (DRAGOMAN_ADMIN_URL)")
+	c.PersistentFlags().StringVar(&t.keyFile, "key-file", os.Getenv("DRAGOMAN_ADMIN_KEY_FILE"),
 		"file with the admin key (DRAGOMAN_ADMIN_KEY_FILE); or put the key in DRAGOMAN_ADMIN_KEY")
-	return n
+	return t
 }
 
-func (n *adminTarget) client() (*ctl.Client, error) {
+func (t *adminTarget) client() (*ctl.Client, error) {
 	key := os.Getenv("DRAGOMAN_ADMIN_KEY")
-	if n.keyFile != "" {
-		data, err := textfile.ReadSecret(n.keyFile)
+	if t.keyFile != "" {
+		data, err := textfile.ReadSecret(t.keyFile)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the admin key: %w", err)
 		}
 		key = data
 	}
-	base := n.url
+	base := t.url
 	if !strings.Contains(base, "://") {
 		base = "http://" + base
 	}
@@ -54,10 +54,10 @@ func (n *adminTarget) client() (*ctl.Client, error) {
 
 func roomCommand() *cobra.Command {
 	c := &cobra.Command{Use: "room", Short: "Manage rooms through the admin API"}
-	n := nodeFlags(c)
-	c.AddCommand(roomList(n), roomShow(n), roomCreate(n), roomClose(n), roomCard(n),
-		roomInvite(n), roomLink(n), roomDialIn(n), roomAdmit(n), roomBan(n), roomUnban(n),
-		roomKick(n), roomMute(n, false), roomMute(n, true), roomLock(n, true), roomLock(n, false), roomMove(n), roomPeer(n), roomUnpeer(n), roomPeerings(n))
+	t := nodeFlags(c)
+	c.AddCommand(roomList(t), roomShow(t), roomCreate(t), roomClose(t), roomCard(t),
+		roomInvite(t), roomLink(t), roomDialIn(t), roomAdmit(t), roomBan(t), roomUnban(t),
+		roomKick(t), roomMute(t, false), roomMute(t, true), roomLock(t, true), roomLock(t, false), roomMove(t), roomPeer(t), roomUnpeer(t), roomPeerings(t))
 	return c
 }
 
@@ -249,11 +249,11 @@ func readPasswordFlag(c *cobra.Command, name string) (password *string, err erro
 	return &secret, nil
 }
 
-func roomClose(n *adminTarget) *cobra.Command {
+func roomClose(t *adminTarget) *cobra.Command {
 	return &cobra.Command{
-		Use: "close ROOM", Short: "Close a room and disconnect its participants", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
+		Use: "close ROOM", Short: "Close a room and disconnect its participants", Args: cobra.ExactArgs(1), ValidArgsFunction: t.completeRooms,
 		RunE: func(c *cobra.Command, args []string) error {
-			client, err := n.client()
+			client, err := t.client()
 			if err != nil {
 				return err
 			}
@@ -276,11 +276,11 @@ func roomCard(n *adminTarget) *cobra.Command {
 				return err
 			}
 			if d := card.DialIn; d != nil {
-				card.Ways = append(card.Ways, admin.Way{Dialect: "sip", How: "Telephone", URL: d.Number, Room: d.ID, Code: d.PIN})
+				card.JoinMethods = append(card.JoinMethods, admin.JoinMethod{Dialect: "sip", How: "Telephone", URL: d.Number, Room: d.ID, Code: d.PIN})
 			}
-			err = writeOutput(c, output, card.Ways, func(t *table) {
+			err = writeOutput(c, output, card.JoinMethods, func(t *table) {
 				t.row("DIALECT", "HOW", "ADDRESS", "ROOM", "INVITATION CODE")
-				for _, w := range card.Ways {
+				for _, w := range card.JoinMethods {
 					t.row(w.Dialect, w.How, w.URL, w.Room, w.Code)
 				}
 			})

@@ -10,8 +10,8 @@ import (
 
 func streamKeyCommand() *cobra.Command {
 	c := &cobra.Command{Use: "stream-key", Short: "Manage the keys of WHIP encoders and WHEP players"}
-	n := nodeFlags(c)
-	c.AddCommand(streamKeyCreate(n), streamKeyList(n), streamKeyDelete(n))
+	t := nodeFlags(c)
+	c.AddCommand(streamKeyCreate(t), streamKeyList(t), streamKeyDelete(t))
 	return c
 }
 
@@ -88,11 +88,11 @@ func streamKeyList(n *adminTarget) *cobra.Command {
 	return c
 }
 
-func streamKeyDelete(n *adminTarget) *cobra.Command {
+func streamKeyDelete(t *adminTarget) *cobra.Command {
 	return &cobra.Command{
 		Use: "delete ID", Short: "Delete a stream key and end its sessions", Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			client, err := n.client()
+			client, err := t.client()
 			if err != nil {
 				return err
 			}

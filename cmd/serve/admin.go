@@ -43,10 +43,10 @@ func startAdmin(_ context.Context, s *Server) error {
 			}
 			return strings.TrimSuffix(root.String(), "/") + whip.Path(room, play)
 		},
-		Ways: func(room bridge.Info, invite string) []admin.Way {
-			var out []admin.Way
+		JoinMethods: func(room bridge.Info, invite string) []admin.JoinMethod {
+			var out []admin.JoinMethod
 			for _, w := range s.dialects.joinMethods(nil, room, invite) {
-				out = append(out, admin.Way(w))
+				out = append(out, admin.JoinMethod(w))
 			}
 			return out
 		},

@@ -61,32 +61,32 @@ var (
 )
 
 // Admit implements bridge.Gate.
-func (r loggingLimiter) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
-	g, err := r.LoginLimiter.Admit(ctx, c)
+func (l loggingLimiter) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
+	g, err := l.LoginLimiter.Admit(ctx, c)
 	switch bridge.CodeOf(err) {
 	case bridge.Unauthenticated, bridge.WrongSecret, bridge.TooMany:
-		r.logRefusal(c)
+		l.logRefusal(c)
 	}
 	return g, err
 }
 
 // Failed implements bridge.Gate.
-func (r loggingLimiter) Failed(c bridge.Credentials) {
-	r.LoginLimiter.Failed(c)
-	r.logRefusal(c)
+func (l loggingLimiter) Failed(c bridge.Credentials) {
+	l.LoginLimiter.Failed(c)
+	l.logRefusal(c)
 }
 
 // Try implements bridge.LoginLimiter.
-func (r loggingLimiter) Try(c bridge.Credentials) error {
-	err := r.LoginLimiter.Try(c)
+func (l loggingLimiter) Try(c bridge.Credentials) error {
+	err := l.LoginLimiter.Try(c)
 	if err != nil {
-		r.logRefusal(c)
+		l.logRefusal(c)
 	}
 	return err
 }
 
 // logRefusal logs the address first, so that no client-controlled text precedes it.
-func (r loggingLimiter) logRefusal(c bridge.Credentials) {
-	r.log.Warn("log-in refused", "remote", c.Remote.String(), "dialect", c.Dialect, "user", c.User, "room", string(c.Room))
-	r.taps.Failed(c.Dialect, c.Remote, c.User, c.Room, "log-in refused")
+func (l loggingLimiter) logRefusal(c bridge.Credentials) {
+	l.log.Warn("log-in refused", "remote", c.Remote.String(), "dialect", c.Dialect, "user", c.User, "room", string(c.Room))
+	l.taps.Failed(c.Dialect, c.Remote, c.User, c.Room, "log-in refused")
 }

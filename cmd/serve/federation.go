@@ -36,55 +36,55 @@ type federator struct {
 }
 
 func startFederation(_ context.Context, s *Server) error {
-	p := &federator{env: s.env, db: s.db, engine: s.engine, local: s.rooms, allRooms: s.allRooms(), node: s.node}
-	s.federation = p
-	s.life.onStop(p.stop)
-	exportFederation(p)
-	return p.restart()
+	fed := &federator{env: s.env, db: s.db, engine: s.engine, local: s.rooms, allRooms: s.allRooms(), node: s.node}
+	s.federation = fed
+	s.life.onStop(fed.stop)
+	exportFederation(fed)
+	return fed.restart()
 }
 
 // restart replaces the running federation with one for the current configuration.
-func (p *federator) restart() error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.life.closing.Load() { // stop may have run already
+func (fed *federator) restart() error {
+	fed.mu.Lock()
+	defer fed.mu.Unlock()
+	if fed.life.closing.Load() { // stop may have run already
 		return nil
 	}
-	p.closeRunning()
-	servers := p.currentConfig().LiveKit
+	fed.closeRunning()
+	servers := fed.currentConfig().LiveKit
 	if len(servers) == 0 {
 		return nil
 	}
 	f, err := livekit.Start(livekit.Config{
-		Servers: servers, Cluster: p.cfg.Cluster.Name, Node: p.nodeID(),
-		Host: p.allRooms, Local: p.local, Media: p.engine, Keep: p.storePeerings, Log: p.log.With("dialect", federation),
+		Servers: servers, Cluster: fed.cfg.Cluster.Name, Node: fed.nodeID(),
+		Host: fed.allRooms, Local: fed.local, Media: fed.engine, Keep: fed.storePeerings, Log: fed.log.With("dialect", federation),
 	})
 	if err != nil {
 		return err
 	}
-	p.running.Store(f)
-	p.log.Info("LiveKit federation started", "servers", strings.Join(p.Servers(), ", "))
+	fed.running.Store(f)
+	fed.log.Info("LiveKit federation started", "servers", strings.Join(fed.Servers(), ", "))
 	return nil
 }
 
-func (p *federator) stop(context.Context) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.closeRunning()
+func (fed *federator) stop(context.Context) error {
+	fed.mu.Lock()
+	defer fed.mu.Unlock()
+	fed.closeRunning()
 	return nil
 }
 
 // closeRunning makes imported participants leave the local rooms, and puppets leave the LiveKit rooms.
-func (p *federator) closeRunning() {
-	if f := p.running.Swap(nil); f != nil {
+func (fed *federator) closeRunning() {
+	if f := fed.running.Swap(nil); f != nil {
 		f.Close()
 	}
 }
 
 // storePeerings stores the peerings that an operator has set for a stored or configured room. The peerings of
 // other rooms end with the room.
-func (p *federator) storePeerings(ctx context.Context, room bridge.RoomID, agreed string) error {
-	_, err := p.db.Rooms().Change(ctx, room, func(r *persist.StoredRoom) error {
+func (fed *federator) storePeerings(ctx context.Context, room bridge.RoomID, agreed string) error {
+	_, err := fed.db.Rooms().Change(ctx, room, func(r *persist.StoredRoom) error {
 		if r.Spec.Attrs = maps.Clone(r.Spec.Attrs); r.Spec.Attrs == nil {
 			r.Spec.Attrs = map[string]string{}
 		}
@@ -96,8 +96,8 @@ func (p *federator) storePeerings(ctx context.Context, room bridge.RoomID, agree
 	if bridge.CodeOf(err) != bridge.NotFound {
 		return err
 	}
-	if _, ours := byRoom(p.currentConfig().Rooms)[room]; ours {
-		return p.db.Agree(ctx, room, agreed)
+	if _, ours := byRoom(fed.currentConfig().Rooms)[room]; ours {
+		return fed.db.Agree(ctx, room, agreed)
 	}
 	return nil
 }
@@ -128,40 +128,40 @@ func (h federatedHost) Resume(ctx context.Context, token bridge.ResumeToken) (*b
 
 // nodeID identifies this node to LiveKit servers. It returns the cluster node ID or, without a cluster, a name
 // with a random suffix.
-func (p *federator) nodeID() bridge.NodeID {
-	if p.node != nil {
-		return p.node.Gossip.Self().ID
+func (fed *federator) nodeID() bridge.NodeID {
+	if fed.node != nil {
+		return fed.node.Gossip.Self().ID
 	}
 	name, _ := os.Hostname() // the random suffix is unique without a host name
 	name, _, _ = strings.Cut(name, ".")
-	return bridge.NodeID(cmp.Or(p.cfg.Cluster.Node, name, "node") + "-" + rand.Text()[:8])
+	return bridge.NodeID(cmp.Or(fed.cfg.Cluster.Node, name, "node") + "-" + rand.Text()[:8])
 }
 
 // feeds reports whether a publication comes from a LiveKit server, and so cannot be relayed from another
 // node.
-func (p *federator) feeds(room bridge.RoomID, id bridge.PublicationID) bool {
-	f := p.running.Load()
+func (fed *federator) feeds(room bridge.RoomID, id bridge.PublicationID) bool {
+	f := fed.running.Load()
 	return f != nil && f.Feeds(room, id)
 }
 
 // Servers implements admin.Peerings.
-func (p *federator) Servers() (names []string) {
-	for _, one := range p.currentConfig().LiveKit {
+func (fed *federator) Servers() (names []string) {
+	for _, one := range fed.currentConfig().LiveKit {
 		names = append(names, one.Name)
 	}
 	return names
 }
 
 // All implements admin.Peerings.
-func (p *federator) All(ctx context.Context) []admin.Peering {
-	all := p.Here()
-	if p.node == nil {
+func (fed *federator) All(ctx context.Context) []admin.Peering {
+	all := fed.Local()
+	if fed.node == nil {
 		return all
 	}
-	for id, data := range p.node.Reports(ctx, peeringsTopic) {
+	for id, data := range fed.node.Reports(ctx, peeringsTopic) {
 		var theirs []admin.Peering
 		if err := json.Unmarshal(data, &theirs); err != nil {
-			p.log.Warn("could not decode the peerings reported by another node", "peer", string(id), "err", err)
+			fed.log.Warn("could not decode the peerings reported by another node", "remote_node", string(id), "err", err)
 			continue
 		}
 		all = append(all, theirs...)
@@ -173,23 +173,23 @@ func (p *federator) All(ctx context.Context) []admin.Peering {
 const peeringsTopic = "peerings"
 
 // report responds to a report request from another node.
-func (p *federator) report(topic string) ([]byte, error) {
+func (fed *federator) report(topic string) ([]byte, error) {
 	if topic != peeringsTopic {
 		service, _, _ := strings.Cut(topic, " ") // the rest is a request, which may contain secrets
 		return nil, bridge.Errorf(bridge.NotSupported, "unknown report topic %q", service)
 	}
-	return json.Marshal(append([]admin.Peering{}, p.Here()...))
+	return json.Marshal(append([]admin.Peering{}, fed.Local()...))
 }
 
-// Here implements admin.Peerings.
-func (p *federator) Here() (all []admin.Peering) {
-	f := p.running.Load()
+// Local implements admin.Peerings.
+func (fed *federator) Local() (all []admin.Peering) {
+	f := fed.running.Load()
 	if f == nil {
 		return nil
 	}
 	var node string
-	if p.node != nil {
-		node = p.node.Gossip.Self().Name
+	if fed.node != nil {
+		node = fed.node.Gossip.Self().Name
 	}
 	for _, one := range f.Peerings() {
 		all = append(all, admin.Peering{
@@ -202,27 +202,27 @@ func (p *federator) Here() (all []admin.Peering) {
 }
 
 // unavailableError returns the reason why the federation is not running.
-func (p *federator) unavailableError() error {
-	if len(p.currentConfig().LiveKit) == 0 {
+func (fed *federator) unavailableError() error {
+	if len(fed.currentConfig().LiveKit) == 0 {
 		return admin.ErrNoFederation()
 	}
 	return bridge.Errorf(bridge.Unavailable, "starting")
 }
 
 // Peer implements admin.Peerings.
-func (p *federator) Peer(ctx context.Context, room bridge.RoomID, server, theirs string) error {
-	f := p.running.Load()
+func (fed *federator) Peer(ctx context.Context, room bridge.RoomID, server, theirs string) error {
+	f := fed.running.Load()
 	if f == nil {
-		return p.unavailableError()
+		return fed.unavailableError()
 	}
 	return f.Peer(ctx, room, server, theirs)
 }
 
 // Unpeer implements admin.Peerings.
-func (p *federator) Unpeer(ctx context.Context, room bridge.RoomID, server string) error {
-	f := p.running.Load()
+func (fed *federator) Unpeer(ctx context.Context, room bridge.RoomID, server string) error {
+	f := fed.running.Load()
 	if f == nil {
-		return p.unavailableError()
+		return fed.unavailableError()
 	}
 	return f.Unpeer(ctx, room, server)
 }
@@ -234,8 +234,8 @@ type federationStats struct {
 }
 
 // stats returns the statistics of the running federation, or false if there is none.
-func (p *federator) stats() (federationStats, bool) {
-	f := p.running.Load()
+func (fed *federator) stats() (federationStats, bool) {
+	f := fed.running.Load()
 	if f == nil {
 		return federationStats{}, false
 	}

@@ -27,7 +27,7 @@ func (set *dialectSet) lobbyHandler(rooms bridge.Host, links persist.RoomLinks) 
 	c := lobby.Config{
 		Version: set.version, Dev: set.cfg.Dev, Title: set.cfg.Lobby.Title, Logo: logo, Lookup: rooms.Lookup,
 		Dialects: func() []lobby.Dialect { return offered },
-		Ways: func(r *http.Request, room bridge.RoomID) []lobby.Way {
+		JoinMethods: func(r *http.Request, room bridge.RoomID) []lobby.JoinMethod {
 			info, err := rooms.Lookup(r.Context(), room)
 			if err != nil {
 				info = bridge.Info{ID: room} // the room need not exist

@@ -86,10 +86,10 @@ func exportDialects(set *dialectSet, rooms *bridge.Local) {
 }
 
 // exportFederation registers the metrics that exist while a federation is running.
-func exportFederation(p *federator) {
+func exportFederation(fed *federator) {
 	all := append(federationMetrics(), peeringMetrics()...)
-	p.metrics.MustRegister(collector(func(to chan<- prometheus.Metric) {
-		if stats, ok := p.stats(); ok {
+	fed.metrics.MustRegister(collector(func(to chan<- prometheus.Metric) {
+		if stats, ok := fed.stats(); ok {
 			send(to, stats, all...)
 		}
 	}))

@@ -81,17 +81,17 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	was := s.currentConfig()
 	is := *was
 	changed := s.mounted.withChangedSecrets(config.Changes(was, &read), &read)
-	for _, p := range reloadables() {
-		keys := p.matchingKeys(changed)
+	for _, r := range reloadables() {
+		keys := r.matchingKeys(changed)
 		if len(keys) == 0 {
 			continue
 		}
-		p.copy(&is, &read)
+		r.copy(&is, &read)
 		next := is
 		s.live.Store(&next)
 		var later []string
-		if p.apply != nil {
-			if later, err = p.apply(ctx, s, was, &next); err != nil {
+		if r.apply != nil {
+			if later, err = r.apply(ctx, s, was, &next); err != nil {
 				return out, err
 			}
 		}
@@ -120,9 +120,9 @@ func (s *Server) reloadKeys(out *admin.Reloaded) error {
 }
 
 // matchingKeys returns the changed keys that belong to the part.
-func (p reloadable) matchingKeys(changed []string) (keys []string) {
+func (r reloadable) matchingKeys(changed []string) (keys []string) {
 	for _, key := range changed {
-		if key == p.key || strings.HasSuffix(p.key, ".") && strings.HasPrefix(key, p.key) {
+		if key == r.key || strings.HasSuffix(r.key, ".") && strings.HasPrefix(key, r.key) {
 			keys = append(keys, key)
 		}
 	}
@@ -130,8 +130,8 @@ func (p reloadable) matchingKeys(changed []string) (keys []string) {
 }
 
 func isReloadable(key string) bool {
-	for _, p := range reloadables() {
-		if len(p.matchingKeys([]string{key})) > 0 {
+	for _, r := range reloadables() {
+		if len(r.matchingKeys([]string{key})) > 0 {
 			return true
 		}
 	}
@@ -174,22 +174,22 @@ func applyLiveKit(_ context.Context, s *Server, _, _ *config.Config) ([]string, 
 // occupied room gets only the settings that a moderator could change; other changes, and its removal, are deferred
 // and returned in later.
 func applyRooms(ctx context.Context, server *Server, was, is *config.Config) (later []string, err error) {
-	s := server.configured
+	c := server.configured
 	before, after := byRoom(was.Rooms), byRoom(is.Rooms)
 	for id, r := range before {
 		now, stays := after[id]
 		if stays && reflect.DeepEqual(now, r) {
 			continue
 		}
-		info, err := s.allRooms.Lookup(ctx, id)
+		info, err := c.allRooms.Lookup(ctx, id)
 		switch {
 		case bridge.CodeOf(err) == bridge.NotFound:
 		case err != nil:
 			return later, err
 		case info.Members == 0:
-			err = s.runCommands(ctx, id, bridge.CloseRoom{Reason: bridge.ByEnd})
+			err = c.runCommands(ctx, id, bridge.CloseRoom{Reason: bridge.ByEnd})
 		case stays:
-			err = s.reconfigureRoom(ctx, id, now.Spec())
+			err = c.reconfigureRoom(ctx, id, now.Spec())
 			_, deferred := r.Reconfigured(now.Settings)
 			for _, key := range deferred {
 				later = append(later, "rooms: "+key+" of "+now.Name+", because the room has participants")
@@ -202,7 +202,7 @@ func applyRooms(ctx context.Context, server *Server, was, is *config.Config) (la
 		}
 	}
 	for _, r := range is.Rooms {
-		if err := s.ensureRoom(ctx, r); err != nil {
+		if err := c.ensureRoom(ctx, r); err != nil {
 			return later, err
 		}
 	}
@@ -224,20 +224,20 @@ const roomCloseTimeout = 2 * time.Second
 
 // ensureRoom creates a configured room unless it exists. A room of that name that a client created is closed
 // first, because it lacks the configured passwords.
-func (s *configuredRooms) ensureRoom(ctx context.Context, r config.Room) error {
-	made := s.configuredSpec(ctx, r)
-	info, err := s.allRooms.Lookup(ctx, made.ID)
+func (c *configuredRooms) ensureRoom(ctx context.Context, r config.Room) error {
+	made := c.configuredSpec(ctx, r)
+	info, err := c.allRooms.Lookup(ctx, made.ID)
 	if err == nil && (info.Public || info.Invited || info.Users) {
-		s.log.Warn("closing a room that a client created: its name is now configured", "room", string(made.ID))
-		if err := s.runCommands(ctx, made.ID, bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil && bridge.CodeOf(err) != bridge.NotFound {
+		c.log.Warn("closing a room that a client created: its name is now configured", "room", string(made.ID))
+		if err := c.runCommands(ctx, made.ID, bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil && bridge.CodeOf(err) != bridge.NotFound {
 			return err
 		}
 	}
 	waitUntil(ctx, time.Now().Add(roomCloseTimeout), func() bool {
-		if err = s.allRooms.Create(ctx, made); bridge.CodeOf(err) != bridge.Exists {
+		if err = c.allRooms.Create(ctx, made); bridge.CodeOf(err) != bridge.Exists {
 			return true
 		}
-		_, gone := s.allRooms.Lookup(ctx, made.ID)
+		_, gone := c.allRooms.Lookup(ctx, made.ID)
 		return gone == nil // it already existed, or was created concurrently
 	})
 	if bridge.CodeOf(err) == bridge.Exists {
@@ -247,18 +247,18 @@ func (s *configuredRooms) ensureRoom(ctx context.Context, r config.Room) error {
 }
 
 // reconfigureRoom applies the secrets and the settings that can change while a room is occupied.
-func (s *configuredRooms) reconfigureRoom(ctx context.Context, id bridge.RoomID, is bridge.Spec) error {
+func (c *configuredRooms) reconfigureRoom(ctx context.Context, id bridge.RoomID, is bridge.Spec) error {
 	secrets := bridge.SetSecrets{Secrets: is.Secrets} // last, so that invalid settings leave the passwords in force
-	err := s.runCommands(ctx, id, bridge.Configure{Settings: is.Settings}, secrets)
+	err := c.runCommands(ctx, id, bridge.Configure{Settings: is.Settings}, secrets)
 	if bridge.CodeOf(err) != bridge.NotSupported {
 		return err
 	}
 	// The room's owner is an older node, which can change only these settings.
-	return s.runCommands(ctx, id, bridge.Describe{Title: &is.Title, About: &is.About}, bridge.SetMax{Max: is.Max},
+	return c.runCommands(ctx, id, bridge.Describe{Title: &is.Title, About: &is.About}, bridge.SetMax{Max: is.Max},
 		bridge.SetWaitingRoom{On: is.WaitingRoom}, bridge.AllowHands{On: !is.NoHands}, bridge.AllowChat{On: !is.NoChat}, secrets)
 }
 
 // runCommands runs commands in a room as a hidden moderator.
-func (s *configuredRooms) runCommands(ctx context.Context, room bridge.RoomID, all ...bridge.Command) error {
-	return bridge.RunCommands(ctx, s.allRooms, room, "admin", all...)
+func (c *configuredRooms) runCommands(ctx context.Context, room bridge.RoomID, all ...bridge.Command) error {
+	return bridge.RunCommands(ctx, c.allRooms, room, "admin", all...)
 }

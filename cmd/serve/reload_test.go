@@ -98,10 +98,10 @@ func TestReload(t *testing.T) {
 	away.Name, away.URL, away.Key, away.Secret, away.Rooms = "main", "ws://127.0.0.1:1", "key", "a secret of the server", []string{"board"}
 	next.LiveKit = []livekit.Settings{away}
 	reload("livekit", "http.idle_timeout")
-	wait(t, "the peering with a server that is new", func() bool { return len(s.federation.Here()) == 1 })
+	wait(t, "the peering with a server that is new", func() bool { return len(s.federation.Local()) == 1 })
 	next.LiveKit = nil
 	reload("livekit", "http.idle_timeout")
-	if got := s.federation.Here(); len(got) > 0 {
+	if got := s.federation.Local(); len(got) > 0 {
 		t.Errorf("%+v", got)
 	}
 }

@@ -11,14 +11,14 @@ import (
 type roomLog struct{ slog.Handler }
 
 // WithAttrs implements slog.Handler. Each room's logger has a "room" attribute.
-func (q roomLog) WithAttrs(attrs []slog.Attr) slog.Handler {
+func (l roomLog) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
 		if a.Key == "room" && strings.HasPrefix(a.Value.String(), admin.Heartbeat) {
 			return slog.DiscardHandler
 		}
 	}
-	return roomLog{q.Handler.WithAttrs(attrs)}
+	return roomLog{l.Handler.WithAttrs(attrs)}
 }
 
 // WithGroup implements slog.Handler.
-func (q roomLog) WithGroup(name string) slog.Handler { return roomLog{q.Handler.WithGroup(name)} }
+func (l roomLog) WithGroup(name string) slog.Handler { return roomLog{l.Handler.WithGroup(name)} }

@@ -73,11 +73,11 @@ func startConfiguredRooms(ctx context.Context, s *Server) error {
 }
 
 // restoreRooms creates the permanent rooms that were stored through the admin API.
-func (s *configuredRooms) restoreRooms(ctx context.Context) {
+func (c *configuredRooms) restoreRooms(ctx context.Context) {
 	for done, all := 0, 1; done < all; {
-		rooms, n, err := s.db.Rooms().List(ctx, persist.AccountID{}, done, 100)
+		rooms, n, err := c.db.Rooms().List(ctx, persist.AccountID{}, done, 100)
 		if err != nil {
-			s.log.Error("could not read the permanent rooms from the database", "err", err)
+			c.log.Error("could not read the permanent rooms from the database", "err", err)
 			return
 		}
 		done, all = done+max(len(rooms), 1), n
@@ -85,8 +85,8 @@ func (s *configuredRooms) restoreRooms(ctx context.Context) {
 			if !r.Spec.Keep {
 				continue
 			}
-			if err := s.allRooms.Create(ctx, r.Spec); err != nil && bridge.CodeOf(err) != bridge.Exists && s.life.ctx.Err() == nil {
-				s.log.Warn("could not restore a permanent room", "room", string(r.Spec.ID), "err", err)
+			if err := c.allRooms.Create(ctx, r.Spec); err != nil && bridge.CodeOf(err) != bridge.Exists && c.life.ctx.Err() == nil {
+				c.log.Warn("could not restore a permanent room", "room", string(r.Spec.ID), "err", err)
 			}
 		}
 	}
@@ -94,28 +94,28 @@ func (s *configuredRooms) restoreRooms(ctx context.Context) {
 
 // findConfiguredSpec returns the spec of a configured room, or nil. A join reopens the room from it after the room
 // was closed, drained, or lost with its node.
-func (s *configuredRooms) findConfiguredSpec(ctx context.Context, id bridge.RoomID) *bridge.Spec {
-	r, ok := byRoom(s.currentConfig().Rooms)[id]
+func (c *configuredRooms) findConfiguredSpec(ctx context.Context, id bridge.RoomID) *bridge.Spec {
+	r, ok := byRoom(c.currentConfig().Rooms)[id]
 	if !ok {
 		return nil
 	}
-	out := s.configuredSpec(ctx, r)
+	out := c.configuredSpec(ctx, r)
 	return &out
 }
 
 // configuredSpec returns the spec of a configured room, including the peerings set through the admin API.
-func (s *configuredRooms) configuredSpec(ctx context.Context, r config.Room) bridge.Spec {
+func (c *configuredRooms) configuredSpec(ctx context.Context, r config.Room) bridge.Spec {
 	out := r.Spec()
 	id, err := bridge.Normalize(r.Name)
 	if err == nil {
 		out.ID = id
 	}
-	if len(s.currentConfig().LiveKit) == 0 {
+	if len(c.currentConfig().LiveKit) == 0 {
 		return out
 	}
-	agreed, err := s.db.Agreed(ctx, out.ID)
+	agreed, err := c.db.Agreed(ctx, out.ID)
 	if err != nil {
-		s.log.Warn("could not read a room's stored peerings", "room", r.Name, "err", err)
+		c.log.Warn("could not read a room's stored peerings", "room", r.Name, "err", err)
 	}
 	if agreed != "" {
 		out.Attrs = map[string]string{livekit.Agreed: agreed}

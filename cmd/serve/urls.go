@@ -35,12 +35,12 @@ func (set *dialectSet) publicEndpoints(e enabledDialect) dialects.PublicEndpoint
 func reachable(address string) string { return dialects.Reachable(address) }
 
 // joinMethods lists how to join a room from each dialect. invite is a stored invitation code, or empty.
-func (set *dialectSet) joinMethods(r *http.Request, room bridge.Info, invite string) []lobby.Way {
-	var out []lobby.Way
+func (set *dialectSet) joinMethods(r *http.Request, room bridge.Info, invite string) []lobby.JoinMethod {
+	var out []lobby.JoinMethod
 	for _, e := range set.enabled {
 		for _, w := range set.publicEndpoints(e).JoinMethods(r) {
 			if c := e.Card(&w.Root, all.Room{Info: room, Invite: invite}); c.URL != "" {
-				out = append(out, lobby.Way{Dialect: e.Title, How: w.How, URL: c.URL, Room: c.Room, Code: c.Code})
+				out = append(out, lobby.JoinMethod{Dialect: e.Title, How: w.How, URL: c.URL, Room: c.Room, Code: c.Code})
 			}
 		}
 	}

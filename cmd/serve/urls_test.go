@@ -17,12 +17,14 @@ func TestLinksOfTheCardLeadToTheServer(t *testing.T) {
 	c.Dialects = []config.Dialect{{Name: "k3k", Enabled: true, Listen: "127.0.0.1:0"}}
 	s := start(t, c)
 	_, text := get(t, "http://"+s.Ports().HTTP+"/lobby/card.json?room=demo")
-	var card struct{ Ways []lobby.Way }
+	var card struct {
+		JoinMethods []lobby.JoinMethod `json:"ways"`
+	}
 	if err := json.Unmarshal([]byte(text), &card); err != nil {
 		t.Fatal(err)
 	}
 	links := 0
-	for _, w := range card.Ways {
+	for _, w := range card.JoinMethods {
 		u, err := url.Parse(w.URL)
 		if err != nil {
 			t.Fatal(err)

@@ -38,9 +38,9 @@ type Config struct {
 	Started func() bool
 	// Metrics serves /metrics. It may be nil.
 	Metrics http.Handler
-	// Ways returns how to join a room from each dialect. invite is a stored invitation code, or empty. It may be
+	// JoinMethods returns how to join a room from each dialect. invite is a stored invitation code, or empty. It may be
 	// nil.
-	Ways func(room bridge.Info, invite string) []Way
+	JoinMethods func(room bridge.Info, invite string) []JoinMethod
 	// StreamURL returns the URL of a room's WHIP endpoint or, with play, its WHEP endpoint. It may be nil.
 	StreamURL func(room bridge.RoomID, play bool) string
 	// Traffic returns the receive statistics of this node's publications. It may be nil.
@@ -82,8 +82,8 @@ type Key struct {
 	ReadOnly bool
 }
 
-// Way describes how to join a room from one dialect.
-type Way struct {
+// JoinMethod describes how to join a room from one dialect.
+type JoinMethod struct {
 	Dialect string `json:"dialect"`
 	How     string `json:"how"` // human-readable description
 	URL     string `json:"url"`

@@ -48,8 +48,8 @@ func start(t *testing.T, change func(*Config)) *node {
 			{Name: "eyes", Hash: sha256.Sum256([]byte(readOnlyKey)), ReadOnly: true},
 		},
 		Local: n.rooms, Ready: func() error { return n.ready }, Started: func() bool { return n.up },
-		Ways: func(room bridge.Info, _ string) []Way {
-			return []Way{{Dialect: "toy", How: "by hand", URL: "ws://x/", Room: string(room.ID)}}
+		JoinMethods: func(room bridge.Info, _ string) []JoinMethod {
+			return []JoinMethod{{Dialect: "toy", How: "by hand", URL: "ws://x/", Room: string(room.ID)}}
 		},
 		Unreached: func() []string { return []string{"p"} },
 		Traffic: func() []Traffic {
@@ -223,9 +223,11 @@ func TestRoomNamesInPaths(t *testing.T) {
 	if r.ID != "team/stand up?" {
 		t.Errorf("%+v", r)
 	}
-	var card struct{ Ways []Way }
+	var card struct {
+		JoinMethods []JoinMethod `json:"ways"`
+	}
 	n.want(200, "GET", "/api/v1/rooms/not%20there/card", "", &card)
-	if len(card.Ways) != 1 || card.Ways[0].Room != "not there" {
+	if len(card.JoinMethods) != 1 || card.JoinMethods[0].Room != "not there" {
 		t.Errorf("%+v", card)
 	}
 }

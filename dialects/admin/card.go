@@ -11,9 +11,9 @@ import (
 
 // Card lists how to join a room from each dialect.
 type Card struct {
-	Room string `json:"room"`
-	Ways []Way  `json:"ways"`
-	Note string `json:"note,omitempty"` // what else a client needs, or why a link is missing
+	Room        string       `json:"room"`
+	JoinMethods []JoinMethod `json:"ways"`
+	Note        string       `json:"note,omitempty"` // what else a client needs, or why a link is missing
 
 	DialIn *DialIn `json:"dial_in,omitempty"`
 }
@@ -46,12 +46,12 @@ func (d *Dialect) card(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	card := Card{Room: string(id), Ways: []Way{}, Note: note}
+	card := Card{Room: string(id), JoinMethods: []JoinMethod{}, Note: note}
 	if card.DialIn, err = d.cardDialIn(r, id); err != nil {
 		return err
 	}
-	if d.cfg.Ways != nil {
-		card.Ways = append(card.Ways, d.cfg.Ways(info, code)...)
+	if d.cfg.JoinMethods != nil {
+		card.JoinMethods = append(card.JoinMethods, d.cfg.JoinMethods(info, code)...)
 	}
 	writeJSON(w, http.StatusOK, card)
 	return nil

@@ -43,7 +43,7 @@ func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 	default:
 		return bridge.Errorf(bridge.TooMany, "too many event streams: the limit is %d", MaxStreams)
 	}
-	s := &stream{d: d, w: w, ctl: http.NewResponseController(w), wake: make(chan struct{}, 1), rooms: map[bridge.RoomID]*bridge.Session{}}
+	s := &stream{dialect: d, w: w, ctl: http.NewResponseController(w), wake: make(chan struct{}, 1), rooms: map[bridge.RoomID]*bridge.Session{}}
 	if only := r.URL.Query().Get("room"); only != "" {
 		id, err := bridge.Normalize(only)
 		if err != nil {
@@ -65,7 +65,7 @@ func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 
 // stream is the state of one event consumer. It joins each room as a hidden participant.
 type stream struct {
-	d       *Dialect
+	dialect *Dialect
 	w       http.ResponseWriter
 	ctl     *http.ResponseController
 	started bool          // the response has been started
@@ -115,7 +115,7 @@ func (s *stream) poll(ctx context.Context) error {
 func (s *stream) joinNewRooms(ctx context.Context) error {
 	ids := []bridge.RoomID{s.only}
 	if s.only == "" {
-		infos, err := s.d.host.List(ctx)
+		infos, err := s.dialect.host.List(ctx)
 		if err != nil {
 			return err
 		}
@@ -130,7 +130,7 @@ func (s *stream) joinNewRooms(ctx context.Context) error {
 		}
 		req := bridge.ServiceRequest(id, "admin")
 		req.Wake = s.wake
-		x, err := s.d.host.Join(ctx, req)
+		x, err := s.dialect.host.Join(ctx, req)
 		if err != nil {
 			continue // the room has just ended, or does not exist yet
 		}
@@ -172,7 +172,7 @@ func (s *stream) leave(ctx context.Context) {
 	defer cancel()
 	for id, x := range s.rooms {
 		if err := x.Leave(ctx, bridge.ByWish); err != nil {
-			s.d.log.Warn("admin event stream could not leave a room", "room", string(id), "err", err)
+			s.dialect.log.Warn("admin event stream could not leave a room", "room", string(id), "err", err)
 		}
 	}
 }

@@ -15,8 +15,8 @@ import (
 type Peerings interface {
 	// Servers returns the names of the configured servers.
 	Servers() []string
-	// Here returns this node's peerings.
-	Here() []Peering
+	// Local returns this node's peerings.
+	Local() []Peering
 	// All returns the peerings of all reachable nodes of the cluster.
 	All(ctx context.Context) []Peering
 	// Peer federates a local room with the room theirs on a server. If theirs is empty, livekit[].room determines
@@ -138,11 +138,11 @@ type peeringKey struct{ room, server, node string }
 // reportPeerings emits an event for each of this node's peerings that is new, has ended, or has changed its state,
 // error or remote room. Changed counters produce no event; clients poll for them.
 func (s *stream) reportPeerings() error {
-	if s.d.cfg.Peerings == nil {
+	if s.dialect.cfg.Peerings == nil {
 		return nil
 	}
 	now := map[peeringKey]Peering{}
-	for _, p := range sortPeerings(s.d.cfg.Peerings.Here()) {
+	for _, p := range sortPeerings(s.dialect.cfg.Peerings.Local()) {
 		if s.only != "" && p.Room != string(s.only) {
 			continue
 		}

@@ -21,9 +21,9 @@ type federation struct {
 
 func (*federation) Servers() []string { return []string{"main", "other"} }
 
-func (f *federation) All(context.Context) []Peering { return f.Here() }
+func (f *federation) All(context.Context) []Peering { return f.Local() }
 
-func (f *federation) Here() []Peering {
+func (f *federation) Local() []Peering {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Clone(f.all)

@@ -16,7 +16,7 @@ const (
 )
 
 // chat handles CHAT_MESSAGE_request (PROTOCOL.md 4.8).
-func (t *membership) chat(ctx context.Context, m message) (result, error) {
+func (ms *membership) chat(ctx context.Context, m message) (result, error) {
 	q, err := decodeBody[chatBody](m)
 	if err != nil {
 		return result{}, err
@@ -27,13 +27,13 @@ func (t *membership) chat(ctx context.Context, m message) (result, error) {
 	}
 	text, forAll := unwrapChat(*body.Text)
 	if !forAll {
-		return result{}, t.session.Do(ctx, bridge.Send{Topic: chatTopic, Data: q.Message})
+		return result{}, ms.session.Do(ctx, bridge.Send{Topic: chatTopic, Data: q.Message})
 	}
 	say := bridge.Say{ID: bridge.NewMessageID(), Text: text}
 	if !isPlainChat(q.Message, *body.Text, text) {
 		say.Attrs = map[string]string{chatAttr: string(q.Message)}
 	}
-	return result{}, t.session.Do(ctx, say)
+	return result{}, ms.session.Do(ctx, say)
 }
 
 // isPlainChat reports whether a message equals the result of wrapChat for its text, as is true for the web
@@ -79,49 +79,49 @@ func webChatText(s string) (string, error) {
 
 // onSaid renders a chat message that was sent to the whole room. Private and group messages are dropped, because
 // they would look public.
-func (t *membership) onSaid(_ context.Context, e bridge.Said) error {
-	if e.From == t.me.info().ID || !e.To.IsZero() || e.Group != "" {
+func (ms *membership) onSaid(_ context.Context, e bridge.Said) error {
+	if e.From == ms.me.info().ID || !e.To.IsZero() || e.Group != "" {
 		return nil
 	}
-	from := memberRef{Name: e.Name, MemberID: t.memberID(e.From)}
-	if m := t.participants[e.From]; m != nil {
+	from := memberRef{Name: e.Name, MemberID: ms.memberID(e.From)}
+	if m := ms.participants[e.From]; m != nil {
 		from = m.ref()
-		if err := t.announceDelayed(m); err != nil {
+		if err := ms.announceDelayed(m); err != nil {
 			return err
 		}
 	}
 	if raw := json.RawMessage(e.Attrs[chatAttr]); raw != nil && json.Valid(raw) {
-		return t.s.send("CHAT_MESSAGE_indication", &chatIndication{From: from, Message: raw})
+		return ms.handler.send("CHAT_MESSAGE_indication", &chatIndication{From: from, Message: raw})
 	}
-	return t.sendChat(from, e.Text)
+	return ms.sendChat(from, e.Text)
 }
 
 // sendChat sends a plain text as a chat message.
-func (t *membership) sendChat(from memberRef, text string) error {
+func (ms *membership) sendChat(from memberRef, text string) error {
 	message, err := wrapChat(text)
 	if err != nil {
 		return err
 	}
-	return t.s.send("CHAT_MESSAGE_indication", &chatIndication{From: from, Message: message})
+	return ms.handler.send("CHAT_MESSAGE_indication", &chatIndication{From: from, Message: message})
 }
 
 // onData renders a chat message that only Ahoy clients understand.
-func (t *membership) onData(_ context.Context, e bridge.Data) error {
-	m := t.participants[e.From]
-	if e.Topic != chatTopic || m == nil || m == t.me || !json.Valid(e.Data) {
+func (ms *membership) onData(_ context.Context, e bridge.Data) error {
+	m := ms.participants[e.From]
+	if e.Topic != chatTopic || m == nil || m == ms.me || !json.Valid(e.Data) {
 		return nil
 	}
-	return t.s.send("CHAT_MESSAGE_indication", &chatIndication{From: m.ref(), Message: e.Data})
+	return ms.handler.send("CHAT_MESSAGE_indication", &chatIndication{From: m.ref(), Message: e.Data})
 }
 
 // sendNote sends a chat message about an event that the protocol cannot express. The sender is the member
 // concerned, because some clients drop messages of unknown members.
-func (t *membership) sendNote(about *member, text string) error {
-	if !t.s.cfg.Notes {
+func (ms *membership) sendNote(about *member, text string) error {
+	if !ms.handler.cfg.Notes {
 		return nil
 	}
-	if err := t.announceDelayed(about); err != nil {
+	if err := ms.announceDelayed(about); err != nil {
 		return err
 	}
-	return t.sendChat(about.ref(), "["+text+"]")
+	return ms.sendChat(about.ref(), "["+text+"]")
 }

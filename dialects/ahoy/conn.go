@@ -18,8 +18,8 @@ import (
 type connHandler struct {
 	cfg             Config
 	names           *dialects.Directory
-	c               *dialects.Conn
-	log             *slog.Logger // the connection's logger, without room and participant
+	conn            *dialects.Conn
+	baseLog         *slog.Logger // the connection's logger, without room and participant
 	membership      *membership  // nil unless the client has joined
 	wait            *waitingJoin // nil unless the client is in the waiting room
 	cancelJoinTimer func()       // cancels the join timer; may be nil
@@ -65,56 +65,56 @@ var forbiddenReasons = map[string]string{describeRequest: "Forbidden"}
 
 // requireMembership wraps f in a handler that refuses clients that have not joined.
 func requireMembership(f func(*membership, context.Context, message) (result, error)) handler {
-	return func(s *connHandler, ctx context.Context, m message) (result, error) {
-		if s.membership == nil {
+	return func(h *connHandler, ctx context.Context, m message) (result, error) {
+		if h.membership == nil {
 			return result{}, bridge.Errorf(bridge.Forbidden, "the client has not joined a conference")
 		}
-		return f(s.membership, ctx, m)
+		return f(h.membership, ctx, m)
 	}
 }
 
 // Open implements dialects.ConnHandler.
-func (s *connHandler) Open(_ context.Context, c *dialects.Conn) error {
-	s.c, s.log = c, c.Log
+func (h *connHandler) Open(_ context.Context, c *dialects.Conn) error {
+	h.conn, h.baseLog = c, c.Log
 	return nil
 }
 
 // Frame implements dialects.ConnHandler.
-func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
+func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
 	m, err := decode(f.Data)
 	if err != nil {
-		return s.onMalformedFrame(err)
+		return h.onMalformedFrame(err)
 	}
 	if do := requests[m.kind]; do != nil {
-		return s.handleRequest(ctx, m, do)
+		return h.handleRequest(ctx, m, do)
 	}
 	if do := responseHandlers[m.kind]; do != nil {
-		if s.membership == nil {
+		if h.membership == nil {
 			return nil
 		}
-		return do(s.membership, ctx, m)
+		return do(h.membership, ctx, m)
 	}
 	if strings.HasSuffix(m.kind, requestSuffix) {
 		c.Refused()
-		return s.reply(m, nil, outcomes[bridge.NotSupported])
+		return h.reply(m, nil, outcomes[bridge.NotSupported])
 	}
 	return nil
 }
 
 // handleRequest runs a handler and writes its response.
-func (s *connHandler) handleRequest(ctx context.Context, m message, do handler) error {
-	a, err := do(s, ctx, m)
+func (h *connHandler) handleRequest(ctx context.Context, m message, do handler) error {
+	a, err := do(h, ctx, m)
 	if err != nil {
 		o := outcomeOf(err)
 		if text := forbiddenReasons[m.kind]; text != "" && bridge.CodeOf(err) == bridge.Forbidden {
 			o.reason = text
 		}
-		s.c.Log.Debug("request refused", "request", m.kind, "code", o.status, "err", err)
-		s.c.Refused()
-		return s.reply(m, s.errorBody(err, &o), o)
+		h.conn.Log.Debug("request refused", "request", m.kind, "code", o.status, "err", err)
+		h.conn.Refused()
+		return h.reply(m, h.errorBody(err, &o), o)
 	}
 	if !a.later {
-		if err := s.reply(m, a.body, outcome{statusOK, "OK"}); err != nil {
+		if err := h.reply(m, a.body, outcome{statusOK, "OK"}); err != nil {
 			return err
 		}
 	}
@@ -126,7 +126,7 @@ func (s *connHandler) handleRequest(ctx context.Context, m message, do handler) 
 
 // errorBody returns the body of an error response, or nil if it has only the envelope. For a redirect it also
 // changes o.
-func (s *connHandler) errorBody(err error, o *outcome) response {
+func (h *connHandler) errorBody(err error, o *outcome) response {
 	if e, ok := errors.AsType[*existsError](err); ok {
 		return &existsResponse{ConferenceID: string(e.room)}
 	}
@@ -138,7 +138,7 @@ func (s *connHandler) errorBody(err error, o *outcome) response {
 }
 
 // reply writes a response.
-func (s *connHandler) reply(m message, body response, o outcome) error {
+func (h *connHandler) reply(m message, body response, o outcome) error {
 	if body == nil {
 		body = new(envelope)
 	}
@@ -148,49 +148,49 @@ func (s *connHandler) reply(m message, body response, o outcome) error {
 		Reason:        o.reason,
 		TransactionID: m.id,
 	}
-	return s.write(body)
+	return h.write(body)
 }
 
 // send writes an indication or a server request.
-func (s *connHandler) send(kind string, body response) error {
+func (h *connHandler) send(kind string, body response) error {
 	body.head().MessageType = kind
-	return s.write(body)
+	return h.write(body)
 }
 
-func (s *connHandler) write(v any) error {
+func (h *connHandler) write(v any) error {
 	data, err := encode(v)
 	if err != nil {
 		return err
 	}
-	return s.c.Write(data)
+	return h.conn.Write(data)
 }
 
 // Event implements dialects.ConnHandler.
-func (s *connHandler) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session, e bridge.Event) error {
+func (h *connHandler) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session, e bridge.Event) error {
 	switch {
-	case s.wait != nil && s.wait.session == x:
-		return s.onWaitingEvent(ctx, e)
-	case s.membership != nil && s.membership.session == x:
-		return s.membership.handleEvent(ctx, e)
+	case h.wait != nil && h.wait.session == x:
+		return h.onWaitingEvent(ctx, e)
+	case h.membership != nil && h.membership.session == x:
+		return h.membership.handleEvent(ctx, e)
 	}
 	return nil // the event belongs to an earlier membership
 }
 
 // Lost implements dialects.ConnHandler.
-func (s *connHandler) Lost(_ context.Context, _ *dialects.Conn, x *bridge.Session, err error) error {
-	if s.wait != nil && s.wait.session == x {
-		return s.refuseWaiting(outcomeOf(err))
+func (h *connHandler) Lost(_ context.Context, _ *dialects.Conn, x *bridge.Session, err error) error {
+	if h.wait != nil && h.wait.session == x {
+		return h.refuseWaiting(outcomeOf(err))
 	}
-	if s.membership != nil && s.membership.session == x {
+	if h.membership != nil && h.membership.session == x {
 		return err
 	}
 	return nil
 }
 
 // Close implements dialects.ConnHandler.
-func (s *connHandler) Close(context.Context, *dialects.Conn, error) {
-	if s.membership != nil {
-		s.membership.closePeers()
+func (h *connHandler) Close(context.Context, *dialects.Conn, error) {
+	if h.membership != nil {
+		h.membership.closePeers()
 	}
 }
 
@@ -207,20 +207,20 @@ type minuteCounter struct {
 }
 
 // increment counts one event and returns the total for the current window.
-func (t *minuteCounter) increment() int {
+func (c *minuteCounter) increment() int {
 	now := time.Now()
-	if now.Sub(t.since) > minute {
-		*t = minuteCounter{since: now}
+	if now.Sub(c.since) > minute {
+		*c = minuteCounter{since: now}
 	}
-	t.n++
-	return t.n
+	c.n++
+	return c.n
 }
 
 // onMalformedFrame counts a malformed frame, and closes the connection after too many.
-func (s *connHandler) onMalformedFrame(err error) error {
-	s.c.Log.Debug("ignoring a malformed frame", "err", err)
-	s.c.Refused()
-	if s.malformed.increment() < floodFrames {
+func (h *connHandler) onMalformedFrame(err error) error {
+	h.conn.Log.Debug("ignoring a malformed frame", "err", err)
+	h.conn.Refused()
+	if h.malformed.increment() < floodFrames {
 		return nil
 	}
 	return &dialects.Hangup{Code: websocket.ClosePolicyViolation, Reason: "too many malformed frames"}

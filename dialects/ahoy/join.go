@@ -28,12 +28,12 @@ type redirectError struct{ url string }
 func (e *redirectError) Error() string { return "redirected to " + e.url }
 
 // create handles CONFERENCE_CREATE_request (PROTOCOL.md 4.1). The client does not join the conference.
-func (s *connHandler) create(ctx context.Context, m message) (result, error) {
+func (h *connHandler) create(ctx context.Context, m message) (result, error) {
 	q, err := decodeBody[createBody](m)
 	if err != nil {
 		return result{}, err
 	}
-	if !s.cfg.Create {
+	if !h.cfg.Create {
 		return result{}, bridge.Errorf(bridge.Forbidden, "creating conferences is disabled (dialects.ahoy.create)")
 	}
 	name := q.ConferenceID
@@ -44,13 +44,13 @@ func (s *connHandler) create(ctx context.Context, m message) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	grant, err := s.c.Env.Gate.Admit(ctx, s.credentials(id))
+	grant, err := h.conn.Env.Gate.Admit(ctx, h.credentials(id))
 	if err != nil {
 		return result{}, fmt.Errorf("create %q: %w", id, err)
 	}
-	spec := s.cfg.spec(id, q)
-	spec.Creator = bridge.Creator{User: grant.User, Remote: s.c.Remote}
-	if err := s.c.Env.Host.Create(ctx, spec); err != nil {
+	spec := h.cfg.spec(id, q)
+	spec.Creator = bridge.Creator{User: grant.User, Remote: h.conn.Remote}
+	if err := h.conn.Env.Host.Create(ctx, spec); err != nil {
 		if bridge.CodeOf(err) == bridge.Exists {
 			err = &existsError{room: id, err: err}
 		}
@@ -91,17 +91,17 @@ func (c Config) spec(id bridge.RoomID, q createBody) bridge.Spec {
 	return s
 }
 
-func (s *connHandler) credentials(room bridge.RoomID) bridge.Credentials {
-	return bridge.Credentials{Dialect: Name, Remote: s.c.Remote, Room: room}
+func (h *connHandler) credentials(room bridge.RoomID) bridge.Credentials {
+	return bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, Room: room}
 }
 
 // join handles CONFERENCE_JOIN_request (PROTOCOL.md 4.2).
-func (s *connHandler) join(ctx context.Context, m message) (result, error) {
+func (h *connHandler) join(ctx context.Context, m message) (result, error) {
 	q, err := decodeBody[joinBody](m)
 	if err != nil {
 		return result{}, err
 	}
-	if err := s.leaveRoom(ctx, bridge.ByWish); err != nil {
+	if err := h.leaveRoom(ctx, bridge.ByWish); err != nil {
 		return result{}, err
 	}
 	if strings.TrimSpace(q.ConferenceID) == "" {
@@ -111,48 +111,48 @@ func (s *connHandler) join(ctx context.Context, m message) (result, error) {
 		return result{}, bridge.Errorf(bridge.NotFound, "there is no such conference")
 	}
 	asked, _ := bridge.Normalize(q.ConferenceID) // an invalid ID may still be a conference name
-	grant, err := s.c.Env.Gate.Admit(ctx, s.credentials(asked))
+	grant, err := h.conn.Env.Gate.Admit(ctx, h.credentials(asked))
 	if err != nil {
 		return result{}, fmt.Errorf("join %q: %w", asked, err)
 	}
-	id, err := s.findRoom(ctx, asked, q.ConferenceID)
+	id, err := h.findRoom(ctx, asked, q.ConferenceID)
 	if err != nil {
 		return result{}, err
 	}
-	session, err := s.joinRoom(ctx, id, q, grant)
+	session, err := h.joinRoom(ctx, id, q, grant)
 	if err != nil {
 		return result{}, err
 	}
-	s.stopJoinTimer()
-	s.isWebUI = webUITransaction.MatchString(m.transaction())
+	h.stopJoinTimer()
+	h.isWebUI = webUITransaction.MatchString(m.transaction())
 	if session.At.Waiting {
-		s.wait = &waitingJoin{session: session, request: m}
+		h.wait = &waitingJoin{session: session, request: m}
 		return result{later: true}, nil
 	}
-	s.startMembership(session, session.At)
-	return result{body: s.membership.buildJoinResponse()}, nil
+	h.startMembership(session, session.At)
+	return result{body: h.membership.buildJoinResponse()}, nil
 }
 
 // startMembership creates the membership for an admitted session.
-func (s *connHandler) startMembership(session *bridge.Session, at bridge.Snapshot) {
-	s.c.Log = s.log.With("room", at.Room.ID, "participant", at.Self.ID)
-	s.c.Log.Info("joined")
-	s.membership = newMembership(s, session, at)
+func (h *connHandler) startMembership(session *bridge.Session, at bridge.Snapshot) {
+	h.conn.Log = h.baseLog.With("room", at.Room.ID, "participant", at.Self.ID)
+	h.conn.Log.Info("joined")
+	h.membership = newMembership(h, session, at)
 }
 
 // findRoom returns the room with the conferenceID, or else the only listed room with that name. The web client
 // passes the name to the screen sharing extension (PROTOCOL.md 4.2).
-func (s *connHandler) findRoom(ctx context.Context, id bridge.RoomID, name string) (bridge.RoomID, error) {
+func (h *connHandler) findRoom(ctx context.Context, id bridge.RoomID, name string) (bridge.RoomID, error) {
 	if id != "" {
-		if url := s.cfg.redirect(id, ""); url != "" {
+		if url := h.cfg.redirect(id, ""); url != "" {
 			return "", &redirectError{url}
 		}
-		_, err := s.c.Env.Host.Lookup(ctx, id)
+		_, err := h.conn.Env.Host.Lookup(ctx, id)
 		if bridge.CodeOf(err) != bridge.NotFound {
-			return id, s.redirectIfMoved(err)
+			return id, h.redirectIfMoved(err)
 		}
 	}
-	rooms, err := s.names.Find(ctx, func(r bridge.Info) bool {
+	rooms, err := h.names.Find(ctx, func(r bridge.Info) bool {
 		return r.Title != "" && strings.TrimSpace(r.Title) == strings.TrimSpace(name)
 	})
 	if err == nil && len(rooms) != 1 {
@@ -165,24 +165,24 @@ func (s *connHandler) findRoom(ctx context.Context, id bridge.RoomID, name strin
 }
 
 // redirectIfMoved converts a Moved error to a redirect, if one is configured for the node.
-func (s *connHandler) redirectIfMoved(err error) error {
+func (h *connHandler) redirectIfMoved(err error) error {
 	if err == nil || bridge.CodeOf(err) != bridge.Moved {
 		return err
 	}
-	if url := s.cfg.redirect("", nodeOf(err)); url != "" {
+	if url := h.cfg.redirect("", nodeOf(err)); url != "" {
 		return &redirectError{url}
 	}
 	return err
 }
 
 // joinRoom joins the room and reports a wrong password to the gate.
-func (s *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody, grant bridge.Grant) (*bridge.Session, error) {
+func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody, grant bridge.Grant) (*bridge.Session, error) {
 	req := bridge.JoinRequest{
 		Room: id, User: grant.User, Name: q.Name, Kind: bridge.Guest, Dialect: Name,
 		Shows:  bridge.ShowsMute | bridge.ShowsTalking,
 		Secret: bridge.Secret(q.Password), AtMost: grant.Role, Add: grant.Add,
 	}
-	if s.cfg.Notes {
+	if h.cfg.Notes {
 		req.Shows |= bridge.ShowsRecording
 	}
 	if grant.User != "" {
@@ -192,55 +192,55 @@ func (s *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody
 		req.Name = grant.Name
 	}
 	req.Person = strings.TrimSuffix(req.Name, screenSuffix)
-	session, err := s.c.Join(ctx, req)
+	session, err := h.conn.Join(ctx, req)
 	if bridge.CodeOf(err) == bridge.WrongSecret {
-		s.c.Env.Gate.Failed(s.credentials(id))
+		h.conn.Env.Gate.Failed(h.credentials(id))
 	}
 	if bridge.CodeOf(err) == bridge.Unavailable {
-		if other, ok := strings.CutPrefix(s.c.Env.OtherNode(), "http"); ok {
+		if other, ok := strings.CutPrefix(h.conn.Env.OtherNode(), "http"); ok {
 			return nil, &redirectError{"ws" + other}
 		}
 	}
-	return session, s.redirectIfMoved(err)
+	return session, h.redirectIfMoved(err)
 }
 
 // leave handles CONFERENCE_LEAVE_request (PROTOCOL.md 4.6). The connection may join again.
-func (s *connHandler) leave(ctx context.Context, _ message) (result, error) {
-	return result{}, s.leaveRoom(ctx, bridge.ByWish)
+func (h *connHandler) leave(ctx context.Context, _ message) (result, error) {
+	return result{}, h.leaveRoom(ctx, bridge.ByWish)
 }
 
 // leaveRoom ends the membership, or leaves the waiting room.
-func (s *connHandler) leaveRoom(ctx context.Context, why bridge.Reason) error {
+func (h *connHandler) leaveRoom(ctx context.Context, why bridge.Reason) error {
 	var session *bridge.Session
 	switch {
-	case s.wait != nil:
-		session = s.wait.session
-		if err := s.refuseWaiting(outcomes[bridge.RoomLocked]); err != nil {
+	case h.wait != nil:
+		session = h.wait.session
+		if err := h.refuseWaiting(outcomes[bridge.RoomLocked]); err != nil {
 			return err
 		}
-	case s.membership != nil:
-		session = s.membership.session
-		s.membership.closePeers()
-		s.membership = nil
-		s.c.Log.Info("left")
-		s.c.Log = s.log
-		s.startJoinTimer()
+	case h.membership != nil:
+		session = h.membership.session
+		h.membership.closePeers()
+		h.membership = nil
+		h.conn.Log.Info("left")
+		h.conn.Log = h.baseLog
+		h.startJoinTimer()
 	default:
 		return nil
 	}
-	return s.c.Leave(ctx, session, why)
+	return h.conn.Leave(ctx, session, why)
 }
 
 // startJoinTimer closes the connection unless it joins within joinTimeout.
-func (s *connHandler) startJoinTimer() {
-	s.cancelJoinTimer = s.c.After(joinTimeout, func(context.Context) error { return dialects.ErrTimeout })
+func (h *connHandler) startJoinTimer() {
+	h.cancelJoinTimer = h.conn.After(joinTimeout, func(context.Context) error { return dialects.ErrTimeout })
 }
 
 // stopJoinTimer cancels startJoinTimer.
-func (s *connHandler) stopJoinTimer() {
-	if s.cancelJoinTimer != nil {
-		s.cancelJoinTimer()
-		s.cancelJoinTimer = nil
+func (h *connHandler) stopJoinTimer() {
+	if h.cancelJoinTimer != nil {
+		h.cancelJoinTimer()
+		h.cancelJoinTimer = nil
 	}
 }
 
@@ -251,37 +251,37 @@ type waitingJoin struct {
 }
 
 // onWaitingEvent handles an event while the client is in the waiting room.
-func (s *connHandler) onWaitingEvent(ctx context.Context, e bridge.Event) error {
+func (h *connHandler) onWaitingEvent(ctx context.Context, e bridge.Event) error {
 	switch e := e.(type) {
 	case bridge.Admitted:
-		session := s.wait.session
+		session := h.wait.session
 		err := session.Do(ctx, bridge.Enter{})
 		if err == nil || bridge.CodeOf(err) == bridge.Forbidden {
 			return nil // Entered follows, unless the moderator has withdrawn the admission
 		}
-		if err := s.refuseWaiting(outcomeOf(err)); err != nil {
+		if err := h.refuseWaiting(outcomeOf(err)); err != nil {
 			return err
 		}
-		return s.c.Leave(ctx, session, bridge.ByWish)
+		return h.conn.Leave(ctx, session, bridge.ByWish)
 	case bridge.Entered:
-		w := s.wait
-		s.wait = nil
-		s.startMembership(w.session, e.At)
-		return s.reply(w.request, s.membership.buildJoinResponse(), outcome{statusOK, "OK"})
+		w := h.wait
+		h.wait = nil
+		h.startMembership(w.session, e.At)
+		return h.reply(w.request, h.membership.buildJoinResponse(), outcome{statusOK, "OK"})
 	case bridge.Kicked:
-		return s.refuseWaiting(outcomes[bridge.RoomLocked])
+		return h.refuseWaiting(outcomes[bridge.RoomLocked])
 	case bridge.Ended:
-		return s.refuseWaiting(outcomes[bridge.NotFound])
+		return h.refuseWaiting(outcomes[bridge.NotFound])
 	}
 	return nil
 }
 
 // refuseWaiting responds with an error to the join that is in the waiting room.
-func (s *connHandler) refuseWaiting(o outcome) error {
-	w := s.wait
-	s.wait = nil
-	s.startJoinTimer()
-	return s.reply(w.request, nil, o)
+func (h *connHandler) refuseWaiting(o outcome) error {
+	w := h.wait
+	h.wait = nil
+	h.startJoinTimer()
+	return h.reply(w.request, nil, o)
 }
 
 // nodeOf returns the node that a Moved error names.

@@ -49,9 +49,9 @@ type memberInfo struct {
 }
 
 // update stores the participant's current state.
-func (m *member) update(t *membership, p bridge.Participant) {
+func (m *member) update(ms *membership, p bridge.Participant) {
 	m.interned = unique.Make(memberInfo{
-		MemberID: t.memberID(p.ID), ID: p.ID, Name: p.Name, Dialect: p.Dialect, Kind: p.Kind, Role: p.Role, Can: p.Can,
+		MemberID: ms.memberID(p.ID), ID: p.ID, Name: p.Name, Dialect: p.Dialect, Kind: p.Kind, Role: p.Role, Can: p.Can,
 		Remote: p.Remote, Raised: !p.Hand.IsZero(),
 	})
 }
@@ -121,13 +121,13 @@ func maySpeak(p bridge.Permissions) bool {
 }
 
 // memberObject returns the member object (PROTOCOL.md 6) with the given media state.
-func (t *membership) memberObject(m *member, s mediaState) memberDoc {
+func (ms *membership) memberObject(m *member, s mediaState) memberDoc {
 	who := m.info()
 	d := memberDoc{
 		Name: m.name(), MemberID: m.id(), Moderator: m.moderates(), Speaker: maySpeak(who.Can), WebRTC: who.Kind != bridge.Phone,
 	}
 	d.Audio, d.Video = m.tracks(s)
-	if who.Dialect == Name && who.Remote.IsValid() && !t.s.cfg.MaskIP {
+	if who.Dialect == Name && who.Remote.IsValid() && !ms.handler.cfg.MaskIP {
 		d.IP = who.Remote.String()
 	}
 	return d
@@ -142,27 +142,27 @@ const (
 	screenScope = "ahoy-screen"
 )
 
-func (t *membership) memberID(id bridge.ParticipantID) string {
-	sealed := t.s.c.Env.IDs.Seal(id.Array(), memberScope, string(t.room.ID))
+func (ms *membership) memberID(id bridge.ParticipantID) string {
+	sealed := ms.handler.conn.Env.IDs.Seal(id.Array(), memberScope, string(ms.room.ID))
 	return hex.EncodeToString(sealed[:])
 }
 
-func (t *membership) screenID(id bridge.PublicationID) string {
-	sealed := t.s.c.Env.IDs.Seal(id.Array(), screenScope, string(t.room.ID))
+func (ms *membership) screenID(id bridge.PublicationID) string {
+	sealed := ms.handler.conn.Env.IDs.Seal(id.Array(), screenScope, string(ms.room.ID))
 	return hex.EncodeToString(sealed[:])
 }
 
 // findMember returns the member with the memberID, which may be the client itself, or nil.
-func (t *membership) findMember(id string) *member {
+func (ms *membership) findMember(id string) *member {
 	sealed, err := hex.DecodeString(id)
 	if err != nil || hex.EncodeToString(sealed) != id {
 		return nil
 	}
-	if raw, ok := t.s.c.Env.IDs.Open(sealed, memberScope, string(t.room.ID)); ok {
+	if raw, ok := ms.handler.conn.Env.IDs.Open(sealed, memberScope, string(ms.room.ID)); ok {
 		who, _ := bridge.ParticipantIDFrom(raw[:])
-		return t.participants[who]
+		return ms.participants[who]
 	}
-	for _, m := range t.streams {
+	for _, m := range ms.streams {
 		if m.isExtra() && m.id() == id {
 			return m
 		}
@@ -171,40 +171,40 @@ func (t *membership) findMember(id string) *member {
 }
 
 // addMember adds a participant. Its streams are added afterwards.
-func (t *membership) addMember(p bridge.Participant) *member {
+func (ms *membership) addMember(p bridge.Participant) *member {
 	m := &member{talking: p.Talking, lastSent: noMedia()}
-	m.update(t, p)
-	t.participants[p.ID] = m
+	m.update(ms, p)
+	ms.participants[p.ID] = m
 	return m
 }
 
 // addStream attaches a first camera to its owner, and creates an extra member for any other stream (PROTOCOL.md
 // 10.4). It returns nil if the owner is hidden.
-func (t *membership) addStream(p bridge.Publication) (m *member) {
-	m = t.participants[p.Owner]
+func (ms *membership) addStream(p bridge.Publication) (m *member) {
+	m = ms.participants[p.Owner]
 	switch {
 	case m == nil:
 		return nil
 	// An Ahoy client shares a screen as a separate participant, so it needs no extra member.
 	case m.stream.id.IsZero() && (p.Source == bridge.Camera || m.info().Dialect == Name):
 	default:
-		m = &member{interned: unique.Make(memberInfo{MemberID: t.screenID(p.ID)}), owner: m, lastSent: noMedia()}
+		m = &member{interned: unique.Make(memberInfo{MemberID: ms.screenID(p.ID)}), owner: m, lastSent: noMedia()}
 	}
 	m.stream = streamOf(p)
-	t.streams[p.ID] = m
+	ms.streams[p.ID] = m
 	return m
 }
 
 // loadSnapshot adds the members of a snapshot and returns them: participants first, in the order of joining, then
 // extra streams.
-func (t *membership) loadSnapshot(at bridge.Snapshot) (all []*member) {
+func (ms *membership) loadSnapshot(at bridge.Snapshot) (all []*member) {
 	for _, p := range at.Participants {
 		if !p.Kind.Hidden() {
-			all = append(all, t.addMember(p))
+			all = append(all, ms.addMember(p))
 		}
 	}
 	for _, p := range at.Publications {
-		if m := t.addStream(p); m != nil && m.isExtra() {
+		if m := ms.addStream(p); m != nil && m.isExtra() {
 			all = append(all, m)
 		}
 	}
@@ -212,34 +212,34 @@ func (t *membership) loadSnapshot(at bridge.Snapshot) (all []*member) {
 }
 
 // scheduleIndication schedules the announcement of a member's changed media.
-func (t *membership) scheduleIndication(m *member) {
-	if m == t.me || m.cancelIndication != nil || m.cancelNameWait != nil {
+func (ms *membership) scheduleIndication(m *member) {
+	if m == ms.me || m.cancelIndication != nil || m.cancelNameWait != nil {
 		return
 	}
-	m.cancelIndication = t.s.c.After(mergeWindow, func(context.Context) error {
+	m.cancelIndication = ms.handler.conn.After(mergeWindow, func(context.Context) error {
 		m.cancelIndication = nil
 		now := m.stream.media()
 		if now.sameTracks(m.lastSent) {
-			return t.indicateMute(m, now)
+			return ms.indicateMute(m, now)
 		}
 		m.lastSent = now
-		return t.sendMediaIndication(m)
+		return ms.sendMediaIndication(m)
 	})
 }
 
 // indicateMute announces a change of only the mute state, if Config.IndicateMute is on.
-func (t *membership) indicateMute(m *member, now mediaState) error {
+func (ms *membership) indicateMute(m *member, now mediaState) error {
 	before := m.lastSent
 	m.lastSent = now
-	if t.s.cfg.IndicateMute && now.any() && before != now {
-		return t.sendMediaIndication(m)
+	if ms.handler.cfg.IndicateMute && now.any() && before != now {
+		return ms.sendMediaIndication(m)
 	}
 	return nil
 }
 
-func (t *membership) sendMediaIndication(m *member) error {
+func (ms *membership) sendMediaIndication(m *member) error {
 	audio, video := m.tracks(m.lastSent)
-	return t.s.send("MEDIA_indication", &mediaIndication{Member: m.ref(), Audio: audio, Video: video})
+	return ms.handler.send("MEDIA_indication", &mediaIndication{Member: m.ref(), Audio: audio, Video: video})
 }
 
 // isScreen reports whether a name is one under which the screen sharing extension joins (PROTOCOL.md 10.2).

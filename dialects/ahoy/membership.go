@@ -10,7 +10,7 @@ import (
 
 // membership is the state of a client that has joined a conference.
 type membership struct {
-	s       *connHandler
+	handler *connHandler
 	session *bridge.Session
 	room    bridge.Info // the latest known room state
 	me      *member
@@ -33,20 +33,20 @@ type peerOwner interface {
 	onTrack(ctx context.Context, e bridge.PeerTrack) error
 }
 
-func newMembership(s *connHandler, session *bridge.Session, at bridge.Snapshot) *membership {
-	t := &membership{
-		s: s, session: session, room: at.Room,
+func newMembership(h *connHandler, session *bridge.Session, at bridge.Snapshot) *membership {
+	ms := &membership{
+		handler: h, session: session, room: at.Room,
 		participants: map[bridge.ParticipantID]*member{},
 		streams:      map[bridge.PublicationID]*member{},
 		peers:        map[bridge.PeerID]peerOwner{},
 		receivers:    map[string]*receiver{},
 	}
-	t.publisher.t, t.publisher.queue.c = t, s.c
-	t.initialMembers = t.loadSnapshot(at)
-	t.me = t.addMember(at.Self)
-	t.notices.Attach(s.c, session, at, t.showNotice)
+	ms.publisher.membership, ms.publisher.queue.conn = ms, h.conn
+	ms.initialMembers = ms.loadSnapshot(at)
+	ms.me = ms.addMember(at.Self)
+	ms.notices.Attach(h.conn, session, at, ms.showNotice)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // release the rest of the snapshot
-	return t
+	return ms
 }
 
 // conferenceName returns the name that members see. The screen sharing extension joins by this name (PROTOCOL.md
@@ -59,37 +59,37 @@ func conferenceName(room bridge.Info) string {
 }
 
 // buildJoinResponse returns the response to the join (PROTOCOL.md 4.2).
-func (t *membership) buildJoinResponse() *joinResponse {
+func (ms *membership) buildJoinResponse() *joinResponse {
 	r := &joinResponse{
-		RemainingSeconds: secondsLeft(t.room, time.Now()),
-		Locked:           t.room.Locked,
-		ConferenceID:     string(t.room.ID),
-		ConferenceName:   conferenceName(t.room),
-		Description:      t.room.About,
-		SpeakerID:        t.me.id(),
-		MemberID:         t.me.id(),
-		Moderator:        t.me.moderates(),
-		Speaker:          maySpeak(t.me.info().Can),
+		RemainingSeconds: secondsLeft(ms.room, time.Now()),
+		Locked:           ms.room.Locked,
+		ConferenceID:     string(ms.room.ID),
+		ConferenceName:   conferenceName(ms.room),
+		Description:      ms.room.About,
+		SpeakerID:        ms.me.id(),
+		MemberID:         ms.me.id(),
+		Moderator:        ms.me.moderates(),
+		Speaker:          maySpeak(ms.me.info().Can),
 		WebRTC:           true,
 		Members:          []memberDoc{},
-		ICEServers:       t.iceServers(),
+		ICEServers:       ms.iceServers(),
 	}
-	if m := t.participants[t.room.Speaker]; m != nil {
+	if m := ms.participants[ms.room.Speaker]; m != nil {
 		r.SpeakerID = m.id()
 	}
-	for _, m := range t.initialMembers {
+	for _, m := range ms.initialMembers {
 		m.lastSent = m.stream.media()
-		r.Members = append(r.Members, t.memberObject(m, m.lastSent))
+		r.Members = append(r.Members, ms.memberObject(m, m.lastSent))
 	}
-	t.initialMembers = nil
+	ms.initialMembers = nil
 	return r
 }
 
-func (t *membership) iceServers() (all []iceServer) {
-	if t.s.c.Env.ICE == nil {
+func (ms *membership) iceServers() (all []iceServer) {
+	if ms.handler.conn.Env.ICE == nil {
 		return nil
 	}
-	for _, s := range t.s.c.Env.ICE() {
+	for _, s := range ms.handler.conn.Env.ICE() {
 		for _, u := range s.URLs {
 			all = append(all, iceServer{URLs: u, URL: u, Username: s.Username, Credential: s.Credential})
 		}
@@ -98,36 +98,36 @@ func (t *membership) iceServers() (all []iceServer) {
 }
 
 // openPeer opens a peer connection whose events go to p.
-func (t *membership) openPeer(ctx context.Context, p peerOwner, o bridge.PeerOptions) (bridge.Peer, error) {
-	peer, err := t.session.Connect(ctx, o)
+func (ms *membership) openPeer(ctx context.Context, p peerOwner, o bridge.PeerOptions) (bridge.Peer, error) {
+	peer, err := ms.session.Connect(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	t.peers[peer.ID()] = p
+	ms.peers[peer.ID()] = p
 	return peer, nil
 }
 
 // closePeer closes a peer connection. p may be nil.
-func (t *membership) closePeer(p bridge.Peer) {
+func (ms *membership) closePeer(p bridge.Peer) {
 	if p == nil {
 		return
 	}
-	delete(t.peers, p.ID())
+	delete(ms.peers, p.ID())
 	if err := p.Close(); err != nil {
-		t.s.c.Log.Debug("could not close a peer connection", "peer", p.ID(), "err", err)
+		ms.handler.conn.Log.Debug("could not close a peer connection", "peer", p.ID(), "err", err)
 	}
 }
 
 // closePeers closes all peer connections and cancels all pending messages.
-func (t *membership) closePeers() {
-	t.publisher.end()
-	for _, r := range t.receivers {
+func (ms *membership) closePeers() {
+	ms.publisher.end()
+	for _, r := range ms.receivers {
 		r.end()
 	}
-	for _, m := range t.participants {
+	for _, m := range ms.participants {
 		m.cancelPending()
 	}
-	for _, m := range t.streams {
+	for _, m := range ms.streams {
 		m.cancelPending()
 	}
 }

@@ -2,6 +2,7 @@ package ahoy
 
 import (
 	"context"
+	"log/slog"
 
 	"dragoman/bridge"
 	"dragoman/dialects"
@@ -11,13 +12,15 @@ import (
 // the other. At most one SDP_request is unanswered, because all of them have the same transactionID (PROTOCOL.md
 // 7.3).
 type receiver struct {
-	t       *membership
-	id      string // memberID
-	queue   requestQueue
-	current *receiverConn // its offer was answered; nil if nothing is received
-	offered *receiverConn // its offer is unanswered; nil if there is none or the client has unsubscribed
-	hinted  bool          // the extra MEDIA_indication of onOfferTimeout was sent
+	membership *membership
+	id         string // memberID
+	queue      requestQueue
+	current    *receiverConn // its offer was answered; nil if nothing is received
+	offered    *receiverConn // its offer is unanswered; nil if there is none or the client has unsubscribed
+	hinted     bool          // the extra MEDIA_indication of onOfferTimeout was sent
 }
+
+func (r *receiver) log() *slog.Logger { return r.membership.handler.conn.Log }
 
 // receiverConn is a peer connection that carries a member's media to the client.
 type receiverConn struct {
@@ -26,7 +29,7 @@ type receiverConn struct {
 }
 
 // media handles MEDIA_request (PROTOCOL.md 4.5). The response comes before the offers.
-func (t *membership) media(_ context.Context, m message) (result, error) {
+func (ms *membership) media(_ context.Context, m message) (result, error) {
 	q, err := decodeBody[mediaBody](m)
 	if err != nil {
 		return result{}, err
@@ -36,7 +39,7 @@ func (t *membership) media(_ context.Context, m message) (result, error) {
 	}
 	return result{then: func(ctx context.Context) error {
 		for _, w := range *q.Members {
-			if err := t.subscribe(ctx, w); err != nil {
+			if err := ms.subscribe(ctx, w); err != nil {
 				return err
 			}
 		}
@@ -45,13 +48,13 @@ func (t *membership) media(_ context.Context, m message) (result, error) {
 }
 
 // subscribe applies one entry of a MEDIA_request. Unknown members and the client's own member are ignored.
-func (t *membership) subscribe(ctx context.Context, w mediaEntry) error {
-	m := t.findMember(w.MemberID)
-	if m == nil || m == t.me {
+func (ms *membership) subscribe(ctx context.Context, w mediaEntry) error {
+	m := ms.findMember(w.MemberID)
+	if m == nil || m == ms.me {
 		return nil
 	}
 	want := dialects.Kinds{bool(w.Audio), bool(w.Video)}
-	r := t.receivers[w.MemberID]
+	r := ms.receivers[w.MemberID]
 	switch {
 	case want.None():
 		if r != nil {
@@ -62,8 +65,8 @@ func (t *membership) subscribe(ctx context.Context, w mediaEntry) error {
 	case want.And(m.sharedKinds()).None():
 		return nil // the client requests again when the member shares media
 	case r == nil:
-		r = &receiver{t: t, id: w.MemberID, queue: requestQueue{c: t.s.c}}
-		t.receivers[w.MemberID] = r
+		r = &receiver{membership: ms, id: w.MemberID, queue: requestQueue{conn: ms.handler.conn}}
+		ms.receivers[w.MemberID] = r
 	}
 	return r.queue.whenFree(ctx, func(ctx context.Context) error { return r.sendOffer(ctx, m, want) })
 }
@@ -83,14 +86,14 @@ func (r *receiver) sendOffer(ctx context.Context, m *member, want dialects.Kinds
 	}
 	offer, err := r.open(ctx, m, want)
 	if err != nil {
-		r.t.s.c.Log.Debug("could not create a peer connection for a subscription", "member", m.info().ID, "err", err)
+		r.log().Debug("could not create a peer connection for a subscription", "member", m.info().ID, "err", err)
 		r.close()
-		return r.t.noteFailure("The media of "+nameForNote(m.name())+" could not be received", err)
+		return r.membership.noteFailure("The media of "+nameForNote(m.name())+" could not be received", err)
 	}
 	r.queue.markSent(r.id, answerTimeout, func(context.Context) error { return r.onOfferTimeout(m) })
 	q := &sendMedia{Member: m.ref(), SDP: string(offer)}
 	q.TransactionID = jsonString(r.id)
-	return r.t.s.send("SDP_request", q)
+	return r.membership.handler.send("SDP_request", q)
 }
 
 // onOfferTimeout abandons an unanswered offer. After two quick requests, one client takes the first offer as the
@@ -103,14 +106,14 @@ func (r *receiver) onOfferTimeout(m *member) error {
 		return nil
 	}
 	r.hinted = true
-	return r.t.sendMediaIndication(m)
+	return r.membership.sendMediaIndication(m)
 }
 
 func (r *receiver) open(ctx context.Context, m *member, want dialects.Kinds) (bridge.SDP, error) {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
 	// No message announces that a camera is off, so the video would freeze without a placeholder.
-	peer, err := r.t.openPeer(ctx, r, bridge.PeerOptions{Timeout: connectTimeout, Placeholder: true})
+	peer, err := r.membership.openPeer(ctx, r, bridge.PeerOptions{Timeout: connectTimeout, Placeholder: true})
 	if err != nil {
 		return "", err
 	}
@@ -123,9 +126,9 @@ func (r *receiver) open(ctx context.Context, m *member, want dialects.Kinds) (br
 }
 
 // onSDPResponse handles SDP_response (PROTOCOL.md 7.3). An unsolicited response is ignored.
-func (t *membership) onSDPResponse(ctx context.Context, m message) error {
+func (ms *membership) onSDPResponse(ctx context.Context, m message) error {
 	id := m.transaction()
-	r := t.receivers[id]
+	r := ms.receivers[id]
 	if r == nil || !r.queue.markAnswered(id) {
 		return nil
 	}
@@ -148,7 +151,7 @@ func (r *receiver) applyAnswer(ctx context.Context, m message) {
 			return
 		}
 	}
-	r.t.s.c.Log.Info("subscription failed: the client's SDP answer is a refusal or invalid", "peer", r.offered.peer.ID(), "err", err)
+	r.log().Info("subscription failed: the client's SDP answer is a refusal or invalid", "peer", r.offered.peer.ID(), "err", err)
 	r.drop(&r.offered)
 }
 
@@ -172,7 +175,7 @@ func (*receiver) onTrack(context.Context, bridge.PeerTrack) error { return nil }
 // drop closes the peer connection *c, if any, and sets *c to nil.
 func (r *receiver) drop(c **receiverConn) {
 	if *c != nil {
-		r.t.closePeer((*c).peer)
+		r.membership.closePeer((*c).peer)
 		*c = nil
 	}
 }

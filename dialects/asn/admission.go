@@ -21,16 +21,16 @@ type joiner struct {
 func (c *caller) identifyJoiner(ctx context.Context, room bridge.RoomID, a *rose.JoinConferenceArgument) (j joiner, err error) {
 	j.account, j.password = c.account, deref(a.Password)
 	token := a.Token
-	if token != nil && j.password == "" && c.d.isPassword(ctx, room, *token) {
+	if token != nil && j.password == "" && c.server.isPassword(ctx, room, *token) {
 		j.password, token = *token, nil
 	}
 	if token == nil {
 		if j.account.known() && a.SessionToken == nil {
-			j.account, err = c.d.verifyAccount(ctx, j.account)
+			j.account, err = c.server.verifyAccount(ctx, j.account)
 		}
 		return j, err
 	}
-	claims, err := c.d.readAnyToken(ctx, *token)
+	claims, err := c.server.readAnyToken(ctx, *token)
 	if err == nil && claims.Conference != "" && claims.Conference != room {
 		err = fail(rose.TokenInvalid, "the token is for another conference")
 	}
@@ -40,21 +40,21 @@ func (c *caller) identifyJoiner(ctx context.Context, room bridge.RoomID, a *rose
 		}
 		return j, err
 	}
-	claims, err = c.d.verifyClaims(ctx, claims)
+	claims, err = c.server.verifyClaims(ctx, claims)
 	j.account, j.claims = claims.account(), &claims
 	return j, err
 }
 
 // isPassword reports whether u8sToken holds a password, an invitation code or a link's key, which is how a client without
 // u8sPassword presents one. In an open room only a key counts, so that a damaged token is reported.
-func (d *server) isPassword(ctx context.Context, room bridge.RoomID, token bridge.Secret) bool {
+func (srv *server) isPassword(ctx context.Context, room bridge.RoomID, token bridge.Secret) bool {
 	if token == "" || strings.HasPrefix(string(token), "eyJ") && strings.Count(string(token), ".") == 2 {
 		return false // a JWT
 	}
 	if persist.IsLinkKey(token) {
 		return true
 	}
-	c, err := d.findConference(ctx, room)
+	c, err := srv.findConference(ctx, room)
 	info := c.info()
 	return err == nil && (info.Invited || info.Secured[bridge.Speaker] || info.Secured[bridge.Moderator])
 }
@@ -74,8 +74,8 @@ type admission struct {
 }
 
 // admit decides whether and how a caller may join (PROTOCOL.md 3501).
-func (d *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w admission, err error) {
-	c, err := d.findConference(ctx, id)
+func (srv *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w admission, err error) {
+	c, err := srv.findConference(ctx, id)
 	if err != nil {
 		return w, err
 	}
@@ -84,13 +84,13 @@ func (d *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w admis
 	case c.hasEnded(time.Now()):
 		return w, fail(rose.ConferenceEnded, "the conference was cancelled or has ended")
 	case c.stored != nil:
-		w.create = new(d.withDefaults(c.stored.Spec))
+		w.create = new(srv.withDefaults(c.stored.Spec))
 	case c.live != nil:
-	case !d.mayCreate(j.claims):
+	case !srv.mayCreate(j.claims):
 		return w, fail(rose.ConferenceNotFound, "there is no such conference")
 	default:
-		spec := bridge.Spec{Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: d.moderatorSecret(id)}}
-		w.create, w.moderator = new(d.withDefaults(spec)), true
+		spec := bridge.Spec{Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: srv.moderatorSecret(id)}}
+		w.create, w.moderator = new(srv.withDefaults(spec)), true
 	}
 	if j.claims != nil {
 		w.moderator = w.moderator || j.claims.grantsModerator(c) || c.moderates(j.account)
@@ -98,7 +98,7 @@ func (d *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w admis
 	if c.info().Secured[bridge.Moderator] || persist.IsLinkKey(j.password) {
 		w.passwordRole = bridge.NoRole // only the moderator password or a moderator link gives that role
 	}
-	w.secret = d.secretFor(c, j, w)
+	w.secret = srv.secretFor(c, j, w)
 	return w, nil
 }
 
@@ -111,13 +111,13 @@ func (c Claims) grantsModerator(in conference) bool {
 
 // mayCreate reports whether a token may create an unscheduled conference. claims is nil without a token. The third
 // party allocates conferences on its own platform, so its token may create the one that it is bound to.
-func (d *server) mayCreate(claims *Claims) bool {
-	return d.cfg.Adhoc && claims != nil && (claims.Conference == "" || claims.isThirdParty())
+func (srv *server) mayCreate(claims *Claims) bool {
+	return srv.cfg.Adhoc && claims != nil && (claims.Conference == "" || claims.isThirdParty())
 }
 
 // secretFor returns the room password that a moderator or an invited account is entitled to, or "". The third
 // party's conference claim opens only the conferences of this dialect.
-func (d *server) secretFor(c conference, j joiner, w admission) bridge.Secret {
+func (srv *server) secretFor(c conference, j joiner, w admission) bridge.Secret {
 	var stored map[bridge.Role]bridge.Secret
 	if c.stored != nil {
 		stored = c.stored.Spec.Secrets
@@ -128,7 +128,7 @@ func (d *server) secretFor(c conference, j joiner, w admission) bridge.Secret {
 	case w.invited && stored[bridge.Speaker] != "":
 		return stored[bridge.Speaker]
 	case w.moderator:
-		return d.moderatorSecret(c.id)
+		return srv.moderatorSecret(c.id)
 	}
 	return ""
 }
@@ -141,7 +141,7 @@ func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admissi
 		req.AtMost = bridge.Moderator
 	}
 	if w.secret != "" {
-		session, err = c.handler.c.Join(ctx, req)
+		session, err = c.handler.conn.Join(ctx, req)
 	}
 	if w.secret == "" || bridge.CodeOf(err) == bridge.WrongSecret { // the room has passwords that this dialect has not set
 		if w.password != "" && !w.moderator {
@@ -153,7 +153,7 @@ func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admissi
 		return nil, err
 	}
 	if session.At.Waiting {
-		if err := c.handler.c.Leave(ctx, session, bridge.ByWish); err != nil {
+		if err := c.handler.conn.Leave(ctx, session, bridge.ByWish); err != nil {
 			return nil, err
 		}
 		return nil, fail(rose.Forbidden, "cannot join: the conference has a waiting room, which this client does not support")
@@ -163,16 +163,16 @@ func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admissi
 
 // joinWithPassword joins with the client's password, which may be empty, subject to the login rate limit.
 func (c *caller) joinWithPassword(ctx context.Context, req bridge.JoinRequest, password bridge.Secret) (*bridge.Session, error) {
-	who := bridge.Credentials{Dialect: Name, Remote: c.handler.c.Remote, Room: req.Room, Secret: password}
+	who := bridge.Credentials{Dialect: Name, Remote: c.handler.conn.Remote, Room: req.Room, Secret: password}
 	if req.Invited && password != "" { // the room exempts invited clients from the limit
-		if _, err := c.d.env.Gate.Admit(ctx, who); err != nil {
+		if _, err := c.server.env.Gate.Admit(ctx, who); err != nil {
 			return nil, err
 		}
 	}
 	req.Secret = password
-	session, err := c.handler.c.Join(ctx, req)
+	session, err := c.handler.conn.Join(ctx, req)
 	if bridge.CodeOf(err) == bridge.WrongSecret {
-		c.d.env.Gate.Failed(who)
+		c.server.env.Gate.Failed(who)
 	}
 	return session, err
 }

@@ -261,29 +261,29 @@ type server struct {
 }
 
 // mount adds the routes (PROTOCOL.md 4).
-func (d *server) mount(mux dialects.Mux) {
+func (srv *server) mount(mux dialects.Mux) {
 	for pattern, h := range map[string]http.HandlerFunc{
-		"/ws":                        d.serveInstanceWS,
-		"/ws/{$}":                    d.serveInstanceWS,
-		"/ws/client/websocket":       d.serveProxyWS,
-		"/ws/client/websocket/{$}":   d.serveProxyWS,
-		"/ws/client/createsession":   d.createSession,
-		"/ws/client/{operation}":     d.clientCall,
-		"/ws/direct/{operation}":     d.directCall,
-		"/ws/client/ucserverversion": d.serveVersion,
-		"/controller/client/ucws":    d.serveLocate,
-		"/rest/{operation}":          d.serveREST,
-		"GET /avatars/{image}":       d.serveAvatar,
+		"/ws":                        srv.serveInstanceWS,
+		"/ws/{$}":                    srv.serveInstanceWS,
+		"/ws/client/websocket":       srv.serveProxyWS,
+		"/ws/client/websocket/{$}":   srv.serveProxyWS,
+		"/ws/client/createsession":   srv.createSession,
+		"/ws/client/{operation}":     srv.clientCall,
+		"/ws/direct/{operation}":     srv.directCall,
+		"/ws/client/ucserverversion": srv.serveVersion,
+		"/controller/client/ucws":    srv.serveLocate,
+		"/rest/{operation}":          srv.serveREST,
+		"GET /avatars/{image}":       srv.serveAvatar,
 	} {
-		mux.HandleFunc(pattern, d.withCORS(h))
+		mux.HandleFunc(pattern, srv.withCORS(h))
 	}
 }
 
 // withCORS adds CORS headers for the origins in Config.Origins, and answers preflight requests.
-func (d *server) withCORS(h http.HandlerFunc) http.HandlerFunc {
+func (srv *server) withCORS(h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Add("Vary", "Origin")
-		if origin := r.Header.Get("Origin"); origin != "" && (slices.Contains(d.cfg.Origins, origin) || slices.Contains(d.cfg.Origins, "*")) {
+		if origin := r.Header.Get("Origin"); origin != "" && (slices.Contains(srv.cfg.Origins, origin) || slices.Contains(srv.cfg.Origins, "*")) {
 			w.Header().Set("Access-Control-Allow-Origin", origin)
 			w.Header().Set("Access-Control-Allow-Headers", "Authorization, Content-Type, X-ucsid, X-ucsessionid, X-uctoken, X-EPID, X-no401, X-simple")
 			w.Header().Set("Access-Control-Allow-Methods", "GET, POST, OPTIONS")

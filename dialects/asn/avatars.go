@@ -21,21 +21,21 @@ import (
 const avatarPath = "avatars/"
 
 // partyAttrs returns the participant attributes for a party's details in JSON and its image, which may be nil.
-func (s *connHandler) partyAttrs(details string, image *string) map[string]string {
+func (h *connHandler) partyAttrs(details string, image *string) map[string]string {
 	attrs := map[string]string{attrParty: details}
-	if root := s.d.env.Outside.Root(s.c.Request); image != nil && root != nil {
+	if root := h.server.env.Outside.Root(h.conn.Request); image != nil && root != nil {
 		attrs[attrAvatar] = root.JoinPath(avatarPath, *image).String()
 	}
 	return attrs
 }
 
 // serveAvatar serves a party's image. The random ID is the credential; only the room's participants receive it.
-func (d *server) serveAvatar(w http.ResponseWriter, r *http.Request) {
+func (srv *server) serveAvatar(w http.ResponseWriter, r *http.Request) {
 	id := r.PathValue("image")
-	p, err := d.imageInfo(r.Context(), id)
+	p, err := srv.imageInfo(r.Context(), id)
 	var data []byte
 	if err == nil && p.Avatar {
-		data, err = d.imageData(r.Context(), id, p)
+		data, err = srv.imageData(r.Context(), id, p)
 	}
 	switch code := bridge.CodeOf(err); {
 	case code == bridge.Unavailable:
@@ -66,14 +66,14 @@ const (
 
 // foreignImage returns the result of asnGetImage for a participant of another dialect. If the avatar cannot be
 // loaded, the result tells the client to show its default image.
-func (d *server) foreignImage(owner partyInfo, knownHash string) rose.Value {
+func (srv *server) foreignImage(owner partyInfo, knownHash string) rose.Value {
 	r := &rose.GetImageResult{ImageResult: rose.ImageDefault}
 	return pendingResult{r, func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, avatarTimeout)
 		defer cancel()
-		data, err := d.loadAvatar(ctx, owner)
+		data, err := srv.loadAvatar(ctx, owner)
 		if err != nil && bridge.CodeOf(err) != bridge.NotFound {
-			d.env.Log.Debug("could not load an avatar", "participant", owner.ID, "err", err)
+			srv.env.Log.Debug("could not load an avatar", "participant", owner.ID, "err", err)
 		}
 		kind := imageType(data)
 		if err != nil || kind == "" {
@@ -104,24 +104,24 @@ var mailHash = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
 // loadAvatar returns the avatar of a participant of another dialect, or nil. It never requests a URL that a
 // client has supplied.
-func (d *server) loadAvatar(ctx context.Context, owner partyInfo) ([]byte, error) {
-	if source := d.env.Avatars[owner.Dialect]; source != nil {
+func (srv *server) loadAvatar(ctx context.Context, owner partyInfo) ([]byte, error) {
+	if source := srv.env.Avatars[owner.Dialect]; source != nil {
 		return source(ctx, owner.ID, owner.Avatar)
 	}
-	hash, found := strings.CutPrefix(owner.Avatar, d.cfg.AvatarPrefix)
-	if owner.Dialect != dialectK3K || d.cfg.AvatarPrefix == "" || !found || !mailHash.MatchString(hash) {
+	hash, found := strings.CutPrefix(owner.Avatar, srv.cfg.AvatarPrefix)
+	if owner.Dialect != dialectK3K || srv.cfg.AvatarPrefix == "" || !found || !mailHash.MatchString(hash) {
 		return nil, nil
 	}
 	id := "service-" + imageHash([]byte(owner.Avatar))
-	if p, err := d.imageInfo(ctx, id); err == nil {
-		return d.imageData(ctx, id, p)
+	if p, err := srv.imageInfo(ctx, id); err == nil {
+		return srv.imageData(ctx, id, p)
 	}
-	data, err := fetchAvatar(ctx, d.cfg.AvatarPrefix+hash)
+	data, err := fetchAvatar(ctx, srv.cfg.AvatarPrefix+hash)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.putImage(ctx, id, imageHeader{}, data, time.Now().Add(avatarCacheTime)); err != nil {
-		d.env.Log.Debug("could not cache an avatar", "err", err)
+	if err := srv.putImage(ctx, id, imageHeader{}, data, time.Now().Add(avatarCacheTime)); err != nil {
+		srv.env.Log.Debug("could not cache an avatar", "err", err)
 	}
 	return data, nil
 }

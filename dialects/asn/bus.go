@@ -87,30 +87,30 @@ func sendFragments(ctx context.Context, s *bridge.Session, to bridge.Participant
 type reassembler map[string][]byte
 
 // add buffers a fragment. It returns the message and its ID once the message is complete, or nil.
-func (m reassembler) add(e bridge.Data) (n string, message []byte) {
+func (r reassembler) add(e bridge.Data) (n string, message []byte) {
 	var p fragment
 	if json.Unmarshal(e.Data, &p) != nil || p.Part >= p.Parts || p.Parts > maxFragments {
 		return "", nil
 	}
 	key := e.From.String() + p.N
-	if _, known := m[key]; !known && len(m) >= maxCalls {
-		clear(m) // drop incomplete messages, whose senders have probably left
+	if _, known := r[key]; !known && len(r) >= maxCalls {
+		clear(r) // drop incomplete messages, whose senders have probably left
 	}
-	m[key] = append(m[key], p.Data...)
+	r[key] = append(r[key], p.Data...)
 	if p.Part < p.Parts-1 {
 		return "", nil
 	}
-	message = m[key]
-	delete(m, key)
+	message = r[key]
+	delete(r, key)
 	return p.N, message
 }
 
 // request sends a call to a party's inbox and waits for the reply. It returns errNoParty if there is no such
 // party.
-func (h bus) request(ctx context.Context, to bridge.ParticipantID, topic string, c busCall) (r busReply, err error) {
+func (b bus) request(ctx context.Context, to bridge.ParticipantID, topic string, c busCall) (r busReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	s, err := h.host.Join(ctx, h.JoinRequest(bridge.ParticipantID{}))
+	s, err := b.host.Join(ctx, b.JoinRequest(bridge.ParticipantID{}))
 	if err != nil {
 		return r, err
 	}
@@ -157,8 +157,8 @@ func errNoParty() error {
 }
 
 // forward executes an operation for a party that is on another connection or node.
-func (h bus) forward(ctx context.Context, id bridge.ParticipantID, op rose.Operation, argument rose.Value) (rose.Value, error) {
-	r, err := h.request(ctx, id, topicCall, busCall{Op: op.ID, Argument: rose.JSON.Marshal(argument)})
+func (b bus) forward(ctx context.Context, id bridge.ParticipantID, op rose.Operation, argument rose.Value) (rose.Value, error) {
+	r, err := b.request(ctx, id, topicCall, busCall{Op: op.ID, Argument: rose.JSON.Marshal(argument)})
 	if err != nil || op.Event() {
 		return nil, err
 	}

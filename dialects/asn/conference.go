@@ -22,23 +22,23 @@ type conference struct {
 }
 
 // findConference looks up a conference. A missing conference is not an error.
-func (d *server) findConference(ctx context.Context, id bridge.RoomID) (c conference, err error) {
+func (srv *server) findConference(ctx context.Context, id bridge.RoomID) (c conference, err error) {
 	c.id = id
-	x, err := d.env.Store.Meetings().OfRoom(ctx, id, persist.AccountID{})
+	x, err := srv.env.Store.Meetings().OfRoom(ctx, id, persist.AccountID{})
 	if err == nil {
 		c.meeting, c.stored = &x, &x.Room
 	} else if bridge.CodeOf(err) != bridge.NotFound {
 		return c, err
 	}
 	if c.stored == nil {
-		r, err := d.env.Store.Rooms().Get(ctx, id)
+		r, err := srv.env.Store.Rooms().Get(ctx, id)
 		if err == nil {
 			c.stored = &r
 		} else if bridge.CodeOf(err) != bridge.NotFound {
 			return c, err
 		}
 	}
-	info, err := d.env.Host.Lookup(ctx, id)
+	info, err := srv.env.Host.Lookup(ctx, id)
 	if err == nil {
 		c.live = &info
 	} else if bridge.CodeOf(err) != bridge.NotFound {
@@ -77,23 +77,23 @@ func endHasPassed(m persist.Meeting, now time.Time) bool {
 }
 
 // withDefaults fills the unset fields of a spec from Config.Room.
-func (d *server) withDefaults(s bridge.Spec) bridge.Spec {
+func (srv *server) withDefaults(s bridge.Spec) bridge.Spec {
 	if s.Max == 0 {
-		s.Max = d.cfg.Room.MaxMember
+		s.Max = srv.cfg.Room.MaxMember
 	}
 	if s.MaxBitrate == 0 {
-		s.MaxBitrate = d.cfg.Room.MaxVideoBitrate * 1000
+		s.MaxBitrate = srv.cfg.Room.MaxVideoBitrate * 1000
 	}
 	if s.EmptyTimeout == 0 {
-		s.EmptyTimeout = d.cfg.Room.EmptyTimeout
+		s.EmptyTimeout = srv.cfg.Room.EmptyTimeout
 	}
 	return s
 }
 
 // moderatorSecret derives the moderator password of a room. It is never sent to a client. Because the room has
 // this password, participants who join without it are plain users, in every dialect.
-func (d *server) moderatorSecret(id bridge.RoomID) bridge.Secret {
-	return bridge.Secret(hex.EncodeToString(d.env.IDs.Key("asn-room\x00" + string(id))[:16]))
+func (srv *server) moderatorSecret(id bridge.RoomID) bridge.Secret {
+	return bridge.Secret(hex.EncodeToString(srv.env.IDs.Key("asn-room\x00" + string(id))[:16]))
 }
 
 // organizes reports whether the account is the meeting's creator or organizer.
@@ -145,8 +145,8 @@ func (c *caller) requestToken(ctx context.Context, a *rose.RequestAuthTokenArgum
 		}
 		claims.Requested = true
 	}
-	life := c.d.tokenLife(claims.account())
-	token, err := MakeToken(c.d.env.IDs, claims, life)
+	life := c.server.tokenLife(claims.account())
+	token, err := MakeToken(c.server.env.IDs, claims, life)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -161,7 +161,7 @@ func (c *caller) checkTokenConference(ctx context.Context, text string, who acco
 	if err != nil {
 		return "", err
 	}
-	x, err := c.d.findConference(ctx, id)
+	x, err := c.server.findConference(ctx, id)
 	switch {
 	case err != nil:
 		return "", err

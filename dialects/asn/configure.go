@@ -12,31 +12,31 @@ import (
 )
 
 // configurePublishing handles asnConfigurePublishing.
-func (t *membership) configurePublishing(ctx context.Context, a *rose.ConfigurePublishingArgument) (*rose.ConfigurePublishingResult, error) {
-	if err := t.sync(ctx); err != nil {
+func (ms *membership) configurePublishing(ctx context.Context, a *rose.ConfigurePublishingArgument) (*rose.ConfigurePublishingResult, error) {
+	if err := ms.sync(ctx); err != nil {
 		return nil, err
 	}
-	m := t.me
+	m := ms.me
 	var err error
 	switch {
-	case a.PartyID == nil || *a.PartyID == t.id.String():
-		err = t.configureSelf(ctx, a)
-	case !t.me.moderates():
+	case a.PartyID == nil || *a.PartyID == ms.id.String():
+		err = ms.configureSelf(ctx, a)
+	case !ms.me.moderates():
 		return nil, fail(rose.Forbidden, "only moderators may configure other parties")
 	default:
-		if m, err = t.partyByID(*a.PartyID); err == nil {
-			err = t.configureOther(ctx, m, a)
+		if m, err = ms.partyByID(*a.PartyID); err == nil {
+			err = ms.configureOther(ctx, m, a)
 		}
 	}
 	if err == nil {
-		err = t.sync(ctx)
+		err = ms.sync(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	r := &rose.ConfigurePublishingResult{Party: t.d.cache.wireForm(m)}
-	if m == t.me {
-		r.PublishID = t.up.publishID()
+	r := &rose.ConfigurePublishingResult{Party: ms.server.cache.wireForm(m)}
+	if m == ms.me {
+		r.PublishID = ms.up.publishID()
 	}
 	return r, nil
 }
@@ -52,54 +52,54 @@ func checkPublishing(all []rose.MediaSetting) error {
 }
 
 // configureSelf changes the party's own details and uplink.
-func (t *membership) configureSelf(ctx context.Context, a *rose.ConfigurePublishingArgument) error {
+func (ms *membership) configureSelf(ctx context.Context, a *rose.ConfigurePublishingArgument) error {
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
 		return err
 	}
-	next, err := withDetails(t.self, a)
+	next, err := withDetails(ms.self, a)
 	if err != nil {
 		return err
 	}
 	if a.Capabilities != nil {
 		next.Capabilities = withoutDuplicates(*a.Capabilities)
 	}
-	if err := t.checkOwnSettings(next, a.Media); err != nil {
+	if err := ms.checkOwnSettings(next, a.Media); err != nil {
 		return err
 	}
 	if a.Image != nil {
-		id, err := t.d.storePartyImage(ctx, *a.Image)
+		id, err := ms.server.storePartyImage(ctx, *a.Image)
 		if err != nil {
 			return err
 		}
 		next.ImageID = &id
 	}
-	if err := t.updateDetails(ctx, next); err != nil {
+	if err := ms.updateDetails(ctx, next); err != nil {
 		if a.Image != nil {
-			t.d.deleteImage(ctx, *next.ImageID)
+			ms.server.deleteImage(ctx, *next.ImageID)
 		}
 		return err
 	}
-	if err := t.setPublisher(ctx, a.Publisher); err != nil {
+	if err := ms.setPublisher(ctx, a.Publisher); err != nil {
 		return err
 	}
-	return t.applySettings(ctx, a.Media)
+	return ms.applySettings(ctx, a.Media)
 }
 
 // checkOwnSettings validates settings for the party's own uplink. They cannot undo a restriction by a moderator of
 // another dialect.
-func (t *membership) checkOwnSettings(next rose.ConferenceParty, all []rose.MediaSetting) error {
-	capable := t.self.Capabilities
-	t.self.Capabilities = next.Capabilities
-	defer func() { t.self.Capabilities = capable }()
+func (ms *membership) checkOwnSettings(next rose.ConferenceParty, all []rose.MediaSetting) error {
+	capable := ms.self.Capabilities
+	ms.self.Capabilities = next.Capabilities
+	defer func() { ms.self.Capabilities = capable }()
 	for _, s := range all {
 		on := s.Enabled != nil && *s.Enabled
-		if on && !t.capable(s.MediaType) {
+		if on && !ms.capable(s.MediaType) {
 			return fail(rose.MediaNotSupported, "the capability for this media was not announced")
 		}
-		if on && !(t.me.info().Can | t.restorable).Has(permission(s.MediaType)) {
+		if on && !(ms.me.info().Can | ms.restorable).Has(permission(s.MediaType)) {
 			return fail(rose.Forbidden, "you are not allowed to publish this media")
 		}
-		if p, ok := t.me.stream(s.MediaType); ok && s.Muted != nil && !*s.Muted && mediaState(p, s.MediaType) == bridge.ForceMuted {
+		if p, ok := ms.me.stream(s.MediaType); ok && s.Muted != nil && !*s.Muted && mediaState(p, s.MediaType) == bridge.ForceMuted {
 			return fail(rose.Forbidden, "a moderator has muted you")
 		}
 	}
@@ -107,82 +107,82 @@ func (t *membership) checkOwnSettings(next rose.ConferenceParty, all []rose.Medi
 }
 
 // setPublisher makes the party a publisher or a receive-only member. A nil on changes nothing.
-func (t *membership) setPublisher(ctx context.Context, on *bool) error {
+func (ms *membership) setPublisher(ctx context.Context, on *bool) error {
 	switch {
 	case on == nil:
 		return nil
 	case !*on:
-		if err := t.up.close(ctx); err != nil {
+		if err := ms.up.close(ctx); err != nil {
 			return err
 		}
-		if t.me.info().Can&publishing == 0 {
+		if ms.me.info().Can&publishing == 0 {
 			return nil
 		}
-		t.restorable |= t.me.info().Can & publishing
-		return t.d.runCommand(ctx, t.session.MainRoom(), bridge.Permit{Target: t.id, Remove: publishing})
+		ms.restorable |= ms.me.info().Can & publishing
+		return ms.server.runCommand(ctx, ms.session.MainRoom(), bridge.Permit{Target: ms.id, Remove: publishing})
 	}
-	if t.me.info().Can&publishing == 0 {
-		if err := t.restorePermissions(ctx, publishing); err != nil {
+	if ms.me.info().Can&publishing == 0 {
+		if err := ms.restorePermissions(ctx, publishing); err != nil {
 			return err
 		}
 	}
-	if t.up != nil {
+	if ms.up != nil {
 		return nil
 	}
-	if err := t.newUplink(ctx); err != nil {
+	if err := ms.newUplink(ctx); err != nil {
 		return err
 	}
 	return nil
 }
 
 // restorePermissions restores permissions that an asn moderator has removed, or that the party has given up.
-func (t *membership) restorePermissions(ctx context.Context, want bridge.Permissions) error {
-	missing := want &^ t.me.info().Can & t.restorable
-	if want&^t.me.info().Can&^t.restorable == want {
+func (ms *membership) restorePermissions(ctx context.Context, want bridge.Permissions) error {
+	missing := want &^ ms.me.info().Can & ms.restorable
+	if want&^ms.me.info().Can&^ms.restorable == want {
 		return fail(rose.Forbidden, "you are not allowed to publish")
 	}
 	if missing == 0 {
 		return nil
 	}
-	if err := t.d.runCommand(ctx, t.session.MainRoom(), bridge.Permit{Target: t.id, Add: missing}); err != nil {
+	if err := ms.server.runCommand(ctx, ms.session.MainRoom(), bridge.Permit{Target: ms.id, Add: missing}); err != nil {
 		return err
 	}
-	return t.sync(ctx)
+	return ms.sync(ctx)
 }
 
 // applySettings changes the media settings of the party's own uplink.
-func (t *membership) applySettings(ctx context.Context, all []rose.MediaSetting) error {
+func (ms *membership) applySettings(ctx context.Context, all []rose.MediaSetting) error {
 	for _, s := range all {
-		w := t.wants[s.MediaType]
+		w := ms.wants[s.MediaType]
 		if s.Muted != nil {
 			w.muted = *s.Muted
 		}
 		if s.Enabled != nil {
 			w.off, w.revoked = !*s.Enabled, false
-			if need := permission(s.MediaType); *s.Enabled && !t.me.info().Can.Has(need) && t.restorable.Has(need) {
-				if err := t.restorePermissions(ctx, need); err != nil {
+			if need := permission(s.MediaType); *s.Enabled && !ms.me.info().Can.Has(need) && ms.restorable.Has(need) {
+				if err := ms.restorePermissions(ctx, need); err != nil {
 					return err
 				}
 			}
 		}
-		t.wants[s.MediaType] = w
+		ms.wants[s.MediaType] = w
 	}
-	return t.up.publish(ctx)
+	return ms.up.publish(ctx)
 }
 
 // onPermissionsChanged handles a change of the party's permissions to publish. The room has already unpublished
 // the streams that are no longer allowed.
-func (t *membership) onPermissionsChanged(ctx context.Context) error {
-	for m, w := range t.wants {
-		if !t.me.info().Can.Has(permission(m)) {
+func (ms *membership) onPermissionsChanged(ctx context.Context) error {
+	for m, w := range ms.wants {
+		if !ms.me.info().Can.Has(permission(m)) {
 			w.revoked = false // the stream resumes when the permission is restored
-			t.wants[m] = w
+			ms.wants[m] = w
 		}
 	}
-	if t.me.info().Can&publishing == 0 {
-		return t.up.close(ctx)
+	if ms.me.info().Can&publishing == 0 {
+		return ms.up.close(ctx)
 	}
-	return t.up.publish(ctx)
+	return ms.up.publish(ctx)
 }
 
 // moderatorChange notifies all asn parties that a moderator is about to change the target. It lets them attribute
@@ -199,26 +199,26 @@ type moderatorChange struct {
 }
 
 // applyModeratorChange applies the settings that a moderator requests for this party.
-func (t *membership) applyModeratorChange(ctx context.Context, n moderatorChange) error {
+func (ms *membership) applyModeratorChange(ctx context.Context, n moderatorChange) error {
 	if n.Details != nil {
-		t.adoptDetails(ctx, n.Details)
+		ms.adoptDetails(ctx, n.Details)
 	}
-	t.restorable |= n.Lifts
+	ms.restorable |= n.Lifts
 	for m, muted := range n.Muted {
-		w := t.wants[m]
+		w := ms.wants[m]
 		w.muted = muted
-		t.wants[m] = w
+		ms.wants[m] = w
 	}
-	err := t.up.publish(ctx)
+	err := ms.up.publish(ctx)
 	if err != nil {
-		t.s.c.Log.Info("could not apply a moderator's media settings", "err", err)
+		ms.log().Info("could not apply a moderator's media settings", "err", err)
 	}
 	return nil
 }
 
 // configureOther applies a moderator's settings to another party.
-func (t *membership) configureOther(ctx context.Context, m *member, a *rose.ConfigurePublishingArgument) error {
-	if err := t.checkDetailsOf(m, a); err != nil {
+func (ms *membership) configureOther(ctx context.Context, m *member, a *rose.ConfigurePublishingArgument) error {
+	if err := ms.checkDetailsOf(m, a); err != nil {
 		return err
 	}
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
@@ -235,18 +235,18 @@ func (t *membership) configureOther(ctx context.Context, m *member, a *rose.Conf
 		}
 	}
 	if m.info().Dialect == Name {
-		defer func() { _ = t.sendModeratorChange(ctx, moderatorChange{Target: n.Target, Done: true}) }() // fails only if the moderator has left the room
-		if err := t.changeDetailsOf(ctx, m, a); err != nil {
+		defer func() { _ = ms.sendModeratorChange(ctx, moderatorChange{Target: n.Target, Done: true}) }() // fails only if the moderator has left the room
+		if err := ms.changeDetailsOf(ctx, m, a); err != nil {
 			return err
 		}
-		if err := t.sendModeratorChange(ctx, n); err != nil {
+		if err := ms.sendModeratorChange(ctx, n); err != nil {
 			return err
 		}
 	}
-	if err := t.changePermissions(ctx, m, add, remove); err != nil {
+	if err := ms.changePermissions(ctx, m, add, remove); err != nil {
 		return err
 	}
-	return t.muteOther(ctx, m, n.Muted)
+	return ms.muteOther(ctx, m, n.Muted)
 }
 
 // permissionChanges returns the permissions that the settings add and remove. A moderator can allow a client to
@@ -278,38 +278,38 @@ func hasCapability(c rose.ConferenceCapabilities, m rose.ConferenceMediaType) bo
 
 // sendModeratorChange broadcasts a moderatorChange. It is not needed for parties of other dialects, because the
 // room's events name the moderator.
-func (t *membership) sendModeratorChange(ctx context.Context, n moderatorChange) error {
+func (ms *membership) sendModeratorChange(ctx context.Context, n moderatorChange) error {
 	if !n.Done {
-		t.changedBy[n.Target] = t.id
+		ms.changedBy[n.Target] = ms.id
 	}
-	return t.session.Do(ctx, bridge.Send{Topic: topicSettings, Data: marshal(n)})
+	return ms.session.Do(ctx, bridge.Send{Topic: topicSettings, Data: marshal(n)})
 }
 
 // changePermissions changes a party's permissions to publish. A moderator cannot grant a permission that it lacks,
 // so in that case a hidden moderator runs the command.
-func (t *membership) changePermissions(ctx context.Context, m *member, add, remove bridge.Permissions) error {
+func (ms *membership) changePermissions(ctx context.Context, m *member, add, remove bridge.Permissions) error {
 	if add == 0 && remove == 0 {
 		return nil
 	}
 	c := bridge.Permit{Target: m.info().ID, Add: add, Remove: remove}
-	if t.me.info().Can.Has(add) {
-		return t.session.Do(ctx, c)
+	if ms.me.info().Can.Has(add) {
+		return ms.session.Do(ctx, c)
 	}
-	return t.d.runCommand(ctx, t.session.MainRoom(), c)
+	return ms.server.runCommand(ctx, ms.session.MainRoom(), c)
 }
 
 // muteOther mutes and unmutes another party. Only asn parties can be unmuted by others; the target's own
 // membership does that when it receives the moderatorChange.
-func (t *membership) muteOther(ctx context.Context, m *member, all map[rose.ConferenceMediaType]bool) error {
+func (ms *membership) muteOther(ctx context.Context, m *member, all map[rose.ConferenceMediaType]bool) error {
 	for media, muted := range all {
-		if err := t.muteStream(ctx, m, media, muted); err != nil {
+		if err := ms.muteStream(ctx, m, media, muted); err != nil {
 			return err
 		}
 	}
 	if m.info().Dialect != Name {
 		return nil
 	}
-	return t.awaitCondition(ctx, moderatorChangeTimeout, func() bool {
+	return ms.awaitCondition(ctx, moderatorChangeTimeout, func() bool {
 		for media, muted := range all {
 			if p, there := m.stream(media); there && !muted && mediaState(p, media) != bridge.Live {
 				return false
@@ -322,7 +322,7 @@ func (t *membership) muteOther(ctx context.Context, m *member, all map[rose.Conf
 // muteStream force-mutes a stream, or lifts the forced mute. For an asn party the forced mute is lifted
 // immediately, so that the party can unmute (PROTOCOL.md 3504). Participants of other dialects stay force-muted,
 // because in some dialects the next audio would unmute them.
-func (t *membership) muteStream(ctx context.Context, m *member, media rose.ConferenceMediaType, muted bool) error {
+func (ms *membership) muteStream(ctx context.Context, m *member, media rose.ConferenceMediaType, muted bool) error {
 	p, there := m.stream(media)
 	if !there {
 		return nil
@@ -331,7 +331,7 @@ func (t *membership) muteStream(ctx context.Context, m *member, media rose.Confe
 		c := bridge.Mute{Targets: []bridge.ParticipantID{m.info().ID}, Source: p.Source, Track: track}
 		if muted {
 			c.Force = true
-			if err := t.session.Do(ctx, c); err != nil {
+			if err := ms.session.Do(ctx, c); err != nil {
 				return err
 			}
 			if m.info().Dialect != Name {
@@ -339,7 +339,7 @@ func (t *membership) muteStream(ctx context.Context, m *member, media rose.Confe
 			}
 		}
 		c.Force, c.Off = false, true
-		if err := t.session.Do(ctx, c); err != nil {
+		if err := ms.session.Do(ctx, c); err != nil {
 			return err
 		}
 	}
@@ -358,10 +358,10 @@ func tracksOf(media rose.ConferenceMediaType) []bridge.Track {
 const moderatorChangeTimeout = 500 * time.Millisecond
 
 // awaitCondition handles events until met returns true or the timeout has passed.
-func (t *membership) awaitCondition(ctx context.Context, timeout time.Duration, met func() bool) error {
+func (ms *membership) awaitCondition(ctx context.Context, timeout time.Duration, met func() bool) error {
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
-	wake := t.s.c.Wake()
+	wake := ms.handler.conn.Wake()
 	defer func() { // the wake-ups consumed here may also have been for other sessions
 		select {
 		case wake <- struct{}{}:
@@ -369,7 +369,7 @@ func (t *membership) awaitCondition(ctx context.Context, timeout time.Duration, 
 		}
 	}()
 	for {
-		if err := t.sync(ctx); err != nil {
+		if err := ms.sync(ctx); err != nil {
 			return err
 		}
 		if met() {

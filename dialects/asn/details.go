@@ -34,27 +34,27 @@ func marshalDetails(p rose.ConferenceParty) (string, error) {
 }
 
 // updateDetails changes the party's contact, capabilities, properties and image.
-func (t *membership) updateDetails(ctx context.Context, next rose.ConferenceParty) error {
+func (ms *membership) updateDetails(ctx context.Context, next rose.ConferenceParty) error {
 	text, err := marshalDetails(next)
 	if err != nil {
 		return err
 	}
-	old := t.self
-	if name := truncate(next.Contact.DisplayName, bridge.MaxName); name != t.me.info().Name && name != truncate(old.Contact.DisplayName, bridge.MaxName) {
-		if err := t.session.Do(ctx, bridge.Rename{Name: name}); err != nil {
+	old := ms.self
+	if name := truncate(next.Contact.DisplayName, bridge.MaxName); name != ms.me.info().Name && name != truncate(old.Contact.DisplayName, bridge.MaxName) {
+		if err := ms.session.Do(ctx, bridge.Rename{Name: name}); err != nil {
 			return err
 		}
 	}
-	if text != t.me.info().Party {
-		if err := t.session.Do(ctx, bridge.SetAttrs{Attrs: t.s.partyAttrs(text, next.ImageID)}); err != nil {
+	if text != ms.me.info().Party {
+		if err := ms.session.Do(ctx, bridge.SetAttrs{Attrs: ms.handler.partyAttrs(text, next.ImageID)}); err != nil {
 			return err
 		}
 	}
-	t.self = next
+	ms.self = next
 	if old.ImageID != nil && next.ImageID != nil && *old.ImageID != *next.ImageID {
-		t.d.deleteImage(ctx, *old.ImageID)
+		ms.server.deleteImage(ctx, *old.ImageID)
 	}
-	return t.up.publish(ctx) // unpublishes media whose capability was removed
+	return ms.up.publish(ctx) // unpublishes media whose capability was removed
 }
 
 // changesDetails reports whether an argument changes the contact, the properties or the image.
@@ -68,13 +68,13 @@ func (m *member) mayChangeDetails() bool {
 }
 
 // checkDetailsOf checks that this moderator can make the argument's changes to another party's details.
-func (t *membership) checkDetailsOf(m *member, a *rose.ConfigurePublishingArgument) error {
+func (ms *membership) checkDetailsOf(m *member, a *rose.ConfigurePublishingArgument) error {
 	switch {
 	case a.Capabilities != nil:
 		return fail(rose.InvalidArgument, "only a party's own client can announce its capabilities")
 	case !changesDetails(a):
 		return nil
-	case !t.me.mayChangeDetails():
+	case !ms.me.mayChangeDetails():
 		return fail(rose.Forbidden, "you are not allowed to change other parties")
 	case m.info().Dialect != Name:
 		return fail(rose.InvalidArgument, "cannot change the contact, properties or image of a party of another dialect")
@@ -87,7 +87,7 @@ const detailsTimeout = 2 * time.Second
 
 // changeDetailsOf changes another asn party's details. Only a participant itself can change its name and
 // attributes, so the target's membership does that on receiving a moderatorChange.
-func (t *membership) changeDetailsOf(ctx context.Context, m *member, a *rose.ConfigurePublishingArgument) error {
+func (ms *membership) changeDetailsOf(ctx context.Context, m *member, a *rose.ConfigurePublishingArgument) error {
 	if !changesDetails(a) {
 		return nil
 	}
@@ -97,25 +97,25 @@ func (t *membership) changeDetailsOf(ctx context.Context, m *member, a *rose.Con
 		return err
 	}
 	if a.Image != nil {
-		id, err := t.d.storePartyImage(ctx, *a.Image)
+		id, err := ms.server.storePartyImage(ctx, *a.Image)
 		if err != nil {
 			return err
 		}
 		next.ImageID = &id
 	}
-	if err = t.requestDetails(ctx, m, next); err != nil && a.Image != nil {
-		t.d.deleteImage(ctx, *next.ImageID)
+	if err = ms.requestDetails(ctx, m, next); err != nil && a.Image != nil {
+		ms.server.deleteImage(ctx, *next.ImageID)
 	}
 	return err
 }
 
 // requestDetails sends new details to a party and waits until the room shows them.
-func (t *membership) requestDetails(ctx context.Context, m *member, next rose.ConferenceParty) error {
+func (ms *membership) requestDetails(ctx context.Context, m *member, next rose.ConferenceParty) error {
 	text, err := marshalDetails(next)
 	if err != nil {
 		return err
 	}
-	if err := t.sendModeratorChange(ctx, moderatorChange{Target: m.info().ID, Details: []byte(text)}); err != nil {
+	if err := ms.sendModeratorChange(ctx, moderatorChange{Target: m.info().ID, Details: []byte(text)}); err != nil {
 		return err
 	}
 	adopted := func() bool {
@@ -123,8 +123,8 @@ func (t *membership) requestDetails(ctx context.Context, m *member, next rose.Co
 		now.Capabilities = next.Capabilities
 		return bytes.Equal(rose.JSON.Marshal(&now), []byte(text))
 	}
-	left := func() bool { return t.findMember(m.info().ID) == nil }
-	err = t.awaitCondition(ctx, detailsTimeout, func() bool { return left() || adopted() })
+	left := func() bool { return ms.findMember(m.info().ID) == nil }
+	err = ms.awaitCondition(ctx, detailsTimeout, func() bool { return left() || adopted() })
 	switch {
 	case err != nil || adopted():
 		return err
@@ -135,11 +135,11 @@ func (t *membership) requestDetails(ctx context.Context, m *member, next rose.Co
 }
 
 // adoptDetails applies the details that a moderator has sent. The moderator notices a failure by its timeout.
-func (t *membership) adoptDetails(ctx context.Context, details []byte) {
+func (ms *membership) adoptDetails(ctx context.Context, details []byte) {
 	given, _ := partyInfo{Dialect: Name, Party: string(details)}.clientDetails()
-	next := t.self
+	next := ms.self
 	next.Contact, next.Properties, next.ImageID = given.Contact, given.Properties, given.ImageID
-	if err := t.updateDetails(ctx, next); err != nil {
-		t.s.c.Log.Info("could not apply a moderator's change of a party", "err", err)
+	if err := ms.updateDetails(ctx, next); err != nil {
+		ms.log().Info("could not apply a moderator's change of a party", "err", err)
 	}
 }

@@ -3,6 +3,7 @@ package asn
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"strings"
 
 	"dragoman/bridge"
@@ -15,18 +16,20 @@ import (
 // An m-line keeps the media type that it was negotiated for. If the client drops that media type, the m-line
 // becomes inactive and is not reused.
 type downlink struct {
-	t         *membership
-	id        string
-	publisher bridge.ParticipantID
-	peer      bridge.Peer
-	requested map[rose.ConferenceMediaType]*receiveSettings
-	sent      map[bridge.Source]sentTracks
-	mids      map[string]rose.ConferenceMediaType
+	membership *membership
+	id         string
+	publisher  bridge.ParticipantID
+	peer       bridge.Peer
+	requested  map[rose.ConferenceMediaType]*receiveSettings
+	sent       map[bridge.Source]sentTracks
+	mids       map[string]rose.ConferenceMediaType
 
 	offering bool // an offer awaits its answer
 	dirty    bool // another offer is needed
 	last     *rose.SDPOfferArgument
 }
+
+func (d *downlink) log() *slog.Logger { return d.membership.handler.conn.Log }
 
 // receiveSettings holds the client's settings for one subscribed media type.
 type receiveSettings struct {
@@ -43,7 +46,7 @@ type sentTracks struct {
 
 // active reports whether a media type is both subscribed and published.
 func (d *downlink) active(m rose.ConferenceMediaType) bool {
-	who := d.t.members[d.publisher]
+	who := d.membership.members[d.publisher]
 	if who == nil || d.requested[m] == nil {
 		return false
 	}
@@ -112,7 +115,7 @@ func (d *downlink) applyPreferences(m *member) {
 			w.RID = selectLayer(p, *x)
 		}
 		if err := d.peer.Prefer(s.pub, w); err != nil {
-			d.t.s.c.Log.Debug("could not set the layer preference of a subscription", "peer", d.peer.ID(), "err", err)
+			d.log().Debug("could not set the layer preference of a subscription", "peer", d.peer.ID(), "err", err)
 		}
 	}
 }
@@ -123,20 +126,20 @@ func (d *downlink) stopped(m rose.ConferenceMediaType) bool {
 }
 
 // selectLayer returns the RID of the highest simulcast layer that the settings allow, or "" for the top layer.
-func selectLayer(p bridge.Publication, w receiveSettings) string {
+func selectLayer(p bridge.Publication, rs receiveSettings) string {
 	n := len(p.Layers)
 	if n < 2 {
 		return ""
 	}
 	best := n - 1
-	switch w.quality {
+	switch rs.quality {
 	case rose.QualityLow:
 		best = 0
 	case rose.QualityMedium:
 		best = (n - 1) / 2
 	}
 	// A browser's top layer uses at most 1.5 Mbit/s, and each lower layer a quarter of the one above.
-	for cost := int64(1_500_000); best > 0 && w.bitrate > 0 && cost>>(2*(n-1-best)) > w.bitrate; best-- {
+	for cost := int64(1_500_000); best > 0 && rs.bitrate > 0 && cost>>(2*(n-1-best)) > rs.bitrate; best-- {
 		continue
 	}
 	if best == n-1 {
@@ -157,7 +160,7 @@ func (d *downlink) offer(ctx context.Context) error {
 // sendOffer sends a new offer, or marks one as due while another awaits its answer. If the engine
 // cannot create it, the subscription ends and the error is a *failure.
 func (d *downlink) sendOffer(ctx context.Context) error {
-	if d.offering || d.t.s.disconnected || d.t.downs[d.id] != d {
+	if d.offering || d.membership.handler.disconnected || d.membership.downs[d.id] != d {
 		d.dirty = true
 		return nil
 	}
@@ -166,7 +169,7 @@ func (d *downlink) sendOffer(ctx context.Context) error {
 	d.dirty = false
 	sdp, err := d.peer.Offer(ctx)
 	if err != nil {
-		d.t.s.c.Log.Warn("could not create the offer for a subscription", "peer", d.peer.ID(), "err", err)
+		d.log().Warn("could not create the offer for a subscription", "peer", d.peer.ID(), "err", err)
 		d.close()
 		return &failure{rose.Unavailable, "the offer could not be created; the subscription has ended", err}
 	}
@@ -180,7 +183,7 @@ func (d *downlink) sendOffer(ctx context.Context) error {
 			d.last.Sections = append(d.last.Sections, rose.MediaSection{SDPMid: s.Mid, MediaType: m})
 		}
 	}
-	return d.t.s.sendEvent(rose.OpSDPOffer, d.last)
+	return d.membership.handler.sendEvent(rose.OpSDPOffer, d.last)
 }
 
 // recordMids records the media type of each new m-line of an offer.
@@ -201,8 +204,8 @@ func (d *downlink) recordMids(all []sdpscan.Section) {
 }
 
 // onAnswer handles asnSDPAnswer.
-func (t *membership) onAnswer(ctx context.Context, a *rose.SDPAnswerArgument) error {
-	d := t.downs[a.SubscriptionID]
+func (ms *membership) onAnswer(ctx context.Context, a *rose.SDPAnswerArgument) error {
+	d := ms.downs[a.SubscriptionID]
 	if d == nil || !d.offering || rose.Check(a) != nil {
 		return errIgnored
 	}
@@ -211,7 +214,7 @@ func (t *membership) onAnswer(ctx context.Context, a *rose.SDPAnswerArgument) er
 		return nil
 	}
 	if err := d.peer.Accept(ctx, bridge.SDP(a.SDP)); err != nil {
-		t.s.c.Log.Info("could not apply the SDP answer of a subscription", "peer", d.peer.ID(), "err", err)
+		ms.log().Info("could not apply the SDP answer of a subscription", "peer", d.peer.ID(), "err", err)
 		return nil // the client may send another answer
 	}
 	d.offering = false
@@ -224,7 +227,7 @@ func (t *membership) onAnswer(ctx context.Context, a *rose.SDPAnswerArgument) er
 // resendOffer sends a reconnected client the offer that it may have missed.
 func (d *downlink) resendOffer(ctx context.Context) error {
 	if d.offering {
-		return d.t.s.sendEvent(rose.OpSDPOffer, d.last)
+		return d.membership.handler.sendEvent(rose.OpSDPOffer, d.last)
 	}
 	if d.dirty {
 		return d.offer(ctx)
@@ -233,8 +236,8 @@ func (d *downlink) resendOffer(ctx context.Context) error {
 }
 
 // syncSubscriptions updates the subscriptions to m to match its current publications.
-func (t *membership) syncSubscriptions(ctx context.Context, m *member) error {
-	for _, d := range t.downs {
+func (ms *membership) syncSubscriptions(ctx context.Context, m *member) error {
+	for _, d := range ms.downs {
 		if d.publisher != m.info().ID {
 			continue
 		}
@@ -263,7 +266,7 @@ func (d *downlink) sync(ctx context.Context, m *member) error {
 	was := d.sent[bridge.Camera]
 	screen := d.sent[bridge.Screen]
 	if err := d.syncTracks(m); err != nil {
-		d.t.s.c.Log.Info("could not update a subscription; closing it", "err", err)
+		d.log().Info("could not update a subscription; closing it", "err", err)
 		d.close()
 		return nil
 	}
@@ -274,7 +277,7 @@ func (d *downlink) sync(ctx context.Context, m *member) error {
 	if !changed || d.last == nil {
 		return nil
 	}
-	return d.t.s.afterResponse(func() error { return d.offer(ctx) })
+	return d.membership.handler.afterResponse(func() error { return d.offer(ctx) })
 }
 
 // signalingID implements peerConn.
@@ -293,14 +296,14 @@ func (d *downlink) negotiate(ctx context.Context) error {
 	if d.last == nil || d.offering {
 		return nil // a pending offer already includes all changes so far
 	}
-	return d.t.s.afterResponse(func() error { return d.offer(ctx) })
+	return d.membership.handler.afterResponse(func() error { return d.offer(ctx) })
 }
 
 // close ends the subscription. Its ID becomes invalid.
 func (d *downlink) close() {
-	if d.t.downs[d.id] != d {
+	if d.membership.downs[d.id] != d {
 		return
 	}
-	delete(d.t.downs, d.id)
-	d.t.closePeer(d.peer)
+	delete(d.membership.downs, d.id)
+	d.membership.closePeer(d.peer)
 }

@@ -66,7 +66,7 @@ func issuerAccount(g bridge.Grant, at time.Time) account {
 }
 
 // logIn checks a user name and a password.
-func (d *server) logIn(ctx context.Context, r *http.Request, user string, password bridge.Secret) (account, error) {
+func (srv *server) logIn(ctx context.Context, r *http.Request, user string, password bridge.Secret) (account, error) {
 	c := bridge.Credentials{Dialect: Name, User: user, Secret: password}
 	if r != nil {
 		c.Remote = dialects.Remote(r)
@@ -75,11 +75,11 @@ func (d *server) logIn(ctx context.Context, r *http.Request, user string, passwo
 		return account{}, bridge.Errorf(bridge.Unauthenticated, "the user name is missing")
 	}
 	at := time.Now() // before the check, so that a concurrent revocation covers this login
-	g, err := d.env.Gate.Admit(ctx, c)
-	if err == nil && d.passwords != nil {
-		g, err = d.passwords.Admit(ctx, c)
+	g, err := srv.env.Gate.Admit(ctx, c)
+	if err == nil && srv.passwords != nil {
+		g, err = srv.passwords.Admit(ctx, c)
 		if code := bridge.CodeOf(err); code == bridge.Unauthenticated || code == bridge.WrongSecret {
-			d.env.Gate.Failed(c)
+			srv.env.Gate.Failed(c)
 		}
 	}
 	if err == nil && g.User == "" {
@@ -92,21 +92,21 @@ func (d *server) logIn(ctx context.Context, r *http.Request, user string, passwo
 }
 
 // authenticateToken verifies the token of a login.
-func (d *server) authenticateToken(ctx context.Context, token bridge.Secret) (account, error) {
-	if from := issuerOf(token); d.env.Login != nil && from != issuer && (from == "" || from != d.thirdParty.Name) {
-		return d.authenticateIDToken(ctx, token)
+func (srv *server) authenticateToken(ctx context.Context, token bridge.Secret) (account, error) {
+	if from := issuerOf(token); srv.env.Login != nil && from != issuer && (from == "" || from != srv.thirdParty.Name) {
+		return srv.authenticateIDToken(ctx, token)
 	}
-	c, err := d.readAnyToken(ctx, token)
+	c, err := srv.readAnyToken(ctx, token)
 	if err != nil {
 		return account{}, err
 	}
-	return d.verifyAccount(ctx, c.account())
+	return srv.verifyAccount(ctx, c.account())
 }
 
 // authenticateIDToken verifies an ID token of the identity provider.
-func (d *server) authenticateIDToken(ctx context.Context, token bridge.Secret) (account, error) {
+func (srv *server) authenticateIDToken(ctx context.Context, token bridge.Secret) (account, error) {
 	at := time.Now()
-	g, err := d.env.Login.ByIDToken(ctx, token)
+	g, err := srv.env.Login.ByIDToken(ctx, token)
 	if err != nil {
 		return account{}, err
 	}
@@ -115,7 +115,7 @@ func (d *server) authenticateIDToken(ctx context.Context, token bridge.Secret) (
 
 // authenticateHeader verifies the Authorization header. Without the header the caller is a guest (PROTOCOL.md
 // 4.5).
-func (d *server) authenticateHeader(r *http.Request) (account, error) {
+func (srv *server) authenticateHeader(r *http.Request) (account, error) {
 	scheme, rest, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	switch strings.ToLower(scheme) {
 	case "":
@@ -125,16 +125,16 @@ func (d *server) authenticateHeader(r *http.Request) (account, error) {
 		if !ok {
 			return account{}, bridge.Errorf(bridge.Unauthenticated, "the Authorization header is malformed")
 		}
-		return d.logIn(r.Context(), r, user, bridge.Secret(password))
+		return srv.logIn(r.Context(), r, user, bridge.Secret(password))
 	case "bearer", "jwt":
-		return d.authenticateToken(r.Context(), bridge.Secret(strings.TrimSpace(rest)))
+		return srv.authenticateToken(r.Context(), bridge.Secret(strings.TrimSpace(rest)))
 	}
 	return account{}, bridge.Errorf(bridge.Unauthenticated, "the Authorization header has an unsupported scheme")
 }
 
 // authenticateInvoke verifies the credentials in an invoke (PROTOCOL.md 4.5). In JSON they are base64-encoded
 // twice; a single encoding is also accepted.
-func (d *server) authenticateInvoke(ctx context.Context, r *http.Request, auth *rose.AuthRequest) (account, error) {
+func (srv *server) authenticateInvoke(ctx context.Context, r *http.Request, auth *rose.AuthRequest) (account, error) {
 	unknown := bridge.Errorf(bridge.Unauthenticated, "the authentication data is malformed")
 	if !strings.EqualFold(auth.Auth.Method, "Basic") {
 		return account{}, unknown
@@ -147,12 +147,12 @@ func (d *server) authenticateInvoke(ctx context.Context, r *http.Request, auth *
 	if !ok {
 		return account{}, unknown
 	}
-	return d.logIn(ctx, r, user, bridge.Secret(password))
+	return srv.logIn(ctx, r, user, bridge.Secret(password))
 }
 
 // caller is the account and the transport of one call.
 type caller struct {
-	d       *server
+	server  *server
 	account account       // the zero value for a guest
 	request *http.Request // nil over plain TCP
 	handler *connHandler  // nil over HTTP
@@ -162,16 +162,16 @@ type caller struct {
 // account. It returns Unauthenticated for a guest.
 func (c *caller) requireUser(ctx context.Context, token *bridge.Secret) (Claims, error) {
 	if token != nil {
-		claims, err := c.d.readAnyToken(ctx, *token)
+		claims, err := c.server.readAnyToken(ctx, *token)
 		if err != nil {
 			return Claims{}, err
 		}
-		return c.d.verifyClaims(ctx, claims)
+		return c.server.verifyClaims(ctx, claims)
 	}
 	if !c.account.known() {
 		return Claims{}, bridge.Errorf(bridge.Unauthenticated, "this operation requires a login")
 	}
-	return c.d.verifyClaims(ctx, c.account.claims())
+	return c.server.verifyClaims(ctx, c.account.claims())
 }
 
 // marshal encodes a value that cannot fail to encode.

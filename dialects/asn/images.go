@@ -63,23 +63,23 @@ func imageTicket(id string, part int) bridge.Secret {
 }
 
 // storeImage validates an image, stores it until the given time and returns its ID.
-func (d *server) storeImage(ctx context.Context, i rose.ConferenceImage, until time.Time, avatar bool) (id string, err error) {
+func (srv *server) storeImage(ctx context.Context, i rose.ConferenceImage, until time.Time, avatar bool) (id string, err error) {
 	if err := checkImage(i); err != nil {
 		return "", err
 	}
 	id = "img-" + strings.ToLower(rand.Text())
-	return id, d.putImage(ctx, id, imageHeader{Type: strings.ToLower(i.ContentType), Avatar: avatar}, i.ImageData, until)
+	return id, srv.putImage(ctx, id, imageHeader{Type: strings.ToLower(i.ContentType), Avatar: avatar}, i.ImageData, until)
 }
 
 // storePartyImage stores a party's image and returns its ID.
-func (d *server) storePartyImage(ctx context.Context, i rose.ConferenceImage) (id string, err error) {
-	return d.storeImage(ctx, i, time.Now().Add(imageLife), true)
+func (srv *server) storePartyImage(ctx context.Context, i rose.ConferenceImage) (id string, err error) {
+	return srv.storeImage(ctx, i, time.Now().Add(imageLife), true)
 }
 
 // putImage writes the tickets of an image. It completes the header.
-func (d *server) putImage(ctx context.Context, id string, p imageHeader, data []byte, until time.Time) error {
+func (srv *server) putImage(ctx context.Context, id string, p imageHeader, data []byte, until time.Time) error {
 	p.Hash, p.Parts = imageHash(data), (len(data)+imagePart-1)/imagePart
-	kept := d.env.Store.Tickets()
+	kept := srv.env.Store.Tickets()
 	for n := range p.Parts {
 		if err := kept.Put(ctx, imageTicket(id, n+1), data[n*imagePart:min(len(data), (n+1)*imagePart)], until); err != nil {
 			return err
@@ -95,17 +95,17 @@ func imageHash(data []byte) string {
 }
 
 // imageInfo returns the header of an image, or NotFound if the image is not stored.
-func (d *server) imageInfo(ctx context.Context, id string) (p imageHeader, err error) {
-	data, err := d.env.Store.Tickets().Get(ctx, imageTicket(id, 0))
+func (srv *server) imageInfo(ctx context.Context, id string) (p imageHeader, err error) {
+	data, err := srv.env.Store.Tickets().Get(ctx, imageTicket(id, 0))
 	if err == nil {
 		err = json.Unmarshal(data, &p)
 	}
 	return p, err
 }
 
-func (d *server) imageData(ctx context.Context, id string, p imageHeader) (data []byte, err error) {
+func (srv *server) imageData(ctx context.Context, id string, p imageHeader) (data []byte, err error) {
 	for n := range p.Parts {
-		part, err := d.env.Store.Tickets().Get(ctx, imageTicket(id, n+1))
+		part, err := srv.env.Store.Tickets().Get(ctx, imageTicket(id, n+1))
 		if err != nil {
 			return nil, err
 		}
@@ -115,15 +115,15 @@ func (d *server) imageData(ctx context.Context, id string, p imageHeader) (data 
 }
 
 // extendImage postpones the expiry of an image.
-func (d *server) extendImage(ctx context.Context, id string, until time.Time) error {
-	p, err := d.imageInfo(ctx, id)
+func (srv *server) extendImage(ctx context.Context, id string, until time.Time) error {
+	p, err := srv.imageInfo(ctx, id)
 	if err != nil {
 		return err
 	}
 	for n := range p.Parts + 1 {
-		part, err := d.env.Store.Tickets().Get(ctx, imageTicket(id, n))
+		part, err := srv.env.Store.Tickets().Get(ctx, imageTicket(id, n))
 		if err == nil {
-			err = d.env.Store.Tickets().Put(ctx, imageTicket(id, n), part, until)
+			err = srv.env.Store.Tickets().Put(ctx, imageTicket(id, n), part, until)
 		}
 		if err != nil {
 			return err
@@ -133,40 +133,40 @@ func (d *server) extendImage(ctx context.Context, id string, until time.Time) er
 }
 
 // deleteImage deletes an image. Parts that it fails to delete expire later.
-func (d *server) deleteImage(ctx context.Context, id string) {
-	p, err := d.imageInfo(ctx, id)
+func (srv *server) deleteImage(ctx context.Context, id string) {
+	p, err := srv.imageInfo(ctx, id)
 	for n := 0; err == nil && n <= p.Parts; n++ {
-		_, err = d.env.Store.Tickets().Take(ctx, imageTicket(id, n))
+		_, err = srv.env.Store.Tickets().Take(ctx, imageTicket(id, n))
 	}
 }
 
 // renewImage periodically extends the party's image while the party is in the room.
-func (t *membership) renewImage(ctx context.Context) error {
-	if t.self.ImageID != nil {
-		if err := t.d.extendImage(ctx, *t.self.ImageID, time.Now().Add(imageLife)); err != nil {
-			t.s.c.Log.Warn("could not extend the expiry of a participant's avatar", "err", err)
+func (ms *membership) renewImage(ctx context.Context) error {
+	if ms.self.ImageID != nil {
+		if err := ms.server.extendImage(ctx, *ms.self.ImageID, time.Now().Add(imageLife)); err != nil {
+			ms.log().Warn("could not extend the expiry of a participant's avatar", "err", err)
 		}
 	}
-	t.after(imageRenewInterval, t.renewImage)
+	ms.after(imageRenewInterval, ms.renewImage)
 	return nil
 }
 
 // getImage handles asnGetImage. It finds only the images of the room and of its parties.
-func (t *membership) getImage(ctx context.Context, a *rose.GetImageArgument) (rose.Value, error) {
-	if err := t.sync(ctx); err != nil {
+func (ms *membership) getImage(ctx context.Context, a *rose.GetImageArgument) (rose.Value, error) {
+	if err := ms.sync(ctx); err != nil {
 		return nil, err
 	}
-	owner := slices.IndexFunc(t.order, func(m *member) bool { return m.info().hasImage(a.ImageID) })
-	if owner < 0 && (a.ImageID == "" || a.ImageID != t.room.Attrs[attrImage]) {
+	owner := slices.IndexFunc(ms.order, func(m *member) bool { return m.info().hasImage(a.ImageID) })
+	if owner < 0 && (a.ImageID == "" || a.ImageID != ms.room.Attrs[attrImage]) {
 		return nil, fail(rose.ImageNotFound, "there is no such image in the room")
 	}
 	if err := rose.Check(a); err != nil {
 		return nil, err
 	}
-	if owner >= 0 && t.order[owner].info().Dialect != Name {
-		return t.d.foreignImage(t.order[owner].info(), deref(a.KnownHash)), nil
+	if owner >= 0 && ms.order[owner].info().Dialect != Name {
+		return ms.server.foreignImage(ms.order[owner].info(), deref(a.KnownHash)), nil
 	}
-	p, err := t.d.imageInfo(ctx, a.ImageID)
+	p, err := ms.server.imageInfo(ctx, a.ImageID)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return &rose.GetImageResult{ImageResult: rose.ImageDefault}, nil // the image has expired
 	}
@@ -176,7 +176,7 @@ func (t *membership) getImage(ctx context.Context, a *rose.GetImageArgument) (ro
 	if a.KnownHash != nil && *a.KnownHash == p.Hash {
 		return &rose.GetImageResult{ImageResult: rose.ImageHashNotChanged, ImageHash: &p.Hash}, nil
 	}
-	data, err := t.d.imageData(ctx, a.ImageID, p)
+	data, err := ms.server.imageData(ctx, a.ImageID, p)
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ func (c *caller) outcomeWithMail(value rose.Value, missed *[]string, wanted bool
 	if !wanted || len(mails) == 0 {
 		return out
 	}
-	if c.d.env.Mail == nil {
+	if c.server.env.Mail == nil {
 		for _, m := range mails {
 			*missed = append(*missed, m.To.Mail)
 		}
@@ -32,7 +32,7 @@ func (c *caller) outcomeWithMail(value rose.Value, missed *[]string, wanted bool
 	out.finish = func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, mailTimeout)
 		defer cancel()
-		for i, err := range c.d.env.Mail.Post(ctx, mails) {
+		for i, err := range c.server.env.Mail.Post(ctx, mails) {
 			if err != nil {
 				*missed = append(*missed, mails[i].To.Mail)
 			}
@@ -125,14 +125,14 @@ func (c *caller) mailBody(m persist.Meeting, n mailNotice) string {
 func (c *caller) calendarEvent(m persist.Meeting, listed []persist.Attendee, n mailNotice) ical.Event {
 	link := c.joinURL(m.Room.Spec.ID)
 	e := ical.Event{
-		Method: n.method, UID: string(m.Room.Spec.ID) + "@" + c.d.cfg.Domain, Sequence: m.Sequence,
+		Method: n.method, UID: string(m.Room.Spec.ID) + "@" + c.server.cfg.Domain, Sequence: m.Sequence,
 		Stamp: time.Now(), Starts: m.Starts.At, Ends: m.Ends.At, Summary: m.Title, Description: m.About, URL: link,
 		Organizer: ical.Person{Name: m.Organizer.Name, Mail: m.Organizer.Mail}, Uninvited: n.uninvited,
 	}
 	if link != "" {
 		e.Description = strings.TrimSpace(m.About + "\n\n" + link)
 	}
-	if from, ok := c.d.env.Mail.(persist.Addressed); ok && !isMailAddress(e.Organizer.Mail) {
+	if from, ok := c.server.env.Mail.(persist.Addressed); ok && !isMailAddress(e.Organizer.Mail) {
 		e.Organizer.Mail = from.Address().Mail // calendars refuse an invitation without an organizer
 	}
 	for _, a := range listed {

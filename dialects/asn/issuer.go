@@ -40,17 +40,17 @@ type TokenIssuer struct {
 // minSecret is the minimum length of an HMAC key, in bytes (RFC 7518, 3.2).
 const minSecret = 32
 
-func (c TokenIssuer) validate() error {
+func (i TokenIssuer) validate() error {
 	switch {
-	case c.Name == "" && c.KeyFile == "" && c.Secret == "":
+	case i.Name == "" && i.KeyFile == "" && i.Secret == "":
 		return nil
-	case c.Name == "" || c.Name == issuer:
+	case i.Name == "" || i.Name == issuer:
 		return errors.New("token_issuer.name: must be the iss claim of the third party's tokens")
-	case (c.KeyFile == "") == (c.Secret == ""):
+	case (i.KeyFile == "") == (i.Secret == ""):
 		return errors.New("token_issuer: set either key_file or secret")
-	case c.Secret != "" && len(c.Secret) < minSecret:
+	case i.Secret != "" && len(i.Secret) < minSecret:
 		return fmt.Errorf("token_issuer.secret: must have at least %d bytes", minSecret)
-	case c.UserClaim == "":
+	case i.UserClaim == "":
 		return errors.New("token_issuer.user_claim: must not be empty")
 	}
 	return nil
@@ -76,11 +76,11 @@ func publicKeyAlgorithms() []jose.SignatureAlgorithm {
 }
 
 // newThirdParty loads the issuer's keys.
-func newThirdParty(c TokenIssuer) (thirdParty, error) {
-	if c.KeyFile == "" {
-		return thirdParty{c, []any{[]byte(c.Secret)}, hmacAlgorithms()}, nil
+func newThirdParty(i TokenIssuer) (thirdParty, error) {
+	if i.KeyFile == "" {
+		return thirdParty{i, []any{[]byte(i.Secret)}, hmacAlgorithms()}, nil
 	}
-	data, err := os.ReadFile(c.KeyFile)
+	data, err := os.ReadFile(i.KeyFile)
 	var keys []any
 	if err == nil {
 		keys, err = parsePublicKeys(bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\ufeff"))))
@@ -91,7 +91,7 @@ func newThirdParty(c TokenIssuer) (thirdParty, error) {
 	if err != nil {
 		return thirdParty{}, fmt.Errorf("token_issuer.key_file: %w", err)
 	}
-	return thirdParty{c, keys, publicKeyAlgorithms()}, nil
+	return thirdParty{i, keys, publicKeyAlgorithms()}, nil
 }
 
 // parsePublicKeys parses a JSON Web Key Set or PEM blocks.
@@ -216,18 +216,18 @@ func issuerOf(token bridge.Secret) string {
 
 // readAnyToken verifies a token of this server, of the third party or of the identity provider. It does not check
 // for revocation; see verifyClaims.
-func (d *server) readAnyToken(ctx context.Context, token bridge.Secret) (Claims, error) {
+func (srv *server) readAnyToken(ctx context.Context, token bridge.Secret) (Claims, error) {
 	from, provider := issuerOf(token), ""
-	if d.env.Login != nil {
-		_, provider = d.env.Login.Issuer()
+	if srv.env.Login != nil {
+		_, provider = srv.env.Login.Issuer()
 	}
 	switch from {
 	case "", issuer:
-		return readToken(d.env.IDs, token)
-	case d.thirdParty.Name:
-		return d.thirdParty.read(token)
+		return readToken(srv.env.IDs, token)
+	case srv.thirdParty.Name:
+		return srv.thirdParty.read(token)
 	case provider:
-		a, err := d.authenticateIDToken(ctx, token)
+		a, err := srv.authenticateIDToken(ctx, token)
 		return a.claims(), err
 	}
 	return Claims{}, bridge.Errorf(bridge.Unauthenticated, "the token's issuer is not trusted (dialects.asn.token_issuer.name)")

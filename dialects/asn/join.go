@@ -26,13 +26,13 @@ func (c *caller) join(ctx context.Context, a *rose.JoinConferenceArgument) (outc
 		return outcome{}, err
 	}
 	if a.SessionToken != nil {
-		t, err := c.rejoin(ctx, room, a)
+		ms, err := c.rejoin(ctx, room, a)
 		if err != nil {
 			return outcome{}, err
 		}
-		return outcome{value: t.joinResult(ctx)}, nil
+		return outcome{value: ms.joinResult(ctx)}, nil
 	}
-	w, err := c.d.admit(ctx, room, who)
+	w, err := c.server.admit(ctx, room, who)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -61,7 +61,7 @@ func (c *caller) checkJoin(ctx context.Context, a *rose.JoinConferenceArgument) 
 	if strings.TrimSpace(a.Contact.DisplayName) == "" {
 		return "", who, fail(rose.DisplayNameMissing, "the display name is empty")
 	}
-	if _, err := c.d.env.Gate.Admit(ctx, bridge.Credentials{Dialect: Name, Remote: c.handler.c.Remote, Room: room}); err != nil {
+	if _, err := c.server.env.Gate.Admit(ctx, bridge.Credentials{Dialect: Name, Remote: c.handler.conn.Remote, Room: room}); err != nil {
 		return "", who, err
 	}
 	who, err = c.identifyJoiner(ctx, room, a)
@@ -70,19 +70,19 @@ func (c *caller) checkJoin(ctx context.Context, a *rose.JoinConferenceArgument) 
 
 // createMembership joins the room as a new party.
 func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArgument, who account, w admission) (_ *membership, err error) {
-	s := c.handler
+	h := c.handler
 	self := rose.ConferenceParty{
 		Contact: a.Contact, Capabilities: withoutDuplicates(a.Capabilities), Properties: clientProperties(a.Properties), Media: []rose.PublishedMedia{},
 	}
 	if a.Image != nil {
-		id, bad := c.d.storePartyImage(ctx, *a.Image)
+		id, bad := c.server.storePartyImage(ctx, *a.Image)
 		if bad != nil {
 			return nil, bad
 		}
 		self.ImageID = &id
 		defer func() {
 			if err != nil {
-				c.d.deleteImage(ctx, id) // no party references the image
+				c.server.deleteImage(ctx, id) // no party references the image
 			}
 		}()
 	}
@@ -92,7 +92,7 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 	}
 	req := bridge.JoinRequest{
 		Name: truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
-		Shows: shows, Attrs: s.partyAttrs(text, self.ImageID),
+		Shows: shows, Attrs: h.partyAttrs(text, self.ImageID),
 	}
 	if who.known() {
 		req.User, req.Kind = who.User, bridge.Person
@@ -104,31 +104,31 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 	if err != nil {
 		return nil, err
 	}
-	t, err := c.d.newMembership(ctx, s, session)
+	ms, err := c.server.newMembership(ctx, h, session)
 	if err != nil {
-		_ = s.c.Leave(ctx, session, bridge.ByLoss)
+		_ = h.conn.Leave(ctx, session, bridge.ByLoss)
 		return nil, err
 	}
-	t.self = self
-	t.watchLogin(c.d.loginOf(who))
+	ms.self = self
+	ms.watchLogin(c.server.loginOf(who))
 	if !a.Publisher {
-		t.restorable = t.me.defaultPermissions() // the party may become a publisher later, if its role allows it
+		ms.restorable = ms.me.defaultPermissions() // the party may become a publisher later, if its role allows it
 	}
-	return t, t.startPublishing(ctx, a)
+	return ms, ms.startPublishing(ctx, a)
 }
 
 // startPublishing applies the join's media settings and opens the uplink. If that fails, the party leaves the
 // room.
-func (t *membership) startPublishing(ctx context.Context, a *rose.JoinConferenceArgument) error {
+func (ms *membership) startPublishing(ctx context.Context, a *rose.JoinConferenceArgument) error {
 	for _, s := range a.Media {
-		t.wants[s.MediaType] = sendSettings{off: s.Enabled != nil && !*s.Enabled, muted: s.Muted != nil && *s.Muted}
+		ms.wants[s.MediaType] = sendSettings{off: s.Enabled != nil && !*s.Enabled, muted: s.Muted != nil && *s.Muted}
 	}
-	if !a.Publisher || t.me.info().Can&publishing == 0 {
+	if !a.Publisher || ms.me.info().Can&publishing == 0 {
 		return nil
 	}
-	if err := t.newUplink(ctx); err != nil {
-		_ = t.s.c.Leave(ctx, t.session, bridge.ByWish)
-		t.end(ctx)
+	if err := ms.newUplink(ctx); err != nil {
+		_ = ms.handler.conn.Leave(ctx, ms.session, bridge.ByWish)
+		ms.end(ctx)
 		return err
 	}
 	return nil
@@ -136,7 +136,7 @@ func (t *membership) startPublishing(ctx context.Context, a *rose.JoinConference
 
 // rejoin moves the party of a session token to this connection (PROTOCOL.md 3501).
 func (c *caller) rejoin(ctx context.Context, room bridge.RoomID, a *rose.JoinConferenceArgument) (*membership, error) {
-	id, ok := c.d.partyOf(*a.SessionToken)
+	id, ok := c.server.partyOf(*a.SessionToken)
 	if !ok {
 		c.reportInvalidToken()
 		return nil, errNoParty()
@@ -146,57 +146,57 @@ func (c *caller) rejoin(ctx context.Context, room bridge.RoomID, a *rose.JoinCon
 	}
 	ctx, cancel := detachedContext(ctx) // an interrupted takeover would lose the party
 	defer cancel()
-	t, err := c.findMembership(a.SessionToken)
+	ms, err := c.findMembership(a.SessionToken)
 	switch {
 	case err != nil:
 		return nil, err
-	case t == nil:
-		if t, err = c.handler.takeOver(ctx, id, room); err != nil {
+	case ms == nil:
+		if ms, err = c.handler.takeOver(ctx, id, room); err != nil {
 			return nil, err
 		}
-	case t.room.ID != room:
+	case ms.room.ID != room:
 		return nil, fail(rose.TokenInvalid, "the session token belongs to another conference")
 	}
-	t.extendDeadline()
-	if t.rebuilt {
-		t.rebuilt = false
+	ms.extendDeadline()
+	if ms.rebuilt {
+		ms.rebuilt = false
 		begin := *a
 		begin.Publisher = true // startPublishing still checks the permissions
-		if err := t.startPublishing(ctx, &begin); err != nil {
+		if err := ms.startPublishing(ctx, &begin); err != nil {
 			return nil, err
 		}
 	}
-	next := t.self
+	next := ms.self
 	next.Contact, next.Capabilities, next.Properties = a.Contact, withoutDuplicates(a.Capabilities), clientProperties(a.Properties)
-	if err := t.updateDetails(ctx, next); err != nil {
+	if err := ms.updateDetails(ctx, next); err != nil {
 		return nil, err
 	}
-	if err := t.sync(ctx); err != nil {
+	if err := ms.sync(ctx); err != nil {
 		return nil, err
 	}
-	for _, d := range t.downs {
+	for _, d := range ms.downs {
 		if err := c.handler.afterResponse(func() error { return d.resendOffer(context.WithoutCancel(ctx)) }); err != nil {
 			return nil, err
 		}
 	}
-	return t, nil
+	return ms, nil
 }
 
 // joinResult returns the result of asnJoinConference.
-func (t *membership) joinResult(context.Context) *rose.JoinConferenceResult {
+func (ms *membership) joinResult(context.Context) *rose.JoinConferenceResult {
 	r := &rose.JoinConferenceResult{
-		SessionToken: t.token, PartyID: t.id.String(), Role: t.d.cache.wireForm(t.me).Role,
-		Room:    rose.ConferenceRoom{RoomID: string(t.room.ID), Created: t.room.Created},
-		Parties: t.parties(), KeepAliveTimeout: t.d.cfg.KeepAlive.Milliseconds(), PublishID: t.up.publishID(),
+		SessionToken: ms.token, PartyID: ms.id.String(), Role: ms.server.cache.wireForm(ms.me).Role,
+		Room:    rose.ConferenceRoom{RoomID: string(ms.room.ID), Created: ms.room.Created},
+		Parties: ms.parties(), KeepAliveTimeout: ms.server.cfg.KeepAlive.Milliseconds(), PublishID: ms.up.publishID(),
 	}
-	if t.room.Title != "" {
-		r.Room.Subject = &t.room.Title
+	if ms.room.Title != "" {
+		r.Room.Subject = &ms.room.Title
 	}
-	if id := t.room.Attrs[attrImage]; id != "" {
+	if id := ms.room.Attrs[attrImage]; id != "" {
 		r.Room.ImageID = &id
 	}
-	if t.d.env.ICE != nil {
-		for _, s := range t.d.env.ICE() {
+	if ms.server.env.ICE != nil {
+		for _, s := range ms.server.env.ICE() {
 			x := rose.ConferenceIceServer{URLs: s.URLs}
 			if s.Username != "" {
 				x.Username, x.Credential = &s.Username, new(bridge.Secret(s.Credential))
@@ -208,53 +208,53 @@ func (t *membership) joinResult(context.Context) *rose.JoinConferenceResult {
 }
 
 // parties returns all parties of the room in the order of joining.
-func (t *membership) parties() []rose.ConferenceParty {
-	all := make([]rose.ConferenceParty, 0, len(t.order))
-	for _, m := range t.order {
-		all = append(all, t.d.cache.wireForm(m))
+func (ms *membership) parties() []rose.ConferenceParty {
+	all := make([]rose.ConferenceParty, 0, len(ms.order))
+	for _, m := range ms.order {
+		all = append(all, ms.server.cache.wireForm(m))
 	}
 	return all
 }
 
 // partyList handles asnGetPartyList. The list is consistent with the events sent so far.
-func (t *membership) partyList(context.Context, *rose.GetPartyListArgument) (*rose.GetPartyListResult, error) {
-	if err := t.flushChanges(); err != nil {
+func (ms *membership) partyList(context.Context, *rose.GetPartyListArgument) (*rose.GetPartyListResult, error) {
+	if err := ms.flushChanges(); err != nil {
 		return nil, err
 	}
-	return &rose.GetPartyListResult{Parties: t.parties()}, nil
+	return &rose.GetPartyListResult{Parties: ms.parties()}, nil
 }
 
 // keepAlive handles asnConferenceKeepAlive (PROTOCOL.md 10).
-func (t *membership) keepAlive(context.Context, *rose.ConferenceKeepAliveArgument) (*rose.ConferenceKeepAliveResult, error) {
-	return &rose.ConferenceKeepAliveResult{KeepAliveTimeout: t.d.cfg.KeepAlive.Milliseconds()}, nil
+func (ms *membership) keepAlive(context.Context, *rose.ConferenceKeepAliveArgument) (*rose.ConferenceKeepAliveResult, error) {
+	return &rose.ConferenceKeepAliveResult{KeepAliveTimeout: ms.server.cfg.KeepAlive.Milliseconds()}, nil
 }
 
 // leaveConference handles asnLeaveConference.
-func (t *membership) leaveConference(ctx context.Context, _ *rose.LeaveConferenceArgument) (*rose.LeaveConferenceResult, error) {
-	err := t.session.Leave(ctx, bridge.ByWish)
-	t.end(ctx)
+func (ms *membership) leaveConference(ctx context.Context, _ *rose.LeaveConferenceArgument) (*rose.LeaveConferenceResult, error) {
+	err := ms.session.Leave(ctx, bridge.ByWish)
+	ms.end(ctx)
 	return new(rose.LeaveConferenceResult), err
 }
 
 // removeParty handles asnRemoveParty.
-func (t *membership) removeParty(ctx context.Context, a *rose.RemovePartyArgument) (*rose.RemovePartyResult, error) {
-	if err := t.sync(ctx); err != nil {
+func (ms *membership) removeParty(ctx context.Context, a *rose.RemovePartyArgument) (*rose.RemovePartyResult, error) {
+	if err := ms.sync(ctx); err != nil {
 		return nil, err
 	}
-	if !t.me.moderates() {
+	if !ms.me.moderates() {
 		return nil, fail(rose.Forbidden, "only moderators may remove other parties")
 	}
-	m, err := t.partyByID(a.PartyID)
+	m, err := ms.partyByID(a.PartyID)
 	switch {
 	case err != nil:
 		return nil, err
-	case m == t.me:
+	case m == ms.me:
 		return nil, fail(rose.InvalidArgument, "a party cannot remove itself; use asnLeaveConference")
 	}
 	if err := rose.Check(a); err != nil {
 		return nil, err
 	}
-	err = t.session.Do(ctx, bridge.Kick{Target: m.info().ID, Reason: truncate(deref(a.Reason), bridge.MaxName)})
+	err = ms.session.Do(ctx, bridge.Kick{Target: m.info().ID, Reason: truncate(deref(a.Reason), bridge.MaxName)})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		err = fail(rose.PartyNotFound, "there is no such party in the room")
 	}

@@ -31,12 +31,12 @@ func (l Limits) validate() error {
 
 // refuseOversized returns the reject for a message that exceeds Limits.Elements, or nil. The
 // message is not decoded, so the reject cannot name its invokeID.
-func (d *server) refuseOversized(e rose.Encoding, data []byte) *rose.Message {
-	limit := d.cfg.Limits.Elements
+func (srv *server) refuseOversized(e rose.Encoding, data []byte) *rose.Message {
+	limit := srv.cfg.Limits.Elements
 	if e.Elements(data) <= limit {
 		return nil
 	}
-	if n := d.env.Counts; n != nil {
+	if n := srv.env.Counts; n != nil {
 		n.Refused.Add(1)
 	}
 	return rose.Refuse(0, rose.MistypedArgument, fmt.Sprintf("the message has more than %d values (dialects.asn.limits.elements)", limit))
@@ -44,14 +44,14 @@ func (d *server) refuseOversized(e rose.Encoding, data []byte) *rose.Message {
 
 // checkMeetingLimit returns an error if a user has reached Limits.Meetings. Past and cancelled
 // meetings do not count, because this protocol cannot delete them.
-func (d *server) checkMeetingLimit(ctx context.Context, user persist.AccountID) error {
-	limit := d.cfg.Limits.Meetings
-	if _, rooms, err := d.env.Store.Rooms().List(ctx, user, 0, 1); err != nil || rooms < limit {
+func (srv *server) checkMeetingLimit(ctx context.Context, user persist.AccountID) error {
+	limit := srv.cfg.Limits.Meetings
+	if _, rooms, err := srv.env.Store.Rooms().List(ctx, user, 0, 1); err != nil || rooms < limit {
 		return err // each meeting has a room, and rooms are cheaper to count
 	}
 	q, upcoming := persist.Query{Viewer: user, From: time.Now(), Limit: 100}, 0
 	for {
-		page, err := d.env.Store.Meetings().List(ctx, q)
+		page, err := srv.env.Store.Meetings().List(ctx, q)
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ import (
 // wireMeeting converts a meeting to its wire form (PROTOCOL.md 8.1, 8.3).
 func (c *caller) wireMeeting(ctx context.Context, m persist.Meeting) (*rose.Meeting, error) {
 	var err error
-	if m.Attendees, err = c.d.withContacts(ctx, m.Attendees); err != nil {
+	if m.Attendees, err = c.server.withContacts(ctx, m.Attendees); err != nil {
 		return nil, err
 	}
 	d := draftOf(m)
@@ -35,7 +35,7 @@ func (c *caller) wireMeeting(ctx context.Context, m persist.Meeting) (*rose.Meet
 	if id := m.Room.Spec.Attrs[attrImage]; id != "" {
 		out.ImageID = &id
 	}
-	info, err := c.d.env.Host.Lookup(ctx, m.Room.Spec.ID)
+	info, err := c.server.env.Host.Lookup(ctx, m.Room.Spec.ID)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		return nil, err
 	}
@@ -55,11 +55,11 @@ func (c *caller) wireMeeting(ctx context.Context, m persist.Meeting) (*rose.Meet
 const meetingImageRetention = 30 * 24 * time.Hour
 
 // storeMeetingImage stores the image, if it is not nil, and references it in m.
-func (d *server) storeMeetingImage(ctx context.Context, i *rose.ConferenceImage, ends time.Time, m *persist.Meeting) error {
+func (srv *server) storeMeetingImage(ctx context.Context, i *rose.ConferenceImage, ends time.Time, m *persist.Meeting) error {
 	if i == nil {
 		return nil
 	}
-	id, err := d.storeImage(ctx, *i, ends.Add(meetingImageRetention), false)
+	id, err := srv.storeImage(ctx, *i, ends.Add(meetingImageRetention), false)
 	if err != nil {
 		return err
 	}
@@ -89,14 +89,14 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 	who := claims.account().id()
 	m := persist.Meeting{
 		ID: meeting, Creator: who, Created: now, UpdatedBy: who,
-		Room: persist.StoredRoom{Creator: who, Spec: c.d.withDefaults(bridge.Spec{
-			ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: c.d.moderatorSecret(id)},
+		Room: persist.StoredRoom{Creator: who, Spec: c.server.withDefaults(bridge.Spec{
+			ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: c.server.moderatorSecret(id)},
 		})},
 	}
 	if err := d.applyTo(&m, nil); err != nil {
 		return outcome{}, err
 	}
-	if err := c.d.storeMeeting(ctx, claims, &m, a.Image); err != nil {
+	if err := c.server.storeMeeting(ctx, claims, &m, a.Image); err != nil {
 		return outcome{}, err
 	}
 	wire, err := c.wireMeeting(ctx, m)
@@ -108,19 +108,19 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 }
 
 // storeMeeting stores a new meeting with its image, which may be nil.
-func (d *server) storeMeeting(ctx context.Context, claims Claims, m *persist.Meeting, image *rose.ConferenceImage) error {
-	if err := d.checkMeetingLimit(ctx, m.Creator); err != nil {
+func (srv *server) storeMeeting(ctx context.Context, claims Claims, m *persist.Meeting, image *rose.ConferenceImage) error {
+	if err := srv.checkMeetingLimit(ctx, m.Creator); err != nil {
 		return err
 	}
-	if err := d.storeMeetingImage(ctx, image, m.Ends.At, m); err != nil {
+	if err := srv.storeMeetingImage(ctx, image, m.Ends.At, m); err != nil {
 		return err
 	}
-	err := d.ensureAccount(ctx, claims)
+	err := srv.ensureAccount(ctx, claims)
 	if err == nil {
-		err = d.env.Store.Meetings().Create(ctx, *m)
+		err = srv.env.Store.Meetings().Create(ctx, *m)
 	}
 	if err != nil && image != nil {
-		d.deleteImage(ctx, m.Room.Spec.Attrs[attrImage])
+		srv.deleteImage(ctx, m.Room.Spec.Attrs[attrImage])
 	}
 	return err
 }
@@ -138,13 +138,13 @@ func organizer(claims Claims, given *rose.ConferenceContact) rose.ConferenceCont
 
 // withContacts adds the name and address to attendees that have only an account. Other dialects invite attendees
 // that way.
-func (d *server) withContacts(ctx context.Context, all []persist.Attendee) ([]persist.Attendee, error) {
+func (srv *server) withContacts(ctx context.Context, all []persist.Attendee) ([]persist.Attendee, error) {
 	all = slices.Clone(all)
 	for i, a := range all {
 		if a.Account.IsZero() || a.Contact != (persist.Contact{}) {
 			continue
 		}
-		who, err := d.env.Store.Accounts().Get(ctx, a.Account)
+		who, err := srv.env.Store.Accounts().Get(ctx, a.Account)
 		if bridge.CodeOf(err) == bridge.NotFound {
 			continue
 		}
@@ -160,12 +160,12 @@ func (d *server) withContacts(ctx context.Context, all []persist.Attendee) ([]pe
 }
 
 // ensureAccount creates the user's account if it is missing: other dialects look up a meeting's creator.
-func (d *server) ensureAccount(ctx context.Context, c Claims) error {
-	_, err := d.env.Store.Accounts().Get(ctx, c.account().id())
+func (srv *server) ensureAccount(ctx context.Context, c Claims) error {
+	_, err := srv.env.Store.Accounts().Get(ctx, c.account().id())
 	if bridge.CodeOf(err) != bridge.NotFound {
 		return err
 	}
-	_, err = d.env.Store.Accounts().LogIn(ctx, persist.Account{
+	_, err = srv.env.Store.Accounts().LogIn(ctx, persist.Account{
 		ID: c.account().id(), User: c.User, Name: cmp.Or(c.Name, c.Login), Profile: bridge.Profile{Mail: c.Mail},
 	})
 	return err
@@ -181,24 +181,24 @@ func (c *caller) findEditableMeeting(ctx context.Context, token *bridge.Secret, 
 	if err != nil {
 		return claims, conference{}, fail(rose.ConferenceNotFound, "there is no such meeting")
 	}
-	x, err := c.d.findConference(ctx, room)
+	x, err := c.server.findConference(ctx, room)
 	switch {
 	case err != nil:
 	case x.meeting == nil:
 		err = fail(rose.ConferenceNotFound, "there is no such meeting")
-	case !c.d.mayEdit(x, claims.account()):
+	case !c.server.mayEdit(x, claims.account()):
 		err = fail(rose.Forbidden, "only the organizer and moderators may change or cancel this meeting")
 	case x.hasEnded(time.Now()):
 		err = fail(rose.ConferenceEnded, "the meeting was cancelled or has ended")
 	default:
-		x.meeting.Attendees, err = c.d.withContacts(ctx, x.meeting.Attendees)
+		x.meeting.Attendees, err = c.server.withContacts(ctx, x.meeting.Attendees)
 	}
 	return claims, x, err
 }
 
 // mayEdit reports whether the account may change or cancel a meeting. In other dialects only the organizer may.
-func (d *server) mayEdit(c conference, a account) bool {
-	scheduledHere := c.meeting.Room.Spec.Secrets[bridge.Moderator] == d.moderatorSecret(c.id)
+func (srv *server) mayEdit(c conference, a account) bool {
+	scheduledHere := c.meeting.Room.Spec.Secrets[bridge.Moderator] == srv.moderatorSecret(c.id)
 	return organizes(c.meeting.Meeting, a) || scheduledHere && c.moderates(a)
 }
 
@@ -217,11 +217,11 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 		return outcome{}, err
 	}
 	withImage := persist.Meeting{}
-	if err := c.d.storeMeetingImage(ctx, a.Image, d.ends, &withImage); err != nil {
+	if err := c.server.storeMeetingImage(ctx, a.Image, d.ends, &withImage); err != nil {
 		return outcome{}, err
 	}
 	before := x.meeting.Attendees
-	m, err := c.d.env.Store.Meetings().Change(ctx, x.meeting.ID, func(m *persist.Meeting) error {
+	m, err := c.server.env.Store.Meetings().Change(ctx, x.meeting.ID, func(m *persist.Meeting) error {
 		if m.Cancelled {
 			return fail(rose.ConferenceEnded, "the meeting was cancelled")
 		}
@@ -235,13 +235,13 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 		return d.applyTo(m, before)
 	})
 	if unused := unusedImage(x.meeting.Room.Spec, withImage.Room.Spec, err); unused != "" {
-		c.d.deleteImage(ctx, unused)
+		c.server.deleteImage(ctx, unused)
 	}
 	if err == nil {
-		err = c.d.applyToRoom(ctx, m.Room.Spec, x.live != nil && a.Subject != nil)
+		err = c.server.applyToRoom(ctx, m.Room.Spec, x.live != nil && a.Subject != nil)
 	}
 	if err == nil {
-		m.Attendees, err = c.d.withContacts(ctx, m.Attendees)
+		m.Attendees, err = c.server.withContacts(ctx, m.Attendees)
 	}
 	if err != nil {
 		return outcome{}, err
@@ -256,11 +256,11 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 
 // applyToRoom revokes the invites of a changed meeting's removed attendees. If retitle is set, it also sets the title
 // of the running room.
-func (d *server) applyToRoom(ctx context.Context, s bridge.Spec, retitle bool) error {
-	if err := mailed.RevokeStale(ctx, d.env, s.ID); err != nil || !retitle {
+func (srv *server) applyToRoom(ctx context.Context, s bridge.Spec, retitle bool) error {
+	if err := mailed.RevokeStale(ctx, srv.env, s.ID); err != nil || !retitle {
 		return err
 	}
-	err := d.runCommand(ctx, s.ID, bridge.Describe{Title: &s.Title})
+	err := srv.runCommand(ctx, s.ID, bridge.Describe{Title: &s.Title})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return nil
 	}
@@ -288,7 +288,7 @@ func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (out
 	if err != nil {
 		return outcome{}, err
 	}
-	m, err := c.d.env.Store.Meetings().Change(ctx, x.meeting.ID, func(m *persist.Meeting) error {
+	m, err := c.server.env.Store.Meetings().Change(ctx, x.meeting.ID, func(m *persist.Meeting) error {
 		if m.Cancelled {
 			return fail(rose.ConferenceEnded, "the meeting was cancelled")
 		}
@@ -301,14 +301,14 @@ func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (out
 		return outcome{}, err
 	}
 	if id := m.Room.Spec.Attrs[attrImage]; id != "" {
-		c.d.deleteImage(ctx, id) // only participants can fetch it
+		c.server.deleteImage(ctx, id) // only participants can fetch it
 	}
-	err = c.d.runCommand(ctx, m.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd})
+	err = c.server.runCommand(ctx, m.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd})
 	if code := bridge.CodeOf(err); err != nil && code != bridge.NotFound && code != bridge.Closed {
 		return outcome{}, err
 	}
 	r := new(rose.CancelMeetingResult)
-	if m.Attendees, err = c.d.withContacts(ctx, m.Attendees); err != nil {
+	if m.Attendees, err = c.server.withContacts(ctx, m.Attendees); err != nil {
 		return outcome{}, err
 	}
 	return c.outcomeWithMail(r, &r.NotNotified, a.Notify, c.cancellations(m, sanitizeText(deref(a.Reason)))), nil
@@ -337,9 +337,9 @@ func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument
 		q.From = *a.From
 	}
 	r := &rose.ListScheduledMeetingsResult{Meetings: []rose.Meeting{}}
-	size, limit := 0, int(c.d.cfg.Limits.ListSize)
+	size, limit := 0, int(c.server.cfg.Limits.ListSize)
 	for {
-		page, err := c.d.env.Store.Meetings().List(ctx, q)
+		page, err := c.server.env.Store.Meetings().List(ctx, q)
 		if err != nil {
 			return outcome{}, err
 		}

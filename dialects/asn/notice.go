@@ -9,26 +9,26 @@ import (
 )
 
 // showNotice shows a notice as the name of a synthetic party, because the protocol has no chat.
-func (t *membership) showNotice(ctx context.Context, n notice.Notice) error {
+func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 	var left, joined *bridge.Participant
 	if n.Lasting {
-		left, joined = t.markers.Replace(n)
+		left, joined = ms.markers.Replace(n)
 	} else if n.Label != "" {
 		joined = new(notice.NewSender(n.Label))
-		t.s.c.After(notice.LabelTime, func(ctx context.Context) error {
-			if !slices.Contains(t.s.memberships, t) {
+		ms.handler.conn.After(notice.LabelTime, func(ctx context.Context) error {
+			if !slices.Contains(ms.handler.memberships, ms) {
 				return nil
 			}
-			return t.onLeft(ctx, bridge.Left{P: *joined})
+			return ms.onLeft(ctx, bridge.Left{P: *joined})
 		})
 	}
 	if left != nil {
-		if err := t.onLeft(ctx, bridge.Left{P: *left}); err != nil {
+		if err := ms.onLeft(ctx, bridge.Left{P: *left}); err != nil {
 			return err
 		}
 	}
 	if joined == nil {
 		return nil
 	}
-	return t.onJoined(ctx, bridge.Joined{P: *joined})
+	return ms.onJoined(ctx, bridge.Joined{P: *joined})
 }

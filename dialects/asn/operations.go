@@ -38,7 +38,7 @@ const maxPending = 16
 type method func(ctx context.Context, c *caller, argument rose.Value) (outcome, error)
 
 // action handles an operation of a party.
-type action func(t *membership, ctx context.Context, argument rose.Value) (rose.Value, error)
+type action func(ms *membership, ctx context.Context, argument rose.Value) (rose.Value, error)
 
 // methods are the operations that need no party (PROTOCOL.md 5).
 var methods = map[int64]method{
@@ -78,22 +78,22 @@ func asMethod[A rose.Value](f func(*caller, context.Context, A) (outcome, error)
 }
 
 func asAction[A, R rose.Value](f func(*membership, context.Context, A) (R, error)) action {
-	return func(t *membership, ctx context.Context, argument rose.Value) (rose.Value, error) {
+	return func(ms *membership, ctx context.Context, argument rose.Value) (rose.Value, error) {
 		a, ok := argument.(A)
 		if !ok {
 			return nil, bridge.Errorf(bridge.Internal, "the argument type does not match the operation")
 		}
-		return f(t, ctx, a)
+		return f(ms, ctx, a)
 	}
 }
 
 func asEventAction[A rose.Value](f func(*membership, context.Context, A) error) action {
-	return func(t *membership, ctx context.Context, argument rose.Value) (rose.Value, error) {
+	return func(ms *membership, ctx context.Context, argument rose.Value) (rose.Value, error) {
 		a, ok := argument.(A)
 		if !ok {
 			return nil, bridge.Errorf(bridge.Internal, "the argument type does not match the operation")
 		}
-		return nil, f(t, ctx, a)
+		return nil, f(ms, ctx, a)
 	}
 }
 
@@ -129,21 +129,21 @@ func (c *caller) perform(ctx context.Context, op rose.Operation, argument rose.V
 		return outcome{}, nil // an event that only the server sends
 	}
 	token := sessionOf(argument)
-	t, err := c.findMembership(token)
+	ms, err := c.findMembership(token)
 	if err != nil {
 		return outcome{}, err
 	}
-	if t == nil {
-		id, ok := c.d.partyOf(*token)
+	if ms == nil {
+		id, ok := c.server.partyOf(*token)
 		if !ok {
 			c.reportInvalidToken()
 			return outcome{}, errNoParty()
 		}
-		v, err := c.d.bus.forward(ctx, id, op, argument)
+		v, err := c.server.bus.forward(ctx, id, op, argument)
 		return outcome{value: v}, err
 	}
-	v, err := t.runAction(ctx, op, do, argument)
-	if p, pending := v.(pendingResult); pending && t.s.pending < maxPending {
+	v, err := ms.runAction(ctx, op, do, argument)
+	if p, pending := v.(pendingResult); pending && ms.handler.pending < maxPending {
 		return outcome{value: p.Value, finish: p.finish}, err
 	}
 	return outcome{value: finishResult(ctx, v)}, err
@@ -160,9 +160,9 @@ func (c *caller) findMembership(token *bridge.Secret) (*membership, error) {
 	case c.handler == nil:
 		return nil, nil
 	}
-	for _, t := range c.handler.memberships {
-		if t.token == *token {
-			return t, nil
+	for _, ms := range c.handler.memberships {
+		if ms.token == *token {
+			return ms, nil
 		}
 	}
 	return nil, nil
@@ -172,9 +172,9 @@ func (c *caller) findMembership(token *bridge.Secret) (*membership, error) {
 func (c *caller) reportInvalidToken() {
 	who := bridge.Credentials{Dialect: Name}
 	if c.handler != nil {
-		who.Remote = c.handler.c.Remote
+		who.Remote = c.handler.conn.Remote
 	} else if c.request != nil {
 		who.Remote = remoteOf(c.request)
 	}
-	c.d.env.Gate.Failed(who)
+	c.server.env.Gate.Failed(who)
 }

@@ -34,12 +34,12 @@ func (m *member) cacheIndex() int {
 }
 
 // changed reports whether the party's wire form differs from the one last sent to the client.
-func (s *partyCache) changed(m *member) bool {
+func (pc *partyCache) changed(m *member) bool {
 	now := m.view()
 	if now == m.lastSent || m.lastSent == (unique.Handle[partyView]{}) {
 		return now != m.lastSent
 	}
-	slot := &s.changes[m.cacheIndex()%len(s.changes)]
+	slot := &pc.changes[m.cacheIndex()%len(pc.changes)]
 	c := slot.Load()
 	if c == nil || c.from != m.lastSent || c.to != now {
 		c = &cachedChange{m.lastSent, now, differOnWire(m.lastSent.Value(), now.Value())}
@@ -52,9 +52,9 @@ func (s *partyCache) changed(m *member) bool {
 const maxCachedDetails = 2 << 10
 
 // wireForm returns the party as it is sent to clients (PROTOCOL.md 14).
-func (s *partyCache) wireForm(m *member) rose.ConferenceParty {
+func (pc *partyCache) wireForm(m *member) rose.ConferenceParty {
 	is := m.view()
-	slot := &s.parties[m.cacheIndex()%len(s.parties)]
+	slot := &pc.parties[m.cacheIndex()%len(pc.parties)]
 	if d := slot.Load(); d != nil && d.of == is {
 		return d.as
 	}

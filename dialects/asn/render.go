@@ -13,7 +13,7 @@ import (
 
 // renderers lists the events that a membership handles. docs/dialects/asn.md lists the others.
 var renderers = dialects.NewRenderers(
-	dialects.On(func(t *membership, _ context.Context, e bridge.RoomChanged) error { t.room = e.Room; return nil }),
+	dialects.On(func(ms *membership, _ context.Context, e bridge.RoomChanged) error { ms.room = e.Room; return nil }),
 	dialects.On((*membership).onEnded),
 	dialects.On((*membership).onKicked),
 	dialects.On((*membership).onKnocked),
@@ -31,45 +31,45 @@ var renderers = dialects.NewRenderers(
 )
 
 // handleEvent renders a room event for the client.
-func (t *membership) handleEvent(ctx context.Context, e bridge.Event) error {
-	if err := renderers.Render(ctx, t, e); err != nil {
+func (ms *membership) handleEvent(ctx context.Context, e bridge.Event) error {
+	if err := renderers.Render(ctx, ms, e); err != nil {
 		return err
 	}
-	return t.notices.Observe(ctx, e)
+	return ms.notices.Observe(ctx, e)
 }
 
 // onEnded notifies the party that the conference has ended. On a shutdown or a move it sends nothing; the
 // connection closes after its last party, and the client reconnects (PROTOCOL.md 4.1).
-func (t *membership) onEnded(_ context.Context, e bridge.Ended) error {
+func (ms *membership) onEnded(_ context.Context, e bridge.Ended) error {
 	if e.Reason == bridge.ByShutdown || e.Reason == bridge.ByMove {
-		t.s.shuttingDown = true
+		ms.handler.shuttingDown = true
 		return nil
 	}
-	return t.sendSelfRemoved(rose.ReasonConferenceEnded, bridge.ParticipantID{}, "")
+	return ms.sendSelfRemoved(rose.ReasonConferenceEnded, bridge.ParticipantID{}, "")
 }
 
-func (t *membership) onKicked(_ context.Context, e bridge.Kicked) error {
-	return t.sendSelfRemoved(rose.ReasonRemoved, e.By, e.Reason)
+func (ms *membership) onKicked(_ context.Context, e bridge.Kicked) error {
+	return ms.sendSelfRemoved(rose.ReasonRemoved, e.By, e.Reason)
 }
 
 // onKnocked removes a party that is moved to the waiting room, which this dialect lacks (see joinRoom).
-func (t *membership) onKnocked(ctx context.Context, e bridge.Knocked) error {
-	if e.P.ID != t.id || t.ending {
+func (ms *membership) onKnocked(ctx context.Context, e bridge.Knocked) error {
+	if e.P.ID != ms.id || ms.ending {
 		return nil
 	}
-	err := t.sendSelfRemoved(rose.ReasonRemoved, bridge.ParticipantID{}, "")
-	_ = t.s.c.Leave(ctx, t.session, bridge.ByWish) // notifies the moderators who could admit the party
-	t.end(ctx)
+	err := ms.sendSelfRemoved(rose.ReasonRemoved, bridge.ParticipantID{}, "")
+	_ = ms.handler.conn.Leave(ctx, ms.session, bridge.ByWish) // notifies the moderators who could admit the party
+	ms.end(ctx)
 	return err
 }
 
 // sendSelfRemoved notifies the party that it is no longer in the room.
-func (t *membership) sendSelfRemoved(why rose.PartyRemovedReason, by bridge.ParticipantID, text string) error {
-	return t.sendEvent(rose.OpPartyRemoved, t.removedArgument(t.id, why, by, text))
+func (ms *membership) sendSelfRemoved(why rose.PartyRemovedReason, by bridge.ParticipantID, text string) error {
+	return ms.sendEvent(rose.OpPartyRemoved, ms.removedArgument(ms.id, why, by, text))
 }
 
-func (t *membership) removedArgument(who bridge.ParticipantID, why rose.PartyRemovedReason, by bridge.ParticipantID, text string) *rose.PartyRemovedArgument {
-	a := &rose.PartyRemovedArgument{RoomID: string(t.room.ID), PartyID: who.String(), ReasonCode: why}
+func (ms *membership) removedArgument(who bridge.ParticipantID, why rose.PartyRemovedReason, by bridge.ParticipantID, text string) *rose.PartyRemovedArgument {
+	a := &rose.PartyRemovedArgument{RoomID: string(ms.room.ID), PartyID: who.String(), ReasonCode: why}
 	if text != "" {
 		a.Reason = &text
 	}
@@ -80,22 +80,22 @@ func (t *membership) removedArgument(who bridge.ParticipantID, why rose.PartyRem
 }
 
 // sendEvent sends an event about the room, after any pending asnPartyChanged.
-func (t *membership) sendEvent(op int64, argument rose.Value) error {
-	if err := t.flushChanges(); err != nil {
+func (ms *membership) sendEvent(op int64, argument rose.Value) error {
+	if err := ms.flushChanges(); err != nil {
 		return err
 	}
-	return t.s.sendEvent(op, argument)
+	return ms.handler.sendEvent(op, argument)
 }
 
-func (t *membership) onJoined(_ context.Context, e bridge.Joined) error {
-	if e.P.Kind.Hidden() || t.findMember(e.P.ID) != nil {
+func (ms *membership) onJoined(_ context.Context, e bridge.Joined) error {
+	if e.P.Kind.Hidden() || ms.findMember(e.P.ID) != nil {
 		return nil
 	}
 	m := newMember(e.P)
-	t.members[e.P.ID] = m
-	t.order = append(t.order, m)
+	ms.members[e.P.ID] = m
+	ms.order = append(ms.order, m)
 	m.lastSent = m.view()
-	return t.sendEvent(rose.OpPartyAdded, &rose.PartyAddedArgument{RoomID: string(t.room.ID), Party: t.d.cache.wireForm(m)})
+	return ms.sendEvent(rose.OpPartyAdded, &rose.PartyAddedArgument{RoomID: string(ms.room.ID), Party: ms.server.cache.wireForm(m)})
 }
 
 // removalReasons maps the room model's reasons for leaving to the protocol's (PROTOCOL.md 12).
@@ -107,85 +107,85 @@ var removalReasons = map[bridge.Reason]rose.PartyRemovedReason{
 	bridge.ByTimeLimit: rose.ReasonConferenceEnded, bridge.ByEnd: rose.ReasonConferenceEnded,
 }
 
-func (t *membership) onLeft(_ context.Context, e bridge.Left) error {
-	m := t.members[e.P.ID]
+func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
+	m := ms.members[e.P.ID]
 	if m == nil {
 		return nil
 	}
-	delete(t.members, e.P.ID)
-	delete(t.changedBy, e.P.ID)
+	delete(ms.members, e.P.ID)
+	delete(ms.changedBy, e.P.ID)
 	gone := func(o *member) bool { return o == m }
-	t.order, t.dirty = slices.DeleteFunc(t.order, gone), slices.DeleteFunc(t.dirty, gone)
-	for _, d := range t.downs {
+	ms.order, ms.dirty = slices.DeleteFunc(ms.order, gone), slices.DeleteFunc(ms.dirty, gone)
+	for _, d := range ms.downs {
 		if d.publisher == e.P.ID {
 			d.close()
 		}
 	}
-	if err := t.sendEvent(rose.OpPartyRemoved, t.removedArgument(e.P.ID, removalReasons[e.Reason], e.By, e.Text)); err != nil {
+	if err := ms.sendEvent(rose.OpPartyRemoved, ms.removedArgument(e.P.ID, removalReasons[e.Reason], e.By, e.Text)); err != nil {
 		return err
 	}
-	return t.talk.end(e.P.ID)
+	return ms.talk.end(e.P.ID)
 }
 
 // onChanged updates a participant. A change of the party's own permissions also updates its publications.
-func (t *membership) onChanged(ctx context.Context, e bridge.Changed) error {
-	m := t.findMember(e.P.ID)
+func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
+	m := ms.findMember(e.P.ID)
 	if m == nil {
 		return nil
 	}
 	could, role := m.info().Can, m.info().Role
 	m.update(e.P)
-	t.markChanged(m, e.By)
-	if m == t.me && role != e.P.Role {
-		t.restorable &= m.defaultPermissions() // a party demoted to listener cannot restore its permissions
+	ms.markChanged(m, e.By)
+	if m == ms.me && role != e.P.Role {
+		ms.restorable &= m.defaultPermissions() // a party demoted to listener cannot restore its permissions
 	}
-	if m != t.me || could&publishing == e.P.Can&publishing {
+	if m != ms.me || could&publishing == e.P.Can&publishing {
 		return nil
 	}
-	t.restorable &^= e.P.Can
-	return t.onPermissionsChanged(ctx)
+	ms.restorable &^= e.P.Can
+	return ms.onPermissionsChanged(ctx)
 }
 
-func (t *membership) onPublished(ctx context.Context, e bridge.Published) error {
-	return t.updatePublication(ctx, e.Pub, bridge.ParticipantID{})
+func (ms *membership) onPublished(ctx context.Context, e bridge.Published) error {
+	return ms.updatePublication(ctx, e.Pub, bridge.ParticipantID{})
 }
 
-func (t *membership) onPublicationChanged(ctx context.Context, e bridge.PublicationChanged) error {
-	return t.updatePublication(ctx, e.Pub, e.By)
+func (ms *membership) onPublicationChanged(ctx context.Context, e bridge.PublicationChanged) error {
+	return ms.updatePublication(ctx, e.Pub, e.By)
 }
 
 // updatePublication records a new or changed publication.
-func (t *membership) updatePublication(ctx context.Context, p bridge.Publication, by bridge.ParticipantID) error {
-	m := t.findMember(p.Owner)
+func (ms *membership) updatePublication(ctx context.Context, p bridge.Publication, by bridge.ParticipantID) error {
+	m := ms.findMember(p.Owner)
 	if m == nil {
 		return nil // the owner is hidden
 	}
 	m.putPublication(p)
-	t.markChanged(m, by)
-	if t.talk.pendingEnds[p.Owner] != nil && !m.audible() {
-		if err := t.talk.end(p.Owner); err != nil {
+	ms.markChanged(m, by)
+	if ms.talk.pendingEnds[p.Owner] != nil && !m.audible() {
+		if err := ms.talk.end(p.Owner); err != nil {
 			return err
 		}
 	}
-	if m == t.me {
-		t.up.onPublicationChanged(p)
+	if m == ms.me {
+		ms.up.onPublicationChanged(p)
 		return nil
 	}
-	return t.syncSubscriptions(ctx, m)
+	return ms.syncSubscriptions(ctx, m)
 }
 
-func (t *membership) onUnpublished(ctx context.Context, e bridge.Unpublished) error {
-	m := t.findMember(e.Pub.Owner)
+func (ms *membership) onUnpublished(ctx context.Context, e bridge.Unpublished) error {
+	m := ms.findMember(e.Pub.Owner)
 	if m == nil {
 		return nil
 	}
 	m.removePublication(e.Pub.ID)
-	t.markChanged(m, bridge.ParticipantID{})
-	if m == t.me {
-		t.up.onUnpublished(e.Pub.ID)
+	ms.markChanged(m, bridge.ParticipantID{})
+	if m == ms.me {
+		ms.up.onUnpublished(e.Pub.ID)
 		return nil
 	}
-	return t.syncSubscriptions(ctx, m)
+	return ms.syncSubscriptions(ctx, m)
 }
 
 // mergeWindow is the period in which changes of a party are merged into one event, because one operation may need
@@ -194,37 +194,37 @@ const mergeWindow = 10 * time.Millisecond
 
 // markChanged schedules asnPartyChanged for a party. A visible change is attributed to by, or else to the
 // moderator who is changing the party (see moderatorChange).
-func (t *membership) markChanged(m *member, by bridge.ParticipantID) {
+func (ms *membership) markChanged(m *member, by bridge.ParticipantID) {
 	if by.IsZero() || by == m.info().ID {
-		by = t.changedBy[m.info().ID]
+		by = ms.changedBy[m.info().ID]
 	}
-	if !by.IsZero() && t.d.cache.changed(m) {
+	if !by.IsZero() && ms.server.cache.changed(m) {
 		m.by = by
 	}
-	if slices.Contains(t.dirty, m) {
+	if slices.Contains(ms.dirty, m) {
 		return
 	}
-	if t.dirty = append(t.dirty, m); len(t.dirty) == 1 && !t.s.disconnected {
-		t.after(mergeWindow, func(context.Context) error { return t.flushChanges() })
+	if ms.dirty = append(ms.dirty, m); len(ms.dirty) == 1 && !ms.handler.disconnected {
+		ms.after(mergeWindow, func(context.Context) error { return ms.flushChanges() })
 	}
 }
 
 // flushChanges sends asnPartyChanged for each marked party whose wire form has changed.
-func (t *membership) flushChanges() error {
-	dirty := t.dirty
-	t.dirty = nil
+func (ms *membership) flushChanges() error {
+	dirty := ms.dirty
+	ms.dirty = nil
 	for _, m := range dirty {
 		by := m.by
 		m.by = bridge.ParticipantID{}
-		if !t.d.cache.changed(m) {
+		if !ms.server.cache.changed(m) {
 			continue
 		}
 		m.lastSent = m.view()
-		a := &rose.PartyChangedArgument{RoomID: string(t.room.ID), Party: t.d.cache.wireForm(m)}
+		a := &rose.PartyChangedArgument{RoomID: string(ms.room.ID), Party: ms.server.cache.wireForm(m)}
 		if !by.IsZero() {
 			a.ByPartyID = new(by.String())
 		}
-		if err := t.s.sendEvent(rose.OpPartyChanged, a); err != nil {
+		if err := ms.handler.sendEvent(rose.OpPartyChanged, a); err != nil {
 			return err
 		}
 	}
@@ -232,41 +232,41 @@ func (t *membership) flushChanges() error {
 }
 
 // onData handles the moderatorChange messages between asn parties.
-func (t *membership) onData(ctx context.Context, e bridge.Data) error {
+func (ms *membership) onData(ctx context.Context, e bridge.Data) error {
 	if e.Topic != topicSettings {
 		return nil
 	}
 	var n moderatorChange
-	from := t.findMember(e.From)
+	from := ms.findMember(e.From)
 	if json.Unmarshal(e.Data, &n) != nil || from == nil {
 		return nil
 	}
 	switch {
 	case n.Done && n.Target == e.From:
-		delete(t.changedBy, n.Target)
+		delete(ms.changedBy, n.Target)
 	case !from.moderates(), n.Details != nil && !from.mayChangeDetails():
-	case n.Done && n.Target == t.id:
+	case n.Done && n.Target == ms.id:
 		// All of the moderator's changes have been applied at this point.
-		delete(t.changedBy, t.id)
-		return t.session.Do(ctx, bridge.Send{Topic: topicSettings, Data: marshal(n)})
+		delete(ms.changedBy, ms.id)
+		return ms.session.Do(ctx, bridge.Send{Topic: topicSettings, Data: marshal(n)})
 	case !n.Done:
-		t.changedBy[n.Target] = e.From
-		if n.Target == t.id {
-			return t.applyModeratorChange(ctx, n)
+		ms.changedBy[n.Target] = e.From
+		if n.Target == ms.id {
+			return ms.applyModeratorChange(ctx, n)
 		}
 	}
 	return nil
 }
 
-func (t *membership) onPeerChanged(ctx context.Context, e bridge.PeerChanged) error {
-	if l := t.peerConns[e.Peer]; l != nil {
+func (ms *membership) onPeerChanged(ctx context.Context, e bridge.PeerChanged) error {
+	if l := ms.peerConns[e.Peer]; l != nil {
 		return l.onStateChange(ctx, e.State)
 	}
 	return nil
 }
 
-func (t *membership) onPeerNegotiate(ctx context.Context, e bridge.PeerNegotiate) error {
-	if l := t.peerConns[e.Peer]; l != nil {
+func (ms *membership) onPeerNegotiate(ctx context.Context, e bridge.PeerNegotiate) error {
+	if l := ms.peerConns[e.Peer]; l != nil {
 		return l.negotiate(ctx)
 	}
 	return nil

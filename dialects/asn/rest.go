@@ -20,7 +20,7 @@ type httpCall struct {
 }
 
 // executeHTTP reads a call and executes it. It returns false if it has already responded with an HTTP error.
-func (d *server) executeHTTP(w http.ResponseWriter, r *http.Request, a account) (x httpCall, ok bool) {
+func (srv *server) executeHTTP(w http.ResponseWriter, r *http.Request, a account) (x httpCall, ok bool) {
 	if r.Method != http.MethodPost && r.Method != http.MethodGet {
 		w.Header().Set("Allow", "GET, POST, OPTIONS")
 		w.WriteHeader(http.StatusMethodNotAllowed)
@@ -40,10 +40,10 @@ func (d *server) executeHTTP(w http.ResponseWriter, r *http.Request, a account) 
 	if len(body) > 0 && body[0] == 0x30 { // a bare argument in BER
 		x.encoding = rose.BER
 	}
-	if x.response = d.refuseOversized(x.encoding, body); x.response != nil {
+	if x.response = srv.refuseOversized(x.encoding, body); x.response != nil {
 		return x, true
 	}
-	c := &caller{d: d, account: a, request: r}
+	c := &caller{server: srv, account: a, request: r}
 	if len(body) > 0 && x.encoding.Enveloped(body) {
 		x.enveloped = true
 		x.response = c.executeMessage(r.Context(), x.encoding, body)
@@ -61,7 +61,7 @@ func (c *caller) executeMessage(ctx context.Context, e rose.Encoding, body []byt
 	}
 	in := parseInvoke(m.Invoke, err)
 	if auth := m.Invoke.Authentication; auth != nil && in.problem == nil {
-		a, err := c.d.authenticateInvoke(ctx, c.request, auth)
+		a, err := c.server.authenticateInvoke(ctx, c.request, auth)
 		if err != nil {
 			in.problem = rose.Refuse(m.Invoke.InvokeID, rose.AuthenticationFailed, bridge.MessageOf(err))
 		}
@@ -107,35 +107,35 @@ func (c *caller) executeInvoke(ctx context.Context, id int64, in invoke) *rose.M
 	case in.event:
 		return nil
 	case err != nil:
-		if n := c.d.env.Counts; n != nil {
+		if n := c.server.env.Counts; n != nil {
 			n.Refused.Add(1)
 		}
-		c.d.env.Log.Debug("operation refused", "operation", in.op.Name, "err", err)
+		c.server.env.Log.Debug("operation refused", "operation", in.op.Name, "err", err)
 		return rose.Fail(id, failureOf(err).onWire())
 	}
 	return rose.Answer(id, out.value)
 }
 
 // serveREST handles /rest/<operation> (PROTOCOL.md 4.3).
-func (d *server) serveREST(w http.ResponseWriter, r *http.Request) {
-	a, err := d.authenticateHeader(r)
+func (srv *server) serveREST(w http.ResponseWriter, r *http.Request) {
+	a, err := srv.authenticateHeader(r)
 	if err != nil {
-		d.unauthorized(w)
+		srv.unauthorized(w)
 		return
 	}
-	x, ok := d.executeHTTP(w, r, a)
-	switch m := x.response; {
+	c, ok := srv.executeHTTP(w, r, a)
+	switch m := c.response; {
 	case !ok:
 	case m == nil:
 		w.WriteHeader(http.StatusNoContent)
-	case x.enveloped:
-		x.write(w, statusOf(m), m)
+	case c.enveloped:
+		c.write(w, statusOf(m), m)
 	case m.Result != nil:
-		x.write(w, http.StatusOK, m.Result.Result.Result.Value)
+		c.write(w, http.StatusOK, m.Result.Result.Result.Value)
 	case m.Error != nil:
-		x.write(w, statusOf(m), m.Error.Error.Value)
+		c.write(w, statusOf(m), m.Error.Error.Value)
 	default:
-		x.write(w, statusOf(m), m.Reject)
+		c.write(w, statusOf(m), m.Reject)
 	}
 }
 
@@ -151,15 +151,15 @@ func statusOf(m *rose.Message) int {
 }
 
 // write writes a full ROSE message or a bare value.
-func (x httpCall) write(w http.ResponseWriter, status int, v rose.Value) {
+func (c httpCall) write(w http.ResponseWriter, status int, v rose.Value) {
 	kind, data := "application/json", []byte(nil)
-	if x.encoding == rose.BER {
+	if c.encoding == rose.BER {
 		kind = "application/octet-stream"
 	}
 	if m, ok := v.(*rose.Message); ok {
-		data = x.encoding.Encode(m)
+		data = c.encoding.Encode(m)
 	} else {
-		data = x.encoding.Marshal(v)
+		data = c.encoding.Marshal(v)
 	}
 	w.Header().Set("Content-Type", kind)
 	w.Header().Set("Content-Length", strconv.Itoa(len(data)))

@@ -25,29 +25,29 @@ func checkSettings(all []rose.MediaSetting) error {
 }
 
 // subscribe handles asnSubscribeMedia.
-func (t *membership) subscribe(ctx context.Context, a *rose.SubscribeMediaArgument) (*rose.SubscribeMediaResult, error) {
-	if err := t.sync(ctx); err != nil {
+func (ms *membership) subscribe(ctx context.Context, a *rose.SubscribeMediaArgument) (*rose.SubscribeMediaResult, error) {
+	if err := ms.sync(ctx); err != nil {
 		return nil, err
 	}
-	m, err := t.partyByID(a.PartyID)
+	m, err := ms.partyByID(a.PartyID)
 	if err != nil {
 		return nil, err
 	}
-	if err := t.checkSubscribe(m, a); err != nil {
+	if err := ms.checkSubscribe(m, a); err != nil {
 		return nil, err
 	}
 	d := &downlink{
-		t: t, id: bridge.NewPeerID().String(), publisher: m.info().ID, requested: map[rose.ConferenceMediaType]*receiveSettings{},
+		membership: ms, id: bridge.NewPeerID().String(), publisher: m.info().ID, requested: map[rose.ConferenceMediaType]*receiveSettings{},
 		sent: map[bridge.Source]sentTracks{}, mids: map[string]rose.ConferenceMediaType{},
 	}
 	for _, s := range a.Media {
 		d.requested[s.MediaType] = new(receiveSettings)
 		d.requested[s.MediaType].set(s)
 	}
-	if d.peer, err = t.openPeer(ctx, d, bridge.PeerOptions{}); err != nil {
+	if d.peer, err = ms.openPeer(ctx, d, bridge.PeerOptions{}); err != nil {
 		return nil, err
 	}
-	t.downs[d.id] = d
+	ms.downs[d.id] = d
 	if err := d.syncTracks(m); err != nil {
 		d.close()
 		return nil, err
@@ -57,22 +57,22 @@ func (t *membership) subscribe(ctx context.Context, a *rose.SubscribeMediaArgume
 }
 
 // partyByID returns the party with the ID, or PartyNotFound (460).
-func (t *membership) partyByID(text string) (*member, error) {
+func (ms *membership) partyByID(text string) (*member, error) {
 	var id bridge.ParticipantID
 	if id.UnmarshalText([]byte(text)) == nil && text == id.String() {
-		if m := t.findMember(id); m != nil {
+		if m := ms.findMember(id); m != nil {
 			return m, nil
 		}
 	}
 	return nil, fail(rose.PartyNotFound, "there is no such party in the room")
 }
 
-func (t *membership) checkSubscribe(m *member, a *rose.SubscribeMediaArgument) error {
+func (ms *membership) checkSubscribe(m *member, a *rose.SubscribeMediaArgument) error {
 	if err := errors.Join(rose.Check(a), checkSettings(a.Media)); err != nil {
 		return err
 	}
 	switch {
-	case m == t.me:
+	case m == ms.me:
 		return fail(rose.InvalidArgument, "a party cannot subscribe to itself")
 	case len(a.Media) == 0:
 		return fail(rose.InvalidArgument, "the list of media is empty")
@@ -80,7 +80,7 @@ func (t *membership) checkSubscribe(m *member, a *rose.SubscribeMediaArgument) e
 		return fail(rose.InvalidArgument, "a new subscription cannot contain disabled media")
 	}
 	for _, s := range a.Media {
-		if !t.capable(s.MediaType) {
+		if !ms.capable(s.MediaType) {
 			return fail(rose.MediaNotSupported, "the capability for this media was not announced")
 		}
 	}
@@ -89,7 +89,7 @@ func (t *membership) checkSubscribe(m *member, a *rose.SubscribeMediaArgument) e
 			return fail(rose.NotPublishing, "the party does not publish this media")
 		}
 	}
-	for _, d := range t.downs {
+	for _, d := range ms.downs {
 		for _, s := range a.Media {
 			if d.publisher == m.info().ID && d.requested[s.MediaType] != nil {
 				return fail(rose.Conflict, "a subscription to this media already exists")
@@ -99,21 +99,21 @@ func (t *membership) checkSubscribe(m *member, a *rose.SubscribeMediaArgument) e
 	return nil
 }
 
-func (w *receiveSettings) set(s rose.MediaSetting) {
+func (rs *receiveSettings) set(s rose.MediaSetting) {
 	if s.Muted != nil {
-		w.paused = *s.Muted
+		rs.paused = *s.Muted
 	}
 	if s.Quality != nil {
-		w.quality = *s.Quality
+		rs.quality = *s.Quality
 	}
 	if s.MaxBitrate != nil {
-		w.bitrate = *s.MaxBitrate
+		rs.bitrate = *s.MaxBitrate
 	}
 }
 
 // unsubscribe handles asnUnsubscribeMedia.
-func (t *membership) unsubscribe(_ context.Context, a *rose.UnsubscribeMediaArgument) (*rose.UnsubscribeMediaResult, error) {
-	d := t.downs[a.SubscriptionID]
+func (ms *membership) unsubscribe(_ context.Context, a *rose.UnsubscribeMediaArgument) (*rose.UnsubscribeMediaResult, error) {
+	d := ms.downs[a.SubscriptionID]
 	if d == nil {
 		return nil, errNoSubscription()
 	}
@@ -126,11 +126,11 @@ func errNoSubscription() error {
 }
 
 // configureMedia handles asnConfigureMedia.
-func (t *membership) configureMedia(ctx context.Context, a *rose.ConfigureMediaArgument) (*rose.ConfigureMediaResult, error) {
-	if err := t.sync(ctx); err != nil {
+func (ms *membership) configureMedia(ctx context.Context, a *rose.ConfigureMediaArgument) (*rose.ConfigureMediaResult, error) {
+	if err := ms.sync(ctx); err != nil {
 		return nil, err
 	}
-	d := t.downs[a.SubscriptionID]
+	d := ms.downs[a.SubscriptionID]
 	if d == nil {
 		return nil, errNoSubscription()
 	}
@@ -140,7 +140,7 @@ func (t *membership) configureMedia(ctx context.Context, a *rose.ConfigureMediaA
 	if len(a.Media) == 0 {
 		return nil, fail(rose.InvalidArgument, "the list of media is empty")
 	}
-	m := t.members[d.publisher]
+	m := ms.members[d.publisher]
 	if err := d.checkConfigure(m, a.Media); err != nil {
 		return nil, err
 	}
@@ -158,18 +158,18 @@ func (t *membership) configureMedia(ctx context.Context, a *rose.ConfigureMediaA
 // configure applies settings, and reports whether a media type was added or removed.
 func (d *downlink) configure(all []rose.MediaSetting) (renegotiate bool) {
 	for _, s := range all {
-		w := d.requested[s.MediaType]
+		rs := d.requested[s.MediaType]
 		switch off := s.Enabled != nil && !*s.Enabled; {
-		case off && w != nil:
+		case off && rs != nil:
 			delete(d.requested, s.MediaType)
 			renegotiate = true
-		case !off && w == nil:
-			w = new(receiveSettings)
-			d.requested[s.MediaType] = w
+		case !off && rs == nil:
+			rs = new(receiveSettings)
+			d.requested[s.MediaType] = rs
 			renegotiate = true
 		}
-		if w != nil {
-			w.set(s)
+		if rs != nil {
+			rs.set(s)
 		}
 	}
 	return renegotiate
@@ -187,14 +187,14 @@ func (d *downlink) checkConfigure(m *member, all []rose.MediaSetting) error {
 		switch {
 		case s.Enabled != nil && !on:
 			continue // disabling an absent media type has no effect
-		case on && !d.t.capable(s.MediaType):
+		case on && !d.membership.capable(s.MediaType):
 			return fail(rose.MediaNotSupported, "the capability for this media was not announced")
 		case !published:
 			return fail(rose.NotPublishing, "the party does not publish this media")
 		case !on:
 			return fail(rose.InvalidArgument, "the subscription does not include this media")
 		}
-		for _, o := range d.t.downs {
+		for _, o := range d.membership.downs {
 			if o != d && o.publisher == d.publisher && o.requested[s.MediaType] != nil {
 				return fail(rose.Conflict, "a subscription to this media already exists")
 			}
@@ -207,9 +207,9 @@ func (d *downlink) checkConfigure(m *member, all []rose.MediaSetting) error {
 func (d *downlink) settingsResult() *rose.ConfigureMediaResult {
 	r := &rose.ConfigureMediaResult{Media: []rose.MediaSetting{}}
 	for _, m := range mediaTypes() {
-		if w := d.requested[m]; w != nil {
+		if rs := d.requested[m]; rs != nil {
 			r.Media = append(r.Media, rose.MediaSetting{
-				MediaType: m, Enabled: new(true), Muted: new(w.paused), Quality: new(w.quality), MaxBitrate: new(w.bitrate),
+				MediaType: m, Enabled: new(true), Muted: new(rs.paused), Quality: new(rs.quality), MaxBitrate: new(rs.bitrate),
 			})
 		}
 	}

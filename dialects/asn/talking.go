@@ -19,7 +19,7 @@ const talkEndDelay = 500 * time.Millisecond
 
 // talkerList is the list of current talkers. Audio levels are unknown, so the most recent talker is first.
 type talkerList struct {
-	t           *membership
+	membership  *membership
 	pendingEnds map[bridge.ParticipantID]func() // cancels the delayed end of a party's talking
 	ids         []bridge.ParticipantID
 	lastSent    []bridge.ParticipantID
@@ -27,68 +27,68 @@ type talkerList struct {
 	wait        func()    // cancels the delayed event; nil: none is pending
 }
 
-func (k *talkerList) start(id bridge.ParticipantID) {
-	k.cancelPendingEnd(id)
-	k.ids = slices.Insert(slices.DeleteFunc(k.ids, func(o bridge.ParticipantID) bool { return o == id }), 0, id)
+func (l *talkerList) start(id bridge.ParticipantID) {
+	l.cancelPendingEnd(id)
+	l.ids = slices.Insert(slices.DeleteFunc(l.ids, func(o bridge.ParticipantID) bool { return o == id }), 0, id)
 }
 
-func (k *talkerList) cancelPendingEnd(id bridge.ParticipantID) {
-	if back := k.pendingEnds[id]; back != nil {
+func (l *talkerList) cancelPendingEnd(id bridge.ParticipantID) {
+	if back := l.pendingEnds[id]; back != nil {
 		back()
-		delete(k.pendingEnds, id)
+		delete(l.pendingEnds, id)
 	}
 }
 
 // onTalking handles a start or an end of talking. A muted party stops without delay.
-func (t *membership) onTalking(_ context.Context, e bridge.Talking) error {
-	m := t.findMember(e.ID)
+func (ms *membership) onTalking(_ context.Context, e bridge.Talking) error {
+	m := ms.findMember(e.ID)
 	switch {
 	case m == nil:
 		return nil
-	case !e.On && m.audible() && !t.s.disconnected:
-		t.talk.cancelPendingEnd(e.ID)
-		t.talk.pendingEnds[e.ID] = t.after(talkEndDelay, func(context.Context) error { return t.talk.end(e.ID) })
+	case !e.On && m.audible() && !ms.handler.disconnected:
+		ms.talk.cancelPendingEnd(e.ID)
+		ms.talk.pendingEnds[e.ID] = ms.after(talkEndDelay, func(context.Context) error { return ms.talk.end(e.ID) })
 		return nil
 	case !e.On:
-		return t.talk.end(e.ID)
+		return ms.talk.end(e.ID)
 	}
-	t.talk.start(e.ID)
-	return t.talk.sendIfChanged()
+	ms.talk.start(e.ID)
+	return ms.talk.sendIfChanged()
 }
 
-func (k *talkerList) end(id bridge.ParticipantID) error {
-	k.cancelPendingEnd(id)
-	k.ids = slices.DeleteFunc(k.ids, func(o bridge.ParticipantID) bool { return o == id })
-	return k.sendIfChanged()
+func (l *talkerList) end(id bridge.ParticipantID) error {
+	l.cancelPendingEnd(id)
+	l.ids = slices.DeleteFunc(l.ids, func(o bridge.ParticipantID) bool { return o == id })
+	return l.sendIfChanged()
 }
 
 // sendIfChanged sends the list if the set of talkers has changed, at most once per talkersInterval.
-func (k *talkerList) sendIfChanged() error {
-	if sameSet(k.ids, k.lastSent) || k.wait != nil || k.t.s.disconnected {
+func (l *talkerList) sendIfChanged() error {
+	if sameSet(l.ids, l.lastSent) || l.wait != nil || l.membership.handler.disconnected {
 		return nil
 	}
-	if rest := talkersInterval - time.Since(k.last); rest > 0 {
-		k.wait = k.t.after(rest, func(context.Context) error {
-			k.wait = nil
-			return k.sendIfChanged()
+	if rest := talkersInterval - time.Since(l.last); rest > 0 {
+		l.wait = l.membership.after(rest, func(context.Context) error {
+			l.wait = nil
+			return l.sendIfChanged()
 		})
 		return nil
 	}
-	k.lastSent, k.last = slices.Clone(k.ids), time.Now()
-	a := &rose.PartyTalkingArgument{RoomID: string(k.t.room.ID), PartyIDs: []string{}}
-	for _, id := range k.ids {
+	l.lastSent, l.last = slices.Clone(l.ids), time.Now()
+	a := &rose.PartyTalkingArgument{RoomID: string(l.membership.room.ID), PartyIDs: []string{}}
+	for _, id := range l.ids {
 		a.PartyIDs = append(a.PartyIDs, id.String())
 	}
-	return k.t.sendEvent(rose.OpPartyTalking, a)
+	return l.membership.sendEvent(rose.OpPartyTalking, a)
 }
 
-func (k *talkerList) stop() {
-	for id := range k.pendingEnds {
-		k.cancelPendingEnd(id)
+func (l *talkerList) stop() {
+	for id := range l.pendingEnds {
+		l.cancelPendingEnd(id)
 	}
-	if k.wait != nil {
-		k.wait()
-		k.wait = nil
+	if l.wait != nil {
+		l.wait()
+		l.wait = nil
 	}
 }
 

@@ -17,10 +17,10 @@ import (
 )
 
 // serveTCP serves one plain TCP connection (PROTOCOL.md 4.4).
-func (d *server) serveTCP(ctx context.Context, c net.Conn) {
-	s := &connHandler{d: d}
-	dialects.ServeRaw(ctx, c, d.env, dialects.Options{Limits: connLimits()}, framer{}, s)
-	s.linger(ctx)
+func (srv *server) serveTCP(ctx context.Context, c net.Conn) {
+	h := &connHandler{server: srv}
+	dialects.ServeRaw(ctx, c, srv.env, dialects.Options{Limits: connLimits()}, framer{}, h)
+	h.linger(ctx)
 }
 
 // framer splits a stream into messages: JSON after a header of J and a decimal length, or bare

@@ -81,18 +81,18 @@ const sessionScope = "asn-session"
 
 // sessionToken encrypts a party's ID into the token that authorizes its calls. The token does not show whether the
 // party still exists; that takes a call over the bus.
-func (d *server) sessionToken(id bridge.ParticipantID) bridge.Secret {
-	sealed := d.env.IDs.Seal(id.Array(), sessionScope)
+func (srv *server) sessionToken(id bridge.ParticipantID) bridge.Secret {
+	sealed := srv.env.IDs.Seal(id.Array(), sessionScope)
 	return bridge.Secret(base64.RawURLEncoding.EncodeToString(sealed[:]))
 }
 
 // partyOf is the inverse of sessionToken. It returns false if the token was not issued with this cluster's key.
-func (d *server) partyOf(token bridge.Secret) (id bridge.ParticipantID, ok bool) {
+func (srv *server) partyOf(token bridge.Secret) (id bridge.ParticipantID, ok bool) {
 	sealed, err := base64.RawURLEncoding.DecodeString(string(token))
 	if err != nil {
 		return id, false
 	}
-	raw, ok := d.env.IDs.Open(sealed, sessionScope)
+	raw, ok := srv.env.IDs.Open(sealed, sessionScope)
 	if !ok {
 		return id, false
 	}

@@ -12,10 +12,10 @@ import (
 
 // uplink is the peer connection on which a party publishes all its media.
 type uplink struct {
-	t       *membership
-	id      string      // the publish ID
-	peer    bridge.Peer // nil after a failure, until the next offer
-	streams map[bridge.Source]*stream
+	membership *membership
+	id         string      // the publish ID
+	peer       bridge.Peer // nil after a failure, until the next offer
+	streams    map[bridge.Source]*stream
 }
 
 // stream is the state of one source on an uplink.
@@ -35,15 +35,15 @@ type sendSettings struct {
 	revoked bool // a moderator has ended the stream; cleared when the party enables it again
 }
 
-func (t *membership) newUplink(ctx context.Context) error {
-	u := &uplink{t: t, id: bridge.NewPeerID().String(), streams: map[bridge.Source]*stream{}}
+func (ms *membership) newUplink(ctx context.Context) error {
+	u := &uplink{membership: ms, id: bridge.NewPeerID().String(), streams: map[bridge.Source]*stream{}}
 	for _, src := range []bridge.Source{bridge.Camera, bridge.Screen} {
 		u.streams[src] = &stream{pub: bridge.NewPublicationID()}
 	}
 	if err := u.open(ctx); err != nil {
 		return err
 	}
-	t.up = u
+	ms.up = u
 	return nil
 }
 
@@ -51,7 +51,7 @@ func (t *membership) newUplink(ctx context.Context) error {
 const uplinkBitrate = 8_000_000
 
 func (u *uplink) open(ctx context.Context) (err error) {
-	u.peer, err = u.t.openPeer(ctx, u, bridge.PeerOptions{Simulcast: true, MaxBitrate: uplinkBitrate})
+	u.peer, err = u.membership.openPeer(ctx, u, bridge.PeerOptions{Simulcast: true, MaxBitrate: uplinkBitrate})
 	return err
 }
 
@@ -68,17 +68,17 @@ func (u *uplink) publishID() *string {
 
 // onOffer handles asnSDPOffer, with which the client publishes. An empty answer refuses the offer (PROTOCOL.md
 // 11.2).
-func (t *membership) onOffer(ctx context.Context, a *rose.SDPOfferArgument) error {
-	u := t.up
+func (ms *membership) onOffer(ctx context.Context, a *rose.SDPOfferArgument) error {
+	u := ms.up
 	if u == nil || a.SubscriptionID != u.id {
 		return errIgnored
 	}
 	answer, err := u.acceptOffer(ctx, a)
 	if err != nil {
-		t.s.c.Refused()
-		t.s.c.Log.Info("publisher's offer refused", "err", err)
+		ms.handler.conn.Refused()
+		ms.log().Info("publisher's offer refused", "err", err)
 	}
-	return t.s.sendEvent(rose.OpSDPAnswer, &rose.SDPAnswerArgument{SubscriptionID: u.id, SDP: string(answer)})
+	return ms.handler.sendEvent(rose.OpSDPAnswer, &rose.SDPAnswerArgument{SubscriptionID: u.id, SDP: string(answer)})
 }
 
 // acceptOffer negotiates an offer and publishes its tracks. If the room does not accept them, the
@@ -106,7 +106,7 @@ func (u *uplink) answerOffer(ctx context.Context, offer bridge.SDP, declared []r
 	media := mediaTypesByMid(all, declared)
 	claims := map[bridge.Source][]string{}
 	for _, s := range all {
-		if m, ok := media[s.Mid]; ok && u.t.capable(m) && u.t.me.info().Can.Has(permission(m)) {
+		if m, ok := media[s.Mid]; ok && u.membership.capable(m) && u.membership.me.info().Can.Has(permission(m)) {
 			src := trackSlotOf(m).source
 			claims[src] = append(claims[src], s.Mid)
 		}
@@ -130,7 +130,7 @@ func (u *uplink) answerOffer(ctx context.Context, offer bridge.SDP, declared []r
 	}
 	if err != nil {
 		if undone := u.assignMids(before); undone != nil {
-			u.t.s.c.Log.Warn("could not restore the m-line assignment after a failed offer", "err", undone)
+			u.membership.log().Warn("could not restore the m-line assignment after a failed offer", "err", undone)
 		}
 		return "", err
 	}
@@ -188,25 +188,25 @@ func (u *uplink) publish(ctx context.Context) error {
 }
 
 func (u *uplink) publishStream(ctx context.Context, src bridge.Source) error {
-	s, t := u.streams[src], u.t
+	s, ms := u.streams[src], u.membership
 	p := bridge.Publication{ID: s.pub, Source: src, Layers: s.layers}
 	audio, video := rose.MediaAudio, rose.MediaVideo
 	if src == bridge.Screen {
 		audio, video = rose.MediaScreen, rose.MediaScreen
 	}
 	if s.audio {
-		p.Audio = t.wantedState(audio)
+		p.Audio = ms.wantedState(audio)
 	}
 	if s.video {
-		p.Video = t.wantedState(video)
+		p.Video = ms.wantedState(video)
 	}
 	switch {
 	case p.Audio != bridge.Absent || p.Video != bridge.Absent:
 		s.announced = true
-		return t.session.Do(ctx, bridge.Publish{Publication: p})
+		return ms.session.Do(ctx, bridge.Publish{Publication: p})
 	case s.announced:
 		s.announced = false
-		err := t.session.Do(ctx, bridge.Unpublish{ID: s.pub})
+		err := ms.session.Do(ctx, bridge.Unpublish{ID: s.pub})
 		if bridge.CodeOf(err) == bridge.NotFound {
 			return nil // already unpublished by the room
 		}
@@ -216,10 +216,10 @@ func (u *uplink) publishStream(ctx context.Context, src bridge.Source) error {
 }
 
 // wantedState returns the state that a media type should have in the room.
-func (t *membership) wantedState(m rose.ConferenceMediaType) bridge.TrackState {
-	w := t.wants[m]
+func (ms *membership) wantedState(m rose.ConferenceMediaType) bridge.TrackState {
+	w := ms.wants[m]
 	switch {
-	case w.off || w.revoked || !t.capable(m) || !t.me.info().Can.Has(permission(m)):
+	case w.off || w.revoked || !ms.capable(m) || !ms.me.info().Can.Has(permission(m)):
 		return bridge.Absent
 	case w.muted:
 		return bridge.Muted
@@ -228,8 +228,8 @@ func (t *membership) wantedState(m rose.ConferenceMediaType) bridge.TrackState {
 }
 
 // capable reports whether the party has announced the capability for a media type (PROTOCOL.md 9).
-func (t *membership) capable(m rose.ConferenceMediaType) bool {
-	return slices.Contains(t.self.Capabilities.ClientCapabilities, int64(m))
+func (ms *membership) capable(m rose.ConferenceMediaType) bool {
+	return slices.Contains(ms.self.Capabilities.ClientCapabilities, int64(m))
 }
 
 // onPublicationChanged records the room's state of one of the party's streams, which a moderator may have muted.
@@ -239,9 +239,9 @@ func (u *uplink) onPublicationChanged(p bridge.Publication) {
 	}
 	for _, m := range mediaTypes() {
 		if trackSlotOf(m).source == p.Source && mediaState(p, m) != bridge.Absent {
-			w := u.t.wants[m]
+			w := u.membership.wants[m]
 			w.muted = mediaState(p, m) != bridge.Live
-			u.t.wants[m] = w
+			u.membership.wants[m] = w
 		}
 	}
 }
@@ -259,9 +259,9 @@ func (u *uplink) onUnpublished(id bridge.PublicationID) {
 		s.announced = false
 		for _, m := range mediaTypes() {
 			if trackSlotOf(m).source == src {
-				w := u.t.wants[m]
+				w := u.membership.wants[m]
 				w.revoked = true
-				u.t.wants[m] = w
+				u.membership.wants[m] = w
 			}
 		}
 	}
@@ -273,7 +273,7 @@ func (u *uplink) onStateChange(ctx context.Context, state bridge.PeerState) erro
 	if state != bridge.PeerFailed && state != bridge.PeerClosed {
 		return nil
 	}
-	u.t.closePeer(u.peer)
+	u.membership.closePeer(u.peer)
 	u.peer = nil
 	for _, s := range u.streams {
 		s.mids, s.audio, s.video, s.layers = nil, false, false, nil
@@ -289,14 +289,14 @@ func (u *uplink) close(ctx context.Context) error {
 	if u == nil {
 		return nil
 	}
-	u.t.up = nil
-	u.t.closePeer(u.peer)
+	u.membership.up = nil
+	u.membership.closePeer(u.peer)
 	for _, s := range u.streams {
 		if !s.announced {
 			continue
 		}
 		s.announced = false
-		err := u.t.session.Do(ctx, bridge.Unpublish{ID: s.pub})
+		err := u.membership.session.Do(ctx, bridge.Unpublish{ID: s.pub})
 		if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 			return err
 		}
@@ -305,46 +305,46 @@ func (u *uplink) close(ctx context.Context) error {
 }
 
 // onCandidate sends a local ICE candidate, or the end of candidates (PROTOCOL.md 11.2).
-func (t *membership) onCandidate(_ context.Context, e bridge.PeerCandidate) error {
-	l := t.peerConns[e.Peer]
+func (ms *membership) onCandidate(_ context.Context, e bridge.PeerCandidate) error {
+	l := ms.peerConns[e.Peer]
 	if l == nil {
 		return nil
 	}
 	id, c := l.signalingID(), e.Candidate
 	if c.Text == "" {
-		return t.s.sendEvent(rose.OpGatheringIceCompleted, &rose.GatheringIceCompletedArgument{SubscriptionID: id})
+		return ms.handler.sendEvent(rose.OpGatheringIceCompleted, &rose.GatheringIceCompletedArgument{SubscriptionID: id})
 	}
-	return t.s.sendEvent(rose.OpTrickleIce, &rose.TrickleIceArgument{SubscriptionID: id, ICECandidate: rose.ConferenceIceCandidate{
+	return ms.handler.sendEvent(rose.OpTrickleIce, &rose.TrickleIceArgument{SubscriptionID: id, ICECandidate: rose.ConferenceIceCandidate{
 		Candidate: trimAttribute(c.Text), SDPMid: c.Mid, SDPMLineIndex: int64(max(0, c.Index)),
 	}})
 }
 
 // onTrickleIce handles asnTrickleIce. The engine buffers candidates that arrive before the SDP.
-func (t *membership) onTrickleIce(ctx context.Context, a *rose.TrickleIceArgument) error {
+func (ms *membership) onTrickleIce(ctx context.Context, a *rose.TrickleIceArgument) error {
 	if rose.Check(a) != nil {
 		return errIgnored
 	}
 	c := a.ICECandidate
-	return t.addCandidate(ctx, a.SubscriptionID, bridge.Candidate{Text: c.Candidate, Mid: c.SDPMid, Index: int(c.SDPMLineIndex)})
+	return ms.addCandidate(ctx, a.SubscriptionID, bridge.Candidate{Text: c.Candidate, Mid: c.SDPMid, Index: int(c.SDPMLineIndex)})
 }
 
 // onGatheringCompleted handles asnGatheringIceCompleted.
-func (t *membership) onGatheringCompleted(ctx context.Context, a *rose.GatheringIceCompletedArgument) error {
-	return t.addCandidate(ctx, a.SubscriptionID, bridge.Candidate{Index: -1})
+func (ms *membership) onGatheringCompleted(ctx context.Context, a *rose.GatheringIceCompletedArgument) error {
+	return ms.addCandidate(ctx, a.SubscriptionID, bridge.Candidate{Index: -1})
 }
 
-func (t *membership) addCandidate(ctx context.Context, id string, c bridge.Candidate) error {
+func (ms *membership) addCandidate(ctx context.Context, id string, c bridge.Candidate) error {
 	var peer bridge.Peer
-	if t.up != nil && id == t.up.id {
-		peer = t.up.peer
-	} else if d := t.downs[id]; d != nil {
+	if ms.up != nil && id == ms.up.id {
+		peer = ms.up.peer
+	} else if d := ms.downs[id]; d != nil {
 		peer = d.peer
 	}
 	if peer == nil {
 		return errIgnored
 	}
 	if err := peer.AddCandidate(ctx, c); err != nil {
-		t.s.c.Log.Debug("ignoring a remote ICE candidate", "peer", peer.ID(), "err", err)
+		ms.log().Debug("ignoring a remote ICE candidate", "peer", peer.ID(), "err", err)
 	}
 	return nil
 }

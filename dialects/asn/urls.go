@@ -10,9 +10,9 @@ import (
 
 // joinURL returns the link that a user opens to join, or "" if no URL is known.
 func (c *caller) joinURL(id bridge.RoomID) string {
-	base := c.d.cfg.JoinURL
+	base := c.server.cfg.JoinURL
 	if base == "" {
-		page := c.d.env.Outside.Page(c.request)
+		page := c.server.env.Outside.Page(c.request)
 		if page == nil {
 			return ""
 		}
@@ -23,10 +23,10 @@ func (c *caller) joinURL(id bridge.RoomID) string {
 
 // targetURL returns the WebSocket URL to which clients connect with a token.
 func (c *caller) targetURL() string {
-	if c.d.cfg.TargetURL != "" {
-		return c.d.cfg.TargetURL
+	if c.server.cfg.TargetURL != "" {
+		return c.server.cfg.TargetURL
 	}
-	root := c.d.env.Outside.Root(c.request)
+	root := c.server.env.Outside.Root(c.request)
 	if root == nil {
 		return ""
 	}

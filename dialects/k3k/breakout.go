@@ -92,36 +92,36 @@ type breakoutView struct {
 	arrivals map[bridge.ParticipantID]elsewhereDoc
 }
 
-func (t *membership) startBreakouts(ctx context.Context, q startBreakouts) error {
+func (ms *membership) startBreakouts(ctx context.Context, q startBreakouts) error {
 	c := bridge.OpenBreakouts{Duration: time.Duration(q.Duration) * time.Second}
 	for _, r := range q.Rooms {
 		c.Groups = append(c.Groups, bridge.GroupPlan{Group: bridge.Group{Name: truncate(r.Name, bridge.MaxName)}, Members: r.Assignments})
 	}
-	return t.reportBreakoutFailure("opened", t.session.Do(ctx, c))
+	return ms.reportBreakoutFailure("opened", ms.session.Do(ctx, c))
 }
 
-func (t *membership) stopBreakouts(ctx context.Context, _ noFields) error {
-	err := t.session.Do(ctx, bridge.CloseBreakouts{})
+func (ms *membership) stopBreakouts(ctx context.Context, _ noFields) error {
+	err := ms.session.Do(ctx, bridge.CloseBreakouts{})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return refuse("inactive")
 	}
-	return t.reportBreakoutFailure("closed", err)
+	return ms.reportBreakoutFailure("closed", err)
 }
 
 // reportBreakoutFailure sends a chat line for a failure that the protocol has no code for.
-func (t *membership) reportBreakoutFailure(action string, err error) error {
+func (ms *membership) reportBreakoutFailure(action string, err error) error {
 	if err == nil || bridge.CodeOf(err) == bridge.Forbidden {
 		return err
 	}
-	t.s.countRefusal(nsBreakout, err)
-	return t.sendNotice("The breakout rooms were not " + action + ": " + bridge.MessageOf(err) + ".")
+	ms.handler.countRefusal(nsBreakout, err)
+	return ms.sendNotice("The breakout rooms were not " + action + ": " + bridge.MessageOf(err) + ".")
 }
 
 // addBreakoutState completes join_success. A participant in another room is not also listed as departed, because the
 // web client stores one entry per ID.
-func (t *membership) addBreakoutState(j *joinSuccess, at bridge.Snapshot) {
+func (ms *membership) addBreakoutState(j *joinSuccess, at bridge.Snapshot) {
 	b := at.Room.Breakouts
-	if !t.breakout.shown || !b.IsOpen() {
+	if !ms.breakout.shown || !b.IsOpen() {
 		return
 	}
 	j.Breakout = &breakoutState{Current: groupOrNil(at.Group.ID), Expires: stampOrNil(b.Ends), Rooms: groupDocs(b), Participants: []elsewhereDoc{}}
@@ -135,27 +135,27 @@ func (t *membership) addBreakoutState(j *joinSuccess, at bridge.Snapshot) {
 
 // sendBreakoutChange notifies the client that the breakout rooms have changed since was. The protocol has no message
 // for a new assignment, so started is repeated; the web client then reconnects to that room and shows its name.
-func (t *membership) sendBreakoutChange(was *bridge.Breakouts) error {
-	is, me := t.room.Breakouts, t.me.info().ID
+func (ms *membership) sendBreakoutChange(was *bridge.Breakouts) error {
+	is, me := ms.room.Breakouts, ms.me.info().ID
 	switch {
-	case !t.breakout.shown, is.SameRound(was) && is.GroupOf(me) == was.GroupOf(me):
+	case !ms.breakout.shown, is.SameRound(was) && is.GroupOf(me) == was.GroupOf(me):
 		return nil
 	case is.IsOpen():
-		return t.s.send(nsBreakout, "started", breakoutStarted{groupDocs(is), stampOrNil(is.Ends), groupOrNil(is.GroupOf(me))})
+		return ms.handler.send(nsBreakout, "started", breakoutStarted{groupDocs(is), stampOrNil(is.Ends), groupOrNil(is.GroupOf(me))})
 	case !was.IsOpen():
 		return nil
 	case is != nil && is.Expired:
-		return t.s.send(nsBreakout, "expired", nil)
+		return ms.handler.send(nsBreakout, "expired", nil)
 	}
-	return t.s.send(nsBreakout, "stopped", nil)
+	return ms.handler.send(nsBreakout, "stopped", nil)
 }
 
 // onElsewhere reports a participant that enters or leaves another room. The web client stores one entry per ID, so
 // nothing is sent about a participant that it sees in its own room.
-func (t *membership) onElsewhere(_ context.Context, e bridge.Elsewhere) error {
-	v, here := &t.breakout, t.members[e.P.ID] != nil
+func (ms *membership) onElsewhere(_ context.Context, e bridge.Elsewhere) error {
+	v, here := &ms.breakout, ms.members[e.P.ID] != nil
 	switch {
-	case !v.shown, e.P.In == t.s.claims.Group: // after a move by the server, the client would show that room as its own
+	case !v.shown, e.P.In == ms.handler.claims.Group: // after a move by the server, the client would show that room as its own
 		return nil
 	case here && e.Gone:
 		delete(v.arrivals, e.P.ID)
@@ -167,30 +167,30 @@ func (t *membership) onElsewhere(_ context.Context, e bridge.Elsewhere) error {
 		v.arrivals[e.P.ID] = elsewhereDocOf(e.P)
 		return nil
 	case e.Gone:
-		return t.s.send(nsBreakout, "left", breakoutLeft{groupOrNil(e.P.In), e.P.ID})
+		return ms.handler.send(nsBreakout, "left", breakoutLeft{groupOrNil(e.P.In), e.P.ID})
 	}
-	return t.s.send(nsBreakout, "joined", elsewhereDocOf(e.P))
+	return ms.handler.send(nsBreakout, "joined", elsewhereDocOf(e.P))
 }
 
 // sendDelayedArrival announces the new room of a participant that has just left the client's room, if it is known.
-func (t *membership) sendDelayedArrival(id bridge.ParticipantID) error {
-	d, known := t.breakout.arrivals[id]
+func (ms *membership) sendDelayedArrival(id bridge.ParticipantID) error {
+	d, known := ms.breakout.arrivals[id]
 	if !known {
 		return nil
 	}
-	delete(t.breakout.arrivals, id)
-	return t.s.send(nsBreakout, "joined", d)
+	delete(ms.breakout.arrivals, id)
+	return ms.handler.send(nsBreakout, "joined", d)
 }
 
 // membersElsewhere returns the participants in the meeting's other rooms. It asks the main room, because no event
 // reports a change of their roles.
-func (t *membership) membersElsewhere(ctx context.Context) (all []*member, err error) {
-	if t.room.Breakouts == nil {
+func (ms *membership) membersElsewhere(ctx context.Context) (all []*member, err error) {
+	if ms.room.Breakouts == nil {
 		return nil, nil
 	}
-	at, err := bridge.ReadRoom(ctx, t.s.d.env.Host, t.session.MainRoom(), Name)
+	at, err := bridge.ReadRoom(ctx, ms.handler.server.env.Host, ms.session.MainRoom(), Name)
 	for _, p := range slices.Concat(at.Participants, at.Elsewhere) {
-		if t.member(p.ID) == nil {
+		if ms.member(p.ID) == nil {
 			all = append(all, newMember(p))
 		}
 	}
@@ -198,11 +198,11 @@ func (t *membership) membersElsewhere(ctx context.Context) (all []*member, err e
 }
 
 // memberOfMeeting returns a participant in any room of the meeting, or nil.
-func (t *membership) memberOfMeeting(ctx context.Context, id bridge.ParticipantID) (*member, error) {
-	if m := t.member(id); m != nil {
+func (ms *membership) memberOfMeeting(ctx context.Context, id bridge.ParticipantID) (*member, error) {
+	if m := ms.member(id); m != nil {
 		return m, nil
 	}
-	all, err := t.membersElsewhere(ctx)
+	all, err := ms.membersElsewhere(ctx)
 	if i := slices.IndexFunc(all, func(m *member) bool { return m.info().ID == id }); i >= 0 {
 		return all[i], nil
 	}

@@ -24,8 +24,8 @@ func sendsTextJSON(r *request) bool {
 }
 
 // breakoutsOf returns the breakout state of a room. It is nil if the room is not running or has never had groups.
-func (d *server) breakoutsOf(ctx context.Context, room bridge.RoomID) (*bridge.Breakouts, error) {
-	info, err := d.env.Host.Lookup(ctx, room)
+func (srv *server) breakoutsOf(ctx context.Context, room bridge.RoomID) (*bridge.Breakouts, error) {
+	info, err := srv.env.Host.Lookup(ctx, room)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		err = nil
 	}
@@ -33,12 +33,12 @@ func (d *server) breakoutsOf(ctx context.Context, room bridge.RoomID) (*bridge.B
 }
 
 // checkBreakoutRoom refuses a ticket for a breakout room that is not open.
-func (d *server) checkBreakoutRoom(ctx context.Context, p ticketClaims) error {
-	if p.Group.IsZero() {
+func (srv *server) checkBreakoutRoom(ctx context.Context, c ticketClaims) error {
+	if c.Group.IsZero() {
 		return nil
 	}
-	b, err := d.breakoutsOf(ctx, p.Room)
-	switch _, open := b.Find(p.Group); {
+	b, err := srv.breakoutsOf(ctx, c.Room)
+	switch _, open := b.Find(c.Group); {
 	case err != nil || open:
 		return err
 	case !b.IsOpen():
@@ -49,11 +49,11 @@ func (d *server) checkBreakoutRoom(ctx context.Context, p ticketClaims) error {
 
 // checkTakeover returns errRunning unless a client whose connection is still open may be changing rooms. The web
 // client does not wait for its old connection to close.
-func (d *server) checkTakeover(ctx context.Context, was, next ticketClaims) error {
+func (srv *server) checkTakeover(ctx context.Context, was, next ticketClaims) error {
 	if was.Group != next.Group {
 		return nil
 	}
-	b, err := d.breakoutsOf(ctx, next.Room)
+	b, err := srv.breakoutsOf(ctx, next.Room)
 	if err == nil && !b.IsOpen() {
 		return errRunning
 	}
@@ -62,24 +62,24 @@ func (d *server) checkTakeover(ctx context.Context, was, next ticketClaims) erro
 
 // changesRoomsItself reports whether the client knows the breakout namespace. The server moves any other client as
 // soon as it is assigned.
-func (s *connHandler) changesRoomsItself(q join) bool {
-	if !s.claims.Group.IsZero() {
+func (h *connHandler) changesRoomsItself(q join) bool {
+	if !h.claims.Group.IsZero() {
 		return true
 	}
-	return (q.Breakout == nil || *q.Breakout) && (s.modern || !s.claims.Mustang)
+	return (q.Breakout == nil || *q.Breakout) && (h.modern || !h.claims.Mustang)
 }
 
 // holdForSwitch keeps the participant of a closed connection in the meeting for switchTime, if the client may be
 // changing rooms. It thereby keeps its role, and passes neither the lock nor the waiting room again. cause is the
 // error that ended the connection.
-func (t *membership) holdForSwitch(ctx context.Context, cause error) {
-	maySwitch := t.breakout.shown && (t.room.Breakouts.IsOpen() || !t.s.claims.Group.IsZero())
+func (ms *membership) holdForSwitch(ctx context.Context, cause error) {
+	maySwitch := ms.breakout.shown && (ms.room.Breakouts.IsOpen() || !ms.handler.claims.Group.IsZero())
 	if !maySwitch || !errors.Is(cause, dialects.ErrGone) {
 		return
 	}
-	for _, p := range t.session.Published() {
-		_ = t.session.Do(ctx, bridge.Unpublish{ID: p.ID}) // otherwise the stream ends with the membership
+	for _, p := range ms.session.Published() {
+		_ = ms.session.Do(ctx, bridge.Unpublish{ID: p.ID}) // otherwise the stream ends with the membership
 	}
-	t.s.c.Release(t.session)
-	t.session.Detach(ctx, switchTime) // the next join replaces the member by its ID, so the token is not needed
+	ms.handler.conn.Release(ms.session)
+	ms.session.Detach(ctx, switchTime) // the next join replaces the member by its ID, so the token is not needed
 }

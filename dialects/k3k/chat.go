@@ -16,8 +16,8 @@ const longestMessage = 4096
 // chatActions maps the actions of the chat namespace to their handlers (PROTOCOL.md 9).
 var chatActions = map[string]handler{
 	"send_message": decoded((*membership).sendMessage),
-	"enable_chat": decoded(func(t *membership, ctx context.Context, _ noFields) error {
-		return t.session.Do(ctx, bridge.AllowChat{On: true})
+	"enable_chat": decoded(func(ms *membership, ctx context.Context, _ noFields) error {
+		return ms.session.Do(ctx, bridge.AllowChat{On: true})
 	}),
 	"disable_chat": decoded(func(t *membership, ctx context.Context, _ noFields) error {
 		return t.session.Do(ctx, bridge.AllowChat{})
@@ -29,7 +29,7 @@ var chatActions = map[string]handler{
 }
 
 // sendMessage handles send_message.
-func (t *membership) sendMessage(ctx context.Context, q sendMessageCommand) error {
+func (ms *membership) sendMessage(ctx context.Context, q sendMessageCommand) error {
 	if *q.Content == "" {
 		return nil
 	}
@@ -42,40 +42,40 @@ func (t *membership) sendMessage(ctx context.Context, q sendMessageCommand) erro
 			return errBadPayload
 		}
 	}
-	if err := t.session.Do(ctx, m); err != nil {
-		return t.reportUndelivered(err)
+	if err := ms.session.Do(ctx, m); err != nil {
+		return ms.reportUndelivered(err)
 	}
 	return nil
 }
 
 // reportUndelivered reports a chat message that the room has not accepted. The web client displays
 // no errors of this namespace, so a chat line follows unless the protocol has a code for the cause.
-func (t *membership) reportUndelivered(cause error) error {
+func (ms *membership) reportUndelivered(cause error) error {
 	switch bridge.CodeOf(cause) {
 	case bridge.NotSupported: // chat is off, or the recipient cannot display private messages
 		return refuse("chat_disabled")
 	case bridge.Forbidden:
 		return cause
 	}
-	if err := t.s.reportError(nsChat, refuse(wireErrorOf(cause).code)); err != nil {
+	if err := ms.handler.reportError(nsChat, refuse(wireErrorOf(cause).code)); err != nil {
 		return err
 	}
-	return t.sendNotice(notice.Undelivered(cause))
+	return ms.sendNotice(notice.Undelivered(cause))
 }
 
 // onSaid sends a chat message to the client. The sender receives its own message, too.
-func (t *membership) onSaid(ctx context.Context, e bridge.Said) error {
+func (ms *membership) onSaid(ctx context.Context, e bridge.Said) error {
 	if e.Text == "" {
 		return nil // the message has only attachments of another dialect
 	}
-	if err := t.announcePending(ctx, e.From); err != nil {
+	if err := ms.announcePending(ctx, e.From); err != nil {
 		return err
 	}
-	return t.sendChatMessage(e)
+	return ms.sendChatMessage(e)
 }
 
-func (t *membership) sendChatMessage(e bridge.Said) error {
-	return t.s.sendAt(e.At, nsChat, "message_sent", saidDoc(e))
+func (ms *membership) sendChatMessage(e bridge.Said) error {
+	return ms.handler.sendAt(e.At, nsChat, "message_sent", saidDoc(e))
 }
 
 // saidDoc converts a chat message to its wire form. The target of a private message is the recipient, in the
@@ -91,15 +91,15 @@ func saidDoc(e bridge.Said) chatMessage {
 	return d
 }
 
-func (t *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
-	if e.Title != "" && t.me.isOwner() { // the owner of the previous room has no privileges in this one
-		_ = t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOwner: ""}}) // the membership may have ended
+func (ms *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
+	if e.Title != "" && ms.me.isOwner() { // the owner of the previous room has no privileges in this one
+		_ = ms.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOwner: ""}}) // the membership may have ended
 	}
 	return nil
 }
 
-func (t *membership) onChatCleared(_ context.Context, e bridge.ChatCleared) error {
-	return t.s.send(nsChat, "history_cleared", issuedBy{e.By})
+func (ms *membership) onChatCleared(_ context.Context, e bridge.ChatCleared) error {
+	return ms.handler.send(nsChat, "history_cleared", issuedBy{e.By})
 }
 
 // readMarks are the times up to which a participant has read each conversation.
@@ -117,8 +117,8 @@ const (
 )
 
 // setSeen handles set_last_seen_timestamp. Other participants do not see the read mark. It survives a resumption.
-func (t *membership) setSeen(_ context.Context, q lastSeenCommand) error {
-	m := &t.s.claims.Seen
+func (ms *membership) setSeen(_ context.Context, q lastSeenCommand) error {
+	m := &ms.handler.claims.Seen
 	switch q.Scope {
 	case private:
 		return storeReadMark(&m.Private, *q.Target, q.at())
@@ -152,10 +152,10 @@ func storeReadMark(all *map[string]time.Time, target string, at time.Time) error
 }
 
 // chatState returns the chat part of join_success, with the newest message first.
-func (t *membership) chatState(at bridge.Snapshot) chatState {
-	seen := t.s.claims.Seen
+func (ms *membership) chatState(at bridge.Snapshot) chatState {
+	seen := ms.handler.claims.Seen
 	c := chatState{
-		Enabled: !t.room.NoChat, Room: []chatMessage{}, Groups: []groupHistory{}, Private: []privateHistory{},
+		Enabled: !ms.room.NoChat, Room: []chatMessage{}, Groups: []groupHistory{}, Private: []privateHistory{},
 		SeenRoom: stampOrNil(seen.Room), SeenPrivate: stamps(seen.Private), SeenGroup: stamps(seen.Group),
 	}
 	for i := range at.Chat {
@@ -167,7 +167,7 @@ func (t *membership) chatState(at bridge.Snapshot) chatState {
 		d.Timestamp = stampOrNil(e.At)
 		c.Room = append(c.Room, d)
 	}
-	for _, g := range t.me.groups() {
+	for _, g := range ms.me.groups() {
 		c.Groups = append(c.Groups, groupHistory{g, []chatMessage{}})
 	}
 	return c

@@ -13,11 +13,11 @@ import (
 
 // connHandler handles one k3k signalling connection.
 type connHandler struct {
-	d      *server
-	c      *dialects.Conn
-	log    *slog.Logger // without the room and participant attributes
-	claims ticketClaims // from the ticket
-	modern bool         // the client uses newProtocol
+	server  *server
+	conn    *dialects.Conn
+	baseLog *slog.Logger // without the room and participant attributes
+	claims  ticketClaims // from the ticket
+	modern  bool         // the client uses newProtocol
 
 	wantsRoomInfo bool // the client has requested room_info, and shows the state of recordings itself
 
@@ -30,12 +30,12 @@ type handler func(*membership, context.Context, json.RawMessage) error
 
 // decoded returns a handler that decodes the payload and calls f.
 func decoded[T command](f func(*membership, context.Context, T) error) handler {
-	return func(t *membership, ctx context.Context, payload json.RawMessage) error {
+	return func(ms *membership, ctx context.Context, payload json.RawMessage) error {
 		v, err := decodeCommand[T](payload)
 		if err != nil {
 			return err
 		}
-		return f(t, ctx, v)
+		return f(ms, ctx, v)
 	}
 }
 
@@ -52,109 +52,109 @@ var modules = map[string]map[string]handler{
 }
 
 // Open implements dialects.ConnHandler.
-func (s *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
-	s.c, s.log = c, c.Log
-	s.watchLogin()
-	return s.storeResumption(ctx)
+func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
+	h.conn, h.baseLog = c, c.Log
+	h.watchLogin()
+	return h.storeResumption(ctx)
 }
 
 // Frame implements dialects.ConnHandler (PROTOCOL.md 6).
-func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
+func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
 	e, err := decode(f.Data)
 	if err != nil {
-		return s.reportError(nsControl, refuse(invalidJSON))
+		return h.reportError(nsControl, refuse(invalidJSON))
 	}
 	switch {
 	case e.namespace == nsControl:
-		return s.handleControl(ctx, e.payload)
+		return h.handleControl(ctx, e.payload)
 	case e.namespace == nsEcho:
-		return s.write(nsEcho, time.Now(), e.payload)
-	case s.membership == nil:
+		return h.write(nsEcho, time.Now(), e.payload)
+	case h.membership == nil:
 		return nil
 	}
 	actions, on := modules[e.namespace]
-	if !on || !s.membership.hasModule(e.namespace) {
-		return s.reportError(nsControl, refuse("invalid_namespace"))
+	if !on || !h.membership.hasModule(e.namespace) {
+		return h.reportError(nsControl, refuse("invalid_namespace"))
 	}
 	do := actions[actionOf(e.payload)]
 	if do == nil {
 		c.Refused()
 		return nil
 	}
-	return s.reportError(e.namespace, do(s.membership, ctx, e.payload))
+	return h.reportError(e.namespace, do(h.membership, ctx, e.payload))
 }
 
 // reportError sends a command's error to the client. If it returns an error, the connection ends.
-func (s *connHandler) reportError(namespace string, err error) error {
+func (h *connHandler) reportError(namespace string, err error) error {
 	if err == nil {
 		return nil
 	}
 	if r, ok := errors.AsType[*refusal](err); ok {
-		s.countRefusal(namespace, err)
+		h.countRefusal(namespace, err)
 		d := errorDoc{Error: r.code}
 		if r.of != nil {
 			d.Source, d.Sort = &r.of.who, r.of.sort
 		}
-		return s.send(namespace, "error", d)
+		return h.send(namespace, "error", d)
 	}
 	if errors.Is(err, errBadPayload) {
-		s.countRefusal(namespace, err)
+		h.countRefusal(namespace, err)
 		return nil
 	}
 	if _, ok := errors.AsType[*bridge.Error](err); !ok {
 		return err
 	}
-	s.countRefusal(namespace, err)
+	h.countRefusal(namespace, err)
 	code := signalCode(namespace, err)
 	if code == "" {
 		return nil
 	}
-	return s.send(namespace, "error", errorDoc{Error: code})
+	return h.send(namespace, "error", errorDoc{Error: code})
 }
 
-func (s *connHandler) countRefusal(namespace string, err error) {
-	s.c.Refused()
-	s.c.Log.Debug("command refused", "namespace", namespace, "err", err)
+func (h *connHandler) countRefusal(namespace string, err error) {
+	h.conn.Refused()
+	h.conn.Log.Debug("command refused", "namespace", namespace, "err", err)
 }
 
 // send sends a message with the current time as its timestamp.
-func (s *connHandler) send(namespace, message string, fields any) error {
-	return s.sendAt(time.Now(), namespace, message, fields)
+func (h *connHandler) send(namespace, message string, fields any) error {
+	return h.sendAt(time.Now(), namespace, message, fields)
 }
 
-func (s *connHandler) sendAt(at time.Time, namespace, message string, fields any) error {
+func (h *connHandler) sendAt(at time.Time, namespace, message string, fields any) error {
 	payload, err := payloadOf(message, fields)
 	if err != nil {
 		return err
 	}
-	return s.write(namespace, at, payload)
+	return h.write(namespace, at, payload)
 }
 
-func (s *connHandler) write(namespace string, at time.Time, payload json.RawMessage) error {
-	return s.c.Write(frameOf(namespace, at, payload))
+func (h *connHandler) write(namespace string, at time.Time, payload json.RawMessage) error {
+	return h.conn.Write(frameOf(namespace, at, payload))
 }
 
 // Event implements dialects.ConnHandler.
-func (s *connHandler) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session, e bridge.Event) error {
+func (h *connHandler) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session, e bridge.Event) error {
 	switch {
-	case s.wait != nil && s.wait.session == x:
-		return s.onWaitingEvent(ctx, e)
-	case s.membership != nil && s.membership.session == x:
-		return s.membership.onEvent(ctx, e)
+	case h.wait != nil && h.wait.session == x:
+		return h.onWaitingEvent(ctx, e)
+	case h.membership != nil && h.membership.session == x:
+		return h.membership.onEvent(ctx, e)
 	}
 	return nil
 }
 
 // Lost implements dialects.ConnHandler.
-func (s *connHandler) Lost(_ context.Context, _ *dialects.Conn, _ *bridge.Session, err error) error {
+func (h *connHandler) Lost(_ context.Context, _ *dialects.Conn, _ *bridge.Session, err error) error {
 	return &dialects.Hangup{Code: wireErrorOf(err).close}
 }
 
 // Close implements dialects.ConnHandler.
-func (s *connHandler) Close(ctx context.Context, _ *dialects.Conn, cause error) {
-	if s.membership != nil {
-		s.membership.end()
-		s.membership.holdForSwitch(ctx, cause)
+func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, cause error) {
+	if h.membership != nil {
+		h.membership.end()
+		h.membership.holdForSwitch(ctx, cause)
 	}
-	s.releaseResumption(ctx)
+	h.releaseResumption(ctx)
 }

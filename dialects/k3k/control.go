@@ -7,8 +7,8 @@ import (
 )
 
 // raiseHand handles raise_hand. The sender gets no response (PROTOCOL.md 7.2).
-func (t *membership) raiseHand(ctx context.Context, _ noFields) error {
-	err := t.session.Do(ctx, bridge.RaiseHand{Up: true})
+func (ms *membership) raiseHand(ctx context.Context, _ noFields) error {
+	err := ms.session.Do(ctx, bridge.RaiseHand{Up: true})
 	if bridge.CodeOf(err) == bridge.NotSupported {
 		return refuse("raise_hands_disabled")
 	}
@@ -16,37 +16,37 @@ func (t *membership) raiseHand(ctx context.Context, _ noFields) error {
 }
 
 // lowerHand handles lower_hand.
-func (t *membership) lowerHand(ctx context.Context, _ noFields) error {
-	return t.session.Do(ctx, bridge.RaiseHand{})
+func (ms *membership) lowerHand(ctx context.Context, _ noFields) error {
+	return ms.session.Do(ctx, bridge.RaiseHand{})
 }
 
 // grantModerator handles grant_moderator_role (PROTOCOL.md 7.5).
-func (t *membership) grantModerator(ctx context.Context, q target) error {
-	return t.setRole(ctx, q.Target, bridge.Moderator)
+func (ms *membership) grantModerator(ctx context.Context, q target) error {
+	return ms.setRole(ctx, q.Target, bridge.Moderator)
 }
 
 // revokeModerator handles revoke_moderator_role.
-func (t *membership) revokeModerator(ctx context.Context, q target) error {
-	return t.setRole(ctx, q.Target, bridge.Speaker)
+func (ms *membership) revokeModerator(ctx context.Context, q target) error {
+	return ms.setRole(ctx, q.Target, bridge.Speaker)
 }
 
-func (t *membership) setRole(ctx context.Context, id bridge.ParticipantID, role bridge.Role) error {
-	m := t.member(id)
+func (ms *membership) setRole(ctx context.Context, id bridge.ParticipantID, role bridge.Role) error {
+	m := ms.member(id)
 	switch {
-	case !t.me.info().Can.Has(bridge.Managing):
+	case !ms.me.info().Can.Has(bridge.Managing):
 		return refuse(insufficient)
 	case m == nil || m.isModerator() == (role == bridge.Moderator):
 		return refuse("nothing_to_do")
 	case m.isOwner():
 		return refuse("target_is_room_owner")
 	}
-	return t.session.Do(ctx, bridge.SetRole{Target: id, Role: role})
+	return ms.session.Do(ctx, bridge.SetRole{Target: id, Role: role})
 }
 
 // member returns an announced participant or the client itself. It returns nil for any other ID.
-func (t *membership) member(id bridge.ParticipantID) *member {
-	if id == t.me.info().ID {
-		return t.me
+func (ms *membership) member(id bridge.ParticipantID) *member {
+	if id == ms.me.info().ID {
+		return ms.me
 	}
-	return t.members[id]
+	return ms.members[id]
 }

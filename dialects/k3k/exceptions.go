@@ -42,43 +42,43 @@ func scheduleOf(m persist.Meeting) (*series.Series, error) {
 }
 
 // loadRecurring returns the series of an event, or NotFound if the event does not recur.
-func (d *server) loadRecurring(ctx context.Context, m persist.Meeting) (s recurring, err error) {
+func (srv *server) loadRecurring(ctx context.Context, m persist.Meeting) (r recurring, err error) {
 	if len(m.Recurrence) == 0 {
-		return s, bridge.Errorf(bridge.NotFound, "the event does not recur")
+		return r, bridge.Errorf(bridge.NotFound, "the event does not recur")
 	}
-	return d.loadExceptions(ctx, m)
+	return srv.loadExceptions(ctx, m)
 }
 
 // loadExceptions returns an event with its schedule and its exceptions.
-func (d *server) loadExceptions(ctx context.Context, m persist.Meeting) (s recurring, err error) {
-	s.Meeting = m
-	if s.schedule, err = scheduleOf(m); err != nil {
-		return s, err
+func (srv *server) loadExceptions(ctx context.Context, m persist.Meeting) (r recurring, err error) {
+	r.Meeting = m
+	if r.schedule, err = scheduleOf(m); err != nil {
+		return r, err
 	}
-	s.exceptions, err = d.env.Store.Meetings().Exceptions(ctx, m.ID)
-	return s, err
+	r.exceptions, err = srv.env.Store.Meetings().Exceptions(ctx, m.ID)
+	return r, err
 }
 
 // exception returns the exception of the instance with the given original start.
-func (s recurring) exception(start time.Time) (persist.Meeting, bool) {
-	i, ok := slices.BinarySearchFunc(s.exceptions, start, func(x persist.Meeting, t time.Time) int { return x.Occurrence.Compare(t) })
+func (r recurring) exception(start time.Time) (persist.Meeting, bool) {
+	i, ok := slices.BinarySearchFunc(r.exceptions, start, func(x persist.Meeting, t time.Time) int { return x.Occurrence.Compare(t) })
 	if !ok {
 		return persist.Meeting{}, false
 	}
-	return s.exceptions[i], true
+	return r.exceptions[i], true
 }
 
 // instance returns the instance with the given original start, with its exception applied.
-func (s recurring) instance(start time.Time) persist.Meeting {
-	x, _ := s.exception(start)
-	return s.instanceWith(start, x)
+func (r recurring) instance(start time.Time) persist.Meeting {
+	x, _ := r.exception(start)
+	return r.instanceWith(start, x)
 }
 
 // instanceWith applies the exception x, which may be zero, to an instance.
-func (s recurring) instanceWith(start time.Time, x persist.Meeting) persist.Meeting {
-	m := s.Meeting
-	m.Series, m.Occurrence, m.Recurrence, m.LastEnds = s.ID, start, nil, time.Time{}
-	m.Starts.At, m.Ends.At = start, s.schedule.EndOf(start)
+func (r recurring) instanceWith(start time.Time, x persist.Meeting) persist.Meeting {
+	m := r.Meeting
+	m.Series, m.Occurrence, m.Recurrence, m.LastEnds = r.ID, start, nil, time.Time{}
+	m.Starts.At, m.Ends.At = start, r.schedule.EndOf(start)
 	m.Cancelled, m.Attrs = x.Cancelled, x.Attrs
 	if x.Updated.After(m.Updated) {
 		m.Updated, m.UpdatedBy = x.Updated, x.UpdatedBy
@@ -96,8 +96,8 @@ func (s recurring) instanceWith(start time.Time, x persist.Meeting) persist.Meet
 }
 
 // applyToException changes the exception x of the instance with the original start x.Occurrence.
-func (s recurring) applyToException(x *persist.Meeting, f instanceFields, by persist.AccountID) error {
-	m := s.instanceWith(x.Occurrence, *x)
+func (r recurring) applyToException(x *persist.Meeting, f instanceFields, by persist.AccountID) error {
+	m := r.instanceWith(x.Occurrence, *x)
 	if err := (eventFields{AllDay: f.AllDay, StartsAt: f.StartsAt, EndsAt: f.EndsAt}).setTimes(&m); err != nil {
 		return err
 	}
@@ -121,61 +121,61 @@ func (s recurring) applyToException(x *persist.Meeting, f instanceFields, by per
 }
 
 // putException creates or changes the exception of an instance. It returns the series as it is afterwards.
-func (d *server) putException(ctx context.Context, s recurring, start time.Time, f instanceFields, by persist.AccountID) (recurring, error) {
-	meetings := d.env.Store.Meetings()
-	x, exists := s.exception(start)
+func (srv *server) putException(ctx context.Context, r recurring, start time.Time, f instanceFields, by persist.AccountID) (recurring, error) {
+	meetings := srv.env.Store.Meetings()
+	x, exists := r.exception(start)
 	if !exists {
-		if len(s.exceptions) >= d.cfg.Limits.Exceptions {
-			return s, bridge.Errorf(bridge.TooMany,
-				"exception limit reached: %d dates of the series are changed; start a new series (dialects.k3k.limits.exceptions)", len(s.exceptions))
+		if len(r.exceptions) >= srv.cfg.Limits.Exceptions {
+			return r, bridge.Errorf(bridge.TooMany,
+				"exception limit reached: %d dates of the series are changed; start a new series (dialects.k3k.limits.exceptions)", len(r.exceptions))
 		}
 		x = persist.Meeting{
-			ID:   uuidV5("dragoman:instance/" + s.ID.String() + "_" + instanceID(start)),
-			Room: s.Room, Series: s.ID, Occurrence: start.UTC(), Created: time.Now(),
+			ID:   uuidV5("dragoman:instance/" + r.ID.String() + "_" + instanceID(start)),
+			Room: r.Room, Series: r.ID, Occurrence: start.UTC(), Created: time.Now(),
 		}
-		err := s.applyToException(&x, f, by)
+		err := r.applyToException(&x, f, by)
 		if err == nil {
 			err = meetings.Create(ctx, x)
 		}
 		if exists = bridge.CodeOf(err) == bridge.Exists; err != nil && !exists { // Exists: a concurrent request was first
-			return s, err
+			return r, err
 		}
 	}
 	if exists {
-		if _, err := meetings.Change(ctx, x.ID, func(x *persist.Meeting) error { return s.applyToException(x, f, by) }); err != nil {
-			return s, err
+		if _, err := meetings.Change(ctx, x.ID, func(x *persist.Meeting) error { return r.applyToException(x, f, by) }); err != nil {
+			return r, err
 		}
 	}
-	return d.storeLastEnd(ctx, s.Meeting, 1)
+	return srv.storeLastEnd(ctx, r.Meeting, 1)
 }
 
 // storeLastEnd stores the end of a series' last instance, which an exception may have moved, and adds revisions to
 // its sequence number.
-func (d *server) storeLastEnd(ctx context.Context, m persist.Meeting, revisions int) (recurring, error) {
-	s, err := d.loadRecurring(ctx, m)
+func (srv *server) storeLastEnd(ctx context.Context, m persist.Meeting, revisions int) (recurring, error) {
+	r, err := srv.loadRecurring(ctx, m)
 	if err != nil {
-		return s, err
+		return r, err
 	}
 	m.LastEnds = time.Time{}
 	end := series.LastEnd(m)
-	for _, x := range s.exceptions {
-		if moved := s.instance(x.Occurrence).Ends.At; !end.IsZero() && moved.After(end) {
+	for _, x := range r.exceptions {
+		if moved := r.instance(x.Occurrence).Ends.At; !end.IsZero() && moved.After(end) {
 			end = moved
 		}
 	}
-	s.Meeting, err = d.env.Store.Meetings().Change(ctx, m.ID, func(stored *persist.Meeting) error {
+	r.Meeting, err = srv.env.Store.Meetings().Change(ctx, m.ID, func(stored *persist.Meeting) error {
 		if sameSchedule(*stored, m) {
 			stored.LastEnds = end
 		}
 		stored.Sequence += revisions
 		return nil
 	})
-	return s, err
+	return r, err
 }
 
 // pruneExceptions deletes the exceptions of instances that a rescheduled event no longer has.
-func (d *server) pruneExceptions(ctx context.Context, m persist.Meeting) error {
-	exceptions, err := d.env.Store.Meetings().Exceptions(ctx, m.ID)
+func (srv *server) pruneExceptions(ctx context.Context, m persist.Meeting) error {
+	exceptions, err := srv.env.Store.Meetings().Exceptions(ctx, m.ID)
 	if err != nil || len(exceptions) == 0 {
 		return err
 	}
@@ -192,12 +192,12 @@ func (d *server) pruneExceptions(ctx context.Context, m persist.Meeting) error {
 		if remains[x.Occurrence.Unix()] {
 			continue
 		}
-		if err := d.env.Store.Meetings().Delete(ctx, x.ID); err != nil && bridge.CodeOf(err) != bridge.NotFound {
+		if err := srv.env.Store.Meetings().Delete(ctx, x.ID); err != nil && bridge.CodeOf(err) != bridge.NotFound {
 			return err
 		}
 	}
 	if len(m.Recurrence) > 0 {
-		_, err = d.storeLastEnd(ctx, m, 0)
+		_, err = srv.storeLastEnd(ctx, m, 0)
 	}
 	return err
 }

@@ -60,8 +60,8 @@ type exportedUser struct {
 // order, and keep their IDs and invite codes. Items that are already stored are not changed, except that an event
 // without a dial-in number gets the exported one. Import uses only env.Store and env.Config.
 func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (done Imported, err error) {
-	d := &server{cfg: DefaultConfig(), env: env}
-	if err := env.Config(&d.cfg); err != nil {
+	srv := &server{cfg: DefaultConfig(), env: env}
+	if err := env.Config(&srv.cfg); err != nil {
 		return done, err
 	}
 	var events, exceptions, rooms, invites []exported
@@ -81,20 +81,20 @@ func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (don
 		}
 	}
 	for _, x := range events { // first, because an event gives its room a title
-		d.importEventAndDialIn(ctx, x, &done)
+		srv.importEventAndDialIn(ctx, x, &done)
 	}
 	for _, x := range exceptions {
-		done.count(&done.Exceptions, "exception "+x.ID, d.importException(ctx, x))
+		done.count(&done.Exceptions, "exception "+x.ID, srv.importException(ctx, x))
 	}
 	for _, x := range rooms {
-		room, err := d.importedRoom(ctx, x, x.ID, x.roomFields)
+		room, err := srv.importedRoom(ctx, x, x.ID, x.roomFields)
 		if err == nil {
 			err = env.Store.Rooms().Create(ctx, room)
 		}
 		done.count(&done.Rooms, "room "+x.ID, err)
 	}
 	for _, x := range invites {
-		done.count(&done.Invites, "invite to room "+string(x.RoomID), d.importInvite(ctx, x))
+		done.count(&done.Invites, "invite to room "+string(x.RoomID), srv.importInvite(ctx, x))
 	}
 	return done, ctx.Err()
 }
@@ -138,27 +138,27 @@ func (i *Imported) count(stored *int, what string, err error) {
 	}
 }
 
-func (d *server) importedRoom(ctx context.Context, x exported, id string, f roomFields) (room persist.StoredRoom, err error) {
+func (srv *server) importedRoom(ctx context.Context, x exported, id string, f roomFields) (room persist.StoredRoom, err error) {
 	var uuid bridge.UUID
 	if uuid.UnmarshalText([]byte(id)) != nil || uuid.IsZero() {
 		return room, errors.New("the room ID is not a UUID")
 	}
-	owner, err := d.env.Store.Accounts().ByMail(ctx, x.CreatedBy.Mail)
+	owner, err := srv.env.Store.Accounts().ByMail(ctx, x.CreatedBy.Mail)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return room, fmt.Errorf("no account for the owner %q: the owner must log in once with a verified mail address (or see oidc.trust_mail)", x.CreatedBy.Mail)
 	}
-	room = d.newRoom(owner.ID, "", f.password(), f.waits())
+	room = srv.newRoom(owner.ID, "", f.password(), f.waits())
 	room.Spec.ID, room.Created = bridge.RoomID(uuid.String()), x.CreatedAt
 	return room, errors.Join(err, f.check())
 }
 
 // importEventAndDialIn imports an event, and its dial-in number even if an earlier import has stored the event.
-func (d *server) importEventAndDialIn(ctx context.Context, x exported, done *Imported) {
-	err := d.importEvent(ctx, x)
+func (srv *server) importEventAndDialIn(ctx context.Context, x exported, done *Imported) {
+	err := srv.importEvent(ctx, x)
 	if done.count(&done.Events, "event "+x.ID, err); err != nil && bridge.CodeOf(err) != bridge.Exists {
 		return
 	}
-	switch added, err := d.importDialIn(ctx, bridge.RoomID(RoomUUID(bridge.RoomID(x.Room.ID))), x.Room.dialInFields); {
+	switch added, err := srv.importDialIn(ctx, bridge.RoomID(RoomUUID(bridge.RoomID(x.Room.ID))), x.Room.dialInFields); {
 	case err != nil:
 		done.Skipped = append(done.Skipped, "dial-in number of event "+x.ID+": "+err.Error())
 	case added:
@@ -166,14 +166,14 @@ func (d *server) importEventAndDialIn(ctx context.Context, x exported, done *Imp
 	}
 }
 
-func (d *server) importEvent(ctx context.Context, x exported) error {
+func (srv *server) importEvent(ctx context.Context, x exported) error {
 	switch {
 	case x.Type != "single" && x.Type != "recurring":
 		return fmt.Errorf("items of the type %.20q are not imported: export the list of events", x.Type)
 	case x.Truncated:
 		return errors.New("the list of invitees is truncated: export with invitees_max=1000")
 	}
-	room, err := d.importedRoom(ctx, x, x.Room.ID, x.Room.roomFields)
+	room, err := srv.importedRoom(ctx, x, x.Room.ID, x.Room.roomFields)
 	if err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (d *server) importEvent(ctx context.Context, x exported) error {
 	}
 	for _, i := range x.Invitees {
 		who := persist.Attendee{Role: i.Profile.Role.stored()}
-		switch a, err := d.env.Store.Accounts().ByMail(ctx, i.Profile.Mail); {
+		switch a, err := srv.env.Store.Accounts().ByMail(ctx, i.Profile.Mail); {
 		case err == nil:
 			who.Account = a.ID
 		case bridge.CodeOf(err) == bridge.NotFound:
@@ -198,39 +198,39 @@ func (d *server) importEvent(ctx context.Context, x exported) error {
 		}
 		m.Attendees = append(m.Attendees, who)
 	}
-	return d.env.Store.Meetings().Create(ctx, m)
+	return srv.env.Store.Meetings().Create(ctx, m)
 }
 
-func (d *server) importException(ctx context.Context, x exported) error {
-	e, err := d.env.Store.Meetings().Get(ctx, x.Series, persist.AccountID{})
+func (srv *server) importException(ctx context.Context, x exported) error {
+	e, err := srv.env.Store.Meetings().Get(ctx, x.Series, persist.AccountID{})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return errors.New("its series is not imported")
 	}
 	if err := errors.Join(err, x.check()); err != nil {
 		return err
 	}
-	s, err := d.loadRecurring(ctx, e.Meeting)
+	r, err := srv.loadRecurring(ctx, e.Meeting)
 	if err != nil {
 		return err
 	}
-	start, err := s.findInstance(x.Instance)
+	start, err := r.findInstance(x.Instance)
 	if err != nil {
 		return err
 	}
-	if _, ok := s.exception(start); ok {
+	if _, ok := r.exception(start); ok {
 		return bridge.Errorf(bridge.Exists, "the instance is already changed")
 	}
-	_, err = d.putException(ctx, s, start, instanceFields{x.Title, x.Description, x.AllDay, x.StartsAt, x.EndsAt, x.Status}, e.Creator)
+	_, err = srv.putException(ctx, r, start, instanceFields{x.Title, x.Description, x.AllDay, x.StartsAt, x.EndsAt, x.Status}, e.Creator)
 	return err
 }
 
-func (d *server) importInvite(ctx context.Context, x exported) error {
-	room, err := d.env.Store.Rooms().Get(ctx, x.RoomID)
+func (srv *server) importInvite(ctx context.Context, x exported) error {
+	room, err := srv.env.Store.Rooms().Get(ctx, x.RoomID)
 	if err != nil {
 		return err
 	}
 	now := time.Now()
-	return d.env.Store.Invites().Create(ctx, persist.Invite{
+	return srv.env.Store.Invites().Create(ctx, persist.Invite{
 		Code: x.Code, Room: x.RoomID, Creator: room.Creator, Created: now, UpdatedBy: room.Creator, Updated: now, Expires: x.at(), Active: x.Active,
 	})
 }

@@ -19,7 +19,7 @@ type namedStart struct {
 
 // startByName handles POST names/start. Unlike a derived invite code, a name also finds a room that is unlisted or not
 // running. The request never creates a room, and the room checks the password as it does for any other dialect.
-func (d *server) startByName(r *request) (reply, error) {
+func (srv *server) startByName(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		startFields
 		Name     string `json:"name"`
@@ -28,25 +28,25 @@ func (d *server) startByName(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	who := d.credentials(r)
+	who := srv.credentials(r)
 	if who.Room, err = bridge.Normalize(q.Name); err != nil {
 		return reply{}, err
 	}
 	if len(q.Password) > longestTitle {
 		return reply{}, &invalidField{"password", "invalid_length", "the password is too long"}
 	}
-	if _, err := d.env.Gate.Admit(r.ctx(), who); err != nil {
+	if _, err := srv.env.Gate.Admit(r.ctx(), who); err != nil {
 		return reply{}, err
 	}
-	room, err := d.env.Host.Lookup(r.ctx(), who.Room)
+	room, err := srv.env.Host.Lookup(r.ctx(), who.Room)
 	if err != nil {
 		return reply{}, err
 	}
-	out := namedStart{Room: RoomUUID(who.Room), TURN: d.turnServers(false)}
+	out := namedStart{Room: RoomUUID(who.Room), TURN: srv.turnServers(false)}
 	if !room.Unlisted {
 		out.Invite = InviteUUID(who.Room)
 	}
-	if out.startResponse, err = d.admitTicket(r, ticketClaims{Room: who.Room, ByName: true, Secret: q.Password}, q.startFields); err != nil {
+	if out.startResponse, err = srv.admitTicket(r, ticketClaims{Room: who.Room, ByName: true, Secret: q.Password}, q.startFields); err != nil {
 		return reply{}, err
 	}
 	return reply{body: out}, nil
@@ -65,13 +65,13 @@ func roomInfoOf(i bridge.Info) roomInfoDoc {
 }
 
 // sendRoomInfo sends room_info to a client that has requested it, unless the client already has these values.
-func (t *membership) sendRoomInfo() error {
-	info := roomInfoOf(t.room)
-	if !t.s.wantsRoomInfo || info == t.sentInfo {
+func (ms *membership) sendRoomInfo() error {
+	info := roomInfoOf(ms.room)
+	if !ms.handler.wantsRoomInfo || info == ms.sentInfo {
 		return nil
 	}
-	t.sentInfo = info
-	return t.s.send(nsModeration, "room_info", info)
+	ms.sentInfo = info
+	return ms.handler.send(nsModeration, "room_info", info)
 }
 
 // callInDoc is the payload of call_in_info.
@@ -80,13 +80,13 @@ type callInDoc struct {
 }
 
 // sendCallIn handles get_call_in. The PIN replaces the room's password, so only moderators may request it.
-func (t *membership) sendCallIn(ctx context.Context, _ noFields) error {
+func (ms *membership) sendCallIn(ctx context.Context, _ noFields) error {
 	var f dialInFields
-	if d := t.s.d; d.env.Telephone != "" {
+	if srv := ms.handler.server; srv.env.Telephone != "" {
 		var err error
-		if f, err = d.loadDialIn(ctx, t.room.ID); err != nil {
+		if f, err = srv.loadDialIn(ctx, ms.room.ID); err != nil {
 			return err
 		}
 	}
-	return t.s.send(nsModeration, "call_in_info", callInDoc{f.CallIn})
+	return ms.handler.send(nsModeration, "call_in_info", callInDoc{f.CallIn})
 }

@@ -43,7 +43,7 @@ type mailNotice struct {
 func (n mailNotice) invites() bool { return n.kind == invitationNotice || n.kind == updateNotice }
 
 // notifyOfChange notifies the invitees if an event or an instance has changed in a way that their mails show.
-func (d *server) notifyOfChange(r *request, was, m persist.Meeting) {
+func (srv *server) notifyOfChange(r *request, was, m persist.Meeting) {
 	n := mailNotice{kind: updateNotice, event: m, to: m.Attendees}
 	samePassword := was.Room.Spec.Secrets[bridge.Speaker] == m.Room.Spec.Secrets[bridge.Speaker]
 	switch {
@@ -57,68 +57,68 @@ func (d *server) notifyOfChange(r *request, was, m persist.Meeting) {
 		was.Sequence = m.Sequence
 		n.dropped = &was
 	}
-	d.notify(r, n)
+	srv.notify(r, n)
 }
 
 // notifyOfDeletion sends the cancellation of a deleted event.
-func (d *server) notifyOfDeletion(r *request, m persist.Meeting) {
+func (srv *server) notifyOfDeletion(r *request, m persist.Meeting) {
 	m.Sequence++
-	d.notify(r, mailNotice{kind: cancellationNotice, event: m, to: m.Attendees})
+	srv.notify(r, mailNotice{kind: cancellationNotice, event: m, to: m.Attendees})
 }
 
 // notify sends a notice about a change that stands even if the mail fails.
-func (d *server) notify(r *request, n mailNotice) {
-	_ = d.sendNotice(r, n) // sendNotice has logged the error
+func (srv *server) notify(r *request, n mailNotice) {
+	_ = srv.sendNotice(r, n) // sendNotice has logged the error
 }
 
 // sendNotice sends one mail to each recipient that has a trusted address. It logs and returns the first error.
-func (d *server) sendNotice(r *request, n mailNotice) error {
+func (srv *server) sendNotice(r *request, n mailNotice) error {
 	if suppress, err := strconv.ParseBool(r.URL.Query().Get("suppress_email_notification")); err == nil && suppress || len(n.to) == 0 {
 		return nil
 	}
-	if d.env.Mail == nil {
+	if srv.env.Mail == nil {
 		if n.kind == invitationNotice {
-			d.env.Log.Warn("invitation mail not sent: no mail server is configured; set mail.server", "event", n.event.ID)
+			srv.env.Log.Warn("invitation mail not sent: no mail server is configured; set mail.server", "event", n.event.ID)
 		}
 		return nil
 	}
 	// The change is stored, so its mails are queued even if the client disconnects.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx()), time.Minute)
 	defer cancel()
-	mails, err := d.buildMails(ctx, r, n)
+	mails, err := srv.buildMails(ctx, r, n)
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, mailTimeout)
 		defer cancel()
-		err = cmp.Or(d.env.Mail.Post(ctx, mails)...)
+		err = cmp.Or(srv.env.Mail.Post(ctx, mails)...)
 	}
 	if err != nil {
 		// The cause may quote an address.
-		d.env.Log.Warn("could not send mail about an event", "event", n.event.ID, "reason", bridge.MessageOf(err))
+		srv.env.Log.Warn("could not send mail about an event", "event", n.event.ID, "reason", bridge.MessageOf(err))
 	}
 	return err
 }
 
 // buildMails returns the mails of a notice. Each names only the organizer and its recipient, who may be a guest
 // without access to the list of invitees.
-func (d *server) buildMails(ctx context.Context, r *request, n mailNotice) (mails []persist.Mail, err error) {
+func (srv *server) buildMails(ctx context.Context, r *request, n mailNotice) (mails []persist.Mail, err error) {
 	organizer := contactOf(r.me)
-	entry, err := d.calendarEntry(ctx, n, organizer)
+	entry, err := srv.calendarEntry(ctx, n, organizer)
 	if err != nil {
 		return nil, err
 	}
-	dialIn, err := d.dialInText(ctx, n)
+	dialIn, err := srv.dialInText(ctx, n)
 	if err != nil {
 		return nil, err
 	}
 	for _, a := range n.to {
-		to, err := d.recipientOf(ctx, a)
+		to, err := srv.recipientOf(ctx, a)
 		if err != nil {
 			return nil, err
 		}
 		if !isMailAddress(to.Mail) {
 			continue
 		}
-		link, err := d.joinLink(ctx, r, n, a, to.Mail)
+		link, err := srv.joinLink(ctx, r, n, a, to.Mail)
 		if err != nil {
 			return nil, err
 		}
@@ -143,11 +143,11 @@ func contactOf(a persist.Account) persist.Contact {
 	return c
 }
 
-func (d *server) recipientOf(ctx context.Context, a persist.Attendee) (persist.Contact, error) {
+func (srv *server) recipientOf(ctx context.Context, a persist.Attendee) (persist.Contact, error) {
 	if a.Account.IsZero() {
 		return a.Contact, nil
 	}
-	account, err := d.env.Store.Accounts().Get(ctx, a.Account)
+	account, err := srv.env.Store.Accounts().Get(ctx, a.Account)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return persist.Contact{}, nil
 	}
@@ -156,18 +156,18 @@ func (d *server) recipientOf(ctx context.Context, a persist.Attendee) (persist.C
 
 // joinLink returns the link in a recipient's mail, or "" if there is none. Users get the web frontend's page of the
 // room, if its address is known. All others get an invite of their own.
-func (d *server) joinLink(ctx context.Context, r *request, n mailNotice, a persist.Attendee, address string) (string, error) {
-	base := d.env.Outside.Page(r.Request)
-	if frontend, err := url.Parse(d.cfg.FrontendURL); err == nil && d.cfg.FrontendURL != "" {
+func (srv *server) joinLink(ctx context.Context, r *request, n mailNotice, a persist.Attendee, address string) (string, error) {
+	base := srv.env.Outside.Page(r.Request)
+	if frontend, err := url.Parse(srv.cfg.FrontendURL); err == nil && srv.cfg.FrontendURL != "" {
 		base = frontend
 	}
 	switch {
 	case base == nil || !n.invites():
 		return "", nil
-	case d.cfg.FrontendURL != "" && !a.Account.IsZero():
+	case srv.cfg.FrontendURL != "" && !a.Account.IsZero():
 		return base.JoinPath("room", RoomUUID(n.event.Room.Spec.ID)).String(), nil
 	}
-	code, err := d.mailedInvite(ctx, n, address)
+	code, err := srv.mailedInvite(ctx, n, address)
 	if err != nil || code.IsZero() {
 		return "", err
 	}
@@ -176,14 +176,14 @@ func (d *server) joinLink(ctx context.Context, r *request, n mailNotice, a persi
 
 // mailedInvite returns the code of a recipient's invite, which it creates if necessary. The code is zero if the owner
 // has revoked the invite, which only a new invitation renews, and in an update that exceeds the limit of invites.
-func (d *server) mailedInvite(ctx context.Context, n mailNotice, address string) (persist.InviteCode, error) {
-	m, now, invites := n.event, time.Now(), d.env.Store.Invites()
-	code := mailed.Code(d.env.IDs, m.Room.Spec.ID, address)
+func (srv *server) mailedInvite(ctx context.Context, n mailNotice, address string) (persist.InviteCode, error) {
+	m, now, invites := n.event, time.Now(), srv.env.Store.Invites()
+	code := mailed.Code(srv.env.IDs, m.Room.Spec.ID, address)
 	expires := now.AddDate(100, 0, 0) // W offers the first invite without an expiry as the link for all guests
 	i, err := invites.Get(ctx, code)
 	switch {
 	case bridge.CodeOf(err) == bridge.NotFound:
-		if err := d.checkInviteLimit(ctx, m.Room.Spec.ID); err != nil {
+		if err := srv.checkInviteLimit(ctx, m.Room.Spec.ID); err != nil {
 			if n.kind == updateNotice && bridge.CodeOf(err) == bridge.TooMany {
 				err = nil
 			}
@@ -258,7 +258,7 @@ const maxChangedDescriptions = 32 << 10
 
 // calendarEntry returns the calendar entry of a notice, without a recipient. It returns nil for a time-independent
 // event.
-func (d *server) calendarEntry(ctx context.Context, n mailNotice, organizer persist.Contact) (*ical.Event, error) {
+func (srv *server) calendarEntry(ctx context.Context, n mailNotice, organizer persist.Contact) (*ical.Event, error) {
 	m, method := n.event, ical.Request
 	if n.dropped != nil {
 		m = *n.dropped
@@ -269,40 +269,40 @@ func (d *server) calendarEntry(ctx context.Context, n mailNotice, organizer pers
 	if !n.invites() || n.dropped != nil {
 		method = ical.Cancel
 	}
-	if from, ok := d.env.Mail.(persist.Addressed); ok && organizer.Mail == "" {
+	if from, ok := srv.env.Mail.(persist.Addressed); ok && organizer.Mail == "" {
 		organizer.Mail = from.Address().Mail // calendars refuse an invitation without an organizer
 	}
 	e := entryOf(m, organizer)
 	e.Method, e.Uninvited = method, n.kind == removalNotice
 	if !m.Series.IsZero() {
-		whole, err := d.env.Store.Meetings().Get(ctx, m.Series, persist.AccountID{})
+		whole, err := srv.env.Store.Meetings().Get(ctx, m.Series, persist.AccountID{})
 		e.Instance = instanceOf(whole.Meeting, m.Occurrence)
 		return &e, err
 	}
 	if len(m.Recurrence) == 0 || method == ical.Cancel {
 		return &e, nil
 	}
-	s, err := d.loadRecurring(ctx, m)
+	r, err := srv.loadRecurring(ctx, m)
 	if err == nil {
-		s.addInstances(&e, organizer)
+		r.addInstances(&e, organizer)
 	}
 	return &e, err
 }
 
 // addInstances adds the patterns and the exceptions of a series to its calendar entry.
-func (s recurring) addInstances(e *ical.Event, organizer persist.Contact) {
+func (r recurring) addInstances(e *ical.Event, organizer persist.Contact) {
 	var cancelled []time.Time
-	for _, x := range s.exceptions {
+	for _, x := range r.exceptions {
 		if x.Cancelled {
 			cancelled = append(cancelled, x.Occurrence)
 			continue
 		}
-		changed := entryOf(s.instanceWith(x.Occurrence, x), organizer)
-		changed.Instance = instanceOf(s.Meeting, x.Occurrence)
-		changed.Description = truncate(changed.Description, maxChangedDescriptions/len(s.exceptions))
+		changed := entryOf(r.instanceWith(x.Occurrence, x), organizer)
+		changed.Instance = instanceOf(r.Meeting, x.Occurrence)
+		changed.Description = truncate(changed.Description, maxChangedDescriptions/len(r.exceptions))
 		e.Changed = append(e.Changed, changed)
 	}
-	e.Recurrence = s.schedule.Properties(cancelled)
+	e.Recurrence = r.schedule.Properties(cancelled)
 }
 
 func instanceOf(whole persist.Meeting, start time.Time) ical.Instance {

@@ -26,8 +26,8 @@ var mediaActions = map[string]handler{
 }
 
 // sdpAnswer handles sdp_answer.
-func (t *membership) sdpAnswer(ctx context.Context, q sdpCommand) error {
-	sub := t.subscriptions[sessionKey{q.Target, q.Sort}]
+func (ms *membership) sdpAnswer(ctx context.Context, q sdpCommand) error {
+	sub := ms.subscriptions[sessionKey{q.Target, q.Sort}]
 	if sub == nil {
 		return refuse("handle_sdp_answer")
 	}
@@ -35,21 +35,21 @@ func (t *membership) sdpAnswer(ctx context.Context, q sdpCommand) error {
 }
 
 // sdpCandidate handles sdp_candidate.
-func (t *membership) sdpCandidate(ctx context.Context, q candidate) error {
+func (ms *membership) sdpCandidate(ctx context.Context, q candidate) error {
 	text := *q.Candidate.Text
 	if len(text) > dialects.MaxCandidate || text != "" && !strings.HasPrefix(strings.TrimPrefix(text, "a="), "candidate:") {
 		return refuse("invalid_candidate")
 	}
 	c := bridge.Candidate{Text: text, Index: *q.Candidate.Index}
-	if !t.addCandidate(ctx, q.session, c) {
+	if !ms.addCandidate(ctx, q.session, c) {
 		return refuse("invalid_candidate")
 	}
 	return nil
 }
 
 // endOfCandidates handles sdp_end_of_candidates.
-func (t *membership) endOfCandidates(ctx context.Context, q session) error {
-	if !t.addCandidate(ctx, q, bridge.Candidate{Index: -1}) {
+func (ms *membership) endOfCandidates(ctx context.Context, q session) error {
+	if !ms.addCandidate(ctx, q, bridge.Candidate{Index: -1}) {
 		return refuse("invalid_end_of_candidates")
 	}
 	return nil
@@ -57,23 +57,23 @@ func (t *membership) endOfCandidates(ctx context.Context, q session) error {
 
 // addCandidate passes an ICE candidate to its peer connection, and reports whether it was accepted. Candidates for
 // a queued publication are buffered, because the server has caused that delay (PROTOCOL.md 13.1).
-func (t *membership) addCandidate(ctx context.Context, q session, c bridge.Candidate) bool {
+func (ms *membership) addCandidate(ctx context.Context, q session, c bridge.Candidate) bool {
 	var peer bridge.Peer
-	if q.Target == t.me.info().ID {
-		p := t.publications[q.Sort]
+	if q.Target == ms.me.info().ID {
+		p := ms.publications[q.Sort]
 		if p == nil {
 			return false
 		}
-		if p.peer == nil || t.queue.waits(p.key()) {
+		if p.peer == nil || ms.queue.waits(p.key()) {
 			if len(p.early) < maxEarly {
 				p.early = append(p.early, c)
 			} else {
-				t.s.c.Refused() // only counted: the server has caused the delay (PROTOCOL.md 8.5)
+				ms.handler.conn.Refused() // only counted: the server has caused the delay (PROTOCOL.md 8.5)
 			}
 			return true
 		}
 		peer = p.peer
-	} else if sub := t.subscriptions[sessionKey{q.Target, q.Sort}]; sub != nil {
+	} else if sub := ms.subscriptions[sessionKey{q.Target, q.Sort}]; sub != nil {
 		peer = sub.peer
 	}
 	if peer == nil {
@@ -81,7 +81,7 @@ func (t *membership) addCandidate(ctx context.Context, q session, c bridge.Candi
 	}
 	err := peer.AddCandidate(ctx, c)
 	if err != nil {
-		t.s.c.Log.Debug("could not add ICE candidate", "peer", peer.ID(), "err", err)
+		ms.log().Debug("could not add ICE candidate", "peer", peer.ID(), "err", err)
 	}
 	return bridge.CodeOf(err) != bridge.BadRequest
 }
@@ -91,87 +91,87 @@ const topicMute = Name + "/mute"
 
 // moderatorMute handles moderator_mute (PROTOCOL.md 8.5). The room applies a forced mute and lifts it immediately,
 // because k3k clients expect that the muted participant can unmute.
-func (t *membership) moderatorMute(ctx context.Context, q moderatorMute) error {
-	if !t.me.info().Can.Has(bridge.MutingOthers) {
+func (ms *membership) moderatorMute(ctx context.Context, q moderatorMute) error {
+	if !ms.me.info().Can.Has(bridge.MutingOthers) {
 		return refuse(permissionError)
 	}
 	for _, id := range *q.Targets {
-		m := t.member(id)
+		m := ms.member(id)
 		if m == nil {
 			continue
 		}
-		if err := t.mute(ctx, m, *q.Force); err != nil && bridge.CodeOf(err) != bridge.NotFound {
+		if err := ms.mute(ctx, m, *q.Force); err != nil && bridge.CodeOf(err) != bridge.NotFound {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *membership) mute(ctx context.Context, m *member, force bool) error {
+func (ms *membership) mute(ctx context.Context, m *member, force bool) error {
 	one := []bridge.ParticipantID{m.info().ID}
 	if force {
 		for _, off := range []bool{false, true} {
-			if err := t.session.Do(ctx, bridge.Mute{Targets: one, Track: bridge.Audio, Force: !off, Off: off}); err != nil {
+			if err := ms.session.Do(ctx, bridge.Mute{Targets: one, Track: bridge.Audio, Force: !off, Off: off}); err != nil {
 				return err
 			}
 		}
 	}
 	if m.info().Dialect != Name {
-		return t.session.Do(ctx, bridge.Mute{Targets: one, Track: bridge.Audio})
+		return ms.session.Do(ctx, bridge.Mute{Targets: one, Track: bridge.Audio})
 	}
-	data, err := encode(muteDoc{Issuer: t.me.info().ID, Force: force})
+	data, err := encode(muteDoc{Issuer: ms.me.info().ID, Force: force})
 	if err != nil {
 		return err
 	}
-	return t.session.Do(ctx, bridge.Send{To: m.info().ID, Topic: topicMute, Data: data})
+	return ms.session.Do(ctx, bridge.Send{To: m.info().ID, Topic: topicMute, Data: data})
 }
 
 // onMuteAsked forwards a mute request from another dialect. The protocol has no such request for video.
-func (t *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
+func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
 	if e.Track != bridge.Audio {
 		return nil
 	}
-	return t.s.send(nsMedia, "request_mute", muteDoc{Issuer: e.By})
+	return ms.handler.send(nsMedia, "request_mute", muteDoc{Issuer: e.By})
 }
 
 // onForceMuted sends a forced request_mute when the room has force-muted the client. It sends nothing if the
 // moderator is a k3k client, which sends its own request.
-func (t *membership) onForceMuted(e bridge.PublicationChanged) error {
-	p := t.publications[sessionTypeOf(e.Pub.Source)]
-	if p == nil || p.pub != e.Pub.ID || e.Pub.Audio != bridge.ForceMuted || e.By == t.me.info().ID {
+func (ms *membership) onForceMuted(e bridge.PublicationChanged) error {
+	p := ms.publications[sessionTypeOf(e.Pub.Source)]
+	if p == nil || p.pub != e.Pub.ID || e.Pub.Audio != bridge.ForceMuted || e.By == ms.me.info().ID {
 		return nil
 	}
-	if by := t.members[e.By]; by != nil && by.info().Dialect == Name {
+	if by := ms.members[e.By]; by != nil && by.info().Dialect == Name {
 		return nil
 	}
-	return t.s.send(nsMedia, "request_mute", muteDoc{Issuer: e.By, Force: true})
+	return ms.handler.send(nsMedia, "request_mute", muteDoc{Issuer: e.By, Force: true})
 }
 
 // grantPresenter handles grant_presenter_role.
-func (t *membership) grantPresenter(ctx context.Context, q presenters) error {
-	return t.permit(ctx, *q.IDs, func(m *member) (bridge.Permit, bool) {
+func (ms *membership) grantPresenter(ctx context.Context, q presenters) error {
+	return ms.permit(ctx, *q.IDs, func(m *member) (bridge.Permit, bool) {
 		return bridge.Permit{Target: m.info().ID, Add: bridge.PublishScreen}, !m.isPresenter()
 	})
 }
 
 // revokePresenter handles revoke_presenter_role. Moderators can always share their screen.
-func (t *membership) revokePresenter(ctx context.Context, q presenters) error {
-	return t.permit(ctx, *q.IDs, func(m *member) (bridge.Permit, bool) {
+func (ms *membership) revokePresenter(ctx context.Context, q presenters) error {
+	return ms.permit(ctx, *q.IDs, func(m *member) (bridge.Permit, bool) {
 		return bridge.Permit{Target: m.info().ID, Remove: bridge.PublishScreen}, m.isPresenter() && !m.isModerator()
 	})
 }
 
-func (t *membership) permit(ctx context.Context, ids []bridge.ParticipantID, change func(*member) (bridge.Permit, bool)) error {
-	if !t.me.info().Can.Has(bridge.Managing) {
+func (ms *membership) permit(ctx context.Context, ids []bridge.ParticipantID, change func(*member) (bridge.Permit, bool)) error {
+	if !ms.me.info().Can.Has(bridge.Managing) {
 		return refuse(permissionError)
 	}
 	for _, id := range ids {
-		m := t.member(id)
+		m := ms.member(id)
 		if m == nil {
 			continue
 		}
 		if c, news := change(m); news {
-			if err := t.session.Do(ctx, c); err != nil && bridge.CodeOf(err) != bridge.NotFound {
+			if err := ms.session.Do(ctx, c); err != nil && bridge.CodeOf(err) != bridge.NotFound {
 				return err
 			}
 		}

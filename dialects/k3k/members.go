@@ -193,8 +193,8 @@ func (f *focus) head() (id bridge.ParticipantID, news bool) {
 }
 
 // sendFocus sends focus_update if the focus has changed.
-func (t *membership) sendFocus() error {
-	id, news := t.focus.head()
+func (ms *membership) sendFocus() error {
+	id, news := ms.focus.head()
 	if !news {
 		return nil
 	}
@@ -202,5 +202,5 @@ func (t *membership) sendFocus() error {
 	if id.IsZero() {
 		d.Focus = nil
 	}
-	return t.s.send(nsMedia, "focus_update", d)
+	return ms.handler.send(nsMedia, "focus_update", d)
 }

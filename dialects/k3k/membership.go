@@ -2,6 +2,7 @@ package k3k
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 
 // membership is the state of a client in a room.
 type membership struct {
-	s        *connHandler
+	handler  *connHandler
 	session  *bridge.Session
 	room     bridge.Info // as last sent to the client
 	sentInfo roomInfoDoc // the last room_info
@@ -39,27 +40,29 @@ type membership struct {
 	markers notice.Markers
 }
 
+func (ms *membership) log() *slog.Logger { return ms.handler.conn.Log }
+
 // A peerOwner handles the events of a peer connection. It is a publication or a subscription.
 type peerOwner interface {
 	onState(ctx context.Context, s bridge.PeerState) error
 	onTrack(ctx context.Context, e bridge.PeerTrack) error
 }
 
-func newMembership(ctx context.Context, s *connHandler, session *bridge.Session, at bridge.Snapshot) (*membership, error) {
-	t := &membership{
-		s: s, session: session, room: at.Room, me: newMember(at.Self),
+func newMembership(ctx context.Context, h *connHandler, session *bridge.Session, at bridge.Snapshot) (*membership, error) {
+	ms := &membership{
+		handler: h, session: session, room: at.Room, me: newMember(at.Self),
 		members:       map[bridge.ParticipantID]*member{},
 		owners:        map[bridge.PublicationID]*member{},
 		pending:       map[bridge.ParticipantID]*pendingMember{},
-		queue:         &queue{after: s.c.After, unpaced: s.modern},
+		queue:         &queue{after: h.conn.After, unpaced: h.modern},
 		peers:         map[bridge.PeerID]peerOwner{},
 		publications:  map[sessionType]*publication{},
 		subscriptions: map[sessionKey]*subscription{},
 		breakout:      breakoutView{shown: at.Self.Shows.Has(bridge.ShowsBreakouts)},
 	}
-	t.queue.urgent = t.urgentSessions
+	ms.queue.urgent = ms.urgentSessions
 	var err error
-	t.meeting, err = s.d.meetingOf(ctx, at.Room.ID)
+	ms.meeting, err = h.server.meetingOf(ctx, at.Room.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -69,61 +72,61 @@ func newMembership(ctx context.Context, s *connHandler, session *bridge.Session,
 		switch {
 		case p.Kind.Hidden():
 		case awaitsName(p, ago):
-			t.addPending(p, ago)
+			ms.addPending(p, ago)
 		default:
-			t.addMember(newMember(p))
+			ms.addMember(newMember(p))
 		}
 	}
 	for _, p := range at.Publications {
-		if m := t.findMember(p.Owner); m != nil {
+		if m := ms.findMember(p.Owner); m != nil {
 			m.putStream(p)
-			t.owners[p.ID] = m
+			ms.owners[p.ID] = m
 		}
 	}
 	for _, d := range at.Docs {
-		t.loadDoc(d)
+		ms.loadDoc(d)
 	}
-	t.notices.Attach(s.c, session, at, t.showNotice)
+	ms.notices.Attach(h.conn, session, at, ms.showNotice)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // release the rest of the snapshot
-	return t, nil
+	return ms, nil
 }
 
-func (t *membership) addMember(m *member) {
-	t.members[m.info().ID] = m
-	t.order = append(t.order, m)
+func (ms *membership) addMember(m *member) {
+	ms.members[m.info().ID] = m
+	ms.order = append(ms.order, m)
 	if m.talking {
-		t.focus.start(m.info().ID)
+		ms.focus.start(m.info().ID)
 	}
 }
 
 // sendJoinSuccess sends join_success. A paced client gets at most one unmuted media session in it, and the
 // announcements of the others are queued (PROTOCOL.md 13.1).
-func (t *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) error {
-	waiting := t.announceFirst()
-	if err := t.s.send(nsControl, "join_success", t.buildJoinSuccess(at)); err != nil {
+func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) error {
+	waiting := ms.announceFirst()
+	if err := ms.handler.send(nsControl, "join_success", ms.buildJoinSuccess(at)); err != nil {
 		return err
 	}
-	if err := t.sendRoomInfo(); err != nil {
+	if err := ms.sendRoomInfo(); err != nil {
 		return err
 	}
 	for _, k := range waiting {
-		if err := t.announce(ctx, t.members[k.who], k.sort); err != nil {
+		if err := ms.announce(ctx, ms.members[k.who], k.sort); err != nil {
 			return err
 		}
 	}
-	return t.sendFocus()
+	return ms.sendFocus()
 }
 
 // announceFirst marks the media sessions of join_success as announced, and returns the others.
-func (t *membership) announceFirst() (others []sessionKey) {
-	keys := t.urgentSessions()
-	for _, m := range t.order {
+func (ms *membership) announceFirst() (others []sessionKey) {
+	keys := ms.urgentSessions()
+	for _, m := range ms.order {
 		for _, sort := range sessionTypes() {
 			keys = append(keys, sessionKey{m.info().ID, sort})
 		}
 	}
 	for _, k := range keys {
-		m := t.members[k.who]
+		m := ms.members[k.who]
 		if m == nil {
 			continue
 		}
@@ -132,10 +135,10 @@ func (t *membership) announceFirst() (others []sessionKey) {
 		case !ok || m.announced[k.sort] == state:
 		case state.muted():
 			m.setAnnounced(k.sort, state)
-		case t.queue.current == nil:
+		case ms.queue.current == nil:
 			m.setAnnounced(k.sort, state)
-			t.queue.occupy(k, subscribeTime)
-			t.expectSubscribe(k)
+			ms.queue.occupy(k, subscribeTime)
+			ms.expectSubscribe(k)
 		default:
 			others = append(others, k)
 		}
@@ -145,47 +148,47 @@ func (t *membership) announceFirst() (others []sessionKey) {
 
 // urgentSessions returns the media sessions that are negotiated first: the client's own, and then those of the
 // participants who are talking.
-func (t *membership) urgentSessions() []sessionKey {
-	keys := []sessionKey{{t.me.info().ID, camera}, {t.me.info().ID, screen}}
-	for _, id := range t.focus.talking {
+func (ms *membership) urgentSessions() []sessionKey {
+	keys := []sessionKey{{ms.me.info().ID, camera}, {ms.me.info().ID, screen}}
+	for _, id := range ms.focus.talking {
 		keys = append(keys, sessionKey{id, camera})
 	}
 	return keys
 }
 
 // buildJoinSuccess returns the payload of join_success (PROTOCOL.md 7.4).
-func (t *membership) buildJoinSuccess(at bridge.Snapshot) joinSuccess {
+func (ms *membership) buildJoinSuccess(at bridge.Snapshot) joinSuccess {
 	j := joinSuccess{
-		ID: t.me.info().ID, DisplayName: t.me.info().Name, AvatarURL: t.me.info().Avatar, Role: t.me.role(),
-		ClosesAt: stampOrNil(t.room.Ends), Tariff: t.s.d.tariff(t.room), IsRoomOwner: t.me.isOwner(), EventInfo: t.meeting,
-		Chat: t.chatState(at), Media: mediaDoc{IsPresenter: t.me.isPresenter()},
-		Moderation: moderationDoc{RaiseHands: !t.room.NoHands},
-		Timer:      t.timer.doc(), Polls: t.poll.doc(), Participants: []person{}, Recording: t.recordingState(),
+		ID: ms.me.info().ID, DisplayName: ms.me.info().Name, AvatarURL: ms.me.info().Avatar, Role: ms.me.role(),
+		ClosesAt: stampOrNil(ms.room.Ends), Tariff: ms.handler.server.tariff(ms.room), IsRoomOwner: ms.me.isOwner(), EventInfo: ms.meeting,
+		Chat: ms.chatState(at), Media: mediaDoc{IsPresenter: ms.me.isPresenter()},
+		Moderation: moderationDoc{RaiseHands: !ms.room.NoHands},
+		Timer:      ms.timer.doc(), Polls: ms.poll.doc(), Participants: []person{}, Recording: ms.recordingState(),
 	}
-	if t.me.isModerator() {
+	if ms.me.isModerator() {
 		waiting := []person{}
 		for _, p := range at.Knocking {
 			d := person{ID: p.ID, Control: newMember(p).control(), Waiting: "waiting"}
 			waiting = append(waiting, d)
 		}
-		j.Moderation.WaitingRoom, j.Moderation.Waiting = &t.room.WaitingRoom, &waiting
+		j.Moderation.WaitingRoom, j.Moderation.Waiting = &ms.room.WaitingRoom, &waiting
 	}
-	for _, m := range t.order {
-		d := t.joinedPerson(m)
-		if t.timer != nil && t.timer.Ready[m.info().ID.String()] {
+	for _, m := range ms.order {
+		d := ms.joinedPerson(m)
+		if ms.timer != nil && ms.timer.Ready[m.info().ID.String()] {
 			d.Timer = &readyDoc{true}
 		}
 		j.Participants = append(j.Participants, d)
 	}
-	j.Participants = append(j.Participants, t.departed(at)...)
-	t.addBreakoutState(&j, at)
+	j.Participants = append(j.Participants, ms.departed(at)...)
+	ms.addBreakoutState(&j, at)
 	return j
 }
 
 // departed returns the participants who have left (PROTOCOL.md 7.4). Clients look up the authors of the chat
 // history in this list, so it includes authors that the room no longer stores.
-func (t *membership) departed(at bridge.Snapshot) (all []person) {
-	known := map[bridge.ParticipantID]bool{t.me.info().ID: true}
+func (ms *membership) departed(at bridge.Snapshot) (all []person) {
+	known := map[bridge.ParticipantID]bool{ms.me.info().ID: true}
 	for _, p := range at.Participants {
 		known[p.ID] = true
 	}
@@ -209,7 +212,7 @@ func (t *membership) departed(at bridge.Snapshot) (all []person) {
 }
 
 // person returns the wire object of a participant for an update message.
-func (t *membership) person(m *member) person {
+func (ms *membership) person(m *member) person {
 	d := person{ID: m.info().ID, Control: m.control(), Media: &mediaDoc{IsPresenter: m.isPresenter()}, Recording: m.consent()}
 	d.Media.Video, d.Media.Screen = m.announced[camera].doc(), m.announced[screen].doc()
 	return d
@@ -217,11 +220,11 @@ func (t *membership) person(m *member) person {
 
 // joinedPerson returns the wire object for a participant's first announcement. It adds the groups that the
 // participant shares with the client (PROTOCOL.md 7.1).
-func (t *membership) joinedPerson(m *member) person {
-	d := t.person(m)
+func (ms *membership) joinedPerson(m *member) person {
+	d := ms.person(m)
 	if d.Control.Kind == kindUser {
 		d.Chat = &groupsDoc{Groups: []string{}}
-		mine := t.me.groups()
+		mine := ms.me.groups()
 		for _, g := range m.groups() {
 			if slices.Contains(mine, g) {
 				d.Chat.Groups = append(d.Chat.Groups, g)
@@ -232,47 +235,47 @@ func (t *membership) joinedPerson(m *member) person {
 }
 
 // sendUpdate sends the current state of a participant.
-func (t *membership) sendUpdate(m *member) error {
-	return t.s.send(nsControl, "update", t.person(m))
+func (ms *membership) sendUpdate(m *member) error {
+	return ms.handler.send(nsControl, "update", ms.person(m))
 }
 
 // connect opens a peer connection whose events go to p.
-func (t *membership) connect(ctx context.Context, p peerOwner, o bridge.PeerOptions) (bridge.Peer, error) {
-	peer, err := t.session.Connect(ctx, o)
+func (ms *membership) connect(ctx context.Context, p peerOwner, o bridge.PeerOptions) (bridge.Peer, error) {
+	peer, err := ms.session.Connect(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	t.peers[peer.ID()] = p
+	ms.peers[peer.ID()] = p
 	return peer, nil
 }
 
 // disconnect closes a peer connection. It does nothing if p is nil.
-func (t *membership) disconnect(p bridge.Peer) {
+func (ms *membership) disconnect(p bridge.Peer) {
 	if p == nil {
 		return
 	}
-	delete(t.peers, p.ID())
+	delete(ms.peers, p.ID())
 	if err := p.Close(); err != nil {
-		t.s.c.Log.Debug("could not close peer connection", "peer", p.ID(), "err", err)
+		ms.log().Debug("could not close peer connection", "peer", p.ID(), "err", err)
 	}
 }
 
 // end closes all peer connections and cancels all timers. The room itself unpublishes the streams.
-func (t *membership) end() {
-	t.queue.stop()
-	for _, p := range t.publications {
+func (ms *membership) end() {
+	ms.queue.stop()
+	for _, p := range ms.publications {
 		p.stopReminder()
-		t.disconnect(p.peer)
+		ms.disconnect(p.peer)
 	}
-	for _, s := range t.subscriptions {
+	for _, s := range ms.subscriptions {
 		s.stopReminder()
-		t.disconnect(s.peer)
+		ms.disconnect(s.peer)
 	}
-	for _, h := range t.pending {
+	for _, h := range ms.pending {
 		h.cancel()
 	}
-	t.timer.stop()
-	t.poll.stop()
+	ms.timer.stop()
+	ms.poll.stop()
 }
 
 // offerTime is the timeout for creating or applying an SDP.

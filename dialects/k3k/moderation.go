@@ -34,46 +34,46 @@ var moderationActions = map[string]handler{
 // moderatorOnly returns a handler that calls f for moderators and ignores other clients.
 func moderatorOnly[T command](f func(*membership, context.Context, T) error) handler {
 	do := decoded(f)
-	return func(t *membership, ctx context.Context, payload json.RawMessage) error {
-		if !t.me.isModerator() {
+	return func(ms *membership, ctx context.Context, payload json.RawMessage) error {
+		if !ms.me.isModerator() {
 			return nil
 		}
-		return do(t, ctx, payload)
+		return do(ms, ctx, payload)
 	}
 }
 
 func runCommand(c bridge.Command) func(*membership, context.Context, noFields) error {
-	return func(t *membership, ctx context.Context, _ noFields) error { return t.session.Do(ctx, c) }
+	return func(ms *membership, ctx context.Context, _ noFields) error { return ms.session.Do(ctx, c) }
 }
 
-func (t *membership) kick(ctx context.Context, q target) error {
-	return t.session.Do(ctx, bridge.Kick{Target: q.Target})
+func (ms *membership) kick(ctx context.Context, q target) error {
+	return ms.session.Do(ctx, bridge.Kick{Target: q.Target})
 }
 
 // ban handles the ban action. The protocol refuses to ban guests, because they can rejoin under another name.
-func (t *membership) ban(ctx context.Context, q target) error {
-	m, err := t.memberOfMeeting(ctx, q.Target)
+func (ms *membership) ban(ctx context.Context, q target) error {
+	m, err := ms.memberOfMeeting(ctx, q.Target)
 	if m == nil {
 		return err
 	}
 	if m.info().User == "" {
 		return refuse("cannot_ban_guest")
 	}
-	return t.session.Do(ctx, bridge.Kick{Target: q.Target, Ban: true})
+	return ms.session.Do(ctx, bridge.Kick{Target: q.Target, Ban: true})
 }
 
-func (t *membership) accept(ctx context.Context, q target) error {
-	return t.session.Do(ctx, bridge.Admit{Target: q.Target, OK: true})
+func (ms *membership) accept(ctx context.Context, q target) error {
+	return ms.session.Do(ctx, bridge.Admit{Target: q.Target, OK: true})
 }
 
 // sendToWaiting handles send_to_waiting_room, which also enables the waiting room.
-func (t *membership) sendToWaiting(ctx context.Context, q target) error {
-	if m, err := t.memberOfMeeting(ctx, q.Target); m == nil {
+func (ms *membership) sendToWaiting(ctx context.Context, q target) error {
+	if m, err := ms.memberOfMeeting(ctx, q.Target); m == nil {
 		return err
 	} else if m.isOwner() {
 		return refuse("cannot_send_room_owner_to_waiting_room")
 	}
-	return t.session.Do(ctx, bridge.SendToWaiting{Target: q.Target})
+	return ms.session.Do(ctx, bridge.SendToWaiting{Target: q.Target})
 }
 
 // Topics of the data messages that k3k connections send each other through the room.
@@ -83,43 +83,43 @@ const (
 )
 
 // changeName handles change_display_name. No other dialect has this feature, so only k3k guests can be renamed.
-func (t *membership) changeName(ctx context.Context, q rename) error {
+func (ms *membership) changeName(ctx context.Context, q rename) error {
 	name := strings.Join(strings.Fields(*q.Name), " ")
-	m := t.member(q.Target)
+	m := ms.member(q.Target)
 	switch {
-	case m == nil || !t.me.info().Can.Has(bridge.Managing):
+	case m == nil || !ms.me.info().Can.Has(bridge.Managing):
 		return nil
 	case m.info().User != "" || m.info().Dialect != Name:
 		return refuse("cannot_change_name_of_registered_users")
 	case name == "" || len(name) > longestName:
 		return refuse("invalid_display_name")
 	}
-	return t.session.Do(ctx, bridge.Send{To: q.Target, Topic: topicName, Data: []byte(name)})
+	return ms.session.Do(ctx, bridge.Send{To: q.Target, Topic: topicName, Data: []byte(name)})
 }
 
 // debrief handles the debrief action: it enables the waiting room and removes the participants in scope. k3k
 // clients in the sender's room receive the reason; all other clients are kicked.
-func (t *membership) debrief(ctx context.Context, q debrief) error {
-	if err := t.session.Do(ctx, bridge.SetWaitingRoom{On: true}); err != nil {
+func (ms *membership) debrief(ctx context.Context, q debrief) error {
+	if err := ms.session.Do(ctx, bridge.SetWaitingRoom{On: true}); err != nil {
 		return err
 	}
-	if err := t.session.Do(ctx, bridge.Send{Topic: topicDebrief, Data: []byte(q.Scope)}); err != nil {
+	if err := ms.session.Do(ctx, bridge.Send{Topic: topicDebrief, Data: []byte(q.Scope)}); err != nil {
 		return err
 	}
-	elsewhere, err := t.membersElsewhere(ctx)
+	elsewhere, err := ms.membersElsewhere(ctx)
 	if err != nil {
 		return err
 	}
-	for _, m := range slices.Concat(t.order, elsewhere) {
-		if notified := m.info().Dialect == Name && t.members[m.info().ID] != nil; notified || !q.Scope.includes(m) {
+	for _, m := range slices.Concat(ms.order, elsewhere) {
+		if notified := m.info().Dialect == Name && ms.members[m.info().ID] != nil; notified || !q.Scope.includes(m) {
 			continue
 		}
-		err := t.session.Do(ctx, bridge.Kick{Target: m.info().ID})
+		err := ms.session.Do(ctx, bridge.Kick{Target: m.info().ID})
 		if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 			return err
 		}
 	}
-	return t.onDebrief(q.Scope, t.me.info().ID)
+	return ms.onDebrief(q.Scope, ms.me.info().ID)
 }
 
 // includes reports whether the scope includes a member.
@@ -134,12 +134,12 @@ func (k kickScope) includes(m *member) bool {
 }
 
 // onDebrief ends the client's session if it is in scope, and otherwise sends debriefing_started.
-func (t *membership) onDebrief(scope kickScope, by bridge.ParticipantID) error {
-	if !scope.includes(t.me) {
-		return t.s.send(nsModeration, "debriefing_started", issuedBy{by})
+func (ms *membership) onDebrief(scope kickScope, by bridge.ParticipantID) error {
+	if !scope.includes(ms.me) {
+		return ms.handler.send(nsModeration, "debriefing_started", issuedBy{by})
 	}
-	t.s.claims.Admitted = false
-	if err := t.s.send(nsModeration, "session_ended", issuedBy{by}); err != nil {
+	ms.handler.claims.Admitted = false
+	if err := ms.handler.send(nsModeration, "session_ended", issuedBy{by}); err != nil {
 		return err
 	}
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
@@ -147,12 +147,12 @@ func (t *membership) onDebrief(scope kickScope, by bridge.ParticipantID) error {
 
 // topics maps the topics of data messages between k3k connections to their handlers. Only moderators send them.
 var topics = map[string]func(*membership, context.Context, bridge.Data) error{
-	topicMute: func(t *membership, _ context.Context, e bridge.Data) error {
+	topicMute: func(ms *membership, _ context.Context, e bridge.Data) error {
 		var d muteDoc
 		if json.Unmarshal(e.Data, &d) != nil {
 			return nil
 		}
-		return t.s.send(nsMedia, "request_mute", muteDoc{Issuer: e.From, Force: d.Force})
+		return ms.handler.send(nsMedia, "request_mute", muteDoc{Issuer: e.From, Force: d.Force})
 	},
 	topicName: func(t *membership, ctx context.Context, e bridge.Data) error {
 		return t.session.Do(ctx, bridge.Rename{Name: string(e.Data)})
@@ -167,10 +167,10 @@ var topics = map[string]func(*membership, context.Context, bridge.Data) error{
 }
 
 // onData handles a data message from a k3k moderator, and ignores all others.
-func (t *membership) onData(ctx context.Context, e bridge.Data) error {
-	do, from := topics[e.Topic], t.member(e.From)
+func (ms *membership) onData(ctx context.Context, e bridge.Data) error {
+	do, from := topics[e.Topic], ms.member(e.From)
 	if do == nil || from == nil || from.info().Dialect != Name || !from.isModerator() {
 		return nil
 	}
-	return t.s.reportError(nsModeration, do(t, ctx, e))
+	return ms.handler.reportError(nsModeration, do(ms, ctx, e))
 }

@@ -23,45 +23,45 @@ func awaitsName(p bridge.Participant, ago time.Duration) bool {
 }
 
 // addPending delays the announcement of a participant for the rest of nameTime.
-func (t *membership) addPending(p bridge.Participant, ago time.Duration) {
-	t.pending[p.ID] = &pendingMember{newMember(p), t.s.c.After(nameTime-ago, func(ctx context.Context) error {
-		return t.announcePending(ctx, p.ID)
+func (ms *membership) addPending(p bridge.Participant, ago time.Duration) {
+	ms.pending[p.ID] = &pendingMember{newMember(p), ms.handler.conn.After(nameTime-ago, func(ctx context.Context) error {
+		return ms.announcePending(ctx, p.ID)
 	})}
 }
 
 // findMember returns an announced or pending member, or nil.
-func (t *membership) findMember(id bridge.ParticipantID) *member {
-	if h := t.pending[id]; h != nil {
+func (ms *membership) findMember(id bridge.ParticipantID) *member {
+	if h := ms.pending[id]; h != nil {
 		return h.member
 	}
-	return t.members[id]
+	return ms.members[id]
 }
 
 // removePending removes a pending member and returns it, or nil.
-func (t *membership) removePending(id bridge.ParticipantID) *member {
-	h := t.pending[id]
+func (ms *membership) removePending(id bridge.ParticipantID) *member {
+	h := ms.pending[id]
 	if h == nil {
 		return nil
 	}
 	h.cancel()
-	delete(t.pending, id)
+	delete(ms.pending, id)
 	return h.member
 }
 
 // announcePending announces a pending member and its streams.
-func (t *membership) announcePending(ctx context.Context, id bridge.ParticipantID) error {
-	m := t.removePending(id)
+func (ms *membership) announcePending(ctx context.Context, id bridge.ParticipantID) error {
+	m := ms.removePending(id)
 	if m == nil {
 		return nil
 	}
-	t.addMember(m)
-	if err := t.s.send(nsControl, "joined", t.joinedPerson(m)); err != nil {
+	ms.addMember(m)
+	if err := ms.handler.send(nsControl, "joined", ms.joinedPerson(m)); err != nil {
 		return err
 	}
 	for _, sort := range sessionTypes() {
-		if err := t.syncSession(ctx, m, sort); err != nil {
+		if err := ms.syncSession(ctx, m, sort); err != nil {
 			return err
 		}
 	}
-	return t.sendFocus()
+	return ms.sendFocus()
 }

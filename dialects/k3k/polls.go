@@ -135,13 +135,13 @@ func (p *poll) results() pollResults {
 }
 
 // scheduleEnd sets a timer for the poll's end. Each connection has its own timer, so no room event is needed.
-func (p *poll) scheduleEnd(t *membership) {
+func (p *poll) scheduleEnd(ms *membership) {
 	if p.over() {
 		return
 	}
-	p.cancel = t.s.c.After(time.Until(time.Time(p.Ends)), func(context.Context) error {
+	p.cancel = ms.handler.conn.After(time.Until(time.Time(p.Ends)), func(context.Context) error {
 		p.cancel = nil
-		return t.s.send(nsPolls, "done", p.results())
+		return ms.handler.send(nsPolls, "done", p.results())
 	})
 }
 
@@ -153,14 +153,14 @@ func (p *poll) stop() {
 	}
 }
 
-func (t *membership) startPoll(ctx context.Context, q startPoll) error {
-	if !t.me.isModerator() {
+func (ms *membership) startPoll(ctx context.Context, q startPoll) error {
+	if !ms.me.isModerator() {
 		return refuse(insufficient)
 	}
 	if err := q.check(); err != nil {
 		return err
 	}
-	if !t.poll.over() {
+	if !ms.poll.over() {
 		return refuse("still_running")
 	}
 	now := time.Now()
@@ -172,10 +172,10 @@ func (t *membership) startPoll(ctx context.Context, q startPoll) error {
 		p.Choices = append(p.Choices, choice{i, text})
 	}
 	version := uint64(0)
-	if t.poll != nil {
-		version = t.poll.version
+	if ms.poll != nil {
+		version = ms.poll.version
 	}
-	err := t.putDoc(ctx, docPoll, p, version)
+	err := ms.putDoc(ctx, docPoll, p, version)
 	if bridge.CodeOf(err) == bridge.Exists {
 		return refuse("still_running")
 	}
@@ -183,20 +183,20 @@ func (t *membership) startPoll(ctx context.Context, q startPoll) error {
 }
 
 // vote handles the vote action. Clients that use newProtocol may change or withdraw their vote.
-func (t *membership) vote(ctx context.Context, q votePoll) error {
-	return t.retry(ctx, nsPolls, attempts, func(ctx context.Context) error {
-		if t.poll.over() || t.poll.ID != q.ID {
+func (ms *membership) vote(ctx context.Context, q votePoll) error {
+	return ms.retry(ctx, nsPolls, attempts, func(ctx context.Context) error {
+		if ms.poll.over() || ms.poll.ID != q.ID {
 			return refuse("invalid_poll_id")
 		}
-		p := *t.poll
-		me := t.me.info().ID.String()
+		p := *ms.poll
+		me := ms.me.info().ID.String()
 		_, voted := p.Votes[me]
 		switch {
-		case q.Choice == nil && !t.s.modern:
+		case q.Choice == nil && !ms.handler.modern:
 			return errBadPayload
 		case q.Choice != nil && (*q.Choice < 0 || *q.Choice >= len(p.Choices)):
 			return refuse("invalid_choice_id")
-		case voted && !t.s.modern:
+		case voted && !ms.handler.modern:
 			return refuse("voted_already")
 		}
 		votes := make(map[string]int, len(p.Votes)+1)
@@ -209,30 +209,30 @@ func (t *membership) vote(ctx context.Context, q votePoll) error {
 			votes[me] = *q.Choice
 		}
 		p.Votes = votes
-		return t.putDoc(ctx, docPoll, p, p.version)
+		return ms.putDoc(ctx, docPoll, p, p.version)
 	})
 }
 
-func (t *membership) finishPoll(ctx context.Context, q finishPoll) error {
-	if !t.me.isModerator() {
+func (ms *membership) finishPoll(ctx context.Context, q finishPoll) error {
+	if !ms.me.isModerator() {
 		return refuse(insufficient)
 	}
-	return t.retry(ctx, nsPolls, attempts, func(ctx context.Context) error {
-		if t.poll.over() || t.poll.ID != q.ID {
+	return ms.retry(ctx, nsPolls, attempts, func(ctx context.Context) error {
+		if ms.poll.over() || ms.poll.ID != q.ID {
 			return refuse("invalid_poll_id")
 		}
-		p := *t.poll
+		p := *ms.poll
 		p.Finished = true
-		return t.putDoc(ctx, docPoll, p, p.version)
+		return ms.putDoc(ctx, docPoll, p, p.version)
 	})
 }
 
 // pollChanged stores the new state of the poll and notifies the client of the change.
-func (t *membership) pollChanged(now *poll) error {
-	was := t.poll
+func (ms *membership) pollChanged(now *poll) error {
+	was := ms.poll
 	was.stop()
-	t.poll = now
-	now.scheduleEnd(t)
+	ms.poll = now
+	now.scheduleEnd(ms)
 	switch {
 	case now == nil:
 		return nil
@@ -242,11 +242,11 @@ func (t *membership) pollChanged(now *poll) error {
 		}
 		told := now.pollDoc
 		told.Started = nil // the envelope carries the time
-		return t.s.send(nsPolls, "started", told)
+		return ms.handler.send(nsPolls, "started", told)
 	case now.Finished && !was.Finished:
-		return t.s.send(nsPolls, "done", now.results())
+		return ms.handler.send(nsPolls, "done", now.results())
 	case now.Live && !now.Finished:
-		return t.s.send(nsPolls, "live_update", now.results())
+		return ms.handler.send(nsPolls, "live_update", now.results())
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package k3k
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"dragoman/bridge"
@@ -20,22 +21,26 @@ const maxEarly = 64
 
 // publication is a media session that the client sends. There is at most one per session type.
 type publication struct {
-	t         *membership
-	sort      sessionType
-	pub       bridge.PublicationID
-	peer      bridge.Peer    // nil until the negotiation starts
-	offer     bridge.SDP     // the client's latest offer
-	kinds     dialects.Kinds // negotiated
-	layers    []bridge.Layer
-	early     []bridge.Candidate // received before the peer connection was created
-	up        bool
-	live      []bridge.PeerTrack // track events to report after webrtc_up
-	published bool               // published in the room
+	membership *membership
+	sort       sessionType
+	pub        bridge.PublicationID
+	peer       bridge.Peer    // nil until the negotiation starts
+	offer      bridge.SDP     // the client's latest offer
+	kinds      dialects.Kinds // negotiated
+	layers     []bridge.Layer
+	early      []bridge.Candidate // received before the peer connection was created
+	up         bool
+	live       []bridge.PeerTrack // track events to report after webrtc_up
+	published  bool               // published in the room
 
 	received       [2]bool // whether audio [0] and video [1] packets are arriving
 	times          int     // number of webrtc_up messages sent
 	cancelReminder func()  // cancels the next reminder
 }
+
+func (p *publication) conn() *dialects.Conn { return p.membership.handler.conn }
+
+func (p *publication) log() *slog.Logger { return p.membership.handler.conn.Log }
 
 // The client sends publish_complete when it learns that its media arrives. A busy client may miss webrtc_up and
 // media_status, so both are repeated.
@@ -52,32 +57,32 @@ func (p *publication) stopReminder() {
 	}
 }
 
-func (p *publication) key() sessionKey { return sessionKey{p.t.me.info().ID, p.sort} }
+func (p *publication) key() sessionKey { return sessionKey{p.membership.me.info().ID, p.sort} }
 
 // publish handles the publish action (PROTOCOL.md 8.3). The offer is queued while another negotiation is in
 // progress.
-func (t *membership) publish(ctx context.Context, q sdpCommand) error {
+func (ms *membership) publish(ctx context.Context, q sdpCommand) error {
 	switch {
-	case q.Target != t.me.info().ID:
+	case q.Target != ms.me.info().ID:
 		return refuse("invalid_sdp_offer")
-	case q.Sort == screen && !t.me.isPresenter():
+	case q.Sort == screen && !ms.me.isPresenter():
 		return refuse(permissionError)
 	}
-	p := t.publications[q.Sort]
+	p := ms.publications[q.Sort]
 	if p == nil {
-		p = &publication{t: t, sort: q.Sort, pub: bridge.NewPublicationID()}
-		t.publications[q.Sort] = p
+		p = &publication{membership: ms, sort: q.Sort, pub: bridge.NewPublicationID()}
+		ms.publications[q.Sort] = p
 	}
 	if p.peer != nil && fingerprint(p.offer) == fingerprint(*q.SDP) {
 		p.offer = *q.SDP
 		return p.renegotiate(ctx)
 	}
 	p.offer, p.early = *q.SDP, nil
-	if err := t.queue.add(ctx, slot{key: p.key(), time: connectTime, open: p.negotiate}); err != nil {
+	if err := ms.queue.add(ctx, slot{key: p.key(), time: connectTime, open: p.negotiate}); err != nil {
 		return err
 	}
 	if len(simulcastLayers(p.offer)) > 0 { // the client that needs the queue never offers simulcast
-		return t.queue.stopPacing(ctx)
+		return ms.queue.stopPacing(ctx)
 	}
 	return nil
 }
@@ -91,7 +96,7 @@ func (p *publication) negotiate(ctx context.Context) error {
 	if err == nil {
 		return p.sendAnswer(answer)
 	}
-	p.t.s.c.Log.Info("could not create the peer connection for a publication", "err", err)
+	p.log().Info("could not create the peer connection for a publication", "err", err)
 	code := "invalid_sdp_offer"
 	if bridge.CodeOf(err) == bridge.Forbidden {
 		code = permissionError
@@ -99,7 +104,7 @@ func (p *publication) negotiate(ctx context.Context) error {
 	if err := p.end(ctx); err != nil {
 		return err
 	}
-	return p.t.s.reportError(nsMedia, refuse(code))
+	return p.membership.handler.reportError(nsMedia, refuse(code))
 }
 
 // open creates the peer connection, replacing any previous one, and returns the answer.
@@ -110,14 +115,14 @@ func (p *publication) open(ctx context.Context) (bridge.SDP, error) {
 	if p.sort == screen {
 		o.MaxBitrate = screenBitrate
 	}
-	peer, err := p.t.connect(ctx, p, o)
+	peer, err := p.membership.connect(ctx, p, o)
 	if err != nil {
 		return "", err
 	}
 	old := p.peer
 	p.stopReminder()
 	p.peer, p.up, p.live, p.received, p.times = peer, false, nil, [2]bool{}, 0
-	defer p.t.disconnect(old)
+	defer p.membership.disconnect(old)
 	if err := peer.Receive(p.pub, p.sort.source()); err != nil {
 		return "", err
 	}
@@ -128,7 +133,7 @@ func (p *publication) open(ctx context.Context) (bridge.SDP, error) {
 	p.kinds, p.layers = dialects.ReceivedKinds(answer), simulcastLayers(p.offer)
 	for _, c := range p.early {
 		if err := peer.AddCandidate(ctx, c); err != nil {
-			p.t.s.c.Log.Debug("could not add buffered ICE candidate", "peer", peer.ID(), "err", err)
+			p.log().Debug("could not add buffered ICE candidate", "peer", peer.ID(), "err", err)
 		}
 	}
 	p.early = nil
@@ -136,7 +141,7 @@ func (p *publication) open(ctx context.Context) (bridge.SDP, error) {
 }
 
 func (p *publication) sendAnswer(answer bridge.SDP) error {
-	return p.t.s.send(nsMedia, "sdp_answer", sdpDoc{answer, p.key().doc()})
+	return p.membership.handler.send(nsMedia, "sdp_answer", sdpDoc{answer, p.key().doc()})
 }
 
 // renegotiate answers a subsequent offer on the same peer connection.
@@ -145,7 +150,7 @@ func (p *publication) renegotiate(ctx context.Context) error {
 	defer cancel()
 	answer, err := p.peer.Answer(bounded, p.offer)
 	if err != nil {
-		p.t.s.c.Log.Info("renegotiation offer refused", "peer", p.peer.ID(), "err", err)
+		p.log().Info("renegotiation offer refused", "peer", p.peer.ID(), "err", err)
 		return refuse("invalid_sdp_offer")
 	}
 	p.kinds, p.layers = dialects.ReceivedKinds(answer), simulcastLayers(p.offer)
@@ -154,8 +159,8 @@ func (p *publication) renegotiate(ctx context.Context) error {
 
 // publishComplete handles publish_complete and publishes the stream in the room. A stream without tracks is not
 // published, because subscriptions to it would fail (PROTOCOL.md 12.5).
-func (t *membership) publishComplete(ctx context.Context, q stateCommand) error {
-	p := t.publications[q.Sort]
+func (ms *membership) publishComplete(ctx context.Context, q stateCommand) error {
+	p := ms.publications[q.Sort]
 	if p == nil || p.peer == nil || p.kinds.None() {
 		return nil
 	}
@@ -164,7 +169,7 @@ func (t *membership) publishComplete(ctx context.Context, q stateCommand) error 
 	}
 	p.published = true
 	p.stopReminder()
-	return t.queue.done(ctx, p.key())
+	return ms.queue.done(ctx, p.key())
 }
 
 // publishState publishes the state of both tracks in the room.
@@ -176,7 +181,7 @@ func (p *publication) publishState(ctx context.Context, q stateCommand) error {
 	if p.kinds[bridge.Video] {
 		pub.Video = trackState(*q.State.Video)
 	}
-	return p.t.session.Do(ctx, bridge.Publish{Publication: pub})
+	return p.membership.session.Do(ctx, bridge.Publish{Publication: pub})
 }
 
 func trackState(on bool) bridge.TrackState {
@@ -188,11 +193,11 @@ func trackState(on bool) bridge.TrackState {
 
 // updateSession handles update_media_session, which pauses or resumes the forwarding of each track (PROTOCOL.md
 // 8.3).
-func (t *membership) updateSession(ctx context.Context, q stateCommand) error {
-	if q.Sort == screen && !t.me.isPresenter() {
+func (ms *membership) updateSession(ctx context.Context, q stateCommand) error {
+	if q.Sort == screen && !ms.me.isPresenter() {
 		return refuse(permissionError)
 	}
-	p := t.publications[q.Sort]
+	p := ms.publications[q.Sort]
 	if p == nil || !p.published {
 		return nil
 	}
@@ -200,8 +205,8 @@ func (t *membership) updateSession(ctx context.Context, q stateCommand) error {
 }
 
 // unpublishOwn handles unpublish. It is not an error if the session is not published (PROTOCOL.md 8.3).
-func (t *membership) unpublishOwn(ctx context.Context, q unpublish) error {
-	p := t.publications[q.Sort]
+func (ms *membership) unpublishOwn(ctx context.Context, q unpublish) error {
+	p := ms.publications[q.Sort]
 	if p == nil {
 		return nil
 	}
@@ -210,26 +215,26 @@ func (t *membership) unpublishOwn(ctx context.Context, q unpublish) error {
 
 // end closes the peer connection, unpublishes the stream and frees its slot in the queue.
 func (p *publication) end(ctx context.Context) error {
-	if p.t.publications[p.sort] == p {
-		delete(p.t.publications, p.sort)
+	if p.membership.publications[p.sort] == p {
+		delete(p.membership.publications, p.sort)
 	}
 	p.stopReminder()
-	p.t.disconnect(p.peer)
+	p.membership.disconnect(p.peer)
 	if p.published {
-		err := p.t.session.Do(ctx, bridge.Unpublish{ID: p.pub})
+		err := p.membership.session.Do(ctx, bridge.Unpublish{ID: p.pub})
 		if code := bridge.CodeOf(err); err != nil && code != bridge.NotFound && code != bridge.Closed {
-			p.t.s.c.Log.Warn("unpublish failed", "err", err)
-			if err := p.t.s.reportError(nsMedia, err); err != nil {
+			p.log().Warn("unpublish failed", "err", err)
+			if err := p.membership.handler.reportError(nsMedia, err); err != nil {
 				return err
 			}
 		}
 	}
-	return p.t.queue.drop(ctx, p.key())
+	return p.membership.queue.drop(ctx, p.key())
 }
 
 // onOwnUnpublished handles the end of one of the client's streams in the room, for any cause.
-func (t *membership) onOwnUnpublished(ctx context.Context, pub bridge.Publication) error {
-	p := t.publications[sessionTypeOf(pub.Source)]
+func (ms *membership) onOwnUnpublished(ctx context.Context, pub bridge.Publication) error {
+	p := ms.publications[sessionTypeOf(pub.Source)]
 	if p == nil || p.pub != pub.ID {
 		return nil
 	}
@@ -239,7 +244,7 @@ func (t *membership) onOwnUnpublished(ctx context.Context, pub bridge.Publicatio
 
 // sendDownAndEnd sends webrtc_down and ends the publication.
 func (p *publication) sendDownAndEnd(ctx context.Context) error {
-	if err := p.t.s.send(nsMedia, "webrtc_down", p.key().doc()); err != nil {
+	if err := p.membership.handler.send(nsMedia, "webrtc_down", p.key().doc()); err != nil {
 		return err
 	}
 	return p.end(ctx)
@@ -257,9 +262,9 @@ func (p *publication) onState(ctx context.Context, state bridge.PeerState) error
 			return err
 		}
 		if p.published {
-			return p.t.queue.done(ctx, p.key())
+			return p.membership.queue.done(ctx, p.key())
 		}
-		p.t.queue.extend(p.key(), completeTime)
+		p.membership.queue.extend(p.key(), completeTime)
 	case bridge.PeerFailed, bridge.PeerClosed:
 		return p.sendDownAndEnd(ctx)
 	}
@@ -271,7 +276,7 @@ func (p *publication) onState(ctx context.Context, state bridge.PeerState) error
 // host the connection is up before that.
 func (p *publication) sendUp() error {
 	p.times++
-	if err := p.t.s.send(nsMedia, "webrtc_up", p.key().doc()); err != nil {
+	if err := p.membership.handler.send(nsMedia, "webrtc_up", p.key().doc()); err != nil {
 		return err
 	}
 	live := p.live
@@ -282,7 +287,7 @@ func (p *publication) sendUp() error {
 		}
 	}
 	if !p.published && p.times < maxUpMessages {
-		p.cancelReminder = p.t.s.c.After(remindTime, p.remind)
+		p.cancelReminder = p.conn().After(remindTime, p.remind)
 	}
 	return nil
 }
@@ -291,12 +296,12 @@ func (p *publication) sendUp() error {
 func (p *publication) remind(ctx context.Context) error {
 	p.cancelReminder = nil
 	if p.received == [2]bool{} {
-		p.cancelReminder = p.t.s.c.After(remindTime, p.remind)
+		p.cancelReminder = p.conn().After(remindTime, p.remind)
 		return nil
 	}
-	return p.t.queue.add(ctx, slot{key: p.key(), time: completeTime, open: func(ctx context.Context) error {
+	return p.membership.queue.add(ctx, slot{key: p.key(), time: completeTime, open: func(ctx context.Context) error {
 		if p.published {
-			return p.t.queue.done(ctx, p.key())
+			return p.membership.queue.done(ctx, p.key())
 		}
 		for i, track := range [...]bridge.Track{bridge.Audio, bridge.Video} {
 			if p.received[i] {
@@ -326,5 +331,5 @@ func (p *publication) sendStatus(track bridge.Track, live bool) error {
 	if track == bridge.Video {
 		kind = "video"
 	}
-	return p.t.s.send(nsMedia, "media_status", statusDoc{p.key().doc(), kind, live})
+	return p.membership.handler.send(nsMedia, "media_status", statusDoc{p.key().doc(), kind, live})
 }

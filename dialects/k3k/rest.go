@@ -130,34 +130,34 @@ type tokenError struct{ why string }
 func (e *tokenError) Error() string { return "unauthorized: " + e.why }
 
 // mount adds the routes. Clients spell the WebSocket path in two ways, and one client also looks for it below /v1.
-func (d *server) mount(mux *http.ServeMux) {
+func (srv *server) mount(mux *http.ServeMux) {
 	api := http.NewServeMux()
 	for _, r := range routes {
 		method, path, _ := strings.Cut(r.pattern, " ")
 		if !strings.HasPrefix(path, internalPath) {
 			path = "/v1" + path
 		}
-		api.Handle(method+" "+path, d.handle(r))
+		api.Handle(method+" "+path, srv.handle(r))
 	}
-	api.Handle("/", d.handle(route{open: true, do: func(*server, *request) (reply, error) {
+	api.Handle("/", srv.handle(route{open: true, do: func(*server, *request) (reply, error) {
 		return reply{}, bridge.Errorf(bridge.NotFound, "no such endpoint")
 	}}))
 	mux.Handle("/v1/", withCommonHeaders(api))
 	mux.Handle(internalPath+"rooms/", withCommonHeaders(api))
 	for _, path := range []string{"/signaling", "/signalling", "/v1/signaling", "/v1/signalling"} {
-		mux.HandleFunc("GET "+path, d.signaling)
+		mux.HandleFunc("GET "+path, srv.signaling)
 	}
-	mux.HandleFunc("/", d.serveAnyPath)
+	mux.HandleFunc("/", srv.serveAnyPath)
 }
 
 // serveAnyPath accepts a WebSocket upgrade with a k3k subprotocol on any path. A listener that several dialects
 // share routes upgrades by subprotocol, not by path.
-func (d *server) serveAnyPath(w http.ResponseWriter, r *http.Request) {
+func (srv *server) serveAnyPath(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet || readUpgrade(r.Header).protocol == "" {
 		http.NotFound(w, r)
 		return
 	}
-	d.signaling(w, r)
+	srv.signaling(w, r)
 }
 
 // withCommonHeaders adds the headers of all responses: CORS for any origin, and a request ID.
@@ -178,20 +178,20 @@ func withCommonHeaders(h http.Handler) http.Handler {
 }
 
 // handle returns the HTTP handler of a route.
-func (d *server) handle(r route) http.Handler {
+func (srv *server) handle(r route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		q.Body = http.MaxBytesReader(w, q.Body, maxBody)
 		own := &request{Request: q, at: time.Now()}
 		var err error
 		if !r.open {
-			own.me, err = d.authenticate(q)
+			own.me, err = srv.authenticate(q)
 		}
 		var a reply
 		if err == nil {
-			a, err = r.do(d, own)
+			a, err = r.do(srv, own)
 		}
 		if err != nil {
-			d.writeError(w, q, err)
+			srv.writeError(w, q, err)
 			return
 		}
 		for k, v := range a.header {
@@ -201,11 +201,11 @@ func (d *server) handle(r route) http.Handler {
 			a.serve(w, q)
 			return
 		}
-		d.write(w, a.status, "application/json", a.body)
+		srv.write(w, a.status, "application/json", a.body)
 	})
 }
 
-func (d *server) write(w http.ResponseWriter, status int, kind string, body any) {
+func (srv *server) write(w http.ResponseWriter, status int, kind string, body any) {
 	if status == 0 {
 		status = http.StatusOK
 	}
@@ -215,7 +215,7 @@ func (d *server) write(w http.ResponseWriter, status int, kind string, body any)
 	}
 	data, err := encode(body)
 	if err != nil {
-		d.env.Log.Error("could not encode REST response", "err", err)
+		srv.env.Log.Error("could not encode REST response", "err", err)
 		w.WriteHeader(http.StatusInternalServerError)
 		return
 	}
@@ -238,25 +238,25 @@ type fieldFailure struct {
 }
 
 // writeError writes the response for err.
-func (d *server) writeError(w http.ResponseWriter, r *http.Request, err error) {
+func (srv *server) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	status, body := failureOf(err)
 	if e, ok := errors.AsType[*tokenError](err); ok {
 		w.Header().Set("WWW-Authenticate", `Bearer error="`+e.why+`", error_description="log in again"`)
 	} else if status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer") // RFC 9110, 15.5.2
 	}
-	d.env.Log.Debug("REST request refused", "path", r.URL.Path, "code", status, "err", err)
-	if n := d.env.Counts; n != nil && status == http.StatusTooManyRequests {
+	srv.env.Log.Debug("REST request refused", "path", r.URL.Path, "code", status, "err", err)
+	if n := srv.env.Counts; n != nil && status == http.StatusTooManyRequests {
 		n.Refused.Add(1)
 	}
 	if status == http.StatusInternalServerError {
-		d.env.Log.Error("REST request failed", "path", r.URL.Path, "err", err)
+		srv.env.Log.Error("REST request failed", "path", r.URL.Path, "err", err)
 	}
 	if body == nil {
 		w.WriteHeader(status)
 		return
 	}
-	d.write(w, status, "text/json; charset=utf-8", body)
+	srv.write(w, status, "text/json; charset=utf-8", body)
 }
 
 // failureOf returns the status and the body of the response for err.
@@ -332,25 +332,25 @@ func bearer(r *http.Request) string {
 }
 
 // authenticate returns the account of the request's access token (PROTOCOL.md 4.1, 4.2).
-func (d *server) authenticate(r *http.Request) (persist.Account, error) {
+func (srv *server) authenticate(r *http.Request) (persist.Account, error) {
 	token := bearer(r)
 	if token == "" {
 		return persist.Account{}, bridge.Errorf(bridge.Unauthenticated, "log in first")
 	}
-	grant, err := d.env.Login.ByAccessToken(r.Context(), bridge.Secret(token))
+	grant, err := srv.env.Login.ByAccessToken(r.Context(), bridge.Secret(token))
 	if bridge.CodeOf(err) == bridge.Unauthenticated || bridge.CodeOf(err) == bridge.BadRequest {
-		d.logRefusedToken(r, err)
+		srv.logRefusedToken(r, err)
 		return persist.Account{}, &tokenError{"invalid_token"}
 	}
 	if err != nil {
 		return persist.Account{}, err
 	}
-	a, err := d.env.Store.Accounts().Get(r.Context(), persist.AccountOf(grant.User))
+	a, err := srv.env.Store.Accounts().Get(r.Context(), persist.AccountOf(grant.User))
 	unknown := bridge.CodeOf(err) == bridge.NotFound
 	over := err == nil && !a.Until.IsZero() && time.Now().After(a.Until)
 	switch {
 	case (unknown || over) && grant.Complete:
-		return d.upsertAccount(r.Context(), grant, map[string]string{attrClient: mustang})
+		return srv.upsertAccount(r.Context(), grant, map[string]string{attrClient: mustang})
 	case unknown:
 		return a, &restError{http.StatusUnauthorized, "unknown_sub", "log in first"}
 	case over:
@@ -360,8 +360,8 @@ func (d *server) authenticate(r *http.Request) (persist.Account, error) {
 }
 
 // logRefusedToken logs why a token was refused: issuer, audience or expiry. The error never contains the token.
-func (d *server) logRefusedToken(r *http.Request, err error) {
-	d.env.Log.Info("log-in refused", "remote", dialects.Remote(r), "path", r.URL.Path, "err", err)
+func (srv *server) logRefusedToken(r *http.Request, err error) {
+	srv.env.Log.Info("log-in refused", "remote", dialects.Remote(r), "path", r.URL.Path, "err", err)
 }
 
 // ctx returns the context of the request.

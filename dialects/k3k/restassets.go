@@ -24,11 +24,11 @@ type assetDoc struct {
 
 // listAssets handles GET rooms/{id}/assets. The assets are the finished recordings of the room and of its breakout
 // rooms, newest first.
-func (d *server) listAssets(r *request) (reply, error) {
-	if d.env.Recorder == nil {
-		return d.listNone(r)
+func (srv *server) listAssets(r *request) (reply, error) {
+	if srv.env.Recorder == nil {
+		return srv.listNone(r)
 	}
-	room, err := d.loadRoom(r, true)
+	room, err := srv.loadRoom(r, true)
 	if err != nil {
 		return reply{}, err
 	}
@@ -36,7 +36,7 @@ func (d *server) listAssets(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	found, n, err := d.env.Recorder.List(r.ctx(), recording.Filter{Group: string(room.Spec.ID), WithFiles: true, Offset: (page - 1) * per, Limit: per})
+	found, n, err := srv.env.Recorder.List(r.ctx(), recording.Filter{Group: string(room.Spec.ID), WithFiles: true, Offset: (page - 1) * per, Limit: per})
 	all := []assetDoc{}
 	for _, a := range found {
 		all = append(all, assetDoc{a.ID, assetName(room.Spec.Title, a.Created, a.Files[0]), nsRecording, stamp(a.Created), a.Files[0].Size})
@@ -55,17 +55,17 @@ func assetName(title string, created time.Time, file recording.File) string {
 }
 
 // loadAsset returns the recording in the request's path, and the title of its room. See loadRoom for guest.
-func (d *server) loadAsset(r *request, guest bool) (a recording.Recording, title string, err error) {
-	room, err := d.loadRoom(r, guest)
+func (srv *server) loadAsset(r *request, guest bool) (a recording.Recording, title string, err error) {
+	room, err := srv.loadRoom(r, guest)
 	if err != nil {
 		return a, "", err
 	}
 	var id bridge.UUID
 	missing := bridge.Errorf(bridge.NotFound, "there is no such asset")
-	if d.env.Recorder == nil || id.UnmarshalText([]byte(r.PathValue("asset"))) != nil {
+	if srv.env.Recorder == nil || id.UnmarshalText([]byte(r.PathValue("asset"))) != nil {
 		return a, "", missing
 	}
-	a, err = d.env.Recorder.Get(r.ctx(), id)
+	a, err = srv.env.Recorder.Get(r.ctx(), id)
 	if bridge.CodeOf(err) == bridge.NotFound || err == nil && cmp.Or(a.Group, string(a.Room)) != string(room.Spec.ID) {
 		return a, "", missing
 	}
@@ -73,12 +73,12 @@ func (d *server) loadAsset(r *request, guest bool) (a recording.Recording, title
 }
 
 // getAsset handles GET rooms/{id}/assets/{asset}.
-func (d *server) getAsset(r *request) (reply, error) {
-	a, title, err := d.loadAsset(r, true)
+func (srv *server) getAsset(r *request) (reply, error) {
+	a, title, err := srv.loadAsset(r, true)
 	if err != nil {
 		return reply{}, err
 	}
-	content, file, err := d.env.Recorder.Open(r.ctx(), a.ID, "")
+	content, file, err := srv.env.Recorder.Open(r.ctx(), a.ID, "")
 	if err != nil {
 		return reply{}, err
 	}
@@ -87,10 +87,10 @@ func (d *server) getAsset(r *request) (reply, error) {
 }
 
 // deleteAsset handles DELETE rooms/{id}/assets/{asset}.
-func (d *server) deleteAsset(r *request) (reply, error) {
-	a, _, err := d.loadAsset(r, false)
+func (srv *server) deleteAsset(r *request) (reply, error) {
+	a, _, err := srv.loadAsset(r, false)
 	if err == nil {
-		err = d.env.Recorder.Delete(r.ctx(), a.ID)
+		err = srv.env.Recorder.Delete(r.ctx(), a.ID)
 	}
 	return noContent(), err
 }

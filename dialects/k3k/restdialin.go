@@ -29,12 +29,12 @@ type callIn struct {
 
 // loadDialIn returns the dial-in fields of a room. CallIn is nil unless the room has a number and the operator has
 // configured a telephone number.
-func (d *server) loadDialIn(ctx context.Context, room bridge.RoomID) (f dialInFields, err error) {
-	n, err := d.env.Store.DialIns().OfRoom(ctx, room)
+func (srv *server) loadDialIn(ctx context.Context, room bridge.RoomID) (f dialInFields, err error) {
+	n, err := srv.env.Store.DialIns().OfRoom(ctx, room)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return f, nil
 	}
-	f = dialInFields{Tel: d.env.Telephone, SIPID: n.ID, Password: string(n.PIN)}
+	f = dialInFields{Tel: srv.env.Telephone, SIPID: n.ID, Password: string(n.PIN)}
 	if f.Tel != "" {
 		f.CallIn = &callIn{f.Tel, f.SIPID, f.Password}
 	}
@@ -42,11 +42,11 @@ func (d *server) loadDialIn(ctx context.Context, room bridge.RoomID) (f dialInFi
 }
 
 // dialInText returns the paragraph of a mail that explains how to dial in, or "".
-func (d *server) dialInText(ctx context.Context, n mailNotice) (string, error) {
-	if d.env.Telephone == "" || !n.invites() {
+func (srv *server) dialInText(ctx context.Context, n mailNotice) (string, error) {
+	if srv.env.Telephone == "" || !n.invites() {
 		return "", nil
 	}
-	f, err := d.loadDialIn(ctx, n.event.Room.Spec.ID)
+	f, err := srv.loadDialIn(ctx, n.event.Room.Spec.ID)
 	if err != nil || f.CallIn == nil {
 		return "", err
 	}
@@ -63,16 +63,16 @@ type sipDoc struct {
 
 func sipDocOf(n persist.DialIn) sipDoc { return sipDoc{n.Room, n.ID, string(n.PIN), n.Lobby} }
 
-func (d *server) getDialIn(r *request) (reply, error) {
-	room, err := d.loadRoom(r, true)
+func (srv *server) getDialIn(r *request) (reply, error) {
+	room, err := srv.loadRoom(r, true)
 	if err != nil {
 		return reply{}, err
 	}
-	n, err := d.env.Store.DialIns().OfRoom(r.ctx(), room.Spec.ID)
+	n, err := srv.env.Store.DialIns().OfRoom(r.ctx(), room.Spec.ID)
 	return reply{body: sipDocOf(n)}, err
 }
 
-func (d *server) putDialIn(r *request) (reply, error) {
+func (srv *server) putDialIn(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		Password *string `json:"password"`
 		Lobby    *bool   `json:"lobby"`
@@ -85,11 +85,11 @@ func (d *server) putDialIn(r *request) (reply, error) {
 	case q.Password != nil && !persist.IsDialInNumber(*q.Password):
 		return reply{}, &invalidField{"password", "invalid_value", "the password must have ten digits"}
 	}
-	room, err := d.loadRoom(r, false)
+	room, err := srv.loadRoom(r, false)
 	if err != nil {
 		return reply{}, err
 	}
-	n, created, err := d.env.Store.DialIns().Put(r.ctx(), room.Spec.ID, func(n *persist.DialIn, _ bool) error {
+	n, created, err := srv.env.Store.DialIns().Put(r.ctx(), room.Spec.ID, func(n *persist.DialIn, _ bool) error {
 		if q.Password != nil {
 			n.PIN = bridge.Secret(*q.Password)
 		}
@@ -104,10 +104,10 @@ func (d *server) putDialIn(r *request) (reply, error) {
 	return reply{body: sipDocOf(n)}, err
 }
 
-func (d *server) deleteDialIn(r *request) (reply, error) {
-	room, err := d.loadRoom(r, false)
+func (srv *server) deleteDialIn(r *request) (reply, error) {
+	room, err := srv.loadRoom(r, false)
 	if err == nil {
-		err = d.env.Store.DialIns().Delete(r.ctx(), room.Spec.ID)
+		err = srv.env.Store.DialIns().Delete(r.ctx(), room.Spec.ID)
 	}
 	return noContent(), err
 }
@@ -116,15 +116,15 @@ func (d *server) deleteDialIn(r *request) (reply, error) {
 const gatewayRole = "opentalk-call-in"
 
 // authorizeGateway checks that a request comes from a SIP gateway. It has a client-credentials token and no account.
-func (d *server) authorizeGateway(r *request) error {
+func (srv *server) authorizeGateway(r *request) error {
 	token := bearer(r.Request)
 	if token == "" {
 		return &tokenError{"invalid_request"}
 	}
-	grant, err := d.env.Login.ByAccessToken(r.ctx(), bridge.Secret(token))
+	grant, err := srv.env.Login.ByAccessToken(r.ctx(), bridge.Secret(token))
 	switch code := bridge.CodeOf(err); {
 	case code == bridge.Unauthenticated || code == bridge.BadRequest:
-		d.logRefusedToken(r.Request, err)
+		srv.logRefusedToken(r.Request, err)
 		return &tokenError{"invalid_token"}
 	case err != nil:
 		return err
@@ -135,8 +135,8 @@ func (d *server) authorizeGateway(r *request) error {
 }
 
 // startCallIn handles POST services/call_in/start, by which a gateway joins for a caller (PROTOCOL.md 4.5).
-func (d *server) startCallIn(r *request) (reply, error) {
-	if err := d.authorizeGateway(r); err != nil {
+func (srv *server) startCallIn(r *request) (reply, error) {
+	if err := srv.authorizeGateway(r); err != nil {
 		return reply{}, err
 	}
 	q, err := decodeBody[struct {
@@ -146,33 +146,33 @@ func (d *server) startCallIn(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	n, err := d.env.Store.DialIns().ByID(r.ctx(), q.ID)
+	n, err := srv.env.Store.DialIns().ByID(r.ctx(), q.ID)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		return reply{}, err
 	}
 	pin := bridge.Secret(q.PIN)
-	if d.env.VerifyPIN(r.ctx(), Name, netip.Addr{}, q.ID, pin, err == nil && bridge.EqualSecrets(n.PIN, pin)) != nil {
+	if srv.env.VerifyPIN(r.ctx(), Name, netip.Addr{}, q.ID, pin, err == nil && bridge.EqualSecrets(n.PIN, pin)) != nil {
 		return reply{}, &restError{http.StatusBadRequest, "invalid_credentials", "the ID or the PIN is wrong"}
 	}
-	room, err := d.env.Host.Lookup(r.ctx(), n.Room)
+	room, err := srv.env.Host.Lookup(r.ctx(), n.Room)
 	if err != nil {
 		return reply{}, err
 	}
 	role, err := dialects.CallerRole(room)
 	if err == nil {
-		err = d.tickets.Take(bridge.Creator{Remote: dialects.Remote(r.Request)})
+		err = srv.tickets.Take(bridge.Creator{Remote: dialects.Remote(r.Request)})
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	t, err := d.issueTicket(r.ctx(), ticketClaims{Room: n.Room, Caller: role}, "")
+	t, err := srv.issueTicket(r.ctx(), ticketClaims{Room: n.Room, Caller: role}, "")
 	return reply{body: t}, err
 }
 
 // asCaller turns a gateway's join request into that of its caller. The gateway names the caller by its number, and
 // does not pass on the notice of a recording.
-func (s *connHandler) asCaller(req *bridge.JoinRequest) {
-	req.Kind, req.Authorized, req.AtMost = bridge.Phone, true, s.claims.Caller
+func (h *connHandler) asCaller(req *bridge.JoinRequest) {
+	req.Kind, req.Authorized, req.AtMost = bridge.Phone, true, h.claims.Caller
 	req.Shows &^= bridge.ShowsRecording
 	if dialects.LastDigits(req.Name) != "" {
 		req.Name = dialects.CallerName(req.Name)
@@ -180,14 +180,14 @@ func (s *connHandler) asCaller(req *bridge.JoinRequest) {
 }
 
 // importDialIn stores the number of an imported event, unless its room has one. It reports whether it did.
-func (d *server) importDialIn(ctx context.Context, room bridge.RoomID, f dialInFields) (bool, error) {
+func (srv *server) importDialIn(ctx context.Context, room bridge.RoomID, f dialInFields) (bool, error) {
 	if f.CallIn != nil {
 		f.SIPID, f.Password = f.CallIn.ID, f.CallIn.Password
 	}
 	if f.SIPID == "" && f.Password == "" {
 		return false, nil
 	}
-	_, created, err := d.env.Store.DialIns().Put(ctx, room, func(n *persist.DialIn, created bool) error {
+	_, created, err := srv.env.Store.DialIns().Put(ctx, room, func(n *persist.DialIn, created bool) error {
 		if created {
 			n.ID, n.PIN = f.SIPID, bridge.Secret(f.Password)
 		}

@@ -12,22 +12,22 @@ import (
 )
 
 // listEvents handles GET events (PROTOCOL.md 4.4).
-func (d *server) listEvents(r *request) (reply, error) {
+func (srv *server) listEvents(r *request) (reply, error) {
 	q, err := parseEventQuery(r)
 	if err != nil {
 		return reply{}, err
 	}
-	page, err := d.listMeetings(r.ctx(), q)
+	page, err := srv.listMeetings(r.ctx(), q)
 	if err != nil {
 		return reply{}, err
 	}
 	all := []any{}
 	for _, e := range page.Entries {
-		doc, err := d.eventDoc(r, e, q.Attendees)
+		doc, err := srv.eventDoc(r, e, q.Attendees)
 		if err != nil {
 			return reply{}, err
 		}
-		exceptions, err := d.exceptionDocs(r, q, e.Meeting, doc)
+		exceptions, err := srv.exceptionDocs(r, q, e.Meeting, doc)
 		if err != nil {
 			return reply{}, err
 		}
@@ -42,9 +42,9 @@ func (d *server) listEvents(r *request) (reply, error) {
 
 // listMeetings returns a page of events. A finite series that was stored without its end, as older nodes store it,
 // gets its end here. The page is read again if that series does not belong on it.
-func (d *server) listMeetings(ctx context.Context, q persist.Query) (persist.Page, error) {
+func (srv *server) listMeetings(ctx context.Context, q persist.Query) (persist.Page, error) {
 	for {
-		page, err := d.env.Store.Meetings().List(ctx, q)
+		page, err := srv.env.Store.Meetings().List(ctx, q)
 		if err != nil {
 			return page, err
 		}
@@ -53,11 +53,11 @@ func (d *server) listMeetings(ctx context.Context, q persist.Query) (persist.Pag
 			if !e.LastEnds.IsZero() || series.LastEnd(e.Meeting).IsZero() {
 				continue
 			}
-			s, err := d.storeLastEnd(ctx, e.Meeting, 0)
+			r, err := srv.storeLastEnd(ctx, e.Meeting, 0)
 			if err != nil {
 				return page, err
 			}
-			outdated = outdated || !s.LastEnds.IsZero() && !s.LastEnds.After(q.From)
+			outdated = outdated || !r.LastEnds.IsZero() && !r.LastEnds.After(q.From)
 		}
 		if !outdated {
 			return page, nil
@@ -120,15 +120,15 @@ func answerOf(name string) (persist.Answer, bool) {
 	return 0, false
 }
 
-func (d *server) favor(r *request) (reply, error)    { return d.setFavorite(r, true) }
-func (d *server) disfavor(r *request) (reply, error) { return d.setFavorite(r, false) }
+func (srv *server) favor(r *request) (reply, error)    { return srv.setFavorite(r, true) }
+func (srv *server) disfavor(r *request) (reply, error) { return srv.setFavorite(r, false) }
 
-func (d *server) setFavorite(r *request, on bool) (reply, error) {
-	e, err := d.loadEvent(r, false)
+func (srv *server) setFavorite(r *request, on bool) (reply, error) {
+	e, err := srv.loadEvent(r, false)
 	if err != nil {
 		return reply{}, err
 	}
-	changed, err := d.env.Store.Meetings().Favor(r.ctx(), r.me.ID, e.ID, on)
+	changed, err := srv.env.Store.Meetings().Favor(r.ctx(), r.me.ID, e.ID, on)
 	if err == nil && changed && on {
 		return reply{status: http.StatusCreated}, nil
 	}

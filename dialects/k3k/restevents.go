@@ -73,17 +73,17 @@ var statuses = map[persist.Answer]string{
 	persist.Unanswered: "pending", persist.Accepted: "accepted", persist.Tentative: "tentative", persist.Declined: "declined",
 }
 
-func (d *server) eventDoc(r *request, e persist.Entry, most int) (eventDoc, error) {
-	creator, err := d.profileOf(r.ctx(), e.Creator)
+func (srv *server) eventDoc(r *request, e persist.Entry, most int) (eventDoc, error) {
+	creator, err := srv.profileOf(r.ctx(), e.Creator)
 	if err != nil {
 		return eventDoc{}, err
 	}
-	updater, err := d.profileOf(r.ctx(), e.UpdatedBy)
+	updater, err := srv.profileOf(r.ctx(), e.UpdatedBy)
 	if err != nil {
 		return eventDoc{}, err
 	}
 	room := e.Room
-	dialIn, err := d.loadDialIn(r.ctx(), room.Spec.ID)
+	dialIn, err := srv.loadDialIn(r.ctx(), room.Spec.ID)
 	if err != nil {
 		return eventDoc{}, err
 	}
@@ -100,7 +100,7 @@ func (d *server) eventDoc(r *request, e persist.Entry, most int) (eventDoc, erro
 	if !e.Timeless {
 		doc.AllDay, doc.StartsAt, doc.EndsAt = &e.AllDay, momentOf(e.Starts), momentOf(e.Ends)
 	}
-	doc.Invitees, err = d.invitees(r.ctx(), e.Attendees[:min(most, len(e.Attendees))])
+	doc.Invitees, err = srv.invitees(r.ctx(), e.Attendees[:min(most, len(e.Attendees))])
 	return doc, err
 }
 
@@ -112,14 +112,14 @@ func momentOf(m persist.Moment) *zonedTime {
 	return &zonedTime{new(m.At.UTC()), &zone}
 }
 
-func (d *server) invitees(ctx context.Context, attendees []persist.Attendee) ([]invitee, error) {
+func (srv *server) invitees(ctx context.Context, attendees []persist.Attendee) ([]invitee, error) {
 	all := []invitee{}
 	for _, a := range attendees {
 		i := invitee{Status: statuses[a.Answer]}
 		if a.Account.IsZero() {
-			i.Profile = mailProfile{"email", a.Mail, d.avatar(a.Mail)}
+			i.Profile = mailProfile{"email", a.Mail, srv.avatar(a.Mail)}
 		} else {
-			p, err := d.profileOf(ctx, a.Account)
+			p, err := srv.profileOf(ctx, a.Account)
 			if err != nil {
 				return nil, err
 			}
@@ -277,20 +277,20 @@ func invalidEvent(why string) error {
 }
 
 // parse validates the time and converts it to its stored form.
-func (m zonedTime) parse() (persist.Moment, error) {
-	if m.At == nil || m.Zone == nil {
+func (z zonedTime) parse() (persist.Moment, error) {
+	if z.At == nil || z.Zone == nil {
 		return persist.Moment{}, &restError{http.StatusBadRequest, invalidJSON, "a time requires both datetime and timezone"}
 	}
-	if _, err := series.Zone(*m.Zone); err != nil {
+	if _, err := series.Zone(*z.Zone); err != nil {
 		return persist.Moment{}, invalidEvent(err.Error())
 	}
-	if year := m.At.UTC().Year(); year < firstYear || year > lastYear {
+	if year := z.At.UTC().Year(); year < firstYear || year > lastYear {
 		return persist.Moment{}, invalidEvent(fmt.Sprintf("the year %d is not between %d and %d", year, firstYear, lastYear))
 	}
-	return persist.Moment{At: m.At.UTC().Truncate(time.Microsecond), Zone: *m.Zone}, nil
+	return persist.Moment{At: z.At.UTC().Truncate(time.Microsecond), Zone: *z.Zone}, nil
 }
 
-func (d *server) createEvent(r *request) (reply, error) {
+func (srv *server) createEvent(r *request) (reply, error) {
 	q, err := decodeBody[eventFields](r)
 	if err == nil {
 		err = required(q.Title != nil && q.Description != nil && q.Timeless != nil)
@@ -301,24 +301,24 @@ func (d *server) createEvent(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if err := d.checkRoomLimit(r); err != nil {
+	if err := srv.checkRoomLimit(r); err != nil {
 		return reply{}, err
 	}
 	now := time.Now()
 	m := persist.Meeting{
-		ID: persist.NewMeetingID(), Room: d.newRoom(r.me.ID, *q.Title, "", false), Timeless: true,
+		ID: persist.NewMeetingID(), Room: srv.newRoom(r.me.ID, *q.Title, "", false), Timeless: true,
 		Creator: r.me.ID, Created: now, Sequence: -1,
 	}
 	if err := q.apply(&m, now, r.me.ID); err != nil {
 		return reply{}, err
 	}
-	if err := d.env.Store.Meetings().Create(r.ctx(), m); err != nil {
+	if err := srv.env.Store.Meetings().Create(r.ctx(), m); err != nil {
 		return reply{}, err
 	}
-	if _, _, err := d.env.Store.DialIns().Put(r.ctx(), m.Room.Spec.ID, nil); err != nil {
+	if _, _, err := srv.env.Store.DialIns().Put(r.ctx(), m.Room.Spec.ID, nil); err != nil {
 		return reply{}, err
 	}
-	doc, err := d.eventDoc(r, persist.Entry{Meeting: m, Involved: true, Answer: persist.Accepted}, mostInvitees)
+	doc, err := srv.eventDoc(r, persist.Entry{Meeting: m, Involved: true, Answer: persist.Accepted}, mostInvitees)
 	return reply{body: doc}, err
 }
 
@@ -327,12 +327,12 @@ const mostInvitees = persist.MaxAttendees
 
 // loadEvent returns the event in the request's path. The user must be its creator or, unless mine is set, an
 // invitee.
-func (d *server) loadEvent(r *request, mine bool) (persist.Entry, error) {
+func (srv *server) loadEvent(r *request, mine bool) (persist.Entry, error) {
 	var id persist.MeetingID
 	if id.UnmarshalText([]byte(r.PathValue("event"))) != nil {
 		return persist.Entry{}, bridge.Errorf(bridge.NotFound, "there is no such event")
 	}
-	e, err := d.env.Store.Meetings().Get(r.ctx(), id, r.me.ID)
+	e, err := srv.env.Store.Meetings().Get(r.ctx(), id, r.me.ID)
 	switch {
 	case err != nil:
 		return e, err
@@ -344,20 +344,20 @@ func (d *server) loadEvent(r *request, mine bool) (persist.Entry, error) {
 	return e, nil
 }
 
-func (d *server) getEvent(r *request) (reply, error) {
+func (srv *server) getEvent(r *request) (reply, error) {
 	most, err := queryInt(r, "invitees_max", 0, 0, 1<<20)
 	if err != nil {
 		return reply{}, err
 	}
-	e, err := d.loadEvent(r, false)
+	e, err := srv.loadEvent(r, false)
 	if err != nil {
 		return reply{}, err
 	}
-	doc, err := d.eventDoc(r, e, most)
+	doc, err := srv.eventDoc(r, e, most)
 	return reply{body: doc}, err
 }
 
-func (d *server) changeEvent(r *request) (reply, error) {
+func (srv *server) changeEvent(r *request) (reply, error) {
 	q, err := decodeBody[eventFields](r)
 	if err == nil {
 		err = q.check()
@@ -365,7 +365,7 @@ func (d *server) changeEvent(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	e, err := d.loadEvent(r, true)
+	e, err := srv.loadEvent(r, true)
 	if err != nil {
 		return reply{}, err
 	}
@@ -378,21 +378,21 @@ func (d *server) changeEvent(r *request) (reply, error) {
 	}
 	q.checked = &draft
 	var was persist.Meeting
-	e.Meeting, err = d.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
+	e.Meeting, err = srv.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
 		was = *m
 		return q.apply(m, time.Now(), r.me.ID)
 	})
 	if err == nil && !sameSchedule(was, e.Meeting) {
-		err = d.pruneExceptions(r.ctx(), e.Meeting)
+		err = srv.pruneExceptions(r.ctx(), e.Meeting)
 	}
 	if err == nil {
-		err = d.updateRunningRoom(r, e.Room, q.roomFields)
-		d.notifyOfChange(r, was, e.Meeting)
+		err = srv.updateRunningRoom(r, e.Room, q.roomFields)
+		srv.notifyOfChange(r, was, e.Meeting)
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	doc, err := d.eventDoc(r, e, mostInvitees)
+	doc, err := srv.eventDoc(r, e, mostInvitees)
 	return reply{body: doc}, err
 }
 
@@ -402,17 +402,17 @@ func (f eventFields) empty() bool {
 		f.AllDay == nil && f.StartsAt == nil && f.EndsAt == nil && f.Recurrence == nil && f.Adhoc == nil
 }
 
-func (d *server) deleteEvent(r *request) (reply, error) {
-	e, err := d.loadEvent(r, true)
+func (srv *server) deleteEvent(r *request) (reply, error) {
+	e, err := srv.loadEvent(r, true)
 	if err == nil {
-		err = d.env.Store.Meetings().Delete(r.ctx(), e.ID)
+		err = srv.env.Store.Meetings().Delete(r.ctx(), e.ID)
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	defer d.notifyOfDeletion(r, e.Meeting) // after the room is closed, because it waits for the mail server
-	if _, err := d.env.Store.Rooms().Get(r.ctx(), e.Room.Spec.ID); bridge.CodeOf(err) == bridge.NotFound {
-		return noContent(), ignoreNotRunning(d.runAsModerator(r.ctx(), e.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
+	defer srv.notifyOfDeletion(r, e.Meeting) // after the room is closed, because it waits for the mail server
+	if _, err := srv.env.Store.Rooms().Get(r.ctx(), e.Room.Spec.ID); bridge.CodeOf(err) == bridge.NotFound {
+		return noContent(), ignoreNotRunning(srv.runAsModerator(r.ctx(), e.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
 	}
 	return noContent(), nil
 }

@@ -76,12 +76,12 @@ type exceptionDoc struct {
 }
 
 // exceptionDocs returns the exceptions of a listed event whose original or changed times are in the query's period.
-func (d *server) exceptionDocs(r *request, q persist.Query, m persist.Meeting, event eventDoc) (docs []any, err error) {
+func (srv *server) exceptionDocs(r *request, q persist.Query, m persist.Meeting, event eventDoc) (docs []any, err error) {
 	if len(m.Recurrence) == 0 || q.Favorites { // W would show a renamed instance as another favorite
 		return nil, nil
 	}
 	m.Recurrence = nil // only the duration is needed, so the patterns are not expanded
-	s, err := d.loadExceptions(r.ctx(), m)
+	s, err := srv.loadExceptions(r.ctx(), m)
 	if err != nil {
 		return nil, err
 	}
@@ -108,33 +108,33 @@ func (d *server) exceptionDocs(r *request, q persist.Query, m persist.Meeting, e
 }
 
 // loadSeries returns the recurring event in the request's path, and its resource.
-func (d *server) loadSeries(r *request, mine bool) (s recurring, doc eventDoc, err error) {
+func (srv *server) loadSeries(r *request, mine bool) (s recurring, doc eventDoc, err error) {
 	most, err := queryInt(r, "invitees_max", 0, 0, 1<<20)
 	if err != nil {
 		return s, doc, err
 	}
-	e, err := d.loadEvent(r, mine)
+	e, err := srv.loadEvent(r, mine)
 	if err != nil {
 		return s, doc, err
 	}
-	if s, err = d.loadRecurring(r.ctx(), e.Meeting); err != nil {
+	if s, err = srv.loadRecurring(r.ctx(), e.Meeting); err != nil {
 		return s, doc, err
 	}
-	doc, err = d.eventDoc(r, e, most)
+	doc, err = srv.eventDoc(r, e, most)
 	return s, doc, err
 }
 
 // findInstance returns the original start of the instance with the given ID.
-func (s recurring) findInstance(id string) (time.Time, error) {
+func (r recurring) findInstance(id string) (time.Time, error) {
 	start, err := time.Parse(instanceIDFormat, id)
-	if err != nil || !s.schedule.Has(start) {
+	if err != nil || !r.schedule.Has(start) {
 		return start, bridge.Errorf(bridge.NotFound, "the series has no such instance")
 	}
 	return start, nil
 }
 
 // listInstances handles GET events/{id}/instances. The cursor is the ID of the previous page's last instance.
-func (d *server) listInstances(r *request) (reply, error) {
+func (srv *server) listInstances(r *request) (reply, error) {
 	q, err := parseEventQuery(r)
 	if err != nil {
 		return reply{}, err
@@ -143,7 +143,7 @@ func (d *server) listInstances(r *request) (reply, error) {
 	if err != nil && q.After != "" {
 		return reply{}, bridge.Errorf(bridge.BadRequest, "invalid page cursor: request the first page again")
 	}
-	s, event, err := d.loadSeries(r, false)
+	s, event, err := srv.loadSeries(r, false)
 	if err != nil {
 		return reply{}, err
 	}
@@ -168,13 +168,13 @@ func (d *server) listInstances(r *request) (reply, error) {
 }
 
 // isBeyond reports whether no instance with this or a later original start can start before to.
-func (s recurring) isBeyond(start, to time.Time) bool {
-	n := len(s.exceptions)
-	return !to.IsZero() && !start.Before(to) && (n == 0 || start.After(s.exceptions[n-1].Occurrence))
+func (r recurring) isBeyond(start, to time.Time) bool {
+	n := len(r.exceptions)
+	return !to.IsZero() && !start.Before(to) && (n == 0 || start.After(r.exceptions[n-1].Occurrence))
 }
 
-func (d *server) getInstance(r *request) (reply, error) {
-	s, event, err := d.loadSeries(r, false)
+func (srv *server) getInstance(r *request) (reply, error) {
+	s, event, err := srv.loadSeries(r, false)
 	if err != nil {
 		return reply{}, err
 	}
@@ -196,7 +196,7 @@ type instanceFields struct {
 }
 
 // changeInstance handles PATCH events/{id}/instances/{instance}.
-func (d *server) changeInstance(r *request) (reply, error) {
+func (srv *server) changeInstance(r *request) (reply, error) {
 	q, err := decodeBody[instanceFields](r)
 	if err == nil {
 		err = eventFields{Title: q.Title, Description: q.Description}.check()
@@ -204,7 +204,7 @@ func (d *server) changeInstance(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	s, event, err := d.loadSeries(r, true)
+	s, event, err := srv.loadSeries(r, true)
 	if err != nil {
 		return reply{}, err
 	}
@@ -213,10 +213,10 @@ func (d *server) changeInstance(r *request) (reply, error) {
 		return noContent(), err
 	}
 	was := s.instance(start)
-	if s, err = d.putException(r.ctx(), s, start, q, r.me.ID); err != nil {
+	if s, err = srv.putException(r.ctx(), s, start, q, r.me.ID); err != nil {
 		return reply{}, err
 	}
 	m := s.instance(start)
-	d.notifyOfChange(r, was, m)
+	srv.notifyOfChange(r, was, m)
 	return reply{body: instanceDocOf(event, m)}, nil
 }

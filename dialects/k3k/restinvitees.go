@@ -58,11 +58,11 @@ func attendeeOf(who persist.Account) func(persist.Attendee) bool {
 
 // roleIn returns the role with which a user joins a stored room. It returns NoRole unless the user is the room's
 // creator or an invitee of its event.
-func (d *server) roleIn(ctx context.Context, who persist.Account, room persist.StoredRoom) (bridge.Role, error) {
+func (srv *server) roleIn(ctx context.Context, who persist.Account, room persist.StoredRoom) (bridge.Role, error) {
 	if room.Creator == who.ID {
 		return bridge.Moderator, nil
 	}
-	e, err := d.env.Store.Meetings().OfRoom(ctx, room.Spec.ID, who.ID)
+	e, err := srv.env.Store.Meetings().OfRoom(ctx, room.Spec.ID, who.ID)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return bridge.NoRole, nil
 	}
@@ -78,17 +78,17 @@ func (d *server) roleIn(ctx context.Context, who persist.Account, room persist.S
 	return bridge.NoRole, nil
 }
 
-func (d *server) listInvitees(r *request) (reply, error) {
-	e, err := d.loadEvent(r, false)
+func (srv *server) listInvitees(r *request) (reply, error) {
+	e, err := srv.loadEvent(r, false)
 	if err != nil {
 		return reply{}, err
 	}
-	all, err := d.invitees(r.ctx(), e.Attendees)
+	all, err := srv.invitees(r.ctx(), e.Attendees)
 	return reply{body: all}, err
 }
 
 // invite handles POST events/{id}/invites. The invitee is given as an account ID or a mail address.
-func (d *server) invite(r *request) (reply, error) {
+func (srv *server) invite(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		Invitee *persist.AccountID `json:"invitee"`
 		Mail    *string            `json:"email"`
@@ -100,20 +100,20 @@ func (d *server) invite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	e, err := d.loadEvent(r, true)
+	e, err := srv.loadEvent(r, true)
 	if err != nil {
 		return reply{}, err
 	}
 	var who persist.Account
 	if q.Invitee != nil {
-		who, err = d.env.Store.Accounts().Get(r.ctx(), *q.Invitee)
+		who, err = srv.env.Store.Accounts().Get(r.ctx(), *q.Invitee)
 	} else {
-		who, err = d.accountByMail(r.ctx(), *q.Mail)
+		who, err = srv.accountByMail(r.ctx(), *q.Mail)
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	return d.addInvitee(r, e.ID, who, q.Role)
+	return srv.addInvitee(r, e.ID, who, q.Role)
 }
 
 // errInvited ends the change of an event that has the invitee already.
@@ -121,9 +121,9 @@ var errInvited = errors.New("already invited")
 
 // addInvitee stores an invitee and sends the invitation. An invitee without an account is removed again if the mail
 // is refused, because the mail is their only way to learn of the event.
-func (d *server) addInvitee(r *request, event persist.MeetingID, who persist.Account, role inviteeRole) (reply, error) {
+func (srv *server) addInvitee(r *request, event persist.MeetingID, who persist.Account, role inviteeRole) (reply, error) {
 	added := newAttendee(who, role)
-	m, err := d.env.Store.Meetings().Change(r.ctx(), event, func(m *persist.Meeting) error {
+	m, err := srv.env.Store.Meetings().Change(r.ctx(), event, func(m *persist.Meeting) error {
 		if who.ID == m.Creator || slices.ContainsFunc(m.Attendees, attendeeOf(who)) {
 			return errInvited
 		}
@@ -137,8 +137,8 @@ func (d *server) addInvitee(r *request, event persist.MeetingID, who persist.Acc
 	if err != nil {
 		return reply{}, err
 	}
-	if err := d.sendNotice(r, mailNotice{kind: invitationNotice, event: m, to: []persist.Attendee{added}}); err != nil && who.ID.IsZero() {
-		_, _, undo := d.removeInvitee(context.WithoutCancel(r.ctx()), event, who)
+	if err := srv.sendNotice(r, mailNotice{kind: invitationNotice, event: m, to: []persist.Attendee{added}}); err != nil && who.ID.IsZero() {
+		_, _, undo := srv.removeInvitee(context.WithoutCancel(r.ctx()), event, who)
 		return reply{}, errors.Join(err, undo)
 	}
 	return reply{status: http.StatusCreated}, nil
@@ -161,11 +161,11 @@ func isMailAddress(address string) bool {
 }
 
 // accountByMail returns the account with a verified mail address. If there is none, the result has only the address.
-func (d *server) accountByMail(ctx context.Context, address string) (persist.Account, error) {
+func (srv *server) accountByMail(ctx context.Context, address string) (persist.Account, error) {
 	if !isMailAddress(address) {
 		return persist.Account{}, &invalidField{"email", "invalid_email", "invalid mail address"}
 	}
-	a, err := d.env.Store.Accounts().ByMail(ctx, address)
+	a, err := srv.env.Store.Accounts().ByMail(ctx, address)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return persist.Account{Profile: bridge.Profile{Mail: address, MailVerified: true}}, nil
 	}
@@ -173,15 +173,15 @@ func (d *server) accountByMail(ctx context.Context, address string) (persist.Acc
 }
 
 // loadInvitee returns the event and the account in the request's path. The user must be the event's creator.
-func (d *server) loadInvitee(r *request) (e persist.Entry, who persist.Account, err error) {
-	if e, err = d.loadEvent(r, true); err != nil {
+func (srv *server) loadInvitee(r *request) (e persist.Entry, who persist.Account, err error) {
+	if e, err = srv.loadEvent(r, true); err != nil {
 		return e, who, err
 	}
 	var id persist.AccountID
 	if id.UnmarshalText([]byte(r.PathValue("user"))) != nil || id.IsZero() {
 		return e, who, bridge.Errorf(bridge.NotFound, "there is no such user")
 	}
-	who, err = d.env.Store.Accounts().Get(r.ctx(), id)
+	who, err = srv.env.Store.Accounts().Get(r.ctx(), id)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return e, persist.Account{ID: id}, nil
 	}
@@ -191,16 +191,16 @@ func (d *server) loadInvitee(r *request) (e persist.Entry, who persist.Account, 
 func errNotInvited() error { return bridge.Errorf(bridge.NotFound, "that user is not invited") }
 
 // uninvite handles DELETE events/{id}/invites/{user}.
-func (d *server) uninvite(r *request) (reply, error) {
-	e, who, err := d.loadInvitee(r)
+func (srv *server) uninvite(r *request) (reply, error) {
+	e, who, err := srv.loadInvitee(r)
 	if err != nil {
 		return reply{}, err
 	}
-	return noContent(), d.withdrawInvitation(r, e.ID, who)
+	return noContent(), srv.withdrawInvitation(r, e.ID, who)
 }
 
 // uninviteByMail handles DELETE events/{id}/invites/email.
-func (d *server) uninviteByMail(r *request) (reply, error) {
+func (srv *server) uninviteByMail(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		Mail *string `json:"email"`
 	}](r)
@@ -210,34 +210,34 @@ func (d *server) uninviteByMail(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	e, err := d.loadEvent(r, true)
+	e, err := srv.loadEvent(r, true)
 	if err != nil {
 		return reply{}, err
 	}
-	who, err := d.accountByMail(r.ctx(), *q.Mail)
+	who, err := srv.accountByMail(r.ctx(), *q.Mail)
 	if err != nil {
 		return reply{}, err
 	}
-	return noContent(), d.withdrawInvitation(r, e.ID, who)
+	return noContent(), srv.withdrawInvitation(r, e.ID, who)
 }
 
 // withdrawInvitation removes an invitee, notifies them, and ends their moderator role in the running meeting.
-func (d *server) withdrawInvitation(r *request, event persist.MeetingID, who persist.Account) error {
-	m, removed, err := d.removeInvitee(r.ctx(), event, who)
+func (srv *server) withdrawInvitation(r *request, event persist.MeetingID, who persist.Account) error {
+	m, removed, err := srv.removeInvitee(r.ctx(), event, who)
 	if err != nil {
 		return err
 	}
-	d.notify(r, mailNotice{kind: removalNotice, event: m, to: removed})
+	srv.notify(r, mailNotice{kind: removalNotice, event: m, to: removed})
 	if slices.ContainsFunc(removed, func(a persist.Attendee) bool { return a.Role == bridge.Moderator }) {
-		return d.setRunningRole(r.ctx(), m.Room, who, bridge.Speaker)
+		return srv.setRunningRole(r.ctx(), m.Room, who, bridge.Speaker)
 	}
 	return nil
 }
 
 // removeInvitee removes a user from the attendees of an event, and deactivates the link in their mails.
-func (d *server) removeInvitee(ctx context.Context, event persist.MeetingID, who persist.Account) (m persist.Meeting, removed []persist.Attendee, err error) {
+func (srv *server) removeInvitee(ctx context.Context, event persist.MeetingID, who persist.Account) (m persist.Meeting, removed []persist.Attendee, err error) {
 	isUser := attendeeOf(who)
-	m, err = d.env.Store.Meetings().Change(ctx, event, func(m *persist.Meeting) error {
+	m, err = srv.env.Store.Meetings().Change(ctx, event, func(m *persist.Meeting) error {
 		removed = slices.DeleteFunc(slices.Clone(m.Attendees), func(a persist.Attendee) bool { return !isUser(a) })
 		if len(removed) == 0 {
 			return errNotInvited()
@@ -249,11 +249,11 @@ func (d *server) removeInvitee(ctx context.Context, event persist.MeetingID, who
 	if err != nil {
 		return m, nil, err
 	}
-	return m, removed, mailed.RevokeStale(ctx, d.env, m.Room.Spec.ID)
+	return m, removed, mailed.RevokeStale(ctx, srv.env, m.Room.Spec.ID)
 }
 
 // changeInvitee handles PATCH events/{id}/invites/{user}.
-func (d *server) changeInvitee(r *request) (reply, error) {
+func (srv *server) changeInvitee(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		Role inviteeRole `json:"role"`
 	}](r)
@@ -263,11 +263,11 @@ func (d *server) changeInvitee(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	e, who, err := d.loadInvitee(r)
+	e, who, err := srv.loadInvitee(r)
 	if err != nil {
 		return reply{}, err
 	}
-	err = d.changeAttendee(r.ctx(), e.ID, who, func(a *persist.Attendee) { a.Role = q.Role.stored() })
+	err = srv.changeAttendee(r.ctx(), e.ID, who, func(a *persist.Attendee) { a.Role = q.Role.stored() })
 	if err != nil {
 		return reply{}, err
 	}
@@ -275,13 +275,13 @@ func (d *server) changeInvitee(r *request) (reply, error) {
 	if q.Role == moderatorInvitee {
 		role = bridge.Moderator
 	}
-	return noContent(), d.setRunningRole(r.ctx(), e.Room, who, role)
+	return noContent(), srv.setRunningRole(r.ctx(), e.Room, who, role)
 }
 
 // changeAttendee changes the attendees of an event that stand for a user.
-func (d *server) changeAttendee(ctx context.Context, event persist.MeetingID, who persist.Account, change func(*persist.Attendee)) error {
+func (srv *server) changeAttendee(ctx context.Context, event persist.MeetingID, who persist.Account, change func(*persist.Attendee)) error {
 	isUser := attendeeOf(who)
-	_, err := d.env.Store.Meetings().Change(ctx, event, func(m *persist.Meeting) error {
+	_, err := srv.env.Store.Meetings().Change(ctx, event, func(m *persist.Meeting) error {
 		if !slices.ContainsFunc(m.Attendees, isUser) {
 			return errNotInvited()
 		}
@@ -297,11 +297,11 @@ func (d *server) changeAttendee(ctx context.Context, event persist.MeetingID, wh
 }
 
 // setRunningRole grants or revokes the moderator role of a user who is in the meeting. The room's creator keeps it.
-func (d *server) setRunningRole(ctx context.Context, room persist.StoredRoom, who persist.Account, role bridge.Role) error {
+func (srv *server) setRunningRole(ctx context.Context, room persist.StoredRoom, who persist.Account, role bridge.Role) error {
 	if who.User == "" || who.ID == room.Creator {
 		return nil
 	}
-	return ignoreNotRunning(bridge.AsService(ctx, d.env.Host, room.Spec.ID, Name, func(s *bridge.Session) (err error) {
+	return ignoreNotRunning(bridge.AsService(ctx, srv.env.Host, room.Spec.ID, Name, func(s *bridge.Session) (err error) {
 		for _, p := range s.At.Participants {
 			if p.User == who.User && (p.Role == bridge.Moderator) != (role == bridge.Moderator) {
 				err = errors.Join(err, ignoreNotRunning(s.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
@@ -311,28 +311,28 @@ func (d *server) setRunningRole(ctx context.Context, room persist.StoredRoom, wh
 	}))
 }
 
-func (d *server) acceptEvent(r *request) (reply, error) {
-	return d.answerInvitation(r, persist.Accepted)
+func (srv *server) acceptEvent(r *request) (reply, error) {
+	return srv.answerInvitation(r, persist.Accepted)
 }
 
-func (d *server) declineEvent(r *request) (reply, error) {
-	return d.answerInvitation(r, persist.Declined)
+func (srv *server) declineEvent(r *request) (reply, error) {
+	return srv.answerInvitation(r, persist.Declined)
 }
 
 // answerInvitation records the response to an invitation. An attendee who was invited by mail address is linked to
 // the account from then on.
-func (d *server) answerInvitation(r *request, answer persist.Answer) (reply, error) {
-	e, err := d.loadEvent(r, false)
+func (srv *server) answerInvitation(r *request, answer persist.Answer) (reply, error) {
+	e, err := srv.loadEvent(r, false)
 	if err != nil {
 		return reply{}, err
 	}
-	return noContent(), d.changeAttendee(r.ctx(), e.ID, r.me, func(a *persist.Attendee) {
+	return noContent(), srv.changeAttendee(r.ctx(), e.ID, r.me, func(a *persist.Attendee) {
 		a.Account, a.Contact, a.Answer = r.me.ID, persist.Contact{}, answer
 	})
 }
 
 // pendingInvites handles GET users/me/pending_invites. It stops counting at Limits.Rooms.
-func (d *server) pendingInvites(r *request) (reply, error) {
+func (srv *server) pendingInvites(r *request) (reply, error) {
 	q := persist.Query{Viewer: r.me.ID, Answers: []persist.Answer{persist.Unanswered}, Limit: 100}
 	if r.me.MailVerified {
 		q.Mail = r.me.Mail
@@ -341,9 +341,9 @@ func (d *server) pendingInvites(r *request) (reply, error) {
 		Total int `json:"total_pending_invites"`
 	}
 	for {
-		page, err := d.env.Store.Meetings().List(r.ctx(), q)
+		page, err := srv.env.Store.Meetings().List(r.ctx(), q)
 		doc.Total += len(page.Entries)
-		if q.After = page.Next; err != nil || q.After == "" || doc.Total >= d.cfg.Limits.Rooms {
+		if q.After = page.Next; err != nil || q.After == "" || doc.Total >= srv.cfg.Limits.Rooms {
 			return reply{body: doc}, err
 		}
 	}

@@ -21,12 +21,12 @@ type inviteDoc struct {
 	Expiration *stamp             `json:"expiration"`
 }
 
-func (d *server) inviteDoc(r *request, i persist.Invite) (inviteDoc, error) {
-	creator, err := d.profileOf(r.ctx(), i.Creator)
+func (srv *server) inviteDoc(r *request, i persist.Invite) (inviteDoc, error) {
+	creator, err := srv.profileOf(r.ctx(), i.Creator)
 	if err != nil {
 		return inviteDoc{}, err
 	}
-	updater, err := d.profileOf(r.ctx(), i.UpdatedBy)
+	updater, err := srv.profileOf(r.ctx(), i.UpdatedBy)
 	return inviteDoc{i.Code, stamp(i.Created), creator, stamp(i.Updated), updater, i.Room, i.Active, stampOrNil(i.Expires)}, err
 }
 
@@ -42,16 +42,16 @@ func (e expiration) at() time.Time {
 	return time.Time(*e.Expiration.v)
 }
 
-func (d *server) createInvite(r *request) (reply, error) {
+func (srv *server) createInvite(r *request) (reply, error) {
 	q, err := decodeBody[expiration](r)
 	if err != nil {
 		return reply{}, err
 	}
-	room, err := d.loadRoom(r, true)
+	room, err := srv.loadRoom(r, true)
 	if err != nil {
 		return reply{}, err
 	}
-	if err := d.checkInviteLimit(r.ctx(), room.Spec.ID); err != nil {
+	if err := srv.checkInviteLimit(r.ctx(), room.Spec.ID); err != nil {
 		return reply{}, err
 	}
 	now := time.Now()
@@ -59,24 +59,24 @@ func (d *server) createInvite(r *request) (reply, error) {
 		Code: persist.NewInviteCode(), Room: room.Spec.ID, Creator: r.me.ID, Created: now,
 		UpdatedBy: r.me.ID, Updated: now, Expires: q.at(), Active: true,
 	}
-	if err := d.env.Store.Invites().Create(r.ctx(), i); err != nil {
+	if err := srv.env.Store.Invites().Create(r.ctx(), i); err != nil {
 		return reply{}, err
 	}
-	doc, err := d.inviteDoc(r, i)
+	doc, err := srv.inviteDoc(r, i)
 	return reply{body: doc}, err
 }
 
 // checkInviteLimit returns TooMany if the room has reached Limits.Invites.
-func (d *server) checkInviteLimit(ctx context.Context, room bridge.RoomID) error {
-	_, n, err := d.env.Store.Invites().List(ctx, room, 0, 1)
-	if err == nil && n >= d.cfg.Limits.Invites {
+func (srv *server) checkInviteLimit(ctx context.Context, room bridge.RoomID) error {
+	_, n, err := srv.env.Store.Invites().List(ctx, room, 0, 1)
+	if err == nil && n >= srv.cfg.Limits.Invites {
 		err = bridge.Errorf(bridge.TooMany, "invite limit reached: the room has %d invites; use one of them (dialects.k3k.limits.invites)", n)
 	}
 	return err
 }
 
-func (d *server) listInvites(r *request) (reply, error) {
-	room, err := d.loadRoom(r, false)
+func (srv *server) listInvites(r *request) (reply, error) {
+	room, err := srv.loadRoom(r, false)
 	if err != nil {
 		return reply{}, err
 	}
@@ -88,13 +88,13 @@ func (d *server) listInvites(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	invites, n, err := d.env.Store.Invites().List(r.ctx(), room.Spec.ID, (page-1)*per, per)
+	invites, n, err := srv.env.Store.Invites().List(r.ctx(), room.Spec.ID, (page-1)*per, per)
 	if err != nil {
 		return reply{}, err
 	}
 	all := []inviteDoc{}
 	for _, i := range invites {
-		doc, err := d.inviteDoc(r, i)
+		doc, err := srv.inviteDoc(r, i)
 		if err != nil {
 			return reply{}, err
 		}
@@ -104,8 +104,8 @@ func (d *server) listInvites(r *request) (reply, error) {
 }
 
 // loadInvite returns the invite in the request's path. The user must be the creator of its room.
-func (d *server) loadInvite(r *request) (persist.Invite, error) {
-	room, err := d.loadRoom(r, false)
+func (srv *server) loadInvite(r *request) (persist.Invite, error) {
+	room, err := srv.loadRoom(r, false)
 	if err != nil {
 		return persist.Invite{}, err
 	}
@@ -113,49 +113,49 @@ func (d *server) loadInvite(r *request) (persist.Invite, error) {
 	if code.UnmarshalText([]byte(r.PathValue("code"))) != nil {
 		return persist.Invite{}, bridge.Errorf(bridge.NotFound, "there is no such invite")
 	}
-	i, err := d.env.Store.Invites().Get(r.ctx(), code)
+	i, err := srv.env.Store.Invites().Get(r.ctx(), code)
 	if err == nil && i.Room != room.Spec.ID {
 		err = bridge.Errorf(bridge.NotFound, "there is no such invite")
 	}
 	return i, err
 }
 
-func (d *server) getInvite(r *request) (reply, error) {
-	i, err := d.loadInvite(r)
+func (srv *server) getInvite(r *request) (reply, error) {
+	i, err := srv.loadInvite(r)
 	if err != nil {
 		return reply{}, err
 	}
-	doc, err := d.inviteDoc(r, i)
+	doc, err := srv.inviteDoc(r, i)
 	return reply{body: doc}, err
 }
 
-func (d *server) changeInvite(r *request) (reply, error) {
+func (srv *server) changeInvite(r *request) (reply, error) {
 	q, err := decodeBody[expiration](r)
 	if err != nil {
 		return reply{}, err
 	}
-	i, err := d.loadInvite(r)
+	i, err := srv.loadInvite(r)
 	if err != nil {
 		return reply{}, err
 	}
-	i, err = d.env.Store.Invites().Change(r.ctx(), i.Code, func(i *persist.Invite) error {
+	i, err = srv.env.Store.Invites().Change(r.ctx(), i.Code, func(i *persist.Invite) error {
 		i.Expires, i.Updated, i.UpdatedBy = q.at(), time.Now(), r.me.ID
 		return nil
 	})
 	if err != nil {
 		return reply{}, err
 	}
-	doc, err := d.inviteDoc(r, i)
+	doc, err := srv.inviteDoc(r, i)
 	return reply{body: doc}, err
 }
 
 // deleteInvite deactivates an invite, but keeps its record.
-func (d *server) deleteInvite(r *request) (reply, error) {
-	i, err := d.loadInvite(r)
+func (srv *server) deleteInvite(r *request) (reply, error) {
+	i, err := srv.loadInvite(r)
 	if err != nil {
 		return reply{}, err
 	}
-	_, err = d.env.Store.Invites().Change(r.ctx(), i.Code, func(i *persist.Invite) error {
+	_, err = srv.env.Store.Invites().Change(r.ctx(), i.Code, func(i *persist.Invite) error {
 		i.Active, i.Updated, i.UpdatedBy = false, time.Now(), r.me.ID
 		return nil
 	})

@@ -12,8 +12,8 @@ import (
 )
 
 // issuer handles GET auth/login (PROTOCOL.md 4.2).
-func (d *server) issuer(*request) (reply, error) {
-	_, url := d.env.Login.Issuer()
+func (srv *server) issuer(*request) (reply, error) {
+	_, url := srv.env.Login.Issuer()
 	type provider struct {
 		Name string `json:"name"`
 		URL  string `json:"url"`
@@ -22,7 +22,7 @@ func (d *server) issuer(*request) (reply, error) {
 }
 
 // login handles POST auth/login.
-func (d *server) login(r *request) (reply, error) {
+func (srv *server) login(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		IDToken *string `json:"id_token"`
 	}](r)
@@ -32,23 +32,23 @@ func (d *server) login(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	grant, err := d.env.Login.ByIDToken(r.Context(), bridge.Secret(*q.IDToken))
+	grant, err := srv.env.Login.ByIDToken(r.Context(), bridge.Secret(*q.IDToken))
 	switch bridge.CodeOf(err) {
 	case 0:
 	case bridge.BadRequest:
-		d.logRefusedToken(r.Request, err)
+		srv.logRefusedToken(r.Request, err)
 		return reply{}, &restError{http.StatusBadRequest, "invalid_claims", "the ID token lacks required claims"}
 	case bridge.Unauthenticated:
-		d.logRefusedToken(r.Request, err)
+		srv.logRefusedToken(r.Request, err)
 		return reply{}, &tokenError{"invalid_token"}
 	default:
 		return reply{}, err
 	}
-	a, err := d.upsertAccount(r.Context(), grant, nil)
+	a, err := srv.upsertAccount(r.Context(), grant, nil)
 	if err != nil {
 		return reply{}, err
 	}
-	if err := d.storeClientType(r, a); err != nil {
+	if err := srv.storeClientType(r, a); err != nil {
 		return reply{}, err
 	}
 	return reply{body: struct {
@@ -58,7 +58,7 @@ func (d *server) login(r *request) (reply, error) {
 
 // upsertAccount creates or updates a user's account. Only a new account gets attrs. It is also called for access
 // tokens, because one client skips auth/login.
-func (d *server) upsertAccount(ctx context.Context, grant bridge.Grant, attrs map[string]string) (persist.Account, error) {
+func (srv *server) upsertAccount(ctx context.Context, grant bridge.Grant, attrs map[string]string) (persist.Account, error) {
 	a := persist.Account{
 		ID: persist.AccountOf(grant.User), User: grant.User, Name: grant.Name, Until: grant.Expires, Created: time.Now(), Attrs: attrs,
 	}
@@ -72,12 +72,12 @@ func (d *server) upsertAccount(ctx context.Context, grant bridge.Grant, attrs ma
 			}
 		}
 	}
-	return d.env.Store.Accounts().LogIn(ctx, a)
+	return srv.env.Store.Accounts().LogIn(ctx, a)
 }
 
 // storeClientType stores which client a user has logged in with. Only Mustang sends the content type text/json
 // (PROTOCOL.md 4).
-func (d *server) storeClientType(r *request, a persist.Account) error {
+func (srv *server) storeClientType(r *request, a persist.Account) error {
 	client := ""
 	if sendsTextJSON(r) {
 		client = mustang
@@ -85,7 +85,7 @@ func (d *server) storeClientType(r *request, a persist.Account) error {
 	if a.Attrs[attrClient] == client {
 		return nil
 	}
-	_, err := d.env.Store.Accounts().Change(r.Context(), a.ID, func(a *persist.Account) error {
+	_, err := srv.env.Store.Accounts().Change(r.Context(), a.ID, func(a *persist.Account) error {
 		a.Attrs = maps.Clone(a.Attrs)
 		if client == "" {
 			delete(a.Attrs, attrClient)
@@ -109,21 +109,21 @@ type turnServer struct {
 }
 
 // turn handles GET turn. Guests use an invite code as the bearer token.
-func (d *server) turn(r *request) (reply, error) {
-	who, err := d.authorizeTURN(r)
+func (srv *server) turn(r *request) (reply, error) {
+	who, err := srv.authorizeTURN(r)
 	if err != nil {
 		return reply{}, err
 	}
-	return turnReply(who, d.turnServers(who.Attrs[attrClient] == mustang)), nil
+	return turnReply(who, srv.turnServers(who.Attrs[attrClient] == mustang)), nil
 }
 
 // turnServers returns the STUN and TURN servers for a client.
-func (d *server) turnServers(isMustang bool) []turnServer {
+func (srv *server) turnServers(isMustang bool) []turnServer {
 	all := []turnServer{}
-	if d.env.ICE == nil {
+	if srv.env.ICE == nil {
 		return all
 	}
-	for _, s := range d.env.ICE() {
+	for _, s := range srv.env.ICE() {
 		if s.Username != "" && isMustang {
 			continue // Mustang drops the credentials, and its browser rejects a TURN server without them (PROTOCOL.md 4.6)
 		}
@@ -147,20 +147,20 @@ func turnReply(who persist.Account, all []turnServer) reply {
 }
 
 // authorizeTURN returns the account of the requester, or the zero account for a guest with a valid invite.
-func (d *server) authorizeTURN(r *request) (persist.Account, error) {
+func (srv *server) authorizeTURN(r *request) (persist.Account, error) {
 	var code persist.InviteCode
 	if code.UnmarshalText([]byte(bearer(r.Request))) == nil {
-		_, err := d.findInvite(r.Context(), code)
+		_, err := srv.findInvite(r.Context(), code)
 		if bridge.CodeOf(err) == bridge.NotFound {
 			return persist.Account{}, &tokenError{"invalid_token"}
 		}
 		return persist.Account{}, err
 	}
-	return d.authenticate(r.Request)
+	return srv.authenticate(r.Request)
 }
 
 // guestTurn handles POST turn, which one client sends by mistake as a guest, without credentials. That client
 // cannot join unless it gets an array (PROTOCOL.md 4.6).
-func (d *server) guestTurn(*request) (reply, error) {
+func (srv *server) guestTurn(*request) (reply, error) {
 	return reply{body: []turnServer{}}, nil
 }

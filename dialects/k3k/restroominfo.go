@@ -22,47 +22,47 @@ func authorization(r *http.Request, scheme string) (credential string, ok bool) 
 
 // visibleRoom returns the room in the request's path to its owner, an invitee, or a guest with an invite code.
 // A bad code never gets 401, because the web client would then log out and reload in a loop.
-func (d *server) visibleRoom(r *request) (bridge.Info, error) {
+func (srv *server) visibleRoom(r *request) (bridge.Info, error) {
 	text, guest := authorization(r.Request, inviteScheme)
 	if !guest {
 		var err error
-		if r.me, err = d.authenticate(r.Request); err != nil {
+		if r.me, err = srv.authenticate(r.Request); err != nil {
 			return bridge.Info{}, err
 		}
-		room, err := d.loadRoom(r, true)
+		room, err := srv.loadRoom(r, true)
 		return room.Spec.Info(), err
 	}
 	var code persist.InviteCode
 	if code.UnmarshalText([]byte(text)) != nil {
 		return bridge.Info{}, bridge.Errorf(bridge.NotFound, "there is no such invite")
 	}
-	i, err := d.checkInvite(r, code, "")
+	i, err := srv.checkInvite(r, code, "")
 	if err != nil {
 		return bridge.Info{}, err
 	}
 	if !strings.EqualFold(RoomUUID(i.Room), r.PathValue("room")) {
 		return bridge.Info{}, bridge.Errorf(bridge.Forbidden, "the invite is for another room")
 	}
-	stored, err := d.env.Store.Rooms().Get(r.ctx(), i.Room)
+	stored, err := srv.env.Store.Rooms().Get(r.ctx(), i.Room)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		return d.env.Host.Lookup(r.ctx(), i.Room)
+		return srv.env.Host.Lookup(r.ctx(), i.Room)
 	}
 	return stored.Spec.Info(), err
 }
 
 // roomTariff handles GET rooms/{id}/tariff.
-func (d *server) roomTariff(r *request) (reply, error) {
-	room, err := d.visibleRoom(r)
-	return reply{body: d.tariff(room)}, err
+func (srv *server) roomTariff(r *request) (reply, error) {
+	room, err := srv.visibleRoom(r)
+	return reply{body: srv.tariff(room)}, err
 }
 
 // roomEvent handles GET rooms/{id}/event. The web client shows the title before the join.
-func (d *server) roomEvent(r *request) (reply, error) {
-	room, err := d.visibleRoom(r)
+func (srv *server) roomEvent(r *request) (reply, error) {
+	room, err := srv.visibleRoom(r)
 	if err != nil {
 		return reply{}, err
 	}
-	event, err := d.meetingOf(r.ctx(), room.ID)
+	event, err := srv.meetingOf(r.ctx(), room.ID)
 	if err == nil && event == nil {
 		err = bridge.Errorf(bridge.NotFound, "the room belongs to no event")
 	}
@@ -71,7 +71,7 @@ func (d *server) roomEvent(r *request) (reply, error) {
 
 // listNone handles a request for a list that is always empty, such as a room's streaming targets. The web client hides
 // an empty list.
-func (d *server) listNone(r *request) (reply, error) {
-	_, err := d.loadRoom(r, true)
+func (srv *server) listNone(r *request) (reply, error) {
+	_, err := srv.loadRoom(r, true)
 	return reply{body: []struct{}{}}, err
 }

@@ -13,15 +13,15 @@ import (
 	"dragoman/dialects"
 )
 
-func (d *server) credentials(r *request) bridge.Credentials {
+func (srv *server) credentials(r *request) bridge.Credentials {
 	return bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r.Request)}
 }
 
 // probeJoin checks whether a running room would refuse a client, by joining and leaving as a hidden participant.
-func (d *server) probeJoin(r *request, p ticketClaims) error {
-	s, err := d.env.Host.Join(r.ctx(), bridge.JoinRequest{
-		Room: p.Room, User: p.User, Kind: bridge.Service, Dialect: Name,
-		Remote: dialects.Remote(r.Request), Secret: bridge.Secret(p.Secret), Invited: !p.ByName,
+func (srv *server) probeJoin(r *request, c ticketClaims) error {
+	s, err := srv.env.Host.Join(r.ctx(), bridge.JoinRequest{
+		Room: c.Room, User: c.User, Kind: bridge.Service, Dialect: Name,
+		Remote: dialects.Remote(r.Request), Secret: bridge.Secret(c.Secret), Invited: !c.ByName,
 	})
 	switch bridge.CodeOf(err) {
 	case 0:
@@ -29,9 +29,9 @@ func (d *server) probeJoin(r *request, p ticketClaims) error {
 	case bridge.NotFound, bridge.RoomLocked, bridge.RoomFull, bridge.Forbidden: // Forbidden: the hidden participant would have to wait
 		return nil // reported when the client joins
 	case bridge.WrongSecret, bridge.Unauthenticated:
-		who := d.credentials(r)
-		who.Room = p.Room
-		d.env.Gate.Failed(who)
+		who := srv.credentials(r)
+		who.Room = c.Room
+		srv.env.Gate.Failed(who)
 	case bridge.Banned:
 		return &restError{http.StatusForbidden, "banned_from_room", "you have been banned from this room"}
 	}
@@ -39,7 +39,7 @@ func (d *server) probeJoin(r *request, p ticketClaims) error {
 }
 
 // verify handles POST invite/verify (PROTOCOL.md 4.5).
-func (d *server) verify(r *request) (reply, error) {
+func (srv *server) verify(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		Code *persist.InviteCode `json:"invite_code"`
 	}](r)
@@ -49,27 +49,27 @@ func (d *server) verify(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	who := d.credentials(r)
-	if _, err := d.env.Gate.Admit(r.ctx(), who); err != nil {
+	who := srv.credentials(r)
+	if _, err := srv.env.Gate.Admit(r.ctx(), who); err != nil {
 		return reply{}, err
 	}
-	i, err := d.findInvite(r.ctx(), *q.Code)
+	i, err := srv.findInvite(r.ctx(), *q.Code)
 	if err == nil && !i.Good(time.Now()) {
 		err = bridge.Errorf(bridge.NotFound, "there is no such invite")
 	}
 	if bridge.CodeOf(err) == bridge.NotFound {
-		d.env.Gate.Failed(who)
+		srv.env.Gate.Failed(who)
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	at, err := d.findRoom(r.ctx(), RoomUUID(i.Room))
+	at, err := srv.findRoom(r.ctx(), RoomUUID(i.Room))
 	if err != nil {
 		return reply{}, err
 	}
 	secured := at.stored != nil && password(*at.stored) != nil
 	if at.stored == nil {
-		info, err := d.env.Host.Lookup(r.ctx(), at.id)
+		info, err := srv.env.Host.Lookup(r.ctx(), at.id)
 		if err != nil {
 			return reply{}, err
 		}
@@ -84,7 +84,7 @@ func (d *server) verify(r *request) (reply, error) {
 
 // byName handles POST names, a Dragoman extension that returns the ID and the invite code of a named room. If
 // Config.Create allows it, a missing room is created with the given password. An existing room keeps its password.
-func (d *server) byName(r *request) (reply, error) {
+func (srv *server) byName(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		Name     string           `json:"name"`
 		Password optional[string] `json:"password"`
@@ -100,12 +100,12 @@ func (d *server) byName(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if _, err := d.env.Gate.Admit(r.ctx(), bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r.Request), Room: room}); err != nil {
+	if _, err := srv.env.Gate.Admit(r.ctx(), bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r.Request), Room: room}); err != nil {
 		return reply{}, err
 	}
-	if _, err = d.env.Host.Lookup(r.ctx(), room); bridge.CodeOf(err) == bridge.NotFound && d.cfg.Create {
-		c := d.cfg.Room
-		err = d.env.Host.Create(r.ctx(), bridge.Spec{
+	if _, err = srv.env.Host.Lookup(r.ctx(), room); bridge.CodeOf(err) == bridge.NotFound && srv.cfg.Create {
+		c := srv.cfg.Room
+		err = srv.env.Host.Create(r.ctx(), bridge.Spec{
 			ID: room, Settings: bridge.Settings{
 				Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat, Consent: bridge.ConsentAsk,
 			},
@@ -133,15 +133,15 @@ type roomDoc struct {
 	WaitingRoom bool          `json:"waiting_room"`
 }
 
-func (d *server) roomDoc(r *request, room persist.StoredRoom) (roomDoc, error) {
-	creator, err := d.profileOf(r.ctx(), room.Creator)
+func (srv *server) roomDoc(r *request, room persist.StoredRoom) (roomDoc, error) {
+	creator, err := srv.profileOf(r.ctx(), room.Creator)
 	return roomDoc{room.Spec.ID, creator, stamp(room.Created), password(room), room.Spec.WaitingRoom}, err
 }
 
 // loadRoom returns the stored room in the request's path. The user must be its creator or, if guest is set, an
 // invitee.
-func (d *server) loadRoom(r *request, guest bool) (persist.StoredRoom, error) {
-	at, err := d.findRoom(r.ctx(), r.PathValue("room"))
+func (srv *server) loadRoom(r *request, guest bool) (persist.StoredRoom, error) {
+	at, err := srv.findRoom(r.ctx(), r.PathValue("room"))
 	if err != nil {
 		return persist.StoredRoom{}, err
 	}
@@ -151,25 +151,25 @@ func (d *server) loadRoom(r *request, guest bool) (persist.StoredRoom, error) {
 	if at.stored.Creator == r.me.ID {
 		return *at.stored, nil
 	}
-	role, err := d.roleIn(r.ctx(), r.me, *at.stored)
+	role, err := srv.roleIn(r.ctx(), r.me, *at.stored)
 	if err == nil && (role == bridge.NoRole || !guest) {
 		err = errDenied
 	}
 	return *at.stored, err
 }
 
-func (d *server) listRooms(r *request) (reply, error) {
+func (srv *server) listRooms(r *request) (reply, error) {
 	page, per, err := queryPage(r)
 	if err != nil {
 		return reply{}, err
 	}
-	rooms, n, err := d.env.Store.Rooms().List(r.ctx(), r.me.ID, (page-1)*per, per)
+	rooms, n, err := srv.env.Store.Rooms().List(r.ctx(), r.me.ID, (page-1)*per, per)
 	if err != nil {
 		return reply{}, err
 	}
 	all := []roomDoc{}
 	for _, room := range rooms {
-		doc, err := d.roomDoc(r, room)
+		doc, err := srv.roomDoc(r, room)
 		if err != nil {
 			return reply{}, err
 		}
@@ -261,7 +261,7 @@ func (f roomFields) apply(room *persist.StoredRoom) {
 	room.Updated = time.Now()
 }
 
-func (d *server) createRoom(r *request) (reply, error) {
+func (srv *server) createRoom(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		roomFields
 		EnableSIP bool `json:"enable_sip"`
@@ -272,41 +272,41 @@ func (d *server) createRoom(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if err := d.checkRoomLimit(r); err != nil {
+	if err := srv.checkRoomLimit(r); err != nil {
 		return reply{}, err
 	}
-	room := d.newRoom(r.me.ID, "", q.password(), q.waits())
-	if err := d.env.Store.Rooms().Create(r.ctx(), room); err != nil {
+	room := srv.newRoom(r.me.ID, "", q.password(), q.waits())
+	if err := srv.env.Store.Rooms().Create(r.ctx(), room); err != nil {
 		return reply{}, err
 	}
 	if q.EnableSIP {
-		if _, _, err := d.env.Store.DialIns().Put(r.ctx(), room.Spec.ID, nil); err != nil {
+		if _, _, err := srv.env.Store.DialIns().Put(r.ctx(), room.Spec.ID, nil); err != nil {
 			return reply{}, err
 		}
 	}
-	doc, err := d.roomDoc(r, room)
+	doc, err := srv.roomDoc(r, room)
 	return reply{body: doc}, err
 }
 
 // checkRoomLimit returns TooMany if the user has reached Limits.Rooms.
-func (d *server) checkRoomLimit(r *request) error {
-	_, n, err := d.env.Store.Rooms().List(r.ctx(), r.me.ID, 0, 1)
-	if err == nil && n >= d.cfg.Limits.Rooms {
+func (srv *server) checkRoomLimit(r *request) error {
+	_, n, err := srv.env.Store.Rooms().List(r.ctx(), r.me.ID, 0, 1)
+	if err == nil && n >= srv.cfg.Limits.Rooms {
 		err = bridge.Errorf(bridge.TooMany, "room limit reached: you have %d rooms and events; delete some (dialects.k3k.limits.rooms)", n)
 	}
 	return err
 }
 
-func (d *server) getRoom(r *request) (reply, error) {
-	room, err := d.loadRoom(r, true)
+func (srv *server) getRoom(r *request) (reply, error) {
+	room, err := srv.loadRoom(r, true)
 	if err != nil {
 		return reply{}, err
 	}
-	doc, err := d.roomDoc(r, room)
+	doc, err := srv.roomDoc(r, room)
 	return reply{body: doc}, err
 }
 
-func (d *server) changeRoom(r *request) (reply, error) {
+func (srv *server) changeRoom(r *request) (reply, error) {
 	q, err := decodeBody[roomFields](r)
 	if err == nil {
 		err = q.check()
@@ -314,31 +314,31 @@ func (d *server) changeRoom(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	room, err := d.loadRoom(r, false)
+	room, err := srv.loadRoom(r, false)
 	if err != nil {
 		return reply{}, err
 	}
-	room, err = d.env.Store.Rooms().Change(r.ctx(), room.Spec.ID, func(room *persist.StoredRoom) error {
+	room, err = srv.env.Store.Rooms().Change(r.ctx(), room.Spec.ID, func(room *persist.StoredRoom) error {
 		q.apply(room)
 		return nil
 	})
 	if err == nil {
-		err = d.updateRunningRoom(r, room, q)
+		err = srv.updateRunningRoom(r, room, q)
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	doc, err := d.roomDoc(r, room)
+	doc, err := srv.roomDoc(r, room)
 	return reply{body: doc}, err
 }
 
 // updateRunningRoom applies a new password to a running room. The stored waiting room setting applies only when a
 // room starts (PROTOCOL.md 10).
-func (d *server) updateRunningRoom(r *request, room persist.StoredRoom, f roomFields) error {
+func (srv *server) updateRunningRoom(r *request, room persist.StoredRoom, f roomFields) error {
 	if !f.Password.set {
 		return nil
 	}
-	return ignoreNotRunning(d.runAsModerator(r.ctx(), room.Spec.ID, bridge.SetSecrets{Secrets: room.Spec.Secrets}))
+	return ignoreNotRunning(srv.runAsModerator(r.ctx(), room.Spec.ID, bridge.SetSecrets{Secrets: room.Spec.Secrets}))
 }
 
 // ignoreNotRunning returns nil if err means that the room is not running, and err otherwise.
@@ -349,27 +349,27 @@ func ignoreNotRunning(err error) error {
 	return err
 }
 
-func (d *server) deleteRoom(r *request) (reply, error) {
-	room, err := d.loadRoom(r, false)
+func (srv *server) deleteRoom(r *request) (reply, error) {
+	room, err := srv.loadRoom(r, false)
 	if err != nil {
 		return reply{}, err
 	}
-	event, err := d.env.Store.Meetings().OfRoom(r.ctx(), room.Spec.ID, r.me.ID)
+	event, err := srv.env.Store.Meetings().OfRoom(r.ctx(), room.Spec.ID, r.me.ID)
 	if err == nil || bridge.CodeOf(err) == bridge.NotFound {
-		err = d.env.Store.Rooms().Delete(r.ctx(), room.Spec.ID)
+		err = srv.env.Store.Rooms().Delete(r.ctx(), room.Spec.ID)
 	}
 	if err == nil {
-		err = ignoreNotRunning(d.runAsModerator(r.ctx(), room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
-		d.notifyOfDeletion(r, event.Meeting)
+		err = ignoreNotRunning(srv.runAsModerator(r.ctx(), room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
+		srv.notifyOfDeletion(r, event.Meeting)
 	}
 	return noContent(), err
 }
 
 // avatar returns the avatar URL for a mail address.
-func (d *server) avatar(mail string) string {
-	if d.cfg.AvatarPrefix == "" {
+func (srv *server) avatar(mail string) string {
+	if srv.cfg.AvatarPrefix == "" {
 		return ""
 	}
 	sum := md5.Sum([]byte(strings.ToLower(strings.TrimSpace(mail))))
-	return d.cfg.AvatarPrefix + hex.EncodeToString(sum[:])
+	return srv.cfg.AvatarPrefix + hex.EncodeToString(sum[:])
 }

@@ -43,10 +43,10 @@ type ownProfile struct {
 // (PROTOCOL.md 2).
 const noMail = "@users.invalid"
 
-func (d *server) public(a persist.Account) publicProfile {
+func (srv *server) public(a persist.Account) publicProfile {
 	p := publicProfile{
 		ID: a.ID, Mail: a.Mail, Title: a.Attrs[attrTitle], First: a.First, Last: a.Last,
-		DisplayName: a.Name, AvatarURL: d.avatar(a.Mail),
+		DisplayName: a.Name, AvatarURL: srv.avatar(a.Mail),
 	}
 	if p.Mail == "" {
 		p.Mail = a.ID.String() + noMail
@@ -54,8 +54,8 @@ func (d *server) public(a persist.Account) publicProfile {
 	return p
 }
 
-func (d *server) own(a persist.Account) ownProfile {
-	p := ownProfile{d.public(a), usualTheme, usualTheme, a.Attrs[attrLanguage]}
+func (srv *server) own(a persist.Account) ownProfile {
+	p := ownProfile{srv.public(a), usualTheme, usualTheme, a.Attrs[attrLanguage]}
 	if theme := a.Attrs[attrDashboard]; theme != "" {
 		p.Dashboard = theme
 	}
@@ -67,18 +67,18 @@ func (d *server) own(a persist.Account) ownProfile {
 
 // profileOf returns the profile of an account. The profile of a deleted account has only its ID. The zero ID
 // stands for the operator.
-func (d *server) profileOf(ctx context.Context, id persist.AccountID) (publicProfile, error) {
-	a, err := d.env.Store.Accounts().Get(ctx, id)
+func (srv *server) profileOf(ctx context.Context, id persist.AccountID) (publicProfile, error) {
+	a, err := srv.env.Store.Accounts().Get(ctx, id)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		a, err = persist.Account{ID: id}, nil
 	}
-	return d.public(a), err
+	return srv.public(a), err
 }
 
-func (d *server) me(r *request) (reply, error) { return reply{body: d.own(r.me)}, nil }
+func (srv *server) me(r *request) (reply, error) { return reply{body: srv.own(r.me)}, nil }
 
 // changeMe handles PATCH users/me.
-func (d *server) changeMe(r *request) (reply, error) {
+func (srv *server) changeMe(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		Title       *string `json:"title"`
 		DisplayName *string `json:"display_name"`
@@ -109,7 +109,7 @@ func (d *server) changeMe(r *request) (reply, error) {
 	if !some {
 		return noContent(), nil
 	}
-	a, err := d.env.Store.Accounts().Change(r.ctx(), r.me.ID, func(a *persist.Account) error {
+	a, err := srv.env.Store.Accounts().Change(r.ctx(), r.me.ID, func(a *persist.Account) error {
 		if q.DisplayName != nil {
 			a.Name = bridge.SingleLine(*q.DisplayName)
 		}
@@ -127,7 +127,7 @@ func (d *server) changeMe(r *request) (reply, error) {
 		a.Attrs = attrs
 		return nil
 	})
-	return reply{body: d.own(a)}, err
+	return reply{body: srv.own(a)}, err
 }
 
 // longestTitle is the maximum length of titles and names, in characters.
@@ -141,13 +141,13 @@ func checkLength(field string, v *string, most int) error {
 	return &invalidField{field, "invalid_length", "the text is too long"}
 }
 
-func (d *server) user(r *request) (reply, error) {
+func (srv *server) user(r *request) (reply, error) {
 	var id persist.AccountID
 	if id.UnmarshalText([]byte(r.PathValue("user"))) != nil {
 		return reply{}, bridge.Errorf(bridge.NotFound, "there is no such user")
 	}
-	a, err := d.env.Store.Accounts().Get(r.ctx(), id)
-	return reply{body: d.public(a)}, err
+	a, err := srv.env.Store.Accounts().Get(r.ctx(), id)
+	return reply{body: srv.public(a)}, err
 }
 
 // shortestQuery is the minimum length of a user search, in characters.
@@ -162,22 +162,22 @@ type kindProfile struct {
 	Kind string `json:"kind"`
 }
 
-func (d *server) findUsers(r *request) (reply, error) {
+func (srv *server) findUsers(r *request) (reply, error) {
 	text := strings.TrimSpace(r.URL.Query().Get("q"))
 	if utf8.RuneCountInString(text) < shortestQuery {
 		return reply{}, &restError{400, "query_too_short", "the query must have at least three characters"}
 	}
-	accounts, err := d.env.Store.Accounts().Find(r.ctx(), text, foundUsers)
+	accounts, err := srv.env.Store.Accounts().Find(r.ctx(), text, foundUsers)
 	if err != nil {
 		return reply{}, err
 	}
 	all := []kindProfile{}
 	for _, a := range accounts {
-		all = append(all, kindProfile{d.public(a), "registered"})
+		all = append(all, kindProfile{srv.public(a), "registered"})
 	}
 	return reply{body: all}, nil
 }
 
-func (d *server) myTariff(*request) (reply, error) {
-	return reply{body: d.tariff(bridge.Info{Settings: bridge.Settings{Max: d.cfg.Room.MaxMember}})}, nil
+func (srv *server) myTariff(*request) (reply, error) {
+	return reply{body: srv.tariff(bridge.Info{Settings: bridge.Settings{Max: srv.cfg.Room.MaxMember}})}, nil
 }

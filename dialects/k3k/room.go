@@ -54,13 +54,13 @@ type roomRef struct {
 func errNoRoom() error { return bridge.Errorf(bridge.NotFound, "there is no such room") }
 
 // findRoom returns the stored or running room with the given UUID.
-func (d *server) findRoom(ctx context.Context, uuid string) (roomRef, error) {
+func (srv *server) findRoom(ctx context.Context, uuid string) (roomRef, error) {
 	var id persist.MeetingID
 	if id.UnmarshalText([]byte(uuid)) != nil {
 		return roomRef{}, errNoRoom()
 	}
 	p := roomRef{id: bridge.RoomID(id.String())}
-	stored, err := d.env.Store.Rooms().Get(ctx, p.id)
+	stored, err := srv.env.Store.Rooms().Get(ctx, p.id)
 	if err == nil {
 		p.stored = &stored
 		return p, nil
@@ -68,15 +68,15 @@ func (d *server) findRoom(ctx context.Context, uuid string) (roomRef, error) {
 	if bridge.CodeOf(err) != bridge.NotFound {
 		return p, err
 	}
-	if _, err = d.env.Host.Lookup(ctx, p.id); err == nil {
+	if _, err = srv.env.Host.Lookup(ctx, p.id); err == nil {
 		return p, nil
 	}
-	return d.findNamedRoom(ctx, func(r bridge.RoomID) bool { return RoomUUID(r) == string(p.id) })
+	return srv.findNamedRoom(ctx, func(r bridge.RoomID) bool { return RoomUUID(r) == string(p.id) })
 }
 
 // findNamedRoom returns the first running, listed room whose name matches.
-func (d *server) findNamedRoom(ctx context.Context, match func(bridge.RoomID) bool) (roomRef, error) {
-	found, err := d.names.Find(ctx, func(r bridge.Info) bool { return match(r.ID) })
+func (srv *server) findNamedRoom(ctx context.Context, match func(bridge.RoomID) bool) (roomRef, error) {
+	found, err := srv.names.Find(ctx, func(r bridge.Info) bool { return match(r.ID) })
 	if err == nil && len(found) == 0 {
 		err = errNoRoom()
 	}
@@ -88,23 +88,23 @@ func (d *server) findNamedRoom(ctx context.Context, match func(bridge.RoomID) bo
 
 // findInvite returns the valid invite with the given code. The original controller accepts expired codes except in
 // invite/verify; see Config.ExpiredInvites (PROTOCOL.md 4.5).
-func (d *server) findInvite(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
-	i, err := d.env.Store.Invites().Get(ctx, code)
+func (srv *server) findInvite(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
+	i, err := srv.env.Store.Invites().Get(ctx, code)
 	switch {
-	case err == nil && (i.Good(time.Now()) || i.Active && d.cfg.ExpiredInvites):
+	case err == nil && (i.Good(time.Now()) || i.Active && srv.cfg.ExpiredInvites):
 		return i, nil
 	case err == nil:
 		return i, bridge.Errorf(bridge.NotFound, "there is no such invite")
 	case bridge.CodeOf(err) != bridge.NotFound:
 		return i, err
 	}
-	p, err := d.findNamedRoom(ctx, func(r bridge.RoomID) bool { return InviteUUID(r) == code.String() })
+	p, err := srv.findNamedRoom(ctx, func(r bridge.RoomID) bool { return InviteUUID(r) == code.String() })
 	return persist.Invite{Code: code, Room: p.id, Active: true}, err
 }
 
 // spec returns the bridge.Spec with which a stored room is started.
-func (d *server) spec(r persist.StoredRoom) bridge.Spec {
-	r.Spec.Invited = r.Spec.Invited && !d.cfg.Room.Open
+func (srv *server) spec(r persist.StoredRoom) bridge.Spec {
+	r.Spec.Invited = r.Spec.Invited && !srv.cfg.Room.Open
 	return r.Spec
 }
 
@@ -114,9 +114,9 @@ func randomRoom() (bridge.RoomID, bridge.Secret) {
 }
 
 // newRoom returns a new room that the account owns. It does not store the room.
-func (d *server) newRoom(who persist.AccountID, title, password string, waiting bool) persist.StoredRoom {
+func (srv *server) newRoom(who persist.AccountID, title, password string, waiting bool) persist.StoredRoom {
 	id, owner := randomRoom()
-	c, now := d.cfg.Room, time.Now()
+	c, now := srv.cfg.Room, time.Now()
 	r := persist.StoredRoom{Creator: who, Created: now, Updated: now, Spec: bridge.Spec{
 		ID: id, Invited: !c.Open, EmptyTimeout: c.EmptyTimeout, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: owner},
 		Settings: bridge.Settings{
@@ -155,8 +155,8 @@ func password(r persist.StoredRoom) *string {
 }
 
 // meetingOf returns the stored event that a room belongs to, or nil.
-func (d *server) meetingOf(ctx context.Context, room bridge.RoomID) (*eventInfo, error) {
-	m, err := d.env.Store.Meetings().OfRoom(ctx, room, persist.AccountID{})
+func (srv *server) meetingOf(ctx context.Context, room bridge.RoomID) (*eventInfo, error) {
+	m, err := srv.env.Store.Meetings().OfRoom(ctx, room, persist.AccountID{})
 	switch bridge.CodeOf(err) {
 	case 0:
 		return &eventInfo{m.ID, m.Title, m.Adhoc}, nil
@@ -167,15 +167,15 @@ func (d *server) meetingOf(ctx context.Context, room bridge.RoomID) (*eventInfo,
 }
 
 // tariff returns the quotas and modules that apply to a room.
-func (d *server) tariff(room bridge.Info) tariffDoc {
+func (srv *server) tariff(room bridge.Info) tariffDoc {
 	t := tariffDoc{
-		Name: "dragoman", Quotas: map[string]int64{}, Enabled: d.enabledModules(),
+		Name: "dragoman", Quotas: map[string]int64{}, Enabled: srv.enabledModules(),
 		Disabled: []string{}, Modules: map[string]moduleFeature{},
 	}
 	if room.Max > 0 {
 		t.Quotas["room_participant_limit"] = int64(room.Max)
 	}
-	if limit := d.cfg.Room.TimeLimit; limit > 0 {
+	if limit := srv.cfg.Room.TimeLimit; limit > 0 {
 		t.Quotas["room_time_limit_secs"] = int64(math.Ceil(limit.Seconds()))
 	}
 	for _, name := range t.Enabled {
@@ -185,9 +185,9 @@ func (d *server) tariff(room bridge.Info) tariffDoc {
 }
 
 // enabledModules returns the names of the supported modules. New ones are appended, so that positions are stable.
-func (d *server) enabledModules() []string {
+func (srv *server) enabledModules() []string {
 	names := slices.DeleteFunc(sortedKeys(modules), func(name string) bool { return name == nsBreakout || name == nsRecording })
-	if names = append(names, nsEcho, nsBreakout); d.env.Recorder != nil {
+	if names = append(names, nsEcho, nsBreakout); srv.env.Recorder != nil {
 		names = append(names, nsRecording)
 	}
 	return names
@@ -200,49 +200,49 @@ type startFields struct {
 }
 
 // start handles POST rooms/{id}/start (PROTOCOL.md 4.5).
-func (d *server) start(r *request) (reply, error) {
+func (srv *server) start(r *request) (reply, error) {
 	q, err := decodeBody[startFields](r)
 	if err != nil {
 		return reply{}, err
 	}
-	at, err := d.findRoom(r.ctx(), r.PathValue("room"))
+	at, err := srv.findRoom(r.ctx(), r.PathValue("room"))
 	if err != nil {
 		return reply{}, err
 	}
-	p := ticketClaims{Room: at.id, User: r.me.User, Issued: r.at, Avatar: d.avatar(r.me.Mail), Groups: r.me.Groups, ByName: at.stored == nil}
+	c := ticketClaims{Room: at.id, User: r.me.User, Issued: r.at, Avatar: srv.avatar(r.me.Mail), Groups: r.me.Groups, ByName: at.stored == nil}
 	if at.stored != nil {
-		role, err := d.roleIn(r.ctx(), r.me, *at.stored)
+		role, err := srv.roleIn(r.ctx(), r.me, *at.stored)
 		if err != nil {
 			return reply{}, err
 		}
 		if role == bridge.NoRole {
 			return reply{}, errDenied
 		}
-		p.Owner = at.stored.Creator == r.me.ID
-		p.Secret = string(at.stored.Spec.Secrets[role])
+		c.Owner = at.stored.Creator == r.me.ID
+		c.Secret = string(at.stored.Spec.Secrets[role])
 	}
-	t, err := d.admitTicket(r, p, q)
+	t, err := srv.admitTicket(r, c, q)
 	return reply{body: t}, err
 }
 
 // admitTicket issues a ticket, unless the room would refuse the client or the ticket quota is used up.
-func (d *server) admitTicket(r *request, p ticketClaims, q startFields) (startResponse, error) {
-	p.Group, p.Mustang = q.Group, sendsTextJSON(r) || r.me.Attrs[attrClient] == mustang
-	if err := d.probeJoin(r, p); err != nil {
+func (srv *server) admitTicket(r *request, c ticketClaims, q startFields) (startResponse, error) {
+	c.Group, c.Mustang = q.Group, sendsTextJSON(r) || r.me.Attrs[attrClient] == mustang
+	if err := srv.probeJoin(r, c); err != nil {
 		return startResponse{}, err
 	}
-	if err := d.checkBreakoutRoom(r.ctx(), p); err != nil {
+	if err := srv.checkBreakoutRoom(r.ctx(), c); err != nil {
 		return startResponse{}, err
 	}
-	if err := d.tickets.Take(bridge.Creator{User: p.User, Remote: dialects.Remote(r.Request)}); err != nil {
+	if err := srv.tickets.Take(bridge.Creator{User: c.User, Remote: dialects.Remote(r.Request)}); err != nil {
 		return startResponse{}, err
 	}
-	return d.issueTicket(r.ctx(), p, q.Resumption)
+	return srv.issueTicket(r.ctx(), c, q.Resumption)
 }
 
 // startInvited handles POST rooms/{id}/start_invited. The protocol fixes the order of the checks (PROTOCOL.md
 // 4.5).
-func (d *server) startInvited(r *request) (reply, error) {
+func (srv *server) startInvited(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		startFields
 		Code     *string `json:"invite_code"`
@@ -258,56 +258,56 @@ func (d *server) startInvited(r *request) (reply, error) {
 	if code.UnmarshalText([]byte(*q.Code)) != nil {
 		return reply{}, &invalidField{"invite_code", "invalid_value", "the invite code is not valid"}
 	}
-	i, err := d.checkInvite(r, code, q.Resumption)
+	i, err := srv.checkInvite(r, code, q.Resumption)
 	if err != nil {
 		return reply{}, err
 	}
-	at, err := d.findRoom(r.ctx(), r.PathValue("room"))
+	at, err := srv.findRoom(r.ctx(), r.PathValue("room"))
 	if bridge.CodeOf(err) == bridge.NotFound || err == nil && at.id != i.Room {
 		return reply{}, bridge.Errorf(bridge.BadRequest, "the invite is for another room")
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	p := ticketClaims{Room: at.id, ByName: i.Created.IsZero()} // an invite that is not stored was derived from the room's name
+	c := ticketClaims{Room: at.id, ByName: i.Created.IsZero()} // an invite that is not stored was derived from the room's name
 	if q.Password != nil {
-		p.Secret = *q.Password
+		c.Secret = *q.Password
 	}
-	if p.Secret, err = d.verifyPassword(r, at, p.Secret); err != nil {
+	if c.Secret, err = srv.verifyPassword(r, at, c.Secret); err != nil {
 		return reply{}, err
 	}
-	t, err := d.admitTicket(r, p, q.startFields)
+	t, err := srv.admitTicket(r, c, q.startFields)
 	return reply{body: t}, err
 }
 
 // checkInvite returns the invite with the given code, subject to the login rate limit. A resuming guest may use an
 // invite that has expired since the join.
-func (d *server) checkInvite(r *request, code persist.InviteCode, resumption string) (persist.Invite, error) {
-	who := d.credentials(r)
-	if _, err := d.env.Gate.Admit(r.ctx(), who); err != nil {
+func (srv *server) checkInvite(r *request, code persist.InviteCode, resumption string) (persist.Invite, error) {
+	who := srv.credentials(r)
+	if _, err := srv.env.Gate.Admit(r.ctx(), who); err != nil {
 		return persist.Invite{}, err
 	}
-	i, err := d.findInvite(r.ctx(), code)
-	if bridge.CodeOf(err) == bridge.NotFound && d.isResumingGuest(r, resumption) {
-		i, err = d.env.Store.Invites().Get(r.ctx(), code)
+	i, err := srv.findInvite(r.ctx(), code)
+	if bridge.CodeOf(err) == bridge.NotFound && srv.isResumingGuest(r, resumption) {
+		i, err = srv.env.Store.Invites().Get(r.ctx(), code)
 	}
 	if bridge.CodeOf(err) == bridge.NotFound {
-		d.env.Gate.Failed(who)
+		srv.env.Gate.Failed(who)
 	}
 	return i, err
 }
 
 // verifyPassword checks a guest's password for a stored room, and returns the secret to join with. A room that is
 // not stored checks the password at the join.
-func (d *server) verifyPassword(r *request, at roomRef, given string) (string, error) {
+func (srv *server) verifyPassword(r *request, at roomRef, given string) (string, error) {
 	if at.stored == nil {
 		return given, nil
 	}
 	if password(*at.stored) != nil {
-		who := d.credentials(r)
+		who := srv.credentials(r)
 		who.Room, who.Secret = at.id, bridge.Secret(given)
 		matches := bridge.EqualSecrets(at.stored.Spec.Secrets[bridge.Speaker], who.Secret)
-		if err := bridge.VerifySecret(r.ctx(), d.env.Gate, who, matches); err != nil {
+		if err := bridge.VerifySecret(r.ctx(), srv.env.Gate, who, matches); err != nil {
 			return "", passwordError(err)
 		}
 	}

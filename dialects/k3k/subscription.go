@@ -3,6 +3,7 @@ package k3k
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"strconv"
 	"strings"
 	"time"
@@ -14,7 +15,7 @@ import (
 // subscription is a media session that the client receives. It has its own peer connection, whose tracks are never
 // renegotiated (PROTOCOL.md 12.1).
 type subscription struct {
-	t              *membership
+	membership     *membership
 	key            sessionKey
 	pub            bridge.PublicationID
 	peer           bridge.Peer
@@ -27,6 +28,8 @@ type subscription struct {
 	sub            int    // the requested substream
 	cancelReminder func() // cancels the reminder for an unanswered offer
 }
+
+func (s *subscription) log() *slog.Logger { return s.membership.handler.conn.Log }
 
 // answerTime is the time after which an unanswered offer counts as lost.
 const answerTime = 5 * time.Second
@@ -48,34 +51,34 @@ func (s *subscription) covers(k dialects.Kinds) bool {
 }
 
 // subscribe handles the subscribe action (PROTOCOL.md 8.4).
-func (t *membership) subscribe(ctx context.Context, q subscribe) error {
+func (ms *membership) subscribe(ctx context.Context, q subscribe) error {
 	k := sessionKey{q.Target, q.Sort}
-	m := t.members[q.Target]
-	if q.Target != t.me.info().ID && m == nil {
+	m := ms.members[q.Target]
+	if q.Target != ms.me.info().ID && m == nil {
 		return nil
 	}
-	if q.Target == t.me.info().ID || m.announced[q.Sort].pub.IsZero() {
+	if q.Target == ms.me.info().ID || m.announced[q.Sort].pub.IsZero() {
 		return &refusal{"invalid_request_offer", &k}
 	}
-	return t.startSubscription(ctx, k, q.WithoutVideo)
+	return ms.startSubscription(ctx, k, q.WithoutVideo)
 }
 
 // resubscribe handles resubscribe with an ICE restart. A new peer connection would not work: the client keeps its
 // own, and does not repeat the DTLS handshake.
-func (t *membership) resubscribe(ctx context.Context, q session) error {
+func (ms *membership) resubscribe(ctx context.Context, q session) error {
 	k := sessionKey{q.Target, q.Sort}
 	err := error(bridge.Errorf(bridge.NotFound, "there is no such subscription"))
 	var offer bridge.SDP
-	sub := t.subscriptions[k]
+	sub := ms.subscriptions[k]
 	if sub != nil {
 		offer, err = sub.restart(ctx)
 	}
 	if err != nil {
-		t.s.c.Log.Info("ICE restart of a subscription failed", "member", k.who, "err", err)
+		ms.log().Info("ICE restart of a subscription failed", "member", k.who, "err", err)
 		return &refusal{"invalid_request_offer", &k}
 	}
 	sub.offering = true
-	return t.s.send(nsMedia, "sdp_offer", sdpDoc{offer, k.doc()})
+	return ms.handler.send(nsMedia, "sdp_offer", sdpDoc{offer, k.doc()})
 }
 
 func (s *subscription) restart(ctx context.Context) (bridge.SDP, error) {
@@ -86,12 +89,12 @@ func (s *subscription) restart(ctx context.Context) (bridge.SDP, error) {
 
 // startSubscription creates a peer connection for a media session and sends its offer. It replaces an existing
 // subscription.
-func (t *membership) startSubscription(ctx context.Context, k sessionKey, audio bool) error {
-	t.recordSubscribe(k)
-	t.queue.occupy(k, connectTime) // in case this is not the session that was just announced
-	t.queue.extend(k, connectTime)
-	p, ok := t.members[k.who].stream(k.sort)
-	s := &subscription{t: t, key: k, pub: p.ID, kinds: dialects.KindsOf(p), audio: audio, offering: true, sub: bestSubstream}
+func (ms *membership) startSubscription(ctx context.Context, k sessionKey, audio bool) error {
+	ms.recordSubscribe(k)
+	ms.queue.occupy(k, connectTime) // in case this is not the session that was just announced
+	ms.queue.extend(k, connectTime)
+	p, ok := ms.members[k.who].stream(k.sort)
+	s := &subscription{membership: ms, key: k, pub: p.ID, kinds: dialects.KindsOf(p), audio: audio, offering: true, sub: bestSubstream}
 	if audio {
 		s.kinds[bridge.Video] = false
 	}
@@ -101,32 +104,32 @@ func (t *membership) startSubscription(ctx context.Context, k sessionKey, audio 
 		offer, err = s.open(ctx)
 	}
 	if err != nil {
-		t.s.c.Log.Info("could not create the peer connection for a subscription", "member", k.who, "err", err)
-		if err := t.s.reportError(nsMedia, &refusal{"invalid_request_offer", &k}); err != nil {
+		ms.log().Info("could not create the peer connection for a subscription", "member", k.who, "err", err)
+		if err := ms.handler.reportError(nsMedia, &refusal{"invalid_request_offer", &k}); err != nil {
 			return err
 		}
-		return t.queue.done(ctx, k)
+		return ms.queue.done(ctx, k)
 	}
-	if old := t.subscriptions[k]; old != nil {
+	if old := ms.subscriptions[k]; old != nil {
 		s.paused, s.sub = old.paused, old.sub
 		old.close()
 		s.applyLayer(p)
 	}
-	t.subscriptions[k] = s
-	s.cancelReminder = t.s.c.After(answerTime, func(ctx context.Context) error {
+	ms.subscriptions[k] = s
+	s.cancelReminder = ms.handler.conn.After(answerTime, func(ctx context.Context) error {
 		s.cancelReminder = nil
-		return t.reannounce(ctx, k)
+		return ms.reannounce(ctx, k)
 	})
-	return t.s.send(nsMedia, "sdp_offer", sdpDoc{offer, k.doc()})
+	return ms.handler.send(nsMedia, "sdp_offer", sdpDoc{offer, k.doc()})
 }
 
 // open creates the peer connection and returns its offer.
 func (s *subscription) open(ctx context.Context) (bridge.SDP, error) {
 	ctx, cancel := context.WithTimeout(ctx, offerTime)
 	defer cancel()
-	s.t.offers++
-	s.mark = "s" + strconv.FormatUint(uint64(s.t.offers), 36) + "-"
-	peer, err := s.t.connect(ctx, s, bridge.PeerOptions{Mark: s.mark})
+	s.membership.offers++
+	s.mark = "s" + strconv.FormatUint(uint64(s.membership.offers), 36) + "-"
+	peer, err := s.membership.connect(ctx, s, bridge.PeerOptions{Mark: s.mark})
 	if err != nil {
 		return "", err
 	}
@@ -137,7 +140,7 @@ func (s *subscription) open(ctx context.Context) (bridge.SDP, error) {
 		offer, err = peer.Offer(ctx)
 	}
 	if err != nil {
-		s.t.disconnect(peer)
+		s.membership.disconnect(peer)
 	}
 	return offer, err
 }
@@ -146,7 +149,7 @@ func (s *subscription) open(ctx context.Context) (bridge.SDP, error) {
 // (PROTOCOL.md 13.2). An answer to a replaced offer, recognized by its MIDs, is ignored.
 func (s *subscription) applyAnswer(ctx context.Context, answer bridge.SDP) error {
 	if mid := firstMid(answer); mid != "" && !strings.HasPrefix(mid, s.mark) {
-		s.t.s.c.Log.Info("ignoring SDP answer to a replaced offer", "peer", s.peer.ID())
+		s.log().Info("ignoring SDP answer to a replaced offer", "peer", s.peer.ID())
 		return nil
 	}
 	err := errors.New("no offer is pending")
@@ -160,18 +163,18 @@ func (s *subscription) applyAnswer(ctx context.Context, answer bridge.SDP) error
 		s.stopReminder()
 		return nil
 	}
-	s.t.s.c.Log.Info("SDP answer refused", "peer", s.peer.ID(), "err", err)
-	if err := s.t.s.reportError(nsMedia, refuse("handle_sdp_answer")); err != nil || !s.offering {
+	s.log().Info("SDP answer refused", "peer", s.peer.ID(), "err", err)
+	if err := s.membership.handler.reportError(nsMedia, refuse("handle_sdp_answer")); err != nil || !s.offering {
 		return err
 	}
-	return s.t.queue.done(ctx, s.key)
+	return s.membership.queue.done(ctx, s.key)
 }
 
 // configure handles the configure action, which selects a simulcast layer and pauses or resumes video (PROTOCOL.md
 // 8.4).
-func (t *membership) configure(_ context.Context, q configure) error {
+func (ms *membership) configure(_ context.Context, q configure) error {
 	k := sessionKey{q.Target, q.Sort}
-	sub := t.subscriptions[k]
+	sub := ms.subscriptions[k]
 	if sub == nil {
 		return nil
 	}
@@ -184,7 +187,7 @@ func (t *membership) configure(_ context.Context, q configure) error {
 	if v := q.Configuration.Video; v != nil {
 		sub.paused = !*v
 	}
-	p, _ := t.members[q.Target].stream(q.Sort)
+	p, _ := ms.members[q.Target].stream(q.Sort)
 	if !sub.applyLayer(p) {
 		return &refusal{"invalid_configure_request", &k}
 	}
@@ -197,7 +200,7 @@ func (s *subscription) applyLayer(p bridge.Publication) bool {
 	wish.NoMore = s.paused
 	err := s.peer.Prefer(s.pub, wish)
 	if err != nil {
-		s.t.s.c.Log.Debug("layer selection failed", "peer", s.peer.ID(), "err", err)
+		s.log().Debug("layer selection failed", "peer", s.peer.ID(), "err", err)
 	}
 	return !dialects.IsServerFailure(err)
 }
@@ -210,18 +213,18 @@ func (s *subscription) onState(ctx context.Context, state bridge.PeerState) erro
 			return nil // reconnected after a brief interruption
 		}
 		s.up = true
-		if err := s.t.s.send(nsMedia, "webrtc_up", s.key.doc()); err != nil {
+		if err := s.membership.handler.send(nsMedia, "webrtc_up", s.key.doc()); err != nil {
 			return err
 		}
 	case bridge.PeerFailed, bridge.PeerClosed:
 		s.close()
-		if err := s.t.s.send(nsMedia, "webrtc_down", s.key.doc()); err != nil {
+		if err := s.membership.handler.send(nsMedia, "webrtc_down", s.key.doc()); err != nil {
 			return err
 		}
 	default:
 		return nil
 	}
-	return s.t.queue.done(ctx, s.key)
+	return s.membership.queue.done(ctx, s.key)
 }
 
 // onTrack implements peerOwner.
@@ -229,9 +232,9 @@ func (*subscription) onTrack(context.Context, bridge.PeerTrack) error { return n
 
 // close removes the subscription and closes its peer connection.
 func (s *subscription) close() {
-	if s.t.subscriptions[s.key] == s {
-		delete(s.t.subscriptions, s.key)
+	if s.membership.subscriptions[s.key] == s {
+		delete(s.membership.subscriptions, s.key)
 	}
 	s.stopReminder()
-	s.t.disconnect(s.peer)
+	s.membership.disconnect(s.peer)
 }

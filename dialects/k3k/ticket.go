@@ -66,26 +66,26 @@ type startResponse struct {
 }
 
 // issueTicket creates and stores a ticket. If old is a valid resumption token, the participant keeps its ID.
-func (d *server) issueTicket(ctx context.Context, p ticketClaims, old string) (startResponse, error) {
-	was, err := d.redeemResumption(ctx, p, old)
+func (srv *server) issueTicket(ctx context.Context, c ticketClaims, old string) (startResponse, error) {
+	was, err := srv.redeemResumption(ctx, c, old)
 	if err != nil {
 		return startResponse{}, err
 	}
-	p.ID, p.Resumption = bridge.NewParticipantID(), newToken()
+	c.ID, c.Resumption = bridge.NewParticipantID(), newToken()
 	if was != nil {
 		// The store expires the token, so no node's clock is compared here.
-		p.ID, p.Seen, p.Admitted = was.ID, was.Seen, was.Admitted && !was.Live // an open connection can still be kicked
+		c.ID, c.Seen, c.Admitted = was.ID, was.Seen, was.Admitted && !was.Live // an open connection can still be kicked
 	}
-	t := startResponse{newToken(), p.Resumption}
-	return t, d.storeToken(ctx, t.Ticket, p, time.Now().Add(ticketLife))
+	t := startResponse{newToken(), c.Resumption}
+	return t, srv.storeToken(ctx, t.Ticket, c, time.Now().Add(ticketLife))
 }
 
-func (d *server) storeToken(ctx context.Context, token string, v any, until time.Time) error {
+func (srv *server) storeToken(ctx context.Context, token string, v any, until time.Time) error {
 	data, err := json.Marshal(v)
 	if err != nil {
 		return err
 	}
-	return d.env.Store.Tickets().Put(ctx, bridge.Secret(token), data, until)
+	return srv.env.Store.Tickets().Put(ctx, bridge.Secret(token), data, until)
 }
 
 // errRunning reports that the connection of a resumption token is still open.
@@ -93,21 +93,21 @@ var errRunning = &restError{http.StatusBadRequest, "session_running", "the sessi
 
 // redeemResumption consumes a resumption token and returns its record, or nil if the token is not valid for this
 // user and room (PROTOCOL.md 5.2).
-func (d *server) redeemResumption(ctx context.Context, p ticketClaims, token string) (*resumptionRecord, error) {
+func (srv *server) redeemResumption(ctx context.Context, c ticketClaims, token string) (*resumptionRecord, error) {
 	if len(token) != tokenLength {
 		return nil, nil
 	}
-	kept := d.env.Store.Tickets()
+	kept := srv.env.Store.Tickets()
 	r, err := readRecord(kept.Get(ctx, bridge.Secret(token)))
 	switch {
 	case bridge.CodeOf(err) == bridge.NotFound:
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case r.Room != p.Room || r.User != p.User:
+	case r.Room != c.Room || r.User != c.User:
 		return nil, nil
 	case r.Live:
-		if err := d.checkTakeover(ctx, r.ticketClaims, p); err != nil {
+		if err := srv.checkTakeover(ctx, r.ticketClaims, c); err != nil {
 			return nil, err
 		}
 	}
@@ -119,11 +119,11 @@ func (d *server) redeemResumption(ctx context.Context, p ticketClaims, token str
 }
 
 // isResumingGuest reports whether a resumption token belongs to a guest of the room in the request's path.
-func (d *server) isResumingGuest(r *request, token string) bool {
+func (srv *server) isResumingGuest(r *request, token string) bool {
 	if len(token) != tokenLength {
 		return false
 	}
-	was, err := readRecord(d.env.Store.Tickets().Get(r.ctx(), bridge.Secret(token)))
+	was, err := readRecord(srv.env.Store.Tickets().Get(r.ctx(), bridge.Secret(token)))
 	return err == nil && was.User == "" && RoomUUID(was.Room) == r.PathValue("room")
 }
 
@@ -136,30 +136,30 @@ func readRecord(data []byte, err error) (*resumptionRecord, error) {
 }
 
 // storeResumption stores the resumption token of an open connection, and schedules its renewal (PROTOCOL.md 5.2).
-func (s *connHandler) storeResumption(ctx context.Context) error {
-	err := s.d.storeToken(ctx, s.claims.Resumption, resumptionRecord{ticketClaims: s.claims, Live: true}, time.Now().Add(resumeLife))
+func (h *connHandler) storeResumption(ctx context.Context) error {
+	err := h.server.storeToken(ctx, h.claims.Resumption, resumptionRecord{ticketClaims: h.claims, Live: true}, time.Now().Add(resumeLife))
 	if err != nil {
-		s.c.Log.Warn("could not store resumption token", "err", err) // the client will not be able to resume
+		h.conn.Log.Warn("could not store resumption token", "err", err) // the client will not be able to resume
 	}
-	s.c.After(resumeRenew, s.renewResumption)
+	h.conn.After(resumeRenew, h.renewResumption)
 	return nil
 }
 
 // renewResumption extends the lifetime of the resumption token. It closes the connection if the token has been
 // redeemed.
-func (s *connHandler) renewResumption(ctx context.Context) error {
-	_, err := s.d.env.Store.Tickets().Get(ctx, bridge.Secret(s.claims.Resumption))
+func (h *connHandler) renewResumption(ctx context.Context) error {
+	_, err := h.server.env.Store.Tickets().Get(ctx, bridge.Secret(h.claims.Resumption))
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 	}
-	return s.storeResumption(ctx)
+	return h.storeResumption(ctx)
 }
 
 // releaseResumption marks the connection as closed, so that its resumption token can be redeemed.
-func (s *connHandler) releaseResumption(ctx context.Context) {
-	err := s.d.storeToken(ctx, s.claims.Resumption, resumptionRecord{ticketClaims: s.claims}, time.Now().Add(resumeLife))
+func (h *connHandler) releaseResumption(ctx context.Context) {
+	err := h.server.storeToken(ctx, h.claims.Resumption, resumptionRecord{ticketClaims: h.claims}, time.Now().Add(resumeLife))
 	if err != nil {
-		s.log.Warn("could not release resumption token", "err", err)
+		h.baseLog.Warn("could not release resumption token", "err", err)
 	}
 }
 
@@ -192,65 +192,65 @@ func readUpgrade(h http.Header) (u upgrade) {
 
 // signaling serves the WebSocket. An invalid request gets an HTTP error before the upgrade. The ticket is consumed
 // even if the upgrade fails.
-func (d *server) signaling(w http.ResponseWriter, r *http.Request) {
+func (srv *server) signaling(w http.ResponseWriter, r *http.Request) {
 	u := readUpgrade(r.Header)
 	if u.protocol == "" {
-		d.writeError(w, r, &restError{http.StatusBadRequest, "missing_protocol", "the request offers no supported WebSocket subprotocol"})
+		srv.writeError(w, r, &restError{http.StatusBadRequest, "missing_protocol", "the request offers no supported WebSocket subprotocol"})
 		return
 	}
-	p, err := d.redeemTicket(r, u)
+	c, err := srv.redeemTicket(r, u)
 	if err != nil {
-		d.writeError(w, r, err)
+		srv.writeError(w, r, err)
 		return
 	}
 	r.Header.Set(protocolHeader, u.protocol) // so that the ticket is never selected or echoed
-	dialects.Serve(w, r, d.env, dialects.Options{Subprotocols: []string{u.protocol}, Limits: limits()},
-		&connHandler{d: d, claims: p, modern: u.protocol == newProtocol})
+	dialects.Serve(w, r, srv.env, dialects.Options{Subprotocols: []string{u.protocol}, Limits: limits()},
+		&connHandler{server: srv, claims: c, modern: u.protocol == newProtocol})
 }
 
 // redeemTicket consumes the ticket of an upgrade request and returns its claims.
-func (d *server) redeemTicket(r *http.Request, u upgrade) (p ticketClaims, err error) {
+func (srv *server) redeemTicket(r *http.Request, u upgrade) (c ticketClaims, err error) {
 	if !u.ticketed {
-		return p, &restError{http.StatusUnauthorized, "missing_ticket", "the request has no ticket"}
+		return c, &restError{http.StatusUnauthorized, "missing_ticket", "the request has no ticket"}
 	}
 	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r)}
-	if _, err := d.env.Gate.Admit(r.Context(), who); err != nil {
-		return p, err
+	if _, err := srv.env.Gate.Admit(r.Context(), who); err != nil {
+		return c, err
 	}
 	invalid := &restError{http.StatusUnauthorized, "invalid_ticket", "the ticket is invalid or has expired"}
 	if len(u.ticket) != tokenLength {
-		d.env.Gate.Failed(who)
-		return p, invalid
+		srv.env.Gate.Failed(who)
+		return c, invalid
 	}
-	data, err := d.env.Store.Tickets().Take(r.Context(), bridge.Secret(u.ticket))
+	data, err := srv.env.Store.Tickets().Take(r.Context(), bridge.Secret(u.ticket))
 	if bridge.CodeOf(err) == bridge.NotFound {
-		d.env.Gate.Failed(who)
-		return p, invalid
+		srv.env.Gate.Failed(who)
+		return c, invalid
 	}
 	if err == nil {
-		err = json.Unmarshal(data, &p)
+		err = json.Unmarshal(data, &c)
 	}
 	if err != nil {
-		return p, err
+		return c, err
 	}
 	// Resumption tokens are in the same table. If one were accepted as a ticket, it would be renewed without any
 	// check.
-	if p.Resumption == u.ticket {
-		return p, invalid
+	if c.Resumption == u.ticket {
+		return c, invalid
 	}
-	l, err := d.env.VerifyLogin(r.Context(), p.login())
+	l, err := srv.env.VerifyLogin(r.Context(), c.login())
 	if bridge.CodeOf(err) == bridge.Unauthenticated {
-		return p, invalid
+		return c, invalid
 	}
-	p.Issued = l.Issued
-	return p, err
+	c.Issued = l.Issued
+	return c, err
 }
 
-func (p ticketClaims) login() gate.Login { return gate.Login{User: p.User, Issued: p.Issued} }
+func (c ticketClaims) login() gate.Login { return gate.Login{User: c.User, Issued: c.Issued} }
 
 // watchLogin closes the connection when the user's login is revoked.
-func (s *connHandler) watchLogin() {
-	s.c.WatchLogin(s.claims.login(), func(context.Context) error {
+func (h *connHandler) watchLogin() {
+	h.conn.WatchLogin(h.claims.login(), func(context.Context) error {
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: dialects.RevokedReason}
 	})
 }

@@ -97,48 +97,48 @@ func readTimer(d bridge.Doc) *timer {
 }
 
 // over reports whether the timer has stopped or expired, or is nil.
-func (m *timer) over() bool {
-	return m == nil || m.Stopped != nil || m.EndsAt != nil && !time.Now().Before(time.Time(*m.EndsAt))
+func (t *timer) over() bool {
+	return t == nil || t.Stopped != nil || t.EndsAt != nil && !time.Now().Before(time.Time(*t.EndsAt))
 }
 
 // doc returns the timer's object for join_success, or nil if no timer is running.
-func (m *timer) doc() *timerDoc {
-	if m.over() {
+func (t *timer) doc() *timerDoc {
+	if t.over() {
 		return nil
 	}
-	return &m.timerDoc
+	return &t.timerDoc
 }
 
 // scheduleEnd schedules the expiry of a countdown. Each connection does so itself, so no room event is needed.
-func (m *timer) scheduleEnd(t *membership) {
-	if m.over() || m.EndsAt == nil {
+func (t *timer) scheduleEnd(ms *membership) {
+	if t.over() || t.EndsAt == nil {
 		return
 	}
-	m.cancel = t.s.c.After(time.Until(time.Time(*m.EndsAt)), func(context.Context) error {
-		m.cancel = nil
-		return t.s.send(nsTimer, "stopped", timerStopped{ID: m.ID, Kind: "expired"})
+	t.cancel = ms.handler.conn.After(time.Until(time.Time(*t.EndsAt)), func(context.Context) error {
+		t.cancel = nil
+		return ms.handler.send(nsTimer, "stopped", timerStopped{ID: t.ID, Kind: "expired"})
 	})
 }
 
 // stop cancels the expiry that scheduleEnd has scheduled.
-func (m *timer) stop() {
-	if m != nil && m.cancel != nil {
-		m.cancel()
-		m.cancel = nil
+func (t *timer) stop() {
+	if t != nil && t.cancel != nil {
+		t.cancel()
+		t.cancel = nil
 	}
 }
 
 // docVersion returns the version of the stored document, or 0 if there is none.
-func (m *timer) docVersion() uint64 {
-	if m == nil {
+func (t *timer) docVersion() uint64 {
+	if t == nil {
 		return 0
 	}
-	return m.version
+	return t.version
 }
 
-func (t *membership) startTimer(ctx context.Context, q startTimer) error {
+func (ms *membership) startTimer(ctx context.Context, q startTimer) error {
 	now := time.Now()
-	m := timer{timerDoc: timerDoc{
+	t := timer{timerDoc: timerDoc{
 		ID: bridge.NewMessageID(), StartedAt: stamp(now), Kind: q.Kind,
 		Style: truncate(q.Style, longestLabel), Title: truncate(q.Title, longestLabel), Check: q.Check,
 	}}
@@ -146,61 +146,61 @@ func (t *membership) startTimer(ctx context.Context, q startTimer) error {
 		if *q.Duration == 0 || *q.Duration > longestTimer {
 			return refuse("invalid_duration")
 		}
-		m.EndsAt = stampOrNil(now.Add(time.Duration(*q.Duration) * time.Second))
+		t.EndsAt = stampOrNil(now.Add(time.Duration(*q.Duration) * time.Second))
 	}
 	switch {
-	case !t.me.isModerator():
+	case !ms.me.isModerator():
 		return refuse(insufficient)
-	case !t.timer.over():
+	case !ms.timer.over():
 		return refuse("timer_already_running")
 	}
-	err := t.putDoc(ctx, docTimer, m, t.timer.docVersion())
+	err := ms.putDoc(ctx, docTimer, t, ms.timer.docVersion())
 	if bridge.CodeOf(err) == bridge.Exists {
 		return refuse("timer_already_running")
 	}
 	return err
 }
 
-func (t *membership) stopTimer(ctx context.Context, q stopTimer) error {
-	if !t.me.isModerator() {
+func (ms *membership) stopTimer(ctx context.Context, q stopTimer) error {
+	if !ms.me.isModerator() {
 		return refuse(insufficient)
 	}
-	me, reason := t.me.info().ID, truncate(q.Reason, longestLabel)
-	return t.changeTimer(ctx, q.ID, func(m *timer) {
-		m.Stopped, m.Reason = &me, reason
+	me, reason := ms.me.info().ID, truncate(q.Reason, longestLabel)
+	return ms.changeTimer(ctx, q.ID, func(t *timer) {
+		t.Stopped, t.Reason = &me, reason
 	})
 }
 
-func (t *membership) setReady(ctx context.Context, q setReady) error {
-	return t.changeTimer(ctx, q.ID, func(m *timer) {
-		ready := map[string]bool{t.me.info().ID.String(): *q.Status}
-		for who, status := range m.Ready {
+func (ms *membership) setReady(ctx context.Context, q setReady) error {
+	return ms.changeTimer(ctx, q.ID, func(t *timer) {
+		ready := map[string]bool{ms.me.info().ID.String(): *q.Status}
+		for who, status := range t.Ready {
 			if _, mine := ready[who]; !mine {
 				ready[who] = status
 			}
 		}
-		m.Ready = ready
+		t.Ready = ready
 	})
 }
 
 // changeTimer changes the running timer. It does nothing if that timer has another ID.
-func (t *membership) changeTimer(ctx context.Context, id bridge.MessageID, change func(*timer)) error {
-	return t.retry(ctx, nsTimer, attempts, func(ctx context.Context) error {
-		if t.timer.over() || t.timer.ID != id {
+func (ms *membership) changeTimer(ctx context.Context, id bridge.MessageID, change func(*timer)) error {
+	return ms.retry(ctx, nsTimer, attempts, func(ctx context.Context) error {
+		if ms.timer.over() || ms.timer.ID != id {
 			return nil
 		}
-		m := *t.timer
-		change(&m)
-		return t.putDoc(ctx, docTimer, m, m.version)
+		t := *ms.timer
+		change(&t)
+		return ms.putDoc(ctx, docTimer, t, t.version)
 	})
 }
 
 // timerChanged stores the new state of the timer and notifies the client of the change.
-func (t *membership) timerChanged(now *timer) error {
-	was := t.timer
+func (ms *membership) timerChanged(now *timer) error {
+	was := ms.timer
 	was.stop()
-	t.timer = now
-	now.scheduleEnd(t)
+	ms.timer = now
+	now.scheduleEnd(ms)
 	switch {
 	case now == nil:
 		return nil
@@ -208,20 +208,20 @@ func (t *membership) timerChanged(now *timer) error {
 		if now.over() {
 			return nil
 		}
-		return t.s.send(nsTimer, "started", now.timerDoc)
+		return ms.handler.send(nsTimer, "started", now.timerDoc)
 	case now.Stopped != nil && was.Stopped == nil:
-		return t.s.send(nsTimer, "stopped", timerStopped{now.ID, "by_moderator", now.Stopped, now.Reason})
+		return ms.handler.send(nsTimer, "stopped", timerStopped{now.ID, "by_moderator", now.Stopped, now.Reason})
 	}
-	return t.readyChanged(was, now)
+	return ms.readyChanged(was, now)
 }
 
-func (t *membership) readyChanged(was, now *timer) error {
+func (ms *membership) readyChanged(was, now *timer) error {
 	for _, who := range sortedKeys(now.Ready) {
 		status := now.Ready[who]
 		if before, known := was.Ready[who]; known && before == status {
 			continue
 		}
-		if err := t.s.send(nsTimer, "updated_ready_status", timerReady{now.ID, who, status}); err != nil {
+		if err := ms.handler.send(nsTimer, "updated_ready_status", timerReady{now.ID, who, status}); err != nil {
 			return err
 		}
 	}

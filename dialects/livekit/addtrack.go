@@ -14,8 +14,8 @@ import (
 
 // onAddTrack handles the announcement of a track (PROTOCOL.md 9). The response is sent before the track is
 // published.
-func (t *membership) onAddTrack(ctx context.Context, q *livekit.AddTrackRequest) error {
-	u := &t.up
+func (ms *membership) onAddTrack(ctx context.Context, q *livekit.AddTrackRequest) error {
+	u := &ms.up
 	if q.GetSid() != "" {
 		return u.announceBackup(q)
 	}
@@ -28,7 +28,7 @@ func (t *membership) onAddTrack(ctx context.Context, q *livekit.AddTrackRequest)
 	if u.hasCID(q.GetCid()) {
 		u.queued = slices.DeleteFunc(u.queued, func(o *livekit.AddTrackRequest) bool { return o.GetCid() == q.GetCid() })
 		u.queued = append(u.queued, q)
-		return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RequestResponse{RequestResponse: &livekit.RequestResponse{
+		return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RequestResponse{RequestResponse: &livekit.RequestResponse{
 			Reason: livekit.RequestResponse_QUEUED, Request: &livekit.RequestResponse_AddTrack{AddTrack: q},
 		}}})
 	}
@@ -51,16 +51,16 @@ func placeOf(q *livekit.AddTrackRequest) (src bridge.Source, kind bridge.Track) 
 
 // checkAddTrack returns the reason why a track cannot be published, or nil.
 func (u *uplink) checkAddTrack(q *livekit.AddTrackRequest) error {
-	if err := checkTrackSize(q, int(u.t.s.d.cfg.MaxTrackInfoBytes)); err != nil {
+	if err := checkTrackSize(q, int(u.membership.handler.server.cfg.MaxTrackInfoBytes)); err != nil {
 		return err
 	}
 	src, kind := placeOf(q)
 	switch {
 	case q.GetType() != livekit.TrackType_AUDIO && q.GetType() != livekit.TrackType_VIDEO:
 		return bridge.Errorf(bridge.NotSupported, "a track's type must be audio or video")
-	case !u.t.mayPublish(q.GetSource(), src, kind):
+	case !u.membership.mayPublish(q.GetSource(), src, kind):
 		return bridge.Errorf(bridge.Forbidden, "you do not have permission to publish this track source")
-	case q.GetEncryption() != livekit.Encryption_NONE && !u.t.self.Shows.Has(bridge.ShowsEncrypted):
+	case q.GetEncryption() != livekit.Encryption_NONE && !u.membership.self.Shows.Has(bridge.ShowsEncrypted):
 		return bridge.Errorf(bridge.Forbidden, "a recorder or a federated server may not publish an encrypted track")
 	case len(u.tracks) >= 2*bridge.MaxPublications && !u.hasCID(q.GetCid()):
 		return bridge.Errorf(bridge.TooMany, "a participant may publish at most %d tracks", 2*bridge.MaxPublications)
@@ -70,9 +70,9 @@ func (u *uplink) checkAddTrack(q *livekit.AddTrackRequest) error {
 
 // refuseTrack responds to an add_track request that is refused. Clients match the response by its cid.
 func (u *uplink) refuseTrack(q *livekit.AddTrackRequest, err error) error {
-	u.t.s.c.Log.Info("track refused", "source", q.GetSource(), "err", err)
+	u.log().Info("track refused", "source", q.GetSource(), "err", err)
 	echo := &livekit.AddTrackRequest{Cid: q.GetCid(), Type: q.GetType(), Source: q.GetSource()}
-	return u.t.refuse(&livekit.RequestResponse{
+	return u.membership.refuse(&livekit.RequestResponse{
 		Reason: api.ReasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_AddTrack{AddTrack: echo},
 	})
 }
@@ -80,8 +80,8 @@ func (u *uplink) refuseTrack(q *livekit.AddTrackRequest, err error) error {
 // endReplaced ends the track that a new announcement of cid replaces: one with that cid that was never offered, or
 // one whose m-line the client has already given to the new track.
 func (u *uplink) endReplaced(ctx context.Context, cid string) error {
-	old := u.findTrack(func(x *track) bool {
-		return x.mid == "" && x.cid == cid || x.successor != nil && x.successor.track == cid
+	old := u.findTrack(func(t *track) bool {
+		return t.mid == "" && t.cid == cid || t.successor != nil && t.successor.track == cid
 	})
 	if old == nil {
 		return nil
@@ -102,7 +102,7 @@ func (u *uplink) serveQueued(ctx context.Context) error {
 		}
 		if u.hasCID(q.GetCid()) {
 			u.queued = append(u.queued, q)
-		} else if err := u.t.onAddTrack(ctx, q); err != nil {
+		} else if err := u.membership.onAddTrack(ctx, q); err != nil {
 			return err
 		}
 	}
@@ -116,28 +116,28 @@ const codecTime = time.Second
 // in the offer, which it sends without waiting. The response then waits for that offer, so that it can be a refusal.
 func (u *uplink) announce(q *livekit.AddTrackRequest) error {
 	src, kind := placeOf(q)
-	x := &track{cid: q.GetCid(), kind: kind, pub: u.publicationFor(src, kind, q.GetEncryption() != livekit.Encryption_NONE)}
-	x.info = announcedInfo(q, api.TrackSID(x.pub.id, kind), u.t.mimeFor(kind, requestedCodec(q)))
-	x.requested = codecName(kind, requestedCodec(q))
-	x.declareBackup(q)
-	u.tracks = append(u.tracks, x)
+	t := &track{cid: q.GetCid(), kind: kind, pub: u.publicationFor(src, kind, q.GetEncryption() != livekit.Encryption_NONE)}
+	t.info = announcedInfo(q, api.TrackSID(t.pub.id, kind), u.membership.mimeFor(kind, requestedCodec(q)))
+	t.requested = codecName(kind, requestedCodec(q))
+	t.declareBackup(q)
+	u.tracks = append(u.tracks, t)
 	u.watchDemand()
-	x.codecInOffer = u.t.s.isGoSDK() && requestedCodec(q) == ""
-	if x.unconfirmed = true; !x.codecInOffer || kind == bridge.Audio {
-		return u.confirm(x)
+	t.codecInOffer = u.membership.handler.isGoSDK() && requestedCodec(q) == ""
+	if t.unconfirmed = true; !t.codecInOffer || kind == bridge.Audio {
+		return u.confirm(t)
 	}
-	u.t.s.c.After(codecTime, func(context.Context) error { return u.confirm(x) })
+	u.conn().After(codecTime, func(context.Context) error { return u.confirm(t) })
 	return nil
 }
 
 // confirm sends track_published, unless it was already sent or the track has ended.
-func (u *uplink) confirm(x *track) error {
-	if !x.unconfirmed || !slices.Contains(u.tracks, x) {
+func (u *uplink) confirm(t *track) error {
+	if !t.unconfirmed || !slices.Contains(u.tracks, t) {
 		return nil
 	}
-	x.unconfirmed = false
-	return u.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_TrackPublished{
-		TrackPublished: &livekit.TrackPublishedResponse{Cid: x.cid, Track: proto.CloneOf(x.info)},
+	t.unconfirmed = false
+	return u.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_TrackPublished{
+		TrackPublished: &livekit.TrackPublishedResponse{Cid: t.cid, Track: proto.CloneOf(t.info)},
 	}})
 }
 
@@ -145,28 +145,28 @@ func (u *uplink) confirm(x *track) error {
 const nextTrackTime = 50 * time.Millisecond
 
 // adoptSection assigns an m-line to a track, and publishes the track.
-func (u *uplink) adoptSection(ctx context.Context, x *track, l mediaSection) error {
-	if x.codecInOffer {
-		if err := checkCodec(x.kind, l.codec); err != nil {
-			if err := u.refuseTrack(&livekit.AddTrackRequest{Cid: x.cid, Type: x.info.GetType(), Source: x.info.GetSource()}, err); err != nil {
+func (u *uplink) adoptSection(ctx context.Context, t *track, l mediaSection) error {
+	if t.codecInOffer {
+		if err := checkCodec(t.kind, l.codec); err != nil {
+			if err := u.refuseTrack(&livekit.AddTrackRequest{Cid: t.cid, Type: t.info.GetType(), Source: t.info.GetSource()}, err); err != nil {
 				return err
 			}
-			return u.endTrack(ctx, x)
+			return u.endTrack(ctx, t)
 		}
-		api.SetMime(x.info, u.t.mimeFor(x.kind, l.codec))
+		api.SetMime(t.info, u.membership.mimeFor(t.kind, l.codec))
 	}
-	x.mid, x.rids, x.sdpTrack, x.ssrc = l.mid, l.rids, l.track, l.ssrc
-	x.info.Mid, x.info.Codecs[0].Mid = l.mid, l.mid
-	if !x.unconfirmed {
-		return u.receiveAndPublish(ctx, x.pub)
+	t.mid, t.rids, t.sdpTrack, t.ssrc = l.mid, l.rids, l.track, l.ssrc
+	t.info.Mid, t.info.Codecs[0].Mid = l.mid, l.mid
+	if !t.unconfirmed {
+		return u.receiveAndPublish(ctx, t.pub)
 	}
-	if err := u.confirm(x); err != nil {
+	if err := u.confirm(t); err != nil {
 		return err
 	}
-	if err := u.receive(x.pub); err != nil {
+	if err := u.receive(t.pub); err != nil {
 		return err
 	}
-	u.t.s.c.After(nextTrackTime, func(ctx context.Context) error { return u.publish(ctx, x.pub) })
+	u.conn().After(nextTrackTime, func(ctx context.Context) error { return u.publish(ctx, t.pub) })
 	return nil
 }
 
@@ -184,8 +184,8 @@ func trackPermission(src bridge.Source, is bridge.Track) bridge.Permissions {
 // publicationFor returns the publication for a new track: the first one with the same source and encryption that
 // lacks a track of this kind, or a new one.
 func (u *uplink) publicationFor(src bridge.Source, is bridge.Track, encrypted bool) *publication {
-	for _, x := range u.tracks {
-		of := x.pub
+	for _, t := range u.tracks {
+		of := t.pub
 		if of.src == src && of.id.Encrypted() == encrypted && u.findTrack(func(o *track) bool { return o.pub == of && o.kind == is }) == nil {
 			return of
 		}
@@ -197,6 +197,6 @@ func (u *uplink) publicationFor(src bridge.Source, is bridge.Track, encrypted bo
 }
 
 // isGoSDK reports whether the client is built on server-sdk-go.
-func (v *connectParams) isGoSDK() bool {
-	return v.initialRequest.GetClientInfo().GetSdk() == livekit.ClientInfo_GO
+func (p *connectParams) isGoSDK() bool {
+	return p.initialRequest.GetClientInfo().GetSdk() == livekit.ClientInfo_GO
 }

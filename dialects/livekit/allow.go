@@ -35,16 +35,16 @@ func (s *subscribers) audience(pub bridge.PublicationID) *bridge.Audience {
 }
 
 // resolveSubscriber returns the participant that a permission names. An identity need not have joined yet.
-func (t *membership) resolveSubscriber(p *livekit.TrackPermission) (id bridge.ParticipantID, ok bool) {
+func (ms *membership) resolveSubscriber(p *livekit.TrackPermission) (id bridge.ParticipantID, ok bool) {
 	identity := p.GetParticipantIdentity()
 	if text, isForeign := strings.CutPrefix(identity, api.ForeignPrefix); isForeign {
 		err := id.UnmarshalText([]byte(text))
 		return id, err == nil
 	}
 	if identity != "" {
-		return api.ParticipantID(t.room.ID, identity), true
+		return api.ParticipantID(ms.room.ID, identity), true
 	}
-	for id, m := range t.members {
+	for id, m := range ms.members {
 		if m.view().sid == p.GetParticipantSid() {
 			return id, true
 		}
@@ -53,24 +53,24 @@ func (t *membership) resolveSubscriber(p *livekit.TrackPermission) (id bridge.Pa
 }
 
 // readSubscribers resolves subscription permissions. Entries beyond the first bridge.MaxAudience are ignored.
-func (t *membership) readSubscribers(q *livekit.SubscriptionPermission) *subscribers {
+func (ms *membership) readSubscribers(q *livekit.SubscriptionPermission) *subscribers {
 	if q.GetAllParticipants() {
 		return nil
 	}
 	s := &subscribers{byTrack: map[string][]bridge.ParticipantID{}}
 	entries := q.GetTrackPermissions()
 	if len(entries) > bridge.MaxAudience {
-		t.s.c.Refused()
-		t.s.c.Log.Warn("subscription permissions truncated: they list more participants than a room holds", "limit", bridge.MaxAudience)
+		ms.handler.conn.Refused()
+		ms.log().Warn("subscription permissions truncated: they list more participants than a room holds", "limit", bridge.MaxAudience)
 		entries = entries[:bridge.MaxAudience]
 	}
 	for _, p := range entries {
-		id, ok := t.resolveSubscriber(p)
+		id, ok := ms.resolveSubscriber(p)
 		if ok && p.GetAllTracks() {
 			s.all = append(s.all, id)
 		}
-		for _, x := range t.up.tracks {
-			if sid := x.info.GetSid(); ok && !p.GetAllTracks() && slices.Contains(p.GetTrackSids(), sid) {
+		for _, t := range ms.up.tracks {
+			if sid := t.info.GetSid(); ok && !p.GetAllTracks() && slices.Contains(p.GetTrackSids(), sid) {
 				s.byTrack[sid] = append(s.byTrack[sid], id)
 			}
 		}
@@ -80,45 +80,45 @@ func (t *membership) readSubscribers(q *livekit.SubscriptionPermission) *subscri
 
 // onSubscriptionPermission sets which participants may receive the client's tracks (PROTOCOL.md 10). A track whose
 // audience the room does not accept is unpublished.
-func (t *membership) onSubscriptionPermission(ctx context.Context, q *livekit.SubscriptionPermission) error {
-	before := t.subscribers
-	if t.subscribers = t.readSubscribers(q); before == nil && t.subscribers == nil {
+func (ms *membership) onSubscriptionPermission(ctx context.Context, q *livekit.SubscriptionPermission) error {
+	before := ms.subscribers
+	if ms.subscribers = ms.readSubscribers(q); before == nil && ms.subscribers == nil {
 		return nil
 	}
-	for _, x := range slices.Clone(t.up.tracks) {
-		if !x.pub.live {
+	for _, t := range slices.Clone(ms.up.tracks) {
+		if !t.pub.live {
 			continue
 		}
-		if err := t.up.publish(ctx, x.pub); err != nil {
+		if err := ms.up.publish(ctx, t.pub); err != nil {
 			return err
 		}
 	}
 	only := ""
-	if t.subscribers != nil {
+	if ms.subscribers != nil {
 		text, err := protojson.Marshal(q)
 		if err != nil {
 			return err
 		}
 		only = string(text)
 	}
-	err := t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOnly: only}})
+	err := ms.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOnly: only}})
 	if bridge.CodeOf(err) == bridge.BadRequest { // too large for an attribute; the audience alone enforces it
-		err = t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOnly: ""}})
+		err = ms.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOnly: ""}})
 	}
 	if err != nil { // the client sends its permissions again after reconnecting
-		t.s.c.Log.Info("cannot change subscription permissions", "err", err)
-		return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		ms.log().Info("cannot change subscription permissions", "err", err)
+		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	return nil
 }
 
 // mayReceive reports whether a publication's owner allows this client to receive one of its tracks.
-func (t *membership) mayReceive(pub bridge.Publication, track bridge.Track) bool {
-	owner := t.members[pub.Owner].view()
-	if allows := pub.Allows(t.self.ID, track); !allows || owner.only == "" {
+func (ms *membership) mayReceive(pub bridge.Publication, track bridge.Track) bool {
+	owner := ms.members[pub.Owner].view()
+	if allows := pub.Allows(ms.self.ID, track); !allows || owner.only == "" {
 		return allows
 	}
-	q, me := &livekit.SubscriptionPermission{}, t.me.view()
+	q, me := &livekit.SubscriptionPermission{}, ms.me.view()
 	if protojson.Unmarshal([]byte(owner.only), q) != nil {
 		return false
 	}
@@ -130,22 +130,22 @@ func (t *membership) mayReceive(pub bridge.Publication, track bridge.Track) bool
 
 // sendSubscriptionPermissions notifies the client which of a member's tracks it may receive, after the member has
 // changed that.
-func (t *membership) sendSubscriptionPermissions(ctx context.Context, m *member) error {
+func (ms *membership) sendSubscriptionPermissions(ctx context.Context, m *member) error {
 	for _, pub := range m.pubs {
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
 			if pub.State(track) == bridge.Absent {
 				continue
 			}
-			err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionPermissionUpdate{
+			err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionPermissionUpdate{
 				SubscriptionPermissionUpdate: &livekit.SubscriptionPermissionUpdate{
-					ParticipantSid: m.view().sid, TrackSid: api.TrackSID(pub.ID, track), Allowed: t.mayReceive(pub, track),
+					ParticipantSid: m.view().sid, TrackSid: api.TrackSID(pub.ID, track), Allowed: ms.mayReceive(pub, track),
 				},
 			}})
 			if err != nil {
 				return err
 			}
 		}
-		if err := t.down.reconcile(ctx, pub); err != nil {
+		if err := ms.down.reconcile(ctx, pub); err != nil {
 			return err
 		}
 	}

@@ -35,8 +35,8 @@ func (u *uplink) preferAnnouncedCodecs(offer, answer bridge.SDP) bridge.SDP {
 
 // firstCodecFor returns the codec that the client should send on an m-line, or "" for the engine's choice.
 func (u *uplink) firstCodecFor(l mediaSection) string {
-	if x := u.findTrack(func(x *track) bool { return x.backup.owns(l) }); x != nil {
-		return x.backup.codec
+	if t := u.findTrack(func(x *track) bool { return x.backup.owns(l) }); t != nil {
+		return t.backup.codec
 	}
 	x := u.findTrack(func(x *track) bool { return x.cid == l.track })
 	if x == nil {
@@ -49,7 +49,7 @@ func (u *uplink) firstCodecFor(l mediaSection) string {
 	case x == nil:
 	case x.kind == bridge.Audio && x.info.GetEncryption() != livekit.Encryption_NONE:
 		return "opus" // clients would encrypt the framing of RED too
-	case x.kind == bridge.Video && slices.Contains(u.t.roomCodecs(x.kind), x.requested):
+	case x.kind == bridge.Video && slices.Contains(u.membership.roomCodecs(x.kind), x.requested):
 		return x.requested
 	}
 	return ""

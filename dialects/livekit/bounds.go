@@ -35,9 +35,9 @@ func knownFeatures(list []livekit.AudioTrackFeature) (known []livekit.AudioTrack
 }
 
 // dropJoinData releases the parts of the join request that only the join needs.
-func (v *connectParams) dropJoinData() {
-	v.Metadata, v.Attributes, v.sid = "", nil, ""
-	v.initialRequest = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: v.initialRequest.GetClientInfo().GetSdk()}}
+func (p *connectParams) dropJoinData() {
+	p.Metadata, p.Attributes, p.sid = "", nil, ""
+	p.initialRequest = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: p.initialRequest.GetClientInfo().GetSdk()}}
 }
 
 // isTrackSID reports whether s has the form of this server's track ids.
@@ -52,7 +52,7 @@ func errTrackSID() error {
 // storePreference stores value for each track. Above maxPreferences entries it evicts those of tracks that are not
 // in the room, so the map never exceeds the larger of that limit and the room's track count. The error reports
 // preferences that were not stored; the others apply.
-func storePreference[V any](t *membership, byTrack map[string]V, sids []string, value V) (err error) {
+func storePreference[V any](ms *membership, byTrack map[string]V, sids []string, value V) (err error) {
 	for _, sid := range sids {
 		if isTrackSID(sid) {
 			byTrack[sid] = value
@@ -64,7 +64,7 @@ func storePreference[V any](t *membership, byTrack map[string]V, sids []string, 
 		return err
 	}
 	present := map[string]bool{}
-	for _, m := range t.members {
+	for _, m := range ms.members {
 		for _, pub := range m.pubs {
 			present[api.TrackSID(pub.ID, bridge.Audio)], present[api.TrackSID(pub.ID, bridge.Video)] = true, true
 		}

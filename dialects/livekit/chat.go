@@ -53,7 +53,7 @@ type chatStream struct {
 }
 
 // size is the memory that an unfinished message retains, in bytes.
-func (m *chatStream) size() int { return len(m.text) + len(m.extra) + idSize*len(m.to) }
+func (s *chatStream) size() int { return len(s.text) + len(s.extra) + idSize*len(s.to) }
 
 func errTextTooLong() error {
 	return bridge.Errorf(bridge.BadRequest, "the message with its attributes is longer than %d bytes", bridge.MaxText)
@@ -62,14 +62,14 @@ func errTextTooLong() error {
 // beginStream handles a stream header. A short message is inlined in the header (PROTOCOL.md 13.2).
 func (d *dataChannels) beginStream(ctx context.Context, h *livekit.DataStream_Header, to []bridge.ParticipantID) error {
 	d.removeStream(h.GetStreamId())
-	m := &chatStream{id: h.GetStreamId(), to: to, deflated: h.GetCompression() == livekit.DataStream_DEFLATE_RAW}
+	s := &chatStream{id: h.GetStreamId(), to: to, deflated: h.GetCompression() == livekit.DataStream_DEFLATE_RAW}
 	if len(h.GetAttributes()) > 0 {
 		text, _ := json.Marshal(h.GetAttributes()) // encoding strings cannot fail
-		m.extra = string(text)
+		s.extra = string(text)
 	}
 	if h.InlineContent != nil {
-		m.text = h.GetInlineContent()
-		return d.sendToRoom(ctx, m)
+		s.text = h.GetInlineContent()
+		return d.sendToRoom(ctx, s)
 	}
 	// Evicting the oldest stream keeps abandoned ones from blocking the client's chat permanently.
 	if len(d.streams) >= maxStreams {
@@ -78,36 +78,36 @@ func (d *dataChannels) beginStream(ctx context.Context, h *livekit.DataStream_He
 			return err
 		}
 	}
-	d.streams = append(d.streams, m)
+	d.streams = append(d.streams, s)
 	if h.GetTotalLength() > bridge.MaxText {
-		return d.discard(ctx, m, errTextTooLong())
+		return d.discard(ctx, s, errTextTooLong())
 	}
-	return d.checkSize(ctx, m)
+	return d.checkSize(ctx, s)
 }
 
 // checkSize discards an unfinished message that is too large, alone or together with the client's other unfinished
 // messages.
-func (d *dataChannels) checkSize(ctx context.Context, m *chatStream) error {
-	total, limit := 0, d.t.s.c.Limits().DataBuffer/2
+func (d *dataChannels) checkSize(ctx context.Context, s *chatStream) error {
+	total, limit := 0, d.conn().Limits().DataBuffer/2
 	for _, o := range d.streams {
 		total += o.size()
 	}
 	switch {
-	case len(m.text)+len(m.extra) > bridge.MaxText:
-		return d.discard(ctx, m, errTextTooLong())
+	case len(s.text)+len(s.extra) > bridge.MaxText:
+		return d.discard(ctx, s, errTextTooLong())
 	case total > limit:
-		return d.discard(ctx, m, bridge.Errorf(bridge.TooMany, "unfinished messages exceed %d bytes (half of limits.data_buffer)", limit))
+		return d.discard(ctx, s, bridge.Errorf(bridge.TooMany, "unfinished messages exceed %d bytes (half of limits.data_buffer)", limit))
 	}
 	return nil
 }
 
 // discard gives up translating a message. It reports why, once, if a recipient needs the translation.
-func (d *dataChannels) discard(ctx context.Context, m *chatStream, why error) error {
-	if m.refused {
+func (d *dataChannels) discard(ctx context.Context, s *chatStream, why error) error {
+	if s.refused {
 		return nil
 	}
-	*m = chatStream{id: m.id, to: m.to, refused: true}
-	if !d.t.needsCopy(m.to) {
+	*s = chatStream{id: s.id, to: s.to, refused: true}
+	if !d.membership.needsCopy(s.to) {
 		return nil
 	}
 	return d.chatFailed(ctx, why)
@@ -115,7 +115,7 @@ func (d *dataChannels) discard(ctx context.Context, m *chatStream, why error) er
 
 // removeStream removes and returns an unfinished chat stream, or nil.
 func (d *dataChannels) removeStream(id string) *chatStream {
-	i := slices.IndexFunc(d.streams, func(m *chatStream) bool { return m.id == id })
+	i := slices.IndexFunc(d.streams, func(s *chatStream) bool { return s.id == id })
 	if i < 0 {
 		return nil
 	}
@@ -125,16 +125,16 @@ func (d *dataChannels) removeStream(id string) *chatStream {
 }
 
 // decode returns the message's text, decompressed if necessary. It fails if the text is empty or too long.
-func (m *chatStream) decode() (string, error) {
-	text := m.text
-	if m.deflated {
+func (s *chatStream) decode() (string, error) {
+	text := s.text
+	if s.deflated {
 		var err error
-		if text, err = io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(m.text)), bridge.MaxText+1)); err != nil {
+		if text, err = io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(s.text)), bridge.MaxText+1)); err != nil {
 			return "", bridge.Errorf(bridge.BadRequest, "the message cannot be decompressed")
 		}
 	}
 	switch {
-	case len(text)+len(m.extra) > bridge.MaxText:
+	case len(text)+len(s.extra) > bridge.MaxText:
 		return "", errTextTooLong()
 	case !utf8.Valid(text):
 		return "", bridge.Errorf(bridge.BadRequest, "the message is not UTF-8")
@@ -145,26 +145,26 @@ func (m *chatStream) decode() (string, error) {
 }
 
 // sendToRoom sends a chat message to the room, once for each destination.
-func (d *dataChannels) sendToRoom(ctx context.Context, m *chatStream) error {
-	if m.refused {
+func (d *dataChannels) sendToRoom(ctx context.Context, s *chatStream) error {
+	if s.refused {
 		return nil
 	}
-	text, err := m.decode()
-	if err == nil && len(m.to) == 0 {
+	text, err := s.decode()
+	if err == nil && len(s.to) == 0 {
 		err = bridge.Errorf(bridge.NotFound, "the recipient is not in the room")
 	}
 	if err != nil {
-		return d.discard(ctx, m, err)
+		return d.discard(ctx, s, err)
 	}
 	// The room stores the ID, and a substring would retain the client's whole string.
-	attrs := map[string]string{attrStreamID: strings.Clone(api.Truncate(m.id[:min(len(m.id), 2*maxKey)], maxKey))}
-	if m.extra != "" {
-		attrs[attrStreamAttrs] = m.extra
+	attrs := map[string]string{attrStreamID: strings.Clone(api.Truncate(s.id[:min(len(s.id), 2*maxKey)], maxKey))}
+	if s.extra != "" {
+		attrs[attrStreamAttrs] = s.extra
 	}
 	// The failure may be reported after this connection's context has ended.
 	failed := func(err error) error { return d.chatFailed(context.WithoutCancel(ctx), err) }
-	for _, one := range m.to {
-		say := bridge.Say{ID: api.MessageID(d.t.self.ID, m.id, one), To: one, Text: text, Attrs: attrs, Paced: true}
+	for _, one := range s.to {
+		say := bridge.Say{ID: api.MessageID(d.membership.self.ID, s.id, one), To: one, Text: text, Attrs: attrs, Paced: true}
 		if err := d.flow.Do(ctx, say, failed); err != nil {
 			return err
 		}
@@ -174,29 +174,29 @@ func (d *dataChannels) sendToRoom(ctx context.Context, m *chatStream) error {
 
 // onSaid forwards a chat message as a text stream. It is not echoed to the sender, whose client displays it by
 // itself, nor to a client that has received the original packets.
-func (t *membership) onSaid(ctx context.Context, e bridge.Said) error {
-	if e.From == t.self.ID || e.Group != "" || t.data.takeForwarded(e.ID) {
+func (ms *membership) onSaid(ctx context.Context, e bridge.Said) error {
+	if e.From == ms.self.ID || e.Group != "" || ms.data.takeForwarded(e.ID) {
 		return nil
 	}
-	if m := t.members[e.From]; m != nil {
+	if m := ms.members[e.From]; m != nil {
 		// The message is queued even if the WebSocket fails, because the client may resume.
-		return errors.Join(t.announceDelayed(ctx, m), t.data.sendChat(ctx, e))
+		return errors.Join(ms.announceDelayed(ctx, m), ms.data.sendChat(ctx, e))
 	}
-	if t.isFederation() {
+	if ms.isFederation() {
 		return nil // the sender is not visible to a federated server; see isVisible
 	}
-	return t.data.sendChat(ctx, e)
+	return ms.data.sendChat(ctx, e)
 }
 
 // sendHistory sends the chat history to a client that has joined. A federated server gets none, because it would
 // repost every message.
 func (d *dataChannels) sendHistory(ctx context.Context, chat []bridge.Said) {
-	if d.t.isFederation() {
+	if d.membership.isFederation() {
 		return
 	}
-	for _, e := range newestThatFit(chat, d.t.s.c.Limits().DataBuffer/2) {
+	for _, e := range newestThatFit(chat, d.conn().Limits().DataBuffer/2) {
 		if err := d.sendChat(ctx, e); err != nil {
-			d.t.s.c.Log.Warn("stored chat message not delivered", "err", err)
+			d.log().Warn("stored chat message not delivered", "err", err)
 		}
 	}
 }
@@ -218,7 +218,7 @@ func (d *dataChannels) sendChat(ctx context.Context, e bridge.Said) error {
 		return nil
 	}
 	who := participantView{identity: api.ForeignPrefix + e.From.String()}
-	if m := d.t.members[e.From]; m != nil {
+	if m := d.membership.members[e.From]; m != nil {
 		who = m.view()
 	}
 	return d.sendText(ctx, who, e)

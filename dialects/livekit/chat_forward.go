@@ -44,15 +44,15 @@ func chatKey(p *livekit.DataPacket) (key string, ok bool) {
 }
 
 // checkChat applies the room's chat rules to packets that the room itself sees only as data.
-func (t *membership) checkChat(to []bridge.ParticipantID) error {
+func (ms *membership) checkChat(to []bridge.ParticipantID) error {
 	needs := bridge.ChattingPrivately
 	if len(to) == 1 && to[0].IsZero() {
 		needs = bridge.Chatting
 	}
 	switch {
-	case !t.self.Can.Has(needs):
+	case !ms.self.Can.Has(needs):
 		return bridge.Errorf(bridge.Forbidden, "you are not allowed to do that")
-	case t.room.NoChat:
+	case ms.room.NoChat:
 		return bridge.Errorf(bridge.NotSupported, "chat is switched off")
 	}
 	return nil
@@ -61,14 +61,14 @@ func (t *membership) checkChat(to []bridge.ParticipantID) error {
 // handleChat reports whether a packet is chat. If the room's rules allow it, the packet is forwarded to LiveKit
 // clients, and a new message is also translated for the other dialects.
 func (d *dataChannels) handleChat(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) (chat bool, err error) {
-	if m := d.streamOf(p); m != nil {
-		return true, d.continueStream(ctx, m, p)
+	if s := d.streamOf(p); s != nil {
+		return true, d.continueStream(ctx, s, p)
 	}
 	if p.GetChatMessage() == nil && p.GetUser().GetTopic() != oldChatTopic && p.GetStreamHeader().GetTopic() != chatTopic {
 		return false, nil
 	}
 	key, isNew := chatKey(p)
-	if why := d.t.checkChat(to); why != nil {
+	if why := d.membership.checkChat(to); why != nil {
 		return true, d.refuseChat(ctx, p, isNew, why)
 	}
 	if !isNew {
@@ -108,7 +108,7 @@ func (d *dataChannels) streamOf(p *livekit.DataPacket) *chatStream {
 		return nil
 	}
 	id := p.GetStreamChunk().GetStreamId() + p.GetStreamTrailer().GetStreamId()
-	if i := slices.IndexFunc(d.streams, func(m *chatStream) bool { return m.id == id }); i >= 0 {
+	if i := slices.IndexFunc(d.streams, func(s *chatStream) bool { return s.id == id }); i >= 0 {
 		return d.streams[i]
 	}
 	return nil
@@ -116,43 +116,43 @@ func (d *dataChannels) streamOf(p *livekit.DataPacket) *chatStream {
 
 // continueStream handles a chunk or the trailer of a chat stream. The rules are checked again, because they may
 // have changed since the header.
-func (d *dataChannels) continueStream(ctx context.Context, m *chatStream, p *livekit.DataPacket) error {
+func (d *dataChannels) continueStream(ctx context.Context, s *chatStream, p *livekit.DataPacket) error {
 	last := p.GetStreamTrailer() != nil
 	if last {
-		d.removeStream(m.id)
+		d.removeStream(s.id)
 	}
-	if m.blocked {
+	if s.blocked {
 		return nil
 	}
-	if why := d.t.checkChat(m.to); why != nil {
-		to := m.to
-		*m = chatStream{id: m.id, refused: true, blocked: true}
-		end := &livekit.DataStream_Trailer{StreamId: m.id, Reason: "interrupted"}
+	if why := d.membership.checkChat(s.to); why != nil {
+		to := s.to
+		*s = chatStream{id: s.id, refused: true, blocked: true}
+		end := &livekit.DataStream_Trailer{StreamId: s.id, Reason: "interrupted"}
 		if err := d.forwardChat(ctx, &livekit.DataPacket{Value: &livekit.DataPacket_StreamTrailer{StreamTrailer: end}}, to); err != nil {
 			return err
 		}
 		return d.chatFailed(ctx, why)
 	}
-	if err := d.forwardChat(ctx, p, m.to); err != nil || m.refused {
+	if err := d.forwardChat(ctx, p, s.to); err != nil || s.refused {
 		return err
 	}
 	if last {
-		return d.sendToRoom(ctx, m)
+		return d.sendToRoom(ctx, s)
 	}
-	m.text = append(m.text, p.GetStreamChunk().GetContent()...)
-	return d.checkSize(ctx, m)
+	s.text = append(s.text, p.GetStreamChunk().GetContent()...)
+	return d.checkSize(ctx, s)
 }
 
 // forwardChat sends the original packet to LiveKit clients. A failure is only logged, because the receivers then
 // get the translated copy, whose failure is reported.
 func (d *dataChannels) forwardChat(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) error {
-	d.t.setSender(p)
+	d.membership.setSender(p)
 	raw, err := proto.Marshal(p)
 	if err != nil {
 		return err
 	}
 	failed := func(err error) error {
-		d.t.s.c.Log.Debug("chat packet not forwarded", "err", err)
+		d.log().Debug("chat packet not forwarded", "err", err)
 		return nil
 	}
 	for _, id := range to {
@@ -164,10 +164,10 @@ func (d *dataChannels) forwardChat(ctx context.Context, p *livekit.DataPacket, t
 }
 
 // needsCopy reports whether a recipient depends on the translated copy of a message.
-func (t *membership) needsCopy(to []bridge.ParticipantID) bool {
+func (ms *membership) needsCopy(to []bridge.ParticipantID) bool {
 	all := slices.Contains(to, bridge.ParticipantID{})
-	for id, m := range t.members {
-		if m != t.me && m.view().client == "" && (all || slices.Contains(to, id)) {
+	for id, m := range ms.members {
+		if m != ms.me && m.view().client == "" && (all || slices.Contains(to, id)) {
 			return true
 		}
 	}
@@ -178,11 +178,11 @@ func (t *membership) needsCopy(to []bridge.ParticipantID) bool {
 // not support the packet's form, or it is a federated server.
 func (d *dataChannels) onChatPacket(ctx context.Context, e bridge.Data) {
 	p := &livekit.DataPacket{}
-	if d.t.isFederation() || proto.Unmarshal(e.Data, p) != nil {
+	if d.membership.isFederation() || proto.Unmarshal(e.Data, p) != nil {
 		return
 	}
 	if key, isNew := chatKey(p); isNew {
-		if !d.t.me.view().canRead(p.GetStreamHeader()) {
+		if !d.membership.me.view().canRead(p.GetStreamHeader()) {
 			return
 		}
 		if len(d.forwarded) >= maxForwarded {

@@ -17,9 +17,9 @@ const attrClient = "livekit/client"
 const inlineProtocol = 2
 
 // encodeClient returns the value of attrClient. A v0 client sends its values in the query.
-func (v connectParams) encodeClient(r *http.Request) string {
-	info := v.initialRequest.GetClientInfo()
-	if !v.single {
+func (p connectParams) encodeClient(r *http.Request) string {
+	info := p.initialRequest.GetClientInfo()
+	if !p.single {
 		info = decodeClient(r.FormValue("client_protocol") + "," + r.FormValue("capabilities"))
 	}
 	parts := []string{strconv.Itoa(int(info.GetClientProtocol()))}

@@ -40,61 +40,61 @@ type connectParams struct {
 }
 
 // parseConnect authenticates and parses a connect request. v1 is true for the /rtc/v1 paths.
-func (d *server) parseConnect(r *http.Request, v1 bool) (v connectParams, err error) {
-	if v.accessToken, err = d.authenticate(r.Context(), r); err != nil {
-		return v, err
+func (srv *server) parseConnect(r *http.Request, v1 bool) (p connectParams, err error) {
+	if p.accessToken, err = srv.authenticate(r.Context(), r); err != nil {
+		return p, err
 	}
 	switch {
-	case !v.Video.RoomJoin:
-		return v, bridge.Errorf(bridge.Forbidden, "permissions denied: the token lacks roomJoin")
-	case v.Identity == "" || len(v.Identity) > api.MaxIdentity || !utf8.ValidString(v.Identity):
-		return v, bridge.Errorf(bridge.BadRequest, "the token's identity is empty, invalid UTF-8, or longer than %d bytes", api.MaxIdentity)
-	case strings.HasPrefix(v.Identity, api.ForeignPrefix):
-		return v, bridge.Errorf(bridge.BadRequest, "identities that start with %s are reserved for other dialects", api.ForeignPrefix)
+	case !p.Video.RoomJoin:
+		return p, bridge.Errorf(bridge.Forbidden, "permissions denied: the token lacks roomJoin")
+	case p.Identity == "" || len(p.Identity) > api.MaxIdentity || !utf8.ValidString(p.Identity):
+		return p, bridge.Errorf(bridge.BadRequest, "the token's identity is empty, invalid UTF-8, or longer than %d bytes", api.MaxIdentity)
+	case strings.HasPrefix(p.Identity, api.ForeignPrefix):
+		return p, bridge.Errorf(bridge.BadRequest, "identities that start with %s are reserved for other dialects", api.ForeignPrefix)
 	case r.FormValue("publish") != "": // it would replace the identity's main connection
-		return v, bridge.Errorf(bridge.BadRequest, "publish-only connections (the publish parameter) are not supported")
+		return p, bridge.Errorf(bridge.BadRequest, "publish-only connections (the publish parameter) are not supported")
 	}
-	if v.room, err = bridge.Normalize(v.Video.Room); err != nil {
-		return v, err
+	if p.room, err = bridge.Normalize(p.Video.Room); err != nil {
+		return p, err
 	}
-	if err = d.agents.CheckDispatches(v.GetRoomConfiguration().GetAgents()...); err != nil {
-		return v, err
+	if err = srv.agents.CheckDispatches(p.GetRoomConfiguration().GetAgents()...); err != nil {
+		return p, err
 	}
-	v.via = v.Attributes[attrCluster] // read from the token, before the client's attributes are merged
+	p.via = p.Attributes[attrCluster] // read from the token, before the client's attributes are merged
 	if text := r.FormValue("join_request"); text != "" {
-		err = v.readJoin(text, d.cfg.MaxRequestElements)
-		return v, err
+		err = p.readJoin(text, srv.cfg.MaxRequestElements)
+		return p, err
 	}
 	if v1 {
-		return v, bridge.Errorf(bridge.BadRequest, "the join_request parameter is required")
+		return p, bridge.Errorf(bridge.BadRequest, "the join_request parameter is required")
 	}
-	err = v.readQuery(r)
-	return v, err
+	err = p.readQuery(r)
+	return p, err
 }
 
 // readQuery reads the query parameters of a v0 client, which uses two peer connections (PROTOCOL.md 4).
-func (v *connectParams) readQuery(r *http.Request) error {
+func (p *connectParams) readQuery(r *http.Request) error {
 	yes := func(key, usual string) bool {
 		value := cmp.Or(r.FormValue(key), usual)
 		return value == "1" || value == "true"
 	}
-	v.javaScript = r.FormValue("sdk") == "js" || r.FormValue("sdk") == "reactnative"
-	v.autoSubscribe, v.resuming, v.sid = yes("auto_subscribe", "1"), yes("reconnect", ""), r.FormValue("sid")
+	p.javaScript = r.FormValue("sdk") == "js" || r.FormValue("sdk") == "reactnative"
+	p.autoSubscribe, p.resuming, p.sid = yes("auto_subscribe", "1"), yes("reconnect", ""), r.FormValue("sid")
 	sdk := livekit.ClientInfo_SDK(livekit.ClientInfo_SDK_value[strings.ToUpper(r.FormValue("sdk"))])
-	v.initialRequest = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: sdk}}
+	p.initialRequest = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: sdk}}
 	if text := r.FormValue("attributes"); text != "" {
 		var attributes map[string]string
 		raw, err := base64.URLEncoding.DecodeString(text)
 		if err != nil || json.Unmarshal(raw, &attributes) != nil {
 			return bridge.Errorf(bridge.BadRequest, "cannot decode attributes")
 		}
-		return v.mergeMetadata("", attributes)
+		return p.mergeMetadata("", attributes)
 	}
 	return nil
 }
 
 // readJoin reads the join_request of a v1 client, which uses one peer connection (PROTOCOL.md 4, 5.1).
-func (v *connectParams) readJoin(text string, maxElements int) error {
+func (p *connectParams) readJoin(text string, maxElements int) error {
 	bad := bridge.Errorf(bridge.BadRequest, "cannot decode join_request")
 	raw, err := base64.URLEncoding.DecodeString(text)
 	wrapped, q := &livekit.WrappedJoinRequest{}, &livekit.JoinRequest{}
@@ -116,27 +116,27 @@ func (v *connectParams) readJoin(text string, maxElements int) error {
 	} else if err != nil {
 		return bad
 	}
-	v.single, v.initialRequest = true, q
-	v.javaScript = q.GetClientInfo().GetSdk() == livekit.ClientInfo_JS || q.GetClientInfo().GetSdk() == livekit.ClientInfo_REACT_NATIVE
-	v.autoSubscribe, v.resuming, v.sid = q.ConnectionSettings.GetAutoSubscribe(), q.Reconnect, q.ParticipantSid
-	return v.mergeMetadata(q.Metadata, q.ParticipantAttributes)
+	p.single, p.initialRequest = true, q
+	p.javaScript = q.GetClientInfo().GetSdk() == livekit.ClientInfo_JS || q.GetClientInfo().GetSdk() == livekit.ClientInfo_REACT_NATIVE
+	p.autoSubscribe, p.resuming, p.sid = q.ConnectionSettings.GetAutoSubscribe(), q.Reconnect, q.ParticipantSid
+	return p.mergeMetadata(q.Metadata, q.ParticipantAttributes)
 }
 
 // mergeMetadata merges the request's metadata and attributes into those of the token.
-func (v *connectParams) mergeMetadata(metadata string, attributes map[string]string) error {
+func (p *connectParams) mergeMetadata(metadata string, attributes map[string]string) error {
 	if metadata == "" && len(attributes) == 0 {
 		return nil
 	}
-	if !v.Video.GetCanUpdateOwnMetadata() {
+	if !p.Video.GetCanUpdateOwnMetadata() {
 		return bridge.Errorf(bridge.Forbidden, "cannot set metadata or attributes: the token lacks canUpdateOwnMetadata")
 	}
-	v.Metadata = cmp.Or(metadata, v.Metadata)
-	if v.Attributes == nil {
-		v.Attributes = map[string]string{}
+	p.Metadata = cmp.Or(metadata, p.Metadata)
+	if p.Attributes == nil {
+		p.Attributes = map[string]string{}
 	}
 	for key, value := range attributes {
 		if value != "" {
-			v.Attributes[key] = value
+			p.Attributes[key] = value
 		}
 	}
 	return nil
@@ -146,47 +146,47 @@ func (v *connectParams) mergeMetadata(metadata string, attributes map[string]str
 const shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsRecording
 
 // joinRequest returns the room join for a token. A valid token bypasses the room's passwords (PROTOCOL.md 18.1).
-func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinRequest {
+func (srv *server) joinRequest(p connectParams, r *http.Request) bridge.JoinRequest {
 	req := bridge.JoinRequest{
-		Room: v.room, ID: api.ParticipantID(v.room, v.Identity), User: bridge.UserID("livekit:" + v.Identity), Name: api.Truncate(v.Name, bridge.MaxName),
-		Dialect: Name, Shows: shows, Remote: dialects.Remote(r), Authorized: true, Invited: true, Private: !d.rooms.IsOpen(v.room), AtMost: roleOf(v.Video),
-		Attrs: map[string]string{api.AttrIdentity: v.Identity, api.AttrSession: rand.Text(), api.AttrKind: cmp.Or(v.Kind, "standard")},
+		Room: p.room, ID: api.ParticipantID(p.room, p.Identity), User: bridge.UserID("livekit:" + p.Identity), Name: api.Truncate(p.Name, bridge.MaxName),
+		Dialect: Name, Shows: shows, Remote: dialects.Remote(r), Authorized: true, Invited: true, Private: !srv.rooms.IsOpen(p.room), AtMost: roleOf(p.Video),
+		Attrs: map[string]string{api.AttrIdentity: p.Identity, api.AttrSession: rand.Text(), api.AttrKind: cmp.Or(p.Kind, "standard")},
 	}
-	can, exact := splitPermission(tokenPermission(v.Video))
+	can, exact := splitPermission(tokenPermission(p.Video))
 	req.Without, req.Attrs[attrGrants] = grantable&^can, exact.encode()
-	req.Dependent = v.isAgent()
-	if v.via != "" {
-		req.Attrs[attrVia] = v.via
+	req.Dependent = p.isAgent()
+	if p.via != "" {
+		req.Attrs[attrVia] = p.via
 	} else {
-		req.Attrs[attrClient] = v.encodeClient(r)
+		req.Attrs[attrClient] = p.encodeClient(r)
 	}
-	if v.Metadata != "" {
-		req.Attrs[attrMetadata] = v.Metadata
+	if p.Metadata != "" {
+		req.Attrs[attrMetadata] = p.Metadata
 	}
-	for key, value := range v.Attributes {
+	for key, value := range p.Attributes {
 		if value != "" {
 			req.Attrs[attrOwn+key] = value
 		}
 	}
 	switch {
-	case v.Video.Recorder || v.GetParticipantKind() == livekit.ParticipantInfo_EGRESS:
+	case p.Video.Recorder || p.GetParticipantKind() == livekit.ParticipantInfo_EGRESS:
 		req.Kind = bridge.Recorder
-	case v.Video.Hidden:
+	case p.Video.Hidden:
 		req.Kind = bridge.Service
-	case v.GetParticipantKind() == livekit.ParticipantInfo_SIP:
+	case p.GetParticipantKind() == livekit.ParticipantInfo_SIP:
 		req.Kind = bridge.Phone
 	}
-	if req.Kind != bridge.Recorder && v.via == "" {
+	if req.Kind != bridge.Recorder && p.via == "" {
 		req.Shows |= bridge.ShowsEncrypted
 	}
-	if v.knowsRoomMoved(r) {
+	if p.knowsRoomMoved(r) {
 		req.Shows |= bridge.ShowsMoves
 	}
-	if req.Kind == bridge.Phone || v.via != "" { // a gateway does not pass the notice on to its user
+	if req.Kind == bridge.Phone || p.via != "" { // a gateway does not pass the notice on to its user
 		req.Shows &^= bridge.ShowsRecording
 	}
-	if d.cfg.Create {
-		spec := d.rooms.WithAccessRules(api.RoomSpec(v.room, v.GetRoomConfiguration()))
+	if srv.cfg.Create {
+		spec := srv.rooms.WithAccessRules(api.RoomSpec(p.room, p.GetRoomConfiguration()))
 		req.Create = &spec
 	}
 	return req
@@ -194,40 +194,40 @@ func (d *server) joinRequest(v connectParams, r *http.Request) bridge.JoinReques
 
 // connectHandler serves the signalling WebSocket. Admission is decided before the upgrade, because clients
 // recognize a refusal only by its HTTP status (PROTOCOL.md 2.1).
-func (d *server) connectHandler(v1 bool) http.HandlerFunc {
+func (srv *server) connectHandler(v1 bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !websocket.IsWebSocketUpgrade(r) {
 			w.WriteHeader(http.StatusNotFound)
 			return
 		}
-		s := &connHandler{d: d}
+		h := &connHandler{server: srv}
 		before := func() bool {
 			var err error
-			if s.connectParams, err = d.parseConnect(r, v1); err == nil && !s.resuming {
-				req := d.joinRequest(s.connectParams, r)
-				d.egress.PlanBeforeJoin(r.Context(), s.GetRoomConfiguration().GetEgress(), req.Create)
-				s.session, err = d.env.Host.Join(r.Context(), req)
+			if h.connectParams, err = srv.parseConnect(r, v1); err == nil && !h.resuming {
+				req := srv.joinRequest(h.connectParams, r)
+				srv.egress.PlanBeforeJoin(r.Context(), h.GetRoomConfiguration().GetEgress(), req.Create)
+				h.session, err = srv.env.Host.Join(r.Context(), req)
 			}
 			if err != nil {
-				d.env.Log.Debug("connection refused", "err", bridge.MessageOf(err))
+				srv.env.Log.Debug("connection refused", "err", bridge.MessageOf(err))
 				api.WriteRefusal(w, err)
 			}
 			return err == nil
 		}
-		dialects.Serve(w, r, d.env, dialects.Options{Limits: limits(d.cfg.MaxTracks), Before: before}, s)
-		if s.c == nil && s.session != nil { // the upgrade failed
-			_ = s.session.Leave(r.Context(), bridge.ByLoss)
+		dialects.Serve(w, r, srv.env, dialects.Options{Limits: limits(srv.cfg.MaxTracks), Before: before}, h)
+		if h.conn == nil && h.session != nil { // the upgrade failed
+			_ = h.session.Leave(r.Context(), bridge.ByLoss)
 		}
 	}
 }
 
 // validateHandler runs the checks of connectHandler without joining. Browsers can read the reason for a refusal
 // only here (PROTOCOL.md 2.1).
-func (d *server) validateHandler(v1 bool) http.HandlerFunc {
+func (srv *server) validateHandler(v1 bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		v, err := d.parseConnect(r, v1)
-		if err == nil && !v.resuming {
-			err = d.checkJoin(r.Context(), d.joinRequest(v, r))
+		p, err := srv.parseConnect(r, v1)
+		if err == nil && !p.resuming {
+			err = srv.checkJoin(r.Context(), srv.joinRequest(p, r))
 		}
 		if err != nil {
 			api.WriteRefusal(w, err)
@@ -239,8 +239,8 @@ func (d *server) validateHandler(v1 bool) http.HandlerFunc {
 
 // checkJoin reports whether a join would succeed. It joins as a hidden participant, which is checked like any
 // other but causes no events.
-func (d *server) checkJoin(ctx context.Context, req bridge.JoinRequest) error {
-	info, err := d.env.Host.Lookup(ctx, req.Room)
+func (srv *server) checkJoin(ctx context.Context, req bridge.JoinRequest) error {
+	info, err := srv.env.Host.Lookup(ctx, req.Room)
 	opens := bridge.CodeOf(err) == bridge.NotFound && req.Create != nil
 	switch {
 	case opens:
@@ -256,7 +256,7 @@ func (d *server) checkJoin(ctx context.Context, req bridge.JoinRequest) error {
 	probe.Create, probe.ID, probe.Kind = nil, bridge.ParticipantID{}, bridge.Service
 	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
 	defer cancel()
-	x, err := d.env.Host.Join(ctx, probe)
+	x, err := srv.env.Host.Join(ctx, probe)
 	switch {
 	case err == nil:
 		err = cmp.Or(checkCapacity(x.At, req), x.Leave(ctx, bridge.ByWish))

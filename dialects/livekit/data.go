@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -26,25 +27,29 @@ const (
 
 // dataChannels is the state of the client's data channels (PROTOCOL.md 13).
 type dataChannels struct {
-	t       *membership
-	streams []*chatStream // the client's unfinished chat streams
-	open    bool          // the reliable channel has opened
-	flow    dialects.DataFlow
-	queue   *dialects.DataQueue // outgoing messages of the reliable channel
-	since   time.Time           // start of the current rate limit window for lossy packets
-	lossy   int
+	membership *membership
+	streams    []*chatStream // the client's unfinished chat streams
+	open       bool          // the reliable channel has opened
+	flow       dialects.DataFlow
+	queue      *dialects.DataQueue // outgoing messages of the reliable channel
+	since      time.Time           // start of the current rate limit window for lossy packets
+	lossy      int
 
 	announcedEncrypted bool               // see announceEncrypted
 	forwarded          []bridge.MessageID // chat messages that the client has received as original packets, oldest first
 }
+
+func (d *dataChannels) conn() *dialects.Conn { return d.membership.handler.conn }
+
+func (d *dataChannels) log() *slog.Logger { return d.membership.handler.conn.Log }
 
 // attach binds the data channels to the membership's current connection.
 func (d *dataChannels) attach() {
 	if d.queue == nil {
 		d.queue = d.flow.NewQueue(d.onStalled)
 	}
-	d.t.session.RetainMessages(isReliable)
-	d.flow.Attach(d.t.s.c, d.t.session)
+	d.membership.session.RetainMessages(isReliable)
+	d.flow.Attach(d.conn(), d.membership.session)
 }
 
 // isReliable reports whether an event carries a message that must survive a resumption.
@@ -60,54 +65,54 @@ func isReliable(e bridge.Event) bool {
 	return false
 }
 
-func (t *membership) onPeerChannel(_ context.Context, e bridge.PeerChannel) error {
-	if t.down.peer == nil || e.Peer != t.down.peer.ID() || e.Label != reliable || !e.Open {
+func (ms *membership) onPeerChannel(_ context.Context, e bridge.PeerChannel) error {
+	if ms.down.peer == nil || e.Peer != ms.down.peer.ID() || e.Label != reliable || !e.Open {
 		return nil
 	}
-	t.data.open = true
-	t.data.queue.Open(t.down.peer, reliable, false)
+	ms.data.open = true
+	ms.data.queue.Open(ms.down.peer, reliable, false)
 	return nil
 }
 
 // onPeerMessage handles a data packet from the client. The packet is forwarded unchanged, except for its sender
 // fields (PROTOCOL.md 13.1).
-func (t *membership) onPeerMessage(ctx context.Context, e bridge.PeerMessage) error {
+func (ms *membership) onPeerMessage(ctx context.Context, e bridge.PeerMessage) error {
 	p := &livekit.DataPacket{}
-	if err := t.decodePacket(e.Data, p); err != nil {
+	if err := ms.decodePacket(e.Data, p); err != nil {
 		if e.Label == lossy {
-			t.s.c.Refused()
+			ms.handler.conn.Refused()
 			return nil
 		}
-		return t.data.packetFailed(err)
+		return ms.data.packetFailed(err)
 	}
-	if e.Label == lossy && !t.data.allowLossy(time.Now()) || t.isDuplicate(p) {
+	if e.Label == lossy && !ms.data.allowLossy(time.Now()) || ms.isDuplicate(p) {
 		return nil
 	}
-	to, all := t.destinations(p)
+	to, all := ms.destinations(p)
 	if all {
 		to = []bridge.ParticipantID{{}}
 	}
-	t.transcribe(ctx, p, to)
-	if chat, err := t.data.handleChat(ctx, p, to); chat {
+	ms.transcribe(ctx, p, to)
+	if chat, err := ms.data.handleChat(ctx, p, to); chat {
 		return err
 	}
 	switch p.GetValue().(type) {
 	case *livekit.DataPacket_Speaker, *livekit.DataPacket_Metrics:
 		return nil
 	case *livekit.DataPacket_Transcription:
-		if t.me.view().kind != livekit.ParticipantInfo_AGENT {
+		if ms.me.view().kind != livekit.ParticipantInfo_AGENT {
 			return nil
 		}
 	}
-	t.data.announceEncrypted(ctx, p)
-	t.setSender(p)
-	return t.data.forward(ctx, p, e.Label, append(to, t.hiddenDestinations(p)...))
+	ms.data.announceEncrypted(ctx, p)
+	ms.setSender(p)
+	return ms.data.forward(ctx, p, e.Label, append(to, ms.hiddenDestinations(p)...))
 }
 
 // decodePacket checks the size first, because a decoded packet can be many times larger.
-func (t *membership) decodePacket(raw []byte, p *livekit.DataPacket) error {
+func (ms *membership) decodePacket(raw []byte, p *livekit.DataPacket) error {
 	switch {
-	case t.waiting:
+	case ms.waiting:
 		return bridge.Errorf(bridge.Forbidden, "you are in the waiting room")
 	case len(raw) > bridge.MaxText:
 		return bridge.Errorf(bridge.BadRequest, "the packet is longer than %d bytes", bridge.MaxText)
@@ -126,8 +131,8 @@ func (d *dataChannels) forward(ctx context.Context, p *livekit.DataPacket, label
 	for _, id := range to {
 		if label != lossy {
 			err = d.flow.Do(ctx, bridge.Send{To: id, Topic: topicPacket, Data: raw, Paced: true}, d.packetFailed)
-		} else if d.t.session.Do(ctx, bridge.Send{To: id, Topic: topicLossy, Data: raw}) != nil {
-			d.t.s.c.Refused()
+		} else if d.membership.session.Do(ctx, bridge.Send{To: id, Topic: topicLossy, Data: raw}) != nil {
+			d.conn().Refused()
 		}
 		if err != nil {
 			return err
@@ -138,26 +143,26 @@ func (d *dataChannels) forward(ctx context.Context, p *livekit.DataPacket, label
 
 // isDuplicate reports whether a packet was already received, and records its sequence number. After a resume,
 // clients resend packets that may have been lost.
-func (t *membership) isDuplicate(p *livekit.DataPacket) bool {
+func (ms *membership) isDuplicate(p *livekit.DataPacket) bool {
 	n := p.GetSequence()
 	if n == 0 {
 		return false
 	}
-	if n <= t.lastSequence {
+	if n <= ms.lastSequence {
 		return true
 	}
-	t.lastSequence = n
+	ms.lastSequence = n
 	return false
 }
 
 // setSender overwrites a packet's sender fields. Packets of hidden participants have no sender. The sequence
 // number is cleared, because it applies only between the client and this server.
-func (t *membership) setSender(p *livekit.DataPacket) {
-	who := t.me.view()
-	if t.self.Kind.Hidden() {
+func (ms *membership) setSender(p *livekit.DataPacket) {
+	who := ms.me.view()
+	if ms.self.Kind.Hidden() {
 		who = participantView{}
 	}
-	if t.isOnBehalf(p) {
+	if ms.isOnBehalf(p) {
 		who.identity, p.GetStreamHeader().GetTextHeader().Generated = p.GetParticipantIdentity(), true
 	}
 	p.ParticipantIdentity, p.ParticipantSid, p.Sequence = who.identity, who.sid, 0
@@ -167,7 +172,7 @@ func (t *membership) setSender(p *livekit.DataPacket) {
 }
 
 // destinations returns the recipients of a packet. Unknown recipients are silently omitted.
-func (t *membership) destinations(p *livekit.DataPacket) (to []bridge.ParticipantID, all bool) {
+func (ms *membership) destinations(p *livekit.DataPacket) (to []bridge.ParticipantID, all bool) {
 	names := slices.Concat(p.GetDestinationIdentities(), p.GetUser().GetDestinationIdentities()) //nolint:staticcheck // old clients set this field
 	sids := p.GetUser().GetDestinationSids()                                                     //nolint:staticcheck // old clients set this field
 	if len(names)+len(sids) == 0 {
@@ -175,15 +180,15 @@ func (t *membership) destinations(p *livekit.DataPacket) (to []bridge.Participan
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		if m := t.byIdentity(name); m != nil && m != t.me && !slices.Contains(to, m.view().id) {
+		if m := ms.byIdentity(name); m != nil && m != ms.me && !slices.Contains(to, m.view().id) {
 			to = append(to, m.view().id)
 		}
 	}
 	if len(sids) == 0 {
 		return to, false
 	}
-	for id, m := range t.members {
-		if m != t.me && slices.Contains(sids, m.view().sid) && !slices.Contains(to, id) {
+	for id, m := range ms.members {
+		if m != ms.me && slices.Contains(sids, m.view().sid) && !slices.Contains(to, id) {
 			to = append(to, id)
 		}
 	}
@@ -195,13 +200,13 @@ const maxHiddenDestinations = 16
 
 // hiddenDestinations returns the recipients that the client cannot see: hidden participants, and RoomService while
 // it waits for an RPC response. The room drops a packet for a recipient that does not exist.
-func (t *membership) hiddenDestinations(p *livekit.DataPacket) (to []bridge.ParticipantID) {
+func (ms *membership) hiddenDestinations(p *livekit.DataPacket) (to []bridge.ParticipantID) {
 	for _, name := range p.GetDestinationIdentities() {
 		if len(to) == maxHiddenDestinations {
 			break
 		}
-		id, ok := t.resolveSubscriber(&livekit.TrackPermission{ParticipantIdentity: name})
-		if ok && !id.IsZero() && t.members[id] == nil && !slices.Contains(to, id) {
+		id, ok := ms.resolveSubscriber(&livekit.TrackPermission{ParticipantIdentity: name})
+		if ok && !id.IsZero() && ms.members[id] == nil && !slices.Contains(to, id) {
 			to = append(to, id)
 		}
 	}
@@ -214,42 +219,42 @@ func (d *dataChannels) allowLossy(now time.Time) bool {
 		d.since, d.lossy = now, 0
 	}
 	d.lossy++
-	if d.lossy > max(1, d.t.s.d.cfg.Lossy/int(time.Second/lossyWindow)) {
-		d.t.s.c.Refused()
+	if d.lossy > max(1, d.membership.handler.server.cfg.Lossy/int(time.Second/lossyWindow)) {
+		d.conn().Refused()
 		return false
 	}
 	return true
 }
 
 func (d *dataChannels) sendLossy(raw []byte) {
-	if d.open && d.t.down.peer != nil {
-		_ = d.t.down.peer.Message(lossy, false, raw) // a full channel drops the packet
+	if d.open && d.membership.down.peer != nil {
+		_ = d.membership.down.peer.Message(lossy, false, raw) // a full channel drops the packet
 	}
 }
 
 // onData handles a room message from another LiveKit handler or from a hidden participant.
-func (t *membership) onData(ctx context.Context, e bridge.Data) error {
+func (ms *membership) onData(ctx context.Context, e bridge.Data) error {
 	switch {
-	case t.self.Kind == bridge.Recorder && isEncryptedPacket(e):
+	case ms.self.Kind == bridge.Recorder && isEncryptedPacket(e):
 	case e.Topic == topicPacket:
-		t.data.queue.Send(ctx, e.Data)
+		ms.data.queue.Send(ctx, e.Data)
 	case e.Topic == topicChat:
-		t.data.onChatPacket(ctx, e)
+		ms.data.onChatPacket(ctx, e)
 	case e.Topic == topicSpeaking, e.Topic == topicSilent:
-		return t.onTalking(ctx, bridge.Talking{ID: e.From, On: e.Topic == topicSpeaking})
+		return ms.onTalking(ctx, bridge.Talking{ID: e.From, On: e.Topic == topicSpeaking})
 	case e.Topic == topicLossy:
-		t.data.sendLossy(e.Data)
+		ms.data.sendLossy(e.Data)
 	case e.Topic == dialects.TopicKey:
-		return t.onCallerKey(ctx, e)
-	case t.members[e.From] == nil:
-		return t.onServiceMessage(ctx, e)
+		return ms.onCallerKey(ctx, e)
+	case ms.members[e.From] == nil:
+		return ms.onServiceMessage(ctx, e)
 	}
 	return nil
 }
 
 // onCallerKey sends a telephone's key as a sip_dtmf packet. Its code is the event of RFC 4733, 3.2.
-func (t *membership) onCallerKey(ctx context.Context, e bridge.Data) error {
-	from, code := t.members[e.From], strings.Index("0123456789*#ABCD", string(e.Data))
+func (ms *membership) onCallerKey(ctx context.Context, e bridge.Data) error {
+	from, code := ms.members[e.From], strings.Index("0123456789*#ABCD", string(e.Data))
 	if from == nil || from.view().kind != livekit.ParticipantInfo_SIP || len(e.Data) != 1 || code < 0 {
 		return nil
 	}
@@ -258,58 +263,58 @@ func (t *membership) onCallerKey(ctx context.Context, e bridge.Data) error {
 		Value: &livekit.DataPacket_SipDtmf{SipDtmf: &livekit.SipDTMF{Code: uint32(code), Digit: string(e.Data)}},
 	})
 	if err == nil {
-		t.data.queue.Send(ctx, raw)
+		ms.data.queue.Send(ctx, raw)
 	}
 	return err
 }
 
 // onServiceMessage handles the topics that only the server's own hidden participants may send.
-func (t *membership) onServiceMessage(ctx context.Context, e bridge.Data) error {
+func (ms *membership) onServiceMessage(ctx context.Context, e bridge.Data) error {
 	switch e.Topic {
 	case topicYield:
-		return t.yield()
+		return ms.yield()
 	case topicUpdateParticipant:
 		q := &livekit.UpdateParticipantRequest{}
 		if proto.Unmarshal(e.Data, q) != nil {
 			return nil
 		}
 		if p := q.GetPermission(); p != nil {
-			t.storeGrants(ctx, p)
+			ms.storeGrants(ctx, p)
 		}
-		err := t.applyMetadata(ctx, &livekit.UpdateParticipantMetadata{Name: q.GetName(), Metadata: q.GetMetadata(), Attributes: q.GetAttributes()})
+		err := ms.applyMetadata(ctx, &livekit.UpdateParticipantMetadata{Name: q.GetName(), Metadata: q.GetMetadata(), Attributes: q.GetAttributes()})
 		if err != nil {
-			t.s.c.Log.Info("could not apply RoomService UpdateParticipant", "err", err)
+			ms.log().Info("could not apply RoomService UpdateParticipant", "err", err)
 		}
 	case topicUpdateSubscriptions:
 		q := &livekit.UpdateSubscriptionsRequest{}
 		if proto.Unmarshal(e.Data, q) != nil {
 			return nil
 		}
-		return t.onSubscription(ctx, &livekit.UpdateSubscription{TrackSids: q.GetTrackSids(), Subscribe: q.GetSubscribe(), ParticipantTracks: q.GetParticipantTracks()})
+		return ms.onSubscription(ctx, &livekit.UpdateSubscription{TrackSids: q.GetTrackSids(), Subscribe: q.GetSubscribe(), ParticipantTracks: q.GetParticipantTracks()})
 	}
 	return nil
 }
 
 // onPeerChanged handles a failure of the primary peer connection. The client is asked to reconnect, or to
 // disconnect if its data channel never opened.
-func (t *membership) onPeerChanged(_ context.Context, e bridge.PeerChanged) error {
+func (ms *membership) onPeerChanged(_ context.Context, e bridge.PeerChanged) error {
 	if e.State == bridge.PeerConnected {
-		t.scheduleRelease()
+		ms.scheduleRelease()
 	}
 	if e.State != bridge.PeerFailed {
 		return nil
 	}
-	first := t.down.peer
+	first := ms.down.peer
 	if first == nil || e.Peer != first.ID() {
 		return nil
 	}
-	if t.data.open {
-		return t.s.disconnect(livekit.DisconnectReason_CONNECTION_TIMEOUT, livekit.LeaveRequest_RECONNECT)
+	if ms.data.open {
+		return ms.handler.disconnect(livekit.DisconnectReason_CONNECTION_TIMEOUT, livekit.LeaveRequest_RECONNECT)
 	}
-	return t.s.disconnect(livekit.DisconnectReason_JOIN_FAILURE, livekit.LeaveRequest_DISCONNECT)
+	return ms.handler.disconnect(livekit.DisconnectReason_JOIN_FAILURE, livekit.LeaveRequest_DISCONNECT)
 }
 
-func (t *membership) onPeerNegotiate(context.Context, bridge.PeerNegotiate) error {
-	t.down.scheduleNegotiation()
+func (ms *membership) onPeerNegotiate(context.Context, bridge.PeerNegotiate) error {
+	ms.down.scheduleNegotiation()
 	return nil
 }

@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -10,13 +11,14 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/livekit/internal/api"
 )
 
 // downlink manages the tracks that are sent to the client (PROTOCOL.md 10). It reconciles the wanted tracks with
 // the sent ones whenever either set changes.
 type downlink struct {
-	t          *membership
+	membership *membership
 	peer       bridge.Peer                             // the uplink's peer with a single connection; nil until it is created
 	subscribed map[string]bool                         // the client's explicit subscriptions, by track sid
 	settings   map[string]*livekit.UpdateTrackSettings // the client's track settings, by track sid
@@ -35,6 +37,10 @@ type downlink struct {
 	expire     func()                                  // cancels the answer timeout; nil if no offer is outstanding
 	pending    func()                                  // cancels the scheduled negotiation; nil if there is none
 }
+
+func (d *downlink) conn() *dialects.Conn { return d.membership.handler.conn }
+
+func (d *downlink) log() *slog.Logger { return d.membership.handler.conn.Log }
 
 // trackRef identifies one track of a publication.
 type trackRef struct {
@@ -72,23 +78,23 @@ const maxPreferences = 10_000
 
 // wants reports whether a track should be sent to the client.
 func (d *downlink) wants(pub bridge.Publication, t bridge.Track) bool {
-	if pub.State(t) == bridge.Absent || d.t.waiting || !d.t.self.Can.Has(bridge.Subscribing) || !d.t.mayReceive(pub, t) {
+	if pub.State(t) == bridge.Absent || d.membership.waiting || !d.membership.self.Can.Has(bridge.Subscribing) || !d.membership.mayReceive(pub, t) {
 		return false
 	}
 	sid := api.TrackSID(pub.ID, t)
-	if _, failed := d.failed[sid]; failed || !d.t.hold.allows(sid) {
+	if _, failed := d.failed[sid]; failed || !d.membership.hold.allows(sid) {
 		return false
 	}
 	if wish, said := d.subscribed[sid]; said {
 		return wish
 	}
-	return d.t.s.autoSubscribe
+	return d.membership.handler.autoSubscribe
 }
 
 // reconcileAll reconciles the publications of all other members.
 func (d *downlink) reconcileAll(ctx context.Context) error {
-	for _, m := range d.t.members {
-		if m == d.t.me || m.unannounced() {
+	for _, m := range d.membership.members {
+		if m == d.membership.me || m.unannounced() {
 			continue
 		}
 		for _, pub := range m.pubs {
@@ -103,7 +109,7 @@ func (d *downlink) reconcileAll(ctx context.Context) error {
 // dropEnded stops sending the publications that ended while the client was disconnected.
 func (d *downlink) dropEnded() {
 	for _, at := range d.bySID {
-		m := d.t.members[at.pub.Owner]
+		m := d.membership.members[at.pub.Owner]
 		if m == nil || !slices.ContainsFunc(m.pubs, func(p bridge.Publication) bool { return p.ID == at.pub.ID }) {
 			_ = d.peer.Drop(at.pub.ID) // the publication has ended
 			d.recordSent(at.pub, [2]bool{})
@@ -115,7 +121,7 @@ func (d *downlink) dropEnded() {
 func (d *downlink) reconcile(ctx context.Context, pub bridge.Publication) error {
 	d.retryFailed(pub)
 	want := [2]bool{d.wants(pub, bridge.Audio), d.wants(pub, bridge.Video)}
-	if d.peer == nil && d.t.s.single { // with a single connection, the client must offer first
+	if d.peer == nil && d.membership.handler.single { // with a single connection, the client must offer first
 		return nil
 	}
 	want, err := d.applyTrackLimit(ctx, pub, want)
@@ -139,7 +145,7 @@ func (d *downlink) sendTracks(ctx context.Context, pub bridge.Publication, want 
 		_ = d.peer.Drop(pub.ID) // the publication may have ended
 		return nil
 	}
-	sid := d.t.members[pub.Owner].view().sid
+	sid := d.membership.members[pub.Owner].view().sid
 	err := d.peer.Send(pub.ID, bridge.SendOptions{
 		NoAudio: !want[bridge.Audio], NoVideo: !want[bridge.Video],
 		Streams:  [2]string{sid + "|" + api.TrackSID(pub.ID, bridge.Audio), sid + "|" + api.TrackSID(pub.ID, bridge.Video)},
@@ -185,7 +191,7 @@ func (d *downlink) recordSent(pub bridge.Publication, now [2]bool) {
 
 // markEnded forces a negotiation even if the track returns before the next one: its m-line carries no more packets.
 func (d *downlink) markEnded(sid string) {
-	d.t.hold.exclude(sid)
+	d.membership.hold.exclude(sid)
 	for mid, on := range d.negotiated {
 		if on == sid {
 			d.negotiated[mid] = ""
@@ -199,8 +205,8 @@ func (d *downlink) connect(ctx context.Context) error {
 		return nil
 	}
 	var err error
-	d.peer, err = d.t.session.Connect(ctx, bridge.PeerOptions{
-		Channels: []string{reliable}, Lossy: []string{lossy}, Timeout: connectTime, Waits: true, MaxTracks: d.t.s.d.cfg.MaxTracks,
+	d.peer, err = d.membership.session.Connect(ctx, bridge.PeerOptions{
+		Channels: []string{reliable}, Lossy: []string{lossy}, Timeout: connectTime, Waits: true, MaxTracks: d.membership.handler.server.cfg.MaxTracks,
 	})
 	return err
 }
@@ -211,10 +217,10 @@ func (d *downlink) scheduleNegotiation() {
 	d.tries = 0
 	if d.pending == nil {
 		var delay time.Duration
-		if d.t.s.single {
+		if d.membership.handler.single {
 			delay = gatherTime
 		}
-		d.pending = d.t.s.c.After(delay, func(ctx context.Context) error {
+		d.pending = d.conn().After(delay, func(ctx context.Context) error {
 			err := d.refill(ctx)
 			if d.pending = nil; err != nil {
 				return err
@@ -233,7 +239,7 @@ func (d *downlink) negotiate(ctx context.Context) error {
 	switch {
 	case same:
 		return nil
-	case !d.t.s.single:
+	case !d.membership.handler.single:
 		return d.sendOffer(ctx)
 	case d.owed != [2]int{} && missing[0] <= d.free[0]+d.owed[0] && missing[1] <= d.free[1]+d.owed[1]:
 		return nil // the requested offer will have enough m-lines
@@ -257,32 +263,32 @@ func (d *downlink) sendOffer(ctx context.Context) error {
 		return err
 	}
 	// A leaving client closes its peer connection, possibly before its leave request arrives.
-	d.t.s.c.Log.Info("could not create an offer; asking the client to reconnect", "err", err)
-	return d.t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	d.log().Info("could not create an offer; asking the client to reconnect", "err", err)
+	return d.membership.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 }
 
 func (d *downlink) writeOffer(sdp bridge.SDP) error {
 	d.offerID++
 	d.negotiated = tracksByMid(sdp)
-	d.expire = d.t.s.c.After(answerTime, func(context.Context) error {
-		return d.t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	d.expire = d.conn().After(answerTime, func(context.Context) error {
+		return d.membership.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	})
-	return d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Offer{Offer: &livekit.SessionDescription{
+	return d.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Offer{Offer: &livekit.SessionDescription{
 		Type: "offer", Sdp: string(sdp), Id: d.offerID, MidToTrackId: d.negotiated,
 	}}})
 }
 
 // onAnswer applies the client's answer to the server's offer.
-func (t *membership) onAnswer(ctx context.Context, q *livekit.SessionDescription) error {
-	d := &t.down
+func (ms *membership) onAnswer(ctx context.Context, q *livekit.SessionDescription) error {
+	d := &ms.down
 	if d.expire == nil || q.GetId() != 0 && q.GetId() != d.offerID {
 		return nil
 	}
 	d.expire()
 	d.expire = nil
 	if err := d.peer.Accept(ctx, bridge.SDP(q.GetSdp())); err != nil {
-		t.s.c.Log.Info("could not apply the client's answer; asking the client to reconnect", "err", err)
-		return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		ms.log().Info("could not apply the client's answer; asking the client to reconnect", "err", err)
+		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	d.startTracks(d.negotiated)
 	return d.negotiate(ctx)
@@ -296,7 +302,7 @@ func (d *downlink) startTracks(applied map[string]string) {
 		}
 		delete(d.fresh, sid)
 		if err := d.selectLayer(d.bySID[sid].pub); err != nil {
-			d.t.s.c.Log.Debug("could not start sending a track", "track", sid, "err", err) // the publication has just ended
+			d.log().Debug("could not start sending a track", "track", sid, "err", err) // the publication has just ended
 		}
 	}
 }
@@ -335,7 +341,7 @@ func (d *downlink) requestOffer(missing [2]int) error {
 		d.owed[t] += more[t]
 	}
 	d.tries++
-	return d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_MediaSectionsRequirement{
+	return d.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_MediaSectionsRequirement{
 		MediaSectionsRequirement: &livekit.MediaSectionsRequirement{
 			NumAudios: uint32(more[bridge.Audio]), NumVideos: uint32(more[bridge.Video]),
 		},
@@ -360,10 +366,10 @@ func (d *downlink) onAnswerSent(ctx context.Context, offer, answer bridge.SDP) e
 	case maps.Equal(before, now):
 	case first && !firefox: // the transport cannot connect before the answer is applied
 		d.startTracks(now)
-	case firefox || d.t.s.initialRequest.GetClientInfo().GetSdk() == livekit.ClientInfo_GO:
+	case firefox || d.membership.handler.initialRequest.GetClientInfo().GetSdk() == livekit.ClientInfo_GO:
 		confirm = slices.ContainsFunc(slices.Collect(maps.Values(now)), func(sid string) bool { return d.fresh[sid] })
 	default:
-		d.t.s.c.After(beginTime, func(context.Context) error {
+		d.conn().After(beginTime, func(context.Context) error {
 			d.startTracks(now)
 			return nil
 		})
@@ -391,36 +397,36 @@ func (d *downlink) onAnswerSent(ctx context.Context, offer, answer bridge.SDP) e
 // restartICE sends an ICE restart offer to a client that has resumed its session.
 func (d *downlink) restartICE(ctx context.Context) error {
 	d.pending, d.expire, d.owed = nil, nil, [2]int{} // these timers and requests belonged to the lost connection
-	if d.peer == nil || d.t.s.single {
+	if d.peer == nil || d.membership.handler.single {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
 	sdp, err := d.peer.Restart(ctx)
 	if err != nil { // an earlier offer was never answered
-		d.t.s.c.Log.Info("ICE restart failed; asking the client to reconnect", "err", err)
-		return d.t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		d.log().Info("ICE restart failed; asking the client to reconnect", "err", err)
+		return d.membership.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	return d.writeOffer(sdp)
 }
 
 // onTrickle adds a client's ICE candidate, which may arrive before its SDP.
-func (t *membership) onTrickle(ctx context.Context, q *livekit.TrickleRequest) error {
-	if err := t.answerJoinOffer(ctx); err != nil {
+func (ms *membership) onTrickle(ctx context.Context, q *livekit.TrickleRequest) error {
+	if err := ms.answerJoinOffer(ctx); err != nil {
 		return err
 	}
 	c, err := parseCandidate(q.GetCandidateInit())
-	if err == nil && q.GetTarget() == livekit.SignalTarget_SUBSCRIBER && t.down.peer != nil {
-		err = t.down.peer.AddCandidate(ctx, c)
+	if err == nil && q.GetTarget() == livekit.SignalTarget_SUBSCRIBER && ms.down.peer != nil {
+		err = ms.down.peer.AddCandidate(ctx, c)
 	} else if err == nil {
-		if err = t.up.connect(ctx); err == nil {
-			err = t.up.peer.AddCandidate(ctx, c)
+		if err = ms.up.connect(ctx); err == nil {
+			err = ms.up.peer.AddCandidate(ctx, c)
 		}
 	}
 	if err == nil {
 		return nil
 	}
-	return t.refuse(&livekit.RequestResponse{
+	return ms.refuse(&livekit.RequestResponse{
 		Reason: livekit.RequestResponse_UNCLASSIFIED_ERROR, Message: "invalid ICE candidate",
 		Request: &livekit.RequestResponse_Trickle{Trickle: q},
 	})
@@ -428,13 +434,13 @@ func (t *membership) onTrickle(ctx context.Context, q *livekit.TrickleRequest) e
 
 // onSubscription subscribes to or unsubscribes from tracks (PROTOCOL.md 10). The choice is stored even while the
 // track is not published.
-func (t *membership) onSubscription(ctx context.Context, q *livekit.UpdateSubscription) error {
+func (ms *membership) onSubscription(ctx context.Context, q *livekit.UpdateSubscription) error {
 	all := slices.Clone(q.GetTrackSids())
 	for _, p := range q.GetParticipantTracks() {
 		all = append(all, p.GetTrackSids()...)
 	}
-	if err := t.reportFailure(storePreference(t, t.down.subscribed, all, q.GetSubscribe())); err != nil {
+	if err := ms.reportFailure(storePreference(ms, ms.down.subscribed, all, q.GetSubscribe())); err != nil {
 		return err
 	}
-	return t.down.reconcileAll(ctx)
+	return ms.down.reconcileAll(ctx)
 }

@@ -20,6 +20,6 @@ func isEncryptedPacket(e bridge.Data) bool {
 func (d *dataChannels) announceEncrypted(ctx context.Context, p *livekit.DataPacket) {
 	if !d.announcedEncrypted && p.GetEncryptedPacket() != nil && len(p.GetDestinationIdentities()) == 0 {
 		d.announcedEncrypted = true
-		_ = d.t.session.Do(ctx, bridge.Send{Topic: bridge.TopicEncrypted}) // the packet fails for the same reason, which is reported
+		_ = d.membership.session.Do(ctx, bridge.Send{Topic: bridge.TopicEncrypted}) // the packet fails for the same reason, which is reported
 	}
 }

@@ -49,10 +49,10 @@ func (f *forcedRelays) takeConfiguration(id bridge.ParticipantID) *livekit.Clien
 }
 
 // simulateCandidateProtocol handles the scenario switch_candidate_protocol. The client then reconnects by itself.
-func (t *membership) simulateCandidateProtocol(p livekit.CandidateProtocol) error {
+func (ms *membership) simulateCandidateProtocol(p livekit.CandidateProtocol) error {
 	if p != livekit.CandidateProtocol_TLS {
-		return t.reportFailure(bridge.Errorf(bridge.NotSupported, "only the candidate protocol TLS can be simulated"))
+		return ms.reportFailure(bridge.Errorf(bridge.NotSupported, "only the candidate protocol TLS can be simulated"))
 	}
-	t.s.d.forcedRelays.set(t.self.ID, true)
+	ms.handler.server.forcedRelays.set(ms.self.ID, true)
 	return nil
 }

@@ -23,9 +23,9 @@ func FuzzDecode(f *testing.F) {
 		if c, err := parseCandidate(text); err != nil && c != (bridge.Candidate{}) {
 			t.Errorf("%+v with %v", c, err)
 		}
-		var v connectParams
-		v.ClaimGrants = &auth.ClaimGrants{Video: &auth.VideoGrant{}}
-		if err := v.readJoin(base64.URLEncoding.EncodeToString([]byte(text)), DefaultConfig().MaxRequestElements); v.Metadata != "" || len(v.Attributes) > 0 {
+		var p connectParams
+		p.ClaimGrants = &auth.ClaimGrants{Video: &auth.VideoGrant{}}
+		if err := p.readJoin(base64.URLEncoding.EncodeToString([]byte(text)), DefaultConfig().MaxRequestElements); p.Metadata != "" || len(p.Attributes) > 0 {
 			t.Errorf("a client set metadata or attributes without the grant: %v", err)
 		}
 	})

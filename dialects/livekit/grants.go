@@ -157,19 +157,19 @@ func (p participantView) permission() *livekit.ParticipantPermission {
 
 // mayPublish reports whether the client may publish a track with the source that it declares.
 // Subscribers see the source that follows from src and kind, so that one must be allowed too.
-func (t *membership) mayPublish(declared livekit.TrackSource, src bridge.Source, kind bridge.Track) bool {
-	who := t.me.view()
-	return !t.waiting && who.can.Has(trackPermission(src, kind)) && who.grants.allows(declared) &&
+func (ms *membership) mayPublish(declared livekit.TrackSource, src bridge.Source, kind bridge.Track) bool {
+	who := ms.me.view()
+	return !ms.waiting && who.can.Has(trackPermission(src, kind)) && who.grants.allows(declared) &&
 		(declared == livekit.TrackSource_UNKNOWN || who.grants.allows(api.SourceOf(src, kind)))
 }
 
 // revokeForbidden ends the tracks that the client may no longer publish.
 func (u *uplink) revokeForbidden(ctx context.Context) error {
 	var affected []*publication
-	err := u.revoke(func(x *track) bool {
-		forbidden := !u.t.mayPublish(x.info.GetSource(), x.pub.src, x.kind)
-		if forbidden && !slices.Contains(affected, x.pub) {
-			affected = append(affected, x.pub)
+	err := u.revoke(func(t *track) bool {
+		forbidden := !u.membership.mayPublish(t.info.GetSource(), t.pub.src, t.kind)
+		if forbidden && !slices.Contains(affected, t.pub) {
+			affected = append(affected, t.pub)
 		}
 		return forbidden
 	})

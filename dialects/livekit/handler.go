@@ -18,16 +18,16 @@ import (
 // connHandler serves one signalling connection, which belongs to one membership.
 type connHandler struct {
 	connectParams
-	d          *server
+	server     *server
 	session    *bridge.Session // joined before the upgrade; nil if the client resumes
-	c          *dialects.Conn
+	conn       *dialects.Conn
 	membership *membership
 	useJSON    bool // the client's last frame was JSON
 	ended      bool // the session has ended and must not be stored for a resume
 }
 
 // requestHandler handles one type of SignalRequest.
-type requestHandler func(t *membership, ctx context.Context, q *livekit.SignalRequest) error
+type requestHandler func(ms *membership, ctx context.Context, q *livekit.SignalRequest) error
 
 // requests maps the SignalRequest field names to their handlers (PROTOCOL.md 6).
 var requests = map[protoreflect.Name]requestHandler{
@@ -47,8 +47,8 @@ var requests = map[protoreflect.Name]requestHandler{
 	"update_audio_track":      handlerFor((*livekit.SignalRequest).GetUpdateAudioTrack, (*membership).onUpdateAudioTrack),
 	"update_video_track":      handlerFor((*livekit.SignalRequest).GetUpdateVideoTrack, (*membership).onUpdateVideoTrack),
 	"simulate":                handlerFor((*livekit.SignalRequest).GetSimulate, (*membership).onSimulate),
-	"publish_data_track_request": handlerFor((*livekit.SignalRequest).GetPublishDataTrackRequest, func(t *membership, _ context.Context, q *livekit.PublishDataTrackRequest) error {
-		return t.refuse(&livekit.RequestResponse{
+	"publish_data_track_request": handlerFor((*livekit.SignalRequest).GetPublishDataTrackRequest, func(ms *membership, _ context.Context, q *livekit.PublishDataTrackRequest) error {
+		return ms.refuse(&livekit.RequestResponse{
 			Reason: livekit.RequestResponse_NOT_ALLOWED, Message: "data tracks are not supported",
 			Request: &livekit.RequestResponse_PublishDataTrack{PublishDataTrack: q},
 		})
@@ -57,34 +57,34 @@ var requests = map[protoreflect.Name]requestHandler{
 
 // handlerFor adapts a method that takes one field of a SignalRequest to a requestHandler.
 func handlerFor[M any](get func(*livekit.SignalRequest) M, do func(*membership, context.Context, M) error) requestHandler {
-	return func(t *membership, ctx context.Context, q *livekit.SignalRequest) error { return do(t, ctx, get(q)) }
+	return func(ms *membership, ctx context.Context, q *livekit.SignalRequest) error { return do(ms, ctx, get(q)) }
 }
 
 // requestOneof describes the oneof that holds a SignalRequest's payload.
 var requestOneof = (&livekit.SignalRequest{}).ProtoReflect().Descriptor().Oneofs().ByName("message")
 
 // Open implements dialects.ConnHandler.
-func (s *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
-	s.c = c
-	defer s.dropJoinData()
-	s.watchLogin()
-	if s.resuming {
-		return s.resumeSession(ctx)
+func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
+	h.conn = c
+	defer h.dropJoinData()
+	h.watchLogin()
+	if h.resuming {
+		return h.resumeSession(ctx)
 	}
-	s.dispatchAtJoin(ctx)
-	s.session.WakeBy(c.Wake())
-	c.Attach(s.session)
-	s.membership = newMembership(s)
-	return s.membership.sendJoin(ctx)
+	h.dispatchAtJoin(ctx)
+	h.session.WakeBy(c.Wake())
+	c.Attach(h.session)
+	h.membership = newMembership(h)
+	return h.membership.sendJoin(ctx)
 }
 
 // Frame implements dialects.ConnHandler. A text frame is JSON, and switches the responses to JSON (PROTOCOL.md 4).
-func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
+func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
 	q := &livekit.SignalRequest{}
-	s.useJSON = !f.Binary
-	err := api.DecodeRequest(f.Data, s.useJSON, s.d.cfg.MaxRequestElements, q)
+	h.useJSON = !f.Binary
+	err := api.DecodeRequest(f.Data, h.useJSON, h.server.cfg.MaxRequestElements, q)
 	if bridge.CodeOf(err) == bridge.TooMany {
-		return s.membership.reportFailure(err)
+		return h.membership.reportFailure(err)
 	}
 	if err != nil {
 		c.Refused()
@@ -95,50 +95,50 @@ func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 		return nil
 	}
 	if requests[what.Name()] == nil {
-		return s.membership.refuseUnsupported(q, what)
+		return h.membership.refuseUnsupported(q, what)
 	}
-	return requests[what.Name()](s.membership, ctx, q)
+	return requests[what.Name()](h.membership, ctx, q)
 }
 
 // Event implements dialects.ConnHandler.
-func (s *connHandler) Event(ctx context.Context, _ *dialects.Conn, _ *bridge.Session, e bridge.Event) error {
-	return s.membership.onEvent(ctx, e)
+func (h *connHandler) Event(ctx context.Context, _ *dialects.Conn, _ *bridge.Session, e bridge.Event) error {
+	return h.membership.onEvent(ctx, e)
 }
 
 // Lost implements dialects.ConnHandler. The client, which may just have been too slow, is asked to reconnect.
-func (s *connHandler) Lost(context.Context, *dialects.Conn, *bridge.Session, error) error {
-	return s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+func (h *connHandler) Lost(context.Context, *dialects.Conn, *bridge.Session, error) error {
+	return h.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 }
 
 // Close implements dialects.ConnHandler. A closed connection is not a leave, whatever its close code, so the
 // session is stored for a resume (PROTOCOL.md 14).
-func (s *connHandler) Close(ctx context.Context, _ *dialects.Conn, err error) {
-	if s.membership != nil && !s.ended && err != dialects.ErrShutdown { //nolint:errorlint // this error is never wrapped
-		s.storeForResume(ctx)
+func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, err error) {
+	if h.membership != nil && !h.ended && err != dialects.ErrShutdown { //nolint:errorlint // this error is never wrapped
+		h.storeForResume(ctx)
 	}
 }
 
 // send writes a message.
-func (s *connHandler) send(m *livekit.SignalResponse) error {
-	if s.useJSON {
+func (h *connHandler) send(m *livekit.SignalResponse) error {
+	if h.useJSON {
 		data, err := protojson.Marshal(m)
 		if err != nil {
 			return err
 		}
-		return s.c.Write(data)
+		return h.conn.Write(data)
 	}
 	data, err := proto.Marshal(m)
 	if err != nil {
 		return err
 	}
-	return s.c.WriteFrame(dialects.Frame{Binary: true, Data: data})
+	return h.conn.WriteFrame(dialects.Frame{Binary: true, Data: data})
 }
 
 // disconnect sends a leave message with a reason and the client's next action, and closes the connection
 // (PROTOCOL.md 14).
-func (s *connHandler) disconnect(why livekit.DisconnectReason, then livekit.LeaveRequest_Action) error {
-	s.ended = true
-	err := s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Leave{Leave: &livekit.LeaveRequest{
+func (h *connHandler) disconnect(why livekit.DisconnectReason, then livekit.LeaveRequest_Action) error {
+	h.ended = true
+	err := h.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Leave{Leave: &livekit.LeaveRequest{
 		Reason: why, Action: then, CanReconnect: then != livekit.LeaveRequest_DISCONNECT,
 	}}})
 	if err != nil {
@@ -147,36 +147,36 @@ func (s *connHandler) disconnect(why livekit.DisconnectReason, then livekit.Leav
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 }
 
-func (t *membership) onLeave(context.Context, *livekit.LeaveRequest) error {
-	return t.s.disconnect(livekit.DisconnectReason_CLIENT_INITIATED, livekit.LeaveRequest_DISCONNECT)
+func (ms *membership) onLeave(context.Context, *livekit.LeaveRequest) error {
+	return ms.handler.disconnect(livekit.DisconnectReason_CLIENT_INITIATED, livekit.LeaveRequest_DISCONNECT)
 }
 
-func (t *membership) onPing(context.Context, int64) error {
-	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Pong{Pong: time.Now().UnixMilli()}})
+func (ms *membership) onPing(context.Context, int64) error {
+	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Pong{Pong: time.Now().UnixMilli()}})
 }
 
-func (t *membership) onPingReq(_ context.Context, q *livekit.Ping) error {
-	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_PongResp{PongResp: &livekit.Pong{
+func (ms *membership) onPingReq(_ context.Context, q *livekit.Ping) error {
+	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_PongResp{PongResp: &livekit.Pong{
 		LastPingTimestamp: q.GetTimestamp(), Timestamp: time.Now().UnixMilli(),
 	}}})
 }
 
 // refuse counts a refused request and sends the response.
-func (t *membership) refuse(r *livekit.RequestResponse) error {
-	t.s.c.Refused()
-	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RequestResponse{RequestResponse: r}})
+func (ms *membership) refuse(r *livekit.RequestResponse) error {
+	ms.handler.conn.Refused()
+	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RequestResponse{RequestResponse: r}})
 }
 
 // reportFailure sends err, if there is one, for a request that has no response of its own.
-func (t *membership) reportFailure(err error) error {
+func (ms *membership) reportFailure(err error) error {
 	if err == nil {
 		return nil
 	}
-	return t.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: bridge.MessageOf(err)})
+	return ms.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: bridge.MessageOf(err)})
 }
 
 // refuseUnsupported responds to a request that the protocol defines and this server lacks.
-func (t *membership) refuseUnsupported(q *livekit.SignalRequest, what protoreflect.FieldDescriptor) error {
+func (ms *membership) refuseUnsupported(q *livekit.SignalRequest, what protoreflect.FieldDescriptor) error {
 	r := &livekit.RequestResponse{Reason: livekit.RequestResponse_UNSUPPORTED_TYPE, Message: string(what.Name()) + " is not supported"}
 	if unpublish := q.GetUnpublishDataTrackRequest(); unpublish != nil { // clients match the response by its handle
 		r.Request = &livekit.RequestResponse_UnpublishDataTrack{UnpublishDataTrack: unpublish}
@@ -189,5 +189,5 @@ func (t *membership) refuseUnsupported(q *livekit.SignalRequest, what protorefle
 			r.RequestId = request.GetRequestId()
 		}
 	}
-	return t.refuse(r)
+	return ms.refuse(r)
 }

@@ -19,15 +19,15 @@ import (
 )
 
 // ingressService implements the Ingress service for WHIP (PROTOCOL.md 16). An ingress is a stream key of this dialect.
-type ingressService struct{ d *server }
+type ingressService struct{ server *server }
 
 // ingressURLKey is the context key of the URL to which encoders post.
 type ingressURLKey struct{}
 
-func (d *server) ingressHandler() http.HandlerFunc {
-	calls := d.serviceHandler(livekit.NewIngressServer(ingressService{d}))
+func (srv *server) ingressHandler() http.HandlerFunc {
+	calls := srv.serviceHandler(livekit.NewIngressServer(ingressService{srv}))
 	return func(w http.ResponseWriter, r *http.Request) {
-		url := d.env.Outside.Root(r).String() + ingressWHIPPath
+		url := srv.env.Outside.Root(r).String() + ingressWHIPPath
 		calls.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), ingressURLKey{}, url)))
 	}
 }
@@ -41,7 +41,7 @@ func canManageIngress(room string) func(*auth.ClaimGrants) bool {
 
 // streamKey derives the secret of an ingress, so that ListIngress can return it although only its hash is stored.
 func (s ingressService) streamKey(id bridge.UUID) bridge.Secret {
-	return bridge.Secret(hex.EncodeToString(s.d.env.IDs.Key("livekit ingress " + id.String())[:16]))
+	return bridge.Secret(hex.EncodeToString(s.server.env.IDs.Key("livekit ingress " + id.String())[:16]))
 }
 
 // CreateIngress implements livekit.Ingress.
@@ -61,7 +61,7 @@ func (s ingressService) CreateIngress(ctx context.Context, q *livekit.CreateIngr
 		ParticipantMetadata: q.GetParticipantMetadata(), EnableTranscoding: new(q.GetEnableTranscoding()),
 	})
 	if err == nil {
-		err = s.d.env.WHIP.Keys().Create(ctx, k)
+		err = s.server.env.WHIP.Keys().Create(ctx, k)
 	}
 	if err != nil {
 		return nil, api.TwirpError(err)
@@ -79,7 +79,7 @@ func (s ingressService) UpdateIngress(ctx context.Context, q *livekit.UpdateIngr
 	if err != nil {
 		return nil, err
 	}
-	k, err = s.d.env.WHIP.Keys().Change(ctx, k.ID, func(k *persist.StreamKey) error {
+	k, err = s.server.env.WHIP.Keys().Change(ctx, k.ID, func(k *persist.StreamKey) error {
 		i := storedIngress(*k)
 		i.Name, i.RoomName = cmp.Or(q.GetName(), i.GetName()), cmp.Or(q.GetRoomName(), i.GetRoomName())
 		i.ParticipantIdentity = cmp.Or(q.GetParticipantIdentity(), i.GetParticipantIdentity())
@@ -105,7 +105,7 @@ func (s ingressService) DeleteIngress(ctx context.Context, q *livekit.DeleteIngr
 	if err != nil {
 		return nil, err
 	}
-	if err := s.d.env.WHIP.Keys().Delete(ctx, k.ID); err != nil {
+	if err := s.server.env.WHIP.Keys().Delete(ctx, k.ID); err != nil {
 		return nil, api.TwirpError(err)
 	}
 	return s.info(k, nil), nil
@@ -132,7 +132,7 @@ func (s ingressService) ListIngress(ctx context.Context, q *livekit.ListIngressR
 	if err != nil {
 		return nil, twirp.InvalidArgumentError("page_token", "is not from this server")
 	}
-	page, total, err := s.d.env.WHIP.Keys().List(ctx, Name, room, int(offset))
+	page, total, err := s.server.env.WHIP.Keys().List(ctx, Name, room, int(offset))
 	if err != nil {
 		return nil, api.TwirpError(err)
 	}
@@ -154,7 +154,7 @@ func (s ingressService) find(ctx context.Context, ingressID string) (k persist.S
 	if raw, err := hex.DecodeString(text); !prefixed || err != nil || id.UnmarshalBinary(raw) != nil {
 		return k, missing
 	}
-	k, err = s.d.env.WHIP.Keys().Get(ctx, id)
+	k, err = s.server.env.WHIP.Keys().Get(ctx, id)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		return k, api.TwirpError(err)
 	}
@@ -181,7 +181,7 @@ func (s ingressService) withStates(ctx context.Context, keys ...persist.StreamKe
 
 // readStates adds the states of the ingresses that publish into a room, by ID.
 func (s ingressService) readStates(ctx context.Context, room bridge.RoomID, states map[string]*livekit.IngressState) error {
-	return s.d.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
+	return s.server.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
 		for _, p := range slices.Concat(x.At.Participants, x.At.Elsewhere) {
 			if info := ingressOf(x.At.Room, p); info != nil {
 				pubs := slices.DeleteFunc(slices.Clone(x.At.Publications), func(pub bridge.Publication) bool { return pub.Owner != p.ID })

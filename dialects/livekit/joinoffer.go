@@ -15,19 +15,19 @@ const joinOfferDelay = 2 * time.Second
 // The Go SDK starts reading responses before it applies that offer locally, and discards an answer
 // that arrives in between. Its answer is therefore delayed until its first ICE candidate, which it
 // gathers only after applying the offer.
-func (t *membership) handleJoinOffer(ctx context.Context, offer *livekit.SessionDescription) error {
-	if t.s.initialRequest.GetClientInfo().GetSdk() != livekit.ClientInfo_GO {
-		return t.onOffer(ctx, offer)
+func (ms *membership) handleJoinOffer(ctx context.Context, offer *livekit.SessionDescription) error {
+	if ms.handler.initialRequest.GetClientInfo().GetSdk() != livekit.ClientInfo_GO {
+		return ms.onOffer(ctx, offer)
 	}
-	t.joinOffer = offer
-	t.s.c.After(joinOfferDelay, t.answerJoinOffer)
+	ms.joinOffer = offer
+	ms.handler.conn.After(joinOfferDelay, ms.answerJoinOffer)
 	return nil
 }
 
 // answerJoinOffer answers a delayed offer, if there is one.
-func (t *membership) answerJoinOffer(ctx context.Context) error {
-	if t.joinOffer == nil {
+func (ms *membership) answerJoinOffer(ctx context.Context) error {
+	if ms.joinOffer == nil {
 		return nil
 	}
-	return t.onOffer(ctx, t.joinOffer)
+	return ms.onOffer(ctx, ms.joinOffer)
 }

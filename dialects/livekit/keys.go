@@ -19,13 +19,13 @@ func (c Config) EffectiveKeys(dev bool) []Key {
 	return c.Keys
 }
 
-func (r *keyring) set(c Config) {
-	keys := c.EffectiveKeys(r.dev)
-	r.all.Store(&keys)
+func (kr *keyring) set(c Config) {
+	keys := c.EffectiveKeys(kr.dev)
+	kr.all.Store(&keys)
 }
 
-func (r *keyring) find(name string) (Key, bool) {
-	all := *r.all.Load()
+func (kr *keyring) find(name string) (Key, bool) {
+	all := *kr.all.Load()
 	i := slices.IndexFunc(all, func(k Key) bool { return k.Key == name })
 	if i < 0 {
 		return Key{}, false

@@ -14,10 +14,10 @@ import (
 
 // layers returns a video track's simulcast or spatial layers, lowest first, with their announced sizes. It returns
 // nil if there is only one.
-func (x *track) layers() (all []bridge.Layer) {
-	sizes := slices.SortedFunc(slices.Values(x.info.Layers), func(a, b *livekit.VideoLayer) int { return cmp.Compare(a.Width, b.Width) }) //nolint:staticcheck // clients announce layers in this field
-	rids := x.rids
-	if mime := strings.ToLower(x.info.GetMimeType()); len(rids) == 0 && (mime == "video/vp9" || mime == "video/av1") {
+func (t *track) layers() (all []bridge.Layer) {
+	sizes := slices.SortedFunc(slices.Values(t.info.Layers), func(a, b *livekit.VideoLayer) int { return cmp.Compare(a.Width, b.Width) }) //nolint:staticcheck // clients announce layers in this field
+	rids := t.rids
+	if mime := strings.ToLower(t.info.GetMimeType()); len(rids) == 0 && (mime == "video/vp9" || mime == "video/av1") {
 		rids = ridsByQuality[:min(len(sizes), len(ridsByQuality))] // SVC: the engine gives spatial layers these names
 	}
 	if len(rids) < 2 {
@@ -34,14 +34,14 @@ func (x *track) layers() (all []bridge.Layer) {
 }
 
 // onTrackSettings stores the client's preferred quality for tracks, and applies it.
-func (t *membership) onTrackSettings(_ context.Context, q *livekit.UpdateTrackSettings) error {
+func (ms *membership) onTrackSettings(_ context.Context, q *livekit.UpdateTrackSettings) error {
 	look := &livekit.UpdateTrackSettings{Disabled: q.GetDisabled(), Quality: q.GetQuality(), Width: q.GetWidth(), Height: q.GetHeight()}
-	if err := t.reportFailure(storePreference(t, t.down.settings, q.GetTrackSids(), look)); err != nil {
+	if err := ms.reportFailure(storePreference(ms, ms.down.settings, q.GetTrackSids(), look)); err != nil {
 		return err
 	}
 	for _, sid := range q.GetTrackSids() {
-		if at, sent := t.down.bySID[sid]; sent {
-			if err := t.down.selectLayer(at.pub); err != nil {
+		if at, sent := ms.down.bySID[sid]; sent {
+			if err := ms.down.selectLayer(at.pub); err != nil {
 				return err
 			}
 		}
@@ -61,7 +61,7 @@ func (d *downlink) selectLayer(pub bridge.Publication) error {
 		w.RID = layerFor(look, pub.Layers)
 	}
 	for _, kind := range []bridge.Track{bridge.Audio, bridge.Video} {
-		if state := pub.State(kind); d.t.s.isGoSDK() && (state == bridge.Muted || state == bridge.ForceMuted) {
+		if state := pub.State(kind); d.membership.handler.isGoSDK() && (state == bridge.Muted || state == bridge.ForceMuted) {
 			w.Announce[kind] = codecName(kind, api.TrackInfo(pub, kind).GetMimeType()) // Pion reports a track at its first packet
 		}
 	}
@@ -83,7 +83,7 @@ func (d *downlink) reselectLayer(pub bridge.Publication) {
 		}
 	}
 	if err := d.selectLayer(pub); err != nil {
-		d.t.s.c.Log.Debug("could not select a simulcast layer", "publication", pub.ID, "err", err) // the publication has just ended
+		d.log().Debug("could not select a simulcast layer", "publication", pub.ID, "err", err) // the publication has just ended
 	}
 }
 
@@ -108,12 +108,12 @@ func (d *downlink) reportSubscriptionFailure(pub bridge.Publication, want [2]boo
 	if code := bridge.CodeOf(cause); code == bridge.NotFound || code == bridge.Forbidden {
 		return nil // the publication or the permission has just ended, and an event reports that
 	}
-	d.t.s.c.Log.Info("subscription failed", "publication", pub.ID, "err", cause)
+	d.log().Info("subscription failed", "publication", pub.ID, "err", cause)
 	for track, had := range d.sent[pub.ID] {
 		if had || !want[track] {
 			continue
 		}
-		err := d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{
+		err := d.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{
 			SubscriptionResponse: &livekit.SubscriptionResponse{TrackSid: api.TrackSID(pub.ID, bridge.Track(track))},
 		}})
 		if err != nil {

@@ -178,23 +178,23 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 }
 
 // registerRoutes registers the routes of PROTOCOL.md 2.
-func (d *server) registerRoutes(mux dialects.Mux) {
-	mux.Handle("/rtc", withCORS(d.connectHandler(false)))
-	mux.Handle("/rtc/v1", withCORS(d.connectHandler(true)))
-	mux.Handle("/rtc/validate", withCORS(d.validateHandler(false)))
-	mux.Handle("/rtc/v1/validate", withCORS(d.validateHandler(true)))
+func (srv *server) registerRoutes(mux dialects.Mux) {
+	mux.Handle("/rtc", withCORS(srv.connectHandler(false)))
+	mux.Handle("/rtc/v1", withCORS(srv.connectHandler(true)))
+	mux.Handle("/rtc/validate", withCORS(srv.validateHandler(false)))
+	mux.Handle("/rtc/v1/validate", withCORS(srv.validateHandler(true)))
 	mux.Handle("/{$}", withCORS(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("OK")) })) // the client may have disconnected
-	mux.Handle(livekit.RoomServicePathPrefix, withCORS(d.serviceHandler(livekit.NewRoomServiceServer(service{d})).ServeHTTP))
-	mux.Handle(livekit.AgentDispatchServicePathPrefix, withCORS(d.serviceHandler(livekit.NewAgentDispatchServiceServer(d.agents)).ServeHTTP))
-	mux.Handle(livekit.SIPPathPrefix, withCORS(d.serviceHandler(livekit.NewSIPServer(sipService{d})).ServeHTTP))
-	mux.Handle("/agent", withCORS(d.workerHandler))
-	mux.Handle(joinedAgentPath, withCORS(d.workerHandler))
-	egressHandler := d.serviceHandler(livekit.NewEgressServer(d.egress)).ServeHTTP
-	if d.env.Recorder == nil {
-		egressHandler = d.unimplementedHandler(egress.RecordingOff)
+	mux.Handle(livekit.RoomServicePathPrefix, withCORS(srv.serviceHandler(livekit.NewRoomServiceServer(service{srv})).ServeHTTP))
+	mux.Handle(livekit.AgentDispatchServicePathPrefix, withCORS(srv.serviceHandler(livekit.NewAgentDispatchServiceServer(srv.agents)).ServeHTTP))
+	mux.Handle(livekit.SIPPathPrefix, withCORS(srv.serviceHandler(livekit.NewSIPServer(sipService{srv})).ServeHTTP))
+	mux.Handle("/agent", withCORS(srv.workerHandler))
+	mux.Handle(joinedAgentPath, withCORS(srv.workerHandler))
+	egressHandler := srv.serviceHandler(livekit.NewEgressServer(srv.egress)).ServeHTTP
+	if srv.env.Recorder == nil {
+		egressHandler = srv.unimplementedHandler(egress.RecordingOff)
 	}
 	mux.Handle(livekit.EgressPathPrefix, withCORS(egressHandler))
-	d.registerWHIP(mux)
+	srv.registerWHIP(mux)
 }
 
 // limits returns the connection limits. The burst is large because a client sends three track_setting requests for

@@ -23,12 +23,12 @@ const moveProtocol = 16
 const moveTime = 10 * time.Second
 
 // knowsRoomMoved reports whether the client supports room_moved. Another Dragoman server does not follow it.
-func (v connectParams) knowsRoomMoved(r *http.Request) bool {
-	version := int(v.initialRequest.GetClientInfo().GetProtocol())
-	if !v.single {
+func (p connectParams) knowsRoomMoved(r *http.Request) bool {
+	version := int(p.initialRequest.GetClientInfo().GetProtocol())
+	if !p.single {
 		version, _ = strconv.Atoi(r.FormValue("protocol")) // 0 if it is invalid
 	}
-	return version >= moveProtocol && v.via == ""
+	return version >= moveProtocol && p.via == ""
 }
 
 // MovedID returns the value of bridge.Transfer.ID for a participant that moves to a room. The id of a LiveKit client
@@ -54,11 +54,11 @@ func (s service) MoveParticipant(ctx context.Context, q *livekit.MoveParticipant
 	}
 	ctx, cancel := context.WithTimeout(ctx, moveTime)
 	defer cancel()
-	c, err := s.d.transferTo(ctx, q.GetDestinationRoom())
+	c, err := s.server.transferTo(ctx, q.GetDestinationRoom())
 	if err != nil {
 		return nil, api.TwirpError(err)
 	}
-	return &livekit.MoveParticipantResponse{}, api.TwirpError(s.d.rooms.AsModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+	return &livekit.MoveParticipantResponse{}, api.TwirpError(s.server.rooms.AsModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
 		all := slices.Concat(x.At.Participants, x.At.Elsewhere, x.At.Hidden)
 		i := slices.IndexFunc(all, func(p bridge.Participant) bool { return viewOf(p).identity == q.GetIdentity() })
 		if i < 0 {
@@ -74,92 +74,92 @@ func (s service) MoveParticipant(ctx context.Context, q *livekit.MoveParticipant
 }
 
 // transferTo returns a command that admits a participant to a room as a token for that room would.
-func (d *server) transferTo(ctx context.Context, name string) (c bridge.Transfer, err error) {
+func (srv *server) transferTo(ctx context.Context, name string) (c bridge.Transfer, err error) {
 	if c.Room, err = bridge.Normalize(name); err != nil {
 		return c, err
 	}
-	if info, err := d.env.Host.Lookup(ctx, c.Room); err == nil && info.Public && !d.rooms.IsOpen(c.Room) {
+	if info, err := srv.env.Host.Lookup(ctx, c.Room); err == nil && info.Public && !srv.rooms.IsOpen(c.Room) {
 		return c, bridge.ErrPublic()
 	}
-	if d.cfg.Create {
-		c.Create = new(d.rooms.WithAccessRules(api.RoomSpec(c.Room, nil)))
+	if srv.cfg.Create {
+		c.Create = new(srv.rooms.WithAccessRules(api.RoomSpec(c.Room, nil)))
 	}
 	return c, nil
 }
 
 // onSessionMoved sends room_moved after a move to another room. A move between breakout rooms, and any move of a client
 // without room_moved, has already been rendered by ordinary events, and gets a notice.
-func (t *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
-	if e.Title != "" && t.self.Shows.Has(bridge.ShowsMoves) {
-		return t.sendRoomMoved(ctx, e.At)
+func (ms *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
+	if e.Title != "" && ms.self.Shows.Has(bridge.ShowsMoves) {
+		return ms.sendRoomMoved(ctx, e.At)
 	}
 	return nil
 }
 
 // sendRoomMoved replaces the client's view with that of another room. The client keeps its peer connections and its
 // published tracks, and drops all remote participants by itself.
-func (t *membership) sendRoomMoved(ctx context.Context, at bridge.Snapshot) error {
-	t.forgetRoom()
-	version := t.me.version
-	t.members, t.waiting = nil, at.Waiting
-	t.loadSnapshot(at)
-	t.me.version = version
-	t.s.room, t.s.Video.Room, t.s.Video.RoomAdmin = at.Room.ID, string(at.Room.ID), false
-	t.s.RoomConfig = nil // it describes the previous room
-	t.s.c.Log.Info("moved", "to", at.Room.ID, "as", at.Self.ID)
-	token, err := t.signToken()
+func (ms *membership) sendRoomMoved(ctx context.Context, at bridge.Snapshot) error {
+	ms.forgetRoom()
+	version := ms.me.version
+	ms.members, ms.waiting = nil, at.Waiting
+	ms.loadSnapshot(at)
+	ms.me.version = version
+	ms.handler.room, ms.handler.Video.Room, ms.handler.Video.RoomAdmin = at.Room.ID, string(at.Room.ID), false
+	ms.handler.RoomConfig = nil // it describes the previous room
+	ms.log().Info("moved", "to", at.Room.ID, "as", at.Self.ID)
+	token, err := ms.signToken()
 	if err != nil {
 		return err
 	}
-	moved := &livekit.RoomMovedResponse{Room: api.RoomInfo(t.room), Token: token, Participant: t.nextInfo(t.me)}
-	for _, m := range t.members {
-		if m != t.me {
-			moved.OtherParticipants = append(moved.OtherParticipants, t.nextInfo(m))
+	moved := &livekit.RoomMovedResponse{Room: api.RoomInfo(ms.room), Token: token, Participant: ms.nextInfo(ms.me)}
+	for _, m := range ms.members {
+		if m != ms.me {
+			moved.OtherParticipants = append(moved.OtherParticipants, ms.nextInfo(m))
 		}
 	}
-	if err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RoomMoved{RoomMoved: moved}}); err != nil {
+	if err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RoomMoved{RoomMoved: moved}}); err != nil {
 		return err
 	}
-	return t.completeMove(ctx, at)
+	return ms.completeMove(ctx, at)
 }
 
 // completeMove sends the messages that follow room_moved.
-func (t *membership) completeMove(ctx context.Context, at bridge.Snapshot) error {
-	if err := t.refreshToken(ctx); err != nil { // the SDKs reconnect only with a token from this message
+func (ms *membership) completeMove(ctx context.Context, at bridge.Snapshot) error {
+	if err := ms.refreshToken(ctx); err != nil { // the SDKs reconnect only with a token from this message
 		return err
 	}
-	if err := t.sendActiveSpeakers(at); err != nil {
+	if err := ms.sendActiveSpeakers(at); err != nil {
 		return err
 	}
-	t.data.sendHistory(ctx, at.Chat)
-	if err := t.sendAllQualities(); err != nil {
+	ms.data.sendHistory(ctx, at.Chat)
+	if err := ms.sendAllQualities(); err != nil {
 		return err
 	}
 	// The identities in the client's subscription permissions have other ids in this room.
-	if q := (&livekit.SubscriptionPermission{}); !t.waiting && protojson.Unmarshal([]byte(t.me.view().only), q) == nil {
-		if err := t.onSubscriptionPermission(ctx, q); err != nil {
+	if q := (&livekit.SubscriptionPermission{}); !ms.waiting && protojson.Unmarshal([]byte(ms.me.view().only), q) == nil {
+		if err := ms.onSubscriptionPermission(ctx, q); err != nil {
 			return err
 		}
 	}
-	return t.down.reconcileAll(ctx)
+	return ms.down.reconcileAll(ctx)
 }
 
 // forgetRoom ends the subscriptions and delayed announcements of the room that the client has left.
-func (t *membership) forgetRoom() {
-	for _, m := range t.members {
+func (ms *membership) forgetRoom() {
+	for _, m := range ms.members {
 		if m.unannounced() {
 			m.cancelDelay()
 		}
 	}
-	for _, at := range t.down.bySID {
-		_ = t.down.peer.Drop(at.pub.ID) // the publication may have ended
-		t.down.recordSent(at.pub, [2]bool{})
+	for _, at := range ms.down.bySID {
+		_ = ms.down.peer.Drop(at.pub.ID) // the publication may have ended
+		ms.down.recordSent(at.pub, [2]bool{})
 	}
-	clear(t.down.subscribed)
-	clear(t.down.settings)
-	clear(t.down.omitted)
-	if t.hold != nil {
-		clear(t.hold.updates)
+	clear(ms.down.subscribed)
+	clear(ms.down.settings)
+	clear(ms.down.omitted)
+	if ms.hold != nil {
+		clear(ms.hold.updates)
 	}
-	t.data.announcedEncrypted = false
+	ms.data.announcedEncrypted = false
 }

@@ -40,8 +40,8 @@ func requestedCodec(q *livekit.AddTrackRequest) string {
 }
 
 // roomCodecs returns the codecs of one kind in which the room wants clients to publish, best first.
-func (t *membership) roomCodecs(kind bridge.Track) (all []string) {
-	for _, codec := range t.room.Codecs() {
+func (ms *membership) roomCodecs(kind bridge.Track) (all []string) {
+	for _, codec := range ms.room.Codecs() {
 		if name := codecName(kind, codec); name != "" {
 			all = append(all, name)
 		}
@@ -53,19 +53,19 @@ func (t *membership) roomCodecs(kind bridge.Track) (all []string) {
 }
 
 // mimeFor returns the MIME type of a codec, or of the room's first codec if the client has not chosen one.
-func (t *membership) mimeFor(kind bridge.Track, codec string) string {
+func (ms *membership) mimeFor(kind bridge.Track, codec string) string {
 	name := codecName(kind, codec)
 	if name == "" {
-		name = t.roomCodecs(kind)[0]
+		name = ms.roomCodecs(kind)[0]
 	}
 	return api.MediaTypes[kind] + "/" + name
 }
 
 // enabledPublishCodecs returns the codec list of the join response. Video comes first, because the Flutter SDK falls
 // back to the first entry for its camera (PROTOCOL.md 5.3).
-func (t *membership) enabledPublishCodecs() (all []*livekit.Codec) {
+func (ms *membership) enabledPublishCodecs() (all []*livekit.Codec) {
 	for _, kind := range []bridge.Track{bridge.Video, bridge.Audio} {
-		for _, name := range t.roomCodecs(kind) {
+		for _, name := range ms.roomCodecs(kind) {
 			all = append(all, &livekit.Codec{Mime: api.MediaTypes[kind] + "/" + name})
 			if name == "opus" {
 				all = append(all, &livekit.Codec{Mime: "audio/red"})

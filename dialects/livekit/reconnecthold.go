@@ -26,14 +26,14 @@ type reconnectHold struct {
 }
 
 // holdAfterReconnect starts the hold if the client needs it. The tracks of the join response are not held.
-func (t *membership) holdAfterReconnect(at bridge.Snapshot) {
-	if !t.s.javaScript || !t.s.refreshed {
+func (ms *membership) holdAfterReconnect(at bridge.Snapshot) {
+	if !ms.handler.javaScript || !ms.handler.refreshed {
 		return
 	}
-	t.hold = &reconnectHold{tracks: map[string]bool{}, updates: map[string]*livekit.ParticipantInfo{}}
+	ms.hold = &reconnectHold{tracks: map[string]bool{}, updates: map[string]*livekit.ParticipantInfo{}}
 	for _, pub := range at.Publications {
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
-			t.hold.tracks[api.TrackSID(pub.ID, track)] = pub.State(track) != bridge.Absent
+			ms.hold.tracks[api.TrackSID(pub.ID, track)] = pub.State(track) != bridge.Absent
 		}
 	}
 }
@@ -66,31 +66,31 @@ func (h *reconnectHold) filter(all []*livekit.ParticipantInfo, self string) []*l
 // holdUnnegotiated postpones the tracks that still lack an m-line after the client has published again, because
 // their answer would be too late.
 func (d *downlink) holdUnnegotiated(ctx context.Context, offer bridge.SDP) error {
-	if d.t.hold == nil || !slices.ContainsFunc(mediaSections(offer), func(l mediaSection) bool { return l.sends }) {
+	if d.membership.hold == nil || !slices.ContainsFunc(mediaSections(offer), func(l mediaSection) bool { return l.sends }) {
 		return nil
 	}
-	clear(d.t.hold.tracks)
+	clear(d.membership.hold.tracks)
 	for _, sid := range d.negotiated {
-		d.t.hold.tracks[sid] = true
+		d.membership.hold.tracks[sid] = true
 	}
 	return d.reconcileAll(ctx)
 }
 
 // scheduleRelease ends the hold after holdTime.
-func (t *membership) scheduleRelease() {
-	h := t.hold
+func (ms *membership) scheduleRelease() {
+	h := ms.hold
 	if h == nil || h.scheduled {
 		return
 	}
 	h.scheduled = true
-	t.s.c.After(holdTime, func(ctx context.Context) error {
-		t.hold = nil
-		if err := t.sendUpdate(slices.Collect(maps.Values(h.updates))...); err != nil {
+	ms.handler.conn.After(holdTime, func(ctx context.Context) error {
+		ms.hold = nil
+		if err := ms.sendUpdate(slices.Collect(maps.Values(h.updates))...); err != nil {
 			return err
 		}
-		if err := t.sendAllQualities(); err != nil {
+		if err := ms.sendAllQualities(); err != nil {
 			return err
 		}
-		return t.down.reconcileAll(ctx)
+		return ms.down.reconcileAll(ctx)
 	})
 }

@@ -33,47 +33,47 @@ func sessionKey(room bridge.RoomID, identity string) bridge.Secret {
 }
 
 // storeForResume detaches the session and stores it for the client's next connection, on any node.
-func (s *connHandler) storeForResume(ctx context.Context) {
-	t := s.membership
-	s.c.Release(t.session)
-	t.session.Memo = t
-	token := t.session.Detach(ctx, keepTime)
-	if token == "" || s.d.env.Store == nil {
+func (h *connHandler) storeForResume(ctx context.Context) {
+	ms := h.membership
+	h.conn.Release(ms.session)
+	ms.session.Memo = ms
+	token := ms.session.Detach(ctx, keepTime)
+	if token == "" || h.server.env.Store == nil {
 		return // the participant has left, or leaves after keepTime
 	}
-	value, err := json.Marshal(storedSession{api.ParticipantSID(t.self), string(token)})
+	value, err := json.Marshal(storedSession{api.ParticipantSID(ms.self), string(token)})
 	if err == nil {
-		err = s.d.env.Store.Tickets().Put(ctx, sessionKey(t.room.ID, s.Identity), value, time.Now().Add(keepTime))
+		err = h.server.env.Store.Tickets().Put(ctx, sessionKey(ms.room.ID, h.Identity), value, time.Now().Add(keepTime))
 	}
 	if err != nil {
-		s.c.Log.Warn("could not store the session for resumption; the client will have to rejoin", "err", err)
+		h.conn.Log.Warn("could not store the session for resumption; the client will have to rejoin", "err", err)
 	}
 }
 
 // resumeSession resumes the client's session. If the session or its peer connections are gone, the client is asked
 // for a full reconnect; an HTTP error before the upgrade would make it give up (PROTOCOL.md 14).
-func (s *connHandler) resumeSession(ctx context.Context) error {
-	session, err := s.d.reclaimSession(ctx, s.room, s.Identity, s.sid)
+func (h *connHandler) resumeSession(ctx context.Context) error {
+	session, err := h.server.reclaimSession(ctx, h.room, h.Identity, h.sid)
 	if err != nil {
-		s.c.Log.Debug("could not resume the session; asking the client to reconnect", "err", err)
-		return s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		h.conn.Log.Debug("could not resume the session; asking the client to reconnect", "err", err)
+		return h.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
-	session.WakeBy(s.c.Wake())
-	s.c.Attach(session)
-	t, ok := session.Memo.(*membership)
+	session.WakeBy(h.conn.Wake())
+	h.conn.Attach(session)
+	ms, ok := session.Memo.(*membership)
 	if !ok { // the peer connections were on another node
-		return s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		return h.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
-	session.Memo, t.renewal = nil, nil
-	s.membership, t.s, t.session = t, s, session
-	t.data.attach()
-	return t.resumeWithFault(ctx)
+	session.Memo, ms.renewal = nil, nil
+	h.membership, ms.handler, ms.session = ms, h, session
+	ms.data.attach()
+	return ms.resumeWithFault(ctx)
 }
 
 // reclaimSession takes over a stored session. If the old connection has not yet noticed that it is lost, it is
 // asked to release the session.
-func (d *server) reclaimSession(ctx context.Context, room bridge.RoomID, identity, sid string) (*bridge.Session, error) {
-	if d.env.Store == nil {
+func (srv *server) reclaimSession(ctx context.Context, room bridge.RoomID, identity, sid string) (*bridge.Session, error) {
+	if srv.env.Store == nil {
 		return nil, bridge.Errorf(bridge.NotFound, "cannot resume: no store is configured")
 	}
 	ctx, cancel := context.WithTimeout(ctx, yieldTime)
@@ -81,19 +81,19 @@ func (d *server) reclaimSession(ctx context.Context, room bridge.RoomID, identit
 	look := time.NewTicker(yieldPoll)
 	defer look.Stop()
 	for asked := false; ; asked = true {
-		data, err := d.env.Store.Tickets().Take(ctx, sessionKey(room, identity))
+		data, err := srv.env.Store.Tickets().Take(ctx, sessionKey(room, identity))
 		if err == nil {
 			var k storedSession
 			if err := json.Unmarshal(data, &k); err != nil || sid != "" && k.SID != sid {
 				return nil, bridge.Errorf(bridge.NotFound, "cannot resume: the stored session has a different sid")
 			}
-			return d.env.Host.Resume(ctx, bridge.ResumeToken(k.Token))
+			return srv.env.Host.Resume(ctx, bridge.ResumeToken(k.Token))
 		}
 		if bridge.CodeOf(err) != bridge.NotFound {
 			return nil, err
 		}
 		if !asked {
-			if err := d.requestYield(ctx, room, api.ParticipantID(room, identity)); err != nil {
+			if err := srv.requestYield(ctx, room, api.ParticipantID(room, identity)); err != nil {
 				return nil, err
 			}
 		}
@@ -106,85 +106,85 @@ func (d *server) reclaimSession(ctx context.Context, room bridge.RoomID, identit
 }
 
 // yield closes the connection in favour of a newer one of the same client.
-func (t *membership) yield() error {
+func (ms *membership) yield() error {
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: "replaced by a newer connection"}
 }
 
 // resume sends the client the room's current state and restarts ICE (PROTOCOL.md 14).
-func (t *membership) resume(ctx context.Context) error {
-	before, at := t.members, t.session.At
-	t.hold = nil // livekit-client emits its buffered events after a resume
-	t.loadSnapshot(at)
-	t.down.dropEnded()
-	err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Reconnect{Reconnect: &livekit.ReconnectResponse{
-		IceServers: t.iceServers(), ServerInfo: api.ServerInfo(), LastMessageSeq: t.lastSequence,
+func (ms *membership) resume(ctx context.Context) error {
+	before, at := ms.members, ms.session.At
+	ms.hold = nil // livekit-client emits its buffered events after a resume
+	ms.loadSnapshot(at)
+	ms.down.dropEnded()
+	err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Reconnect{Reconnect: &livekit.ReconnectResponse{
+		IceServers: ms.iceServers(), ServerInfo: api.ServerInfo(), LastMessageSeq: ms.lastSequence,
 	}}})
 	if err != nil {
 		return err
 	}
-	if err := t.resendParticipants(before, at); err != nil {
+	if err := ms.resendParticipants(before, at); err != nil {
 		return err
 	}
-	if err := t.sendRoomUpdate(); err != nil {
+	if err := ms.sendRoomUpdate(); err != nil {
 		return err
 	}
-	if err := t.up.revokeForbidden(ctx); err != nil {
+	if err := ms.up.revokeForbidden(ctx); err != nil {
 		return err
 	}
-	t.up.watching = false
-	t.up.watchDemand()
-	for _, x := range t.up.tracks {
-		if err := t.up.confirm(x); err != nil {
+	ms.up.watching = false
+	ms.up.watchDemand()
+	for _, t := range ms.up.tracks {
+		if err := ms.up.confirm(t); err != nil {
 			return err
 		}
-		x.demand.layers = 0                                     // the last update may have been lost
-		if err := t.up.publishDelayed(ctx, x.pub); err != nil { // the old connection's timers are gone
+		t.demand.layers = 0                                      // the last update may have been lost
+		if err := ms.up.publishDelayed(ctx, t.pub); err != nil { // the old connection's timers are gone
 			return err
 		}
 	}
-	if err := t.refreshToken(ctx); err != nil {
+	if err := ms.refreshToken(ctx); err != nil {
 		return err
 	}
-	if err := t.down.restartICE(ctx); err != nil {
+	if err := ms.down.restartICE(ctx); err != nil {
 		return err
 	}
-	return t.down.reconcileAll(ctx)
+	return ms.down.reconcileAll(ctx)
 }
 
 // resendParticipants sends all participants and active speakers after a resume. before holds the members that the
 // client knew; those that have left are sent as disconnected.
-func (t *membership) resendParticipants(before map[bridge.ParticipantID]*member, at bridge.Snapshot) error {
+func (ms *membership) resendParticipants(before map[bridge.ParticipantID]*member, at bridge.Snapshot) error {
 	var all []*livekit.ParticipantInfo
 	for id, m := range before {
-		if t.members[id] != nil || m.unannounced() {
+		if ms.members[id] != nil || m.unannounced() {
 			continue
 		}
-		if err := t.sendTalking(m, false); err != nil {
+		if err := ms.sendTalking(m, false); err != nil {
 			return err
 		}
-		all = append(all, t.disconnectedInfo(m, bridge.ByWish))
+		all = append(all, ms.disconnectedInfo(m, bridge.ByWish))
 	}
-	all = append(all, t.nextInfo(t.me))
-	for _, m := range t.members {
-		if m != t.me {
-			all = append(all, t.nextInfo(m))
+	all = append(all, ms.nextInfo(ms.me))
+	for _, m := range ms.members {
+		if m != ms.me {
+			all = append(all, ms.nextInfo(m))
 		}
 	}
-	if err := t.sendUpdate(all...); err != nil {
+	if err := ms.sendUpdate(all...); err != nil {
 		return err
 	}
-	if err := t.sendAllQualities(); err != nil {
+	if err := ms.sendAllQualities(); err != nil {
 		return err
 	}
-	return t.sendActiveSpeakers(at)
+	return ms.sendActiveSpeakers(at)
 }
 
 // onSyncState checks the client's state after a resume. If the client has tracks that the server does not know, it
 // must reconnect in full to publish them again.
-func (t *membership) onSyncState(ctx context.Context, q *livekit.SyncState) error {
+func (ms *membership) onSyncState(ctx context.Context, q *livekit.SyncState) error {
 	for _, p := range q.GetPublishTracks() {
-		if t.up.bySID(p.GetTrack().GetSid()) == nil {
-			return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		if ms.up.bySID(p.GetTrack().GetSid()) == nil {
+			return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 		}
 	}
 	return nil

@@ -24,40 +24,40 @@ func issueTime(c *jwt.RegisteredClaims) time.Time {
 }
 
 // login returns the login that the token represents. A token without an identity has no user.
-func (p accessToken) login() gate.Login {
-	if p.Identity == "" {
+func (tok accessToken) login() gate.Login {
+	if tok.Identity == "" {
 		return gate.Login{}
 	}
-	return gate.Login{User: bridge.UserID("livekit:" + p.Identity), Issued: p.issued}
+	return gate.Login{User: bridge.UserID("livekit:" + tok.Identity), Issued: tok.issued}
 }
 
 // verifyLogin refuses a revoked token, and sets how long a valid one may be refreshed.
-func (d *server) verifyLogin(ctx context.Context, p accessToken) (accessToken, error) {
-	l, err := d.env.VerifyLogin(ctx, p.login())
-	p.issued, p.refreshUntil = l.Issued, l.Issued.Add(d.cfg.LoginLife)
-	return p, err
+func (srv *server) verifyLogin(ctx context.Context, tok accessToken) (accessToken, error) {
+	l, err := srv.env.VerifyLogin(ctx, tok.login())
+	tok.issued, tok.refreshUntil = l.Issued, l.Issued.Add(srv.cfg.LoginLife)
+	return tok, err
 }
 
 // signRefreshed signs the successor of a token. It keeps the original "iat", so that a refresh
 // neither escapes a revocation nor extends Config.LoginLife.
-func (p accessToken) signRefreshed(grants *auth.ClaimGrants) (string, error) {
+func (tok accessToken) signRefreshed(grants *auth.ClaimGrants) (string, error) {
 	now := time.Now()
 	expires := now.Add(2 * refreshTime)
-	if !p.expires.IsZero() && expires.After(p.refreshUntil) {
-		expires = p.refreshUntil
+	if !tok.expires.IsZero() && expires.After(tok.refreshUntil) {
+		expires = tok.refreshUntil
 	}
-	if p.expires.After(expires) {
-		expires = p.expires
+	if tok.expires.After(expires) {
+		expires = tok.expires
 	}
 	claims := struct {
 		jwt.RegisteredClaims
 		*auth.ClaimGrants
 		Refreshed bool `json:"refreshed"`
 	}{jwt.RegisteredClaims{
-		Issuer: p.key.Key, Subject: p.Identity,
-		IssuedAt: jwt.NewNumericDate(p.issued), NotBefore: jwt.NewNumericDate(now), ExpiresAt: jwt.NewNumericDate(expires),
+		Issuer: tok.key.Key, Subject: tok.Identity,
+		IssuedAt: jwt.NewNumericDate(tok.issued), NotBefore: jwt.NewNumericDate(now), ExpiresAt: jwt.NewNumericDate(expires),
 	}, grants, true}
-	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(p.key.Secret))
+	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(tok.key.Secret))
 }
 
 // isRefreshed reports whether a verified token is from signRefreshed.
@@ -69,8 +69,8 @@ func isRefreshed(token string) bool {
 }
 
 // watchLogin disconnects the client permanently when its token is revoked.
-func (s *connHandler) watchLogin() {
-	s.c.WatchLogin(s.login(), func(context.Context) error {
-		return s.disconnect(livekit.DisconnectReason_PARTICIPANT_REMOVED, livekit.LeaveRequest_DISCONNECT)
+func (h *connHandler) watchLogin() {
+	h.conn.WatchLogin(h.login(), func(context.Context) error {
+		return h.disconnect(livekit.DisconnectReason_PARTICIPANT_REMOVED, livekit.LeaveRequest_DISCONNECT)
 	})
 }

@@ -18,17 +18,17 @@ import (
 
 // service implements RoomService, the API with which applications manage rooms (PROTOCOL.md 16). It acts in a room
 // as a hidden moderator.
-type service struct{ d *server }
+type service struct{ server *server }
 
 // maxCall is the maximum size of a request body, in bytes.
 const maxCall = 1 << 20
 
 // serviceHandler authenticates the calls of a Twirp service. A call without any service grant is refused before its
 // body is decoded.
-func (d *server) serviceHandler(calls http.Handler) http.Handler {
+func (srv *server) serviceHandler(calls http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		p, err := d.authenticate(r.Context(), r)
-		if err == nil && !p.Video.RoomAdmin && !p.Video.RoomCreate && !p.Video.RoomList && !p.Video.RoomRecord && !p.Video.IngressAdmin && !isSIPAdmin(p.ClaimGrants) {
+		tok, err := srv.authenticate(r.Context(), r)
+		if err == nil && !tok.Video.RoomAdmin && !tok.Video.RoomCreate && !tok.Video.RoomList && !tok.Video.RoomRecord && !tok.Video.IngressAdmin && !isSIPAdmin(tok.ClaimGrants) {
 			err = bridge.Errorf(bridge.Unauthenticated, "permissions denied")
 		}
 		if err != nil {
@@ -36,7 +36,7 @@ func (d *server) serviceHandler(calls http.Handler) http.Handler {
 			return
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxCall)
-		calls.ServeHTTP(w, r.WithContext(api.WithGrants(r.Context(), p.ClaimGrants)))
+		calls.ServeHTTP(w, r.WithContext(api.WithGrants(r.Context(), tok.ClaimGrants)))
 	})
 }
 
@@ -63,7 +63,7 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 	}
 	id, err := bridge.Normalize(q.GetName())
 	if err == nil {
-		err = s.d.agents.CheckDispatches(q.GetAgents()...)
+		err = s.server.agents.CheckDispatches(q.GetAgents()...)
 	}
 	if err != nil {
 		return nil, api.TwirpError(err)
@@ -72,7 +72,7 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 		return nil, api.TwirpError(err)
 	}
 	// NotFound: the room is stored but not running, so its first client chooses the agents.
-	if err := s.d.agents.DispatchConfigured(ctx, id, q.GetAgents()); err != nil && (bridge.CodeOf(err) != bridge.NotFound || len(q.GetAgents()) > 0) {
+	if err := s.server.agents.DispatchConfigured(ctx, id, q.GetAgents()); err != nil && (bridge.CodeOf(err) != bridge.NotFound || len(q.GetAgents()) > 0) {
 		return nil, api.TwirpError(err)
 	}
 	return s.room(ctx, id)
@@ -80,28 +80,28 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 
 // ensureRoom creates a room unless it exists, and sets its automatic egress.
 func (s service) ensureRoom(ctx context.Context, id bridge.RoomID, q *livekit.CreateRoomRequest) error {
-	plan, err := s.d.egress.ParsePlan(q.GetEgress())
+	plan, err := s.server.egress.ParsePlan(q.GetEgress())
 	if err != nil {
 		return err
 	}
-	err = s.d.env.Host.Create(ctx, s.d.rooms.WithAccessRules(api.RoomSpec(id, &livekit.RoomConfiguration{
+	err = s.server.env.Host.Create(ctx, s.server.rooms.WithAccessRules(api.RoomSpec(id, &livekit.RoomConfiguration{
 		EmptyTimeout: q.GetEmptyTimeout(), DepartureTimeout: q.GetDepartureTimeout(), MaxParticipants: q.GetMaxParticipants(), Metadata: q.GetMetadata(),
 	})))
 	created := err == nil
 	if !created && bridge.CodeOf(err) != bridge.Exists {
 		return err
 	}
-	if info, err := s.d.env.Host.Lookup(ctx, id); err == nil && !s.d.rooms.AdmitsTokens(info) {
+	if info, err := s.server.env.Host.Lookup(ctx, id); err == nil && !s.server.rooms.AdmitsTokens(info) {
 		return bridge.Errorf(bridge.Exists, "cannot create the room: a client without a credential has created a room of this name")
 	}
-	if err = s.d.egress.SetPlan(ctx, id, plan); err != nil && created {
-		_ = bridge.RunCommands(ctx, s.d.env.Host, id, Name, bridge.CloseRoom{Reason: bridge.ByEnd}) // otherwise the room ends at its empty timeout
+	if err = s.server.egress.SetPlan(ctx, id, plan); err != nil && created {
+		_ = bridge.RunCommands(ctx, s.server.env.Host, id, Name, bridge.CloseRoom{Reason: bridge.ByEnd}) // otherwise the room ends at its empty timeout
 	}
 	return err
 }
 
 func (s service) room(ctx context.Context, id bridge.RoomID) (*livekit.Room, error) {
-	info, err := s.d.env.Host.Lookup(ctx, id)
+	info, err := s.server.env.Host.Lookup(ctx, id)
 	if err != nil {
 		return nil, api.TwirpError(err)
 	}
@@ -120,7 +120,7 @@ func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*l
 			continue
 		}
 		seen[name] = true
-		info, err := s.d.env.Host.Lookup(ctx, bridge.RoomID(name))
+		info, err := s.server.env.Host.Lookup(ctx, bridge.RoomID(name))
 		if code := bridge.CodeOf(err); err == nil {
 			out.Rooms = append(out.Rooms, api.RoomInfo(info))
 		} else if code != bridge.NotFound && code != bridge.BadRequest && code != bridge.Closed {
@@ -130,7 +130,7 @@ func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*l
 	if len(q.GetNames()) > 0 {
 		return out, nil
 	}
-	all, err := s.d.env.Host.List(ctx)
+	all, err := s.server.env.Host.List(ctx)
 	for _, info := range all {
 		out.Rooms = append(out.Rooms, api.RoomInfo(info))
 	}
@@ -142,7 +142,7 @@ func (s service) DeleteRoom(ctx context.Context, q *livekit.DeleteRoomRequest) (
 	if err := api.RequireGrant(ctx, canCreate); err != nil {
 		return nil, err
 	}
-	return &livekit.DeleteRoomResponse{}, api.TwirpError(bridge.RunCommands(ctx, s.d.env.Host, bridge.RoomID(q.GetRoom()), Name, bridge.CloseRoom{Reason: bridge.ByEnd}))
+	return &livekit.DeleteRoomResponse{}, api.TwirpError(bridge.RunCommands(ctx, s.server.env.Host, bridge.RoomID(q.GetRoom()), Name, bridge.CloseRoom{Reason: bridge.ByEnd}))
 }
 
 // participantInfos returns a room's participants, and their ids by identity.
@@ -165,7 +165,7 @@ func (s service) ListParticipants(ctx context.Context, q *livekit.ListParticipan
 		return nil, err
 	}
 	out := &livekit.ListParticipantsResponse{}
-	err := s.d.withMeeting(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+	err := s.server.withMeeting(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
 		out.Participants, _ = participantInfos(x.At)
 		return nil
 	})
@@ -180,7 +180,7 @@ func (s service) withParticipant(ctx context.Context, room, identity string, f f
 	if err := api.RequireGrant(ctx, api.IsAdminOf(room)); err != nil {
 		return err
 	}
-	return api.TwirpError(s.d.withMeeting(ctx, bridge.RoomID(room), func(x *bridge.Session) error {
+	return api.TwirpError(s.server.withMeeting(ctx, bridge.RoomID(room), func(x *bridge.Session) error {
 		all, _ := participantInfos(x.At)
 		i := slices.IndexFunc(all, func(info *livekit.ParticipantInfo) bool { return info.GetIdentity() == identity })
 		if i < 0 {
@@ -208,7 +208,7 @@ func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipa
 		return nil, err
 	}
 	room := bridge.RoomID(q.GetRoom())
-	return &livekit.RemoveParticipantResponse{}, api.TwirpError(s.d.withMeeting(ctx, room, func(x *bridge.Session) error {
+	return &livekit.RemoveParticipantResponse{}, api.TwirpError(s.server.withMeeting(ctx, room, func(x *bridge.Session) error {
 		_, ids := participantInfos(x.At)
 		id, listed := ids[q.GetIdentity()]
 		if !listed { // in the waiting room, or hidden in a room whose owner runs an older version
@@ -234,7 +234,7 @@ func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubsc
 		case len(sids) > maxPreferences:
 			return bridge.Errorf(bridge.BadRequest, "a call may name at most %d tracks", maxPreferences)
 		}
-		return s.d.inRoomOf(ctx, x, p.ID, func(x *bridge.Session) error {
+		return s.server.inRoomOf(ctx, x, p.ID, func(x *bridge.Session) error {
 			return sendToSession(ctx, x, p, topicUpdateSubscriptions, &livekit.UpdateSubscriptionsRequest{TrackSids: sids, Subscribe: q.GetSubscribe()})
 		})
 	})
@@ -277,8 +277,8 @@ func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*liv
 		}
 		return nil
 	}
-	return &livekit.SendDataResponse{}, api.TwirpError(s.d.rooms.AsModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
-		return cmp.Or(send(x), s.d.inEachGroup(ctx, x.At, send))
+	return &livekit.SendDataResponse{}, api.TwirpError(s.server.rooms.AsModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+		return cmp.Or(send(x), s.server.inEachGroup(ctx, x.At, send))
 	}))
 }
 
@@ -288,7 +288,7 @@ func (s service) UpdateRoomMetadata(ctx context.Context, q *livekit.UpdateRoomMe
 		return nil, err
 	}
 	about := q.GetMetadata()
-	if err := bridge.RunCommands(ctx, s.d.env.Host, bridge.RoomID(q.GetRoom()), Name, bridge.Describe{About: &about, LongAbout: true}); err != nil {
+	if err := bridge.RunCommands(ctx, s.server.env.Host, bridge.RoomID(q.GetRoom()), Name, bridge.Describe{About: &about, LongAbout: true}); err != nil {
 		return nil, api.TwirpError(err)
 	}
 	return s.room(ctx, bridge.RoomID(q.GetRoom()))

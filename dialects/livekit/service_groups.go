@@ -11,7 +11,7 @@ import (
 // attributes, but its tracks and its messages are in the group's room.
 
 // inEachGroup calls f with a hidden moderator session in each occupied breakout room of a room.
-func (d *server) inEachGroup(ctx context.Context, at bridge.Snapshot, f func(*bridge.Session) error) error {
+func (srv *server) inEachGroup(ctx context.Context, at bridge.Snapshot, f func(*bridge.Session) error) error {
 	visited := map[bridge.GroupID]bool{}
 	for _, p := range at.Elsewhere {
 		g, open := at.Room.Breakouts.Find(p.In)
@@ -19,7 +19,7 @@ func (d *server) inEachGroup(ctx context.Context, at bridge.Snapshot, f func(*br
 			continue
 		}
 		visited[g.ID] = true
-		if err := d.rooms.AsModerator(ctx, g.Room, f); err != nil && bridge.CodeOf(err) != bridge.NotFound { // NotFound: its room has just ended
+		if err := srv.rooms.AsModerator(ctx, g.Room, f); err != nil && bridge.CodeOf(err) != bridge.NotFound { // NotFound: its room has just ended
 			return err
 		}
 	}
@@ -27,10 +27,10 @@ func (d *server) inEachGroup(ctx context.Context, at bridge.Snapshot, f func(*br
 }
 
 // withMeeting is AsModerator with a snapshot that includes the participants and streams of the breakout rooms.
-func (d *server) withMeeting(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
-	return d.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
+func (srv *server) withMeeting(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
+	return srv.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
 		x.At.Participants = slices.Concat(x.At.Participants, x.At.Elsewhere)
-		err := d.inEachGroup(ctx, x.At, func(group *bridge.Session) error {
+		err := srv.inEachGroup(ctx, x.At, func(group *bridge.Session) error {
 			x.At.Publications = slices.Concat(x.At.Publications, group.At.Publications)
 			return nil
 		})
@@ -42,7 +42,7 @@ func (d *server) withMeeting(ctx context.Context, room bridge.RoomID, f func(*br
 }
 
 // inRoomOf calls f with a session whose messages reach a participant: x, or one in the participant's breakout room.
-func (d *server) inRoomOf(ctx context.Context, x *bridge.Session, id bridge.ParticipantID, f func(*bridge.Session) error) error {
+func (srv *server) inRoomOf(ctx context.Context, x *bridge.Session, id bridge.ParticipantID, f func(*bridge.Session) error) error {
 	i := slices.IndexFunc(x.At.Elsewhere, func(p bridge.Participant) bool { return p.ID == id })
 	if i < 0 {
 		return f(x)
@@ -51,12 +51,12 @@ func (d *server) inRoomOf(ctx context.Context, x *bridge.Session, id bridge.Part
 	if !open {
 		return bridge.Errorf(bridge.Unavailable, "the participant is returning from a breakout room; try again")
 	}
-	return d.rooms.AsModerator(ctx, g.Room, f)
+	return srv.rooms.AsModerator(ctx, g.Room, f)
 }
 
 // requestYield asks a participant's session to close its connection.
-func (d *server) requestYield(ctx context.Context, room bridge.RoomID, id bridge.ParticipantID) error {
-	return d.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
-		return d.inRoomOf(ctx, x, id, func(x *bridge.Session) error { return x.Do(ctx, bridge.Send{To: id, Topic: topicYield}) })
+func (srv *server) requestYield(ctx context.Context, room bridge.RoomID, id bridge.ParticipantID) error {
+	return srv.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
+		return srv.inRoomOf(ctx, x, id, func(x *bridge.Session) error { return x.Do(ctx, bridge.Send{To: id, Topic: topicYield}) })
 	})
 }

@@ -43,7 +43,7 @@ func (s service) PerformRpc(ctx context.Context, q *livekit.PerformRpcRequest) (
 		if !api.IsNative(p) {
 			return bridge.Errorf(bridge.NotSupported, "participants of other dialects have no RPC methods")
 		}
-		return s.d.inRoomOf(ctx, x, p.ID, func(x *bridge.Session) (err error) {
+		return s.server.inRoomOf(ctx, x, p.ID, func(x *bridge.Session) (err error) {
 			out, err = callParticipant(ctx, x, p, q, limit)
 			return err
 		})

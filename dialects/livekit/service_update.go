@@ -124,11 +124,11 @@ func sendToSession(ctx context.Context, x *bridge.Session, p bridge.Participant,
 }
 
 // storeGrants applies a permission that arrived as topicUpdateParticipant.
-func (t *membership) storeGrants(ctx context.Context, p *livekit.ParticipantPermission) {
+func (ms *membership) storeGrants(ctx context.Context, p *livekit.ParticipantPermission) {
 	_, g := splitPermission(p)
-	g = g&^grantRecorder | t.me.view().grants&grantRecorder
-	if err := t.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrGrants: g.encode()}}); err != nil {
-		t.s.c.Log.Warn("could not store the participant's grants", "err", err)
+	g = g&^grantRecorder | ms.me.view().grants&grantRecorder
+	if err := ms.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrGrants: g.encode()}}); err != nil {
+		ms.log().Warn("could not store the participant's grants", "err", err)
 	}
 }
 
@@ -147,7 +147,7 @@ func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrac
 				out.Track.Muted = out.Track.Muted || q.GetMuted()
 				mute := func(x *bridge.Session) error { return setMuted(ctx, x, p, pub, track, q.GetMuted()) }
 				if api.IsNative(p) { // its forced mute is lifted immediately, so the main room need not store it
-					return s.d.inRoomOf(ctx, x, p.ID, mute)
+					return s.server.inRoomOf(ctx, x, p.ID, mute)
 				}
 				return mute(x)
 			}

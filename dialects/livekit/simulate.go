@@ -38,55 +38,55 @@ func errSimulatedClose() error {
 }
 
 // onSimulate runs a failure scenario with which SDKs and applications test their recovery (PROTOCOL.md 6).
-func (t *membership) onSimulate(ctx context.Context, q *livekit.SimulateScenario) error {
-	if !t.s.d.env.Dev {
-		return t.reportFailure(bridge.Errorf(bridge.Forbidden, "simulate is available only in development mode"))
+func (ms *membership) onSimulate(ctx context.Context, q *livekit.SimulateScenario) error {
+	if !ms.handler.server.env.Dev {
+		return ms.reportFailure(bridge.Errorf(bridge.Forbidden, "simulate is available only in development mode"))
 	}
 	switch s := q.GetScenario().(type) {
 	case *livekit.SimulateScenario_SpeakerUpdate:
-		return t.simulateSpeech(ctx, time.Duration(s.SpeakerUpdate)*time.Second)
+		return ms.simulateSpeech(ctx, time.Duration(s.SpeakerUpdate)*time.Second)
 	case *livekit.SimulateScenario_NodeFailure, *livekit.SimulateScenario_Migration:
-		t.s.ended = true
+		ms.handler.ended = true
 		return errSimulatedClose()
 	case *livekit.SimulateScenario_SwitchCandidateProtocol:
-		return t.simulateCandidateProtocol(s.SwitchCandidateProtocol)
+		return ms.simulateCandidateProtocol(s.SwitchCandidateProtocol)
 	case *livekit.SimulateScenario_ServerLeave:
-		return t.s.disconnect(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_DISCONNECT)
+		return ms.handler.disconnect(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_DISCONNECT)
 	case *livekit.SimulateScenario_LeaveRequestFullReconnect:
-		return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	case *livekit.SimulateScenario_DisconnectSignalOnResume:
-		t.simulated.fault = closeAfterResponse
+		ms.simulated.fault = closeAfterResponse
 	case *livekit.SimulateScenario_DisconnectSignalOnResumeNoMessages:
-		t.simulated.fault = closeBeforeResponse
+		ms.simulated.fault = closeBeforeResponse
 	default:
-		return t.reportFailure(bridge.Errorf(bridge.NotSupported, "this simulate scenario is not supported"))
+		return ms.reportFailure(bridge.Errorf(bridge.NotSupported, "this simulate scenario is not supported"))
 	}
 	return nil
 }
 
 // simulateSpeech shows the client as an active speaker to all LiveKit clients.
-func (t *membership) simulateSpeech(ctx context.Context, length time.Duration) error {
+func (ms *membership) simulateSpeech(ctx context.Context, length time.Duration) error {
 	announce := func(ctx context.Context, topic string) error {
-		if err := t.session.Do(ctx, bridge.Send{Topic: topic}); err != nil {
-			return t.reportFailure(err)
+		if err := ms.session.Do(ctx, bridge.Send{Topic: topic}); err != nil {
+			return ms.reportFailure(err)
 		}
-		return t.sendTalking(t.me, topic == topicSpeaking)
+		return ms.sendTalking(ms.me, topic == topicSpeaking)
 	}
-	if t.simulated.stopSpeech != nil {
-		t.simulated.stopSpeech()
+	if ms.simulated.stopSpeech != nil {
+		ms.simulated.stopSpeech()
 	}
-	t.simulated.stopSpeech = t.s.c.After(length, func(ctx context.Context) error { return announce(ctx, topicSilent) })
+	ms.simulated.stopSpeech = ms.handler.conn.After(length, func(ctx context.Context) error { return announce(ctx, topicSilent) })
 	return announce(ctx, topicSpeaking)
 }
 
 // resumeWithFault resumes the session, or fails once in the way that the client has requested.
-func (t *membership) resumeWithFault(ctx context.Context) error {
-	fault := t.simulated.fault
-	t.simulated = simulation{}
+func (ms *membership) resumeWithFault(ctx context.Context) error {
+	fault := ms.simulated.fault
+	ms.simulated = simulation{}
 	if fault == closeBeforeResponse {
 		return errSimulatedClose()
 	}
-	if err := t.resume(ctx); err != nil || fault == noFault {
+	if err := ms.resume(ctx); err != nil || fault == noFault {
 		return err
 	}
 	return errSimulatedClose()

@@ -72,7 +72,7 @@ func pinOf(r *livekit.SIPDispatchRule) *string {
 }
 
 // ruleRoute validates a dispatch rule and returns its stored form.
-func (d *server) ruleRoute(r *livekit.SIPDispatchRuleInfo) (*persist.CallRoute, error) {
+func (srv *server) ruleRoute(r *livekit.SIPDispatchRuleInfo) (*persist.CallRoute, error) {
 	pin := *pinOf(r.GetRule())
 	switch err := r.Validate(); {
 	case err != nil:
@@ -88,7 +88,7 @@ func (d *server) ruleRoute(r *livekit.SIPDispatchRuleInfo) (*persist.CallRoute, 
 	}
 	room := bridge.RoomID(rule.Room)
 	rule.Trunks, rule.Numbers, rule.Callers, rule.HideNumber = r.GetTrunkIds(), r.GetNumbers(), r.GetInboundNumbers(), r.GetHidePhoneNumber()
-	rule.Spec, rule.Private = d.rooms.WithAccessRules(api.RoomSpec(room, r.GetRoomConfig())), !d.rooms.IsOpen(room)
+	rule.Spec, rule.Private = srv.rooms.WithAccessRules(api.RoomSpec(room, r.GetRoomConfig())), !srv.rooms.IsOpen(room)
 	rule.Attrs, rule.AttrPrefix = map[string]string{}, attrOwn+"sip."
 	for key, value := range r.GetAttributes() {
 		rule.Attrs[attrOwn+key] = value

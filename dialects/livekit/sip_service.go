@@ -19,7 +19,7 @@ import (
 
 // sipService implements the inbound part of the SIP service. It stores trunks and dispatch rules, which the SIP
 // dialect of every node applies.
-type sipService struct{ d *server }
+type sipService struct{ server *server }
 
 const (
 	trunkPrefix = "ST_"
@@ -40,7 +40,7 @@ func (s sipService) routes(ctx context.Context) ([]persist.CallRoute, error) {
 	if err := api.RequireGrant(ctx, isSIPAdmin); err != nil {
 		return nil, err
 	}
-	all, err := s.d.env.Store.DialIns().Routes(ctx)
+	all, err := s.server.env.Store.DialIns().Routes(ctx)
 	return all, api.TwirpError(err)
 }
 
@@ -49,12 +49,12 @@ func (s sipService) change(ctx context.Context, id string, f func(old persist.Ca
 	if err := api.RequireGrant(ctx, isSIPAdmin); err != nil {
 		return err
 	}
-	return api.TwirpError(s.d.env.Store.DialIns().ChangeRoute(ctx, id, func(all []persist.CallRoute) (*persist.CallRoute, error) {
+	return api.TwirpError(s.server.env.Store.DialIns().ChangeRoute(ctx, id, func(all []persist.CallRoute) (*persist.CallRoute, error) {
 		var old persist.CallRoute
 		if i := slices.IndexFunc(all, func(r persist.CallRoute) bool { return r.ID == id }); i >= 0 {
 			old = all[i]
 			all = slices.Delete(all, i, i+1)
-		} else if len(all) >= s.d.cfg.MaxSIPRoutes {
+		} else if len(all) >= s.server.cfg.MaxSIPRoutes {
 			return nil, bridge.Errorf(bridge.TooMany, "there are %d trunks and dispatch rules (dialects.livekit.max_sip_routes)", len(all))
 		}
 		r, err := f(old)
@@ -168,7 +168,7 @@ func (s sipService) CreateSIPDispatchRule(ctx context.Context, q *livekit.Create
 	id, r := rulePrefix+rand.Text()[:12], q.DispatchRuleInfo()
 	return r, s.change(ctx, id, func(persist.CallRoute) (*persist.CallRoute, error) {
 		r.SipDispatchRuleId, r.CreatedAt, r.UpdatedAt = id, timestamppb.Now(), timestamppb.Now()
-		return s.d.ruleRoute(r)
+		return s.server.ruleRoute(r)
 	})
 }
 
@@ -187,7 +187,7 @@ func (s sipService) UpdateSIPDispatchRule(ctx context.Context, q *livekit.Update
 			return nil, twirp.InvalidArgument.Error(err.Error())
 		}
 		r.SipDispatchRuleId, r.CreatedAt, r.UpdatedAt = old.ID, was.GetCreatedAt(), timestamppb.Now()
-		return s.d.ruleRoute(r)
+		return s.server.ruleRoute(r)
 	})
 	return r, err
 }

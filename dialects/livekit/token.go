@@ -27,55 +27,55 @@ type accessToken struct {
 
 // authenticate verifies the request's token, which is in the Authorization header or, from browsers, in the query
 // (PROTOCOL.md 3). A bad signature counts towards the login rate limit; an expired token does not.
-func (d *server) authenticate(ctx context.Context, r *http.Request) (accessToken, error) {
+func (srv *server) authenticate(ctx context.Context, r *http.Request) (accessToken, error) {
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !ok {
 		token = r.FormValue("access_token")
 	}
-	p, err := d.verifyToken(token)
+	tok, err := srv.verifyToken(token)
 	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: bridge.Secret(token)}
 	// The signature is verified before the times, so neither of these is a failed login.
 	late, early := errors.Is(err, jwt.ErrTokenExpired), errors.Is(err, jwt.ErrTokenNotValidYet)
-	switch e := bridge.VerifySecret(ctx, d.env.Gate, who, err == nil || late || early); bridge.CodeOf(e) {
+	switch e := bridge.VerifySecret(ctx, srv.env.Gate, who, err == nil || late || early); bridge.CodeOf(e) {
 	case 0:
 	case bridge.Unauthenticated:
-		return p, bridge.Errorf(bridge.Unauthenticated, "the request has no token")
+		return tok, bridge.Errorf(bridge.Unauthenticated, "the request has no token")
 	case bridge.WrongSecret:
-		return p, &bridge.Error{Code: bridge.Unauthenticated, Msg: "the token is not signed with a key of this server", Err: err}
+		return tok, &bridge.Error{Code: bridge.Unauthenticated, Msg: "the token is not signed with a key of this server", Err: err}
 	default:
-		return p, e
+		return tok, e
 	}
 	if late {
-		return p, bridge.Errorf(bridge.Unauthenticated, "the token has expired")
+		return tok, bridge.Errorf(bridge.Unauthenticated, "the token has expired")
 	}
 	if early {
-		return p, bridge.Errorf(bridge.Unauthenticated, "the token is not valid yet: check its nbf claim and the clocks of its issuer and this server")
+		return tok, bridge.Errorf(bridge.Unauthenticated, "the token is not valid yet: check its nbf claim and the clocks of its issuer and this server")
 	}
-	return d.verifyLogin(ctx, p)
+	return srv.verifyLogin(ctx, tok)
 }
 
 // verifyToken checks a token's signature and validity period.
-func (d *server) verifyToken(token string) (p accessToken, err error) {
+func (srv *server) verifyToken(token string) (tok accessToken, err error) {
 	t, err := auth.ParseAPIToken(token)
 	if err != nil {
-		return p, err
+		return tok, err
 	}
-	key, ok := d.keys.find(t.APIKey())
+	key, ok := srv.keys.find(t.APIKey())
 	if !ok {
-		return p, errors.New("unknown API key")
+		return tok, errors.New("unknown API key")
 	}
 	registered, claims, err := t.Verify(string(key.Secret))
 	if err != nil {
-		return p, err
+		return tok, err
 	}
-	p = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered), refreshed: isRefreshed(token)}
+	tok = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered), refreshed: isRefreshed(token)}
 	if registered.ExpiresAt != nil {
-		p.expires = registered.ExpiresAt.Time
+		tok.expires = registered.ExpiresAt.Time
 	}
-	if p.Video == nil {
-		p.Video = &auth.VideoGrant{}
+	if tok.Video == nil {
+		tok.Video = &auth.VideoGrant{}
 	}
-	return p, nil
+	return tok, nil
 }
 
 // refreshTime is the interval between token refreshes, and half the lifetime of a refreshed token (PROTOCOL.md 3).
@@ -83,14 +83,14 @@ const refreshTime = 5 * time.Minute
 
 // renew signs a token with the participant's current name, metadata, attributes and grants, and the original
 // room configuration.
-func (p accessToken) renew(m *member, grant *auth.VideoGrant, federates bool) (string, error) {
+func (tok accessToken) renew(m *member, grant *auth.VideoGrant, federates bool) (string, error) {
 	who := m.view()
 	attributes := who.attributes()
 	if !federates {
 		delete(attributes, attrCluster) // the client may have set this attribute itself; it must not be signed
 	}
-	return p.signRefreshed(auth.NewAccessToken(p.key.Key, string(p.key.Secret)).SetIdentity(p.Identity).SetName(who.name).SetMetadata(who.metadata).
-		SetAttributes(attributes).SetKind(p.GetParticipantKind()).SetVideoGrant(grant).SetRoomConfig(p.GetRoomConfiguration()).GetGrants())
+	return tok.signRefreshed(auth.NewAccessToken(tok.key.Key, string(tok.key.Secret)).SetIdentity(tok.Identity).SetName(who.name).SetMetadata(who.metadata).
+		SetAttributes(attributes).SetKind(tok.GetParticipantKind()).SetVideoGrant(grant).SetRoomConfig(tok.GetRoomConfiguration()).GetGrants())
 }
 
 // roleOf maps a token's grants to a room role (PROTOCOL.md 18.1).

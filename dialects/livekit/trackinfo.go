@@ -62,8 +62,8 @@ func sortedLayers(all []*livekit.VideoLayer) []*livekit.VideoLayer {
 }
 
 // description returns the track's TrackInfo as the room stores it. It omits the mute state, which the room changes.
-func (x *track) description() string {
-	i := proto.CloneOf(x.info)
+func (t *track) description() string {
+	i := proto.CloneOf(t.info)
 	i.Sid, i.Muted = "", false
 	raw, _ := proto.MarshalOptions{Deterministic: true}.Marshal(i) // the strings were validated by the decoder
 	return string(raw)

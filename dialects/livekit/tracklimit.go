@@ -19,9 +19,9 @@ var sdpBytes = [2]int{bridge.Audio: 2 << 10, bridge.Video: 7 << 10}
 // exceededLimit returns the key of the limit that these numbers of tracks exceed, or "".
 func (d *downlink) exceededLimit(n [2]int) string {
 	switch {
-	case n[bridge.Audio]+n[bridge.Video] > d.t.s.d.cfg.MaxTracks:
+	case n[bridge.Audio]+n[bridge.Video] > d.membership.handler.server.cfg.MaxTracks:
 		return "dialects.livekit.max_tracks"
-	case int64(n[bridge.Audio]*sdpBytes[bridge.Audio]+n[bridge.Video]*sdpBytes[bridge.Video]) > d.t.s.c.Limits().Read*7/8:
+	case int64(n[bridge.Audio]*sdpBytes[bridge.Audio]+n[bridge.Video]*sdpBytes[bridge.Video]) > d.conn().Limits().Read*7/8:
 		return "limits.frame"
 	}
 	return ""
@@ -79,13 +79,13 @@ func (d *downlink) omit(sid, key string) error {
 		return nil
 	}
 	if len(d.omitted) == 0 {
-		d.t.s.c.Log.Info("tracks omitted: the client has reached its track limit", "limit", key)
+		d.log().Info("tracks omitted: the client has reached its track limit", "limit", key)
 	}
 	d.omitted[sid] = true
-	if n := d.t.s.c.Env.Counts; n != nil {
+	if n := d.conn().Env.Counts; n != nil {
 		n.TracksOmitted.Add(1)
 	}
-	return d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{
+	return d.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{
 		SubscriptionResponse: &livekit.SubscriptionResponse{TrackSid: sid},
 	}})
 }
@@ -97,7 +97,7 @@ func (d *downlink) refill(ctx context.Context) error {
 	}
 	var pubs []bridge.Publication
 	present := map[string]bool{}
-	for _, m := range d.t.members {
+	for _, m := range d.membership.members {
 		for _, pub := range m.pubs {
 			if audio, video := api.TrackSID(pub.ID, bridge.Audio), api.TrackSID(pub.ID, bridge.Video); d.omitted[audio] || d.omitted[video] {
 				present[audio], present[video], pubs = true, true, append(pubs, pub)

@@ -43,43 +43,43 @@ type transcriber struct {
 }
 
 // transcribe observes a packet of the client. The packet is forwarded regardless.
-func (t *membership) transcribe(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) {
-	if !t.s.d.cfg.Agents.TranscriptionChat || t.me.view().kind != livekit.ParticipantInfo_AGENT {
+func (ms *membership) transcribe(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) {
+	if !ms.handler.server.cfg.Agents.TranscriptionChat || ms.me.view().kind != livekit.ParticipantInfo_AGENT {
 		return
 	}
-	x := &t.transcriber
+	t := &ms.transcriber
 	switch v := p.GetValue().(type) {
 	case *livekit.DataPacket_Transcription:
 		for _, s := range v.Transcription.GetSegments() {
 			if s.GetFinal() {
-				t.postSegment(ctx, &segment{id: s.GetId(), speaker: v.Transcription.GetTranscribedParticipantIdentity(), text: s.GetText(), to: to})
+				ms.postSegment(ctx, &segment{id: s.GetId(), speaker: v.Transcription.GetTranscribedParticipantIdentity(), text: s.GetText(), to: to})
 			}
 		}
 	case *livekit.DataPacket_StreamHeader:
 		if v.StreamHeader.GetTopic() == transcriptionTopic {
-			t.openSegment(ctx, v.StreamHeader, p.GetParticipantIdentity(), to)
+			ms.openSegment(ctx, v.StreamHeader, p.GetParticipantIdentity(), to)
 		}
 	case *livekit.DataPacket_StreamChunk:
-		if s := x.find(v.StreamChunk.GetStreamId()); s != nil && len(s.text) < maxSegmentText {
+		if s := t.find(v.StreamChunk.GetStreamId()); s != nil && len(s.text) < maxSegmentText {
 			s.text += string(v.StreamChunk.GetContent())
 		}
 	case *livekit.DataPacket_StreamTrailer:
-		if s := x.find(v.StreamTrailer.GetStreamId()); s != nil {
+		if s := t.find(v.StreamTrailer.GetStreamId()); s != nil {
 			s.final = s.final || v.StreamTrailer.GetAttributes()[attrFinal] == "true"
-			t.closeSegment(ctx, s)
+			ms.closeSegment(ctx, s)
 		}
 	}
 }
 
-func (x *transcriber) find(stream string) *segment {
-	if i := slices.IndexFunc(x.open, func(s *segment) bool { return s.stream == stream && s.cancel == nil }); i >= 0 {
-		return x.open[i]
+func (t *transcriber) find(stream string) *segment {
+	if i := slices.IndexFunc(t.open, func(s *segment) bool { return s.stream == stream && s.cancel == nil }); i >= 0 {
+		return t.open[i]
 	}
 	return nil
 }
 
-func (x *transcriber) remove(match func(*segment) bool) {
-	x.open = slices.DeleteFunc(x.open, func(s *segment) bool {
+func (t *transcriber) remove(match func(*segment) bool) {
+	t.open = slices.DeleteFunc(t.open, func(s *segment) bool {
 		found := match(s)
 		if found && s.cancel != nil {
 			s.cancel()
@@ -88,89 +88,89 @@ func (x *transcriber) remove(match func(*segment) bool) {
 	})
 }
 
-func (t *membership) openSegment(ctx context.Context, h *livekit.DataStream_Header, speaker string, to []bridge.ParticipantID) {
-	x := &t.transcriber
+func (ms *membership) openSegment(ctx context.Context, h *livekit.DataStream_Header, speaker string, to []bridge.ParticipantID) {
+	t := &ms.transcriber
 	s := &segment{stream: h.GetStreamId(), id: h.GetAttributes()[attrSegment], speaker: speaker, final: h.GetAttributes()[attrFinal] != "false", to: to}
-	if len(x.open) >= maxSegments {
-		oldest := x.open[0]
-		x.remove(func(o *segment) bool { return o == oldest })
+	if len(t.open) >= maxSegments {
+		oldest := t.open[0]
+		t.remove(func(o *segment) bool { return o == oldest })
 	}
-	x.remove(func(o *segment) bool { return s.id != "" && o.id == s.id })
-	x.open = append(x.open, s)
+	t.remove(func(o *segment) bool { return s.id != "" && o.id == s.id })
+	t.open = append(t.open, s)
 	if h.InlineContent != nil {
 		s.text, _ = (&chatStream{text: h.GetInlineContent(), deflated: h.GetCompression() == livekit.DataStream_DEFLATE_RAW}).decode() // invalid text is not posted
-		t.closeSegment(ctx, s)
+		ms.closeSegment(ctx, s)
 	}
 }
 
-func (t *membership) closeSegment(ctx context.Context, s *segment) {
+func (ms *membership) closeSegment(ctx context.Context, s *segment) {
 	is := func(o *segment) bool { return o == s }
 	post := func(ctx context.Context) error {
-		t.transcriber.remove(is)
-		t.postSegment(ctx, s)
+		ms.transcriber.remove(is)
+		ms.postSegment(ctx, s)
 		return nil
 	}
 	switch {
 	case s.final:
 		_ = post(ctx) // never fails
-	case s.speaker == "" || s.speaker == t.me.view().identity:
-		s.cancel = t.s.c.After(segmentPause, post)
+	case s.speaker == "" || s.speaker == ms.me.view().identity:
+		s.cancel = ms.handler.conn.After(segmentPause, post)
 	default:
-		t.transcriber.remove(is)
+		ms.transcriber.remove(is)
 	}
 }
 
 // isRepeat reports whether a segment was already posted. Agents send each text both as a stream and as a packet,
 // with different ids.
-func (x *transcriber) isRepeat(s *segment) bool {
-	for _, o := range x.posted {
+func (t *transcriber) isRepeat(s *segment) bool {
+	for _, o := range t.posted {
 		if o.text == s.text && o.speaker == s.speaker && (s.id != "" && o.id == s.id || !o.paired && (o.stream == "") != (s.stream == "")) {
 			o.paired = o.paired || (o.stream == "") != (s.stream == "")
 			return true
 		}
 	}
-	x.posted = append(x.posted[max(0, len(x.posted)+1-maxSegments):], s)
+	t.posted = append(t.posted[max(0, len(t.posted)+1-maxSegments):], s)
 	return false
 }
 
 // postSegment sends a segment to the room's chat. The speaker's name precedes the speech of other participants.
-func (t *membership) postSegment(ctx context.Context, s *segment) {
+func (ms *membership) postSegment(ctx context.Context, s *segment) {
 	s.text = strings.TrimSpace(strings.ToValidUTF8(s.text[:min(len(s.text), maxSegmentText)], ""))
-	if s.speaker == t.me.view().identity {
+	if s.speaker == ms.me.view().identity {
 		s.speaker = ""
 	}
-	if s.text == "" || t.transcriber.isRepeat(s) {
+	if s.text == "" || ms.transcriber.isRepeat(s) {
 		return
 	}
 	text := s.text
-	if m := t.byIdentity(s.speaker); m != nil && m.view().name != "" {
+	if m := ms.byIdentity(s.speaker); m != nil && m.view().name != "" {
 		text = m.view().name + ": " + text
 	} else if s.speaker != "" {
 		text = api.Truncate(s.speaker[:min(len(s.speaker), api.MaxIdentity)], api.MaxIdentity) + ": " + text
 	}
 	for _, to := range s.to {
 		say := bridge.Say{ID: bridge.NewMessageID(), To: to, Text: text, Attrs: map[string]string{attrTranscription: "true"}}
-		if err := t.session.Do(ctx, say); err != nil {
-			t.transcriptionFailed(err)
+		if err := ms.session.Do(ctx, say); err != nil {
+			ms.transcriptionFailed(err)
 		}
 	}
 }
 
 // transcriptionFailed reports a refused chat message to the agent, and logs the first of its session.
-func (t *membership) transcriptionFailed(err error) {
+func (ms *membership) transcriptionFailed(err error) {
 	const what = "transcription not posted to the chat"
-	if !t.transcriber.warned {
-		t.transcriber.warned = true
-		t.s.c.Log.Warn(what, "err", err)
+	if !ms.transcriber.warned {
+		ms.transcriber.warned = true
+		ms.log().Warn(what, "err", err)
 	}
 	// A failed write also ends the connection's reader.
-	_ = t.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
+	_ = ms.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
 }
 
 // isOnBehalf reports whether an agent sends a packet in the name of another participant, as it does with the
 // transcription of that participant's speech. The packet then keeps its sender.
-func (t *membership) isOnBehalf(p *livekit.DataPacket) bool {
-	h, who := p.GetStreamHeader(), t.me.view()
+func (ms *membership) isOnBehalf(p *livekit.DataPacket) bool {
+	h, who := p.GetStreamHeader(), ms.me.view()
 	return h.GetTextHeader() != nil && h.GetTopic() == transcriptionTopic && who.kind == livekit.ParticipantInfo_AGENT &&
 		p.GetParticipantIdentity() != "" && p.GetParticipantIdentity() != who.identity
 }

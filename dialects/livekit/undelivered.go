@@ -17,8 +17,8 @@ const serverIdentity = api.ForeignPrefix + "server"
 // report sends the client an error about its data. The protocol has no reply to a data packet,
 // so the response has no request ID.
 func (d *dataChannels) report(what string, err error) error {
-	d.t.s.c.Log.Info(what, "err", err)
-	return d.t.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
+	d.log().Info(what, "err", err)
+	return d.membership.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
 }
 
 // packetFailed reports a reliable packet that the room did not accept. If the room is
@@ -32,13 +32,13 @@ func (d *dataChannels) packetFailed(err error) error {
 	if err := d.report("data packet not delivered", err); err != nil || code != bridge.Unavailable {
 		return err
 	}
-	return d.t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	return d.membership.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 }
 
 // chatFailed reports a chat message that was not delivered. The sender's UI already shows the message, so the user
 // also gets a notice in the chat.
 func (d *dataChannels) chatFailed(ctx context.Context, err error) error {
-	if err := d.t.showNotice(ctx, notice.Notice{Text: notice.Undelivered(err)}); err != nil {
+	if err := d.membership.showNotice(ctx, notice.Notice{Text: notice.Undelivered(err)}); err != nil {
 		return err
 	}
 	return d.report("chat message not delivered", err)
@@ -46,20 +46,20 @@ func (d *dataChannels) chatFailed(ctx context.Context, err error) error {
 
 // onStalled disconnects a client that does not read its reliable channel.
 func (d *dataChannels) onStalled(_ context.Context, err error) error {
-	d.t.s.ended = true // messages are lost, so the session must not be resumed even if a write fails
+	d.membership.handler.ended = true // messages are lost, so the session must not be resumed even if a write fails
 	response := &livekit.RequestResponse{Reason: livekit.RequestResponse_LIMIT_EXCEEDED, Message: bridge.MessageOf(err)}
-	if err := d.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RequestResponse{RequestResponse: response}}); err != nil {
+	if err := d.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RequestResponse{RequestResponse: response}}); err != nil {
 		return err
 	}
-	return d.t.s.disconnect(livekit.DisconnectReason_CONNECTION_TIMEOUT, livekit.LeaveRequest_RECONNECT)
+	return d.membership.handler.disconnect(livekit.DisconnectReason_CONNECTION_TIMEOUT, livekit.LeaveRequest_RECONNECT)
 }
 
 // showNotice sends the client a chat message from the server. A federated server would forward the message and an
 // agent would respond to it, so they get none.
-func (t *membership) showNotice(ctx context.Context, n notice.Notice) error {
-	if t.isFederation() || t.self.Dependent {
+func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
+	if ms.isFederation() || ms.self.Dependent {
 		return nil
 	}
-	message := bridge.Said{ID: bridge.NewMessageID(), To: t.self.ID, Text: n.Text, At: time.Now()}
-	return t.data.sendText(ctx, participantView{identity: serverIdentity}, message)
+	message := bridge.Said{ID: bridge.NewMessageID(), To: ms.self.ID, Text: n.Text, At: time.Now()}
+	return ms.data.sendText(ctx, participantView{identity: serverIdentity}, message)
 }

@@ -9,9 +9,9 @@ import (
 )
 
 // unimplementedHandler responds to every authenticated call of a service with Twirp's "unimplemented".
-func (d *server) unimplementedHandler(reason string) http.HandlerFunc {
+func (srv *server) unimplementedHandler(reason string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		_, err := d.authenticate(r.Context(), r)
+		_, err := srv.authenticate(r.Context(), r)
 		if err == nil {
 			err = twirp.Unimplemented.Error(reason)
 		}

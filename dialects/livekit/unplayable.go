@@ -18,13 +18,13 @@ func codecsOf(pub bridge.Publication, t bridge.Track) trackCodecs {
 }
 
 // onUnplayable sends a subscriber a subscription error and ends the subscription, as a LiveKit server does.
-func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
+func (ms *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) error {
 	if !e.Own && e.Why == bridge.UnsupportedCodec {
 		failed := &livekit.SubscriptionResponse{TrackSid: api.TrackSID(e.ID, e.Track), Err: livekit.SubscriptionError_SE_CODEC_UNSUPPORTED}
-		if err := t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{SubscriptionResponse: failed}}); err != nil {
+		if err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{SubscriptionResponse: failed}}); err != nil {
 			return err
 		}
-		return t.down.dropFailed(ctx, e)
+		return ms.down.dropFailed(ctx, e)
 	}
 	return nil
 }
@@ -33,10 +33,10 @@ func (t *membership) onUnplayable(ctx context.Context, e bridge.Unplayable) erro
 func (d *downlink) dropFailed(ctx context.Context, e bridge.Unplayable) error {
 	sid := api.TrackSID(e.ID, e.Track)
 	at, sent := d.bySID[sid]
-	if !sent || d.t.members[at.pub.Owner] == nil {
+	if !sent || d.membership.members[at.pub.Owner] == nil {
 		return nil
 	}
-	for _, pub := range d.t.members[at.pub.Owner].pubs { // at.pub may be outdated
+	for _, pub := range d.membership.members[at.pub.Owner].pubs { // at.pub may be outdated
 		if pub.ID == e.ID {
 			codecs := codecsOf(pub, e.Track)
 			d.failed[sid] = trackCodecs{cmp.Or(codecs.primary, e.Codec), codecs.backup}

@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -9,22 +10,27 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/livekit/internal/api"
 )
 
 // uplink manages the tracks that the client publishes (PROTOCOL.md 9). The client announces each track with
 // add_track and offers an m-line for it, in either order.
 type uplink struct {
-	t         *membership
-	peer      bridge.Peer    // nil until the first offer or candidate
-	tracks    []*track       // in order of announcement
-	unmatched []mediaSection // sending m-lines that match no announced track yet
+	membership *membership
+	peer       bridge.Peer    // nil until the first offer or candidate
+	tracks     []*track       // in order of announcement
+	unmatched  []mediaSection // sending m-lines that match no announced track yet
 
 	queued []*livekit.AddTrackRequest // wait for the track with the same cid to end; at most one per track
 
 	watching bool // a demand check is scheduled
 	firefox  bool
 }
+
+func (u *uplink) conn() *dialects.Conn { return u.membership.handler.conn }
+
+func (u *uplink) log() *slog.Logger { return u.membership.handler.conn.Log }
 
 // track is a track that the client has announced.
 type track struct {
@@ -63,7 +69,7 @@ const pairTime = time.Second
 const connectTime = time.Minute
 
 func (u *uplink) bySID(sid string) *track {
-	return u.findTrack(func(x *track) bool { return x.info.Sid == sid })
+	return u.findTrack(func(t *track) bool { return t.info.Sid == sid })
 }
 
 func (u *uplink) findTrack(is func(*track) bool) *track {
@@ -75,33 +81,33 @@ func (u *uplink) findTrack(is func(*track) bool) *track {
 
 // trackInfos returns copies of the TrackInfo of the client's offered tracks.
 func (u *uplink) trackInfos() (all []*livekit.TrackInfo) {
-	for _, x := range u.tracks {
-		if x.mid != "" {
-			all = append(all, proto.CloneOf(x.info))
+	for _, t := range u.tracks {
+		if t.mid != "" {
+			all = append(all, proto.CloneOf(t.info))
 		}
 	}
 	return all
 }
 
 // onOffer answers the client's offer (PROTOCOL.md 5). If the negotiation fails, the client is asked to reconnect.
-func (t *membership) onOffer(ctx context.Context, q *livekit.SessionDescription) error {
-	t.joinOffer = nil
-	answer, err := t.up.answer(ctx, bridge.SDP(q.GetSdp()))
+func (ms *membership) onOffer(ctx context.Context, q *livekit.SessionDescription) error {
+	ms.joinOffer = nil
+	answer, err := ms.up.answer(ctx, bridge.SDP(q.GetSdp()))
 	if err != nil {
-		t.s.c.Log.Info("could not answer the client's offer; asking the client to reconnect", "err", err)
-		return t.s.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		ms.log().Info("could not answer the client's offer; asking the client to reconnect", "err", err)
+		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
-	err = t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Answer{Answer: &livekit.SessionDescription{
+	err = ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Answer{Answer: &livekit.SessionDescription{
 		Type: "answer", Sdp: string(answer), Id: q.GetId(), MidToTrackId: tracksByMid(answer),
 	}}})
 	if err != nil {
 		return err
 	}
-	if err := t.up.applyOffer(ctx, mediaSections(bridge.SDP(q.GetSdp()))); err != nil {
+	if err := ms.up.applyOffer(ctx, mediaSections(bridge.SDP(q.GetSdp()))); err != nil {
 		return err
 	}
-	if t.s.single {
-		return t.down.onAnswerSent(ctx, bridge.SDP(q.GetSdp()), answer)
+	if ms.handler.single {
+		return ms.down.onAnswerSent(ctx, bridge.SDP(q.GetSdp()), answer)
 	}
 	return nil
 }
@@ -125,13 +131,13 @@ func (u *uplink) connect(ctx context.Context) error {
 	if u.peer != nil {
 		return nil
 	}
-	peer, err := u.t.session.Connect(ctx, bridge.PeerOptions{Simulcast: true, Timeout: connectTime, Waits: true, MaxTracks: u.t.s.d.cfg.MaxTracks})
+	peer, err := u.membership.session.Connect(ctx, bridge.PeerOptions{Simulcast: true, Timeout: connectTime, Waits: true, MaxTracks: u.membership.handler.server.cfg.MaxTracks})
 	if err != nil {
 		return err
 	}
-	if u.peer = peer; u.t.s.single {
-		u.t.down.peer = peer
-		return u.t.down.reconcileAll(ctx)
+	if u.peer = peer; u.membership.handler.single {
+		u.membership.down.peer = peer
+		return u.membership.down.reconcileAll(ctx)
 	}
 	return nil
 }
@@ -141,28 +147,28 @@ func (u *uplink) connect(ctx context.Context) error {
 func (u *uplink) applyOffer(ctx context.Context, offered []mediaSection) error {
 	u.unmatched = slices.DeleteFunc(offered, func(l mediaSection) bool { return !l.sends || l.track == "" })
 	var ended []*track
-	for _, x := range u.tracks {
-		i := slices.IndexFunc(u.unmatched, func(l mediaSection) bool { return l.mid == x.mid && (l.track == x.cid || !u.hasCID(l.track)) })
+	for _, t := range u.tracks {
+		i := slices.IndexFunc(u.unmatched, func(l mediaSection) bool { return l.mid == t.mid && (l.track == t.cid || !u.hasCID(l.track)) })
 		switch {
-		case x.mid == "":
+		case t.mid == "":
 		case i >= 0:
 			l := u.unmatched[i]
-			if x.successor = nil; l.track != x.sdpTrack || l.ssrc != x.ssrc {
-				x.successor = &l
+			if t.successor = nil; l.track != t.sdpTrack || l.ssrc != t.ssrc {
+				t.successor = &l
 			}
 			u.unmatched = slices.Delete(u.unmatched, i, i+1)
-			if len(l.rids) > len(x.rids) { // the Go SDK may offer while it is still adding layers
-				x.rids, x.demand.layers = l.rids, 0
-				if err := u.publish(ctx, x.pub); err != nil {
+			if len(l.rids) > len(t.rids) { // the Go SDK may offer while it is still adding layers
+				t.rids, t.demand.layers = l.rids, 0
+				if err := u.publish(ctx, t.pub); err != nil {
 					return err
 				}
 			}
 		default:
-			ended = append(ended, x)
+			ended = append(ended, t)
 		}
 	}
-	for _, x := range ended {
-		if err := u.endTrack(ctx, x); err != nil {
+	for _, t := range ended {
+		if err := u.endTrack(ctx, t); err != nil {
 			return err
 		}
 	}
@@ -174,30 +180,30 @@ func (u *uplink) applyOffer(ctx context.Context, offered []mediaSection) error {
 }
 
 // endTrack removes a track that the client no longer sends.
-func (u *uplink) endTrack(ctx context.Context, x *track) error {
-	u.removeTrack(x)
-	return u.publish(ctx, x.pub)
+func (u *uplink) endTrack(ctx context.Context, t *track) error {
+	u.removeTrack(t)
+	return u.publish(ctx, t.pub)
 }
 
 // hasCID reports whether the client has announced a track with that cid.
 func (u *uplink) hasCID(cid string) bool {
-	return u.findTrack(func(x *track) bool { return x.cid == cid }) != nil
+	return u.findTrack(func(t *track) bool { return t.cid == cid }) != nil
 }
 
 // matchTracks assigns m-lines to the announced tracks by cid. Firefox may change a track's id, so a remaining
 // track takes the first unmatched m-line of its kind.
 func (u *uplink) matchTracks(ctx context.Context) error {
 	for _, exact := range []bool{true, false} {
-		for _, x := range slices.Clone(u.tracks) {
+		for _, t := range slices.Clone(u.tracks) {
 			i := slices.IndexFunc(u.unmatched, func(l mediaSection) bool {
-				return l.kind == api.MediaTypes[x.kind] && (l.track == x.cid || !exact && !u.hasCID(l.track))
+				return l.kind == api.MediaTypes[t.kind] && (l.track == t.cid || !exact && !u.hasCID(l.track))
 			})
-			if x.mid != "" || i < 0 {
+			if t.mid != "" || i < 0 {
 				continue
 			}
 			l := u.unmatched[i]
 			u.unmatched = slices.Delete(u.unmatched, i, i+1)
-			if err := u.adoptSection(ctx, x, l); err != nil {
+			if err := u.adoptSection(ctx, t, l); err != nil {
 				return err
 			}
 		}
@@ -216,13 +222,13 @@ func (u *uplink) receiveAndPublish(ctx context.Context, of *publication) error {
 // receive routes the m-lines of a publication's tracks into the publication, or revokes the tracks.
 func (u *uplink) receive(of *publication) error {
 	var mids []string
-	for _, x := range u.tracks {
-		if x.pub == of && x.mid != "" {
-			mids = append(mids, x.mid)
+	for _, t := range u.tracks {
+		if t.pub == of && t.mid != "" {
+			mids = append(mids, t.mid)
 		}
 	}
 	if err := u.peer.Receive(of.id, of.src, mids...); err != nil {
-		u.t.s.c.Log.Info("could not receive the client's track; unpublishing it", "err", err)
+		u.log().Info("could not receive the client's track; unpublishing it", "err", err)
 		return u.revoke(func(x *track) bool { return x.pub == of && x.mid != "" })
 	}
 	return nil
@@ -230,25 +236,25 @@ func (u *uplink) receive(of *publication) error {
 
 // currentState returns a publication's current state in the room model's form.
 func (u *uplink) currentState(of *publication) bridge.Publication {
-	p := bridge.Publication{ID: of.id, Source: of.src, Audience: u.t.subscribers.audience(of.id)}
-	for _, x := range u.tracks {
-		if x.pub != of || x.mid == "" {
+	p := bridge.Publication{ID: of.id, Source: of.src, Audience: u.membership.subscribers.audience(of.id)}
+	for _, t := range u.tracks {
+		if t.pub != of || t.mid == "" {
 			continue
 		}
 		state := bridge.Live
-		if x.info.Muted {
+		if t.info.Muted {
 			state = bridge.Muted
 		}
-		name := x.info.GetName()
+		name := t.info.GetName()
 		if len(name) > bridge.MaxName {
 			name = ""
 		}
-		if x.kind == bridge.Audio {
-			p.Audio, p.AudioName, p.AudioDescription = state, name, x.description()
-			p.AudioBackup, p.AudioCodec = x.backup.codec, x.declaredStereo()
+		if t.kind == bridge.Audio {
+			p.Audio, p.AudioName, p.AudioDescription = state, name, t.description()
+			p.AudioBackup, p.AudioCodec = t.backup.codec, t.declaredStereo()
 		} else {
-			p.Video, p.VideoName, p.VideoDescription, p.Layers = state, name, x.description(), x.layers()
-			p.VideoBackup = x.backup.codec
+			p.Video, p.VideoName, p.VideoDescription, p.Layers = state, name, t.description(), t.layers()
+			p.VideoBackup = t.backup.codec
 		}
 	}
 	return p
@@ -261,21 +267,21 @@ func (u *uplink) publish(ctx context.Context, of *publication) error {
 	var err error
 	switch {
 	case !sends && !of.live:
-	case !of.live && !of.late && u.findTrack(func(x *track) bool { return x.pub == of && x.mid == "" }) != nil:
+	case !of.live && !of.late && u.findTrack(func(t *track) bool { return t.pub == of && t.mid == "" }) != nil:
 		u.delayPublish(of)
 	case sends:
-		err = u.t.session.Do(ctx, bridge.Publish{Publication: p})
+		err = u.membership.session.Do(ctx, bridge.Publish{Publication: p})
 		of.live = of.live || err == nil
 	default:
 		of.live = false
 		of.ended++
-		err = u.t.session.Do(ctx, bridge.Unpublish{ID: of.id})
+		err = u.membership.session.Do(ctx, bridge.Unpublish{ID: of.id})
 		_ = u.peer.Drop(of.id) // no more media arrives for it
 	}
 	if err == nil || bridge.CodeOf(err) == bridge.NotFound || bridge.CodeOf(err) == bridge.Closed {
 		return nil
 	}
-	u.t.s.c.Log.Info("the room refused the client's publication; unpublishing its tracks", "err", err)
+	u.log().Info("the room refused the client's publication; unpublishing its tracks", "err", err)
 	return u.revoke(func(x *track) bool { return x.pub == of && x.mid != "" })
 }
 
@@ -285,7 +291,7 @@ func (u *uplink) delayPublish(of *publication) {
 		return
 	}
 	of.held = true
-	u.t.s.c.After(pairTime, func(ctx context.Context) error { return u.publishDelayed(ctx, of) })
+	u.conn().After(pairTime, func(ctx context.Context) error { return u.publishDelayed(ctx, of) })
 }
 
 // publishDelayed publishes a delayed publication, if it is not yet live.
@@ -299,14 +305,14 @@ func (u *uplink) publishDelayed(ctx context.Context, of *publication) error {
 
 // syncMute makes the client mute the tracks that another participant has muted or force-muted.
 func (u *uplink) syncMute(pub bridge.Publication, others bool) error {
-	for _, x := range u.tracks {
-		state := pub.State(x.kind)
+	for _, t := range u.tracks {
+		state := pub.State(t.kind)
 		muted := state == bridge.ForceMuted || others && state == bridge.Muted
-		if x.pub.id != pub.ID || x.info.Muted || !muted {
+		if t.pub.id != pub.ID || t.info.Muted || !muted {
 			continue
 		}
-		x.info.Muted = true
-		if err := u.t.muteClient(x.info.Sid); err != nil {
+		t.info.Muted = true
+		if err := u.membership.muteClient(t.info.Sid); err != nil {
 			return err
 		}
 	}
@@ -315,13 +321,13 @@ func (u *uplink) syncMute(pub bridge.Publication, others bool) error {
 
 // revoke removes the matching tracks and sends track_unpublished, without which the client would keep sending.
 func (u *uplink) revoke(is func(*track) bool) error {
-	for _, x := range slices.Clone(u.tracks) {
-		if !is(x) {
+	for _, t := range slices.Clone(u.tracks) {
+		if !is(t) {
 			continue
 		}
-		u.removeTrack(x)
-		err := u.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_TrackUnpublished{
-			TrackUnpublished: &livekit.TrackUnpublishedResponse{TrackSid: x.info.Sid},
+		u.removeTrack(t)
+		err := u.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_TrackUnpublished{
+			TrackUnpublished: &livekit.TrackUnpublishedResponse{TrackSid: t.info.Sid},
 		}})
 		if err != nil {
 			return err
@@ -332,53 +338,53 @@ func (u *uplink) revoke(is func(*track) bool) error {
 
 // onUnpublished revokes the tracks of an ended publication, unless the client ended it itself.
 func (u *uplink) onUnpublished(id bridge.PublicationID) error {
-	return u.revoke(func(x *track) bool {
-		if x.pub.id == id && x.pub.ended > 0 {
-			x.pub.ended--
+	return u.revoke(func(t *track) bool {
+		if t.pub.id == id && t.pub.ended > 0 {
+			t.pub.ended--
 			return false
 		}
-		return x.pub.id == id && x.mid != ""
+		return t.pub.id == id && t.mid != ""
 	})
 }
 
 // onMute mutes or unmutes a track. A force-muted track stays muted.
-func (t *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) error {
-	x := t.up.bySID(q.GetSid())
-	if x == nil {
-		return t.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_Mute{Mute: q}})
+func (ms *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) error {
+	t := ms.up.bySID(q.GetSid())
+	if t == nil {
+		return ms.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_Mute{Mute: q}})
 	}
-	x.info.Muted = q.GetMuted()
-	if !x.pub.live {
+	t.info.Muted = q.GetMuted()
+	if !t.pub.live {
 		return nil
 	}
-	err := t.session.Do(ctx, bridge.SetTrack{ID: x.pub.id, Track: x.kind, Muted: q.GetMuted()})
+	err := ms.session.Do(ctx, bridge.SetTrack{ID: t.pub.id, Track: t.kind, Muted: q.GetMuted()})
 	if code := bridge.CodeOf(err); err == nil || code == bridge.NotFound || code == bridge.Closed {
 		return nil // done, or the track has just ended
 	}
 	failure := &livekit.RequestResponse{Reason: api.ReasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_Mute{Mute: q}}
-	if err := t.refuse(failure); err != nil || q.GetMuted() {
+	if err := ms.refuse(failure); err != nil || q.GetMuted() {
 		return err
 	}
-	x.info.Muted = true // clients do not act on the refusal
-	return t.muteClient(x.info.Sid)
+	t.info.Muted = true // clients do not act on the refusal
+	return ms.muteClient(t.info.Sid)
 }
 
-func (t *membership) onUpdateAudioTrack(ctx context.Context, q *livekit.UpdateLocalAudioTrack) error {
-	x := t.up.bySID(q.GetTrackSid())
-	if x == nil {
-		return t.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateAudioTrack{UpdateAudioTrack: q}})
+func (ms *membership) onUpdateAudioTrack(ctx context.Context, q *livekit.UpdateLocalAudioTrack) error {
+	t := ms.up.bySID(q.GetTrackSid())
+	if t == nil {
+		return ms.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateAudioTrack{UpdateAudioTrack: q}})
 	}
-	x.info.AudioFeatures = knownFeatures(q.GetFeatures())
-	x.info.Stereo = slices.Contains(q.GetFeatures(), livekit.AudioTrackFeature_TF_STEREO)     //nolint:staticcheck // old clients read it
-	x.info.DisableDtx = slices.Contains(q.GetFeatures(), livekit.AudioTrackFeature_TF_NO_DTX) //nolint:staticcheck // old clients read it
-	return t.up.publish(ctx, x.pub)
+	t.info.AudioFeatures = knownFeatures(q.GetFeatures())
+	t.info.Stereo = slices.Contains(q.GetFeatures(), livekit.AudioTrackFeature_TF_STEREO)     //nolint:staticcheck // old clients read it
+	t.info.DisableDtx = slices.Contains(q.GetFeatures(), livekit.AudioTrackFeature_TF_NO_DTX) //nolint:staticcheck // old clients read it
+	return ms.up.publish(ctx, t.pub)
 }
 
-func (t *membership) onUpdateVideoTrack(ctx context.Context, q *livekit.UpdateLocalVideoTrack) error {
-	x := t.up.bySID(q.GetTrackSid())
-	if x == nil {
-		return t.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateVideoTrack{UpdateVideoTrack: q}})
+func (ms *membership) onUpdateVideoTrack(ctx context.Context, q *livekit.UpdateLocalVideoTrack) error {
+	t := ms.up.bySID(q.GetTrackSid())
+	if t == nil {
+		return ms.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateVideoTrack{UpdateVideoTrack: q}})
 	}
-	x.info.Width, x.info.Height = q.GetWidth(), q.GetHeight()
-	return t.up.publish(ctx, x.pub)
+	t.info.Width, t.info.Height = q.GetWidth(), q.GetHeight()
+	return ms.up.publish(ctx, t.pub)
 }

@@ -32,16 +32,16 @@ func (u *uplink) watchDemand() {
 		return
 	}
 	u.watching = true
-	u.t.s.c.After(demandTime, func(context.Context) error {
+	u.conn().After(demandTime, func(context.Context) error {
 		u.watching = false
 		u.watchDemand()
 		if u.peer == nil {
 			return nil
 		}
 		all := u.peer.Usage().Demand
-		for _, x := range u.tracks {
-			if d, known := all[x.pub.id]; known && x.mid != "" {
-				if err := u.sendDemand(x, d[x.kind]); err != nil {
+		for _, t := range u.tracks {
+			if d, known := all[t.pub.id]; known && t.mid != "" {
+				if err := u.sendDemand(t, d[t.kind]); err != nil {
 					return err
 				}
 			}
@@ -52,32 +52,32 @@ func (u *uplink) watchDemand() {
 
 // sendDemand announces a track's first subscriber, which agents wait for before they speak, and enables or
 // disables simulcast layers (PROTOCOL.md 10).
-func (u *uplink) sendDemand(x *track, d bridge.Demand) error {
-	if d.Subscribed && !x.demand.subscribed {
-		x.demand.subscribed = true
-		err := u.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_TrackSubscribed{
-			TrackSubscribed: &livekit.TrackSubscribed{TrackSid: x.info.Sid},
+func (u *uplink) sendDemand(t *track, d bridge.Demand) error {
+	if d.Subscribed && !t.demand.subscribed {
+		t.demand.subscribed = true
+		err := u.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_TrackSubscribed{
+			TrackSubscribed: &livekit.TrackSubscribed{TrackSid: t.info.Sid},
 		}})
 		if err != nil {
 			return err
 		}
 	}
-	if len(x.rids) < 2 || u.firefox { // Firefox does not always resume a layer that it has stopped
+	if len(t.rids) < 2 || u.firefox { // Firefox does not always resume a layer that it has stopped
 		return nil
 	}
-	n := layersFor(d.RIDs, x.rids)
-	if x.demand.layers == 0 {
-		n = len(x.rids) // the engine learns sizes and bitrates only from layers that it receives
+	n := layersFor(d.RIDs, t.rids)
+	if t.demand.layers == 0 {
+		n = len(t.rids) // the engine learns sizes and bitrates only from layers that it receives
 	}
-	if n < x.demand.layers && time.Since(x.demand.needed) < lingerTime {
+	if n < t.demand.layers && time.Since(t.demand.needed) < lingerTime {
 		return nil
 	}
-	x.demand.needed = time.Now()
-	if n == x.demand.layers {
+	t.demand.needed = time.Now()
+	if n == t.demand.layers {
 		return nil
 	}
-	x.demand.layers = n
-	return u.t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscribedQualityUpdate{SubscribedQualityUpdate: x.qualityUpdate(n)}})
+	t.demand.layers = n
+	return u.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscribedQualityUpdate{SubscribedQualityUpdate: t.qualityUpdate(n)}})
 }
 
 // layersFor returns the number of layers that satisfies all subscribers. The lowest layer is always enabled, so
@@ -98,37 +98,37 @@ func layersFor(asked, rids []string) int {
 var ridsByQuality = []string{"q", "h", "f"}
 
 // qualityUpdate returns the message that disables all but the n lowest layers.
-func (x *track) qualityUpdate(n int) *livekit.SubscribedQualityUpdate {
+func (t *track) qualityUpdate(n int) *livekit.SubscribedQualityUpdate {
 	var all []*livekit.SubscribedQuality
 	for q, rid := range ridsByQuality {
-		all = append(all, &livekit.SubscribedQuality{Quality: livekit.VideoQuality(q), Enabled: n == len(x.rids) || slices.Contains(x.rids[:n], rid)})
+		all = append(all, &livekit.SubscribedQuality{Quality: livekit.VideoQuality(q), Enabled: n == len(t.rids) || slices.Contains(t.rids[:n], rid)})
 	}
-	codec := strings.ToLower(strings.TrimPrefix(x.info.GetMimeType(), "video/"))
+	codec := strings.ToLower(strings.TrimPrefix(t.info.GetMimeType(), "video/"))
 	codecs := []*livekit.SubscribedCodec{{Codec: codec, Qualities: all}}
-	if x.backup.wanted {
-		codecs = append(codecs, x.backup.subscribedCodec())
+	if t.backup.wanted {
+		codecs = append(codecs, t.backup.subscribedCodec())
 	}
-	return &livekit.SubscribedQualityUpdate{TrackSid: x.info.Sid, SubscribedQualities: all, SubscribedCodecs: codecs}
+	return &livekit.SubscribedQualityUpdate{TrackSid: t.info.Sid, SubscribedQualities: all, SubscribedCodecs: codecs}
 }
 
 // onQuality sends a participant's connection quality.
-func (t *membership) onQuality(_ context.Context, e bridge.Quality) error {
-	m := t.members[e.ID]
+func (ms *membership) onQuality(_ context.Context, e bridge.Quality) error {
+	m := ms.members[e.ID]
 	if m == nil {
 		return nil
 	}
 	m.quality = uint8(max(1, e.Score))
-	return t.sendQualities(m)
+	return ms.sendQualities(m)
 }
 
 // sendAllQualities sends the connection quality of all members, for a client that has missed the changes.
-func (t *membership) sendAllQualities() error {
-	return t.sendQualities(slices.Collect(maps.Values(t.members))...)
+func (ms *membership) sendAllQualities() error {
+	return ms.sendQualities(slices.Collect(maps.Values(ms.members))...)
 }
 
 // sendQualities sends the connection quality of those members for which it is known. It never sends LOST, which
 // makes browsers reconnect in full (PROTOCOL.md 12).
-func (t *membership) sendQualities(members ...*member) error {
+func (ms *membership) sendQualities(members ...*member) error {
 	var all []*livekit.ConnectionQualityInfo
 	for _, m := range members {
 		if m.quality == 0 || m.unannounced() {
@@ -146,22 +146,22 @@ func (t *membership) sendQualities(members ...*member) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_ConnectionQuality{
+	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_ConnectionQuality{
 		ConnectionQuality: &livekit.ConnectionQualityUpdate{Updates: all},
 	}})
 }
 
 // onPeerStarved notifies the client that a video track was paused for lack of bandwidth, or has resumed.
-func (t *membership) onPeerStarved(_ context.Context, e bridge.PeerStarved) error {
+func (ms *membership) onPeerStarved(_ context.Context, e bridge.PeerStarved) error {
 	state := &livekit.StreamStateInfo{TrackSid: api.TrackSID(e.Pub, bridge.Video)}
-	owner := t.members[t.down.bySID[state.TrackSid].pub.Owner]
+	owner := ms.members[ms.down.bySID[state.TrackSid].pub.Owner]
 	if owner == nil {
 		return nil // the publication has ended
 	}
 	if state.ParticipantSid = owner.view().sid; e.Paused {
 		state.State = livekit.StreamState_PAUSED
 	}
-	return t.s.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_StreamStateUpdate{
+	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_StreamStateUpdate{
 		StreamStateUpdate: &livekit.StreamStateUpdate{StreamStates: []*livekit.StreamStateInfo{state}},
 	}})
 }

@@ -100,63 +100,63 @@ func (p participantView) attributes() (all map[string]string) {
 }
 
 // isFederation reports whether the client is another Dragoman server.
-func (t *membership) isFederation() bool { return t.self.Attrs[attrVia] != "" }
+func (ms *membership) isFederation() bool { return ms.self.Attrs[attrVia] != "" }
 
 // isVisible reports whether a participant is shown to the client. Another Dragoman server is not shown imported
 // participants, because two servers that federate with each other would import them back and forth forever.
-func (t *membership) isVisible(p bridge.Participant) bool {
-	return !p.Kind.Hidden() && (p.Kind != bridge.Federated || !t.isFederation())
+func (ms *membership) isVisible(p bridge.Participant) bool {
+	return !p.Kind.Hidden() && (p.Kind != bridge.Federated || !ms.isFederation())
 }
 
 // loadSnapshot replaces the membership's state with a room snapshot.
-func (t *membership) loadSnapshot(at bridge.Snapshot) {
-	versions := t.members
-	t.room, t.self, t.members = at.Room, at.Self, map[bridge.ParticipantID]*member{}
-	t.me = &member{pubs: t.session.Published(), quality: at.Self.Quality}
-	t.me.update(at.Self)
-	t.members[at.Self.ID] = t.me
+func (ms *membership) loadSnapshot(at bridge.Snapshot) {
+	versions := ms.members
+	ms.room, ms.self, ms.members = at.Room, at.Self, map[bridge.ParticipantID]*member{}
+	ms.me = &member{pubs: ms.session.Published(), quality: at.Self.Quality}
+	ms.me.update(at.Self)
+	ms.members[at.Self.ID] = ms.me
 	for _, p := range at.Participants {
-		if t.isVisible(p) {
+		if ms.isVisible(p) {
 			m := &member{quality: p.Quality}
 			m.update(p)
-			t.members[p.ID] = m
+			ms.members[p.ID] = m
 		}
 	}
 	for _, p := range at.Publications {
-		if m := t.members[p.Owner]; m != nil {
+		if m := ms.members[p.Owner]; m != nil {
 			m.pubs = append(m.pubs, p)
 		}
 	}
-	for id, m := range t.members {
+	for id, m := range ms.members {
 		if was := versions[id]; was != nil {
 			m.version, m.talks, m.talked = was.version, was.talks, was.talked
 		}
 	}
-	t.notices.Attach(t.s.c, t.session, at, t.showNotice)
-	t.session.At = bridge.Snapshot{} // each member would otherwise retain a copy of the whole room
+	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
+	ms.session.At = bridge.Snapshot{} // each member would otherwise retain a copy of the whole room
 }
 
 // byIdentity returns the member with an identity, which may be the client itself, or nil.
-func (t *membership) byIdentity(identity string) *member {
-	if m := t.members[api.ParticipantID(t.room.ID, identity)]; m != nil && m.view().identity == identity {
+func (ms *membership) byIdentity(identity string) *member {
+	if m := ms.members[api.ParticipantID(ms.room.ID, identity)]; m != nil && m.view().identity == identity {
 		return m
 	}
 	var id bridge.ParticipantID
 	if text, ok := strings.CutPrefix(identity, api.ForeignPrefix); ok && id.UnmarshalText([]byte(text)) == nil {
-		return t.members[id]
+		return ms.members[id]
 	}
 	return nil
 }
 
 // nextInfo returns a member's current ParticipantInfo with an incremented version. Clients ignore updates with a
 // lower version (PROTOCOL.md 11).
-func (t *membership) nextInfo(m *member) *livekit.ParticipantInfo {
+func (ms *membership) nextInfo(m *member) *livekit.ParticipantInfo {
 	m.version++
 	i := m.view().info(m.pubs)
 	i.Version = m.version
-	if m == t.me {
-		i.Tracks = t.up.trackInfos()
-		if t.waiting {
+	if m == ms.me {
+		i.Tracks = ms.up.trackInfos()
+		if ms.waiting {
 			i.Permission = &livekit.ParticipantPermission{}
 		}
 	}
@@ -183,8 +183,8 @@ func (p participantView) info(pubs []bridge.Publication) *livekit.ParticipantInf
 }
 
 // disconnectedInfo returns the ParticipantInfo of a member that has left.
-func (t *membership) disconnectedInfo(m *member, why bridge.Reason) *livekit.ParticipantInfo {
-	i := t.nextInfo(m)
+func (ms *membership) disconnectedInfo(m *member, why bridge.Reason) *livekit.ParticipantInfo {
+	i := ms.nextInfo(m)
 	i.State, i.Tracks, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, nil, disconnectReason(why)
 	return i
 }

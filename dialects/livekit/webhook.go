@@ -67,9 +67,9 @@ func (k Key) sign(h http.Header, body []byte) error {
 
 // webhookSigner signs with the current secret of a key. If a reload has removed the key, the initial secret stays
 // in use, because the receivers change only with a restart.
-func (r *keyring) webhookSigner(initial Key) func(http.Header, []byte) error {
+func (kr *keyring) webhookSigner(initial Key) func(http.Header, []byte) error {
 	return func(h http.Header, body []byte) error {
-		if k, ok := r.find(initial.Key); ok {
+		if k, ok := kr.find(initial.Key); ok {
 			return k.sign(h, body)
 		}
 		return initial.sign(h, body)

@@ -29,20 +29,20 @@ const whipOff = "WHIP is disabled on this server: set whip.enabled"
 const attrWHIP = "livekit/whip"
 
 // registerWHIP registers the WHIP endpoints, the URLs of their sessions, and the Ingress service.
-func (d *server) registerWHIP(mux dialects.Mux) {
+func (srv *server) registerWHIP(mux dialects.Mux) {
 	for path, admit := range map[string]func(*http.Request) (dialects.WHIPSession, error){
-		tokenWHIPPath: d.admitToken, ingressWHIPPath: d.admitIngress,
+		tokenWHIPPath: srv.admitToken, ingressWHIPPath: srv.admitIngress,
 	} {
 		h := withCORS(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, whipOff, http.StatusNotImplemented) })
-		if d.env.WHIP != nil {
-			h = d.env.WHIP.Endpoint(admit)
+		if srv.env.WHIP != nil {
+			h = srv.env.WHIP.Endpoint(admit)
 		}
 		mux.Handle("/"+path, h)
 		mux.Handle("/"+path+"/{secret...}", h)
 	}
-	ingress := d.unimplementedHandler(whipOff)
-	if d.env.WHIP != nil {
-		ingress = d.ingressHandler()
+	ingress := srv.unimplementedHandler(whipOff)
+	if srv.env.WHIP != nil {
+		ingress = srv.ingressHandler()
 	}
 	mux.Handle(livekit.IngressPathPrefix, withCORS(ingress))
 }
@@ -54,35 +54,35 @@ func (*Dialect) HasSecretPath(r *http.Request) bool {
 }
 
 // admitToken admits an encoder that has an access token.
-func (d *server) admitToken(r *http.Request) (dialects.WHIPSession, error) {
-	v, err := d.parseConnect(r, false)
+func (srv *server) admitToken(r *http.Request) (dialects.WHIPSession, error) {
+	p, err := srv.parseConnect(r, false)
 	if err != nil {
 		return dialects.WHIPSession{}, err
 	}
-	if !tokenPermission(v.Video).GetCanPublish() { // before the join, which would replace the identity's connection
+	if !tokenPermission(p.Video).GetCanPublish() { // before the join, which would replace the identity's connection
 		return dialects.WHIPSession{}, bridge.Errorf(bridge.Forbidden, "permissions denied: the token lacks canPublish")
 	}
-	s := dialects.WHIPSession{Join: d.whipJoinRequest(v, r), Path: dialects.Base(r) + tokenWHIPPath, Login: v.login()}
-	d.egress.PlanBeforeJoin(r.Context(), v.GetRoomConfiguration().GetEgress(), s.Join.Create)
+	s := dialects.WHIPSession{Join: srv.whipJoinRequest(p, r), Path: dialects.Base(r) + tokenWHIPPath, Login: p.login()}
+	srv.egress.PlanBeforeJoin(r.Context(), p.GetRoomConfiguration().GetEgress(), s.Join.Create)
 	return s, nil
 }
 
 // whipJoinRequest returns the join of an encoder, which can display nothing.
-func (d *server) whipJoinRequest(v connectParams, r *http.Request) bridge.JoinRequest {
-	req := d.joinRequest(v, r)
+func (srv *server) whipJoinRequest(p connectParams, r *http.Request) bridge.JoinRequest {
+	req := srv.joinRequest(p, r)
 	req.Shows, req.Attrs[attrWHIP] = 0, "1"
 	return req
 }
 
 // admitIngress admits an encoder that has the stream key of an ingress, as its bearer token or in the path.
-func (d *server) admitIngress(r *http.Request) (s dialects.WHIPSession, err error) {
+func (srv *server) admitIngress(r *http.Request) (s dialects.WHIPSession, err error) {
 	secret := cmp.Or(bridge.Secret(r.PathValue("secret")), dialects.BearerToken(r))
-	if s.Key, err = d.env.WHIP.VerifyKey(r, secret, func(k persist.StreamKey) bool { return k.Dialect == Name }); err != nil {
+	if s.Key, err = srv.env.WHIP.VerifyKey(r, secret, func(k persist.StreamKey) bool { return k.Dialect == Name }); err != nil {
 		return s, err
 	}
 	info := storedIngress(s.Key)
 	grant := &auth.VideoGrant{RoomJoin: true, CanSubscribe: new(false), CanPublishData: new(false)}
-	s.Join = d.whipJoinRequest(connectParams{room: s.Key.Room, accessToken: accessToken{ClaimGrants: &auth.ClaimGrants{
+	s.Join = srv.whipJoinRequest(connectParams{room: s.Key.Room, accessToken: accessToken{ClaimGrants: &auth.ClaimGrants{
 		Identity: info.GetParticipantIdentity(), Name: info.GetParticipantName(), Metadata: info.GetParticipantMetadata(), Kind: "ingress", Video: grant,
 	}}}, r)
 	s.Join.Shows = bridge.ShowsRecording // the application that owns the ingress receives the room's egress events

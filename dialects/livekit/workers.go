@@ -23,17 +23,17 @@ func (*Dialect) Paths() []string { return []string{joinedAgentPath} }
 func (d *Dialect) AgentCounts() *agents.Counts { return &d.agents }
 
 // workerHandler admits an agent worker.
-func (d *server) workerHandler(w http.ResponseWriter, r *http.Request) {
+func (srv *server) workerHandler(w http.ResponseWriter, r *http.Request) {
 	if !websocket.IsWebSocketUpgrade(r) {
 		w.WriteHeader(http.StatusNotFound)
 		return
 	}
-	p, err := d.authenticate(r.Context(), r)
+	tok, err := srv.authenticate(r.Context(), r)
 	switch {
 	case err != nil:
-	case !p.Video.Agent:
+	case !tok.Video.Agent:
 		err = bridge.Errorf(bridge.Forbidden, "permissions denied: the token lacks the agent grant")
-	case p.Video.RoomJoin || p.Video.Room != "": // a participant can have the agent grant too, but a worker serves all rooms
+	case tok.Video.RoomJoin || tok.Video.Room != "": // a participant can have the agent grant too, but a worker serves all rooms
 		err = bridge.Errorf(bridge.Forbidden, "permissions denied: a worker's token must have neither roomJoin nor a room")
 	}
 	if err != nil {
@@ -41,23 +41,23 @@ func (d *server) workerHandler(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	valid := func() bool {
-		now, _ := d.keys.find(p.key.Key)
-		return now == p.key
+		now, _ := srv.keys.find(tok.key.Key)
+		return now == tok.key
 	}
-	d.agents.ServeWorker(w, r, limits(0), agents.Key{Name: p.key.Key, Secret: p.key.Secret, Valid: valid})
+	srv.agents.ServeWorker(w, r, limits(0), agents.Key{Name: tok.key.Key, Secret: tok.key.Secret, Valid: valid})
 }
 
 // dispatchAtJoin applies the room configuration of the client's token. A failure does not affect the client.
-func (s *connHandler) dispatchAtJoin(ctx context.Context) {
-	at := s.session.At
-	if agents.IsConfigured(at) || s.isAgent() {
+func (h *connHandler) dispatchAtJoin(ctx context.Context) {
+	at := h.session.At
+	if agents.IsConfigured(at) || h.isAgent() {
 		return
 	}
-	if err := s.d.agents.DispatchConfigured(ctx, at.Room.ID, s.GetRoomConfiguration().GetAgents()); err != nil {
-		s.c.Log.Warn("agent dispatch failed", "room", string(at.Room.ID), "err", err)
+	if err := h.server.agents.DispatchConfigured(ctx, at.Room.ID, h.GetRoomConfiguration().GetAgents()); err != nil {
+		h.conn.Log.Warn("agent dispatch failed", "room", string(at.Room.ID), "err", err)
 	}
 }
 
-func (p accessToken) isAgent() bool {
-	return p.Video.Agent || p.GetParticipantKind() == livekit.ParticipantInfo_AGENT
+func (tok accessToken) isAgent() bool {
+	return tok.Video.Agent || tok.GetParticipantKind() == livekit.ParticipantInfo_AGENT
 }

@@ -22,8 +22,8 @@ type Config struct {
 	Dialects func() []Dialect
 	// Rooms returns the rooms that the page lists. If it is nil, the page lists none.
 	Rooms func(context.Context) ([]bridge.Info, error)
-	// Ways returns the address of a room for each dialect.
-	Ways func(r *http.Request, room bridge.RoomID) []Way
+	// JoinMethods returns the address of a room for each dialect.
+	JoinMethods func(r *http.Request, room bridge.RoomID) []JoinMethod
 	// Lookup returns a room that is running or defined.
 	Lookup func(context.Context, bridge.RoomID) (bridge.Info, error)
 	// Link checks the key of an operator's link, and returns NotFound for an invalid one. For a moderator link, it
@@ -47,8 +47,8 @@ type Dialect struct {
 	Creates bool `json:"creates"`
 }
 
-// Way is the address of a room for the clients of one dialect.
-type Way struct {
+// JoinMethod is the address of a room for the clients of one dialect.
+type JoinMethod struct {
 	Dialect string `json:"dialect"`
 	How     string `json:"how"`
 	URL     string `json:"url"`
@@ -191,11 +191,11 @@ func (c Config) card(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, bridge.MessageOf(err), http.StatusBadRequest)
 		return
 	}
-	ways := []Way{}
-	if c.Ways != nil {
-		ways = append(ways, c.Ways(r, room)...)
+	methods := []JoinMethod{}
+	if c.JoinMethods != nil {
+		methods = append(methods, c.JoinMethods(r, room)...)
 	}
-	reply(w, map[string]any{"room": room, "ways": ways})
+	reply(w, map[string]any{"room": room, "ways": methods})
 }
 
 func reply(w http.ResponseWriter, v any) {

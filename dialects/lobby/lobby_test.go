@@ -161,8 +161,8 @@ func TestOnlyDialectsThatThePageSpeaksAreOffered(t *testing.T) {
 }
 
 func TestCard(t *testing.T) {
-	h := page(t, Config{Ways: func(r *http.Request, room bridge.RoomID) []Way {
-		return []Way{{Dialect: "Ahoy!", How: "by path", URL: "ws://" + r.Host + "/ahoy/", Room: string(room)}}
+	h := page(t, Config{JoinMethods: func(r *http.Request, room bridge.RoomID) []JoinMethod {
+		return []JoinMethod{{Dialect: "Ahoy!", How: "by path", URL: "ws://" + r.Host + "/ahoy/", Room: string(room)}}
 	}})
 	if text := body(t, get(t, h, "/lobby/card.json?room=%20team%20")); !strings.Contains(text, `"room":"team"`) || !strings.Contains(text, "ws://example.com/ahoy/") {
 		t.Errorf("%s", text)

@@ -49,17 +49,17 @@ func newBuses(ids dialects.IDs) buses {
 }
 
 // id derives a participant ID on the bus from a session ID that clients know.
-func (h bus) id(session string) bridge.ParticipantID {
-	m := hmac.New(sha256.New, h.key)
-	m.Write([]byte("seat/" + string(h.Room) + "/" + session))
+func (b bus) id(session string) bridge.ParticipantID {
+	m := hmac.New(sha256.New, b.key)
+	m.Write([]byte("seat/" + string(b.Room) + "/" + session))
 	id, _ := bridge.ParticipantIDFrom(m.Sum(nil)[:16])
 	return id
 }
 
 // joinRequest returns the request to join the bus as a hidden participant. The join fails if id is taken. A zero
 // id selects a random one.
-func (h bus) joinRequest(id bridge.ParticipantID) bridge.JoinRequest {
-	req := h.JoinRequest(id)
+func (b bus) joinRequest(id bridge.ParticipantID) bridge.JoinRequest {
+	req := b.JoinRequest(id)
 	req.New = true
 	return req
 }
@@ -124,7 +124,7 @@ func send(ctx context.Context, x *bridge.Session, to bridge.ParticipantID, topic
 // connectionBusHandler handles the events of the connection's participant on the connection bus.
 type connectionBusHandler struct{ *connHandler }
 
-func (s connectionBusHandler) onEvent(ctx context.Context, e bridge.Event) error {
+func (h connectionBusHandler) onEvent(ctx context.Context, e bridge.Event) error {
 	if end, over := e.(bridge.Ended); over && end.Reason == bridge.ByShutdown {
 		return &dialects.Hangup{Code: websocket.CloseGoingAway, Reason: "going away"} // this code makes clients reconnect
 	}
@@ -134,26 +134,26 @@ func (s connectionBusHandler) onEvent(ctx context.Context, e bridge.Event) error
 	}
 	switch d.Topic {
 	case topicEvent:
-		return s.deliverBroadcast(d.Data)
+		return h.deliverBroadcast(d.Data)
 	case topicCreated:
-		return s.onConfCreated(ctx, d.Data)
+		return h.onConfCreated(ctx, d.Data)
 	case topicGone:
-		return s.onConfDestroyed(d.Data)
+		return h.onConfDestroyed(d.Data)
 	case topicWho:
-		return s.replyToUserQuery(ctx, d)
+		return h.replyToUserQuery(ctx, d)
 	case topicAnswer:
-		return s.onBusReply(ctx, d.Data)
+		return h.onBusReply(ctx, d.Data)
 	case topicStop:
 		var q busRequest
 		if json.Unmarshal(d.Data, &q) != nil {
 			return nil
 		}
-		if !s.allowsControl(q.By) {
-			return send(ctx, s.mailbox, d.From, topicAnswer, busReply{N: q.N, Denied: true})
+		if !h.allowsControl(q.By) {
+			return send(ctx, h.mailbox, d.From, topicAnswer, busReply{N: q.N, Denied: true})
 		}
-		data, err := encode(object{"user": s.user})
+		data, err := encode(object{"user": h.user})
 		if err == nil {
-			err = send(ctx, s.mailbox, d.From, topicAnswer, busReply{N: q.N, Data: data})
+			err = send(ctx, h.mailbox, d.From, topicAnswer, busReply{N: q.N, Data: data})
 		}
 		return orHangup(err)
 	}
@@ -168,53 +168,53 @@ func orHangup(err error) error {
 }
 
 // onLost closes the connection, because other connections can no longer reach it.
-func (s connectionBusHandler) onLost(context.Context, error) error {
+func (h connectionBusHandler) onLost(context.Context, error) error {
 	return hangup("server shutting down")
 }
 
 // deliverBroadcast delivers an event that another connection has broadcast.
-func (s *connHandler) deliverBroadcast(data []byte) error {
+func (h *connHandler) deliverBroadcast(data []byte) error {
 	var t busEvent
-	if json.Unmarshal(data, &t) != nil || t.From == s.api {
+	if json.Unmarshal(data, &t) != nil || t.From == h.api {
 		return nil
 	}
-	return s.deliver(t.Topic, t.Body)
+	return h.deliver(t.Topic, t.Body)
 }
 
 // broadcast sends the event in a request to all connections. This client receives it after the response.
-func (s *connHandler) broadcast(ctx context.Context, q *request, t topic) error {
-	body := q.v.raw("body")
-	q.after(func(context.Context) error { return s.deliver(t, body) })
-	return send(ctx, s.mailbox, bridge.ParticipantID{}, topicEvent, busEvent{From: s.api, Topic: t, Body: body})
+func (h *connHandler) broadcast(ctx context.Context, q *request, t topic) error {
+	body := q.values.raw("body")
+	q.after(func(context.Context) error { return h.deliver(t, body) })
+	return send(ctx, h.mailbox, bridge.ParticipantID{}, topicEvent, busEvent{From: h.api, Topic: t, Body: body})
 }
 
 // emit sends a session event to this client and to the event bus.
-func (s *connHandler) emit(ctx context.Context, t topic, body object, room bridge.RoomID) error {
+func (h *connHandler) emit(ctx context.Context, t topic, body object, room bridge.RoomID) error {
 	raw, err := rawOf(body)
 	if err != nil {
 		return err
 	}
-	if err := s.deliver(t, raw); err != nil {
+	if err := h.deliver(t, raw); err != nil {
 		return err
 	}
-	return s.ignoreRefusal(s.publishEvent(ctx, busEvent{From: s.api, Topic: t, Body: raw, Of: s.grant.User, Room: room}))
+	return h.ignoreRefusal(h.publishEvent(ctx, busEvent{From: h.api, Topic: t, Body: raw, Of: h.grant.User, Room: room}))
 }
 
 // publishEvent sends an event to the event bus, unless no other connection is on that bus.
-func (s *connHandler) publishEvent(ctx context.Context, t busEvent) error {
-	h := s.d.buses.events
-	info, err := s.d.env.Host.Lookup(ctx, h.Room)
+func (h *connHandler) publishEvent(ctx context.Context, t busEvent) error {
+	b := h.server.buses.events
+	info, err := h.server.env.Host.Lookup(ctx, b.Room)
 	alone := 0
-	if s.eventFeed != nil {
+	if h.eventFeed != nil {
 		alone = 1
 	}
 	if err != nil || info.Members <= alone {
 		return nil
 	}
-	if s.eventFeed != nil {
-		return send(ctx, s.eventFeed, bridge.ParticipantID{}, topicEvent, t)
+	if h.eventFeed != nil {
+		return send(ctx, h.eventFeed, bridge.ParticipantID{}, topicEvent, t)
 	}
-	x, err := s.d.env.Host.Join(ctx, h.joinRequest(bridge.ParticipantID{}))
+	x, err := h.server.env.Host.Join(ctx, b.joinRequest(bridge.ParticipantID{}))
 	if err != nil {
 		return err
 	}
@@ -225,36 +225,36 @@ func (s *connHandler) publishEvent(ctx context.Context, t busEvent) error {
 // eventBusHandler handles the events of the connection's participant on the event bus.
 type eventBusHandler struct{ *connHandler }
 
-func (s eventBusHandler) onEvent(ctx context.Context, e bridge.Event) error {
+func (h eventBusHandler) onEvent(ctx context.Context, e bridge.Event) error {
 	var t busEvent
 	if d, ok := e.(bridge.Data); ok && d.Topic == topicEvent && json.Unmarshal(d.Data, &t) == nil {
-		return s.deliverForeign(ctx, t)
+		return h.deliverForeign(ctx, t)
 	}
 	return nil
 }
 
-func (s eventBusHandler) onLost(ctx context.Context, _ error) error {
-	s.eventFeed = nil
-	return s.syncEventBus(ctx)
+func (h eventBusHandler) onLost(ctx context.Context, _ error) error {
+	h.eventFeed = nil
+	return h.syncEventBus(ctx)
 }
 
 // syncEventBus joins or leaves the event bus, as the subscriptions require.
-func (s *connHandler) syncEventBus(ctx context.Context) error {
+func (h *connHandler) syncEventBus(ctx context.Context) error {
 	wanted := false
-	for _, sub := range s.subs {
+	for _, sub := range h.subs {
 		wanted = wanted || !sub.auto && sub.Class == mediaClass && (sub.Subclass == sessionClass || sub.Subclass == wildcard)
 	}
 	switch {
-	case wanted && s.eventFeed == nil:
-		h := s.d.buses.events
-		x, err := s.join(ctx, bridge.JoinRequest{Room: h.Room, Create: &h.Spec, Secret: h.Spec.Secrets[bridge.Moderator]}, eventBusHandler{s})
+	case wanted && h.eventFeed == nil:
+		b := h.server.buses.events
+		x, err := h.join(ctx, bridge.JoinRequest{Room: b.Room, Create: &b.Spec, Secret: b.Spec.Secrets[bridge.Moderator]}, eventBusHandler{h})
 		if err != nil {
 			return err
 		}
-		s.eventFeed = x
-	case !wanted && s.eventFeed != nil:
-		s.leave(ctx, s.eventFeed)
-		s.eventFeed = nil
+		h.eventFeed = x
+	case !wanted && h.eventFeed != nil:
+		h.leave(ctx, h.eventFeed)
+		h.eventFeed = nil
 	}
 	return nil
 }

@@ -21,11 +21,11 @@ const attrReads = Name + "/reads"
 const readTime = time.Minute
 
 // isReader reports whether a participant only reads the message log.
-func (p *rosterEntry) isReader() bool {
-	if p.dialect != Name || p.attrs[attrReads] == "" {
+func (e *rosterEntry) isReader() bool {
+	if e.dialect != Name || e.attrs[attrReads] == "" {
 		return false
 	}
-	all := p.sessionMembers()
+	all := e.sessionMembers()
 	return len(all) == 1 && all[0].reader
 }
 
@@ -34,11 +34,11 @@ func (r *roster) inUse() bool { return r.active > 0 }
 
 // joinAsReader returns the membership through which the client uses the message log, and joins if necessary.
 // Instead of joining, it returns nil for a controller and for an empty room.
-func (s *connHandler) joinAsReader(ctx context.Context, room bridge.RoomID) (*membership, error) {
-	if t := s.membershipIn(room); t != nil || s.controls {
-		return t, nil
+func (h *connHandler) joinAsReader(ctx context.Context, room bridge.RoomID) (*membership, error) {
+	if ms := h.membershipIn(room); ms != nil || h.controls {
+		return ms, nil
 	}
-	info, err := s.d.env.Host.Lookup(ctx, room)
+	info, err := h.server.env.Host.Lookup(ctx, room)
 	switch {
 	case err != nil:
 		return nil, err
@@ -47,7 +47,7 @@ func (s *connHandler) joinAsReader(ctx context.Context, room bridge.RoomID) (*me
 	case info.Members == 0:
 		return nil, nil
 	}
-	t, err := s.joinVisible(ctx, room, map[string]string{attrReads: "1"}, false)
+	t, err := h.joinVisible(ctx, room, map[string]string{attrReads: "1"}, false)
 	if err != nil {
 		return nil, err
 	}
@@ -60,15 +60,15 @@ func (s *connHandler) joinAsReader(ctx context.Context, room bridge.RoomID) (*me
 }
 
 // extendReading keeps a reader in the room for another readTime.
-func (t *membership) extendReading() {
-	if t.cancelReadTimer != nil {
-		t.cancelReadTimer()
+func (ms *membership) extendReading() {
+	if ms.cancelReadTimer != nil {
+		ms.cancelReadTimer()
 	}
-	t.cancelReadTimer = t.s.c.After(readTime, func(ctx context.Context) error {
-		t.cancelReadTimer = nil
-		if w := t.s.watches[t.room]; w == nil || !w.wantsMessages() {
-			t.reads = false
-			t.leaveIfUnused(ctx)
+	ms.cancelReadTimer = ms.handler.conn.After(readTime, func(ctx context.Context) error {
+		ms.cancelReadTimer = nil
+		if w := ms.handler.watches[ms.room]; w == nil || !w.wantsMessages() {
+			ms.reads = false
+			ms.leaveIfUnused(ctx)
 		}
 		return nil
 	})
@@ -88,51 +88,51 @@ func (w *watch) mayRead() bool { return w.controls || w.inRoom(w.room) || !w.ros
 // syncReader joins as a reader while the client reads, and leaves afterwards. A client that the room refuses gets
 // no messages.
 func (w *watch) syncReader(ctx context.Context) {
-	t := w.membershipIn(w.room)
-	if _, barred := w.barred[w.room]; t != nil && !t.reads || w.controls || w.refused || barred {
+	ms := w.membershipIn(w.room)
+	if _, barred := w.barred[w.room]; ms != nil && !ms.reads || w.controls || w.refused || barred {
 		return
 	}
 	reads := w.wantsMessages() && w.roster.inUse()
 	switch {
-	case reads && t == nil:
+	case reads && ms == nil:
 		if _, err := w.joinAsReader(ctx, w.room); err != nil {
 			w.log.Debug("could not join the room to read its message log", "room", string(w.room), "err", err)
 			w.refused = true
-			w.c.After(readTime, func(context.Context) error {
+			w.conn.After(readTime, func(context.Context) error {
 				w.refused = false
 				return nil
 			})
 		}
-	case !reads && t != nil && (t.cancelReadTimer == nil || !w.roster.inUse()):
-		t.reads = false
-		t.leaveIfUnused(ctx)
+	case !reads && ms != nil && (ms.cancelReadTimer == nil || !w.roster.inUse()):
+		ms.reads = false
+		ms.leaveIfUnused(ctx)
 	}
 }
 
 // bar records that a moderator has removed the user from a room.
-func (s *connHandler) bar(room bridge.Info) {
-	if len(s.barred) >= maxCached {
-		clear(s.barred)
+func (h *connHandler) bar(room bridge.Info) {
+	if len(h.barred) >= maxCached {
+		clear(h.barred)
 	}
-	s.barred[room.ID] = room.Created
+	h.barred[room.ID] = room.Created
 }
 
 // isBarred reports whether a moderator has removed the user from this room. A later room of the
 // same name does not count.
-func (s *connHandler) isBarred(ctx context.Context, room bridge.RoomID) bool {
-	since, barred := s.barred[room]
+func (h *connHandler) isBarred(ctx context.Context, room bridge.RoomID) bool {
+	since, barred := h.barred[room]
 	if !barred {
 		return false
 	}
-	info, err := s.d.env.Host.Lookup(ctx, room)
+	info, err := h.server.env.Host.Lookup(ctx, room)
 	return err == nil && since.Equal(info.Created)
 }
 
 // stopIfKicked stops the watch if p, whom a moderator has removed, is this client's user. The watch stays off
 // until the user joins again or the room is recreated.
 func (w *watch) stopIfKicked(ctx context.Context, p bridge.Participant) bool {
-	others := slices.ContainsFunc(w.memberships, func(t *membership) bool {
-		return t.room == w.room && !t.waiting && t.session.At.Self.ID != p.ID
+	others := slices.ContainsFunc(w.memberships, func(ms *membership) bool {
+		return ms.room == w.room && !ms.waiting && ms.session.At.Self.ID != p.ID
 	})
 	if p.User == "" || p.User != w.grant.User || others || w.controls {
 		return false

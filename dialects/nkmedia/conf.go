@@ -122,71 +122,71 @@ func roomNamed(v values, name string) (bridge.RoomID, error) {
 }
 
 // createConf handles conf/create (PROTOCOL.md 6.1).
-func (s *connHandler) createConf(ctx context.Context, q *request) (any, error) {
+func (h *connHandler) createConf(ctx context.Context, q *request) (any, error) {
 	room := bridge.RoomID("conf-" + newID())
-	if q.v.has("conf_id") {
+	if q.values.has("conf_id") {
 		var err error
-		if room, err = roomNamed(q.v, "conf_id"); err != nil {
+		if room, err = roomNamed(q.values, "conf_id"); err != nil {
 			return nil, err
 		}
 	}
-	if err := s.createRoom(ctx, room, q.v, ""); err != nil {
+	if err := h.createRoom(ctx, room, q.values, ""); err != nil {
 		return nil, err
 	}
-	q.after(func(ctx context.Context) error { return s.announceConf(ctx, room, q.v, "") })
+	q.after(func(ctx context.Context) error { return h.announceConf(ctx, room, q.values, "") })
 	return q.addConfID(string(room), object{}), nil
 }
 
 // conference returns the settings that a command requests, with defaults.
-func (s *connHandler) conference(v values, prefix string) conference {
+func (h *connHandler) conference(v values, prefix string) conference {
 	class := sfu
 	if v.text("class") == mcu || v.text("type") == mcu {
 		class = mcu
 	}
 	return conference{
 		class: class, backend: cmp.Or(v.text("backend"), defaultBackend(class)), audio: cmp.Or(v.text(prefix+"audio_codec"), "opus"),
-		video: cmp.Or(v.text(prefix+"video_codec"), "vp8"), bitrate: cmp.Or(v.number(prefix+"bitrate"), s.d.cfg.Room.MaxBitrate),
+		video: cmp.Or(v.text(prefix+"video_codec"), "vp8"), bitrate: cmp.Or(v.number(prefix+"bitrate"), h.server.cfg.Room.MaxBitrate),
 	}
 }
 
 // createRoom creates the room of a conference. It returns Exists if the room already exists.
-func (s *connHandler) createRoom(ctx context.Context, room bridge.RoomID, v values, prefix string) error {
-	if most := s.d.cfg.Limits.Conferences; !s.allowPerMinute(&s.made, most) {
-		return s.limitExceeded("conferences", most)
+func (h *connHandler) createRoom(ctx context.Context, room bridge.RoomID, v values, prefix string) error {
+	if most := h.server.cfg.Limits.Conferences; !h.allowPerMinute(&h.made, most) {
+		return h.limitExceeded("conferences", most)
 	}
-	c := s.conference(v, prefix)
+	c := h.conference(v, prefix)
 	if c.backend == freeSWITCH && c.class != mcu || codecNames[c.audio] == "" {
 		return refuse(notImplemented)
 	}
-	idle, creator := s.d.cfg.Room.Idle, bridge.Creator{User: s.grant.User, Remote: s.c.Remote}
-	if s.controls {
+	idle, creator := h.server.cfg.Room.Idle, bridge.Creator{User: h.grant.User, Remote: h.conn.Remote}
+	if h.controls {
 		creator = bridge.Creator{} // exempt from the quota: an application creates rooms for many users
 	}
-	err := s.d.env.Host.Create(ctx, bridge.Spec{
-		ID: room, NeverJoined: idle, EmptyTimeout: idle, Creator: creator, Users: !s.d.cfg.Room.Open && !s.d.env.Dev,
+	err := h.server.env.Host.Create(ctx, bridge.Spec{
+		ID: room, NeverJoined: idle, EmptyTimeout: idle, Creator: creator, Users: !h.server.cfg.Room.Open && !h.server.env.Dev,
 		Attrs:    c.attrs(),
-		Settings: bridge.Settings{MaxBitrate: c.bitrate, KeepChat: s.d.cfg.Room.KeepLog},
+		Settings: bridge.Settings{MaxBitrate: c.bitrate, KeepChat: h.server.cfg.Room.KeepLog},
 	})
-	s.d.rooms.Renew()
+	h.server.rooms.Renew()
 	return remapError(err, map[bridge.Code]int{bridge.Unavailable: noMediaServer})
 }
 
 // announceConf notifies all connections of a new conference and its settings.
-func (s *connHandler) announceConf(ctx context.Context, room bridge.RoomID, v values, prefix string) error {
-	body, err := rawOf(s.conference(v, prefix).created())
+func (h *connHandler) announceConf(ctx context.Context, room bridge.RoomID, v values, prefix string) error {
+	body, err := rawOf(h.conference(v, prefix).created())
 	if err != nil {
 		return err
 	}
-	return send(ctx, s.mailbox, bridge.ParticipantID{}, topicCreated, confNotice{room, body})
+	return send(ctx, h.mailbox, bridge.ParticipantID{}, topicCreated, confNotice{room, body})
 }
 
 // destroyConf handles conf/destroy. The room's permissions apply (PROTOCOL.md 10.8).
-func (s *connHandler) destroyConf(ctx context.Context, q *request) (any, error) {
-	room, err := s.requestedRoom(q)
+func (h *connHandler) destroyConf(ctx context.Context, q *request) (any, error) {
+	room, err := h.requestedRoom(q)
 	if err != nil {
 		return nil, err
 	}
-	if s.grant.Role != bridge.NoRole && s.grant.Role < bridge.Moderator {
+	if h.grant.Role != bridge.NoRole && h.grant.Role < bridge.Moderator {
 		return nil, refuse(unauthorized)
 	}
 	q.after(func(ctx context.Context) error {
@@ -194,30 +194,30 @@ func (s *connHandler) destroyConf(ctx context.Context, q *request) (any, error) 
 		if err != nil {
 			return err
 		}
-		return send(ctx, s.mailbox, bridge.ParticipantID{}, topicGone, confNotice{room, body})
+		return send(ctx, h.mailbox, bridge.ParticipantID{}, topicGone, confNotice{room, body})
 	})
 	destroy := func(x *bridge.Session) error {
 		if !x.At.Self.Can.Has(bridge.Managing) {
 			return refuse(unauthorized)
 		}
-		end := bridge.PutDoc{Key: docEnd, Value: []byte(s.api), IfVersion: bridge.AnyVersion}
+		end := bridge.PutDoc{Key: docEnd, Value: []byte(h.api), IfVersion: bridge.AnyVersion}
 		if err := x.Do(ctx, end); err != nil {
 			return err
 		}
-		defer s.d.rooms.Renew()
+		defer h.server.rooms.Renew()
 		return x.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd})
 	}
-	if t := s.membershipIn(room); t != nil && t.isMoved() { // a hidden participant would close only the breakout group
-		return nil, t.session.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd})
+	if ms := h.membershipIn(room); ms != nil && ms.isMoved() { // a hidden participant would close only the breakout group
+		return nil, ms.session.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd})
 	}
-	return nil, s.withHiddenJoin(ctx, room, destroy)
+	return nil, h.withHiddenJoin(ctx, room, destroy)
 }
 
 // requestedRoom returns the room that a request names, and caches the room's password if the request has one.
-func (s *connHandler) requestedRoom(q *request) (bridge.RoomID, error) {
-	room, err := roomNamed(q.v, "conf_id")
-	if err == nil && q.v.has("password") {
-		s.cachePassword(room, q.v.text("password"))
+func (h *connHandler) requestedRoom(q *request) (bridge.RoomID, error) {
+	room, err := roomNamed(q.values, "conf_id")
+	if err == nil && q.values.has("password") {
+		h.cachePassword(room, q.values.text("password"))
 	}
 	return room, err
 }
@@ -225,26 +225,26 @@ func (s *connHandler) requestedRoom(q *request) (bridge.RoomID, error) {
 // maxSecrets is the maximum number of room passwords that a connection caches.
 const maxSecrets = 4096
 
-func (s *connHandler) cachePassword(room bridge.RoomID, secret string) {
-	if len(s.secrets) >= maxSecrets {
-		clear(s.secrets)
+func (h *connHandler) cachePassword(room bridge.RoomID, secret string) {
+	if len(h.secrets) >= maxSecrets {
+		clear(h.secrets)
 	}
-	s.secrets[room] = bridge.Secret(secret)
+	h.secrets[room] = bridge.Secret(secret)
 }
 
 // recordWrongPassword evicts the cached password if err is WrongSecret, and reports the failure to the login rate
 // limiter. It returns err.
-func (s *connHandler) recordWrongPassword(room bridge.RoomID, err error) error {
+func (h *connHandler) recordWrongPassword(room bridge.RoomID, err error) error {
 	if bridge.CodeOf(err) == bridge.WrongSecret {
-		delete(s.secrets, room)
-		s.d.env.Gate.Failed(bridge.Credentials{Dialect: Name, Remote: s.c.Remote, Room: room, User: s.user})
+		delete(h.secrets, room)
+		h.server.env.Gate.Failed(bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, Room: room, User: h.user})
 	}
 	return err
 }
 
 // listConfs handles conf/get_list.
-func (s *connHandler) listConfs(ctx context.Context, q *request) (any, error) {
-	infos, err := s.d.rooms.List(ctx)
+func (h *connHandler) listConfs(ctx context.Context, q *request) (any, error) {
+	infos, err := h.server.rooms.List(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -258,17 +258,17 @@ func (s *connHandler) listConfs(ctx context.Context, q *request) (any, error) {
 }
 
 // confInfo handles conf/get_info, and room/info of other protocol versions (PROTOCOL.md 14).
-func (s *connHandler) confInfo(ctx context.Context, q *request) (any, error) {
-	room, err := s.requestedRoom(q)
+func (h *connHandler) confInfo(ctx context.Context, q *request) (any, error) {
+	room, err := h.requestedRoom(q)
 	if err != nil {
 		return nil, err
 	}
 	var data object
-	err = s.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
+	err = h.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
 		data = confOf(x.At.Room).created()
 		members, publishers, listeners := map[string]memberDoc{}, object{}, object{}
-		for _, m := range s.listMembers(room, newRoster(x.At)) {
-			s.cacheRoom(m.id, room)
+		for _, m := range h.listMembers(room, newRoster(x.At)) {
+			h.cacheRoom(m.id, room)
 			members[m.id] = m.doc()
 			if m.role == publisher {
 				publishers[m.id] = object{"user": m.user}
@@ -292,33 +292,33 @@ func (s *connHandler) confInfo(ctx context.Context, q *request) (any, error) {
 // joinHidden joins a room as a hidden participant whose events go to p. If p is nil, the caller must leave
 // immediately. The participant has the user's own access and permissions, so it reveals nothing that a password, a
 // ban or a waiting room protects.
-func (s *connHandler) joinHidden(ctx context.Context, room bridge.RoomID, p eventHandler) (*bridge.Session, error) {
-	if p != nil && s.isBarred(ctx, room) {
+func (h *connHandler) joinHidden(ctx context.Context, room bridge.RoomID, p eventHandler) (*bridge.Session, error) {
+	if p != nil && h.isBarred(ctx, room) {
 		return nil, refuse(unauthorized)
 	}
-	t := s.membershipIn(room)
+	ms := h.membershipIn(room)
 	req := bridge.JoinRequest{
-		Room: s.actualRoom(room), Kind: bridge.Service, User: s.grant.User, Name: s.user, Secret: s.secrets[room], Dialect: Name, Remote: s.c.Remote,
+		Room: h.actualRoom(room), Kind: bridge.Service, User: h.grant.User, Name: h.user, Secret: h.secrets[room], Dialect: Name, Remote: h.conn.Remote,
 	}
-	if t != nil { // an explicit role bypasses all admission checks, so only a client in the room gets one
-		req.AtMost, req.Add, req.Without = t.self.Role, t.self.Can, ^t.self.Can
+	if ms != nil { // an explicit role bypasses all admission checks, so only a client in the room gets one
+		req.AtMost, req.Add, req.Without = ms.self.Role, ms.self.Can, ^ms.self.Can
 	}
 	var x *bridge.Session
 	var err error
 	if p != nil {
-		x, err = s.join(ctx, req, p)
+		x, err = h.join(ctx, req, p)
 	} else {
-		x, err = s.d.env.Host.Join(ctx, req)
+		x, err = h.server.env.Host.Join(ctx, req)
 	}
 	if err == nil && req.Room != room {
-		x.At.Room.ID, x.At.Room.Title, x.At.Room.Created = room, t.session.At.Room.Title, t.session.At.Room.Created
+		x.At.Room.ID, x.At.Room.Title, x.At.Room.Created = room, ms.session.At.Room.Title, ms.session.At.Room.Created
 	}
-	return x, s.recordWrongPassword(room, err)
+	return x, h.recordWrongPassword(room, err)
 }
 
 // withHiddenJoin calls f with a temporary hidden participant in a room.
-func (s *connHandler) withHiddenJoin(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
-	x, err := s.joinHidden(ctx, room, nil)
+func (h *connHandler) withHiddenJoin(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
+	x, err := h.joinHidden(ctx, room, nil)
 	if err != nil {
 		return err
 	}

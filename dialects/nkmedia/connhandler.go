@@ -24,9 +24,9 @@ const (
 
 // connHandler handles one NkMEDIA connection.
 type connHandler struct {
-	d   *server
-	c   *dialects.Conn
-	log *slog.Logger
+	server *server
+	conn   *dialects.Conn
+	log    *slog.Logger
 
 	user     string       // empty until the login
 	api      string       // the API session ID
@@ -68,9 +68,9 @@ type eventHandler interface {
 	onLost(ctx context.Context, err error) error
 }
 
-func newConnHandler(d *server) *connHandler {
+func newConnHandler(srv *server) *connHandler {
 	return &connHandler{
-		d: d, media: map[string]*mediaSession{}, watches: map[bridge.RoomID]*watch{},
+		server: srv, media: map[string]*mediaSession{}, watches: map[bridge.RoomID]*watch{},
 		secrets: map[bridge.RoomID]bridge.Secret{}, memberRooms: map[string]bridge.RoomID{}, past: map[string]bool{}, missed: map[bridge.RoomID]bool{},
 		pendingMessages: map[bridge.MessageID]*request{}, handlers: map[*bridge.Session]eventHandler{},
 		busCalls: map[uint64]*busCall{}, pending: pendingRequests{open: map[int]*pendingRequest{}}, exceeds: map[string]bool{}, entries: map[bridge.RoomID]bool{}, barred: map[bridge.RoomID]time.Time{},
@@ -79,10 +79,10 @@ func newConnHandler(d *server) *connHandler {
 }
 
 // Open implements dialects.ConnHandler. A client that does not log in within idleTimeout is disconnected.
-func (s *connHandler) Open(_ context.Context, c *dialects.Conn) error {
-	s.c, s.log = c, c.Log
+func (h *connHandler) Open(_ context.Context, c *dialects.Conn) error {
+	h.conn, h.log = c, c.Log
 	c.After(idleTimeout, func(context.Context) error {
-		if s.user == "" {
+		if h.user == "" {
 			return hangup("login timeout")
 		}
 		return nil
@@ -96,8 +96,8 @@ func hangup(why string) error {
 }
 
 // Frame implements dialects.ConnHandler.
-func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
-	defer func() { s.pending.spoke = time.Now() }()
+func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
+	defer func() { h.pending.spoke = time.Now() }()
 	m, err := decode(f.Data)
 	if err != nil {
 		c.Refused()
@@ -105,20 +105,20 @@ func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 	}
 	switch m.kind {
 	case isResponse:
-		s.onResponse(m.number())
+		h.onResponse(m.number())
 		return nil
 	case isAck:
-		s.onAck(m.number())
+		h.onAck(m.number())
 		return nil
 	}
-	q := &request{s: s, tid: m.tid, class: m.class, subclass: m.subclass, cmd: m.cmd}
+	q := &request{handler: h, tid: m.tid, class: m.class, subclass: m.subclass, cmd: m.cmd}
 	if q.path() == core+"/user/login" {
-		return s.login(ctx, q, m.data)
+		return h.login(ctx, q, m.data)
 	}
-	if s.user == "" {
+	if h.user == "" {
 		return q.respond(ctx, nil, refuse(notAuthenticated))
 	}
-	return s.dispatch(ctx, q, m.data)
+	return h.dispatch(ctx, q, m.data)
 }
 
 // aliases maps the command names of other protocol versions to the names used here (PROTOCOL.md 14).
@@ -131,7 +131,7 @@ var aliases = map[string]string{
 }
 
 // dispatch parses a request and runs its command.
-func (s *connHandler) dispatch(ctx context.Context, q *request, data json.RawMessage) error {
+func (h *connHandler) dispatch(ctx context.Context, q *request, data json.RawMessage) error {
 	if q.class == mediaClass && q.subclass == roomClass {
 		q.subclass, q.room = confClass, true
 	}
@@ -141,10 +141,10 @@ func (s *connHandler) dispatch(ctx context.Context, q *request, data json.RawMes
 	}
 	c, err := findCommand(q)
 	if err == nil {
-		q.v, q.room, err = parse(data, c.fields, q.room)
+		q.values, q.room, err = parse(data, c.fields, q.room)
 	}
 	if err != nil {
-		s.c.Refused()
+		h.conn.Refused()
 		return q.respond(ctx, nil, err)
 	}
 	return q.run(ctx, c.run)
@@ -158,7 +158,7 @@ func findCommand(q *request) (command, error) {
 	if unimplemented(q) {
 		return command{}, refuse(notImplemented)
 	}
-	c, ok := q.s.d.commands[q.path()]
+	c, ok := q.handler.server.commands[q.path()]
 	if !ok {
 		return command{}, refuse(unknownCommand, q.named)
 	}
@@ -172,7 +172,7 @@ func unimplemented(q *request) bool {
 	case "media/call":
 		return strings.Contains(" create ringing accepted rejected hangup set_candidate set_candidate_end get_info get_list ", " "+q.cmd+" ")
 	case "media/session":
-		return q.cmd == "recorder_action" && q.s.d.env.Recorder == nil || q.cmd == "player_action"
+		return q.cmd == "recorder_action" && q.handler.server.env.Recorder == nil || q.cmd == "player_action"
 	case "core/session":
 		return q.cmd == "cmd"
 	}
@@ -186,51 +186,51 @@ type command struct {
 }
 
 // Event implements dialects.ConnHandler.
-func (s *connHandler) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session, e bridge.Event) error {
-	if p := s.handlers[x]; p != nil {
-		return s.ignoreRefusal(p.onEvent(ctx, e))
+func (h *connHandler) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session, e bridge.Event) error {
+	if p := h.handlers[x]; p != nil {
+		return h.ignoreRefusal(p.onEvent(ctx, e))
 	}
 	return nil
 }
 
 // Lost implements dialects.ConnHandler.
-func (s *connHandler) Lost(ctx context.Context, _ *dialects.Conn, x *bridge.Session, err error) error {
-	p := s.handlers[x]
-	delete(s.handlers, x)
+func (h *connHandler) Lost(ctx context.Context, _ *dialects.Conn, x *bridge.Session, err error) error {
+	p := h.handlers[x]
+	delete(h.handlers, x)
 	if bridge.CodeOf(err) == bridge.Lagged {
 		return hangup("too slow")
 	}
 	if p == nil {
 		return nil
 	}
-	return s.ignoreRefusal(p.onLost(ctx, err))
+	return h.ignoreRefusal(p.onLost(ctx, err))
 }
 
 // ignoreRefusal logs and drops a fault or a bridge error that no request waits for. Any other error is returned,
 // and ends the connection.
-func (s *connHandler) ignoreRefusal(err error) error {
+func (h *connHandler) ignoreRefusal(err error) error {
 	if _, ours := faultOf(err); ours {
-		s.log.Debug("room operation failed outside a request", "err", err)
+		h.log.Debug("room operation failed outside a request", "err", err)
 		return nil
 	}
 	return err
 }
 
 // Close implements dialects.ConnHandler. The client's sessions end with the connection (PROTOCOL.md 2).
-func (s *connHandler) Close(ctx context.Context, _ *dialects.Conn, _ error) {
-	for _, m := range s.media {
+func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, _ error) {
+	for _, m := range h.media {
 		m.abandon(ctx)
 	}
 }
 
 // join joins a room and routes its events to p.
-func (s *connHandler) join(ctx context.Context, req bridge.JoinRequest, p eventHandler) (*bridge.Session, error) {
+func (h *connHandler) join(ctx context.Context, req bridge.JoinRequest, p eventHandler) (*bridge.Session, error) {
 	req.Dialect = Name
-	x, err := s.c.Join(ctx, req)
+	x, err := h.conn.Join(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	s.handlers[x] = p
+	h.handlers[x] = p
 	return x, nil
 }
 
@@ -240,22 +240,22 @@ func dropSnapshot(x *bridge.Session) {
 }
 
 // leave leaves a room. It does nothing if x is nil.
-func (s *connHandler) leave(ctx context.Context, x *bridge.Session) {
+func (h *connHandler) leave(ctx context.Context, x *bridge.Session) {
 	if x == nil {
 		return
 	}
-	delete(s.handlers, x)
-	if err := s.c.Leave(ctx, x, bridge.ByWish); err != nil {
-		s.log.Warn("could not leave room", "err", err)
+	delete(h.handlers, x)
+	if err := h.conn.Leave(ctx, x, bridge.ByWish); err != nil {
+		h.log.Warn("could not leave room", "err", err)
 	}
 }
 
-func (s *connHandler) write(v any) error {
+func (h *connHandler) write(v any) error {
 	b, err := encode(v)
 	if err != nil {
 		return err
 	}
-	return s.c.Write(b)
+	return h.conn.Write(b)
 }
 
 // Response timeouts and acknowledgement intervals (PROTOCOL.md 3.3, 13).

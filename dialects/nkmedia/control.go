@@ -16,15 +16,15 @@ type requester struct {
 	Controls bool          `json:",omitempty"`
 }
 
-func (s *connHandler) requester() requester { return requester{s.grant.User, s.controls} }
+func (h *connHandler) requester() requester { return requester{h.grant.User, h.controls} }
 
 // mayControl reports whether the requester may control the connections and sessions of owner.
-func (a requester) mayControl(owner bridge.UserID) bool {
-	return a.Controls || a.User != "" && a.User == owner
+func (r requester) mayControl(owner bridge.UserID) bool {
+	return r.Controls || r.User != "" && r.User == owner
 }
 
 // allowsControl reports whether a requester may control this connection and its sessions.
-func (s *connHandler) allowsControl(by requester) bool { return by.mayControl(s.grant.User) }
+func (h *connHandler) allowsControl(by requester) bool { return by.mayControl(h.grant.User) }
 
 // isController reports whether Controllers includes a user.
 func (c Config) isController(user string) bool {
@@ -33,34 +33,34 @@ func (c Config) isController(user string) bool {
 
 // deliverForeign delivers an event of another connection's session. A client that does not control the session
 // only gets events from rooms that it may join, and never an SDP, which contains the ICE credentials.
-func (s *connHandler) deliverForeign(ctx context.Context, t busEvent) error {
-	if t.From == s.api {
+func (h *connHandler) deliverForeign(ctx context.Context, t busEvent) error {
+	if t.From == h.api {
 		return nil
 	}
-	if !s.requester().mayControl(t.Of) && (t.Topic.Type == "answer" || !s.mayEnter(ctx, t.Room)) {
+	if !h.requester().mayControl(t.Of) && (t.Topic.Type == "answer" || !h.mayEnter(ctx, t.Room)) {
 		return nil
 	}
-	return s.deliver(t.Topic, t.Body)
+	return h.deliver(t.Topic, t.Body)
 }
 
 // entryTime is how long the result of mayEnter is cached.
 const entryTime = 5 * time.Second
 
 // mayEnter reports whether the client is in a room, or would be admitted and has not been kicked.
-func (s *connHandler) mayEnter(ctx context.Context, room bridge.RoomID) bool {
-	if room == "" || s.inRoom(room) || s.watches[room] != nil {
+func (h *connHandler) mayEnter(ctx context.Context, room bridge.RoomID) bool {
+	if room == "" || h.inRoom(room) || h.watches[room] != nil {
 		return room != ""
 	}
-	open, known := s.entries[room]
+	open, known := h.entries[room]
 	if !known {
-		if len(s.entries) == 0 {
-			s.c.After(entryTime, func(context.Context) error {
-				clear(s.entries)
+		if len(h.entries) == 0 {
+			h.conn.After(entryTime, func(context.Context) error {
+				clear(h.entries)
 				return nil
 			})
 		}
-		open = !s.isBarred(ctx, room) && s.withHiddenJoin(ctx, room, func(*bridge.Session) error { return nil }) == nil
-		s.entries[room] = open
+		open = !h.isBarred(ctx, room) && h.withHiddenJoin(ctx, room, func(*bridge.Session) error { return nil }) == nil
+		h.entries[room] = open
 	}
 	return open
 }

@@ -66,34 +66,34 @@ func topicOf(v values) topic {
 }
 
 // subscribe handles event/subscribe. The object need not exist yet.
-func (s *connHandler) subscribe(ctx context.Context, q *request) (any, error) {
-	t := topicOf(q.v)
-	if most := s.d.cfg.Limits.Subscriptions; s.subs.countExplicit() >= most && s.subs.find(t) < 0 {
-		return nil, s.limitExceeded("subscriptions", most)
+func (h *connHandler) subscribe(ctx context.Context, q *request) (any, error) {
+	t := topicOf(q.values)
+	if most := h.server.cfg.Limits.Subscriptions; h.subs.countExplicit() >= most && h.subs.find(t) < 0 {
+		return nil, h.limitExceeded("subscriptions", most)
 	}
-	isNew := s.subs.find(t) < 0
-	s.subs.add(subscription{topic: t, body: q.v.raw("body")})
-	err := s.syncEventBus(ctx)
+	isNew := h.subs.find(t) < 0
+	h.subs.add(subscription{topic: t, body: q.values.raw("body")})
+	err := h.syncEventBus(ctx)
 	if err == nil {
-		err = s.watchFor(ctx, t)
+		err = h.watchFor(ctx, t)
 	}
 	if err != nil && isNew {
-		s.subs.remove(t)
+		h.subs.remove(t)
 	}
 	return nil, err
 }
 
 // unsubscribe handles event/unsubscribe.
-func (s *connHandler) unsubscribe(ctx context.Context, q *request) (any, error) {
-	s.subs.remove(topicOf(q.v))
-	s.unwatch(ctx)
-	return nil, s.syncEventBus(ctx)
+func (h *connHandler) unsubscribe(ctx context.Context, q *request) (any, error) {
+	h.subs.remove(topicOf(q.values))
+	h.unwatch(ctx)
+	return nil, h.syncEventBus(ctx)
 }
 
 // getSubscriptions handles event/get_subscriptions (PROTOCOL.md 5.5).
-func (s *connHandler) getSubscriptions(context.Context, *request) (any, error) {
-	all := make([]object, 0, len(s.subs))
-	for _, sub := range s.subs {
+func (h *connHandler) getSubscriptions(context.Context, *request) (any, error) {
+	all := make([]object, 0, len(h.subs))
+	for _, sub := range h.subs {
 		all = append(all, object{
 			"class": sub.Class, "subclass": sub.Subclass, "type": sub.Type, "obj_id": sub.Obj, "service": Name,
 		})
@@ -103,38 +103,38 @@ func (s *connHandler) getSubscriptions(context.Context, *request) (any, error) {
 
 // sendEvent handles event/send. The server's own classes are refused, or clients could forge its
 // events.
-func (s *connHandler) sendEvent(ctx context.Context, q *request) (any, error) {
-	t := topicOf(q.v)
+func (h *connHandler) sendEvent(ctx context.Context, q *request) (any, error) {
+	t := topicOf(q.values)
 	if t.Class == core || t.Class == mediaClass {
 		return nil, refuse(unauthorized)
 	}
-	return nil, s.broadcast(ctx, q, t)
+	return nil, h.broadcast(ctx, q, t)
 }
 
 // userEvent handles user/send_event, which sends an event to every connection of a user.
-func (s *connHandler) userEvent(ctx context.Context, q *request) (any, error) {
-	return s.sendDirectEvent(ctx, q, "user_event", q.v.text("user"))
+func (h *connHandler) userEvent(ctx context.Context, q *request) (any, error) {
+	return h.sendDirectEvent(ctx, q, "user_event", q.values.text("user"))
 }
 
 // sessionEvent handles session/send_event, which sends an event to one connection.
-func (s *connHandler) sessionEvent(ctx context.Context, q *request) (any, error) {
-	return s.sendDirectEvent(ctx, q, "session_event", q.v.text("session_id"))
+func (h *connHandler) sessionEvent(ctx context.Context, q *request) (any, error) {
+	return h.sendDirectEvent(ctx, q, "session_event", q.values.text("session_id"))
 }
 
-func (s *connHandler) sendDirectEvent(ctx context.Context, q *request, subclass, obj string) (any, error) {
-	t := topic{core, subclass, cmp.Or(q.v.text("type"), wildcard), obj}
-	return nil, s.broadcast(ctx, q, t)
+func (h *connHandler) sendDirectEvent(ctx context.Context, q *request, subclass, obj string) (any, error) {
+	t := topic{core, subclass, cmp.Or(q.values.text("type"), wildcard), obj}
+	return nil, h.broadcast(ctx, q, t)
 }
 
 // stopSession handles session/stop, which closes the connection with the given API session ID.
-func (s *connHandler) stopSession(ctx context.Context, q *request) (any, error) {
-	id := q.v.text("session_id")
-	if id == s.api {
+func (h *connHandler) stopSession(ctx context.Context, q *request) (any, error) {
+	id := q.values.text("session_id")
+	if id == h.api {
 		q.after(func(context.Context) error { return hangup("stopped") })
-		return object{"user": s.user}, nil
+		return object{"user": h.user}, nil
 	}
-	err := s.callBus(ctx, s.mailbox, s.d.buses.connections.id(id), topicStop, busRequest{}, func(ctx context.Context, a busReply) error {
-		data, err := a.result()
+	err := h.callBus(ctx, h.mailbox, h.server.buses.connections.id(id), topicStop, busRequest{}, func(ctx context.Context, r busReply) error {
+		data, err := r.result()
 		return q.respond(ctx, data, err)
 	})
 	if err != nil {
@@ -153,11 +153,11 @@ type userQuery struct {
 	all []whoReply
 }
 
-func (r *userQuery) onEvent(_ context.Context, e bridge.Event) error {
+func (q *userQuery) onEvent(_ context.Context, e bridge.Event) error {
 	d, ok := e.(bridge.Data)
-	var h whoReply
-	if ok && d.Topic == topicHere && json.Unmarshal(d.Data, &h) == nil && h.N == r.n {
-		r.all = append(r.all, h)
+	var who whoReply
+	if ok && d.Topic == topicHere && json.Unmarshal(d.Data, &who) == nil && who.N == q.n {
+		q.all = append(q.all, who)
 	}
 	return nil
 }
@@ -165,32 +165,32 @@ func (r *userQuery) onEvent(_ context.Context, e bridge.Event) error {
 func (*userQuery) onLost(context.Context, error) error { return nil }
 
 // replyToUserQuery replies to a topicWho message.
-func (s *connHandler) replyToUserQuery(ctx context.Context, d bridge.Data) error {
+func (h *connHandler) replyToUserQuery(ctx context.Context, d bridge.Data) error {
 	var q whoQuery
-	if json.Unmarshal(d.Data, &q) != nil || q.User != "" && q.User != s.user {
+	if json.Unmarshal(d.Data, &q) != nil || q.User != "" && q.User != h.user {
 		return nil
 	}
-	h := whoReply{N: q.N, User: s.user, API: s.api}
-	if s.allowsControl(q.By) {
-		h.Address = s.c.Request.RemoteAddr // only the same user and controllers see the address
+	who := whoReply{N: q.N, User: h.user, API: h.api}
+	if h.allowsControl(q.By) {
+		who.Address = h.conn.Request.RemoteAddr // only the same user and controllers see the address
 	}
-	return send(ctx, s.mailbox, d.From, topicHere, h)
+	return send(ctx, h.mailbox, d.From, topicHere, who)
 }
 
 // queryUsers requests the identity of all connections, or of one user's, and responds with the result of build.
-func (s *connHandler) queryUsers(ctx context.Context, q *request, user string, build func([]whoReply) (any, error)) (any, error) {
-	s.lastAsk++
-	r := &userQuery{connHandler: s, n: s.lastAsk}
-	x, err := s.join(ctx, s.d.buses.connections.joinRequest(bridge.ParticipantID{}), r)
+func (h *connHandler) queryUsers(ctx context.Context, q *request, user string, build func([]whoReply) (any, error)) (any, error) {
+	h.lastAsk++
+	r := &userQuery{connHandler: h, n: h.lastAsk}
+	x, err := h.join(ctx, h.server.buses.connections.joinRequest(bridge.ParticipantID{}), r)
 	if err != nil {
 		return nil, err
 	}
-	if err := send(ctx, x, bridge.ParticipantID{}, topicWho, whoQuery{r.n, user, s.requester()}); err != nil {
-		s.leave(ctx, x)
+	if err := send(ctx, x, bridge.ParticipantID{}, topicWho, whoQuery{r.n, user, h.requester()}); err != nil {
+		h.leave(ctx, x)
 		return nil, err
 	}
-	s.c.After(rollCallTime, func(ctx context.Context) error {
-		s.leave(ctx, x)
+	h.conn.After(rollCallTime, func(ctx context.Context) error {
+		h.leave(ctx, x)
 		slices.SortFunc(r.all, func(a, b whoReply) int { return cmp.Compare(a.API, b.API) })
 		data, err := build(r.all)
 		return q.respond(ctx, data, err)
@@ -199,25 +199,25 @@ func (s *connHandler) queryUsers(ctx context.Context, q *request, user string, b
 }
 
 // listUsers handles user/list.
-func (s *connHandler) listUsers(ctx context.Context, q *request) (any, error) {
-	return s.queryUsers(ctx, q, "", func(all []whoReply) (any, error) {
+func (h *connHandler) listUsers(ctx context.Context, q *request) (any, error) {
+	return h.queryUsers(ctx, q, "", func(all []whoReply) (any, error) {
 		users := map[string][]string{}
-		for _, h := range all {
-			users[h.User] = append(users[h.User], h.API)
+		for _, who := range all {
+			users[who.User] = append(users[who.User], who.API)
 		}
 		return users, nil
 	})
 }
 
 // getUser handles user/get.
-func (s *connHandler) getUser(ctx context.Context, q *request) (any, error) {
-	return s.queryUsers(ctx, q, q.v.text("user"), func(all []whoReply) (any, error) {
+func (h *connHandler) getUser(ctx context.Context, q *request) (any, error) {
+	return h.queryUsers(ctx, q, q.values.text("user"), func(all []whoReply) (any, error) {
 		if len(all) == 0 {
 			return nil, refuse(userNotFound)
 		}
 		sessions := object{}
-		for _, h := range all {
-			sessions[h.API] = object{"type": "api_server", "remote": "ws:" + h.Address}
+		for _, who := range all {
+			sessions[who.API] = object{"type": "api_server", "remote": "ws:" + who.Address}
 		}
 		return sessions, nil
 	})
@@ -227,11 +227,11 @@ func (s *connHandler) getUser(ctx context.Context, q *request) (any, error) {
 const maxLogs = 100
 
 // logClientMessage handles session/log (PROTOCOL.md 5.6).
-func (s *connHandler) logClientMessage(_ context.Context, q *request) (any, error) {
-	if !s.allowPerMinute(&s.logs, maxLogs) {
+func (h *connHandler) logClientMessage(_ context.Context, q *request) (any, error) {
+	if !h.allowPerMinute(&h.logs, maxLogs) {
 		return nil, nil
 	}
-	s.log.Debug("client log message", "source", truncateForLog(q.v.text("source")), "text", truncateForLog(q.v.text("message")))
+	h.log.Debug("client log message", "source", truncateForLog(q.values.text("source")), "text", truncateForLog(q.values.text("message")))
 	return nil, nil
 }
 

@@ -9,7 +9,7 @@ import (
 
 // busCall is a request to another connection that awaits its reply.
 type busCall struct {
-	answer func(ctx context.Context, a busReply) error
+	answer func(ctx context.Context, r busReply) error
 	stop   func() // cancels the timeout
 }
 
@@ -18,36 +18,36 @@ const maxBusCalls = 256
 
 // callBus sends a request to another participant of the same bus. It returns NotFound if there is no such
 // participant. Otherwise answer is called exactly once, with a Timeout fault if no reply arrives in time.
-func (s *connHandler) callBus(ctx context.Context, x *bridge.Session, to bridge.ParticipantID, topic string, q busRequest, answer func(context.Context, busReply) error) error {
-	if len(s.busCalls) >= maxBusCalls {
+func (h *connHandler) callBus(ctx context.Context, x *bridge.Session, to bridge.ParticipantID, topic string, q busRequest, answer func(context.Context, busReply) error) error {
+	if len(h.busCalls) >= maxBusCalls {
 		return bridge.Errorf(bridge.TooMany, "too many pending requests to other connections")
 	}
-	s.lastAsk++
-	q.N, q.By = s.lastAsk, s.requester()
+	h.lastAsk++
+	q.N, q.By = h.lastAsk, h.requester()
 	if err := send(ctx, x, to, topic, q); err != nil {
 		return err
 	}
 	n := q.N
-	s.busCalls[n] = &busCall{answer: answer, stop: s.c.After(2*answerTime, func(ctx context.Context) error {
-		delete(s.busCalls, n)
+	h.busCalls[n] = &busCall{answer: answer, stop: h.conn.After(2*answerTime, func(ctx context.Context) error {
+		delete(h.busCalls, n)
 		return answer(ctx, busReply{Fault: refuse(timeout)})
 	})}
 	return nil
 }
 
 // onBusReply passes a reply to the busCall that waits for it.
-func (s *connHandler) onBusReply(ctx context.Context, data []byte) error {
-	var a busReply
-	if json.Unmarshal(data, &a) != nil {
+func (h *connHandler) onBusReply(ctx context.Context, data []byte) error {
+	var r busReply
+	if json.Unmarshal(data, &r) != nil {
 		return nil
 	}
-	q := s.busCalls[a.N]
+	q := h.busCalls[r.N]
 	if q == nil {
 		return nil
 	}
-	delete(s.busCalls, a.N)
+	delete(h.busCalls, r.N)
 	q.stop()
-	return q.answer(ctx, a)
+	return q.answer(ctx, r)
 }
 
 // sessionCallHandler handles the events of the participant on the session bus from which this connection sends
@@ -67,50 +67,50 @@ func (s sessionCallHandler) onLost(context.Context, error) error {
 }
 
 // result converts a reply to the response for the client.
-func (a busReply) result() (any, error) {
+func (r busReply) result() (any, error) {
 	switch {
-	case a.Denied:
+	case r.Denied:
 		return nil, refuse(unauthorized)
-	case a.Fault != nil:
-		return nil, a.Fault
-	case a.Data == nil:
+	case r.Fault != nil:
+		return nil, r.Fault
+	case r.Data == nil:
 		return nil, nil
 	}
-	return a.Data, nil
+	return r.Data, nil
 }
 
 // callSession sends a request to the connection that owns a session, and caches the session's room. It returns
 // NotFound if no NkMEDIA client has that session.
-func (s *connHandler) callSession(ctx context.Context, session string, a busRequest, answer func(context.Context, busReply) error) error {
-	h := s.d.buses.sessions
-	if s.askFrom == nil {
-		x, err := s.join(ctx, h.joinRequest(bridge.ParticipantID{}), sessionCallHandler{s})
+func (h *connHandler) callSession(ctx context.Context, session string, a busRequest, answer func(context.Context, busReply) error) error {
+	b := h.server.buses.sessions
+	if h.askFrom == nil {
+		x, err := h.join(ctx, b.joinRequest(bridge.ParticipantID{}), sessionCallHandler{h})
 		if err != nil {
 			return err
 		}
-		s.askFrom = x
+		h.askFrom = x
 	}
-	return s.callBus(ctx, s.askFrom, h.id(session), topicAsk, a, func(ctx context.Context, a busReply) error {
-		if a.Room != "" {
-			s.cacheRoom(session, a.Room)
+	return h.callBus(ctx, h.askFrom, b.id(session), topicAsk, a, func(ctx context.Context, r busReply) error {
+		if r.Room != "" {
+			h.cacheRoom(session, r.Room)
 		}
-		return answer(ctx, a)
+		return answer(ctx, r)
 	})
 }
 
 // forward runs a command on the connection that owns the session. If that connection denies control to this
 // client, other runs here instead, unless it is nil. forward returns errLater, or fault 100062 if there is no such
 // session.
-func (s *connHandler) forward(ctx context.Context, q *request, other commandFunc) (any, error) {
-	data, err := encode(q.v)
+func (h *connHandler) forward(ctx context.Context, q *request, other commandFunc) (any, error) {
+	data, err := encode(q.values)
 	if err != nil {
 		return nil, err
 	}
-	err = s.callSession(ctx, q.v.text("session_id"), busRequest{Cmd: q.cmd, Data: data}, func(ctx context.Context, a busReply) error {
-		if a.Denied && other != nil {
+	err = h.callSession(ctx, q.values.text("session_id"), busRequest{Cmd: q.cmd, Data: data}, func(ctx context.Context, r busReply) error {
+		if r.Denied && other != nil {
 			return q.run(ctx, other)
 		}
-		data, err := a.result()
+		data, err := r.result()
 		return q.respond(ctx, data, err)
 	})
 	if err != nil {
@@ -122,14 +122,14 @@ func (s *connHandler) forward(ctx context.Context, q *request, other commandFunc
 // withPublisher wraps a command that names a publisher. If this connection does not know that session, it first
 // requests the session's room from its owner.
 func withPublisher(f commandFunc) commandFunc {
-	return func(s *connHandler, ctx context.Context, q *request) (any, error) {
-		id := q.v.text("publisher_id")
-		if id == "" || s.knowsMember(id) {
-			return f(s, ctx, q)
+	return func(h *connHandler, ctx context.Context, q *request) (any, error) {
+		id := q.values.text("publisher_id")
+		if id == "" || h.knowsMember(id) {
+			return f(h, ctx, q)
 		}
-		err := s.callSession(ctx, id, busRequest{}, func(ctx context.Context, _ busReply) error { return q.run(ctx, f) })
+		err := h.callSession(ctx, id, busRequest{}, func(ctx context.Context, _ busReply) error { return q.run(ctx, f) })
 		if err != nil {
-			return f(s, ctx, q) // the session belongs to another dialect, or does not exist
+			return f(h, ctx, q) // the session belongs to another dialect, or does not exist
 		}
 		return nil, errLater
 	}
@@ -144,13 +144,13 @@ func (m *mediaSession) onBusRequest(ctx context.Context, d bridge.Data) error {
 	from, mailbox := d.From, m.mailbox
 	reply := func(ctx context.Context, r busReply) error {
 		r.N, r.Room = a.N, m.publicRoom()
-		return m.s.ignoreRefusal(send(ctx, mailbox, from, topicAnswer, r))
+		return m.handler.ignoreRefusal(send(ctx, mailbox, from, topicAnswer, r))
 	}
-	if a.Cmd == "" || !m.s.allowsControl(a.By) {
+	if a.Cmd == "" || !m.handler.allowsControl(a.By) {
 		return reply(ctx, busReply{Denied: true})
 	}
 	q := &request{
-		s: m.s, class: mediaClass, subclass: sessionClass, cmd: a.Cmd, named: a.Cmd, by: a.By,
+		handler: m.handler, class: mediaClass, subclass: sessionClass, cmd: a.Cmd, named: a.Cmd, by: a.By,
 		from: func(ctx context.Context, data any, f *fault) error {
 			raw, err := rawOf(data)
 			if err != nil {
@@ -159,5 +159,5 @@ func (m *mediaSession) onBusRequest(ctx context.Context, d bridge.Data) error {
 			return reply(ctx, busReply{Data: raw, Fault: f})
 		},
 	}
-	return m.s.dispatch(ctx, q, a.Data)
+	return m.handler.dispatch(ctx, q, a.Data)
 }

@@ -8,19 +8,19 @@ import (
 
 // limitExceeded returns the fault for a configured limit. The fault names the limit. Each refusal is counted, and
 // the first per connection and limit is logged.
-func (s *connHandler) limitExceeded(limit string, most int) error {
-	s.c.Refused()
-	if !s.exceeds[limit] {
-		s.exceeds[limit] = true
-		s.log.Warn("request refused: client exceeded a configured limit", "user", s.user, "key", "dialects."+Name+".limits."+limit, "limit", most)
+func (h *connHandler) limitExceeded(limit string, most int) error {
+	h.conn.Refused()
+	if !h.exceeds[limit] {
+		h.exceeds[limit] = true
+		h.log.Warn("request refused: client exceeded a configured limit", "user", h.user, "key", "dialects."+Name+".limits."+limit, "limit", most)
 	}
 	return refuse(otherReason, fmt.Sprintf("Too many %s: limits.%s is %d", limit, limit, most))
 }
 
 // allowPerMinute counts an action in n, and reports whether the count is within the limit of most per minute.
-func (s *connHandler) allowPerMinute(n *int, most int) bool {
+func (h *connHandler) allowPerMinute(n *int, most int) bool {
 	if *n == 0 {
-		s.c.After(time.Minute, func(context.Context) error {
+		h.conn.After(time.Minute, func(context.Context) error {
 			*n = 0
 			return nil
 		})
@@ -33,8 +33,8 @@ func (s *connHandler) allowPerMinute(n *int, most int) bool {
 }
 
 // earlyCandidateBytes returns the total size of the ICE candidates that the connection's sessions have queued.
-func (s *connHandler) earlyCandidateBytes() (n int) {
-	for _, m := range s.media {
+func (h *connHandler) earlyCandidateBytes() (n int) {
+	for _, m := range h.media {
 		n += m.earlyBytes
 	}
 	return n

@@ -21,19 +21,19 @@ type memberLocation struct {
 const maxCached = 4096
 
 // cacheRoom caches the room of a member that the client knows.
-func (s *connHandler) cacheRoom(id string, room bridge.RoomID) {
-	if len(s.memberRooms) >= maxCached {
-		clear(s.memberRooms)
+func (h *connHandler) cacheRoom(id string, room bridge.RoomID) {
+	if len(h.memberRooms) >= maxCached {
+		clear(h.memberRooms)
 	}
-	s.memberRooms[id] = room
+	h.memberRooms[id] = room
 }
 
 // knowsMember reports whether a member is one of the client's sessions, is cached, or is in a watched room.
-func (s *connHandler) knowsMember(id string) bool {
-	if s.media[id] != nil || s.memberRooms[id] != "" {
+func (h *connHandler) knowsMember(id string) bool {
+	if h.media[id] != nil || h.memberRooms[id] != "" {
 		return true
 	}
-	for room, w := range s.watches {
+	for room, w := range h.watches {
 		if _, ok := findInRoster(w.roster, room, id); ok {
 			return true
 		}
@@ -46,32 +46,32 @@ func errNoMember() error { return bridge.Errorf(bridge.NotFound, "there is no su
 
 // locate finds a member. It tries the watched rooms, the member's last known room, hint, and the client's own
 // rooms. For an ID that may belong to another dialect, it finally searches all listed rooms.
-func (s *connHandler) locate(ctx context.Context, id string, hint bridge.RoomID) (memberLocation, error) {
-	for room, w := range s.watches {
+func (h *connHandler) locate(ctx context.Context, id string, hint bridge.RoomID) (memberLocation, error) {
+	for room, w := range h.watches {
 		if p, ok := findInRoster(w.roster, room, id); ok {
 			return p, nil
 		}
 	}
 	var rooms []bridge.RoomID
-	if m := s.media[id]; m != nil && m.membership != nil {
+	if m := h.media[id]; m != nil && m.membership != nil {
 		rooms = append(rooms, m.membership.room)
 	}
-	if room, ok := s.memberRooms[id]; ok {
+	if room, ok := h.memberRooms[id]; ok {
 		rooms = append(rooms, room)
 	}
 	if hint != "" {
 		rooms = append(rooms, hint)
 	}
-	for _, t := range s.memberships {
-		if !slices.Contains(rooms, t.room) {
-			rooms = append(rooms, t.room)
+	for _, ms := range h.memberships {
+		if !slices.Contains(rooms, ms.room) {
+			rooms = append(rooms, ms.room)
 		}
 	}
-	p, err := s.searchIn(ctx, rooms, id)
+	p, err := h.searchIn(ctx, rooms, id)
 	if bridge.CodeOf(err) != bridge.NotFound || !isMemberID(id) {
 		return p, err
 	}
-	return s.searchAllRooms(ctx, id)
+	return h.searchAllRooms(ctx, id)
 }
 
 // isMemberID reports whether id has the form of the IDs that the server generates.
@@ -82,18 +82,18 @@ func isMemberID(id string) bool {
 }
 
 // requestedMember finds the member that a request names.
-func (s *connHandler) requestedMember(ctx context.Context, q *request) (memberLocation, error) {
-	p, err := s.locate(ctx, q.v.text("session_id"), "")
+func (h *connHandler) requestedMember(ctx context.Context, q *request) (memberLocation, error) {
+	p, err := h.locate(ctx, q.values.text("session_id"), "")
 	return p, remapError(err, map[bridge.Code]int{bridge.NotFound: sessionNotFound})
 }
 
 // searchAllRooms searches all listed rooms that are not empty. Its cost grows with their number, so it is
 // rate-limited.
-func (s *connHandler) searchAllRooms(ctx context.Context, id string) (memberLocation, error) {
-	if most := s.d.cfg.Limits.Searches; !s.allowPerMinute(&s.searches, most) {
-		return memberLocation{}, s.limitExceeded("searches", most)
+func (h *connHandler) searchAllRooms(ctx context.Context, id string) (memberLocation, error) {
+	if most := h.server.cfg.Limits.Searches; !h.allowPerMinute(&h.searches, most) {
+		return memberLocation{}, h.limitExceeded("searches", most)
 	}
-	infos, err := s.d.rooms.List(ctx)
+	infos, err := h.server.rooms.List(ctx)
 	if err != nil {
 		return memberLocation{}, err
 	}
@@ -103,22 +103,22 @@ func (s *connHandler) searchAllRooms(ctx context.Context, id string) (memberLoca
 			rooms = append(rooms, i.ID)
 		}
 	}
-	return s.searchIn(ctx, rooms, id)
+	return h.searchIn(ctx, rooms, id)
 }
 
 // searchIn finds a member in the given rooms, skipping rooms that the client may not join. Without a match it
 // returns Unavailable if a room could not be reached, and otherwise NotFound.
-func (s *connHandler) searchIn(ctx context.Context, rooms []bridge.RoomID, id string) (memberLocation, error) {
+func (h *connHandler) searchIn(ctx context.Context, rooms []bridge.RoomID, id string) (memberLocation, error) {
 	failure := errNoMember()
 	for _, room := range rooms {
 		var found memberLocation
 		var ok bool
-		err := s.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
+		err := h.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
 			found, ok = findInRoster(newRoster(x.At), room, id)
 			return nil
 		})
 		if ok {
-			s.cacheRoom(id, room)
+			h.cacheRoom(id, room)
 			return found, nil
 		}
 		if bridge.CodeOf(err) == bridge.Unavailable {
@@ -129,9 +129,9 @@ func (s *connHandler) searchIn(ctx context.Context, rooms []bridge.RoomID, id st
 }
 
 func findInRoster(r *roster, room bridge.RoomID, id string) (memberLocation, bool) {
-	m, p := r.member(id)
-	if p == nil {
+	m, e := r.member(id)
+	if e == nil {
 		return memberLocation{}, false
 	}
-	return memberLocation{room, m, p.id, p.tracksOf(m.pub)}, true
+	return memberLocation{room, m, e.id, e.tracksOf(m.pub)}, true
 }

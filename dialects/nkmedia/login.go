@@ -30,43 +30,43 @@ var loginFields = []field{
 
 // login handles core/user/login. It finishes before the next frame is read, because clients do not
 // wait for its response (PROTOCOL.md 1).
-func (s *connHandler) login(ctx context.Context, q *request, data json.RawMessage) error {
-	if err := s.write(ack{q.tid}); err != nil {
+func (h *connHandler) login(ctx context.Context, q *request, data json.RawMessage) error {
+	if err := h.write(ack{q.tid}); err != nil {
 		return err
 	}
-	if s.user != "" {
+	if h.user != "" {
 		return q.respond(ctx, nil, refuse(alreadyAuth))
 	}
 	v, _, err := parse(data, loginFields, false)
 	id, ok := sessionID(data)
 	switch {
 	case !ok:
-		return s.refuseLogin(ctx, q, invalidID)
-	case err != nil || displayName(v.text("user")) == "" || !v.has("pass") && s.d.cfg.Callback == "":
-		return s.refuseCredentials(ctx, q)
+		return h.refuseLogin(ctx, q, invalidID)
+	case err != nil || displayName(v.text("user")) == "" || !v.has("pass") && h.server.cfg.Callback == "":
+		return h.refuseCredentials(ctx, q)
 	}
 	at := time.Now() // before the check, so that a concurrent revocation covers this login
-	grant, err := s.authenticate(ctx, v, extraFields(data))
+	grant, err := h.authenticate(ctx, v, extraFields(data))
 	if err != nil {
-		s.log.Info("login refused", "err", err)
-		return s.refuseCredentials(ctx, q)
+		h.log.Info("login refused", "err", err)
+		return h.refuseCredentials(ctx, q)
 	}
-	s.user, s.grant, s.api, s.controls = displayName(v.text("user")), grant, id, s.d.cfg.isController(v.text("user"))
-	switch err := s.openMailbox(ctx); {
+	h.user, h.grant, h.api, h.controls = displayName(v.text("user")), grant, id, h.server.cfg.isController(v.text("user"))
+	switch err := h.openMailbox(ctx); {
 	case bridge.CodeOf(err) == bridge.Exists:
-		return s.refuseLogin(ctx, q, duplicateID)
+		return h.refuseLogin(ctx, q, duplicateID)
 	case err != nil:
-		s.user = ""
+		h.user = ""
 		return q.respond(ctx, nil, err)
 	}
-	own := []topic{{core, "user_event", wildcard, s.user}, {core, "session_event", wildcard, s.api}}
+	own := []topic{{core, "user_event", wildcard, h.user}, {core, "session_event", wildcard, h.api}}
 	for _, t := range own {
-		s.subs.add(subscription{topic: t, auto: true})
+		h.subs.add(subscription{topic: t, auto: true})
 	}
-	s.watchLogin(at)
-	q.after(s.ping)
-	result := object{"session_id": s.api}
-	if servers := s.iceServers(); len(servers) > 0 {
+	h.watchLogin(at)
+	q.after(h.ping)
+	result := object{"session_id": h.api}
+	if servers := h.iceServers(); len(servers) > 0 {
 		result["ice_servers"] = servers
 	}
 	return q.respond(ctx, result, nil)
@@ -74,20 +74,20 @@ func (s *connHandler) login(ctx context.Context, q *request, data json.RawMessag
 
 // iceServers returns the STUN and TURN servers as W3C RTCIceServer objects. They are an extension for the lobby
 // page; the original clients have theirs configured.
-func (s *connHandler) iceServers() (all []object) {
-	if s.c.Env.ICE == nil {
+func (h *connHandler) iceServers() (all []object) {
+	if h.conn.Env.ICE == nil {
 		return nil
 	}
-	for _, server := range s.c.Env.ICE() {
+	for _, server := range h.conn.Env.ICE() {
 		all = append(all, object{"urls": server.URLs, "username": server.Username, "credential": server.Credential})
 	}
 	return all
 }
 
 // watchLogin closes the connection when its login is revoked or the user is deleted.
-func (s *connHandler) watchLogin(issued time.Time) {
-	file, _ := s.d.users.(*gate.Users)
-	s.c.WatchLogin(gate.Login{User: s.grant.User, Issued: issued, File: file}, func(context.Context) error {
+func (h *connHandler) watchLogin(issued time.Time) {
+	file, _ := h.server.users.(*gate.Users)
+	h.conn.WatchLogin(gate.Login{User: h.grant.User, Issued: issued, File: file}, func(context.Context) error {
 		return hangup(dialects.RevokedReason)
 	})
 }
@@ -134,8 +134,8 @@ func sessionID(data json.RawMessage) (string, bool) {
 func newID() string { return bridge.NewMessageID().String() }
 
 // refuseLogin refuses a login and closes the connection.
-func (s *connHandler) refuseLogin(ctx context.Context, q *request, code int) error {
-	s.user = ""
+func (h *connHandler) refuseLogin(ctx context.Context, q *request, code int) error {
+	h.user = ""
 	if err := q.respond(ctx, nil, refuse(code)); err != nil {
 		return err
 	}
@@ -143,11 +143,11 @@ func (s *connHandler) refuseLogin(ctx context.Context, q *request, code int) err
 }
 
 // refuseCredentials refuses a login after a delay that doubles each time. The client may try again.
-func (s *connHandler) refuseCredentials(ctx context.Context, q *request) error {
-	if err := pause(ctx, min(firstWait<<min(s.failed, 10), longWait)); err != nil {
+func (h *connHandler) refuseCredentials(ctx context.Context, q *request) error {
+	if err := pause(ctx, min(firstWait<<min(h.failed, 10), longWait)); err != nil {
 		return err
 	}
-	s.failed++
+	h.failed++
 	return q.respond(ctx, nil, refuse(unauthorized))
 }
 
@@ -164,28 +164,28 @@ func pause(ctx context.Context, d time.Duration) error {
 
 // authenticate checks the credentials with the server's gate, which rate-limits failed logins, and then with the
 // dialect's own gate, if there is one.
-func (s *connHandler) authenticate(ctx context.Context, v values, more []byte) (bridge.Grant, error) {
-	c := bridge.Credentials{Dialect: Name, Remote: s.c.Remote, User: v.text("user"), Secret: bridge.Secret(v.text("pass")), Fields: more}
-	grant, err := s.d.env.Gate.Admit(ctx, c)
-	if err != nil || s.d.users == nil {
+func (h *connHandler) authenticate(ctx context.Context, v values, more []byte) (bridge.Grant, error) {
+	c := bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, User: v.text("user"), Secret: bridge.Secret(v.text("pass")), Fields: more}
+	grant, err := h.server.env.Gate.Admit(ctx, c)
+	if err != nil || h.server.users == nil {
 		return grant, err
 	}
-	grant, err = s.d.users.Admit(ctx, c)
+	grant, err = h.server.users.Admit(ctx, c)
 	if code := bridge.CodeOf(err); code == bridge.Unauthenticated || code == bridge.WrongSecret {
-		s.d.env.Gate.Failed(c)
+		h.server.env.Gate.Failed(c)
 	}
 	return grant, err
 }
 
 // openMailbox joins the connection bus. It retries briefly, because a client that reconnects with the same ID may
 // arrive before its old connection has closed.
-func (s *connHandler) openMailbox(ctx context.Context) error {
-	h := s.d.buses.connections
-	req := h.joinRequest(h.id(s.api))
+func (h *connHandler) openMailbox(ctx context.Context) error {
+	b := h.server.buses.connections
+	req := b.joinRequest(b.id(h.api))
 	for i := 0; ; i++ {
-		x, err := s.join(ctx, req, connectionBusHandler{s})
+		x, err := h.join(ctx, req, connectionBusHandler{h})
 		if err == nil {
-			s.mailbox = x
+			h.mailbox = x
 			return nil
 		}
 		if bridge.CodeOf(err) != bridge.Exists || i == retries {

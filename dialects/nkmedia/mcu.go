@@ -14,7 +14,7 @@ import (
 func (m *mediaSession) startMCU(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
-	t := m.membership
+	ms := m.membership
 	// The conference's codecs are only preferred, because the mix is always Opus.
 	o := bridge.PeerOptions{MaxBitrate: m.options.number("bitrate"), Mix: true, SwitchVideo: true}
 	if m.offer != nil {
@@ -23,7 +23,7 @@ func (m *mediaSession) startMCU(ctx context.Context) error {
 	if err := m.connect(ctx, o); err != nil {
 		return err
 	}
-	if t.self.Can&(bridge.PublishAudio|bridge.PublishVideo) != 0 {
+	if ms.self.Can&(bridge.PublishAudio|bridge.PublishVideo) != 0 {
 		if err := m.peer.Receive(m.pub, bridge.Camera); err != nil {
 			return err
 		}
@@ -31,7 +31,7 @@ func (m *mediaSession) startMCU(ctx context.Context) error {
 	if err := m.negotiate(ctx); err != nil {
 		return err
 	}
-	if err := t.feed.Attach(m.peer, bridge.SendOptions{NoAudio: !o.Mix, NoVideo: !o.SwitchVideo}); err != nil || m.answer == nil {
+	if err := ms.feed.Attach(m.peer, bridge.SendOptions{NoAudio: !o.Mix, NoVideo: !o.SwitchVideo}); err != nil || m.answer == nil {
 		return err
 	}
 	return m.joinMix(ctx, dialects.ReceivedKinds(bridge.SDP(m.answer.SDP)))
@@ -52,14 +52,14 @@ func (m *mediaSession) joinMix(ctx context.Context, sent dialects.Kinds) error {
 
 // confAction handles session/conf_action. A layout has no effect, because the session receives one video.
 func (m *mediaSession) confAction(_ context.Context, q *request) (any, error) {
-	switch action := cmp.Or(q.v.text("action"), "get_actions"); {
+	switch action := cmp.Or(q.values.text("action"), "get_actions"); {
 	case m.kind != mcu:
 		return nil, refuse(noConference)
 	case action == "get_actions":
 		return object{"actions": []string{"layout", "get_actions"}}, nil
 	case action != "layout":
 		return nil, refuse(invalidAction, action)
-	case q.v.text("layout") == "":
+	case q.values.text("layout") == "":
 		return nil, refuse(missingField, "layout")
 	}
 	return nil, nil

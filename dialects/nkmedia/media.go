@@ -25,7 +25,7 @@ const (
 
 // mediaSession is an NkMEDIA session: one peer connection, which is never renegotiated (PROTOCOL.md 10.1).
 type mediaSession struct {
-	s        *connHandler
+	handler  *connHandler
 	id, kind string
 	options  values // the fields of session/create
 	backend  string
@@ -72,19 +72,19 @@ func (m *mediaSession) onEvent(ctx context.Context, e bridge.Event) error {
 type sessionBusHandler struct{ *mediaSession }
 
 // onLost implements eventHandler. It ends the session, which other connections can no longer reach.
-func (d sessionBusHandler) onLost(ctx context.Context, _ error) error {
-	return d.end(ctx, sessionFailed)
+func (h sessionBusHandler) onLost(ctx context.Context, _ error) error {
+	return h.end(ctx, sessionFailed)
 }
 
 // register claims the session's ID, which makes the session reachable from other connections.
 func (m *mediaSession) register(ctx context.Context) error {
-	h := m.s.d.buses.sessions
-	x, err := m.s.join(ctx, h.joinRequest(h.id(m.id)), sessionBusHandler{m})
+	b := m.handler.server.buses.sessions
+	x, err := m.handler.join(ctx, b.joinRequest(b.id(m.id)), sessionBusHandler{m})
 	if err != nil {
 		return remapError(err, map[bridge.Code]int{bridge.Exists: duplicateID})
 	}
 	m.mailbox = x
-	m.s.media[m.id] = m
+	m.handler.media[m.id] = m
 	return nil
 }
 
@@ -92,7 +92,7 @@ func (m *mediaSession) topic(kind string) topic { return topic{mediaClass, sessi
 
 // emit sends an event of the session (PROTOCOL.md 9).
 func (m *mediaSession) emit(ctx context.Context, kind string, body object) error {
-	return m.s.emit(ctx, m.topic(kind), body, m.publicRoom())
+	return m.handler.emit(ctx, m.topic(kind), body, m.publicRoom())
 }
 
 // publicRoom returns the room in which other clients find the session, or "" for an echo session.
@@ -128,7 +128,7 @@ func (m *mediaSession) subscribe() {
 	if on, ok := m.options["subscribe"].(bool); ok && !on {
 		return
 	}
-	m.s.subs.add(subscription{
+	m.handler.subs.add(subscription{
 		topic: topic{mediaClass, sessionClass, wildcard, m.id}, body: m.options.raw("events_body"), auto: true,
 	})
 }
@@ -140,7 +140,7 @@ func (m *mediaSession) end(ctx context.Context, code int) error {
 	}
 	m.close(ctx)
 	err := m.emit(ctx, "destroyed", reason(code))
-	m.s.subs.removeAuto(topic{mediaClass, sessionClass, wildcard, m.id})
+	m.handler.subs.removeAuto(topic{mediaClass, sessionClass, wildcard, m.id})
 	return err
 }
 
@@ -151,7 +151,7 @@ func (m *mediaSession) discard(ctx context.Context) {
 	}
 	m.close(ctx)
 	if m.made {
-		m.logCleanupError(m.s.withHiddenJoin(ctx, m.room, func(x *bridge.Session) error {
+		m.logCleanupError(m.handler.withHiddenJoin(ctx, m.room, func(x *bridge.Session) error {
 			return x.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd})
 		}))
 	}
@@ -165,12 +165,12 @@ const maxPast = 256
 // (PROTOCOL.md 10.6).
 func (m *mediaSession) close(ctx context.Context) {
 	m.ended = true
-	if m.s.media[m.id] == m { // false if another session already had the ID
-		delete(m.s.media, m.id)
-		if len(m.s.past) >= maxPast {
-			clear(m.s.past)
+	if m.handler.media[m.id] == m { // false if another session already had the ID
+		delete(m.handler.media, m.id)
+		if len(m.handler.past) >= maxPast {
+			clear(m.handler.past)
 		}
-		m.s.past[m.id] = true
+		m.handler.past[m.id] = true
 	}
 	for _, stop := range []func(){m.cancelTimeout, m.outage, m.ice} {
 		if stop != nil {
@@ -179,19 +179,19 @@ func (m *mediaSession) close(ctx context.Context) {
 	}
 	if m.peer != nil {
 		if err := m.peer.Close(); err != nil {
-			m.s.log.Warn("could not close peer connection", "peer", m.peer.ID(), "err", err)
+			m.handler.log.Warn("could not close peer connection", "peer", m.peer.ID(), "err", err)
 		}
 	}
-	if t := m.membership; t != nil {
+	if ms := m.membership; ms != nil {
 		if m.published {
-			m.logCleanupError(t.session.Do(ctx, bridge.Unpublish{ID: m.pub}))
+			m.logCleanupError(ms.session.Do(ctx, bridge.Unpublish{ID: m.pub}))
 		}
-		if len(t.sessions) > 1 || t.reads {
-			m.logCleanupError(t.setSessionAttr(ctx, m, ""))
+		if len(ms.sessions) > 1 || ms.reads {
+			m.logCleanupError(ms.setSessionAttr(ctx, m, ""))
 		}
-		t.removeSession(ctx, m)
+		ms.removeSession(ctx, m)
 	}
-	m.s.leave(ctx, m.mailbox)
+	m.handler.leave(ctx, m.mailbox)
 	for _, w := range m.waiters {
 		w.wake(ctx, refuse(sessionNotFound))
 	}
@@ -202,7 +202,7 @@ func (m *mediaSession) close(ctx context.Context) {
 // gone.
 func (m *mediaSession) logCleanupError(err error) {
 	if code := bridge.CodeOf(err); err != nil && code != bridge.Closed && code != bridge.NotFound {
-		m.s.log.Warn("media session cleanup failed", "err", err)
+		m.handler.log.Warn("media session cleanup failed", "err", err)
 	}
 }
 
@@ -210,10 +210,10 @@ func (m *mediaSession) logCleanupError(err error) {
 func (m *mediaSession) abandon(ctx context.Context) {
 	raw, err := rawOf(reason(processStopped))
 	if err == nil && m.pendingCreate == nil {
-		err = m.s.publishEvent(ctx, busEvent{From: m.s.api, Topic: m.topic("destroyed"), Body: raw, Of: m.s.grant.User, Room: m.publicRoom()})
+		err = m.handler.publishEvent(ctx, busEvent{From: m.handler.api, Topic: m.topic("destroyed"), Body: raw, Of: m.handler.grant.User, Room: m.publicRoom()})
 	}
 	if err != nil {
-		m.s.log.Debug("could not publish the destroyed event of a session", "err", err)
+		m.handler.log.Debug("could not publish the destroyed event of a session", "err", err)
 	}
 }
 
@@ -227,7 +227,7 @@ func (m *mediaSession) onPeerState(ctx context.Context, state bridge.PeerState) 
 	case bridge.PeerFailed, bridge.PeerClosed:
 		return m.end(ctx, sessionFailed)
 	case bridge.PeerDisconnected:
-		m.outage = m.s.c.After(lostTime, func(ctx context.Context) error { return m.end(ctx, sessionFailed) })
+		m.outage = m.handler.conn.After(lostTime, func(ctx context.Context) error { return m.end(ctx, sessionFailed) })
 	}
 	return nil
 }
@@ -242,7 +242,7 @@ func (m *mediaSession) setTimeout(option string, usual int) {
 	if m.options.has(option) {
 		seconds = m.options.number(option)
 	}
-	m.cancelTimeout = m.s.c.After(time.Duration(seconds)*time.Second, func(ctx context.Context) error {
+	m.cancelTimeout = m.handler.conn.After(time.Duration(seconds)*time.Second, func(ctx context.Context) error {
 		return m.end(ctx, sessionTimeout)
 	})
 }
@@ -266,7 +266,7 @@ func (m *mediaSession) expectCandidates(d *description, option string) {
 	if m.options.has("trickle_ice_timeout") {
 		wait = m.options.number("trickle_ice_timeout")
 	}
-	m.ice = m.s.c.After(time.Duration(wait)*time.Millisecond, m.noMoreCandidates)
+	m.ice = m.handler.conn.After(time.Duration(wait)*time.Millisecond, m.noMoreCandidates)
 }
 
 // noMoreCandidates ends the session if candidates were expected and none has arrived.

@@ -24,8 +24,8 @@ type plainMessage struct {
 }
 
 // sayOf converts a message to a room command. Other dialects see only the readable text of a structured message.
-func (s *connHandler) sayOf(msg json.RawMessage) (bridge.Say, error) {
-	say := bridge.Say{ID: bridge.NewMessageID(), Text: readableText(msg), Attrs: map[string]string{attrAPI: s.api}}
+func (h *connHandler) sayOf(msg json.RawMessage) (bridge.Say, error) {
+	say := bridge.Say{ID: bridge.NewMessageID(), Text: readableText(msg), Attrs: map[string]string{attrAPI: h.api}}
 	plain, err := encode(plainMessage{"text", say.Text})
 	if err != nil {
 		return say, err
@@ -101,43 +101,43 @@ func logEntry(e bridge.Said) (json.RawMessage, error) {
 }
 
 // sendToLog handles msglog_send. The response waits until the room has numbered the message.
-func (s *connHandler) sendToLog(ctx context.Context, q *request) (any, error) {
-	room, err := s.requestedRoom(q)
+func (h *connHandler) sendToLog(ctx context.Context, q *request) (any, error) {
+	room, err := h.requestedRoom(q)
 	if err != nil {
 		return nil, err
 	}
-	say, err := s.sayOf(q.v.raw("msg"))
+	say, err := h.sayOf(q.values.raw("msg"))
 	if err != nil {
 		return nil, err
 	}
 	if answer := bridge.ChatConsent(say.Text); answer != bridge.ConsentUnknown {
-		return s.setConsent(ctx, room, answer)
+		return h.setConsent(ctx, room, answer)
 	}
-	x, err := s.chatSession(ctx, room)
+	x, err := h.chatSession(ctx, room)
 	if err != nil {
 		return nil, err
 	}
 	id := say.ID // the timer must not keep the message alive
-	s.pendingMessages[id] = q
-	s.c.After(answerTime, func(ctx context.Context) error { // the room may have ended meanwhile
-		unanswered := s.pendingMessages[id]
+	h.pendingMessages[id] = q
+	h.conn.After(answerTime, func(ctx context.Context) error { // the room may have ended meanwhile
+		unanswered := h.pendingMessages[id]
 		if unanswered == nil {
 			return nil
 		}
-		delete(s.pendingMessages, id)
-		s.releaseChatSession(ctx, x)
+		delete(h.pendingMessages, id)
+		h.releaseChatSession(ctx, x)
 		return unanswered.respond(ctx, nil, refuse(timeout))
 	})
 	if err := x.Do(ctx, say); err != nil {
-		delete(s.pendingMessages, say.ID)
-		s.releaseChatSession(ctx, x)
+		delete(h.pendingMessages, say.ID)
+		h.releaseChatSession(ctx, x)
 		return nil, remapError(err, map[bridge.Code]int{bridge.BadRequest: invalidParameters})
 	}
 	if err := x.Do(ctx, bridge.Touch{}); err != nil {
-		s.log.Debug("could not reset the room's idle timeout", "err", err)
+		h.log.Debug("could not reset the room's idle timeout", "err", err)
 	}
 	q.after(func(ctx context.Context) error {
-		s.releaseChatSession(ctx, x)
+		h.releaseChatSession(ctx, x)
 		return nil
 	})
 	return nil, errLater
@@ -146,46 +146,46 @@ func (s *connHandler) sendToLog(ctx context.Context, q *request) (any, error) {
 // chatSender handles the events of a hidden participant that has joined only to send a message.
 type chatSender struct{ *connHandler }
 
-func (v chatSender) onEvent(ctx context.Context, e bridge.Event) error {
+func (s chatSender) onEvent(ctx context.Context, e bridge.Event) error {
 	if said, ok := e.(bridge.Said); ok {
-		return v.onMessageNumbered(ctx, said)
+		return s.onMessageNumbered(ctx, said)
 	}
 	return nil
 }
 
 // onLost implements eventHandler. A message that has no number yet times out.
-func (v chatSender) onLost(context.Context, error) error { return nil }
+func (s chatSender) onLost(context.Context, error) error { return nil }
 
 // chatSession returns the room session from which the client sends a message: a visible participant if the room is
 // not empty, otherwise the client's watch, otherwise a new hidden participant.
-func (s *connHandler) chatSession(ctx context.Context, room bridge.RoomID) (*bridge.Session, error) {
-	t, err := s.joinAsReader(ctx, room)
-	switch w := s.watches[room]; {
+func (h *connHandler) chatSession(ctx context.Context, room bridge.RoomID) (*bridge.Session, error) {
+	ms, err := h.joinAsReader(ctx, room)
+	switch w := h.watches[room]; {
 	case err != nil:
 		return nil, err
-	case t != nil:
-		t.extendReading()
-		return t.session, nil
+	case ms != nil:
+		ms.extendReading()
+		return ms.session, nil
 	case w != nil:
 		return w.session, nil
 	}
-	return s.joinHidden(ctx, room, chatSender{s})
+	return h.joinHidden(ctx, room, chatSender{h})
 }
 
 // releaseChatSession leaves the room if x has joined only to send a message.
-func (s *connHandler) releaseChatSession(ctx context.Context, x *bridge.Session) {
-	if _, ok := s.handlers[x].(chatSender); ok {
-		s.leave(ctx, x)
+func (h *connHandler) releaseChatSession(ctx context.Context, x *bridge.Session) {
+	if _, ok := h.handlers[x].(chatSender); ok {
+		h.leave(ctx, x)
 	}
 }
 
 // onMessageNumbered responds to the msglog_send of a message once the room has numbered it.
-func (s *connHandler) onMessageNumbered(ctx context.Context, e bridge.Said) error {
-	q := s.pendingMessages[e.ID]
+func (h *connHandler) onMessageNumbered(ctx context.Context, e bridge.Said) error {
+	q := h.pendingMessages[e.ID]
 	if q == nil {
 		return nil
 	}
-	delete(s.pendingMessages, e.ID)
+	delete(h.pendingMessages, e.ID)
 	return q.respond(ctx, object{"msg_id": e.Number}, nil)
 }
 
@@ -205,20 +205,20 @@ func (w *watch) onSaid(ctx context.Context, e bridge.Said) error {
 }
 
 // messageLog handles msglog_get, which returns the room's stored messages.
-func (s *connHandler) messageLog(ctx context.Context, q *request) (any, error) {
-	room, err := s.requestedRoom(q)
+func (h *connHandler) messageLog(ctx context.Context, q *request) (any, error) {
+	room, err := h.requestedRoom(q)
 	if err != nil {
 		return nil, err
 	}
-	t, err := s.joinAsReader(ctx, room)
+	ms, err := h.joinAsReader(ctx, room)
 	if err != nil {
 		return nil, err
 	}
-	if t != nil {
-		t.extendReading()
+	if ms != nil {
+		ms.extendReading()
 	}
 	all := []json.RawMessage{}
-	err = s.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
+	err = h.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
 		for _, e := range x.At.Chat {
 			one, err := logEntry(e)
 			if err != nil {

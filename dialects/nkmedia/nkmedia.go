@@ -166,9 +166,9 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err := cfg.Validate(); err != nil {
 		return err
 	}
-	d := &server{cfg: cfg, env: env, buses: newBuses(env.IDs), rooms: dialects.NewDirectory(env.Host), commands: commands()}
+	srv := &server{cfg: cfg, env: env, buses: newBuses(env.IDs), rooms: dialects.NewDirectory(env.Host), commands: commands()}
 	var err error
-	if d.users, err = loginGate(cfg, env); err != nil {
+	if srv.users, err = loginGate(cfg, env); err != nil {
 		return err
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -177,7 +177,7 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 			http.Error(w, "this endpoint accepts only WebSocket connections from NkMEDIA clients", http.StatusUpgradeRequired)
 			return
 		}
-		dialects.Serve(w, r, env, dialects.Options{Limits: limits()}, newConnHandler(d))
+		dialects.Serve(w, r, env, dialects.Options{Limits: limits()}, newConnHandler(srv))
 	})
 	return nil
 }

@@ -17,8 +17,8 @@ func (w *watch) sendNotice(text string) error {
 }
 
 // sendNotice sends a text as an info event of one of the client's sessions.
-func (t *membership) sendNotice(ctx context.Context, text string) error {
-	for _, m := range t.sessions {
+func (ms *membership) sendNotice(ctx context.Context, text string) error {
+	for _, m := range ms.sessions {
 		if m.pendingCreate == nil {
 			return m.emit(ctx, "info", object{"info": object{"type": "text", "text": text}})
 		}
@@ -28,17 +28,17 @@ func (t *membership) sendNotice(ctx context.Context, text string) error {
 
 // showNotice sends a notice as a session's info event and, once per room, as a chat message. The watch sends the chat
 // messages of the topics Chat and Restart itself.
-func (t *membership) showNotice(ctx context.Context, n notice.Notice) error {
-	w := t.s.watches[t.room]
+func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
+	w := ms.handler.watches[ms.room]
 	switch {
 	case n.Topic == notice.Chat:
 		return nil
 	case n.Topic == notice.Move && w != nil && w.wantsMessages():
 		return w.sendNotice(n.Text)
 	}
-	err := t.sendNotice(ctx, n.Text)
-	if err == nil && w != nil && n.Topic != notice.Restart && t.s.membershipIn(t.room) == t {
+	err := ms.sendNotice(ctx, n.Text)
+	if err == nil && w != nil && n.Topic != notice.Restart && ms.handler.membershipIn(ms.room) == ms {
 		err = w.sendNotice(n.Text)
 	}
-	return t.s.ignoreRefusal(err)
+	return ms.handler.ignoreRefusal(err)
 }

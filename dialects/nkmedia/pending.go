@@ -29,48 +29,48 @@ const (
 )
 
 // sendRequest sends a request to the client, which must respond in time (PROTOCOL.md 3.3).
-func (s *connHandler) sendRequest(cmd string, data any) error {
-	if len(s.pending.open) >= maxPending {
+func (h *connHandler) sendRequest(cmd string, data any) error {
+	if len(h.pending.open) >= maxPending {
 		return hangup("too slow")
 	}
-	s.pending.last++
-	n := s.pending.last
-	s.setDeadline(n, answerTime)
-	s.c.Asked()
-	return s.write(serverRequest{core, cmd, data, n})
+	h.pending.last++
+	n := h.pending.last
+	h.setDeadline(n, answerTime)
+	h.conn.Asked()
+	return h.write(serverRequest{core, cmd, data, n})
 }
 
 // setDeadline gives the client the time d to respond to request n.
-func (s *connHandler) setDeadline(n int, d time.Duration) {
+func (h *connHandler) setDeadline(n int, d time.Duration) {
 	a := &pendingRequest{due: time.Now().Add(d - time.Millisecond)} // expire before a ping that is due at the same time
-	s.pending.open[n] = a
-	s.armTimer(a.due)
+	h.pending.open[n] = a
+	h.armTimer(a.due)
 }
 
 // armTimer makes sure that the timer fires no later than due.
-func (s *connHandler) armTimer(due time.Time) {
-	d := &s.pending
+func (h *connHandler) armTimer(due time.Time) {
+	d := &h.pending
 	if d.stop != nil {
 		if !due.Before(d.next) {
 			return
 		}
 		d.stop()
 	}
-	d.next, d.stop = due, s.c.After(time.Until(due), s.checkDeadlines)
+	d.next, d.stop = due, h.conn.After(time.Until(due), h.checkDeadlines)
 }
 
 // checkDeadlines closes the connection if a response is late. A response may be queued behind the client's earlier
 // frames, so the deadline is extended while the server is behind or other responses arrive. A client that keeps
 // sending but responds to nothing gets one more answerTime.
-func (s *connHandler) checkDeadlines(context.Context) error {
-	s.pending.stop = nil
+func (h *connHandler) checkDeadlines(context.Context) error {
+	h.pending.stop = nil
 	now := time.Now()
 	next := now.Add(time.Hour)
-	for _, a := range s.pending.open {
+	for _, a := range h.pending.open {
 		if !a.due.After(now) {
 			switch {
-			case now.Sub(a.due) >= leeway, now.Sub(s.pending.answer) < leeway:
-			case now.Sub(s.pending.spoke) < leeway && a.extensions < maxExtensions:
+			case now.Sub(a.due) >= leeway, now.Sub(h.pending.answer) < leeway:
+			case now.Sub(h.pending.spoke) < leeway && a.extensions < maxExtensions:
 				a.extensions++
 			default:
 				return hangup("no answer")
@@ -81,23 +81,23 @@ func (s *connHandler) checkDeadlines(context.Context) error {
 			next = a.due
 		}
 	}
-	if len(s.pending.open) > 0 {
-		s.armTimer(next)
+	if len(h.pending.open) > 0 {
+		h.armTimer(next)
 	}
 	return nil
 }
 
 // onResponse completes a request to the client. The result in the response is ignored.
-func (s *connHandler) onResponse(n int) {
-	if s.pending.open[n] != nil {
-		delete(s.pending.open, n)
-		s.pending.answer = time.Now()
+func (h *connHandler) onResponse(n int) {
+	if h.pending.open[n] != nil {
+		delete(h.pending.open, n)
+		h.pending.answer = time.Now()
 	}
 }
 
 // onAck extends the deadline of a request that the client has acknowledged.
-func (s *connHandler) onAck(n int) {
-	if s.pending.open[n] != nil {
-		s.setDeadline(n, ackedTime)
+func (h *connHandler) onAck(n int) {
+	if h.pending.open[n] != nil {
+		h.setDeadline(n, ackedTime)
 	}
 }

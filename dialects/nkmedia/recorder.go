@@ -31,43 +31,43 @@ func (m *mediaSession) recorderAction(ctx context.Context, q *request) (any, err
 	if m.kind == echo || m.membership == nil || m.membership.waiting || m.pub.IsZero() {
 		return nil, refuse(invalidOperation)
 	}
-	return m.s.runRecorderAction(ctx, q, recorded{pub: m.pub, has: m.tracks, in: m.membership, own: m.kind == publish && q.from == nil})
+	return m.handler.runRecorderAction(ctx, q, recorded{pub: m.pub, has: m.tracks, in: m.membership, own: m.kind == publish && q.from == nil})
 }
 
 // recorderActionForeign handles recorder_action for a member of another user or dialect.
-func (s *connHandler) recorderActionForeign(ctx context.Context, q *request) (any, error) {
-	p, err := s.requestedMember(ctx, q)
+func (h *connHandler) recorderActionForeign(ctx context.Context, q *request) (any, error) {
+	p, err := h.requestedMember(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	if p.role != publisher {
 		return nil, refuse(invalidOperation)
 	}
-	return s.runRecorderAction(ctx, q, recorded{room: p.room, pub: p.pub, has: p.has, in: s.membershipIn(p.room)})
+	return h.runRecorderAction(ctx, q, recorded{room: p.room, pub: p.pub, has: p.has, in: h.membershipIn(p.room)})
 }
 
 // runRecorderAction authorizes and executes an action. Only moderators of the room and controllers may record.
-func (s *connHandler) runRecorderAction(ctx context.Context, q *request, of recorded) (any, error) {
-	service, action := s.d.env.Recorder, q.v.text("action")
+func (h *connHandler) runRecorderAction(ctx context.Context, q *request, of recorded) (any, error) {
+	service, action := h.server.env.Recorder, q.values.text("action")
 	control, known := recorderActions[action]
 	switch {
 	case action == "" || action == "get_actions":
 		return object{"actions": []string{"start", "stop", "pause", "resume", "get_actions"}}, nil
 	case !known && action != "start":
 		return nil, refuse(invalidAction, action)
-	case !s.actsAsController(q) && (of.in == nil || !of.in.self.Can.Has(bridge.Managing)):
+	case !h.actsAsController(q) && (of.in == nil || !of.in.self.Can.Has(bridge.Managing)):
 		return nil, refuse(unauthorized)
 	}
 	if of.in != nil {
 		of.room = of.in.session.Room() // the server may have moved the participant
 	}
-	key := Name + "/" + q.v.text("session_id")
+	key := Name + "/" + q.values.text("session_id")
 	running, _, err := service.List(ctx, recording.Filter{Room: of.room, Key: key})
 	switch {
 	case err != nil:
 		return nil, err
 	case !known:
-		return s.startRecording(ctx, q, of, key, running)
+		return h.startRecording(ctx, q, of, key, running)
 	case len(running) == 0:
 		return nil, refuse(noRecorder)
 	}
@@ -76,18 +76,18 @@ func (s *connHandler) runRecorderAction(ctx context.Context, q *request, of reco
 }
 
 // actsAsController reports whether the sender of a request is in Config.Controllers.
-func (s *connHandler) actsAsController(q *request) bool {
+func (h *connHandler) actsAsController(q *request) bool {
 	if q.from != nil {
 		return q.by.Controls
 	}
-	return s.controls
+	return h.controls
 }
 
 // startRecording replaces a session's running recording with a new one.
-func (s *connHandler) startRecording(ctx context.Context, q *request, of recorded, key string, running []recording.Recording) (any, error) {
-	service, uri := s.d.env.Recorder, q.v.text("uri")
+func (h *connHandler) startRecording(ctx context.Context, q *request, of recorded, key string, running []recording.Recording) (any, error) {
+	service, uri := h.server.env.Recorder, q.values.text("uri")
 	req := recording.Request{
-		Room: of.room, Scope: recording.Tracks, Format: recording.WebM, Key: key, Group: key, Dialect: Name, By: s.grant.User, ByName: s.user,
+		Room: of.room, Scope: recording.Tracks, Format: recording.WebM, Key: key, Group: key, Dialect: Name, By: h.grant.User, ByName: h.user,
 	}
 	if of.has[bridge.Audio] {
 		req.Audio = of.pub
@@ -96,7 +96,7 @@ func (s *connHandler) startRecording(ctx context.Context, q *request, of recorde
 		req.Video = of.pub
 	}
 	var err error
-	if req.Path, err = s.recordingPath(ctx, q, key); err != nil {
+	if req.Path, err = h.recordingPath(ctx, q, key); err != nil {
 		return nil, err
 	}
 	for _, r := range running {
@@ -127,27 +127,27 @@ func (s *connHandler) startRecording(ctx context.Context, q *request, of recorde
 
 // recordingPath returns the file name for a recording, relative to the recorder's storage. Without a uri, the name
 // has the session's ID and the number of its earlier recordings.
-func (s *connHandler) recordingPath(ctx context.Context, q *request, group string) (string, error) {
-	if uri := q.v.text("uri"); uri != "" {
+func (h *connHandler) recordingPath(ctx context.Context, q *request, group string) (string, error) {
+	if uri := q.values.text("uri"); uri != "" {
 		path := strings.TrimPrefix(uri, "file://")
 		if strings.Contains(path, "://") {
 			return "", refuse(invalidParameters)
 		}
 		return path, nil
 	}
-	_, n, err := s.d.env.Recorder.List(ctx, recording.Filter{Group: group, Limit: 1})
-	return fmt.Sprintf("%s_p%04d.webm", url.PathEscape(q.v.text("session_id")), n), err
+	_, n, err := h.server.env.Recorder.List(ctx, recording.Filter{Group: group, Limit: 1})
+	return fmt.Sprintf("%s_p%04d.webm", url.PathEscape(q.values.text("session_id")), n), err
 }
 
 // setConsent applies a chat command to all of the client's participants in a room. The message is not logged, so its
 // msg_id is 0.
-func (s *connHandler) setConsent(ctx context.Context, room bridge.RoomID, answer bridge.Consent) (any, error) {
-	if !s.inRoom(room) {
+func (h *connHandler) setConsent(ctx context.Context, room bridge.RoomID, answer bridge.Consent) (any, error) {
+	if !h.inRoom(room) {
 		return nil, refuse(invalidOperation)
 	}
-	for _, t := range s.memberships {
-		if t.room == room && !t.waiting {
-			if err := t.session.Do(ctx, bridge.SetConsent{Consent: answer}); err != nil {
+	for _, ms := range h.memberships {
+		if ms.room == room && !ms.waiting {
+			if err := ms.session.Do(ctx, bridge.SetConsent{Consent: answer}); err != nil {
 				return nil, err
 			}
 		}
@@ -156,10 +156,10 @@ func (s *connHandler) setConsent(ctx context.Context, room bridge.RoomID, answer
 }
 
 // inheritConsent gives a new membership the answer that the client has given in the room, before it publishes.
-func (t *membership) inheritConsent(ctx context.Context) error {
-	for _, o := range t.s.memberships {
-		if o.room == t.room && o.self.Consent != bridge.ConsentUnknown && !t.waiting {
-			return t.session.Do(ctx, bridge.SetConsent{Consent: o.self.Consent})
+func (ms *membership) inheritConsent(ctx context.Context) error {
+	for _, o := range ms.handler.memberships {
+		if o.room == ms.room && o.self.Consent != bridge.ConsentUnknown && !ms.waiting {
+			return ms.session.Do(ctx, bridge.SetConsent{Consent: o.self.Consent})
 		}
 	}
 	return nil

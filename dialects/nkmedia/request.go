@@ -13,12 +13,12 @@ var errLater = errors.New("the response is deferred")
 // request is a command in progress. It comes from this client, or from another client about a session of this
 // connection.
 type request struct {
-	s                    *connHandler
+	handler              *connHandler
 	tid                  json.RawMessage
 	class, subclass, cmd string
 	named                string // the command's name before aliases are resolved
 	room                 bool   // the client uses "room" instead of "conf"
-	v                    values
+	values               values
 
 	from  func(ctx context.Context, data any, f *fault) error // responds to another connection; nil for this client's requests
 	by    requester                                           // the sender of a request from another connection
@@ -49,15 +49,15 @@ func (q *request) respond(ctx context.Context, data any, err error) error {
 	case q.from != nil:
 		err = q.from(ctx, data, f)
 	case f != nil:
-		err = q.s.write(response{"error", f, q.tid})
+		err = q.handler.write(response{"error", f, q.tid})
 	default:
-		err = q.s.write(response{"ok", data, q.tid})
+		err = q.handler.write(response{"ok", data, q.tid})
 	}
 	if err != nil || f != nil {
 		return err
 	}
 	for _, next := range q.then {
-		if err := q.s.ignoreRefusal(next(ctx)); err != nil {
+		if err := q.handler.ignoreRefusal(next(ctx)); err != nil {
 			return err
 		}
 	}
@@ -66,7 +66,7 @@ func (q *request) respond(ctx context.Context, data any, err error) error {
 
 // run runs a command and sends its response, unless the command returns errLater.
 func (q *request) run(ctx context.Context, f commandFunc) error {
-	data, err := f(q.s, ctx, q)
+	data, err := f(q.handler, ctx, q)
 	if errors.Is(err, errLater) {
 		q.scheduleAck()
 		return nil
@@ -83,10 +83,10 @@ func (q *request) scheduleAck() {
 	wait := ackAfter
 	var arm func()
 	arm = func() {
-		q.timer = q.s.c.After(wait, func(context.Context) error {
+		q.timer = q.handler.conn.After(wait, func(context.Context) error {
 			wait = ackAgain
 			arm()
-			return q.s.write(ack{q.tid})
+			return q.handler.write(ack{q.tid})
 		})
 	}
 	arm()
@@ -102,13 +102,13 @@ func (q *request) addConfID(id string, data object) object {
 }
 
 // deliver sends an event to the client, once for each matching subscription.
-func (s *connHandler) deliver(t topic, body any) error {
+func (h *connHandler) deliver(t topic, body any) error {
 	raw, err := rawOf(body)
 	if err != nil {
 		return err
 	}
-	for _, d := range s.subs.deliveries(t, raw) {
-		if err := s.sendRequest("event", d); err != nil {
+	for _, d := range h.subs.deliveries(t, raw) {
+		if err := h.sendRequest("event", d); err != nil {
 			return err
 		}
 	}
@@ -127,8 +127,8 @@ func rawOf(body any) (json.RawMessage, error) {
 }
 
 // ping sends a ping request and schedules the next (PROTOCOL.md 5.7).
-func (s *connHandler) ping(context.Context) error {
-	every := s.d.cfg.Ping
-	s.c.After(every, s.ping)
-	return s.sendRequest("ping", object{"time": int(every.Seconds())})
+func (h *connHandler) ping(context.Context) error {
+	every := h.server.cfg.Ping
+	h.conn.After(every, h.ping)
+	return h.sendRequest("ping", object{"time": int(every.Seconds())})
 }

@@ -88,14 +88,14 @@ type stream struct {
 	has dialects.Kinds
 }
 
-func (p *rosterEntry) set(now bridge.Participant) {
-	p.name, p.dialect, p.joined, p.attrs = cmp.Or(now.Name, string(now.User)), now.Dialect, now.Joined, now.Attrs
+func (e *rosterEntry) set(now bridge.Participant) {
+	e.name, e.dialect, e.joined, e.attrs = cmp.Or(now.Name, string(now.User)), now.Dialect, now.Joined, now.Attrs
 }
 
 // namePending reports whether a participant without a name may still send one. Clients of some dialects do so
 // after they have joined.
-func (p *rosterEntry) namePending() bool {
-	return p.known && p.name == "" && time.Since(p.joined) < settleTime
+func (e *rosterEntry) namePending() bool {
+	return e.known && e.name == "" && time.Since(e.joined) < settleTime
 }
 
 // roster lists the participants of a room, sorted by ID. It is built from a snapshot and updated by events.
@@ -107,27 +107,27 @@ type roster struct {
 func newRoster(at bridge.Snapshot) *roster {
 	r := &roster{people: make([]*rosterEntry, 0, len(at.Participants))}
 	for _, now := range at.Participants {
-		p := &rosterEntry{id: now.ID, known: true}
-		p.set(now)
-		r.people = append(r.people, p)
+		e := &rosterEntry{id: now.ID, known: true}
+		e.set(now)
+		r.people = append(r.people, e)
 	}
 	slices.SortFunc(r.people, func(a, b *rosterEntry) int { return compareIDs(a.id, b.id) })
 	for _, pub := range at.Publications {
 		r.getOrAdd(pub.Owner).put(pub)
 	}
-	for _, p := range r.people {
-		r.recount(p)
+	for _, e := range r.people {
+		r.recount(e)
 	}
 	return r
 }
 
-// recount updates the number of active participants after p has changed. Every watching client needs that number
+// recount updates the number of active participants after e has changed. Every watching client needs that number
 // for every event, so a scan of the roster would make an event's cost quadratic in the size of the room.
-func (r *roster) recount(p *rosterEntry) {
-	if p.active {
+func (r *roster) recount(e *rosterEntry) {
+	if e.active {
 		r.active--
 	}
-	if p.active = p.known && !p.isReader(); p.active {
+	if e.active = e.known && !e.isReader(); e.active {
 		r.active++
 	}
 }
@@ -143,7 +143,7 @@ func compareIDs(a, b bridge.ParticipantID) int {
 }
 
 func (r *roster) index(id bridge.ParticipantID) (int, bool) {
-	return slices.BinarySearchFunc(r.people, id, func(p *rosterEntry, id bridge.ParticipantID) int { return compareIDs(p.id, id) })
+	return slices.BinarySearchFunc(r.people, id, func(e *rosterEntry, id bridge.ParticipantID) int { return compareIDs(e.id, id) })
 }
 
 // getOrAdd returns a participant, and adds it as hidden if it is not in the roster.
@@ -209,28 +209,28 @@ func (r *roster) apply(e bridge.Event) *rosterEntry {
 	return p
 }
 
-func (p *rosterEntry) put(pub bridge.Publication) {
+func (e *rosterEntry) put(pub bridge.Publication) {
 	s := stream{pub.ID, dialects.KindsOf(pub)}
-	if i := slices.IndexFunc(p.pubs, func(o stream) bool { return o.id == s.id }); i >= 0 {
-		p.pubs[i] = s
+	if i := slices.IndexFunc(e.pubs, func(o stream) bool { return o.id == s.id }); i >= 0 {
+		e.pubs[i] = s
 		return
 	}
-	p.pubs = append(p.pubs, s)
+	e.pubs = append(e.pubs, s)
 }
 
 // members returns the members that represent a participant. A participant of another dialect is one publisher per
 // stream, or a listener if it has no stream (PROTOCOL.md 10.8).
-func (p *rosterEntry) members() (all []member) {
-	if p.dialect == Name {
-		return p.sessionMembers()
+func (e *rosterEntry) members() (all []member) {
+	if e.dialect == Name {
+		return e.sessionMembers()
 	}
-	for _, pub := range p.pubs {
+	for _, pub := range e.pubs {
 		if !pub.has.None() {
-			all = append(all, member{id: memberID(pub.id), role: publisher, user: p.user(), pub: pub.id, provisional: p.namePending(), nameless: p.name == "", tracks: pub.has})
+			all = append(all, member{id: memberID(pub.id), role: publisher, user: e.user(), pub: pub.id, provisional: e.namePending(), nameless: e.name == "", tracks: pub.has})
 		}
 	}
-	if len(all) == 0 && p.known {
-		m := p.asListener()
+	if len(all) == 0 && e.known {
+		m := e.asListener()
 		m.provisional = true
 		all = append(all, m)
 	}
@@ -238,54 +238,54 @@ func (p *rosterEntry) members() (all []member) {
 }
 
 // asListener returns the member that represents a participant of another dialect without a stream.
-func (p *rosterEntry) asListener() member {
-	return member{id: "session-" + p.id.String(), role: listener, user: p.user(), nameless: p.name == ""}
+func (e *rosterEntry) asListener() member {
+	return member{id: "session-" + e.id.String(), role: listener, user: e.user(), nameless: e.name == ""}
 }
 
 // withStandIn adds a listener while a participant's only member restarts. Otherwise the participant would seem to
 // have left.
-func (p *rosterEntry) withStandIn(want, told []member, late bool) []member {
-	if len(want) != 1 || !p.known {
+func (e *rosterEntry) withStandIn(want, told []member, late bool) []member {
+	if len(want) != 1 || !e.known {
 		return want
 	}
 	if i := indexOf(told, want[0].id); i < 0 || told[i].listed || !want[0].restarts(told[i], late) {
 		return want
 	}
-	return []member{p.asListener(), want[0]}
+	return []member{e.asListener(), want[0]}
 }
 
 // sessionMembers returns the members of an NkMEDIA participant, sorted by session ID.
-func (p *rosterEntry) sessionMembers() (all []member) {
-	for key, what := range p.attrs {
+func (e *rosterEntry) sessionMembers() (all []member) {
+	for key, what := range e.attrs {
 		id, ok := strings.CutPrefix(key, attrSession)
 		if !ok {
 			continue
 		}
-		m := member{id: id, role: listener, user: p.user()}
+		m := member{id: id, role: listener, user: e.user()}
 		if peer, ok := strings.CutPrefix(what, "l"); ok {
 			m.peer = peer
 		} else {
-			i := slices.IndexFunc(p.pubs, func(pub stream) bool { return "p"+pub.id.String() == what })
+			i := slices.IndexFunc(e.pubs, func(pub stream) bool { return "p"+pub.id.String() == what })
 			if i < 0 {
 				continue // not published yet, or already unpublished
 			}
-			m.role, m.pub = publisher, p.pubs[i].id
+			m.role, m.pub = publisher, e.pubs[i].id
 		}
 		all = append(all, m)
 	}
 	slices.SortFunc(all, func(a, b member) int { return strings.Compare(a.id, b.id) })
-	if len(all) == 0 && p.known && p.attrs[attrReads] != "" {
-		all = append(all, member{id: "session-" + p.id.String(), role: listener, user: p.user(), provisional: true, reader: true})
+	if len(all) == 0 && e.known && e.attrs[attrReads] != "" {
+		all = append(all, member{id: "session-" + e.id.String(), role: listener, user: e.user(), provisional: true, reader: true})
 	}
 	return all
 }
 
 // user returns a participant's name, or a placeholder.
-func (p *rosterEntry) user() string {
-	if p.name != "" {
-		return p.name
+func (e *rosterEntry) user() string {
+	if e.name != "" {
+		return e.name
 	}
-	return cmp.Or(p.dialect, "somebody") + "-" + p.id.String()[:8]
+	return cmp.Or(e.dialect, "somebody") + "-" + e.id.String()[:8]
 }
 
 // memberID returns the default session ID of a stream.
@@ -293,10 +293,10 @@ func memberID(id bridge.PublicationID) string { return "session-" + id.String() 
 
 // member returns the member with the given ID, and its participant.
 func (r *roster) member(id string) (member, *rosterEntry) {
-	for _, p := range r.people {
-		for _, m := range p.members() {
+	for _, e := range r.people {
+		for _, m := range e.members() {
 			if m.id == id {
-				return m, p
+				return m, e
 			}
 		}
 	}
@@ -304,8 +304,8 @@ func (r *roster) member(id string) (member, *rosterEntry) {
 }
 
 // tracksOf returns the tracks of one of the participant's streams.
-func (p *rosterEntry) tracksOf(id bridge.PublicationID) dialects.Kinds {
-	for _, pub := range p.pubs {
+func (e *rosterEntry) tracksOf(id bridge.PublicationID) dialects.Kinds {
+	for _, pub := range e.pubs {
 		if pub.id == id {
 			return pub.has
 		}

@@ -55,15 +55,15 @@ type (
 func onSession(f sessionFunc) commandFunc { return orElse(f, nil) }
 
 func orElse(f sessionFunc, other commandFunc) commandFunc {
-	return func(s *connHandler, ctx context.Context, q *request) (any, error) {
-		m := s.media[q.v.text("session_id")]
+	return func(h *connHandler, ctx context.Context, q *request) (any, error) {
+		m := h.media[q.values.text("session_id")]
 		switch {
 		case m != nil:
 			return f(m, ctx, q)
 		case q.from != nil: // forwarded here, but the session has just ended
 			return nil, refuse(sessionNotFound)
 		}
-		return s.forward(ctx, q, other)
+		return h.forward(ctx, q, other)
 	}
 }
 
@@ -71,10 +71,10 @@ func orElse(f sessionFunc, other commandFunc) commandFunc {
 // and other dialects.
 func orForeign(f sessionFunc, other commandFunc) commandFunc {
 	own := orElse(f, other)
-	return func(s *connHandler, ctx context.Context, q *request) (any, error) {
-		data, err := own(s, ctx, q)
+	return func(h *connHandler, ctx context.Context, q *request) (any, error) {
+		data, err := own(h, ctx, q)
 		if x, _ := faultOf(err); x != nil && x.Code == sessionNotFound && q.from == nil {
-			return other(s, ctx, q)
+			return other(h, ctx, q)
 		}
 		return data, err
 	}
@@ -96,28 +96,28 @@ func (m *mediaSession) destroy(_ context.Context, q *request) (any, error) {
 
 // destroyForeign ends another member's stream, if the room allows it. An unknown session is not an error
 // (PROTOCOL.md 8.9, 10.8).
-func (s *connHandler) destroyForeign(ctx context.Context, q *request) (any, error) {
-	if s.past[q.v.text("session_id")] {
+func (h *connHandler) destroyForeign(ctx context.Context, q *request) (any, error) {
+	if h.past[q.values.text("session_id")] {
 		return nil, nil
 	}
-	p, err := s.locate(ctx, q.v.text("session_id"), "")
+	p, err := h.locate(ctx, q.values.text("session_id"), "")
 	switch {
 	case bridge.CodeOf(err) == bridge.NotFound:
 		return nil, nil
 	case err != nil:
 		return nil, err
 	}
-	return nil, s.moderate(ctx, p, bridge.Unpublish{ID: p.pub})
+	return nil, h.moderate(ctx, p, bridge.Unpublish{ID: p.pub})
 }
 
 // moderate runs moderation commands on a publisher, from the client's membership in the publisher's room.
-func (s *connHandler) moderate(ctx context.Context, p memberLocation, all ...bridge.Command) error {
-	t := s.membershipIn(p.room)
-	if t == nil || p.role != publisher {
+func (h *connHandler) moderate(ctx context.Context, p memberLocation, all ...bridge.Command) error {
+	ms := h.membershipIn(p.room)
+	if ms == nil || p.role != publisher {
 		return refuse(unauthorized)
 	}
 	for _, c := range all {
-		if err := t.session.Do(ctx, c); err != nil {
+		if err := ms.session.Do(ctx, c); err != nil {
 			return remapError(err, map[bridge.Code]int{bridge.NotFound: sessionNotFound})
 		}
 	}
@@ -126,7 +126,7 @@ func (s *connHandler) moderate(ctx context.Context, p memberLocation, all ...bri
 
 // setAnswer handles set_answer (PROTOCOL.md 8.5).
 func (m *mediaSession) setAnswer(ctx context.Context, q *request) (any, error) {
-	v := q.v.in("answer")
+	v := q.values.in("answer")
 	switch {
 	case m.answer != nil:
 		return nil, refuse(answerSet)
@@ -141,7 +141,7 @@ func (m *mediaSession) setAnswer(ctx context.Context, q *request) (any, error) {
 	bounded, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
 	if err := m.peer.Accept(bounded, bridge.SDP(answer.SDP)); err != nil {
-		m.s.log.Info("SDP answer refused", "peer", m.peer.ID(), "err", err)
+		m.handler.log.Info("SDP answer refused", "peer", m.peer.ID(), "err", err)
 		return nil, mediaFault(err)
 	}
 	if m.kind == mcu {
@@ -174,7 +174,7 @@ func (m *mediaSession) awaitSDP(q *request, name string, get func() *description
 		return body(), nil
 	}
 	w := new(waiter)
-	stop := m.s.c.After(answerTime, func(ctx context.Context) error {
+	stop := m.handler.conn.After(answerTime, func(ctx context.Context) error {
 		m.waiters = slices.DeleteFunc(m.waiters, func(o *waiter) bool { return o == w })
 		return q.respond(ctx, nil, refuse(timeout))
 	})
@@ -190,7 +190,7 @@ func (m *mediaSession) awaitSDP(q *request, name string, get func() *description
 		}
 		stop()
 		if over != nil {
-			m.s.log.Debug("could not send a deferred response", "err", over) // the connection is about to end
+			m.handler.log.Debug("could not send a deferred response", "err", over) // the connection is about to end
 		}
 	}
 	m.waiters = append(m.waiters, w)
@@ -211,12 +211,12 @@ const (
 // setCandidate handles set_candidate (PROTOCOL.md 8.6). An unusable candidate is not an error, because the client
 // could do nothing about it.
 func (m *mediaSession) setCandidate(ctx context.Context, q *request) (any, error) {
-	c := bridge.Candidate{Text: q.v.text("candidate"), Mid: q.v.text("sdpMid"), Index: q.v.number("sdpMLineIndex")}
+	c := bridge.Candidate{Text: q.values.text("candidate"), Mid: q.values.text("sdpMid"), Index: q.values.number("sdpMLineIndex")}
 	if c.Text == "" {
 		return m.endCandidates(ctx, q)
 	}
-	if most := int(m.s.d.cfg.Limits.CandidateBytes); m.peer == nil && m.s.earlyCandidateBytes()+len(c.Text)+len(c.Mid) > most {
-		return nil, m.s.limitExceeded("candidate_bytes", most)
+	if most := int(m.handler.server.cfg.Limits.CandidateBytes); m.peer == nil && m.handler.earlyCandidateBytes()+len(c.Text)+len(c.Mid) > most {
+		return nil, m.handler.limitExceeded("candidate_bytes", most)
 	}
 	m.gotCandidate = true
 	m.addCandidate(ctx, c)
@@ -229,12 +229,12 @@ func (m *mediaSession) addCandidate(ctx context.Context, c bridge.Candidate) {
 			m.early = append(m.early, c)
 			m.earlyBytes += len(c.Text) + len(c.Mid)
 		} else {
-			m.s.c.Refused()
+			m.handler.conn.Refused()
 		}
 		return
 	}
 	if err := m.peer.AddCandidate(ctx, c); err != nil {
-		m.s.log.Debug("could not add ICE candidate", "peer", m.peer.ID(), "err", err)
+		m.handler.log.Debug("could not add ICE candidate", "peer", m.peer.ID(), "err", err)
 	}
 }
 
@@ -259,7 +259,7 @@ func (m *mediaSession) info(_ context.Context, q *request) (any, error) {
 	}
 	for name, v := range (object{
 		"session_id": m.id, "backend": m.backend, "backend_role": role, "type": m.kind,
-		"user_id": m.s.user, "user_session": m.s.api,
+		"user_id": m.handler.user, "user_session": m.handler.api,
 	}) {
 		d[name] = v
 	}
@@ -281,8 +281,8 @@ func (m *mediaSession) info(_ context.Context, q *request) (any, error) {
 
 // foreignInfo handles get_info for another user's member. It returns only the data that all participants of the
 // conference can see (PROTOCOL.md 10.8).
-func (s *connHandler) foreignInfo(ctx context.Context, q *request) (any, error) {
-	p, err := s.requestedMember(ctx, q)
+func (h *connHandler) foreignInfo(ctx context.Context, q *request) (any, error) {
+	p, err := h.requestedMember(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -297,29 +297,29 @@ func (s *connHandler) foreignInfo(ctx context.Context, q *request) (any, error) 
 
 // listSessions handles get_list. It returns the client's own sessions and the NkMEDIA sessions in listed
 // conferences.
-func (s *connHandler) listSessions(ctx context.Context, _ *request) (any, error) {
+func (h *connHandler) listSessions(ctx context.Context, _ *request) (any, error) {
 	ids := map[string]bool{}
-	for id := range s.media {
+	for id := range h.media {
 		ids[id] = true
 	}
-	infos, err := s.d.rooms.List(ctx)
+	infos, err := h.server.rooms.List(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, i := range infos {
-		err := s.withHiddenJoin(ctx, i.ID, func(x *bridge.Session) error {
-			for _, p := range newRoster(x.At).people {
-				if p.dialect != Name {
+		err := h.withHiddenJoin(ctx, i.ID, func(x *bridge.Session) error {
+			for _, e := range newRoster(x.At).people {
+				if e.dialect != Name {
 					continue
 				}
-				for _, m := range p.sessionMembers() {
+				for _, m := range e.sessionMembers() {
 					ids[m.id] = true
 				}
 			}
 			return nil
 		})
 		if err != nil {
-			s.log.Debug("could not list the sessions of a room", "room", string(i.ID), "err", err)
+			h.log.Debug("could not list the sessions of a room", "room", string(i.ID), "err", err)
 		}
 	}
 	all := make([]object, 0, len(ids))

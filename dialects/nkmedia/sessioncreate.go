@@ -54,23 +54,23 @@ func createFields() []field {
 }
 
 // createSession handles session/create (PROTOCOL.md 8.2, 8.3).
-func (s *connHandler) createSession(ctx context.Context, q *request) (any, error) {
-	if most := s.d.cfg.Limits.Sessions; len(s.media) >= most {
-		return nil, s.limitExceeded("sessions", most)
+func (h *connHandler) createSession(ctx context.Context, q *request) (any, error) {
+	if most := h.server.cfg.Limits.Sessions; len(h.media) >= most {
+		return nil, h.limitExceeded("sessions", most)
 	}
-	m, err := s.newMediaSession(q)
+	m, err := h.newMediaSession(q)
 	if err != nil {
 		return nil, err
 	}
-	if m.room, m.made, err = s.roomFor(ctx, m, q); err != nil {
+	if m.room, m.made, err = h.roomFor(ctx, m, q); err != nil {
 		return nil, err
 	}
 	if m.made {
-		q.after(func(ctx context.Context) error { return s.announceConf(ctx, m.room, q.v, "conf_") })
+		q.after(func(ctx context.Context) error { return h.announceConf(ctx, m.room, q.values, "conf_") })
 	}
 	err = m.register(ctx)
 	if err == nil {
-		err = s.assignMembership(ctx, m.room, m)
+		err = h.assignMembership(ctx, m.room, m)
 	}
 	if err != nil {
 		m.discard(ctx)
@@ -88,11 +88,11 @@ func (s *connHandler) createSession(ctx context.Context, q *request) (any, error
 }
 
 // newMediaSession validates a create request and returns its session.
-func (s *connHandler) newMediaSession(q *request) (*mediaSession, error) {
-	v := q.v
+func (h *connHandler) newMediaSession(q *request) (*mediaSession, error) {
+	v := q.values
 	kind, offer := v.text("type"), v.in("offer")
 	m := &mediaSession{
-		s: s, kind: kind, options: v, id: v.text("session_id"), backend: cmp.Or(v.text("backend"), defaultBackend(kind)),
+		handler: h, kind: kind, options: v, id: v.text("session_id"), backend: cmp.Or(v.text("backend"), defaultBackend(kind)),
 		publisherID: v.text("publisher_id"), mute: dialects.Kinds{v.flag("mute_audio"), v.flag("mute_video")},
 	}
 	if err := checkCreate(v); err != nil {
@@ -142,15 +142,15 @@ func (m *mediaSession) description(sdp bridge.SDP) *description {
 
 // roomFor returns the room of a session: the conference's room, which it creates if necessary, or the publisher's
 // room. An echo session gets its own room.
-func (s *connHandler) roomFor(ctx context.Context, m *mediaSession, q *request) (room bridge.RoomID, made bool, err error) {
-	if q.v.has("conf_id") {
-		if room, err = s.requestedRoom(q); err != nil {
+func (h *connHandler) roomFor(ctx context.Context, m *mediaSession, q *request) (room bridge.RoomID, made bool, err error) {
+	if q.values.has("conf_id") {
+		if room, err = h.requestedRoom(q); err != nil {
 			return "", false, err
 		}
 	}
 	switch m.kind {
 	case listen:
-		p, err := s.locate(ctx, m.publisherID, room)
+		p, err := h.locate(ctx, m.publisherID, room)
 		if err == nil && p.role != publisher {
 			err = errNoMember()
 		}
@@ -158,22 +158,22 @@ func (s *connHandler) roomFor(ctx context.Context, m *mediaSession, q *request) 
 			return "", false, remapError(err, map[bridge.Code]int{bridge.NotFound: invalidPublisher})
 		}
 		m.pub, m.tracks, m.heard = p.pub, p.has, p.has
-		if q.v.has("password") {
-			s.cachePassword(p.room, q.v.text("password"))
+		if q.values.has("password") {
+			h.cachePassword(p.room, q.values.text("password"))
 		}
 		return p.room, false, nil
 	case echo:
-		return s.echoRoom(ctx, m)
+		return h.echoRoom(ctx, m)
 	}
-	create := q.v.flag("create_conf") || m.kind == mcu
+	create := q.values.flag("create_conf") || m.kind == mcu
 	if room == "" {
 		room, create = bridge.RoomID(newID()), true
 	}
 	if !create {
-		_, err := s.d.env.Host.Lookup(ctx, room)
+		_, err := h.server.env.Host.Lookup(ctx, room)
 		return room, false, err
 	}
-	err = s.createRoom(ctx, room, q.v, "conf_")
+	err = h.createRoom(ctx, room, q.values, "conf_")
 	if f, _ := faultOf(err); f != nil && f.Code == confExists {
 		return room, false, nil
 	}
@@ -181,10 +181,10 @@ func (s *connHandler) roomFor(ctx context.Context, m *mediaSession, q *request) 
 }
 
 // echoRoom creates the private room of an echo session.
-func (s *connHandler) echoRoom(ctx context.Context, m *mediaSession) (bridge.RoomID, bool, error) {
-	h := s.d.buses.events
-	room := h.Room + bridge.RoomID("*"+m.pub.String()[:8])
-	return room, false, s.d.env.Host.Create(ctx, bridge.Spec{ID: room, Settings: bridge.Settings{Unlisted: true}, NeverJoined: negotiateTime, EmptyTimeout: 1})
+func (h *connHandler) echoRoom(ctx context.Context, m *mediaSession) (bridge.RoomID, bool, error) {
+	b := h.server.buses.events
+	room := b.Room + bridge.RoomID("*"+m.pub.String()[:8])
+	return room, false, h.server.env.Host.Create(ctx, bridge.Spec{ID: room, Settings: bridge.Settings{Unlisted: true}, NeverJoined: negotiateTime, EmptyTimeout: 1})
 }
 
 // start negotiates the peer connection and returns the response. On failure the session is
@@ -192,7 +192,7 @@ func (s *connHandler) echoRoom(ctx context.Context, m *mediaSession) (bridge.Roo
 func (m *mediaSession) start(ctx context.Context, q *request) (any, error) {
 	open := map[string]func(context.Context) error{publish: m.publish, listen: m.listen, echo: m.echo, mcu: m.startMCU}[m.kind]
 	if err := open(ctx); err != nil {
-		m.s.log.Info("could not start media session", "type", m.kind, "err", err)
+		m.handler.log.Info("could not start media session", "type", m.kind, "err", err)
 		m.discard(ctx)
 		return nil, mediaFault(err)
 	}
@@ -236,8 +236,8 @@ func (m *mediaSession) announce(ctx context.Context) error {
 func (m *mediaSession) publish(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
-	t := m.membership
-	o := bridge.PeerOptions{Codecs: t.conf.codecs(), MaxBitrate: m.options.number("bitrate")}
+	ms := m.membership
+	o := bridge.PeerOptions{Codecs: ms.conf.codecs(), MaxBitrate: m.options.number("bitrate")}
 	if err := m.connect(ctx, o); err != nil {
 		return err
 	}
@@ -245,7 +245,7 @@ func (m *mediaSession) publish(ctx context.Context) error {
 		return err
 	}
 	if !m.attrSet {
-		if err := t.setSessionAttr(ctx, m, m.publisherAttr()); err != nil {
+		if err := ms.setSessionAttr(ctx, m, m.publisherAttr()); err != nil {
 			return err
 		}
 	}

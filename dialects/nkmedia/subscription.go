@@ -40,19 +40,19 @@ type subscriptions []subscription
 
 // add adds a subscription, or replaces the one with the same topic, so that no event is delivered
 // twice.
-func (l *subscriptions) add(s subscription) {
-	i := l.find(s.topic)
+func (subs *subscriptions) add(s subscription) {
+	i := subs.find(s.topic)
 	switch {
 	case i < 0:
-		*l = append(*l, s)
-	case !s.auto || (*l)[i].auto:
-		(*l)[i] = s
+		*subs = append(*subs, s)
+	case !s.auto || (*subs)[i].auto:
+		(*subs)[i] = s
 	}
 }
 
 // countExplicit returns the number of subscriptions that the client has requested.
-func (l *subscriptions) countExplicit() (n int) {
-	for _, s := range *l {
+func (subs *subscriptions) countExplicit() (n int) {
+	for _, s := range *subs {
 		if !s.auto {
 			n++
 		}
@@ -60,17 +60,17 @@ func (l *subscriptions) countExplicit() (n int) {
 	return n
 }
 
-func (l *subscriptions) remove(t topic) {
-	*l = slices.DeleteFunc(*l, func(s subscription) bool { return s.topic == t })
+func (subs *subscriptions) remove(t topic) {
+	*subs = slices.DeleteFunc(*subs, func(s subscription) bool { return s.topic == t })
 }
 
 // removeAuto removes an automatic subscription.
-func (l *subscriptions) removeAuto(t topic) {
-	*l = slices.DeleteFunc(*l, func(s subscription) bool { return s.topic == t && s.auto })
+func (subs *subscriptions) removeAuto(t topic) {
+	*subs = slices.DeleteFunc(*subs, func(s subscription) bool { return s.topic == t && s.auto })
 }
 
-func (l *subscriptions) find(t topic) int {
-	return slices.IndexFunc(*l, func(s subscription) bool { return s.topic == t })
+func (subs *subscriptions) find(t topic) int {
+	return slices.IndexFunc(*subs, func(s subscription) bool { return s.topic == t })
 }
 
 // matchLevel returns how a subscription matches an event: 0 by subclass and type, 1 by subclass, 2 by class alone.
@@ -93,7 +93,7 @@ func (t topic) matchLevel(e topic) (n int, ok bool) {
 
 // deliveries returns one delivery per matching subscription. Subscriptions with the same match level and body
 // count once.
-func (l subscriptions) deliveries(e topic, body json.RawMessage) (all []delivery) {
+func (subs subscriptions) deliveries(e topic, body json.RawMessage) (all []delivery) {
 	type seen struct {
 		level    int
 		subclass string
@@ -101,7 +101,7 @@ func (l subscriptions) deliveries(e topic, body json.RawMessage) (all []delivery
 		body     string
 	}
 	told := map[seen]bool{}
-	for _, s := range l {
+	for _, s := range subs {
 		n, ok := s.topicFor(e).matchLevel(e)
 		if !ok {
 			continue

@@ -60,24 +60,24 @@ func TestDeliveries(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	pick := func(all ...string) string { return all[r.IntN(len(all))] }
 	for range 2000 {
-		var l subscriptions
+		var subs subscriptions
 		for range r.IntN(6) {
 			s := subscription{topic: topic{"media", pick("conf", "session", "room", "*"), pick("created", "type", "*"), pick("x", "y", "*")}}
 			if r.IntN(2) == 0 {
 				s.body = json.RawMessage(fmt.Sprintf(`{"n":%d}`, r.IntN(2)))
 			}
-			l.add(s)
+			subs.add(s)
 		}
 		e := topic{"media", pick("conf", "session"), pick("created", "type"), pick("x", "y")}
 		match := 0
-		for _, s := range l {
+		for _, s := range subs {
 			if _, ok := s.matchLevel(e); ok {
 				match++
 			}
 		}
-		got := l.deliveries(e, nil)
+		got := subs.deliveries(e, nil)
 		if len(got) > match || match > 0 && len(got) == 0 {
-			t.Fatalf("%v of %v: %d copies for %d subscriptions", e, l, len(got), match)
+			t.Fatalf("%v of %v: %d copies for %d subscriptions", e, subs, len(got), match)
 		}
 		for _, d := range got {
 			if d.Type != e.Type || d.Obj != e.Obj || d.Subclass != e.Subclass && d.Subclass != "room" {
@@ -90,15 +90,15 @@ func TestDeliveries(t *testing.T) {
 // TestExplicitSubscriptionSurvives checks that adding and removing an automatic subscription keeps an explicit one
 // with the same topic.
 func TestExplicitSubscriptionSurvives(t *testing.T) {
-	var l subscriptions
+	var subs subscriptions
 	own := topic{Class: "0"}
-	l.add(subscription{topic: own})
-	l.add(subscription{topic: own, auto: true})
-	if n := l.countExplicit(); n != 1 || len(l) != 1 {
+	subs.add(subscription{topic: own})
+	subs.add(subscription{topic: own, auto: true})
+	if n := subs.countExplicit(); n != 1 || len(subs) != 1 {
 		t.Errorf("got %d explicit subscriptions, want exactly one subscription", n)
 	}
-	l.removeAuto(own)
-	if l.find(own) < 0 {
+	subs.removeAuto(own)
+	if subs.find(own) < 0 {
 		t.Error("removeAuto removed an explicit subscription")
 	}
 }

@@ -11,15 +11,15 @@ import (
 // update handles update_media (PROTOCOL.md 8.7). Absent fields are not changed.
 func (m *mediaSession) update(ctx context.Context, q *request) (any, error) {
 	was := m.mute
-	if q.v.has("mute_audio") {
-		m.mute[bridge.Audio] = q.v.flag("mute_audio")
+	if q.values.has("mute_audio") {
+		m.mute[bridge.Audio] = q.values.flag("mute_audio")
 	}
-	if q.v.has("mute_video") {
-		m.mute[bridge.Video] = q.v.flag("mute_video")
+	if q.values.has("mute_video") {
+		m.mute[bridge.Video] = q.values.flag("mute_video")
 	}
 	if m.peer == nil {
-		if q.v.has("bitrate") {
-			m.options["bitrate"] = q.v["bitrate"]
+		if q.values.has("bitrate") {
+			m.options["bitrate"] = q.values["bitrate"]
 		}
 		return nil, nil // in the waiting room: the new state applies on admission
 	}
@@ -30,18 +30,18 @@ func (m *mediaSession) update(ctx context.Context, q *request) (any, error) {
 		m.mute = was
 		return nil, err
 	}
-	if q.v.has("bitrate") {
-		return nil, mediaFault(m.peer.Limit(q.v.number("bitrate")))
+	if q.values.has("bitrate") {
+		return nil, mediaFault(m.peer.Limit(q.values.number("bitrate")))
 	}
 	return nil, nil
 }
 
 // setTracks applies the mute states in a request to the room. was holds the previous states.
 func (m *mediaSession) setTracks(ctx context.Context, q *request, was dialects.Kinds) error {
-	changes := m.mute != was || q.v.has("bitrate")
+	changes := m.mute != was || q.values.has("bitrate")
 	for track, k := range map[bridge.Track]struct{ told, muted, before bool }{
-		bridge.Audio: {m.tracks[bridge.Audio] && q.v.has("mute_audio"), m.mute[bridge.Audio], was[bridge.Audio]},
-		bridge.Video: {m.tracks[bridge.Video] && q.v.has("mute_video"), m.mute[bridge.Video], was[bridge.Video]},
+		bridge.Audio: {m.tracks[bridge.Audio] && q.values.has("mute_audio"), m.mute[bridge.Audio], was[bridge.Audio]},
+		bridge.Video: {m.tracks[bridge.Video] && q.values.has("mute_video"), m.mute[bridge.Video], was[bridge.Video]},
 	} {
 		if !k.told {
 			continue
@@ -59,22 +59,22 @@ func (m *mediaSession) setTracks(ctx context.Context, q *request, was dialects.K
 
 // updateForeign mutes or unmutes another member, if the room allows it. A member who has muted
 // itself stays muted.
-func (s *connHandler) updateForeign(ctx context.Context, q *request) (any, error) {
-	p, err := s.requestedMember(ctx, q)
+func (h *connHandler) updateForeign(ctx context.Context, q *request) (any, error) {
+	p, err := h.requestedMember(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	if q.v.has("bitrate") {
+	if q.values.has("bitrate") {
 		return nil, refuse(notImplemented)
 	}
 	var all []bridge.Command
 	for track, name := range []string{"mute_audio", "mute_video"} {
-		if q.v.has(name) {
-			on := q.v.flag(name)
+		if q.values.has(name) {
+			on := q.values.flag(name)
 			all = append(all, bridge.Mute{Targets: []bridge.ParticipantID{p.owner}, Track: bridge.Track(track), Force: on, Off: !on})
 		}
 	}
-	return nil, s.moderate(ctx, p, all...)
+	return nil, h.moderate(ctx, p, all...)
 }
 
 // fitTime is how long to wait for the engine to report that a stream needs a renegotiation.
@@ -84,14 +84,14 @@ const fitTime = 20 * time.Millisecond
 // peer connection (PROTOCOL.md 8.8).
 func (m *mediaSession) setType(ctx context.Context, q *request) (any, error) {
 	switch {
-	case q.v.text("type") != listen || m.kind != listen:
+	case q.values.text("type") != listen || m.kind != listen:
 		return nil, refuse(notImplemented)
-	case q.v.text("publisher_id") == "":
+	case q.values.text("publisher_id") == "":
 		return nil, refuse(missingField, "publisher_id")
 	case m.answer == nil || m.changing:
 		return nil, refuse(invalidOperation)
 	}
-	p, err := m.s.searchIn(ctx, []bridge.RoomID{m.membership.room}, q.v.text("publisher_id"))
+	p, err := m.handler.searchIn(ctx, []bridge.RoomID{m.membership.room}, q.values.text("publisher_id"))
 	if dialects.IsServerFailure(err) {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func (m *mediaSession) setType(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	m.changing = true
-	m.s.c.After(fitTime, func(ctx context.Context) error { return m.finishSwitch(ctx, q, p, old) })
+	m.handler.conn.After(fitTime, func(ctx context.Context) error { return m.finishSwitch(ctx, q, p, old) })
 	return nil, errLater
 }
 
@@ -137,7 +137,7 @@ func (m *mediaSession) finishSwitch(ctx context.Context, q *request, p memberLoc
 	}
 	if m.unfit {
 		if err := m.switchStream(old, m.tracks); err != nil {
-			m.s.log.Info("could not restore the previous stream after a failed set_type", "err", err)
+			m.handler.log.Info("could not restore the previous stream after a failed set_type", "err", err)
 			if err := q.respond(ctx, nil, refuse(incompatible)); err != nil {
 				return err
 			}

@@ -33,8 +33,8 @@ type watch struct {
 
 // wants reports whether any subscription matches a conference. With "*", it reports whether one matches all
 // conferences.
-func (s *connHandler) wants(room string) bool {
-	return slices.ContainsFunc(s.subs, func(sub subscription) bool {
+func (h *connHandler) wants(room string) bool {
+	return slices.ContainsFunc(h.subs, func(sub subscription) bool {
 		switch {
 		case sub.auto || sub.Class != mediaClass:
 			return false
@@ -46,72 +46,72 @@ func (s *connHandler) wants(room string) bool {
 }
 
 // watchFor starts the watches that a new subscription needs. Existing members cause no events.
-func (s *connHandler) watchFor(ctx context.Context, t topic) error {
+func (h *connHandler) watchFor(ctx context.Context, t topic) error {
 	switch {
-	case t.Obj == wildcard && s.wants(wildcard):
-		if err := s.watchAll(ctx, false); err != nil {
+	case t.Obj == wildcard && h.wants(wildcard):
+		if err := h.watchAll(ctx, false); err != nil {
 			return err
 		}
 	default:
 		room, err := bridge.Normalize(t.Obj)
-		if err != nil || !s.wants(string(room)) {
+		if err != nil || !h.wants(string(room)) {
 			return nil
 		}
-		if most := s.d.cfg.Limits.Watches; s.watches[room] == nil && len(s.watches) >= most {
-			return s.limitExceeded("watches", most)
+		if most := h.server.cfg.Limits.Watches; h.watches[room] == nil && len(h.watches) >= most {
+			return h.limitExceeded("watches", most)
 		}
-		if s.watchRoom(ctx, room, false); s.watches[room] != nil {
-			s.watches[room].syncReader(ctx) // a wildcard subscription may have started the watch earlier
+		if h.watchRoom(ctx, room, false); h.watches[room] != nil {
+			h.watches[room].syncReader(ctx) // a wildcard subscription may have started the watch earlier
 		}
 	}
-	s.schedulePoll()
+	h.schedulePoll()
 	return nil
 }
 
 // unwatch stops the watches that no subscription needs.
-func (s *connHandler) unwatch(ctx context.Context) {
-	for room, w := range s.watches {
-		if !s.wants(string(room)) {
+func (h *connHandler) unwatch(ctx context.Context) {
+	for room, w := range h.watches {
+		if !h.wants(string(room)) {
 			w.stop()
-			s.leave(ctx, w.session)
-			s.releaseListeners(ctx, room)
+			h.leave(ctx, w.session)
+			h.releaseListeners(ctx, room)
 		}
 		w.syncReader(ctx)
 	}
 }
 
 // schedulePoll polls for subscribed conferences that do not exist yet.
-func (s *connHandler) schedulePoll() {
-	if s.polling {
+func (h *connHandler) schedulePoll() {
+	if h.polling {
 		return
 	}
-	s.polling = true
-	s.c.After(pollInterval, func(ctx context.Context) error {
-		s.polling = false
-		wanted := s.unwatchedRooms()
-		if s.wants(wildcard) {
-			if err := s.ignoreRefusal(s.watchAll(ctx, true)); err != nil {
+	h.polling = true
+	h.conn.After(pollInterval, func(ctx context.Context) error {
+		h.polling = false
+		wanted := h.unwatchedRooms()
+		if h.wants(wildcard) {
+			if err := h.ignoreRefusal(h.watchAll(ctx, true)); err != nil {
 				return err
 			}
 		}
 		for _, room := range wanted {
-			s.watchRoom(ctx, room, true)
+			h.watchRoom(ctx, room, true)
 		}
-		if s.wants(wildcard) || len(s.unwatchedRooms()) > 0 {
-			s.schedulePoll()
+		if h.wants(wildcard) || len(h.unwatchedRooms()) > 0 {
+			h.schedulePoll()
 		}
 		return nil
 	})
 }
 
 // unwatchedRooms returns the conferences that subscriptions name and that have no watch.
-func (s *connHandler) unwatchedRooms() (all []bridge.RoomID) {
-	for _, sub := range s.subs {
+func (h *connHandler) unwatchedRooms() (all []bridge.RoomID) {
+	for _, sub := range h.subs {
 		if sub.Obj == wildcard {
 			continue
 		}
 		room, err := bridge.Normalize(sub.Obj)
-		if err == nil && s.watches[room] == nil && s.wants(string(room)) && !slices.Contains(all, room) {
+		if err == nil && h.watches[room] == nil && h.wants(string(room)) && !slices.Contains(all, room) {
 			all = append(all, room)
 		}
 	}
@@ -119,14 +119,14 @@ func (s *connHandler) unwatchedRooms() (all []bridge.RoomID) {
 }
 
 // watchAll watches all listed rooms.
-func (s *connHandler) watchAll(ctx context.Context, news bool) error {
-	infos, err := s.d.rooms.List(ctx)
+func (h *connHandler) watchAll(ctx context.Context, news bool) error {
+	infos, err := h.server.rooms.List(ctx)
 	if err != nil {
 		return err
 	}
 	for _, info := range infos {
-		if s.watches[info.ID] == nil {
-			s.watchRoom(ctx, info.ID, news)
+		if h.watches[info.ID] == nil {
+			h.watchRoom(ctx, info.ID, news)
 		}
 	}
 	return nil
@@ -134,28 +134,28 @@ func (s *connHandler) watchAll(ctx context.Context, news bool) error {
 
 // watchRoom starts to watch a room, unless the room refuses. If news is set, the client gets events for the room
 // and its members.
-func (s *connHandler) watchRoom(ctx context.Context, room bridge.RoomID, news bool) {
-	if s.watches[room] != nil {
+func (h *connHandler) watchRoom(ctx context.Context, room bridge.RoomID, news bool) {
+	if h.watches[room] != nil {
 		return
 	}
-	if most := s.d.cfg.Limits.Watches; len(s.watches) >= most {
-		if !s.exceeds["watches"] {
-			_ = s.limitExceeded("watches", most) // only counted and logged: no request is waiting
+	if most := h.server.cfg.Limits.Watches; len(h.watches) >= most {
+		if !h.exceeds["watches"] {
+			_ = h.limitExceeded("watches", most) // only counted and logged: no request is waiting
 		}
 		return
 	}
-	w := &watch{connHandler: s, room: room, announced: map[bridge.ParticipantID][]member{}, soon: map[bridge.ParticipantID]func(){}}
-	x, err := s.joinHidden(ctx, room, w)
+	w := &watch{connHandler: h, room: room, announced: map[bridge.ParticipantID][]member{}, soon: map[bridge.ParticipantID]func(){}}
+	x, err := h.joinHidden(ctx, room, w)
 	if err != nil {
-		s.log.Debug("could not watch room", "room", string(room), "err", err)
+		h.log.Debug("could not watch room", "room", string(room), "err", err)
 		return
 	}
 	w.session, w.roster = x, newRoster(x.At)
 	w.api = slices.ContainsFunc(x.At.Docs, func(d bridge.Doc) bool { return d.Key == docEnd })
 	dropSnapshot(x)
-	s.watches[room] = w
+	h.watches[room] = w
 	if err := w.start(ctx, news); err != nil {
-		s.log.Debug("could not send the initial events of a room", "room", string(room), "err", err) // the connection is about to end
+		h.log.Debug("could not send the initial events of a room", "room", string(room), "err", err) // the connection is about to end
 	}
 }
 
@@ -166,11 +166,11 @@ func (w *watch) start(ctx context.Context, news bool) error {
 			return err
 		}
 	}
-	for _, p := range w.roster.byJoinTime() {
-		if !news && !p.namePending() {
-			w.announced[p.id] = w.visibleMembers(p)
-			w.dropIfSettled(p, w.announced[p.id])
-		} else if err := w.syncMembers(ctx, p, false); err != nil {
+	for _, e := range w.roster.byJoinTime() {
+		if !news && !e.namePending() {
+			w.announced[e.id] = w.visibleMembers(e)
+			w.dropIfSettled(e, w.announced[e.id])
+		} else if err := w.syncMembers(ctx, e, false); err != nil {
 			return err
 		}
 	}
@@ -179,9 +179,9 @@ func (w *watch) start(ctx context.Context, news bool) error {
 }
 
 // visibleMembers returns the members that represent a participant. It omits this client's own reader.
-func (s *connHandler) visibleMembers(p *rosterEntry) []member {
-	all := p.members()
-	if len(all) == 1 && all[0].reader && slices.ContainsFunc(s.memberships, func(t *membership) bool { return t.session.At.Self.ID == p.id }) {
+func (h *connHandler) visibleMembers(e *rosterEntry) []member {
+	all := e.members()
+	if len(all) == 1 && all[0].reader && slices.ContainsFunc(h.memberships, func(ms *membership) bool { return ms.session.At.Self.ID == e.id }) {
 		return nil
 	}
 	return all
@@ -189,51 +189,51 @@ func (s *connHandler) visibleMembers(p *rosterEntry) []member {
 
 // dropIfSettled drops the record of a participant's announced members if it equals the roster. That saves most of
 // the memory in a large room.
-func (w *watch) dropIfSettled(p *rosterEntry, now []member) {
-	told := w.announced[p.id]
-	if p.settled = len(told) > 0 && w.soon[p.id] == nil && slices.EqualFunc(told, now, func(a, b member) bool {
+func (w *watch) dropIfSettled(e *rosterEntry, now []member) {
+	told := w.announced[e.id]
+	if e.settled = len(told) > 0 && w.soon[e.id] == nil && slices.EqualFunc(told, now, func(a, b member) bool {
 		a.provisional, b.provisional = false, false
 		return a == b
-	}); p.settled {
-		delete(w.announced, p.id)
+	}); e.settled {
+		delete(w.announced, e.id)
 	}
 }
 
 // restoreAnnounced restores the record that dropIfSettled has dropped. It must be called before the roster
 // changes.
 func (w *watch) restoreAnnounced(id bridge.ParticipantID) {
-	if p := w.roster.find(id); p != nil && p.settled {
-		w.announced[id], p.settled = w.visibleMembers(p), false
+	if e := w.roster.find(id); e != nil && e.settled {
+		w.announced[id], e.settled = w.visibleMembers(e), false
 	}
 }
 
 // onConfCreated handles the bus message that a client has created a conference.
-func (s *connHandler) onConfCreated(ctx context.Context, data []byte) error {
+func (h *connHandler) onConfCreated(ctx context.Context, data []byte) error {
 	var m confNotice
-	if json.Unmarshal(data, &m) != nil || !s.wants(string(m.Room)) || s.watches[m.Room] != nil {
+	if json.Unmarshal(data, &m) != nil || !h.wants(string(m.Room)) || h.watches[m.Room] != nil {
 		return nil
 	}
-	s.watchRoom(ctx, m.Room, true)
-	if s.watches[m.Room] != nil {
+	h.watchRoom(ctx, m.Room, true)
+	if h.watches[m.Room] != nil {
 		return nil
 	}
 	// The conference has already ended, or cannot be watched.
-	if len(s.missed) >= s.d.cfg.Limits.Watches {
-		clear(s.missed)
+	if len(h.missed) >= h.server.cfg.Limits.Watches {
+		clear(h.missed)
 	}
-	s.missed[m.Room] = true
-	return s.deliver(topic{mediaClass, confClass, "created", string(m.Room)}, m.Body)
+	h.missed[m.Room] = true
+	return h.deliver(topic{mediaClass, confClass, "created", string(m.Room)}, m.Body)
 }
 
 // onConfDestroyed handles the bus message that a client has destroyed a conference. It matters only for a
 // conference that could not be watched.
-func (s *connHandler) onConfDestroyed(data []byte) error {
+func (h *connHandler) onConfDestroyed(data []byte) error {
 	var m confNotice
-	if json.Unmarshal(data, &m) != nil || !s.missed[m.Room] || s.watches[m.Room] != nil {
+	if json.Unmarshal(data, &m) != nil || !h.missed[m.Room] || h.watches[m.Room] != nil {
 		return nil
 	}
-	delete(s.missed, m.Room)
-	return s.deliver(topic{mediaClass, confClass, "destroyed", string(m.Room)}, m.Body)
+	delete(h.missed, m.Room)
+	return h.deliver(topic{mediaClass, confClass, "destroyed", string(m.Room)}, m.Body)
 }
 
 func (w *watch) sendConfEvent(kind string, body any) error {
@@ -345,9 +345,9 @@ func (w *watch) stopTimers() {
 // syncMembers sends the events for changes in a participant's members. New members start before old ones stop, so
 // that a participant who stays never seems to have left. If the participant may be about to publish, leave or send
 // its name, the events are delayed; late is true once that delay has passed.
-func (w *watch) syncMembers(ctx context.Context, p *rosterEntry, late bool) error {
-	told := w.announced[p.id]
-	want := p.withStandIn(w.visibleMembers(p), told, late)
+func (w *watch) syncMembers(ctx context.Context, e *rosterEntry, late bool) error {
+	told := w.announced[e.id]
+	want := e.withStandIn(w.visibleMembers(e), told, late)
 	kept, wait, err := w.sendStarted(want, told, late)
 	if err != nil {
 		return err
@@ -362,36 +362,36 @@ func (w *watch) syncMembers(ctx context.Context, p *rosterEntry, late bool) erro
 			return err
 		}
 	}
-	w.announced[p.id] = kept
+	w.announced[e.id] = kept
 	if len(kept) == 0 {
-		delete(w.announced, p.id)
+		delete(w.announced, e.id)
 	}
-	w.scheduleSync(p, wait)
-	w.dropIfSettled(p, want)
+	w.scheduleSync(e, wait)
+	w.dropIfSettled(e, want)
 	return nil
 }
 
 // listMembers returns the members for a get_info response, except those whose name is pending. It records them, so
 // that the client gets stopped_member for each even without a started_member.
-func (s *connHandler) listMembers(room bridge.RoomID, r *roster) (all []member) {
-	w := s.watches[room]
-	for _, p := range r.people {
-		if p.namePending() {
+func (h *connHandler) listMembers(room bridge.RoomID, r *roster) (all []member) {
+	w := h.watches[room]
+	for _, e := range r.people {
+		if e.namePending() {
 			continue
 		}
 		if w != nil {
-			w.restoreAnnounced(p.id)
+			w.restoreAnnounced(e.id)
 		}
-		for _, m := range s.visibleMembers(p) {
+		for _, m := range h.visibleMembers(e) {
 			all = append(all, m)
-			if w != nil && indexOf(w.announced[p.id], m.id) < 0 {
+			if w != nil && indexOf(w.announced[e.id], m.id) < 0 {
 				m.listed = true
-				w.announced[p.id] = append(w.announced[p.id], m)
+				w.announced[e.id] = append(w.announced[e.id], m)
 			}
 		}
 		if w != nil {
-			if p := w.roster.find(p.id); p != nil {
-				w.dropIfSettled(p, s.visibleMembers(p))
+			if p := w.roster.find(e.id); p != nil {
+				w.dropIfSettled(p, h.visibleMembers(p))
 			}
 		}
 	}
@@ -434,17 +434,17 @@ func indexOf(all []member, id string) int {
 }
 
 // scheduleSync schedules another syncMembers for a participant, unless one is pending. A wait of 0 cancels it.
-func (w *watch) scheduleSync(p *rosterEntry, wait time.Duration) {
-	cancel := w.soon[p.id]
+func (w *watch) scheduleSync(e *rosterEntry, wait time.Duration) {
+	cancel := w.soon[e.id]
 	switch {
 	case wait > 0 && cancel == nil:
-		w.soon[p.id] = w.c.After(wait, func(ctx context.Context) error {
-			delete(w.soon, p.id)
-			w.restoreAnnounced(p.id)
-			return w.syncMembers(ctx, p, true)
+		w.soon[e.id] = w.conn.After(wait, func(ctx context.Context) error {
+			delete(w.soon, e.id)
+			w.restoreAnnounced(e.id)
+			return w.syncMembers(ctx, e, true)
 		})
 	case wait == 0 && cancel != nil:
 		cancel()
-		delete(w.soon, p.id)
+		delete(w.soon, e.id)
 	}
 }

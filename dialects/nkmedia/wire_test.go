@@ -116,8 +116,8 @@ func FuzzEntry(f *testing.F) {
 		if !utf8.Valid(msg) || json.Unmarshal(msg, &was) != nil || was == nil {
 			return
 		}
-		s := &connHandler{api: "api"}
-		say, err := s.sayOf(msg)
+		h := &connHandler{api: "api"}
+		say, err := h.sayOf(msg)
 		if err != nil {
 			t.Fatal(err)
 		}

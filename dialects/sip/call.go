@@ -17,7 +17,7 @@ import (
 
 // call is one telephone call. One goroutine runs it.
 type call struct {
-	s       *Server
+	server  *Server
 	log     *slog.Logger
 	mailbox chan message
 
@@ -37,7 +37,7 @@ type call struct {
 
 func newCall(s *Server, invite message, t trunk) *call {
 	return &call{
-		s: s, log: s.env.Log.With("trunk", t.Name, "remote", invite.flow.remote.Addr()), mailbox: make(chan message, mailboxSize), trunk: t,
+		server: s, log: s.env.Log.With("trunk", t.Name, "remote", invite.flow.remote.Addr()), mailbox: make(chan message, mailboxSize), trunk: t,
 		dialog: dialog{
 			invite: invite, flow: invite.flow, localTag: rand.Text(), remoteSeq: invite.req.CSeq().SeqNo,
 			answer: newRetransmitter(), request: newRetransmitter(), sessionTimer: newStoppedTimer(),
@@ -62,7 +62,7 @@ func (c *call) run(ctx context.Context) {
 	c.log = c.log.With("call", c.localTag[:8], "caller", dialects.CallerName(c.caller))
 	answered := c.answerCall(ctx)
 	if answered {
-		c.s.count.answered.Add(1)
+		c.server.count.answered.Add(1)
 		c.log.Info("call answered", "transport", c.flow.transport)
 		c.serve(ctx)
 		c.log.Info("call ended", "reason", c.why)
@@ -72,7 +72,7 @@ func (c *call) run(ctx context.Context) {
 		defer cancel()
 		_ = c.session.Leave(leaving, c.leaveReason(ctx)) // the peer is closed even if the room is unreachable
 	}
-	c.s.count.calls.Add(-1)
+	c.server.count.calls.Add(-1)
 	if answered && !c.closed {
 		c.hangUp(ctx)
 	}
@@ -95,7 +95,7 @@ func (c *call) leaveReason(ctx context.Context) bridge.Reason {
 }
 
 func (c *call) serve(ctx context.Context) {
-	limit := time.NewTimer(c.s.cfg.MaxDuration)
+	limit := time.NewTimer(c.server.cfg.MaxDuration)
 	defer limit.Stop()
 	for c.why == "" {
 		var ready <-chan struct{}
@@ -120,7 +120,7 @@ func (c *call) serve(ctx context.Context) {
 		case <-c.entryTimer.C:
 			c.onEntryTimer(ctx)
 		case <-limit.C:
-			c.s.count.limited.Add(1)
+			c.server.count.limited.Add(1)
 			c.end("the call lasted too long (sip.max_duration)")
 		case <-ctx.Done():
 			c.end("the node is shutting down")
@@ -143,10 +143,10 @@ func (c *call) answerCall(ctx context.Context) bool {
 		return false
 	}
 	var err error
-	c.session, err = c.s.env.Host.Join(ctx, bridge.JoinRequest{
-		Room: c.s.entryRoom, Kind: bridge.Phone, Dialect: Name, Remote: c.pseudoAddress(), Authorized: true, AtMost: bridge.Listener,
+	c.session, err = c.server.env.Host.Join(ctx, bridge.JoinRequest{
+		Room: c.server.entryRoom, Kind: bridge.Phone, Dialect: Name, Remote: c.pseudoAddress(), Authorized: true, AtMost: bridge.Listener,
 		Shows:  bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsWaiting | bridge.ShowsRecording | bridge.ShowsMoves,
-		Create: &bridge.Spec{Invited: true, EmptyTimeout: time.Second, Settings: bridge.Settings{Unlisted: true, Max: c.s.cfg.MaxCalls}},
+		Create: &bridge.Spec{Invited: true, EmptyTimeout: time.Second, Settings: bridge.Settings{Unlisted: true, Max: c.server.cfg.MaxCalls}},
 	})
 	if err == nil {
 		err = c.connect(ctx)
@@ -160,11 +160,13 @@ func (c *call) answerCall(ctx context.Context) bool {
 }
 
 // pseudoAddress identifies the caller to bans and rate limits. All callers without a number count as one.
-func (c *call) pseudoAddress() netip.Addr { return c.s.env.IDs.PseudoAddress("caller " + c.caller) }
+func (c *call) pseudoAddress() netip.Addr {
+	return c.server.env.IDs.PseudoAddress("caller " + c.caller)
+}
 
 // connect creates the call's peer.
 func (c *call) connect(ctx context.Context) error {
-	cfg, sender := c.s.cfg, c.invite.flow.remote.Addr()
+	cfg, sender := c.server.cfg, c.invite.flow.remote.Addr()
 	o := &bridge.PlainOptions{
 		Address: cfg.Address(sender), Listen: cfg.RTPAddress, FirstPort: cfg.FirstPort, LastPort: cfg.LastPort, Networks: c.trunk.mediaNetworks(sender),
 	}

@@ -43,7 +43,7 @@ func (c *call) onMessage(ctx context.Context, m message) {
 	from := m.flow.remote.Addr()
 	switch trusted := from == c.invite.flow.remote.Addr() || contains(c.trunk.Networks, from); {
 	case !trusted && m.req != nil:
-		c.s.forbid(m, "the address is not that of the call's trunk")
+		c.server.forbid(m, "the address is not that of the call's trunk")
 	case !trusted:
 	case m.res != nil:
 		c.onResponse(ctx, m.res)
@@ -176,7 +176,7 @@ func (c *call) refuseOffer(m message, err error) {
 	case bridge.NotSupported:
 		c.refuse(m, sip.StatusNotAcceptableHere, warning("offer Opus, PCMA or PCMU; SRTP requires TLS"))
 	case bridge.BadRequest:
-		c.s.count.junk.Add(1)
+		c.server.count.junk.Add(1)
 		c.refuse(m, sip.StatusBadRequest, warning("the SDP is invalid"))
 	default:
 		c.refuse(m, sip.StatusInternalServerError)
@@ -185,7 +185,7 @@ func (c *call) refuseOffer(m message, err error) {
 
 // sessionHeaders returns the headers of an INVITE or UPDATE, or of its 2xx response. sdp may be empty.
 func (c *call) sessionHeaders(sdp bridge.SDP) []sip.Header {
-	all := []sip.Header{&sip.ContactHeader{Address: c.s.localURI(c.flow)}, allowHeader(), sip.NewHeader("Supported", "timer")}
+	all := []sip.Header{&sip.ContactHeader{Address: c.server.localURI(c.flow)}, allowHeader(), sip.NewHeader("Supported", "timer")}
 	if sdp != "" {
 		all = append(all, sip.NewHeader("Content-Type", typeSDP))
 	}
@@ -210,7 +210,7 @@ func (c *call) newDialogRequest(method sip.RequestMethod, seq uint32) *sip.Reque
 	from := first.To().AsFrom()
 	from.Params = from.Params.Clone()
 	from.Params.Add("tag", c.localTag)
-	req := c.s.newRequest(c.flow, c.target, from, first.From().AsTo(), first.CallID().Value(), sip.CSeqHeader{SeqNo: seq, MethodName: method})
+	req := c.server.newRequest(c.flow, c.target, from, first.From().AsTo(), first.CallID().Value(), sip.CSeqHeader{SeqNo: seq, MethodName: method})
 	for _, h := range first.GetHeaders("Record-Route") {
 		req.AppendHeader(sip.NewHeader("Route", h.Value()))
 	}

@@ -18,16 +18,18 @@ const (
 
 // dispatcher routes messages to transactions, calls and registrations. One goroutine owns its tables, and never blocks.
 type dispatcher struct {
-	s            *Server
+	server       *Server
 	transactions map[string]*transaction
 	mailboxes    map[string]chan message
 	inDialog     map[string]int       // the number of transactions, by the key of their mailbox
 	usedDigests  map[string]time.Time // the digest responses that have admitted a call, until their nonce has expired
 }
 
+func (d *dispatcher) log() *slog.Logger { return d.server.env.Log }
+
 func newDispatcher(s *Server) *dispatcher {
 	return &dispatcher{
-		s: s, transactions: map[string]*transaction{}, mailboxes: map[string]chan message{}, inDialog: map[string]int{},
+		server: s, transactions: map[string]*transaction{}, mailboxes: map[string]chan message{}, inDialog: map[string]int{},
 		usedDigests: map[string]time.Time{},
 	}
 }
@@ -45,11 +47,11 @@ func (d *dispatcher) run(ctx context.Context) {
 	defer sweep.Stop()
 	for stopping := ctx.Done(); stopping != nil || len(d.mailboxes) > 0; {
 		select {
-		case m := <-d.s.inbox:
+		case m := <-d.server.inbox:
 			d.dispatch(m)
-		case c := <-d.s.admitted:
+		case c := <-d.server.admitted:
 			d.startCall(ctx, c)
-		case key := <-d.s.ended:
+		case key := <-d.server.ended:
 			d.closeMailbox(key)
 		case <-sweep.C:
 			d.evictTransactions()
@@ -65,9 +67,9 @@ func (d *dispatcher) run(ctx context.Context) {
 // open routes the messages for a key to a mailbox while its reader runs.
 func (d *dispatcher) open(key string, mailbox chan message, read func()) {
 	d.mailboxes[key] = mailbox
-	d.s.spawn(func() {
+	d.server.spawn(func() {
 		read()
-		d.s.ended <- key
+		d.server.ended <- key
 	})
 }
 
@@ -135,7 +137,7 @@ func (d *dispatcher) dispatch(m message) {
 	tx, mailbox := d.transactions[key], d.mailboxes[dialog]
 	switch {
 	case key == "":
-		d.s.count.junk.Add(1)
+		d.server.count.junk.Add(1)
 		m.respond(sip.StatusBadRequest)
 	case tx != nil && !hasEnded(tx):
 		d.continueTransaction(tx, mailbox, m)
@@ -144,7 +146,7 @@ func (d *dispatcher) dispatch(m message) {
 	case m.req.IsCancel() || tag != "" && mailbox == nil:
 		m.respond(sip.StatusCallTransactionDoesNotExists)
 	case tag == "":
-		d.post(d.s.pending, m)
+		d.post(d.server.pending, m)
 	case d.startTransaction(&m, dialog):
 		d.post(mailbox, m)
 	}
@@ -177,8 +179,8 @@ func (d *dispatcher) post(mailbox chan<- message, m message) {
 }
 
 func (d *dispatcher) refuseForLimit(m message, why string) {
-	d.s.count.limited.Add(1)
-	d.s.env.Log.Debug("SIP request refused", "remote", m.flow.remote.Addr(), "reason", why)
+	d.server.count.limited.Add(1)
+	d.log().Debug("SIP request refused", "remote", m.flow.remote.Addr(), "reason", why)
 	m.respond(sip.StatusServiceUnavailable, warning(why))
 }
 
@@ -189,7 +191,7 @@ func (d *dispatcher) startTransaction(m *message, dialog string) bool {
 	switch {
 	case d.inDialog[dialog] >= transactionsPerCall:
 		why = "too many requests in this call"
-	case max(len(d.transactions), len(d.usedDigests)) >= transactionsPerCall*d.s.cfg.MaxCalls:
+	case max(len(d.transactions), len(d.usedDigests)) >= transactionsPerCall*d.server.cfg.MaxCalls:
 		why = "too many transactions (sip.max_calls)"
 	default:
 		key := transactionKey(*m)
@@ -211,17 +213,17 @@ func (d *dispatcher) startCall(ctx context.Context, c *call) {
 	switch tx := d.transactions[transactionKey(c.invite)]; {
 	case tx != nil && !hasEnded(tx): // a retransmission that waited for the admitter together with the original
 	case replayed:
-		d.s.challenge(c.invite, true)
+		d.server.challenge(c.invite, true)
 	case ctx.Err() != nil:
 		c.invite.respond(sip.StatusServiceUnavailable)
-	case d.s.count.calls.Load() >= int64(d.s.cfg.MaxCalls):
-		d.s.env.Log.Warn("call refused: too many calls (sip.max_calls)", "trunk", c.trunk.Name)
+	case d.server.count.calls.Load() >= int64(d.server.cfg.MaxCalls):
+		d.log().Warn("call refused: too many calls (sip.max_calls)", "trunk", c.trunk.Name)
 		d.refuseForLimit(c.invite, "too many calls (sip.max_calls)")
 	case d.startTransaction(&c.invite, dialog):
 		if c.digest != "" {
 			d.usedDigests[c.digest] = time.Now()
 		}
-		d.s.count.calls.Add(1)
+		d.server.count.calls.Add(1)
 		d.open(dialog, c.mailbox, func() { c.run(ctx) })
 	}
 }

@@ -58,7 +58,7 @@ func (c *call) startEntry(ctx context.Context) {
 		c.joinByRule(ctx, c.rules[0])
 		return
 	case persist.IsDialInNumber(c.called): // a telephone number may have ten digits too
-		if _, err := c.s.env.Store.DialIns().ByID(ctx, c.called); err == nil {
+		if _, err := c.server.env.Store.DialIns().ByID(ctx, c.called); err == nil {
 			c.stage, c.id, c.fixedID = askingPIN, c.called, true
 		}
 	}
@@ -136,7 +136,7 @@ func (c *call) addDigit(ctx context.Context, key bridge.Secret) {
 }
 
 func (c *call) checkPIN(ctx context.Context) {
-	n, err := c.s.env.Store.DialIns().ByID(ctx, c.id)
+	n, err := c.server.env.Store.DialIns().ByID(ctx, c.id)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		c.refuseJoin(err)
 		return
@@ -156,15 +156,15 @@ func (c *call) checkRulePIN(ctx context.Context) {
 
 // verifyPIN applies the rate limit to the entered digits, and tells the caller if they are refused.
 func (c *call) verifyPIN(ctx context.Context, id string, holds bool) bool {
-	err := c.s.env.VerifyPIN(ctx, Name, c.pseudoAddress(), id, c.digits, holds)
+	err := c.server.env.VerifyPIN(ctx, Name, c.pseudoAddress(), id, c.digits, holds)
 	c.digits = ""
 	switch bridge.CodeOf(err) {
 	case 0:
 	case bridge.TooMany:
-		c.s.count.limited.Add(1)
+		c.server.count.limited.Add(1)
 		c.sayGoodbye("too many wrong PINs (brake.failures)", promptLimited)
 	default:
-		c.s.count.wrongPINs.Add(1)
+		c.server.count.wrongPINs.Add(1)
 		c.askAgain(promptWrong)
 	}
 	return err == nil
@@ -188,7 +188,7 @@ func (c *call) joinByNumber(ctx context.Context) {
 
 // pollRoom tries to join again, unless the number was deleted or its PIN replaced meanwhile.
 func (c *call) pollRoom(ctx context.Context) {
-	switch n, err := c.s.env.Store.DialIns().ByID(ctx, c.id); {
+	switch n, err := c.server.env.Store.DialIns().ByID(ctx, c.id); {
 	case err != nil && bridge.CodeOf(err) != bridge.NotFound:
 		c.entryTimer.Reset(roomPollPeriod)
 	case err != nil || n.Room != c.number.Room || !bridge.EqualSecrets(n.PIN, c.number.PIN):
@@ -201,7 +201,7 @@ func (c *call) pollRoom(ctx context.Context) {
 func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
 	rule := route.Rule
 	shown, label := "***"+dialects.LastDigits(c.caller), hex.EncodeToString(c.pseudoAddress().AsSlice()[1:8])
-	if c.s.cfg.ShowNumbers && !rule.HideNumber {
+	if c.server.cfg.ShowNumbers && !rule.HideNumber {
 		shown, label = c.caller, c.caller
 	}
 	parts := []string{rule.Room, map[string]string{persist.AppendCaller: label, persist.AppendCallee: c.called}[rule.Append]}
@@ -228,7 +228,7 @@ func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
 // join moves the call from the entry room to a meeting. skipsPassword is false if the caller has influenced the
 // room's name, which could then be that of any room.
 func (c *call) join(ctx context.Context, req bridge.JoinRequest, skipsPassword bool) error {
-	info, err := c.s.env.Host.Lookup(ctx, req.Room)
+	info, err := c.server.env.Host.Lookup(ctx, req.Room)
 	if err != nil && (req.Create == nil || bridge.CodeOf(err) != bridge.NotFound) {
 		return err
 	}
@@ -244,7 +244,7 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, skipsPassword b
 	}
 	c.stage = joined
 	c.entryTimer.Stop()
-	c.s.count.joined.Add(1)
+	c.server.count.joined.Add(1)
 	c.log = c.log.With("room", req.Room, "participant", c.session.At.Self.ID)
 	c.log.Info("joined")
 	return nil

@@ -49,7 +49,7 @@ func (c *call) enterRoom(ctx context.Context, at bridge.Snapshot, greeting strin
 		c.playRecordingNotice(ctx)
 	}
 	first := c.pub.IsZero()
-	_ = c.publish(ctx, !first || c.s.cfg.StartMuted && !c.byRule) // a listener cannot publish
+	_ = c.publish(ctx, !first || c.server.cfg.StartMuted && !c.byRule) // a listener cannot publish
 	if c.byRule && greeting == promptJoined {
 		return // the application greets its caller
 	}

@@ -93,7 +93,7 @@ func readPrompts(dir fs.FS) (map[string][]byte, error) {
 // play queues prompts.
 func (c *call) play(names ...string) {
 	for _, name := range names {
-		if err := c.peer.Play(bridge.Prompt{Name: name, Audio: c.s.prompts[name]}); err != nil {
+		if err := c.peer.Play(bridge.Prompt{Name: name, Audio: c.server.prompts[name]}); err != nil {
 			c.log.Debug("could not play a prompt", "prompt", name, "err", err)
 		}
 	}
@@ -116,7 +116,7 @@ func (c *call) playRecordingNotice(ctx context.Context) {
 		name = promptRecordingAsk
 	}
 	c.interrupt()
-	err := c.peer.Play(bridge.Prompt{Name: name, Audio: c.s.prompts[name], Required: true})
+	err := c.peer.Play(bridge.Prompt{Name: name, Audio: c.server.prompts[name], Required: true})
 	if c.noticeQueued = err == nil; c.noticeQueued {
 		return
 	}

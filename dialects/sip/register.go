@@ -36,7 +36,7 @@ const (
 // registrar keeps one registration alive.
 type registrar struct {
 	Registration
-	s           *Server
+	server      *Server
 	trunk       string
 	mailbox     chan message
 	callID, tag string
@@ -49,7 +49,7 @@ type registrar struct {
 
 func newRegistrar(s *Server, t Trunk) *registrar {
 	return &registrar{
-		Registration: t.Register, s: s, trunk: t.Name, mailbox: make(chan message, mailboxSize), callID: rand.Text(), tag: rand.Text(),
+		Registration: t.Register, server: s, trunk: t.Name, mailbox: make(chan message, mailboxSize), callID: rand.Text(), tag: rand.Text(),
 		expiry: registerExpiry, disconnect: func() {},
 	}
 }
@@ -58,7 +58,7 @@ func (r *registrar) key() string { return mailboxKey(r.callID, r.tag) }
 
 // run registers until ctx ends, and then removes the registration. A connection lasts until sockets ends.
 func (r *registrar) run(ctx, sockets context.Context) {
-	log, registered := r.s.env.Log.With("trunk", r.trunk, "server", r.Server), false
+	log, registered := r.server.env.Log.With("trunk", r.trunk, "server", r.Server), false
 	for ctx.Err() == nil {
 		granted, err := r.register(ctx, sockets)
 		if err != nil && ctx.Err() == nil {
@@ -70,9 +70,9 @@ func (r *registrar) run(ctx, sockets context.Context) {
 			pause(ctx, registerRetry)
 			continue
 		}
-		r.s.count.registered.Add(1)
+		r.server.count.registered.Add(1)
 		r.keepAlive(ctx, max(granted/2, time.Second))
-		r.s.count.registered.Add(-1)
+		r.server.count.registered.Add(-1)
 	}
 	if registered {
 		_, _ = r.exchange(ctx, 0) // the registration expires anyway
@@ -118,7 +118,7 @@ func (r *registrar) register(ctx, sockets context.Context) (time.Duration, error
 	}
 	granted := cmp.Or(parseSeconds(headerValue(res, "Expires")), r.expiry)
 	for _, h := range res.GetHeaders("Contact") {
-		if c, ok := h.(*sip.ContactHeader); ok && c.Address.HostPort() == new(r.s.localURI(r.flow)).HostPort() {
+		if c, ok := h.(*sip.ContactHeader); ok && c.Address.HostPort() == new(r.server.localURI(r.flow)).HostPort() {
 			granted = cmp.Or(parseSeconds(c.Params.GetOr("expires", "")), granted)
 		}
 	}
@@ -146,7 +146,7 @@ func (r *registrar) connect(ctx, sockets context.Context) error {
 	default:
 		to, err := net.ResolveUDPAddr("udp", r.Server)
 		if err == nil {
-			r.flow = r.s.datagramFlow(to)
+			r.flow = r.server.datagramFlow(to)
 		}
 		return err
 	}
@@ -154,7 +154,7 @@ func (r *registrar) connect(ctx, sockets context.Context) error {
 	if err != nil {
 		return err
 	}
-	f, open := r.s.serveConnection(sockets, conn, transport, func() {})
+	f, open := r.server.serveConnection(sockets, conn, transport, func() {})
 	r.flow, r.lost, r.disconnect = f, open.Done(), func() { _ = conn.Close() } // it may be closed already
 	return nil
 }
@@ -200,12 +200,12 @@ func (r *registrar) roundTrip(ctx context.Context, req *sip.Request) (*sip.Respo
 func (r *registrar) newRegister(expiry time.Duration) *sip.Request {
 	host := r.Server[:max(0, strings.LastIndex(r.Server, ":"))]
 	domain := sip.Uri{Scheme: "sip", Host: cmp.Or(r.Domain, host)}
-	account, contact := domain, r.s.localURI(r.flow)
+	account, contact := domain, r.server.localURI(r.flow)
 	account.User, contact.User = r.Username, r.Username
 	from := sip.FromHeader{Address: account}
 	from.Params.Add("tag", r.tag)
 	r.seq++
-	req := r.s.newRequest(r.flow, domain, from, sip.ToHeader{Address: account}, r.callID, sip.CSeqHeader{SeqNo: r.seq, MethodName: sip.REGISTER})
+	req := r.server.newRequest(r.flow, domain, from, sip.ToHeader{Address: account}, r.callID, sip.CSeqHeader{SeqNo: r.seq, MethodName: sip.REGISTER})
 	req.AppendHeader(&sip.ContactHeader{Address: contact})
 	req.AppendHeader(sip.NewHeader("Expires", seconds(expiry)))
 	return req

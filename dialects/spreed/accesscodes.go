@@ -69,12 +69,12 @@ func (s *server) defaultSecret() bridge.Secret {
 }
 
 // usesDefaultSecret reports whether the access code is a room's only password.
-func (s *connHandler) usesDefaultSecret(ctx context.Context, t joinAttempt, info bridge.Info) bool {
-	return s.defaultSecret() != "" && needsSecret(info) && s.trySecret(ctx, t.room, s.defaultSecret()) == nil
+func (h *connHandler) usesDefaultSecret(ctx context.Context, t joinAttempt, info bridge.Info) bool {
+	return h.defaultSecret() != "" && needsSecret(info) && h.trySecret(ctx, t.room, h.defaultSecret()) == nil
 }
 
 // needsCode reports whether the client still has to present an access code.
-func (s *connHandler) needsCode() bool { return len(s.cfg.Codes) > 0 && !s.hasCode }
+func (h *connHandler) needsCode() bool { return len(h.cfg.Codes) > 0 && !h.hasCode }
 
 // allowedWithoutCode reports whether a client may send a document type before it has presented an access code.
 func allowedWithoutCode(kind string) bool {
@@ -87,18 +87,18 @@ func allowedWithoutCode(kind string) bool {
 
 // checkCode treats the PIN as the access code if the client has not presented one yet, and then removes the PIN
 // from t.
-func (s *connHandler) checkCode(t *joinAttempt) *wire.Error {
-	if !s.needsCode() {
+func (h *connHandler) checkCode(t *joinAttempt) *wire.Error {
+	if !h.needsCode() {
 		return nil
 	}
 	e := newError(codeNeedsCredentials, "this server requires an access code; enter it as the PIN")
 	if !t.hasCredentials || t.secret == "" {
 		return &e
 	}
-	if err := s.verifyCode(s.c.Request, string(t.secret)); err != nil {
+	if err := h.verifyCode(h.conn.Request, string(t.secret)); err != nil {
 		e = toHelloError(err, true)
 		return &e
 	}
-	s.hasCode, t.hasCredentials, t.secret = true, false, bridge.Secret("")
+	h.hasCode, t.hasCredentials, t.secret = true, false, bridge.Secret("")
 	return nil
 }

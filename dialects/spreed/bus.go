@@ -71,10 +71,10 @@ type busResponse struct {
 
 // roundTrip sends a request to a session and waits for all parts of the response. It returns NotFound if the
 // session does not exist.
-func (h bus) roundTrip(ctx context.Context, to bridge.ParticipantID, topic string, q busRequest) ([]busResponse, error) {
+func (b bus) roundTrip(ctx context.Context, to bridge.ParticipantID, topic string, q busRequest) ([]busResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, busTimeout)
 	defer cancel()
-	s, err := h.host.Join(ctx, h.JoinRequest(bridge.ParticipantID{}))
+	s, err := b.host.Join(ctx, b.JoinRequest(bridge.ParticipantID{}))
 	if err != nil {
 		return nil, err
 	}

@@ -21,13 +21,13 @@ const (
 const maxMids = 64
 
 // onChat handles Chat from the socket, in the order of PROTOCOL.md 5.13.
-func (s *connHandler) onChat(ctx context.Context, r wire.Request) error {
+func (h *connHandler) onChat(ctx context.Context, r wire.Request) error {
 	if r.Chat == nil || r.Chat.Chat == nil {
 		return nil
 	}
 	c := *r.Chat
 	if !c.Chat.NoEcho {
-		if err := s.unicast(address{id: s.me}, s.id, c); err != nil {
+		if err := h.unicast(address{id: h.me}, h.id, c); err != nil {
 			return err
 		}
 	}
@@ -35,45 +35,45 @@ func (s *connHandler) onChat(ctx context.Context, r wire.Request) error {
 	m.Time = formatTime(time.Now())
 	c.Chat = &m
 	if c.To == "" {
-		s.counts.broadcastChats.Add(1)
-		return s.reportChat(r.Iid, c, s.chatToRoom(ctx, c))
+		h.counts.broadcastChats.Add(1)
+		return h.reportChat(r.Iid, c, h.chatToRoom(ctx, c))
 	}
-	s.counts.unicastChats.Add(1)
-	return s.reportChat(r.Iid, c, s.chatToOne(ctx, c))
+	h.counts.unicastChats.Add(1)
+	return h.reportChat(r.Iid, c, h.chatToOne(ctx, c))
 }
 
 // chatToOne sends a private chat document, and confirms it if it was delivered.
-func (s *connHandler) chatToOne(ctx context.Context, c wire.Chat) error {
-	to, ok := s.route(c.To)
+func (h *connHandler) chatToOne(ctx context.Context, c wire.Chat) error {
+	to, ok := h.route(c.To)
 	switch contact := c.Chat.Status != nil && c.Chat.Status.ContactRequest != nil; {
 	case contact && ok && !to.to.virtual:
-		return s.sendContact(ctx, to.to.id, c)
+		return h.sendContact(ctx, to.to.id, c)
 	case contact:
 		return nil
 	case !ok:
 		return bridge.Errorf(bridge.NotFound, "the recipient's session does not exist")
-	case to.x != nil:
-		return s.meeting.sendPrivate(ctx, to.x, c, nil)
+	case to.member != nil:
+		return h.meeting.sendPrivate(ctx, to.member, c, nil)
 	}
-	if err := s.deliver(ctx, to.to.id, c); err != nil {
+	if err := h.deliver(ctx, to.to.id, c); err != nil {
 		return err
 	}
-	return s.confirmSent(c.To, c.Chat.Mid)
+	return h.confirmSent(c.To, c.Chat.Mid)
 }
 
 // confirmSent sends the client the "sent" state of a private message.
-func (s *connHandler) confirmSent(to, mid string) error {
+func (h *connHandler) confirmSent(to, mid string) error {
 	if mid == "" {
 		return nil
 	}
-	return s.unicast(address{id: s.me}, s.id, wire.Chat{To: to, Type: wire.TypeChat, Chat: &wire.Message{
+	return h.unicast(address{id: h.me}, h.id, wire.Chat{To: to, Type: wire.TypeChat, Chat: &wire.Message{
 		Mid: mid, Status: &wire.ChatStatus{State: wire.StateSent},
 	}})
 }
 
 // chatToRoom sends a chat document to the room. There is no confirmation.
-func (s *connHandler) chatToRoom(ctx context.Context, c wire.Chat) error {
-	if s.meeting == nil {
+func (h *connHandler) chatToRoom(ctx context.Context, c wire.Chat) error {
+	if h.meeting == nil {
 		return bridge.Errorf(bridge.Closed, "you are not in a room")
 	}
 	text := plainText(*c.Chat)
@@ -82,13 +82,13 @@ func (s *connHandler) chatToRoom(ctx context.Context, c wire.Chat) error {
 		if err != nil {
 			return err
 		}
-		return s.meeting.session.Do(ctx, bridge.Send{Topic: topicBroadcast, Data: data})
+		return h.meeting.session.Do(ctx, bridge.Send{Topic: topicBroadcast, Data: data})
 	}
 	say, err := newSay(*c.Chat, text)
 	if err != nil {
 		return err
 	}
-	return s.meeting.session.Do(ctx, say)
+	return h.meeting.session.Do(ctx, say)
 }
 
 // newSay converts a chat message to the room's Say command.
@@ -123,19 +123,19 @@ func plainText(m wire.Message) string {
 // handlePrivateChat sends a private chat document to a member and reports a failure to the client. raw is the
 // document as received on a data channel, or nil if it arrived on the WebSocket.
 func (m *meeting) handlePrivateChat(ctx context.Context, x *member, c wire.Chat, raw []byte) error {
-	return m.s.reportChat("", c, m.sendPrivate(ctx, x, c, raw))
+	return m.handler.reportChat("", c, m.sendPrivate(ctx, x, c, raw))
 }
 
 // sendPrivate is like handlePrivateChat, but returns a failure instead of reporting it.
 func (m *meeting) sendPrivate(ctx context.Context, x *member, c wire.Chat, raw []byte) error {
-	if err := m.s.checkFields(c.Chat.Mid); err != nil {
+	if err := m.handler.checkFields(c.Chat.Mid); err != nil {
 		return err
 	}
 	text := plainText(*c.Chat)
 	var err error
 	switch {
 	case !x.virtual() && x.Away: // the member may have reconnected but not yet rejoined
-		err = m.s.deliver(ctx, x.ID, c)
+		err = m.handler.deliver(ctx, x.ID, c)
 	case text != "":
 		return m.sendPrivateText(ctx, x, c, text, raw)
 	case x.virtual():
@@ -143,12 +143,12 @@ func (m *meeting) sendPrivate(ctx context.Context, x *member, c wire.Chat, raw [
 	case raw != nil:
 		return m.calls.forward(ctx, x, raw)
 	default:
-		err = m.s.deliver(ctx, x.ID, c)
+		err = m.handler.deliver(ctx, x.ID, c)
 	}
 	if err != nil || raw != nil {
 		return err
 	}
-	return m.s.confirmSent(c.To, c.Chat.Mid)
+	return m.handler.confirmSent(c.To, c.Chat.Mid)
 }
 
 // sendPrivateText sends a private message through the room, and reports it as sent or delivered.
@@ -172,7 +172,7 @@ func (m *meeting) sendPrivateText(ctx context.Context, x *member, c wire.Chat, t
 		return nil
 	}
 	if raw == nil {
-		if err := m.s.confirmSent(x.id, mid); err != nil {
+		if err := m.handler.confirmSent(x.id, mid); err != nil {
 			return err
 		}
 	}
@@ -199,17 +199,17 @@ func (m *meeting) forwardChatStatus(ctx context.Context, x *member, st *wire.Cha
 
 // sendChatStatus sends the client a chat status from a member.
 func (m *meeting) sendChatStatus(x *member, st *wire.ChatStatus) error {
-	return m.unicast(x, wire.Chat{To: m.s.id, Type: wire.TypeChat, Chat: &wire.Message{
+	return m.unicast(x, wire.Chat{To: m.handler.id, Type: wire.TypeChat, Chat: &wire.Message{
 		Time: formatTime(time.Now()), NoEcho: true, Status: st,
 	}})
 }
 
 // sendPrivateNote sends the client a private note from a member, if Config.Notes is set.
 func (m *meeting) sendPrivateNote(x *member, text string) error {
-	if !m.s.cfg.Notes {
+	if !m.handler.cfg.Notes {
 		return nil
 	}
-	return m.unicast(x, noteTo(m.s.id, text))
+	return m.unicast(x, noteTo(m.handler.id, text))
 }
 
 // noteTo returns a note as a private chat document for a session.
@@ -243,7 +243,7 @@ func (m *meeting) onSaid(e bridge.Said) error {
 		if spreed {
 			p.Dialect = Name
 		}
-		x = &member{id: m.s.ids.of(p)}
+		x = &member{id: m.handler.ids.of(p)}
 		x.update(p)
 	}
 	if e.To.IsZero() {
@@ -255,7 +255,7 @@ func (m *meeting) onSaid(e bridge.Said) error {
 	if !spreed {
 		msg.Mid = e.ID.String()
 	}
-	return m.unicast(x, wire.Chat{To: m.s.id, Type: wire.TypeChat, Chat: &msg})
+	return m.unicast(x, wire.Chat{To: m.handler.id, Type: wire.TypeChat, Chat: &msg})
 }
 
 // onTyping reports that a member is typing to the client. The protocol has no typing indicator for room chat.

@@ -38,15 +38,15 @@ func (m *meeting) codecFor(offer, kind, fallback string) string {
 
 // selectCodecs returns the codecs for a new connection. The client sends the room's video codec only if VP8 is
 // missing, so the other video codecs are omitted unless the connection needs them for the remote member's camera.
-func (k *calls) selectCodecs(l *peerConn) []string {
-	audio, video := k.m.codecFor(l.offer, "audio", defaultAudio), k.m.codecFor(l.offer, "video", defaultVideo)
+func (cs *calls) selectCodecs(l *peerConn) []string {
+	audio, video := cs.meeting.codecFor(l.offer, "audio", defaultAudio), cs.meeting.codecFor(l.offer, "video", defaultVideo)
 	if l.serverOffered {
-		video = k.videoToOffer()
+		video = cs.videoToOffer()
 	} else {
-		k.screenCodec, k.videoKnown = video, true
+		cs.screenCodec, cs.videoKnown = video, true
 	}
 	l.video = video
-	l.onlyVideo = video != defaultVideo && k.cameraFits(l)
+	l.onlyVideo = video != defaultVideo && cs.cameraFits(l)
 	l.roomCodec = audio != defaultAudio || l.onlyVideo
 	if l.onlyVideo {
 		return []string{audio, video}
@@ -55,43 +55,43 @@ func (k *calls) selectCodecs(l *peerConn) []string {
 }
 
 // videoToOffer returns the video codec to request in an offer: the room's, unless the client is known to lack it.
-func (k *calls) videoToOffer() string {
-	for _, name := range k.m.room.Codecs() {
-		if !k.videoKnown && slices.Contains(bridge.CodecNames(bridge.Video), name) {
+func (cs *calls) videoToOffer() string {
+	for _, name := range cs.meeting.room.Codecs() {
+		if !cs.videoKnown && slices.Contains(bridge.CodecNames(bridge.Video), name) {
 			return name
 		}
 	}
-	return k.screenCodec
+	return cs.screenCodec
 }
 
 // cameraFits reports whether l.video is sufficient for the remote member's camera. Without a camera it is not,
 // because the placeholder is VP8.
-func (k *calls) cameraFits(l *peerConn) bool {
-	p, ok := k.m.camera(l.remote.ID)
+func (cs *calls) cameraFits(l *peerConn) bool {
+	p, ok := cs.meeting.camera(l.remote.ID)
 	return ok && p.Video != bridge.Absent && p.VideoCodec.Name == l.video
 }
 
 // needsOtherCodecs reports whether a call must be replaced: the remote member's camera has a codec that the call
 // lacks, or the call can now be the first on which the client sends the room's codec.
-func (k *calls) needsOtherCodecs(l *peerConn, p bridge.Publication) bool {
+func (cs *calls) needsOtherCodecs(l *peerConn, p bridge.Publication) bool {
 	switch {
 	case l == nil || l.peer == nil || l.video == defaultVideo || p.Source != bridge.Camera || p.VideoCodec.Name == "":
 		return false
 	case l.onlyVideo:
-		return !k.cameraFits(l)
+		return !cs.cameraFits(l)
 	}
-	return k.cameraFits(l) && !slices.ContainsFunc(k.order, func(o *peerConn) bool { return o.onlyVideo })
+	return cs.cameraFits(l) && !slices.ContainsFunc(cs.order, func(o *peerConn) bool { return o.onlyVideo })
 }
 
 // noteAnswer records whether the client has the video codec of an offer that had no other. It reports whether the
 // client has rejected it.
-func (k *calls) noteAnswer(l *peerConn, answer string) (rejected bool) {
+func (cs *calls) noteAnswer(l *peerConn, answer string) (rejected bool) {
 	if !l.onlyVideo {
 		return false
 	}
 	_, video := sdpscan.Kinds(answer, func(s sdpscan.Section) bool { return !s.Rejected() })
-	if k.screenCodec, k.videoKnown = l.video, true; !video {
-		k.screenCodec = defaultVideo
+	if cs.screenCodec, cs.videoKnown = l.video, true; !video {
+		cs.screenCodec = defaultVideo
 	}
 	return !video
 }

@@ -30,17 +30,17 @@ func TestSelectCodecs(t *testing.T) {
 		if c.camera != "" {
 			m.storeStream(bridge.Publication{ID: bridge.NewPublicationID(), Owner: x.ID, Video: bridge.Live, VideoCodec: bridge.Codec{Name: c.camera}})
 		}
-		k := newCalls(m)
-		if got := strings.Join(k.selectCodecs(&peerConn{remote: x, offer: c.offer, serverOffered: c.offer == ""}), " "); got != c.want {
+		cs := newCalls(m)
+		if got := strings.Join(cs.selectCodecs(&peerConn{remote: x, offer: c.offer, serverOffered: c.offer == ""}), " "); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}
 }
 
 func TestClientRejectsTheRoomsCodec(t *testing.T) {
-	k := newCalls(&meeting{room: bridge.Info{Attrs: map[string]string{bridge.AttrCodecs: "H264"}}})
-	if !k.noteAnswer(&peerConn{video: "H264", onlyVideo: true}, "v=0\r\nm=video 0 UDP/TLS/RTP/SAVPF 0\r\n") || k.videoToOffer() != "VP8" {
-		t.Errorf("the next offer requests %s", k.videoToOffer())
+	cs := newCalls(&meeting{room: bridge.Info{Attrs: map[string]string{bridge.AttrCodecs: "H264"}}})
+	if !cs.noteAnswer(&peerConn{video: "H264", onlyVideo: true}, "v=0\r\nm=video 0 UDP/TLS/RTP/SAVPF 0\r\n") || cs.videoToOffer() != "VP8" {
+		t.Errorf("the next offer requests %s", cs.videoToOffer())
 	}
 }
 

@@ -12,22 +12,22 @@ import (
 const maxConference = 100
 
 // onConference forwards a client's Conference document. It is ignored in rooms of type Conference.
-func (s *connHandler) onConference(ctx context.Context, r wire.Request) error {
+func (h *connHandler) onConference(ctx context.Context, r wire.Request) error {
 	if r.Conference == nil || len(r.Conference.Conference) > maxConference {
 		return nil
 	}
-	if s.meeting != nil {
-		if s.meeting.key.automatic() {
+	if h.meeting != nil {
+		if h.meeting.key.automatic() {
 			return nil
 		}
-		s.meeting.calls.conference = r.Conference.ID
+		h.meeting.calls.conference = r.Conference.ID
 	}
 	for _, id := range r.Conference.Conference {
-		to, ok := s.ids.parse(id)
-		if !ok || to.virtual || to.id == s.me {
+		to, ok := h.ids.parse(id)
+		if !ok || to.virtual || to.id == h.me {
 			continue
 		}
-		if err := s.forward(ctx, to.id, r.Conference); err != nil {
+		if err := h.forward(ctx, to.id, r.Conference); err != nil {
 			return err
 		}
 	}
@@ -36,19 +36,19 @@ func (s *connHandler) onConference(ctx context.Context, r wire.Request) error {
 
 // sendConference sends the Conference document of a room of type Conference. The client then calls every member
 // whose Id sorts above its own and with whom it has no call (PROTOCOL.md 5.14).
-func (k *calls) sendConference(ctx context.Context) error {
-	m := k.m
+func (cs *calls) sendConference(ctx context.Context) error {
+	m := cs.meeting
 	if !m.key.automatic() || len(m.order) == 0 {
-		return k.extendCall(ctx)
+		return cs.extendCall(ctx)
 	}
 	cid := m.key.String()
-	err := m.s.write(wire.Envelope{
-		Data: wire.Conference{ID: cid, Type: wire.TypeConference, Conference: k.sessionIDs(nil)}, To: cid,
+	err := m.handler.write(wire.Envelope{
+		Data: wire.Conference{ID: cid, Type: wire.TypeConference, Conference: cs.sessionIDs(nil)}, To: cid,
 	})
 	if err != nil {
 		return err
 	}
-	k.watchIdle()
+	cs.watchIdle()
 	return nil
 }
 
@@ -58,27 +58,27 @@ func (k *calls) sendConference(ctx context.Context) error {
 const largeRoom = 40
 
 // announceNewcomer sends the Conference document that follows a member's join.
-func (k *calls) announceNewcomer(ctx context.Context, x *member) error {
-	if !k.m.key.automatic() || len(k.m.order) < largeRoom {
-		return k.sendConference(ctx)
+func (cs *calls) announceNewcomer(ctx context.Context, m *member) error {
+	if !cs.meeting.key.automatic() || len(cs.meeting.order) < largeRoom {
+		return cs.sendConference(ctx)
 	}
-	cid := k.m.key.String()
-	err := k.m.s.write(wire.Envelope{
-		Data: wire.Conference{ID: cid, Type: wire.TypeConference, Conference: []string{k.m.s.id, x.id}}, To: cid,
+	cid := cs.meeting.key.String()
+	err := cs.meeting.handler.write(wire.Envelope{
+		Data: wire.Conference{ID: cid, Type: wire.TypeConference, Conference: []string{cs.meeting.handler.id, m.id}}, To: cid,
 	})
 	if err != nil {
 		return err
 	}
-	k.watchIdle()
+	cs.watchIdle()
 	return nil
 }
 
 // sessionIDs returns the Ids of the client and of the matching members. A nil match selects all members.
-func (k *calls) sessionIDs(match func(*member) bool) []string {
-	ids := []string{k.m.s.id}
-	for _, x := range k.m.order {
-		if match == nil || match(x) {
-			ids = append(ids, x.id)
+func (cs *calls) sessionIDs(match func(*member) bool) []string {
+	ids := []string{cs.meeting.handler.id}
+	for _, m := range cs.meeting.order {
+		if match == nil || match(m) {
+			ids = append(ids, m.id)
 		}
 	}
 	return ids
@@ -86,75 +86,75 @@ func (k *calls) sessionIDs(match func(*member) bool) []string {
 
 // watchIdle calls the client if it has not started any call after idleTime. The iOS client ignores Conference
 // documents while it is not in a call (PROTOCOL.md 14.14).
-func (k *calls) watchIdle() {
-	k.idle()
-	if k.rung || len(k.conns) > 0 {
+func (cs *calls) watchIdle() {
+	cs.idle()
+	if cs.rung || len(cs.conns) > 0 {
 		return
 	}
-	k.idle = k.m.s.after(idleTime, func(ctx context.Context) error {
-		i := slices.IndexFunc(k.m.order, (*member).virtual)
-		if k.rung || len(k.conns) > 0 || i < 0 {
+	cs.idle = cs.meeting.handler.after(idleTime, func(ctx context.Context) error {
+		i := slices.IndexFunc(cs.meeting.order, (*member).virtual)
+		if cs.rung || len(cs.conns) > 0 || i < 0 {
 			return nil
 		}
-		k.rung = true
-		return k.sendOffer(ctx, k.m.order[i], k.m.key.String())
+		cs.rung = true
+		return cs.sendOffer(ctx, cs.meeting.order[i], cs.meeting.key.String())
 	})
 }
 
 // extendCall extends a client's call with one participant to the whole meeting, in rooms with manual calls
 // (PROTOCOL.md 14.7). The Conference document is From a member that the client has a call with.
-func (k *calls) extendCall(ctx context.Context) error {
-	m := k.m
-	if m.key.automatic() || k.s().cfg.Peers == peersRelay {
+func (cs *calls) extendCall(ctx context.Context) error {
+	m := cs.meeting
+	if m.key.automatic() || cs.handler().cfg.Peers == peersRelay {
 		return nil
 	}
 	var from *peerConn
-	for _, l := range k.order {
+	for _, l := range cs.order {
 		if l.state == stateNegotiated && l.remote.virtual() {
 			from = l
 			break
 		}
 	}
 	if from == nil {
-		return k.callBack(ctx)
+		return cs.callBack(ctx)
 	}
 	missing := false
-	ids := k.sessionIDs(func(x *member) bool {
-		in := k.inMeeting(x)
-		missing = missing || in && k.conns[x.ID] == nil
+	ids := cs.sessionIDs(func(x *member) bool {
+		in := cs.inMeeting(x)
+		missing = missing || in && cs.conns[x.ID] == nil
 		return in
 	})
 	if !missing {
 		return nil
 	}
-	if k.conference == "" {
-		k.conference = m.key.String()
+	if cs.conference == "" {
+		cs.conference = m.key.String()
 	}
-	doc := wire.Conference{ID: k.conference, Type: wire.TypeConference, Conference: ids}
-	return m.s.write(wire.Envelope{Data: doc, From: from.remote.id, To: m.s.id, A: m.attestationOf(from.remote)})
+	doc := wire.Conference{ID: cs.conference, Type: wire.TypeConference, Conference: ids}
+	return m.handler.write(wire.Envelope{Data: doc, From: from.remote.id, To: m.handler.id, A: m.attestationOf(from.remote)})
 }
 
 // callBack calls a client whose calls were all ended by a move, on behalf of a member of another dialect. In a room
 // with manual calls the client would otherwise stay without media until its user calls again.
-func (k *calls) callBack(ctx context.Context) error {
-	i := slices.IndexFunc(k.m.order, (*member).virtual)
-	if !k.interrupted || len(k.conns) > 0 || i < 0 {
+func (cs *calls) callBack(ctx context.Context) error {
+	i := slices.IndexFunc(cs.meeting.order, (*member).virtual)
+	if !cs.interrupted || len(cs.conns) > 0 || i < 0 {
 		return nil
 	}
-	return k.sendOffer(ctx, k.m.order[i], "")
+	return cs.sendOffer(ctx, cs.meeting.order[i], "")
 }
 
 // inMeeting reports whether a member takes part in the meeting. A Spreed session does so only while it sends
 // media.
-func (k *calls) inMeeting(x *member) bool {
-	if x.virtual() {
+func (cs *calls) inMeeting(m *member) bool {
+	if m.virtual() {
 		return true
 	}
-	p, ok := k.m.camera(x.ID)
+	p, ok := cs.meeting.camera(m.ID)
 	return ok && (p.Audio != bridge.Absent || p.Video != bridge.Absent)
 }
 
 // isRoomConference reports whether conference is the room's own, whose calls need no consent.
-func (k *calls) isRoomConference(conference string) bool {
-	return conference != "" && conference == k.m.key.String()
+func (cs *calls) isRoomConference(conference string) bool {
+	return conference != "" && conference == cs.meeting.key.String()
 }

@@ -11,42 +11,42 @@ import (
 
 // reportFailure sends an Error for a document that has no reply in the protocol, if the server
 // could not act on it. It returns only an error of the socket.
-func (s *connHandler) reportFailure(err error) error {
+func (h *connHandler) reportFailure(err error) error {
 	if !dialects.IsServerFailure(err) {
-		return s.ignoreRefusal(err)
+		return h.ignoreRefusal(err)
 	}
-	return s.sendError("", err)
+	return h.sendError("", err)
 }
 
 // sendError counts and logs a failure, and sends it as an Error.
-func (s *connHandler) sendError(iid string, err error) error {
-	s.c.Refused()
-	s.c.Log.Debug("request failed", "code", bridge.CodeOf(err), "err", err)
-	return s.reply(iid, toWireError(err))
+func (h *connHandler) sendError(iid string, err error) error {
+	h.conn.Refused()
+	h.conn.Log.Debug("request failed", "code", bridge.CodeOf(err), "err", err)
+	return h.reply(iid, toWireError(err))
 }
 
 // reportChat reports the result of sending a chat document. Clients do not display an Error, so a
 // chat line follows if the document has text. It returns only an error of the socket.
-func (s *connHandler) reportChat(iid string, c wire.Chat, cause error) error {
+func (h *connHandler) reportChat(iid string, c wire.Chat, cause error) error {
 	hasText := plainText(*c.Chat) != ""
 	switch {
 	case cause == nil || errors.Is(cause, dialects.ErrGone):
 		return cause
 	case !hasText && (c.Chat.Status == nil || c.Chat.Status.ContactRequest == nil):
-		return s.ignoreRefusal(cause) // typing indicators and receipts are best effort
+		return h.ignoreRefusal(cause) // typing indicators and receipts are best effort
 	}
-	if err := s.sendError(iid, cause); err != nil || !hasText || !s.cfg.Notes {
+	if err := h.sendError(iid, cause); err != nil || !hasText || !h.cfg.Notes {
 		return err
 	}
 	text := notice.Undelivered(cause)
-	switch to, ok := s.route(c.To); {
-	case c.To == "" && s.meeting != nil:
-		return s.meeting.sendNotice(text)
-	case to.x != nil:
-		return s.meeting.sendPrivateNote(to.x, text)
+	switch to, ok := h.route(c.To); {
+	case c.To == "" && h.meeting != nil:
+		return h.meeting.sendNotice(text)
+	case to.member != nil:
+		return h.meeting.sendPrivateNote(to.member, text)
 	case ok:
 		// The line is from the client itself: one from the recipient would carry its attestation.
-		return s.unicast(address{id: s.me}, s.id, noteTo(c.To, text))
+		return h.unicast(address{id: h.me}, h.id, noteTo(c.To, text))
 	}
 	return nil
 }

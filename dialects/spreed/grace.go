@@ -10,35 +10,35 @@ import (
 
 // linger keeps a disconnected client in its room and on the bus until it reconnects, its calls end, or the grace
 // period expires (PROTOCOL.md 14.6). It runs in the goroutine that served the connection.
-func (s *connHandler) linger(ctx context.Context) {
-	if s.meeting == nil {
+func (h *connHandler) linger(ctx context.Context) {
+	if h.meeting == nil {
 		return
 	}
-	for s.meeting != nil && s.meeting.calls.anyConnected() && ctx.Err() == nil {
+	for h.meeting != nil && h.meeting.calls.anyConnected() && ctx.Err() == nil {
 		select {
-		case <-s.c.Wake():
-			if err := s.drainEvents(ctx); err != nil {
-				s.endSession(err)
+		case <-h.conn.Wake():
+			if err := h.drainEvents(ctx); err != nil {
+				h.endSession(err)
 				return
 			}
-		case <-s.c.Revoked():
-			s.endSession(s.c.EndRevoked(ctx))
+		case <-h.conn.Revoked():
+			h.endSession(h.conn.EndRevoked(ctx))
 			return
 		case <-ctx.Done():
 		}
 	}
-	s.endSession(ctx.Err())
+	h.endSession(ctx.Err())
 }
 
 // drainEvents handles the pending bus and room events while the handler lingers.
-func (s *connHandler) drainEvents(ctx context.Context) error {
-	for _, x := range []*bridge.Session{s.mailbox, s.meeting.session} {
+func (h *connHandler) drainEvents(ctx context.Context) error {
+	for _, x := range []*bridge.Session{h.mailbox, h.meeting.session} {
 		events, lost := x.Drain(ctx)
 		for _, e := range events {
-			if err := s.Event(ctx, s.c, x, e); err != nil {
+			if err := h.Event(ctx, h.conn, x, e); err != nil {
 				return err
 			}
-			if s.meeting == nil {
+			if h.meeting == nil {
 				return errHandedOver
 			}
 		}
@@ -52,19 +52,19 @@ func (s *connHandler) drainEvents(ctx context.Context) error {
 var errHandedOver = errors.New("the session was handed over to a new connection")
 
 // endSession leaves the room and the bus.
-func (s *connHandler) endSession(why error) {
+func (h *connHandler) endSession(why error) {
 	ctx, cancel := context.WithTimeout(context.Background(), negotiationTime)
 	defer cancel()
 	reason := bridge.ByLoss
 	if errors.Is(why, context.Canceled) || errors.Is(why, dialects.ErrShutdown) {
 		reason = bridge.ByShutdown
 	}
-	if s.meeting != nil {
-		_ = s.meeting.session.Leave(ctx, reason) // there is no client to report an error to
-		s.meeting = nil
+	if h.meeting != nil {
+		_ = h.meeting.session.Leave(ctx, reason) // there is no client to report an error to
+		h.meeting = nil
 	}
-	if !s.leaving {
-		s.notifyWatchers(ctx)
+	if !h.leaving {
+		h.notifyWatchers(ctx)
 	}
-	_ = s.mailbox.Leave(ctx, reason)
+	_ = h.mailbox.Leave(ctx, reason)
 }

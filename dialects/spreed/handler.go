@@ -18,7 +18,7 @@ import (
 // reconnects keeps its calls.
 type connHandler struct {
 	*server
-	c      *dialects.Conn
+	conn   *dialects.Conn
 	closed bool // the connection has closed
 
 	me           bridge.ParticipantID
@@ -62,39 +62,39 @@ type pendingRequest struct {
 const maxWatchers = 100
 
 // Open implements dialects.ConnHandler. It sends Self before anything is received (PROTOCOL.md 5.1).
-func (s *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
-	s.c = c
-	s.pending, s.hasCode = map[uint64]*pendingRequest{}, s.hasCodeCookie(c.Request)
-	who, known, err := s.resumeClaim(ctx)
+func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
+	h.conn = c
+	h.pending, h.hasCode = map[uint64]*pendingRequest{}, h.hasCodeCookie(c.Request)
+	who, known, err := h.resumeClaim(ctx)
 	if err != nil {
 		return err
 	}
 	if known {
-		s.me, s.user, s.loggedIn = who.id, who.user, who.issued
-		s.watchLogin()
-		if err := s.takeOver(ctx); err != nil {
+		h.me, h.user, h.loggedIn = who.id, who.user, who.issued
+		h.watchLogin()
+		if err := h.takeOver(ctx); err != nil {
 			return err
 		}
 	} else {
-		s.me = bridge.NewParticipantID()
+		h.me = bridge.NewParticipantID()
 	}
-	s.id = s.ids.session(s.me)
-	c.Log = c.Log.With("participant", s.me)
-	mailbox, err := c.Join(ctx, s.bus.JoinRequest(s.me))
+	h.id = h.ids.session(h.me)
+	c.Log = c.Log.With("participant", h.me)
+	mailbox, err := c.Join(ctx, h.bus.JoinRequest(h.me))
 	if err != nil {
 		return err
 	}
-	s.mailbox = mailbox
-	if s.user != "" {
-		s.counts.users.Add(1)
-		s.joinUserIndex(ctx)
+	h.mailbox = mailbox
+	if h.user != "" {
+		h.counts.users.Add(1)
+		h.joinUserIndex(ctx)
 	}
-	return s.reply("", s.selfDocument())
+	return h.reply("", h.selfDocument())
 }
 
 // takeOver takes the session over from its previous connection, which may be open or lingering.
-func (s *connHandler) takeOver(ctx context.Context) error {
-	answers, err := s.bus.roundTrip(ctx, s.me, topicTakeover, busRequest{})
+func (h *connHandler) takeOver(ctx context.Context) error {
+	answers, err := h.bus.roundTrip(ctx, h.me, topicTakeover, busRequest{})
 	switch bridge.CodeOf(err) {
 	case 0:
 	case bridge.NotFound, bridge.Unavailable: // the old handler has ended, or will detect that it was replaced
@@ -102,44 +102,44 @@ func (s *connHandler) takeOver(ctx context.Context) error {
 	default:
 		return err
 	}
-	s.counts.takenOver.Add(1)
+	h.counts.takenOver.Add(1)
 	a := answers[0]
-	s.rev, s.watchers = a.Rev, a.Fans
+	h.rev, h.watchers = a.Rev, a.Fans
 	if a.Token != "" {
-		s.resumable = &pendingResume{key: a.Room, token: a.Token}
-		s.resumable.expire = s.after(handoverTime, s.abandonResume)
+		h.resumable = &pendingResume{key: a.Room, token: a.Token}
+		h.resumable.expire = h.after(handoverTime, h.abandonResume)
 	}
 	return nil
 }
 
 // abandonResume leaves the room that a reconnected client has not rejoined.
-func (s *connHandler) abandonResume(ctx context.Context) error {
-	if s.resumable == nil {
+func (h *connHandler) abandonResume(ctx context.Context) error {
+	if h.resumable == nil {
 		return nil
 	}
-	back := s.resumable
-	s.resumable = nil
+	back := h.resumable
+	h.resumable = nil
 	back.expire()
-	s.counts.abandoned.Add(1)
-	session, err := s.env.Host.Resume(ctx, back.token)
+	h.counts.abandoned.Add(1)
+	session, err := h.env.Host.Resume(ctx, back.token)
 	if err != nil {
 		return nil // the membership has already expired
 	}
-	return s.ignoreRefusal(session.Leave(ctx, bridge.ByLoss))
+	return h.ignoreRefusal(session.Leave(ctx, bridge.ByLoss))
 }
 
 // selfDocument returns the Self document for the client.
-func (s *connHandler) selfDocument() wire.Self {
+func (h *connHandler) selfDocument() wire.Self {
 	w := wire.Self{
-		Type: wire.TypeSelf, ID: s.id, Sid: s.ids.secret(s.me),
-		Userid: s.user, Suserid: s.ids.suserid(s.user),
-		Token:   s.resumeToken(),
-		Version: s.cfg.Version, ApiVersion: wire.APIVersion, Stun: []string{},
+		Type: wire.TypeSelf, ID: h.id, Sid: h.ids.secret(h.me),
+		Userid: h.user, Suserid: h.ids.suserid(h.user),
+		Token:   h.resumeToken(),
+		Version: h.cfg.Version, ApiVersion: wire.APIVersion, Stun: []string{},
 	}
-	if s.env.ICE == nil {
+	if h.env.ICE == nil {
 		return w
 	}
-	for _, server := range s.env.ICE() {
+	for _, server := range h.env.ICE() {
 		if server.Username == "" {
 			w.Stun = append(w.Stun, server.URLs...)
 			continue
@@ -152,7 +152,7 @@ func (s *connHandler) selfDocument() wire.Self {
 }
 
 // requestHandler handles one type of document.
-type requestHandler func(s *connHandler, ctx context.Context, r wire.Request) error
+type requestHandler func(h *connHandler, ctx context.Context, r wire.Request) error
 
 // requestHandlers returns the handler for each document type that clients send (PROTOCOL.md 3.1). Other types are
 // dropped.
@@ -178,7 +178,7 @@ func requestHandlers() map[string]requestHandler {
 
 // Frame implements dialects.ConnHandler. Invalid frames are dropped without a reply, as the original server does
 // (PROTOCOL.md 9).
-func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
+func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
 	if f.Binary {
 		c.Refused()
 		return nil
@@ -189,17 +189,17 @@ func (s *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 		c.Log.Debug("dropped invalid frame", "err", err)
 		return nil
 	}
-	h := s.requests[r.Type]
-	if h == nil || s.needsCode() && !allowedWithoutCode(r.Type) {
+	handle := h.requests[r.Type]
+	if handle == nil || h.needsCode() && !allowedWithoutCode(r.Type) {
 		c.Refused()
 		return nil
 	}
-	if err := s.checkFields(retainedFields(r)...); err != nil {
-		return s.sendError(r.Iid, err)
+	if err := h.checkFields(retainedFields(r)...); err != nil {
+		return h.sendError(r.Iid, err)
 	}
 	ctx, cancel := detached(ctx)
 	defer cancel()
-	return h(s, ctx, r)
+	return handle(h, ctx, r)
 }
 
 // detached returns a context that outlives the connection. A client's last documents (its Byes) must
@@ -208,79 +208,79 @@ func detached(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), detachedTime)
 }
 
-func (s *connHandler) onSelf(_ context.Context, r wire.Request) error {
-	return s.reply(r.Iid, s.selfDocument())
+func (h *connHandler) onSelf(_ context.Context, r wire.Request) error {
+	return h.reply(r.Iid, h.selfDocument())
 }
 
-func (s *connHandler) onAlive(_ context.Context, r wire.Request) error {
+func (h *connHandler) onAlive(_ context.Context, r wire.Request) error {
 	if r.Alive == nil {
 		return nil
 	}
-	return s.reply(r.Iid, wire.Alive{Type: wire.TypeAlive, Alive: r.Alive.Alive})
+	return h.reply(r.Iid, wire.Alive{Type: wire.TypeAlive, Alive: r.Alive.Alive})
 }
 
 // Event implements dialects.ConnHandler.
-func (s *connHandler) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session, e bridge.Event) error {
+func (h *connHandler) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Session, e bridge.Event) error {
 	ctx, cancel := detached(ctx)
 	defer cancel()
 	switch {
-	case x == s.mailbox || x == s.index:
+	case x == h.mailbox || x == h.index:
 		if d, ok := e.(bridge.Data); ok {
-			return s.onBusMessage(ctx, d)
+			return h.onBusMessage(ctx, d)
 		}
-	case s.waiting != nil && x == s.waiting.session:
-		return s.waiting.onEvent(ctx, e)
-	case s.meeting != nil && x == s.meeting.session:
-		return s.meeting.onEvent(ctx, e)
+	case h.waiting != nil && x == h.waiting.session:
+		return h.waiting.onEvent(ctx, e)
+	case h.meeting != nil && x == h.meeting.session:
+		return h.meeting.onEvent(ctx, e)
 	}
 	return nil
 }
 
 // Lost implements dialects.ConnHandler.
-func (s *connHandler) Lost(ctx context.Context, c *dialects.Conn, x *bridge.Session, err error) error {
+func (h *connHandler) Lost(ctx context.Context, c *dialects.Conn, x *bridge.Session, err error) error {
 	switch {
-	case s.leaving:
+	case h.leaving:
 		return nil
-	case x == s.index:
+	case x == h.index:
 		// Another session of the same user has taken this index id.
-		s.index = nil
-		s.joinUserIndex(ctx)
+		h.index = nil
+		h.joinUserIndex(ctx)
 		return nil
-	case x == s.mailbox:
+	case x == h.mailbox:
 		c.Log.Debug("lost the bus session; closing the connection", "err", err)
 		return &dialects.Hangup{} // the session was taken over, or the node is shutting down
-	case s.meeting != nil && x == s.meeting.session:
-		at := s.meeting
-		s.meeting = nil
+	case h.meeting != nil && x == h.meeting.session:
+		at := h.meeting
+		h.meeting = nil
 		if bridge.CodeOf(err) == bridge.Lagged || at.moved {
 			return &dialects.Hangup{} // the client reconnects with its resume token
 		}
 		return at.removeAllMembers(ctx)
-	case s.waiting != nil && x == s.waiting.session:
-		k := s.waiting
-		s.waiting = nil
-		return k.sendRefusal(err)
+	case h.waiting != nil && x == h.waiting.session:
+		w := h.waiting
+		h.waiting = nil
+		return w.sendRefusal(err)
 	}
 	return nil
 }
 
 // Close implements dialects.ConnHandler. A client that disconnects while its calls are connected stays in its
 // room; see linger.
-func (s *connHandler) Close(ctx context.Context, c *dialects.Conn, err error) {
-	s.closed = true
-	if s.user != "" {
-		s.counts.users.Add(-1)
+func (h *connHandler) Close(ctx context.Context, c *dialects.Conn, err error) {
+	h.closed = true
+	if h.user != "" {
+		h.counts.users.Add(-1)
 	}
-	if s.resumable != nil {
-		_ = s.abandonResume(ctx) // there is no client to report an error to
+	if h.resumable != nil {
+		_ = h.abandonResume(ctx) // there is no client to report an error to
 	}
-	if s.leaving || s.mailbox == nil {
+	if h.leaving || h.mailbox == nil {
 		return
 	}
-	if s.meeting != nil && willReconnect(err) && s.cfg.Grace > 0 && s.meeting.calls.anyConnected() {
-		if s.meeting.session.Away(ctx, true, s.cfg.Grace) == nil {
-			c.Release(s.mailbox)
-			c.Release(s.meeting.session)
+	if h.meeting != nil && willReconnect(err) && h.cfg.Grace > 0 && h.meeting.calls.anyConnected() {
+		if h.meeting.session.Away(ctx, true, h.cfg.Grace) == nil {
+			c.Release(h.mailbox)
+			c.Release(h.meeting.session)
 			return
 		}
 	}
@@ -290,11 +290,11 @@ func (s *connHandler) Close(ctx context.Context, c *dialects.Conn, err error) {
 	if errors.Is(err, dialects.ErrShutdown) {
 		why = bridge.ByShutdown
 	}
-	if s.meeting != nil {
-		_ = c.Leave(ctx, s.meeting.session, why) // there is no client to report an error to
-		s.meeting = nil
+	if h.meeting != nil {
+		_ = c.Leave(ctx, h.meeting.session, why) // there is no client to report an error to
+		h.meeting = nil
 	}
-	s.notifyWatchers(ctx)
+	h.notifyWatchers(ctx)
 }
 
 // willReconnect reports whether the client will try to reconnect. It does unless its page was closed.
@@ -304,49 +304,49 @@ func willReconnect(err error) bool {
 }
 
 // notifyWatchers sends Left to the sessions that subscribed to the end of this one (PROTOCOL.md 5.6).
-func (s *connHandler) notifyWatchers(ctx context.Context) {
-	for _, fan := range s.watchers {
-		_ = s.forward(ctx, fan, wire.Left{Type: wire.TypeLeft, ID: s.id, Status: wire.Hard}) // the watcher may have ended, too
+func (h *connHandler) notifyWatchers(ctx context.Context) {
+	for _, fan := range h.watchers {
+		_ = h.forward(ctx, fan, wire.Left{Type: wire.TypeLeft, ID: h.id, Status: wire.Hard}) // the watcher may have ended, too
 	}
 }
 
 // reply sends the client a document From its own session.
-func (s *connHandler) reply(iid string, doc any) error {
-	return s.write(wire.Envelope{Data: doc, From: s.id, Iid: iid})
+func (h *connHandler) reply(iid string, doc any) error {
+	return h.write(wire.Envelope{Data: doc, From: h.id, Iid: iid})
 }
 
 // write sends an envelope, unless the connection has closed.
-func (s *connHandler) write(e wire.Envelope) error {
-	if s.closed {
+func (h *connHandler) write(e wire.Envelope) error {
+	if h.closed {
 		return nil
 	}
 	data, err := wire.Encode(e)
 	if err != nil {
-		s.c.Log.Error("could not encode document for the client", "err", err) // one client's invalid data must not disconnect another
+		h.conn.Log.Error("could not encode document for the client", "err", err) // one client's invalid data must not disconnect another
 		return nil
 	}
-	return s.c.Write(data)
+	return h.conn.Write(data)
 }
 
 // after calls f after d, unless the connection has closed by then.
-func (s *connHandler) after(d time.Duration, f func(ctx context.Context) error) (cancel func()) {
-	if s.closed {
+func (h *connHandler) after(d time.Duration, f func(ctx context.Context) error) (cancel func()) {
+	if h.closed {
 		return func() {}
 	}
-	return s.c.After(d, f)
+	return h.conn.After(d, f)
 }
 
 // ignoreRefusal logs and drops an error for which the protocol has no reply.
-func (s *connHandler) ignoreRefusal(err error) error {
+func (h *connHandler) ignoreRefusal(err error) error {
 	if err != nil {
-		s.c.Log.Debug("request failed; the protocol has no error reply for it", "code", bridge.CodeOf(err), "err", err)
+		h.conn.Log.Debug("request failed; the protocol has no error reply for it", "code", bridge.CodeOf(err), "err", err)
 	}
 	return nil
 }
 
 // addWatcher subscribes a session to the end of this one.
-func (s *connHandler) addWatcher(id bridge.ParticipantID) {
-	if len(s.watchers) < maxWatchers && !slices.Contains(s.watchers, id) {
-		s.watchers = append(s.watchers, id)
+func (h *connHandler) addWatcher(id bridge.ParticipantID) {
+	if len(h.watchers) < maxWatchers && !slices.Contains(h.watchers, id) {
+		h.watchers = append(h.watchers, id)
 	}
 }

@@ -19,113 +19,113 @@ type joinAttempt struct {
 }
 
 // onHello joins a room (PROTOCOL.md 5.2).
-func (s *connHandler) onHello(ctx context.Context, r wire.Request) error {
+func (h *connHandler) onHello(ctx context.Context, r wire.Request) error {
 	if r.Hello == nil {
-		return s.reply(r.Iid, newError(codeBadRequest, "the request has no Hello body"))
+		return h.reply(r.Iid, newError(codeBadRequest, "the request has no Hello body"))
 	}
-	t := joinAttempt{iid: r.Iid, key: s.names.key(r.Hello.RoomName(), r.Hello.Type)}
+	t := joinAttempt{iid: r.Iid, key: h.names.key(r.Hello.RoomName(), r.Hello.Type)}
 	if c := r.Hello.Credentials; c != nil {
 		t.hasCredentials, t.secret = true, bridge.Secret(c.PIN)
 	}
-	if s.names.disabled(t.key) {
-		return s.reply(t.iid, newError(codeNoDefaultRoom, "this server has no default room"))
+	if h.names.disabled(t.key) {
+		return h.reply(t.iid, newError(codeNoDefaultRoom, "this server has no default room"))
 	}
-	if e := s.checkCode(&t); e != nil {
-		return s.reply(t.iid, *e)
+	if e := h.checkCode(&t); e != nil {
+		return h.reply(t.iid, *e)
 	}
 	// The user agent and Rev change even if the join fails.
-	s.ua = r.Hello.Ua
-	s.rev++
-	if err := s.leaveOtherRoom(ctx, t.key); err != nil {
+	h.ua = r.Hello.Ua
+	h.rev++
+	if err := h.leaveOtherRoom(ctx, t.key); err != nil {
 		return err
 	}
 	var err error
-	if t.room, err = s.names.roomID(t.key); err != nil {
-		return s.rejectHello(ctx, t, toWireError(err))
+	if t.room, err = h.names.roomID(t.key); err != nil {
+		return h.rejectHello(ctx, t, toWireError(err))
 	}
-	if e := s.checkJoin(ctx, &t); e != nil {
-		return s.rejectHello(ctx, t, *e)
+	if e := h.checkJoin(ctx, &t); e != nil {
+		return h.rejectHello(ctx, t, *e)
 	}
 	switch {
-	case s.meeting != nil:
-		return s.repeatHello(ctx, t)
-	case s.resumable != nil:
-		return s.resumeRoom(ctx, t)
+	case h.meeting != nil:
+		return h.repeatHello(ctx, t)
+	case h.resumable != nil:
+		return h.resumeRoom(ctx, t)
 	}
-	return s.joinRoom(ctx, t)
+	return h.joinRoom(ctx, t)
 }
 
 // leaveOtherRoom leaves any room other than the requested one.
-func (s *connHandler) leaveOtherRoom(ctx context.Context, key roomKey) error {
-	s.leaveWaitingRoom(ctx)
-	if s.resumable != nil && s.resumable.key != key {
-		if err := s.abandonResume(ctx); err != nil {
+func (h *connHandler) leaveOtherRoom(ctx context.Context, key roomKey) error {
+	h.leaveWaitingRoom(ctx)
+	if h.resumable != nil && h.resumable.key != key {
+		if err := h.abandonResume(ctx); err != nil {
 			return err
 		}
 	}
-	if s.meeting != nil && s.meeting.key != key {
-		return s.leaveRoom(ctx)
+	if h.meeting != nil && h.meeting.key != key {
+		return h.leaveRoom(ctx)
 	}
 	return nil
 }
 
 // leaveRoom leaves the current room. No Bye is sent: the client hangs up by itself, even after it has joined
 // another room (PROTOCOL.md 12.1).
-func (s *connHandler) leaveRoom(ctx context.Context) error {
-	if s.meeting == nil {
+func (h *connHandler) leaveRoom(ctx context.Context) error {
+	if h.meeting == nil {
 		return nil
 	}
-	at := s.meeting
-	s.meeting = nil
+	at := h.meeting
+	h.meeting = nil
 	at.calls.close(ctx)
-	return s.ignoreRefusal(s.c.Leave(ctx, at.session, bridge.ByWish))
+	return h.ignoreRefusal(h.conn.Leave(ctx, at.session, bridge.ByWish))
 }
 
 // onLeave handles Leave (PROTOCOL.md 5.3).
-func (s *connHandler) onLeave(ctx context.Context, _ wire.Request) error {
-	s.leaveWaitingRoom(ctx)
-	if err := s.abandonResume(ctx); err != nil {
+func (h *connHandler) onLeave(ctx context.Context, _ wire.Request) error {
+	h.leaveWaitingRoom(ctx)
+	if err := h.abandonResume(ctx); err != nil {
 		return err
 	}
-	return s.leaveRoom(ctx)
+	return h.leaveRoom(ctx)
 }
 
 // rejectHello replies to a Hello with an error. A client that was already in that room leaves it, whereas the
 // original server keeps a stale member (PROTOCOL.md 5.2).
-func (s *connHandler) rejectHello(ctx context.Context, t joinAttempt, e wire.Error) error {
-	if err := s.abandonResume(ctx); err != nil {
+func (h *connHandler) rejectHello(ctx context.Context, t joinAttempt, e wire.Error) error {
+	if err := h.abandonResume(ctx); err != nil {
 		return err
 	}
-	if err := s.leaveRoom(ctx); err != nil {
+	if err := h.leaveRoom(ctx); err != nil {
 		return err
 	}
-	return s.reply(t.iid, e)
+	return h.reply(t.iid, e)
 }
 
 // checkJoin returns the error that a join would fail with, as far as that is known without joining.
-func (s *connHandler) checkJoin(ctx context.Context, t *joinAttempt) *wire.Error {
-	info, err := s.env.Host.Lookup(ctx, t.room)
+func (h *connHandler) checkJoin(ctx context.Context, t *joinAttempt) *wire.Error {
+	info, err := h.env.Host.Lookup(ctx, t.room)
 	exists := err == nil
 	if !exists && bridge.CodeOf(err) != bridge.NotFound {
 		e := toWireError(err)
 		return &e
 	}
-	u := s.cfg.Users
-	if u.Enabled && s.user == "" && (u.AuthorizeRoomJoin || u.AuthorizeRoomCreation && !exists) {
+	u := h.cfg.Users
+	if u.Enabled && h.user == "" && (u.AuthorizeRoomJoin || u.AuthorizeRoomCreation && !exists) {
 		e := newError(codeNeedsAccount, "only authenticated users can join this room")
 		return &e
 	}
-	if !exists || s.usesDefaultSecret(ctx, *t, info) {
+	if !exists || h.usesDefaultSecret(ctx, *t, info) {
 		info.Secured = nil
 		if !t.hasCredentials {
-			t.secret = s.defaultSecret()
+			t.secret = h.defaultSecret()
 		}
 	}
 	if e := checkPIN(*t, info, exists); e != nil {
 		return e
 	}
-	if exists && (s.meeting != nil || s.resumable != nil) {
-		return s.recheckSecret(ctx, *t)
+	if exists && (h.meeting != nil || h.resumable != nil) {
+		return h.recheckSecret(ctx, *t)
 	}
 	return nil
 }
@@ -149,20 +149,20 @@ func checkPIN(t joinAttempt, info bridge.Info, exists bool) *wire.Error {
 func needsSecret(i bridge.Info) bool { return i.Secured[bridge.Speaker] && i.Secured[bridge.Listener] }
 
 // recheckSecret checks the credentials of a client that is already a member of the room.
-func (s *connHandler) recheckSecret(ctx context.Context, t joinAttempt) *wire.Error {
-	err := s.trySecret(ctx, t.room, t.secret)
+func (h *connHandler) recheckSecret(ctx context.Context, t joinAttempt) *wire.Error {
+	err := h.trySecret(ctx, t.room, t.secret)
 	if err == nil {
 		return nil
 	}
-	s.reportWrongSecret(t, err)
+	h.reportWrongSecret(t, err)
 	e := toHelloError(err, t.hasCredentials)
 	return &e
 }
 
 // trySecret checks a room secret by briefly joining as a hidden participant.
-func (s *connHandler) trySecret(ctx context.Context, room bridge.RoomID, secret bridge.Secret) error {
-	x, err := s.env.Host.Join(ctx, bridge.JoinRequest{
-		Room: room, Kind: bridge.Service, Dialect: Name, User: s.userID(), Remote: s.c.Remote, Secret: secret,
+func (h *connHandler) trySecret(ctx context.Context, room bridge.RoomID, secret bridge.Secret) error {
+	x, err := h.env.Host.Join(ctx, bridge.JoinRequest{
+		Room: room, Kind: bridge.Service, Dialect: Name, User: h.userID(), Remote: h.conn.Remote, Secret: secret,
 	})
 	switch bridge.CodeOf(err) {
 	case 0:
@@ -175,47 +175,47 @@ func (s *connHandler) trySecret(ctx context.Context, room bridge.RoomID, secret 
 }
 
 // reportWrongSecret reports a wrong secret to the gate.
-func (s *connHandler) reportWrongSecret(t joinAttempt, err error) {
+func (h *connHandler) reportWrongSecret(t joinAttempt, err error) {
 	if bridge.CodeOf(err) == bridge.WrongSecret {
-		s.env.Gate.Failed(s.credentials(t))
+		h.env.Gate.Failed(h.credentials(t))
 	}
 }
 
 // credentials returns the input for the gate. It omits the PIN, which the room checks.
-func (s *connHandler) credentials(t joinAttempt) bridge.Credentials {
-	return bridge.Credentials{Dialect: Name, Remote: s.c.Remote, Room: t.room, User: s.user}
+func (h *connHandler) credentials(t joinAttempt) bridge.Credentials {
+	return bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, Room: t.room, User: h.user}
 }
 
 // joinRoom asks the gate for admission and joins the room as a new member.
-func (s *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
-	grant, err := s.env.Gate.Admit(ctx, s.credentials(t))
+func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
+	grant, err := h.env.Gate.Admit(ctx, h.credentials(t))
 	if err != nil {
-		return s.reply(t.iid, toHelloError(err, t.hasCredentials))
+		return h.reply(t.iid, toHelloError(err, t.hasCredentials))
 	}
-	session, err := s.c.Join(ctx, s.joinRequest(t, grant))
+	session, err := h.conn.Join(ctx, h.joinRequest(t, grant))
 	if err != nil {
-		s.reportWrongSecret(t, err)
-		return s.reply(t.iid, toHelloError(err, t.hasCredentials))
+		h.reportWrongSecret(t, err)
+		return h.reply(t.iid, toHelloError(err, t.hasCredentials))
 	}
-	s.counts.joins.Add(1)
-	m := newMeeting(s, t, session)
+	h.counts.joins.Add(1)
+	m := newMeeting(h, t, session)
 	if session.At.Waiting {
-		s.waiting = &waitingJoin{s: s, session: session, m: m, iid: t.iid}
+		h.waiting = &waitingJoin{handler: h, session: session, meeting: m, iid: t.iid}
 		return nil
 	}
-	s.meeting = m
+	h.meeting = m
 	return m.enter(ctx, t.iid, session.At)
 }
 
-func (s *connHandler) joinRequest(t joinAttempt, g bridge.Grant) bridge.JoinRequest {
-	attrs := s.attrs()
+func (h *connHandler) joinRequest(t joinAttempt, g bridge.Grant) bridge.JoinRequest {
+	attrs := h.attrs()
 	maps.DeleteFunc(attrs, func(_, v string) bool { return v == "" })
 	req := bridge.JoinRequest{
-		Room: t.room, ID: s.me, User: s.userID(), Name: s.name(), Kind: bridge.Guest,
+		Room: t.room, ID: h.me, User: h.userID(), Name: h.name(), Kind: bridge.Guest,
 		Dialect: Name, Shows: shows, Attrs: attrs, Secret: t.secret,
 		AtMost: g.Role, Add: g.Add,
 	}
-	if s.cfg.Notes {
+	if h.cfg.Notes {
 		req.Shows |= bridge.ShowsRecording
 	}
 	if g.User != "" {
@@ -224,8 +224,8 @@ func (s *connHandler) joinRequest(t joinAttempt, g bridge.Grant) bridge.JoinRequ
 	if req.User != "" {
 		req.Kind = bridge.Person
 	}
-	if s.cfg.Create {
-		req.Create = &bridge.Spec{Users: s.cfg.Users.Enabled && s.cfg.Users.AuthorizeRoomJoin}
+	if h.cfg.Create {
+		req.Create = &bridge.Spec{Users: h.cfg.Users.Enabled && h.cfg.Users.AuthorizeRoomJoin}
 		if t.secret != "" {
 			req.Create.Secrets = pinSecrets(t.secret)
 		}
@@ -239,40 +239,40 @@ func pinSecrets(p bridge.Secret) map[bridge.Role]bridge.Secret {
 }
 
 // repeatHello handles a Hello for the room that the client is already in (PROTOCOL.md 5.2).
-func (s *connHandler) repeatHello(ctx context.Context, t joinAttempt) error {
-	if err := s.shareStatus(ctx); err != nil {
+func (h *connHandler) repeatHello(ctx context.Context, t joinAttempt) error {
+	if err := h.shareStatus(ctx); err != nil {
 		return err
 	}
-	return s.meeting.enterAgain(ctx, t.iid)
+	return h.meeting.enterAgain(ctx, t.iid)
 }
 
 // resumeRoom resumes the membership of a client that has reconnected. Its calls have continued meanwhile
 // (PROTOCOL.md 14.6).
-func (s *connHandler) resumeRoom(ctx context.Context, t joinAttempt) error {
-	back := s.resumable
-	s.resumable = nil
+func (h *connHandler) resumeRoom(ctx context.Context, t joinAttempt) error {
+	back := h.resumable
+	h.resumable = nil
 	back.expire()
-	session, err := s.env.Host.Resume(ctx, back.token)
+	session, err := h.env.Host.Resume(ctx, back.token)
 	if err != nil {
-		return s.joinRoom(ctx, t) // the membership has expired
+		return h.joinRoom(ctx, t) // the membership has expired
 	}
-	s.counts.resumed.Add(1)
-	session.WakeBy(s.c.Wake())
-	s.c.Attach(session)
+	h.counts.resumed.Add(1)
+	session.WakeBy(h.conn.Wake())
+	h.conn.Attach(session)
 	m, ok := session.Memo.(*meeting)
 	if !ok || session.At.Waiting {
 		// The membership exists, but its calls are lost.
-		if err := s.c.Leave(ctx, session, bridge.ByWish); err != nil {
-			return s.ignoreRefusal(err)
+		if err := h.conn.Leave(ctx, session, bridge.ByWish); err != nil {
+			return h.ignoreRefusal(err)
 		}
-		return s.joinRoom(ctx, t)
+		return h.joinRoom(ctx, t)
 	}
 	session.Memo = nil
-	s.meeting = m
-	if err := m.attach(ctx, s, session); err != nil {
+	h.meeting = m
+	if err := m.attach(ctx, h, session); err != nil {
 		return err
 	}
-	if err := s.shareStatus(ctx); err != nil {
+	if err := h.shareStatus(ctx); err != nil {
 		return err
 	}
 	return m.enterAgain(ctx, t.iid)
@@ -280,40 +280,40 @@ func (s *connHandler) resumeRoom(ctx context.Context, t joinAttempt) error {
 
 // waitingJoin is the state of a client in the waiting room. The Welcome is delayed until the client is admitted.
 type waitingJoin struct {
-	s       *connHandler
+	handler *connHandler
 	session *bridge.Session
-	m       *meeting
+	meeting *meeting
 	iid     string
 	refusal wire.Error
 }
 
-func (k *waitingJoin) onEvent(ctx context.Context, e bridge.Event) error {
+func (w *waitingJoin) onEvent(ctx context.Context, e bridge.Event) error {
 	switch e := e.(type) {
 	case bridge.Admitted:
-		if err := k.session.Do(ctx, bridge.Enter{}); err != nil {
-			k.s.leaveWaitingRoom(ctx)
-			return k.s.reply(k.iid, toWireError(err))
+		if err := w.session.Do(ctx, bridge.Enter{}); err != nil {
+			w.handler.leaveWaitingRoom(ctx)
+			return w.handler.reply(w.iid, toWireError(err))
 		}
 	case bridge.Entered:
-		k.s.waiting, k.s.meeting = nil, k.m
-		return k.m.enter(ctx, k.iid, e.At)
+		w.handler.waiting, w.handler.meeting = nil, w.meeting
+		return w.meeting.enter(ctx, w.iid, e.At)
 	case bridge.Kicked:
-		k.refusal = newError(codeUnknown, "a moderator denied your request to join")
+		w.refusal = newError(codeUnknown, "a moderator denied your request to join")
 	}
 	return nil
 }
 
 // sendRefusal notifies the client that it will not be admitted.
-func (k *waitingJoin) sendRefusal(err error) error {
-	if k.refusal.Code != "" {
-		return k.s.reply(k.iid, k.refusal)
+func (w *waitingJoin) sendRefusal(err error) error {
+	if w.refusal.Code != "" {
+		return w.handler.reply(w.iid, w.refusal)
 	}
-	return k.s.reply(k.iid, toWireError(err))
+	return w.handler.reply(w.iid, toWireError(err))
 }
 
-func (s *connHandler) leaveWaitingRoom(ctx context.Context) {
-	if k := s.waiting; k != nil {
-		s.waiting = nil
-		_ = s.c.Leave(ctx, k.session, bridge.ByWish) // this notifies the moderators
+func (h *connHandler) leaveWaitingRoom(ctx context.Context) {
+	if w := h.waiting; w != nil {
+		h.waiting = nil
+		_ = h.conn.Leave(ctx, w.session, bridge.ByWish) // this notifies the moderators
 	}
 }

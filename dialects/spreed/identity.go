@@ -18,17 +18,17 @@ const virtual = "~"
 type idCodec struct{ ids dialects.IDs }
 
 // session returns the Id of a Spreed session.
-func (f idCodec) session(id bridge.ParticipantID) string {
-	sealed := f.ids.Seal(id.Array(), Name)
+func (c idCodec) session(id bridge.ParticipantID) string {
+	sealed := c.ids.Seal(id.Array(), Name)
 	return base64.RawURLEncoding.EncodeToString(sealed[:])
 }
 
 // of returns the Id under which clients see a participant.
-func (f idCodec) of(p bridge.Participant) string {
+func (c idCodec) of(p bridge.Participant) string {
 	if p.Dialect == Name {
-		return f.session(p.ID)
+		return c.session(p.ID)
 	}
-	sealed := f.ids.Seal(p.ID.Array(), "spreed-virtual")
+	sealed := c.ids.Seal(p.ID.Array(), "spreed-virtual")
 	return virtual + base64.RawURLEncoding.EncodeToString(sealed[:])
 }
 
@@ -39,7 +39,7 @@ type address struct {
 }
 
 // parse decodes an Id. It returns false if this cluster did not issue the Id.
-func (f idCodec) parse(id string) (a address, ok bool) {
+func (c idCodec) parse(id string) (a address, ok bool) {
 	scope := Name
 	if rest, is := strings.CutPrefix(id, virtual); is {
 		id, scope, a.virtual = rest, "spreed-virtual", true
@@ -48,7 +48,7 @@ func (f idCodec) parse(id string) (a address, ok bool) {
 	if err != nil {
 		return a, false
 	}
-	raw, ok := f.ids.Open(sealed, scope)
+	raw, ok := c.ids.Open(sealed, scope)
 	if !ok {
 		return a, false
 	}
@@ -57,22 +57,22 @@ func (f idCodec) parse(id string) (a address, ok bool) {
 }
 
 // secret returns the Sid that proves the ownership of an Id.
-func (f idCodec) secret(id bridge.ParticipantID) string {
-	return f.mac("spreed-sid", id.Bytes())[:32]
+func (c idCodec) secret(id bridge.ParticipantID) string {
+	return c.mac("spreed-sid", id.Bytes())[:32]
 }
 
 // pictureID returns the public id of a session's avatar image. parsePictureID is its inverse.
-func (f idCodec) pictureID(id bridge.ParticipantID) string {
-	sealed := f.ids.Seal(id.Array(), "spreed-picture")
+func (c idCodec) pictureID(id bridge.ParticipantID) string {
+	sealed := c.ids.Seal(id.Array(), "spreed-picture")
 	return base64.RawURLEncoding.EncodeToString(sealed[:])
 }
 
-func (f idCodec) parsePictureID(name string) (id bridge.ParticipantID, ok bool) {
+func (c idCodec) parsePictureID(name string) (id bridge.ParticipantID, ok bool) {
 	sealed, err := base64.RawURLEncoding.Strict().DecodeString(name)
 	if err != nil {
 		return id, false
 	}
-	raw, ok := f.ids.Open(sealed, "spreed-picture")
+	raw, ok := c.ids.Open(sealed, "spreed-picture")
 	if !ok {
 		return id, false
 	}
@@ -80,26 +80,26 @@ func (f idCodec) parsePictureID(name string) (id bridge.ParticipantID, ok bool) 
 }
 
 // suserid returns the Suserid, a MAC of the Userid.
-func (f idCodec) suserid(id string) string {
+func (c idCodec) suserid(id string) string {
 	if id == "" {
 		return ""
 	}
-	h := hmac.New(sha256.New, f.ids.Key("spreed-suserid"))
+	h := hmac.New(sha256.New, c.ids.Key("spreed-suserid"))
 	h.Write([]byte(id))
 	return base64.StdEncoding.EncodeToString(h.Sum(nil))
 }
 
 // indexID returns the nth of the bus participant ids under which a user's sessions are looked up.
-func (f idCodec) indexID(user string, n int) bridge.ParticipantID {
-	h := hmac.New(sha256.New, f.ids.Key("spreed-user-seat"))
+func (c idCodec) indexID(user string, n int) bridge.ParticipantID {
+	h := hmac.New(sha256.New, c.ids.Key("spreed-user-seat"))
 	h.Write([]byte{byte(n)})
 	h.Write([]byte(user))
 	id, _ := bridge.ParticipantIDFrom(h.Sum(nil)[:16]) // cannot fail for 16 bytes
 	return id
 }
 
-func (f idCodec) mac(use string, data []byte) string {
-	h := hmac.New(sha256.New, f.ids.Key(use))
+func (c idCodec) mac(use string, data []byte) string {
+	h := hmac.New(sha256.New, c.ids.Key(use))
 	h.Write(data)
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil))
 }

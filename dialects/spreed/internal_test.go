@@ -53,16 +53,16 @@ func TestEveryCode(t *testing.T) {
 }
 
 func TestIDCodec(t *testing.T) {
-	f := idCodec{testIDs()}
+	c := idCodec{testIDs()}
 	id := bridge.NewParticipantID()
-	own, theirs := f.session(id), f.of(bridge.Participant{ID: id, Dialect: "ahoy"})
-	if own != f.of(bridge.Participant{ID: id, Dialect: Name}) {
+	own, theirs := c.session(id), c.of(bridge.Participant{ID: id, Dialect: "ahoy"})
+	if own != c.of(bridge.Participant{ID: id, Dialect: Name}) {
 		t.Error("session and of return different Ids for one session")
 	}
-	if a, ok := f.parse(own); !ok || a.id != id || a.virtual {
+	if a, ok := c.parse(own); !ok || a.id != id || a.virtual {
 		t.Errorf("parse %q: %v %t", own, a, ok)
 	}
-	if a, ok := f.parse(theirs); !ok || a.id != id || !a.virtual {
+	if a, ok := c.parse(theirs); !ok || a.id != id || !a.virtual {
 		t.Errorf("parse %q: %v %t", theirs, a, ok)
 	}
 	if own >= theirs {
@@ -72,7 +72,7 @@ func TestIDCodec(t *testing.T) {
 		t.Errorf("Id %q is not URL-safe", own)
 	}
 	for _, bad := range []string{"", "~", own[:42], own + "A", "~" + own, theirs[1:], strings.ToLower(own), own[:10] + "=" + own[11:]} {
-		if _, ok := f.parse(bad); ok {
+		if _, ok := c.parse(bad); ok {
 			t.Errorf("invalid Id %q was accepted", bad)
 		}
 	}
@@ -80,19 +80,19 @@ func TestIDCodec(t *testing.T) {
 	if _, ok := other.parse(own); ok {
 		t.Error("an Id was accepted with another cluster's key")
 	}
-	if got, ok := f.parsePictureID(f.pictureID(id)); !ok || got != id {
+	if got, ok := c.parsePictureID(c.pictureID(id)); !ok || got != id {
 		t.Error("a picture id does not decode to its owner")
 	}
-	if _, ok := f.parsePictureID(own); ok {
+	if _, ok := c.parsePictureID(own); ok {
 		t.Error("a session Id was accepted as a picture id")
 	}
-	if s := f.secret(id); len(s) != 32 || s == f.secret(bridge.NewParticipantID()) {
+	if s := c.secret(id); len(s) != 32 || s == c.secret(bridge.NewParticipantID()) {
 		t.Errorf("secret %q", s)
 	}
-	if f.suserid("") != "" || f.suserid("bob") == "" {
+	if c.suserid("") != "" || c.suserid("bob") == "" {
 		t.Error("Suserid must be empty exactly when Userid is empty")
 	}
-	if f.indexID("bob", 0) == f.indexID("bob", 1) || f.indexID("bob", 0) == f.indexID("eve", 0) {
+	if c.indexID("bob", 0) == c.indexID("bob", 1) || c.indexID("bob", 0) == c.indexID("eve", 0) {
 		t.Error("different users or positions have the same index id")
 	}
 }

@@ -21,18 +21,18 @@ type kickedMember struct {
 const maxBlocked = 100
 
 // digests returns the digests that identify a participant. Its documents carry the first one.
-func (f idCodec) digests(p bridge.Participant) (all []string) {
+func (c idCodec) digests(p bridge.Participant) (all []string) {
 	for _, t := range p.BanKeys() {
-		all = append(all, f.mac("spreed-trace", []byte(t))[:22])
+		all = append(all, c.mac("spreed-trace", []byte(t))[:22])
 	}
 	return all
 }
 
 // block records a kicked participant.
 func (m *meeting) block(p bridge.Participant) {
-	traces := m.s.ids.digests(p)
+	traces := m.handler.ids.digests(p)
 	if user := p.Attrs[attrUser]; user != "" { // the gate may have assigned a different user id
-		traces = append(traces, m.s.ids.digests(bridge.Participant{User: bridge.UserID(userPrefix + user)})...)
+		traces = append(traces, m.handler.ids.digests(bridge.Participant{User: bridge.UserID(userPrefix + user)})...)
 	}
 	m.blocked = append(m.blocked, kickedMember{p.ID, traces})
 	m.blocked = m.blocked[max(0, len(m.blocked)-maxBlocked):]
@@ -43,25 +43,25 @@ func (m *meeting) unblock(p bridge.Participant) {
 	if len(m.blocked) == 0 {
 		return
 	}
-	traces := m.s.ids.digests(p)
-	m.blocked = slices.DeleteFunc(m.blocked, func(e kickedMember) bool { return e.is(p.ID, traces...) })
+	traces := m.handler.ids.digests(p)
+	m.blocked = slices.DeleteFunc(m.blocked, func(k kickedMember) bool { return k.is(p.ID, traces...) })
 }
 
-func (e kickedMember) is(id bridge.ParticipantID, traces ...string) bool {
-	return e.id == id || slices.ContainsFunc(traces, func(t string) bool { return slices.Contains(e.traces, t) })
+func (k kickedMember) is(id bridge.ParticipantID, traces ...string) bool {
+	return k.id == id || slices.ContainsFunc(traces, func(t string) bool { return slices.Contains(k.traces, t) })
 }
 
 // blocks reports whether a sender outside the client's room was kicked from that room.
 func (m *meeting) blocks(from bridge.ParticipantID, traces ...string) bool {
-	return m != nil && m.members[from] == nil && slices.ContainsFunc(m.blocked, func(e kickedMember) bool { return e.is(from, traces...) })
+	return m != nil && m.members[from] == nil && slices.ContainsFunc(m.blocked, func(k kickedMember) bool { return k.is(from, traces...) })
 }
 
 // signHead and signTail enclose the field that addSenderDigest inserts at the start of a bus document.
 var signHead, signTail = []byte(`{"~by":"`), []byte(`",`)
 
 // addSenderDigest adds the sender's digest to a document.
-func (s *connHandler) addSenderDigest(doc []byte) []byte {
-	traces := s.ids.digests(bridge.Participant{User: s.userID(), Remote: s.c.Remote})
+func (h *connHandler) addSenderDigest(doc []byte) []byte {
+	traces := h.ids.digests(bridge.Participant{User: h.userID(), Remote: h.conn.Remote})
 	if len(traces) == 0 || len(doc) <= len("{}") {
 		return doc
 	}

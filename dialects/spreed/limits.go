@@ -8,9 +8,9 @@ import (
 )
 
 // checkFields returns an error if one of the fields exceeds Limits.FieldSize.
-func (s *connHandler) checkFields(fields ...string) error {
+func (h *connHandler) checkFields(fields ...string) error {
 	for _, f := range fields {
-		if limit := int(s.cfg.Limits.FieldSize); len(f) > limit {
+		if limit := int(h.cfg.Limits.FieldSize); len(f) > limit {
 			return bridge.Errorf(bridge.BadRequest, "a field is longer than %d bytes (dialects.spreed.limits.field_size)", limit)
 		}
 	}
@@ -52,14 +52,14 @@ func descriptionFields(o wire.Object) []string {
 
 // checkPending returns an error if size more bytes of offers or candidates would exceed
 // Limits.PendingSize.
-func (k *calls) checkPending(size int) error {
-	for _, l := range k.order {
+func (cs *calls) checkPending(size int) error {
+	for _, l := range cs.order {
 		size += len(l.offer)
 		for _, c := range l.early {
 			size += len(c.Text) + len(c.Mid)
 		}
 	}
-	if limit := int(k.s().cfg.Limits.PendingSize); size > limit {
+	if limit := int(cs.handler().cfg.Limits.PendingSize); size > limit {
 		return bridge.Errorf(bridge.BadRequest, "unanswered calls exceed %d bytes (dialects.spreed.limits.pending_size)", limit)
 	}
 	return nil

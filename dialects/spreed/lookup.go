@@ -13,7 +13,7 @@ import (
 )
 
 // busHandler handles a message from another connHandler.
-type busHandler func(s *connHandler, ctx context.Context, d bridge.Data) error
+type busHandler func(h *connHandler, ctx context.Context, d bridge.Data) error
 
 // busHandlers returns the handler of each topic of the bus.
 func busHandlers() map[string]busHandler {
@@ -30,66 +30,66 @@ func busHandlers() map[string]busHandler {
 }
 
 // onBusMessage dispatches a message from the bus.
-func (s *connHandler) onBusMessage(ctx context.Context, d bridge.Data) error {
-	if h := s.busHandlers[d.Topic]; h != nil && !s.leaving {
-		return h(s, ctx, d)
+func (h *connHandler) onBusMessage(ctx context.Context, d bridge.Data) error {
+	if handle := h.busHandlers[d.Topic]; handle != nil && !h.leaving {
+		return handle(h, ctx, d)
 	}
 	return nil
 }
 
 // onDocument forwards a document from another session to this client (PROTOCOL.md 3.2).
-func (s *connHandler) onDocument(_ context.Context, d bridge.Data) error {
+func (h *connHandler) onDocument(_ context.Context, d bridge.Data) error {
 	by, doc := cutSenderDigest(d.Data)
-	if s.meeting.blocks(d.From, by) || s.meeting.spoofsConference(d.From, doc) {
+	if h.meeting.blocks(d.From, by) || h.meeting.spoofsConference(d.From, doc) {
 		return nil
 	}
-	return s.unicast(address{id: d.From}, s.ids.session(d.From), json.RawMessage(doc))
+	return h.unicast(address{id: d.From}, h.ids.session(d.From), json.RawMessage(doc))
 }
 
 // unicast sends the client a document From another session.
-func (s *connHandler) unicast(from address, id string, doc any) error {
-	return s.write(wire.Envelope{Data: doc, From: id, To: s.id, A: s.attestationFor(from)})
+func (h *connHandler) unicast(from address, id string, doc any) error {
+	return h.write(wire.Envelope{Data: doc, From: id, To: h.id, A: h.attestationFor(from)})
 }
 
 // attestationFor returns a session's attestation. The value is constant within each attestRotate period, so it
 // needs no cache.
-func (s *connHandler) attestationFor(a address) string {
-	return s.tokens.attestation(a, time.Now().Truncate(attestRotate))
+func (h *connHandler) attestationFor(a address) string {
+	return h.tokens.attestation(a, time.Now().Truncate(attestRotate))
 }
 
 // forward is like deliver, for documents without a confirmation. A document for a session that does not exist is
 // dropped (PROTOCOL.md 3.3); other failures are reported to the client.
-func (s *connHandler) forward(ctx context.Context, to bridge.ParticipantID, doc any) error {
-	err := s.deliver(ctx, to, doc)
+func (h *connHandler) forward(ctx context.Context, to bridge.ParticipantID, doc any) error {
+	err := h.deliver(ctx, to, doc)
 	if errors.Is(err, dialects.ErrGone) {
 		return err
 	}
-	return s.reportFailure(err)
+	return h.reportFailure(err)
 }
 
 // deliver sends a document to the client of a session, in any room and on any node.
-func (s *connHandler) deliver(ctx context.Context, to bridge.ParticipantID, doc any) error {
+func (h *connHandler) deliver(ctx context.Context, to bridge.ParticipantID, doc any) error {
 	data, err := json.Marshal(doc)
 	if err != nil {
 		return err
 	}
-	if to == s.me {
-		return s.unicast(address{id: s.me}, s.id, json.RawMessage(data))
+	if to == h.me {
+		return h.unicast(address{id: h.me}, h.id, json.RawMessage(data))
 	}
-	if at := s.meeting; at != nil && at.members[to] != nil && !at.members[to].Away {
+	if at := h.meeting; at != nil && at.members[to] != nil && !at.members[to].Away {
 		// Send through the common room, so that the document stays in order with the room's events.
 		return at.session.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: data})
 	}
-	return s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: s.addSenderDigest(data)})
+	return h.mailbox.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: h.addSenderDigest(data)})
 }
 
 // respond answers a busRequest from another connHandler or from an HTTP handler.
-func (s *connHandler) respond(ctx context.Context, d bridge.Data, a busResponse) error {
+func (h *connHandler) respond(ctx context.Context, d bridge.Data, a busResponse) error {
 	data, err := json.Marshal(a)
 	if err != nil {
 		return err
 	}
-	return s.ignoreRefusal(s.mailbox.Do(ctx, bridge.Send{To: d.From, Topic: topicAnswer, Data: data}))
+	return h.ignoreRefusal(h.mailbox.Do(ctx, bridge.Send{To: d.From, Topic: topicAnswer, Data: data}))
 }
 
 func decodePayload[T any](d bridge.Data) (v T) {
@@ -99,82 +99,82 @@ func decodePayload[T any](d bridge.Data) (v T) {
 
 // sendRequest sends a busRequest without waiting. It later calls took with the response, or late after busTimeout.
 // It returns NotFound if the session does not exist.
-func (s *connHandler) sendRequest(ctx context.Context, to bridge.ParticipantID, topic string, q busRequest, took func(context.Context, busResponse) error, late func(context.Context) error) error {
-	s.lastN++
-	n := s.lastN
+func (h *connHandler) sendRequest(ctx context.Context, to bridge.ParticipantID, topic string, q busRequest, took func(context.Context, busResponse) error, late func(context.Context) error) error {
+	h.lastN++
+	n := h.lastN
 	q.N = n
 	data, err := json.Marshal(q)
 	if err != nil {
 		return err
 	}
-	if err := s.mailbox.Do(ctx, bridge.Send{To: to, Topic: topic, Data: data}); err != nil {
+	if err := h.mailbox.Do(ctx, bridge.Send{To: to, Topic: topic, Data: data}); err != nil {
 		return err
 	}
-	s.pending[n] = &pendingRequest{onResponse: took, expire: s.after(busTimeout, func(ctx context.Context) error {
-		delete(s.pending, n)
+	h.pending[n] = &pendingRequest{onResponse: took, expire: h.after(busTimeout, func(ctx context.Context) error {
+		delete(h.pending, n)
 		return late(ctx)
 	})}
 	return nil
 }
 
-func (s *connHandler) onResponse(ctx context.Context, d bridge.Data) error {
+func (h *connHandler) onResponse(ctx context.Context, d bridge.Data) error {
 	a := decodePayload[busResponse](d)
-	x := s.pending[a.N]
+	x := h.pending[a.N]
 	if x == nil {
 		return nil
 	}
 	x.expire()
-	delete(s.pending, a.N)
+	delete(h.pending, a.N)
 	return x.onResponse(ctx, a)
 }
 
 // onLookup responds with this session's user list entry.
-func (s *connHandler) onLookup(ctx context.Context, d bridge.Data) error {
+func (h *connHandler) onLookup(ctx context.Context, d bridge.Data) error {
 	q := decodePayload[busRequest](d)
-	if q.User != "" && q.User != s.user {
+	if q.User != "" && q.User != h.user {
 		return nil
 	}
 	if q.Subscribe {
-		s.addWatcher(d.From)
+		h.addWatcher(d.From)
 	}
-	user, err := json.Marshal(s.userEntry())
+	user, err := json.Marshal(h.userEntry())
 	if err != nil {
 		return err
 	}
-	return s.respond(ctx, d, busResponse{N: q.N, OK: true, User: user})
+	return h.respond(ctx, d, busResponse{N: q.N, OK: true, User: user})
 }
 
 // userEntry returns this session as an entry of a user list.
-func (s *connHandler) userEntry() wire.User {
-	return wire.User{ID: s.id, Userid: s.user, Ua: s.ua, Rev: s.rev, Prio: wire.Prio, Status: s.status}
+func (h *connHandler) userEntry() wire.User {
+	return wire.User{ID: h.id, Userid: h.user, Ua: h.ua, Rev: h.rev, Prio: wire.Prio, Status: h.status}
 }
 
 // onNonceRequest issues an authentication nonce if the request has the session's Sid.
-func (s *connHandler) onNonceRequest(ctx context.Context, d bridge.Data) error {
+func (h *connHandler) onNonceRequest(ctx context.Context, d bridge.Data) error {
 	q := decodePayload[busRequest](d)
-	sid := s.ids.secret(s.me)
-	if subtle.ConstantTimeCompare([]byte(q.Sid), []byte(sid)) != 1 || s.user != "" {
-		return s.respond(ctx, d, busResponse{N: q.N})
+	sid := h.ids.secret(h.me)
+	if subtle.ConstantTimeCompare([]byte(q.Sid), []byte(sid)) != 1 || h.user != "" {
+		return h.respond(ctx, d, busResponse{N: q.N})
 	}
-	s.nonce = newNonce(q.User, time.Now())
-	return s.respond(ctx, d, busResponse{N: q.N, OK: true, Nonce: s.nonce.value})
+	h.nonce = newNonce(q.User, time.Now())
+	return h.respond(ctx, d, busResponse{N: q.N, OK: true, Nonce: h.nonce.value})
 }
 
 // onTakeover hands the session state over to the client's new connection, and closes this one (PROTOCOL.md 4.1).
-func (s *connHandler) onTakeover(ctx context.Context, d bridge.Data) error {
-	a := busResponse{OK: true, Rev: s.rev, Fans: s.watchers}
+func (h *connHandler) onTakeover(ctx context.Context, d bridge.Data) error {
+	a := busResponse{OK: true, Rev: h.rev, Fans: h.watchers}
 	switch {
-	case s.meeting != nil:
-		at := s.meeting
-		s.meeting = nil
+	case h.meeting != nil:
+		at := h.meeting
+		h.meeting = nil
 		a.Room, a.Token = at.key, at.detach(ctx)
-	case s.resumable != nil:
-		a.Room, a.Token = s.resumable.key, s.resumable.token
-		s.resumable.expire()
-		s.resumable = nil
+	case h.resumable != nil:
+		a.Room, a.Token = h.resumable.key, h.resumable.token
+		h.resumable.expire()
+		h.resumable = nil
 	}
-	s.leaving = true
-	if err := s.respond(ctx, d, a); err != nil {
+	h.leaving = true
+	if err := h.respond(ctx, d, a); err != nil {
 		return err
 	}
 	return &dialects.Hangup{}
@@ -184,73 +184,73 @@ func (s *connHandler) onTakeover(ctx context.Context, d bridge.Data) error {
 const maxIndexed = 8
 
 // joinUserIndex joins the bus under the user's first free index id, so that contact lookups find this session.
-func (s *connHandler) joinUserIndex(ctx context.Context) {
-	if s.user == "" || s.index != nil || s.closed {
+func (h *connHandler) joinUserIndex(ctx context.Context) {
+	if h.user == "" || h.index != nil || h.closed {
 		return
 	}
 	for n := range maxIndexed {
-		id := s.ids.indexID(s.user, n)
+		id := h.ids.indexID(h.user, n)
 		probe := bridge.Send{To: id, Topic: topicLookup + "?"}
-		if bridge.CodeOf(s.mailbox.Do(ctx, probe)) != bridge.NotFound {
+		if bridge.CodeOf(h.mailbox.Do(ctx, probe)) != bridge.NotFound {
 			continue // another session has this id
 		}
-		x, err := s.c.Join(ctx, s.bus.JoinRequest(id))
+		x, err := h.conn.Join(ctx, h.bus.JoinRequest(id))
 		if err == nil {
-			s.index = x
+			h.index = x
 		}
 		return
 	}
 }
 
 // onSessions handles Sessions (PROTOCOL.md 5.10).
-func (s *connHandler) onSessions(ctx context.Context, r wire.Request) error {
+func (h *connHandler) onSessions(ctx context.Context, r wire.Request) error {
 	if r.Sessions == nil || r.Sessions.Sessions == nil {
-		return s.reply(r.Iid, newError(codeBadRequest, "the request has no token"))
+		return h.reply(r.Iid, newError(codeBadRequest, "the request has no token"))
 	}
 	q := *r.Sessions.Sessions
 	switch q.Type {
 	case wire.LookupSession:
-		return s.findSession(ctx, r.Iid, q)
+		return h.findSession(ctx, r.Iid, q)
 	case wire.LookupContact:
-		return s.findContact(ctx, r.Iid, q)
+		return h.findContact(ctx, r.Iid, q)
 	}
-	return s.reply(r.Iid, newError(codeBadRequest, "unknown token type"))
+	return h.reply(r.Iid, newError(codeBadRequest, "unknown token type"))
 }
 
-func (s *connHandler) replySessions(iid string, q wire.Lookup, users ...wire.User) error {
-	return s.reply(iid, wire.Sessions{Type: wire.TypeSessions, Sessions: q, Users: users})
+func (h *connHandler) replySessions(iid string, q wire.Lookup, users ...wire.User) error {
+	return h.reply(iid, wire.Sessions{Type: wire.TypeSessions, Sessions: q, Users: users})
 }
 
-func (s *connHandler) findSession(ctx context.Context, iid string, q wire.Lookup) error {
-	who, ok := s.tokens.openAttestation(q.Token, time.Now())
+func (h *connHandler) findSession(ctx context.Context, iid string, q wire.Lookup) error {
+	who, ok := h.tokens.openAttestation(q.Token, time.Now())
 	if !ok {
-		return s.reply(iid, newError(codeBadAttestation, "the attestation is invalid or has expired"))
+		return h.reply(iid, newError(codeBadAttestation, "the attestation is invalid or has expired"))
 	}
 	none := func(context.Context) error {
-		return s.reply(iid, newError(codeNoSession, "the session does not exist"))
+		return h.reply(iid, newError(codeNoSession, "the session does not exist"))
 	}
-	if s.meeting != nil {
-		if x := s.meeting.members[who.id]; x != nil && x.virtual() == who.virtual {
-			u := s.meeting.user(x)
+	if h.meeting != nil {
+		if m := h.meeting.members[who.id]; m != nil && m.virtual() == who.virtual {
+			u := h.meeting.user(m)
 			u.Type = ""
-			return s.replySessions(iid, q, u)
+			return h.replySessions(iid, q, u)
 		}
 	}
 	switch {
 	case who.virtual:
 		return none(ctx) // participants of other dialects are visible only in their own room
-	case who.id == s.me:
-		return s.replySessions(iid, q, s.userEntry())
+	case who.id == h.me:
+		return h.replySessions(iid, q, h.userEntry())
 	}
 	took := func(_ context.Context, a busResponse) error {
 		var u wire.User
 		if err := json.Unmarshal(a.User, &u); err != nil {
 			return err
 		}
-		return s.replySessions(iid, q, u)
+		return h.replySessions(iid, q, u)
 	}
-	if err := s.sendRequest(ctx, who.id, topicLookup, busRequest{}, took, none); dialects.IsServerFailure(err) {
-		return s.sendError(iid, err)
+	if err := h.sendRequest(ctx, who.id, topicLookup, busRequest{}, took, none); dialects.IsServerFailure(err) {
+		return h.sendError(iid, err)
 	} else if err != nil {
 		return none(ctx)
 	}

@@ -14,7 +14,7 @@ import (
 // meeting is one client's view of a room. It outlives the connection: after a reconnect, the new handler finds it
 // in the session's Memo.
 type meeting struct {
-	s               *connHandler
+	handler         *connHandler
 	session         *bridge.Session
 	key             roomKey
 	moderatorSecret bridge.Secret // the moderator secret, if the client joined with it
@@ -35,13 +35,13 @@ type meeting struct {
 	notices notice.Feed
 }
 
-func newMeeting(s *connHandler, t joinAttempt, session *bridge.Session) *meeting {
-	m := &meeting{s: s, session: session, key: t.key, mids: map[bridge.ParticipantID][]string{}}
+func newMeeting(h *connHandler, t joinAttempt, session *bridge.Session) *meeting {
+	m := &meeting{handler: h, session: session, key: t.key, mids: map[bridge.ParticipantID][]string{}}
 	if at := session.At; at.Self.Role == bridge.Moderator && at.Room.Secured[bridge.Moderator] && !persist.IsLinkKey(t.secret) {
 		m.moderatorSecret = t.secret
 	}
 	m.calls = newCalls(m)
-	m.calls.flow.Attach(s.c, session)
+	m.calls.flow.Attach(h.conn, session)
 	m.screens = newScreens(m)
 	return m
 }
@@ -61,7 +61,7 @@ func (m *meeting) loadSnapshot(at bridge.Snapshot) {
 			m.order = append(m.order, x)
 		}
 	}
-	m.notices.Attach(m.s.c, m.session, at, m.showNotice)
+	m.notices.Attach(m.handler.conn, m.session, at, m.showNotice)
 	m.session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // frees the rest of the snapshot
 }
 
@@ -85,11 +85,11 @@ func (m *meeting) enterAgain(ctx context.Context, iid string) error {
 	if err := m.sendWelcome(ctx, iid); err != nil {
 		return err
 	}
-	return m.s.ignoreRefusal(m.session.Do(ctx, bridge.Send{Topic: topicJoined}))
+	return m.handler.ignoreRefusal(m.session.Do(ctx, bridge.Send{Topic: topicJoined}))
 }
 
 func (m *meeting) sendWelcome(ctx context.Context, iid string) error {
-	err := m.s.reply(iid, wire.Welcome{
+	err := m.handler.reply(iid, wire.Welcome{
 		Type: wire.TypeWelcome, Room: wire.Room{Type: m.key.Kind, Name: m.key.Name}, Users: m.users(ctx),
 	})
 	if err != nil {
@@ -102,14 +102,14 @@ func (m *meeting) sendWelcome(ctx context.Context, iid string) error {
 // answers.
 func (m *meeting) publishCamera(ctx context.Context) {
 	if m.self.Can&(bridge.PublishAudio|bridge.PublishVideo) != 0 {
-		_ = m.s.ignoreRefusal(m.calls.up.publishState(ctx))
+		_ = m.handler.ignoreRefusal(m.calls.up.publishState(ctx))
 	}
 }
 
 // attach moves the meeting to the client's new connection. Unfinished negotiations are ended.
-func (m *meeting) attach(ctx context.Context, s *connHandler, session *bridge.Session) error {
-	m.s, m.session = s, session
-	m.calls.flow.Attach(s.c, session)
+func (m *meeting) attach(ctx context.Context, h *connHandler, session *bridge.Session) error {
+	m.handler, m.session = h, session
+	m.calls.flow.Attach(h.conn, session)
 	m.loadSnapshot(session.At)
 	if err := m.calls.attach(ctx); err != nil {
 		return err
@@ -121,8 +121,8 @@ func (m *meeting) attach(ctx context.Context, s *connHandler, session *bridge.Se
 // detach releases the room session and returns the token with which another connection can resume it.
 func (m *meeting) detach(ctx context.Context) bridge.ResumeToken {
 	m.session.Memo = m
-	if !m.s.closed {
-		m.s.c.Release(m.session)
+	if !m.handler.closed {
+		m.handler.conn.Release(m.session)
 	}
 	return m.session.Detach(ctx, handoverTime)
 }
@@ -142,13 +142,13 @@ func (m *meeting) removeAllMembers(ctx context.Context) error {
 // users lists the room's participants, the client first (PROTOCOL.md 5.5).
 func (m *meeting) users(ctx context.Context) []wire.User {
 	const most = 5000
-	self := m.s.userEntry()
+	self := m.handler.userEntry()
 	self.Type = wire.Online
 	all := []wire.User{self}
 	for _, x := range m.order {
 		all = append(all, m.user(x))
 	}
-	all = append(all, m.s.globalUsers(ctx, m.room.ID)...)
+	all = append(all, m.handler.globalUsers(ctx, m.room.ID)...)
 	return all[:min(most, len(all))]
 }
 
@@ -159,18 +159,18 @@ func (m *meeting) user(x *member) wire.User {
 }
 
 // globalUsers lists the members of Config.GlobalRoom.
-func (s *connHandler) globalUsers(ctx context.Context, not bridge.RoomID) (all []wire.User) {
-	room, err := bridge.Normalize(s.cfg.GlobalRoom)
-	if s.cfg.GlobalRoom == "" || err != nil || room == not {
+func (h *connHandler) globalUsers(ctx context.Context, not bridge.RoomID) (all []wire.User) {
+	room, err := bridge.Normalize(h.cfg.GlobalRoom)
+	if h.cfg.GlobalRoom == "" || err != nil || room == not {
 		return nil
 	}
-	at, err := bridge.ReadRoom(ctx, s.env.Host, room, Name)
+	at, err := bridge.ReadRoom(ctx, h.env.Host, room, Name)
 	if err != nil {
 		return nil // the global room is not open
 	}
-	m := &meeting{s: s, members: map[bridge.ParticipantID]*member{}}
+	m := &meeting{handler: h, members: map[bridge.ParticipantID]*member{}}
 	for _, p := range at.Participants {
-		if p.ID != s.me {
+		if p.ID != h.me {
 			all = append(all, m.user(m.addMember(p)))
 		}
 	}
@@ -178,23 +178,23 @@ func (s *connHandler) globalUsers(ctx context.Context, not bridge.RoomID) (all [
 }
 
 // onUsers handles Users (PROTOCOL.md 5.5).
-func (s *connHandler) onUsers(ctx context.Context, r wire.Request) error {
-	if s.meeting == nil {
-		return s.reply(r.Iid, newError(codeNotInRoom, "you are not in a room"))
+func (h *connHandler) onUsers(ctx context.Context, r wire.Request) error {
+	if h.meeting == nil {
+		return h.reply(r.Iid, newError(codeNotInRoom, "you are not in a room"))
 	}
-	return s.reply(r.Iid, wire.Users{Type: wire.TypeUsers, Users: s.meeting.users(ctx)})
+	return h.reply(r.Iid, wire.Users{Type: wire.TypeUsers, Users: h.meeting.users(ctx)})
 }
 
-func ua(x *member) string {
-	if x.virtual() {
-		return "Dragoman (" + x.Dialect + ")"
+func ua(m *member) string {
+	if m.virtual() {
+		return "Dragoman (" + m.Dialect + ")"
 	}
-	return x.Attrs[attrUa]
+	return m.Attrs[attrUa]
 }
 
 // statusOf returns a member's Status. The Status of a Spreed session is forwarded unchanged.
-func statusOf(x *member) json.RawMessage {
-	if said, ok := x.Attrs[attrStatus]; !x.virtual() {
+func statusOf(m *member) json.RawMessage {
+	if said, ok := m.Attrs[attrStatus]; !m.virtual() {
 		if !ok {
 			return nil
 		}
@@ -204,11 +204,11 @@ func statusOf(x *member) json.RawMessage {
 		DisplayName  string  `json:"displayName"`
 		Message      *string `json:"message"`
 		BuddyPicture *string `json:"buddyPicture"`
-	}{DisplayName: x.Name}
-	if v, ok := x.Attrs[attrMessage]; ok {
+	}{DisplayName: m.Name}
+	if v, ok := m.Attrs[attrMessage]; ok {
 		view.Message = &v
 	}
-	if v, ok := x.Attrs[attrAvatar]; ok {
+	if v, ok := m.Attrs[attrAvatar]; ok {
 		view.BuddyPicture = &v
 	}
 	data, err := json.Marshal(view)

@@ -41,10 +41,10 @@ type cameraState struct {
 }
 
 // update copies the participant's current state into the member.
-func (x *member) update(p bridge.Participant) {
-	x.ID, x.Name, x.Dialect, x.Attrs = p.ID, p.Name, p.Dialect, p.Attrs
-	x.Can, x.Shows, x.Talking, x.Away, x.raised = p.Can, p.Shows, p.Talking, p.Away, !p.Hand.IsZero()
-	x.joined, x.person = p.Joined.UnixNano(), personOf(p)
+func (m *member) update(p bridge.Participant) {
+	m.ID, m.Name, m.Dialect, m.Attrs = p.ID, p.Name, p.Dialect, p.Attrs
+	m.Can, m.Shows, m.Talking, m.Away, m.raised = p.Can, p.Shows, p.Talking, p.Away, !p.Hand.IsZero()
+	m.joined, m.person = p.Joined.UnixNano(), personOf(p)
 }
 
 func personOf(p bridge.Participant) unique.Handle[person] {
@@ -52,27 +52,27 @@ func personOf(p bridge.Participant) unique.Handle[person] {
 }
 
 // virtual reports whether the member uses another dialect. The server then acts as its Spreed client.
-func (x *member) virtual() bool { return x.Dialect != Name }
+func (m *member) virtual() bool { return m.Dialect != Name }
 
-func (x *member) address() address { return address{id: x.ID, virtual: x.virtual()} }
+func (m *member) address() address { return address{id: m.ID, virtual: m.virtual()} }
 
 // revOf returns the Rev of a member (PROTOCOL.md 5.7). A Spreed session counts its own. For other members it is
 // the number of seconds since they joined, which never decreases, even after a reconnect to another node.
-func revOf(x *member, last uint64) uint64 {
-	if !x.virtual() {
-		rev, err := strconv.ParseUint(x.Attrs[attrRev], 10, 64)
+func revOf(m *member, last uint64) uint64 {
+	if !m.virtual() {
+		rev, err := strconv.ParseUint(m.Attrs[attrRev], 10, 64)
 		if err != nil {
 			return last
 		}
 		return rev
 	}
-	since := time.Duration(time.Now().UnixNano() - x.joined)
+	since := time.Duration(time.Now().UnixNano() - m.joined)
 	return max(last+1, 1+uint64(max(0, since)/time.Second))
 }
 
 // addMember adds a participant, or replaces its existing entry.
 func (m *meeting) addMember(p bridge.Participant) *member {
-	x := &member{id: unique.Make(m.s.ids.of(p)).Value()}
+	x := &member{id: unique.Make(m.handler.ids.of(p)).Value()}
 	x.update(p)
 	x.rev = revOf(x, 0)
 	if old := m.members[p.ID]; old != nil {

@@ -12,14 +12,14 @@ import (
 
 // sendNote sends a chat line from x about an event that the protocol cannot express, if Config.Notes is set.
 func (m *meeting) sendNote(x *member, format string, args ...any) error {
-	if !m.s.cfg.Notes {
+	if !m.handler.cfg.Notes {
 		return nil
 	}
 	doc := wire.Chat{Type: wire.TypeChat, Chat: &wire.Message{
 		Message: "* " + fmt.Sprintf(format, args...), Time: formatTime(time.Now()), NoEcho: true,
 	}}
 	if x == nil {
-		return m.s.reply("", doc)
+		return m.handler.reply("", doc)
 	}
 	return m.broadcast(x, doc)
 }
@@ -50,7 +50,7 @@ func (m *meeting) onEnding(e bridge.Ending) error {
 }
 
 func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
-	if !m.s.cfg.Notes {
+	if !m.handler.cfg.Notes {
 		return nil
 	}
 	return m.sendNotice(n.Text)
@@ -60,7 +60,7 @@ func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
 // their chat only for messages of others, and show only the names of known sessions.
 func (m *meeting) sendNotice(text string) error {
 	p := notice.NewSender(notice.ServerName)
-	x := &member{id: m.s.ids.of(p)}
+	x := &member{id: m.handler.ids.of(p)}
 	x.update(p)
 	for _, doc := range []any{
 		wire.Joined{Type: wire.TypeJoined, ID: x.id, Ua: ua(x), Prio: wire.Prio, Status: statusOf(x)},

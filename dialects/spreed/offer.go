@@ -12,128 +12,130 @@ import (
 
 // route is the recipient of a client-to-client document.
 type route struct {
-	to address
-	x  *member // nil if the recipient is not in the client's room
+	to     address
+	member *member // nil if the recipient is not in the client's room
 }
 
 // route resolves the To of a document. If it returns false, there is no such recipient and the document is dropped
 // (PROTOCOL.md 3.3).
-func (s *connHandler) route(id string) (r route, ok bool) {
-	if r.to, ok = s.ids.parse(id); !ok {
+func (h *connHandler) route(id string) (r route, ok bool) {
+	if r.to, ok = h.ids.parse(id); !ok {
 		return r, false
 	}
-	if s.meeting != nil {
-		if x := s.meeting.members[r.to.id]; x != nil && x.virtual() == r.to.virtual {
-			r.x = x
+	if h.meeting != nil {
+		if m := h.meeting.members[r.to.id]; m != nil && m.virtual() == r.to.virtual {
+			r.member = m
 		}
 	}
-	return r, r.x != nil || !r.to.virtual // participants of other dialects are reachable only in their own room
+	return r, r.member != nil || !r.to.virtual // participants of other dialects are reachable only in their own room
 }
 
 // peerToPeer reports whether call documents go directly from client to client: without a common
 // room, or with peers: relay. A participant who may not publish always goes through the bridge,
 // which enforces that.
-func (s *connHandler) peerToPeer(r route) bool {
-	return r.x == nil || !r.to.virtual && s.cfg.Peers == peersRelay && mayTalk(s.meeting.self.Can) && mayTalk(r.x.Can)
+func (h *connHandler) peerToPeer(r route) bool {
+	return r.member == nil || !r.to.virtual && h.cfg.Peers == peersRelay && mayTalk(h.meeting.self.Can) && mayTalk(r.member.Can)
 }
 
 // betweenClients reports whether a document belongs to a token connection between two Spreed clients of the
 // room.
-func betweenClients(r route, token string) bool { return token != "" && r.x != nil && !r.to.virtual }
+func betweenClients(r route, token string) bool {
+	return token != "" && r.member != nil && !r.to.virtual
+}
 
 // mustDropSDP reports whether an offer or answer for another client in the room must be dropped. An invalid one is
 // treated as a screen share.
-func (s *connHandler) mustDropSDP(r route, d wire.Description, err error) bool {
+func (h *connHandler) mustDropSDP(r route, d wire.Description, err error) bool {
 	switch {
-	case r.x == nil || r.to.virtual:
+	case r.member == nil || r.to.virtual:
 		return false
 	case err != nil:
-		return !s.meeting.self.Can.Has(bridge.PublishScreen)
+		return !h.meeting.self.Can.Has(bridge.PublishScreen)
 	}
-	return d.Token != "" && !s.meeting.permits.allowSDP(s.meeting.self.Can, r.x.Can, d)
+	return d.Token != "" && !h.meeting.permits.allowSDP(h.meeting.self.Can, r.member.Can, d)
 }
 
 // onOffer handles Offer (PROTOCOL.md 5.11).
-func (s *connHandler) onOffer(ctx context.Context, r wire.Request) error {
+func (h *connHandler) onOffer(ctx context.Context, r wire.Request) error {
 	if r.Offer == nil || len(r.Offer.Offer) == 0 {
 		return nil
 	}
-	to, ok := s.route(r.Offer.To)
+	to, ok := h.route(r.Offer.To)
 	var d wire.Description
 	if !ok {
 		return nil
 	}
 	err := json.Unmarshal(r.Offer.Offer, &d)
 	switch {
-	case s.mustDropSDP(to, d, err):
+	case h.mustDropSDP(to, d, err):
 		return nil
-	case s.peerToPeer(to), betweenClients(to, d.Token):
-		return s.forward(ctx, to.to.id, r.Offer)
+	case h.peerToPeer(to), betweenClients(to, d.Token):
+		return h.forward(ctx, to.to.id, r.Offer)
 	case err != nil || d.SDP == "":
 		return nil
 	case d.Token != "":
-		return s.meeting.screens.handleOffer(ctx, to.x, d)
+		return h.meeting.screens.handleOffer(ctx, to.member, d)
 	}
-	return s.meeting.calls.handleOffer(ctx, to.x, d)
+	return h.meeting.calls.handleOffer(ctx, to.member, d)
 }
 
 // onAnswer handles Answer.
-func (s *connHandler) onAnswer(ctx context.Context, r wire.Request) error {
+func (h *connHandler) onAnswer(ctx context.Context, r wire.Request) error {
 	if r.Answer == nil || len(r.Answer.Answer) == 0 {
 		return nil
 	}
-	to, ok := s.route(r.Answer.To)
+	to, ok := h.route(r.Answer.To)
 	var d wire.Description
 	if !ok {
 		return nil
 	}
 	err := json.Unmarshal(r.Answer.Answer, &d)
 	switch {
-	case s.mustDropSDP(to, d, err):
+	case h.mustDropSDP(to, d, err):
 		return nil
-	case s.peerToPeer(to), betweenClients(to, d.Token):
-		return s.forward(ctx, to.to.id, r.Answer)
+	case h.peerToPeer(to), betweenClients(to, d.Token):
+		return h.forward(ctx, to.to.id, r.Answer)
 	case err != nil:
 		return nil
 	case d.Token != "":
-		return s.meeting.screens.handleAnswer(ctx, to.x, d)
+		return h.meeting.screens.handleAnswer(ctx, to.member, d)
 	}
-	if l := s.meeting.calls.conns[to.to.id]; l != nil || to.to.virtual {
-		return s.meeting.calls.handleAnswer(ctx, l, d)
+	if l := h.meeting.calls.conns[to.to.id]; l != nil || to.to.virtual {
+		return h.meeting.calls.handleAnswer(ctx, l, d)
 	}
-	return s.forward(ctx, to.to.id, r.Answer)
+	return h.forward(ctx, to.to.id, r.Answer)
 }
 
 // onCandidate handles Candidate.
-func (s *connHandler) onCandidate(ctx context.Context, r wire.Request) error {
+func (h *connHandler) onCandidate(ctx context.Context, r wire.Request) error {
 	if r.Candidate == nil || len(r.Candidate.Candidate) == 0 || string(r.Candidate.Candidate) == "null" {
 		return nil
 	}
-	to, ok := s.route(r.Candidate.To)
+	to, ok := h.route(r.Candidate.To)
 	if !ok {
 		return nil
 	}
 	var c wire.ICE
 	err := json.Unmarshal(r.Candidate.Candidate, &c)
 	switch {
-	case betweenClients(to, c.Token) && !s.meeting.permits.allowCandidate(s.meeting.self.Can, to.x.Can, c):
+	case betweenClients(to, c.Token) && !h.meeting.permits.allowCandidate(h.meeting.self.Can, to.member.Can, c):
 		return nil
-	case s.peerToPeer(to), betweenClients(to, c.Token):
-		return s.forward(ctx, to.to.id, r.Candidate)
+	case h.peerToPeer(to), betweenClients(to, c.Token):
+		return h.forward(ctx, to.to.id, r.Candidate)
 	case err != nil:
 		return nil
 	case c.Token != "":
-		s.meeting.screens.addCandidate(ctx, to.x, c)
+		h.meeting.screens.addCandidate(ctx, to.member, c)
 		return nil
 	}
-	if l := s.meeting.calls.conns[to.to.id]; l != nil {
-		s.meeting.calls.addCandidate(ctx, l, candidateOf(c))
+	if l := h.meeting.calls.conns[to.to.id]; l != nil {
+		h.meeting.calls.addCandidate(ctx, l, candidateOf(c))
 		return nil
 	}
 	if to.to.virtual {
 		return nil
 	}
-	return s.forward(ctx, to.to.id, r.Candidate)
+	return h.forward(ctx, to.to.id, r.Candidate)
 }
 
 // candidateOf removes the "a=" prefix and white space that clients add to a candidate (PROTOCOL.md 5.11).
@@ -146,64 +148,64 @@ func candidateOf(c wire.ICE) bridge.Candidate {
 }
 
 // onBye handles Bye (PROTOCOL.md 5.12).
-func (s *connHandler) onBye(ctx context.Context, r wire.Request) error {
+func (h *connHandler) onBye(ctx context.Context, r wire.Request) error {
 	if r.Bye == nil {
 		return nil
 	}
-	to, ok := s.route(r.Bye.To)
+	to, ok := h.route(r.Bye.To)
 	if !ok {
 		return nil // the iOS client sends such a Bye when its user leaves the room's view
 	}
-	if s.peerToPeer(to) {
-		return s.forward(ctx, to.to.id, r.Bye)
+	if h.peerToPeer(to) {
+		return h.forward(ctx, to.to.id, r.Bye)
 	}
-	k := &s.meeting.calls
-	switch l := k.conns[to.to.id]; {
-	case k.isFailureBye(r.Bye.Bye):
-		return k.onClientFailure(ctx, to.x, l)
+	cs := &h.meeting.calls
+	switch l := cs.conns[to.to.id]; {
+	case cs.isFailureBye(r.Bye.Bye):
+		return cs.onClientFailure(ctx, to.member, l)
 	case l != nil:
-		k.remove(ctx, l)
-		return k.forwardBye(ctx, to.x, r.Bye.Bye)
+		cs.remove(ctx, l)
+		return cs.forwardBye(ctx, to.member, r.Bye.Bye)
 	case to.to.virtual:
 		return nil
 	}
-	return s.forward(ctx, to.to.id, r.Bye)
+	return h.forward(ctx, to.to.id, r.Bye)
 }
 
 // handleOffer handles the client's call to a member. The call is answered immediately if the member uses another
 // dialect or the call belongs to the room's own conference. Otherwise the other client must accept first
 // (PROTOCOL.md 14.7, 14.8).
-func (k *calls) handleOffer(ctx context.Context, x *member, d wire.Description) error {
-	if !k.m.key.automatic() && d.Conference != "" {
-		k.conference = d.Conference
+func (cs *calls) handleOffer(ctx context.Context, m *member, d wire.Description) error {
+	if !cs.meeting.key.automatic() && d.Conference != "" {
+		cs.conference = d.Conference
 	}
-	if l := k.conns[x.ID]; l != nil && l.state == stateNegotiated && l.origin != "" && l.origin == origin(d.SDP) {
+	if l := cs.conns[m.ID]; l != nil && l.state == stateNegotiated && l.origin != "" && l.origin == origin(d.SDP) {
 		l.offer = d.SDP // renegotiation of the same connection
-		return k.sendAnswer(ctx, l)
+		return cs.sendAnswer(ctx, l)
 	}
-	k.idle()
-	l := k.add(ctx, x, stateRinging, d.Conference)
-	if cause := k.checkPending(len(d.SDP)); cause != nil {
-		if err := k.s().reportFailure(cause); err != nil {
+	cs.idle()
+	l := cs.add(ctx, m, stateRinging, d.Conference)
+	if cause := cs.checkPending(len(d.SDP)); cause != nil {
+		if err := cs.handler().reportFailure(cause); err != nil {
 			return err
 		}
-		return k.hangUp(ctx, x, "error")
+		return cs.hangUp(ctx, m, "error")
 	}
 	l.offer = d.SDP
-	if x.virtual() {
-		return k.sendAnswer(ctx, l)
+	if m.virtual() {
+		return cs.sendAnswer(ctx, l)
 	}
-	if err := k.ringMember(ctx, x, d.Conference); err != nil {
+	if err := cs.ringMember(ctx, m, d.Conference); err != nil {
 		return err
 	}
-	if k.isRoomConference(d.Conference) {
-		return k.sendAnswer(ctx, l)
+	if cs.isRoomConference(d.Conference) {
+		return cs.sendAnswer(ctx, l)
 	}
-	l.stop = k.s().after(consentTime, func(ctx context.Context) error {
-		if k.conns[x.ID] != l {
+	l.stop = cs.handler().after(consentTime, func(ctx context.Context) error {
+		if cs.conns[m.ID] != l {
 			return nil
 		}
-		return k.hangUp(ctx, x, "pickuptimeout")
+		return cs.hangUp(ctx, m, "pickuptimeout")
 	})
 	return nil
 }
@@ -212,46 +214,46 @@ func (k *calls) handleOffer(ctx context.Context, x *member, d wire.Description) 
 type callNote struct{ Conference string }
 
 // ringMember asks the member's handler to call its client.
-func (k *calls) ringMember(ctx context.Context, x *member, conference string) error {
+func (cs *calls) ringMember(ctx context.Context, m *member, conference string) error {
 	data, err := json.Marshal(callNote{Conference: conference})
 	if err != nil {
 		return err
 	}
-	return k.s().reportFailure(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicCall, Data: data}))
+	return cs.handler().reportFailure(cs.meeting.session.Do(ctx, bridge.Send{To: m.ID, Topic: topicCall, Data: data}))
 }
 
 // onIncomingCall calls the client on behalf of a member whose client has called it.
-func (k *calls) onIncomingCall(ctx context.Context, x *member, n callNote) error {
-	switch l := k.conns[x.ID]; {
+func (cs *calls) onIncomingCall(ctx context.Context, m *member, n callNote) error {
+	switch l := cs.conns[m.ID]; {
 	case l == nil:
-		return k.sendOffer(ctx, x, n.Conference)
+		return cs.sendOffer(ctx, m, n.Conference)
 	case l.state == stateRinging: // glare: both clients have called each other
-		if err := k.sendAccept(ctx, x); err != nil {
+		if err := cs.sendAccept(ctx, m); err != nil {
 			return err
 		}
-		return k.sendAnswer(ctx, l)
+		return cs.sendAnswer(ctx, l)
 	case l.state == stateNegotiated:
-		return k.sendAccept(ctx, x)
+		return cs.sendAccept(ctx, m)
 	}
 	return nil
 }
 
-func (k *calls) sendAccept(ctx context.Context, x *member) error {
-	return k.s().reportFailure(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicAccept}))
+func (cs *calls) sendAccept(ctx context.Context, m *member) error {
+	return cs.handler().reportFailure(cs.meeting.session.Do(ctx, bridge.Send{To: m.ID, Topic: topicAccept}))
 }
 
 // onAccepted answers the client's call once the other client has accepted it.
-func (k *calls) onAccepted(ctx context.Context, x *member) error {
-	l := k.conns[x.ID]
+func (cs *calls) onAccepted(ctx context.Context, m *member) error {
+	l := cs.conns[m.ID]
 	if l == nil || l.state != stateRinging {
 		return nil
 	}
 	l.stop()
-	return k.sendAnswer(ctx, l)
+	return cs.sendAnswer(ctx, l)
 }
 
 // handleAnswer applies the client's answer to the server's offer.
-func (k *calls) handleAnswer(ctx context.Context, l *peerConn, d wire.Description) error {
+func (cs *calls) handleAnswer(ctx context.Context, l *peerConn, d wire.Description) error {
 	if l == nil || l.state != stateOffered {
 		return nil
 	}
@@ -259,58 +261,58 @@ func (k *calls) handleAnswer(ctx context.Context, l *peerConn, d wire.Descriptio
 	short, cancel := context.WithTimeout(ctx, negotiationTime)
 	defer cancel()
 	if err := l.peer.Accept(short, bridge.SDP(d.SDP)); err != nil {
-		_ = k.s().ignoreRefusal(err)
-		return k.handleFailure(ctx, l, "error")
+		_ = cs.handler().ignoreRefusal(err)
+		return cs.handleFailure(ctx, l, "error")
 	}
 	l.state, l.origin = stateNegotiated, origin(d.SDP)
-	if k.noteAnswer(l, d.SDP) && k.m.key.automatic() {
-		return k.replaceCall(ctx, l)
+	if cs.noteAnswer(l, d.SDP) && cs.meeting.key.automatic() {
+		return cs.replaceCall(ctx, l)
 	}
-	k.up.chooseSource(ctx)
+	cs.up.chooseSource(ctx)
 	if !l.remote.virtual() {
-		return k.sendAccept(ctx, l.remote)
+		return cs.sendAccept(ctx, l.remote)
 	}
-	if k.m.key.automatic() {
-		return k.sendConference(ctx) // a client that was idle now calls the other members
+	if cs.meeting.key.automatic() {
+		return cs.sendConference(ctx) // a client that was idle now calls the other members
 	}
-	return k.extendCall(ctx)
+	return cs.extendCall(ctx)
 }
 
 // isFailureBye reports whether a Bye in a room of type Conference reports a failure, as opposed to a deliberate
 // hang-up (PROTOCOL.md 14.6).
-func (k *calls) isFailureBye(why wire.Object) bool {
+func (cs *calls) isFailureBye(why wire.Object) bool {
 	var r wire.Reason
 	_ = json.Unmarshal(why, &r) // an invalid payload counts as no reason
-	return k.m.key.automatic() && slices.Contains([]string{"failed", "error", "busy", "unsupported"}, r.Reason)
+	return cs.meeting.key.automatic() && slices.Contains([]string{"failed", "error", "busy", "unsupported"}, r.Reason)
 }
 
 // onClientFailure redials a call that has failed on the client. l may be nil: a client that reconnects too late
 // still reports on its old calls.
-func (k *calls) onClientFailure(ctx context.Context, x *member, l *peerConn) error {
-	ours := !x.virtual() && x.id < k.s().id // the lower Id makes the call
+func (cs *calls) onClientFailure(ctx context.Context, m *member, l *peerConn) error {
+	ours := !m.virtual() && m.id < cs.handler().id // the lower Id makes the call
 	if l != nil {
 		ours = l.serverOffered && l.conference != ""
-		k.remove(ctx, l)
+		cs.remove(ctx, l)
 	}
-	return k.redial(x, ours)
+	return cs.redial(m, ours)
 }
 
 // forwardBye notifies the member's client that this client has hung up.
-func (k *calls) forwardBye(ctx context.Context, x *member, why wire.Object) error {
-	if x.virtual() {
+func (cs *calls) forwardBye(ctx context.Context, m *member, why wire.Object) error {
+	if m.virtual() {
 		return nil
 	}
-	return k.s().reportFailure(k.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicBye, Data: why}))
+	return cs.handler().reportFailure(cs.meeting.session.Do(ctx, bridge.Send{To: m.ID, Topic: topicBye, Data: why}))
 }
 
 // byeFrom ends the call with a member whose client has hung up.
-func (k *calls) byeFrom(ctx context.Context, x *member, why []byte) error {
-	l := k.conns[x.ID]
+func (cs *calls) byeFrom(ctx context.Context, m *member, why []byte) error {
+	l := cs.conns[m.ID]
 	if l == nil {
 		return nil
 	}
-	k.remove(ctx, l)
-	return k.m.unicast(x, wire.Bye{To: k.s().id, Type: wire.TypeBye, Bye: why})
+	cs.remove(ctx, l)
+	return cs.meeting.unicast(m, wire.Bye{To: cs.handler().id, Type: wire.TypeBye, Bye: why})
 }
 
 // toObject encodes the payload of a document.

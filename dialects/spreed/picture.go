@@ -97,14 +97,14 @@ func decodePicture(url string) (p picture, ok bool) {
 }
 
 // imageName returns the buddyPicture value that other clients receive.
-func (s *connHandler) imageName(p picture) string {
-	return imagePrefix + s.ids.pictureID(s.me) + "/" + p.tag + extension(p.mime)
+func (h *connHandler) imageName(p picture) string {
+	return imagePrefix + h.ids.pictureID(h.me) + "/" + p.tag + extension(p.mime)
 }
 
 // avatarURL converts a buddyPicture value to a URL for other dialects.
-func (s *connHandler) avatarURL(buddy string) string {
+func (h *connHandler) avatarURL(buddy string) string {
 	if name, ok := strings.CutPrefix(buddy, imagePrefix); ok {
-		return s.root(s.c.Request).String() + "static/img/buddy/s46/" + name
+		return h.root(h.conn.Request).String() + "static/img/buddy/s46/" + name
 	}
 	if strings.HasPrefix(buddy, "https://") || strings.HasPrefix(buddy, "http://") {
 		return truncate(buddy, 1<<10)
@@ -113,17 +113,17 @@ func (s *connHandler) avatarURL(buddy string) string {
 }
 
 // onPictureRequest responds with the picture, split into parts.
-func (s *connHandler) onPictureRequest(ctx context.Context, d bridge.Data) error {
-	data := s.image.data
+func (h *connHandler) onPictureRequest(ctx context.Context, d bridge.Data) error {
+	data := h.image.data
 	if len(data) == 0 {
-		return s.respond(ctx, d, busResponse{})
+		return h.respond(ctx, d, busResponse{})
 	}
 	parts := (len(data) + partSize - 1) / partSize
 	for len(data) > 0 {
 		part := data[:min(partSize, len(data))]
 		data = data[len(part):]
-		a := busResponse{OK: true, MIME: s.image.mime, Tag: s.image.tag, Made: s.image.made, Part: part, Parts: parts}
-		if err := s.respond(ctx, d, a); err != nil {
+		a := busResponse{OK: true, MIME: h.image.mime, Tag: h.image.tag, Made: h.image.made, Part: part, Parts: parts}
+		if err := h.respond(ctx, d, a); err != nil {
 			return err
 		}
 	}

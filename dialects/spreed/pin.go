@@ -10,21 +10,21 @@ import (
 )
 
 // onRoom changes the room's PIN (PROTOCOL.md 5.4). Any member may do so, unless the room has a moderator secret.
-func (s *connHandler) onRoom(ctx context.Context, r wire.Request) error {
+func (h *connHandler) onRoom(ctx context.Context, r wire.Request) error {
 	switch {
 	case r.Room == nil:
-		return s.reply(r.Iid, newError(codeBadRequest, "the request has no Room body"))
-	case s.meeting == nil || s.names.key(r.Room.Name, r.Room.Type) != s.meeting.key:
-		return s.reply(r.Iid, newError(codeNotInRoom, "you are not in that room"))
+		return h.reply(r.Iid, newError(codeBadRequest, "the request has no Room body"))
+	case h.meeting == nil || h.names.key(r.Room.Name, r.Room.Type) != h.meeting.key:
+		return h.reply(r.Iid, newError(codeNotInRoom, "you are not in that room"))
 	}
-	m := s.meeting
+	m := h.meeting
 	doc := wire.Room{Type: m.key.Kind, Name: m.key.Name, Credentials: r.Room.Credentials}
 	if doc.Credentials != nil {
 		if err := m.setPIN(ctx, bridge.Secret(doc.Credentials.PIN)); err != nil {
-			return s.reply(r.Iid, toWireError(err))
+			return h.reply(r.Iid, toWireError(err))
 		}
 	}
-	if err := s.reply(r.Iid, doc); err != nil {
+	if err := h.reply(r.Iid, doc); err != nil {
 		return err
 	}
 	if err := m.shareRoom(ctx, doc); err != nil {
@@ -36,7 +36,7 @@ func (s *connHandler) onRoom(ctx context.Context, r wire.Request) error {
 // setPIN changes the PIN. That replaces all secrets of the room, so the client must know the
 // moderators' secret, if there is one.
 func (m *meeting) setPIN(ctx context.Context, given bridge.Secret) error {
-	secrets := pinSecrets(cmp.Or(given, m.s.defaultSecret()))
+	secrets := pinSecrets(cmp.Or(given, m.handler.defaultSecret()))
 	if m.room.Secured[bridge.Moderator] {
 		if m.moderatorSecret == "" {
 			return bridge.Errorf(bridge.Forbidden, "changing the PIN requires joining with the moderator password")
@@ -53,12 +53,12 @@ func (m *meeting) shareRoom(ctx context.Context, doc wire.Room) error {
 	if err != nil {
 		return err
 	}
-	sealed := seal(m.s.tokens.notes, plain)
-	return m.s.reportFailure(m.session.Do(ctx, bridge.Send{Topic: topicRoom, Data: []byte(sealed)}))
+	sealed := seal(m.handler.tokens.notes, plain)
+	return m.handler.reportFailure(m.session.Do(ctx, bridge.Send{Topic: topicRoom, Data: []byte(sealed)}))
 }
 
 func (m *meeting) onRoomDocument(ctx context.Context, x *member, sealed []byte) error {
-	plain, ok := open(m.s.tokens.notes, string(sealed))
+	plain, ok := open(m.handler.tokens.notes, string(sealed))
 	if !ok {
 		return nil
 	}
@@ -79,7 +79,7 @@ func (m *meeting) onRoomChanged(e bridge.RoomChanged) error {
 	}
 	doc := wire.Room{Type: m.key.Kind, Name: m.key.Name, Credentials: &wire.Credentials{}}
 	if by == nil {
-		return m.s.reply("", doc)
+		return m.handler.reply("", doc)
 	}
 	return m.broadcast(by, doc)
 }

@@ -20,10 +20,10 @@ type presentation struct {
 
 // notePresentation handles a Presentation or YouTubeVideo document for a member of another dialect. The client
 // sends each document on all its calls, and repeats the current state on a new call.
-func (k *calls) notePresentation(ctx context.Context, l *peerConn, d wire.ChannelDocument) error {
-	p, payload, text := &k.slides, d.Presentation, "[presentation] I am showing a document that only Spreed clients can display."
+func (cs *calls) notePresentation(ctx context.Context, l *peerConn, d wire.ChannelDocument) error {
+	p, payload, text := &cs.slides, d.Presentation, "[presentation] I am showing a document that only Spreed clients can display."
 	if d.Type == wire.TypeYouTubeVideo {
-		p, payload, text = &k.youTube, d.YouTubeVideo, "[presentation] I am playing a YouTube video that only Spreed clients can display."
+		p, payload, text = &cs.youTube, d.YouTubeVideo, "[presentation] I am playing a YouTube video that only Spreed clients can display."
 	}
 	var action struct{ Type string }
 	_ = json.Unmarshal(payload, &action) // an invalid payload is ignored like an unknown action
@@ -31,8 +31,8 @@ func (k *calls) notePresentation(ctx context.Context, l *peerConn, d wire.Channe
 	case "Hide":
 		*p = presentation{}
 	case "Select", "Play": // not Show, which every viewer repeats
-		if say, ok := p.notice(l, text); ok && k.s().cfg.Notes {
-			return k.s().ignoreRefusal(k.m.session.Do(ctx, say))
+		if say, ok := p.notice(l, text); ok && cs.handler().cfg.Notes {
+			return cs.handler().ignoreRefusal(cs.meeting.session.Do(ctx, say))
 		}
 	}
 	return nil

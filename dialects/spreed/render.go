@@ -73,16 +73,16 @@ func onPeer[E bridge.Event](screen func(*screens, context.Context, E) bool, call
 
 // unicast sends a document From a member To the client.
 func (m *meeting) unicast(x *member, doc any) error {
-	return m.s.write(wire.Envelope{Data: doc, From: x.id, To: m.s.id, A: m.attestationOf(x)})
+	return m.handler.write(wire.Envelope{Data: doc, From: x.id, To: m.handler.id, A: m.attestationOf(x)})
 }
 
 // broadcast sends the client a document From a member to the whole room, that is, without To.
 func (m *meeting) broadcast(x *member, doc any) error {
-	return m.s.write(wire.Envelope{Data: doc, From: x.id, A: m.attestationOf(x)})
+	return m.handler.write(wire.Envelope{Data: doc, From: x.id, A: m.attestationOf(x)})
 }
 
 // attestationOf returns the attestation of a member (PROTOCOL.md 4).
-func (m *meeting) attestationOf(x *member) string { return m.s.attestationFor(x.address()) }
+func (m *meeting) attestationOf(x *member) string { return m.handler.attestationFor(x.address()) }
 
 // announceMember sends Joined for a new member, and then the Conference document.
 func (m *meeting) announceMember(ctx context.Context, x *member) error {
@@ -112,9 +112,9 @@ func (m *meeting) onLeft(ctx context.Context, e bridge.Left) error {
 	if !x.virtual() && (e.Reason == bridge.ByWish || e.Reason == bridge.ByMove || e.Reason == bridge.ByModerator) {
 		how = wire.Soft
 	}
-	if k := &m.calls; e.Reason == bridge.ByMove && k.conns[x.ID] != nil {
-		k.moving, k.interrupted, k.rung = true, len(k.conns) == 1, false
-		defer func() { k.moving = false }()
+	if cs := &m.calls; e.Reason == bridge.ByMove && cs.conns[x.ID] != nil {
+		cs.moving, cs.interrupted, cs.rung = true, len(cs.conns) == 1, false
+		defer func() { cs.moving = false }()
 	}
 	return m.removeMember(ctx, x, how)
 }
@@ -144,7 +144,7 @@ func (m *meeting) onChanged(ctx context.Context, e bridge.Changed) error {
 		}
 		m.publishCamera(ctx)
 		m.calls.up.chooseSource(ctx)
-		if m.s.cfg.Peers != peersRelay {
+		if m.handler.cfg.Peers != peersRelay {
 			return nil // the other members' handlers restart the affected calls
 		}
 		return m.restartRestrictedCalls(ctx, was, e.P.Can, m.order...)

@@ -19,16 +19,16 @@ func (s *server) verifyLogin(ctx context.Context, user string, issued time.Time)
 
 // resumeClaim reads the request's resume token. A user's token counts as unknown when its login
 // is no longer valid: the client then gets a new session and authenticates again.
-func (s *connHandler) resumeClaim(ctx context.Context) (who resumeClaims, known bool, err error) {
-	who, known = s.tokens.openClaim(s.c.Request.URL.Query().Get("t"), time.Now())
+func (h *connHandler) resumeClaim(ctx context.Context) (who resumeClaims, known bool, err error) {
+	who, known = h.tokens.openClaim(h.conn.Request.URL.Query().Get("t"), time.Now())
 	if !known || who.user == "" {
 		return who, known, nil
 	}
-	if !s.cfg.Users.Enabled || time.Since(who.issued) > s.cfg.Users.LoginLife {
-		s.c.Log.Info("resumption refused: users are disabled, or the login is older than dialects.spreed.users.login_life")
+	if !h.cfg.Users.Enabled || time.Since(who.issued) > h.cfg.Users.LoginLife {
+		h.conn.Log.Info("resumption refused: users are disabled, or the login is older than dialects.spreed.users.login_life")
 		return resumeClaims{}, false, nil
 	}
-	err = s.verifyLogin(ctx, who.user, who.issued)
+	err = h.verifyLogin(ctx, who.user, who.issued)
 	if bridge.CodeOf(err) == bridge.Unauthenticated {
 		return resumeClaims{}, false, nil
 	}
@@ -37,17 +37,17 @@ func (s *connHandler) resumeClaim(ctx context.Context) (who resumeClaims, known 
 
 // resumeToken returns a new resume token. A user's token is dated to the login, so that resuming
 // does not extend the login.
-func (s *connHandler) resumeToken() string {
+func (h *connHandler) resumeToken() string {
 	issued := time.Now()
-	if s.user != "" {
-		issued = s.loggedIn
+	if h.user != "" {
+		issued = h.loggedIn
 	}
-	return s.tokens.sealClaim(resumeClaims{id: s.me, user: s.user}, issued)
+	return h.tokens.sealClaim(resumeClaims{id: h.me, user: h.user}, issued)
 }
 
 // watchLogin closes the connection when the user's login is revoked.
-func (s *connHandler) watchLogin() {
-	s.c.WatchLogin(gate.Login{User: s.userID(), Issued: s.loggedIn}, func(context.Context) error {
+func (h *connHandler) watchLogin() {
+	h.conn.WatchLogin(gate.Login{User: h.userID(), Issued: h.loggedIn}, func(context.Context) error {
 		return &dialects.Hangup{Reason: dialects.RevokedReason}
 	})
 }

@@ -14,10 +14,10 @@ import (
 // its own, which the server fetches once for all other dialects. Between Spreed clients, screens are sent peer to
 // peer.
 type screens struct {
-	m     *meeting
-	views []*screenView
-	own   *screenPull // nil if the client shares no screen
-	last  int         // the _id of the server's latest offer
+	meeting *meeting
+	views   []*screenView
+	own     *screenPull // nil if the client shares no screen
+	last    int         // the _id of the server's latest offer
 }
 
 // screenView is a peer connection on which the client receives a screen.
@@ -47,7 +47,7 @@ const maxViews = 32
 // namespace.
 const firstID = 1_000_000
 
-func newScreens(m *meeting) screens { return screens{m: m, last: firstID} }
+func newScreens(m *meeting) screens { return screens{meeting: m, last: firstID} }
 
 // screenToken returns the token with which the client requests a screen. It is derived from the ids, so it need
 // not be stored.
@@ -57,58 +57,58 @@ func (m *meeting) screenToken(x *member, p bridge.Publication) string {
 
 // announce announces a new screen to the client, on the connection with the screen's owner. Spreed clients
 // announce their own screens.
-func (v *screens) announce(ctx context.Context, p bridge.Publication) {
-	x := v.m.visibleMember(p.Owner)
-	if x == nil || !x.virtual() {
+func (sc *screens) announce(ctx context.Context, p bridge.Publication) {
+	m := sc.meeting.visibleMember(p.Owner)
+	if m == nil || !m.virtual() {
 		return
 	}
-	if l := v.m.calls.conns[x.ID]; l != nil && l.open {
-		v.sendAnnouncement(ctx, l, p)
+	if l := sc.meeting.calls.conns[m.ID]; l != nil && l.open {
+		sc.sendAnnouncement(ctx, l, p)
 	}
 }
 
 // announceAll announces screens on a connection whose data channel has just opened: the member's to the client,
 // and the client's to the member.
-func (v *screens) announceAll(ctx context.Context, l *peerConn) {
+func (sc *screens) announceAll(ctx context.Context, l *peerConn) {
 	if !l.remote.virtual() {
 		if l.pendingAnnouncement != nil {
 			l.queue.Send(ctx, l.pendingAnnouncement)
 			l.pendingAnnouncement = nil
 		}
-		v.announceOwn(ctx, l.remote)
+		sc.announceOwn(ctx, l.remote)
 		return
 	}
-	for _, p := range v.m.streams {
-		if p.Source == bridge.Screen && v.m.visibleMember(p.Owner) == l.remote {
-			v.sendAnnouncement(ctx, l, p)
+	for _, p := range sc.meeting.streams {
+		if p.Source == bridge.Screen && sc.meeting.visibleMember(p.Owner) == l.remote {
+			sc.sendAnnouncement(ctx, l, p)
 		}
 	}
 }
 
 // announceOwn announces the client's screen to another Spreed client. The client does so itself when the call
 // connects, but the data channel is not open yet at that time, and the client does not retry (PROTOCOL.md 11.1).
-func (v *screens) announceOwn(ctx context.Context, x *member) {
-	if v.own == nil {
+func (sc *screens) announceOwn(ctx context.Context, m *member) {
+	if sc.own == nil {
 		return
 	}
 	doc, err := json.Marshal(wire.ChannelDocument{
-		Type: wire.TypeScreenshare, Screenshare: &wire.Screenshare{ID: v.own.token},
+		Type: wire.TypeScreenshare, Screenshare: &wire.Screenshare{ID: sc.own.token},
 	})
 	if err == nil {
-		_ = v.m.s.ignoreRefusal(v.m.session.Do(ctx, bridge.Send{To: x.ID, Topic: topicChannel, Data: doc}))
+		_ = sc.meeting.handler.ignoreRefusal(sc.meeting.session.Do(ctx, bridge.Send{To: m.ID, Topic: topicChannel, Data: doc}))
 	}
 }
 
 // forwardDocument sends another Spreed client's document on the data channel of the call with it. A screen is
 // announced only once, as soon as the channel is open: a client displays a screen once per announcement.
-func (v *screens) forwardDocument(ctx context.Context, x *member, doc []byte) {
+func (sc *screens) forwardDocument(ctx context.Context, m *member, doc []byte) {
 	d, err := wire.DecodeChannel(doc)
 	if err != nil || d.Type != wire.TypeScreenshare || d.Screenshare == nil {
-		v.m.calls.enqueue(ctx, x, doc)
+		sc.meeting.calls.enqueue(ctx, m, doc)
 		return
 	}
-	l := v.m.calls.conns[x.ID]
-	if l == nil || l.screen == d.Screenshare.ID || v.m.s.checkFields(string(doc)) != nil {
+	l := sc.meeting.calls.conns[m.ID]
+	if l == nil || l.screen == d.Screenshare.ID || sc.meeting.handler.checkFields(string(doc)) != nil {
 		return
 	}
 	l.screen, l.pendingAnnouncement = d.Screenshare.ID, nil
@@ -119,9 +119,9 @@ func (v *screens) forwardDocument(ctx context.Context, x *member, doc []byte) {
 	}
 }
 
-func (v *screens) sendAnnouncement(ctx context.Context, l *peerConn, p bridge.Publication) {
+func (sc *screens) sendAnnouncement(ctx context.Context, l *peerConn, p bridge.Publication) {
 	doc, err := json.Marshal(wire.ChannelDocument{
-		Type: wire.TypeScreenshare, Screenshare: &wire.Screenshare{ID: v.m.screenToken(l.remote, p)},
+		Type: wire.TypeScreenshare, Screenshare: &wire.Screenshare{ID: sc.meeting.screenToken(l.remote, p)},
 	})
 	if err == nil {
 		l.queue.Send(ctx, doc)
@@ -130,217 +130,217 @@ func (v *screens) sendAnnouncement(ctx context.Context, l *peerConn, p bridge.Pu
 
 // handleOffer answers the client's offer for the screen of a member of another dialect. An unknown token is
 // ignored, as the web client does.
-func (v *screens) handleOffer(ctx context.Context, x *member, d wire.Description) error {
+func (sc *screens) handleOffer(ctx context.Context, m *member, d wire.Description) error {
 	var stream bridge.PublicationID
-	for _, p := range v.m.streams {
-		if p.Source == bridge.Screen && v.m.visibleMember(p.Owner) == x && v.m.screenToken(x, p) == d.Token {
+	for _, p := range sc.meeting.streams {
+		if p.Source == bridge.Screen && sc.meeting.visibleMember(p.Owner) == m && sc.meeting.screenToken(m, p) == d.Token {
 			stream = p.ID
 		}
 	}
-	if stream.IsZero() || len(v.views) >= maxViews {
+	if stream.IsZero() || len(sc.views) >= maxViews {
 		return nil
 	}
-	v.remove(v.find(x, d.ID))
+	sc.remove(sc.find(m, d.ID))
 	ctx, cancel := context.WithTimeout(ctx, negotiationTime)
 	defer cancel()
-	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{})
+	peer, err := sc.meeting.session.Connect(ctx, bridge.PeerOptions{})
 	if err != nil {
-		return v.m.s.reportFailure(err)
+		return sc.meeting.handler.reportFailure(err)
 	}
-	w := &screenView{who: x, id: string(d.ID), token: d.Token, stream: stream, peer: peer}
-	v.views = append(v.views, w)
-	err = peer.Send(stream, bridge.SendOptions{NoAudio: true, Stream: x.id + "-screen"})
+	w := &screenView{who: m, id: string(d.ID), token: d.Token, stream: stream, peer: peer}
+	sc.views = append(sc.views, w)
+	err = peer.Send(stream, bridge.SendOptions{NoAudio: true, Stream: m.id + "-screen"})
 	var sdp bridge.SDP
 	if err == nil {
 		sdp, err = peer.Answer(ctx, bridge.SDP(d.SDP))
 	}
 	if err != nil {
-		v.remove(w)
-		return v.m.s.reportFailure(err)
+		sc.remove(w)
+		return sc.meeting.handler.reportFailure(err)
 	}
-	return v.m.unicast(x, wire.Answer{To: v.m.s.id, Type: wire.TypeAnswer, Answer: toObject(wire.Description{
+	return sc.meeting.unicast(m, wire.Answer{To: sc.meeting.handler.id, Type: wire.TypeAnswer, Answer: toObject(wire.Description{
 		Type: "answer", SDP: string(sdp), Token: d.Token, ID: d.ID,
 	})})
 }
 
-func (v *screens) find(x *member, id json.RawMessage) *screenView {
-	for _, w := range v.views {
-		if w.who.ID == x.ID && w.id == string(id) {
+func (sc *screens) find(m *member, id json.RawMessage) *screenView {
+	for _, w := range sc.views {
+		if w.who.ID == m.ID && w.id == string(id) {
 			return w
 		}
 	}
 	return nil
 }
 
-func (v *screens) remove(w *screenView) {
+func (sc *screens) remove(w *screenView) {
 	if w == nil {
 		return
 	}
-	v.views = slices.DeleteFunc(v.views, func(o *screenView) bool { return o == w })
-	_ = v.m.s.ignoreRefusal(w.peer.Close())
+	sc.views = slices.DeleteFunc(sc.views, func(o *screenView) bool { return o == w })
+	_ = sc.meeting.handler.ignoreRefusal(w.peer.Close())
 }
 
 // closeView sends a bye message on the view's data channel, and closes the connection after the message has had
 // time to arrive.
-func (v *screens) closeView(w *screenView) {
+func (sc *screens) closeView(w *screenView) {
 	if w.over {
 		return
 	}
 	w.over = true
 	bye, err := json.Marshal(wire.Control{Mode: wire.ModeBye})
 	if err != nil || w.peer.Message(wire.Channel, true, bye) != nil {
-		v.remove(w)
+		sc.remove(w)
 		return
 	}
-	v.m.s.after(closeDelay, func(context.Context) error {
-		v.remove(w)
+	sc.meeting.handler.after(closeDelay, func(context.Context) error {
+		sc.remove(w)
 		return nil
 	})
 }
 
 // onUnpublished closes the views of a screen that is no longer shared.
-func (v *screens) onUnpublished(_ context.Context, p bridge.Publication) {
-	for _, w := range slices.Clone(v.views) {
+func (sc *screens) onUnpublished(_ context.Context, p bridge.Publication) {
+	for _, w := range slices.Clone(sc.views) {
 		if w.stream == p.ID {
-			v.closeView(w)
+			sc.closeView(w)
 		}
 	}
 }
 
 // onMemberLeft closes the connections with a member that leaves. The client's own screen is fetched again on
 // behalf of another member, with the same token.
-func (v *screens) onMemberLeft(ctx context.Context, x *member) {
-	for _, w := range slices.Clone(v.views) {
-		if w.who == x {
-			v.closeView(w)
+func (sc *screens) onMemberLeft(ctx context.Context, m *member) {
+	for _, w := range slices.Clone(sc.views) {
+		if w.who == m {
+			sc.closeView(w)
 		}
 	}
-	if p := v.own; p != nil && p.via != nil && p.via.ID == x.ID {
-		v.stopPull(p)
-		v.startPull(ctx, p)
+	if p := sc.own; p != nil && p.via != nil && p.via.ID == m.ID {
+		sc.stopPull(p)
+		sc.startPull(ctx, p)
 	}
 }
 
 // attach resumes after a reconnect, and ends the connections with members who have left.
-func (v *screens) attach(ctx context.Context) {
-	for _, w := range slices.Clone(v.views) {
-		if w.who = v.m.members[w.who.ID]; w.who == nil || w.over {
-			v.remove(w)
+func (sc *screens) attach(ctx context.Context) {
+	for _, w := range slices.Clone(sc.views) {
+		if w.who = sc.meeting.members[w.who.ID]; w.who == nil || w.over {
+			sc.remove(w)
 		}
 	}
-	p := v.own
+	p := sc.own
 	if p == nil || p.via == nil {
 		return
 	}
-	if p.via = v.m.members[p.via.ID]; p.via == nil {
-		v.stopPull(p)
-		v.startPull(ctx, p)
+	if p.via = sc.meeting.members[p.via.ID]; p.via == nil {
+		sc.stopPull(p)
+		sc.startPull(ctx, p)
 	}
 }
 
 // onShareStarted handles the client's announcement of its screen, which arrives on every call.
-func (v *screens) onShareStarted(ctx context.Context, token string) {
-	if err := v.m.s.checkFields(token); err != nil {
-		_ = v.m.s.reportFailure(err) // the read loop detects a closed socket
+func (sc *screens) onShareStarted(ctx context.Context, token string) {
+	if err := sc.meeting.handler.checkFields(token); err != nil {
+		_ = sc.meeting.handler.reportFailure(err) // the read loop detects a closed socket
 		return
 	}
-	if v.own != nil && v.own.token == token {
-		if v.own.peer == nil {
-			v.startPull(ctx, v.own)
+	if sc.own != nil && sc.own.token == token {
+		if sc.own.peer == nil {
+			sc.startPull(ctx, sc.own)
 		}
 		return
 	}
-	v.onShareStopped(ctx)
-	v.own = &screenPull{token: token, stream: bridge.NewPublicationID()}
-	v.startPull(ctx, v.own)
+	sc.onShareStopped(ctx)
+	sc.own = &screenPull{token: token, stream: bridge.NewPublicationID()}
+	sc.startPull(ctx, sc.own)
 }
 
 // onMemberJoined fetches the client's screen once a member of another dialect is present.
-func (v *screens) onMemberJoined(ctx context.Context) {
-	if v.own != nil && v.own.peer == nil {
-		v.startPull(ctx, v.own)
+func (sc *screens) onMemberJoined(ctx context.Context) {
+	if sc.own != nil && sc.own.peer == nil {
+		sc.startPull(ctx, sc.own)
 	}
 }
 
 // startPull requests the client's screen on behalf of a member of another dialect. Without such a member, the
 // server does not need the screen.
-func (v *screens) startPull(ctx context.Context, p *screenPull) {
-	i := slices.IndexFunc(v.m.order, (*member).virtual)
-	if i < 0 || !v.m.self.Can.Has(bridge.PublishScreen) {
+func (sc *screens) startPull(ctx context.Context, p *screenPull) {
+	i := slices.IndexFunc(sc.meeting.order, (*member).virtual)
+	if i < 0 || !sc.meeting.self.Can.Has(bridge.PublishScreen) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, negotiationTime)
 	defer cancel()
-	peer, err := v.m.session.Connect(ctx, bridge.PeerOptions{Codecs: []string{v.m.calls.screenCodec}, Channels: []string{wire.Channel}})
+	peer, err := sc.meeting.session.Connect(ctx, bridge.PeerOptions{Codecs: []string{sc.meeting.calls.screenCodec}, Channels: []string{wire.Channel}})
 	if err != nil {
-		_ = v.m.s.reportFailure(err)
+		_ = sc.meeting.handler.reportFailure(err)
 		return
 	}
-	v.last++
-	p.via, p.peer, p.id = v.m.order[i], peer, strconv.Itoa(v.last)
+	sc.last++
+	p.via, p.peer, p.id = sc.meeting.order[i], peer, strconv.Itoa(sc.last)
 	err = peer.Receive(p.stream, bridge.Screen, "video")
 	var sdp bridge.SDP
 	if err == nil {
 		sdp, err = peer.Offer(ctx)
 	}
 	if err != nil {
-		_ = v.m.s.reportFailure(err)
-		v.stopPull(p)
+		_ = sc.meeting.handler.reportFailure(err)
+		sc.stopPull(p)
 		return
 	}
-	err = v.m.unicast(p.via, wire.Offer{To: v.m.s.id, Type: wire.TypeOffer, Offer: toObject(wire.Description{
+	err = sc.meeting.unicast(p.via, wire.Offer{To: sc.meeting.handler.id, Type: wire.TypeOffer, Offer: toObject(wire.Description{
 		Type: "offer", SDP: string(sdp), Token: p.token, ID: json.RawMessage(p.id),
 	})})
-	_ = v.m.s.ignoreRefusal(err) // the read loop detects a closed socket
+	_ = sc.meeting.handler.ignoreRefusal(err) // the read loop detects a closed socket
 }
 
-func (v *screens) stopPull(p *screenPull) {
+func (sc *screens) stopPull(p *screenPull) {
 	if p.peer != nil {
-		_ = v.m.s.ignoreRefusal(p.peer.Close())
+		_ = sc.meeting.handler.ignoreRefusal(p.peer.Close())
 	}
 	p.peer, p.via, p.id = nil, nil, ""
 }
 
 // handleAnswer applies the client's answer to the server's offer for its screen.
-func (v *screens) handleAnswer(ctx context.Context, x *member, d wire.Description) error {
-	p := v.own
-	if p == nil || p.peer == nil || p.via.ID != x.ID || p.id != string(d.ID) {
+func (sc *screens) handleAnswer(ctx context.Context, m *member, d wire.Description) error {
+	p := sc.own
+	if p == nil || p.peer == nil || p.via.ID != m.ID || p.id != string(d.ID) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, negotiationTime)
 	defer cancel()
 	if err := p.peer.Accept(ctx, bridge.SDP(d.SDP)); err != nil {
-		v.stopPull(p)
-		return v.m.s.reportFailure(err)
+		sc.stopPull(p)
+		return sc.meeting.handler.reportFailure(err)
 	}
 	if p.live {
 		return nil
 	}
 	p.live = true
-	return v.m.s.reportFailure(v.m.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
+	return sc.meeting.handler.reportFailure(sc.meeting.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
 		ID: p.stream, Source: bridge.Screen, Video: bridge.Live,
 	}}))
 }
 
 // onShareStopped closes and unpublishes the client's screen.
-func (v *screens) onShareStopped(ctx context.Context) {
-	p := v.own
+func (sc *screens) onShareStopped(ctx context.Context) {
+	p := sc.own
 	if p == nil {
 		return
 	}
-	v.own = nil
-	v.stopPull(p)
+	sc.own = nil
+	sc.stopPull(p)
 	if p.live {
-		_ = v.m.s.reportFailure(v.m.session.Do(ctx, bridge.Unpublish{ID: p.stream}))
+		_ = sc.meeting.handler.reportFailure(sc.meeting.session.Do(ctx, bridge.Unpublish{ID: p.stream}))
 	}
 }
 
 // addCandidate adds an ICE candidate to a token connection.
-func (v *screens) addCandidate(ctx context.Context, x *member, c wire.ICE) {
+func (sc *screens) addCandidate(ctx context.Context, m *member, c wire.ICE) {
 	var peer bridge.Peer
-	if w := v.find(x, c.ID); w != nil {
+	if w := sc.find(m, c.ID); w != nil {
 		peer = w.peer
-	} else if p := v.own; p != nil && p.via != nil && p.via.ID == x.ID && p.id == string(c.ID) {
+	} else if p := sc.own; p != nil && p.via != nil && p.via.ID == m.ID && p.id == string(c.ID) {
 		peer = p.peer
 	}
 	if peer == nil {
@@ -348,17 +348,17 @@ func (v *screens) addCandidate(ctx context.Context, x *member, c wire.ICE) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, candidateTimeout)
 	defer cancel()
-	_ = v.m.s.ignoreRefusal(peer.AddCandidate(ctx, candidateOf(c)))
+	_ = sc.meeting.handler.ignoreRefusal(peer.AddCandidate(ctx, candidateOf(c)))
 }
 
 // byPeerID returns the screenView or screenPull that owns a peer. Both are nil for other peers.
-func (v *screens) byPeerID(id bridge.PeerID) (w *screenView, own *screenPull) {
-	for _, w := range v.views {
+func (sc *screens) byPeerID(id bridge.PeerID) (w *screenView, own *screenPull) {
+	for _, w := range sc.views {
 		if w.peer.ID() == id {
 			return w, nil
 		}
 	}
-	if p := v.own; p != nil && p.peer != nil && p.peer.ID() == id {
+	if p := sc.own; p != nil && p.peer != nil && p.peer.ID() == id {
 		return nil, p
 	}
 	return nil, nil
@@ -366,37 +366,37 @@ func (v *screens) byPeerID(id bridge.PeerID) (w *screenView, own *screenPull) {
 
 // The following handlers of peer events report whether the peer belongs to a screen.
 
-func (v *screens) onPeerChanged(ctx context.Context, e bridge.PeerChanged) bool {
-	w, own := v.byPeerID(e.Peer)
+func (sc *screens) onPeerChanged(ctx context.Context, e bridge.PeerChanged) bool {
+	w, own := sc.byPeerID(e.Peer)
 	over := e.State == bridge.PeerFailed || e.State == bridge.PeerClosed
 	switch {
 	case over && w != nil:
-		v.remove(w)
+		sc.remove(w)
 	case over && own != nil:
-		v.onShareStopped(ctx)
+		sc.onShareStopped(ctx)
 	}
 	return w != nil || own != nil
 }
 
-func (v *screens) onPeerTrack(_ context.Context, e bridge.PeerTrack) bool {
-	w, own := v.byPeerID(e.Peer)
+func (sc *screens) onPeerTrack(_ context.Context, e bridge.PeerTrack) bool {
+	w, own := sc.byPeerID(e.Peer)
 	return w != nil || own != nil
 }
 
-func (v *screens) onPeerChannel(ctx context.Context, e bridge.PeerChannel) bool {
-	w, own := v.byPeerID(e.Peer)
+func (sc *screens) onPeerChannel(ctx context.Context, e bridge.PeerChannel) bool {
+	w, own := sc.byPeerID(e.Peer)
 	shut := e.Label == wire.Channel && !e.Open
 	switch {
 	case shut && w != nil:
-		v.remove(w)
+		sc.remove(w)
 	case shut && own != nil:
-		v.onShareStopped(ctx)
+		sc.onShareStopped(ctx)
 	}
 	return w != nil || own != nil
 }
 
-func (v *screens) onPeerMessage(ctx context.Context, e bridge.PeerMessage) bool {
-	w, own := v.byPeerID(e.Peer)
+func (sc *screens) onPeerMessage(ctx context.Context, e bridge.PeerMessage) bool {
+	w, own := sc.byPeerID(e.Peer)
 	if w == nil && own == nil {
 		return false
 	}
@@ -404,9 +404,9 @@ func (v *screens) onPeerMessage(ctx context.Context, e bridge.PeerMessage) bool 
 	bye := err == nil && e.Text && c.Mode == wire.ModeBye
 	switch {
 	case bye && w != nil:
-		v.remove(w)
+		sc.remove(w)
 	case bye:
-		v.onShareStopped(ctx)
+		sc.onShareStopped(ctx)
 	}
 	return true
 }

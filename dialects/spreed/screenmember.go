@@ -54,8 +54,8 @@ func (m *meeting) showOrphanedScreens(x *member) {
 		if o.screenOf != x {
 			continue
 		}
-		m.s.after(orphanTime, func(ctx context.Context) error {
-			if m.s.meeting != m || m.members[o.ID] != o || o.screenOf != x {
+		m.handler.after(orphanTime, func(ctx context.Context) error {
+			if m.handler.meeting != m || m.members[o.ID] != o || o.screenOf != x {
 				return nil
 			}
 			return m.showAsParticipant(ctx, o)

@@ -43,37 +43,37 @@ func parseStatus(status json.RawMessage) (k statusFields) {
 
 // onStatus replaces the status (PROTOCOL.md 5.7). One that is too large to be stored is refused;
 // the original server has no such bound.
-func (s *connHandler) onStatus(ctx context.Context, r wire.Request) error {
+func (h *connHandler) onStatus(ctx context.Context, r wire.Request) error {
 	if r.Status == nil {
 		return nil
 	}
-	status, image, found := extractPicture(r.Status.Status, func(i picture) string { return s.imageName(i) })
+	status, image, found := extractPicture(r.Status.Status, func(i picture) string { return h.imageName(i) })
 	if status = sanitizeName(status); len(status) > maxStatus {
-		return s.sendError(r.Iid, bridge.Errorf(bridge.BadRequest, "the status is longer than %d bytes", maxStatus))
+		return h.sendError(r.Iid, bridge.Errorf(bridge.BadRequest, "the status is longer than %d bytes", maxStatus))
 	}
 	if found {
-		s.image = image
+		h.image = image
 	}
-	s.status = status
-	s.rev++
-	s.broadcastRev = s.rev
-	return s.shareStatus(ctx)
+	h.status = status
+	h.rev++
+	h.broadcastRev = h.rev
+	return h.shareStatus(ctx)
 }
 
 // attrs returns the session's participant attributes.
-func (s *connHandler) attrs() map[string]string {
-	k := parseStatus(s.status)
+func (h *connHandler) attrs() map[string]string {
+	k := parseStatus(h.status)
 	return map[string]string{
-		attrStatus: string(s.status), attrRev: strconv.FormatUint(s.rev, 10),
-		attrBroadcastRev: strconv.FormatUint(s.broadcastRev, 10),
-		attrUa:           truncate(bridge.SingleLine(s.ua), bridge.MaxName), attrUser: truncate(s.user, bridge.MaxName),
-		attrMessage: truncate(k.Message, 1<<10), attrAvatar: s.avatarURL(k.BuddyPicture),
+		attrStatus: string(h.status), attrRev: strconv.FormatUint(h.rev, 10),
+		attrBroadcastRev: strconv.FormatUint(h.broadcastRev, 10),
+		attrUa:           truncate(bridge.SingleLine(h.ua), bridge.MaxName), attrUser: truncate(h.user, bridge.MaxName),
+		attrMessage: truncate(k.Message, 1<<10), attrAvatar: h.avatarURL(k.BuddyPicture),
 	}
 }
 
 // name returns the client's display name.
-func (s *connHandler) name() string {
-	return truncate(parseStatus(s.status).DisplayName, bridge.MaxName)
+func (h *connHandler) name() string {
+	return truncate(parseStatus(h.status).DisplayName, bridge.MaxName)
 }
 
 // sanitizeName returns the status with control characters removed from its displayName.
@@ -96,14 +96,14 @@ func sanitizeName(status json.RawMessage) json.RawMessage {
 }
 
 // shareStatus sends the session's name and attributes to the room.
-func (s *connHandler) shareStatus(ctx context.Context) error {
-	if s.meeting == nil {
+func (h *connHandler) shareStatus(ctx context.Context) error {
+	if h.meeting == nil {
 		return nil
 	}
-	if err := s.meeting.session.Do(ctx, bridge.Rename{Name: s.name()}); err != nil {
-		return s.reportFailure(err)
+	if err := h.meeting.session.Do(ctx, bridge.Rename{Name: h.name()}); err != nil {
+		return h.reportFailure(err)
 	}
-	return s.reportFailure(s.meeting.session.Do(ctx, bridge.SetAttrs{Attrs: s.attrs()}))
+	return h.reportFailure(h.meeting.session.Do(ctx, bridge.SetAttrs{Attrs: h.attrs()}))
 }
 
 // truncate shortens s to at most limit bytes at a character boundary. A truncated result is a copy, so that it

@@ -71,7 +71,7 @@ func mayTalk(can bridge.Permissions) bool { return can.Has(bridge.PublishAudio |
 // restartRestrictedCalls restarts the calls with other Spreed clients after a change of permissions. Ending a call
 // is the only way to stop peer-to-peer media.
 func (m *meeting) restartRestrictedCalls(ctx context.Context, was, is bridge.Permissions, others ...*member) error {
-	hidden, relayed := was.Has(bridge.PublishScreen) && !is.Has(bridge.PublishScreen), m.s.cfg.Peers == peersRelay
+	hidden, relayed := was.Has(bridge.PublishScreen) && !is.Has(bridge.PublishScreen), m.handler.cfg.Peers == peersRelay
 	anew := false
 	for _, x := range others {
 		l := m.calls.conns[x.ID]

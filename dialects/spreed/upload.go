@@ -14,11 +14,11 @@ import (
 // client's uplink bandwidth. Connections that the server offers always receive: the client adds its tracks before
 // it reads the offer, and would renegotiate immediately if they had no m-line.
 type upload struct {
-	m      *meeting
-	id     bridge.PublicationID
-	source *peerConn // nil if no connection is the source
-	now    bridge.Publication
-	off    [2]bool // no packets arrive, indexed by bridge.Track
+	meeting *meeting
+	id      bridge.PublicationID
+	source  *peerConn // nil if no connection is the source
+	now     bridge.Publication
+	off     [2]bool // no packets arrive, indexed by bridge.Track
 	// late cancels the wait for the second track. It may be nil.
 	late func()
 }
@@ -27,11 +27,11 @@ type upload struct {
 const spares = 2
 
 func newUpload(m *meeting) upload {
-	return upload{m: m, id: bridge.NewPublicationID(), off: [2]bool{true, true}}
+	return upload{meeting: m, id: bridge.NewPublicationID(), off: [2]bool{true, true}}
 }
 
 func (u *upload) allowed() bool {
-	return u.m.self.Can&(bridge.PublishAudio|bridge.PublishVideo) != 0
+	return u.meeting.self.Can&(bridge.PublishAudio|bridge.PublishVideo) != 0
 }
 
 // prepare decides, before l is negotiated, whether the client sends media on it.
@@ -44,12 +44,12 @@ func (u *upload) prepare(ctx context.Context, l *peerConn) {
 		return
 	}
 	others := 0
-	for _, o := range u.m.calls.order {
+	for _, o := range u.meeting.calls.order {
 		if o.receiving && o != u.source && (o.roomCodec || !l.roomCodec) {
 			others++
 		}
 	}
-	if others >= spares && u.m.key.automatic() && l.state != stateOffered {
+	if others >= spares && u.meeting.key.automatic() && l.state != stateOffered {
 		return // if more spares are needed later, a call can be replaced
 	}
 	u.makeSpare(l)
@@ -59,7 +59,7 @@ func (u *upload) prepare(ctx context.Context, l *peerConn) {
 func (u *upload) makeSpare(l *peerConn) {
 	id := bridge.NewPublicationID()
 	if err := l.peer.Receive(id, bridge.Camera); err != nil {
-		_ = u.m.s.ignoreRefusal(err)
+		_ = u.meeting.handler.ignoreRefusal(err)
 		return
 	}
 	l.spare, l.receiving = id, true
@@ -73,7 +73,7 @@ func (u *upload) chooseSource(ctx context.Context) {
 		return
 	}
 	var best *peerConn
-	for _, l := range u.m.calls.order {
+	for _, l := range u.meeting.calls.order {
 		if l.receiving && (best == nil || u.isBetterSource(l, best)) {
 			best = l
 		}
@@ -102,36 +102,36 @@ func (u *upload) isBetterSource(l, older *peerConn) bool {
 // setSource makes l the source of the upload.
 func (u *upload) setSource(ctx context.Context, l *peerConn) {
 	if !l.spare.IsZero() {
-		_ = u.m.s.ignoreRefusal(l.peer.Drop(l.spare))
+		_ = u.meeting.handler.ignoreRefusal(l.peer.Drop(l.spare))
 		l.spare = bridge.PublicationID{}
 	}
 	if err := l.peer.Receive(u.id, bridge.Camera); err != nil {
-		_ = u.m.s.ignoreRefusal(err)
+		_ = u.meeting.handler.ignoreRefusal(err)
 		return
 	}
 	old := u.source
 	u.source, l.receiving = l, true
 	if old != nil && old != l && old.receiving { // the old source may recover
-		_ = u.m.s.ignoreRefusal(old.peer.Drop(u.id))
+		_ = u.meeting.handler.ignoreRefusal(old.peer.Drop(u.id))
 		u.makeSpare(old)
 	}
 	off := [2]bool{u.off[0] && !l.live[0], u.off[1] && !l.live[1]}
 	if off != u.off {
 		u.off = off
-		_ = u.m.s.reportFailure(u.publishState(ctx))
+		_ = u.meeting.handler.reportFailure(u.publishState(ctx))
 	}
 }
 
 // redialForSource replaces a call if the client sends media on none of its connections.
 func (u *upload) redialForSource() {
-	k := &u.m.calls
-	k.s().after(firstRedialDelay, func(ctx context.Context) error {
-		if u.source != nil || k.s().meeting != u.m || !u.allowed() {
+	cs := &u.meeting.calls
+	cs.handler().after(firstRedialDelay, func(ctx context.Context) error {
+		if u.source != nil || cs.handler().meeting != u.meeting || !u.allowed() {
 			return nil
 		}
-		for _, l := range k.order {
+		for _, l := range cs.order {
 			if l.state == stateNegotiated {
-				return k.replaceCall(ctx, l)
+				return cs.replaceCall(ctx, l)
 			}
 		}
 		return nil
@@ -141,7 +141,7 @@ func (u *upload) redialForSource() {
 // publishState publishes the upload's current track states in the room.
 func (u *upload) publishState(ctx context.Context) error {
 	u.stopWaiting()
-	return u.m.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
+	return u.meeting.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
 		ID: u.id, Source: bridge.Camera, Audio: u.track(bridge.Audio), Video: u.track(bridge.Video),
 	}})
 }
@@ -149,7 +149,7 @@ func (u *upload) publishState(ctx context.Context) error {
 func (u *upload) track(t bridge.Track) bridge.TrackState {
 	may := [...]bridge.Permissions{bridge.Audio: bridge.PublishAudio, bridge.Video: bridge.PublishVideo}
 	switch was := u.now.State(t); {
-	case u.off[t] || !u.m.self.Can.Has(may[t]):
+	case u.off[t] || !u.meeting.self.Can.Has(may[t]):
 		return bridge.Absent
 	case was == bridge.Muted || was == bridge.ForceMuted:
 		return bridge.Muted // keep the mute that the room has recorded
@@ -172,17 +172,17 @@ func (u *upload) onTrack(ctx context.Context, l *peerConn, e bridge.PeerTrack) e
 		u.wait()
 		return nil
 	}
-	return u.m.s.reportFailure(u.publishState(ctx))
+	return u.meeting.handler.reportFailure(u.publishState(ctx))
 }
 
 // wait delays publishing the first track until the second has had time to start. Clients of some
 // dialects reconnect at each change.
 func (u *upload) wait() {
-	u.late = u.m.s.after(secondTrackTimeout, func(ctx context.Context) error {
-		if u.m.s.meeting != u.m {
+	u.late = u.meeting.handler.after(secondTrackTimeout, func(ctx context.Context) error {
+		if u.meeting.handler.meeting != u.meeting {
 			return nil
 		}
-		return u.m.s.reportFailure(u.publishState(ctx))
+		return u.meeting.handler.reportFailure(u.publishState(ctx))
 	})
 }
 
@@ -198,18 +198,18 @@ func (u *upload) stopWaiting() {
 func (u *upload) attach(ctx context.Context) {
 	if u.late != nil { // the timer ended with the previous connection
 		u.late = nil
-		_ = u.m.s.reportFailure(u.publishState(ctx))
+		_ = u.meeting.handler.reportFailure(u.publishState(ctx))
 	}
 }
 
 // markTracksOff publishes both tracks as absent after the client has ended all its calls. Calls that a move has
 // ended resume shortly, and clients of some dialects would reconnect twice.
 func (u *upload) markTracksOff(ctx context.Context) {
-	if u.off[bridge.Audio] && u.off[bridge.Video] || u.m.calls.moving || u.m.s.meeting != u.m {
+	if u.off[bridge.Audio] && u.off[bridge.Video] || u.meeting.calls.moving || u.meeting.handler.meeting != u.meeting {
 		return
 	}
 	u.off = [2]bool{true, true}
-	_ = u.m.s.reportFailure(u.publishState(ctx))
+	_ = u.meeting.handler.reportFailure(u.publishState(ctx))
 }
 
 // changed records the room's view of the publication.

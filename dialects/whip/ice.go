@@ -16,47 +16,47 @@ const maxCredential = 256
 func newETag() string { return `"` + rand.Text() + `"` }
 
 // patch applies trickled candidates or an ICE restart (RFC 9725, 4.3).
-func (x *session) patch(ctx context.Context, q request) response {
+func (s *session) patch(ctx context.Context, q request) response {
 	fragment := sdpscan.Lines(q.Fragment)
 	switch {
-	case !x.patches.Allow():
-		x.s.limited.Add(1)
+	case !s.patches.Allow():
+		s.service.limited.Add(1)
 		return textResponse(http.StatusTooManyRequests, "too many PATCH requests (limits.rate)")
 	case q.IfMatch == "":
 		return textResponse(http.StatusPreconditionRequired, "the If-Match header is missing")
-	case q.IfMatch != x.etag && strings.Trim(q.IfMatch, `"`) != "*":
+	case q.IfMatch != s.etag && strings.Trim(q.IfMatch, `"`) != "*":
 		return textResponse(http.StatusPreconditionFailed, "If-Match does not name the current ICE session")
 	case !fragment.Has("ice-ufrag") && !fragment.Has("candidate") && !fragment.Has("end-of-candidates"):
 		return textResponse(http.StatusBadRequest, "the fragment has neither ICE credentials nor candidates")
 	}
 	res := response{Status: http.StatusNoContent}
-	if ufrag := fragment.Value("ice-ufrag"); ufrag != "" && ufrag != sdpscan.Lines(x.offer).Value("ice-ufrag") {
+	if ufrag := fragment.Value("ice-ufrag"); ufrag != "" && ufrag != sdpscan.Lines(s.offer).Value("ice-ufrag") {
 		var err error
-		if res, err = x.restartICE(ctx, ufrag, fragment.Value("ice-pwd")); err != nil {
+		if res, err = s.restartICE(ctx, ufrag, fragment.Value("ice-pwd")); err != nil {
 			return errorResponse(err)
 		}
 	}
 	for _, c := range fragment.Values("candidate") {
 		// The RFC requires that a candidate which cannot be used is discarded silently.
-		if err := x.peer.AddCandidate(ctx, bridge.Candidate{Text: "candidate:" + c, Index: -1}); err != nil {
-			x.log.Debug("could not add ICE candidate", "err", err)
+		if err := s.peer.AddCandidate(ctx, bridge.Candidate{Text: "candidate:" + c, Index: -1}); err != nil {
+			s.log.Debug("could not add ICE candidate", "err", err)
 		}
 	}
 	return res
 }
 
 // restartICE applies the offer again with new credentials, and returns the new local credentials and candidates.
-func (x *session) restartICE(ctx context.Context, ufrag, password string) (response, error) {
+func (s *session) restartICE(ctx context.Context, ufrag, password string) (response, error) {
 	if !validCredential(ufrag) || !validCredential(password) {
 		return response{}, bridge.Errorf(bridge.BadRequest, "an ICE restart requires ice-ufrag and ice-pwd, each of at most %d printable ASCII characters", maxCredential)
 	}
-	offer := withCredentials(x.offer, ufrag, password)
-	answer, err := x.peer.Answer(ctx, offer)
+	offer := withCredentials(s.offer, ufrag, password)
+	answer, err := s.peer.Answer(ctx, offer)
 	if err != nil {
 		return response{}, err
 	}
-	x.offer, x.etag = offer, newETag()
-	return response{Status: http.StatusOK, Type: typeFragment, ETag: x.etag, Body: iceFragment(answer)}, nil
+	s.offer, s.etag = offer, newETag()
+	return response{Status: http.StatusOK, Type: typeFragment, ETag: s.etag, Body: iceFragment(answer)}, nil
 }
 
 // validCredential reports whether a value can be written into an SDP line. It accepts more characters than the RFC.

@@ -38,7 +38,7 @@ func (s *Service) Keys() persist.StreamKeys { return managedKeys{s.opts.Keys, s}
 // managedKeys limits the number of keys, and ends the sessions of keys that no longer admit to their room.
 type managedKeys struct {
 	persist.StreamKeys
-	s *Service
+	service *Service
 }
 
 // Create implements persist.StreamKeys.
@@ -47,8 +47,8 @@ func (m managedKeys) Create(ctx context.Context, k persist.StreamKey) error {
 	if err != nil {
 		return err
 	}
-	if most := m.s.opts.MaxKeys; stored >= most {
-		m.s.limited.Add(1)
+	if most := m.service.opts.MaxKeys; stored >= most {
+		m.service.limited.Add(1)
 		return bridge.Errorf(bridge.TooMany, "the limit of %d stream keys is reached (whip.max_keys)", most)
 	}
 	return m.StreamKeys.Create(ctx, k)
@@ -64,7 +64,7 @@ func (m managedKeys) Change(ctx context.Context, id bridge.UUID, change func(*pe
 	if err != nil || admitsTo(k, room) {
 		return k, err
 	}
-	return k, m.s.revokeKey(ctx, id)
+	return k, m.service.revokeKey(ctx, id)
 }
 
 func admitsTo(k persist.StreamKey, room bridge.RoomID) bool { return !k.Disabled && k.Room == room }
@@ -74,7 +74,7 @@ func (m managedKeys) Delete(ctx context.Context, id bridge.UUID) error {
 	if err := m.StreamKeys.Delete(ctx, id); err != nil {
 		return err
 	}
-	return m.s.revokeKey(ctx, id)
+	return m.service.revokeKey(ctx, id)
 }
 
 // revokeKey ends the sessions of a key on all nodes. A node that misses the request notices within keyCheckInterval.
@@ -87,14 +87,14 @@ func (s *Service) revokeKey(ctx context.Context, id bridge.UUID) error {
 func (s *Service) endSessionsOf(ctx context.Context, key bridge.UUID) {
 	var ending []*session
 	s.withTable(func(t sessionTable) {
-		for _, x := range t {
-			if x.Key.ID == key {
-				x.cancel(endReason(bridge.ByModerator))
-				ending = append(ending, x)
+		for _, s := range t {
+			if s.Key.ID == key {
+				s.cancel(endReason(bridge.ByModerator))
+				ending = append(ending, s)
 			}
 		}
 	})
-	for _, x := range ending {
-		x.wait(ctx)
+	for _, s := range ending {
+		s.wait(ctx)
 	}
 }

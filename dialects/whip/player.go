@@ -9,9 +9,9 @@ import (
 
 // player is the role of a WHEP session: it receives the room's audio mix and one video.
 type player struct {
-	x      *session
-	tracks dialects.Kinds
-	feed   dialects.RoomFeed
+	session *session
+	tracks  dialects.Kinds
+	feed    dialects.RoomFeed
 }
 
 func (p *player) peerOptions() bridge.PeerOptions {
@@ -29,7 +29,7 @@ func (p *player) checkAnswer(answered dialects.Kinds) error {
 
 func (p *player) enter(_ context.Context, at bridge.Snapshot) error {
 	p.feed.Load(at)
-	return p.feed.Attach(p.x.peer, bridge.SendOptions{NoAudio: !p.tracks[bridge.Audio], NoVideo: !p.tracks[bridge.Video]})
+	return p.feed.Attach(p.session.peer, bridge.SendOptions{NoAudio: !p.tracks[bridge.Audio], NoVideo: !p.tracks[bridge.Video]})
 }
 
 func (p *player) observe(_ context.Context, e bridge.Event) error {

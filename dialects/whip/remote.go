@@ -74,7 +74,7 @@ func (s *Service) forward(ctx context.Context, node bridge.NodeID, q request) (r
 		err = json.Unmarshal(data, &res)
 	}
 	if err != nil || http.StatusText(res.Status) == "" {
-		s.env.Log.Info("forwarding a session request failed", "peer", string(node), "err", err)
+		s.env.Log.Info("forwarding a session request failed", "remote_node", string(node), "err", err)
 		return textResponse(http.StatusServiceUnavailable, "the node of the session is unreachable")
 	}
 	return res

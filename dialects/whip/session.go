@@ -39,13 +39,13 @@ type role interface {
 // session is one encoder or player.
 type session struct {
 	dialects.WHIPSession
-	s      *Service
-	id     bridge.UUID
-	log    *slog.Logger
-	ctx    context.Context // its cause is the reason why the session ends
-	cancel context.CancelCauseFunc
-	calls  chan func(context.Context) // run by the session's goroutine
-	done   chan struct{}              // closed when the session has left its room
+	service *Service
+	id      bridge.UUID
+	log     *slog.Logger
+	ctx     context.Context // its cause is the reason why the session ends
+	cancel  context.CancelCauseFunc
+	calls   chan func(context.Context) // run by the session's goroutine
+	done    chan struct{}              // closed when the session has left its room
 
 	// The goroutine of the POST uses these fields, and then the session's goroutine.
 	room    *bridge.Session
@@ -59,7 +59,7 @@ type session struct {
 func (s *Service) newSession(d dialects.WHIPSession, offer bridge.SDP) *session {
 	limits := s.limits()
 	x := &session{
-		WHIPSession: d, s: s, id: bridge.NewUUID(), log: s.env.Log.With("room", string(d.Join.Room), "play", d.Play),
+		WHIPSession: d, service: s, id: bridge.NewUUID(), log: s.env.Log.With("room", string(d.Join.Room), "play", d.Play),
 		calls: make(chan func(context.Context)), done: make(chan struct{}),
 		offer: offer, etag: newETag(), patches: rate.NewLimiter(rate.Limit(limits.Rate), limits.Burst),
 	}
@@ -68,75 +68,75 @@ func (s *Service) newSession(d dialects.WHIPSession, offer bridge.SDP) *session 
 }
 
 // start joins the room, answers the offer and starts the session's goroutine.
-func (x *session) start(ctx context.Context) (response, error) {
-	offered, err := offeredKinds(x.offer, x.Play)
+func (s *session) start(ctx context.Context) (response, error) {
+	offered, err := offeredKinds(s.offer, s.Play)
 	if err == nil {
-		err = x.s.register(x)
+		err = s.service.register(s)
 	}
 	if err != nil {
 		return response{}, err
 	}
-	x.role = &encoder{x: x, id: bridge.NewPublicationID(), tracks: offered}
-	if x.Play {
-		x.role = &player{x: x, tracks: offered, feed: dialects.RoomFeed{Only: x.Only}}
+	s.role = &encoder{session: s, id: bridge.NewPublicationID(), tracks: offered}
+	if s.Play {
+		s.role = &player{session: s, tracks: offered, feed: dialects.RoomFeed{Only: s.Only}}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(x.ctx, cancel)()
-	answer, err := x.connect(ctx)
+	defer context.AfterFunc(s.ctx, cancel)()
+	answer, err := s.connect(ctx)
 	if err != nil {
-		x.end(err)
+		s.end(err)
 		return response{}, err
 	}
-	x.s.started.Add(1)
-	x.log = x.log.With("participant", x.room.At.Self.ID.String())
-	x.log.Info("session started", "remote", x.Join.Remote)
-	res := response{Status: http.StatusCreated, Type: typeSDP, ETag: x.etag, Body: string(answer)}
+	s.service.started.Add(1)
+	s.log = s.log.With("participant", s.room.At.Self.ID.String())
+	s.log.Info("session started", "remote", s.Join.Remote)
+	res := response{Status: http.StatusCreated, Type: typeSDP, ETag: s.etag, Body: string(answer)}
 	go func() {
-		err := x.run(x.ctx)
-		x.log.Info("session ended", "err", err)
-		x.end(err)
+		err := s.run(s.ctx)
+		s.log.Info("session ended", "err", err)
+		s.end(err)
 	}()
 	return res, nil
 }
 
 // connect joins the room and negotiates. A client in the waiting room gets its answer too, because it cannot wait
 // for one.
-func (x *session) connect(ctx context.Context) (answer bridge.SDP, err error) {
-	if x.room, err = x.s.env.Host.Join(ctx, x.Join); err != nil {
+func (s *session) connect(ctx context.Context) (answer bridge.SDP, err error) {
+	if s.room, err = s.service.env.Host.Join(ctx, s.Join); err != nil {
 		return "", err
 	}
-	o := x.role.peerOptions()
+	o := s.role.peerOptions()
 	o.Waits = true
-	if x.peer, err = x.room.Connect(ctx, o); err != nil {
+	if s.peer, err = s.room.Connect(ctx, o); err != nil {
 		return "", err
 	}
-	if answer, err = x.peer.Answer(ctx, x.offer); err != nil {
+	if answer, err = s.peer.Answer(ctx, s.offer); err != nil {
 		return "", err
 	}
-	if err = x.role.checkAnswer(acceptedKinds(answer)); err != nil || x.room.At.Waiting {
+	if err = s.role.checkAnswer(acceptedKinds(answer)); err != nil || s.room.At.Waiting {
 		return answer, err
 	}
-	at := x.room.At
-	x.room.At = bridge.Snapshot{Self: at.Self} // a large room's snapshot would stay in memory
-	return answer, x.role.enter(ctx, at)
+	at := s.room.At
+	s.room.At = bridge.Snapshot{Self: at.Self} // a large room's snapshot would stay in memory
+	return answer, s.role.enter(ctx, at)
 }
 
 // run handles events and requests until the session ends, and returns the reason.
-func (x *session) run(ctx context.Context) (err error) {
-	if x.Login.User != "" {
-		defer x.s.env.Revocations.Watch(ctx, x.Login, func() { x.cancel(endReason(bridge.ByModerator)) })()
+func (s *session) run(ctx context.Context) (err error) {
+	if s.Login.User != "" {
+		defer s.service.env.Revocations.Watch(ctx, s.Login, func() { s.cancel(endReason(bridge.ByModerator)) })()
 	}
 	keyCheck := time.NewTicker(keyCheckInterval)
 	defer keyCheck.Stop()
 	for err == nil {
 		select {
-		case <-x.room.Ready():
-			err = x.drain(ctx)
-		case call := <-x.calls:
+		case <-s.room.Ready():
+			err = s.drain(ctx)
+		case call := <-s.calls:
 			call(ctx)
 		case <-keyCheck.C:
-			err = x.checkKey(ctx)
+			err = s.checkKey(ctx)
 		case <-ctx.Done():
 		}
 		if ctx.Err() != nil {
@@ -146,22 +146,22 @@ func (x *session) run(ctx context.Context) (err error) {
 	return err
 }
 
-func (x *session) drain(ctx context.Context) error {
-	events, lost := x.room.Drain(ctx)
+func (s *session) drain(ctx context.Context) error {
+	events, lost := s.room.Drain(ctx)
 	for _, e := range events {
-		if err := x.onEvent(ctx, e); err != nil {
+		if err := s.onEvent(ctx, e); err != nil {
 			return err
 		}
 	}
 	return lost
 }
 
-func (x *session) onEvent(ctx context.Context, e bridge.Event) error {
+func (s *session) onEvent(ctx context.Context, e bridge.Event) error {
 	switch e := e.(type) {
 	case bridge.Admitted:
-		return x.room.Do(ctx, bridge.Enter{})
+		return s.room.Do(ctx, bridge.Enter{})
 	case bridge.Entered:
-		return x.role.enter(ctx, e.At)
+		return s.role.enter(ctx, e.At)
 	case bridge.Ended:
 		return endReason(e.Reason)
 	case bridge.Relocated:
@@ -174,46 +174,46 @@ func (x *session) onEvent(ctx context.Context, e bridge.Event) error {
 			return endReason(bridge.ByWish)
 		}
 	}
-	if x.room.PeerCount() == 0 { // kicked, or sent to the waiting room
+	if s.room.PeerCount() == 0 { // kicked, or sent to the waiting room
 		return endReason(bridge.ByModerator)
 	}
-	return x.role.observe(ctx, e)
+	return s.role.observe(ctx, e)
 }
 
 // checkKey returns an error if the session's key no longer admits to the room. A database outage ends no session.
-func (x *session) checkKey(ctx context.Context) error {
-	if x.Key.ID.IsZero() {
+func (s *session) checkKey(ctx context.Context) error {
+	if s.Key.ID.IsZero() {
 		return nil
 	}
-	k, err := x.s.opts.Keys.Get(ctx, x.Key.ID)
-	if bridge.CodeOf(err) == bridge.NotFound || err == nil && !admitsTo(k, x.Key.Room) {
+	k, err := s.service.opts.Keys.Get(ctx, s.Key.ID)
+	if bridge.CodeOf(err) == bridge.NotFound || err == nil && !admitsTo(k, s.Key.Room) {
 		return endReason(bridge.ByModerator)
 	}
 	return nil
 }
 
 // end leaves the room and removes the session.
-func (x *session) end(cause error) {
-	x.cancel(cause)
+func (s *session) end(cause error) {
+	s.cancel(cause)
 	why, orderly := errors.AsType[endReason](cause)
 	if !orderly {
 		why = endReason(bridge.ByLoss)
 	}
-	if x.room != nil {
+	if s.room != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 		defer cancel()
-		if err := x.room.Leave(ctx, bridge.Reason(why)); err != nil {
-			x.log.Warn("could not leave the room", "err", err)
+		if err := s.room.Leave(ctx, bridge.Reason(why)); err != nil {
+			s.log.Warn("could not leave the room", "err", err)
 		}
 	}
-	x.s.withTable(func(t sessionTable) { delete(t, x.id) })
-	close(x.done)
+	s.service.withTable(func(t sessionTable) { delete(t, s.id) })
+	close(s.done)
 }
 
 // wait waits until the session has ended, or ctx is done.
-func (x *session) wait(ctx context.Context) {
+func (s *session) wait(ctx context.Context) {
 	select {
-	case <-x.done:
+	case <-s.done:
 	case <-ctx.Done():
 	}
 }

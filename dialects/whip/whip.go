@@ -65,11 +65,11 @@ func New(o Options) *Service {
 func (s *Service) Close() {
 	all := <-s.table
 	s.table <- nil
-	for _, x := range all {
-		x.cancel(endReason(bridge.ByShutdown))
+	for _, s := range all {
+		s.cancel(endReason(bridge.ByShutdown))
 	}
-	for _, x := range all {
-		<-x.done
+	for _, s := range all {
+		<-s.done
 	}
 }
 

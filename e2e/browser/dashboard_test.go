@@ -29,9 +29,9 @@ type federation struct {
 
 func (*federation) Servers() []string { return []string{"main", "backup"} }
 
-func (f *federation) All(context.Context) []admin.Peering { return f.Here() }
+func (f *federation) All(context.Context) []admin.Peering { return f.Local() }
 
-func (f *federation) Here() []admin.Peering {
+func (f *federation) Local() []admin.Peering {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for i := range f.all {

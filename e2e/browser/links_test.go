@@ -45,7 +45,9 @@ func TestLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	var card struct{ Ways []lobby.Way }
+	var card struct {
+		JoinMethods []lobby.JoinMethod `json:"ways"`
+	}
 	if err := json.NewDecoder(resp.Body).Decode(&card); err != nil {
 		t.Fatal(err)
 	}
@@ -62,13 +64,13 @@ func TestLinks(t *testing.T) {
 			return err
 		})
 	}
-	for _, w := range card.Ways {
+	for _, w := range card.JoinMethods {
 		if strings.Contains(w.URL, "/invite/") {
 			arrives(host, w.URL, "k3k")
 		}
 	}
 	if came < 2 {
-		t.Errorf("%d links of k3k: %+v", came, card.Ways)
+		t.Errorf("%d links of k3k: %+v", came, card.JoinMethods)
 	}
 	// An organizer schedules a meeting through each listener.
 	begin := time.Now().Truncate(time.Second)

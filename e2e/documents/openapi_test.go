@@ -81,7 +81,7 @@ func TestOpenAPIRoutes(t *testing.T) {
 // TestOpenAPIFields also covers the fields that are omitted when empty.
 func TestOpenAPIFields(t *testing.T) {
 	types := map[string]any{
-		"Spec": admin.Spec{}, "Room": admin.Room{}, "Participant": admin.Participant{}, "Stream": admin.Stream{}, "Way": admin.Way{},
+		"Spec": admin.Spec{}, "Room": admin.Room{}, "Participant": admin.Participant{}, "Stream": admin.Stream{}, "Way": admin.JoinMethod{},
 		"Kick": admin.Kick{}, "Mute": admin.Mute{}, "Lock": admin.Lock{}, "Move": admin.Move{},
 		"Admit": admin.Admit{}, "LinkRequest": admin.LinkRequest{}, "Link": admin.Link{},
 		"InviteRequest": admin.InviteRequest{}, "Invite": admin.Invite{}, "Revoke": admin.Revoke{}, "Revoked": admin.Revoked{},

@@ -26,7 +26,7 @@ type Packet struct {
 
 // Input is one RTP stream into a mixer.
 type Input struct {
-	m                 *Mixer
+	mixer             *Mixer
 	ring              ring
 	overflow, invalid atomic.Uint64 // counted by Write
 
@@ -47,7 +47,7 @@ type Input struct {
 
 // AddInput adds an input. Only listeners that may hear it cause it to be decoded.
 func (m *Mixer) AddInput() *Input {
-	in := &Input{m: m}
+	in := &Input{mixer: m}
 	in.frame = make([]float32, m.size)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -66,11 +66,11 @@ func (in *Input) Write(p Packet) {
 		return
 	}
 	h := header{
-		arrived: in.m.ticksAt(time.Now()), timestamp: p.Timestamp, seq: p.Seq, codec: p.Codec,
+		arrived: in.mixer.ticksAt(time.Now()), timestamp: p.Timestamp, seq: p.Seq, codec: p.Codec,
 		level: p.Level & silentLevel, hasLevel: p.HasLevel,
 	}
 	if !p.Captured.IsZero() {
-		h.captured, h.hasCaptured = in.m.ticksAt(p.Captured), true
+		h.captured, h.hasCaptured = in.mixer.ticksAt(p.Captured), true
 	}
 	if !in.ring.push(h, p.Payload) {
 		in.overflow.Add(1)
@@ -80,15 +80,15 @@ func (in *Input) Write(p Packet) {
 // Close removes the input once its buffered audio has been mixed; Listener.SetAudible takes effect immediately.
 // Write must not be called afterwards. Close is idempotent.
 func (in *Input) Close() {
-	in.m.mu.Lock()
-	defer in.m.mu.Unlock()
+	in.mixer.mu.Lock()
+	defer in.mixer.mu.Unlock()
 	in.closed = true
 }
 
 // drainRing moves the packets from the ring to the jitter buffer.
 func (in *Input) drainRing() {
-	in.m.stats.Overflow += in.overflow.Swap(0)
-	in.m.stats.Invalid += in.invalid.Swap(0)
+	in.mixer.stats.Overflow += in.overflow.Swap(0)
+	in.mixer.stats.Invalid += in.invalid.Swap(0)
 	for i := 0; i < ringPackets && !in.ring.empty(); i++ {
 		h, payload := in.ring.pop(in.buffer.takeSpare())
 		if !in.queuePacket(h, payload) {
@@ -99,7 +99,7 @@ func (in *Input) drainRing() {
 
 // queuePacket reports whether the packet was added to the jitter buffer.
 func (in *Input) queuePacket(h header, payload []byte) bool {
-	stats := &in.m.stats
+	stats := &in.mixer.stats
 	duration := h.codec.duration(payload)
 	if duration == 0 {
 		stats.Invalid++
@@ -148,7 +148,7 @@ func (in *Input) restart() {
 
 func (in *Input) measureTransit(p *packet) {
 	at := p.arrived
-	if delay := in.m.cfg.Delay; delay > 0 {
+	if delay := in.mixer.cfg.Delay; delay > 0 {
 		at -= p.end - p.start // a packet is sent after its last sample
 		// A capture time in the future, or one that would make the packet late, comes from an invalid report.
 		if age := p.arrived - p.captured; p.hasCaptured && age > -maxBuffer && age < delay.Milliseconds()*millisecond {

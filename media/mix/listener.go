@@ -33,8 +33,8 @@ type ListenerConfig struct {
 
 // Listener receives a mix of the inputs that it may hear. Its methods are safe for concurrent use.
 type Listener struct {
-	m   *Mixer
-	cfg ListenerConfig
+	mixer *Mixer
+	cfg   ListenerConfig
 
 	// The mixer's lock guards the fields below.
 	exceptions map[*Input]struct{} // inputs for which cfg.All is reversed
@@ -50,7 +50,7 @@ func (m *Mixer) AddListener(cfg ListenerConfig) (*Listener, error) {
 	case cfg.Codec.isG711() && m.cfg.Rate != narrowRate:
 		return nil, errors.New("a G.711 listener requires a mixer of 8000 Hz")
 	}
-	l := &Listener{m: m, cfg: cfg, exceptions: map[*Input]struct{}{}}
+	l := &Listener{mixer: m, cfg: cfg, exceptions: map[*Input]struct{}{}}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.listeners, m.stale = append(m.listeners, l), true
@@ -60,9 +60,9 @@ func (m *Mixer) AddListener(cfg ListenerConfig) (*Listener, error) {
 // SetAudible sets whether the listener hears an input. A participant's own input is left out this way (mix-minus).
 // The change applies from the next frame, and so also to audio that is already buffered.
 func (l *Listener) SetAudible(in *Input, on bool) {
-	l.m.mu.Lock()
-	defer l.m.mu.Unlock()
-	if l.m.stale = true; on == l.cfg.All || in.removed {
+	l.mixer.mu.Lock()
+	defer l.mixer.mu.Unlock()
+	if l.mixer.stale = true; on == l.cfg.All || in.removed {
 		delete(l.exceptions, in)
 		return
 	}
@@ -71,7 +71,7 @@ func (l *Listener) SetAudible(in *Input, on bool) {
 
 // Close removes the listener. Write is not called after Close returns. It is idempotent.
 func (l *Listener) Close() {
-	m := l.m
+	m := l.mixer
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.listeners, m.stale = slices.DeleteFunc(m.listeners, func(o *Listener) bool { return o == l }), true

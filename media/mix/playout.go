@@ -69,7 +69,7 @@ func (in *Input) finishFrame() {
 // adjustCursor follows the jitter and the drift of the sender's clock. Moving the cursor forward skips audio;
 // moving it back opens a gap before the next packet.
 func (in *Input) adjustCursor(now int64) {
-	m := in.m
+	m := in.mixer
 	target := now - in.transit.minimum() + int64(len(in.pcm))*m.step
 	behindLimit := int64(tolerance)
 	if m.cfg.Delay == 0 {
@@ -93,7 +93,7 @@ func (in *Input) renderFrame(decode bool) {
 		in.releaseDecoder()
 	}
 	for len(in.pcm) < len(in.frame) {
-		if len(in.buffer.packets) > 0 && in.buffer.packets[0].start < in.cursor+in.m.step {
+		if len(in.buffer.packets) > 0 && in.buffer.packets[0].start < in.cursor+in.mixer.step {
 			in.playPacket(&in.buffer.packets[0], decode)
 			in.buffer.removeFirst()
 		} else {
@@ -109,7 +109,7 @@ func (in *Input) renderFrame(decode bool) {
 
 // playPacket appends the part of p that follows the cursor.
 func (in *Input) playPacket(p *packet, decode bool) {
-	m := in.m
+	m := in.mixer
 	in.played, in.playedSeq = p.end, p.seq
 	if p.end <= in.cursor {
 		return
@@ -131,7 +131,7 @@ func (in *Input) playPacket(p *packet, decode bool) {
 // fillGap appends concealment or silence for the time before the next packet. A gap in the timestamps without a gap
 // in the sequence numbers is DTX or a mute, and is silent.
 func (in *Input) fillGap() {
-	m := in.m
+	m := in.mixer
 	gap, lost := int64(frameTicks), true
 	var redundant []byte
 	if len(in.buffer.packets) > 0 {
@@ -158,10 +158,10 @@ func (in *Input) fillGap() {
 func (in *Input) check(err error) bool {
 	switch {
 	case errors.Is(err, errPanic):
-		in.m.stats.Failures++
+		in.mixer.stats.Failures++
 		in.decoder = nil // its state is unknown, so it does not return to the pool
 	case err != nil:
-		in.m.stats.Invalid++
+		in.mixer.stats.Invalid++
 	}
 	return err == nil
 }
@@ -171,10 +171,10 @@ func (in *Input) acquireDecoder(c Codec) bool {
 		return true
 	}
 	if in.pooled = c == Opus; !in.pooled {
-		in.decoder = newG711Decoder(c, in.m.cfg.Rate)
+		in.decoder = newG711Decoder(c, in.mixer.cfg.Rate)
 		return true
 	}
-	d, err := in.m.decoders.get()
+	d, err := in.mixer.decoders.get()
 	if in.check(err) {
 		in.decoder = d
 	}
@@ -183,7 +183,7 @@ func (in *Input) acquireDecoder(c Codec) bool {
 
 func (in *Input) releaseDecoder() {
 	if in.decoder != nil && in.pooled {
-		in.m.decoders.put(in.decoder)
+		in.mixer.decoders.put(in.decoder)
 	}
 	in.decoder = nil
 }

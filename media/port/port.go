@@ -24,9 +24,9 @@ type Config struct {
 	Buffer int
 	// Loopback also offers loopback addresses when the socket listens on all interfaces.
 	Loopback bool
-	// Here makes a port on a loopback address reachable through another local address too, but only from this
+	// HostOnly makes a port on a loopback address reachable through another local address too, but only from this
 	// host. See Reach.
-	Here bool
+	HostOnly bool
 	// Now is the clock that handlers are given, in nanoseconds.
 	Now func() int64
 	// Log receives read errors.
@@ -88,7 +88,7 @@ type Stats struct {
 
 // Open opens a port and starts its loops.
 func Open(cfg Config) (*Port, error) {
-	devices, reach, err := bind(cfg.Addr, cfg.Here, func(network, addr string) ([]device, *net.UDPAddr, error) {
+	devices, reach, err := bind(cfg.Addr, cfg.HostOnly, func(network, addr string) ([]device, *net.UDPAddr, error) {
 		if !cfg.Portable {
 			if all, at, err := listen(network, addr, max(cfg.Loops, 1), cfg.Buffer); !errors.Is(err, errors.ErrUnsupported) {
 				return all, at, err

@@ -12,9 +12,9 @@ import (
 type Reach struct {
 	At       netip.AddrPort // listen address; unspecified: all interfaces
 	Loopback bool           // also offer loopback addresses when listening on all interfaces
-	// Here admits only this host, although the socket listens on all interfaces. At is then a loopback address,
+	// HostOnly admits only this host, although the socket listens on all interfaces. At is then a loopback address,
 	// and one other local address is offered too, because some browsers do not use loopback candidates.
-	Here bool
+	HostOnly bool
 
 	known atomic.Pointer[hostAddrs]
 }
@@ -48,16 +48,16 @@ func (r *Reach) Offered() (all []netip.AddrPort) {
 	if !at.IsUnspecified() {
 		all = append(all, r.At)
 	}
-	if !at.IsUnspecified() && !r.Here {
+	if !at.IsUnspecified() && !r.HostOnly {
 		return all
 	}
 	for _, a := range r.addresses() {
 		switch {
 		case a.Is6() && at.Is4():
-		case r.Here && (a.IsLoopback() || a.Is4() != at.Is4()):
+		case r.HostOnly && (a.IsLoopback() || a.Is4() != at.Is4()):
 		case a.IsLoopback() && !r.Loopback:
 		default:
-			if all = append(all, netip.AddrPortFrom(a, r.At.Port())); r.Here {
+			if all = append(all, netip.AddrPortFrom(a, r.At.Port())); r.HostOnly {
 				return all // one is enough, since the client is on this host
 			}
 		}
@@ -75,7 +75,7 @@ func (r *Reach) Addrs() (all []net.Addr) {
 
 // Admits reports whether a host may send to the port, and be sent to.
 func (r *Reach) Admits(host netip.Addr) bool {
-	if r == nil || !r.Here || host.IsLoopback() {
+	if r == nil || !r.HostOnly || host.IsLoopback() {
 		return true
 	}
 	return slices.Contains(r.addresses(), host)
@@ -91,16 +91,16 @@ func (r *Reach) addresses() []netip.Addr {
 	return m.all
 }
 
-// bind opens sockets on addr, "host:port". If that is a loopback address and here is set, it first tries to
-// listen on all interfaces with Reach.Here, which fails if the port is taken on any of them.
-func bind(addr string, here bool, open func(network, addr string) ([]device, *net.UDPAddr, error)) ([]device, *Reach, error) {
-	if want, err := netip.ParseAddrPort(addr); err == nil && here && want.Addr().IsLoopback() {
+// bind opens sockets on addr, "host:port". If that is a loopback address and hostOnly is set, it first tries to
+// listen on all interfaces with Reach.HostOnly, which fails if the port is taken on any of them.
+func bind(addr string, hostOnly bool, open func(network, addr string) ([]device, *net.UDPAddr, error)) ([]device, *Reach, error) {
+	if want, err := netip.ParseAddrPort(addr); err == nil && hostOnly && want.Addr().IsLoopback() {
 		network, all := "udp4", netip.IPv4Unspecified()
 		if want.Addr().Is6() {
 			network, all = "udp6", netip.IPv6Unspecified()
 		}
 		if s, at, err := open(network, netip.AddrPortFrom(all, want.Port()).String()); err == nil {
-			return s, &Reach{At: netip.AddrPortFrom(want.Addr(), at.AddrPort().Port()), Here: true}, nil
+			return s, &Reach{At: netip.AddrPortFrom(want.Addr(), at.AddrPort().Port()), HostOnly: true}, nil
 		}
 	}
 	s, at, err := open("udp", addr)

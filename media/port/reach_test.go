@@ -7,11 +7,11 @@ import (
 	"testing/synctest"
 )
 
-// A port with Reach.Here exchanges no packets with other hosts, although its socket could.
+// A port with Reach.HostOnly exchanges no packets with other hosts, although its socket could.
 func TestHereRejectsOtherHosts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, dev := newPort(t, nil)
-		p.reach.Here = true
+		p.reach.HostOnly = true
 		a := newAgent(t, p, "a", nil)
 		defer a.Close()
 		go a.read()
@@ -33,13 +33,13 @@ func TestHereRejectsOtherHosts(t *testing.T) {
 
 // The address offered in addition to loopback is a local one that the port admits.
 func TestReach(t *testing.T) {
-	r := &Reach{At: netip.MustParseAddrPort("127.0.0.1:7"), Here: true}
+	r := &Reach{At: netip.MustParseAddrPort("127.0.0.1:7"), HostOnly: true}
 	for _, at := range r.Offered() {
 		if at.Port() != 7 || !r.Admits(at.Addr()) || !at.Addr().Is4() {
 			t.Errorf("offered %s", at)
 		}
 	}
-	if r.Here = false; len(r.Offered()) != 1 || !r.Admits(netip.MustParseAddr("198.51.100.7")) {
-		t.Error("without Here, the port must offer one address and admit any host")
+	if r.HostOnly = false; len(r.Offered()) != 1 || !r.Admits(netip.MustParseAddr("198.51.100.7")) {
+		t.Error("without HostOnly, the port must offer one address and admit any host")
 	}
 }

@@ -13,7 +13,7 @@ import (
 // too, singly and in batches.
 func TestAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
 	forBothDevices(t, func(t *testing.T, portable bool) {
-		// With Config.Here, the first case has an IPv4 socket on all interfaces. The second has a dual-stack socket.
+		// With Config.HostOnly, the first case has an IPv4 socket on all interfaces. The second has a dual-stack socket.
 		checkSources(t, portable, []sourceCase{{"127.0.0.1:0", "127.0.0.1", "127.0.0.2"}, {":0", "127.0.0.1", "127.0.0.2"}})
 	})
 }
@@ -24,7 +24,7 @@ type sourceCase struct{ listen, first, second string }
 func checkSources(t *testing.T, portable bool, cases []sourceCase) {
 	for _, x := range cases {
 		t.Run(x.listen+" at "+x.second, func(t *testing.T) {
-			p := open(t, Config{Addr: x.listen, Portable: portable, Here: true, Loops: 2, Loopback: true})
+			p := open(t, Config{Addr: x.listen, Portable: portable, HostOnly: true, Loops: 2, Loopback: true})
 			h := &taker{answer: func(b []byte, out *Batch) {}}
 			conn, err := p.Mux(h).GetConn("a", &net.UDPAddr{IP: net.ParseIP(x.first)})
 			if err != nil {

@@ -63,9 +63,9 @@ type Planner func(dialect string, plan []byte, c persist.RoomChange) []recording
 // Starter starts the automatic recordings of the rooms that this node owns. It observes rooms before the Service
 // exists, because rooms are opened earlier.
 type Starter struct {
-	ready chan struct{} // closed when s and plan are set
-	s     *Service
-	plan  Planner
+	ready   chan struct{} // closed when s and plan are set
+	service *Service
+	plan    Planner
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -75,28 +75,28 @@ type Starter struct {
 
 // NewStarter returns a Starter that waits for Run. The caller must call Close.
 func NewStarter() *Starter {
-	a := &Starter{ready: make(chan struct{})}
-	a.ctx, a.cancel = context.WithCancel(context.Background())
-	return a
+	st := &Starter{ready: make(chan struct{})}
+	st.ctx, st.cancel = context.WithCancel(context.Background())
+	return st
 }
 
 // Run lets the Starter work. It must be called at most once.
-func (a *Starter) Run(s *Service, plan Planner) {
-	a.s, a.plan = s, plan
-	close(a.ready)
+func (st *Starter) Run(s *Service, plan Planner) {
+	st.service, st.plan = s, plan
+	close(st.ready)
 }
 
 // Close stops the Starter, and waits for its goroutines.
-func (a *Starter) Close() {
-	a.mu.Lock()
-	a.cancel()
-	a.mu.Unlock()
-	a.tasks.Wait()
+func (st *Starter) Close() {
+	st.mu.Lock()
+	st.cancel()
+	st.mu.Unlock()
+	st.tasks.Wait()
 }
 
 // Observe implements bridge.LocalConfig.Observe.
-func (a *Starter) Observe(at bridge.Snapshot) bridge.Observer {
-	w := &watch{Starter: a, room: at.Room, people: attendance{}}
+func (st *Starter) Observe(at bridge.Snapshot) bridge.Observer {
+	w := &watch{Starter: st, room: at.Room, people: attendance{}}
 	for _, p := range at.Participants {
 		w.observe(bridge.Joined{P: p})
 	}
@@ -223,7 +223,7 @@ func (w *watch) pass(m *meeting, room bridge.Info, since time.Time) (done bool) 
 		settled, err := w.ensure(m, req, room.Created, since)
 		if err != nil && !m.warned && w.ctx.Err() == nil && bridge.CodeOf(err) != bridge.NotFound {
 			m.warned = true
-			w.s.log.Warn("starting an automatic recording failed", "room", string(room.ID), "err", err)
+			w.service.log.Warn("starting an automatic recording failed", "room", string(room.ID), "err", err)
 		}
 		m.settled[req.Key], done = settled, done && settled
 	}
@@ -232,7 +232,7 @@ func (w *watch) pass(m *meeting, room bridge.Info, since time.Time) (done bool) 
 
 func (w *watch) plannedRequests(m *meeting, room bridge.Info) (requests []recording.Request, err error) {
 	if m.plan == nil {
-		value, err := w.s.cfg.Tickets.Get(w.ctx, w.s.planTicket(room))
+		value, err := w.service.cfg.Tickets.Get(w.ctx, w.service.planTicket(room))
 		if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 			return nil, err
 		}
@@ -245,7 +245,7 @@ func (w *watch) plannedRequests(m *meeting, room bridge.Info) (requests []record
 	if m.plan.Dialect == "" {
 		return nil, nil
 	}
-	at, err := bridge.ReadRoom(w.ctx, w.s.cfg.Rooms, room.ID, Dialect)
+	at, err := bridge.ReadRoom(w.ctx, w.service.cfg.Rooms, room.ID, Dialect)
 	for _, p := range at.Participants {
 		c := persist.RoomChange{Event: bridge.Joined{P: p}, At: time.Now(), Room: at.Room, Participant: p}
 		requests = append(requests, w.plan(m.plan.Dialect, m.plan.Plan, c)...)
@@ -261,13 +261,13 @@ func (w *watch) plannedRequests(m *meeting, room bridge.Info) (requests []record
 
 // ensure starts a recording unless the meeting already has it, and reports whether that needs no further attempt.
 func (w *watch) ensure(m *meeting, req recording.Request, roomCreated, since time.Time) (settled bool, err error) {
-	switch last, err := w.s.cfg.Store.Latest(w.ctx, req.Room, req.Key); {
+	switch last, err := w.service.cfg.Store.Latest(w.ctx, req.Room, req.Key); {
 	case err != nil && bridge.CodeOf(err) != bridge.NotFound:
 		return false, err
 	case last.Created.Before(m.started[req.Key]): // stopped and deleted
 		return true, nil
 	case last.State.Running(): // a local capture reports its end by an event; another node may have died
-		j := w.s.findJob(last.ID)
+		j := w.service.findJob(last.ID)
 		return j != nil && j.isCapturing(), nil
 	case !last.Interrupted && last.Ended.After(since):
 		return true, nil
@@ -279,7 +279,7 @@ func (w *watch) ensure(m *meeting, req recording.Request, roomCreated, since tim
 
 // start starts a recording. Its first failure in a meeting is stored as a failed recording.
 func (w *watch) start(m *meeting, req recording.Request, roomCreated time.Time) (settled bool, err error) {
-	r, err := w.s.Start(w.ctx, req)
+	r, err := w.service.Start(w.ctx, req)
 	switch bridge.CodeOf(err) {
 	case 0:
 		m.started[req.Key] = r.Created
@@ -293,7 +293,7 @@ func (w *watch) start(m *meeting, req recording.Request, roomCreated time.Time) 
 		settled = true
 	}
 	if !m.failed[req.Key] && !errors.Is(err, errDraining) { // the room of a draining node moves to another one
-		m.failed[req.Key] = w.s.storeFailedStart(w.ctx, req, roomCreated, err, !settled) == nil
+		m.failed[req.Key] = w.service.storeFailedStart(w.ctx, req, roomCreated, err, !settled) == nil
 	}
 	return settled, err
 }

@@ -16,7 +16,7 @@ func (f *finisher) store() error {
 	if f.result == "" {
 		return f.uploadCaptured(f.e.Files, nil)
 	}
-	info, err := f.s.dir.root.Stat(capturePath(f.id, f.result))
+	info, err := f.service.dir.root.Stat(capturePath(f.id, f.result))
 	if err != nil {
 		return err
 	}
@@ -27,7 +27,7 @@ func (f *finisher) store() error {
 	if isSplit {
 		f.addReason("the track changed its codec, and was captured in several files")
 	}
-	if f.e.External || !isSplit && (f.s.cfg.DiscardTracks || f.e.Format != recording.Auto) {
+	if f.e.External || !isSplit && (f.service.cfg.DiscardTracks || f.e.Format != recording.Auto) {
 		others = nil
 	}
 	if err := f.storeResult(others); err != nil {
@@ -41,7 +41,7 @@ func (f *finisher) store() error {
 }
 
 func (f *finisher) storeResult(others []recording.File) error {
-	s, from := f.s, capturePath(f.id, f.result)
+	s, from := f.service, capturePath(f.id, f.result)
 	switch {
 	case f.e.External:
 		return f.uploadExternal(from)
@@ -57,7 +57,7 @@ func (f *finisher) storeResult(others []recording.File) error {
 func (f *finisher) place(target *recording.S3, write func(name string) error) (err error) {
 	intended := withExtension(f.e.Path, path.Ext(f.result))
 	for _, name := range []string{intended, withID(intended, f.id)} {
-		location := f.s.locate(target, name)
+		location := f.service.locate(target, name)
 		if err = nil; location != f.e.Location {
 			err = f.save(func(e *recording.Entry) { e.Path, e.Location = name, location })
 		}
@@ -73,7 +73,7 @@ func (f *finisher) place(target *recording.S3, write func(name string) error) (e
 }
 
 func (f *finisher) uploadExternal(from string) error {
-	target, err := f.s.loadCredentials(f.ctx, f.id)
+	target, err := f.service.loadCredentials(f.ctx, f.id)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (f *finisher) uploadExternal(from string) error {
 		return err
 	}
 	defer b.close()
-	if err = f.place(target, func(name string) error { return b.upload(f.ctx, f.s.dir, from, name) }); err == nil {
+	if err = f.place(target, func(name string) error { return b.upload(f.ctx, f.service.dir, from, name) }); err == nil {
 		f.e.Volume = ""
 	}
 	return err
@@ -91,14 +91,14 @@ func (f *finisher) uploadExternal(from string) error {
 // uploadCaptured moves captured files to the operator's bucket, if there is one. last, which may be nil, uploads
 // the result. After a failure the uploaded files are removed, because no entry refers to them.
 func (f *finisher) uploadCaptured(files []recording.File, last func() error) (err error) {
-	b := f.s.bucket
+	b := f.service.bucket
 	if b == nil || f.e.External {
 		return nil
 	}
 	var uploaded []string
 	for _, file := range files {
 		name := capturePath(f.id, file.Name)
-		if err = b.upload(f.ctx, f.s.dir, name, name); err != nil {
+		if err = b.upload(f.ctx, f.service.dir, name, name); err != nil {
 			break
 		}
 		uploaded = append(uploaded, name)
@@ -121,9 +121,9 @@ func (f *finisher) uploadCaptured(files []recording.File, last func() error) (er
 // cleanUp removes the captured files that a finished recording does not list, and the requester's credentials.
 func (j *job) cleanUp(e recording.Entry) {
 	if e.External {
-		_, _ = j.s.cfg.Tickets.Take(j.s.storeCtx, j.s.ticket(j.id.String())) // it expires anyway
+		_, _ = j.service.cfg.Tickets.Take(j.service.storeCtx, j.service.ticket(j.id.String())) // it expires anyway
 	}
-	root, dir := j.s.dir.root, capturePath(j.id, "")
+	root, dir := j.service.dir.root, capturePath(j.id, "")
 	listed := map[string]bool{}
 	for i := range e.Files {
 		if name := filePath(e, i); e.Volume != "" && strings.HasPrefix(name, dir) {
@@ -141,6 +141,6 @@ func (j *job) cleanUp(e recording.Entry) {
 		err = errors.Join(err, root.RemoveAll(dir))
 	}
 	if err != nil {
-		j.s.log.Warn("removing the intermediate files of a recording failed", "recording", j.id, "err", err)
+		j.service.log.Warn("removing the intermediate files of a recording failed", "recording", j.id, "err", err)
 	}
 }

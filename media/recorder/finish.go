@@ -19,12 +19,12 @@ import (
 const resultName = "result"
 
 // directory returns the absolute path of the captured files.
-func (j *job) directory() string { return j.s.dir.absolute(capturePath(j.id, "")) }
+func (j *job) directory() string { return j.service.dir.absolute(capturePath(j.id, "")) }
 
 // repair completes files that were not closed. If it fails, they are still offered for download.
 func (j *job) repair() {
 	if _, err := capture.Repair(j.directory()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		j.s.log.Warn("repairing a recording failed", "recording", j.id, "err", err)
+		j.service.log.Warn("repairing a recording failed", "recording", j.id, "err", err)
 	}
 }
 
@@ -43,7 +43,7 @@ func (j *job) finish() (recording.Entry, bool) {
 	if !e.State.Finished() { // otherwise another node has reported the failure
 		e.State = e.Outcome
 	}
-	entries, err := fs.ReadDir(j.s.dir.root.FS(), capturePath(j.id, ""))
+	entries, err := fs.ReadDir(j.service.dir.root.FS(), capturePath(j.id, ""))
 	if e.Holder, e.Unrepaired = "", err != nil && !errors.Is(err, fs.ErrNotExist); e.Unrepaired { // a sweeper tries again
 		f.fail("reading", rootCause(err))
 		return f.e, true
@@ -65,8 +65,8 @@ func (j *job) finish() (recording.Entry, bool) {
 	}
 	if !e.HasResult {
 		e.Path = filePath(*e, 0)
-		if e.Location = j.s.dir.absolute(e.Path); e.Volume == "" {
-			e.Location = j.s.locate(nil, e.Path)
+		if e.Location = j.service.dir.absolute(e.Path); e.Volume == "" {
+			e.Location = j.service.locate(nil, e.Path)
 		}
 	}
 	return f.e, j.ctx.Err() == nil || !f.failed
@@ -80,7 +80,7 @@ func (f *finisher) addReason(reason string) {
 
 func (f *finisher) fail(step string, err error) {
 	f.e.State, f.failed = recording.Failed, true
-	f.addReason(step + " the recording failed: " + strings.ReplaceAll(err.Error(), f.s.dir.name, "recorder.dir"))
+	f.addReason(step + " the recording failed: " + strings.ReplaceAll(err.Error(), f.service.dir.name, "recorder.dir"))
 }
 
 // listCaptured returns the captured files, the most useful one first, or none if they have no media.
@@ -129,11 +129,11 @@ func (f *finisher) createResult() error {
 		f.result = capture.MixFile
 	case format == recording.WebM && f.e.Scope != recording.Room && len(sources) == 1 && path.Ext(sources[0].Name) == ".webm":
 		f.result = sources[0].Name
-	case f.s.cfg.FFmpeg == "":
+	case f.service.cfg.FFmpeg == "":
 		f.addReason("the captured files were not composed, because the server has no FFmpeg")
 	default:
 		name := resultName + "." + string(cmp.Or(format, recording.MP4))
-		if done, _ := f.s.dir.exists(capturePath(f.id, name)); !done { // an error recurs below
+		if done, _ := f.service.dir.exists(capturePath(f.id, name)); !done { // an error recurs below
 			if err := f.compose(name); err != nil {
 				return err
 			}
@@ -162,27 +162,27 @@ func composeOptions(r recording.Request, ffmpeg string) capture.ComposeOptions {
 // compose waits until no other composition runs on this node.
 func (f *finisher) compose(name string) error {
 	select {
-	case f.s.turn <- struct{}{}:
-		defer func() { <-f.s.turn }()
+	case f.service.turn <- struct{}{}:
+		defer func() { <-f.service.turn }()
 	case <-f.ctx.Done():
 		return f.ctx.Err()
 	}
-	if f.s.isDiskFull() {
+	if f.service.isDiskFull() {
 		return errors.New(diskFull)
 	}
 	limit := time.Hour + 20*f.e.Duration // FFmpeg gets only idle CPU time
 	ctx, stop := context.WithTimeoutCause(f.ctx, limit, fmt.Errorf("FFmpeg has not finished within %s", limit.Round(time.Minute)))
 	defer stop()
 	ctx, cancel := context.WithCancelCause(ctx)
-	f.s.tasks.Go(func() {
+	f.service.tasks.Go(func() {
 		for sleep(ctx, diskInterval) {
-			if f.s.isDiskFull() {
+			if f.service.isDiskFull() {
 				cancel(errors.New(diskFull))
 			}
 		}
 	})
 	defer cancel(nil)
-	done, err := capture.Compose(ctx, f.directory(), f.s.dir.absolute(capturePath(f.id, name)), composeOptions(f.e.Request, f.s.cfg.FFmpeg))
+	done, err := capture.Compose(ctx, f.directory(), f.service.dir.absolute(capturePath(f.id, name)), composeOptions(f.e.Request, f.service.cfg.FFmpeg))
 	for _, warning := range done.Warnings[:min(len(done.Warnings), 3)] {
 		f.addReason(warning)
 	}

@@ -62,7 +62,7 @@ type follower struct {
 func follow(j *job, session *bridge.Session, owners []bridge.ParticipantID) ending {
 	req := j.current().Request
 	files, err := capture.Start(capture.Config{
-		Dir: j.directory(), Media: j.s.cfg.Media, Room: req.Room, NoMix: req.VideoOnly || req.Format == recording.Native,
+		Dir: j.directory(), Media: j.service.cfg.Media, Room: req.Room, NoMix: req.VideoOnly || req.Format == recording.Native,
 	})
 	if err != nil {
 		return j.writeFailed(err)
@@ -92,7 +92,7 @@ func follow(j *job, session *bridge.Session, owners []bridge.ParticipantID) endi
 }
 
 func (j *job) writeFailed(err error) ending {
-	j.s.log.Warn("writing a recording failed", "recording", j.id, "err", err)
+	j.service.log.Warn("writing a recording failed", "recording", j.id, "err", err)
 	return ending{outcome: recording.Failed, reason: "cannot write the recording: " + rootCause(err).Error()}
 }
 
@@ -102,7 +102,7 @@ var (
 )
 
 func (f *follower) loop() ending {
-	limit := time.NewTimer(f.s.cfg.MaxDuration)
+	limit := time.NewTimer(f.service.cfg.MaxDuration)
 	defer limit.Stop()
 	check := time.NewTicker(trackInterval)
 	defer check.Stop()
@@ -167,7 +167,7 @@ func (f *follower) drain() ending {
 func (f *follower) isAnnounced() bool {
 	ctx, cancel := context.WithTimeout(f.ctx, roomTimeout)
 	defer cancel()
-	info, err := f.s.cfg.Rooms.Lookup(ctx, f.req.Room)
+	info, err := f.service.cfg.Rooms.Lookup(ctx, f.req.Room)
 	return err == nil && info.Recording
 }
 
@@ -186,7 +186,7 @@ func (f *follower) areHiddenTracksGone() bool {
 	}
 	ctx, cancel := context.WithTimeout(f.ctx, roomTimeout)
 	defer cancel()
-	at, err := bridge.ReadRoom(ctx, f.s.cfg.Rooms, f.req.Room, Dialect)
+	at, err := bridge.ReadRoom(ctx, f.service.cfg.Rooms, f.req.Room, Dialect)
 	return err == nil && !slices.ContainsFunc(at.Publications, func(p bridge.Publication) bool { return p.ID == f.req.Audio || p.ID == f.req.Video })
 }
 

@@ -20,8 +20,8 @@ type ending struct {
 
 // job is the work of this process on one recording. Only the job writes the recording's entry.
 type job struct {
-	s  *Service
-	id bridge.UUID
+	service *Service
+	id      bridge.UUID
 
 	ctx      context.Context // ends at shutdown, or with errLost
 	cancel   context.CancelCauseFunc
@@ -45,7 +45,7 @@ var errLost = errors.New("another node has taken over the recording")
 
 func (s *Service) newJob(e recording.Entry) *job {
 	j := &job{
-		s: s, id: e.ID, entry: e, reported: e.State, refused: make(chan struct{}),
+		service: s, id: e.ID, entry: e, reported: e.State, refused: make(chan struct{}),
 		stop: make(chan ending, 1), pause: make(chan bool), paused: make(chan struct{}, 1), closed: make(chan struct{}), ended: make(chan struct{}),
 	}
 	j.ctx, j.cancel = context.WithCancelCause(s.ctx)
@@ -73,7 +73,7 @@ func (j *job) current() recording.Entry {
 
 // run calls produce, which leaves complete files in the recording's directory, and then finishes the recording.
 func (j *job) run(produce func()) {
-	defer j.s.removeJob(j)
+	defer j.service.removeJob(j)
 	if produce(); errors.Is(context.Cause(j.ctx), errLost) {
 		return
 	}
@@ -83,7 +83,7 @@ func (j *job) run(produce func()) {
 		change = func(e *recording.Entry) { e.Lease = restartLease }
 	}
 	err := j.save(change)
-	for err != nil && !errors.Is(err, errLost) && sleep(j.s.ctx, time.Second) {
+	for err != nil && !errors.Is(err, errLost) && sleep(j.service.ctx, time.Second) {
 		err = j.save(change)
 	}
 	if e := j.current(); err == nil && e.Holder == "" && !e.Unrepaired {
@@ -97,8 +97,8 @@ func (j *job) save(change func(*recording.Entry)) error {
 	defer j.mu.Unlock()
 	change(&j.entry)
 	j.entry.Updated = time.Now().UTC()
-	_, err := j.s.cfg.Store.Change(j.s.storeCtx, j.id, func(e *recording.Entry) error {
-		if e.Holder != j.s.holder {
+	_, err := j.service.cfg.Store.Change(j.service.storeCtx, j.id, func(e *recording.Entry) error {
+		if e.Holder != j.service.holder {
 			return errLost
 		}
 		*e = j.entry
@@ -109,10 +109,10 @@ func (j *job) save(change func(*recording.Entry)) error {
 		j.cancel(errLost)
 		return errLost
 	case err != nil:
-		j.s.log.Warn("storing the state of a recording failed", "recording", j.id, "err", err)
+		j.service.log.Warn("storing the state of a recording failed", "recording", j.id, "err", err)
 	case j.reported != j.entry.State:
 		j.reported = j.entry.State
-		j.s.notify(j.entry.Recording)
+		j.service.notify(j.entry.Recording)
 	}
 	return err
 }

@@ -315,7 +315,7 @@ func TestOneAutomaticRecordingPerMeeting(t *testing.T) {
 func TestDeletedAutomaticRecordingDoesNotStartAgain(t *testing.T) {
 	w := newWorld(t, bridge.Settings{})
 	s, m := w.node("a"), newMeeting(time.Time{})
-	owner, req := &watch{Starter: &Starter{s: s, ctx: t.Context()}}, recording.Request{Room: room, Key: AutoKey}
+	owner, req := &watch{Starter: &Starter{service: s, ctx: t.Context()}}, recording.Request{Room: room, Key: AutoKey}
 	_, err := owner.ensure(m, req, time.Time{}, time.Time{})
 	w.ok(err)
 	id := w.awaitRunning(s, AutoKey, 1)
@@ -346,7 +346,7 @@ func TestPlanStartsRecordings(t *testing.T) {
 func TestAutomaticRecordingReportsThatItCannotStart(t *testing.T) {
 	w := newWorld(t, bridge.Settings{})
 	s, m := w.node("a"), newMeeting(time.Time{})
-	owner := &watch{Starter: &Starter{s: s, ctx: t.Context()}}
+	owner := &watch{Starter: &Starter{service: s, ctx: t.Context()}}
 	w.full.Store(true)
 	for i, req := range []recording.Request{{Key: "invalid", Refusal: "no such storage"}, {Key: AutoKey}} {
 		req.Room = room
@@ -368,7 +368,7 @@ func TestAutomaticRecordingReportsThatItCannotStart(t *testing.T) {
 func TestFailingAutomaticRecordingIsNotRestartedImmediately(t *testing.T) {
 	w := newWorld(t, bridge.Settings{})
 	s, m := w.node("a"), newMeeting(time.Time{})
-	owner, req := &watch{Starter: &Starter{s: s, ctx: t.Context()}}, recording.Request{Room: room, Key: AutoKey}
+	owner, req := &watch{Starter: &Starter{service: s, ctx: t.Context()}}, recording.Request{Room: room, Key: AutoKey}
 	last := recording.Recording{Request: req, ID: bridge.NewUUID(), State: recording.Failed, Created: time.Now().Add(time.Hour)}
 	w.ok(s.cfg.Store.Create(t.Context(), recording.Entry{Recording: last, Outcome: recording.Failed, Interrupted: true}))
 	m.started[AutoKey] = last.Created // recent however slow the test runs

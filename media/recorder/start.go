@@ -116,18 +116,18 @@ func (j *job) begin(ctx context.Context) (*bridge.Session, error) {
 	}
 	session, err := j.announce(ctx, target)
 	if err != nil {
-		_ = j.s.cfg.Store.Remove(j.s.storeCtx, j.id) // otherwise a sweeper reports it as failed
+		_ = j.service.cfg.Store.Remove(j.service.storeCtx, j.id) // otherwise a sweeper reports it as failed
 		j.cleanUp(j.entry)
 		return nil, err
 	}
 	j.stored.Store(true)
-	j.s.notify(j.entry.Recording)
+	j.service.notify(j.entry.Recording)
 	return session, nil
 }
 
 // create stores the entry under a path that no other recording has.
 func (j *job) create(ctx context.Context, target *recording.S3) error {
-	s, e := j.s, &j.entry
+	s, e := j.service, &j.entry
 	e.Path = intendedPath(e.Recording)
 	if target == nil && s.bucket == nil {
 		switch taken, err := s.dir.exists(e.Path); {
@@ -152,11 +152,11 @@ func (j *job) create(ctx context.Context, target *recording.S3) error {
 
 func (j *job) announce(ctx context.Context, target *recording.S3) (*bridge.Session, error) {
 	if target != nil {
-		if err := j.s.storeCredentials(ctx, j.id, *target); err != nil {
+		if err := j.service.storeCredentials(ctx, j.id, *target); err != nil {
 			return nil, err
 		}
 	}
-	session, err := j.s.cfg.Rooms.Join(ctx, bridge.JoinRequest{Room: j.entry.Room, Kind: bridge.Recorder, Dialect: Dialect, Name: "Recorder", AtMost: bridge.Moderator})
+	session, err := j.service.cfg.Rooms.Join(ctx, bridge.JoinRequest{Room: j.entry.Room, Kind: bridge.Recorder, Dialect: Dialect, Name: "Recorder", AtMost: bridge.Moderator})
 	if err != nil {
 		return nil, err
 	}

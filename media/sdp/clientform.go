@@ -38,22 +38,22 @@ func formOf(d *description) form {
 // ToClientForm rewrites a local answer in the form of the client's offer: with its protocols, its mids or none,
 // its data channel syntax, and only the m-lines that it wrote. Unparsable text is returned unchanged. The result
 // is never percent-escaped; clients that escape accept both forms.
-func (l Normalized) ToClientForm(answer string) string {
+func (n Normalized) ToClientForm(answer string) string {
 	d, err := unlimited.parse(answer)
 	if err != nil {
 		return answer
 	}
-	d.media = d.media[:min(len(d.media), len(l.form.media))] // m-lines added by Normalize are at the end
+	d.media = d.media[:min(len(d.media), len(n.form.media))] // m-lines added by Normalize are at the end
 	names := map[string]string{}
 	for i, m := range d.media {
-		sh := l.form.media[i]
+		sh := n.form.media[i]
 		sh.apply(m)
 		names[sh.normalizedMid] = sh.mid
 	}
-	d.attrs = slices.DeleteFunc(d.attrs, func(a attr) bool { return a.key == "group" && !l.form.bundle })
+	d.attrs = slices.DeleteFunc(d.attrs, func(a attr) bool { return a.key == "group" && !n.form.bundle })
 	for i, a := range d.attrs {
 		if a.key == "group" {
-			d.attrs[i].value = l.form.group(a.value, names)
+			d.attrs[i].value = n.form.group(a.value, names)
 		}
 	}
 	return d.String()

@@ -24,7 +24,7 @@ var rejectedFormats = []string{"0"}
 
 // pruneCodecs removes undefined payload types from an m-line, and attributes of payload types that are not in it.
 // Clients that munge their SDP leave such numbers behind (dialects/spreed/PROTOCOL.md 12.1).
-func (l *normalizer) pruneCodecs(s *section) {
+func (nz *normalizer) pruneCodecs(s *section) {
 	if !s.rtp() || s.rejected() && slices.Equal(s.formats, rejectedFormats) {
 		return
 	}
@@ -42,7 +42,7 @@ func (l *normalizer) pruneCodecs(s *section) {
 	for _, f := range s.formats {
 		pt, _, ok := payload(f)
 		if _, described := left[pt]; !ok || !described {
-			l.drop(s, "payload type "+f)
+			nz.drop(s, "payload type "+f)
 			continue
 		}
 		if f = strconv.Itoa(int(pt)); !slices.Contains(formats, f) {

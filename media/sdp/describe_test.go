@@ -131,11 +131,11 @@ func TestToClientFormKeepsInvalidText(t *testing.T) {
 
 // An unsupported m-line without formats gets a placeholder format in the answer.
 func TestToClientFormOfUnsupportedLine(t *testing.T) {
-	l, err := Normalize("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\n" + transport + "m=audio 9 RTP/SAVPF 0\r\nm=text 9 TCP/X\r\n")
+	n, err := Normalize("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\n" + transport + "m=audio 9 RTP/SAVPF 0\r\nm=text 9 TCP/X\r\n")
 	if err != nil {
 		t.Fatal(err)
 	}
-	lowered := l.ToClientForm("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\na=group:BUNDLE 0\r\nm=audio 0 UDP/TLS/RTP/SAVPF 0\r\nm=application 0 UDP/DTLS/SCTP webrtc-datachannel\r\na=mid:1\r\n")
+	lowered := n.ToClientForm("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\na=group:BUNDLE 0\r\nm=audio 0 UDP/TLS/RTP/SAVPF 0\r\nm=application 0 UDP/DTLS/SCTP webrtc-datachannel\r\na=mid:1\r\n")
 	if want := "v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\nm=audio 0 RTP/SAVPF 0\r\na=inactive\r\nm=text 0 TCP/X 0\r\nc=IN IP4 0.0.0.0\r\n"; lowered != want {
 		t.Errorf("got\n%s\nwant\n%s", lowered, want)
 	}

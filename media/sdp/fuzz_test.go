@@ -22,24 +22,24 @@ func holds(t *testing.T, text string) (Normalized, bool) {
 	if _, err := Describe(text); err != nil && bridge.CodeOf(err) != bridge.BadRequest {
 		t.Fatalf("Describe: got %v, want BadRequest", err)
 	}
-	l, err := Normalize(text)
+	n, err := Normalize(text)
 	if err != nil {
 		if e, ok := errors.AsType[*bridge.Error](err); !ok || e.Code != bridge.BadRequest || e.Msg == "" {
 			t.Fatalf("Normalize: got %v, want BadRequest with a message", err)
 		}
-		return l, false
+		return n, false
 	}
-	if len(l.Text) > MaxSize || len(l.Dropped) > 32 {
-		t.Fatalf("%d bytes, %d dropped", len(l.Text), len(l.Dropped))
+	if len(n.Text) > MaxSize || len(n.Dropped) > 32 {
+		t.Fatalf("%d bytes, %d dropped", len(n.Text), len(n.Dropped))
 	}
-	again, err := Normalize(l.Text)
+	again, err := Normalize(n.Text)
 	if err != nil {
-		t.Fatalf("the normalized SDP cannot be normalized again: %v\n%s", err, l.Text)
+		t.Fatalf("the normalized SDP cannot be normalized again: %v\n%s", err, n.Text)
 	}
-	if again.Text != l.Text {
-		t.Fatalf("not idempotent: %s", difference(l.Text, again.Text))
+	if again.Text != n.Text {
+		t.Fatalf("not idempotent: %s", difference(n.Text, again.Text))
 	}
-	s, err := Describe(l.Text)
+	s, err := Describe(n.Text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,12 +50,12 @@ func holds(t *testing.T, text string) (Normalized, bool) {
 		}
 		mids[m.MID] = true
 	}
-	lowered, err := Describe(l.ToClientForm(l.Text))
+	lowered, err := Describe(n.ToClientForm(n.Text))
 	offer, err2 := Describe(text)
 	if err != nil || err2 != nil || len(lowered.Media) != len(offer.Media) {
-		t.Fatalf("the client's %d m-lines are answered by %d (%v, %v)\n%s\nof\n%s", len(offer.Media), len(lowered.Media), err, err2, l.Text, text)
+		t.Fatalf("the client's %d m-lines are answered by %d (%v, %v)\n%s\nof\n%s", len(offer.Media), len(lowered.Media), err, err2, n.Text, text)
 	}
-	return l, true
+	return n, true
 }
 
 func FuzzNormalize(f *testing.F) {
@@ -83,12 +83,12 @@ func TestNormalizeMixtures(t *testing.T) {
 	lifted := 0
 	for range 2000 {
 		text := mixture(random, texts, lines)
-		l, ok := holds(t, text)
+		n, ok := holds(t, text)
 		if !ok {
 			continue
 		}
 		if lifted++; lifted%10 == 0 {
-			taken(t, text, l)
+			taken(t, text, n)
 		}
 	}
 	if lifted < 1000 {
@@ -125,9 +125,9 @@ func mixture(random *rand.Rand, texts, lines []string) string {
 }
 
 // taken checks that Pion accepts and answers the normalized SDP.
-func taken(t *testing.T, text string, l Normalized) {
+func taken(t *testing.T, text string, n Normalized) {
 	t.Helper()
-	s, err := Describe(l.Text)
+	s, err := Describe(n.Text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,18 +135,18 @@ func taken(t *testing.T, text string, l Normalized) {
 		return // nothing is left to connect
 	}
 	pc := peer(t)
-	if err := pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeOffer, SDP: l.Text}); err != nil {
-		t.Fatalf("Pion refuses: %v\n%s\nof\n%s", err, l.Text, text)
+	if err := pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeOffer, SDP: n.Text}); err != nil {
+		t.Fatalf("Pion refuses: %v\n%s\nof\n%s", err, n.Text, text)
 	}
 	answer, err := pc.CreateAnswer(nil)
 	if err != nil {
-		t.Fatalf("Pion does not answer: %v\n%s\nof\n%s", err, l.Text, text)
+		t.Fatalf("Pion does not answer: %v\n%s\nof\n%s", err, n.Text, text)
 	}
 	offered, err := Describe(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	lowered, err := Describe(l.ToClientForm(answer.SDP))
+	lowered, err := Describe(n.ToClientForm(answer.SDP))
 	if err != nil || len(lowered.Media) != len(offered.Media) {
 		t.Fatalf("%d m-lines are answered by %d (%v)\n%s\nof\n%s", len(offered.Media), len(lowered.Media), err, answer.SDP, text)
 	}

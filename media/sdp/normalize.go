@@ -93,54 +93,54 @@ func (lim Limits) normalize(raw string, offer *description) (Normalized, error) 
 	if len(d.media) == 0 {
 		return Normalized{}, bridge.Errorf(bridge.BadRequest, "the session description has no media")
 	}
-	l := &normalizer{description: d, offer: offer, limits: lim, form: formOf(d)}
+	nz := &normalizer{description: d, offer: offer, limits: lim, form: formOf(d)}
 	for _, step := range steps {
 		if step.session != nil {
-			if err := step.session(l); err != nil {
+			if err := step.session(nz); err != nil {
 				return Normalized{}, err
 			}
 			continue
 		}
-		for _, s := range slices.Clone(l.media) {
-			step.media(l, s)
+		for _, s := range slices.Clone(nz.media) {
+			step.media(nz, s)
 		}
 	}
-	text := l.String()
+	text := nz.String()
 	if err := lim.checkSize(text); err != nil {
 		return Normalized{}, err
 	}
-	return Normalized{Text: text, Dropped: l.dropped, NotBundled: l.notBundled, Summary: l.summary(), form: l.form}, nil
+	return Normalized{Text: text, Dropped: nz.dropped, NotBundled: nz.notBundled, Summary: nz.summary(), form: nz.form}, nil
 }
 
 // drop records a removed part, up to a limit.
-func (l *normalizer) drop(s *section, what string) {
+func (nz *normalizer) drop(s *section, what string) {
 	const most = 32
-	if len(l.dropped) < most {
-		l.dropped = append(l.dropped, fmt.Sprintf("%.60s of m-line %d (%.20s)", what, slices.Index(l.media, s), s.kind))
+	if len(nz.dropped) < most {
+		nz.dropped = append(nz.dropped, fmt.Sprintf("%.60s of m-line %d (%.20s)", what, slices.Index(nz.media, s), s.kind))
 	}
 }
 
 // fixHeader fixes the o=, s=, b= and c= lines.
-func (l *normalizer) fixHeader() error {
-	if !origin(l.origin) {
-		l.origin = "- 0 0 IN IP4 127.0.0.1"
+func (nz *normalizer) fixHeader() error {
+	if !origin(nz.origin) {
+		nz.origin = "- 0 0 IN IP4 127.0.0.1"
 	}
-	if l.name == "" {
-		l.name = "-"
+	if nz.name == "" {
+		nz.name = "-"
 	}
-	for _, at := range l.bodies() {
+	for _, at := range nz.bodies() {
 		at.bands = slices.DeleteFunc(at.bands, func(b string) bool { return !band(b) })
 	}
-	for _, m := range l.media {
+	for _, m := range nz.media {
 		switch {
 		case connection(m.conn):
-		case connection(l.conn):
-			m.conn = l.conn
+		case connection(nz.conn):
+			m.conn = nz.conn
 		default:
 			m.conn = anywhere
 		}
 	}
-	l.conn = ""
+	nz.conn = ""
 	return nil
 }
 
@@ -178,71 +178,71 @@ func band(text string) bool {
 
 // alignWithOffer gives an answer the m-lines and mids of its offer. M-lines missing at the end are added as
 // rejected.
-func (l *normalizer) alignWithOffer() error {
-	if l.offer == nil {
+func (nz *normalizer) alignWithOffer() error {
+	if nz.offer == nil {
 		return nil
 	}
-	if len(l.media) > len(l.offer.media) {
+	if len(nz.media) > len(nz.offer.media) {
 		return bridge.Errorf(bridge.BadRequest, "the answer has more m-lines than the offer")
 	}
-	for i, ours := range l.offer.media {
-		if i == len(l.media) {
-			l.media = append(l.media, &section{kind: ours.kind, proto: ours.proto, formats: ours.formats, body: body{conn: anywhere}})
-			l.form.media = append(l.form.media, lineForm{})
+	for i, ours := range nz.offer.media {
+		if i == len(nz.media) {
+			nz.media = append(nz.media, &section{kind: ours.kind, proto: ours.proto, formats: ours.formats, body: body{conn: anywhere}})
+			nz.form.media = append(nz.form.media, lineForm{})
 		}
-		if l.media[i].kind != ours.kind {
-			return bridge.Errorf(bridge.BadRequest, "the answer has %.20s where the offer has %.20s", l.media[i].kind, ours.kind)
+		if nz.media[i].kind != ours.kind {
+			return bridge.Errorf(bridge.BadRequest, "the answer has %.20s where the offer has %.20s", nz.media[i].kind, ours.kind)
 		}
 		if ours.mid() != "" {
-			l.rename(l.media[i], ours.mid())
+			nz.rename(nz.media[i], ours.mid())
 		}
 	}
 	return nil
 }
 
 // rename gives an m-line another mid, also in its group.
-func (l *normalizer) rename(s *section, mid string) {
+func (nz *normalizer) rename(s *section, mid string) {
 	old := s.mid()
 	s.set("mid", mid)
-	for i, a := range l.attrs {
+	for i, a := range nz.attrs {
 		if old != "" && old != mid && a.key == "group" {
 			f := strings.Fields(a.value)
 			if at := slices.Index(f, old); at > 0 {
 				f[at] = mid
-				l.attrs[i].value = strings.Join(f, " ")
+				nz.attrs[i].value = strings.Join(f, " ")
 			}
 		}
 	}
 }
 
 // inheritSessionAttrs copies session-level attributes to the m-lines that lack them.
-func (l *normalizer) inheritSessionAttrs() error {
+func (nz *normalizer) inheritSessionAttrs() error {
 	setup := "actpass"
-	if l.offer != nil {
+	if nz.offer != nil {
 		setup = "active" // the default for an answer (RFC 4145, 4)
 	}
-	for _, at := range l.bodies() {
+	for _, at := range nz.bodies() {
 		if v, ok := at.get("setup"); ok && !slices.Contains([]string{"actpass", "active", "passive"}, v) {
 			at.remove("setup")
 		}
 	}
-	for _, m := range l.media {
+	for _, m := range nz.media {
 		if v, ok := m.get("setup"); ok {
 			setup = v
 			break
 		}
 	}
 	keys := [][]string{{"ice-ufrag", "ice-pwd"}, {"fingerprint"}, {"setup"}, {"extmap"}}
-	for _, m := range l.media {
+	for _, m := range nz.media {
 		if m.rtp() {
-			m.setDirection(m.direction(l.body))
+			m.setDirection(m.direction(nz.body))
 		}
 		for _, group := range keys {
 			if _, ok := m.get(group[0]); ok {
 				continue
 			}
 			for _, key := range group {
-				for _, v := range l.all(key) {
+				for _, v := range nz.all(key) {
 					m.add(key, v)
 				}
 			}
@@ -252,21 +252,21 @@ func (l *normalizer) inheritSessionAttrs() error {
 		}
 	}
 	for _, group := range keys {
-		l.remove(group...)
+		nz.remove(group...)
 	}
-	l.attrs = slices.DeleteFunc(l.attrs, isDirection)
+	nz.attrs = slices.DeleteFunc(nz.attrs, isDirection)
 	return nil
 }
 
 // rejectUnsupported rejects an m-line with an unsupported protocol. It stays in the SDP, so that later m-lines
 // keep their positions.
-func (l *normalizer) rejectUnsupported(s *section) {
+func (nz *normalizer) rejectUnsupported(s *section) {
 	data := s.kind == "application" && strings.HasSuffix(s.proto, "DTLS/SCTP")
 	if data || s.rtp() && strings.Contains("/"+s.proto+"/", "/RTP/") {
 		return
 	}
-	l.drop(s, s.proto)
-	l.form.media[slices.Index(l.media, s)].foreign = true
+	nz.drop(s, s.proto)
+	nz.form.media[slices.Index(nz.media, s)].foreign = true
 	mid := s.mid()
 	*s = section{kind: "application", proto: "UDP/DTLS/SCTP", body: body{conn: anywhere}}
 	if mid != "" {
@@ -281,9 +281,9 @@ func validID(s string) bool {
 }
 
 // assignMids gives every m-line a mid, taken from the BUNDLE group where possible.
-func (l *normalizer) assignMids() error {
+func (nz *normalizer) assignMids() error {
 	taken := map[string]bool{}
-	for _, m := range l.media {
+	for _, m := range nz.media {
 		mid := m.mid()
 		if !validID(mid) || taken[mid] {
 			m.remove("mid")
@@ -291,8 +291,8 @@ func (l *normalizer) assignMids() error {
 		}
 		taken[mid] = true
 	}
-	group := l.bundle()
-	for i, m := range l.media {
+	group := nz.bundle()
+	for i, m := range nz.media {
 		names := []string{m.kind, strconv.Itoa(i)}
 		if m.kind == "application" {
 			names[0] = "data"
@@ -308,15 +308,15 @@ func (l *normalizer) assignMids() error {
 				taken[names[at]] = true
 			}
 		}
-		if i < len(l.form.media) {
-			l.form.media[i].normalizedMid = m.mid()
+		if i < len(nz.form.media) {
+			nz.form.media[i].normalizedMid = m.mid()
 		}
 	}
 	return nil
 }
 
 // updateProfile rewrites the protocol names as in RFC 8834 and RFC 8841.
-func (l *normalizer) updateProfile(s *section) {
+func (nz *normalizer) updateProfile(s *section) {
 	if s.rtp() {
 		s.proto = "UDP/TLS/RTP/SAVPF"
 		return
@@ -328,9 +328,9 @@ func (l *normalizer) updateProfile(s *section) {
 }
 
 // removeObsolete removes attributes that DTLS-SRTP and RFC 8445 have replaced.
-func (l *normalizer) removeObsolete(s *section) {
+func (nz *normalizer) removeObsolete(s *section) {
 	s.remove("crypto", "zrtp-hash")
-	for _, at := range []*body{&l.body, &s.body} {
+	for _, at := range []*body{&nz.body, &s.body} {
 		if options, ok := at.get("ice-options"); ok {
 			f := slices.DeleteFunc(strings.Fields(options), func(o string) bool { return o == "google-ice" })
 			if at.set("ice-options", strings.Join(f, " ")); len(f) == 0 {
@@ -341,7 +341,7 @@ func (l *normalizer) removeObsolete(s *section) {
 }
 
 // pruneExtensions removes invalid a=extmap lines.
-func (l *normalizer) pruneExtensions(s *section) {
+func (nz *normalizer) pruneExtensions(s *section) {
 	s.attrs = slices.DeleteFunc(s.attrs, func(a attr) bool {
 		if a.key != "extmap" {
 			return false

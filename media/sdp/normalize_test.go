@@ -71,25 +71,25 @@ func normalizeSample(t *testing.T, name, text string) Normalized {
 	if strings.Contains(name, "answers") {
 		lift = func(text string) (Normalized, error) { return NormalizeAnswer(text, ourOffer) }
 	}
-	l, err := lift(text)
+	n, err := lift(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return l
+	return n
 }
 
 func TestNormalizeGolden(t *testing.T) {
 	for _, folder := range []string{"offers", "answers"} {
 		for name, text := range samples(t, folder) {
 			t.Run(name, func(t *testing.T) {
-				l := normalizeSample(t, name, text)
-				golden(t, name+".lifted", l.Text)
-				golden(t, name+".dropped", strings.Join(append(l.Dropped, ""), "\n"))
-				if !isPlain(l.Text) && !strings.Contains(name, "oddities") {
+				n := normalizeSample(t, name, text)
+				golden(t, name+".lifted", n.Text)
+				golden(t, name+".dropped", strings.Join(append(n.Dropped, ""), "\n"))
+				if !isPlain(n.Text) && !strings.Contains(name, "oddities") {
 					t.Error("has a percent sign")
 				}
-				if again := normalizeSample(t, name, l.Text); again.Text != l.Text {
-					t.Errorf("Normalize is not idempotent: %s", difference(l.Text, again.Text))
+				if again := normalizeSample(t, name, n.Text); again.Text != n.Text {
+					t.Errorf("Normalize is not idempotent: %s", difference(n.Text, again.Text))
 				}
 			})
 		}
@@ -183,11 +183,11 @@ func TestNormalizeAnswerRefuses(t *testing.T) {
 
 // An answer may refuse everything, even without credentials: dialects/ahoy/PROTOCOL.md 7.6.
 func TestAllRefused(t *testing.T) {
-	l, err := NormalizeAnswer("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\nm=audio 0 RTP/SAVPF 111\r\nm=video 0 RTP/SAVPF 96\r\n", ourOffer)
+	n, err := NormalizeAnswer("v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\nm=audio 0 RTP/SAVPF 111\r\nm=video 0 RTP/SAVPF 96\r\n", ourOffer)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := Describe(l.Text)
+	s, err := Describe(n.Text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,11 +205,11 @@ func TestTransportMovesToTheFirst(t *testing.T) {
 		"a=candidate:1 1 udp 1 192.0.2.1 9 typ host\r\n" +
 		"m=video 9 RTP/SAVPF 34\r\na=mid:b\r\n" +
 		"m=audio 9 RTP/SAVPF 0\r\na=mid:c\r\na=ice-ufrag:other\r\na=ice-pwd:q\r\na=candidate:2 1 udp 1 192.0.2.2 9 typ host\r\n"
-	l, err := Normalize(text)
+	n, err := Normalize(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := Describe(l.Text)
+	s, err := Describe(n.Text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -217,8 +217,8 @@ func TestTransportMovesToTheFirst(t *testing.T) {
 	if b.Ufrag != "u" || len(b.Candidates) != 1 || b.Candidates[0] != "candidate:1 1 udp 1 192.0.2.1 9 typ host" {
 		t.Errorf("the first bundled m-line has %q and %q", b.Ufrag, b.Candidates)
 	}
-	if at, also := strings.Index(l.Text, "sha-256 BB"), strings.Index(l.Text, "sha-1 AA"); at < 0 || also < at {
-		t.Errorf("the stronger fingerprint is not first:\n%s", l.Text)
+	if at, also := strings.Index(n.Text, "sha-256 BB"), strings.Index(n.Text, "sha-1 AA"); at < 0 || also < at {
+		t.Errorf("the stronger fingerprint is not first:\n%s", n.Text)
 	}
 }
 
@@ -230,15 +230,15 @@ func TestPlanBIsBounded(t *testing.T) {
 		id := string(rune('A'+i/26)) + string(rune('a'+i%26))
 		b.WriteString("a=ssrc:1" + strings.Repeat("0", i%5) + strings.Repeat("1", i/26) + string(rune('1'+i%9)) + " msid:" + id + " t\r\n")
 	}
-	l, err := Normalize(b.String())
+	n, err := Normalize(b.String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, _ := Describe(l.Text); len(s.Media) != 1+maxExtra {
+	if s, _ := Describe(n.Text); len(s.Media) != 1+maxExtra {
 		t.Errorf("%d m-lines", len(s.Media))
 	}
-	if len(l.Dropped) == 0 || len(l.Dropped) > 32 {
-		t.Errorf("Dropped has %d entries", len(l.Dropped))
+	if len(n.Dropped) == 0 || len(n.Dropped) > 32 {
+		t.Errorf("Dropped has %d entries", len(n.Dropped))
 	}
 }
 

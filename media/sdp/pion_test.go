@@ -109,9 +109,9 @@ var masks = []struct {
 func TestPionAnswersInClientForm(t *testing.T) {
 	for name, text := range samples(t, "offers") {
 		t.Run(name, func(t *testing.T) {
-			l := normalizeSample(t, name, text)
-			answer := pionAnswer(t, l.Text)
-			lowered := l.ToClientForm(answer)
+			n := normalizeSample(t, name, text)
+			answer := pionAnswer(t, n.Text)
+			lowered := n.ToClientForm(answer)
 			matches(t, unwrap(text), lowered)
 			for _, m := range masks {
 				lowered = m.random.ReplaceAllString(lowered, m.fixed)
@@ -177,8 +177,8 @@ func matches(t *testing.T, offer, answer string) {
 // client does not see it.
 func TestPlanBStreams(t *testing.T) {
 	const name = "testdata/offers/chrome60-planb-two-streams"
-	l := normalizeSample(t, name, samples(t, "offers")[name])
-	s, err := Describe(l.Text)
+	n := normalizeSample(t, name, samples(t, "offers")[name])
+	s, err := Describe(n.Text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -206,19 +206,19 @@ func TestModernStaysAsItIs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := Normalize(offer.SDP)
+	n, err := Normalize(offer.SDP)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(l.Dropped) > 0 {
-		t.Errorf("dropped %q", l.Dropped)
+	if len(n.Dropped) > 0 {
+		t.Errorf("dropped %q", n.Dropped)
 	}
-	again, err := Normalize(l.Text)
-	if err != nil || again.Text != l.Text {
-		t.Errorf("%v, %s", err, difference(l.Text, again.Text))
+	again, err := Normalize(n.Text)
+	if err != nil || again.Text != n.Text {
+		t.Errorf("%v, %s", err, difference(n.Text, again.Text))
 	}
-	answer := pionAnswer(t, l.Text)
-	if got := l.ToClientForm(answer); got != answer {
+	answer := pionAnswer(t, n.Text)
+	if got := n.ToClientForm(answer); got != answer {
 		t.Error(difference(answer, got))
 	}
 }
@@ -240,14 +240,14 @@ func TestPionTakesAnswers(t *testing.T) {
 			if err := pc.SetLocalDescription(offer); err != nil {
 				t.Fatal(err)
 			}
-			l, err := NormalizeAnswer(text, offer.SDP)
+			n, err := NormalizeAnswer(text, offer.SDP)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: l.Text}); err != nil {
+			if err := pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: n.Text}); err != nil {
 				t.Fatalf("Pion refuses the answer: %v", err)
 			}
-			s, err := Describe(l.Text)
+			s, err := Describe(n.Text)
 			if err != nil {
 				t.Fatal(err)
 			}

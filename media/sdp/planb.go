@@ -19,7 +19,7 @@ type source struct {
 // splitTracks leaves one track in each m-line. In Plan B an m-line carries all tracks of its kind, identified by
 // the msid of their SSRCs. The first track stays; the others get new m-lines at the end, which the answer omits.
 // Of a nonstandard simulcast SSRC group, only the first stream is kept.
-func (l *normalizer) splitTracks(s *section) {
+func (nz *normalizer) splitTracks(s *section) {
 	if !s.rtp() {
 		return
 	}
@@ -32,28 +32,28 @@ func (l *normalizer) splitTracks(s *section) {
 	taken := map[string]bool{first.track: true}
 	for _, src := range sources[1:] {
 		if taken[src.track] || src.track == "" {
-			l.drop(s, "ssrc "+src.ssrc)
+			nz.drop(s, "ssrc "+src.ssrc)
 			continue
 		}
 		taken[src.track] = true
-		extra := l.newExtraLine(s)
+		extra := nz.newExtraLine(s)
 		if extra == nil {
-			l.drop(s, "track "+src.track)
+			nz.drop(s, "track "+src.track)
 			continue
 		}
 		extra.attrs = append(extra.attrs, slices.DeleteFunc(slices.Clone(s.attrs), func(a attr) bool { return !src.has(a) })...)
-		l.media = append(l.media, extra)
+		nz.media = append(nz.media, extra)
 	}
 	keepSources(s, []source{first})
 }
 
 // newExtraLine creates an m-line for another track of s. It returns nil at the limit, or if s does not send.
-func (l *normalizer) newExtraLine(s *section) *section {
-	if l.offer != nil || len(l.media) == l.limits.media || len(l.form.extra) == maxExtra || s.rejected() || !s.direction(body{}).Sends() {
+func (nz *normalizer) newExtraLine(s *section) *section {
+	if nz.offer != nil || len(nz.media) == nz.limits.media || len(nz.form.extra) == maxExtra || s.rejected() || !s.direction(body{}).Sends() {
 		return nil
 	}
 	mid := ""
-	for n := 1; mid == "" || slices.ContainsFunc(l.media, func(m *section) bool { return m.mid() == mid }); n++ {
+	for n := 1; mid == "" || slices.ContainsFunc(nz.media, func(m *section) bool { return m.mid() == mid }); n++ {
 		mid = s.mid() + "-" + strconv.Itoa(n)
 	}
 	m := &section{kind: s.kind, port: s.port, proto: s.proto, formats: s.formats, body: body{conn: s.conn}}
@@ -65,10 +65,10 @@ func (l *normalizer) newExtraLine(s *section) *section {
 			m.attrs = append(m.attrs, a)
 		}
 	}
-	l.form.extra = append(l.form.extra, mid)
-	for i, a := range l.attrs {
+	nz.form.extra = append(nz.form.extra, mid)
+	for i, a := range nz.attrs {
 		if f := strings.Fields(a.value); a.key == "group" && slices.Contains(f, s.mid()) {
-			l.attrs[i].value += " " + mid
+			nz.attrs[i].value += " " + mid
 		}
 	}
 	return m

@@ -11,30 +11,30 @@ import (
 
 // fixBundle leaves one BUNDLE group. An m-line outside it would need its own transport, which the engine does not
 // support, so it is rejected rather than left to fail the whole call.
-func (l *normalizer) fixBundle() error {
-	group := l.bundle()
+func (nz *normalizer) fixBundle() error {
+	group := nz.bundle()
 	live := []string{}
-	for _, m := range l.media {
+	for _, m := range nz.media {
 		if !m.rejected() {
 			live = append(live, m.mid())
 		}
 	}
 	group = slices.DeleteFunc(slices.Clone(group), func(mid string) bool { return !slices.Contains(live, mid) })
 	if len(group) == 0 {
-		group = l.unbundled(live)
+		group = nz.unbundled(live)
 	}
 	seen := map[string]bool{}
 	group = slices.DeleteFunc(slices.Clone(group), func(mid string) bool {
 		defer func() { seen[mid] = true }()
 		return seen[mid]
 	})
-	for _, m := range l.media {
+	for _, m := range nz.media {
 		if slices.Contains(group, m.mid()) {
 			continue
 		}
 		if !m.rejected() {
-			l.drop(m, "the transport")
-			l.notBundled++
+			nz.drop(m, "the transport")
+			nz.notBundled++
 		}
 		m.port = 0
 		m.remove("bundle-only")
@@ -42,17 +42,17 @@ func (l *normalizer) fixBundle() error {
 			m.setDirection(Inactive)
 		}
 	}
-	l.remove("group")
+	nz.remove("group")
 	if len(group) > 0 {
-		l.attrs = slices.Insert(l.attrs, 0, attr{"group", "BUNDLE " + strings.Join(group, " ")})
+		nz.attrs = slices.Insert(nz.attrs, 0, attr{"group", "BUNDLE " + strings.Join(group, " ")})
 	}
-	l.copyCodecsToRejected()
+	nz.copyCodecsToRejected()
 	return nil
 }
 
 // unbundled returns the one m-line that a client without BUNDLE keeps: the first with audio, or else the first.
-func (l *normalizer) unbundled(live []string) []string {
-	for _, m := range l.media {
+func (nz *normalizer) unbundled(live []string) []string {
+	for _, m := range nz.media {
 		if m.kind == "audio" && !m.rejected() {
 			return []string{m.mid()}
 		}
@@ -62,15 +62,15 @@ func (l *normalizer) unbundled(live []string) []string {
 
 // copyCodecsToRejected gives rejected m-lines the codecs of an active m-line of the same kind. They are echoed in
 // the answer, and Pion clients take a kind's payload types from the first m-line they see.
-func (l *normalizer) copyCodecsToRejected() {
-	for _, m := range l.media {
-		live := slices.IndexFunc(l.media, func(o *section) bool { return o.kind == m.kind && !o.rejected() })
+func (nz *normalizer) copyCodecsToRejected() {
+	for _, m := range nz.media {
+		live := slices.IndexFunc(nz.media, func(o *section) bool { return o.kind == m.kind && !o.rejected() })
 		if !m.rtp() || !m.rejected() || live < 0 {
 			continue
 		}
-		m.formats = l.media[live].formats
+		m.formats = nz.media[live].formats
 		m.remove("rtpmap", "fmtp", "rtcp-fb")
-		for _, a := range l.media[live].attrs {
+		for _, a := range nz.media[live].attrs {
 			switch a.key {
 			case "rtpmap", "fmtp", "rtcp-fb":
 				m.attrs = append(m.attrs, a)
@@ -81,7 +81,7 @@ func (l *normalizer) copyCodecsToRejected() {
 
 // pruneCandidates removes candidates that ICE cannot use: malformed ones, the RTCP component (RTCP is
 // multiplexed), and TCP candidates from before RFC 6544.
-func (l *normalizer) pruneCandidates(s *section) {
+func (nz *normalizer) pruneCandidates(s *section) {
 	s.attrs = slices.DeleteFunc(s.attrs, func(a attr) bool { return a.key == "candidate" && !usable(a.value) })
 }
 
@@ -120,18 +120,18 @@ func Candidate(text string) (candidate string, ok bool) {
 
 // fixTransport ensures that the first bundled m-line has the ICE credentials, the candidates and the fingerprints,
 // strongest first.
-func (l *normalizer) fixTransport() error {
-	for _, m := range l.media {
+func (nz *normalizer) fixTransport() error {
+	for _, m := range nz.media {
 		sortFingerprints(m)
 	}
-	group := l.bundle()
+	group := nz.bundle()
 	if len(group) == 0 {
 		return nil // everything is rejected
 	}
 	bundled := []*section{}
 	for _, mid := range group {
-		i := slices.IndexFunc(l.media, func(m *section) bool { return m.mid() == mid })
-		bundled = append(bundled, l.media[i])
+		i := slices.IndexFunc(nz.media, func(m *section) bool { return m.mid() == mid })
+		bundled = append(bundled, nz.media[i])
 	}
 	head := bundled[0]
 	for _, keys := range [][]string{{"ice-ufrag", "ice-pwd"}, {"fingerprint"}, {"candidate"}} {

@@ -33,7 +33,7 @@ func (g generator) AllocatePacketConn(c turn.AllocateListenerConfig) (net.Packet
 		if err != nil {
 			return nil, nil, err
 		}
-		return &relay{UDPConn: conn, s: g.s, advertised: map[netip.AddrPort]netip.AddrPort{}}, conn.LocalAddr(), nil
+		return &relay{UDPConn: conn, server: g.s, advertised: map[netip.AddrPort]netip.AddrPort{}}, conn.LocalAddr(), nil
 	}
 	return nil, nil, errors.New("no media address in the requested IP family")
 }
@@ -50,7 +50,7 @@ func (generator) AllocateConn(turn.AllocateConnConfig) (net.Conn, error) { retur
 // local addresses.
 type relay struct {
 	*net.UDPConn
-	s *Server
+	server *Server
 
 	mu         sync.Mutex
 	advertised map[netip.AddrPort]netip.AddrPort // by local address: the advertised address that the client last wrote to
@@ -63,9 +63,9 @@ func (r *relay) WriteTo(b []byte, to net.Addr) (int, error) {
 		return 0, net.InvalidAddrError("not a UDP address")
 	}
 	advertised := unmap(at.AddrPort())
-	local, ok := r.s.media.Load().local(advertised)
+	local, ok := r.server.media.Load().local(advertised)
 	if !ok {
-		r.s.counts.strangers.Add(1)
+		r.server.counts.strangers.Add(1)
 		return len(b), nil
 	}
 	r.mu.Lock()
@@ -87,7 +87,7 @@ func (r *relay) ReadFrom(b []byte) (int, net.Addr, error) {
 		if ok {
 			return n, net.UDPAddrFromAddrPort(advertised), nil
 		}
-		r.s.counts.strangers.Add(1)
+		r.server.counts.strangers.Add(1)
 	}
 }
 

@@ -97,12 +97,12 @@ func (w *worker) watch(ctx context.Context, r *jobRoom, o jobOffer, a *livekit.A
 	}
 }
 
-func (x *dispatchWatch) onEvent(ctx context.Context, s *Service, e bridge.Event) {
-	o := jobOffer{Kind: x.offer.Kind, Room: x.offer.Room, Dispatch: x.offer.Dispatch}
+func (w *dispatchWatch) onEvent(ctx context.Context, s *Service, e bridge.Event) {
+	o := jobOffer{Kind: w.offer.Kind, Room: w.offer.Room, Dispatch: w.offer.Dispatch}
 	switch e := e.(type) {
 	case bridge.Joined:
-		if _, known := x.served[e.P.ID]; !known && !e.P.Dependent && api.KindOf(e.P) != livekit.ParticipantInfo_AGENT {
-			x.served[e.P.ID] = false
+		if _, known := w.served[e.P.ID]; !known && !e.P.Dependent && api.KindOf(e.P) != livekit.ParticipantInfo_AGENT {
+			w.served[e.P.ID] = false
 		}
 		if o.Kind.Type == livekit.JobType_JT_PARTICIPANT {
 			o.Target = e.P.ID
@@ -110,10 +110,10 @@ func (x *dispatchWatch) onEvent(ctx context.Context, s *Service, e bridge.Event)
 	case bridge.Published:
 		o.Target = e.Pub.Owner
 	case bridge.Left:
-		delete(x.served, e.P.ID)
+		delete(w.served, e.P.ID)
 	}
-	if served, known := x.served[o.Target]; known && !served {
-		x.served[o.Target] = true
+	if served, known := w.served[o.Target]; known && !served {
+		w.served[o.Target] = true
 		s.offer(ctx, o)
 	}
 }

@@ -74,13 +74,13 @@ func (r *Transcriber) recordBinary(s *transcript.Step, data []byte) {
 }
 
 // scrub returns a copy of binary data in which the known secrets are overwritten.
-func (d *generalizer) scrub(data []byte) []byte {
+func (g *generalizer) scrub(data []byte) []byte {
 	out := slices.Clone(data)
-	for _, o := range d.odd {
+	for _, o := range g.odd {
 		out = bytes.ReplaceAll(out, []byte(o.text), bytes.Repeat([]byte("*"), len(o.text)))
 	}
 	for _, at := range tokens(out) {
-		if k, ok := d.known.get(transcript.KeyOf(string(out[at[0]:at[1]]))); ok && k.secret {
+		if k, ok := g.known.get(transcript.KeyOf(string(out[at[0]:at[1]]))); ok && k.secret {
 			for i := at[0]; i < at[1]; i++ {
 				out[i] = '*'
 			}

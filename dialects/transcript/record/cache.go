@@ -9,20 +9,20 @@ type cache[V any] struct{ young, old map[string]V }
 
 func newCache[V any]() *cache[V] { return &cache[V]{young: map[string]V{}, old: map[string]V{}} }
 
-func (m *cache[V]) get(key string) (V, bool) {
-	if v, ok := m.young[key]; ok {
+func (c *cache[V]) get(key string) (V, bool) {
+	if v, ok := c.young[key]; ok {
 		return v, true
 	}
-	v, ok := m.old[key]
+	v, ok := c.old[key]
 	if ok {
-		m.put(key, v)
+		c.put(key, v)
 	}
 	return v, ok
 }
 
-func (m *cache[V]) put(key string, v V) {
-	if len(m.young) >= cacheSize {
-		m.old, m.young = m.young, map[string]V{}
+func (c *cache[V]) put(key string, v V) {
+	if len(c.young) >= cacheSize {
+		c.old, c.young = c.young, map[string]V{}
 	}
-	m.young[key] = v
+	c.young[key] = v
 }

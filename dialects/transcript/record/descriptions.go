@@ -30,13 +30,13 @@ type pendingOffer struct {
 	leaves []string // the other values in the offer's frame, used to pair an answer with it
 }
 
-func (d *generalizer) client(who string) *clientState {
-	p := d.clients[who]
-	if p == nil {
-		p = &clientState{peers: map[string]string{}, once: map[string]bool{}}
-		d.clients[who] = p
+func (g *generalizer) client(who string) *clientState {
+	c := g.clients[who]
+	if c == nil {
+		c = &clientState{peers: map[string]string{}, once: map[string]bool{}}
+		g.clients[who] = c
 	}
-	return p
+	return c
 }
 
 // leaves returns the short strings and numbers of a message.
@@ -74,27 +74,27 @@ func sdpSummary(m map[string]any) map[string]any {
 
 // sdpPattern converts a server's SDP into a pattern. Offers are stored so that a later answer can name the offer
 // it responds to.
-func (d *generalizer) sdpPattern(m map[string]any) any {
+func (g *generalizer) sdpPattern(m map[string]any) any {
 	want := sdpSummary(m) // omits codecs, which depend on the publisher
 	if m["type"] != "offer" {
 		return transcript.MatcherOf("$sdp", want)
 	}
-	p := d.client(d.who)
-	o := pendingOffer{name: d.newVarName("offer"), leaves: p.leaves}
-	if len(p.offers) == maxOffers {
-		p.offers = p.offers[1:]
+	c := g.client(g.who)
+	o := pendingOffer{name: g.newVarName("offer"), leaves: c.leaves}
+	if len(c.offers) == maxOffers {
+		c.offers = c.offers[1:]
 	}
-	p.offers = append(p.offers, o)
+	c.offers = append(c.offers, o)
 	return map[string]any{"$cap": o.name, "$sdp": want}
 }
 
 // sdpWish converts a client's SDP into a Wish for an equivalent SDP of the same peer connection.
-func (d *generalizer) sdpWish(text string, m map[string]any) any {
+func (g *generalizer) sdpWish(text string, m map[string]any) any {
 	wish := sdpSummary(m)
-	p := d.client(d.who)
+	c := g.client(g.who)
 	if wish["type"] != "offer" {
 		wish["type"] = "answer"
-		if of := p.takeAnsweredOffer(); of != "" {
+		if of := c.takeAnsweredOffer(); of != "" {
 			wish["of"] = of
 		}
 	}
@@ -106,18 +106,18 @@ func (d *generalizer) sdpWish(text string, m map[string]any) any {
 	if _, ok := wish["application"]; ok {
 		wish["application"] = "yes"
 	}
-	wish["name"] = d.peerName(p, text)
+	wish["name"] = g.peerName(c, text)
 	return transcript.MatcherOf("$sdp", wish)
 }
 
 // takeAnsweredOffer removes the offer that the current frame answers, and returns its name. That is the offer that shares
 // the most JSON values with the frame, or the latest on a tie.
-func (p *clientState) takeAnsweredOffer() string {
+func (c *clientState) takeAnsweredOffer() string {
 	best, most := -1, -1
-	for i, o := range p.offers {
+	for i, o := range c.offers {
 		n := 0
 		for _, leaf := range o.leaves {
-			if slices.Contains(p.leaves, leaf) {
+			if slices.Contains(c.leaves, leaf) {
 				n++
 			}
 		}
@@ -128,13 +128,13 @@ func (p *clientState) takeAnsweredOffer() string {
 	if best < 0 {
 		return ""
 	}
-	name := p.offers[best].name
-	p.offers = slices.Delete(p.offers, best, best+1)
+	name := c.offers[best].name
+	c.offers = slices.Delete(c.offers, best, best+1)
 	return name
 }
 
 // peerName names the peer connection of an SDP by its session ID, which never changes (RFC 8829).
-func (d *generalizer) peerName(p *clientState, text string) string {
+func (g *generalizer) peerName(c *clientState, text string) string {
 	id := text
 	for line := range strings.Lines(transcript.Unescape(text)) {
 		if origin, ok := strings.CutPrefix(line, "o="); ok {
@@ -144,13 +144,13 @@ func (d *generalizer) peerName(p *clientState, text string) string {
 			break
 		}
 	}
-	if name := p.peers[id]; name != "" {
+	if name := c.peers[id]; name != "" {
 		return name
 	}
 	stem := "peer"
-	if slices.ContainsFunc(p.leaves, func(s string) bool { return strings.HasPrefix(strings.ToLower(s), "screen") }) {
+	if slices.ContainsFunc(c.leaves, func(s string) bool { return strings.HasPrefix(strings.ToLower(s), "screen") }) {
 		stem = "screen"
 	}
-	p.peers[id] = fmt.Sprint(stem, len(p.peers)+1)
-	return p.peers[id]
+	c.peers[id] = fmt.Sprint(stem, len(c.peers)+1)
+	return c.peers[id]
 }

@@ -47,7 +47,7 @@ func findEmbedded(s string) (spans []span) {
 
 // replaceEmbedded replaces the credentials and addresses in a client's text, and applies rest
 // to the text between them.
-func (d *generalizer) replaceEmbedded(s string, rest func(string) string) string {
+func (g *generalizer) replaceEmbedded(s string, rest func(string) string) string {
 	var b strings.Builder
 	from := 0
 	for _, at := range findEmbedded(s) {
@@ -55,7 +55,7 @@ func (d *generalizer) replaceEmbedded(s string, rest func(string) string) string
 		if at.address {
 			b.WriteString(exampleAddress)
 		} else {
-			b.WriteString(d.secret([]string{"secret"}, s[at.from:at.to]))
+			b.WriteString(g.secret([]string{"secret"}, s[at.from:at.to]))
 		}
 		from = at.to
 	}
@@ -64,8 +64,8 @@ func (d *generalizer) replaceEmbedded(s string, rest func(string) string) string
 
 // unlessEmbedded returns the pattern for a server's text, or one that matches anything if the
 // text has a credential without a placeholder, or an address.
-func (d *generalizer) unlessEmbedded(s string, pattern any) any {
-	if embedded.MatchString(s) && embedded.MatchString(d.insertPlaceholders(s)) {
+func (g *generalizer) unlessEmbedded(s string, pattern any) any {
+	if embedded.MatchString(s) && embedded.MatchString(g.insertPlaceholders(s)) {
 		return transcript.MatcherOf("$any", true)
 	}
 	return pattern
@@ -80,14 +80,14 @@ func maskEmbedded(data []byte) {
 
 // exampleFor returns the replacement for a text that is an IP address with or without a port,
 // or "" for any other text. Loopback and the server's own address identify no client.
-func (d *generalizer) exampleFor(s string) string {
+func (g *generalizer) exampleFor(s string) string {
 	addr, err := netip.ParseAddr(s)
 	example := exampleAddress
 	if withPort, portErr := netip.ParseAddrPort(s); portErr == nil {
 		addr, err = withPort.Addr(), nil
 		example += s[strings.LastIndexByte(s, ':'):]
 	}
-	if err != nil || addr.IsLoopback() || addr.IsUnspecified() || slices.Contains(d.hosts, s) {
+	if err != nil || addr.IsLoopback() || addr.IsUnspecified() || slices.Contains(g.hosts, s) {
 		return ""
 	}
 	return example

@@ -52,7 +52,7 @@ func newGeneralizer(dialect string) *generalizer {
 }
 
 // newVarName returns an unused variable name derived from a JSON key.
-func (d *generalizer) newVarName(key string) string {
+func (g *generalizer) newVarName(key string) string {
 	stem := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' {
 			return r
@@ -62,8 +62,8 @@ func (d *generalizer) newVarName(key string) string {
 	if stem == "" {
 		stem = "id"
 	}
-	d.counts[stem]++
-	return fmt.Sprint(stem, d.counts[stem])
+	g.counts[stem]++
+	return fmt.Sprint(stem, g.counts[stem])
 }
 
 func last(path []string) string {
@@ -76,38 +76,38 @@ func last(path []string) string {
 func below(path []string, key string) []string { return append(path[:len(path):len(path)], key) }
 
 // serverPattern converts a value that the server sent into a pattern.
-func (d *generalizer) serverPattern(path []string, v any) any {
-	if d.quirks.Member(path...) == quirks.Passing && v != nil {
+func (g *generalizer) serverPattern(path []string, v any) any {
+	if g.quirks.Member(path...) == quirks.Passing && v != nil {
 		return transcript.MatcherOf("$any", true)
 	}
 	switch v := v.(type) {
 	case []any:
 		out := make([]any, len(v))
 		for i, x := range v {
-			out[i] = d.serverPattern(path, x)
+			out[i] = g.serverPattern(path, x)
 		}
-		if len(out) > 1 && d.quirks.Heap(last(path)) {
+		if len(out) > 1 && g.quirks.Heap(last(path)) {
 			return transcript.MatcherOf("$unordered", out)
 		}
 		return out
 	case map[string]any:
 		out := make(map[string]any, len(v))
 		for _, k := range slices.Sorted(maps.Keys(v)) { // the order of matching, so $cap precedes $ref
-			name := d.insertPlaceholders(k)
+			name := g.insertPlaceholders(k)
 			if name == k && isRandomKey(k) {
 				return transcript.MatcherOf("$any", true) // the key is an ID that occurs nowhere else
 			}
-			out[name] = d.serverPattern(below(path, k), v[k])
+			out[name] = g.serverPattern(below(path, k), v[k])
 		}
 		return out
 	case string:
-		pattern := d.serverTextPattern(path, v)
+		pattern := g.serverTextPattern(path, v)
 		if _, literal := pattern.(string); literal {
-			return d.unlessEmbedded(v, pattern)
+			return g.unlessEmbedded(v, pattern)
 		}
 		return pattern
 	case json.Number:
-		return d.serverNumberPattern(path, v)
+		return g.serverNumberPattern(path, v)
 	}
 	return v
 }
@@ -123,33 +123,33 @@ func isRandomKey(k string) bool {
 	return transcript.LooksRandom(k) && digits*5 >= len(k)
 }
 
-func (d *generalizer) serverNumberPattern(path []string, n json.Number) any {
+func (g *generalizer) serverNumberPattern(path []string, n json.Number) any {
 	key := transcript.KeyOf(n)
-	if k, ok := d.known.get(key); ok && d.quirks.Member(path...) == quirks.Given {
+	if k, ok := g.known.get(key); ok && g.quirks.Member(path...) == quirks.Given {
 		return transcript.MatcherOf("$ref", k.name)
 	}
 	if isNumericSecret(last(path)) {
 		return transcript.MatcherOf("$any", true)
 	}
-	if _, ok := d.said.get(key); ok {
+	if _, ok := g.said.get(key); ok {
 		return n
 	}
-	if d.quirks.Member(path...) == quirks.Given {
-		return d.capture(path, n)
+	if g.quirks.Member(path...) == quirks.Given {
+		return g.capture(path, n)
 	}
-	if p := transcript.TimePattern(n, d.at); p != nil {
+	if p := transcript.TimePattern(n, g.at); p != nil {
 		return p
 	}
 	return n
 }
 
 // serverTextPattern converts a string that the server sent into a pattern.
-func (d *generalizer) serverTextPattern(path []string, s string) any {
+func (g *generalizer) serverTextPattern(path []string, s string) any {
 	if s == "" {
 		return s
 	}
-	sort := d.quirks.Member(path...)
-	if k, ok := d.known.get(transcript.KeyOf(s)); ok {
+	sort := g.quirks.Member(path...)
+	if k, ok := g.known.get(transcript.KeyOf(s)); ok {
 		switch {
 		case !k.plain || sort != quirks.Plain:
 			return transcript.MatcherOf("$ref", k.name)
@@ -157,45 +157,45 @@ func (d *generalizer) serverTextPattern(path []string, s string) any {
 			return transcript.MatcherOf("$any", true) // an ordinary word that is also a password
 		}
 	}
-	if _, ok := d.said.get(transcript.KeyOf(s)); ok && sort != quirks.Secret {
-		return d.insertPlaceholders(s)
+	if _, ok := g.said.get(transcript.KeyOf(s)); ok && sort != quirks.Secret {
+		return g.insertPlaceholders(s)
 	}
 	switch sort {
 	case quirks.Secret, quirks.Given:
-		return d.capture(path, s)
+		return g.capture(path, s)
 	case quirks.Chosen:
-		if text := d.replaceKnownName(s); text != s {
+		if text := g.replaceKnownName(s); text != s {
 			return text
 		}
 	}
-	if p := d.patternByFormat(s); p != nil {
+	if p := g.patternByFormat(s); p != nil {
 		return p
 	}
-	if inside := d.nestedJSON(path, s, d.serverPattern); inside != nil {
+	if inside := g.nestedJSON(path, s, g.serverPattern); inside != nil {
 		return inside
 	}
-	if text := d.insertPlaceholders(s); text != s {
+	if text := g.insertPlaceholders(s); text != s {
 		return text
 	}
 	if transcript.LooksRandom(s) {
-		return d.capture(path, s)
+		return g.capture(path, s)
 	}
 	return s
 }
 
 // patternByFormat returns a pattern for SDP, a timestamp, an address or an ICE candidate, and nil for other
 // strings.
-func (d *generalizer) patternByFormat(s string) any {
+func (g *generalizer) patternByFormat(s string) any {
 	if m, err := transcript.Meaning(s); err == nil {
-		return d.sdpPattern(m)
+		return g.sdpPattern(m)
 	}
-	if p := transcript.TimePattern(s, d.at); p != nil {
+	if p := transcript.TimePattern(s, g.at); p != nil {
 		return p
 	}
 	if _, err := netip.ParseAddr(s); err == nil {
 		return transcript.MatcherOf("$re", "[0-9a-fA-F.:]+")
 	}
-	if d.exampleFor(s) != "" {
+	if g.exampleFor(s) != "" {
 		return transcript.MatcherOf("$re", `[0-9a-fA-F.:\[\]]+`)
 	}
 	if isCandidate(s) {
@@ -207,7 +207,7 @@ func (d *generalizer) patternByFormat(s string) any {
 func isCandidate(s string) bool { return strings.HasPrefix(strings.TrimPrefix(s, "a="), "candidate:") }
 
 // nestedJSON converts a string that contains JSON. It returns nil if the string is not JSON or needs no change.
-func (d *generalizer) nestedJSON(path []string, s string, make func([]string, any) any) any {
+func (g *generalizer) nestedJSON(path []string, s string, make func([]string, any) any) any {
 	if !strings.HasPrefix(s, "{") && !strings.HasPrefix(s, "[") {
 		return nil
 	}
@@ -222,24 +222,24 @@ func (d *generalizer) nestedJSON(path []string, s string, make func([]string, an
 }
 
 // capture returns a $cap matcher for a value that the server generated.
-func (d *generalizer) capture(path []string, v any) any {
-	name := d.newVarName(last(path))
-	d.known.put(transcript.KeyOf(v), variable{name: name, plain: !transcript.LooksRandom(transcript.Stringify(v))})
+func (g *generalizer) capture(path []string, v any) any {
+	name := g.newVarName(last(path))
+	g.known.put(transcript.KeyOf(v), variable{name: name, plain: !transcript.LooksRandom(transcript.Stringify(v))})
 	made := transcript.MatcherOf("$cap", name)
-	if own := d.client(d.who).members; d.quirks.Ranks() && len(own) > 0 && own[0] == transcript.Stringify(v) {
-		d.addSortOrder(made, own[0])
+	if own := g.client(g.who).members; g.quirks.Ranks() && len(own) > 0 && own[0] == transcript.Stringify(v) {
+		g.addSortOrder(made, own[0])
 	}
 	return made
 }
 
 // addSortOrder requires a client's ID to sort relative to the other clients' IDs as it did in the transcript.
-func (d *generalizer) addSortOrder(made map[string]any, own string) {
-	for _, who := range slices.Sorted(maps.Keys(d.clients)) {
-		others := d.clients[who].members
-		if who == d.who || len(others) == 0 {
+func (g *generalizer) addSortOrder(made map[string]any, own string) {
+	for _, who := range slices.Sorted(maps.Keys(g.clients)) {
+		others := g.clients[who].members
+		if who == g.who || len(others) == 0 {
 			continue
 		}
-		k, ok := d.known.get(transcript.KeyOf(others[0]))
+		k, ok := g.known.get(transcript.KeyOf(others[0]))
 		if !ok {
 			continue
 		}
@@ -253,51 +253,51 @@ func (d *generalizer) addSortOrder(made map[string]any, own string) {
 }
 
 // clientTemplate converts a value that a client sent into the template to send during replay.
-func (d *generalizer) clientTemplate(path []string, v any) any {
+func (g *generalizer) clientTemplate(path []string, v any) any {
 	switch v := v.(type) {
 	case []any:
 		out := make([]any, len(v))
 		for i, x := range v {
-			out[i] = d.clientTemplate(path, x)
+			out[i] = g.clientTemplate(path, x)
 		}
 		return out
 	case map[string]any:
 		out := make(map[string]any, len(v))
 		for _, k := range slices.Sorted(maps.Keys(v)) {
-			out[d.insertPlaceholders(k)] = d.clientTemplate(below(path, k), v[k])
+			out[g.insertPlaceholders(k)] = g.clientTemplate(below(path, k), v[k])
 		}
 		return out
 	case string:
-		return d.clientValue(path, v)
+		return g.clientValue(path, v)
 	case json.Number:
-		if k, ok := d.known.get(transcript.KeyOf(v)); ok && d.quirks.Member(path...) == quirks.Given {
+		if k, ok := g.known.get(transcript.KeyOf(v)); ok && g.quirks.Member(path...) == quirks.Given {
 			return transcript.MatcherOf("$ref", k.name)
 		}
 		if isNumericSecret(last(path)) {
-			return d.secret(path, v.String()) // replayed as a string, which is better than a leak
+			return g.secret(path, v.String()) // replayed as a string, which is better than a leak
 		}
-		d.said.put(transcript.KeyOf(v), struct{}{})
+		g.said.put(transcript.KeyOf(v), struct{}{})
 	}
 	return v
 }
 
-func (d *generalizer) clientValue(path []string, s string) any {
+func (g *generalizer) clientValue(path []string, s string) any {
 	if m, err := transcript.Meaning(s); err == nil {
-		return d.sdpWish(s, m)
+		return g.sdpWish(s, m)
 	}
-	if k, ok := d.known.get(transcript.KeyOf(s)); ok && (!k.plain || d.quirks.Member(path...) != quirks.Plain) {
+	if k, ok := g.known.get(transcript.KeyOf(s)); ok && (!k.plain || g.quirks.Member(path...) != quirks.Plain) {
 		return transcript.MatcherOf("$ref", k.name)
 	}
-	if inside := d.nestedJSON(path, s, d.clientTemplate); inside != nil {
+	if inside := g.nestedJSON(path, s, g.clientTemplate); inside != nil {
 		return inside
 	}
-	return d.clientText(path, s)
+	return g.clientText(path, s)
 }
 
 // clientText is clientValue for positions that only allow a string.
-func (d *generalizer) clientText(path []string, s string) string {
-	sort := d.quirks.Member(path...)
-	if k, ok := d.known.get(transcript.KeyOf(s)); ok && (!k.plain || k.secret || sort != quirks.Plain) {
+func (g *generalizer) clientText(path []string, s string) string {
+	sort := g.quirks.Member(path...)
+	if k, ok := g.known.get(transcript.KeyOf(s)); ok && (!k.plain || k.secret || sort != quirks.Plain) {
 		return "${" + k.name + "}"
 	}
 	switch {
@@ -306,37 +306,37 @@ func (d *generalizer) clientText(path []string, s string) string {
 	case isCandidate(s): // do not record the client's addresses
 		return transcript.DummyCandidate
 	case sort == quirks.Secret:
-		return d.declareSecret(path, s)
+		return g.declareSecret(path, s)
 	case sort == quirks.Chosen:
-		if text := d.replaceKnownName(s); text != s {
+		if text := g.replaceKnownName(s); text != s {
 			return text
 		}
-		return d.declareFresh(path, s)
-	case d.exampleFor(s) != "" && !strings.Contains(strings.ToLower(last(path)), "version"):
-		return d.exampleFor(s)
+		return g.declareFresh(path, s)
+	case g.exampleFor(s) != "" && !strings.Contains(strings.ToLower(last(path)), "version"):
+		return g.exampleFor(s)
 	}
-	d.said.put(transcript.KeyOf(s), struct{}{})
-	return d.replaceEmbedded(s, d.insertPlaceholders)
+	g.said.put(transcript.KeyOf(s), struct{}{})
+	return g.replaceEmbedded(s, g.insertPlaceholders)
 }
 
 // declareFresh declares a variable for a client-chosen value, which is regenerated in each run.
-func (d *generalizer) declareFresh(path []string, s string) string {
-	name := d.newVarName(last(path))
-	d.known.put(transcript.KeyOf(s), variable{name: name, plain: !transcript.LooksRandom(s)})
-	d.before = append(d.before, transcript.Step{Do: "fresh", As: name, Like: s})
+func (g *generalizer) declareFresh(path []string, s string) string {
+	name := g.newVarName(last(path))
+	g.known.put(transcript.KeyOf(s), variable{name: name, plain: !transcript.LooksRandom(s)})
+	g.before = append(g.before, transcript.Step{Do: "fresh", As: name, Like: s})
 	return "${" + name + "}"
 }
 
 // replaceKnownName replaces a known name that has a prefix or suffix, as in "Conference:team" or "Ann (screen)".
-func (d *generalizer) replaceKnownName(s string) string {
+func (g *generalizer) replaceKnownName(s string) string {
 	for i, c := range s {
 		if c == ':' {
-			if k, ok := d.known.get(transcript.KeyOf(s[i+1:])); ok {
+			if k, ok := g.known.get(transcript.KeyOf(s[i+1:])); ok {
 				return s[:i+1] + "${" + k.name + "}"
 			}
 		}
 		if c == ' ' {
-			if k, ok := d.known.get(transcript.KeyOf(s[:i])); ok {
+			if k, ok := g.known.get(transcript.KeyOf(s[:i])); ok {
 				return "${" + k.name + "}" + s[i:]
 			}
 		}

@@ -48,13 +48,13 @@ func (r *Transcriber) viewFrame(who string, server, binary bool, data []byte) bo
 	}
 	steps, ok := r.applyToView(who, server, msg, err)
 	for _, step := range steps {
-		r.add(server && step.Do != "ignore", step, func(d *generalizer, s *transcript.Step) bool {
+		r.add(server && step.Do != "ignore", step, func(g *generalizer, s *transcript.Step) bool {
 			if s.Receives != "" {
-				s.Receives = d.clientText([]string{"sid"}, s.Receives)
+				s.Receives = g.clientText([]string{"sid"}, s.Receives)
 			}
 			msg, set := s.Msg.V, s.Msg.Set
 			s.Msg = transcript.Value{}
-			return !set || d.fillMessageStep(s, server, msg)
+			return !set || g.fillMessageStep(s, server, msg)
 		})
 	}
 	return ok
@@ -86,10 +86,10 @@ func (r *Transcriber) applyToView(who string, server bool, msg any, decodeErr er
 
 // receivedSteps returns the steps that expect a view's messages. It omits the states through which a participant
 // passes between its leave and its removal.
-func (d *generalizer) receivedSteps(who string, messages []any) (steps []transcript.Step) {
+func (g *generalizer) receivedSteps(who string, messages []any) (steps []transcript.Step) {
 	for _, msg := range messages {
 		name, body := lkview.Split(msg)
-		if _, leaving := d.leaving.get(lkview.Text(body, "sid")); leaving && name == "participant" && lkview.Text(body, "state") == "" {
+		if _, leaving := g.leaving.get(lkview.Text(body, "sid")); leaving && name == "participant" && lkview.Text(body, "state") == "" {
 			continue
 		}
 		steps = append(steps, transcript.Step{Who: who, Dir: "<", Free: true, Msg: transcript.Value{Set: true, V: msg}})
@@ -122,19 +122,19 @@ func (r *Transcriber) hasLeft(who string) bool {
 
 // declareToken declares a variable for the access token of a request, so that a replay signs one with the same
 // claims. A token that the server has refused stays an ordinary secret, which a replay's server refuses too.
-func (d *generalizer) declareToken(req *http.Request, status int) {
+func (g *generalizer) declareToken(req *http.Request, status int) {
 	token, ok := strings.CutPrefix(req.Header.Get("Authorization"), "Bearer ")
 	if !ok {
 		token = req.URL.Query().Get("access_token")
 	}
 	claims := claimsOf(token)
-	if _, known := d.known.get(transcript.KeyOf(token)); known || claims == nil || status == http.StatusUnauthorized {
+	if _, known := g.known.get(transcript.KeyOf(token)); known || claims == nil || status == http.StatusUnauthorized {
 		return
 	}
-	template := transcript.Value{Set: true, V: d.clientTemplate(nil, claims)}
-	name := d.newVarName("token")
-	d.known.put(transcript.KeyOf(token), variable{name: name, secret: true})
-	d.before = append(d.before, transcript.Step{Do: "token", As: name, Msg: template})
+	template := transcript.Value{Set: true, V: g.clientTemplate(nil, claims)}
+	name := g.newVarName("token")
+	g.known.put(transcript.KeyOf(token), variable{name: name, secret: true})
+	g.before = append(g.before, transcript.Step{Do: "token", As: name, Msg: template})
 }
 
 // claimsOf returns the claims of a JWT without its issuer and times, or nil if the text is no JWT.
@@ -159,12 +159,12 @@ func claimsOf(token string) map[string]any {
 }
 
 // joinRequestText returns the template for a join request in JSON form. ok is false for other values of a query.
-func (d *generalizer) joinRequestText(key, value string) (text string, ok bool) {
+func (g *generalizer) joinRequestText(key, value string) (text string, ok bool) {
 	v, err := transcript.DecodeJSON([]byte(value))
 	if _, isObject := v.(map[string]any); key != "join_request" || err != nil || !isObject || transcript.HasReservedKey(v) {
 		return "", false
 	}
-	return transcript.Stringify(inlineMatchers(d.clientTemplate(nil, v))), true
+	return transcript.Stringify(inlineMatchers(g.clientTemplate(nil, v))), true
 }
 
 // inlineMatchers converts the $ref and $json values of a template into strings, so that its JSON text is a template

@@ -141,26 +141,26 @@ type capturingBody struct {
 }
 
 // Read implements io.Reader.
-func (k *capturingBody) Read(b []byte) (int, error) {
-	n, err := k.ReadCloser.Read(b)
-	k.data.Write(b[:min(n, maxBody-k.data.Len())])
+func (cb *capturingBody) Read(b []byte) (int, error) {
+	n, err := cb.ReadCloser.Read(b)
+	cb.data.Write(b[:min(n, maxBody-cb.data.Len())])
 	if err != nil {
-		k.finish()
+		cb.finish()
 	}
 	return n, err
 }
 
-func (k *capturingBody) finish() {
-	if k.done != nil {
-		k.done()
-		k.done = nil
+func (cb *capturingBody) finish() {
+	if cb.done != nil {
+		cb.done()
+		cb.done = nil
 	}
 }
 
 // Close implements io.Closer.
-func (k *capturingBody) Close() error {
-	k.finish()
-	return k.ReadCloser.Close()
+func (cb *capturingBody) Close() error {
+	cb.finish()
+	return cb.ReadCloser.Close()
 }
 
 // hopByHopHeaders returns the headers that a proxy must not forward.

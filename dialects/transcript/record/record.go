@@ -76,22 +76,22 @@ func header(dialect, title string) transcript.Header {
 
 func newTranscriber(to sink, dialect string) *Transcriber {
 	now := time.Now()
-	d := newGeneralizer(dialect)
+	g := newGeneralizer(dialect)
 	return &Transcriber{
-		dialect: dialect, to: to, d: d, start: now, now: time.Now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
-		omitBinary: d.quirks.OmitsBinary(),
+		dialect: dialect, to: to, d: g, start: now, now: time.Now, names: map[dialects.ConnID]string{}, broken: make(chan struct{}),
+		omitBinary: g.quirks.OmitsBinary(),
 	}
 }
 
 // ToFile starts a transcript that writes each step to a file immediately, so the file is a valid transcript at
 // all times. Close stops it.
 func ToFile(f File, dialect, title string) (*Transcriber, error) {
-	w := &fileSink{to: f}
+	sink := &fileSink{to: f}
 	h := header(dialect, title)
-	if err := w.line(h); err != nil {
+	if err := sink.line(h); err != nil {
 		return nil, err
 	}
-	return newTranscriber(w, dialect), nil
+	return newTranscriber(sink, dialect), nil
 }
 
 // Reveal registers a function that receives every secret which the script replaces with a placeholder. Call it
@@ -108,14 +108,14 @@ func (r *Transcriber) Trouble(f func(error)) { r.trouble = f }
 func (r *Transcriber) Script() *transcript.Script {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	h, ok := r.to.(*memorySink)
+	ms, ok := r.to.(*memorySink)
 	if !ok {
 		return nil
 	}
-	s := h.script
+	s := ms.script
 	end := len(s.Steps)
 	if r.going > 1 {
-		end = h.at
+		end = ms.at
 	}
 	s.Steps = slices.Clone(s.Steps[:end])
 	return &s
@@ -141,8 +141,8 @@ func (r *Transcriber) Broken() <-chan struct{} { return r.broken }
 func (r *Transcriber) Lost() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if h, ok := r.to.(*memorySink); ok {
-		return h.lost
+	if ms, ok := r.to.(*memorySink); ok {
+		return ms.lost
 	}
 	return 0
 }
@@ -163,7 +163,7 @@ func (r *Transcriber) Parts() int {
 
 // add writes a step, preceded by the declarations it needs. fill, if not nil, completes the step, or returns false
 // to drop it.
-func (r *Transcriber) add(server bool, s transcript.Step, fill func(d *generalizer, s *transcript.Step) bool) {
+func (r *Transcriber) add(server bool, s transcript.Step, fill func(g *generalizer, s *transcript.Step) bool) {
 	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -249,18 +249,18 @@ func (r *Transcriber) frame(id dialects.ConnID, server, binary bool, data []byte
 	if server {
 		s.Dir = "<"
 	}
-	r.add(server, s, func(d *generalizer, s *transcript.Step) bool {
+	r.add(server, s, func(g *generalizer, s *transcript.Step) bool {
 		v, err := transcript.DecodeJSON(data)
 		if binary {
 			v, s.Encoding, err = r.decodeBinary(s.Who, server, data)
 		}
 		switch {
 		case err == nil:
-			return d.fillMessageStep(s, server, v)
+			return g.fillMessageStep(s, server, v)
 		case binary:
 			r.recordBinary(s, data)
 		default:
-			s.Text = transcript.Value{Set: true, V: d.text(string(data), server)}
+			s.Text = transcript.Value{Set: true, V: g.text(string(data), server)}
 		}
 		return true
 	})
@@ -277,18 +277,18 @@ func (r *Transcriber) newConn() dialects.ConnID {
 // opened records that a client connects. A non-zero status means that it was refused; req is nil for plain TCP.
 func (r *Transcriber) opened(id dialects.ConnID, req *http.Request, status int, note string) {
 	req = r.decodeQuery(req)
-	r.add(false, transcript.Step{Who: r.name(id), Do: "dial", Note: note}, func(d *generalizer, s *transcript.Step) bool {
+	r.add(false, transcript.Step{Who: r.name(id), Do: "dial", Note: note}, func(g *generalizer, s *transcript.Step) bool {
 		if req == nil {
 			s.Transport = transcript.OverTCP
 			return true
 		}
 		if r.usesViews() {
-			s.Encoding, d.client(s.Who).view = viewEncoding, lkview.New(req.URL.Query())
-			d.declareToken(req, status)
+			s.Encoding, g.client(s.Who).view = viewEncoding, lkview.New(req.URL.Query())
+			g.declareToken(req, status)
 		}
-		d.recordTarget(s, req)
+		g.recordTarget(s, req)
 		for _, p := range websocket.Subprotocols(req) {
-			s.Subprotocols = append(s.Subprotocols, d.subprotocol(p))
+			s.Subprotocols = append(s.Subprotocols, g.subprotocol(p))
 		}
 		if status != 0 {
 			s.Expect = &transcript.Expect{Status: status}
@@ -340,25 +340,25 @@ func (r *Transcriber) request(req *http.Request, body []byte, resp *http.Respons
 		req, body, answer = r.callAsJSON(req, body, answer)
 	}
 	req = r.decodeQuery(req)
-	r.add(false, transcript.Step{Do: "http", Method: req.Method}, func(d *generalizer, s *transcript.Step) bool {
+	r.add(false, transcript.Step{Do: "http", Method: req.Method}, func(g *generalizer, s *transcript.Step) bool {
 		if r.usesViews() {
-			d.declareToken(req, resp.StatusCode)
+			g.declareToken(req, resp.StatusCode)
 		}
-		d.recordTarget(s, req)
+		g.recordTarget(s, req)
 		s.Expect = &transcript.Expect{Status: resp.StatusCode, Headers: map[string]transcript.Value{}}
-		r.recordRequestBody(d, s, req.Header.Get("Content-Type"), body)
+		r.recordRequestBody(g, s, req.Header.Get("Content-Type"), body)
 		for _, k := range []string{"Set-Cookie", "Location"} {
 			if v := resp.Header.Get(k); v != "" {
-				s.Expect.Headers[k] = transcript.Value{Set: true, V: d.responseHeaderPattern(k, v)}
+				s.Expect.Headers[k] = transcript.Value{Set: true, V: g.responseHeaderPattern(k, v)}
 			}
 		}
-		r.recordResponseBody(d, s, answer)
+		r.recordResponseBody(g, s, answer)
 		return true
 	})
 }
 
 // recordResponseBody records the body of a server's HTTP response.
-func (r *Transcriber) recordResponseBody(d *generalizer, s *transcript.Step, answer []byte) {
+func (r *Transcriber) recordResponseBody(g *generalizer, s *transcript.Step, answer []byte) {
 	switch v, err := transcript.DecodeResponseBody(r.codecs, "", answer); {
 	case err != nil && !utf8.Valid(answer):
 		s.Expect.Body = transcript.Value{Set: true, V: transcript.Digest(answer)}
@@ -366,16 +366,16 @@ func (r *Transcriber) recordResponseBody(d *generalizer, s *transcript.Step, ans
 		if r.usesViews() && lkview.IsCall(s.Path) {
 			v, s.Expect.Reduced = lkview.Response(s.Path, v), true
 		}
-		s.Expect.Body = transcript.Value{Set: true, V: d.serverPattern(nil, v)}
+		s.Expect.Body = transcript.Value{Set: true, V: g.serverPattern(nil, v)}
 	case r.usesViews() && s.Expect.Status >= http.StatusBadRequest:
 		// LiveKit's clients act on the status, and the text of a refusal may quote the token.
 	case len(answer) > 0:
-		s.Expect.Text = transcript.Value{Set: true, V: d.text(string(answer), true)}
+		s.Expect.Text = transcript.Value{Set: true, V: g.text(string(answer), true)}
 	}
 }
 
 // recordRequestBody records the body of a client's HTTP request.
-func (r *Transcriber) recordRequestBody(d *generalizer, s *transcript.Step, kind string, body []byte) {
+func (r *Transcriber) recordRequestBody(g *generalizer, s *transcript.Step, kind string, body []byte) {
 	v, err := transcript.DecodeJSON(body)
 	if err != nil && !utf8.Valid(body) {
 		v, s.Encoding, err = r.decodeBinary("", false, body)
@@ -384,15 +384,15 @@ func (r *Transcriber) recordRequestBody(d *generalizer, s *transcript.Step, kind
 	switch {
 	case len(body) == 0:
 	case err == nil:
-		s.Body = transcript.Value{Set: true, V: d.clientTemplate(nil, v)}
+		s.Body = transcript.Value{Set: true, V: g.clientTemplate(nil, v)}
 	case strings.HasPrefix(kind, "application/x-www-form-urlencoded") && formErr == nil:
 		fields := map[string]any{}
 		for k, v := range form {
-			fields[k] = d.clientValue([]string{k}, v[0])
+			fields[k] = g.clientValue([]string{k}, v[0])
 		}
 		s.Text = transcript.Value{Set: true, V: transcript.MatcherOf("$form", fields)}
 	case utf8.Valid(body):
-		s.Text = transcript.Value{Set: true, V: d.text(string(body), false)}
+		s.Text = transcript.Value{Set: true, V: g.text(string(body), false)}
 	default:
 		r.recordBinary(s, body)
 	}

@@ -17,35 +17,35 @@ const (
 )
 
 // declareSecret creates a variable for a secret and returns its placeholder.
-func (d *generalizer) declareSecret(path []string, s string) string {
-	if text := d.loginPlaceholder(path, s); text != "" {
+func (g *generalizer) declareSecret(path []string, s string) string {
+	if text := g.loginPlaceholder(path, s); text != "" {
 		return text
 	}
 	key := last(path)
-	name := d.newVarName(key)
+	name := g.newVarName(key)
 	word := !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsLetter(r) }) || len(s) < minSecretLen
-	d.known.put(transcript.KeyOf(s), variable{name: name, secret: true, plain: word})
+	g.known.put(transcript.KeyOf(s), variable{name: name, secret: true, plain: word})
 	if !word && strings.ContainsFunc(s, func(r rune) bool { return r > unicode.MaxASCII || !inID(byte(r)) }) {
-		d.odd = append(d.odd, namedSecret{s, name})
-		if len(d.odd) > maxOdd {
-			d.odd = d.odd[1:]
+		g.odd = append(g.odd, namedSecret{s, name})
+		if len(g.odd) > maxOdd {
+			g.odd = g.odd[1:]
 		}
 		var pairs []string
-		for _, o := range d.odd {
+		for _, o := range g.odd {
 			pairs = append(pairs, o.text, "${"+o.name+"}")
 		}
-		d.escape = strings.NewReplacer(append(pairs, "${", "$${")...)
+		g.escape = strings.NewReplacer(append(pairs, "${", "$${")...)
 	}
-	d.before = append(d.before, transcript.Step{Do: "secret", As: name})
-	if d.reveal != nil {
-		d.reveal(name, s)
+	g.before = append(g.before, transcript.Step{Do: "secret", As: name})
+	if g.reveal != nil {
+		g.reveal(name, s)
 	}
 	return "${" + name + "}"
 }
 
 // loginPlaceholder returns the placeholder for "user:password" in base64, which may be encoded twice. It returns
 // "" for any other string.
-func (d *generalizer) loginPlaceholder(path []string, s string) string {
+func (g *generalizer) loginPlaceholder(path []string, s string) string {
 	how, text := "", s
 	for range 2 {
 		b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
@@ -57,26 +57,26 @@ func (d *generalizer) loginPlaceholder(path []string, s string) string {
 		if !ok {
 			continue
 		}
-		return "${" + how + d.loginPartVar(below(path, "user"), user, password != "") + ":" + d.loginPartVar(below(path, "password"), password, true) + "}"
+		return "${" + how + g.loginPartVar(below(path, "user"), user, password != "") + ":" + g.loginPartVar(below(path, "password"), password, true) + "}"
 	}
 	return ""
 }
 
 // loginPartVar returns the variable name for the user or the password of a login.
-func (d *generalizer) loginPartVar(path []string, s string, secret bool) string {
+func (g *generalizer) loginPartVar(path []string, s string, secret bool) string {
 	if s == "" {
 		return ""
 	}
-	k, ok := d.known.get(transcript.KeyOf(s))
+	k, ok := g.known.get(transcript.KeyOf(s))
 	switch {
 	case ok:
 		return k.name
 	case secret:
-		d.declareSecret(path, s)
+		g.declareSecret(path, s)
 	default:
-		d.declareFresh(path, s)
+		g.declareFresh(path, s)
 	}
-	k, _ = d.known.get(transcript.KeyOf(s))
+	k, _ = g.known.get(transcript.KeyOf(s))
 	return k.name
 }
 
@@ -103,16 +103,16 @@ func inID(c byte) bool {
 }
 
 // insertPlaceholders replaces the known IDs and secrets inside a string.
-func (d *generalizer) insertPlaceholders(s string) string {
-	s = d.escape.Replace(s)
-	for _, h := range d.hosts {
+func (g *generalizer) insertPlaceholders(s string) string {
+	s = g.escape.Replace(s)
+	for _, h := range g.hosts {
 		s = strings.ReplaceAll(s, h, "${server}")
 	}
 	var b strings.Builder
 	from := 0
 	for _, at := range tokens(s) {
-		if t := s[at[0]:at[1]]; d.replaceInToken(t) != t {
-			b.WriteString(s[from:at[0]] + d.replaceInToken(t))
+		if t := s[at[0]:at[1]]; g.replaceInToken(t) != t {
+			b.WriteString(s[from:at[0]] + g.replaceInToken(t))
 			from = at[1]
 		}
 	}
@@ -123,8 +123,8 @@ func (d *generalizer) insertPlaceholders(s string) string {
 }
 
 // replaceInToken replaces a known ID that is the whole token or a part of it between separators.
-func (d *generalizer) replaceInToken(t string) string {
-	if k, ok := d.known.get(transcript.KeyOf(t)); ok && !k.plain {
+func (g *generalizer) replaceInToken(t string) string {
+	if k, ok := g.known.get(transcript.KeyOf(t)); ok && !k.plain {
 		return "${" + k.name + "}"
 	}
 	const joints, most = "-_.=~+", 12
@@ -141,8 +141,8 @@ func (d *generalizer) replaceInToken(t string) string {
 	}
 	for _, from := range begins {
 		for i := len(ends) - 1; i >= 0 && ends[i]-from >= minIDLen; i-- {
-			if k, ok := d.known.get(transcript.KeyOf(t[from:ends[i]])); ok && !k.plain {
-				return t[:from] + "${" + k.name + "}" + d.replaceInToken(t[ends[i]:])
+			if k, ok := g.known.get(transcript.KeyOf(t[from:ends[i]])); ok && !k.plain {
+				return t[:from] + "${" + k.name + "}" + g.replaceInToken(t[ends[i]:])
 			}
 		}
 	}
@@ -153,61 +153,61 @@ func (d *generalizer) replaceInToken(t string) string {
 var secretIn = regexp.MustCompile(`(?i)([0-9a-z_.-]*(?:pass|pwd|\bpin\b|nonce|invite_code|secret|token|credential|auth|session|ticket|cookie|jwt|apikey|api-key|api_key)[0-9a-z_.-]*)(["']?\s*[:=>]\s*["']?)([^"'<>&;\s]+)`)
 
 // text converts text that is not JSON into a template to send or a pattern to compare.
-func (d *generalizer) text(s string, server bool) any {
+func (g *generalizer) text(s string, server bool) any {
 	if m, err := transcript.Meaning(s); err == nil {
 		if server {
-			return d.sdpPattern(m)
+			return g.sdpPattern(m)
 		}
-		return d.sdpWish(s, m)
+		return g.sdpWish(s, m)
 	}
 	if server {
-		return d.unlessEmbedded(s, d.plainTextPattern(s))
+		return g.unlessEmbedded(s, g.plainTextPattern(s))
 	}
 	s = secretIn.ReplaceAllStringFunc(s, func(found string) string {
 		p := secretIn.FindStringSubmatch(found)
-		if k, ok := d.known.get(transcript.KeyOf(p[3])); ok {
+		if k, ok := g.known.get(transcript.KeyOf(p[3])); ok {
 			return p[1] + p[2] + "${" + k.name + "}"
 		}
-		return p[1] + p[2] + d.declareSecret([]string{p[1]}, p[3])
+		return p[1] + p[2] + g.declareSecret([]string{p[1]}, p[3])
 	})
-	d.said.put(transcript.KeyOf(s), struct{}{})
-	return d.replaceEmbedded(s, d.insertAroundPlaceholders)
+	g.said.put(transcript.KeyOf(s), struct{}{})
+	return g.replaceEmbedded(s, g.insertAroundPlaceholders)
 }
 
 // insertAroundPlaceholders is insertPlaceholders for a string that already contains placeholders.
-func (d *generalizer) insertAroundPlaceholders(s string) string {
+func (g *generalizer) insertAroundPlaceholders(s string) string {
 	var b strings.Builder
 	for {
 		at := strings.Index(s, "${")
 		end := strings.IndexByte(s[max(at, 0):], '}')
 		if at < 0 || end < 0 {
-			b.WriteString(d.insertPlaceholders(s))
+			b.WriteString(g.insertPlaceholders(s))
 			return b.String()
 		}
-		b.WriteString(d.insertPlaceholders(s[:at]))
+		b.WriteString(g.insertPlaceholders(s[:at]))
 		b.WriteString(s[at : at+end+1])
 		s = s[at+end+1:]
 	}
 }
 
 // plainTextPattern converts a server's non-JSON text into a pattern that captures the new secrets in it.
-func (d *generalizer) plainTextPattern(s string) any {
+func (g *generalizer) plainTextPattern(s string) any {
 	found := secretIn.FindAllStringSubmatchIndex(s, -1)
 	var b strings.Builder
 	from, fresh := 0, false
 	for _, m := range found {
 		value := s[m[6]:m[7]]
-		if _, ok := d.known.get(transcript.KeyOf(value)); ok || len(value) < minSecretLen {
+		if _, ok := g.known.get(transcript.KeyOf(value)); ok || len(value) < minSecretLen {
 			continue
 		}
-		name := d.newVarName(s[m[2]:m[3]])
+		name := g.newVarName(s[m[2]:m[3]])
 		b.WriteString(regexp.QuoteMeta(s[from:m[6]]) + "(?P<" + name + `>[^"'<>&;\s]+)`)
-		d.known.put(transcript.KeyOf(value), variable{name: name, secret: true, plain: !transcript.LooksRandom(value)})
+		g.known.put(transcript.KeyOf(value), variable{name: name, secret: true, plain: !transcript.LooksRandom(value)})
 		from, fresh = m[7], true
 	}
 	if !fresh {
-		return d.insertPlaceholders(s)
+		return g.insertPlaceholders(s)
 	}
 	b.WriteString(regexp.QuoteMeta(s[from:]))
-	return transcript.MatcherOf("$re", d.insertPlaceholders(b.String()))
+	return transcript.MatcherOf("$re", g.insertPlaceholders(b.String()))
 }

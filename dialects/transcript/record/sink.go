@@ -16,24 +16,24 @@ type memorySink struct {
 	at     int
 }
 
-func (h *memorySink) step(s *transcript.Step) error {
+func (ms *memorySink) step(s *transcript.Step) error {
 	b, err := transcript.EncodeJSON(s)
 	if err != nil {
 		return err
 	}
-	if len(h.script.Steps) == transcript.MaxSteps || h.size+len(b) > maxRecorded {
-		h.lost++
+	if len(ms.script.Steps) == transcript.MaxSteps || ms.size+len(b) > maxRecorded {
+		ms.lost++
 		return nil
 	}
-	h.size += len(b)
-	h.script.Steps = append(h.script.Steps, *s)
+	ms.size += len(b)
+	ms.script.Steps = append(ms.script.Steps, *s)
 	return nil
 }
 
-func (h *memorySink) mark() { h.at = len(h.script.Steps) }
+func (ms *memorySink) mark() { ms.at = len(ms.script.Steps) }
 
-func (h *memorySink) cut() error {
-	h.script.Steps = h.script.Steps[:h.at]
+func (ms *memorySink) cut() error {
+	ms.script.Steps = ms.script.Steps[:ms.at]
 	return nil
 }
 
@@ -43,7 +43,7 @@ type fileSink struct {
 	size, at int64
 }
 
-func (w *fileSink) line(v any) error {
+func (sink *fileSink) line(v any) error {
 	b, err := transcript.EncodeJSON(v)
 	if err != nil {
 		return err
@@ -51,20 +51,20 @@ func (w *fileSink) line(v any) error {
 	if len(b) > transcript.MaxLine {
 		return fmt.Errorf("step too large: %d bytes, but a line is limited to %d", len(b), transcript.MaxLine)
 	}
-	n, err := io.Copy(w.to, bytes.NewReader(append(b, '\n')))
-	w.size += n
+	n, err := io.Copy(sink.to, bytes.NewReader(append(b, '\n')))
+	sink.size += n
 	return err
 }
 
-func (w *fileSink) step(s *transcript.Step) error { return w.line(s) }
+func (sink *fileSink) step(s *transcript.Step) error { return sink.line(s) }
 
-func (w *fileSink) mark() { w.at = w.size }
+func (sink *fileSink) mark() { sink.at = sink.size }
 
-func (w *fileSink) cut() error {
-	if err := w.to.Truncate(w.at); err != nil {
+func (sink *fileSink) cut() error {
+	if err := sink.to.Truncate(sink.at); err != nil {
 		return err
 	}
-	_, err := w.to.Seek(w.at, io.SeekStart)
-	w.size = w.at
+	_, err := sink.to.Seek(sink.at, io.SeekStart)
+	sink.size = sink.at
 	return err
 }

@@ -12,20 +12,20 @@ import (
 var whipURL = regexp.MustCompile(`^([^?]*?/(?:w|wh[ie]p/[^/?]+)/)([^?]+)$`)
 
 // whipPath returns the template of a request path that has WHIP credentials, or false for any other path.
-func (d *generalizer) whipPath(path string) (string, bool) {
+func (g *generalizer) whipPath(path string) (string, bool) {
 	m := whipURL.FindStringSubmatch(path)
 	if m == nil {
 		return "", false
 	}
 	parts := strings.Split(m[2], "/")
 	for i, part := range parts {
-		parts[i] = d.secret([]string{"stream_key"}, part)
+		parts[i] = g.secret([]string{"stream_key"}, part)
 	}
-	return d.insertPlaceholders(m[1]) + strings.Join(parts, "/"), true
+	return g.insertPlaceholders(m[1]) + strings.Join(parts, "/"), true
 }
 
 // whipLocationPattern returns the pattern that captures the URL of a WHIP session, or false for any other URL.
-func (d *generalizer) whipLocationPattern(location string) (any, bool) {
+func (g *generalizer) whipLocationPattern(location string) (any, bool) {
 	m := whipURL.FindStringSubmatch(location)
 	if m == nil {
 		return nil, false
@@ -33,9 +33,9 @@ func (d *generalizer) whipLocationPattern(location string) (any, bool) {
 	parts := strings.Split(m[2], "/")
 	for i, part := range parts {
 		parts[i] = "[^/]*"
-		if _, known := d.known.get(transcript.KeyOf(part)); !known && part != "" {
-			name := d.newVarName("session")
-			d.known.put(transcript.KeyOf(part), variable{name: name, secret: true})
+		if _, known := g.known.get(transcript.KeyOf(part)); !known && part != "" {
+			name := g.newVarName("session")
+			g.known.put(transcript.KeyOf(part), variable{name: name, secret: true})
 			parts[i] = "(?P<" + name + ">[^/]+)"
 		}
 	}

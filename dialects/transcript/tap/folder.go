@@ -42,46 +42,46 @@ func dirError(err error) error {
 }
 
 // prepare creates the directory and measures its transcripts.
-func (d *folder) prepare() error {
-	if d.cfg.Dir == "" {
+func (fd *folder) prepare() error {
+	if fd.cfg.Dir == "" {
 		return bridge.Errorf(bridge.NotSupported, "transcripts are not enabled: set transcripts.dir")
 	}
-	if err := os.MkdirAll(d.cfg.Dir, 0o700); err != nil {
+	if err := os.MkdirAll(fd.cfg.Dir, 0o700); err != nil {
 		return dirError(err)
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.measure()
+	fd.mu.Lock()
+	defer fd.mu.Unlock()
+	return fd.measure()
 }
 
-// measure updates used. d.mu must be held.
-func (d *folder) measure() error {
-	files, err := d.list()
-	d.used = 0
+// measure updates used. fd.mu must be held.
+func (fd *folder) measure() error {
+	files, err := fd.list()
+	fd.used = 0
 	for _, f := range files {
-		d.used += f.Bytes
+		fd.used += f.Bytes
 	}
 	return err
 }
 
 // list returns the transcripts, the newest first.
-func (d *folder) list() ([]admin.TranscriptFile, error) {
+func (fd *folder) list() ([]admin.TranscriptFile, error) {
 	files := []admin.TranscriptFile{}
-	entries, err := os.ReadDir(d.cfg.Dir)
+	entries, err := os.ReadDir(fd.cfg.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return files, dirError(err)
 	}
 	for _, e := range slices.Backward(entries) {
-		if info, err := d.stat(e.Name()); err == nil {
+		if info, err := fd.stat(e.Name()); err == nil {
 			files = append(files, admin.TranscriptFile{Name: e.Name(), Bytes: info.Size()})
 		}
 	}
 	return files, nil
 }
 
-func (d *folder) stat(name string) (fs.FileInfo, error) {
-	if d.cfg.Dir != "" && fileName.MatchString(name) {
-		if info, err := os.Lstat(filepath.Join(d.cfg.Dir, name)); err == nil && info.Mode().IsRegular() {
+func (fd *folder) stat(name string) (fs.FileInfo, error) {
+	if fd.cfg.Dir != "" && fileName.MatchString(name) {
+		if info, err := os.Lstat(filepath.Join(fd.cfg.Dir, name)); err == nil && info.Mode().IsRegular() {
 			return info, nil
 		}
 	}
@@ -89,14 +89,14 @@ func (d *folder) stat(name string) (fs.FileInfo, error) {
 }
 
 // open returns a reader for the lines that a transcript contains now.
-func (d *folder) open(name string) (io.ReadCloser, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	info, err := d.stat(name)
+func (fd *folder) open(name string) (io.ReadCloser, error) {
+	fd.mu.Lock()
+	defer fd.mu.Unlock()
+	info, err := fd.stat(name)
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.Open(filepath.Join(d.cfg.Dir, name))
+	f, err := os.Open(filepath.Join(fd.cfg.Dir, name))
 	if err != nil {
 		return nil, dirError(err)
 	}
@@ -106,51 +106,51 @@ func (d *folder) open(name string) (io.ReadCloser, error) {
 	}{io.LimitReader(f, info.Size()), f}, nil
 }
 
-func (d *folder) remove(name string) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if _, err := d.stat(name); err != nil {
+func (fd *folder) remove(name string) error {
+	fd.mu.Lock()
+	defer fd.mu.Unlock()
+	if _, err := fd.stat(name); err != nil {
 		return err
 	}
-	if d.writing[name] {
+	if fd.writing[name] {
 		return bridge.Errorf(bridge.Exists, "cannot delete the transcript while it is being written; stop its tap first")
 	}
-	if err := os.Remove(filepath.Join(d.cfg.Dir, name)); err != nil {
+	if err := os.Remove(filepath.Join(fd.cfg.Dir, name)); err != nil {
 		return dirError(err)
 	}
-	return d.measure()
+	return fd.measure()
 }
 
 // expire deletes the complete transcripts that were last written before a time, and returns their number.
-func (d *folder) expire(before time.Time) (n int64, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	files, err := d.list()
+func (fd *folder) expire(before time.Time) (n int64, err error) {
+	fd.mu.Lock()
+	defer fd.mu.Unlock()
+	files, err := fd.list()
 	for _, f := range files {
-		if info, failed := d.stat(f.Name); failed != nil || d.writing[f.Name] || !info.ModTime().Before(before) {
+		if info, failed := fd.stat(f.Name); failed != nil || fd.writing[f.Name] || !info.ModTime().Before(before) {
 			continue
 		}
-		if failed := os.Remove(filepath.Join(d.cfg.Dir, f.Name)); failed != nil {
+		if failed := os.Remove(filepath.Join(fd.cfg.Dir, f.Name)); failed != nil {
 			err = dirError(failed)
 			continue
 		}
 		n++
 	}
-	return n, errors.Join(err, d.measure())
+	return n, errors.Join(err, fd.measure())
 }
 
 // create creates a file with a name like 20260131-120000-ahoy-team-x7kq2m.jsonl.
-func (d *folder) create(dialect, room string) (output, error) {
+func (fd *folder) create(dialect, room string) (output, error) {
 	about := strings.Trim(notInName.ReplaceAllString(dialect+"-"+room, "-"), "-")
 	name := fmt.Sprintf("%s-%.48s-%.6s.jsonl", time.Now().UTC().Format("20060102-150405"), about, strings.ToLower(rand.Text()))
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	f, err := os.OpenFile(filepath.Join(d.cfg.Dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	fd.mu.Lock()
+	defer fd.mu.Unlock()
+	f, err := os.OpenFile(filepath.Join(fd.cfg.Dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, dirError(err)
 	}
-	d.writing[name] = true
-	return &file{output: f, folder: d, name: name}, nil
+	fd.writing[name] = true
+	return &file{output: f, folder: fd, name: name}, nil
 }
 
 // file writes a whole line or nothing, so that it is still a valid transcript when a limit is reached.
@@ -163,13 +163,13 @@ type file struct {
 }
 
 func (f *file) Write(line []byte) (int, error) {
-	d, n := f.folder, int64(len(line))
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	fd, n := f.folder, int64(len(line))
+	fd.mu.Lock()
+	defer fd.mu.Unlock()
 	switch {
-	case f.size+n > d.cfg.FileSize:
+	case f.size+n > fd.cfg.FileSize:
 		return 0, errFileSize
-	case d.used+n > d.cfg.TotalSize:
+	case fd.used+n > fd.cfg.TotalSize:
 		return 0, errTotalSize
 	case f.lines > transcript.MaxSteps:
 		return 0, fmt.Errorf("the transcript has reached the limit of %d steps that can be replayed", transcript.MaxSteps)
@@ -177,18 +177,18 @@ func (f *file) Write(line []byte) (int, error) {
 	if _, err := f.output.Write(line); err != nil {
 		return 0, errors.Join(dirError(err), f.Truncate(f.size))
 	}
-	f.size, d.used, f.lines = f.size+n, d.used+n, f.lines+1
+	f.size, fd.used, f.lines = f.size+n, fd.used+n, f.lines+1
 	return len(line), nil
 }
 
 func (f *file) Close() error {
-	d := f.folder
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.writing, f.name)
+	fd := f.folder
+	fd.mu.Lock()
+	defer fd.mu.Unlock()
+	delete(fd.writing, f.name)
 	err := f.output.Close()
 	if f.size == 0 { // not even the header fitted
-		err = errors.Join(err, os.Remove(filepath.Join(d.cfg.Dir, f.name)))
+		err = errors.Join(err, os.Remove(filepath.Join(fd.cfg.Dir, f.name)))
 	}
 	return err
 }

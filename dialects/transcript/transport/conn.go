@@ -65,10 +65,10 @@ func newStallableConn(c net.Conn) *stallableConn {
 	return &stallableConn{Conn: c, stalled: make(chan struct{}), closed: make(chan struct{})}
 }
 
-func (g *stallableConn) blockIfStalled() error {
+func (c *stallableConn) blockIfStalled() error {
 	select {
-	case <-g.stalled:
-		<-g.closed
+	case <-c.stalled:
+		<-c.closed
 		return net.ErrClosed
 	default:
 		return nil
@@ -76,21 +76,21 @@ func (g *stallableConn) blockIfStalled() error {
 }
 
 // Read implements net.Conn.
-func (g *stallableConn) Read(b []byte) (int, error) {
-	if err := g.blockIfStalled(); err != nil {
+func (c *stallableConn) Read(b []byte) (int, error) {
+	if err := c.blockIfStalled(); err != nil {
 		return 0, err
 	}
-	n, err := g.Conn.Read(b)
-	if held := g.blockIfStalled(); held != nil {
+	n, err := c.Conn.Read(b)
+	if held := c.blockIfStalled(); held != nil {
 		return 0, held
 	}
 	return n, err
 }
 
 // Close implements net.Conn.
-func (g *stallableConn) Close() error {
-	g.shut.Do(func() { close(g.closed) })
-	return g.Conn.Close()
+func (c *stallableConn) Close() error {
+	c.shut.Do(func() { close(c.closed) })
+	return c.Conn.Close()
 }
 
 // Connect opens a WebSocket. It also returns the HTTP status, which is 0 if there was no response.

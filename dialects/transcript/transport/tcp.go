@@ -58,6 +58,6 @@ func ConnectTCP(ctx context.Context, w World, f dialects.Framer) (*Conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	g := newStallableConn(raw)
-	return &Conn{Socket: NewStream(g, f), netConn: g, Frames: make(chan Message, MaxQueuedFrames)}, nil
+	c := newStallableConn(raw)
+	return &Conn{Socket: NewStream(c, f), netConn: c, Frames: make(chan Message, MaxQueuedFrames)}, nil
 }

@@ -16,7 +16,7 @@ func (l *Link) TCPMux(shared *ice.TCPMuxDefault) ice.TCPMux { return tcpMux{shar
 // tcpMux is one link's view of the TCP listener. It diverts incoming RTP and RTCP to the link.
 type tcpMux struct {
 	*ice.TCPMuxDefault
-	l *Link
+	link *Link
 }
 
 // GetConnByUfrag implements ice.TCPMux.
@@ -25,17 +25,17 @@ func (m tcpMux) GetConnByUfrag(ufrag string, v6 bool, local net.IP) (net.PacketC
 	if err != nil {
 		return nil, err
 	}
-	path := &tcpPath{PacketConn: c, l: m.l}
-	m.l.mu.Lock()
-	defer m.l.mu.Unlock()
-	m.l.paths = append(m.l.paths, path)
+	path := &tcpPath{PacketConn: c, link: m.link}
+	m.link.mu.Lock()
+	defer m.link.mu.Unlock()
+	m.link.paths = append(m.link.paths, path)
 	return path, nil
 }
 
 // tcpPath is a local TCP candidate.
 type tcpPath struct {
 	net.PacketConn
-	l *Link
+	link *Link
 
 	mu      sync.Mutex
 	remotes []netip.AddrPort // remote addresses seen, newest last
@@ -56,8 +56,8 @@ func (t *tcpPath) ReadFrom(b []byte) (int, net.Addr, error) {
 		if b[0] < 20 || b[0] >= 192 || b[0] >= 64 && b[0] < 128 {
 			return n, from, nil // STUN, or an unknown protocol
 		}
-		now := t.l.cfg.Now()
-		if !t.l.Packet(b[:n], now, nil) {
+		now := t.link.cfg.Now()
+		if !t.link.Packet(b[:n], now, nil) {
 			return n, from, nil
 		}
 		if now-t.touched > int64(time.Second) {
@@ -94,8 +94,8 @@ func (t *tcpPath) hasRemote(at netip.AddrPort) bool {
 
 // Close implements net.PacketConn.
 func (t *tcpPath) Close() error {
-	t.l.mu.Lock()
-	t.l.paths = slices.DeleteFunc(t.l.paths, func(p *tcpPath) bool { return p == t })
-	t.l.mu.Unlock()
+	t.link.mu.Lock()
+	t.link.paths = slices.DeleteFunc(t.link.paths, func(p *tcpPath) bool { return p == t })
+	t.link.mu.Unlock()
 	return t.PacketConn.Close()
 }

@@ -18,25 +18,25 @@ var errTwice = errors.New("a packet with this sequence number was already sent")
 
 // markSent records seq and reports whether it is sent for the first time. Numbers before the stream's first packet
 // count as sent.
-func (o *sentWindow) markSent(seq uint16) bool {
-	if !o.begun {
-		o.begun, o.high = true, seq-1
-		for i := range o.sent {
-			o.sent[i] = ^uint64(0)
+func (w *sentWindow) markSent(seq uint16) bool {
+	if !w.begun {
+		w.begun, w.high = true, seq-1
+		for i := range w.sent {
+			w.sent[i] = ^uint64(0)
 		}
 	}
-	switch ahead := int(int16(seq - o.high)); {
+	switch ahead := int(int16(seq - w.high)); {
 	case ahead > windowSize:
-		o.sent = [windowSize / 64]uint64{}
-		o.high = seq
+		w.sent = [windowSize / 64]uint64{}
+		w.high = seq
 	case ahead > 0:
-		for ; o.high != seq; o.high++ {
-			o.sent[(o.high+1)%windowSize/64] &^= 1 << ((o.high + 1) % 64)
+		for ; w.high != seq; w.high++ {
+			w.sent[(w.high+1)%windowSize/64] &^= 1 << ((w.high + 1) % 64)
 		}
 	case ahead <= -windowSize:
 		return false
 	}
-	word, bit := &o.sent[seq%windowSize/64], uint64(1)<<(seq%64)
+	word, bit := &w.sent[seq%windowSize/64], uint64(1)<<(seq%64)
 	if *word&bit != 0 {
 		return false
 	}

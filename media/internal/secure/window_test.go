@@ -6,7 +6,7 @@ import (
 )
 
 func TestSentWindow(t *testing.T) {
-	var o sentWindow
+	var w sentWindow
 	for i, step := range []struct {
 		seq   uint16
 		first bool
@@ -32,7 +32,7 @@ func TestSentWindow(t *testing.T) {
 		{4600, true},
 		{4600, false},
 	} {
-		if got := o.markSent(step.seq); got != step.first {
+		if got := w.markSent(step.seq); got != step.first {
 			t.Fatalf("step %d: %d is sent for the first time: %v", i, step.seq, got)
 		}
 	}
@@ -41,7 +41,7 @@ func TestSentWindow(t *testing.T) {
 // No sequence number is accepted twice, in any order of arrival.
 func TestSentWindowRandomOrder(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
-	var o sentWindow
+	var w sentWindow
 	seen, high := map[int]bool{}, 1<<16
 	accepted := 0
 	for range 100_000 {
@@ -49,7 +49,7 @@ func TestSentWindowRandomOrder(t *testing.T) {
 		if rnd.IntN(500) == 0 {
 			at = high + rnd.IntN(2000)
 		}
-		if o.markSent(uint16(at)) {
+		if w.markSent(uint16(at)) {
 			if seen[at] {
 				t.Fatalf("%d twice", at)
 			}

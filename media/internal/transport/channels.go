@@ -45,8 +45,8 @@ type ChannelConfig struct {
 
 // Channels are the data channels of a transport.
 type Channels struct {
-	t   *Transport
-	cfg ChannelConfig
+	transport *Transport
+	cfg       ChannelConfig
 
 	mu    sync.Mutex // guards the fields below
 	assoc *sctp.Association
@@ -55,7 +55,7 @@ type Channels struct {
 
 // OpenChannels starts SCTP as soon as the transport is secured. It is called once, after Start.
 func (t *Transport) OpenChannels(cfg ChannelConfig) *Channels {
-	c := &Channels{t: t, cfg: cfg}
+	c := &Channels{transport: t, cfg: cfg}
 	t.mu.Lock()
 	t.channels = c
 	a := t.dtls
@@ -74,9 +74,9 @@ func (t *Transport) OpenChannels(cfg ChannelConfig) *Channels {
 
 // run returns when the association has ended.
 func (c *Channels) run(conn *dtls.Conn) {
-	log := c.t.cfg.Log.NewLogger("channels")
+	log := c.transport.cfg.Log.NewLogger("channels")
 	assoc, err := sctp.ClientWithOptions(
-		sctp.WithNetConn(conn), sctp.WithLoggerFactory(c.t.cfg.Log), sctp.WithMTU(sctpMTU), sctp.WithMaxMessageSize(c.maxMessage()))
+		sctp.WithNetConn(conn), sctp.WithLoggerFactory(c.transport.cfg.Log), sctp.WithMTU(sctpMTU), sctp.WithMaxMessageSize(c.maxMessage()))
 	if err != nil {
 		log.Warnf("SCTP association failed; data channels are unavailable: %v", err)
 		return
@@ -92,7 +92,7 @@ func (c *Channels) run(conn *dtls.Conn) {
 			return
 		}
 		stream.SetDefaultPayloadType(sctp.PayloadTypeWebRTCBinary)
-		d, err := datachannel.Server(stream, &datachannel.Config{LoggerFactory: c.t.cfg.Log})
+		d, err := datachannel.Server(stream, &datachannel.Config{LoggerFactory: c.transport.cfg.Log})
 		if err != nil || !c.add(d, true) {
 			log.Warnf("refused a data channel that is invalid or exceeds the limit of %d: %v", maxChannels, err)
 			_ = stream.Close()
@@ -116,7 +116,7 @@ func (c *Channels) dial(assoc *sctp.Association) error {
 		id = 0
 	}
 	for i, label := range slices.Concat(c.cfg.Reliable, c.cfg.Lossy) {
-		cfg := datachannel.Config{Label: label, Priority: datachannel.ChannelPriorityNormal, LoggerFactory: c.t.cfg.Log}
+		cfg := datachannel.Config{Label: label, Priority: datachannel.ChannelPriorityNormal, LoggerFactory: c.transport.cfg.Log}
 		if i >= len(c.cfg.Reliable) {
 			cfg.ChannelType = datachannel.ChannelTypePartialReliableRexmitUnordered
 		}
@@ -139,7 +139,7 @@ func (c *Channels) add(d *datachannel.DataChannel, open bool) bool {
 	}
 	c.mu.Unlock()
 	if !full {
-		c.t.spawn(func() { c.read(d, open) })
+		c.transport.spawn(func() { c.read(d, open) })
 	}
 	return !full
 }
