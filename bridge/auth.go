@@ -17,8 +17,8 @@ type Credentials struct {
 	Fields []byte
 }
 
-// Grant is the identity and the rights that a Gate has verified.
-type Grant struct {
+// Principal is the identity and the rights that a Gate has verified.
+type Principal struct {
 	User    UserID
 	Name    string // name according to the authenticator; empty: use the client's own
 	Role    Role   // highest role allowed; NoRole: the room decides
@@ -36,7 +36,7 @@ type Grant struct {
 type Gate interface {
 	// Admit verifies credentials. It returns TooMany while the client is rate-limited, and Unauthenticated if the
 	// credentials are invalid.
-	Admit(ctx context.Context, c Credentials) (Grant, error)
+	Admit(ctx context.Context, c Credentials) (Principal, error)
 	// Failed reports that a room refused a secret, which counts towards the rate limit.
 	Failed(c Credentials)
 }
@@ -76,11 +76,11 @@ type Identity interface {
 	// Issuer returns the display name and the URL of the issuer at which clients log in. The URL is empty if
 	// tokens are accepted without verification.
 	Issuer() (name, url string)
-	// ByIDToken verifies an ID token, with which a client logs in. The Grant has a Profile.
-	ByIDToken(ctx context.Context, token Secret) (Grant, error)
-	// ByAccessToken verifies an access token, which accompanies every request. Only User and Expires of the Grant
-	// are always set; see Grant.Complete.
-	ByAccessToken(ctx context.Context, token Secret) (Grant, error)
+	// ByIDToken verifies an ID token, with which a client logs in. The Principal has a Profile.
+	ByIDToken(ctx context.Context, token Secret) (Principal, error)
+	// ByAccessToken verifies an access token, which accompanies every request. Only User and Expires of the Principal
+	// are always set; see Principal.Complete.
+	ByAccessToken(ctx context.Context, token Secret) (Principal, error)
 }
 
 // Profile holds an identity provider's data about a user. Any field may be empty.

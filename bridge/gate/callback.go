@@ -75,29 +75,29 @@ type callbackResponse struct {
 }
 
 // Admit implements bridge.Gate.
-func (cb *Callback) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (cb *Callback) Admit(ctx context.Context, c bridge.Credentials) (bridge.Principal, error) {
 	select {
 	case cb.busy <- struct{}{}:
 		defer func() { <-cb.busy }()
 	default:
-		return bridge.Grant{}, bridge.Errorf(bridge.Unavailable, "cannot verify the login: too many concurrent authentication requests")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unavailable, "cannot verify the login: too many concurrent authentication requests")
 	}
 	ctx, cancel := context.WithTimeout(ctx, cb.cfg.Timeout)
 	defer cancel()
 	res, err := cb.post(ctx, c)
 	if err != nil {
-		return bridge.Grant{}, callbackUnavailable(err)
+		return bridge.Principal{}, callbackUnavailable(err)
 	}
 	defer res.Body.Close()
 	switch res.StatusCode {
 	case http.StatusOK, http.StatusNoContent:
 		return grantOf(res, c)
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "the user or the password is wrong")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "the user or the password is wrong")
 	case http.StatusTooManyRequests:
-		return bridge.Grant{}, bridge.Errorf(bridge.TooMany, "there were too many attempts: try again later")
+		return bridge.Principal{}, bridge.Errorf(bridge.TooMany, "there were too many attempts: try again later")
 	}
-	return bridge.Grant{}, callbackUnavailable(fmt.Errorf("the authentication callback responded with status %s", res.Status))
+	return bridge.Principal{}, callbackUnavailable(fmt.Errorf("the authentication callback responded with status %s", res.Status))
 }
 
 func callbackUnavailable(err error) error {
@@ -141,7 +141,7 @@ func withFields(q callbackRequest, more []byte) ([]byte, error) {
 }
 
 // grantOf parses a response that accepts a login.
-func grantOf(res *http.Response, c bridge.Credentials) (bridge.Grant, error) {
+func grantOf(res *http.Response, c bridge.Credentials) (bridge.Principal, error) {
 	var v callbackResponse
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxReply+1))
 	if err == nil && len(body) > maxReply {
@@ -151,15 +151,15 @@ func grantOf(res *http.Response, c bridge.Credentials) (bridge.Grant, error) {
 		err = json.Unmarshal(body, &v)
 	}
 	if err != nil {
-		return bridge.Grant{}, callbackUnavailable(err)
+		return bridge.Principal{}, callbackUnavailable(err)
 	}
 	role, ok := map[string]bridge.Role{
 		"": bridge.NoRole, "listener": bridge.Listener, "speaker": bridge.Speaker, "moderator": bridge.Moderator,
 	}[v.Role]
 	if !ok {
-		return bridge.Grant{}, callbackUnavailable(fmt.Errorf("the authentication callback returned the unknown role %q", v.Role))
+		return bridge.Principal{}, callbackUnavailable(fmt.Errorf("the authentication callback returned the unknown role %q", v.Role))
 	}
-	return bridge.Grant{
+	return bridge.Principal{
 		User: bridge.UserID("callback:" + cmp.Or(v.User, c.User)), Name: truncateName(cmp.Or(v.Name, c.User)), Role: role, Profile: profileOf(v.Mail),
 	}, nil
 }

@@ -40,21 +40,21 @@ func TestCallback(t *testing.T) {
 		status int
 		body   string
 		code   bridge.Code
-		want   bridge.Grant
+		want   bridge.Principal
 	}{
-		{200, `{}`, 0, bridge.Grant{User: "callback:ann", Name: "ann"}},
-		{200, ``, 0, bridge.Grant{User: "callback:ann", Name: "ann"}},
-		{204, ``, 0, bridge.Grant{User: "callback:ann", Name: "ann"}},
-		{200, `{"user":"17","name":"Ann Lee","role":"listener","more":1}`, 0, bridge.Grant{User: "callback:17", Name: "Ann Lee", Role: bridge.Listener}},
-		{200, `{"role":"king"}`, bridge.Unavailable, bridge.Grant{}},
-		{200, `not JSON`, bridge.Unavailable, bridge.Grant{}},
-		{200, `"` + strings.Repeat("x", 70_000) + `"`, bridge.Unavailable, bridge.Grant{}},
-		{401, ``, bridge.Unauthenticated, bridge.Grant{}},
-		{403, ``, bridge.Unauthenticated, bridge.Grant{}},
-		{429, ``, bridge.TooMany, bridge.Grant{}},
-		{302, ``, bridge.Unavailable, bridge.Grant{}},
-		{500, ``, bridge.Unavailable, bridge.Grant{}},
-		{200, `{"mail":"ann@example.org"}`, 0, bridge.Grant{User: "callback:ann", Name: "ann", Profile: &bridge.Profile{Mail: "ann@example.org", MailVerified: true}}},
+		{200, `{}`, 0, bridge.Principal{User: "callback:ann", Name: "ann"}},
+		{200, ``, 0, bridge.Principal{User: "callback:ann", Name: "ann"}},
+		{204, ``, 0, bridge.Principal{User: "callback:ann", Name: "ann"}},
+		{200, `{"user":"17","name":"Ann Lee","role":"listener","more":1}`, 0, bridge.Principal{User: "callback:17", Name: "Ann Lee", Role: bridge.Listener}},
+		{200, `{"role":"king"}`, bridge.Unavailable, bridge.Principal{}},
+		{200, `not JSON`, bridge.Unavailable, bridge.Principal{}},
+		{200, `"` + strings.Repeat("x", 70_000) + `"`, bridge.Unavailable, bridge.Principal{}},
+		{401, ``, bridge.Unauthenticated, bridge.Principal{}},
+		{403, ``, bridge.Unauthenticated, bridge.Principal{}},
+		{429, ``, bridge.TooMany, bridge.Principal{}},
+		{302, ``, bridge.Unavailable, bridge.Principal{}},
+		{500, ``, bridge.Unavailable, bridge.Principal{}},
+		{200, `{"mail":"ann@example.org"}`, 0, bridge.Principal{User: "callback:ann", Name: "ann", Profile: &bridge.Profile{Mail: "ann@example.org", MailVerified: true}}},
 	} {
 		status, body = x.status, x.body
 		got, err := g.Admit(context.Background(), c)

@@ -143,8 +143,8 @@ func Claims() []string {
 	}
 }
 
-// grant converts the claims to a Grant.
-func (c *claims) grant(user bridge.UserID) bridge.Grant {
+// grant converts the claims to a Principal.
+func (c *claims) grant(user bridge.UserID) bridge.Principal {
 	groups := c.Groups
 	if groups == nil {
 		groups = c.Groups2
@@ -154,7 +154,7 @@ func (c *claims) grant(user bridge.UserID) bridge.Grant {
 	if c.Issued > 0 {
 		issued = time.Unix(int64(c.Issued), 0)
 	}
-	return bridge.Grant{
+	return bridge.Principal{
 		User: user, Issued: issued, Name: truncateName(cmp.Or(c.Nickname, c.Name, both, c.Username, c.Mail)), Expires: c.expires,
 		Roles: c.Realm.roles,
 		Profile: &bridge.Profile{

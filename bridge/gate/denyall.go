@@ -19,19 +19,19 @@ var (
 func (DenyAll) Issuer() (name, url string) { return "none", "" }
 
 // ByIDToken implements bridge.Identity.
-func (DenyAll) ByIDToken(context.Context, bridge.Secret) (bridge.Grant, error) {
-	return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "logins are disabled on this server; join as a guest")
+func (DenyAll) ByIDToken(context.Context, bridge.Secret) (bridge.Principal, error) {
+	return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "logins are disabled on this server; join as a guest")
 }
 
 // ByAccessToken implements bridge.Identity.
-func (d DenyAll) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (d DenyAll) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	return d.ByIDToken(ctx, token)
 }
 
 // Admit implements bridge.Gate. It returns Forbidden rather than Unauthenticated, so that the attempt does not
 // count towards the login rate limit.
-func (DenyAll) Admit(context.Context, bridge.Credentials) (bridge.Grant, error) {
-	return bridge.Grant{}, bridge.Errorf(bridge.Forbidden, "logins are disabled on this server")
+func (DenyAll) Admit(context.Context, bridge.Credentials) (bridge.Principal, error) {
+	return bridge.Principal{}, bridge.Errorf(bridge.Forbidden, "logins are disabled on this server")
 }
 
 // Failed implements bridge.Gate.

@@ -23,13 +23,13 @@ var _ bridge.Identity = DevIdentity{}
 func (DevIdentity) Issuer() (name, url string) { return "development", "" }
 
 // ByIDToken implements bridge.Identity. It returns Unauthenticated for an empty token.
-func (DevIdentity) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (DevIdentity) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	if err := ctx.Err(); err != nil {
-		return bridge.Grant{}, unavailable(err)
+		return bridge.Principal{}, unavailable(err)
 	}
 	text := strings.TrimSpace(string(token))
 	if text == "" || len(text) > maxToken {
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "the token is empty, or too long")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "the token is empty, or too long")
 	}
 	c := parseUnverified(text)
 	if c == nil {
@@ -44,7 +44,7 @@ func (DevIdentity) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.G
 }
 
 // ByAccessToken implements bridge.Identity.
-func (d DevIdentity) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (d DevIdentity) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	g, err := d.ByIDToken(ctx, token)
 	g.Complete = err == nil
 	return g, err

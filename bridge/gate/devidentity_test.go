@@ -37,7 +37,7 @@ func TestDevIdentity(t *testing.T) {
 		claims(`{"preferred_username":"eve","given_name":"Eve"}`): {"open:eve", "Eve", "eve@development.example", "Eve", "Developer"},
 		claims(`{"email":"eve@example.org"}`):                     {"open:eve@example.org", "eve@example.org", "eve@example.org", "eve@example.org", "Developer"},
 	} {
-		for kind, ask := range map[string]func(context.Context, bridge.Secret) (bridge.Grant, error){"ID": who.ByIDToken, "access": who.ByAccessToken} {
+		for kind, ask := range map[string]func(context.Context, bridge.Secret) (bridge.Principal, error){"ID": who.ByIDToken, "access": who.ByAccessToken} {
 			g, err := ask(t.Context(), bridge.Secret(token))
 			if err != nil {
 				t.Errorf("%s as %s token: %v", token, kind, err)

@@ -15,15 +15,15 @@ import (
 // where only localhost can connect. A client without a user name is a guest.
 type AllowAll struct{}
 
-// Admit returns a Grant for the given user name, without a role limit.
-func (AllowAll) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
+// Admit returns a Principal for the given user name, without a role limit.
+func (AllowAll) Admit(ctx context.Context, c bridge.Credentials) (bridge.Principal, error) {
 	if err := ctx.Err(); err != nil {
-		return bridge.Grant{}, &bridge.Error{Code: bridge.Unavailable, Msg: "the server did not answer in time", Err: err}
+		return bridge.Principal{}, &bridge.Error{Code: bridge.Unavailable, Msg: "the server did not answer in time", Err: err}
 	}
 	if c.User == "" {
-		return bridge.Grant{}, nil
+		return bridge.Principal{}, nil
 	}
-	return bridge.Grant{User: bridge.UserID("open:" + c.User), Name: c.User}, nil
+	return bridge.Principal{User: bridge.UserID("open:" + c.User), Name: c.User}, nil
 }
 
 // Failed does nothing; see LoginLimiter.

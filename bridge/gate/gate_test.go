@@ -21,10 +21,10 @@ import (
 func TestAllowAll(t *testing.T) {
 	var g bridge.Gate = gate.AllowAll{}
 	grant, err := g.Admit(t.Context(), bridge.Credentials{User: "ann"})
-	if err != nil || !reflect.DeepEqual(grant, bridge.Grant{User: "open:ann", Name: "ann"}) {
+	if err != nil || !reflect.DeepEqual(grant, bridge.Principal{User: "open:ann", Name: "ann"}) {
 		t.Errorf("granted %+v, %v", grant, err)
 	}
-	if grant, err = g.Admit(t.Context(), bridge.Credentials{Secret: "x"}); err != nil || !reflect.DeepEqual(grant, bridge.Grant{}) {
+	if grant, err = g.Admit(t.Context(), bridge.Credentials{Secret: "x"}); err != nil || !reflect.DeepEqual(grant, bridge.Principal{}) {
 		t.Errorf("granted %+v, %v", grant, err)
 	}
 	ended, cancel := context.WithCancel(t.Context())
@@ -38,7 +38,7 @@ func TestAllowAll(t *testing.T) {
 func TestDenyAll(t *testing.T) {
 	var g bridge.Gate = gate.DenyAll{}
 	grant, err := g.Admit(t.Context(), bridge.Credentials{User: "ann", Secret: "x"})
-	if bridge.CodeOf(err) != bridge.Forbidden || !reflect.DeepEqual(grant, bridge.Grant{}) {
+	if bridge.CodeOf(err) != bridge.Forbidden || !reflect.DeepEqual(grant, bridge.Principal{}) {
 		t.Errorf("granted %+v, %v", grant, err)
 	}
 	g.Failed(bridge.Credentials{})
@@ -47,14 +47,14 @@ func TestDenyAll(t *testing.T) {
 // passwordGate admits clients with the secret "word", and counts the failures.
 type passwordGate struct{ failed *atomic.Int32 }
 
-func (s passwordGate) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (s passwordGate) Admit(_ context.Context, c bridge.Credentials) (bridge.Principal, error) {
 	switch c.Secret {
 	case "word":
-		return bridge.Grant{Name: c.User}, nil
+		return bridge.Principal{Name: c.User}, nil
 	case "broken":
-		return bridge.Grant{}, bridge.Errorf(bridge.Internal, "broken")
+		return bridge.Principal{}, bridge.Errorf(bridge.Internal, "broken")
 	}
-	return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "no")
+	return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "no")
 }
 
 func (s passwordGate) Failed(bridge.Credentials) { s.failed.Add(1) }

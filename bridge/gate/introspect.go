@@ -32,7 +32,7 @@ type introspectionCache struct {
 
 // introspectionResult is the cached result for one token.
 type introspectionResult struct {
-	grant bridge.Grant
+	grant bridge.Principal
 	err   error
 	until time.Time
 }
@@ -66,9 +66,9 @@ func (c *introspectionCache) put(token [sha256.Size]byte, one introspectionResul
 
 // introspect verifies an access token by introspection. A JWT's signature is checked first, so that forged tokens
 // cause no requests to the issuer.
-func (o *OIDC) introspect(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (o *OIDC) introspect(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	if token == "" || len(token) > maxToken {
-		return bridge.Grant{}, o.refuse(errors.New("the token is empty or too long"))
+		return bridge.Principal{}, o.refuse(errors.New("the token is empty or too long"))
 	}
 	hash := sha256.Sum256([]byte(token))
 	if a, ok := o.cache.get(hash, time.Now()); ok {
@@ -78,10 +78,10 @@ func (o *OIDC) introspect(ctx context.Context, token bridge.Secret) (bridge.Gran
 	if _, is := kindOf(token); is {
 		c, err := o.verify(ctx, token)
 		if err != nil {
-			return bridge.Grant{}, err
+			return bridge.Principal{}, err
 		}
 		if c.isID() {
-			return bridge.Grant{}, o.refuse(errors.New("expected an access token, got an ID token"))
+			return bridge.Principal{}, o.refuse(errors.New("expected an access token, got an ID token"))
 		}
 	}
 	g, err := o.checkIntrospection(ctx, token)
@@ -100,28 +100,28 @@ func (o *OIDC) introspect(ctx context.Context, token bridge.Secret) (bridge.Gran
 }
 
 // checkIntrospection sends an introspection request (RFC 7662) and validates the response.
-func (o *OIDC) checkIntrospection(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (o *OIDC) checkIntrospection(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	d, err := o.provider(ctx)
 	if err != nil {
-		return bridge.Grant{}, err
+		return bridge.Principal{}, err
 	}
 	select {
 	case o.introspectSlots <- struct{}{}:
 		defer func() { <-o.introspectSlots }()
 	case <-ctx.Done():
-		return bridge.Grant{}, unavailable(ctx.Err())
+		return bridge.Principal{}, unavailable(ctx.Err())
 	}
 	o.stats.introspections.Add(1)
 	c, active, err := o.postIntrospection(ctx, d.introspect, token)
 	switch {
 	case err != nil:
-		return bridge.Grant{}, o.reportUnavailable(ctx, err)
+		return bridge.Principal{}, o.reportUnavailable(ctx, err)
 	case !active:
-		return bridge.Grant{}, o.refuse(errors.New("the issuer reports that the token is not active"))
+		return bridge.Principal{}, o.refuse(errors.New("the issuer reports that the token is not active"))
 	case c.Issuer != "" && c.Issuer != o.cfg.Issuer:
-		return bridge.Grant{}, o.refuse(fmt.Errorf("the token is from another issuer, %q", c.Issuer))
+		return bridge.Principal{}, o.refuse(fmt.Errorf("the token is from another issuer, %q", c.Issuer))
 	case c.Expires > 0 && time.Now().After(c.expires):
-		return bridge.Grant{}, o.refuse(errors.New("the token has expired"))
+		return bridge.Principal{}, o.refuse(errors.New("the token has expired"))
 	case len(c.Audience) == 0 && c.Client == "" && c.Party == "":
 		// The response names no audience. The issuer's confirmation to this server must suffice.
 		return o.accessGrant(c)

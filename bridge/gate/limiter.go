@@ -99,9 +99,9 @@ func (l *LoginLimiter) Configure(cfg LoginLimiterConfig) {
 
 // Admit returns TooMany while the client is rate-limited, and otherwise the result of the wrapped gate. Invalid
 // credentials count as a failure.
-func (l *LoginLimiter) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (l *LoginLimiter) Admit(ctx context.Context, c bridge.Credentials) (bridge.Principal, error) {
 	if err := l.Try(c); err != nil {
-		return bridge.Grant{}, err
+		return bridge.Principal{}, err
 	}
 	g, err := l.gate.Admit(ctx, c)
 	switch bridge.CodeOf(err) {

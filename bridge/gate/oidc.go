@@ -350,40 +350,40 @@ func withUserName(err error, token bridge.Secret) error {
 }
 
 // ByIDToken implements bridge.Identity (OpenID Connect Core 1.0, 3.1.3.7).
-func (o *OIDC) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (o *OIDC) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	g, err := o.byID(ctx, token)
 	return g, withUserName(err, token)
 }
 
-func (o *OIDC) byID(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (o *OIDC) byID(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	c, err := o.verify(ctx, token)
 	if err != nil {
-		return bridge.Grant{}, err
+		return bridge.Principal{}, err
 	}
 	ours := func(id string) bool { return slices.Contains(o.cfg.ClientIDs, id) }
 	switch {
 	case !slices.ContainsFunc(c.Audience, ours):
-		return bridge.Grant{}, o.refuse(fmt.Errorf("unexpected token audience %q", c.Audience))
+		return bridge.Principal{}, o.refuse(fmt.Errorf("unexpected token audience %q", c.Audience))
 	case c.Party != "" && !ours(c.Party):
-		return bridge.Grant{}, o.refuse(fmt.Errorf("the token was issued to another client, %q", c.Party))
+		return bridge.Principal{}, o.refuse(fmt.Errorf("the token was issued to another client, %q", c.Party))
 	case c.isAccess():
-		return bridge.Grant{}, o.refuse(errors.New("expected an ID token, got an access token"))
+		return bridge.Principal{}, o.refuse(errors.New("expected an ID token, got an access token"))
 	}
 	user, err := o.userID(c.Subject)
 	if err != nil {
-		return bridge.Grant{}, err
+		return bridge.Principal{}, err
 	}
 	if c.Issued == 0 {
-		return bridge.Grant{}, bridge.Errorf(bridge.BadRequest, "the token has no iat")
+		return bridge.Principal{}, bridge.Errorf(bridge.BadRequest, "the token has no iat")
 	}
 	if name := o.missingClaim(c); name != "" {
-		return bridge.Grant{}, bridge.Errorf(bridge.BadRequest, "the token has no %s", name)
+		return bridge.Principal{}, bridge.Errorf(bridge.BadRequest, "the token has no %s", name)
 	}
 	return o.grant(c, user), nil
 }
 
-// grant converts verified claims to a Grant.
-func (o *OIDC) grant(c *claims, user bridge.UserID) bridge.Grant {
+// grant converts verified claims to a Principal.
+func (o *OIDC) grant(c *claims, user bridge.UserID) bridge.Principal {
 	c.Verified = c.Verified || looseBool(o.cfg.TrustMail)
 	return c.grant(user)
 }
@@ -399,24 +399,24 @@ func (o *OIDC) missingClaim(c *claims) string {
 }
 
 // ByAccessToken implements bridge.Identity.
-func (o *OIDC) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (o *OIDC) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	g, err := o.byAccess(ctx, token)
 	return g, withUserName(err, token)
 }
 
-func (o *OIDC) byAccess(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (o *OIDC) byAccess(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	if o.cfg.IntrospectID != "" {
 		return o.introspect(ctx, token)
 	}
 	c, err := o.verify(ctx, token)
 	if err != nil {
-		return bridge.Grant{}, err
+		return bridge.Principal{}, err
 	}
 	return o.checkAccessClaims(c)
 }
 
 // checkAccessClaims validates the audience and the type of an access token.
-func (o *OIDC) checkAccessClaims(c *claims) (bridge.Grant, error) {
+func (o *OIDC) checkAccessClaims(c *claims) (bridge.Principal, error) {
 	wanted, to := o.cfg.Audience, c.Audience
 	if len(wanted) == 0 {
 		// Many issuers name the client that received the token instead of an audience.
@@ -424,18 +424,18 @@ func (o *OIDC) checkAccessClaims(c *claims) (bridge.Grant, error) {
 	}
 	switch {
 	case !slices.ContainsFunc(to, func(a string) bool { return slices.Contains(wanted, a) }):
-		return bridge.Grant{}, o.refuse(fmt.Errorf("unexpected token audience %q", to))
+		return bridge.Principal{}, o.refuse(fmt.Errorf("unexpected token audience %q", to))
 	case c.isID():
-		return bridge.Grant{}, o.refuse(errors.New("expected an access token, got an ID token"))
+		return bridge.Principal{}, o.refuse(errors.New("expected an access token, got an ID token"))
 	}
 	return o.accessGrant(c)
 }
 
-// accessGrant returns the Grant of a valid access token.
-func (o *OIDC) accessGrant(c *claims) (bridge.Grant, error) {
+// accessGrant returns the Principal of a valid access token.
+func (o *OIDC) accessGrant(c *claims) (bridge.Principal, error) {
 	user, err := o.userID(c.Subject)
 	if err != nil {
-		return bridge.Grant{}, err
+		return bridge.Principal{}, err
 	}
 	g := o.grant(c, user)
 	g.Complete = o.missingClaim(c) == ""

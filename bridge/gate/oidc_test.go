@@ -58,7 +58,7 @@ func TestIDToken(t *testing.T) {
 			}
 			p := g.Profile
 			g.Profile = nil
-			if want := (bridge.Grant{User: "oidc:test/6f1c-ann", Name: "Annie", Expires: time.Now().Add(24*time.Hour + skew)}); g.User != want.User ||
+			if want := (bridge.Principal{User: "oidc:test/6f1c-ann", Name: "Annie", Expires: time.Now().Add(24*time.Hour + skew)}); g.User != want.User ||
 				g.Name != want.Name || !g.Expires.Equal(want.Expires) {
 				s.Errorf("granted %+v, want %+v", g, want)
 			}
@@ -247,7 +247,7 @@ func TestForgeries(t *testing.T) {
 			"an algorithm without end": {coded(map[string]any{"alg": strings.Repeat("x", 9999)}) + "." + parts[1] + "." + parts[2], "unexpected signature algorithm"},
 			"too long":                 {good + strings.Repeat("x", 32<<10), "too long"},
 		} {
-			for kind, ask := range map[string]func(string) (bridge.Grant, error){"ID": s.id, "access": s.access} {
+			for kind, ask := range map[string]func(string) (bridge.Principal, error){"ID": s.id, "access": s.access} {
 				g, err := ask(c.token)
 				s.expectResult(what+" as "+kind+" token", g, err, bridge.Unauthenticated, c.why)
 			}

@@ -171,23 +171,23 @@ type revocableIdentity struct {
 }
 
 // ByIDToken implements bridge.Identity.
-func (i revocableIdentity) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (i revocableIdentity) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	g, err := i.Identity.ByIDToken(ctx, token)
 	return i.verify(ctx, g, err)
 }
 
 // ByAccessToken implements bridge.Identity.
-func (i revocableIdentity) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (i revocableIdentity) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	g, err := i.Identity.ByAccessToken(ctx, token)
 	return i.verify(ctx, g, err)
 }
 
-func (i revocableIdentity) verify(ctx context.Context, g bridge.Grant, err error) (bridge.Grant, error) {
+func (i revocableIdentity) verify(ctx context.Context, g bridge.Principal, err error) (bridge.Principal, error) {
 	if err == nil {
 		_, err = i.revocations.Verify(ctx, Login{User: g.User, Issued: g.Issued})
 	}
 	if err != nil {
-		return bridge.Grant{}, err
+		return bridge.Principal{}, err
 	}
 	return g, nil
 }

@@ -96,7 +96,7 @@ func (s *scene) login(client string) oidctest.Tokens {
 	return got
 }
 
-func (s *scene) note(token string, g bridge.Grant, err error) (bridge.Grant, error) {
+func (s *scene) note(token string, g bridge.Principal, err error) (bridge.Principal, error) {
 	synctest.Wait() // let the goroutines of finished requests end
 	s.secrets = append(s.secrets, token)
 	if err != nil {
@@ -105,12 +105,12 @@ func (s *scene) note(token string, g bridge.Grant, err error) (bridge.Grant, err
 	return g, err
 }
 
-func (s *scene) id(token string) (bridge.Grant, error) {
+func (s *scene) id(token string) (bridge.Principal, error) {
 	g, err := s.o.ByIDToken(s.Context(), bridge.Secret(token))
 	return s.note(token, g, err)
 }
 
-func (s *scene) access(token string) (bridge.Grant, error) {
+func (s *scene) access(token string) (bridge.Principal, error) {
 	g, err := s.o.ByAccessToken(s.Context(), bridge.Secret(token))
 	return s.note(token, g, err)
 }
@@ -134,7 +134,7 @@ func (s *scene) resign(jwt string, head, claims map[string]any) string {
 }
 
 // expectResult checks a verification result; why is a substring of the expected error.
-func (s *scene) expectResult(what string, g bridge.Grant, err error, want bridge.Code, why string) {
+func (s *scene) expectResult(what string, g bridge.Principal, err error, want bridge.Code, why string) {
 	s.Helper()
 	switch {
 	case bridge.CodeOf(err) != want:

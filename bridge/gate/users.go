@@ -185,32 +185,32 @@ func parseContact(text string) (mail.Address, bool) {
 func isHash(s string) bool { return strings.HasPrefix(s, argonPrefix) || isBcrypt(s) }
 
 // Admit implements bridge.Gate.
-func (u *Users) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (u *Users) Admit(_ context.Context, c bridge.Credentials) (bridge.Principal, error) {
 	who, known := u.find(c.User)
 	if !known {
 		who.hash = dummyHash // takes the same time, so that timing does not reveal user names
 	}
 	if !Check(who.hash, c.Secret) || !known {
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "the user or the password is wrong")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "the user or the password is wrong")
 	}
 	return who.grant(c.User), nil
 }
 
 // Lookup returns the current account of a user without checking a password. It reports false if
 // the user is not listed or u is nil.
-func (u *Users) Lookup(name string) (bridge.Grant, bool) {
+func (u *Users) Lookup(name string) (bridge.Principal, bool) {
 	if u == nil {
-		return bridge.Grant{}, false
+		return bridge.Principal{}, false
 	}
 	who, listed := u.find(name)
 	if !listed {
-		return bridge.Grant{}, false
+		return bridge.Principal{}, false
 	}
 	return who.grant(name), true
 }
 
-func (u userEntry) grant(name string) bridge.Grant {
-	return bridge.Grant{User: bridge.UserID(fileUserPrefix + name), Name: cmp.Or(u.name, name), Profile: profileOf(u.mail)}
+func (u userEntry) grant(name string) bridge.Principal {
+	return bridge.Principal{User: bridge.UserID(fileUserPrefix + name), Name: cmp.Or(u.name, name), Profile: profileOf(u.mail)}
 }
 
 // profileOf returns the profile for an email address that the operator supplied, or nil for none.

@@ -61,7 +61,7 @@ var (
 )
 
 // Admit implements bridge.Gate.
-func (l loggingLimiter) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (l loggingLimiter) Admit(ctx context.Context, c bridge.Credentials) (bridge.Principal, error) {
 	g, err := l.LoginLimiter.Admit(ctx, c)
 	switch bridge.CodeOf(err) {
 	case bridge.Unauthenticated, bridge.WrongSecret, bridge.TooMany:

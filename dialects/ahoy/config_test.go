@@ -313,9 +313,9 @@ func TestGate(t *testing.T) {
 			checkSubset(t, a.request(kind, object{"conferenceID": "r"}), object{"status": 403, "reason": "too many attempts"})
 		}
 		w.Gate.Err = nil
-		w.Gate.Grant = bridge.Grant{Role: bridge.Listener, Name: "Known", User: "jwt:1"}
+		w.Gate.Grant = bridge.Principal{Role: bridge.Listener, Name: "Known", User: "jwt:1"}
 		checkSubset(t, a.request("CONFERENCE_JOIN_request", object{"conferenceID": "r", "password": "m"}), object{"status": 200, "moderator": false, "speaker": false})
-		w.Gate.Grant = bridge.Grant{}
+		w.Gate.Grant = bridge.Principal{}
 		b := w.dial()
 		r := b.request("CONFERENCE_JOIN_request", object{"conferenceID": "r"})
 		checkSubset(t, r["members"].([]any)[0].(object), object{"name": "Known"})

@@ -176,7 +176,7 @@ func (h *connHandler) redirectIfMoved(err error) error {
 }
 
 // joinRoom joins the room and reports a wrong password to the gate.
-func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody, grant bridge.Grant) (*bridge.Session, error) {
+func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody, grant bridge.Principal) (*bridge.Session, error) {
 	req := bridge.JoinRequest{
 		Room: id, User: grant.User, Name: q.Name, Kind: bridge.Guest, Dialect: Name,
 		Shows:  bridge.ShowsMute | bridge.ShowsTalking,

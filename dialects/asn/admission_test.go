@@ -181,9 +181,9 @@ func TestRemovedInviteeLosesAccess(t *testing.T) {
 // TestInviteeIsRateLimited checks that an invitee, whom the room exempts, cannot guess passwords without limit.
 func TestInviteeIsRateLimited(t *testing.T) {
 	limit := func(w *world) {
-		w.Gate.Decide = func(c bridge.Credentials) (bridge.Grant, error) {
+		w.Gate.Decide = func(c bridge.Credentials) (bridge.Principal, error) {
 			if c.Room != "" && c.Secret != "" {
-				return bridge.Grant{}, bridge.Errorf(bridge.TooMany, "there were too many attempts")
+				return bridge.Principal{}, bridge.Errorf(bridge.TooMany, "there were too many attempts")
 			}
 			return admit(c)
 		}

@@ -41,7 +41,7 @@ func (a account) claims() Claims {
 
 // passwordAccount returns the account of a password login. If no verified mail address is known and the login name
 // is a mail address, the login name is used.
-func passwordAccount(g bridge.Grant, login string, at time.Time) account {
+func passwordAccount(g bridge.Principal, login string, at time.Time) account {
 	a := account{User: g.User, Login: login, AuthTime: at.UnixMilli()}
 	if g.Name != login {
 		a.Name = g.Name
@@ -57,7 +57,7 @@ func passwordAccount(g bridge.Grant, login string, at time.Time) account {
 
 // issuerAccount returns the account of a user of the identity provider. Only a verified mail address is used,
 // because the address gives access to meetings.
-func issuerAccount(g bridge.Grant, at time.Time) account {
+func issuerAccount(g bridge.Principal, at time.Time) account {
 	a := account{User: g.User, Name: g.Name, AuthTime: at.UnixMilli()}
 	if g.Profile != nil && g.Profile.MailVerified {
 		a.Mail = g.Profile.Mail

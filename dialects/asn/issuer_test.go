@@ -169,9 +169,9 @@ type oneTokenProvider struct {
 	token bridge.Secret
 }
 
-func (p oneTokenProvider) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (p oneTokenProvider) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	if token == p.token {
-		return bridge.Grant{User: "test:bob"}, nil
+		return bridge.Principal{User: "test:bob"}, nil
 	}
 	return p.issuer.ByIDToken(ctx, token)
 }

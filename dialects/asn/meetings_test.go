@@ -24,8 +24,8 @@ type impostorIssuer struct {
 	verified bool
 }
 
-func (c impostorIssuer) ByIDToken(context.Context, bridge.Secret) (bridge.Grant, error) {
-	return bridge.Grant{User: "test:mallory", Name: "Mallory", Profile: &bridge.Profile{Mail: "alice@example.org", MailVerified: c.verified}}, nil
+func (c impostorIssuer) ByIDToken(context.Context, bridge.Secret) (bridge.Principal, error) {
+	return bridge.Principal{User: "test:mallory", Name: "Mallory", Profile: &bridge.Profile{Mail: "alice@example.org", MailVerified: c.verified}}, nil
 }
 
 func meetingWith(attendees ...rose.MeetingAttendee) *rose.ScheduleMeetingArgument {

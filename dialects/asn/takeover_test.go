@@ -70,10 +70,10 @@ type slowGate struct {
 	now <-chan struct{}
 }
 
-func (g slowGate) Admit(ctx context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (g slowGate) Admit(ctx context.Context, c bridge.Credentials) (bridge.Principal, error) {
 	if c.Room != "held" {
 		return g.Gate.Admit(ctx, c)
 	}
 	<-g.now
-	return bridge.Grant{}, bridge.Errorf(bridge.Unavailable, "refused by the test")
+	return bridge.Principal{}, bridge.Errorf(bridge.Unavailable, "refused by the test")
 }

@@ -32,16 +32,16 @@ type world struct {
 }
 
 // admit accepts guests, and any user whose password is "pass".
-func admit(c bridge.Credentials) (bridge.Grant, error) {
+func admit(c bridge.Credentials) (bridge.Principal, error) {
 	switch {
 	case c.User == "":
-		return bridge.Grant{}, nil
+		return bridge.Principal{}, nil
 	case c.User == "braked":
-		return bridge.Grant{}, bridge.Errorf(bridge.TooMany, "there were too many attempts")
+		return bridge.Principal{}, bridge.Errorf(bridge.TooMany, "there were too many attempts")
 	case c.Secret != "pass":
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "the password is wrong")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "the password is wrong")
 	}
-	return bridge.Grant{
+	return bridge.Principal{
 		User: bridge.UserID("test:" + c.User), Name: strings.ToUpper(c.User[:1]) + c.User[1:],
 		Profile: &bridge.Profile{Mail: c.User + "@example.org", MailVerified: true},
 	}, nil
@@ -52,14 +52,14 @@ type issuer struct{}
 
 func (issuer) Issuer() (name, url string) { return "test", "https://login.example.org" }
 
-func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Principal, error) {
 	if token != "oidc" {
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "the token does not hold")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "the token does not hold")
 	}
-	return bridge.Grant{User: "test:olga", Name: "Olga", Profile: &bridge.Profile{Mail: "olga@example.org"}}, nil
+	return bridge.Principal{User: "test:olga", Name: "Olga", Profile: &bridge.Profile{Mail: "olga@example.org"}}, nil
 }
 
-func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	return i.ByIDToken(ctx, token)
 }
 

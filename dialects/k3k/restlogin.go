@@ -58,7 +58,7 @@ func (srv *server) login(r *request) (reply, error) {
 
 // upsertAccount creates or updates a user's account. Only a new account gets attrs. It is also called for access
 // tokens, because one client skips auth/login.
-func (srv *server) upsertAccount(ctx context.Context, grant bridge.Grant, attrs map[string]string) (persist.Account, error) {
+func (srv *server) upsertAccount(ctx context.Context, grant bridge.Principal, attrs map[string]string) (persist.Account, error) {
 	a := persist.Account{
 		ID: persist.AccountOf(grant.User), User: grant.User, Name: grant.Name, Until: grant.Expires, Created: time.Now(), Attrs: attrs,
 	}

@@ -27,18 +27,18 @@ type issuer struct{}
 
 func (issuer) Issuer() (name, url string) { return "test", "https://login.example.org" }
 
-func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Principal, error) {
 	name, _, _ := strings.Cut(string(token), "@")
 	switch token {
 	case "bad", "":
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "invalid token")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "invalid token")
 	case "poor":
-		return bridge.Grant{}, bridge.Errorf(bridge.BadRequest, "there is no given_name")
+		return bridge.Principal{}, bridge.Errorf(bridge.BadRequest, "there is no given_name")
 	case "down":
-		return bridge.Grant{}, bridge.Errorf(bridge.Unavailable, "the identity provider is unreachable")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unavailable, "the identity provider is unreachable")
 	}
 	first := strings.ToUpper(name[:1]) + name[1:]
-	return bridge.Grant{
+	return bridge.Principal{
 		User: bridge.UserID("test:" + name), Name: first,
 		Profile: &bridge.Profile{
 			Mail: name + "@example.org", MailVerified: true, First: first, Last: "Lee", Groups: []string{"/staff"},
@@ -47,7 +47,7 @@ func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Grant, e
 }
 
 // ByAccessToken accepts the same tokens. Only "wes" has all the claims of a login.
-func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	g, err := i.ByIDToken(ctx, token)
 	g.Complete = token == "wes"
 	if token == "gateway" {

@@ -28,11 +28,11 @@ type connHandler struct {
 	conn   *dialects.Conn
 	log    *slog.Logger
 
-	user     string       // empty until the login
-	api      string       // the API session ID
-	grant    bridge.Grant // the result of the login
-	controls bool         // the user is in Config.Controllers
-	failed   int          // number of failed logins
+	user     string           // empty until the login
+	api      string           // the API session ID
+	grant    bridge.Principal // the result of the login
+	controls bool             // the user is in Config.Controllers
+	failed   int              // number of failed logins
 
 	subs            subscriptions
 	media           map[string]*mediaSession // this client's sessions, by ID

@@ -164,7 +164,7 @@ func pause(ctx context.Context, d time.Duration) error {
 
 // authenticate checks the credentials with the server's gate, which rate-limits failed logins, and then with the
 // dialect's own gate, if there is one.
-func (h *connHandler) authenticate(ctx context.Context, v values, more []byte) (bridge.Grant, error) {
+func (h *connHandler) authenticate(ctx context.Context, v values, more []byte) (bridge.Principal, error) {
 	c := bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, User: v.text("user"), Secret: bridge.Secret(v.text("pass")), Fields: more}
 	grant, err := h.server.env.Gate.Admit(ctx, c)
 	if err != nil || h.server.users == nil {

@@ -15,16 +15,16 @@ import (
 type world struct{ *dialecttest.Stage }
 
 // admit refuses eve and the password "wrong". Rita may only listen.
-func admit(c bridge.Credentials) (bridge.Grant, error) {
+func admit(c bridge.Credentials) (bridge.Principal, error) {
 	switch {
 	case c.User == "eve" || c.Secret == "wrong":
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "no")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "no")
 	case c.User == "busy":
-		return bridge.Grant{}, bridge.Errorf(bridge.TooMany, "later")
+		return bridge.Principal{}, bridge.Errorf(bridge.TooMany, "later")
 	case c.User == "rita":
-		return bridge.Grant{User: "test:rita", Role: bridge.Listener}, nil
+		return bridge.Principal{User: "test:rita", Role: bridge.Listener}, nil
 	}
-	return bridge.Grant{User: bridge.UserID("test:" + c.User)}, nil
+	return bridge.Principal{User: bridge.UserID("test:" + c.User)}, nil
 }
 
 func newWorld(t testing.TB) *world {

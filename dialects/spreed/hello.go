@@ -207,7 +207,7 @@ func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
 	return m.enter(ctx, t.iid, session.At)
 }
 
-func (h *connHandler) joinRequest(t joinAttempt, g bridge.Grant) bridge.JoinRequest {
+func (h *connHandler) joinRequest(t joinAttempt, g bridge.Principal) bridge.JoinRequest {
 	attrs := h.attrs()
 	maps.DeleteFunc(attrs, func(_, v string) bool { return v == "" })
 	req := bridge.JoinRequest{

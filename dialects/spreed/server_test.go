@@ -79,7 +79,7 @@ func TestGate(t *testing.T) {
 	if w.Gate.Failures() != 1 {
 		t.Errorf("%d wrong PINs were reported to the gate, want 1", w.Gate.Failures())
 	}
-	play(t, func(w *world) { w.Gate.Grant = bridge.Grant{Role: bridge.Listener, User: "gate:x"} },
+	play(t, func(w *world) { w.Gate.Grant = bridge.Principal{Role: bridge.Listener, User: "gate:x"} },
 		`{"do":"http","method":"POST","path":"/-/act","body":{"do":"enter","who":"amy","room":"team","name":"Amy"},"expect":{"status":200}}`,
 		dialCleo, selfCleo, strings.ReplaceAll(helloCleo, `,"Credentials":{"PIN":"7"}`, ""),
 		`{"who":"cleo","do":"ignore"}`,

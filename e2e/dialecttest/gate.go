@@ -10,9 +10,9 @@ import (
 
 // Gate is a bridge.Gate that records its calls. The zero value admits every client.
 type Gate struct {
-	Grant  bridge.Grant                                   // returned for every client
-	Err    error                                          // if set, every client is refused
-	Decide func(bridge.Credentials) (bridge.Grant, error) // replaces Grant; may be nil
+	Grant  bridge.Principal                                   // returned for every client
+	Err    error                                              // if set, every client is refused
+	Decide func(bridge.Credentials) (bridge.Principal, error) // replaces Grant; may be nil
 
 	mu       sync.Mutex
 	asked    []bridge.Credentials
@@ -20,7 +20,7 @@ type Gate struct {
 }
 
 // Admit implements bridge.Gate.
-func (g *Gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (g *Gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Principal, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.asked = append(g.asked, c)

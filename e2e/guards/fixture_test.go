@@ -37,12 +37,12 @@ type node struct {
 // gate admits every user except eve, with an account of that name.
 type gate struct{}
 
-func (gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error) {
+func (gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Principal, error) {
 	switch c.User {
 	case "":
-		return bridge.Grant{}, nil
+		return bridge.Principal{}, nil
 	case "eve":
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "unknown user")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "unknown user")
 	}
 	return grantFor(c.User), nil
 }
@@ -50,8 +50,8 @@ func (gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Grant, error)
 func (gate) Failed(bridge.Credentials) {}
 
 // grantFor returns the grant of an account.
-func grantFor(name string) bridge.Grant {
-	return bridge.Grant{User: bridge.UserID("test:" + name), Name: name, Profile: &bridge.Profile{
+func grantFor(name string) bridge.Principal {
+	return bridge.Principal{User: bridge.UserID("test:" + name), Name: name, Profile: &bridge.Profile{
 		Mail: name + "@example.org", MailVerified: name != "Mallory", First: name, Last: "Lee", Groups: []string{"/staff"},
 	}}
 }
@@ -61,14 +61,14 @@ type issuer struct{}
 
 func (issuer) Issuer() (name, url string) { return "test", "https://login.example.org" }
 
-func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Principal, error) {
 	if token == "" || token == "eve" {
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "invalid token")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "invalid token")
 	}
 	return grantFor(string(token)), nil
 }
 
-func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	return i.ByIDToken(ctx, token)
 }
 

@@ -33,12 +33,12 @@ type issuer struct{}
 
 func (issuer) Issuer() (name, url string) { return "test", "" }
 
-func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (issuer) ByIDToken(_ context.Context, token bridge.Secret) (bridge.Principal, error) {
 	name := string(token)
-	return bridge.Grant{User: bridge.UserID("test:" + name), Name: name, Profile: &bridge.Profile{Nickname: name}}, nil
+	return bridge.Principal{User: bridge.UserID("test:" + name), Name: name, Profile: &bridge.Profile{Nickname: name}}, nil
 }
 
-func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Grant, error) {
+func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
 	return i.ByIDToken(ctx, token)
 }
 

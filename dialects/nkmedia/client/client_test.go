@@ -30,11 +30,11 @@ type world struct {
 	peers []*fakePeer
 }
 
-func admit(c bridge.Credentials) (bridge.Grant, error) {
+func admit(c bridge.Credentials) (bridge.Principal, error) {
 	if c.Secret == "wrong" {
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "no")
+		return bridge.Principal{}, bridge.Errorf(bridge.Unauthenticated, "no")
 	}
-	return bridge.Grant{User: bridge.UserID("test:" + c.User)}, nil
+	return bridge.Principal{User: bridge.UserID("test:" + c.User)}, nil
 }
 
 // inWorld runs a test in virtual time, once for each kind of client.
