@@ -23,7 +23,7 @@ func userAt(name, addr string) bridge.JoinRequest {
 }
 
 func asService() bridge.JoinRequest {
-	return bridge.JoinRequest{Room: "room", Kind: bridge.Service, AtMost: bridge.Moderator}
+	return bridge.JoinRequest{Room: "room", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}}
 }
 
 func mustJoin(t *testing.T, l *bridge.Local, req bridge.JoinRequest) *bridge.Session {
@@ -285,7 +285,7 @@ func TestPublicAndClosedRoomsDoNotMerge(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			older, younger := bridgetest.NewRoom(t, c.older), bridgetest.NewRoom(t, c.younger)
-			younger.Join(bridge.JoinRequest{Name: "Ann", Invited: true})
+			younger.Join(bridge.JoinRequest{Name: "Ann", Grant: bridge.Grant{Kind: bridge.GrantInvitation}})
 			was, err := younger.HandOver(t.Context(), younger.ID)
 			expectCode(t, err, 0)
 			out := bridge.NewOutbox(16, nil)

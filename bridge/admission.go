@@ -22,15 +22,25 @@ type admissionRules struct {
 // admission is the result of checking a join request against the admissionRules.
 type admission struct {
 	role            Role
-	moderatorSecret bool // gave the moderator secret, or has JoinRequest.PassesLock; bypasses the lock
+	moderatorSecret bool // gave the moderator secret, or has a moderator link; bypasses the lock
 	namedModerator  bool // the gate granted the moderator role
 	trusted         bool // an internal service
+	password        Role // the role whose password the client gave; NoRole: none
 }
 
 // isVerified reports whether the client is an internal service, or a moderator by secret or by grant. A client
 // that is a moderator only because the room has no moderator secret is not verified.
 func (a admission) isVerified() bool {
 	return a.trusted || a.role == Moderator && (a.moderatorSecret || a.namedModerator)
+}
+
+// isProven reports whether a member starts as a proven moderator. A service that acts for a user does not.
+func (a admission) isProven(m *member, room Spec) bool {
+	if a.trusted {
+		return a.role == Moderator && m.User == ""
+	}
+	byGuest := room.realm() == GuestRealm || room.realm() == UnknownRealm && room.Public()
+	return a.isVerified() && (a.namedModerator || !byGuest)
 }
 
 // EqualSecrets compares plain-text secrets in constant time, regardless of their lengths.
@@ -58,9 +68,9 @@ func roleBySecret(d admissionRules, given Secret, check func(stored, given Secre
 			secret Secret
 			pass   admission
 		}{
-			{moderators, admission{role: Moderator, moderatorSecret: true}},
-			{speakers, admission{role: speaker}},
-			{listeners, admission{role: Listener}},
+			{moderators, admission{role: Moderator, moderatorSecret: true, password: Moderator}},
+			{speakers, admission{role: speaker, password: Speaker}},
+			{listeners, admission{role: Listener, password: Listener}},
 		}
 		secured := false
 		for _, w := range ways {
@@ -88,12 +98,12 @@ func roleBySecret(d admissionRules, given Secret, check func(stored, given Secre
 // role. No dialect grants that to a client. The service gets its role regardless of the room's secrets, bans and
 // lock.
 func (req JoinRequest) isTrustedService() bool {
-	return req.Kind.Hidden() && req.AtMost != NoRole && req.Of.IsZero() && !req.Authorized
+	return req.Kind.Hidden() && req.Grant.Role != NoRole && req.Of.IsZero() && !req.Grant.ReplacesPassword()
 }
 
 // hasGrantedRole reports whether a federated server or the operator has granted the client a role.
 func (req JoinRequest) hasGrantedRole() bool {
-	return (req.Kind == Federated || req.Authorized) && req.AtMost != NoRole
+	return (req.Kind == Federated || req.Grant.ReplacesPassword()) && req.Grant.Role != NoRole
 }
 
 // checkAdmission checks a join request against the room's rules. Two kinds of participant need no secret: those
@@ -101,12 +111,12 @@ func (req JoinRequest) hasGrantedRole() bool {
 // operator. Bans, the lock and the waiting room still apply to them.
 func checkAdmission(d admissionRules, req JoinRequest, check func(stored, given Secret) bool) (admission, error) {
 	if req.isTrustedService() || req.Again {
-		return admission{role: req.AtMost, trusted: true}, nil
+		return admission{role: req.Grant.Role, trusted: true}, nil
 	}
 	if req.hasGrantedRole() {
-		return admission{role: req.AtMost, namedModerator: req.AtMost == Moderator, moderatorSecret: req.PassesLock}, nil
+		return admission{role: req.Grant.Role, namedModerator: req.Grant.Role == Moderator, moderatorSecret: req.Grant.PassesLock()}, nil
 	}
-	named := req.AtMost == Moderator && d.secrets[Moderator] == ""
+	named := req.Grant.Role == Moderator && d.secrets[Moderator] == ""
 	if named {
 		d.defaultRole = Moderator
 	}
@@ -114,12 +124,12 @@ func checkAdmission(d admissionRules, req JoinRequest, check func(stored, given 
 	switch {
 	case err != nil:
 		return admission{}, err
-	case d.invited && !req.Invited && !a.moderatorSecret:
+	case d.invited && !req.Grant.Invites() && !a.moderatorSecret:
 		return admission{}, errUninvited(req.Secret)
 	case d.users && req.User == "" && !a.moderatorSecret:
 		return admission{}, Errorf(Unauthenticated, "the room requires an account: log in, or enter the moderator password")
-	case req.AtMost != NoRole:
-		a.role = min(a.role, req.AtMost)
+	case req.Grant.Role != NoRole:
+		a.role = min(a.role, req.Grant.Role)
 	}
 	a.namedModerator = named
 	return a, nil

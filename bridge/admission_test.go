@@ -111,13 +111,13 @@ func TestAdmissionWithGrants(t *testing.T) {
 		want admission
 		code Code
 	}{
-		{"AtMost lowers the role", admissionRules{}, JoinRequest{AtMost: Listener}, admission{role: Listener}, 0},
-		{"AtMost does not raise the role", secured, JoinRequest{Secret: "l", AtMost: Moderator}, admission{role: Listener}, 0},
-		{"moderator secret with AtMost", secured, JoinRequest{Secret: "m", AtMost: Speaker}, admission{role: Speaker, moderatorSecret: true}, 0},
-		{"internal service", secured, JoinRequest{Kind: Service, AtMost: Moderator}, admission{role: Moderator, trusted: true}, 0},
-		{"internal recorder", secured, JoinRequest{Kind: Recorder, AtMost: Listener}, admission{role: Listener, trusted: true}, 0},
+		{"a role limit lowers the role", admissionRules{}, JoinRequest{Grant: Grant{Role: Listener}}, admission{role: Listener}, 0},
+		{"a role limit does not raise the role", secured, JoinRequest{Secret: "l", Grant: Grant{Role: Moderator}}, admission{role: Listener, password: Listener}, 0},
+		{"moderator secret with a role limit", secured, JoinRequest{Secret: "m", Grant: Grant{Role: Speaker}}, admission{role: Speaker, moderatorSecret: true, password: Moderator}, 0},
+		{"internal service", secured, JoinRequest{Kind: Service, Grant: Grant{Role: Moderator}}, admission{role: Moderator, trusted: true}, 0},
+		{"internal recorder", secured, JoinRequest{Kind: Recorder, Grant: Grant{Role: Listener}}, admission{role: Listener, trusted: true}, 0},
 		{"service without a grant", secured, JoinRequest{Kind: Service}, admission{}, Unauthenticated},
-		{"a wrong secret", secured, JoinRequest{Secret: "x", AtMost: Moderator}, admission{}, WrongSecret},
+		{"a wrong secret", secured, JoinRequest{Secret: "x", Grant: Grant{Role: Moderator}}, admission{}, WrongSecret},
 	}
 	for _, r := range rows {
 		a, err := checkAdmission(r.door, r.req, EqualSecrets)

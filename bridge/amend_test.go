@@ -33,15 +33,15 @@ func TestOnlyServicesSeeHiddenClients(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	bot := c.Join(bridge.JoinRequest{Kind: bridge.Service, User: "bot"})
 	c.Join(bridge.JoinRequest{Kind: bridge.Service, User: "ann", Of: id(c.ann)})
-	service := bridge.JoinRequest{Kind: bridge.Service, AtMost: bridge.Moderator}
+	service := bridge.JoinRequest{Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}}
 	c.Join(service)
 	if hidden := c.Join(service).At.Hidden; len(hidden) != 1 || hidden[0].ID != id(bot) {
 		t.Errorf("a service sees %v", hidden)
 	}
 	for name, req := range map[string]bridge.JoinRequest{
-		"a moderator":                     {AtMost: bridge.Moderator},
+		"a moderator":                     {Grant: bridge.Grant{Role: bridge.Moderator}},
 		"a hidden client":                 {Kind: bridge.Service},
-		"a moderator's second membership": {Kind: bridge.Service, AtMost: bridge.Moderator, Of: id(c.mo)},
+		"a moderator's second membership": {Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}, Of: id(c.mo)},
 	} {
 		equal(t, name+" sees", len(c.Join(req).At.Hidden), 0)
 	}

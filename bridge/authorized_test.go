@@ -6,7 +6,7 @@ import (
 	"dragoman/bridge"
 )
 
-// JoinRequest.Authorized bypasses secrets, invitations and accounts, but not the maximum or the lock. The granted
+// Grant.ReplacesPassword bypasses secrets, invitations and accounts, but not the maximum or the lock. The granted
 // role can be changed later.
 func TestAuthorizedJoin(t *testing.T) {
 	rooms := bridge.NewLocal(bridge.LocalConfig{})
@@ -20,7 +20,7 @@ func TestAuthorizedJoin(t *testing.T) {
 		t.Fatal(err)
 	}
 	join := func(vouched bool, as bridge.Role, kind bridge.Kind) (*bridge.Session, bridge.Code) {
-		s, err := rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", AtMost: as, Authorized: vouched, Kind: kind})
+		s, err := rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", Grant: bridge.Grant{Kind: map[bool]bridge.GrantKind{true: bridge.GrantToken}[vouched], Role: as}, Kind: kind})
 		return s, bridge.CodeOf(err)
 	}
 	if _, got := join(false, bridge.Speaker, bridge.Person); got != bridge.Unauthenticated {

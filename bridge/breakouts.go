@@ -22,22 +22,22 @@ func NewGroupID() GroupID { return GroupID{NewUUID()} }
 
 // Group is one breakout room.
 type Group struct {
-	ID   GroupID
-	Name string
+	ID   GroupID `json:"id"`
+	Name string  `json:"name"`
 	// Room is the room in which the group meets. It runs only while it is used. Only internal services can join it by
 	// this id, which must not be sent to clients.
-	Room RoomID
+	Room RoomID `json:"room"`
 }
 
 // Breakouts is the state of a room's breakout groups. It is shared and must not be modified. Its methods accept nil,
-// which means that the room has never had groups.
+// which means that the room has never had groups. The JSON form is the stored form.
 type Breakouts struct {
-	Version  uint64  // counts all changes
-	Round    uint64  // counts how often groups were opened, replaced or closed
-	Groups   []Group // empty after they were closed
-	Assigned map[ParticipantID]GroupID
-	Ends     time.Time // when the groups close; zero: when a moderator closes them
-	Expired  bool      // the groups were closed because they reached Ends
+	Version  uint64                    `json:"version"` // counts all changes
+	Round    uint64                    `json:"round"`   // counts how often groups were opened, replaced or closed
+	Groups   []Group                   `json:"groups"`  // empty after they were closed
+	Assigned map[ParticipantID]GroupID `json:"assigned"`
+	Ends     time.Time                 `json:"ends"`    // when the groups close; zero: when a moderator closes them
+	Expired  bool                      `json:"expired"` // the groups were closed because they reached Ends
 }
 
 // IsOpen reports whether the room has groups.
@@ -200,13 +200,9 @@ func (r *room) startRound(next Breakouts, by ParticipantID) {
 }
 
 func (r *room) setBreakouts(next *Breakouts, by ParticipantID) {
-	r.breakouts = next
+	r.breakouts, r.unsaved = next, true
 	r.broadcast(RoomChanged{Room: r.info(), By: by})
 }
-
-// spareAssignments is the number of assignments that a room stores beyond twice its members. They let a participant
-// that reconnects with the same id return to its group.
-const spareAssignments = 64
 
 // assign changes one participant's assignment.
 func (r *room) assign(id ParticipantID, group GroupID, by ParticipantID) {
@@ -217,8 +213,10 @@ func (r *room) assign(id ParticipantID, group GroupID, by ParticipantID) {
 	next.Version++
 	next.Assigned = make(map[ParticipantID]GroupID, len(next.Assigned)+1)
 	maps.Copy(next.Assigned, r.breakouts.orZero().Assigned)
-	if len(next.Assigned) > 2*len(r.members)+spareAssignments {
-		maps.DeleteFunc(next.Assigned, func(id ParticipantID, _ GroupID) bool { return r.members[id] == nil })
+	if len(next.Assigned) > 2*(len(r.members)+len(r.absent)) {
+		attends := map[ParticipantID]bool{}
+		r.eachAttendance(func(a *Attendance, _ *member) { attends[a.Visitor.ID] = true })
+		maps.DeleteFunc(next.Assigned, func(id ParticipantID, _ GroupID) bool { return !attends[id] })
 	}
 	if next.Assigned[id] = group; group.IsZero() {
 		delete(next.Assigned, id)

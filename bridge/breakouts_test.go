@@ -27,9 +27,9 @@ func inWorkshop(t *testing.T, s bridge.Spec, test func(*testing.T, *workshop)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &workshop{Room: bridgetest.NewRoom(t, s), t: t, red: bridge.NewGroupID(), blue: bridge.NewGroupID()}
-		w.mo = w.add(bridge.JoinRequest{Name: "Mo", AtMost: bridge.Moderator, Authorized: true})
-		w.ann = w.add(bridge.JoinRequest{Name: "Ann", User: "ann", AtMost: bridge.Speaker, Authorized: true})
-		w.bob = w.add(bridge.JoinRequest{Name: "Bob", AtMost: bridge.Speaker, Authorized: true})
+		w.mo = w.add(bridge.JoinRequest{Name: "Mo", Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Moderator}})
+		w.ann = w.add(bridge.JoinRequest{Name: "Ann", User: "ann", Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Speaker}})
+		w.bob = w.add(bridge.JoinRequest{Name: "Bob", Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Speaker}})
 		w.annCam, w.bobCam = w.ann.Shares(bridge.Camera), w.bob.Shares(bridge.Camera)
 		w.settle()
 		test(t, w)
@@ -206,7 +206,7 @@ func TestWaitingRoomReachesGroups(t *testing.T) {
 
 func TestUnmovableParticipantsStay(t *testing.T) {
 	inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
-		far := w.add(bridge.JoinRequest{Name: "Far", Kind: bridge.Federated, AtMost: bridge.Speaker})
+		far := w.add(bridge.JoinRequest{Name: "Far", Kind: bridge.Federated, Grant: bridge.Grant{Role: bridge.Speaker}})
 		_, old, err := w.AddMember(ctx(t), bridge.JoinRequest{Room: w.ID, Name: "Old"}, bridge.NewOutbox(0, nil))
 		expectCode(t, err, 0)
 		w.mo.Does(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Members: []bridge.ParticipantID{id(far), old.Self.ID}}}})

@@ -28,7 +28,9 @@ type Checkpoint struct {
 	Rejoining   []Visitor    `json:"rejoining,omitempty"` // participants that may bypass the lock
 	Banned      []Ban        `json:"banned,omitempty"`
 	Sent        []Ban        `json:"sent_to_waiting,omitempty"` // as in ReplicatedSettings
-	ForcedMutes []ForcedMute `json:"muted,omitempty"`
+	ForcedMutes []ForcedMute `json:"muted,omitempty"`           // for older versions
+	Attendances []Attendance `json:"attendances,omitempty"`
+	Breakouts   *Breakouts   `json:"breakouts,omitempty"` // nil unless groups are open
 }
 
 const (
@@ -37,9 +39,10 @@ const (
 	checkpointRefresh  = 10 * time.Minute
 )
 
-// restricts reports whether losing the checkpoint would admit or unmute a participant.
+// restricts reports whether losing the checkpoint would change a participant's access, role, consent or group.
 func (c Checkpoint) restricts() bool {
-	if c.Locked || len(c.Banned)+len(c.Sent)+len(c.ForcedMutes) > 0 {
+	matters := func(a Attendance) bool { return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() }
+	if c.Locked || len(c.Banned)+len(c.Sent) > 0 || c.Breakouts != nil || slices.ContainsFunc(c.Attendances, matters) {
 		return true
 	}
 	s := c.Spec // a room with Keep is opened from its definition
@@ -59,6 +62,9 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 // checkpoint returns the room's current checkpoint. It runs in the loop.
 func (r *room) checkpoint() Checkpoint {
 	c := Checkpoint{Spec: r.spec, Locked: r.locked, Banned: listKeys(r.banned), Sent: listKeys(r.sentToWaiting), ForcedMutes: r.listMutes()}
+	if c.Attendances = r.listAttendances(); r.breakouts.IsOpen() {
+		c.Breakouts = r.breakouts
+	}
 	if !r.locked {
 		return c
 	}
@@ -87,8 +93,9 @@ func (r *room) restore(c *Checkpoint) {
 	}
 	r.locked, r.sentToWaiting = c.Locked, setOfKeys(c.Sent)
 	r.allowRejoin(c.Rejoining...)
-	r.loadMutes(c.ForcedMutes)
-	r.emptySince = time.Now().Add(rejoinTime)
+	r.breakouts = c.Breakouts
+	r.loadAttendances(c.Attendances, c.ForcedMutes)
+	r.resetConsent()
 }
 
 // hasCheckpoints excludes the dialects' own rooms. A user's room can also have a "*" in its name.
@@ -251,8 +258,16 @@ func (r *room) closeCheckpoints() {
 	if r.checkpoints == nil {
 		return
 	}
-	if !r.spec.Keep && !r.handedOver && r.why != ByShutdown {
+	switch {
+	case r.handedOver:
+	case r.why == ByShutdown:
+		if !r.deadlines.arrivals.IsZero() {
+			r.checkpoints.put(r.checkpoint())
+		}
+	case !r.spec.Keep:
 		r.checkpoints.put(Checkpoint{Spec: Spec{ID: r.id}})
+	case len(r.listAttendances()) > 0:
+		r.checkpoints.put(Checkpoint{Spec: r.spec, Banned: listKeys(r.banned)})
 	}
 	r.checkpoints.close()
 }

@@ -81,8 +81,8 @@ type (
 	}
 	// LowerHands lowers the hands of the targets, or all hands without Targets. It requires MutingOthers.
 	LowerHands struct{ Targets []ParticipantID }
-	// Kick removes a participant from the room or the waiting room. A banned participant cannot rejoin while the
-	// room exists. It requires Kicking.
+	// Kick removes a participant from the room or the waiting room. A ban removes all connections of the person,
+	// who cannot rejoin while the room exists. It requires Kicking.
 	Kick struct {
 		Target ParticipantID
 		Ban    bool
@@ -156,7 +156,8 @@ const AnyVersion = ^uint64(0)
 type (
 	// Lock refuses new participants, except those that give the moderator secret.
 	Lock struct{ On bool }
-	// SetSecrets replaces all secrets. Without any, the room is open.
+	// SetSecrets replaces all secrets. Without any, the room is open. If a participant sends it, a role without a secret
+	// gets that of Spec.DefinedSecrets, and overriding those requires Participant.Proven.
 	SetSecrets struct{ Secrets map[Role]Secret }
 	// Configure replaces the settings, except those that cannot change in a running room; see Settings.
 	// NotSupported means that the room's owner is a node of an older version.

@@ -10,7 +10,7 @@ func ParticipantChanges(a, b Participant) (what ChangeMask) {
 	if a.Name != b.Name {
 		what |= NameChanged
 	}
-	if a.Role != b.Role || a.Can != b.Can || a.Kind != b.Kind {
+	if !sameRole(a, b) {
 		what |= RoleChanged
 	}
 	if !a.Hand.Equal(b.Hand) {
@@ -26,6 +26,10 @@ func ParticipantChanges(a, b Participant) (what ChangeMask) {
 		what |= ConsentChanged
 	}
 	return what
+}
+
+func sameRole(a, b Participant) bool {
+	return a.Role == b.Role && a.Can == b.Can && a.Kind == b.Kind && a.Proven == b.Proven
 }
 
 func sameClient(a, b Participant) bool {
@@ -44,5 +48,6 @@ func SamePublication(a, b Publication) bool {
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.
 func SameSettings(a, b Info) bool {
 	return a.Settings == b.Settings && a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && maps.Equal(a.Attrs, b.Attrs) &&
-		a.PreviousEnd.Equal(b.PreviousEnd) && a.KnowsConsent == b.KnowsConsent && a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
+		a.PreviousEnd.Equal(b.PreviousEnd) && a.KnowsConsent == b.KnowsConsent && a.Realm == b.Realm &&
+		a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
 }

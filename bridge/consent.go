@@ -8,7 +8,7 @@ import (
 )
 
 // Consent is a participant's answer to being recorded. ConsentYes is reset when the room's last recording stops;
-// ConsentNo lasts until the participant changes it or leaves.
+// ConsentNo lasts until the participant changes it or the meeting ends.
 type Consent uint8
 
 // The answers.
@@ -58,11 +58,29 @@ func (c SetConsent) apply(r *room, m *member) error {
 	if c.Consent > ConsentNo {
 		return Errorf(BadRequest, "consent must be yes, no or unknown")
 	}
-	if m.Consent != c.Consent {
-		m.Consent = c.Consent
-		r.announceChange(m, ConsentChanged, m.actorID())
+	if m.Consent == c.Consent {
+		return nil
 	}
+	match := (*Attendance).isPerson
+	if c.Consent == ConsentNo {
+		match = (*Attendance).sharesRestrictions
+	}
+	r.changePerson(m, match, func(a *Attendance, o *member) {
+		switch a.Consent = c.Consent; {
+		case o == m:
+			r.setConsent(m, c.Consent, m.actorID())
+		case o != nil:
+			r.setConsent(o, c.Consent, ParticipantID{})
+		}
+	})
 	return nil
+}
+
+func (r *room) setConsent(m *member, answer Consent, by ParticipantID) {
+	if m.attendance.Consent = answer; m.Consent != answer {
+		m.Consent = answer
+		r.announceChange(m, ConsentChanged, by)
+	}
 }
 
 // Records reports whether the room is being recorded and the recording may include a participant. A participant
@@ -80,7 +98,7 @@ func (i Info) Records(p Participant) bool {
 // MayRecord reports whether a publication may be recorded now: the room Records its owner, and the publication is
 // neither restricted to an audience nor encrypted.
 //
-// The rule is enforced on recording services, which join with the kind Recorder and AtMost. Their session hides all
+// The rule is enforced on recording services, which join with the kind Recorder and a role. Their session hides all
 // other publications: it has none before the room is being recorded, reports Published when a publication may be
 // recorded, and reports Unpublished when that ends. The same id can therefore be published again. Subscribe and
 // Want return NotFound for a hidden publication, and until the service has sent Record.
@@ -146,12 +164,38 @@ func (r *room) stopRecording(by ParticipantID) {
 	}
 	r.recorders, r.recording, r.deadlines.recorders = nil, false, time.Time{}
 	r.broadcast(Recording{By: by})
+	r.resetConsent()
+}
+
+// resetConsent withdraws every ConsentYes, which applies to one recording.
+func (r *room) resetConsent() {
 	for _, m := range r.order {
 		if m.Consent == ConsentYes {
-			m.Consent = ConsentUnknown
-			r.announceChange(m, ConsentChanged, ParticipantID{})
+			r.setConsent(m, ConsentUnknown, ParticipantID{})
 		}
 	}
+	for i := range r.absent {
+		if a := &r.absent[i]; a.Consent == ConsentYes {
+			a.Consent = ConsentUnknown
+		}
+	}
+	r.markDirty()
+}
+
+// consentInMainRoom returns the command that records a participant's answer in a breakout group in its attendance, or
+// nil if c is no answer. Consent to a group's recording only withdraws an objection there.
+func consentInMainRoom(c Command) Command {
+	if say, ok := c.(Say); ok && ChatConsent(say.Text) != ConsentUnknown {
+		c = SetConsent{ChatConsent(say.Text)}
+	}
+	answer, ok := c.(SetConsent)
+	if !ok {
+		return nil
+	}
+	if answer.Consent == ConsentYes {
+		return SetConsent{}
+	}
+	return answer
 }
 
 // expectRecorders keeps a reopened room's recording on until a recorder's node has had time to claim it. Otherwise
@@ -173,11 +217,7 @@ func (st *sessionState) carryObjection(ctx context.Context, was Participant, is 
 	if was.Consent != ConsentNo || is.Consent == ConsentNo {
 		return
 	}
-	link := st.home
-	if st.group != nil {
-		link = st.group.link
-	}
-	if retryUnavailable(ctx, func() error { return link.Do(ctx, SetConsent{ConsentNo}) }) == nil {
+	if retryUnavailable(ctx, func() error { return st.link.Do(ctx, SetConsent{ConsentNo}) }) == nil {
 		is.Consent = ConsentNo
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func startRecorder(r *bridgetest.Room) *bridgetest.Member {
-	m := r.Join(bridge.JoinRequest{Kind: bridge.Recorder, AtMost: bridge.Moderator})
+	m := r.Join(bridge.JoinRequest{Kind: bridge.Recorder, Grant: bridge.Grant{Role: bridge.Moderator}})
 	m.Does(bridge.Record{On: true})
 	return m
 }
@@ -35,7 +35,7 @@ func TestConsentRules(t *testing.T) {
 		r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{Consent: rule, NoChat: true}})
 		ann := r.Enter("ann", bridge.Speaker)
 		cam := publishCamera(ann, bridge.Publication{})
-		rec := r.Join(bridge.JoinRequest{Kind: bridge.Recorder, AtMost: bridge.Moderator})
+		rec := r.Join(bridge.JoinRequest{Kind: bridge.Recorder, Grant: bridge.Grant{Role: bridge.Moderator}})
 		expectRecorded(t, "before Record", rec, cam, false)
 		rec.Does(bridge.Record{On: true})
 		expectRecorded(t, "without an answer", rec, cam, byDefault)
@@ -71,7 +71,7 @@ func TestUnrecordablePublications(t *testing.T) {
 	only := []bridge.ParticipantID{rec.At.Self.ID}
 	publishCamera(ann, bridge.Publication{ID: cam, Audience: &bridge.Audience{Audio: only, Video: only}})
 	expectRecorded(t, "restricted", rec, cam, false)
-	client := r.Join(bridge.JoinRequest{Kind: bridge.Recorder, AtMost: bridge.Listener, Authorized: true})
+	client := r.Join(bridge.JoinRequest{Kind: bridge.Recorder, Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Listener}})
 	expectRecorded(t, "a client with a recorder grant", client, unaware, true)
 
 	info := rec.View.Room

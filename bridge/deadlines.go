@@ -17,6 +17,8 @@ func (r *room) nextDeadline() time.Time {
 	sooner(r.deadlines.warn)
 	sooner(r.deadlines.empty)
 	sooner(r.deadlines.rejoin)
+	sooner(r.deadlines.absent)
+	sooner(r.deadlines.arrivals)
 	sooner(r.breakouts.orZero().Ends)
 	sooner(r.deadlines.recorders)
 	for _, t := range r.deadlines.away {
@@ -74,14 +76,19 @@ func (r *room) scheduleWarning(now time.Time) {
 // checkEmpty runs after a member has left. It unlocks the room if no participant is inside, because none could
 // unlock it later. If no participant is waiting either, it starts the empty-room timeout. A room with Spec.Keep
 // has that timeout only while dependents are left in it.
-func (r *room) checkEmpty(left *member, now time.Time) {
+func (r *room) checkEmpty(left *member, why Reason, now time.Time) {
 	r.unlockIfEmpty()
 	if r.isOccupied() {
 		return
 	}
-	r.closeBreakouts(false)
+	if left.isDisplaced(why) {
+		r.awaitReturn(rejoinTime)
+	} else if !left.Dependent {
+		r.awaitReturn(0)
+		r.closeBreakouts(false)
+	}
 	if !left.Dependent {
-		r.emptySince, r.deadlines.empty = now, now.Add(r.spec.EmptyTimeout)
+		r.deadlines.empty = now.Add(r.spec.EmptyTimeout)
 	}
 	if r.spec.Keep && !r.hasDependents() {
 		r.deadlines.empty = time.Time{}

@@ -41,7 +41,7 @@ func (r *room) fullFor(m *member) bool {
 func (r *room) noteArrival(m *member) {
 	switch {
 	case !m.Dependent:
-		r.deadlines.empty = time.Time{}
+		r.deadlines.empty, r.deadlines.absent = time.Time{}, time.Time{}
 	case r.deadlines.empty.IsZero() && !r.isOccupied():
 		r.deadlines.empty = time.Now().Add(r.spec.NeverJoined)
 	}

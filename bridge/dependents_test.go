@@ -10,7 +10,7 @@ import (
 )
 
 func joinDependent(r *bridgetest.Room) *bridgetest.Member {
-	return r.Join(bridge.JoinRequest{Name: "Bot", Authorized: true, AtMost: bridge.Speaker, Dependent: true})
+	return r.Join(bridge.JoinRequest{Name: "Bot", Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Speaker}, Dependent: true})
 }
 
 func TestDependentDoesNotKeepRoomOpen(t *testing.T) {
@@ -49,7 +49,7 @@ func TestDependentTakesNoPlaceAndHoldsNoLock(t *testing.T) {
 	joinDependent(r)
 	mo := r.Enter("Mo", bridge.Moderator)
 	joinDependent(r)
-	_, err := r.Local.Join(ctx(t), bridge.JoinRequest{Room: r.ID, Authorized: true, AtMost: bridge.Speaker})
+	_, err := r.Local.Join(ctx(t), bridge.JoinRequest{Room: r.ID, Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Speaker}})
 	expectCode(t, err, bridge.RoomFull)
 	mo.Does(bridge.Lock{On: true})
 	mo.Leaves()

@@ -11,7 +11,7 @@ import (
 func TestEncryptedPublicationIsWithheld(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	join := func(shows bridge.Features) *bridge.Session {
-		s, err := c.Local.Join(t.Context(), bridge.JoinRequest{Room: c.ID, Shows: shows, Authorized: true, AtMost: bridge.Speaker})
+		s, err := c.Local.Join(t.Context(), bridge.JoinRequest{Room: c.ID, Shows: shows, Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Speaker}})
 		expectCode(t, err, 0)
 		return s
 	}
@@ -54,7 +54,7 @@ func TestEncryptedPublicationIsWithheld(t *testing.T) {
 func TestOneNoticeForAllEncryptedPublications(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	join := func(shows bridge.Features) *bridge.Session {
-		s, err := c.Local.Join(t.Context(), bridge.JoinRequest{Room: c.ID, Dialect: "other", Shows: shows, Authorized: true, AtMost: bridge.Speaker})
+		s, err := c.Local.Join(t.Context(), bridge.JoinRequest{Room: c.ID, Dialect: "other", Shows: shows, Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Speaker}})
 		expectCode(t, err, 0)
 		return s
 	}

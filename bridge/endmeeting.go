@@ -43,8 +43,8 @@ func (r *room) resetMeeting(why Reason, now time.Time) {
 	}
 	clear(r.sentToWaiting)
 	r.expireRejoining()
-	r.closeBreakouts(false)
-	r.absentMutes, r.gone, r.firstJoin = nil, nil, time.Time{}
+	r.endAttendances()
+	r.gone, r.firstJoin = nil, time.Time{}
 	r.setEnd(r.spec.Ends, now)
 	r.log.Info("meeting ended", "reason", why.String())
 }

@@ -1,153 +1,86 @@
 package bridge
 
-import (
-	"net/netip"
-	"slices"
-	"time"
-)
+import "slices"
 
-// forcedMutes marks, by Source and Track, the tracks that a moderator has force-muted.
-type forcedMutes [2][2]bool
+func muteBit(src Source, t Track) uint8 { return 1 << (2*uint8(src) + uint8(t)) }
 
-// covers reports whether a track is force-muted. A muted microphone also mutes screen audio, which
+// isForceMuted reports whether a moderator has force-muted a track. A muted microphone also mutes screen audio, which
 // could carry the same voice.
-func (f forcedMutes) covers(src Source, t Track) bool {
-	return f[src][t] || t == Audio && f[Camera][Audio]
+func (m *member) isForceMuted(src Source, t Track) bool {
+	mutes := m.attendance.Mutes
+	return mutes&muteBit(src, t) != 0 || t == Audio && mutes&muteBit(Camera, Audio) != 0
 }
 
-func (f *forcedMutes) add(other forcedMutes) {
-	for src := range f {
-		for t := range f[src] {
-			f[src][t] = f[src][t] || other[src][t]
+// forceMute sets or lifts the forced mute of a track of a person's camera or screen. It applies to every stream of that
+// source, so republishing does not bypass it.
+func (r *room) forceMute(t *member, src Source, track Track, on bool, by ParticipantID) {
+	r.changePerson(t, (*Attendance).sharesRestrictions, func(a *Attendance, o *member) {
+		if a.Mutes &^= muteBit(src, track); on {
+			a.Mutes |= muteBit(src, track)
 		}
-	}
-}
-
-// Visitor identifies a participant who is not in the room, so that it is recognized when it rejoins.
-type Visitor struct {
-	ID      ParticipantID `json:"id,omitzero"`
-	User    UserID        `json:"user,omitempty"`
-	From    netip.Prefix  `json:"from,omitzero"` // as in Ban
-	Name    string        `json:"name,omitempty"`
-	Dialect string        `json:"dialect,omitempty"`
-}
-
-func visitorOf(p Participant) Visitor {
-	key, _ := guestKey(p.Remote)
-	return Visitor{ID: p.ID, User: p.User, From: key.from, Name: p.Name, Dialect: p.Dialect}
-}
-
-func (v Visitor) sameAccount(o Visitor) bool { return v.ID == o.ID || v.User != "" && v.User == o.User }
-
-// sharesAddress reports whether a guest connects from the visitor's address.
-func (v Visitor) sharesAddress(guest Visitor) bool {
-	return guest.User == "" && v.From.IsValid() && v.From == guest.From
-}
-
-func (v Visitor) sameNamedGuest(guest Visitor) bool {
-	return v.sharesAddress(guest) && v.Name != "" && v.Name == guest.Name
-}
-
-// absentMute is the forced mutes of a participant who has left.
-type absentMute struct {
-	Visitor
-	tracks forcedMutes
-}
-
-// rememberMutes stores the forced mutes of a leaving member. Above MaxBans, the oldest are evicted.
-func (r *room) rememberMutes(m *member) {
-	if m.forceMuted == (forcedMutes{}) {
-		return
-	}
-	r.absentMutes = append(r.absentMutes, absentMute{visitorOf(m.Participant), m.forceMuted})
-	r.absentMutes = r.absentMutes[max(0, len(r.absentMutes)-MaxBans):]
-	r.markDirty()
-}
-
-// takeMutes removes the entries that match and returns their tracks.
-func (r *room) takeMutes(match func(Visitor) bool) (taken forcedMutes) {
-	r.absentMutes = slices.DeleteFunc(r.absentMutes, func(a absentMute) bool {
-		if !match(a.Visitor) {
-			return false
+		if o != nil {
+			r.applyMutes(o, by)
 		}
-		taken.add(a.tracks)
-		r.markDirty()
-		return true
 	})
-	return taken
 }
 
-// takeMutesOf returns the forced mutes that a participant had on the room's previous node.
-func (r *room) takeMutesOf(id ParticipantID) forcedMutes {
-	return r.takeMutes(func(v Visitor) bool { return v.ID == id })
-}
-
-// restoreMutes force-mutes a joining member who was muted before (DECISIONS.md 5).
-func (r *room) restoreMutes(m *member, a admission) {
-	if a.trusted || m.Kind.Hidden() && m.User == "" {
-		return
+// applyMutes updates a member's streams to the forced mutes of its attendance.
+func (r *room) applyMutes(m *member, by ParticipantID) {
+	if m.exportMutes() {
+		r.announceChange(m, PresenceChanged, ParticipantID{})
 	}
-	if !r.emptySince.IsZero() && time.Since(r.emptySince) > r.spec.EmptyTimeout {
-		r.takeMutes(func(Visitor) bool { return true }) // this is a new meeting
-	}
-	joiner := visitorOf(m.Participant)
-	same := func(v Visitor) bool { return v.sameAccount(joiner) || v.sameNamedGuest(joiner) }
-	m.forceMuted = r.takeMutes(same)
-	for _, o := range r.order {
-		if o.forceMuted != (forcedMutes{}) && same(visitorOf(o.Participant)) {
-			m.forceMuted.add(o.forceMuted)
+	for _, p := range r.pubOrder {
+		if p.owner != m {
+			continue
 		}
-	}
-	if m.forceMuted == (forcedMutes{}) && !a.isVerified() {
-		m.forceMuted = r.takeMutesByAddress(joiner)
-	}
-	if m.forceMuted != (forcedMutes{}) {
-		r.markDirty()
-	}
-}
-
-// takeMutesByAddress passes one absent participant's mutes to a guest from the same address. A
-// user's entry stays for the account.
-func (r *room) takeMutesByAddress(guest Visitor) forcedMutes {
-	i := slices.IndexFunc(r.absentMutes, func(a absentMute) bool { return a.sharesAddress(guest) })
-	if i < 0 {
-		return forcedMutes{}
-	}
-	tracks := r.absentMutes[i].tracks
-	if r.absentMutes[i].From = (netip.Prefix{}); r.absentMutes[i].User == "" {
-		r.absentMutes = slices.Delete(r.absentMutes, i, i+1)
-	}
-	return tracks
-}
-
-// liftAbsentMutes lifts the forced mute of one track for the absent participants that match.
-func (r *room) liftAbsentMutes(src Source, t Track, match func(Visitor) bool) {
-	for i, a := range r.absentMutes {
-		if match(a.Visitor) {
-			r.absentMutes[i].tracks[src][t] = false
-			r.markDirty()
-		}
-	}
-	r.absentMutes = slices.DeleteFunc(r.absentMutes, func(a absentMute) bool { return a.tracks == forcedMutes{} })
-}
-
-// listMutes returns the forced mutes of members and of absent participants.
-func (r *room) listMutes() (all []ForcedMute) {
-	add := func(v Visitor, mutes forcedMutes) {
-		for src, tracks := range mutes {
-			if tracks != [2]bool{} {
-				all = append(all, ForcedMute{ID: v.ID, Source: Source(src), Audio: tracks[Audio], Video: tracks[Video], Of: v})
+		for _, track := range tracks() {
+			switch state, muted := p.State(track), m.isForceMuted(p.Source, track); {
+			case muted && state != Absent:
+				r.setTrack(p, track, ForceMuted, by)
+			case !muted && state == ForceMuted:
+				r.setTrack(p, track, Muted, by)
 			}
 		}
 	}
-	for _, a := range r.absentMutes {
-		add(a.Visitor, a.tracks)
+}
+
+// exportMutes copies the forced mutes to Participant.ForcedMutes, and reports whether that has changed.
+func (m *member) exportMutes() bool {
+	was := m.ForcedMutes
+	if m.ForcedMutes = m.attendance.Mutes; m.In.IsZero() {
+		m.ForcedMutes = 0
 	}
-	for _, m := range r.order {
-		if m.forceMuted != (forcedMutes{}) {
-			add(visitorOf(m.Participant), m.forceMuted)
+	return m.ForcedMutes != was
+}
+
+// takeMutesByAddress passes one absent participant's mutes to a guest from the same address, who may have changed its
+// name. They also stay with the absent participant.
+func (r *room) takeMutesByAddress(guest Visitor) uint8 {
+	i := slices.IndexFunc(r.absent, func(a Attendance) bool { return a.Mutes != 0 && a.Visitor.sharesAddress(guest) && !a.PassedOn })
+	if i < 0 {
+		return 0
+	}
+	r.absent[i].PassedOn = true
+	return r.absent[i].Mutes
+}
+
+// liftAbsentMutes lifts the forced mute of one track for all absent participants.
+func (r *room) liftAbsentMutes(src Source, t Track) {
+	for i := range r.absent {
+		r.absent[i].Mutes &^= muteBit(src, t)
+	}
+	r.markDirty()
+}
+
+// listMutes returns the forced mutes in the form that older versions read.
+func (r *room) listMutes() (all []ForcedMute) {
+	r.eachAttendance(func(a *Attendance, _ *member) {
+		for _, src := range [...]Source{Camera, Screen} {
+			if audio, video := a.Mutes&muteBit(src, Audio) != 0, a.Mutes&muteBit(src, Video) != 0; audio || video {
+				all = append(all, ForcedMute{ID: a.Visitor.ID, Source: src, Audio: audio, Video: video, Of: a.Visitor})
+			}
 		}
-	}
+	})
 	return all
 }
 
@@ -157,10 +90,14 @@ func (r *room) loadMutes(all []ForcedMute) {
 		if s.Source > Screen {
 			continue
 		}
-		if n := len(r.absentMutes); n == 0 || r.absentMutes[n-1].ID != s.ID {
-			s.Of.ID = s.ID // nodes of the previous release send only the ID
-			r.absentMutes = append(r.absentMutes, absentMute{Visitor: s.Of})
+		if n := len(r.absent); n == 0 || r.absent[n-1].Visitor.ID != s.ID {
+			s.Of.ID = s.ID // the oldest versions send only the ID
+			r.absent = append(r.absent, Attendance{Visitor: s.Of})
 		}
-		r.absentMutes[len(r.absentMutes)-1].tracks[s.Source] = [2]bool{Audio: s.Audio, Video: s.Video}
+		for t, on := range [...]bool{Audio: s.Audio, Video: s.Video} {
+			if on {
+				r.absent[len(r.absent)-1].Mutes |= muteBit(s.Source, Track(t))
+			}
+		}
 	}
 }

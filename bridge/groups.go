@@ -3,7 +3,6 @@ package bridge
 import (
 	"cmp"
 	"maps"
-	"slices"
 	"time"
 )
 
@@ -15,7 +14,7 @@ import (
 type Transfer struct {
 	Target ParticipantID
 	Room   RoomID
-	// Role admits the participant with this role and without credentials; see JoinRequest.Authorized. With NoRole the
+	// Role admits the participant with this role and without credentials; see Grant.ReplacesPassword. With NoRole the
 	// participant needs a room that requires no password or invitation. Only an internal service may set it.
 	Role Role
 	// ID is the participant's id in the target room; zero keeps the id. Only an internal service may set it, and only
@@ -148,7 +147,7 @@ func (r *room) setGroup(m *member, group GroupID) {
 	}
 	m.In, m.Talking, m.Hand = group, false, time.Time{}
 	if m.Consent == ConsentYes {
-		m.Consent = ConsentUnknown
+		m.Consent, m.attendance.Consent = ConsentUnknown, ConsentUnknown
 	}
 	m.exportMutes()
 	r.releaseMember(m)
@@ -202,42 +201,29 @@ func (r *room) announceLeft(m *member, e Left) {
 // changesGroup reports whether m is a client that reconnects to change between the rooms of a meeting. It then keeps
 // the role of its old membership and does not wait again.
 func (r *room) changesGroup(m, old *member) bool {
-	return r.breakouts != nil && old != nil && old.isInside() && m.choosesGroup() && m.maxRole == old.maxRole && m.extra == old.extra
+	return r.breakouts != nil && old != nil && old.isInside() && m.choosesGroup() &&
+		m.maxRole == old.maxRole && m.extra == old.extra && m.attendance.Grant == old.attendance.Grant
 }
 
 func (m *member) choosesGroup() bool { return m.Shows.Has(ShowsBreakouts) && m.checkMovable() == nil }
 
-// placeInGroup sets the group of a joining member. A client that chooses its group has it in m.In; any other goes
-// where it is assigned, and a hidden membership follows its participant.
-func (r *room) placeInGroup(m *member) {
-	if m.choosesGroup() {
+// placeInGroup sets the group of a joining member, whose person was last assigned to the given one. A client that chooses
+// its group has it in m.In, unless it has reloaded and has only its key. A hidden membership follows its participant.
+func (r *room) placeInGroup(m *member, last GroupID) {
+	isNew := r.members[m.ID] == nil && r.breakouts.GroupOf(m.ID).IsZero()
+	switch {
+	case m.choosesGroup() && (!isNew || !m.In.IsZero() || m.attendance.Key == ""):
 		r.assign(m.ID, m.In, ParticipantID{})
-	} else if r.breakouts.IsOpen() && r.members[m.ID] == nil && r.breakouts.GroupOf(m.ID).IsZero() && m.checkMovable() == nil {
-		r.assign(m.ID, r.groupOfPerson(m), ParticipantID{})
+	case isNew && m.checkMovable() == nil:
+		r.assign(m.ID, last, ParticipantID{})
+	}
+	if m.Consent == ConsentYes && !r.breakouts.GroupOf(m.ID).IsZero() { // the consent was for the main room's recording
+		m.Consent, m.attendance.Consent = ConsentUnknown, ConsentUnknown
 	}
 	m.In = GroupID{}
 	if m.movable && !m.waiting {
 		m.In = r.breakouts.GroupOf(followedID(m.Participant, m.parent))
 	}
-}
-
-// groupOfPerson returns the assignment of the latest participant that is the same person as m; see JoinRequest.Person.
-func (r *room) groupOfPerson(m *member) GroupID {
-	same := func(p Participant) bool {
-		known := m.User != "" || m.person != "" && m.Remote.IsValid() && p.Remote == m.Remote
-		return known && !p.Kind.Hidden() && p.Dialect == m.Dialect && p.User == m.User && p.Name == m.person
-	}
-	for _, o := range slices.Backward(r.order) {
-		if same(o.Participant) {
-			return r.breakouts.GroupOf(o.ID)
-		}
-	}
-	for _, d := range slices.Backward(r.gone) {
-		if same(d.P) {
-			return r.breakouts.GroupOf(d.P.ID)
-		}
-	}
-	return GroupID{}
 }
 
 // followedID returns the participant whose assignment applies to p. For a hidden participant that is of, which may be
@@ -249,35 +235,22 @@ func followedID(p Participant, of ParticipantID) ParticipantID {
 	return p.ID
 }
 
-// exportMutes copies the forced mutes to Participant.ForcedMutes, and reports whether that has changed.
-func (m *member) exportMutes() bool {
-	was := m.ForcedMutes
-	m.ForcedMutes = 0
-	for _, src := range [...]Source{Camera, Screen} {
-		for _, t := range tracks() {
-			if m.forceMuted[src][t] && !m.In.IsZero() {
-				m.ForcedMutes |= muteBit(src, t)
-			}
-		}
-	}
-	return m.ForcedMutes != was
-}
-
-func muteBit(src Source, t Track) uint8 { return 1 << (2*uint8(src) + uint8(t)) }
-
 func (c SyncGroup) apply(r *room, m *member) error {
 	if r.spec.Parent == "" {
 		return Errorf(NotSupported, "the room is not a breakout room")
 	}
 	before := m.Participant
 	m.Name, m.Attrs = c.Self.Name, maps.Clone(c.Self.Attrs)
+	if m.attendance.Proven = c.Self.Proven; c.Self.Consent == ConsentNo {
+		r.setConsent(m, ConsentNo, ParticipantID{})
+	}
 	r.setPermissions(m, c.Self.Role, c.Self.Can, ParticipantID{})
 	if what := ParticipantChanges(before, m.Participant) & (NameChanged | AttrsChanged); what != 0 {
 		r.announceChange(m, what, ParticipantID{})
 	}
 	for _, src := range [...]Source{Camera, Screen} {
 		for _, t := range tracks() {
-			if on := c.Self.ForcedMutes&muteBit(src, t) != 0; on != m.forceMuted[src][t] {
+			if on := c.Self.ForcedMutes&muteBit(src, t) != 0; on != (m.attendance.Mutes&muteBit(src, t) != 0) {
 				r.forceMute(m, src, t, on, ParticipantID{})
 			}
 		}

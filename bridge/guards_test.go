@@ -22,7 +22,7 @@ func TestUnverifiedModeratorWaits(t *testing.T) {
 	} {
 		r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{WaitingRoom: true}, Secrets: secrets})
 		equal(t, name+": a guest waits", r.Join(bridge.JoinRequest{Name: "Eve", Secret: secrets[bridge.Speaker]}).At.Waiting, true)
-		named := r.Join(bridge.JoinRequest{Name: "Mo", User: "mo", AtMost: bridge.Moderator, Secret: secrets[bridge.Speaker]})
+		named := r.Join(bridge.JoinRequest{Name: "Mo", User: "mo", Grant: bridge.Grant{Role: bridge.Moderator}, Secret: secrets[bridge.Speaker]})
 		equal(t, name+": a granted moderator waits", named.At.Waiting, secrets[bridge.Moderator] != "")
 		if m := secrets[bridge.Moderator]; m != "" {
 			equal(t, name+": a moderator with the secret waits", r.Join(bridge.JoinRequest{Secret: m}).At.Waiting, false)
@@ -34,8 +34,8 @@ func TestUnverifiedModeratorWaits(t *testing.T) {
 func TestDefaultRolePreventsImplicitModerators(t *testing.T) {
 	r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{Default: bridge.Speaker}, Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s"}})
 	equal(t, "a guest", r.Join(bridge.JoinRequest{Secret: "s"}).At.Self.Role, bridge.Speaker)
-	equal(t, "named", r.Join(bridge.JoinRequest{Secret: "s", User: "mo", AtMost: bridge.Moderator}).At.Self.Role, bridge.Moderator)
-	equal(t, "named, without the secret", r.Join(bridge.JoinRequest{User: "mo", AtMost: bridge.Moderator}).At.Self.Role, bridge.Listener)
+	equal(t, "named", r.Join(bridge.JoinRequest{Secret: "s", User: "mo", Grant: bridge.Grant{Role: bridge.Moderator}}).At.Self.Role, bridge.Moderator)
+	equal(t, "named, without the secret", r.Join(bridge.JoinRequest{User: "mo", Grant: bridge.Grant{Role: bridge.Moderator}}).At.Self.Role, bridge.Listener)
 }
 
 // A participant that was moved to the waiting room waits again after rejoining, until it is admitted. That also
@@ -70,8 +70,8 @@ func TestHiddenMembershipsOfClients(t *testing.T) {
 		"waiting": func(c *scene, eve *bridgetest.Member) { c.mo.Does(bridge.SendToWaiting{Target: id(eve)}) },
 	} {
 		c := newScene(t, bridge.Spec{})
-		eve := c.Join(bridge.JoinRequest{User: user, Remote: netip.MustParseAddr(from), Without: bridge.Chatting, AtMost: bridge.Speaker})
-		seat := c.Join(bridge.JoinRequest{Kind: bridge.Service, User: user, Of: id(eve), AtMost: bridge.Moderator})
+		eve := c.Join(bridge.JoinRequest{User: user, Remote: netip.MustParseAddr(from), Grant: bridge.Grant{Role: bridge.Speaker, Without: bridge.Chatting}})
+		seat := c.Join(bridge.JoinRequest{Kind: bridge.Service, User: user, Of: id(eve), Grant: bridge.Grant{Role: bridge.Moderator}})
 		equal(t, name+": may chat", seat.At.Self.Can.Has(bridge.Chatting), false)
 		c.mo.Does(bridge.Permit{Target: id(eve), Remove: bridge.RaisingHand})
 		expectCode(t, seat.Try(bridge.RaiseHand{Up: true}), bridge.Forbidden)
@@ -103,7 +103,7 @@ func TestWaitingClientCannotJoinHidden(t *testing.T) {
 	look.User = "adam"
 	_, err = c.Local.Join(ctx(t), look)
 	expectCode(t, err, bridge.Forbidden)
-	look.AtMost = bridge.Listener
+	look.Grant.Role = bridge.Listener
 	c.Join(look)
 }
 
@@ -129,7 +129,7 @@ func TestRoomRequiresAccount(t *testing.T) {
 	}
 	r.Join(bridge.JoinRequest{Name: "Ann", User: "ann"})
 	r.Join(bridge.JoinRequest{Name: "Mo", Secret: "m"})
-	r.Join(bridge.JoinRequest{Kind: bridge.Service, AtMost: bridge.Listener})
+	r.Join(bridge.JoinRequest{Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Listener}})
 }
 
 // A room with Spec.Invited requires an invitation in every dialect.
@@ -172,7 +172,7 @@ func TestRoomRequiresInvitation(t *testing.T) {
 			"one of another room":    {bridge.JoinRequest{Secret: with(other)}, bridge.WrongSecret},
 			"the moderators' secret": {bridge.JoinRequest{Secret: "m"}, 0},
 			"a hidden client":        {bridge.JoinRequest{Kind: bridge.Service}, bridge.Unauthenticated},
-			"an internal service":    {bridge.JoinRequest{Kind: bridge.Service, AtMost: bridge.Moderator}, 0},
+			"an internal service":    {bridge.JoinRequest{Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}}, 0},
 		} {
 			r.req.Room = id
 			s, err := l.Join(ctx(t), r.req)
@@ -183,7 +183,7 @@ func TestRoomRequiresInvitation(t *testing.T) {
 				expectCode(t, s.Leave(ctx(t), bridge.ByWish), 0)
 			}
 		}
-		boss, err := l.Join(ctx(t), bridge.JoinRequest{Room: id, Kind: bridge.Service, AtMost: bridge.Moderator})
+		boss, err := l.Join(ctx(t), bridge.JoinRequest{Room: id, Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 		expectCode(t, err, 0)
 		expectCode(t, boss.Do(ctx(t), bridge.CloseRoom{}), 0)
 		for {

@@ -65,7 +65,7 @@ func history(t *testing.T) {
 	}
 	enter := func(l *bridge.Local, room bridge.RoomID) *bridge.Session {
 		t.Helper()
-		s, err := l.Join(t.Context(), bridge.JoinRequest{Room: room, Create: &bridge.Spec{Settings: bridge.Settings{KeepChat: 5}}, Name: "Ann", AtMost: bridge.Moderator, Shows: bridge.ShowsPrivateChat})
+		s, err := l.Join(t.Context(), bridge.JoinRequest{Room: room, Create: &bridge.Spec{Settings: bridge.Settings{KeepChat: 5}}, Name: "Ann", Grant: bridge.Grant{Role: bridge.Moderator}, Shows: bridge.ShowsPrivateChat})
 		expectNoError(t, err)
 		return s
 	}

@@ -28,29 +28,22 @@ type JoinRequest struct {
 	Shows   Features
 	Remote  netip.Addr
 	Attrs   map[string]string
-	Secret  Secret      // the room secret that the client gave; may be empty
-	AtMost  Role        // highest role that the gate allows; NoRole: the room decides
-	Add     Permissions // permissions that the gate grants in addition to the role
-	Without Permissions // permissions withheld initially; they can be granted later
+	Secret  Secret // the room secret that the client gave; may be empty
+	// Grant is the credential that the dialect has verified. With the zero Grant, the room's passwords alone decide.
+	Grant Grant
+	// Key is a random secret that the client stores, by which the room recognizes a guest who returns; see Attendance. It
+	// admits no client by itself. It may be empty.
+	Key Secret
 	// Since is when the client joined; zero means now. Cluster nodes set it to determine which of them has the
 	// client's latest connection; see Claim.
 	Since time.Time
 	// Wake is signalled whenever there are events to Drain. Its capacity is 1. If it is nil, the session creates
 	// its own channel. A dialect that holds several sessions passes the same channel to all of them.
 	Wake chan struct{}
-	// Invited asserts that the dialect has verified an invitation to the room (Spec.Invited), or found the client
-	// on the list of invitees. The room trusts it.
-	Invited bool
 	// Of makes a hidden participant a second membership of the participant with this id. It has at most that
 	// participant's permissions, and ends when that participant leaves, is kicked or is moved to the waiting room.
 	// The join fails with NotFound if no such participant is inside.
 	Of ParticipantID
-	// Authorized asserts that the dialect has verified a credential from the operator that admits the client with
-	// the role AtMost. The room trusts it and requires no secret, invitation or account. Bans, the lock, the
-	// waiting room and the maximum still apply, and the role can be changed later.
-	Authorized bool
-	// Private refuses the join with Forbidden if the room is public (Spec.Public).
-	Private bool
 	// Dependent marks a visible program that serves the other participants. It does not keep the room open or
 	// locked, does not start its time limit, and does not count towards its maximum.
 	Dependent bool
@@ -62,12 +55,9 @@ type JoinRequest struct {
 	// false for the clients of nodes of an older version.
 	Parent  RoomID
 	Movable bool
-	// Person is the name of the person for whom this client joins, if Name differs from it. A client without an
-	// assignment joins the breakout group of a present or departed participant with the same dialect and name, and
-	// the same user or, for guests, address. That covers a reload and a second connection for a screen.
+	// Person is the name of the person for whom this client joins, if Name differs from it, as for a second connection
+	// that sends a screen.
 	Person string
-	// PassesLock lets an Authorized client join a locked room, as the moderator secret does.
-	PassesLock bool
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.
@@ -100,10 +90,12 @@ func checkRequest(req JoinRequest) error {
 		return Errorf(BadRequest, "the room name begins or ends with white space")
 	}
 	switch {
-	case req.AtMost > Moderator:
+	case req.Grant.Role > Moderator:
 		return Errorf(BadRequest, "there is no such role")
 	case req.Kind > Service:
 		return Errorf(BadRequest, "there is no such kind of participant")
+	case len(req.Key) > maxSecret:
+		return Errorf(BadRequest, "the attendance key is longer than %d bytes", maxSecret)
 	case len(req.Secret) > maxSecret:
 		return Errorf(BadRequest, "the password is longer than %d bytes", maxSecret)
 	}
@@ -115,3 +107,12 @@ func checkRequest(req JoinRequest) error {
 
 // Check validates the request independently of any room. It returns BadRequest for an invalid one.
 func (req JoinRequest) Check() error { return checkRequest(req) }
+
+// Member returns the state of a member that follows from its request alone.
+func (req JoinRequest) Member() Member {
+	m := Member{Extra: req.Grant.Add, Of: req.Of, Movable: req.Movable, Grant: req.Grant, Key: hashKey(req.Room, req.Key)}
+	if !req.Grant.ReplacesPassword() {
+		m.Most = req.Grant.Role
+	}
+	return m
+}

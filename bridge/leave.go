@@ -7,10 +7,10 @@ import (
 
 // remove removes a member, ends its session with err and notifies the others.
 func (r *room) remove(m *member, why Reason, err error) {
-	if m.isInside() && (why == ByShutdown || why == ByLoss && (m.expected || m.nodeLost())) {
+	if m.isInside() && m.isDisplaced(why) {
 		r.allowRejoin(visitorOf(m.Participant))
 	}
-	r.rememberMutes(m)
+	r.storeAttendance(m)
 	r.unsaved = r.unsaved || r.locked // the checkpoint lists the participants inside
 	m.out.End(err)
 	m.Talking = false // Left carries this state too
@@ -20,6 +20,11 @@ func (r *room) remove(m *member, why Reason, err error) {
 	r.count.participants.Add(-1)
 	r.announceDeparture(m, m.waiting, why)
 	r.removeHidden(func(o *member) bool { return o.parent == m.ID })
+}
+
+// isDisplaced reports whether a member leaves because its node has stopped or is lost.
+func (m *member) isDisplaced(why Reason) bool {
+	return why == ByShutdown || why == ByLoss && (m.expected || m.nodeLost())
 }
 
 // removeHidden removes the matching hidden members that belong to clients. Internal services stay.
@@ -64,7 +69,7 @@ func (r *room) announceDeparture(m *member, waited bool, why Reason) {
 		r.gone = AddDeparted(r.gone, m.Participant, time.Now())
 		r.announceLeft(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason})
 	}
-	r.checkEmpty(m, time.Now())
+	r.checkEmpty(m, why, time.Now())
 }
 
 // setAway records that a member's connection is lost or restored.

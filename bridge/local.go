@@ -25,9 +25,9 @@ type LocalConfig struct {
 	// Checkpoints stores the passwords, bans, locks and forced mutes of running rooms. If it is nil, a restart
 	// loses them.
 	Checkpoints Checkpoints
-	// Invite reports whether a code, which a client gave as its password, is a valid invitation to a room with
-	// Spec.Invited. If it is nil, no code is valid.
-	Invite func(ctx context.Context, room RoomID, code UUID) (bool, error)
+	// Invite returns the grant of a code that a client gave as its password for a room with Spec.Invited, even if it
+	// has expired. It returns NotFound for an unknown or revoked code. If it is nil, no code is valid.
+	Invite func(ctx context.Context, room RoomID, code UUID) (Grant, error)
 	// Observe is called with the initial state of each room that opens in this process, and returns its Observer or
 	// nil. It must neither block nor call the Local.
 	Observe func(Snapshot) Observer
@@ -133,7 +133,7 @@ func (l *Local) LimitPeers(peers int) { l.maxPeers.Store(int64(cmp.Or(peers, def
 
 // Create creates a room. It returns Exists if the id is in use.
 func (l *Local) Create(ctx context.Context, s Spec) error {
-	s, err := prepareSpec(s, l.cfg.Defaults)
+	s, err := prepareSpec(s.withRealm(), l.cfg.Defaults)
 	if err != nil {
 		return err
 	}

@@ -52,7 +52,7 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 // addWithLimiter adds the member unless the login rate limit refuses its secret. A client whose invitation the
 // dialect has verified is exempt.
 func (l *Local) addWithLimiter(ctx context.Context, p Admitter, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
-	if l.cfg.LoginLimiter == nil || req.Secret == "" || req.Invited || req.isTrustedService() {
+	if l.cfg.LoginLimiter == nil || req.Secret == "" || req.Grant.Invites() || req.isTrustedService() {
 		return p.AddMember(ctx, req, out)
 	}
 	c := Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret}
@@ -117,7 +117,7 @@ func (l *Local) findOrCreateRoom(ctx context.Context, req JoinRequest) (*room, e
 	if !req.isTrustedService() {
 		s.Creator.User, s.Creator.Remote = req.User, req.Remote
 	}
-	if s, err = prepareSpec(s, l.cfg.Defaults); err != nil {
+	if s, err = prepareSpec(s.withRealm(), l.cfg.Defaults); err != nil {
 		return nil, err
 	}
 	restore := func(*room) {}
@@ -139,12 +139,14 @@ func (l *Local) findOrCreateRoom(ctx context.Context, req JoinRequest) (*room, e
 func (l *Local) checkInvitation(ctx context.Context, req JoinRequest) (JoinRequest, error) {
 	var code UUID
 	first, password, _ := strings.Cut(string(req.Secret), " ")
-	if req.Invited || l.cfg.Invite == nil || code.UnmarshalText([]byte(first)) != nil {
+	if req.Grant.Invites() || l.cfg.Invite == nil || code.UnmarshalText([]byte(first)) != nil {
 		return req, nil
 	}
-	valid, err := l.cfg.Invite(ctx, req.Room, code)
-	if valid {
-		req.Invited, req.Secret = true, Secret(password)
+	g, err := l.cfg.Invite(ctx, req.Room, code)
+	if CodeOf(err) == NotFound {
+		return req, nil
 	}
+	g.Kind, g.Role, g.Add, g.Without = GrantInvitation, req.Grant.Role, req.Grant.Add, req.Grant.Without
+	req.Grant, req.Secret = g, Secret(password)
 	return req, err
 }

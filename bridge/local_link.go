@@ -91,22 +91,22 @@ func (r *room) loadAdmissionRules(ctx context.Context, req JoinRequest) (admissi
 		if req.Parent != r.spec.Parent && !req.isTrustedService() {
 			return admissionRules{}, errNoRoom()
 		}
-		if req.Private && r.spec.Public() {
-			return admissionRules{}, ErrPublic()
+		if err := req.Grant.CheckRoom(r.spec.Info()); err != nil {
+			return admissionRules{}, err
 		}
-		if key, ok := banKeyOf(req.User, req.Remote); ok && !req.isTrustedService() {
-			if _, banned := r.banned[key]; banned {
-				return admissionRules{}, Errorf(Banned, "you have been banned from this room")
-			}
+		if err := r.checkBan(req); err != nil {
+			return admissionRules{}, err
 		}
 		return admissionRules{secrets: r.spec.Secrets, defaultRole: r.spec.Default, invited: r.spec.Invited, users: r.spec.Users, version: r.secretsVersion}, nil
 	})
 }
 
-// ErrPublic returns the error for a JoinRequest.Private in a public room.
-func ErrPublic() error {
-	return Errorf(Forbidden, "cannot join: a client without a credential has created a room of this name; "+
-		"use another name, or ask the operator to open or define the room")
+func (r *room) checkBan(req JoinRequest) error {
+	key, ok := banKeyOf(req.User, req.Remote)
+	if _, banned := r.banned[key]; ok && banned && !req.isTrustedService() {
+		return Errorf(Banned, "you have been banned from this room")
+	}
+	return nil
 }
 
 // errSecretsChanged reports that the room's secrets were replaced while a request was checked.
@@ -118,6 +118,10 @@ func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, a ad
 	at, err := callRoom(ctx, r, func(r *room) (Snapshot, error) {
 		if d.version != r.secretsVersion {
 			return Snapshot{}, errSecretsChanged
+		}
+		// A ban may have arrived during the check, and an invitation code has yielded its grant only now.
+		if err := cmp.Or(r.checkBan(req), req.Grant.CheckRoom(r.spec.Info())); err != nil {
+			return Snapshot{}, err
 		}
 		if err := r.addOrResume(m, a, req); err != nil {
 			return Snapshot{}, err
@@ -138,7 +142,7 @@ func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, a ad
 }
 
 func newMember(req JoinRequest, a admission, out *Outbox) *member {
-	now := time.Now()
+	now, from := time.Now(), req.Member()
 	m := &member{
 		Participant: Participant{
 			ID:      req.ID,
@@ -146,7 +150,7 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 			Name:    SingleLine(req.Name),
 			Kind:    req.Kind,
 			Role:    a.role,
-			Can:     (a.role.Permissions() | req.Add) &^ req.Without,
+			Can:     (a.role.Permissions() | req.Grant.Add) &^ req.Grant.Without,
 			Dialect: req.Dialect,
 			Shows:   req.Shows,
 			Joined:  now,
@@ -157,29 +161,37 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 			In:        req.Group,
 		},
 		out:     out,
-		maxRole: req.AtMost,
-		extra:   req.Add,
+		maxRole: from.Most,
+		extra:   req.Grant.Add,
 		score:   -1,
 		since:   req.Since,
 		parent:  req.Of,
 		movable: req.Movable,
-		person:  SingleLine(cmp.Or(req.Person, req.Name)),
 	}
 	if m.since.IsZero() {
 		m.since = now
 	}
-	if req.Authorized {
-		m.maxRole = NoRole // AtMost is only the initial role
-	}
 	if m.ID.IsZero() {
 		m.ID = NewParticipantID()
 	}
+	m.attendance = Attendance{Visitor: visitorOf(m.Participant), Key: from.Key, Base: a.role}
+	m.attendance.Visitor.Name = SingleLine(cmp.Or(req.Person, req.Name))
+	if g := &from.Grant; g.Kind == GrantNone && g.ID == "" && a.password != NoRole {
+		g.Kind, g.ID = GrantPassword, PasswordGrantID(a.password)
+	}
+	m.setGrant(from.Grant)
 	return m
 }
 
 // addMember adds a new member to the room or the waiting room. It runs in the loop.
 func (r *room) addMember(m *member, a admission, fresh bool) error {
 	old := r.members[m.ID]
+	m.Proven = a.isProven(m, r.spec)
+	m.attendance.Proven = m.Proven
+	returns := !a.trusted && r.restorePrivileges(m)
+	if m.grant.Expired() && (!returns || m.grant.ID == "") {
+		return errExpired()
+	}
 	if err := r.decideWaiting(m, old, a); err != nil {
 		return err
 	}
@@ -192,20 +204,18 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	if old != nil {
 		r.sendTo(old, Relocated{}) // first, so that its session does not follow the assignment of m
 	}
-	r.placeInGroup(m)
-	r.restoreMutes(m, a)
+	r.placeInGroup(m, r.restoreRestrictions(m, a, returns))
 	r.noteRejoined(m)
-	if old != nil {
-		if m.In == old.In || old.Consent == ConsentNo {
-			m.Consent = old.Consent
-		}
-		if r.replaceMember(old, m) {
-			return nil
-		}
+	if old == nil || !r.replaceMember(old, m) {
+		r.appendMember(m)
 	}
-	if m.occupies() {
-		r.emptySince = time.Time{}
-	}
+	r.takeOverAbsent(m)
+	r.noteAttendance(m)
+	return nil
+}
+
+// appendMember makes m the latest member, and notifies the others.
+func (r *room) appendMember(m *member) {
 	m.Joined = r.uniqueJoinTime(m.Joined)
 	if m.isInside() {
 		r.noteJoin(m)
@@ -223,16 +233,15 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 		r.gone = RemoveDeparted(r.gone, m.ID)
 		r.announceArrival(m)
 	}
-	return nil
 }
 
 // decideWaiting determines whether a new member starts in the waiting room.
 func (r *room) decideWaiting(m, old *member, a admission) error {
 	if r.changesGroup(m, old) {
-		m.Role, m.Can = old.Role, old.Can
+		m.Role, m.Can, m.attendance.Proven = old.Role, old.Can, old.Proven
 		return nil
 	}
-	waits := (r.spec.WaitingRoom || r.mustWait(m)) && !a.isVerified()
+	waits := (r.spec.WaitingRoom || r.mustWait(m)) && !a.isVerified() && !m.attendance.Admitted
 	if waits && m.Kind.Hidden() && m.parent.IsZero() {
 		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
 	}
@@ -279,7 +288,8 @@ func (r *room) checkJoin(m, old *member, a admission, fresh bool) error {
 	if fresh && old != nil {
 		return Errorf(Exists, "a participant with that id is already in the room")
 	}
-	if r.locked && !a.moderatorSecret && !a.trusted && old == nil && r.findRejoining(m.Participant) < 0 {
+	passes := a.moderatorSecret || a.trusted || old != nil || m.attendance.Admitted
+	if r.locked && !passes && r.findRejoining(m.Participant) < 0 {
 		return Errorf(RoomLocked, "the room is locked")
 	}
 	if (old == nil || !old.isInside() || old.Dependent) && m.isInside() && r.fullFor(m) {
@@ -315,13 +325,11 @@ func (r *room) replaceMember(old, m *member) bool {
 	over := Errorf(Closed, "you have joined this room on another connection")
 	if !m.isInside() || !old.isInside() || m.Dependent != old.Dependent {
 		r.remove(old, ByMove, over)
-		m.forceMuted.add(r.takeMutesOf(m.ID))
 		return false
 	}
 	old.out.End(over)
 	r.releaseMember(old)
 	m.Joined = old.Joined
-	m.forceMuted.add(old.forceMuted)
 	r.members[m.ID] = m
 	r.order[slices.Index(r.order, old)] = m
 	if m.In != old.In {

@@ -118,7 +118,7 @@ func TestInvalidJoinRequests(t *testing.T) {
 	for name, req := range map[string]bridge.JoinRequest{
 		"no room":           {},
 		"a blank":           {Room: "a "},
-		"a bad role":        {Room: "a", AtMost: 9},
+		"a bad role":        {Room: "a", Grant: bridge.Grant{Role: 9}},
 		"a bad kind":        {Room: "a", Kind: 99},
 		"a long secret":     {Room: "a", Secret: bridge.Secret(strings.Repeat("x", 2000))},
 		"a long name":       {Room: "a", Name: strings.Repeat("x", bridge.MaxName+1)},
@@ -159,7 +159,7 @@ func TestOrderOfRefusals(t *testing.T) {
 	join("", "m", 0)
 	join("", "s", bridge.RoomLocked)
 	join("", "x", bridge.WrongSecret)
-	mo.Does(bridge.SetSecrets{})
+	r.Service().Does(bridge.SetSecrets{})
 	join("", "x", bridge.RoomLocked)
 	mo.Does(bridge.Lock{})
 	join("", "x", 0)
@@ -192,7 +192,7 @@ func TestReplace(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	c.ann.Does(bridge.RaiseHand{Up: true}, bridge.ReportTalking{On: true})
 	c.drainAll()
-	again := c.Join(bridge.JoinRequest{ID: id(c.ann), Name: "Ann", Dialect: "test", Shows: ^bridge.Features(0), AtMost: bridge.Speaker})
+	again := c.Join(bridge.JoinRequest{ID: id(c.ann), Name: "Ann", Dialect: "test", Shows: ^bridge.Features(0), Grant: bridge.Grant{Role: bridge.Speaker}})
 	equal(t, "id", id(again), id(c.ann))
 	equal(t, "old", eventTypes(c.ann), "Relocated")
 	expectCode(t, c.ann.Lost(), bridge.Closed)
@@ -205,11 +205,11 @@ func TestReplace(t *testing.T) {
 	equal(t, "members", info.Members, 4)
 	c.mo.Does(bridge.Lock{On: true}, bridge.SetMax{Max: 1})
 	c.drainAll()
-	third := c.Join(bridge.JoinRequest{ID: id(c.ann), Name: "Ann", Dialect: "test", Shows: ^bridge.Features(0), AtMost: bridge.Speaker})
+	third := c.Join(bridge.JoinRequest{ID: id(c.ann), Name: "Ann", Dialect: "test", Shows: ^bridge.Features(0), Grant: bridge.Grant{Role: bridge.Speaker}})
 	equal(t, "bob", eventTypes(c.bob), "")
 	c.mo.Does(bridge.SetWaitingRoom{On: true}, bridge.Lock{}, bridge.SetMax{})
 	c.drainAll()
-	fourth := c.Join(bridge.JoinRequest{ID: id(c.ann), AtMost: bridge.Speaker})
+	fourth := c.Join(bridge.JoinRequest{ID: id(c.ann), Grant: bridge.Grant{ID: "another", Role: bridge.Speaker}})
 	equal(t, "waits", fourth.At.Waiting, true)
 	equal(t, "third", strings.HasSuffix(eventTypes(third), "Relocated"), true)
 	equal(t, "bob", eventTypes(c.bob), "Left")
@@ -220,7 +220,7 @@ func TestReplace(t *testing.T) {
 func TestJoinNewDoesNotReplace(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	c.drainAll()
-	again := bridge.JoinRequest{Room: c.ID, ID: id(c.ann), New: true, Kind: bridge.Service, AtMost: bridge.Speaker}
+	again := bridge.JoinRequest{Room: c.ID, ID: id(c.ann), New: true, Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Speaker}}
 	_, err := c.Local.Join(ctx(t), again)
 	expectCode(t, err, bridge.Exists)
 	equal(t, "ann", eventTypes(c.ann), "")
@@ -237,7 +237,7 @@ func TestJoinNewDoesNotReplace(t *testing.T) {
 func TestReplacedMemberStaysForceMuted(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	c.mo.Does(bridge.Mute{Targets: []bridge.ParticipantID{id(c.ann)}, Force: true})
-	again := c.Join(bridge.JoinRequest{ID: id(c.ann), Name: "Ann", AtMost: bridge.Speaker})
+	again := c.Join(bridge.JoinRequest{ID: id(c.ann), Name: "Ann", Grant: bridge.Grant{Role: bridge.Speaker}})
 	again.Shares(bridge.Camera)
 	equal(t, "audio", bridgetest.ExpectEvent[bridge.Published](again, nil).Pub.Audio, bridge.ForceMuted)
 }
@@ -256,8 +256,9 @@ func TestSecretsChangeWhileOneIsChecked(t *testing.T) {
 			return string(stored) == string(given)
 		}})
 		mo, err := l.Join(ctx(t), bridge.JoinRequest{
-			Room: "r", Kind: bridge.Service, AtMost: bridge.Moderator,
+			Room: "r", Kind: bridge.Service,
 			Create: &bridge.Spec{Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "old"}},
+			Grant:  bridge.Grant{Role: bridge.Moderator},
 		})
 		expectCode(t, err, 0)
 		_, err = l.Join(ctx(t), bridge.JoinRequest{Room: "r", Secret: "old"})

@@ -123,9 +123,7 @@ func (r *room) expire(now time.Time) {
 	if past(r.breakouts.orZero().Ends) {
 		r.closeBreakouts(true)
 	}
-	if past(r.deadlines.rejoin) {
-		r.expireRejoining()
-	}
+	r.expireAttendances(past)
 	switch {
 	case past(r.deadlines.ends):
 		r.endMeeting(ByTimeLimit)
@@ -136,5 +134,18 @@ func (r *room) expire(now time.Time) {
 	case past(r.deadlines.warn):
 		r.scheduleWarning(now)
 		r.broadcast(Ending{At: r.deadlines.ends})
+	}
+}
+
+func (r *room) expireAttendances(past func(time.Time) bool) {
+	if past(r.deadlines.rejoin) {
+		r.expireRejoining()
+	}
+	if past(r.deadlines.absent) {
+		r.endAttendances()
+	}
+	if past(r.deadlines.arrivals) {
+		r.deadlines.arrivals = time.Time{}
+		r.markDirty()
 	}
 }

@@ -122,6 +122,11 @@ type Participant struct {
 	In GroupID
 	// ForcedMutes passes the forced mutes of a participant in a group to its session; see SyncGroup.
 	ForcedMutes uint8
+
+	// Proven marks a moderator who acts for the room's owner: by a credential for that role, or promoted by a proven
+	// moderator. A room that a guest has created has no such password. Reading a dial-in PIN, overriding the room's
+	// defined passwords and starting the recorder require it; see Session.Proven.
+	Proven bool
 }
 
 // Size limits of data from participants.
@@ -224,13 +229,17 @@ type Spec struct {
 	EmptyTimeout time.Duration     `json:"empty_timeout,omitempty"` // how long a room outlives its last participant; 0: DefaultEmptyTimeout
 	Keep         bool              `json:"keep,omitempty"`          // the room persists when it is empty and after a meeting ends
 	Attrs        map[string]string `json:"attrs,omitempty"`
-	Invited      bool              `json:"invited,omitempty"` // joining requires an invitation or the moderator secret; see JoinRequest.Invited
+	Invited      bool              `json:"invited,omitempty"` // joining requires an invitation or the moderator secret; see Grant.Invites
 	Creator      Creator           `json:"-"`                 // the client that created the room; zero: an internal service. See LocalConfig.Unused
 	Users        bool              `json:"users,omitempty"`   // joining requires an account (JoinRequest.User) or the moderator secret
 
 	LongAbout bool `json:"long_about,omitempty"` // About is an application's metadata, and may have MaxMetadata bytes
 
 	Parent RoomID `json:"-"` // the main room, if this is the room of a breakout group
+
+	Realm Realm `json:"realm,omitempty"` // empty: derived from Creator when the room is created
+	// DefinedSecrets are the Secrets of the room's definition, which participants cannot remove. The room sets them.
+	DefinedSecrets map[Role]Secret `json:"-"`
 }
 
 // Creator identifies the client that creates a room, by user and address.
@@ -268,6 +277,8 @@ type Info struct {
 
 	Breakouts *Breakouts // nil: the room has never had breakout groups
 	Parent    RoomID     // see Spec.Parent
+
+	Realm Realm // empty if the room's owner runs an older version
 }
 
 // Remaining returns how long the room has before its end, and false when it has
@@ -295,6 +306,7 @@ type Snapshot struct {
 	Hidden       []Participant // hidden clients, oldest first; only for this server's moderating services, and no event updates it
 	Elsewhere    []Participant // the participants in the meeting's other rooms; see Participant.In
 	Group        Group         // the session's breakout group; zero: the main room
+	Grant        Grant         // with which Self has joined; zero if the room's owner runs an older version
 }
 
 // Doc is a shared document of a room, such as a poll or a timer. The room stores it and orders its versions; only

@@ -146,7 +146,7 @@ func TestCannotGrantMissingPermissions(t *testing.T) {
 	c := newScene(t, bridge.Spec{Settings: bridge.Settings{Default: bridge.Speaker}})
 	free := c.Join(bridge.JoinRequest{Name: "Free"})
 	service := c.Service()
-	boss := c.Join(bridge.JoinRequest{Name: "Boss", Add: bridge.Managing})
+	boss := c.Join(bridge.JoinRequest{Name: "Boss", Grant: bridge.Grant{Add: bridge.Managing}})
 	expectCode(t, boss.Try(bridge.SetRole{Target: id(free), Role: bridge.Moderator}), bridge.Forbidden)
 	expectCode(t, boss.Try(bridge.Permit{Target: id(free), Add: bridge.Kicking}), bridge.Forbidden)
 	expectCode(t, boss.Try(bridge.Permit{Target: id(free), Add: bridge.Managing}), 0)
@@ -156,11 +156,12 @@ func TestCannotGrantMissingPermissions(t *testing.T) {
 	equal(t, "permissions with the gate's additions", e.P.Can, bridge.Listener.Permissions()|bridge.Managing)
 }
 
-// Permissions withheld by JoinRequest.Without can be granted later.
+// Permissions withheld by Grant.Without can be granted later.
 func TestWithheldPermissions(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	shy := c.Join(bridge.JoinRequest{
-		Name: "Shy", AtMost: bridge.Speaker, Add: bridge.Kicking, Without: bridge.PublishAudio | bridge.PublishVideo | bridge.PublishScreen | bridge.Kicking,
+		Name:  "Shy",
+		Grant: bridge.Grant{Role: bridge.Speaker, Add: bridge.Kicking, Without: bridge.PublishAudio | bridge.PublishVideo | bridge.PublishScreen | bridge.Kicking},
 	})
 	equal(t, "role", shy.At.Self.Role, bridge.Speaker)
 	equal(t, "permitted", shy.At.Self.Can, bridge.Listener.Permissions())
@@ -243,7 +244,7 @@ func TestKick(t *testing.T) {
 func TestBan(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	join := func(user bridge.UserID, from string) (*bridge.Session, error) {
-		req := bridge.JoinRequest{Room: c.ID, User: user, AtMost: bridge.Speaker}
+		req := bridge.JoinRequest{Room: c.ID, User: user, Grant: bridge.Grant{Role: bridge.Speaker}}
 		if from != "" {
 			req.Remote = netip.MustParseAddr(from)
 		}
@@ -273,7 +274,8 @@ func TestBan(t *testing.T) {
 	refused("", "2001:db8::2", bridge.Banned)
 	refused("", "2001:db8:0:1::2", 0)
 	_, err := c.Local.Join(ctx(t), bridge.JoinRequest{
-		Room: c.ID, Kind: bridge.Service, AtMost: bridge.Moderator, Remote: netip.MustParseAddr("192.0.2.3"),
+		Room: c.ID, Kind: bridge.Service, Remote: netip.MustParseAddr("192.0.2.3"),
+		Grant: bridge.Grant{Role: bridge.Moderator},
 	})
 	expectCode(t, err, 0)
 	ban("", "") // no user or address to record
@@ -284,7 +286,7 @@ func TestBansAreBounded(t *testing.T) {
 	c := bridgetest.NewRoom(t, bridge.Spec{})
 	mo := c.Enter("Mo", bridge.Moderator)
 	target := func(i int) bridge.ParticipantID {
-		return c.Join(bridge.JoinRequest{User: bridge.UserID(string(rune('a' + i))), AtMost: bridge.Speaker}).At.Self.ID
+		return c.Join(bridge.JoinRequest{User: bridge.UserID(string(rune('a' + i))), Grant: bridge.Grant{Role: bridge.Speaker}}).At.Self.ID
 	}
 	for i := range bridge.MaxBans {
 		mo.Does(bridge.Kick{Target: target(i), Ban: true})

@@ -32,6 +32,13 @@ func (s *Session) MainRoom() RoomID {
 	return s.state.room
 }
 
+// Grant returns the grant with which the participant is in its MainRoom.
+func (s *Session) Grant() Grant {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	return s.state.route.req.Grant
+}
+
 // Move takes the participant to another room on any node. Its peers and publications are kept, and it receives no
 // further packet of the old room. If the target refuses the join, Move returns that error and nothing changes. The
 // next Drain returns the events of the move; see SessionMoved.
@@ -99,16 +106,24 @@ func (l *Local) ResolveSpecs(resolve func(ctx context.Context, room RoomID, requ
 }
 
 // transferRequest returns the request that executes a Transfer. Credentials for the old room do not apply to the new
-// one, nor do permissions to moderate. Permissions that the participant has lost stay withheld.
+// one, nor do permissions to moderate. Permissions that the participant has lost stay withheld, and revoking the old
+// grant still ends the session.
 func (r *route) transferRequest(c Transfer) JoinRequest {
-	req := JoinRequest{
-		Room: c.Room, Create: c.Create, ID: c.ID, User: r.self.User, Name: r.self.Name, Attrs: r.self.Attrs, Dependent: r.self.Dependent,
-		AtMost: min(r.req.AtMost, Speaker), Without: r.self.Role.Permissions() &^ r.self.Can, Private: r.req.Private,
+	was := r.req.Grant
+	g := Grant{
+		Holder: was.Holder, Issuer: was.Issuer, Issued: was.Issued, Private: was.Private,
+		Role: min(was.Role, Speaker), Without: r.self.Role.Permissions() &^ r.self.Can,
+	}
+	if was.Kind != GrantPassword {
+		g.ID = was.ID
 	}
 	if c.Role != NoRole {
-		req.AtMost, req.Authorized, req.Add = c.Role, true, r.req.Add&r.self.Can&Speaker.Permissions()
+		g.Kind, g.Role, g.Add = GrantServer, c.Role, was.Add&r.self.Can&Speaker.Permissions()
 	}
-	return req
+	return JoinRequest{
+		Room: c.Room, Create: c.Create, ID: c.ID, User: r.self.User, Name: r.self.Name, Attrs: r.self.Attrs, Dependent: r.self.Dependent,
+		Grant: g, Key: r.req.Key,
+	}
 }
 
 // move implements Move, except for publishing the streams again.
@@ -205,7 +220,7 @@ func (st *sessionState) replaceHome(ctx context.Context, req JoinRequest, link L
 
 // start resets the route to a room that the session has just joined.
 func (r *route) start(req JoinRequest, at Snapshot) {
-	req.Secret, req.Create = "", nil
+	req.Secret, req.Create, req.Grant = "", nil, cmp.Or(at.Grant, req.Grant)
 	*r = route{admitter: r.admitter, alias: r.alias, timer: r.timer, req: req, info: at.Room, self: at.Self}
 }
 

@@ -12,7 +12,7 @@ import (
 func TestTransferLeavesModerationBehind(t *testing.T) {
 	inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
 		w.other(bridge.Spec{})
-		aide := w.add(bridge.JoinRequest{AtMost: bridge.Listener, Add: bridge.Kicking | bridge.PublishAudio, Shows: bridge.ShowsBreakouts})
+		aide := w.add(bridge.JoinRequest{Grant: bridge.Grant{Role: bridge.Listener, Add: bridge.Kicking | bridge.PublishAudio}, Shows: bridge.ShowsBreakouts})
 		w.Service().Does(bridge.Transfer{Target: id(aide), Room: "other", Role: bridge.Listener})
 		w.settle()
 		equal(t, "room", aide.Room(), "other")

@@ -10,7 +10,7 @@ import (
 
 // other opens a second room with one participant, who has a camera.
 func (w *workshop) other(s bridge.Spec) *bridgetest.Member {
-	m := w.add(bridge.JoinRequest{Room: "other", Create: &s, Name: "Oz", AtMost: bridge.Moderator, Authorized: true})
+	m := w.add(bridge.JoinRequest{Room: "other", Create: &s, Name: "Oz", Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Moderator}})
 	m.Shares(bridge.Camera)
 	return m
 }

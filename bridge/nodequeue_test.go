@@ -37,7 +37,7 @@ func isReplicatedSettings(e bridge.Event) bool { _, ok := e.(bridge.ReplicatedSe
 
 func addMember(t *testing.T, c *bridgetest.Room, out *bridge.Outbox, name string) bridge.Link {
 	t.Helper()
-	l, _, err := c.AddMember(t.Context(), bridge.JoinRequest{Room: c.ID, Name: name, AtMost: bridge.Moderator}, out)
+	l, _, err := c.AddMember(t.Context(), bridge.JoinRequest{Room: c.ID, Name: name, Grant: bridge.Grant{Role: bridge.Moderator}}, out)
 	if err != nil {
 		t.Fatal(err)
 	}

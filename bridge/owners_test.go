@@ -33,7 +33,7 @@ func TestFederatedAdmission(t *testing.T) {
 	c := newScene(t, bridge.Spec{Settings: bridge.Settings{Home: "there/room"}, Secrets: map[bridge.Role]bridge.Secret{
 		bridge.Moderator: "m", bridge.Speaker: "s", bridge.Listener: "l",
 	}})
-	req := bridge.JoinRequest{Room: c.ID, Kind: bridge.Federated, AtMost: bridge.Speaker}
+	req := bridge.JoinRequest{Room: c.ID, Kind: bridge.Federated, Grant: bridge.Grant{Role: bridge.Speaker}}
 	s, err := c.Local.Join(ctx(t), req)
 	expectCode(t, err, 0)
 	if s.At.Self.Role != bridge.Speaker || s.At.Room.Home != "there/room" {

@@ -14,7 +14,7 @@ func (r *room) restoreState(s State) {
 	r.banned, r.sentToWaiting, r.bans = setOfKeys(e.Banned), setOfKeys(e.Sent), len(e.Banned)
 	r.gone, r.priorEnd = s.Gone, s.Room.PreviousEnd
 	r.breakouts = s.Room.Breakouts
-	r.loadMutes(e.ForcedMutes)
+	r.loadAttendances(e.Attendances, e.ForcedMutes)
 	r.allowRejoin(e.Rejoining...)
 	now := time.Now()
 	r.setEnd(e.Ends, now)
@@ -74,13 +74,17 @@ func (r *room) claimMember(c Claim, out *Outbox) (*member, bool) {
 	m = &member{
 		Participant: c.Member.Participant, out: out, maxRole: c.Member.Most, extra: c.Member.Extra,
 		waiting: c.Member.Waiting, admitted: c.Member.Admitted, parent: c.Member.Of, since: c.Since, score: -1,
-		forceMuted: r.takeMutesOf(c.Member.Participant.ID), lastSaid: c.LastSaid, movable: c.Member.Movable,
+		lastSaid: c.LastSaid, movable: c.Member.Movable,
 	}
+	r.reattach(m, c.Member)
 	m.Talking = false // the session that detects speech reports it again
 	away := m.Away
 	m.Away = false
 	if !m.Dependent {
-		r.deadlines.empty, r.emptySince = time.Time{}, time.Time{}
+		r.deadlines.empty = time.Time{}
+	}
+	if m.occupies() {
+		r.deadlines.absent = time.Time{}
 	}
 	r.rejoining = slices.DeleteFunc(r.rejoining, func(v Visitor) bool { return v.ID == m.ID })
 	r.unsaved = true
@@ -193,9 +197,10 @@ func (r *room) reserveMembers(s State) {
 		}
 		m := &member{
 			Participant: was.Participant, out: discardOutbox(), maxRole: was.Most, extra: was.Extra,
-			waiting: was.Waiting, admitted: was.Admitted, parent: was.Of, score: -1, forceMuted: r.takeMutesOf(id), expected: true,
+			waiting: was.Waiting, admitted: was.Admitted, parent: was.Of, score: -1, expected: true,
 			movable: was.Movable,
 		}
+		r.reattach(m, was)
 		m.Talking = false
 		r.members[id] = m
 		r.insertByAge(m)
@@ -228,6 +233,7 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox) bool {
 	m.Participant, m.out, m.since, m.expected = c.Member.Participant, out, c.Since, false
 	m.Joined, m.Talking, m.movable = old.Joined, false, c.Member.Movable
 	m.maxRole, m.extra, m.admitted, m.lastSaid = c.Member.Most, c.Member.Extra, c.Member.Admitted, c.LastSaid
+	r.updateAttendance(m, c.Member)
 	delete(r.deadlines.away, m)
 	if m.Away {
 		r.startGrace(m, reclaimGrace)

@@ -65,8 +65,7 @@ type room struct {
 	handedOver  bool                  // the room continues on another node, so members receive no Ended
 
 	merged      bool          // has taken over the chat of another instance
-	absentMutes []absentMute  // oldest first
-	emptySince  time.Time     // when the last participant left; zero: the room is not empty
+	absent      []Attendance  // of the participants who have left this meeting, oldest first
 	rejoining   []Visitor     // disconnected by the server while the room was locked
 	checkpoints *checkpointer // nil: the room has no checkpoints
 	unsaved     bool          // the checkpoint has changed
@@ -80,14 +79,14 @@ type member struct {
 	extra      Permissions // permissions that the gate granted in addition to any role
 	waiting    bool        // in the waiting room
 	admitted   bool        // may Enter
-	forceMuted forcedMutes
+	grant      Grant
+	attendance Attendance
 	lastSaid   MessageID
 	since      time.Time // when the client's current connection joined
 	expected   bool      // reserved, but not yet claimed by its node
 	pubs       int
 	parent     ParticipantID // the participant that this hidden member belongs to; may be zero
 	score      int           // connection quality; -1: unknown
-	person     string        // see JoinRequest.Person
 	movable    bool          // see JoinRequest.Movable
 	kick       Kicked        // the event that it received when it was kicked
 
@@ -306,6 +305,8 @@ type deadlines struct {
 	away      map[*member]time.Time
 	rejoin    time.Time // the end of the wait for room.rejoining
 	recorders time.Time // the end of the wait for the recorders of a reopened room
+	absent    time.Time // when the attendances of the empty room end
+	arrivals  time.Time // when to replicate and store the attendances of new members
 	armed     time.Time // the time that the loop's timer is set to
 }
 
@@ -337,7 +338,7 @@ func (m *member) seesHidden() bool {
 
 // snapshot returns the room state that m may see.
 func (r *room) snapshot(m *member) Snapshot {
-	s := Snapshot{Version: r.version, Room: r.info(), Self: m.Participant, Waiting: m.waiting}
+	s := Snapshot{Version: r.version, Room: r.info(), Self: m.Participant, Waiting: m.waiting, Grant: m.grant}
 	if m.waiting {
 		s.Room.Speaker, s.Room.Breakouts = ParticipantID{}, nil
 		return s

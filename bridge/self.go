@@ -17,6 +17,7 @@ func (c Rename) apply(r *room, m *member) error {
 	if name := SingleLine(c.Name); m.Name != name {
 		m.Name = name
 		r.announceChange(m, NameChanged, m.actorID())
+		r.recognizeByName(m)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ const serviceLeaveTime = time.Second
 // ServiceRequest returns the request with which the server itself joins a running room, as a hidden moderator that
 // sees all publications. The room's secrets, bans and lock do not apply to it.
 func ServiceRequest(room RoomID, dialect string) JoinRequest {
-	return JoinRequest{Room: room, Kind: Service, Dialect: dialect, Name: dialect, AtMost: Moderator, Shows: ShowsEncrypted}
+	return JoinRequest{Room: room, Kind: Service, Dialect: dialect, Name: dialect, Grant: Grant{Role: Moderator}, Shows: ShowsEncrypted}
 }
 
 // AsService joins a running room as the server, calls f with the session, and leaves. It returns NotFound if the room

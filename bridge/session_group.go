@@ -204,7 +204,7 @@ func (st *sessionState) joinGroup(ctx context.Context, g Group) (*groupMembershi
 	link, at, err := st.route.admitter.AddMember(ctx, JoinRequest{
 		Room: g.Room, Create: &spec, Parent: st.room, ID: self.ID, User: self.User, Name: self.Name, Kind: self.Kind,
 		Dialect: self.Dialect, Shows: self.Shows, Remote: self.Remote, Attrs: self.Attrs, Dependent: self.Dependent,
-		Authorized: true, AtMost: self.Role, Add: self.Can, Without: ^self.Can,
+		Grant: Grant{Kind: GrantServer, Role: self.Role, Add: self.Can, Without: ^self.Can},
 	}, out)
 	if err == nil && at.Room.Parent != st.room {
 		_ = link.Leave(ctx, ByMove)

@@ -37,7 +37,11 @@ func (l sessionLink) Do(ctx context.Context, c Command) error {
 	}
 	home, group := l.h.links()
 	if group != nil && !concernsMeeting(c) {
-		return group.Do(ctx, c)
+		err := group.Do(ctx, c)
+		if answer := consentInMainRoom(c); answer != nil && err == nil {
+			return home.Do(ctx, answer)
+		}
+		return err
 	}
 	err := home.Do(ctx, c)
 	if mute, ok := c.(Mute); ok && err == nil && group != nil && (mute.Force || mute.Off) {

@@ -280,7 +280,7 @@ func TestPeersCloseWithTheMembership(t *testing.T) {
 		"end":   func(c *connected) { c.mo.Does(bridge.CloseRoom{}) },
 		"wait":  func(c *connected) { c.mo.Does(bridge.SendToWaiting{Target: id(c.bob)}) },
 		"replaced": func(c *connected) {
-			c.Join(bridge.JoinRequest{ID: id(c.bob), AtMost: bridge.Speaker, Name: "Bob"})
+			c.Join(bridge.JoinRequest{ID: id(c.bob), Grant: bridge.Grant{Role: bridge.Speaker}, Name: "Bob"})
 		},
 	}
 	for name, end := range ends {

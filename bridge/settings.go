@@ -133,10 +133,15 @@ func (c SetSecrets) apply(r *room, m *member) error {
 		return err
 	}
 	secrets, err := checkSecrets(c.Secrets)
+	if err == nil && !m.isService() {
+		secrets, err = r.withDefinedSecrets(m, secrets)
+	}
 	if err != nil {
 		return err
 	}
-	r.spec.Secrets = secrets
+	if r.spec.Secrets = secrets; m.isService() {
+		r.spec.defineSecrets()
+	}
 	r.secretsVersion++
 	r.markDirty()
 	r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})

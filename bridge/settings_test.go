@@ -112,7 +112,7 @@ func TestCloseRoom(t *testing.T) {
 // A recording stops when the recording participant leaves.
 func TestRecordingEndsWithItsRecorder(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
-	rec := c.Join(bridge.JoinRequest{Kind: bridge.Recorder, AtMost: bridge.Moderator})
+	rec := c.Join(bridge.JoinRequest{Kind: bridge.Recorder, Grant: bridge.Grant{Role: bridge.Moderator}})
 	rec.Does(bridge.Record{On: true})
 	e := bridgetest.ExpectEvent[bridge.Recording](c.ann, nil)
 	equal(t, "hidden ones are not named", e, bridge.Recording{On: true})

@@ -23,6 +23,9 @@ func prepareSpec(s, usual Spec) (Spec, error) {
 	if s.Secrets, err = checkSecrets(s.Secrets); err != nil {
 		return s, err
 	}
+	if s.DefinedSecrets == nil {
+		s.defineSecrets()
+	}
 	return s, checkSpec(s)
 }
 
@@ -47,7 +50,7 @@ func (s Spec) Info() Info {
 	return Info{
 		ID: s.ID, Settings: s.Settings, Secured: secured, Ends: s.Ends, Attrs: s.Attrs,
 		Invited: s.Invited, Users: s.Users, Public: s.Public(), NeverJoined: s.NeverJoined, EmptyTimeout: s.EmptyTimeout,
-		Parent: s.Parent,
+		Parent: s.Parent, Realm: s.realm(),
 	}
 }
 

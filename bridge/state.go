@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// ReplicatedSettings is a room's settings, times, bans and forced mutes: all that another node needs to reopen it,
+// ReplicatedSettings is a room's settings, times, bans and attendances: all that another node needs to reopen it,
 // apart from members, chat and documents. It contains the room's secrets. As an Event it is sent to nodes through
 // a NodeQueue, never to sessions.
 type ReplicatedSettings struct {
@@ -19,8 +19,9 @@ type ReplicatedSettings struct {
 	Locked      bool
 	Banned      []Ban
 	ForcedMutes []ForcedMute
-	Sent        []Ban     // participants moved to the waiting room; they wait again when they rejoin
-	Rejoining   []Visitor // disconnected by the server; they may bypass the lock
+	Sent        []Ban        // participants moved to the waiting room; they wait again when they rejoin
+	Rejoining   []Visitor    // disconnected by the server; they may bypass the lock
+	Attendances []Attendance // empty from a node of an older version, which reads ForcedMutes instead
 }
 
 func (ReplicatedSettings) key() string { return "estate" }
@@ -43,13 +44,15 @@ type ForcedMute struct {
 // Member is a participant together with the room's internal state for it.
 type Member struct {
 	Participant Participant
-	Most        Role        // see JoinRequest.AtMost
-	Extra       Permissions // see JoinRequest.Add
+	Most        Role        // see Grant.Role
+	Extra       Permissions // see Grant.Add
 	Waiting     bool
 	Admitted    bool          // is waiting and may Enter
 	Of          ParticipantID // see JoinRequest.Of
 	Records     bool          // this member is recording the room
 	Movable     bool          // see JoinRequest.Movable
+	Grant       Grant
+	Key         string // see Attendance.Key
 }
 
 // State is the complete state of a room, as needed by a node that represents several members. It includes waiting
@@ -93,6 +96,7 @@ func (r *room) replicatedSettings() ReplicatedSettings {
 	}
 	e.Banned, e.Sent = listKeys(r.banned), listKeys(r.sentToWaiting)
 	e.ForcedMutes, e.Rejoining = r.listMutes(), slices.Clone(r.rejoining)
+	e.Attendances = r.listAttendances()
 	return e
 }
 
@@ -124,7 +128,7 @@ func (r *room) state() State {
 	for _, m := range r.order {
 		s.Members = append(s.Members, Member{
 			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.parent,
-			Movable: m.movable, Records: slices.Contains(r.recorders, m),
+			Movable: m.movable, Records: slices.Contains(r.recorders, m), Grant: m.grant, Key: m.attendance.Key,
 		})
 	}
 	for _, p := range r.pubOrder {

@@ -76,7 +76,7 @@ func (m *member) adoptPublication(p *Publication) {
 	p.Owner = m.ID
 	p.Layers = slices.Clone(p.Layers)
 	for _, t := range tracks() {
-		if p.State(t) != Absent && m.forceMuted.covers(p.Source, t) {
+		if p.State(t) != Absent && m.isForceMuted(p.Source, t) {
 			p.set(t, ForceMuted)
 		}
 	}

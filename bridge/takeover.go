@@ -103,6 +103,9 @@ func (l *Local) ClaimMembers(
 		if was != nil && !canMerge(r.spec, was.Settings.Spec) {
 			claims, was = nil, nil
 		}
+		if was != nil {
+			r.mergeAttendances(was.Settings.Attendances)
+		}
 		for i, c := range claims {
 			if m, ok := r.claimMember(c, discardOutbox()); ok { // the returned state includes the effects of the claims
 				taken[i], links[i] = m, localLink{r, m}

@@ -33,12 +33,16 @@ func (r *room) setMustWait(m *member, on bool) {
 	r.markDirty()
 }
 
-// admitWaiting allows a waiting member to Enter.
+// admitWaiting allows a waiting member, and the other connections of its person, to Enter.
 func (r *room) admitWaiting(m *member) {
-	m.admitted = true
 	r.setMustWait(m, false)
-	r.sendTo(m, Admitted{})
-	r.announceWaiting(m, true)
+	r.changePerson(m, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
+		if a.Admitted = true; o != nil && o.waiting && !o.admitted {
+			o.admitted = true
+			r.sendTo(o, Admitted{})
+			r.announceWaiting(o, true)
+		}
+	})
 }
 
 func (c Enter) apply(r *room, m *member) error {
@@ -77,6 +81,7 @@ func (c Admit) apply(r *room, m *member) error {
 	case c.OK:
 		r.admitWaiting(t)
 	default:
+		r.dropPrivileges(t)
 		r.sendTo(t, Kicked{By: m.actorIDFor(t)})
 		r.remove(t, Refused, Errorf(Closed, "you were not admitted to the room"))
 	}
@@ -93,14 +98,29 @@ func (c SendToWaiting) apply(r *room, m *member) error {
 		return Errorf(NotFound, "there is no such participant")
 	case t.Kind.Hidden():
 		return Errorf(NotSupported, "this participant cannot be moved to the waiting room")
+	}
+	var all []*member
+	r.changePerson(t, (*Attendance).isPerson, func(a *Attendance, o *member) {
+		if a.Admitted = false; o == t || o != nil && o != m && !o.Kind.Hidden() {
+			all = append(all, o)
+		}
+	})
+	for _, o := range all {
+		r.sendToWaiting(o)
+	}
+	return nil
+}
+
+func (r *room) sendToWaiting(t *member) {
+	switch {
 	case t.waiting && !t.admitted:
-		return nil // already waiting
+		return
 	case t.waiting:
 		t.admitted = false
 		r.setMustWait(t, true)
 		r.sendTo(t, Knocked{P: t.Participant})
 		r.announceWaiting(t, false)
-		return nil
+		return
 	}
 	t.Talking, t.Hand = false, time.Time{}
 	away, lost := r.deadlines.away[t]
@@ -117,7 +137,6 @@ func (c SendToWaiting) apply(r *room, m *member) error {
 	t.Participant = withoutGroup(t.Participant)
 	r.sendTo(t, Knocked{P: t.Participant})
 	r.announceWaiting(t, false)
-	return nil
 }
 
 func (c SetWaitingRoom) apply(r *room, m *member) error {

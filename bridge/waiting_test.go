@@ -138,7 +138,7 @@ func TestModeratorsAndServicesDoNotWait(t *testing.T) {
 	equal(t, "moderator waits", mo.At.Waiting, false)
 	equal(t, "waiting participants in the snapshot", len(mo.At.Knocking), 1)
 	equal(t, "program waits", c.Service().At.Waiting, false)
-	equal(t, "recorder waits", c.Join(bridge.JoinRequest{Kind: bridge.Recorder, AtMost: bridge.Listener}).At.Waiting, false)
+	equal(t, "recorder waits", c.Join(bridge.JoinRequest{Kind: bridge.Recorder, Grant: bridge.Grant{Role: bridge.Listener}}).At.Waiting, false)
 }
 
 func TestFullRoomRefusesEnter(t *testing.T) {

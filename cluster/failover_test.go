@@ -15,7 +15,7 @@ func TestFailoverRestoresAllParticipants(t *testing.T) {
 		room := c.roomOf(c.Nodes[0])
 		spec := &bridge.Spec{Settings: bridge.Settings{KeepChat: 100, WaitingRoom: true}}
 		join := func(n int, name string, kind bridge.Kind, role bridge.Role) *testClient {
-			return c.join(c.Nodes[n], bridge.JoinRequest{Room: room, Create: spec, Name: name, Kind: kind, AtMost: role})
+			return c.join(c.Nodes[n], bridge.JoinRequest{Room: room, Create: spec, Name: name, Kind: kind, Grant: bridge.Grant{Role: role}})
 		}
 		mo := join(1, "mo", bridge.Person, bridge.Moderator)
 		rec := join(2, "rec", bridge.Recorder, bridge.Moderator)

@@ -102,17 +102,17 @@ func TestWaitingRoomIsNotResentAfterMove(t *testing.T) {
 	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		owner, edge := c.Nodes[0], c.Nodes[1]
 		room := c.roomOf(owner)
-		host := c.join(owner, bridge.JoinRequest{Room: room, Name: "host", AtMost: bridge.Moderator})
-		c.join(edge, bridge.JoinRequest{Room: room, Name: "listener", AtMost: bridge.Listener})
-		first := c.join(edge, bridge.JoinRequest{Room: room, Name: "first", AtMost: bridge.Moderator})
+		host := c.join(owner, bridge.JoinRequest{Room: room, Name: "host", Grant: bridge.Grant{Role: bridge.Moderator}})
+		c.join(edge, bridge.JoinRequest{Room: room, Name: "listener", Grant: bridge.Grant{Role: bridge.Listener}})
+		first := c.join(edge, bridge.JoinRequest{Room: room, Name: "first", Grant: bridge.Grant{Role: bridge.Moderator}})
 		host.must(bridge.SetWaitingRoom{On: true})
-		guest := c.join(owner, bridge.JoinRequest{Room: room, Name: "guest", AtMost: bridge.Speaker})
+		guest := c.join(owner, bridge.JoinRequest{Room: room, Name: "guest", Grant: bridge.Grant{Role: bridge.Speaker}})
 		for _, d := range []*testClient{first, guest} {
 			if err := d.Leave(t.Context(), bridge.ByWish); err != nil {
 				t.Fatal(err)
 			}
 		}
-		second := c.join(edge, bridge.JoinRequest{Room: room, Name: "second", AtMost: bridge.Moderator})
+		second := c.join(edge, bridge.JoinRequest{Room: room, Name: "second", Grant: bridge.Grant{Role: bridge.Moderator}})
 		if err := owner.Drain(t.Context(), true); err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,7 @@ func TestHiddenClientIsManagedAcrossNodes(t *testing.T) {
 		room := c.roomOf(c.Nodes[0])
 		c.join(c.Nodes[0], bridge.JoinRequest{Room: room, Name: "Ann"})
 		bot := c.join(c.Nodes[1], bridge.JoinRequest{Room: room, Kind: bridge.Service, User: "bot"})
-		service := bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator}
+		service := bridge.JoinRequest{Room: room, Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}}
 		c.join(c.Nodes[2], service).must(bridge.Amend{Target: bot.At.Self.ID, Name: "Notes"})
 		operator := c.join(c.Nodes[2], service)
 		if hidden := operator.At.Hidden; len(hidden) != 1 || hidden[0].Name != "Notes" {
@@ -31,8 +31,8 @@ func TestHiddenClientIsManagedAcrossNodes(t *testing.T) {
 func TestTokenHolderHasNoRoleLimitAfterFailover(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, c *testCluster) {
 		room := c.roomOf(c.Nodes[0])
-		mo := c.join(c.Nodes[1], bridge.JoinRequest{Room: room, Name: "Mo", AtMost: bridge.Moderator})
-		ann := c.join(c.Nodes[2], bridge.JoinRequest{Room: room, Name: "Ann", User: "ann", Authorized: true, AtMost: bridge.Listener})
+		mo := c.join(c.Nodes[1], bridge.JoinRequest{Room: room, Name: "Mo", Grant: bridge.Grant{Role: bridge.Moderator}})
+		ann := c.join(c.Nodes[2], bridge.JoinRequest{Room: room, Name: "Ann", User: "ann", Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Listener}})
 		c.Kill(c.Nodes[0])
 		time.Sleep(10 * time.Second) // virtual time
 		c.waitForOwner(room, time.Second, c.Nodes[1:]...)

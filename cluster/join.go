@@ -10,7 +10,7 @@ import (
 
 // Join joins a room on any node. It returns Unavailable if this node is draining and another node accepts clients.
 func (h *Host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	if h.isDraining() && (!req.Kind.Hidden() || req.Authorized) && h.HasOtherNodes() { // internal services may still join
+	if h.isDraining() && (!req.Kind.Hidden() || req.Grant.ReplacesPassword()) && h.HasOtherNodes() { // internal services may still join
 		return nil, bridge.Errorf(bridge.Unavailable, "this server is draining and accepts no new clients; try another server")
 	}
 	return h.local.JoinAt(ctx, h, req)

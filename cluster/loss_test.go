@@ -95,7 +95,7 @@ func (c *testCluster) joinAll(nodes ...*clustertest.Node) (room bridge.RoomID) {
 	room = c.roomOf(nodes[0])
 	for i, n := range nodes {
 		for j := range 3 {
-			d := c.join(n, bridge.JoinRequest{Room: room, Name: fmt.Sprintf("p%d%d", i, j), AtMost: []bridge.Role{bridge.Moderator, bridge.Speaker, bridge.Listener}[j]})
+			d := c.join(n, bridge.JoinRequest{Room: room, Name: fmt.Sprintf("p%d%d", i, j), Grant: bridge.Grant{Role: []bridge.Role{bridge.Moderator, bridge.Speaker, bridge.Listener}[j]}})
 			if j < 2 {
 				d.must(bridge.Publish{Publication: bridge.Publication{ID: bridge.NewPublicationID(), Audio: bridge.Live, Video: bridge.Live}})
 			}

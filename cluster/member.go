@@ -202,15 +202,10 @@ func (mb *member) Retake(ctx context.Context, out *bridge.Outbox) (bridge.Snapsh
 func (mb *member) claim() bridge.Claim {
 	c := bridge.Claim{
 		Seat: mb.number, Since: mb.req.Since, Recording: mb.recording, LastSaid: mb.lastSaid,
-		Member: bridge.Member{
-			Participant: mb.self, Most: mb.req.AtMost, Extra: mb.req.Add, Waiting: mb.waiting, Admitted: mb.admitted, Of: mb.req.Of,
-			Movable: mb.req.Movable,
-		},
+		Member:       mb.req.Member(),
 		Publications: mb.proxy.mirror.published(mb.self.ID),
 	}
-	if mb.req.Authorized { // AtMost is then the initial role, not a limit
-		c.Member.Most = bridge.NoRole
-	}
+	c.Member.Participant, c.Member.Waiting, c.Member.Admitted = mb.self, mb.waiting, mb.admitted
 	for _, id := range slices.SortedFunc(maps.Keys(mb.subscriptions), func(a, b bridge.PublicationID) int {
 		return strings.Compare(a.String(), b.String())
 	}) {

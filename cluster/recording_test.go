@@ -16,7 +16,7 @@ func TestFailoverKeepsRecordersAndConsent(t *testing.T) {
 			withCluster(t, 3, func(t *testing.T, c *testCluster) {
 				room := c.roomOf(c.Nodes[0])
 				join := func(n int, kind bridge.Kind) *testClient {
-					return c.join(c.Nodes[n], bridge.JoinRequest{Room: room, Create: &bridge.Spec{}, Kind: kind, AtMost: bridge.Moderator})
+					return c.join(c.Nodes[n], bridge.JoinRequest{Room: room, Create: &bridge.Spec{}, Kind: kind, Grant: bridge.Grant{Role: bridge.Moderator}})
 				}
 				ann := join(1, bridge.Person)
 				var recorders []*testClient

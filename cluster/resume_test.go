@@ -13,8 +13,8 @@ func TestResumeOnAnotherNode(t *testing.T) {
 	for owner := range 3 { // the owner is the old node, the new node or a third node
 		withCluster(t, 3, func(t *testing.T, c *testCluster) {
 			room := c.roomOf(c.Nodes[owner])
-			mo := c.join(c.Nodes[2], bridge.JoinRequest{Room: room, Name: "Mo", AtMost: bridge.Moderator, Create: &bridge.Spec{}})
-			ann := c.join(c.Nodes[0], bridge.JoinRequest{Room: room, Name: "Ann", Dialect: "toy", Attrs: map[string]string{"a": "b"}, AtMost: bridge.Speaker})
+			mo := c.join(c.Nodes[2], bridge.JoinRequest{Room: room, Name: "Mo", Grant: bridge.Grant{Role: bridge.Moderator}, Create: &bridge.Spec{}})
+			ann := c.join(c.Nodes[0], bridge.JoinRequest{Room: room, Name: "Ann", Dialect: "toy", Attrs: map[string]string{"a": "b"}, Grant: bridge.Grant{Role: bridge.Speaker}})
 			ann.must(bridge.Publish{Publication: bridge.Publication{ID: bridge.NewPublicationID(), Audio: bridge.Live}})
 			ann.must(bridge.RaiseHand{Up: true})
 			mo.must(bridge.SetSecrets{Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "s", bridge.Listener: "l", bridge.Moderator: "m"}})

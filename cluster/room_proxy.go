@@ -95,11 +95,14 @@ func (p *roomProxy) join(ctx context.Context, req bridge.JoinRequest, out *bridg
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	at, err := p.roundTrip(ctx, mb, link.Join{Request: req})
+	at, err := p.roundTrip(ctx, mb, link.NewJoin(req))
 	if err != nil {
 		p.release(mb)
 		return nil, bridge.Snapshot{}, err
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	mb.req.Grant = cmp.Or(at.Grant, req.Grant)
 	return mb, at, nil
 }
 
@@ -113,7 +116,7 @@ func (p *roomProxy) joinLocal(ctx context.Context, mb *member) (bridge.Link, bri
 	p.entering--
 	moved, closed := gone || p.moves != moves || !p.local, p.closed
 	if err == nil && !moved && !closed {
-		mb.link, mb.self = in, at.Self
+		mb.link, mb.self, mb.req.Grant = in, at.Self, at.Grant
 		mb.req.Secret, mb.req.Create = "", nil // no longer needed
 		p.members[mb.number] = mb
 		p.mu.Unlock()

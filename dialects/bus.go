@@ -22,5 +22,5 @@ func NewBus(dialect string, room bridge.RoomID, password bridge.Secret) Bus {
 // JoinRequest returns the request to join the bus as id, which creates the room if necessary. The zero id selects
 // a random one.
 func (b Bus) JoinRequest(id bridge.ParticipantID) bridge.JoinRequest {
-	return bridge.JoinRequest{Room: b.Room, Create: &b.Spec, ID: id, Kind: bridge.Service, AtMost: bridge.Speaker, Dialect: b.dialect}
+	return bridge.JoinRequest{Room: b.Room, Create: &b.Spec, ID: id, Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Speaker}, Dialect: b.dialect}
 }

@@ -104,7 +104,7 @@ func newCrowd(t testing.TB, seed uint64, open func(bridge.LocalConfig) Stage) *c
 
 // joinService joins the room's moderating service, which takes no random actions.
 func (c *crowd) joinService() {
-	c.service = c.drop(c.join(bridge.JoinRequest{Kind: bridge.Service, AtMost: bridge.Moderator, Shows: bridge.ShowsPrivateChat}))
+	c.service = c.drop(c.join(bridge.JoinRequest{Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}, Shows: bridge.ShowsPrivateChat}))
 }
 
 func (c *crowd) join(req bridge.JoinRequest) *actor {
@@ -177,12 +177,13 @@ func (c *crowd) step() {
 func (c *crowd) joinRandom() {
 	req := bridge.JoinRequest{
 		Name: fmt.Sprint(c.IntN(1000)), Kind: pick(c, []bridge.Kind{0, 0, 0, 0, 1, 2, 3, 4, 5}),
-		AtMost: bridge.Role(c.IntN(4)), Dialect: pick(c, []string{"ahoy", "spreed"}), Secret: pick(c, []bridge.Secret{"", "a", "b"}),
+		Dialect: pick(c, []string{"ahoy", "spreed"}), Secret: pick(c, []bridge.Secret{"", "a", "b"}),
 		Shows: pick(c, []bridge.Features{0, bridge.ShowsPrivateChat | bridge.ShowsRecording}), User: pick(c, []bridge.UserID{"", "u", "v", "w"}),
 		Attrs: map[string]string{bridge.AttrGroups: pick(c, []string{"", "g", "g\nh"})},
+		Grant: bridge.Grant{Role: bridge.Role(c.IntN(4))},
 	}
 	if c.IntN(8) == 0 {
-		req.Add = bridge.Permissions(c.Uint32()) & bridge.Moderator.Permissions()
+		req.Grant.Add = bridge.Permissions(c.Uint32()) & bridge.Moderator.Permissions()
 	}
 	if c.IntN(6) == 0 {
 		req.Shows, req.Group = req.Shows|bridge.ShowsBreakouts, c.pickGroup(c.service)
@@ -306,7 +307,7 @@ func (c *crowd) check() {
 			c.checkGroup(h, fresh)
 			continue
 		}
-		if fresh.Self.Kind == bridge.Recorder && c.grants[fresh.Self.ID].AtMost != bridge.NoRole {
+		if fresh.Self.Kind == bridge.Recorder && c.grants[fresh.Self.ID].Grant.Role != bridge.NoRole {
 			fresh.Publications = recordable(fresh, h.view)
 		}
 		if err := h.view.Diff(fresh); err != nil {
@@ -335,7 +336,7 @@ func (c *crowd) checkPermissions(at bridge.Snapshot) {
 	for _, p := range append(slices.Clone(at.Participants), at.Self) {
 		can[p.ID] = p.Can
 		g := c.grants[p.ID]
-		if g.AtMost != bridge.NoRole && (p.Role > g.AtMost || !(g.AtMost.Permissions() | g.Add).Has(p.Can)) {
+		if g.Grant.Role != bridge.NoRole && (p.Role > g.Grant.Role || !(g.Grant.Role.Permissions() | g.Grant.Add).Has(p.Can)) {
 			c.t.Fatalf("%+v has more than %+v grants", p, g)
 		}
 	}

@@ -60,7 +60,8 @@ func (r *Room) Enter(name string, role bridge.Role) *Member {
 	r.t.Helper()
 	m := r.Join(bridge.JoinRequest{
 		Name: name, Dialect: "test", Shows: ^bridge.Features(0),
-		Secret: r.secret(role), AtMost: role,
+		Secret: r.secret(role),
+		Grant:  bridge.Grant{Role: role},
 	})
 	if m.At.Self.Role != role && !m.At.Waiting {
 		boss := r.Service()
@@ -82,7 +83,7 @@ func (r *Room) secret(role bridge.Role) bridge.Secret {
 // Service joins a hidden service with all permissions.
 func (r *Room) Service() *Member {
 	r.t.Helper()
-	return r.Join(bridge.JoinRequest{Name: "service", Kind: bridge.Service, AtMost: bridge.Moderator, Shows: ^bridge.Features(0)})
+	return r.Join(bridge.JoinRequest{Name: "service", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}, Shows: ^bridge.Features(0)})
 }
 
 // Join joins a member, to this room unless the request names another.

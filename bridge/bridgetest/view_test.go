@@ -83,7 +83,7 @@ func TestViewFollows(t *testing.T) {
 	mo.Does(bridge.PutDoc{Key: "b", Value: []byte("x")}, bridge.PutDoc{Key: "a", Value: []byte("y")}, bridge.PutDoc{Key: "b", IfVersion: 1})
 	mo.Does(bridge.Record{On: true}, bridge.Mute{Targets: []bridge.ParticipantID{ann.At.Self.ID}, Force: true})
 	mo.Does(bridge.SetWaitingRoom{On: true})
-	wes := r.Join(bridge.JoinRequest{Name: "Wes", Secret: "l", AtMost: bridge.Listener})
+	wes := r.Join(bridge.JoinRequest{Name: "Wes", Secret: "l", Grant: bridge.Grant{Role: bridge.Listener}})
 	wes.Does(bridge.Rename{Name: "Wesley"})
 	bridgetest.ExpectEvent(mo, func(k bridge.Knocked) bool { return k.P.Name == "Wesley" })
 	bridgetest.ExpectEvent(lis, func(c bridge.RoomChanged) bool { return c.Room.WaitingRoom })

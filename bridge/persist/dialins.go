@@ -79,7 +79,7 @@ type DispatchRule struct {
 	Random bool   `json:"random,omitempty"` // the name ends with a random part
 
 	Spec       bridge.Spec       `json:"spec"`                  // from which the room is created
-	Private    bool              `json:"private,omitempty"`     // see bridge.JoinRequest.Private
+	Private    bool              `json:"private,omitempty"`     // see bridge.Grant.Private
 	Attrs      map[string]string `json:"attrs,omitempty"`       // of the participant
 	AttrPrefix string            `json:"attr_prefix,omitempty"` // of the attributes that describe the call
 	HideNumber bool              `json:"hide_number,omitempty"`

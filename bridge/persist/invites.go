@@ -2,6 +2,8 @@ package persist
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"time"
 
 	"dragoman/bridge"
@@ -57,13 +59,27 @@ type Invites interface {
 	Change(ctx context.Context, code InviteCode, change func(*Invite) error) (Invite, error)
 }
 
+// Grant returns the grant that an active invite yields.
+func (i Invite) Grant() bridge.Grant {
+	return bridge.Grant{
+		ID: GrantIDOf(bridge.GrantInvitation, bridge.Secret(i.Code.String())), Kind: bridge.GrantInvitation,
+		Room: i.Room, Issued: i.Created, Expires: i.Expires,
+	}
+}
+
+// GrantIDOf derives the id of a grant from its secret, which must be too long to guess.
+func GrantIDOf(kind bridge.GrantKind, secret bridge.Secret) bridge.GrantID {
+	sum := sha256.Sum256([]byte("grant id " + secret))
+	return bridge.GrantID(string(kind) + "-" + hex.EncodeToString(sum[:8]))
+}
+
 // CheckInvite builds a bridge.LocalConfig.Invite from a lookup such as Invites.Get.
-func CheckInvite(get func(context.Context, InviteCode) (Invite, error)) func(context.Context, bridge.RoomID, bridge.UUID) (bool, error) {
-	return func(ctx context.Context, room bridge.RoomID, code bridge.UUID) (bool, error) {
+func CheckInvite(get func(context.Context, InviteCode) (Invite, error)) func(context.Context, bridge.RoomID, bridge.UUID) (bridge.Grant, error) {
+	return func(ctx context.Context, room bridge.RoomID, code bridge.UUID) (bridge.Grant, error) {
 		i, err := get(ctx, InviteCode{code})
-		if bridge.CodeOf(err) == bridge.NotFound {
-			return false, nil
+		if err == nil && (i.Room != room || !i.Active) {
+			err = bridge.Errorf(bridge.NotFound, "there is no such invite")
 		}
-		return err == nil && i.Room == room && i.Good(time.Now()), err
+		return i.Grant(), err
 	}
 }

@@ -26,15 +26,24 @@ func (db *DB) checkpointHash(room bridge.RoomID) string {
 type checkpoint struct {
 	bridge.Checkpoint
 	Secrets  map[bridge.Role]string `json:"secrets,omitempty"`
+	Defined  map[bridge.Role]string `json:"defined_secrets,omitempty"`
 	ByClient bool                   `json:"by_client,omitempty"`
 }
 
 func encodeCheckpoint(c bridge.Checkpoint) ([]byte, error) {
-	row := checkpoint{Checkpoint: c, Secrets: map[bridge.Role]string{}, ByClient: c.Spec.Creator.Client}
-	for role, secret := range c.Spec.Secrets {
-		row.Secrets[role] = string(secret)
+	return json.Marshal(checkpoint{
+		Checkpoint: c, ByClient: c.Spec.Creator.Client,
+		Secrets: convertSecrets[string](c.Spec.Secrets), Defined: convertSecrets[string](c.Spec.DefinedSecrets),
+	})
+}
+
+// convertSecrets converts between secrets, which are encoded as "redacted", and plain strings.
+func convertSecrets[To, From ~string](from map[bridge.Role]From) map[bridge.Role]To {
+	to := make(map[bridge.Role]To, len(from))
+	for role, secret := range from {
+		to[role] = To(secret)
 	}
-	return json.Marshal(row)
+	return to
 }
 
 func decodeCheckpoint(room bridge.RoomID, data []byte) (bridge.Checkpoint, error) {
@@ -46,9 +55,9 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (bridge.Checkpoint, error
 	for i, m := range c.ForcedMutes {
 		c.ForcedMutes[i].ID = m.Of.ID
 	}
-	c.Spec.ID, c.Spec.Creator.Client, c.Spec.Secrets = room, row.ByClient, map[bridge.Role]bridge.Secret{}
-	for role, secret := range row.Secrets {
-		c.Spec.Secrets[role] = bridge.Secret(secret)
+	c.Spec.ID, c.Spec.Creator.Client, c.Spec.Secrets = room, row.ByClient, convertSecrets[bridge.Secret](row.Secrets)
+	if len(row.Defined) > 0 {
+		c.Spec.DefinedSecrets = convertSecrets[bridge.Secret](row.Defined)
 	}
 	return c, nil
 }

@@ -47,6 +47,8 @@ var fixedNumbers = map[reflect.Type]string{
 		"Recording Created Speaker Unlisted Attrs Home Invited Users Public",
 	reflect.TypeFor[bridge.Participant](): "ID User Name Kind Role Can Dialect Shows Hand Talking Away Joined Remote Attrs " +
 		"Dependent Quality",
+	reflect.TypeFor[JoinRequest](): "Room Create ID New Again User Name Kind Dialect Shows Remote Attrs Secret AtMost Add Without " +
+		"Since Wake Invited Of Authorized Private Dependent Group Parent Movable Person PassesLock Grant Key",
 }
 
 // numberFields returns the fields of a struct in the order of their numbers.

@@ -208,7 +208,7 @@ type (
 		Taken []bool
 	}
 	// Join adds a member to the room. The response is Seated.
-	Join struct{ Request bridge.JoinRequest }
+	Join struct{ Request JoinRequest }
 	// Seated carries a member's snapshot of the room.
 	Seated struct{ At bridge.Snapshot }
 	// Leave removes a member from the room.

@@ -77,7 +77,7 @@ func TestLiveKitModerationAppliesLocally(t *testing.T) {
 	must(t, s.local.Create(ctx, bridge.Spec{ID: "meeting", Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}}))
 	lucy := server.Join(t, "meeting", "lucy", livekittest.JoinOptions{Name: "Lucy"})
 	ann := s.join("meeting", "Ann", func(q *bridge.JoinRequest) { q.Secret = "m" })
-	ben := s.join("meeting", "Ben", func(q *bridge.JoinRequest) { q.AtMost = bridge.Speaker })
+	ben := s.join("meeting", "Ben", func(q *bridge.JoinRequest) { q.Grant.Role = bridge.Speaker })
 	remove := func(name string) {
 		t.Helper()
 		id, err := lucy.WaitNamed(ctx, name)
@@ -97,7 +97,7 @@ func TestLiveKitModerationAppliesLocally(t *testing.T) {
 	set := settings(server, "other")
 	set.Moderates = false
 	other := newSite(t, "yonder", set)
-	cem := other.join("meeting", "Cem", func(q *bridge.JoinRequest) { q.AtMost = bridge.Speaker })
+	cem := other.join("meeting", "Cem", func(q *bridge.JoinRequest) { q.Grant.Role = bridge.Speaker })
 	remove("Cem")
 	other.until(ctx, "him to be out of LiveKit", func() bool { p := other.Peerings(); return len(p) == 1 && p[0].Puppets == 0 })
 	if _, err := other.local.Lookup(ctx, "meeting"); err != nil || other.Stats().Removed > 0 {

@@ -72,7 +72,8 @@ func (r *roster) join(m *remoteMember, now time.Time) {
 	defer cancel()
 	session, err := r.host.Join(ctx, bridge.JoinRequest{
 		Room: r.room, ID: m.id, User: userID(r.server.Name, m.info.identity), Name: name, Kind: bridge.Federated,
-		Dialect: dialect, Shows: shows, Attrs: attrs, AtMost: bridge.Speaker, Wake: r.wake,
+		Dialect: dialect, Shows: shows, Attrs: attrs, Wake: r.wake,
+		Grant: bridge.Grant{Role: bridge.Speaker},
 	})
 	if err != nil {
 		m.retry = now.Add(retryTime)

@@ -161,7 +161,8 @@ func TestNodeDrain(t *testing.T) {
 			cancel()
 			// Dialects must still be able to open internal sessions for the clients that have joined.
 			x, err := nodes[0].mounted.host.Join(t.Context(), bridge.JoinRequest{
-				Room: "house", Create: &bridge.Spec{Keep: true, Settings: bridge.Settings{Unlisted: true}}, Kind: bridge.Service, AtMost: bridge.Speaker,
+				Room: "house", Create: &bridge.Spec{Keep: true, Settings: bridge.Settings{Unlisted: true}}, Kind: bridge.Service,
+				Grant: bridge.Grant{Role: bridge.Speaker},
 			})
 			if err != nil {
 				t.Fatalf("internal session of a dialect: %v", err)

@@ -81,14 +81,14 @@ func (h *host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Sessio
 		return nil, err
 	}
 	// Dialects use hidden sessions in internal rooms on behalf of clients that have already joined.
-	program := req.Kind.Hidden() && req.AtMost != bridge.NoRole && !req.Authorized
+	program := req.Kind.Hidden() && req.Grant.Role != bridge.NoRole && !req.Grant.ReplacesPassword()
 	if program {
 		return h.Host.Join(ctx, req)
 	}
 	if !h.acceptsClients(ctx, req.Room) {
 		return nil, errDraining()
 	}
-	if req.Kind.Hidden() && !req.Authorized { // such clients only observe running rooms
+	if req.Kind.Hidden() && !req.Grant.ReplacesPassword() { // such clients only observe running rooms
 		return h.Host.Join(ctx, req)
 	}
 	// A running room is joined without the store, and without the client's spec: the room may end meanwhile.

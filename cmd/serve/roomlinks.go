@@ -19,11 +19,10 @@ func applyLink(ctx context.Context, links persist.RoomLinks, req bridge.JoinRequ
 	if err != nil {
 		return req, err
 	}
-	if req.AtMost == bridge.NoRole || req.AtMost > link.Role { // otherwise the gate's limit applies
-		req.AtMost = link.Role
+	if req.Grant.Role == bridge.NoRole || req.Grant.Role > link.Role { // otherwise the gate's limit applies
+		req.Grant.Role = link.Role
 	}
-	req.Secret, req.Authorized, req.Invited = "", true, true
-	req.PassesLock = req.AtMost == bridge.Moderator
-	req.Private = true // a client may have created a room of the same name since the link was issued
+	req.Secret, req.Grant.Kind, req.Grant.ID = "", bridge.GrantLink, persist.GrantIDOf(bridge.GrantLink, req.Secret)
+	req.Grant.Private = true // a client may have created a room of the same name since the link was issued
 	return req, nil
 }

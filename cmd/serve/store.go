@@ -189,10 +189,10 @@ func makeScratchDir() (string, error) {
 	return os.MkdirTemp("", "dragoman-")
 }
 
-// checkInvite reports whether a code is an operator's or a stored invitation to a room.
-func (d *database) checkInvite(ctx context.Context, room bridge.RoomID, code bridge.UUID) (bool, error) {
+// checkInvite returns the grant of an operator's or a stored invitation to a room.
+func (d *database) checkInvite(ctx context.Context, room bridge.RoomID, code bridge.UUID) (bridge.Grant, error) {
 	if valid, err := (persist.RoomCodes{Tickets: d.Tickets()}).Valid(ctx, room, code); valid || err != nil {
-		return valid, err
+		return bridge.Grant{ID: persist.GrantIDOf(bridge.GrantInvitation, bridge.Secret(code.String()))}, err
 	}
 	return persist.CheckInvite(d.Invites().Get)(ctx, room, code)
 }

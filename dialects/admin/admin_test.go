@@ -124,7 +124,7 @@ func (n *node) want(status int, method, path, body string, to any) {
 
 func (n *node) join(room, name string) *bridge.Session {
 	n.t.Helper()
-	s, err := n.rooms.Join(n.t.Context(), bridge.JoinRequest{Room: bridge.RoomID(room), Name: name, Dialect: "toy", AtMost: bridge.Speaker})
+	s, err := n.rooms.Join(n.t.Context(), bridge.JoinRequest{Room: bridge.RoomID(room), Name: name, Dialect: "toy", Grant: bridge.Grant{Role: bridge.Speaker}})
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -31,7 +31,7 @@ func TestBreakouts(t *testing.T) {
 	n.want(http.StatusCreated, "POST", "/api/v1/rooms", `{"id":"r"}`, nil)
 	all := []*bridge.Session{n.join("r", "Ann"), n.join("r", "Ben"), n.join("r", "Cem"), n.join("r", "Dora")}
 	ann := all[0].At.Self.ID.String()
-	_, err := n.rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", Name: "Mo", AtMost: bridge.Moderator, Authorized: true})
+	_, err := n.rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", Name: "Mo", Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Moderator}})
 	if err != nil {
 		t.Fatal(err)
 	}

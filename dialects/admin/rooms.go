@@ -245,6 +245,9 @@ func (d *Dialect) close(w http.ResponseWriter, r *http.Request) error {
 	err = d.withSession(r.Context(), id, func(s *bridge.Session) error {
 		return s.Do(r.Context(), bridge.CloseRoom{Reason: bridge.ByEnd})
 	})
+	if err == nil && forgotten == nil { // the room has stored its bans again when it ended
+		err = d.store.Checkpoints().Delete(r.Context(), id)
+	}
 	if err != nil && (forgotten != nil || bridge.CodeOf(err) != bridge.NotFound) {
 		return err
 	}

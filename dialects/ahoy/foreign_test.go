@@ -160,7 +160,7 @@ func TestLateAmongForeign(t *testing.T) {
 		phone := w.Join(bridge.JoinRequest{Room: "r", Name: "+49 30 1234", Kind: bridge.Phone})
 		phone.Share(bridge.Camera, bridge.Live, bridge.Absent)
 		w.Join(bridge.JoinRequest{Room: "r", Name: "recorder", Kind: bridge.Recorder})
-		w.Join(bridge.JoinRequest{Room: "r", Name: "L", AtMost: bridge.Listener})
+		w.Join(bridge.JoinRequest{Room: "r", Name: "L", Grant: bridge.Grant{Role: bridge.Listener}})
 		a := w.dial()
 		r := a.request("CONFERENCE_JOIN_request", object{"conferenceID": "r", "name": "A"})
 		want := []object{

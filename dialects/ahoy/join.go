@@ -180,7 +180,8 @@ func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody
 	req := bridge.JoinRequest{
 		Room: id, User: grant.User, Name: q.Name, Kind: bridge.Guest, Dialect: Name,
 		Shows:  bridge.ShowsMute | bridge.ShowsTalking,
-		Secret: bridge.Secret(q.Password), AtMost: grant.Role, Add: grant.Add,
+		Secret: bridge.Secret(q.Password),
+		Grant:  bridge.Grant{Role: grant.Role, Add: grant.Add},
 	}
 	if h.cfg.Notes {
 		req.Shows |= bridge.ShowsRecording

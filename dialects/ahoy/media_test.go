@@ -322,7 +322,7 @@ func TestHiddenStream(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.createRoom(bridge.Spec{})
 		a := w.joinClient("r", "A")
-		s := w.Join(bridge.JoinRequest{Room: "r", Name: "player", Kind: bridge.Service, AtMost: bridge.Moderator})
+		s := w.Join(bridge.JoinRequest{Room: "r", Name: "player", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 		pub := s.Share(bridge.Camera, bridge.Live, bridge.Live)
 		s.Must(bridge.SetTrack{ID: pub, Track: bridge.Audio, Muted: true})
 		s.Must(bridge.Record{On: true})

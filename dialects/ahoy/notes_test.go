@@ -232,7 +232,7 @@ func TestChatGapNote(t *testing.T) {
 func TestNoticesForWebUI(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.createRoom(bridge.Spec{})
-		recorder := w.Join(bridge.JoinRequest{Room: "r", Kind: bridge.Service, AtMost: bridge.Moderator})
+		recorder := w.Join(bridge.JoinRequest{Room: "r", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 		a := w.dial()
 		a.send(object{"messageType": "CONFERENCE_JOIN_request", "conferenceID": "r", "transactionID": strings.Repeat("aZ3x", 8)})
 		a.expect("CONFERENCE_JOIN_response", nil)

@@ -136,16 +136,19 @@ func (srv *server) secretFor(c conference, j joiner, w admission) bridge.Secret 
 // joinRoom joins the room. It fails if the party is placed in the waiting room, because the protocol has no
 // waiting room and a call needs an immediate response.
 func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admission) (session *bridge.Session, err error) {
-	req.Room, req.Create, req.Invited, req.Secret, req.AtMost = w.room, w.create, w.invited, w.secret, bridge.Speaker
+	req.Room, req.Create, req.Secret, req.Grant.Role = w.room, w.create, w.secret, bridge.Speaker
+	if w.invited {
+		req.Grant.Kind = bridge.GrantInvitation
+	}
 	if w.moderator {
-		req.AtMost = bridge.Moderator
+		req.Grant.Role = bridge.Moderator
 	}
 	if w.secret != "" {
 		session, err = c.handler.conn.Join(ctx, req)
 	}
 	if w.secret == "" || bridge.CodeOf(err) == bridge.WrongSecret { // the room has passwords that this dialect has not set
 		if w.password != "" && !w.moderator {
-			req.AtMost = w.passwordRole
+			req.Grant.Role = w.passwordRole
 		}
 		session, err = c.joinWithPassword(ctx, req, w.password)
 	}
@@ -164,7 +167,7 @@ func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admissi
 // joinWithPassword joins with the client's password, which may be empty, subject to the login rate limit.
 func (c *caller) joinWithPassword(ctx context.Context, req bridge.JoinRequest, password bridge.Secret) (*bridge.Session, error) {
 	who := bridge.Credentials{Dialect: Name, Remote: c.handler.conn.Remote, Room: req.Room, Secret: password}
-	if req.Invited && password != "" { // the room exempts invited clients from the limit
+	if req.Grant.Invites() && password != "" { // the room exempts invited clients from the limit
 		if _, err := c.server.env.Gate.Admit(ctx, who); err != nil {
 			return nil, err
 		}

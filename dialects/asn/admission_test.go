@@ -115,8 +115,11 @@ func (w *world) storeEvent() {
 // invitationCode is the only code that the test world accepts.
 const invitationCode = "0b7e8f2c-5d1a-4c3e-9f6b-2a4d6c8e0f13"
 
-func checkInvitationCode(_ context.Context, _ bridge.RoomID, code bridge.UUID) (bool, error) {
-	return code.String() == invitationCode, nil
+func checkInvitationCode(_ context.Context, _ bridge.RoomID, code bridge.UUID) (bridge.Grant, error) {
+	if code.String() != invitationCode {
+		return bridge.Grant{}, bridge.Errorf(bridge.NotFound, "there is no such invite")
+	}
+	return bridge.Grant{}, nil
 }
 
 func TestJoinEvent(t *testing.T) {

@@ -48,7 +48,7 @@ func TestSubscriptionWithoutOfferIsRefused(t *testing.T) {
 	inBubble(t, func(w *world) { w.Engine.RefuseOffers = dialecttest.ErrUnreachable() }, func(t *testing.T, w *world) {
 		ann := w.joinClient("Ann", new(w.token("alice")))
 		defer ann.ws.Close()
-		z := w.Join(bridge.JoinRequest{Room: "c-1", Name: "z", AtMost: bridge.Speaker})
+		z := w.Join(bridge.JoinRequest{Room: "c-1", Name: "z", Grant: bridge.Grant{Role: bridge.Speaker}})
 		z.Share(bridge.Camera, bridge.Live, bridge.Live)
 		ws := w.dial()
 		defer ws.Close()

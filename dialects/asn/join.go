@@ -98,7 +98,7 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 		req.User, req.Kind = who.User, bridge.Person
 	}
 	if !a.Publisher {
-		req.Without = publishing
+		req.Grant.Without = publishing
 	}
 	session, err := c.joinRoom(ctx, req, w)
 	if err != nil {

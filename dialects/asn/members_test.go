@@ -29,10 +29,10 @@ func TestCapabilitiesOfOtherDialects(t *testing.T) {
 			want         []int64
 		}{
 			"speaker":       {want: []int64{1, 2, 3}},
-			"listener":      {req: bridge.JoinRequest{AtMost: bridge.Listener}},
+			"listener":      {req: bridge.JoinRequest{Grant: bridge.Grant{Role: bridge.Listener}}},
 			"telephone":     {req: bridge.JoinRequest{Kind: bridge.Phone}, want: []int64{1}},
 			"NkMEDIA":       {req: bridge.JoinRequest{Dialect: "nkmedia"}, want: []int64{1, 2}},
-			"no screen":     {req: bridge.JoinRequest{Without: bridge.PublishScreen}, want: []int64{1, 2}},
+			"no screen":     {req: bridge.JoinRequest{Grant: bridge.Grant{Without: bridge.PublishScreen}}, want: []int64{1, 2}},
 			"no camera":     {audio: bridge.Live, want: []int64{1, 3}},
 			"no microphone": {video: bridge.Live, want: []int64{2, 3}},
 			"muted":         {audio: bridge.Muted, video: bridge.Muted, want: []int64{1, 2, 3}},

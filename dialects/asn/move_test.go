@@ -15,7 +15,7 @@ func TestMovedPartyChangesItsPublishing(t *testing.T) {
 		ann := w.joinClient("Ann", new(w.token("alice")))
 		defer ann.ws.Close()
 		w.Join(bridge.JoinRequest{Room: "other", Create: &bridge.Spec{}})
-		service := w.Join(bridge.JoinRequest{Room: "c-1", Kind: bridge.Service, AtMost: bridge.Moderator})
+		service := w.Join(bridge.JoinRequest{Room: "c-1", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 		service.Must(bridge.Transfer{Target: service.At.Participants[0].ID, Room: "other", Role: bridge.Speaker})
 		synctest.Wait()
 		for _, on := range []bool{false, true} {

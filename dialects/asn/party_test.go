@@ -140,7 +140,7 @@ func TestNegotiate(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		token := w.token("alice")
 		a := w.joinClient("Ann", &token)
-		g, err := w.TryJoin(bridge.JoinRequest{Room: "c-1", Name: "z", AtMost: bridge.Speaker})
+		g, err := w.TryJoin(bridge.JoinRequest{Room: "c-1", Name: "z", Grant: bridge.Grant{Role: bridge.Speaker}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -176,7 +176,7 @@ func newWorld(t testing.TB) *world {
 // beforeJoin lets a scripted participant open a stored room, or create the kind of room that the act names.
 func (w *world) beforeJoin(a dialecttest.Act, req *bridge.JoinRequest) {
 	if r, err := w.db.Rooms().Get(context.Background(), req.Room); err == nil {
-		req.Create, req.Secret = &r.Spec, r.Spec.Secrets[req.AtMost]
+		req.Create, req.Secret = &r.Spec, r.Spec.Secrets[req.Grant.Role]
 		return
 	}
 	req.Create.Max = len(a.Text)

@@ -72,7 +72,7 @@ func (c *class) open(members ...string) string {
 // do sends a command as an internal service.
 func (c *class) do(command bridge.Command) {
 	c.Helper()
-	s, err := c.w.Rooms.Join(c.Context(), bridge.JoinRequest{Room: bridge.RoomID(c.at.Room), Kind: bridge.Service, AtMost: bridge.Moderator})
+	s, err := c.w.Rooms.Join(c.Context(), bridge.JoinRequest{Room: bridge.RoomID(c.at.Room), Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 	must(c.T, err)
 	must(c.T, s.Do(c.Context(), command))
 	must(c.T, s.Leave(c.Context(), bridge.ByWish))
@@ -240,7 +240,7 @@ func TestModerationReachesBreakoutRooms(t *testing.T) {
 // The client's tickets are for the room that it joined, so the server moves it to the groups of its new room.
 func TestOwnerIsMovedToAnotherRoom(t *testing.T) {
 	inClass(t, func(c *class) {
-		req := bridge.JoinRequest{Room: "other", Create: &bridge.Spec{}, Kind: bridge.Service, AtMost: bridge.Moderator}
+		req := bridge.JoinRequest{Room: "other", Create: &bridge.Spec{}, Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}}
 		other, err := c.w.Rooms.Join(c.Context(), req)
 		must(c.T, err)
 		ann := participantID(c.T, c.ann.id)

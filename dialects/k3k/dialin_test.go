@@ -68,7 +68,7 @@ func TestGatewayJoinsForACaller(t *testing.T) {
 		c, err := client.Join(ctx, client.Config{URL: "ws://k3k.test/signaling", Dialer: dialecttest.Dialer(p.world), Name: "+49 30 1234567"}, pass)
 		must(t, err)
 		defer c.Close()
-		s, err := p.Env.Host.Join(ctx, bridge.JoinRequest{Room: "r", Kind: bridge.Service, AtMost: bridge.Moderator})
+		s, err := p.Env.Host.Join(ctx, bridge.JoinRequest{Room: "r", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 		must(t, err)
 		if got := s.At.Participants[0]; got.Kind != bridge.Phone || got.Name != "Phone ***567" || got.Role != bridge.Speaker {
 			t.Errorf("the caller is %+v", got)

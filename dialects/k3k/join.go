@@ -95,7 +95,8 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 	req := bridge.JoinRequest{
 		Room: c.Room, ID: c.ID, User: c.User, Name: name, Kind: bridge.Guest, Dialect: Name,
 		Shows: bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsWaiting | bridge.ShowsRecording,
-		Attrs: map[string]string{}, Secret: bridge.Secret(c.Secret), Invited: !c.ByName,
+		Attrs: map[string]string{}, Secret: bridge.Secret(c.Secret),
+		Grant: c.grant(),
 	}
 	for k, v := range map[string]string{
 		attrAvatar: c.Avatar, bridge.AttrGroups: strings.Join(c.Groups, "\n"),

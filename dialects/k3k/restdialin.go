@@ -172,7 +172,7 @@ func (srv *server) startCallIn(r *request) (reply, error) {
 // asCaller turns a gateway's join request into that of its caller. The gateway names the caller by its number, and
 // does not pass on the notice of a recording.
 func (h *connHandler) asCaller(req *bridge.JoinRequest) {
-	req.Kind, req.Authorized, req.AtMost = bridge.Phone, true, h.claims.Caller
+	req.Kind, req.Grant.Kind, req.Grant.Role = bridge.Phone, bridge.GrantPIN, h.claims.Caller
 	req.Shows &^= bridge.ShowsRecording
 	if dialects.LastDigits(req.Name) != "" {
 		req.Name = dialects.CallerName(req.Name)

@@ -21,7 +21,8 @@ func (srv *server) credentials(r *request) bridge.Credentials {
 func (srv *server) probeJoin(r *request, c ticketClaims) error {
 	s, err := srv.env.Host.Join(r.ctx(), bridge.JoinRequest{
 		Room: c.Room, User: c.User, Kind: bridge.Service, Dialect: Name,
-		Remote: dialects.Remote(r.Request), Secret: bridge.Secret(c.Secret), Invited: !c.ByName,
+		Remote: dialects.Remote(r.Request), Secret: bridge.Secret(c.Secret),
+		Grant: c.grant(),
 	})
 	switch bridge.CodeOf(err) {
 	case 0:

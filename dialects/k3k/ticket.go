@@ -44,6 +44,13 @@ type ticketClaims struct {
 	Seen     readMarks `json:"seen,omitzero"`
 }
 
+func (c ticketClaims) grant() bridge.Grant {
+	if c.ByName {
+		return bridge.Grant{}
+	}
+	return bridge.Grant{Kind: bridge.GrantInvitation}
+}
+
 // resumptionRecord is the data that a resumption token refers to.
 type resumptionRecord struct {
 	ticketClaims

@@ -65,9 +65,9 @@ func newWorldOn(t testing.TB, rooms dialecttest.Topology) *world {
 	})), store}
 	w.Env.Store, w.Env.Login = store, issuer{}
 	w.Script.BeforeJoin = func(_ dialecttest.Act, req *bridge.JoinRequest) {
-		req.Invited = true
+		req.Grant.Kind = bridge.GrantInvitation
 		if r, err := store.Rooms().Get(context.Background(), req.Room); err == nil {
-			req.Create, req.Secret = &r.Spec, r.Spec.Secrets[req.AtMost]
+			req.Create, req.Secret = &r.Spec, r.Spec.Secrets[req.Grant.Role]
 		}
 	}
 	w.Probes["wish"] = func(p *bridgetest.Peer) string { // the layer that the client prefers

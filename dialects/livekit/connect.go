@@ -149,11 +149,12 @@ const shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridg
 func (srv *server) joinRequest(p connectParams, r *http.Request) bridge.JoinRequest {
 	req := bridge.JoinRequest{
 		Room: p.room, ID: api.ParticipantID(p.room, p.Identity), User: bridge.UserID("livekit:" + p.Identity), Name: api.Truncate(p.Name, bridge.MaxName),
-		Dialect: Name, Shows: shows, Remote: dialects.Remote(r), Authorized: true, Invited: true, Private: !srv.rooms.IsOpen(p.room), AtMost: roleOf(p.Video),
+		Dialect: Name, Shows: shows, Remote: dialects.Remote(r),
 		Attrs: map[string]string{api.AttrIdentity: p.Identity, api.AttrSession: rand.Text(), api.AttrKind: cmp.Or(p.Kind, "standard")},
+		Grant: bridge.Grant{Kind: bridge.GrantToken, Role: roleOf(p.Video), Private: !srv.rooms.IsOpen(p.room)},
 	}
 	can, exact := splitPermission(tokenPermission(p.Video))
-	req.Without, req.Attrs[attrGrants] = grantable&^can, exact.encode()
+	req.Grant.Without, req.Attrs[attrGrants] = grantable&^can, exact.encode()
 	req.Dependent = p.isAgent()
 	if p.via != "" {
 		req.Attrs[attrVia] = p.via
@@ -244,10 +245,10 @@ func (srv *server) checkJoin(ctx context.Context, req bridge.JoinRequest) error 
 	opens := bridge.CodeOf(err) == bridge.NotFound && req.Create != nil
 	switch {
 	case opens:
-		req.AtMost = bridge.NoRole // a draining node would still admit a hidden moderator
+		req.Grant.Role = bridge.NoRole // a draining node would still admit a hidden moderator
 	case err != nil:
 		return err
-	case req.Private && info.Public:
+	case req.Grant.Private && info.Public:
 		return bridge.ErrPublic()
 	case info.WaitingRoom:
 		return nil // the waiting room would refuse a hidden participant

@@ -33,7 +33,7 @@ func (p *testClient) peer() *bridgetest.Peer {
 
 // id returns the client's participant id.
 func (p *testClient) id() string {
-	s, err := p.w.Rooms.Join(context.Background(), bridge.JoinRequest{Room: "r", Kind: bridge.Service, AtMost: bridge.Moderator})
+	s, err := p.w.Rooms.Join(context.Background(), bridge.JoinRequest{Room: "r", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 	if err != nil {
 		p.w.T.Fatal(err)
 	}

@@ -301,7 +301,7 @@ func (h *connHandler) joinHidden(ctx context.Context, room bridge.RoomID, p even
 		Room: h.actualRoom(room), Kind: bridge.Service, User: h.grant.User, Name: h.user, Secret: h.secrets[room], Dialect: Name, Remote: h.conn.Remote,
 	}
 	if ms != nil { // an explicit role bypasses all admission checks, so only a client in the room gets one
-		req.AtMost, req.Add, req.Without = ms.self.Role, ms.self.Can, ^ms.self.Can
+		req.Grant.Role, req.Grant.Add, req.Grant.Without = ms.self.Role, ms.self.Can, ^ms.self.Can
 	}
 	var x *bridge.Session
 	var err error

@@ -64,7 +64,7 @@ func TestFailedUpdateIsReported(t *testing.T) {
 	inBubble(t, nil, func(_ *testing.T, w *world) {
 		ann := w.login("ann")
 		ann.publishIn("c")
-		operator := w.Join(bridge.JoinRequest{Room: "c", Kind: bridge.Service, AtMost: bridge.Moderator})
+		operator := w.Join(bridge.JoinRequest{Room: "c", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 		operator.Must(bridge.Mute{Targets: []bridge.ParticipantID{operator.At.Participants[0].ID}, Track: bridge.Audio, Force: true})
 		ann.expectCode(codeUnauthorized, "media/session/update_media", unmute)
 		ann.expectCode(0, "media/session/update_media", object{"session_id": "s", "mute_audio": false, "mute_video": true})
@@ -125,7 +125,7 @@ func TestAnsweredMessagesAreNotRetained(t *testing.T) {
 
 // inWaitingRoom creates sessions "0", "1" and so on, which wait for admission.
 func (u *user) inWaitingRoom(w *world, sessions int) {
-	w.Join(bridge.JoinRequest{Room: "c", Kind: bridge.Service, AtMost: bridge.Moderator, Create: &bridge.Spec{Settings: bridge.Settings{WaitingRoom: true, Default: bridge.Speaker}, Keep: true}})
+	w.Join(bridge.JoinRequest{Room: "c", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}, Create: &bridge.Spec{Settings: bridge.Settings{WaitingRoom: true, Default: bridge.Speaker}, Keep: true}})
 	for i := range sessions {
 		u.write(object{"class": "media", "subclass": "session", "cmd": "create", "tid": -1 - i, "data": object{
 			"type": "publish", "session_id": fmt.Sprint(i), "conf_id": "c", "offer": object{"sdp": wishOffer()},

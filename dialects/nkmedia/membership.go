@@ -66,8 +66,9 @@ func (h *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs
 		}
 	}
 	x, err := h.join(ctx, bridge.JoinRequest{
-		Room: room, User: h.grant.User, Name: h.user, Secret: h.secrets[room], AtMost: h.grant.Role, Add: h.grant.Add, Attrs: attrs,
-		Without: without, Shows: bridge.ShowsRecording,
+		Room: room, User: h.grant.User, Name: h.user, Secret: h.secrets[room], Attrs: attrs,
+		Shows: bridge.ShowsRecording,
+		Grant: bridge.Grant{Role: h.grant.Role, Add: h.grant.Add, Without: without},
 	}, t)
 	if err != nil {
 		return nil, h.recordWrongPassword(room, err)

@@ -144,9 +144,10 @@ func (c *call) answerCall(ctx context.Context) bool {
 	}
 	var err error
 	c.session, err = c.server.env.Host.Join(ctx, bridge.JoinRequest{
-		Room: c.server.entryRoom, Kind: bridge.Phone, Dialect: Name, Remote: c.pseudoAddress(), Authorized: true, AtMost: bridge.Listener,
+		Room: c.server.entryRoom, Kind: bridge.Phone, Dialect: Name, Remote: c.pseudoAddress(),
 		Shows:  bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsWaiting | bridge.ShowsRecording | bridge.ShowsMoves,
 		Create: &bridge.Spec{Invited: true, EmptyTimeout: time.Second, Settings: bridge.Settings{Unlisted: true, Max: c.server.cfg.MaxCalls}},
+		Grant:  bridge.Grant{Kind: bridge.GrantServer, Role: bridge.Listener},
 	})
 	if err == nil {
 		err = c.connect(ctx)

@@ -213,7 +213,7 @@ func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
 		c.refuseJoin(bridge.Errorf(bridge.BadRequest, "the dispatch rule yields an invalid room name"))
 		return
 	}
-	req := bridge.JoinRequest{Room: room, Create: new(rule.Spec), Private: rule.Private, Attrs: map[string]string{}}
+	req := bridge.JoinRequest{Room: room, Create: new(rule.Spec), Grant: bridge.Grant{Private: rule.Private}, Attrs: map[string]string{}}
 	maps.Copy(req.Attrs, rule.Attrs)
 	for name, value := range map[string]string{
 		"callID": "SCL_" + c.session.At.Self.ID.String(), "callStatus": "active", "trunkID": c.trunk.Name, "ruleID": route.ID,
@@ -235,10 +235,10 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, skipsPassword b
 	if !skipsPassword && (info.Secured[bridge.Speaker] || info.Secured[bridge.Listener]) {
 		return bridge.Errorf(bridge.Forbidden, "the room has a password, and the dispatch rule does not name it")
 	}
-	if req.AtMost, err = dialects.CallerRole(info); err != nil {
+	if req.Grant.Role, err = dialects.CallerRole(info); err != nil {
 		return err
 	}
-	req.Name, req.Authorized = dialects.CallerName(c.caller), true
+	req.Name, req.Grant.Kind = dialects.CallerName(c.caller), bridge.GrantPIN
 	if err := c.session.Move(ctx, req); err != nil {
 		return err
 	}

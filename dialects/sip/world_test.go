@@ -57,7 +57,7 @@ func inWorld(t *testing.T, change func(*world), f func(*world)) {
 		w.rooms = bridge.NewLocal(bridge.LocalConfig{Media: &w.engine})
 		defer w.rooms.Close(t.Context())
 		var err error
-		w.mo, err = w.rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", Create: &w.spec, Authorized: true, AtMost: bridge.Moderator})
+		w.mo, err = w.rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", Create: &w.spec, Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Moderator}})
 		w.must(err)
 		var log bytes.Buffer
 		w.server, err = sip.Start(w.cfg, dialects.Env{
@@ -134,7 +134,7 @@ func (w *world) do(c bridge.Command) {
 func (w *world) look(room bridge.RoomID) bridge.Snapshot {
 	w.Helper()
 	synctest.Wait()
-	s, err := w.rooms.Join(w.Context(), bridge.JoinRequest{Room: room, Kind: bridge.Service, AtMost: bridge.Moderator})
+	s, err := w.rooms.Join(w.Context(), bridge.JoinRequest{Room: room, Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 	w.must(err)
 	w.must(s.Leave(w.Context(), bridge.ByWish))
 	return s.At

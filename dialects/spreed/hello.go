@@ -213,7 +213,7 @@ func (h *connHandler) joinRequest(t joinAttempt, g bridge.Principal) bridge.Join
 	req := bridge.JoinRequest{
 		Room: t.room, ID: h.me, User: h.userID(), Name: h.name(), Kind: bridge.Guest,
 		Dialect: Name, Shows: shows, Attrs: attrs, Secret: t.secret,
-		AtMost: g.Role, Add: g.Add,
+		Grant: bridge.Grant{Role: g.Role, Add: g.Add},
 	}
 	if h.cfg.Notes {
 		req.Shows |= bridge.ShowsRecording

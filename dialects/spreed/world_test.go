@@ -111,6 +111,7 @@ func (w *world) create(ctx context.Context, s dialecttest.Act) (any, error) {
 		spec.Default = bridge.Listener
 		spec.Secrets = map[bridge.Role]bridge.Secret{bridge.Moderator: "boss"}
 	}
+	spec.Realm = bridge.GuestRealm
 	return nil, w.Rooms.Create(ctx, spec)
 }
 
@@ -127,7 +128,7 @@ func (w *world) enter(ctx context.Context, s dialecttest.Act) (any, error) {
 		req.Shows = 0
 	}
 	if s.Role == "operator" {
-		req.Kind, req.AtMost = bridge.Service, bridge.Moderator
+		req.Kind, req.Grant.Role = bridge.Service, bridge.Moderator
 	}
 	x, err := w.TryJoin(req)
 	if err != nil {
@@ -333,7 +334,7 @@ func (w *world) shows(_ context.Context, s dialecttest.Act) (any, error) {
 // published reports whether a publication exists in any guest's room.
 func (w *world) published(pub bridge.PublicationID) bool {
 	for _, a := range w.Guests {
-		x, err := w.Rooms.Join(context.Background(), bridge.JoinRequest{Room: a.At.Room.ID, Kind: bridge.Service, AtMost: bridge.Listener})
+		x, err := w.Rooms.Join(context.Background(), bridge.JoinRequest{Room: a.At.Room.ID, Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Listener}})
 		if err != nil {
 			continue
 		}
@@ -348,7 +349,7 @@ func (w *world) published(pub bridge.PublicationID) bool {
 
 // streams returns a room's publications as text.
 func (w *world) streams(ctx context.Context, s dialecttest.Act) (any, error) {
-	x, err := w.Rooms.Join(ctx, bridge.JoinRequest{Room: s.Room, Kind: bridge.Service, AtMost: bridge.Listener})
+	x, err := w.Rooms.Join(ctx, bridge.JoinRequest{Room: s.Room, Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Listener}})
 	if err != nil {
 		return nil, err
 	}

@@ -66,7 +66,7 @@ func (s *Service) admit(r *http.Request, prefix string) (d dialects.WHIPSession,
 	}
 	d.Key, err = s.VerifyKey(r, secret, func(k persist.StreamKey) bool { return k.Dialect == "" && k.Room == room && k.Play == d.Play })
 	d.Source, d.Join.Name = d.Key.Source, cmp.Or(d.Key.Name, d.Join.Name)
-	d.Join.User, d.Join.Authorized, d.Join.Invited = bridge.UserID(Name+":"+d.Key.ID.String()), true, true
+	d.Join.User, d.Join.Grant.Kind = bridge.UserID(Name+":"+d.Key.ID.String()), bridge.GrantStreamKey
 	if !d.Play { // encoders reconnect without a DELETE, so the new session replaces the old one
 		sealed := s.env.IDs.Seal(d.Key.ID, Name, "participant")
 		d.Join.ID, _ = bridge.ParticipantIDFrom(sealed[len(d.Key.ID):])
@@ -76,9 +76,9 @@ func (s *Service) admit(r *http.Request, prefix string) (d dialects.WHIPSession,
 
 // joinRequest returns the join of an encoder or a player, with only the permissions that it can use.
 func joinRequest(room bridge.RoomID, play bool) bridge.JoinRequest {
-	req := bridge.JoinRequest{Room: room, Dialect: Name, Name: "Stream", AtMost: bridge.Speaker, Without: bridge.Listener.Permissions()}
+	req := bridge.JoinRequest{Room: room, Dialect: Name, Name: "Stream", Grant: bridge.Grant{Role: bridge.Speaker, Without: bridge.Listener.Permissions()}}
 	if play {
-		req.Name, req.AtMost, req.Without = "Viewer", bridge.Listener, req.Without&^bridge.Subscribing
+		req.Name, req.Grant.Role, req.Grant.Without = "Viewer", bridge.Listener, req.Grant.Without&^bridge.Subscribing
 	}
 	return req
 }

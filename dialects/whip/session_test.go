@@ -92,7 +92,7 @@ func (w world) connect(path, key, direction string) *bridgetest.Peer {
 // room returns the state of the room.
 func (w world) room() bridge.Snapshot {
 	synctest.Wait()
-	g := w.Join(bridge.JoinRequest{Room: "demo", Kind: bridge.Service, AtMost: bridge.Moderator})
+	g := w.Join(bridge.JoinRequest{Room: "demo", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 	defer func() { _ = g.Leave(w.T.Context(), bridge.ByWish) }()
 	return g.At
 }

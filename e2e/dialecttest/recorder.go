@@ -62,7 +62,7 @@ func (r *Recorder) Start(ctx context.Context, req recording.Request) (recording.
 	if _, n, _ := r.List(ctx, recording.Filter{Room: req.Room, Key: req.Key}); n > 0 && req.Key != "" {
 		return recording.Recording{}, bridge.Errorf(bridge.Exists, "the recording already runs")
 	}
-	s, err := r.Host.Join(ctx, bridge.JoinRequest{Room: req.Room, Kind: bridge.Recorder, AtMost: bridge.Moderator})
+	s, err := r.Host.Join(ctx, bridge.JoinRequest{Room: req.Room, Kind: bridge.Recorder, Grant: bridge.Grant{Role: bridge.Moderator}})
 	if err != nil {
 		return recording.Recording{}, err
 	}

@@ -112,8 +112,9 @@ func (w *World) verbs() map[string]Verb {
 // join joins a guest, and creates the room if it does not exist.
 func (w *World) join(_ context.Context, a Act) (any, error) {
 	req := bridge.JoinRequest{
-		Room: a.Room, Name: a.Who, Dialect: a.Dialect, AtMost: Roles[a.Role], Secret: a.Secret, Attrs: a.Attrs,
+		Room: a.Room, Name: a.Who, Dialect: a.Dialect, Secret: a.Secret, Attrs: a.Attrs,
 		Shows: ^bridge.Features(0), Create: &bridge.Spec{},
+		Grant: bridge.Grant{Role: Roles[a.Role]},
 	}
 	if s := a.Spec; s != nil {
 		req.Create = &bridge.Spec{

@@ -125,7 +125,7 @@ var (
 			s.must(bridge.Lock{})
 			s.must(bridge.SetMax{})
 			s.must(bridge.SetWaitingRoom{On: true})
-			s.knut = s.join(bridge.JoinRequest{Name: "Knut", User: "test:knut", Invited: true, Secret: s.spec.Secrets[bridge.Speaker]})
+			s.knut = s.join(bridge.JoinRequest{Name: "Knut", User: "test:knut", Grant: bridge.Grant{Kind: bridge.GrantInvitation}, Secret: s.spec.Secrets[bridge.Speaker]})
 			waitIdle()
 		},
 		done: func(s *fixture) bool { return gotEvent[bridge.Admitted](s.knut, nil) },

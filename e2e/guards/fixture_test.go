@@ -208,10 +208,11 @@ func (n *node) newFixture(l *dialectTable, change func(*bridge.Spec)) *fixture {
 	if err := n.rooms.Create(context.Background(), s.spec); err != nil {
 		n.t.Fatal(err)
 	}
-	s.host = s.join(bridge.JoinRequest{Kind: bridge.Service, AtMost: bridge.Moderator})
+	s.host = s.join(bridge.JoinRequest{Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 	s.winnie = s.joinAndEnter(bridge.JoinRequest{
-		Name: "Winnie", User: "test:winnie", Invited: true, Attrs: map[string]string{bridge.AttrGroups: "/staff\n/board"}, Secret: s.spec.Secrets[bridge.Speaker],
+		Name: "Winnie", User: "test:winnie", Attrs: map[string]string{bridge.AttrGroups: "/staff\n/board"}, Secret: s.spec.Secrets[bridge.Speaker],
 		Shows: bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsTyping | bridge.ShowsPrivateChat,
+		Grant: bridge.Grant{Kind: bridge.GrantInvitation},
 	})
 	s.camera = s.winnie.publish(bridge.Camera)
 	s.winnie.publish(bridge.Screen)
@@ -245,7 +246,7 @@ func (s *fixture) must(c bridge.Command) {
 
 // snapshot returns the room as a participant who joins now would see it.
 func (s *fixture) snapshot() bridge.Snapshot {
-	x, err := s.node.rooms.Join(context.Background(), bridge.JoinRequest{Room: s.room, Kind: bridge.Service, AtMost: bridge.Moderator, Dialect: "other"})
+	x, err := s.node.rooms.Join(context.Background(), bridge.JoinRequest{Room: s.room, Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}, Dialect: "other"})
 	if err != nil {
 		return bridge.Snapshot{}
 	}

@@ -33,7 +33,7 @@ func (s *fixture) startRecording(key string) {
 
 // recordsActor reports whether a recording service gets a publication of the actor.
 func (s *fixture) recordsActor() bool {
-	m := s.join(bridge.JoinRequest{Kind: bridge.Recorder, AtMost: bridge.Moderator})
+	m := s.join(bridge.JoinRequest{Kind: bridge.Recorder, Grant: bridge.Grant{Role: bridge.Moderator}})
 	defer func() { _ = m.s.Leave(s.node.t.Context(), bridge.ByWish) }() // it has not started a recording
 	return slices.ContainsFunc(m.s.At.Publications, func(p bridge.Publication) bool { return p.Owner != s.winnie.id() })
 }

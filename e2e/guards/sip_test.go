@@ -76,7 +76,7 @@ func callInto(t *testing.T, rule callerRule) (got callerEffects) {
 	}, dialects.Env{Host: rooms, Gate: &dialecttest.Gate{}, Store: &siptest.Store{Room: "r"}, Log: slog.New(slog.DiscardHandler)})
 	check(err)
 	defer server.Close()
-	moderator, err := rooms.Join(ctx, bridge.JoinRequest{Room: "r", Create: &rule.spec, Authorized: true, AtMost: bridge.Moderator})
+	moderator, err := rooms.Join(ctx, bridge.JoinRequest{Room: "r", Create: &rule.spec, Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Moderator}})
 	check(err)
 	check(moderator.Do(ctx, bridge.Publish{Publication: bridge.Publication{ID: bridge.NewPublicationID(), Audio: bridge.Live}}))
 	if rule.before != nil {
@@ -96,7 +96,7 @@ func callInto(t *testing.T, rule callerRule) (got callerEffects) {
 		synctest.Wait()
 		got.hears = got.hears || !p.Closed() && len(p.Sends()) > 0
 	}
-	observer, err := rooms.Join(ctx, bridge.JoinRequest{Room: "r", Kind: bridge.Service, AtMost: bridge.Moderator})
+	observer, err := rooms.Join(ctx, bridge.JoinRequest{Room: "r", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}})
 	check(err)
 	for _, p := range observer.At.Participants {
 		if p.Kind == bridge.Phone {

@@ -27,7 +27,7 @@ func TestEventsOfAShortMeeting(t *testing.T) {
 		camera := mo.publish()
 		mo.do(bridge.Publish{Publication: bridge.Publication{ID: camera, Audio: bridge.Muted}})
 		mo.do(bridge.Publish{Publication: bridge.Publication{ID: camera, Video: bridge.Live}})
-		n.join("r", "Hidden", func(r *bridge.JoinRequest) { r.Kind, r.AtMost = bridge.Service, bridge.Moderator })
+		n.join("r", "Hidden", func(r *bridge.JoinRequest) { r.Kind, r.Grant.Role = bridge.Service, bridge.Moderator })
 		id := bridge.NewParticipantID()
 		var ann client
 		for _, session := range []string{"1", "2"} {
@@ -35,7 +35,7 @@ func TestEventsOfAShortMeeting(t *testing.T) {
 		}
 		ann.leave()
 		mo.do(bridge.SetWaitingRoom{On: true})
-		ben := n.join("r", "Ben", func(r *bridge.JoinRequest) { r.AtMost = bridge.Speaker })
+		ben := n.join("r", "Ben", func(r *bridge.JoinRequest) { r.Grant.Role = bridge.Speaker })
 		mo.do(bridge.Admit{Target: ben.At.Self.ID, OK: true})
 		ben.do(bridge.Enter{})
 		ben.leave()

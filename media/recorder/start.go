@@ -156,7 +156,7 @@ func (j *job) announce(ctx context.Context, target *recording.S3) (*bridge.Sessi
 			return nil, err
 		}
 	}
-	session, err := j.service.cfg.Rooms.Join(ctx, bridge.JoinRequest{Room: j.entry.Room, Kind: bridge.Recorder, Dialect: Dialect, Name: "Recorder", AtMost: bridge.Moderator})
+	session, err := j.service.cfg.Rooms.Join(ctx, bridge.JoinRequest{Room: j.entry.Room, Kind: bridge.Recorder, Dialect: Dialect, Name: "Recorder", Grant: bridge.Grant{Role: bridge.Moderator}})
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,224 @@
+package bridge
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"slices"
+	"time"
+)
+
+const (
+	// maxAbsent is the number of attendances that a room stores for participants who have left.
+	maxAbsent = 2000
+	// arrivalDelay is how long arrivals are collected before the attendances are replicated and stored, so that a burst
+	// of joins does not send the whole list once for each.
+	arrivalDelay = time.Second
+)
+
+// An Attendance is a person's state for a whole meeting. It outlasts the person's connections, a failover and a restart.
+//
+// A room holds one for each member and for each participant who has left. A joining member inherits from those of the
+// same person, and a change applies to all of them. The person's breakout group is that of Visitor.ID in
+// Breakouts.Assigned. The JSON form is the stored form.
+type Attendance struct {
+	Visitor Visitor `json:"visitor"`
+	Key     string  `json:"key,omitempty"`    // the hash of JoinRequest.Key
+	Shared  bool    `json:"shared,omitempty"` // different persons have the same Visitor.User, or address and name
+	Grant   GrantID `json:"grant,omitempty"`  // under which the person has the privileges; empty for a name or password
+
+	Admitted bool        `json:"admitted,omitempty"`  // has been inside, and so passes the waiting room and the lock
+	Base     Role        `json:"base,omitempty"`      // the role that the credential gave
+	Role     Role        `json:"role,omitempty"`      // the role that a moderator has assigned; NoRole: none
+	Proven   bool        `json:"proven,omitempty"`    // see Participant.Proven; applies while the person is a moderator
+	Added    Permissions `json:"added,omitempty"`     // by a moderator
+	Removed  Permissions `json:"removed,omitempty"`   // by a moderator
+	Mutes    uint8       `json:"mutes,omitempty"`     // the force-muted tracks, as in Participant.ForcedMutes
+	PassedOn bool        `json:"passed_on,omitempty"` // a guest from the same address has inherited Mutes
+	Consent  Consent     `json:"consent,omitempty"`
+}
+
+func hashKey(room RoomID, key Secret) string {
+	if key == "" {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(string(room) + "\x00" + string(key)))
+	return base64.RawStdEncoding.EncodeToString(sum[:16])
+}
+
+// sharesSecret reports whether two attendances have the same key or the same participant id, which a client reuses only
+// with a credential.
+func (a *Attendance) sharesSecret(b *Attendance) bool {
+	return a.Visitor.ID == b.Visitor.ID || a.Key != "" && a.Key == b.Key
+}
+
+// isPerson reports whether an account or a secret proves that two attendances belong to one person.
+func (a *Attendance) isPerson(b *Attendance) bool {
+	return a.Visitor.User == b.Visitor.User && (a.sharesSecret(b) || a.Visitor.User != "" && !a.Shared)
+}
+
+// sharesPrivileges reports whether the admission and the role of one attendance apply to the other. They end with the
+// grant under which they were given.
+func (a *Attendance) sharesPrivileges(b *Attendance) bool { return a.Grant == b.Grant && a.isPerson(b) }
+
+// resembles reports whether b probably belongs to the person of a. That is enough for restrictions and for the breakout
+// group.
+func (a *Attendance) resembles(b *Attendance) bool {
+	return a.sharesSecret(b) || a.Visitor.sameAccount(b.Visitor) || a.Visitor.sameNamedGuest(b.Visitor)
+}
+
+// sharesRestrictions is resembles for a change during the meeting, which must not reach the other callers of a
+// switchboard or the other players of a stream key.
+func (a *Attendance) sharesRestrictions(b *Attendance) bool {
+	return a.sharesSecret(b) || !a.Shared && a.resembles(b)
+}
+
+// isPlain reports whether the attendance holds no decision of a moderator, other than admission, and no objection.
+func (a *Attendance) isPlain() bool {
+	return a.Role == NoRole && a.Added|a.Removed == 0 && a.Mutes == 0 && a.Consent != ConsentNo
+}
+
+// dropPrivileges makes a member's person a newcomer at its next join, apart from its restrictions.
+func (r *room) dropPrivileges(m *member) {
+	r.changePerson(m, (*Attendance).isPerson, func(a *Attendance, _ *member) {
+		a.Admitted, a.Grant, a.Added = false, "", 0
+		if a.Role > a.Base {
+			a.Role = NoRole
+		}
+	})
+}
+
+// attends reports whether a member is a person's connection, and not a service or an observer.
+func (m *member) attends() bool {
+	return !m.Kind.Hidden() || m.grant.ReplacesPassword() && m.User != ""
+}
+
+// eachAttendance calls f for the attendances of absent participants and then for those of members, each oldest first. The
+// member is nil for an absent participant.
+func (r *room) eachAttendance(f func(*Attendance, *member)) {
+	for i := range r.absent {
+		f(&r.absent[i], nil)
+	}
+	for _, m := range r.order {
+		if m.attends() {
+			f(&m.attendance, m)
+		}
+	}
+}
+
+// changePerson calls change for the attendance of m and for those that match it; see eachAttendance. The main room
+// alone connects a person's attendances.
+func (r *room) changePerson(m *member, match func(a, b *Attendance) bool, change func(*Attendance, *member)) {
+	was := m.attendance
+	change(&m.attendance, m)
+	r.markDirty()
+	if !m.attends() || r.spec.Parent != "" {
+		return
+	}
+	r.eachAttendance(func(a *Attendance, o *member) {
+		if o != m && match(&was, a) {
+			change(a, o)
+		}
+	})
+}
+
+// noteAttendance schedules the replication of a new or renamed member's attendance.
+func (r *room) noteAttendance(m *member) {
+	switch {
+	case !m.attends() || r.spec.Parent != "":
+	case !m.attendance.isPlain():
+		r.markDirty()
+	case r.deadlines.arrivals.IsZero():
+		r.deadlines.arrivals = time.Now().Add(arrivalDelay)
+	}
+}
+
+// storeAttendance stores the attendance of a leaving member. Above maxAbsent, it evicts the oldest one that is plain.
+func (r *room) storeAttendance(m *member) {
+	if !m.attends() || r.spec.Parent != "" || m.Kind.Hidden() && m.attendance.isPlain() {
+		return
+	}
+	if len(r.absent) >= maxAbsent {
+		i := max(0, slices.IndexFunc(r.absent, func(a Attendance) bool { return a.isPlain() }))
+		r.absent = slices.Delete(r.absent, i, i+1)
+	}
+	r.absent = append(r.absent, m.attendance)
+}
+
+// endAttendances deletes the state of a meeting whose participants have not returned.
+func (r *room) endAttendances() {
+	r.absent, r.deadlines.absent = nil, time.Time{}
+	r.closeBreakouts(false)
+	r.markDirty()
+}
+
+// listAttendances returns the attendances of members and of absent participants.
+func (r *room) listAttendances() (all []Attendance) {
+	r.eachAttendance(func(a *Attendance, _ *member) { all = append(all, *a) })
+	return all
+}
+
+// loadAttendances is the reverse of listAttendances and listMutes, for a room without members. Older versions provide only
+// the forced mutes.
+func (r *room) loadAttendances(all []Attendance, mutes []ForcedMute) {
+	if r.absent = slices.Clone(all); len(all) == 0 {
+		r.loadMutes(mutes)
+	}
+	r.awaitReturn(rejoinTime)
+}
+
+// awaitReturn keeps the attendances of an empty room for at least the given time and the room's EmptyTimeout.
+func (r *room) awaitReturn(d time.Duration) {
+	r.deadlines.absent = time.Now().Add(max(d, r.spec.EmptyTimeout))
+}
+
+// mergeAttendances adds the attendances of another copy of the room that this one lacks.
+func (r *room) mergeAttendances(others []Attendance) {
+	known := map[ParticipantID]bool{}
+	r.eachAttendance(func(a *Attendance, _ *member) { known[a.Visitor.ID] = true })
+	for _, other := range others {
+		if known[other.Visitor.ID] || len(r.absent) >= maxAbsent+DefaultMax {
+			continue
+		}
+		superseded := false
+		r.eachAttendance(func(a *Attendance, _ *member) { superseded = superseded || a.isPerson(&other) })
+		if !superseded {
+			r.absent = append(r.absent, other)
+		}
+	}
+}
+
+// reattach gives a member from another instance of the room its stored attendance, or else a new one.
+func (r *room) reattach(m *member, was Member) {
+	m.attendance = Attendance{}
+	if i := slices.IndexFunc(r.absent, func(a Attendance) bool { return a.Visitor.ID == m.ID }); i >= 0 {
+		m.attendance = r.absent[i]
+		r.absent = slices.Delete(r.absent, i, i+1)
+	}
+	if a := &m.attendance; a.Base == NoRole {
+		a.Visitor, a.Base, a.Proven = visitorOf(m.Participant), m.Role, m.Proven
+	}
+	r.updateAttendance(m, was)
+}
+
+// updateAttendance completes a member's attendance with the state that its node reports.
+func (r *room) updateAttendance(m *member, was Member) {
+	a := &m.attendance
+	if was.Key != "" {
+		a.Key = was.Key
+	}
+	if was.Grant != (Grant{}) {
+		m.setGrant(was.Grant)
+	}
+	a.Admitted, a.Consent = m.isInside() || m.admitted, m.Consent
+	a.Proven = a.Proven || m.Proven
+	m.Proven = a.Proven && m.Role == Moderator // a node of an older version drops the field
+	r.noteAttendance(m)
+}
+
+func (m *member) setGrant(g Grant) {
+	m.grant = g
+	m.attendance.Shared = m.Kind == Phone && m.User == "" || g.Kind == GrantStreamKey && g.Role == Listener
+	if g.Kind != GrantPassword {
+		m.attendance.Grant = g.ID
+	}
+}

@@ -1,0 +1,92 @@
+package bridge
+
+import "time"
+
+// GrantID identifies a grant on all nodes. It is no secret: it appears in lists and logs.
+type GrantID string
+
+// GrantKind is the kind of credential from which a grant derives. Its values are stored and must not change.
+type GrantKind string
+
+// The kinds of grant. With the first three, the room's passwords decide the role. The others replace the room's
+// passwords, invitations and accounts. Bans, the lock, the waiting room and the maximum apply to all.
+const (
+	GrantNone       GrantKind = ""           // the client knows the room's name
+	GrantPassword   GrantKind = "password"   // set by the room, when it accepts JoinRequest.Secret
+	GrantInvitation GrantKind = "invitation" // a code, or a place on the list of invitees; see Spec.Invited
+	GrantLink       GrantKind = "link"       // a moderator link also passes the lock
+	GrantToken      GrantKind = "token"      // signed by an application
+	GrantPIN        GrantKind = "pin"        // for dial-in
+	GrantCallRule   GrantKind = "call_rule"  // a SIP dispatch rule
+	GrantStreamKey  GrantKind = "stream_key" // for WHIP or WHEP
+	GrantIngress    GrantKind = "ingress"    // a stream key that an application has created
+	GrantServer     GrantKind = "server"     // the server places the client in the room, as in a move
+)
+
+// A Grant is the reason why a client may be in a room. Every credential yields one, and every session has one. The
+// room trusts a grant, so only the code that has verified the credential may create it. It contains no secret. The JSON
+// form is the stored form.
+type Grant struct {
+	ID     GrantID   `json:"id,omitempty"` // the same for each use of the credential; empty: not revocable on its own
+	Kind   GrantKind `json:"kind,omitempty"`
+	Holder string    `json:"holder,omitempty"` // the person or device that it was issued to, for display; may be empty
+	// Issuer identifies the key, account or grant that has issued this one. Revoking the issuer revokes the grant.
+	Issuer string    `json:"issuer,omitempty"`
+	Issued time.Time `json:"issued,omitzero"`
+	// Expires is when the grant stops admitting new persons; zero means never. A person who has joined with it can
+	// return until the meeting ends.
+	Expires time.Time `json:"expires,omitzero"`
+
+	// Room, Realm and Private restrict the rooms for which the grant is valid. Zero values do not restrict it.
+	Room    RoomID `json:"room,omitempty"`
+	Realm   Realm  `json:"realm,omitempty"`   // of the room for which it was issued; see Realm.Accepts
+	Private bool   `json:"private,omitempty"` // not valid in a public room; see Spec.Public
+
+	// Role is the client's initial role if the grant ReplacesPassword. Otherwise it is the highest role, and NoRole
+	// leaves the decision to the room.
+	Role    Role        `json:"role,omitempty"`
+	Add     Permissions `json:"add,omitempty"`     // in addition to those of any role
+	Without Permissions `json:"without,omitempty"` // withheld initially; they can be granted later
+}
+
+// ReplacesPassword reports whether the grant admits without a password, an invitation or an account.
+func (g Grant) ReplacesPassword() bool {
+	return g.Kind != GrantNone && g.Kind != GrantPassword && g.Kind != GrantInvitation
+}
+
+// Invites reports whether the grant admits to a room with Spec.Invited.
+func (g Grant) Invites() bool { return g.Kind == GrantInvitation || g.ReplacesPassword() }
+
+// PassesLock reports whether the grant admits to a locked room, as the moderator password does.
+func (g Grant) PassesLock() bool { return g.Kind == GrantLink && g.Role == Moderator }
+
+// Expired reports whether the grant has reached Expires.
+func (g Grant) Expired() bool { return !g.Expires.IsZero() && !time.Now().Before(g.Expires) }
+
+// PasswordGrantID returns the id of the grant that the password for a role yields. It is the same in all rooms.
+func PasswordGrantID(role Role) GrantID { return GrantID("password-" + RoleNames()[role]) }
+
+// CheckRoom returns Forbidden if the grant was issued for another room, or for another party's room of the same name.
+func (g Grant) CheckRoom(room Info) error {
+	switch {
+	case g.Private && room.Public:
+		return ErrPublic()
+	case g.Room != "" && g.Room != room.ID, !room.Realm.Accepts(g.Realm):
+		return Errorf(Forbidden, "cannot join: the credential was issued for another room of this name; ask for a new one")
+	}
+	return nil
+}
+
+// ErrPublic returns the error for a private grant in a public room.
+func ErrPublic() error {
+	return Errorf(Forbidden, "cannot join: a client without a credential has created a room of this name; "+
+		"use another name, or ask the operator to open or define the room")
+}
+
+// errExpired uses the code of a wrong password, so that dialects prompt for another one.
+func errExpired() error {
+	return Errorf(WrongSecret, "the link or invitation has expired: ask for a new one")
+}
+
+// RevokedReason is the reason that a client is given when its grant is revoked.
+const RevokedReason = "access revoked"

@@ -1,0 +1,130 @@
+package bridge
+
+import "time"
+
+// A participant's SetRole and Permit become part of the target's attendance. Those of a service do not: a service
+// applies a change of the target's credential, which decides again at the next join.
+
+func (c SetRole) apply(r *room, m *member) error {
+	if err := m.checkPermission(Managing); err != nil {
+		return err
+	}
+	t, err := r.findMember(c.Target)
+	if err != nil {
+		return err
+	}
+	switch {
+	case c.Role == NoRole || c.Role > Moderator:
+		return Errorf(BadRequest, "there is no such role")
+	case c.Role > t.roleLimit():
+		return Errorf(Forbidden, "this participant may not have that role")
+	case c.Role > m.Role && !m.Can.Has(c.Role.Permissions()&^t.Can):
+		return Errorf(Forbidden, "you cannot grant permissions that you do not have")
+	}
+	r.assignRole(m, t, c.Role)
+	return nil
+}
+
+// assignRole gives a role to all connections of t's person.
+func (r *room) assignRole(m, t *member, role Role) {
+	// A new role does not restore a permission that both the sender and the target have lost.
+	can := role.Permissions() & (m.Can | t.Can)
+	proven := role == Moderator && (m.Proven || t.Proven)
+	r.changePerson(t, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
+		a.Role, a.Added, a.Removed, a.Proven = role, 0, role.Permissions()&^can, proven
+		if m.isService() {
+			a.Base, a.Role, a.Removed = role, NoRole, 0
+		}
+		if o != nil && role <= o.roleLimit() {
+			r.setPermissions(o, role, can|o.extra, m.actorIDForChange(o))
+		}
+	})
+}
+
+func (c Permit) apply(r *room, m *member) error {
+	if err := m.checkPermission(Managing); err != nil {
+		return err
+	}
+	t, err := r.findMember(c.Target)
+	if err != nil {
+		return err
+	}
+	added := c.Add &^ t.Can
+	switch {
+	case !(t.roleLimit().Permissions() | t.extra).Has(added):
+		return Errorf(Forbidden, "this participant may not be granted that permission")
+	case !m.Can.Has(added):
+		return Errorf(Forbidden, "you cannot grant permissions that you do not have")
+	case m.isService():
+		t.attendance.Added, t.attendance.Removed = t.attendance.Added&^c.Remove, t.attendance.Removed&^c.Add
+		r.setPermissions(t, t.Role, t.Can&^c.Remove|c.Add, m.actorID())
+		return nil
+	}
+	removed := c.Remove &^ c.Add
+	r.changePerson(t, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
+		a.Added, a.Removed = a.Added&^removed|added, a.Removed&^added|removed
+		if o != nil {
+			r.setPermissions(o, o.Role, o.Can&^removed|added&(o.roleLimit().Permissions()|o.extra), m.actorIDForChange(o))
+		}
+	})
+	return nil
+}
+
+// actorIDForChange is actorID for a Changed event about t. It is zero if t is waiting, because t does not know m then.
+func (m *member) actorIDForChange(t *member) ParticipantID {
+	if t.waiting {
+		return ParticipantID{}
+	}
+	return m.actorID()
+}
+
+// setPermissions changes a participant's role and permissions, and ends the activities that are no longer
+// permitted.
+func (r *room) setPermissions(t *member, role Role, can Permissions, by ParticipantID) {
+	proven := role == Moderator && t.attendance.Proven
+	if role == t.Role && can == t.Can && proven == t.Proven {
+		return
+	}
+	had, what := t.Can, RoleChanged
+	t.Role, t.Can, t.Proven = role, can, proven
+	r.revokeStreams(t, by)
+	if !can.Has(RaisingHand) && !t.Hand.IsZero() {
+		t.Hand = time.Time{}
+		what |= HandChanged
+	}
+	r.announceChange(t, what, by)
+	r.syncWaitingList(t, had)
+	for _, o := range r.order {
+		if o.parent == t.ID {
+			r.setPermissions(o, o.Role, o.Can&can, ParticipantID{})
+		}
+	}
+}
+
+// revokeStreams removes the tracks that a participant may no longer publish and the subscriptions that it may no
+// longer have.
+func (r *room) revokeStreams(t *member, by ParticipantID) {
+	for _, p := range append([]*publication(nil), r.pubOrder...) {
+		if !t.Can.Has(Subscribing) {
+			r.removeSubscriber(p, t)
+		}
+		if p.owner != t {
+			continue
+		}
+		cut := p.Publication
+		for _, track := range tracks() {
+			if !t.Can.Has(permissionFor(p.Source, track)) {
+				cut.set(track, Absent)
+			}
+		}
+		switch {
+		case SamePublication(cut, p.Publication):
+		case cut.Audio == Absent && cut.Video == Absent:
+			r.unpublish(p)
+		default:
+			p.Publication = cut
+			r.broadcast(PublicationChanged{Pub: cut, By: by})
+			r.stopTalkingIfMuted(t)
+		}
+	}
+}
