@@ -16,7 +16,7 @@ func TestLibraryImports(t *testing.T) {
 		why     string
 	}{
 		{"github.com/prometheus/", []string{"dragoman/cmd/serve"}, "all metric names are in cmd/serve/metrics_list.go"},
-		{"go.opentelemetry.io/", []string{"dragoman/cmd/serve"}, "spans come from wrapped ports and hooks, see cmd/serve/trace.go"},
+		{"go.opentelemetry.io/", []string{"dragoman/cmd/serve/tracing"}, "spans come from wrapped ports and hooks"},
 		{"github.com/minio/", []string{"dragoman/media/recorder"}, "only recordings are stored in S3"},
 		{"github.com/emiago/", []string{"dragoman/dialects/sip", "dragoman/dialects/sip/siptest"}, "only the SIP dialect parses SIP"},
 		{"github.com/spf13/viper", []string{"dragoman/config"}, "only config reads configurations"},

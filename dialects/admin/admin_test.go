@@ -327,7 +327,6 @@ func TestBadRequestsAreExplained(t *testing.T) {
 		{"/api/v1/rooms", `{"id":"a","limit":"soon"}`, "duration"},
 		{"/api/v1/rooms", `{"id":"a","default_role":"king"}`, "not a role"},
 		{"/api/v1/rooms", `{"id":"a","secrets":{"king":"x"}}`, "keys of secrets"},
-		{"/api/v1/rooms", `{"id":"` + strings.Repeat("a", maxBody) + `"}`, "not a JSON document"},
 		{"/api/v1/rooms/demo/kick", `{}`, "participant is missing"},
 		{"/api/v1/rooms/demo/kick", `{"participant":"me"}`, "invalid id"},
 		{"/api/v1/rooms/demo/mute", `{"track":"smell"}`, "audio or video"},
