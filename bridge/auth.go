@@ -37,17 +37,20 @@ type Gate interface {
 	// Admit verifies credentials. It returns TooMany while the client is rate-limited, and Unauthenticated if the
 	// credentials are invalid.
 	Admit(ctx context.Context, c Credentials) (Principal, error)
-	// Failed reports that a room refused a secret, which counts towards the rate limit.
+	// Failed reports that a dialect has refused a secret, which counts towards the rate limit. A join that fails is
+	// counted without it.
 	Failed(c Credentials)
 }
 
 // A LoginLimiter rate-limits clients that guess room passwords, without affecting other clients; see
-// LocalConfig.LoginLimiter. Dialects report failed attempts to the Gate.
+// LocalConfig.LoginLimiter.
 type LoginLimiter interface {
 	// Try returns TooMany if the client has failed too often to try this Secret now.
 	Try(c Credentials) error
 	// Opened records that the Secret was correct.
 	Opened(c Credentials)
+	// Failed records that the Secret was incorrect.
+	Failed(c Credentials)
 }
 
 // VerifySecret applies the gate's login rate limit to a secret that a dialect checks itself; holds reports whether

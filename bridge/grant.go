@@ -47,7 +47,14 @@ type Grant struct {
 	Role    Role        `json:"role,omitempty"`
 	Add     Permissions `json:"add,omitempty"`     // in addition to those of any role
 	Without Permissions `json:"without,omitempty"` // withheld initially; they can be granted later
+
+	// ServerSecret reports that JoinRequest.Secret comes from the server, or that the dialect has verified it. It is no
+	// guess, so the login rate limit neither refuses nor counts it.
+	ServerSecret bool `json:"-"`
 }
+
+// AccountIssuer returns the Grant.Issuer of the grants that a user issues. Revoking the user's logins revokes them.
+func AccountIssuer(user UserID) string { return "account:" + string(user) }
 
 // ReplacesPassword reports whether the grant admits without a password, an invitation or an account.
 func (g Grant) ReplacesPassword() bool {

@@ -61,6 +61,7 @@ type Local struct {
 	maxPeers    atomic.Int64 // per session
 	maxGroups   atomic.Int64 // per room
 	preferRoom  atomic.Pointer[func(RoomID) bool]
+	grantCheck  atomic.Pointer[func(context.Context, Grant) error]
 	resolveSpec atomic.Pointer[func(context.Context, RoomID, *Spec) (*Spec, error)]
 
 	mu       sync.Mutex // held only for short lookups and updates

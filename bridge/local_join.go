@@ -16,7 +16,7 @@ func (l *Local) Join(ctx context.Context, req JoinRequest) (*Session, error) {
 func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Session, error) {
 	out := newOutbox(l.cfg.Outbox, req.Wake, &l.count)
 	req.Parent, req.Movable = "", true
-	link, at, err := l.addWithLimiter(ctx, p, req, out)
+	link, at, err := l.admitMember(ctx, p, req, out)
 	if err != nil {
 		l.count.refused.Add(1)
 		return nil, err
@@ -49,21 +49,59 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	return s, nil
 }
 
-// addWithLimiter adds the member unless the login rate limit refuses its secret. A client whose invitation the
-// dialect has verified is exempt.
-func (l *Local) addWithLimiter(ctx context.Context, p Admitter, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
-	if l.cfg.LoginLimiter == nil || req.Secret == "" || req.Grant.Invites() || req.isTrustedService() {
-		return p.AddMember(ctx, req, out)
+// CheckGrants sets the function that refuses a revoked grant at every join, move and resumption.
+func (l *Local) CheckGrants(check func(context.Context, Grant) error) { l.grantCheck.Store(&check) }
+
+func (l *Local) checkGrant(ctx context.Context, g Grant) error {
+	if check := l.grantCheck.Load(); check != nil {
+		return (*check)(ctx, g)
 	}
-	c := Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret}
-	if err := l.cfg.LoginLimiter.Try(c); err != nil {
+	return nil
+}
+
+// admitMember is the one path by which this node's clients enter a room. It refuses a revoked grant, and applies the
+// login rate limit to the client's secret.
+func (l *Local) admitMember(ctx context.Context, p Admitter, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
+	if err := l.checkGrant(ctx, req.Grant); err != nil {
 		return nil, Snapshot{}, err
 	}
+	guess := l.cfg.LoginLimiter != nil && req.isGuess()
+	if req.Grant.ServerSecret = false; guess {
+		if err := l.cfg.LoginLimiter.Try(req.credentials()); err != nil {
+			return nil, Snapshot{}, err
+		}
+	}
 	link, at, err := p.AddMember(ctx, req, out)
-	if err == nil {
-		l.cfg.LoginLimiter.Opened(c)
+	switch {
+	case guess && err == nil:
+		l.cfg.LoginLimiter.Opened(req.credentials())
+	case guess:
+		l.CountRefusal(req, err)
+	case req.Again && err == nil: // only the room knows the grant
+		if l.checkGrant(ctx, at.Grant) != nil {
+			_ = link.Leave(ctx, ByModerator)
+			return nil, Snapshot{}, errNoMember()
+		}
 	}
 	return link, at, err
+}
+
+// CountRefusal counts a failed login if err is WrongSecret. A Host calls it if it refuses a secret without a join.
+func (l *Local) CountRefusal(req JoinRequest, err error) {
+	if l.cfg.LoginLimiter != nil && CodeOf(err) == WrongSecret {
+		c := req.credentials()
+		c.User = string(req.User) // for the log
+		l.cfg.LoginLimiter.Failed(c)
+	}
+}
+
+// isGuess reports whether the room will check a secret that the client has chosen.
+func (req JoinRequest) isGuess() bool {
+	return req.Secret != "" && !req.Grant.ServerSecret && !req.hasGrantedRole() && !req.isTrustedService()
+}
+
+func (req JoinRequest) credentials() Credentials {
+	return Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret}
 }
 
 // AddMember adds a member to a room of this process. The outbox receives every event that is newer than the
@@ -143,7 +181,7 @@ func (l *Local) checkInvitation(ctx context.Context, req JoinRequest) (JoinReque
 		return req, nil
 	}
 	g, err := l.cfg.Invite(ctx, req.Room, code)
-	if CodeOf(err) == NotFound {
+	if CodeOf(err) == NotFound || err == nil && l.checkGrant(ctx, g) != nil {
 		return req, nil
 	}
 	g.Kind, g.Role, g.Add, g.Without = GrantInvitation, req.Grant.Role, req.Grant.Add, req.Grant.Without

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -13,6 +14,7 @@ type LocalSession struct {
 	Self    ParticipantID
 	Kind    Kind
 	Dialect string
+	Grant   Grant
 
 	state *sessionState
 }
@@ -28,7 +30,7 @@ func (l *Local) SessionsWithHidden() []LocalSession {
 	l.mu.Lock()
 	list := make([]LocalSession, 0, len(l.sessions))
 	for s := range l.sessions {
-		list = append(list, LocalSession{Room: s.room, Self: s.self, Kind: s.kind, Dialect: s.dialect, state: s})
+		list = append(list, LocalSession{Room: s.room, Self: s.self, Kind: s.kind, Dialect: s.dialect, Grant: s.route.req.Grant, state: s})
 	}
 	l.mu.Unlock()
 	slices.SortFunc(list, func(a, b LocalSession) int { return bytes.Compare(a.Self.uuid[:], b.Self.uuid[:]) })
@@ -48,6 +50,26 @@ func (s LocalSession) Dismiss(ctx context.Context) error {
 	s.state.push(Ended{Reason: ByShutdown})
 	s.state.outbox().End(Errorf(Closed, "the server is shutting down"))
 	return s.state.link.Leave(ctx, ByShutdown)
+}
+
+// EndRevoked ends sessions as a kick with RevokedReason does. Their media stops even if their rooms are unreachable.
+func EndRevoked(ctx context.Context, sessions []LocalSession) {
+	var leaving sync.WaitGroup
+	for _, s := range sessions {
+		st := s.state
+		if st.outbox().Over() {
+			continue
+		}
+		st.local.cfg.Log.Info("session ended: access revoked", "room", string(s.Room), "participant", s.Self.String(), "grant", string(s.Grant.ID))
+		st.push(Kicked{Reason: RevokedReason})
+		st.outbox().End(Errorf(Closed, "your access to the room was revoked"))
+		home, _ := st.links() // the session leaves its breakout group when it has read the event
+		leaving.Go(func() {
+			st.closePeers()
+			_ = home.Leave(ctx, ByModerator) // fails only if the membership has ended or the room is lost
+		})
+	}
+	leaving.Wait()
 }
 
 // CountParticipants counts the sessions of this process, including detached ones. Hidden and federated

@@ -188,7 +188,7 @@ func (st *sessionState) joinTarget(ctx context.Context, req JoinRequest) (Link, 
 			return nil, nil, Snapshot{}, err
 		}
 	}
-	link, at, err := st.local.addWithLimiter(ctx, st.route.admitter, req, out)
+	link, at, err := st.local.admitMember(ctx, st.route.admitter, req, out)
 	return link, out, at, err
 }
 

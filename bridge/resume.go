@@ -57,6 +57,10 @@ func keepWhileDetached(e Event) bool {
 func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session, error) {
 	close(away.stop)
 	<-away.done
+	if st.local.checkGrant(ctx, st.route.req.Grant) != nil {
+		_ = st.leave(ctx, ByModerator)
+		return nil, errNoMember()
+	}
 	at, _, err := st.retakeView(ctx)
 	st.pending = nil // the snapshot includes their effects
 	if err != nil {

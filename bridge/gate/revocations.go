@@ -43,7 +43,7 @@ func (l Login) deleted() bool {
 	return !listed
 }
 
-// revocation is the stored record of a user's latest revocation.
+// revocation is the stored record of the latest revocation of a user, a grant or an issuer.
 type revocation struct {
 	At           time.Time `json:"at"`
 	UndatedUntil time.Time `json:"undated_until"`
@@ -79,28 +79,44 @@ type TicketStore interface {
 	Get(ctx context.Context, ticket bridge.Secret) ([]byte, error)
 }
 
-// Revocations invalidates users' logins on all nodes that share a store. A nil *Revocations has
+// Revocations invalidates logins and grants on all nodes that share a store. A nil *Revocations has
 // no revocations; its Verify still checks the user file.
 type Revocations struct {
 	tickets func() TicketStore
 	log     *slog.Logger
+	swept   map[string]sweptGrant // by name; only Run accesses it
 
 	mu      sync.Mutex
 	watches map[*loginWatch]struct{}
+	guarded []*bridge.Local
+	revoked map[string]revocation // of grants and issuers
 }
 
 // NewRevocations returns a Revocations. The store is not accessed until a method is called.
 // Watches need Run.
 func NewRevocations(tickets func() TicketStore, log *slog.Logger) *Revocations {
-	return &Revocations{tickets: tickets, log: log, watches: map[*loginWatch]struct{}{}}
+	return &Revocations{
+		tickets: tickets, log: log,
+		swept: map[string]sweptGrant{}, watches: map[*loginWatch]struct{}{}, revoked: map[string]revocation{},
+	}
 }
 
 // Revoke invalidates every login of the user up to now, and returns that time. Credentials without an issue time
-// cannot be distinguished from new ones, so all of them are refused for the duration undated.
+// cannot be distinguished from new ones, so all of them are refused for the duration undated. The grants that the
+// user has issued are revoked too; see bridge.AccountIssuer.
 func (r *Revocations) Revoke(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error) {
-	rec, err := r.load(ctx, user)
+	rec, err := r.store(ctx, revocationTicket(user), undated)
 	if err != nil {
 		return time.Time{}, err
+	}
+	return rec.At, r.RevokeGrant(ctx, bridge.GrantID(bridge.AccountIssuer(user)))
+}
+
+// store writes a revocation and starts a new generation.
+func (r *Revocations) store(ctx context.Context, ticket bridge.Secret, undated time.Duration) (revocation, error) {
+	rec, err := r.load(ctx, ticket)
+	if err != nil {
+		return rec, err
 	}
 	// The second write covers logins that were verified while the first was being committed.
 	for range 2 {
@@ -111,18 +127,18 @@ func (r *Revocations) Revoke(ctx context.Context, user bridge.UserID, undated ti
 		rec.UndatedUntil = now.Add(undated)
 		data, err := json.Marshal(rec)
 		if err != nil {
-			return time.Time{}, err
+			return rec, err
 		}
-		if err := r.tickets().Put(ctx, revocationTicket(user), data, now.Add(revocationLife)); err != nil {
-			return time.Time{}, err
+		if err := r.tickets().Put(ctx, ticket, data, now.Add(revocationLife)); err != nil {
+			return rec, err
 		}
 	}
-	return rec.At, r.tickets().Put(ctx, generationTicket, []byte(rand.Text()), time.Now().Add(revocationLife))
+	return rec, r.tickets().Put(ctx, generationTicket, []byte(rand.Text()), time.Now().Add(revocationLife))
 }
 
-// load returns the user's revocation, or the zero value if there is none.
-func (r *Revocations) load(ctx context.Context, user bridge.UserID) (rec revocation, err error) {
-	data, err := r.tickets().Get(ctx, revocationTicket(user))
+// load returns a revocation, or the zero value if there is none.
+func (r *Revocations) load(ctx context.Context, ticket bridge.Secret) (rec revocation, err error) {
+	data, err := r.tickets().Get(ctx, ticket)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return rec, nil
 	}
@@ -135,7 +151,7 @@ func (r *Revocations) load(ctx context.Context, user bridge.UserID) (rec revocat
 	return rec, nil
 }
 
-// ErrRevoked is the cause of the error for a revoked login or a deleted account.
+// ErrRevoked is the cause of the error for a revoked login or grant, or a deleted account.
 var ErrRevoked = errors.New("login revoked")
 
 // Verify checks that a login is still valid. It returns the login with an unknown or future issue
@@ -147,7 +163,7 @@ func (r *Revocations) Verify(ctx context.Context, l Login) (Login, error) {
 		return l, &bridge.Error{Code: bridge.Unauthenticated, Msg: "the account no longer exists", Err: ErrRevoked}
 	}
 	if r != nil && l.User != "" {
-		rec, err := r.load(ctx, l.User)
+		rec, err := r.load(ctx, revocationTicket(l.User))
 		if err != nil {
 			return l, err
 		}

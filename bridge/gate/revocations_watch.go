@@ -11,7 +11,7 @@ import (
 	"dragoman/bridge"
 )
 
-// SweepInterval is how often a node checks the logins of its open sessions.
+// SweepInterval is how often a node checks the logins and grants of its open sessions.
 const SweepInterval = 2 * time.Second
 
 // sweepTimeout bounds the store queries of one sweep. The next sweep continues where it stopped.
@@ -51,7 +51,7 @@ func (r *Revocations) remove(w *loginWatch) {
 	delete(r.watches, w)
 }
 
-// Run checks the watched logins every SweepInterval until ctx ends. Sessions stay open while the
+// Run checks the watched logins and the guarded sessions every SweepInterval until ctx ends. Sessions stay open while the
 // store is unavailable.
 func (r *Revocations) Run(ctx context.Context) {
 	ticker := time.NewTicker(SweepInterval)
@@ -89,11 +89,10 @@ func (r *Revocations) sweepDeleted() {
 	}
 }
 
-// sweepRevoked ends the watches of revoked logins. It reads a user's record only for a new watch
-// or after a revocation of any user.
+// sweepRevoked applies the stored revocations.
 func (r *Revocations) sweepRevoked(ctx context.Context) error {
-	watches := r.snapshot()
-	if len(watches) == 0 {
+	watches, sessions := r.snapshot(), r.sessionsByName()
+	if len(watches)+len(sessions) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
@@ -105,7 +104,14 @@ func (r *Revocations) sweepRevoked(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	generation := string(value)
+	if err := r.sweepLogins(ctx, string(value), watches); err != nil {
+		return err
+	}
+	return r.sweepGrants(ctx, string(value), sessions)
+}
+
+// sweepLogins ends the watches of revoked logins. It reads a user's record only for a new watch or after a revocation.
+func (r *Revocations) sweepLogins(ctx context.Context, generation string, watches []*loginWatch) (err error) {
 	records := map[bridge.UserID]revocation{}
 	for _, w := range watches {
 		if w.generation == generation {
@@ -113,7 +119,7 @@ func (r *Revocations) sweepRevoked(ctx context.Context) error {
 		}
 		rec, ok := records[w.login.User]
 		if !ok {
-			if rec, err = r.load(ctx, w.login.User); err != nil {
+			if rec, err = r.load(ctx, revocationTicket(w.login.User)); err != nil {
 				return err
 			}
 			records[w.login.User] = rec

@@ -157,6 +157,9 @@ type Elsewhere struct {
 	net *Network
 }
 
+// Locals implements Rooms.
+func (e *Elsewhere) Locals() []*bridge.Local { return []*bridge.Local{e.Edge, e.Owner} }
+
 // Break breaks the link between the two nodes. It reconnects automatically.
 func (e *Elsewhere) Break() { e.net.Reset() }
 
@@ -196,6 +199,8 @@ func NewElsewhere(cfg bridge.LocalConfig) (*Elsewhere, error) {
 // Rooms is a bridge.Host with extra methods for tests.
 type Rooms interface {
 	bridge.Host
+	// Locals returns the Locals of all nodes.
+	Locals() []*bridge.Local
 	// Counts returns the combined counters of the Locals.
 	Counts() bridge.Stats
 	// Warn notifies the node's clients of a restart at the given time. The zero time cancels the warning.
@@ -216,8 +221,9 @@ func Topologies() map[string]func(bridge.LocalConfig) (Rooms, error) {
 
 type here struct{ *bridge.Local }
 
-func (h here) Counts() bridge.Stats { return h.Stats() }
-func (h here) Warn(at time.Time)    { warn(h.Local, at) }
+func (h here) Locals() []*bridge.Local { return []*bridge.Local{h.Local} }
+func (h here) Counts() bridge.Stats    { return h.Stats() }
+func (h here) Warn(at time.Time)       { warn(h.Local, at) }
 
 func (h here) LoseChat(ctx context.Context) error { return loseChat(ctx, h.Local) }
 

@@ -78,6 +78,7 @@ func (h *host) Create(ctx context.Context, s bridge.Spec) error {
 func (h *host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
 	req, err := applyLink(ctx, persist.RoomLinks{Tickets: h.stored.Tickets()}, req)
 	if err != nil {
+		h.local.CountRefusal(req, err)
 		return nil, err
 	}
 	// Dialects use hidden sessions in internal rooms on behalf of clients that have already joined.

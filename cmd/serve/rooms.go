@@ -24,6 +24,7 @@ func startRooms(_ context.Context, s *Server) error {
 		c.LoginLimiter = s.auth.limiter
 	}
 	s.rooms = bridge.NewLocal(c)
+	s.db.revoked.Guard(s.rooms)
 	s.rooms.LimitGroups(s.cfg.Limits.BreakoutRooms)
 	s.life.onStop(s.rooms.Close)
 	export(s.metrics, roomMetrics(), s.rooms.Stats)

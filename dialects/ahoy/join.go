@@ -194,9 +194,6 @@ func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody
 	}
 	req.Person = strings.TrimSuffix(req.Name, screenSuffix)
 	session, err := h.conn.Join(ctx, req)
-	if bridge.CodeOf(err) == bridge.WrongSecret {
-		h.conn.Env.Gate.Failed(h.credentials(id))
-	}
 	if bridge.CodeOf(err) == bridge.Unavailable {
 		if other, ok := strings.CutPrefix(h.conn.Env.OtherNode(), "http"); ok {
 			return nil, &redirectError{"ws" + other}

@@ -144,13 +144,15 @@ func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admissi
 		req.Grant.Role = bridge.Moderator
 	}
 	if w.secret != "" {
+		req.Grant.ServerSecret = true
 		session, err = c.handler.conn.Join(ctx, req)
 	}
 	if w.secret == "" || bridge.CodeOf(err) == bridge.WrongSecret { // the room has passwords that this dialect has not set
 		if w.password != "" && !w.moderator {
 			req.Grant.Role = w.passwordRole
 		}
-		session, err = c.joinWithPassword(ctx, req, w.password)
+		req.Secret, req.Grant.ServerSecret = w.password, false
+		session, err = c.handler.conn.Join(ctx, req)
 	}
 	if err != nil {
 		return nil, err
@@ -162,20 +164,4 @@ func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admissi
 		return nil, fail(rose.Forbidden, "cannot join: the conference has a waiting room, which this client does not support")
 	}
 	return session, nil
-}
-
-// joinWithPassword joins with the client's password, which may be empty, subject to the login rate limit.
-func (c *caller) joinWithPassword(ctx context.Context, req bridge.JoinRequest, password bridge.Secret) (*bridge.Session, error) {
-	who := bridge.Credentials{Dialect: Name, Remote: c.handler.conn.Remote, Room: req.Room, Secret: password}
-	if req.Grant.Invites() && password != "" { // the room exempts invited clients from the limit
-		if _, err := c.server.env.Gate.Admit(ctx, who); err != nil {
-			return nil, err
-		}
-	}
-	req.Secret = password
-	session, err := c.handler.conn.Join(ctx, req)
-	if bridge.CodeOf(err) == bridge.WrongSecret {
-		c.server.env.Gate.Failed(who)
-	}
-	return session, err
 }

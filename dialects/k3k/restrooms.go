@@ -29,10 +29,6 @@ func (srv *server) probeJoin(r *request, c ticketClaims) error {
 		return s.Leave(r.ctx(), bridge.ByWish)
 	case bridge.NotFound, bridge.RoomLocked, bridge.RoomFull, bridge.Forbidden: // Forbidden: the hidden participant would have to wait
 		return nil // reported when the client joins
-	case bridge.WrongSecret, bridge.Unauthenticated:
-		who := srv.credentials(r)
-		who.Room = c.Room
-		srv.env.Gate.Failed(who)
 	case bridge.Banned:
 		return &restError{http.StatusForbidden, "banned_from_room", "you have been banned from this room"}
 	}

@@ -48,7 +48,7 @@ func (c ticketClaims) grant() bridge.Grant {
 	if c.ByName {
 		return bridge.Grant{}
 	}
-	return bridge.Grant{Kind: bridge.GrantInvitation}
+	return bridge.Grant{Kind: bridge.GrantInvitation, ServerSecret: true}
 }
 
 // resumptionRecord is the data that a resumption token refers to.

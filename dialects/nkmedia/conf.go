@@ -232,12 +232,10 @@ func (h *connHandler) cachePassword(room bridge.RoomID, secret string) {
 	h.secrets[room] = bridge.Secret(secret)
 }
 
-// recordWrongPassword evicts the cached password if err is WrongSecret, and reports the failure to the login rate
-// limiter. It returns err.
+// recordWrongPassword evicts the cached password if err is WrongSecret. It returns err.
 func (h *connHandler) recordWrongPassword(room bridge.RoomID, err error) error {
 	if bridge.CodeOf(err) == bridge.WrongSecret {
 		delete(h.secrets, room)
-		h.server.env.Gate.Failed(bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, Room: room, User: h.user})
 	}
 	return err
 }

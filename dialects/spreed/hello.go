@@ -154,7 +154,6 @@ func (h *connHandler) recheckSecret(ctx context.Context, t joinAttempt) *wire.Er
 	if err == nil {
 		return nil
 	}
-	h.reportWrongSecret(t, err)
 	e := toHelloError(err, t.hasCredentials)
 	return &e
 }
@@ -163,6 +162,7 @@ func (h *connHandler) recheckSecret(ctx context.Context, t joinAttempt) *wire.Er
 func (h *connHandler) trySecret(ctx context.Context, room bridge.RoomID, secret bridge.Secret) error {
 	x, err := h.env.Host.Join(ctx, bridge.JoinRequest{
 		Room: room, Kind: bridge.Service, Dialect: Name, User: h.userID(), Remote: h.conn.Remote, Secret: secret,
+		Grant: bridge.Grant{ServerSecret: secret == h.defaultSecret()},
 	})
 	switch bridge.CodeOf(err) {
 	case 0:
@@ -172,13 +172,6 @@ func (h *connHandler) trySecret(ctx context.Context, room bridge.RoomID, secret 
 		return nil
 	}
 	return err
-}
-
-// reportWrongSecret reports a wrong secret to the gate.
-func (h *connHandler) reportWrongSecret(t joinAttempt, err error) {
-	if bridge.CodeOf(err) == bridge.WrongSecret {
-		h.env.Gate.Failed(h.credentials(t))
-	}
 }
 
 // credentials returns the input for the gate. It omits the PIN, which the room checks.
@@ -194,7 +187,6 @@ func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
 	}
 	session, err := h.conn.Join(ctx, h.joinRequest(t, grant))
 	if err != nil {
-		h.reportWrongSecret(t, err)
 		return h.reply(t.iid, toHelloError(err, t.hasCredentials))
 	}
 	h.counts.joins.Add(1)

@@ -50,3 +50,21 @@ func (g *Gate) Failures() int {
 	defer g.mu.Unlock()
 	return g.failures
 }
+
+// worldLimiter connects the rooms of a World to its current Env.Gate, as a node does.
+type worldLimiter struct{ w *World }
+
+func (l worldLimiter) Failed(c bridge.Credentials) { l.w.Env.Gate.Failed(c) }
+
+func (l worldLimiter) Try(c bridge.Credentials) error {
+	if limiter, ok := l.w.Env.Gate.(bridge.LoginLimiter); ok {
+		return limiter.Try(c)
+	}
+	return nil
+}
+
+func (l worldLimiter) Opened(c bridge.Credentials) {
+	if limiter, ok := l.w.Env.Gate.(bridge.LoginLimiter); ok {
+		limiter.Opened(c)
+	}
+}

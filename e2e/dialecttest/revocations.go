@@ -15,6 +15,9 @@ import (
 func (w *World) EnableRevocations() {
 	tickets := &memoryTickets{}
 	w.Env.Revocations = gate.NewRevocations(func() gate.TicketStore { return tickets }, w.Env.Log)
+	for _, l := range w.Rooms.Locals() {
+		w.Env.Revocations.Guard(l)
+	}
 	go w.Env.Revocations.Run(w.T.Context())
 }
 

@@ -60,6 +60,9 @@ func New(t testing.TB, o Options) *World {
 		o.Topology = clustertest.Topologies()["here"]
 	}
 	o.Rooms.Media = w.Engine
+	if o.Rooms.LoginLimiter == nil {
+		o.Rooms.LoginLimiter = worldLimiter{w}
+	}
 	var err error
 	if w.Rooms, err = o.Topology(o.Rooms); err != nil {
 		t.Fatal(err)

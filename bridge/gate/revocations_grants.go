@@ -1,0 +1,140 @@
+package gate
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"maps"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+)
+
+const (
+	// grantCheckTimeout is how long a join waits for the store before it relies on the next sweep.
+	grantCheckTimeout = time.Second
+	// maxKnownRevoked is the number of revoked grants and issuers that a node caches for an outage of the store.
+	maxKnownRevoked = 10_000
+)
+
+// grantTicket returns the ticket that stores the revocation of a grant or an issuer; see revocationTicket.
+func grantTicket(name string) bridge.Secret {
+	sum := sha256.Sum256([]byte(name))
+	return bridge.Secret("revocation/grant/" + hex.EncodeToString(sum[:]))
+}
+
+// revocableNames returns the names under which a grant can be revoked.
+func revocableNames(g bridge.Grant) (names []string) {
+	if g.ID != "" && g.Kind != bridge.GrantPassword {
+		names = append(names, string(g.ID))
+	}
+	if g.Issuer != "" {
+		names = append(names, g.Issuer)
+	}
+	return names
+}
+
+// RevokeGrant revokes the grants that have id as their ID or Issuer and were issued up to now. A grant without an issue
+// time stays revoked forever. All nodes refuse them immediately, and end their sessions within SweepInterval.
+func (r *Revocations) RevokeGrant(ctx context.Context, id bridge.GrantID) error {
+	if r == nil || id == "" {
+		return nil
+	}
+	rec, err := r.store(ctx, grantTicket(string(id)), revocationLife)
+	if err == nil {
+		r.cacheRevoked(string(id), rec)
+	}
+	return err
+}
+
+// Guard makes a node's rooms refuse revoked grants, and makes Run end the node's sessions that have one.
+func (r *Revocations) Guard(l *bridge.Local) {
+	l.CheckGrants(r.CheckGrant)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.guarded = append(r.guarded, l)
+}
+
+// CheckGrant returns Forbidden with the cause ErrRevoked if a grant or its issuer is revoked. While the store is
+// unavailable, it knows only the revocations that this node has seen; the first sweep afterwards applies the others.
+func (r *Revocations) CheckGrant(ctx context.Context, g bridge.Grant) error {
+	if r == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, grantCheckTimeout)
+	defer cancel()
+	for _, name := range revocableNames(g) {
+		if rec, _ := r.loadGrant(ctx, name); rec.covers(g.Issued) {
+			return &bridge.Error{Code: bridge.Forbidden, Msg: "cannot join: the credential was revoked; ask for a new one", Err: ErrRevoked}
+		}
+	}
+	return nil
+}
+
+// loadGrant returns the revocation of a grant or an issuer. With an error, it returns the cached one.
+func (r *Revocations) loadGrant(ctx context.Context, name string) (revocation, error) {
+	rec, err := r.load(ctx, grantTicket(name))
+	if err != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return r.revoked[name], err
+	}
+	if !rec.At.IsZero() {
+		r.cacheRevoked(name, rec)
+	}
+	return rec, nil
+}
+
+func (r *Revocations) cacheRevoked(name string, rec revocation) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.revoked) >= maxKnownRevoked {
+		clear(r.revoked)
+	}
+	r.revoked[name] = rec
+}
+
+// sweptGrant is the revocation of a name as it was read in one generation.
+type sweptGrant struct {
+	revocation
+	generation string
+}
+
+// sessionsByName returns the guarded sessions under each of their revocableNames.
+func (r *Revocations) sessionsByName() map[string][]bridge.LocalSession {
+	r.mu.Lock()
+	guarded := slices.Clone(r.guarded)
+	r.mu.Unlock()
+	all := map[string][]bridge.LocalSession{}
+	for _, l := range guarded {
+		for _, s := range l.SessionsWithHidden() {
+			for _, name := range revocableNames(s.Grant) {
+				all[name] = append(all[name], s)
+			}
+		}
+	}
+	return all
+}
+
+// sweepGrants ends the sessions whose grant is revoked. It reads a record only for a new name or after a revocation.
+func (r *Revocations) sweepGrants(ctx context.Context, generation string, sessions map[string][]bridge.LocalSession) error {
+	maps.DeleteFunc(r.swept, func(name string, s sweptGrant) bool { return s.generation != generation || sessions[name] == nil })
+	var ended []bridge.LocalSession
+	defer func() { bridge.EndRevoked(ctx, ended) }()
+	for name, holders := range sessions {
+		if _, read := r.swept[name]; !read {
+			rec, err := r.loadGrant(ctx, name)
+			if err != nil {
+				return err
+			}
+			r.swept[name] = sweptGrant{rec, generation}
+		}
+		for _, s := range holders {
+			if r.swept[name].covers(s.Grant.Issued) {
+				ended = append(ended, s)
+			}
+		}
+	}
+	return nil
+}
