@@ -78,10 +78,6 @@ func (h *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs
 		t.feed = &dialects.RoomFeed{}
 		t.feed.Load(x.At)
 	}
-	if err := t.inheritConsent(ctx); err != nil {
-		h.leave(ctx, x)
-		return nil, err
-	}
 	t.notices.Attach(h.conn, x, x.At, t.showNotice)
 	dropSnapshot(x)
 	h.memberships = append(h.memberships, t)
@@ -139,8 +135,8 @@ func (ms *membership) leaveIfUnused(ctx context.Context) {
 	_ = ms.handler.moveWatch(ctx, ms.room) // the read loop detects a closed socket
 }
 
-// revocation holds the permissions that a moderator has revoked from the client in a room. A listener leaves the
-// room when it loses its permission, and its next session must not get the permission back.
+// revocation holds the permissions that the client has lost in a room. A listener leaves the room when it loses
+// its permission, and its next session must not get it back. The attendance lacks the changes that a service makes.
 type revocation struct {
 	room time.Time // the room's creation time, to recognize a recreated room
 	can  bridge.Permissions
@@ -227,7 +223,7 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 }
 
 func (ms *membership) onKicked(ctx context.Context, _ bridge.Kicked) error {
-	delete(ms.handler.revocations, ms.room) // a later join gets the default permissions
+	delete(ms.handler.revocations, ms.room) // only the attendance applies to a later join
 	ms.handler.bar(ms.session.At.Room)
 	return ms.end(ctx, userStop, refuse(unauthorized))
 }
@@ -324,9 +320,6 @@ func (ms *membership) onEntered(ctx context.Context, at bridge.Snapshot) error {
 	ms.waiting, ms.conf, ms.self = false, confOf(at.Room), at.Self
 	if ms.feed != nil {
 		ms.feed.Load(at)
-	}
-	if err := ms.inheritConsent(ctx); err != nil {
-		return ms.end(ctx, userStop, err)
 	}
 	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
 	return ms.forEachSession(func(m *mediaSession) bool { return m.begin != nil }, func(m *mediaSession) error {

@@ -154,13 +154,3 @@ func (h *connHandler) setConsent(ctx context.Context, room bridge.RoomID, answer
 	}
 	return object{"msg_id": 0}, nil
 }
-
-// inheritConsent gives a new membership the answer that the client has given in the room, before it publishes.
-func (ms *membership) inheritConsent(ctx context.Context) error {
-	for _, o := range ms.handler.memberships {
-		if o.room == ms.room && o.self.Consent != bridge.ConsentUnknown && !ms.waiting {
-			return ms.session.Do(ctx, bridge.SetConsent{Consent: o.self.Consent})
-		}
-	}
-	return nil
-}
