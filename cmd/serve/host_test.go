@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/access"
 	"dragoman/bridge/persist"
 	"dragoman/config"
 	"dragoman/e2e/testkit"
@@ -23,8 +24,7 @@ func TestJoinDuringEndUsesTheStoredRoom(t *testing.T) {
 	if err := s.db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "board", Invited: true}}); err != nil {
 		t.Fatal(err)
 	}
-	h := &host{Host: endingHost{s.rooms}, stored: s.db, draining: s.Draining}
-	h.configuredSpec = func(context.Context, bridge.RoomID) *bridge.Spec { return nil }
+	h := access.New(access.Config{Rooms: endingHost{s.rooms}, Local: s.rooms, Store: s.db})
 	_, err := h.Join(t.Context(), bridge.JoinRequest{Room: "board", Create: &bridge.Spec{}, Name: "Eve"})
 	if bridge.CodeOf(err) != bridge.Unauthenticated {
 		t.Errorf("joining without an invitation: %v", err)

@@ -105,12 +105,7 @@ type mountedDialects struct {
 
 // startDialects mounts the dialects and the lobby.
 func startDialects(_ context.Context, s *Server) error {
-	defined := &host{
-		Host: s.allRooms(), stored: s.db, local: s.rooms, configuredSpec: s.configured.findConfiguredSpec,
-		draining: s.drainer.isDraining, isLastNode: s.drainer.isLastNode,
-	}
-	s.rooms.ResolveSpecs(defined.specForJoin)
-	var rooms bridge.Host = federatedHost{defined, &s.federation.running}
+	var rooms bridge.Host = federatedHost{s.access, &s.federation.running}
 	rooms = admittingHost{rooms, s.monitor.load, s.monitor.hasBetterNode}
 	rooms = s.tracer.Host(rooms)
 	shared := dialects.Env{
@@ -129,7 +124,7 @@ func startDialects(_ context.Context, s *Server) error {
 			return ""
 		}
 	}
-	page, err := s.dialects.lobbyHandler(defined, persist.RoomLinks{Tickets: s.db.Tickets()})
+	page, err := s.dialects.lobbyHandler(s.access, persist.RoomLinks{Tickets: s.db.Tickets()})
 	if err != nil {
 		return err
 	}

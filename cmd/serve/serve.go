@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"dragoman/bridge"
+	"dragoman/bridge/access"
 	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
 	"dragoman/cluster"
@@ -50,6 +51,7 @@ func services() []service {
 		startDrainer, // stops before the federation, whose exported participants must leave first
 		startLoad,
 		startConfiguredRooms,
+		startAccess,
 		startRetention,
 		startRecorder,
 		startDialects,
@@ -114,6 +116,7 @@ type Server struct {
 	federation *federator
 	drainer    *drainer
 	configured *configuredRooms
+	access     *access.Host
 	mounted    *mountedDialects
 	admin      adminAPI
 	recorder   recorderService

@@ -1,4 +1,6 @@
-package serve
+// Package access decides who can enter a room, from the room's definition and the stored credentials. It issues, lists
+// and revokes grants.
+package access
 
 import (
 	"context"
@@ -8,7 +10,23 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// host is the bridge.Host that dialects use. It adds three rules.
+// Store holds the definitions of rooms and their credentials.
+type Store interface {
+	persist.Store
+}
+
+// Config holds the dependencies of a Host.
+type Config struct {
+	Rooms bridge.Host   // the rooms of all nodes
+	Local *bridge.Local // this node
+	Store Store
+	// ConfiguredSpec returns a configured room's spec, or nil. It may be nil.
+	ConfiguredSpec func(context.Context, bridge.RoomID) *bridge.Spec
+	// AcceptsClients reports whether the drain state allows a client to join a room. It may be nil.
+	AcceptsClients func(context.Context, bridge.RoomID) bool
+}
+
+// Host is the bridge.Host that dialects use. It adds three rules.
 //
 // The key of an operator's link replaces the room's password.
 //
@@ -17,18 +35,28 @@ import (
 //
 // A stored room is always created from its stored spec, in any dialect, so that its password and waiting room
 // apply to all clients. The same holds for a configured room, and for any room that has a checkpoint.
-type host struct {
+type Host struct {
 	bridge.Host
-	stored         persist.Store
-	configuredSpec func(context.Context, bridge.RoomID) *bridge.Spec // returns a configured room's spec, or nil
-	draining       func() bool
-	isLastNode     func() bool // reports whether no other node accepts clients
-	local          *bridge.Local
+	cfg    Config
+	stored Store
 }
 
-// acceptsClients reports whether the drain state allows a client to join a room.
-func (h *host) acceptsClients(ctx context.Context, room bridge.RoomID) bool {
-	return !h.draining() || h.isLastNode() && h.local.Meeting(ctx, room, rejoinGrace)
+// New returns a Host, and applies its rules also to the moves of c.Local.
+func New(c Config) *Host {
+	h := &Host{Host: c.Rooms, cfg: c, stored: c.Store}
+	c.Local.ResolveSpecs(h.specForJoin)
+	return h
+}
+
+func (h *Host) acceptsClients(ctx context.Context, room bridge.RoomID) bool {
+	return h.cfg.AcceptsClients == nil || h.cfg.AcceptsClients(ctx, room)
+}
+
+func (h *Host) configuredSpec(ctx context.Context, room bridge.RoomID) *bridge.Spec {
+	if h.cfg.ConfiguredSpec == nil {
+		return nil
+	}
+	return h.cfg.ConfiguredSpec(ctx, room)
 }
 
 func errDraining() error {
@@ -36,7 +64,7 @@ func errDraining() error {
 }
 
 // Lookup implements bridge.Host.
-func (h *host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error) {
+func (h *Host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error) {
 	info, err := h.Host.Lookup(ctx, id)
 	if bridge.CodeOf(err) != bridge.NotFound {
 		return info, err
@@ -52,7 +80,7 @@ func (h *host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error
 }
 
 // Create implements bridge.Host. It returns Exists also for a room that is stored but not running.
-func (h *host) Create(ctx context.Context, s bridge.Spec) error {
+func (h *Host) Create(ctx context.Context, s bridge.Spec) error {
 	if !h.acceptsClients(ctx, s.ID) {
 		return errDraining()
 	}
@@ -75,10 +103,10 @@ func (h *host) Create(ctx context.Context, s bridge.Spec) error {
 }
 
 // Join implements bridge.Host.
-func (h *host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
+func (h *Host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
 	req, err := applyLink(ctx, persist.RoomLinks{Tickets: h.stored.Tickets()}, req)
 	if err != nil {
-		h.local.CountRefusal(req, err)
+		h.cfg.Local.CountRefusal(req, err)
 		return nil, err
 	}
 	// Dialects use hidden sessions in internal rooms on behalf of clients that have already joined.
@@ -107,7 +135,7 @@ func (h *host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Sessio
 }
 
 // specForJoin returns the spec from which a join creates a room that is not running, or nil.
-func (h *host) specForJoin(ctx context.Context, id bridge.RoomID, requested *bridge.Spec) (*bridge.Spec, error) {
+func (h *Host) specForJoin(ctx context.Context, id bridge.RoomID, requested *bridge.Spec) (*bridge.Spec, error) {
 	if known, err := h.spec(ctx, id); known != nil || err != nil || requested == nil {
 		return known, err
 	}
@@ -117,7 +145,7 @@ func (h *host) specForJoin(ctx context.Context, id bridge.RoomID, requested *bri
 
 // clientSpec marks a spec as a client's. If the operator has issued invitation codes for the name,
 // it replaces the client's access rules.
-func (h *host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) (bridge.Spec, error) {
+func (h *Host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) (bridge.Spec, error) {
 	s.Creator.Client = true
 	if s.Invited {
 		return s, nil
@@ -130,7 +158,7 @@ func (h *host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) 
 }
 
 // spec returns the spec of a room that exists although it may not be running, or nil.
-func (h *host) spec(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
+func (h *Host) spec(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
 	if s, err := h.definedSpec(ctx, id); s != nil || err != nil {
 		return s, err
 	}
@@ -138,7 +166,7 @@ func (h *host) spec(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error)
 }
 
 // definedSpec returns the spec of a configured or stored room, or nil.
-func (h *host) definedSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
+func (h *Host) definedSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
 	if s := h.configuredSpec(ctx, id); s != nil {
 		return s, nil
 	}
@@ -154,7 +182,7 @@ func (h *host) definedSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec,
 }
 
 // checkpointSpec returns the spec of a room that was running when its node stopped, or nil.
-func (h *host) checkpointSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
+func (h *Host) checkpointSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec, error) {
 	c, err := h.stored.Checkpoints().Load(ctx, id)
 	switch {
 	case bridge.CodeOf(err) == bridge.NotFound:
