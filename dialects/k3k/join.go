@@ -69,7 +69,7 @@ func (h *connHandler) join(ctx context.Context, payload json.RawMessage) error {
 	}
 	if session.At.Waiting {
 		h.wait = &waitingJoin{session: session}
-		if h.claims.Admitted {
+		if h.claims.Admitted = h.claims.provesAdmission(session.At.Room, session.Grant().ID); h.claims.Admitted {
 			return h.readmit(ctx)
 		}
 		return h.send(nsModeration, "in_waiting_room", nil)
@@ -96,7 +96,7 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 		Room: c.Room, ID: c.ID, User: c.User, Name: name, Kind: bridge.Guest, Dialect: Name,
 		Shows: bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsWaiting | bridge.ShowsRecording,
 		Attrs: map[string]string{}, Secret: bridge.Secret(c.Secret),
-		Grant: c.grant(),
+		Grant: h.server.grantOf(ctx, c), Key: bridge.Secret(c.Key),
 	}
 	for k, v := range map[string]string{
 		attrAvatar: c.Avatar, bridge.AttrGroups: strings.Join(c.Groups, "\n"),
@@ -156,7 +156,7 @@ func (h *connHandler) refuseJoin(err error) error {
 func (h *connHandler) startMembership(ctx context.Context, session *bridge.Session, at bridge.Snapshot) error {
 	h.conn.Log = h.baseLog.With("room", at.Room.ID, "participant", at.Self.ID)
 	h.conn.Log.Info("joined")
-	h.wait, h.claims.Admitted = nil, true
+	h.wait, h.claims.Admitted, h.claims.Last = nil, true, lastJoin{at.Room.Created, session.Grant().ID}
 	ms, err := newMembership(ctx, h, session, at)
 	if err != nil {
 		return err

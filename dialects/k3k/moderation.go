@@ -119,7 +119,7 @@ func (ms *membership) debrief(ctx context.Context, q debrief) error {
 			return err
 		}
 	}
-	return ms.onDebrief(q.Scope, ms.me.info().ID)
+	return ms.onDebrief(ctx, q.Scope, ms.me.info().ID)
 }
 
 // includes reports whether the scope includes a member.
@@ -134,11 +134,15 @@ func (k kickScope) includes(m *member) bool {
 }
 
 // onDebrief ends the client's session if it is in scope, and otherwise sends debriefing_started.
-func (ms *membership) onDebrief(scope kickScope, by bridge.ParticipantID) error {
+func (ms *membership) onDebrief(ctx context.Context, scope kickScope, by bridge.ParticipantID) error {
 	if !scope.includes(ms.me) {
 		return ms.handler.send(nsModeration, "debriefing_started", issuedBy{by})
 	}
 	ms.handler.claims.Admitted = false
+	// Unlike leaving, a kick ends the admission from the waiting room.
+	if err := ms.handler.server.runAsModerator(ctx, ms.session.MainRoom(), bridge.Kick{Target: ms.me.info().ID}); ignoreNotRunning(err) != nil {
+		return err
+	}
 	if err := ms.handler.send(nsModeration, "session_ended", issuedBy{by}); err != nil {
 		return err
 	}
@@ -157,12 +161,12 @@ var topics = map[string]func(*membership, context.Context, bridge.Data) error{
 	topicName: func(t *membership, ctx context.Context, e bridge.Data) error {
 		return t.session.Do(ctx, bridge.Rename{Name: string(e.Data)})
 	},
-	topicDebrief: func(t *membership, _ context.Context, e bridge.Data) error {
+	topicDebrief: func(t *membership, ctx context.Context, e bridge.Data) error {
 		var scope kickScope
 		if scope.UnmarshalText(e.Data) != nil {
 			return nil
 		}
-		return t.onDebrief(scope, e.From)
+		return t.onDebrief(ctx, scope, e.From)
 	},
 }
 

@@ -165,7 +165,7 @@ func (srv *server) startCallIn(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	t, err := srv.issueTicket(r.ctx(), ticketClaims{Room: n.Room, Caller: role}, "")
+	t, err := srv.issueTicket(r.ctx(), ticketClaims{Room: n.Room, Caller: role}, nil)
 	return reply{body: t}, err
 }
 

@@ -150,7 +150,10 @@ func turnReply(who persist.Account, all []turnServer) reply {
 func (srv *server) authorizeTURN(r *request) (persist.Account, error) {
 	var code persist.InviteCode
 	if code.UnmarshalText([]byte(bearer(r.Request))) == nil {
-		_, err := srv.findInvite(r.Context(), code)
+		i, err := srv.findInvite(r.Context(), code)
+		if err == nil && i.Grant().Expired() && !srv.cfg.ExpiredInvites {
+			err = errNoInvite()
+		}
 		if bridge.CodeOf(err) == bridge.NotFound {
 			return persist.Account{}, &tokenError{"invalid_token"}
 		}

@@ -36,7 +36,7 @@ func (srv *server) visibleRoom(r *request) (bridge.Info, error) {
 	if code.UnmarshalText([]byte(text)) != nil {
 		return bridge.Info{}, bridge.Errorf(bridge.NotFound, "there is no such invite")
 	}
-	i, err := srv.checkInvite(r, code, "")
+	i, err := srv.checkInvite(r, code, returnFields{}, srv.cfg.ExpiredInvites)
 	if err != nil {
 		return bridge.Info{}, err
 	}

@@ -3,12 +3,14 @@ package k3k
 import (
 	"crypto/md5" // avatar services require MD5
 	"encoding/hex"
+	"errors"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
@@ -17,16 +19,26 @@ func (srv *server) credentials(r *request) bridge.Credentials {
 	return bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r.Request)}
 }
 
-// probeJoin checks whether a running room would refuse a client, by joining and leaving as a hidden participant.
-func (srv *server) probeJoin(r *request, c ticketClaims) error {
+// joinHidden joins and leaves a running room as a hidden participant with a client's credentials.
+func (srv *server) joinHidden(r *request, c ticketClaims) error {
 	s, err := srv.env.Host.Join(r.ctx(), bridge.JoinRequest{
 		Room: c.Room, User: c.User, Kind: bridge.Service, Dialect: Name,
 		Remote: dialects.Remote(r.Request), Secret: bridge.Secret(c.Secret),
-		Grant: c.grant(),
+		Grant: srv.grantOf(r.ctx(), c), Key: bridge.Secret(c.Key),
 	})
+	if err != nil {
+		return err
+	}
+	return s.Leave(r.ctx(), bridge.ByWish)
+}
+
+// probeJoin checks whether a running room would refuse a client.
+func (srv *server) probeJoin(r *request, c ticketClaims) error {
+	err := srv.joinHidden(r, c)
+	if errors.Is(err, gate.ErrRevoked) {
+		return err
+	}
 	switch bridge.CodeOf(err) {
-	case 0:
-		return s.Leave(r.ctx(), bridge.ByWish)
 	case bridge.NotFound, bridge.RoomLocked, bridge.RoomFull, bridge.Forbidden: // Forbidden: the hidden participant would have to wait
 		return nil // reported when the client joins
 	case bridge.Banned:
@@ -38,6 +50,7 @@ func (srv *server) probeJoin(r *request, c ticketClaims) error {
 // verify handles POST invite/verify (PROTOCOL.md 4.5).
 func (srv *server) verify(r *request) (reply, error) {
 	q, err := decodeBody[struct {
+		returnFields
 		Code *persist.InviteCode `json:"invite_code"`
 	}](r)
 	if err == nil {
@@ -46,17 +59,7 @@ func (srv *server) verify(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	who := srv.credentials(r)
-	if _, err := srv.env.Gate.Admit(r.ctx(), who); err != nil {
-		return reply{}, err
-	}
-	i, err := srv.findInvite(r.ctx(), *q.Code)
-	if err == nil && !i.Good(time.Now()) {
-		err = bridge.Errorf(bridge.NotFound, "there is no such invite")
-	}
-	if bridge.CodeOf(err) == bridge.NotFound {
-		srv.env.Gate.Failed(who)
-	}
+	i, err := srv.checkInvite(r, *q.Code, q.returnFields, false)
 	if err != nil {
 		return reply{}, err
 	}

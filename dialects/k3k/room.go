@@ -86,20 +86,24 @@ func (srv *server) findNamedRoom(ctx context.Context, match func(bridge.RoomID) 
 	return roomRef{id: found[0].ID}, nil
 }
 
-// findInvite returns the valid invite with the given code. The original controller accepts expired codes except in
-// invite/verify; see Config.ExpiredInvites (PROTOCOL.md 4.5).
+func errNoInvite() error { return bridge.Errorf(bridge.NotFound, "there is no such invite") }
+
+// findInvite returns the invite with the given code, unless it is revoked. It may have expired.
 func (srv *server) findInvite(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
 	i, err := srv.env.Store.Invites().Get(ctx, code)
-	switch {
-	case err == nil && (i.Good(time.Now()) || i.Active && srv.cfg.ExpiredInvites):
-		return i, nil
-	case err == nil:
-		return i, bridge.Errorf(bridge.NotFound, "there is no such invite")
-	case bridge.CodeOf(err) != bridge.NotFound:
+	if err == nil && !srv.isActive(ctx, i) {
+		return i, errNoInvite()
+	}
+	if bridge.CodeOf(err) != bridge.NotFound {
 		return i, err
 	}
 	p, err := srv.findNamedRoom(ctx, func(r bridge.RoomID) bool { return InviteUUID(r) == code.String() })
 	return persist.Invite{Code: code, Room: p.id, Active: true}, err
+}
+
+// isActive reports whether neither an invite nor its issuer is revoked.
+func (srv *server) isActive(ctx context.Context, i persist.Invite) bool {
+	return i.Active && srv.env.Revocations.CheckGrant(ctx, i.Grant()) == nil
 }
 
 // spec returns the bridge.Spec with which a stored room is started.
@@ -195,8 +199,8 @@ func (srv *server) enabledModules() []string {
 
 // startFields are the body fields that start and start_invited share.
 type startFields struct {
-	Group      bridge.GroupID `json:"breakout_room"` // zero: the main room
-	Resumption string         `json:"resumption"`
+	Group bridge.GroupID `json:"breakout_room"` // zero: the main room
+	returnFields
 }
 
 // start handles POST rooms/{id}/start (PROTOCOL.md 4.5).
@@ -228,7 +232,11 @@ func (srv *server) start(r *request) (reply, error) {
 // admitTicket issues a ticket, unless the room would refuse the client or the ticket quota is used up.
 func (srv *server) admitTicket(r *request, c ticketClaims, q startFields) (startResponse, error) {
 	c.Group, c.Mustang = q.Group, sendsTextJSON(r) || r.me.Attrs[attrClient] == mustang
-	if err := srv.probeJoin(r, c); err != nil {
+	was, err := srv.recognize(r.ctx(), &c, q.returnFields)
+	if err == nil {
+		err = srv.probeJoin(r, c)
+	}
+	if err != nil {
 		return startResponse{}, err
 	}
 	if err := srv.checkBreakoutRoom(r.ctx(), c); err != nil {
@@ -237,7 +245,7 @@ func (srv *server) admitTicket(r *request, c ticketClaims, q startFields) (start
 	if err := srv.tickets.Take(bridge.Creator{User: c.User, Remote: dialects.Remote(r.Request)}); err != nil {
 		return startResponse{}, err
 	}
-	return srv.issueTicket(r.ctx(), c, q.Resumption)
+	return srv.issueTicket(r.ctx(), c, was)
 }
 
 // startInvited handles POST rooms/{id}/start_invited. The protocol fixes the order of the checks (PROTOCOL.md
@@ -258,7 +266,7 @@ func (srv *server) startInvited(r *request) (reply, error) {
 	if code.UnmarshalText([]byte(*q.Code)) != nil {
 		return reply{}, &invalidField{"invite_code", "invalid_value", "the invite code is not valid"}
 	}
-	i, err := srv.checkInvite(r, code, q.Resumption)
+	i, err := srv.checkInvite(r, code, q.returnFields, srv.cfg.ExpiredInvites)
 	if err != nil {
 		return reply{}, err
 	}
@@ -270,6 +278,9 @@ func (srv *server) startInvited(r *request) (reply, error) {
 		return reply{}, err
 	}
 	c := ticketClaims{Room: at.id, ByName: i.Created.IsZero()} // an invite that is not stored was derived from the room's name
+	if !c.ByName {
+		c.Grant = i.Grant()
+	}
 	if q.Password != nil {
 		c.Secret = *q.Password
 	}
@@ -280,19 +291,23 @@ func (srv *server) startInvited(r *request) (reply, error) {
 	return reply{body: t}, err
 }
 
-// checkInvite returns the invite with the given code, subject to the login rate limit. A resuming guest may use an
-// invite that has expired since the join.
-func (srv *server) checkInvite(r *request, code persist.InviteCode, resumption string) (persist.Invite, error) {
+// checkInvite returns the invite with the given code, subject to the login rate limit. An expired invite is valid only
+// for a returning guest, unless ignoreExpiry is set.
+func (srv *server) checkInvite(r *request, code persist.InviteCode, q returnFields, ignoreExpiry bool) (persist.Invite, error) {
 	who := srv.credentials(r)
 	if _, err := srv.env.Gate.Admit(r.ctx(), who); err != nil {
 		return persist.Invite{}, err
 	}
 	i, err := srv.findInvite(r.ctx(), code)
-	if bridge.CodeOf(err) == bridge.NotFound && srv.isResumingGuest(r, resumption) {
-		i, err = srv.env.Store.Invites().Get(r.ctx(), code)
+	if ignoreExpiry {
+		i.Expires = time.Time{}
+	}
+	if err == nil && !i.Good(time.Now()) {
+		err = srv.checkReturn(r, i, q)
 	}
 	if bridge.CodeOf(err) == bridge.NotFound {
 		srv.env.Gate.Failed(who)
+		return i, errNoInvite()
 	}
 	return i, err
 }

@@ -38,17 +38,13 @@ type ticketClaims struct {
 	Group      bridge.GroupID       `json:"group,omitzero"`    // the breakout room; zero: the main room
 	Mustang    bool                 `json:"mustang,omitempty"` // the login or the request came from Mustang
 	Caller     bridge.Role          `json:"caller,omitempty"`  // the role of a gateway's caller; zero for other clients
+	Grant      bridge.Grant         `json:"grant,omitzero"`    // zero for the owner, with ByName, and in the tickets of older versions
 
 	// State that survives a resumption.
+	Key      string    `json:"key,omitempty"` // see bridge.JoinRequest.Key
+	Last     lastJoin  `json:"last,omitzero"`
 	Admitted bool      `json:"admitted,omitempty"` // admitted from the waiting room
 	Seen     readMarks `json:"seen,omitzero"`
-}
-
-func (c ticketClaims) grant() bridge.Grant {
-	if c.ByName {
-		return bridge.Grant{}
-	}
-	return bridge.Grant{Kind: bridge.GrantInvitation, ServerSecret: true}
 }
 
 // resumptionRecord is the data that a resumption token refers to.
@@ -66,22 +62,30 @@ func newToken() string {
 	return string(b[:tokenLength])
 }
 
+// isToken reports whether text has the form of newToken's result. The store's other tickets never have that form, so a
+// client cannot name them.
+func isToken(text string) bool {
+	return len(text) == tokenLength && !strings.ContainsFunc(text, func(r rune) bool {
+		return (r < 'A' || r > 'Z') && (r < 'a' || r > 'z') && (r < '0' || r > '9')
+	})
+}
+
 // startResponse is the response to start and start_invited.
 type startResponse struct {
 	Ticket     string `json:"ticket"`
 	Resumption string `json:"resumption"`
 }
 
-// issueTicket creates and stores a ticket. If old is a valid resumption token, the participant keeps its ID.
-func (srv *server) issueTicket(ctx context.Context, c ticketClaims, old string) (startResponse, error) {
-	was, err := srv.redeemResumption(ctx, c, old)
+// issueTicket creates and stores a ticket. It consumes the resumption token of was, which may be nil; the participant
+// then keeps its ID.
+func (srv *server) issueTicket(ctx context.Context, c ticketClaims, was *resumptionRecord) (startResponse, error) {
+	was, err := srv.redeemResumption(ctx, c, was)
 	if err != nil {
 		return startResponse{}, err
 	}
-	c.ID, c.Resumption = bridge.NewParticipantID(), newToken()
+	c.ID, c.Resumption, c.Admitted = bridge.NewParticipantID(), newToken(), false
 	if was != nil {
-		// The store expires the token, so no node's clock is compared here.
-		c.ID, c.Seen, c.Admitted = was.ID, was.Seen, was.Admitted && !was.Live // an open connection can still be kicked
+		c.resume(was)
 	}
 	t := startResponse{newToken(), c.Resumption}
 	return t, srv.storeToken(ctx, t.Ticket, c, time.Now().Add(ticketLife))
@@ -98,40 +102,40 @@ func (srv *server) storeToken(ctx context.Context, token string, v any, until ti
 // errRunning reports that the connection of a resumption token is still open.
 var errRunning = &restError{http.StatusBadRequest, "session_running", "the session of this resumption token is still open"}
 
-// redeemResumption consumes a resumption token and returns its record, or nil if the token is not valid for this
-// user and room (PROTOCOL.md 5.2).
-func (srv *server) redeemResumption(ctx context.Context, c ticketClaims, token string) (*resumptionRecord, error) {
-	if len(token) != tokenLength {
+// findResumption returns the record of a resumption token, or nil if the token is not valid for this user and room
+// (PROTOCOL.md 5.2). A ticket is not a resumption token.
+func (srv *server) findResumption(ctx context.Context, c ticketClaims, token string) (*resumptionRecord, error) {
+	if !isToken(token) {
 		return nil, nil
 	}
-	kept := srv.env.Store.Tickets()
-	r, err := readRecord(kept.Get(ctx, bridge.Secret(token)))
+	r, err := readRecord(srv.env.Store.Tickets().Get(ctx, bridge.Secret(token)))
 	switch {
 	case bridge.CodeOf(err) == bridge.NotFound:
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case r.Room != c.Room || r.User != c.User:
+	case r.Resumption != token || r.Room != c.Room || r.User != c.User:
 		return nil, nil
-	case r.Live:
-		if err := srv.checkTakeover(ctx, r.ticketClaims, c); err != nil {
+	}
+	return r, nil
+}
+
+// redeemResumption consumes the token of was, and returns its latest record. That is nil if was is nil, or if a
+// concurrent request has consumed the token.
+func (srv *server) redeemResumption(ctx context.Context, c ticketClaims, was *resumptionRecord) (*resumptionRecord, error) {
+	if was == nil {
+		return nil, nil
+	}
+	if was.Live {
+		if err := srv.checkTakeover(ctx, was.ticketClaims, c); err != nil {
 			return nil, err
 		}
 	}
-	r, err = readRecord(kept.Take(ctx, bridge.Secret(token)))
+	r, err := readRecord(srv.env.Store.Tickets().Take(ctx, bridge.Secret(was.Resumption)))
 	if bridge.CodeOf(err) == bridge.NotFound {
-		return nil, nil // a concurrent request has consumed the token
+		return nil, nil
 	}
 	return r, err
-}
-
-// isResumingGuest reports whether a resumption token belongs to a guest of the room in the request's path.
-func (srv *server) isResumingGuest(r *request, token string) bool {
-	if len(token) != tokenLength {
-		return false
-	}
-	was, err := readRecord(srv.env.Store.Tickets().Get(r.ctx(), bridge.Secret(token)))
-	return err == nil && was.User == "" && RoomUUID(was.Room) == r.PathValue("room")
 }
 
 func readRecord(data []byte, err error) (*resumptionRecord, error) {
@@ -225,7 +229,7 @@ func (srv *server) redeemTicket(r *http.Request, u upgrade) (c ticketClaims, err
 		return c, err
 	}
 	invalid := &restError{http.StatusUnauthorized, "invalid_ticket", "the ticket is invalid or has expired"}
-	if len(u.ticket) != tokenLength {
+	if !isToken(u.ticket) {
 		srv.env.Gate.Failed(who)
 		return c, invalid
 	}

@@ -88,7 +88,7 @@ func k3k() *Dialect {
 				"sip_id breakout_room",
 			Passing: "avatar_url tariff hand_updated_at joined_at uris ttl",
 			Plain:   "oidc.name tariff.name",
-			Secret:  "id_token access_token refresh_token username email sip_password invite_code",
+			Secret:  "id_token access_token refresh_token username email sip_password invite_code attendance_key",
 		}),
 		roster: k3kRoster,
 		frame: func(m map[string]any, f *Frame) {

@@ -26,6 +26,7 @@ func TestMember(t *testing.T) {
 		{"asn", "argument u8sToken", Secret},
 		{"asn", "party u8sPartyID", Given},
 		{"k3k", "resumption", Secret},
+		{"k3k", "attendance_key", Secret},
 		{"k3k", "ticket", Secret},
 		{"k3k", "payload id", Given},
 		{"k3k", "display_name", Chosen},

@@ -1,0 +1,106 @@
+package k3k
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// The room recognizes a returning client by its key; see bridge.Attendance and DECISIONS.md 3.
+
+// The lengths of an attendance_key, in bytes.
+const (
+	shortestKey = 16
+	longestKey  = 256
+)
+
+// returnFields are the body fields with which a client proves that it has been in the meeting.
+type returnFields struct {
+	Resumption string `json:"resumption"`
+	Key        string `json:"attendance_key"` // a Dragoman extension
+}
+
+// lastJoin identifies the meeting that a client has entered, and its grant there. It is zero in the tokens of older
+// versions.
+type lastJoin struct {
+	Created time.Time      `json:"created"` // of the room
+	Grant   bridge.GrantID `json:"grant,omitempty"`
+}
+
+// recognize adds the client's key and the state of its resumption token to c. It returns the token's record, or nil,
+// and does not consume the token.
+func (srv *server) recognize(ctx context.Context, c *ticketClaims, q returnFields) (*resumptionRecord, error) {
+	if q.Key != "" && (len(q.Key) < shortestKey || len(q.Key) > longestKey) {
+		return nil, &invalidField{"attendance_key", "invalid_length", "the key must have 16 to 256 bytes"}
+	}
+	was, err := srv.findResumption(ctx, *c, q.Resumption)
+	if c.Key = q.Key; was != nil {
+		c.resume(was)
+	}
+	c.Key = cmp.Or(c.Key, rand.Text())
+	return was, err
+}
+
+// resume copies the state that survives a resumption.
+func (c *ticketClaims) resume(was *resumptionRecord) {
+	c.ID, c.Key, c.Seen, c.Last = was.ID, cmp.Or(c.Key, was.Key), was.Seen, was.Last
+	c.Admitted = was.Admitted && !was.Live // an open connection can still be kicked
+}
+
+// provesAdmission reports whether the client was inside with the given grant, and the room cannot know that: it has
+// ended since, or an older version is involved.
+func (c ticketClaims) provesAdmission(room bridge.Info, grant bridge.GrantID) bool {
+	if c.Last.Created.IsZero() {
+		return c.Admitted
+	}
+	return c.Admitted && c.Last.Grant == grant && (room.Realm == "" || !room.Created.Equal(c.Last.Created))
+}
+
+// grantOf returns the grant with which the holder of a ticket joins.
+func (srv *server) grantOf(ctx context.Context, c ticketClaims) bridge.Grant {
+	if c.ByName {
+		return bridge.Grant{}
+	}
+	g := c.Grant
+	g.Kind, g.ServerSecret = cmp.Or(g.Kind, bridge.GrantInvitation), true
+	if g.Expired() && c.Admitted {
+		if room, err := srv.env.Host.Lookup(ctx, c.Room); ignoreNotRunning(err) == nil && c.provesAdmission(room, g.ID) {
+			g.Expires = time.Time{}
+		}
+	}
+	return g
+}
+
+// checkReturn returns NotFound unless the client attends the meeting with an invite that has expired since.
+func (srv *server) checkReturn(r *request, i persist.Invite, q returnFields) error {
+	c := ticketClaims{Room: i.Room, Grant: i.Grant()}
+	was, err := srv.recognize(r.ctx(), &c, q)
+	if err != nil {
+		return err
+	}
+	if (was == nil || !was.isGuestOf(c.Grant.ID)) && q.Key == "" {
+		return errNoInvite()
+	}
+	room, err := srv.env.Store.Rooms().Get(r.ctx(), i.Room)
+	if err != nil {
+		return err
+	}
+	c.Secret = string(room.Spec.Secrets[bridge.Speaker])
+	switch err := srv.joinHidden(r, c); {
+	case bridge.CodeOf(err) == bridge.WrongSecret:
+		return errNoInvite()
+	case bridge.CodeOf(err) == bridge.NotFound && !c.Admitted: // after a restart, the room decides at the join
+		_, err = srv.env.Store.Checkpoints().Load(r.ctx(), i.Room)
+		return err
+	}
+	return nil
+}
+
+// isGuestOf reports whether the token was issued for an invite's grant. The tokens of older versions name no grant.
+func (r *resumptionRecord) isGuestOf(grant bridge.GrantID) bool {
+	return !r.ByName && r.Caller == bridge.NoRole && (r.Grant.ID == grant || r.Grant.ID == "")
+}
