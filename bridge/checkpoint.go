@@ -83,7 +83,7 @@ func (r *room) restore(c *Checkpoint) {
 		return
 	}
 	r.checkpoints.stored = true
-	if c.Spec.Keep != r.spec.Keep { // the name now belongs to a different room
+	if c.Spec.Keep != r.spec.Keep || (c.Spec.realm() == OperatorRealm) != (r.spec.realm() == OperatorRealm) { // the name now belongs to a different room
 		return
 	}
 	r.banned, r.bans = setOfKeys(c.Banned), min(len(c.Banned), MaxBans)

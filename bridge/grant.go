@@ -56,6 +56,9 @@ type Grant struct {
 // AccountIssuer returns the Grant.Issuer of the grants that a user issues. Revoking the user's logins revokes them.
 func AccountIssuer(user UserID) string { return "account:" + string(user) }
 
+// KeyIssuer returns the Grant.Issuer of the grants that a LiveKit API key issues.
+func KeyIssuer(name string) string { return "api_key:" + name }
+
 // ReplacesPassword reports whether the grant admits without a password, an invitation or an account.
 func (g Grant) ReplacesPassword() bool {
 	return g.Kind != GrantNone && g.Kind != GrantPassword && g.Kind != GrantInvitation

@@ -14,6 +14,7 @@ type Realm string
 const (
 	OperatorRealm Realm = "operator" // the configuration and the admin API
 	GuestRealm    Realm = "guest"    // all clients without an account
+	TokenRealm    Realm = "livekit"  // the holders of LiveKit API keys, and the names that room codes reserve for them
 	UnknownRealm  Realm = "unknown"  // a client's room from a node of an older version
 )
 
@@ -32,6 +33,14 @@ func (r Realm) Accepts(issuedIn Realm) bool {
 		return false
 	}
 	return r == UnknownRealm || issuedIn == UnknownRealm
+}
+
+// Known returns the realm to which a grant for a room of this realm is bound. It is empty for UnknownRealm.
+func (r Realm) Known() Realm {
+	if r == UnknownRealm {
+		return ""
+	}
+	return r
 }
 
 // isAdHoc reports whether a client has chosen the room's name and passwords, which its moderators may then change.

@@ -3,16 +3,22 @@
 package access
 
 import (
+	"cmp"
 	"context"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 )
 
 // Store holds the definitions of rooms and their credentials.
 type Store interface {
 	persist.Store
+	Grants() persist.Grants
+	StreamKeys() persist.StreamKeys
 }
 
 // Config holds the dependencies of a Host.
@@ -20,6 +26,8 @@ type Config struct {
 	Rooms bridge.Host   // the rooms of all nodes
 	Local *bridge.Local // this node
 	Store Store
+	// Revocations ends the sessions of revoked grants. The caller runs it.
+	Revocations *gate.Revocations
 	// ConfiguredSpec returns a configured room's spec, or nil. It may be nil.
 	ConfiguredSpec func(context.Context, bridge.RoomID) *bridge.Spec
 	// AcceptsClients reports whether the drain state allows a client to join a room. It may be nil.
@@ -39,11 +47,22 @@ type Host struct {
 	bridge.Host
 	cfg    Config
 	stored Store
+
+	apiKeys    atomic.Pointer[[]string]   // of this node, as issuers
+	keyHistory atomic.Pointer[keyHistory] // as last read
+
+	keysMu      sync.Mutex
+	unsavedKeys [][]string // the values of apiKeys that the stored history lacks
 }
 
-// New returns a Host, and applies its rules also to the moves of c.Local.
+// New returns a Host, and applies its rules also to the moves and sessions of c.Local, whose LocalConfig.Invite must be
+// CheckInvite.
 func New(c Config) *Host {
 	h := &Host{Host: c.Rooms, cfg: c, stored: c.Store}
+	h.apiKeys.Store(new([]string))
+	h.keyHistory.Store(new(keyHistory))
+	c.Revocations.Guard(c.Local)
+	c.Local.CheckGrants(h.checkGrant)
 	c.Local.ResolveSpecs(h.specForJoin)
 	return h
 }
@@ -104,11 +123,48 @@ func (h *Host) Create(ctx context.Context, s bridge.Spec) error {
 
 // Join implements bridge.Host.
 func (h *Host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	req, err := applyLink(ctx, persist.RoomLinks{Tickets: h.stored.Tickets()}, req)
+	secret := req.Secret
+	req, err := h.applyLink(ctx, req)
 	if err != nil {
 		h.cfg.Local.CountRefusal(req, err)
 		return nil, err
 	}
+	s, err := h.joinOrOpen(ctx, req)
+	if err == nil && req.Grant.Realm == "" && s.At.Room.Realm.Known() != "" {
+		_ = h.bind(ctx, req.Grant, secret, s.At.Room) // the next use tries again
+	}
+	return s, err
+}
+
+// bind restricts a link or a stream key without a realm to the realm of the room that it has just opened.
+func (h *Host) bind(ctx context.Context, g bridge.Grant, secret bridge.Secret, room bridge.Info) (err error) {
+	if id, ok := persist.StreamKeyOf(g); ok {
+		_, err = h.stored.StreamKeys().Change(ctx, id, func(k *persist.StreamKey) error {
+			if k.Room == room.ID {
+				k.Bind(room)
+			}
+			return nil
+		})
+	} else if persist.IsLinkKey(secret) {
+		_, err = h.listLink(ctx, secret, bridge.Grant{Room: g.Room, Realm: room.Realm})
+	}
+	return err
+}
+
+// ForgetRoom deletes the chat and the bans that a removed room has left, so that the next room of its name starts
+// without them. It does nothing for a configured or stored room.
+func (h *Host) ForgetRoom(ctx context.Context, id bridge.RoomID) error {
+	if s, err := h.definedSpec(ctx, id); s != nil || err != nil {
+		return err
+	}
+	if err := h.stored.History().Clear(ctx, id); err != nil {
+		return err
+	}
+	return h.stored.Checkpoints().Delete(ctx, id)
+}
+
+// joinOrOpen joins a room, and opens it from the right spec if it is not running.
+func (h *Host) joinOrOpen(ctx context.Context, req bridge.JoinRequest) (_ *bridge.Session, err error) {
 	// Dialects use hidden sessions in internal rooms on behalf of clients that have already joined.
 	program := req.Kind.Hidden() && req.Grant.Role != bridge.NoRole && !req.Grant.ReplacesPassword()
 	if program {
@@ -148,11 +204,12 @@ func (h *Host) specForJoin(ctx context.Context, id bridge.RoomID, requested *bri
 func (h *Host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) (bridge.Spec, error) {
 	s.Creator.Client = true
 	if s.Invited {
+		s.Realm = cmp.Or(s.Realm, bridge.TokenRealm) // the dispatch rules of older versions name none
 		return s, nil
 	}
-	until, err := persist.RoomCodes{Tickets: h.stored.Tickets()}.ReservedUntil(ctx, id)
+	until, err := h.reservedUntil(ctx, id)
 	if !until.IsZero() {
-		s = bridge.Spec{ID: id, Creator: s.Creator, Invited: true, Settings: bridge.Settings{Default: bridge.Speaker}}
+		s = bridge.Spec{ID: id, Creator: s.Creator, Realm: bridge.TokenRealm, Invited: true, Settings: bridge.Settings{Default: bridge.Speaker}}
 	}
 	return s, err
 }
@@ -173,7 +230,7 @@ func (h *Host) definedSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec,
 	r, err := h.stored.Rooms().Get(ctx, id)
 	switch bridge.CodeOf(err) {
 	case 0:
-		r.Spec.Creator.Client = !r.Spec.Keep // only the operator stores rooms with Keep
+		r.Spec.Realm, r.Spec.Creator.Client = r.Realm(), !r.Spec.Keep // only the operator stores rooms with Keep
 		return &r.Spec, nil
 	case bridge.NotFound, bridge.BadRequest:
 		return nil, nil
@@ -191,6 +248,11 @@ func (h *Host) checkpointSpec(ctx context.Context, id bridge.RoomID) (*bridge.Sp
 		return nil, err
 	case c.Spec.Keep, !c.Spec.Ends.IsZero() && c.Spec.Ends.Before(time.Now()): // its definition is gone, or it is over
 		return nil, nil
+	case c.Spec.Realm != "", !c.Spec.Creator.Client: // older versions store neither the realm nor the creator
+	case c.Spec.Invited:
+		c.Spec.Realm = bridge.TokenRealm
+	default:
+		c.Spec.Realm = bridge.UnknownRealm
 	}
 	return &c.Spec, nil
 }

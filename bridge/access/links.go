@@ -1,28 +1,174 @@
 package access
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"slices"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 )
 
-// applyLink replaces a password that is the key of an operator's link with the link's role.
-func applyLink(ctx context.Context, links persist.RoomLinks, req bridge.JoinRequest) (bridge.JoinRequest, error) {
+// linkLifetime is the lifetime of a link without an expiry, because every ticket needs one.
+const linkLifetime = 100 * 365 * 24 * time.Hour
+
+// linkValue is the value of a link's ticket.
+type linkValue struct {
+	Role bridge.Role `json:"role"`
+	// GuestKey is the key that the holder of a moderator link passes on to guests. It expires and is revoked with
+	// that link.
+	GuestKey string `json:"guest_key,omitempty"`
+}
+
+func linkTicket(room bridge.RoomID, key bridge.Secret) bridge.Secret {
+	return "room link " + key + " " + bridge.Secret(room)
+}
+
+// LinkID returns the id of a link's grant.
+func LinkID(key bridge.Secret) bridge.GrantID { return persist.GrantIDOf(bridge.GrantLink, key) }
+
+// IssueLink creates a guest link or a moderator link, and returns its key. If expires is zero, it does not expire.
+func (h *Host) IssueLink(ctx context.Context, room bridge.RoomID, moderator bool, expires time.Time) (bridge.Secret, error) {
+	info, err := h.Lookup(ctx, room)
+	switch {
+	case bridge.CodeOf(err) == bridge.NotFound:
+		return "", bridge.Errorf(bridge.NotFound, "cannot create a link: there is no such room; create it first")
+	case err != nil:
+		return "", err
+	case info.Public:
+		return "", bridge.Errorf(bridge.BadRequest, "cannot create a link: a client has created the room, and any client can reuse its name; create a room as the operator")
+	case expires.IsZero():
+		expires = time.Now().Add(linkLifetime)
+	}
+	key, err := h.putLink(ctx, room, linkValue{Role: min(cmp.Or(info.Default, bridge.Speaker), bridge.Speaker)}, expires)
+	if moderator && err == nil {
+		key, err = h.putLink(ctx, room, linkValue{Role: bridge.Moderator, GuestKey: string(key)}, expires)
+	}
+	if err == nil {
+		_, err = h.listLink(ctx, key, bridge.Grant{Room: room, Realm: info.Realm.Known(), Issued: time.Now()})
+	}
+	return key, err
+}
+
+func (h *Host) putLink(ctx context.Context, room bridge.RoomID, v linkValue, expires time.Time) (bridge.Secret, error) {
+	data, err := json.Marshal(v)
+	if err != nil {
+		return "", err
+	}
+	key := persist.NewLinkKey()
+	return key, h.stored.Tickets().Put(ctx, linkTicket(room, key), data, expires)
+}
+
+func (h *Host) readLink(ctx context.Context, room bridge.RoomID, key bridge.Secret) (v linkValue, err error) {
+	data, err := h.stored.Tickets().Get(ctx, linkTicket(room, key))
+	if err == nil {
+		err = json.Unmarshal(data, &v)
+	}
+	return v, err
+}
+
+// listLink completes g from a link's ticket, and lists it together with its guest link; see persist.Grants.Add.
+func (h *Host) listLink(ctx context.Context, key bridge.Secret, g bridge.Grant) (bridge.Grant, error) {
+	v, err := h.readLink(ctx, g.Room, key)
+	if err != nil {
+		return g, err
+	}
+	g.ID, g.Kind, g.Role = LinkID(key), bridge.GrantLink, v.Role
+	if v.GuestKey != "" {
+		guest := g
+		guest.Issuer = string(g.ID)
+		if _, err := h.listLink(ctx, bridge.Secret(v.GuestKey), guest); ignoreNotFound(err) != nil {
+			return g, err
+		}
+	}
+	return h.stored.Grants().Add(ctx, g, linkTicket(g.Room, key))
+}
+
+// findLink returns the grant of a link, even if it has expired. It lists a link that an older version has issued.
+func (h *Host) findLink(ctx context.Context, room bridge.RoomID, key bridge.Secret) (bridge.Grant, error) {
+	g, err := h.stored.Grants().Get(ctx, room, LinkID(key))
+	if bridge.CodeOf(err) == bridge.NotFound {
+		g, err = h.listLink(ctx, key, bridge.Grant{Room: room})
+	}
+	g.Private = true // for a link without a realm, and for owners of an older version
+	return g, err
+}
+
+// applyLink replaces a password that is the key of an operator's link with the link's grant.
+func (h *Host) applyLink(ctx context.Context, req bridge.JoinRequest) (bridge.JoinRequest, error) {
 	if !persist.IsLinkKey(req.Secret) {
 		return req, nil
 	}
-	link, err := links.Get(ctx, req.Room, req.Secret)
+	g, err := h.findLink(ctx, req.Room, req.Secret)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return req, bridge.Errorf(bridge.WrongSecret, "the link has expired or was revoked: ask for a new one")
 	}
 	if err != nil {
 		return req, err
 	}
-	if req.Grant.Role == bridge.NoRole || req.Grant.Role > link.Role { // otherwise the gate's limit applies
-		req.Grant.Role = link.Role
-	}
-	req.Secret, req.Grant.Kind, req.Grant.ID = "", bridge.GrantLink, persist.GrantIDOf(bridge.GrantLink, req.Secret)
-	req.Grant.Private = true // a client may have created a room of the same name since the link was issued
+	g.Role, g.Add, g.Without = min(g.Role, cmp.Or(req.Grant.Role, g.Role)), req.Grant.Add, req.Grant.Without // the gate's limits apply
+	req.Secret, req.Grant = "", g
 	return req, nil
+}
+
+// CheckLink returns NotFound unless a link can admit to a room. An expired link can while a person attends with it. For
+// a valid moderator link, CheckLink returns the key for guests.
+func (h *Host) CheckLink(ctx context.Context, room bridge.RoomID, key bridge.Secret) (guestKey string, err error) {
+	g, err := h.findLink(ctx, room, key)
+	if err != nil {
+		return "", err
+	}
+	info, err := h.Lookup(ctx, room)
+	switch {
+	case err != nil:
+		return "", err
+	case g.CheckRoom(info) != nil:
+		return "", errNoGrant()
+	case !g.Expired():
+		v, err := h.readLink(ctx, room, key)
+		return v.GuestKey, err
+	}
+	saved, err := h.stored.Checkpoints().Load(ctx, room)
+	if err == nil && !slices.ContainsFunc(saved.Attendances, func(a bridge.Attendance) bool { return a.Grant == g.ID }) {
+		err = errNoGrant()
+	}
+	return "", err
+}
+
+// RevokeLink revokes a link and its guest link, or returns NotFound.
+func (h *Host) RevokeLink(ctx context.Context, room bridge.RoomID, key bridge.Secret) error {
+	g, err := h.findLink(ctx, room, key)
+	if err != nil {
+		return err
+	}
+	return h.revokeListed(ctx, g)
+}
+
+// revokeListed revokes one of the persist.Grants. Those that it has issued come first, so that a failed call can be
+// repeated.
+func (h *Host) revokeListed(ctx context.Context, g bridge.Grant) error {
+	all, err := h.stored.Grants().List(ctx, g.Room)
+	if err != nil {
+		return err
+	}
+	for _, one := range append(slices.DeleteFunc(all, func(o bridge.Grant) bool { return o.Issuer != string(g.ID) }), g) {
+		if err := h.cfg.Revocations.RevokeGrant(ctx, one.ID); err != nil {
+			return err
+		}
+		if err := h.stored.Grants().Delete(ctx, one.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func errNoGrant() error { return bridge.Errorf(bridge.NotFound, "the room has no such grant") }
+
+func ignoreNotFound(err error) error {
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return nil
+	}
+	return err
 }

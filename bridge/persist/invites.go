@@ -15,6 +15,9 @@ type InviteCode struct{ uuid }
 // NewInviteCode returns a random code.
 func NewInviteCode() InviteCode { return InviteCode{bridge.NewUUID()} }
 
+// InviteCodeOf converts a UUID to a code.
+func InviteCodeOf(id bridge.UUID) InviteCode { return InviteCode{id} }
+
 // DerivedInviteCode returns the code for a keyed hash of an invitee's identity.
 func DerivedInviteCode(hash [16]byte) InviteCode {
 	hash[6] = hash[6]&0x0f | 0x50 // version 5

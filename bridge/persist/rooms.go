@@ -15,6 +15,20 @@ type StoredRoom struct {
 	Updated time.Time
 }
 
+// AccountRealm returns the realm of the rooms that an account has stored.
+func AccountRealm(id AccountID) bridge.Realm { return bridge.Realm("account:" + id.String()) }
+
+// Realm returns the realm in which the room opens.
+func (r StoredRoom) Realm() bridge.Realm {
+	switch {
+	case r.Spec.Realm != "":
+		return r.Spec.Realm
+	case r.Spec.Keep: // only the operator stores such rooms
+		return bridge.OperatorRealm
+	}
+	return AccountRealm(r.Creator)
+}
+
 // Rooms stores room definitions.
 type Rooms interface {
 	Create(ctx context.Context, r StoredRoom) error

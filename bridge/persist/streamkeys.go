@@ -1,9 +1,11 @@
 package persist
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -24,6 +26,45 @@ type StreamKey struct {
 	Consent  bool          `json:"consent,omitempty"`  // the publisher has agreed to being recorded
 	Disabled bool          `json:"disabled,omitempty"` // the key admits no client
 	Meta     []byte        `json:"meta,omitempty"`     // only Dialect interprets it
+
+	Realm  bridge.Realm `json:"realm,omitempty"`  // empty until the room has existed; see Bind
+	Issuer string       `json:"issuer,omitempty"` // the API key that has created or last updated an ingress
+	Issued time.Time    `json:"issued,omitzero"`  // when it did so
+}
+
+// Grant returns the grant that the key yields, without the permissions that an encoder or a player cannot use.
+func (k StreamKey) Grant() bridge.Grant {
+	g := bridge.Grant{
+		Kind: bridge.GrantStreamKey, Holder: k.Name, Issuer: k.Issuer, Issued: cmp.Or(k.Issued, k.Created), Expires: k.Expires,
+		Room: k.Room, Realm: k.Realm, Role: bridge.Speaker, Without: bridge.Listener.Permissions(),
+	}
+	if k.Dialect != "" {
+		g.Kind = bridge.GrantIngress
+	}
+	if k.Play {
+		g.Role, g.Without = bridge.Listener, g.Without&^bridge.Subscribing
+	}
+	g.ID = bridge.GrantID(string(g.Kind) + "-" + k.ID.String())
+	return g
+}
+
+// StreamKeyOf returns the ID of the key that has yielded a grant, if there is one.
+func StreamKeyOf(g bridge.Grant) (id bridge.UUID, ok bool) {
+	ok = (g.Kind == bridge.GrantStreamKey || g.Kind == bridge.GrantIngress) &&
+		id.UnmarshalText([]byte(strings.TrimPrefix(string(g.ID), string(g.Kind)+"-"))) == nil
+	return id, ok
+}
+
+// Bind restricts a key without a realm to that of a room. An ingress creates its room as a token does, so a room of the
+// operator or a public room does not take that ability from it.
+func (k *StreamKey) Bind(room bridge.Info) {
+	switch {
+	case k.Realm != "", k.Dialect != "" && room.Public:
+	case k.Dialect != "" && room.Realm == bridge.OperatorRealm:
+		k.Realm = bridge.TokenRealm
+	default:
+		k.Realm = room.Realm.Known()
+	}
 }
 
 // HashStreamKey returns the stored form of a key's secret. Secrets are random, so the hash needs no salt.

@@ -5,15 +5,34 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/access"
+	"dragoman/bridge/gate"
+	"dragoman/config"
 )
 
 // startAccess applies the definitions of rooms and the stored credentials to all joins.
-func startAccess(_ context.Context, s *Server) error {
+func startAccess(ctx context.Context, s *Server) error {
 	s.access = access.New(access.Config{
-		Rooms: s.allRooms(), Local: s.rooms, Store: s.db, ConfiguredSpec: s.configured.findConfiguredSpec,
+		Rooms: s.allRooms(), Local: s.rooms, Store: s.db, Revocations: s.db.revoked, ConfiguredSpec: s.configured.findConfiguredSpec,
 		AcceptsClients: func(ctx context.Context, room bridge.RoomID) bool {
 			return !s.drainer.isDraining() || s.drainer.isLastNode() && s.rooms.Meeting(ctx, room, rejoinGrace)
 		},
 	})
-	return nil
+	s.life.spawn(func(ctx context.Context) {
+		for pause(ctx, gate.SweepInterval) {
+			_ = s.access.SaveAPIKeys(ctx) // the health check reports an unusable database
+		}
+	})
+	names, err := liveKitKeyNames(&s.cfg)
+	if err != nil || len(names) == 0 && s.node != nil { // other nodes may serve LiveKit's clients
+		return err
+	}
+	return s.access.SetAPIKeys(ctx, names)
+}
+
+func liveKitKeyNames(cfg *config.Config) (names []string, err error) {
+	c, err := LiveKitSection(cfg)
+	for _, k := range c.EffectiveKeys(cfg.Dev) {
+		names = append(names, k.Key)
+	}
+	return names, err
 }

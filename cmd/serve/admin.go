@@ -32,7 +32,7 @@ func startAdmin(_ context.Context, s *Server) error {
 		Keys: keys, Open: s.cfg.Dev, Version: s.version, Local: s.rooms, Ready: s.monitor.checkReady, Started: s.life.up.Load,
 		Metrics: metricsHandler(s.env), Drain: s.drainer.drainNode, Reload: s.Reload, Peerings: s.federation,
 		Degraded: s.monitor.degraded, Load: s.monitor.loadReport, Pending: s.findPending, MovedID: livekit.MovedID,
-		Failures: s.taps.Failures, Taps: s.taps, Revoke: s.db.revoked.Revoke, LobbyURL: s.dialects.lobbyURL,
+		Failures: s.taps.Failures, Taps: s.taps, Access: s.access, Revoke: s.db.revoked.Revoke, LobbyURL: s.dialects.lobbyURL,
 		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },
 		RoundTrips: func() map[string]float64 { return roundTrips(s.engine) },
@@ -58,7 +58,7 @@ func startAdmin(_ context.Context, s *Server) error {
 	s.admin = adminAPI{d, mux}
 	return d.Mount(mux, dialects.Env{
 		Host: s.allRooms(), Store: s.db, Recorder: s.recorder.forDialects(), WHIP: s.whip.forDialects(), Telephone: s.cfg.SIP.Number,
-		Log: s.log.With("dialect", d.Name()),
+		Revocations: s.db.revoked, Log: s.log.With("dialect", d.Name()),
 	})
 }
 

@@ -24,7 +24,7 @@ func TestJoinDuringEndUsesTheStoredRoom(t *testing.T) {
 	if err := s.db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "board", Invited: true}}); err != nil {
 		t.Fatal(err)
 	}
-	h := access.New(access.Config{Rooms: endingHost{s.rooms}, Local: s.rooms, Store: s.db})
+	h := access.New(access.Config{Rooms: endingHost{s.rooms}, Local: s.rooms, Store: s.db, Revocations: s.db.revoked})
 	_, err := h.Join(t.Context(), bridge.JoinRequest{Room: "board", Create: &bridge.Spec{}, Name: "Eve"})
 	if bridge.CodeOf(err) != bridge.Unauthenticated {
 		t.Errorf("joining without an invitation: %v", err)

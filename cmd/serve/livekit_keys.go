@@ -62,10 +62,17 @@ func copyLiveKitKeys(to, from *config.Config) {
 	to.Dialects[i].Settings = settings
 }
 
-func applyLiveKitKeys(_ context.Context, s *Server, _, is *config.Config) ([]string, error) {
+func applyLiveKitKeys(ctx context.Context, s *Server, _, is *config.Config) ([]string, error) {
 	c, err := LiveKitSection(is)
 	if d := s.mounted.liveKitDialect(); d != nil && err == nil {
 		d.SetKeys(c)
 	}
-	return nil, err
+	names, err := liveKitKeyNames(is)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.access.SetAPIKeys(ctx, names); err != nil {
+		s.log.Warn("could not store the change of the LiveKit API keys; retrying", "err", err)
+	}
+	return nil, nil
 }

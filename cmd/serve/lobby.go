@@ -1,18 +1,17 @@
 package serve
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"reflect"
 
 	"dragoman/bridge"
-	"dragoman/bridge/persist"
+	"dragoman/bridge/access"
 	"dragoman/dialects/lobby"
 )
 
 // lobbyHandler returns the handler for the requests to the shared listener that match no dialect.
-func (set *dialectSet) lobbyHandler(rooms bridge.Host, links persist.RoomLinks) (http.Handler, error) {
+func (set *dialectSet) lobbyHandler(rooms *access.Host) (http.Handler, error) {
 	if !set.cfg.Lobby.Enabled {
 		return http.NotFoundHandler(), nil
 	}
@@ -34,10 +33,7 @@ func (set *dialectSet) lobbyHandler(rooms bridge.Host, links persist.RoomLinks) 
 			}
 			return set.joinMethods(r, info, "") // the lobby is public, so it never shows a stored invitation
 		},
-		Link: func(ctx context.Context, room bridge.RoomID, key bridge.Secret) (string, error) {
-			link, err := links.Get(ctx, room, key)
-			return link.GuestKey, err
-		},
+		Link: rooms.CheckLink,
 	}
 	if set.cfg.Lobby.Rooms {
 		c.Rooms = rooms.List

@@ -206,7 +206,23 @@ func applyRooms(ctx context.Context, server *Server, was, is *config.Config) (la
 			return later, err
 		}
 	}
-	return later, nil
+	return later, forgetRemovedRooms(ctx, server, before, after)
+}
+
+// forgetRemovedRooms deletes the chat and the bans of the rooms that a reload has removed and closed.
+func forgetRemovedRooms(ctx context.Context, s *Server, before, after map[bridge.RoomID]config.Room) error {
+	for id := range before {
+		if _, stays := after[id]; stays {
+			continue
+		}
+		if _, err := s.allRooms().Lookup(ctx, id); bridge.CodeOf(err) != bridge.NotFound {
+			continue
+		}
+		if err := s.access.ForgetRoom(ctx, id); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func byRoom(rooms []config.Room) map[bridge.RoomID]config.Room {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/access"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 	"dragoman/cluster/livekit"
@@ -16,7 +17,7 @@ import (
 // startRooms starts the host of this node's rooms.
 func startRooms(_ context.Context, s *Server) error {
 	c := bridge.LocalConfig{
-		Media: s.tracer.Media(s.engine), Check: gate.Check, History: s.db.History(), Checkpoints: s.db.Checkpoints(), Invite: s.db.checkInvite, Observe: s.observeRoom,
+		Media: s.tracer.Media(s.engine), Check: gate.Check, History: s.db.History(), Checkpoints: s.db.Checkpoints(), Invite: access.CheckInvite(s.db), Observe: s.observeRoom,
 		Peers: s.cfg.Limits.PeerConnections, Rooms: s.cfg.Limits.Rooms, Unused: s.cfg.Limits.UnusedRooms, Log: slog.New(roomLog{s.log.Handler()}),
 		CatchUp: bridge.CatchUpLimit{Time: s.cfg.Cluster.CatchUp.Time, Bytes: int(s.cfg.Cluster.CatchUp.Bytes)},
 	}
@@ -24,7 +25,6 @@ func startRooms(_ context.Context, s *Server) error {
 		c.LoginLimiter = s.auth.limiter
 	}
 	s.rooms = bridge.NewLocal(c)
-	s.db.revoked.Guard(s.rooms)
 	s.rooms.LimitGroups(s.cfg.Limits.BreakoutRooms)
 	s.life.onStop(s.rooms.Close)
 	export(s.metrics, roomMetrics(), s.rooms.Stats)

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"dragoman/bridge"
-	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 	"dragoman/config"
 	"dragoman/dialects"
@@ -124,7 +123,7 @@ func startDialects(_ context.Context, s *Server) error {
 			return ""
 		}
 	}
-	page, err := s.dialects.lobbyHandler(s.access, persist.RoomLinks{Tickets: s.db.Tickets()})
+	page, err := s.dialects.lobbyHandler(s.access)
 	if err != nil {
 		return err
 	}

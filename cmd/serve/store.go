@@ -13,7 +13,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
-	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 	"dragoman/config"
 )
@@ -187,14 +186,6 @@ func makeScratchDir() (string, error) {
 		return "", err
 	}
 	return os.MkdirTemp("", "dragoman-")
-}
-
-// checkInvite returns the grant of an operator's or a stored invitation to a room.
-func (d *database) checkInvite(ctx context.Context, room bridge.RoomID, code bridge.UUID) (bridge.Grant, error) {
-	if valid, err := (persist.RoomCodes{Tickets: d.Tickets()}).Valid(ctx, room, code); valid || err != nil {
-		return bridge.Grant{ID: persist.GrantIDOf(bridge.GrantInvitation, bridge.Secret(code.String()))}, err
-	}
-	return persist.CheckInvite(d.Invites().Get)(ctx, room, code)
 }
 
 // Close closes the database, and removes it if it is temporary.

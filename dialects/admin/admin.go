@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/access"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
@@ -65,6 +66,8 @@ type Config struct {
 	Pending func() Pending
 	// Revoke invalidates a user's logins on all nodes; see gate.Revocations.Revoke. It may be nil.
 	Revoke func(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error)
+	// Access issues, lists and revokes grants. It is nil without a database.
+	Access *access.Host
 	// Peerings is the federation with LiveKit. It may be nil.
 	Peerings Peerings
 	// MovedID returns bridge.Transfer.ID for a participant that is moved to a room. It may be nil.

@@ -115,3 +115,16 @@ func (d *Dialect) longestInvite(ctx context.Context, room bridge.RoomID) (string
 	}
 	return best.Code.String(), nil
 }
+
+// storesInvites reports whether a room's codes are persist.Invites. That holds for the rooms of k3k, whose clients
+// find a room by its code alone.
+func (d *Dialect) storesInvites(ctx context.Context, room bridge.RoomID) (bool, error) {
+	if d.store == nil || new(bridge.UUID).UnmarshalText([]byte(room)) != nil {
+		return false, nil
+	}
+	_, err := d.store.Rooms().Get(ctx, room)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return false, nil
+	}
+	return err == nil, err
+}

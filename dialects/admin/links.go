@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/persist"
+	"dragoman/bridge/access"
 )
 
 // LinkRequest is the request to create a link to a room.
@@ -18,37 +18,21 @@ type LinkRequest struct {
 
 // Link is a link that leads into a room through the lobby page.
 type Link struct {
-	URL     string     `json:"url,omitempty"`
-	Key     string     `json:"key"`               // clients of other pages enter it as the room's password
-	Expires *time.Time `json:"expires,omitempty"` // nil if the link does not expire
-}
-
-func (d *Dialect) roomLinks() (persist.RoomLinks, error) {
-	if d.store == nil {
-		return persist.RoomLinks{}, bridge.Errorf(bridge.NotSupported, "cannot manage links: the node has no database")
-	}
-	return persist.RoomLinks{Tickets: d.store.Tickets()}, nil
+	ID      bridge.GrantID `json:"id,omitempty"`
+	URL     string         `json:"url,omitempty"`
+	Key     string         `json:"key"`               // clients of other pages enter it as the room's password
+	Expires *time.Time     `json:"expires,omitempty"` // nil if the link does not expire
 }
 
 // linkTarget returns the request's room and the address of the lobby page.
-func (d *Dialect) linkTarget(r *http.Request) (room bridge.Info, page string, err error) {
+func (d *Dialect) linkTarget(r *http.Request) (room bridge.RoomID, page string, err error) {
 	if d.cfg.LobbyURL != nil {
 		page = d.cfg.LobbyURL()
 	}
 	if page == "" {
 		return room, "", bridge.Errorf(bridge.NotSupported, "cannot create a link: the lobby page is not served (lobby.enabled)")
 	}
-	id, err := roomIn(r)
-	if err != nil {
-		return room, "", err
-	}
-	if room, err = d.lookUpAnywhere(r.Context(), id); bridge.CodeOf(err) == bridge.NotFound {
-		return room, "", bridge.Errorf(bridge.NotFound, "cannot create a link: there is no such room; create it first")
-	}
-	if err == nil && room.Public {
-		err = bridge.Errorf(bridge.BadRequest, "cannot create a link: a client has created the room, and any client can reuse its name; create a room as the operator")
-	}
-	room.ID = id
+	room, err = d.grantRoom(r)
 	return room, page, err
 }
 
@@ -61,10 +45,6 @@ func (d *Dialect) createLink(w http.ResponseWriter, r *http.Request) error {
 	if err != nil || validFor < 0 {
 		return bridge.Errorf(bridge.BadRequest, "valid_for must be a duration such as 2h, or 0 for a link that does not expire")
 	}
-	links, err := d.roomLinks()
-	if err != nil {
-		return err
-	}
 	room, page, err := d.linkTarget(r)
 	if err != nil {
 		return err
@@ -75,16 +55,12 @@ func (d *Dialect) createLink(w http.ResponseWriter, r *http.Request) error {
 		expires = time.Now().Add(validFor).UTC()
 		out.Expires = &expires
 	}
-	issue := links.IssueGuest
-	if in.Moderator {
-		issue = links.IssueModerator
-	}
-	key, err := issue(r.Context(), room.ID, min(cmp.Or(room.Default, bridge.Speaker), bridge.Speaker), expires)
+	key, err := d.cfg.Access.IssueLink(r.Context(), room, in.Moderator, expires)
 	if err != nil {
 		return err
 	}
 	// Browsers do not send the fragment, so the key reaches no proxy's log.
-	out.Key, out.URL = string(key), page+"?room="+url.QueryEscape(string(room.ID))+"#key="+string(key)
+	out.ID, out.Key, out.URL = access.LinkID(key), string(key), page+"?room="+url.QueryEscape(string(room))+"#key="+string(key)
 	writeJSON(w, http.StatusCreated, out)
 	return nil
 }
@@ -95,15 +71,11 @@ func (d *Dialect) revokeLink(w http.ResponseWriter, r *http.Request) error {
 	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
-	room, err := roomIn(r)
+	room, err := d.grantRoom(r)
 	if err != nil {
 		return err
 	}
-	links, err := d.roomLinks()
-	if err == nil {
-		err = links.Revoke(r.Context(), room, bridge.Secret(in.Key))
-	}
-	switch {
+	switch err := d.cfg.Access.RevokeLink(r.Context(), room, bridge.Secret(in.Key)); {
 	case bridge.CodeOf(err) == bridge.NotFound:
 		return bridge.Errorf(bridge.NotFound, "the room has no such link")
 	case err != nil:

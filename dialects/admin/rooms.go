@@ -196,6 +196,11 @@ func (d *Dialect) createRoom(ctx context.Context, spec bridge.Spec) error {
 	if _, err := d.host.Lookup(ctx, spec.ID); err == nil {
 		return bridge.Errorf(bridge.Exists, "the room already exists")
 	}
+	if d.cfg.Access != nil {
+		if err := d.cfg.Access.ForgetRoom(ctx, spec.ID); err != nil {
+			return err
+		}
+	}
 	if err := d.store.Rooms().Create(ctx, persist.StoredRoom{Spec: spec}); err != nil {
 		return err
 	}

@@ -151,7 +151,7 @@ func (srv *server) joinRequest(p connectParams, r *http.Request) bridge.JoinRequ
 		Room: p.room, ID: api.ParticipantID(p.room, p.Identity), User: bridge.UserID("livekit:" + p.Identity), Name: api.Truncate(p.Name, bridge.MaxName),
 		Dialect: Name, Shows: shows, Remote: dialects.Remote(r),
 		Attrs: map[string]string{api.AttrIdentity: p.Identity, api.AttrSession: rand.Text(), api.AttrKind: cmp.Or(p.Kind, "standard")},
-		Grant: bridge.Grant{Kind: bridge.GrantToken, Role: roleOf(p.Video), Private: !srv.rooms.IsOpen(p.room)},
+		Grant: p.roomGrant(p.room, !srv.rooms.IsOpen(p.room)),
 	}
 	can, exact := splitPermission(tokenPermission(p.Video))
 	req.Grant.Without, req.Attrs[attrGrants] = grantable&^can, exact.encode()

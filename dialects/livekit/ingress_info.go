@@ -50,7 +50,7 @@ func storeIngress(k *persist.StreamKey, info *livekit.IngressInfo) (err error) {
 	case proto.Size(info) > maxIngress:
 		return bridge.Errorf(bridge.BadRequest, "the settings of an ingress may have at most %d bytes", maxIngress)
 	}
-	k.Disabled = info.Enabled != nil && !info.GetEnabled()
+	k.Name, k.Disabled = identity, info.Enabled != nil && !info.GetEnabled()
 	k.Meta, err = proto.Marshal(info)
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
@@ -52,7 +53,7 @@ func (s ingressService) CreateIngress(ctx context.Context, q *livekit.CreateIngr
 	if q.GetInputType() != livekit.IngressInput_WHIP_INPUT {
 		return nil, api.ErrUnimplemented("input_type " + q.GetInputType().String())
 	}
-	k := persist.StreamKey{ID: bridge.NewUUID(), Dialect: Name}
+	k := persist.StreamKey{ID: bridge.NewUUID(), Dialect: Name, Issuer: issuerOf(ctx), Issued: time.Now()}
 	k.Hash = persist.HashStreamKey(s.streamKey(k.ID))
 	url, _ := ctx.Value(ingressURLKey{}).(string)
 	err := storeIngress(&k, &livekit.IngressInfo{
@@ -80,6 +81,7 @@ func (s ingressService) UpdateIngress(ctx context.Context, q *livekit.UpdateIngr
 		return nil, err
 	}
 	k, err = s.server.env.WHIP.Keys().Change(ctx, k.ID, func(k *persist.StreamKey) error {
+		k.Issuer, k.Issued = issuerOf(ctx), time.Now()
 		i := storedIngress(*k)
 		i.Name, i.RoomName = cmp.Or(q.GetName(), i.GetName()), cmp.Or(q.GetRoomName(), i.GetRoomName())
 		i.ParticipantIdentity = cmp.Or(q.GetParticipantIdentity(), i.GetParticipantIdentity())

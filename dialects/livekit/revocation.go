@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/bridge/persist"
 )
 
 // issueTime returns a token's "iat", or else its "nbf". It is zero if the token has neither; some
@@ -29,6 +30,23 @@ func (tok accessToken) login() gate.Login {
 		return gate.Login{}
 	}
 	return gate.Login{User: bridge.UserID("livekit:" + tok.Identity), Issued: tok.issued}
+}
+
+// roomGrant returns the grant that the token yields. All tokens of an identity have the same id, so that a participant
+// keeps its attendance with a refreshed token or a rotated key. A token's expiry is checked with its signature.
+func (tok accessToken) roomGrant(room bridge.RoomID, private bool) bridge.Grant {
+	return bridge.Grant{
+		ID: persist.GrantIDOf(bridge.GrantToken, bridge.Secret(tok.Identity)), Kind: bridge.GrantToken, Holder: tok.Identity,
+		Issuer: bridge.KeyIssuer(tok.key.Key), Issued: tok.issued, Room: room, Private: private, Role: roleOf(tok.Video),
+	}
+}
+
+// issuerKey is the context key of the bridge.Grant.Issuer of the grants that a service call creates.
+type issuerKey struct{}
+
+func issuerOf(ctx context.Context) string {
+	issuer, _ := ctx.Value(issuerKey{}).(string)
+	return issuer
 }
 
 // verifyLogin refuses a revoked token, and sets how long a valid one may be refreshed.

@@ -36,7 +36,8 @@ func (srv *server) serviceHandler(calls http.Handler) http.Handler {
 			return
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxCall)
-		calls.ServeHTTP(w, r.WithContext(api.WithGrants(r.Context(), tok.ClaimGrants)))
+		ctx := context.WithValue(r.Context(), issuerKey{}, bridge.KeyIssuer(tok.key.Key))
+		calls.ServeHTTP(w, r.WithContext(api.WithGrants(ctx, tok.ClaimGrants)))
 	})
 }
 

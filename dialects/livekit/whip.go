@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
 	"dragoman/dialects/livekit/internal/api"
@@ -85,6 +86,12 @@ func (srv *server) admitIngress(r *http.Request) (s dialects.WHIPSession, err er
 	s.Join = srv.whipJoinRequest(connectParams{room: s.Key.Room, accessToken: accessToken{ClaimGrants: &auth.ClaimGrants{
 		Identity: info.GetParticipantIdentity(), Name: info.GetParticipantName(), Metadata: info.GetParticipantMetadata(), Kind: "ingress", Video: grant,
 	}}}, r)
+	g := s.Key.Grant()
+	g.Private, g.Without = s.Join.Grant.Private, s.Join.Grant.Without
+	s.Join.Grant = g
+	if s.Login, err = srv.env.VerifyLogin(r.Context(), gate.Login{User: s.Join.User, Issued: g.Issued}); err != nil {
+		return s, err
+	}
 	s.Join.Shows = bridge.ShowsRecording // the application that owns the ingress receives the room's egress events
 	s.Path, s.AudioName, s.VideoName = dialects.Base(r)+ingressWHIPPath, info.GetAudio().GetName(), info.GetVideo().GetName()
 	if info.GetVideo().GetSource() == livekit.TrackSource_SCREEN_SHARE || info.GetAudio().GetSource() == livekit.TrackSource_SCREEN_SHARE_AUDIO {

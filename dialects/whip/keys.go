@@ -51,6 +51,11 @@ func (m managedKeys) Create(ctx context.Context, k persist.StreamKey) error {
 		m.service.limited.Add(1)
 		return bridge.Errorf(bridge.TooMany, "the limit of %d stream keys is reached (whip.max_keys)", most)
 	}
+	room, err := m.service.env.Host.Lookup(ctx, k.Room)
+	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
+		return err
+	}
+	k.Bind(room)
 	return m.StreamKeys.Create(ctx, k)
 }
 
@@ -59,7 +64,11 @@ func (m managedKeys) Change(ctx context.Context, id bridge.UUID, change func(*pe
 	var room bridge.RoomID
 	k, err := m.StreamKeys.Change(ctx, id, func(k *persist.StreamKey) error {
 		room = k.Room
-		return change(k)
+		err := change(k)
+		if k.Room != room {
+			k.Realm = "" // bound again at its next use
+		}
+		return err
 	})
 	if err != nil || admitsTo(k, room) {
 		return k, err

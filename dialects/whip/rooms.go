@@ -66,7 +66,7 @@ func (s *Service) admit(r *http.Request, prefix string) (d dialects.WHIPSession,
 	}
 	d.Key, err = s.VerifyKey(r, secret, func(k persist.StreamKey) bool { return k.Dialect == "" && k.Room == room && k.Play == d.Play })
 	d.Source, d.Join.Name = d.Key.Source, cmp.Or(d.Key.Name, d.Join.Name)
-	d.Join.User, d.Join.Grant.Kind = bridge.UserID(Name+":"+d.Key.ID.String()), bridge.GrantStreamKey
+	d.Join.User, d.Join.Grant = bridge.UserID(Name+":"+d.Key.ID.String()), d.Key.Grant()
 	if !d.Play { // encoders reconnect without a DELETE, so the new session replaces the old one
 		sealed := s.env.IDs.Seal(d.Key.ID, Name, "participant")
 		d.Join.ID, _ = bridge.ParticipantIDFrom(sealed[len(d.Key.ID):])

@@ -42,7 +42,7 @@ func (r Rooms) AdmitsTokens(room bridge.Info) bool { return !room.Public || r.Is
 // WithAccessRules adds the access rules of a room that a token or RoomService creates. As on a LiveKit
 // server, only the roomAdmin grant makes a moderator.
 func (r Rooms) WithAccessRules(s bridge.Spec) bridge.Spec {
-	s.Invited = !r.IsOpen(s.ID)
+	s.Realm, s.Invited = bridge.TokenRealm, !r.IsOpen(s.ID)
 	if !r.Dev {
 		s.Default = bridge.Speaker
 	}
