@@ -183,14 +183,7 @@ func TestRemovedInviteeLosesAccess(t *testing.T) {
 
 // TestInviteeIsRateLimited checks that an invitee, whom the room exempts, cannot guess passwords without limit.
 func TestInviteeIsRateLimited(t *testing.T) {
-	limit := func(w *world) {
-		w.Gate.Decide = func(c bridge.Credentials) (bridge.Principal, error) {
-			if c.Room != "" && c.Secret != "" {
-				return bridge.Principal{}, bridge.Errorf(bridge.TooMany, "there were too many attempts")
-			}
-			return admit(c)
-		}
-	}
+	limit := func(w *world) { w.Env.Gate = throttlingGate{w.Gate} }
 	inBubble(t, limit, func(t *testing.T, w *world) {
 		w.storeEvent()
 		spec := eventRoom("event", persist.AccountID{}).Spec
@@ -198,4 +191,13 @@ func TestInviteeIsRateLimited(t *testing.T) {
 		owner.Must(bridge.SetSecrets{Secrets: bridge.WithRoomPassword(nil, "changed")})
 		w.checkJoins("event", map[string]joinCase{"guess": {token: w.token("bob"), password: "guess", err: rose.TooMany}})
 	})
+}
+
+// throttlingGate is a login limiter that refuses every room password.
+type throttlingGate struct{ bridge.Gate }
+
+func (throttlingGate) Opened(bridge.Credentials) {}
+
+func (throttlingGate) Try(bridge.Credentials) error {
+	return bridge.Errorf(bridge.TooMany, "there were too many attempts")
 }
