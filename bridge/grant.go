@@ -1,6 +1,9 @@
 package bridge
 
-import "time"
+import (
+	"crypto/sha256"
+	"time"
+)
 
 // GrantID identifies a grant on all nodes. It is no secret: it appears in lists and logs.
 type GrantID string
@@ -54,7 +57,25 @@ type Grant struct {
 }
 
 // AccountIssuer returns the Grant.Issuer of the grants that a user issues. Revoking the user's logins revokes them.
-func AccountIssuer(user UserID) string { return "account:" + string(user) }
+func AccountIssuer(user UserID) string { return "account:" + AccountUUID(user).String() }
+
+// AccountUUID returns the id of a user's account, a version 8 UUID (RFC 9562).
+func AccountUUID(user UserID) (id UUID) {
+	sum := sha256.Sum256([]byte("account " + user))
+	copy(id[:], sum[:])
+	id[6] = id[6]&0x0f | 0x80
+	id[8] = id[8]&0x3f | 0x80
+	return id
+}
+
+// InvitedGuest returns the user under which the guest of a personal invitation joins with another credential, such as a
+// personal PIN. A ban of the guest applies to that user. It is empty for other kinds of grant.
+func (g Grant) InvitedGuest() UserID {
+	if g.Kind != GrantInvitation || g.ID == "" {
+		return ""
+	}
+	return UserID("guest:" + g.ID)
+}
 
 // KeyIssuer returns the Grant.Issuer of the grants that a LiveKit API key issues.
 func KeyIssuer(name string) string { return "api_key:" + name }

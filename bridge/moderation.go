@@ -1,6 +1,9 @@
 package bridge
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 func (c Mute) apply(r *room, m *member) error {
 	if err := m.checkPermission(MutingOthers); err != nil {
@@ -91,12 +94,15 @@ func (c Kick) apply(r *room, m *member) error {
 
 // isBannedWith reports whether a member is another connection of t's person or account.
 func (m *member) isBannedWith(t *member) bool {
-	return m.attends() && (t.User != "" && t.User == m.User || t.attendance.sharesRestrictions(&m.attendance))
+	return m.attends() && (m.User != "" && m.User == cmp.Or(t.User, t.grant.InvitedGuest()) || t.attendance.sharesRestrictions(&m.attendance))
 }
 
 // banMember prevents a participant from rejoining.
 func (r *room) banMember(t *member) error {
 	keys := allBanKeys(t.Participant)
+	if guest := t.grant.InvitedGuest(); guest != "" && t.User == "" {
+		keys = append(keys, banKey{user: guest})
+	}
 	if len(keys) == 0 {
 		return nil
 	}

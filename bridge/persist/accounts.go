@@ -2,7 +2,6 @@ package persist
 
 import (
 	"context"
-	"crypto/sha256"
 	"time"
 
 	"dragoman/bridge"
@@ -15,17 +14,20 @@ type uuid = bridge.UUID
 // coordination.
 type AccountID struct{ uuid }
 
-// AccountOf returns the id of a user's account, a version 8 UUID (RFC 9562). It returns the zero id for an empty
-// UserID.
-func AccountOf(user bridge.UserID) (id AccountID) {
+// AccountOf returns the id of a user's account. It returns the zero id for an empty UserID.
+func AccountOf(user bridge.UserID) AccountID {
 	if user == "" {
-		return id
+		return AccountID{}
 	}
-	sum := sha256.Sum256([]byte("account " + user))
-	copy(id.uuid[:], sum[:])
-	id.uuid[6] = id.uuid[6]&0x0f | 0x80
-	id.uuid[8] = id.uuid[8]&0x3f | 0x80
-	return id
+	return AccountID{bridge.AccountUUID(user)}
+}
+
+// Issuer returns the bridge.AccountIssuer of the account's user, or "" for the zero id.
+func (id AccountID) Issuer() string {
+	if id.IsZero() {
+		return ""
+	}
+	return "account:" + id.String()
 }
 
 // Account is a user who has logged in at least once.

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"strings"
+	"time"
 
 	"dragoman/bridge"
 )
@@ -19,6 +20,26 @@ type DialIn struct {
 	ID    string
 	PIN   bridge.Secret
 	Lobby bool // stored for k3k clients; it has no effect
+
+	// The origin of the PIN. It is zero if an older version has stored the number.
+	Realm  bridge.Realm // empty: the PIN opens any room of the name
+	Issuer AccountID    // zero: the operator
+	Issued time.Time
+}
+
+// Issue gives the number a new grant.
+func (d *DialIn) Issue(realm bridge.Realm, issuer AccountID) {
+	d.Realm, d.Issuer = realm, issuer
+	d.Issued = time.UnixMicro(max(time.Now().UnixMicro(), d.Issued.UnixMicro()+1)).UTC()
+}
+
+// Grant returns the grant that the room's PIN yields. Its id does not depend on the PIN, which is short enough to guess.
+func (d DialIn) Grant() bridge.Grant {
+	name := fmt.Sprintf("%s %s %d", d.Room, d.ID, d.Issued.UnixMicro())
+	return bridge.Grant{
+		ID: GrantIDOf(bridge.GrantPIN, bridge.Secret(name)), Kind: bridge.GrantPIN,
+		Issuer: d.Issuer.Issuer(), Issued: d.Issued, Room: d.Room, Realm: d.Realm,
+	}
 }
 
 // IsDialInNumber reports whether text is a valid dial-in ID or PIN.

@@ -64,9 +64,13 @@ type Invites interface {
 
 // Grant returns the grant that an active invite yields.
 func (i Invite) Grant() bridge.Grant {
+	issued := i.Created
+	if i.Code.Derived() { // an invitee who is invited again gets the same code
+		issued = i.Updated
+	}
 	return bridge.Grant{
 		ID: GrantIDOf(bridge.GrantInvitation, bridge.Secret(i.Code.String())), Kind: bridge.GrantInvitation,
-		Room: i.Room, Issued: i.Created, Expires: i.Expires,
+		Room: i.Room, Issuer: i.Creator.Issuer(), Issued: issued, Expires: i.Expires,
 	}
 }
 

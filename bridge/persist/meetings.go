@@ -30,6 +30,8 @@ type Attendee struct {
 	Contact             // empty if the attendee is identified by account
 	Role    bridge.Role // in the meeting; NoRole: the room decides
 	Answer  Answer
+
+	Invitation Invitation // zero if an import or an older version has stored the attendee; see InvitationTo
 }
 
 // Moment is a time with the time zone in which the user entered it.

@@ -17,9 +17,11 @@ import (
 func writeAttendees(ctx context.Context, tx *sql.Tx, m *persist.Meeting) error {
 	rows := make([][]any, 0, len(m.Attendees))
 	for i, a := range m.Attendees {
-		rows = append(rows, []any{idText(m.ID), i, idText(a.Account), a.Name, a.Mail, int64(a.Role), int64(a.Answer)})
+		rows = append(rows, []any{
+			idText(m.ID), i, idText(a.Account), a.Name, a.Mail, int64(a.Role), int64(a.Answer), string(a.Invitation.ID), toMicros(a.Invitation.Issued),
+		})
 	}
-	return insert(ctx, tx, `INSERT INTO attendees (meeting, position, account, name, mail, role, answer) VALUES `, rows)
+	return insert(ctx, tx, `INSERT INTO attendees (meeting, position, account, name, mail, role, answer, grant_id, invited) VALUES `, rows)
 }
 
 // readAttendees loads up to most attendees into each meeting.
@@ -36,12 +38,12 @@ func readAttendees(ctx context.Context, tx *sql.Tx, most int, to ...*persist.Mee
 	_, err := collect(ctx, tx, func(r row) (none struct{}, err error) {
 		var id persist.MeetingID
 		var a persist.Attendee
-		if err := r.Scan(idScanner{&id}, idScanner{&a.Account}, &a.Name, &a.Mail, &a.Role, &a.Answer); err != nil {
+		if err := r.Scan(idScanner{&id}, idScanner{&a.Account}, &a.Name, &a.Mail, &a.Role, &a.Answer, &a.Invitation.ID, timeScanner{&a.Invitation.Issued}); err != nil {
 			return none, err
 		}
 		by[id].Attendees = append(by[id].Attendees, a)
 		return none, nil
-	}, `SELECT meeting, account, name, mail, role, answer FROM attendees
+	}, `SELECT meeting, account, name, mail, role, answer, grant_id, invited FROM attendees
 		WHERE position < $1 AND meeting IN (`+placeholders(2, len(to))+`) ORDER BY meeting, position`, args...)
 	return err
 }

@@ -19,12 +19,12 @@ func (db *DB) DialIns() persist.DialIns { return dialIns{db} }
 
 const (
 	dialInName   = "dial-in number"
-	selectDialIn = `SELECT id, room, pin, lobby FROM dial_ins WHERE `
+	selectDialIn = `SELECT id, room, pin, lobby, realm, issuer, issued FROM dial_ins WHERE `
 )
 
 func (s dialIns) scan(r row) (d persist.DialIn, err error) {
 	var sealed string
-	if err := r.Scan(&d.ID, &d.Room, &sealed, &d.Lobby); err != nil {
+	if err := r.Scan(&d.ID, &d.Room, &sealed, &d.Lobby, &d.Realm, idScanner{&d.Issuer}, timeScanner{&d.Issued}); err != nil {
 		return d, err
 	}
 	pin, err := s.crypt.decrypt("dial-in "+d.ID, sealed)
@@ -79,9 +79,11 @@ func (s dialIns) save(ctx context.Context, tx *sql.Tx, d persist.DialIn) error {
 	if !persist.IsDialInNumber(d.ID) || !persist.IsDialInNumber(string(d.PIN)) {
 		return bridge.Errorf(bridge.BadRequest, "a dial-in ID and its PIN must have %d digits each", persist.DialInDigits)
 	}
-	_, err := tx.ExecContext(ctx, `INSERT INTO dial_ins (id, room, stored, pin, lobby) VALUES ($1, $2, (SELECT id FROM rooms WHERE id = $2), $3, $4)
-		ON CONFLICT (room) DO UPDATE SET id = excluded.id, stored = excluded.stored, pin = excluded.pin, lobby = excluded.lobby`,
-		d.ID, string(d.Room), s.crypt.encrypt("dial-in "+d.ID, []byte(d.PIN)), d.Lobby)
+	_, err := tx.ExecContext(ctx, `INSERT INTO dial_ins (id, room, stored, pin, lobby, realm, issuer, issued)
+		VALUES ($1, $2, (SELECT id FROM rooms WHERE id = $2), $3, $4, $5, $6, $7)
+		ON CONFLICT (room) DO UPDATE SET id = excluded.id, stored = excluded.stored, pin = excluded.pin, lobby = excluded.lobby,
+			realm = excluded.realm, issuer = excluded.issuer, issued = excluded.issued`,
+		d.ID, string(d.Room), s.crypt.encrypt("dial-in "+d.ID, []byte(d.PIN)), d.Lobby, string(d.Realm), idText(d.Issuer), toMicros(d.Issued))
 	return err
 }
 

@@ -18,11 +18,15 @@ import (
 // toMicros returns the stored form of a time. The zero time needs no special case.
 func toMicros(t time.Time) int64 { return t.UnixMicro() }
 
-// timeScanner scans a time.
+// timeScanner scans a time. NULL is the zero time.
 type timeScanner struct{ to *time.Time }
 
 // Scan implements sql.Scanner.
 func (m timeScanner) Scan(v any) error {
+	if v == nil {
+		*m.to = time.Time{}
+		return nil
+	}
 	n, ok := v.(int64)
 	if !ok {
 		return fmt.Errorf("cannot scan a time from a column of type %T", v)

@@ -34,7 +34,9 @@ func startSIP(ctx context.Context, s *Server) error {
 	if err != nil {
 		return err
 	}
-	server, err := sip.Start(c, dialects.Env{Host: s.mounted.host, Gate: s.auth.gate, Store: s.db, IDs: dialects.NewIDs(s.key), Log: s.log.With("dialect", sip.Name)})
+	server, err := sip.Start(c, dialects.Env{
+		Host: s.mounted.host, Gate: s.auth.gate, Store: s.db, Revocations: s.db.revoked, IDs: dialects.NewIDs(s.key), Log: s.log.With("dialect", sip.Name),
+	})
 	if err != nil {
 		return err
 	}

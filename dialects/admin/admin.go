@@ -103,7 +103,7 @@ type Dialect struct {
 	streams chan struct{} // semaphore for open event streams
 	keys    atomic.Pointer[[]Key]
 
-	telephone string // see dialects.Env.Telephone
+	env dialects.Env
 }
 
 // New returns the dialect.
@@ -124,7 +124,7 @@ func (*Dialect) Subprotocols() []string { return nil }
 
 // Mount implements dialects.Dialect.
 func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
-	d.host, d.store, d.log, d.telephone = env.Host, env.Store, env.Log, env.Telephone
+	d.host, d.store, d.log, d.env = env.Host, env.Store, env.Log, env
 	mux.HandleFunc("GET /livez", d.livez)
 	mux.HandleFunc("GET /readyz", d.readyz)
 	mux.HandleFunc("GET /startupz", d.startupz)

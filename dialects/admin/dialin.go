@@ -6,6 +6,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/pins"
 )
 
 // DialIn holds what a caller needs to join a room.
@@ -32,7 +33,7 @@ func (d *Dialect) mountDialIn(mux *http.ServeMux) {
 }
 
 func (d *Dialect) dialInOf(r *http.Request, n persist.DialIn) *DialIn {
-	out := &DialIn{Number: d.telephone, ID: n.ID}
+	out := &DialIn{Number: d.env.Telephone, ID: n.ID}
 	if _, denied := d.authorize(r, true); denied == nil {
 		out.PIN = string(n.PIN)
 	}
@@ -44,7 +45,7 @@ func (d *Dialect) cardDialIn(r *http.Request, room bridge.RoomID) (*DialIn, erro
 	if d.store == nil {
 		return nil, nil
 	}
-	n, err := d.store.DialIns().OfRoom(r.Context(), room)
+	n, err := pins.OfRoom(r.Context(), d.env, room)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return nil, nil
 	}
@@ -56,7 +57,7 @@ func (d *Dialect) showDialIn(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	n, err := d.store.DialIns().OfRoom(r.Context(), room)
+	n, err := pins.OfRoom(r.Context(), d.env, room)
 	if err == nil {
 		writeJSON(w, http.StatusOK, d.dialInOf(r, n))
 	}
@@ -69,10 +70,7 @@ func (d *Dialect) setDialIn(w http.ResponseWriter, r *http.Request) error {
 	if err = cmp.Or(err, readJSON(w, r, &in)); err != nil {
 		return err
 	}
-	n, created, err := d.store.DialIns().Put(r.Context(), room, func(n *persist.DialIn, _ bool) error {
-		n.ID, n.PIN = cmp.Or(in.ID, n.ID), cmp.Or(bridge.Secret(in.PIN), n.PIN)
-		return nil
-	})
+	n, created, err := pins.Put(r.Context(), d.env, pins.Change{Room: room, ID: in.ID, PIN: bridge.Secret(in.PIN)})
 	if err != nil {
 		return err
 	}
@@ -87,7 +85,7 @@ func (d *Dialect) setDialIn(w http.ResponseWriter, r *http.Request) error {
 func (d *Dialect) deleteDialIn(w http.ResponseWriter, r *http.Request) error {
 	room, err := roomIn(r)
 	if err == nil {
-		err = d.store.DialIns().Delete(r.Context(), room)
+		err = pins.Delete(r.Context(), d.env, room)
 	}
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)

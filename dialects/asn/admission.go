@@ -65,6 +65,7 @@ type admission struct {
 	create    *bridge.Spec // creates the room if it is not running
 	moderator bool         // the token grants the moderator role
 	invited   bool         // the account owns the room or is an attendee of its meeting
+	grant     bridge.Grant // applies if invited is set
 	// secret is the password that the server presents for a moderator or an invited account.
 	secret bridge.Secret
 	// password is the client's own. It is tried if the room refuses secret.
@@ -79,7 +80,7 @@ func (srv *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w adm
 	if err != nil {
 		return w, err
 	}
-	w = admission{room: id, invited: c.invites(j.account), password: j.password, passwordRole: bridge.Speaker}
+	w = admission{room: id, invited: c.invites(j.account), grant: c.grantOf(j.account), password: j.password, passwordRole: bridge.Speaker}
 	switch {
 	case c.hasEnded(time.Now()):
 		return w, fail(rose.ConferenceEnded, "the conference was cancelled or has ended")
@@ -138,7 +139,8 @@ func (srv *server) secretFor(c conference, j joiner, w admission) bridge.Secret 
 func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admission) (session *bridge.Session, err error) {
 	req.Room, req.Create, req.Secret, req.Grant.Role = w.room, w.create, w.secret, bridge.Speaker
 	if w.invited {
-		req.Grant.Kind = bridge.GrantInvitation
+		req.Grant = w.grant
+		req.Grant.Role = bridge.Speaker
 	}
 	if w.moderator {
 		req.Grant.Role = bridge.Moderator

@@ -112,12 +112,12 @@ func (d draft) applyTo(m *persist.Meeting, known []persist.Attendee) error {
 
 // attendeeOf converts an attendee to its stored form.
 func attendeeOf(a rose.MeetingAttendee, known []persist.Attendee) persist.Attendee {
-	x := persist.Attendee{Contact: persist.Contact{Name: a.Contact.DisplayName, Mail: deref(a.Contact.Mail)}}
+	x := persist.Attendee{Contact: persist.Contact{Name: a.Contact.DisplayName, Mail: deref(a.Contact.Mail)}, Invitation: persist.NewInvitation()}
 	i := slices.IndexFunc(known, func(k persist.Attendee) bool {
 		return sameMail(k.Mail, x.Mail) || k.Mail == "" && x.Mail == "" && nameOrGuest(k.Name) == x.Name
 	})
 	if i >= 0 {
-		x.Account, x.Role, x.Answer = known[i].Account, known[i].Role, known[i].Answer
+		x.Account, x.Role, x.Answer, x.Invitation = known[i].Account, known[i].Role, known[i].Answer, known[i].Invitation
 		if !x.Account.IsZero() {
 			x.Contact = persist.Contact{} // the account provides the name and address
 		}

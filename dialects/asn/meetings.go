@@ -238,7 +238,7 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 		c.server.deleteImage(ctx, unused)
 	}
 	if err == nil {
-		err = c.server.applyToRoom(ctx, m.Room.Spec, x.live != nil && a.Subject != nil)
+		err = c.server.applyToRoom(ctx, m, before, x.live != nil && a.Subject != nil)
 	}
 	if err == nil {
 		m.Attendees, err = c.server.withContacts(ctx, m.Attendees)
@@ -254,10 +254,11 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 	return c.outcomeWithMail(r, &r.NotNotified, a.Notify, c.invitations(m, before)), nil
 }
 
-// applyToRoom revokes the invites of a changed meeting's removed attendees. If retitle is set, it also sets the title
+// applyToRoom revokes the grants of a changed meeting's removed attendees. If retitle is set, it also sets the title
 // of the running room.
-func (srv *server) applyToRoom(ctx context.Context, s bridge.Spec, retitle bool) error {
-	if err := mailed.RevokeStale(ctx, srv.env, s.ID); err != nil || !retitle {
+func (srv *server) applyToRoom(ctx context.Context, m persist.Meeting, before []persist.Attendee, retitle bool) error {
+	s := m.Room.Spec
+	if err := mailed.Withdraw(ctx, srv.env, m, before); err != nil || !retitle {
 		return err
 	}
 	err := srv.runCommand(ctx, s.ID, bridge.Describe{Title: &s.Title})

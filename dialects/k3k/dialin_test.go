@@ -25,7 +25,7 @@ func TestDialInOfAnEvent(t *testing.T) {
 		}
 		p.do("POST "+event+"/invites", `{"email":"gus@example.org"}`)
 		calendar := strings.ReplaceAll(p.mails[0].Calendar, "\r\n ", "")
-		if !strings.Contains(p.mails[0].Text, "PIN: 0148622352") || !strings.Contains(calendar, "PIN: 0148622352") {
+		if pin := p.mailed().pin; pin == "0148622352" || !strings.Contains(calendar, "PIN: "+pin) {
 			t.Errorf("the mail is %+v", p.mails[0])
 		}
 		for _, body := range []string{`{}`, `{"password":"123"}`} {
@@ -103,4 +103,16 @@ func TestOnlyModeratorsGetTheDialInNumber(t *testing.T) {
 			t.Errorf("the guest got %s", got)
 		}
 	})
+}
+
+// credentials are the contents of an invitation mail.
+type credentials struct{ code, id, pin string }
+
+// mailed returns the credentials in the last request's first mail.
+func (p *planner) mailed() (c credentials) {
+	for prefix, to := range map[string]*string{"/invite/": &c.code, "Meeting ID: ": &c.id, "PIN: ": &c.pin} {
+		_, rest, _ := strings.Cut(p.mails[0].Text, prefix)
+		*to, _, _ = strings.Cut(rest, "\n")
+	}
+	return c
 }

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
 
@@ -120,6 +121,9 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 	if r, err := h.server.env.Store.Rooms().Get(ctx, c.Room); err == nil {
 		spec := h.server.spec(r)
 		req.Create = &spec
+		if req.Secret, err = h.server.currentSecret(ctx, c, r); err != nil {
+			return nil, err
+		}
 	}
 	session, err := h.conn.Join(ctx, req)
 	if err != nil {
@@ -130,6 +134,23 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 		return session, h.server.runAsModerator(ctx, c.Room, bridge.Permit{Target: session.At.Self.ID, Remove: bridge.PublishScreen})
 	}
 	return session, nil
+}
+
+// currentSecret returns the room secret of a ticket. An invitee may have lost the moderator role since it was issued.
+func (srv *server) currentSecret(ctx context.Context, c ticketClaims, room persist.StoredRoom) (bridge.Secret, error) {
+	secret := bridge.Secret(c.Secret)
+	if c.User == "" || c.Owner || secret == "" || secret != room.Spec.Secrets[bridge.Moderator] {
+		return secret, nil
+	}
+	who, err := srv.env.Store.Accounts().Get(ctx, persist.AccountOf(c.User))
+	if err != nil {
+		return "", err
+	}
+	role, _, err := srv.roleIn(ctx, who, room)
+	if err == nil && role == bridge.NoRole {
+		err = bridge.Errorf(bridge.Forbidden, "cannot join: the invitation was withdrawn")
+	}
+	return room.Spec.Secrets[role], err
 }
 
 // runAsModerator runs a command in a room as a hidden moderator.

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"dragoman/bridge"
+	"dragoman/dialects/internal/pins"
 )
 
 // Dragoman's extensions of the protocol for its lobby page (PROTOCOL.md 4.5, 10).
@@ -79,12 +80,12 @@ type callInDoc struct {
 	CallIn *callIn `json:"call_in"` // nil if the room cannot be dialled
 }
 
-// sendCallIn handles get_call_in. The PIN replaces the room's password, so only moderators may request it.
+// sendCallIn handles get_call_in. The PIN replaces the room's password, so only proven moderators get it.
 func (ms *membership) sendCallIn(ctx context.Context, _ noFields) error {
 	var f dialInFields
 	if srv := ms.handler.server; srv.env.Telephone != "" {
 		var err error
-		if f, err = srv.loadDialIn(ctx, ms.room.ID); err != nil {
+		if f, err = srv.dialInFieldsOf(pins.OfModerator(ctx, srv.env, ms.session)); err != nil {
 			return err
 		}
 	}

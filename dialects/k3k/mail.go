@@ -106,10 +106,6 @@ func (srv *server) buildMails(ctx context.Context, r *request, n mailNotice) (ma
 	if err != nil {
 		return nil, err
 	}
-	dialIn, err := srv.dialInText(ctx, n)
-	if err != nil {
-		return nil, err
-	}
 	for _, a := range n.to {
 		to, err := srv.recipientOf(ctx, a)
 		if err != nil {
@@ -119,6 +115,10 @@ func (srv *server) buildMails(ctx context.Context, r *request, n mailNotice) (ma
 			continue
 		}
 		link, err := srv.joinLink(ctx, r, n, a, to.Mail)
+		if err != nil {
+			return nil, err
+		}
+		dialIn, err := srv.dialInText(ctx, n, a)
 		if err != nil {
 			return nil, err
 		}
@@ -195,7 +195,7 @@ func (srv *server) mailedInvite(ctx context.Context, n mailNotice, address strin
 		if bridge.CodeOf(err) == bridge.Exists {
 			err = nil
 		}
-	case err != nil || i.Good(now):
+	case err != nil || i.Good(now) && srv.isActive(ctx, i):
 	case n.kind == invitationNotice:
 		_, err = invites.Change(ctx, code, func(i *persist.Invite) error {
 			i.Active, i.Expires, i.Updated = true, expires, now

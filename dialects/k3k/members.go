@@ -145,7 +145,7 @@ func (m *member) role() string {
 	switch {
 	case m.isModerator():
 		return roleModerator
-	case m.info().User != "":
+	case m.kind() == kindUser:
 		return kindUser
 	}
 	return kindGuest

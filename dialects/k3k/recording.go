@@ -78,6 +78,8 @@ func (ms *membership) startRecording(ctx context.Context, _ noFields) error {
 		return refuse(insufficient)
 	case ms.notices.IsRecording():
 		return refuse("already_recording")
+	case !ms.session.Proven() && !ms.handler.server.env.Dev:
+		return ms.reportRecordingFailure("The recording could not be started: ", bridge.ErrUnproven("use the recorder"))
 	}
 	room, err := ms.handler.server.env.Host.Lookup(ctx, ms.session.Room()) // after a move, this is not the room that the client sees
 	if err == nil {

@@ -1,6 +1,7 @@
 package k3k
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
+	"dragoman/dialects/internal/pins"
 )
 
 // dialInFields are the dial-in fields of an event's room. Each version of the web client reads one of the two forms
@@ -27,10 +29,9 @@ type callIn struct {
 	Password string `json:"password"`
 }
 
-// loadDialIn returns the dial-in fields of a room. CallIn is nil unless the room has a number and the operator has
+// dialInFieldsOf converts the result of a lookup; NotFound yields empty fields. CallIn is nil unless the operator has
 // configured a telephone number.
-func (srv *server) loadDialIn(ctx context.Context, room bridge.RoomID) (f dialInFields, err error) {
-	n, err := srv.env.Store.DialIns().OfRoom(ctx, room)
+func (srv *server) dialInFieldsOf(n persist.DialIn, err error) (f dialInFields, _ error) {
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return f, nil
 	}
@@ -41,16 +42,33 @@ func (srv *server) loadDialIn(ctx context.Context, room bridge.RoomID) (f dialIn
 	return f, err
 }
 
+// loadDialIn returns the number of a room: with the room's PIN for its owner, and with a personal one for an invitee.
+func (srv *server) loadDialIn(r *request, room persist.StoredRoom) (persist.DialIn, error) {
+	n, err := pins.OfRoom(r.ctx(), srv.env, room.Spec.ID)
+	if err != nil || room.Creator == r.me.ID {
+		return n, err
+	}
+	role, invitee, err := srv.roleIn(r.ctx(), r.me, room)
+	if err != nil || role == bridge.NoRole {
+		return persist.DialIn{}, cmp.Or(err, errNotInvited())
+	}
+	return pins.OfInvitee(r.ctx(), srv.env, persist.PersonalPIN{Number: n, Invitee: invitee})
+}
+
 // dialInText returns the paragraph of a mail that explains how to dial in, or "".
-func (srv *server) dialInText(ctx context.Context, n mailNotice) (string, error) {
+func (srv *server) dialInText(ctx context.Context, n mailNotice, to persist.Attendee) (string, error) {
 	if srv.env.Telephone == "" || !n.invites() {
 		return "", nil
 	}
-	f, err := srv.loadDialIn(ctx, n.event.Room.Spec.ID)
+	number, err := pins.OfRoom(ctx, srv.env, n.event.Room.Spec.ID)
+	if err == nil {
+		number, err = pins.OfInvitee(ctx, srv.env, persist.PersonalPIN{Number: number, Invitee: to.Grant(n.event)})
+	}
+	f, err := srv.dialInFieldsOf(number, err)
 	if err != nil || f.CallIn == nil {
 		return "", err
 	}
-	return fmt.Sprintf("Join by telephone: %s\nMeeting ID: %s\nPIN: %s\nOne tap: %[1]s,,%[2]s,,%[3]s", f.Tel, f.SIPID, f.Password), nil
+	return fmt.Sprintf("Join by telephone: %s\nMeeting ID: %s\nYour personal PIN: %s\nOne tap: %[1]s,,%[2]s,,%[3]s", f.Tel, f.SIPID, f.Password), nil
 }
 
 // sipDoc is the REST resource of a room's dial-in number (PROTOCOL.md 4.5).
@@ -68,7 +86,7 @@ func (srv *server) getDialIn(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	n, err := srv.env.Store.DialIns().OfRoom(r.ctx(), room.Spec.ID)
+	n, err := srv.loadDialIn(r, room)
 	return reply{body: sipDocOf(n)}, err
 }
 
@@ -89,15 +107,11 @@ func (srv *server) putDialIn(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	n, created, err := srv.env.Store.DialIns().Put(r.ctx(), room.Spec.ID, func(n *persist.DialIn, _ bool) error {
-		if q.Password != nil {
-			n.PIN = bridge.Secret(*q.Password)
-		}
-		if q.Lobby != nil {
-			n.Lobby = *q.Lobby
-		}
-		return nil
-	})
+	change := pins.Change{Room: room.Spec.ID, Lobby: q.Lobby, Issuer: r.me.ID}
+	if q.Password != nil {
+		change.PIN = bridge.Secret(*q.Password)
+	}
+	n, created, err := pins.Put(r.ctx(), srv.env, change)
 	if created {
 		return reply{status: http.StatusCreated, body: sipDocOf(n)}, err
 	}
@@ -107,7 +121,7 @@ func (srv *server) putDialIn(r *request) (reply, error) {
 func (srv *server) deleteDialIn(r *request) (reply, error) {
 	room, err := srv.loadRoom(r, false)
 	if err == nil {
-		err = srv.env.Store.DialIns().Delete(r.ctx(), room.Spec.ID)
+		err = pins.Delete(r.ctx(), srv.env, room.Spec.ID)
 	}
 	return noContent(), err
 }
@@ -146,26 +160,26 @@ func (srv *server) startCallIn(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	n, err := srv.env.Store.DialIns().ByID(r.ctx(), q.ID)
+	pin := bridge.Secret(q.PIN)
+	caller, err := pins.Identify(r.ctx(), srv.env, q.ID, pin)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		return reply{}, err
 	}
-	pin := bridge.Secret(q.PIN)
-	if srv.env.VerifyPIN(r.ctx(), Name, netip.Addr{}, q.ID, pin, err == nil && bridge.EqualSecrets(n.PIN, pin)) != nil {
+	if srv.env.VerifyPIN(r.ctx(), Name, netip.Addr{}, q.ID, pin, err == nil) != nil {
 		return reply{}, &restError{http.StatusBadRequest, "invalid_credentials", "the ID or the PIN is wrong"}
 	}
-	room, err := srv.env.Host.Lookup(r.ctx(), n.Room)
+	room, err := srv.env.Host.Lookup(r.ctx(), caller.Grant.Room)
 	if err != nil {
 		return reply{}, err
 	}
 	role, err := dialects.CallerRole(room)
-	if err == nil {
+	if err = cmp.Or(err, caller.Grant.CheckRoom(room)); err == nil {
 		err = srv.tickets.Take(bridge.Creator{Remote: dialects.Remote(r.Request)})
 	}
 	if err != nil {
 		return reply{}, err
 	}
-	t, err := srv.issueTicket(r.ctx(), ticketClaims{Room: n.Room, Caller: role}, nil)
+	t, err := srv.issueTicket(r.ctx(), ticketClaims{Room: room.ID, User: caller.User, Issued: r.at, Caller: role, Grant: caller.Grant}, nil)
 	return reply{body: t}, err
 }
 
@@ -190,6 +204,7 @@ func (srv *server) importDialIn(ctx context.Context, room bridge.RoomID, f dialI
 	_, created, err := srv.env.Store.DialIns().Put(ctx, room, func(n *persist.DialIn, created bool) error {
 		if created {
 			n.ID, n.PIN = f.SIPID, bridge.Secret(f.Password)
+			n.Issue("", persist.AccountID{})
 		}
 		return nil
 	})

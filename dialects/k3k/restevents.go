@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/pins"
 	"dragoman/dialects/internal/series"
 )
 
@@ -83,7 +84,7 @@ func (srv *server) eventDoc(r *request, e persist.Entry, most int) (eventDoc, er
 		return eventDoc{}, err
 	}
 	room := e.Room
-	dialIn, err := srv.loadDialIn(r.ctx(), room.Spec.ID)
+	dialIn, err := srv.dialInFieldsOf(srv.loadDialIn(r, room))
 	if err != nil {
 		return eventDoc{}, err
 	}
@@ -315,7 +316,7 @@ func (srv *server) createEvent(r *request) (reply, error) {
 	if err := srv.env.Store.Meetings().Create(r.ctx(), m); err != nil {
 		return reply{}, err
 	}
-	if _, _, err := srv.env.Store.DialIns().Put(r.ctx(), m.Room.Spec.ID, nil); err != nil {
+	if _, _, err := pins.Put(r.ctx(), srv.env, pins.Change{Room: m.Room.Spec.ID, Issuer: r.me.ID}); err != nil {
 		return reply{}, err
 	}
 	doc, err := srv.eventDoc(r, persist.Entry{Meeting: m, Involved: true, Answer: persist.Accepted}, mostInvitees)

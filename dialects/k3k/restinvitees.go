@@ -56,26 +56,23 @@ func attendeeOf(who persist.Account) func(persist.Attendee) bool {
 	}
 }
 
-// roleIn returns the role with which a user joins a stored room. It returns NoRole unless the user is the room's
-// creator or an invitee of its event.
-func (srv *server) roleIn(ctx context.Context, who persist.Account, room persist.StoredRoom) (bridge.Role, error) {
+// roleIn returns the role and the grant with which a user joins a stored room. It returns NoRole unless the user is the
+// room's creator, who needs no grant, or has a valid invitation to its event.
+func (srv *server) roleIn(ctx context.Context, who persist.Account, room persist.StoredRoom) (role bridge.Role, g bridge.Grant, err error) {
 	if room.Creator == who.ID {
-		return bridge.Moderator, nil
+		return bridge.Moderator, g, nil
 	}
 	e, err := srv.env.Store.Meetings().OfRoom(ctx, room.Spec.ID, who.ID)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		return bridge.NoRole, nil
+		return bridge.NoRole, g, nil
 	}
 	isUser := attendeeOf(who)
-	switch {
-	case err != nil:
-		return bridge.NoRole, err
-	case slices.ContainsFunc(e.Attendees, func(a persist.Attendee) bool { return isUser(a) && a.Role == bridge.Moderator }):
-		return bridge.Moderator, nil
-	case e.Involved || slices.ContainsFunc(e.Attendees, isUser):
-		return bridge.Speaker, nil
+	for _, a := range e.Attendees {
+		if has := max(a.Role, bridge.Speaker); isUser(a) && has > role && srv.env.Revocations.CheckGrant(ctx, a.Grant(e.Meeting)) == nil {
+			role, g = has, a.Grant(e.Meeting)
+		}
 	}
-	return bridge.NoRole, nil
+	return role, g, err
 }
 
 func (srv *server) listInvitees(r *request) (reply, error) {
@@ -110,10 +107,21 @@ func (srv *server) invite(r *request) (reply, error) {
 	} else {
 		who, err = srv.accountByMail(r.ctx(), *q.Mail)
 	}
+	if err == nil {
+		err = srv.dropRevokedInvitee(r.ctx(), e.Meeting, who)
+	}
 	if err != nil {
 		return reply{}, err
 	}
 	return srv.addInvitee(r, e.ID, who, q.Role)
+}
+
+// dropRevokedInvitee removes an invitee whose grant is revoked, so that the owner can invite them again.
+func (srv *server) dropRevokedInvitee(ctx context.Context, m persist.Meeting, who persist.Account) (err error) {
+	if i := slices.IndexFunc(m.Attendees, attendeeOf(who)); i >= 0 && srv.env.Revocations.CheckGrant(ctx, m.Attendees[i].Grant(m)) != nil {
+		_, _, err = srv.removeInvitee(ctx, m.ID, who)
+	}
+	return err
 }
 
 // errInvited ends the change of an event that has the invitee already.
@@ -123,6 +131,7 @@ var errInvited = errors.New("already invited")
 // is refused, because the mail is their only way to learn of the event.
 func (srv *server) addInvitee(r *request, event persist.MeetingID, who persist.Account, role inviteeRole) (reply, error) {
 	added := newAttendee(who, role)
+	added.Invitation = persist.NewInvitation()
 	m, err := srv.env.Store.Meetings().Change(r.ctx(), event, func(m *persist.Meeting) error {
 		if who.ID == m.Creator || slices.ContainsFunc(m.Attendees, attendeeOf(who)) {
 			return errInvited
@@ -221,20 +230,21 @@ func (srv *server) uninviteByMail(r *request) (reply, error) {
 	return noContent(), srv.withdrawInvitation(r, e.ID, who)
 }
 
-// withdrawInvitation removes an invitee, notifies them, and ends their moderator role in the running meeting.
+// withdrawInvitation removes an invitee and notifies them. The revocation ends their sessions within seconds, but they
+// lose the moderator role immediately.
 func (srv *server) withdrawInvitation(r *request, event persist.MeetingID, who persist.Account) error {
 	m, removed, err := srv.removeInvitee(r.ctx(), event, who)
-	if err != nil {
+	if len(removed) == 0 {
 		return err
 	}
-	srv.notify(r, mailNotice{kind: removalNotice, event: m, to: removed})
 	if slices.ContainsFunc(removed, func(a persist.Attendee) bool { return a.Role == bridge.Moderator }) {
-		return srv.setRunningRole(r.ctx(), m.Room, who, bridge.Speaker)
+		err = errors.Join(err, srv.setRunningRole(r.ctx(), m.Room, who, bridge.Speaker))
 	}
-	return nil
+	srv.notify(r, mailNotice{kind: removalNotice, event: m, to: removed})
+	return err
 }
 
-// removeInvitee removes a user from the attendees of an event, and deactivates the link in their mails.
+// removeInvitee removes a user from the attendees of an event, and revokes their credentials.
 func (srv *server) removeInvitee(ctx context.Context, event persist.MeetingID, who persist.Account) (m persist.Meeting, removed []persist.Attendee, err error) {
 	isUser := attendeeOf(who)
 	m, err = srv.env.Store.Meetings().Change(ctx, event, func(m *persist.Meeting) error {
@@ -249,7 +259,7 @@ func (srv *server) removeInvitee(ctx context.Context, event persist.MeetingID, w
 	if err != nil {
 		return m, nil, err
 	}
-	return m, removed, mailed.RevokeStale(ctx, srv.env, m.Room.Spec.ID)
+	return m, removed, mailed.Withdraw(ctx, srv.env, m, removed)
 }
 
 // changeInvitee handles PATCH events/{id}/invites/{user}.
@@ -288,6 +298,7 @@ func (srv *server) changeAttendee(ctx context.Context, event persist.MeetingID, 
 		m.Attendees = slices.Clone(m.Attendees)
 		for i, a := range m.Attendees {
 			if isUser(a) {
+				m.Attendees[i].Invitation = a.InvitationTo(*m) // a substitute would change when the account is linked
 				change(&m.Attendees[i])
 			}
 		}
@@ -302,8 +313,8 @@ func (srv *server) setRunningRole(ctx context.Context, room persist.StoredRoom, 
 		return nil
 	}
 	return ignoreNotRunning(bridge.AsService(ctx, srv.env.Host, room.Spec.ID, Name, func(s *bridge.Session) (err error) {
-		for _, p := range s.At.Participants {
-			if p.User == who.User && (p.Role == bridge.Moderator) != (role == bridge.Moderator) {
+		for _, p := range slices.Concat(s.At.Participants, s.At.Elsewhere) {
+			if p.User == who.User && p.Kind != bridge.Phone && (p.Role == bridge.Moderator) != (role == bridge.Moderator) {
 				err = errors.Join(err, ignoreNotRunning(s.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
 			}
 		}

@@ -2,11 +2,11 @@ package k3k
 
 import (
 	"context"
-	"net/http"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/mailed"
 )
 
 // inviteDoc is the REST resource of an invite (PROTOCOL.md 4.5).
@@ -27,7 +27,7 @@ func (srv *server) inviteDoc(r *request, i persist.Invite) (inviteDoc, error) {
 		return inviteDoc{}, err
 	}
 	updater, err := srv.profileOf(r.ctx(), i.UpdatedBy)
-	return inviteDoc{i.Code, stamp(i.Created), creator, stamp(i.Updated), updater, i.Room, i.Active, stampOrNil(i.Expires)}, err
+	return inviteDoc{i.Code, stamp(i.Created), creator, stamp(i.Updated), updater, i.Room, srv.isActive(r.ctx(), i), stampOrNil(i.Expires)}, err
 }
 
 // expiration is the request body that sets the expiry of an invite.
@@ -138,7 +138,9 @@ func (srv *server) changeInvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	active := srv.isActive(r.ctx(), i)
 	i, err = srv.env.Store.Invites().Change(r.ctx(), i.Code, func(i *persist.Invite) error {
+		i.Active = i.Active && active // a later Updated would otherwise renew the grant of a mailed link
 		i.Expires, i.Updated, i.UpdatedBy = q.at(), time.Now(), r.me.ID
 		return nil
 	})
@@ -149,15 +151,11 @@ func (srv *server) changeInvite(r *request) (reply, error) {
 	return reply{body: doc}, err
 }
 
-// deleteInvite deactivates an invite, but keeps its record.
+// deleteInvite revokes an invite, but keeps its record.
 func (srv *server) deleteInvite(r *request) (reply, error) {
 	i, err := srv.loadInvite(r)
 	if err != nil {
 		return reply{}, err
 	}
-	_, err = srv.env.Store.Invites().Change(r.ctx(), i.Code, func(i *persist.Invite) error {
-		i.Active, i.Updated, i.UpdatedBy = false, time.Now(), r.me.ID
-		return nil
-	})
-	return reply{status: http.StatusNoContent}, err
+	return noContent(), mailed.RevokeInvite(r.ctx(), srv.env, i.Code, r.me.ID)
 }

@@ -152,7 +152,7 @@ func (srv *server) authorizeTURN(r *request) (persist.Account, error) {
 	if code.UnmarshalText([]byte(bearer(r.Request))) == nil {
 		i, err := srv.findInvite(r.Context(), code)
 		if err == nil && i.Grant().Expired() && !srv.cfg.ExpiredInvites {
-			err = errNoInvite()
+			err = srv.checkMeeting(r.ctx(), i.Room) // the request cannot show whether the guest is returning
 		}
 		if bridge.CodeOf(err) == bridge.NotFound {
 			return persist.Account{}, &tokenError{"invalid_token"}

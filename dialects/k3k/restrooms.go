@@ -13,6 +13,7 @@ import (
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
+	"dragoman/dialects/internal/pins"
 )
 
 func (srv *server) credentials(r *request) bridge.Credentials {
@@ -151,7 +152,7 @@ func (srv *server) loadRoom(r *request, guest bool) (persist.StoredRoom, error) 
 	if at.stored.Creator == r.me.ID {
 		return *at.stored, nil
 	}
-	role, err := srv.roleIn(r.ctx(), r.me, *at.stored)
+	role, _, err := srv.roleIn(r.ctx(), r.me, *at.stored)
 	if err == nil && (role == bridge.NoRole || !guest) {
 		err = errDenied
 	}
@@ -280,7 +281,7 @@ func (srv *server) createRoom(r *request) (reply, error) {
 		return reply{}, err
 	}
 	if q.EnableSIP {
-		if _, _, err := srv.env.Store.DialIns().Put(r.ctx(), room.Spec.ID, nil); err != nil {
+		if _, _, err := pins.Put(r.ctx(), srv.env, pins.Change{Room: room.Spec.ID, Issuer: r.me.ID}); err != nil {
 			return reply{}, err
 		}
 	}

@@ -94,10 +94,18 @@ func (srv *server) checkReturn(r *request, i persist.Invite, q returnFields) err
 	case bridge.CodeOf(err) == bridge.WrongSecret:
 		return errNoInvite()
 	case bridge.CodeOf(err) == bridge.NotFound && !c.Admitted: // after a restart, the room decides at the join
-		_, err = srv.env.Store.Checkpoints().Load(r.ctx(), i.Room)
-		return err
+		return srv.checkMeeting(r.ctx(), i.Room)
 	}
 	return nil
+}
+
+// checkMeeting returns NotFound unless a room is running, or will continue its meeting after a restart.
+func (srv *server) checkMeeting(ctx context.Context, room bridge.RoomID) error {
+	if info, err := srv.env.Host.Lookup(ctx, room); ignoreNotRunning(err) != nil || !info.Created.IsZero() {
+		return err
+	}
+	_, err := srv.env.Store.Checkpoints().Load(ctx, room)
+	return err
 }
 
 // isGuestOf reports whether the token was issued for an invite's grant. The tokens of older versions name no grant.

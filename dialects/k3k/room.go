@@ -215,14 +215,14 @@ func (srv *server) start(r *request) (reply, error) {
 	}
 	c := ticketClaims{Room: at.id, User: r.me.User, Issued: r.at, Avatar: srv.avatar(r.me.Mail), Groups: r.me.Groups, ByName: at.stored == nil}
 	if at.stored != nil {
-		role, err := srv.roleIn(r.ctx(), r.me, *at.stored)
+		role, grant, err := srv.roleIn(r.ctx(), r.me, *at.stored)
 		if err != nil {
 			return reply{}, err
 		}
 		if role == bridge.NoRole {
 			return reply{}, errDenied
 		}
-		c.Owner = at.stored.Creator == r.me.ID
+		c.Owner, c.Grant = at.stored.Creator == r.me.ID, grant
 		c.Secret = string(at.stored.Spec.Secrets[role])
 	}
 	t, err := srv.admitTicket(r, c, q)

@@ -12,6 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
+	"dragoman/dialects/internal/pins"
 )
 
 // stage is the progress of a call.
@@ -42,10 +43,10 @@ type entry struct {
 	id         string
 	fixedID    bool // the ID was dialled
 	tries      int
-	clears     int            // how often # has cleared a field
-	byRule     bool           // a dispatch rule has selected the room
-	number     persist.DialIn // whose PIN was entered
-	refusal    string         // why the call ends after the goodbye
+	clears     int           // how often # has cleared a field
+	byRule     bool          // a dispatch rule has selected the room
+	pin        bridge.Secret // the correct one, which is verified again while the caller waits for the room
+	refusal    string        // why the call ends after the goodbye
 	entryTimer *time.Timer
 }
 
@@ -136,14 +137,15 @@ func (c *call) addDigit(ctx context.Context, key bridge.Secret) {
 }
 
 func (c *call) checkPIN(ctx context.Context) {
-	n, err := c.server.env.Store.DialIns().ByID(ctx, c.id)
+	pin := c.digits
+	holder, err := pins.Identify(ctx, c.server.env, c.id, pin)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		c.refuseJoin(err)
 		return
 	}
-	if c.verifyPIN(ctx, c.id, err == nil && bridge.EqualSecrets(n.PIN, c.digits)) {
-		c.number = n
-		c.joinByNumber(ctx)
+	if c.verifyPIN(ctx, c.id, err == nil) {
+		c.pin = pin
+		c.joinByNumber(ctx, holder)
 	}
 }
 
@@ -172,8 +174,8 @@ func (c *call) verifyPIN(ctx context.Context, id string, holds bool) bool {
 
 // joinByNumber joins the room of a dial-in number. A caller does not create a room that has no definition, and waits
 // for it instead.
-func (c *call) joinByNumber(ctx context.Context) {
-	err := c.join(ctx, bridge.JoinRequest{Room: c.number.Room, Attrs: map[string]string{}}, true)
+func (c *call) joinByNumber(ctx context.Context, holder pins.Caller) {
+	err := c.join(ctx, bridge.JoinRequest{Room: holder.Grant.Room, User: holder.User, Grant: holder.Grant, Attrs: map[string]string{}}, true)
 	switch {
 	case bridge.CodeOf(err) != bridge.NotFound:
 		c.refuseJoin(err)
@@ -186,15 +188,15 @@ func (c *call) joinByNumber(ctx context.Context) {
 	}
 }
 
-// pollRoom tries to join again, unless the number was deleted or its PIN replaced meanwhile.
+// pollRoom tries to join again, unless the PIN has become invalid meanwhile.
 func (c *call) pollRoom(ctx context.Context) {
-	switch n, err := c.server.env.Store.DialIns().ByID(ctx, c.id); {
+	switch holder, err := pins.Identify(ctx, c.server.env, c.id, c.pin); {
 	case err != nil && bridge.CodeOf(err) != bridge.NotFound:
 		c.entryTimer.Reset(roomPollPeriod)
-	case err != nil || n.Room != c.number.Room || !bridge.EqualSecrets(n.PIN, c.number.PIN):
+	case err != nil:
 		c.sayGoodbye("the PIN is no longer valid", promptRefused)
 	default:
-		c.joinByNumber(ctx)
+		c.joinByNumber(ctx, holder)
 	}
 }
 
@@ -213,7 +215,7 @@ func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
 		c.refuseJoin(bridge.Errorf(bridge.BadRequest, "the dispatch rule yields an invalid room name"))
 		return
 	}
-	req := bridge.JoinRequest{Room: room, Create: new(rule.Spec), Grant: bridge.Grant{Private: rule.Private}, Attrs: map[string]string{}}
+	req := bridge.JoinRequest{Room: room, Create: new(rule.Spec), Grant: bridge.Grant{Kind: bridge.GrantCallRule, Private: rule.Private}, Attrs: map[string]string{}}
 	maps.Copy(req.Attrs, rule.Attrs)
 	for name, value := range map[string]string{
 		"callID": "SCL_" + c.session.At.Self.ID.String(), "callStatus": "active", "trunkID": c.trunk.Name, "ruleID": route.ID,
@@ -225,20 +227,20 @@ func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
 	c.refuseJoin(c.join(ctx, req, rule.Append == ""))
 }
 
-// join moves the call from the entry room to a meeting. skipsPassword is false if the caller has influenced the
+// join moves the call from the entry room to a meeting. named is false if the caller has influenced the
 // room's name, which could then be that of any room.
-func (c *call) join(ctx context.Context, req bridge.JoinRequest, skipsPassword bool) error {
+func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) error {
 	info, err := c.server.env.Host.Lookup(ctx, req.Room)
 	if err != nil && (req.Create == nil || bridge.CodeOf(err) != bridge.NotFound) {
 		return err
 	}
-	if !skipsPassword && (info.Secured[bridge.Speaker] || info.Secured[bridge.Listener]) {
-		return bridge.Errorf(bridge.Forbidden, "the room has a password, and the dispatch rule does not name it")
+	if !named && c.isClosedToRule(ctx, info, *req.Create) {
+		return bridge.Errorf(bridge.Forbidden, "the room requires a password or an invitation, and the dispatch rule does not name it")
 	}
 	if req.Grant.Role, err = dialects.CallerRole(info); err != nil {
 		return err
 	}
-	req.Name, req.Grant.Kind = dialects.CallerName(c.caller), bridge.GrantPIN
+	req.Name = dialects.CallerName(c.caller)
 	if err := c.session.Move(ctx, req); err != nil {
 		return err
 	}
@@ -248,6 +250,21 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, skipsPassword b
 	c.log = c.log.With("room", req.Room, "participant", c.session.At.Self.ID)
 	c.log.Info("joined")
 	return nil
+}
+
+// isClosedToRule reports whether a room refuses the callers of a rule that does not name it. The rooms of the rule's own
+// application require an invitation too, but are neither stored nor the operator's.
+func (c *call) isClosedToRule(ctx context.Context, room bridge.Info, own bridge.Spec) bool {
+	switch {
+	case room.Secured[bridge.Speaker] || room.Secured[bridge.Listener]:
+		return true
+	case !room.Invited:
+		return false
+	case !own.Invited || room.Realm == bridge.OperatorRealm || !room.Realm.Accepts(own.Realm):
+		return true
+	}
+	_, err := c.server.env.Store.Rooms().Get(ctx, room.ID)
+	return bridge.CodeOf(err) != bridge.NotFound
 }
 
 // refuseJoin tells the caller why a join has failed, and ends the call. It does nothing if err is nil.

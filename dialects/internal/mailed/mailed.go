@@ -1,9 +1,11 @@
-// Package mailed manages the personal invite codes in invitation mails. Every dialect that can remove an attendee
-// from a meeting revokes them.
+// Package mailed manages the personal invite codes in invitation mails, and revokes the credentials of removed
+// attendees for every dialect that can remove one.
 package mailed
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,11 +20,45 @@ func Code(ids dialects.IDs, room bridge.RoomID, address string) persist.InviteCo
 	return persist.DerivedInviteCode([16]byte(ids.Key("mailed-invite\x00" + string(room) + "\x00" + strings.ToLower(address))))
 }
 
-// RevokeStale deactivates the personal invites of a meeting's room that do not belong to the current address of an
-// attendee.
-func RevokeStale(ctx context.Context, env dialects.Env, room bridge.RoomID) error {
+// Withdraw revokes the credentials of the attendees in before that a meeting no longer has: their invitations, their
+// personal PINs, the links in their mails, and the invites that they have created.
+func Withdraw(ctx context.Context, env dialects.Env, m persist.Meeting, before []persist.Attendee) error {
+	ctx = context.WithoutCancel(ctx) // the removal is stored, so the client cannot repeat it
+	remaining := map[bridge.GrantID]bool{}
+	for _, a := range m.Attendees {
+		remaining[a.InvitationTo(m).ID] = true
+	}
+	removed := slices.DeleteFunc(slices.Clone(before), func(a persist.Attendee) bool { return remaining[a.InvitationTo(m).ID] })
+	var errs []error
+	creators := map[persist.AccountID]bool{}
+	for _, a := range removed {
+		account, err := accountOf(ctx, env.Store.Accounts(), a)
+		creators[account] = !account.IsZero() && account != m.Room.Creator
+		errs = append(errs, err, revokeInvitee(ctx, env, a.Grant(m)))
+	}
+	return errors.Join(append(errs, revokeStale(ctx, env, m.Room.Spec.ID, creators))...)
+}
+
+// revokeInvitee revokes the grant of an attendee and that of its personal PIN.
+func revokeInvitee(ctx context.Context, env dialects.Env, g bridge.Grant) error {
+	if err := env.Revocations.RevokeGrant(ctx, g.ID); err != nil {
+		return err
+	}
+	n, err := env.Store.DialIns().OfRoom(ctx, g.Room)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return env.Revocations.RevokeGrant(ctx, persist.PersonalPIN{Number: n, Invitee: g}.Grant().ID)
+}
+
+// revokeStale revokes the invites of the given creators, and the personal invites that do not belong to the current
+// address of an attendee.
+func revokeStale(ctx context.Context, env dialects.Env, room bridge.RoomID, creators map[persist.AccountID]bool) error {
 	// An attendee is stored before its invite, so reading in this order never revokes a concurrent invitation.
-	stale, err := activeCodes(ctx, env.Store.Invites(), room)
+	stale, err := activeCodes(ctx, env.Store.Invites(), room, creators)
 	if err != nil || len(stale) == 0 {
 		return err
 	}
@@ -38,24 +74,44 @@ func RevokeStale(ctx context.Context, env dialects.Env, room bridge.RoomID) erro
 		delete(stale, Code(env.IDs, room, address))
 	}
 	for code := range stale {
-		_, err := env.Store.Invites().Change(ctx, code, func(i *persist.Invite) error {
-			i.Active, i.Updated = false, time.Now()
-			return nil
-		})
-		if err != nil {
+		if err := RevokeInvite(ctx, env, code, m.Creator); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// activeCodes returns the codes of a room's active personal invites.
-func activeCodes(ctx context.Context, invites persist.Invites, room bridge.RoomID) (map[persist.InviteCode]bool, error) {
+// RevokeInvite deactivates an invite, and ends the sessions that have joined with it.
+func RevokeInvite(ctx context.Context, env dialects.Env, code persist.InviteCode, by persist.AccountID) error {
+	i, err := env.Store.Invites().Change(ctx, code, func(i *persist.Invite) error {
+		i.Active, i.Updated, i.UpdatedBy = false, time.Now(), by
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return env.Revocations.RevokeGrant(ctx, i.Grant().ID)
+}
+
+// accountOf returns the account of an attendee, which is zero if there is none.
+func accountOf(ctx context.Context, accounts persist.Accounts, a persist.Attendee) (persist.AccountID, error) {
+	if !a.Account.IsZero() || a.Mail == "" {
+		return a.Account, nil
+	}
+	account, err := accounts.ByMail(ctx, a.Mail)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return persist.AccountID{}, nil
+	}
+	return account.ID, err
+}
+
+// activeCodes returns the codes of a room's active invites that are personal or have one of the creators.
+func activeCodes(ctx context.Context, invites persist.Invites, room bridge.RoomID, creators map[persist.AccountID]bool) (map[persist.InviteCode]bool, error) {
 	codes := map[persist.InviteCode]bool{}
 	for offset := 0; ; {
 		page, all, err := invites.List(ctx, room, offset, 100)
 		for _, i := range page {
-			if i.Active && i.Code.Derived() {
+			if i.Active && (i.Code.Derived() || creators[i.Creator]) {
 				codes[i.Code] = true
 			}
 		}

@@ -15,10 +15,12 @@ const (
 	PIN = "0148622352"
 )
 
-// Store is a persist.Store that has only one dial-in number and routes. Only Deleted may change during a test.
+// Store is a persist.Store that has only one dial-in number, its event and routes. Only Deleted may change during a test.
 type Store struct {
 	persist.Store
 	Room       bridge.RoomID
+	Realm      bridge.Realm     // of the number
+	Event      *persist.Meeting // of Room; nil: the room is not stored
 	CallRoutes []persist.CallRoute
 	Deleted    atomic.Bool // the number no longer exists
 }
@@ -35,9 +37,37 @@ func (d dialIns) ByID(_ context.Context, id string) (persist.DialIn, error) {
 	if id != ID || d.s.Deleted.Load() {
 		return persist.DialIn{}, bridge.Errorf(bridge.NotFound, "there is no such dial-in number")
 	}
-	return persist.DialIn{Room: d.s.Room, ID: ID, PIN: PIN}, nil
+	return persist.DialIn{Room: d.s.Room, ID: ID, PIN: PIN, Realm: d.s.Realm}, nil
 }
 
 func (d dialIns) Routes(context.Context) ([]persist.CallRoute, error) {
 	return slices.Clone(d.s.CallRoutes), nil
+}
+
+// Meetings implements persist.Store.
+func (s *Store) Meetings() persist.Meetings { return meetings{s: s} }
+
+type meetings struct {
+	persist.Meetings
+	s *Store
+}
+
+func (m meetings) OfRoom(_ context.Context, room bridge.RoomID, _ persist.AccountID) (persist.Entry, error) {
+	if m.s.Event == nil || room != m.s.Room {
+		return persist.Entry{}, bridge.Errorf(bridge.NotFound, "there is no such meeting")
+	}
+	return persist.Entry{Meeting: *m.s.Event}, nil
+}
+
+// Rooms implements persist.Store.
+func (s *Store) Rooms() persist.Rooms { return rooms{s: s} }
+
+type rooms struct {
+	persist.Rooms
+	s *Store
+}
+
+func (r rooms) Get(ctx context.Context, room bridge.RoomID) (persist.StoredRoom, error) {
+	m, err := r.s.Meetings().OfRoom(ctx, room, persist.AccountID{})
+	return m.Room, err
 }

@@ -1,0 +1,58 @@
+package persist
+
+import (
+	"cmp"
+	"crypto/rand"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// An Invitation identifies an attendee's place on the list of a meeting. A person who is invited again gets a new one.
+type Invitation struct {
+	ID     bridge.GrantID
+	Issued time.Time
+}
+
+// NewInvitation returns an invitation with a random id.
+func NewInvitation() Invitation {
+	return Invitation{GrantIDOf(bridge.GrantInvitation, bridge.Secret(rand.Text())), time.Now()}
+}
+
+// InvitationTo returns the attendee's invitation, or a substitute if it has none.
+func (a Attendee) InvitationTo(m Meeting) Invitation {
+	if a.Invitation.ID != "" {
+		return a.Invitation
+	}
+	name := "invitee " + string(m.Room.Spec.ID) + " " + strings.ToLower(a.holder())
+	return Invitation{GrantIDOf(bridge.GrantInvitation, bridge.Secret(name)), m.Created}
+}
+
+func (a Attendee) holder() string { return cmp.Or(a.Account.Issuer(), a.Mail, a.Name) }
+
+// Grant returns the grant with which the attendee's account joins the meeting.
+func (a Attendee) Grant(m Meeting) bridge.Grant {
+	i := a.InvitationTo(m)
+	return bridge.Grant{
+		ID: i.ID, Kind: bridge.GrantInvitation, Holder: a.holder(), Issuer: m.Room.Creator.Issuer(), Issued: i.Issued, Room: m.Room.Spec.ID,
+	}
+}
+
+// A PersonalPIN stands for an attendee's own PIN for the dial-in number of a meeting. Its digits are derived and not
+// stored. It is valid only while the number and the invitation are.
+type PersonalPIN struct {
+	Number  DialIn
+	Invitee bridge.Grant // see Attendee.Grant
+}
+
+// Grant returns the grant that the PIN yields.
+func (p PersonalPIN) Grant() bridge.Grant {
+	g := p.Number.Grant()
+	g.Holder, g.Issuer = p.Invitee.Holder, string(g.ID)
+	g.ID = GrantIDOf(bridge.GrantPIN, bridge.Secret(g.ID+" "+p.Invitee.ID))
+	if p.Invitee.Issued.After(g.Issued) {
+		g.Issued = p.Invitee.Issued
+	}
+	return g
+}

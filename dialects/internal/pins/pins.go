@@ -1,0 +1,181 @@
+// Package pins issues, verifies and revokes dial-in PINs: the PIN of a room, and the personal PINs of its invitees.
+package pins
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects"
+	"dragoman/dialects/internal/mailed"
+)
+
+func errNoNumber() error { return bridge.Errorf(bridge.NotFound, "there is no such dial-in number") }
+
+// checkGrants returns NotFound if one of the grants is revoked.
+func checkGrants(ctx context.Context, env dialects.Env, grants ...bridge.Grant) error {
+	for _, g := range grants {
+		if env.Revocations.CheckGrant(ctx, g) != nil {
+			return errNoNumber()
+		}
+	}
+	return nil
+}
+
+// OfRoom returns the number of a room. It returns NotFound also if the PIN is revoked.
+func OfRoom(ctx context.Context, env dialects.Env, room bridge.RoomID) (persist.DialIn, error) {
+	n, err := env.Store.DialIns().OfRoom(ctx, room)
+	if err != nil {
+		return n, err
+	}
+	return n, checkGrants(ctx, env, n.Grant())
+}
+
+// A Change creates or changes the number of a room. An empty ID or PIN stays as it is, or is random in a new number.
+type Change struct {
+	Room   bridge.RoomID
+	ID     string
+	PIN    bridge.Secret
+	Lobby  *bool
+	Issuer persist.AccountID // zero: the operator
+}
+
+// Put applies a change, and revokes the PIN that it replaces. A PIN that no longer opens the room is replaced too.
+func Put(ctx context.Context, env dialects.Env, c Change) (n persist.DialIn, created bool, err error) {
+	realm, err := realmOf(ctx, env, c.Room)
+	if err != nil {
+		return n, false, err
+	}
+	seen, err := OfRoom(ctx, env, c.Room)
+	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
+		return n, false, err
+	}
+	invalid := err != nil || !realm.Accepts(seen.Realm)
+	var replaced bridge.GrantID
+	n, created, err = env.Store.DialIns().Put(ctx, c.Room, func(n *persist.DialIn, created bool) error {
+		was := n.Grant().ID
+		if replaced = ""; c.apply(n, invalid && !created && was == seen.Grant().ID) || created {
+			if n.Issue(realm, c.Issuer); !created {
+				replaced = was
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return n, false, err
+	}
+	return n, created, env.Revocations.RevokeGrant(context.WithoutCancel(ctx), replaced)
+}
+
+// apply reports whether the result is a new credential, which renew enforces.
+func (c Change) apply(n *persist.DialIn, renew bool) bool {
+	was := *n
+	if renew {
+		n.PIN = bridge.Secret(persist.NewDialInNumber())
+	}
+	n.ID, n.PIN, n.Lobby = cmp.Or(c.ID, n.ID), cmp.Or(c.PIN, n.PIN), *cmp.Or(c.Lobby, &n.Lobby)
+	return renew || n.ID != was.ID || n.PIN != was.PIN
+}
+
+// realmOf returns the realm to which a new PIN is bound. It is empty if the room does not exist, and for an account's
+// stored room, with which the number is deleted.
+func realmOf(ctx context.Context, env dialects.Env, room bridge.RoomID) (bridge.Realm, error) {
+	if stored, err := env.Store.Rooms().Get(ctx, room); err == nil && !stored.Creator.IsZero() {
+		return "", nil
+	}
+	info, err := env.Host.Lookup(ctx, room)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return "", nil
+	}
+	return info.Realm, err
+}
+
+// Delete revokes and deletes the number of a room.
+func Delete(ctx context.Context, env dialects.Env, room bridge.RoomID) error {
+	n, err := env.Store.DialIns().OfRoom(ctx, room)
+	if err == nil { // first, so that a failed call can be repeated
+		err = env.Revocations.RevokeGrant(ctx, n.Grant().ID)
+	}
+	if err != nil {
+		return err
+	}
+	return env.Store.DialIns().Delete(ctx, room)
+}
+
+// OfModerator returns the number of a session's meeting. It returns NotFound unless the participant is a proven
+// moderator and the number was issued for this room, and not for another party's room of the same name.
+func OfModerator(ctx context.Context, env dialects.Env, s *bridge.Session) (persist.DialIn, error) {
+	if !s.Proven() {
+		return persist.DialIn{}, errNoNumber()
+	}
+	n, err := OfRoom(ctx, env, s.MainRoom())
+	if err != nil {
+		return n, err
+	}
+	room, err := env.Host.Lookup(ctx, n.Room)
+	switch {
+	case err != nil, room.Realm == cmp.Or(n.Realm, bridge.OperatorRealm):
+	case room.Realm == "" && !room.Public && !room.Users: // the room's owner runs an older version
+	case n.Realm == "":
+		_, err = env.Store.Rooms().Get(ctx, n.Room)
+	default:
+		err = errNoNumber()
+	}
+	return n, err
+}
+
+// OfInvitee returns a number from OfRoom with the personal PIN of an attendee, or NotFound if that is revoked.
+func OfInvitee(ctx context.Context, env dialects.Env, p persist.PersonalPIN) (persist.DialIn, error) {
+	n := p.Number
+	n.PIN = digitsOf(env.IDs, p)
+	return n, checkGrants(ctx, env, p.Invitee, p.Grant())
+}
+
+func digitsOf(ids dialects.IDs, p persist.PersonalPIN) bridge.Secret {
+	sum := ids.Key("personal-pin\x00" + string(p.Grant().ID) + "\x00" + string(p.Number.PIN))
+	return bridge.Secret(fmt.Sprintf("%010d", binary.BigEndian.Uint64(sum)%1e10))
+}
+
+// A Caller is the holder of a valid PIN.
+type Caller struct {
+	Grant bridge.Grant
+	User  bridge.UserID // under which a ban applies to the holder of a personal PIN; empty for the room's PIN
+}
+
+// Identify returns the holder of an ID and a PIN, or NotFound. Pass the result to dialects.Env.VerifyPIN.
+func Identify(ctx context.Context, env dialects.Env, id string, pin bridge.Secret) (Caller, error) {
+	n, err := env.Store.DialIns().ByID(ctx, id)
+	if err != nil {
+		return Caller{}, err
+	}
+	if bridge.EqualSecrets(n.PIN, pin) {
+		return Caller{Grant: n.Grant()}, checkGrants(ctx, env, n.Grant())
+	}
+	m, err := env.Store.Meetings().OfRoom(ctx, n.Room, persist.AccountID{})
+	if err != nil {
+		return Caller{}, err
+	}
+	for _, a := range m.Attendees {
+		if p := (persist.PersonalPIN{Number: n, Invitee: a.Grant(m.Meeting)}); bridge.EqualSecrets(digitsOf(env.IDs, p), pin) {
+			user, err := userOf(ctx, env, n.Room, a)
+			return Caller{p.Grant(), user}, cmp.Or(err, checkGrants(ctx, env, n.Grant(), p.Invitee, p.Grant()))
+		}
+	}
+	return Caller{}, errNoNumber()
+}
+
+// userOf returns the user of an attendee's account, or else the one that stands for the guest with the mailed link.
+func userOf(ctx context.Context, env dialects.Env, room bridge.RoomID, a persist.Attendee) (bridge.UserID, error) {
+	if !a.Account.IsZero() {
+		account, err := env.Store.Accounts().Get(ctx, a.Account)
+		return account.User, err
+	}
+	account, err := env.Store.Accounts().ByMail(ctx, a.Mail)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return persist.Invite{Code: mailed.Code(env.IDs, room, a.Mail)}.Grant().InvitedGuest(), nil
+	}
+	return account.User, err
+}
