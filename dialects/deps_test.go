@@ -27,13 +27,14 @@ var forbidden = []struct{ prefix, why string }{
 // transcriptImports lists all that each package of the transcript folder may import besides the standard library.
 // They are not dialects and may use locks. They know only wire formats, so that they work with any server.
 var transcriptImports = map[string][]string{
-	"":           {"dragoman/bridge/sdpscan", "dragoman/dialects/ahoy/percent", transcripts + "/quirks"},
-	"/quirks":    nil,
-	"/ber":       {"dragoman/dialects/asn/rose"},
-	"/lkproto":   {"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/", "github.com/golang-jwt/jwt/v5"},
-	"/lkview":    {"dragoman/bridge/sdpscan"},
-	"/transport": {"dragoman/dialects", transcripts, "github.com/gorilla/websocket"},
-	"/record":    {"dragoman/dialects", transcripts, transcripts + "/quirks", transcripts + "/lkview", transcripts + "/transport", "github.com/gorilla/websocket"},
+	"":             {"dragoman/bridge/sdpscan", "dragoman/dialects/ahoy/percent", transcripts + "/quirks"},
+	"/quirks":      nil,
+	"/ber":         {"dragoman/dialects/asn/rose"},
+	"/lkproto":     {"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/", "github.com/golang-jwt/jwt/v5"},
+	"/lkview":      {"dragoman/bridge/sdpscan"},
+	"/transport":   {"dragoman/dialects", transcripts, "github.com/gorilla/websocket"},
+	"/record":      {"dragoman/dialects", transcripts, transcripts + "/quirks", transcripts + "/lkview", transcripts + "/transport", "github.com/gorilla/websocket"},
+	"/unsupported": {"dragoman/dialects", "dragoman/dialects/admin", transcripts, "github.com/gorilla/websocket"},
 	"/tap": {
 		"dragoman/bridge", "dragoman/dialects", "dragoman/dialects/admin", transcripts, transcripts + "/ber", transcripts + "/lkproto",
 		transcripts + "/record", "github.com/gorilla/websocket",

@@ -70,6 +70,9 @@ type Env struct {
 	// as any. The URL has the scheme http or https, and ends with a slash. It may be nil; see OtherNode.
 	Redirect func() string
 
+	// Unsupported lists a request for the operator. It may be nil; see ReportUnsupported.
+	Unsupported func(name, userAgent string)
+
 	Avatars map[string]AvatarSource // by dialect name; set by NewRouter
 }
 

@@ -286,6 +286,26 @@ paths:
                 properties:
                   failures: {type: array, items: {$ref: "#/components/schemas/FailedConnection"}}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/unsupported:
+    get:
+      operationId: listUnsupported
+      summary: List the requests that this node refused as unknown or unsupported
+      responses:
+        "200":
+          description: OK.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [requests, evicted]
+                properties:
+                  requests:
+                    type: array
+                    description: Most frequent first; at most 200 per dialect.
+                    items: {$ref: "#/components/schemas/UnsupportedRequest"}
+                  evicted: {type: integer, description: Requests whose entries were evicted from the full list.}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/recorder:
     get:
       operationId: listMediaRecordings
@@ -893,6 +913,16 @@ components:
         packets: {type: integer}
         bytes: {type: integer}
         lost: {type: integer, description: Lost packets.}
+    UnsupportedRequest:
+      type: object
+      additionalProperties: false
+      required: [dialect, name, user_agent, count, last]
+      properties:
+        dialect: {type: string}
+        name: {type: string, description: Chosen by the client; treat it as text.}
+        user_agent: {type: string, description: Empty if the client sent none.}
+        count: {type: integer}
+        last: {type: string, format: date-time}
     FailedConnection:
       type: object
       additionalProperties: false

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/store"
@@ -116,6 +117,7 @@ func startDialects(_ context.Context, s *Server) error {
 	routes := s.dialects.routes(shared)
 	for i, r := range routes {
 		routes[i].Env.Observer = s.taps.Observer(r.Dialect.Name())
+		routes[i].Env.Unsupported = func(name, userAgent string) { s.unsupported.Add(r.Dialect.Name(), name, userAgent, time.Now()) }
 		routes[i].Env.Redirect = func() string {
 			if node := s.monitor.redirectURL(); node != "" {
 				return node + r.Prefix

@@ -25,6 +25,7 @@ import (
 	"dragoman/dialects/admin"
 	"dragoman/dialects/all"
 	"dragoman/dialects/transcript/tap"
+	"dragoman/dialects/transcript/unsupported"
 	"dragoman/media"
 )
 
@@ -100,6 +101,8 @@ type Server struct {
 	taps     *tap.Hub
 	auth     *auth
 	dialects *dialectSet
+
+	unsupported unsupported.List
 
 	// Each of these is set once, by its service.
 	tracer     *tracing.Tracer // nil if tracing is off

@@ -53,6 +53,8 @@ type Config struct {
 	RoundTrips func() map[string]float64
 	// Failures returns the most recent failed connections, newest first. It may be nil.
 	Failures func() []FailedConnection
+	// Unsupported returns the requests that were refused as unknown or unsupported. It may be nil.
+	Unsupported func() UnsupportedReport
 	// Taps records signalling. If it is nil, the transcript routes do not exist.
 	Taps Taps
 	// Nodes lists the nodes of the cluster. It is nil without a cluster.
@@ -142,6 +144,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"GET /api/v1/version":                           d.version,
 		"GET /api/v1/traffic":                           d.traffic,
 		"GET /api/v1/failures":                          d.failures,
+		"GET /api/v1/unsupported":                       d.listUnsupported,
 		"GET /api/v1/nodes":                             d.nodes,
 		"POST /api/v1/nodes/drain":                      d.drain,
 		"POST /api/v1/nodes/reload":                     d.reload,

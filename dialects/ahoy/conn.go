@@ -94,6 +94,7 @@ func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 		}
 		return do(h.membership, ctx, m)
 	}
+	c.ReportUnsupported(m.kind)
 	if strings.HasSuffix(m.kind, requestSuffix) {
 		c.Refused()
 		return h.reply(m, nil, outcomes[bridge.NotSupported])

@@ -59,6 +59,7 @@ func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 		return nil // only an invoke gets a response
 	}
 	in := parseInvoke(m.Invoke, err)
+	c.ReportUnsupported(in.unknown)
 	if in.problem != nil {
 		c.Refused()
 		return h.writeUnless(in.event, in.problem)

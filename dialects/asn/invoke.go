@@ -19,6 +19,7 @@ type invoke struct {
 	argument rose.Value
 	event    bool          // gets no response, not even an error
 	ignored  bool          // is not executed
+	unknown  string        // the name of an operation that does not exist
 	problem  *rose.Message // the reject or error to respond with
 }
 
@@ -41,6 +42,7 @@ func parseInvoke(m *rose.Invoke, broken error) invoke {
 	}
 	op, ok := rose.Lookup(id, name)
 	if !ok {
+		in.unknown = checkOperation(id, name).Name
 		in.problem = rose.Refuse(m.InvokeID, rose.UnrecognisedOperation, "there is no such operation")
 		return in
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -60,6 +61,7 @@ func (c *caller) executeMessage(ctx context.Context, e rose.Encoding, body []byt
 		return rose.Refuse(0, rose.UnexpectedChildOperation, rose.ErrUnread.Error())
 	}
 	in := parseInvoke(m.Invoke, err)
+	c.server.env.ReportUnsupported(c.request, in.unknown)
 	if auth := m.Invoke.Authentication; auth != nil && in.problem == nil {
 		a, err := c.server.authenticateInvoke(ctx, c.request, auth)
 		if err != nil {
@@ -77,6 +79,7 @@ func (c *caller) executeBare(ctx context.Context, e rose.Encoding, r *http.Reque
 		return nil
 	}
 	if !ok {
+		c.server.env.ReportUnsupported(r, dialects.MaskSegment(r.PathValue("operation")))
 		return rose.Refuse(0, rose.UnrecognisedOperation, "there is no such operation")
 	}
 	in := invoke{op: op, argument: op.Argument(), event: op.Event()}

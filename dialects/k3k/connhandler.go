@@ -74,10 +74,12 @@ func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 	}
 	actions, on := modules[e.namespace]
 	if !on || !h.membership.hasModule(e.namespace) {
+		c.ReportUnsupported(e.requestName())
 		return h.reportError(nsControl, refuse("invalid_namespace"))
 	}
 	do := actions[actionOf(e.payload)]
 	if do == nil {
+		c.ReportUnsupported(e.requestName())
 		c.Refused()
 		return nil
 	}

@@ -40,6 +40,8 @@ func (h *connHandler) handleControl(ctx context.Context, payload json.RawMessage
 		if h.membership != nil {
 			err = do(h.membership, ctx, payload)
 		}
+	} else {
+		h.conn.ReportUnsupported(nsControl + "/" + action)
 	}
 	if errors.Is(err, errBadPayload) {
 		err = refuse(invalidJSON)

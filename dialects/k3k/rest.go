@@ -7,7 +7,6 @@ import (
 	"io"
 	"mime"
 	"net/http"
-	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -133,13 +132,10 @@ func (e *tokenError) Error() string { return "unauthorized: " + e.why }
 func (srv *server) mount(mux *http.ServeMux) {
 	api := http.NewServeMux()
 	for _, r := range routes {
-		method, path, _ := strings.Cut(r.pattern, " ")
-		if !strings.HasPrefix(path, internalPath) {
-			path = "/v1" + path
-		}
-		api.Handle(method+" "+path, srv.handle(r))
+		api.Handle(r.fullPattern(), srv.handle(r))
 	}
-	api.Handle("/", srv.handle(route{open: true, do: func(*server, *request) (reply, error) {
+	api.Handle("/", srv.handle(route{open: true, do: func(_ *server, r *request) (reply, error) {
+		srv.env.ReportUnsupported(r.Request, Dialect{}.CheckHTTP(r.Method, r.URL.Path, nil).Name)
 		return reply{}, bridge.Errorf(bridge.NotFound, "no such endpoint")
 	}}))
 	mux.Handle("/v1/", withCommonHeaders(api))

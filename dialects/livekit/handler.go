@@ -90,6 +90,7 @@ func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 		c.Refused()
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: "invalid SignalRequest"} // the client resumes
 	}
+	reportIfUnsupported(c, f)
 	what := q.ProtoReflect().WhichOneof(requestOneof)
 	if what == nil || what.Name() == "update_layers" { // obsolete: LiveKit's server ignores it too
 		return nil

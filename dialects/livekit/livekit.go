@@ -173,7 +173,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err != nil {
 		return fmt.Errorf("agents.rooms: %w", err)
 	}
-	(&server{cfg: cfg, env: env, keys: &d.keys, rooms: rooms, agents: workers, egress: egress.New(env, rooms, cfg.hasWebhook)}).registerRoutes(mux)
+	(&server{cfg: cfg, env: env, keys: &d.keys, rooms: rooms, agents: workers, egress: egress.New(env, rooms, cfg.hasWebhook)}).registerRoutes(newReportingMux(mux, &env))
 	return nil
 }
 

@@ -48,7 +48,7 @@ func refuseFields(q proto.Message, names ...protoreflect.Name) error {
 	m := q.ProtoReflect()
 	for _, name := range names {
 		if m.Has(m.Descriptor().Fields().ByName(name)) {
-			return twirp.InvalidArgumentError(string(name), "is not supported by this server; leave it out")
+			return twirp.InvalidArgumentError(string(name), unsupportedField)
 		}
 	}
 	return nil

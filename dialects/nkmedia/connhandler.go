@@ -130,8 +130,7 @@ var aliases = map[string]string{
 	"media/conf/list":     "get_list",
 }
 
-// dispatch parses a request and runs its command.
-func (h *connHandler) dispatch(ctx context.Context, q *request, data json.RawMessage) error {
+func (q *request) resolveAliases() {
 	if q.class == mediaClass && q.subclass == roomClass {
 		q.subclass, q.room = confClass, true
 	}
@@ -139,6 +138,11 @@ func (h *connHandler) dispatch(ctx context.Context, q *request, data json.RawMes
 	if cmd, ok := aliases[q.path()]; ok && (q.subclass != confClass || q.room) {
 		q.cmd = cmd
 	}
+}
+
+// dispatch parses a request and runs its command.
+func (h *connHandler) dispatch(ctx context.Context, q *request, data json.RawMessage) error {
+	q.resolveAliases()
 	c, err := findCommand(q)
 	if err == nil {
 		q.values, q.room, err = parse(data, c.fields, q.room)

@@ -49,6 +49,9 @@ func (q *request) respond(ctx context.Context, data any, err error) error {
 	case q.from != nil:
 		err = q.from(ctx, data, f)
 	case f != nil:
+		if f.isUnsupported() {
+			q.handler.conn.ReportUnsupported(q.reportedName())
+		}
 		err = q.handler.write(response{"error", f, q.tid})
 	default:
 		err = q.handler.write(response{"ok", data, q.tid})

@@ -190,6 +190,9 @@ func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 		return nil
 	}
 	handle := h.requests[r.Type]
+	if handle == nil {
+		c.ReportUnsupported(r.Type)
+	}
 	if handle == nil || h.needsCode() && !allowedWithoutCode(r.Type) {
 		c.Refused()
 		return nil

@@ -95,6 +95,7 @@ func (s *server) root(r *http.Request) *url.URL {
 
 // serveRoomPage serves a room's page, at any path that matches no other route (PROTOCOL.md 1).
 func (s *server) serveRoomPage(w http.ResponseWriter, r *http.Request) {
+	s.env.ReportUnsupported(r, Dialect{}.CheckHTTP(r.Method, r.URL.Path, nil).Name) // an API call without a route
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.WriteHeader(http.StatusMethodNotAllowed)
 		return

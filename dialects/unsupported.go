@@ -1,0 +1,93 @@
+package dialects
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A RequestChecker is a Dialect that can check a recorded request without executing it. It assumes that all optional
+// features are enabled, and names a request as it does for Env.Unsupported.
+type RequestChecker interface {
+	Dialect
+	// CheckFrame checks a client's frame.
+	CheckFrame(f Frame) Verdict
+	// CheckHTTP checks a call of the dialect's HTTP API. path is relative to the dialect's root.
+	CheckHTTP(method, path string, body []byte) Verdict
+}
+
+// Verdict is the result of a RequestChecker. The zero value means that the data is not a request of the dialect.
+type Verdict struct {
+	Name      string // the request's type, without its arguments
+	Supported bool
+}
+
+// Unsupported reports whether the data is a request that the dialect does not implement.
+func (v Verdict) Unsupported() bool { return v.Name != "" && !v.Supported }
+
+// ReportUnsupported lists an unknown or unsupported request for the operator. r is nil on a raw TCP connection.
+// An empty name is ignored.
+func (e *Env) ReportUnsupported(r *http.Request, name string) {
+	if e.Unsupported == nil || name == "" {
+		return
+	}
+	userAgent := ""
+	if r != nil {
+		userAgent = r.UserAgent()
+	}
+	e.Unsupported(name, userAgent)
+}
+
+// ReportUnsupported calls Env.ReportUnsupported for a frame of this connection.
+func (c *Conn) ReportUnsupported(name string) { c.Env.ReportUnsupported(c.Request, name) }
+
+// pathWord matches a path segment that consists of words, unlike an ID or a token.
+var pathWord = regexp.MustCompile(`^[a-z]{1,16}([_.-][a-z]{1,16}|\.?[A-Z]{1,4}[a-z]{2,16}){0,8}$|^([A-Z]{1,4}[a-z]{2,16}){1,8}$`)
+
+// MaskSegment returns a path segment if it consists of words, and otherwise "*", because it may be a secret.
+func MaskSegment(segment string) string {
+	if pathWord.MatchString(segment) {
+		return segment
+	}
+	return "*"
+}
+
+// CheckRoute checks a request against patterns of the form "[METHOD ]/literal/{wildcard}". A path may contain
+// secrets, so the name has "*" for the wildcards and for everything after the first unknown segment.
+func CheckRoute(patterns []string, method, path string) Verdict {
+	type route struct {
+		method   string
+		segments []string
+	}
+	var routes []route
+	for _, p := range patterns {
+		allowed, rest, _ := strings.Cut(p, "/")
+		routes = append(routes, route{strings.TrimSpace(allowed), strings.Split(strings.TrimSuffix(rest, "{$}"), "/")})
+	}
+	const maxSegments = 16
+	segments := strings.SplitN(strings.TrimPrefix(path, "/"), "/", maxSegments)
+	for i, segment := range segments {
+		followsKnown := len(routes) > 0
+		routes = slices.DeleteFunc(routes, func(r route) bool {
+			return i >= len(r.segments) || r.segments[i] != segment && !strings.HasPrefix(r.segments[i], "{")
+		})
+		switch {
+		case slices.ContainsFunc(routes, func(r route) bool { return r.segments[i] == segment }):
+		case followsKnown && len(routes) == 0:
+			segments[i] = MaskSegment(segment)
+		default:
+			segments[i] = "*"
+		}
+	}
+	return Verdict{
+		Name: method + " /" + strings.Join(segments, "/"),
+		Supported: slices.ContainsFunc(routes, func(r route) bool {
+			return len(r.segments) == len(segments) && allowsMethod(r.method, method)
+		}),
+	}
+}
+
+func allowsMethod(allowed, method string) bool {
+	return allowed == "" || allowed == method || allowed == http.MethodGet && method == http.MethodHead
+}
