@@ -56,6 +56,9 @@ type Grant struct {
 	ServerSecret bool `json:"-"`
 }
 
+// IssuerSeparator separates the parts of a Grant.Issuer that names several issuers. Revoking any of them revokes the grant.
+const IssuerSeparator = " + "
+
 // AccountIssuer returns the Grant.Issuer of the grants that a user issues. Revoking the user's logins revokes them.
 func AccountIssuer(user UserID) string { return "account:" + AccountUUID(user).String() }
 

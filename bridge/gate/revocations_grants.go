@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -30,7 +31,7 @@ func revocableNames(g bridge.Grant) (names []string) {
 		names = append(names, string(g.ID))
 	}
 	if g.Issuer != "" {
-		names = append(names, g.Issuer)
+		names = append(names, strings.Split(g.Issuer, bridge.IssuerSeparator)...)
 	}
 	return names
 }

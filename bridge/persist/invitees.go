@@ -49,7 +49,10 @@ type PersonalPIN struct {
 // Grant returns the grant that the PIN yields.
 func (p PersonalPIN) Grant() bridge.Grant {
 	g := p.Number.Grant()
-	g.Holder, g.Issuer = p.Invitee.Holder, string(g.ID)
+	g.Holder, g.Issuer = p.Invitee.Holder, string(g.ID+bridge.IssuerSeparator+p.Invitee.ID)
+	if p.Invitee.Issuer != "" {
+		g.Issuer += bridge.IssuerSeparator + p.Invitee.Issuer
+	}
 	g.ID = GrantIDOf(bridge.GrantPIN, bridge.Secret(g.ID+" "+p.Invitee.ID))
 	if p.Invitee.Issued.After(g.Issued) {
 		g.Issued = p.Invitee.Issued

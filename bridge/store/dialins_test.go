@@ -25,6 +25,14 @@ func TestDialIns(t *testing.T) {
 		}
 		_, _, err = numbers.Put(ctx, "named", nil)
 		ok(t, err)
+		bound, _, err := numbers.Put(ctx, "named", func(d *persist.DialIn, _ bool) error {
+			d.Issue(bridge.TokenRealm, persist.AccountOf("ann"))
+			return nil
+		})
+		ok(t, err)
+		same(t, must(numbers.OfRoom(ctx, "named"))(t), bound)
+		exec(t, url, `UPDATE dial_ins SET issued = NULL`) // as an older version inserts it
+		same(t, must(numbers.OfRoom(ctx, "stored"))(t), first)
 		ok(t, numbers.ChangeRoute(ctx, "ST_1", func([]persist.CallRoute) (*persist.CallRoute, error) {
 			return &persist.CallRoute{Trunk: &persist.Trunk{Username: "u"}, Secret: "sesame"}, nil
 		}))

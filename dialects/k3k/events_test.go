@@ -37,13 +37,19 @@ func (p *planner) Post(_ context.Context, mails []persist.Mail) (errs []error) {
 
 func withPlanner(t *testing.T, change func(*k3k.Config), f func(p *planner)) {
 	t.Helper()
+	withPreparedPlanner(t, func(p *planner, _ *store.DB) { p.configure(change) }, f)
+}
+
+// withPreparedPlanner calls prepare before the dialect is mounted.
+func withPreparedPlanner(t *testing.T, prepare func(*planner, *store.DB), f func(p *planner)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "store.db"), Key: dialecttest.Key})
 		must(t, err)
 		defer db.Close()
 		p := &planner{world: newWorld(t), t: t}
 		p.Env.Store, p.Env.Mail, p.Env.Telephone = db, p, telephone
-		p.configure(change)
+		prepare(p, db)
 		p.open()
 		defer p.Close()
 		must(t, p.rest("").Login(t.Context(), "ann"))

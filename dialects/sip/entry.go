@@ -234,7 +234,7 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) err
 	if err != nil && (req.Create == nil || bridge.CodeOf(err) != bridge.NotFound) {
 		return err
 	}
-	if !named && c.isClosedToRule(ctx, info, *req.Create) {
+	if !named && c.isClosedToRule(ctx, info) {
 		return bridge.Errorf(bridge.Forbidden, "the room requires a password or an invitation, and the dispatch rule does not name it")
 	}
 	if req.Grant.Role, err = dialects.CallerRole(info); err != nil {
@@ -253,14 +253,14 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) err
 }
 
 // isClosedToRule reports whether a room refuses the callers of a rule that does not name it. The rooms of the rule's own
-// application require an invitation too, but are neither stored nor the operator's.
-func (c *call) isClosedToRule(ctx context.Context, room bridge.Info, own bridge.Spec) bool {
+// application require an invitation too, but admit them. An older version's room counts as one unless it is stored.
+func (c *call) isClosedToRule(ctx context.Context, room bridge.Info) bool {
 	switch {
 	case room.Secured[bridge.Speaker] || room.Secured[bridge.Listener]:
 		return true
-	case !room.Invited:
+	case !room.Invited || room.Realm == bridge.TokenRealm:
 		return false
-	case !own.Invited || room.Realm == bridge.OperatorRealm || !room.Realm.Accepts(own.Realm):
+	case room.Realm != "" && room.Realm != bridge.UnknownRealm:
 		return true
 	}
 	_, err := c.server.env.Store.Rooms().Get(ctx, room.ID)

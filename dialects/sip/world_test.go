@@ -26,6 +26,8 @@ const (
 	password = "trunk password"
 )
 
+var ids = dialects.NewIDs([]byte("0123456789abcdef"))
+
 // world is a server with a room and its moderator, in memory and in virtual time.
 type world struct {
 	*testing.T
@@ -61,7 +63,7 @@ func inWorld(t *testing.T, change func(*world), f func(*world)) {
 		w.must(err)
 		var log bytes.Buffer
 		w.server, err = sip.Start(w.cfg, dialects.Env{
-			Host: w.rooms, Store: &w.store, IDs: dialects.NewIDs([]byte("0123456789abcdef")), Gate: gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig{}),
+			Host: w.rooms, Store: &w.store, IDs: ids, Gate: gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig{}),
 			Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		})
 		w.must(err)

@@ -34,24 +34,9 @@ func Withdraw(ctx context.Context, env dialects.Env, m persist.Meeting, before [
 	for _, a := range removed {
 		account, err := accountOf(ctx, env.Store.Accounts(), a)
 		creators[account] = !account.IsZero() && account != m.Room.Creator
-		errs = append(errs, err, revokeInvitee(ctx, env, a.Grant(m)))
+		errs = append(errs, err, env.Revocations.RevokeGrant(ctx, a.InvitationTo(m).ID))
 	}
 	return errors.Join(append(errs, revokeStale(ctx, env, m.Room.Spec.ID, creators))...)
-}
-
-// revokeInvitee revokes the grant of an attendee and that of its personal PIN.
-func revokeInvitee(ctx context.Context, env dialects.Env, g bridge.Grant) error {
-	if err := env.Revocations.RevokeGrant(ctx, g.ID); err != nil {
-		return err
-	}
-	n, err := env.Store.DialIns().OfRoom(ctx, g.Room)
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return env.Revocations.RevokeGrant(ctx, persist.PersonalPIN{Number: n, Invitee: g}.Grant().ID)
 }
 
 // revokeStale revokes the invites of the given creators, and the personal invites that do not belong to the current

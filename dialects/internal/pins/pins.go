@@ -117,7 +117,7 @@ func OfModerator(ctx context.Context, env dialects.Env, s *bridge.Session) (pers
 	}
 	room, err := env.Host.Lookup(ctx, n.Room)
 	switch {
-	case err != nil, room.Realm == cmp.Or(n.Realm, bridge.OperatorRealm):
+	case err != nil, room.Realm == cmp.Or(n.Realm, bridge.OperatorRealm), n.Realm == "" && room.Realm == bridge.TokenRealm:
 	case room.Realm == "" && !room.Public && !room.Users: // the room's owner runs an older version
 	case n.Realm == "":
 		_, err = env.Store.Rooms().Get(ctx, n.Room)

@@ -71,3 +71,12 @@ func (r rooms) Get(ctx context.Context, room bridge.RoomID) (persist.StoredRoom,
 	m, err := r.s.Meetings().OfRoom(ctx, room, persist.AccountID{})
 	return m.Room, err
 }
+
+// Accounts implements persist.Store. There are none.
+func (*Store) Accounts() persist.Accounts { return accounts{} }
+
+type accounts struct{ persist.Accounts }
+
+func (accounts) ByMail(context.Context, string) (persist.Account, error) {
+	return persist.Account{}, bridge.Errorf(bridge.NotFound, "there is no such account")
+}
