@@ -51,6 +51,11 @@ func (c Say) deliver(r *room, m, to *member) error {
 		}
 		return public || o.inGroup(c.Group)
 	}
+	if public {
+		if err := r.checkMemory(said.size()); err != nil {
+			return err
+		}
+	}
 	if c.Paced {
 		if err := r.chargePaced(m, said.size(), public, receives); err != nil {
 			return err
@@ -267,6 +272,9 @@ func (c PutDoc) apply(r *room, m *member) error {
 	n := Doc{Key: c.Key, Value: slices.Clone(c.Value), Version: old.Version + 1, Owner: old.Owner}
 	if !exists {
 		n.Owner = m.ID
+	}
+	if err := r.checkMemory(n.size() - old.size()); err != nil {
+		return err
 	}
 	r.docBytes += n.size() - old.size()
 	r.docs[c.Key] = n

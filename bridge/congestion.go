@@ -28,7 +28,7 @@ type congestion struct {
 
 // IsCongested reports whether a paced Say or Send was refused because of backpressure. No
 // receiver got the message, and the sender retries later.
-func IsCongested(err error) bool { return CodeOf(err) == TooMany }
+func IsCongested(err error) bool { return CodeOf(err) == TooMany && !IsOverBudget(err) }
 
 func (c ReportCongestion) apply(_ *room, m *member) error {
 	m.congestion.until = time.Time{}

@@ -34,6 +34,7 @@ type LocalConfig struct {
 	// LoginLimiter is consulted before a room checks a client's secret. If it is nil, attempts are not
 	// rate-limited.
 	LoginLimiter LoginLimiter
+	Memory       *Quota       // bytes that the rooms of one user or one address hold; default: no limit
 	CatchUp      CatchUpLimit // chat that each room stores for nodes that have missed it
 	Log          *slog.Logger // default: none
 	Outbox       int          // unread events per session; default DefaultOutbox
@@ -147,7 +148,7 @@ func (l *Local) Create(ctx context.Context, s Spec) error {
 	if l.rooms[s.ID] != nil {
 		return Errorf(Exists, "the room already exists")
 	}
-	_, err = l.openRoom(s, restore)
+	_, err = l.openNewRoom(s, restore)
 	return err
 }
 
@@ -175,6 +176,17 @@ func (l *Local) loadRoom(ctx context.Context, s Spec) (func(*room), error) {
 	}, err
 }
 
+// openNewRoom is openRoom within the creator's limits, which do not apply to a room that comes from another node.
+func (l *Local) openNewRoom(s Spec, before func(*room)) (*room, error) {
+	if err := l.checkUnusedLimit(s.chargedTo()); err != nil {
+		return nil, err
+	}
+	if err := l.cfg.Memory.Check(s.chargedTo()); err != nil {
+		return nil, err
+	}
+	return l.openRoom(s, before)
+}
+
 // openRoom creates a room, calls before to initialize it, and starts its loop. The caller holds the mutex.
 func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	if l.closed {
@@ -183,22 +195,21 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	if len(l.rooms) >= l.cfg.Rooms {
 		return nil, Errorf(Unavailable, "cannot create the room: the server already has %d rooms (limits.rooms)", l.cfg.Rooms)
 	}
-	if err := l.checkUnusedLimit(s.Creator); err != nil {
-		return nil, err
-	}
 	r := newRoom(s, l.cfg.Mailbox, l.cfg.Log, &l.count)
-	r.catchUp = l.cfg.CatchUp
+	r.catchUp, r.memory = l.cfg.CatchUp, l.cfg.Memory
 	if l.storesChat(s) {
 		l.startArchive(r)
 	}
 	r.checkpoints = l.newCheckpointer(r)
 	before(r)
+	r.chargeMemory()
 	l.startObserver(r)
 	l.rooms[s.ID] = r
 	l.count.rooms.Add(1)
 	r.log.Info("room opened")
 	l.tasks.Go(func() {
 		r.loop(l.ctx.Done())
+		r.memory.Add(r.creator, -r.charged)
 		if r.chatArchive != nil {
 			r.chatArchive.stop()
 		}

@@ -169,7 +169,7 @@ func (l *Local) findOrCreateRoom(ctx context.Context, req JoinRequest) (*room, e
 	if r := l.rooms[req.Room]; r != nil {
 		return r, nil // created concurrently by another client
 	}
-	return l.openRoom(s, restore)
+	return l.openNewRoom(s, restore)
 }
 
 // checkInvitation checks whether the request's secret is an invitation code. If the room also has a password, it

@@ -198,6 +198,9 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	if err := r.checkJoin(m, old, a, fresh); err != nil {
 		return err
 	}
+	if err := r.checkAttendanceMemory(m, returns); err != nil {
+		return err
+	}
 	if err := r.checkGroup(m.In); err != nil && m.choosesGroup() {
 		return err
 	}

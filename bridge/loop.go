@@ -10,7 +10,7 @@ func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
 	r := &room{
 		id:            s.ID,
 		spec:          s,
-		creator:       s.Creator,
+		creator:       s.chargedTo(),
 		log:           log.With("room", string(s.ID)),
 		count:         count,
 		requests:      make(chan request, mailbox),
@@ -44,7 +44,7 @@ func (r *room) loop(stop <-chan struct{}) {
 		select {
 		case l := <-r.requests:
 			a := r.serve(l)
-			r.noteIdle() // before responding, because the caller may create its next room immediately
+			r.noteUsage() // before responding, because the caller may create its next room immediately
 			l.done <- a
 		case <-timer.C:
 			r.deadlines.armed = time.Time{}
@@ -54,12 +54,16 @@ func (r *room) loop(stop <-chan struct{}) {
 			r.end(ByShutdown)
 		}
 		r.dropSlow()
-		r.noteIdle()
+		r.noteUsage()
 	}
 	r.finish()
 }
 
-func (r *room) noteIdle() { r.idle.Store(r.inside+r.waiting == 0) }
+// noteUsage updates what the room counts against its creator's limits.
+func (r *room) noteUsage() {
+	r.idle.Store(r.inside+r.waiting == 0)
+	r.chargeMemory()
+}
 
 // serve executes one request.
 func (r *room) serve(l request) response {

@@ -42,7 +42,9 @@ type room struct {
 	inside          int                 // members that are neither hidden nor waiting
 	waiting         int                 // members in the waiting room
 
-	creator   Creator // never changes
+	creator   Creator // see Spec.chargedTo; never changes
+	memory    *Quota  // see LocalConfig.Memory
+	charged   int     // bytes of the creator's usage
 	created   time.Time
 	firstJoin time.Time // time of the first join
 	priorEnd  time.Time // see Info.PreviousEnd

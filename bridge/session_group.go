@@ -197,7 +197,7 @@ func (st *sessionState) followAssignment(ctx context.Context) error {
 func (st *sessionState) joinGroup(ctx context.Context, g Group) (*groupMembership, Snapshot, error) {
 	self, out := st.route.self, st.out.newSibling()
 	spec := Spec{
-		Settings: groupSettings(st.route.info.Settings, g.Name), Attrs: st.route.info.Attrs, Parent: st.room,
+		Settings: groupSettings(st.route.info.Settings, g.Name), Attrs: st.route.info.Attrs, Parent: st.room, Realm: st.route.info.Realm,
 		NeverJoined: groupTimeout, EmptyTimeout: groupTimeout,
 		Invited: true, // keeps the room closed on a node of an older version, which drops Parent
 	}

@@ -82,6 +82,9 @@ func (r *room) configure(m *member, next Settings, longAbout bool) error {
 	if err := cmp.Or(m.checkPermission(Managing), checkSpec(Spec{Settings: s, LongAbout: longAbout || s.About == r.spec.About})); err != nil {
 		return err
 	}
+	if err := r.checkMemory(len(s.About) - len(r.spec.About)); err != nil {
+		return err
+	}
 	// These two settings also act on the participants.
 	if err := cmp.Or(SetWaitingRoom{On: s.WaitingRoom}.apply(r, m), AllowHands{On: !s.NoHands}.apply(r, m)); err != nil {
 		return err

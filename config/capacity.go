@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Capacity is what the node can carry, and the load at which it refuses clients. The load is the largest of three
-// fractions: of cores, of bandwidth_mbit and of limits.connections.
+// Capacity is what the node can carry, and the load at which it refuses clients. The load is the largest of four
+// fractions: of cores, of bandwidth_mbit, of runtime.gomemlimit and of limits.connections.
 type Capacity struct {
 	// Number of CPU cores that the node may use. 0: all that the host or container provides; negative: CPU use is
 	// ignored.

@@ -48,6 +48,7 @@ type Config struct {
 	Webhooks []notify.Webhook
 	Traces   Traces
 	Limits   Limits
+	Budget   Budget
 	Load     Capacity
 	Brake    Brake
 	Runtime  Runtime
@@ -323,7 +324,8 @@ type Brake struct {
 
 // Runtime is the tuning of the Go runtime.
 type Runtime struct {
-	// Soft memory limit, near which the garbage collector runs more often. 0: use GOMEMLIMIT.
+	// Soft memory limit, near which the garbage collector runs more often. It is also the capacity for the node's
+	// load. 0: GOMEMLIMIT or, without it, 90% of the memory of the container or host.
 	Gomemlimit Size
 	// Heap growth between two garbage collections, in percent. 0: use GOGC, or 50 if that is unset.
 	Gogc int
@@ -348,6 +350,7 @@ func Default() Config {
 		Mail:    notify.DefaultConfig(),
 		Traces:  Traces{SampleRatio: 1, Queue: 4096},
 		Limits:  Limits{Rooms: 10_000, UnusedRooms: 1000, PeerConnections: 512, BreakoutRooms: 100},
+		Budget:  defaultBudget(),
 		Load:    Capacity{Busy: 0.75, Full: 0.9},
 		Brake: Brake{
 			Failures: 10, RoomFailures: 100, Window: time.Minute, Pause: 5 * time.Minute, Size: 20_000,
@@ -378,6 +381,7 @@ func Development() Config {
 	c.Cluster.Bind, c.Cluster.Link.Listen = "127.0.0.1:7946", "127.0.0.1:7947"
 	c.Drain = Drain{Timeout: time.Second}
 	c.SIP.RTPPorts = ""
-	c.Load.Cores = -1 // the demo and tests run their clients in the same process
+	c.Budget = Budget{} // all clients have the same address
+	c.Load.Cores = -1   // the demo and tests run their clients in the same process
 	return c
 }

@@ -27,6 +27,8 @@ type SetupDialect struct {
 	Name, Host string
 	UserFile   string // for a dialect whose clients log in with a password; may be empty
 	Domain     string // for a dialect that writes calendar entries; may be empty
+	// Create is the value of the key create, for a dialect in which any client can create rooms; may be nil.
+	Create *bool
 
 	// APIKey is the name of a key for a dialect whose clients have signed tokens; may be empty. Its secret is in
 	// SecretFile or, if that is empty, in Secret.
@@ -124,6 +126,9 @@ func (d SetupDialect) write(b *strings.Builder) {
 	}
 	if d.Domain != "" {
 		fmt.Fprintf(b, "    domain: %q # part of calendar entry IDs: never change it\n", d.Domain)
+	}
+	if d.Create != nil {
+		fmt.Fprintf(b, "    create: %t # whether clients without an account can create rooms\n", *d.Create)
 	}
 	if d.APIKey == "" {
 		return

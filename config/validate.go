@@ -42,6 +42,7 @@ func (c *Config) Validate() error {
 	p.notNegative("drain.timeout", int64(c.Drain.Timeout))
 	p.notNegative("drain.spread", int64(c.Drain.Spread))
 	c.Limits.check(&p)
+	c.Budget.check(&p)
 	c.Load.check(&p)
 	c.Recorder.check(&p, c.Dev)
 	c.WHIP.check(&p)

@@ -821,9 +821,10 @@ components:
       required: [level, load, cpu, bandwidth, connections, weight]
       properties:
         level: {type: string, description: "\"open\", \"busy\" or \"full\"."}
-        load: {type: number, description: "The largest of cpu, bandwidth and connections."}
+        load: {type: number, description: "The largest of cpu, bandwidth, memory and connections."}
         cpu: {type: number, description: Fraction of load.cores.}
         bandwidth: {type: number, description: Fraction of load.bandwidth_mbit.}
+        memory: {type: number, description: Fraction of runtime.gomemlimit.}
         connections: {type: number, description: Fraction of limits.connections.}
         weight: {type: integer, description: "From 1 to 100, or 0 if new clients should use another node."}
         reason: {type: string, description: Why the weight is 0.}

@@ -106,6 +106,8 @@ func (h *Host) Create(ctx context.Context, s bridge.Spec) error {
 	known, err := h.definedSpec(ctx, s.ID)
 	if err == nil && known == nil {
 		if known, err = h.checkpointSpec(ctx, s.ID); known != nil {
+			known.Creator.User, known.Creator.Remote = s.Creator.User, s.Creator.Remote // a checkpoint stores neither
+
 			_ = h.Host.Create(ctx, *known) // start it so that it expires if no client returns; it may be running already
 		}
 	}

@@ -116,6 +116,8 @@ func (c Config) retryDelay(tries int, age time.Duration) (time.Duration, bool) {
 // Options holds a Mailer's optional dependencies.
 type Options struct {
 	Log *slog.Logger // nil: none
+	// Budget limits the mails of each sender. May be nil.
+	Budget *bridge.Quota
 	// Dial connects to the server. If it is nil, TCP is used.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Attempted is called after each attempt to send a mail; attempts count from 1. May be nil.

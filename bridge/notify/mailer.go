@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"log/slog"
 	"net/mail"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -129,7 +130,7 @@ func (m *Mailer) Post(ctx context.Context, mails []persist.Mail) []error {
 			m.setWaiter(l.ID, nil)
 		}
 	}()
-	err := m.queue(ctx, letters)
+	err := m.queueWithinBudget(ctx, letters)
 	for i, result := range results {
 		switch {
 		case result == nil:
@@ -176,6 +177,32 @@ func (m *Mailer) sendResult(id string, err error) {
 		result <- err
 		delete(m.waiters, id)
 	}
+}
+
+// CheckBudget implements persist.Budgeted.
+func (m *Mailer) CheckBudget(sender persist.AccountID, remote netip.Addr) error {
+	return m.o.Budget.Check(clientOf(sender, remote))
+}
+
+func clientOf(sender persist.AccountID, remote netip.Addr) bridge.Creator {
+	if sender.IsZero() {
+		return bridge.Creator{Remote: remote}
+	}
+	return bridge.Creator{User: bridge.UserID(sender.String()), Remote: remote}
+}
+
+// queueWithinBudget queues all mails or none, so that the attendees of a meeting have the same information.
+func (m *Mailer) queueWithinBudget(ctx context.Context, letters []persist.QueuedMail) error {
+	who := clientOf(letters[0].Sender, letters[0].Remote)
+	if err := m.o.Budget.TakeN(who, len(letters)); err != nil {
+		m.log.Warn("cannot queue mail", "mails", len(letters), "account", string(who.User), "err", err)
+		return err
+	}
+	err := m.queue(ctx, letters)
+	if err != nil {
+		m.o.Budget.Add(who, -len(letters))
+	}
+	return err
 }
 
 // queue stores mails and passes them to the dispatcher. If the dispatcher has stopped, another process sends them.

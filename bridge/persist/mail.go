@@ -2,6 +2,7 @@ package persist
 
 import (
 	"context"
+	"net/netip"
 	"time"
 )
 
@@ -11,22 +12,29 @@ type Mail struct {
 	ReplyTo  Contact // ignored if it has no address
 	Subject  string
 	Text     string
-	Calendar string    // an iCalendar object (RFC 5545); empty: none
-	Method   string    // the calendar's method (RFC 5546): "REQUEST", "CANCEL"
-	Sender   AccountID // the account that caused the mail, for its share of the queue; zero: the server
+	Calendar string     // an iCalendar object (RFC 5545); empty: none
+	Method   string     // the calendar's method (RFC 5546): "REQUEST", "CANCEL"
+	Sender   AccountID  // the account that caused the mail, for its share of the queue; zero: the server
+	Remote   netip.Addr // the address of Sender's client, for its budget; not stored
 }
 
 // A Mailer delivers mail to an SMTP server.
 type Mailer interface {
 	// Post queues mails and returns when all are delivered or dropped, or when ctx is done. Mails that are still
 	// queued are retried in the background. It returns one error per mail: nil if the mail was delivered or is
-	// queued, BadRequest for an invalid address, TooMany if the queue is full, and Unavailable if the server did
-	// not accept it.
+	// queued, BadRequest for an invalid address, TooMany if the queue is full or the sender's budget is used, and
+	// Unavailable if the server did not accept it. The mails count against the budget of the first one's sender.
 	Post(ctx context.Context, mails []Mail) []error
 }
 
 // An Addressed Mailer reports its sender address, which is the fallback address for replies.
 type Addressed interface{ Address() Contact }
+
+// A Budgeted Mailer limits the mail of each account and address.
+type Budgeted interface {
+	// CheckBudget returns TooMany if Post would refuse the sender's next mails.
+	CheckBudget(sender AccountID, remote netip.Addr) error
+}
 
 // A QueuedMail is a mail that awaits delivery.
 type QueuedMail struct {

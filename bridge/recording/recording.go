@@ -121,6 +121,8 @@ type Request struct {
 	// By and ByName identify the user that starts the recording. They may be empty.
 	By     bridge.UserID `json:"by,omitempty"`
 	ByName string        `json:"by_name,omitempty"`
+	// Client is the account and address against whose budgets the recording counts. It is zero for the operator.
+	Client bridge.Creator `json:"-"`
 
 	// Refusal is set by a plan that its dialect could not accept. The recording fails with this reason.
 	Refusal string `json:"-"`

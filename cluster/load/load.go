@@ -26,6 +26,7 @@ func (l Level) String() string { return [...]string{"open", "busy", "full"}[min(
 type Limits struct {
 	Cores       float64
 	Bandwidth   float64 // outgoing, in bit/s
+	Memory      float64 // bytes
 	Connections int
 	Busy, Full  float64 // the load at which each level starts
 }
@@ -44,10 +45,10 @@ func (l Limits) level(load float64, current Level) Level {
 
 // Status is a node's load. Each value is a fraction of the capacity, and may exceed 1.
 type Status struct {
-	Level                       Level
-	Load                        float64 // the largest of the three values below
-	CPU, Bandwidth, Connections float64
-	Key                         string // configuration key of the resource that determines Load
+	Level                               Level
+	Load                                float64 // the largest of the four values below
+	CPU, Bandwidth, Memory, Connections float64
+	Key                                 string // configuration key of the resource that determines Load
 }
 
 // Usage is what a node has used since the previous Usage.
@@ -55,6 +56,7 @@ type Usage struct {
 	Period   time.Duration // about SampleInterval
 	CPU      time.Duration
 	Sent     uint64                // bytes
+	Memory   uint64                // bytes in use at the end of the period
 	Sessions []bridge.LocalSession // at the end of the period
 }
 
@@ -82,7 +84,8 @@ type Controller struct {
 
 	mu      sync.Mutex
 	samples []sample // the last cpuSamples, oldest first
-	level   Level    // by CPU and bandwidth
+	level   Level    // by CPU, bandwidth and memory
+	memory  uint64   // of the last Usage
 	joining int      // admitted clients whose join has not returned
 	joined  int      // clients that have joined since the last sample
 	clients map[client]presence
@@ -100,7 +103,7 @@ func (c *Controller) Record(u Usage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.samples = append(last(c.samples, cpuSamples-1), sample{u.Period, u.CPU, u.Sent, c.refresh(u.Sessions)})
-	c.joined = 0
+	c.joined, c.memory = 0, u.Memory
 }
 
 // Status returns the current load.
@@ -115,16 +118,18 @@ func (c *Controller) status(connections int) Status {
 	l := c.limits()
 	s := Status{
 		CPU: fraction(c.cores(), l.Cores), Bandwidth: fraction(c.expectedBitrate(), l.Bandwidth),
-		Connections: fraction(float64(max(connections, 0)), float64(l.Connections)),
+		Memory: fraction(float64(c.memory), l.Memory), Connections: fraction(float64(max(connections, 0)), float64(l.Connections)),
 	}
-	c.level = l.level(max(s.CPU, s.Bandwidth), c.level)
-	s.Load = max(s.CPU, s.Bandwidth, s.Connections)
+	c.level = l.level(max(s.CPU, s.Bandwidth, s.Memory), c.level)
+	s.Load = max(s.CPU, s.Bandwidth, s.Memory, s.Connections)
 	s.Level = max(c.level, l.level(s.Connections, Open))
 	switch s.Load {
 	case s.CPU:
 		s.Key = "load.cores"
 	case s.Bandwidth:
 		s.Key = "load.bandwidth_mbit"
+	case s.Memory:
+		s.Key = "runtime.gomemlimit"
 	default:
 		s.Key = "limits.connections"
 	}

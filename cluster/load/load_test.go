@@ -15,6 +15,7 @@ type node struct {
 	*Controller
 	t        *testing.T
 	open     int
+	memory   uint64
 	sessions []bridge.LocalSession
 }
 
@@ -23,7 +24,7 @@ func withNode(t *testing.T, f func(n *node)) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &node{t: t}
 		n.Controller = New(func() Limits {
-			return Limits{Cores: 2, Bandwidth: 100e6, Connections: 100, Busy: 0.75, Full: 0.9}
+			return Limits{Cores: 2, Bandwidth: 100e6, Memory: 1000, Connections: 100, Busy: 0.75, Full: 0.9}
 		}, func() int { return n.open })
 		f(n)
 	})
@@ -33,7 +34,7 @@ func withNode(t *testing.T, f func(n *node)) {
 func (n *node) run(seconds int, cores, mbit float64) {
 	for range seconds {
 		<-time.After(time.Second)
-		n.Record(Usage{Period: time.Second, CPU: time.Duration(cores * 1e9), Sent: uint64(mbit * 1e6 / 8), Sessions: n.sessions})
+		n.Record(Usage{Period: time.Second, CPU: time.Duration(cores * 1e9), Sent: uint64(mbit * 1e6 / 8), Memory: n.memory, Sessions: n.sessions})
 	}
 }
 
@@ -60,6 +61,7 @@ func TestNewMeetingsAreRefusedFirst(t *testing.T) {
 	for key, use := range map[string]func(n *node, load float64){
 		"load.cores":          func(n *node, load float64) { n.run(10, 2*load, 0) },
 		"load.bandwidth_mbit": func(n *node, load float64) { n.run(10, 0, 100*load) },
+		"runtime.gomemlimit":  func(n *node, load float64) { n.memory = uint64(1000 * load); n.run(10, 0, 0) },
 		"limits.connections":  func(n *node, load float64) { n.open = int(100 * load) },
 	} {
 		withNode(t, func(n *node) {

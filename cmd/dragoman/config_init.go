@@ -19,10 +19,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/config"
+	"dragoman/dialects/ahoy"
 	"dragoman/dialects/all"
 	"dragoman/dialects/asn"
+	"dragoman/dialects/k3k"
 	"dragoman/dialects/livekit"
 	"dragoman/dialects/nkmedia"
+	"dragoman/dialects/spreed"
 )
 
 func configInit() *cobra.Command {
@@ -185,10 +188,14 @@ func addDialects(s *config.Setup, dialects []string) error {
 			return fmt.Errorf("--dialect %s is given twice: to add more host names, edit the dialect's hosts in the generated file", name)
 		}
 		one := config.SetupDialect{Name: name, Host: host}
-		if name == asn.Name {
+		switch name {
+		case ahoy.Name, spreed.Name: // their clients start a meeting by creating its room
+			one.Create = new(true)
+		case k3k.Name:
+			one.Create = new(false)
+		case asn.Name:
 			one.Domain = s.Domain
-		}
-		if name == livekit.Name {
+		case livekit.Name:
 			one.APIKey, one.Secret = "API"+rand.Text()[:12], rand.Text()+rand.Text()
 		}
 		s.Dialects = append(s.Dialects, one)

@@ -29,6 +29,8 @@ func TestSetup(t *testing.T) {
 			t.Errorf("%s: %t", d.Name, d.Enabled)
 		}
 	}
+	written, _ := os.ReadFile(file)
+	contains(t, string(written), "name: k3k\n    create: false", "create: true")
 	proxy, err := os.ReadFile(filepath.Join(dir, "nginx.conf"))
 	if err != nil || !strings.Contains(string(proxy), "server_name meet.example.org uc.example.org controller.meet.example.org;") {
 		t.Errorf("%v\n%s", err, proxy)

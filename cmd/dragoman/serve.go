@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -192,6 +193,14 @@ func isTerminal(w io.Writer) bool {
 func tuneRuntime(r config.Runtime) {
 	if r.Gomemlimit > 0 {
 		debug.SetMemoryLimit(int64(r.Gomemlimit))
+	} else if total := availableMemory(); total > 0 && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(int64(total / 10 * 9)) // the rest is for socket buffers and the program's code
 	}
 	media.Tune(r.Gogc)
+}
+
+// availableMemory returns the memory of the container or the host, in bytes, or 0 if it is unknown.
+func availableMemory() uint64 {
+	total, _ := memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)() // 0 on error
+	return total
 }

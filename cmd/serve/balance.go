@@ -65,7 +65,7 @@ func (m *monitor) redirectURL() string {
 func (m *monitor) loadReport() admin.Load {
 	status := m.load.Status()
 	r := admin.Load{
-		Level: status.Level.String(), Load: status.Load, CPU: status.CPU, Bandwidth: status.Bandwidth, Connections: status.Connections,
+		Level: status.Level.String(), Load: status.Load, CPU: status.CPU, Bandwidth: status.Bandwidth, Memory: status.Memory, Connections: status.Connections,
 	}
 	switch err := m.checkReady(); {
 	case err != nil:

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"math"
+	runtimemetrics "runtime/metrics"
 	"time"
 
 	"dragoman/bridge"
@@ -40,7 +42,7 @@ func (e *env) loadLimits() load.Limits {
 	c := e.currentConfig()
 	return load.Limits{
 		Cores: cmp.Or(c.Load.Cores, float64(e.cores)), Bandwidth: c.Load.BandwidthMbit * 1e6, Connections: c.Limits.Connections,
-		Busy: c.Load.Busy, Full: c.Load.Full,
+		Memory: cmp.Or(float64(c.Runtime.Gomemlimit), float64(e.memoryLimit.Load())), Busy: c.Load.Busy, Full: c.Load.Full,
 	}
 }
 
@@ -50,6 +52,9 @@ func (m *monitor) watchLoad(ctx context.Context) {
 	for pause(ctx, load.SampleInterval) {
 		now, cpuNow, sentNow := time.Now(), cpuTime(), m.bytesSent()
 		u := load.Usage{Period: now.Sub(at), CPU: cpuNow - cpu, Sessions: m.rooms.Sessions()}
+		used, limit := readMemory()
+		u.Memory = used
+		m.memoryLimit.Store(limit)
 		if sent > 0 && sentNow > sent { // the sum is 0 while bandwidth is ignored
 			u.Sent = sentNow - sent
 		}
@@ -60,6 +65,17 @@ func (m *monitor) watchLoad(ctx context.Context) {
 		logLoadChange(m.log, level, status)
 		level = status.Level
 	}
+}
+
+// readMemory returns the bytes of the live heap and the stacks, and the runtime's memory limit or 0. Garbage does not
+// count, because the collector frees it near the limit.
+func readMemory() (used, limit uint64) {
+	s := []runtimemetrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
+	runtimemetrics.Read(s)
+	if limit = s[2].Value.Uint64(); limit == math.MaxInt64 {
+		limit = 0
+	}
+	return s[0].Value.Uint64() + s[1].Value.Uint64(), limit
 }
 
 func logLoadChange(log *slog.Logger, was load.Level, status load.Status) {

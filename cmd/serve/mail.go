@@ -7,14 +7,18 @@ import (
 	"dragoman/bridge/persist"
 )
 
-var _ persist.Addressed = (*notify.Mailer)(nil) // dialects find it by a type assertion
+// Dialects find these by type assertions.
+var (
+	_ persist.Addressed = (*notify.Mailer)(nil)
+	_ persist.Budgeted  = (*notify.Mailer)(nil)
+)
 
 // startMail starts the mailer, if a mail server is configured.
 func startMail(_ context.Context, s *Server) error {
 	if s.cfg.Mail.Server == "" {
 		return nil
 	}
-	m := notify.New(s.cfg.Mail, s.db.Mails(), notify.Options{Log: s.log.With("part", "mail"), Attempted: s.tracer.Mail})
+	m := notify.New(s.cfg.Mail, s.db.Mails(), notify.Options{Log: s.log.With("part", "mail"), Attempted: s.tracer.Mail, Budget: s.budgets.mails})
 	s.mailer = m
 	s.life.onClose(func(context.Context) error {
 		m.Close() // the next process sends any mail that is still queued

@@ -33,6 +33,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, turnMetrics()...)
 	appendUnique(&all, mailMetrics()...)
 	appendUnique(&all, webhookMetrics()...)
+	appendUnique(&all, budgetMetrics()...)
 	appendUnique(&all, recorderMetrics()...)
 	appendUnique(&all, whipMetrics()...)
 	appendUnique(&all, sipMetrics()...)

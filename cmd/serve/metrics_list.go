@@ -50,9 +50,10 @@ func loadMetrics() []metric[loadStats] {
 	type l = loadStats
 	const refused = "Joins refused because of the load: busy for a new meeting, full for any."
 	return []metric[l]{
-		newMetric(gauge, "load_ratio", "The node's load: the largest of its CPU, bandwidth and connection ratios.", func(s l) float64 { return s.Load }),
+		newMetric(gauge, "load_ratio", "The node's load: the largest of its CPU, bandwidth, memory and connection ratios.", func(s l) float64 { return s.Load }),
 		newMetric(gauge, "load_cpu_ratio", "CPU use over 10 s, as a fraction of load.cores.", func(s l) float64 { return s.CPU }),
 		newMetric(gauge, "load_bandwidth_ratio", "Expected outgoing media bitrate, as a fraction of load.bandwidth_mbit.", func(s l) float64 { return s.Bandwidth }),
+		newMetric(gauge, "load_memory_ratio", "Live heap and stacks, as a fraction of runtime.gomemlimit.", func(s l) float64 { return s.Memory }),
 		newMetric(gauge, "load_connections_ratio", "Open connections, as a fraction of limits.connections.", func(s l) float64 { return s.Connections }),
 		newMetric(gauge, "load_level", "0 while the node is open, 1 while it is busy, 2 while it is full.", func(s l) int64 { return int64(s.Level) }),
 		newMetric(counter, "load_refused_joins_total", refused, func(s l) uint64 { return s.joins.Busy }, "reason").with("busy"),

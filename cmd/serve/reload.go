@@ -49,6 +49,7 @@ func reloadables() []reloadable {
 		{"drain.", func(to, from *config.Config) { to.Drain = from.Drain }, nil},
 		{"retention.", func(to, from *config.Config) { to.Retention = from.Retention }, nil},
 		{"limits.", func(to, from *config.Config) { to.Limits = from.Limits }, applyLimits},
+		{"budget.", func(to, from *config.Config) { to.Budget = from.Budget }, nil},
 		{"load.", func(to, from *config.Config) { to.Load = from.Load }, nil},
 		{"brake.", func(to, from *config.Config) { to.Brake = from.Brake }, applyLoginLimits},
 		{"admin.keys", func(to, from *config.Config) { to.Admin.Keys = from.Admin.Keys }, applyAdminKeys},

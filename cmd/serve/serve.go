@@ -43,6 +43,7 @@ func services() []service {
 		startTLS,
 		startTURN,
 		startAdvertising,
+		startBudgets,
 		startMail,
 		openWebhooks,
 		openRecorder,
@@ -89,6 +90,9 @@ type env struct {
 	ports   boundPorts
 	slots   listen.Slots // connection limit of all client listeners
 	cores   int          // available to the process
+
+	memoryLimit atomic.Uint64 // of the runtime, in bytes; 0: none
+
 }
 
 // Server is one node. Its methods may be called from any goroutine.
@@ -109,7 +113,8 @@ type Server struct {
 	db         *database
 	engine     *media.Engine
 	tls        clientTLS
-	turn       *turnServer    // nil if TURN is disabled
+	turn       *turnServer // nil if TURN is disabled
+	budgets    budgets
 	mailer     persist.Mailer // nil if no mail server is configured
 	webhooks   *notify.Webhooks
 	rooms      *bridge.Local

@@ -5,9 +5,10 @@ import "net/http"
 // Load is the response of /loadz. Its fractions refer to the node's capacity, and may exceed 1.
 type Load struct {
 	Level       string  `json:"level"` // open, busy, full
-	Load        float64 `json:"load"`  // the largest of the three fractions below
+	Load        float64 `json:"load"`  // the largest of the four fractions below
 	CPU         float64 `json:"cpu"`
 	Bandwidth   float64 `json:"bandwidth"`
+	Memory      float64 `json:"memory"`
 	Connections float64 `json:"connections"`
 	Weight      int     `json:"weight"`           // for a load balancer, from 1 to 100; 0: send no new clients
 	Reason      string  `json:"reason,omitempty"` // why Weight is 0

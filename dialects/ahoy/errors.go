@@ -34,6 +34,9 @@ var outcomes = map[bridge.Code]outcome{
 // outcomeOf returns the status and the reason for an error.
 func outcomeOf(err error) outcome {
 	if o, ok := outcomes[bridge.CodeOf(err)]; ok {
+		if bridge.IsOverBudget(err) {
+			o.reason = bridge.MessageOf(err)
+		}
 		return o
 	}
 	return outcomes[bridge.Internal]

@@ -86,7 +86,8 @@ func (c *caller) buildMails(m persist.Meeting, to []persist.Attendee, n mailNoti
 		listed = to
 	}
 	one := persist.Mail{
-		Subject: n.subjectPrefix + ": " + m.Title, Text: c.mailBody(m, n), Calendar: c.calendarEvent(m, listed, n).String(), Method: n.method, Sender: m.UpdatedBy,
+		Subject: n.subjectPrefix + ": " + m.Title, Text: c.mailBody(m, n), Calendar: c.calendarEvent(m, listed, n).String(), Method: n.method,
+		Sender: m.UpdatedBy, Remote: c.remote(),
 	}
 	if isMailAddress(m.Organizer.Mail) {
 		one.ReplyTo = m.Organizer

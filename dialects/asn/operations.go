@@ -170,11 +170,6 @@ func (c *caller) findMembership(token *bridge.Secret) (*membership, error) {
 
 // reportInvalidToken reports an invalid token to the gate, which rate-limits failed attempts.
 func (c *caller) reportInvalidToken() {
-	who := bridge.Credentials{Dialect: Name}
-	if c.handler != nil {
-		who.Remote = c.handler.conn.Remote
-	} else if c.request != nil {
-		who.Remote = remoteOf(c.request)
-	}
+	who := bridge.Credentials{Dialect: Name, Remote: c.remote()}
 	c.server.env.Gate.Failed(who)
 }

@@ -1,6 +1,7 @@
 package asn
 
 import (
+	"net/netip"
 	"net/url"
 	"strings"
 
@@ -34,5 +35,10 @@ func (c *caller) targetURL() string {
 	return root.JoinPath("ws").String()
 }
 
-// remoteOf returns the client address of a request.
-var remoteOf = dialects.Remote
+// remote returns the client's address.
+func (c *caller) remote() netip.Addr {
+	if c.handler != nil {
+		return c.handler.conn.Remote
+	}
+	return dialects.Remote(c.request)
+}

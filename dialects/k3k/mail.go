@@ -11,6 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects"
 	"dragoman/dialects/internal/ical"
 	"dragoman/dialects/internal/mailed"
 	"dragoman/dialects/internal/series"
@@ -71,9 +72,23 @@ func (srv *server) notify(r *request, n mailNotice) {
 	_ = srv.sendNotice(r, n) // sendNotice has logged the error
 }
 
+func (r *request) suppressesMail() bool {
+	suppress, err := strconv.ParseBool(r.URL.Query().Get("suppress_email_notification"))
+	return err == nil && suppress
+}
+
+// checkMailBudget refuses a change of an event whose invitees could not be notified.
+func (srv *server) checkMailBudget(r *request, m persist.Meeting) error {
+	mailer, ok := srv.env.Mail.(persist.Budgeted)
+	if !ok || len(m.Attendees) == 0 || r.suppressesMail() {
+		return nil
+	}
+	return mailer.CheckBudget(r.me.ID, dialects.Remote(r.Request))
+}
+
 // sendNotice sends one mail to each recipient that has a trusted address. It logs and returns the first error.
 func (srv *server) sendNotice(r *request, n mailNotice) error {
-	if suppress, err := strconv.ParseBool(r.URL.Query().Get("suppress_email_notification")); err == nil && suppress || len(n.to) == 0 {
+	if r.suppressesMail() || len(n.to) == 0 {
 		return nil
 	}
 	if srv.env.Mail == nil {
@@ -123,7 +138,8 @@ func (srv *server) buildMails(ctx context.Context, r *request, n mailNotice) (ma
 			return nil, err
 		}
 		mail := persist.Mail{
-			To: to, ReplyTo: organizer, Subject: string(n.kind) + ": " + n.event.Title, Text: mailText(n, organizer, link, dialIn), Sender: r.me.ID,
+			To: to, ReplyTo: organizer, Subject: string(n.kind) + ": " + n.event.Title, Text: mailText(n, organizer, link, dialIn),
+			Sender: r.me.ID, Remote: dialects.Remote(r.Request),
 		}
 		if entry != nil {
 			who := ical.Person{Name: to.Name, Mail: to.Mail, Chair: a.Role == bridge.Moderator}

@@ -85,6 +85,7 @@ func (ms *membership) startRecording(ctx context.Context, _ noFields) error {
 	if err == nil {
 		_, err = ms.handler.server.env.Recorder.Start(ctx, recording.Request{
 			Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: me.User, ByName: me.Name,
+			Client: bridge.Creator{User: me.User, Remote: ms.handler.conn.Remote},
 		})
 	}
 	if bridge.CodeOf(err) == bridge.Exists {

@@ -213,6 +213,9 @@ func (srv *server) changeInstance(r *request) (reply, error) {
 		return noContent(), err
 	}
 	was := s.instance(start)
+	if err := srv.checkMailBudget(r, was); err != nil {
+		return reply{}, err
+	}
 	if s, err = srv.putException(r.ctx(), s, start, q, r.me.ID); err != nil {
 		return reply{}, err
 	}

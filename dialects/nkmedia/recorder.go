@@ -89,6 +89,9 @@ func (h *connHandler) startRecording(ctx context.Context, q *request, of recorde
 	req := recording.Request{
 		Room: of.room, Scope: recording.Tracks, Format: recording.WebM, Key: key, Group: key, Dialect: Name, By: h.grant.User, ByName: h.user,
 	}
+	if !h.actsAsController(q) { // an application records for many users
+		req.Client = bridge.Creator{User: h.grant.User, Remote: h.conn.Remote}
+	}
 	if of.has[bridge.Audio] {
 		req.Audio = of.pub
 	}

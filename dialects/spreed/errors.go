@@ -65,7 +65,7 @@ func toHelloError(err error, gave bool) wire.Error {
 	e := toWireError(err)
 	switch bridge.CodeOf(err) {
 	case bridge.RoomLocked, bridge.TooMany: // TooMany comes from the login rate limit
-		if gave {
+		if gave && !bridge.IsOverBudget(err) {
 			e.Code = codeBadCredentials // makes the client prompt again
 		}
 	case bridge.NotFound:

@@ -22,6 +22,7 @@ type ending struct {
 type job struct {
 	service *Service
 	id      bridge.UUID
+	client  bridge.Creator
 
 	ctx      context.Context // ends at shutdown, or with errLost
 	cancel   context.CancelCauseFunc
@@ -45,7 +46,7 @@ var errLost = errors.New("another node has taken over the recording")
 
 func (s *Service) newJob(e recording.Entry) *job {
 	j := &job{
-		service: s, id: e.ID, entry: e, reported: e.State, refused: make(chan struct{}),
+		service: s, id: e.ID, client: e.Client, entry: e, reported: e.State, refused: make(chan struct{}),
 		stop: make(chan ending, 1), pause: make(chan bool), paused: make(chan struct{}, 1), closed: make(chan struct{}), ended: make(chan struct{}),
 	}
 	j.ctx, j.cancel = context.WithCancelCause(s.ctx)

@@ -31,6 +31,9 @@ type Config struct {
 	S3Prefix             string
 	S3Endpoints          []string
 
+	// ActiveBudget limits the unfinished recordings of a Request.Client, and StartBudget its new ones. They may be nil.
+	ActiveBudget, StartBudget *bridge.Quota
+
 	Node      bridge.NodeID
 	NodeName  string // the same after a restart, and unique among the running nodes
 	Rooms     bridge.Host
@@ -157,6 +160,13 @@ func (s *Service) addJob(j *job) error {
 	case j.isCapturing() && queued >= int64(s.cfg.MaxQueued):
 		return s.refuse(bridge.TooMany, "too many recordings wait for composition or upload (recorder.max_queued)")
 	}
+	if err := s.cfg.ActiveBudget.Check(j.client); err != nil {
+		return err
+	}
+	if err := s.cfg.StartBudget.Take(j.client); err != nil {
+		return err
+	}
+	s.cfg.ActiveBudget.Add(j.client, 1)
 	s.jobs[j.id] = j
 	s.tasks.Add(1)
 	return nil
@@ -166,6 +176,7 @@ func (s *Service) removeJob(j *job) {
 	j.cancel(nil)
 	s.mu.Lock()
 	delete(s.jobs, j.id)
+	s.cfg.ActiveBudget.Add(j.client, -1)
 	s.mu.Unlock()
 	s.tasks.Done()
 }

@@ -46,6 +46,7 @@ func (s *Service) Start(ctx context.Context, req recording.Request) (recording.R
 	}
 	session, err := j.begin(ctx)
 	if err != nil {
+		s.cfg.StartBudget.Add(j.client, -1)
 		close(j.refused)
 		s.removeJob(j)
 		return recording.Recording{}, err
