@@ -115,6 +115,9 @@ func Load(o Options) (*Loaded, error) {
 	in.warnOfOpenRooms(l.Rooms)
 	l.Warnings = in.warnings
 	l.warnOfUnknownLogParts()
+	if l.Mail.Server != "" && l.HTTP.PublicURL == "" && l.TLS.Mode == "off" && !l.Dev {
+		l.Warn("http.public_url", "is not set, so mailed links to the lobby use the address of http.listen")
+	}
 	if err := l.Validate(); err != nil {
 		in.problems.add("", err)
 	}

@@ -98,6 +98,8 @@ func (r *reader) checkScalar(n *yaml.Node, f field, path string) {
 	kind := f.value.Kind()
 	switch {
 	case kind != reflect.String && kind != reflect.Slice:
+	case isRedactedURL(n.Value):
+		r.addf(n, path, "%q is the placeholder for the hidden part of a URL: set the real URL", redacted)
 	case r.startsWithSyntax(n):
 		r.warn(n, path, "YAML reads a leading ! or & as syntax and drops the first word: "+quoteIt)
 	case r.endsInComment(n):

@@ -205,7 +205,7 @@ func plainValue(v reflect.Value) any {
 }
 
 // redactedValue is plainValue for a field. It also redacts fields whose name, rather than type, marks them as
-// secret.
+// secret, and the credentials in URLs.
 func redactedValue(f field) any {
 	v := plainValue(f.value)
 	if hasSecretName(f.name) {
@@ -217,7 +217,7 @@ func redactedValue(f field) any {
 			return redacted
 		}
 	}
-	return v
+	return redactURLs(f.name, v)
 }
 
 // shortDuration formats 30m instead of 30m0s.

@@ -18,6 +18,8 @@ type PublicEndpoints struct {
 	Hosts   []string // host names on the shared listener whose root belongs to the dialect
 	Label   string   // see Route
 	NoLobby bool     // the shared listener serves no lobby
+	// HasCertificate reports whether the node has a configured certificate for a host name. It may be nil.
+	HasCertificate func(host string) bool
 	// Bound returns the bound addresses of the shared listener and of the dialect's own listener, each empty if
 	// there is none. It may be nil.
 	Bound func() (shared, own string)
@@ -38,7 +40,7 @@ func (e PublicEndpoints) Root(r *http.Request) *url.URL {
 		return nil
 	case r == nil && len(e.Hosts) > 0:
 		root.Host = withPort(e.Hosts[0], root.Port())
-	case r != nil && slices.ContainsFunc(e.Hosts, func(h string) bool { return strings.EqualFold(h, requestRoot(r).Hostname()) }):
+	case r != nil && e.hasHost(requestRoot(r).Hostname()):
 		root.Host = withPort(requestRoot(r).Hostname(), root.Port())
 	case r != nil && (e.Prefix == "" || e.Public == nil && e.isOwn(r)):
 		root = requestRoot(r)
@@ -56,6 +58,22 @@ func (e PublicEndpoints) Page(r *http.Request) *url.URL {
 		return nil
 	}
 	return e.Shared(r)
+}
+
+// MailedPage is Page for a link that other persons receive. The sender chooses the request's host, so that is used only
+// if the operator has configured the name.
+func (e PublicEndpoints) MailedPage(r *http.Request) *url.URL {
+	if r != nil && e.Public == nil {
+		host := requestRoot(r).Hostname()
+		if e.hasHost(host) || e.HasCertificate != nil && e.HasCertificate(host) {
+			return e.Page(r)
+		}
+	}
+	return e.Page(nil)
+}
+
+func (e PublicEndpoints) hasHost(name string) bool {
+	return slices.ContainsFunc(e.Hosts, func(h string) bool { return strings.EqualFold(h, name) })
 }
 
 // JoinMethods lists all routes to the dialect: its host names, its own listener, and its prefix on the shared

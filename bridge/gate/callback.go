@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -121,7 +122,11 @@ func (cb *Callback) post(ctx context.Context, c bridge.Credentials) (*http.Respo
 	if cb.cfg.Secret != "" {
 		req.Header.Set("Authorization", "Bearer "+string(cb.cfg.Secret))
 	}
-	return cb.cfg.Client.Do(req)
+	res, err := cb.cfg.Client.Do(req)
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		e.URL = req.URL.Host // the rest may contain a token
+	}
+	return res, err
 }
 
 // withFields encodes a request with additional fields, which never override the standard ones.

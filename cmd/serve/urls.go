@@ -1,10 +1,12 @@
 package serve
 
 import (
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"dragoman/bridge"
@@ -17,7 +19,7 @@ import (
 func (set *dialectSet) publicEndpoints(e enabledDialect) dialects.PublicEndpoints {
 	d := e.settings
 	o := dialects.PublicEndpoints{
-		TLS: set.cfg.TLS.Mode != "off", Hosts: d.Hosts, Label: e.Label, NoLobby: !set.cfg.Lobby.Enabled,
+		TLS: set.cfg.TLS.Mode != "off", Hosts: d.Hosts, Label: e.Label, NoLobby: !set.cfg.Lobby.Enabled, HasCertificate: set.hasCertificate,
 		Bound: func() (shared, own string) {
 			p := set.ports.get()
 			return p.HTTP, p.Dialects[d.Name]
@@ -30,6 +32,18 @@ func (set *dialectSet) publicEndpoints(e enabledDialect) dialects.PublicEndpoint
 		o.Public = u
 	}
 	return o
+}
+
+// hasCertificate reports whether a host is in tls.acme.names, or is named in tls.cert_file. A wildcard does not count,
+// because it also covers other servers.
+func (e *env) hasCertificate(host string) bool {
+	names := e.cfg.TLS.ACME.Names
+	if e.cfg.TLS.Mode == "files" {
+		if pair, err := tls.LoadX509KeyPair(e.cfg.TLS.CertFile, e.cfg.TLS.KeyFile); err == nil {
+			names = pair.Leaf.DNSNames
+		}
+	}
+	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, host) })
 }
 
 func reachable(address string) string { return dialects.Reachable(address) }

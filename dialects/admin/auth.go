@@ -32,9 +32,18 @@ func (d *Dialect) guard(h handler) http.Handler {
 			writeError(w, err)
 		}
 		if r.Method != http.MethodGet {
-			d.log.Info("admin", "who", who, "method", r.Method, "path", r.URL.Path, "code", int(bridge.CodeOf(err)))
+			d.log.Info("admin", "who", who, "method", r.Method, "path", loggedPath(r, err), "code", int(bridge.CodeOf(err)))
 		}
 	})
+}
+
+// loggedPath returns a request's path for the log. It omits the ID of a failed request, which may be a key that was
+// given in place of its ID.
+func loggedPath(r *http.Request, err error) string {
+	if id := r.PathValue("id"); id != "" && err != nil {
+		return strings.ReplaceAll(r.URL.Path, "/"+id, "/{id}")
+	}
+	return r.URL.Path
 }
 
 // authorize returns the name of the request's key, or the reason for refusing it. If full is set, read-only keys

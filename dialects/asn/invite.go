@@ -116,7 +116,7 @@ func (c *caller) mailBody(m persist.Meeting, n mailNotice) string {
 	if m.About != "" {
 		say("\n%s", m.About)
 	}
-	if link := c.joinURL(m.Room.Spec.ID); link != "" && n.method == ical.Request {
+	if link := c.mailedJoinURL(m.Room.Spec.ID); link != "" && n.method == ical.Request {
 		say("\nJoin the meeting: %s", link)
 	}
 	return text.String()
@@ -124,7 +124,7 @@ func (c *caller) mailBody(m persist.Meeting, n mailNotice) string {
 
 // calendarEvent returns the calendar attachment.
 func (c *caller) calendarEvent(m persist.Meeting, listed []persist.Attendee, n mailNotice) ical.Event {
-	link := c.joinURL(m.Room.Spec.ID)
+	link := c.mailedJoinURL(m.Room.Spec.ID)
 	e := ical.Event{
 		Method: n.method, UID: string(m.Room.Spec.ID) + "@" + c.server.cfg.Domain, Sequence: m.Sequence,
 		Stamp: time.Now(), Starts: m.Starts.At, Ends: m.Ends.At, Summary: m.Title, Description: m.About, URL: link,

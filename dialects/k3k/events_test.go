@@ -49,6 +49,7 @@ func withPreparedPlanner(t *testing.T, prepare func(*planner, *store.DB), f func
 		defer db.Close()
 		p := &planner{world: newWorld(t), t: t}
 		p.Env.Store, p.Env.Mail, p.Env.Telephone = db, p, telephone
+		p.Env.Outside.Hosts = []string{"k3k.test"}
 		prepare(p, db)
 		p.open()
 		defer p.Close()

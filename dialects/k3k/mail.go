@@ -173,7 +173,7 @@ func (srv *server) recipientOf(ctx context.Context, a persist.Attendee) (persist
 // joinLink returns the link in a recipient's mail, or "" if there is none. Users get the web frontend's page of the
 // room, if its address is known. All others get an invite of their own.
 func (srv *server) joinLink(ctx context.Context, r *request, n mailNotice, a persist.Attendee, address string) (string, error) {
-	base := srv.env.Outside.Page(r.Request)
+	base := srv.env.Outside.MailedPage(r.Request)
 	if frontend, err := url.Parse(srv.cfg.FrontendURL); err == nil && srv.cfg.FrontendURL != "" {
 		base = frontend
 	}

@@ -233,7 +233,7 @@ type fieldFailure struct {
 	Message string `json:"message,omitempty"`
 }
 
-// writeError writes the response for err.
+// writeError writes the response for err. It logs the route, because a path can contain an invite code.
 func (srv *server) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	status, body := failureOf(err)
 	if e, ok := errors.AsType[*tokenError](err); ok {
@@ -241,12 +241,12 @@ func (srv *server) writeError(w http.ResponseWriter, r *http.Request, err error)
 	} else if status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer") // RFC 9110, 15.5.2
 	}
-	srv.env.Log.Debug("REST request refused", "path", r.URL.Path, "code", status, "err", err)
+	srv.env.Log.Debug("REST request refused", "route", r.Pattern, "code", status, "err", err)
 	if n := srv.env.Counts; n != nil && status == http.StatusTooManyRequests {
 		n.Refused.Add(1)
 	}
 	if status == http.StatusInternalServerError {
-		srv.env.Log.Error("REST request failed", "path", r.URL.Path, "err", err)
+		srv.env.Log.Error("REST request failed", "route", r.Pattern, "err", err)
 	}
 	if body == nil {
 		w.WriteHeader(status)
@@ -357,7 +357,7 @@ func (srv *server) authenticate(r *http.Request) (persist.Account, error) {
 
 // logRefusedToken logs why a token was refused: issuer, audience or expiry. The error never contains the token.
 func (srv *server) logRefusedToken(r *http.Request, err error) {
-	srv.env.Log.Info("log-in refused", "remote", dialects.Remote(r), "path", r.URL.Path, "err", err)
+	srv.env.Log.Info("log-in refused", "remote", dialects.Remote(r), "route", r.Pattern, "err", err)
 }
 
 // ctx returns the context of the request.

@@ -57,7 +57,9 @@ func (s *Service) servePost(w http.ResponseWriter, r *http.Request, admit func(*
 	var x *session
 	var res response
 	d, err := admit(r)
+	var room bridge.RoomID // for the log; a path that was refused may contain the stream key
 	if err == nil {
+		room = d.Join.Room
 		var offer string
 		if offer, err = s.readBody(w, r, typeSDP); err == nil {
 			x = s.newSession(d, bridge.SDP(offer))
@@ -65,7 +67,7 @@ func (s *Service) servePost(w http.ResponseWriter, r *http.Request, admit func(*
 		}
 	}
 	if err != nil {
-		s.env.Log.Info("session refused", "remote", dialects.Remote(r), "room", string(d.Join.Room), "err", err)
+		s.env.Log.Info("session refused", "remote", dialects.Remote(r), "room", string(room), "err", err)
 		return errorResponse(err)
 	}
 	h := w.Header()

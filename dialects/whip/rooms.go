@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"net/url"
+	"path"
 	"strings"
 
 	"dragoman/bridge"
@@ -60,7 +61,7 @@ func (s *Service) admit(r *http.Request, prefix string) (d dialects.WHIPSession,
 	secret := dialects.BearerToken(r)
 	if s.env.Dev {
 		d.Join.Create = &bridge.Spec{Creator: bridge.Creator{Remote: d.Join.Remote}}
-		if secret == "" {
+		if secret == "" && !s.endsInKey(r) {
 			return asGuest(d, query)
 		}
 	}
@@ -72,6 +73,12 @@ func (s *Service) admit(r *http.Request, prefix string) (d dialects.WHIPSession,
 		d.Join.ID, _ = bridge.ParticipantIDFrom(sealed[len(d.Key.ID):])
 	}
 	return d, err
+}
+
+// endsInKey reports whether a client has appended its stream key to the path, where it would become a room's name.
+func (s *Service) endsInKey(r *http.Request) bool {
+	_, err := s.opts.Keys.Find(r.Context(), bridge.Secret(path.Base(r.URL.Path)))
+	return err == nil
 }
 
 // joinRequest returns the join of an encoder or a player, with only the permissions that it can use.

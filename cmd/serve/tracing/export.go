@@ -78,13 +78,17 @@ func (e *spanExporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnl
 	return nil
 }
 
-// redact removes the credential from an error, which quotes the collector's response.
+// redact removes the credentials from an error, which quotes the collector's URL and response.
 func (e *spanExporter) redact(err error) string {
+	text := err.Error()
+	if u, err := url.Parse(e.cfg.Endpoint); err == nil && len(u.Path) > 1 {
+		text = strings.ReplaceAll(text, u.EscapedPath(), "/redacted")
+	}
 	words := strings.Fields(string(e.cfg.Authorization))
 	if len(words) == 0 {
-		return err.Error()
+		return text
 	}
-	return strings.ReplaceAll(err.Error(), words[len(words)-1], "redacted")
+	return strings.ReplaceAll(text, words[len(words)-1], "redacted")
 }
 
 // spanQueue wraps the SDK's batch processor and counts the spans that overflow the queue.
