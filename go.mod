@@ -3,6 +3,7 @@ module dragoman
 go 1.26.0
 
 require (
+	github.com/KimMachineGun/automemlimit v0.7.4
 	github.com/arran4/golang-ical v0.3.4
 	github.com/bluenviron/mediacommon/v2 v2.9.3
 	github.com/caddyserver/certmagic v0.25.4
@@ -75,7 +76,6 @@ require (
 )
 
 require (
-	github.com/KimMachineGun/automemlimit v0.7.4
 	github.com/pbnjay/memory v0.0.0-20210728143218-7b4eea64cf58 // indirect
 )
 

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -92,21 +91,21 @@ func TestRecordingBudgets(t *testing.T) {
 		noError(t, err)
 		t.Cleanup(ann.Close)
 		noError(t, ann.Act(ctx, "recording", "start", nil))
-		_, err = ann.Wait(ctx, func(m k3k.Message) bool { return strings.Contains(fmt.Sprintf("%s", any(m)), response) })
+		_, err = ann.Wait(ctx, func(m k3k.Message) bool { return strings.Contains(m.Name+m.Content, response) })
 		noError(t, err)
 		return func() {
 			noError(t, rest.Do(ctx, http.MethodDelete, "/events/"+at.Event, nil, nil))
 			wait(t, "the end of the recording", s.recorder.service.IsIdle)
 		}
 	}
-	end := record("recording_id")
+	end := record("started")
 	record("budget.active_recordings")
 	end()
-	record("recording_id")()
+	record("started")()
 	record("budget.recordings_per_hour")
 	s.expectMetric(t, "dragoman_budget_active_recordings_refused_total 1")
 	s.expectMetric(t, "dragoman_budget_recordings_refused_total 1")
-	if status := s.adminRequest(t, http.MethodPost, "/recorder", map[string]string{"room": "board"}, nil); status != http.StatusCreated {
+	if status := s.adminRequest(t, http.MethodPost, "recorder", map[string]string{"room": "board"}, nil); status != http.StatusCreated {
 		t.Errorf("the operator's recording: status %d", status)
 	}
 }

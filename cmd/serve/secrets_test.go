@@ -35,7 +35,7 @@ func TestSecretsInPathsAreNotLogged(t *testing.T) {
 	noError(t, s.Start(t.Context()))
 	defer s.Close()
 	var key struct{ Key string }
-	s.adminRequest(t, http.MethodPost, "/stream-keys", map[string]string{"room": "stage"}, &key)
+	s.adminRequest(t, http.MethodPost, "stream-keys", map[string]string{"room": "stage"}, &key)
 	_, at := createEvent(t, s)
 	root := "http://" + s.Ports().HTTP
 	for _, token := range []string{"", "wrong"} {
@@ -46,7 +46,7 @@ func TestSecretsInPathsAreNotLogged(t *testing.T) {
 		}
 		sendAs(t, "", token, http.MethodGet, root+"/k3k/v1/rooms/"+at.Room+"/invites/"+at.Invite, "")
 	}
-	s.adminRequest(t, http.MethodDelete, "/stream-keys/"+key.Key, nil, nil)
+	s.adminRequest(t, http.MethodDelete, "stream-keys/"+key.Key, nil, nil)
 	if text := log.String(); strings.Contains(text, key.Key) || strings.Contains(text, at.Invite) {
 		t.Errorf("the log contains a secret:\n%s", text)
 	}
