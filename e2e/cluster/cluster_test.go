@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -74,6 +75,8 @@ type node struct {
 	over  chan struct{} // closed when the process has exited
 	extra []string      // additional environment variables
 	wrap  []string      // command prefix; may be empty
+
+	binary string // empty: the current version
 }
 
 type ports struct {
@@ -132,7 +135,7 @@ func (n *node) start() {
 	n.t.Helper()
 	file := filepath.Join(n.t.dir, n.name+".ports")
 	os.Remove(file)
-	args := append(slices.Clone(n.wrap), world.binary, "serve", "--dev", "--ports-file="+file)
+	args := append(slices.Clone(n.wrap), cmp.Or(n.binary, world.binary), "serve", "--dev", "--ports-file="+file)
 	n.cmd = exec.Command(args[0], args[1:]...)
 	const free = "127.0.0.1:0"
 	n.cmd.Env = append(os.Environ(),
