@@ -77,9 +77,13 @@ func (a *Attendance) isPlain() bool {
 	return a.Role == NoRole && a.Added|a.Removed == 0 && a.Mutes == 0 && a.Consent != ConsentNo
 }
 
-// dropPrivileges makes a member's person a newcomer at its next join, apart from its restrictions.
+// dropPrivileges makes a member's person a newcomer at its next join, apart from its restrictions. Its other
+// connections keep their privileges, because a moderator may only be removing a duplicate.
 func (r *room) dropPrivileges(m *member) {
-	r.changePerson(m, (*Attendance).isPerson, func(a *Attendance, _ *member) {
+	r.changePerson(m, (*Attendance).isPerson, func(a *Attendance, o *member) {
+		if o != nil && o != m {
+			return
+		}
 		a.Admitted, a.Grant, a.Added = false, "", 0
 		if a.Role > a.Base {
 			a.Role = NoRole

@@ -75,9 +75,9 @@ func (c Kick) apply(r *room, m *member) error {
 			return err
 		}
 	}
-	r.dropPrivileges(t)
 	for _, o := range slices.Clone(r.order) {
 		if r.members[o.ID] == o && (o == t || c.Ban && o != m && o.isBannedWith(t)) {
+			r.dropPrivileges(o)
 			o.kick = Kicked{By: m.actorIDFor(o), Banned: c.Ban, Reason: c.Reason}
 			r.sendTo(o, o.kick)
 			r.remove(o, ByModerator, Errorf(Closed, "you have been removed from the room"))
