@@ -135,3 +135,19 @@ func TestNewNodeBecomesHome(t *testing.T) {
 		}
 	})
 }
+
+// A node whose only client is waiting receives no RoomChanged, but may be the one that reopens the room.
+func TestLockSurvivesOnANodeWithAWaitingClient(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
+		room := c.joinAll(c.Nodes[0])
+		c.named("p00").must(bridge.SetWaitingRoom{On: true})
+		c.join(c.Nodes[1], bridge.JoinRequest{Room: room, Name: "waits"})
+		c.named("p00").must(bridge.Lock{On: true})
+		c.settle()
+		c.Kill(c.Nodes[0])
+		time.Sleep(15 * time.Second) // in a synctest bubble
+		if info, err := c.Nodes[1].Lookup(t.Context(), room); err != nil || !info.Locked {
+			t.Errorf("after the failover: locked = %v, error %v", info.Locked, err)
+		}
+	})
+}

@@ -72,10 +72,10 @@ func (m *mirror) add(self bridge.Participant) {
 func (m *mirror) state() bridge.State {
 	s := bridge.State{Version: m.version, Settings: m.settings, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Gone: m.gone}
 	m.recent.CopyTo(&s)
-	s.Settings.Locked = m.room.Locked
 	if !m.live {
-		return s // the participant list is unknown
+		return s // the participant list is unknown, and m.room is stale
 	}
+	s.Settings.Locked = m.room.Locked
 	for _, p := range slices.Concat(m.people, m.inGroups) {
 		s.Members = append(s.Members, bridge.Member{Participant: p})
 	}
