@@ -1,0 +1,261 @@
+package model
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
+)
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	defaults := map[string]string{"rapid.seed": "1", "rapid.checks": fmt.Sprint(bridgetest.Seeds(25)), "rapid.steps": "80", "rapid.nofailfile": "true"}
+	flag.Visit(func(f *flag.Flag) { delete(defaults, f.Name) })
+	for name, value := range defaults {
+		flag.Set(name, value)
+	}
+	os.Exit(m.Run())
+}
+
+func TestMeetings(t *testing.T) {
+	rapid.Check(t, func(rt *rapid.T) {
+		dir := t.TempDir()
+		rapid.SyncTest(rt, func(t *rapid.T) {
+			r := &run{model: newModel(), system: startSystem(t, dir)}
+			defer r.system.close()
+			r.createRoom(t)
+			t.Repeat(r.actions())
+		})
+	})
+}
+
+// run applies each action to the model and to the cluster.
+type run struct {
+	model  *model
+	system *system
+}
+
+// actions returns the steps. Rapid prefers the names that sort first.
+func (r *run) actions() map[string]func(*rapid.T) {
+	return map[string]func(*rapid.T){
+		"":             r.compare,
+		"1 join":       r.join,
+		"2 reload":     r.reload,
+		"3 issue":      r.issue,
+		"4 admit":      r.admit,
+		"5 second tab": r.secondTab,
+		"6 object":     r.object,
+		"7 record":     r.record,
+		"breakout":     r.breakout,
+		"expire":       r.expire,
+		"kick or ban":  r.kick,
+		"kill a node":  r.inMeeting(r.killNode),
+		"leave":        r.leave,
+		"lift bans":    r.liftBans,
+		"lock":         r.inMeeting(r.lock),
+		"mute":         r.mute,
+		"promote":      r.promote,
+		"re-create":    r.inMeeting(r.createRoom),
+		"restart":      r.inMeeting(r.restart),
+		"revoke":       r.inMeeting(r.revoke),
+	}
+}
+
+// inMeeting skips a disruptive action while there is little to disrupt.
+func (r *run) inMeeting(action func(*rapid.T)) func(*rapid.T) {
+	return func(t *rapid.T) {
+		if len(r.model.tabs) < 2 && !r.model.locked {
+			t.Skip("there is no meeting")
+		}
+		action(t)
+	}
+}
+
+func (r *run) compare(t *rapid.T) {
+	if got, want := r.system.states(), r.model.states(); !reflect.DeepEqual(got, want) {
+		t.Fatalf("the cluster differs from the model\n got %+v\nwant %+v", got, want)
+	}
+	r.passExpiries(5 * time.Second) // no credential expires in the middle of a step
+}
+
+// passExpiries waits for the credentials that expire within the given time.
+func (r *run) passExpiries(within time.Duration) {
+	for _, c := range r.model.credentials {
+		if at := r.system.issued[c].expires; !at.IsZero() && time.Until(at) <= within {
+			time.Sleep(time.Until(at) + time.Millisecond) // virtual time
+			c.expired = true
+		}
+	}
+}
+
+// pick draws one of the matching values, or skips the action.
+func pick[T any](t *rapid.T, label string, all []T, match func(T) bool) T {
+	all = slices.DeleteFunc(slices.Clone(all), func(v T) bool { return match != nil && !match(v) })
+	if len(all) == 0 {
+		t.Skip("there is no", label)
+	}
+	return all[len(all)-1-rapid.IntRange(0, len(all)-1).Draw(t, label+", counted from the latest")]
+}
+
+func (r *run) pickInside(t *rapid.T) *tab {
+	return pick(t, "participant", r.model.tabs, func(o *tab) bool { return !o.waiting })
+}
+
+func (r *run) createRoom(t *rapid.T) {
+	reserved := slices.ContainsFunc(r.model.credentials, func(c *credential) bool { return c.kind == code && !c.expired })
+	creator := pick(t, "creator", []string{stranger, user, application, operator}, func(c string) bool {
+		return !reserved || c == operator || c == application
+	})
+	r.model.createRoom(creator, rapid.Bool().Draw(t, "waiting room"))
+	t.Log("the room is created by the", creator)
+	r.system.createRoom(creator, r.model.waitingRoom)
+}
+
+func (r *run) issue(t *rapid.T) {
+	in := r.model.creator
+	kind := pick(t, "kind", []string{token, pin, streamKey, moderatorLink, code, link}, func(kind string) bool {
+		return (kind != code || in == application) && (kind != link && kind != moderatorLink || in != stranger)
+	})
+	c := &credential{kind: kind, issuedIn: in}
+	r.model.credentials = append(r.model.credentials, c)
+	r.system.issue(c, rapid.Bool().Draw(t, "expires soon"))
+}
+
+func (r *run) revoke(t *rapid.T) {
+	c := pick(t, "credential", r.model.credentials, func(c *credential) bool { return c.revocable() != nil && !c.revoked })
+	c.revoked = true
+	r.model.remove(func(o *tab) bool { return o.credential == c })
+	r.system.revoke(c)
+}
+
+func (r *run) expire(*rapid.T) { r.passExpiries(shortLife) }
+
+func (r *run) join(t *rapid.T) {
+	p, anyCredential := pick(t, "person", r.model.people, nil), rapid.Bool().Draw(t, "any credential")
+	r.joinAs(t, p, pick(t, "credential", r.model.credentials, func(c *credential) bool {
+		// In a room without invitations, a code is only a password.
+		return r.model.opens(c, p) && !c.revoked || anyCredential && c.kind != code
+	}))
+}
+
+func (r *run) joinAs(t *rapid.T, p *person, c *credential) {
+	t.Logf("%s joins by %+v", p.name, *c)
+	session, node, err := r.system.join(p, c, rapid.IntRange(0, nodes-1).Draw(t, "node"))
+	switch joined := r.model.join(p, c); {
+	case joined == nil && err == nil:
+		t.Fatalf("%s was admitted", p.name)
+	case joined != nil && err != nil, bridge.CodeOf(err) == bridge.Unavailable, bridge.CodeOf(err) == bridge.Internal:
+		t.Fatalf("%s was refused: %v", p.name, err)
+	case joined != nil:
+		r.system.clients[joined.id] = newClient(session, node)
+	}
+}
+
+func (r *run) closeTab(t *rapid.T) *tab {
+	o := pick(t, "connection", r.model.tabs, nil)
+	r.model.remove(func(x *tab) bool { return x == o })
+	r.system.leave(o.id)
+	return o
+}
+
+func (r *run) leave(t *rapid.T) { r.closeTab(t) }
+
+func (r *run) reload(t *rapid.T) {
+	o := r.closeTab(t)
+	r.joinAs(t, o.person, o.credential)
+}
+
+func (r *run) secondTab(t *rapid.T) {
+	o := pick(t, "connection", r.model.tabs, nil)
+	r.joinAs(t, o.person, o.credential)
+}
+
+func (r *run) admit(t *rapid.T) {
+	o := pick(t, "waiting participant", r.model.tabs, func(o *tab) bool { return o.waiting })
+	r.model.grant(o, func(o *tab, p *privileges) { o.waiting, p.admitted = false, true })
+	r.system.moderate(bridge.Admit{Target: r.system.id(o), OK: true})
+}
+
+func (r *run) promote(t *rapid.T) {
+	o := r.pickInside(t)
+	r.model.grant(o, func(o *tab, p *privileges) { o.moderator, p.promoted = true, true })
+	r.system.moderate(bridge.SetRole{Target: r.system.id(o), Role: bridge.Moderator})
+}
+
+func (r *run) mute(t *rapid.T) {
+	o := r.pickInside(t)
+	o.muted = !o.muted
+	r.system.moderate(bridge.Mute{Targets: []bridge.ParticipantID{r.system.id(o)}, Force: o.muted, Off: !o.muted})
+}
+
+func (r *run) kick(t *rapid.T) {
+	o := pick(t, "connection", r.model.tabs, nil)
+	o.banned = rapid.Bool().Draw(t, "ban")
+	r.model.remove(func(x *tab) bool { return x == o || x.banned })
+	maps.DeleteFunc(o.privileges, func(c *credential, _ *privileges) bool {
+		return !slices.ContainsFunc(r.model.tabs, func(x *tab) bool { return x.person == o.person && x.credential.revocable() == c })
+	})
+	r.system.moderate(bridge.Kick{Target: r.system.id(o), Ban: o.banned})
+}
+
+func (r *run) liftBans(*rapid.T) {
+	for _, p := range r.model.people {
+		p.banned = false
+	}
+	r.system.moderate(bridge.LiftBans{})
+}
+
+func (r *run) lock(*rapid.T) {
+	r.model.setLock(!r.model.locked)
+	r.system.moderate(bridge.Lock{On: r.model.locked})
+}
+
+func (r *run) record(*rapid.T) {
+	r.model.recording = !r.model.recording
+	r.system.record(r.model.recording)
+}
+
+func (r *run) object(t *rapid.T) {
+	o, answer := r.pickInside(t), bridge.ConsentYes
+	if o.objects = !o.objects || !o.recognizable(); o.objects {
+		answer = bridge.ConsentNo
+	}
+	r.system.must(r.system.clients[o.id].Do(t.Context(), bridge.SetConsent{Consent: answer}))
+}
+
+// breakout replaces the groups by one with some of the persons who are connected.
+func (r *run) breakout(t *rapid.T) {
+	var group bridge.GroupPlan
+	for _, p := range r.model.people {
+		p.inGroup = false
+		chosen := rapid.Bool().Draw(t, p.name)
+		for _, o := range r.model.tabs {
+			if o.person == p && chosen {
+				p.inGroup, group.Members = true, append(group.Members, r.system.id(o))
+			}
+		}
+	}
+	r.system.moderate(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{group}})
+}
+
+// killNode replaces a node other than that of the moderator and the recorder.
+func (r *run) killNode(t *rapid.T) {
+	i := rapid.IntRange(1, nodes-1).Draw(t, "node")
+	r.model.disconnect(func(o *tab) bool { return r.system.clients[o.id].node == r.system.nodes[i] })
+	r.system.replaceNode(i)
+}
+
+func (r *run) restart(*rapid.T) {
+	r.model.recording = false
+	r.model.disconnect(func(*tab) bool { return true })
+	r.system.restart()
+}

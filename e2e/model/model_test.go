@@ -1,0 +1,179 @@
+package model
+
+import (
+	"fmt"
+	"slices"
+)
+
+// This file states the rules of docs/access.md. It imports no code of the server.
+
+// The parties that create the room, and the rule that each sets.
+const (
+	operator    = "operator"    // a password
+	application = "application" // an invitation
+	user        = "user"        // an account
+	stranger    = "stranger"    // none
+)
+
+// The kinds of credential.
+const (
+	name          = "name"
+	password      = "password"
+	link          = "link"
+	moderatorLink = "moderator link"
+	code          = "code"
+	token         = "token"
+	pin           = "PIN"
+	streamKey     = "stream key"
+)
+
+type credential struct {
+	kind             string
+	issuedIn         string // the creator of the room at that time
+	expired, revoked bool
+}
+
+type person struct {
+	name         string
+	account, key bool // the means by which the person can be recognized
+	attendance
+}
+
+type attendance struct {
+	banned, muted, objects, inGroup bool
+
+	displaced  int                         // connections that a failed node has ended while the room was locked
+	privileges map[*credential]*privileges // the key is nil for the name and the password
+}
+
+type privileges struct{ admitted, promoted bool }
+
+// tab is one connection.
+type tab struct {
+	*person
+	id                 string
+	credential         *credential
+	waiting, moderator bool
+}
+
+type model struct {
+	creator                        string
+	waitingRoom, locked, recording bool
+	people                         []*person
+	credentials                    []*credential
+	tabs                           []*tab
+	joins                          int
+}
+
+func newModel() *model {
+	return &model{
+		people:      []*person{{name: "ann", account: true}, {name: "bob", key: true}, {name: "cat"}},
+		credentials: []*credential{{kind: name}, {kind: password}},
+	}
+}
+
+func (m *model) createRoom(creator string, waitingRoom bool) {
+	m.creator, m.waitingRoom, m.locked, m.recording, m.tabs = creator, waitingRoom, false, false, nil
+	for _, p := range m.people {
+		p.attendance = attendance{privileges: map[*credential]*privileges{}}
+	}
+}
+
+func (p *person) recognizable() bool { return p.account || p.key }
+
+func (c *credential) revocable() *credential {
+	if c.kind == name || c.kind == password {
+		return nil
+	}
+	return c
+}
+
+// opens reports whether a credential satisfies the rule of the room.
+func (m *model) opens(c *credential, p *person) bool {
+	switch c.kind {
+	case name, password:
+		return m.creator == stranger || m.creator == user && p.account || m.creator == operator && c.kind == password
+	case token:
+		return m.creator != stranger
+	case code:
+		return m.creator == application
+	}
+	return m.creator == c.issuedIn || m.creator == operator
+}
+
+// join returns the new connection, or nil if the room refuses it.
+func (m *model) join(p *person, c *credential) *tab {
+	had, returns := p.privileges[c.revocable()]
+	if !returns {
+		had = &privileges{}
+	}
+	moderator := c.kind == moderatorLink
+	if p.banned || c.revoked || c.expired && !returns || !m.opens(c, p) || m.locked && !moderator && !had.admitted && p.displaced == 0 {
+		return nil
+	}
+	m.joins++
+	p.displaced, had.admitted = max(0, p.displaced-1), had.admitted || moderator || !m.waitingRoom
+	if p.recognizable() {
+		p.privileges[c.revocable()] = had
+	}
+	t := &tab{person: p, id: fmt.Sprint(p.name, m.joins), credential: c, waiting: !had.admitted, moderator: moderator || had.promoted}
+	m.tabs = append(m.tabs, t)
+	return t
+}
+
+func (m *model) remove(match func(*tab) bool) { m.tabs = slices.DeleteFunc(m.tabs, match) }
+
+// grant changes the privileges of a connection, and of those that provably belong with it.
+func (m *model) grant(t *tab, change func(*tab, *privileges)) {
+	had := t.privileges[t.credential.revocable()]
+	if had == nil {
+		had = &privileges{}
+	}
+	for _, o := range m.tabs {
+		if o == t || o.person == t.person && t.recognizable() && o.credential.revocable() == t.credential.revocable() {
+			change(o, had)
+		}
+	}
+}
+
+func (m *model) setLock(on bool) {
+	m.locked = on
+	for _, p := range m.people {
+		p.displaced = 0
+	}
+}
+
+// disconnect removes the connections of a failed node.
+func (m *model) disconnect(match func(*tab) bool) {
+	for _, t := range m.tabs {
+		if match(t) && m.locked && !t.waiting {
+			t.displaced++
+		}
+	}
+	m.remove(match)
+}
+
+// state is the part of a connection that is compared.
+type state struct {
+	Waiting, Moderator, InGroup, Recorded bool
+	Hears                                 []string
+}
+
+func (m *model) states() map[string]state {
+	all := map[string]state{}
+	for _, t := range m.tabs {
+		if t.waiting {
+			all[t.id] = state{Waiting: true}
+			continue
+		}
+		s := state{Moderator: t.moderator, InGroup: t.inGroup, Recorded: m.recording && !t.objects && !t.inGroup}
+		for _, o := range m.tabs {
+			if o != t && !o.waiting && !o.muted && o.inGroup == t.inGroup {
+				s.Hears = append(s.Hears, o.id)
+			}
+		}
+		slices.Sort(s.Hears)
+		all[t.id] = s
+	}
+	return all
+}
