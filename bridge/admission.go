@@ -94,6 +94,18 @@ func roleBySecret(d admissionRules, given Secret, check func(stored, given Secre
 	return admission{}, Errorf(Unauthenticated, "the room needs a password")
 }
 
+// RoleWithoutPassword returns the role that the room's passwords leave to a client that gives none, or NoRole.
+func (i Info) RoleWithoutPassword() Role {
+	d := admissionRules{secrets: map[Role]Secret{}, defaultRole: i.Default}
+	for role, set := range i.Secured {
+		if set {
+			d.secrets[role] = "set"
+		}
+	}
+	a, _ := roleBySecret(d, "", EqualSecrets) // a refusal has NoRole
+	return a.role
+}
+
 // isTrustedService reports whether the request comes from an internal service: a hidden participant with a granted
 // role. No dialect grants that to a client. The service gets its role regardless of the room's secrets, bans and
 // lock.

@@ -124,3 +124,32 @@ func errExpired() error {
 
 // RevokedReason is the reason that a client is given when its grant is revoked.
 const RevokedReason = "access revoked"
+
+// AccessService is the dialect name of the moderating service that receives Snapshot.Present.
+const AccessService = "access"
+
+// A Presence names the grant of a client in a room.
+type Presence struct {
+	ID      ParticipantID
+	User    UserID
+	Name    string
+	Dialect string
+	Grant   Grant
+}
+
+// listPresent returns Snapshot.Present for a member.
+func (r *room) listPresent(m *member) (all []Presence) {
+	if m.Dialect != AccessService || !m.seesHidden() {
+		return nil
+	}
+	for _, o := range r.order {
+		if !o.Kind.Hidden() || o.isHiddenClient() {
+			p := Presence{ID: o.ID, User: o.User, Name: o.Name, Dialect: o.Dialect, Grant: o.grant}
+			if o.Kind == Federated {
+				p.Grant.Kind = GrantServer
+			}
+			all = append(all, p)
+		}
+	}
+	return all
+}

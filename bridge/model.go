@@ -307,6 +307,7 @@ type Snapshot struct {
 	Elsewhere    []Participant // the participants in the meeting's other rooms; see Participant.In
 	Group        Group         // the session's breakout group; zero: the main room
 	Grant        Grant         // with which Self has joined; zero if the room's owner runs an older version
+	Present      []Presence    // all clients, including waiting ones; only for AccessService, and no event updates it
 }
 
 // Doc is a shared document of a room, such as a poll or a timer. The room stores it and orders its versions; only

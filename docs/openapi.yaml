@@ -95,6 +95,22 @@ paths:
       summary: Invalidate a link
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Link"}}}}
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/grants":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    get:
+      operationId: listGrants
+      summary: List who can enter a room, which need not exist
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Grants"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/rooms/{room}/grants/{grant}":
+    parameters:
+      - {$ref: "#/components/parameters/room"}
+      - {name: grant, in: path, required: true, description: The ID of a revocable grant., schema: {type: string}}
+    delete:
+      operationId: revokeGrant
+      summary: Revoke a grant and end its sessions
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/bans":
     parameters: [{$ref: "#/components/parameters/room"}]
     delete:
@@ -653,11 +669,43 @@ components:
       properties:
         moderator: {type: boolean}
         valid_for: {type: string, description: "A duration, or 0 for a link that does not expire. Default 168h."}
+    Grants:
+      type: object
+      additionalProperties: false
+      required: [grants]
+      properties:
+        grants: {type: array, items: {$ref: "#/components/schemas/Grant"}}
+    Grant:
+      type: object
+      additionalProperties: false
+      required: [kind, state, revocable, sessions]
+      properties:
+        id: {type: string}
+        kind:
+          type: string
+          enum: [name, account, owner, password, link, invitation, invitee, pin, stream_key, api_key, token, ingress, call_rule, server, unknown]
+        holder: {type: string}
+        role: {type: string, description: Absent if the room decides.}
+        issuer: {type: string, description: "An account, an API key or another grant. Absent for the operator."}
+        issued: {type: string, format: date-time}
+        expires: {type: string, format: date-time}
+        state: {type: string, enum: [valid, expired, revoked, disabled, other_room]}
+        revocable: {type: boolean}
+        sessions: {type: array, items: {$ref: "#/components/schemas/GrantSession"}}
+    GrantSession:
+      type: object
+      additionalProperties: false
+      required: [id, name, dialect]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        dialect: {type: string}
     Link:
       type: object
       additionalProperties: false
       required: [key]
       properties:
+        id: {type: string, description: The ID of its grant. Only in responses.}
         url: {type: string, description: Only in responses.}
         key: {type: string}
         expires: {type: string, format: date-time, description: Only in responses. Absent if the link does not expire.}
@@ -785,6 +833,7 @@ components:
       additionalProperties: false
       required: [code]
       properties:
+        id: {type: string, description: The ID of its grant. Only in responses.}
         code: {type: string}
         expires: {type: string, format: date-time, description: Only in responses.}
     Node:

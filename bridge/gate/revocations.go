@@ -101,6 +101,9 @@ func NewRevocations(tickets func() TicketStore, log *slog.Logger) *Revocations {
 	}
 }
 
+// DefaultRefuseUndated is the usual duration for which Revoke refuses credentials without an issue time.
+const DefaultRefuseUndated = 24 * time.Hour
+
 // Revoke invalidates every login of the user up to now, and returns that time. Credentials without an issue time
 // cannot be distinguished from new ones, so all of them are refused for the duration undated. The grants that the
 // user has issued are revoked too; see bridge.AccountIssuer.

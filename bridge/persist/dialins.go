@@ -78,6 +78,17 @@ type CallRoute struct {
 	Rule   *DispatchRule `json:"rule,omitempty"`
 	Secret bridge.Secret `json:"-"`      // the trunk's password or the rule's PIN; may be empty
 	Source []byte        `json:"source"` // the API's own form of the route, without Secret
+
+	Issuer string    `json:"issuer,omitempty"` // the API key that has created or last updated the route
+	Issued time.Time `json:"issued,omitzero"`
+}
+
+// Grant returns the grant that a dispatch rule yields, without a role.
+func (r CallRoute) Grant() bridge.Grant {
+	return bridge.Grant{
+		ID: bridge.GrantID(string(bridge.GrantCallRule) + "-" + r.ID), Kind: bridge.GrantCallRule,
+		Issuer: r.Issuer, Issued: r.Issued, Private: r.Rule.Private,
+	}
 }
 
 // Trunk describes the calls that are accepted from a provider. An empty list does not restrict them.

@@ -103,6 +103,7 @@ func underWrites(t *testing.T, db *store.DB, during func()) (before, all []strin
 func storeSecrets(t testing.TB, db *store.DB) {
 	t.Helper()
 	ok(t, db.Tickets().Put(t.Context(), "ticket", []byte("value"), time.Now().Add(time.Hour)))
+	must(db.Grants().Add(t.Context(), bridge.Grant{ID: "g", Room: "r"}, "ticket"))(t)
 	ok(t, db.Checkpoints().Save(t.Context(), bridge.Checkpoint{Spec: bridge.Spec{ID: "r"}, Locked: true}, time.Now().Add(time.Hour)))
 	ok(t, db.ACMEFiles().Put(t.Context(), map[string][]byte{"a/b": []byte("private")}))
 }
@@ -111,6 +112,7 @@ func expectSecrets(t testing.TB, db *store.DB) {
 	t.Helper()
 	same(t, string(must(db.Tickets().Get(t.Context(), "ticket"))(t)), "value")
 	same(t, must(db.Checkpoints().Load(t.Context(), "r"))(t).Locked, true)
+	must(db.Grants().Get(t.Context(), "r", "g"))(t)
 	value, _, err := db.ACMEFiles().Get(t.Context(), "a/b")
 	same(t, string(must(value, err)(t)), "private")
 	if r := must(db.Check(t.Context()))(t); len(r.Problems) > 0 || r.Secrets.Readable < 3 {

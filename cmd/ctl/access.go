@@ -3,6 +3,7 @@ package ctl
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"time"
 
 	"dragoman/dialects/admin"
@@ -40,4 +41,16 @@ func (c *Client) RevokeLink(ctx context.Context, room, key string) error {
 // Admit admits or rejects a participant in a room's waiting room.
 func (c *Client) Admit(ctx context.Context, room string, a admin.Admit) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/admit", a, nil)
+}
+
+// Grants lists who can enter a room.
+func (c *Client) Grants(ctx context.Context, room string) ([]admin.Grant, error) {
+	var list admin.Grants
+	err := c.Do(ctx, http.MethodGet, roomPath(room)+"/grants", nil, &list)
+	return list.Grants, err
+}
+
+// RevokeGrant revokes one of a room's grants and ends its sessions.
+func (c *Client) RevokeGrant(ctx context.Context, room, id string) error {
+	return c.Do(ctx, http.MethodDelete, roomPath(room)+"/grants/"+url.PathEscape(id), nil, nil)
 }

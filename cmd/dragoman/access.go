@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -9,6 +10,54 @@ import (
 
 	"dragoman/dialects/admin"
 )
+
+func roomAccess(t *adminTarget) *cobra.Command {
+	var output, revoke string
+	c := &cobra.Command{
+		Use: "access ROOM", Short: "List who can enter a room, or revoke a grant", Args: cobra.ExactArgs(1),
+		Long: "Lists the room's passwords, links, invitations, PINs and keys without their secrets, and the participants that use each.\n" +
+			"Revoking a grant also disconnects its participants on all nodes.",
+		RunE: func(c *cobra.Command, args []string) error {
+			client, err := t.client()
+			if err != nil {
+				return err
+			}
+			if c.Flags().Changed("revoke") {
+				return client.RevokeGrant(c.Context(), args[0], revoke)
+			}
+			grants, err := client.Grants(c.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return writeOutput(c, output, grants, func(t *table) {
+				t.row("ID", "KIND", "HOLDER", "ROLE", "ISSUER", "EXPIRES", "STATE", "PRESENT")
+				for _, g := range grants {
+					t.row(grantCells(g)...)
+				}
+			})
+		},
+		ValidArgsFunction: t.completeRooms,
+	}
+	c.Flags().StringVar(&revoke, "revoke", "", "revoke the grant with this `id` instead of listing")
+	outputFlag(c, &output)
+	return c
+}
+
+func grantCells(g admin.Grant) []string {
+	var expires string
+	if !g.Expires.IsZero() {
+		expires = g.Expires.Local().Format(time.DateTime)
+	}
+	var present []string
+	for _, s := range g.Sessions {
+		present = append(present, cmp.Or(s.Name, s.ID.String()))
+	}
+	cells := []string{string(g.ID), string(g.Kind), g.Holder, g.Role, g.Issuer, expires, string(g.State), strings.Join(present, ", ")}
+	for i, cell := range cells {
+		cells[i] = cmp.Or(cell, "-")
+	}
+	return cells
+}
 
 func roomInvite(t *adminTarget) *cobra.Command {
 	var validFor time.Duration

@@ -57,6 +57,13 @@ func TestRoomLink(t *testing.T) {
 		}
 	}
 	contains(t, want(t, exitNotFound, "room", "link", "board", "--revoke", link), "no such link")
+
+	want(t, exitOK, "room", "link", "board")
+	list := want(t, exitOK, "room", "access", "board")
+	contains(t, list, "password-speaker")
+	id := strings.Fields(list[strings.Index(list, "link-"):])[0]
+	want(t, exitOK, "room", "access", "board", "--revoke", id)
+	contains(t, want(t, exitNotFound, "room", "access", "board", "--revoke", id), "no such grant")
 }
 
 func TestAdmitAndBan(t *testing.T) {

@@ -156,6 +156,8 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"DELETE /api/v1/rooms/{room}":                   d.close,
 		"POST /api/v1/rooms/{room}/kick":                d.kick,
 		"POST /api/v1/rooms/{room}/admit":               d.admit,
+		"GET /api/v1/rooms/{room}/grants":               d.listGrants,
+		"DELETE /api/v1/rooms/{room}/grants/{grant}":    d.revokeGrant,
 		"POST /api/v1/rooms/{room}/links":               d.createLink,
 		"POST /api/v1/rooms/{room}/links/revoke":        d.revokeLink,
 		"POST /api/v1/rooms/{room}/mute":                d.mute,

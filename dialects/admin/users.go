@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 )
 
 // DefaultRefuseUndated is the default of Revoke.RefuseUndated.
-const DefaultRefuseUndated = 24 * time.Hour
+const DefaultRefuseUndated = gate.DefaultRefuseUndated
 
 // accountSources are the prefixes of user IDs. "open" is used in development mode.
 var accountSources = []string{"file", "callback", "oidc", "token", "issuer", "spreed", "livekit", "open"}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
@@ -61,6 +62,7 @@ func (s sipService) change(ctx context.Context, id string, f func(old persist.Ca
 		if r == nil || err != nil {
 			return nil, err
 		}
+		r.Issuer, r.Issued = issuerOf(ctx), time.Now()
 		return r, checkConflicts(*r, all)
 	}))
 }

@@ -215,7 +215,7 @@ func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
 		c.refuseJoin(bridge.Errorf(bridge.BadRequest, "the dispatch rule yields an invalid room name"))
 		return
 	}
-	req := bridge.JoinRequest{Room: room, Create: new(rule.Spec), Grant: bridge.Grant{Kind: bridge.GrantCallRule, Private: rule.Private}, Attrs: map[string]string{}}
+	req := bridge.JoinRequest{Room: room, Create: new(rule.Spec), Grant: route.Grant(), Attrs: map[string]string{}}
 	maps.Copy(req.Attrs, rule.Attrs)
 	for name, value := range map[string]string{
 		"callID": "SCL_" + c.session.At.Self.ID.String(), "callStatus": "active", "trunkID": c.trunk.Name, "ruleID": route.ID,

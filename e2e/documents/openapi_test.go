@@ -84,6 +84,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"Spec": admin.Spec{}, "Room": admin.Room{}, "Participant": admin.Participant{}, "Stream": admin.Stream{}, "Way": admin.JoinMethod{},
 		"Kick": admin.Kick{}, "Mute": admin.Mute{}, "Lock": admin.Lock{}, "Move": admin.Move{},
 		"Admit": admin.Admit{}, "LinkRequest": admin.LinkRequest{}, "Link": admin.Link{},
+		"Grants": admin.Grants{}, "Grant": admin.Grant{}, "GrantSession": admin.GrantSession{},
 		"InviteRequest": admin.InviteRequest{}, "Invite": admin.Invite{}, "Revoke": admin.Revoke{}, "Revoked": admin.Revoked{},
 		"Breakouts": admin.Breakouts{}, "Group": admin.Group{}, "OpenBreakouts": admin.OpenBreakouts{}, "GroupSpec": admin.GroupSpec{},
 		"Assignment": admin.Assignment{}, "StreamKeyRequest": admin.StreamKeyRequest{}, "StreamKey": admin.StreamKey{}, "StreamKeys": admin.StreamKeys{},
@@ -225,6 +226,9 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("POST "+room+"/admit", `{`+participant+`}`, 400) // not waiting
 	link := decode[admin.Link](t, c.call("POST "+room+"/links", `{"moderator": true, "valid_for": "1h"}`, 201))
 	c.call("POST "+room+"/links/revoke", `{"key": "`+link.Key+`"}`, 204)
+	c.params["grant"] = string(decode[admin.Link](t, c.call("POST "+room+"/links", `{"moderator": true}`, 201)).ID)
+	c.call("GET "+room+"/grants", "", 200)
+	c.call("DELETE "+room+"/grants/{grant}", "", 204)
 	c.call("POST "+room+"/lock", `{"on": true}`, 204)
 	c.call("POST "+room+"/mute", `{"track": "audio", "force": true}`, 204)
 	c.call("POST "+room+"/move", `{`+participant+`, "room": "other"}`, 204)

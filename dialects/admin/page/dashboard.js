@@ -2,6 +2,7 @@
 
 import { showBreakouts } from "./breakouts.js";
 import { $, act, call, el, grid, key, open, setKey, size } from "./common.js";
+import { showGrants } from "./grants.js";
 import { graph } from "./graphs.js";
 import { recorder } from "./recorder.js";
 import { failures, recordings } from "./recordings.js";
@@ -231,6 +232,7 @@ function card(room) {
     ...flags.map((f) => el("span", { className: "badge" }, f)),
     ...(room.password_gap ? [el("span", { className: "badge bad" }, room.password_gap)] : []),
     el("span", { className: "actions" },
+      el("button", { type: "button", textContent: "Access", onclick: () => showGrants(room.id) }),
       el("button", { type: "button", textContent: "Breakout rooms", onclick: () => showBreakouts(room.id) }),
       el("button", { type: "button", textContent: "Lift bans", onclick: () => liftBans(room) }),
       el("button", { type: "button", textContent: "Show hidden", onclick: () => loadHidden(room) }),

@@ -1,0 +1,111 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/access"
+	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/mailed"
+)
+
+// Grants lists who can enter a room.
+type Grants struct {
+	Grants []Grant `json:"grants"`
+}
+
+// Grant is one reason why clients can enter a room. It contains no secret.
+type Grant struct {
+	ID        bridge.GrantID   `json:"id,omitempty"`
+	Kind      bridge.GrantKind `json:"kind"`
+	Holder    string           `json:"holder,omitempty"`
+	Role      string           `json:"role,omitempty"` // empty: the room decides
+	Issuer    string           `json:"issuer,omitempty"`
+	Issued    time.Time        `json:"issued,omitzero"`
+	Expires   time.Time        `json:"expires,omitzero"`
+	State     access.State     `json:"state"`
+	Revocable bool             `json:"revocable"`
+	Sessions  []GrantSession   `json:"sessions"`
+}
+
+// GrantSession is a participant that has joined with a grant.
+type GrantSession struct {
+	ID      bridge.ParticipantID `json:"id"`
+	Name    string               `json:"name"`
+	Dialect string               `json:"dialect"`
+}
+
+func grantOf(e access.Entry) Grant {
+	g := Grant{
+		ID: e.ID, Kind: cmp.Or(e.Kind, "name"), Holder: e.Holder, Role: enumName(roleNames, e.Role), Issuer: e.Issuer,
+		Issued: e.Issued.UTC(), Expires: e.Expires.UTC(), State: e.State, Revocable: e.Revocable(), Sessions: []GrantSession{},
+	}
+	for _, p := range e.Sessions {
+		g.Sessions = append(g.Sessions, GrantSession{ID: p.ID, Name: p.Name, Dialect: p.Dialect})
+	}
+	return g
+}
+
+func (d *Dialect) listGrants(w http.ResponseWriter, r *http.Request) error {
+	room, err := d.grantRoom(r)
+	if err != nil {
+		return err
+	}
+	entries, err := d.cfg.Access.ListGrants(r.Context(), room)
+	if err != nil {
+		return err
+	}
+	out := Grants{Grants: []Grant{}}
+	recipients := map[bridge.GrantID]string{}
+	for _, e := range entries {
+		if e.Mail != "" {
+			recipients[persist.Invite{Code: mailed.Code(d.env.IDs, room, e.Mail)}.Grant().ID] = e.Mail
+		}
+	}
+	for _, e := range entries {
+		e.Holder = cmp.Or(e.Holder, recipients[e.ID])
+		out.Grants = append(out.Grants, grantOf(e))
+	}
+	writeJSON(w, http.StatusOK, out)
+	return nil
+}
+
+func (d *Dialect) revokeGrant(w http.ResponseWriter, r *http.Request) error {
+	room, err := d.grantRoom(r)
+	id := bridge.GrantID(r.PathValue("grant"))
+	if err == nil {
+		err = d.cfg.Access.Revoke(r.Context(), room, id)
+	}
+	if err == nil {
+		err = d.removeInvitee(r.Context(), room, id)
+	}
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return err
+}
+
+// removeInvitee removes the attendee that has a grant, if there is one, and revokes its mailed link and its PIN.
+func (d *Dialect) removeInvitee(ctx context.Context, room bridge.RoomID, id bridge.GrantID) error {
+	was, err := d.store.Meetings().OfRoom(ctx, room, persist.AccountID{})
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return nil
+	}
+	hasGrant := func(a persist.Attendee) bool { return a.InvitationTo(was.Meeting).ID == id }
+	if err != nil || !slices.ContainsFunc(was.Attendees, hasGrant) {
+		return err
+	}
+	m, err := d.store.Meetings().Change(ctx, was.ID, func(m *persist.Meeting) error {
+		m.Attendees = slices.DeleteFunc(slices.Clone(m.Attendees), hasGrant)
+		m.Sequence++
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return mailed.Withdraw(ctx, d.env, m, was.Attendees)
+}
