@@ -686,7 +686,7 @@ components:
           enum: [name, account, owner, password, link, invitation, invitee, pin, stream_key, api_key, token, ingress, call_rule, server, unknown]
         holder: {type: string}
         role: {type: string, description: Absent if the room decides.}
-        issuer: {type: string, description: "An account, an API key or another grant. Absent for the operator."}
+        issuer: {type: string, description: "An account, an API key or another grant; several are separated by ' + '. Absent for the operator."}
         issued: {type: string, format: date-time}
         expires: {type: string, format: date-time}
         state: {type: string, enum: [valid, expired, revoked, disabled, other_room]}

@@ -49,13 +49,12 @@ func (h *Host) ListGrants(ctx context.Context, room bridge.RoomID) ([]Entry, err
 	if err != nil {
 		return nil, err
 	}
-	revoked := map[string]bool{}
 	for i := range l.entries {
 		e := &l.entries[i]
 		switch {
 		case e.State != "":
-		case e.Kind != KindAPIKey && (e.Kind == bridge.GrantPIN && revoked[e.Issuer] || h.checkGrant(ctx, e.Grant) != nil):
-			e.State, revoked[string(e.ID)] = Revoked, true
+		case e.Kind != KindAPIKey && h.checkGrant(ctx, e.Grant) != nil:
+			e.State = Revoked
 		case e.CheckRoom(l.room) != nil:
 			e.State = OtherRoom
 		case e.Expired():
