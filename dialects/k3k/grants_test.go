@@ -3,12 +3,14 @@ package k3k_test
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/access"
 	"dragoman/bridge/persist"
 	"dragoman/dialects/internal/pins"
 	"dragoman/dialects/k3k"
@@ -249,5 +251,30 @@ func TestEarlyTicketsAreRateLimited(t *testing.T) {
 		}
 		<-time.After(time.Hour)
 		s.admits(s.byName("idle", "right"))
+	})
+}
+
+func TestOperatorRevokesListedGrants(t *testing.T) {
+	atSite(t, func(s *site) {
+		ben, number, room := s.invite("ben", "user"), s.numberOf("ann"), bridge.RoomID(s.Room)
+		for _, start := range []func() attempt{
+			func() attempt { return s.asCaller(ben) },
+			func() attempt { return s.asUser("ben") },
+			func() attempt { return s.asCaller(number) },
+			func() attempt { return s.asGuest(s.Invite, fields{}) },
+		} {
+			before, err := s.access.ListGrants(s.t.Context(), room)
+			must(s.t, err)
+			c := s.admits(start())
+			listed, err := s.access.ListGrants(s.t.Context(), room)
+			must(s.t, err)
+			i := slices.IndexFunc(listed, func(e access.Entry) bool { return len(e.Sessions) > 0 })
+			if i < 0 || len(listed) != len(before) {
+				s.t.Fatalf("the session belongs to no stored grant: %+v", listed)
+			}
+			must(s.t, s.access.Revoke(s.t.Context(), room, listed[i].ID))
+			s.kicks(c)
+			s.refuses(start())
+		}
 	})
 }

@@ -43,6 +43,7 @@ func TestReturningGuestKeepsAttendance(t *testing.T) {
 					gus = s.admits(s.asGuest(s.Invite, withKey()), `"current":"`+group)
 				}
 
+				<-time.After(15 * time.Second) // the room removes the dropped connections, which a kick would spare
 				ann.act("moderation", "kick", fields{"target": gus.id})
 				s.refuses(s.asGuest(s.Invite, proof(gus)))
 			})

@@ -1,7 +1,6 @@
 package k3k_test
 
 import (
-	"cmp"
 	"encoding/json"
 	"net/http"
 	"strings"
@@ -105,7 +104,7 @@ func (s *site) connect(a attempt, name string) (*tab, string) {
 // admits joins, and checks that join_success contains the texts.
 func (s *site) admits(a attempt, texts ...string) *tab {
 	s.t.Helper()
-	c, got := s.connect(a, cmp.Or(a.Ticket, "refused")[:7]) // no client is recognized by its name
+	c, got := s.connect(a, bridge.NewUUID().String()) // no client is recognized by its name
 	s.contains(got, append(texts, "join_success")...)
 	return c
 }
