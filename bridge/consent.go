@@ -92,7 +92,16 @@ func (i Info) Records(p Participant) bool {
 	case p.Consent != ConsentUnknown:
 		return p.Consent == ConsentYes
 	}
-	return i.Consent != ConsentAsk && p.Shows.Has(ShowsRecording) && (!p.Away || !p.MissedRecording)
+	return i.Consent != ConsentAsk && p.Notified()
+}
+
+// AttrUnnotified marks a participant whose client has to confirm the notice of a recording, and has not done so. Its
+// dialect sets and removes it. As an attribute, it follows the participant into other rooms.
+const AttrUnnotified = "recording/unnotified"
+
+// Notified reports whether the notice of a running recording has reached the participant.
+func (p Participant) Notified() bool {
+	return p.Shows.Has(ShowsRecording) && (!p.Away || !p.MissedRecording) && p.Attrs[AttrUnnotified] == ""
 }
 
 // MayRecord reports whether a publication may be recorded now: the room Records its owner, and the publication is

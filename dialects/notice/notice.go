@@ -31,6 +31,7 @@ const (
 	Restart          // the node restarts
 	Recording        // the room is recorded, with or without the user
 	Activity         // a poll or a timer
+	Waiting          // the user is in the waiting room
 )
 
 // The sender of notices.

@@ -93,10 +93,19 @@ func (f *Feed) track(p bridge.Participant) {
 	case !known && len(f.omitted) >= maxOmitted:
 		f.truncated = true
 	case f.omitted == nil:
-		f.omitted = map[bridge.ParticipantID]string{p.ID: p.Name}
+		f.omitted = map[bridge.ParticipantID]string{p.ID: omittedName(p)}
 	default:
-		f.omitted[p.ID] = p.Name
+		f.omitted[p.ID] = omittedName(p)
 	}
+}
+
+// omittedName returns a participant's entry in the list of those that are not recorded.
+func omittedName(p bridge.Participant) string {
+	name := cmp.Or(p.Name, "a participant without a name")
+	if p.Consent == bridge.ConsentUnknown && !p.Notified() {
+		return name + " (could not be notified)"
+	}
+	return name
 }
 
 // updateRecording shows a notice if the user's situation differs from the last one.
@@ -132,12 +141,14 @@ func (f *Feed) reportUnrecordedRoom(ctx context.Context, at bridge.Snapshot) err
 // ownNotice returns the notice for the user's current situation.
 func (f *Feed) ownNotice() Notice {
 	const recorded = "This meeting is being recorded"
+	self := f.self
+	self.Attrs = nil // a user who reads the notice does not have bridge.AttrUnnotified
 	switch {
 	case !f.room.Recording:
 		return Notice{Text: "The recording has ended."}
 	case !f.room.KnowsConsent: // the room does not understand the chat commands
 		return Notice{Label: recorded + ".", Text: recorded + "."}
-	case f.room.Records(f.self):
+	case f.room.Records(self):
 		return Notice{
 			Label: recorded,
 			Text:  recorded + ", including you. To be left out, send " + bridge.ChatConsentNo + " in the chat.",
@@ -174,9 +185,6 @@ func (f *Feed) omittedNames() string {
 	names := slices.Sorted(maps.Values(f.omitted))
 	more := max(0, len(names)-maxOmittedList)
 	names = names[:len(names)-more]
-	for i, name := range names {
-		names[i] = cmp.Or(name, "a participant without a name")
-	}
 	switch {
 	case f.truncated:
 		names = append(names, "possibly others")
