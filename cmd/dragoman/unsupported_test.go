@@ -92,7 +92,7 @@ func TestUnsupportedIsTheSameOnANodeAndInAHARFile(t *testing.T) {
 	h.call("POST", "/spreed/api/v1/pipelines/sesame", "", "")
 	h.send("/nkmedia/", "", `{"class":"core","subclass":"user","cmd":"login","tid":1,"data":{"user":"ann","password":"sesame"}}`,
 		`{"class":"media","subclass":"room","cmd":"list","tid":2}`, `{"class":"media","subclass":"call","cmd":"create","tid":3}`,
-		`{"class":"media","subclass":"session","cmd":"start","tid":4,"data":{"type":"park"}}`)
+		`{"class":"media","subclass":"session","cmd":"start","tid":4,"data":{"type":"proxy"}}`)
 	invoke := func(id int64) string {
 		return string(rose.BER.Encode(&rose.Message{Invoke: &rose.Invoke{InvokeID: 1, OperationID: &id}}))
 	}
@@ -120,7 +120,7 @@ func TestUnsupportedIsTheSameOnANodeAndInAHARFile(t *testing.T) {
 
 	fromNode := want(t, exitOK, "unsupported", "--url", n.Admin())
 	contains(t, strings.Join(strings.Fields(fromNode), " "), "ahoy DANCE_request 2 Client/1", `<b>\x1b[2J\x0a`, "spreed Dance", "POST /api/v1/pipelines/*",
-		"media/call/create", "media/session/create with type park", "operation 77", "asnDance", "PUT /v1/rooms/*/streaming_targets/*", "control/dance",
+		"media/call/create", "media/session/create with type proxy", "operation 77", "asnDance", "PUT /v1/rooms/*/streaming_targets/*", "control/dance",
 		"media/dance", "whiteboard/initialize", "field 100", "publish_data_track_request", "Egress/StartWebEgress", "RoomService/Dance", "Ballroom/Dance")
 	har, _ := json.Marshal(map[string]any{"log": map[string]any{"entries": h.entries}})
 	code, fromFile, stderr := dragoman("unsupported", write(t, "meeting.har", string(har)))

@@ -189,12 +189,12 @@ func (h *connHandler) broadcast(ctx context.Context, q *request, t topic) error 
 }
 
 // emit sends a session event to this client and to the event bus.
-func (h *connHandler) emit(ctx context.Context, t topic, body object, room bridge.RoomID) error {
+func (h *connHandler) emit(ctx context.Context, t topic, body object, room bridge.RoomID, onResponse responseFunc) error {
 	raw, err := rawOf(body)
 	if err != nil {
 		return err
 	}
-	if err := h.deliver(t, raw); err != nil {
+	if err := h.deliverAndAwait(t, raw, onResponse); err != nil {
 		return err
 	}
 	return h.ignoreRefusal(h.publishEvent(ctx, busEvent{From: h.api, Topic: t, Body: raw, Of: h.grant.User, Room: room}))

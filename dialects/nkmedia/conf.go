@@ -24,7 +24,7 @@ const (
 
 // defaultBackend returns the backend of a conference class or session type.
 func defaultBackend(class string) string {
-	if class == mcu {
+	if class == mcu || class == park {
 		return freeSWITCH
 	}
 	return janus
@@ -107,6 +107,7 @@ func confCommands() map[string]command {
 		"media/conf/destroy":     {id, (*connHandler).destroyConf},
 		"media/conf/get_list":    {[]field{{name: "service"}}, (*connHandler).listConfs},
 		"media/conf/get_info":    {id, (*connHandler).confInfo},
+		"media/conf/get_status":  {id, (*connHandler).confStatus},
 		"media/conf/msglog_send": {slices.Concat(id, []field{{name: "msg", must: true, kind: isObject}}), (*connHandler).sendToLog},
 		"media/conf/msglog_get":  {id, (*connHandler).messageLog},
 	}
@@ -285,6 +286,15 @@ func (h *connHandler) confInfo(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	return data, nil
+}
+
+// confStatus handles conf/get_status. The status is empty, as in the original (PROTOCOL.md 14).
+func (h *connHandler) confStatus(ctx context.Context, q *request) (any, error) {
+	room, err := h.requestedRoom(q)
+	if err != nil {
+		return nil, err
+	}
+	return object{}, h.withHiddenJoin(ctx, room, func(*bridge.Session) error { return nil })
 }
 
 // joinHidden joins a room as a hidden participant whose events go to p. If p is nil, the caller must leave

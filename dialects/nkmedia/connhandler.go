@@ -34,6 +34,9 @@ type connHandler struct {
 	controls bool             // the user is in Config.Controllers
 	failed   int              // number of failed logins
 
+	likeWebClient bool // the login's tid is one that the browser client would use
+	ignoresEvents bool // the client has responded that it has no handler for an event
+
 	subs            subscriptions
 	media           map[string]*mediaSession // this client's sessions, by ID
 	past            map[string]bool          // IDs of recently ended sessions
@@ -73,7 +76,8 @@ func newConnHandler(srv *server) *connHandler {
 		server: srv, media: map[string]*mediaSession{}, watches: map[bridge.RoomID]*watch{},
 		secrets: map[bridge.RoomID]bridge.Secret{}, memberRooms: map[string]bridge.RoomID{}, past: map[string]bool{}, missed: map[bridge.RoomID]bool{},
 		pendingMessages: map[bridge.MessageID]*request{}, handlers: map[*bridge.Session]eventHandler{},
-		busCalls: map[uint64]*busCall{}, pending: pendingRequests{open: map[int]*pendingRequest{}}, exceeds: map[string]bool{}, entries: map[bridge.RoomID]bool{}, barred: map[bridge.RoomID]time.Time{},
+		busCalls: map[uint64]*busCall{}, pending: pendingRequests{open: map[int]*pendingRequest{}, awaited: map[int]responseFunc{}},
+		exceeds: map[string]bool{}, entries: map[bridge.RoomID]bool{}, barred: map[bridge.RoomID]time.Time{},
 		revocations: map[bridge.RoomID]revocation{},
 	}
 }
@@ -105,14 +109,14 @@ func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 	}
 	switch m.kind {
 	case isResponse:
-		h.onResponse(m.number())
-		return nil
+		return h.onResponse(ctx, m)
 	case isAck:
 		h.onAck(m.number())
 		return nil
 	}
 	q := &request{handler: h, tid: m.tid, class: m.class, subclass: m.subclass, cmd: m.cmd}
 	if q.path() == core+"/user/login" {
+		h.likeWebClient = m.number() >= webClientFirstTID
 		return h.login(ctx, q, m.data)
 	}
 	if h.user == "" {
@@ -123,11 +127,13 @@ func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 
 // aliases maps the command names of other protocol versions to the names used here (PROTOCOL.md 14).
 var aliases = map[string]string{
-	"media/session/start": "create",
-	"media/session/stop":  "destroy",
-	"media/session/info":  "get_info",
-	"media/conf/info":     "get_info",
-	"media/conf/list":     "get_list",
+	"media/session/start":       "create",
+	"media/session/stop":        "destroy",
+	"media/session/info":        "get_info",
+	"media/session/list":        "get_list",
+	"media/session/room_action": "conf_action",
+	"media/conf/info":           "get_info",
+	"media/conf/list":           "get_list",
 }
 
 func (q *request) resolveAliases() {

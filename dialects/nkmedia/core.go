@@ -77,6 +77,9 @@ func (h *connHandler) subscribe(ctx context.Context, q *request) (any, error) {
 	if err == nil {
 		err = h.watchFor(ctx, t)
 	}
+	if isNew && t.Class == mediaClass {
+		q.after(h.repeatRecordingNotices)
+	}
 	if err != nil && isNew {
 		h.subs.remove(t)
 	}

@@ -14,6 +14,7 @@ const (
 	publish = "publish"
 	listen  = "listen"
 	echo    = "echo"
+	park    = "park"
 	mcu     = "mcu" // also a conference class
 )
 
@@ -29,13 +30,16 @@ type mediaSession struct {
 	id, kind string
 	options  values // the fields of session/create
 	backend  string
+	mixed    bool               // the peer connection receives an audio mix and one video, so set_type can change its room
+	mix      bridge.SendOptions // the tracks that a mixed session receives
 
 	room        bridge.RoomID
 	mailbox     *bridge.Session // on the session bus, where other connections reach the session
 	membership  *membership     // nil until the session has joined its room
 	peer        bridge.Peer     // nil until the negotiation starts
 	pub         bridge.PublicationID
-	publisherID string // for a listener, the publisher's session ID
+	publisherID string               // for a listener, the publisher's session ID
+	requested   bridge.PublicationID // for a listener, its own stream while that is in another room
 
 	offer, answer *description
 	tracks        dialects.Kinds // the negotiated tracks
@@ -45,6 +49,8 @@ type mediaSession struct {
 	attrSet       bool // its attrSession is set
 	made          bool // the conference was created for this session
 	ended         bool
+	connected     bool // the peer connection
+	records       bool // the last value of record in session/update
 
 	pendingCreate *request                        // the create request, while it waits for admission
 	begin         func(ctx context.Context) error // continues that request after admission
@@ -92,12 +98,20 @@ func (m *mediaSession) topic(kind string) topic { return topic{mediaClass, sessi
 
 // emit sends an event of the session (PROTOCOL.md 9).
 func (m *mediaSession) emit(ctx context.Context, kind string, body object) error {
-	return m.handler.emit(ctx, m.topic(kind), body, m.publicRoom())
+	return m.emitAndAwait(ctx, kind, body, nil)
 }
 
-// publicRoom returns the room in which other clients find the session, or "" for an echo session.
+// emitAndAwait is emit with a handler for the responses of the session's own client, which may be nil.
+func (m *mediaSession) emitAndAwait(ctx context.Context, kind string, body object, onResponse responseFunc) error {
+	return m.handler.emit(ctx, m.topic(kind), body, m.publicRoom(), onResponse)
+}
+
+// isPrivate reports whether sessions of a type have a room of their own instead of a conference.
+func isPrivate(kind string) bool { return kind == echo || kind == park }
+
+// publicRoom returns the room in which other clients find the session, or "" for a private session.
 func (m *mediaSession) publicRoom() bridge.RoomID {
-	if m.kind == echo {
+	if isPrivate(m.kind) {
 		return ""
 	}
 	return m.room
@@ -106,7 +120,7 @@ func (m *mediaSession) publicRoom() bridge.RoomID {
 // typeExt returns the fields that the type event and get_info report in addition to the type.
 func (m *mediaSession) typeExt() object {
 	d := object{}
-	if m.kind == echo || m.membership == nil {
+	if isPrivate(m.kind) || m.membership == nil {
 		return d
 	}
 	d["conf_id"] = string(m.membership.room)
@@ -139,7 +153,7 @@ func (m *mediaSession) end(ctx context.Context, code int) error {
 		return nil
 	}
 	m.close(ctx)
-	err := m.emit(ctx, "destroyed", reason(code))
+	err := m.emitAndAwait(ctx, "destroyed", reason(code), m.handler.stopIfUnhandled(m.id, code))
 	m.handler.subs.removeAuto(topic{mediaClass, sessionClass, wildcard, m.id})
 	return err
 }
@@ -223,6 +237,7 @@ func (m *mediaSession) onPeerState(ctx context.Context, state bridge.PeerState) 
 		m.outage()
 		m.outage = nil
 	}
+	m.connected = state == bridge.PeerConnected
 	switch state {
 	case bridge.PeerFailed, bridge.PeerClosed:
 		return m.end(ctx, sessionFailed)

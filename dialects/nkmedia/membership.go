@@ -2,6 +2,7 @@ package nkmedia
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -25,8 +26,14 @@ type membership struct {
 	transferred     bool   // moved to another room than a breakout group
 	cancelReadTimer func() // cancels the timer that ends reads; may be nil
 
-	feed    *dialects.RoomFeed // for an mcu session, which shares its membership with no other; otherwise nil
-	notices notice.Feed
+	feed    *dialects.RoomFeed // for a mixed session, which shares its membership with no other; otherwise nil
+	ownMove bool               // the events of a move by set_type are being handled
+
+	notices         notice.Feed
+	recordingNotice notice.Notice // the latest one
+	notified        bool          // the client has confirmed it
+
+	following followState
 }
 
 // maxSessionsPerMembership is the maximum number of sessions that share a membership. A room allows a participant
@@ -36,14 +43,14 @@ const maxSessionsPerMembership = 250
 // assignMembership adds a session to a membership in a room. It joins the room if no membership has space.
 func (h *connHandler) assignMembership(ctx context.Context, room bridge.RoomID, m *mediaSession) error {
 	i := slices.IndexFunc(h.memberships, func(ms *membership) bool {
-		return ms.room == room && ms.feed == nil && m.kind != mcu && len(ms.sessions) < maxSessionsPerMembership && (m.kind == listen || ms.publisher() == nil)
+		return ms.room == room && ms.feed == nil && !m.mixed && len(ms.sessions) < maxSessionsPerMembership && (m.kind == listen || ms.publisher() == nil)
 	})
 	if i < 0 {
 		var attrs map[string]string
 		if m.kind == publish { // set at the join, which saves the other participants a separate event
 			attrs, m.attrSet = map[string]string{attrSession + m.id: m.publisherAttr()}, true
 		}
-		if _, err := h.joinVisible(ctx, room, attrs, m.kind == mcu); err != nil {
+		if _, err := h.joinVisible(ctx, room, attrs, m.mixed); err != nil {
 			return err
 		}
 		i = len(h.memberships) - 1
@@ -59,17 +66,8 @@ func (h *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs
 	if ms := h.membershipIn(room); ms != nil && ms.transferred { // the new membership would be in the room that the client has left
 		return nil, refuse(invalidOperation)
 	}
-	t, without := &membership{handler: h, room: room}, h.revokedIn(ctx, room)
-	for _, other := range h.memberships {
-		if other.room == room && !other.waiting { // a further membership must not restore a revoked permission
-			without |= other.session.At.Self.Can &^ other.self.Can
-		}
-	}
-	x, err := h.join(ctx, bridge.JoinRequest{
-		Room: room, User: h.grant.User, Name: h.user, Secret: h.secrets[room], Attrs: attrs,
-		Shows: bridge.ShowsRecording,
-		Grant: bridge.Grant{Role: h.grant.Role, Add: h.grant.Add, Without: without},
-	}, t)
+	t := &membership{handler: h, room: room}
+	x, err := h.join(ctx, h.visibleRequest(ctx, room, attrs), t)
 	if err != nil {
 		return nil, h.recordWrongPassword(room, err)
 	}
@@ -80,14 +78,36 @@ func (h *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs
 	}
 	t.notices.Attach(h.conn, x, x.At, t.showNotice)
 	dropSnapshot(x)
+	t.following = followState{room: x.Room(), open: x.At.Room.Breakouts.IsOpen()}
 	h.memberships = append(h.memberships, t)
+	return t, h.resumeWatch(ctx, room)
+}
+
+// visibleRequest returns the request with which a membership enters a room.
+func (h *connHandler) visibleRequest(ctx context.Context, room bridge.RoomID, attrs map[string]string) bridge.JoinRequest {
+	req := bridge.JoinRequest{
+		Room: room, User: h.grant.User, Name: h.user, Secret: h.secrets[room],
+		Shows: bridge.ShowsRecording, Attrs: map[string]string{bridge.AttrUnnotified: "1"},
+		Grant: bridge.Grant{Role: h.grant.Role, Add: h.grant.Add, Without: h.revokedIn(ctx, room)},
+	}
+	maps.Copy(req.Attrs, attrs)
+	for _, other := range h.memberships {
+		if other.room == room && !other.waiting { // a further membership must not restore a revoked permission
+			req.Grant.Without |= other.session.At.Self.Can &^ other.self.Can
+		}
+	}
+	return req
+}
+
+// resumeWatch updates the watch of a room that the client has entered.
+func (h *connHandler) resumeWatch(ctx context.Context, room bridge.RoomID) error {
 	if _, barred := h.barred[room]; barred {
 		delete(h.barred, room)
 		if h.wants(string(room)) {
 			h.watchRoom(ctx, room, false)
 		}
 	}
-	return t, h.moveWatch(ctx, room)
+	return h.moveWatch(ctx, room)
 }
 
 // membershipIn returns one of this client's memberships in a room, or nil. Memberships in the waiting room do not
@@ -196,6 +216,7 @@ func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
 	if err := membershipRenderers.Render(ctx, ms, e); err != nil {
 		return err
 	}
+	ms.followMoves(e)
 	if ms.feed != nil {
 		if err := ms.feed.Observe(e); err != nil {
 			return ms.end(ctx, sessionFailed, err)
@@ -301,6 +322,9 @@ func (ms *membership) onPublicationChanged(ctx context.Context, pub bridge.Publi
 func (ms *membership) onUnpublished(ctx context.Context, pub bridge.Publication) error {
 	ms.stays = ms.stays || ms.isMoved() && ms.publisher() == nil && ms.handler.watches[ms.room] != nil
 	return ms.forEachSession(func(m *mediaSession) bool { return m.pub == pub.ID }, func(m *mediaSession) error {
+		if m.kind == listen && m.outlastsMove() {
+			return m.displace(ctx)
+		}
 		if m.kind == listen {
 			return m.end(ctx, publisherStopped)
 		}

@@ -21,8 +21,8 @@ func (h *connHandler) actualRoom(conf bridge.RoomID) bridge.RoomID {
 	return conf
 }
 
-func (ms *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
-	ms.transferred, ms.stays = ms.transferred || e.Title != "", ms.stays && ms.isMoved()
+func (ms *membership) onSessionMoved(ctx context.Context, _ bridge.SessionMoved) error {
+	ms.transferred, ms.stays = ms.session.MainRoom() != ms.room, ms.stays && ms.isMoved()
 	if err := ms.handler.moveWatch(ctx, ms.room); err != nil {
 		return err
 	}

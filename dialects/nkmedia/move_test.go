@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects/transcript"
@@ -74,5 +75,70 @@ func TestMCUFollowsBreakouts(t *testing.T) {
 		expect(mate)
 		mo.Must(bridge.CloseBreakouts{})
 		expect(main, mate)
+	})
+}
+
+func TestWebClientListenerFollowsBreakouts(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		mo := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo", Create: &bridge.Spec{}})
+		bob := w.Join(bridge.JoinRequest{Room: "r", Name: "Bob"})
+		main, mate := mo.Share(bridge.Camera, bridge.Live, bridge.Live), bob.Share(bridge.Camera, bridge.Live, bridge.Live)
+		ann := w.login("ann")
+		ann.refuses = true
+		created := ann.request("media/session/create", object{"type": "listen", "publisher_id": "session-" + main.String(), "offer": object{"sdp": wishOffer()}})
+		peer := w.PeerOf(created["data"].(object)["answer"].(object)["sdp"].(string))
+		expect := func(want bridge.PublicationID) {
+			t.Helper()
+			mo.Events()
+			bob.Events()
+			ann.advance(3 * time.Second)
+			if wish, _ := peer.Wish(want); peer.Closed() || wish.NoMore || !slices.Equal(peer.Sends(), []bridge.PublicationID{want}) {
+				t.Errorf("the listener gets %v (%+v), want %v", peer.Sends(), wish, want)
+			}
+		}
+		split := func(members ...bridge.ParticipantID) {
+			mo.Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Members: members}}})
+		}
+		expect(main)
+		split(bob.At.Self.ID, peer.Config.Owner)
+		expect(mate)
+		mo.Must(bridge.CloseBreakouts{})
+		expect(main)
+		split(mo.At.Self.ID, bob.At.Self.ID)
+		expect(bridge.PublicationID{})
+		mo.Must(bridge.CloseBreakouts{}) // neither returns, because their sessions are not drained
+		if ann.advance(time.Minute); !peer.Closed() {
+			t.Error("the listener without a stream has not ended")
+		}
+	})
+}
+
+func TestSetTypeOfMixedSession(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		first := w.Join(bridge.JoinRequest{Room: "a", Create: &bridge.Spec{}}).Share(bridge.Camera, bridge.Live, bridge.Live)
+		spec := &bridge.Spec{Secrets: bridge.WithRoomPassword(map[bridge.Role]bridge.Secret{bridge.Moderator: "chair"}, "pin")}
+		second := w.Join(bridge.JoinRequest{Room: "b", Secret: "pin", Create: spec}).Share(bridge.Camera, bridge.Live, bridge.Live)
+		ann := w.login("ann")
+		created := ann.request("media/session/create", object{"type": "park", "offer": object{"sdp": wishOffer()}})["data"].(object)
+		peer := w.PeerOf(created["answer"].(object)["sdp"].(string))
+		var own bridge.PublicationID
+		own.UnmarshalText([]byte(created["session_id"].(string)[len("session-"):]))
+		set := func(code int, to object, want ...bridge.PublicationID) {
+			t.Helper()
+			to["session_id"] = created["session_id"]
+			ann.expectCode(code, "media/session/set_type", to)
+			if ann.advance(time.Second); peer.Closed() || !slices.Equal(peer.Mixed(), want) {
+				t.Errorf("%v: the session hears %v, want %v", to, peer.Mixed(), want)
+			}
+		}
+		set(0, object{"type": "echo"}, own)
+		set(0, object{"type": "mcu", "conf_id": "a"}, first)
+		set(100030, object{"type": "mcu", "conf_id": "b"}, first)
+		set(0, object{"type": "mcu", "room_id": "b", "password": "pin"}, second)
+		ann.expectCode(100030, "media/conf/destroy", object{"conf_id": "b"})
+		like(t, ann.request("media/conf/get_info", object{"conf_id": "b"})["data"].(object)["members"].(object),
+			object{created["session_id"].(string): object{"role": "publisher", "user_id": "ann"}})
+		set(0, object{"type": "park"})
+		set(100006, object{"type": "publish"})
 	})
 }

@@ -2,25 +2,27 @@ package nkmedia
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/dialects/notice"
 )
 
 // sendNotice sends a chat message from the server. The message is not in the log, so its msg_id is 0.
-func (w *watch) sendNotice(text string) error {
+func (w *watch) sendNotice(text string, onResponse responseFunc) error {
 	at := time.Now().UnixMicro()
-	return w.sendConfEvent("msglog_new_msg", object{
+	return w.deliverAndAwait(topic{mediaClass, confClass, "msglog_new_msg", string(w.room)}, object{
 		"type": "text", "text": text, "msg_id": 0, "user_id": notice.ServerName, "session_id": notice.ServerDialect,
 		"timestamp": at, misspelled: at,
-	})
+	}, onResponse)
 }
 
 // sendNotice sends a text as an info event of one of the client's sessions.
-func (ms *membership) sendNotice(ctx context.Context, text string) error {
+func (ms *membership) sendNotice(ctx context.Context, text string, onResponse responseFunc) error {
 	for _, m := range ms.sessions {
 		if m.pendingCreate == nil {
-			return m.emit(ctx, "info", object{"info": object{"type": "text", "text": text}})
+			return m.emitAndAwait(ctx, "info", object{"info": object{"type": "text", "text": text}}, onResponse)
 		}
 	}
 	return nil
@@ -30,15 +32,72 @@ func (ms *membership) sendNotice(ctx context.Context, text string) error {
 // messages of the topics Chat and Restart itself.
 func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 	w := ms.handler.watches[ms.room]
+	var onResponse responseFunc
 	switch {
-	case n.Topic == notice.Chat:
+	case n.Topic == notice.Recording:
+		onResponse = ms.trackRecordingNotice(ctx, n)
+	case n.Topic == notice.Chat, n.Topic == notice.Move && ms.ownMove:
 		return nil
 	case n.Topic == notice.Move && w != nil && w.wantsMessages():
-		return w.sendNotice(n.Text)
+		return w.sendNotice(n.Text, nil)
 	}
-	err := ms.sendNotice(ctx, n.Text)
+	err := ms.sendNotice(ctx, n.Text, onResponse)
 	if err == nil && w != nil && n.Topic != notice.Restart && ms.handler.membershipIn(ms.room) == ms {
-		err = w.sendNotice(n.Text)
+		err = w.sendNotice(n.Text, onResponse)
 	}
 	return ms.handler.ignoreRefusal(err)
+}
+
+// trackRecordingNotice stores the notice of a recording, and returns the handler of the client's response. Each
+// recording needs its own confirmation, which applies to all of the client's memberships in the room.
+func (ms *membership) trackRecordingNotice(ctx context.Context, n notice.Notice) responseFunc {
+	h, room := ms.handler, ms.session.Room()
+	if ms.recordingNotice = n; n.Label == "" {
+		ms.setNotified(ctx, false)
+		return nil
+	}
+	if slices.ContainsFunc(h.memberships, func(o *membership) bool { return o.notified && o.session.Room() == room }) {
+		ms.setNotified(ctx, true)
+	}
+	return func(ctx context.Context, response frame) error {
+		for _, o := range h.memberships {
+			if response.ok && o.session.Room() == room && o.recordingNotice.Label != "" {
+				o.setNotified(ctx, true)
+			}
+		}
+		return nil
+	}
+}
+
+// setNotified reports to the room whether the client has confirmed the notice of the recording.
+func (ms *membership) setNotified(ctx context.Context, notified bool) {
+	if ms.notified != notified {
+		ms.notified = notified
+		_ = ms.reportNotified(ctx) // the membership has ended
+	}
+}
+
+// reportNotified updates bridge.AttrUnnotified, and retries while the room is unreachable.
+func (ms *membership) reportNotified(ctx context.Context) error {
+	attrs := map[string]string{bridge.AttrUnnotified: "1"}
+	if ms.notified {
+		attrs[bridge.AttrUnnotified] = ""
+	}
+	err := ms.session.Do(ctx, bridge.SetAttrs{Attrs: attrs})
+	if bridge.CodeOf(err) == bridge.Unavailable && ms.handler.conn.Has(ms.session) {
+		ms.handler.conn.After(pollInterval, ms.reportNotified)
+	}
+	return ms.handler.ignoreRefusal(err)
+}
+
+// repeatRecordingNotices sends the unconfirmed notices again, because a new subscription may match them.
+func (h *connHandler) repeatRecordingNotices(ctx context.Context) error {
+	for _, ms := range h.memberships {
+		if !ms.notified && ms.recordingNotice.Label != "" {
+			if err := ms.showNotice(ctx, ms.recordingNotice); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

@@ -2,20 +2,27 @@ package nkmedia
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 )
 
 // pendingRequests holds the server's requests that the client has not responded to, by tid. They share one timer.
 type pendingRequests struct {
-	open   map[int]*pendingRequest
-	last   int       // the last tid used
-	spoke  time.Time // when the client's last frame was processed
-	answer time.Time // when the client's last response was processed
-	next   time.Time // when the timer fires
-	stop   func()    // cancels the timer; nil if it is not running
+	open       map[int]*pendingRequest // the pings
+	awaited    map[int]responseFunc    // the events whose response has an effect
+	unanswered int                     // all requests, up to maxPending
+	last       int                     // the last tid used
+	spoke      time.Time               // when the client's last frame was processed
+	answer     time.Time               // when the client's last response was processed
+	next       time.Time               // when the timer fires
+	stop       func()                  // cancels the timer; nil if it is not running
 }
 
-// pendingRequest is the deadline of one request to the client.
+// responseFunc handles the client's response to an event.
+type responseFunc func(ctx context.Context, response frame) error
+
+// pendingRequest is the deadline of one ping.
 type pendingRequest struct {
 	due        time.Time
 	extensions int // extensions granted while the client kept sending
@@ -24,20 +31,33 @@ type pendingRequest struct {
 // Limits of requests to the client.
 const (
 	maxPending    = 20_000                 // high, because a mass join causes thousands of events within seconds
+	maxAwaited    = 4096                   // above it, the oldest event's response is ignored
 	leeway        = 250 * time.Millisecond // granularity of deadline checks and extensions
 	maxExtensions = int(answerTime / leeway)
 )
 
-// sendRequest sends a request to the client, which must respond in time (PROTOCOL.md 3.3).
-func (h *connHandler) sendRequest(cmd string, data any) error {
-	if len(h.pending.open) >= maxPending {
+// sendRequest sends a request to the client. Only a ping has a deadline, because clients of later protocol versions do
+// not respond to events (PROTOCOL.md 3.3). onResponse may be nil.
+func (h *connHandler) sendRequest(cmd string, data any, onResponse responseFunc) error {
+	p := &h.pending
+	if len(p.open) >= maxPending {
 		return hangup("too slow")
 	}
-	h.pending.last++
-	n := h.pending.last
-	h.setDeadline(n, answerTime)
-	h.conn.Asked()
-	return h.write(serverRequest{core, cmd, data, n})
+	p.last++
+	if cmd == "ping" {
+		h.setDeadline(p.last, answerTime)
+	}
+	if onResponse != nil {
+		if len(p.awaited) >= maxAwaited {
+			delete(p.awaited, slices.Min(slices.Collect(maps.Keys(p.awaited))))
+		}
+		p.awaited[p.last] = onResponse
+	}
+	if p.unanswered < maxPending { // bounds the frames that are exempt from the rate limit
+		p.unanswered++
+		h.conn.Asked()
+	}
+	return h.write(serverRequest{core, cmd, data, p.last})
 }
 
 // setDeadline gives the client the time d to respond to request n.
@@ -87,12 +107,21 @@ func (h *connHandler) checkDeadlines(context.Context) error {
 	return nil
 }
 
-// onResponse completes a request to the client. The result in the response is ignored.
-func (h *connHandler) onResponse(n int) {
-	if h.pending.open[n] != nil {
-		delete(h.pending.open, n)
-		h.pending.answer = time.Now()
+// onResponse completes a request to the client.
+func (h *connHandler) onResponse(ctx context.Context, response frame) error {
+	p, n := &h.pending, response.number()
+	if p.unanswered > 0 {
+		p.unanswered--
+		p.answer = time.Now()
 	}
+	h.ignoresEvents = h.ignoresEvents || response.isUnhandled()
+	handle := p.awaited[n]
+	delete(p.open, n)
+	delete(p.awaited, n)
+	if handle == nil {
+		return nil
+	}
+	return h.ignoreRefusal(handle(ctx, response))
 }
 
 // onAck extends the deadline of a request that the client has acknowledged.

@@ -28,7 +28,7 @@ type recorded struct {
 
 // recorderAction handles recorder_action for a session of this connection.
 func (m *mediaSession) recorderAction(ctx context.Context, q *request) (any, error) {
-	if m.kind == echo || m.membership == nil || m.membership.waiting || m.pub.IsZero() {
+	if isPrivate(m.kind) || m.membership == nil || m.membership.waiting || m.pub.IsZero() {
 		return nil, refuse(invalidOperation)
 	}
 	return m.handler.runRecorderAction(ctx, q, recorded{pub: m.pub, has: m.tracks, in: m.membership, own: m.kind == publish && q.from == nil})
@@ -46,7 +46,7 @@ func (h *connHandler) recorderActionForeign(ctx context.Context, q *request) (an
 	return h.runRecorderAction(ctx, q, recorded{room: p.room, pub: p.pub, has: p.has, in: h.membershipIn(p.room)})
 }
 
-// runRecorderAction authorizes and executes an action. Only moderators of the room and controllers may record.
+// runRecorderAction authorizes and executes an action.
 func (h *connHandler) runRecorderAction(ctx context.Context, q *request, of recorded) (any, error) {
 	service, action := h.server.env.Recorder, q.values.text("action")
 	control, known := recorderActions[action]
@@ -55,7 +55,7 @@ func (h *connHandler) runRecorderAction(ctx context.Context, q *request, of reco
 		return object{"actions": []string{"start", "stop", "pause", "resume", "get_actions"}}, nil
 	case !known && action != "start":
 		return nil, refuse(invalidAction, action)
-	case !h.actsAsController(q) && (of.in == nil || !of.in.self.Can.Has(bridge.Managing)):
+	case !h.mayRecord(q, of):
 		return nil, refuse(unauthorized)
 	}
 	if of.in != nil {
@@ -73,6 +73,19 @@ func (h *connHandler) runRecorderAction(ctx context.Context, q *request, of reco
 	}
 	_, err = service.Control(ctx, running[0].ID, control)
 	return nil, remapError(err, map[bridge.Code]int{bridge.Closed: noRecorder, bridge.NotFound: noRecorder})
+}
+
+// mayRecord reports whether the sender of a request is a controller or a moderator. Only a proven moderator may record
+// the stream of another user.
+func (h *connHandler) mayRecord(q *request, of recorded) bool {
+	if h.actsAsController(q) {
+		return true
+	}
+	if of.in == nil || !of.in.self.Can.Has(bridge.Managing) {
+		return false
+	}
+	own := of.in.publisher()
+	return own != nil && own.pub == of.pub || of.in.session.Proven() || h.server.env.Dev
 }
 
 // actsAsController reports whether the sender of a request is in Config.Controllers.

@@ -2,10 +2,15 @@ package nkmedia_test
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/bridge/recording"
+	"dragoman/dialects/nkmedia"
 	"dragoman/e2e/dialecttest"
 )
 
@@ -26,6 +31,10 @@ func TestRecorderAction(t *testing.T) {
 		ann.expectCode(300030, path, do("stop"))
 		ann.expectCode(codeParameters, path, object{"session_id": "s", "action": "start", "uri": "https://example.org/x"})
 		like(t, ann.request(path, object{"session_id": "s", "action": "start", "uri": "file:///x.webm"}), object{"data": object{"uri": "file:///x.webm"}})
+		for code, record := range []bool{true, false} {
+			ann.expectCode(0, "media/session/update", object{"session_id": "s", "update_type": "media", "record": record})
+			ann.expectCode(code*300030, path, do("pause"))
+		}
 	})
 }
 
@@ -58,5 +67,55 @@ func TestRefusedRecordingGivesNoConsent(t *testing.T) {
 		if got := w.Join(bridge.JoinRequest{Room: "c"}).At.Participants[0].Consent; got != bridge.ConsentUnknown {
 			t.Errorf("the consent is %d", got)
 		}
+	})
+}
+
+func TestOnlyAConfirmedNoticeCounts(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		mo := w.Join(bridge.JoinRequest{Room: "c", Create: &bridge.Spec{}})
+		ann := w.login("ann")
+		ann.expectCode(0, "media/session/create", object{"type": "publish", "conf_id": "c", "subscribe": false, "offer": object{"sdp": wishOffer()}})
+		expect := func(when string, want bool) {
+			t.Helper()
+			ann.advance(2 * time.Second)
+			at, err := bridge.ReadRoom(t.Context(), w.Env.Host, "c", "test")
+			if err != nil || at.Room.Records(at.Participants[1]) != want {
+				t.Errorf("%s: want recorded = %v (%v)", when, want, err)
+			}
+		}
+		restart := func() { mo.Must(bridge.Record{}); mo.Must(bridge.Record{On: true}) }
+		restart()
+		expect("without a subscription", false)
+		ann.expectCode(0, "core/event/subscribe", object{"class": "media", "subclass": "session"})
+		expect("confirmed", true)
+		ann.silent = true
+		restart()
+		expect("without a response", false)
+		ann.refuses = true
+		restart()
+		expect("refused", false)
+		ann.expectCode(0, "media/conf/msglog_send", object{"conf_id": "c", "msg": object{"text": bridge.ChatConsentYes}})
+		expect("with consent", true)
+	})
+}
+
+func TestRecordingOthersNeedsAProvenModerator(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "users")
+	if err := os.WriteFile(file, []byte("ann:"+gate.Hash("s")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	inBubble(t, func(w *world) {
+		w.Env.Recorder, w.Env.Dev = &dialecttest.Recorder{Host: w.Env.Host}, false
+		w.configure(func(c *nkmedia.Config) { c.UserFile = file })
+	}, func(t *testing.T, w *world) {
+		ann := w.login("ann")
+		ann.publishIn("c")
+		zed := w.Join(bridge.JoinRequest{Room: "c", Grant: bridge.Grant{Kind: bridge.GrantLink, Role: bridge.Moderator}})
+		start := object{"session_id": "session-" + zed.Share(bridge.Camera, bridge.Live, bridge.Live).String(), "action": "start"}
+		ann.expectCode(0, "media/session/recorder_action", object{"session_id": "s", "action": "start"})
+		ann.expectCode(100030, "media/session/recorder_action", start)
+		zed.Must(bridge.SetRole{Target: zed.At.Participants[0].ID, Role: bridge.Moderator})
+		ann.advance(time.Second)
+		ann.expectCode(0, "media/session/recorder_action", start)
 	})
 }

@@ -105,13 +105,16 @@ func (q *request) addConfID(id string, data object) object {
 }
 
 // deliver sends an event to the client, once for each matching subscription.
-func (h *connHandler) deliver(t topic, body any) error {
+func (h *connHandler) deliver(t topic, body any) error { return h.deliverAndAwait(t, body, nil) }
+
+// deliverAndAwait is deliver with a handler for each response, which may be nil.
+func (h *connHandler) deliverAndAwait(t topic, body any, onResponse responseFunc) error {
 	raw, err := rawOf(body)
 	if err != nil {
 		return err
 	}
 	for _, d := range h.subs.deliveries(t, raw) {
-		if err := h.sendRequest("event", d); err != nil {
+		if err := h.sendRequest("event", d, onResponse); err != nil {
 			return err
 		}
 	}
@@ -133,5 +136,5 @@ func rawOf(body any) (json.RawMessage, error) {
 func (h *connHandler) ping(context.Context) error {
 	every := h.server.cfg.Ping
 	h.conn.After(every, h.ping)
-	return h.sendRequest("ping", object{"time": int(every.Seconds())})
+	return h.sendRequest("ping", object{"time": int(every.Seconds())}, nil)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // sessionCommands returns the commands of media/session (PROTOCOL.md 8).
@@ -31,9 +32,12 @@ func sessionCommands() map[string]command {
 			field{name: "bitrate", kind: isNumber},
 		), orForeign((*mediaSession).update, (*connHandler).updateForeign)},
 		"media/session/set_type": {with(
-			field{name: "type", must: true, kind: isWord, words: append([]string{publish, listen, echo, mcu}, unimplementedTypes...)},
+			field{name: "type", must: true, kind: isWord, words: sessionTypes},
 			field{name: "publisher_id", also: "publisher", max: maxID},
+			field{name: "conf_id", max: maxID}, field{name: "password", max: maxID},
 		), onSession((*mediaSession).setType)},
+		"media/session/update":     {with(earlyUpdateFields()...), orForeign((*mediaSession).earlyUpdate, (*connHandler).earlyUpdateForeign)},
+		"media/session/get_status": {with(), onSession((*mediaSession).status)},
 		"media/session/recorder_action": {
 			with(field{name: "action", max: maxID}, field{name: "uri", max: maxURI}),
 			orForeign((*mediaSession).recorderAction, (*connHandler).recorderActionForeign),
@@ -144,7 +148,7 @@ func (m *mediaSession) setAnswer(ctx context.Context, q *request) (any, error) {
 		m.handler.log.Info("SDP answer refused", "peer", m.peer.ID(), "err", err)
 		return nil, mediaFault(err)
 	}
-	if m.kind == mcu {
+	if m.mixed {
 		if err := m.joinMix(ctx, sentKinds(bridge.SDP(answer.SDP))); err != nil {
 			q.after(func(ctx context.Context) error { return m.end(ctx, sessionFailed) })
 			return nil, err
@@ -273,10 +277,23 @@ func (m *mediaSession) info(_ context.Context, q *request) (any, error) {
 	if m.answer != nil {
 		d["answer"] = m.answer
 	}
-	if q.room && m.kind != echo {
+	if q.room && !isPrivate(m.kind) {
 		q.addConfID(string(m.membership.room), d)
 	}
 	return d, nil
+}
+
+// status handles get_status (PROTOCOL.md 14). A mute includes that of a moderator.
+func (m *mediaSession) status(context.Context, *request) (any, error) {
+	mute := m.mute
+	for _, p := range m.membership.session.Published() {
+		if p.ID == m.pub && m.kind != listen {
+			mute = dialects.Kinds{p.Audio >= bridge.Muted, p.Video >= bridge.Muted}
+		}
+	}
+	return object{
+		"webrtc_ready": m.connected, "mute_audio": mute[bridge.Audio], "mute_video": mute[bridge.Video], "bitrate": m.options.number("bitrate"),
+	}, nil
 }
 
 // foreignInfo handles get_info for another user's member. It returns only the data that all participants of the

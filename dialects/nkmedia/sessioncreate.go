@@ -10,7 +10,10 @@ import (
 )
 
 // unimplementedTypes are the session types that are not implemented (PROTOCOL.md 11).
-var unimplementedTypes = []string{"park", "bridge", "proxy", "play", "connect", "p2p"}
+var unimplementedTypes = []string{"bridge", "proxy", "play", "connect", "p2p"}
+
+// sessionTypes are all session types of the protocol.
+var sessionTypes = append([]string{publish, listen, echo, park, mcu}, unimplementedTypes...)
 
 const rtp = "rtp" // an sdp_type that is not implemented
 
@@ -36,7 +39,7 @@ func createFields() []field {
 		return all
 	}
 	return slices.Concat([]field{
-		{name: "type", must: true, kind: isWord, words: append([]string{publish, listen, echo, mcu}, unimplementedTypes...)},
+		{name: "type", must: true, kind: isWord, words: sessionTypes},
 		{name: "offer", kind: isObject, sub: descriptionFields()},
 		{name: "conf_id", max: maxID},
 		{name: "publisher_id", also: "publisher", max: maxID},
@@ -92,7 +95,7 @@ func (h *connHandler) newMediaSession(q *request) (*mediaSession, error) {
 	v := q.values
 	kind, offer := v.text("type"), v.in("offer")
 	m := &mediaSession{
-		handler: h, kind: kind, options: v, id: v.text("session_id"), backend: cmp.Or(v.text("backend"), defaultBackend(kind)),
+		handler: h, kind: kind, mixed: isMixed(v), options: v, id: v.text("session_id"), backend: cmp.Or(v.text("backend"), defaultBackend(kind)),
 		publisherID: v.text("publisher_id"), mute: dialects.Kinds{v.flag("mute_audio"), v.flag("mute_video")},
 	}
 	if err := checkCreate(v); err != nil {
@@ -116,13 +119,13 @@ func (h *connHandler) newMediaSession(q *request) (*mediaSession, error) {
 func checkCreate(v values) error {
 	kind, offer := v.text("type"), v.in("offer")
 	switch {
-	case slices.Contains(unimplementedTypes, kind), v.text("backend") == freeSWITCH && kind != mcu, v.text("sdp_type") == rtp, offer.text("sdp_type") == rtp:
+	case slices.Contains(unimplementedTypes, kind), v.text("backend") == freeSWITCH && !isMixed(v), v.text("sdp_type") == rtp, offer.text("sdp_type") == rtp:
 		return refuse(notImplemented)
 	case v.has("session_id") && v.text("session_id") == "":
 		return refuse(syntaxError, "session_id")
 	case kind == listen && v.text("publisher_id") == "":
 		return refuse(missingField, "publisher_id")
-	case kind != listen && kind != mcu && offer == nil:
+	case kind != listen && !isMixed(v) && offer == nil:
 		return refuse(invalidOperation)
 	case offer != nil && offer.text("sdp") == "":
 		return refuse(missingSDP)
@@ -141,7 +144,7 @@ func (m *mediaSession) description(sdp bridge.SDP) *description {
 }
 
 // roomFor returns the room of a session: the conference's room, which it creates if necessary, or the publisher's
-// room. An echo session gets its own room.
+// room. A private session gets its own room.
 func (h *connHandler) roomFor(ctx context.Context, m *mediaSession, q *request) (room bridge.RoomID, made bool, err error) {
 	if q.values.has("conf_id") {
 		if room, err = h.requestedRoom(q); err != nil {
@@ -162,10 +165,16 @@ func (h *connHandler) roomFor(ctx context.Context, m *mediaSession, q *request) 
 			h.cachePassword(p.room, q.values.text("password"))
 		}
 		return p.room, false, nil
-	case echo:
-		return h.echoRoom(ctx, m)
+	case echo, park:
+		room, err = h.createPrivateRoom(ctx)
+		return room, false, err
 	}
-	create := q.values.flag("create_conf") || m.kind == mcu
+	return h.openConference(ctx, room, q)
+}
+
+// openConference finds the room of a session's conference, and creates it if the request allows that.
+func (h *connHandler) openConference(ctx context.Context, room bridge.RoomID, q *request) (_ bridge.RoomID, made bool, err error) {
+	create := q.values.flag("create_conf") || q.values.text("type") == mcu
 	if room == "" {
 		room, create = bridge.RoomID(newID()), true
 	}
@@ -180,17 +189,20 @@ func (h *connHandler) roomFor(ctx context.Context, m *mediaSession, q *request) 
 	return room, err == nil, err
 }
 
-// echoRoom creates the private room of an echo session.
-func (h *connHandler) echoRoom(ctx context.Context, m *mediaSession) (bridge.RoomID, bool, error) {
+// createPrivateRoom creates the room of an echo or park session.
+func (h *connHandler) createPrivateRoom(ctx context.Context) (bridge.RoomID, error) {
 	b := h.server.buses.events
-	room := b.Room + bridge.RoomID("*"+m.pub.String()[:8])
-	return room, false, h.server.env.Host.Create(ctx, bridge.Spec{ID: room, Settings: bridge.Settings{Unlisted: true}, NeverJoined: negotiateTime, EmptyTimeout: 1})
+	room := b.Room + bridge.RoomID("*"+newID()[:8])
+	return room, h.server.env.Host.Create(ctx, bridge.Spec{ID: room, Settings: bridge.Settings{Unlisted: true}, NeverJoined: negotiateTime, EmptyTimeout: 1})
 }
 
 // start negotiates the peer connection and returns the response. On failure the session is
 // discarded without an event.
 func (m *mediaSession) start(ctx context.Context, q *request) (any, error) {
-	open := map[string]func(context.Context) error{publish: m.publish, listen: m.listen, echo: m.echo, mcu: m.startMCU}[m.kind]
+	open := map[string]func(context.Context) error{publish: m.publish, listen: m.listen, echo: m.echo}[m.kind]
+	if m.mixed {
+		open = m.startMixed
+	}
 	if err := open(ctx); err != nil {
 		m.handler.log.Info("could not start media session", "type", m.kind, "err", err)
 		m.discard(ctx)
@@ -202,7 +214,7 @@ func (m *mediaSession) start(ctx context.Context, q *request) (any, error) {
 	}
 	m.early, m.earlyBytes = nil, 0
 	data := object{"session_id": m.id}
-	if m.kind != echo {
+	if !isPrivate(m.kind) {
 		q.addConfID(string(m.membership.room), data)
 	}
 	if m.answer != nil {
@@ -323,7 +335,7 @@ func (m *mediaSession) echo(ctx context.Context) error {
 func (m *mediaSession) listen(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
-	if err := m.connect(ctx, bridge.PeerOptions{}); err != nil {
+	if err := m.connect(ctx, bridge.PeerOptions{Placeholder: m.handler.likeWebClient}); err != nil {
 		return err
 	}
 	if err := m.sendStream(m.pub, m.tracks); err != nil {

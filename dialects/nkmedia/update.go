@@ -31,6 +31,7 @@ func (m *mediaSession) update(ctx context.Context, q *request) (any, error) {
 		return nil, err
 	}
 	if q.values.has("bitrate") {
+		m.options["bitrate"] = q.values["bitrate"]
 		return nil, mediaFault(m.peer.Limit(q.values.number("bitrate")))
 	}
 	return nil, nil
@@ -80,12 +81,20 @@ func (h *connHandler) updateForeign(ctx context.Context, q *request) (any, error
 // fitTime is how long to wait for the engine to report that a stream needs a renegotiation.
 const fitTime = 20 * time.Millisecond
 
-// setType handles set_type, which switches a listener to another publisher of the same conference, on the same
-// peer connection (PROTOCOL.md 8.8).
+// setType handles set_type, which keeps the peer connection (PROTOCOL.md 8.8).
 func (m *mediaSession) setType(ctx context.Context, q *request) (any, error) {
+	switch kind := q.values.text("type"); {
+	case m.mixed && (kind == mcu || isPrivate(kind)):
+		return m.setMixedType(ctx, q)
+	case m.kind == listen && kind == listen:
+		return m.switchPublisher(ctx, q)
+	}
+	return nil, refuse(notImplemented)
+}
+
+// switchPublisher switches a listener to another publisher of the same conference.
+func (m *mediaSession) switchPublisher(ctx context.Context, q *request) (any, error) {
 	switch {
-	case q.values.text("type") != listen || m.kind != listen:
-		return nil, refuse(notImplemented)
 	case q.values.text("publisher_id") == "":
 		return nil, refuse(missingField, "publisher_id")
 	case m.answer == nil || m.changing:
@@ -102,6 +111,7 @@ func (m *mediaSession) setType(ctx context.Context, q *request) (any, error) {
 		return nil, refuse(incompatible)
 	}
 	if p.pub == m.pub {
+		m.requested = bridge.PublicationID{}
 		q.after(func(ctx context.Context) error { return m.emit(ctx, "type", m.typeEventBody()) })
 		return nil, nil
 	}
@@ -145,7 +155,7 @@ func (m *mediaSession) finishSwitch(ctx context.Context, q *request, p memberLoc
 		}
 		return q.respond(ctx, nil, refuse(incompatible))
 	}
-	m.publisherID = p.id
+	m.publisherID, m.requested = p.id, bridge.PublicationID{}
 	if err := m.membership.setSessionAttr(ctx, m, "l"+m.publisherID); err != nil {
 		return q.respond(ctx, nil, err)
 	}

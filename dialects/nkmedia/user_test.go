@@ -35,11 +35,12 @@ func inBubble(t *testing.T, set func(*world), f func(t *testing.T, w *world)) {
 
 // user is a client that a test controls. It responds to events and pings automatically, unless silent is set.
 type user struct {
-	t      testing.TB
-	ws     *websocket.Conn
-	tid    int
-	silent bool
-	events []object // received while waiting for a response
+	t       testing.TB
+	ws      *websocket.Conn
+	tid     int
+	silent  bool
+	refuses bool     // responds as the browser client does to an event without a handler
+	events  []object // received while waiting for a response
 }
 
 func (w *world) dial() *user {
@@ -82,7 +83,9 @@ func (u *user) read(within time.Duration) (object, error) {
 	if err := json.Unmarshal(data, &m); err != nil {
 		u.t.Fatal(err)
 	}
-	if m["class"] != nil && !u.silent {
+	if m["cmd"] == "event" && u.refuses {
+		u.write(object{"result": "error", "tid": m["tid"], "data": object{"code": 333}})
+	} else if m["class"] != nil && !u.silent {
 		u.write(object{"result": "ok", "tid": m["tid"]})
 	}
 	return m, nil

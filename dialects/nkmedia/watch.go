@@ -264,7 +264,7 @@ var watchRenderers = dialects.NewRenderers(
 func (w *watch) onEvent(ctx context.Context, e bridge.Event) error {
 	// A client without a membership needs these notices, too.
 	if n, ok := notice.ForEvent(e); ok && (n.Topic == notice.Restart || n.Topic == notice.Chat && w.mayRead()) {
-		return w.sendNotice(n.Text)
+		return w.sendNotice(n.Text, nil)
 	}
 	return watchRenderers.Render(ctx, w, e)
 }

@@ -29,6 +29,7 @@ type frame struct {
 	class, subclass, cmd string
 	data                 json.RawMessage // nil if absent
 	tid                  json.RawMessage // a number or a string, as received
+	ok                   bool            // a response with the result "ok"
 }
 
 // decode reads a frame. Keys are case-sensitive, and unknown ones are ignored.
@@ -50,7 +51,7 @@ func decode(data []byte) (f frame, err error) {
 			err = errors.Join(err, text(sub, &f.subclass))
 		}
 	case all["result"] != nil && isTID(f.tid):
-		f.kind = isResponse
+		f.kind, f.ok = isResponse, string(all["result"]) == `"ok"`
 	case isTID(all["ack"]):
 		f.kind, f.tid = isAck, all["ack"]
 	default:

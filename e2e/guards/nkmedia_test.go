@@ -21,6 +21,7 @@ func nkmediaTable() *dialectTable {
 			"core/core/event":              "only gets a response",
 			"core/session/log":             "goes to the log of the server",
 			"media/session/conf_action":    "changes nothing",
+			"media/conf/get_status":        "returns an empty status",
 			"media/conf/create":            "creates a new room",
 		},
 	}
@@ -84,6 +85,13 @@ func nkRooms() []route {
 		{
 			request: "media/session/create  of an mcu", joins: true, does: []*action{speaks, films, receives},
 			do: nkDo("media/session/create", strings.Replace(nkPublish, "publish", "mcu", 1)+offer("sendrecv")+`"}`),
+		},
+		{
+			request: "media/session/set_type  to an mcu", joins: true, does: []*action{speaks, films, receives}, do: func(p *person) {
+				id := `"session_id":"` + bridge.NewUUID().String() + `",`
+				nkDo("media/session/create", id+`"type":"park","offer":{"sdp":"`+offer("sendrecv")+`"}`)(p)
+				nkDo("media/session/set_type", id+`"type":"mcu",`+conf)(p)
+			},
 		},
 		{request: "media/session/create  to listen", joins: true, does: []*action{receives}, do: func(p *person) {
 			nkDo("media/session/create", `"type":"listen","conf_id":"$room","publisher_id":"$camera","password":"$secret"`)(p)
@@ -175,6 +183,7 @@ func nkSessions() []route {
 		never(to("get_offer", learnsICE, "false", "")), never(to("get_answer", learnsICE, "false", "")),
 		never(to("set_candidate", diverts, "false", `,"sdpMLineIndex":0,"candidate":"candidate:1 1 udp 1 203.0.113.7 9 typ host"`)),
 		never(to("set_candidate_end", diverts, "false", "")), never(to("set_answer", diverts, "false", `,"answer":{"sdp":"v=0"}`)),
+		to("update", mutesPeer, "false", `,"update_type":"media","use_audio":false`), never(to("get_status", learnsICE, "false", "")),
 		never(to("set_type", endsPeer, "false", `,"type":"listen","publisher_id":"$camera"`)),
 		{
 			request: "media/session/create  as another", does: []*action{endsPeer}, peer: true, never: true, prepare: begin("false"),
