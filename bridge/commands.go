@@ -78,6 +78,11 @@ type (
 	Permit struct {
 		Target      ParticipantID
 		Add, Remove Permissions
+		// For makes a service act as this participant. The participant can then also grant the permissions that it has
+		// only suspended, and needs no permission for its own Suspend. An owner of an older version ignores For and Suspend.
+		For ParticipantID
+		// Suspend marks a change that the target may undo, so it is not part of the attendance. It requires For.
+		Suspend bool
 	}
 	// LowerHands lowers the hands of the targets, or all hands without Targets. It requires MutingOthers.
 	LowerHands struct{ Targets []ParticipantID }

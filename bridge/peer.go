@@ -106,6 +106,8 @@ type PeerOptions struct {
 	// Waits allows creating the peer while the client is in the waiting room, for clients that give up without a
 	// connection. The peer carries no media until the client is admitted.
 	Waits bool
+	// ReceivesEarly also allows Receive in the waiting room, for clients that negotiate only once. Their media is discarded.
+	ReceivesEarly bool
 	// MaxTracks is the number of tracks that the dialect may send on this peer, for clients that receive a whole
 	// room on one connection. The engine's limits on streams and on the client's SDP grow with it.
 	MaxTracks int

@@ -78,7 +78,7 @@ func (st *sessionState) mayReceive(pc *peerConn, pub PublicationID, src Source) 
 	switch {
 	case st.over || !st.hasPeer(pc):
 		return Errorf(Closed, "the connection is closed")
-	case st.waiting || st.can&any == 0:
+	case st.waiting && !pc.early || st.can&any == 0:
 		return Errorf(Forbidden, "you are not allowed to publish")
 	case !known && len(st.ownPubs) >= maxOwnPubs:
 		return Errorf(TooMany, "there are too many streams")
@@ -200,7 +200,7 @@ func (st *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error
 		return nil, err
 	}
 	pc := &peerConn{
-		Peer: p, state: st, detect: o.DetectMute, bitrate: bitrate,
+		Peer: p, state: st, detect: o.DetectMute, early: o.ReceivesEarly, bitrate: bitrate,
 		receives: map[PublicationID]struct{}{}, sends: map[PublicationID]struct{}{}, wishes: map[PublicationID]LayerWish{},
 	}
 	if o.SwitchVideo {

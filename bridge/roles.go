@@ -42,6 +42,31 @@ func (r *room) assignRole(m, t *member, role Role) {
 }
 
 func (c Permit) apply(r *room, m *member) error {
+	if c.For.IsZero() {
+		c.Suspend = false
+		return c.applyAs(r, m, m.Can)
+	}
+	actor := r.members[c.For]
+	switch {
+	case !m.isService() || !m.Can.Has(Managing):
+		return Errorf(Forbidden, "you cannot act for another participant")
+	case actor == nil:
+		return errNoMember()
+	}
+	a := &actor.attendance
+	held := actor.Can | (actor.Role.Permissions()|actor.extra|a.Added)&^a.Removed
+	switch {
+	case !c.Suspend || c.Target != c.For:
+		return c.applyAs(r, actor, held)
+	case c.Add != 0 && c.Add&held == 0:
+		return Errorf(Forbidden, "a moderator has withdrawn that permission")
+	}
+	r.setPermissions(actor, actor.Role, actor.Can&^c.Remove|c.Add&held, ParticipantID{})
+	return nil
+}
+
+// applyAs executes the command for m, who can grant the permissions in held.
+func (c Permit) applyAs(r *room, m *member, held Permissions) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
@@ -53,8 +78,11 @@ func (c Permit) apply(r *room, m *member) error {
 	switch {
 	case !(t.roleLimit().Permissions() | t.extra).Has(added):
 		return Errorf(Forbidden, "this participant may not be granted that permission")
-	case !m.Can.Has(added):
+	case !held.Has(added):
 		return Errorf(Forbidden, "you cannot grant permissions that you do not have")
+	case c.Suspend:
+		r.setPermissions(t, t.Role, t.Can&^c.Remove|c.Add, m.actorID())
+		return nil
 	case m.isService():
 		t.attendance.Added, t.attendance.Removed = t.attendance.Added&^c.Remove, t.attendance.Removed&^c.Add
 		r.setPermissions(t, t.Role, t.Can&^c.Remove|c.Add, m.actorID())

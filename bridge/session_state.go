@@ -265,6 +265,7 @@ type peerConn struct {
 	Peer
 	state    *sessionState
 	bitrate  int          // the video limit that the dialect has requested, in bit/s
+	early    bool         // PeerOptions.ReceivesEarly
 	detect   bool         // the client mutes without signalling it
 	video    *videoSwitch // nil without PeerOptions.SwitchVideo
 	receives map[PublicationID]struct{}

@@ -12,8 +12,9 @@ import (
 
 // joiner is the verified identity of a join, and the password that the client has presented.
 type joiner struct {
-	account  account // of the token or, without one, of the connection; the zero value for a guest
-	claims   *Claims // nil without a token
+	account  account      // of the token or, without one, of the connection; the zero value for a guest
+	claims   *Claims      // nil without a token
+	grant    bridge.Grant // of a conference token
 	password bridge.Secret
 }
 
@@ -38,6 +39,10 @@ func (c *caller) identifyJoiner(ctx context.Context, room bridge.RoomID, a *rose
 		if bridge.CodeOf(err) != bridge.Unavailable { // the identity provider is down
 			c.reportInvalidToken()
 		}
+		return j, err
+	}
+	j.grant = claims.grant()
+	if err := c.server.env.Revocations.CheckGrant(ctx, j.grant); err != nil { // the join may use an invitee's grant instead
 		return j, err
 	}
 	claims, err = c.server.verifyClaims(ctx, claims)
@@ -65,7 +70,7 @@ type admission struct {
 	create    *bridge.Spec // creates the room if it is not running
 	moderator bool         // the token grants the moderator role
 	invited   bool         // the account owns the room or is an attendee of its meeting
-	grant     bridge.Grant // applies if invited is set
+	grant     bridge.Grant // without the role
 	// secret is the password that the server presents for a moderator or an invited account.
 	secret bridge.Secret
 	// password is the client's own. It is tried if the room refuses secret.
@@ -80,7 +85,7 @@ func (srv *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w adm
 	if err != nil {
 		return w, err
 	}
-	w = admission{room: id, invited: c.invites(j.account), grant: c.grantOf(j.account), password: j.password, passwordRole: bridge.Speaker}
+	w = admission{room: id, invited: c.invites(j.account), grant: c.grantOf(j), password: j.password, passwordRole: bridge.Speaker}
 	switch {
 	case c.hasEnded(time.Now()):
 		return w, fail(rose.ConferenceEnded, "the conference was cancelled or has ended")
@@ -134,14 +139,10 @@ func (srv *server) secretFor(c conference, j joiner, w admission) bridge.Secret 
 	return ""
 }
 
-// joinRoom joins the room. It fails if the party is placed in the waiting room, because the protocol has no
-// waiting room and a call needs an immediate response.
+// joinRoom joins the room with the server's password, or else with the client's.
 func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admission) (session *bridge.Session, err error) {
-	req.Room, req.Create, req.Secret, req.Grant.Role = w.room, w.create, w.secret, bridge.Speaker
-	if w.invited {
-		req.Grant = w.grant
-		req.Grant.Role = bridge.Speaker
-	}
+	w.grant.Role, w.grant.Without = bridge.Speaker, req.Grant.Without
+	req.Room, req.Create, req.Secret, req.Grant = w.room, w.create, w.secret, w.grant
 	if w.moderator {
 		req.Grant.Role = bridge.Moderator
 	}
@@ -156,14 +157,5 @@ func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admissi
 		req.Secret, req.Grant.ServerSecret = w.password, false
 		session, err = c.handler.conn.Join(ctx, req)
 	}
-	if err != nil {
-		return nil, err
-	}
-	if session.At.Waiting {
-		if err := c.handler.conn.Leave(ctx, session, bridge.ByWish); err != nil {
-			return nil, err
-		}
-		return nil, fail(rose.Forbidden, "cannot join: the conference has a waiting room, which this client does not support")
-	}
-	return session, nil
+	return session, err
 }

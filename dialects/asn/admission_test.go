@@ -187,7 +187,7 @@ func TestInviteeIsRateLimited(t *testing.T) {
 	inBubble(t, limit, func(t *testing.T, w *world) {
 		w.storeEvent()
 		spec := eventRoom("event", persist.AccountID{}).Spec
-		owner := w.Join(bridge.JoinRequest{Room: "event", Secret: "the owner's", Create: &spec})
+		owner := w.Join(bridge.JoinRequest{Room: "event", Secret: "the owner's", Grant: bridge.Grant{ServerSecret: true}, Create: &spec})
 		owner.Must(bridge.SetSecrets{Secrets: bridge.WithRoomPassword(nil, "changed")})
 		w.checkJoins("event", map[string]joinCase{"guess": {token: w.token("bob"), password: "guess", err: rose.TooMany}})
 	})

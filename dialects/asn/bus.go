@@ -117,7 +117,7 @@ func (b bus) request(ctx context.Context, to bridge.ParticipantID, topic string,
 	defer func() { _ = s.Leave(ctx, bridge.ByWish) }() // the temporary participant has no state to clean up
 	if err := sendFragments(ctx, s, to, topic, rand.Text(), c); err != nil {
 		if bridge.CodeOf(err) == bridge.NotFound {
-			err = errNoParty()
+			err = errNoParty
 		}
 		return r, err
 	}
@@ -146,15 +146,13 @@ func (b bus) request(ctx context.Context, to bridge.ParticipantID, topic string,
 		case lost != nil:
 			return r, lost
 		case gone:
-			return r, errNoParty()
+			return r, errNoParty
 		}
 	}
 }
 
 // errNoParty is the error for an invalid or expired session token.
-func errNoParty() error {
-	return fail(rose.TokenInvalid, "the session token is invalid or has expired")
-}
+var errNoParty = fail(rose.TokenInvalid, "the session token is invalid or has expired")
 
 // forward executes an operation for a party that is on another connection or node.
 func (b bus) forward(ctx context.Context, id bridge.ParticipantID, op rose.Operation, argument rose.Value) (rose.Value, error) {

@@ -128,14 +128,19 @@ func (c conference) invites(a account) bool {
 		c.meeting != nil && slices.ContainsFunc(c.meeting.Attendees, func(x persist.Attendee) bool { return isAttendee(x, a) }))
 }
 
-// grantOf returns the grant of an account that the conference invites. That of an organizer cannot be revoked.
-func (c conference) grantOf(a account) bridge.Grant {
+// grantOf returns the grant of an attendee, or else that of the token.
+func (c conference) grantOf(j joiner) bridge.Grant {
+	a := j.account
+	if !c.invites(a) {
+		return j.grant
+	}
 	if m := c.meeting; m != nil && !organizes(m.Meeting, a) {
 		if i := slices.IndexFunc(m.Attendees, func(x persist.Attendee) bool { return isAttendee(x, a) }); i >= 0 {
 			return m.Attendees[i].Grant(m.Meeting)
 		}
 	}
-	return bridge.Grant{Kind: bridge.GrantInvitation}
+	j.grant.Kind = bridge.GrantInvitation
+	return j.grant
 }
 
 func sameMail(a, b string) bool { return a != "" && strings.EqualFold(a, b) }

@@ -119,7 +119,7 @@ func (ms *membership) setPublisher(ctx context.Context, on *bool) error {
 			return nil
 		}
 		ms.restorable |= ms.me.info().Can & publishing
-		return ms.server.runCommand(ctx, ms.session.MainRoom(), bridge.Permit{Target: ms.id, Remove: publishing})
+		return ms.permit(ctx, bridge.Permit{Target: ms.id, Remove: publishing, Suspend: true})
 	}
 	if ms.me.info().Can&publishing == 0 {
 		if err := ms.restorePermissions(ctx, publishing); err != nil {
@@ -144,7 +144,7 @@ func (ms *membership) restorePermissions(ctx context.Context, want bridge.Permis
 	if missing == 0 {
 		return nil
 	}
-	if err := ms.server.runCommand(ctx, ms.session.MainRoom(), bridge.Permit{Target: ms.id, Add: missing}); err != nil {
+	if err := ms.permit(ctx, bridge.Permit{Target: ms.id, Add: missing, Suspend: true}); err != nil {
 		return err
 	}
 	return ms.sync(ctx)
@@ -228,6 +228,9 @@ func (ms *membership) configureOther(ctx context.Context, m *member, a *rose.Con
 	if err != nil {
 		return err
 	}
+	if can := ms.me.info().Can; add|remove != 0 && !(can | ms.restorable).Has(add|bridge.Managing) {
+		return fail(rose.Forbidden, "you are not allowed to change these permissions")
+	}
 	n := moderatorChange{Target: m.info().ID, Muted: map[rose.ConferenceMediaType]bool{}, Lifts: remove}
 	for _, s := range a.Media {
 		if s.Muted != nil {
@@ -236,9 +239,11 @@ func (ms *membership) configureOther(ctx context.Context, m *member, a *rose.Con
 	}
 	if m.info().Dialect == Name {
 		defer func() { _ = ms.sendModeratorChange(ctx, moderatorChange{Target: n.Target, Done: true}) }() // fails only if the moderator has left the room
-		if err := ms.changeDetailsOf(ctx, m, a); err != nil {
-			return err
-		}
+	}
+	if err := ms.changeDetailsOf(ctx, m, a); err != nil {
+		return err
+	}
+	if m.info().Dialect == Name {
 		if err := ms.sendModeratorChange(ctx, n); err != nil {
 			return err
 		}
@@ -285,16 +290,25 @@ func (ms *membership) sendModeratorChange(ctx context.Context, n moderatorChange
 	return ms.session.Do(ctx, bridge.Send{Topic: topicSettings, Data: marshal(n)})
 }
 
-// changePermissions changes a party's permissions to publish. A moderator cannot grant a permission that it lacks,
-// so in that case a hidden moderator runs the command.
+// changePermissions changes another party's permissions to publish. An asn party may restore those that it loses.
 func (ms *membership) changePermissions(ctx context.Context, m *member, add, remove bridge.Permissions) error {
-	if add == 0 && remove == 0 {
+	if add != 0 {
+		if err := ms.permit(ctx, bridge.Permit{Target: m.info().ID, Add: add}); err != nil {
+			return err
+		}
+	}
+	if remove == 0 {
 		return nil
 	}
-	c := bridge.Permit{Target: m.info().ID, Add: add, Remove: remove}
-	if ms.me.info().Can.Has(add) {
+	return ms.permit(ctx, bridge.Permit{Target: m.info().ID, Remove: remove, Suspend: m.info().Dialect == Name})
+}
+
+// permit runs a Permit with the party's own rights. Suspended permissions need a service that acts for the party.
+func (ms *membership) permit(ctx context.Context, c bridge.Permit) error {
+	if !c.Suspend && ms.me.info().Can.Has(c.Add) {
 		return ms.session.Do(ctx, c)
 	}
+	c.For = ms.id
 	return ms.server.runCommand(ctx, ms.session.MainRoom(), c)
 }
 
@@ -323,12 +337,11 @@ func (ms *membership) muteOther(ctx context.Context, m *member, all map[rose.Con
 // immediately, so that the party can unmute (PROTOCOL.md 3504). Participants of other dialects stay force-muted,
 // because in some dialects the next audio would unmute them.
 func (ms *membership) muteStream(ctx context.Context, m *member, media rose.ConferenceMediaType, muted bool) error {
-	p, there := m.stream(media)
-	if !there {
-		return nil
+	if _, there := m.stream(media); !there && m.info().Dialect == Name {
+		return nil // the party stores the setting
 	}
 	for _, track := range tracksOf(media) {
-		c := bridge.Mute{Targets: []bridge.ParticipantID{m.info().ID}, Source: p.Source, Track: track}
+		c := bridge.Mute{Targets: []bridge.ParticipantID{m.info().ID}, Source: trackSlotOf(media).source, Track: track}
 		if muted {
 			c.Force = true
 			if err := ms.session.Do(ctx, c); err != nil {

@@ -22,6 +22,10 @@ type connHandler struct {
 	account account       // the connection's login
 	session bridge.Secret // the web proxy session; empty on other routes
 
+	// formerParty is the ended party whose session token the client has presented. The next join reuses the ID, by which
+	// the room recognizes a guest after a restart or a failover.
+	formerParty bridge.ParticipantID
+
 	encodingKnown bool          // the first message has determined the encoding
 	encoding      rose.Encoding // PROTOCOL.md 3.4
 	memberships   []*membership // the parties of this connection, oldest first

@@ -76,8 +76,6 @@ func (ms *membership) checkDetailsOf(m *member, a *rose.ConfigurePublishingArgum
 		return nil
 	case !ms.me.mayChangeDetails():
 		return fail(rose.Forbidden, "you are not allowed to change other parties")
-	case m.info().Dialect != Name:
-		return fail(rose.InvalidArgument, "cannot change the contact, properties or image of a party of another dialect")
 	}
 	return nil
 }
@@ -85,13 +83,15 @@ func (ms *membership) checkDetailsOf(m *member, a *rose.ConfigurePublishingArgum
 // detailsTimeout is how long a moderator's call waits for the target to adopt new details.
 const detailsTimeout = 2 * time.Second
 
-// changeDetailsOf changes another asn party's details. Only a participant itself can change its name and
-// attributes, so the target's membership does that on receiving a moderatorChange.
+// changeDetailsOf changes another party's details.
 func (ms *membership) changeDetailsOf(ctx context.Context, m *member, a *rose.ConfigurePublishingArgument) error {
 	if !changesDetails(a) {
 		return nil
 	}
 	current, _ := m.info().clientDetails()
+	if m.info().Dialect != Name {
+		current.Contact.DisplayName = m.info().Name
+	}
 	next, err := withDetails(current, a)
 	if err != nil {
 		return err
@@ -103,13 +103,41 @@ func (ms *membership) changeDetailsOf(ctx context.Context, m *member, a *rose.Co
 		}
 		next.ImageID = &id
 	}
-	if err = ms.requestDetails(ctx, m, next); err != nil && a.Image != nil {
+	apply := ms.requestDetails
+	if m.info().Dialect != Name {
+		apply = ms.amendDetails
+	}
+	if err = apply(ctx, m, next); err != nil && a.Image != nil {
 		ms.server.deleteImage(ctx, *next.ImageID)
 	}
 	return err
 }
 
-// requestDetails sends new details to a party and waits until the room shows them.
+// amendDetails stores details for a participant of another dialect. All dialects see the name and the image.
+func (ms *membership) amendDetails(ctx context.Context, m *member, next rose.ConferenceParty) error {
+	text, err := marshalDetails(next)
+	if err != nil {
+		return err
+	}
+	image, id := next.ImageID, m.info().ID
+	if was, _ := m.info().clientDetails(); deref(was.ImageID) == deref(image) {
+		image = nil
+	}
+	c := bridge.Amend{Target: id, Name: truncate(next.Contact.DisplayName, bridge.MaxName), Attrs: ms.handler.partyAttrs(text, image)}
+	if err := ms.session.Do(ctx, c); err != nil || image == nil {
+		return err
+	}
+	for other, old := range ms.givenImages {
+		if other == id || ms.findMember(other) == nil {
+			ms.server.deleteImage(ctx, old)
+			delete(ms.givenImages, other)
+		}
+	}
+	ms.givenImages[id] = *image
+	return nil
+}
+
+// requestDetails sends new details to an asn party, whose membership owns them, and waits until the room shows them.
 func (ms *membership) requestDetails(ctx context.Context, m *member, next rose.ConferenceParty) error {
 	text, err := marshalDetails(next)
 	if err != nil {

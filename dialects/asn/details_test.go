@@ -64,22 +64,45 @@ func TestDetailsOfOthersRefused(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		ann := w.joinClient("Ann", new(w.token("alice")))
 		bob := w.joinClient("Bob", nil)
-		foreign := w.Join(bridge.JoinRequest{Room: "c-1"}).At.Self.ID.String()
 		silent := w.Join(bridge.JoinRequest{Room: "c-1", Dialect: asn.Name}).At.Self.ID.String() // as on a node of an older version
 		for name, c := range map[string]struct {
 			by           *testClient
 			target, name string
 			want         rose.ConferenceError
 		}{
-			"by a user":       {bob, ann.me.PartyID, "X", rose.Forbidden},
-			"empty name":      {ann, bob.me.PartyID, " ", rose.DisplayNameMissing},
-			"another dialect": {ann, foreign, "X", rose.InvalidArgument},
-			"not confirmed":   {ann, silent, "X", rose.Unavailable},
+			"by a user":     {bob, ann.me.PartyID, "X", rose.Forbidden},
+			"empty name":    {ann, bob.me.PartyID, " ", rose.DisplayNameMissing},
+			"not confirmed": {ann, silent, "X", rose.Unavailable},
 		} {
 			a := &rose.ConfigurePublishingArgument{SessionToken: c.by.me.SessionToken, PartyID: &c.target, Contact: &rose.ConferenceContact{DisplayName: c.name}}
 			if n := c.by.try(rose.OpConfigurePublishing, a, new(rose.ConfigurePublishingResult)); n != c.want {
 				t.Errorf("%s: got error %d, want %d", name, n, c.want)
 			}
+		}
+	})
+}
+
+func TestModeratorConfiguresAnotherDialect(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		ann := w.joinClient("Ann", new(w.token("alice")))
+		zed := w.Join(bridge.JoinRequest{Room: "c-1", Name: "Zed"})
+		change := &rose.ConfigurePublishingArgument{
+			SessionToken: ann.me.SessionToken, PartyID: new(zed.At.Self.ID.String()), Image: gif(testPicture),
+			Contact: &rose.ConferenceContact{DisplayName: "Zedekiah", Company: new("Labs")},
+			Media:   []rose.MediaSetting{{MediaType: rose.MediaAudio, Muted: new(true)}},
+		}
+		var r rose.ConfigurePublishingResult
+		if ann.call(rose.OpConfigurePublishing, change, &r); !reflect.DeepEqual(r.Party.Contact, *change.Contact) || r.Party.ImageID == nil {
+			t.Fatalf("result: %s", rose.JSON.Marshal(&r))
+		}
+		var image rose.GetImageResult
+		if ann.call(rose.OpGetImage, &rose.GetImageArgument{SessionToken: ann.me.SessionToken, ImageID: *r.Party.ImageID}, &image); image.Image == nil {
+			t.Error("the image is missing")
+		}
+		zed.Share(bridge.Camera, bridge.Live, bridge.Live)
+		at := w.Join(bridge.JoinRequest{Room: "c-1"}).At
+		if p := at.Participants[1]; p.Name != "Zedekiah" || p.Attrs["avatar"] == "" || at.Publications[0].Audio != bridge.ForceMuted {
+			t.Errorf("other dialects see %+v with %+v", p, at.Publications)
 		}
 	})
 }

@@ -163,7 +163,7 @@ func (ms *membership) getImage(ctx context.Context, a *rose.GetImageArgument) (r
 	if err := rose.Check(a); err != nil {
 		return nil, err
 	}
-	if owner >= 0 && ms.order[owner].info().Dialect != Name {
+	if owner >= 0 && a.ImageID == ms.order[owner].info().avatarID() {
 		return ms.server.foreignImage(ms.order[owner].info(), deref(a.KnownHash)), nil
 	}
 	p, err := ms.server.imageInfo(ctx, a.ImageID)

@@ -12,7 +12,7 @@ import (
 )
 
 // shows lists the participant states that asn clients can display.
-const shows = bridge.ShowsMute | bridge.ShowsTalking | bridge.ShowsHands | bridge.ShowsRecording
+const shows = bridge.ShowsMute | bridge.ShowsTalking | bridge.ShowsHands | bridge.ShowsWaiting | bridge.ShowsRecording
 
 // maxMemberships is the maximum number of parties on one connection. A user's client has one party; a gateway to
 // many conferences should open one connection per conference.
@@ -94,6 +94,7 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 		Name: truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
 		Shows: shows, Attrs: h.partyAttrs(text, self.ImageID),
 	}
+	req.ID, h.formerParty = h.formerParty, bridge.ParticipantID{}
 	if who.known() {
 		req.User, req.Kind = who.User, bridge.Person
 	}
@@ -139,7 +140,7 @@ func (c *caller) rejoin(ctx context.Context, room bridge.RoomID, a *rose.JoinCon
 	id, ok := c.server.partyOf(*a.SessionToken)
 	if !ok {
 		c.reportInvalidToken()
-		return nil, errNoParty()
+		return nil, errNoParty
 	}
 	if err := errors.Join(rose.Check(a), checkPublishing(a.Media)); err != nil {
 		return nil, err
@@ -152,6 +153,9 @@ func (c *caller) rejoin(ctx context.Context, room bridge.RoomID, a *rose.JoinCon
 		return nil, err
 	case ms == nil:
 		if ms, err = c.handler.takeOver(ctx, id, room); err != nil {
+			if errors.Is(err, errNoParty) {
+				c.handler.formerParty = id
+			}
 			return nil, err
 		}
 	case ms.room.ID != room:

@@ -176,19 +176,19 @@ func (m *member) audible() bool {
 func (m *member) moderates() bool { return m.info().Role == bridge.Moderator }
 
 // clientDetails returns the details that an asn client has set for itself. own is false for a participant of
-// another dialect.
+// another dialect, whose details a moderator may have set.
 func (p partyInfo) clientDetails() (details rose.ConferenceParty, own bool) {
-	if p.Dialect != Name || p.Party == "" {
+	if p.Party == "" {
 		return details, false
 	}
 	_ = rose.JSON.Unmarshal([]byte(p.Party), &details) // written by this dialect, so it is valid
-	return details, true
+	return details, p.Dialect == Name
 }
 
 // hasImage reports whether the ID is that of the party's image.
 func (p partyInfo) hasImage(image string) bool {
-	if p.Avatar != "" {
-		return image == p.avatarID()
+	if p.Avatar != "" && image == p.avatarID() {
+		return true
 	}
 	if image == "" || !strings.Contains(p.Party, image) {
 		return false
@@ -203,7 +203,7 @@ func (v partyView) party() *rose.ConferenceParty {
 	if !own {
 		p.Capabilities = v.capabilities()
 	}
-	if v.Avatar != "" {
+	if v.Avatar != "" && p.ImageID == nil {
 		p.ImageID = new(v.avatarID())
 	}
 	if name := nameOrGuest(v.Name); !own || truncate(p.Contact.DisplayName, bridge.MaxName) != v.Name {

@@ -38,14 +38,16 @@ type membership struct {
 	changedBy map[bridge.ParticipantID]bridge.ParticipantID // by party: the moderator who is changing it
 	talk      *talkerList
 
-	up         *uplink // nil for a receive-only member
-	wants      map[rose.ConferenceMediaType]sendSettings
-	restorable bridge.Permissions   // removed by an asn moderator or given up; the party may restore them
-	downs      map[string]*downlink // by subscription id
-	peerConns  map[bridge.PeerID]peerConn
-	ending     bool
-	inBusCall  bool // a bus call is running and needs the inbox for its reply
-	rebuilt    bool // rebuilt from another node's session; the uplink is not open yet
+	up          *uplink // nil for a receive-only member
+	wants       map[rose.ConferenceMediaType]sendSettings
+	restorable  bridge.Permissions   // removed by an asn moderator or given up; the party may restore them
+	downs       map[string]*downlink // by subscription id
+	peerConns   map[bridge.PeerID]peerConn
+	givenImages map[bridge.ParticipantID]string // that this moderator has set for participants of other dialects
+	waiting     bool                            // in the waiting room
+	ending      bool
+	inBusCall   bool // a bus call is running and needs the inbox for its reply
+	rebuilt     bool // rebuilt from another node's session; the uplink is not open yet
 
 	notices notice.Feed
 	markers notice.Markers
@@ -66,7 +68,7 @@ func (srv *server) newMembership(ctx context.Context, h *connHandler, session *b
 	ms := &membership{
 		server: srv, handler: h, session: session, id: session.At.Self.ID, token: srv.sessionToken(session.At.Self.ID),
 		calls: reassembler{}, wants: map[rose.ConferenceMediaType]sendSettings{}, downs: map[string]*downlink{}, peerConns: map[bridge.PeerID]peerConn{},
-		changedBy: map[bridge.ParticipantID]bridge.ParticipantID{},
+		changedBy: map[bridge.ParticipantID]bridge.ParticipantID{}, givenImages: map[bridge.ParticipantID]string{},
 	}
 	// A party from another node has no token here; the time of its join stands in for its login.
 	ms.login = srv.loginOf(account{User: session.At.Self.User, AuthTime: session.At.Self.Joined.UnixMilli()})
@@ -110,6 +112,7 @@ func (ms *membership) extendDeadline() { ms.deadline = time.Now().Add(ms.server.
 // loadSnapshot builds the party's view of the room from a snapshot.
 func (ms *membership) loadSnapshot(at bridge.Snapshot) {
 	ms.room = at.Room
+	ms.loadWaiting(at.Waiting)
 	ms.members, ms.order, ms.dirty = map[bridge.ParticipantID]*member{}, nil, nil
 	ms.me = newMember(at.Self)
 	for _, p := range at.Participants {
@@ -175,7 +178,7 @@ func (ms *membership) sync(ctx context.Context) error {
 		}
 	}
 	if ms.ending {
-		return errNoParty()
+		return errNoParty
 	}
 	return nil
 }
@@ -269,7 +272,7 @@ func (h *connHandler) takeOver(ctx context.Context, id bridge.ParticipantID, roo
 	}
 	session, err := h.server.env.Host.Resume(ctx, bridge.ResumeToken(r.Token))
 	if err != nil {
-		return nil, errNoParty()
+		return nil, errNoParty
 	}
 	session.WakeBy(h.conn.Wake())
 	h.conn.Attach(session)
@@ -291,10 +294,10 @@ func (h *connHandler) rebuildMembership(ctx context.Context, session *bridge.Ses
 	ms, err := h.server.newMembership(ctx, h, session)
 	if err != nil {
 		_ = h.conn.Leave(ctx, session, bridge.ByLoss) // the party would be unreachable without an inbox
-		return nil, errNoParty()
+		return nil, errNoParty
 	}
 	ms.self, _ = ms.me.info().clientDetails()
-	ms.rebuilt = true
+	ms.rebuilt, ms.restorable = true, ms.me.defaultPermissions()&^ms.me.info().Can // the room refuses withdrawn ones
 	return ms, nil
 }
 
@@ -316,6 +319,9 @@ func (ms *membership) end(ctx context.Context) {
 	}
 	if ms.self.ImageID != nil {
 		ms.server.deleteImage(ctx, *ms.self.ImageID)
+	}
+	for _, image := range ms.givenImages {
+		ms.server.deleteImage(ctx, image)
 	}
 }
 

@@ -137,7 +137,7 @@ func (c *caller) perform(ctx context.Context, op rose.Operation, argument rose.V
 		id, ok := c.server.partyOf(*token)
 		if !ok {
 			c.reportInvalidToken()
-			return outcome{}, errNoParty()
+			return outcome{}, errNoParty
 		}
 		v, err := c.server.bus.forward(ctx, id, op, argument)
 		return outcome{value: v}, err
@@ -154,7 +154,7 @@ func (c *caller) perform(ctx context.Context, op rose.Operation, argument rose.V
 func (c *caller) findMembership(token *bridge.Secret) (*membership, error) {
 	switch {
 	case token == nil && (c.handler == nil || len(c.handler.memberships) != 1):
-		return nil, errNoParty()
+		return nil, errNoParty
 	case token == nil:
 		return c.handler.memberships[0], nil
 	case c.handler == nil:

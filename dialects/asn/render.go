@@ -17,6 +17,8 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onEnded),
 	dialects.On((*membership).onKicked),
 	dialects.On((*membership).onKnocked),
+	dialects.On((*membership).onAdmitted),
+	dialects.On((*membership).onEntered),
 	dialects.On((*membership).onJoined),
 	dialects.On((*membership).onLeft),
 	dialects.On((*membership).onChanged),
@@ -50,17 +52,6 @@ func (ms *membership) onEnded(_ context.Context, e bridge.Ended) error {
 
 func (ms *membership) onKicked(_ context.Context, e bridge.Kicked) error {
 	return ms.sendSelfRemoved(rose.ReasonRemoved, e.By, e.Reason)
-}
-
-// onKnocked removes a party that is moved to the waiting room, which this dialect lacks (see joinRoom).
-func (ms *membership) onKnocked(ctx context.Context, e bridge.Knocked) error {
-	if e.P.ID != ms.id || ms.ending {
-		return nil
-	}
-	err := ms.sendSelfRemoved(rose.ReasonRemoved, bridge.ParticipantID{}, "")
-	_ = ms.handler.conn.Leave(ctx, ms.session, bridge.ByWish) // notifies the moderators who could admit the party
-	ms.end(ctx)
-	return err
 }
 
 // sendSelfRemoved notifies the party that it is no longer in the room.

@@ -15,8 +15,6 @@ func TestEveryEvent(t *testing.T) {
 		"Wanted":       "no message",
 		"MuteAsked":    "no message",
 		"Relocated":    "the session is lost next",
-		"Admitted":     "no waiting room",
-		"Entered":      "no waiting room",
 		"Said":         "no chat",
 		"ChatCleared":  "no chat",
 		"SeenBy":       "no chat",

@@ -11,6 +11,8 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
 
@@ -27,6 +29,25 @@ type Claims struct {
 	Issuer     string        `json:"iss"`
 	Issued     int64         `json:"iat"` // seconds
 	Expires    int64         `json:"exp"` // seconds
+}
+
+// grant returns the grant of a token that the operator or the third party has bound to a conference. Any other token is
+// only a login. The grant has no kind, because the token does not replace the passwords of other dialects' rooms.
+func (c Claims) grant() bridge.Grant {
+	if c.Conference == "" || c.Requested {
+		return bridge.Grant{}
+	}
+	g := bridge.Grant{
+		ID:     persist.GrantIDOf(bridge.GrantToken, bridge.Secret(marshal(c))), // a bearer can change the token's encoding
+		Holder: string(c.User), Issuer: Name + ":" + c.Issuer, Room: c.Conference, Expires: time.Unix(c.Expires, 0),
+	}
+	if at := c.account().AuthTime; at != 0 {
+		g.Issued = time.UnixMilli(at)
+	}
+	if c.isThirdParty() {
+		g.Expires = g.Expires.Add(gate.DefaultSkew)
+	}
+	return g
 }
 
 // errExpired marks a token that is authentic but has expired.

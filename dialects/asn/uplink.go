@@ -51,7 +51,7 @@ func (ms *membership) newUplink(ctx context.Context) error {
 const uplinkBitrate = 8_000_000
 
 func (u *uplink) open(ctx context.Context) (err error) {
-	u.peer, err = u.membership.openPeer(ctx, u, bridge.PeerOptions{Simulcast: true, MaxBitrate: uplinkBitrate})
+	u.peer, err = u.membership.openPeer(ctx, u, bridge.PeerOptions{Simulcast: true, MaxBitrate: uplinkBitrate, Waits: true, ReceivesEarly: true})
 	return err
 }
 
@@ -176,7 +176,7 @@ func (u *uplink) recordTracks(offer, answer []sdpscan.Section) {
 
 // publish updates the party's publications to the negotiated tracks that are enabled and permitted.
 func (u *uplink) publish(ctx context.Context) error {
-	if u == nil {
+	if u == nil || u.membership.waiting {
 		return nil
 	}
 	for _, src := range []bridge.Source{bridge.Camera, bridge.Screen} {

@@ -181,8 +181,6 @@ func (w *world) beforeJoin(a dialecttest.Act, req *bridge.JoinRequest) {
 	}
 	req.Create.Max = len(a.Text)
 	switch a.Object() {
-	case "waiting":
-		req.Create.WaitingRoom = true
 	case "secured":
 		req.Secret, req.Create.Secrets = "mod", map[bridge.Role]bridge.Secret{bridge.Moderator: "mod", bridge.Speaker: "speak", bridge.Listener: "listen"}
 	case "stage": // listeners need no password

@@ -56,8 +56,21 @@ func TestWaitingInEveryDialect(t *testing.T) {
 	dashboard.presses("#rooms button", "Lift bans")
 	dashboard.shows("#log", "are lifted")
 	g.submitsForm().shows("#admission", "waiting room")
+}
 
-	open(t, n, "Greta", "asn", url.Values{"room": {"office"}, "video": {"0"}}).submitsForm().shows("#problem", "has a waiting room")
+// TestASNGuestWaits checks that the uplink that a waiting party has negotiated carries media after the admission.
+func TestASNGuestWaits(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{Config: func(c *config.Config) {
+		c.Rooms = []config.Room{{Name: "office", Settings: bridge.Settings{WaitingRoom: true}, Secrets: config.Secrets{Moderator: "boss"}}}
+	}})
+	moderator := startK3kJoin(t, n, "office", "Mo", "boss")
+	moderator.waitJoined()
+	g := enter(t, n, "office", "Greta", "asn")
+	g.shows("body", "Please wait until a moderator admits you")
+	g.run("await new Promise((r) => setTimeout(r, 3000))") // packets arrive that belong to no publication yet
+	moderator.presses("#knocking button", "")
+	moderator.until("receives the guest", mediaFlows("Greta"))
 }
 
 // TestDevicesInEveryDialect checks that each of the page's clients can add a camera after joining and replace it,

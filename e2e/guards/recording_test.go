@@ -64,9 +64,6 @@ var arrivals = map[string]func(s *fixture){
 		if len(s.others()) == 0 {
 			s.perform(enters)
 		}
-		if len(s.others()) == 0 {
-			s.table.enter(s.actor) // the dialect has no waiting room, and has refused the join
-		}
 	},
 }
 
@@ -134,7 +131,7 @@ func TestModeratorsLearnWhoIsLeftOut(t *testing.T) {
 					}
 					<-time.After(11 * time.Second)
 					waitIdle()
-					if got := s.wasNotified("Not recorded: Winnie"); got != moderator {
+					if got := s.wasNotified("Not recorded: Winnie (could not be notified)"); got != moderator {
 						n.t.Errorf("moderator: %v, notified: %v%s", moderator, got, s.actor.recentFrames())
 					}
 				}
