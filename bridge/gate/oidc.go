@@ -326,8 +326,8 @@ func (o *OIDC) refuse(err error) error {
 	return &bridge.Error{Code: bridge.Unauthenticated, Msg: msg, Err: truncateError(err)}
 }
 
-// userID returns the UserID for a subject of this issuer.
-func (o *OIDC) userID(subject string) (bridge.UserID, error) {
+// UserID returns the UserID for a subject of this issuer.
+func (o *OIDC) UserID(subject string) (bridge.UserID, error) {
 	if subject == "" || len(subject) > maxSubject || strings.ContainsFunc(subject, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 		return "", o.refuse(errors.New("the token has no valid subject"))
 	}
@@ -369,7 +369,7 @@ func (o *OIDC) byID(ctx context.Context, token bridge.Secret) (bridge.Principal,
 	case c.isAccess():
 		return bridge.Principal{}, o.refuse(errors.New("expected an ID token, got an access token"))
 	}
-	user, err := o.userID(c.Subject)
+	user, err := o.UserID(c.Subject)
 	if err != nil {
 		return bridge.Principal{}, err
 	}
@@ -433,7 +433,7 @@ func (o *OIDC) checkAccessClaims(c *claims) (bridge.Principal, error) {
 
 // accessGrant returns the Principal of a valid access token.
 func (o *OIDC) accessGrant(c *claims) (bridge.Principal, error) {
-	user, err := o.userID(c.Subject)
+	user, err := o.UserID(c.Subject)
 	if err != nil {
 		return bridge.Principal{}, err
 	}

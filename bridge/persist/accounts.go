@@ -2,6 +2,7 @@ package persist
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -30,7 +31,7 @@ func (id AccountID) Issuer() string {
 	return "account:" + id.String()
 }
 
-// Account is a user who has logged in at least once.
+// Account is a user who has logged in at least once, or was imported.
 type Account struct {
 	ID             AccountID // AccountOf(User)
 	User           bridge.UserID
@@ -39,6 +40,18 @@ type Account struct {
 	Until          time.Time // when the latest credential expires; zero: never
 	Created        time.Time
 	Attrs          map[string]string // dialect-specific data (title, language, theme); at most MaxAttrs bytes
+}
+
+// NeverLoggedIn returns the Until of an imported account. It is in the past, so the user must still log in.
+func NeverLoggedIn() time.Time { return time.Unix(1, 0) }
+
+// HasLoggedIn reports whether the account comes from a login, and not only from an import.
+func (a Account) HasLoggedIn() bool { return !a.Until.Equal(NeverLoggedIn()) }
+
+// PlaceholderUser returns the user of a placeholder: an imported account of which only the mail address is known.
+// No credential is valid for it.
+func PlaceholderUser(mail string) bridge.UserID {
+	return bridge.UserID("placeholder:" + strings.ToLower(strings.TrimSpace(mail)))
 }
 
 // Contact identifies a person without an account.
@@ -50,7 +63,8 @@ type Contact struct {
 // Accounts stores the users who have logged in.
 type Accounts interface {
 	// LogIn creates the account of a.User, or updates Profile and Until of the existing one. It returns the stored
-	// account.
+	// account. The first login to an imported account also adds Attrs. If the address is verified, the account takes
+	// over the rooms, meetings and invites of its placeholder.
 	LogIn(ctx context.Context, a Account) (Account, error)
 	Get(ctx context.Context, id AccountID) (Account, error)
 	// ByMail returns the oldest account that has this address as a verified one (see Profile.MailVerified).

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"maps"
 	"strings"
 	"time"
 
@@ -67,6 +68,7 @@ func (s accounts) LogIn(ctx context.Context, a persist.Account) (persist.Account
 		return a, s.wrapError("account", err)
 	}
 	args = append(args, idText(a.ID), string(a.User), toMicros(a.Created))
+	login := a
 	err = s.writeTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) error {
 		n, err := execCount(ctx, tx, `INSERT INTO accounts (name, mail, search, profile, attrs, expires, id, subject, created)
 			VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING`, args...)
@@ -74,14 +76,26 @@ func (s accounts) LogIn(ctx context.Context, a persist.Account) (persist.Account
 			return err
 		}
 		a, err = changeAccount(ctx, tx, s.forUpdate, a.ID, func(there *persist.Account) error {
-			if n == 0 {
-				there.Profile, there.Until = a.Profile, a.Until
+			if n == 0 && login.HasLoggedIn() {
+				applyLogin(there, login)
 			}
 			return nil
 		})
-		return err
+		if err != nil {
+			return err
+		}
+		return s.claimPlaceholder(ctx, tx, a)
 	})
 	return a, err
+}
+
+func applyLogin(stored *persist.Account, login persist.Account) {
+	if !stored.HasLoggedIn() && len(login.Attrs) > 0 {
+		attrs := maps.Clone(login.Attrs)
+		maps.Copy(attrs, stored.Attrs)
+		stored.Attrs = attrs
+	}
+	stored.Profile, stored.Until = login.Profile, login.Until
 }
 
 // Get implements persist.Accounts.

@@ -50,17 +50,18 @@ func TestImportK3K(t *testing.T) {
 	ask(old, 204, "DELETE", room+"/invites/"+revoked, "")
 	ask(old, 200, "POST", room+"/invites", `{"expiration":"2098-01-01T00:00:00Z"}`)
 	code := last.Code
-	export := write(t, "export.json", ask(old, 200, "GET", room+"/invites?per_page=100", "")+
-		ask(old, 200, "GET", "rooms?per_page=100", "")+ask(old, 200, "GET", "events?per_page=100&invitees_max=1000", ""))
+	lists := func() string {
+		return ask(old, 200, "GET", room+"/invites?per_page=100", "") + ask(old, 200, "GET", "rooms?per_page=100", "") +
+			ask(old, 200, "GET", "events?per_page=100&invitees_max=1000", "")
+	}
+	export := write(t, "export.json", lists())
 
 	run := func(exit int, file string) string { return want(t, exit, "import", "k3k", "--data-dir", dir, file) }
-	refused := run(exitFailed, export)
-	contains(t, refused, "must log in once", "6 of 6 items")
-	if strings.Contains(refused, code) {
-		t.Errorf("an invite code is printed: %s", refused)
-	}
-	ask(fresh, 200, "POST", "auth/login", `{"id_token":"ann"}`)
-	contains(t, run(exitOK, export), "events: 1, rooms without an event: 1, invites: 2", "changed dates of series: 1", "dial-in numbers: 1")
+	const summary = "events: 1, rooms without an event: 1, invites: 2"
+	contains(t, want(t, exitOK, "import", "k3k", "--data-dir", dir, "--dry-run", export), summary, "changed dates of series: 1", "nothing was written")
+	contains(t, run(exitOK, export), summary, "changed dates of series: 1", "dial-in numbers: 1", "verified mail address: 2")
+	ask(fresh, 200, "POST", room+"/start_invited", `{"invite_code":"`+code+`","password":"sesame"}`) // before the owner's first login
+	contains(t, ask(fresh, 200, "GET", "events", ""), "Weekly", `"can_edit":true`)
 	ask(fresh, 204, "DELETE", room+"/sip", "") // as after an import by an older version
 	contains(t, run(exitOK, export), "already present: 6", "dial-in numbers: 1")
 	contains(t, ask(fresh, 200, "GET", room+"/sip", ""), ask(old, 200, "GET", room+"/sip", ""))
@@ -73,6 +74,24 @@ func TestImportK3K(t *testing.T) {
 	ask(fresh, 200, "POST", room+"/start_invited", `{"invite_code":"`+code+`","password":"sesame"}`)
 	ask(fresh, 401, "POST", room+"/start_invited", `{"invite_code":"`+code+`"}`)
 	ask(fresh, 404, "POST", room+"/start_invited", `{"invite_code":"`+revoked+`","password":"sesame"}`)
+
+	// A repeated import updates, but does not undo a revocation or a newer change.
+	ask(fresh, 204, "DELETE", room+"/invites/"+code, "")
+	ask(old, 200, "PATCH", event, `{"title":"Renamed","password":"changed"}`)
+	ask(old, 200, "PATCH", event+"/instances/20990112T090000Z", `{"status":"ok"}`)
+	ask(old, 200, "PUT", room+"/sip", `{"password":"0123456789"}`)
+	export = write(t, "export.json", lists())
+	contains(t, run(exitOK, export), "updated: 3")
+	contains(t, ask(fresh, 200, "GET", event+"/instances?per_page=3", ""), "Renamed", `"password":"changed"`, "0123456789", `"20990112T090000Z","status":"ok"`)
+	ask(fresh, 404, "POST", room+"/start_invited", `{"invite_code":"`+code+`","password":"changed"}`)
+	ask(fresh, 200, "PATCH", event, `{"title":"Newer"}`)
+	contains(t, run(exitOK, export), "version is newer: 1")
+	contains(t, ask(fresh, 200, "GET", event, ""), "Newer")
+	refused := run(exitFailed, write(t, "foreign.json", `[{"id":"`+strings.TrimPrefix(room, "rooms/")+`","created_by":{"email":"eve@example.org"}},
+		{"invite_code":"`+code+`","room_id":"other"}]`))
+	if contains(t, refused, "another owner", "2 of 2 items"); strings.Contains(refused, code) {
+		t.Errorf("an invite code is printed: %s", refused)
+	}
 
 	contains(t, run(exitFailed, write(t, "odd.json", `[1,{},{"type":"exception"},{"type":"single","invitees_truncated":true}]`)), "item 1", "not a UUID", "its series is not imported", "invitees_max")
 	contains(t, run(exitFailed, write(t, "dates.json", `[{"id":"e1","type":"single","starts_at":{"datetime":"31.01.2030 09:00"}},

@@ -3,18 +3,26 @@ package serve
 import (
 	"context"
 	"errors"
+	"io/fs"
+	"log/slog"
 
-	"dragoman/bridge/persist"
+	"dragoman/bridge"
+	"dragoman/bridge/gate"
+	"dragoman/bridge/store"
 	"dragoman/config"
+	"dragoman/dialects"
 )
 
 var errNoDatabase = errors.New("the configuration has no persistent database: set data_dir or store.url")
 
-// WithStore opens only the database of a configuration and passes it to use. It works with or without a running
-// node.
-func WithStore(ctx context.Context, cfg config.Config, use func(persist.Store) error) error {
+// WithStore opens only the database of a configuration, and passes use an Env for it. It works with or
+// without a running node. With dryRun, it neither creates nor migrates the database, and use must not write.
+func WithStore(ctx context.Context, cfg config.Config, dryRun bool, use func(dialects.Env) error) error {
 	if storeURL(cfg) == "" {
 		return errNoDatabase
+	}
+	if dryRun {
+		return withExistingStore(ctx, cfg, use)
 	}
 	s, err := New(cfg, Options{})
 	if err != nil {
@@ -24,5 +32,45 @@ func WithStore(ctx context.Context, cfg config.Config, use func(persist.Store) e
 	if err != nil {
 		return err
 	}
-	return errors.Join(use(db), db.Close())
+	key := s.key
+	if cfg.Cluster.Enabled() {
+		key = db.IdentityKey()
+	}
+	return errors.Join(use(dialects.Env{Store: db, IDs: dialects.NewIDs(key), Revocations: db.revoked}), db.Close())
+}
+
+// withExistingStore substitutes an empty, temporary database for a missing one.
+func withExistingStore(ctx context.Context, cfg config.Config, use func(dialects.Env) error) error {
+	key, err := peekIdentityKey(cfg)
+	if err != nil {
+		return err
+	}
+	m, err := OpenMaintenance(ctx, cfg)
+	if err == nil {
+		return errors.Join(use(dialects.Env{Store: m.DB, IDs: dialects.NewIDs(m.identity)}), m.Close())
+	}
+	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, store.ErrNoStore) {
+		return err
+	}
+	db, err := openStore(ctx, &env{key: key, log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	return errors.Join(use(dialects.Env{Store: db, IDs: dialects.NewIDs(key)}), db.Close())
+}
+
+// UserOfSubject returns the function by which a node maps an OpenID Connect subject to a user. It does not contact
+// the identity provider.
+func UserOfSubject(ctx context.Context, cfg config.Config) (func(subject string) (bridge.UserID, error), error) {
+	switch {
+	case cfg.OIDC.Issuer != "":
+		o, err := newOIDC(cfg, nil)
+		return o.UserID, err
+	case cfg.Dev:
+		return func(subject string) (bridge.UserID, error) {
+			who, err := gate.DevIdentity{}.ByIDToken(ctx, bridge.Secret(subject))
+			return who.User, err
+		}, nil
+	}
+	return nil, errors.New("cannot identify the users: set oidc.issuer to their identity provider")
 }

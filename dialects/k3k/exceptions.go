@@ -120,19 +120,31 @@ func (r recurring) applyToException(x *persist.Meeting, f instanceFields, by per
 	return nil
 }
 
+// newException returns an empty exception for an instance.
+func (r recurring) newException(start time.Time) persist.Meeting {
+	return persist.Meeting{
+		ID:   uuidV5("dragoman:instance/" + r.ID.String() + "_" + instanceID(start)),
+		Room: r.Room, Series: r.ID, Occurrence: start.UTC(), Created: time.Now(),
+	}
+}
+
+func (srv *server) checkExceptionLimit(r recurring) error {
+	if len(r.exceptions) >= srv.cfg.Limits.Exceptions {
+		return bridge.Errorf(bridge.TooMany,
+			"exception limit reached: %d dates of the series are changed; start a new series (dialects.k3k.limits.exceptions)", len(r.exceptions))
+	}
+	return nil
+}
+
 // putException creates or changes the exception of an instance. It returns the series as it is afterwards.
 func (srv *server) putException(ctx context.Context, r recurring, start time.Time, f instanceFields, by persist.AccountID) (recurring, error) {
 	meetings := srv.env.Store.Meetings()
 	x, exists := r.exception(start)
 	if !exists {
-		if len(r.exceptions) >= srv.cfg.Limits.Exceptions {
-			return r, bridge.Errorf(bridge.TooMany,
-				"exception limit reached: %d dates of the series are changed; start a new series (dialects.k3k.limits.exceptions)", len(r.exceptions))
+		if err := srv.checkExceptionLimit(r); err != nil {
+			return r, err
 		}
-		x = persist.Meeting{
-			ID:   uuidV5("dragoman:instance/" + r.ID.String() + "_" + instanceID(start)),
-			Room: r.Room, Series: r.ID, Occurrence: start.UTC(), Created: time.Now(),
-		}
+		x = r.newException(start)
 		err := r.applyToException(&x, f, by)
 		if err == nil {
 			err = meetings.Create(ctx, x)

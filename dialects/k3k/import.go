@@ -13,90 +13,171 @@ import (
 	"dragoman/dialects"
 )
 
+// Site is data of an OpenTalk controller: the items of its REST lists, or the result of ReadDatabase.
+type Site struct {
+	Items  []json.RawMessage // events, exceptions, rooms and invites, in any order
+	Assets int               // number of recordings and other files, which are not imported
+
+	tenant string // ID of the tenant whose complete data this is; empty for lists
+	users  []exportedUser
+}
+
+// ImportOptions are the options of Import.
+type ImportOptions struct {
+	DryRun bool // count, but do not write
+	// UserOf returns the user for an OpenID Connect subject. Only a site from a database needs it.
+	UserOf    func(subject string) (bridge.UserID, error)
+	TrustMail bool                  // the addresses of a database's users count as verified
+	Progress  func(done, total int) // called after each item; may be nil
+}
+
 // Imported is the result of Import.
 type Imported struct {
-	Events, Rooms, Invites int
-	Exceptions             int      // changes to single dates of series
-	DialIns                int      // dial-in numbers, also of events that were already in the store
-	Present                int      // number of items that were already in the store
-	Skipped                []string // skipped items, each with the reason
+	Users, Events, Rooms, Invites, Exceptions, DialIns int // created items
+
+	Total   int      // items of the site
+	Present int      // items that were already stored in the same form
+	Updated int      // items that were stored in another form
+	Kept    int      // events that were changed more recently in the store than on the site
+	Deleted int      // imported items that the site no longer has
+	Pending int      // created rooms whose owner is known only by mail address
+	Skipped []string // skipped items, each with the reason
 }
 
-// exported is an event, a room or an invite in the form in which an OpenTalk controller lists it (PROTOCOL.md 4.4,
-// 4.5).
-type exported struct {
-	eventFields
-	expiration
-	ID        string       `json:"id"`
-	Type      string       `json:"type"` // set only for events
-	CreatedBy exportedUser `json:"created_by"`
-	CreatedAt time.Time    `json:"created_at"`
-	Room      struct {
-		roomFields
-		dialInFields
-		ID string `json:"id"`
-	} `json:"room"`
-	Truncated bool `json:"invitees_truncated"`
-	Invitees  []struct {
-		Profile exportedUser `json:"profile"`
-		Status  string       `json:"status"`
-	} `json:"invitees"`
+// importOutcome is the effect of importing one item.
+type importOutcome uint8
 
-	Series   persist.MeetingID `json:"recurring_event_id"` // this and the next two are set for exceptions
-	Instance string            `json:"instance_id"`
-	Status   instanceStatus    `json:"status"`
+const (
+	itemIgnored importOutcome = iota
+	itemCreated
+	itemUpdated
+	itemPresent
+	itemKept
+)
 
-	Code   persist.InviteCode `json:"invite_code"`
-	RoomID bridge.RoomID      `json:"room_id"`
-	Active bool               `json:"active"`
+// importer holds the state of one import.
+type importer struct {
+	*server
+	ImportOptions
+	store  persist.Store
+	tenant string
+	result Imported
+	done   int
+
+	// Later items refer to these, which a dry run does not store.
+	accounts map[string]persist.Account // by the database's user ID
+	rooms    map[bridge.RoomID]persist.AccountID
+	series   map[persist.MeetingID]*recurring
+	kept     map[persist.MeetingID]bool
 }
 
-type exportedUser struct {
-	Mail string      `json:"email"`
-	Role inviteeRole `json:"role"`
-}
-
-// Import stores events, rooms and invites that were exported from an OpenTalk controller. The items may be in any
-// order, and keep their IDs and invite codes. Items that are already stored are not changed, except that an event
-// without a dial-in number gets the exported one. Import uses only env.Store and env.Config.
-func Import(ctx context.Context, env dialects.Env, items []json.RawMessage) (done Imported, err error) {
-	srv := &server{cfg: DefaultConfig(), env: env}
-	if err := env.Config(&srv.cfg); err != nil {
-		return done, err
+// Import stores the data of an OpenTalk controller with its IDs and invite codes, and updates the items that are
+// already stored. It stops if the store fails, and can then be repeated. It uses only env.Store, env.IDs,
+// env.Revocations and env.Config.
+func Import(ctx context.Context, env dialects.Env, site Site, o ImportOptions) (Imported, error) {
+	im := &importer{
+		server: &server{cfg: DefaultConfig(), env: env}, ImportOptions: o, store: env.Store, tenant: site.tenant,
+		result:   Imported{Total: len(site.users) + len(site.Items)},
+		accounts: map[string]persist.Account{}, rooms: map[bridge.RoomID]persist.AccountID{},
+		series: map[persist.MeetingID]*recurring{}, kept: map[persist.MeetingID]bool{},
 	}
-	var events, exceptions, rooms, invites []exported
+	err := env.Config(&im.cfg)
+	if err == nil {
+		err = im.run(ctx, site)
+	}
+	return im.result, err
+}
+
+func (im *importer) run(ctx context.Context, site Site) error {
+	for _, u := range site.users {
+		outcome, err := im.importUser(ctx, u)
+		if err := im.finishItem(ctx, &im.result.Users, "user "+u.ID, outcome, err); err != nil {
+			return err
+		}
+	}
+	if err := im.deleteRemoved(ctx, site); err != nil { // first, because deleting an event also deletes its room
+		return err
+	}
+	items := im.decodeItems(site.Items)
+	for _, step := range []struct {
+		kind    string
+		created *int
+		do      func(context.Context, *exported) (importOutcome, error)
+	}{
+		{"event", &im.result.Events, im.importEvent}, // before the rooms, because an event gives its room a title
+		{"exception", &im.result.Exceptions, im.importException},
+		{"room", &im.result.Rooms, im.importRoom},
+		{"invite to room", &im.result.Invites, im.importInvite},
+	} {
+		for _, x := range items[step.kind] {
+			outcome, err := step.do(ctx, x)
+			if err := im.finishItem(ctx, step.created, step.kind+" "+x.ID, outcome, err); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// decodeItems returns the valid items by kind.
+func (im *importer) decodeItems(items []json.RawMessage) map[string][]*exported {
+	byKind := map[string][]*exported{}
 	for i, item := range items {
-		var x exported
-		switch err := json.Unmarshal(item, &x); {
+		x, kind := &exported{}, "room"
+		switch err := json.Unmarshal(item, x); {
 		case err != nil:
-			done.Skipped = append(done.Skipped, fmt.Sprintf("item %d%s", i+1, describeInvalidItem(item, err)))
+			im.result.Skipped = append(im.result.Skipped, fmt.Sprintf("item %d%s", i+1, describeInvalidItem(item, err)))
+			im.done++
+			continue
 		case !x.Code.IsZero():
-			invites = append(invites, x)
+			kind, x.ID = "invite to room", string(x.RoomID)
 		case x.Type == "exception":
-			exceptions = append(exceptions, x)
+			kind = "exception"
 		case x.Type != "":
-			events = append(events, x)
-		default:
-			rooms = append(rooms, x)
+			kind = "event"
 		}
+		byKind[kind] = append(byKind[kind], x)
 	}
-	for _, x := range events { // first, because an event gives its room a title
-		srv.importEventAndDialIn(ctx, x, &done)
+	return byKind
+}
+
+// finishItem counts an item and reports the progress. It returns an error if the import must stop.
+func (im *importer) finishItem(ctx context.Context, created *int, what string, outcome importOutcome, err error) error {
+	if err := im.count(created, what, outcome, err); err != nil {
+		return err
 	}
-	for _, x := range exceptions {
-		done.count(&done.Exceptions, "exception "+x.ID, srv.importException(ctx, x))
+	if im.done++; im.Progress != nil {
+		im.Progress(im.done, im.result.Total)
 	}
-	for _, x := range rooms {
-		room, err := srv.importedRoom(ctx, x, x.ID, x.roomFields)
-		if err == nil {
-			err = env.Store.Rooms().Create(ctx, room)
-		}
-		done.count(&done.Rooms, "room "+x.ID, err)
+	return ctx.Err()
+}
+
+// count adds an outcome to the result. It returns err only if the store has failed.
+func (im *importer) count(created *int, what string, outcome importOutcome, err error) error {
+	if e, ok := errors.AsType[*bridge.Error](err); ok && (e.Code == bridge.Unavailable || e.Code == bridge.Internal) {
+		return fmt.Errorf("cannot import %s: %w", what, err)
 	}
-	for _, x := range invites {
-		done.count(&done.Invites, "invite to room "+string(x.RoomID), srv.importInvite(ctx, x))
+	switch {
+	case err != nil:
+		im.result.Skipped = append(im.result.Skipped, what+": "+err.Error())
+	case outcome == itemCreated:
+		*created++
+	case outcome == itemUpdated:
+		im.result.Updated++
+	case outcome == itemPresent:
+		im.result.Present++
+	case outcome == itemKept:
+		im.result.Kept++
 	}
-	return done, ctx.Err()
+	return nil
+}
+
+// write runs a change of the store, except in a dry run.
+func (im *importer) write(change func() error) error {
+	if im.DryRun {
+		return nil
+	}
+	return change()
 }
 
 // describeInvalidItem says which item could not be decoded, and why. It never quotes err, which might contain an
@@ -125,112 +206,4 @@ func describeInvalidItem(item json.RawMessage, err error) string {
 		return fmt.Sprintf("%s: %s must not be a JSON %s", which, e.Field[strings.LastIndex(e.Field, ".")+1:], kind)
 	}
 	return which + ": invite_code, recurring_event_id, status or an invitee's role is invalid"
-}
-
-func (i *Imported) count(stored *int, what string, err error) {
-	switch {
-	case err == nil:
-		*stored++
-	case bridge.CodeOf(err) == bridge.Exists:
-		i.Present++
-	default:
-		i.Skipped = append(i.Skipped, what+": "+err.Error())
-	}
-}
-
-func (srv *server) importedRoom(ctx context.Context, x exported, id string, f roomFields) (room persist.StoredRoom, err error) {
-	var uuid bridge.UUID
-	if uuid.UnmarshalText([]byte(id)) != nil || uuid.IsZero() {
-		return room, errors.New("the room ID is not a UUID")
-	}
-	owner, err := srv.env.Store.Accounts().ByMail(ctx, x.CreatedBy.Mail)
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return room, fmt.Errorf("no account for the owner %q: the owner must log in once with a verified mail address (or see oidc.trust_mail)", x.CreatedBy.Mail)
-	}
-	room = srv.newRoom(owner.ID, "", f.password(), f.waits())
-	room.Spec.ID, room.Created = bridge.RoomID(uuid.String()), x.CreatedAt
-	return room, errors.Join(err, f.check())
-}
-
-// importEventAndDialIn imports an event, and its dial-in number even if an earlier import has stored the event.
-func (srv *server) importEventAndDialIn(ctx context.Context, x exported, done *Imported) {
-	err := srv.importEvent(ctx, x)
-	if done.count(&done.Events, "event "+x.ID, err); err != nil && bridge.CodeOf(err) != bridge.Exists {
-		return
-	}
-	switch added, err := srv.importDialIn(ctx, bridge.RoomID(RoomUUID(bridge.RoomID(x.Room.ID))), x.Room.dialInFields); {
-	case err != nil:
-		done.Skipped = append(done.Skipped, "dial-in number of event "+x.ID+": "+err.Error())
-	case added:
-		done.DialIns++
-	}
-}
-
-func (srv *server) importEvent(ctx context.Context, x exported) error {
-	switch {
-	case x.Type != "single" && x.Type != "recurring":
-		return fmt.Errorf("items of the type %.20q are not imported: export the list of events", x.Type)
-	case x.Truncated:
-		return errors.New("the list of invitees is truncated: export with invitees_max=1000")
-	}
-	room, err := srv.importedRoom(ctx, x, x.Room.ID, x.Room.roomFields)
-	if err != nil {
-		return err
-	}
-	m := persist.Meeting{Room: room, Timeless: true, Creator: room.Creator, Created: x.CreatedAt, Sequence: -1}
-	if err := errors.Join(m.ID.UnmarshalText([]byte(x.ID)), x.check(), x.apply(&m, time.Now(), room.Creator)); err != nil {
-		return err
-	}
-	for _, i := range x.Invitees {
-		who := persist.Attendee{Role: i.Profile.Role.stored()}
-		switch a, err := srv.env.Store.Accounts().ByMail(ctx, i.Profile.Mail); {
-		case err == nil:
-			who.Account = a.ID
-		case bridge.CodeOf(err) == bridge.NotFound:
-			who.Mail = i.Profile.Mail
-		default:
-			return err
-		}
-		for answer, status := range statuses {
-			if status == i.Status {
-				who.Answer = answer
-			}
-		}
-		m.Attendees = append(m.Attendees, who)
-	}
-	return srv.env.Store.Meetings().Create(ctx, m)
-}
-
-func (srv *server) importException(ctx context.Context, x exported) error {
-	e, err := srv.env.Store.Meetings().Get(ctx, x.Series, persist.AccountID{})
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return errors.New("its series is not imported")
-	}
-	if err := errors.Join(err, x.check()); err != nil {
-		return err
-	}
-	r, err := srv.loadRecurring(ctx, e.Meeting)
-	if err != nil {
-		return err
-	}
-	start, err := r.findInstance(x.Instance)
-	if err != nil {
-		return err
-	}
-	if _, ok := r.exception(start); ok {
-		return bridge.Errorf(bridge.Exists, "the instance is already changed")
-	}
-	_, err = srv.putException(ctx, r, start, instanceFields{x.Title, x.Description, x.AllDay, x.StartsAt, x.EndsAt, x.Status}, e.Creator)
-	return err
-}
-
-func (srv *server) importInvite(ctx context.Context, x exported) error {
-	room, err := srv.env.Store.Rooms().Get(ctx, x.RoomID)
-	if err != nil {
-		return err
-	}
-	now := time.Now()
-	return srv.env.Store.Invites().Create(ctx, persist.Invite{
-		Code: x.Code, Room: x.RoomID, Creator: room.Creator, Created: now, UpdatedBy: room.Creator, Updated: now, Expires: x.at(), Active: x.Active,
-	})
 }

@@ -192,21 +192,3 @@ func (h *connHandler) asCaller(req *bridge.JoinRequest) {
 		req.Name = dialects.CallerName(req.Name)
 	}
 }
-
-// importDialIn stores the number of an imported event, unless its room has one. It reports whether it did.
-func (srv *server) importDialIn(ctx context.Context, room bridge.RoomID, f dialInFields) (bool, error) {
-	if f.CallIn != nil {
-		f.SIPID, f.Password = f.CallIn.ID, f.CallIn.Password
-	}
-	if f.SIPID == "" && f.Password == "" {
-		return false, nil
-	}
-	_, created, err := srv.env.Store.DialIns().Put(ctx, room, func(n *persist.DialIn, created bool) error {
-		if created {
-			n.ID, n.PIN = f.SIPID, bridge.Secret(f.Password)
-			n.Issue("", persist.AccountID{})
-		}
-		return nil
-	})
-	return created && err == nil, err
-}

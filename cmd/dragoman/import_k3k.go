@@ -1,0 +1,120 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/spf13/cobra"
+	"golang.org/x/time/rate"
+
+	"dragoman/cmd/serve"
+	"dragoman/dialects"
+	"dragoman/dialects/k3k"
+)
+
+func importK3K() *cobra.Command {
+	var database, tenant string
+	var o k3k.ImportOptions
+	c := &cobra.Command{
+		Use: "k3k [FILE…]", Short: "Import users, events, rooms and invites from an OpenTalk controller", Args: cobra.ArbitraryArgs,
+		Long: "Imports a whole site from the controller's PostgreSQL database, which is only read, or files with its\n" +
+			"responses to GET /v1/events, /v1/rooms and /v1/rooms/ID/invites. IDs, passwords and invite codes are\n" +
+			"preserved, so old links keep working. A repeated import updates the items. With --database, it also\n" +
+			"deletes the imported items that the controller no longer has.",
+		Example: "  dragoman import k3k --config dragoman.yaml --database postgres://reader@db.example.org/opentalk --dry-run\n" +
+			"  dragoman import k3k --config dragoman.yaml events.json rooms.json invites.json",
+	}
+	src := sourceFlags(c)
+	c.Flags().StringVar(&database, "database", "", "`URL` of the controller's database; put the password in PGPASSWORD or ~/.pgpass")
+	c.Flags().StringVar(&tenant, "tenant", "", "`ID` of the tenant to import, if the database has several")
+	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "print the summary, but write nothing")
+	c.RunE = func(c *cobra.Command, files []string) error {
+		if (database == "") == (len(files) == 0) || database == "" && tenant != "" {
+			return usageError{errors.New("pass either files, or --database and optionally --tenant")}
+		}
+		loaded, err := src.load()
+		if err != nil {
+			return err
+		}
+		var site k3k.Site
+		if database == "" {
+			site.Items, err = readLists(files)
+		} else if o.UserOf, err = serve.UserOfSubject(c.Context(), loaded.Config); err == nil {
+			site, err = readOpenTalk(c.Context(), database, tenant)
+		}
+		if err != nil {
+			return err
+		}
+		o.TrustMail, o.Progress = loaded.OIDC.TrustMail, importProgress(c)
+		return serve.WithStore(c.Context(), loaded.Config, o.DryRun, func(env dialects.Env) error {
+			env.Config = loaded.Section("k3k")
+			done, err := k3k.Import(c.Context(), env, site, o)
+			printImported(c, done, site, o.DryRun)
+			if err != nil {
+				return fmt.Errorf("the import stopped; run it again to continue: %w", err)
+			}
+			if len(done.Skipped) > 0 {
+				return fmt.Errorf("%d of %d items were skipped", len(done.Skipped), done.Total)
+			}
+			return nil
+		})
+	}
+	return c
+}
+
+func readOpenTalk(ctx context.Context, url, tenant string) (k3k.Site, error) {
+	cfg, err := pgx.ParseConfig(url)
+	if err != nil { // not reported: it might quote the password
+		return k3k.Site{}, usageError{errors.New("invalid --database: expected a URL like postgres://USER@HOST/DATABASE")}
+	}
+	if cfg.ConnectTimeout == 0 {
+		cfg.ConnectTimeout = 10 * time.Second
+	}
+	db := stdlib.OpenDB(*cfg)
+	site, err := k3k.ReadDatabase(ctx, db, tenant)
+	if err := errors.Join(err, db.Close()); err != nil {
+		return site, fmt.Errorf("cannot read the OpenTalk database, so nothing was imported: %w", err)
+	}
+	return site, nil
+}
+
+// importProgress returns a function that prints the progress of a long import.
+func importProgress(c *cobra.Command) func(done, total int) {
+	sometimes := rate.Sometimes{Interval: 2 * time.Second}
+	return func(done, total int) {
+		if done%100 == 0 {
+			sometimes.Do(func() { c.PrintErrf("%d of %d items\n", done, total) })
+		}
+	}
+}
+
+func printImported(c *cobra.Command, done k3k.Imported, site k3k.Site, dryRun bool) {
+	for _, why := range done.Skipped {
+		c.PrintErrln(escapeControl(why, ""))
+	}
+	c.Printf("events: %d, rooms without an event: %d, invites: %d, already present: %d\n", done.Events, done.Rooms, done.Invites, done.Present)
+	for _, line := range []struct {
+		label string
+		count int
+	}{
+		{"users", done.Users},
+		{"dial-in numbers", done.DialIns},
+		{"changed dates of series", done.Exceptions},
+		{"updated", done.Updated},
+		{"deleted", done.Deleted},
+		{"events kept because Dragoman's version is newer", done.Kept},
+		{"rooms that their owners get at the next login with a verified mail address", done.Pending},
+		{"recordings and other assets, not imported", site.Assets},
+	} {
+		if line.count > 0 {
+			c.Printf("%s: %d\n", line.label, line.count)
+		}
+	}
+	if dryRun {
+		c.Println("dry run: nothing was written")
+	}
+}
