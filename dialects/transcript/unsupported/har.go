@@ -85,6 +85,9 @@ func (c *Capture) addEntry(e harEntry) error {
 	}
 	s := &socket{userAgent: userAgent}
 	for _, m := range e.Messages {
+		if m.Type != "send" && m.Type != "receive" && m.Type != "error" {
+			return errors.New(`a WebSocket message has an unknown type: expected "send", "receive" or "error"`)
+		}
 		if m.Type != "send" || m.Opcode > websocket.BinaryMessage {
 			continue
 		}
