@@ -93,6 +93,9 @@ func (o unsupportedOptions) checkFiles(c *cobra.Command, files []string) error {
 		capture.Dialect = cmp.Or(capture.Dialect, o.dialect)
 		n := capture.Check(checkers, &list)
 		c.PrintErrf("%s: frames checked: %d, HTTP requests checked: %d, WebSockets of no known dialect: %d\n", name, n.Frames, n.HTTPRequests, n.UnknownSockets)
+		if capture.Omitted > 0 {
+			problems = append(problems, fmt.Errorf("%s lacks %d binary frames that the recorder could not decode; they are probably unsupported", name, capture.Omitted))
+		}
 		if err := o.checkCoverage(n); err != nil {
 			problems = append(problems, fmt.Errorf("%s %w", name, err))
 		}

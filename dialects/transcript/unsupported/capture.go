@@ -13,6 +13,7 @@ import (
 // Capture holds the clients' requests in a file.
 type Capture struct {
 	Dialect string // empty: detect it
+	Omitted int    // client frames whose content the recorder has left out, because it could not decode them
 	sockets []*socket
 	calls   []call
 }
@@ -41,9 +42,8 @@ func Parse(text string) (*Capture, error) {
 
 // Coverage describes how much of a file was checked.
 type Coverage struct {
-	Frames         int `json:"frames"`
-	HTTPRequests   int `json:"http_requests"`
-	UnknownSockets int `json:"unknown_sockets"` // connections whose frames belong to no dialect
+	Frames, HTTPRequests int
+	UnknownSockets       int // connections whose frames belong to no dialect
 }
 
 // Check adds the unsupported requests to a list. It ignores the traffic of other services.

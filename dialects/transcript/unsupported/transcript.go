@@ -35,6 +35,9 @@ func parseTranscript(text string) (*Capture, error) {
 		}
 		switch transcript.StepKind(&step) {
 		case "send", "answer":
+			if isOmitted(&step, f) {
+				c.Omitted++
+			}
 			sockets[step.Who].frames = append(sockets[step.Who].frames, f)
 		case "http":
 			path, _, _ := strings.Cut(step.Path, "?")
@@ -42,6 +45,11 @@ func parseTranscript(text string) (*Capture, error) {
 		}
 	}
 	return c, nil
+}
+
+// isOmitted reports whether the recorder has replaced a binary frame by a note, or knew none of its fields.
+func isOmitted(step *transcript.Step, f dialects.Frame) bool {
+	return len(f.Data) == 0 && step.Note != "" || step.Encoding != "" && string(f.Data) == "{}"
 }
 
 // payloadOf returns a step's frame or HTTP body. A decoded binary message stays JSON, which its dialect accepts too.
