@@ -144,7 +144,7 @@ func (l *grantList) entryOf(p bridge.Presence) *Entry {
 	}); i >= 0 {
 		return &l.entries[i]
 	}
-	if g.Kind != bridge.GrantToken {
+	if g.Kind != bridge.GrantToken || p.Dialect != liveKit {
 		return l.add(g, nil)
 	}
 	return l.add(g, func(ctx context.Context) error { // also reaches tokens without an issue time, and older nodes

@@ -11,8 +11,8 @@ import (
 
 const (
 	invitePage = 100
-	// ingressDialect is the persist.StreamKey.Dialect of ingresses.
-	ingressDialect = "livekit"
+	// liveKit is the name of the dialect that has ingresses and API keys.
+	liveKit = "livekit"
 )
 
 // addRoom adds the grants that follow from the room's own rules.
@@ -101,7 +101,7 @@ func (l *grantList) addInviteesAndPINs(ctx context.Context) error {
 
 func (l *grantList) addStreamKeys(ctx context.Context) error {
 	keys := l.host.stored.StreamKeys()
-	for _, dialect := range []string{"", ingressDialect} {
+	for _, dialect := range []string{"", liveKit} {
 		for offset, more := 0, true; more; {
 			page, all, err := keys.List(ctx, dialect, l.room.ID, offset)
 			if err != nil {

@@ -519,10 +519,13 @@ func TestPage(t *testing.T) {
 
 // TestImports enforces the dependency rule.
 func TestImports(t *testing.T) {
+	allowed := []string{
+		"bridge", "bridge/access", "bridge/gate", "bridge/persist", "bridge/recording", "dialects", "dialects/internal/mailed", "dialects/internal/pins",
+	}
 	for _, path := range testkit.Imports(t, "dialects/admin")["dragoman/dialects/admin"] {
 		foreign := strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")
-		if foreign && path != "dragoman/bridge" && path != "dragoman/bridge/persist" && path != "dragoman/bridge/recording" && path != "dragoman/dialects" {
-			t.Errorf("admin imports %s: a dialect may use only bridge, bridge/persist, bridge/recording and dialects", path)
+		if foreign && !slices.Contains(allowed, strings.TrimPrefix(path, "dragoman/")) {
+			t.Errorf("admin imports %s: it may use only %v", path, allowed)
 		}
 		if path == "sync" {
 			t.Error("admin imports sync: state must belong to a room or to a single goroutine")
