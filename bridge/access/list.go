@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
@@ -143,6 +144,9 @@ func (l *grantList) entryOf(p bridge.Presence) *Entry {
 		return e.ID == g.ID && (g.ID != "" || e.Kind == g.Kind)
 	}); i >= 0 {
 		return &l.entries[i]
+	}
+	if strings.HasPrefix(string(g.ID), string(bridge.GrantToken)) { // a token that replaces no password has no kind
+		g.Kind = cmp.Or(g.Kind, bridge.GrantToken)
 	}
 	if g.Kind != bridge.GrantToken || p.Dialect != liveKit {
 		return l.add(g, nil)
