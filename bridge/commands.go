@@ -68,6 +68,9 @@ type (
 		Track   Track
 		Force   bool
 		Off     bool
+		// Enforce applies to a request for audio. If a target's client cannot signal a mute (PeerOptions.DetectMute), its
+		// session mutes it until the user has turned the microphone off and on. A node of an older version only asks.
+		Enforce bool
 	}
 	// SetRole changes a participant's role. It requires Managing.
 	SetRole struct {

@@ -13,7 +13,7 @@ func (st *sessionState) enforce(e Event) bool {
 		st.updateOwnPub(e.Pub, func(p *ownPublication) { p.heard = e.Talking })
 		return false
 	case PeerSilence:
-		st.updateOwnPub(e.Pub, func(f *ownPublication) { f.silent = e.Silent })
+		st.setSilence(e)
 		return false
 	case PeerCodec:
 		st.updateOwnPub(e.Pub, func(f *ownPublication) { f.codecs[e.Track] = e.Codec })
@@ -52,12 +52,45 @@ func (st *sessionState) trackStarted(e PeerTrack) {
 	}
 }
 
+// setSilence records the engine's mute detection. Either value ends a suppression, because the end of a silence can
+// replace its start in the outbox.
+func (st *sessionState) setSilence(e PeerSilence) {
+	var released *ownPublication
+	st.updateOwnPub(e.Pub, func(p *ownPublication) {
+		if p.silent = e.Silent; p.suppressed {
+			p.suppressed, p.autoMuted, released = false, true, p
+		}
+	})
+	if released != nil {
+		st.updateGates(released)
+	}
+}
+
+// suppressMicrophone implements Mute.Enforce.
+func (st *sessionState) suppressMicrophone() {
+	var changed []*ownPublication
+	st.mu.Lock()
+	for _, p := range st.ownPubs {
+		if p.peer != nil && p.peer.detect && p.pub.Source == Camera && p.pub.Audio != ForceMuted && !p.silent {
+			p.suppressed, changed = true, append(changed, p)
+		}
+	}
+	st.mu.Unlock()
+	for _, p := range changed {
+		st.updateGates(p)
+	}
+}
+
 // enforceSelf applies the events that concern this participant.
 func (st *sessionState) enforceSelf(e Event) {
 	switch e := e.(type) {
 	case Changed:
 		if e.P.ID == st.self {
 			st.applyPermissions(e.P.Can)
+		}
+	case MuteAsked:
+		if e.Enforced {
+			st.suppressMicrophone()
 		}
 	case Entered:
 		st.mu.Lock()
@@ -133,6 +166,7 @@ func (st *sessionState) setPublication(pub Publication) {
 		// This client cannot signal an unmute, so the track follows the engine's silence detection.
 		p.autoMuted = true
 	}
+	p.suppressed = p.suppressed && pub.Audio != ForceMuted
 	p.pub, p.published, p.carried = pub, true, false
 	st.mu.Unlock()
 	st.updateGates(p)
@@ -146,7 +180,7 @@ func (st *sessionState) endPublication(pub Publication) {
 	st.mu.Lock()
 	p := st.ownPubs[pub.ID]
 	if p != nil {
-		p.published, p.carried, p.autoMuted, p.pub = false, false, false, pub
+		p.published, p.carried, p.autoMuted, p.suppressed, p.pub = false, false, false, false, pub
 		p.pub.Audio, p.pub.Video = Muted, Muted
 		if p.peer == nil {
 			delete(st.ownPubs, pub.ID)
@@ -166,9 +200,7 @@ func (st *sessionState) updateGates(p *ownPublication) {
 	st.mu.Lock()
 	var changed []Track
 	for _, t := range tracks() {
-		heard := t == Audio && p.autoMuted
-		quiet := p.pub.State(t) == ForceMuted || p.pub.State(t) == Muted && !heard
-		shut := !p.published || p.carried || quiet || st.waiting || !st.can.Has(permissionFor(p.pub.Source, t))
+		shut := !p.published || p.carried || p.dropsTrack(t) || st.waiting || !st.can.Has(permissionFor(p.pub.Source, t))
 		if shut != p.gateClosed[t] || p.resendGate {
 			p.gateClosed[t] = shut
 			changed = append(changed, t)
@@ -186,6 +218,14 @@ func (st *sessionState) updateGates(p *ownPublication) {
 		}
 	}
 }
+
+// dropsTrack reports whether a mute closes the gate of a track.
+func (p *ownPublication) dropsTrack(t Track) bool {
+	state, detected := p.pub.State(t), t == Audio && p.autoMuted
+	return state == ForceMuted || state == Muted && !detected || t == Audio && p.suppressed
+}
+
+func (p *ownPublication) isInaudible() bool { return p.silent || p.suppressed }
 
 // updateOwnPub calls note, with the mutex held, on one of this session's publications if it exists.
 func (st *sessionState) updateOwnPub(pub PublicationID, note func(*ownPublication)) {
@@ -235,9 +275,9 @@ func (st *sessionState) pendingReports() (say []Command) {
 		}
 		say = p.appendCodecReports(say)
 		switch audio := p.pub.Audio; {
-		case audio == Live && p.silent:
+		case audio == Live && p.isInaudible():
 			say = append(say, SetTrack{ID: id, Track: Audio, Muted: true})
-		case audio == Muted && p.autoMuted && !p.silent:
+		case audio == Muted && p.autoMuted && !p.isInaudible():
 			say = append(say, SetTrack{ID: id, Track: Audio})
 		case audio == Live && p.heard && p.pub.Source == Camera:
 			talking = true

@@ -208,8 +208,9 @@ type (
 	}
 	// MuteAsked asks a participant to mute a track.
 	MuteAsked struct {
-		By    ParticipantID
-		Track Track
+		By       ParticipantID
+		Track    Track
+		Enforced bool // see Mute.Enforce
 	}
 	// Invited asks a participant to move to another room.
 	Invited struct {

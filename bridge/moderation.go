@@ -26,7 +26,7 @@ func (c Mute) apply(r *room, m *member) error {
 		if c.Force || c.Off {
 			r.forceMute(t, c.Source, c.Track, !c.Off, m.actorID())
 		} else {
-			r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: c.Track})
+			r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: c.Track, Enforced: c.Enforce && c.Track == Audio})
 		}
 	}
 	return nil

@@ -251,6 +251,7 @@ type ownPublication struct {
 	silent     bool      // the engine detects that the client has muted
 	heard      bool      // the engine detects speech
 	autoMuted  bool      // the session muted the audio because of that detection
+	suppressed bool      // the audio is muted until the client mutes it too; see Mute.Enforce
 	codecs     [2]Codec  // by Track: as the engine receives them
 	reported   [2]Codec  // by Track: the codec of the last ReportCodec, until the room has it
 	gateClosed [2]bool

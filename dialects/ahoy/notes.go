@@ -80,6 +80,9 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 }
 
 func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
+	if e.Enforced {
+		return nil // the feed has a notice
+	}
 	m, name := ms.noteSender(e.By)
 	what := "microphone"
 	if e.Track == bridge.Video {

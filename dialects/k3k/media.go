@@ -107,9 +107,15 @@ func (ms *membership) moderatorMute(ctx context.Context, q moderatorMute) error 
 	return nil
 }
 
+// unmutesOnLift reports whether lifting a forced mute makes a dialect's participants audible, because their clients
+// cannot signal an unmute. Their sessions enforce the request instead.
+func unmutesOnLift(dialect string) bool {
+	return dialect == "ahoy" || dialect == "spreed" || dialect == "whip"
+}
+
 func (ms *membership) mute(ctx context.Context, m *member, force bool) error {
 	one := []bridge.ParticipantID{m.info().ID}
-	if force {
+	if force && !unmutesOnLift(m.info().Dialect) {
 		for _, off := range []bool{false, true} {
 			if err := ms.session.Do(ctx, bridge.Mute{Targets: one, Track: bridge.Audio, Force: !off, Off: off}); err != nil {
 				return err
@@ -117,7 +123,7 @@ func (ms *membership) mute(ctx context.Context, m *member, force bool) error {
 		}
 	}
 	if m.info().Dialect != Name {
-		return ms.session.Do(ctx, bridge.Mute{Targets: one, Track: bridge.Audio})
+		return ms.session.Do(ctx, bridge.Mute{Targets: one, Track: bridge.Audio, Enforce: force})
 	}
 	data, err := encode(muteDoc{Issuer: ms.me.info().ID, Force: force})
 	if err != nil {

@@ -55,9 +55,9 @@ func (d *dataChannels) onStalled(_ context.Context, err error) error {
 }
 
 // showNotice sends the client a chat message from the server. A federated server would forward the message and an
-// agent would respond to it, so they get none.
+// agent would respond to it, so they get none. A client shows a mute itself.
 func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
-	if ms.isFederation() || ms.self.Dependent {
+	if ms.isFederation() || ms.self.Dependent || n.Topic == notice.Mute {
 		return nil
 	}
 	message := bridge.Said{ID: bridge.NewMessageID(), To: ms.self.ID, Text: n.Text, At: time.Now()}

@@ -32,6 +32,7 @@ const (
 	Recording        // the room is recorded, with or without the user
 	Activity         // a poll or a timer
 	Waiting          // the user is in the waiting room
+	Mute             // a moderator has muted the user, who may unmute
 )
 
 // The sender of notices.

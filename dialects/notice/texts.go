@@ -17,6 +17,10 @@ func ForEvent(e bridge.Event) (Notice, bool) {
 		return restartNotice(e.At), true
 	case bridge.ChatGap:
 		return Notice{Topic: Chat, Text: "Some chat messages are missing here, because the connection between the servers was interrupted."}, true
+	case bridge.MuteAsked:
+		if e.Enforced {
+			return Notice{Topic: Mute, Text: "A moderator has muted you. To speak again, turn your microphone off, wait three seconds, and turn it on."}, true
+		}
 	case bridge.Invited:
 		return brief(Invitation, fmt.Sprintf("A moderator asks you to join the room %q.", e.Room)), true
 	case bridge.SessionMoved:

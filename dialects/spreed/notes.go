@@ -25,6 +25,9 @@ func (m *meeting) sendNote(x *member, format string, args ...any) error {
 }
 
 func (m *meeting) onMuteAsked(e bridge.MuteAsked) error {
+	if e.Enforced {
+		return nil // the feed has a notice
+	}
 	if e.Track == bridge.Video {
 		return m.sendNote(m.members[e.By], "asks you to turn off your camera")
 	}
@@ -52,6 +55,9 @@ func (m *meeting) onEnding(e bridge.Ending) error {
 func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
 	if !m.handler.cfg.Notes {
 		return nil
+	}
+	if n.Topic == notice.Mute && m.handler.cfg.Peers == peersRelay {
+		n.Text += " Until you turn it off, other Spreed clients may still hear you."
 	}
 	return m.sendNotice(n.Text)
 }

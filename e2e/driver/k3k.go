@@ -116,6 +116,16 @@ func (k *k3k) Mute(ctx context.Context, on bool) error {
 	return k.with(func(c *client.Client) error { return c.SetState(ctx, "video", client.State{Audio: !on, Video: true}) })
 }
 
+// MuteOther implements Muter. k3k cannot unmute other participants.
+func (k *k3k) MuteOther(ctx context.Context, name string, on bool) error {
+	if !on {
+		return ErrUnable
+	}
+	return k.withID(ctx, name, func(c *client.Client, id string) error {
+		return c.Act(ctx, "media", "moderator_mute", map[string]any{"targets": []string{id}, "force": true})
+	})
+}
+
 func (k *k3k) Say(ctx context.Context, to, text string) error {
 	c, err := k.joined()
 	if err != nil {
