@@ -26,7 +26,8 @@ type connHandler struct {
 
 	malformed minuteCounter
 
-	isWebUI bool // the client is ahoy-ui
+	isWebUI            bool // the client is ahoy-ui
+	wantsSessionEvents bool
 }
 
 // A handler executes a request. The response is written before any message that the request causes (PROTOCOL.md

@@ -125,6 +125,7 @@ func (h *connHandler) join(ctx context.Context, m message) (result, error) {
 	}
 	h.stopJoinTimer()
 	h.isWebUI = webUITransaction.MatchString(m.transaction())
+	h.wantsSessionEvents = bool(q.SessionEvents)
 	if session.At.Waiting {
 		h.wait = &waitingJoin{session: session, request: m}
 		return result{later: true}, nil
@@ -181,6 +182,7 @@ func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody
 		Room: id, User: grant.User, Name: q.Name, Kind: bridge.Guest, Dialect: Name,
 		Shows:  bridge.ShowsMute | bridge.ShowsTalking,
 		Secret: bridge.Secret(q.Password),
+		Key:    bridge.Secret(q.AttendanceKey),
 		Grant:  bridge.Grant{Role: grant.Role, Add: grant.Add},
 	}
 	if h.cfg.Notes {

@@ -97,7 +97,7 @@ var webUITransaction = regexp.MustCompile(`^[0-9A-Za-z]{32}$`)
 // showNotice sends a chat message from the server. Its sender joins for this one message, because ahoy-js drops
 // messages of unknown members. ahoy-ui accepts them, and would add a line for each join and leave.
 func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
-	if !ms.handler.cfg.Notes {
+	if !ms.handler.cfg.Notes || n.Topic == notice.Mute && ms.handler.wantsSessionEvents {
 		return nil
 	}
 	message, err := wrapChat(n.Text)

@@ -7,6 +7,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
 
 // renderers lists the events that a membership handles. docs/dialects/ahoy.md lists the others.
@@ -33,6 +34,11 @@ var renderers = dialects.NewRenderers(
 
 // handleEvent renders a room event for the client.
 func (ms *membership) handleEvent(ctx context.Context, e bridge.Event) error {
+	if name := notice.SessionEvent(e); name != "" && ms.handler.wantsSessionEvents {
+		if err := ms.handler.send("SESSION_indication", &sessionIndication{Event: name}); err != nil {
+			return err
+		}
+	}
 	if err := renderers.Render(ctx, ms, e); err != nil {
 		return err
 	}

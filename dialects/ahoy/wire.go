@@ -171,6 +171,10 @@ type (
 		Invitation   json.RawMessage `json:"invitation"`
 		Session      json.RawMessage `json:"session"`
 		UUID         json.RawMessage `json:"uuid"`
+
+		// Dragoman's extensions.
+		AttendanceKey string `json:"attendanceKey"`
+		SessionEvents flag   `json:"sessionEvents"`
 	}
 	kickBody struct {
 		MemberID string `json:"memberID"`
@@ -308,6 +312,10 @@ type (
 	kickIndication struct { // CONFERENCE_KICK_indication
 		envelope
 		Timeout int `json:"timeout"`
+	}
+	sessionIndication struct { // SESSION_indication
+		envelope
+		Event string `json:"event"`
 	}
 	lockIndication struct { // CONFERENCE_LOCK_indication
 		envelope

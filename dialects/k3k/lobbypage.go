@@ -58,21 +58,28 @@ type roomInfoDoc struct {
 	Title       string `json:"title"`
 	Locked      bool   `json:"locked"`
 	WaitingRoom bool   `json:"waiting_room"`
-	Consent     string `json:"consent"` // the room's rule: ask or notice
+	Consent     string `json:"consent"`               // the room's rule: ask or notice
+	OwnConsent  string `json:"own_consent,omitempty"` // the participant's answer: yes or no
 }
 
-func roomInfoOf(i bridge.Info) roomInfoDoc {
-	return roomInfoDoc{i.Title, i.Locked, i.WaitingRoom, cmp.Or(i.Consent, bridge.ConsentNotice)}
+func roomInfoOf(i bridge.Info, own bridge.Consent) roomInfoDoc {
+	answer := map[bridge.Consent]string{bridge.ConsentYes: "yes", bridge.ConsentNo: "no"}[own]
+	return roomInfoDoc{i.Title, i.Locked, i.WaitingRoom, cmp.Or(i.Consent, bridge.ConsentNotice), answer}
 }
 
 // sendRoomInfo sends room_info to a client that has requested it, unless the client already has these values.
 func (ms *membership) sendRoomInfo() error {
-	info := roomInfoOf(ms.room)
+	info := roomInfoOf(ms.room, ms.me.info().Consent)
 	if !ms.handler.wantsRoomInfo || info == ms.sentInfo {
 		return nil
 	}
 	ms.sentInfo = info
 	return ms.handler.send(nsModeration, "room_info", info)
+}
+
+// kickedDoc is the payload of kicked for a client that has requested room_info.
+type kickedDoc struct {
+	Reason string `json:"reason"`
 }
 
 // callInDoc is the payload of call_in_info.

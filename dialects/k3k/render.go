@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
 
 // renderers holds the handlers of room events. render_test.go lists the events without a handler.
@@ -86,7 +87,11 @@ func (h *connHandler) onKicked(e bridge.Kicked) error {
 	if e.Banned {
 		message = "banned"
 	}
-	if err := h.send(nsModeration, message, nil); err != nil {
+	var fields any
+	if reason := notice.SessionEvent(e); h.wantsRoomInfo && reason != message {
+		fields = kickedDoc{reason}
+	}
+	if err := h.send(nsModeration, message, fields); err != nil {
 		return err
 	}
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
@@ -218,6 +223,9 @@ func (ms *membership) selfChanged(p bridge.Participant) error {
 	role, presents := ms.me.role(), ms.me.isPresenter()
 	ms.me.update(p)
 	ms.breakout.shown = p.Shows.Has(bridge.ShowsBreakouts) // a move to another room clears it
+	if err := ms.sendRoomInfo(); err != nil {
+		return err
+	}
 	if now := ms.me.role(); now != role {
 		if err := ms.handler.send(nsControl, "role_updated", roleDoc{now}); err != nil {
 			return err

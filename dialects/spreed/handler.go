@@ -33,6 +33,8 @@ type connHandler struct {
 	status       json.RawMessage
 	image        picture
 
+	wantsSessionEvents bool
+
 	mailbox  *bridge.Session
 	index    *bridge.Session // bus session under the user's index id; nil if there is none
 	pending  map[uint64]*pendingRequest

@@ -34,7 +34,7 @@ func (h *connHandler) onHello(ctx context.Context, r wire.Request) error {
 		return h.reply(t.iid, *e)
 	}
 	// The user agent and Rev change even if the join fails.
-	h.ua = r.Hello.Ua
+	h.ua, h.wantsSessionEvents = r.Hello.Ua, r.Hello.SessionEvents
 	h.rev++
 	if err := h.leaveOtherRoom(ctx, t.key); err != nil {
 		return err

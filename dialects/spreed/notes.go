@@ -53,7 +53,7 @@ func (m *meeting) onEnding(e bridge.Ending) error {
 }
 
 func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
-	if !m.handler.cfg.Notes {
+	if !m.handler.cfg.Notes || n.Topic == notice.Mute && m.handler.wantsSessionEvents {
 		return nil
 	}
 	if n.Topic == notice.Mute && m.handler.cfg.Peers == peersRelay {
@@ -78,6 +78,15 @@ func (m *meeting) sendNotice(text string) error {
 		}
 	}
 	return nil
+}
+
+// sendSessionEvent reports an event to a client that has requested that, regardless of Config.Notes.
+func (m *meeting) sendSessionEvent(e bridge.Event) error {
+	name := notice.SessionEvent(e)
+	if name == "" || !m.handler.wantsSessionEvents {
+		return nil
+	}
+	return m.handler.reply("", wire.SessionEvent{Type: "SessionEvent", Event: name})
 }
 
 // onKicked and onEnded only report the reason. The calls are ended when the room session is lost.

@@ -50,6 +50,9 @@ var renderers = dialects.NewRenderers(
 
 // onEvent translates a room event for the client.
 func (m *meeting) onEvent(ctx context.Context, e bridge.Event) error {
+	if err := m.sendSessionEvent(e); err != nil {
+		return err
+	}
 	if err := renderers.Render(ctx, m, e); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@
 // clients do: create on one socket, join on a second, answer every offer of the
 // server with a new RTCPeerConnection, and share a screen as a second member.
 
+import { handleSessionEvent } from "./sessionevents.js";
 import { text as tr } from "./texts.js";
 import { Emitter, Socket, Trouble, randomHex, socketURL } from "./wire.js";
 
@@ -103,9 +104,9 @@ export class Client extends Emitter {
   dialect = "ahoy";
   can = { kick: false, lock: false, screen: true, secret: false };
 
-  constructor({ path, frames, room, name, password, stream, create = true }) {
+  constructor({ path, frames, room, name, password, stream, attendanceKey, create = true }) {
     super();
-    Object.assign(this, { frames, room, name, password: password || null, stream, create });
+    Object.assign(this, { frames, room, name, password: password || null, stream, attendanceKey, create });
     this.url = socketURL(path);
     this.members = new Map(); // memberID → {id, name, pc, stream}
     this.publishing = null;
@@ -128,7 +129,8 @@ export class Client extends Emitter {
 
   async join() {
     if (this.create) await this.#create();
-    const { link, me } = await join(this.url, this.frames, { conferenceID: this.room, name: this.name, password: this.password }, (waiting) => {
+    const fields = { conferenceID: this.room, name: this.name, password: this.password, attendanceKey: this.attendanceKey, sessionEvents: true };
+    const { link, me } = await join(this.url, this.frames, fields, (waiting) => {
       this.link = waiting;
       if (this.done) waiting.close();
       else this.emit("waiting", {});
@@ -169,6 +171,7 @@ export class Client extends Emitter {
       CONFERENCE_KICK_indication: (m) => m.timeout
         ? this.over("time", tr("over.timeLimit"))
         : this.over("kicked", tr("over.kicked")),
+      SESSION_indication: (m) => handleSessionEvent(this, m.event),
       CONFERENCE_LOCK_indication: (m) => this.emit("room", { locked: m.locked }),
       CONFERENCE_DESCRIPTION_indication: (m) => this.emit("room", { about: m.description }),
       MEDIA_indication: (m) => {
@@ -318,7 +321,7 @@ export class Client extends Emitter {
   async share(stream) {
     if (this.screen) await this.unshare();
     const { link, me } = await join(this.url, this.frames, {
-      conferenceID: this.conference, name: this.name + " (screen)", password: this.password,
+      conferenceID: this.conference, name: this.name + " (screen)", password: this.password, attendanceKey: this.attendanceKey,
     }, (waiting) => {
       this.waitingScreen = waiting;
       this.emit("problem", { text: tr("waiting.screen") });

@@ -297,6 +297,7 @@ export class Client extends Emitter {
 
   removed({ u8sPartyID: id, eReason, u8sReason }) {
     if (id !== this.id) this.gone(id);
+    else if (eReason === REMOVED && u8sReason === "access revoked") this.over("revoked", tr("over.revoked"));
     else if (eReason === REMOVED) this.over("kicked", tr("over.kicked") + (u8sReason ? ` “${u8sReason}”` : ""));
     else if (eReason === ENDED) this.over("time", tr("over.ended"));
     else this.#lost();

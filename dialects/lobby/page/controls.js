@@ -9,6 +9,9 @@ import { text } from "./texts.js";
 const OWN_SCREEN = "own-screen"; // the ID of the tile
 
 export class Controls {
+  /** Called whenever the state of the devices is shown. */
+  onmedia = () => {};
+
   #session;
   #media;
   #stage;
@@ -76,6 +79,7 @@ export class Controls {
     }
     this.#showProblem([...new Set(Object.values(media.problems))].join(" ").trim());
     this.#picker.update();
+    this.onmedia();
   }
 
   /** @param {string} problem */

@@ -1,5 +1,6 @@
 // The form at the entrance: who, where, in which dialect.
 
+import { Attendance } from "./attendance.js";
 import { $, el } from "./dom.js";
 import { linked } from "./links.js";
 import { loadPreferences, storePreferences } from "./preferences.js";
@@ -14,6 +15,9 @@ let requested = ""; // the dialect that the page's URL names
 
 export const site = { title: "Dragoman", developer: false };
 
+// In the developer view, tabs with different names are different persons.
+const attendanceOf = (link) => new Attendance(link, site.developer ? $("name").value.trim() : "");
+
 // fill asks the server what there is to choose from. It reports whether a link has led to an existing room.
 export async function fill(params) {
   const last = loadPreferences(STORAGE);
@@ -27,8 +31,8 @@ export async function fill(params) {
   $("rooms").replaceChildren(...server.rooms.map((r) => el("option", { value: r })));
   $("room").value = params.get("room") ?? last.room ?? (site.developer ? "demo" : "");
   $("name").value = params.get("name") ?? last.name ?? "";
-  $("with-audio").checked = params.get("audio") !== "0";
-  $("with-video").checked = params.get("video") !== "0";
+  const { muted } = attendanceOf(linked(location.href) || { room: $("room").value }).state;
+  for (const kind of ["audio", "video"]) $("with-" + kind).checked = params.get(kind) !== "0" && !muted?.[kind];
   $("room").oninput = () => { $("create").hidden = true; };
   try {
     if (!server.dialects.length) throw new Error(tr("entrance.noDialect"));
@@ -66,14 +70,14 @@ async function follow(link) {
   $("which").hidden = $("speak").hidden = $("room").disabled = true;
   $("have-password").hidden = !!link.key;
   $("headline").textContent = room.title || link.room || tr("entrance.invited");
-  $("what").textContent = tr(room.waiting_room && !room.guest_key ? "entrance.readyToWait" : "entrance.ready");
+  $("what").textContent = tr(room.waiting_room && !room.guest_key && !attendanceOf(link).state.joined ? "entrance.readyToWait" : "entrance.ready");
   return true;
 }
 
 // checkRoom returns the state of a room. If there is none, it throws, and offers to create the room.
 async function checkRoom({ room: name, key }) {
   const room = await lookUpRoom(name, key);
-  if (room.link_invalid) throw new Error(tr("entrance.linkInvalid"));
+  if (room.link_invalid && !(room.exists && attendanceOf({ room: name }).state.joined)) throw new Error(tr("entrance.linkInvalid"));
   if (room.exists) return room;
   $("create").hidden = !!key || !pickDialect(server.dialects, { creates: true });
   throw new Error(tr("entrance.noRoom", { room: name }));
@@ -89,11 +93,12 @@ export async function choice(createRequested) {
   const dialect = name ? server.dialects.find((d) => d.name === name) : pickDialect(server.dialects, { waits: room.waiting_room, creates: create });
   if (!dialect) throw new Error(name ? tr("entrance.needsDialect", { name }) : tr("entrance.noDialect"));
   $("create").hidden = true;
-  const { invite, key } = link;
+  const { invite, key } = link, attendance = attendanceOf(link);
+  const guestKey = room.link_invalid ? undefined : room.guest_key || key; // an expired key may be a moderator's
   return {
-    dialect, title: room.title,
+    dialect, title: room.title, attendance,
     want: { room: link.room || "", name: $("name").value.trim(), password: key || $("password").value, create, invite, key },
-    access: { room: link.room, invite, guestKey: room.guest_key || key, needsPassword: !key && !!room.password },
+    access: { room: link.room, invite, guestKey, needsPassword: !guestKey && !!room.password },
   };
 }
 

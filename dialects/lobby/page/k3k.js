@@ -35,10 +35,11 @@ export class Client extends Emitter {
   group = null; // the breakout room to join; null: the main room
   modules = [];
 
-  constructor({ path, frames, room, invite, name, password, stream, create = true }) {
+  constructor({ path, frames, room, invite, name, password, stream, attendanceKey, roomID, create = true }) {
     super();
     Object.assign(this, { path, frames, room, invite, name, password: password || "", stream, create });
-    this.rest = new Rest(path, frames);
+    this.rest = new Rest(path, frames, attendanceKey);
+    if (invite && roomID) this.place = { id: roomID, code: invite };
     this.members = new Map(); // id → {name}
     this.media = new Media(this);
     this.waiting = new Map(); // id → name, of those in the waiting room
@@ -87,8 +88,8 @@ export class Client extends Emitter {
 
   async #start() {
     if (!this.invite && !this.create) return this.rest.startByName(this.room, this.password, this.resumption, this.group);
-    // An invitation that has expired since the join cannot be verified again, but still lets its guest resume.
-    const resumes = this.invite && this.place && this.resumption;
+    // An invitation that has expired since the join cannot be verified again, but still lets its guest return.
+    const resumes = this.invite && this.place;
     const room = resumes ? this.place : await (this.invite ? this.rest.invited(this.invite, this.password) : this.rest.room(this.room, this.password));
     const ice = await this.rest.turn(room).catch((e) => (resumes ? this.ice : Promise.reject(e)));
     return { room, ice, ...await this.rest.start(room, this.password, this.resumption, this.group) };
@@ -129,7 +130,7 @@ export class Client extends Emitter {
     this.can.screen = m.media.is_presenter;
     this.emit("problem", { text: "" });
     this.emit("joined", {
-      id: m.id, moderator: this.can.kick, speaker: true, locked: false, title: m.event_info?.title, recording: !!this.recordingID,
+      id: m.id, moderator: this.can.kick, speaker: true, locked: false, title: m.event_info?.title, recording: !!this.recordingID, roomID: this.place.id,
       remaining: m.closes_at ? (Date.parse(m.closes_at) - Date.now()) / 1000 : 0,
     });
     const here = new Set(m.participants.filter((p) => !p.control.left_at).map((p) => p.id));
@@ -345,6 +346,7 @@ export class Client extends Emitter {
       return;
     }
     this.emit("problem", { text: WAITS, lasting: true });
+    this.emit("interrupted", {});
     this.#out();
     this.#comeBack();
   }
@@ -357,6 +359,7 @@ export class Client extends Emitter {
         await this.#enter();
         return;
       } catch (e) {
+        if (e.code === "running" && tries > 2) this.resumption = undefined; // a crashed node has not released it; the key suffices
         if (e.code !== "unreachable" && e.code !== "running") {
           this.over("lost", e.message);
           return;
@@ -425,7 +428,7 @@ const messages = {
   "chat/chat_disabled": (c) => c.emit("problem", { text: tr("chat.off") }),
   "moderation/in_waiting_room": (c) => c.wait(),
   "moderation/sent_to_waiting_room": (c) => c.wait(),
-  "moderation/room_info": (c, m) => c.emit("room", { title: m.title, locked: m.locked, waitingRoom: m.waiting_room, consent: m.consent }),
+  "moderation/room_info": (c, m) => c.emit("room", { title: m.title, locked: m.locked, waitingRoom: m.waiting_room, consent: m.consent, ownConsent: m.own_consent }),
   "moderation/call_in_info": (c, m) => c.onDialIn?.(m.call_in),
   "moderation/raise_hands_enabled": (c) => c.handsAre(true),
   "moderation/raise_hands_disabled": (c) => c.handsAre(false),
@@ -438,7 +441,7 @@ const messages = {
   "moderation/accepted": (c) => c.goIn(),
   "moderation/joined_waiting_room": (c, m) => c.knocks(m.id, m.control.display_name),
   "moderation/left_waiting_room": (c, m) => c.knocked(m.id),
-  "moderation/kicked": (c) => c.over("kicked", tr(c.id ? "over.kicked" : "waiting.rejected")),
+  "moderation/kicked": (c, m) => (m.reason === "revoked" ? c.over("revoked", tr("over.revoked")) : c.over("kicked", tr(c.id ? "over.kicked" : "waiting.rejected"))),
   "moderation/banned": (c) => c.over("banned", tr("over.banned")),
   "moderation/session_ended": (c, m) => c.over("kicked", tr("over.endedBy", { name: c.label(m.issued_by) })),
 };

@@ -22,9 +22,8 @@ const refusals = {
 };
 
 export class Rest {
-  constructor(path, frames) {
-    this.path = path;
-    this.frames = frames;
+  constructor(path, frames, key) {
+    Object.assign(this, { path, frames, key });
   }
 
   // call makes a request and shows it, and what is answered, among the frames. It
@@ -70,7 +69,7 @@ export class Rest {
   // start gets a ticket. The old resumption token keeps a participant what it was.
   start(room, password, resumption, group) {
     return this.call("POST", `rooms/${room.id}/start_invited`, {
-      invite_code: room.code, breakout_room: group, ...(password && { password }), ...(resumption && { resumption }),
+      invite_code: room.code, breakout_room: group, attendance_key: this.key, ...(password && { password }), ...(resumption && { resumption }),
     });
   }
 
@@ -82,7 +81,7 @@ export class Rest {
 
   // startByName gets a ticket for an existing room with one request, which is Dragoman's extension.
   async startByName(name, password, resumption, group) {
-    const r = await this.call("POST", "names/start", { name, breakout_room: group, ...(password && { password }), ...(resumption && { resumption }) });
+    const r = await this.call("POST", "names/start", { name, breakout_room: group, attendance_key: this.key, ...(password && { password }), ...(resumption && { resumption }) });
     return { ticket: r.ticket, resumption: r.resumption, room: { id: r.room_id, code: r.invite_code }, ice: iceServers(r.turn) };
   }
 }
@@ -92,7 +91,7 @@ const iceServers = (list) => (list || []).map((s) => ({ urls: s.uris, username: 
 // refused is the trouble behind a status and the body of an error. The layer of
 // permissions answers without a body.
 function refused(status, doc) {
-  const code = doc?.code || { 403: "forbidden", 404: "not_found", 429: "too_many_requests", 503: "service_unavailable" }[status];
+  const code = doc?.code || { 403: "forbidden", 404: "not_found", 429: "too_many_requests" }[status] || status > 501 && "service_unavailable";
   if (refusals[code]) return new Trouble(...refusals[code]);
   const field = doc?.errors?.[0];
   return new Trouble("refused", tr("refused.other", { reason: field?.message || doc?.message || status }));

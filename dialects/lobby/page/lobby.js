@@ -22,6 +22,7 @@ import { LocalMedia, kinds } from "./localmedia.js";
 import { Moderation } from "./moderation.js";
 import { hideBanner, showBanner, showStatus as status } from "./notices.js";
 import { Presence } from "./presence.js";
+import { checkLink } from "./rooms.js";
 import { Roster } from "./roster.js";
 import { text as tr, translatePage } from "./texts.js";
 
@@ -41,6 +42,7 @@ const gallery = new Gallery(session);
 const roster = new Roster(session, gallery, whisper);
 const presence = new Presence(stage.people);
 const controls = new Controls(session, media, stage);
+controls.onmedia = () => (state === "joined" || state === "waiting") && visit?.attendance.store({ muted: media.muted });
 const moderation = new Moderation(session);
 const consent = new Consent(session);
 const breakouts = new Breakouts(session);
@@ -95,7 +97,8 @@ async function join(create = false) {
 async function enter(mine, learn) {
   const { Client } = await import(`./${mine.dialect.name}.js`);
   while (visit === mine) {
-    const c = client = new Client({ path: mine.dialect.path, frames, stream: media.stream, ...mine.want });
+    const { key: attendanceKey, roomID } = mine.attendance.store();
+    const c = client = new Client({ path: mine.dialect.path, frames, stream: media.stream, attendanceKey, roomID, ...mine.want });
     listen(c);
     try {
       await c.join();
@@ -103,6 +106,7 @@ async function enter(mine, learn) {
     } catch (e) {
       if (client === c) client = null; // what it still says is nobody's business
       c.leave();
+      if (e.code === "password" && mine.want.key) await checkLink(mine.want);
       if (visit !== mine || !(await learn(e, mine.want))) throw e;
     }
   }
@@ -140,7 +144,8 @@ function listen(c) {
     notice: (x) => notice(c, x.text),
     room: showRoom,
     can: () => showRights(c),
-    muted: (x) => media.setMuted(x.kind, true),
+    muted: (x) => media.setMuted(x.kind, true, x.atLeast),
+    interrupted: hideRoomState,
     knock: (x) => moderation.showWaiting(x),
     unshared: () => controls.showScreen(null),
     recording: (x) => consent.setRunning(x.on),
@@ -153,6 +158,9 @@ function listen(c) {
 // awaitAdmission shows that the user is in the waiting room, before the meeting or sent back from it.
 function awaitAdmission() {
   if (state !== "joining") {
+    hideRoomState();
+    status("");
+    $("waiting").hidden = true;
     showBanner("admission", tr("waiting.text"));
     return;
   }
@@ -160,6 +168,15 @@ function awaitAdmission() {
   $("admission").hidden = false;
   $("admission-title").focus();
   status(tr("waiting.text"), true);
+}
+
+// hideRoomState hides the banners that may become false while the user is outside the room.
+function hideRoomState() {
+  consent.interrupt();
+  breakouts.reset();
+  moderation.clearWaiting();
+  hideBanner("admission");
+  $("notice").hidden = true;
 }
 
 // notice shows what the server itself has to say; nothing: it has been taken back.
@@ -176,6 +193,7 @@ function entered(c, x) {
   if (state !== "joined") stage.clear();
   if (!again) forget();
   setState("joined");
+  visit.attendance.store({ joined: true, roomID: x.roomID });
   showRoom({ title: visit.title || x.title || want.room || tr("meeting.title"), locked: !!x.locked });
   $("badge").textContent = dialect.title;
   stage.change({ id: c.id, name: want.name, self: true, hand: false });
@@ -196,7 +214,7 @@ function entered(c, x) {
 
 function showRoom(room) {
   moderation.showRoom(room);
-  if (room.consent) consent.setRule(room.consent);
+  if (room.consent) consent.update(room.consent, room.ownConsent);
   if (!room.title) return;
   $("room-name").textContent = $("room-name").title = room.title;
   document.title = `${room.title} · ${site.title}`;
@@ -219,6 +237,7 @@ function left({ why, message }) {
   if (state !== "joined") return; // the client's join reports it
   client = null;
   watch.stop();
+  if (why === "revoked") visit.attendance.store({ joined: false, roomID: undefined });
   if (why === "lost") wait(visit);
   else finish(why === "left" ? "" : message);
 }
@@ -233,7 +252,10 @@ async function wait(mine) {
   try {
     await comeBack({
       enter: () => enter(mine, async () => false),
-      say: (text) => { $("waiting").textContent = text; },
+      say: (text) => {
+        hideRoomState();
+        Object.assign($("waiting"), { textContent: text, hidden: false });
+      },
       going: () => visit === mine,
     });
   } catch (e) {
@@ -245,7 +267,7 @@ function clearMeeting() {
   controls.showScreen(null);
   stage.clear();
   presence.reset();
-  breakouts.reset();
+  hideRoomState();
   showRights(null);
   status("");
 }
@@ -260,12 +282,12 @@ function leave() {
 }
 
 function finish(message) {
+  visit?.attendance?.store({ muted: undefined });
   visit = null;
   for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
   controls.closeDevices();
   clearMeeting();
   consent.leave();
-  hideBanner("admission");
   setState("idle");
   document.title = site.title;
   problem(message);

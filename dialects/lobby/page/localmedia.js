@@ -75,8 +75,9 @@ export class LocalMedia {
    * Mutes a device immediately, or opens it if necessary and unmutes it.
    * @param {Kind} kind
    * @param {boolean} on
+   * @param {number} [atLeast] ms for which later changes are delayed
    */
-  setMuted(kind, on) {
+  setMuted(kind, on, atLeast = 0) {
     this.muted[kind] = on;
     if (on) this.applyMute(kind);
     this.onchange();
@@ -85,6 +86,7 @@ export class LocalMedia {
       this.applyMute(kind);
       // Stopping the camera turns its light off. Audio packets keep the publication alive meanwhile.
       if (this.muted.video && this.#client()?.can.releaseCamera && this.#isLive("audio")) this.track("video")?.stop();
+      if (atLeast) await new Promise((resolve) => { setTimeout(resolve, atLeast); });
     });
   }
 

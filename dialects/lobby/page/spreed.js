@@ -2,7 +2,7 @@
 // RTCPeerConnection per other session, the smaller id offers, a data channel
 // "default" on each, Bye to end a call, tokens for screens.
 
-import { Ending } from "./spreedending.js";
+import { handleSessionEvent } from "./sessionevents.js";
 import { text as tr } from "./texts.js";
 import { Emitter, Socket, Trouble, WAITS, randomHex, socketURL } from "./wire.js";
 
@@ -106,7 +106,6 @@ export class Client extends Emitter {
   dialect = "spreed";
   sendsOnAll = true; // on each connection to one of the others
   can = { kick: false, lock: false, screen: true, secret: true, whisper: true };
-  ending = new Ending(this, () => this.#request("Users", {}));
 
   constructor({ path, frames, room, name, password, stream }) {
     super();
@@ -167,7 +166,6 @@ export class Client extends Emitter {
   // Calls outlive the socket: the session is resumed with its token.
   async #reconnect() {
     clearInterval(this.heart);
-    if (this.ending.onDisconnect()) return;
     const { id } = this;
     this.emit("problem", { text: WAITS, lasting: true });
     for (let wait = 200, tries = 0; tries < 12 && !this.done; tries++, wait = Math.min(wait + 500, 5000)) {
@@ -216,7 +214,7 @@ export class Client extends Emitter {
   async #hello() {
     // Said before Hello, it is in what the others are told of us.
     this.#send("Status", { Type: "Status", Status: { displayName: this.name, buddyPicture: null, message: null } });
-    const hello = { Version: this.version, Ua: agent(), Name: this.room, Type: "" };
+    const hello = { Version: this.version, Ua: agent(), Name: this.room, Type: "", SessionEvents: true };
     if (this.password) hello.Credentials = { PIN: this.password };
     let waited = false;
     const onlong = () => {
@@ -449,7 +447,6 @@ export class Client extends Emitter {
     const c = doc.Chat;
     const own = doc.To === "" ? false : doc.To === this.id;
     if (!c || doc.To !== "" && !own) return;
-    this.ending.onChat(c.Message, from);
     if (own && c.Mid && c.Message) this.to("Chat", from, { NoEcho: true, Status: { State: "delivered", Mid: c.Mid } });
     if (this.users.get(from)?.server) this.emit("notice", { text: c.Message });
     else if (c.Message && from !== this.id) this.emit("chat", { from, name: this.label(from), text: c.Message, private: own });
@@ -626,7 +623,8 @@ const handlers = {
   Self(doc) { this.self(doc); },
   Joined(doc) { this.joined(doc); },
   Status(doc) { this.joined(doc); },
-  Left(doc) { this.left(doc); this.ending.onLeft(doc.Id); },
+  Left(doc) { this.left(doc); },
+  SessionEvent(doc, from) { if (from === this.id) handleSessionEvent(this, doc.Event); },
   Room(doc) { this.roomed(doc); },
   Conference(doc, from) { this.conferenced(doc, from); },
   Offer(doc, from) { this.offered(from, doc.Offer); },

@@ -166,6 +166,7 @@ export default {
   "recording.excluded": "Diese Besprechung wird ohne Sie aufgezeichnet.",
   "recording.yes": "Mich aufzeichnen",
   "recording.no": "Mich nicht aufzeichnen",
+  "recording.interrupted": "Die Aufzeichnung wurde beendet, während Ihre Verbindung unterbrochen war. Dieser Raum wird nicht aufgezeichnet.",
   "recording.ended": "Die Aufzeichnung ist beendet.",
 
   // Breakout rooms.
@@ -221,6 +222,7 @@ export default {
   "over.left": "Sie haben die Besprechung verlassen.",
   "over.kicked": "Die Moderation hat Sie aus dem Raum entfernt.",
   "over.banned": "Die Moderation hat Sie aus dem Raum ausgeschlossen.",
+  "over.revoked": "Ihr Link oder Ihre Einladung wurde widerrufen. Bitten Sie um einen neuen Zugang.",
   "over.ended": "Die Besprechung ist beendet.",
   "over.endedBy": "{name} hat die Besprechung beendet.",
   "over.timeLimit": "Der Raum hat sein Zeitlimit erreicht.",

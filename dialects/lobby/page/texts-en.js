@@ -165,6 +165,7 @@ export default {
   "recording.excluded": "This meeting is being recorded without you.",
   "recording.yes": "Include me",
   "recording.no": "Leave me out",
+  "recording.interrupted": "The recording stopped while you were disconnected. This room is not being recorded.",
   "recording.ended": "The recording has ended.",
 
   // Breakout rooms.
@@ -220,6 +221,7 @@ export default {
   "over.left": "You have left.",
   "over.kicked": "A moderator has removed you from the room.",
   "over.banned": "A moderator has banned you from the room.",
+  "over.revoked": "Your link or invitation was revoked. Ask for a new one.",
   "over.ended": "The meeting is over.",
   "over.endedBy": "{name} has ended the meeting.",
   "over.timeLimit": "The room has reached its time limit.",

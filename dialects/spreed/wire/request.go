@@ -78,7 +78,12 @@ type Hello struct {
 	Name        string
 	Type        string
 	Credentials *Credentials `json:",omitempty"`
+
+	SessionEvents bool `json:",omitempty"` // requests SessionEvent documents
 }
+
+// SessionEvent is Dragoman's extension for events that the protocol cannot express (PROTOCOL.md 5.2).
+type SessionEvent struct{ Type, Event string }
 
 // RoomName returns the name of the requested room.
 func (h Hello) RoomName() string {

@@ -118,7 +118,7 @@ func IsSecret(key string) bool {
 	k := normalizeKey(key)
 	switch k {
 	case "pin", "sid", "nonce", "jwt", "ticket", "pass", "passwd", "pwd", "passphrase", "auth", "cookie",
-		"resumption", "useridcombo", "otp", "signature", "t":
+		"resumption", "attendancekey", "useridcombo", "otp", "signature", "t":
 		return true
 	}
 	for _, part := range []string{

@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Attendance } from "../page/attendance.js";
+
+function useStorage(storage) { Object.defineProperty(globalThis, "localStorage", { value: storage, configurable: true }); }
+
+const keyOf = (room) => new Attendance({ room }).store().key;
+
+test("each of the latest rooms has its own key, for a day", (t) => {
+  let stored = '{"rooms": "[1]"}';
+  useStorage({ getItem: () => stored, setItem: (_, value) => { stored = value; } });
+  const first = keyOf("a");
+  assert.equal(keyOf("a"), first);
+  for (let i = 0; i < 20; i++) assert.notEqual(keyOf("room " + i), first);
+  const second = keyOf("a"), tomorrow = Date.now() + 24 * 3600e3;
+  assert.notEqual(second, first);
+  t.mock.method(Date, "now", () => tomorrow);
+  assert.notEqual(keyOf("a"), second);
+});
+
+test("without storage, the key lasts for the visit", () => {
+  useStorage(undefined);
+  const attendance = new Attendance({ room: "a" });
+  assert.equal(attendance.store().key, attendance.store({ joined: true }).key);
+});
