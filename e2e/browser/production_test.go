@@ -32,6 +32,7 @@ type site struct {
 	adminKey   string
 	recordings string // the directory
 	operator   *ctl.Client
+	options    node.Options // start the node again with the same addresses and data
 }
 
 // startSite starts a site. An unlisted room is on neither the dashboard nor the list in which k3k finds invite codes.
@@ -39,18 +40,20 @@ func startSite(t *testing.T, unlisted bool) site {
 	t.Helper()
 	https := vacant.Addr(t)
 	s := site{url: "https://" + https, adminKey: rand.Text() + rand.Text(), recordings: t.TempDir()}
-	s.Node = node.Start(t, node.Options{Config: func(c *config.Config) {
+	listen, adminListen, data := vacant.Addr(t), vacant.Addr(t), t.TempDir()
+	s.options = node.Options{Config: func(c *config.Config) {
 		*c = config.Default()
-		c.HTTP.Listen, c.Admin.Listen, c.Media.UDP, c.Media.TCP = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+		c.HTTP.Listen, c.Admin.Listen, c.Media.UDP, c.Media.TCP = listen, adminListen, "127.0.0.1:0", "127.0.0.1:0"
 		c.HTTP.PublicURL, c.HTTP.TrustedProxies = s.url, []string{"127.0.0.1"}
-		c.DataDir, c.Recorder.Dir, c.Drain.Timeout = t.TempDir(), s.recordings, time.Millisecond
+		c.DataDir, c.Recorder.Dir, c.Drain.Timeout = data, s.recordings, time.Millisecond
 		c.Admin.Keys = []config.AdminKey{{Name: "test", Key: bridge.Secret(s.adminKey)}}
 		c.Lobby.Title, c.SIP.Number = "City Library", "+49301234000"
 		c.Rooms = []config.Room{{
 			Name: "board", Secrets: config.Secrets{Speaker: "unknown to guests", Listener: "unknown to guests"},
 			Settings: bridge.Settings{Title: "Board meeting", WaitingRoom: true, Unlisted: unlisted, Consent: bridge.ConsentAsk},
 		}}
-	}})
+	}}
+	s.Node = node.Start(t, s.options)
 	s.operator = node.Operator(s.Admin())
 	s.operator.Key = bridge.Secret(s.adminKey)
 	startNginx(t, https, s.Ports().HTTP)

@@ -25,6 +25,7 @@ func TestMember(t *testing.T) {
 		{"asn", "auth authdata", Secret},
 		{"asn", "argument u8sToken", Secret},
 		{"asn", "party u8sPartyID", Given},
+		{"ahoy", "attendanceKey", Secret},
 		{"k3k", "resumption", Secret},
 		{"k3k", "attendance_key", Secret},
 		{"k3k", "ticket", Secret},

@@ -150,7 +150,7 @@ func (g *generalizer) replaceInToken(t string) string {
 }
 
 // secretIn matches secrets in text that is not JSON, such as forms, XML and settings.
-var secretIn = regexp.MustCompile(`(?i)([0-9a-z_.-]*(?:pass|pwd|\bpin\b|nonce|invite_code|attendance_key|secret|token|credential|auth|session|ticket|cookie|jwt|apikey|api-key|api_key)[0-9a-z_.-]*)(["']?\s*[:=>]\s*["']?)([^"'<>&;\s]+)`)
+var secretIn = regexp.MustCompile(`(?i)([0-9a-z_.-]*(?:pass|pwd|\bpin\b|nonce|invite_code|attendance_?key|secret|token|credential|auth|session|ticket|cookie|jwt|apikey|api-key|api_key)[0-9a-z_.-]*)(["']?\s*[:=>]\s*["']?)([^"'<>&;\s]+)`)
 
 // text converts text that is not JSON into a template to send or a pattern to compare.
 func (g *generalizer) text(s string, server bool) any {

@@ -1,0 +1,141 @@
+//go:build long && !race
+
+package browser
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/dialects/admin"
+	"dragoman/e2e/node"
+)
+
+// TestReturningInProduction checks that guests of k3k and Ahoy keep their admission, role, objection, mute state and
+// breakout room in a locked room, after their link has expired, and until it is revoked.
+func TestReturningInProduction(t *testing.T) {
+	s := startSite(t, true)
+	mona := s.follow(t, &chromium, "Mona", true).withoutDevices().submitsForm()
+	mona.presses("#show-people", "")
+	link, err := s.operator.Link(t.Context(), "board", admin.LinkRequest{ValidFor: "30s"})
+	check(t, err)
+	address := withSmallVideo(link.URL)
+	gus := openLink(t, &chromium, address, "Gus", "k3k").submitsForm()
+	ada := openLink(t, &chromium, strings.Replace(address, "?", "?dialect=ahoy&", 1), "Ada", "ahoy").submitsForm()
+	guests := []*guest{gus, ada}
+	mona.presses("#admit-all", "")
+	for _, g := range guests {
+		g.presses("#mute-video", "")
+	}
+	for _, g := range guests {
+		isMutedAndUnmutes(g, mona)
+		g.presses("#mute-audio", "")
+	}
+	mona.actsOn(gus, "Make moderator")
+	mona.presses("#lock", "")
+	mona.presses("#record", "")
+	mona.presses("#recording-banner button", "Include me")
+	gus.presses("#recording-banner button", "Leave me out")
+	ada.shows("#notice", "without you")
+	ada.run(`window.lobby.say("/consent yes")`)
+	ada.shows("#notice", "including you")
+	<-time.After(time.Until(*link.Expires))
+
+	mona.reloads().shows("#recording-banner", "including you")
+	ada.reloads().shows("#notice", "including you")
+	gus.reloads().shows("#recording-banner", "without you")
+	gus.savePicture("reloaded")
+	answersInSecondTab(gus, address)
+
+	check(t, s.Close())
+	gus.shows("#status, #waiting", "reconnected automatically")
+	gus.waitFor("!" + visibleWith("#recording, #recording-banner", ""))
+	node.Start(t, s.options)
+	mona.shows("#recording-banner", "The recording stopped while")
+	for _, g := range guests {
+		mona.shows("#roster", g.name)
+		g.isBackMuted()
+	}
+	gus.waitFor(`!document.getElementById("moderation").hidden`)
+	mona.savePicture("restarted")
+
+	returnToBreakoutRooms(gus, ada, mona)
+	check(t, s.operator.RevokeLink(t.Context(), "board", link.Key))
+	for _, g := range guests {
+		g.shows("#problem", "Your link or invitation was revoked")
+		g.savePicture("revoked")
+		g.submitsForm().shows("#problem", "This link has expired or was revoked")
+	}
+}
+
+func isMutedAndUnmutes(g, mona *guest) {
+	g.Helper()
+	listens := func(muted bool) {
+		before := math.Inf(1)
+		mona.until(fmt.Sprintf("finds %s muted: %t", g.name, muted), func(s stats) error {
+			p, err := s.find(g.name, false)
+			if err == nil && (p.Muted != muted || !muted && p.AudioEnergy <= before) {
+				before, err = p.AudioEnergy, fmt.Errorf("got %+v", p)
+			}
+			return err
+		})
+	}
+	listens(false)
+	mona.actsOn(g, "Mute")
+	listens(true)
+	g.shows("#status", "microphone")
+	g.presses("#mute-audio[aria-pressed=true]", "")
+	listens(false)
+}
+
+// answersInSecondTab copies the browser's storage, because each tab of a test has its own profile.
+func answersInSecondTab(gus *guest, address string) {
+	gus.Helper()
+	second := openLink(gus.T, &chromium, address, "Gustav", "k3k")
+	second.shows("#problem", "This link has expired")
+	second.run("Object.assign(localStorage, " + eval[string](gus, "JSON.stringify(localStorage)") + ")")
+	second.reloads().shows("#recording-banner", "without you")
+	second.presses("#recording-banner button", "Include me")
+	gus.shows("#recording-banner", "including you")
+	second.leaves(gus)
+}
+
+func returnToBreakoutRooms(gus, ada, mona *guest) {
+	gus.Helper()
+	mona.presses("#breakouts", "")
+	mona.types("breakout-count", "1")
+	mona.presses("#breakout button", "Open rooms")
+	gus.presses("#breakout-banner button", "Go now")
+	gus.shows("#breakout-banner", "You are in Room 1")
+	ada.reloads().shows(".tile", "Gus")
+	gus.reloads().shows("#breakout-banner", "You are in Room 1")
+	gus.shows(".tile", "Ada")
+	gus.savePicture("breakout")
+	gus.presses("#breakout-banner button", "Return to the main room")
+	gus.shows(".tile", "Mona")
+}
+
+// reloads reloads the page of a guest whose devices are off, and joins again.
+func (g *guest) reloads() *guest {
+	g.Helper()
+	g.run(`(window.stale = true, setTimeout(() => location.reload(), 100))`)
+	g.waitFor(`!window.stale && document.querySelector("[name=dialect]:checked")`)
+	g.submitsForm().isBackMuted()
+	return g
+}
+
+func (g *guest) isBackMuted() {
+	g.Helper()
+	g.waitJoined()
+	g.shows("#mute-audio[aria-pressed=true]", "")
+	g.shows("#mute-video[aria-pressed=true]", "")
+	g.waitFor("!" + visibleWith("#waiting, #admission-banner", ""))
+}
+
+func (g *guest) savePicture(when string) {
+	if pictures() {
+		g.save(when)
+	}
+}
