@@ -84,7 +84,8 @@ type kickedDoc struct {
 
 // callInDoc is the payload of call_in_info.
 type callInDoc struct {
-	CallIn *callIn `json:"call_in"` // nil if the room cannot be dialled
+	CallIn   *callIn `json:"call_in"`            // nil if the room cannot be dialled
+	Unproven bool    `json:"unproven,omitempty"` // the moderator may not read PINs
 }
 
 // sendCallIn handles get_call_in. The PIN replaces the room's password, so only proven moderators get it.
@@ -96,5 +97,6 @@ func (ms *membership) sendCallIn(ctx context.Context, _ noFields) error {
 			return err
 		}
 	}
-	return ms.handler.send(nsModeration, "call_in_info", callInDoc{f.CallIn})
+	unproven := ms.handler.wantsRoomInfo && ms.handler.server.env.Telephone != "" && !ms.session.Proven()
+	return ms.handler.send(nsModeration, "call_in_info", callInDoc{f.CallIn, unproven})
 }

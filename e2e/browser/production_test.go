@@ -214,8 +214,8 @@ func visitsBreakoutRoom(gus, mona *guest) {
 	meet([]*guest{gus, mona}, []*guest{gus, mona})
 }
 
-// TestFrontPageInProduction checks that a mistyped name creates no room, and the messages for a revoked link, a
-// blocked camera and a locked room.
+// TestFrontPageInProduction checks that a mistyped name creates no room, and the messages for an unproven moderator,
+// a revoked link, a blocked camera and a locked room.
 func TestFrontPageInProduction(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, true)
@@ -228,6 +228,12 @@ func TestFrontPageInProduction(t *testing.T) {
 	}
 	ann.presses("#create", "")
 	ann.waitJoined()
+	ann.presses("#show-people", "")
+	ann.presses("#record", "")
+	ann.shows("#notice", "creating a room by name is not enough")
+	ann.presses("#invite", "")
+	ann.shows("#invite-result", "Creating the room is not enough")
+	ann.savePicture("unproven")
 
 	link, err := s.operator.Link(t.Context(), "board", admin.LinkRequest{})
 	check(t, err, s.operator.RevokeLink(t.Context(), "board", link.Key), ann.Open(t.Context(), link.URL))

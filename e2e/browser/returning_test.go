@@ -19,7 +19,7 @@ func TestReturningInProduction(t *testing.T) {
 	s := startSite(t, true)
 	mona := s.follow(t, &chromium, "Mona", true).withoutDevices().submitsForm()
 	mona.presses("#show-people", "")
-	link, err := s.operator.Link(t.Context(), "board", admin.LinkRequest{ValidFor: "30s"})
+	link, err := s.operator.Link(t.Context(), "board", admin.LinkRequest{ValidFor: "45s"})
 	check(t, err)
 	address := withSmallVideo(link.URL)
 	gus := openLink(t, &chromium, address, "Gus", "k3k").submitsForm()
@@ -93,8 +93,8 @@ func isMutedAndUnmutes(g, mona *guest) {
 // answersInSecondTab copies the browser's storage, because each tab of a test has its own profile.
 func answersInSecondTab(gus *guest, address string) {
 	gus.Helper()
-	second := openLink(gus.T, &chromium, address, "Gustav", "k3k")
-	second.shows("#problem", "This link has expired")
+	second := openLink(gus.T, &chromium, strings.Replace(address, "?", "?audio=0&video=0&", 1), "Gustav", "k3k")
+	second.submitsForm().shows("#problem", "This link has expired")
 	second.run("Object.assign(localStorage, " + eval[string](gus, "JSON.stringify(localStorage)") + ")")
 	second.reloads().shows("#recording-banner", "without you")
 	second.presses("#recording-banner button", "Include me")

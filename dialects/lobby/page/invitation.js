@@ -43,6 +43,10 @@ export async function showInvitation(access, client) {
   dialogById("invitation").showModal();
   const dialIn = await client?.dialIn?.();
   if (!dialIn) return;
+  if (dialIn === "unproven") {
+    byId("invite-result").textContent = text("invite.unproven");
+    return;
+  }
   details = [[text("invite.tel"), dialIn.tel], [text("invite.id"), dialIn.id], [text("invite.pin"), dialIn.password]];
   byId("dial-in").replaceChildren(...details.flatMap(([name, value]) => [create("dt", {}, name), create("dd", {}, value)]));
 }

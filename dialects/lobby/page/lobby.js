@@ -22,7 +22,6 @@ import { LocalMedia, kinds } from "./localmedia.js";
 import { Moderation } from "./moderation.js";
 import { hideBanner, showBanner, showStatus as status } from "./notices.js";
 import { Presence } from "./presence.js";
-import { checkLink } from "./rooms.js";
 import { Roster } from "./roster.js";
 import { text as tr, translatePage } from "./texts.js";
 
@@ -106,7 +105,8 @@ async function enter(mine, learn) {
     } catch (e) {
       if (client === c) client = null; // what it still says is nobody's business
       c.leave();
-      if (e.code === "password" && mine.want.key) await checkLink(mine.want);
+      // Spreed reports a locked room as a wrong password, too.
+      if (e.code === "password" && mine.want.key && c.dialect !== "spreed") throw new Error(tr("entrance.linkInvalid"));
       if (visit !== mine || !(await learn(e, mine.want))) throw e;
     }
   }

@@ -28,14 +28,6 @@ export async function lookUpRoom(room, key) {
   return response.json();
 }
 
-/**
- * Throws if a link has expired or was revoked, which the dialects report as a wrong password.
- * @param {{room: string, key: string}} link
- */
-export async function checkLink({ room, key }) {
-  if ((await lookUpRoom(room, key)).link_invalid) throw new Error(text("entrance.linkInvalid"));
-}
-
 /** The dialects, from the most capable. NkMEDIA needs an account and LiveKit a token, which guests rarely have. */
 const RANKING = ["k3k", "ahoy", "spreed", "asn", "nkmedia", "livekit"];
 

@@ -155,6 +155,7 @@ export default {
   "invite.copied": "Kopiert.",
   "invite.copyFailed": "Der Browser erlaubt das Kopieren nicht. Kopieren Sie den markierten Link selbst.",
   "invite.password": "Gäste benötigen außerdem das Passwort des Raums.",
+  "invite.unproven": "Eine Einwahl-PIN sehen Sie nur mit einem Link, Passwort oder Konto der Moderation. Den Raum zu erstellen genügt nicht.",
   "invite.tel": "Telefon",
   "invite.id": "Konferenz-ID",
   "invite.pin": "PIN",

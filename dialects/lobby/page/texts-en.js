@@ -154,6 +154,7 @@ export default {
   "invite.copied": "Copied.",
   "invite.copyFailed": "The browser does not allow copying. Copy the selected link yourself.",
   "invite.password": "Guests also need the room's password.",
+  "invite.unproven": "To see a dial-in PIN, join with a moderator's link, password or account. Creating the room is not enough.",
   "invite.tel": "Telephone",
   "invite.id": "Meeting ID",
   "invite.pin": "PIN",

@@ -59,7 +59,7 @@
  * @property {(rooms: {name: string, assignments: string[]}[], seconds: number) => Promise<void>} openBreakouts
  * @property {() => Promise<void>} closeBreakouts
  * @property {(room: string | null) => Promise<void>} visit
- * @property {() => Promise<DialIn | null>} [dialIn]
+ * @property {() => Promise<DialIn | "unproven" | null>} [dialIn]
  */
 
 /**
