@@ -44,6 +44,7 @@ func TestReturningInProduction(t *testing.T) {
 	<-time.After(time.Until(*link.Expires))
 
 	mona.reloads().shows("#recording-banner", "including you")
+	mona.presses("#show-people", "")
 	ada.reloads().shows("#notice", "including you")
 	gus.reloads().shows("#recording-banner", "without you")
 	gus.savePicture("reloaded")
