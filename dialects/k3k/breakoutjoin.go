@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/gorilla/websocket"
+
 	"dragoman/bridge"
 	"dragoman/dialects"
 )
@@ -76,6 +78,9 @@ func (ms *membership) holdForSwitch(ctx context.Context, cause error) {
 	maySwitch := ms.breakout.shown && (ms.room.Breakouts.IsOpen() || !ms.handler.claims.Group.IsZero())
 	if !maySwitch || !errors.Is(cause, dialects.ErrGone) {
 		return
+	}
+	if c, ok := errors.AsType[*websocket.CloseError](cause); ok && c.Code == websocket.CloseGoingAway && ms.handler.claims.Key != "" {
+		return // the page was closed or reloaded; it returns by its key, with another ID
 	}
 	for _, p := range ms.session.Published() {
 		_ = ms.session.Do(ctx, bridge.Unpublish{ID: p.ID}) // otherwise the stream ends with the membership

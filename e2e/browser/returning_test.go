@@ -113,6 +113,9 @@ func returnToBreakoutRooms(gus, ada, mona *guest) {
 	ada.reloads().shows(".tile", "Gus")
 	gus.reloads().shows("#breakout-banner", "You are in Room 1")
 	gus.shows(".tile", "Ada")
+	if n := eval[int](gus, `document.querySelectorAll(".tile").length`); n != 2 {
+		gus.Errorf("the breakout room has %d tiles after the reloads, want 2", n)
+	}
 	gus.savePicture("breakout")
 	gus.presses("#breakout-banner button", "Return to the main room")
 	gus.shows(".tile", "Mona")
