@@ -43,8 +43,8 @@ func (r Realm) Known() Realm {
 	return r
 }
 
-// isAdHoc reports whether a client has chosen the room's name and passwords, which its moderators may then change.
-func (r Realm) isAdHoc() bool {
+// IsAdHoc reports whether a client has chosen the room's name and passwords, which its moderators may then change.
+func (r Realm) IsAdHoc() bool {
 	return r == GuestRealm || r == UnknownRealm || strings.HasPrefix(string(r), userRealmPrefix)
 }
 
@@ -71,7 +71,7 @@ func (s Spec) withRealm() Spec {
 
 // defineSecrets makes the current secrets those of the room's definition, if the room has one.
 func (s *Spec) defineSecrets() {
-	if !s.realm().isAdHoc() {
+	if !s.realm().IsAdHoc() {
 		s.DefinedSecrets = map[Role]Secret{Moderator: ""} // never empty, because an empty map is decoded as nil
 		maps.Copy(s.DefinedSecrets, s.Secrets)
 	}

@@ -30,7 +30,7 @@ func resolvePaths(value any, path, dir string) any {
 
 // isPathKey reports whether the value of a key names a file or a directory.
 func isPathKey(path string) bool {
-	for _, suffix := range []string{"_file", "_dir", ".dir", ".assets"} {
+	for _, suffix := range []string{"_file", "_dir", ".dir", ".assets", ".extra", ".extra_d"} {
 		if strings.HasSuffix(path, suffix) {
 			return true
 		}

@@ -20,9 +20,10 @@ import (
 
 // Options holds a dialect's connection options.
 type Options struct {
-	Subprotocols []string // the first one that the client also offers is selected
-	Limits       Limits   // zero fields use DefaultLimits; the operator's limits take precedence
-	Silent       bool     // close connections without a close frame
+	Subprotocols []string    // the first one that the client also offers is selected
+	Limits       Limits      // zero fields use DefaultLimits; the operator's limits take precedence
+	Silent       bool        // close connections without a close frame
+	Header       http.Header // added to the response to the handshake; may be nil
 	// Before, if not nil, is called before the upgrade, for dialects that refuse clients with an HTTP response. It
 	// returns false if it has responded.
 	Before func() bool
@@ -51,7 +52,7 @@ func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s ConnHan
 		// origin (dialects/ahoy/PROTOCOL.md 2, dialects/spreed/PROTOCOL.md 2).
 		CheckOrigin: func(*http.Request) bool { return true },
 	}
-	ws, err := up.Upgrade(w, r, nil)
+	ws, err := up.Upgrade(w, r, o.Header)
 	if err != nil {
 		return // Upgrade has sent the error response
 	}

@@ -93,7 +93,7 @@ func (cs *calls) watchIdle() {
 	}
 	cs.idle = cs.meeting.handler.after(idleTime, func(ctx context.Context) error {
 		i := slices.IndexFunc(cs.meeting.order, (*member).virtual)
-		if cs.rung || len(cs.conns) > 0 || i < 0 {
+		if cs.rung || len(cs.conns) > 0 || i < 0 || slices.ContainsFunc(cs.meeting.order, func(x *member) bool { return x.direct }) {
 			return nil
 		}
 		cs.rung = true

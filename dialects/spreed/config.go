@@ -41,6 +41,10 @@ type Config struct {
 	Plugin string
 	// Directory of the original web client, containing html and static. Empty: serve a placeholder page.
 	Assets string
+	// Directory of templates that add to those in assets. Its subdirectory static is served at extra/static. Empty: none.
+	Extra string
+	// Directory with one subdirectory per extension of the web client, each with head.html, body.html and static. Empty: none.
+	ExtraD string
 	// Content-Security-Policy header for the original web client's page. Empty: allow the resources that the
 	// client needs from this server, allow YouTube if that module is enabled, and allow framing only by this
 	// server's pages. none: omit the header.
@@ -52,6 +56,9 @@ type Config struct {
 	Stats bool
 	// User authentication.
 	Users Users
+	// Values of the replaced spreed-webrtc server, with which its users keep their accounts and contacts. Set all or none;
+	// "dragoman import spreed" copies them.
+	Original Original
 	// Memory limits per connection.
 	Limits Limits
 }
@@ -147,7 +154,7 @@ func (c *Config) Validate() error {
 	case c.Grace < 0:
 		return errors.New("grace: must not be negative")
 	}
-	return c.Users.validate()
+	return errors.Join(c.Users.validate(), c.Original.validate())
 }
 
 func (u *Users) validate() error {

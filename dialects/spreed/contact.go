@@ -34,7 +34,7 @@ func (h *connHandler) sendContact(ctx context.Context, to bridge.ParticipantID, 
 		return nil
 	}
 	if r.Success {
-		p, ok := h.tokens.openPair(r.Token)
+		p, ok := h.openContact(r.Token)
 		if !ok || p.Asked != h.user {
 			return nil // only the addressee of a request can accept it
 		}
@@ -59,13 +59,13 @@ func (h *connHandler) onContactRequest(ctx context.Context, d bridge.Data) error
 	case h.meeting.blocks(d.From, h.ids.digests(bridge.Participant{User: bridge.UserID(userPrefix + n.User)})...):
 		return nil
 	case r.Success:
-		if p, ok := h.tokens.openPair(r.Token); !ok || p.Asker != h.user || p.Asked != n.User {
+		if p, ok := h.openContact(r.Token); !ok || p.Asker != h.user || p.Asked != n.User {
 			return nil
 		}
 	case r.Token != "":
 		r.Token = ""
 	default:
-		r.Token = h.tokens.sealPair(contactPair{Asker: n.User, Asked: h.user})
+		r.Token = h.sealContact(contactPair{Asker: n.User, Asked: h.user})
 	}
 	r.Userid = n.User
 	if mid := n.Chat.Chat.Mid; mid != "" {
@@ -90,7 +90,7 @@ func (h *connHandler) findContact(ctx context.Context, iid string, q wire.Lookup
 	if !h.cfg.hasModule(moduleContacts) || !h.cfg.Users.Enabled {
 		return h.reply(iid, newError(codeNoContacts, "contacts are disabled"))
 	}
-	p, ok := h.tokens.openPair(q.Token)
+	p, ok := h.openContact(q.Token)
 	if !ok {
 		return h.reply(iid, newError(codeBadRequest, "the contact token is invalid"))
 	}

@@ -22,10 +22,11 @@ type connHandler struct {
 	closed bool // the connection has closed
 
 	me           bridge.ParticipantID
-	id           string    // the Id that clients see
-	user         string    // empty for an anonymous session
-	loggedIn     time.Time // when the user authenticated
-	hasCode      bool      // the client has presented an access code
+	id           string        // the Id that clients see
+	user         string        // empty for an anonymous session
+	loggedIn     time.Time     // when the user authenticated
+	key          bridge.Secret // see attendanceKey
+	hasCode      bool          // the client has presented an access code
 	nonce        nonce
 	ua           string
 	rev          uint64
@@ -79,6 +80,10 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 		}
 	} else {
 		h.me = bridge.NewParticipantID()
+	}
+	if user := h.handshakeUser(c.Request); user != "" && h.user == "" {
+		h.user, h.loggedIn = user, time.Now()
+		h.watchLogin()
 	}
 	h.id = h.ids.session(h.me)
 	c.Log = c.Log.With("participant", h.me)
@@ -134,7 +139,7 @@ func (h *connHandler) abandonResume(ctx context.Context) error {
 func (h *connHandler) selfDocument() wire.Self {
 	w := wire.Self{
 		Type: wire.TypeSelf, ID: h.id, Sid: h.ids.secret(h.me),
-		Userid: h.user, Suserid: h.ids.suserid(h.user),
+		Userid: h.user, Suserid: h.suserid(h.user),
 		Token:   h.resumeToken(),
 		Version: h.cfg.Version, ApiVersion: wire.APIVersion, Stun: []string{},
 	}

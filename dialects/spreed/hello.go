@@ -201,10 +201,13 @@ func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
 
 func (h *connHandler) joinRequest(t joinAttempt, g bridge.Principal) bridge.JoinRequest {
 	attrs := h.attrs()
+	if h.cfg.Peers == peersRelay {
+		attrs[attrReroutes] = "1"
+	}
 	maps.DeleteFunc(attrs, func(_, v string) bool { return v == "" })
 	req := bridge.JoinRequest{
 		Room: t.room, ID: h.me, User: h.userID(), Name: h.name(), Kind: bridge.Guest,
-		Dialect: Name, Shows: shows, Attrs: attrs, Secret: t.secret,
+		Dialect: Name, Shows: shows, Attrs: attrs, Secret: t.secret, Key: h.key,
 		Grant: bridge.Grant{Role: g.Role, Add: g.Add},
 	}
 	if h.cfg.Notes {

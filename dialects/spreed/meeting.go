@@ -29,6 +29,7 @@ type meeting struct {
 	calls   calls
 	screens screens
 	permits permits
+	relay   relayRecording
 	blocked []kickedMember
 	moved   bool // the session moved to another node, or to another connection of the same client
 
@@ -53,6 +54,10 @@ func (m *meeting) loadSnapshot(at bridge.Snapshot) {
 	m.streams = map[bridge.PublicationID]bridge.Publication{}
 	for _, p := range at.Participants {
 		m.addMember(p)
+	}
+	m.relay.running = at.Room.Recording
+	if p := m.relay.recorder; p != nil {
+		m.addMember(*p)
 	}
 	for _, p := range at.Publications {
 		m.storeStream(p)
@@ -95,7 +100,10 @@ func (m *meeting) sendWelcome(ctx context.Context, iid string) error {
 	if err != nil {
 		return err
 	}
-	return m.calls.sendConference(ctx)
+	if err := m.calls.sendConference(ctx); err != nil {
+		return err
+	}
+	return m.syncRelay(ctx)
 }
 
 // publishCamera publishes the client's camera before it has tracks, so that other handlers can include it in their

@@ -21,6 +21,7 @@ type member struct {
 	Shows    bridge.Features
 	Talking  bool
 	Away     bool
+	direct   bool // the client has offered or answered a call with the member that bypasses the server
 	raised   bool
 	joined   int64 // Unix time in nanoseconds
 	person   unique.Handle[person]

@@ -36,6 +36,7 @@ func (m *meeting) onMuteAsked(e bridge.MuteAsked) error {
 
 // onRecording names the participant that has started or stopped a recording. A recording service is hidden.
 func (m *meeting) onRecording(e bridge.Recording) error {
+	m.relay.running = e.On
 	switch {
 	case e.By.IsZero():
 		return nil

@@ -31,10 +31,9 @@ func (h *connHandler) route(id string) (r route, ok bool) {
 }
 
 // peerToPeer reports whether call documents go directly from client to client: without a common
-// room, or with peers: relay. A participant who may not publish always goes through the bridge,
-// which enforces that.
+// room, or with peers: relay.
 func (h *connHandler) peerToPeer(r route) bool {
-	return r.member == nil || !r.to.virtual && h.cfg.Peers == peersRelay && mayTalk(h.meeting.self.Can) && mayTalk(r.member.Can)
+	return r.member == nil || h.meeting.callsDirectly(r.member)
 }
 
 // betweenClients reports whether a document belongs to a token connection between two Spreed clients of the
@@ -70,6 +69,7 @@ func (h *connHandler) onOffer(ctx context.Context, r wire.Request) error {
 	case h.mustDropSDP(to, d, err):
 		return nil
 	case h.peerToPeer(to), betweenClients(to, d.Token):
+		to.noteDirectCall(d)
 		return h.forward(ctx, to.to.id, r.Offer)
 	case err != nil || d.SDP == "":
 		return nil
@@ -94,6 +94,7 @@ func (h *connHandler) onAnswer(ctx context.Context, r wire.Request) error {
 	case h.mustDropSDP(to, d, err):
 		return nil
 	case h.peerToPeer(to), betweenClients(to, d.Token):
+		to.noteDirectCall(d)
 		return h.forward(ctx, to.to.id, r.Answer)
 	case err != nil:
 		return nil

@@ -3,9 +3,11 @@ package spreed
 import (
 	"encoding/json"
 	"html/template"
+	"io/fs"
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"dragoman/dialects"
@@ -30,6 +32,12 @@ type settings struct {
 	Modules                []string
 }
 
+// WithModule reports whether a module is enabled. A site's own templates can call it.
+func (c settings) WithModule(name string) bool { return slices.Contains(c.Modules, name) }
+
+// Ver returns the version that a site's own templates can add to URLs.
+func (c settings) Ver() string { return c.Version }
+
 // assetPath is the path of the page's assets. It has no ver= segment, which the asset handler would only strip
 // again.
 const assetPath = "static"
@@ -51,12 +59,11 @@ func (c *Config) settings() settings {
 
 func (s *server) settings(r *http.Request) settings {
 	c := s.cfg.settings()
-	c.B, c.Token = s.root(r).Path, s.ids.mac("spreed-server", nil)
+	c.B, c.Token = s.root(r).Path, s.serverToken()
 	return c
 }
 
-// pageData is the input of the page templates, with the field names that the client's scripts expect. ExtraDHead
-// and ExtraDBody are empty: operators edit the templates instead.
+// pageData is the input of the page templates, with the field names that the client's scripts expect.
 type pageData struct {
 	App                    string
 	Cfg                    settings
@@ -101,24 +108,30 @@ func (s *server) serveRoomPage(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	setSecurityHeaders(w, s.policy(s.root(r)))
-	s.render(w, s.pages.page, s.newPageData(r))
+	f := s.newPageData(r)
+	f.Csp = s.cfg.ContentSecurityPolicy != "" && s.cfg.ContentSecurityPolicy != noPolicy
+	s.render(w, s.pages.page, f)
 }
 
-// serveAsset serves static/…. A ver= segment only makes the file cacheable for a year.
 func (s *server) serveAsset(w http.ResponseWriter, r *http.Request) {
+	serveStatic(w, r, s.pages.static)
+}
+
+// serveStatic serves a file of dir, which may be nil. A ver= segment only makes the file cacheable for a year.
+func serveStatic(w http.ResponseWriter, r *http.Request, dir fs.FS) {
 	rest := r.PathValue("path")
 	if version, tail, ok := strings.Cut(rest, "/"); ok && strings.HasPrefix(version, "ver=") {
 		rest = tail
 		w.Header().Set("Cache-Control", "public, max-age=31536000")
 	}
-	if s.pages.static == nil || rest == "" || strings.HasSuffix(rest, "/") {
+	if dir == nil || rest == "" || strings.HasSuffix(rest, "/") {
 		http.NotFound(w, r)
 		return
 	}
 	setSecurityHeaders(w, "") // the page's Content-Security-Policy applies
 	q := r.Clone(r.Context())
 	q.URL.Path, q.URL.RawPath = path.Join("/", rest), ""
-	s.pages.static.ServeHTTP(w, q)
+	http.FileServerFS(dir).ServeHTTP(w, q)
 }
 
 // scheme returns the scheme that the client used: http or https.

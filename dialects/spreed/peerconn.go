@@ -261,7 +261,7 @@ func (cs *calls) handleFailure(ctx context.Context, l *peerConn, reason string) 
 	switch {
 	case !cs.meeting.key.automatic():
 		return cs.forwardBye(ctx, l.remote, toObject(wire.Reason{Reason: reason}))
-	case ours && l.remote.virtual():
+	case ours && l.remote.virtual() && !cs.meeting.isRecorder(l.remote):
 		return nil // the server called only because the client was idle; see watchIdle
 	}
 	return cs.redial(l.remote, ours && l.conference != "")

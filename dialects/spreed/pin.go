@@ -33,10 +33,34 @@ func (h *connHandler) onRoom(ctx context.Context, r wire.Request) error {
 	return m.calls.sendConference(ctx)
 }
 
-// setPIN changes the PIN. That replaces all secrets of the room, so the client must know the
-// moderators' secret, if there is one.
-func (m *meeting) setPIN(ctx context.Context, given bridge.Secret) error {
-	secrets := pinSecrets(cmp.Or(given, m.handler.defaultSecret()))
+// setPIN changes or removes the PIN. The password of a room's definition cannot be removed. That is an error, because
+// clients would otherwise report that the room is open.
+func (m *meeting) setPIN(ctx context.Context, pin bridge.Secret) error {
+	code := m.handler.defaultSecret()
+	if pin != "" || !mayDefineSecrets(m.room.Realm) {
+		return m.setSecrets(ctx, cmp.Or(pin, code))
+	}
+	if err := m.setSecrets(ctx, ""); err != nil {
+		return err
+	}
+	switch info, err := m.handler.env.Host.Lookup(ctx, m.room.ID); {
+	case err != nil:
+		return err
+	case info.Secured[bridge.Speaker]:
+		return bridge.Errorf(bridge.Forbidden, "cannot remove the room's configured password; it is the PIN now")
+	case code != "":
+		return m.setSecrets(ctx, code)
+	}
+	return nil
+}
+
+// mayDefineSecrets reports whether a realm's rooms can have passwords that participants cannot remove. Rooms on nodes
+// of older versions have no realm.
+func mayDefineSecrets(r bridge.Realm) bool { return r != "" && !r.IsAdHoc() }
+
+// setSecrets replaces all secrets of the room, so the client must know the moderators' secret, if there is one.
+func (m *meeting) setSecrets(ctx context.Context, pin bridge.Secret) error {
+	secrets := pinSecrets(pin)
 	if m.room.Secured[bridge.Moderator] {
 		if m.moderatorSecret == "" {
 			return bridge.Errorf(bridge.Forbidden, "changing the PIN requires joining with the moderator password")
@@ -74,7 +98,7 @@ func (m *meeting) onRoomChanged(e bridge.RoomChanged) error {
 	was := m.room
 	m.room = e.Room
 	by := m.members[e.By]
-	if e.By == m.self.ID || by != nil && !by.virtual() || !needsSecret(was) || needsSecret(e.Room) {
+	if e.By == m.self.ID || by != nil && !by.virtual() || !needsSecret(was) || e.Room.Secured[bridge.Speaker] {
 		return nil
 	}
 	doc := wire.Room{Type: m.key.Kind, Name: m.key.Name, Credentials: &wire.Credentials{}}

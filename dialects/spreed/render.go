@@ -56,6 +56,9 @@ func (m *meeting) onEvent(ctx context.Context, e bridge.Event) error {
 	if err := renderers.Render(ctx, m, e); err != nil {
 		return err
 	}
+	if err := m.syncRelay(ctx); err != nil {
+		return err
+	}
 	return m.notices.Observe(ctx, e)
 }
 
@@ -111,13 +114,18 @@ func (m *meeting) onLeft(ctx context.Context, e bridge.Left) error {
 	if x == nil {
 		return nil
 	}
-	how := wire.Hard
-	if !x.virtual() && (e.Reason == bridge.ByWish || e.Reason == bridge.ByMove || e.Reason == bridge.ByModerator) {
+	how, removed := wire.Hard, e.Reason == bridge.ByMove || e.Reason == bridge.ByModerator
+	if !x.virtual() && (e.Reason == bridge.ByWish || removed) {
 		how = wire.Soft
 	}
 	if cs := &m.calls; e.Reason == bridge.ByMove && cs.conns[x.ID] != nil {
 		cs.moving, cs.interrupted, cs.rung = true, len(cs.conns) == 1, false
 		defer func() { cs.moving = false }()
+	}
+	if removed && m.callsDirectly(x) {
+		if err := m.calls.sendBye(x, ""); err != nil {
+			return err
+		}
 	}
 	return m.removeMember(ctx, x, how)
 }

@@ -50,6 +50,12 @@ func (s *server) registerRoutes(mux dialects.Mux) {
 	}
 	mux.Handle("/static/img/buddy/{flags}/{image}/{rest...}", get(s.servePicture))
 	mux.Handle("/static/{path...}", get(s.serveAsset))
+	if s.cfg.Extra != "" {
+		mux.Handle("/extra/static/{path...}", get(s.serveExtra))
+	}
+	if s.cfg.ExtraD != "" {
+		mux.Handle("/extra.d/static/{version}/{name}/{path...}", get(s.serveExtension))
+	}
 	mux.Handle("/sandbox/{scheme}/{host}/{page}", get(s.serveSandbox))
 	mux.Handle("/.well-known/spreed-configuration", get(s.serveWellKnown))
 	mux.Handle("/robots.txt", get(func(w http.ResponseWriter, _ *http.Request) {
@@ -138,6 +144,11 @@ func (s *server) patchSession(w http.ResponseWriter, r *http.Request) {
 	if nonce != "" { // checked last, so that a revocation covers either the credential or the nonce
 		err = s.verifyProof(r.Context(), user, p)
 	}
+	if ok && bridge.CodeOf(err) == bridge.Unavailable && !s.comboIssued(user, p.Combo).IsZero() {
+		// The web client deletes a registration after any error response. With this nonce, Authentication fails instead.
+		s.env.Log.Warn("login of a registered user failed", "err", err)
+		nonce, err = rand.Text(), nil
+	}
 	if err != nil || nonce == "" {
 		s.writeError(w, http.StatusForbidden, "session_patch_failed", "the session cannot be authenticated")
 		return
@@ -157,7 +168,11 @@ func (s *server) userOf(r *http.Request, p sessionProof) (user string, ok bool) 
 			user = r.TLS.VerifiedChains[0][0].Subject.CommonName
 		}
 	default:
-		return openCombo(string(u.Secret), p.Combo, p.Secret, time.Now())
+		user, ok = openCombo(string(u.Secret), p.Combo, p.Secret, time.Now())
+		if s.cfg.Original.isSet() { // Nextcloud adds a third field (DECISIONS.md 19)
+			user, _, _ = strings.Cut(user, ":")
+		}
+		return user, ok && user != ""
 	}
 	return user, user != ""
 }

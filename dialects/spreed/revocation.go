@@ -24,6 +24,9 @@ func (h *connHandler) resumeClaim(ctx context.Context) (who resumeClaims, known 
 	if !known || who.user == "" {
 		return who, known, nil
 	}
+	if user := h.handshakeUser(h.conn.Request); user != "" && user != who.user {
+		return resumeClaims{}, false, nil
+	}
 	if !h.cfg.Users.Enabled || time.Since(who.issued) > h.cfg.Users.LoginLife {
 		h.conn.Log.Info("resumption refused: users are disabled, or the login is older than dialects.spreed.users.login_life")
 		return resumeClaims{}, false, nil
@@ -61,8 +64,11 @@ func (s *server) verifyProof(ctx context.Context, user string, p sessionProof) e
 	return s.verifyLogin(ctx, user, s.comboIssued(user, p.Combo))
 }
 
-// comboIssued returns when registerUser issued a useridcombo. It returns zero for one signed by an embedding web
-// application, which has only an expiry time.
+// originalComboLife is the comboLife of the original server, which is the longer one.
+const originalComboLife = 372 * 24 * time.Hour
+
+// comboIssued returns the earliest time at which a registration can have issued a useridcombo. It returns zero for one
+// signed by an embedding web application, which has only an expiry time.
 func (s *server) comboIssued(user, useridcombo string) time.Time {
 	id, inRealm := strings.CutSuffix(user, "@"+s.cfg.Users.Realm)
 	until, _, _ := strings.Cut(useridcombo, ":")
@@ -70,5 +76,5 @@ func (s *server) comboIssued(user, useridcombo string) time.Time {
 	if err != nil || !inRealm || new(bridge.UUID).UnmarshalText([]byte(id)) != nil {
 		return time.Time{}
 	}
-	return time.Unix(expires, 0).Add(-comboLife)
+	return time.Unix(expires, 0).Add(-originalComboLife)
 }

@@ -106,10 +106,11 @@ const joinBurst = 400
 // serveWebSocket serves one WebSocket connection. If it closes while calls are still connected, the handler
 // lingers in this goroutine.
 func (s *server) serveWebSocket(w http.ResponseWriter, r *http.Request) {
-	x := &connHandler{server: s}
+	key, header := s.attendanceKey(r)
+	x := &connHandler{server: s, key: key}
 	s.counts.sessions.Add(1)
 	defer s.counts.sessions.Add(-1)
-	dialects.Serve(w, r, s.env, dialects.Options{Limits: limits(), Silent: true}, x)
+	dialects.Serve(w, r, s.env, dialects.Options{Limits: limits(), Silent: true, Header: header}, x)
 	x.linger(r.Context())
 }
 

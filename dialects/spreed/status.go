@@ -97,13 +97,19 @@ func sanitizeName(status json.RawMessage) json.RawMessage {
 
 // shareStatus sends the session's name and attributes to the room.
 func (h *connHandler) shareStatus(ctx context.Context) error {
-	if h.meeting == nil {
+	var session *bridge.Session
+	switch {
+	case h.meeting != nil:
+		session = h.meeting.session
+	case h.waiting != nil: // the web client may send its first Status after Hello
+		session = h.waiting.session
+	default:
 		return nil
 	}
-	if err := h.meeting.session.Do(ctx, bridge.Rename{Name: h.name()}); err != nil {
+	if err := session.Do(ctx, bridge.Rename{Name: h.name()}); err != nil {
 		return h.reportFailure(err)
 	}
-	return h.reportFailure(h.meeting.session.Do(ctx, bridge.SetAttrs{Attrs: h.attrs()}))
+	return h.reportFailure(session.Do(ctx, bridge.SetAttrs{Attrs: h.attrs()}))
 }
 
 // truncate shortens s to at most limit bytes at a character boundary. A truncated result is a copy, so that it

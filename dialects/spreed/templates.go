@@ -16,8 +16,11 @@ import (
 type pages struct {
 	page   *template.Template
 	all    *template.Template // nil if the client has no templates
-	static http.Handler       // nil if there are no assets
+	static fs.FS              // nil if there are no assets
 	icon   string             // path of the favicon in static
+
+	extra      fs.FS // the static files of Config.Extra; may be nil
+	extensions []pageExtension
 }
 
 // findIcon returns the path of the favicon, which differs between client versions.
@@ -44,10 +47,10 @@ const clientPage = `<!doctype html>
 <link rel="stylesheet" type="text/css" href="{{.S}}/css/bootstrap.min.css">
 <link rel="stylesheet" type="text/css" href="{{.S}}/css/font-awesome.min.css">
 <link rel="stylesheet" type="text/css" href="{{.S}}/css/main.min.css">
-<script id="globalcontext" type="application/json">{{.}}</script></head>
+<script id="globalcontext" type="application/json">{{.}}</script>{{.ExtraDHead}}</head>
 <body spreed-webrtc><ui></ui>
 <script data-main="{{.S}}/js/{{.App}}" data-plugin="{{.Cfg.Plugin}}" src="{{.S}}/js/libs/require/require.js"></script>
-</body></html>
+{{.ExtraDBody}}</body></html>
 `
 
 // Names of the web client's own templates.
@@ -58,6 +61,20 @@ const (
 )
 
 func openPages(cfg Config) (pages, error) {
+	p, err := openAssets(cfg)
+	if err != nil {
+		return p, err
+	}
+	if err := p.openExtra(cfg.Extra); err != nil {
+		return p, fmt.Errorf("extra: %w", err)
+	}
+	if err := p.openExtensions(cfg.ExtraD); err != nil {
+		return p, fmt.Errorf("extra_d: %w", err)
+	}
+	return p, p.testRender(cfg)
+}
+
+func openAssets(cfg Config) (pages, error) {
 	if cfg.Assets == "" {
 		t, err := template.New("page").Parse(plainPage)
 		return pages{page: t}, err
@@ -70,7 +87,7 @@ func openPages(cfg Config) (pages, error) {
 	if err != nil {
 		return pages{}, fmt.Errorf("assets: %w", err)
 	}
-	p := pages{static: http.FileServerFS(static), icon: findIcon(static)}
+	p := pages{static: static, icon: findIcon(static)}
 	found, err := listTemplates(dir)
 	if err != nil {
 		return p, fmt.Errorf("assets: %w", err)
@@ -79,14 +96,13 @@ func openPages(cfg Config) (pages, error) {
 		p.page, err = template.New("page").Parse(clientPage)
 		return p, err
 	}
-	// The client's templates have their own delimiters.
-	if p.all, err = template.New("").Delims("<%", "%>").ParseFS(dir, found...); err != nil {
+	if p.all, err = newTemplates().ParseFS(dir, found...); err != nil {
 		return p, fmt.Errorf("assets: %w", err)
 	}
 	if p.page = p.all.Lookup(mainTemplate); p.page == nil {
 		return p, fmt.Errorf("assets: the templates in %s define no %s", templateFolder, mainTemplate)
 	}
-	return p, p.testRender(cfg)
+	return p, nil
 }
 
 // listTemplates lists the template files, including those in subdirectories.
@@ -104,8 +120,11 @@ func listTemplates(dir fs.FS) (found []string, err error) {
 }
 
 // testRender renders each page once, so that a broken template fails at startup.
-func (p pages) testRender(cfg Config) error {
+func (p *pages) testRender(cfg Config) error {
 	f := pageData{App: "main", Cfg: cfg.settings(), S: assetPath, Languages: []string{"en"}}
+	if err := p.renderExtensions(&f); err != nil || p.all == nil {
+		return err
+	}
 	for _, t := range p.all.Templates() {
 		if t != p.page && path.Ext(t.Name()) != ".html" {
 			continue // a partial template
@@ -120,8 +139,12 @@ func (p pages) testRender(cfg Config) error {
 // render writes a page. It buffers the output, so that a template error does not send a partial page.
 func (s *server) render(w http.ResponseWriter, t *template.Template, f pageData) {
 	var page bytes.Buffer
-	if err := t.Execute(&page, f); err != nil {
-		s.env.Log.Error("could not render the Spreed web client's page; check the templates in dialects.spreed.assets", "err", err)
+	err := s.pages.renderExtensions(&f)
+	if err == nil {
+		err = t.Execute(&page, f)
+	}
+	if err != nil {
+		s.env.Log.Error("could not render the Spreed web client's page; check the templates in dialects.spreed.assets, extra and extra_d", "err", err)
 		http.Error(w, "cannot display this page: template error", http.StatusInternalServerError)
 		return
 	}

@@ -1,0 +1,101 @@
+package spreed
+
+import (
+	"context"
+
+	"dragoman/bridge"
+	"dragoman/dialects/notice"
+	"dragoman/dialects/spreed/wire"
+)
+
+// With peers: relay, the media of Spreed clients bypasses the server. This file brings it to the server while the room
+// is being recorded (DECISIONS.md 20).
+
+// attrReroutes marks a session whose handler routes manual calls through the server during a recording. Both handlers of
+// a call must agree on its route, and nodes of older versions do not reroute.
+const attrReroutes = "spreed/reroutes"
+
+// recorderName is the name of the member that a client calls to be recorded.
+const recorderName = "Recording"
+
+// relayRecording is a meeting's state for recording with peers: relay.
+type relayRecording struct {
+	running  bool                // the room is being recorded
+	rerouted bool                // manual calls go through the server
+	recorder *bridge.Participant // a member that only this client sees; nil if there is none
+}
+
+// callsDirectly reports whether the call with a member bypasses the server. A participant who may not publish always
+// goes through the server, which enforces that.
+func (m *meeting) callsDirectly(x *member) bool {
+	if x.virtual() || m.handler.cfg.Peers != peersRelay || !mayTalk(m.self.Can) || !mayTalk(x.Can) {
+		return false
+	}
+	// A rerouted call continues after the recording.
+	return m.key.automatic() || x.Attrs[attrReroutes] == "" || !m.relay.rerouted && m.calls.conns[x.ID] == nil
+}
+
+// noteDirectCall records a call whose SDP is forwarded. Its client is not idle, so the server must not call it: the offer
+// would collide with the client's own.
+func (r route) noteDirectCall(d wire.Description) {
+	if r.member != nil && d.Token == "" {
+		r.member.direct = true
+	}
+}
+
+// isRecorder reports whether x is the member that the client calls to be recorded.
+func (m *meeting) isRecorder(x *member) bool {
+	return m.relay.recorder != nil && m.relay.recorder.ID == x.ID
+}
+
+// syncRelay adapts the client's calls to the state of the recording.
+func (m *meeting) syncRelay(ctx context.Context) error {
+	switch {
+	case m.handler.cfg.Peers != peersRelay || m.handler.closed: // a client that reconnects catches up in sendWelcome
+		return nil
+	case m.key.automatic():
+		return m.syncRecorder(ctx)
+	case m.relay.running && !m.relay.rerouted:
+		return m.rerouteCalls()
+	}
+	m.relay.rerouted = m.relay.running
+	return nil
+}
+
+// syncRecorder adds or removes the member that the client calls to be recorded.
+func (m *meeting) syncRecorder(ctx context.Context) error {
+	room := m.room
+	room.Recording = m.relay.running
+	wanted := room.Records(m.self) && m.calls.up.allowed()
+	switch was := m.relay.recorder; {
+	case wanted && was == nil:
+		p := notice.NewSender(recorderName)
+		m.relay.recorder = &p
+		return m.announceMember(ctx, m.addMember(p))
+	case !wanted && was != nil:
+		m.relay.recorder = nil
+		if x := m.members[was.ID]; x != nil {
+			return m.removeMember(ctx, x, wire.Soft)
+		}
+	}
+	return nil
+}
+
+// rerouteCalls ends the direct calls in a room with manual calls. The server does not know which of them exist; clients
+// ignore a Bye without a call.
+func (m *meeting) rerouteCalls() error {
+	ended := false
+	for _, x := range m.order {
+		if m.callsDirectly(x) && x.Attrs[attrReroutes] != "" {
+			ended = true
+			if err := m.calls.sendBye(x, ""); err != nil {
+				return err
+			}
+		}
+	}
+	m.relay.rerouted = true
+	if !ended || !m.handler.cfg.Notes {
+		return nil
+	}
+	return m.sendNotice("Calls go through the server during the recording. If your call has ended, call again.")
+}
