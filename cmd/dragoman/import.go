@@ -16,7 +16,7 @@ import (
 
 func importCommand() *cobra.Command {
 	c := &cobra.Command{Use: "import", Short: "Import data from a server that Dragoman replaces"}
-	c.AddCommand(importK3K())
+	c.AddCommand(importK3K(), importSpreed())
 	return c
 }
 
