@@ -200,6 +200,9 @@ func (r *room) reattach(m *member, was Member) {
 	}
 	if a := &m.attendance; a.Base == NoRole {
 		a.Visitor, a.Base, a.Proven = visitorOf(m.Participant), m.Role, m.Proven
+		if r.spec.Realm == "" { // the room comes from a node of an older version; see Session.Proven
+			a.Proven = m.Role == Moderator && !r.spec.Public()
+		}
 	}
 	r.updateAttendance(m, was)
 }

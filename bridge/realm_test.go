@@ -43,3 +43,10 @@ func TestDefinedPasswordCannotBeRemoved(t *testing.T) {
 	expectCode(t, joinError(t, l, bridge.JoinRequest{Room: "room"}), bridge.Unauthenticated)
 	mustJoin(t, l, bridge.JoinRequest{Room: "room", Secret: "defined"})
 }
+
+func TestModeratorStaysProvenAfterAnOlderOwner(t *testing.T) {
+	l := newLocal(t, bridge.LocalConfig{})
+	p := bridge.Participant{ID: bridge.NewParticipantID(), Role: bridge.Moderator}
+	expectCode(t, l.Reopen(bridge.State{Settings: bridge.ReplicatedSettings{Spec: bridge.Spec{ID: "room"}}, Members: []bridge.Member{{Participant: p}}}), 0)
+	equal(t, "proven", mustJoin(t, l, asService()).At.Participants[0].Proven, true)
+}
