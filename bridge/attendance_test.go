@@ -125,6 +125,9 @@ func TestPrivilegesEnd(t *testing.T) {
 	for name, change := range map[string]func(*attendedRoom, *bridge.Session, *bridge.JoinRequest){
 		"without the key":     func(_ *attendedRoom, _ *bridge.Session, req *bridge.JoinRequest) { req.Key = "" },
 		"under another grant": func(_ *attendedRoom, _ *bridge.Session, req *bridge.JoinRequest) { req.Grant = bridge.Grant{} },
+		"after a revocation": func(r *attendedRoom, s *bridge.Session, _ *bridge.JoinRequest) {
+			s.Leave(r.Context(), bridge.ByModerator)
+		},
 		"after a kick": func(r *attendedRoom, s *bridge.Session, _ *bridge.JoinRequest) {
 			r.do(r.host, bridge.Kick{Target: s.At.Self.ID})
 		},

@@ -26,6 +26,9 @@ func (l localLink) Do(ctx context.Context, c Command) error {
 // loop never blocks for long.
 func (l localLink) Leave(ctx context.Context, why Reason) error {
 	return l.post(ctx, func(r *room) error {
+		if why == ByModerator { // a revocation; the grant can be issued again with the same id
+			r.dropPrivileges(l.member)
+		}
 		r.remove(l.member, why, Errorf(Closed, "you have left the room"))
 		return nil
 	})
