@@ -128,6 +128,10 @@ func TestPrivilegesEnd(t *testing.T) {
 		"after a revocation": func(r *attendedRoom, s *bridge.Session, _ *bridge.JoinRequest) {
 			s.Leave(r.Context(), bridge.ByModerator)
 		},
+		"after a reload and a kick": func(r *attendedRoom, s *bridge.Session, req *bridge.JoinRequest) {
+			s.Detach(r.Context(), time.Minute)
+			r.do(r.host, bridge.Kick{Target: r.join(*req).At.Self.ID})
+		},
 		"after a kick": func(r *attendedRoom, s *bridge.Session, _ *bridge.JoinRequest) {
 			r.do(r.host, bridge.Kick{Target: s.At.Self.ID})
 		},

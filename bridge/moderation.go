@@ -76,7 +76,7 @@ func (c Kick) apply(r *room, m *member) error {
 		}
 	}
 	for _, o := range slices.Clone(r.order) {
-		if r.members[o.ID] == o && (o == t || c.Ban && o != m && o.isBannedWith(t)) {
+		if r.members[o.ID] == o && (o == t || o != m && c.alsoRemoves(o, t)) {
 			r.dropPrivileges(o)
 			o.kick = Kicked{By: m.actorIDFor(o), Banned: c.Ban, Reason: c.Reason}
 			r.sendTo(o, o.kick)
@@ -90,6 +90,12 @@ func (c Kick) apply(r *room, m *member) error {
 		})
 	}
 	return nil
+}
+
+// alsoRemoves reports whether the kick of t applies to another member. A connection that the person has abandoned by
+// reloading would otherwise let the person return.
+func (c Kick) alsoRemoves(o, t *member) bool {
+	return c.Ban && o.isBannedWith(t) || o.Away && o.attends() && t.attendance.isPerson(&o.attendance)
 }
 
 // isBannedWith reports whether a member is another connection of t's person or account.
