@@ -230,7 +230,7 @@ func TestRefusals(t *testing.T) {
 		_, err = client.Join(t.Context(), cfg, client.Ticket{Conf: "s", User: "ann", Pass: "s", Password: "no"})
 		refused("a wrong password of the room", err, client.Unauthorized)
 		ann := w.join(cfg, client.Ticket{Conf: "s", User: "ann", Password: "p", Session: "device"})
-		_, err = ann.Publish(t.Context(), map[string]any{"type": "park"})
+		_, err = ann.Publish(t.Context(), map[string]any{"type": "proxy"})
 		refused("an unimplemented session type", err, 100006)
 		_, err = ann.Publish(t.Context(), nil)
 		must(t, err)
