@@ -169,8 +169,8 @@ func (m *mediaSession) confAction(_ context.Context, q *request) (any, error) {
 		return nil, refuse(invalidAction, action)
 	case q.values.text("layout") == "":
 		return nil, refuse(missingField, "layout")
-	case q.values.text("layout") != "1x1":
-		return nil, refuse(notImplemented)
+	case q.values.text("layout") != "1x1": // released versions accept any layout
+		return object{"layout": "1x1", "changed": false}, nil
 	}
 	return nil, nil
 }
