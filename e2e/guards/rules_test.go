@@ -206,6 +206,7 @@ var ofSpec = map[string]string{
 	"ID": "", "Title": "", "About": "", "LongAbout": "", "Attrs": "", "Home": "", "Keep": "", "KeepChat": "",
 	"Parent": "", "Creator": "", "MaxBitrate": "", "NeverJoined": "", "EmptyTimeout": "", "Ends": "", "Limit": "",
 	"AutoRecord": "", "Consent": "", // TestConsent covers the rule, which restricts recorders
+	"Realm": "", "DefinedSecrets": "", // they restrict grants and SetSecrets; bridge/realm_test.go covers both
 	"Default": "a speaker", "Secrets": "without the PIN", "Max": "room is full", "WaitingRoom": "waiting",
 	"NoHands": "while hands are off", "NoChat": "while chat is off", "Unlisted": "unlisted", "Invited": "not invited", "Users": "without an account",
 }
