@@ -89,4 +89,10 @@ func TestImportK3KDatabase(t *testing.T) {
 	for _, path := range []string{"events/#32", "rooms/#23", "rooms/#21/sip"} {
 		request("ann", 404, "GET", path)
 	}
+
+	// A revoked invite stays revoked when its room outlives the event. An active one would be updated by the last import.
+	change(`UPDATE invites SET active = true; DELETE FROM events`)
+	contains(t, run(exitOK, "--tenant=main"), "deleted: 1")
+	change(`UPDATE invites SET active = false`)
+	contains(t, run(exitOK, "--tenant=main"), "already present: 5")
 }

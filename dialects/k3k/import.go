@@ -59,10 +59,11 @@ const (
 type importer struct {
 	*server
 	ImportOptions
-	store  persist.Store
-	tenant string
-	result Imported
-	done   int
+	store   persist.Store
+	tenant  string
+	result  Imported
+	done    int
+	revoked map[persist.InviteCode]bool // see collectRevoked
 
 	// Later items refer to these, which a dry run does not store.
 	accounts map[string]persist.Account // by the database's user ID
@@ -79,7 +80,7 @@ func Import(ctx context.Context, env dialects.Env, site Site, o ImportOptions) (
 		server: &server{cfg: DefaultConfig(), env: env}, ImportOptions: o, store: env.Store, tenant: site.tenant,
 		result:   Imported{Total: len(site.users) + len(site.Items)},
 		accounts: map[string]persist.Account{}, rooms: map[bridge.RoomID]persist.AccountID{},
-		series: map[persist.MeetingID]*recurring{}, kept: map[persist.MeetingID]bool{},
+		series: map[persist.MeetingID]*recurring{}, kept: map[persist.MeetingID]bool{}, revoked: map[persist.InviteCode]bool{},
 	}
 	err := env.Config(&im.cfg)
 	if err == nil {

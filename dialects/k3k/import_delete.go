@@ -15,6 +15,9 @@ import (
 // An import from a database deletes only items of the same tenant.
 const attrImported = Name + "/imported"
 
+// storePageSize is the largest page of the store's lists.
+const storePageSize = 100
+
 // markImported returns a copy of attrs with attrImported.
 func (im *importer) markImported(attrs map[string]string) map[string]string {
 	marked := map[string]string{}
@@ -57,11 +60,10 @@ func (im *importer) deleteRemoved(ctx context.Context, site Site) error {
 }
 
 func (im *importer) listImportedRooms(ctx context.Context, owners ...persist.AccountID) (ids []bridge.RoomID, err error) {
-	const pageSize = 100
 	for _, owner := range owners {
-		for offset, total := 0, 1; offset < total; offset += pageSize {
+		for offset, total := 0, 1; offset < total; offset += storePageSize {
 			var page []persist.StoredRoom
-			if page, total, err = im.store.Rooms().List(ctx, owner, offset, pageSize); err != nil {
+			if page, total, err = im.store.Rooms().List(ctx, owner, offset, storePageSize); err != nil {
 				return nil, err
 			}
 			for _, r := range page {
@@ -82,6 +84,9 @@ func (im *importer) deleteRemovedEvent(ctx context.Context, room bridge.RoomID, 
 	case err != nil || e.Attrs[attrImported] != im.tenant:
 		return err
 	case !listed[e.ID.String()]:
+		if err := im.collectRevoked(ctx, room); err != nil {
+			return err
+		}
 		return im.deleteItem(func() error { return meetings.Delete(ctx, e.ID) })
 	case len(e.Recurrence) == 0:
 		return nil
@@ -93,6 +98,19 @@ func (im *importer) deleteRemovedEvent(ctx context.Context, room bridge.RoomID, 
 		}
 	}
 	return err
+}
+
+// collectRevoked adds a room's revoked invites to im.revoked. They are deleted with its event, and then imported again.
+func (im *importer) collectRevoked(ctx context.Context, room bridge.RoomID) error {
+	for offset := 0; ; offset += storePageSize {
+		page, _, err := im.store.Invites().List(ctx, room, offset, storePageSize)
+		for _, i := range page {
+			im.revoked[i.Code] = !i.Active
+		}
+		if err != nil || len(page) < storePageSize {
+			return err
+		}
+	}
 }
 
 // deleteRemovedDialIn is called for a room that has no number on the site.

@@ -142,7 +142,8 @@ func (im *importer) importInvite(ctx context.Context, x *exported) (importOutcom
 	stored, err := im.store.Invites().Get(ctx, x.Code)
 	switch {
 	case bridge.CodeOf(err) == bridge.NotFound:
-		i := persist.Invite{Code: x.Code, Room: x.RoomID, Creator: owner, Created: x.CreatedAt, UpdatedBy: owner, Expires: expires, Active: x.Active}
+		i := persist.Invite{Code: x.Code, Room: x.RoomID, Creator: owner, Created: x.CreatedAt, UpdatedBy: owner, Expires: expires}
+		i.Active = x.Active && !im.revoked[x.Code]
 		return itemCreated, im.write(func() error { return im.store.Invites().Create(ctx, i) })
 	case err == nil && stored.Room != x.RoomID:
 		return itemIgnored, errors.New("its code is already stored for another room")
