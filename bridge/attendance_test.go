@@ -213,3 +213,18 @@ func TestModerationReachesThePerson(t *testing.T) {
 		expectCode(r.T, r.host.Do(r.Context(), bridge.Permit{Target: id, Add: bridge.Kicking}), bridge.Forbidden)
 	})
 }
+
+func TestOnlyParticipantReloads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, req := newLocal(t, bridge.LocalConfig{}), userAt("ann", "192.0.2.1")
+		req.Create = &bridge.Spec{EmptyTimeout: time.Second}
+		ann := mustJoin(t, l, req)
+		expectCode(t, ann.Do(t.Context(), bridge.SetConsent{Consent: bridge.ConsentNo}), 0)
+		expectCode(t, ann.Do(t.Context(), openRed(ann)), 0)
+		ann.Leave(t.Context(), bridge.ByWish)
+		time.Sleep(10 * time.Second) // virtual time
+		ann = mustJoin(t, l, req)
+		equal(t, "consent", ann.At.Self.Consent, bridge.ConsentNo)
+		equal(t, "group", ann.At.Group.Name, "Red")
+	})
+}

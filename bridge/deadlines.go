@@ -81,14 +81,16 @@ func (r *room) checkEmpty(left *member, why Reason, now time.Time) {
 	if r.isOccupied() {
 		return
 	}
-	if left.isDisplaced(why) {
-		r.awaitReturn(rejoinTime)
-	} else if !left.Dependent {
-		r.awaitReturn(0)
-		r.closeBreakouts(false)
-	}
 	if !left.Dependent {
-		r.deadlines.empty = now.Add(r.spec.EmptyTimeout)
+		timeout := r.spec.EmptyTimeout
+		if left.isDisplaced(why) || left.Consent == ConsentNo {
+			timeout = max(timeout, reclaimGrace) // some rooms would end before the client has reconnected
+		}
+		r.deadlines.empty = now.Add(timeout)
+		if left.isDisplaced(why) {
+			timeout = rejoinTime
+		}
+		r.awaitReturn(timeout)
 	}
 	if r.spec.Keep && !r.hasDependents() {
 		r.deadlines.empty = time.Time{}
