@@ -1,6 +1,7 @@
 package asn_test
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -141,5 +142,34 @@ func TestRemovedAttendeeLeavesBreakoutRoom(t *testing.T) {
 		w.checkJoins(room, map[string]joinCase{"removed": {token: *a.Token}})
 		invite(list)
 		w.checkJoins(room, map[string]joinCase{"invited again": {token: *a.Token, role: rose.RoleModerator}})
+	})
+}
+
+func TestUpdateChangesRunningRole(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		list := []rose.MeetingAttendee{{Role: rose.RoleModerator, Contact: rose.ConferenceContact{DisplayName: "Bob", Mail: new("bob@example.org")}}}
+		var r rose.ScheduleMeetingResult
+		w.call(t, "alice", "asnScheduleMeeting", &rose.ScheduleMeetingArgument{Subject: "S", Start: time.Now(), End: time.Now().Add(time.Hour), Attendees: list}, &r)
+		room, bob, a := r.Meeting.ConferenceID, w.connect(), joinArgument("Bob")
+		a.ConferenceID, a.Token = room, new(w.token("bob"))
+		bob.call(rose.OpJoinConference, a, &bob.me)
+		demoteAndPromote := func(where string) {
+			for _, moderator := range []bool{false, true} {
+				if list[0].Role = rose.RoleUser; moderator {
+					list[0].Role = rose.RoleModerator
+				}
+				w.call(t, "alice", "asnUpdateMeeting", &rose.UpdateMeetingArgument{ConferenceID: room, Attendees: list}, new(rose.UpdateMeetingResult))
+				synctest.Wait()
+				var got rose.GetPartyListResult
+				bob.call(rose.OpGetPartyList, &rose.GetPartyListArgument{SessionToken: bob.me.SessionToken}, &got)
+				if !slices.ContainsFunc(got.Parties, func(p rose.ConferenceParty) bool { return p.PartyID == bob.me.PartyID && p.Role == list[0].Role }) {
+					t.Errorf("%s: want moderator = %v: %s", where, moderator, rose.JSON.Marshal(&got))
+				}
+			}
+		}
+		demoteAndPromote("main room")
+		w.Join(bridge.ServiceRequest(bridge.RoomID(room), "test")).Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Members: []bridge.ParticipantID{bob.id()}}}})
+		synctest.Wait()
+		demoteAndPromote("breakout room")
 	})
 }

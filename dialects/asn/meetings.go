@@ -3,6 +3,7 @@ package asn
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -254,11 +255,11 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 	return c.outcomeWithMail(r, &r.NotNotified, a.Notify, c.invitations(m, before)), nil
 }
 
-// applyToRoom revokes the grants of a changed meeting's removed attendees. If retitle is set, it also sets the title
-// of the running room.
+// applyToRoom revokes the grants of a changed meeting's removed attendees, and applies the others' roles. If retitle is
+// set, it also sets the title of the running room.
 func (srv *server) applyToRoom(ctx context.Context, m persist.Meeting, before []persist.Attendee, retitle bool) error {
 	s := m.Room.Spec
-	if err := mailed.Withdraw(ctx, srv.env, m, before); err != nil || !retitle {
+	if err := errors.Join(mailed.Withdraw(ctx, srv.env, m, before), srv.setRunningRoles(ctx, m, before)); err != nil || !retitle {
 		return err
 	}
 	err := srv.runCommand(ctx, s.ID, bridge.Describe{Title: &s.Title})
