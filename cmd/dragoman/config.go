@@ -3,11 +3,13 @@ package main
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"dragoman/cmd/serve"
 	"dragoman/config"
+	"dragoman/dialects/spreed"
 )
 
 func configCommand() *cobra.Command {
@@ -86,6 +88,18 @@ func configDocs() *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			return config.WriteReference(c.OutOrStdout(), sections())
 		},
+	}
+}
+
+// warnOfSpreedMode warns of a users.mode with which no user can log in. serve.Check reports an invalid section.
+func warnOfSpreedMode(loaded *config.Loaded) {
+	cfg := spreed.DefaultConfig()
+	enabled := slices.ContainsFunc(loaded.Dialects, func(d config.Dialect) bool { return d.Name == spreed.Name && d.Enabled })
+	if !enabled || loaded.Section(spreed.Name)(&cfg) != nil {
+		return
+	}
+	if text := cfg.Users.ModeWarning(); text != "" {
+		loaded.Warn("dialects.spreed.users.mode", text)
 	}
 }
 

@@ -155,3 +155,15 @@ func TestImportSpreedErrors(t *testing.T) {
 	_, _, notes := convertSpreed(t, cutAt(`shared"`))
 	contains(t, notes, "check that the value is not cut off")
 }
+
+func TestSpreedCertificateModeWarns(t *testing.T) {
+	const warning = "no user can log in"
+	_, _, notes := convertSpreed(t, spreedConf+"mode = certificate\n")
+	contains(t, notes, warning)
+	for mode, want := range map[string]bool{"certificate": true, "httpheader": false} {
+		code, _, stderr := dragoman("config", "check", "--dialects-spreed-users-enabled=true", "--dialects-spreed-users-mode", mode)
+		if code != 0 || strings.Contains(stderr, warning) != want {
+			t.Errorf("%s: exit code %d: %s", mode, code, stderr)
+		}
+	}
+}

@@ -63,7 +63,11 @@ func (s *configSource) load() (*config.Loaded, error) {
 	if on, _ := strconv.ParseBool(os.Getenv("DRAGOMAN_INSECURE")); on && !s.flags.Changed("insecure") {
 		o.Insecure = true
 	}
-	return config.Load(o)
+	loaded, err := config.Load(o)
+	if err == nil {
+		warnOfSpreedMode(loaded)
+	}
+	return loaded, err
 }
 
 // reload reads and validates the configuration again, from the same sources.

@@ -83,8 +83,8 @@ type RoomType struct {
 type Users struct {
 	// Allow clients to authenticate as users.
 	Enabled bool
-	// Authentication method: sharedsecret, httpheader (a header set by a reverse proxy) or certificate (a TLS
-	// client certificate).
+	// Authentication method: sharedsecret or httpheader (a header set by a reverse proxy). The value certificate is
+	// accepted, but no user can log in with it.
 	Mode string
 	// Secret that the embedding web application shares with this server, for mode sharedsecret.
 	Secret bridge.Secret
@@ -155,6 +155,15 @@ func (c *Config) Validate() error {
 		return errors.New("grace: must not be negative")
 	}
 	return errors.Join(c.Users.validate(), c.Original.validate())
+}
+
+// ModeWarning explains why no user can log in with the configured mode, or returns "".
+func (u *Users) ModeWarning() string {
+	if !u.Enabled || u.Mode != modeCertificate {
+		return ""
+	}
+	return "no user can log in with mode certificate, because the server requests no client certificates: " +
+		"let a proxy verify the certificate and send its common name, with mode httpheader"
 }
 
 func (u *Users) validate() error {
