@@ -31,6 +31,7 @@ type meeting struct {
 	permits permits
 	relay   relayRecording
 	blocked []kickedMember
+	muted   bool // a moderator has muted the client at least once; see announceMute
 	moved   bool // the session moved to another node, or to another connection of the same client
 
 	notices notice.Feed

@@ -3,6 +3,7 @@ package spreed
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -26,6 +27,7 @@ func (m *meeting) sendNote(x *member, format string, args ...any) error {
 
 func (m *meeting) onMuteAsked(e bridge.MuteAsked) error {
 	if e.Enforced {
+		m.muted = true
 		return nil // the feed has a notice
 	}
 	if e.Track == bridge.Video {
@@ -57,7 +59,7 @@ func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
 	if !m.handler.cfg.Notes || n.Topic == notice.Mute && m.handler.wantsSessionEvents {
 		return nil
 	}
-	if n.Topic == notice.Mute && m.handler.cfg.Peers == peersRelay {
+	if n.Topic == notice.Mute && slices.ContainsFunc(m.order, m.escapesMute) {
 		n.Text += " Until you turn it off, other Spreed clients may still hear you."
 	}
 	return m.sendNotice(n.Text)

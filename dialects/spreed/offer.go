@@ -69,7 +69,7 @@ func (h *connHandler) onOffer(ctx context.Context, r wire.Request) error {
 	case h.mustDropSDP(to, d, err):
 		return nil
 	case h.peerToPeer(to), betweenClients(to, d.Token):
-		to.noteDirectCall(d)
+		h.meeting.noteDirectCall(ctx, to, d)
 		return h.forward(ctx, to.to.id, r.Offer)
 	case err != nil || d.SDP == "":
 		return nil
@@ -94,14 +94,14 @@ func (h *connHandler) onAnswer(ctx context.Context, r wire.Request) error {
 	case h.mustDropSDP(to, d, err):
 		return nil
 	case h.peerToPeer(to), betweenClients(to, d.Token):
-		to.noteDirectCall(d)
+		h.meeting.noteDirectCall(ctx, to, d)
 		return h.forward(ctx, to.to.id, r.Answer)
 	case err != nil:
 		return nil
 	case d.Token != "":
 		return h.meeting.screens.handleAnswer(ctx, to.member, d)
 	}
-	if l := h.meeting.calls.conns[to.to.id]; l != nil || to.to.virtual {
+	if l := h.meeting.calls.conns[to.to.id]; l != nil || to.to.virtual || h.meeting.isMutedCall(to.member) {
 		return h.meeting.calls.handleAnswer(ctx, l, d)
 	}
 	return h.forward(ctx, to.to.id, r.Answer)

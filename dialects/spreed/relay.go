@@ -2,23 +2,24 @@ package spreed
 
 import (
 	"context"
+	"slices"
 
 	"dragoman/bridge"
 	"dragoman/dialects/notice"
 	"dragoman/dialects/spreed/wire"
 )
 
-// With peers: relay, the media of Spreed clients bypasses the server. This file brings it to the server while the room
-// is being recorded (DECISIONS.md 20).
+// The server receives no media from a lone client, from a screen that only Spreed clients view, or from the direct calls
+// of peers: relay. This file brings that media to the server while the room is being recorded (DECISIONS.md 20).
 
-// attrReroutes marks a session whose handler routes manual calls through the server during a recording. Both handlers of
+// attrReroutes marks a session whose handler routes calls through the server for a recording or a mute. Both handlers of
 // a call must agree on its route, and nodes of older versions do not reroute.
 const attrReroutes = "spreed/reroutes"
 
 // recorderName is the name of the member that a client calls to be recorded.
 const recorderName = "Recording"
 
-// relayRecording is a meeting's state for recording with peers: relay.
+// relayRecording is a meeting's state for recording media that would bypass the server.
 type relayRecording struct {
 	running  bool                // the room is being recorded
 	rerouted bool                // manual calls go through the server
@@ -28,7 +29,7 @@ type relayRecording struct {
 // callsDirectly reports whether the call with a member bypasses the server. A participant who may not publish always
 // goes through the server, which enforces that.
 func (m *meeting) callsDirectly(x *member) bool {
-	if x.virtual() || m.handler.cfg.Peers != peersRelay || !mayTalk(m.self.Can) || !mayTalk(x.Can) {
+	if x.virtual() || m.handler.cfg.Peers != peersRelay || !mayTalk(m.self.Can) || !mayTalk(x.Can) || m.isMutedCall(x) {
 		return false
 	}
 	// A rerouted call continues after the recording.
@@ -36,10 +37,11 @@ func (m *meeting) callsDirectly(x *member) bool {
 }
 
 // noteDirectCall records a call whose SDP is forwarded. Its client is not idle, so the server must not call it: the offer
-// would collide with the client's own.
-func (r route) noteDirectCall(d wire.Description) {
+// would collide with the client's own. m is nil outside a room.
+func (m *meeting) noteDirectCall(ctx context.Context, r route, d wire.Description) {
 	if r.member != nil && d.Token == "" {
 		r.member.direct = true
+		m.calls.up.watchMutes(ctx)
 	}
 }
 
@@ -48,25 +50,47 @@ func (m *meeting) isRecorder(x *member) bool {
 	return m.relay.recorder != nil && m.relay.recorder.ID == x.ID
 }
 
-// syncRelay adapts the client's calls to the state of the recording.
+// syncRelay adapts the client's calls to the state of the recording and to mutes.
 func (m *meeting) syncRelay(ctx context.Context) error {
+	m.announceMute(ctx)
 	switch {
-	case m.handler.cfg.Peers != peersRelay || m.handler.closed: // a client that reconnects catches up in sendWelcome
+	case m.handler.closed: // a client that reconnects catches up in sendWelcome
 		return nil
-	case m.key.automatic():
+	case m.handler.cfg.Peers != peersRelay || m.key.automatic():
 		return m.syncRecorder(ctx)
 	case m.relay.running && !m.relay.rerouted:
 		return m.rerouteCalls()
 	}
 	m.relay.rerouted = m.relay.running
-	return nil
+	return m.syncRecorder(ctx)
+}
+
+// cameraNeedsRecorder reports whether no other call brings the client's camera to the server. In a room with manual
+// calls, a client without a call captures no media.
+func (m *meeting) cameraNeedsRecorder() bool {
+	switch {
+	case !m.key.automatic() || !m.calls.up.allowed():
+		return false
+	case m.handler.cfg.Peers == peersRelay:
+		return true
+	case m.relay.recorder == nil:
+		return len(m.order) == 0
+	}
+	// The recorder stays until another call can take over, so that the recording has no gap.
+	return !slices.ContainsFunc(m.calls.order, func(l *peerConn) bool { return l.connected && l.receiving && !m.isRecorder(l.remote) })
+}
+
+// screenNeedsRecorder reports whether the client shares a screen that the server fetches for no other member.
+func (m *meeting) screenNeedsRecorder() bool {
+	p := m.screens.own
+	return p != nil && m.self.Can.Has(bridge.PublishScreen) && (p.via == nil || m.isRecorder(p.via))
 }
 
 // syncRecorder adds or removes the member that the client calls to be recorded.
 func (m *meeting) syncRecorder(ctx context.Context) error {
 	room := m.room
 	room.Recording = m.relay.running
-	wanted := room.Records(m.self) && m.calls.up.allowed()
+	wanted := room.Records(m.self) && (m.cameraNeedsRecorder() || m.screenNeedsRecorder())
 	switch was := m.relay.recorder; {
 	case wanted && was == nil:
 		p := notice.NewSender(recorderName)
@@ -75,6 +99,7 @@ func (m *meeting) syncRecorder(ctx context.Context) error {
 	case !wanted && was != nil:
 		m.relay.recorder = nil
 		if x := m.members[was.ID]; x != nil {
+			defer m.screens.unpublishIdle(ctx)
 			return m.removeMember(ctx, x, wire.Soft)
 		}
 	}

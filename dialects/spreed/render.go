@@ -23,7 +23,12 @@ var renderers = dialects.NewRenderers(
 		}
 		return m.onLeft(ctx, e)
 	}),
-	dialects.On((*meeting).onChanged),
+	dialects.On(func(m *meeting, ctx context.Context, e bridge.Changed) error {
+		if err := m.endMutedCalls(ctx, e.P); err != nil {
+			return err
+		}
+		return m.onChanged(ctx, e)
+	}),
 	on((*meeting).onRoomChanged),
 	on(func(m *meeting, _ bridge.Relocated) error { m.moved = true; return nil }),
 	on((*meeting).onKicked),
@@ -197,6 +202,9 @@ func (m *meeting) onChanged(ctx context.Context, e bridge.Changed) error {
 
 func (m *meeting) onPublished(ctx context.Context, e bridge.Published) error {
 	m.storeStream(e.Pub)
+	if e.Pub.Video == bridge.ForceMuted {
+		m.calls.up.changed(e.Pub) // the mute has followed the client into another room; see resumeCamera
+	}
 	return m.offerStream(ctx, e.Pub)
 }
 
@@ -204,7 +212,9 @@ func (m *meeting) onPublicationChanged(ctx context.Context, e bridge.Publication
 	old := m.streams[e.Pub.ID]
 	m.storeStream(e.Pub)
 	if e.Pub.Owner == m.self.ID {
+		was := m.calls.up.now // unlike old, it survives a reconnect
 		m.calls.up.changed(e.Pub)
+		m.resumeCamera(ctx, was, e.Pub)
 		return m.noteForceMute(old, e)
 	}
 	return m.offerStream(ctx, e.Pub)

@@ -335,6 +335,14 @@ func (sc *screens) onShareStopped(ctx context.Context) {
 	}
 }
 
+// unpublishIdle unpublishes the client's screen if the server no longer fetches it. The token stays valid.
+func (sc *screens) unpublishIdle(ctx context.Context) {
+	if p := sc.own; p != nil && p.live && p.peer == nil {
+		sc.onShareStopped(ctx)
+		sc.own = &screenPull{token: p.token, stream: bridge.NewPublicationID()}
+	}
+}
+
 // addCandidate adds an ICE candidate to a token connection.
 func (sc *screens) addCandidate(ctx context.Context, m *member, c wire.ICE) {
 	var peer bridge.Peer

@@ -21,6 +21,9 @@ type upload struct {
 	off     [2]bool // no packets arrive, indexed by bridge.Track
 	// late cancels the wait for the second track. It may be nil.
 	late func()
+
+	watching bool    // see watchMutes
+	standIn  [2]bool // the track is muted only because of watchMutes, indexed by bridge.Track
 }
 
 // spares is the number of connections that are kept ready to become the source.
@@ -141,6 +144,9 @@ func (u *upload) redialForSource() {
 // publishState publishes the upload's current track states in the room.
 func (u *upload) publishState(ctx context.Context) error {
 	u.stopWaiting()
+	for t, off := range u.off {
+		u.standIn[t] = u.standIn[t] || u.watching && off
+	}
 	return u.meeting.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
 		ID: u.id, Source: bridge.Camera, Audio: u.track(bridge.Audio), Video: u.track(bridge.Video),
 	}})
@@ -149,9 +155,11 @@ func (u *upload) publishState(ctx context.Context) error {
 func (u *upload) track(t bridge.Track) bridge.TrackState {
 	may := [...]bridge.Permissions{bridge.Audio: bridge.PublishAudio, bridge.Video: bridge.PublishVideo}
 	switch was := u.now.State(t); {
-	case u.off[t] || !u.meeting.self.Can.Has(may[t]):
+	case u.off[t] && !u.watching || !u.meeting.self.Can.Has(may[t]):
 		return bridge.Absent
-	case was == bridge.Muted || was == bridge.ForceMuted:
+	case u.off[t]:
+		return bridge.Muted
+	case !u.standIn[t] && (was == bridge.Muted || was == bridge.ForceMuted):
 		return bridge.Muted // keep the mute that the room has recorded
 	}
 	return bridge.Live
@@ -216,6 +224,9 @@ func (u *upload) markTracksOff(ctx context.Context) {
 func (u *upload) changed(p bridge.Publication) {
 	if p.ID == u.id {
 		u.now = p
+		for t, off := range u.off {
+			u.standIn[t] = u.standIn[t] && (off || p.State(bridge.Track(t)) != bridge.Live)
+		}
 	}
 }
 
@@ -225,5 +236,6 @@ func (u *upload) unpublished(p bridge.Publication) {
 	if p.ID == u.id {
 		u.stopWaiting()
 		u.now, u.off = bridge.Publication{}, [2]bool{true, true}
+		u.watching = false
 	}
 }
