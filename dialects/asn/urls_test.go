@@ -41,7 +41,11 @@ func TestPublicURLs(t *testing.T) {
 			t.Errorf("%s: got target URL %s, join URL %s", name, token.TargetURL, *made.Meeting.JoinURL)
 		}
 		for _, mail := range w.mail.take() {
-			if !strings.Contains(mail.Text, link) || !strings.Contains(strings.ReplaceAll(mail.Calendar, "\r\n ", ""), "URL:"+link) {
+			if c.o.Public == nil {
+				if strings.Contains(mail.Text+mail.Calendar, c.server) {
+					t.Errorf("%s: the mail links to the host that the sender has chosen: %s", name, mail.Text)
+				}
+			} else if !strings.Contains(mail.Text, link) || !strings.Contains(strings.ReplaceAll(mail.Calendar, "\r\n ", ""), "URL:"+link) {
 				t.Errorf("%s: the mail lacks the link: %s\n%s", name, mail.Text, mail.Calendar)
 			}
 		}
