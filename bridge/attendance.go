@@ -3,6 +3,7 @@ package bridge
 import (
 	"crypto/sha256"
 	"encoding/base64"
+	"net/netip"
 	"slices"
 	"time"
 )
@@ -10,6 +11,8 @@ import (
 const (
 	// maxAbsent is the number of attendances that a room stores for participants who have left.
 	maxAbsent = 2000
+	// freeAnswers is how often a member can change its consent before further changes wait for arrivalDelay too.
+	freeAnswers = 8
 	// arrivalDelay is how long arrivals are collected before the attendances are replicated and stored, so that a burst
 	// of joins does not send the whole list once for each.
 	arrivalDelay = time.Second
@@ -125,27 +128,51 @@ func (r *room) changePerson(m *member, match func(a, b *Attendance) bool, change
 	})
 }
 
-// noteAttendance schedules the replication of a new or renamed member's attendance.
+// noteAttendance schedules the replication of a new member's attendance.
 func (r *room) noteAttendance(m *member) {
 	switch {
 	case !m.attends() || r.spec.Parent != "":
 	case !m.attendance.isPlain():
 		r.markDirty()
-	case r.deadlines.arrivals.IsZero():
-		r.deadlines.arrivals = time.Now().Add(arrivalDelay)
+	default:
+		r.markDirtySoon()
 	}
 }
 
-// storeAttendance stores the attendance of a leaving member. Above maxAbsent, it evicts the oldest one that is plain.
+// storeAttendance stores the attendance of a leaving member.
 func (r *room) storeAttendance(m *member) {
 	if !m.attends() || r.spec.Parent != "" || m.Kind.Hidden() && m.attendance.isPlain() {
 		return
 	}
 	if len(r.absent) >= maxAbsent {
-		i := max(0, slices.IndexFunc(r.absent, func(a Attendance) bool { return a.isPlain() }))
-		r.absent = slices.Delete(r.absent, i, i+1)
+		r.evictAttendance()
 	}
 	r.absent = append(r.absent, m.attendance)
+}
+
+// evictAttendance deletes an absent attendance of the address that has the most, so that one client cannot displace the
+// others. It prefers the oldest plain one.
+func (r *room) evictAttendance() {
+	counts, most := map[netip.Prefix]int{}, r.absent[0].Visitor.From
+	for i := range r.absent {
+		from := r.absent[i].Visitor.From
+		if counts[from]++; counts[from] > counts[most] {
+			most = from
+		}
+	}
+	crowds := func(a Attendance) bool { return a.Visitor.From == most || counts[most] < maxAbsent/10 }
+	i := slices.IndexFunc(r.absent, func(a Attendance) bool { return crowds(a) && a.isPlain() })
+	if i < 0 {
+		i = slices.IndexFunc(r.absent, crowds)
+	}
+	r.absent = slices.Delete(r.absent, i, i+1)
+}
+
+// markDirtySoon calls markDirty within arrivalDelay.
+func (r *room) markDirtySoon() {
+	if r.deadlines.arrivals.IsZero() {
+		r.deadlines.arrivals = time.Now().Add(arrivalDelay)
+	}
 }
 
 // endAttendances deletes the state of a meeting whose participants have not returned.

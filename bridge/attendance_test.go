@@ -228,3 +228,34 @@ func TestOnlyParticipantReloads(t *testing.T) {
 		equal(t, "group", ann.At.Group.Name, "Red")
 	})
 }
+
+func TestRestrictionsCannotBeShed(t *testing.T) {
+	inAttendedRoom(t, "a demotion by a kick", func(r *attendedRoom) {
+		req := guestWithLink()
+		req.Grant.Role = bridge.Moderator
+		id := r.join(req).At.Self.ID
+		r.do(r.host, bridge.SetRole{Target: id, Role: bridge.Speaker}, bridge.Kick{Target: id})
+		equal(r.T, "role", r.join(req).At.Self.Role, bridge.Speaker)
+	})
+	inAttendedRoom(t, "an attendance by another client's joins", func(r *attendedRoom) {
+		r.admit(userAt("ann", "192.0.2.1")).Leave(r.Context(), bridge.ByWish)
+		for range 2100 {
+			r.join(guestAt("", "192.0.2.9")).Leave(r.Context(), bridge.ByWish)
+			r.host.Drain(r.Context())
+		}
+		equal(r.T, "waiting", r.join(userAt("ann", "192.0.2.1")).At.Waiting, false)
+	})
+}
+
+func TestRepeatedAnswersAreStoredTogether(t *testing.T) {
+	inAttendedRoom(t, "checkpoint", func(r *attendedRoom) {
+		for range 10 {
+			r.do(r.host, bridge.SetConsent{Consent: bridge.ConsentNo}, bridge.SetConsent{Consent: bridge.ConsentYes})
+		}
+		r.do(r.host, bridge.SetConsent{Consent: bridge.ConsentNo})
+		stored := func() bridge.Consent { return r.store.afterCrash().saved.Attendances[0].Consent }
+		equal(r.T, "immediately", stored(), bridge.ConsentYes)
+		time.Sleep(2 * time.Second) // virtual time
+		equal(r.T, "later", stored(), bridge.ConsentNo)
+	})
+}

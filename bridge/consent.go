@@ -73,6 +73,10 @@ func (c SetConsent) apply(r *room, m *member) error {
 			r.setConsent(o, c.Consent, ParticipantID{})
 		}
 	})
+	if m.answers++; m.answers > freeAnswers {
+		r.dirty, r.unsaved = false, false
+		r.markDirtySoon()
+	}
 	return nil
 }
 

@@ -51,7 +51,7 @@ func (m *member) roleLimit() Role {
 }
 
 // inherit adds the restrictions and the consent of the attendances that resemble a to it, and returns the breakout group
-// of the latest one. A verified moderator inherits no demotion, which a namesake could have caused.
+// of the latest one. A verified moderator inherits a demotion only from its own person, and not from a namesake.
 func (r *room) inherit(a *Attendance, verified bool) (group GroupID) {
 	certain := false
 	r.eachAttendance(func(o *Attendance, m *member) {
@@ -65,7 +65,7 @@ func (r *room) inherit(a *Attendance, verified bool) (group GroupID) {
 		if same || !certain {
 			group, certain = r.breakouts.GroupOf(o.Visitor.ID), same
 		}
-		a.addRestrictions(o, verified)
+		a.addRestrictions(o, verified && !same)
 		if same && a.Consent == ConsentUnknown {
 			a.Consent = o.Consent
 		}
@@ -132,7 +132,7 @@ func (r *room) recognizeByName(m *member) {
 	a := &m.attendance
 	named := a.Visitor.Name != ""
 	a.Visitor.Name = m.Name
-	defer r.noteAttendance(m)
+	r.markDirtySoon()
 	if named || m.User != "" || !m.attends() {
 		return
 	}

@@ -83,6 +83,7 @@ type member struct {
 	admitted   bool        // may Enter
 	grant      Grant
 	attendance Attendance
+	answers    int // changes of consent
 	lastSaid   MessageID
 	since      time.Time // when the client's current connection joined
 	expected   bool      // reserved, but not yet claimed by its node
