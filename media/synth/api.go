@@ -12,6 +12,7 @@ import (
 	"github.com/pion/interceptor/pkg/twcc"
 	"github.com/pion/logging"
 	"github.com/pion/sdp/v3"
+	"github.com/pion/transport/v5"
 	"github.com/pion/transport/v5/stdnet"
 	"github.com/pion/webrtc/v4"
 )
@@ -55,6 +56,35 @@ func (cfg Config) feedbackGap() time.Duration {
 	return usual
 }
 
+func (cfg Config) networkTypes() []webrtc.NetworkType {
+	switch {
+	case cfg.TCP:
+		return []webrtc.NetworkType{webrtc.NetworkTypeTCP4}
+	case cfg.AllInterfaces:
+		return []webrtc.NetworkType{webrtc.NetworkTypeUDP4, webrtc.NetworkTypeUDP6}
+	}
+	return []webrtc.NetworkType{webrtc.NetworkTypeUDP4}
+}
+
+// setNet wraps the sockets of a connection, if necessary.
+func (cfg Config) setNet(s *webrtc.SettingEngine, came *arrivals) (err error) {
+	if came == nil && !cfg.Firewalled {
+		return nil
+	}
+	var network transport.Net
+	if network, err = stdnet.NewNet(); err != nil {
+		return err
+	}
+	if came != nil {
+		network = stamped{network, came}
+	}
+	if cfg.Firewalled {
+		network = firewalled{network}
+	}
+	s.SetNet(network)
+	return nil
+}
+
 // api configures Pion for one connection.
 func (c *Client) api(came *arrivals) (*webrtc.API, error) {
 	m, r := &webrtc.MediaEngine{}, &interceptor.Registry{}
@@ -92,23 +122,18 @@ func (c *Client) api(came *arrivals) (*webrtc.API, error) {
 	m.RegisterFeedback(webrtc.RTCPFeedback{Type: "nack"}, webrtc.RTPCodecTypeAudio) // see silentNACK
 	s := webrtc.SettingEngine{LoggerFactory: quiet}
 	s.SetSRTPReplayProtectionWindow(1024) // as browsers
-	if came != nil {
-		plain, err := stdnet.NewNet()
-		if err != nil {
-			return nil, err
-		}
-		s.SetNet(stamped{plain, came})
+	if err := c.cfg.setNet(&s, came); err != nil {
+		return nil, err
 	}
 	if c.cfg.SRTP != 0 {
 		s.SetSRTPProtectionProfiles(c.cfg.SRTP)
 	}
 	s.SetIncludeLoopbackCandidate(!c.cfg.NoLoopback)
 	s.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled) // it would open two sockets, and run six goroutines
-	s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4})
-	if c.cfg.TCP {
-		s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeTCP4})
-	}
-	s.SetInterfaceFilter(func(name string) bool { return strings.HasPrefix(name, "lo") != c.cfg.NoLoopback })
+	s.SetNetworkTypes(c.cfg.networkTypes())
+	s.SetInterfaceFilter(func(name string) bool {
+		return c.cfg.AllInterfaces || strings.HasPrefix(name, "lo") != c.cfg.NoLoopback
+	})
 	s.SetPrflxAcceptanceMinWait(0)
 	s.SetHostAcceptanceMinWait(0)
 	// A check is sent every 200 ms, and Pion never retries a pair that it has given up.

@@ -54,6 +54,11 @@ type Config struct {
 	Redundant bool
 	// NoLoopback uses neither local nor remote loopback candidates, like Firefox.
 	NoLoopback bool
+	// AllInterfaces uses every network interface, with IPv4 and IPv6. The default is IPv4 loopback only.
+	AllInterfaces bool
+	// Firewalled receives only from addresses to which the client has sent, as behind NAT. It can then connect only to
+	// a candidate that the other side has advertised.
+	Firewalled bool
 	// Relay is a TURN server through which all connections go; zero: none.
 	Relay webrtc.ICEServer
 	// SRTP is the only protection profile that is offered; 0: Pion's own list.

@@ -26,6 +26,8 @@ type Peer struct {
 
 	came *arrivals // nil: the read time counts as the arrival time
 
+	handshake handshake
+
 	mu        sync.Mutex
 	changed   chan struct{} // closed and replaced at every change
 	state     webrtc.PeerConnectionState
@@ -60,6 +62,7 @@ func (c *Client) Peer() (*Peer, error) {
 		c: c, pc: pc, came: came, changed: make(chan struct{}), stats: map[string]Stats{},
 		delays: map[string][]time.Duration{}, channels: map[string]*webrtc.DataChannel{}, open: map[string]bool{},
 	}
+	p.handshake.watch(pc)
 	pc.OnTrack(p.receive)
 	pc.OnDataChannel(p.channel)
 	pc.OnConnectionStateChange(func(webrtc.PeerConnectionState) {
