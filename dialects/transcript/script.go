@@ -40,6 +40,9 @@ type Header struct {
 	// Learned is the number of times Learn played the script against its original server. If it is not 0, the
 	// order of frames is checked too, except for frames marked "free".
 	Learned int `json:"learned,omitempty"`
+	// Idle lists negotiated media that need not arrive, such as a muted microphone: "CLIENT/PEER/audio" or
+	// "CLIENT/PEER/video", where PEER is the "name" of the receiving client's $sdp.
+	Idle []string `json:"idle,omitempty"`
 }
 
 // Step is one line after the header. Do and Dir determine which fields are valid; Read rejects the others.

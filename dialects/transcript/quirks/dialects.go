@@ -11,6 +11,12 @@ func ahoy() *Dialect {
 			Passing: "speakerID speaking remainingSeconds ip iceServers members.audio members.video",
 			Secret:  "invitation session",
 		}),
+		effects: effects{
+			hangUps:    "CONFERENCE_KICK_indication CONFERENCE_LEAVE_indication",
+			repeatable: "MEDIA_event CONFERENCE_LOCK_indication CONFERENCE_DESCRIPTION_indication",
+			chat:       "message.text",
+			teardowns:  "CONFERENCE_LEAVE_request CONFERENCE_KICK_request CONFERENCE_DESTROY_request",
+		},
 		roster: ahoyRoster,
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = at(m, "messageType")
@@ -54,6 +60,11 @@ func asn() *Dialect {
 			Passing: "iceServers u8sTargetURL u8sJoinURL stCreated stJoined stValidTo",
 			Secret:  "u8sToken u8sSessionToken sessionid authdata user",
 		}),
+		effects: effects{
+			hangUps:    "asnPartyRemoved",
+			repeatable: "asnTransportKeepAlive asnPartyTalking asnTrickleIce asnGatheringIceCompleted",
+			teardowns:  "asnLeaveConference asnUnsubscribeMedia asnRemoveParty asnCancelMeeting",
+		},
 		roster: asnRoster,
 		frame: func(m map[string]any, f *Frame) {
 			for kind, id := range map[string]string{
@@ -90,6 +101,14 @@ func k3k() *Dialect {
 			Plain:   "oidc.name tariff.name",
 			Secret:  "id_token access_token refresh_token username email sip_password invite_code attendance_key",
 		}),
+		effects: effects{
+			hangUps: "control/left control/room_deleted control/time_limit_quota_elapsed moderation/kicked moderation/banned " +
+				"moderation/session_ended moderation/sent_to_waiting_room",
+			repeatable: "media/webrtc_up media/media_status media/focus_update polls/live_update moderation/room_info",
+			chat:       "payload.content",
+			action:     "namespace payload.action",
+			teardowns:  "media/unpublish moderation/kick moderation/ban moderation/debrief moderation/send_to_waiting_room",
+		},
 		roster: k3kRoster,
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = at(m, "namespace") + "/" + at(m, "payload", "message")
@@ -126,6 +145,11 @@ func livekit() *Dialect {
 			// join_request may contain SDP. The other keys belong to egress and ingress, whose URLs contain stream keys.
 			Secret: "join_request url urls accountKey account_key streamKey stream_key signingKey signing_key",
 		}),
+		effects: effects{
+			hangUps:    "leave",
+			repeatable: "trackName trackSubscribed mute requestResponse",
+			teardowns:  "leave",
+		},
 		roster: livekitRoster,
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = strings.Join(keys(m), " ")
@@ -152,7 +176,15 @@ func nkmedia() *Dialect {
 			Passing: "timestamp timestmap remote", //nolint:misspell // the protocol's documentation spells it this way
 			Secret:  "pass password",
 		}),
-		roster: nkmediaRoster,
+		effects: effects{
+			hangUps:    "session/destroyed conf/destroyed room/destroyed conf/stopped_member room/stopped_member",
+			repeatable: "ack core/ping session/type session/status",
+			chat:       "data.body.text",
+			action:     "subclass cmd",
+			teardowns:  "session/destroy session/stop conf/destroy room/destroy",
+		},
+		account: "user",
+		roster:  nkmediaRoster,
 		frame: func(m map[string]any, f *Frame) {
 			switch tid := at(m, "tid"); {
 			case m["result"] != nil:
@@ -187,6 +219,14 @@ func spreed() *Dialect {
 			Passing: "Turn Stun Version Ua Rev Time ttl A",
 			Secret:  "Sid Token Suserid PIN Nonce",
 		}),
+		effects: effects{
+			hangUps:    "Bye Left",
+			repeatable: "Conference Room Self Joined Candidate",
+			chat:       "Data.Chat.Message",
+			action:     "Type",
+			teardowns:  "Bye Leave",
+		},
+		handle: "A", // the attestation
 		roster: spreedRoster,
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = at(m, "Data", "Type")

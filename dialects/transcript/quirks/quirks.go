@@ -38,6 +38,9 @@ type Dialect struct {
 	roster      func(m map[string]any) (own, announced []string)
 	omitsBinary bool
 	pageHasHost bool
+
+	effects
+	account, handle string // the keys for IsAccount and IsHandle
 }
 
 // Frame classifies a message independently of its content.
@@ -230,7 +233,7 @@ func Refuses(v any) bool {
 		}
 	}
 	for _, k := range []string{"error", "Error", "reject"} {
-		if m[k] != nil {
+		if !slices.Contains([]any{nil, false, ""}, m[k]) {
 			return true
 		}
 	}
@@ -239,7 +242,7 @@ func Refuses(v any) bool {
 			return true
 		}
 	}
-	return m["result"] == "error" || m["message"] == "error" || m["Type"] == "Error"
+	return m["result"] == "error" || listed("error join_blocked", at(m, "message")) || m["Type"] == "Error" || livekitRefuses(m)
 }
 
 // at returns the string or number at a path in a message, or "".

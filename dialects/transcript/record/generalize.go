@@ -31,6 +31,8 @@ type generalizer struct {
 	who     string                   // client of the current message
 	roster  roster
 	leaving *cache[struct{}] // sids of the LiveKit participants that are leaving
+
+	accounts *cache[struct{}] // names under which clients have logged in
 }
 
 // variable describes the variable that replaces a value.
@@ -46,7 +48,7 @@ type namedSecret struct{ text, name string }
 func newGeneralizer(dialect string) *generalizer {
 	return &generalizer{
 		quirks: quirks.Of(dialect), known: newCache[variable](), said: newCache[struct{}](), counts: map[string]int{}, clients: map[string]*clientState{},
-		escape: strings.NewReplacer("${", "$${"),
+		escape: strings.NewReplacer("${", "$${"), accounts: newCache[struct{}](),
 		roster: roster{own: newCache[struct{}](), outsiders: map[string]time.Time{}}, leaving: newCache[struct{}](),
 	}
 }
@@ -78,7 +80,7 @@ func below(path []string, key string) []string { return append(path[:len(path):l
 // serverPattern converts a value that the server sent into a pattern.
 func (g *generalizer) serverPattern(path []string, v any) any {
 	if g.quirks.Member(path...) == quirks.Passing && v != nil {
-		return transcript.MatcherOf("$any", true)
+		return g.passingPattern(path, v)
 	}
 	switch v := v.(type) {
 	case []any:
@@ -110,6 +112,17 @@ func (g *generalizer) serverPattern(path []string, v any) any {
 		return g.serverNumberPattern(path, v)
 	}
 	return v
+}
+
+// passingPattern returns a pattern that matches any value. It captures a value that a client may send back.
+func (g *generalizer) passingPattern(path []string, v any) any {
+	if text, _ := v.(string); len(text) < minIDLen || !g.quirks.IsHandle(last(path)) {
+		return transcript.MatcherOf("$any", true)
+	}
+	if k, ok := g.known.get(transcript.KeyOf(v)); ok {
+		return transcript.MatcherOf("$cap", k.name) // no $ref: a server may renew the value at any time
+	}
+	return g.capture(path, v)
 }
 
 // isRandomKey reports whether an object key is a generated ID. Keys named by humans have few digits.
@@ -307,7 +320,7 @@ func (g *generalizer) clientText(path []string, s string) string {
 		return transcript.DummyCandidate
 	case sort == quirks.Secret:
 		return g.declareSecret(path, s)
-	case sort == quirks.Chosen:
+	case sort == quirks.Chosen && !g.isAccount(path, s):
 		if text := g.replaceKnownName(s); text != s {
 			return text
 		}
@@ -317,6 +330,15 @@ func (g *generalizer) clientText(path []string, s string) string {
 	}
 	g.said.put(transcript.KeyOf(s), struct{}{})
 	return g.replaceEmbedded(s, g.insertPlaceholders)
+}
+
+// isAccount reports whether a client logs in, or has logged in, under a name. A server would refuse a generated one.
+func (g *generalizer) isAccount(path []string, name string) bool {
+	if g.quirks.IsAccount(last(path)) {
+		g.accounts.put(transcript.KeyOf(name), struct{}{})
+	}
+	_, ok := g.accounts.get(transcript.KeyOf(name))
+	return ok
 }
 
 // declareFresh declares a variable for a client-chosen value, which is regenerated in each run.

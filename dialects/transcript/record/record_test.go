@@ -149,3 +149,18 @@ func TestRecordBinary(t *testing.T) {
 
 // advanceTime advances the virtual time of a synctest bubble.
 func advanceTime(d time.Duration) { <-time.After(d) }
+
+// A server refuses a generated user name, and an attestation of an earlier session.
+func TestValuesThatTheServerChecks(t *testing.T) {
+	for _, c := range []struct{ dialect, server, client, want string }{
+		{"nkmedia", `{}`, `{"data":{"user":"jane","user_id":"jane"}}`, `{"user":"jane","user_id":"jane"}`},
+		{"spreed", `{"A":"attested"}`, `{"Sessions":{"Token":"attested"}}`, `{"Token":{"$ref":"a1"}}`},
+	} {
+		r := NewTranscriber(c.dialect, "t")
+		r.Frame(1, dialects.Out, []byte(c.server))
+		r.Frame(1, dialects.In, []byte(c.client))
+		if got := transcript.Stringify(r.Script()); !strings.Contains(got, c.want) {
+			t.Errorf("no %s in %s", c.want, got)
+		}
+	}
+}
