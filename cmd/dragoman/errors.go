@@ -12,6 +12,9 @@ import (
 // advice on flags and variables.
 func explainError(err error) string {
 	text := err.Error()
+	if _, target := errors.AsType[targetError](err); target {
+		return text
+	}
 	if _, unreachable := errors.AsType[*ctl.Unreachable](err); unreachable {
 		return text + "\nstart one with \"dragoman serve\", or set the address of its admin listener with --url or DRAGOMAN_ADMIN_URL"
 	}

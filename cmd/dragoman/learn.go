@@ -14,6 +14,7 @@ import (
 
 	"dragoman/dialects/transcript"
 	"dragoman/e2e/transcript/replay"
+	"dragoman/e2e/transcript/report"
 )
 
 // learner implements "dragoman learn", which finds the parts of a transcript that vary between runs.
@@ -33,7 +34,9 @@ func learnCommand() *cobra.Command {
 		Long: "Replays each transcript against the server that it was recorded from, until no new differences\n" +
 			"appear, and updates the file: IDs, including short ones, become captured variables, and other values\n" +
 			"and frame orders that vary are no longer checked. \"dragoman replay\" then requires everything else,\n" +
-			"including the order of frames, from another server. Run this while the old server is still available.",
+			"including the order of frames, from another server. Run this while the old server is still available.\n" +
+			"The recording is kept as FILE.orig. If the server refuses a request, hangs up, sends no media or always\n" +
+			"differs from the recording, the command fails and leaves the file unchanged.",
 		Example: "  dragoman learn recorded/*.jsonl --target wss://old.example",
 	}
 	f := c.Flags()
@@ -59,6 +62,10 @@ func (l *learner) run(c *cobra.Command, args []string) error {
 	if err = errors.Join(err, l.loadKey()); err != nil {
 		return err
 	}
+	accepted, err := l.accepted()
+	if err != nil {
+		return err
+	}
 	world, err := l.world()
 	if err == nil {
 		err = errors.Join(l.checkReachable(c, world), l.reachTCP(c))
@@ -79,18 +86,33 @@ func (l *learner) run(c *cobra.Command, args []string) error {
 			o.Values, o.TCP, o.Sign = values, l.tcp, l.sign
 			o.Progress = func(text string) { printProgress(c, name, text) }
 			o.Progress(fmt.Sprintf("run %d", run))
-			return playTranscript(ctx, s, world, l.timeout, o)
+			r := playTranscript(ctx, s, world, l.timeout, o)
+			report.Accept(accepted, r)
+			return r
 		})
 		if err != nil {
 			return errors.Join(errors.New(name+" was not changed"), err)
 		}
-		if err := replaceTranscript(name, lesson.Script); err != nil {
+		if err := saveLesson(name, script, lesson.Script); err != nil {
 			return err
 		}
 		c.Printf("%s: after %d runs, %d IDs, %d varying values, %d unordered frames, %d steps dropped\n",
 			name, lesson.Runs, lesson.IDs, lesson.Free, lesson.Orders, lesson.Unsure)
+		for _, note := range lesson.Notes {
+			c.Println("  " + escapeControl(note, ""))
+		}
 	}
 	return nil
+}
+
+// saveLesson replaces a transcript file. It keeps a copy of one that has not been learned before.
+func saveLesson(name string, before, after *transcript.Script) error {
+	if before.Learned == 0 {
+		if err := replaceTranscript(name+".orig", before); err != nil {
+			return err
+		}
+	}
+	return replaceTranscript(name, after)
 }
 
 // replaceTranscript replaces a transcript file atomically.
@@ -99,7 +121,7 @@ func replaceTranscript(name string, s *transcript.Script) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(s.Write(f), f.Close())
+	err = errors.Join(s.Write(f), f.Sync(), f.Close())
 	if err == nil {
 		err = os.Rename(f.Name(), name)
 	}

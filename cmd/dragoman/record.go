@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -21,6 +22,7 @@ import (
 	"dragoman/dialects/transcript/quirks"
 	"dragoman/dialects/transcript/record"
 	"dragoman/dialects/transcript/transport"
+	"dragoman/e2e/transcript/media"
 	"dragoman/e2e/transcript/replay"
 )
 
@@ -62,7 +64,11 @@ func recordCommand() *cobra.Command {
 	return c
 }
 
+// createPrivateFile creates a new file and its directory, which only the user can read.
 func createPrivateFile(name string) (*os.File, error) {
+	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		return nil, err
+	}
 	return os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 }
 
@@ -88,11 +94,11 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	rec.Decode(codecs(r.dialect))
+	rec.Decode(media.Codecs(r.dialect))
 	if r.secretsFile != "" {
 		kept, err := createPrivateFile(r.secretsFile)
 		if err != nil {
-			return err
+			return errors.Join(err, os.Remove(r.out)) // the empty transcript would block the next attempt
 		}
 		defer kept.Close()
 		rec.Reveal(func(name, value string) { _ = json.NewEncoder(kept).Encode(map[string]string{name: value}) }) // only errors in the transcript are fatal

@@ -21,7 +21,7 @@ import (
 // output and its error.
 func recordVisit(t *testing.T, upstream, dialect string, visit func(at string)) (file, output string, err error) {
 	t.Helper()
-	at, file := vacant.Addr(t), filepath.Join(t.TempDir(), dialect+".jsonl")
+	at, file := vacant.Addr(t), filepath.Join(t.TempDir(), dialect, "meeting.jsonl") // record creates the directory
 	c, log := program(t, "record", "--listen", at, "--upstream", upstream, "--dialect", dialect, "--out", file)
 	wait(t, "the recorder", func() bool {
 		conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", at)

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/dialects/transcript"
-	"dragoman/e2e/stage"
+	"dragoman/e2e/transcript/media"
 	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/report"
 )
@@ -25,11 +25,11 @@ import (
 type replayer struct {
 	targetServer
 	playOptions
-	old, secrets, accept, junit, output string
-	set                                 []string
-	strict, pace, fresh                 bool
-	timeout                             time.Duration
-	jobs                                int
+	old, secrets, junit, output string
+	set                         []string
+	strict, pace, fresh         bool
+	timeout                     time.Duration
+	jobs                        int
 }
 
 func replayCommand() *cobra.Command {
@@ -37,7 +37,8 @@ func replayCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "replay FILE…", Short: "Replay transcripts against a server and print the differences", Args: cobra.MinimumNArgs(1),
 		Long: "Replays each transcript against a running server, with real media where needed, and reports every\n" +
-			"frame that is missing, changed, reordered or late. Extra frames are listed, but are not failures.\n" +
+			"frame that is missing, changed, reordered or late. Media that does not arrive is a failure, and so are\n" +
+			"extra errors, hang-ups and duplicates. Other extra frames are only listed.\n" +
 			"For a directory, all *.jsonl files in it are replayed. Pauses in hand-written transcripts are\n" +
 			"waited out in real time.",
 		Example: "  dragoman replay dialects/ahoy/testdata/lock.jsonl --target ws://127.0.0.1:8082\n" +
@@ -50,8 +51,7 @@ func replayCommand() *cobra.Command {
 	f.DurationVar(&r.timeout, "timeout", defaultReplayTimeout, "timeout for one transcript")
 	f.StringVar(&r.secrets, "secrets", "", "file with the values of secrets, as written by record --secrets")
 	f.StringArrayVar(&r.set, "set", nil, "set a transcript variable, such as room1=team; may be repeated")
-	f.StringVar(&r.accept, "accept", "", "file of accepted differences, one JSON object each, with dialect, frame, path, kind and a required reason")
-	f.BoolVar(&r.strict, "strict", false, "treat extra frames from the server as differences")
+	f.BoolVar(&r.strict, "strict", false, "treat all extra frames from the server as differences")
 	f.BoolVar(&r.fresh, "fresh", false, "generate new rooms and names for hand-written transcripts too, so that they can run concurrently")
 	f.BoolVar(&r.pace, "pace", false, "wait out all recorded pauses")
 	f.IntVar(&r.jobs, "jobs", 1, "number of transcripts to replay concurrently")
@@ -152,22 +152,6 @@ func (r *replayer) finish(c *cobra.Command, results []report.Result) error {
 	return nil
 }
 
-func (r *replayer) accepted() ([]report.Accepted, error) {
-	if r.accept == "" {
-		return nil, nil
-	}
-	f, err := os.Open(r.accept)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	all, err := report.ReadAccepted(f)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", r.accept, err)
-	}
-	return all, nil
-}
-
 // worlds returns the target and, with --compare, the second server.
 func (r *replayer) worlds(c *cobra.Command) ([]replay.World, error) {
 	if r.old != "" && r.tcpAddress != "" {
@@ -207,13 +191,8 @@ func (r *replayer) playScript(ctx context.Context, s *transcript.Script, worlds 
 func playTranscript(ctx context.Context, s *transcript.Script, w replay.World, limit time.Duration, o replay.Options) *replay.Report {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	media := stage.New(w)
-	o.Codecs, o.Framer = codecs(s.Dialect), framer(s.Dialect)
-	rep := replay.Try(ctx, s, media, o)
-	if err := media.Close(); rep.Err == nil {
-		rep.Err = err
-	}
-	return rep
+	o.Framer = framer(s.Dialect)
+	return media.Try(ctx, s, w, o)
 }
 
 // playAll replays files concurrently and returns the results in file order. It stops at the first error.

@@ -23,10 +23,10 @@ import (
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/transcript"
-	"dragoman/dialects/transcript/ber"
-	"dragoman/dialects/transcript/lkproto"
 	"dragoman/dialects/transcript/transport"
+	"dragoman/e2e/transcript/media"
 	"dragoman/e2e/transcript/replay"
+	"dragoman/e2e/transcript/report"
 )
 
 // targetServer is a server from which transcripts are recorded, or against which they are replayed.
@@ -71,24 +71,21 @@ func (s *targetServer) world() (replay.World, error) {
 	return w, nil
 }
 
+// targetError is a failed connection to a targetServer, to which advice on the admin API does not apply.
+type targetError struct{ error }
+
+func (e targetError) Unwrap() error { return e.error }
+
 // checkReachable returns an error if the server does not accept a connection.
 func (s *targetServer) checkReachable(c *cobra.Command, w replay.World) error {
 	conn, err := w.Dial(c.Context())
 	if err != nil {
 		if _, ok := errors.AsType[*net.OpError](err); ok {
-			return &ctl.Unreachable{Base: s.address, Err: err}
+			return targetError{&ctl.Unreachable{Base: s.address, Err: err}}
 		}
 		return fmt.Errorf("%s: %w", s.address, err)
 	}
 	return conn.Close()
-}
-
-// codecs returns the codecs of a dialect's binary messages.
-func codecs(dialect string) map[string]transcript.Codec {
-	if dialect == "livekit" {
-		return map[string]transcript.Codec{lkproto.Name: lkproto.Codec{}}
-	}
-	return map[string]transcript.Codec{"ber": ber.New()}
 }
 
 // framer returns how a dialect delimits messages on plain TCP; nil if it has no such transport.
@@ -120,16 +117,35 @@ func (s *targetServer) reachTCP(c *cobra.Command) (err error) {
 type playOptions struct {
 	httpOnly bool
 	keyFile  string
+	accept   string
 	sign     func(claims map[string]any) (string, error) // nil without an API key
 }
 
 func (p *playOptions) addPlayFlags(c *cobra.Command) {
 	httpOnlyFlag(c, &p.httpOnly)
+	c.Flags().StringVar(&p.accept, "accept", "", "file of accepted differences, one JSON object each, with dialect, frame, path, kind and a required reason")
 	c.Flags().StringVar(&p.keyFile, "livekit-key-file", "", "file with the line \"KEY: SECRET\", to sign LiveKit tokens (default: $LIVEKIT_API_KEY and $LIVEKIT_API_SECRET)")
 }
 
 func httpOnlyFlag(c *cobra.Command, value *bool) {
 	c.Flags().BoolVar(value, "http-only", false, "accept a transcript that has HTTP requests but no signalling")
+}
+
+// accepted reads the file of --accept.
+func (p *playOptions) accepted() ([]report.Accepted, error) {
+	if p.accept == "" {
+		return nil, nil
+	}
+	f, err := os.Open(p.accept)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	all, err := report.ReadAccepted(f)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", p.accept, err)
+	}
+	return all, nil
 }
 
 // loadKey reads the API key that signs LiveKit's access tokens, if there is one.
@@ -148,7 +164,7 @@ func (p *playOptions) loadKey() error {
 		secret = keys[key]
 	}
 	if key != "" && secret != "" {
-		p.sign = lkproto.Signer(key, secret)
+		p.sign = media.LiveKitSigner(key, secret)
 	}
 	return nil
 }

@@ -17,6 +17,8 @@ const maxCandidates = 256
 
 // session negotiates like a LiveKit SDK (dialects/livekit/PROTOCOL.md 5). It implements replay.Session.
 type session struct {
+	stage      *Stage
+	who        string
 	devices    *synth.Client
 	single     bool
 	publisher  connection // offered by the client; with single it also receives
@@ -42,10 +44,10 @@ type candidate struct {
 }
 
 // NewSession implements replay.Negotiator.
-func (s *Stage) NewSession(p lkview.Params) replay.Session {
+func (s *Stage) NewSession(who string, p lkview.Params) replay.Session {
 	// A LiveKit server considers a video layer with a low frame rate stopped.
-	devices := synth.NewClient(synth.Config{Sparse: true, FPS: 15, FewCodecs: true})
-	n := &session{devices: devices, single: p.Single, tracks: map[string]func() error{}}
+	devices := synth.NewClient(synth.Config{Sparse: true, FPS: 15, FewCodecs: true, AllInterfaces: true, Firewalled: true})
+	n := &session{stage: s, who: who, devices: devices, single: p.Single, tracks: map[string]func() error{}}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sessions = append(s.sessions, n)
@@ -148,6 +150,7 @@ func (s *session) accept(ctx context.Context, sdp string) ([]any, error) {
 		return nil, fmt.Errorf("cannot apply the server's SDP answer: %w", err)
 	}
 	s.publisher.described = true
+	s.stage.watch(link{who: s.who, name: "publisher", peer: s.publisher.peer, addresses: udpAddresses(sdp), optional: len(s.tracks) == 0})
 	if err := s.publisher.addCandidates(); err != nil {
 		return nil, err
 	}
@@ -165,6 +168,7 @@ func (s *session) answer(ctx context.Context, offer any) (_ []any, err error) {
 		return nil, fmt.Errorf("cannot answer the server's SDP offer: %w", err)
 	}
 	s.subscriber.described = true
+	s.stage.watch(link{who: s.who, name: "subscriber", peer: s.subscriber.peer, optional: true}) // "receives" steps check it
 	return description("answer", sdp, lkview.Number(offer, "id")), s.subscriber.addCandidates()
 }
 

@@ -15,7 +15,7 @@ import (
 	"dragoman/media/synth"
 )
 
-// Stage is a world with media. It implements replay.Stage. The caller must close it, which does not close the
+// Stage is a world with media. It implements replay.Monitor. The caller must close it, which does not close the
 // underlying world.
 //
 // Every {"$sdp":…} creates a new peer connection, unless its "name" refers to an existing one. A peer connection
@@ -28,6 +28,7 @@ type Stage struct {
 	// Negotiated peer connections that Settle has not waited for yet; true if they send the camera.
 	unsettled map[*synth.Peer]bool
 	sessions  []*session
+	links     []link
 }
 
 // mediaClient holds the devices and peer connections of one client of a script.
@@ -36,9 +37,12 @@ type mediaClient struct {
 	peers   map[string]*synth.Peer
 	screens map[string]bool      // peers that send the screen in addition to the camera
 	sends   map[*synth.Peer]bool // peers that send the camera
-	last    *synth.Peer          // the peer whose offer awaits an answer
+	last    *synth.Peer          // the peer that gets the next answer
 	answers map[string]bool      // answers already sent or applied; servers repeat them in events
 	count   int
+
+	offers     map[*synth.Peer]string // unanswered offers
+	candidates []string               // the latest trickled candidates of the server
 }
 
 // New adds media to a world.
@@ -66,7 +70,10 @@ func (s *Stage) client(who string) *mediaClient {
 	defer s.mu.Unlock()
 	c := s.clients[who]
 	if c == nil {
-		c = &mediaClient{devices: synth.NewClient(synth.Config{Sparse: true}), peers: map[string]*synth.Peer{}, answers: map[string]bool{}, screens: map[string]bool{}, sends: map[*synth.Peer]bool{}}
+		c = &mediaClient{
+			devices: synth.NewClient(synth.Config{Sparse: true, AllInterfaces: true, Firewalled: true}), offers: map[*synth.Peer]string{},
+			peers: map[string]*synth.Peer{}, answers: map[string]bool{}, screens: map[string]bool{}, sends: map[*synth.Peer]bool{},
+		}
 		s.clients[who] = c
 	}
 	return c
@@ -102,10 +109,10 @@ func (s *Stage) Describe(ctx context.Context, who string, w transcript.Wish, off
 	if w.Type == "answer" {
 		text, err = p.Answer(ctx, transcript.Unescape(offer))
 		c.answers[text] = true
-		s.negotiated(c, p)
+		s.negotiated(who, p, text, transcript.Unescape(offer))
 	} else {
-		c.last = p
 		text, err = p.Offer(ctx)
+		c.last, c.offers[p] = p, text
 	}
 	if w.Escaped {
 		text = transcript.Escape(text)
@@ -113,7 +120,15 @@ func (s *Stage) Describe(ctx context.Context, who string, w transcript.Wish, off
 	return text, err
 }
 
-func (s *Stage) negotiated(c *mediaClient, p *synth.Peer) {
+// negotiated registers a peer connection that has a local and a remote SDP.
+func (s *Stage) negotiated(who string, p *synth.Peer, local, remote string) {
+	c := s.client(who)
+	tryCandidates(p, c.candidates...)
+	for name, peer := range c.peers {
+		if peer == p {
+			s.watch(link{who: who, name: name, peer: p, receives: receivedKinds(local, remote), addresses: udpAddresses(remote)})
+		}
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.unsettled[p] = c.sends[p]
@@ -196,8 +211,10 @@ func (s *Stage) Answered(ctx context.Context, who, answer string) error {
 	}
 	p := c.last
 	c.last, c.answers[answer] = nil, true
-	s.negotiated(c, p)
-	return p.Accept(ctx, answer)
+	err := p.Accept(ctx, answer)
+	s.negotiated(who, p, c.offers[p], answer)
+	delete(c.offers, p)
+	return err
 }
 
 const (

@@ -3,6 +3,8 @@
 package stage
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -13,6 +15,7 @@ import (
 
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/transport"
+	"dragoman/e2e/testkit"
 	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/transcripttest"
 	"dragoman/media/mediatest"
@@ -108,5 +111,58 @@ func TestStageFails(t *testing.T) {
 		if err := play(t, lines); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
+	}
+}
+
+// The clients learn each other's address only from trickled candidates.
+func TestMissing(t *testing.T) {
+	s := New(nil)
+	defer s.Close()
+	describe := func(who, to, kind, offer string) (sdp string) {
+		text, err := s.Describe(t.Context(), who, transcript.Wish{Type: kind, Audio: "sendrecv", Video: "sendrecv", Name: "call"}, offer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(text) {
+			if strings.HasPrefix(line, "a=candidate:") {
+				s.Trickle(to, strings.TrimSpace(line[2:]))
+			} else {
+				sdp += line
+			}
+		}
+		return sdp
+	}
+	s.client("b").devices.Dark(true)
+	answer := describe("b", "a", "answer", describe("a", "b", "offer", ""))
+	if gaps := s.Missing(); len(gaps) != 1 || gaps[0].Kind != "" {
+		t.Errorf("before the answer: %+v", gaps)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
+	defer cancel()
+	if err := errors.Join(
+		s.Answered(ctx, "a", answer),
+		s.Media(ctx, transcript.Step{Who: "a", Hears: []string{"b"}}),
+		s.Media(ctx, transcript.Step{Who: "b", Hears: []string{"a"}, Sees: []string{"a"}}),
+	); err != nil {
+		t.Fatal(err)
+	}
+	if gaps := s.Missing(); len(gaps) != 1 || gaps[0].Who != "a" || gaps[0].Kind != "video" || !gaps[0].Partial {
+		t.Errorf("without b's camera: %+v", gaps)
+	}
+}
+
+func TestConcurrentOffers(t *testing.T) {
+	err := play(t, head+`{"do":"fresh","as":"call","like":"call"}
+{"who":"a","dir":">","t":1,"msg":{"id":"${call}","sdp":{"$sdp":{"type":"offer","audio":"sendrecv","name":"one"}}}}
+{"who":"a","dir":">","t":2,"msg":{"id":2,"sdp":{"$sdp":{"type":"offer","video":"sendrecv","name":"two"}}}}
+{"who":"b","dir":"<","t":3,"msg":{"id":"${call}","sdp":{"$cap":"first"}}}
+{"who":"b","dir":"<","t":4,"msg":{"id":2,"sdp":{"$cap":"second"}}}
+{"who":"b","dir":">","t":5,"msg":{"id":2,"sdp":{"$sdp":{"type":"answer","of":"second"}}}}
+{"who":"b","dir":">","t":6,"msg":{"id":"${call}","sdp":{"$sdp":{"type":"answer","of":"first"}}}}
+{"who":"a","dir":"<","t":7,"msg":{"id":2,"$rest":true}}
+{"who":"a","dir":"<","t":8,"msg":{"id":"${call}","$rest":true}}
+`)
+	if err != nil {
+		t.Fatal(err)
 	}
 }

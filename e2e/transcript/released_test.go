@@ -12,6 +12,7 @@ import (
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/ber"
 	"dragoman/e2e/transcript/habits"
+	"dragoman/e2e/transcript/media"
 	"dragoman/e2e/transcript/tap"
 )
 
@@ -45,6 +46,8 @@ var released = map[string]any{
 	"habits.Passing": habits.Passing, "habits.IsSecret": habits.IsSecret, "habits.Of": habits.Of,
 	"habits.Refuses": habits.Refuses, "habits.Dialect": new(habits.Dialect), "habits.Frame": new(habits.Frame),
 	"habits.Reply": new(habits.Reply), "habits.Sort": new(habits.Sort),
+	"Refused": transcript.Refused, "ExtraError": transcript.ExtraError, "HangUp": transcript.HangUp, "Duplicate": transcript.Duplicate,
+	"NoMedia": transcript.NoMedia, "media.Try": media.Try, "media.Codecs": media.Codecs, "media.LiveKitSigner": media.LiveKitSigner,
 	"tap.New": tap.New, "tap.Config": new(tap.Config), "tap.Hub": new(tap.Hub), "tap.Stats": new(tap.Stats),
 }
 

@@ -26,6 +26,15 @@ const (
 	Late       = transcript.Late
 )
 
+// The problems that a finding can name.
+const (
+	Refused    = replay.Refused
+	ExtraError = replay.ExtraError
+	HangUp     = replay.HangUp
+	Duplicate  = replay.Duplicate
+	NoMedia    = replay.NoMedia
+)
+
 type (
 	// Codec is [transcript.Codec].
 	Codec = transcript.Codec
@@ -71,6 +80,8 @@ type (
 	Local = replay.Local
 	// Options is [replay.Options].
 	Options = replay.Options
+	// Problem is [replay.Problem].
+	Problem = replay.Problem
 	// Report is [replay.Report].
 	Report = replay.Report
 	// Settler is [replay.Settler].
@@ -136,5 +147,5 @@ func Learn(ctx context.Context, s *Script, runs int, play func(context.Context, 
 // Play calls [replay.Play].
 func Play(ctx context.Context, s *Script, w World) error { return replay.Play(ctx, s, w) }
 
-// Try calls [replay.Try].
+// Try calls [replay.Try]. Unless w is a Settler, it checks only signalling; see [dragoman/e2e/transcript/media.Try].
 func Try(ctx context.Context, s *Script, w World, o Options) *Report { return replay.Try(ctx, s, w, o) }

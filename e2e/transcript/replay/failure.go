@@ -16,6 +16,8 @@ type Failure struct {
 	Differences []transcript.Difference
 	Frames      []string // the connection's last frames: "> " sent, "< " received
 	Waiting     []string // frames received but not yet consumed by a step
+
+	refused bool // the server responded with an HTTP error instead of success
 }
 
 // Error returns a multi-line description.

@@ -19,6 +19,7 @@ import (
 
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/lkview"
+	"dragoman/dialects/transcript/quirks"
 	"dragoman/dialects/transcript/transport"
 )
 
@@ -52,9 +53,18 @@ func (p *player) fetch(req *http.Request, s *transcript.Step) error {
 			What:        fmt.Sprintf("%s %s: unexpected response: %s", req.Method, shownURI(req.URL), resp.Status),
 			Differences: diffs,
 			Frames:      []string{transcript.Shorten(string(data))},
+			refused:     refusesRequest(want, resp.StatusCode, body),
 		}
 	}
 	return nil
+}
+
+// refusesRequest reports whether a response is an error, although success is expected.
+func refusesRequest(want *transcript.Expect, status int, body any) bool {
+	if want.Status == 0 || want.Status >= http.StatusBadRequest || quirks.Refuses(want.Body.V) {
+		return false
+	}
+	return status >= http.StatusBadRequest || quirks.Refuses(body)
 }
 
 // decodeBody returns the value of a response body that a step's pattern is compared with.

@@ -256,7 +256,7 @@ func (p *player) dialWebSocket(ctx context.Context, s *transcript.Step) error {
 		return nil
 	}
 	if err != nil {
-		return failf("dial: %v, status %d", err, status)
+		return &Failure{What: fmt.Sprintf("dial: %v, status %d", err, status), refused: true}
 	}
 	got := c.WebSocket.Subprotocol()
 	if s.Protocol != "" && got != s.Protocol || s.Protocol == "" && len(offered) > 0 && !slices.Contains(offered, got) {

@@ -1,11 +1,24 @@
 package replay
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"dragoman/dialects/transcript"
+)
+
+// Problem names a difference that disrupts a meeting.
+type Problem string
+
+// The problems.
+const (
+	Refused    Problem = "refused" // an error instead of the expected response
+	ExtraError Problem = "unexpected error"
+	HangUp     Problem = "hang-up" // the server ends a call, a membership or a connection
+	Duplicate  Problem = "duplicate"
+	NoMedia    Problem = "no media"
 )
 
 // Finding is one difference between a server's behaviour and a script.
@@ -18,10 +31,14 @@ type Finding struct {
 	Got   string          `json:"got,omitempty"`
 	// Differences lists the fields in which a message differs.
 	Differences []transcript.Difference `json:"differences,omitempty"`
-	// Minor marks extra frames or fields, and changes to an order that is not guaranteed.
+	// Minor marks harmless extra frames or fields, and changes to an order that is not guaranteed.
 	Minor bool `json:"minor,omitempty"`
 	// Accepted is the reason why the user accepts this difference; empty if it is not accepted.
 	Accepted string `json:"accepted,omitempty"`
+	// Problem is empty if the effect of the difference is unknown.
+	Problem Problem `json:"problem,omitempty"`
+
+	gap *Gap // the missing packets of a connected peer connection
 }
 
 // Counts reports whether the finding fails the transcript: it is neither minor nor accepted.
@@ -42,12 +59,16 @@ type Report struct {
 
 	vars  transcript.Vars
 	heard map[int][]any // received messages by step line; nil unless Options.keep is set
+
+	heardAt   map[int]time.Time  // when the messages in heard were consumed
+	generated []*transcript.Step // the "fresh" steps whose value was generated
+	stopped   bool               // Options.failFast has ended the run
 }
 
 // storeReceived stores the message received for a step.
 func (r *Report) storeReceived(s *transcript.Step, v any) {
 	if r.heard != nil {
-		r.heard[s.Line] = append(r.heard[s.Line], v)
+		r.heard[s.Line], r.heardAt[s.Line] = append(r.heard[s.Line], v), time.Now()
 	}
 }
 
@@ -62,19 +83,24 @@ func (r *Report) Failure() error {
 		return r.Err
 	}
 	for i := range r.Findings {
-		f := &r.Findings[i]
-		if !f.Counts() {
-			continue
+		if f := &r.Findings[i]; f.Counts() {
+			return r.failureOf(f)
 		}
-		what := fmt.Sprintf("%s: %s", f.Kind, f.Frame)
-		if f.Got != "" {
-			what += ": want " + f.Want + ", got " + f.Got
-		} else if f.Want != "" {
-			what += ": want " + f.Want
-		}
-		return &Failure{Title: r.Script.Title, Line: f.Line, Who: f.Who, What: what, Differences: f.Differences}
 	}
 	return nil
+}
+
+func (r *Report) failureOf(f *Finding) *Failure {
+	what := fmt.Sprintf("%s: %s", cmp.Or(string(f.Problem), string(f.Kind)), f.Frame)
+	switch {
+	case f.Want != "" && f.Got != "":
+		what += ": want " + f.Want + ", got " + f.Got
+	case f.Want != "":
+		what += ": want " + f.Want
+	case f.Got != "":
+		what += ": " + f.Got
+	}
+	return &Failure{Title: r.Script.Title, Line: f.Line, Who: f.Who, What: what, Differences: f.Differences}
 }
 
 // classifyDiffs returns the Kind of a message with these differences. The message is minor if it only has

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -29,7 +28,7 @@ type Options struct {
 	// Values sets the variables that "fresh" and "secret" steps declare. A "fresh" variable without a value is
 	// generated.
 	Values map[string]string
-	// Strict also counts extra frames and fields, and changes in the order of unrelated frames, as differences.
+	// Strict also counts harmless extra frames and fields, and changes in the order of unrelated frames, as differences.
 	Strict bool
 	// Pace keeps all recorded pauses. By default a pause is kept only if the server refused the request that
 	// followed it.
@@ -45,7 +44,8 @@ type Options struct {
 	// Progress receives a line of text at intervals while a step is waiting; may be nil.
 	Progress func(text string)
 
-	keep bool // store received messages for Learn
+	keep     bool // store received messages for Learn
+	failFast bool // stop at the first refusal or failed peer connection
 }
 
 // trial plays a script to its end and collects all differences.
@@ -61,6 +61,14 @@ type trial struct {
 
 	unread     *trialConn // the last client to send, if the server may not have read its message yet
 	negotiated float64    // recorded time of the last SDP that a client sent; 0 if none
+	acted      float64    // recorded time of the last action of a client; 0 if none
+
+	dueMedia      map[string]int    // the line before which the wait for a Gap has timed out, by its name
+	mediaDown     bool              // a peer connection did not connect in time
+	tornDown      float64           // recorded time of the last step that closed peer connections
+	teardownStart time.Time         // when the last series of such steps started
+	secrets       map[string]string // variable names, by value
+	undefined     *Finding          // the first step that was skipped because of an undefined variable
 
 	slow      *time.Timer // fires when progress is to be reported
 	stepStart time.Time
@@ -73,11 +81,12 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 	t := &trial{
 		player: *newPlayer(s, w), quirks: quirks.Of(s.Dialect), report: &Report{Script: s},
 		trialConns: map[string]*trialConn{}, inbox: make(chan event, transport.MaxQueuedFrames), quit: make(chan struct{}), missingKinds: map[string]bool{},
+		dueMedia: map[string]int{}, secrets: map[string]string{},
 	}
 	t.Options, t.slow = o, time.NewTimer(firstProgress)
 	t.report.vars = t.vars
 	if o.keep {
-		t.report.heard = map[int][]any{}
+		t.report.heard, t.report.heardAt = map[int][]any{}, map[int]time.Time{}
 		t.fetched = t.report.storeReceived
 	}
 	defer func() {
@@ -94,28 +103,47 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 			t.report.Err = err
 			return t.report
 		}
-	}
-	t.at = len(s.Steps)
-	t.receiveUntil(ctx, finalWait, func() bool { return false })
-	for _, who := range slices.Sorted(maps.Keys(t.trialConns)) {
-		e := t.trialConns[who]
-		if e.over && !e.c.Over && !e.c.ignored {
-			code, reason := e.c.CloseCode()
-			t.addFinding(&transcript.Step{Who: who}, Finding{Kind: transcript.Additional, Frame: "close", Got: fmt.Sprintf("the server closes, code %d %q", code, reason)})
+		if t.report.stopped = t.failFast && (t.report.stopped || t.mediaDown); t.report.stopped {
+			for _, e := range t.trialConns {
+				if e.hungUp {
+					t.reportClose(e)
+				}
+			}
+			t.reportMedia()
+			return t.report
 		}
-		t.reportRemaining(e)
 	}
+	t.finishTrial(ctx)
 	t.report.Err = ctx.Err()
 	return t.report
+}
+
+// finishTrial reports the differences that no step has found.
+func (t *trial) finishTrial(ctx context.Context) {
+	t.at = len(t.script.Steps)
+	t.startStep()
+	t.receiveUntil(ctx, finalWait, func() bool { return false })
+	t.finishMedia(ctx)
+	for _, who := range slices.Sorted(maps.Keys(t.trialConns)) {
+		t.reportClose(t.trialConns[who])
+		t.reportRemaining(t.trialConns[who])
+	}
+	t.reportMedia()
+	if r := t.report; r.Same() && t.undefined != nil {
+		r.Findings = append(r.Findings, *t.undefined)
+	}
 }
 
 // declare sets a variable to its value from the options, or to a generated one.
 func (t *trial) declare(s *transcript.Step) {
 	value, ok := t.Values[s.As]
 	switch {
+	case ok && s.Do == "secret":
+		t.secrets[value] = s.As
 	case ok:
 	case s.Do == "fresh":
 		value = transcript.UniqueLike(s.Like)
+		t.report.generated = append(t.report.generated, s)
 	default:
 		value = s.As
 		t.report.Unset = append(t.report.Unset, s.As)
@@ -144,6 +172,9 @@ func (t *trial) step(ctx context.Context, s *transcript.Step) error {
 	default:
 		e := t.trialConns[s.Who]
 		if e == nil || !e.canPlay(s) {
+			if e != nil {
+				e.hungUp = !e.c.Over
+			}
 			t.report.Untried = append(t.report.Untried, s.Line)
 			return nil
 		}
@@ -177,6 +208,7 @@ func (t *trial) connStep(ctx context.Context, e *trialConn, s *transcript.Step) 
 		}
 	default: // send, stall, media
 		e.hasSent = e.hasSent || transcript.StepKind(s) == "send"
+		t.noteOffer(e, s.Msg.V)
 		if e.view != nil && s.Do != "stall" {
 			t.recordResult(s, t.viewStep(ctx, e, s))
 			return
@@ -191,6 +223,8 @@ func (t *trial) addFinding(s *transcript.Step, f Finding) {
 	if f.Kind == transcript.Additional && !f.Counts() && t.Strict {
 		f.Minor = false
 	}
+	t.redact(&f)
+	t.report.stopped = t.report.stopped || f.Problem == Refused
 	t.report.Findings = append(t.report.Findings, f)
 }
 
@@ -200,6 +234,7 @@ func (t *trial) recordResult(s *transcript.Step, err error) {
 		return
 	}
 	if errors.Is(err, transcript.ErrUndefined) {
+		t.undefined = cmp.Or(t.undefined, &Finding{Kind: transcript.Absent, Line: s.Line, Who: s.Who, Frame: stepTitle(s), Got: err.Error()})
 		t.report.Untried = append(t.report.Untried, s.Line)
 		return
 	}
@@ -208,6 +243,10 @@ func (t *trial) recordResult(s *transcript.Step, err error) {
 		f.Got, f.Differences = failure.What, failure.Differences
 		if len(f.Differences) > 0 {
 			f.Kind, f.Minor = classifyDiffs(f.Differences)
+		}
+		if failure.refused {
+			f.Problem, f.Minor = Refused, false
+			f.Got = strings.Join(append([]string{f.Got}, failure.Frames...), " ")
 		}
 	}
 	t.addFinding(s, f)
@@ -236,7 +275,7 @@ func (t *trial) open(ctx context.Context, s *transcript.Step) error {
 		return ctx.Err()
 	}
 	t.recordResult(s, err)
-	e := &trialConn{who: s.Who, c: c, lines: map[string]*receivedFrame{}, states: map[string]*receivedFrame{}, dialled: s}
+	e := &trialConn{who: s.Who, c: c, lines: map[string]*receivedFrame{}, states: map[string]*receivedFrame{}, contents: map[string]bool{}, dialled: s}
 	if s.Encoding != "" {
 		if err := t.attachSession(e); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/quirks"
 )
 
 // maxRedials limits the reconnections to get an ID that sorts as required.
@@ -94,10 +95,7 @@ func (t *trial) expectFrame(ctx context.Context, e *trialConn, s *transcript.Ste
 
 // expectKind is expectFrame for a frame of a known quirks.Frame.Kind.
 func (t *trial) expectKind(ctx context.Context, e *trialConn, s *transcript.Step, kind string) {
-	within := orDefault(s.Within, tryTimeout)
-	if t.missingKinds[kind] {
-		within = min(within, shortTimeout)
-	}
+	within := t.timeout(s, kind)
 	begin, seen, near := time.Now(), 0, -1
 	for ctx.Err() == nil {
 		if i := t.findMatch(e, s, seen); i >= 0 {
@@ -131,13 +129,21 @@ func (t *trial) expectKind(ctx context.Context, e *trialConn, s *transcript.Step
 
 // reportMissing reports a frame that did not arrive in time. The finding changes to Late if it arrives later.
 func (t *trial) reportMissing(e *trialConn, s *transcript.Step, within time.Duration) {
-	got := fmt.Sprintf("nothing within %s", within)
+	t.checkConnections(s, time.Since(t.stepStart))
+	f := Finding{Kind: transcript.Absent, Frame: t.expectedName(s), Want: transcript.Show(stepPattern(s))}
+	if i := t.findRefusal(e); i >= 0 && !quirks.Refuses(s.Msg.V) { // not every dialect's errors name their request
+		f.Problem, f.Got, e.refused = Refused, e.waiting[i].String(), true
+		e.waiting = slices.Delete(e.waiting, i, i+1)
+		t.addFinding(s, f)
+		return
+	}
+	f.Got = fmt.Sprintf("nothing within %s", within)
 	if e.over {
 		code, reason := e.c.CloseCode()
-		got = fmt.Sprintf("the connection was closed, code %d %q", code, reason)
+		f.Got = fmt.Sprintf("the connection was closed, code %d %q", code, reason)
 	}
 	e.overdue = append(e.overdue, overdueStep{s, len(t.report.Findings), time.Now()})
-	t.addFinding(s, Finding{Kind: transcript.Absent, Frame: t.expectedName(s), Want: transcript.Show(stepPattern(s)), Got: got})
+	t.addFinding(s, f)
 }
 
 // hasSortMatcher reports whether a pattern contains $above or $below.
@@ -185,8 +191,14 @@ func (t *trial) consumeFrame(e *trialConn, s *transcript.Step, i int) {
 		t.report.storeReceived(s, v)
 	}
 	x.line = s.Line
-	if len(diffs) > 0 {
-		kind, minor := classifyDiffs(diffs)
+	t.noteExpected(e, x)
+	e.refused = isRefusal(s, x, diffs)
+	switch kind, minor := classifyDiffs(diffs); {
+	case e.refused && minor:
+		t.addFinding(s, Finding{Kind: transcript.Changed, Problem: Refused, Frame: x.name(), Got: x.String()})
+	case e.refused:
+		t.addFinding(s, Finding{Kind: kind, Problem: Refused, Frame: x.name(), Got: x.String(), Differences: diffs})
+	case len(diffs) > 0:
 		t.addFinding(s, Finding{Kind: kind, Frame: x.name(), Differences: diffs, Minor: minor})
 	}
 	if !s.Free {

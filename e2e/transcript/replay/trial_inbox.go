@@ -30,6 +30,12 @@ type trialConn struct {
 	hasSent        bool // the client has sent a message
 	noPongs        bool // the server does not answer pings
 
+	offers   []sentOffer     // oldest first
+	contents map[string]bool // the contentKey of each consumed frame
+	leaving  time.Time       // from when hang-ups may be absent from the recording; zero if not yet
+	refused  bool            // the last consumed frame was a refusal
+	hungUp   bool            // the server has closed the connection unexpectedly
+
 	// Only a LiveKit client has the following.
 	view    *lkview.View
 	session Session                   // nil once it is closed or resumed by another connection
@@ -42,7 +48,7 @@ func (e *trialConn) canPlay(s *transcript.Step) bool {
 	case e.c.Over:
 		return false
 	case kind == "ignore", kind == "close":
-		return !e.over || e.view != nil && e.view.Left
+		return !e.over || !e.leaving.IsZero() || e.view != nil && e.view.Left
 	default:
 		return !e.over || kind == "hear" || kind == "closed"
 	}
@@ -59,6 +65,7 @@ type receivedFrame struct {
 	idle  bool // ignored unless a step expects it
 
 	decoded bool // the value is a message of a view, and Data is the frame that caused it
+	implied bool // the next frame was expected and has the same effect
 }
 
 // String returns the frame in short form, as JSON if possible.

@@ -20,7 +20,7 @@ var ErrNoSigner = errors.New("the transcript needs newly signed access tokens, b
 type Negotiator interface {
 	Stage
 	// NewSession creates the media session of a client. The Stage closes it, unless the caller has.
-	NewSession(p lkview.Params) Session
+	NewSession(who string, p lkview.Params) Session
 }
 
 // A Session holds the peer connections of a LiveKit client. Its methods return the messages to send to the server.
@@ -34,7 +34,7 @@ type Session interface {
 	Close()
 }
 
-// mediaPoll is the interval at which a "receives" step checks for packets.
+// mediaPoll is the interval at which a trial checks for packets.
 const mediaPoll = 20 * time.Millisecond
 
 // declareToken signs a token with the step's claims, unless the options give the variable a value.
@@ -81,7 +81,7 @@ func (t *trial) attachSession(e *trialConn) error {
 			return nil
 		}
 	}
-	e.session = stage.NewSession(e.view.Params)
+	e.session = stage.NewSession(e.who, e.view.Params)
 	return nil
 }
 
@@ -149,14 +149,15 @@ func (t *trial) expectMedia(ctx context.Context, e *trialConn, s *transcript.Ste
 		return err
 	}
 	packets := func() int { return e.session.Packets(e.view.Stream(sid)) }
-	before, within := packets(), orDefault(s.Within, tryTimeout)
+	before, within := packets(), t.timeout(s, "media")
 	for end := time.Now().Add(within); e.view.Expects(sid) && packets() == before && ctx.Err() == nil; {
 		if time.Now().After(end) || e.over {
 			got := fmt.Sprintf("no packets within %s", within)
 			if e.view.Stream(sid) == "" {
 				got = "the server has not negotiated the track"
 			}
-			t.addFinding(s, Finding{Kind: transcript.Absent, Frame: "media", Want: "packets of track " + s.Receives, Got: got})
+			t.missingKinds["media"] = true
+			t.addFinding(s, Finding{Kind: transcript.Absent, Problem: NoMedia, Frame: "media", Want: "packets of track " + s.Receives, Got: got})
 			break
 		}
 		t.receiveUntil(ctx, mediaPoll, func() bool { return false })
@@ -167,10 +168,7 @@ func (t *trial) expectMedia(ctx context.Context, e *trialConn, s *transcript.Ste
 // expectState waits until the state of a participant or of the room matches a step. Servers differ in the
 // intermediate states that they send, so only the absence of the expected state is a difference.
 func (t *trial) expectState(ctx context.Context, e *trialConn, s *transcript.Step, want string) {
-	within := orDefault(s.Within, tryTimeout)
-	if t.missingKinds[want] {
-		within = min(within, shortTimeout)
-	}
+	within := t.timeout(s, want)
 	isAbout := func(x *receivedFrame) bool { return x.State == want }
 	found, skipped := -1, false
 	t.receiveUntil(ctx, within, func() bool {
@@ -197,5 +195,5 @@ func (t *trial) expectState(ctx context.Context, e *trialConn, s *transcript.Ste
 	x := e.waiting[found]
 	e.states[want] = x
 	t.consumeFrame(e, s, found)
-	e.waiting = slices.DeleteFunc(e.waiting, func(old *receivedFrame) bool { return isAbout(old) && old.n < x.n })
+	e.waiting = slices.DeleteFunc(e.waiting, func(old *receivedFrame) bool { return isAbout(old) && old.n < x.n && !t.quirks.HangsUp(old.value) })
 }

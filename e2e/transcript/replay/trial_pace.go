@@ -2,6 +2,8 @@ package replay
 
 import (
 	"context"
+	"net/http"
+	"path"
 	"slices"
 	"time"
 
@@ -24,36 +26,68 @@ const mediaTime = 1000 // ms
 
 // pace waits for media to flow where it did in the recording, because the server's messages depend on that and a
 // replay is faster than real users. A new client always waits, because no frame reports the media of a participant
-// who is alone in a room.
+// who is alone in a room. A hang-up always waits, because the media cannot be checked afterwards.
 func (t *trial) pace(ctx context.Context, s *transcript.Step) {
-	stage, ok := t.world.(Settler)
-	if !ok || !isRecordedAction(s) {
+	if !isRecordedAction(s) {
 		return
 	}
-	if t.negotiated > 0 && (s.T-t.negotiated > mediaTime || transcript.StepKind(s) == "dial") {
-		t.waitForMedia(ctx, stage)
+	switch {
+	case t.isTeardown(s):
+		t.waitForMedia(ctx, s, s.Do != "close" || !t.answerFollows())
+		if t.tornDown == 0 || s.T-t.tornDown > mediaTime { // an earlier hang-up of the server must not pass for a result of this one
+			t.flushBefore(ctx, s)
+		}
+		t.noteTeardown(s)
+	case t.negotiated > 0 && (s.T-t.negotiated > mediaTime || s.Do == "dial"):
+		t.waitForMedia(ctx, s, !t.answerFollows())
+		t.settle(ctx, s)
 	}
 	if containsSDP(s.Msg.V) {
 		t.negotiated = s.T
 	}
+	if s.Do != "wait" {
+		t.acted = s.T
+	}
 }
 
-// waitForMedia handles incoming frames until the stage's media is flowing.
-func (t *trial) waitForMedia(ctx context.Context, stage Settler) {
+// isTeardown reports whether a step closes peer connections.
+func (t *trial) isTeardown(s *transcript.Step) bool {
+	if s.Do == "http" {
+		return s.Method == http.MethodDelete || slices.Contains([]string{"RemoveParticipant", "DeleteRoom"}, path.Base(s.Path))
+	}
+	return s.Do == "close" || s.Dir == ">" && t.quirks.TearsDown(s.Msg.V)
+}
+
+// waitForMedia waits for the peer connections, and if packets is set for their media, as far as the world reports them.
+func (t *trial) waitForMedia(ctx context.Context, s *transcript.Step, packets bool) {
+	if m, ok := t.world.(Monitor); ok {
+		t.awaitMedia(ctx, m, s, packets)
+	} else if t.negotiated > 0 {
+		t.settle(ctx, s)
+	}
+}
+
+// settle handles incoming frames until the server receives the stage's media.
+func (t *trial) settle(ctx context.Context, s *transcript.Step) {
+	stage, ok := t.world.(Settler)
+	if !ok || t.mediaDown {
+		return
+	}
 	limited, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	settled := make(chan struct{})
-	go func() {
-		defer close(settled)
-		_ = stage.Settle(limited) // a failure shows up as a difference in later frames
-	}()
+	settled := make(chan error, 1)
+	go func() { settled <- stage.Settle(limited) }()
 	for {
 		select {
 		case ev := <-t.inbox:
 			t.handleEvent(ctx, ev)
 		case <-t.slow.C:
 			t.reportProgress()
-		case <-settled:
+		case err := <-settled:
+			if _, exact := stage.(Monitor); err != nil && !exact { // a Monitor also accepts a server without receiver reports
+				t.mediaDown = true
+				t.addFinding(s, Finding{Kind: transcript.Absent, Problem: NoMedia, Frame: "media", Got: err.Error()})
+			}
 			return
 		}
 	}
@@ -68,12 +102,27 @@ func (t *trial) takeTurns(ctx context.Context, s *transcript.Step) {
 	}
 	if e := t.unread; e != nil && e.who != s.Who {
 		t.unread = nil
-		if e.c.WebSocket != nil && !e.over && !e.noPongs {
-			e.noPongs = !t.ping(ctx, e)
-		}
+		t.flush(ctx, e)
 	}
 	if transcript.StepKind(s) == "send" {
 		t.unread = t.trialConns[s.Who]
+	}
+}
+
+// flush waits until the server has read a client's messages and the client has received the server's.
+func (t *trial) flush(ctx context.Context, e *trialConn) {
+	if e != nil && e.c.WebSocket != nil && !e.over && !e.noPongs {
+		e.noPongs = !t.ping(ctx, e)
+	}
+}
+
+// flushBefore flushes the connections before a step. It omits a client that closes right after a request, because the
+// server may have been about to close too.
+func (t *trial) flushBefore(ctx context.Context, s *transcript.Step) {
+	for who, e := range t.trialConns {
+		if who != s.Who || s.Do != "close" || s.T-t.acted > mediaTime {
+			t.flush(ctx, e)
+		}
 	}
 }
 

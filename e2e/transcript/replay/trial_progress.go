@@ -21,7 +21,11 @@ func (t *trial) startStep() {
 // reportProgress reports the step that the trial is waiting in.
 func (t *trial) reportProgress() {
 	t.slow.Reset(nextProgress)
-	if t.Progress == nil || t.at >= len(t.script.Steps) {
+	if t.Progress == nil {
+		return
+	}
+	if t.at >= len(t.script.Steps) {
+		t.Progress("after the last step: waiting for media")
 		return
 	}
 	s := &t.script.Steps[t.at]
@@ -31,8 +35,10 @@ func (t *trial) reportProgress() {
 		what = s.Who + " waits for " + t.expectedName(s)
 	case "wait", "nothing":
 		what = "pausing"
-	case "close", "closed":
+	case "closed":
 		what = s.Who + " waits for the connection to close"
+	case "close":
+		what = s.Who + " waits for media, or for the connection to close"
 	default:
 		what = "waiting for media"
 	}

@@ -53,9 +53,11 @@ func (t *trial) handleEvent(ctx context.Context, ev event) {
 	if x.bad == nil {
 		x.Frame = t.quirks.Frame(x.value)
 		e.c.collectSDP(x.value)
+		t.pairAnswer(e, x.value)
 		if err := t.deliverAnswers(ctx, e.c, e.who); err != nil {
 			t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, Finding{Kind: transcript.Changed, Frame: x.name(), Got: err.Error()})
 		}
+		t.deliverCandidates(e.who, x.value)
 		t.reply(e, x)
 	}
 	t.queueFrame(e, x)
@@ -121,13 +123,17 @@ func (t *trial) reportUnexpected(e *trialConn, x *receivedFrame) {
 	if x.idle {
 		return
 	}
-	t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, Finding{Kind: transcript.Additional, Frame: x.name(), Got: x.String(), Minor: true})
+	problem := t.problemOf(e, x)
+	t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, Finding{
+		Kind: transcript.Additional, Problem: problem, Frame: x.name(), Got: x.String(), Minor: problem == "",
+	})
 }
 
-// reportRemaining reports all unconsumed frames of a connection.
+// reportRemaining reports all unconsumed frames of a connection. Of those that preceded a recorded "ignore" step, it
+// reports only the harmful ones.
 func (t *trial) reportRemaining(e *trialConn) {
-	if !e.c.ignored {
-		for _, x := range e.waiting {
+	for _, x := range e.waiting {
+		if !e.c.ignored || e.dialled.T > 0 && t.problemOf(e, x) != "" {
 			t.reportUnexpected(e, x)
 		}
 	}

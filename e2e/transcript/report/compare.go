@@ -8,7 +8,8 @@ import (
 )
 
 // Compare returns the differences between two servers that played the same transcript. A deviation from the
-// transcript that both share is not reported.
+// transcript that both share is not reported, unless it is a refusal or missing media: two servers that
+// do not hold the meeting prove nothing.
 func Compare(old, new *replay.Report) *replay.Report {
 	out := &replay.Report{Script: new.Script, Err: new.Err, Untried: new.Untried, Unset: new.Unset, Took: old.Took + new.Took}
 	if out.Err == nil && old.Err != nil {
@@ -17,6 +18,10 @@ func Compare(old, new *replay.Report) *replay.Report {
 	before := indexFindings(old)
 	for i := range new.Findings {
 		f := new.Findings[i]
+		if preventsMeeting(&f) {
+			out.Findings = append(out.Findings, f)
+			continue
+		}
 		if was, ok := before[findingKey(&f, "")]; ok && len(f.Differences) == 0 && was.Got == f.Got {
 			continue
 		}
@@ -42,6 +47,10 @@ func Compare(old, new *replay.Report) *replay.Report {
 		out.Findings = append(out.Findings, f)
 	}
 	return out
+}
+
+func preventsMeeting(f *replay.Finding) bool {
+	return f.Counts() && (f.Problem == replay.Refused || f.Problem == replay.NoMedia)
 }
 
 // differingFields returns the fields in which the new server differs from the old one.

@@ -109,3 +109,12 @@ func TestCompare(t *testing.T) {
 		t.Errorf("%+v", r.Findings)
 	}
 }
+
+func TestCompareKeepsSharedFailures(t *testing.T) {
+	for _, problem := range []replay.Problem{replay.Refused, replay.NoMedia} {
+		both := &replay.Report{Findings: []replay.Finding{{Kind: transcript.Absent, Problem: problem}}}
+		if Compare(both, both).Same() {
+			t.Errorf("%s at both servers passes", problem)
+		}
+	}
+}

@@ -78,11 +78,14 @@ func (t Text) finding(b *strings.Builder, f *replay.Finding) {
 		where = "at the end"
 	}
 	fmt.Fprintf(b, "  %s  %s %s", where, t.clean(f.Who), t.clean(f.Frame))
+	if f.Problem != "" {
+		b.WriteString(": " + string(f.Problem))
+	}
 	if f.Accepted != "" {
 		fmt.Fprintf(b, "  (accepted: %s)", t.clean(f.Accepted))
 	}
 	b.WriteString("\n")
-	if len(f.Differences) == 0 {
+	if len(f.Differences) == 0 || f.Problem == replay.Refused {
 		t.line(b, f.Kind, f.Counts(), "", f.Want, f.Got)
 	}
 	for _, d := range f.Differences {

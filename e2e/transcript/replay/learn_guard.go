@@ -1,0 +1,91 @@
+package replay
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/quirks"
+)
+
+// checkRun returns the first signs that the recorded meeting did not take place in a run. Learning from such a run
+// would remove the expectation of success.
+func checkRun(r *Report) (err error) {
+	for _, problem := range []Problem{Refused, NoMedia, ExtraError, HangUp} {
+		if i := slices.IndexFunc(r.Findings, func(f Finding) bool {
+			return f.Problem == problem && f.Counts() && (f.gap == nil || !f.gap.Partial)
+		}); i >= 0 {
+			err = errors.Join(err, explainProblem(r, &r.Findings[i]))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	for i := range r.Findings {
+		f := &r.Findings[i]
+		if s := stepAt(r.Script, f.Line); f.Counts() && isMissingFrame(f, s) && isEssential(quirks.Of(r.Script.Dialect), s.Msg.V) {
+			return fmt.Errorf("the server does not repeat the recorded meeting: %w", r.failureOf(f))
+		}
+	}
+	return nil
+}
+
+// stepAt returns the step of a line, or nil.
+func stepAt(s *transcript.Script, line int) *transcript.Step {
+	if i, ok := slices.BinarySearchFunc(s.Steps, line, func(s transcript.Step, line int) int { return s.Line - line }); ok {
+		return &s.Steps[i]
+	}
+	return nil
+}
+
+// isMissingFrame reports whether a finding is about a step's frame that never arrived.
+func isMissingFrame(f *Finding, s *transcript.Step) bool {
+	return s != nil && f.Kind == transcript.Absent && f.Problem == "" && transcript.StepKind(s) == "hear" && len(f.Differences) == 0
+}
+
+// isEssential reports whether a pattern expects a response, SDP, chat, a join or a hang-up.
+func isEssential(d *quirks.Dialect, pattern any) bool {
+	f := d.Frame(pattern)
+	own, announced := d.Roster(pattern)
+	return f.IsResponse() || containsSDP(pattern) || d.Chat(pattern) != "" || d.HangsUp(pattern) || f.State == "" && len(own)+len(announced) > 0
+}
+
+// explainProblem returns the error for a finding. For a refusal it names the request and its likely causes.
+func explainProblem(r *Report, f *Finding) error {
+	failure, request := r.failureOf(f), requestBefore(r.Script, f)
+	if f.gap != nil {
+		return fmt.Errorf("the server sends no media: %w\nif the sender was muted throughout, add \"idle\":[%q] to the first line", failure, f.gap.name())
+	}
+	if f.Problem != Refused || request == nil {
+		return fmt.Errorf("the server does not repeat the recorded meeting: %w", failure)
+	}
+	failure.Differences = nil // they only repeat the refusal
+	name := stepTitle(request)
+	if action := quirks.Of(r.Script.Dialect).Action(request.Msg.V); action != "" {
+		name = action
+	}
+	hints, text := "", transcript.Stringify(request)
+	for _, s := range r.generated {
+		if strings.Contains(text, s.As+"}") || strings.Contains(text, s.As+":") || strings.Contains(text, `"$ref":"`+s.As+`"`) {
+			hints += fmt.Sprintf("\n%q was replaced by a generated name; if it must exist on the server, pass --set %s to learn and replay",
+				s.Like, strconv.Quote(s.As+"="+s.Like))
+		}
+	}
+	if len(r.Unset) > 0 {
+		hints += "\nno value was given for these secrets (use --secrets): " + strings.Join(r.Unset, ", ")
+	}
+	return fmt.Errorf("the server refused a request that succeeded in the recording, after %s of line %d\n%w%s", name, request.Line, failure, hints)
+}
+
+// requestBefore returns the last request of a finding's client up to the finding's line, or nil.
+func requestBefore(script *transcript.Script, f *Finding) *transcript.Step {
+	for i := range slices.Backward(script.Steps) {
+		if s := &script.Steps[i]; s.Line <= f.Line && s.Who == f.Who && (s.Dir == ">" || s.Do == "dial" || s.Do == "http") {
+			return s
+		}
+	}
+	return nil
+}

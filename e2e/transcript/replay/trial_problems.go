@@ -1,0 +1,126 @@
+package replay
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/quirks"
+)
+
+// problemOf returns the harm that an unexpected frame does, or "".
+func (t *trial) problemOf(e *trialConn, x *receivedFrame) Problem {
+	switch content := t.contentKey(x); {
+	case quirks.Refuses(x.value):
+		return ExtraError
+	case t.quirks.HangsUp(x.value):
+		if x.implied || !e.leaving.IsZero() && !x.At.Before(e.leaving) {
+			return ""
+		}
+		return HangUp
+	case content == "":
+	case e.contents[content]:
+		return Duplicate
+	case t.quirks.Chat(x.value) != "" && e.last != nil && e.last.n > x.n: // the recording did not end before this frame
+		for _, other := range t.trialConns {
+			if other.contents[content] {
+				return Duplicate
+			}
+		}
+	}
+	return ""
+}
+
+// contentKey identifies a frame and its duplicates. It is empty if duplicates are harmless.
+func (t *trial) contentKey(x *receivedFrame) string {
+	if content := t.quirks.Content(x.value); content != nil {
+		return transcript.KeyOf(transcript.Stringify(content))
+	}
+	return ""
+}
+
+// noteExpected stores what problemOf needs to know of a frame that a step has consumed.
+func (t *trial) noteExpected(e *trialConn, x *receivedFrame) {
+	e.contents[t.contentKey(x)] = true
+	for _, y := range e.waiting {
+		unrelated := y.At.Before(t.teardownStart) && !x.At.Before(t.teardownStart)
+		y.implied = y.implied || y.n == x.n-1 && !unrelated && quirks.Implies(x.value, y.value)
+	}
+}
+
+// noteTeardown marks the connections whose recording ends so soon after a client's hang-up that it may lack the
+// resulting events.
+func (t *trial) noteTeardown(s *transcript.Step) {
+	if t.teardownStart.IsZero() || s.T-t.tornDown > mediaTime {
+		t.teardownStart = time.Now()
+	}
+	t.tornDown = s.T
+	soon := t.script.Steps[t.at:]
+	end := slices.IndexFunc(soon, func(later transcript.Step) bool { return later.T-s.T > mediaTime })
+	for who, e := range t.trialConns {
+		closes := func(later transcript.Step) bool {
+			return later.Who == who && (later.Do == "close" || later.Do == "closed")
+		}
+		if e.leaving.IsZero() && !e.over && (end < 0 || slices.ContainsFunc(soon[:end], closes)) {
+			e.leaving = time.Now()
+		}
+	}
+}
+
+// isRefusal reports whether a frame is an error, although its step expects none. A handwritten pattern may leave
+// that open.
+func isRefusal(s *transcript.Step, x *receivedFrame, diffs []transcript.Difference) bool {
+	return s.Msg.Set && quirks.Refuses(x.value) && !quirks.Refuses(s.Msg.V) && (s.T > 0 || hasMajorDiff(diffs))
+}
+
+// findRefusal returns the index of an unexpected error that is newer than all consumed frames, or -1.
+func (t *trial) findRefusal(e *trialConn) int {
+	return slices.IndexFunc(e.waiting, func(x *receivedFrame) bool {
+		return !x.idle && (e.last == nil || x.n > e.last.n) && quirks.Refuses(x.value) && !t.expectedLater(e, x)
+	})
+}
+
+// reportClose reports that the server has closed a connection which the script still uses.
+func (t *trial) reportClose(e *trialConn) {
+	if !e.over || e.c.Over || e.c.ignored {
+		return
+	}
+	e.hungUp = true
+	code, reason := e.c.CloseCode()
+	t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, Finding{
+		Kind: transcript.Additional, Problem: HangUp, Frame: "close", Got: fmt.Sprintf("the server closes, code %d %q", code, reason),
+	})
+}
+
+// timeout returns how long a step waits for a kind of frame. It is short if the frame is unlikely to arrive.
+func (t *trial) timeout(s *transcript.Step, kind string) time.Duration {
+	broken := false
+	for _, e := range t.trialConns {
+		broken = broken || e.refused || e.hungUp
+	}
+	within := orDefault(s.Within, tryTimeout)
+	if t.mediaDown || t.missingKinds[kind] || broken && len(t.missingKinds) > 0 {
+		return min(within, shortTimeout)
+	}
+	return within
+}
+
+// redact replaces the supplied secrets in a finding, because a server's error may quote the request.
+func (t *trial) redact(f *Finding) {
+	const shortest = 4 // shorter values occur by chance
+	var pairs []string
+	for _, value := range slices.SortedFunc(maps.Keys(t.secrets), func(a, b string) int { return cmp.Compare(len(b), len(a)) }) {
+		if name := "${" + t.secrets[value] + "}"; len(value) >= shortest {
+			pairs = append(pairs, value, name, strings.Trim(transcript.Show(value), `"`), name)
+		}
+	}
+	replace := strings.NewReplacer(pairs...).Replace
+	f.Want, f.Got = replace(f.Want), replace(f.Got)
+	for i, d := range f.Differences {
+		f.Differences[i].Want, f.Differences[i].Got = replace(d.Want), replace(d.Got)
+	}
+}
