@@ -31,7 +31,7 @@ func (m *Mailer) buildMessage(l persist.QueuedMail, to *mail.Address, wide bool)
 		msg.ReplyToMailAddress(&mail.Address{Name: oneLine(l.ReplyTo.Name), Address: reply.Address})
 	}
 	msg.Subject(oneLine(l.Subject))
-	msg.SetDateWithValue(l.Written)
+	msg.SetDateWithValue(l.Written.UTC()) // as after a retry, which reads it from the store
 	_, domain, _ := strings.Cut(m.from.Address, "@")
 	msg.SetMessageIDWithValue(strings.ToLower(l.ID) + "@" + domain)
 	msg.SetBodyString(gomail.TypeTextPlain, l.Text)
