@@ -79,6 +79,9 @@ func (c Kick) apply(r *room, m *member) error {
 		if r.members[o.ID] == o && (o == t || o != m && c.alsoRemoves(o, t)) {
 			r.dropPrivileges(o)
 			o.kick = Kicked{By: m.actorIDFor(o), Banned: c.Ban, Reason: c.Reason}
+			if r.members[m.ID] != m { // the sender has removed itself
+				o.kick.By = ParticipantID{}
+			}
 			r.sendTo(o, o.kick)
 			r.remove(o, ByModerator, Errorf(Closed, "you have been removed from the room"))
 		}
