@@ -20,7 +20,7 @@ func TestLibraryImports(t *testing.T) {
 		{"github.com/minio/", []string{"dragoman/media/recorder"}, "only recordings are stored in S3"},
 		{"github.com/emiago/", []string{"dragoman/dialects/sip", "dragoman/dialects/sip/siptest"}, "only the SIP dialect parses SIP"},
 		{"github.com/spf13/viper", []string{"dragoman/config"}, "only config reads configurations"},
-		{"go.yaml.in/yaml", []string{"dragoman/config"}, "only config reads configurations"},
+		{"go.yaml.in/yaml", []string{"dragoman/config", "dragoman/dialects/spreed/serverconf"}, "only config reads configurations, and the import writes one"},
 		{"github.com/caddyserver/", []string{"dragoman/cmd/serve/certs"}, "certificates come from one place"},
 		{"github.com/spf13/cobra", []string{"dragoman/cmd/dragoman"}, "the command line is one folder"},
 		{"dragoman/dialects/all", []string{"dragoman/cmd/serve", "dragoman/cmd/dragoman", "dragoman/cmd/doctor"}, "only the commands list the dialects"},
