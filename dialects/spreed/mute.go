@@ -66,9 +66,9 @@ func (m *meeting) endMutedCalls(ctx context.Context, p bridge.Participant) error
 	return nil
 }
 
-// resumeCamera unmutes the video of rerouted calls when its forced mute is lifted. The client cannot signal an unmute.
+// resumeCamera unmutes the video when its forced mute is lifted. The client cannot signal an unmute.
 func (m *meeting) resumeCamera(ctx context.Context, was, is bridge.Publication) {
-	if u := &m.calls.up; m.self.Attrs[attrMuted] != "" && is.ID == u.id && was.Video == bridge.ForceMuted && is.Video == bridge.Muted {
+	if u := &m.calls.up; is.ID == u.id && was.Video == bridge.ForceMuted && is.Video == bridge.Muted {
 		u.standIn[bridge.Video] = true
 		m.publishCamera(ctx)
 	}

@@ -79,3 +79,20 @@ func TestMuteReroutesInBreakoutRoom(t *testing.T) {
 		dan.expect("Offer", "!of-the-client")
 	})
 }
+
+func TestCameraResumesAfterAForcedMute(t *testing.T) {
+	inEachTopology(t, nil, func(t *testing.T, w *world) {
+		cleo, dan := w.openTab(nil, nil).join().expect("Welcome"), w.openTab(nil, nil).join().expect("Welcome")
+		cleo.call(dan.self.ID)
+		dan.expect("Offer").answer(cleo.self.ID).expect()
+		cleo.fire(dan.self.ID, dialecttest.Act{Text: "track", Track: "video", On: true}).expect()
+		operator := w.Join(bridge.ServiceRequest("team", "test"))
+		for _, want := range []bridge.TrackState{bridge.ForceMuted, bridge.Live} {
+			on := want == bridge.ForceMuted
+			operator.Must(bridge.Mute{Targets: []bridge.ParticipantID{cleo.participantID()}, Track: bridge.Video, Force: on, Off: !on})
+			if !cleo.expect().publishes(bridge.Camera, bridge.Video, want) {
+				t.Errorf("force-muted %v: the camera does not have the state %d", on, want)
+			}
+		}
+	})
+}
