@@ -51,7 +51,7 @@ func (h *Host) IssueCode(ctx context.Context, room bridge.RoomID, expires time.T
 	if err == nil {
 		_, err = listCode(ctx, h.stored, code, bridge.Grant{Room: room, Realm: info.Realm.Known(), Issued: time.Now()})
 	}
-	return code, err
+	return code, ignoreNotFound(err) // a code that has expired already is not listed
 }
 
 // listCode completes g and lists it. A room that requires an invitation is either stored or in bridge.TokenRealm.

@@ -49,7 +49,7 @@ func (h *Host) IssueLink(ctx context.Context, room bridge.RoomID, moderator bool
 	if err == nil {
 		_, err = h.listLink(ctx, key, bridge.Grant{Room: room, Realm: info.Realm.Known(), Issued: time.Now()})
 	}
-	return key, err
+	return key, ignoreNotFound(err) // a link that has expired already is not listed
 }
 
 func (h *Host) putLink(ctx context.Context, room bridge.RoomID, v linkValue, expires time.Time) (bridge.Secret, error) {
