@@ -906,6 +906,7 @@ components:
       properties:
         user: {type: string, description: "The account with its source, such as file:ann."}
         refuse_undated: {type: string, description: How long credentials without an issue time are refused. Default 24h.}
+        logins_only: {type: boolean, description: "Keep the codes, links and PINs that the user has issued or received."}
     Revoked:
       type: object
       additionalProperties: false

@@ -167,7 +167,7 @@ func TestExpiredLinkAdmitsOnlyAReturningPerson(t *testing.T) {
 		n.must(s.Leave(n.Context(), bridge.ByWish))
 		n.must(n.db.ExpireGrants(n.Context()))
 		_, err := n.host.CheckLink(n.Context(), "r", key)
-		n.must(err)
+		n.expect(bridge.NotFound, err)
 		_, err = n.host.CheckLink(n.Context(), "r", unused)
 		n.expect(bridge.NotFound, err)
 		n.join(bridge.WrongSecret, bridge.JoinRequest{Secret: key, Key: "eve's"})
@@ -245,5 +245,17 @@ func TestIngressWithoutAnIssuer(t *testing.T) {
 		}
 		n.must(n.host.SetAPIKeys(n.Context(), []string{"d"}))
 		n.expectRevoked(s)
+	})
+}
+
+func TestRecordOfARetiredGrantExpires(t *testing.T) {
+	onNode(t, func(n node) {
+		ctx, issued := n.Context(), time.Now()
+		n.must(n.revoked.RetireGrant(ctx, "retired"))
+		n.must(n.revoked.RevokeGrant(ctx, "revoked"))
+		n.expect(bridge.Forbidden, n.revoked.CheckGrant(ctx, bridge.Grant{ID: "retired", Issued: issued}))
+		<-time.After(25 * time.Hour)
+		n.must(n.revoked.CheckGrant(ctx, bridge.Grant{ID: "retired", Issued: issued}))
+		n.expect(bridge.Forbidden, n.revoked.CheckGrant(ctx, bridge.Grant{ID: "revoked", Issued: issued}))
 	})
 }

@@ -113,8 +113,8 @@ func (h *Host) applyLink(ctx context.Context, req bridge.JoinRequest) (bridge.Jo
 	return req, nil
 }
 
-// CheckLink returns NotFound unless a link can admit to a room. An expired link can while a person attends with it. For
-// a valid moderator link, CheckLink returns the key for guests.
+// CheckLink returns NotFound unless a link admits new persons to a room. For a moderator link, it returns
+// the key for guests.
 func (h *Host) CheckLink(ctx context.Context, room bridge.RoomID, key bridge.Secret) (guestKey string, err error) {
 	g, err := h.findLink(ctx, room, key)
 	if err != nil {
@@ -124,17 +124,11 @@ func (h *Host) CheckLink(ctx context.Context, room bridge.RoomID, key bridge.Sec
 	switch {
 	case err != nil:
 		return "", err
-	case g.CheckRoom(info) != nil:
+	case g.CheckRoom(info) != nil, g.Expired():
 		return "", errNoGrant()
-	case !g.Expired():
-		v, err := h.readLink(ctx, room, key)
-		return v.GuestKey, err
 	}
-	saved, err := h.stored.Checkpoints().Load(ctx, room)
-	if err == nil && !slices.ContainsFunc(saved.Attendances, func(a bridge.Attendance) bool { return a.Grant == g.ID }) {
-		err = errNoGrant()
-	}
-	return "", err
+	v, err := h.readLink(ctx, room, key)
+	return v.GuestKey, err
 }
 
 // RevokeLink revokes a link and its guest link, or returns NotFound.

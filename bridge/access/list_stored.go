@@ -93,7 +93,7 @@ func (l *grantList) addInviteesAndPINs(ctx context.Context) error {
 		}
 		e := l.add(g, nil)
 		if e.Kind, e.Role, e.Mail = KindInvitee, a.Role, a.Mail; hasNumber {
-			l.add(persist.PersonalPIN{Number: number, Invitee: g}.Grant(), nil)
+			l.add(persist.PersonalPIN{Number: number, Invitee: g, Organizer: m.Room.Creator}.Grant(), nil)
 		}
 	}
 	return err

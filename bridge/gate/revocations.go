@@ -108,15 +108,21 @@ const DefaultRefuseUndated = 24 * time.Hour
 // cannot be distinguished from new ones, so all of them are refused for the duration undated. The grants that the
 // user has issued are revoked too; see bridge.AccountIssuer.
 func (r *Revocations) Revoke(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error) {
-	rec, err := r.store(ctx, revocationTicket(user), undated)
+	at, err := r.RevokeLogins(ctx, user, undated)
 	if err != nil {
 		return time.Time{}, err
 	}
-	return rec.At, r.RevokeGrant(ctx, bridge.GrantID(bridge.AccountIssuer(user)))
+	return at, r.RevokeGrant(ctx, bridge.GrantID(bridge.AccountIssuer(user)))
+}
+
+// RevokeLogins is Revoke without the grants.
+func (r *Revocations) RevokeLogins(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error) {
+	rec, err := r.store(ctx, revocationTicket(user), undated, revocationLife)
+	return rec.At, err
 }
 
 // store writes a revocation and starts a new generation.
-func (r *Revocations) store(ctx context.Context, ticket bridge.Secret, undated time.Duration) (revocation, error) {
+func (r *Revocations) store(ctx context.Context, ticket bridge.Secret, undated, life time.Duration) (revocation, error) {
 	rec, err := r.load(ctx, ticket)
 	if err != nil {
 		return rec, err
@@ -132,7 +138,7 @@ func (r *Revocations) store(ctx context.Context, ticket bridge.Secret, undated t
 		if err != nil {
 			return rec, err
 		}
-		if err := r.tickets().Put(ctx, ticket, data, now.Add(revocationLife)); err != nil {
+		if err := r.tickets().Put(ctx, ticket, data, now.Add(life)); err != nil {
 			return rec, err
 		}
 	}

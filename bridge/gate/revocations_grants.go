@@ -17,6 +17,8 @@ const (
 	grantCheckTimeout = time.Second
 	// maxKnownRevoked is the number of revoked grants and issuers that a node caches for an outage of the store.
 	maxKnownRevoked = 10_000
+	// retiredLife is how long RetireGrant stores a revocation. It must outlast tickets, and a node's loss of the store.
+	retiredLife = 24 * time.Hour
 )
 
 // grantTicket returns the ticket that stores the revocation of a grant or an issuer; see revocationTicket.
@@ -39,10 +41,29 @@ func revocableNames(g bridge.Grant) (names []string) {
 // RevokeGrant revokes the grants that have id as their ID or Issuer and were issued up to now. A grant without an issue
 // time stays revoked forever. All nodes refuse them immediately, and end their sessions within SweepInterval.
 func (r *Revocations) RevokeGrant(ctx context.Context, id bridge.GrantID) error {
+	return r.revokeGrantFor(ctx, id, revocationLife)
+}
+
+// RetireGrant is RevokeGrant for a credential that is deleted, deactivated or replaced. The record only has to end the
+// existing sessions and tickets, so it expires.
+func (r *Revocations) RetireGrant(ctx context.Context, id bridge.GrantID) error {
+	return r.revokeGrantFor(ctx, id, retiredLife)
+}
+
+// RevokedAt returns the time of an issuer's latest revocation, or the zero time.
+func (r *Revocations) RevokedAt(ctx context.Context, issuer string) (time.Time, error) {
+	if r == nil || issuer == "" {
+		return time.Time{}, nil
+	}
+	rec, err := r.loadGrant(ctx, issuer)
+	return rec.At, err
+}
+
+func (r *Revocations) revokeGrantFor(ctx context.Context, id bridge.GrantID, life time.Duration) error {
 	if r == nil || id == "" {
 		return nil
 	}
-	rec, err := r.store(ctx, grantTicket(string(id)), revocationLife)
+	rec, err := r.store(ctx, grantTicket(string(id)), life, life)
 	if err == nil {
 		r.cacheRevoked(string(id), rec)
 	}

@@ -31,27 +31,29 @@ func (a Attendee) InvitationTo(m Meeting) Invitation {
 
 func (a Attendee) holder() string { return cmp.Or(a.Account.Issuer(), a.Mail, a.Name) }
 
-// Grant returns the grant with which the attendee's account joins the meeting.
+// Grant returns the grant with which the attendee's account joins the meeting. It has no issuer, because it outlasts a
+// revocation of the organizer.
 func (a Attendee) Grant(m Meeting) bridge.Grant {
 	i := a.InvitationTo(m)
 	return bridge.Grant{
-		ID: i.ID, Kind: bridge.GrantInvitation, Holder: a.holder(), Issuer: m.Room.Creator.Issuer(), Issued: i.Issued, Room: m.Room.Spec.ID,
+		ID: i.ID, Kind: bridge.GrantInvitation, Holder: a.holder(), Issued: i.Issued, Room: m.Room.Spec.ID,
 	}
 }
 
 // A PersonalPIN stands for an attendee's own PIN for the dial-in number of a meeting. Its digits are derived and not
 // stored. It is valid only while the number and the invitation are.
 type PersonalPIN struct {
-	Number  DialIn
-	Invitee bridge.Grant // see Attendee.Grant
+	Number    DialIn
+	Invitee   bridge.Grant // see Attendee.Grant
+	Organizer AccountID
 }
 
 // Grant returns the grant that the PIN yields.
 func (p PersonalPIN) Grant() bridge.Grant {
 	g := p.Number.Grant()
 	g.Holder, g.Issuer = p.Invitee.Holder, string(g.ID+bridge.IssuerSeparator+p.Invitee.ID)
-	if p.Invitee.Issuer != "" {
-		g.Issuer += bridge.IssuerSeparator + p.Invitee.Issuer
+	if !p.Organizer.IsZero() {
+		g.Issuer += bridge.IssuerSeparator + p.Organizer.Issuer()
 	}
 	g.ID = GrantIDOf(bridge.GrantPIN, bridge.Secret(g.ID+" "+p.Invitee.ID))
 	if p.Invitee.Issued.After(g.Issued) {

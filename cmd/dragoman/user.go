@@ -19,6 +19,9 @@ const userRevokeHelp = `Ends a user's sessions on all nodes within a few seconds
 issued to the user until now. The user can log in again: to prevent that, first delete or disable
 the account at its source.
 
+Without --logins-only, it also revokes the invitation codes and PINs that the user has issued, and
+the user's own mailed links and personal PINs.
+
 USER starts with the source of the account, and is case-sensitive:
 
   file:NAME                  a user file (asn, NkMEDIA)
@@ -35,8 +38,9 @@ longest lifetime that you give them.`
 
 func userRevoke(n *adminTarget) *cobra.Command {
 	var (
-		output  string
-		undated time.Duration
+		output     string
+		undated    time.Duration
+		loginsOnly bool
 	)
 	c := &cobra.Command{
 		Use: "revoke USER", Short: "End a user's sessions and invalidate the user's tokens", Args: cobra.ExactArgs(1),
@@ -46,7 +50,7 @@ func userRevoke(n *adminTarget) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			r, err := client.Revoke(c.Context(), admin.Revoke{User: args[0], RefuseUndated: undated.String()})
+			r, err := client.Revoke(c.Context(), admin.Revoke{User: args[0], RefuseUndated: undated.String(), LoginsOnly: loginsOnly})
 			if err != nil {
 				return err
 			}
@@ -62,6 +66,7 @@ func userRevoke(n *adminTarget) *cobra.Command {
 		},
 	}
 	c.Flags().DurationVar(&undated, "refuse-undated", admin.DefaultRefuseUndated, "how long to refuse the user's credentials that have no issue time")
+	c.Flags().BoolVar(&loginsOnly, "logins-only", false, "keep the user's codes, links and PINs, as after a password change")
 	outputFlag(c, &output)
 	return c
 }

@@ -22,6 +22,9 @@ func startAccess(ctx context.Context, s *Server) error {
 			_ = s.access.SaveAPIKeys(ctx) // the health check reports an unusable database
 		}
 	})
+	if err := forgetRemovedRooms(ctx, s, nil); err != nil {
+		s.log.Warn("could not delete the chat and the bans of removed rooms", "err", err)
+	}
 	names, err := liveKitKeyNames(&s.cfg)
 	if err != nil || len(names) == 0 && s.node != nil { // other nodes may serve LiveKit's clients
 		return err

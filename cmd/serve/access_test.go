@@ -208,3 +208,47 @@ func TestRevokeAnEventsGrants(t *testing.T) {
 		}
 	}
 }
+
+func TestChatOfARoomThatIsConfiguredAgain(t *testing.T) {
+	c, hall := free(), []config.Room{{Name: "hall", Settings: bridge.Settings{KeepChat: 10}}}
+	c.DataDir, c.Rooms = t.TempDir(), hall
+	s := startReloadable(t, &c)
+	restart := func(rooms []config.Room) {
+		noError(t, s.Close())
+		c.Rooms = rooms
+		s = startReloadable(t, &c)
+	}
+	reload := func(rooms []config.Room) {
+		c.Rooms = rooms
+		s.expectAdmin(t, 200, "POST", "nodes/reload", struct{}{}, nil)
+	}
+	joinAndSay := func(wantChat int) {
+		t.Helper()
+		eve := joinHall(t, s, "file:eve")
+		if len(eve.At.Chat) != wantChat {
+			t.Errorf("the room has %d messages, want %d", len(eve.At.Chat), wantChat)
+		}
+		noError(t, eve.Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: "confidential"}))
+	}
+	joinAndSay(0)
+	restart(hall)
+	joinAndSay(1)
+	restart(nil)
+	restart(hall)
+	joinAndSay(0)
+	reload(nil) // while the room is occupied
+	noError(t, s.configured.runCommands(t.Context(), "hall", bridge.CloseRoom{Reason: bridge.ByEnd}))
+	reload(hall)
+	joinAndSay(0)
+}
+
+func TestRevokeLoginsOnly(t *testing.T) {
+	s := start(t, free())
+	issued := bridge.Grant{Issuer: bridge.AccountIssuer("file:ann"), Issued: time.Now()}
+	for _, only := range []bool{true, false} {
+		s.expectAdmin(t, 200, "POST", "users/revoke", admin.Revoke{User: "file:ann", LoginsOnly: only}, nil)
+		if err := s.db.revoked.CheckGrant(t.Context(), issued); (err == nil) != only {
+			t.Errorf("logins only %v: the user's grant yields %v", only, err)
+		}
+	}
+}

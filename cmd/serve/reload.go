@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -203,27 +204,11 @@ func applyRooms(ctx context.Context, server *Server, was, is *config.Config) (la
 		}
 	}
 	for _, r := range is.Rooms {
-		if err := c.ensureRoom(ctx, r); err != nil {
+		if err := c.addRoom(ctx, r, before); err != nil {
 			return later, err
 		}
 	}
-	return later, forgetRemovedRooms(ctx, server, before, after)
-}
-
-// forgetRemovedRooms deletes the chat and the bans of the rooms that a reload has removed and closed.
-func forgetRemovedRooms(ctx context.Context, s *Server, before, after map[bridge.RoomID]config.Room) error {
-	for id := range before {
-		if _, stays := after[id]; stays {
-			continue
-		}
-		if _, err := s.allRooms().Lookup(ctx, id); bridge.CodeOf(err) != bridge.NotFound {
-			continue
-		}
-		if err := s.access.ForgetRoom(ctx, id); err != nil {
-			return err
-		}
-	}
-	return nil
+	return later, forgetRemovedRooms(ctx, server, slices.Collect(maps.Keys(before)))
 }
 
 func byRoom(rooms []config.Room) map[bridge.RoomID]config.Room {
@@ -244,7 +229,7 @@ const roomCloseTimeout = 2 * time.Second
 func (c *configuredRooms) ensureRoom(ctx context.Context, r config.Room) error {
 	made := c.configuredSpec(ctx, r)
 	info, err := c.allRooms.Lookup(ctx, made.ID)
-	if err == nil && (info.Public || info.Invited || info.Users) {
+	if err == nil && isClientRoom(info) {
 		c.log.Warn("closing a room that a client created: its name is now configured", "room", string(made.ID))
 		if err := c.runCommands(ctx, made.ID, bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil && bridge.CodeOf(err) != bridge.NotFound {
 			return err

@@ -68,6 +68,8 @@ type Config struct {
 	Pending func() Pending
 	// Revoke invalidates a user's logins on all nodes; see gate.Revocations.Revoke. It may be nil.
 	Revoke func(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error)
+	// RevokeLogins is Revoke without the user's grants. It may be nil.
+	RevokeLogins func(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error)
 	// Access issues, lists and revokes grants. It is nil without a database.
 	Access *access.Host
 	// Peerings is the federation with LiveKit. It may be nil.

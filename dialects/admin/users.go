@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/dialects/internal/mailed"
 )
 
 // DefaultRefuseUndated is the default of Revoke.RefuseUndated.
@@ -23,6 +24,8 @@ type Revoke struct {
 	// RefuseUndated is how long the user's credentials without an issue time are refused, such
 	// as "1h". Empty means DefaultRefuseUndated.
 	RefuseUndated string `json:"refuse_undated,omitempty"`
+	// LoginsOnly keeps the codes, links and PINs that the user has issued or received.
+	LoginsOnly bool `json:"logins_only,omitempty"`
 }
 
 // Revoked is the response to Revoke.
@@ -59,14 +62,21 @@ func (d *Dialect) revokeUser(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if d.cfg.Revoke == nil {
+	revoke := d.cfg.Revoke
+	if in.LoginsOnly {
+		revoke = d.cfg.RevokeLogins
+	}
+	if revoke == nil {
 		return bridge.Errorf(bridge.NotSupported, "this node cannot revoke logins")
 	}
-	at, err := d.cfg.Revoke(r.Context(), bridge.UserID(in.User), undated)
+	at, err := revoke(r.Context(), bridge.UserID(in.User), undated)
+	if err == nil && !in.LoginsOnly && d.env.Store != nil {
+		err = mailed.RevokeLinks(r.Context(), d.env, bridge.UserID(in.User))
+	}
 	if err != nil {
 		return err
 	}
-	d.log.Info("logins revoked", "user", in.User)
+	d.log.Info("logins revoked", "user", in.User, "logins_only", in.LoginsOnly)
 	writeJSON(w, http.StatusOK, Revoked{User: in.User, At: at.UTC(), UndatedUntil: at.Add(undated).UTC(), OtherVersions: d.otherVersions(r.Context())})
 	return nil
 }

@@ -54,6 +54,9 @@ var modules = map[string]map[string]handler{
 // Open implements dialects.ConnHandler.
 func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	h.conn, h.baseLog = c, c.Log
+	if h.claims.Admitted && h.claims.Last.Ended.IsZero() { // from an older version
+		h.claims.Last.Ended = time.Now()
+	}
 	h.watchLogin()
 	return h.storeResumption(ctx)
 }
@@ -155,6 +158,7 @@ func (h *connHandler) Lost(_ context.Context, _ *dialects.Conn, _ *bridge.Sessio
 // Close implements dialects.ConnHandler.
 func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, cause error) {
 	if h.membership != nil {
+		h.claims.Last.Ended = time.Now()
 		h.membership.end()
 		h.membership.holdForSwitch(ctx, cause)
 	}

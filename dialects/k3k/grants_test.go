@@ -12,6 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/access"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/mailed"
 	"dragoman/dialects/internal/pins"
 	"dragoman/dialects/k3k"
 	"dragoman/dialects/k3k/client"
@@ -53,10 +54,13 @@ func TestRevokedInviteEndsItsSessions(t *testing.T) {
 func TestRevokedOwnerLosesIssuedGrants(t *testing.T) {
 	atSite(t, func(s *site) {
 		ben, number := s.invite("ben", "user"), s.numberOf("ann")
-		inside := []*tab{s.admits(s.asGuest(s.Invite, fields{})), s.admits(s.asUser("ben")), s.admits(s.asCaller(number)), s.admits(s.asCaller(ben))}
+		inside := []*tab{s.admits(s.asGuest(s.Invite, fields{})), s.admits(s.asCaller(number)), s.admits(s.asCaller(ben))}
+		byAccount := s.admits(s.asUser("ben"))
 		s.Revoke("test:ann")
 		s.kicks(inside...)
-		for _, a := range []attempt{s.asGuest(s.Invite, fields{}), s.asUser("ben"), s.asCaller(ben), s.asCaller(number)} {
+		s.contains(byAccount.read(), "!kicked")
+		s.admits(s.asUser("ben"))
+		for _, a := range []attempt{s.asGuest(s.Invite, fields{}), s.asCaller(ben), s.asCaller(number)} {
 			s.refuses(a)
 		}
 
@@ -110,15 +114,15 @@ func TestBanReachesTabsAndPersonalPINs(t *testing.T) {
 
 func TestInviteeReadsOnlyThePersonalPIN(t *testing.T) {
 	atSite(t, func(s *site) {
-		ctx, mailed := s.t.Context(), s.invite("gus", "user")
+		ctx, gus := s.t.Context(), s.invite("gus", "user")
 		must(s.t, s.rest("").Login(ctx, "gus"))
 		must(s.t, s.rest("gus").Do(ctx, http.MethodPatch, "/events/"+s.Event+"/invite", nil, nil))
 		for _, path := range []string{"/events", "/events/" + s.Event, "/rooms/" + s.Room + "/sip"} {
 			var doc json.RawMessage
 			must(s.t, s.rest("gus").Do(ctx, http.MethodGet, path, nil, &doc))
-			s.contains(string(doc), mailed.pin, "!"+s.numberOf("ann").pin)
+			s.contains(string(doc), gus.pin, "!"+s.numberOf("ann").pin)
 		}
-		s.admits(s.asCaller(mailed))
+		s.admits(s.asCaller(gus))
 	})
 }
 
@@ -277,4 +281,50 @@ func TestOperatorRevokesListedGrants(t *testing.T) {
 			s.refuses(start())
 		}
 	})
+}
+
+func TestRevokedInviteeLosesPINAndLink(t *testing.T) {
+	atSite(t, func(s *site) {
+		ctx, gus := s.t.Context(), s.invite("gus", "user")
+		must(s.t, s.rest("").Login(ctx, "gus"))
+		guest := s.admits(s.asGuest(gus.code, fields{}))
+		call, err := pins.Identify(ctx, s.Env, gus.id, bridge.Secret(gus.pin))
+		must(s.t, err)
+		s.Revoke("test:gus")
+		must(s.t, mailed.RevokeLinks(ctx, s.Env, "test:gus"))
+		s.kicks(guest)
+		if s.Env.Revocations.CheckGrant(ctx, call.Grant) == nil {
+			s.t.Error("the grant of a running call is still valid")
+		}
+		s.refuses(s.asCaller(gus))
+		s.refuses(s.asGuest(gus.code, fields{}))
+		s.admits(s.asCaller(s.numberOf("gus")))
+	})
+}
+
+func TestInvitedModeratorGetsThePersonalPIN(t *testing.T) {
+	atSite(t, func(s *site) {
+		ben, gus := s.invite("ben", "moderator"), s.invite("gus", "user")
+		ann, guest := s.admits(s.asUser("ann")), s.admits(s.asGuest(gus.code, fields{}))
+		ann.act("control", "grant_moderator_role", fields{"target": guest.id})
+		s.contains(s.admits(s.asUser("ben")).callIn(), ben.pin)
+		s.contains(guest.callIn(), gus.pin)
+		s.contains(ann.callIn(), s.numberOf("ann").pin)
+	})
+}
+
+func TestRevocationsAreBounded(t *testing.T) {
+	atSite(t, func(s *site) {
+		first, err := pins.OfRoom(s.t.Context(), s.Env, bridge.RoomID(s.Room))
+		must(s.t, err)
+		for i := range 4 {
+			err := s.rest("ann").Do(s.t.Context(), http.MethodPut, "/rooms/"+s.Room+"/sip", fields{"password": "014862235" + strconv.Itoa(i)}, nil)
+			if (err != nil) != (i == 3) {
+				s.t.Errorf("change %d: %v", i, err)
+			}
+		}
+		if s.Env.Revocations.CheckGrant(s.t.Context(), first.Grant()) == nil {
+			s.t.Error("the replaced PIN is still valid")
+		}
+	}, func(c *k3k.Config) { c.Limits.Tickets = 3 })
 }

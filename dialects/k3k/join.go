@@ -127,15 +127,22 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 			return nil, err
 		}
 	}
+	if h.server.cfg.GrantPresenter && !c.Owner {
+		return h.joinWithoutScreen(ctx, req)
+	}
+	return h.conn.Join(ctx, req)
+}
+
+// joinWithoutScreen joins under Config.GrantPresenter. The room restores the permission of a returning presenter. A
+// moderator gets it afterwards, because only the room knows the role.
+func (h *connHandler) joinWithoutScreen(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
+	req.Grant.Without |= bridge.PublishScreen
 	session, err := h.conn.Join(ctx, req)
-	if err != nil {
-		return nil, err
+	if err != nil || session.At.Self.Role != bridge.Moderator || session.At.Self.Can.Has(bridge.PublishScreen) {
+		return session, err
 	}
-	if h.server.cfg.GrantPresenter && session.At.Self.Role != bridge.Moderator && session.At.Self.Can.Has(bridge.PublishScreen) {
-		session.At.Self.Can &^= bridge.PublishScreen // the snapshot predates the Permit command below
-		return session, h.server.runAsModerator(ctx, c.Room, bridge.Permit{Target: session.At.Self.ID, Remove: bridge.PublishScreen})
-	}
-	return session, nil
+	session.At.Self.Can |= bridge.PublishScreen // the snapshot predates the Permit command below
+	return session, h.server.runAsModerator(ctx, req.Room, bridge.Permit{Target: session.At.Self.ID, Add: bridge.PublishScreen})
 }
 
 // currentSecret returns the room secret of a ticket. An invitee may have lost the moderator role since it was issued.
@@ -179,7 +186,8 @@ func (h *connHandler) refuseJoin(err error) error {
 func (h *connHandler) startMembership(ctx context.Context, session *bridge.Session, at bridge.Snapshot) error {
 	h.conn.Log = h.baseLog.With("room", at.Room.ID, "participant", at.Self.ID)
 	h.conn.Log.Info("joined")
-	h.wait, h.claims.Admitted, h.claims.Last = nil, true, lastJoin{at.Room.Created, session.Grant().ID}
+	h.wait, h.claims.Admitted = nil, true
+	h.claims.Last = lastJoin{Created: at.Room.Created, Grant: session.Grant().ID, Realm: at.Room.Realm}
 	ms, err := newMembership(ctx, h, session, at)
 	if err != nil {
 		return err

@@ -183,6 +183,9 @@ func (srv *server) joinLink(ctx context.Context, r *request, n mailNotice, a per
 	case srv.cfg.FrontendURL != "" && !a.Account.IsZero():
 		return base.JoinPath("room", RoomUUID(n.event.Room.Spec.ID)).String(), nil
 	}
+	if revoked, err := mailed.IsRevoked(ctx, srv.env, n.event, a); revoked || err != nil {
+		return "", err
+	}
 	code, err := srv.mailedInvite(ctx, n, address)
 	if err != nil || code.IsZero() {
 		return "", err

@@ -58,30 +58,40 @@ var routes = []route{
 	{"GET /rooms/{room}/assets/{asset}", (*server).getAsset, false},
 	{"DELETE /rooms/{room}/assets/{asset}", (*server).deleteAsset, false},
 	{"GET /rooms/{room}/sip", (*server).getDialIn, false},
-	{"PUT /rooms/{room}/sip", (*server).putDialIn, false},
-	{"DELETE /rooms/{room}/sip", (*server).deleteDialIn, false},
+	{"PUT /rooms/{room}/sip", rateLimited((*server).putDialIn), false},
+	{"DELETE /rooms/{room}/sip", rateLimited((*server).deleteDialIn), false},
 	{"GET /rooms/{room}/streaming_targets", (*server).listNone, false},
 	{"GET /rooms/{room}/invites", (*server).listInvites, false},
 	{"POST /rooms/{room}/invites", (*server).createInvite, false},
 	{"GET /rooms/{room}/invites/{code}", (*server).getInvite, false},
 	{"PUT /rooms/{room}/invites/{code}", (*server).changeInvite, false},
-	{"DELETE /rooms/{room}/invites/{code}", (*server).deleteInvite, false},
+	{"DELETE /rooms/{room}/invites/{code}", rateLimited((*server).deleteInvite), false},
 	{"GET /events", (*server).listEvents, false},
 	{"POST /events", (*server).createEvent, false},
 	{"GET /events/{event}", (*server).getEvent, false},
 	{"PATCH /events/{event}", (*server).changeEvent, false},
 	{"DELETE /events/{event}", (*server).deleteEvent, false},
 	{"GET /events/{event}/invites", (*server).listInvitees, false},
-	{"POST /events/{event}/invites", (*server).invite, false},
-	{"DELETE /events/{event}/invites/email", (*server).uninviteByMail, false},
+	{"POST /events/{event}/invites", rateLimited((*server).invite), false},
+	{"DELETE /events/{event}/invites/email", rateLimited((*server).uninviteByMail), false},
 	{"PATCH /events/{event}/invites/{user}", (*server).changeInvitee, false},
-	{"DELETE /events/{event}/invites/{user}", (*server).uninvite, false},
+	{"DELETE /events/{event}/invites/{user}", rateLimited((*server).uninvite), false},
 	{"PATCH /events/{event}/invite", (*server).acceptEvent, false},
 	{"DELETE /events/{event}/invite", (*server).declineEvent, false},
 	{"GET /events/{event}/instances", (*server).listInstances, false},
 	{"GET /events/{event}/instances/{instance}", (*server).getInstance, false},
 	{"PATCH /events/{event}/instances/{instance}", (*server).changeInstance, false},
 	{"GET /users/me/pending_invites", (*server).pendingInvites, false},
+}
+
+// rateLimited counts a request that can store a revocation against the user's quota of tickets.
+func rateLimited(do func(*server, *request) (reply, error)) func(*server, *request) (reply, error) {
+	return func(srv *server, r *request) (reply, error) {
+		if err := srv.tickets.Take(bridge.Creator{User: r.me.User}); err != nil {
+			return reply{}, err
+		}
+		return do(srv, r)
+	}
 }
 
 // request is a REST request with its authenticated user.

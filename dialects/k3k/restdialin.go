@@ -11,6 +11,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
+	"dragoman/dialects/internal/mailed"
 	"dragoman/dialects/internal/pins"
 )
 
@@ -52,7 +53,7 @@ func (srv *server) loadDialIn(r *request, room persist.StoredRoom) (persist.Dial
 	if err != nil || role == bridge.NoRole {
 		return persist.DialIn{}, cmp.Or(err, errNotInvited())
 	}
-	return pins.OfInvitee(r.ctx(), srv.env, persist.PersonalPIN{Number: n, Invitee: invitee})
+	return pins.OfInvitee(r.ctx(), srv.env, persist.PersonalPIN{Number: n, Invitee: invitee, Organizer: room.Creator}, r.me.ID)
 }
 
 // dialInText returns the paragraph of a mail that explains how to dial in, or "".
@@ -60,9 +61,12 @@ func (srv *server) dialInText(ctx context.Context, n mailNotice, to persist.Atte
 	if srv.env.Telephone == "" || !n.invites() {
 		return "", nil
 	}
+	if revoked, err := mailed.IsRevoked(ctx, srv.env, n.event, to); revoked || err != nil {
+		return "", err
+	}
 	number, err := pins.OfRoom(ctx, srv.env, n.event.Room.Spec.ID)
 	if err == nil {
-		number, err = pins.OfInvitee(ctx, srv.env, persist.PersonalPIN{Number: number, Invitee: to.Grant(n.event)})
+		number, err = pins.OfAttendee(ctx, srv.env, number, n.event, to)
 	}
 	f, err := srv.dialInFieldsOf(number, err)
 	if err != nil || f.CallIn == nil {

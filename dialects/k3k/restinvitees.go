@@ -116,9 +116,17 @@ func (srv *server) invite(r *request) (reply, error) {
 	return srv.addInvitee(r, e.ID, who, q.Role)
 }
 
-// dropRevokedInvitee removes an invitee whose grant is revoked, so that the owner can invite them again.
-func (srv *server) dropRevokedInvitee(ctx context.Context, m persist.Meeting, who persist.Account) (err error) {
-	if i := slices.IndexFunc(m.Attendees, attendeeOf(who)); i >= 0 && srv.env.Revocations.CheckGrant(ctx, m.Attendees[i].Grant(m)) != nil {
+// dropRevokedInvitee removes an invitee whose grant or mailed credentials are revoked, so that the owner can invite them
+// again.
+func (srv *server) dropRevokedInvitee(ctx context.Context, m persist.Meeting, who persist.Account) error {
+	i := slices.IndexFunc(m.Attendees, attendeeOf(who))
+	if i < 0 {
+		return nil
+	}
+	g := m.Attendees[i].Grant(m)
+	g.Issuer = m.Room.Creator.Issuer()
+	revoked, err := mailed.IsRevoked(ctx, srv.env, m, m.Attendees[i])
+	if revoked || srv.env.Revocations.CheckGrant(ctx, g) != nil {
 		_, _, err = srv.removeInvitee(ctx, m.ID, who)
 	}
 	return err

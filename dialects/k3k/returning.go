@@ -29,7 +29,13 @@ type returnFields struct {
 type lastJoin struct {
 	Created time.Time      `json:"created"` // of the room
 	Grant   bridge.GrantID `json:"grant,omitempty"`
+	Realm   bridge.Realm   `json:"realm,omitempty"` // empty if the room's owner runs an older version
+	Ended   time.Time      `json:"ended,omitzero"`  // of the membership
 }
+
+// isRecent reports whether the membership ended at most resumeLife ago. The token's own expiry does not show that,
+// because a connection renews its token without joining.
+func (l lastJoin) isRecent() bool { return l.Ended.IsZero() || time.Since(l.Ended) <= resumeLife }
 
 // recognize adds the client's key and the state of its resumption token to c. It returns the token's record, or nil,
 // and does not consume the token.
@@ -48,12 +54,15 @@ func (srv *server) recognize(ctx context.Context, c *ticketClaims, q returnField
 // resume copies the state that survives a resumption.
 func (c *ticketClaims) resume(was *resumptionRecord) {
 	c.ID, c.Key, c.Seen, c.Last = was.ID, cmp.Or(c.Key, was.Key), was.Seen, was.Last
-	c.Admitted = was.Admitted && !was.Live // an open connection can still be kicked
+	c.Admitted = was.Admitted && was.Last.isRecent() && !was.Live // an open connection can still be kicked
 }
 
 // provesAdmission reports whether the client was inside with the given grant, and the room cannot know that: it has
 // ended since, or an older version is involved.
 func (c ticketClaims) provesAdmission(room bridge.Info, grant bridge.GrantID) bool {
+	if !c.Last.isRecent() || room.Realm != "" && c.Last.Realm != "" && room.Realm != c.Last.Realm {
+		return false
+	}
 	if c.Last.Created.IsZero() {
 		return c.Admitted
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects/k3k"
 	"dragoman/dialects/k3k/client"
 )
 
@@ -120,4 +121,47 @@ func TestTokensOfOlderVersions(t *testing.T) {
 		s.expireInvite()
 		s.admits(s.asGuest(s.Invite, fields{"resumption": resumption}), id)
 	})
+}
+
+func TestAdmissionToALaterRoom(t *testing.T) {
+	for _, c := range []struct {
+		realm    bridge.Realm
+		renewals int
+		want     string
+	}{{bridge.OperatorRealm, 1, "join_success"}, {bridge.OperatorRealm, 3, "in_waiting_room"}, {bridge.TokenRealm, 1, "in_waiting_room"}} {
+		atSite(t, func(s *site) {
+			s.openRoom("r", bridge.OperatorRealm)
+			token := s.admits(s.byName("r", "")).resumption
+			resume := func() attempt { return s.post("", "/names/start", fields{"name": "r", "resumption": token}) }
+			s.command("r", bridge.CloseRoom{Reason: bridge.ByEnd})
+			<-time.After(10 * time.Second)
+			must(s.t, s.Rooms.Create(s.t.Context(), bridge.Spec{
+				ID: "r", Realm: c.realm, Keep: true, Settings: bridge.Settings{WaitingRoom: true, Default: bridge.Speaker},
+			}))
+			for range c.renewals {
+				a := resume()
+				must(s.t, a.err)
+				s.redeem(a.Ticket).Close()
+				token = a.Resumption
+				<-time.After(time.Minute)
+			}
+			_, got := s.connect(resume(), "Gus")
+			s.contains(got, c.want)
+		})
+	}
+}
+
+func TestPresenterSurvivesAReload(t *testing.T) {
+	const presents = `"is_presenter":true`
+	atSite(t, func(s *site) {
+		s.invite("ben", "moderator")
+		ben := s.admits(s.asUser("ben"), presents)
+		gus := s.admits(s.asGuest(s.Invite, withKey()), `"is_presenter":false`)
+		ben.act("media", "grant_presenter_role", fields{"participant_ids": []string{gus.id}})
+		gus.drop()
+		s.admits(s.asGuest(s.Invite, withKey()), presents+`},"moderation"`)
+		eve := s.admits(s.asGuest(s.Invite, fields{}))
+		ben.read()
+		s.contains(ben.act("control", "grant_moderator_role", fields{"target": eve.id}), presents)
+	}, func(c *k3k.Config) { c.GrantPresenter = true })
 }

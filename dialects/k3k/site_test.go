@@ -23,11 +23,16 @@ type site struct {
 	access *access.Host
 }
 
-func atSite(t *testing.T, f func(s *site)) {
+func atSite(t *testing.T, f func(s *site), options ...func(*k3k.Config)) {
 	t.Helper()
 	s := &site{}
 	withPreparedPlanner(t, func(p *planner, db *store.DB) {
-		p.configure(func(c *k3k.Config) { c.FrontendURL = "https://meet.example.org" })
+		p.configure(func(c *k3k.Config) {
+			c.FrontendURL = "https://meet.example.org"
+			for _, apply := range options {
+				apply(c)
+			}
+		})
 		p.EnableRevocations()
 		s.access = access.New(access.Config{Rooms: p.Rooms, Local: p.Rooms.Locals()[0], Store: db, Revocations: p.Env.Revocations})
 		p.Env.Host, p.Env.Recorder = s.access, &dialecttest.Recorder{Host: s.access}

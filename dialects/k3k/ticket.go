@@ -157,8 +157,11 @@ func (h *connHandler) storeResumption(ctx context.Context) error {
 }
 
 // renewResumption extends the lifetime of the resumption token. It closes the connection if the token has been
-// redeemed.
+// redeemed, or if the grant is revoked before the join: the connection could outlast the record of that revocation.
 func (h *connHandler) renewResumption(ctx context.Context) error {
+	if h.membership == nil && h.wait == nil && h.server.env.Revocations.CheckGrant(ctx, h.claims.Grant) != nil {
+		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: dialects.RevokedReason}
+	}
 	_, err := h.server.env.Store.Tickets().Get(ctx, bridge.Secret(h.claims.Resumption))
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure}

@@ -46,7 +46,7 @@ func TestPersonalPINEndsWithABan(t *testing.T) {
 	inWorld(t, func(w *world) { w.store.Event = &event }, func(w *world) {
 		n, err := w.store.DialIns().ByID(w.Context(), siptest.ID)
 		w.must(err)
-		n, err = pins.OfInvitee(w.Context(), dialects.Env{IDs: ids}, persist.PersonalPIN{Number: n, Invitee: event.Attendees[0].Grant(event)})
+		n, err = pins.OfInvitee(w.Context(), dialects.Env{IDs: ids}, persist.PersonalPIN{Number: n, Invitee: event.Attendees[0].Grant(event)}, persist.AccountID{})
 		w.must(err)
 		w.phone().Call()
 		w.press(n.ID + string(n.PIN))

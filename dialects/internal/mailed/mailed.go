@@ -32,9 +32,9 @@ func Withdraw(ctx context.Context, env dialects.Env, m persist.Meeting, before [
 	var errs []error
 	creators := map[persist.AccountID]bool{}
 	for _, a := range removed {
-		account, err := accountOf(ctx, env.Store.Accounts(), a)
+		account, err := AccountOf(ctx, env.Store.Accounts(), a)
 		creators[account] = !account.IsZero() && account != m.Room.Creator
-		errs = append(errs, err, env.Revocations.RevokeGrant(ctx, a.InvitationTo(m).ID))
+		errs = append(errs, err, env.Revocations.RetireGrant(ctx, a.InvitationTo(m).ID))
 	}
 	return errors.Join(append(errs, revokeStale(ctx, env, m.Room.Spec.ID, creators))...)
 }
@@ -75,11 +75,60 @@ func RevokeInvite(ctx context.Context, env dialects.Env, code persist.InviteCode
 	if err != nil {
 		return err
 	}
-	return env.Revocations.RevokeGrant(ctx, i.Grant().ID)
+	return env.Revocations.RetireGrant(ctx, i.Grant().ID)
 }
 
-// accountOf returns the account of an attendee, which is zero if there is none.
-func accountOf(ctx context.Context, accounts persist.Accounts, a persist.Attendee) (persist.AccountID, error) {
+// RevokeLinks revokes the links that were mailed to a user.
+func RevokeLinks(ctx context.Context, env dialects.Env, user bridge.UserID) error {
+	id := persist.AccountOf(user)
+	address, err := addressOf(ctx, env.Store.Accounts(), persist.Attendee{Account: id})
+	if err != nil || address == "" {
+		return err
+	}
+	q := persist.Query{Viewer: id, Mail: address, Limit: 100}
+	for {
+		page, err := env.Store.Meetings().List(ctx, q)
+		for _, e := range page.Entries {
+			err := RevokeInvite(ctx, env, Code(env.IDs, e.Room.Spec.ID, address), persist.AccountID{})
+			if err != nil && bridge.CodeOf(err) != bridge.NotFound {
+				return err
+			}
+		}
+		if q.After = page.Next; err != nil || q.After == "" {
+			return err
+		}
+	}
+}
+
+// IsRevoked reports whether an attendee's account was revoked after the invitation. Mails then contain no credential.
+func IsRevoked(ctx context.Context, env dialects.Env, m persist.Meeting, a persist.Attendee) (bool, error) {
+	account, err := AccountOf(ctx, env.Store.Accounts(), a)
+	if err != nil {
+		return false, err
+	}
+	at, err := env.Revocations.RevokedAt(ctx, account.Issuer())
+	return !at.IsZero() && !a.InvitationTo(m).Issued.After(at), err
+}
+
+// FindAttendee returns the attendee whose invitation or mailed link yields a grant, or nil.
+func FindAttendee(ctx context.Context, env dialects.Env, m persist.Meeting, id bridge.GrantID) (*persist.Attendee, error) {
+	if i := slices.IndexFunc(m.Attendees, func(a persist.Attendee) bool { return a.InvitationTo(m).ID == id }); i >= 0 {
+		return &m.Attendees[i], nil
+	}
+	for _, a := range m.Attendees {
+		address, err := addressOf(ctx, env.Store.Accounts(), a)
+		if err != nil {
+			return nil, err
+		}
+		if (persist.Invite{Code: Code(env.IDs, m.Room.Spec.ID, address)}).Grant().ID == id {
+			return &a, nil
+		}
+	}
+	return nil, nil
+}
+
+// AccountOf returns the account of an attendee, which is zero if there is none.
+func AccountOf(ctx context.Context, accounts persist.Accounts, a persist.Attendee) (persist.AccountID, error) {
 	if !a.Account.IsZero() || a.Mail == "" {
 		return a.Account, nil
 	}

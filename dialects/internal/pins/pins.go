@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -67,7 +68,7 @@ func Put(ctx context.Context, env dialects.Env, c Change) (n persist.DialIn, cre
 	if err != nil {
 		return n, false, err
 	}
-	return n, created, env.Revocations.RevokeGrant(context.WithoutCancel(ctx), replaced)
+	return n, created, env.Revocations.RetireGrant(context.WithoutCancel(ctx), replaced)
 }
 
 // apply reports whether the result is a new credential, which renew enforces.
@@ -97,7 +98,7 @@ func realmOf(ctx context.Context, env dialects.Env, room bridge.RoomID) (bridge.
 func Delete(ctx context.Context, env dialects.Env, room bridge.RoomID) error {
 	n, err := env.Store.DialIns().OfRoom(ctx, room)
 	if err == nil { // first, so that a failed call can be repeated
-		err = env.Revocations.RevokeGrant(ctx, n.Grant().ID)
+		err = env.Revocations.RetireGrant(ctx, n.Grant().ID)
 	}
 	if err != nil {
 		return err
@@ -106,7 +107,8 @@ func Delete(ctx context.Context, env dialects.Env, room bridge.RoomID) error {
 }
 
 // OfModerator returns the number of a session's meeting. It returns NotFound unless the participant is a proven
-// moderator and the number was issued for this room, and not for another party's room of the same name.
+// moderator and the number was issued for this room, and not for another party's room of the same name. An invitee
+// gets the personal PIN, because the room's would outlast the invitation.
 func OfModerator(ctx context.Context, env dialects.Env, s *bridge.Session) (persist.DialIn, error) {
 	if !s.Proven() {
 		return persist.DialIn{}, errNoNumber()
@@ -124,19 +126,64 @@ func OfModerator(ctx context.Context, env dialects.Env, s *bridge.Session) (pers
 	default:
 		err = errNoNumber()
 	}
-	return n, err
+	if err != nil || s.Grant().ID == "" {
+		return n, err
+	}
+	return personalize(ctx, env, n, s.Grant().ID)
 }
 
-// OfInvitee returns a number from OfRoom with the personal PIN of an attendee, or NotFound if that is revoked.
-func OfInvitee(ctx context.Context, env dialects.Env, p persist.PersonalPIN) (persist.DialIn, error) {
-	n := p.Number
-	n.PIN = digitsOf(env.IDs, p)
-	return n, checkGrants(ctx, env, p.Invitee, p.Grant())
+// personalize replaces the PIN of a number with the personal one, if the grant is an invitee's.
+func personalize(ctx context.Context, env dialects.Env, n persist.DialIn, grant bridge.GrantID) (persist.DialIn, error) {
+	m, err := env.Store.Meetings().OfRoom(ctx, n.Room, persist.AccountID{})
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return n, nil
+	}
+	if err != nil {
+		return n, err
+	}
+	a, err := mailed.FindAttendee(ctx, env, m.Meeting, grant)
+	if err != nil || a == nil {
+		return n, err
+	}
+	return OfAttendee(ctx, env, n, m.Meeting, *a)
 }
 
-func digitsOf(ids dialects.IDs, p persist.PersonalPIN) bridge.Secret {
-	sum := ids.Key("personal-pin\x00" + string(p.Grant().ID) + "\x00" + string(p.Number.PIN))
-	return bridge.Secret(fmt.Sprintf("%010d", binary.BigEndian.Uint64(sum)%1e10))
+// OfAttendee is OfInvitee for an attendee whose account is not known yet.
+func OfAttendee(ctx context.Context, env dialects.Env, n persist.DialIn, m persist.Meeting, a persist.Attendee) (persist.DialIn, error) {
+	holder, err := mailed.AccountOf(ctx, env.Store.Accounts(), a)
+	if err != nil {
+		return persist.DialIn{}, err
+	}
+	return OfInvitee(ctx, env, persist.PersonalPIN{Number: n, Invitee: a.Grant(m), Organizer: m.Room.Creator}, holder)
+}
+
+// OfInvitee returns a number from OfRoom with a personal PIN, or NotFound if that is revoked. The holder is zero for a
+// guest.
+func OfInvitee(ctx context.Context, env dialects.Env, p persist.PersonalPIN, holder persist.AccountID) (n persist.DialIn, err error) {
+	n = p.Number
+	n.PIN, _, err = derivePIN(ctx, env, p, holder)
+	return n, cmp.Or(err, checkGrants(ctx, env, p.Invitee, p.Grant()))
+}
+
+// derivePIN returns the digits of a personal PIN and the grant of its calls. Each revocation of the holder ends those
+// calls and changes the digits.
+func derivePIN(ctx context.Context, env dialects.Env, p persist.PersonalPIN, holder persist.AccountID) (bridge.Secret, bridge.Grant, error) {
+	g := p.Grant()
+	revoked, err := env.Revocations.RevokedAt(ctx, holder.Issuer())
+	if err != nil {
+		return "", g, err
+	}
+	name := "personal-pin\x00" + string(g.ID) + "\x00" + string(p.Number.PIN)
+	if !holder.IsZero() {
+		g.Issuer += bridge.IssuerSeparator + holder.Issuer()
+	}
+	if !revoked.IsZero() {
+		name += fmt.Sprintf("\x00%d", revoked.UnixNano())
+		if !g.Issued.After(revoked) {
+			g.Issued = revoked.Add(time.Microsecond)
+		}
+	}
+	return bridge.Secret(fmt.Sprintf("%010d", binary.BigEndian.Uint64(env.IDs.Key(name))%1e10)), g, nil
 }
 
 // A Caller is the holder of a valid PIN.
@@ -159,9 +206,18 @@ func Identify(ctx context.Context, env dialects.Env, id string, pin bridge.Secre
 		return Caller{}, err
 	}
 	for _, a := range m.Attendees {
-		if p := (persist.PersonalPIN{Number: n, Invitee: a.Grant(m.Meeting)}); bridge.EqualSecrets(digitsOf(env.IDs, p), pin) {
+		holder, err := mailed.AccountOf(ctx, env.Store.Accounts(), a)
+		if err != nil {
+			return Caller{}, err
+		}
+		p := persist.PersonalPIN{Number: n, Invitee: a.Grant(m.Meeting), Organizer: m.Room.Creator}
+		digits, grant, err := derivePIN(ctx, env, p, holder)
+		if err != nil {
+			return Caller{}, err
+		}
+		if bridge.EqualSecrets(digits, pin) {
 			user, err := userOf(ctx, env, n.Room, a)
-			return Caller{p.Grant(), user}, cmp.Or(err, checkGrants(ctx, env, n.Grant(), p.Invitee, p.Grant()))
+			return Caller{grant, user}, cmp.Or(err, checkGrants(ctx, env, n.Grant(), p.Invitee, p.Grant()))
 		}
 	}
 	return Caller{}, errNoNumber()
