@@ -5,15 +5,19 @@ import (
 	"slices"
 )
 
-func (c Mute) apply(r *room, m *member) error {
-	if err := m.checkPermission(MutingOthers); err != nil {
-		return err
-	}
+func (c Mute) check() error {
 	switch {
 	case c.Track > Video || c.Source > Screen:
 		return Errorf(BadRequest, "there is no such track")
 	case c.Source == Screen && !c.Force && !c.Off:
 		return Errorf(BadRequest, "a screen share can only be force-muted")
+	}
+	return nil
+}
+
+func (c Mute) apply(r *room, m *member) error {
+	if err := cmp.Or(m.checkPermission(MutingOthers), c.check()); err != nil {
+		return err
 	}
 	targets, err := r.findAll(c.Targets, func(t *member) bool { return t != m && t.Role < Moderator && m.isSameRoom(t) })
 	if err != nil {

@@ -115,9 +115,7 @@ func Load(o Options) (*Loaded, error) {
 	in.warnOfOpenRooms(l.Rooms)
 	l.Warnings = in.warnings
 	l.warnOfUnknownLogParts()
-	if l.Mail.Server != "" && l.HTTP.PublicURL == "" && l.TLS.Mode == "off" && !l.Dev {
-		l.Warn("http.public_url", "is not set, so mailed links to the lobby use the address of http.listen")
-	}
+	l.warnOfMailedLinks()
 	if err := l.Validate(); err != nil {
 		in.problems.add("", err)
 	}
@@ -127,6 +125,12 @@ func Load(o Options) (*Loaded, error) {
 		}
 	}
 	return l, in.problems.orNil()
+}
+
+func (l *Loaded) warnOfMailedLinks() {
+	if l.Mail.Server != "" && l.HTTP.PublicURL == "" && l.TLS.Mode == "off" && !l.Dev {
+		l.Warn("http.public_url", "is not set, so mailed links to the lobby use the address of http.listen")
+	}
 }
 
 // layers uses viper to apply flag over environment over file over default. It is seeded with the defaults, because

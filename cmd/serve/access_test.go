@@ -191,8 +191,10 @@ func TestRevokeAnEventsGrants(t *testing.T) {
 	noError(t, s.db.Invites().Create(t.Context(), persist.Invite{Code: persist.NewInviteCode(), Room: "r", Active: true}))
 	s.expectAdmin(t, 201, "POST", "rooms/r/dial-in", admin.DialInRequest{}, nil)
 	for _, step := range [][2]bridge.GrantKind{
-		{"", "owner invitation pin invitee pin api_key "}, {"invitee", "owner invitation pin api_key "},
-		{"pin", "owner invitation api_key "}, {"invitation", "owner api_key "},
+		{"", "owner invitation pin invitee pin api_key "},
+		{"invitee", "owner invitation pin api_key "},
+		{"pin", "owner invitation api_key "},
+		{"invitation", "owner api_key "},
 	} {
 		if step[0] != "" {
 			s.expectAdmin(t, 204, "DELETE", "rooms/r/grants/"+string(s.findGrant(t, step[0]).ID), nil, nil)

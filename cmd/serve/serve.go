@@ -92,7 +92,6 @@ type env struct {
 	cores   int          // available to the process
 
 	memoryLimit atomic.Uint64 // of the runtime, in bytes; 0: none
-
 }
 
 // Server is one node. Its methods may be called from any goroutine.
