@@ -95,7 +95,7 @@ func isMutedAndUnmutes(g, mona *guest) {
 func answersInSecondTab(gus *guest, address string) {
 	gus.Helper()
 	second := openLink(gus.T, &chromium, strings.Replace(address, "?", "?audio=0&video=0&", 1), "Gustav", "k3k")
-	second.submitsForm().shows("#problem", "This link has expired")
+	second.shows("#problem", "This link has expired")
 	second.run("Object.assign(localStorage, " + eval[string](gus, "JSON.stringify(localStorage)") + ")")
 	second.reloads().shows("#recording-banner", "without you")
 	second.presses("#recording-banner button", "Include me")
