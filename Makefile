@@ -43,7 +43,7 @@ test-fast: test
 
 # -short runs a tenth of the seeds of the randomized tests.
 test-race: ## run the tests without real-time deadlines under the race detector; needs a C compiler
-	$(RACE) -short ./...
+	$(RACE) -short -timeout 20m ./...
 
 test-smoke: chromium postgresql npm ## run the store on PostgreSQL, the lobby's scripts, and one meeting in Chromium
 	$(GO) test -tags smoke -count=1 -p 1 ./bridge/store ./dialects/lobby ./e2e/browser
