@@ -36,11 +36,11 @@ func (c *Client) Join(ctx context.Context, name, pin string) error {
 	if err := json.Unmarshal(doc, &w); err != nil {
 		return fmt.Errorf("decode Welcome: %w", err)
 	}
-	return c.loop.Do(ctx, func() { c.sendStatus() })
+	return c.loop.Do(ctx, func() {}) // waits for onWelcome
 }
 
-// onWelcome stores the room of a Welcome. It runs in the loop, so that the room is set before a Conference
-// document that follows immediately.
+// onWelcome stores the room of a Welcome. It runs in the loop, so that the room is set and the name is sent
+// before a Conference document that follows immediately.
 func (c *Client) onWelcome(doc []byte) {
 	var w wire.Welcome
 	if json.Unmarshal(doc, &w) != nil {
@@ -56,6 +56,7 @@ func (c *Client) onWelcome(doc []byte) {
 		c.room.users[u.ID] = u
 	}
 	c.record(Entry{Kind: "welcome", Text: w.Room.Type + ":" + w.Room.Name, Doc: doc})
+	c.sendStatus()
 }
 
 func (c *Client) sendStatus() {
