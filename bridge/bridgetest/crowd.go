@@ -70,21 +70,22 @@ type crowd struct {
 	grants  map[bridge.ParticipantID]bridge.JoinRequest
 	ids     []bridge.ParticipantID // of all participants that ever joined
 	pubs    []bridge.PublicationID // all ids that were ever generated
-	away    map[bridge.ResumeToken]*actor
+	away    []*actor               // oldest first, so that a seed determines the order
 }
 
 // actor is one client of a crowd.
 type actor struct {
 	*bridge.Session
-	view *View
-	pubs []bridge.PublicationID // the ids that it generated; no other actor knows them before they are published
+	view  *View
+	token bridge.ResumeToken
+	pubs  []bridge.PublicationID // the ids that it generated; no other actor knows them before they are published
 }
 
 func newCrowd(t testing.TB, seed uint64, open func(bridge.LocalConfig) Stage) *crowd {
 	c := &crowd{
 		Rand: rand.New(rand.NewPCG(seed, 1)), t: t, media: &Media{},
 		hidden: map[bridge.ParticipantID]bool{}, grants: map[bridge.ParticipantID]bridge.JoinRequest{},
-		away: map[bridge.ResumeToken]*actor{}, ids: []bridge.ParticipantID{bridge.NewParticipantID()},
+		ids:  []bridge.ParticipantID{bridge.NewParticipantID()},
 		pubs: []bridge.PublicationID{bridge.NewPublicationID()},
 	}
 	c.stage = open(bridge.LocalConfig{Media: c.media, Outbox: 8 + c.IntN(200), Mailbox: 1 + c.IntN(9)})
@@ -150,8 +151,8 @@ func (c *crowd) step() {
 		_ = c.drop(pick(c, c.actors)).Leave(c.t.Context(), bridge.ByWish)
 	case n < 16:
 		h := c.drop(pick(c, c.actors))
-		if token := h.Detach(c.t.Context(), time.Duration(1+c.IntN(60))*time.Second); token != "" {
-			c.away[token] = h
+		if h.token = h.Detach(c.t.Context(), time.Duration(1+c.IntN(60))*time.Second); h.token != "" {
+			c.away = append(c.away, h)
 		}
 	case n < 20:
 		c.resumeOne()
@@ -195,17 +196,18 @@ func (c *crowd) joinRandom() {
 }
 
 func (c *crowd) resumeOne() {
-	for token, h := range c.away {
-		delete(c.away, token)
-		s, err := c.stage.Host.Resume(c.t.Context(), token)
-		if err == nil {
-			h.Session = s
-			c.resetView(h)
-			c.actors = append(c.actors, h)
-		} else if bridge.CodeOf(err) != bridge.NotFound {
-			c.t.Fatalf("resume: %v", err)
-		}
+	if len(c.away) == 0 {
 		return
+	}
+	h := c.away[0]
+	c.away = c.away[1:]
+	s, err := c.stage.Host.Resume(c.t.Context(), h.token)
+	if err == nil {
+		h.Session = s
+		c.resetView(h)
+		c.actors = append(c.actors, h)
+	} else if bridge.CodeOf(err) != bridge.NotFound {
+		c.t.Fatalf("resume: %v", err)
 	}
 }
 
@@ -286,8 +288,9 @@ func (c *crowd) check() {
 		<-time.After(3 * time.Second)
 	}
 	synctest.Wait()
-	for settled := false; !settled; { // draining a lost session causes events for the others
-		settled = true
+	// Draining a lost session causes events for the others. So can a drain without events, which updates a breakout group.
+	for quiet := 0; quiet < 2; {
+		settled := true
 		synctest.Wait()
 		for _, h := range slices.Clone(c.actors) {
 			settled = c.read(h) && settled
@@ -296,6 +299,9 @@ func (c *crowd) check() {
 		if _, err := c.freshSnapshot(c.service); err != nil {
 			c.joinService()
 			settled = false
+		}
+		if quiet++; !settled {
+			quiet = 0
 		}
 	}
 	for _, h := range append(slices.Clone(c.actors), c.service) {

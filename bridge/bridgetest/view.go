@@ -222,7 +222,7 @@ func (v *View) applyStreams(e bridge.Event) (bool, error) {
 		v.Publications = slices.DeleteFunc(v.Publications, func(o bridge.Publication) bool { return o.ID == e.Pub.ID })
 	case bridge.Unplayable:
 	case bridge.Wanted:
-		if p := v.Publication(e.ID); p == nil || p.Owner != v.Self.ID {
+		if !v.mayOwn(e.ID) {
 			return true, errors.New("not one of the session's own publications")
 		}
 	default:
@@ -351,4 +351,12 @@ func byID(people []bridge.Participant) map[bridge.ParticipantID]bridge.Participa
 		m[p.ID] = p
 	}
 	return m
+}
+
+// mayOwn reports whether a publication can be the session's own. The session of a recorder hides those too.
+func (v *View) mayOwn(id bridge.PublicationID) bool {
+	if p := v.Publication(id); p != nil {
+		return p.Owner == v.Self.ID
+	}
+	return v.Self.Kind == bridge.Recorder
 }
