@@ -18,7 +18,8 @@ import (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	defaults := map[string]string{"rapid.seed": "1", "rapid.checks": fmt.Sprint(bridgetest.Seeds(25)), "rapid.steps": "80", "rapid.nofailfile": "true"}
+	checks := max(10, bridgetest.Seeds(25)) // with -short, rapid runs a fifth of them
+	defaults := map[string]string{"rapid.seed": "1", "rapid.checks": fmt.Sprint(checks), "rapid.steps": "80", "rapid.nofailfile": "true"}
 	flag.Visit(func(f *flag.Flag) { delete(defaults, f.Name) })
 	for name, value := range defaults {
 		flag.Set(name, value)
