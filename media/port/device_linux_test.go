@@ -189,7 +189,7 @@ func TestWritersDoNotQueue(t *testing.T) {
 }
 
 // Nothing is allocated per packet.
-func TestSocketAllocations(t *testing.T) { forBothDevices(t, testSocketAllocations) }
+func TestSocketAllocations(t *testing.T) { testSocketAllocations(t, false) }
 
 func testSocketAllocations(t *testing.T, portable bool) {
 	p := open(t, Config{Addr: ":0", Portable: portable})
