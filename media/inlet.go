@@ -5,12 +5,14 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/pion/rtcp"
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
 	"dragoman/media/internal/codec"
+	"dragoman/media/mix"
 )
 
 // Inlet feeds a publication with RTP from in-process code, such as another SFU's client library. It sends no
@@ -40,8 +42,11 @@ type InletStream struct {
 	pt    uint8 // payload type of its format
 
 	// Guarded by the flow's recvMu.
-	sink   sink
-	closed bool
+	sink      sink
+	closed    bool
+	sampler   mix.LevelSampler
+	contested bool  // the microphone competes for a slot among the loudest
+	recheckAt int64 // when to update contested
 }
 
 func newInlet(e *shared, id bridge.PublicationID, key func(rid string), onClose func(*Inlet)) (*Inlet, error) {
@@ -167,8 +172,23 @@ func (s *InletStream) Write(rtp []byte, level uint8, hasLevel bool) error {
 		return nil
 	}
 	h.PT, h.SSRC = s.pt, s.sink.ssrc
-	s.sink.deliver(&h, forward.Arrival{At: s.in.engine.now(), Level: level, HasLevel: hasLevel}, len(rtp))
+	a := forward.Arrival{At: s.in.engine.now(), Level: level, HasLevel: hasLevel}
+	if !hasLevel && s.pt == codec.Formats[codec.Opus].PT {
+		s.measureLevel(h.Payload, &a)
+	}
+	s.sink.deliver(&h, a, len(rtp))
 	return nil
+}
+
+// measureLevel sets the audio level of an Opus packet, without which Config.MaxSpeakers would not apply. Decoding is
+// expensive, so it does nothing in a room with few microphones. The flow's recvMu is held.
+func (s *InletStream) measureLevel(payload []byte, a *forward.Arrival) {
+	if a.At >= s.recheckAt {
+		s.contested, s.recheckAt = s.in.engine.pubs.isContested(s.in.feed.pub), a.At+int64(time.Second)
+	}
+	if s.contested && len(payload) > 0 {
+		a.Level, a.HasLevel = s.sampler.Level(payload, time.Duration(a.At)), true
+	}
 }
 
 // SenderReport passes on the times of a sender report (RFC 3550, 6.4.1) for lip sync. All streams of an inlet must

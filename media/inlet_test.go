@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/pion/rtp"
+	"github.com/thesyncim/gopus"
 
 	"dragoman/bridge"
 )
@@ -113,5 +114,36 @@ func BenchmarkHop(b *testing.B) {
 				h.push(b, 960)
 			}
 		})
+	}
+}
+
+// LiveKit servers send no audio levels. A loud microphone must still displace a quiet one.
+func TestInletsWithoutLevelsCompete(t *testing.T) {
+	cfg := Default()
+	cfg.UDP, cfg.TCP, cfg.Engine, cfg.MaxSpeakers = "127.0.0.1:0", "", "portable", 1
+	e, err := New(cfg)
+	mustSucceed(t, err)
+	t.Cleanup(func() { e.Close() })
+	microphone := func(amplitude float64) *hop {
+		encoder, err := gopus.NewEncoder(gopus.EncoderConfig{SampleRate: 48000, Channels: 1, Application: gopus.ApplicationVoIP})
+		mustSucceed(t, err)
+		pcm, payload := make([]float32, 960), make([]byte, 1000)
+		for i := range pcm {
+			pcm[i] = float32(amplitude * math.Sin(float64(i)/16))
+		}
+		n, err := encoder.Encode(pcm, payload)
+		mustSucceed(t, err)
+		in, err := e.NewInlet(bridge.NewPublicationID(), func(string) {})
+		mustSucceed(t, err)
+		in.SetAvailability(Availability{Open: [2]bool{true}, MicrophoneOf: "room"})
+		return newHop(t, e, in, bridge.Audio, "opus", payload[:n])
+	}
+	quiet, loud := microphone(0.002), microphone(0.5)
+	for _, h := range []*hop{quiet, loud, quiet, loud, quiet} {
+		h.buf[3]++ // the sequence number
+		mustSucceed(t, h.in.Write(h.buf, 0, false))
+	}
+	if q, l := quiet.out.pub.tracks[bridge.Audio].Withheld(), loud.out.pub.tracks[bridge.Audio].Withheld(); !q || l {
+		t.Errorf("withheld: the quiet microphone %t, the loud one %t", q, l)
 	}
 }

@@ -57,6 +57,14 @@ func (r *registry) microphoneOf(id bridge.PublicationID) bridge.RoomID {
 	return ""
 }
 
+// isContested reports whether a publication is a microphone in a room that has more of them than slots.
+func (r *registry) isContested(p *publication) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	room := r.voices[p.microphoneOf]
+	return room != nil && room.microphones > r.maxSpeakers
+}
+
 // SetSelective sets whether the audio on an outgoing SSRC is sent only while it is among the loudest voices of its
 // room. By default all of it is sent.
 func (r *Relay) SetSelective(ssrc uint32, on bool) {
