@@ -24,6 +24,8 @@ type OutletConfig struct {
 	Selective bool
 	// Best follows the best simulcast layer that flows, in place of RID.
 	Best bool
+	// JoinAV1 makes the spatial layers of an AV1 picture one frame, as for a client. Best implies it.
+	JoinAV1 bool
 	// Write receives each packet. It must not block on the network, call any Outlet method except RequestKeyFrame,
 	// or retain its arguments. It may modify the header, but the payload is shared. level is the audio level (RFC
 	// 6464). Errors are only counted.
@@ -83,7 +85,7 @@ func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, err
 	if cfg.WriteTimed != nil {
 		w = &timedWriter{outlet: o}
 	}
-	o.down = forward.NewDown(forward.DownConfig{SSRC: rand.Uint32(), Rate: rate, Sound: sound, Exact: !cfg.Best, Writer: w})
+	o.down = forward.NewDown(forward.DownConfig{SSRC: rand.Uint32(), Rate: rate, Sound: sound, Exact: !cfg.Best, JoinAV1: cfg.JoinAV1, Writer: w})
 	o.down.SetFormats(codec.DefaultTypes())
 	o.down.SetTarget(cfg.RID, false)
 	o.down.SetSelective(cfg.Selective)

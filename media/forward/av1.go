@@ -19,7 +19,7 @@ func inspectAV1(b []byte) (p picture) {
 	if len(b) < 2 {
 		return p
 	}
-	flags, d := b[0], &p.desc
+	flags, first, d := b[0], b[1], &p.desc
 	p.begins = flags&newSequence != 0
 	d.unknown = flags&continues != 0
 	d.ends = d.unknown
@@ -37,10 +37,18 @@ func inspectAV1(b []byte) (p picture) {
 			p.readOBU(obu)
 		}
 	}
+	d.applyAggregationHeader(flags, first)
+	return p
+}
+
+// applyAggregationHeader corrects the result of a packet's OBUs. first is the byte after the header.
+func (d *descriptor) applyAggregationHeader(flags, first byte) {
+	if flags&continues != 0 && first == 0 { // another server's joinLayers has made the layers inseparable
+		d.spatial = 0
+	}
 	d.begins = d.begins && flags&continues == 0
 	d.ends = d.ends && flags&unfinished == 0
 	d.joins = d.spatial > 0 && flags&continues == 0
-	return p
 }
 
 // readOBU reads the start of an OBU (AV1 specification, 5.3).

@@ -252,7 +252,7 @@ func (d *Down) compose(s *segment, p *packet, time uint32) uint64 {
 		o.Padding = max(p.pad, 1)
 	case s.limit.drops(v): // a late packet of a dropped layer: fill its sequence number with padding
 		o.Marker, o.Body, o.Padding = false, nil, 1
-	case (v.joins || v.ends && !o.Marker) && s.layer.Codec == AV1 && !d.exact:
+	case (v.joins || v.ends && !o.Marker) && s.layer.Codec == AV1 && d.joins:
 		d.joinLayers(v)
 	case v.size > 0 && (s.shift != (shift{}) || v.narrow()):
 		o.Head = v.rewrite(d.head[:], o.Body, s.shift)

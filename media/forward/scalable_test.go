@@ -167,3 +167,12 @@ func TestSpatialLayersAreChoices(t *testing.T) {
 		t.Error("a spatial layer that has stopped is still a choice")
 	}
 }
+
+func TestJoinedAV1LayersAreNotDropped(t *testing.T) {
+	s := newScalable(t, AV1)
+	s.down.SetLimit(Limit{Spatial: 1}, s.now)
+	s.in(0, 0, false, av1Key)
+	s.in(1, 0, false, "d0 ab")
+	s.in(2, 0, true, "a0 00 3408ba")
+	s.expect("0 "+av1Key, "1 d0ab", "2 a0003408ba M")
+}
