@@ -117,12 +117,12 @@ func (r *Revocations) Revoke(ctx context.Context, user bridge.UserID, undated ti
 
 // RevokeLogins is Revoke without the grants.
 func (r *Revocations) RevokeLogins(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error) {
-	rec, err := r.store(ctx, revocationTicket(user), undated, revocationLife)
+	rec, err := r.store(ctx, revocationTicket(user), time.Now, undated, revocationLife)
 	return rec.At, err
 }
 
-// store writes a revocation and starts a new generation.
-func (r *Revocations) store(ctx context.Context, ticket bridge.Secret, undated, life time.Duration) (revocation, error) {
+// store writes a revocation of the credentials issued up to cutoff, and starts a new generation.
+func (r *Revocations) store(ctx context.Context, ticket bridge.Secret, cutoff func() time.Time, undated, life time.Duration) (revocation, error) {
 	rec, err := r.load(ctx, ticket)
 	if err != nil {
 		return rec, err
@@ -130,8 +130,8 @@ func (r *Revocations) store(ctx context.Context, ticket bridge.Secret, undated, 
 	// The second write covers logins that were verified while the first was being committed.
 	for range 2 {
 		now := time.Now()
-		if now.After(rec.At) {
-			rec.At = now
+		if at := cutoff(); at.After(rec.At) {
+			rec.At = at
 		}
 		rec.UndatedUntil = now.Add(undated)
 		data, err := json.Marshal(rec)

@@ -32,6 +32,9 @@ func revocableNames(g bridge.Grant) (names []string) {
 	if g.ID != "" && g.Kind != bridge.GrantPassword {
 		names = append(names, string(g.ID))
 	}
+	if g.Kind == bridge.GrantToken && g.Room != "" {
+		names = append(names, string(IDInRoom(g)))
+	}
 	if g.Issuer != "" {
 		names = append(names, strings.Split(g.Issuer, bridge.IssuerSeparator)...)
 	}
@@ -42,6 +45,23 @@ func revocableNames(g bridge.Grant) (names []string) {
 // time stays revoked forever. All nodes refuse them immediately, and end their sessions within SweepInterval.
 func (r *Revocations) RevokeGrant(ctx context.Context, id bridge.GrantID) error {
 	return r.revokeGrantFor(ctx, id, revocationLife)
+}
+
+// IDInRoom returns the name under which RevokeInRoom revokes a token's grant.
+func IDInRoom(g bridge.Grant) bridge.GrantID { return g.ID + "@" + bridge.GrantID(g.Room) }
+
+// RevokeInRoom revokes the tokens that have the ID and Room of g and were issued before a time, which may be in the
+// future. Tokens without an issue time are refused for DefaultRefuseUndated.
+func (r *Revocations) RevokeInRoom(ctx context.Context, g bridge.Grant, before time.Time) error {
+	if r == nil {
+		return bridge.Errorf(bridge.NotSupported, "cannot revoke tokens: no store is configured")
+	}
+	name := string(IDInRoom(g))
+	rec, err := r.store(ctx, grantTicket(name), func() time.Time { return before.Add(-time.Nanosecond) }, DefaultRefuseUndated, revocationLife)
+	if err == nil {
+		r.cacheRevoked(name, rec)
+	}
+	return err
 }
 
 // RetireGrant is RevokeGrant for a credential that is deleted, deactivated or replaced. The record only has to end the
@@ -63,7 +83,7 @@ func (r *Revocations) revokeGrantFor(ctx context.Context, id bridge.GrantID, lif
 	if r == nil || id == "" {
 		return nil
 	}
-	rec, err := r.store(ctx, grantTicket(string(id)), life, life)
+	rec, err := r.store(ctx, grantTicket(string(id)), time.Now, life, life)
 	if err == nil {
 		r.cacheRevoked(string(id), rec)
 	}

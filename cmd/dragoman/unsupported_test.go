@@ -128,8 +128,8 @@ func TestUnsupportedIsTheSameOnANodeAndInAHARFile(t *testing.T) {
 		t.Errorf("exit code %d\n%s%s\nthe node has:\n%s", code, fromFile, stderr, fromNode)
 	}
 
-	h.call("POST", "/livekit/twirp/livekit.RoomService/CreateRoom", "Bearer "+token, `{"name":"x","room_preset":"p"}`)
-	contains(t, want(t, exitOK, "unsupported", "--url", n.Admin(), "--dialect", "livekit", "-o", "json"), `"RoomService/CreateRoom with room_preset"`)
+	h.call("POST", "/livekit/twirp/livekit.Egress/UpdateLayout", "Bearer "+token, `{}`)
+	contains(t, want(t, exitOK, "unsupported", "--url", n.Admin(), "--dialect", "livekit", "-o", "json"), `"Egress/UpdateLayout"`)
 }
 
 func TestUnsupportedInTranscripts(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/proto"
 
@@ -35,6 +36,7 @@ type connectParams struct {
 	autoSubscribe  bool // auto_subscribe
 	resuming       bool // the client resumes the session named by sid
 	sid            string
+	publish        string               // names an additional connection of the identity, which only publishes
 	via            string               // see attrVia
 	initialRequest *livekit.JoinRequest // the v1 join request, with the tracks to publish immediately
 }
@@ -51,13 +53,13 @@ func (srv *server) parseConnect(r *http.Request, v1 bool) (p connectParams, err 
 		return p, bridge.Errorf(bridge.BadRequest, "the token's identity is empty, invalid UTF-8, or longer than %d bytes", api.MaxIdentity)
 	case strings.HasPrefix(p.Identity, api.ForeignPrefix):
 		return p, bridge.Errorf(bridge.BadRequest, "identities that start with %s are reserved for other dialects", api.ForeignPrefix)
-	case r.FormValue("publish") != "": // it would replace the identity's main connection
-		return p, bridge.Errorf(bridge.BadRequest, "publish-only connections (the publish parameter) are not supported")
 	}
 	if p.room, err = bridge.Normalize(p.Video.Room); err != nil {
 		return p, err
 	}
-	if err = srv.agents.CheckDispatches(p.GetRoomConfiguration().GetAgents()...); err != nil {
+	p.publish = r.FormValue("publish")
+	p.RoomConfig = (*auth.RoomConfiguration)(srv.applyPreset(p.RoomPreset, p.GetRoomConfiguration()))
+	if err = cmp.Or(p.restrictToPublishing(), srv.checkRevoked(r.Context(), p), srv.agents.CheckDispatches(p.GetRoomConfiguration().GetAgents()...)); err != nil {
 		return p, err
 	}
 	p.via = p.Attributes[attrCluster] // read from the token, before the client's attributes are merged
@@ -70,6 +72,28 @@ func (srv *server) parseConnect(r *http.Request, v1 bool) (p connectParams, err 
 	}
 	err = p.readQuery(r)
 	return p, err
+}
+
+// roomIdentity returns the participant's identity. The user and the grant always follow from the token's identity.
+func (p connectParams) roomIdentity() string {
+	if p.publish == "" {
+		return p.Identity
+	}
+	return p.Identity + "#" + p.publish
+}
+
+// restrictToPublishing applies the publish parameter (PROTOCOL.md 4).
+func (p *connectParams) restrictToPublishing() error {
+	switch {
+	case p.publish == "":
+		return nil
+	case !tokenPermission(p.Video).GetCanPublish():
+		return bridge.Errorf(bridge.Forbidden, "permissions denied: the token lacks canPublish")
+	case !api.IsValidIdentity(p.roomIdentity()):
+		return bridge.Errorf(bridge.BadRequest, "the identity with the publish parameter is invalid UTF-8, or longer than %d bytes", api.MaxIdentity)
+	}
+	p.Video.SetCanSubscribe(false)
+	return nil
 }
 
 // readQuery reads the query parameters of a v0 client, which uses two peer connections (PROTOCOL.md 4).
@@ -148,9 +172,9 @@ const shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridg
 // joinRequest returns the room join for a token. A valid token bypasses the room's passwords (PROTOCOL.md 18.1).
 func (srv *server) joinRequest(p connectParams, r *http.Request) bridge.JoinRequest {
 	req := bridge.JoinRequest{
-		Room: p.room, ID: api.ParticipantID(p.room, p.Identity), User: bridge.UserID("livekit:" + p.Identity), Name: api.Truncate(p.Name, bridge.MaxName),
+		Room: p.room, ID: api.ParticipantID(p.room, p.roomIdentity()), User: bridge.UserID("livekit:" + p.Identity), Name: api.Truncate(p.Name, bridge.MaxName),
 		Dialect: Name, Shows: shows, Remote: dialects.Remote(r),
-		Attrs: map[string]string{api.AttrIdentity: p.Identity, api.AttrSession: rand.Text(), api.AttrKind: cmp.Or(p.Kind, "standard")},
+		Attrs: map[string]string{api.AttrIdentity: p.roomIdentity(), api.AttrSession: rand.Text(), api.AttrKind: cmp.Or(p.Kind, "standard")},
 		Grant: p.roomGrant(p.room, !srv.rooms.IsOpen(p.room)),
 	}
 	can, exact := splitPermission(tokenPermission(p.Video))

@@ -58,7 +58,7 @@ func isReliable(e bridge.Event) bool {
 	case bridge.Said:
 		return true
 	case bridge.Data:
-		return e.Topic == topicPacket || e.Topic == topicChat || e.Topic == dialects.TopicKey
+		return e.Topic == topicPacket || e.Topic == topicChat || e.Topic == dialects.TopicKey || e.Topic == topicUpdateSubscriptions
 	case bridge.PeerMessage:
 		return e.Label != lossy
 	}

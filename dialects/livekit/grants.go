@@ -30,6 +30,8 @@ const (
 	grantAgent
 	grantMetrics
 	grantAgentSession
+	// grantInvertHidden makes the client rejoin with the opposite hidden grant, because a member's kind cannot change.
+	grantInvertHidden
 )
 
 // The permissions that canPublishData grants, those that canPublish grants, and all that a ParticipantPermission

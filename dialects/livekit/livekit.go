@@ -44,6 +44,8 @@ type Config struct {
 	Create bool
 	// Names of rooms that token holders may share with clients that have no credential; * matches any text. In other rooms that a token or RoomService creates, clients of other dialects need an invitation code. In development mode all rooms are open.
 	OpenRooms []string
+	// Named room settings, which CreateRoom and tokens select with room_preset.
+	RoomPresets []RoomPreset
 	// Maximum number of lossy data packets that one client may send per second. Further packets are dropped.
 	Lossy int
 	// Maximum number of fields and list entries in one signalling request. A larger request is refused before it is decoded.
@@ -106,7 +108,7 @@ func (c Config) Validate() error {
 	if c.Lossy <= 0 {
 		return errors.New("lossy: must be positive")
 	}
-	return c.Agents.Validate()
+	return cmp.Or(validatePresets(c.RoomPresets), c.Agents.Validate())
 }
 
 // Dialect is the LiveKit dialect.

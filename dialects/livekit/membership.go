@@ -115,7 +115,7 @@ func (ms *membership) sendJoin(ctx context.Context) error {
 func (ms *membership) signToken() (string, error) {
 	grant := ms.handler.Video.Clone()
 	p := ms.me.view().permission()
-	p.Hidden = grant.Hidden // a recorder is hidden without this grant
+	p.Hidden = grant.Hidden != ms.invertsHidden() // a recorder is hidden without this grant
 	grant.UpdateFromPermission(p)
 	grant.RoomAdmin = grant.RoomAdmin && ms.self.Role == bridge.Moderator
 	return ms.handler.renew(ms.me, grant, ms.isFederation())
@@ -131,8 +131,14 @@ func (ms *membership) refreshToken(context.Context) error {
 		ms.renewal()
 	}
 	ms.renewal = ms.handler.conn.After(refreshTime, ms.refreshToken)
-	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RefreshToken{RefreshToken: token}})
+	err = ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RefreshToken{RefreshToken: token}})
+	if err == nil && ms.invertsHidden() {
+		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	}
+	return err
 }
+
+func (ms *membership) invertsHidden() bool { return ms.me.view().grants&grantInvertHidden != 0 }
 
 // sendUpdate sends a participant update.
 func (ms *membership) sendUpdate(all ...*livekit.ParticipantInfo) error {

@@ -43,7 +43,7 @@ func (h *connHandler) storeForResume(ctx context.Context) {
 	}
 	value, err := json.Marshal(storedSession{api.ParticipantSID(ms.self), string(token)})
 	if err == nil {
-		err = h.server.env.Store.Tickets().Put(ctx, sessionKey(ms.room.ID, h.Identity), value, time.Now().Add(keepTime))
+		err = h.server.env.Store.Tickets().Put(ctx, sessionKey(ms.room.ID, h.roomIdentity()), value, time.Now().Add(keepTime))
 	}
 	if err != nil {
 		h.conn.Log.Warn("could not store the session for resumption; the client will have to rejoin", "err", err)
@@ -53,7 +53,7 @@ func (h *connHandler) storeForResume(ctx context.Context) {
 // resumeSession resumes the client's session. If the session or its peer connections are gone, the client is asked
 // for a full reconnect; an HTTP error before the upgrade would make it give up (PROTOCOL.md 14).
 func (h *connHandler) resumeSession(ctx context.Context) error {
-	session, err := h.server.reclaimSession(ctx, h.room, h.Identity, h.sid)
+	session, err := h.server.reclaimSession(ctx, h.room, h.roomIdentity(), h.sid)
 	if err != nil {
 		h.conn.Log.Debug("could not resume the session; asking the client to reconnect", "err", err)
 		return h.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)

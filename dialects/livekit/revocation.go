@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -36,9 +37,35 @@ func (tok accessToken) login() gate.Login {
 // keeps its attendance with a refreshed token or a rotated key. A token's expiry is checked with its signature.
 func (tok accessToken) roomGrant(room bridge.RoomID, private bool) bridge.Grant {
 	return bridge.Grant{
-		ID: persist.GrantIDOf(bridge.GrantToken, bridge.Secret(tok.Identity)), Kind: bridge.GrantToken, Holder: tok.Identity,
+		ID: tokenGrantID(tok.Identity), Kind: bridge.GrantToken, Holder: tok.Identity,
 		Issuer: bridge.KeyIssuer(tok.key.Key), Issued: tok.issued, Room: room, Private: private, Role: roleOf(tok.Video),
 	}
+}
+
+func tokenGrantID(identity string) bridge.GrantID {
+	return persist.GrantIDOf(bridge.GrantToken, bridge.Secret(identity))
+}
+
+// maxRevokeAhead bounds revoke_token_ts. A revocation cannot be undone, so a value in milliseconds would otherwise lock
+// the identity out forever.
+const maxRevokeAhead = 24 * time.Hour
+
+// revokeTokens revokes an identity's tokens for a room that were issued before a Unix time.
+func (srv *server) revokeTokens(ctx context.Context, room bridge.RoomID, identity string, before int64) error {
+	before = min(before, time.Now().Add(maxRevokeAhead).Unix())
+	return srv.env.Revocations.RevokeInRoom(ctx, bridge.Grant{ID: tokenGrantID(identity), Room: room}, time.Unix(before, 0))
+}
+
+// checkRevoked applies revokeTokens to a connect request. The room's own check sees neither the token of a resuming
+// client, nor that a token has no issue time, nor the identity of a publish-only connection.
+func (srv *server) checkRevoked(ctx context.Context, p connectParams) error {
+	for _, identity := range slices.Compact([]string{p.Identity, p.roomIdentity()}) {
+		id := gate.IDInRoom(bridge.Grant{ID: tokenGrantID(identity), Room: p.room})
+		if err := srv.env.Revocations.CheckGrant(ctx, bridge.Grant{ID: id, Issued: p.claimedIssue}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // issuerKey is the context key of the bridge.Grant.Issuer of the grants that a service call creates.
@@ -52,7 +79,7 @@ func issuerOf(ctx context.Context) string {
 // verifyLogin refuses a revoked token, and sets how long a valid one may be refreshed.
 func (srv *server) verifyLogin(ctx context.Context, tok accessToken) (accessToken, error) {
 	l, err := srv.env.VerifyLogin(ctx, tok.login())
-	tok.issued, tok.refreshUntil = l.Issued, l.Issued.Add(srv.cfg.LoginLife)
+	tok.claimedIssue, tok.issued, tok.refreshUntil = tok.issued, l.Issued, l.Issued.Add(srv.cfg.LoginLife)
 	return tok, err
 }
 

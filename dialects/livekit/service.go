@@ -10,7 +10,6 @@ import (
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"dragoman/bridge"
 	"dragoman/dialects/livekit/internal/api"
@@ -43,51 +42,41 @@ func (srv *server) serviceHandler(calls http.Handler) http.Handler {
 
 func canCreate(p *auth.ClaimGrants) bool { return p.Video.RoomCreate }
 
-// refuseFields fails if a request sets one of the named fields, which this server cannot honour.
-func refuseFields(q proto.Message, names ...protoreflect.Name) error {
-	m := q.ProtoReflect()
-	for _, name := range names {
-		if m.Has(m.Descriptor().Fields().ByName(name)) {
-			return twirp.InvalidArgumentError(string(name), unsupportedField)
-		}
-	}
-	return nil
-}
-
 // CreateRoom implements livekit.RoomService. Of an existing room, only the automatic egress changes.
 func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (*livekit.Room, error) {
 	if err := api.RequireGrant(ctx, canCreate); err != nil {
 		return nil, err
 	}
-	if err := refuseFields(q, "room_preset", "replay_enabled"); err != nil {
-		return nil, err
-	}
+	c := s.server.applyPreset(q.GetRoomPreset(), &livekit.RoomConfiguration{
+		EmptyTimeout: q.GetEmptyTimeout(), DepartureTimeout: q.GetDepartureTimeout(), MaxParticipants: q.GetMaxParticipants(),
+		Metadata: q.GetMetadata(), Egress: q.GetEgress(), Agents: q.GetAgents(),
+	})
 	id, err := bridge.Normalize(q.GetName())
 	if err == nil {
-		err = s.server.agents.CheckDispatches(q.GetAgents()...)
+		err = s.server.agents.CheckDispatches(c.GetAgents()...)
 	}
 	if err != nil {
 		return nil, api.TwirpError(err)
 	}
-	if err := s.ensureRoom(ctx, id, q); err != nil {
+	if err := s.ensureRoom(ctx, id, c); err != nil {
 		return nil, api.TwirpError(err)
 	}
 	// NotFound: the room is stored but not running, so its first client chooses the agents.
-	if err := s.server.agents.DispatchConfigured(ctx, id, q.GetAgents()); err != nil && (bridge.CodeOf(err) != bridge.NotFound || len(q.GetAgents()) > 0) {
+	if err := s.server.agents.DispatchConfigured(ctx, id, c.GetAgents()); err != nil && (bridge.CodeOf(err) != bridge.NotFound || len(c.GetAgents()) > 0) {
 		return nil, api.TwirpError(err)
 	}
 	return s.room(ctx, id)
 }
 
 // ensureRoom creates a room unless it exists, and sets its automatic egress.
-func (s service) ensureRoom(ctx context.Context, id bridge.RoomID, q *livekit.CreateRoomRequest) error {
-	plan, err := s.server.egress.ParsePlan(q.GetEgress())
-	if err != nil {
+func (s service) ensureRoom(ctx context.Context, id bridge.RoomID, c *livekit.RoomConfiguration) error {
+	plan, err := s.server.egress.ParsePlan(c.GetEgress())
+	if err != nil && s.server.env.Recorder == nil && c.GetEgress().GetRoom() == nil { // as a LiveKit server without an egress service
+		s.server.env.Log.Warn("the egress of CreateRoom was not started", "room", string(id), "err", err)
+	} else if err != nil {
 		return err
 	}
-	err = s.server.env.Host.Create(ctx, s.server.rooms.WithAccessRules(api.RoomSpec(id, &livekit.RoomConfiguration{
-		EmptyTimeout: q.GetEmptyTimeout(), DepartureTimeout: q.GetDepartureTimeout(), MaxParticipants: q.GetMaxParticipants(), Metadata: q.GetMetadata(),
-	})))
+	err = s.server.env.Host.Create(ctx, s.server.rooms.WithAccessRules(api.RoomSpec(id, c)))
 	created := err == nil
 	if !created && bridge.CodeOf(err) != bridge.Exists {
 		return err
@@ -200,23 +189,28 @@ func (s service) GetParticipant(ctx context.Context, q *livekit.RoomParticipantI
 	return out, err
 }
 
-// RemoveParticipant implements livekit.RoomService.
+// RemoveParticipant implements livekit.RoomService. The participant is kicked even if the revocation fails.
 func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipantIdentity) (*livekit.RemoveParticipantResponse, error) {
 	if err := api.RequireGrant(ctx, api.IsAdminOf(q.GetRoom())); err != nil {
 		return nil, err
 	}
-	if err := refuseFields(q, "revoke_token_ts"); err != nil {
-		return nil, err
+	room, revokes := bridge.RoomID(q.GetRoom()), q.GetRevokeTokenTs() > 0 && api.IsValidIdentity(q.GetIdentity())
+	var revokeErr error
+	if revokes { // before the kick, so that the client cannot rejoin in between
+		revokeErr = s.server.revokeTokens(ctx, room, q.GetIdentity(), q.GetRevokeTokenTs())
 	}
-	room := bridge.RoomID(q.GetRoom())
-	return &livekit.RemoveParticipantResponse{}, api.TwirpError(s.server.withMeeting(ctx, room, func(x *bridge.Session) error {
+	err := s.server.withMeeting(ctx, room, func(x *bridge.Session) error {
 		_, ids := participantInfos(x.At)
 		id, listed := ids[q.GetIdentity()]
 		if !listed { // in the waiting room, or hidden in a room whose owner runs an older version
 			id = api.ParticipantID(room, q.GetIdentity())
 		}
 		return x.Do(ctx, bridge.Kick{Target: id})
-	}))
+	})
+	if revokes && bridge.CodeOf(err) == bridge.NotFound {
+		err = nil
+	}
+	return &livekit.RemoveParticipantResponse{}, api.TwirpError(cmp.Or(revokeErr, err))
 }
 
 // UpdateSubscriptions implements livekit.RoomService.
@@ -229,10 +223,8 @@ func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubsc
 		for _, tracks := range q.GetParticipantTracks() {
 			sids = append(sids, tracks.GetTrackSids()...)
 		}
-		switch {
-		case slices.ContainsFunc(sids, func(sid string) bool { return !isTrackSID(sid) }):
-			return errTrackSID()
-		case len(sids) > maxPreferences:
+		sids = slices.DeleteFunc(sids, func(sid string) bool { return !isTrackSID(sid) }) // a LiveKit server ignores unknown tracks
+		if len(sids) > maxPreferences {
 			return bridge.Errorf(bridge.BadRequest, "a call may name at most %d tracks", maxPreferences)
 		}
 		return s.server.inRoomOf(ctx, x, p.ID, func(x *bridge.Session) error {

@@ -90,7 +90,6 @@ func TestUpdateParticipantRefusals(t *testing.T) {
 	inBubble(t, func(w *world) {
 		mo := w.guest("Mo")
 		ann := w.join("ann")
-		w.join("bot", hiddenGrant)
 		other := ann.participantNamed("Mo").GetIdentity()
 		none := &livekit.ParticipantPermission{}
 		screen := &livekit.ParticipantPermission{CanPublish: true, CanPublishSources: []livekit.TrackSource{livekit.TrackSource_SCREEN_SHARE}}
@@ -99,9 +98,7 @@ func TestUpdateParticipantRefusals(t *testing.T) {
 			code twirp.ErrorCode
 			text string
 		}{
-			"hide":                  {&livekit.UpdateParticipantRequest{Identity: "ann", Name: "x", Permission: &livekit.ParticipantPermission{Hidden: true}}, twirp.FailedPrecondition, "hidden"},
-			"unhide":                {&livekit.UpdateParticipantRequest{Identity: "bot", Permission: none}, twirp.FailedPrecondition, "hidden"},
-			"recorder":              {&livekit.UpdateParticipantRequest{Identity: "ann", Permission: &livekit.ParticipantPermission{Recorder: true}}, twirp.FailedPrecondition, "recorder"},
+			"hide":                  {&livekit.UpdateParticipantRequest{Identity: other, Permission: &livekit.ParticipantPermission{Hidden: true}}, twirp.FailedPrecondition, "hidden"},
 			"large metadata":        {&livekit.UpdateParticipantRequest{Identity: "ann", Name: "x", Metadata: strings.Repeat("m", 512<<10+1), Permission: none}, twirp.InvalidArgument, "524288"},
 			"long name":             {&livekit.UpdateParticipantRequest{Identity: "ann", Name: strings.Repeat("n", 300), Permission: none}, twirp.InvalidArgument, "256"},
 			"name, other dialect":   {&livekit.UpdateParticipantRequest{Identity: other, Name: "x", Permission: none}, twirp.Unimplemented, "other dialects"},
@@ -125,8 +122,6 @@ func TestUpdateParticipantWhileReconnecting(t *testing.T) {
 		if _, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Metadata: "new", Permission: &livekit.ParticipantPermission{}}); err != nil {
 			t.Error(err)
 		}
-		_, err := w.roomService().UpdateSubscriptions(w.T.Context(), &livekit.UpdateSubscriptionsRequest{Room: "r", Identity: "ann"})
-		wantTwirpError(t, "UpdateSubscriptions", err, twirp.Unavailable, "reconnecting")
 		ann = w.connect("ann", "/rtc?reconnect=1&sid="+sid, token(t, "ann"))
 		if info := ann.participantNamed("ANN"); info.GetMetadata() != "new" || info.GetPermission().GetCanUpdateMetadata() {
 			t.Errorf("after the reconnect: %v", info)
@@ -162,20 +157,11 @@ func TestRemoteUnmuteIsRefused(t *testing.T) {
 func TestRoomServiceRefusesUnsupportedFields(t *testing.T) {
 	inBubble(t, func(w *world) {
 		ctx, api := w.T.Context(), w.roomService()
-		for field, q := range map[string]*livekit.CreateRoomRequest{
-			"egress":      {Name: "r", Egress: &livekit.RoomEgress{Tracks: &livekit.AutoTrackEgress{}}},
-			"room_preset": {Name: "r", RoomPreset: "p"},
-		} {
-			_, err := api.CreateRoom(ctx, q)
-			wantTwirpError(t, field, err, twirp.InvalidArgument, field)
-		}
+		_, err := api.CreateRoom(ctx, &livekit.CreateRoomRequest{Name: "r", Egress: &livekit.RoomEgress{Room: &livekit.RoomCompositeEgressRequest{}}})
+		wantTwirpError(t, "egress", err, twirp.InvalidArgument, "egress")
 		w.join("ann")
-		_, err := api.SendData(ctx, &livekit.SendDataRequest{Room: "r", Nonce: []byte("short")})
+		_, err = api.SendData(ctx, &livekit.SendDataRequest{Room: "r", Nonce: []byte("short")})
 		wantTwirpError(t, "nonce", err, twirp.InvalidArgument, "nonce")
-		_, err = api.UpdateSubscriptions(ctx, &livekit.UpdateSubscriptionsRequest{Room: "r", Identity: "ann", TrackSids: []string{"mic"}})
-		wantTwirpError(t, "track sid", err, twirp.NotFound, "track")
-		_, err = api.RemoveParticipant(ctx, &livekit.RoomParticipantIdentity{Room: "r", Identity: "ann", RevokeTokenTs: 1})
-		wantTwirpError(t, "revoke_token_ts", err, twirp.InvalidArgument, "revoke_token_ts")
 		if list, err := api.ListRooms(ctx, &livekit.ListRoomsRequest{Names: []string{"r", "none", "", "r"}}); err != nil || len(list.GetRooms()) != 1 {
 			t.Errorf("ListRooms with a repeated name: %v, %v", list, err)
 		}

@@ -38,6 +38,7 @@ func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdatePartici
 			sources := out.GetPermission().GetCanPublishSources()
 			return !out.GetPermission().GetCanPublish() || len(sources) > 0 && !slices.Contains(sources, t.GetSource())
 		})
+		out.Permission.Hidden = p.Kind.Hidden() != changesHidden(p, q.GetPermission())
 		out.IsPublisher = len(out.Tracks) > 0
 		return nil
 	})
@@ -65,26 +66,31 @@ func amendment(p bridge.Participant, q *livekit.UpdateParticipantRequest) (bridg
 	can, g := splitPermission(q.GetPermission())
 	c.Add, c.Remove = can, grantable&^can
 	if api.IsNative(p) {
+		current, _ := grantsOf(p)
+		if g = g&^grantRecorder | current&grantRecorder; changesHidden(p, q.GetPermission()) {
+			g |= grantInvertHidden
+		}
 		c.Attrs[attrGrants] = g.encode()
 	}
 	return c, nil
 }
 
+// changesHidden reports whether a permission hides or reveals a participant. A recorder is always hidden.
+func changesHidden(p bridge.Participant, want *livekit.ParticipantPermission) bool {
+	return want != nil && want.GetHidden() != p.Kind.Hidden() && p.Kind != bridge.Recorder
+}
+
 // checkPermission refuses a permission that cannot take effect for p.
 func checkPermission(p bridge.Participant, want *livekit.ParticipantPermission) error {
 	can, g := splitPermission(want)
-	current, known := grantsOf(p)
+	_, known := grantsOf(p)
 	wider := false // whether the room permissions alone would allow a source that is not listed
 	for s := livekit.TrackSource_CAMERA; validSource(s); s++ {
 		wider = wider || can.Has(sourceNeeds[s]) && !g.allows(s)
 	}
 	switch {
-	case slices.ContainsFunc(want.GetCanPublishSources(), func(s livekit.TrackSource) bool { return !validSource(s) }):
-		return bridge.Errorf(bridge.BadRequest, "permission.can_publish_sources has an invalid source")
-	case want.GetHidden() != p.Kind.Hidden():
-		return twirp.FailedPrecondition.Errorf("cannot change permission.hidden of a connected participant: send %t, or make the participant rejoin with a new token", p.Kind.Hidden())
-	case (g^current)&grantRecorder != 0 && (known || p.Kind != bridge.Recorder):
-		return twirp.FailedPrecondition.Error("cannot change permission.recorder of a connected participant: make the participant rejoin with a new token")
+	case changesHidden(p, want) && (!known || !unmutesItself(p)):
+		return twirp.FailedPrecondition.Errorf("cannot change permission.hidden of an encoder or a participant of another dialect: send %t", p.Kind.Hidden())
 	case wider && !known:
 		return bridge.Errorf(bridge.NotSupported,
 			"cannot enforce these sources for participants of other dialects or on older nodes: list screen_share and screen_share_audio together, and omit unknown")
@@ -111,9 +117,9 @@ func applyAmendment(ctx context.Context, x *bridge.Session, p bridge.Participant
 }
 
 // sendToSession sends a RoomService request to a participant's session. A session without a
-// connection would discard it.
+// connection retains only reliable topics.
 func sendToSession(ctx context.Context, x *bridge.Session, p bridge.Participant, topic string, q proto.Message) error {
-	if p.Away {
+	if p.Away && !isReliable(bridge.Data{Topic: topic}) {
 		return bridge.Errorf(bridge.Unavailable, "the participant is reconnecting; try again")
 	}
 	raw, err := proto.Marshal(q)

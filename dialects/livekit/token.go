@@ -22,6 +22,7 @@ type accessToken struct {
 	refreshed bool // this server has signed it for a reconnect
 
 	issued       time.Time // issue time of the application's token; a refresh keeps it
+	claimedIssue time.Time // the same as the token states it; may be zero or in the future
 	refreshUntil time.Time // see Config.LoginLife
 }
 

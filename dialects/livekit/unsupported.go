@@ -131,7 +131,6 @@ func (w *reportingWriter) WriteHeader(status int) {
 func (w *reportingWriter) Write(body []byte) (int, error) {
 	var e struct {
 		Code twirp.ErrorCode
-		Msg  string
 		Meta struct{ Argument string }
 	}
 	if w.failed && json.Unmarshal(body, &e) == nil {
@@ -139,12 +138,9 @@ func (w *reportingWriter) Write(body []byte) (int, error) {
 		if v.Supported && e.Meta.Argument != "" {
 			v.Name += " with " + e.Meta.Argument
 		}
-		if e.Code == twirp.Unimplemented || e.Code == twirp.BadRoute && !v.Supported || strings.HasSuffix(e.Msg, unsupportedField) {
+		if e.Code == twirp.Unimplemented || e.Code == twirp.BadRoute && !v.Supported {
 			w.env.ReportUnsupported(w.request, v.Name)
 		}
 	}
 	return w.ResponseWriter.Write(body)
 }
-
-// unsupportedField ends the message of an invalid_argument error for a field that is not implemented.
-const unsupportedField = "is not supported by this server; leave it out"

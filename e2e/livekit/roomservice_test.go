@@ -56,6 +56,8 @@ func serviceCalls() []serviceCall {
 		{method: "CreateRoom", body: `"name":` + text(257)},
 		{method: "CreateRoom", body: `"name":"large","metadata":` + text(512<<10), fields: room},
 		{method: "CreateRoom", body: `"name":"larger","metadata":` + text(512<<10+1)},
+		{method: "CreateRoom", body: `"name":"extras","replay_enabled":true,"egress":{"tracks":{"filepath":"t"}}`},
+		{method: "UpdateSubscriptions", body: ann + `,"track_sids":["unknown"]`},
 		{method: "ListRooms", body: `"names":["set","unknown"]`, fields: "rooms.0.name rooms.0.empty_timeout rooms.1"},
 		{method: "DeleteRoom", body: `"room":"set"`},
 		{method: "DeleteRoom", body: `"room":"unknown"`},
@@ -89,7 +91,7 @@ func serviceCalls() []serviceCall {
 		{method: "UpdateParticipant", body: ann + `,"permission":{"can_publish":true,"can_publish_sources":["MICROPHONE"]}`, fields: participant},
 		{method: "UpdateParticipant", body: ann + `,"metadata":` + text(512<<10), fields: participant},
 		{method: "RemoveParticipant", body: nobody},
-		{method: "RemoveParticipant", body: ann},
+		{method: "RemoveParticipant", body: ann + `,"revoke_token_ts":1`},
 	}
 }
 
