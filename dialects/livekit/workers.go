@@ -50,10 +50,10 @@ func (srv *server) workerHandler(w http.ResponseWriter, r *http.Request) {
 // dispatchAtJoin applies the room configuration of the client's token. A failure does not affect the client.
 func (h *connHandler) dispatchAtJoin(ctx context.Context) {
 	at := h.session.At
-	if agents.IsConfigured(at) || h.isAgent() {
+	if h.isAgent() {
 		return
 	}
-	if err := h.server.agents.DispatchConfigured(ctx, at.Room.ID, h.GetRoomConfiguration().GetAgents()); err != nil {
+	if err := h.server.agents.DispatchForToken(ctx, at, h.GetRoomConfiguration().GetAgents()); err != nil {
 		h.conn.Log.Warn("agent dispatch failed", "room", string(at.Room.ID), "err", err)
 	}
 }

@@ -20,6 +20,7 @@ import (
 const (
 	docAgents     = api.Name + "/agents/"
 	docConfigured = docAgents + "configured" // when the first token or CreateRoom chose the meeting's agents
+	docToken      = docAgents + "token"      // when the agents of a token were dispatched
 	docAutomatic  = docAgents + "automatic"  // when the unnamed agent was dispatched
 	docDispatch   = docAgents + "dispatch/"  // and an id: an AgentDispatch
 	docJob        = docAgents + "job/"       // and an id: a Job, without the fields of its dispatch
@@ -132,7 +133,7 @@ func meetingStart(at bridge.Snapshot) time.Time {
 	return at.Room.PreviousEnd
 }
 
-// findMarker returns the version of docConfigured or docAutomatic, and whether it belongs to the current meeting.
+// findMarker returns the version of docConfigured, docToken or docAutomatic, and whether it belongs to the current meeting.
 func findMarker(at bridge.Snapshot, key string) (version uint64, current bool) {
 	i := slices.IndexFunc(at.Docs, func(doc bridge.Doc) bool { return doc.Key == key })
 	if i < 0 {
@@ -190,8 +191,49 @@ func (s *Service) DispatchConfigured(ctx context.Context, room bridge.RoomID, ag
 	})
 }
 
-// IsConfigured reports whether the agents of a room's current meeting have been chosen.
-func IsConfigured(at bridge.Snapshot) bool {
+// DispatchForToken dispatches the agents of a joining client's token. The first token of a meeting that names agents
+// adds them, unless they have been dispatched otherwise.
+func (s *Service) DispatchForToken(ctx context.Context, at bridge.Snapshot, agents []*livekit.RoomAgentDispatch) error {
+	if len(agents) == 0 && !isConfigured(at) {
+		return s.DispatchConfigured(ctx, at.Room.ID, nil)
+	}
+	if _, done := findMarker(at, docToken); done || len(agents) == 0 {
+		return nil
+	}
+	return s.rooms.AsModerator(ctx, at.Room.ID, func(x *bridge.Session) error {
+		if first, err := claimMarker(ctx, x, docToken); !first {
+			return err
+		}
+		if _, err := claimMarker(ctx, x, docConfigured); err != nil {
+			return err
+		}
+		return s.addMissing(ctx, x, agents)
+	})
+}
+
+// addMissing dispatches the agents for which the current meeting has no dispatch.
+func (s *Service) addMissing(ctx context.Context, x *bridge.Session, agents []*livekit.RoomAgentDispatch) error {
+	start := api.UnixNano(meetingStart(x.At))
+	existing := slices.DeleteFunc(readDispatches(x.At.Docs), func(a *livekit.AgentDispatch) bool { return a.State.CreatedAt <= start })
+	free := s.cfg.MaxDispatches - len(existing)
+	for _, a := range agents {
+		if slices.ContainsFunc(existing, func(o *livekit.AgentDispatch) bool {
+			return o.AgentName == a.GetAgentName() && o.Deployment == a.GetDeployment()
+		}) {
+			continue
+		}
+		if free--; free < 0 {
+			return s.errTooManyDispatches()
+		}
+		if _, err := s.addDispatch(ctx, x, a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isConfigured reports whether the agents of a room's current meeting have been chosen.
+func isConfigured(at bridge.Snapshot) bool {
 	_, current := findMarker(at, docConfigured)
 	return current
 }

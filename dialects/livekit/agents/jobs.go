@@ -27,6 +27,7 @@ type job struct {
 	offer    jobOffer // Dispatch is empty for a simulated job
 	room     *jobRoom
 	assigned bool
+	adopted  bool // it was assigned to a worker that has disconnected
 	agent    bridge.ParticipantID
 	cancel   func() // cancels the timeout of the offer, or of the agent's absence
 }
@@ -200,18 +201,19 @@ func (w *worker) terminate(ctx context.Context, j *job, status livekit.JobStatus
 }
 
 // storeJob writes a job's state into its room, for ListDispatch. Ended jobs of participants are deleted, because
-// their number has no bound.
+// their number has no bound; those of lost workers stay, to count the restarts.
 func (w *worker) storeJob(ctx context.Context, j *job) {
 	if j.offer.Dispatch == "" || j.room.ended {
 		return
 	}
-	if !j.room.dispatches[j.DispatchId] || j.Participant != nil && j.State.EndedAt != 0 {
+	if !j.room.dispatches[j.DispatchId] || j.Participant != nil && j.State.EndedAt != 0 && j.State.Error != workerLost {
 		_ = deleteDoc(ctx, j.room.session, docJob+j.Id) // it may not exist
 		return
 	}
 	stored := &livekit.Job{
 		Id: j.Id, DispatchId: j.DispatchId, Type: j.Type, AgentName: j.AgentName, Deployment: j.Deployment, State: j.State,
-		Room: &livekit.Room{Sid: j.Room.GetSid(), Name: j.Room.GetName()},
+		Namespace: j.offer.Kind.Namespace,
+		Room:      &livekit.Room{Sid: j.Room.GetSid(), Name: j.Room.GetName()},
 	}
 	if p := j.Participant; p != nil {
 		stored.Participant = &livekit.ParticipantInfo{Sid: p.GetSid(), Identity: p.GetIdentity(), Name: p.GetName()}

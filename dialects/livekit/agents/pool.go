@@ -17,6 +17,7 @@ import (
 const (
 	workerPrefix = "AW_"                 // starts a worker's id, which is also the key of its document
 	topicOffer   = api.Name + "/job"     // a jobOffer
+	topicOrphans = api.Name + "/orphans" // a jobOffer with only a room, in which the sender leaves jobs behind
 	topicProbe   = api.Name + "/present" // ignored; the sender only learns that the worker is connected
 
 	advertiseTime = time.Minute // between the updates of an unchanged worker's document

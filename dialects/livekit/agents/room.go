@@ -149,7 +149,9 @@ func (w *worker) onAgentLeft(r *jobRoom, e bridge.Left) {
 		wait = agentLeaveTime
 	}
 	for _, j := range r.jobs {
-		if j.agent == e.P.ID {
+		if j.agent == e.P.ID && j.adopted && wait == agentReturnTime {
+			w.scheduleRestart(j)
+		} else if j.agent == e.P.ID {
 			j.cancel()
 			j.cancel = w.conn.After(wait, func(ctx context.Context) error {
 				return w.terminate(ctx, j, livekit.JobStatus_JS_FAILED, "agent worker left the room")

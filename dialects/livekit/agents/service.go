@@ -109,12 +109,8 @@ func (s *Service) CreateDispatch(ctx context.Context, q *livekit.CreateAgentDisp
 // evictDispatch deletes the oldest dispatch whose jobs have ended, or else the oldest without a job. The second kind
 // may still be waiting for a publisher. A new dispatch stays, because a worker may be about to accept it.
 func (s *Service) evictDispatch(ctx context.Context, x *bridge.Session, all []*livekit.AgentDispatch) error {
-	present := api.AllParticipants(x.At)
-	runs := func(j *livekit.Job) bool { // the state of a job whose worker has disconnected is not updated
-		agent := api.ParticipantID(x.At.Room.ID, j.GetState().GetParticipantIdentity())
-		return j.GetState().GetEndedAt() == 0 &&
-			(slices.ContainsFunc(present, func(p bridge.Participant) bool { return p.ID == agent }) || !s.isGone(ctx, j.GetState().GetWorkerId()))
-	}
+	s.markLostJobs(ctx, x.At, all)
+	runs := func(j *livekit.Job) bool { return j.GetState().GetEndedAt() == 0 }
 	i := slices.IndexFunc(all, func(a *livekit.AgentDispatch) bool {
 		return len(a.State.Jobs) > 0 && !slices.ContainsFunc(a.State.Jobs, runs)
 	})
@@ -181,6 +177,7 @@ func (s *Service) ListDispatch(ctx context.Context, q *livekit.ListAgentDispatch
 		out.AgentDispatches = slices.DeleteFunc(readDispatches(x.At.Docs), func(a *livekit.AgentDispatch) bool {
 			return q.GetDispatchId() != "" && a.GetId() != q.GetDispatchId()
 		})
+		s.markLostJobs(ctx, x.At, out.AgentDispatches)
 		return nil
 	}))
 }

@@ -36,6 +36,7 @@ type worker struct {
 	permission *livekit.ParticipantPermission
 	load       float64
 	full       bool
+	searched   bool // no worker has disconnected since the last search for orphans
 	jobs       map[string]*job
 	rooms      map[bridge.RoomID]*jobRoom
 	meetings   map[bridge.RoomID]time.Time // creation times of the occupied rooms at the last scan
@@ -137,6 +138,7 @@ func (w *worker) onRegister(ctx context.Context, q *livekit.RegisterWorkerReques
 	if q.GetAgentName() == "" && w.service.automatic != nil {
 		w.conn.After(meetingScan, w.scanMeetings)
 	}
+	w.conn.After(orphanScan, w.searchOrphans)
 	w.conn.Log.Info("agent worker registered", "type", q.GetType().String())
 	info := api.ServerInfo()
 	info.AgentProtocol = agentProtocol
@@ -156,6 +158,7 @@ func (w *worker) heartbeat(ctx context.Context) error {
 		return err
 	}
 	w.conn.After(advertiseTime, w.heartbeat)
+	w.searched = false // the last search may have missed a room that was failing over
 	return w.advertise(ctx)
 }
 
@@ -203,7 +206,7 @@ func (w *worker) scanMeetings(ctx context.Context) error {
 			continue
 		}
 		if before[r.ID].Equal(r.Created) || w.service.rooms.AsModerator(ctx, r.ID, func(x *bridge.Session) error {
-			if IsConfigured(x.At) || slices.ContainsFunc(x.At.Participants, api.IsNative) {
+			if isConfigured(x.At) || slices.ContainsFunc(x.At.Participants, api.IsNative) {
 				return nil
 			}
 			return w.service.dispatchAutomatically(ctx, x)
@@ -219,9 +222,18 @@ func (w *worker) Event(ctx context.Context, _ *dialects.Conn, s *bridge.Session,
 	if s != w.bus {
 		return w.onRoomEvent(ctx, w.rooms[s.At.Room.ID], e)
 	}
-	var o jobOffer
-	if m, ok := e.(bridge.Data); ok && m.Topic == topicOffer && json.Unmarshal(m.Data, &o) == nil {
-		return w.onOffer(ctx, o)
+	switch e := e.(type) {
+	case bridge.DocChanged:
+		w.searched = w.searched && len(e.Doc.Value) > 0
+	case bridge.Data:
+		var o jobOffer
+		switch {
+		case json.Unmarshal(e.Data, &o) != nil:
+		case e.Topic == topicOffer:
+			return w.onOffer(ctx, o)
+		case e.Topic == topicOrphans:
+			w.adoptOrphans(ctx, o.Room, func(id string) bool { return id == workerPrefix+e.From.String() })
+		}
 	}
 	return nil
 }
@@ -234,7 +246,7 @@ func (w *worker) Lost(ctx context.Context, _ *dialects.Conn, s *bridge.Session, 
 	return w.rejoinRoom(ctx, w.rooms[s.At.Room.ID])
 }
 
-// Close implements dialects.ConnHandler. Unanswered offers and watched dispatches go to other workers.
+// Close implements dialects.ConnHandler. Unanswered offers, running jobs and watched dispatches go to other workers.
 func (w *worker) Close(ctx context.Context, _ *dialects.Conn, _ error) {
 	if w.bus == nil {
 		return
@@ -253,4 +265,5 @@ func (w *worker) Close(ctx context.Context, _ *dialects.Conn, _ error) {
 			w.service.offer(ctx, x.offer)
 		}
 	}
+	w.handOverJobs(ctx)
 }
