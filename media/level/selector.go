@@ -16,17 +16,40 @@ const (
 	margin = 3
 	// abandoned is the time without a packet after which a slot is free. DTX sends a packet every 400 ms.
 	abandoned = time.Second
+	// noiseFloor is the loudness, in dB above Silence, up to which a voice counts as room noise: -58 dBov. Speech is
+	// near -26 dBov.
+	noiseFloor = int(Silence) - 58
+	// masking is by how many dB a speaker must exceed room noise to make it inaudible.
+	masking = 25
 )
 
 // A Selector chooses the loudest voices of a room. It has one slot for each selected voice. The score of a slot is
 // the recent peak of its voice, so a speaker stays selected between words. Another voice is judged by its current
 // packet alone, so a new speaker is selected without delay. It is safe for concurrent use and takes no lock.
 type Selector struct {
-	slots []atomic.Pointer[Voice]
+	slots   []atomic.Pointer[Voice]
+	crowded atomic.Bool
 }
 
 // NewSelector returns a Selector for n voices.
 func NewSelector(n int) *Selector { return &Selector{slots: make([]atomic.Pointer[Voice], n)} }
+
+// SetVoices sets the number of voices. If there are more than slots, a slot's voice is not selected while it is only
+// room noise behind a speaker.
+func (s *Selector) SetVoices(n int) { s.crowded.Store(n > len(s.slots)) }
+
+// masks reports whether a score is room noise that a speaker makes inaudible.
+func (s *Selector) masks(score int, now time.Duration) bool {
+	if score > noiseFloor || !s.crowded.Load() {
+		return false
+	}
+	for i := range s.slots {
+		if v := s.slots[i].Load(); v != nil && v.score(now) >= max(score+masking, noiseFloor) {
+			return true
+		}
+	}
+	return false
+}
 
 // A Voice is a microphone that competes for the slots of a Selector.
 type Voice struct {
@@ -47,11 +70,12 @@ func (v *Voice) Packet(now time.Duration, level uint8) bool {
 		if slots[i].Load() != v {
 			continue
 		}
-		if loudness >= v.score(now) {
+		score := v.score(now)
+		if loudness >= score {
 			v.peak.Store(pack(now, loudness))
 		}
 		v.last.Store(pack(now, loudness))
-		return true
+		return !v.selector.masks(max(score, loudness), now)
 	}
 	for {
 		slot, holder, score := v.selector.findWeakest(now)
@@ -61,7 +85,7 @@ func (v *Voice) Packet(now time.Duration, level uint8) bool {
 		v.peak.Store(pack(now, loudness))
 		v.last.Store(pack(now, loudness))
 		if slot.CompareAndSwap(holder, v) {
-			return true
+			return !v.selector.masks(loudness, now)
 		}
 	}
 }
