@@ -19,8 +19,9 @@ import (
 // Engine is the SFU of one node. It implements bridge.Media.
 type Engine struct {
 	shared
-	quit chan struct{}
-	wg   sync.WaitGroup
+	quit       chan struct{}
+	registered chan struct{} // wakes the ticker
+	wg         sync.WaitGroup
 
 	// Copy-on-write lists for the ticker. They are replaced with mu held.
 	snapshot atomic.Pointer[[]*flow]
@@ -48,7 +49,7 @@ func New(cfg Config) (*Engine, error) {
 			timebase: timebase{time.Now()}, cfg: cfg, log: cfg.Log,
 			blank: forward.Black(160, 90), allocator: layer.New(layer.Config{}), pubs: registry{maxSpeakers: cfg.MaxSpeakers},
 		},
-		quit: make(chan struct{}), peers: map[*peer]bool{}, plains: map[*plainPeer]bool{},
+		quit: make(chan struct{}), registered: make(chan struct{}, 1), peers: map[*peer]bool{}, plains: map[*plainPeer]bool{},
 		relays: map[*Relay]bool{}, inlets: map[*Inlet]bool{},
 	}
 	if e.log == nil {
@@ -66,7 +67,7 @@ func New(cfg Config) (*Engine, error) {
 	}
 	udp, _ := e.Addrs()
 	e.log.Info("media engine started", append(e.logAttrs(), "udp", udp.String(), "tcp", cfg.TCP)...)
-	e.wg.Go(e.tick)
+	e.wg.Go(e.runTicker)
 	e.wg.Go(func() { hugepages.Maintain(e.quit) })
 	return e, nil
 }
@@ -121,7 +122,7 @@ func (e *Engine) updateSnapshot() {
 		list = append(list, &p.flow)
 	}
 	for r := range e.relays {
-		list = append(list, &r.flow)
+		list = append(append(list, &r.flow), r.shards...)
 	}
 	for in := range e.inlets {
 		list = append(list, &in.flow)
@@ -138,6 +139,10 @@ func (e *Engine) register(add func()) error {
 	}
 	add()
 	e.updateSnapshot()
+	select {
+	case e.registered <- struct{}{}:
+	default:
+	}
 	return nil
 }
 
@@ -282,30 +287,3 @@ func (e *Engine) Close() error {
 
 // closers is the number of peers that are closed concurrently.
 const closers = 16
-
-// tick runs the periodic work of all flows, outlets and tracks until the engine is closed.
-func (e *Engine) tick() {
-	t := time.NewTicker(tick)
-	defer t.Stop()
-	for n := 0; ; n++ {
-		select {
-		case <-e.quit:
-			return
-		case <-t.C:
-		}
-		now := e.now()
-		for _, f := range *e.snapshot.Load() {
-			f.tick(now)
-		}
-		for _, o := range *e.outlets.Load() {
-			o.tick(now)
-		}
-		if n%everyTenth == 0 {
-			for _, pub := range e.pubs.all() {
-				for _, track := range pub.tracks {
-					track.Tick(now)
-				}
-			}
-		}
-	}
-}

@@ -4,15 +4,30 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/media/port"
 )
 
 // Sockets returns the counters of the engine's sockets.
 func (e *Engine) Sockets() Sockets {
 	s := socketsOf(e.port.Stats())
+	for _, u := range e.port.Usage() {
+		s.Overflow += u.Dropped
+	}
 	if e.tcp != nil {
 		s.TCP, s.TCPRefused = e.tcp.Connections()
 	}
 	return s
+}
+
+// WatchLoops returns a function that reports how long the busiest forwarding loop has worked since the previous call,
+// which was period ago; see port.Busiest.
+func (e *Engine) WatchLoops() func(period time.Duration) time.Duration {
+	last := e.port.Usage()
+	return func(period time.Duration) time.Duration {
+		before := last
+		last = e.port.Usage()
+		return port.Busiest(before, last, period)
+	}
 }
 
 // Stats returns the engine's counters.

@@ -11,6 +11,7 @@ import (
 
 	"dragoman/media/estimate"
 	"dragoman/media/forward"
+	"dragoman/media/internal/codec"
 	"dragoman/media/internal/secure"
 	"dragoman/media/port"
 	"dragoman/media/srtp"
@@ -21,6 +22,7 @@ import (
 type fanOut struct {
 	port  *port.Port
 	layer *forward.Layer
+	downs []*forward.Down
 	seq   uint16
 	body  []byte
 	now   int64
@@ -61,40 +63,54 @@ func (f *fanOut) flush(out *port.Batch) {
 	f.now += 8 * int64(time.Millisecond)
 }
 
-func newFanOut(tb testing.TB, n int) *fanOut {
+func keyFrameBody() []byte {
+	return append([]byte{0x10, 0x10, 0, 0, 0x9d, 0x01, 0x2a, 0x80, 0x02, 0x68, 0x01}, make([]byte, 1089)...)
+}
+
+func newFanOutOn(tb testing.TB, n, loops int) *fanOut {
 	tb.Helper()
-	f := &fanOut{body: make([]byte, 1100), done: make(chan struct{}), now: 1}
-	copy(f.body, []byte{0x10, 0x10, 0, 0, 0x9d, 0x01, 0x2a, 0x80, 0x02, 0x68, 0x01})
-	sink, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
+	f, clock := &fanOut{body: keyFrameBody(), done: make(chan struct{}), now: 1}, timebase{time.Now()}
+	var err error
+	if f.port, err = port.Open(port.Config{Addr: "127.0.0.1:0", Loops: loops, Buffer: socketBuffer, Now: clock.now}); err != nil {
 		tb.Fatal(err)
 	}
-	tb.Cleanup(func() { sink.Close() })
-	source := forward.NewSource(f, &forward.Clock{})
-	f.layer = source.Add(forward.Spec{Codec: forward.VP8, Rate: 90000, SSRC: 1})
-	track := forward.NewTrack()
+	source, track := forward.NewSource(f, &forward.Clock{}), forward.NewTrack()
+	f.layer = source.Add(forward.Spec{Codec: forward.VP8, Format: codec.VP8, Rate: 90000, SSRC: 1, Spreader: f.port})
 	track.Feed(source, 1)
-	clock := timebase{time.Now()}
-	if f.port, err = port.Open(port.Config{Addr: "127.0.0.1:0", Buffer: socketBuffer, Now: clock.now}); err != nil {
-		tb.Fatal(err)
-	}
+	f.downs = addViewers(tb, f.port, track, n)
+	return f
+}
+
+// addViewers subscribes n connections to a track. Ten of them share a socket that is never read.
+func addViewers(tb testing.TB, p *port.Port, track *forward.Track, n int) (all []*forward.Down) {
+	tb.Helper()
+	var to netip.AddrPort
 	for i := range n {
+		if i%10 == 0 {
+			sink, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+			if err != nil {
+				tb.Fatal(err)
+			}
+			tb.Cleanup(func() { sink.Close() })
+			to = sink.LocalAddr().(*net.UDPAddr).AddrPort()
+		}
 		send, err := srtp.NewSender(srtp.GCM128, srtp.Keys{Key: make([]byte, 16), Salt: make([]byte, 12)})
 		if err != nil {
 			tb.Fatal(err)
 		}
-		l := secure.NewLink(secure.Config{Lock: new(sync.Mutex), Port: f.port})
+		l := secure.NewLink(secure.Config{Lock: new(sync.Mutex), Port: p})
 		l.Start(send, nil)
-		l.SelectTarget(port.NewTarget(sink.LocalAddr().(*net.UDPAddr).AddrPort()))
+		l.SelectTarget(port.NewTarget(to))
 		w := new(secure.Writer)
 		w.Init(l, uint32(i))
 		w.SetExtensions(forward.Extensions{Time: 3, Number: 4}, &estimate.History{})
 		d := forward.NewDown(forward.DownConfig{SSRC: uint32(i), Rate: 90000, Writer: w})
-		d.SetFormats(forward.Formats{0: 96})
+		d.SetFormats(codec.DefaultTypes())
 		d.SetLive(true)
 		track.Add(d, 1)
+		all = append(all, d)
 	}
-	return f
+	return all
 }
 
 // run does a job in a loop.
@@ -125,9 +141,14 @@ func (f *fanOut) run(tb testing.TB, job func(out *port.Batch)) {
 	<-f.done
 }
 
-// Forwarding a packet to fifty subscribers allocates nothing, up to and including the system call.
+// Forwarding allocates nothing, up to and including the system call, on one core and on two.
 func TestFanOutAllocatesNothing(t *testing.T) {
-	f := newFanOut(t, 50)
+	testFanOut(t, 50)
+	testFanOut(t, 131)
+}
+
+func testFanOut(t *testing.T, viewers int) {
+	f := newFanOutOn(t, viewers, 2)
 	allocations := 0.0
 	f.run(t, func(out *port.Batch) {
 		for range 600 { // until the ring is full
@@ -144,12 +165,17 @@ func TestFanOutAllocatesNothing(t *testing.T) {
 	if allocations != 0 {
 		t.Errorf("%v allocations", allocations)
 	}
+	for i, d := range f.downs {
+		if c := d.Stats(); c.Packets != uint64(f.seq) || c.Failed != 0 {
+			t.Fatalf("viewer %d of %d: %+v, want %d packets", i, viewers, c, f.seq)
+		}
+	}
 }
 
 func BenchmarkFanOut(b *testing.B) {
 	for _, n := range []int{1, 50, 500} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			f := newFanOut(b, n)
+			f := newFanOutOn(b, n, 1)
 			f.run(b, func(out *port.Batch) {
 				for range 600 {
 					f.push(out)

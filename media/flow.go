@@ -29,10 +29,11 @@ type flowOwner interface {
 // flowConfig is the part of a flow that never changes.
 type flowConfig struct {
 	timebase
-	owner  flowOwner
-	ssrc   uint32 // sender SSRC of outgoing RTCP
-	events *mailbox
-	demand *broadcast // signalled when subscriptions change
+	owner    flowOwner
+	ssrc     uint32 // sender SSRC of outgoing RTCP
+	events   *mailbox
+	spreader forward.Spreader // may be nil
+	demand   *broadcast       // signalled when subscriptions change
 
 	// Set only for a client's connection.
 	client      bool

@@ -194,7 +194,7 @@ func (in *receiver) layer(r *route, rid string, ssrc uint32, format int, now int
 	f := &codec.Formats[format]
 	s := &stream{Layer: in.source.Add(forward.Spec{
 		RID: rid, Codec: f.Codec, Format: format, Rate: f.Rate, SSRC: ssrc, Repair: r.nack[format], Due: &in.flow.due,
-		Silence: silences[f.Name],
+		Silence: silences[f.Name], Spreader: in.flow.spreader,
 	})}
 	if e := r.early; e.at != 0 && e.ssrc == ssrc {
 		s.SenderReport(e.ntp, e.ts, e.at)

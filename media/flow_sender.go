@@ -91,7 +91,7 @@ func (snd *sender) setLive(up bool, now int64) {
 	snd.flow.demand.signal()
 	snd.down.SetLive(up)
 	if snd.track != nil {
-		snd.track.Update(now)
+		snd.track.UpdateDown(snd.down, now)
 	}
 	snd.down.Blank(now, codec.VP8)
 }
@@ -133,7 +133,7 @@ func (snd *sender) setNegotiated(l negotiatedLine, now int64) {
 	snd.down.SetRepairs(repairs, ids.Number != 0)
 	snd.writer.SetExtensions(ids, snd.flow.history(ids.Number != 0))
 	if snd.track != nil {
-		snd.track.Update(now)
+		snd.track.UpdateDown(snd.down, now)
 	}
 }
 
@@ -161,7 +161,7 @@ func (snd *sender) applyAllocation(now int64) {
 		snd.down.SetLimit(snd.limit(), now) // first, so that a start from the cache has the limit
 	}
 	if snd.down.SetTarget(rid, paused) {
-		snd.track.Update(now)
+		snd.track.UpdateDown(snd.down, now)
 		snd.flow.demand.signal()
 	}
 	if snd.kind == video {

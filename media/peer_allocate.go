@@ -14,7 +14,7 @@ import (
 func (p *peer) allocate(now int64) {
 	subs, outs := make([]*layer.Subscription, 0, 4), make([]*sender, 0, 4) // usually stack-allocated
 	var sent uint64
-	var choices []forward.Choice // scratch buffer, reused for each line
+	choices := make([]forward.Choice, 0, 4) // scratch buffer, reused for each line
 	spare := p.flow.history(false) != nil
 	for _, l := range p.lines {
 		snd := l.out

@@ -28,7 +28,7 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 	}
 	p.codecs.Prefer(cfg.Preferred)
 	fc := flowConfig{
-		timebase: e.timebase, owner: p, ssrc: rand.Uint32(), events: p.events, demand: &e.demand,
+		timebase: e.timebase, owner: p, ssrc: rand.Uint32(), events: p.events, demand: &e.demand, spreader: e.port,
 		client: true, peerID: cfg.ID, detectMute: cfg.DetectMute,
 	}
 	switch {

@@ -56,7 +56,7 @@ func newPlainPeer(e *shared, cfg bridge.PeerConfig, onClose func(*plainPeer)) (*
 		return nil, bridge.Errorf(bridge.NotSupported, "a plain RTP peer requires the codec opus, PCMA or PCMU")
 	}
 	p.flow.init(flowConfig{
-		timebase: e.timebase, owner: p, events: newMailbox(cfg.Notify), demand: &e.demand,
+		timebase: e.timebase, owner: p, events: newMailbox(cfg.Notify), demand: &e.demand, spreader: e.port,
 		client: true, peerID: cfg.ID, detectMute: cfg.DetectMute,
 	})
 	p.input.init(&p.flow, p.onConnected)

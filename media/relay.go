@@ -18,7 +18,9 @@ import (
 // Both use the same read loops and retransmission as client tracks. Layers are identified by SSRCs, which the
 // receiving end chooses and never reuses.
 type Relay struct {
-	flow flow
+	flow flow // sends
+	// shards receive, one in each loop. The layers of a publication share a shard, which their SSRCs select.
+	shards []*flow
 
 	engine    *shared
 	cfg       RelayConfig

@@ -22,6 +22,13 @@ func newRelay(e *shared, cfg RelayConfig, onClose func(*Relay)) (*Relay, error) 
 	}
 	e.initServerFlow(&r.flow, r)
 	r.flow.openLink(e.port)
+	for range e.port.Loops() {
+		f := new(flow)
+		e.initServerFlow(f, r)
+		f.openLink(e.port)
+		r.flow.link.AddShard(f.link)
+		r.shards = append(r.shards, f)
+	}
 	identity, err := transport.NewIdentity()
 	if err != nil {
 		return nil, err
@@ -93,9 +100,16 @@ func (r *Relay) Connect(ctx context.Context, theirs RelayParams) error {
 	if err != nil {
 		return fmt.Errorf("connect the relay: %w", err)
 	}
-	r.flow.connected.Store(true)
+	r.setConnected(true)
 	r.log.Info("relay connected")
 	return nil
+}
+
+func (r *Relay) setConnected(up bool) {
+	r.flow.connected.Store(up)
+	for _, f := range r.shards {
+		f.connected.Store(up)
+	}
 }
 
 // Close closes the relay and all its tracks. It is idempotent.
@@ -109,9 +123,12 @@ func (r *Relay) Close() error {
 	r.closed = true
 	r.mu.Unlock()
 	r.release()
-	r.flow.connected.Store(false)
+	r.setConnected(false)
 	r.transport.Close()
 	r.flow.close()
+	for _, f := range r.shards {
+		f.close()
+	}
 	r.onClose(r)
 	close(r.closeDone)
 	return nil

@@ -14,7 +14,7 @@ import (
 )
 
 // connectedRelay returns the two ends of a relay between new engines.
-func connectedRelay(ctx context.Context, t *testing.T) (engines [2]*Engine, ends [2]*Relay) {
+func connectedRelay(ctx context.Context, t testing.TB) (engines [2]*Engine, ends [2]*Relay) {
 	t.Helper()
 	for i := range ends {
 		cfg := Default()
@@ -56,7 +56,7 @@ func TestRelayedLayerStartsWithItsTiming(t *testing.T) {
 	// The callback runs in the loop that reads the relay, before any report that follows the packet.
 	reported := make(chan uint32, 1)
 	_, err = engines[1].NewOutlet(OutletConfig{Publication: id, Track: bridge.Video, Write: func(*rtp.Header, []byte, uint8, bool) error {
-		report, _ := (*(*ends[1].flow.ins.Load())[bridge.Video].layers.Load())[0].Report(engines[1].now())
+		report, _ := (*(*ends[1].shards[0].ins.Load())[bridge.Video].layers.Load())[0].Report(engines[1].now())
 		select {
 		case reported <- report.LastReport:
 		default:

@@ -1,6 +1,7 @@
 package media
 
 import (
+	"errors"
 	"maps"
 	"slices"
 
@@ -8,6 +9,7 @@ import (
 	"dragoman/media/forward"
 	"dragoman/media/internal/codec"
 	"dragoman/media/internal/transport"
+	"dragoman/media/port"
 )
 
 // relayLevel is the ID of the audio level extension (RFC 6464), the only header extension on relays.
@@ -24,7 +26,8 @@ func (r *Relay) Watch(id bridge.PublicationID) error {
 	case r.feeds[id] != nil:
 		return nil
 	}
-	fd, err := newFeed(&r.flow, &r.engine.pubs, id, (*publication).fromClient)
+	shard := slices.MinFunc(r.shards, func(a, b *flow) int { return len(*a.ins.Load()) - len(*b.ins.Load()) })
+	fd, err := newFeed(shard, &r.engine.pubs, id, (*publication).fromClient)
 	if err != nil {
 		return err
 	}
@@ -32,7 +35,7 @@ func (r *Relay) Watch(id bridge.PublicationID) error {
 		fd.pub.tracks[i].Feed(in.source, r.engine.now())
 	}
 	r.feeds[id] = fd
-	r.updateTracks()
+	r.updateReceivers(shard)
 	return nil
 }
 
@@ -60,12 +63,16 @@ func (r *Relay) Receive(id bridge.PublicationID, track bridge.Track, rid string)
 		return 0, bridge.Errorf(bridge.NotFound, "the stream is not watched")
 	case len(r.receiving) >= maxRelayed/2:
 		return 0, bridge.Errorf(bridge.TooMany, "too many streams from one node")
-	case r.next == 1<<31-1:
+	case r.next >= port.ShardedSSRCs-2*port.LoopsMost:
+		r.transport.Fail(errors.New("out of SSRCs")) // the nodes then open another relay
 		return 0, bridge.Errorf(bridge.TooMany, "the relay has run out of SSRCs")
 	}
-	r.next++
+	shard := fd.ins[track].flow
+	for r.next++; r.shards[int(r.next)%len(r.shards)] != shard; {
+		r.next++
+	}
 	r.receiving[r.next] = &receivedLayer{of: id, track: track, rid: rid, in: fd.ins[track]}
-	r.reroute()
+	r.reroute(shard)
 	return r.next, nil
 }
 
@@ -82,10 +89,11 @@ func (r *Relay) stopReceiving(ssrc uint32) {
 		return
 	}
 	delete(r.receiving, ssrc)
-	r.reroute()
-	r.flow.removeSSRC(ssrc) // after this, no packet of the SSRC is being handled
-	r.flow.recvMu.Lock()
-	defer r.flow.recvMu.Unlock()
+	shard := rl.in.flow
+	r.reroute(shard)
+	shard.removeSSRC(ssrc) // after this, no packet of the SSRC is being handled
+	shard.recvMu.Lock()
+	defer shard.recvMu.Unlock()
 	rl.in.drop(rl.rid, r.engine.now())
 }
 
@@ -111,14 +119,17 @@ func (r *Relay) unwatch(id bridge.PublicationID) {
 		fd.pub.tracks[i].RemoveSource(in.source, r.engine.now())
 	}
 	r.engine.pubs.release(fd.pub)
-	r.updateTracks()
+	r.updateReceivers(fd.ins[bridge.Audio].flow)
 }
 
-// reroute rebuilds the routes of the incoming SSRCs. The lock is held.
-func (r *Relay) reroute() {
-	all := &routes{ssrcs: make(map[uint32]*route, len(r.receiving))}
-	before := r.flow.routes.Load()
+// reroute rebuilds the routes of a shard's SSRCs. The lock is held.
+func (r *Relay) reroute(shard *flow) {
+	before := shard.routes.Load()
+	all := &routes{ssrcs: make(map[uint32]*route, len(before.ssrcs)+1)}
 	for ssrc, rl := range r.receiving {
+		if rl.in.flow != shard {
+			continue
+		}
 		to := before.ssrcs[ssrc]
 		if to == nil {
 			to = r.feeds[rl.of].route(rl.track, rl.rid, ssrc)
@@ -130,20 +141,27 @@ func (r *Relay) reroute() {
 		}
 		all.ssrcs[ssrc] = to
 	}
-	r.flow.routes.Store(all)
+	shard.routes.Store(all)
 }
 
-// updateTracks gives the flow the current tracks. The lock is held.
-func (r *Relay) updateTracks() {
+// updateReceivers gives a shard its current tracks. The lock is held.
+func (r *Relay) updateReceivers(shard *flow) {
 	var ins []*receiver
 	for _, fd := range r.feeds {
-		ins = append(ins, fd.ins[:]...)
+		if fd.ins[bridge.Audio].flow == shard {
+			ins = append(ins, fd.ins[:]...)
+		}
 	}
+	shard.setTracks(ins, nil)
+}
+
+// updateSenders gives the flow the current outgoing tracks. The lock is held.
+func (r *Relay) updateSenders() {
 	outs := make([]*sender, 0, len(r.sending))
 	for _, s := range r.sending {
 		outs = append(outs, s.sender)
 	}
-	r.flow.setTracks(ins, outs)
+	r.flow.setTracks(nil, outs)
 }
 
 // Send starts sending a layer of a publication. ssrc must be higher than all previous ones. It returns NotFound if
@@ -174,12 +192,12 @@ func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ss
 	snd.down.SetFormats(codec.DefaultTypes())
 	snd.down.SetTarget(rid, false)
 	r.sending[ssrc] = &sentLayer{sender: snd, of: pub, rid: rid}
-	r.updateTracks()
+	r.updateSenders()
 	snd.attach(pub.tracks[track], r.engine.now())
 	// The other node needs the layer's timing with the first packet, at which its subscribers may switch.
 	now := r.engine.now()
 	if ts, ok := snd.track.ReportAhead(snd.down, now); ok {
-		snd.writeReport(now, ts, 0, 0)
+		r.flow.writeReports(now, []senderReport{{snd, ts, 0, 0}})
 	}
 	snd.setLive(true, now)
 	return nil
@@ -198,7 +216,7 @@ func (r *Relay) stopSending(ssrc uint32) {
 		return
 	}
 	delete(r.sending, ssrc)
-	r.updateTracks()
+	r.updateSenders()
 	s.detach()
 	r.flow.link.RetireOutgoing(ssrc)
 	r.engine.pubs.release(s.of)
@@ -222,11 +240,12 @@ type RelayStats struct {
 func (r *Relay) Stats() RelayStats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	f := &r.flow
 	s := RelayStats{RelayCounts: r.past, Up: r.flow.connected.Load() && !r.closed, Frozen: r.transport.State() == transport.Disconnected}
-	s.PacketsIn, s.BytesIn = f.packetsIn.Load(), f.bytesIn.Load()
 	all := r.flow.counts()
-	s.Lost, s.Dropped = all.Lost, all.Dropped
+	for _, f := range r.shards {
+		all.add(f.counts())
+	}
+	s.PacketsIn, s.BytesIn, s.Lost, s.Dropped = all.PacketsIn, all.BytesIn, all.Lost, all.Dropped
 	for _, ssrc := range slices.Sorted(maps.Keys(r.receiving)) {
 		s.Takes = append(s.Takes, r.receiving[ssrc].stats(ssrc))
 	}

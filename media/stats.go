@@ -149,6 +149,7 @@ type StreamStats struct {
 type Sockets struct {
 	Strangers  uint64 // STUN requests from unverified addresses, dropped at the queue limit
 	Overrun    uint64 // packets dropped because an ICE agent's queue was full
+	Overflow   uint64 // incoming packets dropped by the kernel, because a loop fell behind
 	Truncated  uint64 // packets longer than the read buffer
 	Unsent     uint64 // packets that the system refused to send
 	Splits     uint64 // messages that had to be sent packet by packet

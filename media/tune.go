@@ -11,7 +11,7 @@ import (
 // processors is the initial GOMAXPROCS, before a port raises it.
 var processors = runtime.GOMAXPROCS(0)
 
-// loops returns the number of sockets of the fast engine.
+// loops returns the number of loops of the fast engine.
 func loops() int { return min(processors, port.LoopsMost) }
 
 // gcPercent is the default GOGC for a process with an engine. Forwarding does not allocate, so collections are

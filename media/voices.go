@@ -32,6 +32,7 @@ func (r *registry) moveMicrophone(p *publication, room bridge.RoomID) {
 		if was.microphones--; was.microphones == 0 {
 			delete(r.voices, p.microphoneOf)
 		}
+		was.selector.SetVoices(was.microphones)
 	}
 	if p.microphoneOf = room; room == "" {
 		p.tracks[bridge.Audio].SetVoice(nil)
@@ -44,6 +45,7 @@ func (r *registry) moveMicrophone(p *publication, room bridge.RoomID) {
 		r.voices[room] = &roomVoices{selector: level.NewSelector(r.maxSpeakers)}
 	}
 	r.voices[room].microphones++
+	r.voices[room].selector.SetVoices(r.voices[room].microphones)
 	p.tracks[bridge.Audio].SetVoice(r.voices[room].selector.NewVoice())
 }
 
@@ -72,7 +74,7 @@ func (r *Relay) SetSelective(ssrc uint32, on bool) {
 	defer r.mu.Unlock()
 	if s := r.sending[ssrc]; s != nil && s.kind == audio {
 		s.down.SetSelective(on)
-		s.track.Update(r.engine.now())
+		s.track.UpdateDown(s.down, r.engine.now())
 	}
 }
 

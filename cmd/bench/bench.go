@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"time"
 )
@@ -63,7 +62,7 @@ type Result struct {
 	Subject     string        // "dragoman" or "livekit"
 	Received    uint64        // packets that subscribers received
 	Bytes       uint64        // payload bytes of those packets
-	Cores       int           // cores available to the process
+	Cores       int           // cores that the engine can use
 	CPU         time.Duration // of the engine's process, user and system
 	Load        time.Duration // CPU time of this process, which shows whether the clients were the bottleneck
 	Elapsed     time.Duration
@@ -132,7 +131,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 				if err != nil {
 					return all, fmt.Errorf("bench %s, %s: %w", s.Name, name, err)
 				}
-				r.Subject, r.Cores = name, min(runtime.NumCPU(), runtime.GOMAXPROCS(0))
+				r.Subject, r.Cores = name, forwardingCores(o.Engine)
 				rounds[name] = append(rounds[name], r)
 			}
 		}

@@ -2,7 +2,10 @@ package bench
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
+
+	"dragoman/media/port"
 )
 
 const (
@@ -11,7 +14,15 @@ const (
 	packetOverhead = 68   // bytes: IPv4 20, UDP 8, RTP with extensions 24, SRTP tag 16
 )
 
-// capacity is a result scaled linearly to 70 % of the host's cores.
+// forwardingCores returns the number of cores that an engine forwards on. The portable engine has one loop.
+func forwardingCores(engine string) int {
+	if engine == "portable" || runtime.GOOS != "linux" {
+		return 1
+	}
+	return min(runtime.NumCPU(), runtime.GOMAXPROCS(0), port.LoopsMost)
+}
+
+// capacity is a result scaled linearly to 70 % of those cores.
 type capacity struct {
 	people  int     // receiving participants, in rooms like the scenario's
 	memory  int     // bytes of memory needed

@@ -152,6 +152,7 @@ func socketMetrics() []metric[media.Sockets] {
 	return []metric[m]{
 		newMetric(counter, "media_strangers_total", "STUN requests from unknown addresses dropped because their queue was full.", func(s m) uint64 { return s.Strangers }),
 		newMetric(counter, "media_ice_overrun_total", "Packets dropped because their connection's ICE agent was too slow.", func(s m) uint64 { return s.Overrun }),
+		newMetric(counter, "media_socket_overflow_total", "Incoming packets that the kernel dropped because a forwarding loop fell behind.", func(s m) uint64 { return s.Overflow }),
 		newMetric(counter, "media_truncated_packets_total", "Packets that were larger than the receive buffer.", func(s m) uint64 { return s.Truncated }),
 		newMetric(counter, "media_unsent_packets_total", "Packets that the operating system refused to send.", func(s m) uint64 { return s.Unsent }),
 		newMetric(counter, "media_split_sends_total", "Batched sends that had to be split into single packets.", func(s m) uint64 { return s.Splits }),

@@ -104,9 +104,13 @@ func (l *Layer) fanOut(from uint64, n int, late bool, out any) {
 	all := *l.downs.Load()
 	begin := int(uint64(uint32(from)*golden) * uint64(len(all)) >> 32)
 	switched := false
-	for _, part := range [2][]*Down{all[begin:], all[:begin]} {
-		for _, d := range part {
-			switched = d.push(l, from, n, late, out) || switched
+	if len(all) >= 2*downsPerCore && l.Spreader != nil {
+		switched = l.spread(all, begin, run{from, n}, late, out)
+	} else {
+		for _, part := range [2][]*Down{all[begin:], all[:begin]} {
+			for _, d := range part {
+				switched = d.push(l, from, n, late, out) || switched
+			}
 		}
 	}
 	if switched {

@@ -282,7 +282,7 @@ func (d *Down) chooseLayer(layers []*Layer, now int64) bool {
 	if !d.live {
 		return false
 	}
-	usable := make([]*Layer, 0, len(layers))
+	usable := make([]*Layer, 0, 8) // on the stack
 	for _, l := range layers {
 		if d.formats[l.Format] != NoFormat {
 			usable = append(usable, l)

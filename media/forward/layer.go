@@ -16,7 +16,8 @@ type Spec struct {
 	Repair bool // the sender retransmits on NACK
 	Due    *Due // marked when Tick has something to do
 
-	Silence Silence // of an audio codec
+	Silence  Silence  // of an audio codec
+	Spreader Spreader // for a fan-out to many subscriptions; may be nil
 }
 
 // Arrival is the metadata of a received packet.
@@ -46,9 +47,10 @@ type Layer struct {
 	lastAt atomic.Int64 // when the last packet came; 0: none yet
 	rest   rest
 	size   atomic.Uint64
-	rate   atomic.Int64 // bit/s, measured
-	run    run          // used only by the goroutine that calls Push
-	red    redundancy   // likewise
+	rate   atomic.Int64  // bit/s, measured
+	run    run           // used only by the goroutine that calls Push
+	red    redundancy    // likewise
+	shared *sharedFanOut // likewise; nil until it is needed
 	voice  layerVoice
 
 	// Guards the fields below against concurrent feedback handling.

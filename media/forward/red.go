@@ -26,33 +26,20 @@ const (
 // RedundantCost is the factor by which RED increases the audio bitrate.
 const RedundantCost = 1 + redBlocks
 
-// redundancy caches the RED prefix of a layer's newest packet.
+// redundancy caches the RED payload of a layer's newest packet, without payload types.
 type redundancy struct {
 	seq    uint64
 	blocks int
 	room   []byte
 }
 
-// redPrefix returns the RED prefix of a packet, or nil if no earlier packet is available. Only the goroutine that
-// calls Push may call it. Each call overwrites the previous result.
-func (l *Layer) redPrefix(p *packet, pt uint8) []byte {
+// buildRED builds the RED payload of p from as many directly preceding packets as fit, unless it is cached. Only the
+// goroutine that calls Push may build it.
+func (l *Layer) buildRED(p *packet) {
 	r := &l.red
-	if r.seq != p.seq {
-		l.buildREDPrefix(p)
+	if r.seq == p.seq {
+		return
 	}
-	if r.blocks == 0 {
-		return nil
-	}
-	for i := range r.blocks {
-		r.room[redHead*i] = 0x80 | pt
-	}
-	r.room[redHead*r.blocks] = pt
-	return r.room
-}
-
-// buildREDPrefix builds the prefix from as many directly preceding packets as fit.
-func (l *Layer) buildREDPrefix(p *packet) {
-	r := &l.red
 	r.seq, r.blocks, r.room = p.seq, 0, r.room[:0]
 	var with [redBlocks]*packet // newest first
 	for size := int(p.n); r.blocks < redBlocks; r.blocks++ {
@@ -70,6 +57,7 @@ func (l *Layer) buildREDPrefix(p *packet) {
 	for i := r.blocks - 1; i >= 0; i-- {
 		r.room = append(r.room, with[i].payload()...)
 	}
+	r.room = append(r.room, p.payload()...)
 }
 
 // red is a subscription's RED state.
@@ -79,6 +67,7 @@ type red struct {
 	until       int64 // when RED stops unless there is more loss; 0: nothing was sent yet
 	noBandwidth bool  // the client lacks the bandwidth for RED
 	first, last uint64
+	head        [redHead*redBlocks + 1]byte
 }
 
 // covers reports whether a packet may have been sent as RED. Such a packet is not retransmitted, because it would
@@ -119,15 +108,20 @@ func (d *Down) addRED(l *Layer, p *packet, out uint64) {
 	if p.at >= r.until || r.noBandwidth || r.pt == NoFormat || l.Format != r.format || p.n == 0 {
 		return
 	}
-	head := l.redPrefix(p, d.now.pt)
-	if head == nil || p.seq-uint64(l.red.blocks) < d.now.from { // earlier packets may predate an unmute or a pause
+	l.buildRED(p)
+	blocks := l.red.blocks
+	if blocks == 0 || p.seq-uint64(blocks) < d.now.from { // earlier packets may predate an unmute or a pause
 		return
 	}
 	if r.last == 0 || out > r.last+repeatsSize {
 		r.first = out
 	}
 	r.last = out
-	d.out.Head, d.out.PT = head, r.pt
+	head := append(r.head[:0], l.red.room[:redHead*blocks+1]...)
+	for i := range blocks + 1 {
+		head[redHead*i] |= d.now.pt
+	}
+	d.out.Head, d.out.Body, d.out.PT = head, l.red.room[len(head):], r.pt
 	d.counts.Redundant++
 }
 

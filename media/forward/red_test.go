@@ -160,10 +160,11 @@ func TestREDOnLongLossyPath(t *testing.T) {
 	heard, missing := map[string]bool{}, 0
 	w := &record{}
 	l, d := sound(w)
-	far, _ := sound(&record{err: func(p *Packet) error {
+	far, decoder := sound(&record{err: func(p *Packet) error {
 		heard[string(p.Body)] = true
 		return nil
 	}})
+	decoder.SetRedundant(NoFormat, 0)
 	for i := range packets {
 		now = 1000*ms + int64(i)*gap
 		h := rtp{seq: uint16(i), ts: uint32(960 * i), payload: word(i)}.header(t)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// push handles n packets of a layer, starting at from. It reports whether the subscription switched to that layer.
+// push handles n packets of a layer, starting at from. It reports whether the subscription left another layer for it.
 func (d *Down) push(l *Layer, from uint64, n int, late bool, out any) (switched bool) {
 	d.mu.Lock()
 	d.out.Out = out
@@ -22,7 +22,7 @@ func (d *Down) push(l *Layer, from uint64, n int, late bool, out any) (switched 
 	return switched
 }
 
-// pushOne handles one packet, and reports whether the subscription switched to l.
+// pushOne handles one packet, and reports whether the subscription left another layer for l.
 func (d *Down) pushOne(l *Layer, p *packet) (switched bool) {
 	if l == d.current && p.seq > d.lastIn+jump {
 		d.stop() // the sender restarted
@@ -37,9 +37,9 @@ func (d *Down) pushOne(l *Layer, p *packet) (switched bool) {
 	case d.current != nil && d.open && !d.sound:
 		d.held = max(p.at, 1)
 	default:
+		switched = d.current != nil
 		d.startSegment(l, p)
 		d.forwardPacket(l, p)
-		switched = true
 	}
 	return switched
 }

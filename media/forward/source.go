@@ -86,12 +86,15 @@ func (s *Source) Offered() []Offer {
 func (s *Source) Upstream() Upstream { return s.up }
 
 // Layers returns the layers that have received packets, lowest first. They are ordered by resolution, or else by
-// rid, since the order of their first packets is arbitrary.
+// rid, since the order of their first packets is arbitrary. The caller must not modify the list.
 func (s *Source) Layers() []*Layer {
 	s.mu.Lock()
-	all := slices.Clone(s.layers)
+	all := slices.Clip(s.layers) // its elements never change
 	s.mu.Unlock()
-	all = slices.DeleteFunc(all, func(l *Layer) bool { return !l.Begun() })
+	if len(all) == 1 && all[0].Begun() {
+		return all
+	}
+	all = slices.DeleteFunc(slices.Clone(all), func(l *Layer) bool { return !l.Begun() })
 	for _, rank := range [...]func(*Layer) int{pixels, rankOfRID} {
 		if !slices.ContainsFunc(all, func(l *Layer) bool { return rank(l) == 0 }) {
 			slices.SortStableFunc(all, func(a, b *Layer) int { return rank(a) - rank(b) })

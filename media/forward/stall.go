@@ -50,5 +50,5 @@ func (l *Layer) stalledAt(active int64) bool { return l.Idle(active) > stalled }
 func (s *Source) ActiveLayers(now int64) []*Layer {
 	all := s.Layers()
 	active := lastActive(all, now)
-	return slices.DeleteFunc(all, func(l *Layer) bool { return l.stalledAt(active) })
+	return slices.DeleteFunc(slices.Clone(all), func(l *Layer) bool { return l.stalledAt(active) })
 }

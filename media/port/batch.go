@@ -18,7 +18,10 @@ const (
 	maxSegments     = 64
 	maxMessageBytes = 65000
 	// LoopsMost is how many loops a Port may have.
-	LoopsMost = 8
+	LoopsMost = 32
+	// The ID of a batch is its index in Target.at: the spare batch, and then loops and workers in turn. An ungrouped
+	// batch has none, and sends each packet as its own message.
+	spareBatch, ungrouped = 0, -1
 	// smallPacket is the size, in bytes, below which a packet waits for socket buffer space. This covers audio,
 	// RTCP and STUN, whose volume is low.
 	smallPacket = 400
@@ -32,7 +35,7 @@ type Target struct {
 	to   netip.AddrPort               // never changes
 	from atomic.Pointer[netip.Addr]   // source address; nil: the system chooses
 	last atomic.Int64                 // when a packet last arrived from the address, to a second; 0: never
-	at   [LoopsMost + 1]batchPosition // indexed by batch, each used only by its own loop; the last is for the spare batch
+	at   [2 * LoopsMost]batchPosition // each is used only by one batch
 
 	control atomic.Pointer[sourceControl] // cached by the portable device
 }
@@ -134,7 +137,11 @@ type message struct {
 
 func (b *Batch) init(p *Port, d device, id int) {
 	b.p, b.dev, b.id, b.turn = p, d, id, 1
-	b.room = make([]byte, roomBytes)
+	size := roomBytes
+	if id == ungrouped {
+		size = 8 * bufferSize
+	}
+	b.room = make([]byte, size)
 }
 
 // Reserve returns an empty buffer with capacity for n bytes. It is valid until Add or the next Reserve.
@@ -156,7 +163,10 @@ func (b *Batch) Add(p []byte, to *Target, f *Flow) {
 	b.used += len(p)
 	i := int32(len(b.packets))
 	b.packets = append(b.packets, packet{b: p, flow: f, next: -1})
-	at := &to.at[b.id]
+	at := &batchPosition{}
+	if b.id != ungrouped {
+		at = &to.at[b.id]
+	}
 	if at.turn != b.turn {
 		*at = batchPosition{turn: b.turn, dest: int32(len(b.dests))}
 		b.dests = append(b.dests, dest{to: to, first: i, last: i})
@@ -197,7 +207,8 @@ func (b *Batch) buildMessages() {
 			p := &b.packets[i]
 			n := len(p.b)
 			fits := open && together && n <= size && total+n <= maxMessageBytes && m.last-m.first < maxSegments
-			if !fits {
+			// A virtual network delivers a message in one piece, to the socket of its first packet.
+			if !fits || ShardedSSRC(p.b) != ShardedSSRC(b.pieces[m.first]) {
 				if m.to != nil {
 					b.messages = append(b.messages, m)
 				}

@@ -1,7 +1,6 @@
 package port
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -29,7 +28,7 @@ type socket struct {
 	v6      bool
 	gso     atomic.Bool
 	in      receiver
-	out     [2]sender // for its loop and the port's spare batch, so that neither waits
+	out     [2]sender // for its loop and a worker or the spare batch, so that neither waits
 	singles sync.Pool // of *single
 }
 
@@ -51,50 +50,6 @@ type receiver struct {
 	within  time.Duration
 	err     error
 	run     func(fd uintptr) bool
-}
-
-// listen opens sockets that share a port.
-func listen(network, addr string, n, buffer int) ([]device, *net.UDPAddr, error) {
-	at, err := net.ResolveUDPAddr(network, addr)
-	if err != nil {
-		return nil, nil, err
-	}
-	// Bind the first socket without SO_REUSEPORT, to detect another process on the port. Only then share it.
-	first, err := net.ListenUDP(network, at)
-	if err != nil {
-		return nil, nil, err
-	}
-	local, _ := first.LocalAddr().(*net.UDPAddr)
-	conns := []*net.UDPConn{first}
-	share := func(fd uintptr) error { return unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1) }
-	if err := withFD(first, checkBatchedIO); err != nil {
-		return nil, nil, errors.Join(err, first.Close())
-	}
-	if withFD(first, share) != nil {
-		n = 1 // the port cannot be shared; use one loop
-	}
-	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) (err error) {
-		return errors.Join(c.Control(func(fd uintptr) { err = share(fd) }), err)
-	}}
-	for len(conns) < min(n, LoopsMost) {
-		c, err := config.ListenPacket(context.Background(), network, local.String())
-		if err != nil {
-			return nil, nil, errors.Join(fmt.Errorf("share a port: %w", err), closeAll(conns))
-		}
-		conns = append(conns, c.(*net.UDPConn))
-	}
-	var all []device
-	for i, c := range conns {
-		s, err := newSocket(c, buffer)
-		if err != nil {
-			for _, d := range all {
-				err = errors.Join(err, d.close())
-			}
-			return nil, nil, errors.Join(err, closeAll(conns[i+1:]))
-		}
-		all = append(all, s)
-	}
-	return all, local, nil
 }
 
 // checkBatchedIO tests for recvmmsg and sendmmsg, which an emulator may lack or a sandbox may forbid.
@@ -272,6 +227,8 @@ func (s *socket) readSome(fd uintptr) bool {
 	if r.within > 0 { // recvmmsg checks its own timeout only after a packet arrives
 		timeout := unix.NsecToTimespec(int64(r.within))
 		_, _ = unix.Ppoll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, &timeout, nil)
+	}
+	if r.within != 0 {
 		flags = unix.MSG_DONTWAIT
 	}
 	for {
@@ -299,4 +256,21 @@ func addrOf(raw *unix.RawSockaddrInet6) netip.AddrPort {
 		return netip.AddrPortFrom(netip.AddrFrom4(v4.Addr), port)
 	}
 	return netip.AddrPortFrom(netip.AddrFrom16(raw.Addr).Unmap(), port)
+}
+
+// dropped returns the number of packets for which the receive buffer had no room, or 0 if it is not known.
+func (s *socket) dropped() uint64 {
+	var info [unix.SK_MEMINFO_VARS]uint32
+	size := uint32(unsafe.Sizeof(info))
+	_ = s.raw.Control(func(fd uintptr) {
+		_, _, _ = unix.Syscall6(unix.SYS_GETSOCKOPT, fd, unix.SOL_SOCKET, unix.SO_MEMINFO,
+			uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
+	})
+	return uint64(info[unix.SK_MEMINFO_DROPS])
+}
+
+// sleep blocks the thread. Go's timers would wake a second thread, and have a resolution of a millisecond.
+func (*socket) sleep(d time.Duration) {
+	length := unix.NsecToTimespec(int64(d))
+	_ = unix.Nanosleep(&length, nil) // a signal only ends it early
 }

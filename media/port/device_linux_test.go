@@ -2,6 +2,7 @@ package port
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 func open(t testing.TB, cfg Config) *Port {
 	t.Helper()
 	begin := time.Now()
-	cfg.Now, cfg.Buffer = func() int64 { return int64(time.Since(begin)) }, 4<<20
+	cfg.Now, cfg.Buffer = func() int64 { return int64(time.Since(begin)) }, cmp.Or(cfg.Buffer, 4<<20)
 	p, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -214,25 +215,25 @@ func testSocketAllocations(t *testing.T, portable bool) {
 
 // Reading from a closed socket returns net.ErrClosed.
 func TestReadAfterTheEnd(t *testing.T) {
-	devs, _, err := listen("udp", "127.0.0.1:0", 1, 0)
+	dev, _, err := oneSocket()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := devs[0].close(); err != nil {
+	if err := dev.close(); err != nil {
 		t.Error(err)
 	}
-	if err := devs[0].receive(new(inbox), 0); !errors.Is(err, net.ErrClosed) {
+	if err := dev.receive(new(inbox), 0); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("got %v, want net.ErrClosed", err)
 	}
 }
 
 // A read with a timeout returns empty if no packet arrives, and immediately if one is waiting.
 func TestReadWithin(t *testing.T) {
-	devs, at, err := listen("udp", "127.0.0.1:0", 1, 0)
+	dev, at, err := oneSocket()
 	if err != nil {
 		t.Fatal(err)
 	}
-	dev, in := devs[0], new(inbox)
+	in := new(inbox)
 	defer func() { _ = dev.close() }()
 	if n := testing.AllocsPerRun(10, func() { err = dev.receive(in, time.Microsecond) }); n != 0 || err != nil || in.n != 0 {
 		t.Errorf("%d packets, %v allocations, %v", in.n, n, err)
@@ -260,4 +261,13 @@ func TestLongPacketIsCounted(t *testing.T) {
 			}
 		}
 	})
+}
+
+func oneSocket() (*socket, *net.UDPAddr, error) {
+	conns, err := sharePort("udp", "127.0.0.1:0", 1)
+	if err != nil {
+		return nil, nil, err
+	}
+	s, err := newSocket(conns[0], 0)
+	return s, conns[0].LocalAddr().(*net.UDPAddr), err
 }

@@ -8,8 +8,8 @@ import (
 )
 
 // listen returns ErrUnsupported: batched sockets exist only on Linux.
-func listen(string, string, int, int) ([]device, *net.UDPAddr, error) {
-	return nil, nil, errors.ErrUnsupported
+func listen(string, string, int, int) (sockets, *net.UDPAddr, error) {
+	return sockets{}, nil, errors.ErrUnsupported
 }
 
 // setBuffers requests large socket buffers. Getting smaller ones is not an error.

@@ -1,7 +1,8 @@
 // Package port implements the UDP port that all connections share. On Linux it reads and writes many packets per
 // system call. It handles RTP and RTCP itself and passes other packets to ICE through ice.UDPMux.
 //
-// A Port has one loop per socket; the kernel spreads clients over them (SO_REUSEPORT). A loop classifies packets
+// A Port has one loop per core; the kernel spreads clients over their sockets (SO_REUSEPORT). STUN and DTLS have a
+// socket of their own, so that a join does not wait for a busy loop; see steer.go. A loop classifies packets
 // by their first byte (RFC 7983). STUN and DTLS are queued for the connection's agent; RTP and RTCP go to the
 // connection's Handler, in the loop. Packets that handlers add to the loop's Batch are sent after the whole read
 // has been handled.

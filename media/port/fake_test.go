@@ -108,7 +108,7 @@ func newPort(t testing.TB, now func() int64) (*Port, *fake) {
 		now = func() int64 { return 1 }
 	}
 	f := newFake()
-	p := start(Config{Now: now}, &Reach{At: netip.MustParseAddrPort("127.0.0.1:7000")}, []device{f})
+	p := start(Config{Now: now}, &Reach{At: netip.MustParseAddrPort("127.0.0.1:7000")}, sockets{media: []device{f}})
 	t.Cleanup(func() {
 		if err := p.Close(); err != nil {
 			t.Error(err)

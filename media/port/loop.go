@@ -4,12 +4,14 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"time"
 )
 
 // device is the platform-specific socket.
 type device interface {
-	// receive waits for packets and reads as many as fit. If within is not 0, it may return empty after that time.
+	// receive waits for packets and reads as many as fit. If within is not 0, it may return empty after that time,
+	// or immediately if within is negative.
 	receive(in *inbox, within time.Duration) error
 	// send sends messages without blocking. It returns the number sent, and the error of the first unsent one.
 	send(messages []message, pieces [][]byte) (int, error)
@@ -50,6 +52,9 @@ type loop struct {
 	dev   device
 	in    inbox
 	batch Batch
+
+	busy    atomic.Int64 // ns
+	packets atomic.Uint64
 }
 
 func newLoop(p *Port, id int, d device) *loop {
@@ -62,6 +67,9 @@ func newLoop(p *Port, id int, d device) *loop {
 func (l *loop) run() {
 	const most = 1000 // errors in a row
 	var turn yieldTimer
+	var pace readPace
+	sleeper, batched := l.dev.(interface{ sleep(d time.Duration) })
+	ended, backlog := int64(0), false
 	for bad := 0; bad < most; {
 		if err := l.dev.receive(&l.in, turn.readTimeout()); err != nil {
 			if errors.Is(err, net.ErrClosed) {
@@ -72,17 +80,51 @@ func (l *loop) run() {
 			continue
 		}
 		bad = 0
-		l.findConns()
 		now := l.p.cfg.Now()
-		for i := range l.in.n {
-			l.handle(i, now)
+		l.handleInbox(now)
+		began := now
+		if backlog && l.in.n == inboxSize { // the read has not waited
+			began = ended
 		}
-		l.batch.finish()
+		ended, backlog = l.p.cfg.Now(), l.in.n == inboxSize
+		l.busy.Add(ended - began)
+		l.packets.Add(uint64(l.in.n))
+		if wait := pace.delay(now, ended, l.in.n); wait > 0 && batched {
+			sleeper.sleep(wait)
+		}
 		if turn.shouldYield(now, l.in.n) {
 			yield()
 		}
 	}
 	l.p.cfg.Log.Error("stopped reading the media UDP port after too many consecutive errors")
+}
+
+// handleInbox handles the packets of one read, and sends the results.
+func (l *loop) handleInbox(now int64) {
+	l.findConns()
+	for i := range l.in.n {
+		l.handle(i, now)
+	}
+	l.batch.finish()
+}
+
+// ReadFeedback handles the transport-wide feedback that is waiting for a loop. Each connection sends ten such packets
+// a second, and a wakeup costs more than handling one. The port's owner must therefore call it periodically, from one
+// goroutine at a time for each loop.
+func (p *Port) ReadFeedback(loop int) {
+	const maxReads = 64 // so that a flood does not hold up the caller
+	if p.feedback == nil {
+		return
+	}
+	l := p.feedback[loop]
+	for range maxReads {
+		if l.dev.receive(&l.in, -1) != nil {
+			return
+		}
+		if l.handleInbox(p.cfg.Now()); l.in.n < inboxSize {
+			return
+		}
+	}
 }
 
 // findConns looks up the connection of each packet.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -18,7 +19,7 @@ type Config struct {
 	Addr string
 	// Portable selects one socket with one system call per packet, even if the system has batched I/O.
 	Portable bool
-	// Loops is how many sockets share the port; 0: one.
+	// Loops is the number of cores to use, at most LoopsMost; 0: one.
 	Loops int
 	// Buffer is the requested buffer size of each socket, in bytes.
 	Buffer int
@@ -48,12 +49,16 @@ type Handler interface {
 
 // Port is one UDP port.
 type Port struct {
-	cfg    Config
-	reach  *Reach
-	loops  []*loop
-	wg     sync.WaitGroup
-	counts counts
-	pool   sync.Pool // of *buffer
+	cfg      Config
+	reach    *Reach
+	loops    []*loop
+	feedback []*loop // run by ReadFeedback; nil without steering
+	control  *loop   // nil without steering
+	workers  []*worker
+	quit     chan struct{}
+	wg       sync.WaitGroup
+	counts   counts
+	pool     sync.Pool // of *buffer
 
 	lent  sync.Mutex // guards spare
 	spare Batch
@@ -88,9 +93,9 @@ type Stats struct {
 
 // Open opens a port and starts its loops.
 func Open(cfg Config) (*Port, error) {
-	devices, reach, err := bind(cfg.Addr, cfg.HostOnly, func(network, addr string) ([]device, *net.UDPAddr, error) {
+	devices, reach, err := bind(cfg.Addr, cfg.HostOnly, func(network, addr string) (sockets, *net.UDPAddr, error) {
 		if !cfg.Portable {
-			if all, at, err := listen(network, addr, max(cfg.Loops, 1), cfg.Buffer); !errors.Is(err, errors.ErrUnsupported) {
+			if all, at, err := listen(network, addr, min(max(cfg.Loops, 1), LoopsMost), cfg.Buffer); !errors.Is(err, errors.ErrUnsupported) {
 				return all, at, err
 			}
 		}
@@ -103,16 +108,29 @@ func Open(cfg Config) (*Port, error) {
 	return start(cfg, reach, devices), nil
 }
 
-func start(cfg Config, reach *Reach, devices []device) *Port {
+func start(cfg Config, reach *Reach, devices sockets) *Port {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
-	p := &Port{cfg: cfg, reach: reach, names: map[connKey]*conn{}, owners: map[netip.AddrPort]*conn{}}
+	p := &Port{cfg: cfg, reach: reach, quit: make(chan struct{}), names: map[connKey]*conn{}, owners: map[netip.AddrPort]*conn{}}
 	p.pool.New = func() any { return new(buffer) }
-	for i, d := range devices {
-		p.loops = append(p.loops, newLoop(p, i, d))
+	p.spare.init(p, devices.media[0], spareBatch)
+	for i, d := range devices.media {
+		p.loops = append(p.loops, newLoop(p, 2*i+1, d))
+		if i > 0 {
+			w := newWorker(p, 2*i, d)
+			p.workers = append(p.workers, w)
+			p.wg.Go(func() { w.run(p.quit) })
+		}
 	}
-	p.spare.init(p, devices[0], LoopsMost)
+	for _, d := range devices.feedback {
+		p.feedback = append(p.feedback, newLoop(p, ungrouped, d))
+	}
+	if devices.control != nil {
+		p.control = newLoop(p, ungrouped, devices.control)
+		p.control.batch.dev = devices.feedback[0] // Go's poller would wake for each packet sent on its socket
+		p.wg.Go(p.control.run)
+	}
 	if p.Batched() {
 		allowThreads(len(p.loops))
 	}
@@ -167,9 +185,12 @@ func (p *Port) Close() error {
 	for _, c := range all {
 		c.end()
 	}
+	close(p.quit)
 	var errs []error
-	for _, l := range p.loops {
-		errs = append(errs, l.dev.close())
+	for _, l := range slices.Concat(p.loops, p.feedback, []*loop{p.control}) {
+		if l != nil {
+			errs = append(errs, l.dev.close())
+		}
 	}
 	p.wg.Wait()
 	if p.Batched() {

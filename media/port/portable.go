@@ -18,17 +18,25 @@ type portable struct {
 	control []byte        // nil: the socket has one address, or cannot report destinations
 }
 
-func listenPortable(network, addr string, buffer int) ([]device, *net.UDPAddr, error) {
+func listenPortable(network, addr string, buffer int) (sockets, *net.UDPAddr, error) {
 	at, err := net.ResolveUDPAddr(network, addr)
 	if err != nil {
-		return nil, nil, err
+		return sockets{}, nil, err
 	}
-	d := &portable{}
-	if d.conn, err = net.ListenUDP(network, at); err != nil {
-		return nil, nil, err
+	c, err := net.ListenUDP(network, at)
+	if err != nil {
+		return sockets{}, nil, err
 	}
-	if d.sender, err = NewSender(d.conn); err != nil {
-		return nil, nil, errors.Join(err, d.close())
+	d, err := newPortable(c, buffer)
+	local, _ := c.LocalAddr().(*net.UDPAddr)
+	return sockets{media: []device{d}}, local, err
+}
+
+// newPortable takes a connection over, and closes it if it cannot.
+func newPortable(c *net.UDPConn, buffer int) (d *portable, err error) {
+	d = &portable{conn: c}
+	if d.sender, err = NewSender(c); err != nil {
+		return nil, errors.Join(err, c.Close())
 	}
 	if buffer > 0 {
 		setBuffers(d.conn, buffer)
@@ -41,7 +49,7 @@ func listenPortable(network, addr string, buffer int) ([]device, *net.UDPAddr, e
 			d.control = make([]byte, 128) // for the messages of both families
 		}
 	}
-	return []device{d}, local, nil
+	return d, nil
 }
 
 // receive implements device. It needs no timeout, because waiting in Go's poller yields.

@@ -93,7 +93,7 @@ func (r *Reach) addresses() []netip.Addr {
 
 // bind opens sockets on addr, "host:port". If that is a loopback address and hostOnly is set, it first tries to
 // listen on all interfaces with Reach.HostOnly, which fails if the port is taken on any of them.
-func bind(addr string, hostOnly bool, open func(network, addr string) ([]device, *net.UDPAddr, error)) ([]device, *Reach, error) {
+func bind(addr string, hostOnly bool, open func(network, addr string) (sockets, *net.UDPAddr, error)) (sockets, *Reach, error) {
 	if want, err := netip.ParseAddrPort(addr); err == nil && hostOnly && want.Addr().IsLoopback() {
 		network, all := "udp4", netip.IPv4Unspecified()
 		if want.Addr().Is6() {

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// maxMessages is the maximum number of messages per system call (UIO_MAXIOV).
-	maxMessages = 1024
+	// maxMessages is the maximum number of messages per system call.
+	maxMessages = 128
 	// segmentSize is the space of a control message with a 16-bit number.
 	segmentSize = 24
 	controlSize = segmentSize + sourceSize

@@ -42,7 +42,7 @@ func kindOf(b []byte) kind {
 }
 
 // IsRTCP reports whether a packet is RTCP and not RTP (RFC 5761, 4).
-func IsRTCP(b []byte) bool { return len(b) > 1 && b[1] >= 192 && b[1] < 224 }
+func IsRTCP(b []byte) bool { return len(b) > 1 && b[1] >= firstRTCP && b[1] < afterRTCP }
 
 // ufragOf returns the recipient's ufrag in a STUN request, the part of USERNAME before the colon (RFC 8445,
 // 7.2.2), or nil.

@@ -63,6 +63,15 @@ func NewReceiver(p Profile, k Keys) (*Receiver, error) {
 	return r, nil
 }
 
+// NewShard returns a Receiver with the same keys and limit. Replays are detected only if a packet always goes to
+// the same shard.
+func (r *Receiver) NewShard() *Receiver {
+	return &Receiver{
+		profile: r.profile, most: r.most, rtp: newCoder(r.rtp.session), rtcp: newCoder(r.rtcp.session),
+		streams: map[uint32]*receiveStream{}, controls: map[uint32]*controlStream{},
+	}
+}
+
 // Allow sets the limit on incoming SSRCs.
 func (r *Receiver) Allow(streams int) { r.most = streams }
 

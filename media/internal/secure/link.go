@@ -42,6 +42,7 @@ type Link struct {
 	detour  atomic.Pointer[detour]
 	receive *srtp.Receiver // guarded by cfg.Lock
 	closed  bool           // guarded by cfg.Lock
+	shards  []*Link        // see AddShard
 	cfg     Config
 
 	consent atomic.Pointer[consent] // nil: no ICE credentials yet
@@ -59,6 +60,10 @@ const maxEarly = 128
 // NewLink returns a link that carries nothing until it is started.
 func NewLink(cfg Config) *Link { return &Link{cfg: cfg} }
 
+// AddShard makes another link receive a part of this link's packets, under its own lock: of n shards, each gets
+// those whose port.ShardedSSRC modulo n is its index. A shard cannot send. It must be added before the first packet.
+func (l *Link) AddShard(s *Link) { l.shards = append(l.shards, s) }
+
 // detour is the destination of packets that are sent by TCP.
 type detour struct {
 	path *tcpPath
@@ -67,6 +72,9 @@ type detour struct {
 
 // Start makes the link encrypt and decrypt from now on.
 func (l *Link) Start(send *srtp.Sender, receive *srtp.Receiver) {
+	for _, s := range l.shards {
+		s.Start(nil, receive.NewShard())
+	}
 	l.cfg.Lock.Lock()
 	defer l.cfg.Lock.Unlock()
 	l.receive = receive
@@ -145,6 +153,11 @@ func (l *Link) path(local string, to netip.AddrPort) *tcpPath {
 func (l *Link) Packet(b []byte, now int64, out *port.Batch) bool {
 	if b[0] < 128 { // DTLS
 		return false
+	}
+	if l.shards != nil {
+		if ssrc := port.ShardedSSRC(b); ssrc != 0 {
+			return l.shards[ssrc%uint32(len(l.shards))].Packet(b, now, out)
+		}
 	}
 	l.cfg.Lock.Lock()
 	defer l.cfg.Lock.Unlock()

@@ -123,7 +123,7 @@ func (t *Transport) Start(r Remote) error {
 	t.spawn(func() {
 		select {
 		case <-t.routed:
-			t.end(t.handshake(a, r))
+			t.Fail(t.handshake(a, r))
 		case <-t.ctx.Done():
 		}
 	})
@@ -164,8 +164,8 @@ func (t *Transport) Err() error {
 
 var errNoPath = errors.New("ICE failed: no candidate pair responds")
 
-// end fails the transport, unless err is nil.
-func (t *Transport) end(err error) {
+// Fail fails the transport, unless err is nil.
+func (t *Transport) Fail(err error) {
 	if err != nil {
 		t.updateState(func() { t.fail(err) })
 	}

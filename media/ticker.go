@@ -1,0 +1,65 @@
+package media
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// flowsPerCore is the least number of flows for whose periodic work another core is woken.
+	flowsPerCore = 512
+	// flowsPerStep is the number of flows that a core takes at a time.
+	flowsPerStep = 64
+)
+
+// runTicker runs the periodic work until the engine is closed. It sleeps while there are no flows and no outlets.
+func (e *Engine) runTicker() {
+	t := time.NewTicker(tick)
+	defer t.Stop()
+	for n := 0; ; n++ {
+		if len(*e.snapshot.Load())+len(*e.outlets.Load()) == 0 {
+			t.Stop()
+			select {
+			case <-e.quit:
+				return
+			case <-e.registered:
+			}
+			t.Reset(tick)
+		}
+		select {
+		case <-e.quit:
+			return
+		case <-t.C:
+		}
+		e.tickFlows()
+		now := e.now()
+		for _, o := range *e.outlets.Load() {
+			o.tick(now)
+		}
+		if n%everyTenth == 0 {
+			for _, pub := range e.pubs.all() {
+				for _, track := range pub.tracks {
+					track.Tick(now)
+				}
+			}
+		}
+	}
+}
+
+// tickFlows reads the transport-wide feedback and ticks the flows, on several cores if there are many.
+func (e *Engine) tickFlows() {
+	flows, sockets := *e.snapshot.Load(), e.port.Loops()
+	var next atomic.Int64
+	e.port.Spread(nil, len(flows)/flowsPerCore-1, func(any) bool {
+		step := int(next.Add(1)) - 1
+		if step < sockets {
+			e.port.ReadFeedback(step)
+			return true
+		}
+		first, now := min((step-sockets)*flowsPerStep, len(flows)), e.now()
+		for _, f := range flows[first:min(first+flowsPerStep, len(flows))] {
+			f.tick(now)
+		}
+		return first < len(flows)
+	})
+}
