@@ -302,6 +302,17 @@ paths:
                 properties:
                   failures: {type: array, items: {$ref: "#/components/schemas/FailedConnection"}}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/profiles/{kind}:
+    get:
+      operationId: takeProfile
+      summary: Take a profile of this node, for go tool pprof
+      description: Read-only keys are refused.
+      parameters:
+        - {name: kind, in: path, required: true, schema: {type: string, enum: [cpu, heap, goroutine]}}
+        - {name: seconds, in: query, description: Length of a CPU profile., schema: {type: integer, minimum: 1, maximum: 120, default: 10}}
+      responses:
+        "200": {description: OK., content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/unsupported:
     get:
       operationId: listUnsupported

@@ -147,6 +147,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"GET /api/v1/traffic":                           d.traffic,
 		"GET /api/v1/failures":                          d.failures,
 		"GET /api/v1/unsupported":                       d.listUnsupported,
+		"GET /api/v1/profiles/{kind}":                   d.profile,
 		"GET /api/v1/nodes":                             d.nodes,
 		"POST /api/v1/nodes/drain":                      d.drain,
 		"POST /api/v1/nodes/reload":                     d.reload,

@@ -218,6 +218,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.params["id"] = decode[admin.Room](t, c.call("GET "+room, "", 200)).Participants[0].ID
 	for _, path := range []string{
 		"/api/v1/rooms", room + "/card", "/api/v1/peerings", "/api/v1/nodes", "/api/v1/traffic", "/api/v1/failures", "/api/v1/unsupported", "/api/v1/transcripts",
+		"/api/v1/profiles/heap",
 		"/api/v1/participants/{id}/wire", "/api/v1/events", "/api/v1/version", "/livez", "/readyz", "/loadz", "/startupz", "/metrics",
 	} {
 		c.call("GET "+path, "", 200)
