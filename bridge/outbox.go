@@ -46,6 +46,7 @@ type Outbox struct {
 	pushed uint64         // added to count in batches, because an atomic add costs more than a push
 	merges uint64
 	intake intake
+	roster rosterPace
 }
 
 // NewOutbox creates an outbox for size events, or DefaultOutbox if size is 0. It signals wake, which has a
@@ -98,7 +99,7 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 	}
 	o.add(e, key)
 	o.pushed++
-	o.signal()
+	o.signalFor(e)
 	return true
 }
 

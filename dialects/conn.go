@@ -64,6 +64,7 @@ type Conn struct {
 	Env     Env
 
 	transport transport
+	cork      *corkConn    // below the transport; may be nil
 	observer  ConnObserver // may be nil
 	limits    Limits
 	wake      chan struct{} // signalled by the outboxes of all sessions
@@ -133,13 +134,18 @@ func (c *Conn) WriteFrame(f Frame) error {
 		n.FramesOut.Add(1)
 		n.BytesOut.Add(int64(len(f.Data)))
 	}
-	if err := c.transport.write(f, c.limits.Write); err != nil {
-		if n := c.Env.Counts; n != nil && errors.Is(err, os.ErrDeadlineExceeded) {
-			n.Lagged.Add(1)
-		}
-		return fmt.Errorf("%w: %w", ErrGone, err)
+	return c.writeError(c.transport.write(f, c.limits.Write))
+}
+
+// writeError counts a failed write and wraps its error.
+func (c *Conn) writeError(err error) error {
+	if err == nil {
+		return nil
 	}
-	return nil
+	if n := c.Env.Counts; n != nil && errors.Is(err, os.ErrDeadlineExceeded) {
+		n.Lagged.Add(1)
+	}
+	return fmt.Errorf("%w: %w", ErrGone, err)
 }
 
 // After calls f from the handler's goroutine once d has passed. The returned function cancels the call and is

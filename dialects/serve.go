@@ -2,6 +2,7 @@ package dialects
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,11 +53,12 @@ func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s ConnHan
 		// origin (dialects/ahoy/PROTOCOL.md 2, dialects/spreed/PROTOCOL.md 2).
 		CheckOrigin: func(*http.Request) bool { return true },
 	}
-	ws, err := up.Upgrade(w, r, o.Header)
+	cork := &corkConn{lock: make(chan struct{}, 1)}
+	ws, err := up.Upgrade(corkHijacker{w, cork}, r, o.Header)
 	if err != nil {
 		return // Upgrade has sent the error response
 	}
-	serve(r.Context(), &Conn{Request: r, Remote: Remote(r), Env: env, transport: socket{ws}}, o, s)
+	serve(r.Context(), &Conn{Request: r, Remote: Remote(r), Env: env, transport: socket{ws}, cork: cork}, o, s)
 }
 
 // ServeRaw runs the handler on a plain TCP connection until either side closes or ctx is done. It returns when the
@@ -178,18 +180,8 @@ func (c *Conn) dispatchEvents(ctx context.Context, s ConnHandler) error {
 			continue
 		}
 		events, lost := x.Drain(ctx)
-		for i, e := range events {
-			if !c.Has(x) {
-				break
-			}
-			if err := c.checkLiveness(x, e); err != nil {
-				x.Requeue(events[i:])
-				return err
-			}
-			if err := s.Event(ctx, c, x, e); err != nil {
-				x.Requeue(events[i+1:])
-				return err
-			}
+		if err := c.handleEvents(ctx, s, x, events); err != nil {
+			return err
 		}
 		if lost == nil || !c.Has(x) {
 			continue
@@ -205,6 +197,28 @@ func (c *Conn) dispatchEvents(ctx context.Context, s ConnHandler) error {
 	clear(c.unread)
 	return nil
 }
+
+// handleEvents passes events of one session to the handler. The frames of consecutive roster events are sent together.
+func (c *Conn) handleEvents(ctx context.Context, s ConnHandler, x *bridge.Session, events []bridge.Event) (err error) {
+	const minCorked = 4
+	defer func() { err = cmp.Or(err, c.setCorked(false)) }()
+	for i, e := range events {
+		if !c.Has(x) {
+			break
+		}
+		if err := cmp.Or(c.setCorked(len(events) >= minCorked && bridge.IsRosterEvent(e)), c.checkLiveness(x, e)); err != nil {
+			x.Requeue(events[i:])
+			return err
+		}
+		if err := s.Event(ctx, c, x, e); err != nil {
+			x.Requeue(events[i+1:])
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Conn) setCorked(on bool) error { return c.writeError(c.cork.setCorked(on)) }
 
 // Has reports whether a session is attached to the connection.
 func (c *Conn) Has(x *bridge.Session) bool { return slices.Contains(c.sessions, x) }

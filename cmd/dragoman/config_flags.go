@@ -20,7 +20,8 @@ const helpKeys = "help-config"
 func keyFlags(c *cobra.Command) {
 	keys := pflag.NewFlagSet("", pflag.ContinueOnError)
 	config.AddFlags(keys, sections())
-	keys.VisitAll(func(f *pflag.Flag) { f.Annotations = map[string][]string{ofKey: nil} })
+	annotations := map[string][]string{ofKey: nil} // shared: a map for each flag of each command would take 2 MB
+	keys.VisitAll(func(f *pflag.Flag) { f.Annotations = annotations })
 	c.Flags().AddFlagSet(keys)
 	c.Flags().Bool(helpKeys, false, "list the flags for all configuration keys, and exit")
 	for name, choices := range config.Choices(sections()) {

@@ -1,0 +1,55 @@
+package bridge
+
+import "time"
+
+// Each join is sent to every participant, so filling a webinar costs the square of its size in wakeups and writes.
+// During such a burst, the reader is woken for many roster events at once. Any other event wakes it immediately, and
+// the order of events never changes.
+const (
+	// rosterBurst is the number of roster events that wake the reader immediately. One more is earned each rosterGap.
+	rosterBurst = 64
+	rosterGap   = 100 * time.Millisecond
+	// rosterDelay is how long the others wait at most.
+	rosterDelay = 500 * time.Millisecond
+)
+
+// rosterPace is a token bucket for an outbox's roster events. The outbox's mutex guards it.
+type rosterPace struct {
+	refilled time.Time // when the bucket is full again
+	pending  bool      // a timer will wake the reader
+}
+
+// IsRosterEvent reports whether an event is one that every participant causes for all others.
+func IsRosterEvent(e Event) bool {
+	switch e.(type) {
+	case Joined, Left, Quality:
+		return true
+	}
+	return false
+}
+
+// signalFor wakes the reader for an event, now or within rosterDelay. The caller holds the mutex.
+func (o *Outbox) signalFor(e Event) {
+	p := &o.roster
+	if o.woken || !IsRosterEvent(e) || o.unread > o.size/2 {
+		o.signal()
+		return
+	}
+	now := time.Now()
+	debt := max(p.refilled.Sub(now), 0) + rosterGap
+	p.refilled = now.Add(min(debt, rosterBurst*rosterGap))
+	switch {
+	case p.pending:
+	case debt <= rosterBurst*rosterGap:
+		o.signal()
+	default:
+		p.pending = true
+		time.AfterFunc(rosterDelay, func() {
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			if p.pending = false; o.unread > 0 {
+				o.signal()
+			}
+		})
+	}
+}
