@@ -6,6 +6,15 @@ import (
 	"dragoman/bridge"
 )
 
+// AnonymizeMirroredDeparted is bridge.Local.AnonymizeDeparted for this node's copies of remote rooms.
+func (h *Host) AnonymizeMirroredDeparted(match func(bridge.Participant) bool) {
+	for _, p := range h.proxies() {
+		p.mu.Lock()
+		p.mirror.gone = bridge.AnonymizeDeparted(p.mirror.gone, match)
+		p.mu.Unlock()
+	}
+}
+
 // PruneMirroredChat is bridge.Local.PruneChat for this node's copies of remote rooms, from which a failover would
 // restore the messages.
 func (h *Host) PruneMirroredChat(drop func(bridge.Said) bool) {

@@ -182,5 +182,5 @@ func (l *ledger) reportPublication(was, is *bridge.Publication, find func(string
 
 func (l *ledger) add(c persist.RoomChange) {
 	c.Room, c.At = l.room, l.at
-	l.changes = append(l.changes, c)
+	l.changes = append(l.changes, anonymizeErased(c, l.record.Erased))
 }

@@ -61,6 +61,7 @@ type ReportedRoom struct {
 	Known     bool      // the room has been reported recently
 	Number    uint64    // of the last numbered event
 	Instances []*RoomInstance
+	Erased    Erasures
 	Enqueue   []WebhookEvents // set by the caller
 }
 
@@ -106,4 +107,12 @@ type WebhookBatch struct {
 type WebhookBacklog struct {
 	Events int
 	Next   time.Duration // until a queue is due, at most the time of a lease
+}
+
+// Erasures holds the times at which accounts were recently erased.
+type Erasures map[AccountID]time.Time
+
+// Covers reports whether a participant's account was erased after it had joined.
+func (e Erasures) Covers(p bridge.Participant) bool {
+	return len(e) > 0 && p.User != "" && p.Joined.Before(e[AccountOf(p.User)])
 }

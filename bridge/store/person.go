@@ -178,13 +178,10 @@ func (db *DB) Erase(ctx context.Context, who Person) (covered Person, all Counts
 func (db *DB) Erasures(ctx context.Context) (all map[persist.AccountID]time.Time, err error) {
 	stale := false
 	err = db.readTx(ctx, "erasure", func(ctx context.Context, tx *sql.Tx) error {
-		all = map[persist.AccountID]time.Time{}
-		_, err := collect(ctx, tx, func(r row) (at time.Time, err error) {
-			var id persist.AccountID
-			err = r.Scan(idScanner{&id}, timeScanner{&at})
-			all[id], stale = at, stale || time.Since(at) > erasureLife
-			return at, err
-		}, `SELECT account, at FROM erasures`)
+		all, err = readErasures(ctx, tx)
+		for _, at := range all {
+			stale = stale || time.Since(at) > erasureLife
+		}
 		return err
 	})
 	if err != nil || !stale {
@@ -194,6 +191,17 @@ func (db *DB) Erasures(ctx context.Context) (all map[persist.AccountID]time.Time
 		_, err := tx.ExecContext(ctx, `DELETE FROM erasures WHERE at < $1`, toMicros(time.Now().Add(-erasureLife)))
 		return err
 	})
+}
+
+func readErasures(ctx context.Context, tx *sql.Tx) (persist.Erasures, error) {
+	all := persist.Erasures{}
+	_, err := collect(ctx, tx, func(r row) (at time.Time, err error) {
+		var id persist.AccountID
+		err = r.Scan(idScanner{&id}, timeScanner{&at})
+		all[id] = at
+		return at, err
+	}, `SELECT account, at FROM erasures`)
+	return all, err
 }
 
 // eraseByAccount returns an erasure that runs a statement for each account ID.

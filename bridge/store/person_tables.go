@@ -5,7 +5,9 @@ import (
 	"database/sql"
 	"encoding/json"
 	"errors"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -204,17 +206,18 @@ type letter struct {
 	Subject string    `json:"subject"`
 	Written time.Time `json:"written"`
 
-	id     string
-	sender persist.AccountID
+	id      string
+	sender  persist.AccountID
+	replyTo string // the organizer of an invitation
 }
 
 func findLetters(ctx context.Context, tx *sql.Tx, p *person) ([]letter, error) {
 	return collectIf(ctx, tx, func(r row) (l letter, err error) {
 		var b mailBody
 		err = r.Scan(&l.id, idScanner{&l.sender}, &l.To, timeScanner{&l.Written}, jsonScanner{&b})
-		l.Subject = b.Subject
+		l.Subject, l.replyTo = b.Subject, b.ReplyTo.Mail
 		return l, err
-	}, func(l letter) bool { return p.hasAccount(l.sender) || p.hasMail(l.To) },
+	}, func(l letter) bool { return p.hasAccount(l.sender) || p.hasMail(l.To) || p.hasMail(l.replyTo) },
 		`SELECT letters.id, sender, address, written, body FROM letters JOIN mails ON mails.id = letters.mail ORDER BY written, letters.id`)
 }
 
@@ -233,4 +236,55 @@ func (*DB) eraseLetters(ctx context.Context, tx *sql.Tx, p *person) (int64, erro
 		}
 	}
 	return int64(len(found)), execAll(ctx, tx, `DELETE FROM mails WHERE NOT EXISTS (SELECT 1 FROM letters WHERE mail = mails.id)`)
+}
+
+// attendeeLine matches an ATTENDEE property with its folded lines (RFC 5545, 3.1).
+var attendeeLine = regexp.MustCompile(`(?m)^ATTENDEE[;:].*\n(?: .*\n)*`)
+
+// removeFromCalendar returns a calendar object without the person as an attendee.
+func (p *person) removeFromCalendar(calendar string) string {
+	return attendeeLine.ReplaceAllStringFunc(calendar, func(line string) string {
+		unfolded := mailKey(strings.ReplaceAll(line, "\r\n ", ""))
+		if slices.ContainsFunc(p.Mails, func(mail string) bool { return strings.HasSuffix(unfolded, ":mailto:"+mail) }) {
+			return ""
+		}
+		return line
+	})
+}
+
+// queuedInvitation is a queued mail whose calendar object lists a person.
+type queuedInvitation struct {
+	Subject string `json:"subject"`
+
+	id   string
+	body mailBody
+}
+
+func findInvitations(ctx context.Context, tx *sql.Tx, p *person) ([]queuedInvitation, error) {
+	return collectIf(ctx, tx, func(r row) (m queuedInvitation, err error) {
+		err = r.Scan(&m.id, jsonScanner{&m.body})
+		m.Subject = m.body.Subject
+		return m, err
+	}, func(m queuedInvitation) bool { return p.removeFromCalendar(m.body.Calendar) != m.body.Calendar },
+		`SELECT id, body FROM mails ORDER BY id`)
+}
+
+func (*DB) exportMails(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+	return findInvitations(ctx, tx, p)
+}
+
+// eraseMails removes the person from the invitations that are queued for the other attendees.
+func (*DB) eraseMails(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+	found, err := findInvitations(ctx, tx, p)
+	for _, m := range found {
+		m.body.Calendar = p.removeFromCalendar(m.body.Calendar)
+		text, err := encode(m.body)
+		if err != nil {
+			return 0, err
+		}
+		if _, err := tx.ExecContext(ctx, `UPDATE mails SET body = $1 WHERE id = $2`, text, m.id); err != nil {
+			return 0, err
+		}
+	}
+	return int64(len(found)), err
 }

@@ -38,6 +38,11 @@ func TestExportAndErase(t *testing.T) {
 			ok(t, db.History().Append(ctx, "hall", bridge.Said{ID: bridge.NewMessageID(), User: user, Text: text}, 10))
 		}
 		ok(t, db.Mails().Put(ctx, "", 0, append(letters("ben", 0, 1), persist.QueuedMail{ID: "x", Mail: persist.Mail{To: contact, Subject: "for jane"}}), 10))
+		toBen := persist.Contact{Mail: "b@example.org"}
+		ok(t, db.Mails().Put(ctx, "", 0, []persist.QueuedMail{
+			{ID: "y", Mail: persist.Mail{To: toBen, ReplyTo: contact, Text: "Organizer: jane doe"}},
+			{ID: "z", Mail: persist.Mail{To: toBen, Calendar: "ATTENDEE;CN=jane doe:mailto:Ja\r\n ne@example.org\r\nATTENDEE;CN=ben's entry:mailto:b@example.org\r\n"}},
+		}, 10))
 		queueWebhook(t, db, "hall", 10, persist.WebhookMessage{Type: "jane joined", Body: []byte("jane"), Users: []bridge.UserID{"test:ben", "test:jane"}},
 			persist.WebhookMessage{Body: []byte("ben's event"), Users: []bridge.UserID{"test:ben"}})
 
@@ -48,7 +53,7 @@ func TestExportAndErase(t *testing.T) {
 		covered, _, err := db.Erase(ctx, store.Person{Mails: []string{"JANE@example.org"}})
 		same(t, must(covered, err)(t).Users, []bridge.UserID{"test:jane"})
 		all := strings.ToLower(string(must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(backUp(t, db))))(t)))(t)))
-		expectText(t, all, true, "ben's meeting", "attended", "ben's phone", "ben's line", "guest's", code.String(), "come.", "ben's event")
+		expectText(t, all, true, "ben's meeting", "attended", "ben's phone", "ben's line", "guest's", code.String(), "come.", "ben's event", "ben's entry")
 		if path, is := strings.CutPrefix(url, "sqlite:"); is {
 			expectText(t, string(must(os.ReadFile(path))(t))+string(must(os.ReadFile(path+"-wal"))(t)), false, "jane")
 		}

@@ -44,7 +44,7 @@ func tables() []table {
 		{name: "dial_ins", encrypted: []encryptedColumn{{"pin", "id", "dial-in "}}, impersonal: "numbers of rooms, which are deleted with a stored room"},
 		{name: "call_routes", encrypted: []encryptedColumn{{"body", "id", "call route "}}, impersonal: "the operator's trunks and rules"},
 		{name: "letters", export: (*DB).exportLetters, erase: (*DB).eraseLetters},
-		{name: "mails", impersonal: "exported and erased with letters"},
+		{name: "mails", export: (*DB).exportMails, erase: (*DB).eraseMails},
 		{name: "accounts", export: (*DB).exportAccounts, erase: eraseByAccount(`DELETE FROM accounts WHERE id = $1`)},
 		{name: "tickets", encrypted: []encryptedColumn{{"value", "hash", "ticket "}}, impersonal: "sessions expire; bans and revocations must outlast an erasure"},
 		{name: "peerings", impersonal: "rooms and servers"},

@@ -64,6 +64,9 @@ func (s webhooks) lockReportedRoom(ctx context.Context, tx *sql.Tx, room bridge.
 		return nil, err
 	}
 	r := &persist.ReportedRoom{Now: time.UnixMicro(now), Known: updated != 0, Number: uint64(number)}
+	if r.Erased, err = readErasures(ctx, tx); err != nil {
+		return nil, err
+	}
 	r.Instances, err = collect(ctx, tx, func(r row) (*persist.RoomInstance, error) {
 		in := &persist.RoomInstance{}
 		return in, r.Scan(&in.ID, timeScanner{&in.Started}, timeScanner{&in.Expires}, &in.Version, &in.Retired)

@@ -14,7 +14,9 @@ import (
 
 const (
 	erasureInterval = 5 * time.Second // between checks for new erasures
-	expiryInterval  = 10 * time.Minute
+	// erasureSettleTime is how long the rooms are pruned again after an erasure, because its sessions end later.
+	erasureSettleTime = 2 * time.Minute
+	expiryInterval    = 10 * time.Minute
 )
 
 // retention deletes old data, and applies erasures to the running rooms. Every node runs it, because rooms and
@@ -24,9 +26,10 @@ type retention struct {
 	chat, meetings, transcripts atomic.Int64 // deleted so far
 
 	// The state of the last pass.
-	at      time.Time
-	applied config.Retention
-	erased  map[persist.AccountID]time.Time
+	at       time.Time
+	applied  config.Retention
+	erased   persist.Erasures
+	erasedAt time.Time // when erased last changed
 }
 
 func startRetention(_ context.Context, s *Server) error {
@@ -47,7 +50,12 @@ func (r *retention) run(ctx context.Context) {
 		erased = r.erased // the health check reports an unusable database
 	}
 	ages := r.s.currentConfig().Retention
-	if time.Since(r.at) < expiryInterval && ages == r.applied && maps.Equal(erased, r.erased) {
+	if !maps.Equal(erased, r.erased) {
+		r.erasedAt = time.Now()
+	} else if time.Since(r.at) < expiryInterval && ages == r.applied {
+		if time.Since(r.erasedAt) < erasureSettleTime {
+			_ = r.pruneRooms(ctx) // the next pass reports a lasting failure
+		}
 		return
 	}
 	r.at, r.applied, r.erased = time.Now(), ages, erased
@@ -71,7 +79,7 @@ func (r *retention) run(ctx context.Context) {
 	}
 }
 
-// pruneRooms deletes expired and erased messages from the running rooms.
+// pruneRooms deletes expired messages, and the messages and names of erased persons, from the running rooms.
 func (r *retention) pruneRooms(ctx context.Context) error {
 	age, erased := r.applied.Chat, r.erased
 	if age == 0 && len(erased) == 0 {
@@ -82,8 +90,9 @@ func (r *retention) pruneRooms(ctx context.Context) error {
 	}
 	if r.s.node != nil {
 		r.s.node.PruneMirroredChat(drop)
+		r.s.node.AnonymizeMirroredDeparted(erased.Covers)
 	}
-	return r.s.rooms.PruneChat(ctx, drop)
+	return errors.Join(r.s.rooms.PruneChat(ctx, drop), r.s.rooms.AnonymizeDeparted(ctx, erased.Covers))
 }
 
 func retentionMetrics() []metric[*retention] {
