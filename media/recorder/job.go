@@ -75,6 +75,8 @@ func (j *job) current() recording.Entry {
 // run calls produce, which leaves complete files in the recording's directory, and then finishes the recording.
 func (j *job) run(produce func()) {
 	defer j.service.removeJob(j)
+	release := j.claimFiles()
+	defer release()
 	if produce(); errors.Is(context.Cause(j.ctx), errLost) {
 		return
 	}

@@ -401,3 +401,23 @@ func TestUnreadableDirectoryIsNotDeleted(t *testing.T) {
 		t.Error("the mix is lost")
 	}
 }
+
+// The first node renews no lease, like a node that cannot reach the store.
+func TestTakeoverStopsHolderInSharedDirectory(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	first, ann := w.node("a"), w.join("Ann")
+	id := w.start(first, recording.Request{})
+	w.talk(ann)
+	e, err := w.db.Recordings().Change(t.Context(), id, func(e *recording.Entry) error {
+		e.Lease = 0
+		return nil
+	})
+	w.ok(err)
+	second := w.node("b", func(c *Config) { c.Dir = first.dir.name })
+	second.takeOver(e)
+	w.await("the first node stops writing", first.IsIdle)
+	w.wantState(w.finished(second, id), recording.Failed, "has failed")
+	if !strings.HasPrefix(w.read(second, id, ""), "OggS") {
+		t.Error("the mix is lost")
+	}
+}

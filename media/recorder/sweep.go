@@ -111,6 +111,7 @@ func (s *Service) canReach(e recording.Entry) bool {
 func (s *Service) purge(ctx context.Context, e recording.Entry) (err error) {
 	switch {
 	case e.Volume != "":
+		_ = s.dir.root.Remove(holderPath(e.ID)) // it exists only after a crash
 		if err = s.dir.root.RemoveAll(capturePath(e.ID, "")); err == nil && e.HasResult {
 			err = s.dir.removeResult(e.Path)
 		}

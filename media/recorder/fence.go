@@ -1,0 +1,53 @@
+package recorder
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"sync"
+
+	"dragoman/bridge"
+)
+
+// fenceTime is how long a previous holder may take to notice a takeover and close its files.
+const fenceTime = 3 * diskInterval
+
+// holderPath returns the file that names the process that may write a recording's files. A holder that has lost the
+// store but shares the directory learns of a takeover only from this file.
+func holderPath(id bridge.UUID) string { return path.Join(capturesDir, ".holder-"+id.String()) }
+
+// claimFiles makes this process the only writer of the recording's files. Until release is called, the job ends with
+// errLost when another process claims them.
+func (j *job) claimFiles() (release func()) {
+	root, name := j.service.dir.root, holderPath(j.id)
+	contested := root.Remove(name) == nil // the removal alone stops the previous holder, even on a full disk
+	err := root.WriteFile(name, []byte(j.service.holder), fileMode)
+	if contested {
+		sleep(j.ctx, fenceTime)
+	}
+	if err != nil {
+		j.service.log.Warn("marking a recording's files as in use failed", "recording", j.id, "err", err)
+		return func() {}
+	}
+	isLost := func() bool {
+		holder, err := root.ReadFile(name)
+		return errors.Is(err, fs.ErrNotExist) || err == nil && string(holder) != j.service.holder
+	}
+	ctx, cancel := context.WithCancel(j.ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for sleep(ctx, diskInterval) {
+			if isLost() {
+				j.cancel(errLost)
+			}
+		}
+	})
+	return func() {
+		cancel()
+		watcher.Wait()
+		if !isLost() {
+			_ = root.Remove(name) // otherwise purge removes it
+		}
+	}
+}
