@@ -5,8 +5,11 @@ package config
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -101,6 +104,9 @@ func TestChart(t *testing.T) {
 			t.Errorf("%+v", l.Config)
 		}
 		pod := all["StatefulSet meet"].Spec.Template.Spec
+		if mounts := fmt.Sprint(pod.Containers[0].VolumeMounts); !strings.Contains(mounts, " /tmp}") {
+			t.Errorf("no writable /tmp: %s", mounts)
+		}
 		if grace := time.Duration(pod.Grace) * time.Second; grace <= l.Drain.Timeout+l.Drain.Spread {
 			t.Errorf("the grace period %s does not cover drain.timeout %s and drain.spread %s", grace, l.Drain.Timeout, l.Drain.Spread)
 		}
@@ -141,6 +147,8 @@ func TestChartAddresses(t *testing.T) {
 		{"10.0.0.7", "hostNetwork=true", "192.0.2.7", ""},
 		{"fd00::7", "media.advertise={[2001:db8::1]:7002}", "2001:db8::1", "[2001:db8::1]:7002"},
 		{"10.0.0.7", "config.media.turn.host=turn.example.org", "turn.example.org", ""},
+		{"10.0.0.7", "replicas=1,cluster=true", "192.0.2.7", ""},
+		{"192.0.2.7", "media.advertise={203.0.113.6/192.0.2.6,203.0.113.7/192.0.2.7}", "192.0.2.7", "203.0.113.6/192.0.2.6,203.0.113.7/192.0.2.7"},
 		{"10.0.0.7", "hostNetwork=false", "192.0.2.7", "192.0.2.7"},
 	} {
 		t.Run(c.values, func(t *testing.T) {
@@ -208,5 +216,59 @@ func TestChartHidesPlainHTTPAndMetrics(t *testing.T) {
 				t.Errorf("http.allow_from is %q, and admin.allow_from %q", l.HTTP.AllowFrom, l.Admin.AllowFrom)
 			}
 		})
+	}
+}
+
+// serveKubernetes starts an API server that has one ConfigMap or Secret, and returns Helm's flags for it.
+func serveKubernetes(t *testing.T, kind, data string) []string {
+	path := map[string]string{"ConfigMap": "configmaps/meet", "Secret": "secrets/dragoman"}[kind]
+	resources := func(version string, kinds ...string) string {
+		for i, k := range kinds {
+			kinds[i] = fmt.Sprintf(`{"name":"%ss","kind":%q,"namespaced":true}`, strings.ToLower(k), k)
+		}
+		return fmt.Sprintf(`{"groupVersion":%q,"resources":[%s]}`, version, strings.Join(kinds, ","))
+	}
+	responses := map[string]string{
+		"/version":        `{"major":"1","minor":"33","gitVersion":"v1.33.0"}`,
+		"/api":            `{"versions":["v1"]}`,
+		"/apis":           `{"groups":[{"name":"apps","versions":[{"groupVersion":"apps/v1","version":"v1"}]},{"name":"policy","versions":[{"groupVersion":"policy/v1","version":"v1"}]}]}`,
+		"/api/v1":         resources("v1", "ConfigMap", "Secret", "Service"),
+		"/apis/apps/v1":   resources("apps/v1", "StatefulSet"),
+		"/apis/policy/v1": resources("policy/v1", "PodDisruptionBudget"),
+	}
+	responses["/api/v1/namespaces/default/"+path] = fmt.Sprintf(`{"apiVersion":"v1","kind":%q,"data":{%s}}`, kind, data)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if responses[r.URL.Path] == "" {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		io.WriteString(w, responses[r.URL.Path])
+	}))
+	t.Cleanup(server.Close)
+	t.Setenv("KUBECACHEDIR", t.TempDir())
+	kubeconfig := file(t, "current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\nclusters: [{name: c, cluster: {server: '"+server.URL+"'}}]\n")
+	return []string{"--dry-run=server", "--disable-openapi-validation", "--take-ownership", "--namespace=default", "--kubeconfig", kubeconfig, "--kube-apiserver", server.URL}
+}
+
+func TestChartKeepsItsDatabase(t *testing.T) {
+	const single, clustered = `"dragoman.yaml":"data_dir: /data"`, `"dragoman.yaml":"cluster: {seeds: [a]}"`
+	for _, c := range []struct{ kind, data, values, want string }{
+		{"Secret", `"store.url":"","cluster.keys":""`, "replicas=1", "postgres"},
+		{"Secret", `"admin.key":""`, "replicas=1", "sqlite"},
+		{"ConfigMap", clustered, "replicas=1", "postgres"},
+		{"ConfigMap", single, "replicas=1", "sqlite"},
+		{"ConfigMap", single, "replicas=3", "move its data"},
+		{"ConfigMap", single, "replicas=3,cluster=true", "postgres"},
+	} {
+		all, err := renderChart(t, append(serveKubernetes(t, c.kind, c.data), "--set", c.values)...)
+		got := "sqlite"
+		if err != nil {
+			got = err.Error()
+		} else if strings.Contains(all["ConfigMap meet"].Data["dragoman.yaml"], "store.url") {
+			got = "postgres"
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got %s", c, got)
+		}
 	}
 }

@@ -65,7 +65,8 @@ type TURN struct {
 	// KeyFile is the PEM private key for cert_file.
 	KeyFile string `mapstructure:"key_file"`
 	// Host is the TURN server's host name or IP address as sent to clients. Empty uses the host of
-	// http.public_url, else the first entry of media.advertise, else the listen address.
+	// http.public_url, else the first entry of media.advertise, else the listen address. A LOCAL_IP of media.advertise
+	// is replaced by its public address.
 	Host string `mapstructure:"host"`
 	// Secret is the key from which TURN credentials are derived. Nodes with the same secret accept each other's
 	// credentials. Empty generates a random secret at each start.

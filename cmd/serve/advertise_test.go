@@ -54,3 +54,11 @@ func TestAdvertiseFollowsDNSAndReloads(t *testing.T) {
 	}
 	expect(" 127.0.0.9 ", "127.0.0.9")
 }
+
+func TestTURNHostIsMappedToItsPublicAddress(t *testing.T) {
+	c := free()
+	c.Media.Advertise, c.Media.TURN.Host = []string{"203.0.113.6/10.0.0.6", "203.0.113.7:7000/10.0.0.7"}, "10.0.0.7"
+	if got := advertisedTURNAddr(&c, ":3478"); got != "203.0.113.7:3478" {
+		t.Errorf("got %s", got)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -87,14 +88,22 @@ func advertisedTURNAddr(cfg *config.Config, bound string) string {
 	switch public, err := url.Parse(cfg.HTTP.PublicURL); {
 	case cfg.Media.TURN.Host != "":
 		host = cfg.Media.TURN.Host
+		if i := slices.IndexFunc(cfg.Media.Advertise, func(entry string) bool { return strings.HasSuffix(entry, "/"+host) }); i >= 0 {
+			host = advertisedHost(cfg.Media.Advertise[i])
+		}
 	case err == nil && public.Hostname() != "":
 		host = public.Hostname()
 	case len(cfg.Media.Advertise) > 0:
-		first, _, _ := strings.Cut(cfg.Media.Advertise[0], "/")
-		if withoutPort, _, err := net.SplitHostPort(first); err == nil {
-			first = withoutPort
-		}
-		host = first
+		host = advertisedHost(cfg.Media.Advertise[0])
 	}
 	return net.JoinHostPort(host, port)
+}
+
+// advertisedHost returns the public host of an entry of media.advertise.
+func advertisedHost(entry string) string {
+	public, _, _ := strings.Cut(entry, "/")
+	if host, _, err := net.SplitHostPort(public); err == nil {
+		return host
+	}
+	return public
 }

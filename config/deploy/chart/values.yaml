@@ -6,6 +6,9 @@ image:
 
 # Several replicas form a cluster, and need a shared database (see secrets).
 replicas: 1
+# true: use store.url, even with one replica. false: use SQLite. null: as installed; a new release is a cluster if
+# it has several replicas or the secrets of one. Set it with "helm template", which cannot see what is installed.
+cluster: null
 
 # The name of a Secret with admin.key (from "dragoman token admin"), and for a cluster also
 # store.url, store.key and cluster.keys; see compose.cluster.yaml.
@@ -27,7 +30,7 @@ ports: {http: 8080, admin: 9090, gossip: 7946, link: 7947}
 media:
   # Media bypasses the ingress and uses this UDP and TCP port on each pod's host.
   port: 7000
-  # Addresses to advertise instead of the host's own; see media.advertise.
+  # Addresses to advertise instead of the host's own; see media.advertise. For several hosts, list PUBLIC/HOST_IP for each.
   advertise: []
 
 drain:

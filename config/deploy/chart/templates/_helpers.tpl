@@ -3,6 +3,21 @@ app.kubernetes.io/name: dragoman
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{- /* Not empty if the pods use store.url. An installed release keeps its database when it is scaled. */}}
+{{- define "dragoman.clustered" -}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace .Release.Name | dig "data" "dragoman.yaml" "" | fromYaml }}
+{{- $several := gt (int .Values.replicas) 1 }}
+{{- if kindIs "bool" .Values.cluster }}
+{{- if .Values.cluster }}true{{ else if $several }}{{ fail "several replicas need cluster=true" }}{{ end }}
+{{- else if not $installed }}
+{{- $secret := lookup "v1" "Secret" .Release.Namespace .Values.secrets | dig "data" dict }}
+{{- if or $several (and (hasKey $secret "store.url") (hasKey $secret "cluster.keys")) }}true{{ end }}
+{{- else if dig "cluster" "seeds" "" $installed }}true
+{{- else if $several }}
+{{- fail "this release is a single node: move its data to store.url (docs/grow.md), then set cluster=true" }}
+{{- end }}
+{{- end }}
+
 {{- /* The node's configuration; what is in "config" goes over it. */}}
 {{- define "dragoman.config" -}}
 http:
@@ -26,7 +41,7 @@ data_dir: /data
 recorder:
   dir: /data/recordings
 {{- end }}
-{{- if gt (int .Values.replicas) 1 }}
+{{- if include "dragoman.clustered" . }}
 store:
   url_file: /run/secrets/dragoman/store.url
   key_file: /run/secrets/dragoman/store.key
@@ -48,7 +63,7 @@ cluster:
 - {name: DRAGOMAN_{{ upper $name }}_ALLOW_FROM, value: {{ $inside | quote }}}
 {{- end }}
 {{- end }}
-{{- if gt (int .Values.replicas) 1 }}
+{{- if include "dragoman.clustered" . }}
 - {name: DRAGOMAN_CLUSTER_ADVERTISE, value: "[$(POD_IP)]:{{ $ports.gossip }}"}
 {{- if not (dig "cluster" "bind" "" $config) }}
 - {name: DRAGOMAN_CLUSTER_BIND, value: "[$(POD_IP)]:{{ $ports.gossip }}"}
@@ -64,6 +79,10 @@ cluster:
 {{- /* The default TURN host is that of publicURL, which is the ingress. */}}
 {{- if not (dig "media" "turn" "host" "" $config) }}
 {{- $first := $advertise | default (list "$(HOST_IP)") | first | splitList "/" | first }}
+{{- /* If the entries belong to different hosts, each node maps its host's address through them. */}}
+{{- if and (gt (len ($advertise | default list)) 1) (or (gt (int .Values.replicas) 1) (contains "/" (first $advertise))) }}
+{{- $first = "$(HOST_IP)" }}
+{{- end }}
 - {name: DRAGOMAN_MEDIA_TURN_HOST, value: {{ regexReplaceAll `^(?:\[(.*)\]|([^:]*)):\d+$` $first "${1}${2}" | quote }}}
 {{- end }}
 {{- end }}

@@ -42,7 +42,7 @@ spec:
           ports:
             - {name: http, containerPort: {{ .Values.ports.http }}}
             - {name: admin, containerPort: {{ .Values.ports.admin }}}
-            {{- if gt (int .Values.replicas) 1 }}
+            {{- if include "dragoman.clustered" . }}
             - {name: gossip, containerPort: {{ .Values.ports.gossip }}}
             - {name: link, containerPort: {{ .Values.ports.link }}}
             {{- end }}
@@ -70,7 +70,10 @@ spec:
             - {name: config, mountPath: /etc/dragoman}
             - {name: secrets, mountPath: /run/secrets/dragoman}
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
       volumes:
+        - name: tmp
+          emptyDir: {}
         - name: config
           configMap: {name: {{ .Release.Name }}}
         - name: secrets
