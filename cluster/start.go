@@ -257,5 +257,5 @@ func Probe(ctx context.Context, s Settings, seed string) (nodes []membership.Nod
 	if err != nil {
 		return nil, err
 	}
-	return membership.Probe(ctx, membership.GossipConfig{Cluster: s.Name, Node: "doctor", Bind: net.JoinHostPort(host, "0"), Keys: keys}, seed)
+	return membership.Probe(ctx, membership.GossipConfig{Cluster: s.Name, Node: membership.ProbeName, Bind: net.JoinHostPort(host, "0"), Keys: keys}, seed)
 }

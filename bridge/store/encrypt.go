@@ -201,3 +201,14 @@ func (db *DB) IdentityKey() []byte { return db.crypt.ring.Identity }
 
 // UsesPreviousKey reports whether the database is encrypted with one of Config.PreviousKeys.
 func (db *DB) UsesPreviousKey() bool { return db.crypt.active.Load().index > 0 }
+
+// HasCurrentKey reports whether the database is readable and encrypted with Config.Key. Unlike UsesPreviousKey, it sees
+// another process's rotation before the next write.
+func (db *DB) HasCurrentKey(ctx context.Context) bool {
+	var active *activeKey
+	err := db.readTx(ctx, "key", func(ctx context.Context, tx *sql.Tx) (err error) {
+		active, _, err = db.crypt.readKeys(ctx, tx)
+		return err
+	})
+	return err == nil && active.index == 0
+}

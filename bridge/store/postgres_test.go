@@ -4,9 +4,11 @@ package store_test
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 
+	"dragoman/bridge/store"
 	"dragoman/bridge/store/pgtest"
 )
 
@@ -47,4 +49,19 @@ func TestConnectionsChange(t *testing.T) {
 		ok(t, db.Usable(t.Context()))
 		account(t, db, name+" again")
 	}
+}
+
+func TestTryOpenNamesTheCause(t *testing.T) {
+	advice := func(url string) string {
+		_, err := store.TryOpen(t.Context(), store.Config{URL: url, Key: key})
+		return err.Error() + store.PostgresAdvice(err)
+	}
+	url := newPostgresDatabase(t)
+	expectText(t, advice(url), true, store.ErrNoStore.Error())
+	expectText(t, advice(url+"&default_transaction_read_only=on"), true, "primary server")
+	expectText(t, advice(strings.Replace(url, "@", "/#@", 1)), true, "%2F")
+	exec(t, url, `REVOKE CREATE ON SCHEMA public FROM PUBLIC`)
+	expectText(t, advice(url+"&role=pg_monitor"), true, "permission denied", "OWNER TO")
+	exec(t, url, `CREATE TABLE rooms (name TEXT)`) // fails unless the migration was rolled back
+	expectText(t, advice(url), true, "already exists", "another program")
 }

@@ -13,6 +13,9 @@ import (
 	"dragoman/bridge"
 )
 
+// ProbeName is the node name for Probe. Other nodes do not warn that they cannot link to it.
+const ProbeName = "doctor"
+
 // Probe joins a seed briefly and returns the nodes that it knows. Meanwhile the other nodes see a member that they
 // do not link to. Probe returns Unavailable if the seed does not respond, or has other keys or another cluster
 // name.

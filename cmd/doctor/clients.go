@@ -43,11 +43,14 @@ func checkClients(ctx context.Context, c *checkup) []Finding {
 // probeTimeout limits each network probe.
 const probeTimeout = 5 * time.Second
 
-// checkPublic checks that HTTP requests and WebSockets reach the node through http.public_url.
+// checkPublic checks that HTTP requests and WebSockets reach the node through http.public_url and load.node_url.
 func checkPublic(ctx context.Context, c *checkup, r *serve.DryRun) []Finding {
-	const what = "http.public_url"
-	public := strings.TrimSuffix(c.cfg.HTTP.PublicURL, "/")
-	if public == "" {
+	what, root := "http.public_url", c.cfg.HTTP.PublicURL
+	if root == "" {
+		what, root = "load.node_url", c.cfg.Load.NodeURL
+	}
+	public, err := url.Parse(root)
+	if root == "" || err != nil {
 		return nil
 	}
 	var node string
@@ -62,13 +65,33 @@ func checkPublic(ctx context.Context, c *checkup, r *serve.DryRun) []Finding {
 			here.Scheme = "https"
 		}
 		// With ACME, the node selects its certificate by SNI.
-		direct, err := route{tls: &tls.Config{ServerName: c.publicEndpoints().Public.Hostname(), InsecureSkipVerify: true}}.whoami(ctx, here.String()) // the node is local, and no secret is sent
+		direct, err := route{tls: &tls.Config{ServerName: public.Hostname(), InsecureSkipVerify: true}}.whoami(ctx, here.String()) // the node is local, and no secret is sent
 		if err != nil {
 			return []Finding{{what, "warn", "the running node did not report its ID: " + err.Error(), "restart the node if http.listen or tls.mode has changed, or if it runs an older version; http.allow_from must include this host"}}
 		}
 		node = direct.Node
 	}
-	return checkEndpoints(ctx, c, node)
+	if c.cfg.HTTP.PublicURL == "" {
+		return checkNodeURL(ctx, c, node)
+	}
+	return append(checkEndpoints(ctx, c, node), checkNodeURL(ctx, c, node)...)
+}
+
+// checkNodeURL checks that redirected clients reach the node with the given ID.
+func checkNodeURL(ctx context.Context, c *checkup, node string) []Finding {
+	const what, advice = "load.node_url", "other nodes redirect clients to this URL: it must lead to this node's http.listen"
+	root := strings.TrimSuffix(c.cfg.Load.NodeURL, "/")
+	if root == "" {
+		return nil
+	}
+	seen, err := route{tls: &tls.Config{RootCAs: c.roots}}.whoami(ctx, root)
+	switch {
+	case err != nil:
+		return []Finding{{what, "fail", root + " does not reach this node: " + err.Error(), advice}}
+	case seen.Node != node:
+		return []Finding{{what, "fail", root + " reaches another node", advice}}
+	}
+	return []Finding{{what, "ok", root + " reaches this node", ""}}
 }
 
 // scrapeUnknownPackets returns a running node's count of media packets from unknown addresses, or 0 on error.

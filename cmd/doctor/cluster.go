@@ -1,10 +1,11 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,12 +21,13 @@ func checkCluster(ctx context.Context, c *checkup) []Finding {
 		return nil
 	}
 	found := append(checkKeys(s), checkLinkIdentity(s)...)
-	for _, a := range []struct{ key, address string }{{"cluster.advertise", s.Advertise}, {"cluster.link.advertise", s.Link.Advertise}} {
+	for _, a := range []struct{ key, listen, address string }{{"cluster.advertise", s.Bind, s.Advertise}, {"cluster.link.advertise", s.Link.Listen, s.Link.Advertise}} {
 		if a.address != "" {
-			found = append(found, checkName(ctx, a.key, a.address))
+			found = append(found, checkOwnAddress(ctx, c, a.key, a.listen, a.address))
 		}
 	}
-	return append(found, checkSeeds(ctx, s, c.running)...)
+	seeds, nodes := checkSeeds(ctx, s)
+	return slices.Concat(found, seeds, checkDuplicateName(s, nodes, c.running), checkPeers(ctx, c, nodes))
 }
 
 func checkKeys(s cluster.Settings) []Finding {
@@ -55,29 +57,14 @@ func checkLinkIdentity(s cluster.Settings) []Finding {
 	return nil
 }
 
-// checkName checks that the host of an advertised address resolves.
-func checkName(ctx context.Context, key, address string) Finding {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	host, _, err := net.SplitHostPort(address)
-	if err == nil {
-		_, err = net.DefaultResolver.LookupHost(ctx, host)
-	}
-	if err != nil {
-		return Finding{key, "fail", address + ": " + err.Error(), "use HOST:PORT with a host name that the other nodes can resolve"}
-	}
-	return Finding{key, "ok", "advertising " + address, ""}
-}
-
-// checkSeeds probes each seed with the gossip key. If this node is running, the seeds list it too.
-func checkSeeds(ctx context.Context, s cluster.Settings, running bool) []Finding {
+// checkSeeds probes each seed with the gossip key, and returns the nodes that they know. That includes this one if it runs.
+func checkSeeds(ctx context.Context, s cluster.Settings) (found []Finding, nodes []membership.Node) {
 	const what = "cluster.seeds"
 	if len(s.Seeds) == 0 {
-		return []Finding{{what, "warn", "not set: this node waits for other nodes to contact it", "unless this is the first node, list some other nodes, or a DNS name that resolves to all of them"}}
+		return []Finding{{what, "warn", "not set: this node waits for other nodes to contact it", "unless this is the first node, list some other nodes, or a DNS name that resolves to all of them"}}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
-	var found []Finding
 	for _, seed := range s.Seeds {
 		others, err := cluster.Probe(ctx, s, seed)
 		if err != nil {
@@ -88,9 +75,10 @@ func checkSeeds(ctx context.Context, s cluster.Settings, running bool) []Finding
 			continue
 		}
 		found = append(found, Finding{what, "ok", fmt.Sprintf("%s is reachable and knows %d nodes", seed, len(others)), ""})
-		found = append(found, checkDuplicateName(s, others, running)...)
+		nodes = append(nodes, others...)
 	}
-	return found
+	slices.SortFunc(nodes, func(a, b membership.Node) int { return cmp.Compare(a.ID, b.ID) })
+	return found, slices.CompactFunc(nodes, func(a, b membership.Node) bool { return a.ID == b.ID })
 }
 
 // checkDuplicateName warns if another node has this node's name.

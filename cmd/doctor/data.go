@@ -110,7 +110,15 @@ func checkStore(ctx context.Context, c *checkup) []Finding {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	return []Finding{describeStore(serve.SQLiteFile(c.cfg), serve.PingStore(ctx, c.cfg, c.running))}
+	c.storeNodes, c.storeErr = serve.PingStore(ctx, c.cfg, c.running)
+	found := []Finding{describeStore(serve.SQLiteFile(c.cfg), c.storeErr)}
+	if file, n, err := serve.CountUnusedSQLite(ctx, c.cfg); n > 0 || err != nil {
+		found = append(found, Finding{
+			"data directory", "warn", "the SQLite store " + file + " is unused, because store.url names another database",
+			`move the data with "dragoman store backup --from-data-dir" and "dragoman store restore", or delete the file`,
+		})
+	}
+	return found
 }
 
 // describeStore grades the result of serve.PingStore. file is empty for PostgreSQL.
@@ -127,7 +135,7 @@ func describeStore(file string, err error) Finding {
 	case errors.Is(err, store.ErrWrongKey):
 		return Finding{what, "fail", err.Error(), ""} // the error includes advice
 	case file == "":
-		return Finding{what, "fail", errorCause(err), "start the database, or correct store.url: the user and the database must exist, and the password must match"}
+		return Finding{what, "fail", errorCause(err), store.PostgresAdvice(err)}
 	case errors.Is(err, syscall.ENOSPC):
 		return Finding{what, "warn", "not checked: " + err.Error(), "free some space, or set TMPDIR"}
 	case errors.Is(err, fs.ErrPermission):

@@ -36,6 +36,7 @@ func checks() []func(context.Context, *checkup) []Finding {
 		checkUser, checkNode, checkPending, checkReadable, checkPorts, checkAddresses, checkCertificate, checkClients, checkSecrets, checkSandbox,
 		checkProxy, checkClock, checkSystem, checkStop, checkData, checkTranscriptDir, checkDisk, checkStore, checkUserFiles,
 		checkDependencies, checkCluster, checkLiveKit, checkLogins, checkLiveKitKeys, checkMeetings, checkMail, checkRecorder, checkSIP,
+		checkSIPAddress, checkRegistrars, checkWebhooks,
 	}
 }
 
@@ -81,6 +82,9 @@ func Run(ctx context.Context, o Options) ([]Finding, error) {
 		found = append(found, check(ctx, c)...)
 		c.failed = hasFailure(found)
 	}
+	for i, f := range found {
+		found[i].Text = strings.Join(strings.Fields(f.Text), " ") // errors of libraries have several lines
+	}
 	return found, nil
 }
 
@@ -113,6 +117,8 @@ type checkup struct {
 	unit         unit                                                     // the systemd unit that runs this configuration; nil if there is none
 	namedUser    bool                                                     // the operator has named the node's user
 	adminKey     bridge.Secret                                            // empty if none was found
+	storeNodes   []string                                                 // the running nodes that the database lists
+	storeErr     error                                                    // the result of serve.PingStore
 	failed       bool                                                     // an earlier check has failed
 	lookup       func(ctx context.Context, host string) ([]string, error) // nil selects the system's resolver
 	roots        *x509.CertPool                                           // nil selects the system's CAs

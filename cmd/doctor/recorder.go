@@ -2,16 +2,17 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"os/exec"
-	"slices"
 	"strings"
 	"time"
 
 	"dragoman/cmd/serve"
 	"dragoman/media/recorder"
+	"dragoman/media/recorder/capture"
 )
 
-// checkRecorder checks the directory, FFmpeg and the bucket of the recording service, without writing.
+// checkRecorder checks the directory, FFmpeg and the bucket of the recording service.
 func checkRecorder(ctx context.Context, c *checkup) []Finding {
 	r := c.cfg.Recorder
 	if r.Dir == "" {
@@ -23,12 +24,12 @@ func checkRecorder(ctx context.Context, c *checkup) []Finding {
 		}
 		return found
 	}
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
-	defer cancel()
 	found := []Finding{checkRecorderDir(c), checkFFmpeg(ctx, r.FFmpeg)}
 	if r.S3.Bucket == "" {
 		return found
 	}
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
 	if err := recorder.CheckBucket(ctx, serve.RecorderBucket(r)); err != nil {
 		return append(found, Finding{"recorder.s3", "fail", "cannot use bucket " + r.S3.Bucket + ": " + err.Error(), "create the bucket, or correct recorder.s3"})
 	}
@@ -51,14 +52,16 @@ func checkFFmpeg(ctx context.Context, name string) Finding {
 	if err != nil {
 		return Finding{what, "warn", "FFmpeg is not found: a recording is one file per stream and an audio mix, not one MP4 file", "install ffmpeg, or set recorder.ffmpeg"}
 	}
-	encoders, err := exec.CommandContext(ctx, program, "-hide_banner", "-encoders").Output()
-	if err != nil {
-		return Finding{what, "fail", program + " does not run: " + err.Error(), "install ffmpeg again, or set recorder.ffmpeg"}
-	}
-	for _, needed := range []string{"libx264", "aac"} {
-		if !slices.Contains(strings.Fields(string(encoders)), needed) {
-			return Finding{what, "fail", program + " lacks the encoder " + needed, "install a build of FFmpeg that has it"}
-		}
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	warnings, err := capture.TryFFmpeg(ctx, program)
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return Finding{what, "warn", program + " did not compose a test recording in time", "FFmpeg gets only idle CPU time: repeat the check when the host is less busy"}
+	case err != nil:
+		return Finding{what, "fail", program + " cannot compose a test recording: " + err.Error(), "install a build with libx264 and aac that needs no variable but LD_LIBRARY_PATH, or set recorder.ffmpeg"}
+	case len(warnings) > 0:
+		return Finding{what, "warn", "in a test recording, " + strings.Join(warnings, "; "), "install a font, or a complete build of FFmpeg"}
 	}
 	return Finding{what, "ok", program + " can write MP4 files", ""}
 }

@@ -32,3 +32,17 @@ func TestCheckRecorder(t *testing.T) {
 	r.Dir = os.Args[0] // not a directory
 	want("recorder.dir fail, recorder.ffmpeg fail, recorder.s3 fail")
 }
+
+func TestFFmpegGetsOnlyTheLibraryPath(t *testing.T) {
+	for variable, fails := range map[string]bool{"LD_LIBRARY_PATH": false, "DRAGOMAN_STORE_KEY": true} {
+		t.Setenv(variable, t.TempDir())
+		program := t.TempDir() + "/ffmpeg"
+		script := "#!/bin/sh\n[ -n \"$" + variable + "\" ] || exit 127\nfor last; do :; done; echo composed > \"$last\"\n"
+		if err := os.WriteFile(program, []byte(script), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if f := checkFFmpeg(t.Context(), program); (f.Grade == "fail") != fails {
+			t.Errorf("an FFmpeg that needs %s: %+v", variable, f)
+		}
+	}
+}

@@ -103,3 +103,15 @@ func ownerOf(info fs.FileInfo) (uid, gid int) {
 	}
 	return 0, 0
 }
+
+// FindNodeUser returns the IDs of the user that runs a node: the named one, that of the systemd unit, or the owner of
+// the data directory, of its closest ancestor or of the configuration file. The default is root.
+func FindNodeUser(name, configFile, dataDir string) (uid, gid int, err error) {
+	u := readUnit("/", configFile)
+	name = cmp.Or(name, defaultUser(u, nearestExisting(dataDir)), defaultUser(u, configFile), "0:0")
+	uid, groups, err := lookupAccount(name, u)
+	if err != nil {
+		return 0, 0, fmt.Errorf("cannot find the node's user %s: %w", name, err)
+	}
+	return uid, groups[0], nil
+}

@@ -27,3 +27,11 @@ func access(name string, mode uint32) error {
 
 // ownerOf reports the process's user as the owner of every file.
 func ownerOf(fs.FileInfo) (uid, gid int) { return os.Geteuid(), os.Getegid() }
+
+// FindNodeUser is not implemented on this system. It returns root, and fails if a user is named.
+func FindNodeUser(name, _, _ string) (uid, gid int, err error) {
+	if name != "" {
+		err = errors.New("--user needs Linux: run the command as that user instead")
+	}
+	return 0, 0, err
+}

@@ -19,6 +19,9 @@ func (s *Server) findPending() admin.Pending {
 		return p
 	}
 	for _, key := range s.mounted.withChangedSecrets(config.Changes(s.currentConfig(), &read), &read) {
+		if s.isRetiredKey(key, &read) {
+			continue
+		}
 		if isReloadable(key) {
 			p.Reload = append(p.Reload, key)
 		} else {
@@ -26,4 +29,9 @@ func (s *Server) findPending() admin.Pending {
 		}
 	}
 	return p
+}
+
+// isRetiredKey reports whether a changed key is a store.previous_key that was removed after the rotation.
+func (s *Server) isRetiredKey(key string, read *config.Config) bool {
+	return key == "store.previous_key" && read.Store.PreviousKey == "" && s.db.HasCurrentKey(s.life.ctx)
 }

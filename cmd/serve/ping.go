@@ -35,40 +35,62 @@ func SQLiteFile(cfg config.Config) string {
 	return ""
 }
 
-// PingStore checks the connection, schema and key of the database, without creating or migrating it. It returns
-// store.ErrNoStore if no node has created the store yet. running tells whether the node is running.
-func PingStore(ctx context.Context, cfg config.Config, running bool) (err error) {
+// PingStore is store.TryOpen for a configuration. It creates no file. running tells whether the node is running.
+func PingStore(ctx context.Context, cfg config.Config, running bool) (nodes []string, err error) {
 	identity, err := peekIdentityKey(cfg)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	c, err := storeConfig(cfg, identity)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	file := SQLiteFile(cfg)
 	if _, err := os.Stat(file); c.URL == "" || file != "" && errors.Is(err, fs.ErrNotExist) {
-		return store.ErrNoStore
+		return nil, store.ErrNoStore
 	}
 	// The only connection to a SQLite file creates and checkpoints its write-ahead log. A running node may still use
 	// another file.
 	if _, unused := os.Stat(file + "-shm"); file != "" && (!running || unused != nil) {
 		dir, failed := makeScratchDir()
 		if failed != nil {
-			return fmt.Errorf("cannot copy the store for the check; set TMPDIR: %w", failed)
+			return nil, fmt.Errorf("cannot copy the store for the check; set TMPDIR: %w", failed)
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 		to := filepath.Join(dir, sqliteName)
 		if err := errors.Join(copyIfExists(to, file), copyIfExists(to+"-wal", file+"-wal")); err != nil {
-			return fmt.Errorf("cannot copy the store for the check: %w", err)
+			return nil, fmt.Errorf("cannot copy the store for the check: %w", err)
 		}
 		c.URL = "sqlite:" + to
 	}
-	db, err := store.OpenExisting(ctx, c)
-	if err != nil {
-		return withKeyAdvice(err, cfg)
+	nodes, err = store.TryOpen(ctx, c)
+	return nodes, withKeyAdvice(err, cfg)
+}
+
+// CountUnusedSQLite returns the SQLite file in data_dir and the number of its records, if store.url names another
+// database. It reads a temporary copy.
+func CountUnusedSQLite(ctx context.Context, cfg config.Config) (file string, records int64, err error) {
+	if file = unusedSQLiteFile(cfg); file == "" {
+		return "", 0, nil
 	}
-	return db.Close()
+	dir, err := makeScratchDir()
+	if err != nil {
+		return file, 0, err
+	}
+	to := filepath.Join(dir, sqliteName)
+	if err = errors.Join(copyIfExists(to, file), copyIfExists(to+"-wal", file+"-wal")); err == nil {
+		records, err = store.CountFile(ctx, to)
+	}
+	return file, records, errors.Join(err, os.RemoveAll(dir))
+}
+
+func unusedSQLiteFile(cfg config.Config) string {
+	file := filepath.Join(cfg.DataDir, sqliteName)
+	unused, err := os.Stat(file)
+	if used, failed := os.Stat(SQLiteFile(cfg)); cfg.DataDir == "" || err != nil || failed == nil && os.SameFile(unused, used) {
+		return ""
+	}
+	return file
 }
 
 func copyIfExists(to, from string) error {

@@ -100,7 +100,7 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 		out.Taken, out.Restart = append(out.Taken, keys...), append(out.Restart, later...)
 	}
 	for _, key := range changed {
-		if !isReloadable(key) {
+		if !isReloadable(key) && !s.isRetiredKey(key, &read) {
 			out.Restart = append(out.Restart, key)
 		}
 	}
