@@ -149,14 +149,17 @@ func TestRestoreRefuses(t *testing.T) {
 		storeSecrets(t, db)
 		data := backUp(t, db)
 		ann := account(t, db, "ann")
+		ok(t, db.Close())
 		failsWith(t, restore(t, data, url, key, store.RestoreOptions{}), "not empty")
 		failsWith(t, restore(t, data[:len(data)-4], url, key, replace), "damaged")
 		failsWith(t, restore(t, data[:len(data)/2], url, key, replace), "damaged")
 		failsWith(t, restore(t, []byte("SQLite format 3"), url, key, replace), "not a backup")
+		db = open(t, url)
 		ok(t, db.RegisterNode(t.Context(), "id", "node1"))
 		failsWith(t, restore(t, data, url, key, replace), "in use by node1")
 		must(db.Accounts().Get(t.Context(), ann))(t)
 		ok(t, db.UnregisterNode(t.Context(), "id"))
+		ok(t, db.Close())
 		ok(t, restore(t, data, url, key, replace))
 		_, err := open(t, url).Accounts().Get(t.Context(), ann)
 		fails(t, bridge.NotFound, err)
@@ -241,5 +244,17 @@ func TestLeasesAndACMEFiles(t *testing.T) {
 		ok(t, files.Delete(t.Context(), "a"))
 		same(t, len(must(files.List(t.Context(), "a"))(t)), 0)
 		same(t, must(files.List(t.Context(), "ab"))(t), []string{"ab"})
+	})
+}
+
+func TestRestoreRefusesUnderUnregisteredNode(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		db, replace := open(t, url), store.RestoreOptions{Replace: true}
+		data := backUp(t, db)
+		storeSecrets(t, db)
+		failsWith(t, restore(t, data, url, key, replace), "in use by another process")
+		expectSecrets(t, db)
+		ok(t, db.Close())
+		ok(t, restore(t, data, url, key, replace))
 	})
 }

@@ -76,6 +76,9 @@ func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all
 	if err != nil {
 		return nil, err
 	}
+	if err := db.requireExclusiveUse(ctx); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
 	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
 		if err := db.dropTables(ctx, tx, o.Replace); err != nil {
 			return err

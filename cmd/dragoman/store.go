@@ -134,6 +134,7 @@ func describeCounts(counts store.Counts) string {
 
 func storeRestore() *cobra.Command {
 	var replace bool
+	var user string
 	c := &cobra.Command{
 		Use: "restore FILE", Short: "Restore a backup into the configured store", Args: cobra.ExactArgs(1),
 		Long: "Restores a backup into the configured SQLite or PostgreSQL store, and encrypts it with the configured\n" +
@@ -143,6 +144,7 @@ func storeRestore() *cobra.Command {
 	}
 	src := sourceFlags(c)
 	c.Flags().BoolVar(&replace, "replace", false, "delete the records that the store has")
+	c.Flags().StringVar(&user, "user", "", "name or ID of the user that runs the node and will own new files")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		loaded, err := src.load()
 		if err != nil {
@@ -157,6 +159,10 @@ func storeRestore() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
+		setOwner, err := planOwnership(c, loaded, user)
+		if err != nil {
+			return err
+		}
 		counts, err := serve.Restore(c.Context(), loaded.Config, b, replace)
 		if errors.Is(err, store.ErrNotEmpty) {
 			err = fmt.Errorf("%w; pass --replace to delete them", err)
@@ -165,7 +171,7 @@ func storeRestore() *cobra.Command {
 			return fmt.Errorf("restore failed: %w", err)
 		}
 		c.Printf("restored the backup of %s, %s\n", b.Created().Format(time.RFC3339), describeCounts(counts))
-		return nil
+		return setOwner()
 	}
 	return c
 }

@@ -1,0 +1,38 @@
+//go:build long
+
+package main
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"dragoman/cmd/serve"
+	"dragoman/config"
+	"dragoman/dialects"
+)
+
+func TestRestoreAsRootIntoNewDirectory(t *testing.T) {
+	c, backup := config.Default(), filepath.Join(t.TempDir(), "backup")
+	c.DataDir = t.TempDir()
+	if err := serve.WithStore(t.Context(), c, false, func(dialects.Env) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	want(t, 0, "store", "backup", "--config", write(t, "old.yaml", "data_dir: "+c.DataDir), backup)
+	for owner, flags := range map[uint32][]string{4711: nil, 4712: {"--user", "4712:4712"}} {
+		dir := filepath.Join(t.TempDir(), "new")
+		file := write(t, "new.yaml", "data_dir: "+dir+"/data")
+		if err := os.Chown(file, 4711, 4711); err != nil {
+			t.Fatal(err)
+		}
+		want(t, 0, append([]string{"store", "restore", "--config", file, backup}, flags...)...)
+		filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+			if err != nil || info.Sys().(*syscall.Stat_t).Uid != owner {
+				t.Errorf("%s does not belong to %d: %v", path, owner, err)
+			}
+			return err
+		})
+	}
+}
