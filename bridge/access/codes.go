@@ -80,10 +80,15 @@ func findCode(ctx context.Context, s Store, room bridge.RoomID, code bridge.UUID
 // CheckInvite returns the bridge.LocalConfig.Invite for room codes and stored invites.
 func CheckInvite(s Store) func(context.Context, bridge.RoomID, bridge.UUID) (bridge.Grant, error) {
 	return func(ctx context.Context, room bridge.RoomID, code bridge.UUID) (bridge.Grant, error) {
-		if g, err := findCode(ctx, s, room, code); bridge.CodeOf(err) != bridge.NotFound {
-			return g, err
+		g, codeErr := findCode(ctx, s, room, code)
+		if codeErr == nil {
+			return g, nil
 		}
-		return persist.CheckInvite(s.Invites().Get)(ctx, room, code)
+		g, err := persist.CheckInvite(s.Invites().Get)(ctx, room, code) // during an outage, only one of them is known
+		if err != nil {
+			err = cmp.Or(ignoreNotFound(codeErr), err)
+		}
+		return g, err
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -107,11 +108,22 @@ func (r *Revocations) CheckGrant(ctx context.Context, g bridge.Grant) error {
 	ctx, cancel := context.WithTimeout(ctx, grantCheckTimeout)
 	defer cancel()
 	for _, name := range revocableNames(g) {
-		if rec, _ := r.loadGrant(ctx, name); rec.covers(g.Issued) {
+		rec, err := r.loadGrant(ctx, name)
+		if rec.covers(g.Issued) {
 			return &bridge.Error{Code: bridge.Forbidden, Msg: "cannot join: the credential was revoked; ask for a new one", Err: ErrRevoked}
+		}
+		if _, ok := errors.AsType[unconfirmedError](err); ok {
+			return err
 		}
 	}
 	return nil
+}
+
+// unconfirmedError is a TicketStore's error for which CheckGrant returns Unavailable: the grant may come from an
+// outdated copy of the store.
+type unconfirmedError interface {
+	error
+	Unconfirmed()
 }
 
 // loadGrant returns the revocation of a grant or an issuer. With an error, it returns the cached one.

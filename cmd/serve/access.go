@@ -12,7 +12,7 @@ import (
 // startAccess applies the definitions of rooms and the stored credentials to all joins.
 func startAccess(ctx context.Context, s *Server) error {
 	s.access = access.New(access.Config{
-		Rooms: s.allRooms(), Local: s.rooms, Store: s.db, Revocations: s.db.revoked, ConfiguredSpec: s.configured.findConfiguredSpec,
+		Rooms: s.allRooms(), Local: s.rooms, Store: s.db.fallback, Revocations: s.db.revoked, ConfiguredSpec: s.configured.findConfiguredSpec,
 		AcceptsClients: func(ctx context.Context, room bridge.RoomID) bool {
 			return !s.drainer.isDraining() || s.drainer.isLastNode() && s.rooms.Meeting(ctx, room, rejoinGrace)
 		},

@@ -30,6 +30,9 @@ func startCluster(_ context.Context, s *Server) error {
 		if request, ok := strings.CutPrefix(topic, whipTopic); ok && s.whip.Load() != nil {
 			return s.whip.Load().Respond(ctx, []byte(request))
 		}
+		if request, ok := strings.CutPrefix(topic, fallbackTopic); ok {
+			return s.db.fallback.Respond([]byte(request))
+		}
 		return s.federation.report(topic)
 	}
 	isLiveKitStream := func(room bridge.RoomID, id bridge.PublicationID) bool {

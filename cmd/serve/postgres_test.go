@@ -3,6 +3,7 @@
 package serve
 
 import (
+	"context"
 	"io"
 	"net"
 	"net/url"
@@ -133,4 +134,30 @@ func TestADatabaseThatHangs(t *testing.T) {
 		said, err := s.db.History().Last(t.Context(), "hall", 10)
 		return err == nil && len(said) == 1
 	})
+}
+
+func TestJoinsWithoutPostgres(t *testing.T) {
+	for _, fault := range []string{"stopped", "hangs"} {
+		t.Run(fault, func(t *testing.T) {
+			check := outageClients{t}
+			postgres, err := pgtest.Start(t.Context())
+			check.ok(err)
+			t.Cleanup(func() { check.ok(postgres.Close()) })
+			at, err := postgres.Database(t.Context())
+			check.ok(err)
+			u, err := url.Parse(at)
+			check.ok(err)
+			stop := func() { check.ok(postgres.Close()) }
+			if fault == "hangs" {
+				w := newBlockableProxy(t, u.Host)
+				u.Host = w.Addr().String()
+				stop = func() {
+					w.mu.Lock()
+					context.AfterFunc(t.Context(), w.mu.Unlock)
+				}
+			}
+			nodes := newClusterWith(t, func(c *config.Config) { c.Store.URL = bridge.Secret(u.String()) }, "a", "b")
+			testJoinsDuringOutage(check, nodes[0], nodes[1], stop)
+		})
+	}
 }

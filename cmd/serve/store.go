@@ -24,6 +24,8 @@ type database struct {
 	file    string // path of the SQLite file; empty for PostgreSQL
 	health  dbHealth
 	revoked *gate.Revocations
+
+	fallback *store.Fallback // the store for joins; nil without a running node
 }
 
 // startStore opens the database, registers the node in it, and watches its health and the revoked logins in it.
@@ -45,6 +47,7 @@ func startStore(ctx context.Context, s *Server) error {
 		db.register(ctx, s.env)
 	}
 	s.life.spawn(func(ctx context.Context) { db.watchHealth(ctx, s.log) })
+	db.startFallback(s)
 	s.life.spawn(db.revoked.Run)
 	export(s.metrics, storeMetrics(), db.Stats)
 	export(s.metrics, healthMetrics(), db.health.stats)
@@ -86,14 +89,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 
 // warnOfUnusedSQLite warns if store.url has replaced a SQLite store that has data.
 func (d *database) warnOfUnusedSQLite(ctx context.Context, e *env) {
-	if e.cfg.DataDir == "" {
-		return
-	}
-	file := filepath.Join(e.cfg.DataDir, sqliteName)
-	unused, err := os.Stat(file)
-	if used, failed := os.Stat(d.file); err != nil || failed == nil && os.SameFile(unused, used) {
-		return
-	}
+	file := unusedSQLiteFile(e.cfg)
 	if n, err := store.CountFile(ctx, file); n > 0 || err != nil {
 		e.log.Warn(`unused SQLite store: store.url names another database; move the data with "dragoman store backup --from-data-dir" and "dragoman store restore", or delete the file`,
 			"file", file, "records", n)

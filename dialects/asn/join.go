@@ -76,10 +76,11 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 	}
 	if a.Image != nil {
 		id, bad := c.server.storePartyImage(ctx, *a.Image)
-		if bad != nil {
+		if bad == nil {
+			self.ImageID = &id
+		} else if bridge.CodeOf(bad) != bridge.Unavailable { // during an outage of the store, the party has no image
 			return nil, bad
 		}
-		self.ImageID = &id
 		defer func() {
 			if err != nil {
 				c.server.deleteImage(ctx, id) // no party references the image

@@ -63,7 +63,7 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 	ms.queue.urgent = ms.urgentSessions
 	var err error
 	ms.meeting, err = h.server.meetingOf(ctx, at.Room.ID)
-	if err != nil {
+	if err != nil && bridge.CodeOf(err) != bridge.Unavailable { // the event is only displayed
 		return nil, err
 	}
 	for _, p := range at.Participants {

@@ -66,6 +66,10 @@ func (srv *server) findRoom(ctx context.Context, uuid string) (roomRef, error) {
 		return p, nil
 	}
 	if bridge.CodeOf(err) != bridge.NotFound {
+		// A stored room never has a derived ID, so a named room is found without the store.
+		if named, failed := srv.findNamedRoom(ctx, func(r bridge.RoomID) bool { return r != p.id && RoomUUID(r) == string(p.id) }); failed == nil {
+			return named, nil
+		}
 		return p, err
 	}
 	if _, err = srv.env.Host.Lookup(ctx, p.id); err == nil {
@@ -91,19 +95,22 @@ func errNoInvite() error { return bridge.Errorf(bridge.NotFound, "there is no su
 // findInvite returns the invite with the given code, unless it is revoked. It may have expired.
 func (srv *server) findInvite(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
 	i, err := srv.env.Store.Invites().Get(ctx, code)
-	if err == nil && !srv.isActive(ctx, i) {
-		return i, errNoInvite()
-	}
-	if bridge.CodeOf(err) != bridge.NotFound {
+	if err == nil {
+		if err = srv.env.Revocations.CheckGrant(ctx, i.Grant()); !i.Active || bridge.CodeOf(err) == bridge.Forbidden {
+			err = errNoInvite()
+		}
 		return i, err
 	}
-	p, err := srv.findNamedRoom(ctx, func(r bridge.RoomID) bool { return InviteUUID(r) == code.String() })
-	return persist.Invite{Code: code, Room: p.id, Active: true}, err
+	p, failed := srv.findNamedRoom(ctx, func(r bridge.RoomID) bool { return InviteUUID(r) == code.String() })
+	if failed != nil && bridge.CodeOf(err) != bridge.NotFound {
+		return i, err
+	}
+	return persist.Invite{Code: code, Room: p.id, Active: true}, failed
 }
 
 // isActive reports whether neither an invite nor its issuer is revoked.
 func (srv *server) isActive(ctx context.Context, i persist.Invite) bool {
-	return i.Active && srv.env.Revocations.CheckGrant(ctx, i.Grant()) == nil
+	return i.Active && bridge.CodeOf(srv.env.Revocations.CheckGrant(ctx, i.Grant())) != bridge.Forbidden
 }
 
 // spec returns the bridge.Spec with which a stored room is started.

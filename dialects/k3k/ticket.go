@@ -110,7 +110,7 @@ func (srv *server) findResumption(ctx context.Context, c ticketClaims, token str
 	}
 	r, err := readRecord(srv.env.Store.Tickets().Get(ctx, bridge.Secret(token)))
 	switch {
-	case bridge.CodeOf(err) == bridge.NotFound:
+	case isUnknownToken(err):
 		return nil, nil
 	case err != nil:
 		return nil, err
@@ -132,10 +132,16 @@ func (srv *server) redeemResumption(ctx context.Context, c ticketClaims, was *re
 		}
 	}
 	r, err := readRecord(srv.env.Store.Tickets().Take(ctx, bridge.Secret(was.Resumption)))
-	if bridge.CodeOf(err) == bridge.NotFound {
+	if isUnknownToken(err) {
 		return nil, nil
 	}
 	return r, err
+}
+
+// isUnknownToken reports whether a resumption token is ignored. During an outage of the store, the client joins as if
+// it had sent none.
+func isUnknownToken(err error) bool {
+	return bridge.CodeOf(err) == bridge.NotFound || bridge.CodeOf(err) == bridge.Unavailable
 }
 
 func readRecord(data []byte, err error) (*resumptionRecord, error) {

@@ -1,0 +1,120 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+// Limits of the tickets that a node holds in memory. Beyond them, Put returns the database's error.
+const (
+	maxUnstoredLife  = 2 * time.Minute
+	maxUnstoredBytes = 16 << 20
+	unstoredOverhead = 200 // bytes per ticket
+)
+
+// Tickets implements persist.Store. During an outage, the short-lived tickets of joins and sessions are held in memory.
+// Any node can redeem them until the outage ends, and this node also afterwards.
+func (f *Fallback) Tickets() persist.Tickets { return fallbackTickets{f} }
+
+type fallbackTickets struct{ *Fallback }
+
+// Put implements persist.Tickets.
+func (f fallbackTickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
+	ctx, cancel := f.limitQuery(ctx)
+	defer cancel()
+	hash, err := f.crypt.hash(ticket), f.DB.Tickets().Put(ctx, ticket, value, expires)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.deleteUnstored(hash)
+	if !isOutage(err) || time.Until(expires) > maxUnstoredLife || f.unstoredBytes >= maxUnstoredBytes {
+		return err
+	}
+	f.unstored[hash] = timedValue{slices.Clone(value), expires}
+	f.unstoredBytes += unstoredOverhead + len(value)
+	return nil
+}
+
+// Get implements persist.Tickets.
+func (f fallbackTickets) Get(ctx context.Context, ticket bridge.Secret) ([]byte, error) {
+	return f.readTicket(ctx, kindTicket, ticket, f.DB.Tickets().Get)
+}
+
+// Take implements persist.Tickets.
+func (f fallbackTickets) Take(ctx context.Context, ticket bridge.Secret) ([]byte, error) {
+	return f.readTicket(ctx, kindTake, ticket, f.DB.Tickets().Take)
+}
+
+func (f *Fallback) readTicket(ctx context.Context, kind string, ticket bridge.Secret, read func(context.Context, bridge.Secret) ([]byte, error)) ([]byte, error) {
+	key := recordKey{kind, f.crypt.hash(ticket)}
+	return readOrFind(ctx, f, key, func(ctx context.Context) ([]byte, error) {
+		stored, err := read(ctx, ticket) // Take must also delete an older value in the database
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if value, ok := f.findUnstored(key); ok {
+			return value, nil
+		}
+		return stored, err
+	})
+}
+
+// findUnstored requires f.mu.
+func (f *Fallback) findUnstored(key recordKey) ([]byte, bool) {
+	t := f.unstored[key.ID]
+	if key.Kind == kindTake {
+		f.deleteUnstored(key.ID)
+	}
+	return t.value, (key.Kind == kindTicket || key.Kind == kindTake) && time.Now().Before(t.at)
+}
+
+// deleteUnstored requires f.mu.
+func (f *Fallback) deleteUnstored(hash string) {
+	if t, ok := f.unstored[hash]; ok {
+		f.unstoredBytes -= unstoredOverhead + len(t.value)
+		delete(f.unstored, hash)
+	}
+}
+
+func (f *Fallback) expireUnstored() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for hash, t := range f.unstored {
+		if time.Now().After(t.at) {
+			f.deleteUnstored(hash)
+		}
+	}
+}
+
+// Revocations returns the tickets for gate.Revocations. Their Put succeeds only if the database has stored the value.
+func (f *Fallback) Revocations() persist.Tickets { return fallbackRevocations{tickets{f.DB}, f} }
+
+type fallbackRevocations struct {
+	tickets
+	f *Fallback
+}
+
+// Put implements persist.Tickets.
+func (s fallbackRevocations) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
+	if len(s.crypt.encrypt("", value)) > maxRevocationSize {
+		return bridge.Errorf(bridge.Internal, "cannot store the revocation: the record is too large")
+	}
+	if err := s.tickets.Put(ctx, ticket, value, expires); err != nil {
+		return err
+	}
+	s.f.mu.Lock()
+	defer s.f.mu.Unlock()
+	s.f.written[s.crypt.hash(ticket)] = timedValue{slices.Clone(value), time.Now()}
+	return nil
+}
+
+// Get implements persist.Tickets.
+func (s fallbackRevocations) Get(ctx context.Context, ticket bridge.Secret) ([]byte, error) {
+	read := func(ctx context.Context) ([]byte, error) { return s.tickets.Get(ctx, ticket) }
+	if ticket == generationTicket { // all nodes poll it, and would query each other throughout an outage
+		return read(ctx)
+	}
+	return readOrFind(ctx, s.f, recordKey{kindRevocation, s.crypt.hash(ticket)}, read)
+}
