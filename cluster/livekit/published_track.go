@@ -51,6 +51,7 @@ type publishedLayer struct {
 	asked atomic.Int64 // time of LiveKit's last key frame request, in Unix nanoseconds
 
 	// Used by write, which is never called concurrently.
+	vp9    *vp9Joiner // nil for other codecs
 	packet rtp.Packet
 	level  uint8
 	levels lksdk.SampleWriteOptions // points to level
@@ -99,6 +100,9 @@ func (l *publishedLayer) wanted(now time.Time) bool {
 
 // write sends an RTP packet to LiveKit. It serves as media.OutletConfig.Write.
 func (l *publishedLayer) write(h *rtp.Header, payload []byte, level uint8, hasLevel bool) error {
+	if l.vp9 != nil {
+		payload = l.vp9.join(h, payload)
+	}
 	l.packet.Header, l.packet.Payload = *h, payload
 	var o *lksdk.SampleWriteOptions
 	if hasLevel {
@@ -213,6 +217,9 @@ func (t *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []
 	id := "TR" + strconv.FormatUint(rand.Uint64(), 36)
 	for i, o := range layers {
 		l := &publishedLayer{rid: o.RID}
+		if codec.MimeType == webrtc.MimeTypeVP9 {
+			l.vp9 = &vp9Joiner{}
+		}
 		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(func(p rtcp.Packet) { t.handleRTCP(l, p) })}
 		if len(layers) > 1 {
 			options = append(options, lksdk.WithSimulcast(id, &livekit.VideoLayer{
@@ -224,7 +231,7 @@ func (t *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []
 			return all, err
 		}
 		l.out, err = t.tracks.cfg.engine.NewOutlet(media.OutletConfig{
-			Publication: t.key.pub, Track: t.key.track, RID: o.RID, Room: t.tracks.cfg.room, Write: l.write, Selective: true,
+			Publication: t.key.pub, Track: t.key.track, RID: o.RID, Room: t.tracks.cfg.room, Write: l.write, Selective: true, JoinAV1: true,
 		})
 		if err != nil {
 			return all, err
