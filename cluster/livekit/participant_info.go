@@ -120,9 +120,9 @@ func (p participantInfo) publications(server string, room bridge.RoomID) (pubs [
 				state = bridge.Muted
 			}
 			if t == bridge.Audio {
-				pub.Audio = state
+				pub.Audio, pub.AudioCodec = state, announcedCodec(info)
 			} else {
-				pub.Video, pub.Layers = state, layersOf(info)
+				pub.Video, pub.Layers, pub.VideoCodec = state, layersOf(info), announcedCodec(info)
 			}
 		}
 	}

@@ -175,7 +175,7 @@ func (r *roster) syncPublications(m *remoteMember, at time.Time) {
 		if was, told := m.sent[p.ID]; !ok || m.cut[p.ID] || told && samePublication(was, p) {
 			continue
 		}
-		if r.do(m, bridge.Publish{Publication: p}) {
+		if r.do(m, bridge.Publish{Publication: p}) && r.reportCodecs(m, p) {
 			m.sent[p.ID] = p
 		}
 	}
@@ -194,7 +194,8 @@ func (r *roster) syncPublications(m *remoteMember, at time.Time) {
 }
 
 func samePublication(a, b bridge.Publication) bool {
-	return a.ID == b.ID && a.Audio == b.Audio && a.Video == b.Video && slices.Equal(a.Layers, b.Layers)
+	return a.ID == b.ID && a.Audio == b.Audio && a.Video == b.Video && slices.Equal(a.Layers, b.Layers) &&
+		a.AudioCodec == b.AudioCodec && a.VideoCodec == b.VideoCodec
 }
 
 // permitted strips the tracks that the permissions forbid. It reports false if none remain.
