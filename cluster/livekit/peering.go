@@ -218,8 +218,9 @@ func (p *peering) reportSpeakers(who []string) {
 	}
 }
 
-// tick repeats the speaker report before it expires.
+// tick assigns the agents' tracks, and repeats the speaker report before it expires.
 func (p *peering) tick(now time.Time) {
+	p.assignAgentTracks()
 	if len(p.speaking) > 0 && now.Sub(p.spoken) > repeatTime {
 		p.reportSpeakers(p.speaking)
 	}

@@ -39,14 +39,17 @@ type tracks struct {
 	done chan struct{}
 	end  func()
 
+	brief briefSubscriptions // owned by the goroutine
+
 	count struct{ published, refused, theirMutes atomic.Uint64 }
 
-	mu    sync.Mutex // guards the fields below
-	want  []bridge.Publication
-	room  *lksdk.Room
-	again bool // the SDK has republished the tracks
-	byKey map[trackKey]*publishedTrack
-	past  trackStats
+	mu     sync.Mutex // guards the fields below
+	want   []bridge.Publication
+	room   *lksdk.Room
+	again  bool // the SDK has republished the tracks
+	byKey  map[trackKey]*publishedTrack
+	past   trackStats
+	agents agentTracks
 }
 
 // trackKey identifies a local track.
@@ -79,6 +82,7 @@ func newTracks(cfg tracksConfig) *tracks {
 	}
 	t := &tracks{
 		cfg: cfg, wake: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{}), byKey: map[trackKey]*publishedTrack{},
+		brief: briefSubscriptions{},
 	}
 	t.end = sync.OnceFunc(func() { close(t.quit) })
 	go t.run()
@@ -178,12 +182,13 @@ func (t *tracks) handleMuted(pub lksdk.TrackPublication) {
 // reconcile publishes, updates and unpublishes tracks to match the desired state.
 func (t *tracks) reconcile(now time.Time) {
 	t.mu.Lock()
-	want, room, again := t.want, t.room, t.again
+	want, room, again, agents := t.want, t.room, t.again, t.agents
 	t.again = false
 	t.mu.Unlock()
 	if room == nil {
 		return
 	}
+	t.brief.reconcile(room, agents)
 	wanted := map[trackKey]bool{}
 	for _, pub := range want {
 		offer := t.cfg.engine.Availability(pub.ID)

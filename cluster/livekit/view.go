@@ -39,6 +39,7 @@ type view struct {
 
 	mu     sync.Mutex // guards the fields below
 	wanted map[target]bool
+	agents agentTracks
 	asked  map[target]string              // SIDs of the subscriptions; a copy of subs for the reader goroutines
 	tracks map[*webrtc.TrackRemote]string // tracks being read, with their SIDs
 	over   bool                           // the connection has ended; new tracks are ignored
@@ -213,13 +214,16 @@ func (v *view) reconcile(room *lksdk.Room, now time.Time) {
 
 // shareSubscriptions publishes the current subscriptions to the reader goroutines.
 func (v *view) shareSubscriptions() {
-	asked := make(map[target]string, len(v.subs))
+	asked, agents := make(map[target]string, len(v.subs)), agentTracks{}
 	for at, s := range v.subs {
 		asked[at] = s.sid
+		if s.rp.Kind() == lksdk.ParticipantAgent {
+			agents[s.sid] = s.rp.Identity()
+		}
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.asked = asked
+	v.asked, v.agents = asked, agents
 }
 
 // subscribe subscribes to a wanted stream if it exists and is not subscribed yet.
