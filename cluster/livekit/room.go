@@ -247,6 +247,9 @@ func (r *room) apply(e bridge.Event) {
 	case bridge.Changed:
 		r.people[e.P.ID], r.dirty = e.P, true
 	case bridge.Left:
+		if e.Reason == bridge.ByMove { // a move does not pass through Federation.Host
+			signal(r.federation.wake)
+		}
 		delete(r.people, e.P.ID)
 		r.dirty = true
 	case bridge.Published:
