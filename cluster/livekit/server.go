@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -43,6 +44,9 @@ type server struct {
 	puppets atomic.Int64  // number of puppets, limited by MaxPuppets
 	count   *counts
 	log     *slog.Logger
+	// source is the local address of the latest connection. The next one gathers no other ICE candidate. It is nil
+	// after a failure, and if the server is reached only through STUN, TURN or TCP.
+	source atomic.Pointer[net.IP]
 }
 
 func newServer(s Settings, count *counts, log *slog.Logger) *server {
@@ -114,10 +118,11 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 		return nil, err
 	}
 	room := lksdk.NewRoom(cb)
-	room.SetLogger(quiet.Logger()) // the default logger would log tokens
+	tuner := &transportTuner{Logger: quiet.Logger(), room: room, source: s.source.Load()}
+	room.SetLogger(tuner) // the default logger would log tokens
 	options := []lksdk.ConnectOption{
 		lksdk.WithAutoSubscribe(false), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(connectTime),
-		lksdk.WithRetransmitBufferSize(retransmitBuffer), lksdk.WithLogger(quiet.Logger()),
+		lksdk.WithRetransmitBufferSize(retransmitBuffer), lksdk.WithLogger(tuner),
 	}
 	if listen != nil {
 		options = append(options, listen(room), lksdk.WithIncludeDefaultInterceptors(true))
@@ -128,6 +133,7 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 	ctx, cancel := context.WithTimeout(ctx, 2*connectTime)
 	defer cancel()
 	if err := room.JoinWithContextAndToken(ctx, s.URL, string(token), options...); err != nil {
+		s.source.Store(nil)
 		why := room.DisconnectReason()
 		room.Disconnect()
 		if why == livekit.DisconnectReason_PARTICIPANT_REMOVED {
@@ -136,6 +142,7 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 		s.count.refused.Add(1)
 		return nil, s.scrub(err, token)
 	}
+	s.source.Store(sourceAddress(room))
 	s.count.joins.Add(1)
 	return room, nil
 }

@@ -1,0 +1,93 @@
+package livekit
+
+import (
+	"net"
+	"reflect"
+	"sync/atomic"
+
+	"github.com/livekit/protocol/livekit"
+	"github.com/livekit/protocol/logger"
+	lksdk "github.com/livekit/server-sdk-go/v2"
+	"github.com/pion/ice/v4"
+	"github.com/pion/webrtc/v4"
+)
+
+// publisherMessageSize is the largest message that a publishing peer connection accepts, in bytes. Pion allocates
+// that much for each data channel, and servers send data only on the subscribing one.
+const publisherMessageSize = 1024
+
+// transportTuner reduces the sockets and buffers of a room's peer connections. The SDK has no option for Pion's
+// settings. The tuner poses as its logger, because the SDK derives a logger for each new peer connection before it
+// uses that connection.
+type transportTuner struct {
+	logger.Logger
+	room    *lksdk.Room
+	source  *net.IP      // the only local address to gather; nil: all
+	created atomic.Int32 // peer connections so far
+}
+
+// WithValues implements logger.Logger. The SDK holds the lock of its peer connections when it passes a SignalTarget.
+func (t *transportTuner) WithValues(keysAndValues ...any) logger.Logger {
+	for _, v := range keysAndValues {
+		if target, ok := v.(livekit.SignalTarget); ok {
+			t.tune(target)
+		}
+	}
+	return t
+}
+
+func (t *transportTuner) tune(target livekit.SignalTarget) {
+	field := "subscriber"
+	if target == livekit.SignalTarget_PUBLISHER {
+		field = "publisher"
+	}
+	pc := unexportedField[webrtc.PeerConnection](t.room, "engine", field, "pc")
+	settings := unexportedField[webrtc.SettingEngine](pc, "api", "settingEngine")
+	if settings == nil { // another version of the SDK or of Pion; the defaults work too
+		return
+	}
+	settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
+	if target == livekit.SignalTarget_PUBLISHER {
+		settings.SetSCTPMaxMessageSize(publisherMessageSize)
+	}
+	c := pc.GetConfiguration()
+	reconnects := t.created.Add(1) > 2 // the network may have changed
+	if t.source == nil || reconnects || c.ICETransportPolicy == webrtc.ICETransportPolicyRelay {
+		return
+	}
+	settings.SetIPFilter(t.source.Equal)
+	settings.DisableActiveTCP(true)
+	c.ICEServers = []webrtc.ICEServer{}
+	_ = pc.SetConfiguration(c) // on an error, the servers' candidates are gathered too
+}
+
+// unexportedField follows a path of pointer fields. It returns nil if the path does not lead to a *T.
+func unexportedField[T any](from any, path ...string) *T {
+	v := reflect.ValueOf(from)
+	for _, name := range path {
+		if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
+			return nil
+		}
+		v = v.Elem().FieldByName(name)
+	}
+	if !v.IsValid() || v.Type() != reflect.TypeFor[*T]() {
+		return nil
+	}
+	return (*T)(v.UnsafePointer())
+}
+
+// sourceAddress returns the local address of a connection that uses a UDP host candidate, and otherwise nil.
+func sourceAddress(room *lksdk.Room) *net.IP {
+	pc := room.LocalParticipant.GetSubscriberPeerConnection()
+	if pc == nil {
+		return nil
+	}
+	pair, err := pc.SCTP().Transport().ICETransport().GetSelectedCandidatePair()
+	if err != nil || pair == nil || pair.Local.Typ != webrtc.ICECandidateTypeHost || pair.Local.Protocol != webrtc.ICEProtocolUDP {
+		return nil
+	}
+	if ip := net.ParseIP(pair.Local.Address); ip != nil {
+		return &ip
+	}
+	return nil
+}
