@@ -55,7 +55,7 @@ func (st *sessionState) denyTracks(pub PublicationID, denied deniedTracks) {
 	wishes := map[*peerConn]LayerWish{}
 	for _, pc := range st.peers {
 		if _, sends := pc.sends[pub]; sends {
-			wishes[pc] = denied.restrict(pc.wishes[pub])
+			wishes[pc] = pc.restrictWish(pub, pc.wishes[pub])
 		}
 	}
 	st.mu.Unlock()
@@ -95,8 +95,9 @@ func (pc *peerConn) Prefer(pub PublicationID, w LayerWish) error {
 	if _, sends := pc.sends[pub]; sends {
 		pc.wishes[pub] = w
 	}
-	w = pc.state.denied[pub].restrict(w)
+	w = pc.restrictWish(pub, w)
 	pc.state.mu.Unlock()
+	pc.scheduleCameraUpdate()
 	defer pc.state.switchVideos()
 	return pc.Peer.Prefer(pub, w)
 }

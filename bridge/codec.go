@@ -141,7 +141,8 @@ func (st *sessionState) rememberCodecs(pub Publication) {
 			known.unplayable[t] = false // the new codec may need its own notice
 		}
 	}
-	known.shared = unique.Make(encodings{codecs, [2]string{pub.AudioBackup, pub.VideoBackup}, videoState{pub.Owner, pub.Source, pub.Video == Live}})
+	video := videoState{pub.Owner, pub.Source, pub.Video == Live, pub.Audio != Absent}
+	known.shared = unique.Make(encodings{codecs, [2]string{pub.AudioBackup, pub.VideoBackup}, video})
 	st.known[pub.ID] = known
 }
 

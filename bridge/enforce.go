@@ -136,6 +136,7 @@ func (st *sessionState) applyPermissions(can Permissions) {
 			}
 			clear(pc.sends)
 			clear(pc.wishes)
+			clear(pc.reduced)
 		}
 		clear(st.subs)
 	}
@@ -298,6 +299,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 	}
 	events = st.recordable.filterEvents(st.hideEncrypted(events))
 	if err == nil {
+		st.updateCameras()
 		st.reportHeard(ctx)
 		return events, nil
 	}

@@ -60,6 +60,7 @@ type Local struct {
 	tasks sync.WaitGroup // room loops and the goroutines of detached sessions
 
 	maxPeers    atomic.Int64 // per session
+	maxCameras  atomic.Int64 // per session; 0: no limit
 	maxGroups   atomic.Int64 // per room
 	preferRoom  atomic.Pointer[func(RoomID) bool]
 	grantCheck  atomic.Pointer[func(context.Context, Grant) error]

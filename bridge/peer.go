@@ -121,6 +121,12 @@ type PeerOptions struct {
 	// or else any camera. Video that is muted, paused by LayerWish.NoMore or in a codec that the client lacks is skipped.
 	// The session switches while its events are drained.
 	SwitchVideo bool
+	// ReduceVideo is for clients that receive every stream of a room, each on its own peer. Cameras beyond
+	// Local.LimitCameras are sent as stills. While the peer has no audio, it may be closed for one with ForAudio.
+	ReduceVideo bool
+	// ForAudio marks a peer that will carry audio. At the session's peer limit, it replaces a peer with ReduceVideo
+	// that has none, for which the dialect receives PeerFailed.
+	ForAudio bool
 	// Plain creates a peer for RTP without ICE and DTLS, if it is not nil.
 	Plain *PlainOptions
 	// Timeout is how long the transport may take to connect before the peer fails, and how long a plain peer
@@ -164,6 +170,7 @@ type LayerWish struct {
 	RID    string // highest simulcast layer wanted; empty: the highest available
 	NoMore bool   // pause video until the next wish
 	Silent bool   // pause audio until the next wish
+	Stills bool   // send a key frame every few seconds in place of the video
 	// Announce names the codec of each Track that is muted, for clients that report a track only at its first
 	// packet. If the client has had no packet of that track, it gets some without content.
 	Announce [2]string

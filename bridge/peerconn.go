@@ -42,6 +42,8 @@ func (pc *peerConn) Send(pub PublicationID, o SendOptions) error {
 	}
 	if err != nil {
 		pc.state.unsubscribe(pc.state.removePublication(pc, pub))
+	} else {
+		pc.addReduced(pub, o)
 	}
 	pc.setVideoCandidate(pub, err == nil && !o.NoVideo)
 	return err
@@ -58,6 +60,7 @@ func (pc *peerConn) Drop(pub PublicationID) error {
 	err := pc.Peer.Drop(pub)
 	pc.setVideoCandidate(pub, false)
 	pc.state.unsubscribe(pc.state.removePublication(pc, pub))
+	pc.scheduleCameraUpdate()
 	return err
 }
 
@@ -66,6 +69,7 @@ func (pc *peerConn) Close() error {
 	gone := pc.state.removePeer(pc)
 	err := pc.Peer.Close()
 	pc.state.unsubscribe(gone)
+	pc.scheduleCameraUpdate()
 	return err
 }
 
@@ -140,6 +144,7 @@ func (st *sessionState) removePublication(pc *peerConn, pub PublicationID) []Pub
 	}
 	delete(pc.sends, pub)
 	delete(pc.wishes, pub)
+	delete(pc.reduced, pub)
 	if st.subs[pub]--; st.subs[pub] > 0 {
 		return nil
 	}
@@ -183,6 +188,9 @@ func (st *sessionState) unsubscribe(pubs []PublicationID) {
 
 // connect creates a peer.
 func (st *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error) {
+	if o.ForAudio {
+		st.evictVideoPeer()
+	}
 	id := NewPeerID()
 	if err := st.reservePeer(id, o.Waits); err != nil {
 		return nil, err
@@ -202,6 +210,9 @@ func (st *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error
 	pc := &peerConn{
 		Peer: p, state: st, detect: o.DetectMute, early: o.ReceivesEarly, bitrate: bitrate,
 		receives: map[PublicationID]struct{}{}, sends: map[PublicationID]struct{}{}, wishes: map[PublicationID]LayerWish{},
+	}
+	if o.ReduceVideo {
+		pc.reduced = map[PublicationID]reducedSend{}
 	}
 	if o.SwitchVideo {
 		pc.video = &videoSwitch{}

@@ -50,6 +50,7 @@ type sessionState struct {
 	can      Permissions
 	talking  bool            // as last reported to the room
 	speakers []ParticipantID // the room's participants who are talking, in the order in which they started
+	cameras  liveCameras
 	quality  qualityMeter
 	peers    []*peerConn
 	opening  map[PeerID]struct{} // peers that are being created
@@ -271,7 +272,8 @@ type peerConn struct {
 	video    *videoSwitch // nil without PeerOptions.SwitchVideo
 	receives map[PublicationID]struct{}
 	sends    map[PublicationID]struct{}
-	wishes   map[PublicationID]LayerWish // as requested by the dialect
+	wishes   map[PublicationID]LayerWish   // as requested by the dialect
+	reduced  map[PublicationID]reducedSend // nil without PeerOptions.ReduceVideo
 
 	packets, lost uint64 // Usage at the last quality check
 }

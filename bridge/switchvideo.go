@@ -14,9 +14,10 @@ type videoSwitch struct {
 
 // videoState is the part of a publication that the choice of the video depends on.
 type videoState struct {
-	owner  ParticipantID
-	source Source
-	live   bool
+	owner    ParticipantID
+	source   Source
+	live     bool
+	hasAudio bool
 }
 
 // setVideoCandidate records whether a peer sends the video of a publication, and chooses the video again.
@@ -47,6 +48,7 @@ func (st *sessionState) followRoom(e Event) {
 	default:
 		return
 	}
+	st.noteCameraEvent(e)
 	st.switchVideos()
 }
 
@@ -62,7 +64,7 @@ func (st *sessionState) setSpeaker(id ParticipantID, on bool) {
 func (st *sessionState) loadSpeakers(at Snapshot) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.speakers = nil
+	st.speakers, st.cameras.stale = nil, true
 	for _, p := range at.Participants {
 		if p.Talking {
 			st.speakers = append(st.speakers, p.ID)

@@ -301,6 +301,9 @@ type Limits struct {
 	// Maximum number of peer connections of one participant. Clients of all dialects but LiveKit need one for each
 	// camera and screen that they receive. 0: 512.
 	PeerConnections int
+	// Number of cameras that an Ahoy, NkMEDIA or Spreed client receives as video: those of the most recent speakers.
+	// The others show a still every 5 seconds. Screens do not count. 0: no limit.
+	LiveCameras int
 	// Maximum number of breakout rooms of one room. Each also counts towards limits.rooms while it is used. 0: 100.
 	BreakoutRooms int
 }

@@ -179,8 +179,8 @@ func (l Limits) check(p *Problems) {
 	for path, n := range map[string]int64{
 		"limits.frame": int64(l.Frame), "limits.burst": int64(l.Burst), "limits.write": int64(l.Write),
 		"limits.connections": int64(l.Connections), "limits.rooms": int64(l.Rooms), "limits.peer_connections": int64(l.PeerConnections),
-		"limits.breakout_rooms": int64(l.BreakoutRooms),
-		"limits.data_buffer":    int64(l.DataBuffer), "limits.data_stall": int64(l.DataStall),
+		"limits.breakout_rooms": int64(l.BreakoutRooms), "limits.live_cameras": int64(l.LiveCameras),
+		"limits.data_buffer": int64(l.DataBuffer), "limits.data_stall": int64(l.DataStall),
 	} {
 		p.notNegative(path, n)
 	}

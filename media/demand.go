@@ -12,6 +12,7 @@ type Demand struct {
 	Sound  bool
 	Video  bool
 	Layers []string // rids of the wanted layers, among those available
+	Stills []string // the Layers of which only stills are wanted
 	// AllSound means that an outlet wants the audio even while it is not among the loudest voices.
 	AllSound bool
 	// Exempt means that a client with few audio subscriptions does. Unlike AllSound, it does not override a relay's
@@ -79,10 +80,21 @@ func (d *Demand) add(l *line) bool {
 		return d.Sound || d.Video
 	}
 	d.Video = true
-	if rid, ok := l.out.target(); ok && !slices.Contains(d.Layers, rid) {
-		d.Layers = append(d.Layers, rid)
+	if rid, ok := l.out.neededRID(); ok {
+		d.addLayer(rid, l.out.stills)
 	}
 	return true
+}
+
+// addLayer adds the demand for a layer's video, or only for its stills.
+func (d *Demand) addLayer(rid string, stills bool) {
+	if !slices.Contains(d.Layers, rid) {
+		if d.Layers = append(d.Layers, rid); stills {
+			d.Stills = append(d.Stills, rid)
+		}
+	} else if !stills {
+		d.Stills = slices.DeleteFunc(d.Stills, func(o string) bool { return o == rid })
+	}
 }
 
 // addDemand returns d with the outlet's track and layer added.
@@ -95,9 +107,7 @@ func (o *Outlet) addDemand(d Demand) Demand {
 		return d
 	}
 	d.Video = true
-	if rid := o.wantedRID(); !slices.Contains(d.Layers, rid) {
-		d.Layers = append(d.Layers, rid)
-	}
+	d.addLayer(o.wantedRID(), false)
 	return d
 }
 

@@ -32,6 +32,7 @@ type sender struct {
 	spatial spatial
 
 	encrypted bool // the track is end-to-end encrypted: clients would decrypt it before they unpack RED
+	stills    bool // only stills of this video are wanted
 	exempt    bool // a client gets this audio even while it is not among the loudest voices
 }
 
@@ -41,7 +42,7 @@ func newSender(f *flow, kind webrtc.RTPCodecType, stream string) *sender {
 
 // pausedBy reports whether w turns this track off.
 func (snd *sender) pausedBy(w bridge.LayerWish) bool {
-	return snd.kind == video && w.NoMore || snd.kind == audio && w.Silent
+	return snd.kind == video && (w.NoMore || w.Stills) || snd.kind == audio && w.Silent
 }
 
 // initStream creates the outgoing stream. repair is the RTX SSRC, or 0 for none.
@@ -164,7 +165,9 @@ func (snd *sender) applyAllocation(now int64) {
 		snd.track.UpdateDown(snd.down, now)
 		snd.flow.demand.signal()
 	}
-	if snd.kind == video {
+	if snd.stills {
+		snd.track.SendStills(snd.down, now)
+	} else if snd.kind == video {
 		snd.track.Still(snd.down, snd.sub.StillRate(), now)
 	}
 }

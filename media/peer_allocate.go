@@ -37,6 +37,7 @@ func (p *peer) allocate(now int64) {
 		p.updateSelective(snd, now)
 		snd.announce(l.send, now)
 		snd.sub.Audio, snd.sub.Wish, snd.sub.Spare = l.kind == audio, l.send.wish, spare
+		snd.applyStills()
 		choices = snd.updateLayers(choices, now)
 		subs, outs = append(subs, &snd.sub), append(outs, snd)
 	}
@@ -65,11 +66,8 @@ func (p *peer) allocate(now int64) {
 	}
 	for _, snd := range outs {
 		snd.down.SetLossy(lossy)
-		snd.down.SetDemand(snd.sub.Wish.RID)
+		snd.reportDemand()
 		snd.down.SetPace(rate, int64(tick))
-		if snd.down.SetBudget(snd.sub.Budget()); snd.sub.Wish.NoMore {
-			snd.down.SetBudget(forward.Unwatched)
-		}
 		snd.applyAllocation(now)
 	}
 }

@@ -98,6 +98,3 @@ func (*Relay) requestKeyFrame(in *receiver, l *forward.Layer) { in.sendKeyReques
 
 // checkTimeout implements flowOwner. The context of Connect is a relay's timeout.
 func (*Relay) checkTimeout(int64) {}
-
-// allocateLayers implements flowOwner. The receiving node chooses the layers.
-func (*Relay) allocateLayers(int64) {}

@@ -68,12 +68,14 @@ func (r *registry) isContested(p *publication) bool {
 }
 
 // SetSelective sets whether the audio on an outgoing SSRC is sent only while it is among the loudest voices of its
-// room. By default all of it is sent.
+// room, or the video only as stills. By default all of it is sent.
 func (r *Relay) SetSelective(ssrc uint32, on bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if s := r.sending[ssrc]; s != nil && s.kind == audio {
-		s.down.SetSelective(on)
+	if s := r.sending[ssrc]; s != nil {
+		s.stills = on && s.kind == video
+		s.down.SetTarget(s.rid, s.stills)
+		s.down.SetSelective(on && s.kind == audio)
 		s.track.UpdateDown(s.down, r.engine.now())
 	}
 }

@@ -149,8 +149,8 @@ type (
 		Track bridge.Track
 		RID   string
 		SSRC  uint32
-		// Selective requests audio only while it is among the loudest voices on the origin node. A RelayTake for an
-		// SSRC that is being sent changes this field.
+		// Selective requests audio only while it is among the loudest voices on the origin node, and video only as
+		// stills. A RelayTake for an SSRC that is being sent changes this field.
 		Selective bool
 	}
 	// RelayOffers reports changes to watched publications, and the SSRCs of refused layers.

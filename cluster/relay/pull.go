@@ -254,7 +254,7 @@ func (p *puller) reconcileLayers(id bridge.PublicationID, it *pulled, w want, no
 	w.loud = w.loud || w.AllSound || p.relays.cfg.allows(it.offer.MaxSpeakers)
 	wanted := it.wanted(w)
 	for _, at := range wanted {
-		selective := at.track == bridge.Audio && !w.AllSound && !w.Exempt && p.relays.cfg.MaxSpeakers > 0
+		selective := p.isSelective(w, at)
 		if l := it.takes[at]; l != nil {
 			l.idle = time.Time{}
 			if l.selective != selective {
@@ -277,6 +277,14 @@ func (p *puller) reconcileLayers(id bridge.PublicationID, it *pulled, w want, no
 		q.Take = append(q.Take, it.takes[at].request(id, at))
 	}
 	p.dropUnwanted(it, wanted, now, q)
+}
+
+// isSelective returns link.RelayTake.Selective for a wanted layer.
+func (p *puller) isSelective(w want, at layer) bool {
+	if at.track == bridge.Video {
+		return slices.Contains(w.Stills, at.rid)
+	}
+	return !w.AllSound && !w.Exempt && p.relays.cfg.MaxSpeakers > 0
 }
 
 // dropUnwanted stops the layers of a publication that have not been wanted for lingerTime.

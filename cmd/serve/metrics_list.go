@@ -25,7 +25,7 @@ func roomMetrics() []metric[bridge.Stats] {
 		newMetric(counter, "moves_total", "Clients moved to a breakout room, back, or to another room.", func(s bridge.Stats) uint64 { return s.Moves }),
 		newMetric(counter, "moves_failed_total", "Participants who could not be moved.", func(s bridge.Stats) uint64 { return s.MovesFailed }),
 		newMetric(counter, "breakouts_refused_total", "Requests refused because of limits.breakout_rooms.", func(s bridge.Stats) uint64 { return s.GroupsRefused }),
-		newMetric(counter, "peers_refused_total", "Peer connections refused because of limits.peer_connections.", func(s bridge.Stats) uint64 { return s.PeersRefused }),
+		newMetric(counter, "peers_refused_total", "Peer connections refused or closed by limits.peer_connections.", func(s bridge.Stats) uint64 { return s.PeersRefused }),
 		newMetric(counter, "commands_total", "Commands sent to rooms.", func(s bridge.Stats) uint64 { return s.Commands }),
 		newMetric(counter, "refused_total", "Room commands and joins that returned an error.", func(s bridge.Stats) uint64 { return s.Refused }),
 		newMetric(counter, "events_total", "Room events delivered to session outboxes.", func(s bridge.Stats) uint64 { return s.Events }),

@@ -25,6 +25,7 @@ func startRooms(_ context.Context, s *Server) error {
 		c.LoginLimiter = s.auth.limiter
 	}
 	s.rooms = bridge.NewLocal(c)
+	s.rooms.LimitCameras(s.cfg.Limits.LiveCameras)
 	s.rooms.LimitGroups(s.cfg.Limits.BreakoutRooms)
 	s.life.onStop(s.rooms.Close)
 	export(s.metrics, roomMetrics(), s.rooms.Stats)

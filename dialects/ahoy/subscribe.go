@@ -113,7 +113,9 @@ func (r *receiver) open(ctx context.Context, m *member, want dialects.Kinds) (br
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
 	// No message announces that a camera is off, so the video would freeze without a placeholder.
-	peer, err := r.membership.openPeer(ctx, r, bridge.PeerOptions{Timeout: connectTimeout, Placeholder: true})
+	peer, err := r.membership.openPeer(ctx, r, bridge.PeerOptions{
+		Timeout: connectTimeout, Placeholder: true, ReduceVideo: true, ForAudio: want[bridge.Audio],
+	})
 	if err != nil {
 		return "", err
 	}

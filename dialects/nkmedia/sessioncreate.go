@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dragoman/bridge"
+	"dragoman/bridge/sdpscan"
 	"dragoman/dialects"
 )
 
@@ -250,6 +251,7 @@ func (m *mediaSession) publish(ctx context.Context) error {
 	defer cancel()
 	ms := m.membership
 	o := bridge.PeerOptions{Codecs: ms.conf.codecs(), MaxBitrate: m.options.number("bitrate")}
+	o.ForAudio, _ = sdpscan.Kinds(m.offer.SDP, sdpscan.Section.Sends)
 	if err := m.connect(ctx, o); err != nil {
 		return err
 	}
@@ -335,7 +337,8 @@ func (m *mediaSession) echo(ctx context.Context) error {
 func (m *mediaSession) listen(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
-	if err := m.connect(ctx, bridge.PeerOptions{Placeholder: m.handler.likeWebClient}); err != nil {
+	o := bridge.PeerOptions{Placeholder: m.handler.likeWebClient, ReduceVideo: true, ForAudio: m.tracks[bridge.Audio]}
+	if err := m.connect(ctx, o); err != nil {
 		return err
 	}
 	if err := m.sendStream(m.pub, m.tracks); err != nil {

@@ -140,8 +140,10 @@ func (cs *calls) close(ctx context.Context) {
 
 // createPeer creates the peer of l and selects the streams that it sends and receives.
 func (cs *calls) createPeer(ctx context.Context, l *peerConn) error {
+	camera, publishes := cs.meeting.camera(l.remote.ID)
 	o := bridge.PeerOptions{
 		Codecs: cs.selectCodecs(l), Placeholder: true, NoCameraIcon: true, DetectMute: true, MaxBitrate: cs.meeting.room.MaxBitrate,
+		ReduceVideo: true, ForAudio: publishes && camera.Audio != bridge.Absent,
 	}
 	if l.state == stateOffered {
 		o.Channels = []string{wire.Channel}
@@ -151,8 +153,8 @@ func (cs *calls) createPeer(ctx context.Context, l *peerConn) error {
 		return err
 	}
 	l.peer = peer
-	if p, ok := cs.meeting.camera(l.remote.ID); ok {
-		l.stream = p.ID
+	if publishes {
+		l.stream = camera.ID
 	}
 	// A participant's audio and video must be in one stream, or the client displays the participant twice.
 	err = peer.Send(l.stream, bridge.SendOptions{Stream: l.remote.id})

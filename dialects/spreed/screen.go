@@ -143,7 +143,7 @@ func (sc *screens) handleOffer(ctx context.Context, m *member, d wire.Descriptio
 	sc.remove(sc.find(m, d.ID))
 	ctx, cancel := context.WithTimeout(ctx, negotiationTime)
 	defer cancel()
-	peer, err := sc.meeting.session.Connect(ctx, bridge.PeerOptions{})
+	peer, err := sc.meeting.session.Connect(ctx, bridge.PeerOptions{ReduceVideo: true})
 	if err != nil {
 		return sc.meeting.handler.reportFailure(err)
 	}

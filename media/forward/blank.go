@@ -6,6 +6,8 @@ import "time"
 type blanker struct {
 	frame []byte // VP8 key frame; nil: not wanted
 	at    int64  // when it was last shown
+	out   uint64 // its sequence number then
+	held  int64  // until when the last still stays in its place
 }
 
 // blankGap is the time between two placeholders.
@@ -28,10 +30,13 @@ func (d *Down) Blank(now int64, vp8 int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	b := &d.blank
-	if b.frame == nil || !d.live || d.current != nil || d.still.rate > 0 || d.formats[vp8] == NoFormat {
+	if b.frame == nil || !d.live || d.current != nil || d.formats[vp8] == NoFormat {
 		return
 	}
-	if b.at != 0 && now-b.at < blankGap {
+	if d.showsStills() {
+		b.held = now + stillHold
+	}
+	if now < b.held || b.at != 0 && now-b.at < blankGap {
 		return
 	}
 	b.at = now
@@ -39,6 +44,7 @@ func (d *Down) Blank(now int64, vp8 int) {
 		d.lastTS += max(ticks(now-d.lastAt, d.rate), 1)
 	}
 	d.lastOut++
+	b.out = d.lastOut
 	d.last = shift{pid: d.last.pid + 1, tl0: d.last.tl0 + 1, key: d.last.key + 1}
 	d.lastAt, d.begun = now, true
 	d.out = Packet{

@@ -1,12 +1,16 @@
 package forward
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
-// still sends an occasional key frame to a subscription that is paused for lack of bandwidth, slowly enough that
+// still sends an occasional key frame to a paused subscription. If bandwidth is lacking, it does so slowly enough that
 // audio does not queue behind it.
 type still struct {
 	rate    int64 // bit/s; 0: stills are off
 	due     int64 // when the next packet may leave, or the next frame be taken
+	eager   bool  // SendStills has started the stills
 	packets []packet
 	segment segment
 }
@@ -16,7 +20,42 @@ const (
 	stillGap = int64(5 * time.Second)
 	// maxStill is how many packets a still may have. Larger key frames are not shown.
 	maxStill = 128
+	// stillHold is how long the placeholder waits after the stills end, so that it does not flash before the video.
+	stillHold = int64(2 * time.Second)
+	// packetPerTick is the bitrate of one packet at every Tick, in bit/s.
+	packetPerTick = 450_000
+	// fastStills is the rate of SendStills. Browsers delay the audio to match a frame that arrives slowly.
+	fastStills = 8 * packetPerTick
 )
+
+// StillsOnly is the budget of a subscription that needs its layer, but has no effect on the publisher's bitrate.
+const StillsOnly = -2
+
+// SendStills is Still for a subscription that does not lack bandwidth. The first still is due immediately.
+func (t *Track) SendStills(d *Down, now int64) {
+	d.mu.Lock()
+	d.still.rate = fastStills
+	if !d.still.eager {
+		d.still.eager, d.still.due = true, now
+	}
+	d.mu.Unlock()
+	t.Still(d, fastStills, now)
+}
+
+// showsStills reports whether stills are on and have replaced the placeholder. The lock is held.
+func (d *Down) showsStills() bool {
+	return len(d.still.packets) > 0 || d.still.rate > 0 && d.begun && d.lastOut != d.blank.out
+}
+
+// stillLayer returns the layer that stills are taken from, or nil.
+func (d *Down) stillLayer(layers []*Layer) *Layer {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if i := slices.IndexFunc(layers, func(l *Layer) bool { return !d.exact || l.RID == d.target }); i >= 0 {
+		return layers[i]
+	}
+	return nil
+}
 
 // Still sends stills of the lowest layer to a paused subscription, at bps bit/s; 0 turns them off. It is called
 // several times a second.
@@ -27,8 +66,8 @@ func (t *Track) Still(d *Down, bps int, now int64) {
 	t.mu.Lock() // so that a gate which closes meanwhile ends the still
 	var ask *Layer
 	if t.source != nil && t.Open() {
-		if all := t.source.Layers(); len(all) > 0 && !d.takeStill(all[0], now) {
-			ask = all[0]
+		if l := d.stillLayer(t.source.Layers()); l != nil && !d.takeStill(l, now) {
+			ask = l
 		}
 	}
 	t.mu.Unlock()
@@ -59,6 +98,11 @@ func (d *Down) takeStill(l *Layer, now int64) bool {
 	if frame == nil {
 		return false
 	}
+	if d.still.eager {
+		for i := range frame {
+			frame[i].at = now // browsers would delay the audio to match an old timestamp
+		}
+	}
 	d.startSegment(l, &frame[0])
 	d.still.packets, d.still.segment = frame, d.now
 	d.current, d.now = nil, segment{}
@@ -66,7 +110,7 @@ func (d *Down) takeStill(l *Layer, now int64) bool {
 	return true
 }
 
-// sendStill sends the next packet of a still, if it is due. Stills are not retransmitted.
+// sendStill sends the next packets of a still, if they are due. Stills are not retransmitted.
 func (d *Down) sendStill(now int64) {
 	s := &d.still
 	if len(s.packets) == 0 {
@@ -76,10 +120,12 @@ func (d *Down) sendStill(now int64) {
 	if now < s.due {
 		return
 	}
-	p := &s.packets[0]
-	p.sent = SendTime(now)
-	d.send(&s.segment, p, false)
-	s.packets, s.due = s.packets[1:], now+int64(p.n)*8*int64(time.Second)/s.rate
+	for range min(max(int(s.rate/packetPerTick), 1), len(s.packets)) {
+		p := &s.packets[0]
+		p.sent = SendTime(now)
+		d.send(&s.segment, p, false)
+		s.packets, s.due = s.packets[1:], now+int64(p.n)*8*int64(time.Second)/s.rate
+	}
 	if len(s.packets) == 0 {
 		s.packets, s.due = nil, now+stillGap
 	}
