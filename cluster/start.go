@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,8 +24,8 @@ type Settings struct {
 	Node string
 	// Address and port for gossip (UDP and TCP). Port 0 picks a free port.
 	Bind string
-	// Gossip address and port advertised to other nodes. Empty: the bind address. Set it if other nodes cannot
-	// reach that address.
+	// Gossip address and port advertised to other nodes. Empty: the bind address or, if that has no host, the
+	// address from which this host reaches the seeds. Set it behind NAT.
 	Advertise string
 	// Existing nodes to join, as host or host:port. A DNS name may resolve to several nodes.
 	Seeds []string
@@ -173,6 +172,13 @@ func Start(s Settings, p Parts) (*Running, error) {
 	if err != nil {
 		return nil, err
 	}
+	var guessed bool
+	if s.Advertise, guessed, err = s.GossipAddress(context.Background()); err != nil {
+		return nil, err
+	}
+	if guessed && p.Log != nil {
+		p.Log.Warn("cluster address guessed, because there is no route to a seed; set cluster.advertise if other nodes cannot reach it", "addr", s.Advertise)
+	}
 	l, err := net.Listen("tcp", s.Link.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("listen on cluster.link.listen: %w", err)
@@ -212,7 +218,7 @@ func (s Settings) identity(keys []membership.Key) (*link.Identity, error) {
 	return nil, nil
 }
 
-// linkAddress returns the link address to advertise to other nodes.
+// linkAddress returns the link address to advertise to other nodes. s.Advertise must be set.
 func (s Settings) linkAddress(listen net.Addr) string {
 	if s.Link.Advertise != "" {
 		return s.Link.Advertise
@@ -225,19 +231,21 @@ func (s Settings) linkAddress(listen net.Addr) string {
 		return listen.String()
 	}
 	advertised, _, _ := net.SplitHostPort(s.Advertise)
-	bound, _, _ := net.SplitHostPort(s.Bind)
-	return net.JoinHostPort(cmp.Or(advertised, bound, outboundIP()), port)
+	return net.JoinHostPort(advertised, port)
 }
 
-// outboundIP returns this host's source address on the default route. It sends no packet.
-func outboundIP() string {
-	c, err := net.Dial("udp", "192.0.2.1:9") // a documentation address (RFC 5737)
-	if err != nil {
-		return "127.0.0.1"
+// GossipAddress returns the gossip address to advertise to other nodes. Links use the same host. See
+// membership.LocalAddr for guessed.
+func (s Settings) GossipAddress(ctx context.Context) (addr string, guessed bool, err error) {
+	if s.Advertise != "" {
+		return s.Advertise, false, nil
 	}
-	defer func() { _ = c.Close() }()
-	host, _, _ := net.SplitHostPort(c.LocalAddr().String())
-	return host
+	host, port, err := net.SplitHostPort(s.Bind)
+	if err != nil || host != "" && !net.ParseIP(host).IsUnspecified() {
+		return s.Bind, false, err
+	}
+	ip, guessed, err := membership.LocalAddr(ctx, s.Seeds)
+	return net.JoinHostPort(ip.String(), port), guessed, err
 }
 
 // Leave drains the node, closes its links and announces its departure. It does not close the Local.
@@ -257,5 +265,9 @@ func Probe(ctx context.Context, s Settings, seed string) (nodes []membership.Nod
 	if err != nil {
 		return nil, err
 	}
-	return membership.Probe(ctx, membership.GossipConfig{Cluster: s.Name, Node: membership.ProbeName, Bind: net.JoinHostPort(host, "0"), Keys: keys}, seed)
+	probe := Settings{Bind: net.JoinHostPort(host, "0"), Seeds: []string{seed}}
+	if probe.Advertise, _, err = probe.GossipAddress(ctx); err != nil {
+		return nil, err
+	}
+	return membership.Probe(ctx, membership.GossipConfig{Cluster: s.Name, Node: membership.ProbeName, Bind: probe.Bind, Advertise: probe.Advertise, Keys: keys}, seed)
 }
