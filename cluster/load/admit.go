@@ -1,6 +1,8 @@
 package load
 
 import (
+	"context"
+	"errors"
 	"maps"
 	"net/netip"
 	"time"
@@ -13,7 +15,12 @@ const (
 	returnTime = 30 * time.Second
 	// maxClients bounds the table of participants. One that does not fit is treated as new when it returns.
 	maxClients = 1 << 16
+	// maxJoinDelay is the time until the bandwidth of all earlier participants is measured.
+	maxJoinDelay = (rampSamples + 1) * SampleInterval
 )
+
+// errUnmeasured reports that a join depends on the bandwidth of participants that have just joined.
+var errUnmeasured = errors.New("the bandwidth is not measured yet")
 
 // client identifies a participant across joins. In several dialects each join has a new participant ID.
 type client struct {
@@ -48,9 +55,17 @@ func (c *Controller) Refusals() Refusals {
 }
 
 // Join calls join if the load allows it, and otherwise returns Unavailable. A busy node admits clients to the
-// meetings that it has participants of, and to the requested one if running is set.
-func (c *Controller) Join(req bridge.JoinRequest, running bool, join func() (*bridge.Session, error)) (*bridge.Session, error) {
-	reserved, err := c.reserve(req, running)
+// meetings that it has participants of, and to the requested one if running is set. If only the expected bandwidth
+// is too high, Join waits for the measurement, because the newest participants may use none.
+func (c *Controller) Join(ctx context.Context, req bridge.JoinRequest, running bool, join func() (*bridge.Session, error)) (*bridge.Session, error) {
+	reserved, err := c.reserve(req, running, true)
+	for start := time.Now(); errors.Is(err, errUnmeasured); {
+		select {
+		case <-time.After(SampleInterval / 4):
+		case <-ctx.Done():
+		}
+		reserved, err = c.reserve(req, running, ctx.Err() == nil && time.Since(start) <= maxJoinDelay)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -70,18 +85,29 @@ func (c *Controller) Join(req bridge.JoinRequest, running bool, join func() (*br
 }
 
 // reserve decides on a join, and returns the number of participants that it adds to the expected load.
-func (c *Controller) reserve(req bridge.JoinRequest, running bool) (int, error) {
+func (c *Controller) reserve(req bridge.JoinRequest, running, canWait bool) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, returns := c.clients[clientOf(req)]; returns {
 		return 0, nil
 	}
 	_, here := c.rooms[req.Room]
-	switch s := c.status(c.connections() - 1); { // the client's own connection is open already
+	refusing := Busy
+	if here || running {
+		refusing = Full
+	}
+	s := c.status(c.connections() - 1) // the client's own connection is open already
+	if _, expected := c.expectedBandwidth(); s.Level < refusing && expected >= refusing {
+		if canWait {
+			return 0, errUnmeasured
+		}
+		s.Level, s.Key = expected, "load.bandwidth_mbit"
+	}
+	switch {
 	case s.Level == Full:
 		c.refused.Full++
 		return 0, bridge.Errorf(bridge.Unavailable, "the server is full (%s): try again later", s.Key)
-	case s.Level == Busy && !here && !running:
+	case s.Level >= refusing:
 		c.refused.Busy++
 		return 0, bridge.Errorf(bridge.Unavailable, "the server is too busy for another meeting (%s): try again later", s.Key)
 	case req.Kind.Hidden():

@@ -110,14 +110,26 @@ func (c *Controller) Record(u Usage) {
 func (c *Controller) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.status(c.connections())
+	s := c.status(c.connections())
+	if expected, level := c.expectedBandwidth(); level > Open && s.Level == Open {
+		// Other nodes are better for new clients, but only a measurement makes this one full.
+		s.Level, s.Load, s.Bandwidth, s.Key = Busy, expected, expected, "load.bandwidth_mbit"
+	}
+	return s
 }
 
-// status returns the load with a number of connections. The lock is held.
+// expectedBandwidth returns the load and the level that expectedBitrate would cause. The lock is held.
+func (c *Controller) expectedBandwidth() (float64, Level) {
+	l := c.limits()
+	expected := fraction(c.expectedBitrate(), l.Bandwidth)
+	return expected, l.level(expected, Open)
+}
+
+// status returns the measured load with a number of connections. The lock is held.
 func (c *Controller) status(connections int) Status {
 	l := c.limits()
 	s := Status{
-		CPU: fraction(c.cores(), l.Cores), Bandwidth: fraction(c.expectedBitrate(), l.Bandwidth),
+		CPU: fraction(c.cores(), l.Cores), Bandwidth: fraction(peakBitrate(c.samples), l.Bandwidth),
 		Memory: fraction(float64(c.memory), l.Memory), Connections: fraction(float64(max(connections, 0)), float64(l.Connections)),
 	}
 	c.level = l.level(max(s.CPU, s.Bandwidth, s.Memory), c.level)

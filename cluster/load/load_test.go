@@ -39,7 +39,7 @@ func (n *node) run(seconds int, cores, mbit float64) {
 }
 
 func (n *node) join(room bridge.RoomID, name string, running bool) error {
-	_, err := n.Join(bridge.JoinRequest{Room: room, Name: name}, running, func() (*bridge.Session, error) {
+	_, err := n.Join(n.t.Context(), bridge.JoinRequest{Room: room, Name: name}, running, func() (*bridge.Session, error) {
 		s := &bridge.Session{}
 		s.At.Self.ID = bridge.NewParticipantID()
 		n.sessions = append(n.sessions, bridge.LocalSession{Room: room, Self: s.At.Self.ID})
@@ -108,7 +108,7 @@ func TestAGroupCountsBeforeItsMediaFlows(t *testing.T) {
 		}
 		n.run(10, 0, 50)
 		for range 20 { // failed joins reserve nothing
-			_, _ = n.Join(bridge.JoinRequest{Room: "daily"}, false, func() (*bridge.Session, error) { return nil, bridge.Errorf(bridge.WrongSecret, "") })
+			_, _ = n.Join(n.t.Context(), bridge.JoinRequest{Room: "daily"}, false, func() (*bridge.Session, error) { return nil, bridge.Errorf(bridge.WrongSecret, "") })
 		}
 		admitted := 0
 		for i := range 30 {
@@ -124,6 +124,31 @@ func TestAGroupCountsBeforeItsMediaFlows(t *testing.T) {
 			n.t.Errorf("the group needs less than expected, but the status is %+v", s)
 		}
 	})
+}
+
+func TestQuickJoinsWaitForTheMeasurement(t *testing.T) {
+	for mbit, admit := range map[float64]bool{20: true, 95: false} {
+		withNode(t, func(n *node) {
+			n.expect("daily", "Ann", "")
+			n.expect("daily", "Ben", "")
+			n.run(10, 0, 20)
+			for i := range 7 {
+				n.expect("daily", fmt.Sprint(i), "")
+			}
+			if s := n.Status(); s.Level != Busy {
+				n.t.Errorf("before the measurement: %+v", s)
+			}
+			result := make(chan error)
+			go func() {
+				_, err := n.Join(n.t.Context(), bridge.JoinRequest{Room: "daily"}, false, func() (*bridge.Session, error) { return &bridge.Session{}, nil })
+				result <- err
+			}()
+			n.run(10, 0, mbit)
+			if err := <-result; (err == nil) != admit {
+				n.t.Errorf("at %v Mbit/s: %v", mbit, err)
+			}
+		})
+	}
 }
 
 func TestLevelIgnoresSpikesAndJitter(t *testing.T) {

@@ -5,8 +5,11 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"os"
 	runtimemetrics "runtime/metrics"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"dragoman/bridge"
 	"dragoman/cluster"
@@ -41,7 +44,7 @@ func startLoad(_ context.Context, s *Server) error {
 func (e *env) loadLimits() load.Limits {
 	c := e.currentConfig()
 	return load.Limits{
-		Cores: cmp.Or(c.Load.Cores, float64(e.cores)), Bandwidth: c.Load.BandwidthMbit * 1e6, Connections: c.Limits.Connections,
+		Cores: cmp.Or(c.Load.Cores, e.availableCores()), Bandwidth: c.Load.BandwidthMbit * 1e6, Connections: c.Limits.Connections,
 		Memory: cmp.Or(float64(c.Runtime.Gomemlimit), float64(e.memoryLimit.Load())), Busy: c.Load.Busy, Full: c.Load.Full,
 	}
 }
@@ -49,7 +52,9 @@ func (e *env) loadLimits() load.Limits {
 // watchLoad measures the node's usage until ctx ends, and logs each change of the level.
 func (m *monitor) watchLoad(ctx context.Context) {
 	at, cpu, sent, level := time.Now(), cpuTime(), m.bytesSent(), load.Open
+	quotaReads := rate.Sometimes{Interval: 30 * time.Second} // a running container can be resized
 	for pause(ctx, load.SampleInterval) {
+		quotaReads.Do(func() { m.cpuQuota.Store(readCPUQuota(os.DirFS("/"))) })
 		now, cpuNow, sentNow := time.Now(), cpuTime(), m.bytesSent()
 		u := load.Usage{Period: now.Sub(at), CPU: cpuNow - cpu, Sessions: m.rooms.Sessions()}
 		used, limit := readMemory()
@@ -146,7 +151,7 @@ func (h admittingHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridg
 		info, err := h.Lookup(ctx, req.Room)
 		running = err == nil && info.Members > 0
 	}
-	return h.load.Join(req, running, func() (*bridge.Session, error) { return h.Host.Join(ctx, req) })
+	return h.load.Join(ctx, req, running, func() (*bridge.Session, error) { return h.Host.Join(ctx, req) })
 }
 
 // loadStats holds the values of loadMetrics.

@@ -221,3 +221,24 @@ func TestLoadLogKeepsItsSeverity(t *testing.T) {
 		}
 	}
 }
+
+func TestIdleConnectionsDoNotFillANode(t *testing.T) {
+	c := free()
+	c.Limits.Connections = 4
+	s := start(t, c)
+	for i := range 8 {
+		browser := &http.Client{Transport: &http.Transport{}}
+		defer browser.CloseIdleConnections()
+		r, err := browser.Get("http://" + s.Ports().HTTP + WhoamiPath)
+		if err != nil || r.StatusCode != http.StatusOK {
+			t.Fatalf("request %d: %v, %v", i, r, err)
+		}
+		io.Copy(io.Discard, r.Body)
+		r.Body.Close()
+		wait(t, "the connection is idle", func() bool { return s.monitor.load.Status().Connections == 0 })
+	}
+	join(t, ahoy(s), "daily", "Ann")
+	if n := s.slots.Count(); n != 1 {
+		t.Errorf("%d connections count, want only the WebSocket", n)
+	}
+}

@@ -75,6 +75,8 @@ type Options struct {
 	// which may be nil, is called after a reload to apply the process-wide sections log and runtime.
 	Read func() (config.Config, error)
 	Tune func(config.Config)
+	// Waiting, which may be nil, is called with the reason while Start waits for the database.
+	Waiting func(reason string)
 }
 
 // env holds the state that all components of a server share.
@@ -92,6 +94,7 @@ type env struct {
 	cores   int          // available to the process
 
 	memoryLimit atomic.Uint64 // of the runtime, in bytes; 0: none
+	cpuQuota    atomic.Int64  // of the cgroup, in thousandths of a core; 0: none
 }
 
 // Server is one node. Its methods may be called from any goroutine.
@@ -99,6 +102,7 @@ type Server struct {
 	*env
 	reloader reloader
 	shutdown func() error
+	waiting  func(reason string) // see Options.Waiting
 
 	// New builds these components, which open nothing.
 	taps     *tap.Hub
@@ -154,6 +158,7 @@ func build(cfg config.Config, o Options, identity func(config.Config) ([]byte, e
 	e.live.Store(&cfg)
 	e.cores = min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // before the media engine raises GOMAXPROCS
 	s := &Server{env: e, reloader: reloader{read: o.Read, tune: o.Tune}, taps: newTaps(cfg.Transcripts, o.Log), dialects: newDialectSet(e, o.Dialects)}
+	s.waiting = o.Waiting
 	s.shutdown = sync.OnceValue(func() error {
 		defer e.log.Info("stopped")
 		return e.life.shutdown()
@@ -173,7 +178,7 @@ func Check(cfg config.Config) error {
 	return err
 }
 
-// Start starts all services, and returns. On error it closes the server.
+// Start starts all services, and returns. It waits for PostgreSQL until ctx ends. On error it closes the server.
 func (s *Server) Start(ctx context.Context) error { return s.start(ctx, services()) }
 
 func (s *Server) start(ctx context.Context, list []service) error {

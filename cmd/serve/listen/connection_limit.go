@@ -1,6 +1,7 @@
 package listen
 
 import (
+	"container/list"
 	"context"
 	"crypto/tls"
 	"net"
@@ -27,6 +28,7 @@ type Slots struct {
 
 	mu                 sync.Mutex
 	most, used, excess int
+	idle               list.List // of *slotConn: keep-alive connections between requests, oldest first
 }
 
 // Set changes the limit; 0 means no limit. It closes no connection.
@@ -36,11 +38,11 @@ func (s *Slots) Set(most int) {
 	s.most = most
 }
 
-// Count returns the number of connections that have a slot.
+// Count returns the number of connections that have a slot and are not idle.
 func (s *Slots) Count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.used
+	return s.used - s.idle.Len()
 }
 
 // Refused returns the number of connections that got no slot.
@@ -65,6 +67,19 @@ func (s *Slots) add(c net.Conn) *slotConn {
 	return nil
 }
 
+// evictIdle closes the oldest idle connection if no slot is free.
+func (s *Slots) evictIdle() {
+	var oldest *slotConn
+	s.mu.Lock()
+	if s.most > 0 && s.used >= s.most && s.idle.Len() > 0 {
+		oldest, _ = s.idle.Front().Value.(*slotConn)
+	}
+	s.mu.Unlock()
+	if oldest != nil {
+		_ = oldest.Close()
+	}
+}
+
 // limitedListener counts its connections. Their handlers must call waitForSlot.
 type limitedListener struct {
 	net.Listener
@@ -78,6 +93,7 @@ func (l limitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
+		l.slots.evictIdle()
 		if counted := l.slots.add(c); counted != nil {
 			return counted, nil
 		}
@@ -89,7 +105,8 @@ func (l limitedListener) Accept() (net.Conn, error) {
 type slotConn struct {
 	net.Conn
 	slots   *Slots
-	counter *int // &slots.used or &slots.excess; nil after Close. slots.mu guards it.
+	counter *int          // &slots.used or &slots.excess; nil after Close. slots.mu guards it.
+	idle    *list.Element // in slots.idle, or nil; likewise
 }
 
 // takeSlot reports whether the connection has a slot, or can take one now.
@@ -97,6 +114,7 @@ func (c *slotConn) takeSlot() bool {
 	s := c.slots
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	c.setIdle(false) // net/http reports no state change for a pipelined request
 	if c.counter == &s.excess && (s.most == 0 || s.used < s.most) {
 		s.excess--
 		s.used++
@@ -105,9 +123,21 @@ func (c *slotConn) takeSlot() bool {
 	return c.counter == &s.used
 }
 
+// setIdle records whether the connection waits for its next request. The caller holds slots.mu.
+func (c *slotConn) setIdle(idle bool) {
+	if c.idle != nil {
+		c.slots.idle.Remove(c.idle)
+		c.idle = nil
+	}
+	if idle && c.counter == &c.slots.used {
+		c.idle = c.slots.idle.PushBack(c)
+	}
+}
+
 // Close implements net.Conn.
 func (c *slotConn) Close() error {
 	c.slots.mu.Lock()
+	c.setIdle(false)
 	if c.counter != nil {
 		*c.counter--
 		c.counter = nil
@@ -116,20 +146,28 @@ func (c *slotConn) Close() error {
 	return c.Conn.Close()
 }
 
-// waitForSlot reports whether a connection may be served, and counts it if not.
-func waitForSlot(ctx context.Context, conn net.Conn) bool {
+// slotConnOf unwraps a connection. It returns nil if the listener has no limit.
+func slotConnOf(conn net.Conn) *slotConn {
 	switch c := conn.(type) {
 	case *tls.Conn:
-		return waitForSlot(ctx, c.NetConn())
+		return slotConnOf(c.NetConn())
 	case *proxyproto.Conn:
-		return waitForSlot(ctx, c.Raw())
+		return slotConnOf(c.Raw())
 	case *slotConn:
-		for end := time.Now().Add(slotWait); !c.takeSlot(); <-time.After(slotWait / 20) {
-			if ctx.Err() != nil || time.Now().After(end) {
-				c.slots.refused.Add(1)
-				return false
-			}
+		return c
+	}
+	return nil
+}
+
+// waitForSlot reports whether a connection may be served, and counts it if not.
+func waitForSlot(ctx context.Context, conn net.Conn) bool {
+	c := slotConnOf(conn)
+	for end := time.Now().Add(slotWait); c != nil && !c.takeSlot(); <-time.After(slotWait / 20) {
+		if ctx.Err() != nil || time.Now().After(end) {
+			c.slots.refused.Add(1)
+			return false
 		}
+		c.slots.evictIdle()
 	}
 	return true
 }
@@ -140,6 +178,13 @@ type connKey struct{}
 func limitRequests(s *http.Server) {
 	next := s.Handler
 	s.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
+	s.ConnState = func(conn net.Conn, state http.ConnState) {
+		if c := slotConnOf(conn); c != nil {
+			c.slots.mu.Lock()
+			defer c.slots.mu.Unlock()
+			c.setIdle(state == http.StateIdle)
+		}
+	}
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c, _ := r.Context().Value(connKey{}).(net.Conn); waitForSlot(r.Context(), c) {
 			next.ServeHTTP(w, r)
