@@ -241,6 +241,9 @@ type Store struct {
 	Key bridge.Secret
 	// The key that store.key replaces, needed until "dragoman store rotate-key" has run. Empty: none.
 	PreviousKey bridge.Secret
+	// Maximum number of this node's connections to PostgreSQL. 0: the running nodes share 80% of the server's
+	// max_connections, with 2 to 16 each.
+	MaxConnections int
 }
 
 // OIDC is the OpenID Connect identity provider that authenticates users. In development mode without a provider,

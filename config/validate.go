@@ -200,6 +200,7 @@ func (c *Config) checkBrake(p *Problems) {
 }
 
 func (c *Config) checkStore(p *Problems) {
+	p.notNegative("store.max_connections", int64(c.Store.MaxConnections))
 	scheme, _, _ := strings.Cut(string(c.Store.URL), ":")
 	switch {
 	case c.Store.Key != "" && len(c.Store.Key) < store.MinKey:

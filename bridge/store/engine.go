@@ -2,10 +2,12 @@ package store
 
 import (
 	"context"
+	"crypto/tls"
 	"database/sql"
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/url"
 	"os"
@@ -56,11 +58,8 @@ func open(text string) (engine, error) {
 	return engine{}, errors.New("the database URL must start with sqlite: or postgres://")
 }
 
-const (
-	readers     = 4  // concurrent read connections to a SQLite file
-	connections = 16 // to PostgreSQL
-	idle        = 5 * time.Minute
-)
+// readers is the number of concurrent read connections to a SQLite file.
+const readers = 4
 
 // openSQLite opens one write connection, so that writers queue for it instead of polling the file lock. A few read
 // connections see the last commit while a write is in progress (write-ahead log). With synchronous=FULL, a commit
@@ -169,9 +168,8 @@ func openPostgres(text string) (engine, error) {
 		cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	}
 	h := stdlib.OpenDB(*cfg)
-	h.SetMaxOpenConns(connections)
-	h.SetMaxIdleConns(connections)
-	h.SetConnMaxIdleTime(idle)
+	setPoolSize(h, maxPoolShare)
+	h.SetConnMaxIdleTime(poolIdleTime)
 	return engine{
 		name: "postgres", read: h, write: h, state: postgresState, forUpdate: ` FOR UPDATE`,
 		countTable:    `SELECT COUNT(to_regclass($1))`,
@@ -239,6 +237,16 @@ func (db *DB) classify(what string, err error) *bridge.Error {
 		return &bridge.Error{Code: bridge.Unavailable, Msg: "the database did not answer in time", Err: err}
 	}
 	return &bridge.Error{Code: bridge.Internal, Msg: "internal database error", Err: err}
+}
+
+// IsTemporary reports whether Open failed because PostgreSQL is unreachable, starting, read-only or out of
+// connections. A rejected password, database name or certificate is not temporary.
+func IsTemporary(err error) bool {
+	if _, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return postgresState(err) == stateUnavailable || postgresState(err) == stateReadOnly
+	}
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	return !untrusted && (unreachable(err) || errors.Is(err, io.ErrUnexpectedEOF))
 }
 
 func unreachable(err error) bool {

@@ -13,7 +13,7 @@ import (
 const NodeLease = 30 * time.Second
 
 // RegisterNode records that a node is running, so that Restore and RotateKey can refuse to break it. The node
-// repeats the call within NodeLease.
+// repeats the call within NodeLease. The call also adapts the connection pool to the number of nodes.
 func (db *DB) RegisterNode(ctx context.Context, id, name string) error {
 	err := db.writeTx(ctx, "node", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := db.nowMicros(ctx, tx)
@@ -25,7 +25,10 @@ func (db *DB) RegisterNode(ctx context.Context, id, name string) error {
 		}
 		_, err = tx.ExecContext(ctx, `INSERT INTO open_nodes (id, name, key_id, expires) VALUES ($1, $2, $3, $4)
 			ON CONFLICT (id) DO UPDATE SET expires = excluded.expires`, id, name, db.crypt.keys[0].id(), now+NodeLease.Microseconds())
-		return err
+		if err != nil {
+			return err
+		}
+		return db.resizePool(ctx, tx)
 	})
 	if err == nil && db.isSQLite() { // warnIfCopied needs the row in the main file
 		_, err = db.write.ExecContext(ctx, `PRAGMA wal_checkpoint(PASSIVE)`)

@@ -31,3 +31,17 @@ func TestFullDisk(t *testing.T) {
 		must(db.Rooms().Get(t.Context(), "0"))(t)
 	})
 }
+
+// The nodes share the 150 connections of the tests' PostgreSQL server. SQLite's pool is fixed.
+func TestPoolShrinksAsNodesAreAdded(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		var limits []int
+		for i := range 12 {
+			ok(t, db.RegisterNode(t.Context(), fmt.Sprint(i), "node"))
+			limits = append(limits, db.Stats().Limit)
+		}
+		if want := map[string][2]int{"sqlite": {5, 5}, "postgres": {16, 10}}[db.Stats().Engine]; [2]int{limits[0], limits[11]} != want {
+			t.Errorf("limits = %v, want from %d to %d", limits, want[0], want[1])
+		}
+	})
+}

@@ -29,6 +29,8 @@ type Config struct {
 	// PreviousKeys are accepted in addition to Key. A database stays encrypted with one of them until RotateKey.
 	PreviousKeys []bridge.Secret
 	Log          *slog.Logger // nil: none
+	// MaxConnections limits the connections to PostgreSQL. 0: a share of the server's limit; see RegisterNode.
+	MaxConnections int
 }
 
 // DB is an open database. It is safe for concurrent use.
@@ -39,6 +41,8 @@ type DB struct {
 	newer  []string // names of the applied migrations that this version lacks
 	failed atomic.Uint64
 	again  atomic.Uint64
+
+	sharesPool bool // the pool's size follows the number of nodes
 }
 
 var _ persist.Store = (*DB)(nil)
@@ -90,6 +94,7 @@ func openWith(ctx context.Context, cfg Config, prepare func(*DB, context.Context
 		return nil, fmt.Errorf("store: %w", err)
 	}
 	db := &DB{engine: e, crypt: seal, log: cfg.Log}
+	db.configurePool(cfg.MaxConnections)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err = awaitFirstConnection(ctx, db.write); err == nil {
@@ -164,10 +169,10 @@ func (db *DB) Tickets() persist.Tickets { return tickets{db} }
 
 // Ready implements persist.Store.
 func (db *DB) Ready(ctx context.Context) error {
-	return db.readTx(ctx, "database", func(ctx context.Context, tx *sql.Tx) error {
-		var n int64
-		return tx.QueryRowContext(ctx, `SELECT COUNT(*) FROM meta`).Scan(&n)
-	})
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var n int64 // without a transaction, which would triple the round trips of an idle node
+	return db.wrapError("database", db.read.QueryRowContext(ctx, `SELECT COUNT(*) FROM meta`).Scan(&n))
 }
 
 // Stats holds the metrics of a DB.
@@ -175,6 +180,7 @@ type Stats struct {
 	Engine string // sqlite, postgres
 	Open   int    // connections
 	InUse  int
+	Limit  int
 	Waited uint64 // calls that had to wait for a connection
 	Again  uint64 // transactions retried after a conflict or a failover
 	Failed uint64 // calls that ended with Internal or Unavailable
@@ -190,6 +196,7 @@ func (db *DB) Stats() Stats {
 	for _, h := range handles {
 		of := h.Stats()
 		s.Open += of.OpenConnections
+		s.Limit += of.MaxOpenConnections
 		s.InUse += of.InUse
 		s.Waited += uint64(of.WaitCount)
 	}

@@ -58,6 +58,7 @@ func tables() []table {
 		{name: "stream_keys", export: (*DB).exportStreamKeys, erase: (*DB).eraseStreamKeys},
 		{name: "grants", export: (*DB).exportGrants, erase: (*DB).eraseGrants},
 		{name: "erasures", impersonal: "account IDs, for a day"},
+		{name: "cluster_members", transient: true, impersonal: "nodes"},
 		{name: "open_nodes", transient: true, impersonal: "nodes"},
 		{name: "leases", transient: true, impersonal: "nodes"},
 	}

@@ -20,6 +20,6 @@ func (db *DB) resetIfDemoted(err error) bool {
 		return false
 	}
 	db.write.SetMaxIdleConns(-1)
-	db.write.SetMaxIdleConns(connections)
+	db.write.SetMaxIdleConns(db.write.Stats().MaxOpenConnections)
 	return true
 }

@@ -161,7 +161,7 @@ rm -rf "$dir"`
 func (s *Server) serve(ctx context.Context, postgres, data string, as *syscall.SysProcAttr) error {
 	s.cmd = exec.Command("/bin/sh", "-c", script, "sh", filepath.Join(s.dir, "log"), s.dir,
 		postgres, "-D", data, "-h", "127.0.0.1", "-p", strconv.Itoa(s.port), "-k", s.dir,
-		"-c", "shared_buffers=16MB", "-c", "max_connections=60", "-c", "autovacuum=off", "-c", "max_wal_size=256MB")
+		"-c", "shared_buffers=16MB", "-c", "max_connections=150", "-c", "autovacuum=off", "-c", "max_wal_size=256MB")
 	s.cmd.SysProcAttr, s.cmd.Dir = as, s.dir
 	in, err := s.cmd.StdinPipe()
 	if err != nil {
