@@ -111,6 +111,7 @@ func serveCommand() *cobra.Command {
 		tuneRuntime(loaded.Runtime)
 		server, err := serve.New(loaded.Config, serve.Options{
 			Log: log, Version: buildVersion(), Read: func() (config.Config, error) { return src.reload(log) },
+			Waiting: systemdNotifier{log}.waiting,
 			Tune: func(now config.Config) {
 				lines.setLevels(now.Log)
 				tuneRuntime(now.Runtime)
@@ -133,7 +134,12 @@ func runServer(c *cobra.Command, server *serve.Server, cfg config.Config, portsF
 	defer signal.Stop(again)
 	ctx, drain := context.WithCancel(c.Context())
 	defer drain()
-	if err := server.Start(ctx); err != nil {
+	starting, stopStarting := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
+	defer stopStarting()
+	if err := server.Start(starting); err != nil {
+		if starting.Err() != nil {
+			return nil // a requested stop is no failure
+		}
 		return err
 	}
 	systemd := systemdNotifier{log}

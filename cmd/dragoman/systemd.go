@@ -19,6 +19,10 @@ func (s systemdNotifier) notify(state string) {
 	}
 }
 
+// waiting shows in "systemctl status" why the node has not started. It does not extend the start timeout, which would
+// block "systemctl start" and the boot indefinitely; the unit restarts the node instead.
+func (s systemdNotifier) waiting(reason string) { s.notify("STATUS=" + reason) }
+
 // ready reports that the node accepts clients.
 func (s systemdNotifier) ready(at string) {
 	s.notify(daemon.SdNotifyReady + "\nSTATUS=accepting clients at " + at)

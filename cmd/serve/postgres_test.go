@@ -161,3 +161,35 @@ func TestJoinsWithoutPostgres(t *testing.T) {
 		})
 	}
 }
+
+// A node starts as soon as the database responds, but does not wait for a wrong password to become valid.
+func TestStartWaitsForTheDatabase(t *testing.T) {
+	postgres, err := pgtest.Start(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer postgres.Close()
+	at, err := postgres.Database(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	u, _ := url.Parse(at + "&connect_timeout=2")
+	w := newBlockableProxy(t, u.Host)
+	u.Host = w.Addr().String()
+	w.mu.Lock()
+	unblock := sync.OnceFunc(w.mu.Unlock)
+	defer unblock()
+	for _, valid := range []bool{true, false} {
+		c := free()
+		c.Store = config.Store{URL: bridge.Secret(u.String()), Key: "a key of enough characters", MaxConnections: 1}
+		s, err := New(c, Options{Waiting: func(string) { unblock() }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := s.Start(t.Context()); (err == nil) != valid || valid && s.db.Stats().Limit != 1 {
+			t.Errorf("valid password %v: %v", valid, err)
+		}
+		s.Close()
+		u.User = url.UserPassword("postgres", "wrong")
+	}
+}

@@ -30,7 +30,7 @@ type database struct {
 
 // startStore opens the database, registers the node in it, and watches its health and the revoked logins in it.
 func startStore(ctx context.Context, s *Server) error {
-	db, err := openStore(ctx, s.env)
+	db, err := awaitStore(ctx, s.env, s.waiting)
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func storeURL(cfg config.Config) string {
 
 // storeConfig returns the database and the keys of a node with the given identity key.
 func storeConfig(cfg config.Config, identity []byte) (c store.Config, err error) {
-	c = store.Config{URL: storeURL(cfg), Key: cfg.Store.Key, PreviousKeys: previousKeys(cfg)}
+	c = store.Config{URL: storeURL(cfg), Key: cfg.Store.Key, PreviousKeys: previousKeys(cfg), MaxConnections: cfg.Store.MaxConnections}
 	if c.Key == "" {
 		c.Key, err = deriveStoreKey(identity)
 	}
