@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"time"
 
 	"google.golang.org/grpc"
@@ -27,8 +29,26 @@ func (m *Mesh) serveControl(_ any, stream grpc.ServerStream) error {
 	defer context.AfterFunc(p.ctx, end)()
 	// Recv ignores ctx on the server side, so the receiving goroutine outlives runControl until this handler
 	// returns.
-	_, err = m.runControl(&session{peer: p, via: viaOf(ctx), ctx: ctx, end: end}, stream)
+	up, err := m.runControl(&session{peer: p, via: viaOf(ctx), ctx: ctx, end: end}, stream)
+	if from, ok := acceptedFrom(ctx); ok && up {
+		_ = from.conn.Close() // unblocks the other streams, even if the peer is unreachable
+	}
 	return err
+}
+
+// acceptedConn gives a stream's handler access to its connection.
+type acceptedConn struct {
+	credentials.AuthInfo
+	conn net.Conn
+}
+
+func acceptedFrom(ctx context.Context) (acceptedConn, bool) {
+	from, ok := grpcpeer.FromContext(ctx)
+	if !ok {
+		return acceptedConn{}, false
+	}
+	accepted, ok := from.AuthInfo.(acceptedConn)
+	return accepted, ok
 }
 
 // viaOf returns the node that forwards an accepted stream's connection, or "" if it is direct.
@@ -38,6 +58,9 @@ func viaOf(ctx context.Context) bridge.NodeID {
 	}
 	return ""
 }
+
+// errUnknownMember is the response to a node that gossip has not reported yet. Callers compare its code and text.
+var errUnknownMember = status.Error(codes.Unavailable, "the calling node is not a known cluster member yet")
 
 // authenticate verifies the calling node's identity and returns its peer.
 func (m *Mesh) authenticate(ctx context.Context) (*peer, error) {
@@ -57,7 +80,7 @@ func (m *Mesh) authenticate(ctx context.Context) (*peer, error) {
 	if p := m.peers[id]; p != nil && m.cfg.Self > id {
 		return p, nil
 	}
-	return nil, status.Error(codes.Unavailable, "the calling node is not a known cluster member yet")
+	return nil, errUnknownMember
 }
 
 // verifyPeer checks that the connection's certificate is valid for the node's name.
@@ -65,7 +88,7 @@ func (m *Mesh) verifyPeer(ctx context.Context, id bridge.NodeID) error {
 	if m.cfg.Identity == nil {
 		return nil
 	}
-	from, ok := grpcpeer.FromContext(ctx)
+	from, ok := acceptedFrom(ctx)
 	if !ok {
 		return errors.New("the request has no gRPC peer information")
 	}
@@ -100,14 +123,15 @@ func (m *Mesh) runControl(live *session, stream raw) (up bool, err error) {
 			}
 		}
 	}()
-	if err := s.Send(&Envelope{Body: Hello{Proto: Proto, Detours: true}}); err != nil {
-		return false, err
+	if err := s.Send(&Envelope{Body: Hello{Proto: Proto, Detours: true}}); err != nil && !errors.Is(err, io.EOF) {
+		return false, err // after io.EOF, awaitHello returns the peer's reason
 	}
 	hello, err := m.awaitHello(s, received, heard)
 	if err != nil {
 		return false, err
 	}
 	live.since, live.calls, live.waiting = time.Now(), make(chan uint64), map[uint64]chan *Stream{}
+	live.wake = make(chan struct{}, 1)
 	if !m.addSession(live, hello) {
 		return false, status.Error(codes.AlreadyExists, "a link to this node already exists")
 	}
@@ -151,44 +175,6 @@ func (m *Mesh) timeout() time.Duration { return 3 * m.cfg.Beat }
 // detour must be ready by then.
 func (m *Mesh) lateAfter(quiet time.Duration) time.Duration {
 	return min(m.cfg.Beat*15/10, m.cfg.Beat*23/10-quiet)
-}
-
-// heartbeatLoop sends and receives heartbeats and Call messages after the handshake.
-func (m *Mesh) heartbeatLoop(live *session, s *Stream, received <-chan *Envelope, heard <-chan error) (err error) {
-	ticker, late, dead := time.NewTicker(m.cfg.Beat), time.NewTimer(m.lateAfter(0)), time.NewTimer(m.timeout())
-	defer ticker.Stop()
-	defer late.Stop()
-	defer dead.Stop()
-	for last := time.Now(); err == nil; {
-		select {
-		case e := <-received:
-			last = time.Now()
-			dead.Reset(m.timeout())
-			switch b := e.Body.(type) {
-			case Call:
-				m.tasks.Go(func() { m.openForPeer(live, b.Stream) })
-			case Beat:
-				m.compareClocks(live.peer, b, last)
-				m.setLate(live, m.lateAfter(b.Quiet) <= 0)
-				late.Reset(m.lateAfter(b.Quiet))
-			}
-		case err = <-heard:
-		case n := <-live.calls:
-			err = s.Send(&Envelope{Body: Call{Stream: n}})
-		case <-ticker.C:
-			if m.isObsolete(live) {
-				return nil
-			}
-			err = s.Send(&Envelope{Body: Beat{At: time.Now().UnixMilli(), Quiet: time.Since(last)}})
-		case <-late.C:
-			m.setLate(live, true)
-		case <-dead.C:
-			err = context.DeadlineExceeded
-		case <-s.ctx.Done():
-			err = s.ctx.Err()
-		}
-	}
-	return err
 }
 
 // openForPeer opens the stream that the peer requested with a Call, and serves it.

@@ -2,8 +2,10 @@ package link
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"net"
+	"sync"
 	"time"
 
 	"dragoman/bridge"
@@ -12,6 +14,9 @@ import (
 const (
 	// maxDetourAttempts limits the nodes that one round asks to forward a link. All nodes ask when one has failed.
 	maxDetourAttempts = 3
+	// maxDetourHandshakes limits the detours that a node opens concurrently. On an overloaded host all links are late,
+	// and a TLS handshake for each would add to the overload.
+	maxDetourHandshakes = 2
 	// tunnelChunk is the maximum number of bytes in a Tunneled message.
 	tunnelChunk = 32 << 10
 )
@@ -32,7 +37,7 @@ func (m *Mesh) maintainDetour(p *peer) {
 		}
 		for _, via := range candidates {
 			up, err := m.runDetour(p, via)
-			if up {
+			if up || errors.Is(err, errRecovered) {
 				wait = minRetry
 				break
 			}
@@ -48,7 +53,7 @@ func (m *Mesh) maintainDetour(p *peer) {
 func (m *Mesh) detourCandidates(p *peer) (all []*session, changed <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if p.direct.responsive() {
+	if p.direct.responsive() || p.rejected {
 		return nil, m.routes
 	}
 	for _, other := range m.peers {
@@ -60,9 +65,28 @@ func (m *Mesh) detourCandidates(p *peer) (all []*session, changed <-chan struct{
 	return all[:min(len(all), maxDetourAttempts)], m.routes
 }
 
+var errRecovered = errors.New("the direct link has recovered")
+
+func (m *Mesh) needsDetour(p *peer) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !p.direct.responsive()
+}
+
 // runDetour runs a session to p inside a stream to a third node. TLS is end to end, so that node can neither read
 // the session nor impersonate either end.
 func (m *Mesh) runDetour(p *peer, via *session) (up bool, err error) {
+	select {
+	case m.detourSlots <- struct{}{}:
+	case <-p.ctx.Done():
+		return false, p.ctx.Err()
+	}
+	release := sync.OnceFunc(func() { <-m.detourSlots })
+	defer release()
+	defer time.AfterFunc(m.cfg.Beat/4, release).Stop() // a hung node must not block the detours to others
+	if !m.needsDetour(p) {
+		return false, errRecovered
+	}
 	ctx, cancel := context.WithCancel(p.ctx)
 	defer cancel()
 	timeout := time.AfterFunc(dialTime, cancel)
@@ -78,7 +102,7 @@ func (m *Mesh) runDetour(p *peer, via *session) (up bool, err error) {
 	timeout.Stop()
 	near, far := net.Pipe()
 	m.tasks.Go(func() { s.Splice(far, m.tasks.Go) })
-	return m.runClient(p, via.peer.ID, near)
+	return m.runClient(p, via.peer.ID, near, release)
 }
 
 // serveTunnel forwards a stream to the link address of a member to which this node has a working direct link.

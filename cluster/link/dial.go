@@ -44,6 +44,7 @@ func (m *Mesh) maintainDirect(p *peer) {
 			return
 		}
 		m.failures.Add(1)
+		m.setRejected(p, errors.Is(err, errUnknownMember))
 		m.cfg.Log.Debug("link to a cluster node failed; retrying", "remote_node", string(p.ID), "err", err)
 		if up {
 			wait = minRetry / 2
@@ -58,7 +59,7 @@ func (m *Mesh) runDirect(p *peer) (up bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	return m.runClient(p, "", conn)
+	return m.runClient(p, "", conn, func() {})
 }
 
 // dialPeer opens a TCP connection to a peer's link address.
@@ -69,8 +70,9 @@ func (m *Mesh) dialPeer(ctx context.Context, p *peer) (net.Conn, error) {
 }
 
 // runClient runs the dialing side of a session on a connection, and closes it. A connection is never reused: after
-// an outage, TCP's retransmission backoff would delay the next session by up to two minutes.
-func (m *Mesh) runClient(p *peer, via bridge.NodeID, conn net.Conn) (up bool, err error) {
+// an outage, TCP's retransmission backoff would delay the next session by up to two minutes. connected is called
+// after the TLS handshake.
+func (m *Mesh) runClient(p *peer, via bridge.NodeID, conn net.Conn, connected func()) (up bool, err error) {
 	var used atomic.Bool
 	client, err := grpc.NewClient("passthrough:///"+p.Addr,
 		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
@@ -95,6 +97,7 @@ func (m *Mesh) runClient(p *peer, via bridge.NodeID, conn net.Conn) (up bool, er
 	handshake := time.AfterFunc(dialTime, end)
 	stream, err := client.NewStream(m.withMetadata(ctx, via), &m.desc().Streams[0], "/"+service+"/"+control)
 	handshake.Stop()
+	connected()
 	if err != nil {
 		return false, err
 	}

@@ -64,16 +64,19 @@ type Stats struct {
 // ID, and either end may open streams on it. If that connection fails, a detour through a third node replaces it. A
 // node is usable while its heartbeats arrive on either route.
 type Mesh struct {
-	cfg    Config
-	codec  *Codec
-	server *grpc.Server
-	ctx    context.Context
-	stop   context.CancelFunc
-	tasks  sync.WaitGroup
+	cfg     Config
+	codec   *Codec
+	server  *grpc.Server
+	ctx     context.Context
+	stop    context.CancelFunc
+	tasks   sync.WaitGroup
+	started time.Time
 
 	identity          atomic.Pointer[Identity]
 	refused, failures atomic.Uint64
 	streams           atomic.Int64
+	watched           atomic.Bool   // see SetWatched
+	detourSlots       chan struct{} // semaphore of maxDetourHandshakes
 
 	mu      sync.Mutex
 	peers   map[bridge.NodeID]*peer
@@ -92,6 +95,7 @@ type peer struct {
 	direct, detour *session      // nil while that route is down
 	downSince      time.Time     // when the peer was added, or a session last ended
 	skew           time.Duration // how far the peer's clock was ahead at its last heartbeat
+	rejected       bool          // the last direct attempt ended with errUnknownMember, as a detour would
 	skewLogged     bool          // the skew warning has been logged
 }
 
@@ -109,14 +113,15 @@ func New(cfg Config) *Mesh {
 	}
 	m := &Mesh{cfg: cfg, codec: NewCodec(), peers: map[bridge.NodeID]*peer{}, changed: make(chan struct{}), routes: make(chan struct{})}
 	m.identity.Store(cfg.Identity)
+	m.started, m.detourSlots = time.Now(), make(chan struct{}, maxDetourHandshakes)
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.server = grpc.NewServer(
 		grpc.ForceServerCodecV2(bytesCodec{}), grpc.Creds(countingCredentials{m.credentials(""), m}),
 		grpc.MaxRecvMsgSize(MaxMessage), grpc.MaxSendMsgSize(MaxMessage),
 		grpc.InitialWindowSize(window), grpc.InitialConnWindowSize(8*window),
 		grpc.ConnectionTimeout(dialTime), grpc.WaitForHandlers(true),
-		// Keepalives close a dead connection quickly, which unblocks its streams.
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 3 * cfg.Beat, Timeout: 3 * cfg.Beat}),
+		// Keepalives close a dead connection that has no control stream.
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 2 * maxIdleBeats * cfg.Beat, Timeout: 3 * cfg.Beat}),
 	)
 	m.server.RegisterService(m.desc(), nil)
 	m.tasks.Go(func() { _ = m.server.Serve(cfg.Listener) })
@@ -150,7 +155,7 @@ func (c countingCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentia
 	if err != nil && !isNetworkFailure(err) {
 		c.mesh.refuse("", err)
 	}
-	return secured, info, err
+	return secured, acceptedConn{info, conn}, err
 }
 
 // isNetworkFailure reports whether a handshake timed out or was closed by the caller, which says nothing about its keys.
@@ -295,12 +300,14 @@ func (m *Mesh) openDialled(ctx context.Context, live *session) (*Stream, error) 
 	}
 	m.streams.Add(1)
 	live.streams.Add(1)
+	live.endIdle()
 	once := sync.OnceFunc(func() { unhook(); end(); m.streams.Add(-1); live.streams.Add(-1) })
 	return &Stream{Peer: live.peer.ID, codec: m.codec, raw: stream, ctx: inner, end: once, half: stream.CloseSend}, nil
 }
 
 // openCalled asks the dialing side to open a stream, and waits for it.
 func (m *Mesh) openCalled(ctx context.Context, live *session) (*Stream, error) {
+	live.endIdle()
 	m.mu.Lock()
 	m.next++
 	n, came := m.next, make(chan *Stream, 1)

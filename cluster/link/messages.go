@@ -13,10 +13,11 @@ type (
 		Proto   uint8
 		Detours bool // the sender accepts a direct and a forwarded connection from one node at the same time
 	}
-	// Beat is the heartbeat, sent every Config.Beat.
+	// Beat is the heartbeat, sent every Config.Beat unless both ends are idle.
 	Beat struct {
 		At    int64         // the sender's clock in Unix milliseconds; 0 if not provided
 		Quiet time.Duration // time since the sender last received a message on this stream
+		Idle  time.Duration // a longer interval that the sender offers; the link uses the shorter of both offers
 	}
 	// Call asks the dialing node to open a stream, because a gRPC server cannot open one.
 	Call struct{ Stream uint64 }
@@ -97,6 +98,10 @@ type (
 	Inspected struct {
 		Faults []Fault
 		Keys   []string // IDs of the gossip keys, in the order of the key file
+		// Registered counts the reachable nodes in the sender's database, and Oldest is the one that started first.
+		// Both are zero unless the sender has just renewed its own registration.
+		Registered int
+		Oldest     bridge.NodeID
 	}
 	// Release asks a node to release a detached session whose client is resuming on the sender. The response is
 	// Released, or NotFound if the node does not have the token.

@@ -21,7 +21,8 @@ type session struct {
 	end     context.CancelFunc
 	since   time.Time
 	calls   chan uint64
-	streams atomic.Int64 // open streams; counted on the dialing side only
+	streams atomic.Int64  // open streams; counted on the dialing side only
+	wake    chan struct{} // ends the idle interval; capacity 1
 
 	// Guarded by the mesh's mutex.
 	waiting map[uint64]chan *Stream
@@ -62,7 +63,7 @@ func (m *Mesh) addSession(s *session, hello Hello) bool {
 		}
 		return false
 	}
-	*p.slot(s.via) = s
+	*p.slot(s.via), p.rejected = s, false
 	notify(&m.routes)
 	if other == nil {
 		notify(&m.changed)
@@ -89,6 +90,15 @@ func (m *Mesh) setLate(s *session, late bool) {
 	defer m.mu.Unlock()
 	if s.late != late {
 		s.late = late
+		notify(&m.routes)
+	}
+}
+
+func (m *Mesh) setRejected(p *peer, rejected bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p.rejected != rejected {
+		p.rejected = rejected
 		notify(&m.routes)
 	}
 }

@@ -99,6 +99,7 @@ const (
 	maxWait             = 5 * time.Second
 	restFactor          = 4                      // the loop sleeps this many times its run time, so it uses at most a fifth of a core
 	reconcileInterval   = 200 * time.Millisecond // interval of reconciliation without a trigger
+	idleInterval        = 2 * time.Second        // the same without any demand or lane
 	accessCheckInterval = 5 * time.Second        // interval at which a node's access to a room is checked again
 )
 
@@ -187,22 +188,28 @@ func (r *Relays) run() {
 	ticker := time.NewTicker(reconcileInterval)
 	defer ticker.Stop()
 	wished := r.cfg.Media.DemandChanged()
-	for {
+	for triggered := true; ; {
 		began := time.Now()
-		r.reconcile(began)
-		pause(r.ctx, restFactor*time.Since(began))
+		if busy := r.reconcile(began); busy || triggered {
+			ticker.Reset(reconcileInterval)
+			pause(r.ctx, restFactor*time.Since(began))
+		} else {
+			ticker.Reset(idleInterval)
+		}
+		triggered = true
 		select {
 		case <-wished:
 		case <-r.wake:
 		case <-ticker.C:
+			triggered = false
 		case <-r.ctx.Done():
 			return
 		}
 	}
 }
 
-// reconcile assigns the demand to the origin nodes' pullers.
-func (r *Relays) reconcile(now time.Time) {
+// reconcile assigns the demand to the origin nodes' pullers. It reports whether there is any demand or lane.
+func (r *Relays) reconcile(now time.Time) (busy bool) {
 	wishes := r.cfg.Media.Demands()
 	at := r.origins.find(wishes, now)
 	loud := r.loudest(wishes, now)
@@ -228,8 +235,10 @@ func (r *Relays) reconcile(now time.Time) {
 	for node, p := range r.pullers {
 		p.setWants(per[node])
 	}
+	busy = len(wishes)+len(r.pullers)+len(r.lanes) > 0
 	r.mu.Unlock()
 	r.closeStaleLanes(now)
+	return busy
 }
 
 // nudge triggers reconciliation.
