@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
@@ -20,8 +21,11 @@ func (h *Host) Detoured(id bridge.NodeID) bool { return h.mesh.Detoured(id) }
 
 // CheckLinks returns an error if this node should get no new clients, because it cannot reach a running member by
 // any route and would run its own copies of that member's rooms. Of two such nodes, the one with more links stays
-// ready, or else the one with the smaller ID. A cluster therefore always has a ready node.
+// ready, or else the one with the smaller ID. CheckLinks also reports the faults that WatchRegistry finds.
 func (h *Host) CheckLinks() error {
+	if err := h.registry.Load().unready; err != nil {
+		return err
+	}
 	view, own := h.cfg.Members.View(), h.cfg.Members.Self().Links
 	for _, f := range h.mesh.Faults() {
 		n, known := view.Get(f.Node)
@@ -43,8 +47,18 @@ func (h *Host) Inspect(ctx context.Context) map[bridge.NodeID]link.Inspected {
 
 func (h *Host) answerInspect(context.Context, bridge.NodeID, link.Inspect) (any, error) {
 	is := link.Inspected{Faults: h.mesh.Faults()}
+	if r := h.registry.Load(); time.Since(r.renewed) < RegistryLease/2 {
+		is.Registered, is.Oldest = r.sharing.size, r.sharing.oldest
+	}
 	if ids := h.keyIDs.Load(); ids != nil {
 		is.Keys = *ids
 	}
 	return is, nil
+}
+
+// hasEdges reports whether other nodes have clients in this node's rooms.
+func (h *Host) hasEdges() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.edges) > 0
 }

@@ -62,6 +62,8 @@ type Stats struct {
 
 // Host implements bridge.Host for all rooms of a cluster. Local and remote rooms behave the same.
 type Host struct {
+	registry atomic.Pointer[registryState] // see WatchRegistry
+
 	cfg       Config
 	self      bridge.NodeID
 	log       *slog.Logger
@@ -306,7 +308,7 @@ func (h *Host) HasOtherNodes() bool {
 func (h *Host) isDraining() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.draining
+	return h.draining || h.registry.Load().withdrawn
 }
 
 // A requestHandler handles one type of request.

@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
+	"dragoman/cluster/membership"
 	"dragoman/cluster/placement"
 )
 
@@ -25,12 +26,16 @@ func New(cfg Config) *Host {
 	}
 	h.cfg.Beat = cmp.Or(cfg.Beat, time.Second)
 	h.roomLocks.init()
+	h.registry.Store(&registryState{})
 	h.log = h.log.With("node", string(h.self))
 	h.ctx, h.stop = context.WithCancel(context.Background())
 	h.dir = placement.NewDirectory(&h.clock, placement.Cluster{Nodes: h.usableNodes, Usable: h.Usable, Ask: h.request})
 	h.mesh = link.New(link.Config{
 		Self: h.self, Identity: cfg.Identity, Listener: cfg.Listener, Dial: cfg.Dial, Handler: h, Beat: cfg.Beat, Log: h.log,
 	})
+	if gossip, ok := cfg.Members.(*membership.Gossip); ok {
+		gossip.SetLinkCheck(h.mesh.Verify)
+	}
 	h.local.PreferRooms(h.isHomeOf)
 	h.tasks.Go(h.reconcileLoop)
 	return h

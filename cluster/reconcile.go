@@ -39,6 +39,7 @@ func (h *Host) reconcileLoop() {
 			return
 		}
 		h.cfg.Members.SetLinks(h.mesh.Stats().Usable)
+		h.mesh.SetWatched(h.hasEdges())
 		h.reconcile(all)
 	}
 }

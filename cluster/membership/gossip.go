@@ -33,14 +33,13 @@ type GossipConfig struct {
 	Lookup    Lookup
 }
 
-// Gossip timing. With these values a crash is detected in 2.4 to 3.9 s, and a leave or a metadata change in 0.1 s
-// (measured).
+// Gossip timing. With these values a crash is detected in 2.4 to 3.9 s, and a leave or a metadata change in about 0.2 s.
 const (
 	probeInterval    = 500 * time.Millisecond
 	probeTimeout     = 200 * time.Millisecond
 	suspicionMult    = 3
 	suspicionMaxMult = 2
-	gossipInterval   = 50 * time.Millisecond
+	gossipInterval   = 100 * time.Millisecond
 	pushPullInterval = 10 * time.Second
 	gossipToTheDead  = 30 * time.Second
 	dialTimeout      = 3 * time.Second
@@ -50,6 +49,7 @@ const (
 	maxRejoins     = 8               // missing nodes to try per round
 	loadInterval   = 5 * time.Second // how often load changes are announced
 	leaveTime      = 5 * time.Second
+	retainTime     = 10 * time.Second // how long a working link overrules gossip; see SetLinkCheck
 )
 
 // GossipStats holds the counters of a Gossip.
@@ -82,6 +82,9 @@ type Gossip struct {
 	joins, failed, rejected atomic.Uint64
 	twins                   atomic.Int64
 
+	linked   atomic.Pointer[func(bridge.NodeID) bool]
+	retained map[bridge.NodeID]time.Time // since when; only refreshView and watch use it
+
 	updateMu sync.Mutex // serializes calls of UpdateNode
 
 	mu      sync.Mutex
@@ -89,6 +92,8 @@ type Gossip struct {
 	members map[bridge.NodeID]Node // as reported by memberlist
 	left    []bridge.NodeID        // nodes that left gracefully since the last rejoin round
 	closed  bool
+
+	draining, withdrawn bool // the causes of the state Draining
 }
 
 // Self returns this node.
@@ -112,9 +117,18 @@ func (g *Gossip) Stats() GossipStats {
 
 // Drain announces to the other nodes whether this node is draining.
 func (g *Gossip) Drain(on bool) {
+	g.setDrainCause(&g.draining, on)
+}
+
+// Withdraw announces this node as draining because of a fault, independently of Drain.
+func (g *Gossip) Withdraw(on bool) {
+	g.setDrainCause(&g.withdrawn, on)
+}
+
+func (g *Gossip) setDrainCause(cause *bool, on bool) {
 	g.updateSelf(func(n *Node) {
-		n.State = Up
-		if on {
+		*cause, n.State = on, Up
+		if g.draining || g.withdrawn {
 			n.State = Draining
 		}
 	})
@@ -181,7 +195,7 @@ func (g *Gossip) Leave(ctx context.Context) error {
 	if closed {
 		return nil
 	}
-	g.updateSelf(func(n *Node) { n.State = Draining })
+	g.updateSelf(func(n *Node) { g.draining, n.State = true, Draining })
 	_ = g.broadcastMeta(wait) // a node that misses the update tries to rejoin this one for a while
 	err := g.list.Leave(wait)
 	return cmp.Or(g.Close(), err)
@@ -206,7 +220,13 @@ func (g *Gossip) Close() error {
 // watch rebuilds the view whenever the members change.
 func (g *Gossip) watch() {
 	for {
+		var recheck <-chan time.Time
+		if len(g.retained) > 0 {
+			recheck = time.After(probeTimeout)
+		}
 		select {
+		case <-recheck:
+			g.refreshView()
 		case <-g.notice:
 			g.refreshView()
 		case <-g.ctx.Done():
@@ -215,11 +235,32 @@ func (g *Gossip) watch() {
 	}
 }
 
+// SetLinkCheck sets a function that reports whether the link to a node works. Such a node stays in the view for
+// retainTime after gossip has declared it failed. On a busy host that verdict is often false, and would make all nodes
+// close their links to it and reconnect. The time is limited because gossip also removes nodes with a revoked key.
+func (g *Gossip) SetLinkCheck(linked func(bridge.NodeID) bool) { g.linked.Store(&linked) }
+
+// retainLinked adds the nodes that SetLinkCheck describes to members.
+func (g *Gossip) retainLinked(members map[bridge.NodeID]Node, left []bridge.NodeID) {
+	before, linked := g.retained, g.linked.Load()
+	g.retained = map[bridge.NodeID]time.Time{}
+	for _, n := range g.View().Nodes {
+		if _, member := members[n.ID]; member || linked == nil || n.ID == g.id || slices.Contains(left, n.ID) {
+			continue
+		}
+		if since := cmp.Or(before[n.ID], time.Now()); time.Since(since) < retainTime && (*linked)(n.ID) {
+			members[n.ID], g.retained[n.ID] = n, since
+		}
+	}
+}
+
 // refreshView replaces the view if the members have changed.
 func (g *Gossip) refreshView() {
 	g.mu.Lock()
-	nodes := slices.Collect(maps.Values(g.members))
+	members, left := maps.Clone(g.members), slices.Clone(g.left)
 	g.mu.Unlock()
+	g.retainLinked(members, left)
+	nodes := slices.Collect(maps.Values(members))
 	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 	old := g.view.Load()
 	if slices.Equal(nodes, old.Nodes) {

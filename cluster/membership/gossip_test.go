@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"dragoman/bridge"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/membership"
 	"dragoman/e2e/testkit/leaks"
@@ -340,4 +341,19 @@ func TestNoLoggingAfterClose(t *testing.T) {
 	if text := said.String(); !strings.Contains(text, "before") || strings.Contains(text, "after") {
 		t.Errorf("the log has %q", text)
 	}
+}
+
+func TestAWorkingLinkOverrulesGossipForAWhile(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := newSwarm(t, 3)
+		defer s.close()
+		s.await(time.Minute, 3, s.nodes...)
+		s.nodes[0].SetLinkCheck(func(bridge.NodeID) bool { return true })
+		s.nodes[1].SetLinkCheck(func(bridge.NodeID) bool { return false })
+		s.hosts[2].Kill()
+		s.await(10*time.Second, 2, s.nodes[1])
+		if took := s.await(12*time.Second, 2, s.nodes[0]); took < 8*time.Second {
+			t.Errorf("the linked node was removed after %v", took)
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/store"
 	"dragoman/cluster"
 	"dragoman/cluster/load"
 	"dragoman/cluster/membership"
@@ -46,6 +47,7 @@ func startCluster(_ context.Context, s *Server) error {
 	}
 	s.node = node
 	s.life.onStop(node.Leave) // the rooms continue on other nodes
+	s.life.spawn(func(ctx context.Context) { node.WatchRegistry(ctx, s.registerMember) })
 	relays, err := relay.Start(relay.Config{Settings: s.cfg.Relay, Cluster: node, Media: s.engine, Elsewhere: isLiveKitStream, Connected: s.tracer.Relay, Log: s.log})
 	if err != nil {
 		return err
@@ -55,11 +57,22 @@ func startCluster(_ context.Context, s *Server) error {
 		return nil
 	})
 	s.relays = relays
-	export(s.metrics, clusterMetrics(), func() clusterStats { return clusterStats{node.Stats(), node.Gossip.Stats(), relays.Stats()} })
+	export(s.metrics, clusterMetrics(), func() clusterStats {
+		return clusterStats{node.Stats(), node.Gossip.Stats(), relays.Stats(), len(node.RegistryFaults())}
+	})
 	self, _ := node.Gossip.View().Get(node.Gossip.Self().ID)
 	s.ports.update(func(p *Ports) { p.Gossip, p.Link = self.Gossip, self.Link })
 	s.log.Info("cluster node started", "node", string(node.Gossip.Self().ID), "gossip", self.Gossip, "link", self.Link)
 	return nil
+}
+
+// registerMember implements cluster.Register.
+func (s *Server) registerMember(ctx context.Context, own cluster.Registration) (all []cluster.Registration, err error) {
+	members, err := s.db.RegisterMember(ctx, s.cfg.Cluster.Name, store.Member(own), cluster.RegistryLease)
+	for _, m := range members {
+		all = append(all, cluster.Registration(m))
+	}
+	return all, err
 }
 
 // allRooms returns the cluster's rooms, or this node's without a cluster.
@@ -101,4 +114,5 @@ type clusterStats struct {
 	host   cluster.Stats
 	gossip membership.GossipStats
 	relays relay.Stats
+	faults int // see cluster.Host.RegistryFaults
 }

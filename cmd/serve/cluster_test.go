@@ -225,3 +225,13 @@ func TestDrainTakesEffectInOrder(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeWithADifferentDatabaseIsUnready(t *testing.T) {
+	nodes := newClusterWith(t, func(c *config.Config) { c.Store.URL += bridge.Secret(c.Cluster.Node) }, "old", "new")
+	for i, want := range []int{200, 503} {
+		wait(t, "the fault is reported", func() bool {
+			status, text := get(t, "http://"+nodes[i].Ports().Admin+"/readyz")
+			return status == want && strings.Contains(text, "uses a different database")
+		})
+	}
+}

@@ -12,6 +12,7 @@ func (m *monitor) linkFaults() (all []string) {
 	if m.node == nil {
 		return nil
 	}
+	all = m.node.RegistryFaults()
 	for _, f := range m.node.Faults() {
 		if f.Via == "" {
 			all = append(all, "no cluster link to "+link.NameOf(f.Node))

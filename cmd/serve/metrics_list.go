@@ -237,6 +237,7 @@ func clusterMetrics() []metric[clusterStats] {
 		newMetric(gauge, "cluster_links", "Other nodes with a working link to this one.", func(s c) int64 { return int64(s.host.Links.Usable) }),
 		newMetric(gauge, "cluster_links_detoured", "Other nodes that this one reaches only through a third node.", func(s c) int64 { return int64(s.host.Links.Detours) }),
 		newMetric(gauge, "cluster_links_down", "Cluster members that this node cannot reach by any route.", func(s c) int64 { return int64(s.host.Links.Peers - s.host.Links.Usable) }),
+		newMetric(gauge, "cluster_divided_nodes", "Running nodes that gossip does not reach, or that use a different database.", func(s c) int64 { return int64(s.faults) }),
 		newMetric(counter, "cluster_links_refused_total", "Link connections and streams refused because the other node failed authentication.", func(s c) uint64 { return s.host.Links.Refused }),
 		newMetric(counter, "cluster_links_failed_total", "Links to other nodes that failed.", func(s c) uint64 { return s.host.Links.Failures }),
 		newMetric(gauge, "cluster_clocks_apart_seconds", "Largest clock skew between this node and another.", func(s c) float64 { return s.host.Links.Skew.Seconds() }),

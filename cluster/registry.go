@@ -1,0 +1,167 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/cluster/link"
+	"dragoman/cluster/membership"
+)
+
+const (
+	// RegistryLease is how long a Registration lasts.
+	RegistryLease    = 3 * registryInterval
+	registryInterval = 5 * time.Second
+	// partitionDelay is the time in which the other side of a partition notices it too.
+	partitionDelay = 3 * time.Second
+)
+
+// Registration is a node's entry in the database.
+type Registration struct {
+	Node     bridge.NodeID
+	Reaches  int           // nodes that it reaches, including itself
+	Oldest   bridge.NodeID // the one of them that started first
+	Draining bool
+	Age      time.Duration // since the last renewal
+}
+
+// Register stores a registration for RegistryLease, and returns those of all nodes of the cluster, sorted.
+type Register func(context.Context, Registration) ([]Registration, error)
+
+// nodeGroup describes one side of a divided cluster.
+type nodeGroup struct {
+	size   int
+	oldest bridge.NodeID
+}
+
+func groupOf(nodes []membership.Node) nodeGroup {
+	g := nodeGroup{size: len(nodes)}
+	for _, n := range nodes {
+		if g.oldest == "" || startOrder(n.ID) < startOrder(g.oldest) {
+			g.oldest = n.ID
+		}
+	}
+	return g
+}
+
+// outranks reports whether g serves new clients instead of other. Age breaks a tie, so that a misconfigured new node
+// does not displace a running one.
+func (g nodeGroup) outranks(other nodeGroup) bool {
+	return g.size > other.size || g.size == other.size && startOrder(g.oldest) < startOrder(other.oldest)
+}
+
+// startOrder returns the suffix of an ID, which sorts by start time.
+func startOrder(id bridge.NodeID) string { return strings.TrimPrefix(string(id), link.NameOf(id)) }
+
+// registryState is the result of one comparison of the registry with the membership. It is immutable once published.
+type registryState struct {
+	renewed   time.Time
+	entries   []Registration
+	sharing   nodeGroup                   // the reachable nodes among entries
+	missing   map[bridge.NodeID]time.Time // since when a registered node has been no member
+	faults    []string
+	unready   error
+	withdrawn bool // this node has the wrong database
+}
+
+func (r *registryState) has(n membership.Node) bool {
+	return slices.ContainsFunc(r.entries, func(e Registration) bool { return e.Node == n.ID })
+}
+
+func (r *registryState) addFault(text string, unready bool) {
+	r.faults = append(r.faults, text)
+	if unready && r.unready == nil {
+		r.unready = bridge.Errorf(bridge.Unavailable, "%s", text)
+	}
+}
+
+// RegistryFaults describes the faults that WatchRegistry has found, including those that leave this node ready.
+func (h *Host) RegistryFaults() []string { return slices.Clone(h.registry.Load().faults) }
+
+// WatchRegistry keeps this node registered in the database until ctx ends. It detects two faults that gossip cannot: a
+// running node that is no member, and a member with a different database. CheckLinks fails on the smaller side.
+func (h *Host) WatchRegistry(ctx context.Context, register Register) {
+	for {
+		before, changed := h.registry.Load(), h.mesh.Changed()
+		now := h.compareRegistry(ctx, before, register)
+		if ctx.Err() != nil || h.ctx.Err() != nil {
+			return
+		}
+		h.registry.Store(now)
+		if gossip, ok := h.cfg.Members.(*membership.Gossip); ok && now.withdrawn != before.withdrawn {
+			gossip.Withdraw(now.withdrawn) // rooms on this node would use the wrong database
+		}
+		for _, fault := range now.faults {
+			if !slices.Contains(before.faults, fault) {
+				h.log.Error("cluster is divided", "reason", fault, "ready", now.unready == nil)
+			}
+		}
+		if len(now.faults) == 0 && len(before.faults) > 0 {
+			h.log.Info("cluster is no longer divided")
+		}
+		select {
+		case <-changed:
+			pause(ctx, time.Second) // links change in bursts
+		case <-time.After(registryInterval):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// compareRegistry renews this node's registration and returns the new state.
+func (h *Host) compareRegistry(ctx context.Context, before *registryState, register Register) *registryState {
+	nodes := h.usableNodes(false)
+	// The requests come first: a node that reports a registration must then be in the registry.
+	unknown := requestAll[link.Inspected](ctx, h, slices.DeleteFunc(slices.Clone(nodes), before.has), link.Inspect{})
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	reached, started := groupOf(nodes), time.Now()
+	entries, err := register(ctx, Registration{Node: h.self, Reaches: reached.size, Oldest: reached.oldest, Draining: h.isDraining()})
+	if err != nil { // the store's health check reports the outage
+		return before.withoutDatabase(reached)
+	}
+	r := &registryState{renewed: started, entries: entries, missing: map[bridge.NodeID]time.Time{}}
+	r.sharing = groupOf(slices.DeleteFunc(slices.Clone(nodes), func(n membership.Node) bool { return !r.has(n) }))
+	for _, n := range nodes {
+		if is := unknown[n.ID]; is.Registered > 0 && !r.has(n) && time.Since(started) < requestTimeout {
+			r.addFault(n.Name+" uses a different database; set the same store.url on all nodes", nodeGroup{is.Registered, is.Oldest}.outranks(r.sharing))
+		}
+	}
+	r.withdrawn = r.unready != nil
+	r.findPartition(before, h.cfg.Members.View(), reached)
+	return r
+}
+
+// findPartition adds a fault for each node that has renewed its registration since it went missing. A crashed node
+// does not, although its registration lasts for a while.
+func (r *registryState) findPartition(before *registryState, view *membership.View, reached nodeGroup) {
+	for _, e := range r.entries {
+		if _, member := view.Get(e.Node); member || e.Draining {
+			continue
+		}
+		r.missing[e.Node] = cmp.Or(before.missing[e.Node], r.renewed)
+		if r.renewed.Sub(r.missing[e.Node])-e.Age >= partitionDelay {
+			r.addFault(link.NameOf(e.Node)+" is running but unreachable; check the firewall, cluster.seeds, cluster.advertise and the cluster keys",
+				nodeGroup{e.Reaches, e.Oldest}.outranks(reached))
+		}
+	}
+}
+
+// withoutDatabase returns the state that follows r while the registry is unavailable. A node that has lost the
+// database and at least two other nodes is more likely cut off than the only survivor.
+func (r *registryState) withoutDatabase(reached nodeGroup) *registryState {
+	if r.withdrawn {
+		return r
+	}
+	next := &registryState{entries: r.entries, missing: r.missing}
+	serving := slices.DeleteFunc(slices.Clone(r.entries), func(e Registration) bool { return e.Draining })
+	if reached.size == 1 && len(serving) > 2 {
+		next.addFault("this node reaches neither the database nor another node; check its network", true)
+	}
+	return next
+}
