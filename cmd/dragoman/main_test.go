@@ -160,7 +160,11 @@ func TestConfigCommands(t *testing.T) {
 // program starts the program in a process of its own.
 func program(t *testing.T, args ...string) (*exec.Cmd, *bytes.Buffer) {
 	t.Helper()
-	c := exec.CommandContext(t.Context(), os.Args[0], args...)
+	return startCommand(t, exec.CommandContext(t.Context(), os.Args[0], args...))
+}
+
+func startCommand(t *testing.T, c *exec.Cmd) (*exec.Cmd, *bytes.Buffer) {
+	t.Helper()
 	c.Env = append(os.Environ(), runMain+"=1")
 	var out bytes.Buffer
 	c.Stdout, c.Stderr = &out, &out

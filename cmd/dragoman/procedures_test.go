@@ -32,6 +32,7 @@ type site struct {
 	ports    map[string]serve.Ports
 	token    string
 	onApt    func()
+	hosts    *namespaces // nil: all nodes use loopback
 }
 
 const siteKey = "the admin key of this test"
@@ -39,7 +40,12 @@ const siteKey = "the admin key of this test"
 // newSite starts node1 with a permanent room, and issues a token.
 func newSite(t *testing.T, moreConfig string) *site {
 	t.Helper()
-	s := &site{t: t, root: t.TempDir(), gossip: vacant.Addr(t), nodes: map[string]*exec.Cmd{}, ports: map[string]serve.Ports{}, onApt: func() {}}
+	return newSiteOn(t, nil, moreConfig)
+}
+
+func newSiteOn(t *testing.T, hosts *namespaces, moreConfig string) *site {
+	t.Helper()
+	s := &site{t: t, hosts: hosts, root: t.TempDir(), gossip: vacant.Addr(t), nodes: map[string]*exec.Cmd{}, ports: map[string]serve.Ports{}, onApt: func() {}}
 	s.shell(`mkdir -p /etc/dragoman /var/backups /var/lib/dragoman; echo ` + siteKey + ` > /etc/dragoman/admin.key; echo the first key of this store > /etc/dragoman/store.key`)
 	s.configure(fmt.Sprintf("data_dir: /var/lib/dragoman\nadmin:\n  keys: [{name: admin, hash: %x}]\n%s", sha256.Sum256([]byte(siteKey)), moreConfig))
 	s.start("node1")
@@ -54,7 +60,12 @@ func (s *site) localize(text string) string {
 
 func (s *site) shell(line string) string {
 	s.t.Helper()
-	c := exec.CommandContext(s.t.Context(), "bash", "-euc", `chown() { :; }; dragoman() { "$PROGRAM" "$@"; }; `+s.localize(s.exports+line))
+	return s.shellOn("node1", line)
+}
+
+func (s *site) shellOn(node, line string) string {
+	s.t.Helper()
+	c := s.hosts.command(s.t, node, "bash", "-euc", `chown() { :; }; dragoman() { "$PROGRAM" "$@"; }; `+s.localize(s.exports+line))
 	self, _ := os.Executable()
 	c.Dir, c.Env = s.root, append(os.Environ(), runMain+"=1", "PROGRAM="+self, "DRAGOMAN_ADMIN_URL="+s.ports["node1"].Admin)
 	out, err := c.CombinedOutput()
@@ -66,7 +77,7 @@ func (s *site) shell(line string) string {
 
 func (s *site) admin(node, command string) string {
 	s.t.Helper()
-	return s.shell("dragoman " + command + " --key-file /etc/dragoman/admin.key --url " + s.ports[node].Admin)
+	return s.shellOn(node, "dragoman "+command+" --key-file /etc/dragoman/admin.key --url "+s.ports[node].Admin)
 }
 
 func (s *site) configure(yaml string) {
@@ -81,10 +92,10 @@ func (s *site) start(node string) {
 	if node != "node1" {
 		args, bind = append(args, "--data-dir", s.t.TempDir()), "127.0.0.1:0"
 	}
-	if strings.Contains(read(s.t, cfg), "cluster:") {
+	if s.hosts == nil && strings.Contains(read(s.t, cfg), "cluster:") {
 		args = append(args, "--cluster-node", node, "--cluster-seeds", s.gossip, "--cluster-bind", bind, "--cluster-link-listen=127.0.0.1:0")
 	}
-	c, out := program(s.t, args...)
+	c, out := startCommand(s.t, s.hosts.command(s.t, node, os.Args[0], args...))
 	s.t.Cleanup(func() {
 		if s.t.Failed() {
 			_, _ = c.Process.Kill(), c.Wait() // it may have exited
