@@ -59,7 +59,7 @@ func (s *Session) Move(ctx context.Context, req JoinRequest) error {
 	return err
 }
 
-// Transfer sends the command and waits until the participant has left the room, or returns why it stays. It discards
+// Transfer sends the command and waits until the participant is in the target room, or returns why it is not. It discards
 // the session's events, so it is for a service that has joined for this purpose.
 func (s *Session) Transfer(ctx context.Context, c Transfer) error {
 	if err := s.Do(ctx, c); err != nil {
@@ -68,7 +68,7 @@ func (s *Session) Transfer(ctx context.Context, c Transfer) error {
 	for {
 		events, lost := s.Drain(ctx)
 		for _, e := range events {
-			if done, err := c.outcome(e); done {
+			if done, err := s.state.transferOutcome(ctx, c, e); done {
 				return err
 			}
 		}
@@ -83,20 +83,48 @@ func (s *Session) Transfer(ctx context.Context, c Transfer) error {
 	}
 }
 
-// outcome reports whether an event ends the wait for a transfer, and with which result.
-func (c Transfer) outcome(e Event) (done bool, err error) {
+// transferOutcome reports whether an event ends the wait for a transfer, and with which result. A departure does not
+// show where the participant has gone, so the rooms are checked.
+func (st *sessionState) transferOutcome(ctx context.Context, c Transfer, e Event) (done bool, err error) {
+	departs := false
 	switch e := e.(type) {
 	case MoveFailed:
 		return e.ID == c.Target, &Error{Code: e.Code, Msg: e.Text}
 	case Left:
-		if e.Reason != ByMove {
-			err = errNoMember()
+		if departs = e.P.ID == c.Target; departs && e.Reason != ByMove && e.Reason != ByLoss {
+			return true, errNoMember()
 		}
-		return e.P.ID == c.Target && e.P.In.IsZero(), err
 	case Elsewhere:
-		return e.P.ID == c.Target && e.Gone, nil
+		departs = e.P.ID == c.Target && e.Gone
 	}
-	return false, nil
+	if !departs {
+		return false, nil
+	}
+	if stays, err := st.hasParticipant(ctx, st.room, c.Target); stays || err != nil {
+		return err != nil, err
+	}
+	target, _ := Normalize(string(c.Room)) // the room has accepted the name
+	if moved, err := st.hasParticipant(ctx, target, cmp.Or(c.ID, c.Target)); moved || err != nil {
+		return true, err
+	}
+	return true, errNoMember()
+}
+
+// hasParticipant reports whether a participant is in a room or in one of its groups. The waiting room counts only for
+// another room than the session's.
+func (st *sessionState) hasParticipant(ctx context.Context, room RoomID, id ParticipantID) (bool, error) {
+	link, at, err := st.route.admitter.AddMember(ctx, ServiceRequest(room, st.dialect), NewOutbox(0, nil))
+	if CodeOf(err) == NotFound {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if room == st.room {
+		at.Knocking = nil
+	}
+	all := slices.Concat(at.Participants, at.Elsewhere, at.Knocking)
+	return slices.ContainsFunc(all, func(p Participant) bool { return p.ID == id }), link.Leave(ctx, ByWish)
 }
 
 // ResolveSpecs sets the function that returns the spec from which a move opens a room that is not running, or nil. It

@@ -3,6 +3,8 @@ package bridge_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
@@ -120,4 +122,35 @@ func TestTransfer(t *testing.T) {
 		equal(t, "id", sdk.View.Self.ID, order.ID)
 		equal(t, "left in groups", len(w.mo.View.Elsewhere), 0)
 	})
+}
+
+func TestTransferFailsIfItsTargetLeaves(t *testing.T) {
+	inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
+		w.other(bridge.Spec{})
+		w.open(0, members(w.ann), nil)
+		service, done := w.Service(), make(chan error, 1)
+		go func() { done <- service.Transfer(ctx(t), bridge.Transfer{Target: id(w.ann), Room: "other"}) }()
+		synctest.Wait()
+		w.ann.Leaves()
+		expectCode(t, <-done, bridge.NotFound)
+	})
+}
+
+func TestStalledSessionLosesStreams(t *testing.T) {
+	for name, change := range map[string]func(*testing.T, *workshop){
+		"the publisher moves": func(t *testing.T, w *workshop) {
+			expectCode(t, w.ann.Move(ctx(t), bridge.JoinRequest{Room: "other"}), 0)
+		},
+		"the subscriber is kicked": func(_ *testing.T, w *workshop) { w.mo.Does(bridge.Kick{Target: id(w.bob)}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
+				w.other(bridge.Spec{})
+				bobHearsAnn := w.watch(w.bob, w.annCam)
+				change(t, w)
+				after(time.Second)
+				equal(t, "packets for a session that does not drain", bobHearsAnn(), false)
+			})
+		})
+	}
 }

@@ -32,6 +32,7 @@ type Outbox struct {
 	count     *counters
 	nodeQueue *NodeQueue // if not nil, events go to this queue instead, addressed to slot
 	slot      uint32
+	stall     *stallGuard // shared by the outboxes of one session
 
 	mu     sync.Mutex
 	wake   chan struct{}
@@ -62,7 +63,7 @@ func newOutbox(size int, wake chan struct{}, count *counters) *Outbox {
 	if wake == nil {
 		wake = make(chan struct{}, 1)
 	}
-	return &Outbox{size: size, count: count, wake: wake, at: map[string]int{}}
+	return &Outbox{size: size, count: count, wake: wake, stall: new(stallGuard), at: map[string]int{}}
 }
 
 // Push adds an event and never blocks. It returns false if the reader lags or the outbox has ended.
@@ -79,6 +80,9 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 	if o.nodeQueue != nil {
 		o.nodeQueue.push([]uint32{o.slot}, e, key, version)
 		return true
+	}
+	if _, ends := e.(Unpublished); ends {
+		o.stall.arm()
 	}
 	if i, ok := o.at[key]; ok {
 		o.merges++
@@ -201,6 +205,8 @@ func (o *Outbox) takeDiscarded() []Event {
 // take removes and returns the unread events. If keep is not nil, the events that it selects and retained messages
 // stay queued.
 func (o *Outbox) take(keep func(Event) bool) ([]Event, error) {
+	o.stall.mu.Lock()
+	defer o.stall.mu.Unlock()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.woken = false
@@ -233,6 +239,7 @@ func (o *Outbox) setWakeChannel(wake chan struct{}) {
 
 func (o *Outbox) finish(err error) {
 	o.end, o.woken = err, false
+	o.stall.arm()
 	o.intake.wakeReaders()
 	o.signal()
 }

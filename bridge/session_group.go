@@ -110,6 +110,8 @@ func (st *sessionState) groupID() GroupID {
 
 // setGroup replaces the session's group and returns the previous one. Either may be nil.
 func (st *sessionState) setGroup(g *groupMembership) (was *groupMembership) {
+	st.out.stall.mu.Lock()
+	defer st.out.stall.mu.Unlock()
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	was, st.group = st.group, g

@@ -127,7 +127,7 @@ func (o *Outbox) newSibling() *Outbox {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	next := newOutbox(o.size, o.wake, o.count)
-	next.intake.retain = o.intake.retain
+	next.intake.retain, next.stall = o.intake.retain, o.stall
 	return next
 }
 

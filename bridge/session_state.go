@@ -76,6 +76,7 @@ func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox)
 		known:   map[PublicationID]knownPublication{},
 	}
 	st.link = sessionLink{st}
+	out.stall.session.Store(st)
 	return st
 }
 
