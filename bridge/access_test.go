@@ -137,32 +137,33 @@ func TestAudience(t *testing.T) {
 
 // memoryCheckpoints implements bridge.Checkpoints for one room.
 type memoryCheckpoints struct {
+	bridge.Checkpoints // a single node calls only Read and Replace
+
 	mu      sync.Mutex
-	saved   bridge.Checkpoint
+	saved   bridge.RoomRecord
 	expires time.Time
 	err     error
 }
 
-func (m *memoryCheckpoints) Save(_ context.Context, c bridge.Checkpoint, expires time.Time) error {
+func (m *memoryCheckpoints) Replace(_ context.Context, _ bridge.RoomID, rec bridge.RoomRecord, expires time.Time) (int64, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.err == nil {
-		m.saved, m.expires = c, expires
+	if rec.Epoch != m.saved.Epoch {
+		return 0, bridge.Errorf(bridge.Moved, "stale epoch")
 	}
-	return m.err
+	if rec.Epoch++; m.err == nil {
+		m.saved, m.expires = rec, expires
+	}
+	return rec.Epoch, m.err
 }
 
-func (m *memoryCheckpoints) Load(context.Context, bridge.RoomID) (bridge.Checkpoint, error) {
+func (m *memoryCheckpoints) Read(context.Context, bridge.RoomID) (bridge.RoomRecord, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.err == nil && !time.Now().Before(m.expires) {
-		return bridge.Checkpoint{}, bridge.Errorf(bridge.NotFound, "no checkpoint")
+	if !time.Now().Before(m.expires) {
+		m.saved.Checkpoint = nil
 	}
 	return m.saved, m.err
-}
-
-func (m *memoryCheckpoints) Delete(ctx context.Context, _ bridge.RoomID) error {
-	return m.Save(ctx, bridge.Checkpoint{}, time.Time{})
 }
 
 func (m *memoryCheckpoints) fail(err error) {

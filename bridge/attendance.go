@@ -38,6 +38,8 @@ type Attendance struct {
 	Mutes    uint8       `json:"mutes,omitempty"`     // the force-muted tracks, as in Participant.ForcedMutes
 	PassedOn bool        `json:"passed_on,omitempty"` // a guest from the same address has inherited Mutes
 	Consent  Consent     `json:"consent,omitempty"`
+
+	Decided PersonalDecisions `json:"decided,omitzero"`
 }
 
 func hashKey(room RoomID, key Secret) string {
@@ -83,15 +85,19 @@ func (a *Attendance) isPlain() bool {
 // dropPrivileges makes a member's person a newcomer at its next join, apart from its restrictions. Its other
 // connections keep their privileges, because a moderator may only be removing a duplicate.
 func (r *room) dropPrivileges(m *member) {
+	at := r.stamp()
 	r.changePerson(m, (*Attendance).isPerson, func(a *Attendance, o *member) {
-		if o != nil && o != m {
-			return
-		}
-		a.Admitted, a.Grant, a.Added = false, "", 0
-		if a.Role > a.Base {
-			a.Role = NoRole
+		if o == nil || o == m {
+			a.dropPrivileges(at)
 		}
 	})
+}
+
+func (a *Attendance) dropPrivileges(at Stamp) {
+	a.Admitted, a.Grant, a.Added = false, "", 0
+	if a.Decided.Dropped.advance(at); a.Role > a.Base {
+		a.Role = NoRole
+	}
 }
 
 // attends reports whether a member is a person's connection, and not a service or an observer.
@@ -202,46 +208,47 @@ func (r *room) awaitReturn(d time.Duration) {
 	r.deadlines.absent = time.Now().Add(max(d, r.spec.EmptyTimeout))
 }
 
-// mergeAttendances adds the attendances of another copy of the room that this one lacks.
-func (r *room) mergeAttendances(others []Attendance) {
-	known := map[ParticipantID]bool{}
-	r.eachAttendance(func(a *Attendance, _ *member) { known[a.Visitor.ID] = true })
-	for _, other := range others {
-		if known[other.Visitor.ID] || len(r.absent) >= maxAbsent+DefaultMax {
-			continue
-		}
-		superseded := false
-		r.eachAttendance(func(a *Attendance, _ *member) { superseded = superseded || a.isPerson(&other) })
-		if !superseded {
-			r.absent = append(r.absent, other)
-		}
-	}
-}
-
 // reattach gives a member from another instance of the room its stored attendance, or else a new one.
-func (r *room) reattach(m *member, was Member) {
+func (r *room) reattach(m *member, was Member, applied PersonalDecisions) {
 	m.attendance = Attendance{}
 	if i := slices.IndexFunc(r.absent, func(a Attendance) bool { return a.Visitor.ID == m.ID }); i >= 0 {
 		m.attendance = r.absent[i]
 		r.absent = slices.Delete(r.absent, i, i+1)
 	}
-	if a := &m.attendance; a.Base == NoRole {
+	a := &m.attendance
+	if a.Decided.Dropped != 0 && a.Role == NoRole && m.Role > a.Base { // the kick of another connection has taken this one for absent
+		a.Role = m.Role
+	}
+	if a.Base == NoRole {
 		a.Visitor, a.Base, a.Proven = visitorOf(m.Participant), m.Role, m.Proven
+		claimed := Claim{Member: was}.preview()
+		r.eachAttendance(func(o *Attendance, _ *member) { // a later connection may have taken the attendance over
+			if o.Role != NoRole && o.sharesPrivileges(&claimed.attendance) {
+				a.Base, a.Role = o.Base, m.Role
+			}
+		})
 		if r.spec.Realm == "" { // the room comes from a node of an older version; see Session.Proven
 			a.Proven = m.Role == Moderator && !r.spec.Public()
 		}
 	}
-	r.updateAttendance(m, was)
+	r.updateAttendance(m, was, applied)
 }
 
-// updateAttendance completes a member's attendance with the state that its node reports.
-func (r *room) updateAttendance(m *member, was Member) {
+// updateAttendance completes a member's attendance with the state that its node reports. That state reflects the
+// decisions in applied.
+func (r *room) updateAttendance(m *member, was Member, applied PersonalDecisions) {
 	a := &m.attendance
 	if was.Key != "" {
 		a.Key = was.Key
 	}
 	if was.Grant != (Grant{}) {
 		m.setGrant(was.Grant)
+	}
+	if m.attends() && r.decided.Latest != 0 {
+		r.adoptAllDecisions(a, false)
+	}
+	if a.Decided.Consent > applied.Consent {
+		m.Consent = a.Consent
 	}
 	a.Admitted, a.Consent = m.isInside() || m.admitted, m.Consent
 	a.Proven = a.Proven || m.Proven

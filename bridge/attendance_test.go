@@ -253,7 +253,7 @@ func TestRepeatedAnswersAreStoredTogether(t *testing.T) {
 			r.do(r.host, bridge.SetConsent{Consent: bridge.ConsentNo}, bridge.SetConsent{Consent: bridge.ConsentYes})
 		}
 		r.do(r.host, bridge.SetConsent{Consent: bridge.ConsentNo})
-		stored := func() bridge.Consent { return r.store.afterCrash().saved.Attendances[0].Consent }
+		stored := func() bridge.Consent { return r.store.afterCrash().saved.Checkpoint.Attendances[0].Consent }
 		equal(r.T, "immediately", stored(), bridge.ConsentYes)
 		time.Sleep(2 * time.Second) // virtual time
 		equal(r.T, "later", stored(), bridge.ConsentNo)

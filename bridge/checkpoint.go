@@ -2,21 +2,32 @@ package bridge
 
 import (
 	"context"
-	"log/slog"
+	"maps"
 	"slices"
-	"sync"
 	"time"
 )
 
 // Checkpoints stores the access rules of running rooms, so that they survive a restart or the loss
 // of a node.
 type Checkpoints interface {
-	// Save replaces the checkpoint of the room c.Spec.ID.
-	Save(ctx context.Context, c Checkpoint, expires time.Time) error
+	// Read returns a room's record, which is zero for an unknown room.
+	Read(ctx context.Context, room RoomID) (RoomRecord, error)
+	// Replace stores a record and returns its new epoch. It returns Moved unless the stored epoch is rec.Epoch. Closed
+	// never decreases.
+	Replace(ctx context.Context, room RoomID, rec RoomRecord, expires time.Time) (epoch int64, err error)
+	// Changes returns at least the epochs that have changed since the call that returned cursor; none for the cursor 0.
+	Changes(ctx context.Context, cursor int64) (epochs map[RoomID]int64, next int64, err error)
 	// Load returns NotFound if the room has no checkpoint or it has expired.
 	Load(ctx context.Context, room RoomID) (Checkpoint, error)
 	// Delete succeeds also if the room has no checkpoint.
 	Delete(ctx context.Context, room RoomID) error
+}
+
+// RoomRecord is the stored state of a room name. An owner can replace only the record that it has last written or merged.
+type RoomRecord struct {
+	Epoch      int64       // grows with each write
+	Closed     Stamp       // see Decisions.Closed
+	Checkpoint *Checkpoint // may be nil
 }
 
 // Checkpoint is the access rules of a room at one time. It contains the room's secrets. The JSON names of its
@@ -31,6 +42,9 @@ type Checkpoint struct {
 	ForcedMutes []ForcedMute `json:"muted,omitempty"`           // for older versions
 	Attendances []Attendance `json:"attendances,omitempty"`
 	Breakouts   *Breakouts   `json:"breakouts,omitempty"` // nil unless groups are open
+	Created     time.Time    `json:"created,omitzero"`
+	Joined      time.Time    `json:"joined,omitzero"` // time of the meeting's first join
+	Decided     Decisions    `json:"decided,omitzero"`
 }
 
 const (
@@ -41,11 +55,18 @@ const (
 
 // restricts reports whether losing the checkpoint would change a participant's access, role, consent or group.
 func (c Checkpoint) restricts() bool {
-	matters := func(a Attendance) bool { return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() }
+	matters := func(a Attendance) bool {
+		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions()
+	}
 	if c.Locked || len(c.Banned)+len(c.Sent) > 0 || c.Breakouts != nil || slices.ContainsFunc(c.Attendances, matters) {
 		return true
 	}
-	s := c.Spec // a room with Keep is opened from its definition
+	d := c.Decided // another copy of the room may lack these
+	return max(d.Ended, d.Unlocked, d.Unbanned, d.Secrets, d.Settings["waiting_room"]) != 0 || len(d.Removals) > 0 || c.Spec.needsCheckpoint()
+}
+
+// needsCheckpoint is false for a room with Keep, which is opened from its definition.
+func (s Spec) needsCheckpoint() bool {
 	return !s.Keep && (len(s.Secrets) > 0 || s.Invited || s.Users || s.WaitingRoom || s.Default == Listener || s.Default == Speaker)
 }
 
@@ -62,6 +83,7 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 // checkpoint returns the room's current checkpoint. It runs in the loop.
 func (r *room) checkpoint() Checkpoint {
 	c := Checkpoint{Spec: r.spec, Locked: r.locked, Banned: listKeys(r.banned), Sent: listKeys(r.sentToWaiting), ForcedMutes: r.listMutes()}
+	c.Created, c.Joined, c.Decided = r.created, r.firstJoin, r.decided
 	if c.Attendances = r.listAttendances(); r.breakouts.IsOpen() {
 		c.Breakouts = r.breakouts
 	}
@@ -77,20 +99,44 @@ func (r *room) checkpoint() Checkpoint {
 	return c
 }
 
-// restore applies the checkpoint of a room's previous instance. The caller has chosen the Spec.
-func (r *room) restore(c *Checkpoint) {
-	if c == nil {
+// belongsTo reports false if the checkpoint's name now belongs to a different room.
+func (c Checkpoint) belongsTo(s Spec) bool {
+	return c.Spec.Keep == s.Keep && (c.Spec.realm() == OperatorRealm) == (s.realm() == OperatorRealm)
+}
+
+// current returns the checkpoint without the state of a meeting that is over by now.
+func (c Checkpoint) current() Checkpoint {
+	if time.Since(c.Saved) <= checkpointLife {
+		return c
+	}
+	return Checkpoint{Spec: c.Spec, Created: c.Created, Decided: c.Decided, Banned: c.Banned, Locked: c.Locked && len(c.Rejoining) == 0}
+}
+
+// restoreRecord initializes a new room from the store. The caller has chosen the Spec.
+func (r *room) restoreRecord(rec RoomRecord) {
+	cp, c := r.checkpoints, rec.Checkpoint
+	if cp == nil {
 		return
 	}
-	r.checkpoints.stored = true
-	if c.Spec.Keep != r.spec.Keep || (c.Spec.realm() == OperatorRealm) != (r.spec.realm() == OperatorRealm) { // the name now belongs to a different room
-		return
+	cp.epoch.Store(rec.Epoch)
+	if cp.loaded, cp.stored = true, c != nil; c != nil && c.belongsTo(r.spec) {
+		r.restore(*c)
+	}
+	r.decided.Closed.advance(rec.Closed)
+	r.created = r.decided.Closed.after(r.created)
+}
+
+// restore applies the checkpoint of a room's previous instance.
+func (r *room) restore(c Checkpoint) {
+	c = c.current()
+	// The values of a definition must not count as a moderator's decisions.
+	if r.decided = c.Decided; c.Spec.Settings != r.spec.Settings {
+		r.decided.Settings = nil
+	}
+	if !maps.Equal(c.Spec.Secrets, r.spec.Secrets) {
+		r.decided.Secrets = 0
 	}
 	r.banned, r.bans = setOfKeys(c.Banned), min(len(c.Banned), MaxBans)
-	if time.Since(c.Saved) > checkpointLife {
-		r.locked = c.Locked && len(c.Rejoining) == 0
-		return
-	}
 	r.locked, r.sentToWaiting = c.Locked, setOfKeys(c.Sent)
 	r.allowRejoin(c.Rejoining...)
 	r.breakouts = c.Breakouts
@@ -103,171 +149,10 @@ func (l *Local) hasCheckpoints(s Spec) bool {
 	return l.cfg.Checkpoints != nil && (!s.ID.Internal() || !s.Unlisted)
 }
 
-// loadCheckpoint returns nil if the room has no checkpoint. While the store is unavailable, rooms
-// do not open: they would admit banned participants.
-func (l *Local) loadCheckpoint(ctx context.Context, s Spec) (*Checkpoint, error) {
+// loadRecord reads a room's record. While the store is unavailable, rooms do not open: they would admit banned participants.
+func (l *Local) loadRecord(ctx context.Context, s Spec) (RoomRecord, error) {
 	if !l.hasCheckpoints(s) {
-		return nil, nil
+		return RoomRecord{}, nil
 	}
-	c, err := l.cfg.Checkpoints.Load(ctx, s.ID)
-	switch CodeOf(err) {
-	case 0:
-		return &c, nil
-	case NotFound:
-		return nil, nil
-	}
-	return nil, err
-}
-
-// checkpointer writes the checkpoints of one room. Only the latest one is pending, and the room
-// never waits for the store.
-type checkpointer struct {
-	store Checkpoints
-	log   *slog.Logger
-	count *counters
-	wake  chan struct{} // capacity 1
-	stop  chan struct{}
-	done  chan struct{}
-
-	// Owned by the room's loop.
-	running bool
-	stored  bool // the store has a checkpoint of the room, or will have
-
-	mu      sync.Mutex
-	latest  Checkpoint
-	written chan struct{} // closed when latest is stored; nil if it already is
-}
-
-func (l *Local) newCheckpointer(r *room) *checkpointer {
-	if !l.hasCheckpoints(r.spec) {
-		return nil
-	}
-	return &checkpointer{
-		store: l.cfg.Checkpoints, log: r.log, count: &l.count,
-		wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
-	}
-}
-
-// put queues a checkpoint; one without restrictions deletes the stored one. The returned function,
-// which may be nil, waits briefly for the write.
-func (cp *checkpointer) put(c Checkpoint) func(context.Context) {
-	restricts := c.restricts()
-	if !restricts && !cp.stored {
-		return nil
-	}
-	cp.stored = restricts
-	cp.mu.Lock()
-	if cp.latest = c; cp.written == nil {
-		cp.written = make(chan struct{})
-	}
-	written := cp.written
-	cp.mu.Unlock()
-	select {
-	case cp.wake <- struct{}{}:
-	default:
-	}
-	if !cp.running {
-		cp.running = true
-		go cp.run()
-	}
-	return func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, archiveWait)
-		defer cancel()
-		select {
-		case <-written:
-		case <-ctx.Done():
-		}
-	}
-}
-
-// close writes a pending checkpoint, for at most archiveDrainTime, and stops the goroutine.
-func (cp *checkpointer) close() {
-	if cp.running {
-		close(cp.stop)
-		<-cp.done
-	}
-}
-
-func (cp *checkpointer) run() {
-	defer close(cp.done)
-	timer := time.NewTimer(checkpointRefresh)
-	defer timer.Stop()
-	for {
-		refresh := false
-		select {
-		case <-cp.wake:
-		case <-timer.C:
-			refresh = true
-		case <-cp.stop:
-			cp.write(false)
-			return
-		}
-		if cp.write(refresh) {
-			timer.Reset(checkpointRefresh)
-		} else {
-			timer.Reset(maxArchiveBackoff)
-		}
-	}
-}
-
-// write stores the latest checkpoint if it is pending or due for a refresh, and reports success.
-func (cp *checkpointer) write(refresh bool) bool {
-	cp.mu.Lock()
-	c, written := cp.latest, cp.written
-	cp.written = nil
-	cp.mu.Unlock()
-	if written == nil && (!refresh || !c.restricts()) {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), archiveDrainTime)
-	defer cancel()
-	var err error
-	if c.Saved = time.Now(); c.restricts() {
-		err = cp.store.Save(ctx, c, c.expiry(c.Saved))
-	} else {
-		err = cp.store.Delete(ctx, c.Spec.ID)
-	}
-	if written != nil {
-		close(written)
-	}
-	if err == nil {
-		return true
-	}
-	cp.count.unsaved.Add(1)
-	cp.log.Warn("cannot store the room's passwords, bans, lock and forced mutes; a restart would lose the latest changes", "err", err)
-	cp.mu.Lock()
-	defer cp.mu.Unlock()
-	if cp.written == nil {
-		cp.written = make(chan struct{})
-	}
-	return false
-}
-
-// saveCheckpoint queues a checkpoint if the room has changed; see checkpointer.put.
-func (r *room) saveCheckpoint() func(context.Context) {
-	if r.checkpoints == nil || !r.unsaved || r.over {
-		return nil
-	}
-	r.unsaved = false
-	return r.checkpoints.put(r.checkpoint())
-}
-
-// closeCheckpoints deletes the checkpoint of a room that has ended permanently, and stops the writer. A room with
-// Spec.Keep retains its bans until its definition is deleted.
-func (r *room) closeCheckpoints() {
-	if r.checkpoints == nil {
-		return
-	}
-	switch {
-	case r.handedOver:
-	case r.why == ByShutdown:
-		if !r.deadlines.arrivals.IsZero() {
-			r.checkpoints.put(r.checkpoint())
-		}
-	case !r.spec.Keep:
-		r.checkpoints.put(Checkpoint{Spec: Spec{ID: r.id}})
-	case len(r.listAttendances()) > 0:
-		r.checkpoints.put(Checkpoint{Spec: r.spec, Banned: listKeys(r.banned)})
-	}
-	r.checkpoints.close()
+	return l.cfg.Checkpoints.Read(ctx, s.ID)
 }

@@ -58,15 +58,15 @@ func (c SetConsent) apply(r *room, m *member) error {
 	if c.Consent > ConsentNo {
 		return Errorf(BadRequest, "consent must be yes, no or unknown")
 	}
-	if m.Consent == c.Consent {
+	if m.Consent == c.Consent && c.Consent == ConsentUnknown { // a repeated answer counts, because another copy of the room may differ
 		return nil
 	}
-	match := (*Attendance).isPerson
+	match, at := (*Attendance).isPerson, r.stamp()
 	if c.Consent == ConsentNo {
 		match = (*Attendance).sharesRestrictions
 	}
 	r.changePerson(m, match, func(a *Attendance, o *member) {
-		switch a.Consent = c.Consent; {
+		switch a.Consent, a.Decided.Consent = c.Consent, at; {
 		case o == m:
 			r.setConsent(m, c.Consent, m.actorID())
 		case o != nil:

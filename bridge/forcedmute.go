@@ -14,7 +14,9 @@ func (m *member) isForceMuted(src Source, t Track) bool {
 // forceMute sets or lifts the forced mute of a track of a person's camera or screen. It applies to every stream of that
 // source, so republishing does not bypass it.
 func (r *room) forceMute(t *member, src Source, track Track, on bool, by ParticipantID) {
+	at := r.stamp()
 	r.changePerson(t, (*Attendance).sharesRestrictions, func(a *Attendance, o *member) {
+		*a.Decided.mute(src, track) = at
 		if a.Mutes &^= muteBit(src, track); on {
 			a.Mutes |= muteBit(src, track)
 		}
@@ -66,10 +68,11 @@ func (r *room) takeMutesByAddress(guest Visitor) uint8 {
 
 // liftAbsentMutes lifts the forced mute of one track for all absent participants.
 func (r *room) liftAbsentMutes(src Source, t Track) {
+	at := r.stamp()
 	for i := range r.absent {
 		r.absent[i].Mutes &^= muteBit(src, t)
+		*r.absent[i].Decided.mute(src, t) = at
 	}
-	r.markDirty()
 }
 
 // listMutes returns the forced mutes in the form that older versions read.

@@ -170,10 +170,10 @@ func (l *Local) loadRoom(ctx context.Context, s Spec) (func(*room), error) {
 	if err != nil {
 		return nil, err
 	}
-	saved, err := l.loadCheckpoint(ctx, s)
+	saved, err := l.loadRecord(ctx, s)
 	return func(r *room) {
 		r.loadChat(past)
-		r.restore(saved)
+		r.restoreRecord(saved)
 	}, err
 }
 
@@ -214,13 +214,16 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 		if r.chatArchive != nil {
 			r.chatArchive.stop()
 		}
-		r.closeCheckpoints()
+		stored := r.closeCheckpoints()
 		r.log.Info("room ended", "reason", r.why.String())
 		l.mu.Lock()
 		delete(l.rooms, s.ID)
 		l.mu.Unlock()
 		l.count.rooms.Add(-1)
 		close(r.quit)
+		if !stored {
+			r.retryLastWrite(l.ctx)
+		}
 	})
 	return r, nil
 }

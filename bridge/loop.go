@@ -18,8 +18,8 @@ func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
 		members:       map[ParticipantID]*member{},
 		pubs:          map[PublicationID]*publication{},
 		docs:          map[string]Doc{},
-		banned:        map[banKey]struct{}{},
-		sentToWaiting: map[banKey]struct{}{},
+		banned:        map[banKey]Stamp{},
+		sentToWaiting: map[banKey]Stamp{},
 		created:       time.Now(),
 		origin:        rand.Uint64() | 1,
 	}
@@ -76,7 +76,11 @@ func (r *room) serve(l request) response {
 		return response{err: Errorf(Closed, "you are not in the room any more")}
 	}
 	r.followUp = nil
+	settings := r.spec.Settings
 	err := l.cmd.apply(r, l.from)
+	if r.spec.Settings != settings {
+		r.stampSettings(settings)
+	}
 	if err != nil {
 		r.count.refused.Add(1)
 	}

@@ -82,6 +82,7 @@ func (c Kick) apply(r *room, m *member) error {
 	for _, o := range slices.Clone(r.order) {
 		if r.members[o.ID] == o && (o == t || o != m && c.alsoRemoves(o, t)) {
 			r.dropPrivileges(o)
+			r.decided.addRemovals(Removal{ID: o.ID, At: r.stamp(), Banned: c.Ban})
 			o.kick = Kicked{By: m.actorIDFor(o), Banned: c.Ban, Reason: c.Reason}
 			if r.members[m.ID] != m { // the sender has removed itself
 				o.kick.By = ParticipantID{}
@@ -125,9 +126,8 @@ func (r *room) banMember(t *member) error {
 		r.bans++
 	}
 	for _, key := range keys {
-		r.banned[key] = struct{}{}
+		r.banned[key] = r.stamp()
 	}
-	r.markDirty()
 	return nil
 }
 
@@ -136,8 +136,7 @@ func (LiftBans) apply(r *room, m *member) error {
 		return err
 	}
 	clear(r.banned)
-	r.bans = 0
-	r.markDirty()
+	r.bans, r.decided.Unbanned = 0, r.stamp()
 	return nil
 }
 

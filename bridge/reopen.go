@@ -10,7 +10,7 @@ import (
 func (r *room) restoreState(s State) {
 	e := s.Settings
 	r.version = s.Version + 1<<20 // newer than any version that the previous instance has sent
-	r.created, r.firstJoin, r.locked = e.Created, e.Joined, e.Locked
+	r.created, r.firstJoin, r.locked, r.decided = e.Created, e.Joined, e.Locked, e.Decided
 	r.banned, r.sentToWaiting, r.bans = setOfKeys(e.Banned), setOfKeys(e.Sent), len(e.Banned)
 	r.gone, r.priorEnd = s.Gone, s.Room.PreviousEnd
 	r.breakouts = s.Room.Breakouts
@@ -56,13 +56,14 @@ func (r *room) sortStreams(was []Publication) {
 
 // claimMember adds or updates the member that a node claims for its client. It returns false if the client has
 // since connected to another node.
-func (r *room) claimMember(c Claim, out *Outbox) (*member, bool) {
+func (r *room) claimMember(c Claim, out *Outbox, applied PersonalDecisions) (*member, bool) {
 	m := r.members[c.Member.Participant.ID]
 	switch {
 	case m != nil && m.since.After(c.Since):
 		return nil, false
 	case m != nil && m.expected:
-		if r.claimReserved(m, c, out) {
+		if r.claimReserved(m, c, out, applied) {
+			r.applyDecisions(m, applied)
 			return m, true
 		}
 	case m != nil:
@@ -76,7 +77,7 @@ func (r *room) claimMember(c Claim, out *Outbox) (*member, bool) {
 		waiting: c.Member.Waiting, admitted: c.Member.Admitted, parent: c.Member.Of, since: c.Since, score: -1,
 		lastSaid: c.LastSaid, movable: c.Member.Movable,
 	}
-	r.reattach(m, c.Member)
+	r.reattach(m, c.Member, applied)
 	m.Talking = false // the session that detects speech reports it again
 	away := m.Away
 	m.Away = false
@@ -107,6 +108,7 @@ func (r *room) claimMember(c Claim, out *Outbox) (*member, bool) {
 		r.setAway(m, true, reclaimGrace)
 	}
 	r.resumeRecording(m, c)
+	r.applyDecisions(m, applied)
 	return m, true
 }
 
@@ -188,6 +190,7 @@ const expectGrace = 5 * time.Second
 // reserveMembers adds placeholders for the members of another instance of this room, so that clients do not see
 // them leave and rejoin while their nodes reconnect. Hidden members are reserved only if they publish.
 func (r *room) reserveMembers(s State) {
+	applied, findRemoval := s.appliedDecisions(), r.removalFinder()
 	for _, was := range s.Members {
 		id := was.Participant.ID
 		sends := slices.DeleteFunc(slices.Clone(s.Publications), func(p Publication) bool { return p.Owner != id })
@@ -195,12 +198,16 @@ func (r *room) reserveMembers(s State) {
 		if hidden && len(sends) == 0 || r.members[id] != nil {
 			continue
 		}
+		if _, removed := findRemoval(Claim{Member: was}.preview()); removed {
+			continue
+		}
+		r.rejoining = slices.DeleteFunc(r.rejoining, func(v Visitor) bool { return v.ID == id })
 		m := &member{
 			Participant: was.Participant, out: discardOutbox(), maxRole: was.Most, extra: was.Extra,
 			waiting: was.Waiting, admitted: was.Admitted, parent: was.Of, score: -1, expected: true,
 			movable: was.Movable,
 		}
-		r.reattach(m, was)
+		r.reattach(m, was, applied[id])
 		m.Talking = false
 		r.members[id] = m
 		r.insertByAge(m)
@@ -209,7 +216,9 @@ func (r *room) reserveMembers(s State) {
 		case hidden:
 		case m.waiting:
 			r.noteArrival(m)
-			r.waiting++
+			if r.waiting++; !m.admitted {
+				r.announceWaiting(m, false)
+			}
 		default:
 			r.noteArrival(m)
 			r.inside++
@@ -217,13 +226,14 @@ func (r *room) reserveMembers(s State) {
 		}
 		r.republish(m, sends)
 		r.startGrace(m, expectGrace)
+		r.applyDecisions(m, applied[id])
 	}
 }
 
 // claimReserved gives a reserved member to the node that claims it, and notifies the others of any differences. If
 // the member has entered or left the waiting room in the meantime, it is removed instead and the result is false,
 // so that the caller adds it as new.
-func (r *room) claimReserved(m *member, c Claim, out *Outbox) bool {
+func (r *room) claimReserved(m *member, c Claim, out *Outbox, applied PersonalDecisions) bool {
 	if m.waiting != c.Member.Waiting {
 		r.remove(m, ByMove, Errorf(Closed, "you have reconnected on another connection"))
 		return false
@@ -233,7 +243,7 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox) bool {
 	m.Participant, m.out, m.since, m.expected = c.Member.Participant, out, c.Since, false
 	m.Joined, m.Talking, m.movable = old.Joined, false, c.Member.Movable
 	m.maxRole, m.extra, m.admitted, m.lastSaid = c.Member.Most, c.Member.Extra, c.Member.Admitted, c.LastSaid
-	r.updateAttendance(m, c.Member)
+	r.updateAttendance(m, c.Member, applied)
 	delete(r.deadlines.away, m)
 	if m.Away {
 		r.startGrace(m, reclaimGrace)

@@ -20,7 +20,7 @@ func (r *room) restorePrivileges(m *member) (returns bool) {
 	if was == nil {
 		return false
 	}
-	a.Admitted = was.Admitted
+	a.Admitted, a.Decided = was.Admitted, was.Decided
 	if was.Base == a.Base && m.attends() { // otherwise the new credential decides
 		a.Role, a.Added, a.Removed = was.Role, was.Added, was.Removed
 		a.Proven = a.Proven || was.Proven && was.Role == Moderator
@@ -68,6 +68,7 @@ func (r *room) inherit(a *Attendance, verified bool) (group GroupID) {
 		a.addRestrictions(o, verified && !same)
 		if same && a.Consent == ConsentUnknown {
 			a.Consent = o.Consent
+			a.Decided.Consent.advance(o.Decided.Consent)
 		}
 	})
 	return group
@@ -75,7 +76,9 @@ func (r *room) inherit(a *Attendance, verified bool) (group GroupID) {
 
 func (a *Attendance) addRestrictions(o *Attendance, verified bool) {
 	a.Mutes |= o.Mutes
+	a.Decided.advanceMutes(&o.Decided)
 	if o.Consent == ConsentNo {
+		a.Decided.Consent.advance(o.Decided.Consent)
 		a.Consent = ConsentNo
 	}
 	if verified || a.Base > o.Base {

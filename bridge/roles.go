@@ -30,7 +30,9 @@ func (r *room) assignRole(m, t *member, role Role) {
 	// A new role does not restore a permission that both the sender and the target have lost.
 	can := role.Permissions() & (m.Can | t.Can)
 	proven := role == Moderator && (m.Proven || t.Proven)
+	at := r.stamp()
 	r.changePerson(t, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
+		a.Decided.Role = at
 		a.Role, a.Added, a.Removed, a.Proven = role, 0, role.Permissions()&^can, proven
 		if m.isService() {
 			a.Base, a.Role, a.Removed = role, NoRole, 0
@@ -89,7 +91,9 @@ func (c Permit) applyAs(r *room, m *member, held Permissions) error {
 		return nil
 	}
 	removed := c.Remove &^ c.Add
+	at := r.stamp()
 	r.changePerson(t, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
+		a.Decided.Role = at
 		a.Added, a.Removed = a.Added&^removed|added, a.Removed&^added|removed
 		if o != nil {
 			r.setPermissions(o, o.Role, o.Can&^removed|added&(o.roleLimit().Permissions()|o.extra), m.actorIDForChange(o))

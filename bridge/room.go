@@ -36,11 +36,11 @@ type room struct {
 	catchUp         CatchUpLimit
 	origin, chatSeq uint64     // Said.Origin and the last Said.Seq of this instance
 	gone            []Departed // shared with snapshots; existing elements are never modified
-	banned          map[banKey]struct{}
-	bans            int                 // number of banned participants; each may have several keys
-	sentToWaiting   map[banKey]struct{} // participants moved to the waiting room; they wait again when they rejoin
-	inside          int                 // members that are neither hidden nor waiting
-	waiting         int                 // members in the waiting room
+	banned          map[banKey]Stamp
+	bans            int              // number of banned participants; each may have several keys
+	sentToWaiting   map[banKey]Stamp // participants moved to the waiting room; they wait again when they rejoin
+	inside          int              // members that are neither hidden nor waiting
+	waiting         int              // members in the waiting room
 
 	creator   Creator // see Spec.chargedTo; never changes
 	memory    *Quota  // see LocalConfig.Memory
@@ -66,6 +66,7 @@ type room struct {
 	dirty       bool                  // the ReplicatedSettings have changed
 	handedOver  bool                  // the room continues on another node, so members receive no Ended
 
+	decided     Decisions
 	merged      bool          // has taken over the chat of another instance
 	absent      []Attendance  // of the participants who have left this meeting, oldest first
 	rejoining   []Visitor     // disconnected by the server while the room was locked

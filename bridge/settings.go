@@ -98,7 +98,15 @@ func (r *room) configure(m *member, next Settings, longAbout bool) error {
 }
 
 func (c Lock) apply(r *room, m *member) error {
-	return r.setSwitch(m, func() { r.rejoining = nil }, &r.locked, c.On)
+	if err := r.setSwitch(m, func() { r.rejoining = nil }, &r.locked, c.On); err != nil {
+		return err
+	}
+	if c.On { // also without a change, because another copy of the room may differ
+		r.decided.Locked = r.stamp()
+	} else {
+		r.decided.Unlocked = r.stamp()
+	}
+	return nil
 }
 
 func (c AllowChat) apply(r *room, m *member) error {
@@ -146,7 +154,7 @@ func (c SetSecrets) apply(r *room, m *member) error {
 		r.spec.defineSecrets()
 	}
 	r.secretsVersion++
-	r.markDirty()
+	r.decided.Secrets = r.stamp()
 	r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
 	return nil
 }
@@ -196,6 +204,13 @@ func (c CloseRoom) apply(r *room, m *member) error {
 		r.end(why)
 	} else {
 		r.endMeeting(why)
+	}
+	switch {
+	case why == ByShutdown:
+	case r.over:
+		r.decided.Closed = r.stamp()
+	default:
+		r.decided.Ended, r.decided.Removals = r.stamp(), nil
 	}
 	if r.over {
 		r.followUp = func(context.Context) { <-r.quit } // the name is free when the command returns

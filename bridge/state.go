@@ -22,6 +22,7 @@ type ReplicatedSettings struct {
 	Sent        []Ban        // participants moved to the waiting room; they wait again when they rejoin
 	Rejoining   []Visitor    // disconnected by the server; they may bypass the lock
 	Attendances []Attendance // empty from a node of an older version, which reads ForcedMutes instead
+	Decided     Decisions
 }
 
 func (ReplicatedSettings) key() string { return "estate" }
@@ -30,6 +31,7 @@ func (ReplicatedSettings) key() string { return "estate" }
 type Ban struct {
 	User UserID       `json:"user,omitempty"`
 	From netip.Prefix `json:"from,omitzero"`
+	At   Stamp        `json:"at,omitempty"`
 }
 
 // ForcedMute records which tracks of one source a moderator has force-muted.
@@ -69,6 +71,7 @@ type State struct {
 	Gone         []Departed
 	Earlier      []Said // the messages of the RecentChat that precede Recent
 	Marks        []ChatMark
+	Refused      []Removal // in the result of ClaimMembers: the claims that a decision has ended
 }
 
 // Claim is a membership that a node claims for its client. The room may not know the member, because it was
@@ -92,7 +95,7 @@ type Subscription struct {
 // replicatedSettings returns the room's ReplicatedSettings. It runs in the loop.
 func (r *room) replicatedSettings() ReplicatedSettings {
 	e := ReplicatedSettings{
-		Spec: r.spec, Created: r.created, Joined: r.firstJoin, Ends: r.deadlines.ends, Locked: r.locked,
+		Spec: r.spec, Created: r.created, Joined: r.firstJoin, Ends: r.deadlines.ends, Locked: r.locked, Decided: r.decided,
 	}
 	e.Banned, e.Sent = listKeys(r.banned), listKeys(r.sentToWaiting)
 	e.ForcedMutes, e.Rejoining = r.listMutes(), slices.Clone(r.rejoining)
@@ -101,10 +104,10 @@ func (r *room) replicatedSettings() ReplicatedSettings {
 }
 
 // listKeys converts a set of ban keys to a sorted list.
-func listKeys(keys map[banKey]struct{}) []Ban {
+func listKeys(keys map[banKey]Stamp) []Ban {
 	var all []Ban
-	for k := range keys {
-		all = append(all, Ban{User: k.user, From: k.from})
+	for k, at := range keys {
+		all = append(all, Ban{User: k.user, From: k.from, At: at})
 	}
 	slices.SortFunc(all, func(a, b Ban) int {
 		return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.From.String(), b.From.String()))
@@ -113,10 +116,10 @@ func listKeys(keys map[banKey]struct{}) []Ban {
 }
 
 // setOfKeys is the inverse of listKeys.
-func setOfKeys(all []Ban) map[banKey]struct{} {
-	keys := make(map[banKey]struct{}, len(all))
+func setOfKeys(all []Ban) map[banKey]Stamp {
+	keys := make(map[banKey]Stamp, len(all))
 	for _, b := range all {
-		keys[banKey{user: b.User, from: b.From}] = struct{}{}
+		keys[banKey{user: b.User, from: b.From}] = b.At
 	}
 	return keys
 }

@@ -26,6 +26,7 @@ func (l *Local) Reopen(s State) error {
 	if err != nil {
 		return err
 	}
+	l.endIfClosed(spec.ID, s.Settings.Decided.Closed)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.rooms[spec.ID] != nil {
@@ -34,10 +35,22 @@ func (l *Local) Reopen(s State) error {
 	_, err = l.openRoom(spec, func(r *room) {
 		r.restoreState(s)
 		if r.checkpoints != nil {
-			r.checkpoints.stored = true // by the previous node, possibly
+			r.checkpoints.loaded, r.checkpoints.stored = true, true // by the previous node, possibly
+			r.checkpoints.stale.Store(true)
 		}
 	})
 	return err
+}
+
+// endIfClosed ends a room that was closed on another node, and waits until its name is free.
+func (l *Local) endIfClosed(id RoomID, closed Stamp) {
+	r, err := l.find(id)
+	if err != nil || closed == 0 {
+		return
+	}
+	if over, err := callRoom(l.ctx, r, func(r *room) (bool, error) { return r.applyClosing(closed), nil }); over || err != nil {
+		<-r.quit
+	}
 }
 
 // HandOver ends a room that will continue on another node, and returns its state. The members are not notified;
@@ -82,10 +95,10 @@ func (l *Local) AbandonNodeQueue(ctx context.Context, id RoomID, q *NodeQueue, g
 
 // ClaimMembers attaches the members of a node's clients, each with its own outbox, and returns the room's current
 // state. All events in the outboxes are newer than that state. It returns one Link per claim, which is nil if the
-// participant has moved to another node. It returns NotFound if there is no such room.
+// participant has moved to another node or is in State.Refused. It returns NotFound if there is no such room.
 //
 // If was is not nil, it is the state of another instance of the room, or another node's copy of that state. The
-// room merges its messages and documents. Without claims, the room also reserves its members until their nodes
+// room merges its decisions, messages and documents. Without claims, the room also reserves its members until their nodes
 // claim them. If one instance is public and the other is closed, nothing is merged and all claims are refused.
 //
 // If before is not nil, it is called with the current state before any event reaches the outboxes, so that it can
@@ -99,31 +112,17 @@ func (l *Local) ClaimMembers(
 	}
 	g, err := callRoomByID(ctx, l, id, func(r *room) (grant, error) {
 		links := make([]Link, len(claims))
-		taken := make([]*member, len(claims))
 		if was != nil && !canMerge(r.spec, was.Settings.Spec) {
 			claims, was = nil, nil
 		}
-		if was != nil {
-			r.mergeAttendances(was.Settings.Attendances)
-		}
-		for i, c := range claims {
-			if m, ok := r.claimMember(c, discardOutbox()); ok { // the returned state includes the effects of the claims
-				taken[i], links[i] = m, localLink{r, m}
-			}
-		}
+		taken, refused := r.mergeCopy(claims, was)
 		for i, m := range taken {
 			if m != nil {
-				r.resubscribe(m, claims[i].Subscriptions)
+				links[i] = localLink{r, m}
 			}
-		}
-		if was != nil {
-			if len(claims) == 0 {
-				r.reserveMembers(*was)
-			}
-			r.mergeChatAndDocs(*was) // after their authors, whose names clients look up
-			r.sortStreams(was.Publications)
 		}
 		s := r.state()
+		s.Refused = refused
 		if before != nil {
 			before(s, links)
 		}
@@ -136,6 +135,58 @@ func (l *Local) ClaimMembers(
 		return grant{s, links}, nil
 	})
 	return g.state, g.links, err
+}
+
+// mergeCopy implements ClaimMembers, except for the outboxes. It returns the member of each claim, or nil.
+func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused []Removal) {
+	taken = make([]*member, len(claims))
+	over := was != nil && !r.mergeRules(was.rules())
+	applied, findRemoval := was.appliedDecisions(), r.removalFinder()
+	for i, c := range claims {
+		claimed := c.preview()
+		k, removed := findRemoval(claimed)
+		if over {
+			k, removed = Removal{ID: claimed.ID, Ended: true}, true
+		}
+		m := r.members[claimed.ID]
+		if !removed || m != nil && !m.expected {
+			taken[i], _ = r.claimMember(c, discardOutbox(), applied[claimed.ID]) // the returned state includes the effects of the claims
+		} else if refused = append(refused, k); m != nil {
+			r.applyRemoval(m, k)
+		}
+	}
+	for i, m := range taken {
+		if m != nil {
+			r.resubscribe(m, claims[i].Subscriptions)
+		}
+	}
+	if was != nil && !over {
+		if len(claims) == 0 {
+			r.reserveMembers(*was)
+		}
+		r.mergeChatAndDocs(*was) // after their authors, whose names clients look up
+		r.sortStreams(was.Publications)
+	}
+	return taken, refused
+}
+
+// preview returns enough of the claimed member to check it against removals and bans.
+func (c Claim) preview() *member {
+	m := &member{Participant: c.Member.Participant, maxRole: c.Member.Most, parent: c.Member.Of, since: c.Since}
+	m.attendance = Attendance{Visitor: visitorOf(m.Participant), Key: c.Member.Key}
+	m.setGrant(c.Member.Grant)
+	return m
+}
+
+// appliedDecisions returns the decisions that the participants of a state reflect. The state may be nil.
+func (s *State) appliedDecisions() map[ParticipantID]PersonalDecisions {
+	applied := map[ParticipantID]PersonalDecisions{}
+	if s != nil {
+		for _, a := range s.Settings.Attendances {
+			applied[a.Visitor.ID] = a.Decided
+		}
+	}
+	return applied
 }
 
 // OwnersAndPermissions returns the owner of each publication (zero if unknown) and the permissions of each

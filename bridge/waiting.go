@@ -26,7 +26,7 @@ func (r *room) setMustWait(m *member, on bool) {
 		return
 	}
 	if on {
-		r.sentToWaiting[key] = struct{}{}
+		r.sentToWaiting[key] = 0
 	} else {
 		delete(r.sentToWaiting, key)
 	}
@@ -36,13 +36,20 @@ func (r *room) setMustWait(m *member, on bool) {
 // admitWaiting allows a waiting member, and the other connections of its person, to Enter.
 func (r *room) admitWaiting(m *member) {
 	r.setMustWait(m, false)
+	at := r.stamp()
 	r.changePerson(m, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
-		if a.Admitted = true; o != nil && o.waiting && !o.admitted {
-			o.admitted = true
-			r.sendTo(o, Admitted{})
-			r.announceWaiting(o, true)
+		if a.Admitted, a.Decided.Admitted = true, at; o != nil {
+			r.allowEnter(o)
 		}
 	})
+}
+
+func (r *room) allowEnter(m *member) {
+	if m.waiting && !m.admitted {
+		m.admitted = true
+		r.sendTo(m, Admitted{})
+		r.announceWaiting(m, true)
+	}
 }
 
 func (c Enter) apply(r *room, m *member) error {
@@ -82,6 +89,7 @@ func (c Admit) apply(r *room, m *member) error {
 		r.admitWaiting(t)
 	default:
 		r.dropPrivileges(t)
+		r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp()})
 		r.sendTo(t, Kicked{By: m.actorIDFor(t)})
 		r.remove(t, Refused, Errorf(Closed, "you were not admitted to the room"))
 	}
@@ -100,8 +108,9 @@ func (c SendToWaiting) apply(r *room, m *member) error {
 		return Errorf(NotSupported, "this participant cannot be moved to the waiting room")
 	}
 	var all []*member
+	at := r.stamp()
 	r.changePerson(t, (*Attendance).isPerson, func(a *Attendance, o *member) {
-		if a.Admitted = false; o == t || o != nil && o != m && !o.Kind.Hidden() {
+		if a.Admitted, a.Decided.SentBack = false, at; o == t || o != nil && o != m && !o.Kind.Hidden() {
 			all = append(all, o)
 		}
 	})
@@ -147,13 +156,18 @@ func (c SetWaitingRoom) apply(r *room, m *member) error {
 		return nil
 	}
 	r.spec.WaitingRoom = c.On
-	clear(r.sentToWaiting)
 	r.markDirty()
 	r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
+	r.applyWaitingRoom()
+	return nil
+}
+
+// applyWaitingRoom runs after the waiting room was switched on or off.
+func (r *room) applyWaitingRoom() {
+	clear(r.sentToWaiting)
 	for _, o := range slices.Clone(r.order) {
-		if !c.On && o.waiting && !o.admitted {
+		if !r.spec.WaitingRoom && o.waiting && !o.admitted {
 			r.admitWaiting(o)
 		}
 	}
-	return nil
 }

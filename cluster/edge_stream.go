@@ -27,6 +27,7 @@ type edgeStream struct {
 	replies     *replyCache
 	joins       chan struct{} // semaphore for concurrent joins
 	epoch       uint64
+	opened      time.Time
 	pausedUntil time.Time // commands wait until this time
 
 	moving atomic.Bool   // the room has been handed over, or is about to be
@@ -46,7 +47,7 @@ type edgeMember struct {
 // serveEdge serves an edge's stream to a room on this node.
 func (h *Host) serveEdge(ctx context.Context, a link.Attach, s *link.Stream) {
 	es := &edgeStream{
-		host: h, room: a.Room, stream: s, queue: bridge.NewNodeQueue(0), members: map[uint32]edgeMember{},
+		host: h, room: a.Room, stream: s, queue: bridge.NewNodeQueue(0), members: map[uint32]edgeMember{}, opened: time.Now(),
 		epoch: a.Epoch, joins: make(chan struct{}, maxJoins), replies: h.replyCacheFor(s.Peer, a.Room), serves: make(chan struct{}, 1),
 	}
 	attached, to, err := es.attach(ctx, a)
@@ -62,14 +63,14 @@ func (h *Host) serveEdge(ctx context.Context, a link.Attach, s *link.Stream) {
 		h.removeEdge(es)
 		_ = h.local.AbandonNodeQueue(h.ctx, es.room, es.queue, edgeGrace)
 	}()
-	if s.Send(&link.Envelope{Body: attached}) != nil {
+	if sendLarge(s, &link.Envelope{Body: attached}) != nil {
 		return
 	}
 	var tasks sync.WaitGroup
 	tasks.Go(func() { es.writeLoop(ctx) })
 	for {
 		e, err := s.Recv()
-		if e == nil {
+		if e == nil || es.mayBeOutdated(e.Body) { // the edge attaches again, and resends the requests that are still pending
 			break
 		}
 		if err != nil {
@@ -143,7 +144,7 @@ func (es *edgeStream) writeLoop(ctx context.Context) {
 				es.removeMember(p.To[0])
 			}
 			e := toEnvelope(p)
-			if err := es.stream.Send(e); err != nil {
+			if err := sendLarge(es.stream, e); err != nil {
 				return
 			}
 			if _, last := e.Body.(link.Moving); last {

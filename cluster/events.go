@@ -10,7 +10,7 @@ import (
 // readLoop processes the owner's messages until the stream ends.
 func (p *roomProxy) readLoop(stream *link.Stream) error {
 	for {
-		e, err := stream.Recv()
+		e, err := receiveLarge(stream)
 		if err != nil && e == nil {
 			return err
 		}

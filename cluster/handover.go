@@ -90,7 +90,7 @@ func (p *roomProxy) beginMove() bool {
 func (h *Host) sendRoom(to link.Holding, state bridge.State) {
 	ctx, cancel := context.WithTimeout(h.ctx, requestTimeout)
 	defer cancel()
-	if _, err := h.request(ctx, to.Owner, link.Adopt{At: to, Was: state}); err != nil {
+	if err := h.requestLarge(ctx, to.Owner, link.Adopt{At: to, Was: state}); err != nil {
 		h.log.Warn("could not send a room's state to its new owner", "room", string(to.Room), "remote_node", string(to.Owner), "err", err)
 	}
 }

@@ -75,6 +75,7 @@ type Host struct {
 	news      chan struct{} // signals that a room needs announcing; capacity 1
 	leaving   chan struct{} // held while Evacuate runs; capacity 1
 	roomLocks roomLocks
+	hangs     hangDetector
 	ctx       context.Context
 	stop      context.CancelFunc
 	tasks     sync.WaitGroup

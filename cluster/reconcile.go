@@ -22,7 +22,9 @@ func (h *Host) reconcileLoop() {
 	ticker, again := time.NewTicker(h.cfg.Beat), time.NewTicker(reannounceInterval)
 	defer ticker.Stop()
 	defer again.Stop()
+	h.tasks.Go(h.syncLoop)
 	for {
+		h.hangs.lastResumed(h.cfg.Beat)
 		all := false
 		view, changed := h.cfg.Members.View(), h.mesh.Changed()
 		h.mesh.Update(peersOf(view))

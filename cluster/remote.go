@@ -83,10 +83,10 @@ func (p *roomProxy) attach() error {
 		return err
 	}
 	defer stream.Close()
-	if err := stream.Send(&link.Envelope{Body: hello}); err != nil {
+	if err := sendLarge(stream, &link.Envelope{Body: hello}); err != nil {
 		return err
 	}
-	answer, err := stream.Recv()
+	answer, err := receiveLarge(stream)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,11 @@ import (
 
 // Serve implements link.Handler. It serves a stream that another node has opened.
 func (h *Host) Serve(ctx context.Context, first *link.Envelope, s *link.Stream) {
+	first, err := joinParts(s, first)
+	if err != nil {
+		_ = s.Send(&link.Envelope{Err: err}) // the stream may be broken
+		return
+	}
 	if a, ok := first.Body.(link.Attach); ok {
 		h.serveEdge(ctx, a, s)
 		return

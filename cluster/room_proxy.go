@@ -253,6 +253,10 @@ func (p *roomProxy) resync(is bridge.State, seats []*member, taken func(i int) b
 	p.mirror, p.known = now, p.at.Epoch
 	for i, mb := range seats {
 		if !taken(i) {
+			if k := slices.IndexFunc(is.Refused, func(k bridge.Removal) bool { return k.ID == mb.self.ID }); k >= 0 {
+				last, err := is.Refused[k].Notice()
+				mb.end(err, last)
+			}
 			mb.end(bridge.Errorf(bridge.Closed, "you have joined this room from another connection"), bridge.Relocated{})
 			delete(p.members, mb.number)
 			continue

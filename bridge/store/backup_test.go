@@ -104,7 +104,7 @@ func storeSecrets(t testing.TB, db *store.DB) {
 	t.Helper()
 	ok(t, db.Tickets().Put(t.Context(), "ticket", []byte("value"), time.Now().Add(time.Hour)))
 	must(db.Grants().Add(t.Context(), bridge.Grant{ID: "g", Room: "r"}, "ticket"))(t)
-	ok(t, db.Checkpoints().Save(t.Context(), bridge.Checkpoint{Spec: bridge.Spec{ID: "r"}, Locked: true}, time.Now().Add(time.Hour)))
+	saveCheckpoint(t, db, bridge.Checkpoint{Spec: bridge.Spec{ID: "r"}, Locked: true}, time.Hour)
 	ok(t, db.ACMEFiles().Put(t.Context(), map[string][]byte{"a/b": []byte("private")}))
 }
 

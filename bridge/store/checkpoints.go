@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
-	"time"
 
 	"dragoman/bridge"
 )
@@ -62,27 +61,21 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (bridge.Checkpoint, error
 	return c, nil
 }
 
-// Save implements bridge.Checkpoints.
-func (s checkpoints) Save(ctx context.Context, c bridge.Checkpoint, expires time.Time) error {
-	data, err := encodeCheckpoint(c)
-	if err != nil {
-		return s.wrapError("checkpoint", err)
-	}
-	return s.writeTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
-		return s.putTicket(ctx, tx, s.checkpointHash(c.Spec.ID), data, expires)
-	})
-}
-
 // Load implements bridge.Checkpoints.
 func (s checkpoints) Load(ctx context.Context, room bridge.RoomID) (c bridge.Checkpoint, err error) {
 	err = s.readTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
-		data, err := s.findTicket(ctx, tx, `SELECT value FROM tickets WHERE hash = $1 AND expires > $2`, s.checkpointHash(room))
-		if err == nil {
-			c, err = decodeCheckpoint(room, data)
-		}
+		c, err = s.loadCheckpoint(ctx, tx, room)
 		return err
 	})
 	return c, err
+}
+
+func (db *DB) loadCheckpoint(ctx context.Context, tx *sql.Tx, room bridge.RoomID) (bridge.Checkpoint, error) {
+	data, err := db.findTicket(ctx, tx, `SELECT value FROM tickets WHERE hash = $1 AND expires > $2`, db.checkpointHash(room))
+	if err != nil {
+		return bridge.Checkpoint{}, err
+	}
+	return decodeCheckpoint(room, data)
 }
 
 // Delete implements bridge.Checkpoints.

@@ -26,7 +26,7 @@ func TestCheckpoints(t *testing.T) {
 			ForcedMutes: []bridge.ForcedMute{{ID: ann.ID, Source: bridge.Screen, Video: true, Of: ann}},
 		}
 		ok(t, db.Rooms().Create(ctx, persist.StoredRoom{Spec: bridge.Spec{ID: "room"}}))
-		ok(t, db.Checkpoints().Save(ctx, want, time.Now().Add(time.Hour)))
+		saveCheckpoint(t, db, want, time.Hour)
 		if got := must(db.Checkpoints().Load(ctx, "room"))(t); !reflect.DeepEqual(got, want) {
 			t.Errorf("loaded %+v, want %+v", got, want)
 		}
@@ -37,8 +37,38 @@ func TestCheckpoints(t *testing.T) {
 		_, err = db.Checkpoints().Load(ctx, "room")
 		fails(t, bridge.NotFound, err)
 
-		ok(t, db.Checkpoints().Save(ctx, want, time.Now().Add(-time.Second)))
+		saveCheckpoint(t, db, want, -time.Second)
 		_, err = db.Checkpoints().Load(ctx, "room")
 		fails(t, bridge.NotFound, err)
+	})
+}
+
+func saveCheckpoint(t testing.TB, db *store.DB, c bridge.Checkpoint, life time.Duration) {
+	t.Helper()
+	rec := must(db.Checkpoints().Read(t.Context(), c.Spec.ID))(t)
+	rec.Checkpoint = &c
+	must(db.Checkpoints().Replace(t.Context(), c.Spec.ID, rec, time.Now().Add(life)))(t)
+}
+
+func TestStaleOwnerIsFenced(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ctx, all, spec := t.Context(), db.Checkpoints(), bridge.Spec{ID: "room"}
+		ok(t, db.Rooms().Create(ctx, persist.StoredRoom{Spec: spec}))
+		for _, change := range []func(){
+			func() { saveCheckpoint(t, db, bridge.Checkpoint{Spec: spec, Locked: true}, time.Hour) },
+			func() { ok(t, db.Rooms().Delete(ctx, "room")) },
+		} {
+			_, cursor, err := all.Changes(ctx, 0)
+			ok(t, err)
+			stale := must(all.Read(ctx, "room"))(t)
+			change()
+			_, err = all.Replace(ctx, "room", stale, time.Now().Add(time.Hour))
+			fails(t, bridge.Moved, err)
+			epochs, _, err := all.Changes(ctx, cursor)
+			ok(t, err)
+			same(t, epochs["room"] > stale.Epoch, true)
+		}
+		rec := must(all.Read(ctx, "room"))(t)
+		same(t, rec.Closed != 0 && rec.Checkpoint == nil, true)
 	})
 }

@@ -267,10 +267,16 @@ func (s meetings) update(ctx context.Context, tx *sql.Tx, m, was *persist.Meetin
 
 // Delete implements persist.Meetings.
 func (s meetings) Delete(ctx context.Context, id persist.MeetingID) error {
-	return s.writeTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error { return s.deleteMeeting(ctx, tx, id) })
+	return s.writeTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
+		return s.deleteMeetingWith(ctx, tx, id, s.deleteAndCloseRoom)
+	})
 }
 
 func (s meetings) deleteMeeting(ctx context.Context, tx *sql.Tx, id persist.MeetingID) error {
+	return s.deleteMeetingWith(ctx, tx, id, s.deleteRoom)
+}
+
+func (s meetings) deleteMeetingWith(ctx context.Context, tx *sql.Tx, id persist.MeetingID, deleteRoom func(context.Context, *sql.Tx, bridge.RoomID) error) error {
 	m, err := s.lock(ctx, tx, id)
 	if err != nil {
 		return err
@@ -282,7 +288,7 @@ func (s meetings) deleteMeeting(ctx context.Context, tx *sql.Tx, id persist.Meet
 	if err != nil || n > 0 {
 		return err
 	}
-	return s.deleteRoom(ctx, tx, m.Room.Spec.ID)
+	return deleteRoom(ctx, tx, m.Room.Spec.ID)
 }
 
 // Favor implements persist.Meetings.

@@ -182,7 +182,7 @@ func (s rooms) Delete(ctx context.Context, id bridge.RoomID) error {
 	if checkText(string(id)) != nil {
 		return bridge.Errorf(bridge.NotFound, "there is no such room")
 	}
-	return s.writeTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) error { return s.deleteRoom(ctx, tx, id) })
+	return s.writeTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) error { return s.deleteAndCloseRoom(ctx, tx, id) })
 }
 
 // deleteRoom deletes a room and all rows that refer to it.

@@ -60,6 +60,7 @@ func tables() []table {
 		{name: "erasures", impersonal: "account IDs, for a day"},
 		{name: "cluster_members", transient: true, impersonal: "nodes"},
 		{name: "open_nodes", transient: true, impersonal: "nodes"},
+		{name: "room_epochs", transient: true, impersonal: "a counter per room"},
 		{name: "leases", transient: true, impersonal: "nodes"},
 	}
 }

@@ -250,7 +250,10 @@ func (d *Dialect) close(w http.ResponseWriter, r *http.Request) error {
 	err = d.withSession(r.Context(), id, func(s *bridge.Session) error {
 		return s.Do(r.Context(), bridge.CloseRoom{Reason: bridge.ByEnd})
 	})
-	if err == nil && forgotten == nil { // the room has stored its bans again when it ended
+	if bridge.CodeOf(err) == bridge.Closed { // the room has already noticed its deletion
+		err = nil
+	}
+	if err == nil && forgotten == nil { // an owner of an older version has stored the bans again when the room ended
 		err = d.store.Checkpoints().Delete(r.Context(), id)
 	}
 	if err != nil && (forgotten != nil || bridge.CodeOf(err) != bridge.NotFound) {

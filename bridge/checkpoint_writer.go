@@ -1,0 +1,318 @@
+package bridge
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// checkpointRetry is the pause after a failed write.
+const checkpointRetry = 2 * time.Second
+
+// checkpointer keeps one room and its RoomRecord consistent. Only the latest checkpoint is pending, and the room never
+// waits for the store.
+type checkpointer struct {
+	store Checkpoints
+	room  *room
+	wake  chan struct{} // capacity 1
+	done  chan struct{}
+	epoch atomic.Int64 // of the record that the room has last written or merged
+	stale atomic.Bool  // the record must be merged before the next write
+
+	// Owned by the room's loop.
+	stop   context.CancelFunc // nil until the goroutine runs
+	loaded bool               // the room was opened with the store's record, or from another node
+	stored bool               // the store has a checkpoint of the room, or will have
+
+	mu      sync.Mutex
+	latest  Checkpoint
+	pending bool          // latest is not stored yet
+	written chan struct{} // closed after the next attempt to store latest; may be nil
+}
+
+func (l *Local) newCheckpointer(r *room) *checkpointer {
+	if !l.hasCheckpoints(r.spec) {
+		return nil
+	}
+	return &checkpointer{store: l.cfg.Checkpoints, room: r, wake: make(chan struct{}, 1), done: make(chan struct{})}
+}
+
+// put queues a checkpoint; one without restrictions deletes the stored one. The returned function,
+// which may be nil, waits briefly for the write.
+func (cp *checkpointer) put(c Checkpoint) func(context.Context) {
+	restricts := c.restricts()
+	if !restricts && !cp.stored {
+		return nil
+	}
+	cp.stored = restricts
+	cp.mu.Lock()
+	if cp.latest, cp.pending = c, true; cp.written == nil {
+		cp.written = make(chan struct{})
+	}
+	written := cp.written
+	cp.mu.Unlock()
+	cp.wakeWriter()
+	return func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, archiveWait)
+		defer cancel()
+		select {
+		case <-written:
+		case <-cp.room.quit:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// wakeWriter runs in the room's loop.
+func (cp *checkpointer) wakeWriter() {
+	select {
+	case cp.wake <- struct{}{}:
+	default:
+	}
+	if cp.stop == nil {
+		var ctx context.Context
+		ctx, cp.stop = context.WithCancel(context.Background())
+		go cp.run(ctx)
+	}
+}
+
+func (cp *checkpointer) run(ctx context.Context) {
+	defer close(cp.done)
+	timer := time.NewTimer(checkpointRefresh)
+	defer timer.Stop()
+	for failing := false; ctx.Err() == nil; {
+		refresh := false
+		select {
+		case <-cp.wake:
+		case <-timer.C:
+			refresh = true
+		case <-ctx.Done():
+			return
+		}
+		cp.mu.Lock()
+		written := cp.written
+		cp.written, cp.pending = nil, cp.pending || refresh && cp.latest.restricts()
+		cp.mu.Unlock()
+		err := cp.sync(ctx)
+		if written != nil && ctx.Err() == nil {
+			close(written)
+		}
+		if timer.Reset(checkpointRefresh); err != nil && ctx.Err() == nil {
+			cp.countFailure(err, !failing)
+			timer.Reset(checkpointRetry)
+		}
+		failing = err != nil
+	}
+}
+
+func (cp *checkpointer) countFailure(err error, first bool) {
+	if cp.room.count.unsaved.Add(1); first {
+		cp.room.log.Warn("cannot store the room's passwords, bans, lock and forced mutes; a restart would lose the latest changes", "err", err)
+	}
+}
+
+// sync merges the record if another owner has written it, and stores the pending checkpoint. The context running ends
+// with the room's loop, which does not interrupt a write.
+func (cp *checkpointer) sync(running context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(running), archiveDrainTime)
+	defer cancel()
+	for {
+		if cp.stale.Swap(false) {
+			rec, err := cp.store.Read(ctx, cp.room.id)
+			if err == nil {
+				err = cp.room.do(running, request{call: func(r *room) error { return r.mergeRecord(rec) }})
+			}
+			if err != nil {
+				cp.stale.Store(true)
+				return err
+			}
+		}
+		if err := cp.write(ctx); CodeOf(err) != Moved {
+			return err
+		}
+		cp.stale.Store(true)
+	}
+}
+
+func (cp *checkpointer) write(ctx context.Context) error {
+	cp.mu.Lock()
+	c, pending := cp.latest, cp.pending
+	cp.pending = false
+	cp.mu.Unlock()
+	if !pending {
+		return nil
+	}
+	err := cp.replace(ctx, cp.epoch.Load(), c)
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	cp.pending = cp.pending || err != nil
+	return err
+}
+
+func (cp *checkpointer) replace(ctx context.Context, epoch int64, c Checkpoint) error {
+	rec := RoomRecord{Epoch: epoch, Closed: c.Decided.Closed}
+	if c.Saved = time.Now(); c.restricts() {
+		rec.Checkpoint = &c
+	}
+	epoch, err := cp.store.Replace(ctx, cp.room.id, rec, c.expiry(c.Saved))
+	if err == nil {
+		cp.epoch.Store(epoch)
+	}
+	return err
+}
+
+// mergeRecord applies the decisions that another owner has stored. The result is written only if the record lacks
+// something, because two owners would otherwise write in turn forever.
+func (r *room) mergeRecord(rec RoomRecord) error {
+	cp, c := r.checkpoints, rec.Checkpoint
+	if rec.Epoch != 0 && rec.Epoch == cp.epoch.Load() {
+		return nil
+	}
+	if !r.applyClosing(rec.Closed) && c != nil && c.belongsTo(r.spec) && canMerge(r.spec, c.Spec) {
+		r.mergeRules(c.current())
+	}
+	if r.over {
+		return errRoomOver()
+	}
+	cp.epoch.Store(rec.Epoch)
+	cp.mu.Lock()
+	r.unsaved = cp.pending || c == nil || r.locked && !c.Locked && r.decided.Locked > r.decided.Unlocked && r.decided.Locked == c.Decided.Locked
+	cp.latest = r.checkpoint()
+	cp.mu.Unlock()
+	cp.stored = c != nil
+	r.saveCheckpoint()
+	return nil
+}
+
+// saveCheckpoint queues a checkpoint if the room has changed; see checkpointer.put.
+func (r *room) saveCheckpoint() func(context.Context) {
+	if r.checkpoints == nil || !r.unsaved || r.over {
+		return nil
+	}
+	r.unsaved = false
+	return r.checkpoints.put(r.checkpoint())
+}
+
+// closeCheckpoints stops the writer of a room that has ended, and stores the room's last state. It reports false if the
+// caller must call retryLastWrite.
+func (r *room) closeCheckpoints() bool {
+	cp := r.checkpoints
+	if cp == nil {
+		return true
+	}
+	if cp.stop != nil {
+		cp.stop()
+		<-cp.done
+	}
+	changed := cp.stored || r.isClosed() && (cp.loaded || !r.firstJoin.IsZero()) // the liveness probe must not need the store
+	if r.continues() {
+		changed = !r.deadlines.arrivals.IsZero() && r.checkpoint().restricts()
+	}
+	if !changed && !cp.pending {
+		return true
+	}
+	err := r.writeLastState()
+	if err != nil {
+		cp.countFailure(err, true)
+	}
+	return err == nil
+}
+
+func (r *room) isClosed() bool { return r.decided.Closed.covers(r.created) }
+
+// continues reports whether the meeting of an ended room continues on another node or after a restart.
+func (r *room) continues() bool { return r.handedOver || r.why == ByShutdown }
+
+// retryLastWrite calls writeLastState until the store is available, for at most checkpointLife.
+func (r *room) retryLastWrite(ctx context.Context) {
+	for range checkpointLife / checkpointRetry {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(checkpointRetry):
+		}
+		if r.writeLastState() == nil {
+			return
+		}
+	}
+}
+
+func (r *room) writeLastState() error {
+	ctx, cancel := context.WithTimeout(context.Background(), archiveDrainTime)
+	defer cancel()
+	for {
+		rec, err := r.checkpoints.store.Read(ctx, r.id)
+		if err != nil || rec.Closed.covers(r.created) && rec.Closed >= r.decided.Closed {
+			return err
+		}
+		c := r.lastCheckpoint(rec)
+		c.Decided.Closed = max(rec.Closed, r.decided.Closed)
+		if err := r.checkpoints.replace(ctx, rec.Epoch, c); CodeOf(err) != Moved {
+			return err
+		}
+	}
+}
+
+// lastCheckpoint returns the checkpoint that an ended room leaves. That is an empty one if the room has ended permanently,
+// but a room with Spec.Keep retains its bans until its definition is deleted.
+func (r *room) lastCheckpoint(rec RoomRecord) Checkpoint {
+	c := r.checkpoint()
+	if rec.Closed.covers(r.created) { // the definition may have been deleted
+		c = Checkpoint{Spec: r.spec, Created: r.created}
+	}
+	if other := rec.Checkpoint; other != nil && rec.Epoch != r.checkpoints.epoch.Load() {
+		if c = r.combine(*other, c); !r.decided.Closed.covers(other.Created) {
+			return c // of a copy that is still running
+		}
+	}
+	switch {
+	case r.continues():
+		return c
+	case !r.spec.Keep:
+		return Checkpoint{}
+	case len(c.Attendances) > 0:
+		return Checkpoint{Spec: c.Spec, Created: c.Created, Banned: c.Banned, Decided: Decisions{Latest: c.Decided.Latest, Unbanned: c.Decided.Unbanned}}
+	}
+	return c
+}
+
+// combine returns a stored checkpoint with the later decisions of the ended room's own.
+func (r *room) combine(stored, own Checkpoint) Checkpoint {
+	if !stored.belongsTo(r.spec) || !canMerge(r.spec, stored.Spec) || r.isClosed() && !r.decided.Closed.covers(stored.Created) {
+		return stored
+	}
+	scratch := newRoom(stored.Spec, 0, r.log, new(counters))
+	scratch.restore(stored)
+	scratch.created, scratch.firstJoin = stored.Created, stored.Joined
+	own.Decided.Closed = 0
+	scratch.mergeRules(own)
+	return scratch.checkpoint()
+}
+
+// SyncRooms makes the rooms merge the decisions that other owners have stored. A cluster calls it periodically with
+// the cursor that the previous call has returned, at first 0. It does not wait for the merges.
+func (l *Local) SyncRooms(ctx context.Context, cursor int64) (next int64, err error) {
+	if l.cfg.Checkpoints == nil || l.count.rooms.Load() == 0 {
+		return 0, nil
+	}
+	epochs, next, err := l.cfg.Checkpoints.Changes(ctx, cursor)
+	if err != nil {
+		return cursor, err
+	}
+	for _, id := range l.Rooms() {
+		r, err := l.find(id)
+		if err != nil || r.checkpoints == nil || cursor != 0 && epochs[id] <= r.checkpoints.epoch.Load() {
+			continue
+		}
+		err = r.do(ctx, request{call: func(r *room) error {
+			r.checkpoints.stale.Store(true)
+			r.checkpoints.wakeWriter()
+			return nil
+		}})
+		if CodeOf(err) == Unavailable {
+			return cursor, err
+		}
+	}
+	return next, nil
+}

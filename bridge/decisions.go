@@ -1,0 +1,137 @@
+package bridge
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+)
+
+// A Stamp orders decisions: it is the Unix time in nanoseconds, raised above all stamps that the room knows. Zero means
+// no decision, or one by a node of an older version.
+type Stamp int64
+
+// covers reports whether a decision was made at or after t.
+func (s Stamp) covers(t time.Time) bool { return s != 0 && !t.IsZero() && t.UnixNano() <= int64(s) }
+
+// advance raises s to other, and reports whether s has changed.
+func (s *Stamp) advance(other Stamp) bool {
+	was := *s
+	*s = max(was, other)
+	return *s != was
+}
+
+// Decisions records when moderators last changed the rules of a room. When two copies of a room merge, the later decision
+// on each subject applies. The JSON form is the stored form. The map and the slice are never modified in place.
+type Decisions struct {
+	Latest   Stamp            `json:"latest,omitempty"` // includes the stamps of bans and attendances
+	Closed   Stamp            `json:"closed,omitempty"` // the rooms of this name that were created until then are over
+	Ended    Stamp            `json:"ended,omitempty"`  // the meetings that started until then are over
+	Locked   Stamp            `json:"locked,omitempty"`
+	Unlocked Stamp            `json:"unlocked,omitempty"` // by a moderator, and not because the room was empty
+	Unbanned Stamp            `json:"unbanned,omitempty"`
+	Secrets  Stamp            `json:"secrets,omitempty"`
+	Settings map[string]Stamp `json:"settings,omitempty"` // by key
+	Removals []Removal        `json:"removals,omitempty"` // the latest MaxBans, oldest first
+}
+
+// A Removal ends a membership in all copies of a room.
+type Removal struct {
+	ID     ParticipantID `json:"id"`
+	At     Stamp         `json:"at"`
+	Banned bool          `json:"banned,omitempty"`
+	Ended  bool          `json:"-"` // the meeting is over; only in State.Refused
+}
+
+// Notice returns the last event of the removed member, and the error with which its session ends.
+func (k Removal) Notice() (Event, error) {
+	if k.Ended {
+		return Ended{Reason: ByEnd}, errRoomOver()
+	}
+	return Kicked{Banned: k.Banned}, Errorf(Closed, "you have been removed from the room")
+}
+
+// stamp returns the stamp of a new decision.
+func (r *room) stamp() Stamp {
+	latest := slices.MaxFunc([]time.Time{time.Now(), r.created, r.lastJoin}, time.Time.Compare)
+	r.decided.Latest = max(r.decided.Latest+1, Stamp(latest.UnixNano()))
+	r.markDirty()
+	return r.decided.Latest
+}
+
+// lastRemoval returns the stamp that a new member's join time must exceed.
+func (d Decisions) lastRemoval() Stamp {
+	last := max(d.Closed, d.Ended)
+	if n := len(d.Removals); n > 0 {
+		last.advance(d.Removals[n-1].At)
+	}
+	return last
+}
+
+// after returns t, or the first time that s does not cover.
+func (s Stamp) after(t time.Time) time.Time {
+	if s.covers(t) {
+		return time.Unix(0, int64(s)+1)
+	}
+	return t
+}
+
+// addRemovals adds removals to the list, and reports whether it has changed.
+func (d *Decisions) addRemovals(more ...Removal) bool {
+	was, all := d.Removals, slices.Concat(d.Removals, more)
+	slices.SortStableFunc(all, func(a, b Removal) int { return cmp.Compare(a.At, b.At) })
+	all = slices.Compact(all)
+	d.Removals = all[max(0, len(all)-MaxBans):]
+	return !slices.Equal(was, d.Removals)
+}
+
+func (d *Decisions) setSetting(key string, at Stamp) {
+	next := map[string]Stamp{}
+	maps.Copy(next, d.Settings)
+	next[key], d.Settings = at, next
+}
+
+// stampSettings records a decision for each setting that differs from was.
+func (r *room) stampSettings(was Settings) {
+	for f, v := range reflect.ValueOf(r.spec.Settings).Fields() {
+		if !v.Equal(reflect.ValueOf(was).FieldByIndex(f.Index)) {
+			r.decided.setSetting(settingKey(f), r.stamp())
+		}
+	}
+}
+
+// PersonalDecisions records when the parts of an Attendance were last decided. The JSON form is the stored form.
+type PersonalDecisions struct {
+	Consent     Stamp `json:"consent,omitempty"`
+	Role        Stamp `json:"role,omitempty"` // includes the permissions
+	Admitted    Stamp `json:"admitted,omitempty"`
+	SentBack    Stamp `json:"sent_back,omitempty"` // to the waiting room
+	Dropped     Stamp `json:"dropped,omitempty"`   // see dropPrivileges
+	Microphone  Stamp `json:"microphone,omitempty"`
+	Camera      Stamp `json:"camera,omitempty"`
+	ScreenAudio Stamp `json:"screen_audio,omitempty"`
+	ScreenVideo Stamp `json:"screen_video,omitempty"`
+}
+
+// mute returns the stamp of a track's forced mute.
+func (d *PersonalDecisions) mute(src Source, t Track) *Stamp {
+	return [...][2]*Stamp{
+		Camera: {Audio: &d.Microphone, Video: &d.Camera},
+		Screen: {Audio: &d.ScreenAudio, Video: &d.ScreenVideo},
+	}[src][t]
+}
+
+// advanceMutes advances the stamps of the forced mutes, and returns the tracks for which other has a later one.
+func (d *PersonalDecisions) advanceMutes(other *PersonalDecisions) (later uint8) {
+	for _, src := range [...]Source{Camera, Screen} {
+		for _, t := range tracks() {
+			if d.mute(src, t).advance(*other.mute(src, t)) {
+				later |= muteBit(src, t)
+			}
+		}
+	}
+	return later
+}
+
+func (a *Attendance) hasDecisions() bool { return a.Decided != PersonalDecisions{} }

@@ -1,0 +1,122 @@
+package bridge
+
+import (
+	"cmp"
+	"slices"
+)
+
+// mergeAttendances applies the later decisions about persons, and adds the attendances that this copy lacks.
+func (r *room) mergeAttendances(others []Attendance) {
+	known := map[ParticipantID]PersonalDecisions{}
+	r.eachAttendance(func(a *Attendance, _ *member) { known[a.Visitor.ID] = a.Decided })
+	for _, other := range others {
+		decided, ok := known[other.Visitor.ID]
+		if other.hasDecisions() && other.Decided != decided {
+			r.eachAttendance(func(a *Attendance, m *member) { r.adoptDecisions(a, &other, m == nil) })
+		}
+		if ok || len(r.absent) >= maxAbsent+DefaultMax {
+			continue
+		}
+		superseded := false
+		r.eachAttendance(func(a *Attendance, _ *member) {
+			superseded = superseded || a.isPerson(&other) && (a.Grant == other.Grant || a.Decided.Dropped != 0)
+		})
+		if !superseded {
+			r.adoptAllDecisions(&other, true)
+			r.absent = append(r.absent, other)
+		}
+	}
+	r.applyAllDecisions(known)
+}
+
+func (r *room) applyAllDecisions(applied map[ParticipantID]PersonalDecisions) {
+	for _, m := range slices.Clone(r.order) {
+		if m.attends() && r.members[m.ID] == m {
+			r.applyDecisions(m, applied[m.ID])
+		}
+	}
+}
+
+// adoptAllDecisions updates an attendance from another copy with the later decisions of this one.
+func (r *room) adoptAllDecisions(a *Attendance, absent bool) {
+	r.eachAttendance(func(o *Attendance, _ *member) {
+		if o != a && o.hasDecisions() {
+			r.adoptDecisions(a, o, absent)
+		}
+	})
+}
+
+// adoptDecisions copies the later decisions of o that would have reached a if both had been in one copy of the room.
+func (r *room) adoptDecisions(a, o *Attendance, absent bool) {
+	if !o.sharesRestrictions(a) || r.spec.Parent != "" && o.Visitor.ID != a.Visitor.ID {
+		return
+	}
+	later, same := a.Decided.advanceMutes(&o.Decided), o.isPerson(a)
+	a.Mutes = a.Mutes&^later | o.Mutes&later
+	if (same || o.Consent == ConsentNo) && a.Decided.Consent.advance(o.Decided.Consent) {
+		if a.Consent = o.Consent; a.Consent == ConsentYes { // it was for the other copy's recording
+			a.Consent = ConsentUnknown
+		}
+	}
+	if !same {
+		return
+	}
+	r.adoptPrivileges(a, o)
+	if absent && o.Decided.Dropped > max(a.Decided.Dropped, a.Decided.Admitted, a.Decided.Role) {
+		a.dropPrivileges(o.Decided.Dropped)
+	}
+}
+
+// adoptPrivileges is the part of adoptDecisions for the role and the admission of one person.
+func (r *room) adoptPrivileges(a, o *Attendance) {
+	d, from := &a.Decided, o.Decided
+	key := banKey{user: a.Visitor.User}
+	if key.user == "" {
+		key.from = a.Visitor.From
+	}
+	if d.SentBack.advance(from.SentBack) && d.SentBack > d.Admitted {
+		if a.Admitted = false; len(r.sentToWaiting) < MaxBans {
+			r.sentToWaiting[key] = 0
+		}
+	}
+	if a.Grant != o.Grant {
+		return
+	}
+	dropped := max(d.Dropped, from.Dropped)
+	if from.Admitted > max(dropped, d.SentBack) && d.Admitted.advance(from.Admitted) {
+		a.Admitted = true
+		delete(r.sentToWaiting, key)
+	}
+	if from.Role > dropped && d.Role.advance(from.Role) {
+		a.Role, a.Added, a.Removed, a.Proven = o.Role, o.Added, o.Removed, o.Proven
+		if a.Visitor.ID == o.Visitor.ID {
+			a.Base = o.Base
+		}
+	}
+}
+
+// applyDecisions updates a member to the decisions in its attendance that are later than those in applied.
+func (r *room) applyDecisions(m *member, applied PersonalDecisions) {
+	a, d := &m.attendance, m.attendance.Decided
+	if d == applied {
+		return
+	}
+	r.setConsent(m, a.Consent, ParticipantID{})
+	r.applyMutes(m, ParticipantID{})
+	if d.Role > applied.Role {
+		most, can := m.roleLimit(), m.Can
+		role := min(cmp.Or(a.Role, a.Base), most)
+		if role != m.Role {
+			can = (role.Permissions() | m.extra) &^ m.grant.Without
+		}
+		r.setPermissions(m, role, can&^a.Removed|a.Added&(most.Permissions()|m.extra), ParticipantID{})
+	}
+	switch {
+	case d.SentBack > max(applied.SentBack, d.Admitted) && !m.Kind.Hidden():
+		a.Admitted = false
+		r.sendToWaiting(m)
+	case d.Admitted > max(applied.Admitted, d.SentBack, d.Dropped):
+		a.Admitted = true
+		r.allowEnter(m)
+	}
+}
