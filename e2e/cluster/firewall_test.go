@@ -44,6 +44,9 @@ func (f *firewall) guard(name string) []string {
 	return []string{"DRAGOMAN_CLUSTER_LINK_LISTEN=" + inner, "DRAGOMAN_CLUSTER_LINK_ADVERTISE=" + outer.Addr().String()}
 }
 
+// allNodes, as the second name of a cut, isolates the first node.
+const allNodes = "*"
+
 // setCut cuts the link between two nodes and repairs all others. Empty names repair all links.
 func (f *firewall) setCut(a, b string) {
 	f.mu.Lock()
@@ -85,7 +88,7 @@ func (f *firewall) forward(client net.Conn, to, addr string) {
 func (f *firewall) waitUntilOpen(a, b string) {
 	for f.c.Context().Err() == nil {
 		f.mu.Lock()
-		cut := f.cut == [2]string{a, b} || f.cut == [2]string{b, a}
+		cut := f.cut == [2]string{a, b} || f.cut == [2]string{b, a} || f.cut[1] == allNodes && (f.cut[0] == a || f.cut[0] == b)
 		f.mu.Unlock()
 		if !cut {
 			return

@@ -43,6 +43,8 @@ func TestMeetings(t *testing.T) {
 type run struct {
 	model  *model
 	system *system
+
+	reachable func(*tab) bool // selects the connections on the moderator's side of a fault; nil without a fault
 }
 
 // actions returns the steps. Rapid prefers the names that sort first.
@@ -56,6 +58,7 @@ func (r *run) actions() map[string]func(*rapid.T) {
 		"5 second tab": r.secondTab,
 		"6 object":     r.object,
 		"7 record":     r.record,
+		"8 fault":      r.inMeeting(r.fault),
 		"breakout":     r.breakout,
 		"expire":       r.expire,
 		"kick or ban":  r.kick,
@@ -108,7 +111,7 @@ func pick[T any](t *rapid.T, label string, all []T, match func(T) bool) T {
 }
 
 func (r *run) pickInside(t *rapid.T) *tab {
-	return pick(t, "participant", r.model.tabs, func(o *tab) bool { return !o.waiting })
+	return pick(t, "participant", r.reachableTabs(), func(o *tab) bool { return !o.waiting })
 }
 
 func (r *run) createRoom(t *rapid.T) {
@@ -132,7 +135,7 @@ func (r *run) issue(t *rapid.T) {
 }
 
 func (r *run) revoke(t *rapid.T) {
-	c := pick(t, "credential", r.model.credentials, func(c *credential) bool { return c.revocable() != nil && !c.revoked })
+	c := pick(t, "credential", r.model.credentials, (*credential).canRevoke)
 	c.revoked = true
 	r.model.remove(func(o *tab) bool { return o.credential == c })
 	r.system.revoke(c)
@@ -150,7 +153,11 @@ func (r *run) join(t *rapid.T) {
 
 func (r *run) joinAs(t *rapid.T, p *person, c *credential) {
 	t.Logf("%s joins by %+v", p.name, *c)
-	session, node, err := r.system.join(p, c, rapid.IntRange(0, nodes-1).Draw(t, "node"))
+	at := rapid.IntRange(0, nodes-1).Draw(t, "node")
+	if r.reachable != nil {
+		at = slices.Index(r.system.nodes, r.system.moderator.node)
+	}
+	session, node, err := r.system.join(p, c, at)
 	switch joined := r.model.join(p, c); {
 	case joined == nil && err == nil:
 		t.Fatalf("%s was admitted", p.name)
@@ -162,7 +169,7 @@ func (r *run) joinAs(t *rapid.T, p *person, c *credential) {
 }
 
 func (r *run) closeTab(t *rapid.T) *tab {
-	o := pick(t, "connection", r.model.tabs, nil)
+	o := pick(t, "connection", r.reachableTabs(), nil)
 	r.model.remove(func(x *tab) bool { return x == o })
 	r.system.leave(o.id)
 	return o
@@ -176,12 +183,12 @@ func (r *run) reload(t *rapid.T) {
 }
 
 func (r *run) secondTab(t *rapid.T) {
-	o := pick(t, "connection", r.model.tabs, nil)
+	o := pick(t, "connection", r.reachableTabs(), nil)
 	r.joinAs(t, o.person, o.credential)
 }
 
 func (r *run) admit(t *rapid.T) {
-	o := pick(t, "waiting participant", r.model.tabs, func(o *tab) bool { return o.waiting })
+	o := pick(t, "waiting participant", r.reachableTabs(), func(o *tab) bool { return o.waiting })
 	r.model.grant(o, func(o *tab, p *privileges) { o.waiting, p.admitted = false, true })
 	r.system.moderate(bridge.Admit{Target: r.system.id(o), OK: true})
 }
@@ -199,7 +206,7 @@ func (r *run) mute(t *rapid.T) {
 }
 
 func (r *run) kick(t *rapid.T) {
-	o := pick(t, "connection", r.model.tabs, nil)
+	o := pick(t, "connection", r.reachableTabs(), nil)
 	o.banned = rapid.Bool().Draw(t, "ban")
 	r.model.remove(func(x *tab) bool { return x == o || x.banned })
 	maps.DeleteFunc(o.privileges, func(c *credential, _ *privileges) bool {

@@ -88,6 +88,8 @@ func (c *credential) revocable() *credential {
 	return c
 }
 
+func (c *credential) canRevoke() bool { return c.revocable() != nil && !c.revoked }
+
 // opens reports whether a credential satisfies the rule of the room.
 func (m *model) opens(c *credential, p *person) bool {
 	switch c.kind {

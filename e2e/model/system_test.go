@@ -36,6 +36,7 @@ type system struct {
 	db      *store.DB
 	cluster *clustertest.Cluster
 	nodes   []*node
+	link    *storeLink // of the node that starts next
 	issued  map[*credential]issued
 
 	moderator, recorder *client
@@ -44,6 +45,7 @@ type system struct {
 
 type node struct {
 	*clustertest.Node
+	store       *storeLink
 	rooms       *access.Host
 	revocations *gate.Revocations
 	stop        context.CancelFunc
@@ -85,7 +87,7 @@ func (s *system) must(err error) {
 
 func (s *system) startNodes() {
 	s.cluster, _ = clustertest.NewCluster(0, slog.New(slog.DiscardHandler), func() bridge.LocalConfig {
-		return bridge.LocalConfig{Checkpoints: s.db.Checkpoints(), Invite: access.CheckInvite(s.db)}
+		return bridge.LocalConfig{Checkpoints: s.link, Invite: access.CheckInvite(s.db)}
 	})
 	s.nodes, s.clients, s.recorder = nil, map[string]*client{}, nil
 	for range nodes {
@@ -94,10 +96,12 @@ func (s *system) startNodes() {
 }
 
 func (s *system) addNode() *node {
+	link := &storeLink{Checkpoints: s.db.Checkpoints(), TicketStore: s.db.Tickets()}
+	s.link = link
 	added, err := s.cluster.Add()
 	s.must(err)
 	ctx, stop := context.WithCancel(s.ctx)
-	n := &node{Node: added, stop: stop, revocations: gate.NewRevocations(func() gate.TicketStore { return s.db.Tickets() }, s.cluster.Log)}
+	n := &node{Node: added, stop: stop, store: link, revocations: gate.NewRevocations(func() gate.TicketStore { return link }, s.cluster.Log)}
 	n.rooms = access.New(access.Config{Rooms: added, Local: added.Local, Store: s.db, Revocations: n.revocations})
 	go n.revocations.Run(ctx)
 	s.must(s.cluster.Settle(time.Minute))
@@ -123,7 +127,7 @@ func (s *system) close() {
 func (s *system) restart() {
 	s.stopNodes()
 	s.startNodes()
-	s.joinModerator()
+	s.joinModerator(s.nodes[0])
 }
 
 func (s *system) replaceNode(i int) {
@@ -155,14 +159,14 @@ func (s *system) createRoom(creator string, waitingRoom bool) {
 		spec.Users, spec.Creator.User = true, "test:creator"
 	}
 	s.must(host.Create(s.ctx, spec))
-	s.joinModerator()
+	s.joinModerator(s.nodes[0])
 }
 
-func (s *system) joinModerator() {
+func (s *system) joinModerator(n *node) {
 	grant := bridge.Grant{ID: "moderator", Kind: bridge.GrantLink, Role: bridge.Moderator}
-	session, err := s.nodes[0].rooms.Join(s.ctx, bridge.JoinRequest{Room: room, User: "test:moderator", Grant: grant})
+	session, err := n.rooms.Join(s.ctx, bridge.JoinRequest{Room: room, User: bridge.UserID("test:moderator at " + n.ID()), Grant: grant})
 	s.must(err)
-	s.moderator = newClient(session, s.nodes[0])
+	s.moderator = newClient(session, n)
 }
 
 func (s *system) issue(c *credential, short bool) {
@@ -197,7 +201,7 @@ func (s *system) issue(c *credential, short bool) {
 }
 
 func (s *system) revoke(c *credential) {
-	switch is, n := s.issued[c], s.nodes[2]; c.kind {
+	switch is, n := s.issued[c], s.moderator.node; c.kind {
 	case link, moderatorLink:
 		s.must(n.rooms.RevokeLink(s.ctx, room, is.secret))
 	case code:
