@@ -71,6 +71,8 @@ type PeerOptions struct {
 	Channels []string
 	// Lossy are the labels of unordered data channels without retransmission to open.
 	Lossy []string
+	// SendBuffer is how many unread bytes of a reliable data channel make Message fail. 0 selects the engine's limit.
+	SendBuffer int
 	// Codecs restricts the negotiated codecs: "opus", "VP8", "H264", "VP9", "AV1". By default, all of the engine's
 	// codecs are negotiated.
 	Codecs []string

@@ -18,8 +18,12 @@ const (
 )
 
 // DataQueue holds the messages that a reliable data channel cannot accept yet. It delivers all of them in order,
-// or fails.
+// or fails, unless DropBelow is set.
 type DataQueue struct {
+	// DropBelow, if not 0, is a rate in bit/s. A congested client that reads more slowly for Limits.DataStall loses the
+	// queued messages, and stays connected.
+	DropBelow int
+
 	flow   *DataFlow
 	write  func(data []byte) error // nil: the channel has not opened
 	failed func(context.Context, error) error
@@ -29,6 +33,7 @@ type DataQueue struct {
 	congested bool      // from congestedBytes until the queue is empty
 	since     time.Time // start of the period in which progress is measured; zero: none
 	progress  int       // bytes written since then
+	payload   int       // the same without queueOverhead
 	overflow  bool
 	closed    bool
 }
@@ -93,6 +98,7 @@ func (q *DataQueue) flush() {
 		size := len(data) + queueOverhead
 		q.messages[0] = nil
 		q.messages, q.bytes, q.progress = q.messages[1:], q.bytes-size, q.progress+size
+		q.payload += len(data)
 		f.bytes, f.retry = f.bytes-size, minRetry
 	}
 	// A client that is still connecting has the chat history queued, and must not pause senders.
@@ -118,6 +124,8 @@ func (q *DataQueue) checkProgress(ctx context.Context) error {
 	case q.overflow:
 		err = bridge.Errorf(bridge.Lagged, "data channel too slow: more than %d bytes are queued (limits.data_buffer)", c.limits.DataBuffer)
 	case !q.congested:
+	case q.DropBelow > 0:
+		q.dropIfSlow()
 	case q.since.IsZero() || q.progress >= minProgress:
 		q.since, q.progress = time.Now(), 0
 	case time.Since(q.since) >= c.limits.DataStall:
@@ -133,4 +141,21 @@ func (q *DataQueue) checkProgress(ctx context.Context) error {
 	failed := q.failed
 	q.Close()
 	return failed(ctx, err)
+}
+
+// dropIfSlow applies DropBelow to a congested queue.
+func (q *DataQueue) dropIfSlow() {
+	c, elapsed := q.flow.conn, time.Since(q.since)
+	switch {
+	case elapsed < c.limits.DataStall:
+	case q.since.IsZero() || float64(8*q.payload) >= float64(q.DropBelow)*elapsed.Seconds():
+		q.since, q.payload = time.Now(), 0
+	default:
+		c.Log.Warn("dropping messages for a slow data channel receiver", "messages", len(q.messages), "min_bitrate", q.DropBelow)
+		if n := c.Env.Counts; n != nil {
+			n.DataStalled.Add(1)
+		}
+		q.flow.bytes -= q.bytes
+		q.messages, q.bytes, q.congested, q.since = nil, 0, false, time.Time{}
+	}
 }

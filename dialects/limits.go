@@ -51,6 +51,6 @@ type Counts struct {
 	Refused                                                atomic.Int64 // invalid frames, as reported by the dialect
 	Lagged, Timeouts                                       atomic.Int64 // connections closed for reading too slowly, or for missing a deadline
 	Revoked                                                atomic.Int64 // tokens refused and sessions ended because their login is no longer valid
-	DataStalled                                            atomic.Int64 // receivers disconnected by a DataQueue
+	DataStalled                                            atomic.Int64 // stalls and overflows of a DataQueue
 	TracksOmitted                                          atomic.Int64 // tracks not sent to a client because of its track limit
 }

@@ -21,7 +21,7 @@ func (p *peer) openChannels(mine, theirs sdp.Summary) {
 	}
 	p.channels = p.transport.OpenChannels(transport.ChannelConfig{
 		Reliable: p.cfg.Channels, Lossy: p.cfg.Lossy, EvenIDs: p.session.dtlsClient,
-		MaxMessage: uint32(m.MaxMessage),
+		MaxMessage: uint32(m.MaxMessage), SendBuffer: uint64(p.cfg.SendBuffer),
 		OnChange: func(label string, open bool) {
 			p.events.post(bridge.PeerChannel{Peer: p.cfg.ID, Label: label, Open: open})
 		},

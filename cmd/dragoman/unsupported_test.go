@@ -106,7 +106,7 @@ func TestUnsupportedIsTheSameOnANodeAndInAHARFile(t *testing.T) {
 		`{"namespace":"media","payload":{"action":"dance"}}`, `{"namespace":"whiteboard","payload":{"action":"initialize"}}`)
 	token, _ := auth.NewAccessToken("devkey", "secret").SetIdentity("ann").SetSIPGrant(&auth.SIPGrant{Admin: true}).
 		SetVideoGrant(&auth.VideoGrant{Room: "lk", RoomJoin: true, RoomCreate: true, RoomRecord: true, IngressAdmin: true}).ToJWT()
-	h.send("/livekit/rtc?protocol=15&access_token="+token, "", "\x70\x01", "\xa0\x06\x01", `{"publishDataTrackRequest":{}}`)
+	h.send("/livekit/rtc?protocol=15&access_token="+token, "", "\x70\x01", "\xa0\x06\x01", `{"danceRequest":{}}`)
 	for _, file := range []protoreflect.FileDescriptor{livekit.File_livekit_room_proto, livekit.File_livekit_egress_proto, livekit.File_livekit_sip_proto} {
 		service := file.Services().Get(0)
 		for i := range service.Methods().Len() {
@@ -121,7 +121,7 @@ func TestUnsupportedIsTheSameOnANodeAndInAHARFile(t *testing.T) {
 	fromNode := want(t, exitOK, "unsupported", "--url", n.Admin())
 	contains(t, strings.Join(strings.Fields(fromNode), " "), "ahoy DANCE_request 2 Client/1", `<b>\x1b[2J\x0a`, "spreed Dance", "POST /api/v1/pipelines/*",
 		"media/call/create", "media/session/create with type proxy", "operation 77", "asnDance", "PUT /v1/rooms/*/streaming_targets/*", "control/dance",
-		"media/dance", "whiteboard/initialize", "field 100", "publish_data_track_request", "Egress/StartWebEgress", "RoomService/Dance", "Ballroom/Dance")
+		"media/dance", "whiteboard/initialize", "field 100", "danceRequest", "Egress/StartWebEgress", "RoomService/Dance", "Ballroom/Dance")
 	har, _ := json.Marshal(map[string]any{"log": map[string]any{"entries": h.entries}})
 	code, fromFile, stderr := dragoman("unsupported", write(t, "meeting.har", string(har)))
 	if code != exitFailed || fromFile != fromNode || strings.Contains(fromFile+stderr, "sesame") {

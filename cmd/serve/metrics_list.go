@@ -82,7 +82,7 @@ func dialectMetrics() []metric[*dialects.Counts] {
 		newMetric(counter, "frames_throttled_total", "Signalling frames delayed because the client exceeded its rate limit.", func(s c) int64 { return s.Throttled.Load() }, label),
 		newMetric(counter, "frames_refused_total", "Signalling frames that the dialect rejected.", func(s c) int64 { return s.Refused.Load() }, label),
 		newMetric(counter, "connections_lagged_total", "Connections closed because the client read too slowly.", func(s c) int64 { return s.Lagged.Load() }, label),
-		newMetric(counter, "data_stalled_total", "Receivers disconnected because their reliable data channel stalled or overflowed.", func(s c) int64 { return s.DataStalled.Load() }, label),
+		newMetric(counter, "data_stalled_total", "Times that a receiver's reliable data channel stalled or overflowed.", func(s c) int64 { return s.DataStalled.Load() }, label),
 		newMetric(counter, "tracks_omitted_total", "Tracks not sent to a client because it has reached its track limit.", func(s c) int64 { return s.TracksOmitted.Load() }, label),
 		newMetric(counter, "connections_timeout_total", "Connections closed because the client did not join in time.", func(s c) int64 { return s.Timeouts.Load() }, label),
 	}

@@ -64,13 +64,20 @@ func (ms *membership) readSubscribers(q *livekit.SubscriptionPermission) *subscr
 		ms.log().Warn("subscription permissions truncated: they list more participants than a room holds", "limit", bridge.MaxAudience)
 		entries = entries[:bridge.MaxAudience]
 	}
+	var sids []string
+	for _, t := range ms.up.tracks {
+		sids = append(sids, t.info.GetSid())
+	}
+	for _, t := range ms.dataTracks.published {
+		sids = append(sids, t.GetSid())
+	}
 	for _, p := range entries {
 		id, ok := ms.resolveSubscriber(p)
 		if ok && p.GetAllTracks() {
 			s.all = append(s.all, id)
 		}
-		for _, t := range ms.up.tracks {
-			if sid := t.info.GetSid(); ok && !p.GetAllTracks() && slices.Contains(p.GetTrackSids(), sid) {
+		for _, sid := range sids {
+			if ok && !p.GetAllTracks() && slices.Contains(p.GetTrackSids(), sid) {
 				s.byTrack[sid] = append(s.byTrack[sid], id)
 			}
 		}
@@ -115,16 +122,18 @@ func (ms *membership) onSubscriptionPermission(ctx context.Context, q *livekit.S
 // mayReceive reports whether a publication's owner allows this client to receive one of its tracks.
 func (ms *membership) mayReceive(pub bridge.Publication, track bridge.Track) bool {
 	owner := ms.members[pub.Owner].view()
-	if allows := pub.Allows(ms.self.ID, track); !allows || owner.only == "" {
-		return allows
-	}
+	return pub.Allows(ms.self.ID, track) && (owner.only == "" || ms.isListedBy(owner, api.TrackSID(pub.ID, track)))
+}
+
+// isListedBy reports whether a participant's subscription permissions name this client for a track.
+func (ms *membership) isListedBy(owner participantView, sid string) bool {
 	q, me := &livekit.SubscriptionPermission{}, ms.me.view()
 	if protojson.Unmarshal([]byte(owner.only), q) != nil {
 		return false
 	}
 	return slices.ContainsFunc(q.GetTrackPermissions(), func(p *livekit.TrackPermission) bool {
 		mine := p.GetParticipantIdentity() == me.identity || p.GetParticipantIdentity() == "" && p.GetParticipantSid() == me.sid
-		return mine && (p.GetAllTracks() || slices.Contains(p.GetTrackSids(), api.TrackSID(pub.ID, track)))
+		return mine && (p.GetAllTracks() || slices.Contains(p.GetTrackSids(), sid))
 	})
 }
 

@@ -26,7 +26,11 @@ func (u *uplink) preferAnnouncedCodecs(offer, answer bridge.SDP) bridge.SDP {
 		return answer
 	}
 	for i, s := range sections {
-		if name := wanted[s.Mid]; name != "" {
+		name, sends := wanted[s.Mid]
+		if broken := u.membership.handler.brokenEncoder; sends && broken != "" && !slices.Contains(u.membership.roomCodecs(bridge.Video), broken) {
+			parts[i+1] = removeCodec(parts[i+1], s, broken)
+		}
+		if name != "" {
 			parts[i+1] = moveToFront(parts[i+1], s.Values("rtpmap"), name)
 		}
 	}
@@ -72,4 +76,31 @@ func moveToFront(section string, rtpmaps []string, codec string) string {
 	}
 	slices.SortStableFunc(fields[fixed:], func(a, b string) int { return rank(a) - rank(b) })
 	return strings.Join(fields, " ") + section[len(line):]
+}
+
+// removeCodec removes a codec and its RTX formats from the text of a media section, unless no other would remain.
+func removeCodec(text string, s sdpscan.Section, codec string) string {
+	removed := map[string]bool{}
+	for _, rtpmap := range s.Values("rtpmap") {
+		pt, format, _ := strings.Cut(rtpmap, " ")
+		removed[pt] = strings.HasPrefix(strings.ToUpper(format), codec+"/")
+	}
+	for _, fmtp := range s.Values("fmtp") {
+		if pt, original, ok := strings.Cut(fmtp, " apt="); ok {
+			removed[pt] = removed[original]
+		}
+	}
+	lines := strings.Split(text, "\n")
+	fields := strings.Fields(lines[0])
+	fixed := min(3, len(fields)) // media, port and protocol
+	kept := slices.DeleteFunc(fields[fixed:], func(pt string) bool { return removed[pt] })
+	if len(kept) == 0 {
+		return text
+	}
+	lines[0] = strings.Join(fields[:fixed+len(kept)], " ") + "\r"
+	return strings.Join(slices.DeleteFunc(lines, func(line string) bool {
+		name, value, _ := strings.Cut(line, ":")
+		pt, _, _ := strings.Cut(value, " ")
+		return removed[pt] && (name == "a=rtpmap" || name == "a=fmtp" || name == "a=rtcp-fb")
+	}), "\n")
 }

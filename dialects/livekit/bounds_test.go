@@ -95,11 +95,11 @@ func TestRequestsAreRefusedWithAReason(t *testing.T) {
 			},
 			"data blob": {
 				&livekit.SignalRequest{Message: &livekit.SignalRequest_StoreDataBlobRequest{StoreDataBlobRequest: &livekit.StoreDataBlobRequest{}}},
-				livekit.RequestResponse_NOT_ALLOWED, "store_data_blob_request",
+				livekit.RequestResponse_INVALID_REQUEST, "key",
 			},
 			"reading a data blob": {
 				&livekit.SignalRequest{Message: &livekit.SignalRequest_GetDataBlobRequest{GetDataBlobRequest: &livekit.GetDataBlobRequest{}}},
-				livekit.RequestResponse_UNSUPPORTED_TYPE, "get_data_blob_request",
+				livekit.RequestResponse_INVALID_REQUEST, "key",
 			},
 		} {
 			data, err := proto.Marshal(c.q)

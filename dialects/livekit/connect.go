@@ -30,15 +30,17 @@ const maxJoin = 1 << 20
 // connectParams holds the parameters of a client's connect request (PROTOCOL.md 4).
 type connectParams struct {
 	accessToken
-	room           bridge.RoomID
-	single         bool // one peer connection for both directions
-	javaScript     bool // the client is livekit-client
-	autoSubscribe  bool // auto_subscribe
-	resuming       bool // the client resumes the session named by sid
-	sid            string
-	publish        string               // names an additional connection of the identity, which only publishes
-	via            string               // see attrVia
-	initialRequest *livekit.JoinRequest // the v1 join request, with the tracks to publish immediately
+	room              bridge.RoomID
+	single            bool   // one peer connection for both directions
+	javaScript        bool   // the client is livekit-client
+	autoSubscribe     bool   // auto_subscribe
+	autoSubscribeData bool   // auto_subscribe_data_track
+	brokenEncoder     string // a video codec that the device must not publish; may be empty
+	resuming          bool   // the client resumes the session named by sid
+	sid               string
+	publish           string               // names an additional connection of the identity, which only publishes
+	via               string               // see attrVia
+	initialRequest    *livekit.JoinRequest // the v1 join request, with the tracks to publish immediately
 }
 
 // parseConnect authenticates and parses a connect request. v1 is true for the /rtc/v1 paths.
@@ -104,6 +106,7 @@ func (p *connectParams) readQuery(r *http.Request) error {
 	}
 	p.javaScript = r.FormValue("sdk") == "js" || r.FormValue("sdk") == "reactnative"
 	p.autoSubscribe, p.resuming, p.sid = yes("auto_subscribe", "1"), yes("reconnect", ""), r.FormValue("sid")
+	p.autoSubscribeData, p.brokenEncoder = yes("auto_subscribe_data_track", ""), findBrokenEncoder(r.FormValue("os"), r.FormValue("device_model"))
 	sdk := livekit.ClientInfo_SDK(livekit.ClientInfo_SDK_value[strings.ToUpper(r.FormValue("sdk"))])
 	p.initialRequest = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: sdk}}
 	if text := r.FormValue("attributes"); text != "" {
@@ -140,6 +143,8 @@ func (p *connectParams) readJoin(text string, maxElements int) error {
 	} else if err != nil {
 		return bad
 	}
+	p.autoSubscribeData = q.ConnectionSettings.GetAutoSubscribeDataTrack()
+	p.brokenEncoder = findBrokenEncoder(q.GetClientInfo().GetOs(), q.GetClientInfo().GetDeviceModel())
 	p.single, p.initialRequest = true, q
 	p.javaScript = q.GetClientInfo().GetSdk() == livekit.ClientInfo_JS || q.GetClientInfo().GetSdk() == livekit.ClientInfo_REACT_NATIVE
 	p.autoSubscribe, p.resuming, p.sid = q.ConnectionSettings.GetAutoSubscribe(), q.Reconnect, q.ParticipantSid

@@ -47,6 +47,7 @@ func (d *dataChannels) log() *slog.Logger { return d.membership.handler.conn.Log
 func (d *dataChannels) attach() {
 	if d.queue == nil {
 		d.queue = d.flow.NewQueue(d.onStalled)
+		d.queue.DropBelow = d.membership.handler.server.cfg.SlowDataBitrate
 	}
 	d.membership.session.RetainMessages(isReliable)
 	d.flow.Attach(d.conn(), d.membership.session)
@@ -60,7 +61,7 @@ func isReliable(e bridge.Event) bool {
 	case bridge.Data:
 		return e.Topic == topicPacket || e.Topic == topicChat || e.Topic == dialects.TopicKey || e.Topic == topicUpdateSubscriptions
 	case bridge.PeerMessage:
-		return e.Label != lossy
+		return e.Label != lossy && e.Label != dataTrackLabel
 	}
 	return false
 }
@@ -74,11 +75,19 @@ func (ms *membership) onPeerChannel(_ context.Context, e bridge.PeerChannel) err
 	return nil
 }
 
-// onPeerMessage handles a data packet from the client. The packet is forwarded unchanged, except for its sender
-// fields (PROTOCOL.md 13.1).
 func (ms *membership) onPeerMessage(ctx context.Context, e bridge.PeerMessage) error {
+	if e.Label == dataTrackLabel {
+		ms.forwardTrackPacket(ctx, e.Data)
+		return nil
+	}
+	return ms.onPacket(ctx, e)
+}
+
+// onPacket handles a data packet from the client. The packet is forwarded unchanged, except for its sender
+// fields (PROTOCOL.md 13.1).
+func (ms *membership) onPacket(ctx context.Context, e bridge.PeerMessage) error {
 	p := &livekit.DataPacket{}
-	if err := ms.decodePacket(e.Data, p); err != nil {
+	if err := ms.decodePacket(e.Label, e.Data, p); err != nil {
 		if e.Label == lossy {
 			ms.handler.conn.Refused()
 			return nil
@@ -110,12 +119,14 @@ func (ms *membership) onPeerMessage(ctx context.Context, e bridge.PeerMessage) e
 }
 
 // decodePacket checks the size first, because a decoded packet can be many times larger.
-func (ms *membership) decodePacket(raw []byte, p *livekit.DataPacket) error {
+func (ms *membership) decodePacket(label string, raw []byte, p *livekit.DataPacket) error {
 	switch {
 	case ms.waiting:
 		return bridge.Errorf(bridge.Forbidden, "you are in the waiting room")
 	case len(raw) > bridge.MaxText:
 		return bridge.Errorf(bridge.BadRequest, "the packet is longer than %d bytes", bridge.MaxText)
+	case label != reliable && label != lossy: // the application's own channel carries only the payload
+		p.Value = &livekit.DataPacket_User{User: &livekit.UserPacket{Payload: raw}}
 	case proto.Unmarshal(raw, p) != nil:
 		return bridge.Errorf(bridge.BadRequest, "the packet is not a valid DataPacket")
 	}
@@ -244,6 +255,10 @@ func (ms *membership) onData(ctx context.Context, e bridge.Data) error {
 		return ms.onTalking(ctx, bridge.Talking{ID: e.From, On: e.Topic == topicSpeaking})
 	case e.Topic == topicLossy:
 		ms.data.sendLossy(e.Data)
+	case e.Topic == topicTrackPacket:
+		ms.sendTrackPacket(e)
+	case e.Topic == topicGetBlob, e.Topic == topicBlob:
+		return ms.onBlobMessage(ctx, e)
 	case e.Topic == dialects.TopicKey:
 		return ms.onCallerKey(ctx, e)
 	case ms.members[e.From] == nil:

@@ -23,7 +23,7 @@ import (
 func (p *testClient) peer() *bridgetest.Peer {
 	p.w.T.Helper()
 	for _, peer := range p.w.Engine.Peers() {
-		if len(peer.Config.Lossy) == 1 && peer.Config.Owner.String() == p.id() && !peer.Closed() {
+		if len(peer.Config.Lossy) > 0 && peer.Config.Owner.String() == p.id() && !peer.Closed() {
 			return peer
 		}
 	}

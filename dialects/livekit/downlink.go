@@ -68,8 +68,9 @@ const (
 
 // Labels of the data channels (PROTOCOL.md 8).
 const (
-	reliable = "_reliable"
-	lossy    = "_lossy"
+	reliable       = "_reliable"
+	lossy          = "_lossy"
+	dataTrackLabel = "_data_track"
 )
 
 // maxPreferences is the maximum number of tracks for which a client's subscriptions or settings are stored,
@@ -91,7 +92,7 @@ func (d *downlink) wants(pub bridge.Publication, t bridge.Track) bool {
 	return d.membership.handler.autoSubscribe
 }
 
-// reconcileAll reconciles the publications of all other members.
+// reconcileAll reconciles the publications and data tracks of all other members.
 func (d *downlink) reconcileAll(ctx context.Context) error {
 	for _, m := range d.membership.members {
 		if m == d.membership.me || m.unannounced() {
@@ -103,7 +104,7 @@ func (d *downlink) reconcileAll(ctx context.Context) error {
 			}
 		}
 	}
-	return nil
+	return d.membership.reconcileDataTracks(ctx)
 }
 
 // dropEnded stops sending the publications that ended while the client was disconnected.
@@ -206,7 +207,8 @@ func (d *downlink) connect(ctx context.Context) error {
 	}
 	var err error
 	d.peer, err = d.membership.session.Connect(ctx, bridge.PeerOptions{
-		Channels: []string{reliable}, Lossy: []string{lossy}, Timeout: connectTime, Waits: true, MaxTracks: d.membership.handler.server.cfg.MaxTracks,
+		Channels: []string{reliable}, Lossy: []string{lossy, dataTrackLabel}, Timeout: connectTime, Waits: true, MaxTracks: d.membership.handler.server.cfg.MaxTracks,
+		SendBuffer: d.membership.handler.server.cfg.sendBuffer(),
 	})
 	return err
 }

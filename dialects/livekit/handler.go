@@ -47,12 +47,12 @@ var requests = map[protoreflect.Name]requestHandler{
 	"update_audio_track":      handlerFor((*livekit.SignalRequest).GetUpdateAudioTrack, (*membership).onUpdateAudioTrack),
 	"update_video_track":      handlerFor((*livekit.SignalRequest).GetUpdateVideoTrack, (*membership).onUpdateVideoTrack),
 	"simulate":                handlerFor((*livekit.SignalRequest).GetSimulate, (*membership).onSimulate),
-	"publish_data_track_request": handlerFor((*livekit.SignalRequest).GetPublishDataTrackRequest, func(ms *membership, _ context.Context, q *livekit.PublishDataTrackRequest) error {
-		return ms.refuse(&livekit.RequestResponse{
-			Reason: livekit.RequestResponse_NOT_ALLOWED, Message: "data tracks are not supported",
-			Request: &livekit.RequestResponse_PublishDataTrack{PublishDataTrack: q},
-		})
-	}),
+
+	"publish_data_track_request":   handlerFor((*livekit.SignalRequest).GetPublishDataTrackRequest, (*membership).onPublishDataTrack),
+	"unpublish_data_track_request": handlerFor((*livekit.SignalRequest).GetUnpublishDataTrackRequest, (*membership).onUnpublishDataTrack),
+	"update_data_subscription":     handlerFor((*livekit.SignalRequest).GetUpdateDataSubscription, (*membership).onDataSubscription),
+	"store_data_blob_request":      handlerFor((*livekit.SignalRequest).GetStoreDataBlobRequest, (*membership).onStoreBlob),
+	"get_data_blob_request":        handlerFor((*livekit.SignalRequest).GetGetDataBlobRequest, (*membership).onGetBlob),
 }
 
 // handlerFor adapts a method that takes one field of a SignalRequest to a requestHandler.
@@ -96,7 +96,7 @@ func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 		return nil
 	}
 	if requests[what.Name()] == nil {
-		return h.membership.refuseUnsupported(q, what)
+		return h.membership.reportFailure(bridge.Errorf(bridge.NotSupported, "%s is not supported", what.Name()))
 	}
 	return requests[what.Name()](h.membership, ctx, q)
 }
@@ -174,21 +174,4 @@ func (ms *membership) reportFailure(err error) error {
 		return nil
 	}
 	return ms.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: bridge.MessageOf(err)})
-}
-
-// refuseUnsupported responds to a request that the protocol defines and this server lacks.
-func (ms *membership) refuseUnsupported(q *livekit.SignalRequest, what protoreflect.FieldDescriptor) error {
-	r := &livekit.RequestResponse{Reason: livekit.RequestResponse_UNSUPPORTED_TYPE, Message: string(what.Name()) + " is not supported"}
-	if unpublish := q.GetUnpublishDataTrackRequest(); unpublish != nil { // clients match the response by its handle
-		r.Request = &livekit.RequestResponse_UnpublishDataTrack{UnpublishDataTrack: unpublish}
-	}
-	if q.GetStoreDataBlobRequest() != nil { // as from a LiveKit server with data blobs disabled
-		r.Reason = livekit.RequestResponse_NOT_ALLOWED
-	}
-	if what.Message() != nil {
-		if request, ok := q.ProtoReflect().Get(what).Message().Interface().(interface{ GetRequestId() uint32 }); ok {
-			r.RequestId = request.GetRequestId()
-		}
-	}
-	return ms.refuse(r)
 }

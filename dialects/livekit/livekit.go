@@ -46,8 +46,12 @@ type Config struct {
 	OpenRooms []string
 	// Named room settings, which CreateRoom and tokens select with room_preset.
 	RoomPresets []RoomPreset
-	// Maximum number of lossy data packets that one client may send per second. Further packets are dropped.
+	// Maximum number of lossy data packets, including those of data tracks, that one client may send per second. Further packets are dropped.
 	Lossy int
+	// A client that reads reliable data more slowly than this, in bit/s, loses packets instead of being disconnected. This is LiveKit's datachannel_slow_threshold; 0 never drops a packet.
+	SlowDataBitrate int
+	// Maximum total size of one participant's data blobs, at most 128 KiB. 0 disables them.
+	MaxDataBlobBytes bridge.Size
 	// Maximum number of fields and list entries in one signalling request. A larger request is refused before it is decoded.
 	MaxRequestElements int
 	// Maximum size of the request that announces a track, with its name and layers.
@@ -77,7 +81,7 @@ type Key struct {
 func DefaultConfig() Config {
 	return Config{
 		Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour,
-		MaxTracks: 600, MaxSIPRoutes: 1000, Agents: agents.Config{MaxDispatches: 32, MaxJobs: 1000},
+		MaxTracks: 600, MaxDataBlobBytes: 64 << 10, MaxSIPRoutes: 1000, Agents: agents.Config{MaxDispatches: 32, MaxJobs: 1000},
 	}
 }
 
@@ -105,11 +109,24 @@ func (c Config) Validate() error {
 	if c.LoginLife <= 0 {
 		return errors.New("login_life: must be positive")
 	}
-	if c.Lossy <= 0 {
-		return errors.New("lossy: must be positive")
-	}
-	return cmp.Or(validatePresets(c.RoomPresets), c.Agents.Validate())
+	return cmp.Or(c.validateData(), validatePresets(c.RoomPresets), c.Agents.Validate())
 }
+
+func (c Config) validateData() error {
+	switch {
+	case c.Lossy <= 0:
+		return errors.New("lossy: must be positive")
+	case c.SlowDataBitrate < 0:
+		return errors.New("slow_data_bitrate: must not be negative")
+	case c.MaxDataBlobBytes < 0 || c.MaxDataBlobBytes > 128<<10: // a blob must fit into a room message
+		return errors.New("max_data_blob_bytes: must be between 0 and 128 KiB")
+	}
+	return nil
+}
+
+// sendBuffer returns bridge.PeerOptions.SendBuffer: the bytes that the slowest client reads in four seconds. The
+// engine's default would hold minutes of data that can no longer be dropped.
+func (c Config) sendBuffer() int { return c.SlowDataBitrate / 8 * 4 }
 
 // Dialect is the LiveKit dialect.
 type Dialect struct {

@@ -25,6 +25,8 @@ type membership struct {
 	up           uplink
 	down         downlink
 	data         dataChannels
+	dataTracks   dataTracks
+	blobs        blobs
 	transcriber  transcriber
 	simulated    simulation
 	lastSequence uint32 // sequence number of the last reliable packet received

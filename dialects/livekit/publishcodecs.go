@@ -47,9 +47,20 @@ func (ms *membership) roomCodecs(kind bridge.Track) (all []string) {
 		}
 	}
 	if len(all) == 0 || kind == bridge.Audio { // SDKs cannot choose an audio codec
-		return bridge.CodecNames(kind)
+		all = slices.Clone(bridge.CodecNames(kind))
+	}
+	if i := slices.Index(all, ms.handler.brokenEncoder); i >= 0 && len(all) > 1 {
+		return slices.Delete(all, i, i+1)
 	}
 	return all
+}
+
+// findBrokenEncoder returns the codec that a LiveKit server does not let a device publish, or "".
+func findBrokenEncoder(os, model string) string {
+	if strings.EqualFold(os, "android") && strings.EqualFold(model, "Xiaomi 2201117TI") {
+		return "H264"
+	}
+	return ""
 }
 
 // mimeFor returns the MIME type of a codec, or of the room's first codec if the client has not chosen one.

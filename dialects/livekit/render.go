@@ -47,6 +47,11 @@ func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
 	if err := renderers.Render(ctx, ms, e); err != nil {
 		return err
 	}
+	if ms.affectsDataTracks(e) {
+		if err := ms.reconcileDataTracks(ctx); err != nil {
+			return err
+		}
+	}
 	return ms.notices.Observe(ctx, e)
 }
 

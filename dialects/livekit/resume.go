@@ -116,6 +116,7 @@ func (ms *membership) resume(ctx context.Context) error {
 	ms.hold = nil // livekit-client emits its buffered events after a resume
 	ms.loadSnapshot(at)
 	ms.down.dropEnded()
+	ms.dataTracks.resend, ms.blobs.pending = ms.dataTracks.lastHandle != 0, nil // messages and timers were lost with the connection
 	err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Reconnect{Reconnect: &livekit.ReconnectResponse{
 		IceServers: ms.iceServers(), ServerInfo: api.ServerInfo(), LastMessageSeq: ms.lastSequence,
 	}}})
@@ -182,6 +183,11 @@ func (ms *membership) resendParticipants(before map[bridge.ParticipantID]*member
 // onSyncState checks the client's state after a resume. If the client has tracks that the server does not know, it
 // must reconnect in full to publish them again.
 func (ms *membership) onSyncState(ctx context.Context, q *livekit.SyncState) error {
+	for _, p := range q.GetPublishDataTracks() {
+		if ms.dataTracks.find(p.GetInfo().GetPubHandle()) == nil {
+			return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		}
+	}
 	for _, p := range q.GetPublishTracks() {
 		if ms.up.bySID(p.GetTrack().GetSid()) == nil {
 			return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)

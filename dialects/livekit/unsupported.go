@@ -23,7 +23,7 @@ func (*Dialect) CheckFrame(f dialects.Frame) dialects.Verdict { return checkFram
 
 func checkFrame(f dialects.Frame) dialects.Verdict {
 	name := requestName(f)
-	handled := requests[protoreflect.Name(name)] != nil && name != "publish_data_track_request"
+	handled := requests[protoreflect.Name(name)] != nil
 	return dialects.Verdict{Name: name, Supported: handled || name == "update_layers"}
 }
 

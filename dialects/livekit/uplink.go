@@ -131,7 +131,10 @@ func (u *uplink) connect(ctx context.Context) error {
 	if u.peer != nil {
 		return nil
 	}
-	peer, err := u.membership.session.Connect(ctx, bridge.PeerOptions{Simulcast: true, Timeout: connectTime, Waits: true, MaxTracks: u.membership.handler.server.cfg.MaxTracks})
+	peer, err := u.membership.session.Connect(ctx, bridge.PeerOptions{
+		Simulcast: true, Timeout: connectTime, Waits: true, MaxTracks: u.membership.handler.server.cfg.MaxTracks,
+		SendBuffer: u.membership.handler.server.cfg.sendBuffer(),
+	})
 	if err != nil {
 		return err
 	}

@@ -39,6 +39,7 @@ type participantView struct {
 	own                           string // client-visible attributes, as JSON
 	only                          string // subscription permissions; see allow.go
 	client                        string // see attrClient
+	dataTracks                    string // see attrDataTracks
 	kind                          livekit.ParticipantInfo_Kind
 	can                           bridge.Permissions
 	grants                        grants
@@ -73,7 +74,7 @@ func viewOf(p bridge.Participant) participantView {
 	who.grants, _ = grantsOf(p)
 	who.hidden = p.Kind.Hidden()
 	if api.IsNative(p) {
-		who.client = p.Attrs[attrClient]
+		who.client, who.dataTracks = p.Attrs[attrClient], p.Attrs[attrDataTracks]
 	}
 	own := map[string]string{}
 	for key, value := range p.Attrs {
@@ -178,14 +179,15 @@ func (p participantView) info(pubs []bridge.Publication) *livekit.ParticipantInf
 	}
 	client := decodeClient(p.client)
 	i.ClientProtocol, i.Capabilities = client.GetClientProtocol(), client.GetCapabilities()
-	i.IsPublisher = len(i.Tracks) > 0
+	i.DataTracks = p.dataTrackInfos()
+	i.IsPublisher = len(i.Tracks)+len(i.DataTracks) > 0
 	return i
 }
 
 // disconnectedInfo returns the ParticipantInfo of a member that has left.
 func (ms *membership) disconnectedInfo(m *member, why bridge.Reason) *livekit.ParticipantInfo {
 	i := ms.nextInfo(m)
-	i.State, i.Tracks, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, nil, disconnectReason(why)
+	i.State, i.Tracks, i.DataTracks, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, nil, nil, disconnectReason(why)
 	return i
 }
 

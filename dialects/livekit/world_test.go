@@ -16,6 +16,7 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
+	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
@@ -153,7 +154,7 @@ func (w *world) connect(identity, path, token string) *testClient {
 	return p
 }
 
-// send sends a SignalRequest with part as its payload.
+// send sends a SignalRequest with part as its payload. A string is the whole request in JSON.
 func (p *testClient) send(part any) {
 	q := &livekit.SignalRequest{}
 	switch m := part.(type) {
@@ -185,6 +186,10 @@ func (p *testClient) send(part any) {
 		q.Message = m
 	case *livekit.SignalRequest_Trickle:
 		q.Message = m
+	case string:
+		if err := protojson.Unmarshal([]byte(m), q); err != nil {
+			p.w.T.Error(err)
+		}
 	default:
 		p.w.T.Errorf("unsupported request type %T", part)
 	}

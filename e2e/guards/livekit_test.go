@@ -24,8 +24,10 @@ func livekitTable() *dialectTable {
 		"ping_req": "only gets a response", "subscription_permission": "only restricts the sender's own tracks",
 		"update_audio_track": "only affects the sender's own track", "update_video_track": "only affects the sender's own track",
 		"simulate":                   "works only in development mode, where it affects the sender's connection and speaking state",
-		"publish_data_track_request": "is refused",
-		"data speaker":               "is dropped", "data metrics": "is dropped", "data transcription": "is dropped: only agents may send it",
+		"publish_data_track_request": "is covered by TestDataTrackRules", "update_data_subscription": "is covered by TestDataTrackRules",
+		"store_data_blob_request": "is covered by TestDataBlobs", "get_data_blob_request": "is covered by TestDataBlobs",
+		"unpublish_data_track_request": "only affects the sender's own track",
+		"data speaker":                 "is dropped", "data metrics": "is dropped", "data transcription": "is dropped: only agents may send it",
 		"data stream_header": "is covered by stream_trailer", "data stream_chunk": "is covered by stream_trailer",
 	}
 	for _, packet := range []string{"sip_dtmf", "rpc_request", "rpc_ack", "rpc_response", "encrypted_packet"} {

@@ -38,6 +38,7 @@ var (
 type ChannelConfig struct {
 	Reliable, Lossy []string // labels; lossy channels are unordered and never retransmit
 	MaxMessage      uint32   // the remote end's maximum message size, in bytes; 0: MaxMessage
+	SendBuffer      uint64   // unread bytes above which a reliable channel accepts no message; 0: only maxBuffered applies
 	EvenIDs         bool     // we are the DTLS client (RFC 8832, 6)
 	OnChange        func(label string, open bool)
 	OnMessage       func(label string, text bool, data []byte)
@@ -181,7 +182,8 @@ func (c *Channels) Send(label string, text bool, data []byte) error {
 		return ErrNotOpen
 	case len(data) > min(int(c.maxMessage()), maxBuffered):
 		return ErrTooLarge
-	case d.BufferedAmount()+uint64(len(data)) > maxBuffered:
+	case d.BufferedAmount()+uint64(len(data)) > maxBuffered,
+		d.ChannelType == datachannel.ChannelTypeReliable && d.BufferedAmount() > cmp.Or(c.cfg.SendBuffer, maxBuffered):
 		return ErrUnread
 	}
 	_, err := d.WriteDataChannel(data, text)
