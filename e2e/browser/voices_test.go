@@ -54,30 +54,38 @@ const listen = async () => {
 };
 const packets = async () => (await Promise.all(down.getReceivers().map((r) => r.getStats())))
   .map((all) => [...all.values()].find((s) => s.type === "inbound-rtp") ?? {});
-const dot = (a, b) => a.reduce((sum, x, i) => sum + x * b[i], 0);
+const dot = (a, b) => {
+  let sum = 0;
+  for (let i = 0; i < a.length; i++) sum += a[i] * b[i];
+  return sum;
+};
+// record returns the audio that is played next. It waits by the audio clocks, which run slow on a busy host.
+const record = async (seconds) => {
+  heard = [];
+  for (const end = context.currentTime + seconds; context.currentTime < end || heard.length < 48000 * seconds;) await sleep(50);
+  return Float32Array.from(heard);
+};
 // speak plays speech after a silence, and finds the first 40 ms that were heard in the original.
 const speak = async (wav) => {
   const buffer = await context.decodeAudioData(Uint8Array.from(atob(wav), (c) => c.charCodeAt(0)).buffer);
-  await sleep(3500);
-  const before = await packets();
-  heard = [];
-  await sleep(1000);
-  const after = await packets(), noise = Math.sqrt(dot(heard, heard) / heard.length);
-  heard = [];
+  await record(3.5);
+  const before = await packets(), silence = await record(1);
+  const after = await packets(), noise = Math.sqrt(dot(silence, silence) / silence.length);
+  const received = after.map((s, i) => s.packetsReceived - before[i].packetsReceived);
   const source = new AudioBufferSourceNode(context, { buffer });
   source.connect(speaker);
   source.start();
-  await sleep(1000 * buffer.duration + 700);
+  const played = await record(buffer.duration + 0.7);
   const said = buffer.getChannelData(0), onset = (samples) => samples.findIndex((x) => Math.abs(x) > 0.01);
-  const first = heard.slice(onset(heard), onset(heard) + 1920);
+  const first = played.subarray(onset(played), onset(played) + 1920), energy = dot(first, first);
   let match = 0, at = 0;
   for (let i = 0; i < onset(said) + 24000; i += 2) {
-    const part = said.subarray(i, i + 1920), m = dot(first, part) / Math.sqrt(dot(first, first) * dot(part, part));
+    const part = said.subarray(i, i + 1920), m = dot(first, part) / Math.sqrt(energy * dot(part, part));
     if (m > match) [match, at] = [m, i];
   }
   return {
     noise, match, missing: (at - onset(said)) / 48,
-    forwarded: after.filter((s, i) => s.packetsReceived - before[i].packetsReceived > 25).length,
+    forwarded: received.filter((n) => n > Math.max(...received) / 2).length,
     lost: (await packets()).reduce((sum, s) => sum + Math.abs(s.packetsLost), 0),
   };
 };
