@@ -66,6 +66,9 @@ type Env struct {
 	WHIP        WHIP              // nil if WHIP is off
 	Telephone   string            // the number that callers dial; may be empty
 
+	// Mirror feeds the publication to with the media of a room's publication from, until stop is called. It may be nil.
+	Mirror func(room bridge.RoomID, from, to bridge.PublicationID) (stop func(), err error)
+
 	// Redirect returns this dialect's root URL on a node that new clients should use, or "" if this node is as good
 	// as any. The URL has the scheme http or https, and ends with a slash. It may be nil; see OtherNode.
 	Redirect func() string

@@ -6,13 +6,18 @@ import (
 	"dragoman/media/internal/codec"
 )
 
-// fromClient reports whether a client of this node feeds a source.
+// fromClient reports whether a client of this node feeds a source. A mirror counts as one, because other nodes can get
+// its packets only from here.
 func fromClient(s *forward.Source) bool {
 	if s == nil {
 		return false
 	}
 	in, ok := s.Upstream().(*receiver)
-	return ok && in.flow.client
+	if !ok {
+		return false
+	}
+	inlet, isInlet := in.flow.owner.(*Inlet)
+	return in.flow.client || isInlet && inlet.mirrors.Load()
 }
 
 // fromClient reports whether a client of this node feeds the publication.

@@ -26,6 +26,7 @@ type Inlet struct {
 	done    chan struct{} // closed after Close
 	key     func(rid string)
 	feed    *feed
+	mirrors atomic.Bool   // it belongs to Engine.Mirror
 	shut    atomic.Uint64 // packets dropped at a closed gate
 
 	mu      sync.Mutex // guards the fields below; taken before the flow's recvMu

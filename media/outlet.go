@@ -48,6 +48,8 @@ type TimedPacket struct {
 	// Sampled is the time of Timestamp according to the publisher's sender reports (RFC 3550, 6.4.1), plus the
 	// shortest network delay. Until the first report it is derived from the arrival of the newest packet.
 	Sampled time.Time
+
+	format *codec.Format
 }
 
 // Outlet passes one layer of a publication to a function, starting at a key frame. Sequence numbers are rewritten
@@ -170,7 +172,7 @@ func (w *timedWriter) Write(p *forward.Packet) error {
 	}
 	f, begin := &codec.Formats[format], w.outlet.engine.begin
 	w.out = TimedPacket{
-		Codec: f.Name, Rate: f.Rate, Seq: p.Seq, Timestamp: p.TS, Marker: p.Marker, Level: p.Level, HasLevel: p.HasLevel,
+		format: f, Codec: f.Name, Rate: f.Rate, Seq: p.Seq, Timestamp: p.TS, Marker: p.Marker, Level: p.Level, HasLevel: p.HasLevel,
 		Payload: p.Body, Arrived: begin.Add(time.Duration(p.At)), Sampled: begin.Add(time.Duration(sampled)),
 	}
 	if len(p.Head) > 0 {

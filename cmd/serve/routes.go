@@ -112,6 +112,9 @@ func startDialects(_ context.Context, s *Server) error {
 		Host: rooms, Gate: s.auth.gate, Store: s.db.fallback, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
 		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recorder.forDialects(), Telephone: s.cfg.SIP.Number,
 	}
+	if s.engine != nil {
+		shared.Mirror = s.engine.Mirror
+	}
 	openWHIP(s, shared)
 	shared.WHIP = s.whip.forDialects()
 	routes := s.dialects.routes(shared)

@@ -295,10 +295,10 @@ func TestRoomService(t *testing.T) {
 			want string
 		}{
 			"nobody": {func() error { _, err := api.GetParticipant(ctx, her); return err }, "not_found"},
-			"cannot": {func() error {
+			"no destination": {func() error {
 				_, err := api.ForwardParticipant(ctx, &livekit.ForwardParticipantRequest{Room: "r"})
 				return err
-			}, "unimplemented"},
+			}, "invalid_argument"},
 			"no right": {func() error {
 				_, err := api.RemoveParticipant(ctx, &livekit.RoomParticipantIdentity{Room: "other", Identity: "x"})
 				return err

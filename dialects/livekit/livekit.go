@@ -20,6 +20,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/livekit/protocol/livekit"
@@ -155,6 +156,7 @@ type server struct {
 	egress *egress.Service
 
 	forcedRelays forcedRelays
+	forwarders   atomic.Int64 // running on this node
 }
 
 // Mount implements dialects.Dialect.

@@ -43,14 +43,8 @@ func MovedID(p bridge.Participant, to bridge.RoomID) bridge.ParticipantID {
 // MoveParticipant implements livekit.RoomService. The caller administers only the source room, so a moderator arrives
 // as a speaker.
 func (s service) MoveParticipant(ctx context.Context, q *livekit.MoveParticipantRequest) (*livekit.MoveParticipantResponse, error) {
-	err := api.RequireGrant(ctx, func(p *auth.ClaimGrants) bool {
-		return api.IsAdminOf(q.GetRoom())(p) && p.Video.DestinationRoom == q.GetDestinationRoom()
-	})
-	if err != nil {
+	if err := checkDestination(ctx, q.GetRoom(), q.GetDestinationRoom()); err != nil {
 		return nil, err
-	}
-	if q.GetDestinationRoom() == "" {
-		return nil, twirp.RequiredArgumentError("destination_room")
 	}
 	ctx, cancel := context.WithTimeout(ctx, moveTime)
 	defer cancel()
@@ -71,6 +65,17 @@ func (s service) MoveParticipant(ctx context.Context, q *livekit.MoveParticipant
 		c.Target, c.Role, c.ID = p.ID, min(p.Role, bridge.Speaker), MovedID(p, c.Room)
 		return x.Transfer(ctx, c)
 	}))
+}
+
+// checkDestination checks the grants of a call that takes a participant from a room to a destination.
+func checkDestination(ctx context.Context, room, destination string) error {
+	err := api.RequireGrant(ctx, func(p *auth.ClaimGrants) bool {
+		return api.IsAdminOf(room)(p) && p.Video.DestinationRoom == destination
+	})
+	if err == nil && destination == "" {
+		return twirp.RequiredArgumentError("destination_room")
+	}
+	return err
 }
 
 // transferTo returns a command that admits a participant to a room as a token for that room would.

@@ -287,14 +287,4 @@ func (s service) UpdateRoomMetadata(ctx context.Context, q *livekit.UpdateRoomMe
 	return s.room(ctx, bridge.RoomID(q.GetRoom()))
 }
 
-// errUnsupported returns the error for RoomService methods that are not implemented.
-func errUnsupported() error {
-	return api.TwirpError(bridge.Errorf(bridge.NotSupported, "this server does not support this RoomService method"))
-}
-
-// ForwardParticipant implements livekit.RoomService.
-func (service) ForwardParticipant(context.Context, *livekit.ForwardParticipantRequest) (*livekit.ForwardParticipantResponse, error) {
-	return nil, errUnsupported()
-}
-
 var _ livekit.RoomService = service{}

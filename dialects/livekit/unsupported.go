@@ -59,7 +59,7 @@ func reportIfUnsupported(c *dialects.Conn, f dialects.Frame) {
 
 // unimplementedMethods are the Twirp methods that refuse every call.
 var unimplementedMethods = []protoreflect.Name{
-	"ForwardParticipant", "StartWebEgress", "UpdateLayout", "UpdateStream", "CreateSIPParticipant", "TransferSIPParticipant",
+	"StartWebEgress", "UpdateLayout", "UpdateStream", "CreateSIPParticipant", "TransferSIPParticipant",
 	"CreateSIPOutboundTrunk", "UpdateSIPOutboundTrunk", "GetSIPOutboundTrunk", "ListSIPOutboundTrunk",
 }
 

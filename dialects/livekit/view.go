@@ -43,7 +43,7 @@ type participantView struct {
 	kind                          livekit.ParticipantInfo_Kind
 	can                           bridge.Permissions
 	grants                        grants
-	hidden                        bool
+	hidden, forwarded             bool
 	joined                        int64 // Unix time in milliseconds
 }
 
@@ -76,6 +76,7 @@ func viewOf(p bridge.Participant) participantView {
 	if api.IsNative(p) {
 		who.client, who.dataTracks = p.Attrs[attrClient], p.Attrs[attrDataTracks]
 	}
+	who.forwarded = p.Attrs[attrForwarded] != ""
 	own := map[string]string{}
 	for key, value := range p.Attrs {
 		if name, ok := strings.CutPrefix(key, attrOwn); ok {
@@ -176,6 +177,9 @@ func (p participantView) info(pubs []bridge.Publication) *livekit.ParticipantInf
 				i.Tracks = append(i.Tracks, api.TrackInfo(pub, track))
 			}
 		}
+	}
+	if p.forwarded {
+		i.KindDetails = []livekit.ParticipantInfo_KindDetail{livekit.ParticipantInfo_FORWARDED}
 	}
 	client := decodeClient(p.client)
 	i.ClientProtocol, i.Capabilities = client.GetClientProtocol(), client.GetCapabilities()

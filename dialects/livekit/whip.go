@@ -103,4 +103,6 @@ func (srv *server) admitIngress(r *http.Request) (s dialects.WHIPSession, err er
 }
 
 // unmutesItself reports whether a participant's client can unmute a track that the server has muted.
-func unmutesItself(p bridge.Participant) bool { return api.IsNative(p) && p.Attrs[attrWHIP] == "" }
+func unmutesItself(p bridge.Participant) bool {
+	return api.IsNative(p) && p.Attrs[attrWHIP] == "" && p.Attrs[attrForwarded] == ""
+}

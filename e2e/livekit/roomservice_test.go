@@ -86,7 +86,7 @@ func serviceCalls() []serviceCall {
 		{method: "PerformRpc", body: `"room":"r","destination_identity":"ann","method":"echo","payload":"hi"`, fields: "payload"},
 		{method: "PerformRpc", body: `"room":"r","destination_identity":"ann","method":"unknown"`},
 		{method: "PerformRpc", body: `"room":"r","method":"echo"`},
-		{method: "ForwardParticipant", body: ann + `,"destination_room":"defaults"`, differs: "501 unimplemented"},
+		{method: "ForwardParticipant", body: nobody + `,"destination_room":"defaults"`, differs: "404 not_found"},
 		{method: "MoveParticipant", body: nobody + `,"destination_room":"defaults"`, differs: "404 not_found"},
 		{method: "UpdateParticipant", body: ann + `,"permission":{"can_publish":true,"can_publish_sources":["MICROPHONE"]}`, fields: participant},
 		{method: "UpdateParticipant", body: ann + `,"metadata":` + text(512<<10), fields: participant},

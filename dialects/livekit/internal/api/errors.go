@@ -70,6 +70,8 @@ var twirpCodes = map[bridge.Code]twirp.ErrorCode{
 	bridge.Unauthenticated: twirp.Unauthenticated,
 	bridge.WrongSecret:     twirp.Unauthenticated,
 	bridge.Forbidden:       twirp.PermissionDenied,
+	bridge.Banned:          twirp.PermissionDenied,
+	bridge.RoomLocked:      twirp.PermissionDenied,
 	bridge.NotFound:        twirp.NotFound,
 	bridge.Exists:          twirp.AlreadyExists,
 	bridge.NotSupported:    twirp.Unimplemented,
