@@ -36,6 +36,8 @@ func (c Codec) inspect(b []byte) (p picture) {
 				p.width = binary.LittleEndian.Uint16(b[6:]) & 0x3fff
 				p.height = binary.LittleEndian.Uint16(b[8:]) & 0x3fff
 			}
+		} else if p.desc.begins && len(b) >= int(p.desc.size)+3 { // only the payload header (RFC 7741, 4.3)
+			p.begins = b[p.desc.size]&1 == 0
 		}
 	case VP9:
 		return inspectVP9(b)

@@ -19,6 +19,7 @@ func TestKeyFrames(t *testing.T) {
 		{"sound", Sound, "01", true, 0, 0},
 		{"VP8 key frame", VP8, "10 100000 9d012a 8002 6801", true, 640, 360},
 		{"VP8 key frame with numbers", VP8, "90 f0 8101 05 20 100000 9d012a 8002 6841", true, 640, 360},
+		{"VP8 key frame with a short first packet", VP8, "10 100000 9d01", true, 0, 0},
 		{"VP8 inter frame", VP8, "10 110000 9d012a 8002 6801", false, 0, 0},
 		{"VP8 second partition", VP8, "11 100000 9d012a 8002 6801", false, 0, 0},
 		{"VP8 continued", VP8, "00 100000 9d012a 8002 6801", false, 0, 0},
