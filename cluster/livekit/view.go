@@ -131,7 +131,13 @@ func (v *view) runConnection() {
 func (v *view) reconcileLoop(room *lksdk.Room, lost <-chan struct{}) {
 	ticker := time.NewTicker(reconcileTime)
 	defer ticker.Stop()
+	pc := room.LocalParticipant.GetSubscriberPeerConnection()
 	for {
+		// After a failed resume, the SDK joins again but keeps the participants and tracks of the old session.
+		if room.ConnectionState() == lksdk.ConnectionStateConnected && room.LocalParticipant.GetSubscriberPeerConnection() != pc {
+			v.log().Info("a LiveKit session could not be resumed; reconnecting", "view", v.quality.String())
+			return
+		}
 		now := time.Now()
 		v.reconcile(room, now)
 		if v.watchdog.check(v, now) {
