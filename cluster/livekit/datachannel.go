@@ -69,10 +69,11 @@ func (ce *connEvents) chatOption(room *lksdk.Room) lksdk.ConnectOption {
 // onDataChannel starts reading the reliable data channel and ignores the others.
 func (ce *connEvents) onDataChannel(c *webrtc.DataChannel) {
 	if c.Label() != reliable {
+		readMessages(c, func(webrtc.DataChannelMessage) {}) // unread messages would block all channels
 		return
 	}
 	r := &chatReader{events: ce}
-	c.OnMessage(func(m webrtc.DataChannelMessage) {
+	readMessages(c, func(m webrtc.DataChannelMessage) {
 		if !m.IsString {
 			r.handlePacket(m.Data, time.Now())
 		}

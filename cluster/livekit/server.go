@@ -118,7 +118,7 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 		return nil, err
 	}
 	room := lksdk.NewRoom(cb)
-	tuner := &transportTuner{Logger: quiet.Logger(), room: room, source: s.source.Load()}
+	tuner := &transportTuner{Logger: quiet.Logger(), room: room, source: s.source.Load(), detach: listen != nil}
 	room.SetLogger(tuner) // the default logger would log tokens
 	options := []lksdk.ConnectOption{
 		lksdk.WithAutoSubscribe(false), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(connectTime),

@@ -96,7 +96,13 @@ func (t *tracks) attach(room *lksdk.Room) { t.update(func() { t.room = room }) }
 func (t *tracks) set(pubs []bridge.Publication) { t.update(func() { t.want = slices.Clone(pubs) }) }
 
 // poll triggers a check for changes in the media. It is called several times a second.
-func (t *tracks) poll(time.Time) { t.nudge() }
+func (t *tracks) poll(time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.want) > 0 || len(t.agents) > 0 {
+		t.nudge()
+	}
+}
 
 // reconnected is called after a reconnect, in which the SDK may have republished all tracks unmuted.
 func (t *tracks) reconnected() { t.update(func() { t.again = true }) }

@@ -1,8 +1,11 @@
 package livekit
 
 import (
+	"errors"
+	"io"
 	"net"
 	"reflect"
+	"slices"
 	"sync/atomic"
 
 	"github.com/livekit/protocol/livekit"
@@ -23,6 +26,7 @@ type transportTuner struct {
 	logger.Logger
 	room    *lksdk.Room
 	source  *net.IP      // the only local address to gather; nil: all
+	detach  bool         // the caller reads the subscriber's data channels with readMessages
 	created atomic.Int32 // peer connections so far
 }
 
@@ -49,6 +53,8 @@ func (t *transportTuner) tune(target livekit.SignalTarget) {
 	settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
 	if target == livekit.SignalTarget_PUBLISHER {
 		settings.SetSCTPMaxMessageSize(publisherMessageSize)
+	} else if t.detach {
+		settings.DetachDataChannels()
 	}
 	c := pc.GetConfiguration()
 	reconnects := t.created.Add(1) > 2 // the network may have changed
@@ -59,6 +65,32 @@ func (t *transportTuner) tune(target livekit.SignalTarget) {
 	settings.DisableActiveTCP(true)
 	c.ICEServers = []webrtc.ICEServer{}
 	_ = pc.SetConfiguration(c) // on an error, the servers' candidates are gathered too
+}
+
+// Bounds of the buffer of readMessages, in bytes. Pion's own starts at 64 KiB.
+const minMessageBuffer, maxMessageBuffer = 1 << 10, 16 << 20
+
+// readMessages is like DataChannel.OnMessage, but also reads a detached channel, until it closes.
+func readMessages(c *webrtc.DataChannel, handle func(webrtc.DataChannelMessage)) {
+	c.OnMessage(handle)
+	c.OnOpen(func() {
+		channel, err := c.Detach()
+		if err != nil { // Pion reads the channel
+			return
+		}
+		defer channel.Close()
+		for buf := make([]byte, minMessageBuffer); ; {
+			n, isString, err := channel.ReadDataChannel(buf)
+			switch {
+			case err == nil:
+				handle(webrtc.DataChannelMessage{Data: slices.Clone(buf[:n]), IsString: isString})
+			case errors.Is(err, io.ErrShortBuffer) && len(buf) < maxMessageBuffer: // the message stays queued
+				buf = make([]byte, 2*len(buf))
+			default:
+				return
+			}
+		}
+	})
 }
 
 // unexportedField follows a path of pointer fields. It returns nil if the path does not lead to a *T.
