@@ -25,7 +25,13 @@ import (
 // startWorker runs the echo agent's worker, and waits until it has registered.
 func startWorker(ctx context.Context, t *testing.T, url string) {
 	t.Helper()
-	cmd := exec.Command("node", "worker/echo.test.mjs", url)
+	runWorker(ctx, t, "worker/echo.test.mjs", url)
+}
+
+// runWorker runs a worker's script with its arguments, and waits until it has registered.
+func runWorker(ctx context.Context, t *testing.T, args ...string) {
+	t.Helper()
+	cmd := exec.Command("node", args...)
 	cmd.Stderr, cmd.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Setpgid: true}
 	out, err := cmd.StdoutPipe()
 	if err == nil {

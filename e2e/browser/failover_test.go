@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"testing"
 
@@ -21,10 +22,22 @@ import (
 // asNode is the environment variable that makes the test binary run as a node, so that a test can kill it.
 const asNode = "DRAGOMAN_E2E_NODE"
 
+// The API key of a federating node, for which the development secret is too short.
+const peerKey, peerSecret = "peer", "a secret of two Dragomans in a test"
+
+// acceptPeers adds peerKey to the LiveKit dialect.
+func acceptPeers(c *config.Config) {
+	c.Dialects = append(slices.DeleteFunc(c.Dialects, func(d config.Dialect) bool { return d.Name == "livekit" }),
+		config.Dialect{Name: "livekit", Enabled: true, Settings: map[string]any{"keys": []any{
+			map[string]any{"key": "devkey", "secret": "secret"}, map[string]any{"key": peerKey, "secret": peerSecret},
+		}}})
+}
+
 // runNode prints a node's address and serves until standard input is closed.
 func runNode() error {
 	c := config.Development()
 	c.HTTP.Listen, c.Admin.Listen, c.Media.UDP, c.Media.TCP = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+	acceptPeers(&c)
 	s, err := server.New(c, server.Options{Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if err != nil {
 		return err
@@ -52,7 +65,7 @@ func startFailover(t *testing.T) *failover {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
-	f := &failover{Listener: l, first: exec.CommandContext(t.Context(), os.Args[0]), spare: node.Start(t, node.Options{})}
+	f := &failover{Listener: l, first: exec.CommandContext(t.Context(), os.Args[0]), spare: node.Start(t, node.Options{Config: acceptPeers})}
 	f.first.Env, f.first.Stderr = append(os.Environ(), asNode+"=1"), t.Output()
 	_, err = f.first.StdinPipe()
 	check(t, err)
@@ -102,8 +115,13 @@ func (f *failover) cut() {
 
 // kill kills the first node. New connections go to the spare one.
 func (f *failover) kill() error {
+	f.routeTo(f.spare)
+	return f.first.Process.Kill()
+}
+
+// routeTo sends new connections to a node.
+func (f *failover) routeTo(n *node.Node) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.target = f.spare.Ports().HTTP
-	return f.first.Process.Kill()
+	f.target = n.Ports().HTTP
 }

@@ -31,6 +31,7 @@ type lkClient struct{ *guest }
 // decoded is the page's report about another participant.
 type decoded struct {
 	Name, Identity, SID       string
+	Announced, Codec          string // media types of the camera
 	Frames, Width, Height     int
 	ScreenFrames, ScreenWidth int
 	Shares, Muted, Speaking   bool

@@ -84,7 +84,7 @@
     });
     const report = await Promise.race([closed, receiver?.getStats()]).finally(() => clearInterval(look));
     for (const s of report?.values() ?? []) {
-      if (s.type === "inbound-rtp") return s;
+      if (s.type === "inbound-rtp") return { ...s, codec: report.get(s.codecId)?.mimeType };
     }
     return {};
   };
@@ -97,7 +97,7 @@
     return {
       name: p.name, identity: p.identity, sid: p.sid, kind: p.kind, attributes: p.attributes,
       frames: v.framesDecoded ?? 0, width: v.frameWidth ?? 0, height: v.frameHeight ?? 0, dropped: v.framesDropped ?? 0,
-      screenFrames: s.framesDecoded ?? 0, screenWidth: s.frameWidth ?? 0, shares: !!shared,
+      screenFrames: s.framesDecoded ?? 0, screenWidth: s.frameWidth ?? 0, shares: !!shared, announced: camera?.mimeType, codec: v.codec,
       energy: a.totalAudioEnergy ?? 0, samples: a.totalSamplesReceived ?? 0,
       muted: !sound || sound.isMuted, speaking: p.isSpeaking,
     };
@@ -125,12 +125,12 @@
 
   window.client = {
     // join sends the camera, or a canvas if a size is given.
-    async join(url, token, size) {
+    async join(url, token, size, options) {
       document.body.style.display = "none"; // but for screenshots: drawing costs more than decoding
       await room.connect(url, token);
       await room.localParticipant.setMicrophoneEnabled(true, { echoCancellation: false, noiseSuppression: false, autoGainControl: false }, size && { red: false, audioPreset: { maxBitrate: 12000 } });
       if (size) await publishCanvas(size);
-      else await room.localParticipant.setCameraEnabled(true, { resolution: { width: 640, height: 360, frameRate: 15 } });
+      else await room.localParticipant.setCameraEnabled(true, { resolution: { width: 640, height: 360, frameRate: 15 } }, options && { degradationPreference: "maintain-resolution", ...options });
       joined = true;
     },
     // encrypt needs the query parameter e2ee, and precedes join.
