@@ -12,6 +12,8 @@ type Audience struct{ Audio, Video []ParticipantID }
 // Allows reports whether a participant may receive a track. The owner always may.
 func (p Publication) Allows(id ParticipantID, t Track) bool {
 	switch {
+	case slices.Contains(p.Except, id):
+		return false
 	case p.Audience == nil || p.Owner == id:
 		return true
 	case t == Video:

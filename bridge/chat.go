@@ -49,7 +49,7 @@ func (c Say) deliver(r *room, m, to *member) error {
 		if to != nil {
 			return o == to || o == m
 		}
-		return public || o.inGroup(c.Group)
+		return public && !slices.Contains(c.Except, o.ID) || o.inGroup(c.Group)
 	}
 	if public {
 		if err := r.checkMemory(said.size()); err != nil {
@@ -64,8 +64,11 @@ func (c Say) deliver(r *room, m, to *member) error {
 	m.lastSaid = c.ID
 	if public {
 		r.chatCount++
+		said.Number = r.chatCount
+	}
+	if public && len(c.Except) == 0 {
 		r.chatSeq++
-		said.Number, said.Origin, said.Seq = r.chatCount, r.origin, r.chatSeq
+		said.Origin, said.Seq = r.origin, r.chatSeq
 		r.storeMessage(said)
 		most := r.spec.KeepChat
 		r.updateHistory(said.size(), func(ctx context.Context, h History) error { return h.Append(ctx, r.id, said, most) })

@@ -124,6 +124,9 @@ type (
 		Text  string
 		Attrs map[string]string
 		Paced bool // the sender accepts backpressure; see IsCongested
+		// Except lists participants that do not receive a message to the room; see Publication.Except. Such a message is
+		// not stored, because they would read it after joining again.
+		Except []ParticipantID
 	}
 	// Typing sends a typing indicator to one participant or the room. It requires Chatting, or ChattingPrivately
 	// with To.

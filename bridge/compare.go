@@ -39,7 +39,7 @@ func sameClient(a, b Participant) bool {
 // SamePublication reports whether two states of a publication are equal. It ignores the ids.
 func SamePublication(a, b Publication) bool {
 	return a.Owner == b.Owner && a.Source == b.Source && a.Audio == b.Audio && a.Video == b.Video &&
-		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience) && a.AudioName == b.AudioName && a.VideoName == b.VideoName &&
+		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience) && slices.Equal(a.Except, b.Except) && a.AudioName == b.AudioName && a.VideoName == b.VideoName &&
 		a.AudioCodec == b.AudioCodec && a.VideoCodec == b.VideoCodec &&
 		a.AudioDescription == b.AudioDescription && a.VideoDescription == b.VideoDescription &&
 		a.AudioBackup == b.AudioBackup && a.VideoBackup == b.VideoBackup
@@ -48,6 +48,6 @@ func SamePublication(a, b Publication) bool {
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.
 func SameSettings(a, b Info) bool {
 	return a.Settings == b.Settings && a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && maps.Equal(a.Attrs, b.Attrs) &&
-		a.PreviousEnd.Equal(b.PreviousEnd) && a.KnowsConsent == b.KnowsConsent && a.Realm == b.Realm &&
+		a.PreviousEnd.Equal(b.PreviousEnd) && a.KnowsConsent == b.KnowsConsent && a.Realm == b.Realm && a.RemoteRecording == b.RemoteRecording &&
 		a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
 }

@@ -109,15 +109,19 @@ func (p Participant) Notified() bool {
 }
 
 // MayRecord reports whether a publication may be recorded now: the room Records its owner, and the publication is
-// neither restricted to an audience nor encrypted.
+// neither restricted to an audience nor encrypted. A remote participant's audience only lists the admitted participants.
 //
 // The rule is enforced on recording services, which join with the kind Recorder and a role. Their session hides all
 // other publications: it has none before the room is being recorded, reports Published when a publication may be
 // recorded, and reports Unpublished when that ends. The same id can therefore be published again. Subscribe and
 // Want return NotFound for a hidden publication, and until the service has sent Record.
 func (i Info) MayRecord(owner Participant, p Publication) bool {
-	return p.Owner == owner.ID && i.Records(owner) && p.Audience == nil && !p.ID.Encrypted()
+	return p.Owner == owner.ID && i.Records(owner) && (p.Audience == nil || owner.IsRemote()) && !p.ID.Encrypted()
 }
+
+// isRecordingClient reports whether a client's token declares it a recorder. The room is being recorded while such a
+// client is present, and its session hides publications as that of a recording service does.
+func isRecordingClient(kind Kind, g Grant) bool { return kind == Recorder && g.Kind == GrantToken }
 
 // checkRecordable returns NotFound if m is a recording service that may not record a publication.
 func (r *room) checkRecordable(m *member, p *publication) error {
@@ -134,7 +138,7 @@ func (c Record) apply(r *room, m *member) error {
 	switch {
 	case c.On:
 		r.addRecorder(m)
-	case m.Kind == Recorder || slices.Contains(r.recorders, m):
+	case m.Kind == Recorder || m.IsRemote() || slices.Contains(r.recorders, m):
 		r.removeRecorder(m)
 	default:
 		r.stopRecording(m.actorID())
@@ -147,6 +151,7 @@ func (r *room) addRecorder(m *member) {
 	if !slices.Contains(r.recorders, m) {
 		r.recorders = append(r.recorders, m)
 	}
+	r.updateRemoteRecording()
 	r.deadlines.recorders = time.Time{}
 	if r.recording {
 		return
@@ -167,6 +172,7 @@ func (r *room) removeRecorder(m *member) {
 		if r.recorders = slices.Delete(r.recorders, i, i+1); len(r.recorders) == 0 {
 			r.stopRecording(m.actorID())
 		}
+		r.updateRemoteRecording()
 	}
 }
 
@@ -219,7 +225,7 @@ func (r *room) expectRecorders(now time.Time) {
 
 // resumeRecording continues a recording, unless the recording member was moved to the waiting room.
 func (r *room) resumeRecording(m *member, c Claim) {
-	if c.Recording && m.Can.Has(Managing) && !m.waiting {
+	if c.Recording && m.Can.Has(Managing) && !m.waiting || r.recording && isRecordingClient(m.Kind, m.grant) {
 		r.addRecorder(m)
 	}
 }

@@ -5,6 +5,8 @@ import "slices"
 // recordFilter hides the publications that may not be recorded from a recording service; see Info.MayRecord. A nil
 // filter hides nothing. Only the goroutine that drains the session uses it.
 type recordFilter struct {
+	client bool // see isRecordingClient
+	self   ParticipantID
 	room   Info
 	people map[ParticipantID]Participant
 	pubs   []filteredPublication // oldest first
@@ -15,8 +17,12 @@ type filteredPublication struct {
 	shown bool // the service knows it as published
 }
 
-// newRecordFilter returns the filter for a session, which is nil unless the session is a recording service.
+// newRecordFilter returns the filter for a session, which is nil unless the session is a recording service or
+// client.
 func newRecordFilter(req JoinRequest) *recordFilter {
+	if isRecordingClient(req.Kind, req.Grant) {
+		return &recordFilter{client: true}
+	}
 	if req.Kind != Recorder || !req.isTrustedService() {
 		return nil
 	}
@@ -28,7 +34,7 @@ func (f *recordFilter) filterSnapshot(at Snapshot) Snapshot {
 	if f == nil {
 		return at
 	}
-	*f = recordFilter{room: at.Room, people: map[ParticipantID]Participant{}}
+	*f = recordFilter{client: f.client, self: at.Self.ID, room: at.Room, people: map[ParticipantID]Participant{}}
 	for _, p := range at.Participants {
 		f.people[p.ID] = p
 	}
@@ -44,7 +50,15 @@ func (f *recordFilter) filterSnapshot(at Snapshot) Snapshot {
 	return at
 }
 
-func (f *recordFilter) mayRecord(p Publication) bool { return f.room.MayRecord(f.people[p.Owner], p) }
+func (f *recordFilter) mayRecord(p Publication) bool {
+	if f.client && (p.Owner == f.self || f.room.Realm == "") { // an owner of an older version starts no recording for a client
+		return true
+	}
+	if f.client {
+		p.Audience = nil // it may list the client, and the session enforces it
+	}
+	return f.room.MayRecord(f.people[p.Owner], p)
+}
 
 // filterEvents removes the events of hidden publications, and adds events for those that become hidden or visible.
 func (f *recordFilter) filterEvents(events []Event) (kept []Event) {

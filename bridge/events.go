@@ -205,12 +205,14 @@ type (
 		By     ParticipantID
 		Banned bool
 		Reason string
+		Local  bool // a remote participant stays on its own server, because the moderator is not proven
 	}
 	// MuteAsked asks a participant to mute a track.
 	MuteAsked struct {
 		By       ParticipantID
 		Track    Track
-		Enforced bool // see Mute.Enforce
+		Enforced bool   // see Mute.Enforce
+		Source   Source // Screen only for a Federated participant, whose server is also asked to apply forced mutes
 	}
 	// Invited asks a participant to move to another room.
 	Invited struct {

@@ -109,7 +109,7 @@ func (m *member) checkMovable() error {
 	switch {
 	case m.Kind.Hidden():
 		return Errorf(NotSupported, "a hidden participant cannot be moved")
-	case m.Kind == Federated:
+	case m.IsRemote():
 		return Errorf(NotSupported, "a participant on another server cannot be moved")
 	case !m.movable:
 		return Errorf(NotSupported, "a participant on a node of an older version cannot be moved")

@@ -217,6 +217,9 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	}
 	r.takeOverAbsent(m)
 	r.noteAttendance(m)
+	if isRecordingClient(m.Kind, m.grant) {
+		r.addRecorder(m)
+	}
 	return nil
 }
 
@@ -294,7 +297,7 @@ func (r *room) checkJoin(m, old *member, a admission, fresh bool) error {
 	if fresh && old != nil {
 		return Errorf(Exists, "a participant with that id is already in the room")
 	}
-	passes := a.moderatorSecret || a.trusted || old != nil || m.attendance.Admitted
+	passes := a.moderatorSecret || a.trusted || old != nil || m.attendance.Admitted || m.isRelay(a)
 	if r.locked && !passes && r.findRejoining(m.Participant) < 0 {
 		return Errorf(RoomLocked, "the room is locked")
 	}

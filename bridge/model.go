@@ -196,6 +196,9 @@ type Publication struct {
 	// AudioBackup and VideoBackup name a second codec, which the publisher sends when it receives Wanted with
 	// BackupLayer. They may be empty.
 	AudioBackup, VideoBackup string
+	// Except lists participants that may not receive the publication, because its owner's server has not admitted them.
+	// Shared, do not modify.
+	Except []ParticipantID
 }
 
 // State returns the state of one track.
@@ -279,6 +282,8 @@ type Info struct {
 	Parent    RoomID     // see Spec.Parent
 
 	Realm Realm // empty if the room's owner runs an older version
+
+	RemoteRecording bool // with Recording: only a federated server records
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -26,14 +26,30 @@ func (c Mute) apply(r *room, m *member) error {
 	if c.Off && len(c.Targets) == 0 {
 		r.liftAbsentMutes(c.Source, c.Track)
 	}
+	if len(c.Targets) == 1 && c.isForbidden(m, targets[0]) {
+		return ErrUnproven("mute a participant on another server")
+	}
 	for _, t := range targets {
-		if c.Force || c.Off {
-			r.forceMute(t, c.Source, c.Track, !c.Off, m.actorID())
-		} else {
-			r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: c.Track, Enforced: c.Enforce && c.Track == Audio})
-		}
+		c.applyTo(r, m, t)
 	}
 	return nil
+}
+
+// isForbidden reports whether the mute would act on another server, which m may not do. A puppet passes every mute on.
+func (c Mute) isForbidden(m, t *member) bool {
+	return m.actsOnlyLocally(t) && !c.Off && (!c.Force || t.Kind != Federated)
+}
+
+func (c Mute) applyTo(r *room, m, t *member) {
+	if c.isForbidden(m, t) {
+		return
+	}
+	if c.Force || c.Off {
+		r.forceMute(t, c.Source, c.Track, !c.Off, m.actorID())
+	}
+	if !c.Off && (!c.Force || t.Kind == Federated) && !m.actsOnlyLocally(t) {
+		r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: c.Track, Enforced: c.Enforce && c.Track == Audio, Source: c.Source})
+	}
 }
 
 func (c LowerHands) apply(r *room, m *member) error {
@@ -83,7 +99,7 @@ func (c Kick) apply(r *room, m *member) error {
 		if r.members[o.ID] == o && (o == t || o != m && c.alsoRemoves(o, t)) {
 			r.dropPrivileges(o)
 			r.decided.addRemovals(Removal{ID: o.ID, At: r.stamp(), Banned: c.Ban})
-			o.kick = Kicked{By: m.actorIDFor(o), Banned: c.Ban, Reason: c.Reason}
+			o.kick = Kicked{By: m.actorIDFor(o), Banned: c.Ban, Reason: c.Reason, Local: m.actsOnlyLocally(o)}
 			if r.members[m.ID] != m { // the sender has removed itself
 				o.kick.By = ParticipantID{}
 			}

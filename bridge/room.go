@@ -55,6 +55,8 @@ type room struct {
 	speaker   ParticipantID
 	breakouts *Breakouts // replaced on every change; may be nil
 
+	remoteRecording bool // see Info.RemoteRecording
+
 	deadlines deadlines
 	over      bool   // ended by a command or a timer
 	why       Reason // why the room ended
@@ -323,7 +325,7 @@ func (r *room) info() Info {
 	i := r.spec.Info()
 	i.ID, i.Locked, i.Members, i.Ends = r.id, r.locked, r.inside, r.deadlines.ends
 	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
-	i.Breakouts = r.breakouts
+	i.Breakouts, i.RemoteRecording = r.breakouts, r.remoteRecording
 	i.KnowsConsent = true
 	return i
 }

@@ -90,7 +90,7 @@ func (c Admit) apply(r *room, m *member) error {
 	default:
 		r.dropPrivileges(t)
 		r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp()})
-		r.sendTo(t, Kicked{By: m.actorIDFor(t)})
+		r.sendTo(t, Kicked{By: m.actorIDFor(t), Local: m.actsOnlyLocally(t)})
 		r.remove(t, Refused, Errorf(Closed, "you were not admitted to the room"))
 	}
 	return nil

@@ -3,6 +3,7 @@ package dialects
 import (
 	"crypto/hmac"
 	"crypto/sha256"
+	"encoding/hex"
 	"slices"
 	"sync/atomic"
 )
@@ -72,3 +73,6 @@ func (d IDs) mac(id [16]byte, scope []string) []byte {
 	h.Write(id[:])
 	return h.Sum(nil)[:16]
 }
+
+// Site returns a public ID of the installation, by which federated servers distinguish it from others.
+func (d IDs) Site() string { return hex.EncodeToString(d.Key("federation site")[:8]) }

@@ -203,7 +203,7 @@ func takeParticipants(free map[bridge.ParticipantID]bool, ids []bridge.Participa
 // distributable returns the participants of an even distribution. Moderators stay in the main room, unless all
 // participants are moderators, as in a room without a moderator password.
 func distributable(all []bridge.Participant) []bridge.Participant {
-	all = slices.DeleteFunc(slices.Clone(all), func(p bridge.Participant) bool { return p.Dependent || p.Kind == bridge.Federated })
+	all = slices.DeleteFunc(slices.Clone(all), func(p bridge.Participant) bool { return p.Dependent || p.IsRemote() })
 	if others := slices.DeleteFunc(slices.Clone(all), func(p bridge.Participant) bool { return p.Role == bridge.Moderator }); len(others) > 0 {
 		return others
 	}

@@ -45,10 +45,11 @@ func TestEncryptedPacket(t *testing.T) {
 		mo, ann, bob := w.guest("Mo"), w.join("ann"), w.join("bob")
 		before := w.Engine.Peers()
 		w.join("rec", func(g *auth.VideoGrant) { g.Recorder = true })
+		notice := len(bob.packets()) // of the recording
 		ann.sendPacket("_reliable", &livekit.DataPacket{Value: &livekit.DataPacket_EncryptedPacket{
 			EncryptedPacket: &livekit.EncryptedPacket{EncryptedValue: []byte("secret")},
 		}})
-		if got := bob.packets(); len(got) != 1 || string(got[0].GetEncryptedPacket().GetEncryptedValue()) != "secret" {
+		if got := bob.packets()[notice:]; len(got) != 1 || string(got[0].GetEncryptedPacket().GetEncryptedValue()) != "secret" {
 			t.Errorf("a LiveKit client gets %v", got)
 		}
 		for _, p := range w.Engine.Peers() {

@@ -21,7 +21,7 @@ const (
 
 // recordingState is a Feed's view of the room's recording.
 type recordingState struct {
-	room     bridge.Info // only the fields that Records reads
+	room     bridge.Info // only the fields about recording
 	label    string      // of the last notice with the topic Recording
 	stopping bool        // the recording has stopped, or the session is leaving its room
 
@@ -77,7 +77,7 @@ func (f *Feed) observeRecording(ctx context.Context, e bridge.Event) error {
 }
 
 func (f *Feed) setRoom(i bridge.Info, recording bool) {
-	f.room = bridge.Info{Settings: bridge.Settings{Consent: i.Consent}, KnowsConsent: i.KnowsConsent, Recording: recording}
+	f.room = bridge.Info{Settings: bridge.Settings{Consent: i.Consent}, KnowsConsent: i.KnowsConsent, Recording: recording, RemoteRecording: i.RemoteRecording}
 }
 
 // track stores whether a recording would include a participant.
@@ -163,7 +163,7 @@ func (f *Feed) ownNotice() Notice {
 // reportOmitted notifies a moderator of the participants that are not recorded, if the list has changed.
 func (f *Feed) reportOmitted(ctx context.Context) error {
 	f.scheduled = false
-	if !f.room.Recording || !f.room.KnowsConsent || f.waiting || !f.self.Can.Has(bridge.Managing) {
+	if !f.room.Recording || f.room.RemoteRecording || !f.room.KnowsConsent || f.waiting || !f.self.Can.Has(bridge.Managing) {
 		return nil
 	}
 	list := f.omittedNames()

@@ -21,6 +21,10 @@ func ForEvent(e bridge.Event) (Notice, bool) {
 		if e.Enforced {
 			return Notice{Topic: Mute, Text: "A moderator has muted you. To speak again, turn your microphone off, wait three seconds, and turn it on."}, true
 		}
+	case bridge.Data:
+		if e.Topic == bridge.TopicNotice {
+			return brief(General, string(e.Data)), true
+		}
 	case bridge.Invited:
 		return brief(Invitation, fmt.Sprintf("A moderator asks you to join the room %q.", e.Room)), true
 	case bridge.SessionMoved:
