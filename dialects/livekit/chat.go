@@ -44,12 +44,14 @@ const (
 
 // chatStream is a chat message that arrives in chunks.
 type chatStream struct {
-	id, extra string
-	text      []byte
-	deflated  bool
-	to        []bridge.ParticipantID // the zero ID is the whole room
-	refused   bool                   // the stream is not translated
-	blocked   bool                   // the stream is not forwarded either
+	id, extra      string
+	text           []byte
+	deflated       bool
+	to             []bridge.ParticipantID // the zero ID is the whole room
+	refused        bool                   // the stream is not translated
+	blocked        bool                   // the stream is not forwarded either
+	copyOnly       bool                   // see needsCopyOnly
+	public, notice bool                   // see attrPublic and attrNotice
 }
 
 // size is the memory that an unfinished message retains, in bytes.
@@ -63,6 +65,8 @@ func errTextTooLong() error {
 func (d *dataChannels) beginStream(ctx context.Context, h *livekit.DataStream_Header, to []bridge.ParticipantID) error {
 	d.removeStream(h.GetStreamId())
 	s := &chatStream{id: h.GetStreamId(), to: to, deflated: h.GetCompression() == livekit.DataStream_DEFLATE_RAW}
+	ms := d.membership
+	s.copyOnly, s.public, s.notice = ms.needsCopyOnly(h), ms.hasExtension(h, attrPublic), ms.hasExtension(h, attrNotice)
 	if len(h.GetAttributes()) > 0 {
 		text, _ := json.Marshal(h.GetAttributes()) // encoding strings cannot fail
 		s.extra = string(text)
@@ -106,8 +110,8 @@ func (d *dataChannels) discard(ctx context.Context, s *chatStream, why error) er
 	if s.refused {
 		return nil
 	}
-	*s = chatStream{id: s.id, to: s.to, refused: true}
-	if !d.membership.needsCopy(s.to) {
+	*s = chatStream{id: s.id, to: s.to, refused: true, copyOnly: s.copyOnly}
+	if !s.copyOnly && !d.membership.needsCopy(s.to) {
 		return nil
 	}
 	return d.chatFailed(ctx, why)
@@ -163,9 +167,8 @@ func (d *dataChannels) sendToRoom(ctx context.Context, s *chatStream) error {
 	}
 	// The failure may be reported after this connection's context has ended.
 	failed := func(err error) error { return d.chatFailed(context.WithoutCancel(ctx), err) }
-	for _, one := range s.to {
-		say := bridge.Say{ID: api.MessageID(d.membership.self.ID, s.id, one), To: one, Text: text, Attrs: attrs, Paced: true}
-		if err := d.flow.Do(ctx, say, failed); err != nil {
+	for _, c := range d.membership.chatCommands(s, bridge.Say{Text: text, Attrs: attrs, Paced: true}) {
+		if err := d.flow.Do(ctx, c, failed); err != nil {
 			return err
 		}
 	}

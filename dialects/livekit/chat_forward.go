@@ -64,6 +64,9 @@ func (d *dataChannels) handleChat(ctx context.Context, p *livekit.DataPacket, to
 	if s := d.streamOf(p); s != nil {
 		return true, d.continueStream(ctx, s, p)
 	}
+	if handled, err := d.handleServerChat(ctx, p, to); handled {
+		return true, err
+	}
 	if p.GetChatMessage() == nil && p.GetUser().GetTopic() != oldChatTopic && p.GetStreamHeader().GetTopic() != chatTopic {
 		return false, nil
 	}
@@ -83,11 +86,40 @@ func (d *dataChannels) handleChat(ctx context.Context, p *livekit.DataPacket, to
 	if h := p.GetStreamHeader(); h != nil {
 		return true, d.beginStream(ctx, h, to)
 	}
+	return true, d.sendToRoom(ctx, &chatStream{id: key, text: []byte(legacyText(p)), to: to})
+}
+
+// legacyText returns the text of a chat message that is not a stream, or "".
+func legacyText(p *livekit.DataPacket) string {
 	old := legacyChat{Message: p.GetChatMessage().GetMessage()}
-	if u := p.GetUser(); u != nil {
-		_ = json.Unmarshal(u.GetPayload(), &old) // chatKey has validated it
+	if u := p.GetUser(); u.GetTopic() == oldChatTopic {
+		_ = json.Unmarshal(u.GetPayload(), &old) // an invalid message has no text
 	}
-	return true, d.sendToRoom(ctx, &chatStream{id: key, text: []byte(old.Message), to: to})
+	return old.Message
+}
+
+// maxConsentText is the length of a consent command with some white space, in bytes.
+const maxConsentText = 32
+
+// needsCopyOnly reports whether other clients must not get the original packets of a stream, because it may be an
+// answer to a recording, or has a federation's extension. They get the translated copy, if the room delivers it.
+func (ms *membership) needsCopyOnly(h *livekit.DataStream_Header) bool {
+	mayAnswer := ms.room.Recording && h.GetTotalLength() <= maxConsentText && len(h.GetTextHeader().GetAttachedStreamIds()) == 0
+	return startsMessage(h) && len(h.GetStreamId()) <= maxKey && (mayAnswer || ms.hasExtension(h, attrPublic) || ms.hasExtension(h, attrNotice))
+}
+
+// handleServerChat handles the packets that may be meant for the server. The room applies its chat rules to them.
+func (d *dataChannels) handleServerChat(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) (handled bool, err error) {
+	switch ms := d.membership; {
+	case ms.needsCopyOnly(p.GetStreamHeader()):
+		return true, d.beginStream(ctx, p.GetStreamHeader(), to)
+	case p.GetUser().GetTopic() == notifiedTopic && ms.isFederation():
+		return true, ms.onPuppetNotified(ctx)
+	case ms.room.Recording && bridge.ChatConsent(legacyText(p)) != bridge.ConsentUnknown:
+		key, _ := chatKey(p)
+		return true, d.sendToRoom(ctx, &chatStream{id: key, text: []byte(legacyText(p)), to: to})
+	}
+	return false, nil
 }
 
 // refuseChat reports a chat packet that the room's rules forbid, and discards the rest of its stream.
@@ -124,7 +156,7 @@ func (d *dataChannels) continueStream(ctx context.Context, s *chatStream, p *liv
 	if s.blocked {
 		return nil
 	}
-	if why := d.membership.checkChat(s.to); why != nil {
+	if why := d.membership.checkChat(s.to); why != nil && !s.copyOnly {
 		to := s.to
 		*s = chatStream{id: s.id, refused: true, blocked: true}
 		end := &livekit.DataStream_Trailer{StreamId: s.id, Reason: "interrupted"}
@@ -133,7 +165,11 @@ func (d *dataChannels) continueStream(ctx context.Context, s *chatStream, p *liv
 		}
 		return d.chatFailed(ctx, why)
 	}
-	if err := d.forwardChat(ctx, p, s.to); err != nil || s.refused {
+	readers := s.to
+	if s.copyOnly {
+		readers = nil
+	}
+	if err := d.forwardChat(ctx, p, readers); err != nil || s.refused {
 		return err
 	}
 	if last {

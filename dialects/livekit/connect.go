@@ -187,6 +187,7 @@ func (srv *server) joinRequest(p connectParams, r *http.Request) bridge.JoinRequ
 	req.Dependent = p.isAgent()
 	if p.via != "" {
 		req.Attrs[attrVia] = p.via
+		p.identifyPuppet(&req)
 	} else {
 		req.Attrs[attrClient] = p.encodeClient(r)
 	}

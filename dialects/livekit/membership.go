@@ -73,7 +73,7 @@ func (ms *membership) sendJoin(ctx context.Context) error {
 	ms.handler.conn.Log = ms.log().With("room", at.Room.ID, "participant", at.Self.ID)
 	ms.log().Info("joined")
 	j := &livekit.JoinResponse{
-		Room: api.RoomInfo(ms.room), Participant: ms.nextInfo(ms.me), ServerInfo: api.ServerInfo(), ServerVersion: api.ServerInfo().Version, IceServers: ms.iceServers(),
+		Room: ms.roomInfo(), Participant: ms.nextInfo(ms.me), ServerInfo: ms.serverInfo(), ServerVersion: api.ServerInfo().Version, IceServers: ms.iceServers(),
 		PingInterval: pingInterval, PingTimeout: pingTimeout, FastPublish: true, SubscriberPrimary: !ms.handler.single,
 		EnabledPublishCodecs: ms.enabledPublishCodecs(), ClientConfiguration: ms.handler.server.forcedRelays.takeConfiguration(ms.self.ID),
 	}
@@ -151,7 +151,7 @@ func (ms *membership) sendUpdate(all ...*livekit.ParticipantInfo) error {
 }
 
 func (ms *membership) sendRoomUpdate() error {
-	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RoomUpdate{RoomUpdate: &livekit.RoomUpdate{Room: api.RoomInfo(ms.room)}}})
+	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RoomUpdate{RoomUpdate: &livekit.RoomUpdate{Room: ms.roomInfo()}}})
 }
 
 // onUpdateMetadata changes the client's name, metadata and attributes (PROTOCOL.md 11). The participant update is

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/livekit/protocol/livekit"
+
 	"dragoman/bridge"
 )
 
@@ -19,6 +21,24 @@ func TestResumedClientIsNotifiedOfRecording(t *testing.T) {
 		settle()
 		if got := ann.chatLines(); len(got) != 1 || !strings.Contains(got[0], "is being recorded, including you") {
 			t.Errorf("the client reads %q", got)
+		}
+	})
+}
+
+func TestAnswerToRecordingReachesNoClient(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, ann, ben := w.guest("Mo"), w.joinCurrent("ann"), w.joinCurrent("ben")
+		mo.do(bridge.Record{On: true})
+		before := len(ben.packets())
+		for _, p := range []*livekit.DataPacket{
+			header("1", "", false), chunk("1", bridge.ChatConsentNo), trailer("1"), header("2", bridge.ChatConsentNo, true),
+			{Value: &livekit.DataPacket_ChatMessage{ChatMessage: &livekit.ChatMessage{Id: "3", Message: bridge.ChatConsentNo}}},
+			{Value: &livekit.DataPacket_User{User: &livekit.UserPacket{Topic: new("lk-chat-topic"), Payload: []byte(`{"message":"/consent no","ignoreLegacy":true}`)}}},
+		} {
+			ann.sendPacket("_reliable", p)
+		}
+		if e, _ := last[bridge.Changed](mo); e.P.Consent != bridge.ConsentNo || len(ben.packets()) > before {
+			t.Errorf("the consent is %v, and another client got %v", e.P.Consent, ben.packets()[before:])
 		}
 	})
 }

@@ -52,13 +52,16 @@ func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
 			return err
 		}
 	}
+	if err := ms.notifyFederation(ctx, e); err != nil {
+		return err
+	}
 	return ms.notices.Observe(ctx, e)
 }
 
 func (ms *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {
 	before := ms.room
 	ms.room = e.Room
-	if before.About == e.Room.About && before.Max == e.Room.Max {
+	if before.About == e.Room.About && before.Max == e.Room.Max && before.RemoteRecording == e.Room.RemoteRecording {
 		return nil
 	}
 	return ms.sendRoomUpdate()
@@ -90,8 +93,8 @@ func (ms *membership) onRelocated(_ context.Context, e bridge.Relocated) error {
 	return ms.handler.disconnect(livekit.DisconnectReason_DUPLICATE_IDENTITY, livekit.LeaveRequest_DISCONNECT)
 }
 
-func (ms *membership) onKicked(context.Context, bridge.Kicked) error {
-	return ms.handler.disconnect(livekit.DisconnectReason_PARTICIPANT_REMOVED, livekit.LeaveRequest_DISCONNECT)
+func (ms *membership) onKicked(_ context.Context, e bridge.Kicked) error {
+	return ms.handler.disconnect(ms.kickReason(e), livekit.LeaveRequest_DISCONNECT)
 }
 
 // nameTime is how long the announcement of a nameless participant is delayed. In some dialects, clients set their

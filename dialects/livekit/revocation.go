@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -115,7 +116,9 @@ func isRefreshed(token string) bool {
 
 // watchLogin disconnects the client permanently when its token is revoked.
 func (h *connHandler) watchLogin() {
-	h.conn.WatchLogin(h.login(), func(context.Context) error {
+	login := h.login()
+	login.User = cmp.Or(h.person(), login.User)
+	h.conn.WatchLogin(login, func(context.Context) error {
 		return h.disconnect(livekit.DisconnectReason_PARTICIPANT_REMOVED, livekit.LeaveRequest_DISCONNECT)
 	})
 }

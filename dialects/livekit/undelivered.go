@@ -38,6 +38,9 @@ func (d *dataChannels) packetFailed(err error) error {
 // chatFailed reports a chat message that was not delivered. The sender's UI already shows the message, so the user
 // also gets a notice in the chat.
 func (d *dataChannels) chatFailed(ctx context.Context, err error) error {
+	if ms := d.membership; ms.knowsExtensions() {
+		return ms.sendPuppetNotice(ctx, "Your message was not delivered to the other server: "+bridge.MessageOf(err)+".")
+	}
 	if err := d.membership.showNotice(ctx, notice.Notice{Text: notice.Undelivered(err)}); err != nil {
 		return err
 	}

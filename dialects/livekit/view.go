@@ -16,7 +16,7 @@ import (
 
 // Participant attributes of this dialect.
 const (
-	attrVia      = "livekit.via" // the cluster whose federation signed the token; such a participant is not exported again
+	attrVia      = bridge.AttrVia // the cluster whose federation signed the token; such a participant is not exported again
 	attrMetadata = bridge.AttrMetadata
 	attrOwn      = "livekit/own/" // prefix of the attributes that LiveKit clients see
 )

@@ -1,0 +1,141 @@
+package livekit
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects/livekit/internal/api"
+	"dragoman/dialects/notice"
+)
+
+// The extensions that this dialect and cluster/livekit use between two Dragoman installations.
+const (
+	attrSites     = "bridge.sites"    // token attribute of a federation that knows these extensions
+	attrAccount   = "bridge.account"  // token attribute: a pseudonym of the account of a puppet's participant
+	attrGuest     = "bridge.guest"    // token attribute: a pseudonym of a guest's address and name
+	attrPublic    = "bridge.public"   // stream attribute: a message to the room, of which only the destinations are admitted
+	attrNotice    = "bridge.notice"   // stream attribute: a notice from a server
+	notifiedTopic = "bridge.notified" // data topic: the puppet's participant knows of the recording and has not objected
+)
+
+// knowsExtensions reports whether the client is a federation that sets attrSites.
+func (ms *membership) knowsExtensions() bool {
+	return ms.isFederation() && ms.self.Attrs[attrOwn+attrSites] != ""
+}
+
+// identifyPuppet makes bans and attendance apply to the person behind a puppet, whose identity changes with each join.
+// A guest's grant changes too, so a guest keeps only restrictions.
+func (p connectParams) identifyPuppet(req *bridge.JoinRequest) {
+	if person := p.person(); person != "" {
+		if req.User = person; p.Attributes[attrAccount] != "" {
+			req.Grant.ID = persist.GrantIDOf(bridge.GrantToken, bridge.Secret(person))
+		}
+	}
+}
+
+// person returns the user behind a puppet, or "" if the token names none or the client could have changed it.
+func (p connectParams) person() bridge.UserID {
+	pseudonym := cmp.Or(p.Attributes[attrAccount], p.Attributes[attrGuest])
+	if p.via == "" || pseudonym == "" || p.Video.GetCanUpdateOwnMetadata() || !api.IsValidIdentity(p.via+"/"+pseudonym) {
+		return ""
+	}
+	return bridge.UserID("livekit:" + p.via + "/" + pseudonym)
+}
+
+// serverInfo describes this server to the client. A federation also gets the installation's ID.
+func (ms *membership) serverInfo() *livekit.ServerInfo {
+	info := api.ServerInfo()
+	if ms.knowsExtensions() {
+		info.DebugInfo = ms.handler.server.env.IDs.Site()
+	}
+	return info
+}
+
+// roomInfo describes the room to the client. A federation does not learn of a third server's recording, which does not
+// include its participants. In a ring of servers, the recording would otherwise never end.
+func (ms *membership) roomInfo() *livekit.Room {
+	info := api.RoomInfo(ms.room)
+	if ms.room.RemoteRecording && ms.isFederation() {
+		info.ActiveRecording = false
+	}
+	return info
+}
+
+// kickReason returns the disconnect reason for a kick. After PARTICIPANT_REMOVED, a federation also kicks the
+// participant from its own room.
+func (ms *membership) kickReason(e bridge.Kicked) livekit.DisconnectReason {
+	if ms.knowsExtensions() && (e.Local || e.Reason == bridge.RevokedReason) {
+		return livekit.DisconnectReason_USER_REJECTED
+	}
+	return livekit.DisconnectReason_PARTICIPANT_REMOVED
+}
+
+// notifyFederation passes on the events that LiveKit's protocol lacks: notices for a puppet's participant, and answers
+// to a recording, which also apply to a recording by the federation.
+func (ms *membership) notifyFederation(ctx context.Context, e bridge.Event) error {
+	if !ms.knowsExtensions() {
+		return nil
+	}
+	switch e := e.(type) {
+	case bridge.Unplayable, bridge.Data:
+		if n, ok := notice.ForEvent(e); ok && !ms.self.Kind.Hidden() {
+			return ms.sendPuppetNotice(ctx, n.Text)
+		}
+	case bridge.Changed:
+		text := map[bridge.Consent]string{bridge.ConsentYes: bridge.ChatConsentYes, bridge.ConsentNo: bridge.ChatConsentNo}[e.P.Consent]
+		if e.Changes&bridge.ConsentChanged != 0 && text != "" && ms.self.Kind.Hidden() && !e.P.IsRemote() {
+			return ms.data.sendChat(ctx, bridge.Said{ID: bridge.NewMessageID(), From: e.P.ID, Text: text, At: time.Now()})
+		}
+	}
+	return nil
+}
+
+func (ms *membership) sendPuppetNotice(ctx context.Context, text string) error {
+	return ms.data.sendText(ctx, participantView{}, bridge.Said{
+		ID: bridge.NewMessageID(), To: ms.self.ID, Text: text, At: time.Now(),
+		Attrs: map[string]string{attrStreamAttrs: `{"` + attrNotice + `":"true"}`},
+	})
+}
+
+// onPuppetNotified applies the room's consent rule to a remote participant that has not answered.
+func (ms *membership) onPuppetNotified(ctx context.Context) error {
+	switch {
+	case !ms.room.Recording:
+		return nil
+	case ms.room.Consent == bridge.ConsentAsk:
+		return ms.sendPuppetNotice(ctx, "The other server records you only if you send "+bridge.ChatConsentYes+" in the chat.")
+	}
+	return ms.data.flow.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes}, ms.data.packetFailed)
+}
+
+// hasExtension reports whether a federation has set an attribute of a stream.
+func (ms *membership) hasExtension(h *livekit.DataStream_Header, attr string) bool {
+	return ms.isFederation() && h.GetAttributes()[attr] != ""
+}
+
+// chatCommands returns the commands that deliver a complete chat message.
+func (ms *membership) chatCommands(s *chatStream, say bridge.Say) (all []bridge.Command) {
+	if s.public && ms.room.Realm != "" { // an owner of an older version ignores Say.Except
+		say.ID = api.MessageID(ms.self.ID, s.id, bridge.ParticipantID{})
+		for id := range ms.members { // includes the sender, so the room never stores the message
+			if !slices.Contains(s.to, id) {
+				say.Except = append(say.Except, id)
+			}
+		}
+		return []bridge.Command{say}
+	}
+	for _, to := range s.to {
+		if say.ID, say.To = api.MessageID(ms.self.ID, s.id, to), to; s.notice {
+			all = append(all, bridge.Send{To: to, Topic: bridge.TopicNotice, Data: []byte(say.Text)})
+		} else {
+			all = append(all, say)
+		}
+	}
+	return all
+}
