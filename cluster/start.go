@@ -18,7 +18,7 @@ import (
 
 // Settings configures clustering. It is enabled when seeds or key_file is set.
 type Settings struct {
-	// Name of the cluster. Nodes with a different cluster name are ignored. The name also identifies this cluster's participants on LiveKit servers, so deployments that share a LiveKit server need different names.
+	// Name of the cluster. Nodes with a different cluster name are ignored. The name also identifies this cluster's participants on LiveKit servers.
 	Name string
 	// Name of this node, unique in the cluster. Empty: the host name.
 	Node string

@@ -116,3 +116,15 @@ func TestSampleOfLiveKit(t *testing.T) {
 		t.Errorf("an empty entry: %v", err)
 	}
 }
+
+func TestClosedFederationWarning(t *testing.T) {
+	const server = "rooms: [{name: board}]\nlivekit:\n  - {name: a, url: 'wss://lk.example.org', key: k, secret: sixteen-characters, "
+	for rules, warns := range map[string]bool{
+		"rooms: [team-*]": true, "rooms: [board]": false, "rooms: [team-*], open_rooms: []": false, "rooms: [team-*], open_rooms: [team-1]": false,
+	} {
+		l, err := Load(Options{File: file(t, server+rules+"}"), Sections: sections()})
+		if err != nil || strings.Contains(l.Warnings.Error(), "livekit[0].open_rooms") != warns {
+			t.Errorf("%s: %v, warnings: %v", rules, err, l.Warnings)
+		}
+	}
+}

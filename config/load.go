@@ -113,6 +113,7 @@ func Load(o Options) (*Loaded, error) {
 	in.read(l)
 	l.Unused = in.unused()
 	in.warnOfOpenRooms(l.Rooms)
+	in.warnOfClosedFederation(l.Config)
 	l.Warnings = in.warnings
 	l.warnOfUnknownLogParts()
 	l.warnOfMailedLinks()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
@@ -47,6 +48,24 @@ func (in *layers) warnOfOpenRooms(rooms []Room) {
 				warn(key, fmt.Sprintf("is empty, so room %q has no password", r.Name))
 				break
 			}
+		}
+	}
+}
+
+// warnOfClosedFederation warns of federation rules that match names under which a client can create a room, unless the
+// operator has set open_rooms.
+func (in *layers) warnOfClosedFederation(c Config) {
+	undefined := func(rule string) bool {
+		return !slices.ContainsFunc(c.Rooms, func(r Room) bool { return r.Name == rule })
+	}
+	for i, s := range c.LiveKit {
+		path := fmt.Sprintf("livekit[%d].open_rooms", i)
+		decided := len(s.OpenRooms) > 0 || in.doc != nil && in.doc.lines[path] > 0
+		if !c.Dev && !decided && slices.ContainsFunc(s.Rooms, undefined) {
+			in.warnings = append(in.warnings, Problem{
+				Path: path, Where: in.where(path),
+				Text: "is not set, so rooms that clients create by name are not federated; list such rooms to admit any client to the remote meeting, or set []",
+			})
 		}
 	}
 }

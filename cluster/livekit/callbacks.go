@@ -23,6 +23,9 @@ type connEvents struct {
 	back    atomic.Bool   // the SDK has reconnected
 	over    chan struct{} // the connection has ended; capacity 1
 	count   *counts
+
+	accepts  func(chat) bool  // selects the messages to queue; nil: all
+	onPacket func(dataPacket) // receives the packets that are not chat, and may block their channel; may be nil
 }
 
 func newConnEvents(count *counts) *connEvents {
@@ -43,6 +46,7 @@ func (ce *connEvents) callbacks() *lksdk.RoomCallback {
 	cb.OnTrackUnmuted = func(lksdk.TrackPublication, lksdk.Participant) { changed() }
 	cb.OnAttributesChanged = func(map[string]string, lksdk.Participant) { changed() }
 	cb.OnMetadataChanged = func(string, lksdk.Participant) { changed() }
+	cb.OnRecordingStatusChanged = func(bool) { changed() }
 	cb.OnReconnecting = func() {
 		ce.lost.CompareAndSwap(0, time.Now().UnixNano())
 		changed()
@@ -62,7 +66,7 @@ func (ce *connEvents) callbacks() *lksdk.RoomCallback {
 
 // put queues a received chat message.
 func (ce *connEvents) put(c chat) {
-	if c.from == "" || c.text == "" || len(c.text) > bridge.MaxText {
+	if c.from == "" && !c.notice || c.text == "" || len(c.text) > bridge.MaxText || ce.accepts != nil && !ce.accepts(c) {
 		return
 	}
 	select {
@@ -86,8 +90,7 @@ type connection struct {
 }
 
 // connect joins a LiveKit room. It blocks until the attempt ends. If hears is true, the connection receives chat.
-func (s *server) connect(ctx context.Context, who identity, hears bool, edit func(*lksdk.RoomCallback)) connection {
-	ce := newConnEvents(s.count)
+func (s *server) connect(ctx context.Context, who identity, ce *connEvents, hears bool, edit func(*lksdk.RoomCallback)) connection {
 	cb := ce.callbacks()
 	if edit != nil {
 		edit(cb)
@@ -99,3 +102,6 @@ func (s *server) connect(ctx context.Context, who identity, hears bool, edit fun
 	room, err := s.dial(ctx, who, cb, listen)
 	return connection{room: room, feed: ce, err: err}
 }
+
+// isDragoman reports whether a connection's server is Dragoman's LiveKit dialect. LiveKit's server names its node.
+func isDragoman(conn *lksdk.Room) bool { return conn.ServerInfo().GetNodeId() == "" }

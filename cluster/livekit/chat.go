@@ -24,10 +24,19 @@ const maxKey = 128
 
 // chat is a message received from LiveKit.
 type chat struct {
-	key  string // the message's ID in LiveKit
-	from string // the sender's identity
-	text string
+	key             string // the message's ID in LiveKit
+	from            string // the sender's identity
+	text            string
+	to              []string // the destinations, if the server reports them
+	private, notice bool     // see streamPrivate and streamNotice
 }
+
+// Attributes of chat streams, which the LiveKit dialect also knows.
+const (
+	streamPrivate = "bridge.private" // LiveKit's SDKs do not show a receiver the destinations
+	streamPublic  = "bridge.public"  // a message to the room, of which only the destinations are admitted
+	streamNotice  = "bridge.notice"  // a notice from a server; trusted only from a hidden participant
+)
 
 // messageID returns the local ID of a LiveKit message. It is the same on every connection that receives the
 // message.
@@ -66,11 +75,12 @@ type packet struct{ *livekit.DataPacket }
 // ToProto implements lksdk.DataPacket.
 func (p packet) ToProto() *livekit.DataPacket { return p.DataPacket }
 
-// streamText sends a text stream to the given identities, or to all participants if to is empty.
-func streamText(room *lksdk.Room, id, text string, at time.Time, to []string) error {
+// streamText sends a text stream to the given identities, or to all participants if to is empty. Otherwise the stream
+// gets the attribute mark.
+func streamText(room *lksdk.Room, id, text string, at time.Time, to []string, mark string) error {
 	size, attributes := uint64(len(text)), map[string]string{}
 	if len(to) > 0 {
-		attributes["bridge.private"] = "true" // LiveKit's SDKs do not show a receiver the destinations
+		attributes[mark] = "true"
 	}
 	send := func(p *livekit.DataPacket) error {
 		return room.LocalParticipant.PublishDataPacket(packet{p}, lksdk.WithDataPublishReliable(true), lksdk.WithDataPublishDestination(to))
@@ -111,10 +121,13 @@ func chunks(text string) (parts []string) {
 // Topics of the data messages that this package's hidden participants exchange between nodes. Clients never
 // receive them. LiveKit participants' sessions do, and ignore them.
 const (
-	topicSpeakers = "livekit/speakers"
-	topicPrivate  = "livekit/private" // private chat from a local to a LiveKit participant
-	topicWhisper  = "livekit/whisper" // private chat from a LiveKit to a local participant
-	topicWebhook  = "livekit/webhook"
+	topicSpeakers  = "livekit/speakers"
+	topicPrivate   = "livekit/private" // private chat from a local to a LiveKit participant
+	topicWhisper   = "livekit/whisper" // private chat from a LiveKit to a local participant
+	topicWebhook   = "livekit/webhook"
+	topicAddressed = "livekit/addressed" // a data packet from a local to a LiveKit participant
+	topicAdmission = "livekit/admission" // LiveKit has admitted or refused a puppet
+	topicAccess    = "livekit/access"    // the roster's accessReport
 )
 
 // nodeMessage is the payload of a data message between nodes.
@@ -126,6 +139,10 @@ type nodeMessage struct {
 	To       bridge.ParticipantID `json:"to,omitzero"`
 	Key      string               `json:"key,omitempty"`
 	Text     string               `json:"text,omitempty"`
+	Packet   []byte               `json:"packet,omitempty"`
+	Lossy    bool                 `json:"lossy,omitempty"`
+	Admitted bool                 `json:"admitted,omitempty"`
+	Access   accessReport         `json:"access,omitzero"`
 }
 
 // maxSpeakers limits the active speakers in a nodeMessage.

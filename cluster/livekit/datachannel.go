@@ -19,8 +19,11 @@ const (
 	streamTime = 30 * time.Second // age after which an unfinished stream may be evicted
 )
 
-// reliable is the label of the data channel that carries chat.
-const reliable = "_reliable"
+// The labels of the data channels.
+const (
+	reliable = "_reliable"
+	lossy    = "_lossy"
+)
 
 // chatReader reads a connection's data channel in place of the SDK, whose stream handling lets a participant crash
 // the process. If a text stream's header has no attributes, the SDK writes the trailer's attributes to a nil map.
@@ -30,6 +33,7 @@ const reliable = "_reliable"
 // Only the goroutine that reads the channel uses a chatReader.
 type chatReader struct {
 	events *connEvents
+	lossy  bool
 	open   []*stream // oldest first
 }
 
@@ -38,6 +42,7 @@ type stream struct {
 	id, from string
 	text     []byte
 	began    time.Time
+	message  chat // without its text
 }
 
 // connectHook is called whenever the SDK creates a peer connection, including on reconnects. It poses as an
@@ -66,13 +71,13 @@ func (ce *connEvents) chatOption(room *lksdk.Room) lksdk.ConnectOption {
 	})})
 }
 
-// onDataChannel starts reading the reliable data channel and ignores the others.
+// onDataChannel starts reading a data channel.
 func (ce *connEvents) onDataChannel(c *webrtc.DataChannel) {
-	if c.Label() != reliable {
+	if c.Label() != reliable && (c.Label() != lossy || ce.onPacket == nil) {
 		readMessages(c, func(webrtc.DataChannelMessage) {}) // unread messages would block all channels
 		return
 	}
-	r := &chatReader{events: ce}
+	r := &chatReader{events: ce, lossy: c.Label() == lossy}
 	readMessages(c, func(m webrtc.DataChannelMessage) {
 		if !m.IsString {
 			r.handlePacket(m.Data, time.Now())
@@ -82,37 +87,45 @@ func (ce *connEvents) onDataChannel(c *webrtc.DataChannel) {
 
 // handlePacket processes one data packet.
 func (r *chatReader) handlePacket(data []byte, now time.Time) {
-	var p livekit.DataPacket
-	if proto.Unmarshal(data, &p) != nil || p.ParticipantIdentity == "" {
-		return
+	p := &livekit.DataPacket{}
+	if proto.Unmarshal(data, p) == nil && !r.handleChat(p, now) && r.events.onPacket != nil && p.ParticipantIdentity != "" && crosses(p) {
+		r.events.onPacket(dataPacket{DataPacket: p, lossy: r.lossy})
 	}
-	from := p.ParticipantIdentity
-	switch v := p.Value.(type) {
-	case *livekit.DataPacket_ChatMessage:
-		r.events.put(chat{key: v.ChatMessage.GetId(), from: from, text: v.ChatMessage.GetMessage()})
-	case *livekit.DataPacket_User:
-		if v.User.GetTopic() != oldChatTopic {
-			return
+}
+
+// handleChat processes a packet of a chat message. It reports false for other packets.
+func (r *chatReader) handleChat(p *livekit.DataPacket, now time.Time) bool {
+	c := chat{from: p.ParticipantIdentity, to: p.DestinationIdentities}
+	c.private = len(p.GetUser().GetDestinationSids()) > 0 //nolint:staticcheck // old clients set this field
+	switch {
+	case p.GetChatMessage() != nil:
+		c.key, c.text = p.GetChatMessage().GetId(), p.GetChatMessage().GetMessage()
+		r.events.put(c)
+	case p.GetUser().GetTopic() == oldChatTopic:
+		old, _ := decodeOldChat(p.GetUser().GetPayload()) // an invalid message has no text, so put ignores it
+		c.key, c.text = old.key, old.text
+		r.events.put(c)
+	case p.GetStreamHeader().GetTopic() == chatTopic:
+		r.startStream(p.GetStreamHeader(), c, now)
+	case r.index(p.GetStreamChunk().GetStreamId(), c.from) >= 0:
+		r.appendChunk(p.GetStreamChunk(), c.from)
+	default:
+		s := r.removeStream(p.GetStreamTrailer().GetStreamId(), c.from)
+		if s == nil {
+			return false
 		}
-		if c, ok := decodeOldChat(v.User.GetPayload()); ok {
-			c.from = from
-			r.events.put(c)
-		}
-	case *livekit.DataPacket_StreamHeader:
-		r.startStream(v.StreamHeader, from, now)
-	case *livekit.DataPacket_StreamChunk:
-		r.appendChunk(v.StreamChunk, from)
-	case *livekit.DataPacket_StreamTrailer:
-		if s := r.removeStream(v.StreamTrailer.GetStreamId(), from); s != nil {
-			r.events.put(chat{key: s.id, from: from, text: string(s.text)})
-		}
+		s.message.text = string(s.text)
+		r.events.put(s.message)
 	}
+	return true
 }
 
 // startStream records a new chat stream. At the limit it evicts the oldest stream if that has expired, and
 // otherwise drops the new one.
-func (r *chatReader) startStream(h *livekit.DataStream_Header, from string, now time.Time) {
-	if h.GetTopic() != chatTopic || h.GetTextHeader() == nil || h.GetStreamId() == "" || len(h.GetStreamId()) > maxKey {
+func (r *chatReader) startStream(h *livekit.DataStream_Header, c chat, now time.Time) {
+	from, attrs := c.from, h.GetAttributes()
+	c.key, c.private, c.notice = h.GetStreamId(), attrs[streamPrivate] != "", from == "" && attrs[streamNotice] != ""
+	if from == "" && !c.notice || h.GetTextHeader() == nil || h.GetStreamId() == "" || len(h.GetStreamId()) > maxKey {
 		return
 	}
 	r.removeStream(h.GetStreamId(), from)
@@ -124,7 +137,7 @@ func (r *chatReader) startStream(h *livekit.DataStream_Header, from string, now 
 		r.events.count.dropped.Add(1)
 		return
 	}
-	r.open = append(r.open, &stream{id: h.GetStreamId(), from: from, began: now})
+	r.open = append(r.open, &stream{id: h.GetStreamId(), from: from, began: now, message: c})
 }
 
 // appendChunk appends to a stream, or drops the stream if it would become too long.

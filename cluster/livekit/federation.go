@@ -17,12 +17,15 @@ import (
 
 // Config configures a Federation.
 type Config struct {
-	Servers []Settings
-	Cluster string        // the cluster's name, by which nodes recognize the cluster's own puppets
-	Node    bridge.NodeID // this node's ID, unique in the cluster
-	Host    bridge.Host   // all rooms of the cluster
-	Local   *bridge.Local // the rooms that run on this node
-	Media   *media.Engine
+	Servers   []Settings
+	Cluster   string        // the cluster's name, by which nodes recognize the cluster's own puppets
+	Node      bridge.NodeID // this node's ID, unique in the cluster
+	Host      bridge.Host   // all rooms of the cluster
+	Local     *bridge.Local // the rooms that run on this node
+	Media     *media.Engine
+	Site      string // distinguishes installations with the same Cluster; the same on all nodes. Default: Cluster
+	PersonKey []byte // secret from which the pseudonyms of exported persons derive; the same on all nodes
+	Dev       bool   // development mode; see Settings.OpenRooms
 	// Keep stores a persistent room's admin API peerings as the Agreed attribute of its Spec. An empty string
 	// deletes the attribute. If Keep is nil, the peerings end with the room.
 	Keep func(ctx context.Context, room bridge.RoomID, agreed string) error
@@ -42,6 +45,7 @@ type Federation struct {
 	log     *slog.Logger
 	count   counts
 	servers []*server
+	sites   sync.Map // Config.Site of each server that is a Dragoman, by name, from its latest connection
 	ctx     context.Context
 	stop    context.CancelFunc
 	tasks   sync.WaitGroup // the scan and demand loops, rosters and puppets
@@ -59,6 +63,7 @@ type Federation struct {
 
 // Start starts the federation. Call Close before closing the hosts and the media engine.
 func Start(cfg Config) (*Federation, error) {
+	cfg.Site = cmp.Or(cfg.Site, cfg.Cluster)
 	f := &Federation{
 		cfg: cfg, log: cfg.Log, wake: make(chan struct{}, 1),
 		rooms: map[bridge.RoomID]*room{}, arrivals: map[arrival]time.Time{}, fed: map[bridge.RoomID]map[bridge.PublicationID]string{},

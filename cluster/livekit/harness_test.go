@@ -47,7 +47,7 @@ func settings(s *livekittest.Server, name string) livekit.Settings {
 	all, _ := net.Interfaces()
 	c := livekit.DefaultSettings()
 	c.Name, c.URL, c.Key, c.Secret, c.Rooms = name, s.URL(), livekittest.Key, bridge.Secret(s.Secret()), []string{"*"}
-	c.Room = s.Room(c.Room)
+	c.Room, c.OpenRooms = s.Room(c.Room), c.Rooms
 	c.DisableTURN = slices.ContainsFunc(all, func(i net.Interface) bool {
 		return i.Flags&net.FlagLoopback == 0 && i.Flags&net.FlagUp != 0
 	})
@@ -109,6 +109,11 @@ type guest struct {
 	pubs    map[bridge.PublicationID]bridge.Publication
 	events  []bridge.Event
 	over    error
+}
+
+// proven makes a participant a proven moderator.
+func proven(q *bridge.JoinRequest) {
+	q.Grant = bridge.Grant{Kind: bridge.GrantLink, Role: bridge.Moderator}
 }
 
 // join adds a participant to a local room.

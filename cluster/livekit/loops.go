@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/uuid"
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
@@ -26,21 +27,74 @@ func extendPath(path, cluster string) string {
 	return path + "," + cluster
 }
 
-// cameThrough reports whether a LiveKit participant was exported by or through a cluster. Any client can set
-// attributes, so they are trusted only for the kind BRIDGE, which requires a signed token.
-func cameThrough(cluster string, kind livekit.ParticipantInfo_Kind, attrs map[string]string) bool {
-	return kind == livekit.ParticipantInfo_BRIDGE && (attrs[attrCluster] == cluster || slices.Contains(pathOf(attrs), cluster))
+// isPuppet reports whether a federation has exported the participant. Only then are its attributes trusted, so the
+// result depends on values that come from a signed token.
+func (p participantInfo) isPuppet() bool {
+	_, named := puppetOf(p.attrs[attrCluster], p.identity)
+	return p.kind == livekit.ParticipantInfo_BRIDGE || named && !p.setsAttrs
 }
 
-// imports reports whether a LiveKit participant should be added to the local room.
-func (s Settings) imports(cluster string, p participantInfo) bool {
-	if p.kind == livekit.ParticipantInfo_EGRESS { // a recorder
+// cameThrough reports whether a LiveKit participant was exported by or through an installation.
+func (p participantInfo) cameThrough(cluster, site string) bool {
+	if sites := p.attrs[attrSites]; sites != "" && p.isPuppet() {
+		return slices.Contains(strings.Split(sites, ","), site)
+	}
+	if _, own := puppetOf(cluster, p.identity); own {
+		return true // regardless of its kind: servers before 1.9.9 report puppets as STANDARD
+	}
+	return p.isPuppet() && (p.attrs[attrCluster] == cluster || slices.Contains(pathOf(p.attrs), cluster))
+}
+
+// linkID identifies a room of an installation, which is the origin of its participants.
+func linkID(site, room string) string {
+	return uuid.NewSHA1(idNamespace(), []byte("link:"+site+":"+room)).String()
+}
+
+// isComplete reports whether the peerings with the server carry all participants in both directions.
+func (s Settings) isComplete() bool { return s.Import && s.Export == exportAll }
+
+// siteOf returns the Config.Site of a server, or "" if it is unknown or no Dragoman.
+func (f *Federation) siteOf(s *server) string {
+	stored, _ := f.sites.Load(s.Name)
+	site, _ := stored.(string)
+	return site
+}
+
+// otherLinks returns the origins whose participants reach the room by a better route than this peering: by a direct
+// peering of either side, or through a server whose URL sorts first.
+func (p *peering) otherLinks() map[string]bool {
+	links := map[string]bool{}
+	for _, o := range p.room.peerings {
+		if site := p.room.federation.siteOf(o.server); site != "" && o != p && o.server.isComplete() {
+			links[linkID(site, o.remoteRoom)] = true
+		}
+	}
+	for _, who := range p.room.people {
+		server, imported := federated(who)
+		if o := p.room.peerings[server]; imported && o != nil && o.server.isComplete() && o.server.URL < p.server.URL {
+			links[who.Attrs[attrLink]] = true
+		} else if who.Attrs[attrVia] != "" {
+			links[who.Attrs[attrOwn+attrLink]] = true
+		}
+	}
+	delete(links, "")
+	return links
+}
+
+// isRedundant reports whether the remote room is federated with the local one too, and its peering takes precedence.
+func (p *peering) isRedundant() bool {
+	f := p.room.federation
+	site := f.siteOf(p.server)
+	if site == "" || site >= f.cfg.Site && p.server.isComplete() {
 		return false
 	}
-	if _, puppet := puppetOf(cluster, p.identity); puppet {
-		return false // regardless of its kind: servers before 1.9.9 report puppets as STANDARD
+	link := linkID(site, p.remoteRoom)
+	for _, who := range p.room.people {
+		if who.Attrs[attrVia] != "" && who.Attrs[attrOwn+attrLink] == link {
+			return true
+		}
 	}
-	return !cameThrough(cluster, p.kind, p.attrs)
+	return false
 }
 
 // federated reports whether a participant was imported from LiveKit, and from which server.

@@ -24,11 +24,11 @@ func (r *roster) queueAPICall(what string, f func(context.Context, livekit.RoomS
 	}
 }
 
-// runAPICalls runs the queued API calls in order.
-func (r *roster) runAPICalls() {
+// runCalls runs queued calls in order.
+func (r *roster) runCalls(calls chan func()) {
 	for {
 		select {
-		case f := <-r.apiCalls:
+		case f := <-calls:
 			f()
 		case <-r.ctx.Done():
 			return
@@ -36,11 +36,11 @@ func (r *roster) runAPICalls() {
 	}
 }
 
-// applyForceMute mutes in LiveKit the tracks that a local moderator has force-muted.
-func (r *roster) applyForceMute(m *remoteMember, p bridge.Publication) {
-	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		if p.State(t) == bridge.ForceMuted {
-			r.muteRemote(m, p.ID, t)
+// muteSource mutes one track of all of a participant's cameras or screens in LiveKit.
+func (r *roster) muteSource(m *remoteMember, src bridge.Source, t bridge.Track) {
+	for _, pub := range m.info.publications(r.server.Name, r.room) {
+		if pub.Source == src {
+			r.muteRemote(m, pub.ID, t)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func TestLocalModerationAppliesInLiveKit(t *testing.T) {
 	s := newSite(t, "here", settings(server, "there"))
 	ctx := within(t)
 	lucy := server.Join(t, "meeting", "lucy", livekittest.JoinOptions{Name: "Lucy"})
-	ann := s.join("meeting", "Ann") // a moderator, as the room has no secret
+	ann := s.join("meeting", "Ann", proven)
 	must(t, lucy.Publish(livekittest.Microphone))
 	id := ann.waitNamed("Lucy").ID
 	is := func(want bridge.TrackState) bool {
@@ -86,6 +86,7 @@ func TestLiveKitModerationAppliesLocally(t *testing.T) {
 		must(t, err)
 		must(t, lucy.Wait(ctx, name+" to be gone", func() bool { return len(lucy.Named(name)) == 0 }))
 	}
+	ann.waitNamed("Lucy")
 	remove("Ann")
 	remove("Ben")
 	event(ben, "to be kicked", func(e bridge.Kicked) bool { return e.Reason != "" })
@@ -98,6 +99,7 @@ func TestLiveKitModerationAppliesLocally(t *testing.T) {
 	set.Moderates = false
 	other := newSite(t, "yonder", set)
 	cem := other.join("meeting", "Cem", func(q *bridge.JoinRequest) { q.Grant.Role = bridge.Speaker })
+	cem.waitNamed("Lucy")
 	remove("Cem")
 	other.until(ctx, "him to be out of LiveKit", func() bool { p := other.Peerings(); return len(p) == 1 && p[0].Puppets == 0 })
 	if _, err := other.local.Lookup(ctx, "meeting"); err != nil || other.Stats().Removed > 0 {

@@ -27,18 +27,20 @@ const (
 )
 
 // attrVia marks the puppets of another federation that has joined a local room through the LiveKit dialect.
-const attrVia = "livekit.via"
+const attrVia = bridge.AttrVia
 
 // maxAttr is the maximum length of an imported attribute value, in bytes.
 const maxAttr = 1024
 
 // participantInfo is a snapshot of a LiveKit participant.
 type participantInfo struct {
-	identity, sid, name string
-	kind                livekit.ParticipantInfo_Kind
-	attrs               map[string]string
-	tracks              []*livekit.TrackInfo
-	camera              string // SID of the first camera if there are several, otherwise empty
+	identity, sid, name   string
+	metadata              string
+	setsAttrs, subscribes bool // its permissions
+	kind                  livekit.ParticipantInfo_Kind
+	attrs                 map[string]string
+	tracks                []*livekit.TrackInfo
+	camera                string // SID of the first camera if there are several, otherwise empty
 }
 
 // keepFirstCamera sets p.camera so that the previous snapshot's first camera stays first until it is unpublished.
@@ -73,6 +75,8 @@ func participantInfoOf(rp *lksdk.RemoteParticipant) participantInfo {
 		identity: rp.Identity(), sid: rp.SID(), name: rp.Name(),
 		kind: livekit.ParticipantInfo_Kind(rp.Kind()), attrs: rp.Attributes(),
 	}
+	can := rp.Permissions()
+	p.metadata, p.setsAttrs, p.subscribes = rp.Metadata(), can.GetCanUpdateMetadata(), can.GetCanSubscribe()
 	for _, pub := range rp.TrackPublications() {
 		if info := pub.TrackInfo(); info != nil {
 			p.tracks = append(p.tracks, info)
@@ -149,11 +153,12 @@ func layersOf(info *livekit.TrackInfo) (layers []bridge.Layer) {
 // localAttrs returns the participant's attributes in the local room.
 func (p participantInfo) localAttrs(server string) map[string]string {
 	attrs := map[string]string{attrServer: server, attrIdentity: p.identity, attrKind: kindOf(p.kind)}
-	for _, key := range []string{attrCluster, attrDialect, attrPath} { // a bridge participant's origin
-		if v := p.attrs[key]; p.kind == livekit.ParticipantInfo_BRIDGE && v != "" && len(v) <= maxAttr && utf8.ValidString(v) {
+	for _, key := range []string{attrCluster, attrDialect, attrPath, attrSites, attrLink} { // a bridge participant's origin
+		if v := p.attrs[key]; p.isPuppet() && v != "" && len(v) <= maxAttr && utf8.ValidString(v) {
 			attrs[key] = v
 		}
 	}
+	p.addApplicationAttrs(attrs)
 	if p.camera != "" {
 		attrs[attrCamera] = p.camera
 	}

@@ -26,6 +26,13 @@ type peering struct {
 	wanted     int
 	full       bool // max_puppets is reached
 
+	blocked      time.Time // since when checkOpen refuses the peering; zero if it does not
+	paused       bool      // blocked or redundant, so it has no connections
+	access       accessReport
+	rules        atomic.Pointer[exportRules]
+	transitRules atomic.Pointer[exportRules] // for the puppets of imported participants
+	early        []inboundPacket
+
 	views   *views       // nil until this node needs media from LiveKit
 	cameras atomic.Value // map[string]string: SID of the first camera by identity, for participants with several
 	gone    traffic      // traffic of closed puppets
@@ -41,12 +48,23 @@ func newPeering(r *room, w desiredPeering) *peering {
 
 // reconcile starts and stops the roster and the puppets as needed.
 func (p *peering) reconcile(runs bool, sits map[bridge.ParticipantID]bool) {
+	p.checkOpen()
+	if p.paused = !p.blocked.IsZero() || p.isRedundant(); p.paused {
+		p.access = accessReport{}
+	}
+	p.syncRoster(runs)
+	p.updateRules()
+	p.syncPuppets(sits)
+	p.deliverEarlyPackets()
+}
+
+func (p *peering) syncRoster(runs bool) {
 	company := false // the room has a participant who is not from LiveKit
 	for _, who := range p.room.people {
 		_, remote := federated(who)
 		company = company || !remote
 	}
-	switch seats := p.server.Import && company; {
+	switch seats := p.server.Import && company && !p.paused; {
 	case p.roster == nil && seats && runs:
 		p.startRoster()
 	case p.roster != nil && !runs:
@@ -54,7 +72,9 @@ func (p *peering) reconcile(runs bool, sits map[bridge.ParticipantID]bool) {
 	case p.roster != nil && !seats:
 		p.endRoster(false)
 	}
-	p.syncPuppets(sits)
+	if p.roster != nil {
+		p.roster.setView(p.roomView())
+	}
 }
 
 func (p *peering) startRoster() {
@@ -62,13 +82,25 @@ func (p *peering) startRoster() {
 	p.roster = &roster{
 		server: p.server, host: f.cfg.Host, room: p.room.id, remoteRoom: p.remoteRoom, cluster: f.cfg.Cluster, count: &f.count,
 		log: p.room.log.With("livekit", p.server.Name, "theirs", p.remoteRoom),
-		who: identity{
-			id: observerIdentity(f.cfg.Cluster, f.cfg.Node, p.room.id, "observer"), grant: observerGrant(p.remoteRoom),
-			attrs: map[string]string{attrCluster: f.cfg.Cluster},
-		},
-		private: func(n nodeMessage) { p.room.post(func() { p.room.forwardPrivateChat(n) }) },
+		who: p.observer(rosterName), site: f.cfg.Site,
+		toActor:     func(topic string, n nodeMessage) { p.room.call(func() { p.handleRosterMessage(topic, n) }) },
+		notifyLocal: func(text string, to []bridge.ParticipantID) { p.room.call(func() { p.room.sendNotice(text, to...) }) },
 	}
+	p.roster.who.grant.SetCanPublishData(true) // for notices
+	p.roster.nextView.Store(new(p.roomView()))
 	p.roster.start(f.ctx, &f.tasks)
+}
+
+// rosterName distinguishes the roster's connection in observerIdentity.
+const rosterName = "observer"
+
+// observer returns the token contents of one of this node's hidden connections.
+func (p *peering) observer(name string) identity {
+	cfg := p.room.federation.cfg
+	return identity{
+		id: observerIdentity(cfg.Cluster, cfg.Node, p.room.id, name), name: "Server", grant: observerGrant(p.remoteRoom),
+		attrs: map[string]string{attrCluster: cfg.Cluster, attrSites: cfg.Site},
+	}
 }
 
 // endRoster stops the roster. moved means that another node now runs the room.
@@ -77,6 +109,7 @@ func (p *peering) endRoster(moved bool) {
 		p.roster.yield()
 	} else {
 		p.roster.close()
+		p.access = accessReport{}
 	}
 	p.roster = nil
 }
@@ -105,11 +138,11 @@ func (p *peering) syncPuppets(sits map[bridge.ParticipantID]bool) {
 func (p *peering) exports(who bridge.Participant) bool {
 	server, remote := federated(who)
 	switch {
-	case p.server.Export == exportNone || who.Kind.Hidden():
+	case p.paused || p.server.Export == exportNone || who.Kind.Hidden():
 		return false
 	case who.Attrs[attrVia] != "": // two Dragomans that federate with each other would otherwise export it in a loop
 		return false
-	case remote && (!p.server.Transit || server == p.server.Name || slices.Contains(pathOf(who.Attrs), p.room.federation.cfg.Cluster)):
+	case remote && (!p.server.Transit || server == p.server.Name):
 		return false
 	case p.server.Export == exportPublishers:
 		return slices.ContainsFunc(slices.Collect(maps.Values(p.room.pubs)), func(pub bridge.Publication) bool { return pub.Owner == who.ID })
@@ -163,7 +196,7 @@ func (p *peering) newPuppet(who bridge.Participant) *puppet {
 		server: p.server, remoteRoom: p.remoteRoom, cluster: f.cfg.Cluster, node: f.cfg.Node, id: who.ID, hears: p.server.Import,
 		log: p.room.log.With("livekit", p.server.Name),
 	}
-	one.whisper = func(c chat) { p.room.post(func() { p.room.holdWhisper(p.server.Name, one.id, c) }) }
+	p.connectPuppet(one, who)
 	one.kicked = func(id bridge.ParticipantID) { p.room.post(func() { p.applyRemoteKick(id) }) }
 	one.renew = make(chan struct{}, 1)
 	if f.cfg.Media != nil {
@@ -189,10 +222,10 @@ func (p *peering) applyRemoteKick(id bridge.ParticipantID) {
 	p.room.do(bridge.Kick{Target: id, Reason: "removed by a moderator in LiveKit"})
 }
 
-// isAuthenticatedModerator reports whether a participant is a moderator in a room with a moderator password.
+// isAuthenticatedModerator reports whether a participant is a proven moderator in a room with a moderator password.
 // Without one, every participant is a moderator.
 func (p *peering) isAuthenticatedModerator(who bridge.Participant) bool {
-	return who.Role >= bridge.Moderator && p.room.secured
+	return who.Role >= bridge.Moderator && p.room.info.Secured[bridge.Moderator] && (who.Proven || p.room.info.Realm == "")
 }
 
 // applyRemoteMute asks a local participant to mute a track that a LiveKit moderator has muted. This includes
@@ -210,17 +243,15 @@ func (p *peering) applyRemoteMute(id bridge.PublicationID, t bridge.Track) {
 // reportSpeakers passes the active LiveKit speakers whose audio this node receives to the roster.
 func (p *peering) reportSpeakers(who []string) {
 	p.speaking, p.spoken = who[:min(len(who), maxSpeakers)], time.Now()
-	n := nodeMessage{Server: p.server.Name, Speakers: p.speaking}
-	if p.roster != nil {
-		p.roster.put(receivedMessage{topic: topicSpeakers, note: n})
-	} else {
-		p.room.do(bridge.Send{Topic: topicSpeakers, Data: n.encode()})
-	}
+	p.sendToRoster(topicSpeakers, nodeMessage{Speakers: p.speaking})
 }
 
-// tick assigns the agents' tracks, and repeats the speaker report before it expires.
+// tick assigns the agents' tracks, drops expired messages, and repeats the speaker report before it expires.
 func (p *peering) tick(now time.Time) {
 	p.assignAgentTracks()
+	for _, one := range p.puppets {
+		one.expire(now)
+	}
 	if len(p.speaking) > 0 && now.Sub(p.spoken) > repeatTime {
 		p.reportSpeakers(p.speaking)
 	}
@@ -265,11 +296,7 @@ func (p *peering) syncViews(wishes map[bridge.PublicationID]media.Demand, foreig
 
 // dial opens a hidden connection for receiving media.
 func (p *peering) dial(ctx context.Context, name string, cb *lksdk.RoomCallback) (*lksdk.Room, error) {
-	f := p.room.federation
-	return p.server.dial(ctx, identity{
-		id: observerIdentity(f.cfg.Cluster, f.cfg.Node, p.room.id, "media-"+name), grant: observerGrant(p.remoteRoom),
-		attrs: map[string]string{attrCluster: f.cfg.Cluster},
-	}, cb, nil)
+	return p.server.dial(ctx, p.observer("media-"+name), cb, nil)
 }
 
 // close stops the views, the roster and the puppets.
@@ -346,6 +373,9 @@ func (p *peering) report() Peering {
 	}
 	if p.full {
 		is.Error = "max_puppets is reached"
+	}
+	if !p.blocked.IsZero() {
+		is.State, is.Since, is.Error = Failed, p.blocked, errNotOpen
 	}
 	return is
 }

@@ -60,7 +60,7 @@ func TestProfile(t *testing.T) {
 	s := newSite(t, "here", settings(server, "there"))
 	ctx := within(t)
 	lucy := server.Join(t, "meeting", "lucy", livekittest.JoinOptions{Name: "Lucy"})
-	ann := s.join("meeting", "Ann")
+	ann := s.join("meeting", "Ann", proven)
 	id, err := lucy.WaitNamed(ctx, "Ann")
 	must(t, err)
 	ann.do(bridge.Rename{Name: "Anna"})

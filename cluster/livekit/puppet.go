@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,23 +16,13 @@ import (
 	"dragoman/bridge"
 )
 
-const (
-	mediaTime = 200 * time.Millisecond // interval of media reconciliation
-	maxSays   = 64                     // chat messages queued for a connection
-	sayTime   = 30 * time.Second       // queued messages older than this are dropped
-)
-
-// outgoingChat is a message to send to LiveKit.
-type outgoingChat struct {
-	id   string
-	text string
-	to   []string // recipients' identities; empty for all
-	at   time.Time
-}
+const mediaTime = 200 * time.Millisecond // interval of media reconciliation
 
 // puppet represents a local participant in a LiveKit room. It is a connection with that participant's name, tracks
 // and chat.
 type puppet struct {
+	puppetRoom
+	appliedRules
 	server     *server
 	remoteRoom string
 	cluster    string
@@ -39,12 +31,12 @@ type puppet struct {
 	hears      bool
 	media      *tracks       // nil without a media engine
 	renew      chan struct{} // a new connection is needed; capacity 1
-	whisper    func(chat)    // receives a message that may be private to this participant; must not block
 	kicked     func(bridge.ParticipantID)
 	log        *slog.Logger
 	status     status
 	wake       chan struct{} // the desired state has changed; capacity 1
-	says       chan outgoingChat
+	outbox     outbox
+	queued     chan struct{} // the outbox may have a message to send; capacity 1
 	stop       context.CancelFunc
 	done       chan struct{}
 	conn       *lksdk.Room
@@ -62,7 +54,7 @@ type puppet struct {
 // start runs the puppet in a goroutine of tasks.
 func (p *puppet) start(ctx context.Context, tasks *sync.WaitGroup) {
 	ctx, p.stop = context.WithCancel(ctx)
-	p.wake, p.says, p.done = make(chan struct{}, 1), make(chan outgoingChat, maxSays), make(chan struct{})
+	p.wake, p.queued, p.done = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{})
 	p.status.set(Connecting, nil)
 	tasks.Go(func() {
 		defer close(p.done)
@@ -80,15 +72,6 @@ func (p *puppet) set(is bridge.Participant, pubs []bridge.Publication) {
 	p.is, p.pubs = is, pubs
 	p.mu.Unlock()
 	signal(p.wake)
-}
-
-// queueChat queues a message, or drops it if the queue is full.
-func (p *puppet) queueChat(s outgoingChat) {
-	select {
-	case p.says <- s:
-	default:
-		p.server.count.dropped.Add(1)
-	}
 }
 
 func (p *puppet) desired() (bridge.Participant, []bridge.Publication) {
@@ -114,7 +97,8 @@ func (p *puppet) run(ctx context.Context) {
 	var wait backoff
 	for ctx.Err() == nil {
 		is, _ := p.desired()
-		c := p.server.connect(ctx, p.identity(is), p.hears, p.callbacks)
+		is = forToken(is)
+		c := p.server.connect(ctx, p.identity(is), p.newEvents(), p.hears, p.callbacks)
 		if ctx.Err() != nil {
 			disconnect(c.room)
 			break
@@ -125,6 +109,7 @@ func (p *puppet) run(ctx context.Context) {
 		}
 		if c.err != nil {
 			p.status.set(Failed, c.err)
+			p.reportAdmission(false)
 			p.log.Warn("could not connect a participant to the LiveKit room; retrying", "participant", p.id.String(), "err", c.err)
 			if !pause(ctx, wait.next(c.err)) {
 				break
@@ -155,9 +140,12 @@ func (p *puppet) identity(is bridge.Participant) identity {
 	if p.server.PuppetKind == kindStandard {
 		kind = livekit.ParticipantInfo_STANDARD
 	}
+	if isLiveKitClient(is) && strings.EqualFold(is.Attrs[attrKind], "agent") { // clients find agents by their kind
+		kind = livekit.ParticipantInfo_AGENT
+	}
 	return identity{
 		id: puppetIdentity(p.cluster, p.id), name: cmp.Or(is.Name, is.Dialect), kind: kind,
-		attrs: p.attrs(is), grant: puppetGrant(p.remoteRoom, is.Can),
+		metadata: is.Attrs[bridge.AttrMetadata], attrs: p.attrs(is), grant: puppetGrant(p.remoteRoom, is.Can),
 	}
 }
 
@@ -166,6 +154,8 @@ func (p *puppet) attrs(is bridge.Participant) map[string]string {
 		attrCluster: p.cluster, attrNode: string(p.node), attrParticipant: p.id.String(), attrDialect: is.Dialect,
 		attrPath: extendPath(is.Attrs[attrPath], p.cluster),
 	}
+	maps.Copy(attrs, p.origin)
+	maps.Copy(attrs, applicationAttrs(is))
 	if server, ok := federated(is); ok {
 		attrs[attrOrigin] = server
 	}
@@ -187,6 +177,8 @@ func (p *puppet) callbacks(cb *lksdk.RoomCallback) {
 // serve keeps a connection in sync with the participant until it ends, and returns the disconnect reason.
 func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant) livekit.DisconnectReason {
 	p.conn, p.feed, p.lastSent, p.retry = c.room, c.feed, is, time.Time{}
+	p.appliedRules = appliedRules{}
+	p.restrictSubscribers(p.rules.Load()) // before any track is published
 	p.setUp(true)
 	p.status.set(Up, nil)
 	defer func() {
@@ -194,6 +186,7 @@ func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant)
 		c.room.Disconnect()
 	}()
 	if p.media != nil {
+		p.media.set(nil) // until sync has applied the rules
 		p.media.attach(c.room)
 	}
 	tick := time.NewTicker(mediaTime)
@@ -212,9 +205,9 @@ func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant)
 		case <-p.feed.changed:
 			p.checkReconnect(ctx)
 		case m := <-p.feed.chats:
-			p.whisper(m)
-		case s := <-p.says:
-			p.sendChat(s)
+			p.receiveChat(m)
+		case <-p.queued:
+			p.sendNext()
 		case now := <-tick.C:
 			if p.media != nil {
 				p.media.poll(now)
@@ -236,24 +229,27 @@ func (p *puppet) checkReconnect(ctx context.Context) {
 	if p.media != nil {
 		p.media.reconnected()
 	}
-	p.lastSent, p.retry = bridge.Participant{}, time.Time{} // the server may have lost the state
+	// The server may have lost the state. Sending the permissions again would undo the changes of its moderators.
+	p.lastSent, p.retry, p.reported = bridge.Participant{Can: p.lastSent.Can}, time.Time{}, false
 	p.sync(ctx)
 }
 
 // sync updates the LiveKit connection to match the local participant.
 func (p *puppet) sync(ctx context.Context) {
 	is, pubs := p.desired()
+	pubs = p.applyRules(is, pubs)
 	if p.media != nil {
 		p.media.set(pubs)
 		p.media.poll(time.Now())
 	}
-	if is.Name == p.lastSent.Name && is.Hand.Equal(p.lastSent.Hand) && is.Can == p.lastSent.Can || time.Now().Before(p.retry) {
+	if !p.admitted || sameProfile(is, p.lastSent) || time.Now().Before(p.retry) {
 		return
 	}
 	req := &livekit.UpdateParticipantRequest{
 		Room: p.remoteRoom, Identity: puppetIdentity(p.cluster, p.id), Name: cmp.Or(is.Name, is.Dialect),
-		Attributes: map[string]string{attrHand: handValue(is.Hand)},
+		Metadata: is.Attrs[bridge.AttrMetadata], Attributes: attrChanges(applicationAttrs(p.lastSent), applicationAttrs(is)),
 	}
+	req.Attributes[attrHand] = handValue(is.Hand)
 	if is.Can != p.lastSent.Can {
 		sources := puppetSources(is.Can)
 		req.Permission = &livekit.ParticipantPermission{CanSubscribe: true, CanPublish: len(sources) > 0, CanPublishSources: sources, CanPublishData: true}
@@ -270,20 +266,6 @@ func (p *puppet) sync(ctx context.Context) {
 	}
 }
 
-// sendChat sends a queued message, unless it is too old.
-func (p *puppet) sendChat(s outgoingChat) {
-	if time.Since(s.at) > sayTime {
-		p.server.count.dropped.Add(1)
-		return
-	}
-	if err := streamText(p.conn, s.id, s.text, s.at, s.to); err != nil {
-		p.server.count.dropped.Add(1)
-		p.log.Info("could not send a chat message to LiveKit", "participant", p.id.String(), "err", p.server.scrub(err, ""))
-		return
-	}
-	p.server.count.chats.Add(1)
-}
-
 // waitToReconnect reports whether to reconnect after a disconnect, and waits for the backoff first.
 func (p *puppet) waitToReconnect(ctx context.Context, why livekit.DisconnectReason, wait *backoff) bool {
 	p.log.Info("a participant's connection to LiveKit ended", "participant", p.id.String(), "reason", why.String())
@@ -293,6 +275,10 @@ func (p *puppet) waitToReconnect(ctx context.Context, why livekit.DisconnectReas
 		return false
 	case livekit.DisconnectReason_PARTICIPANT_REMOVED:
 		p.removed()
+		return false
+	case livekit.DisconnectReason_USER_REJECTED: // by a Dragoman's moderator who may not moderate the local room
+		p.halt(errRemoved)
+		p.reportAdmission(false)
 		return false
 	case livekit.DisconnectReason_ROOM_DELETED:
 		p.status.set(Failed, bridge.Errorf(bridge.Closed, "the LiveKit room was deleted"))
@@ -305,6 +291,7 @@ func (p *puppet) waitToReconnect(ctx context.Context, why livekit.DisconnectReas
 func (p *puppet) removed() {
 	p.halt(errRemoved)
 	p.kicked(p.id)
+	p.reportAdmission(false)
 }
 
 func (p *puppet) halt(err error) {

@@ -25,6 +25,9 @@ type remoteMember struct {
 	session *bridge.Session // nil while not joined
 	can     bridge.Permissions
 	waiting bool // in the waiting room
+	refused bool // the local room has refused or removed it
+	consent bridge.Consent
+	noticed noticeState
 	away    bool
 	talking bool
 	// The state last sent to the local room.
@@ -47,6 +50,8 @@ func (r *roster) newMember(p participantInfo) *remoteMember {
 	}
 }
 
+func (m *remoteMember) isInside() bool { return m.session != nil && !m.waiting }
+
 // audible reports whether the local room knows of an unmuted microphone. Until then the room drops talking
 // reports, and LiveKit may report a speaker before the unmute.
 func (m *remoteMember) audible() bool {
@@ -60,7 +65,7 @@ func (m *remoteMember) audible() bool {
 
 // join adds a LiveKit participant to the local room.
 func (r *roster) join(m *remoteMember, now time.Time) {
-	if m.removed == m.info.sid || now.Before(m.retry) {
+	if m.removed == m.info.sid || now.Before(m.retry) || r.isOutside() {
 		return
 	}
 	shows := bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking
@@ -76,7 +81,8 @@ func (r *roster) join(m *remoteMember, now time.Time) {
 		Grant: bridge.Grant{Role: bridge.Speaker},
 	})
 	if err != nil {
-		m.retry = now.Add(retryTime)
+		m.retry, m.refused = now.Add(retryTime), true
+		r.hasBans = r.hasBans || bridge.CodeOf(err) == bridge.Banned
 		r.count.unseated.Add(1)
 		r.log.Info("could not add a LiveKit participant to the local room", "participant", m.id.String(), "err", err)
 		return
@@ -84,6 +90,7 @@ func (r *roster) join(m *remoteMember, now time.Time) {
 	self := session.At.Self
 	m.session, m.can, m.waiting = session, self.Can, session.At.Waiting
 	m.name, m.attrs, m.hand, m.away, m.talking, m.removed = name, attrs, false, false, false, ""
+	m.refused, m.consent = false, self.Consent
 	clear(m.sent)
 	r.seated.Add(1)
 	signal(r.wake) // read the events that arrived during the join
@@ -171,8 +178,9 @@ func (r *roster) syncPublications(m *remoteMember, at time.Time) {
 	for _, p := range m.info.publications(r.server.Name, r.room) {
 		now = append(now, p.ID)
 		delete(m.gone, p.ID)
+		p.Except = r.except
 		p, ok := permitted(p, m.can)
-		if was, told := m.sent[p.ID]; !ok || m.cut[p.ID] || told && samePublication(was, p) {
+		if was, told := m.sent[p.ID]; !ok || m.cut[p.ID] || told && samePublication(was, p) && slices.Equal(was.Except, p.Except) {
 			continue
 		}
 		if r.do(m, bridge.Publish{Publication: p}) && r.reportCodecs(m, p) {
@@ -232,10 +240,8 @@ func (r *roster) readEvents() {
 // handleEvent handles a local room event for a member.
 func (r *roster) handleEvent(m *remoteMember, e bridge.Event) {
 	switch e := e.(type) {
-	case bridge.Said:
-		if e.To == m.id && e.From != m.id {
-			r.private(nodeMessage{Server: r.server.Name, From: e.From, Identity: m.info.identity, Key: e.ID.String(), Text: e.Text})
-		}
+	case bridge.Said, bridge.Data:
+		r.forwardAddressed(m, e)
 	case bridge.Changed:
 		if e.P.ID == m.id {
 			r.handleChanged(m, e)
@@ -243,16 +249,34 @@ func (r *roster) handleEvent(m *remoteMember, e bridge.Event) {
 	case bridge.PublicationChanged:
 		if e.Pub.Owner == m.id && e.By != m.id {
 			delete(m.sent, e.Pub.ID) // so that the next sync sends the current state
-			r.applyForceMute(m, e.Pub)
 		}
 	case bridge.Unpublished:
 		if _, was := m.sent[e.Pub.ID]; e.Pub.Owner == m.id && was {
 			delete(m.sent, e.Pub.ID)
 			m.cut[e.Pub.ID] = true
-			r.muteRemote(m, e.Pub.ID, bridge.Audio, bridge.Video)
+			if r.view.proven[bridge.ParticipantID{}] { // the event names no actor
+				r.muteRemote(m, e.Pub.ID, bridge.Audio, bridge.Video)
+			}
 		}
 	default:
 		r.handleModeration(m, e)
+	}
+}
+
+// forwardAddressed passes a message for a member to its sender's puppet.
+func (r *roster) forwardAddressed(m *remoteMember, e bridge.Event) {
+	n := nodeMessage{Server: r.server.Name, Identity: m.info.identity}
+	switch e := e.(type) {
+	case bridge.Said:
+		if n.From, n.Key, n.Text = e.From, e.ID.String(), e.Text; e.To == m.id && e.From != m.id {
+			r.toActor(topicPrivate, n)
+		}
+	case bridge.Data:
+		if n.From, n.Packet, n.Lossy = e.From, e.Data, e.Topic == topicLossy; e.To == m.id && (n.Lossy || e.Topic == topicPacket) {
+			r.toActor(topicAddressed, n)
+		} else if e.Topic == bridge.TopicNotice { // about another peering, with transit
+			r.notifyRemote(string(e.Data), m)
+		}
 	}
 }
 
@@ -260,10 +284,12 @@ func (r *roster) handleEvent(m *remoteMember, e bridge.Event) {
 func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.MuteAsked:
-		r.muteRemote(m, publicationID(r.server.Name, r.room, m.info.identity, bridge.Camera), e.Track)
+		r.muteSource(m, e.Source, e.Track)
 	case bridge.Kicked:
-		m.removed = m.info.sid
-		r.kickRemote(m)
+		m.removed, m.refused, r.hasBans = m.info.sid, e.Local, r.hasBans || e.Banned
+		if !e.Local {
+			r.kickRemote(m)
+		}
 	case bridge.Admitted:
 		r.do(m, bridge.Enter{})
 	case bridge.Entered:
@@ -280,6 +306,7 @@ func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 
 // handleChanged handles a change to a member's role or hand in the local room.
 func (r *roster) handleChanged(m *remoteMember, e bridge.Changed) {
+	m.consent = e.P.Consent
 	if e.Changes&bridge.RoleChanged != 0 {
 		m.can = e.P.Can
 		clear(m.cut) // a restored permission allows the ended publications again
@@ -287,6 +314,8 @@ func (r *roster) handleChanged(m *remoteMember, e bridge.Changed) {
 	}
 	if e.Changes&bridge.HandChanged != 0 && e.By != m.id && e.P.Hand.IsZero() {
 		m.hand, m.lowered = false, time.Now().Add(lowerTime)
-		r.lowerRemoteHand(m)
+		if r.view.proven[e.By] {
+			r.lowerRemoteHand(m)
+		}
 	}
 }

@@ -13,13 +13,11 @@ import (
 )
 
 const (
-	tickTime    = 200 * time.Millisecond
-	settleTime  = time.Second      // interval of reconciliation without a trigger
-	repeatTime  = 5 * time.Second  // interval at which the active speakers are reported again
-	whisperTime = time.Second      // a message that has not appeared in public chat after this time is private
-	hostTime    = 10 * time.Second // timeout for a command of the hidden participant
-	maxCalls    = 256
-	maxWhispers = 256
+	tickTime   = 200 * time.Millisecond
+	settleTime = time.Second      // interval of reconciliation without a trigger
+	repeatTime = 5 * time.Second  // interval at which the active speakers are reported again
+	hostTime   = 10 * time.Second // timeout for a command of the hidden participant
+	maxCalls   = 256
 )
 
 // room is the actor that watches a local room as a hidden participant and manages its peerings. It exists on the
@@ -32,6 +30,7 @@ type room struct {
 	stop       context.CancelFunc
 	wake       chan struct{} // runs, sits or wants has changed; capacity 1
 	calls      chan func()   // work posted by the peerings' goroutines
+	waiting    chan func()   // the same for goroutines that wait; unbuffered
 
 	mu    sync.Mutex
 	runs  bool                                  // the room runs on this node
@@ -41,31 +40,22 @@ type room struct {
 
 	// Owned by the actor's goroutine.
 	session   *bridge.Session
-	home      string
-	secured   bool // the room has a moderator password
+	info      bridge.Info
+	unproven  bool // the meeting has had a moderator who is not proven
+	mirrors   bool // see mirrorRecording
 	overrides overrides
 	people    map[bridge.ParticipantID]bridge.Participant
 	pubs      map[bridge.PublicationID]bridge.Publication
 	peerings  map[string]*peering
-	whispers  []whisper
-	said      []bridge.MessageID // IDs of the latest messages from LiveKit participants
 	settled   time.Time
 	dirty     bool
-}
-
-// whisper is a message that a puppet received and that may be private to its participant.
-type whisper struct {
-	server string
-	to     bridge.ParticipantID
-	chat   chat
-	due    time.Time
 }
 
 func newRoom(f *Federation, id bridge.RoomID) *room {
 	r := &room{
 		federation: f, id: id, log: f.log.With("room", string(id)), wake: make(chan struct{}, 1), calls: make(chan func(), maxCalls),
 		people: map[bridge.ParticipantID]bridge.Participant{}, pubs: map[bridge.PublicationID]bridge.Publication{},
-		peerings: map[string]*peering{},
+		peerings: map[string]*peering{}, waiting: make(chan func()),
 	}
 	r.ctx, r.stop = context.WithCancel(f.ctx)
 	return r
@@ -116,6 +106,14 @@ func (r *room) post(f func()) {
 	}
 }
 
+// call passes f to the actor's goroutine, and waits until that takes it or the actor stops.
+func (r *room) call(f func()) {
+	select {
+	case r.waiting <- f:
+	case <-r.ctx.Done():
+	}
+}
+
 // run runs the actor until the room ends or the actor is stopped.
 func (r *room) run() {
 	defer r.end()
@@ -133,6 +131,8 @@ func (r *room) run() {
 				return
 			}
 		case f := <-r.calls:
+			f()
+		case f := <-r.waiting:
 			f()
 		case <-r.wake:
 			r.dirty = true
@@ -177,7 +177,8 @@ func (r *room) joinHidden() bool {
 	for {
 		ctx, cancel := context.WithTimeout(r.ctx, hostTime)
 		req := bridge.ServiceRequest(r.id, dialect)
-		req.Name, req.Shows = "LiveKit", 0 // encrypted publications are not federated
+		req.Name, req.Shows = "LiveKit", 0                               // encrypted publications are not federated
+		req.Attrs = map[string]string{attrVia: r.federation.cfg.Cluster} // see bridge.Info.RemoteRecording
 		s, err := r.federation.cfg.Host.Join(ctx, req)
 		cancel()
 		if err == nil {
@@ -195,13 +196,12 @@ func (r *room) joinHidden() bool {
 
 // loadSnapshot initializes the actor's state from a new session.
 func (r *room) loadSnapshot(s *bridge.Session) {
-	r.session, r.home = s, s.At.Room.Home
+	r.session, r.info, r.mirrors = s, s.At.Room, false
 	r.overrides, _ = decodeOverrides([]byte(s.At.Room.Attrs[Agreed]))
-	r.secured = s.At.Room.Secured[bridge.Moderator]
 	clear(r.people)
 	clear(r.pubs)
 	for _, p := range s.At.Participants {
-		r.people[p.ID] = p
+		r.setParticipant(p)
 	}
 	for _, p := range s.At.Publications {
 		r.pubs[p.ID] = p
@@ -243,14 +243,15 @@ func (r *room) doc(d bridge.Doc) {
 func (r *room) apply(e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.Joined:
-		r.people[e.P.ID], r.dirty = e.P, true
+		r.setParticipant(e.P)
 	case bridge.Changed:
-		r.people[e.P.ID], r.dirty = e.P, true
+		r.setParticipant(e.P)
 	case bridge.Left:
 		if e.Reason == bridge.ByMove { // a move does not pass through Federation.Host
 			signal(r.federation.wake)
 		}
 		delete(r.people, e.P.ID)
+		r.excludeRemoved(e)
 		r.dirty = true
 	case bridge.Published:
 		r.pubs[e.Pub.ID], r.dirty = e.Pub, true
@@ -260,19 +261,26 @@ func (r *room) apply(e bridge.Event) {
 		delete(r.pubs, e.Pub.ID)
 		r.dirty = true
 	case bridge.RoomChanged:
-		r.home, r.secured, r.dirty = e.Room.Home, e.Room.Secured[bridge.Moderator], true
+		e.Room.Recording = r.info.Recording // a merged RoomChanged may be newer than the next Recording event
+		r.info, r.dirty = e.Room, true
+	case bridge.Recording:
+		r.info.Recording, r.mirrors, r.dirty = e.On, r.mirrors && e.On, true
 	case bridge.DocChanged:
 		r.doc(e.Doc)
 	case bridge.Said:
 		r.forwardPublicChat(e)
 	case bridge.Data:
-		r.handleNodeMessage(e)
+		r.handleData(e)
 	}
+}
+
+func (r *room) setParticipant(who bridge.Participant) {
+	r.unproven = r.unproven && len(r.people) > 0 || !who.Proven && who.Can&(bridge.MutingOthers|bridge.Admitting|bridge.Managing) != 0
+	r.people[who.ID], r.dirty = who, true
 }
 
 // tick runs the periodic work.
 func (r *room) tick(now time.Time) {
-	r.deliverWhispers(now)
 	if now.Sub(r.settled) >= settleTime {
 		r.dirty = true
 	}
@@ -285,7 +293,7 @@ func (r *room) tick(now time.Time) {
 func (r *room) reconcile(now time.Time) {
 	r.dirty, r.settled = false, now
 	runs, sits := r.localState()
-	want := peersOf(r.federation.servers, r.id, r.home, r.overrides)
+	want := peersOf(r.federation.servers, r.id, r.info.Home, r.overrides)
 	if len(r.people) == 0 {
 		// Rules apply only to rooms with visible participants. Dialects create internal rooms that have none and
 		// whose names are secret.
@@ -304,6 +312,7 @@ func (r *room) reconcile(now time.Time) {
 		r.peerings[name].origin = w.origin
 		r.peerings[name].reconcile(runs, sits)
 	}
+	r.mirrorRecording()
 	foreign, wishes := r.remotePublications(), r.demands()
 	r.federation.setRemotePublications(r.id, foreign)
 	if r.federation.cfg.Media != nil {

@@ -1,114 +1,104 @@
 package livekit
 
 import (
-	"slices"
 	"time"
 
 	"dragoman/bridge"
 )
 
-// forwardPublicChat sends a public message to LiveKit through its author's puppet, if that is on this node.
-func (r *room) forwardPublicChat(e bridge.Said) {
-	if who, known := r.people[e.From]; known {
-		if _, remote := federated(who); remote {
-			r.said = append(r.said, e.ID)
-			if len(r.said) > maxKeys {
-				r.said = slices.Delete(r.said, 0, len(r.said)-maxKeys)
-			}
+// senderPuppets returns the puppets of a participant on this node, by peering. It first applies the earlier events,
+// which may have added the sender or removed a recipient.
+func (r *room) senderPuppets(from bridge.ParticipantID) map[*peering]*puppet {
+	if r.dirty {
+		r.reconcile(time.Now())
+	}
+	all := map[*peering]*puppet{}
+	for _, p := range r.peerings {
+		if one := p.puppets[from]; one != nil {
+			all[p] = one
 		}
 	}
+	return all
+}
+
+// forwardPublicChat sends a public message to LiveKit through its author's puppet, if that is on this node.
+func (r *room) forwardPublicChat(e bridge.Said) {
 	if !e.To.IsZero() || e.Group != "" || e.Text == "" {
 		return
 	}
-	for _, p := range r.peerings {
-		if one := p.puppets[e.From]; one != nil {
-			one.queueChat(outgoingChat{id: e.ID.String(), text: e.Text, at: e.At})
-		}
+	for _, one := range r.senderPuppets(e.From) {
+		one.queue(outgoing{id: e.ID.String(), text: e.Text, size: len(e.Text), at: e.At})
 	}
 }
 
-// forwardPrivateChat sends a private message to a LiveKit participant through the author's puppet, on this node or
-// another.
-func (r *room) forwardPrivateChat(n nodeMessage) {
-	if !r.sendViaPuppet(n) {
-		r.do(bridge.Send{Topic: topicPrivate, Data: n.encode()})
+// handleRosterMessage passes a message of this node's roster to the nodes that it concerns.
+func (p *peering) handleRosterMessage(topic string, n nodeMessage) {
+	r := p.room
+	if topic != topicAccess && p.sendViaPuppet(topic, n) {
+		return
+	}
+	send := bridge.Send{Topic: topic, Data: n.encode()}
+	if r.do(send); topic == topicAccess && r.session != nil {
+		send.To = r.session.At.Self.ID // through the room, so that the report follows the joins that it reflects
+		r.do(send)
 	}
 }
 
-// sendViaPuppet queues a private message on the author's puppet. It reports false if the puppet is not on this
-// node.
-func (r *room) sendViaPuppet(n nodeMessage) bool {
-	p := r.peerings[n.Server]
-	if p == nil || p.puppets[n.From] == nil {
+// sendViaPuppet queues a private message or a packet on the sender's puppet. It reports false if the puppet is not on
+// this node.
+func (p *peering) sendViaPuppet(topic string, n nodeMessage) bool {
+	one := p.puppets[n.From]
+	switch {
+	case one == nil:
 		return false
+	case topic == topicAddressed:
+		p.exportPacket(one, n.Packet, n.Lossy, n.Identity)
+	default:
+		one.queue(outgoing{id: n.Key, text: n.Text, size: len(n.Text), to: []string{n.Identity}, at: time.Now()})
 	}
-	p.puppets[n.From].queueChat(outgoingChat{id: n.Key, text: n.Text, to: []string{n.Identity}, at: time.Now()})
 	return true
 }
 
-// holdWhisper holds a message that a puppet received until it is known whether it also appears in public chat.
-func (r *room) holdWhisper(server string, to bridge.ParticipantID, c chat) {
-	if slices.Contains(r.said, messageID(server, c.from, c.key)) {
-		return
+// sendToRoster sends a message to the roster, on this node or another.
+func (p *peering) sendToRoster(topic string, n nodeMessage) {
+	if n.Server = p.server.Name; p.roster != nil {
+		p.roster.put(receivedMessage{topic: topic, note: n})
+	} else {
+		p.room.do(bridge.Send{Topic: topic, Data: n.encode()})
 	}
-	if len(r.whispers) >= maxWhispers {
-		r.federation.count.dropped.Add(1)
-		return
-	}
-	r.whispers = append(r.whispers, whisper{server: server, to: to, chat: c, due: time.Now().Add(whisperTime)})
 }
 
-// deliverWhispers delivers, as private messages, the held messages that did not appear in public chat in time.
-func (r *room) deliverWhispers(now time.Time) {
-	due := 0
-	for _, w := range r.whispers {
-		if now.Before(w.due) {
-			break
+// handleData handles a client's packet for the whole room, or a message from an actor.
+func (r *room) handleData(e bridge.Data) {
+	switch e.Topic {
+	case topicPacket, topicLossy:
+		for p, one := range r.senderPuppets(e.From) {
+			p.exportPacket(one, e.Data, e.Topic == topicLossy)
 		}
-		due++
-		if slices.Contains(r.said, messageID(w.server, w.chat.from, w.chat.key)) {
-			continue
-		}
-		n := nodeMessage{Server: w.server, Identity: w.chat.from, To: w.to, Key: w.chat.key, Text: w.chat.text}
-		if p := r.peerings[w.server]; p != nil && p.roster != nil {
-			p.roster.put(receivedMessage{topic: topicWhisper, note: n})
-		} else {
-			r.do(bridge.Send{Topic: topicWhisper, Data: n.encode()})
+	case topicPrivate, topicAddressed, topicAccess, topicAdmission, topicWhisper, topicSpeakers, topicWebhook:
+		if _, visible := r.people[e.From]; !visible { // only hidden participants are trusted
+			r.handleNodeMessage(e)
 		}
 	}
-	r.whispers = slices.Delete(r.whispers, 0, due)
 }
 
-// handleNodeMessage handles a data message from another node's actor.
 func (r *room) handleNodeMessage(e bridge.Data) {
-	if _, visible := r.people[e.From]; visible {
-		return // only hidden participants are trusted
-	}
-	if !slices.Contains([]string{topicPrivate, topicWhisper, topicSpeakers, topicWebhook}, e.Topic) {
-		return
-	}
 	n, ok := decodeNodeMessage(e.Data)
-	if !ok {
-		return
-	}
 	p := r.peerings[n.Server]
 	switch {
-	case p == nil:
-	case e.Topic == topicPrivate:
-		r.sendViaPuppet(n)
+	case !ok || p == nil:
+	case e.Topic == topicPrivate, e.Topic == topicAddressed:
+		p.sendViaPuppet(e.Topic, n)
+	case e.Topic == topicAccess:
+		p.applyAccess(n.Access)
 	case p.roster != nil:
 		p.roster.put(receivedMessage{topic: e.Topic, source: e.From, note: n})
 	}
 }
 
-// webhook notifies the roster, on this node or another, of a webhook for its LiveKit room.
+// webhook notifies the roster of a webhook for its LiveKit room.
 func (r *room) webhook(server, remote string) {
-	p := r.peerings[server]
-	switch {
-	case p == nil || p.remoteRoom != remote:
-	case p.roster != nil:
-		p.roster.put(receivedMessage{topic: topicWebhook, note: nodeMessage{Server: server}})
-	default:
-		r.do(bridge.Send{Topic: topicWebhook, Data: nodeMessage{Server: server}.encode()})
+	if p := r.peerings[server]; p != nil && p.remoteRoom == remote {
+		p.sendToRoster(topicWebhook, nodeMessage{})
 	}
 }

@@ -55,7 +55,8 @@ func TestChat(t *testing.T) {
 		return times(ben, func(e bridge.Said) bool { return e.Name == "Mia" && e.Text == "at once" && e.To.IsZero() }) == 1
 	})
 	// No public message was delivered as private.
-	s.until(ctx, "whispers to be over", func() bool { return s.Whispers() == 0 })
+	lucy.Say("in private", lucy.Named("Ben")...)
+	event(ben, "a later private message", func(e bridge.Said) bool { return e.Text == "in private" })
 	for _, text := range []string{"as a stream", "twice", "no chat"} {
 		if ben.countChat("Lucy", text, true) > 0 || text != "as a stream" && ben.countChat("Lucy", text, false) > 0 {
 			t.Errorf("Ben received %q unexpectedly", text)

@@ -17,23 +17,25 @@ const (
 	lookTime    = time.Second      // poll interval for changes without a callback, such as names
 	listTime    = 10 * time.Second // interval of ListParticipants calls
 	speakerTime = 12 * time.Second // a node's speaker report expires after this
-	maxNotes    = 256
+	maxNotes    = 1024
 	maxKeys     = 512 // number of recent public messages to remember
 )
 
 // roster adds the participants of a LiveKit room to the local room. It runs on the room's owner node while the
 // room has a participant who is not from LiveKit.
 type roster struct {
-	server     *server
-	host       bridge.Host
-	room       bridge.RoomID
-	remoteRoom string
-	cluster    string
-	who        identity
-	count      *counts
-	log        *slog.Logger
-	private    func(nodeMessage) // receives private messages for LiveKit participants; must not block
-	looped     map[string]bool   // SIDs of the participants that are not imported, so that each is counted once
+	server      *server
+	host        bridge.Host
+	room        bridge.RoomID
+	remoteRoom  string
+	cluster     string
+	site        string
+	who         identity
+	count       *counts
+	log         *slog.Logger
+	toActor     func(topic string, n nodeMessage) // may block until the room actor is free
+	notifyLocal func(text string, to []bridge.ParticipantID)
+	looped      map[string]bool // identities that are not imported, because the room already has those participants
 
 	ctx       context.Context
 	stop      context.CancelFunc
@@ -47,6 +49,9 @@ type roster struct {
 	notes     chan receivedMessage
 	listNow   chan struct{} // triggers an immediate ListParticipants call; capacity 1
 	apiCalls  chan func()
+	notices   chan func()
+	viewed    chan struct{} // nextView has changed; capacity 1
+	nextView  atomic.Pointer[roomView]
 	seated    atomic.Int64
 	status    status
 
@@ -65,6 +70,15 @@ type roster struct {
 	speaks  map[bridge.ParticipantID]speakers
 	keys    []string // keys of recent public messages
 	early   []earlyChat
+
+	view       roomView
+	locals     map[bridge.ParticipantID]*localMember
+	except     []bridge.ParticipantID              // the local participants that are not admitted, sorted. Shared, do not modify
+	listing    map[string]*livekit.ParticipantInfo // the latest; includes hidden participants
+	hasBans    bool                                // the local room has banned a LiveKit participant
+	gap        bool                                // see reportGap
+	reported   accessReport
+	reportedAt time.Time
 }
 
 // receivedMessage is a nodeMessage and its sender. The source is zero for this node.
@@ -122,12 +136,14 @@ func (r *roster) start(ctx context.Context, tasks *sync.WaitGroup) {
 	r.wake, r.connected, r.listed = make(chan struct{}, 1), make(chan connection), make(chan listing)
 	r.notes, r.listNow, r.apiCalls = make(chan receivedMessage, maxNotes), make(chan struct{}, 1), make(chan func(), maxQueuedCalls)
 	r.stale, r.members, r.speaks = map[string]bool{}, map[string]*remoteMember{}, map[bridge.ParticipantID]speakers{}
+	r.notices, r.viewed, r.locals = make(chan func(), maxQueuedCalls), make(chan struct{}, 1), map[bridge.ParticipantID]*localMember{}
 	r.feed = newConnEvents(r.count) // a placeholder that delivers no events
 	r.status.set(Connecting, nil)
 	tasks.Go(func() {
 		defer close(r.done)
 		var own sync.WaitGroup
-		own.Go(r.runAPICalls)
+		own.Go(func() { r.runCalls(r.apiCalls) })
+		own.Go(func() { r.runCalls(r.notices) })
 		r.run(&own)
 		r.stop()
 		own.Wait()
@@ -167,10 +183,12 @@ func (r *roster) run(own *sync.WaitGroup) {
 			r.applyListing(l)
 		case <-r.wake:
 			r.readEvents()
+		case <-r.viewed:
+			r.sync(time.Now())
 		case <-r.feed.changed:
 			r.sync(time.Now())
 		case c := <-r.feed.chats:
-			r.handleChat(c)
+			r.handleChat(c, bridge.ParticipantID{})
 		case n := <-r.notes:
 			r.handleNodeMessage(n)
 		case <-r.feed.over:
@@ -188,7 +206,7 @@ func (r *roster) run(own *sync.WaitGroup) {
 func (r *roster) connectAsync(own *sync.WaitGroup) {
 	r.next = time.Time{}
 	own.Go(func() {
-		c := r.server.connect(r.ctx, r.who, true, nil)
+		c := r.server.connect(r.ctx, r.who, newConnEvents(r.count), true, nil)
 		select {
 		case r.connected <- c:
 		case <-r.ctx.Done():
@@ -236,6 +254,7 @@ func (r *roster) handleDisconnect() {
 		r.next = time.Now().Add(refusedTime)
 		r.status.set(Failed, bridge.Errorf(bridge.Closed, "the LiveKit room was deleted"))
 	default:
+		r.gap = true
 		r.markAway(time.Now())
 		r.next = time.Now().Add(r.wait.next(nil))
 		r.status.set(Connecting, nil)
@@ -311,6 +330,5 @@ func (r *roster) tick(now time.Time, own *sync.WaitGroup) {
 		r.grace = time.Time{}
 		r.leaveAll(bridge.ByLoss)
 	}
-	r.syncTalking(now)
 	r.sync(now)
 }

@@ -2,7 +2,6 @@ package livekit
 
 import (
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -40,6 +39,7 @@ func (r *roster) applyListing(l listing) {
 	if r.idle && len(l.all) > 0 {
 		r.idle, r.next = false, time.Now()
 	}
+	r.listing = l.all
 	clear(r.stale)
 	for sid, who := range l.before {
 		if l.all[who] == nil {
@@ -51,32 +51,55 @@ func (r *roster) applyListing(l listing) {
 
 // sync updates the local room to match the LiveKit room.
 func (r *roster) sync(now time.Time) {
-	if r.conn == nil {
-		return
+	r.view = *r.nextView.Load()
+	if r.isConnected() {
+		r.syncConnected(now)
+	} else {
+		r.syncDisconnected(now)
 	}
+	r.deliverEarlyChat(now)
+	r.syncTalking(now)
+	r.syncNotices(now)
+	r.reportAccess(now)
+}
+
+// syncDisconnected still withholds media from new local participants, because the views may be connected.
+func (r *roster) syncDisconnected(now time.Time) {
 	if lost, is := r.feed.lostAt(); is {
 		r.markAway(lost)
 		if now.Sub(lost) > keepTime {
 			r.leaveAll(bridge.ByLoss)
 		}
 		r.status.set(Connecting, nil)
-		return
 	}
+	r.syncLocals(nil, now)
+	for _, m := range r.members {
+		if m.isInside() {
+			r.syncPublications(m, now)
+		}
+	}
+}
+
+func (r *roster) syncConnected(now time.Time) {
 	r.status.set(Up, nil)
 	if r.feed.back.CompareAndSwap(true, false) {
 		if sid := r.conn.LocalParticipant.SID(); sid == r.sid {
 			r.grace = time.Time{} // the session was resumed without loss
 		} else {
-			r.sid = sid
+			r.sid, r.gap = sid, true
 		}
 		r.list = now
 	}
-	there := r.importable()
+	there, puppets := r.importable()
+	r.syncLocals(puppets, now)
 	for who, p := range there {
 		m := r.members[who]
 		if m == nil {
 			m = r.newMember(p)
 			r.members[who] = m
+		}
+		if p.sid != m.info.sid { // a new session gets the notices again
+			m.noticed, m.retry = noticeState{}, time.Time{}
 		}
 		p.keepFirstCamera(m.info)
 		m.info = p
@@ -96,84 +119,35 @@ func (r *roster) sync(now time.Time) {
 			delete(r.members, who)
 		}
 	}
-	r.deliverEarlyChat(now)
-	r.syncTalking(now)
+	if r.gap && !r.isOutside() {
+		r.gap = false
+		r.reportGap()
+	}
 }
 
-// importable returns the participants to add to the local room, by identity.
-func (r *roster) importable() map[string]participantInfo {
-	all := map[string]participantInfo{}
-	sids := map[string]bool{}
+// importable returns the participants to add to the local room by identity, and for each of this installation's
+// puppets whether it may subscribe.
+func (r *roster) importable() (all map[string]participantInfo, puppets map[bridge.ParticipantID]bool) {
+	all, puppets = map[string]participantInfo{}, map[bridge.ParticipantID]bool{}
+	looped := map[string]bool{}
 	for _, rp := range r.conn.GetRemoteParticipants() {
 		p := participantInfoOf(rp)
-		switch {
+		switch own := p.cameThrough(r.cluster, r.site); {
 		case p.identity == "" || len(p.identity) > maxRemoteName || r.stale[p.sid]:
-		case r.server.imports(r.cluster, p):
-			all[p.identity] = p
-		case p.kind == livekit.ParticipantInfo_EGRESS: // a recorder is not imported, but is no loop
-		default:
-			sids[p.sid] = true
-			if !r.looped[p.sid] {
+		case p.kind == livekit.ParticipantInfo_EGRESS: // it is announced as a recording
+		case own || p.isPuppet() && r.view.links[p.attrs[attrLink]]:
+			if id, ok := puppetOf(r.cluster, p.identity); ok && own {
+				puppets[id] = p.subscribes
+			}
+			if looped[p.identity] = true; !r.looped[p.identity] {
 				r.count.looped.Add(1)
 			}
+		default:
+			all[p.identity] = p
 		}
 	}
-	r.looped = sids
-	return all
-}
-
-// handleChat forwards a public message from LiveKit to the local room.
-func (r *roster) handleChat(c chat) {
-	r.keys = append(r.keys, c.from+"/"+c.key)
-	if len(r.keys) > maxKeys {
-		r.keys = slices.Delete(r.keys, 0, len(r.keys)-maxKeys)
-	}
-	r.sync(time.Now())
-	switch {
-	case r.deliver(c) || r.conn == nil || r.conn.GetParticipantByIdentity(c.from) != nil: // delivered, or its author is not imported
-	case len(r.early) >= maxEarly:
-		r.count.dropped.Add(1)
-	default: // the message arrived before its author was announced
-		r.early = append(r.early, earlyChat{c, time.Now().Add(earlyTime)})
-	}
-}
-
-// deliver posts a message as its author. It reports false if the author is not in the local room.
-func (r *roster) deliver(c chat) bool {
-	m := r.members[c.from]
-	if m == nil || m.session == nil {
-		return false
-	}
-	if !m.waiting && r.do(m, bridge.Say{ID: messageID(r.server.Name, c.from, c.key), Text: c.text}) {
-		r.count.chats.Add(1)
-	}
-	return true
-}
-
-// earlyChat is a message whose author LiveKit has not announced yet.
-type earlyChat struct {
-	chat
-	due time.Time // when to drop the message
-}
-
-// LiveKit announces participants who publish nothing up to three seconds after they join.
-const (
-	earlyTime = 5 * time.Second
-	maxEarly  = 64
-)
-
-// deliverEarlyChat delivers the held messages whose authors are now known, and drops the expired ones.
-func (r *roster) deliverEarlyChat(now time.Time) {
-	r.early = slices.DeleteFunc(r.early, func(e earlyChat) bool {
-		if r.deliver(e.chat) {
-			return true
-		}
-		over := now.After(e.due)
-		if over {
-			r.count.dropped.Add(1)
-		}
-		return over
-	})
+	r.looped = looped
+	return all, puppets
 }
 
 // handleNodeMessage handles a message from a room actor on any node.
@@ -185,13 +159,11 @@ func (r *roster) handleNodeMessage(n receivedMessage) {
 	case topicWebhook:
 		r.list = time.Now()
 		signal(r.listNow)
+	case topicAdmission:
+		r.handleAdmission(n.note, time.Now())
 	case topicWhisper:
-		m := r.members[n.note.Identity]
-		if m == nil || m.session == nil || m.waiting || slices.Contains(r.keys, n.note.Identity+"/"+n.note.Key) {
-			return
-		}
-		if r.do(m, bridge.Say{ID: messageID(r.server.Name, n.note.Identity, n.note.Key), To: n.note.To, Text: n.note.Text}) {
-			r.count.chats.Add(1)
+		if !n.note.To.IsZero() {
+			r.handleChat(chat{key: n.note.Key, from: n.note.Identity, text: n.note.Text}, n.note.To)
 		}
 	}
 }

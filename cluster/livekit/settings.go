@@ -27,6 +27,9 @@ type Settings struct {
 	// Rooms to federate whenever they have participants: names, prefixes (team-*), or * for all. A room's spec and
 	// the admin API can also federate a room.
 	Rooms []string
+	// Rooms that are federated by the rules above even if a client has created them by name, so that any client can enter
+	// the LiveKit room: names, prefixes (team-*), or * for all. In development mode all rooms are open.
+	OpenRooms []string
 	// Whether LiveKit participants appear in local rooms.
 	Import bool
 	// Which local participants appear in LiveKit. One of: all, publishers, none.
@@ -94,12 +97,16 @@ func (s Settings) Check() error {
 			errs = append(errs, bridge.Errorf(bridge.BadRequest, "%s: %s", c.key, c.what))
 		}
 	}
-	for i, rule := range s.Rooms {
+	return errors.Join(slices.Concat(errs, checkRules("rooms", s.Rooms), checkRules("open_rooms", s.OpenRooms))...)
+}
+
+func checkRules(key string, rules []string) (errs []error) {
+	for i, rule := range rules {
 		if at := strings.IndexByte(rule, '*'); rule == "" || at >= 0 && at < len(rule)-1 {
-			errs = append(errs, bridge.Errorf(bridge.BadRequest, "rooms[%d]: %q is invalid; expected a room name or a prefix followed by *, such as team-*", i, rule))
+			errs = append(errs, bridge.Errorf(bridge.BadRequest, "%s[%d]: %q is invalid; expected a room name or a prefix followed by *, such as team-*", key, i, rule))
 		}
 	}
-	return errors.Join(errs...)
+	return errs
 }
 
 // CheckCluster checks that a cluster name is valid as a prefix of LiveKit identities.
@@ -127,8 +134,10 @@ func validURL(s string, schemes ...string) bool {
 }
 
 // matchesRoom reports whether a rule matches a room. Internal rooms never match.
-func (s Settings) matchesRoom(room bridge.RoomID) bool {
-	return !room.Internal() && slices.ContainsFunc(s.Rooms, func(rule string) bool {
+func (s Settings) matchesRoom(room bridge.RoomID) bool { return matchesRules(s.Rooms, room) }
+
+func matchesRules(rules []string, room bridge.RoomID) bool {
+	return !room.Internal() && slices.ContainsFunc(rules, func(rule string) bool {
 		begin, more := strings.CutSuffix(rule, "*")
 		return rule == string(room) || more && strings.HasPrefix(string(room), begin)
 	})

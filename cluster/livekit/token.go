@@ -15,9 +15,13 @@ const (
 	attrNode        = "bridge.node"
 	attrParticipant = "bridge.participant"
 	attrDialect     = "bridge.dialect"
-	attrPath        = "bridge.path"   // the clusters that a participant has passed through, in order
-	attrOrigin      = "bridge.origin" // with transit, the LiveKit server that the participant comes from
-	attrHand        = "bridge.hand"   // when the hand was raised, in Unix milliseconds; empty if lowered
+	attrPath        = "bridge.path"    // the clusters that a participant has passed through, in order
+	attrOrigin      = "bridge.origin"  // with transit, the LiveKit server that the participant comes from
+	attrHand        = "bridge.hand"    // when the hand was raised, in Unix milliseconds; empty if lowered
+	attrSites       = "bridge.sites"   // like attrPath, with Config.Site in place of names; older versions lack it
+	attrLink        = "bridge.link"    // see linkID; only if the peering imports and exports all participants
+	attrAccount     = "bridge.account" // a pseudonym of the participant's account, by which a Dragoman recognizes the person
+	attrGuest       = "bridge.guest"   // the same for a guest's address and name
 )
 
 // tokenTime is the validity of an access token. The server refreshes the tokens of connected participants.
@@ -26,6 +30,7 @@ const tokenTime = time.Hour
 // identity is the content of an access token.
 type identity struct {
 	id, name string
+	metadata string
 	kind     livekit.ParticipantInfo_Kind
 	attrs    map[string]string
 	grant    auth.VideoGrant
@@ -33,7 +38,7 @@ type identity struct {
 
 // token returns a signed access token, which must be kept secret.
 func (s Settings) token(who identity) (bridge.Secret, error) {
-	t := auth.NewAccessToken(string(s.Key), string(s.Secret)).SetIdentity(who.id).SetName(who.name).
+	t := auth.NewAccessToken(string(s.Key), string(s.Secret)).SetIdentity(who.id).SetName(who.name).SetMetadata(who.metadata).
 		SetKind(who.kind).SetAttributes(who.attrs).SetVideoGrant(&who.grant).SetValidFor(tokenTime)
 	jwt, err := t.ToJWT()
 	if err != nil {
@@ -43,9 +48,9 @@ func (s Settings) token(who identity) (bridge.Secret, error) {
 }
 
 // observerGrant returns a subscribe-only grant. As a hidden agent, the observer is not counted and does not keep
-// the room open.
+// the room open. As an admin, it passes the waiting room and the lock of a Dragoman, which apply to the puppets.
 func observerGrant(room string) auth.VideoGrant {
-	g := auth.VideoGrant{RoomJoin: true, Room: room, Hidden: true, Agent: true}
+	g := auth.VideoGrant{RoomJoin: true, Room: room, Hidden: true, Agent: true, RoomAdmin: true}
 	g.SetCanSubscribe(true)
 	g.SetCanPublish(false)
 	g.SetCanPublishData(false)

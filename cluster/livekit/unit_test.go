@@ -120,25 +120,23 @@ func TestLoops(t *testing.T) {
 		kind     livekit.ParticipantInfo_Kind
 		identity string
 		attrs    map[string]string
-		as       string // PuppetKind
 		want     bool
 	}{
-		{person0, "lucy", nil, kindBridge, true},
-		{person0, "lucy", map[string]string{attrCluster: "here", attrPath: "here"}, kindBridge, true},
-		{bridged, puppet, map[string]string{attrCluster: "here"}, kindBridge, false},
-		{bridged, "x", map[string]string{attrCluster: "yonder"}, kindBridge, true},
-		{bridged, "x", map[string]string{attrCluster: "yonder", attrPath: "far,here,yonder"}, kindBridge, false},
-		{bridged, "x", map[string]string{attrCluster: "yonder", attrPath: "heretic"}, kindBridge, true},
-		{livekit.ParticipantInfo_EGRESS, "rec", nil, kindBridge, false},
-		{livekit.ParticipantInfo_AGENT, "agent", nil, kindBridge, true},
-		{livekit.ParticipantInfo_SIP, "phone", nil, kindBridge, true},
-		{person0, puppet, map[string]string{attrCluster: "here"}, kindStandard, false},
-		{person0, puppet, nil, kindStandard, false},
-		{person0, puppet, map[string]string{attrCluster: "here"}, kindBridge, false}, // as servers before 1.9.9 report it
-		{person0, "lucy", map[string]string{attrCluster: "here"}, kindStandard, true},
+		{person0, "lucy", nil, true},
+		{person0, "lucy", map[string]string{attrCluster: "here", attrPath: "here"}, true},
+		{bridged, puppet, map[string]string{attrCluster: "here"}, false},
+		{bridged, "x", map[string]string{attrCluster: "yonder"}, true},
+		{bridged, "x", map[string]string{attrCluster: "yonder", attrPath: "far,here,yonder"}, false},
+		{bridged, "x", map[string]string{attrCluster: "yonder", attrPath: "heretic"}, true},
+		{bridged, puppet, map[string]string{attrCluster: "here", attrSites: "namesake"}, true},
+		{bridged, "x", map[string]string{attrCluster: "yonder", attrSites: "site,other"}, false},
+		{livekit.ParticipantInfo_AGENT, "agent", nil, true},
+		{livekit.ParticipantInfo_SIP, "phone", nil, true},
+		{person0, puppet, nil, false},
+		{person0, puppet, map[string]string{attrCluster: "here"}, false}, // as servers before 1.9.9 report it
+		{person0, "lucy", map[string]string{attrCluster: "here"}, true},
 	} {
-		s := validSettings(func(s *Settings) { s.PuppetKind = c.as })
-		if got := s.imports("here", participantInfo{identity: c.identity, kind: c.kind, attrs: c.attrs}); got != c.want {
+		if got := !(participantInfo{identity: c.identity, kind: c.kind, attrs: c.attrs}).cameThrough("here", "site"); got != c.want {
 			t.Errorf("%v %q %v: %v", c.kind, c.identity, c.attrs, got)
 		}
 	}
@@ -188,7 +186,7 @@ func TestToken(t *testing.T) {
 		return claims
 	}
 	o := read(identity{id: "c/n/observer", grant: observerGrant("r")})
-	if v := o.Video; !v.Hidden || !v.Agent || v.GetCanPublish() || v.GetCanPublishData() || !v.GetCanSubscribe() || v.Recorder || v.RoomAdmin {
+	if v := o.Video; !v.Hidden || !v.Agent || v.GetCanPublish() || v.GetCanPublishData() || !v.GetCanSubscribe() || v.Recorder || !v.RoomAdmin {
 		t.Errorf("an observer may %+v", v)
 	}
 	p := read(identity{

@@ -15,6 +15,7 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/cluster"
 	"dragoman/cluster/livekit"
+	"dragoman/dialects"
 	"dragoman/dialects/admin"
 	"dragoman/media"
 )
@@ -30,13 +31,14 @@ type federator struct {
 	local    *bridge.Local
 	allRooms bridge.Host
 	node     *cluster.Running // nil without a cluster
+	ids      dialects.IDs
 
 	running atomic.Pointer[livekit.Federation] // nil if no server is configured; a reload replaces it
 	mu      sync.Mutex                         // orders restart and stop
 }
 
 func startFederation(_ context.Context, s *Server) error {
-	fed := &federator{env: s.env, db: s.db, engine: s.engine, local: s.rooms, allRooms: s.allRooms(), node: s.node}
+	fed := &federator{env: s.env, db: s.db, engine: s.engine, local: s.rooms, allRooms: s.allRooms(), node: s.node, ids: dialects.NewIDs(s.key)}
 	s.federation = fed
 	s.life.onStop(fed.stop)
 	exportFederation(fed)
@@ -56,7 +58,8 @@ func (fed *federator) restart() error {
 		return nil
 	}
 	f, err := livekit.Start(livekit.Config{
-		Servers: servers, Cluster: fed.cfg.Cluster.Name, Node: fed.nodeID(),
+		Servers: servers, Cluster: fed.cfg.Cluster.Name, Node: fed.nodeID(), Dev: fed.cfg.Dev,
+		Site: fed.ids.Site(), PersonKey: fed.ids.Key("federation person"),
 		Host: fed.allRooms, Local: fed.local, Media: fed.engine, Keep: fed.storePeerings, Log: fed.log.With("dialect", federation),
 	})
 	if err != nil {

@@ -93,6 +93,7 @@ configs:
       #     key: dragoman
       #     secret_file: /run/secrets/livekit.secret
       #     rooms: ["team-*"]
+      #     open_rooms: []
 
 secrets:
   cluster.keys: {file: secrets/cluster.keys}

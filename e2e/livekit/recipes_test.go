@@ -15,6 +15,7 @@ import (
 	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/dialects/admin"
+	"dragoman/config"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
@@ -105,7 +106,10 @@ func TestModeration(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
 	lk := livekittest.Start(t, livekittest.Options{})
-	n := node.Start(t, node.Options{Config: peered(peering(lk, "lk"))})
+	n := node.Start(t, node.Options{Config: func(c *config.Config) {
+		peered(peering(lk, "lk"))(c)
+		c.Rooms = []config.Room{{Name: "r", Secrets: config.Secrets{Listener: "l", Speaker: "s", Moderator: "m"}}} // so that Kim is proven
+	}})
 	enters := func(with bridge.Secret) func(*driver.Options) {
 		return func(o *driver.Options) {
 			o.Secrets = map[bridge.Role]string{bridge.NoRole: string(with), bridge.Listener: "l", bridge.Speaker: "s", bridge.Moderator: "m"}

@@ -1,0 +1,89 @@
+package livekit
+
+import (
+	"cmp"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"maps"
+	"slices"
+	"strings"
+
+	"dragoman/bridge"
+)
+
+// attrOwn is the prefix under which the LiveKit dialect stores the attributes that its clients see.
+const attrOwn = "livekit/own/"
+
+const (
+	maxImportedAttrs = bridge.MaxAttrs - 8*maxAttr // bytes; leaves room for the attributes of this package
+	maxTokenAttrs    = 2 << 10                     // bytes; more are sent after the join, because proxies limit headers
+)
+
+// isApplicationAttr reports whether an attribute crosses unchanged. The federation sets the others itself.
+func isApplicationAttr(key string) bool {
+	return !strings.HasPrefix(key, "bridge.") && !slices.Contains(handKeys(), key)
+}
+
+// addApplicationAttrs adds the participant's metadata, and the attributes that fit, to its local attributes.
+func (p participantInfo) addApplicationAttrs(local map[string]string) {
+	if p.metadata != "" && len(p.metadata) <= bridge.MaxMetadata {
+		local[bridge.AttrMetadata] = p.metadata
+	}
+	free := maxImportedAttrs
+	for _, key := range slices.Sorted(maps.Keys(p.attrs)) {
+		value := p.attrs[key]
+		if size := len(attrOwn) + len(key) + len(value); isApplicationAttr(key) && value != "" && size <= free {
+			local[attrOwn+key], free = value, free-size
+		}
+	}
+}
+
+// applicationAttrs returns the attributes of a local participant that its puppet carries.
+func applicationAttrs(who bridge.Participant) map[string]string {
+	attrs := map[string]string{}
+	for key, value := range who.Attrs {
+		if name, own := strings.CutPrefix(key, attrOwn); own && isApplicationAttr(name) {
+			attrs[name] = value
+		}
+	}
+	return attrs
+}
+
+// forToken returns a participant without its metadata and application attributes, if they are too large for a token.
+func forToken(who bridge.Participant) bridge.Participant {
+	size := len(who.Attrs[bridge.AttrMetadata])
+	for key, value := range applicationAttrs(who) {
+		size += len(key) + len(value)
+	}
+	if size > maxTokenAttrs {
+		who.Attrs = maps.Clone(who.Attrs)
+		maps.DeleteFunc(who.Attrs, func(key, _ string) bool { return key == bridge.AttrMetadata || strings.HasPrefix(key, attrOwn) })
+	}
+	return who
+}
+
+// sameProfile reports whether two states of a participant look the same in LiveKit.
+func sameProfile(a, b bridge.Participant) bool {
+	return a.Name == b.Name && a.Hand.Equal(b.Hand) && a.Can == b.Can && a.Attrs[bridge.AttrMetadata] == b.Attrs[bridge.AttrMetadata] &&
+		maps.Equal(applicationAttrs(a), applicationAttrs(b))
+}
+
+// originAttrs returns the puppet attributes that identify a participant's installation, room and person.
+func (p *peering) originAttrs(who bridge.Participant) map[string]string {
+	cfg := p.room.federation.cfg
+	attrs := map[string]string{attrSites: extendPath(who.Attrs[attrSites], cfg.Site)}
+	if p.server.isComplete() && !who.IsRemote() {
+		attrs[attrLink] = linkID(cfg.Site, string(p.room.id))
+	}
+	key, name := attrAccount, ""
+	if who.User == "" {
+		key, name = attrGuest, who.Name
+	}
+	if keys := who.BanKeys(); len(keys) > 0 && cmp.Or(string(who.User), name) != "" && who.Kind != bridge.Phone {
+		mac := hmac.New(sha256.New, cfg.PersonKey)
+		mac.Write([]byte(strings.Join([]string{p.remoteRoom, keys[0], name}, "\x00")))
+		attrs[key] = hex.EncodeToString(mac.Sum(nil)[:16])
+	}
+	return attrs
+}

@@ -1,0 +1,201 @@
+package livekit
+
+import (
+	"crypto/sha256"
+	"encoding/base32"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/livekit/protocol/livekit"
+	lksdk "github.com/livekit/server-sdk-go/v2"
+	"google.golang.org/protobuf/proto"
+
+	"dragoman/bridge"
+)
+
+// The topics under which the LiveKit dialect passes DataPackets through a room.
+const (
+	topicPacket = "livekit/packet"
+	topicLossy  = "livekit/lossy"
+)
+
+const (
+	transcriptionTopic = "lk.transcription"
+	streamTrack        = "lk.transcribed_track_id"
+	maxEarlyPackets    = 256
+)
+
+// dataPacket is a packet of an application: data, an RPC, a transcription or part of a stream.
+type dataPacket struct {
+	*livekit.DataPacket
+	lossy bool
+}
+
+// inboundPacket is a packet that a puppet has received for its participant.
+type inboundPacket struct {
+	dataPacket
+	to bridge.ParticipantID
+	at time.Time
+}
+
+// crosses reports whether a packet is forwarded as data. Chat is translated instead, so that each room's rules apply.
+func crosses(p *livekit.DataPacket) bool {
+	switch p.GetValue().(type) {
+	case nil, *livekit.DataPacket_ChatMessage, *livekit.DataPacket_Speaker, *livekit.DataPacket_Metrics, *livekit.DataPacket_EncryptedPacket:
+		return false
+	}
+	topic := p.GetUser().GetTopic()
+	return topic != oldChatTopic && topic != notifiedTopic && p.GetStreamHeader().GetTopic() != chatTopic
+}
+
+// isOnBehalf reports whether a packet starts an agent's transcription, whose sender is the speaker.
+func isOnBehalf(p *livekit.DataPacket) bool {
+	return p.GetStreamHeader().GetTopic() == transcriptionTopic && p.GetStreamHeader().GetTextHeader().GetGenerated()
+}
+
+// readdress replaces the sender, and clears the fields that only the previous server can interpret.
+func readdress(p *livekit.DataPacket, from string) {
+	p.ParticipantIdentity, p.ParticipantSid, p.Sequence, p.DestinationIdentities = from, "", 0, nil
+	if u := p.GetUser(); u != nil {
+		u.ParticipantIdentity, u.ParticipantSid, u.DestinationIdentities, u.DestinationSids = from, "", nil, nil //nolint:staticcheck // old clients use these fields
+		u.Nonce = nil                                                                                            // LiveKit would drop the copy for a second destination
+	}
+}
+
+// setTranscribedTrack replaces the track of a transcription. The function returns the SID of a speaker's microphone.
+func setTranscribedTrack(p *livekit.DataPacket, microphoneOf func(identity string) string) {
+	if t := p.GetTranscription(); t != nil {
+		t.TrackId = microphoneOf(t.TranscribedParticipantIdentity)
+	} else if attrs := p.GetStreamHeader().GetAttributes(); attrs[streamTrack] != "" {
+		attrs[streamTrack] = microphoneOf(p.ParticipantIdentity)
+	}
+}
+
+// isLiveKitClient reports whether a participant is a client of the local LiveKit dialect.
+func isLiveKitClient(who bridge.Participant) bool {
+	return who.Dialect == dialect && who.Kind != bridge.Federated
+}
+
+// localIdentity returns the identity under which the LiveKit dialect shows a participant.
+func localIdentity(who bridge.Participant) string {
+	if isLiveKitClient(who) {
+		return who.Attrs[attrIdentity]
+	}
+	return "~" + who.ID.String()
+}
+
+// localMicrophone returns the SID that the LiveKit dialect derives for a participant's microphone, or "".
+func (r *room) localMicrophone(identity string) string {
+	for _, pub := range r.pubs {
+		if pub.Source == bridge.Camera && pub.Audio != bridge.Absent && localIdentity(r.people[pub.Owner]) == identity {
+			var input []byte
+			for _, part := range []string{pub.ID.String(), "audio"} {
+				input = append(binary.BigEndian.AppendUint32(input, uint32(len(part))), part...)
+			}
+			sum := sha256.Sum256(input)
+			return "TR_" + base32.StdEncoding.EncodeToString(sum[:10])
+		}
+	}
+	return ""
+}
+
+// remoteMicrophone returns the SID of a participant's microphone in LiveKit, or "".
+func remoteMicrophone(conn *lksdk.Room, identity string) string {
+	var pub lksdk.TrackPublication
+	if identity == conn.LocalParticipant.Identity() {
+		pub = conn.LocalParticipant.GetTrackPublication(livekit.TrackSource_MICROPHONE)
+	} else if speaker := conn.GetParticipantByIdentity(identity); speaker != nil {
+		pub = speaker.GetTrackPublication(livekit.TrackSource_MICROPHONE)
+	}
+	if pub == nil {
+		return ""
+	}
+	return pub.SID()
+}
+
+// remoteIdentity translates an identity of the local LiveKit dialect. It returns "" for an unknown one.
+func (p *peering) remoteIdentity(local string) string {
+	for _, who := range p.room.people {
+		if localIdentity(who) != local {
+			continue
+		}
+		if p.imported(who) {
+			return who.Attrs[attrIdentity]
+		}
+		return puppetIdentity(p.room.federation.cfg.Cluster, who.ID)
+	}
+	return ""
+}
+
+// findByRemoteIdentity returns the imported participant with an identity, or the local one whose puppet has it.
+func (p *peering) findByRemoteIdentity(identity string) (bridge.Participant, bool) {
+	if who, ok := p.room.people[participantID(p.server.Name, identity)]; ok {
+		return who, true
+	}
+	id, isPuppet := puppetOf(p.room.federation.cfg.Cluster, identity)
+	who, ok := p.room.people[id]
+	return who, ok && isPuppet
+}
+
+// exportPacket queues a local client's packet on its puppet, for the given identities or for all.
+func (p *peering) exportPacket(one *puppet, raw []byte, isLossy bool, to ...string) {
+	out, cfg := &livekit.DataPacket{}, p.room.federation.cfg
+	if proto.Unmarshal(raw, out) != nil || !crosses(out) {
+		return
+	}
+	from := puppetIdentity(cfg.Cluster, one.id)
+	if h := out.GetStreamHeader(); isOnBehalf(out) {
+		if h.Attributes == nil {
+			h.Attributes = map[string]string{}
+		}
+		from, h.Attributes[attrSites] = p.remoteIdentity(out.ParticipantIdentity), cfg.Site // the sender no longer reveals an echo
+	}
+	if t := out.GetTranscription(); t != nil {
+		t.TranscribedParticipantIdentity = p.remoteIdentity(t.TranscribedParticipantIdentity)
+	}
+	readdress(out, from)
+	one.queue(outgoing{packet: dataPacket{out, isLossy}, size: len(raw), to: to, at: time.Now()})
+}
+
+// importPacket delivers a packet, or holds it until LiveKit has announced its sender.
+func (p *peering) importPacket(in inboundPacket) {
+	if p.deliverPacket(in) || in.lossy {
+		return
+	}
+	if len(p.early) >= maxEarlyPackets {
+		p.early = slices.Delete(p.early, 0, 1)
+		p.room.federation.count.dropped.Add(1)
+	}
+	p.early = append(p.early, in)
+}
+
+// deliverEarlyPackets delivers the held packets whose senders are now admitted, and drops the expired ones.
+func (p *peering) deliverEarlyPackets() {
+	p.early = slices.DeleteFunc(p.early, func(in inboundPacket) bool { return time.Since(in.at) > earlyTime || p.deliverPacket(in) })
+}
+
+// deliverPacket sends a packet to its local recipient, if the room allows that. It reports false for an unknown sender.
+func (p *peering) deliverPacket(in inboundPacket) bool {
+	from, known := p.findByRemoteIdentity(in.ParticipantIdentity)
+	allowed := p.imported(from) && from.Can.Has(bridge.SendingData)
+	if isOnBehalf(in.DataPacket) {
+		allowed = (allowed || !p.imported(from)) && in.GetStreamHeader().GetAttributes()[attrSites] != p.room.federation.cfg.Site
+	}
+	if !known || !allowed {
+		return known
+	}
+	readdress(in.DataPacket, localIdentity(from))
+	if t := in.GetTranscription(); t != nil {
+		speaker, _ := p.findByRemoteIdentity(t.TranscribedParticipantIdentity) // clients ignore an unknown speaker
+		t.TranscribedParticipantIdentity = localIdentity(speaker)
+	}
+	setTranscribedTrack(in.DataPacket, p.room.localMicrophone)
+	send := bridge.Send{To: in.to, Topic: topicPacket}
+	if in.lossy {
+		send.Topic = topicLossy
+	}
+	send.Data, _ = proto.Marshal(in.DataPacket) // the packet was decoded, so it is valid
+	p.room.do(send)
+	return true
+}

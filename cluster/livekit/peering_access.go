@@ -1,0 +1,139 @@
+package livekit
+
+import (
+	"reflect"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// errNotOpen is the status of a peering that Settings.OpenRooms does not allow.
+const errNotOpen = "the room is not federated, because a client has created it by name; define the room, or list it in livekit[].open_rooms"
+
+// exportRules are the room's rules that all puppets of a peering apply. They are not modified.
+type exportRules struct {
+	accessReport
+	readers, subscribers []string    // without Open, the identities that get messages and media
+	recording            bridge.Info // only the fields that Records reads
+}
+
+// imported reports whether a participant comes from this peering's server.
+func (p *peering) imported(who bridge.Participant) bool {
+	server, remote := federated(who)
+	return remote && server == p.server.Name
+}
+
+// checkOpen blocks a peering by which any client could enter the LiveKit room without the operator's consent.
+func (p *peering) checkOpen() {
+	r := p.room
+	switch {
+	case p.origin != ByRule || !r.info.Public || r.federation.cfg.Dev || matchesRules(p.server.OpenRooms, r.id):
+		p.blocked = time.Time{}
+	case p.blocked.IsZero():
+		p.blocked = time.Now()
+		r.log.Warn(errNotOpen, "livekit", p.server.Name)
+	}
+}
+
+func (p *peering) roomView() roomView {
+	r := p.room
+	v := roomView{
+		info: r.info, guarded: r.info.Locked || r.info.WaitingRoom || r.info.Max > 0 && len(r.people) >= r.info.Max, links: p.otherLinks(),
+		exported: map[bridge.ParticipantID]bool{}, proven: map[bridge.ParticipantID]bool{{}: !r.unproven},
+	}
+	for id, who := range r.people {
+		if exported := p.exports(who); exported || !who.IsRemote() {
+			v.exported[id] = exported
+		}
+		if who.Proven {
+			v.proven[id] = true
+		}
+	}
+	return v
+}
+
+// applyAccess stores the roster's report.
+func (p *peering) applyAccess(report accessReport) {
+	if p.access, p.room.dirty = report, true; report.Site != "" {
+		p.room.federation.sites.Store(p.server.Name, report.Site)
+	}
+}
+
+// updateRules passes the room's current rules to the puppets.
+func (p *peering) updateRules() {
+	p.storeRules(&p.rules, nil)
+	if !p.server.Transit {
+		return
+	}
+	var refused []bridge.ParticipantID // by the servers from which the participants in transit come
+	for _, o := range p.room.peerings {
+		refused = append(refused, o.access.Absent...)
+	}
+	p.storeRules(&p.transitRules, slices.DeleteFunc(refused, func(id bridge.ParticipantID) bool { return !p.imported(p.room.people[id]) }))
+}
+
+func (p *peering) storeRules(into *atomic.Pointer[exportRules], refused []bridge.ParticipantID) {
+	info := p.room.info
+	next := &exportRules{accessReport: p.access, recording: bridge.Info{
+		Settings: bridge.Settings{Consent: info.Consent}, Recording: info.Recording, KnowsConsent: info.KnowsConsent,
+	}}
+	if !p.server.Import || info.Realm == "" { // there is no roster, or it runs an older version
+		next.accessReport = accessReport{Ready: true, Open: true}
+	}
+	if next.Open = next.Open && len(refused) == 0; !next.Open {
+		next.readers, next.subscribers = slices.Clone(next.Hidden), slices.Clone(next.Hidden)
+		for _, who := range p.room.people {
+			if !p.imported(who) || slices.Contains(refused, who.ID) {
+				continue
+			}
+			if next.readers = append(next.readers, who.Attrs[attrIdentity]); who.Can.Has(bridge.Subscribing) {
+				next.subscribers = append(next.subscribers, who.Attrs[attrIdentity])
+			}
+		}
+		slices.Sort(next.readers)
+		slices.Sort(next.subscribers)
+	}
+	if !reflect.DeepEqual(next, into.Load()) {
+		into.Store(next)
+	}
+}
+
+// excludeRemoved stops sending to a LiveKit participant that a moderator has removed, before the roster reports it.
+func (r *room) excludeRemoved(e bridge.Left) {
+	for _, p := range r.peerings {
+		if e.Reason == bridge.ByModerator && p.imported(e.P) {
+			p.access.Open = false
+		}
+	}
+}
+
+// mirrorRecording makes the actor one of the room's recorders while a LiveKit room is being recorded, so that all
+// dialects announce that recording and collect the answers.
+func (r *room) mirrorRecording() {
+	on := false
+	for _, p := range r.peerings {
+		on = on || p.roster != nil && p.access.Recording && p.server.Export != exportNone
+	}
+	if on != r.mirrors {
+		r.mirrors = on
+		r.do(bridge.Record{On: on})
+	}
+}
+
+// connectPuppet sets the callbacks by which a puppet reaches the room.
+func (p *peering) connectPuppet(one *puppet, who bridge.Participant) {
+	r := p.room
+	one.rules, one.origin = &p.rules, p.originAttrs(who)
+	if who.IsRemote() {
+		one.rules = &p.transitRules
+	}
+	one.notify = func(text string) { r.postNotice(one.id, text) }
+	one.toRoster = func(topic string, n nodeMessage) { r.call(func() { p.sendToRoster(topic, n) }) }
+	if isLiveKitClient(who) {
+		one.onPacket = func(packet dataPacket) {
+			r.call(func() { p.importPacket(inboundPacket{packet, one.id, time.Now()}) })
+		}
+	}
+}

@@ -1,0 +1,150 @@
+package livekit
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	lksdk "github.com/livekit/server-sdk-go/v2"
+)
+
+// Limits of a puppet's outbox.
+const (
+	maxOutbox    = 4 << 20          // bytes
+	outgoingCost = 256              // bytes that a message counts in addition to its size
+	sayTime      = 30 * time.Second // a message that has waited this long is dropped
+)
+
+// outgoing is a chat message or a packet to send to LiveKit.
+type outgoing struct {
+	id, text string
+	packet   dataPacket // if text is empty
+	size     int
+	to       []string // recipients' identities; empty for all
+	at       time.Time
+}
+
+// outbox holds a puppet's messages until it is connected and admitted.
+type outbox struct {
+	mu       sync.Mutex
+	messages []outgoing
+	bytes    int
+	noticed  time.Time // of the last notice about lost packets
+}
+
+func (o *outbox) push(m outgoing) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.bytes+m.size+outgoingCost > maxOutbox {
+		return false
+	}
+	o.messages, o.bytes = append(o.messages, m), o.bytes+m.size+outgoingCost
+	return true
+}
+
+// popIf removes the oldest message if it matches.
+func (o *outbox) popIf(match func(outgoing) bool) (m outgoing, ok bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.messages) == 0 || !match(o.messages[0]) {
+		return m, false
+	}
+	m, o.messages[0] = o.messages[0], outgoing{}
+	o.messages, o.bytes = o.messages[1:], o.bytes-m.size-outgoingCost
+	return m, true
+}
+
+// allowNotice limits the notices about lost packets to one per sayTime.
+func (o *outbox) allowNotice() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if time.Since(o.noticed) < sayTime {
+		return false
+	}
+	o.noticed = time.Now()
+	return true
+}
+
+// queue queues a message. Any goroutine may call it.
+func (p *puppet) queue(m outgoing) {
+	if !p.outbox.push(m) {
+		p.reportLoss(m, "more than 4 MiB are waiting")
+	}
+	signal(p.queued)
+}
+
+// expire drops the messages that have waited too long. Any goroutine may call it.
+func (p *puppet) expire(now time.Time) {
+	old := func(m outgoing) bool { return now.Sub(m.at) > sayTime || m.packet.lossy && now.Sub(m.at) > connectTime }
+	for m, ok := p.outbox.popIf(old); ok; m, ok = p.outbox.popIf(old) {
+		p.reportLoss(m, "it is unreachable, or has not admitted you")
+	}
+}
+
+// reportLoss counts a message that was not sent, and notifies its sender.
+func (p *puppet) reportLoss(m outgoing, why string) {
+	p.server.count.dropped.Add(1)
+	if m.text != "" {
+		p.notify(noticeLostChat + why + ".")
+	} else if !m.packet.lossy && p.outbox.allowNotice() {
+		p.notify(noticeLostData + why + ".")
+	}
+}
+
+// sendNext sends the oldest message, if the puppet may send. The SDK would discard it while it reconnects.
+func (p *puppet) sendNext() {
+	rules := p.rules.Load()
+	_, lost := p.feed.lostAt()
+	m, ok := p.outbox.popIf(func(outgoing) bool { return p.admitted && !lost && rules.Ready && !slices.Contains(rules.Absent, p.id) })
+	if !ok {
+		return
+	}
+	signal(p.queued)
+	mark := streamPrivate
+	if len(m.to) == 0 && !rules.Open {
+		if m.to, mark = rules.readers, streamPublic; len(m.to) == 0 {
+			return
+		}
+	}
+	if err := p.send(m, mark); err != nil {
+		p.log.Info("could not send a message to LiveKit", "participant", p.id.String(), "err", p.server.scrub(err, ""))
+		p.reportLoss(m, "the connection failed")
+	}
+}
+
+func (p *puppet) send(m outgoing, mark string) error {
+	if m.text == "" {
+		setTranscribedTrack(m.packet.DataPacket, func(identity string) string { return remoteMicrophone(p.conn, identity) })
+		return p.conn.LocalParticipant.PublishDataPacket(packet{m.packet.DataPacket},
+			lksdk.WithDataPublishReliable(!m.packet.lossy), lksdk.WithDataPublishDestination(m.to))
+	}
+	err := streamText(p.conn, m.id, m.text, m.at, m.to, mark)
+	if err == nil {
+		p.server.count.chats.Add(1)
+	}
+	return err
+}
+
+// newEvents returns the events of a new connection. The roster receives the public messages, including those that
+// another federation addresses to the admitted participants and their observer.
+func (p *puppet) newEvents() *connEvents {
+	isRoster := func(to string) bool {
+		return strings.HasPrefix(to, p.cluster+"/") && strings.Contains(to, "/"+rosterName+"/")
+	}
+	ce := newConnEvents(p.server.count)
+	ce.accepts = func(c chat) bool {
+		return c.notice || c.private || len(c.to) > 0 && !slices.ContainsFunc(c.to, isRoster)
+	}
+	ce.onPacket = p.onPacket
+	return ce
+}
+
+// receiveChat passes a private message or a notice to the puppet's participant.
+func (p *puppet) receiveChat(c chat) {
+	if c.notice {
+		p.notify(strings.ToValidUTF8(c.text, "?"))
+		return
+	}
+	p.toRoster(topicWhisper, nodeMessage{Identity: c.from, To: p.id, Key: c.key, Text: c.text})
+}

@@ -1,0 +1,175 @@
+package livekit
+
+import (
+	"bytes"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+)
+
+const (
+	absentTime = 10 * time.Second // a participant whose puppet is not in the LiveKit room by then is notified
+	relayTime  = 2 * time.Second  // interval of ListParticipants calls while other federations need to be allowed
+)
+
+// roomView is the room actor's state that the roster needs. It is not modified.
+type roomView struct {
+	info     bridge.Info
+	guarded  bool                          // the room would not admit a newcomer
+	exported map[bridge.ParticipantID]bool // for each participant that can receive this peering: whether it needs a puppet
+	proven   map[bridge.ParticipantID]bool // the actors that may moderate in LiveKit; zero stands for a hidden one
+	links    map[string]bool               // see otherLinks
+}
+
+func (v roomView) recordsLocally() bool { return v.info.Recording && !v.info.RemoteRecording }
+
+// localMember is the standing of a local participant in the LiveKit room.
+type localMember struct {
+	admitted  bool
+	refused   bool      // its puppet has reported a refusal or a waiting room
+	confirmed time.Time // when its puppet reported its admission, which LiveKit announces up to 3 s later
+	since     time.Time // when it joined, or was last admitted
+	noticed   noticeState
+}
+
+// isAbsent reports whether the participant is outside the LiveKit room, and not merely connecting.
+func (l *localMember) isAbsent(now time.Time) bool {
+	return !l.admitted && (l.refused || now.Sub(l.since) > absentTime)
+}
+
+// accessReport is the roster's state that the puppets of all nodes need.
+type accessReport struct {
+	Ready     bool                   `json:"ready,omitempty"`     // the local room lists all admitted LiveKit participants
+	Open      bool                   `json:"open,omitempty"`      // the whole LiveKit room may receive
+	Recording bool                   `json:"recording,omitempty"` // the LiveKit room is being recorded
+	Hidden    []string               `json:"hidden,omitempty"`    // hidden participants that may receive without Open
+	Absent    []bridge.ParticipantID `json:"absent,omitempty"`    // see localMember.isAbsent
+	Site      string                 `json:"site,omitempty"`      // see Federation.siteOf
+}
+
+// setView passes the room's state to the roster. Only the room actor calls it.
+func (r *roster) setView(v roomView) {
+	r.nextView.Store(&v)
+	signal(r.viewed)
+}
+
+func (r *roster) isConnected() bool {
+	_, lost := r.feed.lostAt()
+	return r.conn != nil && !lost
+}
+
+// syncLocals determines which local participants may receive the LiveKit room: those whose puppets are listed there
+// and may subscribe. While the observer is disconnected, listed is nil and admissions stay valid.
+func (r *roster) syncLocals(listed map[bridge.ParticipantID]bool, now time.Time) {
+	maps.DeleteFunc(r.locals, func(id bridge.ParticipantID, _ *localMember) bool {
+		_, present := r.view.exported[id]
+		return !present
+	})
+	r.except = nil
+	for id, exported := range r.view.exported {
+		l := r.localMember(id, now)
+		subscribes, isListed := listed[id]
+		if isListed {
+			l.confirmed, l.refused = time.Time{}, !subscribes
+		}
+		l.admitted = !exported || subscribes || now.Sub(l.confirmed) < earlyTime || listed == nil && l.admitted
+		if l.admitted {
+			l.since = now
+		} else {
+			r.except = append(r.except, id)
+		}
+	}
+	slices.SortFunc(r.except, func(a, b bridge.ParticipantID) int { return bytes.Compare(a.Bytes(), b.Bytes()) })
+}
+
+func (r *roster) localMember(id bridge.ParticipantID, now time.Time) *localMember {
+	if r.locals[id] == nil {
+		r.locals[id] = &localMember{since: now}
+	}
+	return r.locals[id]
+}
+
+// isOutside reports whether LiveKit has admitted no local participant. The room then must not learn who is there.
+func (r *roster) isOutside() bool { return len(r.except) == len(r.locals) }
+
+// handleAdmission applies a puppet's report.
+func (r *roster) handleAdmission(n nodeMessage, now time.Time) {
+	l := r.localMember(n.From, now)
+	if l.refused, l.confirmed = !n.Admitted, (time.Time{}); n.Admitted {
+		l.confirmed, r.reportedAt = now, time.Time{} // the puppet's node may have no report yet
+	}
+	if n.Admitted && r.conn == nil && (r.idle || !r.next.IsZero()) { // the server is back
+		r.idle, r.next = false, now
+	}
+	r.sync(now)
+}
+
+// isOpen reports whether every participant of the LiveKit room may receive. LiveKit's server lets a newcomer receive
+// for up to 3 s before it announces it, so there the room must also be willing to admit any newcomer.
+func (r *roster) isOpen() bool {
+	for _, m := range r.members {
+		if !m.isInside() || !m.can.Has(bridge.Subscribing) {
+			return false
+		}
+	}
+	return isDragoman(r.conn) || !r.view.guarded && !r.hasBans
+}
+
+// installationOf identifies the installation of a puppet or an observer.
+func installationOf(attrs map[string]string) string {
+	sites := attrs[attrSites]
+	return attrs[attrCluster] + "/" + sites[strings.LastIndexByte(sites, ',')+1:]
+}
+
+// allowedHidden returns the recorders, which are announced, and the observers of the other federations whose
+// participants are all admitted. It also reports whether there is another federation.
+func (r *roster) allowedHidden() (identities []string, shared bool) {
+	admitted := map[string]bool{}
+	for _, m := range r.members {
+		if m.info.isPuppet() {
+			key := installationOf(m.info.attrs)
+			others, seen := admitted[key]
+			admitted[key] = (others || !seen) && m.isInside() && m.can.Has(bridge.Subscribing)
+		}
+	}
+	for identity, p := range r.listing {
+		can := p.GetPermission()
+		observer := can.GetHidden() && !can.GetCanUpdateMetadata() && admitted[installationOf(p.Attributes)]
+		if observer || can.GetRecorder() || p.Kind == livekit.ParticipantInfo_EGRESS { //nolint:staticcheck // tokens set this permission
+			identities = append(identities, identity)
+		}
+	}
+	slices.Sort(identities)
+	return identities, len(admitted) > 0
+}
+
+// reportAccess sends the accessReport if it has changed, and repeats it for nodes that have missed it.
+func (r *roster) reportAccess(now time.Time) {
+	report := accessReport{Recording: r.reported.Recording && len(r.members) > 0, Site: r.reported.Site}
+	if r.isConnected() {
+		report.Ready = !r.isOutside()
+		report.Open, report.Recording = report.Ready && r.isOpen(), r.conn.IsRecording()
+		if site := r.conn.ServerInfo().GetDebugInfo(); isDragoman(r.conn) && validName(site) {
+			report.Site = site
+		}
+	}
+	var shared bool
+	if report.Hidden, shared = r.allowedHidden(); shared && !report.Open && r.list.Sub(now) > relayTime {
+		r.list = now.Add(relayTime)
+	}
+	for _, id := range r.except {
+		if r.locals[id].isAbsent(now) {
+			report.Absent = append(report.Absent, id)
+		}
+	}
+	if !reflect.DeepEqual(report, r.reported) || now.Sub(r.reportedAt) > repeatTime {
+		r.reported, r.reportedAt = report, now
+		r.toActor(topicAccess, nodeMessage{Server: r.server.Name, Access: report})
+	}
+}

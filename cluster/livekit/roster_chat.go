@@ -1,0 +1,84 @@
+package livekit
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// LiveKit announces participants who publish nothing up to three seconds after they join.
+const (
+	earlyTime = 5 * time.Second
+	maxEarly  = 256
+)
+
+// earlyChat is a message that waits until LiveKit has announced its author and the puppets of its recipients.
+type earlyChat struct {
+	chat
+	recipient bridge.ParticipantID // zero: the whole room
+	at        time.Time
+}
+
+// handleChat forwards a message from LiveKit to a local participant or, if the recipient is zero, to the room.
+func (r *roster) handleChat(c chat, recipient bridge.ParticipantID) {
+	if c.notice || r.looped[c.from] {
+		return
+	}
+	now := time.Now()
+	if recipient.IsZero() {
+		r.keys = append(r.keys[max(0, len(r.keys)+1-maxKeys):], c.from+"/"+c.key)
+	} else if slices.Contains(r.keys, c.from+"/"+c.key) {
+		return // a node of an older version takes a delayed public message for a private one
+	}
+	if len(r.early) >= maxEarly {
+		r.deliverChat(r.early[0])
+		r.early = slices.Delete(r.early, 0, 1)
+	}
+	r.early = append(r.early, earlyChat{c, recipient, now})
+	r.sync(now)
+}
+
+// deliverEarlyChat delivers the messages that need not wait any longer.
+func (r *roster) deliverEarlyChat(now time.Time) {
+	r.early = slices.DeleteFunc(r.early, func(e earlyChat) bool {
+		connecting := e.recipient.IsZero() && slices.ContainsFunc(r.except, func(id bridge.ParticipantID) bool {
+			l := r.locals[id]
+			return !l.refused && !l.since.After(e.at) && now.Sub(l.since) < earlyTime
+		})
+		if connecting || r.members[e.from] == nil && now.Sub(e.at) < earlyTime {
+			return false
+		}
+		r.deliverChat(e)
+		return true
+	})
+}
+
+// deliverChat posts a message as its author, and notifies the author of a failure.
+func (r *roster) deliverChat(e earlyChat) {
+	m := r.members[e.from]
+	switch answer := bridge.ChatConsent(e.text); {
+	case m == nil && !r.looped[e.from]:
+		r.count.dropped.Add(1)
+		return
+	case m == nil || !m.isInside(): // it has received noticeRefused
+		return
+	case answer == bridge.ConsentYes && !r.view.recordsLocally(): // it is meant for another server's recording
+		return
+	case answer != bridge.ConsentUnknown:
+		r.do(m, bridge.SetConsent{Consent: answer})
+		return
+	}
+	say := bridge.Say{ID: messageID(r.server.Name, e.from, e.key), Text: e.text, Except: r.except}
+	if !e.recipient.IsZero() {
+		say = bridge.Say{ID: messageID(r.server.Name, e.from, e.key+"/"+e.recipient.String()), To: e.recipient, Text: e.text}
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
+	defer cancel()
+	if err := m.session.Do(ctx, say); err != nil {
+		r.notifyRemote(noticeLostChat+bridge.MessageOf(err)+".", m)
+		return
+	}
+	r.count.chats.Add(1)
+}
