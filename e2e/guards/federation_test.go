@@ -1,0 +1,279 @@
+//go:build !race || long
+
+package guards
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/livekit/protocol/livekit"
+	lksdk "github.com/livekit/server-sdk-go/v2"
+
+	"dragoman/bridge"
+	"dragoman/cluster/livekit/guest"
+	"dragoman/cluster/livekit/livekittest"
+	"dragoman/config"
+	"dragoman/dialects/admin"
+	realnode "dragoman/e2e/node"
+)
+
+func TestFederationWithDragoman(t *testing.T) { testFederation(t, startSite(t)) }
+
+// testFederation runs each case in both directions. The room at home has the rule, and the participants that it
+// concerns are on the other server.
+func testFederation(t *testing.T, far site) {
+	near := startSite(t, far)
+	for direction, sites := range map[string][2]site{"import": {near, far}, "export": {far, near}} {
+		home, other := sites[0], sites[1]
+		cases := map[string]func(meeting, site, site){"full": testFull, "application": testApplication}
+		if home.admin != "" { // a LiveKit server lacks these rules
+			cases["locked"], cases["banned"], cases["waiting"], cases["revoked"] = testLocked, testBanned, testWaiting, testRevoked
+			cases["breakout"] = testBreakout
+		}
+		if !home.previous { // it announces no recorder client
+			cases["recorded"] = func(m meeting, home, other site) { testRecorded(m, home, other, home == near) }
+		}
+		for name, run := range cases {
+			t.Run(direction+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				run(newMeeting(t), home, other)
+			})
+		}
+	}
+}
+
+// open starts a meeting in which Piet, on the other server, hears Winnie.
+func (m meeting) open(home, other site) (winnie, piet *guest.Client) {
+	winnie, piet = m.join(home, "Winnie", asAdmin), m.join(other, "Piet")
+	m.must(winnie.Publish(guest.Microphone))
+	m.hears(piet, "Winnie")
+	m.identity(winnie, "Piet")
+	return winnie, piet
+}
+
+// expectExcluded checks that Eve is notified, is not listed, and gets none of the audio, chat and data that Piet gets.
+func (m meeting) expectExcluded(winnie, piet, eve *guest.Client) {
+	m.Helper()
+	m.reads(eve, refusedNotice)
+	m.must(eve.WaitQuiet(m.ctx, m.identity(piet, "Winnie"), guest.Microphone, time.Second))
+	m.hears(piet, "Winnie")
+	eve.Say(actorText)
+	m.reads(piet, actorText)
+	winnie.Say(liveText)
+	data := guest.Told{What: guest.Sent, Text: "topic/" + liveText}
+	m.must(livekittest.Send(winnie, &lksdk.UserDataPacket{Topic: "topic", Payload: []byte(liveText)}), piet.WaitTold(m.ctx, data))
+	m.reads(piet, liveText)
+	piet.Say("later")
+	m.reads(eve, "later")
+	m.reads(winnie, "later")
+	if chat, packets := countChat(eve, liveText), eve.Times(data); chat+packets > 0 {
+		m.Errorf("Eve got %d chat messages and %d packets", chat, packets)
+	}
+	if len(winnie.Named("Eve"))+countChat(winnie, actorText) > 0 {
+		m.Error("Winnie lists Eve, or got her message")
+	}
+}
+
+func testFull(m meeting, home, other site) {
+	api := lksdk.NewRoomServiceClient(home.door.URL, home.door.Key, home.door.Secret)
+	_, err := api.CreateRoom(m.ctx, &livekit.CreateRoomRequest{Name: m.room, MaxParticipants: 2})
+	m.must(err)
+	winnie, piet := m.open(home, other)
+	m.expectExcluded(winnie, piet, m.join(other, "Eve"))
+}
+
+func testLocked(m meeting, home, other site) {
+	winnie, piet := m.open(home, other)
+	m.request(home, http.MethodPost, "/lock", admin.Lock{On: true}, nil)
+	m.expectExcluded(winnie, piet, m.join(other, "Eve"))
+}
+
+func testBanned(m meeting, home, other site) {
+	winnie, piet := m.open(home, other)
+	eve := m.join(other, "Eve")
+	m.hears(eve, "Winnie")
+	m.request(home, http.MethodPost, "/kick", admin.Kick{Participant: m.find(home, "Eve"), Ban: true}, nil)
+	m.must(eve.WaitTold(m.ctx, guest.Told{What: guest.Gone}))
+	m.expectExcluded(winnie, piet, m.join(other, "Eve"))
+}
+
+// An admitted participant receives the room, and stays admitted when it joins again.
+func testWaiting(m meeting, home, other site) {
+	m.must(realnode.Operator(home.admin).Do(m.ctx, http.MethodPost, "/api/v1/rooms", map[string]any{"id": m.room, "waiting_room": true}, nil))
+	winnie, piet, eve := m.join(home, "Winnie", asAdmin), m.join(other, "Piet"), m.join(other, "Eve")
+	m.must(winnie.Publish(guest.Microphone), piet.Publish(guest.Microphone))
+	m.request(home, http.MethodPost, "/admit", admin.Admit{Participant: m.find(home, "Piet")}, nil)
+	m.hears(piet, "Winnie")
+	m.hears(winnie, "Piet")
+	m.expectExcluded(winnie, piet, eve)
+	if !other.previous && piet.Times(guest.Told{What: guest.Said, Text: liveText}) != 1 {
+		m.Error("Piet did not get the message as a public one")
+	}
+	m.request(home, http.MethodPost, "/admit", admin.Admit{Participant: m.find(home, "Eve")}, nil)
+	m.hears(eve, "Winnie")
+	if !home.previous {
+		m.identity(winnie, "Eve")
+		eve.Leave()
+		m.until("Eve to leave", func() bool { return len(winnie.Named("Eve")) == 0 })
+		m.hears(m.join(other, "Eve"), "Winnie")
+	}
+}
+
+// A participant whose grant is revoked also leaves the other server.
+func testRevoked(m meeting, home, other site) {
+	_, piet := m.open(home, other)
+	name := "eve-" + m.room // the revocation applies to all rooms
+	m.join(home, name)
+	m.identity(piet, name)
+	if home.previous {
+		m.request(home, http.MethodPost, "/kick", admin.Kick{Participant: m.find(home, name)}, nil)
+	} else {
+		var list struct{ Grants []admin.Grant }
+		m.request(home, http.MethodGet, "/grants", nil, &list)
+		grant := list.Grants[slices.IndexFunc(list.Grants, func(g admin.Grant) bool { return g.Holder == name })]
+		m.request(home, http.MethodDelete, "/grants/"+string(grant.ID), nil, nil)
+	}
+	m.until("Eve to leave", func() bool { return len(piet.Named(name)) == 0 })
+}
+
+// A remote participant stays in the main room. The previous release moves it, so it loses the main room.
+func testBreakout(m meeting, home, other site) {
+	winnie, piet := m.open(home, other)
+	eve := m.join(other, "Eve")
+	m.hears(eve, "Winnie")
+	var out admin.Breakouts
+	group := admin.GroupSpec{Name: "group", Participants: []bridge.ParticipantID{m.find(home, "Eve")}}
+	m.request(home, http.MethodPost, "/breakouts", admin.OpenBreakouts{Groups: []admin.GroupSpec{group}}, &out)
+	if home.previous {
+		m.expectExcluded(winnie, piet, eve)
+	} else if len(out.Unmoved) != 1 {
+		m.Errorf("the unmoved participants are %+v", out.Unmoved)
+	}
+}
+
+// A recorder is announced on the other server, and follows the answers from there.
+func testRecorded(m meeting, home, other site, homeLists bool) {
+	winnie, piet := m.open(home, other)
+	m.must(piet.Publish(guest.Microphone))
+	recorder := m.join(home, "Recorder", asRecorder)
+	m.until("the recording flag", winnie.Room.IsRecording)
+	if homeLists {
+		m.reads(piet, omittedNotice)
+		piet.Say(bridge.ChatConsentYes)
+	} else {
+		m.reads(piet, recordedNotice)
+	}
+	m.hears(recorder, "Piet")
+	piet.Say(bridge.ChatConsentNo)
+	m.must(recorder.WaitQuiet(m.ctx, m.identity(recorder, "Piet"), guest.Microphone, time.Second))
+	piet.Say("later")
+	if m.reads(winnie, "later"); countChat(winnie, bridge.ChatConsentNo) > 0 {
+		m.Error("Winnie got Piet's answer")
+	}
+	recorder.Leave()
+	m.until("the end of the recording", func() bool { return !winnie.Room.IsRecording() && !piet.Room.IsRecording() })
+	m.hears(winnie, "Piet")
+}
+
+type rawPacket struct{ *livekit.DataPacket }
+
+func (p rawPacket) ToProto() *livekit.DataPacket { return p.DataPacket }
+
+// An agent's kind, metadata, attributes, RPCs, transcriptions and private messages reach their recipients only.
+func testApplication(m meeting, home, other site) {
+	winnie, piet := m.open(home, other)
+	eve := m.join(other, "Eve")
+	agent := m.join(home, "Agent", func(o *guest.JoinOptions) { o.Kind, o.Metadata = livekit.ParticipantInfo_AGENT, "first" })
+	seen, pietsID := piet.Room.GetParticipantByIdentity(m.identity(piet, "Agent")), m.identity(agent, "Piet")
+	if seen.Kind() != lksdk.ParticipantAgent || seen.Metadata() != "first" {
+		m.Errorf("the agent has the kind %v and the metadata %q", seen.Kind(), seen.Metadata())
+	}
+	agent.Room.LocalParticipant.SetAttributes(map[string]string{"lk.agent.state": "listening"})
+	agent.Room.LocalParticipant.SetMetadata("second")
+	m.until("the agent's state", func() bool { return seen.Metadata() == "second" && seen.Attributes()["lk.agent.state"] == "listening" })
+
+	agent.Say("to both", pietsID, m.identity(agent, "Eve"))
+	m.reads(piet, "to both")
+	m.reads(eve, "to both")
+	piet.Say("to all")
+	m.reads(agent, "to all")
+	m.must(piet.Room.RegisterRpcMethod("caller", func(call lksdk.RpcInvocationData) (string, error) { return call.CallerIdentity, nil }))
+	caller, err := agent.Room.LocalParticipant.PerformRpc(lksdk.PerformRpcParams{DestinationIdentity: pietsID, Method: "caller"})
+	if m.must(err); *caller != seen.Identity() {
+		m.Errorf("the caller is %q, want %q", *caller, seen.Identity())
+	}
+
+	m.must(piet.Publish(guest.Microphone))
+	m.hears(agent, "Piet")
+	got := make(chan string, 2)
+	m.must(piet.Room.RegisterTextStreamHandler("lk.transcription", func(r *lksdk.TextStreamReader, from string) {
+		got <- from + " " + r.Info.Attributes["lk.transcribed_track_id"] + " " + r.ReadAll()
+	}))
+	m.must(livekittest.Send(agent, &lksdk.UserDataPacket{Topic: "for", Payload: []byte("Eve")}, m.identity(agent, "Eve")))
+	for _, p := range []*livekit.DataPacket{
+		{ParticipantIdentity: pietsID, Value: &livekit.DataPacket_StreamHeader{StreamHeader: &livekit.DataStream_Header{
+			StreamId: "1", Topic: "lk.transcription", Attributes: map[string]string{"lk.transcribed_track_id": "TR_remote"},
+			ContentHeader: &livekit.DataStream_Header_TextHeader{TextHeader: &livekit.DataStream_TextHeader{}},
+		}}},
+		{Value: &livekit.DataPacket_StreamChunk{StreamChunk: &livekit.DataStream_Chunk{StreamId: "1", Content: []byte("words")}}},
+		{Value: &livekit.DataPacket_StreamTrailer{StreamTrailer: &livekit.DataStream_Trailer{StreamId: "1"}}},
+	} {
+		m.must(livekittest.Send(agent, rawPacket{p}))
+	}
+	m.until("the transcription", func() bool { return len(got) > 0 })
+	if text, want := <-got, "Piet "+piet.Room.LocalParticipant.GetTrackPublication(guest.Microphone).SID()+" words"; text != want {
+		m.Errorf("the transcription is %q, want %q", text, want)
+	}
+	data := guest.Told{What: guest.Sent, Text: "for/Eve"}
+	if m.must(eve.WaitTold(m.ctx, data)); piet.Times(data)+winnie.Times(data)+countChat(winnie, "to both") > 0 {
+		m.Error("a private message reached another participant")
+	}
+}
+
+// Each person appears once, however the installations list each other.
+func TestFederationTopologies(t *testing.T) {
+	for name, connect := range map[string]func(t *testing.T, a site) []site{
+		"hub":      func(t *testing.T, a site) []site { return []site{a, startSite(t, a), startSite(t, a)} },
+		"triangle": func(t *testing.T, a site) []site { b := startSite(t, a); return []site{a, b, startSite(t, a, b)} },
+		"mutual": func(t *testing.T, a site) []site {
+			b := startSite(t, a)
+			a.node.Reconfigure(t, func(c *config.Config) { c.LiveKit = listing(b) })
+			return []site{a, b}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMeeting(t)
+			var all []*guest.Client
+			for i, at := range connect(t, startSite(t)) {
+				all = append(all, m.join(at, string(rune('A'+i))))
+				m.must(all[i].Publish(guest.Microphone))
+			}
+			pairs := func(f func(from, to *guest.Client)) {
+				for i, from := range all {
+					for _, to := range slices.Concat(all[:i], all[i+1:]) {
+						f(from, to)
+					}
+				}
+			}
+			pairs(func(from, to *guest.Client) { // a second route may appear briefly
+				m.until("a single route", func() bool {
+					ids := to.Named(from.Identity())
+					return len(ids) == 1 && to.Received(ids[0], guest.Microphone).Loud > 20
+				})
+			})
+			for _, c := range all {
+				c.Say("from " + c.Identity())
+			}
+			pairs(func(from, to *guest.Client) {
+				m.reads(to, "from "+from.Identity())
+				from.Say("only from "+from.Identity(), m.identity(from, to.Identity()))
+				m.reads(to, "only from "+from.Identity())
+				if n := countChat(to, "from "+from.Identity()); n != 1 || len(to.People()) != len(all)-1 {
+					t.Errorf("%s got the message of %s %d times, and lists %v", to.Identity(), from.Identity(), n, to.People())
+				}
+			})
+		})
+	}
+}
