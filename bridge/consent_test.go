@@ -72,7 +72,10 @@ func TestUnrecordablePublications(t *testing.T) {
 	publishCamera(ann, bridge.Publication{ID: cam, Audience: &bridge.Audience{Audio: only, Video: only}})
 	expectRecorded(t, "restricted", rec, cam, false)
 	client := r.Join(bridge.JoinRequest{Kind: bridge.Recorder, Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Listener}})
-	expectRecorded(t, "a client with a recorder grant", client, unaware, true)
+	expectRecorded(t, "a client with a recorder grant", client, missed, true)
+	for _, p := range client.At.Publications {
+		equal(t, "it sees a participant who was not notified", p.ID == unaware, false)
+	}
 
 	info := rec.View.Room
 	info.KnowsConsent = false

@@ -34,7 +34,7 @@ func TestPuppetKeepsAttendanceUnderNewIdentity(t *testing.T) {
 		if second.P.ID == first.P.ID || second.P.Role != bridge.Listener {
 			t.Errorf("the person returns as %+v", second.P)
 		}
-		if err := mo.Do(t.Context(), bridge.Mute{Targets: []bridge.ParticipantID{second.P.ID}, Force: true}); bridge.CodeOf(err) != bridge.Forbidden {
+		if err := mo.Do(w.T.Context(), bridge.Mute{Targets: []bridge.ParticipantID{second.P.ID}, Force: true}); bridge.CodeOf(err) != bridge.Forbidden {
 			t.Errorf("the mute by a moderator who is not proven returns %v", err)
 		}
 		mo.do(bridge.Kick{Target: second.P.ID})
