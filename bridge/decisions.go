@@ -41,7 +41,8 @@ type Removal struct {
 	ID     ParticipantID `json:"id"`
 	At     Stamp         `json:"at"`
 	Banned bool          `json:"banned,omitempty"`
-	Ended  bool          `json:"-"` // the meeting is over; only in State.Refused
+	Ended  bool          `json:"-"`               // the meeting is over; only in State.Refused
+	Local  bool          `json:"local,omitempty"` // see Kicked.Local
 }
 
 // Notice returns the last event of the removed member, and the error with which its session ends.
@@ -49,7 +50,7 @@ func (k Removal) Notice() (Event, error) {
 	if k.Ended {
 		return Ended{Reason: ByEnd}, errRoomOver()
 	}
-	return Kicked{Banned: k.Banned}, Errorf(Closed, "you have been removed from the room")
+	return Kicked{Banned: k.Banned, Local: k.Local}, Errorf(Closed, "you have been removed from the room")
 }
 
 // stamp returns the stamp of a new decision.

@@ -166,11 +166,11 @@ func (r *room) removalFinder() func(*member) (Removal, bool) {
 		}
 		for _, t := range banned {
 			if at := byID[t.ID].At; at.covers(m.Joined) && m.isBannedWith(t) {
-				return Removal{ID: m.ID, At: at, Banned: true}, true
+				return Removal{ID: m.ID, At: at, Banned: true, Local: m.IsRemote()}, true
 			}
 		}
 		at, ok := r.findEvadedBan(m)
-		return Removal{ID: m.ID, At: at, Banned: true}, ok
+		return Removal{ID: m.ID, At: at, Banned: true, Local: m.IsRemote()}, ok
 	}
 }
 

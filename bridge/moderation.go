@@ -98,7 +98,7 @@ func (c Kick) apply(r *room, m *member) error {
 	for _, o := range slices.Clone(r.order) {
 		if r.members[o.ID] == o && (o == t || o != m && c.alsoRemoves(o, t)) {
 			r.dropPrivileges(o)
-			r.decided.addRemovals(Removal{ID: o.ID, At: r.stamp(), Banned: c.Ban})
+			r.decided.addRemovals(Removal{ID: o.ID, At: r.stamp(), Banned: c.Ban, Local: m.actsOnlyLocally(o)})
 			o.kick = Kicked{By: m.actorIDFor(o), Banned: c.Ban, Reason: c.Reason, Local: m.actsOnlyLocally(o)}
 			if r.members[m.ID] != m { // the sender has removed itself
 				o.kick.By = ParticipantID{}

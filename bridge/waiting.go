@@ -89,7 +89,7 @@ func (c Admit) apply(r *room, m *member) error {
 		r.admitWaiting(t)
 	default:
 		r.dropPrivileges(t)
-		r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp()})
+		r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp(), Local: m.actsOnlyLocally(t)})
 		r.sendTo(t, Kicked{By: m.actorIDFor(t), Local: m.actsOnlyLocally(t)})
 		r.remove(t, Refused, Errorf(Closed, "you were not admitted to the room"))
 	}
