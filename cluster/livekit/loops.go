@@ -37,7 +37,7 @@ func (p participantInfo) isPuppet() bool {
 // cameThrough reports whether a LiveKit participant was exported by or through an installation.
 func (p participantInfo) cameThrough(cluster, site string) bool {
 	if sites := p.attrs[attrSites]; sites != "" && p.isPuppet() {
-		return slices.Contains(strings.Split(sites, ","), site)
+		return slices.Contains(strings.Split(sites, ","), site) && slices.Contains(pathOf(p.attrs), cluster) // clusters may share a store
 	}
 	if _, own := puppetOf(cluster, p.identity); own {
 		return true // regardless of its kind: servers before 1.9.9 report puppets as STANDARD
