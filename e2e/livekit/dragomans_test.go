@@ -109,8 +109,9 @@ func TestOneHop(t *testing.T) {
 	}
 	join(west, "Walt")
 	join(east, "Emma")
-	s.waitForRoster(testkit.Timeout, []string{middle.Admin()}, "r", "Emma", "Walt")
+	s.waitForRoster(testkit.Timeout, []string{middle.Admin()}, "r", "Emma")
 	join(middle, "Mia") // once Mia is listed, any forwarded earlier participant would be too
+	s.waitForRoster(testkit.Timeout, []string{middle.Admin()}, "r", "Emma", "Mia", "Walt")
 	s.waitForRoster(testkit.Timeout, []string{west.Admin()}, "r", "Mia", "Walt")
 	s.waitForRoster(testkit.Timeout, []string{east.Admin()}, "r", "Emma", "Mia")
 }
