@@ -55,6 +55,13 @@ func (o *outbox) popIf(match func(outgoing) bool) (m outgoing, ok bool) {
 	return m, true
 }
 
+// putBack reverses popIf.
+func (o *outbox) putBack(m outgoing) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.messages, o.bytes = slices.Insert(o.messages, 0, m), o.bytes+m.size+outgoingCost
+}
+
 // allowNotice limits the notices about lost packets to one per sayTime.
 func (o *outbox) allowNotice() bool {
 	o.mu.Lock()
@@ -100,20 +107,22 @@ func (p *puppet) sendNext() {
 	if !ok {
 		return
 	}
+	if err := p.send(m, rules); err != nil {
+		p.log.Info("could not send a message to LiveKit; retrying", "participant", p.id.String(), "err", p.server.scrub(err, ""))
+		p.outbox.putBack(m) // for the next sync
+		p.expire(time.Now())
+		return
+	}
 	signal(p.queued)
+}
+
+func (p *puppet) send(m outgoing, rules *exportRules) error {
 	mark := streamPrivate
 	if len(m.to) == 0 && !rules.Open {
 		if m.to, mark = rules.readers, streamPublic; len(m.to) == 0 {
-			return
+			return nil
 		}
 	}
-	if err := p.send(m, mark); err != nil {
-		p.log.Info("could not send a message to LiveKit", "participant", p.id.String(), "err", p.server.scrub(err, ""))
-		p.reportLoss(m, "the connection failed")
-	}
-}
-
-func (p *puppet) send(m outgoing, mark string) error {
 	if m.text == "" {
 		setTranscribedTrack(m.packet.DataPacket, func(identity string) string { return remoteMicrophone(p.conn, identity) })
 		return p.conn.LocalParticipant.PublishDataPacket(packet{m.packet.DataPacket},
