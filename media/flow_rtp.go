@@ -69,6 +69,21 @@ func (f *flow) Finish(out *port.Batch) {
 	f.burst.Forward(out)
 }
 
+// deliverRED unpacks a RED packet. Chromium's bandwidth probes have RED's payload type and only padding. The layer
+// needs their sequence numbers, or the publisher and the subscribers would see packet loss.
+func (s *sink) deliverRED(h *forward.Header, a forward.Arrival, size int) {
+	switch l := s.layer(); {
+	case len(h.Payload) == 0 && h.Padding > 0:
+		if l != nil {
+			l.Push(h, a)
+		}
+	case l.Restore(h, a):
+		s.deliver(h, a, size)
+	default:
+		s.flow.malformed.Add(1)
+	}
+}
+
 // deliver gives a packet to its layer.
 func (s *sink) deliver(h *forward.Header, a forward.Arrival, size int) {
 	in := s.in
@@ -78,11 +93,7 @@ func (s *sink) deliver(h *forward.Header, a forward.Arrival, size int) {
 		s.flow.unrouted.Add(1)
 		return
 	case pt.red:
-		if !s.layer().Restore(h, a) {
-			s.flow.malformed.Add(1)
-			return
-		}
-		s.deliver(h, a, size)
+		s.deliverRED(h, a, size)
 		return
 	case pt.rtx:
 		if s.stream == nil {

@@ -196,6 +196,9 @@ func TestNewSpeakerAmongTwenty(t *testing.T) {
 			t.Errorf("%q: %d microphones were forwarded, %d packets lost, and the silence has an RMS of %g", text, got.Forwarded, got.Lost, got.Noise)
 		}
 	}
+	if n := r.engine.Stats().Dropped.Malformed; n > 0 {
+		t.Errorf("%d packets of the browser were dropped as malformed", n)
+	}
 }
 
 // Speech and a disabled track are detected if the browser uses DTX, and a pause is not taken for a mute.
