@@ -98,7 +98,7 @@ type fallbackRevocations struct {
 
 // Put implements persist.Tickets.
 func (s fallbackRevocations) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
-	if len(s.crypt.encrypt("", value)) > maxRevocationSize {
+	if len(s.crypt.encrypt("ticket "+s.crypt.hash(ticket), value)) > maxRevocationSize {
 		return bridge.Errorf(bridge.Internal, "cannot store the revocation: the record is too large")
 	}
 	if err := s.tickets.Put(ctx, ticket, value, expires); err != nil {
