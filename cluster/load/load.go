@@ -55,6 +55,7 @@ type Status struct {
 type Usage struct {
 	Period   time.Duration // about SampleInterval
 	CPU      time.Duration
+	Loop     time.Duration         // for which the busiest forwarding loop worked
 	Sent     uint64                // bytes
 	Memory   uint64                // bytes in use at the end of the period
 	Sessions []bridge.LocalSession // at the end of the period
@@ -72,9 +73,9 @@ const (
 
 // sample is one recorded Usage.
 type sample struct {
-	period, cpu  time.Duration
-	sent         uint64
-	participants int
+	period, cpu, loop time.Duration
+	sent              uint64
+	participants      int
 }
 
 // Controller is the admission control of one node. Its methods may be called from any goroutine.
@@ -102,7 +103,7 @@ func New(limits func() Limits, connections func() int) *Controller {
 func (c *Controller) Record(u Usage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.samples = append(last(c.samples, cpuSamples-1), sample{u.Period, u.CPU, u.Sent, c.refresh(u.Sessions)})
+	c.samples = append(last(c.samples, cpuSamples-1), sample{u.Period, u.CPU, u.Loop, u.Sent, c.refresh(u.Sessions)})
 	c.joined, c.memory = 0, u.Memory
 }
 
@@ -129,7 +130,7 @@ func (c *Controller) expectedBandwidth() (float64, Level) {
 func (c *Controller) status(connections int) Status {
 	l := c.limits()
 	s := Status{
-		CPU: fraction(c.cores(), l.Cores), Bandwidth: fraction(peakBitrate(c.samples), l.Bandwidth),
+		CPU: c.cpuLoad(l.Cores), Bandwidth: fraction(peakBitrate(c.samples), l.Bandwidth),
 		Memory: fraction(float64(c.memory), l.Memory), Connections: fraction(float64(max(connections, 0)), float64(l.Connections)),
 	}
 	c.level = l.level(max(s.CPU, s.Bandwidth, s.Memory), c.level)
@@ -148,10 +149,14 @@ func (c *Controller) status(connections int) Status {
 	return s
 }
 
-// cores returns the mean number of cores in use. The time before the node's start counts as idle.
-func (c *Controller) cores() float64 {
+// cpuLoad returns the used fraction of the cores, or of the busiest forwarding loop if that is higher. The time
+// before the node's start counts as idle.
+func (c *Controller) cpuLoad(cores float64) float64 {
+	if cores <= 0 {
+		return 0
+	}
 	total := sum(c.samples)
-	return total.cpu.Seconds() / max(total.period, cpuSamples*SampleInterval).Seconds()
+	return max(total.cpu.Seconds()/cores, total.loop.Seconds()) / max(total.period, cpuSamples*SampleInterval).Seconds()
 }
 
 // expectedBitrate returns the outgoing bitrate, in bit/s. Participants whose media may not flow yet count as average
@@ -188,6 +193,7 @@ func sum(samples []sample) (total sample) {
 	for _, s := range samples {
 		total.period += s.period
 		total.cpu += s.cpu
+		total.loop += s.loop
 		total.sent += s.sent
 	}
 	return total

@@ -164,3 +164,15 @@ func TestLevelIgnoresSpikesAndJitter(t *testing.T) {
 		}
 	})
 }
+
+func TestOneSaturatedLoopFillsTheNode(t *testing.T) {
+	for cores, want := range map[float64]Level{16: Full, -1: Open} {
+		c := New(func() Limits { return Limits{Cores: cores, Busy: 0.75, Full: 0.9} }, func() int { return 0 })
+		for range cpuSamples {
+			c.Record(Usage{Period: time.Second, CPU: time.Second, Loop: time.Second})
+		}
+		if s := c.Status(); s.Level != want {
+			t.Errorf("load.cores %v: %+v, want the level %v", cores, s, want)
+		}
+	}
+}

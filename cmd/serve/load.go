@@ -52,11 +52,12 @@ func (e *env) loadLimits() load.Limits {
 // watchLoad measures the node's usage until ctx ends, and logs each change of the level.
 func (m *monitor) watchLoad(ctx context.Context) {
 	at, cpu, sent, level := time.Now(), cpuTime(), m.bytesSent(), load.Open
+	busiestLoop := m.engine.WatchLoops()
 	quotaReads := rate.Sometimes{Interval: 30 * time.Second} // a running container can be resized
 	for pause(ctx, load.SampleInterval) {
 		quotaReads.Do(func() { m.cpuQuota.Store(readCPUQuota(os.DirFS("/"))) })
 		now, cpuNow, sentNow := time.Now(), cpuTime(), m.bytesSent()
-		u := load.Usage{Period: now.Sub(at), CPU: cpuNow - cpu, Sessions: m.rooms.Sessions()}
+		u := load.Usage{Period: now.Sub(at), CPU: cpuNow - cpu, Loop: busiestLoop(now.Sub(at)), Sessions: m.rooms.Sessions()}
 		used, limit := readMemory()
 		u.Memory = used
 		m.memoryLimit.Store(limit)
