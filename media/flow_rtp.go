@@ -54,7 +54,9 @@ func (s *sink) receivePacket(h *forward.Header, size int, now int64, out *port.B
 		s.deliver(h, a, size)
 		return
 	}
-	a.Out, a.Burst = out, &s.flow.burst
+	if a.Out = out; !s.flow.client || s.ssrc >= port.ShardedSSRCs {
+		a.Burst = &s.flow.burst // a client's sharded SSRC is read by another loop than the burst's
+	}
 	began := s.flow.burst.Empty()
 	s.deliver(h, a, size)
 	if began && !s.flow.burst.Empty() {

@@ -98,3 +98,9 @@ func (*Relay) requestKeyFrame(in *receiver, l *forward.Layer) { in.sendKeyReques
 
 // checkTimeout implements flowOwner. The context of Connect is a relay's timeout.
 func (*Relay) checkTimeout(int64) {}
+
+// relayShard is the flowOwner of a relay's shard.
+type relayShard struct{ *Relay }
+
+// allocateLayers implements flowOwner. A shard sends no media.
+func (relayShard) allocateLayers(int64) {}

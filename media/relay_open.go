@@ -24,7 +24,7 @@ func newRelay(e *shared, cfg RelayConfig, onClose func(*Relay)) (*Relay, error) 
 	r.flow.openLink(e.port)
 	for range e.port.Loops() {
 		f := new(flow)
-		e.initServerFlow(f, r)
+		e.initServerFlow(f, relayShard{r})
 		f.openLink(e.port)
 		r.flow.link.AddShard(f.link)
 		r.shards = append(r.shards, f)
