@@ -91,7 +91,7 @@ func (r *room) setConsent(m *member, answer Consent, by ParticipantID) {
 // that has not answered is included only under the rule ConsentNotice, and only if its client was notified.
 func (i Info) Records(p Participant) bool {
 	switch {
-	case !i.Recording || !i.KnowsConsent || p.Kind.Hidden():
+	case !i.Recording || !i.KnowsConsent || p.Kind.Hidden() || p.Attrs[AttrCopy] != "":
 		return false
 	case p.Consent != ConsentUnknown:
 		return p.Consent == ConsentYes
@@ -102,6 +102,10 @@ func (i Info) Records(p Participant) bool {
 // AttrUnnotified marks a participant whose client has to confirm the notice of a recording, and has not done so. Its
 // dialect sets and removes it. As an attribute, it follows the participant into other rooms.
 const AttrUnnotified = "recording/unnotified"
+
+// AttrCopy marks the copy of a participant of another room. It is never recorded, because its original can neither
+// see the notice nor object.
+const AttrCopy = "recording/copy"
 
 // Notified reports whether the notice of a running recording has reached the participant.
 func (p Participant) Notified() bool {

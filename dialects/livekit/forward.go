@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	attrForwarded = "livekit/forwarded" // marks the copy of a participant
-	maxForwarders = 1000                // on one node
+	attrForwarded = bridge.AttrCopy // marks the copy of a participant
+	maxForwarders = 1000            // on one node
 )
 
 // forwarder publishes a participant's tracks in another room. The copy is an ordinary participant there, so that
@@ -27,7 +27,8 @@ type forwarder struct {
 	original    bridge.Participant
 	source      *bridge.Session // hidden, in the original's room
 	destination *bridge.Session
-	wake        chan struct{} // of both sessions
+	can         bridge.Permissions // of the copy
+	wake        chan struct{}      // of both sessions
 	streams     map[bridge.PublicationID]*forwardedStream
 }
 
@@ -35,6 +36,8 @@ type forwarder struct {
 type forwardedStream struct {
 	pub  bridge.Publication
 	stop func()
+	// muted is set, by bridge.Track, from a request of the destination until the original mutes the track.
+	muted [2]bool
 }
 
 // ForwardParticipant implements livekit.RoomService.
@@ -125,6 +128,7 @@ func (f *forwarder) close(ctx context.Context) {
 
 func (f *forwarder) run(ctx context.Context) {
 	defer f.close(ctx)
+	f.can = f.destination.At.Self.Can
 	for _, pub := range f.source.At.Publications {
 		f.updateStream(ctx, pub)
 	}
@@ -189,24 +193,45 @@ func (f *forwarder) onSourceEvent(ctx context.Context, e bridge.Event) {
 	}
 }
 
-// onDestinationEvent publishes the streams again when the room may allow more than before.
+// onDestinationEvent publishes the streams again when the room may allow more or less than before.
 func (f *forwarder) onDestinationEvent(ctx context.Context, e bridge.Event) {
 	self, again := f.destination.At.Self.ID, false
 	switch e := e.(type) {
 	case bridge.Admitted:
 		f.apply(ctx, bridge.Enter{})
 	case bridge.Entered:
-		again = true
+		again, f.can = true, e.At.Self.Can
 	case bridge.Changed:
-		again = e.P.ID == self
+		if again = e.P.ID == self; again {
+			f.can = e.P.Can
+		}
+	case bridge.MuteAsked:
+		for _, s := range f.streams {
+			again, s.muted[e.Track] = true, true
+		}
 	case bridge.PublicationChanged:
 		again = e.Pub.Owner == self && e.By != self
 	}
 	if again {
 		for _, s := range f.streams {
-			f.apply(ctx, bridge.Publish{Publication: s.pub})
+			f.publish(ctx, s)
 		}
 	}
+}
+
+// publish publishes the tracks of a stream that the destination allows.
+func (f *forwarder) publish(ctx context.Context, s *forwardedStream) {
+	pub := s.pub
+	needs := [...]bridge.Permissions{bridge.Audio: bridge.PublishAudio, bridge.Video: bridge.PublishVideo}
+	for t, state := range [...]*bridge.TrackState{bridge.Audio: &pub.Audio, bridge.Video: &pub.Video} {
+		switch s.muted[t] = s.muted[t] && *state == bridge.Live; {
+		case pub.Source == bridge.Camera && !f.can.Has(needs[t]):
+			*state = bridge.Absent
+		case s.muted[t]:
+			*state = bridge.Muted
+		}
+	}
+	f.apply(ctx, bridge.Publish{Publication: pub})
 }
 
 // updateStream makes the copy of a publication match its original.
@@ -227,7 +252,7 @@ func (f *forwarder) updateStream(ctx context.Context, pub bridge.Publication) {
 	if n := len(pub.Layers); n > 0 {
 		_ = f.source.Do(ctx, bridge.Want{ID: pub.ID, Layer: pub.Layers[n-1].RID}) // the stream may have just ended
 	}
-	f.apply(ctx, bridge.Publish{Publication: s.pub})
+	f.publish(ctx, s)
 }
 
 func (f *forwarder) ensureStream(ctx context.Context, from bridge.PublicationID) (s *forwardedStream, err error) {

@@ -83,6 +83,13 @@ func TestForwardingObeysTheDestination(t *testing.T) {
 				t.Errorf("the audio is %v, want %v", e.Pub.Audio, want)
 			}
 		}
+		olga.do(bridge.Mute{Targets: []bridge.ParticipantID{knocked.P.ID}, Track: bridge.Audio})
+		if e, _ := last[bridge.PublicationChanged](olga); e.Pub.Audio != bridge.Muted {
+			t.Errorf("the audio is %v after a request to mute", e.Pub.Audio)
+		}
+		if knocked.P.Consent = bridge.ConsentYes; (bridge.Info{Recording: true, KnowsConsent: true}).Records(knocked.P) {
+			t.Error("the copy is recorded with the consent of an earlier visit")
+		}
 		olga.do(bridge.Kick{Target: knocked.P.ID, Ban: true})
 		wantTwirpError(t, "banned", w.forwardAnn("office"), twirp.PermissionDenied, "")
 		if ann.leaveStatus() != "" {

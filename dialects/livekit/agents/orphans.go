@@ -107,7 +107,11 @@ func (w *worker) adoptOrphans(ctx context.Context, room bridge.RoomID, isGone fu
 	defer w.releaseRoom(ctx, r)
 	for _, doc := range r.at.Docs {
 		stored := &livekit.Job{}
-		if !strings.HasPrefix(doc.Key, docJob) || proto.Unmarshal(doc.Value, stored) != nil || stored.State == nil || stored.State.EndedAt != 0 {
+		if !strings.HasPrefix(doc.Key, docJob) || proto.Unmarshal(doc.Value, stored) != nil || stored.State == nil {
+			continue
+		}
+		if stored.State.EndedAt != 0 {
+			r.pruneLostJob(ctx, stored)
 			continue
 		}
 		kind := workerKind{stored.AgentName, stored.Namespace, stored.Deployment, stored.Type} //nolint:staticcheck // old workers have a namespace
@@ -117,6 +121,14 @@ func (w *worker) adoptOrphans(ctx context.Context, room bridge.RoomID, isGone fu
 		if j := r.jobs[stored.Id]; j != nil && j.adopted && !hasAgent(r.at, stored) {
 			w.scheduleRestart(j)
 		}
+	}
+}
+
+// pruneLostJob deletes an ended job whose participant has left, because its restarts no longer need to be counted.
+func (r *jobRoom) pruneLostJob(ctx context.Context, j *livekit.Job) {
+	isTarget := func(p bridge.Participant) bool { return api.ParticipantSID(p) == j.Participant.Sid }
+	if j.Participant != nil && !slices.ContainsFunc(slices.Concat(r.at.Participants, r.at.Elsewhere), isTarget) {
+		_ = deleteDoc(ctx, r.session, docJob+j.Id) // another worker may have been first
 	}
 }
 
