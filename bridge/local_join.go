@@ -78,7 +78,7 @@ func (l *Local) admitMember(ctx context.Context, p Admitter, req JoinRequest, ou
 	case guess:
 		l.CountRefusal(req, err)
 	case req.Again && err == nil: // only the room knows the grant
-		if l.checkGrant(ctx, at.Grant) != nil {
+		if CodeOf(l.checkGrant(ctx, at.Grant)) == Forbidden {
 			_ = link.Leave(ctx, ByModerator)
 			return nil, Snapshot{}, errNoMember()
 		}
@@ -181,7 +181,7 @@ func (l *Local) checkInvitation(ctx context.Context, req JoinRequest) (JoinReque
 		return req, nil
 	}
 	g, err := l.cfg.Invite(ctx, req.Room, code)
-	if CodeOf(err) == NotFound || err == nil && l.checkGrant(ctx, g) != nil {
+	if CodeOf(err) == NotFound || err == nil && CodeOf(l.checkGrant(ctx, g)) == Forbidden {
 		return req, nil
 	}
 	g.Kind, g.Role, g.Add, g.Without = GrantInvitation, req.Grant.Role, req.Grant.Add, req.Grant.Without

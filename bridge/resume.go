@@ -57,7 +57,7 @@ func keepWhileDetached(e Event) bool {
 func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session, error) {
 	close(away.stop)
 	<-away.done
-	if st.local.checkGrant(ctx, st.route.req.Grant) != nil {
+	if CodeOf(st.local.checkGrant(ctx, st.route.req.Grant)) == Forbidden {
 		_ = st.leave(ctx, ByModerator)
 		return nil, errNoMember()
 	}

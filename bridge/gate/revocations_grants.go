@@ -101,6 +101,7 @@ func (r *Revocations) Guard(l *bridge.Local) {
 
 // CheckGrant returns Forbidden with the cause ErrRevoked if a grant or its issuer is revoked. While the store is
 // unavailable, it knows only the revocations that this node has seen; the first sweep afterwards applies the others.
+// Any other error means that the grant could not be confirmed, which refuses a new join but ends no session.
 func (r *Revocations) CheckGrant(ctx context.Context, g bridge.Grant) error {
 	if r == nil {
 		return nil

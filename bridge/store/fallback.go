@@ -165,7 +165,7 @@ func readOrFind[T any](ctx context.Context, f *Fallback, key recordKey, read fun
 	}
 	switch r, complete := f.findInCluster(ctx, key); {
 	case !r.Known || !complete && key.Kind != kindTake:
-		if used := f.copyUsed.Load(); used != nil && time.Since(*used) < maxUnstoredLife {
+		if used := f.copyUsed.Load(); r.Value != nil || used != nil && time.Since(*used) < maxUnstoredLife {
 			err = unconfirmedError{err}
 		}
 		return v, err

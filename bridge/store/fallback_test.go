@@ -48,3 +48,22 @@ func TestFallback(t *testing.T) {
 		fails(t, bridge.Unavailable, revocations(f.Revocations()).CheckGrant(ctx, bridge.Grant{ID: "a copied link"}))
 	})
 }
+
+func TestCopiedRevocationHoldsWithoutAPeer(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ctx, log := t.Context(), slog.New(slog.DiscardHandler)
+		g := bridge.Grant{ID: "a link", Issued: time.Now().Add(-time.Minute)}
+		f := store.NewFallback(db, store.FallbackConfig{
+			Rooms:   func() []bridge.RoomID { return nil },
+			Down:    func() bool { return false },
+			Peers:   func() []bridge.NodeID { return []bridge.NodeID{"b"} },
+			Request: func(context.Context, bridge.NodeID, []byte) ([]byte, error) { return nil, io.EOF },
+		})
+		ok(t, gate.NewRevocations(func() gate.TicketStore { return db.Tickets() }, log).RevokeGrant(ctx, g.ID))
+		ok(t, f.Refresh(ctx))
+		ok(t, db.Close())
+		if gate.NewRevocations(func() gate.TicketStore { return f.Revocations() }, log).CheckGrant(ctx, g) == nil {
+			t.Error("a revoked grant was accepted")
+		}
+	})
+}

@@ -126,7 +126,7 @@ func (srv *server) dropRevokedInvitee(ctx context.Context, m persist.Meeting, wh
 	g := m.Attendees[i].Grant(m)
 	g.Issuer = m.Room.Creator.Issuer()
 	revoked, err := mailed.IsRevoked(ctx, srv.env, m, m.Attendees[i])
-	if revoked || srv.env.Revocations.CheckGrant(ctx, g) != nil {
+	if revoked || bridge.CodeOf(srv.env.Revocations.CheckGrant(ctx, g)) == bridge.Forbidden {
 		_, _, err = srv.removeInvitee(ctx, m.ID, who)
 	}
 	return err

@@ -165,7 +165,7 @@ func (h *connHandler) storeResumption(ctx context.Context) error {
 // renewResumption extends the lifetime of the resumption token. It closes the connection if the token has been
 // redeemed, or if the grant is revoked before the join: the connection could outlast the record of that revocation.
 func (h *connHandler) renewResumption(ctx context.Context) error {
-	if h.membership == nil && h.wait == nil && h.server.env.Revocations.CheckGrant(ctx, h.claims.Grant) != nil {
+	if h.membership == nil && h.wait == nil && bridge.CodeOf(h.server.env.Revocations.CheckGrant(ctx, h.claims.Grant)) == bridge.Forbidden {
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: dialects.RevokedReason}
 	}
 	_, err := h.server.env.Store.Tickets().Get(ctx, bridge.Secret(h.claims.Resumption))

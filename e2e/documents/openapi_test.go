@@ -202,7 +202,7 @@ func callRecorder(c *apiClient) {
 
 func TestOpenAPIResponses(t *testing.T) {
 	n := node.Cluster(t, 1, func(c *config.Config) { c.Transcripts.Dir = t.TempDir() })[0]
-	c := &apiClient{t: t, doc: loadOpenAPI(t), base: n.Admin(), params: map[string]string{"room": "demo", "server": "main"}}
+	c := &apiClient{t: t, doc: loadOpenAPI(t), base: n.Admin(), params: map[string]string{"room": "demo", "server": "main", "kind": "heap"}}
 	const room = "/api/v1/rooms/{room}"
 
 	invite := decode[admin.Invite](t, c.call("POST "+room+"/invites", `{"valid_for": "1h"}`, 201))
@@ -218,7 +218,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.params["id"] = decode[admin.Room](t, c.call("GET "+room, "", 200)).Participants[0].ID
 	for _, path := range []string{
 		"/api/v1/rooms", room + "/card", "/api/v1/peerings", "/api/v1/nodes", "/api/v1/traffic", "/api/v1/failures", "/api/v1/unsupported", "/api/v1/transcripts",
-		"/api/v1/profiles/heap",
+		"/api/v1/profiles/{kind}",
 		"/api/v1/participants/{id}/wire", "/api/v1/events", "/api/v1/version", "/livez", "/readyz", "/loadz", "/startupz", "/metrics",
 	} {
 		c.call("GET "+path, "", 200)

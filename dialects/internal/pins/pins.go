@@ -19,8 +19,10 @@ func errNoNumber() error { return bridge.Errorf(bridge.NotFound, "there is no su
 // checkGrants returns NotFound if one of the grants is revoked.
 func checkGrants(ctx context.Context, env dialects.Env, grants ...bridge.Grant) error {
 	for _, g := range grants {
-		if env.Revocations.CheckGrant(ctx, g) != nil {
+		if err := env.Revocations.CheckGrant(ctx, g); bridge.CodeOf(err) == bridge.Forbidden {
 			return errNoNumber()
+		} else if err != nil {
+			return err
 		}
 	}
 	return nil

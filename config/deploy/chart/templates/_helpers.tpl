@@ -80,7 +80,7 @@ cluster:
 {{- if not (dig "media" "turn" "host" "" $config) }}
 {{- $first := $advertise | default (list "$(HOST_IP)") | first | splitList "/" | first }}
 {{- /* If the entries belong to different hosts, each node maps its host's address through them. */}}
-{{- if and (gt (len ($advertise | default list)) 1) (or (gt (int .Values.replicas) 1) (contains "/" (first $advertise))) }}
+{{- if and (gt (len ($advertise | default list)) 1) (contains "/" (first $advertise)) }}
 {{- $first = "$(HOST_IP)" }}
 {{- end }}
 - {name: DRAGOMAN_MEDIA_TURN_HOST, value: {{ regexReplaceAll `^(?:\[(.*)\]|([^:]*)):\d+$` $first "${1}${2}" | quote }}}
