@@ -61,3 +61,13 @@ func (p *peer) shouldSwitchPair(request *stun.Message, _, remote ice.Candidate, 
 func (p *peer) silence(was udpPath) time.Duration {
 	return time.Duration(p.engine.now() - max(p.engine.port.Heard(p.flow.link, was.at), was.since))
 }
+
+// releaseTCP frees unused TCP candidates a second after UDP was selected. A full ICE agent does not leave that pair
+// for TCP without a restart. Only the ticker calls it.
+func (p *peer) releaseTCP(now int64) {
+	r := &p.roaming
+	if path := r.chosen.Load(); path != nil && path != r.released && now-path.since > int64(time.Second) && !p.engine.cfg.ICELite {
+		r.released = path
+		p.flow.link.CloseUnusedTCP(path.since)
+	}
+}
