@@ -58,7 +58,7 @@ func (d *downlink) selectLayer(pub bridge.Publication) error {
 	look := d.settings[video]
 	w := bridge.LayerWish{NoMore: look.GetDisabled() || d.fresh[video], Silent: d.settings[audio].GetDisabled() || d.fresh[audio]}
 	if look != nil && len(pub.Layers) > 0 {
-		w.RID = layerFor(look, pub.Layers)
+		w.RID = layerFor(look, pub)
 	}
 	for _, kind := range []bridge.Track{bridge.Audio, bridge.Video} {
 		if state := pub.State(kind); d.membership.handler.isGoSDK() && (state == bridge.Muted || state == bridge.ForceMuted) {
@@ -89,11 +89,11 @@ func (d *downlink) reselectLayer(pub bridge.Publication) {
 
 // layerFor returns the lowest layer with at least 90 % of the requested height, or else the highest. If sizes are
 // unknown or not requested, it selects by quality (PROTOCOL.md 10).
-func layerFor(q *livekit.UpdateTrackSettings, layers []bridge.Layer) string {
+func layerFor(q *livekit.UpdateTrackSettings, pub bridge.Publication) string {
+	layers := pub.Layers
 	best := layers[len(layers)-1]
 	if q.GetWidth() == 0 || best.Height == 0 {
-		n := len(layers) - 1 - (int(livekit.VideoQuality_HIGH) - int(min(q.GetQuality(), livekit.VideoQuality_HIGH)))
-		return layers[max(0, n)].RID
+		return layerOfQuality(q.GetQuality(), pub)
 	}
 	for _, l := range layers {
 		if l.Height*10 >= int(q.GetHeight())*9 {
@@ -101,6 +101,25 @@ func layerFor(q *livekit.UpdateTrackSettings, layers []bridge.Layer) string {
 		}
 	}
 	return best.RID
+}
+
+// layerOfQuality returns the lowest layer that is announced with at least the given quality, or else the highest.
+// Publishers choose the labels: livekit-client calls two layers LOW and MEDIUM.
+func layerOfQuality(want livekit.VideoQuality, pub bridge.Publication) string {
+	var announced []*livekit.VideoLayer
+	if codecs := api.TrackInfo(pub, bridge.Video).GetCodecs(); len(codecs) > 0 {
+		announced = codecs[0].GetLayers()
+	}
+	for n, l := range pub.Layers {
+		quality := api.LayerQuality(n, len(pub.Layers))
+		if len(announced) == len(pub.Layers) {
+			quality = announced[n].GetQuality()
+		}
+		if quality >= want {
+			return l.RID
+		}
+	}
+	return pub.Layers[len(pub.Layers)-1].RID
 }
 
 // reportSubscriptionFailure notifies the client of the wanted tracks that cannot be sent to it.

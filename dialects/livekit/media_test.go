@@ -264,3 +264,30 @@ func TestLayersInLaterOffer(t *testing.T) {
 		}
 	})
 }
+
+// TestQualityOfTwoLayers checks that a quality selects the layer that is announced with it.
+func TestQualityOfTwoLayers(t *testing.T) {
+	const low, medium, high = livekit.VideoQuality_LOW, livekit.VideoQuality_MEDIUM, livekit.VideoQuality_HIGH
+	for announced, want := range map[[2]livekit.VideoQuality][3]string{
+		{low, medium}:  {"q", "h", "h"}, // livekit-client
+		{low, high}:    {"q", "h", "h"},
+		{medium, high}: {"q", "q", "h"},
+	} {
+		inBubble(t, func(w *world) {
+			mo, ann := w.guest("Mo"), w.join("ann")
+			ann.do(addTrack("cam", livekit.TrackSource_CAMERA,
+				&livekit.VideoLayer{Quality: announced[1], Width: 640, Height: 360}, &livekit.VideoLayer{Quality: announced[0], Width: 320, Height: 180}))
+			sid := lastReceived(ann, (*livekit.SignalResponse).GetTrackPublished).GetTrack().GetSid()
+			ann.do(offer("video 0 cam q h"))
+			e, _ := last[bridge.Published](mo)
+			ben := w.join("ben")
+			for q, rid := range want {
+				quality := livekit.VideoQuality(q)
+				ben.do(&livekit.SignalRequest_TrackSetting{TrackSetting: &livekit.UpdateTrackSettings{TrackSids: []string{sid}, Quality: quality}})
+				if wish, _ := w.Engine.Sending(e.Pub.ID)[0].Wish(e.Pub.ID); wish.RID != rid {
+					t.Errorf("of the layers %v, %v selects %q, want %q", announced, quality, wish.RID, rid)
+				}
+			}
+		})
+	}
+}
