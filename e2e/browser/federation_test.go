@@ -55,7 +55,9 @@ func (f lkClient) decodesCamera(name, codec string, width int) {
 // TestFederatedCodecs sends each codec in both directions. For VP9 and AV1, livekit-client uses L3T3_KEY.
 func TestFederatedCodecs(t *testing.T) {
 	for kind, start := range map[string]func(*testing.T) lkguest.Door{
-		"LiveKit": func(t *testing.T) lkguest.Door { return livekittest.Start(t, livekittest.Options{}).Door() },
+		"LiveKit": func(t *testing.T) lkguest.Door {
+			return livekittest.Start(t, livekittest.Options{SlowVideo: true}).Door()
+		},
 		"Dragoman": func(t *testing.T) lkguest.Door {
 			return peerEndpoint(node.Start(t, node.Options{Config: acceptPeers}).Ports().HTTP)
 		},
@@ -63,12 +65,11 @@ func TestFederatedCodecs(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			remote := start(t)
 			local := liveKitEndpoint(node.Start(t, federatedWith(remote)).Ports().HTTP)
-			// All spatial layers must be decoded. The simulcast layer depends on the host's load.
-			for codec, width := range map[string]int{"vp8": 1, "h264": 1, "vp9": 640, "av1": 640} {
+			for _, codec := range []string{"vp8", "h264", "vp9", "av1"} {
 				t.Run(codec, func(t *testing.T) {
 					ann, lara := joinWithCodec(t, local, codec, "Ann", codec), joinWithCodec(t, remote, codec, "Lara", codec)
-					lara.decodesCamera("Ann", codec, width)
-					ann.decodesCamera("Lara", codec, 1)
+					lara.decodesCamera("Ann", codec, 640)
+					ann.decodesCamera("Lara", codec, 640)
 				})
 			}
 		})

@@ -37,6 +37,12 @@ keys: {%s: "%s"}
 logging: {level: warn}
 `
 
+// slowVideo is the configuration for Options.SlowVideo. It has the server's values for screens.
+const slowVideo = `video: {stream_tracker_manager: {video: {packet_tracker: {
+  1: {samples_required: 1, cycles_required: 1, cycle_duration: 2s},
+  2: {samples_required: 1, cycles_required: 1, cycle_duration: 2s}}}}}
+`
+
 // launch starts a server with its configuration in dir. It retries on other ports if another process took one.
 func launch(dir string, o Options) (p *process, err error) {
 	const tries = 5
@@ -63,6 +69,9 @@ func launchOnce(dir string, o Options) (*process, error) {
 	text := fmt.Sprintf(configuration, ports[0], ports[1], ports[2], Key, Secret)
 	if o.Webhook != "" {
 		text += fmt.Sprintf("webhook: {api_key: %s, urls: [%q]}\n", Key, o.Webhook)
+	}
+	if o.SlowVideo {
+		text += slowVideo
 	}
 	if err := os.WriteFile(p.file, []byte(text), 0o600); err != nil {
 		return nil, err

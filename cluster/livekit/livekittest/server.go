@@ -17,6 +17,9 @@ const Secret = "not a secret, as only tests have it"
 type Options struct {
 	// Webhook is the URL to which the server sends webhooks. Empty: none.
 	Webhook string
+	// SlowVideo makes the server forward upper simulcast layers at low packet rates, such as a fake camera's on a busy
+	// host. By default it drops a layer with fewer than 5 packets in 500 ms, until that rate has held for 10 s.
+	SlowVideo bool
 }
 
 // Server is a LiveKit server process on loopback. It keeps its ports across restarts.
