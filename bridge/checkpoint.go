@@ -28,6 +28,14 @@ type RoomRecord struct {
 	Epoch      int64       // grows with each write
 	Closed     Stamp       // see Decisions.Closed
 	Checkpoint *Checkpoint // may be nil
+	// Retired is the last state of a copy that has ended because it was empty. It applies only to copies that were running
+	// then. With nil, Replace leaves the stored one.
+	Retired *Checkpoint
+
+	// Replace ignores these fields.
+	Foreign bool            // another cluster has written Checkpoint, so it is not from a copy of this room
+	Rekeyed Stamp           // when the passwords of the stored room last changed
+	Secrets map[Role]Secret // those passwords
 }
 
 // Checkpoint is the access rules of a room at one time. It contains the room's secrets. The JSON names of its
@@ -62,7 +70,7 @@ func (c Checkpoint) restricts() bool {
 		return true
 	}
 	d := c.Decided // another copy of the room may lack these
-	return max(d.Ended, d.Unlocked, d.Unbanned, d.Secrets, d.Settings["waiting_room"]) != 0 || len(d.Removals) > 0 || c.Spec.needsCheckpoint()
+	return max(d.Ended, d.Locked, d.Unlocked, d.Unbanned, d.Secrets, d.Settings["waiting_room"]) != 0 || len(d.Removals) > 0 || c.Spec.needsCheckpoint()
 }
 
 // needsCheckpoint is false for a room with Keep, which is opened from its definition.
@@ -121,6 +129,9 @@ func (r *room) restoreRecord(rec RoomRecord) {
 	cp.epoch.Store(rec.Epoch)
 	if cp.loaded, cp.stored = true, c != nil; c != nil && c.belongsTo(r.spec) {
 		r.restore(*c)
+	}
+	if rec.Retired != nil {
+		r.created = Stamp(rec.Retired.Saved.UnixNano()).after(r.created)
 	}
 	r.decided.Closed.advance(rec.Closed)
 	r.created = r.decided.Closed.after(r.created)

@@ -143,15 +143,15 @@ func (cp *checkpointer) write(ctx context.Context) error {
 	if !pending {
 		return nil
 	}
-	err := cp.replace(ctx, cp.epoch.Load(), c)
+	err := cp.replace(ctx, RoomRecord{Epoch: cp.epoch.Load()}, c)
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
 	cp.pending = cp.pending || err != nil
 	return err
 }
 
-func (cp *checkpointer) replace(ctx context.Context, epoch int64, c Checkpoint) error {
-	rec := RoomRecord{Epoch: epoch, Closed: c.Decided.Closed}
+func (cp *checkpointer) replace(ctx context.Context, rec RoomRecord, c Checkpoint) error {
+	rec.Closed = c.Decided.Closed
 	if c.Saved = time.Now(); c.restricts() {
 		rec.Checkpoint = &c
 	}
@@ -169,10 +169,7 @@ func (r *room) mergeRecord(rec RoomRecord) error {
 	if rec.Epoch != 0 && rec.Epoch == cp.epoch.Load() {
 		return nil
 	}
-	if !r.applyClosing(rec.Closed) && c != nil && c.belongsTo(r.spec) && canMerge(r.spec, c.Spec) {
-		r.mergeRules(c.current())
-	}
-	if r.over {
+	if r.applyRecord(rec); r.over {
 		return errRoomOver()
 	}
 	cp.epoch.Store(rec.Epoch)
@@ -183,6 +180,37 @@ func (r *room) mergeRecord(rec RoomRecord) error {
 	cp.stored = c != nil
 	r.saveCheckpoint()
 	return nil
+}
+
+func (r *room) applyRecord(rec RoomRecord) {
+	if r.applyClosing(rec.Closed) {
+		return
+	}
+	isCopy := func(c *Checkpoint) bool { return c != nil && c.belongsTo(r.spec) && canMerge(r.spec, c.Spec) }
+	if c := rec.Retired; isCopy(c) && r.created.Before(c.Saved) {
+		r.mergeRules(*c)
+	}
+	if c := rec.Checkpoint; isCopy(c) && !rec.Foreign {
+		r.mergeRules(c.current())
+	}
+	if rec.Rekeyed.covers(r.created) && r.decided.Secrets.advance(rec.Rekeyed) {
+		r.decided.Latest.advance(rec.Rekeyed)
+		r.spec.Secrets = rec.Secrets
+		r.spec.defineSecrets()
+		r.secretsVersion++
+		r.markDirty()
+		r.broadcast(RoomChanged{Room: r.info()})
+	}
+}
+
+// retiredCheckpoint returns RoomRecord.Retired for an ended room, or nil.
+func (r *room) retiredCheckpoint() *Checkpoint {
+	if r.why != Unused || r.decided.Latest == 0 {
+		return nil
+	}
+	c := r.checkpoint()
+	c.Saved = time.Now()
+	return &c
 }
 
 // saveCheckpoint queues a checkpoint if the room has changed; see checkpointer.put.
@@ -248,7 +276,7 @@ func (r *room) writeLastState() error {
 		}
 		c := r.lastCheckpoint(rec)
 		c.Decided.Closed = max(rec.Closed, r.decided.Closed)
-		if err := r.checkpoints.replace(ctx, rec.Epoch, c); CodeOf(err) != Moved {
+		if err := r.checkpoints.replace(ctx, RoomRecord{Epoch: rec.Epoch, Retired: r.retiredCheckpoint()}, c); CodeOf(err) != Moved {
 			return err
 		}
 	}
@@ -261,7 +289,7 @@ func (r *room) lastCheckpoint(rec RoomRecord) Checkpoint {
 	if rec.Closed.covers(r.created) { // the definition may have been deleted
 		c = Checkpoint{Spec: r.spec, Created: r.created}
 	}
-	if other := rec.Checkpoint; other != nil && rec.Epoch != r.checkpoints.epoch.Load() {
+	if other := rec.Checkpoint; other != nil && !rec.Foreign && rec.Epoch != r.checkpoints.epoch.Load() {
 		if c = r.combine(*other, c); !r.decided.Closed.covers(other.Created) {
 			return c // of a copy that is still running
 		}
@@ -272,7 +300,7 @@ func (r *room) lastCheckpoint(rec RoomRecord) Checkpoint {
 	case !r.spec.Keep:
 		return Checkpoint{}
 	case len(c.Attendances) > 0:
-		return Checkpoint{Spec: c.Spec, Created: c.Created, Banned: c.Banned, Decided: Decisions{Latest: c.Decided.Latest, Unbanned: c.Decided.Unbanned}}
+		return Checkpoint{Spec: c.Spec, Created: c.Created, Banned: c.Banned, Decided: c.Decided}
 	}
 	return c
 }

@@ -196,5 +196,8 @@ type (
 	Record struct{ On bool }
 	// CloseRoom ends the room for all participants. Only an internal service can end a room with Spec.Keep; other
 	// senders only end its current meeting.
-	CloseRoom struct{ Reason Reason }
+	CloseRoom struct {
+		Reason   Reason
+		ThisCopy bool // a copy of the room on an unreachable node continues
+	}
 )

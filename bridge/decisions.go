@@ -61,9 +61,9 @@ func (r *room) stamp() Stamp {
 	return r.decided.Latest
 }
 
-// lastRemoval returns the stamp that a new member's join time must exceed.
-func (d Decisions) lastRemoval() Stamp {
-	last := max(d.Closed, d.Ended)
+// joinFloor returns the stamp that a new member's join time must exceed.
+func (d Decisions) joinFloor() Stamp {
+	last := max(d.Closed, d.Ended, d.Locked)
 	if n := len(d.Removals); n > 0 {
 		last.advance(d.Removals[n-1].At)
 	}

@@ -284,7 +284,7 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 // uniqueJoinTime makes join times strictly increasing, so that a room reopened on another node can restore the
 // join order.
 func (r *room) uniqueJoinTime(at time.Time) time.Time {
-	if at = r.decided.lastRemoval().after(at); !at.After(r.lastJoin) {
+	if at = r.decided.joinFloor().after(at); !at.After(r.lastJoin) {
 		at = r.lastJoin.Add(1)
 	}
 	r.lastJoin = at

@@ -55,7 +55,21 @@ func (r *room) mergeRules(c Checkpoint) bool {
 	if banned || removed {
 		r.applyRemovals()
 	}
+	r.restoreLapsedLock()
 	return current
+}
+
+// restoreLapsedLock locks the room if a participant has been inside since it was locked. The lock has then lapsed only
+// because another copy was empty.
+func (r *room) restoreLapsedLock() {
+	stayed := func(m *member) bool {
+		return m.isInside() && !m.Dependent && !m.expected && r.decided.Locked.covers(m.Joined)
+	}
+	if !r.locked && r.decided.Locked > r.decided.Unlocked && slices.ContainsFunc(r.order, stayed) {
+		r.locked = true
+		r.markDirty()
+		r.broadcast(RoomChanged{Room: r.info()})
+	}
 }
 
 // mergeBans reports whether the other copy has a new ban. The result can exceed MaxBans, because no ban may be lost.

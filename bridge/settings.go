@@ -206,7 +206,7 @@ func (c CloseRoom) apply(r *room, m *member) error {
 		r.endMeeting(why)
 	}
 	switch {
-	case why == ByShutdown:
+	case why == ByShutdown, c.ThisCopy:
 	case r.over:
 		r.decided.Closed = r.stamp()
 	default:

@@ -167,6 +167,7 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 		r.mergeChatAndDocs(*was) // after their authors, whose names clients look up
 		r.sortStreams(was.Publications)
 	}
+	r.restoreLapsedLock()
 	return taken, refused
 }
 

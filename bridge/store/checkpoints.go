@@ -10,10 +10,18 @@ import (
 
 // checkpoints implements bridge.Checkpoints. A checkpoint is a row of the tickets table, which
 // encrypts and expires it.
-type checkpoints struct{ *DB }
+type checkpoints struct {
+	*DB
+	scope string
+}
 
 // Checkpoints returns the access rules of running rooms.
-func (db *DB) Checkpoints() bridge.Checkpoints { return checkpoints{db} }
+func (db *DB) Checkpoints() bridge.Checkpoints { return db.CheckpointsOf("") }
+
+// CheckpointsOf is Checkpoints for the owners in one cluster. Rooms of different clusters do not merge.
+func (db *DB) CheckpointsOf(cluster string) bridge.Checkpoints {
+	return checkpoints{db, "cluster " + cluster}
+}
 
 // checkpointHash is the primary key of a room's checkpoint. Its prefix keeps the row out of the reach of
 // persist.Tickets, which looks up keys that clients choose.
@@ -27,11 +35,12 @@ type checkpoint struct {
 	Secrets  map[bridge.Role]string `json:"secrets,omitempty"`
 	Defined  map[bridge.Role]string `json:"defined_secrets,omitempty"`
 	ByClient bool                   `json:"by_client,omitempty"`
+	Scope    string                 `json:"scope,omitempty"`
 }
 
-func encodeCheckpoint(c bridge.Checkpoint) ([]byte, error) {
+func encodeCheckpoint(c bridge.Checkpoint, scope string) ([]byte, error) {
 	return json.Marshal(checkpoint{
-		Checkpoint: c, ByClient: c.Spec.Creator.Client,
+		Checkpoint: c, Scope: scope, ByClient: c.Spec.Creator.Client,
 		Secrets: convertSecrets[string](c.Spec.Secrets), Defined: convertSecrets[string](c.Spec.DefinedSecrets),
 	})
 }
@@ -45,12 +54,12 @@ func convertSecrets[To, From ~string](from map[bridge.Role]From) map[bridge.Role
 	return to
 }
 
-func decodeCheckpoint(room bridge.RoomID, data []byte) (bridge.Checkpoint, error) {
+func decodeCheckpoint(room bridge.RoomID, data []byte) (checkpoint, error) {
 	var row checkpoint
 	if err := json.Unmarshal(data, &row); err != nil {
-		return bridge.Checkpoint{}, err
+		return checkpoint{}, err
 	}
-	c := row.Checkpoint
+	c := &row.Checkpoint
 	for i, m := range c.ForcedMutes {
 		c.ForcedMutes[i].ID = m.Of.ID
 	}
@@ -58,22 +67,23 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (bridge.Checkpoint, error
 	if len(row.Defined) > 0 {
 		c.Spec.DefinedSecrets = convertSecrets[bridge.Secret](row.Defined)
 	}
-	return c, nil
+	return row, nil
 }
 
 // Load implements bridge.Checkpoints.
 func (s checkpoints) Load(ctx context.Context, room bridge.RoomID) (c bridge.Checkpoint, err error) {
 	err = s.readTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
-		c, err = s.loadCheckpoint(ctx, tx, room)
+		row, err := s.loadCheckpoint(ctx, tx, room, s.checkpointHash(room))
+		c = row.Checkpoint
 		return err
 	})
 	return c, err
 }
 
-func (db *DB) loadCheckpoint(ctx context.Context, tx *sql.Tx, room bridge.RoomID) (bridge.Checkpoint, error) {
-	data, err := db.findTicket(ctx, tx, `SELECT value FROM tickets WHERE hash = $1 AND expires > $2`, db.checkpointHash(room))
+func (db *DB) loadCheckpoint(ctx context.Context, tx *sql.Tx, room bridge.RoomID, hash string) (checkpoint, error) {
+	data, err := db.findTicket(ctx, tx, `SELECT value FROM tickets WHERE hash = $1 AND expires > $2`, hash)
 	if err != nil {
-		return bridge.Checkpoint{}, err
+		return checkpoint{}, err
 	}
 	return decodeCheckpoint(room, data)
 }

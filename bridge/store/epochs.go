@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"maps"
 	"time"
 
 	"dragoman/bridge"
@@ -12,65 +13,110 @@ import (
 // epochLife is how long a room's epoch outlasts its last write. A node that hangs for longer can miss a deletion.
 const epochLife = 7 * 24 * time.Hour
 
+// allClusters is the scope of the changes of a stored room.
+const allClusters = ""
+
+// retiredHash is the key of RoomRecord.Retired, which neither Load nor an older version must find.
+func (s checkpoints) retiredHash(room bridge.RoomID) string {
+	return "retired " + s.crypt.hash(bridge.Secret(s.scope+"\x00"+string(room)))
+}
+
 // Read implements bridge.Checkpoints.
 func (s checkpoints) Read(ctx context.Context, room bridge.RoomID) (rec bridge.RoomRecord, err error) {
-	err = s.readTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
-		err := tx.QueryRowContext(ctx, `SELECT epoch, closed FROM room_epochs WHERE room = $1`, string(room)).Scan(&rec.Epoch, &rec.Closed)
-		if err != nil && !errors.Is(err, sql.ErrNoRows) {
+	err = s.readTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) (err error) {
+		if rec, err = readEpoch(ctx, tx, room, s.scope); err != nil {
 			return err
 		}
-		c, err := s.loadCheckpoint(ctx, tx, room)
-		if errors.Is(err, sql.ErrNoRows) {
-			return nil
+		for hash, to := range map[string]**bridge.Checkpoint{s.checkpointHash(room): &rec.Checkpoint, s.retiredHash(room): &rec.Retired} {
+			switch c, err := s.loadCheckpoint(ctx, tx, room, hash); {
+			case err == nil:
+				*to, rec.Foreign = &c.Checkpoint, rec.Foreign || c.Scope != "" && c.Scope != s.scope
+			case !errors.Is(err, sql.ErrNoRows):
+				return err
+			}
 		}
-		rec.Checkpoint = &c
+		if rec.Rekeyed != 0 {
+			if rec.Secrets, err = s.loadSecrets(ctx, tx, room); errors.Is(err, sql.ErrNoRows) {
+				rec.Rekeyed, err = 0, nil
+			}
+		}
 		return err
 	})
 	return rec, err
 }
 
+func (db *DB) loadSecrets(ctx context.Context, tx *sql.Tx, room bridge.RoomID) (map[bridge.Role]bridge.Secret, error) {
+	var encrypted string
+	if err := tx.QueryRowContext(ctx, `SELECT secrets FROM rooms WHERE id = $1`, string(room)).Scan(&encrypted); err != nil {
+		return nil, err
+	}
+	return db.crypt.decryptSecrets(room, encrypted)
+}
+
 // Replace implements bridge.Checkpoints.
 func (s checkpoints) Replace(ctx context.Context, room bridge.RoomID, rec bridge.RoomRecord, expires time.Time) (epoch int64, err error) {
-	var data []byte
-	if rec.Checkpoint != nil {
-		if data, err = encodeCheckpoint(*rec.Checkpoint); err != nil {
-			return 0, s.wrapError("checkpoint", err)
-		}
-	}
 	err = s.writeTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
-		was, err := lockEpoch(ctx, tx, room)
+		was, err := lockEpoch(ctx, tx, room, s.scope)
 		if err != nil {
 			return err
 		}
 		if was.Epoch != rec.Epoch {
 			return bridge.Errorf(bridge.Moved, "cannot store the checkpoint: another owner of the room has changed it")
 		}
-		if epoch, err = s.advanceEpoch(ctx, tx, room, was.Epoch, max(was.Closed, rec.Closed)); err != nil {
+		was.Closed = max(was.Closed, rec.Closed)
+		if epoch, err = s.advanceEpoch(ctx, tx, room, s.scope, was); err != nil {
 			return err
 		}
-		if data == nil {
+		if rec.Retired != nil {
+			if err := s.put(ctx, tx, s.retiredHash(room), *rec.Retired, expires); err != nil {
+				return err
+			}
+		}
+		if rec.Checkpoint == nil {
 			return s.deleteCheckpoint(ctx, tx, room)
 		}
-		return s.putTicket(ctx, tx, s.checkpointHash(room), data, expires)
+		return s.put(ctx, tx, s.checkpointHash(room), *rec.Checkpoint, expires)
 	})
 	return epoch, err
 }
 
-// lockEpoch returns a room's record without its checkpoint, and locks it until the transaction ends.
-func lockEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID) (rec bridge.RoomRecord, err error) {
-	err = tx.QueryRowContext(ctx, `INSERT INTO room_epochs (room, epoch, closed) VALUES ($1, 0, 0)
-		ON CONFLICT (room) DO UPDATE SET closed = room_epochs.closed RETURNING epoch, closed`, string(room)).Scan(&rec.Epoch, &rec.Closed)
+func (s checkpoints) put(ctx context.Context, tx *sql.Tx, hash string, c bridge.Checkpoint, expires time.Time) error {
+	data, err := encodeCheckpoint(c, s.scope)
+	if err != nil {
+		return err
+	}
+	return s.putTicket(ctx, tx, hash, data, expires)
+}
+
+// readEpoch returns a room's record without its checkpoints and passwords.
+func readEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID, scope string) (rec bridge.RoomRecord, err error) {
+	err = tx.QueryRowContext(ctx, `SELECT COALESCE(MAX(epoch), 0), COALESCE(MAX(closed), 0), COALESCE(MAX(rekeyed), 0)
+		FROM room_epochs WHERE room = $1 AND scope IN ('', $2)`, string(room), scope).Scan(&rec.Epoch, &rec.Closed, &rec.Rekeyed)
 	return rec, err
 }
 
-// advanceEpoch starts the next epoch of a locked record, and deletes the expired records.
-func (db *DB) advanceEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID, was int64, closed bridge.Stamp) (int64, error) {
+// lockEpoch is readEpoch, and locks the room's records of all scopes until the transaction ends.
+func lockEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID, scope string) (bridge.RoomRecord, error) {
+	if _, err := tx.ExecContext(ctx, `INSERT INTO room_epochs (room, scope, epoch, closed, rekeyed) VALUES ($1, '', 0, 0, 0)
+		ON CONFLICT (room, scope) DO UPDATE SET closed = room_epochs.closed`, string(room)); err != nil {
+		return bridge.RoomRecord{}, err
+	}
+	return readEpoch(ctx, tx, room, scope)
+}
+
+// advanceEpoch stores a locked record with the next epoch, and deletes the expired records.
+func (db *DB) advanceEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID, scope string, rec bridge.RoomRecord) (epoch int64, err error) {
 	now, err := db.nowMicros(ctx, tx)
 	if err != nil {
 		return 0, err
 	}
-	epoch := max(was+1, now)
-	if _, err := tx.ExecContext(ctx, `UPDATE room_epochs SET epoch = $2, closed = $3 WHERE room = $1`, string(room), epoch, int64(closed)); err != nil {
+	if err := tx.QueryRowContext(ctx, `SELECT MAX(epoch) FROM room_epochs WHERE room = $1`, string(room)).Scan(&epoch); err != nil {
+		return 0, err
+	}
+	epoch = max(epoch+1, now)
+	if _, err := tx.ExecContext(ctx, `INSERT INTO room_epochs (room, scope, epoch, closed, rekeyed) VALUES ($1, $2, $3, $4, $5)
+		ON CONFLICT (room, scope) DO UPDATE SET epoch = excluded.epoch, closed = excluded.closed, rekeyed = excluded.rekeyed`,
+		string(room), scope, epoch, int64(rec.Closed), int64(rec.Rekeyed)); err != nil {
 		return 0, err
 	}
 	_, err = tx.ExecContext(ctx, `DELETE FROM room_epochs WHERE epoch < $1`, now-epochLife.Microseconds())
@@ -79,14 +125,29 @@ func (db *DB) advanceEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID, 
 
 // deleteAndCloseRoom is deleteRoom, and also ends the running copies of the room that the caller cannot reach.
 func (db *DB) deleteAndCloseRoom(ctx context.Context, tx *sql.Tx, room bridge.RoomID) error {
-	was, err := lockEpoch(ctx, tx, room)
+	rec, err := lockEpoch(ctx, tx, room, allClusters)
 	if err != nil {
 		return err
 	}
-	if _, err := db.advanceEpoch(ctx, tx, room, was.Epoch, max(was.Closed+1, bridge.Stamp(time.Now().UnixNano()))); err != nil {
+	rec.Closed = max(rec.Closed+1, bridge.Stamp(time.Now().UnixNano()))
+	if _, err := db.advanceEpoch(ctx, tx, room, allClusters, rec); err != nil {
 		return err
 	}
 	return db.deleteRoom(ctx, tx, room)
+}
+
+// stampSecrets makes the running copies of a stored room take the passwords of next, if those differ from the stored ones.
+func (db *DB) stampSecrets(ctx context.Context, tx *sql.Tx, next bridge.Spec) error {
+	if was, err := db.loadSecrets(ctx, tx, next.ID); err != nil || maps.Equal(was, next.Secrets) {
+		return err
+	}
+	rec, err := lockEpoch(ctx, tx, next.ID, allClusters)
+	if err != nil {
+		return err
+	}
+	rec.Rekeyed = max(rec.Rekeyed+1, bridge.Stamp(time.Now().UnixNano()))
+	_, err = db.advanceEpoch(ctx, tx, next.ID, allClusters, rec)
+	return err
 }
 
 // Changes implements bridge.Checkpoints.
@@ -100,9 +161,9 @@ func (s checkpoints) Changes(ctx context.Context, cursor int64) (epochs map[brid
 		_, err = collect(ctx, tx, func(r row) (room bridge.RoomID, err error) {
 			var epoch int64
 			err = r.Scan(&room, &epoch)
-			epochs[room] = epoch
+			epochs[room] = max(epochs[room], epoch)
 			return room, err
-		}, `SELECT room, epoch FROM room_epochs WHERE epoch > $1`, cursor-timeout.Microseconds())
+		}, `SELECT room, epoch FROM room_epochs WHERE epoch > $1 AND scope IN ('', $2)`, cursor-timeout.Microseconds(), s.scope)
 		return err
 	})
 	return epochs, next, err

@@ -103,6 +103,9 @@ func (db *DB) updateRoom(ctx context.Context, tx *sql.Tx, r persist.StoredRoom) 
 	if err != nil {
 		return err
 	}
+	if err := db.stampSecrets(ctx, tx, r.Spec); err != nil {
+		return err
+	}
 	_, err = tx.ExecContext(ctx, `UPDATE rooms SET updated = $2, spec = $3, secrets = $4 WHERE id = $1`, args...)
 	return err
 }

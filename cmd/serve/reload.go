@@ -190,7 +190,7 @@ func applyRooms(ctx context.Context, server *Server, was, is *config.Config) (la
 		case err != nil:
 			return later, err
 		case info.Members == 0:
-			err = c.runCommands(ctx, id, bridge.CloseRoom{Reason: bridge.ByEnd})
+			err = c.runCommands(ctx, id, bridge.CloseRoom{Reason: bridge.ByEnd, ThisCopy: true})
 		case stays:
 			err = c.reconfigureRoom(ctx, id, now.Spec())
 			_, deferred := r.Reconfigured(now.Settings)
@@ -232,7 +232,7 @@ func (c *configuredRooms) ensureRoom(ctx context.Context, r config.Room) error {
 	info, err := c.allRooms.Lookup(ctx, made.ID)
 	if err == nil && isClientRoom(info) {
 		c.log.Warn("closing a room that a client created: its name is now configured", "room", string(made.ID))
-		if err := c.runCommands(ctx, made.ID, bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil && bridge.CodeOf(err) != bridge.NotFound {
+		if err := c.runCommands(ctx, made.ID, bridge.CloseRoom{Reason: bridge.ByEnd, ThisCopy: true}); err != nil && bridge.CodeOf(err) != bridge.NotFound {
 			return err
 		}
 	}

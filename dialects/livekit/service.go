@@ -85,7 +85,7 @@ func (s service) ensureRoom(ctx context.Context, id bridge.RoomID, c *livekit.Ro
 		return bridge.Errorf(bridge.Exists, "cannot create the room: a client without a credential has created a room of this name")
 	}
 	if err = s.server.egress.SetPlan(ctx, id, plan); err != nil && created {
-		_ = bridge.RunCommands(ctx, s.server.env.Host, id, Name, bridge.CloseRoom{Reason: bridge.ByEnd}) // otherwise the room ends at its empty timeout
+		_ = bridge.RunCommands(ctx, s.server.env.Host, id, Name, bridge.CloseRoom{Reason: bridge.ByEnd, ThisCopy: true}) // otherwise the room ends at its empty timeout
 	}
 	return err
 }
