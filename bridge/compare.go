@@ -49,5 +49,6 @@ func SamePublication(a, b Publication) bool {
 func SameSettings(a, b Info) bool {
 	return a.Settings == b.Settings && a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && maps.Equal(a.Attrs, b.Attrs) &&
 		a.PreviousEnd.Equal(b.PreviousEnd) && a.KnowsConsent == b.KnowsConsent && a.Realm == b.Realm && a.RemoteRecording == b.RemoteRecording &&
+		a.RemoteBans == b.RemoteBans &&
 		a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
 }

@@ -1,6 +1,9 @@
 package bridge
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // AttrVia marks the members that a federation has connected to this room: its puppets and its hidden connections. The
 // value is the federation's cluster name.
@@ -24,6 +27,25 @@ func (r *room) updateRemoteRecording() {
 	remote := !slices.ContainsFunc(r.recorders, func(m *member) bool { return m.Kind != Service || !m.IsRemote() })
 	if len(r.recorders) > 0 && remote != r.remoteRecording {
 		r.remoteRecording = remote
+		r.broadcast(RoomChanged{Room: r.info()})
+	}
+}
+
+// FederatedUserPrefix starts the UserID of a Federated participant.
+const FederatedUserPrefix = "lk:"
+
+func (r *room) hasRemoteBans() bool {
+	for key := range r.banned {
+		if strings.HasPrefix(string(key.user), FederatedUserPrefix) {
+			return true
+		}
+	}
+	return false
+}
+
+// announceRemoteBans broadcasts Info.RemoteBans if it differs from its previous value.
+func (r *room) announceRemoteBans(previous bool) {
+	if r.hasRemoteBans() != previous {
 		r.broadcast(RoomChanged{Room: r.info()})
 	}
 }

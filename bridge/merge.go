@@ -74,6 +74,7 @@ func (r *room) restoreLapsedLock() {
 
 // mergeBans reports whether the other copy has a new ban. The result can exceed MaxBans, because no ban may be lost.
 func (r *room) mergeBans(c Checkpoint) (added bool) {
+	defer r.announceRemoteBans(r.hasRemoteBans())
 	r.decided.Unbanned.advance(c.Decided.Unbanned)
 	for key, at := range setOfKeys(c.Banned) {
 		if known, ok := r.banned[key]; !ok || at > known {

@@ -141,6 +141,7 @@ func (r *room) banMember(t *member) error {
 	} else if !already {
 		r.bans++
 	}
+	defer r.announceRemoteBans(r.hasRemoteBans())
 	for _, key := range keys {
 		r.banned[key] = r.stamp()
 	}
@@ -151,6 +152,7 @@ func (LiftBans) apply(r *room, m *member) error {
 	if err := m.checkPermission(Kicking); err != nil {
 		return err
 	}
+	defer r.announceRemoteBans(r.hasRemoteBans())
 	clear(r.banned)
 	r.bans, r.decided.Unbanned = 0, r.stamp()
 	return nil

@@ -325,7 +325,7 @@ func (r *room) info() Info {
 	i := r.spec.Info()
 	i.ID, i.Locked, i.Members, i.Ends = r.id, r.locked, r.inside, r.deadlines.ends
 	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
-	i.Breakouts, i.RemoteRecording = r.breakouts, r.remoteRecording
+	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.hasRemoteBans()
 	i.KnowsConsent = true
 	return i
 }
