@@ -78,6 +78,9 @@ func Run(ctx context.Context, o Options) ([]Finding, error) {
 		return explainLoadFailure(ctx, c, err)
 	}
 	found = slices.Insert(found, 0, Finding{"configuration", "ok", "is valid", ""})
+	for _, w := range loaded.Warnings {
+		found = append(found, Finding{cmp.Or(w.Path, "configuration"), "warn", w.Text, ""})
+	}
 	for _, check := range checks() {
 		found = append(found, check(ctx, c)...)
 		c.failed = hasFailure(found)

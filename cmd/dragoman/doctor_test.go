@@ -114,6 +114,9 @@ func TestDoctorFindsFaults(t *testing.T) {
 		"unreachable database": {func(c map[string]string) {
 			c["store"] = "{url: 'postgres://u:s3cret@127.0.0.1:1/d', key: 0123456789abcdef}"
 		}, []string{"fail   store.url", "correct store.url"}},
+		"a federation without open_rooms": {func(c map[string]string) {
+			c["livekit"] = fmt.Sprintf("[{name: main, url: 'ws://%s', key: k, secret: %s, rooms: ['team-*']}]", vacant.Addr(t), strings.Repeat("s3cret", 6))
+		}, []string{"warn   livekit[0].open_rooms"}},
 		"wrong mail security mode": {func(c map[string]string) {
 			c["mail"] = strings.Replace(c["mail"], "plain", "starttls", 1)
 		}, []string{"fail   mail.server", "STARTTLS", "mail.security"}},
