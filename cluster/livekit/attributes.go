@@ -87,3 +87,17 @@ func (p *peering) originAttrs(who bridge.Participant) map[string]string {
 	}
 	return attrs
 }
+
+// identify returns the user and the grant of an imported participant. The identities of puppets and of a Dragoman's
+// other dialects change with each join, so bans and attendance use the pseudonym that their server has set.
+func (p participantInfo) identify(server string, atDragoman bool) (bridge.UserID, bridge.Grant) {
+	grant, pseudonym := bridge.Grant{Role: bridge.Speaker}, cmp.Or(p.attrs[attrAccount], p.attrs[attrGuest])
+	trusted := p.isPuppet() && !p.setsAttrs || atDragoman && strings.HasPrefix(p.identity, "~")
+	if !trusted || pseudonym == "" || len(pseudonym) > maxKey {
+		return userID(server, p.identity), grant
+	}
+	if p.attrs[attrAccount] == "" { // an address and a name prove nothing, so a guest keeps only restrictions
+		grant.ID = bridge.GrantID("guest-" + participantID(server, p.identity).String())
+	}
+	return userID(server+"/person", pseudonym), grant // no identity results in this ID
+}

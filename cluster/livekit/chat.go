@@ -35,7 +35,7 @@ type chat struct {
 const (
 	streamPrivate = "bridge.private" // LiveKit's SDKs do not show a receiver the destinations
 	streamPublic  = "bridge.public"  // a message to the room, of which only the destinations are admitted
-	streamNotice  = "bridge.notice"  // a notice from a server; trusted only from a hidden participant
+	streamNotice  = "bridge.notice"  // a notice from a server; see puppet.receiveChat
 )
 
 // messageID returns the local ID of a LiveKit message. It is the same on every connection that receives the
@@ -124,6 +124,7 @@ const (
 	topicSpeakers  = "livekit/speakers"
 	topicPrivate   = "livekit/private" // private chat from a local to a LiveKit participant
 	topicWhisper   = "livekit/whisper" // private chat from a LiveKit to a local participant
+	topicNotice    = "livekit/notice"  // see unverifiedNotice
 	topicWebhook   = "livekit/webhook"
 	topicAddressed = "livekit/addressed" // a data packet from a local to a LiveKit participant
 	topicAdmission = "livekit/admission" // LiveKit has admitted or refused a puppet

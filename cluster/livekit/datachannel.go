@@ -120,8 +120,8 @@ func (r *chatReader) handleChat(p *livekit.DataPacket, now time.Time) bool {
 	return true
 }
 
-// startStream records a new chat stream. At the limit it evicts the oldest stream if that has expired, and
-// otherwise drops the new one.
+// startStream records a new chat stream. At the limit it evicts the oldest stream if that has expired, and otherwise
+// one of the sender that has the most. A fixed share per sender would truncate bursts, whose headers arrive first.
 func (r *chatReader) startStream(h *livekit.DataStream_Header, c chat, now time.Time) {
 	from, attrs := c.from, h.GetAttributes()
 	c.key, c.private, c.notice = h.GetStreamId(), attrs[streamPrivate] != "", from == "" && attrs[streamNotice] != ""
@@ -129,15 +129,32 @@ func (r *chatReader) startStream(h *livekit.DataStream_Header, c chat, now time.
 		return
 	}
 	r.removeStream(h.GetStreamId(), from)
-	if len(r.open) >= maxStreams && now.Sub(r.open[0].began) > streamTime {
-		r.open = slices.Delete(r.open, 0, 1)
-		r.events.count.dropped.Add(1)
-	}
-	if len(r.open) >= maxStreams || h.GetTotalLength() > bridge.MaxText {
+	// A Dragoman forwards a hidden client's edits without a sender.
+	if h.GetTotalLength() > bridge.MaxText || c.notice && h.GetTextHeader().GetOperationType() != livekit.DataStream_CREATE {
 		r.events.count.dropped.Add(1)
 		return
 	}
-	r.open = append(r.open, &stream{id: h.GetStreamId(), from: from, began: now, message: c})
+	if r.open = append(r.open, &stream{id: h.GetStreamId(), from: from, began: now, message: c}); len(r.open) <= maxStreams {
+		return
+	}
+	i := 0
+	if now.Sub(r.open[0].began) <= streamTime {
+		i = indexOfBusiestSender(r.open, func(s *stream) string { return s.from })
+	}
+	r.open = slices.Delete(r.open, i, i+1)
+	r.events.count.dropped.Add(1)
+}
+
+// indexOfBusiestSender returns the index of the last item of the sender that has the most items.
+func indexOfBusiestSender[T any](items []T, senderOf func(T) string) (index int) {
+	bySender, most := map[string]int{}, 0
+	for i, item := range items {
+		sender := senderOf(item)
+		if bySender[sender]++; bySender[sender] >= most {
+			index, most = i, bySender[sender]
+		}
+	}
+	return index
 }
 
 // appendChunk appends to a stream, or drops the stream if it would become too long.

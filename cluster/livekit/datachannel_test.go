@@ -123,16 +123,17 @@ func TestChatReader(t *testing.T) {
 	l.expect("other ways", 0, "ann 5: old", "ann 6: older")
 }
 
-// Unfinished streams cannot block other streams for long.
+// Unfinished streams cannot block other streams.
 func TestUnfinishedStreamsAreEvicted(t *testing.T) {
 	l := newChatFixture(t)
 	for i := range maxStreams {
 		l.begins("ann", fmt.Sprint(i), nil)
 	}
 	l.begins("ben", "1", nil)
-	l.says("ben", "1", "no place")
+	l.says("ben", "1", "a place")
 	l.ends("ben", "1", nil)
-	l.expect("stream limit reached", 1)
+	l.expect("the busiest sender loses a stream", 1, "ben 1: a place")
+	l.begins("ann", "again", nil)
 	l.now = l.now.Add(2 * streamTime)
 	l.begins("ben", "2", nil)
 	l.says("ben", "2", "hello")

@@ -49,7 +49,7 @@ func streamID(server string, room bridge.RoomID, identity, camera string, info *
 
 // userID returns the stable user ID of a LiveKit participant, used for bans.
 func userID(server, identity string) bridge.UserID {
-	return bridge.UserID("lk:" + server + ":" + identity)
+	return bridge.UserID(bridge.FederatedUserPrefix + server + ":" + identity)
 }
 
 // puppetIdentity returns the LiveKit identity of a local participant.

@@ -36,13 +36,13 @@ func (p participantInfo) isPuppet() bool {
 
 // cameThrough reports whether a LiveKit participant was exported by or through an installation.
 func (p participantInfo) cameThrough(cluster, site string) bool {
-	if sites := p.attrs[attrSites]; sites != "" && p.isPuppet() {
+	if !p.isPuppet() {
+		return false
+	}
+	if sites := p.attrs[attrSites]; sites != "" {
 		return slices.Contains(strings.Split(sites, ","), site) && slices.Contains(pathOf(p.attrs), cluster) // clusters may share a store
 	}
-	if _, own := puppetOf(cluster, p.identity); own {
-		return true // regardless of its kind: servers before 1.9.9 report puppets as STANDARD
-	}
-	return p.isPuppet() && (p.attrs[attrCluster] == cluster || slices.Contains(pathOf(p.attrs), cluster))
+	return p.attrs[attrCluster] == cluster || slices.Contains(pathOf(p.attrs), cluster)
 }
 
 // linkID identifies a room of an installation, which is the origin of its participants.

@@ -14,6 +14,7 @@ import (
 // The notices of a federated room. They read the same on both servers.
 const (
 	noticeRefused       = "The other server of this meeting has not admitted you. You and its participants cannot see, hear or write to each other."
+	noticeSiteRefused   = "You cannot see or hear the participants of one server of this meeting, because it has not admitted another participant of your server."
 	noticeAdmitted      = "The other server of this meeting has admitted you."
 	noticeGap           = "The connection between the servers of this meeting was interrupted. Messages from that time may not have reached the other server."
 	noticeLostChat      = "Your message was not delivered to the other server: "
@@ -39,19 +40,27 @@ func (r *room) sendNotice(text string, to ...bridge.ParticipantID) {
 
 // notifyRemote sends a notice as a chat message of the observer. Agents get none, because they would respond to it.
 func (r *roster) notifyRemote(text string, members ...*remoteMember) {
-	var to []string
+	var clients []string
+	streams := map[string][]string{} // destinations by stream ID
 	for _, m := range members {
-		if m.info.kind != livekit.ParticipantInfo_AGENT {
-			to = append(to, m.info.identity)
+		switch to := m.info.identity; {
+		case m.info.kind == livekit.ParticipantInfo_AGENT:
+		case m.info.isPuppet():
+			streams[signNotice(r.who.attrs[attrNoticeKey], uuid.NewString(), to, text)] = []string{to}
+		default:
+			clients = append(clients, to)
 		}
 	}
+	for part := range slices.Chunk(clients, 100) { // every packet repeats its destinations
+		streams[uuid.NewString()] = part
+	}
 	conn := r.conn
-	if conn == nil || len(to) == 0 {
+	if conn == nil || len(streams) == 0 {
 		return
 	}
 	send := func() { // the first message blocks while the SDK connects its publisher
-		for part := range slices.Chunk(to, 100) { // every packet repeats its destinations
-			if err := streamText(conn, uuid.NewString(), text, time.Now(), part, streamNotice); err != nil {
+		for id, to := range streams {
+			if err := streamText(conn, id, text, time.Now(), to, streamNotice); err != nil {
 				r.count.dropped.Add(1)
 				r.log.Info("could not send a notice to LiveKit", "err", r.server.scrub(err, ""))
 			}
@@ -83,14 +92,17 @@ func (s *noticeState) change(next noticeState) (texts []string) {
 }
 
 // noticesFor returns the notices that apply to a LiveKit participant.
-func (r *roster) noticesFor(m *remoteMember) (s noticeState) {
+func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool) (s noticeState) {
 	if !m.isInside() {
 		if s = m.noticed; m.waiting || m.refused {
 			s[0] = noticeRefused
 		}
 		return s
 	}
-	if r.view.recordsLocally() {
+	if m.info.isPuppet() && m.mayReceive() && refusedSites[installationOf(m.info.attrs)] {
+		s[0] = noticeSiteRefused
+	}
+	if r.view.needsConsent() {
 		if s[1] = noticeOmitted; m.consent == bridge.ConsentYes {
 			s[1] = noticeRecorded
 		}
@@ -103,12 +115,12 @@ func (r *roster) noticesFor(m *remoteMember) (s noticeState) {
 
 // syncNotices notifies the participants of both sides whose situation has changed.
 func (r *roster) syncNotices(now time.Time) {
-	remote, encrypted := map[string][]*remoteMember{}, ""
+	remote, encrypted, refusedSites := map[string][]*remoteMember{}, "", r.refusedInstallations()
 	for _, m := range r.members {
 		if !r.isConnected() {
 			break
 		}
-		for _, text := range m.noticed.change(r.noticesFor(m)) {
+		for _, text := range m.noticed.change(r.noticesFor(m, refusedSites)) {
 			remote[text] = append(remote[text], m)
 		}
 		if m.noticed[2] != "" {

@@ -23,7 +23,8 @@ const (
 const (
 	transcriptionTopic = "lk.transcription"
 	streamTrack        = "lk.transcribed_track_id"
-	maxEarlyPackets    = 256
+	maxEarlyPackets    = 256                   // per recipient
+	congestedTime      = 20 * time.Millisecond // before a packet for a congested recipient is retried
 )
 
 // dataPacket is a packet of an application: data, an RPC, a transcription or part of a stream.
@@ -158,44 +159,100 @@ func (p *peering) exportPacket(one *puppet, raw []byte, isLossy bool, to ...stri
 	one.queue(outgoing{packet: dataPacket{out, isLossy}, size: len(raw), to: to, at: time.Now()})
 }
 
-// importPacket delivers a packet, or holds it until LiveKit has announced its sender.
-func (p *peering) importPacket(in inboundPacket) {
-	if p.deliverPacket(in) || in.lossy {
-		return
+// delivery is the result of deliverPacket.
+type delivery uint8
+
+const (
+	handled delivery = iota // delivered or refused
+	senderUnknown
+	recipientCongested
+)
+
+// receivePacket passes a packet to the actor. It blocks the puppet's data channel while the recipient is congested, so
+// that the backpressure reaches the remote server.
+func (p *peering) receivePacket(in inboundPacket) {
+	r, taken := p.room, make(chan bool, 1)
+	for {
+		r.call(func() { taken <- p.importPacket(in) })
+		select {
+		case <-r.ctx.Done():
+			return
+		case ok := <-taken:
+			if ok || !pause(r.ctx, congestedTime) {
+				return
+			}
+		}
 	}
-	if len(p.early) >= maxEarlyPackets {
-		p.early = slices.Delete(p.early, 0, 1)
+}
+
+// importPacket delivers a packet, or holds it until LiveKit has announced its sender. It reports false if the recipient
+// is congested.
+func (p *peering) importPacket(in inboundPacket) bool {
+	if !in.lossy && !p.deliverEarlyPackets(in.to) {
+		return false
+	}
+	if result := p.deliverPacket(in); result != senderUnknown || in.lossy {
+		return result != recipientCongested
+	}
+	held := p.early[in.to]
+	if len(held) >= maxEarlyPackets {
+		i := indexOfBusiestSender(held, func(in inboundPacket) string { return in.ParticipantIdentity })
+		held = slices.Delete(held, i, i+1)
 		p.room.federation.count.dropped.Add(1)
 	}
-	p.early = append(p.early, in)
+	p.early[in.to] = append(held, in)
+	return true
 }
 
-// deliverEarlyPackets delivers the held packets whose senders are now admitted, and drops the expired ones.
-func (p *peering) deliverEarlyPackets() {
-	p.early = slices.DeleteFunc(p.early, func(in inboundPacket) bool { return time.Since(in.at) > earlyTime || p.deliverPacket(in) })
+// deliverEarlyPackets delivers a recipient's held packets whose senders are now admitted, and drops the expired ones.
+// It reports false if the recipient is congested.
+func (p *peering) deliverEarlyPackets(to bridge.ParticipantID) bool {
+	result := handled
+	p.early[to] = slices.DeleteFunc(p.early[to], func(in inboundPacket) bool {
+		if result == recipientCongested {
+			return false
+		}
+		if result = p.deliverPacket(in); result == senderUnknown && time.Since(in.at) > earlyTime {
+			p.room.federation.count.dropped.Add(1)
+			return true
+		}
+		return result == handled
+	})
+	if len(p.early[to]) == 0 {
+		delete(p.early, to)
+	}
+	return result != recipientCongested
 }
 
-// deliverPacket sends a packet to its local recipient, if the room allows that. It reports false for an unknown sender.
-func (p *peering) deliverPacket(in inboundPacket) bool {
+// deliverPacket sends a packet to its local recipient, if the room allows that.
+func (p *peering) deliverPacket(in inboundPacket) delivery {
 	from, known := p.findByRemoteIdentity(in.ParticipantIdentity)
+	if !known {
+		return senderUnknown
+	}
 	allowed := p.imported(from) && from.Can.Has(bridge.SendingData)
 	if isOnBehalf(in.DataPacket) {
 		allowed = (allowed || !p.imported(from)) && in.GetStreamHeader().GetAttributes()[attrSites] != p.room.federation.cfg.Site
 	}
-	if !known || !allowed {
-		return known
+	if !allowed {
+		return handled
 	}
+	in.DataPacket = proto.CloneOf(in.DataPacket) // a retry needs the original
 	readdress(in.DataPacket, localIdentity(from))
 	if t := in.GetTranscription(); t != nil {
 		speaker, _ := p.findByRemoteIdentity(t.TranscribedParticipantIdentity) // clients ignore an unknown speaker
 		t.TranscribedParticipantIdentity = localIdentity(speaker)
 	}
 	setTranscribedTrack(in.DataPacket, p.room.localMicrophone)
-	send := bridge.Send{To: in.to, Topic: topicPacket}
+	send := bridge.Send{To: in.to, Topic: topicPacket, Paced: !in.lossy}
 	if in.lossy {
 		send.Topic = topicLossy
 	}
 	send.Data, _ = proto.Marshal(in.DataPacket) // the packet was decoded, so it is valid
-	p.room.do(send)
-	return true
+	if err := p.room.tryCommand(send); send.Paced && bridge.IsCongested(err) {
+		return recipientCongested
+	} else if err != nil {
+		p.room.federation.count.dropped.Add(1)
+	}
+	return handled
 }

@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"crypto/rand"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -29,9 +30,10 @@ type peering struct {
 	blocked      time.Time // since when checkOpen refuses the peering; zero if it does not
 	paused       bool      // blocked or redundant, so it has no connections
 	access       accessReport
+	accessAt     time.Time
 	rules        atomic.Pointer[exportRules]
-	transitRules atomic.Pointer[exportRules] // for the puppets of imported participants
-	early        []inboundPacket
+	transitRules atomic.Pointer[exportRules]              // for the puppets of imported participants
+	early        map[bridge.ParticipantID][]inboundPacket // by recipient
 
 	views   *views       // nil until this node needs media from LiveKit
 	cameras atomic.Value // map[string]string: SID of the first camera by identity, for participants with several
@@ -43,7 +45,10 @@ type peering struct {
 }
 
 func newPeering(r *room, w desiredPeering) *peering {
-	return &peering{room: r, server: w.server, remoteRoom: w.remoteRoom, puppets: map[bridge.ParticipantID]*puppet{}}
+	return &peering{
+		room: r, server: w.server, remoteRoom: w.remoteRoom,
+		puppets: map[bridge.ParticipantID]*puppet{}, early: map[bridge.ParticipantID][]inboundPacket{},
+	}
 }
 
 // reconcile starts and stops the roster and the puppets as needed.
@@ -55,7 +60,9 @@ func (p *peering) reconcile(runs bool, sits map[bridge.ParticipantID]bool) {
 	p.syncRoster(runs)
 	p.updateRules()
 	p.syncPuppets(sits)
-	p.deliverEarlyPackets()
+	for to := range p.early {
+		p.deliverEarlyPackets(to)
+	}
 }
 
 func (p *peering) syncRoster(runs bool) {
@@ -87,6 +94,7 @@ func (p *peering) startRoster() {
 		notifyLocal: func(text string, to []bridge.ParticipantID) { p.room.call(func() { p.room.sendNotice(text, to...) }) },
 	}
 	p.roster.who.grant.SetCanPublishData(true) // for notices
+	p.roster.who.attrs[attrNoticeKey] = rand.Text()
 	p.roster.nextView.Store(new(p.roomView()))
 	p.roster.start(f.ctx, &f.tasks)
 }
@@ -108,8 +116,8 @@ func (p *peering) endRoster(moved bool) {
 	if moved {
 		p.roster.yield()
 	} else {
+		p.withdrawAccess()
 		p.roster.close()
-		p.access = accessReport{}
 	}
 	p.roster = nil
 }
@@ -246,9 +254,10 @@ func (p *peering) reportSpeakers(who []string) {
 	p.sendToRoster(topicSpeakers, nodeMessage{Speakers: p.speaking})
 }
 
-// tick assigns the agents' tracks, drops expired messages, and repeats the speaker report before it expires.
+// tick assigns the agents' tracks, drops expired messages and reports, and repeats the speaker report before it expires.
 func (p *peering) tick(now time.Time) {
 	p.assignAgentTracks()
+	p.expireAccess(now)
 	for _, one := range p.puppets {
 		one.expire(now)
 	}
@@ -322,6 +331,7 @@ func (p *peering) removePuppet(id bridge.ParticipantID) {
 		p.gone.bytesOut += s.Bytes
 	}
 	one.close()
+	p.room.federation.tasks.Go(func() { p.room.reportUnsent(one) })
 	delete(p.puppets, id)
 }
 

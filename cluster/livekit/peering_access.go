@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"context"
 	"reflect"
 	"slices"
 	"sync/atomic"
@@ -40,7 +41,8 @@ func (p *peering) checkOpen() {
 func (p *peering) roomView() roomView {
 	r := p.room
 	v := roomView{
-		info: r.info, guarded: r.info.Locked || r.info.WaitingRoom || r.info.Max > 0 && len(r.people) >= r.info.Max, links: p.otherLinks(),
+		info: r.info, links: p.otherLinks(),
+		guarded:  r.info.Locked || r.info.RemoteBans || r.info.WaitingRoom || r.info.Max > 0 && len(r.people) >= r.info.Max,
 		exported: map[bridge.ParticipantID]bool{}, proven: map[bridge.ParticipantID]bool{{}: !r.unproven},
 	}
 	for id, who := range r.people {
@@ -51,13 +53,38 @@ func (p *peering) roomView() roomView {
 			v.proven[id] = true
 		}
 	}
+	for _, o := range r.peerings {
+		v.transitRecorded = v.transitRecorded || o != p && o.server.Transit && o.server.Export != exportNone && o.access.Recording
+	}
 	return v
 }
 
 // applyAccess stores the roster's report.
 func (p *peering) applyAccess(report accessReport) {
+	p.accessAt = time.Now()
 	if p.access, p.room.dirty = report, true; report.Site != "" {
 		p.room.federation.sites.Store(p.server.Name, report.Site)
+	}
+}
+
+// expireAccess ends the permissions of a report that the roster has not repeated. Its restrictions stay.
+func (p *peering) expireAccess(now time.Time) {
+	if now.Sub(p.accessAt) > accessTime {
+		p.access.Ready, p.access.Open, p.access.Hidden = false, false, nil
+	}
+}
+
+// withdrawAccess sends an empty report to all nodes, even if the actor is stopping.
+func (p *peering) withdrawAccess() {
+	r := p.room
+	if p.access = (accessReport{}); r.session == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), lastSendTime)
+	defer cancel()
+	for _, to := range []bridge.ParticipantID{{}, r.session.At.Self.ID} { // this node may have an unread report too
+		// After an error, the previous report expires.
+		_ = r.session.Do(ctx, bridge.Send{To: to, Topic: topicAccess, Data: nodeMessage{Server: p.server.Name}.encode()})
 	}
 }
 
@@ -127,13 +154,11 @@ func (p *peering) connectPuppet(one *puppet, who bridge.Participant) {
 	r := p.room
 	one.rules, one.origin = &p.rules, p.originAttrs(who)
 	if who.IsRemote() {
-		one.rules = &p.transitRules
+		one.rules, one.transit = &p.transitRules, true
 	}
 	one.notify = func(text string) { r.postNotice(one.id, text) }
 	one.toRoster = func(topic string, n nodeMessage) { r.call(func() { p.sendToRoster(topic, n) }) }
 	if isLiveKitClient(who) {
-		one.onPacket = func(packet dataPacket) {
-			r.call(func() { p.importPacket(inboundPacket{packet, one.id, time.Now()}) })
-		}
+		one.onPacket = func(packet dataPacket) { p.receivePacket(inboundPacket{packet, one.id, time.Now()}) }
 	}
 }

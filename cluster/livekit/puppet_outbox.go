@@ -1,12 +1,15 @@
 package livekit
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	lksdk "github.com/livekit/server-sdk-go/v2"
+
+	"dragoman/bridge"
 )
 
 // Limits of a puppet's outbox.
@@ -99,6 +102,36 @@ func (p *puppet) reportLoss(m outgoing, why string) {
 	}
 }
 
+// reportUnsent waits for a closed puppet, counts the messages left in its outbox, and notifies their sender. By then
+// the actor may have stopped, and the sender may be in a breakout room.
+func (r *room) reportUnsent(one *puppet) {
+	<-one.done
+	f, text, all := r.federation, "", func(outgoing) bool { return true }
+	for m, ok := one.outbox.popIf(all); ok; m, ok = one.outbox.popIf(all) {
+		if f.count.dropped.Add(1); m.text != "" {
+			text = noticeLostChat
+		} else if text == "" && !m.packet.lossy {
+			text = noticeLostData
+		}
+	}
+	if text == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), lastSendTime)
+	defer cancel()
+	send := func(s *bridge.Session) error {
+		return s.Do(ctx, bridge.Send{To: one.id, Topic: bridge.TopicNotice, Data: []byte(text + "your connection to it has ended.")})
+	}
+	for retry := true; retry; retry = retry && pause(ctx, tickTime) { // a move may be in progress
+		retry = false
+		for _, s := range f.cfg.Local.Sessions() {
+			if s.Self == one.id && (s.Room == r.id || !one.transit) {
+				retry = bridge.AsService(ctx, f.cfg.Host, s.Room, dialect, send) != nil
+			}
+		}
+	}
+}
+
 // sendNext sends the oldest message, if the puppet may send. The SDK would discard it while it reconnects.
 func (p *puppet) sendNext() {
 	rules := p.rules.Load()
@@ -151,9 +184,13 @@ func (p *puppet) newEvents() *connEvents {
 
 // receiveChat passes a private message or a notice to the puppet's participant.
 func (p *puppet) receiveChat(c chat) {
-	if c.notice {
+	n := nodeMessage{Identity: c.from, To: p.id, Key: c.key, Text: c.text}
+	switch {
+	case !c.notice:
+		p.toRoster(topicWhisper, n)
+	case isDragoman(p.conn): // it names the sender of every client's message
 		p.notify(strings.ToValidUTF8(c.text, "?"))
-		return
+	default:
+		p.toRoster(topicNotice, n)
 	}
-	p.toRoster(topicWhisper, nodeMessage{Identity: c.from, To: p.id, Key: c.key, Text: c.text})
 }

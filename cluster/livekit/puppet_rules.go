@@ -19,6 +19,7 @@ const notifiedTopic = "bridge.notified"
 type puppetRoom struct {
 	rules    *atomic.Pointer[exportRules]
 	origin   map[string]string // see originAttrs
+	transit  bool              // the participant is imported, so other rooms may have the same ID
 	notify   func(text string) // does not block
 	toRoster func(topic string, n nodeMessage)
 	onPacket func(dataPacket) // nil unless the participant is a LiveKit client
@@ -54,8 +55,9 @@ func (p *puppet) applyRules(is bridge.Participant, pubs []bridge.Publication) []
 	p.checkAdmission()
 	p.restrictSubscribers(rules)
 	signal(p.queued)
-	objects := is.Consent == bridge.ConsentNo || rules.recording.Consent == bridge.ConsentAsk && is.Consent != bridge.ConsentYes
-	withholds := objects && p.server.Import && !is.IsRemote() && p.conn.IsRecording() && !isDragoman(p.conn)
+	mustAgree := rules.recording.Consent == bridge.ConsentAsk || is.IsRemote() // in transit, as for a local recording
+	objects := is.Consent == bridge.ConsentNo || mustAgree && is.Consent != bridge.ConsentYes
+	withholds := objects && p.server.Import && p.conn.IsRecording() && !isDragoman(p.conn)
 	if withholds && !p.withholds {
 		p.notify(noticeWithheld)
 	}

@@ -52,6 +52,8 @@ func (r *roster) newMember(p participantInfo) *remoteMember {
 
 func (m *remoteMember) isInside() bool { return m.session != nil && !m.waiting }
 
+func (m *remoteMember) mayReceive() bool { return m.isInside() && m.can.Has(bridge.Subscribing) }
+
 // audible reports whether the local room knows of an unmuted microphone. Until then the room drops talking
 // reports, and LiveKit may report a speaker before the unmute.
 func (m *remoteMember) audible() bool {
@@ -75,14 +77,13 @@ func (r *roster) join(m *remoteMember, now time.Time) {
 	name, attrs := m.info.displayName(), m.info.localAttrs(r.server.Name)
 	ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
 	defer cancel()
+	user, grant := m.info.identify(r.server.Name, isDragoman(r.conn))
 	session, err := r.host.Join(ctx, bridge.JoinRequest{
-		Room: r.room, ID: m.id, User: userID(r.server.Name, m.info.identity), Name: name, Kind: bridge.Federated,
-		Dialect: dialect, Shows: shows, Attrs: attrs, Wake: r.wake,
-		Grant: bridge.Grant{Role: bridge.Speaker},
+		Room: r.room, ID: m.id, User: user, Name: name, Kind: bridge.Federated,
+		Dialect: dialect, Shows: shows, Attrs: attrs, Wake: r.wake, Grant: grant,
 	})
 	if err != nil {
 		m.retry, m.refused = now.Add(retryTime), true
-		r.hasBans = r.hasBans || bridge.CodeOf(err) == bridge.Banned
 		r.count.unseated.Add(1)
 		r.log.Info("could not add a LiveKit participant to the local room", "participant", m.id.String(), "err", err)
 		return
@@ -286,7 +287,7 @@ func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 	case bridge.MuteAsked:
 		r.muteSource(m, e.Source, e.Track)
 	case bridge.Kicked:
-		m.removed, m.refused, r.hasBans = m.info.sid, e.Local, r.hasBans || e.Banned
+		m.removed, m.refused = m.info.sid, e.Local
 		if !e.Local {
 			r.kickRemote(m)
 		}

@@ -13,11 +13,12 @@ import (
 )
 
 const (
-	tickTime   = 200 * time.Millisecond
-	settleTime = time.Second      // interval of reconciliation without a trigger
-	repeatTime = 5 * time.Second  // interval at which the active speakers are reported again
-	hostTime   = 10 * time.Second // timeout for a command of the hidden participant
-	maxCalls   = 256
+	tickTime     = 200 * time.Millisecond
+	settleTime   = time.Second      // interval of reconciliation without a trigger
+	repeatTime   = 5 * time.Second  // interval at which the active speakers are reported again
+	hostTime     = 10 * time.Second // timeout for a command of the hidden participant
+	lastSendTime = 2 * time.Second  // timeout for the last messages of a roster or a puppet
+	maxCalls     = 256
 )
 
 // room is the actor that watches a local room as a hidden participant and manages its peerings. It exists on the
@@ -345,14 +346,18 @@ func (r *room) updateStatus() {
 	r.mu.Unlock()
 }
 
-// do sends a command as the hidden participant.
+// do sends a command as the hidden participant, and logs a refusal.
 func (r *room) do(c bridge.Command) {
+	if err := r.tryCommand(c); err != nil && r.session != nil {
+		r.log.Info("the room refused a command from the LiveKit federation", "err", err)
+	}
+}
+
+func (r *room) tryCommand(c bridge.Command) error {
 	if r.session == nil {
-		return
+		return bridge.Errorf(bridge.Unavailable, "the federation has lost its session in the room")
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, hostTime)
 	defer cancel()
-	if err := r.session.Do(ctx, c); err != nil {
-		r.log.Info("the room refused a command from the LiveKit federation", "err", err)
-	}
+	return r.session.Do(ctx, c)
 }

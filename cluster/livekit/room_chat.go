@@ -34,7 +34,7 @@ func (r *room) forwardPublicChat(e bridge.Said) {
 // handleRosterMessage passes a message of this node's roster to the nodes that it concerns.
 func (p *peering) handleRosterMessage(topic string, n nodeMessage) {
 	r := p.room
-	if topic != topicAccess && p.sendViaPuppet(topic, n) {
+	if topic == topicAccess && p.roster == nil || topic != topicAccess && p.sendViaPuppet(topic, n) {
 		return
 	}
 	send := bridge.Send{Topic: topic, Data: n.encode()}
@@ -75,7 +75,7 @@ func (r *room) handleData(e bridge.Data) {
 		for p, one := range r.senderPuppets(e.From) {
 			p.exportPacket(one, e.Data, e.Topic == topicLossy)
 		}
-	case topicPrivate, topicAddressed, topicAccess, topicAdmission, topicWhisper, topicSpeakers, topicWebhook:
+	case topicPrivate, topicAddressed, topicAccess, topicAdmission, topicWhisper, topicNotice, topicSpeakers, topicWebhook:
 		if _, visible := r.people[e.From]; !visible { // only hidden participants are trusted
 			r.handleNodeMessage(e)
 		}

@@ -75,8 +75,8 @@ type roster struct {
 	locals     map[bridge.ParticipantID]*localMember
 	except     []bridge.ParticipantID              // the local participants that are not admitted, sorted. Shared, do not modify
 	listing    map[string]*livekit.ParticipantInfo // the latest; includes hidden participants
-	hasBans    bool                                // the local room has banned a LiveKit participant
-	gap        bool                                // see reportGap
+	unverified []unverifiedNotice
+	gap        bool // see reportGap
 	reported   accessReport
 	reportedAt time.Time
 }

@@ -14,20 +14,25 @@ import (
 )
 
 const (
+	accessTime = 3 * repeatTime   // an accessReport expires after this
 	absentTime = 10 * time.Second // a participant whose puppet is not in the LiveKit room by then is notified
 	relayTime  = 2 * time.Second  // interval of ListParticipants calls while other federations need to be allowed
 )
 
 // roomView is the room actor's state that the roster needs. It is not modified.
 type roomView struct {
-	info     bridge.Info
-	guarded  bool                          // the room would not admit a newcomer
-	exported map[bridge.ParticipantID]bool // for each participant that can receive this peering: whether it needs a puppet
-	proven   map[bridge.ParticipantID]bool // the actors that may moderate in LiveKit; zero stands for a hidden one
-	links    map[string]bool               // see otherLinks
+	info            bridge.Info
+	guarded         bool                          // the room may refuse a newcomer
+	exported        map[bridge.ParticipantID]bool // for each participant that can receive this peering: whether it needs a puppet
+	proven          map[bridge.ParticipantID]bool // the actors that may moderate in LiveKit; zero stands for a hidden one
+	links           map[string]bool               // see otherLinks
+	transitRecorded bool                          // the members are forwarded to a server that records
 }
 
-func (v roomView) recordsLocally() bool { return v.info.Recording && !v.info.RemoteRecording }
+// needsConsent reports whether a recording outside their own server would include the members.
+func (v roomView) needsConsent() bool {
+	return v.info.Recording && (!v.info.RemoteRecording || v.transitRecorded)
+}
 
 // localMember is the standing of a local participant in the LiveKit room.
 type localMember struct {
@@ -114,11 +119,11 @@ func (r *roster) handleAdmission(n nodeMessage, now time.Time) {
 // for up to 3 s before it announces it, so there the room must also be willing to admit any newcomer.
 func (r *roster) isOpen() bool {
 	for _, m := range r.members {
-		if !m.isInside() || !m.can.Has(bridge.Subscribing) {
+		if !m.mayReceive() {
 			return false
 		}
 	}
-	return isDragoman(r.conn) || !r.view.guarded && !r.hasBans
+	return isDragoman(r.conn) || !r.view.guarded
 }
 
 // installationOf identifies the installation of a puppet or an observer.
@@ -135,7 +140,7 @@ func (r *roster) allowedHidden() (identities []string, shared bool) {
 		if m.info.isPuppet() {
 			key := installationOf(m.info.attrs)
 			others, seen := admitted[key]
-			admitted[key] = (others || !seen) && m.isInside() && m.can.Has(bridge.Subscribing)
+			admitted[key] = (others || !seen) && m.mayReceive()
 		}
 	}
 	for identity, p := range r.listing {
@@ -147,6 +152,18 @@ func (r *roster) allowedHidden() (identities []string, shared bool) {
 	}
 	slices.Sort(identities)
 	return identities, len(admitted) > 0
+}
+
+// refusedInstallations returns the other federations of which a participant may not receive. Their observers, which
+// serve all of their participants, get no media.
+func (r *roster) refusedInstallations() map[string]bool {
+	refused := map[string]bool{}
+	for _, m := range r.members {
+		if m.info.isPuppet() && !m.mayReceive() && (m.session != nil || m.refused) {
+			refused[installationOf(m.info.attrs)] = true
+		}
+	}
+	return refused
 }
 
 // reportAccess sends the accessReport if it has changed, and repeats it for nodes that have missed it.

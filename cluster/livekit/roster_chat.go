@@ -64,7 +64,7 @@ func (r *roster) deliverChat(e earlyChat) {
 		return
 	case m == nil || !m.isInside(): // it has received noticeRefused
 		return
-	case answer == bridge.ConsentYes && !r.view.recordsLocally(): // it is meant for another server's recording
+	case answer == bridge.ConsentYes && !r.view.needsConsent(): // it is meant for another server's recording
 		return
 	case answer != bridge.ConsentUnknown:
 		r.do(m, bridge.SetConsent{Consent: answer})

@@ -40,6 +40,7 @@ func (r *roster) applyListing(l listing) {
 		r.idle, r.next = false, time.Now()
 	}
 	r.listing = l.all
+	r.deliverSignedNotices(time.Now())
 	clear(r.stale)
 	for sid, who := range l.before {
 		if l.all[who] == nil {
@@ -161,6 +162,8 @@ func (r *roster) handleNodeMessage(n receivedMessage) {
 		signal(r.listNow)
 	case topicAdmission:
 		r.handleAdmission(n.note, time.Now())
+	case topicNotice:
+		r.handleNotice(n.note, time.Now())
 	case topicWhisper:
 		if !n.note.To.IsZero() {
 			r.handleChat(chat{key: n.note.Key, from: n.note.Identity, text: n.note.Text}, n.note.To)

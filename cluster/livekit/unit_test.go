@@ -133,7 +133,7 @@ func TestLoops(t *testing.T) {
 		{bridged, "x", map[string]string{attrCluster: "yonder", attrPath: "yonder", attrSites: "site"}, true},
 		{livekit.ParticipantInfo_AGENT, "agent", nil, true},
 		{livekit.ParticipantInfo_SIP, "phone", nil, true},
-		{person0, puppet, nil, false},
+		{person0, puppet, nil, true},
 		{person0, puppet, map[string]string{attrCluster: "here"}, false}, // as servers before 1.9.9 report it
 		{person0, "lucy", map[string]string{attrCluster: "here"}, true},
 	} {

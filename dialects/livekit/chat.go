@@ -52,21 +52,26 @@ type chatStream struct {
 	blocked        bool                   // the stream is not forwarded either
 	copyOnly       bool                   // see needsCopyOnly
 	public, notice bool                   // see attrPublic and attrNotice
+	hidden         string                 // see attrHiddenReaders
 }
 
 // size is the memory that an unfinished message retains, in bytes.
-func (s *chatStream) size() int { return len(s.text) + len(s.extra) + idSize*len(s.to) }
+func (s *chatStream) size() int { return len(s.text) + len(s.extra) + len(s.hidden) + idSize*len(s.to) }
 
 func errTextTooLong() error {
 	return bridge.Errorf(bridge.BadRequest, "the message with its attributes is longer than %d bytes", bridge.MaxText)
 }
 
 // beginStream handles a stream header. A short message is inlined in the header (PROTOCOL.md 13.2).
-func (d *dataChannels) beginStream(ctx context.Context, h *livekit.DataStream_Header, to []bridge.ParticipantID) error {
+func (d *dataChannels) beginStream(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) error {
+	h := p.GetStreamHeader()
 	d.removeStream(h.GetStreamId())
 	s := &chatStream{id: h.GetStreamId(), to: to, deflated: h.GetCompression() == livekit.DataStream_DEFLATE_RAW}
 	ms := d.membership
 	s.copyOnly, s.public, s.notice = ms.needsCopyOnly(h), ms.hasExtension(h, attrPublic), ms.hasExtension(h, attrNotice)
+	if s.public {
+		s.hidden = ms.encodeHiddenReaders(p)
+	}
 	if len(h.GetAttributes()) > 0 {
 		text, _ := json.Marshal(h.GetAttributes()) // encoding strings cannot fail
 		s.extra = string(text)
@@ -178,7 +183,7 @@ func (d *dataChannels) sendToRoom(ctx context.Context, s *chatStream) error {
 // onSaid forwards a chat message as a text stream. It is not echoed to the sender, whose client displays it by
 // itself, nor to a client that has received the original packets.
 func (ms *membership) onSaid(ctx context.Context, e bridge.Said) error {
-	if e.From == ms.self.ID || e.Group != "" || ms.data.takeForwarded(e.ID) {
+	if e.From == ms.self.ID || e.Group != "" || ms.isWithheld(e) || ms.data.takeForwarded(e.ID) {
 		return nil
 	}
 	if m := ms.members[e.From]; m != nil {
@@ -241,6 +246,7 @@ func (d *dataChannels) sendText(ctx context.Context, who participantView, e brid
 		StreamId: id, Timestamp: e.At.UnixMilli(), Topic: chatTopic, MimeType: "text/plain", TotalLength: &size, Attributes: attributes,
 		ContentHeader: &livekit.DataStream_Header_TextHeader{TextHeader: &livekit.DataStream_TextHeader{}},
 	}}}}
+	packets[0].DestinationIdentities = d.membership.puppetDestinations(e)
 	for i, part := range splitChunks(e.Text) {
 		packets = append(packets, &livekit.DataPacket{Value: &livekit.DataPacket_StreamChunk{
 			StreamChunk: &livekit.DataStream_Chunk{StreamId: id, ChunkIndex: uint64(i), Content: []byte(part)},

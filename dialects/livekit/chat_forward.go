@@ -83,8 +83,8 @@ func (d *dataChannels) handleChat(ctx context.Context, p *livekit.DataPacket, to
 	if err := d.forwardChat(ctx, p, to); err != nil {
 		return true, err
 	}
-	if h := p.GetStreamHeader(); h != nil {
-		return true, d.beginStream(ctx, h, to)
+	if p.GetStreamHeader() != nil {
+		return true, d.beginStream(ctx, p, to)
 	}
 	return true, d.sendToRoom(ctx, &chatStream{id: key, text: []byte(legacyText(p)), to: to})
 }
@@ -112,7 +112,7 @@ func (ms *membership) needsCopyOnly(h *livekit.DataStream_Header) bool {
 func (d *dataChannels) handleServerChat(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) (handled bool, err error) {
 	switch ms := d.membership; {
 	case ms.needsCopyOnly(p.GetStreamHeader()):
-		return true, d.beginStream(ctx, p.GetStreamHeader(), to)
+		return true, d.beginStream(ctx, p, to)
 	case p.GetUser().GetTopic() == notifiedTopic && ms.isFederation():
 		return true, ms.onPuppetNotified(ctx)
 	case ms.room.Recording && bridge.ChatConsent(legacyText(p)) != bridge.ConsentUnknown:

@@ -3,7 +3,10 @@ package livekit
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
+	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/livekit/protocol/livekit"
@@ -46,6 +49,28 @@ func (p connectParams) person() bridge.UserID {
 		return ""
 	}
 	return bridge.UserID("livekit:" + p.via + "/" + pseudonym)
+}
+
+// setPseudonym lets a federation recognize a participant of another dialect, whose identity changes with each join.
+func (ms *membership) setPseudonym(i *livekit.ParticipantInfo, who participantView) {
+	if !ms.knowsExtensions() || !strings.HasPrefix(who.identity, api.ForeignPrefix) {
+		return
+	}
+	delete(i.Attributes, attrAccount)
+	delete(i.Attributes, attrGuest)
+	keys := bridge.Participant{User: who.user, Remote: who.remote}.BanKeys()
+	if len(keys) == 0 {
+		return
+	}
+	attr, name := attrAccount, ""
+	if who.user == "" {
+		attr, name = attrGuest, who.name
+	}
+	if i.Attributes == nil {
+		i.Attributes = map[string]string{}
+	}
+	sum := ms.handler.server.env.IDs.Key(strings.Join([]string{"federation pseudonym", string(ms.room.ID), keys[0], name}, "\x00"))
+	i.Attributes[attr] = hex.EncodeToString(sum[:16])
 }
 
 // serverInfo describes this server to the client. A federation also gets the installation's ID.
@@ -119,10 +144,40 @@ func (ms *membership) hasExtension(h *livekit.DataStream_Header, attr string) bo
 	return ms.isFederation() && h.GetAttributes()[attr] != ""
 }
 
+// attrHiddenReaders is the attribute of a chat message with attrPublic that lists the identities of its hidden
+// destinations, as JSON. Say.Except cannot name the other hidden clients, because the sender does not see them.
+const attrHiddenReaders = "livekit/hidden"
+
+func (ms *membership) encodeHiddenReaders(p *livekit.DataPacket) string {
+	hidden := slices.DeleteFunc(slices.Clone(p.GetDestinationIdentities()), func(name string) bool { return ms.byIdentity(name) != nil })
+	text, _ := json.Marshal(hidden) // encoding strings cannot fail
+	return string(text)
+}
+
+func decodeHiddenReaders(e bridge.Said) (identities []string) {
+	_ = json.Unmarshal([]byte(e.Attrs[attrHiddenReaders]), &identities) // this package wrote the value
+	return identities
+}
+
+// isWithheld reports whether the client is hidden, and the federation that sent a message has not admitted it.
+func (ms *membership) isWithheld(e bridge.Said) bool {
+	return ms.self.Kind.Hidden() && e.Attrs[attrHiddenReaders] != "" && !slices.Contains(decodeHiddenReaders(e), ms.me.view().identity)
+}
+
+// puppetDestinations returns the destinations that a federation sees. A puppet delivers the message itself if they
+// lack its observer.
+func (ms *membership) puppetDestinations(e bridge.Said) []string {
+	if e.Attrs[attrHiddenReaders] == "" || !ms.isFederation() {
+		return nil
+	}
+	return append(decodeHiddenReaders(e), ms.me.view().identity)
+}
+
 // chatCommands returns the commands that deliver a complete chat message.
 func (ms *membership) chatCommands(s *chatStream, say bridge.Say) (all []bridge.Command) {
 	if s.public && ms.room.Realm != "" { // an owner of an older version ignores Say.Except
 		say.ID = api.MessageID(ms.self.ID, s.id, bridge.ParticipantID{})
+		say.Attrs[attrHiddenReaders] = s.hidden
 		for id := range ms.members { // includes the sender, so the room never stores the message
 			if !slices.Contains(s.to, id) {
 				say.Except = append(say.Except, id)

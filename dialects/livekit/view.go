@@ -3,6 +3,7 @@ package livekit
 import (
 	"encoding/json"
 	"maps"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,7 +45,9 @@ type participantView struct {
 	can                           bridge.Permissions
 	grants                        grants
 	hidden, forwarded             bool
-	joined                        int64 // Unix time in milliseconds
+	joined                        int64         // Unix time in milliseconds
+	user                          bridge.UserID // only for setPseudonym
+	remote                        netip.Addr    // only for setPseudonym
 }
 
 // member is a participant as reported to one client.
@@ -75,6 +78,8 @@ func viewOf(p bridge.Participant) participantView {
 	who.hidden = p.Kind.Hidden()
 	if api.IsNative(p) {
 		who.client, who.dataTracks = p.Attrs[attrClient], p.Attrs[attrDataTracks]
+	} else if p.Kind != bridge.Phone { // callers share the address of their trunk
+		who.user, who.remote = p.User, p.Remote
 	}
 	who.forwarded = p.Attrs[attrForwarded] != ""
 	own := map[string]string{}
@@ -156,6 +161,7 @@ func (ms *membership) nextInfo(m *member) *livekit.ParticipantInfo {
 	m.version++
 	i := m.view().info(m.pubs)
 	i.Version = m.version
+	ms.setPseudonym(i, m.view())
 	if m == ms.me {
 		i.Tracks = ms.up.trackInfos()
 		if ms.waiting {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gorilla/websocket"
 	"github.com/livekit/protocol/auth"
 
 	"dragoman/bridge"
@@ -27,9 +28,10 @@ const siteKey, siteSecret = "peer", "a secret of two servers in a test"
 
 // The notices that the tests expect.
 const (
-	refusedNotice  = "The other server of this meeting has not admitted you. You and its participants cannot see, hear or write to each other."
-	recordedNotice = "This meeting is being recorded, including you. To be left out, send /consent no in the chat."
-	omittedNotice  = "The other server is recording this meeting without you. To be included, send /consent yes in the chat."
+	refusedNotice     = "The other server of this meeting has not admitted you. You and its participants cannot see, hear or write to each other."
+	siteRefusedNotice = "You cannot see or hear the participants of one server of this meeting, because it has not admitted another participant of your server."
+	recordedNotice    = "This meeting is being recorded, including you. To be left out, send /consent no in the chat."
+	omittedNotice     = "The other server is recording this meeting without you. To be included, send /consent yes in the chat."
 )
 
 // site is one server of a federation, with real connections.
@@ -48,7 +50,7 @@ func startSite(t *testing.T, listed ...site) site {
 	n := realnode.Start(t, realnode.Options{Config: func(c *config.Config) {
 		c.Dialects = []config.Dialect{{Name: "livekit", Enabled: true, Settings: map[string]any{
 			"keys": []any{map[string]any{"key": siteKey, "secret": siteSecret}},
-		}}}
+		}}, {Name: "ahoy", Enabled: true}}
 		c.LiveKit = listing(listed...)
 	}})
 	return site{door: guest.Door{URL: "ws://" + n.Ports().HTTP + "/livekit", Key: siteKey, Secret: siteSecret}, admin: n.Admin(), node: n}
@@ -111,6 +113,17 @@ func (m meeting) join(at site, name string, edit ...func(*guest.JoinOptions)) *g
 	m.must(err)
 	m.Cleanup(c.Leave)
 	return c
+}
+
+// joinAhoy joins a guest whose participant ID changes with each join. The guest reads nothing.
+func (m meeting) joinAhoy(at site, name string) {
+	m.Helper()
+	dialer := websocket.Dialer{Subprotocols: []string{"conference-protocol"}}
+	conn, _, err := dialer.DialContext(m.ctx, "ws://"+at.node.Ports().HTTP+"/ahoy/", nil) //nolint:bodyclose // the connection owns the body
+	m.must(err)
+	m.Cleanup(func() { _ = conn.Close() })
+	join := `{"messageType":"CONFERENCE_JOIN_request","conferenceID":"` + m.room + `","name":"` + name + `","password":"","transactionID":"1"}`
+	m.must(conn.WriteMessage(websocket.TextMessage, []byte(join)))
 }
 
 // identity waits until a client lists a participant, and returns its identity there.

@@ -19,6 +19,10 @@ func TestFederationWithLiveKit(t *testing.T) {
 	testFederation(t, site{door: livekittest.Start(t, livekittest.Options{}).Door()})
 }
 
+func TestFederationThroughLiveKit(t *testing.T) {
+	testThreeServers(t, site{door: livekittest.Start(t, livekittest.Options{}).Door()})
+}
+
 func TestFederationWithPreviousRelease(t *testing.T) {
 	m, dir := newMeeting(t), t.TempDir()
 	file, portsFile := filepath.Join(dir, "dragoman.yaml"), filepath.Join(dir, "ports.json")

@@ -277,3 +277,62 @@ func TestFederationTopologies(t *testing.T) {
 		})
 	}
 }
+
+func TestFederationThroughDragoman(t *testing.T) { testThreeServers(t, startSite(t)) }
+
+// testThreeServers checks the rules for participants that are two servers away.
+func testThreeServers(t *testing.T, hub site) {
+	t.Run("refused", func(t *testing.T) {
+		m, home, other := newMeeting(t), startSite(t, hub), startSite(t, hub)
+		winnie, piet := m.open(home, other)
+		m.request(home, http.MethodPost, "/lock", admin.Lock{On: true}, nil)
+		eve := m.join(other, "Eve")
+		m.reads(eve, refusedNotice)
+		m.reads(piet, siteRefusedNotice)
+		m.must(eve.WaitQuiet(m.ctx, m.identity(piet, "Winnie"), guest.Microphone, time.Second))
+		winnie.Say(liveText)
+		m.reads(piet, liveText)
+		piet.Say("later")
+		if m.reads(eve, "later"); countChat(eve, liveText) > 0 {
+			m.Error("Eve got Winnie's message")
+		}
+	})
+	t.Run("recorded in transit", func(t *testing.T) {
+		m, other, middle := newMeeting(t), startSite(t), startSite(t)
+		middle.node.Reconfigure(t, func(c *config.Config) {
+			c.LiveKit = listing(hub, other)
+			c.LiveKit[0].Transit, c.LiveKit[1].Transit = true, true
+		})
+		m.join(middle, "Ann")
+		_, piet := m.open(hub, other)
+		m.must(piet.Publish(guest.Microphone))
+		recorder := m.join(hub, "Recorder", asRecorder)
+		m.reads(piet, omittedNotice)
+		m.must(recorder.WaitQuiet(m.ctx, m.identity(recorder, "Piet"), guest.Microphone, time.Second))
+		piet.Say(bridge.ChatConsentYes)
+		m.hears(recorder, "Piet")
+	})
+}
+
+// A ban applies to a guest who reloads, and so returns with another identity.
+func TestFederationBanAfterReload(t *testing.T) {
+	hub := startSite(t)
+	home := startSite(t, hub)
+	for name, other := range map[string]site{"client": hub, "puppet": startSite(t, hub)} {
+		t.Run(name, func(t *testing.T) {
+			m := newMeeting(t)
+			m.must(realnode.Operator(other.admin).Do(m.ctx, http.MethodPost, "/api/v1/rooms", map[string]any{"id": m.room}, nil))
+			winnie, watcher := m.open(home, hub)
+			m.joinAhoy(other, "Eve")
+			m.identity(watcher, "Eve")
+			m.request(home, http.MethodPost, "/kick", admin.Kick{Participant: m.find(home, "Eve"), Ban: true}, nil)
+			m.until("Eve to leave", func() bool { return len(watcher.Named("Eve")) == 0 })
+			m.joinAhoy(other, "Eve")
+			m.identity(watcher, "Eve")
+			m.joinAhoy(other, "Ben")
+			if m.identity(winnie, "Ben"); len(winnie.Named("Eve")) > 0 {
+				m.Error("Eve has returned")
+			}
+		})
+	}
+}
