@@ -69,7 +69,7 @@ cluster: {node: first, key_file: %s, bind: '127.0.0.1:0', link: {listen: '127.0.
 		t.Fatal(err)
 	}
 	contains(t, want(t, exitFailed, "doctor", "-c", write(t, "c.yaml", text(fmt.Sprintf(", seeds: ['%s'], advertise: 'no-such-host.invalid:7946'", seed)))),
-		"chmod 600", "warn", "same gossip key", "the other nodes can resolve")
+		"chmod 600", "warn", "same gossip key", "does not reach this node")
 	if err := os.WriteFile(keys, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
