@@ -29,7 +29,8 @@ func awaitStore(ctx context.Context, e *env, waiting func(reason string)) (*data
 		return nil, errors.Join(err, failed)
 	}
 	defer stop()
-	for reports := (rate.Sometimes{Interval: 30 * time.Second}); store.IsTemporary(err); db, err = openStore(ctx, e) {
+	reports := rate.Sometimes{Interval: 30 * time.Second}
+	for ; store.IsTemporary(err); db, err = openStore(ctx, e) {
 		reports.Do(func() {
 			cause := strings.Join(strings.Fields(err.Error()), " ")
 			e.log.Error("database unavailable; waiting for it before starting", "err", cause)

@@ -119,7 +119,7 @@ func (m meeting) join(at site, name string, edit ...func(*guest.JoinOptions)) *g
 func (m meeting) joinAhoy(at site, name string) {
 	m.Helper()
 	dialer := websocket.Dialer{Subprotocols: []string{"conference-protocol"}}
-	conn, _, err := dialer.DialContext(m.ctx, "ws://"+at.node.Ports().HTTP+"/ahoy/", nil) //nolint:bodyclose // the connection owns the body
+	conn, _, err := dialer.DialContext(m.ctx, "ws://"+at.node.Ports().HTTP+"/ahoy/", nil)
 	m.must(err)
 	m.Cleanup(func() { _ = conn.Close() })
 	join := `{"messageType":"CONFERENCE_JOIN_request","conferenceID":"` + m.room + `","name":"` + name + `","password":"","transactionID":"1"}`
