@@ -58,7 +58,7 @@ func TestScale(t *testing.T) {
 	}
 	c, began := newTestCluster(t), time.Now()
 	for i := range size {
-		c.add(fmt.Sprint("n", i))
+		c.add(fmt.Sprint("n", i), "DRAGOMAN_MEDIA_MAX_SPEAKERS=0", "DRAGOMAN_RELAY_MAX_SPEAKERS=0") // all participants talk
 	}
 	for _, n := range c.nodes {
 		c.until(n.name+" has all links", func() bool {
