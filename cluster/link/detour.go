@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,9 +26,11 @@ const (
 // before the direct link times out keeps the peer usable, so that no room fails over.
 func (m *Mesh) maintainDetour(p *peer) {
 	pause(p.ctx, m.lateAfter(0)) // the first direct attempts fail until the peer knows this node
+	tried := map[bridge.NodeID]bool{}
 	for wait := minRetry; p.ctx.Err() == nil; {
-		candidates, changed := m.detourCandidates(p)
+		candidates, changed := m.detourCandidates(p, tried)
 		if len(candidates) == 0 {
+			clear(tried)
 			wait = minRetry
 			select {
 			case <-changed:
@@ -41,6 +44,7 @@ func (m *Mesh) maintainDetour(p *peer) {
 				wait = minRetry
 				break
 			}
+			tried[via.peer.ID] = true
 			m.cfg.Log.Debug("could not route a link through a third node", "remote_node", string(p.ID), "via", string(via.peer.ID), "err", err)
 		}
 		pause(p.ctx, wait/2+rand.N(wait/2))
@@ -49,8 +53,8 @@ func (m *Mesh) maintainDetour(p *peer) {
 }
 
 // detourCandidates returns direct sessions to a few random nodes if p needs a detour, and a channel that is closed
-// when the result may have changed.
-func (m *Mesh) detourCandidates(p *peer) (all []*session, changed <-chan struct{}) {
+// when the result may have changed. It omits the tried nodes, and clears that set when none remains.
+func (m *Mesh) detourCandidates(p *peer, tried map[bridge.NodeID]bool) (all []*session, changed <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if p.direct.responsive() || p.rejected {
@@ -60,6 +64,11 @@ func (m *Mesh) detourCandidates(p *peer) (all []*session, changed <-chan struct{
 		if other.direct.responsive() {
 			all = append(all, other.direct)
 		}
+	}
+	if fresh := slices.DeleteFunc(slices.Clone(all), func(s *session) bool { return tried[s.peer.ID] }); len(fresh) > 0 {
+		all = fresh
+	} else {
+		clear(tried)
 	}
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all[:min(len(all), maxDetourAttempts)], m.routes
@@ -91,6 +100,13 @@ func (m *Mesh) runDetour(p *peer, via *session) (up bool, err error) {
 	defer cancel()
 	timeout := time.AfterFunc(dialTime, cancel)
 	defer timeout.Stop()
+	opening, opened := context.WithCancel(ctx)
+	defer opened()
+	m.tasks.Go(func() {
+		if m.awaitLate(opening, via) { // links often fail together
+			cancel()
+		}
+	})
 	s, err := m.openOn(ctx, via)
 	if err != nil {
 		return false, err
@@ -100,22 +116,49 @@ func (m *Mesh) runDetour(p *peer, via *session) (up bool, err error) {
 		return false, err
 	}
 	timeout.Stop()
+	opened()
 	near, far := net.Pipe()
 	m.tasks.Go(func() { s.Splice(far, m.tasks.Go) })
 	return m.runClient(p, via.peer.ID, near, release)
+}
+
+// awaitLate reports true when a session becomes late, or false when ctx ends.
+func (m *Mesh) awaitLate(ctx context.Context, s *session) bool {
+	for ctx.Err() == nil {
+		m.mu.Lock()
+		responsive, changed := s.responsive(), m.routes
+		m.mu.Unlock()
+		if !responsive {
+			return true
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	return false
 }
 
 // serveTunnel forwards a stream to the link address of a member to which this node has a working direct link.
 func (m *Mesh) serveTunnel(q Tunnel, s *Stream) {
 	m.mu.Lock()
 	p := m.peers[q.To]
-	linked := p != nil && p.direct.responsive()
+	var direct *session
+	if p != nil && p.direct.responsive() {
+		direct = p.direct
+	}
 	m.mu.Unlock()
-	if !linked {
+	if direct == nil {
 		_ = s.Send(&Envelope{Err: bridge.Errorf(bridge.Unavailable, "this node has no direct link to the requested node")})
 		return
 	}
-	conn, err := m.dialPeer(s.ctx, p)
+	dialing, stop := context.WithCancel(s.ctx)
+	m.tasks.Go(func() {
+		m.awaitLate(dialing, direct)
+		stop()
+	})
+	conn, err := m.dialPeer(dialing, p)
+	stop()
 	if err != nil {
 		_ = s.Send(&Envelope{Err: broken(err)})
 		return
