@@ -119,10 +119,21 @@ func (r *run) decide(t *rapid.T, f fault) {
 			possible["3 reload"] = r.reload
 		}
 	}
+	if f.split && r.hasDividedPerson() { // a later kick takes the new privileges from the connections on the other side too
+		delete(possible, "promote")
+		delete(possible, "admit")
+	}
 	if !f.outage && slices.ContainsFunc(r.model.credentials, (*credential).canRevoke) {
 		possible["revoke"] = r.revoke
 	}
 	possible[rapid.SampledFrom(slices.Sorted(maps.Keys(possible))).Draw(t, "decision")](t)
+}
+
+// hasDividedPerson reports whether a person has connections on both sides of the fault.
+func (r *run) hasDividedPerson() bool {
+	return slices.ContainsFunc(r.reachableTabs(), func(near *tab) bool {
+		return slices.ContainsFunc(r.model.tabs, func(o *tab) bool { return o.person == near.person && !r.reachable(o) })
+	})
 }
 
 func (r *run) reachableTabs() []*tab {
