@@ -95,7 +95,7 @@ func (r *run) fault(t *rapid.T) {
 	}
 	r.reachable, s.moderator = nil, first
 	if f.split && !f.outage && cut != 0 && rapid.Bool().Draw(t, "the node dies") && !r.model.locked {
-		r.model.disconnect(func(o *tab) bool { return s.clients[o.id].node == s.nodes[cut] })
+		r.model.disconnect(func(o *tab) bool { return deleted || s.clients[o.id].node == s.nodes[cut] })
 		s.replaceNode(cut)
 	}
 	s.endFault(rapid.Bool().Draw(t, "the store returns first"))
