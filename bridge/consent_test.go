@@ -120,3 +120,15 @@ func TestObjectionOutlastsBreakouts(t *testing.T) {
 		}
 	})
 }
+
+func TestWithdrawnObjectionReachesAnotherTabInAGroup(t *testing.T) {
+	inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
+		tab := w.add(bridge.JoinRequest{Name: "Ann", User: "ann", Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Speaker}})
+		w.ann.Does(bridge.SetConsent{Consent: bridge.ConsentNo})
+		w.open(0, members(w.ann, tab), nil)
+		w.ann.Does(bridge.SetConsent{Consent: bridge.ConsentYes})
+		w.settle()
+		equal(t, "the tab that has answered", w.ann.View.Self.Consent, bridge.ConsentYes)
+		equal(t, "the other tab", tab.View.Self.Consent, bridge.ConsentUnknown)
+	})
+}

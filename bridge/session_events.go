@@ -115,7 +115,7 @@ func (st *sessionState) trackHome(e Event) Event {
 		st.route.due = time.Time{}
 	case Changed:
 		if e.P.ID == st.self {
-			st.route.self, st.route.unsynced = e.P, true
+			st.route.setSelf(e, st.group != nil)
 		}
 	case Kicked, Ended, Relocated:
 		st.route.ending = true

@@ -39,14 +39,15 @@ type route struct {
 	self     Participant // in the session's room
 	alias    *Info       // the room that the client believes to be in after a move; nil: the session's room
 
-	due      time.Time   // when to follow the assignment
-	timer    *time.Timer // wakes the session; may be nil
-	failed   uint64      // the Breakouts.Version whose assignment could not be followed
-	unsynced bool        // the group's room lacks a change of info or self
-	unsent   bool        // the streams that were carried along are not published yet
-	aborted  bool        // the session has ended itself
-	ending   bool        // the room has announced the end of the membership
-	order    *Transfer   // not executed yet; may be nil
+	due       time.Time   // when to follow the assignment
+	timer     *time.Timer // wakes the session; may be nil
+	failed    uint64      // the Breakouts.Version whose assignment could not be followed
+	unsynced  bool        // the group's room lacks a change of info or self
+	withdrawn bool        // another connection of the person has withdrawn an objection that the group's room still has
+	unsent    bool        // the streams that were carried along are not published yet
+	aborted   bool        // the session has ended itself
+	ending    bool        // the room has announced the end of the membership
+	order     *Transfer   // not executed yet; may be nil
 }
 
 // assigned returns the group that the session belongs in.
@@ -61,8 +62,16 @@ func (r *route) hasWork(in GroupID) bool {
 	return r.order != nil || r.unsent || r.mustMove(in) || r.unsynced && !in.IsZero()
 }
 
+// setSelf stores a change of the session's participant.
+func (r *route) setSelf(e Changed, inGroup bool) {
+	if e.P.Consent != r.self.Consent {
+		r.withdrawn = inGroup && r.self.Consent == ConsentNo && e.By != e.P.ID
+	}
+	r.self, r.unsynced = e.P, true
+}
+
 func (r *route) setSnapshot(at Snapshot) {
-	r.self = at.Self
+	r.self, r.withdrawn = at.Self, false
 	r.setInfo(at.Room)
 }
 
@@ -306,6 +315,10 @@ func retryUnavailable(ctx context.Context, request func() error) error {
 func (st *sessionState) syncGroup(ctx context.Context) {
 	if st.group == nil || !st.route.unsynced {
 		return
+	}
+	if st.route.withdrawn {
+		st.route.withdrawn = false
+		_ = st.group.link.Do(ctx, SetConsent{}) // on failure the objection stays
 	}
 	switch err := st.group.link.Do(ctx, SyncGroup{Self: st.route.self, Settings: st.route.info.Settings}); CodeOf(err) {
 	case Unavailable:
