@@ -3,7 +3,6 @@ package model
 import (
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -137,7 +136,13 @@ func (r *run) issue(t *rapid.T) {
 func (r *run) revoke(t *rapid.T) {
 	c := pick(t, "credential", r.model.credentials, (*credential).canRevoke)
 	c.revoked = true
+	before := slices.Clone(r.model.tabs)
 	r.model.remove(func(o *tab) bool { return o.credential == c })
+	for _, o := range before {
+		if o.credential == c {
+			r.model.dropPrivileges(o.person)
+		}
+	}
 	r.system.revoke(c)
 }
 
@@ -209,9 +214,7 @@ func (r *run) kick(t *rapid.T) {
 	o := pick(t, "connection", r.reachableTabs(), nil)
 	o.banned = rapid.Bool().Draw(t, "ban")
 	r.model.remove(func(x *tab) bool { return x == o || x.banned })
-	maps.DeleteFunc(o.privileges, func(c *credential, _ *privileges) bool {
-		return !slices.ContainsFunc(r.model.tabs, func(x *tab) bool { return x.person == o.person && x.credential.revocable() == c })
-	})
+	r.model.dropPrivileges(o.person)
 	r.system.moderate(bridge.Kick{Target: r.system.id(o), Ban: o.banned})
 }
 

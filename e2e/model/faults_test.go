@@ -80,12 +80,14 @@ func (r *run) fault(t *rapid.T) {
 		sides = slices.DeleteFunc(sides, func(c *client) bool { return c.node == s.nodes[cut] })
 	}
 	s.startFault(f, s.nodes[cut])
+	divided := false // a kick takes the privileges of a connection on the other side, unless that connection returns
 	for range rapid.IntRange(1, 5).Draw(t, "decisions") {
 		s.moderator = pick(t, "side", sides, nil)
 		r.reachable = func(o *tab) bool {
 			c := s.clients[o.id]
 			return c.view.Waiting == o.waiting && (!f.split || (c.node == s.nodes[cut]) == (s.moderator.node == s.nodes[cut]))
 		}
+		divided = divided || r.hasDividedPerson()
 		r.decide(t, f)
 		s.settle()
 	}
@@ -94,7 +96,7 @@ func (r *run) fault(t *rapid.T) {
 		s.moderate(bridge.CloseRoom{})
 	}
 	r.reachable, s.moderator = nil, first
-	if f.split && !f.outage && cut != 0 && rapid.Bool().Draw(t, "the node dies") && !r.model.locked {
+	if f.split && !f.outage && cut != 0 && rapid.Bool().Draw(t, "the node dies") && !r.model.locked && !divided {
 		r.model.disconnect(func(o *tab) bool { return deleted || s.clients[o.id].node == s.nodes[cut] })
 		s.replaceNode(cut)
 	}

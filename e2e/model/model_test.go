@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -124,6 +125,13 @@ func (m *model) join(p *person, c *credential) *tab {
 }
 
 func (m *model) remove(match func(*tab) bool) { m.tabs = slices.DeleteFunc(m.tabs, match) }
+
+// dropPrivileges follows a kick or a revocation. The person's remaining connections keep their privileges.
+func (m *model) dropPrivileges(p *person) {
+	maps.DeleteFunc(p.privileges, func(c *credential, _ *privileges) bool {
+		return !slices.ContainsFunc(m.tabs, func(t *tab) bool { return t.person == p && t.credential.revocable() == c })
+	})
+}
 
 // grant changes the privileges of a connection, and of those that provably belong with it.
 func (m *model) grant(t *tab, change func(*tab, *privileges)) {
