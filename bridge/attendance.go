@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"net/netip"
@@ -216,6 +217,7 @@ func (r *room) reattach(m *member, was Member, applied PersonalDecisions) {
 		r.absent = slices.Delete(r.absent, i, i+1)
 	}
 	a := &m.attendance
+	a.Visitor.From = cmp.Or(a.Visitor.From, visitorOf(m.Participant).From) // takeOverAbsent may have cleared it
 	if a.Decided.Dropped != 0 && a.Role == NoRole && m.Role > a.Base { // the kick of another connection has taken this one for absent
 		a.Role = m.Role
 	}

@@ -58,3 +58,12 @@ func (r *room) expireRejoining() {
 		r.unlockIfEmpty()
 	}
 }
+
+// pruneRejoining stops waiting for the participants who have lost their admission in another copy of the room.
+func (r *room) pruneRejoining() {
+	for i := range r.absent {
+		if a := &r.absent[i]; !a.Admitted && a.Decided.Dropped != 0 {
+			r.rejoining = slices.DeleteFunc(r.rejoining, func(v Visitor) bool { return v.ID == a.Visitor.ID })
+		}
+	}
+}

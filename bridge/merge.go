@@ -48,6 +48,7 @@ func (r *room) mergeRules(c Checkpoint) bool {
 	if current {
 		r.mergeAttendances(c.Attendances)
 		r.mergeLock(c)
+		r.pruneRejoining()
 	}
 	if len(r.absent) > 0 && r.deadlines.absent.IsZero() && !r.isOccupied() {
 		r.awaitReturn(rejoinTime)

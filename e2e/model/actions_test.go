@@ -38,6 +38,22 @@ func TestMeetings(t *testing.T) {
 	})
 }
 
+// TestRareMeetings repeats meetings that few seeds generate. A change of the actions needs new seeds.
+func TestRareMeetings(t *testing.T) {
+	for _, name := range []string{"rapid.seed", "rapid.checks"} {
+		was := flag.Lookup(name).Value.String()
+		t.Cleanup(func() { flag.Set(name, was) })
+	}
+	flag.Set("rapid.checks", "1")
+	for name, seed := range map[string]string{
+		"a participant that was revoked in a partition does not pass the lock": "110006",
+		"a ban removes a guest's tab on a node that has hung":                  "580036",
+	} {
+		flag.Set("rapid.seed", seed)
+		t.Run(name, TestMeetings)
+	}
+}
+
 // run applies each action to the model and to the cluster.
 type run struct {
 	model  *model
