@@ -49,6 +49,7 @@ func (r *room) mergeRules(c Checkpoint) bool {
 		r.mergeAttendances(c.Attendances)
 		r.mergeLock(c)
 		r.pruneRejoining()
+		r.mergeBreakouts(c.Breakouts) // a node with only waiting participants has not seen the latest assignments
 	}
 	if len(r.absent) > 0 && r.deadlines.absent.IsZero() && !r.isOccupied() {
 		r.awaitReturn(rejoinTime)

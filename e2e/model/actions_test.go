@@ -48,6 +48,7 @@ func TestRareMeetings(t *testing.T) {
 	for name, seed := range map[string]string{
 		"a participant that was revoked in a partition does not pass the lock": "110006",
 		"a ban removes a guest's tab on a node that has hung":                  "580036",
+		"a breakout assignment survives a failover to a waiting participant":   "120000",
 	} {
 		flag.Set("rapid.seed", seed)
 		t.Run(name, TestMeetings)
