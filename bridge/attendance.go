@@ -217,7 +217,8 @@ func (r *room) reattach(m *member, was Member, applied PersonalDecisions) {
 		r.absent = slices.Delete(r.absent, i, i+1)
 	}
 	a := &m.attendance
-	a.Visitor.From = cmp.Or(a.Visitor.From, visitorOf(m.Participant).From) // takeOverAbsent may have cleared it
+	// takeOverAbsent may have cleared the address.
+	a.Visitor.From = cmp.Or(a.Visitor.From, visitorOf(m.Participant).From)
 	if a.Decided.Dropped != 0 && a.Role == NoRole && m.Role > a.Base { // the kick of another connection has taken this one for absent
 		a.Role = m.Role
 	}

@@ -67,6 +67,8 @@ func (c SetConsent) apply(r *room, m *member) error {
 	}
 	r.changePerson(m, match, func(a *Attendance, o *member) {
 		switch a.Consent, a.Decided.Consent = c.Consent, at; {
+		case o == m && !m.In.IsZero(): // only its own session gets the event; see route.setSelf
+			r.setConsent(m, c.Consent, m.ID)
 		case o == m:
 			r.setConsent(m, c.Consent, m.actorID())
 		case o != nil:
