@@ -238,7 +238,5 @@ func TestIdleConnectionsDoNotFillANode(t *testing.T) {
 		wait(t, "the connection is idle", func() bool { return s.monitor.load.Status().Connections == 0 })
 	}
 	join(t, ahoy(s), "daily", "Ann")
-	if n := s.slots.Count(); n != 1 {
-		t.Errorf("%d connections count, want only the WebSocket", n)
-	}
+	wait(t, "only the WebSocket counts", func() bool { return s.slots.Count() == 1 })
 }
