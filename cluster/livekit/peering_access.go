@@ -143,9 +143,15 @@ func (r *room) mirrorRecording() {
 	for _, p := range r.peerings {
 		on = on || p.roster != nil && p.access.Recording && p.server.Export != exportNone
 	}
-	if on != r.mirrors {
+	if on == r.mirrors {
+		return
+	}
+	err := r.tryCommand(bridge.Record{On: on})
+	if err != nil && r.session != nil {
+		r.log.Warn("announcing a remote recording failed", "recording", on, "err", err)
+	}
+	if !isRetryable(err) {
 		r.mirrors = on
-		r.do(bridge.Record{On: on})
 	}
 }
 

@@ -105,11 +105,16 @@ func (r *roster) do(m *remoteMember, c bridge.Command) bool {
 	if err != nil {
 		r.log.Debug("a command for a LiveKit participant failed", "participant", m.id.String(), "err", err)
 	}
+	return !isRetryable(err)
+}
+
+// isRetryable reports whether a command failed for a reason other than the room's rules.
+func isRetryable(err error) bool {
 	switch bridge.CodeOf(err) {
 	case bridge.Unavailable, bridge.Closed, bridge.Internal, bridge.Moved:
-		return false
+		return true
 	}
-	return true
+	return false
 }
 
 // leave removes a member from the local room.
