@@ -1,7 +1,6 @@
 package media
 
 import (
-	"slices"
 	"sync"
 	"time"
 
@@ -18,7 +17,12 @@ const mirrorQueue = 512
 // mirrorTrack copies one track. Its queue keeps the locks of the two publications apart.
 type mirrorTrack struct {
 	outlet *Outlet
-	queue  chan TimedPacket
+	queue  chan *TimedPacket
+	free   chan *TimedPacket // written packets, for reuse
+}
+
+func newMirrorTrack() *mirrorTrack {
+	return &mirrorTrack{queue: make(chan *TimedPacket, mirrorQueue), free: make(chan *TimedPacket, mirrorQueue)}
 }
 
 // Mirror feeds the publication to with the audio and the best video layer of the publication from, which is in room,
@@ -32,7 +36,7 @@ func (e *Engine) Mirror(room bridge.RoomID, from, to bridge.PublicationID) (stop
 		}
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		m := &mirrorTrack{queue: make(chan TimedPacket, mirrorQueue)}
+		m := newMirrorTrack()
 		if m.outlet, err = e.NewOutlet(OutletConfig{Publication: from, Track: t, Room: room, Best: t == bridge.Video, WriteTimed: m.enqueue}); err != nil {
 			closeTracks()
 			return nil, err
@@ -58,10 +62,25 @@ func (e *Engine) Mirror(room bridge.RoomID, from, to bridge.PublicationID) (stop
 }
 
 func (m *mirrorTrack) enqueue(p *TimedPacket) {
-	packet := *p
-	packet.Payload = slices.Clone(p.Payload)
+	var packet *TimedPacket
+	select {
+	case packet = <-m.free:
+	default:
+		packet = new(TimedPacket)
+	}
+	payload := append(packet.Payload[:0], p.Payload...)
+	*packet = *p
+	packet.Payload = payload
 	select {
 	case m.queue <- packet:
+	default:
+		m.recycle(packet)
+	}
+}
+
+func (m *mirrorTrack) recycle(p *TimedPacket) {
+	select {
+	case m.free <- p:
 	default:
 	}
 }
@@ -72,6 +91,7 @@ func (m *mirrorTrack) copyTo(in *Inlet, t bridge.Track) {
 		stream   *InletStream
 		format   *codec.Format
 		reported time.Time
+		raw      = make([]byte, 1500)
 	)
 	for p := range m.queue {
 		if p.format != format {
@@ -82,12 +102,11 @@ func (m *mirrorTrack) copyTo(in *Inlet, t bridge.Track) {
 			stream, format = next, p.format
 		}
 		h := rtp.Header{Version: 2, Marker: p.Marker, SequenceNumber: p.Seq, Timestamp: p.Timestamp}
-		if raw, err := (rtp.Packet{Header: h, Payload: p.Payload}).Marshal(); err != nil || stream.Write(raw, p.Level, p.HasLevel) != nil {
-			continue
-		}
-		if p.Arrived.Sub(reported) >= time.Second {
+		raw = append(raw[:h.MarshalSize()], p.Payload...)
+		if _, err := h.MarshalTo(raw); err == nil && stream.Write(raw, p.Level, p.HasLevel) == nil && p.Arrived.Sub(reported) >= time.Second {
 			reported = p.Arrived
 			stream.SenderReport(rtp.NewAbsCaptureTimeExtension(p.Sampled).Timestamp, p.Timestamp) // the extension holds an NTP time
 		}
+		m.recycle(p)
 	}
 }
