@@ -163,7 +163,7 @@ func (f *forwarder) isDeparture(e bridge.Event) bool {
 // apply sends a command to the destination, whose rules may refuse it.
 func (f *forwarder) apply(ctx context.Context, c bridge.Command) {
 	if err := f.destination.Do(ctx, c); err != nil {
-		f.server.env.Log.Debug("a change of a forwarded participant was refused", "room", string(f.destination.Room()), "err", err)
+		f.server.env.Log.Info("a change of a forwarded participant was refused", "room", string(f.destination.Room()), "err", err)
 	}
 }
 

@@ -102,6 +102,7 @@ func (w *worker) searchRooms(ctx context.Context, rooms []bridge.Info) {
 func (w *worker) adoptOrphans(ctx context.Context, room bridge.RoomID, isGone func(workerID string) bool) {
 	r, err := w.enterRoom(ctx, room)
 	if err != nil {
+		w.searched = w.searched && bridge.CodeOf(err) != bridge.Unavailable
 		return // the room has ended, or the next search visits it
 	}
 	defer w.releaseRoom(ctx, r)
