@@ -51,6 +51,7 @@ func TestRecorderAcrossNodes(t *testing.T) {
 	})
 	operator := node.Operator(other.Admin())
 	operator.Key = full
+	operator.HTTP.Timeout = 0 // a stop syncs the files, which takes seconds on a busy disk
 	_, err = operator.ControlRecording(m.ctx, r.ID, recording.Stop)
 	m.must(err, "stop")
 	r = m.awaitRecording(operator, recording.Complete)
