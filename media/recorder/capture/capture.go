@@ -86,6 +86,7 @@ type Capture struct {
 
 	mu      sync.Mutex
 	closed  bool
+	paused  bool
 	inputs  map[bridge.PublicationID]*[2]*input // by bridge.Track
 	changes []func(*session)
 }
@@ -202,6 +203,23 @@ func (c *Capture) SetSpeaker(id bridge.ParticipantID) {
 		now := time.Since(c.start)
 		c.changes = append(c.changes, func(s *session) { s.setSpeaker(id, now) })
 	}
+}
+
+// SetPaused notes the start or the end of a pause, which Compose cuts out. The caller mutes the sources meanwhile.
+func (c *Capture) SetPaused(paused bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed || c.paused == paused {
+		return
+	}
+	e, now := Event{Type: EventResume}, time.Since(c.start)
+	if paused {
+		if c.checkOpen() != nil { // only a pause may be lost, because a lost resumption would cut out media
+			return
+		}
+		e.Type = EventPause
+	}
+	c.paused, c.changes = paused, append(c.changes, func(s *session) { s.note(now, e) })
 }
 
 // Stats returns the capture's counters.

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -20,10 +19,10 @@ type Format string
 // The formats.
 const (
 	MP4      Format = "mp4"  // H.264 and AAC
-	WebM     Format = "webm" // VP8 and Opus; encodes the video twice
+	WebM     Format = "webm" // VP8 and Opus
 	AudioMP4 Format = "m4a"  // AAC
 	MP3      Format = "mp3"
-	Ogg      Format = "ogg" // the mix as it is; needs no FFmpeg
+	Ogg      Format = "ogg" // the mix, not transcoded; needs no FFmpeg
 )
 
 // workDir holds the intermediate files of a composition, within the capture's directory.
@@ -38,6 +37,11 @@ type ComposeOptions struct {
 	Width, Height int    // 160 to 3840 pixels; default 1280x720
 	FrameRate     int    // 1 to 60; default 30
 	Encoder       EncoderOptions
+
+	// Parts are the directories of further captures of the same recording, in any order. Their start times place them.
+	Parts []string
+	// Progress, if set, is called before each step, while FFmpeg is not running. It may block. Compose returns its error.
+	Progress func(Progress) error
 }
 
 // Composition describes the result of Compose.
@@ -45,6 +49,30 @@ type Composition struct {
 	Duration time.Duration
 	Size     int64    // bytes
 	Warnings []string // what was left out, such as video that cannot be decoded
+	Timeline *Timeline
+}
+
+// ErrNoFFmpeg means that the program of ComposeOptions.FFmpeg was not found.
+var ErrNoFFmpeg = errors.New("cannot compose without FFmpeg")
+
+var errNothingCaptured = errors.New("cannot compose: nothing was captured")
+
+type permanentError struct{ error }
+
+func (e permanentError) Unwrap() error { return e.error }
+
+// IsPermanent reports whether an error of Compose is caused by the options or the captures, so that a retry cannot succeed.
+func IsPermanent(err error) bool { return errors.As(err, &permanentError{}) }
+
+// warnings is a list without duplicates.
+type warnings []string
+
+func (w *warnings) add(texts ...string) {
+	for _, text := range texts {
+		if text != "" && !slices.Contains(*w, text) {
+			*w = append(*w, text)
+		}
+	}
 }
 
 // Validate reports an invalid option.
@@ -71,143 +99,145 @@ func (o *ComposeOptions) setDefaults() {
 // composer is one run of Compose.
 type composer struct {
 	opts     ComposeOptions
-	index    *Index
+	parts    []*part
+	clips    []clip
+	timeline *Timeline
+	pieces   []piece // none for a format without video
+	hasAudio bool
 	work     string // FFmpeg's working directory; it sees only relative, generated file names
 	labels   bool   // FFmpeg can draw text
-	warnings []string
+	meter    meter
+	warnings warnings
 }
 
 // Compose turns the directory of an ended or repaired capture into one seekable file, which appears at the path out
 // only when it is complete. out must be on the file system of dir. FFmpeg runs at the lowest priority and is killed
 // when ctx ends. The captured files stay unchanged.
-func Compose(ctx context.Context, dir, out string, opts ComposeOptions) (result Composition, err error) {
-	if err := opts.Validate(); err != nil {
-		return result, err
-	}
-	opts.setDefaults()
+//
+// After a crash or an error that is not permanent, the finished video stays in dir, and the next call continues from
+// there. Calls for one directory must not be concurrent.
+func Compose(ctx context.Context, dir, out string, opts ComposeOptions) (Composition, error) {
 	c := &composer{opts: opts, work: filepath.Join(dir, workDir)}
-	if c.index, err = ReadIndex(dir); err != nil {
-		return result, err
+	if err := c.plan(append([]string{dir}, opts.Parts...)); err != nil {
+		if IsPermanent(err) {
+			err = errors.Join(err, DiscardWork(dir))
+		}
+		return Composition{}, err
 	}
 	if err := c.prepare(); err != nil {
-		return result, err
+		return Composition{}, err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(c.work)) }()
-	name := "result." + string(opts.Format)
-	if err := c.writeResult(ctx, name); err != nil {
-		return result, err
-	}
-	info, err := os.Stat(filepath.Join(c.work, name))
+	size, err := c.writeResult(ctx, out)
 	if err != nil {
-		return result, fmt.Errorf("FFmpeg wrote no file: %w", err)
+		return Composition{}, errors.Join(err, c.deleteScratch())
 	}
-	result = Composition{Duration: c.index.Duration, Size: info.Size(), Warnings: c.warnings}
-	return result, os.Rename(filepath.Join(c.work, name), out)
+	return Composition{Duration: c.timeline.Duration(), Size: size, Warnings: c.warnings, Timeline: c.timeline}, DiscardWork(dir)
 }
 
-// prepare checks the preconditions and creates an empty working directory.
-func (c *composer) prepare() (err error) {
-	switch {
-	case !c.index.Ended:
-		return errors.New("cannot compose: the capture has not ended")
-	case c.index.Duration < audioFrame, !c.index.HasMix && c.opts.Format != MP4 && c.opts.Format != WebM:
-		return errors.New("cannot compose: nothing was captured")
+// DiscardWork deletes the files that an unfinished composition has left in a capture's directory.
+func DiscardWork(dir string) error { return os.RemoveAll(filepath.Join(dir, workDir)) }
+
+// plan reads the indexes and decides what the result shows.
+func (c *composer) plan(dirs []string) (err error) {
+	if err := c.opts.Validate(); err != nil {
+		return permanentError{err}
 	}
+	if c.parts, err = readParts(dirs); err != nil {
+		return err
+	}
+	if len(c.parts) < len(dirs) {
+		c.warnings.add("a part of the recording has no index and was left out")
+	}
+	if slices.ContainsFunc(c.parts, func(p *part) bool { return !p.Ended }) {
+		return errors.New("cannot compose: the capture has not ended")
+	}
+	c.clips = selectClips(c.parts)
+	c.timeline = newTimeline(c.clips)
+	c.hasAudio = slices.ContainsFunc(c.parts, func(p *part) bool { return p.HasMix })
+	c.meter = meter{notify: c.opts.Progress, total: runCost + joinCost*c.timeline.Duration().Seconds()}
+	c.opts.setDefaults()
+	if c.opts.Format == MP4 || c.opts.Format == WebM {
+		c.pieces = c.planPieces()
+	}
+	if len(c.clips) == 0 || len(c.pieces) == 0 && !c.hasAudio {
+		return permanentError{errNothingCaptured}
+	}
+	return nil
+}
+
+// prepare finds FFmpeg and creates the working directory.
+func (c *composer) prepare() (err error) {
 	if c.opts.Format != Ogg {
 		if c.opts.FFmpeg, err = exec.LookPath(c.opts.FFmpeg); err == nil {
 			c.opts.FFmpeg, err = filepath.Abs(c.opts.FFmpeg)
 		}
 		if err != nil {
-			return fmt.Errorf("cannot compose without FFmpeg: %w", err)
+			return fmt.Errorf("%w: %w", ErrNoFFmpeg, err)
 		}
 	}
-	if err := os.RemoveAll(c.work); err != nil {
+	if err := os.MkdirAll(c.work, 0o700); err != nil {
 		return err
 	}
-	return os.Mkdir(c.work, 0o700)
-}
-
-func (c *composer) writeResult(ctx context.Context, name string) error {
-	var args []string
-	if c.index.HasMix {
-		args = inputArgs("ogg", "../"+MixFile)
-	}
-	aac := append(c.opts.Encoder.audioArgs("aac"), "-movflags", "+faststart", "-f", "mp4", name)
-	switch c.opts.Format {
-	case Ogg:
-		return copyFile(filepath.Join(c.work, "..", MixFile), filepath.Join(c.work, name))
-	case MP3:
-		return c.runFFmpeg(ctx, slices.Concat(args, c.opts.Encoder.audioArgs("libmp3lame"), []string{name}))
-	case AudioMP4:
-		return c.runFFmpeg(ctx, append(args, aac...))
-	default:
-		list, err := c.renderScenes(ctx)
-		if err != nil {
+	for _, p := range c.parts {
+		if p.relative, err = relativePath(c.work, p.dir); err != nil {
 			return err
 		}
-		output := append([]string{"-c:v", "copy"}, aac...)
-		if c.opts.Format == WebM {
-			output = []string{"-c:v", "libvpx", "-deadline", "realtime", "-cpu-used", "8", "-b:v", "1500k", "-c:a", "copy", name}
-		}
-		return c.runFFmpeg(ctx, slices.Concat(args, inputArgs("concat", list), output))
 	}
+	return c.deleteScratch()
 }
 
-// renderScenes encodes each scene into a file, and returns the name of their list for FFmpeg's concat demuxer.
-func (c *composer) renderScenes(ctx context.Context) (string, error) {
-	c.checkLabels(ctx)
-	var list strings.Builder
-	rate := time.Duration(c.opts.FrameRate)
-	for i, s := range planScenes(c.index, &c.opts) {
-		first, end := s.from*rate/time.Second, (s.to*rate+time.Second-1)/time.Second
-		if s.to < c.index.Duration {
-			end = s.to * rate / time.Second
+// relativePath returns the path from one existing directory to another.
+func relativePath(from, to string) (_ string, err error) {
+	for _, dir := range []*string{&from, &to} {
+		if *dir, err = filepath.Abs(*dir); err == nil {
+			*dir, err = filepath.EvalSymlinks(*dir)
 		}
-		if first == end {
-			continue
-		}
-		s.from, s.to = (first * time.Second / rate).Round(time.Microsecond), (end * time.Second / rate).Round(time.Microsecond)
-		name := fmt.Sprintf("scene-%d.mp4", i)
-		if err := c.renderScene(ctx, s, int(end-first), name); err != nil {
+		if err != nil {
 			return "", err
 		}
-		fmt.Fprintf(&list, "file %s\nduration %s\n", name, seconds(s.to-s.from))
 	}
-	const name = "scenes.txt"
-	return name, os.WriteFile(filepath.Join(c.work, name), []byte(list.String()), 0o600)
+	return filepath.Rel(from, to)
 }
 
-// renderScene encodes a scene. If that fails, it replaces the video that cannot be read and tries again.
-func (c *composer) renderScene(ctx context.Context, s scene, frames int, name string) error {
-	encode := append(c.opts.Encoder.videoArgs(c.opts.FrameRate),
-		"-frames:v", strconv.Itoa(frames), "-r", strconv.Itoa(c.opts.FrameRate), "-c:v", "libx264", "-preset", "veryfast",
-		"-crf", "23", "-bf", "0", "-pix_fmt", "yuv420p",
-		"-video_track_timescale", strconv.Itoa(1000*c.opts.FrameRate), name,
-	)
-	err := c.runScene(ctx, s, encode)
-	if err == nil || ctx.Err() != nil {
-		return err
+// writeResult encodes the video, joins it with the audio, and returns the size of the result.
+func (c *composer) writeResult(ctx context.Context, out string) (int64, error) {
+	c.checkLabels(ctx)
+	if err := c.renderPieces(ctx); err != nil {
+		return 0, err
 	}
-	s.tiles = slices.Clone(s.tiles)
-	damaged := false
-	for i, t := range s.tiles {
-		if t.video.file == "" {
-			continue
+	if err := c.meter.report(); err != nil {
+		return 0, err
+	}
+	var inputs, output []string
+	if c.hasAudio {
+		channels, err := c.joinMixes(ctx)
+		if err != nil {
+			return 0, err
 		}
-		alone := scene{from: s.from, to: s.to, tiles: []tile{t}}
-		if c.runScene(ctx, alone, []string{"-frames:v", strconv.Itoa(frames), "-f", "null", "-"}) != nil {
-			c.warn("part of " + t.video.file + " cannot be read and was left out")
-			s.tiles[i].video, damaged = video{}, true
+		if c.opts.Format == Ogg {
+			return commitFile(filepath.Join(c.work, joinedMix), out)
 		}
+		inputs, output = inputArgs("ogg", joinedMix), c.opts.Encoder.audioArgs(c.opts.Format, channels)
 	}
-	if !damaged {
-		return err
+	if len(c.pieces) > 0 {
+		const name = "pieces.txt"
+		var list strings.Builder
+		for _, p := range c.pieces {
+			fmt.Fprintf(&list, "file %s\nduration %s\n", p.name, seconds(p.to-p.from))
+		}
+		if err := os.WriteFile(filepath.Join(c.work, name), []byte(list.String()), 0o600); err != nil {
+			return 0, err
+		}
+		inputs, output = append(inputs, inputArgs("concat", name)...), append(output, "-c:v", "copy")
 	}
-	return c.runScene(ctx, s, encode)
-}
-
-func (c *composer) warn(text string) {
-	if !slices.Contains(c.warnings, text) {
-		c.warnings = append(c.warnings, text)
+	if c.opts.Format == MP4 || c.opts.Format == AudioMP4 {
+		output = append(output, "-movflags", "+faststart", "-f", "mp4")
 	}
+	name := "result." + string(c.opts.Format)
+	found, err := c.runFFmpeg(ctx, slices.Concat(inputs, output, []string{name}))
+	if err != nil {
+		return 0, err
+	}
+	c.warnings.add(found...)
+	return commitFile(filepath.Join(c.work, name), out)
 }

@@ -36,7 +36,7 @@ func TestTilesFit(t *testing.T) {
 		for _, layout := range []Layout{Grid, Speaker, SingleSpeaker, Single} {
 			for n := 1; n <= maxGridTiles+2; n++ {
 				x, _ := meetingIndex(n, time.Second)
-				tiles := planScenes(x, &ComposeOptions{Layout: layout, Width: size.X, Height: size.Y})[0].tiles
+				tiles := newStage(x, &ComposeOptions{Layout: layout, Width: size.X, Height: size.Y}).planScenes(0, x.Duration)[0].tiles
 				if want := min(n, map[Layout]int{Grid: maxGridTiles, Speaker: maxSideTiles + 1, SingleSpeaker: 1, Single: 1}[layout]); len(tiles) != want {
 					t.Fatalf("%s of %d has %d tiles", layout, n, len(tiles))
 				}
@@ -58,7 +58,7 @@ func TestTilesFit(t *testing.T) {
 }
 
 func TestScenesFollowSpeakers(t *testing.T) {
-	x, ids := meetingIndex(30, 5*time.Minute)
+	x, ids := meetingIndex(30, 3*time.Minute)
 	x.Events = append(x.Events,
 		Event{Millis: 10_000, Type: EventSpeaker, Participant: ids[20]},
 		Event{Millis: 20_000, Type: EventSpeaker, Participant: ids[21]}, // an interjection
@@ -66,11 +66,11 @@ func TestScenesFollowSpeakers(t *testing.T) {
 		Event{Millis: 30_000, Type: EventSpeaker, Participant: ids[29]})
 	for _, layout := range []Layout{Grid, Speaker} {
 		var got []string
-		for _, s := range planScenes(x, &ComposeOptions{Layout: layout, Width: 1280, Height: 720}) {
+		for _, s := range newStage(x, &ComposeOptions{Layout: layout, Width: 1280, Height: 720}).planScenes(0, x.Duration) {
 			got = append(got, fmt.Sprintf("%v:%s", s.to, s.tiles[len(s.tiles)-1].name))
 		}
 		first := map[Layout]string{Grid: "15", Speaker: "0"}[layout]
-		if want := "10s:" + first + " 30s:20 2m30s:29 4m30s:29 5m0s:29"; strings.Join(got, " ") != want {
+		if want := "10s:" + first + " 30s:20 1m30s:29 2m30s:29 3m0s:29"; strings.Join(got, " ") != want {
 			t.Errorf("%s: %v, want %s", layout, got, want)
 		}
 	}
@@ -89,6 +89,9 @@ func placeholderCapture(t *testing.T, name string) string {
 	return dir
 }
 
+// writeOutput is the script of an FFmpeg that succeeds.
+const writeOutput = `for last; do :; done; echo data > "$last"`
+
 func fakeFFmpeg(t *testing.T, script string) string {
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a shell")
@@ -103,7 +106,7 @@ func fakeFFmpeg(t *testing.T, script string) string {
 func TestFFmpegSeesNoNamesAndNoEnvironment(t *testing.T) {
 	t.Setenv("DRAGOMAN_SECRET", "Mallory")
 	dir := placeholderCapture(t, "Mallory'\n;")
-	ffmpeg := fakeFFmpeg(t, `echo "$@ $DRAGOMAN_SECRET" >> ../calls; cat label-0.txt > ../label; echo data > result.mp4`)
+	ffmpeg := fakeFFmpeg(t, `echo "$@ $DRAGOMAN_SECRET" >> ../calls; cat label-0.txt > ../label; `+writeOutput)
 	result, err := Compose(t.Context(), dir, filepath.Join(dir, "out.mp4"), ComposeOptions{FFmpeg: ffmpeg})
 	if err != nil || result.Size != 5 || result.Duration != time.Second {
 		t.Fatal(result, err)
@@ -125,7 +128,7 @@ func TestComposeFailures(t *testing.T) {
 		`invalid layout "mosaic"`:                  {Layout: "mosaic"},
 		"invalid size":                             {Width: 1 << 20},
 	} {
-		if _, err := Compose(t.Context(), dir, out, opts); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if _, err := Compose(t.Context(), dir, out, opts); err == nil || !strings.HasPrefix(err.Error(), want) || IsPermanent(err) != strings.HasPrefix(want, "invalid") {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
@@ -134,7 +137,7 @@ func TestComposeFailures(t *testing.T) {
 	if _, err := Compose(ctx, dir, out, ComposeOptions{FFmpeg: fakeFFmpeg(t, "exec sleep 1000")}); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("after the deadline: %v", err)
 	}
-	if entries, _ := os.ReadDir(dir); len(entries) != 2 {
+	if entries, _ := os.ReadDir(filepath.Join(dir, workDir)); len(entries) != 0 {
 		t.Errorf("the directory has %v", entries)
 	}
 	if _, err := Compose(t.Context(), dir, out, ComposeOptions{Format: Ogg, FFmpeg: "missing"}); err != nil {

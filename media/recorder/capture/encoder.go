@@ -12,7 +12,7 @@ type EncoderOptions struct {
 	VideoBitrate    int     // upper limit, 50 to 100 000 kbit/s; default none
 	KeyFrameSeconds float64 // at most 600; default 2
 	Profile         string  // of H.264: baseline, main or high; default high
-	AudioBitrate    int     // 16 to 320 kbit/s; default 96
+	AudioBitrate    int     // 16 to 320 kbit/s; default 96, or 160 for stereo
 	SampleRate      int     // Hz; default 48000
 }
 
@@ -35,15 +35,30 @@ func (o EncoderOptions) validate() error {
 	return nil
 }
 
-func (o EncoderOptions) audioArgs(encoder string) []string {
-	return []string{"-c:a", encoder, "-b:a", fmt.Sprint(cmp.Or(o.AudioBitrate, 96), "k"), "-ar", strconv.Itoa(cmp.Or(o.SampleRate, 48000))}
+func (o EncoderOptions) audioArgs(format Format, channels uint8) []string {
+	bitrate := cmp.Or(o.AudioBitrate, 32+64*int(channels))
+	args := []string{"-b:a", fmt.Sprint(bitrate, "k"), "-ar", strconv.Itoa(cmp.Or(o.SampleRate, 48000))}
+	switch format {
+	case WebM:
+		return []string{"-c:a", "copy"}
+	case MP3:
+		return append(args, "-c:a", "libmp3lame")
+	default:
+		return append(args, "-c:a", "aac")
+	}
 }
 
-func (o EncoderOptions) videoArgs(frameRate int) []string {
-	interval := max(1, int(cmp.Or(o.KeyFrameSeconds, 2)*float64(frameRate)))
-	args := []string{"-g", strconv.Itoa(interval), "-profile:v", cmp.Or(o.Profile, "high")}
+// encoderArgs returns the output options for a piece.
+func (c *composer) encoderArgs(p piece) []string {
+	o := c.opts.Encoder
+	interval := max(1, int(cmp.Or(o.KeyFrameSeconds, 2)*float64(p.rate)))
+	args := []string{"-frames:v", strconv.Itoa(p.frames), "-r", strconv.Itoa(p.rate), "-g", strconv.Itoa(interval), "-pix_fmt", "yuv420p"}
+	if c.opts.Format == WebM {
+		return append(args, "-c:v", "libvpx", "-deadline", "realtime", "-cpu-used", "8", "-b:v", fmt.Sprint(cmp.Or(o.VideoBitrate, 1500), "k"), "-f", "webm")
+	}
 	if o.VideoBitrate != 0 {
 		args = append(args, "-maxrate", fmt.Sprint(o.VideoBitrate, "k"), "-bufsize", fmt.Sprint(2*o.VideoBitrate, "k"))
 	}
-	return args
+	return append(args, "-c:v", "libx264", "-profile:v", cmp.Or(o.Profile, "high"), "-preset", "veryfast", "-crf", "23", "-bf", "0",
+		"-video_track_timescale", strconv.Itoa(1000*c.opts.FrameRate), "-f", "mp4")
 }

@@ -1,15 +1,15 @@
 package capture
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -20,7 +20,7 @@ func inputArgs(demuxer, name string) []string {
 
 // runFFmpeg runs FFmpeg in the working directory, without a shell. It gets only the library path from the environment,
 // which may contain secrets.
-func (c *composer) runFFmpeg(ctx context.Context, args []string) error {
+func (c *composer) runFFmpeg(ctx context.Context, args []string) (warnings, error) {
 	common := []string{"-nostdin", "-hide_banner", "-loglevel", "error", "-y", "-filter_complex_threads", "1"}
 	cmd := exec.CommandContext(ctx, c.opts.FFmpeg, append(common, args...)...)
 	var stderr tailWriter
@@ -29,20 +29,49 @@ func (c *composer) runFFmpeg(ctx context.Context, args []string) error {
 		cmd.Env = append(cmd.Env, "LD_LIBRARY_PATH="+path)
 	}
 	err := runAtLowPriority(cmd)
-	switch {
-	case err == nil:
-		if bytes.Contains(bytes.ToLower(stderr), []byte("decod")) {
-			c.warn("some frames cannot be decoded and were left out")
-		}
-		return nil
-	case ctx.Err() != nil:
-		return fmt.Errorf("composition stopped: %w", context.Cause(ctx))
+	if err != nil && ctx.Err() != nil {
+		return nil, fmt.Errorf("composition stopped: %w", context.Cause(ctx))
 	}
-	return fmt.Errorf("FFmpeg failed: %w: %s", err, strings.Join(strings.Fields(strings.ToValidUTF8(string(stderr), "")), " "))
+	return interpretExit(err, strings.Join(strings.Fields(strings.ToValidUTF8(string(stderr), "")), " "))
+}
+
+// rejectionError is a failure of FFmpeg that its input may have caused.
+type rejectionError struct{ error }
+
+func isRejection(err error) bool { return errors.As(err, &rejectionError{}) }
+
+// interpretExit evaluates the result of a run and the end of its error messages.
+func interpretExit(err error, messages string) (warnings, error) {
+	lower := strings.ToLower(messages)
+	mentions := func(texts ...string) bool {
+		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(lower, text) })
+	}
+	exit, started := errors.AsType[*exec.ExitError](err)
+	switch { // FFmpeg 5 can exit with status 0 after a failed write
+	case mentions("no space left on device", "quota exceeded"):
+		return nil, fmt.Errorf("FFmpeg failed: the disk is full: %w", syscall.ENOSPC)
+	case mentions("error writing trailer", "error closing file"):
+		return nil, fmt.Errorf("FFmpeg failed: %s", messages)
+	case err == nil && mentions("decod"):
+		return warnings{"some frames cannot be decoded and were left out"}, nil
+	case err == nil:
+		return nil, nil
+	case !started:
+		return nil, fmt.Errorf("FFmpeg failed: %w", err)
+	case wasKilled(exit), exit.ExitCode() == 255 && !mentions("not permitted"): // 255 is a handled signal, or -EPERM
+		return nil, fmt.Errorf("FFmpeg was stopped by a signal: %w", err)
+	}
+	return nil, rejectionError{fmt.Errorf("FFmpeg failed: %w: %s", err, messages)}
+}
+
+// wasKilled reports whether a signal from outside has ended a process, as opposed to a crash.
+func wasKilled(exit *exec.ExitError) bool {
+	status, ok := exit.Sys().(syscall.WaitStatus)
+	return ok && status.Signaled() && !slices.Contains([]syscall.Signal{syscall.SIGSEGV, syscall.SIGABRT, syscall.SIGFPE}, status.Signal())
 }
 
 // TryFFmpeg composes a short, silent capture into an MP4 file in a temporary directory, and returns the warnings.
-func TryFFmpeg(ctx context.Context, program string) (warnings []string, err error) {
+func TryFFmpeg(ctx context.Context, program string) (_ []string, err error) {
 	dir, err := os.MkdirTemp("", "dragoman-")
 	if err != nil {
 		return nil, err
@@ -53,7 +82,7 @@ func TryFFmpeg(ctx context.Context, program string) (warnings []string, err erro
 	s, mix := &session{index: d.open(IndexFile)}, newOggMuxer(d.open(MixFile), 1, 0)
 	s.note(0, Event{Type: EventStart, Version: indexVersion})
 	for at := time.Duration(0); at < length; at += audioFrame {
-		mix.writeAudio(at, audioFrame, []byte{0xf8, 0xff, 0xfe}) // Opus silence
+		mix.writeAudio(at, audioFrame, silentOpus)
 	}
 	s.note(length, Event{Type: EventEnd})
 	mix.flush()
@@ -73,18 +102,4 @@ func (w *tailWriter) Write(b []byte) (int, error) {
 	*w = append(*w, b...)
 	*w = (*w)[max(len(*w)-size, 0):]
 	return len(b), nil
-}
-
-func copyFile(from, to string) (err error) {
-	src, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, src.Close()) }()
-	dst, err := createFile(to)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(dst, src)
-	return errors.Join(err, dst.Close())
 }

@@ -21,17 +21,17 @@ func seconds(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), '
 
 // checkLabels tests whether FFmpeg has the drawtext filter and a font.
 func (c *composer) checkLabels(ctx context.Context) {
-	if c.opts.Layout == Single {
+	if c.opts.Layout == Single || len(c.pieces) == 0 {
 		return
 	}
-	err := c.runFFmpeg(ctx, []string{"-filter_complex", "color=s=32x32,drawtext=text=x", "-frames:v", "1", "-f", "null", "-"})
+	_, err := c.runFFmpeg(ctx, []string{"-filter_complex", "color=s=32x32,drawtext=text=x", "-frames:v", "1", "-f", "null", "-"})
 	if c.labels = err == nil; !c.labels {
-		c.warn("names were left out: FFmpeg has no drawtext filter or no font")
+		c.warnings.add("names were left out: FFmpeg has no drawtext filter or no font")
 	}
 }
 
 // runScene runs FFmpeg with a scene's inputs and filter graph. The graph has only numbers and generated file names.
-func (c *composer) runScene(ctx context.Context, s scene, output []string) error {
+func (c *composer) runScene(ctx context.Context, s piece, output []string) (warnings, error) {
 	background, placeholder := "0x111111", "0x2b2f36"
 	if c.opts.Light {
 		background, placeholder = "0xffffff", "0xd9dce1"
@@ -53,14 +53,14 @@ func (c *composer) runScene(ctx context.Context, s scene, output []string) error
 			if offset > 0 {
 				args = append(args, "-noaccurate_seek", "-seek_timestamp", "1", "-ss", seconds(offset))
 			}
-			args = append(args, inputArgs(demuxers[filepath.Ext(t.video.file)], "../"+t.video.file)...)
+			args = append(args, inputArgs(demuxers[filepath.Ext(t.video.file)], filepath.Join(s.part.relative, t.video.file))...)
 			fmt.Fprintf(&graph, "[b%d];[%[1]d:v]setpts=PTS-(%s)/TB,scale=%d:%d:flags=bilinear,format=yuv420p[v%[1]d];[b%[1]d][v%[1]d]overlay=%[5]d:%d",
 				inputs, seconds(offset+time.Second/time.Duration(2*c.opts.FrameRate)), b.w, b.h, b.x, b.y)
 			inputs++
 		}
 		label, err := c.labelFilter(i, t, b)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		labels.WriteString(label)
 	}

@@ -40,7 +40,9 @@ const (
 	EventSize    = "size"    // first frame of a file, or a new resolution: Source, Width, Height
 	EventGap     = "gap"     // Source, Track, Reason
 	EventSpeaker = "speaker" // Participant
-	EventEnd     = "end"     // Reason, if the capture failed
+	EventPause   = "pause"   // a composition omits the time until EventResume
+	EventResume  = "resume"
+	EventEnd     = "end" // Reason, if the capture failed
 )
 
 // The track states in an EventSource.
@@ -148,6 +150,8 @@ func ReadIndex(dir string) (*Index, error) {
 	return x, nil
 }
 
+var errInvalidIndex = fmt.Errorf("it does not start with a start event of version %d", indexVersion)
+
 // readEvents reads all valid lines. The first is an EventStart.
 func readEvents(path string) (events []Event, err error) {
 	f, err := os.Open(path)
@@ -162,8 +166,11 @@ func readEvents(path string) (events []Event, err error) {
 			events = append(events, e)
 		}
 	}
-	if len(events) == 0 || events[0].Type != EventStart || events[0].Version != indexVersion {
-		return nil, fmt.Errorf("it does not start with a start event of version %d", indexVersion)
+	if err := lines.Err(); err != nil {
+		return nil, err
 	}
-	return events, lines.Err()
+	if len(events) == 0 || events[0].Type != EventStart || events[0].Version != indexVersion {
+		return nil, errInvalidIndex
+	}
+	return events, nil
 }

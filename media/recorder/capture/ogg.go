@@ -142,6 +142,18 @@ func oggPage(b []byte) []byte {
 	return nil
 }
 
+// oggPackets returns the packets of a complete page. An oggMuxer never continues a packet on the next page.
+func oggPackets(page []byte) (packets [][]byte) {
+	body := oggHeaderSize + int(page[oggHeaderSize-1])
+	from, to := body, body
+	for _, n := range page[oggHeaderSize:body] {
+		if to += int(n); n < 255 {
+			packets, from = append(packets, page[from:to]), to
+		}
+	}
+	return packets
+}
+
 // toTicks converts a duration to ticks of a clock, in Hz.
 func toTicks(d time.Duration, rate int64) uint64 { return uint64(d.Microseconds() * rate / 1e6) }
 

@@ -6,9 +6,10 @@ import (
 	"syscall"
 )
 
-// runAtLowPriority runs a command at the lowest priority, and has it killed if this process dies.
+// runAtLowPriority runs a command at the lowest priority, and has it killed if this process dies. Signals
+// for this process's group, such as a terminal's SIGINT, do not reach the command.
 func runAtLowPriority(cmd *exec.Cmd) error {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	runtime.LockOSThread() // the signal is sent when the thread ends that started the child
 	defer runtime.UnlockOSThread()
 	if err := cmd.Start(); err != nil {

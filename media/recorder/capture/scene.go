@@ -12,8 +12,10 @@ import (
 const (
 	// minScene merges changes that follow each other closely, because each scene costs a run of FFmpeg.
 	minScene = 500 * time.Millisecond
+	// cutMargin is the time before a cut in which changes are ignored, such as the mutes of a pause.
+	cutMargin = 100 * time.Millisecond
 	// maxScene bounds the memory and the time of one run.
-	maxScene = 2 * time.Minute
+	maxScene = time.Minute
 	// minTurn is how long a participant has to stay the speaker to move in the layout.
 	minTurn = 1500 * time.Millisecond
 )
@@ -49,28 +51,34 @@ type sourceState struct {
 // stage replays an index.
 type stage struct {
 	opts    *ComposeOptions
+	events  []Event         // not yet applied
 	files   map[string]bool // those that exist
 	sources map[int]*sourceState
 	spoke   map[bridge.ParticipantID]int64 // when each participant last became the speaker
 }
 
-// planScenes divides a capture into scenes.
-func planScenes(x *Index, opts *ComposeOptions) []scene {
+func newStage(x *Index, opts *ComposeOptions) *stage {
 	st := &stage{opts: opts, files: map[string]bool{}, sources: map[int]*sourceState{}, spoke: map[bridge.ParticipantID]int64{}}
 	for _, f := range x.Files {
 		st.files[f.Name] = true
 	}
-	events := withoutShortTurns(x.Events)
-	var scenes []scene
-	for at := time.Duration(0); at < x.Duration; {
-		for ; len(events) > 0 && events[0].at() <= at; events = events[1:] {
-			st.apply(&events[0])
+	st.events = withoutShortTurns(x.Events)
+	return st
+}
+
+// planScenes divides a period into scenes. The period must follow that of the previous call.
+func (st *stage) planScenes(from, to time.Duration) (scenes []scene) {
+	for at := from; at < to; {
+		for ; len(st.events) > 0 && st.events[0].at() <= at; st.events = st.events[1:] {
+			st.apply(&st.events[0])
 		}
 		end := at + maxScene
-		if len(events) > 0 {
-			end = min(end, events[0].at())
+		if len(st.events) > 0 {
+			end = min(end, st.events[0].at())
 		}
-		end = min(end, x.Duration)
+		if end > to-cutMargin {
+			end = to
+		}
 		scenes = appendScene(scenes, scene{from: at, to: end, tiles: st.arrange()})
 		at = end
 	}

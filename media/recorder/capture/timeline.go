@@ -1,0 +1,166 @@
+package capture
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// maxTail is how much of a part's end an overlapping part replaces. The end lacks the media that was still in transit.
+const maxTail = 500 * time.Millisecond
+
+// Timeline maps wall-clock time to the time in a composed recording, which has neither pauses nor gaps between parts.
+type Timeline struct {
+	Spans    []Span `json:"spans"`
+	Speakers []Turn `json:"speakers,omitempty"`
+}
+
+// Span is a period that the result has without a cut.
+type Span struct {
+	Start  time.Time     `json:"start"`
+	At     time.Duration `json:"at"` // of Start, in the result
+	Length time.Duration `json:"length"`
+}
+
+// Turn is a change of the speaker.
+type Turn struct {
+	At          time.Duration        `json:"at"` // in the result
+	Participant bridge.ParticipantID `json:"participant"`
+	Name        string               `json:"name"`
+}
+
+// ReadTimeline returns the timeline that Compose gives the captures in dirs. It needs only their indexes.
+func ReadTimeline(dirs ...string) (*Timeline, error) {
+	parts, err := readParts(dirs)
+	if err != nil {
+		return nil, err
+	}
+	return newTimeline(selectClips(parts)), nil
+}
+
+// Duration returns the length of the result.
+func (l *Timeline) Duration() time.Duration {
+	if len(l.Spans) == 0 {
+		return 0
+	}
+	last := l.Spans[len(l.Spans)-1]
+	return last.At + last.Length
+}
+
+// Position returns the place of t in the result. If t was not recorded, that is the place of the cut.
+func (l *Timeline) Position(t time.Time) (at time.Duration, recorded bool) {
+	for _, s := range l.Spans {
+		if offset := t.Sub(s.Start); offset < s.Length {
+			return s.At + max(offset, 0), offset >= 0
+		}
+	}
+	return l.Duration(), false
+}
+
+// part is one of the captures of a recording.
+type part struct {
+	*Index
+	dir      string
+	relative string // dir, as seen from the working directory of a composition
+}
+
+// clip is a period of a part that the result has. Its times are multiples of audioFrame.
+type clip struct {
+	part     *part
+	from, to time.Duration // in the part
+	at       time.Duration // in the result
+}
+
+// readParts returns the captures in the order of their start. It skips those without a valid index, unless none is left.
+func readParts(dirs []string) (parts []*part, err error) {
+	var skipped error
+	for _, dir := range dirs {
+		switch x, err := ReadIndex(dir); {
+		case err == nil:
+			parts = append(parts, &part{Index: x, dir: dir})
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, errInvalidIndex):
+			skipped = err
+		default:
+			return nil, err
+		}
+	}
+	if len(parts) == 0 {
+		return nil, permanentError{cmp.Or(skipped, errNothingCaptured)}
+	}
+	slices.SortStableFunc(parts, func(a, b *part) int { return a.Start.Compare(b.Start) })
+	return parts, nil
+}
+
+// selectClips cuts out the pauses. In an overlap it prefers the earlier part, because the later one waits for key frames.
+func selectClips(parts []*part) (clips []clip) {
+	var at time.Duration
+	covered := parts[0].Start
+	for i, p := range parts {
+		first, last := max(covered.Sub(p.Start), 0), p.Duration
+		if i+1 < len(parts) {
+			next := parts[i+1]
+			if overlap := last - next.Start.Sub(p.Start); overlap > 0 && overlap < next.Duration {
+				last -= min(overlap/4, maxTail)
+			}
+		}
+		if last = last.Truncate(audioFrame); last <= first {
+			continue
+		}
+		covered = p.Start.Add(last)
+		for _, c := range p.unpausedClips() {
+			c.from, c.to, c.at = max(c.from, first).Truncate(audioFrame), min(c.to, last).Truncate(audioFrame), at
+			if c.to > c.from {
+				clips, at = append(clips, c), at+c.to-c.from
+			}
+		}
+	}
+	return clips
+}
+
+func (p *part) unpausedClips() []clip {
+	clips := []clip{{part: p, to: forever}}
+	for _, e := range p.Events {
+		switch last := &clips[len(clips)-1]; {
+		case e.Type == EventPause && last.to == forever:
+			last.to = e.at()
+		case e.Type == EventResume && last.to != forever:
+			clips = append(clips, clip{part: p, from: e.at(), to: forever})
+		}
+	}
+	return clips
+}
+
+func newTimeline(clips []clip) *Timeline {
+	l := &Timeline{}
+	names := map[bridge.ParticipantID]string{}
+	var events []Event
+	for i, c := range clips {
+		l.Spans = append(l.Spans, Span{Start: c.part.Start.Add(c.from), At: c.at, Length: c.to - c.from})
+		if i == 0 || clips[i-1].part != c.part {
+			events = withoutShortTurns(c.part.Events)
+		}
+		for ; len(events) > 0 && events[0].at() < c.to; events = events[1:] {
+			switch e := &events[0]; e.Type {
+			case EventSource:
+				names[e.Participant] = e.Name
+			case EventSpeaker:
+				l.addTurn(Turn{At: c.at + max(e.at()-c.from, 0), Participant: e.Participant, Name: names[e.Participant]})
+			}
+		}
+	}
+	return l
+}
+
+// addTurn appends a change of the speaker. Of several changes within one cut, the last stays.
+func (l *Timeline) addTurn(t Turn) {
+	if n := len(l.Speakers); n > 0 && l.Speakers[n-1].At == t.At {
+		l.Speakers = l.Speakers[:n-1]
+	}
+	if n := len(l.Speakers); n == 0 || l.Speakers[n-1].Participant != t.Participant {
+		l.Speakers = append(l.Speakers, t)
+	}
+}
