@@ -223,10 +223,21 @@ func consentInMainRoom(c Command) Command {
 	return answer
 }
 
-// expectRecorders keeps a reopened room's recording on until a recorder's node has had time to claim it. Otherwise
+// recorderGrace is how long a room waits for another node to continue the recording of a lost one.
+const recorderGrace = 12 * time.Second
+
+// awaitSuccessor keeps the recording on if its last recorder is a service whose node is lost.
+func (r *room) awaitSuccessor(m *member, why Reason) {
+	if why == ByLoss && m.Kind == Recorder && m.isService() && m.nodeLost() && slices.Equal(r.recorders, []*member{m}) {
+		r.recorders = nil
+		r.expectRecorders(time.Now())
+	}
+}
+
+// expectRecorders keeps the recording on until a node has had time to claim or replace a recorder. Otherwise
 // clients would see the recording stop and start, and would be asked for consent again.
 func (r *room) expectRecorders(now time.Time) {
-	r.recording, r.deadlines.recorders = true, now.Add(expectGrace)
+	r.recording, r.deadlines.recorders = true, now.Add(recorderGrace)
 }
 
 // resumeRecording continues a recording, unless the recording member was moved to the waiting room.

@@ -14,6 +14,7 @@ func (r *room) remove(m *member, why Reason, err error) {
 	r.unsaved = r.unsaved || r.locked // the checkpoint lists the participants inside
 	m.out.End(err)
 	m.Talking = false // Left carries this state too
+	r.awaitSuccessor(m, why)
 	r.releaseMember(m)
 	delete(r.members, m.ID)
 	r.order = slices.DeleteFunc(r.order, func(o *member) bool { return o == m })

@@ -310,7 +310,7 @@ type deadlines struct {
 	empty     time.Time // when the empty room ends
 	away      map[*member]time.Time
 	rejoin    time.Time // the end of the wait for room.rejoining
-	recorders time.Time // the end of the wait for the recorders of a reopened room
+	recorders time.Time // the end of the wait for a recorder after a failover
 	absent    time.Time // when the attendances of the empty room end
 	arrivals  time.Time // when to replicate and store the attendances of new members
 	armed     time.Time // the time that the loop's timer is set to

@@ -306,6 +306,16 @@ func (h *Host) HasOtherNodes() bool {
 	return slices.ContainsFunc(h.usableNodes(true), func(n membership.Node) bool { return n.ID != h.self })
 }
 
+// OtherNodes returns the other nodes to which this one has a working link.
+func (h *Host) OtherNodes() (ids []bridge.NodeID) {
+	for _, n := range h.usableNodes(false) {
+		if n.ID != h.self {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
 func (h *Host) isDraining() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -48,3 +48,31 @@ func isRecordingStop(e bridge.Event) bool {
 	r, ok := e.(bridge.Recording)
 	return ok && !r.On
 }
+
+func TestRoomWaitsForSuccessorOfLostRecorder(t *testing.T) {
+	for name, lost := range map[string]int{"on the owner": 0, "on an edge": 2} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, 4, func(t *testing.T, c *testCluster) {
+				room := c.roomOf(c.Nodes[0])
+				join := func(n int, kind bridge.Kind) *testClient {
+					return c.join(c.Nodes[n], bridge.JoinRequest{Room: room, Create: &bridge.Spec{}, Kind: kind, Grant: bridge.Grant{Role: bridge.Moderator}})
+				}
+				ann := join(1, bridge.Person)
+				join(lost, bridge.Recorder).must(bridge.Record{On: true})
+				ann.must(bridge.SetConsent{Consent: bridge.ConsentYes})
+				c.readEvents()
+				c.Kill(c.Nodes[lost])
+				time.Sleep(10 * time.Second) // virtual time
+				join(3, bridge.Recorder).must(bridge.Record{On: true})
+				if c.readEvents(); slices.ContainsFunc(ann.events, isRecordingStop) || ann.view.Self.Consent != bridge.ConsentYes {
+					t.Fatalf("the recording or the consent has ended: %v", ann.events)
+				}
+				c.Kill(c.Nodes[3])
+				time.Sleep(25 * time.Second) // virtual time
+				if c.readEvents(); ann.view.Room.Recording {
+					t.Error("the room is still recorded without a successor")
+				}
+			})
+		})
+	}
+}
