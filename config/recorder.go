@@ -21,7 +21,7 @@ type Recorder struct {
 	// Maximum number of recordings that wait for composition or upload on this node; at the limit, no recording
 	// starts. Must be positive.
 	MaxQueued int
-	// Free space in dir below which recordings stop and none starts. 0: no limit.
+	// Free space in dir below which captures and compositions wait, and no recording starts. 0: no limit.
 	MinFree Size
 	// Name or path of the FFmpeg program, which composes the captured files into one. Empty, or not found: the
 	// captured files are the result.
@@ -38,7 +38,7 @@ type Recorder struct {
 type RecorderS3 struct {
 	// Name of the bucket. Empty: recordings stay in recorder.dir.
 	Bucket string
-	// URL of the S3 server. Empty: https://s3.amazonaws.com.
+	// URL of the S3 server, which may have a path. Empty: https://s3.amazonaws.com.
 	Endpoint string
 	// Region of the bucket. Empty: requested from the server.
 	Region string
@@ -83,7 +83,7 @@ func (r Recorder) check(p *Problems, dev bool) {
 
 func checkS3Endpoint(p *Problems, key, endpoint string) {
 	u, err := url.Parse(endpoint)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.Path != "" && u.Path != "/" || u.RawQuery != "" {
-		p.addf(key, "is invalid: expected a URL with only scheme, host and port, such as https://s3.example.org")
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" {
+		p.addf(key, "is invalid: expected a URL without credentials or a query, such as https://s3.example.org")
 	}
 }

@@ -21,7 +21,7 @@ type Service interface {
 	// at a limit; and Unavailable while the disk is full or the node drains.
 	Start(ctx context.Context, req Request) (Recording, error)
 	// Control pauses, resumes or stops the capture. It returns Closed if the capture has ended. After Stop, the
-	// recording is Ending and its Key is free.
+	// recording is Ending and its Key is free. Retry returns BadRequest unless the recording is Retryable.
 	Control(ctx context.Context, id bridge.UUID, a Action) (Recording, error)
 	// Get returns a recording.
 	Get(ctx context.Context, id bridge.UUID) (Recording, error)
@@ -39,7 +39,7 @@ type Service interface {
 	SetPlan(ctx context.Context, room bridge.RoomID, dialect string, plan []byte, samples ...Request) error
 }
 
-// Action is an operation on a running recording.
+// Action is an operation on a recording.
 type Action string
 
 // The actions. Pause and Resume are idempotent. The room is shown as being recorded during a pause.
@@ -47,6 +47,7 @@ const (
 	Pause  Action = "pause"
 	Resume Action = "resume"
 	Stop   Action = "stop"
+	Retry  Action = "retry" // compose and store a finished recording again
 )
 
 // Scope is the part of a room that is recorded. A recording ends with its subject.
@@ -121,6 +122,8 @@ type Request struct {
 	// By and ByName identify the user that starts the recording. They may be empty.
 	By     bridge.UserID `json:"by,omitempty"`
 	ByName string        `json:"by_name,omitempty"`
+	// Starter is the participant that starts the recording. It may be zero.
+	Starter bridge.ParticipantID `json:"starter,omitzero"`
 	// Client is the account and address against whose budgets the recording counts. It is zero for the operator.
 	Client bridge.Creator `json:"-"`
 
@@ -168,7 +171,7 @@ func (S3) LogValue() slog.Value { return slog.StringValue("redacted") }
 // State is the phase of a recording.
 type State string
 
-// The states. The last four are final.
+// The states. The last four are final, except that a retry can complete a Failed recording.
 const (
 	Starting     State = "starting"
 	Active       State = "active"
@@ -195,6 +198,14 @@ type Recording struct {
 	Paused      bool          `json:"paused,omitempty"`
 	Reason      string        `json:"reason,omitempty"` // why it ended or failed; safe to show to users
 
+	// Title and Unlisted are those of the room, or of a breakout room's main room.
+	Title    string `json:"title,omitempty"`
+	Unlisted bool   `json:"unlisted,omitempty"`
+
+	Progress  Progress  `json:"progress,omitzero"`
+	RetryAt   time.Time `json:"retry_at,omitzero"` // the earliest time of the next attempt; zero: none is planned
+	Retryable bool      `json:"-"`                 // Entry.CanRetry, set by the store
+
 	Created  time.Time     `json:"created"`
 	Updated  time.Time     `json:"updated"`
 	Started  time.Time     `json:"started,omitzero"` // of the capture
@@ -207,6 +218,24 @@ type Recording struct {
 	// could not be created, the best of the captured files.
 	Files []File `json:"files,omitempty"`
 }
+
+// Progress describes the work on a recording after its capture. It is zero while there is none.
+type Progress struct {
+	Step      Step          `json:"step"`
+	Done      float64       `json:"done,omitempty"`      // of the step, from 0 to 1
+	Remaining time.Duration `json:"remaining,omitempty"` // estimate for the step; while Queued, including the composition
+}
+
+// Step is a kind of work on a recording.
+type Step string
+
+// The steps.
+const (
+	Collecting Step = "collecting" // copying captured files from other nodes or from S3
+	Queued     Step = "queued"     // waiting for shorter compositions
+	Composing  Step = "composing"
+	Uploading  Step = "uploading"
+)
 
 // File is a file of a recording.
 type File struct {

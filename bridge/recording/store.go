@@ -2,6 +2,7 @@ package recording
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -25,6 +26,9 @@ type Store interface {
 	Renew(ctx context.Context, holder string, lease time.Duration) ([]bridge.UUID, error)
 	// Pending returns up to MaxPage entries that are unfinished, or that are Deleted or Unrepaired and in a volume.
 	Pending(ctx context.Context, volume string) ([]Entry, error)
+	// Postponed returns up to MaxPage finished entries of a volume, or of none, that have a RetryAt and no valid lease.
+	// Those that await FFmpeg are included only on request.
+	Postponed(ctx context.Context, volume string, hasFFmpeg bool) ([]Entry, error)
 	// Expire marks the finished entries that were last updated before a time as Deleted, and returns their number.
 	Expire(ctx context.Context, before time.Time) (int64, error)
 }
@@ -48,4 +52,42 @@ type Entry struct {
 	Unrepaired  bool   `json:"unrepaired,omitempty"`  // reported as failed by a node that could not read the files
 	HasResult   bool   `json:"has_result,omitempty"`  // Files[0] is at Path; all other files are captured ones
 	External    bool   `json:"external,omitempty"`    // the result belongs in the bucket of Request.S3
+
+	Owners   []bridge.ParticipantID `json:"owners,omitempty"` // the recording ends with them; empty for the scope Room
+	Epoch    int                    `json:"epoch,omitempty"`  // how often another process has continued the capture
+	Remnants []Remnant              `json:"remnants,omitempty"`
+
+	EndReason string    `json:"end_reason,omitempty"` // the part of Reason that says why the capture ended
+	Warnings  []string  `json:"warnings,omitempty"`   // of the composition
+	Target    string    `json:"target,omitempty"`     // the result's intended path, while Path names a captured file
+	Uploaded  bool      `json:"uploaded,omitempty"`   // the operator's bucket may have captured files, even with a Volume
+	Attempts  int       `json:"attempts,omitempty"`   // how often the work was postponed
+	Awaits    Condition `json:"awaits,omitempty"`
+}
+
+// Remnant is a volume other than Entry.Volume that has captured files of a recording.
+type Remnant struct {
+	Volume string `json:"volume"`
+	Copied bool   `json:"copied,omitempty"` // the files only have to be deleted
+}
+
+// Condition must hold before the next attempt to finish a recording. The empty one always holds.
+type Condition string
+
+// The conditions.
+const (
+	AwaitsFFmpeg Condition = "ffmpeg"
+	AwaitsSpace  Condition = "space"
+	AwaitsParts  Condition = "parts" // a Remnant that was not copied is reachable
+)
+
+// LacksParts reports whether captured files exist only in a Remnant.
+func (e Entry) LacksParts() bool {
+	return slices.ContainsFunc(e.Remnants, func(r Remnant) bool { return !r.Copied })
+}
+
+// CanRetry reports whether another attempt could improve a finished recording on which no process works.
+func (e Entry) CanRetry() bool {
+	idle := e.State.Finished() && !e.Unrepaired && (e.Holder == "" || e.Lease == 0)
+	return idle && (!e.HasResult && len(e.Files) > 0 || !e.RetryAt.IsZero() || e.LacksParts())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,6 +28,7 @@ func recordingScanner(now int64) func(row) (recording.Entry, error) {
 		var expires int64
 		err = r.Scan(jsonScanner{&e}, &phase, &e.Volume, &e.Holder, &expires, &e.By, &e.ByName)
 		e.Deleted, e.Lease = phase == "deleted", time.Duration(max(0, expires-now))*time.Microsecond
+		e.Retryable = e.CanRetry()
 		return e, err
 	}
 }
@@ -41,6 +43,10 @@ func phaseOf(e recording.Entry) string {
 		return "ending"
 	case e.Unrepaired:
 		return "unrepaired"
+	case e.Awaits == recording.AwaitsFFmpeg:
+		return "uncomposed"
+	case !e.RetryAt.IsZero():
+		return "postponed"
 	}
 	return "done"
 }
@@ -196,7 +202,7 @@ func (s recordings) Renew(ctx context.Context, holder string, lease time.Duratio
 		ids, err = collect(ctx, tx, func(r row) (id bridge.UUID, err error) {
 			err = r.Scan(idScanner{&id})
 			return id, err
-		}, `UPDATE recordings SET expires = $1 WHERE phase IN ('running', 'ending', 'unrepaired') AND holder = $2 RETURNING id`,
+		}, `UPDATE recordings SET expires = $1 WHERE phase IN ('running', 'ending', 'unrepaired', 'uncomposed', 'postponed') AND holder = $2 RETURNING id`,
 			now+lease.Microseconds(), holder)
 		return err
 	})
@@ -213,10 +219,24 @@ func (s recordings) Pending(ctx context.Context, volume string) (found []recordi
 	return found, err
 }
 
+// Postponed implements recording.Store. The entry whose last attempt is the oldest comes first.
+func (s recordings) Postponed(ctx context.Context, volume string, hasFFmpeg bool) (found []recording.Entry, err error) {
+	phases := `'postponed'`
+	if hasFFmpeg {
+		phases += `, 'uncomposed'`
+	}
+	err = s.readTx(ctx, "recording", func(ctx context.Context, tx *sql.Tx) (err error) {
+		found, err = s.find(ctx, tx, `WHERE phase IN (`+phases+`) AND volume IN ($1, '') ORDER BY expires LIMIT $2`, volume, recording.MaxPage)
+		return err
+	})
+	return slices.DeleteFunc(found, func(e recording.Entry) bool { return !e.Retryable }), err
+}
+
 // Expire implements recording.Store.
 func (s recordings) Expire(ctx context.Context, before time.Time) (n int64, err error) {
 	err = s.writeTx(ctx, "recording", func(ctx context.Context, tx *sql.Tx) (err error) {
-		n, err = execCount(ctx, tx, `UPDATE recordings SET phase = 'deleted', holder = '' WHERE phase IN ('unrepaired', 'done') AND updated < $1`, toMicros(before))
+		n, err = execCount(ctx, tx, `UPDATE recordings SET phase = 'deleted', holder = '' WHERE updated < $1
+			AND (phase IN ('unrepaired', 'done') OR phase IN ('uncomposed', 'postponed') AND (holder = '' OR expires < $1))`, toMicros(before))
 		return err
 	})
 	return n, err

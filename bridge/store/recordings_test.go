@@ -63,6 +63,25 @@ func TestRecordings(t *testing.T) {
 	})
 }
 
+func TestPostponedRecordings(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ctx, s := t.Context(), db.Recordings()
+		for _, e := range []recording.Entry{
+			{Volume: "v"}, {Volume: "other"}, {Awaits: recording.AwaitsFFmpeg}, {Volume: "v", Holder: "me", Lease: time.Hour},
+		} {
+			e.ID, e.State, e.RetryAt = bridge.NewUUID(), recording.Failed, time.Now()
+			ok(t, s.Create(ctx, e))
+		}
+		without, with := must(s.Postponed(ctx, "v", false))(t), must(s.Postponed(ctx, "v", true))(t)
+		if len(without) != 1 || len(with) != 2 || len(must(s.Pending(ctx, "v"))(t)) != 0 {
+			t.Errorf("%d entries without FFmpeg, %d with it", len(without), len(with))
+		}
+		if must(s.Expire(ctx, time.Now()))(t) != 3 || len(must(s.Renew(ctx, "me", time.Hour))(t)) != 1 {
+			t.Error("all entries must expire, except the one in progress")
+		}
+	})
+}
+
 func TestConsentRuleOfRoomsFromOlderVersions(t *testing.T) {
 	forEachDB(t, func(t *testing.T, db *store.DB) {
 		ann := account(t, db, "ann")
