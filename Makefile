@@ -174,7 +174,7 @@ gstreamer: # webrtcbin, its encoders and its Python bindings, for the codec matr
 	@dpkg -s $(GSTREAMER) >/dev/null 2>&1 || $(call install,$(GSTREAMER))
 
 SEAWEEDFS := 4.18
-seaweedfs: # an S3 server for the Egress test; Debian has no package
+seaweedfs: # an S3 server for the recording tests; Debian has no package
 	@command -v weed >/dev/null 2>&1 || [ -x bin/seaweedfs/bin/weed ] || { \
 	  command -v micromamba >/dev/null 2>&1 || { \
 	    echo "SeaweedFS is missing: install micromamba (https://mamba.readthedocs.io), or put weed $(SEAWEEDFS) on the PATH"; exit 1; }; \

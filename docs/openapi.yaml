@@ -391,6 +391,15 @@ paths:
       responses:
         "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/MediaRecording"}}}}
         default: {$ref: "#/components/responses/Error"}
+  "/api/v1/recorder/{id}/retry":
+    parameters: [{$ref: "#/components/parameters/recording"}]
+    post:
+      operationId: retryMediaRecording
+      summary: Compose and store a recording again; 400 unless it is retryable
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: Queued., content: {application/json: {schema: {$ref: "#/components/schemas/MediaRecording"}}}}
+        default: {$ref: "#/components/responses/Error"}
   "/api/v1/recorder/{id}/files/{name}":
     parameters:
       - {$ref: "#/components/parameters/recording"}
@@ -1033,6 +1042,16 @@ components:
         ended: {type: string, format: date-time}
         seconds: {type: number, description: The length; 0 until the capture has ended.}
         location: {type: string, description: The path or URL of the first file.}
+        progress:
+          type: object
+          additionalProperties: false
+          required: [step, percent]
+          properties:
+            step: {type: string, enum: [collecting, queued, composing, uploading]}
+            percent: {type: integer}
+            remaining_seconds: {type: integer, description: An estimate for the step.}
+        retry_at: {type: string, format: date-time, description: The earliest time of the next automatic attempt.}
+        retryable: {type: boolean}
         files:
           type: array
           description: Empty until the recording has finished. The first is the result.

@@ -70,14 +70,17 @@ func TestRecorderAcrossNodes(t *testing.T) {
 		t.Errorf("download with a read-only key: %v", refusal)
 	}
 
-	// A drain ends the node's recordings after drain.timeout.
+	// A drain moves the node's recordings to the other node.
 	operator.Key = full
 	m.must(operator.DeleteRecording(m.ctx, r.ID), "delete")
-	_, err = operator.StartRecording(m.ctx, admin.StartRecording{Room: m.room})
+	started, err := operator.StartRecording(m.ctx, admin.StartRecording{Room: m.room})
 	m.must(err, "start")
+	r = m.awaitRecording(operator, recording.Active)
 	other.Drain(true)
-	if r = m.awaitRecording(operator, recording.Complete); !strings.Contains(r.Reason, "shut down") {
-		t.Errorf("after the drain: %+v", r)
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for ; r.Node == started.Node; <-tick.C {
+		r = m.awaitRecording(operator, recording.Active)
 	}
 }
 

@@ -23,7 +23,7 @@ func (c *Client) StartRecording(ctx context.Context, in admin.StartRecording) (o
 	return out, err
 }
 
-// ControlRecording stops, pauses or resumes a recording.
+// ControlRecording stops, pauses, resumes or retries a recording.
 func (c *Client) ControlRecording(ctx context.Context, id string, a recording.Action) (out admin.MediaRecording, err error) {
 	err = c.Do(ctx, http.MethodPost, recordingPath(id)+"/"+string(a), struct{}{}, &out)
 	return out, err

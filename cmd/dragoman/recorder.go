@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,7 +25,7 @@ func recorderCommand() *cobra.Command {
 	}
 	t := nodeFlags(c)
 	c.AddCommand(recorderStart(t), recorderControl(t, recording.Stop, "Stop"), recorderControl(t, recording.Pause, "Pause"),
-		recorderControl(t, recording.Resume, "Resume"), recorderList(t), recorderShow(t), recorderDownload(t), recorderDelete(t))
+		recorderControl(t, recording.Resume, "Resume"), recorderRetry(t), recorderList(t), recorderShow(t), recorderDownload(t), recorderDelete(t))
 	return c
 }
 
@@ -121,7 +122,35 @@ func listRecordings(t *table, all ...admin.MediaRecording) {
 		if r.Seconds > 0 {
 			length = time.Duration(r.Seconds * float64(time.Second)).Round(time.Second).String()
 		}
-		t.row(r.ID, r.Room, state, formatTime(r.Created), length, strconv.Itoa(len(r.Files)), cmp.Or(r.Reason, "–"))
+		t.row(r.ID, r.Room, state, formatTime(r.Created), length, strconv.Itoa(len(r.Files)), cmp.Or(strings.Trim(describeProgress(r)+"; "+r.Reason, "; "), "–"))
+	}
+}
+
+// describeProgress returns the current or next work on a recording, or "" if there is none.
+func describeProgress(r admin.MediaRecording) string {
+	switch p, wait := r.Progress, time.Until(r.RetryAt).Round(time.Second); {
+	case p.RemainingSeconds > 0:
+		return fmt.Sprintf("%s, %d%%, about %s left", p.Step, p.Percent, time.Duration(p.RemainingSeconds)*time.Second)
+	case p.Step != "":
+		return fmt.Sprintf("%s, %d%%", p.Step, p.Percent)
+	case wait > 0:
+		return "retry in " + wait.String()
+	case !r.RetryAt.IsZero():
+		return "retry pending"
+	}
+	return ""
+}
+
+func recorderRetry(n *adminTarget) *cobra.Command {
+	return &cobra.Command{
+		Use: "retry ID", Short: "Compose and store a recording that lacks its result again", Args: cobra.ExactArgs(1),
+		RunE: n.runWithClient(func(c *cobra.Command, client *ctl.Client, args []string) error {
+			_, err := client.ControlRecording(c.Context(), args[0], recording.Retry)
+			if err == nil {
+				c.PrintErrf("queued; see the progress with: dragoman recorder show %s\n", args[0])
+			}
+			return err
+		}),
 	}
 }
 

@@ -17,6 +17,7 @@ func TestRecorderCommands(t *testing.T) {
 	contains(t, want(t, exitOK, "recorder", "show", id, "-o", "json"), ".ogg")
 	contains(t, want(t, exitFailed, "recorder", "download", id), "no files")
 	contains(t, want(t, exitFailed, "recorder", "delete", id), "has not finished")
+	contains(t, want(t, exitFailed, "recorder", "retry", id), "still being captured")
 	want(t, exitOK, "recorder", "stop", "demo")
 	contains(t, want(t, exitFailed, "recorder", "stop", id), "already ended")
 	want(t, exitNotFound, "recorder", "stop", "demo")

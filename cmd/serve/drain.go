@@ -107,9 +107,12 @@ func (d *drainer) runDrain(ctx context.Context, final bool) {
 			d.log.Warn("drain: could not hand over some rooms", "err", err)
 		}
 	}
+	if d.recorder != nil {
+		d.recorder.HandOver(ctx)
+	}
 	end := time.Now().Add(d.currentConfig().Drain.Timeout)
 	d.waitForMeetings(ctx, end)
-	if d.recorder != nil { // recordings of meetings on other nodes, compositions and uploads
+	if d.recorder != nil { // captures that no node has accepted, compositions, uploads and copies
 		waitUntil(ctx, end, d.recorder.IsIdle)
 	}
 	if d.rooms.CountParticipants() == 0 && (final || d.node == nil) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"os/exec"
 
 	"dragoman/bridge"
 	"dragoman/bridge/notify"
@@ -76,15 +75,12 @@ func recorderConfig(s *Server) recorder.Config {
 	r := s.cfg.Recorder
 	c := recorder.Config{
 		Dir: r.Dir, Keep: r.Keep, MaxDuration: r.MaxDuration, MaxActive: r.MaxActive, MaxQueued: r.MaxQueued, MinFree: uint64(r.MinFree),
-		DiscardTracks: r.DiscardTracks, S3: RecorderBucket(r), S3Prefix: r.S3.Prefix, S3Endpoints: r.S3Endpoints,
+		FFmpeg: r.FFmpeg, DiscardTracks: r.DiscardTracks, S3: RecorderBucket(r), S3Prefix: r.S3.Prefix, S3Endpoints: r.S3Endpoints,
 		ActiveBudget: s.budgets.activeRecordings, StartBudget: s.budgets.recordings,
 		Rooms: s.allRooms(), Media: s.engine, Store: s.db.Recordings(), Tickets: s.db.Tickets(), Log: s.log.With("part", "recorder"),
 		TicketKey: bridge.Secret("recorder/" + hex.EncodeToString(s.key)), DiskFree: diskFree,
 		Notify:   func(ctx context.Context, r recording.Recording) { s.mounted.reportRecording(ctx, r, s.webhooks, s.log) },
 		Draining: func() bool { return s.drainer.isDraining() || !s.life.up.Load() },
-	}
-	if program, err := exec.LookPath(r.FFmpeg); err == nil {
-		c.FFmpeg = program
 	}
 	if s.node != nil {
 		self := s.node.Gossip.Self()
@@ -164,6 +160,8 @@ func (l reportLinks) RequestAll(ctx context.Context, request []byte) map[bridge.
 	return l.node.Reports(ctx, l.topic+string(request))
 }
 
+func (l reportLinks) OtherNodes() []bridge.NodeID { return l.node.OtherNodes() }
+
 func recorderMetrics() []metric[recorder.Stats] {
 	type r = recorder.Stats
 	return []metric[r]{
@@ -172,6 +170,8 @@ func recorderMetrics() []metric[recorder.Stats] {
 		newMetric(counter, "recorder_started_total", "Recordings started.", func(s r) uint64 { return s.Started }),
 		newMetric(counter, "recorder_refused_total", "Recordings refused by recorder.max_active, max_queued or min_free.", func(s r) uint64 { return s.Refused }),
 		newMetric(counter, "recorder_failed_total", "Recordings that ended in the state failed.", func(s r) uint64 { return s.Failed }),
+		newMetric(counter, "recorder_failed_attempts_total", "Failed attempts to compose or store a recording.", func(s r) uint64 { return s.Faults }),
+		newMetric(counter, "recorder_continued_total", "Captures taken over from another node.", func(s r) uint64 { return s.Continued }),
 		newMetric(counter, "recorder_limited_total", "Recordings stopped by recorder.max_duration.", func(s r) uint64 { return s.Limited }),
 		newMetric(counter, "recorder_expired_total", "Recordings deleted because of recorder.keep.", func(s r) uint64 { return s.Expired }),
 	}

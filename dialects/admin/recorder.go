@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"math"
 	"net/http"
 	"strconv"
 	"time"
@@ -37,6 +38,17 @@ type MediaRecording struct {
 	Seconds  float64          `json:"seconds"`
 	Location string           `json:"location,omitempty"`
 	Files    []recording.File `json:"files"`
+
+	Progress  RecordingProgress `json:"progress,omitzero"`
+	RetryAt   time.Time         `json:"retry_at,omitzero"`
+	Retryable bool              `json:"retryable,omitempty"`
+}
+
+// RecordingProgress is the current step of the work on a recording; see recording.Progress.
+type RecordingProgress struct {
+	Step             recording.Step `json:"step"`
+	Percent          int            `json:"percent"`
+	RemainingSeconds int            `json:"remaining_seconds,omitempty"` // 0: unknown
 }
 
 // MediaRecordings is a page of recordings, newest first.
@@ -50,7 +62,8 @@ func mediaRecordingOf(r recording.Recording) MediaRecording {
 	return MediaRecording{
 		ID: r.ID.String(), Room: r.RoomName(), Scope: r.Scope, State: r.State, Paused: r.Paused, Reason: r.Reason, Node: string(r.Node),
 		Dialect: r.Dialect, By: cmp.Or(r.ByName, string(r.By)), Created: r.Created, Ended: r.Ended, Seconds: r.Duration.Round(time.Millisecond).Seconds(),
-		Location: r.Location, Files: append([]recording.File{}, r.Files...),
+		Location: r.Location, Files: append([]recording.File{}, r.Files...), RetryAt: r.RetryAt, Retryable: r.Retryable,
+		Progress: RecordingProgress{r.Progress.Step, int(100 * r.Progress.Done), int(math.Ceil(r.Progress.Remaining.Seconds()))},
 	}
 }
 
@@ -71,6 +84,7 @@ func (d *Dialect) mountRecorder(mux *http.ServeMux, service recording.Service) {
 	mux.Handle("POST /api/v1/recorder/{id}/stop", a.control(recording.Stop))
 	mux.Handle("POST /api/v1/recorder/{id}/pause", a.control(recording.Pause))
 	mux.Handle("POST /api/v1/recorder/{id}/resume", a.control(recording.Resume))
+	mux.Handle("POST /api/v1/recorder/{id}/retry", a.control(recording.Retry))
 	mux.Handle("GET /api/v1/recorder/{id}/files/{name}", a.withID(a.serveFile))
 }
 

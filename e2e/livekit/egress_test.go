@@ -30,6 +30,7 @@ import (
 
 	"dragoman/cluster/livekit/guest"
 	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/seaweedfs"
 	"dragoman/e2e/testkit/vacant"
 	"dragoman/media/synth"
 )
@@ -50,8 +51,7 @@ type egressStage struct {
 
 func newEgressStage(t *testing.T) *egressStage {
 	t.Helper()
-	s, base := &egressStage{unreachable: "http://" + vacant.Addr(t)}, newStage(t)
-	s.s3 = base.startSeaweedFS()
+	s := &egressStage{s3: seaweedfs.Start(t), unreachable: "http://" + vacant.Addr(t)}
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		e, err := webhook.ReceiveWebhookEvent(r, auth.NewSimpleKeyProvider("peer", peerSecret))
 		if err != nil || strings.Contains(e.String(), "planted") {
@@ -166,12 +166,12 @@ func (s *egressStage) checkResult(id, want string) {
 	file := info.GetFileResults()[0]
 	local := file.GetLocation()
 	if strings.HasPrefix(local, "http") {
-		if at := s.s3.EndpointURL().JoinPath(s3Bucket, file.GetFilename()).String(); local != at {
+		if at := s.s3.EndpointURL().JoinPath(seaweedfs.Bucket, file.GetFilename()).String(); local != at {
 			s.Errorf("the location is %s, want %s", local, at)
 		}
 		local = filepath.Join(s.dir, id)
 		s.do("download", func(ctx context.Context) error {
-			return s.s3.FGetObject(ctx, s3Bucket, file.GetFilename(), local, minio.GetObjectOptions{})
+			return s.s3.FGetObject(ctx, seaweedfs.Bucket, file.GetFilename(), local, minio.GetObjectOptions{})
 		})
 	}
 	fields := strings.FieldsFunc(string(s.run("ffprobe", "-show_entries", "stream=codec_name,profile,width,height,sample_rate:format=duration,size", "-of", "csv=p=0", local)),
@@ -189,7 +189,7 @@ func (s *egressStage) checkResult(id, want string) {
 }
 
 func (s *egressStage) bucket(endpoint, secret string) *protocol.S3Upload {
-	return &protocol.S3Upload{Endpoint: endpoint, Region: "us-east-1", Bucket: s3Bucket, AccessKey: s3AccessKey, Secret: secret, ForcePathStyle: true}
+	return &protocol.S3Upload{Endpoint: endpoint, Region: "us-east-1", Bucket: seaweedfs.Bucket, AccessKey: seaweedfs.AccessKey, Secret: secret, ForcePathStyle: true}
 }
 
 func fileOutput(t protocol.EncodedFileType, name string, bucket *protocol.S3Upload) []*protocol.EncodedFileOutput {
@@ -239,7 +239,7 @@ func TestEgress(t *testing.T) {
 
 func (s *egressStage) recordEachType() {
 	ann, mic, cam := s.publish("r", "ann")
-	bucket, mp4 := s.bucket(s.s3.EndpointURL().String(), s3Secret), protocol.EncodedFileType_MP4
+	bucket, mp4 := s.bucket(s.s3.EndpointURL().String(), seaweedfs.Secret), protocol.EncodedFileType_MP4
 	track := func(sid string) string {
 		return s.started(s.egress.StartTrackEgress(s.ctx, &protocol.TrackEgressRequest{RoomName: "r", TrackId: sid, Output: &protocol.TrackEgressRequest_File{
 			File: &protocol.DirectFileOutput{Filepath: "{publisher_identity}/{track_source}.mp4", Output: &protocol.DirectFileOutput_S3{S3: bucket}},
@@ -266,7 +266,7 @@ func (s *egressStage) recordEachType() {
 			}},
 		})): `both\.mp4 h264 Main 640 360 aac 44100`,
 	}
-	failing := []string{s.startAudio("r", 0, "denied", s.bucket(bucket.Endpoint, "planted-wrong")), s.startAudio("r", 0, "lost", s.bucket(s.unreachable, s3Secret))}
+	failing := []string{s.startAudio("r", 0, "denied", s.bucket(bucket.Endpoint, "planted-wrong")), s.startAudio("r", 0, "lost", s.bucket(s.unreachable, seaweedfs.Secret))}
 	s.waitForRecordingFlag(ann, true)
 
 	fromNode := s.run("node", "../browser/livekit/egress.mjs", s.url(0), "peer", peerSecret, "r", protojson.Format(bucket))
@@ -297,7 +297,7 @@ func (s *egressStage) recordEachType() {
 
 // recordAutomatically creates a room with an egress for the room, each participant and each track.
 func (s *egressStage) recordAutomatically() {
-	bucket := s.bucket(s.s3.EndpointURL().String(), s3Secret)
+	bucket := s.bucket(s.s3.EndpointURL().String(), seaweedfs.Secret)
 	_, err := s.rooms.CreateRoom(s.ctx, &protocol.CreateRoomRequest{Name: "auto", Egress: &protocol.RoomEgress{
 		Room:        &protocol.RoomCompositeEgressRequest{AudioOnly: true, FileOutputs: fileOutput(0, "auto/room", bucket)},
 		Participant: &protocol.AutoParticipantEgress{FileOutputs: fileOutput(0, "auto/{publisher_identity}", bucket)},
@@ -323,17 +323,20 @@ func (s *egressStage) recordAutomatically() {
 	}
 }
 
-// killRecordingNode checks that the remaining node reports the end of the egress.
+// killRecordingNode checks that the remaining node continues the egress.
 func (s *egressStage) killRecordingNode() {
 	dee, _, _ := s.publish("k", "dee")
 	id := s.startAudio("k", 0, "killed", nil)
 	s.waitForWebhook(id, "EGRESS_ACTIVE")
 	s.waitForRecordingFlag(dee, true)
 	s.nodes[1].kill()
-	killed := time.Now()
-	if info, _ := s.waitForWebhook(id, "egress_ended"); info.GetStatus() != protocol.EgressStatus_EGRESS_FAILED || info.GetError() == "" {
+	s.egress = lksdk.NewEgressClient(s.url(0), "peer", peerSecret)
+	s.until(testkit.Timeout, "the remaining node stops the egress", func() error {
+		_, err := s.egress.StopEgress(s.ctx, &protocol.StopEgressRequest{EgressId: id})
+		return err
+	})
+	if info, _ := s.waitForWebhook(id, "egress_ended"); info.GetStatus() != protocol.EgressStatus_EGRESS_COMPLETE {
 		s.Errorf("after the loss of the node: %v", info)
 	}
-	s.Logf("egress_ended arrived %s after the node was killed", time.Since(killed).Round(time.Second))
 	s.waitForRecordingFlag(dee, false)
 }

@@ -306,9 +306,11 @@ func (s *Service) storeFailedStart(ctx context.Context, req recording.Request, r
 		Request: req, ID: bridge.NewUUID(), Node: s.cfg.Node, RoomCreated: roomCreated, Created: now, Updated: now, Ended: now,
 		State: recording.Failed, Reason: "the recording could not start: " + bridge.MessageOf(cause),
 	}
-	err := s.cfg.Store.Create(ctx, recording.Entry{Recording: r, Interrupted: retried})
-	if err == nil {
-		s.notify(r)
+	room, err := s.cfg.Rooms.Lookup(ctx, req.Room)
+	r.Title, r.Unlisted = room.Title, room.Unlisted || err != nil
+	e := recording.Entry{Recording: r, Interrupted: retried}
+	if err = s.cfg.Store.Create(ctx, e); err == nil {
+		s.notify(e)
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
@@ -25,6 +26,8 @@ const (
 	awsEndpoint = "https://s3.amazonaws.com"
 	partSize    = 16 << 20 // bytes; 10 000 parts make 160 GiB
 	s3Attempts  = 5
+	// ownerMetadata names the metadata of an object that has the id of its recording.
+	ownerMetadata = "Recording"
 )
 
 // bucket is an S3 bucket. Its client follows no redirects and looks for no credentials in the environment.
@@ -32,15 +35,17 @@ type bucket struct {
 	client       *minio.Client
 	transport    *http.Transport
 	name, prefix string
+	hasPath      bool // see pathTransport
 }
 
-// endpointOf returns the URL of a bucket's server in a form that can be compared.
+// endpointOf returns the URL of a bucket's server in a form that can be compared. The path keeps its letter case.
 func endpointOf(endpoint string) string {
-	endpoint = strings.TrimSuffix(strings.ToLower(cmp.Or(endpoint, awsEndpoint)), "/")
-	if !strings.Contains(endpoint, "://") {
-		return "https://" + endpoint
+	scheme, rest, found := strings.Cut(cmp.Or(endpoint, awsEndpoint), "://")
+	if !found {
+		scheme, rest = "https", endpoint
 	}
-	return endpoint
+	host, path, _ := strings.Cut(rest, "/")
+	return strings.TrimRight(strings.ToLower(scheme+"://"+host)+"/"+path, "/")
 }
 
 // isSameEndpoint reports whether a bucket is on a listed server. AWS includes its regional endpoints.
@@ -69,13 +74,38 @@ func newBucket(c recording.S3, prefix string) (*bucket, error) {
 		Creds:  credentials.NewStaticV4(string(c.AccessKey), string(c.Secret), string(c.SessionToken)),
 		Secure: u.Scheme == "https", Region: c.Region, Transport: b.transport, MaxRetries: s3Attempts,
 	}
-	if c.PathStyle {
+	if b.hasPath = u.Path != ""; b.hasPath {
+		o.Transport = pathTransport{b.transport, u.Path, c}
+	}
+	if c.PathStyle || b.hasPath {
 		o.BucketLookup = minio.BucketLookupPath
 	}
 	if b.client, err = minio.New(u.Host, o); err != nil {
 		return nil, &bridge.Error{Code: bridge.BadRequest, Msg: "the S3 endpoint is invalid", Err: err}
 	}
 	return b, nil
+}
+
+// pathTransport supports an endpoint with a path, which the S3 client does not. It inserts the path and signs the
+// request again, so the body must not have chunk signatures.
+type pathTransport struct {
+	next http.RoundTripper
+	path string
+	keys recording.S3
+}
+
+var signedRegion = regexp.MustCompile(`/([^/]*)/s3/aws4_request`)
+
+// RoundTrip implements http.RoundTripper.
+func (t pathTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	region := t.keys.Region
+	if m := signedRegion.FindStringSubmatch(r.Header.Get("Authorization")); m != nil {
+		region = m[1]
+	}
+	r = r.Clone(r.Context())
+	r.URL.Path = t.path + r.URL.Path
+	r.URL.RawPath = s3utils.EncodePath(r.URL.Path)
+	return t.next.RoundTrip(signer.SignV4(*r, string(t.keys.AccessKey), string(t.keys.Secret), string(t.keys.SessionToken), region))
 }
 
 func (b *bucket) close() { b.transport.CloseIdleConnections() }
@@ -97,9 +127,16 @@ func CheckBucket(ctx context.Context, c recording.S3) error {
 	return nil
 }
 
-// upload copies a file of the directory to an object.
-func (b *bucket) upload(ctx context.Context, d *directory, from, to string) error {
-	f, err := d.root.Open(from)
+// upload describes the copy of a recording's file to an object.
+type upload struct {
+	dir      *directory
+	from, to string
+	id       bridge.UUID
+	sent     *meter
+}
+
+func (b *bucket) upload(ctx context.Context, u upload) error {
+	f, err := u.dir.root.Open(u.from)
 	if err != nil {
 		return err
 	}
@@ -111,19 +148,42 @@ func (b *bucket) upload(ctx context.Context, d *directory, from, to string) erro
 	const slowest = 100 << 10 // bytes per second
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute+time.Duration(info.Size()/slowest)*time.Second)
 	defer cancel()
-	_, err = b.client.PutObject(ctx, b.name, b.prefix+to, f, info.Size(), minio.PutObjectOptions{ContentType: mediaType(to), PartSize: partSize, NumThreads: 2})
+	_, err = b.client.PutObject(ctx, b.name, b.prefix+u.to, f, info.Size(), minio.PutObjectOptions{
+		ContentType: mediaType(u.to), PartSize: partSize, NumThreads: 2, Progress: u.sent,
+		UserMetadata: map[string]string{ownerMetadata: u.id.String()}, DisableContentSha256: b.hasPath,
+	})
 	if err != nil {
-		return errors.New("the upload to S3 failed: " + describeS3Error(err))
+		return uploadError{err}
 	}
 	return nil
 }
 
-// uploadNew returns fs.ErrExist if the object exists.
-func (b *bucket) uploadNew(ctx context.Context, d *directory, from, to string) error {
-	if _, err := b.client.StatObject(ctx, b.name, b.prefix+to, minio.StatObjectOptions{}); err == nil {
+// uploadError hides its cause; see describeS3Error.
+type uploadError struct{ cause error }
+
+func (e uploadError) Error() string { return "the upload to S3 failed: " + describeS3Error(e.cause) }
+
+// isRefusedByS3 reports whether an upload has failed for a reason that does not pass by itself.
+func isRefusedByS3(err error) bool {
+	e, _ := errors.AsType[uploadError](err)
+	status := minio.ToErrorResponse(e.cause).StatusCode
+	return status == http.StatusUnauthorized || status == http.StatusForbidden || status == http.StatusNotFound
+}
+
+// uploadNew returns fs.ErrExist if the object exists, unless it was uploaded for the same recording.
+func (b *bucket) uploadNew(ctx context.Context, u upload) error {
+	switch object, err := b.client.StatObject(ctx, b.name, b.prefix+u.to, minio.StatObjectOptions{}); {
+	case err != nil && minio.ToErrorResponse(err).StatusCode/100 != 4: // it may exist
+		return uploadError{err}
+	case err == nil && object.UserMetadata[ownerMetadata] != u.id.String() && u.to != withID(u.to, u.id):
 		return fs.ErrExist
 	}
-	return b.upload(ctx, d, from, to)
+	return b.upload(ctx, u)
+}
+
+func (b *bucket) has(ctx context.Context, name string, size int64) bool {
+	object, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
+	return err == nil && object.Size == size
 }
 
 func (b *bucket) open(ctx context.Context, name string) (io.ReadSeekCloser, error) {
@@ -194,9 +254,18 @@ func (s *Service) storeCredentials(ctx context.Context, id bridge.UUID, b record
 	return s.cfg.Tickets.Put(ctx, s.ticket(id.String()), value, time.Now().Add(s.cfg.MaxDuration+credentialsLife))
 }
 
+func (s *Service) deleteCredentials(id bridge.UUID) {
+	_, _ = s.cfg.Tickets.Take(s.storeCtx, s.ticket(id.String())) // they expire anyway
+}
+
+var errNoCredentials = errors.New("the credentials of the requester's bucket have expired")
+
 func (s *Service) loadCredentials(ctx context.Context, id bridge.UUID) (*recording.S3, error) {
 	var b storedS3
 	value, err := s.cfg.Tickets.Get(ctx, s.ticket(id.String()))
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return nil, errNoCredentials
+	}
 	if err != nil || json.Unmarshal(value, &b) != nil {
 		return nil, errors.New("the stored credentials cannot be read")
 	}

@@ -19,7 +19,7 @@ import (
 // fakeS3 accepts the access key "good".
 type fakeS3 struct {
 	*httptest.Server
-	objects sync.Map
+	objects, owners sync.Map
 }
 
 func newFakeS3(t *testing.T) *fakeS3 {
@@ -33,10 +33,13 @@ func newFakeS3(t *testing.T) *fakeS3 {
 		case r.Method == http.MethodPut:
 			data, _ := io.ReadAll(httputil.NewChunkedReader(r.Body))
 			s.objects.Store(r.URL.Path, data)
+			s.owners.Store(r.URL.Path, r.Header.Get("X-Amz-Meta-Recording"))
 		case r.Method == http.MethodDelete:
 			s.objects.Delete(r.URL.Path)
 			w.WriteHeader(http.StatusNoContent)
 		case found:
+			owner, _ := s.owners.Load(r.URL.Path)
+			w.Header().Set("X-Amz-Meta-Recording", fmt.Sprint(owner))
 			http.ServeContent(w, r, "", time.Now(), bytes.NewReader(object.([]byte)))
 		default:
 			w.WriteHeader(http.StatusNotFound)
@@ -87,6 +90,20 @@ func TestRequestersBucket(t *testing.T) {
 	r = w.record(s, ann, recording.Request{AudioOnly: true, S3: s3.bucket("stolen")})
 	w.wantState(r, recording.Failed, "InvalidAccessKeyId")
 	if r.S3 != nil || strings.Contains(fmt.Sprint(r), "stolen") || !strings.HasPrefix(w.read(s, r.ID, ""), "OggS") {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestEndpointWithPath(t *testing.T) {
+	w, s3 := newWorld(t, bridge.Settings{}), newFakeS3(t)
+	s, target := w.node("a", func(c *Config) { c.S3Endpoints = []string{s3.URL + "/Store/s3/"} }), s3.bucket("good")
+	for _, path := range []string{"", "/store/s3", "/Store/s3/../x"} {
+		target.Endpoint = s3.URL + path
+		w.wantCode(bridge.Forbidden, s.checkBucket(target))
+	}
+	target.Endpoint = s3.URL + "/Store/s3"
+	r := w.record(s, w.join("Ann"), recording.Request{AudioOnly: true, Path: "a b", S3: target})
+	if _, ok := s3.objects.Load("/Store/s3/meetings/a b.ogg"); !ok || r.Location != target.Endpoint+"/meetings/a%20b.ogg" {
 		t.Errorf("%+v", r)
 	}
 }

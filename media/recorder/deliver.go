@@ -14,9 +14,10 @@ import (
 // store moves the files to their destination. If that fails, all of them stay available in the directory.
 func (f *finisher) store() error {
 	if f.result == "" {
+		f.uploaded = f.startTransfer(recording.Uploading, f.e.Files)
 		return f.uploadCaptured(f.e.Files, nil)
 	}
-	info, err := f.service.dir.root.Stat(capturePath(f.id, f.result))
+	info, err := f.service.dir.root.Stat(localPath(capturePath(f.id, f.result)))
 	if err != nil {
 		return err
 	}
@@ -27,9 +28,10 @@ func (f *finisher) store() error {
 	if isSplit {
 		f.addReason("the track changed its codec, and was captured in several files")
 	}
-	if f.e.External || !isSplit && (f.service.cfg.DiscardTracks || f.e.Format != recording.Auto) {
+	if !f.keepsCaptured(isSplit) {
 		others = nil
 	}
+	f.uploaded = f.startTransfer(recording.Uploading, f.e.Files[:1+len(others)])
 	if err := f.storeResult(others); err != nil {
 		return err
 	}
@@ -40,17 +42,28 @@ func (f *finisher) store() error {
 	return nil
 }
 
+// keepsCaptured reports whether the captured files are stored beside the result.
+func (f *finisher) keepsCaptured(isSplit bool) bool {
+	return f.e.LacksParts() || !f.e.External && (isSplit || !f.service.cfg.DiscardTracks && f.e.Format == recording.Auto)
+}
+
 func (f *finisher) storeResult(others []recording.File) error {
-	s, from := f.service, capturePath(f.id, f.result)
+	s, from := f.service, localPath(capturePath(f.id, f.result))
 	switch {
 	case f.e.External:
 		return f.uploadExternal(from)
+	case f.e.HasResult && f.e.Volume != "":
+		return s.dir.root.Rename(from, f.e.Path)
 	case s.bucket != nil:
 		return f.uploadCaptured(others, func() error {
-			return f.place(nil, func(name string) error { return s.bucket.uploadNew(f.ctx, s.dir, from, name) })
+			return f.place(nil, func(name string) error { return s.bucket.uploadNew(f.ctx, f.newUpload(from, name)) })
 		})
 	}
 	return f.place(nil, func(name string) error { return s.dir.linkNew(from, name) })
+}
+
+func (f *finisher) newUpload(from, to string) upload {
+	return upload{dir: f.service.dir, from: from, to: to, id: f.id, sent: f.uploaded}
 }
 
 // place reserves the result's final path and writes the result there. If the path is taken, it tries one with the id.
@@ -82,52 +95,75 @@ func (f *finisher) uploadExternal(from string) error {
 		return err
 	}
 	defer b.close()
-	if err = f.place(target, func(name string) error { return b.upload(f.ctx, f.service.dir, from, name) }); err == nil {
+	if err = f.place(target, func(name string) error { return b.upload(f.ctx, f.newUpload(from, name)) }); err == nil && !f.e.LacksParts() {
 		f.e.Volume = ""
 	}
 	return err
 }
 
 // uploadCaptured moves captured files to the operator's bucket, if there is one. last, which may be nil, uploads
-// the result. After a failure the uploaded files are removed, because no entry refers to them.
-func (f *finisher) uploadCaptured(files []recording.File, last func() error) (err error) {
+// the result. Files that an earlier attempt has uploaded are skipped.
+func (f *finisher) uploadCaptured(files []recording.File, last func() error) error {
 	b := f.service.bucket
-	if b == nil || f.e.External {
+	if b == nil {
 		return nil
 	}
-	var uploaded []string
 	for _, file := range files {
 		name := capturePath(f.id, file.Name)
-		if err = b.upload(f.ctx, f.service.dir, name, name); err != nil {
-			break
+		if f.was.Uploaded && b.has(f.ctx, name, file.Size) {
+			f.uploaded.Add(file.Size)
+			continue
 		}
-		uploaded = append(uploaded, name)
+		if err := b.upload(f.ctx, f.newUpload(localPath(name), name)); err != nil {
+			return err
+		}
+		if !f.e.Uploaded {
+			f.e.Uploaded = true
+			_ = f.save(func(e *recording.Entry) { e.Uploaded = true }) // the final entry has it too
+		}
 	}
-	if err == nil && last != nil {
-		err = last()
+	if last != nil {
+		if err := last(); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		f.e.Volume = ""
+	f.e.Volume = ""
+	return nil
+}
+
+// capturedObjects returns the captured files of a recording that is in the operator's bucket.
+func capturedObjects(e recording.Entry) []recording.File {
+	switch {
+	case e.Volume != "":
 		return nil
+	case e.HasResult:
+		return e.Files[1:]
 	}
-	for _, name := range uploaded {
-		if b.remove(f.ctx, name) != nil {
-			break
+	return e.Files
+}
+
+// removeUnlistedObjects removes the captured files that were in the bucket only for another composition.
+func (f *finisher) removeUnlistedObjects() {
+	for _, file := range capturedObjects(f.was) {
+		if slices.ContainsFunc(f.e.Files, func(o recording.File) bool { return o.Name == file.Name }) {
+			continue
+		}
+		if err := f.service.bucket.remove(f.service.storeCtx, capturePath(f.id, file.Name)); err != nil {
+			f.service.log.Warn("removing a captured file from S3 failed", "recording", f.id, "file", file.Name, "err", describeS3Error(err))
 		}
 	}
-	return err
 }
 
 // cleanUp removes the captured files that a finished recording does not list, and the requester's credentials.
 func (j *job) cleanUp(e recording.Entry) {
-	if e.External {
-		_, _ = j.service.cfg.Tickets.Take(j.service.storeCtx, j.service.ticket(j.id.String())) // it expires anyway
+	if e.External && e.RetryAt.IsZero() {
+		j.service.deleteCredentials(j.id)
 	}
 	root, dir := j.service.dir.root, capturePath(j.id, "")
 	listed := map[string]bool{}
 	for i := range e.Files {
-		if name := filePath(e, i); e.Volume != "" && strings.HasPrefix(name, dir) {
-			listed[name] = true
+		if name := localPath(filePath(e, i)); e.Volume != "" && strings.HasPrefix(name, dir) {
+			listed[name], listed[path.Dir(name)] = true, true
 		}
 	}
 	entries, _ := fs.ReadDir(root.FS(), dir) // missing if the capture never started

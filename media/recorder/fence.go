@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io/fs"
 	"path"
-	"sync"
 
 	"dragoman/bridge"
 )
@@ -17,9 +16,9 @@ const fenceTime = 3 * diskInterval
 // store but shares the directory learns of a takeover only from this file.
 func holderPath(id bridge.UUID) string { return path.Join(capturesDir, ".holder-"+id.String()) }
 
-// claimFiles makes this process the only writer of the recording's files. Until release is called, the job ends with
+// claimFiles makes this process the only writer of the recording's files. Until releaseFiles is called, the job ends with
 // errLost when another process claims them.
-func (j *job) claimFiles() (release func()) {
+func (j *job) claimFiles() {
 	root, name := j.service.dir.root, holderPath(j.id)
 	contested := root.Remove(name) == nil // the removal alone stops the previous holder, even on a full disk
 	err := root.WriteFile(name, []byte(j.service.holder), fileMode)
@@ -28,24 +27,20 @@ func (j *job) claimFiles() (release func()) {
 	}
 	if err != nil {
 		j.service.log.Warn("marking a recording's files as in use failed", "recording", j.id, "err", err)
-		return func() {}
+		j.releaseFiles = func() {}
+		return
 	}
 	isLost := func() bool {
 		holder, err := root.ReadFile(name)
 		return errors.Is(err, fs.ErrNotExist) || err == nil && string(holder) != j.service.holder
 	}
-	ctx, cancel := context.WithCancel(j.ctx)
-	var watcher sync.WaitGroup
-	watcher.Go(func() {
-		for sleep(ctx, diskInterval) {
-			if isLost() {
-				j.cancel(errLost)
-			}
+	stop := repeat(j.ctx, diskInterval, func(context.Context) {
+		if isLost() {
+			j.cancel(errLost)
 		}
 	})
-	return func() {
-		cancel()
-		watcher.Wait()
+	j.releaseFiles = func() {
+		stop()
 		if !isLost() {
 			_ = root.Remove(name) // otherwise purge removes it
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path"
 	"slices"
@@ -15,131 +16,156 @@ import (
 	"dragoman/media/recorder/capture"
 )
 
-// resultName is the name of a composed file, without its extension, among the captured files.
-const resultName = "result"
+// resultName returns the name of a composed file in the recording's directory.
+func resultName(format recording.Format) string {
+	return "result." + string(cmp.Or(format, recording.MP4))
+}
 
 // directory returns the absolute path of the captured files.
 func (j *job) directory() string { return j.service.dir.absolute(capturePath(j.id, "")) }
 
-// repair completes files that were not closed. If it fails, they are still offered for download.
-func (j *job) repair() {
-	if _, err := capture.Repair(j.directory()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		j.service.log.Warn("repairing a recording failed", "recording", j.id, "err", err)
-	}
-}
-
-// finisher creates and stores a recording's result. Its steps can be repeated after a crash.
+// finisher is one attempt to create and store a recording's result. Its steps can be repeated after a crash.
 type finisher struct {
 	*job
-	e      recording.Entry // the final entry
-	result string          // the file, among the captured ones, that belongs at Path; empty: none
-	failed bool
+	was        recording.Entry // before the attempt
+	e          recording.Entry // the final entry
+	parts      []string        // see partDirectories
+	result     string          // the file, among the captured ones, that belongs at Path; empty: none
+	uncomposed bool            // there is no FFmpeg
+	uploaded   *meter
+
+	step string // in which err has occurred
+	err  error
 }
 
-// finish returns the final entry. It reports false if it was interrupted.
-func (j *job) finish() (recording.Entry, bool) {
-	f := &finisher{job: j, e: j.current()}
-	e := &f.e
-	if !e.State.Finished() { // otherwise another node has reported the failure
-		e.State = e.Outcome
+// attempt runs a finisher. Only the last attempt of a job proceeds without the parts of an unreachable node.
+func (j *job) attempt(last bool) *finisher {
+	defer j.storeProgress()()
+	f := &finisher{job: j, was: j.current(), step: "collecting"}
+	f.err = f.collect(last)
+	f.resetEntry()
+	if err := f.listFiles(); err != nil {
+		f.step, f.err = "reading", rootCause(err)
 	}
-	entries, err := fs.ReadDir(j.service.dir.root.FS(), capturePath(j.id, ""))
-	if e.Holder, e.Unrepaired = "", err != nil && !errors.Is(err, fs.ErrNotExist); e.Unrepaired { // a sweeper tries again
-		f.fail("reading", rootCause(err))
-		return f.e, true
-	}
-	e.Files = f.listCaptured(entries)
-	if len(e.Files) == 0 {
+	switch e := &f.e; {
+	case f.err != nil:
+	case len(e.Files) > 0:
+		if f.step, f.err = "composing", f.createResult(); f.err == nil {
+			f.step, f.err = "storing", f.store()
+		}
+	case e.LacksParts():
+		f.err = errPartMissing
+	case len(f.was.Files) > 0:
+		f.step, f.err = "reading", fs.ErrNotExist
+	default:
 		e.Volume, e.Path, e.Location = "", "", ""
 		if e.State != recording.Failed {
 			e.State = recording.Aborted
 			f.addReason("no audio or video was captured")
 		}
-		return f.e, true
 	}
-	if err := f.createResult(); err != nil {
-		f.fail("composing", err)
+	return f
+}
+
+// collect brings all captured files into this node's directory.
+func (f *finisher) collect(last bool) error {
+	err := f.collectParts(f.ctx)
+	unchanged := f.was.HasResult && f.was.Awaits == recording.AwaitsParts && slices.Equal(f.was.Remnants, f.current().Remnants)
+	if err != nil && (!errors.Is(err, errPartMissing) || !last || unchanged || f.ctx.Err() != nil) {
+		return err
 	}
-	if err := f.store(); err != nil {
-		f.fail("storing", err)
+	return f.copyFiles(capturedObjects(f.was), func(file recording.File) (io.ReadSeekCloser, error) {
+		return f.service.bucket.open(f.ctx, capturePath(f.id, file.Name))
+	})
+}
+
+// resetEntry derives the final entry from the current one, without the traces of earlier attempts.
+func (f *finisher) resetEntry() {
+	e := f.current()
+	if e.EndReason == "" && e.Outcome != recording.Complete { // stored by an older version
+		e.EndReason, _, _ = strings.Cut(e.Reason, "; ")
 	}
-	if !e.HasResult {
-		e.Path = filePath(*e, 0)
-		if e.Location = j.service.dir.absolute(e.Path); e.Volume == "" {
-			e.Location = j.service.locate(nil, e.Path)
+	if e.Target == "" && strings.HasPrefix(e.Path, capturesDir+"/") { // likewise
+		e.Path = ""
+		e.Path = intendedPath(e.Recording)
+	}
+	e.State, e.Reason, e.Path, e.Target = cmp.Or(e.Outcome, recording.Failed), e.EndReason, cmp.Or(e.Target, e.Path), ""
+	e.Remnants = withoutVolume(e.Remnants, f.service.dir.volume)
+	if f.e = e; e.LacksParts() {
+		f.addReason(errPartMissing.Error())
+	}
+}
+
+func (f *finisher) addReason(reason string) { f.e.Reason = joinReasons(f.e.Reason, reason) }
+
+// repair completes files that were not closed. If it fails, they are still offered for download.
+func (f *finisher) repair() {
+	files, _ := f.service.dir.listCaptured(capturePath(f.id, ""), "") // listFiles reports the error
+	for _, dir := range f.partDirectories(files) {
+		if _, err := capture.Repair(dir); err != nil {
+			f.service.log.Warn("repairing a recording failed", "recording", f.id, "err", err)
 		}
 	}
-	return f.e, j.ctx.Err() == nil || !f.failed
 }
 
-func (f *finisher) addReason(reason string) {
-	if !strings.Contains(f.e.Reason, reason) {
-		f.e.Reason = strings.TrimPrefix(f.e.Reason+"; "+reason, "; ")
+// listFiles sets Files to the captured files, the most useful one first, or to none if they have no media.
+func (f *finisher) listFiles() error {
+	if !f.intact {
+		f.repair()
 	}
-}
-
-func (f *finisher) fail(step string, err error) {
-	f.e.State, f.failed = recording.Failed, true
-	f.addReason(step + " the recording failed: " + strings.ReplaceAll(err.Error(), f.service.dir.name, "recorder.dir"))
-}
-
-// listCaptured returns the captured files, the most useful one first, or none if they have no media.
-func (f *finisher) listCaptured(entries []fs.DirEntry) (files []recording.File) {
-	hasMedia := false
-	for _, entry := range entries {
-		name := entry.Name()
-		if info, err := entry.Info(); err == nil && info.Mode().IsRegular() && !strings.HasPrefix(name, resultName) {
-			files = append(files, recording.File{Name: name, Type: mediaType(name), Size: info.Size()})
-			hasMedia = hasMedia || name != capture.IndexFile && name != capture.MixFile
-		}
+	files, err := f.service.dir.listCaptured(capturePath(f.id, ""), "")
+	if f.e.Files = nil; err != nil || !slices.ContainsFunc(files, isSource) {
+		return err
 	}
-	if !hasMedia {
-		return nil
+	f.e.Files, f.parts = files, f.partDirectories(files)
+	if timeline, err := capture.ReadTimeline(f.parts...); err == nil {
+		f.e.Duration = timeline.Duration()
 	}
-	if index, err := capture.ReadIndex(f.directory()); err == nil {
-		f.e.Duration = index.Duration
-		f.e.Started = cmp.Or(f.e.Started, index.Start)
-	}
+	f.e.Started = cmp.Or(f.e.Started, f.e.Created)
 	rank := func(file recording.File) int64 {
 		switch {
-		case file.Name == capture.MixFile && f.e.Scope == recording.Room:
-			return 1 << 62
-		case file.Name == capture.MixFile || file.Name == capture.IndexFile:
+		case isMix(file) && f.e.Scope == recording.Room:
+			return 1<<62 + file.Size
+		case !isSource(file):
 			return -1
 		}
 		return file.Size
 	}
 	slices.SortStableFunc(files, func(a, b recording.File) int { return cmp.Compare(rank(b), rank(a)) })
-	return files
+	return nil
 }
 
 // sourceFiles returns the captured files of publications.
 func (f *finisher) sourceFiles() []recording.File {
-	return slices.DeleteFunc(slices.Clone(f.e.Files), func(file recording.File) bool {
-		return file.Name == capture.MixFile || file.Name == capture.IndexFile
-	})
+	return slices.DeleteFunc(slices.Clone(f.e.Files), func(file recording.File) bool { return !isSource(file) })
+}
+
+// isCapturedResult reports whether the largest captured file already has the requested form.
+func (f *finisher) isCapturedResult() bool {
+	e, sources := f.e, f.sourceFiles()
+	isOneWebM := len(sources) == 1 && path.Ext(sources[0].Name) == ".webm" && !e.LacksParts()
+	return e.Format == recording.Native || e.Format == recording.WebM && e.Scope != recording.Room && isOneWebM
 }
 
 func (f *finisher) createResult() error {
-	sources := f.sourceFiles()
-	switch format := f.e.Format; {
-	case format == recording.Native:
-		f.result = sources[0].Name
-	case format == recording.Ogg:
-		f.result = capture.MixFile
-	case format == recording.WebM && f.e.Scope != recording.Room && len(sources) == 1 && path.Ext(sources[0].Name) == ".webm":
-		f.result = sources[0].Name
-	case f.service.cfg.FFmpeg == "":
-		f.addReason("the captured files were not composed, because the server has no FFmpeg")
-	default:
-		name := resultName + "." + string(cmp.Or(format, recording.MP4))
-		if done, _ := f.service.dir.exists(capturePath(f.id, name)); !done { // an error recurs below
-			if err := f.compose(name); err != nil {
-				return err
-			}
+	s, name := f.service, resultName(f.e.Format)
+	done, _ := s.dir.exists(capturePath(f.id, name)) // an error recurs below
+	switch {
+	case f.isCapturedResult():
+		name = f.sourceFiles()[0].Name
+	case done:
+	case f.e.Format == recording.Ogg || s.findFFmpeg() != "":
+		if err := f.compose(name); err != nil {
+			return err
 		}
-		f.result = name
+	case f.e.External || f.e.HasResult || s.checkFormat(f.e.Request) != nil:
+		return capture.ErrNoFFmpeg
+	default:
+		name, f.uncomposed = "", true
+		f.addReason("the captured files were not composed, because the server has no FFmpeg")
 	}
+	f.result = name
+	f.addReason(strings.Join(f.e.Warnings, "; "))
 	return nil
 }
 
@@ -159,32 +185,50 @@ func composeOptions(r recording.Request, ffmpeg string) capture.ComposeOptions {
 	return o
 }
 
-// compose waits until no other composition runs on this node.
 func (f *finisher) compose(name string) error {
-	select {
-	case f.service.turn <- struct{}{}:
-		defer func() { <-f.service.turn }()
-	case <-f.ctx.Done():
-		return f.ctx.Err()
+	s := f.service
+	if !s.hasSpaceFor(0) {
+		return errDiskFull
 	}
-	if f.service.isDiskFull() {
-		return errors.New(diskFull)
-	}
-	limit := time.Hour + 20*f.e.Duration // FFmpeg gets only idle CPU time
-	ctx, stop := context.WithTimeoutCause(f.ctx, limit, fmt.Errorf("FFmpeg has not finished within %s", limit.Round(time.Minute)))
-	defer stop()
-	ctx, cancel := context.WithCancelCause(ctx)
-	f.service.tasks.Go(func() {
-		for sleep(ctx, diskInterval) {
-			if f.service.isDiskFull() {
-				cancel(errors.New(diskFull))
-			}
-		}
-	})
+	ctx, cancel := context.WithCancelCause(f.ctx)
 	defer cancel(nil)
-	done, err := capture.Compose(ctx, f.directory(), f.service.dir.absolute(capturePath(f.id, name)), composeOptions(f.e.Request, f.service.cfg.FFmpeg))
-	for _, warning := range done.Warnings[:min(len(done.Warnings), 3)] {
-		f.addReason(warning)
+	defer repeat(ctx, diskInterval, func(context.Context) {
+		if !s.hasSpaceFor(0) {
+			cancel(errDiskFull)
+		}
+	})()
+	limit := time.Hour + 20*f.e.Duration // for one run; FFmpeg gets only idle CPU time
+	watchdog := time.AfterFunc(limit, func() { cancel(fmt.Errorf("FFmpeg has not finished within %s", limit.Round(time.Minute))) })
+	defer watchdog.Stop()
+	place := &turn{}
+	defer s.queue.leave(place)
+	options := composeOptions(f.e.Request, s.cfg.FFmpeg)
+	options.Parts = slices.DeleteFunc(slices.Clone(f.parts), func(dir string) bool { return dir == f.directory() })
+	if f.e.Format != recording.Ogg {
+		options.Progress = func(p capture.Progress) error {
+			watchdog.Stop()
+			defer watchdog.Reset(limit)
+			return f.awaitTurn(ctx, place, p)
+		}
 	}
-	return err
+	done, err := capture.Compose(ctx, f.directory(), s.dir.absolute(capturePath(f.id, name)), options)
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	if f.e.Warnings = done.Warnings[:min(len(done.Warnings), 3)]; !slices.Equal(f.e.Warnings, f.was.Warnings) {
+		_ = f.save(func(e *recording.Entry) { e.Warnings = f.e.Warnings }) // for an attempt that finds the result
+	}
+	return nil
+}
+
+// awaitTurn publishes a composition's progress, and lets shorter ones run first.
+func (f *finisher) awaitTurn(ctx context.Context, place *turn, p capture.Progress) error {
+	f.setProgress(func() recording.Progress {
+		remaining, runs := f.service.queue.estimate(place)
+		if !runs {
+			return recording.Progress{Step: recording.Queued, Done: p.Done, Remaining: remaining}
+		}
+		return recording.Progress{Step: recording.Composing, Done: p.Done, Remaining: remaining}
+	})
+	return f.service.queue.await(ctx, place, p.Remaining)
 }

@@ -44,8 +44,12 @@ type follower struct {
 	*job
 	req     recording.Request
 	session *bridge.Session
-	capture *capture.Capture
 	owners  []bridge.ParticipantID // see findSubject
+
+	capture     *capture.Capture // nil while the recording is suspended
+	captureDone <-chan struct{}
+	suspensions int
+	suspendedAt time.Time
 
 	room     bridge.Info
 	names    map[bridge.ParticipantID]string
@@ -59,16 +63,10 @@ type follower struct {
 }
 
 // follow captures until the recording ends, and returns the reason.
-func follow(j *job, session *bridge.Session, owners []bridge.ParticipantID) ending {
-	req := j.current().Request
-	files, err := capture.Start(capture.Config{
-		Dir: j.directory(), Media: j.service.cfg.Media, Room: req.Room, NoMix: req.VideoOnly || req.Format == recording.Native,
-	})
-	if err != nil {
-		return j.writeFailed(err)
-	}
+func follow(j *job, session *bridge.Session, e recording.Entry) ending {
 	f := &follower{
-		job: j, req: req, session: session, capture: files, owners: owners, room: session.At.Room, empty: time.NewTimer(firstJoinTimeout),
+		job: j, req: e.Request, session: session, owners: e.Owners, room: session.At.Room, isPaused: e.Paused,
+		empty: time.NewTimer(max(emptyGrace, firstJoinTimeout-time.Since(e.Started))),
 		names: map[bridge.ParticipantID]string{}, people: attendance{},
 		pubs: map[bridge.PublicationID]bridge.Publication{}, wanted: map[bridge.PublicationID]string{},
 	}
@@ -82,11 +80,16 @@ func follow(j *job, session *bridge.Session, owners []bridge.ParticipantID) endi
 	for _, pub := range session.At.Publications {
 		f.setPublication(pub)
 	}
-	files.SetSpeaker(f.room.Speaker)
-	why := f.loop()
-	if err := files.Close(); err != nil {
-		j.repair()
+	why := f.suspend(f.openPart())
+	if why.outcome == "" {
+		why = f.loop(e.Started.Add(j.service.cfg.MaxDuration))
+	}
+	err := f.closePart()
+	if err != nil && !isOutOfSpace(err) {
 		return j.writeFailed(err)
+	}
+	if j.intact = err == nil && j.epoch == 0 && f.suspensions == 0; f.suspensions > 0 && why.outcome != recording.Failed {
+		why.reason = joinReasons(why.reason, "nothing was captured while the disk was full (recorder.min_free)")
 	}
 	return why
 }
@@ -101,24 +104,24 @@ var (
 	subjectLeft = ending{outcome: recording.Complete, reason: "the recorded participant or track has left"}
 )
 
-func (f *follower) loop() ending {
-	limit := time.NewTimer(f.service.cfg.MaxDuration)
+func (f *follower) loop(end time.Time) (why ending) {
+	limit := time.NewTimer(time.Until(end))
 	defer limit.Stop()
-	check := time.NewTicker(trackInterval)
+	check, disk := time.NewTicker(trackInterval), time.NewTicker(diskInterval)
 	defer check.Stop()
-	for {
-		if why := f.drain(); why.outcome != "" {
-			return why
+	defer disk.Stop()
+	for why.outcome == "" {
+		if why = f.drain(); why.outcome != "" {
+			break
 		}
 		select {
 		case <-f.session.Ready():
 		case f.isPaused = <-f.pause:
-			for _, pub := range f.pubs {
-				f.setPublication(pub)
-			}
+			f.updateSources()
 			f.paused <- struct{}{}
-		case why := <-f.stop:
-			return why
+		case why = <-f.stop:
+		case <-disk.C:
+			why = f.checkDisk()
 		case <-check.C:
 			if f.areHiddenTracksGone() {
 				return subjectLeft
@@ -127,11 +130,22 @@ func (f *follower) loop() ending {
 			return ending{recording.Complete, "the meeting has ended", true}
 		case <-limit.C:
 			return ending{outcome: recording.LimitReached, reason: "the recording has reached its maximum duration (recorder.max_duration)"}
-		case <-f.capture.Done(): // Close returns the reason
-			return ending{outcome: recording.Failed}
+		case <-f.captureDone:
+			why = f.suspend(f.closePart())
 		case <-f.ctx.Done():
 			return shutDown
 		}
+	}
+	return why
+}
+
+// updateSources passes the pause and all publications to the capture.
+func (f *follower) updateSources() {
+	if f.capture != nil {
+		f.capture.SetPaused(f.isPaused)
+	}
+	for _, pub := range f.pubs {
+		f.setPublication(pub)
 	}
 }
 
@@ -213,7 +227,7 @@ func (f *follower) apply(event bridge.Event) {
 	case bridge.Unpublished:
 		f.removePublication(e.Pub.ID)
 	case bridge.Talking:
-		if e.On && !f.isPaused {
+		if e.On && !f.isPaused && f.capture != nil {
 			f.capture.SetSpeaker(e.ID)
 		}
 	}
@@ -273,12 +287,18 @@ func (f *follower) setPublication(pub bridge.Publication) {
 		return
 	}
 	f.pubs[pub.ID], f.hadTrack = pub, true
-	f.failure = errors.Join(f.failure, f.capture.Set(src))
+	if f.capture == nil {
+		return
+	}
+	if err := f.capture.Set(src); bridge.CodeOf(err) != bridge.Closed { // captureDone reports that
+		f.failure = errors.Join(f.failure, err)
+	}
 }
 
 func (f *follower) removePublication(id bridge.PublicationID) {
-	delete(f.pubs, id)
-	f.capture.Remove(id)
+	if delete(f.pubs, id); f.capture != nil {
+		f.capture.Remove(id)
+	}
 }
 
 // requestLayers subscribes to the highest layer of each video, so that publishers with dynacast send it. A failed

@@ -20,13 +20,16 @@ type ending struct {
 
 // job is the work of this process on one recording. Only the job writes the recording's entry.
 type job struct {
-	service *Service
-	id      bridge.UUID
-	client  bridge.Creator
+	service    *Service
+	id         bridge.UUID
+	client     bridge.Creator
+	epoch      int  // see recording.Entry
+	background bool // the recording was already reported as finished
 
 	ctx      context.Context // ends at shutdown, or with errLost
 	cancel   context.CancelCauseFunc
-	refused  chan struct{}       // closed if Start fails
+	refused  chan struct{}       // closed if the job does not run
+	settled  chan struct{}       // closed when no predecessor captures
 	stop     chan ending         // capacity 1
 	pause    chan bool           // received by the capture loop
 	paused   chan struct{}       // acknowledges pause; capacity 1
@@ -34,7 +37,13 @@ type job struct {
 	ended    chan struct{}       // closed after the attempt to store that
 	last     recording.Recording // when ended was closed
 	stored   atomic.Bool         // the entry exists, and this process holds it
-	controls sync.Mutex          // orders pauses and resumptions
+	controls sync.Mutex          // orders controls and handovers
+
+	suspended    atomic.Bool // the capture waits for disk space
+	unsaved      atomic.Bool // the last save has failed
+	progress     atomic.Pointer[func() recording.Progress]
+	intact       bool   // the captured files need no repair
+	releaseFiles func() // set by claimFiles
 
 	mu       sync.Mutex // held while the entry is stored
 	entry    recording.Entry
@@ -47,6 +56,7 @@ var errLost = errors.New("another node has taken over the recording")
 func (s *Service) newJob(e recording.Entry) *job {
 	j := &job{
 		service: s, id: e.ID, client: e.Client, entry: e, reported: e.State, refused: make(chan struct{}),
+		epoch: e.Epoch, background: e.State.Finished(), settled: make(chan struct{}),
 		stop: make(chan ending, 1), pause: make(chan bool), paused: make(chan struct{}, 1), closed: make(chan struct{}), ended: make(chan struct{}),
 	}
 	j.ctx, j.cancel = context.WithCancelCause(s.ctx)
@@ -72,34 +82,47 @@ func (j *job) current() recording.Entry {
 	return j.entry
 }
 
-// run calls produce, which leaves complete files in the recording's directory, and then finishes the recording.
-func (j *job) run(produce func()) {
+// run captures, unless session is nil, and then finishes the recording.
+func (j *job) run(session *bridge.Session) {
 	defer j.service.removeJob(j)
-	release := j.claimFiles()
-	defer release()
-	if produce(); errors.Is(context.Cause(j.ctx), errLost) {
+	if session == nil || j.epoch == 0 { // otherwise after the overlap; see assistCapture
+		j.claimFiles()
+		close(j.settled)
+	}
+	if session != nil {
+		j.capture(session)
+	}
+	if j.releaseFiles == nil { // the job has ended during the overlap
+		_ = j.save(releaseEntry) // otherwise the lease expires
 		return
 	}
-	final, ok := j.finish()
-	change := func(e *recording.Entry) { *e = final }
-	if !ok { // the next holder starts again
-		change = func(e *recording.Entry) { e.Lease = restartLease }
+	defer j.releaseFiles()
+	if !j.isLost() {
+		j.finish()
 	}
-	err := j.save(change)
-	for err != nil && !errors.Is(err, errLost) && sleep(j.service.ctx, time.Second) {
-		err = j.save(change)
+}
+
+func (j *job) isLost() bool { return errors.Is(context.Cause(j.ctx), errLost) }
+
+// flush repeats a save that has failed, so that a successor knows of a pause.
+func (j *job) flush() error {
+	if !j.unsaved.Load() {
+		return nil
 	}
-	if e := j.current(); err == nil && e.Holder == "" && !e.Unrepaired {
-		j.cleanUp(e)
-	}
+	return j.save(func(*recording.Entry) {})
 }
 
 // save changes the entry, stores it, and reports a new state. If the store fails, the next save includes the change.
 func (j *job) save(change func(*recording.Entry)) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	change(&j.entry)
-	j.entry.Updated = time.Now().UTC()
+	if j.isLost() {
+		return errLost
+	}
+	was := j.entry
+	if change(&j.entry); !was.State.Finished() || was.State != j.entry.State { // recorder.keep counts from Updated
+		j.entry.Updated = time.Now().UTC()
+	}
 	_, err := j.service.cfg.Store.Change(j.service.storeCtx, j.id, func(e *recording.Entry) error {
 		if e.Holder != j.service.holder {
 			return errLost
@@ -107,60 +130,72 @@ func (j *job) save(change func(*recording.Entry)) error {
 		*e = j.entry
 		return nil
 	})
+	j.unsaved.Store(err != nil)
 	switch {
 	case errors.Is(err, errLost) || bridge.CodeOf(err) == bridge.NotFound:
+		j.entry = was
 		j.cancel(errLost)
 		return errLost
 	case err != nil:
 		j.service.log.Warn("storing the state of a recording failed", "recording", j.id, "err", err)
 	case j.reported != j.entry.State:
 		j.reported = j.entry.State
-		j.service.notify(j.entry.Recording)
+		j.service.notify(j.entry)
 	}
 	return err
 }
 
-// end asks the capture loop to end. The first reason counts.
-func (j *job) end(why ending) {
+// control returns when the action has taken effect. It returns errMoved if another node has the recording.
+func (j *job) control(ctx context.Context, a recording.Action) (r recording.Recording, err error) {
 	select {
-	case j.stop <- why:
-	default:
+	case <-j.settled:
+	case <-j.closed:
+	case <-j.refused:
+		return r, errMoved
+	case <-ctx.Done():
+		return r, errTimeout
 	}
-}
-
-// control returns when the action has taken effect.
-func (j *job) control(ctx context.Context, a recording.Action) (recording.Recording, error) {
+	j.controls.Lock()
+	defer j.controls.Unlock()
 	switch {
 	case !j.isCapturing():
-		return j.current().Recording, errEnded
+		r, err = j.current().Recording, errEnded
 	case a == recording.Pause || a == recording.Resume:
-		return j.setPaused(ctx, a == recording.Pause)
-	case a != recording.Stop:
-		return recording.Recording{}, bridge.Errorf(bridge.BadRequest, "the action must be pause, resume or stop")
+		r, err = j.setPaused(ctx, a == recording.Pause)
+	case a == recording.Stop:
+		r, err = j.stopCapture(ctx)
+	default:
+		err = bridge.Errorf(bridge.BadRequest, "the action must be pause, resume, stop or retry")
 	}
-	j.end(ending{outcome: recording.Complete})
+	if j.isLost() && j.current().State.Running() {
+		return recording.Recording{}, errMoved
+	}
+	return r, err
+}
+
+func (j *job) stopCapture(ctx context.Context) (recording.Recording, error) {
+	select {
+	case j.stop <- ending{outcome: recording.Complete}:
+	default:
+	}
 	select {
 	case <-j.ended:
 		return j.last, nil
-	case <-j.refused:
-		return recording.Recording{}, errUnknown
 	case <-ctx.Done():
 		return recording.Recording{}, errTimeout
 	}
 }
 
+var errMoved = bridge.Errorf(bridge.Unavailable, "the recording is moving to another node: try again in a moment")
+
 var errTimeout = bridge.Errorf(bridge.Unavailable, "the recording has not responded in time")
 
 func (j *job) setPaused(ctx context.Context, on bool) (recording.Recording, error) {
-	j.controls.Lock()
-	defer j.controls.Unlock()
 	select {
 	case j.pause <- on:
 		<-j.paused
 	case <-j.closed:
 		return j.current().Recording, errEnded
-	case <-j.refused:
-		return recording.Recording{}, errUnknown
 	case <-ctx.Done():
 		return recording.Recording{}, errTimeout
 	}
@@ -168,17 +203,26 @@ func (j *job) setPaused(ctx context.Context, on bool) (recording.Recording, erro
 	return j.current().Recording, nil
 }
 
-// capture records until the subject ends or the job is stopped. The store is not used meanwhile, so that it cannot
-// delay a withdrawal of consent.
-func (j *job) capture(session *bridge.Session, owners []bridge.ParticipantID) {
-	_ = j.save(func(e *recording.Entry) { e.State, e.Started = recording.Active, time.Now().UTC() })
-	why := follow(j, session, owners)
+// capture records until the subject ends or the job is stopped. The capture loop does not use the store, so that the
+// store cannot delay a withdrawal of consent.
+func (j *job) capture(session *bridge.Session) {
+	if j.current().State == recording.Starting {
+		_ = j.save(func(e *recording.Entry) { e.State, e.Started = recording.Active, time.Now().UTC() })
+	}
+	started := j.current()
+	defer j.assistCapture()()
+	why := follow(j, session, started)
 	close(j.closed)
 	leave(j.ctx, session)
-	_ = j.save(func(e *recording.Entry) {
-		e.State, e.Paused, e.Ended, e.Duration = recording.Ending, false, time.Now().UTC(), time.Since(e.Started)
-		e.Outcome, e.Reason, e.Interrupted = why.outcome, why.reason, why.interrupted
-	})
+	_ = j.save(func(e *recording.Entry) { endCapture(e, why) })
 	j.last = j.current().Recording
 	close(j.ended)
+}
+
+func endCapture(e *recording.Entry, why ending) {
+	e.State, e.Paused, e.Ended = recording.Ending, false, time.Now().UTC()
+	e.Outcome, e.Reason, e.EndReason, e.Interrupted = why.outcome, why.reason, why.reason, why.interrupted
+	if !e.Started.IsZero() {
+		e.Duration = e.Ended.Sub(e.Started)
+	}
 }

@@ -17,15 +17,26 @@ type Cluster interface {
 	Request(ctx context.Context, node bridge.NodeID, request []byte) ([]byte, error)
 	// RequestAll returns the responses of the other nodes that succeed.
 	RequestAll(ctx context.Context, request []byte) map[bridge.NodeID][]byte
+	// OtherNodes returns a new slice of the other nodes that are reachable.
+	OtherNodes() []bridge.NodeID
 }
 
-// nodeRequest has an Action, a Path to read, or neither: then a non-empty response confirms access to Volume.
+// The values of nodeRequest.Op.
+const (
+	opContinue = "continue" // take over the capture, if it has the Epoch
+	opList     = "list"     // list the captured files in Volume, for the holder with the Epoch
+	opDiscard  = "discard"  // delete them
+)
+
+// nodeRequest has an Action, an Op, a Path to read, or none: then a non-empty response confirms access to Volume.
 type nodeRequest struct {
 	ID     bridge.UUID      `json:"id,omitzero"`
 	Action recording.Action `json:"action,omitempty"`
 	Volume string           `json:"volume,omitempty"`
 	Path   string           `json:"path,omitempty"`
 	Offset int64            `json:"offset,omitempty"`
+	Op     string           `json:"op,omitempty"`
+	Epoch  int              `json:"epoch,omitempty"`
 }
 
 func (r nodeRequest) encode() []byte {
@@ -48,17 +59,19 @@ func (s *Service) Respond(ctx context.Context, request []byte) ([]byte, error) {
 	case err != nil:
 		return nil, bridge.Errorf(bridge.BadRequest, "invalid recorder request")
 	case r.Action != "":
-		j := s.findJob(r.ID)
-		if j == nil {
-			return nil, errEnded
-		}
-		changed, err := j.control(ctx, r.Action)
+		changed, err := s.controlLocal(ctx, r.ID, r.Action)
 		if err != nil {
 			return nil, err
 		}
 		return json.Marshal(changed)
+	case r.Op == opContinue:
+		return s.acceptHandover(ctx, r)
 	case r.Volume != s.dir.volume || s.ctx.Err() != nil:
 		return nil, nil
+	case r.Op == opList:
+		return s.serveList(r)
+	case r.Op == opDiscard:
+		return s.serveDiscard(ctx, r.ID)
 	case r.Path == "":
 		return []byte{1}, nil
 	}
@@ -73,9 +86,19 @@ func (s *Service) Respond(ctx context.Context, request []byte) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, chunkSize))
 }
 
-func (s *Service) controlRemote(ctx context.Context, e recording.Entry, a recording.Action) (r recording.Recording, err error) {
+func (s *Service) controlLocal(ctx context.Context, id bridge.UUID, a recording.Action) (recording.Recording, error) {
+	switch j := s.findJob(id); {
+	case j != nil:
+		return j.control(ctx, a)
+	case s.cfg.Cluster == nil:
+		return recording.Recording{}, errEnded // its process has died
+	}
+	return recording.Recording{}, errMoved
+}
+
+func (s *Service) controlHolder(ctx context.Context, e recording.Entry, a recording.Action) (r recording.Recording, err error) {
 	if s.cfg.Cluster == nil || e.NodeName == s.cfg.NodeName {
-		return r, errEnded // its process has died
+		return s.controlLocal(ctx, e.ID, a)
 	}
 	response, err := s.cfg.Cluster.Request(ctx, e.Node, nodeRequest{ID: e.ID, Action: a}.encode())
 	if err == nil {
@@ -109,7 +132,7 @@ func (s *Service) Open(ctx context.Context, id bridge.UUID, name string) (conten
 }
 
 func (s *Service) openLocal(name string) (io.ReadSeekCloser, error) {
-	f, err := s.dir.root.Open(name)
+	f, err := s.dir.root.Open(localPath(name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, errNoFile
@@ -119,25 +142,43 @@ func (s *Service) openLocal(name string) (io.ReadSeekCloser, error) {
 	return f, nil
 }
 
-func (s *Service) openRemote(ctx context.Context, r nodeRequest, size int64) (io.ReadSeekCloser, error) {
+func (s *Service) otherNodes() []bridge.NodeID {
 	if s.cfg.Cluster == nil {
+		return nil
+	}
+	return s.cfg.Cluster.OtherNodes()
+}
+
+// findVolume returns the other nodes that have access to a volume.
+func (s *Service) findVolume(ctx context.Context, volume string) (nodes []bridge.NodeID) {
+	if s.cfg.Cluster == nil {
+		return nil
+	}
+	for node, has := range s.cfg.Cluster.RequestAll(ctx, nodeRequest{Volume: volume}.encode()) {
+		if len(has) > 0 {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+func (s *Service) openRemote(ctx context.Context, r nodeRequest, size int64) (io.ReadSeekCloser, error) {
+	nodes := s.findVolume(ctx, r.Volume)
+	if len(nodes) == 0 {
 		return nil, errNodeDown
 	}
-	for node, has := range s.cfg.Cluster.RequestAll(ctx, nodeRequest{Volume: r.Volume}.encode()) {
-		if len(has) == 0 {
-			continue
-		}
-		f := &remoteFile{fetch: func(offset int64) ([]byte, error) {
-			r.Offset = offset
-			return s.cfg.Cluster.Request(ctx, node, r.encode())
-		}}
-		var err error
-		if f.chunk, err = f.fetch(0); err != nil { // fails before a response has started
-			return nil, err
-		}
-		return sectionCloser{io.NewSectionReader(f, 0, size)}, nil
+	return s.openOnNode(ctx, nodes[0], r, size)
+}
+
+func (s *Service) openOnNode(ctx context.Context, node bridge.NodeID, r nodeRequest, size int64) (_ io.ReadSeekCloser, err error) {
+	f := &remoteFile{fetch: func(offset int64) ([]byte, error) {
+		r.Offset = offset
+		return s.cfg.Cluster.Request(ctx, node, r.encode())
+	}}
+	if f.chunk, err = f.fetch(0); err != nil { // fails before a response has started
+		return nil, err
 	}
-	return nil, errNodeDown
+	return sectionCloser{io.NewSectionReader(f, 0, size)}, nil
 }
 
 // remoteFile reads a file of another node, and caches one chunk. It is not safe for concurrent use.

@@ -71,7 +71,7 @@ func (s *Service) checkFormat(req recording.Request) error {
 	default:
 		return bridge.Errorf(bridge.BadRequest, "the format must be mp4, webm, ogg or mp3")
 	}
-	if needsFFmpeg && s.cfg.FFmpeg == "" {
+	if needsFFmpeg && s.findFFmpeg() == "" {
 		return bridge.Errorf(bridge.NotSupported, "the format %s needs FFmpeg, which the server does not have (recorder.ffmpeg)", cmp.Or(req.Format, recording.MP4))
 	}
 	return nil

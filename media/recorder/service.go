@@ -8,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"os/exec"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -25,7 +26,7 @@ type Config struct {
 	Keep, MaxDuration    time.Duration
 	MaxActive, MaxQueued int
 	MinFree              uint64
-	FFmpeg               string // the program's path; empty: none
+	FFmpeg               string // the program's name or path; empty: none
 	DiscardTracks        bool
 	S3                   recording.S3 // no Bucket: none
 	S3Prefix             string
@@ -55,7 +56,7 @@ type Config struct {
 type Stats struct {
 	Active, Queued                    int64
 	Started, Refused, Failed, Limited uint64
-	Expired                           uint64
+	Expired, Continued, Faults        uint64
 }
 
 // Service is the recording service of one node.
@@ -64,8 +65,10 @@ type Service struct {
 	log    *slog.Logger
 	holder string // identifies this process in the store
 	dir    *directory
-	bucket *bucket       // nil without recorder.s3
-	turn   chan struct{} // held by the running composition
+	bucket *bucket // nil without recorder.s3
+	queue  queue
+
+	quickRetries int // tests lower it
 
 	ctx    context.Context // ends the captures and the slow work
 	cancel context.CancelFunc
@@ -74,17 +77,23 @@ type Service struct {
 	stopStore context.CancelFunc
 	tasks     sync.WaitGroup
 
-	mu   sync.Mutex
-	jobs map[bridge.UUID]*job
+	mu      sync.Mutex
+	jobs    map[bridge.UUID]*job
+	notices map[roomNotice]time.Time // when they were sent
 
-	started, refused, failed, limited, expired atomic.Uint64
+	discarding  sync.Mutex // orders the deletion of a remnant and the return of its recording to this node
+	uncollected sync.Map   // the keys are the ids of the recordings that were handed over to another volume
+
+	diskFull, diskRecovered atomic.Bool // see watchDisk
+
+	started, refused, failed, limited, expired, continued, faults atomic.Uint64
 }
 
 var _ recording.Service = (*Service)(nil)
 
 // New opens the directory. The caller must call Close.
 func New(cfg Config) (*Service, error) {
-	s := &Service{cfg: cfg, log: cfg.Log, holder: rand.Text(), turn: make(chan struct{}, 1), jobs: map[bridge.UUID]*job{}}
+	s := &Service{cfg: cfg, log: cfg.Log, holder: rand.Text(), quickRetries: quickRetries, jobs: map[bridge.UUID]*job{}, notices: map[roomNotice]time.Time{}}
 	var err error
 	if cfg.S3.Bucket != "" {
 		if s.bucket, err = newBucket(cfg.S3, cfg.S3Prefix); err != nil {
@@ -99,7 +108,7 @@ func New(cfg Config) (*Service, error) {
 	return s, nil
 }
 
-// Run starts the background work: leases, repair, deletion and expiry. It must be called at most once.
+// Run starts the background work: leases, takeovers, retries, deletion and expiry. It must be called at most once.
 func (s *Service) Run() {
 	s.tasks.Go(s.renewLeases)
 	s.tasks.Go(s.watchDisk)
@@ -129,12 +138,32 @@ func (s *Service) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := Stats{Started: s.started.Load(), Refused: s.refused.Load(), Failed: s.failed.Load(), Limited: s.limited.Load(), Expired: s.expired.Load()}
+	st.Continued, st.Faults = s.continued.Load(), s.faults.Load()
 	st.Active, st.Queued = s.countJobs()
 	return st
 }
 
-// IsIdle reports whether no recording is being captured, composed or uploaded.
-func (s *Service) IsIdle() bool { return len(s.listJobs()) == 0 }
+// IsIdle reports whether no recording is being captured, composed, uploaded or copied to another node.
+func (s *Service) IsIdle() bool {
+	if len(s.listJobs()) > 0 {
+		return false
+	}
+	for id := range s.uncollected.Range {
+		if exists, _ := s.dir.exists(capturePath(id.(bridge.UUID), "")); exists { // an unreadable one cannot be copied
+			return false
+		}
+	}
+	return true
+}
+
+// findFFmpeg returns the program's path, or "". It searches each time, because FFmpeg can be installed later.
+func (s *Service) findFFmpeg() string {
+	program, err := exec.LookPath(s.cfg.FFmpeg)
+	if err != nil {
+		return ""
+	}
+	return program
+}
 
 // countJobs needs s.mu.
 func (s *Service) countJobs() (active, queued int64) {
@@ -225,18 +254,30 @@ func (s *Service) List(ctx context.Context, f recording.Filter) ([]recording.Rec
 }
 
 // Control implements recording.Service. A local recording is controlled even while the store is unreachable.
-func (s *Service) Control(ctx context.Context, id bridge.UUID, a recording.Action) (recording.Recording, error) {
+func (s *Service) Control(ctx context.Context, id bridge.UUID, a recording.Action) (r recording.Recording, err error) {
+	if a == recording.Retry {
+		return s.retry(ctx, id)
+	}
 	if j := s.findJob(id); j != nil {
-		return j.control(ctx, a)
+		if r, err = j.control(ctx, a); !errors.Is(err, errMoved) {
+			return r, err
+		}
 	}
-	e, err := s.getEntry(ctx, id)
-	switch {
-	case err != nil:
-		return recording.Recording{}, err
-	case !e.State.Running():
-		return e.Recording, errEnded
+	for tried := -1; ; { // again after a handover
+		e, failed := s.getEntry(ctx, id)
+		switch {
+		case failed != nil:
+			return r, failed
+		case !e.State.Running():
+			return e.Recording, errEnded
+		case e.Epoch == tried:
+			return r, err
+		}
+		if r, err = s.controlHolder(ctx, e, a); err == nil {
+			return r, nil
+		}
+		tried = e.Epoch
 	}
-	return s.controlRemote(ctx, e, a)
 }
 
 // Delete implements recording.Service. Files on another node are removed by that node's sweeper.
@@ -260,8 +301,8 @@ func (s *Service) Delete(ctx context.Context, id bridge.UUID) error {
 }
 
 // notify counts, logs and reports a new state.
-func (s *Service) notify(r recording.Recording) {
-	level := slog.LevelInfo
+func (s *Service) notify(e recording.Entry) {
+	r, level := e.Recording, slog.LevelInfo
 	switch r.State {
 	case recording.Starting:
 		s.started.Add(1)
@@ -273,6 +314,7 @@ func (s *Service) notify(r recording.Recording) {
 	default:
 	}
 	s.log.Log(s.storeCtx, level, "recording "+string(r.State), "recording", r.ID, "room", r.RoomName(), "reason", r.Reason)
+	s.notifyModerators(r.Room, r.RoomCreated, failureNotice(e))
 	s.cfg.Notify(s.storeCtx, r)
 }
 

@@ -213,20 +213,10 @@ func TestNothingIsOverwritten(t *testing.T) {
 func TestFailuresKeepTheCapturedFiles(t *testing.T) {
 	w := newWorld(t, bridge.Settings{})
 	s, ann := w.node("a", w.withFFmpeg("echo out of luck >&2; exit 1")), w.join("Ann")
-	s.tasks.Go(s.watchDisk)
 	r := w.record(s, ann, recording.Request{Format: recording.MP4})
-	w.wantState(r, recording.Failed, "out of luck")
-	id := w.start(s, recording.Request{})
-	w.talk(ann)
-	w.full.Store(true)
-	w.wantState(w.finished(s, id), recording.Failed, "recorder.min_free")
-	for _, id := range []bridge.UUID{r.ID, id} {
-		if !strings.HasPrefix(w.read(s, id, ""), "OggS") {
-			t.Error("the mix is lost")
-		}
+	if w.wantState(r, recording.Failed, "out of luck"); !strings.HasPrefix(w.read(s, r.ID, ""), "OggS") {
+		t.Error("the mix is lost")
 	}
-	_, err := s.Start(t.Context(), recording.Request{Room: room})
-	w.wantCode(bridge.Unavailable, err)
 }
 
 func TestMaxDurationAndExpiry(t *testing.T) {
@@ -248,11 +238,7 @@ func (w *world) interrupt(edit func(*recording.Entry)) (id bridge.UUID, sameDir 
 	id = w.start(s, recording.Request{})
 	w.talk(ann)
 	w.ok(s.Close())
-	_, err := w.db.Recordings().Change(w.Context(), id, func(e *recording.Entry) error {
-		edit(e)
-		return nil
-	})
-	w.ok(err)
+	w.edit(id, edit)
 	return id, func(c *Config) { c.Dir = s.dir.name }
 }
 
@@ -398,26 +384,6 @@ func TestUnreadableDirectoryIsNotDeleted(t *testing.T) {
 	w.ok(s.dir.root.Rename("aside", dir))
 	(&sweeper{Service: s}).sweep()
 	if w.finished(s, id); !strings.HasPrefix(w.read(s, id, ""), "OggS") {
-		t.Error("the mix is lost")
-	}
-}
-
-// The first node renews no lease, like a node that cannot reach the store.
-func TestTakeoverStopsHolderInSharedDirectory(t *testing.T) {
-	w := newWorld(t, bridge.Settings{})
-	first, ann := w.node("a"), w.join("Ann")
-	id := w.start(first, recording.Request{})
-	w.talk(ann)
-	e, err := w.db.Recordings().Change(t.Context(), id, func(e *recording.Entry) error {
-		e.Lease = 0
-		return nil
-	})
-	w.ok(err)
-	second := w.node("b", func(c *Config) { c.Dir = first.dir.name })
-	second.takeOver(e)
-	w.await("the first node stops writing", first.IsIdle)
-	w.wantState(w.finished(second, id), recording.Failed, "has failed")
-	if !strings.HasPrefix(w.read(second, id, ""), "OggS") {
 		t.Error("the mix is lost")
 	}
 }

@@ -23,8 +23,8 @@ func (s *Service) Start(ctx context.Context, req recording.Request) (recording.R
 		return recording.Recording{}, err
 	case s.cfg.Draining():
 		return recording.Recording{}, errDraining
-	case s.isDiskFull():
-		return recording.Recording{}, s.refuse(bridge.Unavailable, diskFull)
+	case !s.hasSpaceFor(0):
+		return recording.Recording{}, s.refuse(bridge.Unavailable, errDiskFull.Error())
 	}
 	at, err := bridge.ReadRoom(ctx, s.cfg.Rooms, req.Room, Dialect)
 	if err != nil {
@@ -39,8 +39,9 @@ func (s *Service) Start(ctx context.Context, req recording.Request) (recording.R
 		Recording: recording.Recording{
 			Request: req, ID: bridge.NewUUID(), Node: s.cfg.Node, RoomCreated: at.Room.Created, State: recording.Starting, Created: now, Updated: now,
 		},
-		Holder: s.holder, Lease: lease, Volume: s.dir.volume, NodeName: s.cfg.NodeName, External: req.S3 != nil,
+		Holder: s.holder, Lease: lease, Volume: s.dir.volume, NodeName: s.cfg.NodeName, External: req.S3 != nil, Owners: owners,
 	})
+	j.entry.Title, j.entry.Unlisted = s.describeRoom(ctx, at.Room)
 	if err := s.addJob(j); err != nil {
 		return recording.Recording{}, err
 	}
@@ -52,8 +53,21 @@ func (s *Service) Start(ctx context.Context, req recording.Request) (recording.R
 		return recording.Recording{}, err
 	}
 	started := j.current().Recording
-	go j.run(func() { j.capture(session, owners) })
+	go j.run(session)
 	return started, nil
+}
+
+// describeRoom returns a recording's Title and Unlisted. A room that cannot be read counts as unlisted.
+func (s *Service) describeRoom(ctx context.Context, room bridge.Info) (title string, unlisted bool) {
+	var err error
+	if room.Parent != "" {
+		room, err = s.cfg.Rooms.Lookup(ctx, room.Parent)
+	}
+	return room.Title, room.Unlisted || err != nil
+}
+
+func (s *Service) joinRoom(ctx context.Context, room bridge.RoomID) (*bridge.Session, error) {
+	return s.cfg.Rooms.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Recorder, Dialect: Dialect, Name: "Recorder", Grant: bridge.Grant{Role: bridge.Moderator}})
 }
 
 func leave(ctx context.Context, session *bridge.Session) {
@@ -122,7 +136,7 @@ func (j *job) begin(ctx context.Context) (*bridge.Session, error) {
 		return nil, err
 	}
 	j.stored.Store(true)
-	j.service.notify(j.entry.Recording)
+	j.service.notify(j.entry)
 	return session, nil
 }
 
@@ -157,7 +171,7 @@ func (j *job) announce(ctx context.Context, target *recording.S3) (*bridge.Sessi
 			return nil, err
 		}
 	}
-	session, err := j.service.cfg.Rooms.Join(ctx, bridge.JoinRequest{Room: j.entry.Room, Kind: bridge.Recorder, Dialect: Dialect, Name: "Recorder", Grant: bridge.Grant{Role: bridge.Moderator}})
+	session, err := j.service.joinRoom(ctx, j.entry.Room)
 	if err != nil {
 		return nil, err
 	}

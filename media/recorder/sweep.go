@@ -1,10 +1,10 @@
 package recorder
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"dragoman/bridge"
@@ -15,38 +15,26 @@ const (
 	lease          = 15 * time.Second
 	restartLease   = 5 * time.Minute // for a node that has shut down with unfinished recordings
 	sweepInterval  = lease / 3
+	renewInterval  = time.Second // in a cluster
+	rescueInterval = 500 * time.Millisecond
 	diskInterval   = time.Second
 	expiryInterval = 10 * time.Minute
 )
 
-const diskFull = "the server's disk is almost full (recorder.min_free)"
-
-func (s *Service) isDiskFull() bool {
-	free, known := s.cfg.DiskFree(s.dir.name)
-	return known && free < s.cfg.MinFree
-}
-
-// watchDisk stops the captures when the disk is almost full.
-func (s *Service) watchDisk() {
-	for sleep(s.ctx, diskInterval) {
-		if jobs := s.listJobs(); len(jobs) > 0 && s.isDiskFull() {
-			for _, j := range jobs {
-				j.end(ending{outcome: recording.Failed, reason: diskFull})
-			}
-		}
-	}
-}
-
 // renewLeases also ends the jobs whose leases were lost.
 func (s *Service) renewLeases() {
-	for sleep(s.ctx, lease/3) {
+	interval := renewInterval
+	if s.cfg.Cluster == nil {
+		interval = lease / 3
+	}
+	for sleep(s.ctx, interval) {
 		jobs := slices.DeleteFunc(s.listJobs(), func(j *job) bool { return !j.stored.Load() })
 		if len(jobs) == 0 {
 			continue
 		}
 		held, err := s.cfg.Store.Renew(s.ctx, s.holder, lease)
 		for _, j := range jobs {
-			if err == nil && !slices.Contains(held, j.id) {
+			if err == nil && j.stored.Load() && !slices.Contains(held, j.id) {
 				j.cancel(errLost)
 			}
 		}
@@ -61,12 +49,41 @@ type sweeper struct {
 	overdue     map[bridge.UUID]bool
 	purgeFailed time.Time
 	expiredAt   time.Time
+	hasResumed  bool
+	unreachable map[string]bool // by volume, since probedAt
+	probedAt    time.Time
 }
 
 func (s *sweeper) run() {
-	for s.sweep(); sleep(s.ctx, sweepInterval); {
-		s.sweep()
+	var nodes []bridge.NodeID
+	var sweptAt, changedAt time.Time
+	for running := true; running; running = sleep(s.ctx, rescueInterval) {
+		if now := slices.Sorted(slices.Values(s.otherNodes())); !slices.Equal(now, nodes) {
+			nodes, changedAt, s.probedAt = now, time.Now(), time.Time{}
+		}
+		if time.Since(changedAt) < lease {
+			s.rescue()
+		}
+		if time.Since(sweptAt) >= sweepInterval {
+			s.sweep()
+			sweptAt = time.Now()
+		}
 	}
+}
+
+// rescue continues the captures of dead nodes before their leases expire. A node counts as dead if it is unreachable
+// and has stopped renewing: either alone also happens in a partition or an outage of the store.
+func (s *Service) rescue() {
+	pending, _ := s.cfg.Store.Pending(s.ctx, s.dir.volume) // the health check reports an unusable store
+	nodes := s.otherNodes()
+	var all sync.WaitGroup
+	for _, e := range pending {
+		dead := e.NodeName == s.cfg.NodeName || e.Lease < lease-3*renewInterval && !slices.Contains(nodes, e.Node)
+		if dead && e.State.Running() && s.findJob(e.ID) == nil {
+			all.Go(func() { _ = s.continueCapture(s.ctx, e) }) // sweep ends a recording that no node continues
+		}
+	}
+	all.Wait()
 }
 
 func (s *sweeper) sweep() {
@@ -81,15 +98,26 @@ func (s *sweeper) sweep() {
 	s.overdue = map[bridge.UUID]bool{}
 	for _, e := range pending {
 		s.overdue[e.ID] = e.Lease == 0
-		abandoned := e.Holder == "" || e.NodeName == s.cfg.NodeName // this node has no job for it
 		switch {
 		case s.findJob(e.ID) != nil:
 		case e.Deleted:
 			s.purgeOrPostpone(e)
-		case abandoned || e.Lease == 0 && before[e.ID]:
+		case s.isAbandoned(e) || e.Lease == 0 && before[e.ID]:
 			s.takeOver(e)
 		}
 	}
+	s.resumePostponed()
+}
+
+// isAbandoned reports whether this node, which has no job for an entry, need not wait for the entry's lease.
+func (s *Service) isAbandoned(e recording.Entry) bool {
+	switch {
+	case e.Holder == "" || e.Holder == s.holder:
+		return true
+	case e.NodeName == s.cfg.NodeName: // after a restart; another node may be about to continue the capture
+		return !e.State.Running() || s.cfg.Cluster == nil
+	}
+	return e.Lease > lease && e.Volume == s.dir.volume && !s.cfg.Draining() // see releaseEntry
 }
 
 func (s *sweeper) purgeOrPostpone(e recording.Entry) {
@@ -107,42 +135,57 @@ func (s *Service) canReach(e recording.Entry) bool {
 	return e.Volume == s.dir.volume || e.Volume == "" && (e.External || len(e.Files) == 0 || s.bucket != nil)
 }
 
-// purge removes a deleted recording's files, and then its entry.
-func (s *Service) purge(ctx context.Context, e recording.Entry) (err error) {
-	switch {
-	case e.Volume != "":
-		_ = s.dir.root.Remove(holderPath(e.ID)) // it exists only after a crash
-		if err = s.dir.root.RemoveAll(capturePath(e.ID, "")); err == nil && e.HasResult {
-			err = s.dir.removeResult(e.Path)
-		}
-	case !e.External:
+// purge removes a deleted recording's files, and then its entry. If a remnant is unreachable, the entry passes to it.
+func (s *Service) purge(ctx context.Context, e recording.Entry) error {
+	if err := s.removeFiles(ctx, e); err != nil {
+		return err
+	}
+	left := slices.DeleteFunc(withoutVolume(e.Remnants, s.dir.volume), func(r recording.Remnant) bool { return s.discardRemnant(ctx, e.ID, r.Volume) })
+	if len(left) == 0 {
+		return s.cfg.Store.Remove(ctx, e.ID)
+	}
+	_, err := s.cfg.Store.Change(ctx, e.ID, func(e *recording.Entry) error {
+		e.Volume, e.Remnants, e.Files, e.Location, e.HasResult, e.Uploaded = left[0].Volume, left[1:], nil, "", false, false
+		return nil
+	})
+	return err
+}
+
+func (s *Service) removeFiles(ctx context.Context, e recording.Entry) error {
+	switch err := s.removeCaptured(e.ID); {
+	case err != nil:
+		return err
+	case e.External:
+		s.deleteCredentials(e.ID)
+	case e.Volume != "" && e.HasResult:
+		return s.dir.removeResult(e.Path)
+	case e.Volume == "" || e.Uploaded && s.bucket != nil:
 		for i := range e.Files {
 			if err := s.bucket.remove(ctx, filePath(e, i)); err != nil {
 				return errors.New(describeS3Error(err))
 			}
 		}
 	}
-	if err != nil {
-		return err
-	}
-	return s.cfg.Store.Remove(ctx, e.ID)
+	return nil
 }
 
-// takeOver finishes the recording of a dead process. Without access to the files, it only reports the failure.
+// takeOver continues or finishes the recording of a dead process. If it can do neither, it reports the failure.
 func (s *Service) takeOver(seen recording.Entry) {
+	if s.continueCapture(s.ctx, seen) == nil {
+		return
+	}
 	local := seen.Volume == s.dir.volume
 	e, err := s.cfg.Store.Change(s.ctx, seen.ID, func(e *recording.Entry) error {
-		if e.Holder != seen.Holder || e.State != seen.State || e.Deleted || e.Lease > seen.Lease {
+		if e.Holder != seen.Holder || e.State != seen.State || e.Deleted || e.Holder != s.holder && e.Lease > seen.Lease {
 			return errLost
 		}
 		if e.State.Running() {
-			e.State, e.Paused, e.Ended, e.Interrupted = recording.Ending, false, time.Now().UTC(), true
-			e.Outcome, e.Reason = recording.Failed, "the node that was recording has failed"
+			endCapture(e, ending{recording.Failed, "the node that was recording has failed", true})
 		}
 		e.Holder, e.Lease, e.NodeName, e.Updated = s.holder, lease, s.cfg.NodeName, time.Now().UTC()
 		if !local {
 			e.State, e.Holder, e.Lease, e.NodeName, e.Unrepaired = recording.Failed, "", 0, seen.NodeName, true
-			e.Reason = cmp.Or(e.Reason, "the node stopped before it had stored the recording")
+			e.Reason, e.Progress = joinReasons(e.Reason, "the files are unavailable until their node returns"), recording.Progress{}
 		}
 		return nil
 	})
@@ -150,14 +193,18 @@ func (s *Service) takeOver(seen recording.Entry) {
 		return
 	}
 	if e.State != seen.State {
-		s.notify(e.Recording)
+		s.notify(e)
 	}
-	if !local {
-		return
+	if local {
+		s.startFinishing(e)
 	}
+}
+
+// startFinishing starts a job for an entry that this process holds, and whose capture has ended.
+func (s *Service) startFinishing(e recording.Entry) {
 	j := s.newJob(e)
 	j.stored.Store(true)
 	if s.addJob(j) == nil {
-		go j.run(j.repair)
+		go j.run(nil)
 	}
 }

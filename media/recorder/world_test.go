@@ -89,7 +89,7 @@ func (w *world) node(name string, edit ...func(*Config)) *Service {
 	c := Config{
 		Dir: w.TempDir(), MaxDuration: time.Hour, MaxActive: 8, MaxQueued: 8, MinFree: 1,
 		Node: bridge.NodeID(name), NodeName: name, Rooms: w.rooms, Media: w.engine, Store: w.db.Recordings(), Tickets: w.db.Tickets(), TicketKey: "key",
-		Cluster: w, Log: slog.New(slog.NewTextHandler(w.Output(), nil)), Draining: func() bool { return false },
+		Cluster: links{w, bridge.NodeID(name)}, Log: slog.New(slog.NewTextHandler(w.Output(), nil)), Draining: func() bool { return false },
 		DiskFree: func(string) (uint64, bool) { return 0, w.full.Load() },
 		Notify: func(_ context.Context, r recording.Recording) {
 			w.mu.Lock()
@@ -103,22 +103,52 @@ func (w *world) node(name string, edit ...func(*Config)) *Service {
 	s, err := New(c)
 	w.ok(err)
 	w.Cleanup(func() { _ = s.Close() })
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.nodes[c.Node] = s
+	s.quickRetries = 0
+	w.setReachable(s, true)
 	return s
 }
 
-func (w *world) Request(ctx context.Context, node bridge.NodeID, request []byte) ([]byte, error) {
-	return w.nodes[node].Respond(ctx, request)
+func (w *world) setReachable(s *Service, reachable bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.nodes[s.cfg.Node] = s; !reachable {
+		delete(w.nodes, s.cfg.Node)
+	}
 }
 
-func (w *world) RequestAll(ctx context.Context, request []byte) map[bridge.NodeID][]byte {
+// links implements Cluster for one node.
+type links struct {
+	*world
+	self bridge.NodeID
+}
+
+func (l links) Request(ctx context.Context, node bridge.NodeID, request []byte) ([]byte, error) {
+	l.mu.Lock()
+	s := l.nodes[node]
+	l.mu.Unlock()
+	if s == nil {
+		return nil, errNodeDown
+	}
+	return s.Respond(ctx, request)
+}
+
+func (l links) RequestAll(ctx context.Context, request []byte) map[bridge.NodeID][]byte {
 	all := map[bridge.NodeID][]byte{}
-	for node := range w.nodes {
-		all[node], _ = w.Request(ctx, node, request)
+	for _, node := range l.OtherNodes() {
+		all[node], _ = l.Request(ctx, node, request)
 	}
 	return all
+}
+
+func (l links) OtherNodes() (nodes []bridge.NodeID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for node := range l.nodes {
+		if node != l.self {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
 func (w *world) runStarter(s *Service, plan func([]byte, persist.RoomChange) []recording.Request) {

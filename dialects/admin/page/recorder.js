@@ -10,6 +10,9 @@ import { button, cell, download, show } from "./recordings.js";
  * @property {string} state
  * @property {boolean} [paused]
  * @property {string} [reason]
+ * @property {{step: string, percent: number, remaining_seconds?: number}} [progress]
+ * @property {string} [retry_at]
+ * @property {boolean} [retryable]
  * @property {string} created
  * @property {number} seconds
  * @property {{name: string, size: number}[]} files
@@ -50,13 +53,29 @@ function actions(r) {
   return [button("Download", () => download(`recorder/${r.id}/files/${encodeURIComponent(name)}`, name, problem)), remove];
 }
 
+/**
+ * Returns the elements that show the current or next work on a recording.
+ * @param {Recording} r
+ */
+function work({ progress, retry_at: retryAt }) {
+  if (progress) {
+    const { step, percent, remaining_seconds: seconds } = progress;
+    const left = seconds ? `, about ${formatLength(seconds)} left` : "";
+    return [el("div", {}, el("progress", { max: 100, value: percent, ariaLabel: step }), ` ${step}, ${percent}%${left}`)];
+  }
+  if (!retryAt) return [];
+  const at = new Date(retryAt);
+  return [el("div", {}, at > new Date() ? `Next attempt at ${at.toLocaleTimeString()}` : "Another attempt is pending")];
+}
+
 /** @param {Recording} r */
 function row(r) {
   const state = el("td", { className: "text" },
-    el("span", { className: "badge " + (grades[r.state] ?? "") }, r.paused ? "paused" : r.state.replace("_", " ")), " " + (r.reason ?? ""));
+    el("span", { className: "badge " + (grades[r.state] ?? "") }, r.paused ? "paused" : r.state.replace("_", " ")), " " + (r.reason ?? ""), ...work(r));
+  const retry = r.retryable ? [button("Retry", () => change("POST", `/${r.id}/retry`, {}))] : [];
   const file = r.files.length ? `${r.files[0].name} (${size(r.files[0].size)})` : "";
   const tr = el("tr", {}, cell(r.room, "text"), cell(new Date(r.created).toLocaleString(), "state"), state,
-    cell(r.seconds ? formatLength(r.seconds) : "", "state"), cell(file, "text"), el("td", { className: "actions" }, ...actions(r)));
+    cell(r.seconds ? formatLength(r.seconds) : "", "state"), cell(file, "text"), el("td", { className: "actions" }, ...retry, ...actions(r)));
   tr.dataset.id = r.id; // show replaces only rows that differ
   return tr;
 }

@@ -1,0 +1,93 @@
+package recorder
+
+import (
+	"errors"
+	"time"
+
+	"dragoman/bridge/recording"
+	"dragoman/media/recorder/capture"
+)
+
+const (
+	// spaceMargin is the number of bytes above recorder.min_free that work needs to start again.
+	spaceMargin = 8 << 20
+	// maxSuspensions bounds the parts that one job creates.
+	maxSuspensions = 100
+)
+
+var errDiskFull = errors.New("the server's disk is almost full (recorder.min_free)")
+
+// hasSpaceFor reports whether size bytes can be written without falling below recorder.min_free.
+func (s *Service) hasSpaceFor(size uint64) bool {
+	free, known := s.cfg.DiskFree(s.dir.name)
+	return !known || free >= s.cfg.MinFree+size
+}
+
+// watchDisk measures the free space for the capture loops, which must not wait for the disk.
+func (s *Service) watchDisk() {
+	for sleep(s.ctx, diskInterval) {
+		enough := s.hasSpaceFor(spaceMargin)
+		s.diskRecovered.Store(enough)
+		s.diskFull.Store(!enough && !s.hasSpaceFor(0))
+	}
+}
+
+// openPart starts a capture of the current publications.
+func (f *follower) openPart() (err error) {
+	part := ""
+	if f.epoch > 0 || f.suspensions > 0 {
+		part = newPartName()
+	}
+	f.capture, err = capture.Start(capture.Config{
+		Dir: f.service.dir.absolute(capturePath(f.id, part)), Media: f.service.cfg.Media, Room: f.req.Room,
+		NoMix: f.req.VideoOnly || f.req.Format == recording.Native,
+	})
+	if err == nil {
+		f.captureDone = f.capture.Done()
+		f.updateSources()
+		f.capture.SetSpeaker(f.room.Speaker)
+	}
+	return err
+}
+
+func (f *follower) closePart() (err error) {
+	if f.capture != nil {
+		err = f.capture.Close()
+	}
+	f.capture, f.captureDone = nil, nil
+	return err
+}
+
+// suspend handles an error, which may be nil, of a part that is not open. If the disk is full, the recording waits
+// for space or for another node. Otherwise the result has an outcome.
+func (f *follower) suspend(err error) ending {
+	if err == nil {
+		return ending{}
+	}
+	failed := f.writeFailed(err)
+	if f.suspensions++; !isOutOfSpace(err) || !canSplit(f.req) || f.suspensions > maxSuspensions {
+		return failed
+	}
+	if f.suspendedAt = time.Now(); !f.suspended.Swap(true) {
+		f.service.notifyModerators(f.req.Room, f.room.Created, "The recording is interrupted: "+errDiskFull.Error()+". It continues as soon as possible.")
+	}
+	return ending{}
+}
+
+const continuesNotice = "The recording continues."
+
+// checkDisk suspends or continues the capture.
+func (f *follower) checkDisk() ending {
+	switch s := f.service; {
+	case f.capture != nil && s.diskFull.Load():
+		_ = f.closePart() // the part is repaired later
+		return f.suspend(errDiskFull)
+	case f.capture == nil && s.diskRecovered.Load() && time.Since(f.suspendedAt) > diskInterval:
+		if err := f.openPart(); err != nil {
+			return f.suspend(err)
+		}
+		f.suspended.Store(false)
+		s.notifyModerators(f.req.Room, f.room.Created, continuesNotice)
+	}
+	return ending{}
+}
