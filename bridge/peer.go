@@ -86,6 +86,7 @@ type PeerOptions struct {
 	MaxBitrate int
 	// Placeholder periodically sends a black key frame on an outgoing video track until its publication has video.
 	// Some clients give up on a track whose video does not start immediately (dialects/spreed/PROTOCOL.md 12.1).
+	// With SwitchVideo it is sent while there is nothing to show, in the codec of the previous video.
 	Placeholder bool
 	// NoCameraIcon makes the Placeholder a crossed-out eye, for clients that have no other sign of missing video.
 	NoCameraIcon bool
@@ -118,11 +119,15 @@ type PeerOptions struct {
 	// audiences and LayerWish.Silent apply; end-to-end encrypted audio is left out. The client hears exactly what Send
 	// names, so a dialect omits the client's own publications unless it wants an echo. MaxTracks need not cover them.
 	Mix bool
+	// ForwardSingle replaces the Mix by the original packets while it consists of one Opus track.
+	ForwardSingle bool
 	// SwitchVideo does the same for video: one m-line carries one of the publications that Send names with video.
 	// That is the shared screen that was sent last, or else the camera of the participant who talks or talked last,
 	// or else any camera. Video that is muted, paused by LayerWish.NoMore or in a codec that the client lacks is skipped.
 	// The session switches while its events are drained.
 	SwitchVideo bool
+	// VideoCodec is the only video codec that is negotiated, regardless of Preferred. Empty: no restriction.
+	VideoCodec string
 	// ReduceVideo is for clients that receive every stream of a room, each on its own peer. Cameras beyond
 	// Local.LimitCameras are sent as stills. While the peer has no audio, it may be closed for one with ForAudio.
 	ReduceVideo bool

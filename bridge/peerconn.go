@@ -215,7 +215,7 @@ func (st *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error
 		pc.reduced = map[PublicationID]reducedSend{}
 	}
 	if o.SwitchVideo {
-		pc.video = &videoSwitch{}
+		pc.video = &videoSwitch{codec: o.VideoCodec}
 	}
 	if !st.commitPeer(id, pc) {
 		_ = p.Close()

@@ -8,6 +8,7 @@ import (
 // videoSwitch is the session's state for a peer with PeerOptions.SwitchVideo.
 type videoSwitch struct {
 	candidates []PublicationID // sent with video, in the order of Send
+	codec      string          // PeerOptions.VideoCodec
 	shown      PublicationID
 	speaker    ParticipantID // the latest speaker who had a camera to show
 }
@@ -105,7 +106,7 @@ func (st *sessionState) chooseVideo(pc *peerConn) PublicationID {
 		_, sends := pc.sends[pub] // a lost permission ends subscriptions without a Drop
 		return !sends
 	})
-	for _, pub := range v.candidates {
+	for _, pub := range st.filterByCodec(v) {
 		known := st.known[pub]
 		switch state := known.encodings().video; {
 		case !state.live || known.unplayable[Video] || st.denied[pub][Video] || pc.wishes[pub].NoMore:
@@ -123,4 +124,20 @@ func (st *sessionState) chooseVideo(pc *peerConn) PublicationID {
 		v.speaker = st.speakers[i]
 	}
 	return cmp.Or(screen, cameras[v.speaker], shown, first)
+}
+
+// filterByCodec returns the live candidates that are known to have the peer's only codec, so that other video does not
+// interrupt them. If there are none it returns all, and the engine finds out. The caller holds the mutex.
+func (st *sessionState) filterByCodec(v *videoSwitch) []PublicationID {
+	if v.codec == "" {
+		return v.candidates
+	}
+	matching := slices.DeleteFunc(slices.Clone(v.candidates), func(pub PublicationID) bool {
+		e := st.known[pub].encodings()
+		return !e.video.live || e.codecs[Video].Name != v.codec && e.backups[Video] != v.codec
+	})
+	if len(matching) == 0 {
+		return v.candidates
+	}
+	return matching
 }

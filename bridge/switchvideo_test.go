@@ -60,6 +60,22 @@ func TestSwitchedVideo(t *testing.T) {
 	equal(t, "mixed streams without the permission", len(fake.Mixed()), 0)
 }
 
+func TestOtherCodecDoesNotInterruptSwitchedVideo(t *testing.T) {
+	c := newScene(t, bridge.Spec{})
+	c.ann.Does(bridge.ReportCodec{ID: c.cam, Track: bridge.Video, Codec: bridge.Codec{Name: "H264"}})
+	screen, viewer := c.bob.Shares(bridge.Screen), c.Enter("Viewer", bridge.Listener)
+	peer, err := viewer.Connect(ctx(t), bridge.PeerOptions{SwitchVideo: true, VideoCodec: "H264"})
+	expectCode(t, err, 0)
+	expectCode(t, peer.Send(c.cam, bridge.SendOptions{}), 0)
+	expectCode(t, peer.Send(screen, bridge.SendOptions{}), 0)
+	equal(t, "a screen in an unknown codec", c.Media.Peer(peer.ID()).Shown(), c.cam)
+	for name, want := range map[string]bridge.PublicationID{"VP8": c.cam, "H264": screen} {
+		c.bob.Does(bridge.ReportCodec{ID: screen, Track: bridge.Video, Codec: bridge.Codec{Name: name}})
+		viewer.Lost()
+		equal(t, "a screen in "+name, c.Media.Peer(peer.ID()).Shown(), want)
+	}
+}
+
 func TestAudienceAppliesToMixAndSwitchedVideo(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	peer, err := c.bob.Connect(ctx(t), bridge.PeerOptions{Mix: true, SwitchVideo: true})

@@ -24,7 +24,7 @@ type SIP struct {
 	// IP address at which trunks reach this node, for the Contact header and the SDP. Empty: the address in listen,
 	// or else the one that media.advertise selects.
 	Address string
-	// Range of UDP ports for RTP. Each call uses an even one. Empty: any free port.
+	// Range of UDP ports for RTP and RTCP. Each call uses two. Empty: any free port.
 	RTPPorts string
 	// Sources from which calls are accepted. Empty: none, except for trunks created through LiveKit's API, and
 	// loopback addresses in development mode.

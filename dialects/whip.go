@@ -30,8 +30,9 @@ type WHIPSession struct {
 	Key   persist.StreamKey // the session ends when this key no longer admits to the room; may be zero
 	Login gate.Login        // the session ends when this login is revoked; may be zero
 
-	Play bool   // the client receives the room instead of publishing
-	Only string // for a player: the name or ID of the participant to play; empty for all
+	Play  bool   // the client receives the room instead of publishing
+	Only  string // for a player: the name or ID of the participant to play; empty for all
+	Codec string // for a player: the only video codec, as in bridge.CodecNames; empty for any
 
 	Source               bridge.Source // of the published stream
 	AudioName, VideoName string        // see bridge.Publication
@@ -44,4 +45,13 @@ func BearerToken(r *http.Request) bridge.Secret {
 		return ""
 	}
 	return bridge.Secret(strings.TrimSpace(token))
+}
+
+// StreamKey returns a request's bearer token, or else the password of Basic authentication, which some players take
+// from their URL.
+func StreamKey(r *http.Request) bridge.Secret {
+	if _, password, ok := r.BasicAuth(); ok {
+		return bridge.Secret(password)
+	}
+	return BearerToken(r)
 }

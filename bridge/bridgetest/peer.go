@@ -412,6 +412,9 @@ func (p *Peer) Fire(e bridge.Event) {
 	case bridge.PeerHold:
 		t.Peer = p.ID()
 		e = t
+	case bridge.PeerRefused:
+		t.Peer = p.ID()
+		e = t
 	case bridge.PeerPlayed:
 		t.Peer = p.ID()
 		e = t

@@ -156,7 +156,7 @@ func eventGaps(all, rendered []string, ignored map[string]string) (gaps []string
 func eventNames(t testing.TB) (names []string) {
 	t.Helper()
 	internal := []string{"MoveOrdered", "PeerCodec", "PeerUndecodable", "ReplicatedSettings"}
-	internal = append(internal, "PeerDTMF", "PeerHold", "PeerPlayed") // only telephone calls have them
+	internal = append(internal, "PeerDTMF", "PeerHold", "PeerPlayed", "PeerRefused") // only telephone calls have them
 	paths, err := filepath.Glob("../../bridge/*.go")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("cannot find the files of package bridge: %v", err)
