@@ -121,16 +121,13 @@ func newMixListener(ms *mixers, prompts *mix.Player, write func(mix.Codec, mix.F
 	return &mixListener{mixers: ms, prompts: prompts, write: write, heard: map[bridge.PublicationID]bool{}}
 }
 
-// start joins the mixer of a room, in place of the current one. G.711 is mixed at 8 kHz and Opus at 48 kHz.
+// start joins the mixer of a room, in place of the current one.
 func (l *mixListener) start(room bridge.RoomID, c mix.Codec) error {
 	if l.mixer != nil && l.mixer.key.room == room && l.codec == c {
 		return nil
 	}
 	l.stop()
-	key := mixerKey{room, 8000}
-	if c == mix.Opus {
-		key.rate = 48000
-	}
+	key := mixerKey{room, c.SampleRate()}
 	l.mixers.mu.Lock()
 	defer l.mixers.mu.Unlock()
 	r, err := l.mixers.acquire(key)

@@ -18,7 +18,7 @@ const (
 )
 
 // mixFormats names the formats in which a mix can be sent, by mix.Codec and in order of preference.
-var mixFormats = [...]string{mix.Opus: "opus", mix.PCMU: "PCMU", mix.PCMA: "PCMA"}
+var mixFormats = [...]string{mix.Opus: "opus", mix.PCMU: "PCMU", mix.PCMA: "PCMA", mix.G722: "G722"}
 
 // sharedLines is the state of a peer with bridge.PeerOptions.Mix or SwitchVideo. Two send claims of its own hold the
 // m-lines, so negotiation and forwarding treat them like any other. The peer's lock guards it.

@@ -13,12 +13,14 @@ const (
 	Opus Codec = iota
 	PCMU
 	PCMA
+	G722
 	PCM         // no encoding; only for listeners
 	Unsupported // an input counts such packets as invalid
 )
 
 const (
 	narrowRate = 8000
+	wideRate   = 16000
 	// maxPacketTicks is the duration of the longest packet: 120 ms of Opus, or maxPayload bytes of G.711.
 	maxPacketTicks = maxPayload * clockRate / narrowRate
 )
@@ -32,6 +34,8 @@ func CodecOf(payloadType uint8) Codec {
 		return PCMU
 	case payloadType == 8:
 		return PCMA
+	case payloadType == 9:
+		return G722
 	case payloadType >= 96:
 		return Opus
 	}
@@ -40,9 +44,23 @@ func CodecOf(payloadType uint8) Codec {
 
 func (c Codec) isG711() bool { return c == PCMU || c == PCMA }
 
+// isWave reports whether the codec has one byte for each unit of an RTP clock of 8 kHz.
+func (c Codec) isWave() bool { return c.isG711() || c == G722 }
+
+// SampleRate returns the rate of the codec's audio in Hz. For G.722 that is twice the RTP clock (RFC 3551, 4.5.2).
+func (c Codec) SampleRate() int {
+	switch {
+	case c.isG711():
+		return narrowRate
+	case c == G722:
+		return wideRate
+	}
+	return clockRate
+}
+
 // ticksPerUnit returns the duration of one unit of the codec's RTP timestamps.
 func (c Codec) ticksPerUnit() int64 {
-	if c.isG711() {
+	if c.isWave() {
 		return clockRate / narrowRate
 	}
 	return 1
@@ -53,7 +71,7 @@ func (c Codec) duration(payload []byte) int64 {
 	switch {
 	case c == Opus:
 		return opusDuration(payload)
-	case c.isG711():
+	case c.isWave():
 		return int64(len(payload)) * c.ticksPerUnit()
 	}
 	return 0

@@ -37,7 +37,7 @@ func TestInvalidPacketsAndFloods(t *testing.T) {
 	withMixer(t, Config{Rate: 8000}, func(t *testing.T, m *Mixer) {
 		s, bad := listen(t, m, PCM, true), m.AddInput()
 		_, good := addTone(t, m, PCMU, 440, 0.2)
-		bad.Write(Packet{Codec: CodecOf(9), Payload: []byte{1}})
+		bad.Write(Packet{Codec: CodecOf(18), Payload: []byte{1}})
 		bad.Write(Packet{Payload: []byte{0xfb}})
 		bad.Write(Packet{Payload: []byte{0xfb, 63}})
 		bad.Write(Packet{Payload: make([]byte, maxPayload+1)})

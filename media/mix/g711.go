@@ -18,7 +18,7 @@ const (
 	concealmentFade = 0.9952
 )
 
-// upsampleFilter holds the phases of a windowed sinc filter that interpolates from 8 to 48 kHz.
+// upsampleFilter holds the phases of a windowed sinc filter that interpolates by upsampleFactor or a divisor of it.
 var upsampleFilter = func() (f [upsampleFactor][upsampleTaps]float32) {
 	for phase := range f {
 		for tap := range f[phase] {
@@ -44,36 +44,57 @@ func appendG711(payload []byte, c Codec, pcm []int16) []byte {
 	return payload
 }
 
-// g711Decoder decodes PCMU or PCMA to 8 or 48 kHz.
-type g711Decoder struct {
-	expand  func(uint8) int16
-	factor  int       // output samples per input sample
-	samples []float32 // at 8 kHz: historySize earlier samples, then those being decoded
+// waveDecoder decodes PCMU, PCMA or G.722 to the rate of a mixer, and conceals loss.
+type waveDecoder struct {
+	codec   Codec
+	g722    *G722Coder
+	scale   int // decoded samples per byte
+	factor  int // output samples per decoded sample
+	decoded []int16
+	samples []float32 // historySize times scale earlier samples, then those being decoded
 	pitch   int       // period of the running concealment; 0: none
 }
 
-func newG711Decoder(c Codec, rate int) *g711Decoder {
-	d := &g711Decoder{expand: g711.DecodeUlawFrame, factor: rate / narrowRate, samples: make([]float32, historySize)}
-	if c == PCMA {
-		d.expand = g711.DecodeAlawFrame
-	}
+func newWaveDecoder(c Codec, rate int) *waveDecoder {
+	own := min(c.SampleRate(), rate)
+	d := &waveDecoder{codec: c, scale: own / narrowRate, factor: rate / own}
+	d.reset()
 	return d
 }
 
-func (d *g711Decoder) decode(payload []byte, pcm []float32) error {
-	for _, b := range payload {
-		d.samples = append(d.samples, float32(d.expand(b))/-math.MinInt16)
+func (d *waveDecoder) decode(payload []byte, pcm []float32) error {
+	d.decoded = d.appendSamples(d.decoded[:0], payload)
+	for _, s := range d.decoded {
+		d.samples = append(d.samples, float32(s)/-math.MinInt16)
 	}
 	d.pitch = 0
 	d.flush(pcm)
 	return nil
 }
 
-func (d *g711Decoder) conceal(_ []byte, pcm []float32) error {
-	if d.pitch == 0 {
-		d.pitch = findPitch(d.samples)
+func (d *waveDecoder) appendSamples(pcm []int16, payload []byte) []int16 {
+	switch {
+	case d.codec == PCMU:
+		for _, b := range payload {
+			pcm = append(pcm, g711.DecodeUlawFrame(b))
+		}
+	case d.codec == PCMA:
+		for _, b := range payload {
+			pcm = append(pcm, g711.DecodeAlawFrame(b))
+		}
+	case d.scale == 1:
+		return d.g722.decodeNarrow(pcm, payload)
+	default:
+		return d.g722.Decode(pcm, payload)
 	}
-	gain := float32(math.Pow(concealmentFade, float64(d.pitch)))
+	return pcm
+}
+
+func (d *waveDecoder) conceal(_ []byte, pcm []float32) error {
+	if d.pitch == 0 {
+		d.pitch = findPitch(d.samples, d.scale)
+	}
+	gain := float32(math.Pow(concealmentFade, float64(d.pitch/d.scale)))
 	for range len(pcm) / d.factor {
 		d.samples = append(d.samples, gain*d.samples[len(d.samples)-d.pitch])
 	}
@@ -81,34 +102,38 @@ func (d *g711Decoder) conceal(_ []byte, pcm []float32) error {
 	return nil
 }
 
-func (d *g711Decoder) reset() {
-	clear(d.samples)
-	d.pitch = 0
+func (d *waveDecoder) reset() {
+	d.samples, d.pitch = make([]float32, historySize*d.scale), 0
+	if d.codec == G722 {
+		d.g722 = NewG722Coder()
+	}
 }
 
 // flush writes the new samples to pcm at the output rate, and makes them history.
-func (d *g711Decoder) flush(pcm []float32) {
+func (d *waveDecoder) flush(pcm []float32) {
+	history := historySize * d.scale
 	if d.factor == 1 {
-		copy(pcm, d.samples[historySize:])
+		copy(pcm, d.samples[history:])
 	} else {
+		stride := upsampleFactor / d.factor
 		for i := range pcm {
-			end := historySize + i/upsampleFactor + 1
+			end, phase := history+i*stride/upsampleFactor+1, &upsampleFilter[i*stride%upsampleFactor]
 			var sum float32
 			for tap, s := range d.samples[end-upsampleTaps : end] {
-				sum += s * upsampleFilter[i%upsampleFactor][tap]
+				sum += s * phase[tap]
 			}
 			pcm[i] = sum
 		}
 	}
-	d.samples = d.samples[:copy(d.samples, d.samples[len(d.samples)-historySize:])]
+	d.samples = d.samples[:copy(d.samples, d.samples[len(d.samples)-history:])]
 }
 
-// findPitch returns the period at which the end of history is most similar to itself.
-func findPitch(history []float32) int {
-	best, bestScore := maxPitch, 0.0
-	for period := minPitch; period <= maxPitch; period++ {
+// findPitch returns the period at which the end of history is most similar to itself. The sample rate is scale times 8 kHz.
+func findPitch(history []float32, scale int) int {
+	best, bestScore := maxPitch*scale, 0.0
+	for period := minPitch * scale; period <= maxPitch*scale; period++ {
 		var product, energy float64
-		for i := historySize - pitchWindow; i < historySize; i++ {
+		for i := len(history) - pitchWindow*scale; i < len(history); i += scale {
 			earlier := float64(history[i-period])
 			product, energy = product+float64(history[i])*earlier, energy+earlier*earlier
 		}

@@ -23,6 +23,7 @@ type sender struct {
 	rate    int
 	noLevel bool
 	encoder encoder
+	g722    *G722Coder
 	seq     uint16
 	sent    int // samples
 }
@@ -33,7 +34,7 @@ const firstTimestamp = math.MaxUint32 - 5000
 func newSender(t testing.TB, c Codec, s signal) *sender {
 	t.Helper()
 	if c != Opus {
-		return &sender{codec: c, signal: s, samples: 160, rate: narrowRate, seq: 65500}
+		return &sender{codec: c, signal: s, samples: c.SampleRate() / 50, rate: c.SampleRate(), g722: NewG722Coder(), seq: 65500}
 	}
 	e, err := newOpusEncoder(clockRate, 32000, mixComplexity)
 	if err != nil {
@@ -49,11 +50,14 @@ func (s *sender) next() Packet {
 		ints[i] = int16(pcm[i] * math.MaxInt16)
 	}
 	p := Packet{Codec: s.codec, Seq: s.seq, Timestamp: firstTimestamp + uint32(s.sent), Level: levelOf(pcm), HasLevel: !s.noLevel}
-	if s.codec == Opus {
+	switch s.codec {
+	case Opus:
 		p.Payload = make([]byte, maxPayload)
 		n, _ := s.encoder.encode(pcm, p.Payload) // an empty packet fails the test
 		p.Payload = p.Payload[:n]
-	} else {
+	case G722:
+		p.Payload, p.Timestamp = s.g722.Encode(nil, ints), firstTimestamp+uint32(s.sent/2)
+	default:
 		p.Payload = appendG711(nil, s.codec, ints)
 	}
 	s.seq, s.sent = s.seq+1, s.sent+s.samples
@@ -102,7 +106,7 @@ type sink struct {
 func listen(t *testing.T, m *Mixer, c Codec, all bool) *sink {
 	t.Helper()
 	s := &sink{rate: m.cfg.Rate}
-	var d decoder = newG711Decoder(c, s.rate)
+	var d decoder = newWaveDecoder(c, s.rate)
 	var err error
 	if c == Opus {
 		if d, err = newOpusDecoder(s.rate); err != nil {

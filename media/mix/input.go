@@ -12,7 +12,7 @@ const restartAfter = 200 * millisecond
 
 // Packet is an RTP packet for an Input.
 type Packet struct {
-	Codec     Codec // Opus, PCMU or PCMA; see CodecOf
+	Codec     Codec // see CodecOf
 	Seq       uint16
 	Timestamp uint32
 	Payload   []byte

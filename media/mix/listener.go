@@ -9,18 +9,19 @@ import (
 // Frame is 20 ms of a listener's mix. Its slices are shared with other listeners and valid only during the call.
 type Frame struct {
 	// Index counts the mixer's frames. It rises by one, silence included, except that a live mixer skips frames after
-	// a stall. An RTP timestamp is Index times 960 for Opus, at any sample rate, and Index times 160 for G.711.
+	// a stall. An RTP timestamp is Index times 960 for Opus, at any sample rate, and Index times 160 otherwise.
 	Index int64
 	// Time is the mixer's start plus Index times FrameDuration. With a Delay, it is the capture time of the first sample.
 	Time    time.Time
 	Payload []byte  // in the listener's codec; nil for PCM
 	PCM     []int16 // at the mixer's rate
 	Level   uint8   // in -dBov (RFC 6464)
+	Tone    byte    // the DTMF key that the inputs resemble, or 0
 }
 
 // ListenerConfig configures a Listener.
 type ListenerConfig struct {
-	Codec Codec // PCMU and PCMA require a mixer of 8 kHz
+	Codec Codec // G.711 and G.722 require a mixer with their SampleRate
 	// All makes every input audible, also future ones, unless SetAudible excludes it. Otherwise the listener hears
 	// only the inputs that SetAudible names.
 	All bool
@@ -40,6 +41,7 @@ type Listener struct {
 	exceptions map[*Input]struct{} // inputs for which cfg.All is reversed
 	group      int                 // index into the mixer's groups, for the current frame
 	encoder    *sharedEncoder      // of the previous frame
+	g722       *G722Coder          // not shared, because the decoder's state must equal the encoder's
 }
 
 // AddListener adds a listener. It receives every frame from now on.
@@ -47,10 +49,13 @@ func (m *Mixer) AddListener(cfg ListenerConfig) (*Listener, error) {
 	switch {
 	case cfg.Write == nil || cfg.Codec > PCM:
 		return nil, errors.New("a listener requires a supported codec and a Write function")
-	case cfg.Codec.isG711() && m.cfg.Rate != narrowRate:
-		return nil, errors.New("a G.711 listener requires a mixer of 8000 Hz")
+	case cfg.Codec.isWave() && m.cfg.Rate != cfg.Codec.SampleRate():
+		return nil, errors.New("a G.711 listener requires a mixer of 8000 Hz, and a G.722 listener one of 16000 Hz")
 	}
 	l := &Listener{mixer: m, cfg: cfg, exceptions: map[*Input]struct{}{}}
+	if cfg.Codec == G722 {
+		l.g722 = NewG722Coder()
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.listeners, m.stale = append(m.listeners, l), true

@@ -34,8 +34,8 @@ const (
 
 // Config configures a Mixer.
 type Config struct {
-	Rate    int // sample rate in Hz: 8000 or 48000 (default)
-	Bitrate int // of Opus output in bit/s; default 16000 at 8 kHz and 32000 at 48 kHz
+	Rate    int // sample rate in Hz: 8000, 16000 or 48000 (default)
+	Bitrate int // of Opus output in bit/s; default 16000 at 8 kHz and otherwise 32000
 	Voices  int // how many of the loudest inputs are mixed; default 4
 
 	// Delay selects how inputs are aligned. Zero is for live listeners: each input has its own jitter buffer of 60 to
@@ -102,8 +102,8 @@ func newMixer(cfg Config) (*Mixer, error) {
 	}
 	cfg.Bitrate = cmp.Or(cfg.Bitrate, 32000)
 	switch {
-	case cfg.Rate != narrowRate && cfg.Rate != clockRate:
-		return nil, fmt.Errorf("invalid sample rate %d; expected 8000 or 48000", cfg.Rate)
+	case cfg.Rate != narrowRate && cfg.Rate != wideRate && cfg.Rate != clockRate:
+		return nil, fmt.Errorf("invalid sample rate %d; expected 8000, 16000 or 48000", cfg.Rate)
 	case cfg.Bitrate < 6000 || cfg.Bitrate > 256000:
 		return nil, fmt.Errorf("invalid bitrate %d; expected 6000 to 256000", cfg.Bitrate)
 	case cfg.Voices < 1 || cfg.Voices > MaxVoices:

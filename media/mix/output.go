@@ -51,6 +51,9 @@ func (m *Mixer) deliverFrame() {
 		for _, l := range m.listeners {
 			if l.group == i {
 				l.encoder = g.encoder
+				if l.g722 != nil {
+					f.Payload = l.g722.Encode(m.out.payload[:0], f.PCM)
+				}
 				l.cfg.Write(f)
 			}
 		}
@@ -117,6 +120,9 @@ func (m *Mixer) mixGroup(g *group) Frame {
 		o.pcm[i] = int16(o.sum[i] * math.MaxInt16)
 	}
 	f := Frame{Index: m.next, Time: m.start.Add(time.Duration(m.next) * FrameDuration), PCM: o.pcm, Level: levelOf(o.sum)}
+	if g.voices != 0 {
+		f.Tone = frameTone(o.sum)
+	}
 	switch {
 	case g.codec == Opus:
 		f.Payload = m.encodeGroup(g)

@@ -171,7 +171,7 @@ func (in *Input) acquireDecoder(c Codec) bool {
 		return true
 	}
 	if in.pooled = c == Opus; !in.pooled {
-		in.decoder = newG711Decoder(c, in.mixer.cfg.Rate)
+		in.decoder = newWaveDecoder(c, in.mixer.cfg.Rate)
 		return true
 	}
 	d, err := in.mixer.decoders.get()

@@ -13,7 +13,7 @@ const (
 	callBitrate    = 20000
 	callComplexity = 0
 
-	// G.711 that has been quieter than gateLevel for gateDelay is not encoded.
+	// Audio that has been quieter than gateLevel for gateDelay is not encoded.
 	gateLevel = 60
 	gateDelay = 500 * millisecond
 
@@ -28,13 +28,15 @@ const (
 )
 
 // Transcoder turns a telephone's RTP into one Opus stream with audio levels, which every client can receive. G.711
-// of any packet time is encoded into frames of 20 ms; Opus passes unchanged. Sequence numbers and timestamps stay
-// continuous when the sender changes its SSRC, codec or clock. A Transcoder adds no buffer, so it drops G.711
-// packets that arrive out of order. It is not safe for concurrent use.
+// and G.722 of any packet time are encoded into frames of 20 ms; Opus passes unchanged. Sequence numbers and timestamps
+// stay continuous when the sender changes its SSRC, codec or clock. A packet is delayed only while its predecessor
+// is missing. It is not safe for concurrent use.
 type Transcoder struct {
 	// Write receives each Opus packet. It must not retain the payload.
 	Write func(Packet)
-	// Muted saves the work of encoding G.711: packets carry silence, and still have the real level.
+	// OnKey receives each DTMF key that is a tone in the audio. It may be nil.
+	OnKey func(key byte)
+	// Muted saves the work of encoding: packets carry silence, and still have the real level.
 	Muted bool
 
 	started  bool
@@ -47,8 +49,11 @@ type Transcoder struct {
 	credit   int64
 	creditAt time.Time
 
+	held    []heldPacket // by sequence number
+	tones   toneDetector
+	scale   int // the sample rate of pcm and encoder, in units of 8 kHz
 	meter   opusMeter
-	decoder decoder // of G.711
+	decoder decoder // of G.711 or G.722
 	encoder encoder // nil until there is audio to encode
 	quiet   int64   // for how long the audio has been below gateLevel
 	paused  bool    // the previous frame was not encoded
@@ -62,9 +67,19 @@ func (t *Transcoder) Push(p Packet, ssrc uint32, now time.Time) bool {
 	if duration == 0 || len(p.Payload) > maxPayload || !t.spendCredit(max(duration, minPacketCost), now) {
 		return false
 	}
+	t.tones.onKey = t.OnKey
+	return t.reorder(p, ssrc, now)
+}
+
+// startOf returns a packet's place on the output's timeline.
+func (t *Transcoder) startOf(p Packet) int64 {
+	return t.start + int64(int32(p.Timestamp-t.last.Timestamp))*p.Codec.ticksPerUnit()
+}
+
+func (t *Transcoder) transcode(p Packet, ssrc uint32, now time.Time) bool {
 	elapsed := now.Sub(t.lastAt).Milliseconds() * millisecond
 	steps := int16(p.Seq - t.last.Seq)
-	start := t.start + int64(int32(p.Timestamp-t.last.Timestamp))*p.Codec.ticksPerUnit()
+	start, duration := t.startOf(p), p.Codec.duration(p.Payload)
 	if t.isRestart(p, ssrc, steps, start-t.start, elapsed) {
 		start, steps = t.end, 1
 		if t.started {
@@ -72,13 +87,16 @@ func (t *Transcoder) Push(p Packet, ssrc uint32, now time.Time) bool {
 		}
 		t.started, t.ssrc, t.decoder, t.meter.decoder, t.pcm = true, ssrc, nil, nil, t.pcm[:0]
 	}
+	if steps > 0 {
+		t.tones.skip(start-t.end, steps > 1)
+	}
 	switch {
 	case p.Codec == Opus:
 		t.forwardOpus(p, steps, start, duration)
 	case steps <= 0 || start < t.end:
 		return false
 	default:
-		t.encodeG711(p, steps > 1, start)
+		t.encodeWave(p, steps > 1, start)
 	}
 	if steps > 0 {
 		p.Payload = nil
@@ -113,30 +131,40 @@ func (t *Transcoder) forwardOpus(p Packet, steps int16, start, duration int64) {
 	p.Seq, p.Timestamp, p.Level, p.HasLevel = t.seq+uint16(steps), uint32(start), t.meter.measure(p.Payload, duration), true
 	if steps > 0 {
 		t.seq = p.Seq
+		if p.Level == silentLevel {
+			t.tones.skip(duration, false)
+		} else {
+			t.tones.write(t.meter.pcm, 1)
+		}
 	}
 	t.Write(p)
 }
 
-// encodeG711 appends a packet to the pending samples, and writes all complete frames.
-func (t *Transcoder) encodeG711(p Packet, afterLoss bool, start int64) {
+// encodeWave appends a packet to the pending samples, and writes all complete frames.
+func (t *Transcoder) encodeWave(p Packet, afterLoss bool, start int64) {
 	if t.decoder == nil {
-		t.decoder = newG711Decoder(p.Codec, narrowRate)
+		t.decoder = newWaveDecoder(p.Codec, p.Codec.SampleRate())
+	}
+	if scale := p.Codec.SampleRate() / narrowRate; scale != t.scale {
+		t.scale, t.encoder = scale, nil
 	}
 	switch gap := start - t.end; {
 	case gap == 0:
 	case afterLoss && gap <= maxConcealment:
 		t.credit -= gap
-		_ = t.decoder.conceal(nil, t.extend(int(gap/narrowStep))) // G.711 cannot fail
+		_ = t.decoder.conceal(nil, t.extend(int(gap/narrowStep)*t.scale)) // a waveDecoder cannot fail
 	default: // silence suppression, or a long outage
 		t.pcm = t.pcm[:0]
 	}
-	_ = t.decoder.decode(p.Payload, t.extend(len(p.Payload)))
-	at := start + int64(len(p.Payload)-len(t.pcm))*narrowStep
-	for ; len(t.pcm) >= narrowFrame; at += frameTicks {
-		level, payload := t.encodeFrame(t.pcm[:narrowFrame])
+	decoded, size := t.extend(len(p.Payload)*t.scale), narrowFrame*t.scale
+	_ = t.decoder.decode(p.Payload, decoded)
+	t.tones.write(decoded, t.scale)
+	at := start + int64(len(p.Payload)-len(t.pcm)/t.scale)*narrowStep
+	for ; len(t.pcm) >= size; at += frameTicks {
+		level, payload := t.encodeFrame(t.pcm[:size])
 		t.seq++
 		t.Write(Packet{Seq: t.seq, Timestamp: uint32(at), Payload: payload, Level: level, HasLevel: true})
-		t.pcm = slices.Delete(t.pcm, 0, narrowFrame)
+		t.pcm = slices.Delete(t.pcm, 0, size)
 	}
 }
 
@@ -161,7 +189,7 @@ func (t *Transcoder) encodeFrame(pcm []float32) (level uint8, payload []byte) {
 	}
 	var err error
 	if t.encoder == nil {
-		t.encoder, err = newOpusEncoder(narrowRate, callBitrate, callComplexity)
+		t.encoder, err = newOpusEncoder(narrowRate*t.scale, callBitrate, callComplexity)
 	} else if resumed {
 		t.encoder.reset() // the receivers' decoders have lost their state during the silence
 	}

@@ -2,6 +2,7 @@ package mix
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 	"time"
 )
@@ -11,6 +12,7 @@ type call struct {
 	Transcoder
 	now     time.Time
 	packets []Packet
+	keys    string
 }
 
 func newCall() *call {
@@ -19,6 +21,7 @@ func newCall() *call {
 		p.Payload = bytes.Clone(p.Payload)
 		c.packets = append(c.packets, p)
 	}
+	c.OnKey = func(key byte) { c.keys += string(rune(key)) }
 	return c
 }
 
@@ -70,9 +73,33 @@ func TestTranscoderEncodesAnyPacketTime(t *testing.T) {
 	}
 }
 
+func TestTranscoderReorders(t *testing.T) {
+	for _, codec := range []Codec{PCMU, G722} {
+		want, got, src := newCall(), newCall(), newSender(t, codec, speech)
+		var late Packet
+		for i := range 50 {
+			p, now := src.next(), want.now
+			want.push(p, 1)
+			switch i % 10 {
+			case 5:
+				late = p
+			case 6:
+				got.Push(p, 1, now)
+				clear(p.Payload) // the socket reuses its buffer
+				got.Push(late, 1, now.Add(5*time.Millisecond))
+			default:
+				got.Push(p, 1, now)
+			}
+		}
+		if !reflect.DeepEqual(got.packets, want.packets) {
+			t.Errorf("codec %d: reordering by 5 ms changes the output", codec)
+		}
+	}
+}
+
 func TestTranscoderHidesRestarts(t *testing.T) {
 	c := newCall()
-	for i, codec := range []Codec{PCMU, PCMU, Opus, Opus, PCMA, PCMA} {
+	for i, codec := range []Codec{PCMU, PCMU, Opus, Opus, PCMA, PCMA, G722, PCMU} {
 		src := newSender(t, codec, tone(440, 0.2))
 		src.sent, src.seq = -i*123456, uint16(i*1000)
 		for range 10 {
@@ -82,7 +109,7 @@ func TestTranscoderHidesRestarts(t *testing.T) {
 			t.Errorf("sender %d has the level %d", i, level)
 		}
 	}
-	c.expectContinuous(t, 60)
+	c.expectContinuous(t, 80)
 }
 
 func TestTranscoderKeepsOpusOrderAndPauses(t *testing.T) {

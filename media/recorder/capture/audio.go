@@ -8,12 +8,14 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
 	"github.com/thesyncim/gopus"
 	"github.com/zaf/g711"
+
+	"dragoman/media/mix"
 )
 
 const (
-	opusRate    = 48000
-	g711Bitrate = 24000 // after transcoding
-	// audioFrame is the duration of a frame of silence and of transcoded G.711.
+	opusRate          = 48000
+	transcodedBitrate = 24000
+	// audioFrame is the duration of a frame of silence and of transcoded audio.
 	audioFrame = 20 * time.Millisecond
 	// maxOpusPacket is the longest duration of a packet (RFC 6716, 3.2.5).
 	maxOpusPacket = 120 * time.Millisecond
@@ -43,8 +45,10 @@ type audioTrack struct {
 	end    time.Duration // of the last packet that was kept
 	failed bool          // onError has been called
 
-	encoder *gopus.Encoder // for G.711
-	pcm     []int16        // G.711 samples that do not yet fill a frame
+	encoder *gopus.Encoder // for G.711 and G.722
+	codec   string         // of the encoder's input
+	g722    *mix.G722Coder
+	pcm     []int16 // samples that do not yet fill a frame
 }
 
 func newAudioTrack(onError func(time.Duration, error)) *audioTrack {
@@ -61,8 +65,8 @@ func (a *audioTrack) addPacket(p packet, gap bool) {
 	switch p.codec {
 	case "opus":
 		err = a.addOpus(p)
-	case "PCMU", "PCMA":
-		err = a.addG711(p, gap)
+	case "PCMU", "PCMA", "G722":
+		err = a.transcode(p, gap)
 	default:
 		err = fmt.Errorf("unsupported codec %s", p.codec)
 	}
@@ -91,41 +95,54 @@ func (a *audioTrack) addOpus(p packet) error {
 	return nil
 }
 
-// addG711 transcodes a packet to Opus, because WebM and Ogg cannot hold G.711.
-func (a *audioTrack) addG711(p packet, gap bool) (err error) {
+// transcode converts a packet to Opus, because WebM and Ogg cannot hold G.711 or G.722.
+func (a *audioTrack) transcode(p packet, gap bool) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			a.encoder, err = nil, fmt.Errorf("the Opus encoder failed: %v", r)
 		}
 	}()
-	n := p.rate / int(time.Second/audioFrame)
-	if a.encoder == nil {
-		e, err := gopus.NewEncoder(gopus.EncoderConfig{SampleRate: p.rate, Channels: 1, Application: gopus.ApplicationVoIP})
+	scale := 1 // samples per unit of the RTP clock
+	if p.codec == "G722" {
+		scale = 2
+	}
+	n := scale * p.rate / int(time.Second/audioFrame)
+	if a.encoder == nil || a.codec != p.codec {
+		e, err := gopus.NewEncoder(gopus.EncoderConfig{SampleRate: scale * p.rate, Channels: 1, Application: gopus.ApplicationVoIP})
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(e.SetFrameSize(n), e.SetBitrate(g711Bitrate), e.SetComplexity(5)); err != nil {
+		if err := errors.Join(e.SetFrameSize(n), e.SetBitrate(transcodedBitrate), e.SetComplexity(5)); err != nil {
 			return err
 		}
-		a.encoder = e
+		a.encoder, a.codec, a.g722, a.pcm = e, p.codec, mix.NewG722Coder(), nil
 	}
 	if gap {
 		a.pcm = nil
 	}
-	p.ts -= uint32(len(a.pcm))
-	p.sampled -= rtpDuration(uint32(len(a.pcm)), p.rate)
+	p.ts -= uint32(len(a.pcm) / scale)
+	p.sampled -= rtpDuration(uint32(len(a.pcm)/scale), p.rate)
+	a.appendSamples(p)
+	for ; len(a.pcm) >= n && err == nil; a.pcm = a.pcm[n:] {
+		if p.payload, err = a.encoder.EncodeInt16Slice(a.pcm[:n]); err == nil {
+			err = a.addOpus(p)
+		}
+		p.ts, p.sampled = p.ts+uint32(n/scale), p.sampled+audioFrame
+	}
+	return err
+}
+
+// appendSamples decodes a packet into a.pcm.
+func (a *audioTrack) appendSamples(p packet) {
 	expand := g711.DecodeUlawFrame
-	if p.codec == "PCMA" {
+	switch p.codec {
+	case "G722":
+		a.pcm = a.g722.Decode(a.pcm, p.payload)
+		return
+	case "PCMA":
 		expand = g711.DecodeAlawFrame
 	}
 	for _, b := range p.payload {
 		a.pcm = append(a.pcm, expand(b))
 	}
-	for ; len(a.pcm) >= n && err == nil; a.pcm = a.pcm[n:] {
-		if p.payload, err = a.encoder.EncodeInt16Slice(a.pcm[:n]); err == nil {
-			err = a.addOpus(p)
-		}
-		p.ts, p.sampled = p.ts+uint32(n), p.sampled+audioFrame
-	}
-	return err
 }

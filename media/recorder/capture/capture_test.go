@@ -153,14 +153,13 @@ func TestAudioCodecs(t *testing.T) {
 		}
 		time.Sleep(time.Second) // virtual time
 		x := r.finish()
-		if len(x.Files) != 1 || x.Files[0].Size < 1500 {
-			t.Fatalf("files: %+v", x.Files)
+		if gaps := eventsOf(x, EventGap); len(x.Files) != 2 || len(gaps) != 0 {
+			t.Fatalf("files %+v, gaps %+v", x.Files, gaps)
 		}
-		if length, err := finishFile(filepath.Join(r.dir, x.Files[0].Name)); err != nil || length != time.Second {
-			t.Errorf("duration %v, %v", length, err)
-		}
-		if gaps := eventsOf(x, EventGap); len(gaps) != 1 || gaps[0].Reason != "unsupported codec G722" {
-			t.Errorf("gaps: %+v", gaps)
+		for _, f := range x.Files {
+			if length, err := finishFile(filepath.Join(r.dir, f.Name)); err != nil || length != time.Second || f.Size < 1500 {
+				t.Errorf("%+v: duration %v, %v", f, length, err)
+			}
 		}
 	})
 }

@@ -15,7 +15,7 @@ const (
 )
 
 // mixCodecs has the name in media.TimedPacket for each of the mixer's codecs.
-var mixCodecs = [...]string{mix.Opus: "opus", mix.PCMU: "PCMU", mix.PCMA: "PCMA"}
+var mixCodecs = [...]string{mix.Opus: "opus", mix.PCMU: "PCMU", mix.PCMA: "PCMA", mix.G722: "G722"}
 
 // mixdown writes the mix of all sources to MixFile.
 type mixdown struct {
