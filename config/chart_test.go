@@ -175,7 +175,7 @@ func TestChartAddresses(t *testing.T) {
 func TestChartPublishesDialIn(t *testing.T) {
 	const sip = "config.sip.listen=:5060,config.sip.tls_listen=:5061,config.sip.rtp_ports=30001-30004"
 	for values, want := range map[string][]int{
-		"hostNetwork=false": nil, sip: {5060, 5060, 5061}, sip + ",hostNetwork=false": {5060, 5060, 5061, 30002, 30004},
+		"hostNetwork=false": nil, sip: {5060, 5060, 5061}, sip + ",hostNetwork=false": {5060, 5060, 5061, 30002, 30003, 30004},
 	} {
 		all, err := renderChart(t, "--set", values)
 		if err != nil {

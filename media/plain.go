@@ -53,14 +53,20 @@ func newPlainPeer(e *shared, cfg bridge.PeerConfig, onClose func(*plainPeer)) (*
 		sends:      map[bridge.PublicationID]plainSend{},
 	}
 	if !p.negotiator.HasCodec() {
-		return nil, bridge.Errorf(bridge.NotSupported, "a plain RTP peer requires the codec opus, PCMA or PCMU")
+		return nil, bridge.Errorf(bridge.NotSupported, "a plain RTP peer requires the codec opus, G722, PCMA or PCMU")
 	}
 	p.flow.init(flowConfig{
 		timebase: e.timebase, owner: p, events: newMailbox(cfg.Notify), demand: &e.demand, spreader: e.port,
 		client: true, peerID: cfg.ID, detectMute: cfg.DetectMute,
 	})
 	p.input.init(&p.flow, p.onConnected)
-	p.listener = newMixListener(&e.mixers, &p.prompts, func(c mix.Codec, f mix.Frame, skipped int64) { p.conn.Send(c, f.Payload, skipped) })
+	p.listener = newMixListener(&e.mixers, &p.prompts, func(c mix.Codec, f mix.Frame, skipped int64) {
+		if f.Tone != 0 {
+			p.conn.ExpectEcho(f.Tone, f.Time)
+		}
+		p.conn.Send(c, f.Payload, skipped)
+	})
+	p.input.transcoder.OnKey = func(key byte) { p.conn.ReceiveTone(key, time.Now()) }
 	var err error
 	if p.conn, err = plain.Open(&e.ports, options, &p.input); err != nil {
 		return nil, err
@@ -161,20 +167,27 @@ func (p *plainPeer) setState(s bridge.PeerState) {
 	p.flow.events.enqueue(bridge.PeerChanged{Peer: p.ID(), State: s})
 }
 
-// checkTimeout implements flowOwner. It also delivers the events that the mixer has queued.
+// checkTimeout implements flowOwner. It also sends RTCP, notices PlainOptions.Confirmed, and delivers the events that
+// the mixer has queued.
 func (p *plainPeer) checkTimeout(int64) {
+	if !p.flow.connected.Load() && p.conn.HasDestination() {
+		p.onConnected()
+	}
 	_ = p.runLocked(func() error { // a closed peer has no timeout
 		timeout := cmp.Or(max(p.cfg.Timeout, 0), defaultTimeout)
 		if p.state != bridge.PeerFailed && p.agreed.Receives && time.Since(p.agreedAt) > timeout && time.Since(p.conn.Stats().LastPacket) > timeout {
-			p.log.Info("peer connection failed: no RTP has arrived from the permitted networks", "timeout", timeout)
+			p.log.Info("peer connection failed: no RTP or RTCP has arrived from the permitted networks", "timeout", timeout)
 			p.setState(bridge.PeerFailed)
 			p.listener.stop()
+		}
+		if p.state == bridge.PeerConnected {
+			p.conn.SendReport(time.Now())
 		}
 		return nil
 	})
 }
 
-// The rest of flowOwner is empty: a plain peer has no RTCP and no video.
+// The rest of flowOwner is empty: a plain peer has no video, and the flow's RTCP would describe the transcoded stream.
 func (*plainPeer) sendRTCP([]rtcp.Packet)                    {}
 func (*plainPeer) requestKeyFrame(*receiver, *forward.Layer) {}
 func (*plainPeer) allocateLayers(int64)                      {}
@@ -193,7 +206,7 @@ func (p *plainPeer) Play(prompt bridge.Prompt) error {
 		if !p.prompts.Play(audio, func() { p.flow.events.enqueue(played); p.flow.due.Mark() }) {
 			return bridge.Errorf(bridge.TooMany, "cannot play the prompt %q: %d prompts are queued", prompt.Name, mix.MaxPrompts)
 		}
-		return nil
+		return p.updateState() // the first prompt follows the confirmation
 	})
 }
 

@@ -2,6 +2,7 @@ package media
 
 import (
 	"errors"
+	"net/netip"
 	"time"
 
 	"dragoman/bridge"
@@ -106,7 +107,7 @@ func (p *plainPeer) ChangeRoom(room bridge.RoomID) {
 	}
 }
 
-// Usage implements bridge.Peer. It reports no loss, since there is no RTCP.
+// Usage implements bridge.Peer. It reports no loss.
 func (p *plainPeer) Usage() bridge.Usage {
 	c := p.counts()
 	p.mu.Lock()
@@ -186,6 +187,11 @@ func (in *plainInput) HandleKey(key byte) {
 
 // HandleConnected implements plain.Handler.
 func (in *plainInput) HandleConnected() { in.onConnected() }
+
+// HandleRefused implements plain.Handler.
+func (in *plainInput) HandleRefused(from netip.Addr) {
+	in.flow.events.post(bridge.PeerRefused{Peer: in.flow.peerID, Addr: from})
+}
 
 // HandleRejected implements plain.Handler.
 func (in *plainInput) HandleRejected(err error) {

@@ -41,15 +41,22 @@ func newPortable(c *net.UDPConn, buffer int) (d *portable, err error) {
 	if buffer > 0 {
 		setBuffers(d.conn, buffer)
 	}
-	local, _ := d.conn.LocalAddr().(*net.UDPAddr)
-	if local.IP.IsUnspecified() {
-		v6 := ipv6.NewPacketConn(d.conn).SetControlMessage(ipv6.FlagDst, true)
-		v4 := ipv4.NewPacketConn(d.conn).SetControlMessage(ipv4.FlagDst, true)
-		if v4 == nil || v6 == nil {
-			d.control = make([]byte, 128) // for the messages of both families
-		}
-	}
+	d.control = ReportDestinations(c)
 	return d, nil
+}
+
+// ReportDestinations makes a socket that listens on all addresses report each packet's destination. It returns a
+// buffer for the control messages, or nil if there will be none.
+func ReportDestinations(c *net.UDPConn) []byte {
+	if local, _ := c.LocalAddr().(*net.UDPAddr); !local.IP.IsUnspecified() {
+		return nil
+	}
+	v6 := ipv6.NewPacketConn(c).SetControlMessage(ipv6.FlagDst, true)
+	v4 := ipv4.NewPacketConn(c).SetControlMessage(ipv4.FlagDst, true)
+	if v4 != nil && v6 != nil {
+		return nil
+	}
+	return make([]byte, 128) // for the messages of both families
 }
 
 // receive implements device. It needs no timeout, because waiting in Go's poller yields.
@@ -64,13 +71,13 @@ func (d *portable) receive(in *inbox, _ time.Duration) error {
 	in.n, in.size[0] = 1, copy(in.bufs[0][:], d.packet[:n])
 	in.from[0] = netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), from.Port())
 	if d.control != nil && kindOf(d.packet[:n]) == request {
-		in.at[0] = parseDestination(d.control[:m])
+		in.at[0] = ParseDestination(d.control[:m])
 	}
 	return nil
 }
 
-// parseDestination returns the destination address in control messages, or the zero Addr.
-func parseDestination(control []byte) (at netip.Addr) {
+// ParseDestination returns the destination address in control messages, or the zero Addr.
+func ParseDestination(control []byte) (at netip.Addr) {
 	var v4 ipv4.ControlMessage
 	var v6 ipv6.ControlMessage
 	if v4.Parse(control) == nil && v4.Dst != nil {
@@ -118,13 +125,16 @@ func (t *Target) controlMessage() []byte {
 	}
 	c := t.control.Load()
 	if c == nil || c.from != from {
-		c = &sourceControl{from: from}
-		if from.Is4() {
-			c.message = (&ipv4.ControlMessage{Src: from.AsSlice()}).Marshal()
-		} else {
-			c.message = (&ipv6.ControlMessage{Src: from.AsSlice()}).Marshal()
-		}
+		c = &sourceControl{from: from, message: SourceMessage(from)}
 		t.control.Store(c)
 	}
 	return c.message
+}
+
+// SourceMessage returns the control message that selects a source address.
+func SourceMessage(from netip.Addr) []byte {
+	if from.Is4() {
+		return (&ipv4.ControlMessage{Src: from.AsSlice()}).Marshal()
+	}
+	return (&ipv6.ControlMessage{Src: from.AsSlice()}).Marshal()
 }

@@ -3,6 +3,7 @@ package sdp
 import (
 	"encoding/base64"
 	"fmt"
+	"math/big"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -19,14 +20,25 @@ type PlainMedia struct {
 	Codecs      []Codec
 	PacketTime  int // ms; 0: not specified
 	Crypto      []Crypto
+	RTCP        netip.AddrPort // from a=rtcp (RFC 3605), or else the port after Port; not written
+	RTCPMux     bool           // RFC 5761
 }
 
 // Crypto is an a=crypto attribute (RFC 4568, 9.1).
 type Crypto struct {
 	Tag   int
 	Suite string
-	Key   []byte // master key and salt
+	Keys  []MasterKey // at least one; only the first is written, without its MKI
 }
+
+// MasterKey is one key of an a=crypto attribute.
+type MasterKey struct {
+	Key []byte // master key and salt
+	MKI []byte // identifies the key in packets; may be empty
+}
+
+// String keeps the key out of logs.
+func (MasterKey) String() string { return "redacted" }
 
 // String keeps the key out of logs.
 func (c Crypto) String() string { return c.Suite }
@@ -46,6 +58,8 @@ func ParsePlain(text string) ([]PlainMedia, error) {
 		if m.Addr = connectionAddr(s.conn); s.conn == "" {
 			m.Addr = connectionAddr(d.conn)
 		}
+		m.RTCP = rtcpAddr(s, m.Addr)
+		_, m.RTCPMux = s.get("rtcp-mux")
 		ptime, _ := s.get("ptime")
 		if n, err := strconv.ParseUint(ptime, 10, 16); err == nil {
 			m.PacketTime = int(n)
@@ -70,8 +84,22 @@ func connectionAddr(conn string) netip.Addr {
 	return netip.Addr{}
 }
 
-// parseCrypto reports false for an attribute that is malformed or changes the packet format: by a master key
-// identifier, or by a session parameter other than the window size hint.
+// rtcpAddr returns where an m-line whose RTP is at addr receives RTCP.
+func rtcpAddr(s *section, addr netip.Addr) netip.AddrPort {
+	value, _ := s.get("rtcp")
+	number, conn, hasAddr := strings.Cut(value, " ")
+	port, err := strconv.ParseUint(number, 10, 16)
+	if err != nil {
+		return netip.AddrPortFrom(addr, uint16(s.port+1))
+	}
+	if hasAddr {
+		addr = connectionAddr(conn)
+	}
+	return netip.AddrPortFrom(addr, uint16(port))
+}
+
+// parseCrypto reports false for an attribute that is malformed or changes the packet format by a session parameter
+// other than the window size hint.
 func parseCrypto(value string) (c Crypto, ok bool) {
 	f := strings.Fields(value)
 	if len(f) < 3 {
@@ -82,11 +110,39 @@ func parseCrypto(value string) (c Crypto, ok bool) {
 			return c, false
 		}
 	}
-	info, inline := strings.CutPrefix(f[2], "inline:")
-	encoded, _, _ := strings.Cut(info, "|")
-	key, keyErr := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
-	tag, tagErr := strconv.ParseUint(f[0], 10, 30)
-	return Crypto{Tag: int(tag), Suite: f[1], Key: key}, inline && keyErr == nil && tagErr == nil && !strings.ContainsAny(info, ":;")
+	const maxKeys = 16
+	for param := range strings.SplitSeq(f[2], ";") {
+		k, ok := parseMasterKey(param)
+		if !ok || len(c.Keys) == maxKeys || len(c.Keys) > 0 && (len(k.MKI) == 0 || len(k.MKI) != len(c.Keys[0].MKI)) {
+			return c, false
+		}
+		c.Keys = append(c.Keys, k)
+	}
+	tag, err := strconv.ParseUint(f[0], 10, 30)
+	c.Tag, c.Suite = int(tag), f[1]
+	return c, err == nil
+}
+
+// parseMasterKey parses "inline:KEY|LIFETIME|MKI:LENGTH", whose last two parts are optional (RFC 4568, 6.1).
+func parseMasterKey(param string) (k MasterKey, ok bool) {
+	const maxMKI = 128 // bytes
+	info, inline := strings.CutPrefix(param, "inline:")
+	parts := strings.Split(info, "|")
+	var err error
+	if k.Key, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(parts[0], "=")); err != nil || !inline {
+		return k, false
+	}
+	digits, length, hasMKI := strings.Cut(parts[len(parts)-1], ":")
+	if !hasMKI {
+		return k, !strings.Contains(info, ":")
+	}
+	size, err := strconv.Atoi(length)
+	value, ok := new(big.Int).SetString(digits, 10)
+	if err != nil || size < 1 || size > maxMKI || !ok || value.Sign() < 0 || value.BitLen() > 8*size {
+		return k, false
+	}
+	k.MKI = value.FillBytes(make([]byte, size))
+	return k, true
 }
 
 // WritePlain writes a local SDP whose media are all at addr.
@@ -123,7 +179,10 @@ func (m PlainMedia) section() *section {
 		}
 	}
 	for _, c := range m.Crypto {
-		s.add("crypto", fmt.Sprintf("%d %s inline:%s", c.Tag, c.Suite, base64.StdEncoding.EncodeToString(c.Key)))
+		s.add("crypto", fmt.Sprintf("%d %s inline:%s", c.Tag, c.Suite, base64.StdEncoding.EncodeToString(c.Keys[0].Key)))
+	}
+	if m.RTCPMux {
+		s.add("rtcp-mux", "")
 	}
 	if m.PacketTime > 0 {
 		s.add("ptime", strconv.Itoa(m.PacketTime))

@@ -83,7 +83,7 @@ func (c *coder) sealRTP(b, payload []byte, ssrc uint32, index uint64) []byte {
 	}
 	b = b[:n+len(payload)]
 	c.crypt(b[n:], payload, ssrc, index)
-	return append(b, c.sum(b, uint32(index>>16))...)
+	return append(b, c.sum(b, uint32(index>>16))[:c.tagSize]...)
 }
 
 // openRTP decrypts in place and returns the packet without its tag. The length
@@ -97,8 +97,8 @@ func (c *coder) openRTP(b []byte, header int, ssrc uint32, index uint64) ([]byte
 		}
 		return b[:header+len(out)], nil
 	}
-	b, tag := b[:len(b)-cmTag], b[len(b)-cmTag:]
-	if subtle.ConstantTimeCompare(tag, c.sum(b, uint32(index>>16))) != 1 {
+	b, tag := b[:len(b)-c.tagSize], b[len(b)-c.tagSize:]
+	if subtle.ConstantTimeCompare(tag, c.sum(b, uint32(index>>16))[:c.tagSize]) != 1 {
 		return nil, ErrForged
 	}
 	c.crypt(b[header:], b[header:], ssrc, index)

@@ -12,15 +12,17 @@ type Profile uint16
 
 // The profiles that are implemented.
 const (
-	CM128  Profile = 0x0001 // SRTP_AES128_CM_HMAC_SHA1_80
-	GCM128 Profile = 0x0007 // SRTP_AEAD_AES_128_GCM
-	GCM256 Profile = 0x0008 // SRTP_AEAD_AES_256_GCM
+	CM128      Profile = 0x0001 // SRTP_AES128_CM_HMAC_SHA1_80
+	CM128Short Profile = 0x0002 // SRTP_AES128_CM_HMAC_SHA1_32
+	GCM128     Profile = 0x0007 // SRTP_AEAD_AES_128_GCM
+	GCM256     Profile = 0x0008 // SRTP_AEAD_AES_256_GCM
 )
 
 const (
-	gcmTag  = 16 // bytes
-	cmTag   = 10
-	macSize = 20 // of a key of HMAC-SHA1
+	gcmTag   = 16 // bytes
+	cmTag    = 10
+	shortTag = 4  // of RTP in CM128Short; its RTCP has cmTag
+	macSize  = 20 // of a key of HMAC-SHA1
 	// MaxOverhead is the most that a packet grows by, in bytes: the tag, and the
 	// index of RTCP.
 	MaxOverhead = gcmTag + indexSize
@@ -33,7 +35,7 @@ var ErrProfile = errors.New("unsupported SRTP profile or invalid key")
 // keys returns the length of a master key and a master salt, in bytes.
 func (p Profile) keys() (key, salt int) {
 	switch p {
-	case CM128:
+	case CM128, CM128Short:
 		return 16, 14
 	case GCM128:
 		return 16, 12
@@ -49,12 +51,15 @@ func (p Profile) Known() bool {
 	return key > 0
 }
 
-func (p Profile) gcm() bool { return p != CM128 }
+func (p Profile) gcm() bool { return p != CM128 && p != CM128Short }
 
 // Overhead is by how much an RTP packet grows, in bytes.
 func (p Profile) Overhead() int {
 	if p.gcm() {
 		return gcmTag
+	}
+	if p == CM128Short {
+		return shortTag
 	}
 	return cmTag
 }
@@ -94,10 +99,11 @@ func (k Keys) derive(label byte, n int) ([]byte, error) {
 
 // session is the session keys for RTP or RTCP of one direction.
 type session struct {
-	aead  cipher.AEAD // nil: AES-CM
-	salt  [aes.BlockSize]byte
-	block cipher.Block // of AES-CM
-	auth  []byte       // of AES-CM
+	aead    cipher.AEAD // nil: AES-CM
+	salt    [aes.BlockSize]byte
+	block   cipher.Block // of AES-CM
+	auth    []byte       // of AES-CM
+	tagSize int          // of RTP with AES-CM
 }
 
 // newSession derives session keys. base is 0 or forRTCP.
@@ -129,7 +135,7 @@ func sessionOf(p Profile, key, salt, auth []byte) (s session, err error) {
 	}
 	copy(s.salt[:], salt)
 	if !p.gcm() {
-		s.block, s.auth = block, auth
+		s.block, s.auth, s.tagSize = block, auth, p.Overhead()
 		return s, nil
 	}
 	if s.aead, err = cipher.NewGCM(block); err != nil {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var profiles = []Profile{CM128, GCM128, GCM256}
+var profiles = []Profile{CM128, GCM128, GCM256, CM128Short}
 
 func testKeys(p Profile) Keys {
 	key, salt := p.keys()

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"math/rand/v2"
-	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -14,7 +13,6 @@ import (
 	"dragoman/bridge"
 	"dragoman/media/forward"
 	"dragoman/media/mix"
-	"dragoman/media/port"
 	"dragoman/media/sdp"
 	"dragoman/media/srtp"
 )
@@ -30,7 +28,7 @@ const (
 // negotiated.
 var ErrUnexpected = errors.New("unexpected RTP packet")
 
-// Handler receives a call's packets. One goroutine calls it, with no lock held.
+// Handler receives a call's packets. No lock is held. One goroutine calls all methods except HandleRejected.
 type Handler interface {
 	// HandleAudio receives an audio packet. It must not retain the payload.
 	HandleAudio(p mix.Packet, ssrc uint32, now time.Time)
@@ -38,6 +36,8 @@ type Handler interface {
 	HandleKey(key byte)
 	// HandleConnected is called at the first packet from the client.
 	HandleConnected()
+	// HandleRefused receives a source of RTP outside the permitted networks; see bridge.PeerRefused.
+	HandleRefused(from netip.Addr)
 	// HandleRejected receives the reason why a packet was dropped.
 	HandleRejected(err error)
 }
@@ -46,60 +46,66 @@ type Handler interface {
 type Stats struct {
 	PacketsOut, BytesOut uint64 // bytes of payload
 	Unsent               uint64
-	LastPacket           time.Time // arrival of the client's latest RTP; zero: none
+	LastPacket           time.Time // arrival of the client's latest RTP or RTCP; zero: none
 }
 
-// Conn is the RTP socket of a call. Its methods are safe for concurrent use.
+// Conn is the RTP session of a call. Its methods are safe for concurrent use.
 type Conn struct {
 	options bridge.PlainOptions
-	udp     *net.UDPConn
-	sender  port.Sender
+	rtp     *socket
+	rtcp    *socket // may be nil
 	handler Handler
-	done    chan struct{}
-	keys    keyDetector // used only by the reading goroutine
+	readers sync.WaitGroup
+	keys    keyDetector // used only by the goroutine that reads RTP
 
 	mu        sync.Mutex // guards the fields below
 	agreed    *Agreement // nil before the first negotiation
 	latch     latch
-	decrypter *srtp.Receiver   // nil without SRTP
+	decrypter *srtp.Keyring    // nil without SRTP
 	encrypter *srtp.SendStream // likewise
+	sealer    *srtp.Sender     // of encrypter, for RTCP
 	stats     Stats
+	reports   reports
+	refused   bool                 // HandleRefused has been called since the last negotiation
+	echoes    [len(keys)]time.Time // when the tone of each key was last sent
 
 	ssrc      uint32
 	seq       uint16
 	timestamp uint32 // of the next frame
 	restarted bool   // the next packet follows a gap
-	pending   []byte // G.711 that does not fill a packet yet
+	pending   []byte // audio that does not fill a packet yet
 	buf       [maxPacket]byte
 }
 
-// Open opens a port and starts a goroutine that reads it until Close.
+// Open opens the ports and starts goroutines that read them until Close.
 func Open(ports *Ports, o bridge.PlainOptions, h Handler) (*Conn, error) {
-	udp, err := ports.listen(o)
+	rtp, rtcp, err := ports.listen(o)
 	if err != nil {
 		return nil, err
 	}
 	c := &Conn{
-		options: o, udp: udp, handler: h, done: make(chan struct{}),
+		options: o, rtp: rtp, rtcp: rtcp, handler: h,
 		ssrc: rand.Uint32(), seq: uint16(rand.N(1 << 15)), timestamp: rand.Uint32(), restarted: true,
 	}
-	if c.sender, err = port.NewSender(udp); err != nil {
-		return nil, errors.Join(err, udp.Close())
+	c.readers.Go(func() { rtp.read(c.receivePacket) })
+	if rtcp != nil {
+		c.readers.Go(func() {
+			rtcp.read(func(b []byte, from netip.AddrPort, now time.Time) bool { return c.receiveReport(b, from, now, false) })
+		})
 	}
-	go c.read()
 	return c, nil
 }
 
-// Port returns the local port.
-func (c *Conn) Port() int {
-	at, _ := c.udp.LocalAddr().(*net.UDPAddr)
-	return at.Port
-}
+// Port returns the local RTP port.
+func (c *Conn) Port() int { return c.rtp.port() }
 
-// Close closes the port. The handler is not called after it returns.
+// Close closes the ports. The handler is not called after it returns.
 func (c *Conn) Close() error {
-	err := c.udp.Close()
-	<-c.done
+	err := c.rtp.udp.Close()
+	if c.rtcp != nil {
+		err = errors.Join(err, c.rtcp.udp.Close())
+	}
+	c.readers.Wait()
 	return err
 }
 
@@ -107,9 +113,7 @@ func (c *Conn) Close() error {
 func (c *Conn) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := c.stats
-	s.LastPacket = c.latch.seen
-	return s
+	return c.stats
 }
 
 // Apply switches to the result of a negotiation. SRTP state is kept for keys that have not changed.
@@ -120,40 +124,66 @@ func (c *Conn) Apply(a *Agreement) error {
 	if was == nil {
 		was = &Agreement{}
 	}
-	decrypter, encrypter := c.decrypter, c.encrypter
+	decrypter, sealer := c.decrypter, c.sealer
 	if a.remoteKey.Suite == "" {
-		decrypter, encrypter = nil, nil
+		decrypter, sealer = nil, nil
 	} else {
 		var err error
 		if !sameKey(a.remoteKey, was.remoteKey) {
-			if decrypter, err = srtp.NewReceiver(splitKeys(a.remoteKey)); err != nil {
+			if decrypter, err = newKeyring(a.remoteKey); err != nil {
 				return err
 			}
-			decrypter.Allow(maxSSRCs)
 		}
 		if !sameKey(a.localKey, was.localKey) {
-			s, err := srtp.NewSender(splitKeys(a.localKey))
-			if err != nil {
+			if sealer, err = srtp.NewSender(splitKeys(a.localKey)); err != nil {
 				return err
 			}
-			encrypter = s.Stream(c.ssrc)
 		}
 	}
 	if a.Codec != was.Codec || !a.Sends {
 		c.pending = c.pending[:0]
 	}
-	c.agreed, c.decrypter, c.encrypter = a, decrypter, encrypter
+	c.agreed, c.decrypter, c.sealer, c.encrypter, c.refused = a, decrypter, sealer, nil, false
+	if sealer != nil {
+		c.encrypter = sealer.Stream(c.ssrc)
+	}
+	c.reports.latch.declare(a.remoteRTCP)
 	c.latch.declare(a.remote)
 	return nil
 }
 
-func sameKey(a, b sdp.Crypto) bool { return a.Suite == b.Suite && bytes.Equal(a.Key, b.Key) }
+func sameKey(a, b sdp.Crypto) bool {
+	return a.Suite == b.Suite && slices.EqualFunc(a.Keys, b.Keys, func(a, b sdp.MasterKey) bool {
+		return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.MKI, b.MKI)
+	})
+}
 
 // HasDestination reports whether it is known where RTP is to be sent.
 func (c *Conn) HasDestination() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.latch.source.IsValid()
+	return c.destination(&c.latch).IsValid()
+}
+
+// destination returns where to send RTP or RTCP. The result is invalid if that is unknown. The lock is held.
+func (c *Conn) destination(l *latch) netip.AddrPort {
+	if l.isOpen() && c.maySendFirst(l.declared) {
+		return l.declared
+	}
+	return l.source
+}
+
+// maySendFirst reports whether packets may go to an address that only an SDP has named. Even if the networks include
+// every address, an SDP must not reach system ports, or the loopback and link-local addresses of a remote server.
+func (c *Conn) maySendFirst(to netip.AddrPort) bool {
+	const firstUserPort = 1024
+	select {
+	case <-c.options.Confirmed:
+	default:
+		return false
+	}
+	a, local := to.Addr(), c.options.Address
+	return c.permits(a) && to.Port() >= firstUserPort && a.Is4() == local.Is4() && (a.IsGlobalUnicast() || a.IsLoopback() && local.IsLoopback())
 }
 
 func (c *Conn) permits(a netip.Addr) bool {
@@ -165,7 +195,7 @@ func (c *Conn) permits(a netip.Addr) bool {
 func (c *Conn) Send(codec mix.Codec, frame []byte, skipped int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	a, to := c.agreed, c.latch.source
+	a, to := c.agreed, c.destination(&c.latch)
 	if a == nil || !a.Sends || a.Codec != codec || !to.IsValid() {
 		return
 	}
@@ -174,7 +204,7 @@ func (c *Conn) Send(codec mix.Codec, frame []byte, skipped int64) {
 	if skipped > 0 {
 		c.timestamp, c.pending, c.restarted = c.timestamp+uint32(skipped)*step, c.pending[:0], true
 	}
-	c.timestamp += step
+	c.timestamp, c.reports.frameAt = c.timestamp+step, time.Now()
 	if codec == mix.Opus {
 		c.sendPacket(frame, c.timestamp-step, to)
 		return
@@ -201,7 +231,7 @@ func (c *Conn) sendPacket(payload []byte, timestamp uint32, to netip.AddrPort) {
 	} else {
 		b = append(b, payload...)
 	}
-	if c.sender.Send(b, nil, to) != nil {
+	if c.rtp.send(b, to) != nil {
 		c.stats.Unsent++
 		return
 	}
@@ -209,32 +239,22 @@ func (c *Conn) sendPacket(payload []byte, timestamp uint32, to netip.AddrPort) {
 	c.stats.BytesOut += uint64(len(payload))
 }
 
-func (c *Conn) read() {
-	defer close(c.done)
-	buf := make([]byte, maxPacket)
-	for {
-		n, from, err := c.udp.ReadFromUDPAddrPort(buf)
-		switch {
-		case errors.Is(err, net.ErrClosed):
-			return
-		case err == nil: // other errors concern one packet: ICMP messages and truncation on Windows
-			c.receivePacket(buf[:n], netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), from.Port()), time.Now())
-		}
-	}
-}
-
 // isRTCP reports whether a packet is RTCP that is multiplexed with RTP (RFC 5761, 4).
 func isRTCP(b []byte) bool { return len(b) > 1 && b[1] >= 192 && b[1] <= 223 }
 
-func (c *Conn) receivePacket(b []byte, from netip.AddrPort, now time.Time) {
+// receivePacket handles a packet on the RTP port, and reports whether it is the client's.
+func (c *Conn) receivePacket(b []byte, from netip.AddrPort, now time.Time) bool {
 	if isRTCP(b) {
-		return
+		return c.receiveReport(b, from, now, true)
 	}
 	var h forward.Header
 	kind, first, err := c.admitPacket(&h, b, from, now)
 	if err != nil {
 		c.handler.HandleRejected(err)
-		return
+		if c.isFirstRefusal(b, from.Addr()) {
+			c.handler.HandleRefused(from.Addr())
+		}
+		return false
 	}
 	if first {
 		c.handler.HandleConnected()
@@ -247,6 +267,19 @@ func (c *Conn) receivePacket(b []byte, from netip.AddrPort, now time.Time) {
 			c.handler.HandleKey(key)
 		}
 	}
+	return true
+}
+
+// isFirstRefusal reports whether a rejected packet may be the client's audio from a network that is not permitted.
+func (c *Conn) isFirstRefusal(b []byte, from netip.Addr) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var h forward.Header
+	if c.agreed == nil || c.refused || !c.latch.isOpen() || c.permits(from) {
+		return false
+	}
+	c.refused = h.Parse(b) == nil && c.agreed.incoming[h.PT].audio
+	return c.refused
 }
 
 // admitPacket checks, decrypts and parses a packet. first is set for the client's first one. A packet without a use
@@ -270,6 +303,8 @@ func (c *Conn) admitPacket(h *forward.Header, b []byte, from netip.AddrPort, now
 	if !kind.audio && !kind.event && !known || !c.latch.admit(from, h.SSRC, now) {
 		return kind, false, ErrUnexpected
 	}
+	c.stats.LastPacket = now
+	c.reports.reception.add(h, kind, now)
 	kind.audio = kind.audio && c.agreed.Receives && len(h.Payload) > 0
 	return kind, first, nil
 }

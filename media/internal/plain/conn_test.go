@@ -20,11 +20,13 @@ import (
 type recorder struct {
 	audio, connected, rejected int
 	keys                       string
+	refused                    []netip.Addr
 }
 
 func (r *recorder) HandleAudio(mix.Packet, uint32, time.Time) { r.audio++ }
 func (r *recorder) HandleKey(key byte)                        { r.keys += string(rune(key)) }
 func (r *recorder) HandleConnected()                          { r.connected++ }
+func (r *recorder) HandleRefused(a netip.Addr)                { r.refused = append(r.refused, a) }
 func (r *recorder) HandleRejected(error)                      { r.rejected++ }
 
 func packet(pt uint8, seq uint16, ts, ssrc uint32, payload ...byte) []byte {
@@ -36,7 +38,7 @@ func packet(pt uint8, seq uint16, ts, ssrc uint32, payload ...byte) []byte {
 func socketless(t *testing.T, media string) (*Conn, *recorder, func(media string)) {
 	t.Helper()
 	r, n := &recorder{}, newNegotiator(bridge.AllowSRTP)
-	c := &Conn{handler: r, options: bridge.PlainOptions{Networks: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}}
+	c := &Conn{handler: r, options: bridge.PlainOptions{Address: n.Options.Address, Networks: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}}
 	negotiate := func(media string) {
 		_, a := answer(t, n, media)
 		if err := c.Apply(a); err != nil {
@@ -182,17 +184,14 @@ func TestReceiveSRTP(t *testing.T) {
 func TestPorts(t *testing.T) {
 	var ports Ports
 	o := loopbackOptions()
-	var taken *net.UDPConn
-	for o.FirstPort == 0 || o.FirstPort%2 != 0 {
-		var err error
-		if taken, err = ports.listen(loopbackOptions()); err != nil {
-			t.Fatal(err)
-		}
-		defer taken.Close()
-		o.FirstPort = taken.LocalAddr().(*net.UDPAddr).AddrPort().Port()
+	taken, err := Open(&ports, o, &recorder{})
+	check(t, err)
+	defer taken.Close()
+	if taken.Port()%2 != 0 || taken.rtcp.port() != taken.Port()+1 {
+		t.Errorf("ports %d and %d", taken.Port(), taken.rtcp.port())
 	}
-	o.FirstPort, o.LastPort = o.FirstPort-1, o.FirstPort+1
-	if _, err := ports.listen(o); bridge.CodeOf(err) != bridge.Unavailable {
+	o.FirstPort, o.LastPort = uint16(taken.Port()-1), uint16(taken.Port()+1)
+	if _, _, err := ports.listen(o); bridge.CodeOf(err) != bridge.Unavailable {
 		t.Error("a range without a free even port:", err)
 	}
 	for _, change := range []func(*bridge.PlainOptions){
@@ -211,16 +210,21 @@ func TestPorts(t *testing.T) {
 func FuzzReceivePacket(f *testing.F) {
 	f.Add(packet(8, 1, 1, 1, 0xd5), packet(96, 2, 1, 1, 1, 0x80, 0, 160), false)
 	f.Add([]byte{0xb1, 96, 0, 0}, packet(200, 0, 0, 0), true)
+	f.Add(packet(8, 1, 1, 1, 0xd5), senderReport(), false)
 	f.Fuzz(func(t *testing.T, a, b []byte, encrypted bool) {
 		media := pcma
 		if encrypted {
-			media = secure
+			media = onlyCM + "|1:4\n"
 		}
 		c, r, _ := socketless(t, media)
 		for _, p := range [][]byte{a, b} {
 			c.receivePacket(bytes.Clone(p), netip.MustParseAddrPort("192.0.2.8:1"), time.Unix(1000, 0))
+			c.receiveReport(bytes.Clone(p), netip.MustParseAddrPort("192.0.2.7:4001"), time.Unix(1000, 0), false)
+			if _, err := c.buildReport(time.Unix(1001, 0)).Marshal(); err != nil {
+				t.Error(err)
+			}
 		}
-		if encrypted && c.HasDestination() || strings.Trim(r.keys, keys) != "" {
+		if encrypted && !c.Stats().LastPacket.IsZero() || strings.Trim(r.keys, keys) != "" {
 			t.Errorf("%+v", r)
 		}
 	})

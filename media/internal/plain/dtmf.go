@@ -1,6 +1,8 @@
 package plain
 
 import (
+	"encoding/binary"
+	"strings"
 	"time"
 
 	"dragoman/media/forward"
@@ -15,6 +17,12 @@ const (
 	replayGap = 100 * time.Millisecond
 	// longestSegment is a duration from which an event continues with a new timestamp (RFC 4733, 2.5.1.3).
 	longestSegment = 0xf000
+	// repeatGap is the longest time between two packets of a press (RFC 4733, 2.5.1.2), with a margin.
+	repeatGap = 60 * time.Millisecond
+	// toneLead is how long before its event a gateway may pass on the start of a tone.
+	toneLead = 300 * time.Millisecond
+	// echoDelay is how late a telephone may return the audio that it was sent.
+	echoDelay = time.Second
 )
 
 // press is the state of one event. All its packets have the same timestamp.
@@ -22,13 +30,18 @@ type press struct {
 	timestamp uint32
 	code      uint8
 	ended     bool
-	long      bool
+	duration  uint16
+	seq       uint16    // of the latest packet
 	seen      time.Time // arrival of the latest packet; zero: the entry is unused
 }
 
 // keyDetector turns telephone-event packets into key presses. It stores the last few, since packets are repeated and
 // may be reordered.
-type keyDetector struct{ recent [4]press }
+type keyDetector struct {
+	recent [12]press
+	tone   byte // the latest key that was a tone
+	toneAt time.Time
+}
 
 // detect returns the key if a packet is the first one seen of a press.
 func (d *keyDetector) detect(h *forward.Header, now time.Time) (key byte, ok bool) {
@@ -37,23 +50,61 @@ func (d *keyDetector) detect(h *forward.Header, now time.Time) (key byte, ok boo
 	}
 	p := press{
 		timestamp: h.TS, code: h.Payload[0], ended: h.Payload[1]&0x80 != 0, seen: now,
-		long: int(h.Payload[2])<<8 >= longestSegment,
+		duration: binary.BigEndian.Uint16(h.Payload[2:]), seq: h.Seq,
 	}
 	for i := range d.recent {
 		if old := &d.recent[i]; old.includes(p) {
-			old.ended, old.long, old.seen = old.ended || p.ended, old.long || p.long, now
+			old.ended, old.duration, old.seq, old.seen = old.ended || p.ended, max(old.duration, p.duration), p.seq, now
 			return 0, false
 		}
 	}
 	last := d.recent[0]
 	copy(d.recent[1:], d.recent[:])
 	d.recent[0] = p
-	continued := last.long && !last.ended && last.code == p.code && !h.Marker
-	return keys[p.code], !continued
+	key = keys[p.code]
+	heard := key == d.tone && now.Sub(d.toneAt) < toneLead
+	d.tone = 0
+	return key, !heard && (h.Marker || !last.isContinuedBy(p))
+}
+
+// isContinuedBy reports whether a packet belongs to this press although its timestamp differs. It is then the next
+// segment of a long press, or a relay has shifted it.
+func (p *press) isContinuedBy(packet press) bool {
+	switch {
+	case p.seen.IsZero() || p.code != packet.code:
+		return false
+	case !p.ended && p.duration >= longestSegment:
+		return true
+	case p.ended && !packet.ended || packet.duration < p.duration:
+		return false
+	}
+	shift := int64(int32(packet.timestamp - p.timestamp))
+	overlaps := max(shift, -shift) < int64(p.duration)
+	return overlaps || packet.ended && packet.seq-p.seq <= 2 && packet.seen.Sub(p.seen) <= repeatGap
 }
 
 // includes reports whether a packet belongs to this press.
 func (p *press) includes(packet press) bool {
 	replayed := p.ended && !packet.ended && packet.seen.Sub(p.seen) > replayGap
 	return !p.seen.IsZero() && p.timestamp == packet.timestamp && p.code == packet.code && !replayed
+}
+
+// ExpectEcho records that the tone of a key is being sent. Its echo must not count, or a participant could unmute a
+// caller by playing a tone.
+func (c *Conn) ExpectEcho(key byte, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.echoes[strings.IndexByte(keys, key)] = now
+}
+
+// ReceiveTone passes a key that was found in the audio to the handler, unless it is an echo or the client has sent
+// events. Only Handler.HandleAudio may call it.
+func (c *Conn) ReceiveTone(key byte, now time.Time) {
+	c.mu.Lock()
+	sent := c.echoes[strings.IndexByte(keys, key)]
+	c.mu.Unlock()
+	if d := &c.keys; d.recent[0].seen.IsZero() && now.Sub(sent) > echoDelay {
+		d.tone, d.toneAt = key, now
+		c.handler.HandleKey(key)
+	}
 }

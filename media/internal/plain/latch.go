@@ -47,3 +47,6 @@ func (l *latch) admit(from netip.AddrPort, ssrc uint32, now time.Time) bool {
 	l.ssrc, l.seen = ssrc, now
 	return true
 }
+
+// isOpen reports whether the source for the address in the current SDP is still unknown.
+func (l *latch) isOpen() bool { return !l.source.IsValid() || l.moving }

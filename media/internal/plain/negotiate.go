@@ -1,5 +1,5 @@
-// Package plain is the transport of a call without ICE and DTLS: its offers and answers (RFC 3264), its UDP port with
-// symmetric RTP (RFC 4961), SRTP with keys from the SDP (RFC 4568), and DTMF (RFC 4733). It does not touch the audio.
+// Package plain is the transport of a call without ICE and DTLS: its offers and answers (RFC 3264), its UDP ports with
+// symmetric RTP and RTCP (RFC 4961), SRTP with keys from the SDP (RFC 4568), and DTMF (RFC 4733). It does not touch the audio.
 package plain
 
 import (
@@ -20,8 +20,9 @@ const (
 	plainProfile = "RTP/AVP"
 	srtpProfile  = "RTP/SAVP"
 	defaultSuite = "AES_CM_128_HMAC_SHA1_80"
+	shortSuite   = "AES_CM_128_HMAC_SHA1_32"
 
-	// Packet times of outgoing G.711, in ms. Opus is always sent in frames of 20 ms.
+	// Packet times of outgoing G.711 and G.722, in ms. Opus is always sent in frames of 20 ms.
 	minPacketTime, defaultPacketTime, maxPacketTime = 10, 20, 120
 )
 
@@ -30,6 +31,7 @@ var formats = [...]sdp.Codec{
 	mix.Opus: {Type: 111, Name: "opus", Rate: 48000, Channels: 2, Params: "useinbandfec=1"},
 	mix.PCMU: {Type: 0, Name: "PCMU", Rate: 8000},
 	mix.PCMA: {Type: 8, Name: "PCMA", Rate: 8000},
+	mix.G722: {Type: 9, Name: "G722", Rate: 8000},
 }
 
 // suite is an SRTP crypto suite, with the lengths of its master key and salt in bytes.
@@ -40,13 +42,33 @@ type suite struct {
 
 var suites = map[string]suite{
 	defaultSuite:       {srtp.CM128, 16, 14},
+	shortSuite:         {srtp.CM128Short, 16, 14},
 	"AEAD_AES_128_GCM": {srtp.GCM128, 16, 12},
 	"AEAD_AES_256_GCM": {srtp.GCM256, 32, 12},
 }
 
+func (s suite) split(k sdp.MasterKey) srtp.Keys {
+	return srtp.Keys{Key: k.Key[:s.key], Salt: k.Key[s.key:]}
+}
+
 func splitKeys(c sdp.Crypto) (srtp.Profile, srtp.Keys) {
+	return suites[c.Suite].profile, suites[c.Suite].split(c.Keys[0])
+}
+
+func newKeyring(c sdp.Crypto) (*srtp.Keyring, error) {
 	s := suites[c.Suite]
-	return s.profile, srtp.Keys{Key: c.Key[:s.key], Salt: c.Key[s.key:]}
+	ring := srtp.NewKeyring(s.profile, maxSSRCs)
+	for _, k := range c.Keys {
+		if err := ring.Add(s.split(k), k.MKI); err != nil {
+			return nil, err
+		}
+	}
+	return ring, nil
+}
+
+func isUnusable(c sdp.Crypto) bool {
+	s, known := suites[c.Suite]
+	return !known || slices.ContainsFunc(c.Keys, func(k sdp.MasterKey) bool { return len(k.Key) != s.key+s.salt })
 }
 
 // payloadKind is the meaning of an incoming payload type.
@@ -66,6 +88,8 @@ type Agreement struct {
 	packetTime          int
 	incoming            [128]payloadKind
 	remote              netip.AddrPort // from the client's SDP; may be invalid
+	remoteRTCP          netip.AddrPort // likewise
+	mux                 bool           // RTCP uses the ports of RTP
 	localKey, remoteKey sdp.Crypto     // without a Suite for plain RTP
 }
 
@@ -100,7 +124,7 @@ func (n *Negotiator) Offer() string {
 
 func (n *Negotiator) firstOffer() sdp.PlainMedia {
 	m := sdp.PlainMedia{Kind: "audio", Proto: plainProfile, Port: n.Port, PacketTime: defaultPacketTime}
-	for _, c := range []mix.Codec{mix.Opus, mix.PCMA, mix.PCMU} {
+	for _, c := range []mix.Codec{mix.Opus, mix.PCMA, mix.PCMU, mix.G722} {
 		if _, allowed := n.codecOf(formats[c]); allowed {
 			m.Codecs = append(m.Codecs, formats[c])
 		}
@@ -155,7 +179,7 @@ func (n *Negotiator) Answer(offer string) (string, *Agreement, error) {
 func (n *Negotiator) fillAnswer(ours *sdp.PlainMedia, theirs sdp.PlainMedia, a *Agreement) {
 	audio := formats[a.Codec]
 	audio.Type = a.payloadType
-	ours.Port, ours.Codecs, ours.PacketTime = n.Port, []sdp.Codec{audio}, a.packetTime
+	ours.Port, ours.Codecs, ours.PacketTime, ours.RTCPMux = n.Port, []sdp.Codec{audio}, a.packetTime, a.mux
 	if events := slices.DeleteFunc(slices.Clone(theirs.Codecs), func(c sdp.Codec) bool { return !isEvent(c) }); len(events) > 0 {
 		e := events[max(0, slices.IndexFunc(events, func(c sdp.Codec) bool { return c.Rate == audio.Rate }))]
 		ours.Codecs = append(ours.Codecs, eventFormat(e.Type, e.Rate))
@@ -191,7 +215,7 @@ func (n *Negotiator) Accept(answer string) (*Agreement, error) {
 	if a == nil || a.remoteKey.Suite != key.Suite {
 		return nil, errNoMedia()
 	}
-	a.localKey = key
+	a.localKey, a.mux = key, a.mux && ours.RTCPMux
 	n.addIncoming(a, ours.Codecs) // the client sends with the payload types of the offer
 	n.commit(n.offer, theirs, a)
 	return a, nil
@@ -206,7 +230,7 @@ func (n *Negotiator) agree(m sdp.PlainMedia) *Agreement {
 	}
 	a := &Agreement{
 		payloadType: m.Codecs[first].Type, packetTime: defaultPacketTime, remoteKey: key,
-		remote: netip.AddrPortFrom(m.Addr, uint16(m.Port)),
+		remote: netip.AddrPortFrom(m.Addr, uint16(m.Port)), remoteRTCP: m.RTCP, mux: m.RTCPMux,
 	}
 	if a.Codec, _ = n.codecOf(m.Codecs[first]); a.Codec != mix.Opus {
 		a.packetTime = min(max(cmp.Or(m.PacketTime, defaultPacketTime), minPacketTime), maxPacketTime)
@@ -232,10 +256,9 @@ func (n *Negotiator) chooseKey(m sdp.PlainMedia) (sdp.Crypto, bool) {
 	if proto != plainProfile && proto != srtpProfile {
 		return sdp.Crypto{}, false
 	}
-	for _, c := range m.Crypto {
-		if s, known := suites[c.Suite]; known && len(c.Key) == s.key+s.salt && n.Options.SRTP != bridge.NoSRTP {
-			return c, true
-		}
+	if usable := slices.DeleteFunc(slices.Clone(m.Crypto), isUnusable); len(usable) > 0 && n.Options.SRTP != bridge.NoSRTP {
+		// A tag of 32 bits is the last resort.
+		return usable[max(0, slices.IndexFunc(usable, func(c sdp.Crypto) bool { return c.Suite != shortSuite }))], true
 	}
 	return sdp.Crypto{}, proto == plainProfile && n.Options.SRTP != bridge.RequireSRTP
 }
@@ -256,10 +279,10 @@ func (n *Negotiator) HasCodec() bool {
 
 // localKey returns the key in use if it has the given suite, and otherwise a new one.
 func (n *Negotiator) localKey(tag int, name string) sdp.Crypto {
-	c := sdp.Crypto{Tag: tag, Suite: name, Key: n.key.Key}
+	c := sdp.Crypto{Tag: tag, Suite: name, Keys: n.key.Keys}
 	if n.key.Suite != name {
-		c.Key = make([]byte, suites[name].key+suites[name].salt)
-		_, _ = rand.Read(c.Key) // it never fails
+		c.Keys = []sdp.MasterKey{{Key: make([]byte, suites[name].key+suites[name].salt)}}
+		_, _ = rand.Read(c.Keys[0].Key) // it never fails
 	}
 	return c
 }

@@ -15,6 +15,7 @@ const (
 	pcma     = "m=audio 4000 RTP/AVP 18 8 0 96\na=rtpmap:96 telephone-event/8000\n"
 	testKey  = "inline:MTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0NTY3ODkw"
 	cryptoCM = "a=crypto:7 AES_CM_128_HMAC_SHA1_80 " + testKey + "|2^31\n"
+	onlyCM   = "m=audio 4000 RTP/SAVP 0\na=crypto:1 AES_CM_128_HMAC_SHA1_80 " + testKey
 	secure   = "m=audio 4000 RTP/SAVP 0\na=crypto:1 AES_CM_128_HMAC_SHA1_32 " + testKey + "\n" + cryptoCM
 )
 
@@ -34,7 +35,8 @@ func answer(t *testing.T, n *Negotiator, media string) (string, *Agreement) {
 func TestAnswer(t *testing.T) {
 	const session = "v=0\no=- 9 1 IN IP4 192.0.2.1\ns=-\nc=IN IP4 192.0.2.1\nt=0 0\n"
 	for offer, want := range map[string]string{
-		pcma + "a=ptime:30\n": "m=audio 5000 RTP/AVP 8 96\na=rtpmap:8 PCMA/8000\na=rtpmap:96 telephone-event/8000\na=fmtp:96 0-15\na=ptime:30\na=sendrecv\n",
+		"m=audio 4000 RTP/AVP 9 8\na=rtcp-mux\n": "m=audio 5000 RTP/AVP 9\na=rtpmap:9 G722/8000\na=rtcp-mux\na=ptime:20\na=sendrecv\n",
+		pcma + "a=ptime:30\n":                    "m=audio 5000 RTP/AVP 8 96\na=rtpmap:8 PCMA/8000\na=rtpmap:96 telephone-event/8000\na=fmtp:96 0-15\na=ptime:30\na=sendrecv\n",
 		"m=video 4002 RTP/AVP 97\na=mid:v\nm=audio 4000 RTP/AVP 0\na=recvonly\na=ptime:9999\nm=audio 4004 RTP/AVP 8\n": "m=video 0 RTP/AVP 97\na=mid:v\n" +
 			"m=audio 5000 RTP/AVP 0\na=rtpmap:0 PCMU/8000\na=ptime:120\na=sendonly\nm=audio 0 RTP/AVP 8\n",
 		"m=audio 4000 RTP/AVP 96 8 100 101\na=rtpmap:96 OPUS/48000/2\na=rtpmap:100 telephone-event/8000\na=rtpmap:101 telephone-event/48000\n": "m=audio 5000 RTP/AVP 96 101\n" +
@@ -54,15 +56,18 @@ func TestRefusedOffers(t *testing.T) {
 	}{
 		{bridge.NoSRTP, "not SDP", bridge.BadRequest},
 		{bridge.NoSRTP, "", bridge.NotSupported},
-		{bridge.NoSRTP, "m=audio 4000 RTP/AVP 9 18\n", bridge.NotSupported},
+		{bridge.NoSRTP, "m=audio 4000 RTP/AVP 3 18\n", bridge.NotSupported},
 		{bridge.NoSRTP, "m=audio 0 RTP/AVP 0\n", bridge.NotSupported},
 		{bridge.NoSRTP, "m=audio 4000 RTP/AVP 72\na=rtpmap:72 PCMU/8000\n", bridge.NotSupported},
 		{bridge.NoSRTP, secure, bridge.NotSupported},
 		{bridge.RequireSRTP, pcma, bridge.NotSupported},
 		{bridge.AllowSRTP, "m=audio 4000 UDP/TLS/RTP/SAVPF 0\n", bridge.NotSupported},
 		{bridge.AllowSRTP, "m=audio 4000 RTP/SAVP 0\n", bridge.NotSupported},
-		{bridge.AllowSRTP, strings.ReplaceAll(secure, "2^31", "2^31|1:4"), bridge.NotSupported},
-		{bridge.AllowSRTP, strings.ReplaceAll(secure, "2^31", "2^31 UNENCRYPTED_SRTP"), bridge.NotSupported},
+		{bridge.AllowSRTP, onlyCM + "|256:1\n", bridge.NotSupported},
+		{bridge.AllowSRTP, onlyCM + "|1:129\n", bridge.NotSupported},
+		{bridge.AllowSRTP, onlyCM + ";" + testKey + "\n", bridge.NotSupported},
+		{bridge.AllowSRTP, onlyCM + "|1:1;inline:MTIz|2:1\n", bridge.NotSupported},
+		{bridge.AllowSRTP, onlyCM + " UNENCRYPTED_SRTP\n", bridge.NotSupported},
 		{bridge.AllowSRTP, strings.ReplaceAll(secure, "MTIz", ""), bridge.NotSupported},
 	} {
 		if _, _, err := newNegotiator(c.mode).Answer(head + c.media); bridge.CodeOf(err) != c.want || strings.Contains(err.Error(), "NDU2") {
@@ -77,8 +82,8 @@ func TestRenegotiation(t *testing.T) {
 	if !strings.Contains(first, "a=crypto:7 AES_CM_128_HMAC_SHA1_80 inline:") || strings.Contains(first, testKey) || !a.Sends || !a.Receives {
 		t.Fatal(first)
 	}
-	if _, _, err := n.Answer(head + "m=audio 4000 RTP/AVP 9\n"); err == nil {
-		t.Fatal("G.722 was accepted")
+	if _, _, err := n.Answer(head + "m=audio 4000 RTP/AVP 18\n"); err == nil {
+		t.Fatal("G.729 was accepted")
 	}
 	if again, _ := answer(t, n, secure); again != first || strings.ReplaceAll(n.Offer(), "\r\n", "\n") != first {
 		t.Errorf("a session refresh changed the SDP to\n%s", again)
@@ -101,7 +106,7 @@ func TestOffer(t *testing.T) {
 	if _, err := n.Accept(head + secure); bridge.CodeOf(err) != bridge.BadRequest {
 		t.Error("an answer without an offer:", err)
 	}
-	if offer := n.Offer(); !strings.Contains(offer, "m=audio 5000 RTP/SAVP 111 8 0 101 110\r\n") || !strings.Contains(offer, "a=crypto:1 ") {
+	if offer := n.Offer(); !strings.Contains(offer, "m=audio 5000 RTP/SAVP 111 8 0 9 101 110\r\n") || !strings.Contains(offer, "a=crypto:1 ") {
 		t.Error(offer)
 	}
 	if _, err := n.Accept(head + pcma); bridge.CodeOf(err) != bridge.NotSupported {
@@ -121,6 +126,7 @@ func TestOffer(t *testing.T) {
 func FuzzNegotiate(f *testing.F) {
 	f.Add(head+pcma, head+secure, uint8(1))
 	f.Add(head+secure+"m=image 1 udptl t38\n", head+pcma+"a=sendonly\n", uint8(2))
+	f.Add(head+onlyCM+"|2^20|1:4;"+testKey+"|2:4\na=rtcp-mux\n", head+secure+"a=rtcp:53020 IN IP4 192.0.2.8\n", uint8(1))
 	f.Fuzz(func(t *testing.T, offer, reply string, mode uint8) {
 		n, c := newNegotiator(bridge.SRTPMode(mode%3)), &Conn{}
 		check := func(local string, a *Agreement) {

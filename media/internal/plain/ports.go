@@ -2,8 +2,6 @@ package plain
 
 import (
 	"errors"
-	"net"
-	"net/netip"
 	"sync/atomic"
 
 	"dragoman/bridge"
@@ -26,32 +24,37 @@ func checkOptions(o bridge.PlainOptions) error {
 	return nil
 }
 
-// listen opens a socket on the next free even port of the range.
-func (p *Ports) listen(o bridge.PlainOptions) (*net.UDPConn, error) {
+// listen opens the next free pair of ports. rtcp is nil if the range ends with the even one.
+func (p *Ports) listen(o bridge.PlainOptions) (rtp, rtcp *socket, err error) {
 	if err := checkOptions(o); err != nil {
-		return nil, err
-	}
-	addr, network := o.Listen, "udp4"
-	if !addr.IsValid() {
-		addr = o.Address
-	}
-	if o.Address.Is6() {
-		network = "udp6"
-	}
-	if addr.IsUnspecified() {
-		addr = netip.Addr{} // the wildcard of the network
+		return nil, nil, err
 	}
 	first := uint32(o.FirstPort) + uint32(o.FirstPort)%2
 	count := (uint32(o.LastPort)-first)/2 + 1
+	tries := count
+	if o.LastPort == 0 {
+		tries = 32 // the neighbour of the port that the kernel picks may be in use
+	}
 	start := p.next.Load()
-	var err error
-	for i := range count {
-		var conn *net.UDPConn
-		at := &net.UDPAddr{IP: addr.AsSlice(), Port: int(first + (start+i)%count*2)}
-		if conn, err = net.ListenUDP(network, at); err == nil {
+	for i := range tries {
+		if rtp, rtcp, err = listenPair(o, int(first+(start+i)%count*2)); err == nil {
 			p.next.Store(start + i + 1)
-			return conn, nil
+			return rtp, rtcp, nil
 		}
 	}
-	return nil, errors.Join(bridge.Errorf(bridge.Unavailable, "cannot open an RTP port: none from %d to %d is free", o.FirstPort, o.LastPort), err)
+	return nil, nil, errors.Join(bridge.Errorf(bridge.Unavailable, "cannot open an RTP port: none from %d to %d is free", o.FirstPort, o.LastPort), err)
+}
+
+// listenPair opens an even port and the next one, or any such pair if number is 0.
+func listenPair(o bridge.PlainOptions, number int) (rtp, rtcp *socket, err error) {
+	if rtp, err = openSocket(o, number); err != nil || rtp.port() == int(o.LastPort) {
+		return rtp, nil, err
+	}
+	if rtcp, err = openSocket(o, rtp.port()^1); err != nil {
+		return nil, nil, errors.Join(err, rtp.udp.Close())
+	}
+	if rtp.port()%2 != 0 {
+		return rtcp, rtp, nil
+	}
+	return rtp, rtcp, nil
 }

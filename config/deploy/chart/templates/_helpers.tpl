@@ -87,13 +87,13 @@ cluster:
 {{- end }}
 {{- end }}
 
-{{- /* The host ports for the RTP of calls. Kubernetes has no port ranges, and the host's network needs no entries. */}}
+{{- /* The host ports for the RTP and RTCP of calls. Kubernetes has no port ranges, and the host's network needs no entries. */}}
 {{- define "dragoman.rtpPorts" -}}
 {{- $sip := .Values.config.sip | default dict }}
 {{- if and (not .Values.hostNetwork) (or $sip.listen $sip.tls_listen) }}
 {{- $range := dig "rtp_ports" "20000-20999" $sip | required "config.sip.rtp_ports must be a range unless hostNetwork is true" | nospace | splitList "-" }}
 {{- $first := first $range | atoi }}
-{{- range untilStep (add $first (mod $first 2) | int) (last $range | atoi | add1 | int) 2 }}
+{{- range untilStep (add $first (mod $first 2) | int) (last $range | atoi | add1 | int) 1 }}
 - {name: rtp-{{ . }}, containerPort: {{ . }}, hostPort: {{ . }}, protocol: UDP}
 {{- end }}
 {{- end }}
