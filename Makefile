@@ -20,7 +20,7 @@ export CGO_ENABLED := 0
 RACE    := CGO_ENABLED=1 $(GO) test -race
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy baresip sipp kamailio espeak-ng ffmpeg gstreamer seaweedfs ffmpeg-whip clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy baresip sipp kamailio espeak-ng ffmpeg gstreamer seaweedfs ffmpeg-whip mediamtx clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-12s %s\n", $$1, $$2}'
@@ -54,7 +54,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: espeak-ng ffmpeg gstreamer chromium firefox postgresql iproute2 nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip $(PREVIOUS) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng ffmpeg gstreamer chromium firefox postgresql iproute2 nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(PREVIOUS) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -188,6 +188,14 @@ ffmpeg-whip: # an FFmpeg that publishes by WHIP, which needs version 8 or later;
 	    echo "FFmpeg with WHIP is missing: install micromamba (https://mamba.readthedocs.io), or put FFmpeg $(FFMPEG_WHIP) on the PATH"; exit 1; }; \
 	  echo "FFmpeg with WHIP is missing: installing conda-forge's package into bin/ffmpeg"; \
 	  micromamba create -q -y -p $(CURDIR)/bin/ffmpeg --override-channels -c conda-forge ffmpeg=$(FFMPEG_WHIP); }
+
+MEDIAMTX := 1.17.1
+mediamtx: # a WHEP player; Debian has no package
+	@command -v mediamtx >/dev/null 2>&1 || [ -x bin/mediamtx/bin/mediamtx ] || { \
+	  command -v micromamba >/dev/null 2>&1 || { \
+	    echo "mediamtx is missing: install micromamba (https://mamba.readthedocs.io), or put mediamtx $(MEDIAMTX) on the PATH"; exit 1; }; \
+	  echo "mediamtx is missing: installing conda-forge's package into bin/mediamtx"; \
+	  micromamba create -q -y -p $(CURDIR)/bin/mediamtx --override-channels -c conda-forge mediamtx=$(MEDIAMTX); }
 
 iproute2: # network namespaces for partition tests
 	@command -v ip >/dev/null 2>&1 || $(call install,iproute2)

@@ -168,6 +168,10 @@ func (p *peer) allocateLayers(now int64) {
 	defer p.mu.Unlock()
 	if p.cfg.Mix {
 		p.sharing.audio.pub.tracks[bridge.Audio].Tick(now)
+		p.chooseAudioTrack(now)
+	}
+	if p.cfg.SwitchVideo && p.cfg.Placeholder && !p.closed {
+		p.sendPlaceholder(now)
 	}
 	p.allocate(now)
 }

@@ -30,6 +30,8 @@ type sharedLines struct {
 
 	idle  *sendClaim // has the video m-line while nothing is shown; nil without SwitchVideo
 	shown *sendClaim // has the video m-line
+
+	placeholder placeholderState
 }
 
 // openSharedLines creates the claims for the mix and the switched video.
@@ -46,6 +48,7 @@ func (p *peer) openSharedLines() {
 	}
 	if p.cfg.Mix {
 		s.audio = newClaim(bridge.Audio)
+		s.audio.o.Codecs[bridge.Audio].Stereo = p.cfg.ForwardSingle
 		s.audio.pub = newPublication(s.audio.id)
 		s.listener = newMixListener(&p.engine.mixers, nil, newMixSource(&p.engine.timebase, s.audio.pub.tracks[bridge.Audio]).write)
 	}
@@ -69,6 +72,7 @@ func (p *peer) updateSharedLines(s *sendClaim, dropped bool) error {
 	if !p.cfg.Mix {
 		return nil
 	}
+	defer p.chooseAudioTrack(p.engine.now())
 	return p.sharing.listener.setHeard(s.id, !dropped && !s.internal && !s.o.NoAudio && !s.wish.Silent)
 }
 

@@ -27,11 +27,13 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 		codecs: codec.NewCatalog(cfg.Codecs), session: session{id: rand.Uint64() >> 1},
 	}
 	p.codecs.Prefer(cfg.Preferred)
+	p.codecs.RestrictVideo(cfg.VideoCodec)
 	fc := flowConfig{
 		timebase: e.timebase, owner: p, ssrc: rand.Uint32(), events: p.events, demand: &e.demand, spreader: e.port,
 		client: true, peerID: cfg.ID, detectMute: cfg.DetectMute,
 	}
 	switch {
+	case cfg.SwitchVideo: // see sendPlaceholder
 	case cfg.Placeholder && cfg.NoCameraIcon:
 		fc.placeholder = forward.NoCamera()
 	case cfg.Placeholder:

@@ -19,6 +19,10 @@ func TestFFmpegIsHeardByAPhone(t *testing.T) {
 	const key = "MTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0NTY3ODkw"
 	for name, c := range map[string]struct{ media, scheme, args string }{
 		"PCMU of 30 ms": {"RTP/AVP 0", "rtp", "-af aresample=8000,asetnsamples=240 -c:a pcm_mulaw"},
+		"G.722 with SHA1_32": {
+			"RTP/SAVP 9\na=crypto:1 AES_CM_128_HMAC_SHA1_32 inline:" + key, "srtp",
+			"-ar 16000 -c:a g722 -srtp_out_suite SRTP_AES128_CM_HMAC_SHA1_32 -srtp_out_params " + key,
+		},
 		"Opus with SRTP": {
 			"RTP/SAVP 97\na=rtpmap:97 opus/48000/2\na=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:" + key, "srtp",
 			"-c:a libopus -payload_type 97 -srtp_out_suite AES_CM_128_HMAC_SHA1_80 -srtp_out_params " + key,

@@ -105,6 +105,17 @@ func TestPhonePromptsAndKeys(t *testing.T) {
 	p.awaitEvent(ctx, bridge.PeerDTMF{Peer: p.ID(), Key: "#"})
 }
 
+func TestSilentPhoneHearsAfterConfirmation(t *testing.T) {
+	ctx, e, o, ack := testContext(t), newEngine(t), plainOptions(), make(chan struct{})
+	o.Plain.Confirmed = ack
+	listener, speaker := dial(t, e, o), dial(t, e, plainOptions())
+	listener.invite("rtcp-mux")
+	must(t, listener.Send(speaker.id, bridge.SendOptions{}))
+	speaker.speak(400)
+	close(ack)
+	listener.awaitTones(ctx, map[float64]bool{400: true})
+}
+
 func TestRequiredPromptFailsOnOneWayCall(t *testing.T) {
 	e := newEngine(t)
 	for direction, want := range map[bridge.SDP]bridge.Code{"sendonly": bridge.Unavailable, "sendrecv": 0, "inactive": 0} {
@@ -220,6 +231,22 @@ func expectOnlyShownDemand(t *testing.T, e *media.Engine, s *side) {
 	must(t, s.ShowVideo(shown))
 	if d := e.Demands(); len(d) != 2 || !d[shown].Video || !d[shown].Sound || d[hidden].Video || !d[hidden].Sound {
 		t.Errorf("demands: %+v", d)
+	}
+}
+
+func TestPlaceholderHasTheCodecOfTheAwaitedVideo(t *testing.T) {
+	ctx, id := testContext(t), bridge.NewPublicationID()
+	s := newSide(t, newEngine(t), bridge.NewParticipantID(), bridge.PeerOptions{SwitchVideo: true, Placeholder: true})
+	c := newPeer(t, newClient(t, synth.Config{}))
+	must(t, s.Send(id, bridge.SendOptions{NoAudio: true, Codecs: [2]bridge.Codec{bridge.Video: {Name: "H264"}}}))
+	must(t, s.ShowVideo(id))
+	must(t, c.Subscribe(0, 1))
+	clientOffers(ctx, t, s, c)
+	for ticker := time.Tick(10 * time.Millisecond); only(t, c, "video").Packets == 0 && ctx.Err() == nil; {
+		<-ticker
+	}
+	if v := only(t, c, "video"); v.Codec != "H264" {
+		t.Errorf("%+v", v)
 	}
 }
 

@@ -75,9 +75,9 @@ func (srv *server) whipJoinRequest(p connectParams, r *http.Request) bridge.Join
 	return req
 }
 
-// admitIngress admits an encoder that has the stream key of an ingress, as its bearer token or in the path.
+// admitIngress admits an encoder that has the stream key of an ingress, in its Authorization header or in the path.
 func (srv *server) admitIngress(r *http.Request) (s dialects.WHIPSession, err error) {
-	secret := cmp.Or(bridge.Secret(r.PathValue("secret")), dialects.BearerToken(r))
+	secret := cmp.Or(bridge.Secret(strings.TrimSuffix(r.PathValue("secret"), "/")), dialects.StreamKey(r))
 	if s.Key, err = srv.env.WHIP.VerifyKey(r, secret, func(k persist.StreamKey) bool { return k.Dialect == Name }); err != nil {
 		return s, err
 	}

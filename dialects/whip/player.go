@@ -15,11 +15,17 @@ type player struct {
 }
 
 func (p *player) peerOptions() bridge.PeerOptions {
-	return bridge.PeerOptions{Mix: p.tracks[bridge.Audio], SwitchVideo: p.tracks[bridge.Video]}
+	return bridge.PeerOptions{
+		Mix: p.tracks[bridge.Audio], ForwardSingle: true,
+		SwitchVideo: p.tracks[bridge.Video], Placeholder: true, VideoCodec: p.session.Codec,
+	}
 }
 
-// checkAnswer accepts a player that can decode at least one of its tracks.
+// checkAnswer accepts a player that can decode at least one of its tracks, and the codec that it has requested.
 func (p *player) checkAnswer(answered dialects.Kinds) error {
+	if p.session.Codec != "" && p.tracks[bridge.Video] && !answered[bridge.Video] {
+		return bridge.Errorf(bridge.NotSupported, "cannot negotiate video: the offer lacks %s, which the codec parameter requires", p.session.Codec)
+	}
 	p.tracks = p.tracks.And(answered)
 	if p.tracks.None() {
 		return errNoCodec("audio or video")

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"dragoman/bridge"
@@ -44,7 +45,7 @@ func (s *Service) Handler(next http.Handler) http.Handler {
 
 // admit verifies the stream key of a request to a room's endpoint.
 func (s *Service) admit(r *http.Request, prefix string) (d dialects.WHIPSession, err error) {
-	room, err := bridge.Normalize(strings.TrimPrefix(r.URL.Path, prefix))
+	room, err := bridge.Normalize(s.roomName(r, prefix))
 	if err != nil {
 		return d, err
 	}
@@ -52,20 +53,19 @@ func (s *Service) admit(r *http.Request, prefix string) (d dialects.WHIPSession,
 		return d, bridge.Errorf(bridge.BadRequest, "a room name must not contain *")
 	}
 	query := r.URL.Query()
-	d = dialects.WHIPSession{Path: Path(room, prefix == playPrefix), Play: prefix == playPrefix, Only: query.Get("participant")}
-	if len(d.Only) > bridge.MaxName {
-		return d, bridge.Errorf(bridge.BadRequest, "the participant parameter is longer than %d bytes", bridge.MaxName)
+	d = dialects.WHIPSession{Path: Path(room, prefix == playPrefix), Play: prefix == playPrefix}
+	if err := parseFeed(&d, query); err != nil {
+		return d, err
 	}
 	d.Join = joinRequest(room, d.Play)
 	d.Join.Remote = dialects.Remote(r)
-	secret := dialects.BearerToken(r)
 	if s.env.Dev {
 		d.Join.Create = &bridge.Spec{Creator: bridge.Creator{Remote: d.Join.Remote}}
-		if secret == "" && !s.endsInKey(r) {
+		if !s.hasKey(r) {
 			return asGuest(d, query)
 		}
 	}
-	d.Key, err = s.VerifyKey(r, secret, func(k persist.StreamKey) bool { return k.Dialect == "" && k.Room == room && k.Play == d.Play })
+	d.Key, err = s.VerifyKey(r, dialects.StreamKey(r), func(k persist.StreamKey) bool { return k.Dialect == "" && k.Room == room && k.Play == d.Play })
 	d.Source, d.Join.Name = d.Key.Source, cmp.Or(d.Key.Name, d.Join.Name)
 	d.Join.User, d.Join.Grant = bridge.UserID(Name+":"+d.Key.ID.String()), d.Key.Grant()
 	if !d.Play { // encoders reconnect without a DELETE, so the new session replaces the old one
@@ -75,10 +75,39 @@ func (s *Service) admit(r *http.Request, prefix string) (d dialects.WHIPSession,
 	return d, err
 }
 
-// endsInKey reports whether a client has appended its stream key to the path, where it would become a room's name.
-func (s *Service) endsInKey(r *http.Request) bool {
-	_, err := s.opts.Keys.Find(r.Context(), bridge.Secret(path.Base(r.URL.Path)))
-	return err == nil
+// roomName returns the room in a request's path. A trailing slash is part of it only if the slash is escaped, or the
+// request has the key of such a room.
+func (s *Service) roomName(r *http.Request, prefix string) string {
+	name := strings.TrimPrefix(r.URL.Path, prefix)
+	if !strings.HasSuffix(r.URL.EscapedPath(), "/") {
+		return name
+	}
+	if k, err := s.opts.Keys.Find(r.Context(), dialects.StreamKey(r)); err == nil && string(k.Room) == name {
+		return name
+	}
+	return strings.TrimSuffix(name, "/")
+}
+
+// parseFeed reads the query parameters that select a player's media.
+func parseFeed(d *dialects.WHIPSession, query url.Values) error {
+	if d.Only = query.Get("participant"); len(d.Only) > bridge.MaxName {
+		return bridge.Errorf(bridge.BadRequest, "the participant parameter is longer than %d bytes", bridge.MaxName)
+	}
+	names := bridge.CodecNames(bridge.Video)
+	if d.Codec = strings.ToUpper(query.Get("codec")); d.Play && d.Codec != "" && !slices.Contains(names, d.Codec) {
+		return bridge.Errorf(bridge.BadRequest, "the codec parameter must be one of %s", strings.Join(names, ", "))
+	}
+	return nil
+}
+
+// hasKey reports whether a client means to use a stream key. A Basic password may be that of a proxy instead. A key
+// at the end of the path would become a room's name.
+func (s *Service) hasKey(r *http.Request) bool {
+	exists := func(secret bridge.Secret) bool {
+		_, err := s.opts.Keys.Find(r.Context(), secret)
+		return err == nil
+	}
+	return dialects.BearerToken(r) != "" || exists(dialects.StreamKey(r)) || exists(bridge.Secret(path.Base(r.URL.Path)))
 }
 
 // joinRequest returns the join of an encoder or a player, with only the permissions that it can use.

@@ -2,6 +2,7 @@ package whip_test
 
 import (
 	"crypto/rand"
+	"encoding/base64"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -132,6 +133,24 @@ func TestRefusals(t *testing.T) {
 		check(t, err)
 		if err := w.service.Keys().Create(t.Context(), persist.StreamKey{}); !strings.Contains(bridge.MessageOf(err), "whip.max_keys") {
 			t.Errorf("fourth key: %v", err)
+		}
+	})
+}
+
+func TestBasicPasswordAndTrailingSlash(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		key := w.key(persist.StreamKey{})
+		for login, status := range map[string]int{"any:" + key: 201, ":" + key: 201, "any:guessed": 401} {
+			w.request(status, "POST", "/whip/demo", offer("sendonly"),
+				"Content-Type", "application/sdp", "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(login)))
+		}
+		w.request(200, "DELETE", w.post(201, "/whip/demo/", key, offer("sendonly")).Header().Get("Location"), "")
+		w.post(401, "/whip/demo%2F", key, offer("sendonly"))
+
+		w.Join(bridge.JoinRequest{Room: "demo/", Create: &bridge.Spec{}})
+		check(t, w.service.Keys().Create(t.Context(), persist.StreamKey{ID: bridge.NewUUID(), Room: "demo/", Hash: persist.HashStreamKey("slash")}))
+		if room := w.connect("/whip/demo/", "slash", "sendonly").Config.Room; room != "demo/" {
+			t.Errorf("the key of a room whose name ends in a slash opens %q", room)
 		}
 	})
 }

@@ -4,6 +4,7 @@ package whip
 
 import (
 	"context"
+	"encoding/base64"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -75,14 +76,20 @@ func post(t *testing.T, want int, url, token, offer string) (http.Header, string
 type client struct {
 	*synth.Peer
 	offer, answer, location string
+	source                  uint32
 }
 
 // connect starts a session, and waits until it is connected.
 func connect(t *testing.T, url, token string) client {
 	t.Helper()
-	devices := synth.NewClient(synth.Config{Sparse: true, FewCodecs: true})
+	return connectWith(t, synth.Config{Sparse: true, FewCodecs: true}, url, token)
+}
+
+func connectWith(t *testing.T, cfg synth.Config, url, token string) client {
+	t.Helper()
+	devices := synth.NewClient(cfg)
 	t.Cleanup(devices.Close)
-	c := client{Peer: must(devices.Peer())(t)}
+	c := client{Peer: must(devices.Peer())(t), source: devices.Source()}
 	t.Cleanup(func() { _ = c.Close() })
 	if strings.Contains(url, "/whep/") {
 		check(t, c.Subscribe(1, 1))
@@ -104,8 +111,7 @@ func TestCluster(t *testing.T) {
 	key := must(operator.CreateStreamKey(t.Context(), admin.StreamKeyRequest{Room: "a/b c", Name: "Stage"}))(t)
 	encoder := connect(t, key.URL, key.Key)
 	player := connect(t, nodes[1].URL()+"/whep/a/b%20c?name=Foyer", "")
-	stream, _, _ := strings.Cut(sdpscan.Lines(player.answer).Value("msid"), " ")
-	check(t, player.WaitPackets(timeout(t), stream, "video", 3))
+	player.await(t, "video", showing(encoder))
 	post(t, 422, key.URL+"2", "", strings.ReplaceAll(encoder.offer, "VP8/", "H261/"))
 
 	// The player's node forwards the encoder's ICE restart.
@@ -123,8 +129,7 @@ func TestCluster(t *testing.T) {
 	}
 	check(t, encoder.Accept(timeout(t), answer))
 	late := connect(t, nodes[0].URL()+"/whep/a/b%20c", "")
-	stream, _, _ = strings.Cut(sdpscan.Lines(late.answer).Value("msid"), " ")
-	check(t, late.WaitPackets(timeout(t), stream, "video", 3))
+	late.await(t, "video", showing(encoder))
 
 	send(t, 200, "DELETE", nodes[1].URL()+late.location, "")
 	if keys := must(operator.StreamKeys(t.Context(), "a/b c"))(t); len(keys) != 1 || keys[0].ID != key.ID || keys[0].Key != "" {
@@ -248,14 +253,17 @@ func TestIngress(t *testing.T) {
 	send(t, 404, "DELETE", n.URL()+encoder.location, "")
 	must(api.UpdateIngress(ctx, &livekit.UpdateIngressRequest{IngressId: id, Enabled: new(true)}))(t)
 
-	encoder = connect(t, in.GetUrl(), in.GetStreamKey())
+	basic := base64.StdEncoding.EncodeToString([]byte("any:" + in.GetStreamKey()))
+	send(t, 201, "POST", in.GetUrl()+"/", encoder.offer, "Content-Type", "application/sdp", "Authorization", "Basic "+basic)
+	encoder = connect(t, in.GetUrl()+"/"+in.GetStreamKey()+"/", "")
 	must(api.DeleteIngress(ctx, &livekit.DeleteIngressRequest{IngressId: id}))(t)
 	send(t, 404, "DELETE", n.URL()+encoder.location, "")
 	post(t, 401, in.GetUrl(), in.GetStreamKey(), encoder.offer)
 
 	check(t, n.Close())
 	for _, file := range must(filepath.Glob(filepath.Join(transcripts, "*")))(t) {
-		if text, _ := os.ReadFile(file); strings.Contains(string(text), in.GetStreamKey()) || strings.Contains(string(text), filepath.Base(encoder.location)) {
+		if text, _ := os.ReadFile(file); strings.Contains(string(text), in.GetStreamKey()) || strings.Contains(string(text), basic) ||
+			strings.Contains(string(text), filepath.Base(encoder.location)) {
 			t.Errorf("a transcript contains a secret:\n%s", text)
 		}
 	}

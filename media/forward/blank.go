@@ -40,17 +40,46 @@ func (d *Down) Blank(now int64, vp8 int) {
 		return
 	}
 	b.at = now
+	d.writeBlank(now, vp8, VP8, b.frame)
+}
+
+// SendBlack sends a black key frame in a format, unless video or stills are being sent. It returns false if the
+// format was not negotiated.
+func (d *Down) SendBlack(now int64, format int, c Codec) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.formats[format] == NoFormat {
+		return false
+	}
+	if d.live && d.current == nil && !d.showsStills() {
+		d.writeBlank(now, format, c, blackFrame(c, d.counts.Blanks)...)
+	}
+	return true
+}
+
+// writeBlank sends the packets of one key frame. The lock is held.
+func (d *Down) writeBlank(now int64, format int, c Codec, payloads ...[]byte) {
 	if d.begun {
 		d.lastTS += max(ticks(now-d.lastAt, d.rate), 1)
 	}
-	d.lastOut++
-	b.out = d.lastOut
 	d.last = shift{pid: d.last.pid + 1, tl0: d.last.tl0 + 1, key: d.last.key + 1}
 	d.lastAt, d.begun = now, true
-	d.out = Packet{
-		Marker: true, PT: d.formats[vp8], Seq: uint16(d.lastOut), TS: d.lastTS, SSRC: d.ssrc,
-		Time: SendTime(now), At: now, Head: blankHead(&d.head, d.last), Body: b.frame,
+	var head []byte
+	switch c {
+	case VP8:
+		head = blankHead(&d.head, d.last)
+	case VP9:
+		const flags = 0x80 | 0x10 | 0x08 | 0x04 // picture ID, flexible mode, start and end of a frame (RFC 9628, 4.2)
+		head = append(d.head[:0], flags, 0x80|byte(d.last.pid>>8), byte(d.last.pid))
 	}
+	for i, body := range payloads {
+		d.lastOut++
+		d.out = Packet{
+			Marker: i == len(payloads)-1, PT: d.formats[format], Seq: uint16(d.lastOut), TS: d.lastTS, SSRC: d.ssrc,
+			Time: SendTime(now), At: now, Head: head, Body: body,
+		}
+		d.write(i == 0)
+	}
+	d.blank.out = d.lastOut
 	d.counts.Blanks++
-	d.write(true)
 }

@@ -126,7 +126,7 @@ func TestKeysAreChecked(t *testing.T) {
 	for _, x := range []struct {
 		p         Profile
 		key, salt int
-	}{{GCM128, 16, 14}, {GCM256, 16, 12}, {CM128, 16, 12}, {2, 16, 14}, {0, 0, 0}} {
+	}{{GCM128, 16, 14}, {GCM256, 16, 12}, {CM128, 16, 12}, {5, 16, 14}, {0, 0, 0}} {
 		k := Keys{Key: make([]byte, x.key), Salt: make([]byte, x.salt)}
 		if _, err := NewSender(x.p, k); err == nil {
 			t.Errorf("sender takes %+v", x)

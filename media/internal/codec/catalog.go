@@ -83,6 +83,13 @@ func (c *Catalog) Prefer(names []string) {
 	c.allowed |= c.preferred
 }
 
+// RestrictVideo removes all video codecs but one, unless name is empty.
+func (c *Catalog) RestrictVideo(name string) {
+	if name != "" {
+		c.allowed &= ofKind("audio") | Named([]string{name})
+	}
+}
+
 // Preferred returns the formats that Prefer has put first.
 func (c *Catalog) Preferred() Set { return c.preferred }
 

@@ -149,20 +149,28 @@ func RTXTarget(c sdp.Codec) (uint8, bool) {
 }
 
 // PayloadTypes returns the client's payload type for each format. A decoder for an H.264 profile also accepts the
-// simpler profiles.
+// simpler profiles. H.264 without parameters accepts every format: RFC 6184 makes it the baseline profile in mode 0,
+// but GStreamer offers it for a decoder without restrictions.
 func PayloadTypes(codecs []sdp.Codec) (out forward.Formats) {
 	for i := range out {
 		out[i] = forward.NoFormat
 	}
+	anyH264 := uint8(forward.NoFormat)
 	for _, c := range codecs {
-		if n, ok := Index(c); ok && out[n] == forward.NoFormat {
+		n, ok := Index(c)
+		if ok && out[n] == forward.NoFormat {
 			out[n] = c.Type
+		}
+		if ok && Formats[n].Codec == forward.H264 && c.Params == "" {
+			anyH264 = c.Type
 		}
 	}
 	negotiated := out
 	for i := range Formats {
 		if Formats[i].Codec == forward.H264 {
-			out[i] = h264Decoder(&Formats[i], negotiated)
+			if out[i] = h264Decoder(&Formats[i], negotiated); out[i] == forward.NoFormat {
+				out[i] = anyH264
+			}
 		}
 	}
 	return out

@@ -95,3 +95,21 @@ func TestRTXTargetAmongOtherParameters(t *testing.T) {
 		}
 	}
 }
+
+func TestH264WithoutParametersAcceptsEveryFormat(t *testing.T) {
+	got := PayloadTypes([]sdp.Codec{{Type: 103, Name: "H264", Rate: 90000}})
+	for i, f := range Formats {
+		if (got[i] == 103) != (f.Name == "H264") {
+			t.Errorf("%s %s has the payload type %d", f.Name, f.Params, got[i])
+		}
+	}
+}
+
+func TestRestrictVideoOverridesPreference(t *testing.T) {
+	c := NewCatalog(nil)
+	c.Prefer([]string{"VP9"})
+	c.RestrictVideo("H264")
+	if video, _ := c.Offer("video", 0, false); SetOf(video) != Named([]string{"H264"}) || !c.allowed.has(Opus) {
+		t.Errorf("%+v", video)
+	}
+}
