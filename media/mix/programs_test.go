@@ -74,7 +74,7 @@ func TestThousandKeysUnderLoss(t *testing.T) {
 }
 
 func TestNoKeysInTenMinutesOfSpeech(t *testing.T) {
-	for _, voice := range []string{"en", "en-us+f1", "en+f2", "en-us+f3", "en+f4 -p 70", "en+f5 -p 99", "de+m3", "fr+f2", "es+m7 -p 80", "it+f3 -s 120"} {
+	for _, voice := range []string{"en", "en-us+f1", "en+f2 -p 99", "en-us+f3", "en+f4 -p 99", "en+f5 -p 99", "de+m3", "fr+f2", "es+m7 -p 80", "it+f3 -s 120"} {
 		pcm := speak(t, voice)
 		s := func(at float64) float64 { return float64(pcm[int(at*wideRate+0.5)%len(pcm)]) / -math.MinInt16 }
 		for _, loss := range []float64{0, 0.05} {

@@ -17,7 +17,9 @@ const (
 	maxTwist     = 12    // ratio of their powers: 8 dB, and a margin for leakage
 	maxDetuning  = 0.028 // 1.5 % must be accepted, and 3.5 % refused
 	// The share of a block's energy that the two frequencies need to start a key press, and to continue it.
-	startPurity, holdPurity = 0.75, 0.5
+	startPurity, holdPurity = 0.7, 0.5
+	// maxResidue is the share that may remain when both frequencies are removed exactly. Noise 15 dB below has 0.03.
+	maxResidue = 0.06
 )
 
 // toneKeys lists the keys by row and column.
@@ -44,10 +46,7 @@ type tonePair struct {
 
 // analyzeBlock returns the tone that a block resembles.
 func analyzeBlock(block *[toneBlock]float32) (p tonePair) {
-	var energy float32
-	for _, s := range block {
-		energy += s * s
-	}
+	energy := energyOf(block)
 	if energy < minTonePower*toneBlock {
 		return p
 	}
@@ -83,17 +82,42 @@ func goertzel(block *[toneBlock]float32, turns []complex128) (z [4]complex128) {
 	return z
 }
 
-// isInTune reports whether both phases have advanced since the previous block as those of the key's frequencies do.
-// A single block is too short to distinguish them from the harmonics of a voice.
-func (p *tonePair) isInTune(previous *tonePair) bool {
+// isInTune reports whether both phases have advanced since the previous block as those of the key's frequencies do,
+// and the block holds little else. Two harmonics of a high voice can pass all simpler tests.
+func (p *tonePair) isInTune(previous *tonePair, block *[toneBlock]float32) bool {
+	var turns [2]complex128
 	for group, i := range p.index {
 		advance := 2 * math.Pi * toneHz[i] * toneBlock / narrowRate
 		off := math.Remainder(cmplx.Phase(p.phasor[group]*cmplx.Conj(previous.phasor[group]))-advance, 2*math.Pi)
 		if math.Abs(off) > maxDetuning*advance {
 			return false
 		}
+		turns[group] = cmplx.Rect(1, (advance+off)/toneBlock)
 	}
-	return true
+	rest := *block
+	for i := range 4 { // twice each, because the frequencies leak into each other
+		subtractSine(&rest, turns[i%2])
+	}
+	return energyOf(&rest) <= maxResidue*energyOf(block)
+}
+
+// subtractSine removes the frequency that rotates by turn in each sample.
+func subtractSine(block *[toneBlock]float32, turn complex128) {
+	sum, z := complex128(0), complex128(1)
+	for _, s := range block {
+		sum, z = sum+complex(float64(s), 0)*cmplx.Conj(z), z*turn
+	}
+	z = sum * 2 / toneBlock
+	for i := range block {
+		block[i], z = block[i]-float32(real(z)), z*turn
+	}
+}
+
+func energyOf(block *[toneBlock]float32) (energy float32) {
+	for _, s := range block {
+		energy += s * s
+	}
+	return energy
 }
 
 // frameTone returns the key that both halves of a frame resemble, or 0.
@@ -158,7 +182,7 @@ func (d *toneDetector) addBlock(p tonePair) {
 	switch {
 	case p.key == 0 || p.purity < startPurity:
 		d.run, d.cut = 0, false
-	case d.run == 0 || p.key == d.previous.key && p.isInTune(&d.previous):
+	case d.run == 0 || p.key == d.previous.key && p.isInTune(&d.previous, &d.block):
 		d.run++
 	default:
 		d.run, d.cut = 1, false

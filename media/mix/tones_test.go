@@ -17,7 +17,7 @@ type keypad struct {
 func (k keypad) signal(keys string) signal {
 	noise := rand.New(rand.NewPCG(1, 1))
 	return func(at float64) float64 {
-		s, n := k.row/20*noise.NormFloat64(), int(at/(k.on+k.off))
+		s, n := k.row/12*noise.NormFloat64(), int(at/(k.on+k.off))
 		if n >= len(keys) || at-float64(n)*(k.on+k.off) < k.off {
 			return s
 		}

@@ -28,6 +28,7 @@ const (
 // press is the state of one event. All its packets have the same timestamp.
 type press struct {
 	timestamp uint32
+	start     uint32 // the timestamp before any shift
 	code      uint8
 	ended     bool
 	duration  uint16
@@ -49,7 +50,7 @@ func (d *keyDetector) detect(h *forward.Header, now time.Time) (key byte, ok boo
 		return 0, false
 	}
 	p := press{
-		timestamp: h.TS, code: h.Payload[0], ended: h.Payload[1]&0x80 != 0, seen: now,
+		timestamp: h.TS, start: h.TS, code: h.Payload[0], ended: h.Payload[1]&0x80 != 0, seen: now,
 		duration: binary.BigEndian.Uint16(h.Payload[2:]), seq: h.Seq,
 	}
 	for i := range d.recent {
@@ -58,13 +59,16 @@ func (d *keyDetector) detect(h *forward.Header, now time.Time) (key byte, ok boo
 			return 0, false
 		}
 	}
-	last := d.recent[0]
+	continued := !h.Marker && d.recent[0].isContinuedBy(p)
+	if continued {
+		p.start = d.recent[0].start
+	}
 	copy(d.recent[1:], d.recent[:])
 	d.recent[0] = p
 	key = keys[p.code]
 	heard := key == d.tone && now.Sub(d.toneAt) < toneLead
 	d.tone = 0
-	return key, !heard && (h.Marker || !last.isContinuedBy(p))
+	return key, !heard && !continued
 }
 
 // isContinuedBy reports whether a packet belongs to this press although its timestamp differs. It is then the next
@@ -78,7 +82,7 @@ func (p *press) isContinuedBy(packet press) bool {
 	case p.ended && !packet.ended || packet.duration < p.duration:
 		return false
 	}
-	shift := int64(int32(packet.timestamp - p.timestamp))
+	shift := int64(int32(packet.timestamp - p.start))
 	overlaps := max(shift, -shift) < int64(p.duration)
 	return overlaps || packet.ended && packet.seq-p.seq <= 2 && packet.seen.Sub(p.seen) <= repeatGap
 }
