@@ -63,14 +63,15 @@ func checkRTPPorts(ctx context.Context, s config.SIP) Finding {
 		host = a.String()
 	}
 	first, last, _ := s.PortRange() // validated
+	isFree := func(port int) bool { return tryListen(ctx, "udp", net.JoinHostPort(host, strconv.Itoa(port))) == nil }
 	for port := int(first) + int(first)%2; port <= int(last) && free < s.MaxCalls; port += 2 {
-		if tryListen(ctx, "udp", net.JoinHostPort(host, strconv.Itoa(port))) == nil {
+		if isFree(port) && (port == int(last) || isFree(port+1)) {
 			free++
 		}
 	}
 	switch {
 	case free == 0:
-		return Finding{what, "fail", "no even UDP port of " + s.RTPPorts + " is free", "choose another range"}
+		return Finding{what, "fail", "no pair of UDP ports in " + s.RTPPorts + " is free", "choose another range"}
 	case free < s.MaxCalls:
 		text := fmt.Sprintf("%s has free ports for %d calls, but sip.max_calls is %d", s.RTPPorts, free, s.MaxCalls)
 		return Finding{what, "warn", text, "widen the range to two ports per call, or lower sip.max_calls"}

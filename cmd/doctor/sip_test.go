@@ -34,3 +34,20 @@ func TestSIPPortsInUse(t *testing.T) {
 		t.Errorf("with the UDP port in use: %s", got)
 	}
 }
+
+func TestRTCPPortInUse(t *testing.T) {
+	port := 0
+	for port%2 == 0 {
+		taken, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer taken.Close()
+		port = taken.LocalAddr().(*net.UDPAddr).Port
+	}
+	s := config.Development().SIP
+	s.RTPPorts = fmt.Sprintf("%d-%d", port-1, port)
+	if f := checkRTPPorts(t.Context(), s); f.Grade != "fail" {
+		t.Errorf("%+v", f)
+	}
+}

@@ -60,7 +60,7 @@ func TestBadRequestsLeaveOtherCallsAlone(t *testing.T) {
 			{420, offer, "Require: 100rel"},
 			{422, offer, "Session-Expires: 30"},
 			{400, offer, "Session-Expires: soon"},
-			{488, strings.NewReplacer("AVP 8", "AVP 9", "8 PCMA", "9 G722").Replace(offer), "Subject: a"},
+			{488, strings.NewReplacer("AVP 8", "AVP 18", "8 PCMA", "18 G729").Replace(offer), "Subject: a"},
 			{488, strings.ReplaceAll(offer, "AVP", "SAVP"), "Subject: a"},
 		} {
 			p.Do(c.status, "INVITE", c.body, c.header)

@@ -80,7 +80,7 @@ paths:
     source: whep://any:%s@%s/whep/demo/?%s
 `, addr, key.Key, n.Ports().HTTP, query), 0o600))
 	start(t, "mediamtx", file).await(t, 1, `2 tracks.*`+codec)
-	return "-analyzeduration 100000 -fpsprobesize 0 -threads 1 -rtsp_transport tcp -i rtsp://" + addr + "/demo "
+	return "-analyzeduration 1000000 -fpsprobesize 0 -threads 1 -rtsp_transport tcp -i rtsp://" + addr + "/demo "
 }
 
 const (
