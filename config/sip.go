@@ -40,7 +40,7 @@ type SIP struct {
 	MaxCalls int
 	// Time after which a call is ended. Must be positive.
 	MaxDuration time.Duration
-	// Time without RTP after which a call that is not on hold is ended. Must be positive.
+	// Time without RTP or RTCP after which a call that is not on hold is ended. Must be positive.
 	RTPTimeout time.Duration
 }
 
