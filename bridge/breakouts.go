@@ -1,15 +1,24 @@
 package bridge
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // SelfMoveTimeout is how long a client with ShowsBreakouts has to change rooms by itself after breakout rooms open
 // or close. The server then moves it. OpenTalk's web client counts down 60 s.
 const SelfMoveTimeout = 70 * time.Second
+
+// MaxBreakoutMessage is the size limit of MessageBreakouts.Text, in bytes.
+const MaxBreakoutMessage = 1000
+
+// ChatBroadcast starts a public chat message whose remaining text is also sent as MessageBreakouts. It serves the
+// clients that have no request for that.
+const ChatBroadcast = "/broadcast "
 
 // groupRoomPrefix starts the id of a group's room, which makes the id Internal.
 const groupRoomPrefix = "breakout*"
@@ -89,6 +98,14 @@ type (
 	}
 	// CloseBreakouts closes the groups and recalls their participants. It returns NotFound if none are open.
 	CloseBreakouts struct{}
+	// MessageBreakouts changes nothing, and sends a notice to the main room and all groups: a Data with TopicNotice and
+	// without From. It returns NotFound if no groups are open.
+	MessageBreakouts struct {
+		Text string // at most MaxBreakoutMessage bytes
+		Name string // of the author, if the sender is an internal service; may be empty
+		// FromChat is refused from a hidden participant, which may post the messages of any user.
+		FromChat bool
+	}
 )
 
 func (c OpenBreakouts) apply(r *room, m *member) error {
@@ -174,6 +191,36 @@ func (CloseBreakouts) apply(r *room, m *member) error {
 	}
 	r.startRound(Breakouts{}, m.actorID())
 	return nil
+}
+
+func (c MessageBreakouts) apply(r *room, m *member) error {
+	if !m.isService() {
+		c.Name = m.Name
+	}
+	if err := cmp.Or(m.checkPermission(Managing), checkName(c.Name)); err != nil {
+		return err
+	}
+	text := strings.TrimSpace(SingleLine(c.Text))
+	switch {
+	case c.FromChat && m.Kind.Hidden():
+		return Errorf(Forbidden, "a hidden participant cannot send chat commands")
+	case text == "" || len(c.Text) > MaxBreakoutMessage || !utf8.ValidString(c.Text):
+		return Errorf(BadRequest, "the message must have 1 to %d bytes of UTF-8", MaxBreakoutMessage)
+	case !r.breakouts.IsOpen():
+		return Errorf(NotFound, "no breakout rooms are open")
+	}
+	r.broadcast(Data{Topic: TopicNotice, Data: []byte(cmp.Or(SingleLine(c.Name), "A moderator") + " to all rooms: " + text)})
+	return nil
+}
+
+// parseChatBroadcast returns the command that a chat message with ChatBroadcast stands for, and whether c is one.
+func parseChatBroadcast(c Command) (MessageBreakouts, bool) {
+	say, _ := c.(Say)
+	text, ok := strings.CutPrefix(say.Text, ChatBroadcast)
+	if ok && len(text) > MaxBreakoutMessage {
+		text = strings.ToValidUTF8(text[:MaxBreakoutMessage-len("…")], "") + "…"
+	}
+	return MessageBreakouts{Text: text, FromChat: true}, ok && say.To.IsZero() && say.Group == ""
 }
 
 // checkGroup returns NotFound unless the id is that of an open group or of the main room.

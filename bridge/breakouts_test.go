@@ -314,3 +314,42 @@ func TestLargeRecallIsSpread(t *testing.T) {
 		equal(t, "left in the group", len(w.mo.View.Elsewhere), 0)
 	})
 }
+
+func TestMessageBreakouts(t *testing.T) {
+	inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
+		expectNotice := func(want string) {
+			t.Helper()
+			for m, events := range w.settle() {
+				got := ""
+				for _, e := range events {
+					if d, ok := e.(bridge.Data); ok && d.Topic == bridge.TopicNotice {
+						got += string(d.Data)
+					}
+				}
+				equal(t, "the notice of "+m.At.Self.Name, got, want)
+			}
+		}
+		expectCode(t, w.mo.Try(bridge.MessageBreakouts{Text: "early"}), bridge.NotFound)
+		w.mo.Says("/broadcast early")
+		expectNotice("")
+		w.open(0, members(w.ann), members(w.bob))
+		expectCode(t, w.ann.Try(bridge.MessageBreakouts{Text: "hi"}), bridge.Forbidden)
+		for _, text := range []string{" \n", "\xff", strings.Repeat("x", bridge.MaxBreakoutMessage+1)} {
+			expectCode(t, w.mo.Try(bridge.MessageBreakouts{Text: text}), bridge.BadRequest)
+		}
+		w.ann.Says("/broadcast not a moderator")
+		expectCode(t, w.Service().Try(bridge.MessageBreakouts{Text: "for a user", FromChat: true}), bridge.Forbidden)
+		w.mo.Does(bridge.Send{Topic: bridge.TopicNotice, Data: []byte("only for the main room")})
+		expectNotice("")
+		w.mo.Does(bridge.MessageBreakouts{Text: "two\nminutes", Name: "Ann"})
+		expectNotice("Mo to all rooms: two minutes")
+
+		w.mo.Does(bridge.AssignGroup{Target: id(w.mo), Group: w.red})
+		w.settle()
+		w.mo.Does(bridge.Say{ID: bridge.NewMessageID(), To: id(w.ann), Text: "/broadcast private"})
+		w.mo.Says("/broadcast from Red")
+		expectNotice("Mo to all rooms: from Red")
+		w.mo.Says("/broadcast " + strings.Repeat("ü", 600))
+		expectNotice("Mo to all rooms: " + strings.Repeat("ü", 498) + "…")
+	})
+}

@@ -149,6 +149,10 @@ func (st *sessionState) fromMainRoom(e Event) Event {
 		if is.P.In != st.group.ID {
 			return e
 		}
+	case Data:
+		if is.Topic == TopicNotice && is.From.IsZero() { // see MessageBreakouts
+			return e
+		}
 	case Kicked, Ended, Relocated, Ending, Restarting, Knocked, MuteAsked, Invited, MoveFailed, Unplayable:
 		return e
 	}

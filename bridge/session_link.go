@@ -29,6 +29,14 @@ func (st *sessionState) links() (home, group Link) {
 
 // Do implements Link.
 func (l sessionLink) Do(ctx context.Context, c Command) error {
+	err := l.routeCommand(ctx, c)
+	if message, ok := parseChatBroadcast(c); ok && err == nil {
+		_ = l.routeCommand(ctx, message) // if the room refuses it, c was an ordinary chat message
+	}
+	return err
+}
+
+func (l sessionLink) routeCommand(ctx context.Context, c Command) error {
 	if open, ok := c.(OpenBreakouts); ok {
 		var err error
 		if c, err = l.h.local.completeGroups(open); err != nil {
@@ -56,7 +64,7 @@ func concernsMeeting(c Command) bool {
 	switch c.(type) {
 	case Enter, Rename, SetAttrs, Mute, SetRole, Permit, Amend, Kick, LiftBans, Admit, SendToWaiting, MoveTo, Transfer,
 		Lock, SetSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, SetMax, CloseRoom,
-		OpenBreakouts, AssignGroup, CloseBreakouts:
+		OpenBreakouts, AssignGroup, CloseBreakouts, MessageBreakouts:
 		return true
 	}
 	return false

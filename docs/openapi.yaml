@@ -157,6 +157,13 @@ paths:
       summary: Move a participant to a breakout room or to the main room
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Assignment"}}}}
       responses: {"204": {description: Assigned. The participant moves afterwards.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/breakouts/message":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: messageBreakouts
+      summary: Send a notice to the main room and all breakout rooms
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/BreakoutMessage"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/invites":
     parameters: [{$ref: "#/components/parameters/room"}]
     post:
@@ -796,6 +803,12 @@ components:
       properties:
         participant: {type: string}
         group: {type: string, description: "The id of a breakout room. Without it, the main room."}
+    BreakoutMessage:
+      type: object
+      additionalProperties: false
+      required: [text]
+      properties:
+        text: {type: string, description: At most 1000 bytes.}
     StreamKeyRequest:
       type: object
       additionalProperties: false

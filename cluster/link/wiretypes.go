@@ -113,6 +113,7 @@ func commands() map[string]any {
 		"OpenBreakouts":     bridge.OpenBreakouts{},
 		"AssignGroup":       bridge.AssignGroup{},
 		"CloseBreakouts":    bridge.CloseBreakouts{},
+		"MessageBreakouts":  bridge.MessageBreakouts{},
 		"ReportGroup":       bridge.ReportGroup{},
 		"ReportMoveFailure": bridge.ReportMoveFailure{},
 		"SyncGroup":         bridge.SyncGroup{},

@@ -24,6 +24,11 @@ func (c *Client) AssignBreakout(ctx context.Context, room string, q admin.Assign
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/breakouts/assign", q, nil)
 }
 
+// MessageBreakouts sends a notice to the main room and all breakout rooms.
+func (c *Client) MessageBreakouts(ctx context.Context, room, text string) error {
+	return c.Do(ctx, http.MethodPost, roomPath(room)+"/breakouts/message", admin.BreakoutMessage{Text: text}, nil)
+}
+
 // CloseBreakouts closes the breakout rooms of a room.
 func (c *Client) CloseBreakouts(ctx context.Context, room string) error {
 	return c.Do(ctx, http.MethodDelete, roomPath(room)+"/breakouts", nil, nil)

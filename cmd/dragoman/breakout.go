@@ -16,7 +16,7 @@ import (
 func breakoutCommand() *cobra.Command {
 	c := &cobra.Command{Use: "breakout", Short: "Split a room into breakout rooms"}
 	t := nodeFlags(c)
-	c.AddCommand(breakoutOpen(t), breakoutList(t), breakoutAssign(t), breakoutClose(t))
+	c.AddCommand(breakoutOpen(t), breakoutList(t), breakoutAssign(t), breakoutMessage(t), breakoutClose(t))
 	return c
 }
 
@@ -184,6 +184,16 @@ func findGroup(b admin.Breakouts, group string) (string, error) {
 		return found[0], nil
 	}
 	return "", usageError{fmt.Errorf("%d breakout rooms are named %q: specify one by ID: %s", len(found), group, strings.Join(found, ", "))}
+}
+
+func breakoutMessage(t *adminTarget) *cobra.Command {
+	return &cobra.Command{
+		Use: "message ROOM TEXT", Short: "Send a message to the main room and all breakout rooms", Args: cobra.ExactArgs(2),
+		ValidArgsFunction: t.completeRooms,
+		RunE: t.runWithClient(func(c *cobra.Command, client *ctl.Client, args []string) error {
+			return client.MessageBreakouts(c.Context(), args[0], args[1])
+		}),
+	}
 }
 
 func breakoutClose(t *adminTarget) *cobra.Command {

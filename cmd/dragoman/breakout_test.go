@@ -30,6 +30,7 @@ func TestBreakoutCommands(t *testing.T) {
 	contains(t, want(t, exitOK, "breakout", "open", "demo", "--count", "3", "--duration", "5m"), "Room 3", "ends")
 	contains(t, want(t, exitOK, "breakout", "open", "demo", "--group", "Red=Ann,Ben", "--group", "Blue"), "Red", "Blue")
 	assigned(2, 0)
+	want(t, exitOK, "breakout", "message", "demo", "Two minutes left")
 	want(t, exitOK, "breakout", "assign", "demo", "Ben", "Blue")
 	want(t, exitOK, "breakout", "assign", "demo", "Ann")
 	assigned(0, 1)
@@ -40,5 +41,6 @@ func TestBreakoutCommands(t *testing.T) {
 	want(t, exitOK, "room", "move", "demo", "Ben", "office", "--force")
 	contains(t, want(t, exitOK, "room", "show", "office"), "Ben")
 	want(t, exitOK, "breakout", "close", "demo")
+	want(t, exitNotFound, "breakout", "message", "demo", "Too late")
 	contains(t, want(t, exitOK, "breakout", "list", "demo"), "No breakout rooms")
 }

@@ -51,10 +51,16 @@ type Assignment struct {
 	Group       string               `json:"group,omitempty"`
 }
 
+// BreakoutMessage is the request to send a notice to the main room and all breakout rooms.
+type BreakoutMessage struct {
+	Text string `json:"text"`
+}
+
 func (d *Dialect) mountBreakouts(mux *http.ServeMux) {
 	mux.Handle("GET /api/v1/rooms/{room}/breakouts", d.guard(d.showBreakouts))
 	mux.Handle("POST /api/v1/rooms/{room}/breakouts", d.guard(d.openBreakouts))
 	mux.Handle("POST /api/v1/rooms/{room}/breakouts/assign", d.guard(d.assignBreakout))
+	mux.Handle("POST /api/v1/rooms/{room}/breakouts/message", d.guard(d.messageBreakouts))
 	mux.Handle("DELETE /api/v1/rooms/{room}/breakouts", d.guard(d.closeBreakouts))
 }
 
@@ -236,6 +242,14 @@ func (d *Dialect) assignBreakout(w http.ResponseWriter, r *http.Request) error {
 		return bridge.Errorf(bridge.BadRequest, "group must be the id of a breakout room")
 	}
 	return d.command(w, r, c)
+}
+
+func (d *Dialect) messageBreakouts(w http.ResponseWriter, r *http.Request) error {
+	var in BreakoutMessage
+	if err := readJSON(w, r, &in); err != nil {
+		return err
+	}
+	return d.command(w, r, bridge.MessageBreakouts{Text: in.Text})
 }
 
 func (d *Dialect) closeBreakouts(w http.ResponseWriter, r *http.Request) error {

@@ -44,6 +44,7 @@ func TestBreakouts(t *testing.T) {
 	}
 	n.want(http.StatusNoContent, "POST", breakoutsPath+"/assign", `{"participant":"`+ann+`","group":"`+b.Groups[1].ID+`"}`, nil)
 	drainAll(t, all...)
+	n.want(http.StatusNoContent, "POST", breakoutsPath+"/message", `{"text":"hurry"}`, nil)
 	var room Room
 	n.want(http.StatusOK, "GET", "/api/v1/rooms/r", "", &room)
 	if len(room.Participants) != 5 || room.BreakoutRooms[room.Participants[1].Group] != "Room 2" {
@@ -66,6 +67,7 @@ func TestBreakoutRefusals(t *testing.T) {
 	for request, status := range map[string]int{
 		` {}`: 400, ` {"count":-1}`: 400, ` {"count":2000000000}`: 400, ` {"count":101}`: 429, ` {"count":1,"groups":[{}]}`: 400,
 		` {"count":1,"duration":"-5m"}`: 400, ` {"groups":[{"participants":["ANN","ANN"]}]}`: 400, ` {"groups":[{"participants":["UNKNOWN"]}]}`: 404,
+		`/message {}`: 400, `/message {"text":"none are open"}`: 404,
 		`/assign {}`: 400, `/assign {"participant":"ANN","group":"Red"}`: 400, `/assign {"participant":"ANN","group":"UNKNOWN"}`: 404,
 	} {
 		path, body, _ := strings.Cut(request, " ")

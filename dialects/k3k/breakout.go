@@ -17,6 +17,8 @@ const longestBreakout = 365 * 24 * 60 * 60
 var breakoutActions = map[string]handler{
 	"start": decoded((*membership).startBreakouts),
 	"stop":  decoded((*membership).stopBreakouts),
+
+	"broadcast": decoded((*membership).messageBreakouts), // an extension
 }
 
 type startBreakouts struct {
@@ -28,6 +30,12 @@ type startBreakouts struct {
 }
 
 func (c startBreakouts) complete() bool { return len(c.Rooms) > 0 && c.Duration <= longestBreakout }
+
+type messageBreakouts struct {
+	Text string `json:"text"`
+}
+
+func (c messageBreakouts) complete() bool { return c.Text != "" }
 
 // Payloads of the breakout namespace. A nil group is the main room.
 type (
@@ -106,6 +114,14 @@ func (ms *membership) stopBreakouts(ctx context.Context, _ noFields) error {
 		return refuse("inactive")
 	}
 	return ms.reportBreakoutFailure("closed", err)
+}
+
+func (ms *membership) messageBreakouts(ctx context.Context, q messageBreakouts) error {
+	err := ms.session.Do(ctx, bridge.MessageBreakouts{Text: q.Text})
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return refuse("inactive")
+	}
+	return ms.reportBreakoutFailure("notified", err)
 }
 
 // reportBreakoutFailure sends a chat line for a failure that the protocol has no code for.

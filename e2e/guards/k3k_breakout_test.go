@@ -24,6 +24,10 @@ var (
 		name: "closes breakout rooms", command: bridge.CloseBreakouts{}, needs: bridge.Managing, setup: openRedGroup,
 		done: func(s *fixture) bool { return !s.snapshot().Room.Breakouts.IsOpen() },
 	}
+	messagesGroups = &action{
+		name: "sends a message to all breakout rooms", command: bridge.MessageBreakouts{}, needs: bridge.Managing, setup: openRedGroup,
+		done: func(s *fixture) bool { return s.actor.learned("to all rooms: hurry") },
+	}
 	entersGroup = &action{name: "enters a breakout room", setup: openRedGroup, done: func(s *fixture) bool {
 		return len(s.snapshot().Elsewhere) > 0 || s.actor.learned(`"current":"`+redGroup)
 	}}
@@ -33,6 +37,7 @@ func k3kBreakout() []route {
 	return []route{
 		{request: "breakout/start", does: []*action{opensGroups}, do: k3kDo("breakout", "start", `,"rooms":[{"name":"Red","assignments":[]}]`)},
 		{request: "breakout/stop", does: []*action{closesGroups}, do: k3kDo("breakout", "stop", "")},
+		{request: "breakout/broadcast", does: []*action{messagesGroups}, do: k3kDo("breakout", "broadcast", `,"text":"hurry"`)},
 		{request: "POST /rooms/{room}/start  in a breakout room", does: []*action{entersGroup}, joins: true, do: func(p *person) {
 			k3kEnterIn(p, `"`+redGroup+`"`)
 		}},

@@ -53,7 +53,7 @@ function draw(state) {
   displayed = content;
   const until = state.ends ? ` until ${new Date(state.ends).toLocaleTimeString()}` : "";
   part("state").textContent = state.groups.length ? `${state.groups.length} open${until}` : "none open";
-  part("close").hidden = !state.groups.length;
+  part("close").hidden = part("message").hidden = !state.groups.length;
   const titles = ["Name", "Dialect", "Now in", "Assigned to"].map((t) => el("th", { scope: "col" }, t));
   const focused = [...part("people").querySelectorAll("select")].findIndex((s) => s === document.activeElement);
   part("people").replaceChildren(grid(titles, people.map((p) => participantRow(state, p))));
@@ -79,7 +79,7 @@ export function showBreakouts(room) {
   path = `rooms/${encodeURIComponent(room)}/breakouts`;
   displayed = "";
   part("title").textContent = `Breakout rooms of ${room}`;
-  for (const name of ["state", "problem", "people"]) part(name).replaceChildren();
+  for (const name of ["state", "problem", "sent", "people"]) part(name).replaceChildren();
   dialog.showModal();
   refresh();
 }
@@ -88,6 +88,15 @@ part("open").onsubmit = (e) => {
   e.preventDefault();
   change("POST", "", { count: field("count"), duration: field("minutes") ? `${field("minutes")}m` : undefined });
 };
+part("message").onsubmit = async (e) => {
+  e.preventDefault();
+  const text = /** @type {HTMLInputElement} */ (part("text"));
+  await act("POST", path + "/message", { text: text.value }, "breakout-problem");
+  if (part("problem").textContent) return;
+  text.value = "";
+  part("sent").textContent = "Sent.";
+};
+part("text").oninput = () => part("sent").replaceChildren();
 part("close").onclick = () => change("DELETE", "");
 part("done").onclick = () => dialog.close();
 setInterval(refresh, 1000);
