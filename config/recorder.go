@@ -14,6 +14,8 @@ type Recorder struct {
 	Dir string
 	// Age at which finished recordings are deleted. At least 1h. All nodes need the same value. 0: never.
 	Keep time.Duration
+	// Default lifetime of a link to a recording. Must be positive.
+	LinkLife time.Duration
 	// Time after which a recording stops. Must be positive.
 	MaxDuration time.Duration
 	// Maximum number of recordings that this node captures concurrently. Must be positive.
@@ -53,13 +55,14 @@ type RecorderS3 struct {
 }
 
 func defaultRecorder() Recorder {
-	return Recorder{MaxDuration: 12 * time.Hour, MaxActive: 64, MaxQueued: 256, MinFree: 512 << 20, FFmpeg: "ffmpeg"}
+	return Recorder{LinkLife: 7 * 24 * time.Hour, MaxDuration: 12 * time.Hour, MaxActive: 64, MaxQueued: 256, MinFree: 512 << 20, FFmpeg: "ffmpeg"}
 }
 
 func (r Recorder) check(p *Problems, dev bool) {
 	if r.Keep != 0 && r.Keep < time.Hour {
 		p.addf("recorder.keep", "is less than 1h: m means minutes; write days as 90d")
 	}
+	p.positive("recorder.link_life", int64(r.LinkLife))
 	p.positive("recorder.max_duration", int64(r.MaxDuration))
 	p.positive("recorder.max_active", int64(r.MaxActive))
 	p.positive("recorder.max_queued", int64(r.MaxQueued))

@@ -66,6 +66,8 @@ type Env struct {
 	WHIP        WHIP              // nil if WHIP is off
 	Telephone   string            // the number that callers dial; may be empty
 
+	RecordingLinks recording.Links // nil if recording is off
+
 	// Mirror feeds the publication to with the media of a room's publication from, until stop is called. It may be nil.
 	Mirror func(room bridge.RoomID, from, to bridge.PublicationID) (stop func(), err error)
 

@@ -182,6 +182,28 @@ func (w *Webhooks) Post(ctx context.Context, format string, room bridge.RoomID, 
 	})
 }
 
+// PostOwn is Post for Dragoman's own format, and for a room that may have ended. It uses ID and Unlisted of the room, and
+// waits for Start.
+func (w *Webhooks) PostOwn(ctx context.Context, room bridge.Info, messages ...persist.WebhookMessage) error {
+	select {
+	case <-w.started:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	i := slices.IndexFunc(w.outputs, func(o output) bool { return o.Name == "" })
+	if i < 0 || len(messages) == 0 {
+		return nil
+	}
+	return w.update(ctx, room.ID, "", func(r *persist.ReportedRoom) error {
+		out, ended := w.outputs[i], r.Number == 0
+		out.enqueue(r, room.ID, room.Unlisted, out.newEvents(r, persist.RoomChange{Room: room, At: time.Now()}, messages))
+		if ended { // the next room of this name counts from 1
+			r.Number = 0
+		}
+		return nil
+	})
+}
+
 // update changes a room's record, and wakes the dispatchers if that has queued events.
 func (w *Webhooks) update(ctx context.Context, room bridge.RoomID, own string, change func(*persist.ReportedRoom) error) error {
 	queued := false

@@ -246,6 +246,10 @@ type File struct {
 
 // Filter selects recordings. A zero field selects all.
 type Filter struct {
+	ID bridge.UUID
+	// Account selects the recordings that a user has started, and those of the rooms that the user had stored.
+	Account bridge.UserID
+
 	Room       bridge.RoomID
 	Group      string
 	Dialect    string

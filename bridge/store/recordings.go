@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
 )
 
@@ -56,15 +55,11 @@ func (s recordings) Create(ctx context.Context, e recording.Entry) error {
 	if err := checkText(string(e.Room), e.Group, e.Key, e.Dialect, string(e.By), e.ByName, e.Location); err != nil {
 		return err
 	}
-	account := ""
-	if e.By != "" {
-		account = idText(persist.AccountOf(e.By))
-	}
 	return s.writeTx(ctx, "recording", func(ctx context.Context, tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, `INSERT INTO recordings
-			(id, room, label, tag, dialect, account, user_id, user_name, created, phase, files, volume, holder, expires, updated, body)
-			VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, '', 0, '', '', 0, 0, '')`,
-			idText(e.ID), string(e.Room), e.Group, e.Key, e.Dialect, account, string(e.By), e.ByName, toMicros(e.Created))
+			(id, room, label, tag, dialect, account, user_id, user_name, created, phase, files, volume, holder, expires, updated, body, owner)
+			VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, '', 0, '', '', 0, 0, '', COALESCE((SELECT creator FROM rooms WHERE id = $10), ''))`,
+			idText(e.ID), string(e.Room), e.Group, e.Key, e.Dialect, accountText(e.By), string(e.By), e.ByName, toMicros(e.Created), e.RoomName())
 		if err != nil {
 			return err
 		}
@@ -86,6 +81,9 @@ func (s recordings) update(ctx context.Context, tx *sql.Tx, e recording.Entry) e
 	_, err = tx.ExecContext(ctx, `UPDATE recordings SET claim = $1, location = $2, phase = $3, files = $4, volume = $5, holder = $6,
 		expires = $7, updated = $8, body = $9 WHERE id = $10`, claim, sql.NullString{String: e.Location, Valid: e.Location != ""},
 		phaseOf(e), len(e.Files), e.Volume, e.Holder, now+e.Lease.Microseconds(), toMicros(e.Updated), body, idText(e.ID))
+	if err == nil && e.Deleted {
+		return purgeNotes(ctx, tx)
+	}
 	return err
 }
 
@@ -129,11 +127,15 @@ func (s recordings) Latest(ctx context.Context, room bridge.RoomID, key string) 
 // recordingsWhere returns the WHERE clause of a filter.
 func recordingsWhere(f recording.Filter) (clause string, args []any) {
 	terms := []string{`phase <> 'deleted'`}
-	for _, c := range [][2]string{{"room", string(f.Room)}, {"label", f.Group}, {"dialect", f.Dialect}, {"tag", f.Key}} {
+	for _, c := range [][2]string{{"id", idText(f.ID)}, {"room", string(f.Room)}, {"label", f.Group}, {"dialect", f.Dialect}, {"tag", f.Key}} {
 		if c[1] != "" {
 			args = append(args, c[1])
 			terms = append(terms, fmt.Sprintf("%s = $%d", c[0], len(args)))
 		}
+	}
+	if f.Account != "" {
+		args = append(args, accountText(f.Account))
+		terms = append(terms, fmt.Sprintf("(account = $%d OR owner = $%[1]d)", len(args)))
 	}
 	if f.Running || f.Key != "" {
 		terms = append(terms, `phase = 'running'`)
@@ -237,6 +239,9 @@ func (s recordings) Expire(ctx context.Context, before time.Time) (n int64, err 
 	err = s.writeTx(ctx, "recording", func(ctx context.Context, tx *sql.Tx) (err error) {
 		n, err = execCount(ctx, tx, `UPDATE recordings SET phase = 'deleted', holder = '' WHERE updated < $1
 			AND (phase IN ('unrepaired', 'done') OR phase IN ('uncomposed', 'postponed') AND (holder = '' OR expires < $1))`, toMicros(before))
+		if err == nil && n > 0 {
+			return purgeNotes(ctx, tx)
+		}
 		return err
 	})
 	return n, err

@@ -54,7 +54,11 @@ func tables() []table {
 		{name: "webhook_entries", impersonal: "the state of running rooms; a participant's row is deleted when it leaves"},
 		{name: "webhook_queues", impersonal: "rooms and receivers"},
 		{name: "webhook_events", export: (*DB).exportWebhookEvents, erase: eraseByAccount(`DELETE FROM webhook_events WHERE accounts LIKE '%' || $1 || '%'`)},
-		{name: "recordings", export: (*DB).exportRecordings, erase: eraseByAccount(`UPDATE recordings SET account = '', user_id = '', user_name = '' WHERE account = $1`)},
+		{name: "recordings", export: (*DB).exportRecordings, erase: eraseByAccount(`UPDATE recordings SET
+			user_id = CASE WHEN account = $1 THEN '' ELSE user_id END, user_name = CASE WHEN account = $1 THEN '' ELSE user_name END,
+			account = CASE WHEN account = $1 THEN '' ELSE account END, owner = CASE WHEN owner = $1 THEN '' ELSE owner END
+			WHERE account = $1 OR owner = $1`)},
+		{name: "recording_notes", export: (*DB).exportNotes, erase: eraseByAccount(`DELETE FROM recording_notes WHERE account = $1`)},
 		{name: "stream_keys", export: (*DB).exportStreamKeys, erase: (*DB).eraseStreamKeys},
 		{name: "grants", export: (*DB).exportGrants, erase: (*DB).eraseGrants},
 		{name: "erasures", impersonal: "account IDs, for a day"},

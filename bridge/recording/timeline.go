@@ -1,0 +1,66 @@
+package recording
+
+import (
+	"context"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// Timelines stores the notes of recordings, and deletes them with their recording.
+type Timelines interface {
+	// Update deletes the notes that match any filter, and then adds those whose ID is new. It returns NotFound for an
+	// unknown or deleted recording.
+	Update(ctx context.Context, id bridge.UUID, remove []NoteFilter, add []Note) error
+	// List returns a recording's notes, oldest first.
+	List(ctx context.Context, id bridge.UUID) ([]Note, error)
+}
+
+// NoteKind is the type of a Note. Its values are stored and must not change.
+type NoteKind string
+
+// The kinds of note.
+const (
+	ChatNote    NoteKind = "chat"    // a public message
+	CaptionNote NoteKind = "caption" // transcribed speech
+	SpeakerNote NoteKind = "speaker" // a change of the speaker
+	SpanNote    NoteKind = "span"    // a period without a cut; the main file is the sequence of all spans
+)
+
+// A Note is an item on a recording's timeline. The JSON form is the stored form.
+type Note struct {
+	ID          string               `json:"id"`
+	Kind        NoteKind             `json:"kind"`
+	At          time.Time            `json:"at"`
+	Length      time.Duration        `json:"length,omitempty"` // of a caption or a span
+	Participant bridge.ParticipantID `json:"participant,omitzero"`
+	User        bridge.UserID        `json:"-"` // for export and erasure; List omits it
+	Name        string               `json:"name,omitempty"`
+	Text        string               `json:"text,omitempty"`
+}
+
+// NoteFilter matches the notes that are equal to it in any field that is not zero.
+type NoteFilter struct {
+	Kind        NoteKind
+	Participant bridge.ParticipantID
+	User        bridge.UserID
+}
+
+// Matches reports whether the filter matches a note.
+func (f NoteFilter) Matches(n Note) bool {
+	return f.Kind == n.Kind || !f.Participant.IsZero() && f.Participant == n.Participant || f.User != "" && f.User == n.User
+}
+
+// TopicCaption is the topic of a bridge.Send whose data is a Caption as JSON. Its prefix hides it from the clients of
+// other dialects.
+const TopicCaption = "livekit/caption"
+
+// AttrTranscription marks a chat message that repeats a transcription.
+const AttrTranscription = "livekit/transcription"
+
+// A Caption is an agent's final and public transcription of an utterance that has just ended.
+type Caption struct {
+	ID      bridge.UUID          `json:"id"`
+	Speaker bridge.ParticipantID `json:"speaker"`
+	Text    string               `json:"text"`
+}
