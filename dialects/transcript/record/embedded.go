@@ -18,7 +18,8 @@ const exampleAddress = "192.0.2.1"
 var embedded = func() *regexp.Regexp {
 	const space, colon, address = `(?: |%20)`, `(?::|%3[Aa])`, `((?:[\w.:-]|%3[Aa])+)`
 	return regexp.MustCompile(strings.Join([]string{
-		`(eyJ[\w-]{5,}\.[\w-]+\.[\w-]*)`, // a JWT
+		`(eyJ[\w-]{5,}\.[\w-]+\.[\w-]*)`,   // a JWT
+		`(?:#|%23)key(?:=|%3[Dd])([\w-]+)`, // of a link to a room or a recording
 		`ice-pwd` + colon + `((?:[\w+/=-]|%2[BFbf])+)`,
 		`candidate` + colon + `(?:[\w+/]+` + space + `){4}` + address,
 		`raddr` + space + address,
@@ -26,7 +27,7 @@ var embedded = func() *regexp.Regexp {
 	}, "|"))
 }()
 
-const firstAddressGroup = 3
+const firstAddressGroup = 4
 
 // span is the position of an embedded credential or address.
 type span struct {

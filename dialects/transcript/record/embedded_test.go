@@ -31,6 +31,7 @@ func TestEmbeddedSecrets(t *testing.T) {
 		`{"sdp":"` + transcript.Escape(strings.ReplaceAll(brokenSDP, `\r\n`, "\r\n")) + `"}`,
 		`{"error":"cannot add candidate:1 1 udp 1 203.0.113.7 9 typ srflx raddr 2001:db8::7 rport 9"}`,
 		`{"link":"https://example.org/join?x=eyJhbGciOiJIUzI1NiJ9.planted.signature"}`,
+		`{"text":"Your recording is ready: https://example.org/recordings/1/#key=planted-key"}`,
 		`{"ip":"203.0.113.7"}`, `{"address":"[2001:db8::7]:4000"}`, `{"pin":902107}`,
 		`{"cut":"candidate:1 1 udp 1 203.0.113.7 9 typ host`,
 		"\xff\x01eyJhbGciOiJIUzI1NiJ9.planted.signature\x00a=ice-pwd:plantedIcePassword\r\nc=IN IP4 203.0.113.7\r\n",
