@@ -1,12 +1,15 @@
 package livekit_test
 
 import (
+	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/bridge/recording"
 )
 
 // A client that resumes is notified of a recording that started while it was disconnected.
@@ -39,6 +42,43 @@ func TestAnswerToRecordingReachesNoClient(t *testing.T) {
 		}
 		if e, _ := last[bridge.Changed](mo); e.P.Consent != bridge.ConsentNo || len(ben.packets()) > before {
 			t.Errorf("the consent is %v, and another client got %v", e.P.Consent, ben.packets()[before:])
+		}
+	})
+}
+
+func TestRecorderGetsPublicTranscriptions(t *testing.T) {
+	inBubble(t, func(w *world) {
+		x, mo, ann := w.worker("a", livekit.JobType_JT_ROOM), w.guest("Mo"), w.join("ann")
+		w.dispatch("a")
+		_, bot := x.accept("bot")
+		recorder := w.Join(bridge.ServiceRequest("r", "recorder"))
+		send := func(from *testClient, speaker, text string, final bool, to ...string) {
+			from.sendPacket("_reliable", &livekit.DataPacket{DestinationIdentities: to, Value: &livekit.DataPacket_Transcription{Transcription: &livekit.Transcription{
+				TranscribedParticipantIdentity: speaker, Segments: []*livekit.TranscriptionSegment{{Id: text, Text: text, Final: final}},
+			}}})
+		}
+		send(bot, "ann", "before the start", true)
+		mo.do(bridge.Record{On: true})
+		send(ann, "ann", "not from an agent", true)
+		send(bot, "ann", "interim", false)
+		send(bot, "ann", "private", true, "ann")
+		send(bot, "nobody", "unknown", true)
+		send(bot, "ann", "hello", true)
+		send(bot, "ann", "hello", true)
+		send(bot, "~"+mo.At.Self.ID.String(), "welcome", true)
+		var got []string
+		recorder.Events()
+		for _, e := range recorder.Seen {
+			var c recording.Caption
+			if d, _ := e.(bridge.Data); d.Topic == recording.TopicCaption && json.Unmarshal(d.Data, &c) == nil {
+				all := recorder.At.Participants
+				got = append(got, all[slices.IndexFunc(all, func(p bridge.Participant) bool { return p.ID == c.Speaker })].Name+": "+c.Text)
+			} else if said, ok := e.(bridge.Said); ok {
+				w.T.Errorf("without transcription_chat, the chat has %q", said.Text)
+			}
+		}
+		if want := []string{"ANN: hello", "Mo: welcome"}; !slices.Equal(got, want) {
+			w.T.Errorf("captions = %q, want %q", got, want)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/bridge/recording"
 	"dragoman/dialects/livekit/internal/api"
 )
 
@@ -18,7 +20,7 @@ const (
 	attrSegment        = "lk.segment_id"
 
 	// attrTranscription marks a chat message that LiveKit clients do not get, because they get the original.
-	attrTranscription = "livekit/transcription"
+	attrTranscription = recording.AttrTranscription
 
 	maxSegments    = 32       // unfinished segments of an agent, and finished ones that are stored to detect repeats
 	maxSegmentText = 16 << 10 // bytes; the rest is cut off
@@ -36,7 +38,7 @@ type segment struct {
 	cancel                    func() // cancels the segmentPause; nil if the stream is still open
 }
 
-// transcriber posts an agent's final transcriptions as chat messages; see AgentConfig.TranscriptionChat.
+// transcriber passes an agent's final transcriptions to recordings and, with AgentConfig.TranscriptionChat, to the chat.
 type transcriber struct {
 	open, posted []*segment
 	warned       bool // a failure has been logged
@@ -44,7 +46,7 @@ type transcriber struct {
 
 // transcribe observes a packet of the client. The packet is forwarded regardless.
 func (ms *membership) transcribe(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) {
-	if !ms.handler.server.cfg.Agents.TranscriptionChat || ms.me.view().kind != livekit.ParticipantInfo_AGENT {
+	if !ms.handler.server.cfg.Agents.TranscriptionChat && !ms.room.Recording || ms.me.view().kind != livekit.ParticipantInfo_AGENT {
 		return
 	}
 	t := &ms.transcriber
@@ -133,13 +135,18 @@ func (t *transcriber) isRepeat(s *segment) bool {
 	return false
 }
 
-// postSegment sends a segment to the room's chat. The speaker's name precedes the speech of other participants.
+// postSegment sends a segment to the room's recordings and chat. In the chat, the speaker's name precedes the speech of
+// other participants.
 func (ms *membership) postSegment(ctx context.Context, s *segment) {
 	s.text = strings.TrimSpace(strings.ToValidUTF8(s.text[:min(len(s.text), maxSegmentText)], ""))
 	if s.speaker == ms.me.view().identity {
 		s.speaker = ""
 	}
 	if s.text == "" || ms.transcriber.isRepeat(s) {
+		return
+	}
+	ms.sendCaption(ctx, s)
+	if !ms.handler.server.cfg.Agents.TranscriptionChat {
 		return
 	}
 	text := s.text
@@ -153,6 +160,20 @@ func (ms *membership) postSegment(ctx context.Context, s *segment) {
 		if err := ms.session.Do(ctx, say); err != nil {
 			ms.transcriptionFailed(err)
 		}
+	}
+}
+
+// sendCaption passes a segment to the room's recorders, unless it is addressed to certain participants.
+func (ms *membership) sendCaption(ctx context.Context, s *segment) {
+	speaker := ms.me
+	if s.speaker != "" {
+		speaker = ms.byIdentity(s.speaker)
+	}
+	if !ms.room.Recording || speaker == nil || !slices.Contains(s.to, bridge.ParticipantID{}) {
+		return
+	}
+	if data, err := json.Marshal(recording.Caption{ID: bridge.NewUUID(), Speaker: speaker.view().id, Text: s.text}); err == nil {
+		_ = ms.session.Do(ctx, bridge.Send{Topic: recording.TopicCaption, Data: data}) // the packet fails for the same reason, which is reported
 	}
 }
 

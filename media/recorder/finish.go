@@ -51,7 +51,10 @@ func (j *job) attempt(last bool) *finisher {
 	case f.err != nil:
 	case len(e.Files) > 0:
 		if f.step, f.err = "composing", f.createResult(); f.err == nil {
-			f.step, f.err = "storing", f.store()
+			f.step, f.err = "storing", f.saveTimeline()
+		}
+		if f.err == nil {
+			f.err = f.store()
 		}
 	case e.LacksParts():
 		f.err = errPartMissing
@@ -166,6 +169,14 @@ func (f *finisher) createResult() error {
 	}
 	f.result = name
 	f.addReason(strings.Join(f.e.Warnings, "; "))
+	return nil
+}
+
+// saveTimeline stores the speakers and the cuts of the main file.
+func (f *finisher) saveTimeline() error {
+	if timeline, err := capture.ReadTimeline(f.parts...); err == nil && !f.e.External { // captured files play without an index
+		return f.service.cfg.Timelines.Save(f.ctx, f.id, timeline, !f.uncomposed && !f.isCapturedResult())
+	}
 	return nil
 }
 

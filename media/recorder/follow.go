@@ -10,6 +10,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
 	"dragoman/media/recorder/capture"
+	"dragoman/media/recorder/timeline"
 )
 
 const (
@@ -45,6 +46,7 @@ type follower struct {
 	req     recording.Request
 	session *bridge.Session
 	owners  []bridge.ParticipantID // see findSubject
+	notes   *timeline.Follower
 
 	capture     *capture.Capture // nil while the recording is suspended
 	captureDone <-chan struct{}
@@ -71,6 +73,8 @@ func follow(j *job, session *bridge.Session, e recording.Entry) ending {
 		pubs: map[bridge.PublicationID]bridge.Publication{}, wanted: map[bridge.PublicationID]string{},
 	}
 	defer f.empty.Stop()
+	f.notes = j.service.cfg.Timelines.Follow(e, session.At)
+	defer f.notes.Close()
 	for _, p := range session.At.Participants {
 		f.apply(bridge.Joined{P: p})
 	}
@@ -117,6 +121,7 @@ func (f *follower) loop(end time.Time) (why ending) {
 		select {
 		case <-f.session.Ready():
 		case f.isPaused = <-f.pause:
+			f.notes.SetPaused(f.isPaused)
 			f.updateSources()
 			f.paused <- struct{}{}
 		case why = <-f.stop:
@@ -160,6 +165,7 @@ func (f *follower) drain() ending {
 			return ending{recording.Complete, "the meeting has ended", true}
 		}
 		f.apply(e)
+		f.notes.Observe(e)
 	}
 	switch {
 	case f.ctx.Err() != nil:

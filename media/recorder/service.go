@@ -18,6 +18,7 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
 	"dragoman/media"
+	"dragoman/media/recorder/timeline"
 )
 
 // Config holds the settings, which config.Recorder describes, and the dependencies of a Service.
@@ -40,6 +41,7 @@ type Config struct {
 	Rooms     bridge.Host
 	Media     *media.Engine
 	Store     recording.Store
+	Timelines *timeline.Service // may be nil
 	Tickets   persist.Tickets
 	TicketKey bridge.Secret // prefix of the tickets; the same on all nodes
 	Cluster   Cluster       // nil for a single node

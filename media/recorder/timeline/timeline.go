@@ -1,0 +1,164 @@
+// Package timeline stores the public chat, the captions, the speakers and the cuts of recordings, for their player.
+package timeline
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+	"dragoman/media/recorder/capture"
+)
+
+const (
+	// writeInterval is the minimum time between two writes of a capture's notes.
+	writeInterval = time.Second
+	// retryTime is how long the notes of an ended capture wait for an unavailable store.
+	retryTime = time.Hour
+	// closeTimeout is how long Close waits for the store.
+	closeTimeout = 2 * time.Second
+	// batchSize is the number of notes in one transaction, so that other writers do not wait long.
+	batchSize = 500
+)
+
+// Service writes the timelines of one node's recordings. A nil Service stores nothing.
+type Service struct {
+	store   recording.Timelines
+	log     *slog.Logger
+	ctx     context.Context
+	cancel  context.CancelFunc
+	writers sync.WaitGroup
+	dropped atomic.Uint64
+}
+
+// New returns a Service. The caller must call Close.
+func New(store recording.Timelines, log *slog.Logger) *Service {
+	s := &Service{store: store, log: log}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s
+}
+
+// Close stores the remaining notes. All followers must have been closed.
+func (s *Service) Close() {
+	defer time.AfterFunc(closeTimeout, s.cancel).Stop()
+	s.writers.Wait()
+	s.cancel()
+}
+
+// Dropped returns the number of notes that exceeded the size limit or could not be stored.
+func (s *Service) Dropped() uint64 { return s.dropped.Load() }
+
+// Save replaces a recording's speakers and spans. If cut is false, its main file still has the pauses.
+func (s *Service) Save(ctx context.Context, id bridge.UUID, t *capture.Timeline, cut bool) error {
+	if s == nil || t == nil || len(t.Spans) == 0 {
+		return nil
+	}
+	var notes []recording.Note
+	add := func(n recording.Note) {
+		n.ID = strconv.Itoa(len(notes))
+		notes = append(notes, n)
+	}
+	if first, last := t.Spans[0], t.Spans[len(t.Spans)-1]; !cut {
+		add(recording.Note{Kind: recording.SpanNote, At: first.Start, Length: last.Start.Sub(first.Start) + last.Length})
+	}
+	turns := t.Speakers
+	for _, span := range t.Spans {
+		if cut {
+			add(recording.Note{Kind: recording.SpanNote, At: span.Start, Length: span.Length})
+		}
+		for ; len(turns) > 0 && turns[0].At < span.At+span.Length; turns = turns[1:] {
+			add(recording.Note{Kind: recording.SpeakerNote, At: span.Start.Add(turns[0].At - span.At), Name: turns[0].Name})
+		}
+	}
+	return s.write(ctx, id, change{[]recording.NoteFilter{{Kind: recording.SpanNote}, {Kind: recording.SpeakerNote}}, notes})
+}
+
+// change holds the arguments of recording.Timelines.Update.
+type change struct {
+	remove []recording.NoteFilter
+	add    []recording.Note
+}
+
+// merge appends a later change.
+func (c *change) merge(later change) {
+	for _, f := range later.remove {
+		if c.add = slices.DeleteFunc(c.add, f.Matches); !slices.Contains(c.remove, f) {
+			c.remove = append(c.remove, f)
+		}
+	}
+	c.add = append(c.add, later.add...)
+}
+
+// write stores a change. It can be repeated after a failure.
+func (s *Service) write(ctx context.Context, id bridge.UUID, c change) error {
+	for len(c.remove)+len(c.add) > 0 {
+		n := min(len(c.add), batchSize)
+		if err := s.store.Update(ctx, id, c.remove, c.add[:n]); err != nil {
+			return err
+		}
+		c = change{add: c.add[n:]}
+	}
+	return nil
+}
+
+// writer stores the changes of one capture, so that the capture never waits for the store.
+type writer struct {
+	service *Service
+	id      bridge.UUID
+	ended   chan struct{}
+
+	mu      sync.Mutex
+	pending change
+}
+
+func (w *writer) queue(c change) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.pending.merge(c)
+}
+
+// flush stores the pending changes. After a temporary failure they stay pending.
+func (w *writer) flush(ctx context.Context) error {
+	w.mu.Lock()
+	c := w.pending
+	w.pending = change{}
+	w.mu.Unlock()
+	err := w.service.write(ctx, w.id, c)
+	if err == nil || bridge.CodeOf(err) == bridge.NotFound { // the recording was deleted
+		return nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	c.merge(w.pending)
+	w.pending = c
+	return err
+}
+
+func (w *writer) run() {
+	tick := time.NewTicker(writeInterval)
+	defer tick.Stop()
+	for running := true; running; {
+		select {
+		case <-tick.C:
+			_ = w.flush(w.service.ctx) // the next tick retries
+		case <-w.ended:
+			running = false
+		}
+	}
+	ctx, cancel := context.WithTimeout(w.service.ctx, retryTime)
+	defer cancel()
+	for err := w.flush(ctx); err != nil; err = w.flush(ctx) {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			w.service.dropped.Add(uint64(len(w.pending.add)))
+			w.service.log.Warn("storing the chat and captions of a recording failed", "recording", w.id, "err", err)
+			return
+		}
+	}
+}
