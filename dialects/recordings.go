@@ -39,6 +39,14 @@ func ServeRecording(w http.ResponseWriter, r *http.Request, file recording.File,
 	http.ServeContent(deadlineWriter{w}, r, "", time.Time{}, content)
 }
 
+// SetDownloadCookie stores a credential for the directory of the request's URL. A browser can then stream a file without
+// a secret in its URL, which proxies would log. If life is 0, the cookie lasts for the browser's session.
+func SetDownloadCookie(w http.ResponseWriter, r *http.Request, name, value string, life time.Duration) {
+	http.SetCookie(w, &http.Cookie{
+		Name: name, Value: value, MaxAge: int(life.Seconds()), HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: requestRoot(r).Scheme == "https",
+	})
+}
+
 // downloadTimeout limits one write of a download.
 const downloadTimeout = time.Minute
 

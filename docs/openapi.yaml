@@ -418,6 +418,41 @@ paths:
         "200": {description: The file., content: {"*/*": {schema: {type: string, format: binary}}}}
         "206": {description: The requested range., content: {"*/*": {schema: {type: string, format: binary}}}}
         default: {$ref: "#/components/responses/Error"}
+  "/api/v1/recorder/{id}/files/{name}/download":
+    parameters:
+      - {$ref: "#/components/parameters/recording"}
+      - {name: name, in: path, required: true, description: The name of one of the recording's files., schema: {type: string}}
+    post:
+      operationId: allowBrowserDownload
+      summary: Set a cookie that replaces the key for this URL, for five minutes
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+    get:
+      operationId: downloadInBrowser
+      summary: Download a file with that cookie
+      responses:
+        "200": {description: The file., content: {"*/*": {schema: {type: string, format: binary}}}}
+        "206": {description: The requested range., content: {"*/*": {schema: {type: string, format: binary}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/recorder/{id}/links":
+    parameters: [{$ref: "#/components/parameters/recording"}]
+    post:
+      operationId: createRecordingLink
+      summary: Create a link to the player of a recording in any state
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RecordingLinkRequest"}}}}
+      responses:
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/Link"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: revokeRecordingLinks
+      summary: Revoke all links that a recording has so far
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/recorder/{id}/links/revoke":
+    parameters: [{$ref: "#/components/parameters/recording"}]
+    post:
+      operationId: revokeRecordingLink
+      summary: Revoke one link to a recording
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Link"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   /api/v1/stream-keys:
     get:
       operationId: listStreamKeys
@@ -809,6 +844,11 @@ components:
       required: [text]
       properties:
         text: {type: string, description: At most 1000 bytes.}
+    RecordingLinkRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        valid_for: {type: string, description: A positive duration. Default recorder.link_life.}
     StreamKeyRequest:
       type: object
       additionalProperties: false

@@ -25,7 +25,8 @@ func recorderCommand() *cobra.Command {
 	}
 	t := nodeFlags(c)
 	c.AddCommand(recorderStart(t), recorderControl(t, recording.Stop, "Stop"), recorderControl(t, recording.Pause, "Pause"),
-		recorderControl(t, recording.Resume, "Resume"), recorderRetry(t), recorderList(t), recorderShow(t), recorderDownload(t), recorderDelete(t))
+		recorderControl(t, recording.Resume, "Resume"), recorderRetry(t), recorderList(t), recorderShow(t), recorderDownload(t),
+		recorderLink(t), recorderDelete(t))
 	return c
 }
 

@@ -60,6 +60,7 @@ func startAdmin(_ context.Context, s *Server) error {
 	return d.Mount(mux, dialects.Env{
 		Host: s.allRooms(), Store: s.db, Recorder: s.recorder.forDialects(), WHIP: s.whip.forDialects(), Telephone: s.cfg.SIP.Number,
 		Revocations: s.db.revoked, IDs: s.dialects.completeEnv(dialects.Env{}).IDs, Log: s.log.With("dialect", d.Name()),
+		RecordingLinks: s.recorder.linksForDialects(),
 	})
 }
 

@@ -41,7 +41,8 @@ func startListeners(ctx context.Context, s *Server) error {
 		}
 		s.ports.update(func(all *Ports) { all.Raw = withEntry(all.Raw, p.name, at) })
 	}
-	if err := ls.openPublic(ctx, "http", "http.listen", s.cfg.HTTP.Listen, sharedHandler(s.env, s.federation, s.monitor.withProxyRetry(s.mounted.router))); err != nil {
+	shared := sharedHandler(s.env, s.federation, s.recorder.withPlayer(s.monitor.withProxyRetry(s.mounted.router)))
+	if err := ls.openPublic(ctx, "http", "http.listen", s.cfg.HTTP.Listen, shared); err != nil {
 		return err
 	}
 	for _, e := range s.dialects.enabled {

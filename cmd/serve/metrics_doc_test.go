@@ -35,6 +35,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, webhookMetrics()...)
 	appendUnique(&all, budgetMetrics()...)
 	appendUnique(&all, recorderMetrics()...)
+	appendUnique(&all, timelineMetrics()...)
 	appendUnique(&all, whipMetrics()...)
 	appendUnique(&all, sipMetrics()...)
 	appendUnique(&all, agentMetrics()...)

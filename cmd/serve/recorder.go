@@ -14,13 +14,18 @@ import (
 	"dragoman/cluster"
 	"dragoman/config"
 	"dragoman/dialects"
+	"dragoman/dialects/player"
 	"dragoman/media/recorder"
+	"dragoman/media/recorder/timeline"
 )
 
 // recorderService records audio and video. Its fields are nil if recording is off.
 type recorderService struct {
 	service *recorder.Service
 	starter *recorder.Starter // starts automatic recordings
+
+	timelines *timeline.Service
+	player    *player.Service
 }
 
 // openRecorder precedes startRooms, so that automatic recordings see every room.
@@ -78,8 +83,8 @@ func recorderConfig(s *Server) recorder.Config {
 		FFmpeg: r.FFmpeg, DiscardTracks: r.DiscardTracks, S3: RecorderBucket(r), S3Prefix: r.S3.Prefix, S3Endpoints: r.S3Endpoints,
 		ActiveBudget: s.budgets.activeRecordings, StartBudget: s.budgets.recordings,
 		Rooms: s.allRooms(), Media: s.engine, Store: s.db.Recordings(), Tickets: s.db.Tickets(), Log: s.log.With("part", "recorder"),
-		TicketKey: bridge.Secret("recorder/" + hex.EncodeToString(s.key)), DiskFree: diskFree,
-		Notify:   func(ctx context.Context, r recording.Recording) { s.mounted.reportRecording(ctx, r, s.webhooks, s.log) },
+		TicketKey: bridge.Secret("recorder/" + hex.EncodeToString(s.key)), DiskFree: diskFree, Timelines: s.recorder.timelines,
+		Notify:   func(ctx context.Context, r recording.Recording) { announceRecording(ctx, s, r) },
 		Draining: func() bool { return s.drainer.isDraining() || !s.life.up.Load() },
 	}
 	if s.node != nil {

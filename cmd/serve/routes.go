@@ -111,6 +111,7 @@ func startDialects(_ context.Context, s *Server) error {
 	shared := dialects.Env{
 		Host: rooms, Gate: s.auth.gate, Store: s.db.fallback, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
 		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recorder.forDialects(), Telephone: s.cfg.SIP.Number,
+		RecordingLinks: s.recorder.linksForDialects(),
 	}
 	if s.engine != nil {
 		shared.Mirror = s.engine.Mirror

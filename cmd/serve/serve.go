@@ -55,7 +55,9 @@ func services() []service {
 		startConfiguredRooms,
 		startAccess,
 		startRetention,
+		openTimelines,
 		startRecorder,
+		startPlayer,
 		startDialects,
 		startTaps, // stops before any client is disconnected, because a shutdown cannot be replayed
 		startSIP,

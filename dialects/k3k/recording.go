@@ -84,7 +84,7 @@ func (ms *membership) startRecording(ctx context.Context, _ noFields) error {
 	room, err := ms.handler.server.env.Host.Lookup(ctx, ms.session.Room()) // after a move, this is not the room that the client sees
 	if err == nil {
 		_, err = ms.handler.server.env.Recorder.Start(ctx, recording.Request{
-			Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: me.User, ByName: me.Name,
+			Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: me.User, ByName: me.Name, Starter: me.ID,
 			Client: bridge.Creator{User: me.User, Remote: ms.handler.conn.Remote},
 		})
 	}

@@ -105,6 +105,9 @@ func (h *connHandler) startRecording(ctx context.Context, q *request, of recorde
 	if !h.actsAsController(q) { // an application records for many users
 		req.Client = bridge.Creator{User: h.grant.User, Remote: h.conn.Remote}
 	}
+	if of.in != nil && q.from == nil {
+		req.Starter = of.in.self.ID
+	}
 	if of.has[bridge.Audio] {
 		req.Audio = of.pub
 	}

@@ -13,7 +13,7 @@ import (
 	"dragoman/e2e/testkit"
 )
 
-// TestDashboardRecords starts, stops, downloads and deletes a recording of browsers.
+// TestDashboardRecords starts, stops, downloads, shares and deletes a recording of browsers.
 func TestDashboardRecords(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
@@ -54,9 +54,20 @@ func TestDashboardRecords(t *testing.T) {
 			check(t, page.Save(ctx, filepath.Join(os.TempDir(), "dragoman-e2e", t.Name()), name))
 		}
 	}
-	run("URL.createObjectURL = (blob) => { window.downloaded = blob; return '' }, HTMLAnchorElement.prototype.click = () => {}")
+	run("HTMLAnchorElement.prototype.click = async function () { window.href = this.href; window.downloaded = await (await fetch(href)).blob() }")
 	click("Download")
-	check(t, page.Wait(ctx, "window.downloaded?.type === 'audio/ogg' && window.downloaded.size > 1000"))
-	click("Delete")
-	check(t, page.Wait(ctx, "!document.querySelector('#recorder-list').innerText.includes('.ogg')"))
+	check(t, page.Wait(ctx, "window.downloaded?.type === 'audio/ogg' && window.downloaded.size > 1000 && href.endsWith('/download')"))
+	click("Share")
+	operator := &guest{T: t, Tab: page, name: "the operator"}
+	operator.presses("#share-create button", "Create a link")
+	operator.shows("#share-link a", "/#key=")
+	operator.checkAccessibility("share")
+	link := eval[string](operator, "document.querySelector('#share-link a').href")
+	openPlayer(t, &chromium, "listener", link).waitFor("document.querySelector('audio')?.duration > 0")
+	operator.presses("#share-revoke", "")
+	operator.shows("#share-state", "revoked")
+	openPlayer(t, &chromium, "late", link).shows("#status", "was revoked")
+	operator.presses("#share-done", "")
+	operator.presses("#recorder-list button", "Delete")
+	operator.waitFor("!document.querySelector('#recorder-list').innerText.includes('.ogg')")
 }

@@ -88,7 +88,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"InviteRequest": admin.InviteRequest{}, "Invite": admin.Invite{}, "Revoke": admin.Revoke{}, "Revoked": admin.Revoked{},
 		"Breakouts": admin.Breakouts{}, "Group": admin.Group{}, "OpenBreakouts": admin.OpenBreakouts{}, "GroupSpec": admin.GroupSpec{},
 		"Assignment": admin.Assignment{}, "StreamKeyRequest": admin.StreamKeyRequest{}, "StreamKey": admin.StreamKey{}, "StreamKeys": admin.StreamKeys{},
-		"BreakoutMessage": admin.BreakoutMessage{},
+		"BreakoutMessage": admin.BreakoutMessage{}, "RecordingLinkRequest": admin.RecordingLinkRequest{},
 		"DialIn": admin.DialIn{}, "DialInRequest": admin.DialInRequest{},
 
 		"Node": admin.Node{}, "Drain": admin.Drain{},

@@ -139,6 +139,14 @@ func (k *k3k) Say(ctx context.Context, to, text string) error {
 	return c.Say(ctx, to, text)
 }
 
+// Record starts a recording of the room. It supports no other action.
+func (k *k3k) Record(ctx context.Context, action string) (uri string, err error) {
+	if action != "start" {
+		return "", ErrUnable
+	}
+	return "", k.with(func(c *client.Client) error { return c.StartRecording(ctx) })
+}
+
 func (k *k3k) Kick(ctx context.Context, name string) error {
 	return k.withID(ctx, name, func(c *client.Client, id string) error { return c.Kick(ctx, id) })
 }

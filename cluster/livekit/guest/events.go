@@ -187,3 +187,10 @@ func (c *Client) reconnected() {
 	}
 	c.record(Reconnected, nil, "")
 }
+
+// Events returns all received events, oldest first.
+func (c *Client) Events() []Told {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.events)
+}

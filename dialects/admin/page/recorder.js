@@ -1,7 +1,8 @@
 // Recordings of audio and video.
 
 import { $, act, call, el, open, size } from "./common.js";
-import { button, cell, download, show } from "./recordings.js";
+import { button, cell, show } from "./recordings.js";
+import { downloadFile, showSharing } from "./sharing.js";
 
 /**
  * @typedef {object} Recording
@@ -50,7 +51,7 @@ function actions(r) {
   const remove = button("Delete", () => confirm(`Delete this recording of ${r.room}?`) && change("DELETE", "/" + r.id), "danger");
   if (!r.files.length) return [remove];
   const { name } = r.files[0];
-  return [button("Download", () => download(`recorder/${r.id}/files/${encodeURIComponent(name)}`, name, problem)), remove];
+  return [button("Download", () => downloadFile(r.id, name, problem)), button("Share", () => showSharing(r)), remove];
 }
 
 /**

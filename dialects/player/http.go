@@ -1,0 +1,132 @@
+package player
+
+import (
+	"cmp"
+	"embed"
+	"encoding/json"
+	"net/http"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+	"dragoman/dialects"
+)
+
+const (
+	// prefix and a recording's ID start the paths of its player.
+	prefix     = "/recordings/"
+	cookieName = "dragoman_recording"
+	policy     = "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; media-src 'self'; " +
+		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+)
+
+//go:embed page
+var files embed.FS
+
+// Handler serves the paths below /recordings/ID/, and passes all other requests to next.
+func (s *Service) Handler(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		rest, ok := strings.CutPrefix(r.URL.Path, prefix)
+		text, name, below := strings.Cut(rest, "/")
+		var id bridge.UUID
+		if !ok || !below || id.UnmarshalText([]byte(text)) != nil || r.Method != http.MethodGet && r.Method != http.MethodHead {
+			next.ServeHTTP(w, r)
+			return
+		}
+		head := w.Header()
+		head.Set("Content-Security-Policy", policy)
+		head.Set("Cross-Origin-Resource-Policy", "same-origin")
+		head.Set("X-Content-Type-Options", "nosniff")
+		head.Set("X-Robots-Tag", "noindex")
+		head.Set("Referrer-Policy", "no-referrer")
+		head.Set("Cache-Control", "private, no-store")
+		if err := s.serve(w, r, id, name); err != nil {
+			statuses := map[bridge.Code]int{
+				bridge.Forbidden: http.StatusForbidden, bridge.NotFound: http.StatusNotFound, bridge.NotSupported: http.StatusNotFound,
+			}
+			http.Error(w, bridge.MessageOf(err), cmp.Or(statuses[bridge.CodeOf(err)], http.StatusServiceUnavailable))
+		}
+	})
+}
+
+func (s *Service) serve(w http.ResponseWriter, r *http.Request, id bridge.UUID, name string) error {
+	if name != "recording.json" && name != "captions.vtt" && name != "media" {
+		http.ServeFileFS(w, r, files, "page/"+cmp.Or(name, "index.html"))
+		return nil
+	}
+	g, err := s.authorize(w, r, id)
+	if err != nil {
+		return err
+	}
+	if name == "media" {
+		content, file, err := s.env.Recorder.Open(r.Context(), id, "")
+		if err == nil {
+			dialects.ServeRecording(w, r, file, content)
+		}
+		return err
+	}
+	rec, err := s.env.Recorder.Get(r.Context(), id)
+	var notes []recording.Note
+	if err == nil && hasFile(rec) { // a link does not follow a running meeting
+		notes, err = s.cfg.Timelines.List(r.Context(), id)
+	}
+	switch {
+	case err != nil:
+		return err
+	case name == "captions.vtt":
+		w.Header().Set("Content-Type", "text/vtt; charset=utf-8")
+		w.Write(formatWebVTT(placeNotes(rec, notes)))
+	default:
+		w.Header().Set("Content-Type", "application/json; charset=utf-8")
+		_ = json.NewEncoder(w).Encode(newDocument(rec, notes, g)) // fails only if the client has disconnected
+	}
+	return nil
+}
+
+// authorize checks the key in the Authorization header or, without one, in the cookie. A valid header sets the cookie,
+// because a video element cannot send headers.
+func (s *Service) authorize(w http.ResponseWriter, r *http.Request, id bridge.UUID) (bridge.Grant, error) {
+	key, isBearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	if cookie, err := r.Cookie(cookieName); err == nil && !isBearer {
+		key = cookie.Value
+	}
+	g, ok := s.openKey(id, bridge.Secret(key))
+	if !ok {
+		return g, errInvalidLink
+	}
+	err := s.checkGrant(r.Context(), g)
+	if err == nil && isBearer {
+		dialects.SetDownloadCookie(w, r, cookieName, key, 0)
+	}
+	return g, err
+}
+
+func hasFile(r recording.Recording) bool { return r.State.Finished() && len(r.Files) > 0 }
+
+// document is the content of recording.json.
+type document struct {
+	Title    string          `json:"title"`
+	State    recording.State `json:"state"`
+	Created  time.Time       `json:"created"`
+	Seconds  float64         `json:"seconds"`
+	Expires  time.Time       `json:"expires"`
+	Progress float64         `json:"progress,omitempty"` // of the composition, from 0 to 1
+	Retrying bool            `json:"retrying,omitempty"` // a better file may follow
+	File     *recording.File `json:"file,omitempty"`
+	Timeline []item          `json:"timeline"`
+}
+
+func newDocument(r recording.Recording, notes []recording.Note, g bridge.Grant) document {
+	d := document{Title: titleOf(r), State: r.State, Created: r.Created, Retrying: !r.RetryAt.IsZero(), Expires: g.Expires, Timeline: placeNotes(r, notes)}
+	for _, span := range findSpans(r, notes) {
+		d.Seconds += span.Length.Seconds()
+	}
+	if r.Progress.Step == recording.Composing {
+		d.Progress = r.Progress.Done
+	}
+	if hasFile(r) {
+		d.File = &r.Files[0]
+	}
+	return d
+}

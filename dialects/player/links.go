@@ -1,0 +1,148 @@
+// Package player shares recordings. It issues their links, serves the page that plays them, and sends a link to the
+// moderator who has started a recording. See README.md.
+package player
+
+import (
+	"cmp"
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"encoding/base64"
+	"encoding/binary"
+	"strconv"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+	"dragoman/dialects"
+)
+
+// Config holds the dependencies of a Service.
+type Config struct {
+	// Env needs Host, Store, Recorder, Revocations, IDs, Outside and Log. Mail is optional.
+	Env       dialects.Env
+	Timelines recording.Timelines
+	LinkLife  time.Duration
+}
+
+// Service implements recording.Links, and serves the links.
+type Service struct {
+	cfg  Config
+	env  dialects.Env
+	aead cipher.AEAD
+}
+
+var _ recording.Links = (*Service)(nil)
+
+// New returns a Service.
+func New(cfg Config) (*Service, error) {
+	block, err := aes.NewCipher(cfg.Env.IDs.Key("recording link"))
+	if err != nil {
+		return nil, err
+	}
+	aead, err := cipher.NewGCMWithRandomNonce(block)
+	return &Service{cfg, cfg.Env, aead}, err
+}
+
+// claims is the content of a link's key. Issued keys depend on its binary form.
+type claims struct {
+	Issued  int64    // Unix time in nanoseconds
+	Expires int64    // Unix time in seconds
+	Account [16]byte // of the issuer; zero: none
+}
+
+func newClaims(by bridge.UserID, issued time.Time, validFor time.Duration) claims {
+	c := claims{Issued: issued.UnixNano(), Expires: time.Now().Add(validFor).Unix()}
+	if by != "" {
+		c.Account = bridge.AccountUUID(by)
+	}
+	return c
+}
+
+// recordingIssuer returns the issuer of all links to a recording.
+func recordingIssuer(id bridge.UUID) string { return "recording:" + id.String() }
+
+// grant returns the link's grant. It is never presented to a room.
+func (c claims) grant(id bridge.UUID) bridge.Grant {
+	g := bridge.Grant{
+		ID: bridge.GrantID(recordingIssuer(id) + "/" + strconv.FormatInt(c.Issued, 10)), Issuer: recordingIssuer(id),
+		Issued: time.Unix(0, c.Issued), Expires: time.Unix(c.Expires, 0).UTC(),
+	}
+	if account := bridge.UUID(c.Account); !account.IsZero() {
+		g.Issuer += bridge.IssuerSeparator + "account:" + account.String() // see bridge.AccountIssuer
+	}
+	return g
+}
+
+func (s *Service) newLink(id bridge.UUID, c claims) (recording.Link, error) {
+	root := s.env.Outside.Shared(nil)
+	if root == nil {
+		return recording.Link{}, bridge.Errorf(bridge.Unavailable, "cannot create a link: the server is not listening")
+	}
+	plain, err := binary.Append(nil, binary.BigEndian, c)
+	key := bridge.Secret(base64.RawURLEncoding.EncodeToString(s.aead.Seal(nil, nil, plain, id[:])))
+	path := bridge.Secret(prefix+id.String()+"/#key=") + key
+	return recording.Link{URL: bridge.Secret(strings.TrimSuffix(root.String(), "/")) + path, Path: path, Key: key, Expires: c.grant(id).Expires}, err
+}
+
+// openKey returns the grant of a key, and whether the key was issued for the recording.
+func (s *Service) openKey(id bridge.UUID, key bridge.Secret) (bridge.Grant, bool) {
+	var c claims
+	data, err := base64.RawURLEncoding.DecodeString(string(key))
+	if err == nil {
+		data, err = s.aead.Open(nil, nil, data, id[:])
+	}
+	if err == nil {
+		_, err = binary.Decode(data, binary.BigEndian, &c)
+	}
+	return c.grant(id), err == nil
+}
+
+var errInvalidLink = bridge.Errorf(bridge.Forbidden, "the link is incomplete, has expired or was revoked: ask for a new one")
+
+// checkGrant refuses a link while its revocations cannot be read, unlike gate.Revocations.CheckGrant: no sweep can undo a
+// download.
+func (s *Service) checkGrant(ctx context.Context, g bridge.Grant) error {
+	if g.Expired() {
+		return errInvalidLink
+	}
+	for _, name := range append(strings.Split(g.Issuer, bridge.IssuerSeparator), string(g.ID)) {
+		switch at, err := s.env.Revocations.RevokedAt(ctx, name); {
+		case err != nil:
+			return err
+		case !g.Issued.After(at):
+			return errInvalidLink
+		}
+	}
+	return nil
+}
+
+// Issue implements recording.Links.
+func (s *Service) Issue(ctx context.Context, id bridge.UUID, by bridge.UserID, validFor time.Duration) (recording.Link, error) {
+	if _, err := s.env.Recorder.Get(ctx, id); err != nil {
+		return recording.Link{}, err
+	}
+	switch content, _, err := s.env.Recorder.Open(ctx, id, ""); {
+	case err == nil:
+		content.Close()
+	case bridge.CodeOf(err) == bridge.NotSupported: // any other failure may pass
+		return recording.Link{}, err
+	}
+	return s.newLink(id, newClaims(by, time.Now(), cmp.Or(validFor, s.cfg.LinkLife)))
+}
+
+// Revoke implements recording.Links.
+func (s *Service) Revoke(ctx context.Context, id bridge.UUID, key bridge.Secret) error {
+	if _, err := s.env.Recorder.Get(ctx, id); err != nil {
+		return err
+	}
+	if key == "" {
+		return s.env.Revocations.RevokeGrant(ctx, bridge.GrantID(recordingIssuer(id)))
+	}
+	g, ok := s.openKey(id, key)
+	if !ok {
+		return bridge.Errorf(bridge.NotFound, "the recording has no such link")
+	}
+	return s.env.Revocations.RevokeGrant(ctx, g.ID)
+}

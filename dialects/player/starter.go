@@ -1,0 +1,119 @@
+package player
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/recording"
+)
+
+const (
+	// dialectName is the dialect of the hidden participant that sends a notice.
+	dialectName = "player"
+	// sendTimeout limits each step of NotifyStarter. A queued mail is delivered later.
+	sendTimeout = 5 * time.Second
+	timeLayout  = "2 January 2006, 15:04 MST"
+)
+
+// NotifyStarter reports a recording's new state to the moderator who has started it. The link is already sent at the
+// start, because a moderator without an email address cannot be reached after the meeting.
+func (s *Service) NotifyStarter(ctx context.Context, r recording.Recording) {
+	if r.Starter.IsZero() || r.State != recording.Starting && !r.State.Finished() {
+		return
+	}
+	link, err := s.starterLink(ctx, r)
+	switch {
+	case err != nil:
+	case r.State == recording.Starting:
+		err = s.sendNotice(ctx, r, "Save this link to watch your recording later: "+string(link.URL))
+	case isReady(r):
+		err = errors.Join(s.sendNotice(ctx, r, "Your recording is ready: "+string(link.URL)), s.sendMail(ctx, r, link))
+	default:
+		err = s.sendMail(ctx, r, link)
+	}
+	if err != nil && !errors.Is(err, errInvalidLink) {
+		s.env.Log.Warn("sending the link of a recording failed", "recording", r.ID, "err", err)
+	}
+}
+
+func isReady(r recording.Recording) bool {
+	return r.State == recording.Complete || r.State == recording.LimitReached
+}
+
+// starterLink dates the link from the start of the recording, so that it does not undo a later revocation.
+func (s *Service) starterLink(ctx context.Context, r recording.Recording) (recording.Link, error) {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	c := newClaims(r.By, r.Created, s.cfg.LinkLife)
+	if err := s.checkGrant(ctx, c.grant(r.ID)); errors.Is(err, errInvalidLink) { // each use checks it again
+		return recording.Link{}, err
+	}
+	return s.newLink(r.ID, c)
+}
+
+// sendNotice sends a text to the starter, if that is still a moderator in any room of the meeting.
+func (s *Service) sendNotice(ctx context.Context, r recording.Recording, text string) error {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	main := bridge.RoomID(r.RoomName())
+	if room, err := s.env.Host.Lookup(ctx, r.Room); err == nil {
+		main = cmp.Or(room.Parent, room.ID)
+	}
+	at, err := bridge.ReadRoom(ctx, s.env.Host, main, dialectName)
+	if err != nil || at.Room.Created.After(r.Created) && !at.Room.Created.Equal(r.RoomCreated) { // a later room may reuse participant IDs
+		return ignoreAbsence(err)
+	}
+	all := slices.Concat(at.Participants, at.Elsewhere)
+	i := slices.IndexFunc(all, func(p bridge.Participant) bool { return p.ID == r.Starter })
+	if i < 0 && r.By != "" { // after a reload
+		i = slices.IndexFunc(all, func(p bridge.Participant) bool { return p.User == r.By })
+	}
+	if i < 0 || !all[i].Can.Has(bridge.Managing) {
+		return nil
+	}
+	group, _ := at.Room.Breakouts.Find(all[i].In)
+	send := bridge.Send{To: all[i].ID, Topic: bridge.TopicNotice, Data: []byte(text)}
+	return ignoreAbsence(bridge.RunCommands(ctx, s.env.Host, cmp.Or(group.Room, main), dialectName, send))
+}
+
+func ignoreAbsence(err error) error {
+	if code := bridge.CodeOf(err); code == bridge.NotFound || code == bridge.Closed {
+		return nil
+	}
+	return err
+}
+
+// sendMail reports a finished recording to the starter's verified address, if there is one.
+func (s *Service) sendMail(ctx context.Context, r recording.Recording, link recording.Link) error {
+	if s.env.Mail == nil || r.By == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	account, err := s.env.Store.Accounts().Get(ctx, persist.AccountOf(r.By))
+	if err != nil || !account.MailVerified || account.Mail == "" {
+		return ignoreAbsence(err)
+	}
+	mail := persist.Mail{To: persist.Contact{Name: account.Name, Mail: account.Mail}, Sender: account.ID}
+	subject, outcome := "Recording ready: ", "is ready"
+	if !isReady(r) {
+		subject, outcome = "Recording failed: ", "has failed: "+r.Reason
+	}
+	mail.Subject = subject + titleOf(r)
+	mail.Text = fmt.Sprintf("Your recording of \"%s\" from %s %s.\n", titleOf(r), r.Created.UTC().Format(timeLayout), outcome)
+	if !isReady(r) && !r.RetryAt.IsZero() {
+		mail.Text += "The server will try again to finish it.\n"
+	}
+	if len(r.Files) > 0 {
+		mail.Text += fmt.Sprintf("\n%s\n\nAnyone with this link can play and download what was recorded until %s.\n", string(link.URL), link.Expires.Format(timeLayout))
+	}
+	return errors.Join(s.env.Mail.Post(ctx, []persist.Mail{mail})...)
+}
+
+func titleOf(r recording.Recording) string { return bridge.SingleLine(cmp.Or(r.Title, r.RoomName())) }
