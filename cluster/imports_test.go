@@ -15,7 +15,7 @@ func TestImports(t *testing.T) {
 		why string
 	}{
 		root:                 {[]string{"dragoman/bridge", root + "/link", root + "/membership", root + "/placement"}, "cluster combines rooms, gossip and links; it is independent of dialects and media"},
-		root + "/membership": {[]string{"dragoman/bridge", root + "/link", "dragoman/config/textfile", "github.com/hashicorp/memberlist"}, "membership tracks nodes and is independent of rooms"},
+		root + "/membership": {[]string{"dragoman/bridge", "dragoman/bridge/udpsource", root + "/link", "dragoman/config/textfile", "github.com/hashicorp/memberlist"}, "membership tracks nodes and is independent of rooms"},
 		root + "/placement":  {[]string{"dragoman/bridge", root + "/link", root + "/membership"}, "placement picks nodes for rooms and does not run rooms"},
 		root + "/load":       {[]string{"dragoman/bridge"}, "admission control decides on numbers that its caller measures"},
 		root + "/link":       {[]string{"dragoman/bridge", "dragoman/config/textfile", "google.golang.org/grpc"}, "a link carries commands and events between nodes"},

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/memberlist"
-
 	"dragoman/bridge"
 )
 
@@ -33,7 +31,7 @@ func Probe(ctx context.Context, cfg GossipConfig, seed string) ([]Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if g.list, err = memberlist.Create(mc); err != nil {
+	if g.list, err = createMemberlist(mc); err != nil {
 		return nil, err
 	}
 	defer func() {

@@ -28,6 +28,7 @@ import (
 	"github.com/pion/turn/v5"
 
 	"dragoman/bridge"
+	"dragoman/bridge/udpsource"
 )
 
 // Config configures a Server. Zero fields select defaults.
@@ -57,6 +58,7 @@ type Server struct {
 	udp    net.Addr // nil: none
 	tls    net.Addr
 	tcp    net.Addr
+	socket udpListener
 	users  quota
 	counts counts
 }
@@ -85,11 +87,15 @@ func Start(cfg Config) (*Server, error) {
 	c := turn.ServerConfig{
 		Realm: realm, AuthHandler: s.auth, QuotaHandler: s.mayAllocate, LoggerFactory: silentLogger(),
 		EventHandler: turn.EventHandler{
-			OnAllocationCreated: func(_, _ net.Addr, _, user, _ string, _ net.Addr, _ int) {
+			OnAllocationCreated: func(client, _ net.Addr, _, user, _ string, _ net.Addr, _ int) {
 				s.counts.allocations.Add(1)
 				s.users.add(user)
+				s.socket.addAllocation(client)
 			},
-			OnAllocationDeleted: func(_, _ net.Addr, _, user, _ string) { s.users.drop(user) },
+			OnAllocationDeleted: func(client, _ net.Addr, _, user, _ string) {
+				s.users.drop(user)
+				s.socket.deleteAllocation(client)
+			},
 		},
 	}
 	err := s.listen(&c)
@@ -118,12 +124,17 @@ func silentLogger() logging.LoggerFactory {
 func (s *Server) listen(c *turn.ServerConfig) error {
 	relay := generator{s}
 	if s.cfg.UDP != "" {
-		p, err := net.ListenPacket("udp", s.cfg.UDP)
+		at, err := net.ResolveUDPAddr("udp", s.cfg.UDP)
+		if err != nil {
+			return err
+		}
+		p, err := net.ListenUDP("udp", at)
 		if err != nil {
 			return err
 		}
 		s.udp = p.LocalAddr()
-		c.PacketConnConfigs = append(c.PacketConnConfigs, turn.PacketConnConfig{PacketConn: p, RelayAddressGenerator: relay, PermissionHandler: s.permit})
+		s.socket.Conn, s.socket.allocated = udpsource.New(p), map[netip.AddrPort]netip.Addr{}
+		c.PacketConnConfigs = append(c.PacketConnConfigs, turn.PacketConnConfig{PacketConn: &s.socket, RelayAddressGenerator: relay, PermissionHandler: s.permit})
 	}
 	for _, l := range []struct {
 		at  string
