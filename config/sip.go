@@ -21,6 +21,9 @@ type SIP struct {
 	// Address and port for SIP over TLS, such as :5061, with the certificate of tls.mode. Only such calls can use
 	// SRTP. Empty: none.
 	TLSListen string
+	// Host name or IP address in the Contact header of calls over TLS. It must lead to this node only. Empty: the name
+	// of the certificate that the trunk has called.
+	TLSName string
 	// IP address at which trunks reach this node, for the Contact header and the SDP. Empty: the address in listen,
 	// or else the one that media.advertise selects.
 	Address string
@@ -59,19 +62,25 @@ type SIPTrunk struct {
 	Password bridge.Secret
 	// Refuse calls without TLS and SRTP.
 	RequireSRTP bool `yaml:"require_srtp"`
-	Register    SIPRegister
+	// Calling numbers that many persons use, such as that of a switchboard. Each of their calls counts as another
+	// person for bans and forced mutes. Empty: none.
+	SharedNumbers []string
+	Register      SIPRegister
 }
 
 // SIPRegister is an account at a provider that sends calls only to registered devices.
 type SIPRegister struct {
-	// Host and port of the provider's registrar, such as sip.example.org:5060. Empty: no registration.
+	// The provider's registrar: a host and port, such as sip.example.org:5060, or a domain whose NAPTR, SRV or address
+	// records lead into the trunk's addresses. Empty: no registration.
 	Server string
-	// Transport to the registrar. Empty: udp. One of: udp, tcp, tls.
+	// Transport to the registrar. Empty: as the DNS records select, or else udp. One of: udp, tcp, tls.
 	Transport string
 	// Domain of the account. Empty: the host of server.
 	Domain string
 	// User name of the account. Required if server is set.
 	Username string
+	// Name with which the account authenticates. Empty: username.
+	Login string
 	// Password of the account. Empty: none.
 	Password bridge.Secret
 }
@@ -110,6 +119,9 @@ func (c *Config) checkSIP(p *Problems) {
 	if a, err := netip.ParseAddr(s.Address); s.Address != "" && (err != nil || a.IsUnspecified()) {
 		p.addf("sip.address", "%q is not an IP address", s.Address)
 	}
+	if s.TLSName != "" && !isSIPHost(s.TLSName) {
+		p.addf("sip.tls_name", "%q is not a host name or an IP address", s.TLSName)
+	}
 	if _, _, ok := s.PortRange(); !ok {
 		p.addf("sip.rtp_ports", "%q is not a range with an even port, such as 20000-20999", s.RTPPorts)
 	}
@@ -119,6 +131,10 @@ func (c *Config) checkSIP(p *Problems) {
 	p.positive("sip.max_calls", int64(s.MaxCalls))
 	p.positive("sip.max_duration", int64(s.MaxDuration))
 	p.positive("sip.rtp_timeout", int64(s.RTPTimeout))
+	s.checkTrunks(p)
+}
+
+func (s SIP) checkTrunks(p *Problems) {
 	names := map[string]bool{"": true}
 	for i, t := range s.Trunks {
 		path := fmt.Sprintf("sip.trunks[%d]", i)
@@ -146,7 +162,9 @@ func (r SIPRegister) check(p *Problems, path string, hasUDP bool) {
 	if r == (SIPRegister{}) {
 		return
 	}
-	p.checkAddress(path+".server", r.Server)
+	if !isSIPHost(r.Server) {
+		p.checkAddress(path+".server", r.Server)
+	}
 	if r.Username == "" {
 		p.addf(path+".username", "is missing")
 	}
@@ -156,4 +174,10 @@ func (r SIPRegister) check(p *Problems, path string, hasUDP bool) {
 	if !hasUDP && (r.Transport == "" || r.Transport == "udp") {
 		p.addf(path+".transport", "udp needs sip.listen")
 	}
+}
+
+// isSIPHost reports whether text is a host name or an IP address, without a port.
+func isSIPHost(text string) bool {
+	_, err := netip.ParseAddr(text)
+	return err == nil || text != "" && strings.Trim(strings.ToLower(text), "abcdefghijklmnopqrstuvwxyz0123456789.-") == ""
 }

@@ -55,11 +55,14 @@ func checkWebhooks(ctx context.Context, c *checkup) (found []Finding) {
 	return found
 }
 
-// checkRegistrars connects to the SIP registrars that use TCP or TLS.
+// checkRegistrars resolves the domains of SIP registrars, and connects to the hosts that use TCP or TLS.
 func checkRegistrars(ctx context.Context, c *checkup) (found []Finding) {
 	for i, t := range c.cfg.SIP.Trunks {
-		if r := t.Register; r.Transport == "tcp" || r.Transport == "tls" {
-			found = append(found, checkOutbound(ctx, c, fmt.Sprintf("sip.trunks[%d].register.server", i), r.Server, r.Transport == "tls"))
+		r, key := t.Register, fmt.Sprintf("sip.trunks[%d].register.server", i)
+		if _, _, err := net.SplitHostPort(r.Server); err != nil && r.Server != "" {
+			found = append(found, checkRegistrarDomain(ctx, net.DefaultResolver, key, t))
+		} else if r.Transport == "tcp" || r.Transport == "tls" {
+			found = append(found, checkOutbound(ctx, c, key, r.Server, r.Transport == "tls"))
 		}
 	}
 	return found

@@ -4,10 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/netip"
+	"slices"
 	"strconv"
+	"strings"
 
 	"dragoman/cmd/serve"
 	"dragoman/config"
+	"dragoman/dialects/sip/locate"
 )
 
 // checkSIP checks the ports, the trunks and the prompts of dial-in.
@@ -77,4 +81,25 @@ func checkRTPPorts(ctx context.Context, s config.SIP) Finding {
 		return Finding{what, "warn", text, "widen the range to two ports per call, or lower sip.max_calls"}
 	}
 	return Finding{what, "ok", fmt.Sprintf("udp %s has free ports for %d calls; the firewall must admit the trunks to them", s.RTPPorts, s.MaxCalls), ""}
+}
+
+// checkRegistrarDomain checks that a registrar without a port has a server in its trunk's networks.
+func checkRegistrarDomain(ctx context.Context, dns *net.Resolver, key string, t config.SIPTrunk) Finding {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	domain, transport := t.Register.Server, strings.ToUpper(t.Register.Transport)
+	if transport == "" && t.RequireSRTP {
+		transport = locate.TLS
+	}
+	servers, err := locate.Resolver{DNS: dns}.Locate(ctx, domain, 0, transport)
+	if err != nil {
+		return Finding{key, "warn", "cannot resolve " + domain + ": " + err.Error(), "correct " + key}
+	}
+	networks, _ := config.ParseNetworks(t.Addresses) // validated
+	for _, s := range servers {
+		if len(networks) == 0 || slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(s.Addr.Addr()) }) {
+			return Finding{key, "ok", fmt.Sprintf("%s resolves to %s (%s)", domain, s.Addr, s.Transport), ""}
+		}
+	}
+	return Finding{key, "warn", fmt.Sprintf("%s resolves to %s, outside the trunk's networks", domain, servers[0].Addr), "add the provider's networks to the trunk's addresses"}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"dragoman/config"
+	"dragoman/dialects/sip/siptest"
 	"dragoman/e2e/testkit/vacant"
 )
 
@@ -49,5 +50,15 @@ func TestRTCPPortInUse(t *testing.T) {
 	s.RTPPorts = fmt.Sprintf("%d-%d", port-1, port)
 	if f := checkRTPPorts(t.Context(), s); f.Grade != "fail" {
 		t.Errorf("%+v", f)
+	}
+}
+
+func TestRegistrarDomain(t *testing.T) {
+	dns := siptest.StartDNS(t, "_sip._tcp.provider.test. SRV 0 0 7000 a.test.", "a.test. A 127.0.0.2")
+	for _, c := range [][3]string{{"provider.test", "127.0.0.2", "ok"}, {"provider.test", "127.0.0.3", "warn"}, {"other.test", "127.0.0.2", "warn"}} {
+		trunk := config.SIPTrunk{Addresses: c[1:2], Register: config.SIPRegister{Server: c[0]}}
+		if f := checkRegistrarDomain(t.Context(), dns, "key", trunk); f.Grade != c[2] {
+			t.Errorf("%v: %+v", c, f)
+		}
 	}
 }

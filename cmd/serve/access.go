@@ -3,7 +3,6 @@ package serve
 import (
 	"context"
 
-	"dragoman/bridge"
 	"dragoman/bridge/access"
 	"dragoman/bridge/gate"
 	"dragoman/config"
@@ -13,9 +12,7 @@ import (
 func startAccess(ctx context.Context, s *Server) error {
 	s.access = access.New(access.Config{
 		Rooms: s.allRooms(), Local: s.rooms, Store: s.db.fallback, Revocations: s.db.revoked, ConfiguredSpec: s.configured.findConfiguredSpec,
-		AcceptsClients: func(ctx context.Context, room bridge.RoomID) bool {
-			return !s.drainer.isDraining() || s.drainer.isLastNode() && s.rooms.Meeting(ctx, room, rejoinGrace)
-		},
+		AcceptsClients: s.drainer.acceptsClients,
 	})
 	s.life.spawn(func(ctx context.Context) {
 		for pause(ctx, gate.SweepInterval) {

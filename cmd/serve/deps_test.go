@@ -19,6 +19,7 @@ func TestLibraryImports(t *testing.T) {
 		{"go.opentelemetry.io/", []string{"dragoman/cmd/serve/tracing"}, "spans come from wrapped ports and hooks"},
 		{"github.com/minio/", []string{"dragoman/media/recorder"}, "only recordings are stored in S3"},
 		{"github.com/emiago/", []string{"dragoman/dialects/sip", "dragoman/dialects/sip/siptest"}, "only the SIP dialect parses SIP"},
+		{"github.com/miekg/dns", []string{"dragoman/dialects/sip/locate", "dragoman/dialects/sip/siptest"}, "only NAPTR records are beyond the standard resolver"},
 		{"github.com/spf13/viper", []string{"dragoman/config"}, "only config reads configurations"},
 		{"go.yaml.in/yaml", []string{"dragoman/config", "dragoman/dialects/spreed/serverconf"}, "only config reads configurations, and the import writes one"},
 		{"github.com/caddyserver/", []string{"dragoman/cmd/serve/certs"}, "certificates come from one place"},

@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster"
+	"dragoman/dialects/sip"
 	"dragoman/media/recorder"
 )
 
@@ -41,6 +42,17 @@ func startDrainer(_ context.Context, s *Server) error {
 
 // isDraining reports whether the node is draining or closing.
 func (d *drainer) isDraining() bool { return d.draining.Load() || d.life.closing.Load() }
+
+// acceptsClients reports whether a client may join a room. The last node keeps its running meetings open while it drains.
+func (d *drainer) acceptsClients(ctx context.Context, room bridge.RoomID) bool {
+	return !d.isDraining() || d.isLastNode() && (sip.IsEntryRoom(room) || d.rooms.Meeting(ctx, room, rejoinGrace))
+}
+
+// refusesCalls reports whether a telephone call cannot reach any meeting through this node.
+func (d *drainer) refusesCalls() bool {
+	inMeeting := func(s bridge.LocalSession) bool { return !s.Room.Internal() }
+	return d.isDraining() && (d.life.closing.Load() || !d.isLastNode() || !slices.ContainsFunc(d.rooms.Sessions(), inMeeting))
+}
 
 // set starts or cancels an operator's drain; see Server.Drain.
 func (d *drainer) set(on bool) {

@@ -15,6 +15,7 @@ import (
 	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/sip"
+	"dragoman/dialects/sip/locate"
 )
 
 // startSIP opens the SIP ports. The calls end before the rooms, so that their trunks receive a BYE.
@@ -56,7 +57,9 @@ func startSIP(ctx context.Context, s *Server) error {
 func sipConfig(s *Server) (sip.Config, error) {
 	in := s.cfg.SIP
 	c := sip.Config{
-		Draining: s.drainer.isDraining, Prompts: in.Prompts, StartMuted: in.StartMuted, ShowNumbers: in.ShowNumbers,
+		Draining: s.drainer.refusesCalls, AcceptsClients: s.drainer.acceptsClients, Locate: locate.Resolver{DNS: net.DefaultResolver}.Locate, Dial: sip.Dial,
+		OnRefusal: func(remote netip.Addr, reason string) { s.taps.Failed(sip.Name, remote, "", "", reason) },
+		TLSName:   in.TLSName, Prompts: in.Prompts, StartMuted: in.StartMuted, ShowNumbers: in.ShowNumbers,
 		MaxCalls: in.MaxCalls, MaxDuration: in.MaxDuration, RTPTimeout: in.RTPTimeout, RTPAddress: SIPInterface(in),
 	}
 	c.FirstPort, c.LastPort, _ = in.PortRange() // validated
@@ -66,6 +69,10 @@ func sipConfig(s *Server) (sip.Config, error) {
 			return fixed
 		}
 		return chooseAddress(slices.SortedFunc(maps.Keys(s.engine.AdvertisedAddrs()), netip.AddrPort.Compare), trunk)
+	}
+	c.Advertises = func(local netip.Addr) bool {
+		isLocal := func(at netip.AddrPort) bool { return at.Addr().Unmap() == local }
+		return !public.IsValid() && slices.ContainsFunc(slices.Collect(maps.Keys(s.engine.AdvertisedAddrs())), isLocal)
 	}
 	if s.tls.config != nil {
 		c.TLSConfig = s.tls.config.Clone()
@@ -82,7 +89,7 @@ func sipConfig(s *Server) (sip.Config, error) {
 		}
 		c.Trunks = append(c.Trunks, sip.Trunk{
 			Name: t.Name, Networks: networks, Media: media, Username: t.Username, Password: t.Password, RequireSRTP: t.RequireSRTP,
-			Register: sip.Registration(t.Register),
+			SharedNumbers: t.SharedNumbers, Register: sip.Registration(t.Register),
 		})
 	}
 	return c, nil
@@ -131,7 +138,8 @@ func listenSIP(ctx context.Context, in config.SIP, c *sip.Config) (err error) {
 		if c.TCP, err = l.Listen(ctx, "tcp", in.Listen); err != nil {
 			break
 		}
-		if c.UDP, err = l.ListenPacket(ctx, "udp", c.TCP.Addr().String()); err == nil {
+		at, _ := netip.ParseAddrPort(c.TCP.Addr().String()) // a TCP address is valid
+		if c.UDP, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(at)); err == nil {
 			return nil
 		}
 		_ = c.TCP.Close() // the first error is more useful

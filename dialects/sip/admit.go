@@ -1,7 +1,6 @@
 package sip
 
 import (
-	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -35,15 +34,15 @@ func (s *Server) admit(ctx context.Context, m message) {
 	routes := s.loadRoutes(ctx)
 	switch known, _ := routes.knows(m.flow.remote.Addr()); {
 	case !known:
-		s.forbid(m, "no trunk has this address")
-	case m.req.Method == sip.BYE || m.req.Method == sip.UPDATE || m.req.Method == sip.INFO:
+		s.forbid(m, refusedAddress)
+	case slices.Contains([]sip.RequestMethod{sip.BYE, sip.UPDATE, sip.INFO, sip.PRACK}, m.req.Method):
 		m.respond(sip.StatusCallTransactionDoesNotExists)
 	case m.req.Method != sip.INVITE && m.req.Method != sip.OPTIONS:
 		m.respond(sip.StatusMethodNotAllowed, allowHeader())
 	case s.cfg.Draining():
 		m.respond(sip.StatusServiceUnavailable, warning("the node is draining"))
 	case m.req.Method == sip.OPTIONS:
-		m.respond(sip.StatusOK, allowHeader(), sip.NewHeader("Accept", typeSDP), sip.NewHeader("Supported", "timer"))
+		m.respond(sip.StatusOK, allowHeader(), sip.NewHeader("Accept", acceptedTypes), sip.NewHeader("Supported", "timer, 100rel"))
 	default:
 		s.admitCall(ctx, m, routes)
 	}
@@ -51,7 +50,7 @@ func (s *Server) admit(ctx context.Context, m message) {
 
 func (s *Server) forbid(m message, why string) {
 	s.count.forbidden.Add(1)
-	s.env.Log.Debug("SIP request refused", "remote", m.flow.remote.Addr(), "reason", why)
+	s.reportRefusal(m.flow.remote.Addr(), why)
 	m.respond(sip.StatusForbidden)
 }
 
@@ -62,7 +61,7 @@ const maxNumber = 64
 func numberOf(u sip.Uri) string {
 	number := u.User
 	if u.Scheme == "tel" {
-		number = cmp.Or(u.User, u.Host)
+		number = u.Raw()
 	}
 	number, _, _ = strings.Cut(number, ";")
 	if plain, err := url.PathUnescape(number); err == nil {
@@ -78,12 +77,12 @@ func (s *Server) admitCall(ctx context.Context, m message, routes *routeTable) {
 		return
 	}
 	if t, ok = routes.refine(t, caller, called); !ok {
-		s.forbid(m, "the trunk does not allow this caller")
+		s.forbid(m, refusedNumbers)
 		return
 	}
-	m.flow.keepOpen()
+	m.flow.keepOpen(t.Name)
 	c := newCall(s, m, t)
-	c.caller, c.called, c.rules = caller, called, routes.rulesFor(t, caller, called)
+	c.caller, c.called, c.rules = identifyCaller(m.req, t.SharedNumbers), called, routes.rulesFor(t, caller, called)
 	if t.Username != "" {
 		c.digest = strings.ToLower(findCredentials(m.req).Response)
 	}
@@ -105,7 +104,7 @@ func (s *Server) authenticate(ctx context.Context, m message, candidates []trunk
 	open := slices.IndexFunc(candidates, func(t trunk) bool { return t.Username == "" })
 	switch {
 	case len(candidates) == 0:
-		s.forbid(m, "no trunk has these numbers")
+		s.forbid(m, refusedNumbers)
 	case open >= 0 && !slices.ContainsFunc(candidates, named):
 		return candidates[open], true
 	case given == nil || !s.isFreshNonce(m, given.Nonce):
@@ -119,7 +118,7 @@ func (s *Server) authenticate(ctx context.Context, m message, candidates []trunk
 		if bridge.VerifySecret(ctx, s.env.Gate, who, i >= 0) == nil {
 			return candidates[i], true
 		}
-		s.forbid(m, "wrong credentials")
+		s.forbid(m, refusedCredentials)
 	}
 	return trunk{}, false
 }

@@ -21,16 +21,21 @@ type call struct {
 	log     *slog.Logger
 	mailbox chan message
 
-	trunk          trunk
-	digest         string // the response that has authenticated the call; empty: none
-	caller, called string // numbers; others and the log see only the end of caller
-	rules          []persist.CallRoute
+	trunk  trunk
+	digest string // the response that has authenticated the call; empty: none
+	caller identity
+	called string
+	rules  []persist.CallRoute
 
 	session *bridge.Session
 	peer    bridge.Peer
 	why     string // the reason for which the call ends; empty while it runs
 
+	keys       keyFilter
+	restarting bool // the node has announced its shutdown
+
 	dialog
+	nextHop
 	entry
 	meeting
 }
@@ -41,8 +46,10 @@ func newCall(s *Server, invite message, t trunk) *call {
 		dialog: dialog{
 			invite: invite, flow: invite.flow, localTag: rand.Text(), remoteSeq: invite.req.CSeq().SeqNo,
 			answer: newRetransmitter(), request: newRetransmitter(), sessionTimer: newStoppedTimer(),
+			contact: s.contactFor(invite), mayStartRTP: make(chan struct{}),
 		},
-		entry: entry{entryTimer: newStoppedTimer()},
+		nextHop: nextHop{hop: invite.flow, hopKnown: invite.flow.transport != viaUDP},
+		entry:   entry{entryTimer: newStoppedTimer()},
 	}
 }
 
@@ -59,7 +66,7 @@ func (c *call) end(why string) { c.why = cmp.Or(c.why, why) }
 const leaveTimeout = 5 * time.Second
 
 func (c *call) run(ctx context.Context) {
-	c.log = c.log.With("call", c.localTag[:8], "caller", dialects.CallerName(c.caller))
+	c.log = c.log.With("call", c.localTag[:8], "caller", dialects.CallerName(c.caller.number))
 	answered := c.answerCall(ctx)
 	if answered {
 		c.server.count.answered.Add(1)
@@ -108,11 +115,11 @@ func (c *call) serve(ctx context.Context) {
 		case <-ready:
 			c.drainEvents(ctx)
 		case <-c.answer.timer.C:
-			if !c.answer.resend(c.flow) {
-				c.end("no ACK arrived")
-			}
+			c.resendAnswer(ctx)
+		case f := <-c.hopFound:
+			c.onHopFound(f)
 		case <-c.request.timer.C:
-			if !c.request.resend(c.flow) {
+			if !c.resendRequest(ctx) {
 				c.end("no response to a re-INVITE or UPDATE arrived")
 			}
 		case <-c.sessionTimer.C:
@@ -136,6 +143,7 @@ func (c *call) answerCall(ctx context.Context) bool {
 		return false
 	}
 	if c.trunk.RequireSRTP && c.flow.transport != viaTLS {
+		c.server.reportRefusal(c.flow.remote.Addr(), refusedUnencrypted)
 		c.refuse(m, sip.StatusNotAcceptableHere, warning("the trunk requires TLS and SRTP"))
 		return false
 	}
@@ -160,16 +168,17 @@ func (c *call) answerCall(ctx context.Context) bool {
 	return c.negotiate(ctx, m)
 }
 
-// pseudoAddress identifies the caller to bans and rate limits. All callers without a number count as one.
+// pseudoAddress identifies the caller to bans and forced mutes.
 func (c *call) pseudoAddress() netip.Addr {
-	return c.server.env.IDs.PseudoAddress("caller " + c.caller)
+	return c.server.env.IDs.PseudoAddress(c.caller.person)
 }
 
 // connect creates the call's peer.
 func (c *call) connect(ctx context.Context) error {
 	cfg, sender := c.server.cfg, c.invite.flow.remote.Addr()
 	o := &bridge.PlainOptions{
-		Address: cfg.Address(sender), Listen: cfg.RTPAddress, FirstPort: cfg.FirstPort, LastPort: cfg.LastPort, Networks: c.trunk.mediaNetworks(sender),
+		Address: c.server.publicAddress(c.invite.flow), Listen: cfg.RTPAddress, FirstPort: cfg.FirstPort, LastPort: cfg.LastPort, Networks: c.trunk.mediaNetworks(sender),
+		Confirmed: c.mayStartRTP,
 	}
 	if !o.Listen.IsValid() {
 		if o.Listen = netip.IPv6Unspecified(); o.Address.Is4() {
@@ -204,7 +213,11 @@ func (c *call) drainEvents(ctx context.Context) {
 func (c *call) onEvent(ctx context.Context, e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.PeerDTMF:
-		c.onKey(ctx, e.Key)
+		c.onKey(ctx, e.Key, keyByRTP)
+	case bridge.PeerRefused:
+		c.reportRefusedRTP(e.Addr)
+	case bridge.Restarting:
+		c.announceRestart(!e.At.IsZero())
 	case bridge.PeerPlayed:
 		c.onPlayed(e.Name)
 	case bridge.PeerChanged:
@@ -224,7 +237,10 @@ func (c *call) onEvent(ctx context.Context, e bridge.Event) {
 	}
 }
 
-func (c *call) onKey(ctx context.Context, key bridge.Secret) {
+func (c *call) onKey(ctx context.Context, key bridge.Secret, source keySource) {
+	if c.keys.isDuplicate(key, source) {
+		return
+	}
 	switch c.stage {
 	case askingID, askingPIN, askingRulePIN:
 		c.onEntryKey(ctx, key)

@@ -2,6 +2,7 @@ package sip
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -13,12 +14,13 @@ import (
 // dialog is the SIP state of a call (RFC 3261, 12).
 type dialog struct {
 	invite              message // the first one
-	flow                *flow
+	flow                *flow   // of the latest request
 	localTag            string
-	target              sip.Uri
+	contact, target     sip.Uri // the local and the remote Contact
 	remoteSeq, localSeq uint32
-	confirmed           bool // the other side has shown that it receives responses
-	closed              bool // the other side knows that the call has ended
+	confirmed           bool          // the other side has shown that it receives responses
+	mayStartRTP         chan struct{} // closed when confirmed is set
+	closed              bool          // the other side knows that the call has ended
 
 	answer       retransmitter // the 2xx response that waits for its ACK
 	awaitsAnswer bool          // that response has an offer
@@ -39,25 +41,29 @@ func (c *call) refuse(m message, status int, headers ...sip.Header) {
 	_ = m.tx.Respond(res) // the client gives up if the response is lost
 }
 
-func (c *call) onMessage(ctx context.Context, m message) {
+func (c *call) isFromTrunk(m message) bool {
 	from := m.flow.remote.Addr()
-	switch trusted := from == c.invite.flow.remote.Addr() || contains(c.trunk.Networks, from); {
+	return from == c.invite.flow.remote.Addr() || contains(c.trunk.Networks, from)
+}
+
+func (c *call) onMessage(ctx context.Context, m message) {
+	switch trusted := c.isFromTrunk(m); {
 	case !trusted && m.req != nil:
-		c.server.forbid(m, "the address is not that of the call's trunk")
+		c.server.forbid(m, refusedThirdParty)
 	case !trusted:
 	case m.res != nil:
-		c.onResponse(ctx, m.res)
+		if !c.failOver(ctx, m) {
+			c.onResponse(ctx, m.res)
+		}
 	case m.req.IsAck():
+		c.adoptFlow(m.flow)
 		c.onACK(ctx, m.req)
 		c.confirm(ctx)
 	case m.req.CSeq().SeqNo < c.remoteSeq:
 		m.respond(sip.StatusInternalServerError, warning("the request is out of order"))
 	default:
 		c.remoteSeq = m.req.CSeq().SeqNo
-		if m.flow.transport == c.flow.transport { // keys in the SDP must not leave TLS
-			c.flow = m.flow
-			m.flow.keepOpen()
-		}
+		c.adoptFlow(m.flow)
 		if m.req.Method != sip.BYE {
 			c.confirm(ctx) // the ACK may be lost
 		}
@@ -70,6 +76,7 @@ func (c *call) onMessage(ctx context.Context, m message) {
 func (c *call) confirm(ctx context.Context) {
 	if !c.confirmed && c.why == "" {
 		c.confirmed = true
+		close(c.mayStartRTP)
 		c.startEntry(ctx)
 	}
 }
@@ -84,6 +91,8 @@ func (c *call) onRequest(ctx context.Context, m message) {
 		c.onSessionRequest(ctx, m)
 	case sip.INFO:
 		c.onInfo(ctx, m)
+	case sip.PRACK:
+		m.respond(sip.StatusCallTransactionDoesNotExists)
 	case sip.OPTIONS:
 		m.respond(sip.StatusOK, allowHeader())
 	default:
@@ -102,13 +111,13 @@ func (c *call) onInfo(ctx context.Context, m message) {
 	default:
 		m.respond(sip.StatusOK)
 		c.drainEvents(ctx) // the previous key may have moved the call to a room
-		c.onKey(ctx, bridge.Secret(key))
+		c.onKey(ctx, bridge.Secret(key), keyByINFO)
 	}
 }
 
 // onSessionRequest handles a re-INVITE or an UPDATE.
 func (c *call) onSessionRequest(ctx context.Context, m message) {
-	negotiates := m.req.IsInvite() || len(m.req.Body()) > 0
+	negotiates := m.req.IsInvite() || sdpOf(m.req) != ""
 	switch {
 	case negotiates && m.flow.transport != viaTLS && c.invite.flow.transport == viaTLS:
 		m.respond(sip.StatusForbidden, warning("the call requires TLS"))
@@ -121,11 +130,15 @@ func (c *call) onSessionRequest(ctx context.Context, m message) {
 
 // checkSessionRequest refuses an INVITE or UPDATE with unacceptable headers, and reports whether it is acceptable.
 func (c *call) checkSessionRequest(m message) bool {
+	_, bodyErr := parseBody(m.req)
 	switch expiry, valid := parseSessionExpiry(m.req); {
 	case unsupportedExtensions(m.req) != "":
 		c.refuse(m, sip.StatusBadExtension, sip.NewHeader("Unsupported", unsupportedExtensions(m.req)))
-	case len(m.req.Body()) > 0 && contentType(m.req) != typeSDP:
-		c.refuse(m, sip.StatusUnsupportedMediaType, sip.NewHeader("Accept", typeSDP))
+	case errors.Is(bodyErr, errUnsupportedBody):
+		c.refuse(m, sip.StatusUnsupportedMediaType, sip.NewHeader("Accept", acceptedTypes))
+	case bodyErr != nil:
+		c.server.count.junk.Add(1)
+		c.refuse(m, sip.StatusBadRequest, warning("the multipart body is invalid"))
 	case !valid:
 		c.refuse(m, sip.StatusBadRequest, warning("the Session-Expires header is invalid"))
 	case expiry.interval != 0 && expiry.interval < minSessionInterval:
@@ -141,7 +154,7 @@ func (c *call) checkSessionRequest(m message) bool {
 func (c *call) negotiate(ctx context.Context, m message) bool {
 	var sdp bridge.SDP
 	var err error
-	offer := bridge.SDP(m.req.Body())
+	offer := sdpOf(m.req)
 	if offer != "" {
 		sdp, err = c.peer.Answer(ctx, offer)
 	} else if m.req.IsInvite() {
@@ -154,12 +167,10 @@ func (c *call) negotiate(ctx context.Context, m message) bool {
 	expiry, _ := parseSessionExpiry(m.req) // checkSessionRequest has validated it
 	res := m.newResponse(sip.StatusOK, []byte(sdp), append(c.sessionHeaders(sdp), expiry.responseHeaders()...)...)
 	res.To().Params.Add("tag", c.localTag)
-	if m.tx.Respond(res) != nil { // cancelled, or the connection is lost
+	if m.tx.Respond(res) != nil { // cancelled
 		return false
 	}
-	if contact := m.req.Contact(); contact != nil {
-		c.target = contact.Address
-	}
+	c.setTarget(m.req.Contact())
 	if m.req.IsInvite() {
 		c.awaitsAnswer = offer == ""
 		c.answer.start(res)
@@ -174,7 +185,7 @@ func (c *call) refuseOffer(m message, err error) {
 	c.log.Info("SDP offer refused", "code", bridge.CodeOf(err))
 	switch bridge.CodeOf(err) {
 	case bridge.NotSupported:
-		c.refuse(m, sip.StatusNotAcceptableHere, warning("offer Opus, PCMA or PCMU; SRTP requires TLS"))
+		c.refuse(m, sip.StatusNotAcceptableHere, warning("offer Opus, G722, PCMA or PCMU; SRTP requires TLS"))
 	case bridge.BadRequest:
 		c.server.count.junk.Add(1)
 		c.refuse(m, sip.StatusBadRequest, warning("the SDP is invalid"))
@@ -185,7 +196,7 @@ func (c *call) refuseOffer(m message, err error) {
 
 // sessionHeaders returns the headers of an INVITE or UPDATE, or of its 2xx response. sdp may be empty.
 func (c *call) sessionHeaders(sdp bridge.SDP) []sip.Header {
-	all := []sip.Header{&sip.ContactHeader{Address: c.server.localURI(c.flow)}, allowHeader(), sip.NewHeader("Supported", "timer")}
+	all := []sip.Header{&sip.ContactHeader{Address: c.contact}, allowHeader(), sip.NewHeader("Supported", "timer")}
 	if sdp != "" {
 		all = append(all, sip.NewHeader("Content-Type", typeSDP))
 	}
@@ -197,7 +208,7 @@ func (c *call) onACK(ctx context.Context, ack *sip.Request) {
 		return
 	}
 	c.answer.stop()
-	if c.awaitsAnswer && !c.needsOffer && c.peer.Accept(ctx, bridge.SDP(ack.Body())) != nil {
+	if c.awaitsAnswer && !c.needsOffer && c.peer.Accept(ctx, sdpOf(ack)) != nil {
 		c.end("the ACK has no acceptable SDP answer")
 	}
 	c.awaitsAnswer = false
@@ -210,7 +221,7 @@ func (c *call) newDialogRequest(method sip.RequestMethod, seq uint32) *sip.Reque
 	from := first.To().AsFrom()
 	from.Params = from.Params.Clone()
 	from.Params.Add("tag", c.localTag)
-	req := c.server.newRequest(c.flow, c.target, from, first.From().AsTo(), first.CallID().Value(), sip.CSeqHeader{SeqNo: seq, MethodName: method})
+	req := newRequest(c.flow.transport, c.contact, c.target, from, first.From().AsTo(), first.CallID().Value(), sip.CSeqHeader{SeqNo: seq, MethodName: method})
 	for _, h := range first.GetHeaders("Record-Route") {
 		req.AppendHeader(sip.NewHeader("Route", h.Value()))
 	}
@@ -241,7 +252,7 @@ func (c *call) sendSessionRequest(ctx context.Context) {
 		req.AppendHeader(h)
 	}
 	req.SetBody([]byte(sdp))
-	c.request.send(c.flow, req)
+	c.sendRequest(ctx, req)
 	c.offeredTo = c.peer
 }
 
@@ -254,12 +265,15 @@ func (c *call) onResponse(ctx context.Context, res *sip.Response) {
 	}
 	if !c.request.matches(res) {
 		if c.lastACK != nil && c.lastACK.CSeq().SeqNo == res.CSeq().SeqNo {
-			_ = c.flow.WriteMsg(c.lastACK) // the response is repeated until an ACK arrives
+			c.hop.write(c.lastACK) // the response is repeated until an ACK arrives
 		}
 		return
 	}
 	sent := c.request.msg
 	c.request.stop()
+	if res.IsSuccess() {
+		c.setTarget(res.Contact())
+	}
 	if sent.CSeq().MethodName == sip.INVITE {
 		c.acknowledge(ctx, sent, res)
 	}
@@ -275,17 +289,23 @@ func (c *call) onResponse(ctx context.Context, res *sip.Response) {
 	}
 }
 
+// newACK returns the ACK for the final response to a re-INVITE.
+func (c *call) newACK(invite sip.Message, res *sip.Response) *sip.Request {
+	ack := c.newDialogRequest(sip.ACK, res.CSeq().SeqNo)
+	if !res.IsSuccess() {
+		ack.ReplaceHeader(invite.Via().Clone()) // it belongs to the INVITE's transaction
+	}
+	return ack
+}
+
 // acknowledge sends the ACK for the final response to a re-INVITE, and applies its answer.
 func (c *call) acknowledge(ctx context.Context, invite sip.Message, res *sip.Response) {
-	c.lastACK = c.newDialogRequest(sip.ACK, res.CSeq().SeqNo)
-	if !res.IsSuccess() {
-		c.lastACK.ReplaceHeader(invite.Via().Clone()) // it belongs to the INVITE's transaction
-	}
-	_ = c.flow.WriteMsg(c.lastACK) // a lost ACK is requested again
+	c.lastACK = c.newACK(invite, res)
+	c.hop.write(c.lastACK) // a lost ACK is requested again
 	if !res.IsSuccess() || c.offeredTo != c.peer {
 		return
 	}
-	if c.needsOffer = false; c.peer.Accept(ctx, bridge.SDP(res.Body())) != nil {
+	if c.needsOffer = false; c.peer.Accept(ctx, sdpOf(res)) != nil {
 		c.end("the response to a re-INVITE has no acceptable SDP answer")
 	}
 }
@@ -293,6 +313,25 @@ func (c *call) acknowledge(ctx context.Context, invite sip.Message, res *sip.Res
 // hangUp sends BYE and waits for the response.
 func (c *call) hangUp(ctx context.Context) {
 	c.localSeq++
-	c.request.send(c.flow, c.newDialogRequest(sip.BYE, c.localSeq))
-	c.request.await(ctx, c.flow, c.mailbox)
+	c.answer.stop()
+	c.sendRequest(ctx, c.newDialogRequest(sip.BYE, c.localSeq))
+	var grace <-chan time.Time
+	for stopping := ctx.Done(); c.request.msg != nil; {
+		select {
+		case m := <-c.mailbox:
+			if m.req != nil {
+				m.respond(sip.StatusCallTransactionDoesNotExists)
+			} else if c.isFromTrunk(m) && !c.failOver(ctx, m) && c.request.matches(m.res) && !m.res.IsProvisional() {
+				c.request.stop()
+			}
+		case f := <-c.hopFound:
+			c.onHopFound(f)
+		case <-c.request.timer.C:
+			c.resendRequest(ctx)
+		case <-stopping:
+			stopping, grace = nil, time.After(shutdownGrace)
+		case <-grace:
+			c.request.stop()
+		}
+	}
 }

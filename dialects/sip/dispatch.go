@@ -25,8 +25,6 @@ type dispatcher struct {
 	usedDigests  map[string]time.Time // the digest responses that have admitted a call, until their nonce has expired
 }
 
-func (d *dispatcher) log() *slog.Logger { return d.server.env.Log }
-
 func newDispatcher(s *Server) *dispatcher {
 	return &dispatcher{
 		server: s, transactions: map[string]*transaction{}, mailboxes: map[string]chan message{}, inDialog: map[string]int{},
@@ -180,7 +178,7 @@ func (d *dispatcher) post(mailbox chan<- message, m message) {
 
 func (d *dispatcher) refuseForLimit(m message, why string) {
 	d.server.count.limited.Add(1)
-	d.log().Debug("SIP request refused", "remote", m.flow.remote.Addr(), "reason", why)
+	d.server.reportRefusal(m.flow.remote.Addr(), why)
 	m.respond(sip.StatusServiceUnavailable, warning(why))
 }
 
@@ -217,7 +215,6 @@ func (d *dispatcher) startCall(ctx context.Context, c *call) {
 	case ctx.Err() != nil:
 		c.invite.respond(sip.StatusServiceUnavailable)
 	case d.server.count.calls.Load() >= int64(d.server.cfg.MaxCalls):
-		d.log().Warn("call refused: too many calls (sip.max_calls)", "trunk", c.trunk.Name)
 		d.refuseForLimit(c.invite, "too many calls (sip.max_calls)")
 	case d.startTransaction(&c.invite, dialog):
 		if c.digest != "" {

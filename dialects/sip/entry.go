@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -158,7 +159,9 @@ func (c *call) checkRulePIN(ctx context.Context) {
 
 // verifyPIN applies the rate limit to the entered digits, and tells the caller if they are refused.
 func (c *call) verifyPIN(ctx context.Context, id string, holds bool) bool {
-	err := c.server.env.VerifyPIN(ctx, Name, c.pseudoAddress(), id, c.digits, holds)
+	// The caller's limit applies to one ID, because its number may be that of a switchboard.
+	caller := c.server.env.IDs.PseudoAddress("entry " + id + " " + c.caller.person)
+	err := c.server.env.VerifyPIN(ctx, Name, caller, id, c.digits, holds)
 	c.digits = ""
 	switch bridge.CodeOf(err) {
 	case 0:
@@ -202,9 +205,9 @@ func (c *call) pollRoom(ctx context.Context) {
 
 func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
 	rule := route.Rule
-	shown, label := "***"+dialects.LastDigits(c.caller), hex.EncodeToString(c.pseudoAddress().AsSlice()[1:8])
-	if c.server.cfg.ShowNumbers && !rule.HideNumber {
-		shown, label = c.caller, c.caller
+	shown, label := "***"+dialects.LastDigits(c.caller.number), hex.EncodeToString(c.pseudoAddress().AsSlice()[1:8])
+	if c.server.cfg.ShowNumbers && !rule.HideNumber && c.caller.number != "" {
+		shown, label = c.caller.number, c.caller.number
 	}
 	parts := []string{rule.Room, map[string]string{persist.AppendCaller: label, persist.AppendCallee: c.called}[rule.Append]}
 	if rule.Random {
@@ -227,9 +230,14 @@ func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
 	c.refuseJoin(c.join(ctx, req, rule.Append == ""))
 }
 
+var errDraining = bridge.Errorf(bridge.Unavailable, "the node is draining")
+
 // join moves the call from the entry room to a meeting. named is false if the caller has influenced the
 // room's name, which could then be that of any room.
 func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) error {
+	if accepts := c.server.cfg.AcceptsClients; accepts != nil && !accepts(ctx, req.Room) {
+		return errDraining
+	}
 	info, err := c.server.env.Host.Lookup(ctx, req.Room)
 	if err != nil && (req.Create == nil || bridge.CodeOf(err) != bridge.NotFound) {
 		return err
@@ -240,7 +248,7 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) err
 	if req.Grant.Role, err = dialects.CallerRole(info); err != nil {
 		return err
 	}
-	req.Name = dialects.CallerName(c.caller)
+	req.Name = dialects.CallerName(c.caller.number)
 	if err := c.session.Move(ctx, req); err != nil {
 		return err
 	}
@@ -269,6 +277,10 @@ func (c *call) isClosedToRule(ctx context.Context, room bridge.Info) bool {
 
 // refuseJoin tells the caller why a join has failed, and ends the call. It does nothing if err is nil.
 func (c *call) refuseJoin(err error) {
+	if errors.Is(err, errDraining) {
+		c.sayGoodbye(bridge.MessageOf(err), promptRestart)
+		return
+	}
 	switch bridge.CodeOf(err) {
 	case 0:
 	case bridge.RoomLocked:

@@ -43,11 +43,17 @@ func TestUnacknowledgedCallDoesNotJoin(t *testing.T) {
 			if w.press(siptest.ID + siptest.PIN); !w.caller().ID.IsZero() {
 				w.Fatal("the caller has joined without an ACK")
 			}
+			select {
+			case <-w.peer().Config.Plain.Confirmed:
+				w.Error("RTP may start without an ACK")
+			default:
+			}
 			tag := p.Response().To().Params.GetOr("tag", "")
 			p.Send(strings.Replace(p.Text("ACK", ""), "dragoman.test>", "dragoman.test>;tag="+tag, 1))
 			if w.caller().ID.IsZero() {
 				w.Error("the caller has not joined after the ACK")
 			}
+			<-w.peer().Config.Plain.Confirmed
 		})
 	}
 }

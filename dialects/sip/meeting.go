@@ -36,6 +36,9 @@ func (c *call) onMoved(ctx context.Context, e bridge.SessionMoved) {
 func (c *call) enterRoom(ctx context.Context, at bridge.Snapshot, greeting string) {
 	c.self, c.waiting, c.consentRule, c.recording = at.Self, at.Waiting, at.Room.Consent, at.Room.Recording
 	c.feed.Detach()
+	if c.restarting {
+		defer c.play(promptRestart) // the keys of the PIN or the greeting may have cut it off
+	}
 	if c.waiting {
 		c.interrupt(promptWaiting)
 		return

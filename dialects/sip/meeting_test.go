@@ -104,7 +104,7 @@ func TestWaitingRoom(t *testing.T) {
 			p.Accept("INVITE", siptest.Offer("sendrecv"))
 		}
 		w.do(bridge.Kick{Target: id})
-		if bye := p.Accept("BYE", ""); bye.Route() == nil || bye.Recipient.Host != "phone.test" {
+		if bye := p.Accept("BYE", ""); bye.Route() == nil || bye.Recipient.Host != "phone.invalid" {
 			w.Errorf("the BYE ignores the route set:\n%s", bye)
 		}
 	})

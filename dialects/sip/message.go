@@ -17,8 +17,9 @@ type message struct {
 }
 
 const (
-	allowedMethods = "INVITE, ACK, BYE, CANCEL, OPTIONS, UPDATE, INFO"
+	allowedMethods = "INVITE, ACK, BYE, CANCEL, OPTIONS, UPDATE, INFO, PRACK"
 	typeSDP        = "application/sdp"
+	acceptedTypes  = typeSDP + ", multipart/mixed"
 
 	statusIntervalTooSmall = 422
 )
@@ -44,7 +45,7 @@ func (m message) respond(status int, headers ...sip.Header) {
 	case m.tx != nil:
 		_ = m.tx.Respond(res)
 	default:
-		_ = m.flow.WriteMsg(res)
+		m.flow.write(res)
 	}
 }
 
@@ -75,9 +76,10 @@ func headerTokens(m sip.Message, names ...string) (all []string) {
 	return all
 }
 
-// unsupportedExtensions returns the extensions that a request requires and the server lacks.
+// unsupportedExtensions returns the extensions that a request requires and the server lacks. 100rel needs no
+// action, because the only provisional response is 100, which is never sent reliably (RFC 3262, 3).
 func unsupportedExtensions(req *sip.Request) string {
-	return strings.Join(slices.DeleteFunc(headerTokens(req, "Require"), func(t string) bool { return t == "timer" }), ", ")
+	return strings.Join(slices.DeleteFunc(headerTokens(req, "Require"), func(t string) bool { return t == "timer" || t == "100rel" }), ", ")
 }
 
 func contentType(m sip.Message) string {

@@ -43,6 +43,8 @@ const (
 	promptConsentNo    = "consent-no"
 	promptBreakout     = "breakout"
 	promptMainRoom     = "main-room"
+	promptRestart      = "restart"
+	promptRestartOff   = "restart-off"
 	promptGoodbye      = "goodbye"
 )
 
@@ -123,6 +125,15 @@ func (c *call) playRecordingNotice(ctx context.Context) {
 	c.log.Warn("could not play the recording notice; the caller is recorded only after consenting", "err", err)
 	if c.session.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentNo}) != nil {
 		c.end("the caller could be neither notified of the recording nor left out of it")
+	}
+}
+
+// announceRestart notifies the caller that the node is about to end the call, or that it no longer is.
+func (c *call) announceRestart(on bool) {
+	if c.restarting = on; on {
+		c.play(promptRestart)
+	} else {
+		c.play(promptRestartOff)
 	}
 }
 

@@ -57,7 +57,7 @@ func TestBadRequestsLeaveOtherCallsAlone(t *testing.T) {
 		}{
 			{400, "not SDP", "Subject: a"},
 			{415, "text", "Content-Type: text/plain"},
-			{420, offer, "Require: 100rel"},
+			{420, offer, "Require: precondition"},
 			{422, offer, "Session-Expires: 30"},
 			{400, offer, "Session-Expires: soon"},
 			{488, strings.NewReplacer("AVP 8", "AVP 18", "8 PCMA", "18 G729").Replace(offer), "Subject: a"},
@@ -119,8 +119,8 @@ func TestSessionTimers(t *testing.T) {
 }
 
 func TestRegistration(t *testing.T) {
-	listen := func() net.PacketConn {
-		c, err := net.ListenPacket("udp", "127.0.0.1:0")
+	listen := func() *net.UDPConn {
+		c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -160,6 +160,7 @@ func FuzzRequests(f *testing.F) {
 	f.Add("INFO", "Content-Type: application/dtmf-relay", "Signal= 11\r\n")
 	f.Add("UPDATE", "Session-Expires: 4294967295;refresher=uas", "")
 	f.Add("INVITE", `Authorization: Digest realm="dragoman", nonce="1.2"`, siptest.Offer("inactive"))
+	f.Add("INVITE", "Record-Route: <sips:[::1]:99999;lr>\r\nP-Asserted-Identity: <tel:1>\r\nPrivacy: id", "")
 	f.Fuzz(func(t *testing.T, method, header, body string) {
 		inWorld(t, nil, func(w *world) {
 			good, inside, outside := w.join(), w.join(), w.phone()

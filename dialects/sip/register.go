@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,14 +16,16 @@ import (
 	"github.com/icholy/digest"
 
 	"dragoman/bridge"
+	"dragoman/dialects/sip/locate"
 )
 
 // Registration is an account at a provider that sends calls only to registered devices (RFC 3261, 10).
 type Registration struct {
-	Server    string // host and port; empty: no registration
-	Transport string // udp, tcp or tls
+	Server    string // a host, with or without a port; empty: no registration
+	Transport string // udp, tcp or tls; empty: as DNS selects, or else udp
 	Domain    string // empty: the server's host
 	Username  string
+	Login     string // empty: Username
 	Password  bridge.Secret
 }
 
@@ -37,30 +39,28 @@ const (
 type registrar struct {
 	Registration
 	server      *Server
-	trunk       string
+	trunk       Trunk
 	mailbox     chan message
 	callID, tag string
 	seq         uint32
 	expiry      time.Duration
-	flow        *flow
-	lost        <-chan struct{} // closed when the connection ends; nil for UDP
-	disconnect  func()
+	flow        *flow // nil: no server is selected
 }
 
 func newRegistrar(s *Server, t Trunk) *registrar {
 	return &registrar{
-		Registration: t.Register, server: s, trunk: t.Name, mailbox: make(chan message, mailboxSize), callID: rand.Text(), tag: rand.Text(),
-		expiry: registerExpiry, disconnect: func() {},
+		Registration: t.Register, server: s, trunk: t, mailbox: make(chan message, mailboxSize), callID: rand.Text(), tag: rand.Text(),
+		expiry: registerExpiry,
 	}
 }
 
 func (r *registrar) key() string { return mailboxKey(r.callID, r.tag) }
 
-// run registers until ctx ends, and then removes the registration. A connection lasts until sockets ends.
-func (r *registrar) run(ctx, sockets context.Context) {
-	log, registered := r.server.env.Log.With("trunk", r.trunk, "server", r.Server), false
+// run registers until ctx ends, and then removes the registration.
+func (r *registrar) run(ctx context.Context) {
+	log, registered := r.server.env.Log.With("trunk", r.trunk.Name, "server", r.Server), false
 	for ctx.Err() == nil {
-		granted, err := r.register(ctx, sockets)
+		granted, err := r.register(ctx)
 		if err != nil && ctx.Err() == nil {
 			log.Warn("SIP registration failed", "err", err)
 		} else if err == nil && !registered {
@@ -84,8 +84,8 @@ func (r *registrar) keepAlive(ctx context.Context, d time.Duration) {
 	for refresh := time.After(d); ; {
 		select {
 		case <-time.After(keepAlivePeriod):
-			_ = r.flow.send([]byte("\r\n\r\n")) // lost reports a closed connection
-		case <-r.lost:
+			r.flow.send([]byte("\r\n\r\n"))
+		case <-r.flow.closed:
 			r.flow = nil
 			pause(ctx, time.Second)
 			return
@@ -97,13 +97,53 @@ func (r *registrar) keepAlive(ctx context.Context, d time.Duration) {
 	}
 }
 
-// register creates or refreshes the registration, and returns its lifetime.
-func (r *registrar) register(ctx, sockets context.Context) (time.Duration, error) {
-	if r.flow == nil {
-		if err := r.connect(ctx, sockets); err != nil {
-			return 0, err
+// register creates or refreshes the registration, and returns its lifetime. It stays with one server until that fails,
+// and then tries the others (RFC 3263, 4.3).
+func (r *registrar) register(ctx context.Context) (granted time.Duration, err error) {
+	previous := r.flow
+	if previous != nil {
+		if granted, err = r.refresh(ctx); r.flow != nil {
+			return granted, err
 		}
 	}
+	targets, err := r.locateServers(ctx)
+	if i := slices.IndexFunc(targets, func(t locate.Target) bool { return previous != nil && t.Addr == previous.remote }); i >= 0 {
+		targets = slices.Concat(targets[:i], targets[i+1:], targets[i:i+1])
+	}
+	for _, t := range targets {
+		if r.flow, err = r.connect(ctx, t); err != nil {
+			continue
+		}
+		if granted, err = r.refresh(ctx); r.flow != nil {
+			break
+		}
+	}
+	return granted, err
+}
+
+// locateServers returns at least one server, or an error. The servers of a domain must be in the trunk's networks,
+// whereas a host with a port is the operator's own choice.
+func (r *registrar) locateServers(ctx context.Context) ([]locate.Target, error) {
+	ctx, cancel := context.WithTimeout(ctx, transactionTimeout)
+	defer cancel()
+	host, port := locate.SplitHostPort(r.Server)
+	transport := strings.ToUpper(r.Transport)
+	if transport == "" && port == 0 && r.trunk.RequireSRTP {
+		transport = viaTLS
+	}
+	all, err := r.server.locateHost(ctx, host, port, transport)
+	if err != nil || port != 0 || len(r.trunk.Networks) == 0 {
+		return all, err
+	}
+	first := all[0].Addr.Addr()
+	if all = slices.DeleteFunc(all, func(t locate.Target) bool { return !contains(r.trunk.Networks, t.Addr.Addr()) }); len(all) == 0 {
+		return nil, fmt.Errorf("the registrar's address %s is not in sip.trunks[].addresses", first)
+	}
+	return all, nil
+}
+
+// refresh registers at the selected server, and deselects a server that fails.
+func (r *registrar) refresh(ctx context.Context) (time.Duration, error) {
 	res, err := r.exchange(ctx, r.expiry)
 	if err == nil && res.StatusCode == sip.StatusIntervalToBrief {
 		r.expiry = max(r.expiry, parseSeconds(headerValue(res, "Min-Expires")))
@@ -111,9 +151,12 @@ func (r *registrar) register(ctx, sockets context.Context) (time.Duration, error
 	}
 	switch {
 	case err != nil:
-		r.flow = nil
+		r.disconnect(ctx)
 		return 0, err
 	case !res.IsSuccess():
+		if res.StatusCode/100 == 5 || res.StatusCode == sip.StatusRequestTimeout {
+			r.disconnect(ctx)
+		}
 		return 0, fmt.Errorf("the server responded with status %d", res.StatusCode)
 	}
 	granted := cmp.Or(parseSeconds(headerValue(res, "Expires")), r.expiry)
@@ -133,30 +176,34 @@ func parseSeconds(text string) time.Duration {
 	return time.Duration(n) * time.Second
 }
 
-// connect resolves the server, and opens a connection unless the transport is UDP. Calls arrive on the same flow.
-func (r *registrar) connect(ctx, sockets context.Context) error {
-	r.disconnect()
+// connect returns a flow to a server. Calls arrive on the same flow.
+func (r *registrar) connect(ctx context.Context, t locate.Target) (*flow, error) {
+	s := r.server
+	from := s.cfg.Address(t.Addr.Addr())
+	if t.Transport == viaUDP {
+		if s.udp == nil {
+			return nil, errors.New("UDP needs sip.listen")
+		}
+		return s.datagramFlow(from, t.Addr), nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	transport, dial := strings.ToUpper(r.Transport), new(net.Dialer).DialContext
-	switch transport {
-	case viaTLS:
-		dial = new(tls.Dialer).DialContext
-	case viaTCP:
-	default:
-		to, err := net.ResolveUDPAddr("udp", r.Server)
-		if err == nil {
-			r.flow = r.server.datagramFlow(to)
-		}
-		return err
-	}
-	conn, err := dial(ctx, "tcp", r.Server)
+	conn, err := s.dialTarget(ctx, from, t)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	f, open := r.server.serveConnection(sockets, conn, transport, func() {})
-	r.flow, r.lost, r.disconnect = f, open.Done(), func() { _ = conn.Close() } // it may be closed already
-	return nil
+	f := &flow{transport: t.Transport}
+	s.serveConnection(conn, f, func() {})
+	f.keepOpen(r.trunk.Name)
+	return f, nil
+}
+
+// disconnect deselects the server, except during a shutdown, when calls need the connection for their BYE.
+func (r *registrar) disconnect(ctx context.Context) {
+	if ctx.Err() == nil {
+		r.flow.close()
+		r.flow = nil
+	}
 }
 
 // exchange sends a REGISTER, answers one challenge, and returns the final response.
@@ -179,7 +226,7 @@ func (r *registrar) exchange(ctx context.Context, expiry time.Duration) (*sip.Re
 	}
 	req = r.newRegister(expiry)
 	credentials, err := digest.Digest(challenge, digest.Options{
-		Method: string(sip.REGISTER), URI: req.Recipient.String(), Username: r.Username, Password: string(r.Password),
+		Method: string(sip.REGISTER), URI: req.Recipient.String(), Username: cmp.Or(r.Login, r.Username), Password: string(r.Password),
 	})
 	if err != nil {
 		return nil, err
@@ -189,23 +236,22 @@ func (r *registrar) exchange(ctx context.Context, expiry time.Duration) (*sip.Re
 }
 
 func (r *registrar) roundTrip(ctx context.Context, req *sip.Request) (*sip.Response, error) {
-	pending := newRetransmitter()
-	pending.send(r.flow, req)
-	if res := pending.await(ctx, r.flow, r.mailbox); res != nil {
+	if res := roundTrip(ctx, r.flow, req, r.mailbox); res != nil {
 		return res, nil
 	}
 	return nil, errors.New("the server does not respond")
 }
 
 func (r *registrar) newRegister(expiry time.Duration) *sip.Request {
-	host := r.Server[:max(0, strings.LastIndex(r.Server, ":"))]
-	domain := sip.Uri{Scheme: "sip", Host: cmp.Or(r.Domain, host)}
+	host, _ := locate.SplitHostPort(r.Server)
+	user, userDomain, _ := strings.Cut(r.Username, "@")
+	domain := sip.Uri{Scheme: "sip", Host: cmp.Or(r.Domain, userDomain, host)}
 	account, contact := domain, r.server.localURI(r.flow)
-	account.User, contact.User = r.Username, r.Username
+	account.User, contact.User = user, user
 	from := sip.FromHeader{Address: account}
 	from.Params.Add("tag", r.tag)
 	r.seq++
-	req := r.server.newRequest(r.flow, domain, from, sip.ToHeader{Address: account}, r.callID, sip.CSeqHeader{SeqNo: r.seq, MethodName: sip.REGISTER})
+	req := newRequest(r.flow.transport, contact, domain, from, sip.ToHeader{Address: account}, r.callID, sip.CSeqHeader{SeqNo: r.seq, MethodName: sip.REGISTER})
 	req.AppendHeader(&sip.ContactHeader{Address: contact})
 	req.AppendHeader(sip.NewHeader("Expires", seconds(expiry)))
 	return req

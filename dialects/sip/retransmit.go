@@ -32,12 +32,6 @@ func (r *retransmitter) start(msg sip.Message) {
 	r.timer.Reset(timerT1)
 }
 
-// send sends a request and starts repeating it. A failure shows as a timeout.
-func (r *retransmitter) send(f *flow, req *sip.Request) {
-	_ = f.WriteMsg(req)
-	r.start(req)
-}
-
 func (r *retransmitter) stop() {
 	r.msg = nil
 	r.timer.Stop()
@@ -50,7 +44,7 @@ func (r *retransmitter) resend(f *flow) bool {
 		return false
 	}
 	if _, isResponse := r.msg.(*sip.Response); isResponse || f.transport == viaUDP { // RFC 3261, 13.3.1.4
-		_ = f.WriteMsg(r.msg)
+		f.write(r.msg)
 	}
 	r.interval = min(2*r.interval, timerT2)
 	r.timer.Reset(min(r.interval, time.Until(r.deadline)))
@@ -65,8 +59,12 @@ func (r *retransmitter) matches(m sip.Message) bool {
 // shutdownGrace is how long a stopping server waits for the responses to its last requests.
 const shutdownGrace = time.Second
 
-// await returns the final response to the repeated request, or nil. It refuses the requests in the mailbox.
-func (r *retransmitter) await(ctx context.Context, f *flow, mailbox <-chan message) *sip.Response {
+// roundTrip sends a request outside of a dialog, and returns its final response, or nil. It refuses the requests in the
+// mailbox.
+func roundTrip(ctx context.Context, f *flow, req *sip.Request, mailbox <-chan message) *sip.Response {
+	r := newRetransmitter()
+	f.write(req)
+	r.start(req)
 	defer r.stop()
 	var grace <-chan time.Time
 	for stopping := ctx.Done(); ; {
@@ -78,7 +76,7 @@ func (r *retransmitter) await(ctx context.Context, f *flow, mailbox <-chan messa
 				return m.res
 			}
 		case <-r.timer.C:
-			if !r.resend(f) {
+			if f.isClosed() || !r.resend(f) {
 				return nil
 			}
 		case <-stopping:
@@ -89,10 +87,10 @@ func (r *retransmitter) await(ctx context.Context, f *flow, mailbox <-chan messa
 	}
 }
 
-// newRequest returns a request without a body, to be sent on a flow.
-func (s *Server) newRequest(f *flow, target sip.Uri, from sip.FromHeader, to sip.ToHeader, callID string, cseq sip.CSeqHeader) *sip.Request {
-	req, local := sip.NewRequest(cseq.MethodName, target), s.localURI(f)
-	via := &sip.ViaHeader{ProtocolName: "SIP", ProtocolVersion: "2.0", Transport: f.transport, Host: strings.Trim(local.Host, "[]"), Port: local.Port}
+// newRequest returns a request without a body. local is the address for its responses.
+func newRequest(transport string, local, target sip.Uri, from sip.FromHeader, to sip.ToHeader, callID string, cseq sip.CSeqHeader) *sip.Request {
+	req := sip.NewRequest(cseq.MethodName, target)
+	via := &sip.ViaHeader{ProtocolName: "SIP", ProtocolVersion: "2.0", Transport: transport, Host: strings.Trim(local.Host, "[]"), Port: local.Port}
 	via.Params.Add("branch", sip.GenerateBranch())
 	via.Params.Add("rport", "")
 	for _, h := range []sip.Header{via, new(sip.MaxForwardsHeader(70)), &from, &to, new(sip.CallIDHeader(callID)), &cseq} {

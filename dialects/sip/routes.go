@@ -41,6 +41,13 @@ func (t trunk) mediaNetworks(sender netip.Addr) []netip.Prefix {
 	return []netip.Prefix{netip.PrefixFrom(sender.WithZone(""), sender.BitLen())}
 }
 
+// allowsDestination reports whether a header of a call from sender may direct requests to an address. A trunk with
+// wide networks must not reach the node's private or loopback network from outside.
+func (t trunk) allowsDestination(sender, to netip.Addr) bool {
+	return to == sender || contains(t.Networks, to) && (to.IsGlobalUnicast() || to.IsLoopback()) &&
+		to.IsLoopback() == sender.IsLoopback() && to.IsPrivate() == sender.IsPrivate()
+}
+
 func contains(networks []netip.Prefix, a netip.Addr) bool {
 	return slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(a.WithZone("")) })
 }
@@ -65,7 +72,7 @@ const (
 // loadRoutes returns the current routes. While the database is unreachable, it returns the last known ones.
 func (s *Server) loadRoutes(ctx context.Context) *routeTable {
 	old := s.routes.Load()
-	if old != nil && time.Since(old.read) < routesMaxAge {
+	if time.Since(old.read) < routesMaxAge {
 		return old
 	}
 	ctx, cancel := context.WithTimeout(ctx, routesTimeout)
@@ -79,14 +86,19 @@ func (s *Server) loadRoutes(ctx context.Context) *routeTable {
 			table.trunks = append(table.trunks, t)
 		}
 	}
-	for _, t := range s.cfg.Trunks {
-		table.trunks = append(table.trunks, trunk{Trunk: t})
-	}
-	if err != nil && old != nil {
+	table.trunks = append(table.trunks, s.configuredTrunks()...)
+	if err != nil {
 		table.trunks, table.rules = old.trunks, old.rules
 	}
 	s.routes.Store(table)
 	return table
+}
+
+func (s *Server) configuredTrunks() (all []trunk) {
+	for _, t := range s.cfg.Trunks {
+		all = append(all, trunk{Trunk: t})
+	}
+	return all
 }
 
 func storedTrunk(r persist.CallRoute) (trunk, bool) {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -16,23 +17,42 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"dragoman/bridge"
+	"dragoman/bridge/udpsource"
 	"dragoman/dialects"
+	"dragoman/dialects/sip/locate"
 )
 
 // Name is the name of the dialect.
 const Name = "sip"
 
+const entryRoomPrefix = Name + "*"
+
+// IsEntryRoom reports whether a room holds the calls that have not joined a meeting yet.
+func IsEntryRoom(room bridge.RoomID) bool { return strings.HasPrefix(string(room), entryRoomPrefix) }
+
 // Config holds the settings of a Server. config.SIP documents those that an operator chooses.
 type Config struct {
 	// The sockets, of which any may be nil. TLS is a TCP listener. The server closes them.
-	UDP       net.PacketConn
+	UDP       *net.UDPConn
 	TCP, TLS  net.Listener
-	TLSConfig *tls.Config // required with TLS
+	TLSConfig *tls.Config // required with TLS; its RootCAs verify the trunks
+	TLSName   string
+
+	// Locate finds the servers of a host, as locate.Resolver.Locate does. nil: only IP addresses are usable.
+	Locate func(ctx context.Context, host string, port uint16, transport string) ([]locate.Target, error)
+	// Dial opens a TCP connection, as the function Dial does. nil: the server opens no connections.
+	Dial func(ctx context.Context, from netip.Addr, to netip.AddrPort) (net.Conn, error)
 
 	// Address returns the address under which a trunk reaches this node.
 	Address func(trunk netip.Addr) netip.Addr
+	// Advertises reports whether a local address replaces Address for the calls that arrive at it. It may be nil.
+	Advertises func(local netip.Addr) bool
 	// Draining reports whether the node refuses new calls.
 	Draining func() bool
+	// AcceptsClients reports whether the drain state allows a caller to join a room. It may be nil.
+	AcceptsClients func(context.Context, bridge.RoomID) bool
+	// OnRefusal receives the refusals that are logged as warnings. It may be nil.
+	OnRefusal func(remote netip.Addr, reason string)
 
 	RTPAddress          netip.Addr // of the RTP sockets; invalid: all interfaces
 	FirstPort, LastPort uint16
@@ -47,13 +67,14 @@ type Config struct {
 
 // Trunk is a source of calls. It must have Networks, a Username or both.
 type Trunk struct {
-	Name        string
-	Networks    []netip.Prefix
-	Media       []netip.Prefix // empty: Networks, or else the address that sent the INVITE
-	Username    string
-	Password    bridge.Secret
-	RequireSRTP bool
-	Register    Registration
+	Name          string
+	Networks      []netip.Prefix
+	Media         []netip.Prefix // empty: Networks, or else the address that sent the INVITE
+	Username      string
+	Password      bridge.Secret
+	RequireSRTP   bool
+	SharedNumbers []string
+	Register      Registration
 }
 
 // Stats holds the metrics of a Server.
@@ -78,6 +99,10 @@ type Server struct {
 	routes    atomic.Pointer[routeTable]
 	count     counters
 	strangers strangers
+	refusals  refusalLimiter
+	udp       *udpsource.Conn // nil without Config.UDP
+	streams   streamSet
+	sockets   context.Context // ends after the last call
 
 	inbox    chan message // to the dispatcher
 	pending  chan message // to the admitter
@@ -94,7 +119,7 @@ const queueSize = 256
 // Start serves the sockets of cfg until Close. Of env it uses Host, Gate, Store, IDs and Log.
 func Start(cfg Config, env dialects.Env) (*Server, error) {
 	s := &Server{
-		cfg: cfg, env: env, parser: sip.NewParser(), entryRoom: bridge.RoomID(Name + "*" + rand.Text()), nonceKey: []byte(rand.Text()),
+		cfg: cfg, env: env, parser: sip.NewParser(), entryRoom: bridge.RoomID(entryRoomPrefix + rand.Text()), nonceKey: []byte(rand.Text()),
 		inbox: make(chan message, queueSize), pending: make(chan message, queueSize), admitted: make(chan *call), ended: make(chan string),
 	}
 	s.parser.MaxMessageLength = maxMessage
@@ -106,12 +131,16 @@ func Start(cfg Config, env dialects.Env) (*Server, error) {
 	// The sockets stay open until the calls have sent their BYE.
 	calls, stop := context.WithCancel(context.Background())
 	sockets, closeSockets := context.WithCancel(context.Background())
-	s.stop = stop
+	s.stop, s.sockets = stop, sockets
+	if cfg.UDP != nil {
+		s.udp = udpsource.New(cfg.UDP)
+	}
+	s.routes.Store(&routeTable{trunks: s.configuredTrunks()})
 	d := newDispatcher(s)
 	for _, t := range cfg.Trunks {
 		if t.Register.Server != "" {
 			r := newRegistrar(s, t)
-			d.open(r.key(), r.mailbox, func() { r.run(calls, sockets) })
+			d.open(r.key(), r.mailbox, func() { r.run(calls) })
 		}
 	}
 	s.spawn(func() {

@@ -3,23 +3,23 @@ package sip
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
 	"io"
 	"net"
 	"net/netip"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/emiago/sipgo/sip"
+
+	"dragoman/dialects/sip/locate"
 )
 
 // The transports, as in a Via header.
 const (
-	viaUDP = "UDP"
-	viaTCP = "TCP"
-	viaTLS = "TLS"
+	viaUDP = locate.UDP
+	viaTCP = locate.TCP
+	viaTLS = locate.TLS
 )
 
 const (
@@ -30,21 +30,37 @@ const (
 	retryDelay   = 100 * time.Millisecond
 )
 
-// A flow is the way back to the sender of a message (RFC 5626, 3). All responses and requests take it, so no header
-// can direct a message to another host. It implements sip.Connection.
+// A flow is a connection, or a pair of UDP addresses (RFC 5626, 3). It implements sip.Connection.
 type flow struct {
 	transport string
 	remote    netip.AddrPort
 	local     net.Addr
-	send      func([]byte) error // does not block
-	keepOpen  func()             // lifts the limits of a connection that has not authenticated a call
+	send      func([]byte)       // does not block; a failure shows as a timeout or in closed
+	keepOpen  func(trunk string) // lifts the limits of a connection that has not authenticated a call
+	closed    <-chan struct{}    // nil for UDP
+	close     func()
+	handshake *handshake // nil unless the TLS listener has accepted the connection
 }
+
+func (f *flow) isClosed() bool {
+	select {
+	case <-f.closed:
+		return true
+	default:
+		return false
+	}
+}
+
+func (f *flow) write(m sip.Message) { f.send([]byte(m.String())) }
 
 // LocalAddr implements sip.Connection.
 func (f *flow) LocalAddr() net.Addr { return f.local }
 
 // WriteMsg implements sip.Connection.
-func (f *flow) WriteMsg(m sip.Message) error { return f.send([]byte(m.String())) }
+func (f *flow) WriteMsg(m sip.Message) error {
+	f.write(m)
+	return nil
+}
 
 // Ref implements sip.Connection. A flow's reader owns the socket, so references are not counted.
 func (*flow) Ref(int) int { return 1 }
@@ -58,18 +74,6 @@ func (*flow) Close() error { return nil }
 func addrPortOf(a net.Addr) netip.AddrPort {
 	at, _ := netip.ParseAddrPort(a.String()) // UDP and TCP addresses are valid
 	return netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
-}
-
-// localURI returns the URI under which the other end of a flow reaches this node.
-func (s *Server) localURI(f *flow) sip.Uri {
-	u := sip.Uri{Scheme: "sip", Host: s.cfg.Address(f.remote.Addr()).String(), Port: int(addrPortOf(f.local).Port())}
-	if strings.Contains(u.Host, ":") {
-		u.Host = "[" + u.Host + "]"
-	}
-	if f.transport != viaUDP {
-		u.UriParams.Add("transport", strings.ToLower(f.transport))
-	}
-	return u
 }
 
 func (s *Server) startReaders(ctx context.Context) {
@@ -105,27 +109,6 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-func (s *Server) datagramFlow(to net.Addr) *flow {
-	return &flow{transport: viaUDP, remote: addrPortOf(to), local: s.cfg.UDP.LocalAddr(), keepOpen: func() {}, send: func(data []byte) error {
-		_, err := s.cfg.UDP.WriteTo(data, to)
-		return err
-	}}
-}
-
-func (s *Server) readDatagrams(ctx context.Context) {
-	buf := make([]byte, sip.ParseMaxMessageLength)
-	for {
-		n, from, err := s.cfg.UDP.ReadFrom(buf)
-		switch {
-		case err != nil && !pause(ctx, retryDelay):
-			return
-		case err == nil && len(bytes.Trim(buf[:n], "\r\n\x00 ")) > 0: // not a keep-alive
-			msg, err := s.parser.ParseSIP(bytes.Clone(buf[:n]))
-			s.deliver(ctx, s.datagramFlow(from), msg, err)
-		}
-	}
-}
-
 // deliver passes a parser's result to the dispatcher. Neither a message nor a parser's error may be logged, because
 // they can contain keys of a PIN.
 func (s *Server) deliver(ctx context.Context, f *flow, msg sip.Message, parseErr error) {
@@ -141,6 +124,9 @@ func (s *Server) deliver(ctx context.Context, f *flow, msg sip.Message, parseErr
 	}
 	msg.SetTransport(f.transport)
 	msg.SetSource(f.remote.String())
+	if m.req != nil && m.req.Via() != nil {
+		m.flow = s.applyVia(f, m.req.Via())
+	}
 	if parseErr != nil || !isComplete(msg) {
 		if s.count.junk.Add(1); m.req != nil && m.req.Via() != nil {
 			m.respond(sip.StatusBadRequest)
@@ -178,13 +164,14 @@ func (s *Server) accept(ctx context.Context, l net.Listener, transport string) {
 			_ = conn.Close() // nothing was written
 			continue
 		}
+		f := &flow{transport: transport}
 		if transport == viaTLS {
-			conn = tls.Server(conn, s.cfg.TLSConfig)
+			conn, f.handshake = acceptTLS(conn, s.cfg.TLSConfig)
 		}
 		if !listed {
 			_ = conn.SetReadDeadline(time.Now().Add(loginTimeout)) // fails only if the connection is closed
 		}
-		s.serveConnection(ctx, conn, transport, release)
+		s.serveConnection(conn, f, release)
 	}
 }
 
@@ -194,6 +181,7 @@ func (s *Server) admitConnection(from netip.Addr, known, listed bool) (release f
 	switch open := int(s.count.connections.Load()); {
 	case !known:
 		s.count.forbidden.Add(1)
+		s.reportRefusal(from, refusedAddress)
 		return nil, false
 	case listed:
 		release, ok = func() {}, open < 2*s.cfg.MaxCalls
@@ -202,7 +190,7 @@ func (s *Server) admitConnection(from netip.Addr, known, listed bool) (release f
 	}
 	if !ok {
 		s.count.limited.Add(1)
-		s.env.Log.Debug("SIP connection refused: too many connections (sip.max_calls)", "remote", from)
+		s.reportRefusal(from, refusedConnections)
 	}
 	return release, ok
 }
@@ -234,27 +222,31 @@ func (s *strangers) add(from netip.Addr, limit int) (release func(), ok bool) {
 	}), true
 }
 
-// serveConnection starts the reader and the writer of a connection. The context that it returns ends with them.
-// It calls release when the connection authenticates a call or ends.
-func (s *Server) serveConnection(ctx context.Context, conn net.Conn, transport string, release func()) (*flow, context.Context) {
-	ctx, cancel := context.WithCancel(ctx)
+// serveConnection completes the flow of a connection, and starts its reader and writer. It calls release when the
+// connection authenticates a call or ends.
+func (s *Server) serveConnection(conn net.Conn, f *flow, release func()) {
+	ctx, cancel := context.WithCancel(s.sockets)
 	queue := make(chan []byte, writeQueue)
-	f := &flow{transport: transport, remote: addrPortOf(conn.RemoteAddr()), local: conn.LocalAddr()}
-	f.keepOpen = func() {
+	f.remote, f.closed, f.close = addrPortOf(conn.RemoteAddr()), ctx.Done(), cancel
+	if f.local == nil {
+		f.local = conn.LocalAddr()
+	}
+	f.keepOpen = func(trunk string) {
 		release()
+		s.streams.setTrunk(f, trunk)
 		_ = conn.SetReadDeadline(time.Time{}) // fails only if the connection is closed
 	}
-	f.send = func(data []byte) error {
+	f.send = func(data []byte) {
 		select {
 		case queue <- data:
-			return ctx.Err()
 		default:
 			cancel()
-			return net.ErrClosed
 		}
 	}
+	s.streams.add(f)
 	s.count.connections.Add(1)
 	s.spawn(func() {
+		defer s.streams.remove(f)
 		defer cancel()
 		defer release()
 		s.readStream(ctx, conn, f)
@@ -264,7 +256,6 @@ func (s *Server) serveConnection(ctx context.Context, conn net.Conn, transport s
 		defer conn.Close()
 		writeStream(ctx, conn, queue)
 	})
-	return f, ctx
 }
 
 // writeStream writes the queue until ctx ends, and then the remaining messages, such as the response to a syntax error.
@@ -294,7 +285,7 @@ func (s *Server) readStream(ctx context.Context, conn net.Conn, f *flow) {
 		}
 		if !partial && len(bytes.Trim(buf[:n], "\r\n")) == 0 {
 			if n >= len("\r\n\r\n") { // RFC 5626, 4.4.1
-				_ = f.send([]byte("\r\n")) // the next Read reports a closed connection
+				f.send([]byte("\r\n"))
 			}
 			continue
 		}

@@ -42,6 +42,7 @@ type world struct {
 	listener *memnet.Listener
 	mo       *bridge.Session
 	port     int
+	dialled  chan net.Conn // see withDialer
 }
 
 func inWorld(t *testing.T, change func(*world), f func(*world)) {

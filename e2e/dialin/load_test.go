@@ -30,7 +30,7 @@ import (
 )
 
 // sippScenario returns a call that enters a PIN and hangs up.
-func sippScenario(pin string) string {
+func sippScenario(pin, inviteHeaders, inviteBody string) string {
 	seq := 0
 	request := func(method, toTag, kind, body string) string {
 		if method != "ACK" {
@@ -45,18 +45,36 @@ func sippScenario(pin string) string {
 		return "<send retrans=\"500\"><![CDATA[\n" + text + "\n]]></send>\n<recv response=\"100\" optional=\"true\"/>\n<recv response=\"200\"/>\n"
 	}
 	const tag = "[peer_tag_param]"
-	all := request("INVITE", "", "Content-Type: application/sdp\n", strings.ReplaceAll(siptest.Offer("sendrecv"), "\r", "")) + request("ACK", tag, "", "")
+	all := request("INVITE", "", inviteHeaders, inviteBody) + request("ACK", tag, "", "")
 	for _, key := range pin {
 		all += request("INFO", tag, "Content-Type: application/dtmf-relay\n", "Signal="+string(key)+"\n")
 	}
 	return "<?xml version=\"1.0\"?>\n<scenario name=\"dial-in\">\n" + all + request("BYE", tag, "", "") + "</scenario>\n"
 }
 
+func sippOffer() string {
+	return strings.NewReplacer("\r", "", "audio 9 ", "audio [media_port] ").Replace(siptest.Offer("sendrecv"))
+}
+
+// runSIPp plays a scenario a number of times over UDP, and as often over TCP.
+func runSIPp(t *testing.T, n *node.Node, scenario, called string, times int) {
+	dir := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(dir, "call.xml"), []byte(scenario), 0o600))
+	for _, transport := range []string{"u1", "t1"} {
+		port := vacantRange(t)
+		sipp := exec.CommandContext(t.Context(), "sipp", n.Ports().SIP, "-sf", "call.xml", "-s", called, "-t", transport, "-m", strconv.Itoa(times), "-l", "1", "-r", "1000",
+			"-i", "127.0.0.1", "-bind_local", "-p", strconv.Itoa(port), "-ci", "127.0.0.1", "-cp", strconv.Itoa(port+1),
+			"-mi", "127.0.0.1", "-mp", strconv.Itoa(vacantRange(t)), "-nostdin", "-timeout", "80s", "-timeout_error")
+		sipp.Dir = dir
+		if output, err := sipp.CombinedOutput(); err != nil {
+			t.Fatalf("sipp (make sipp installs it): %v\n%s", err, output)
+		}
+	}
+}
+
 func TestThousandCallsLeaveNothingBehind(t *testing.T) {
 	n := node.Start(t, node.Options{Config: listenForCalls, Level: slog.LevelWarn})
 	operator, number := openRoom(t, n)
-	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "call.xml"), []byte(sippScenario(number.PIN)), 0o600))
 	sockets := func() (count int) {
 		all, _ := filepath.Glob("/proc/self/fd/*")
 		for _, fd := range all {
@@ -67,16 +85,7 @@ func TestThousandCallsLeaveNothingBehind(t *testing.T) {
 		return count
 	}
 	goroutinesBefore, socketsBefore := runtime.NumGoroutine(), sockets()
-	for _, transport := range []string{"u1", "t1"} {
-		port := vacantRange(t)
-		sipp := exec.CommandContext(t.Context(), "sipp", n.Ports().SIP, "-sf", "call.xml", "-s", number.ID, "-t", transport, "-m", "500", "-l", "1", "-r", "1000",
-			"-i", "127.0.0.1", "-bind_local", "-p", strconv.Itoa(port), "-ci", "127.0.0.1", "-cp", strconv.Itoa(port+1),
-			"-mi", "127.0.0.1", "-mp", strconv.Itoa(vacantRange(t)), "-nostdin", "-timeout", "80s", "-timeout_error")
-		sipp.Dir = dir
-		if output, err := sipp.CombinedOutput(); err != nil {
-			t.Fatalf("sipp (make sipp installs it): %v\n%s", err, output)
-		}
-	}
+	runSIPp(t, n, sippScenario(number.PIN, "Content-Type: application/sdp\n", sippOffer()), number.ID, 500)
 	await(t, "goroutines and sockets are released", func() bool { return runtime.NumGoroutine() <= goroutinesBefore && sockets() <= socketsBefore })
 	r, err := operator.Room(t.Context(), room)
 	if must(t, err); len(r.Participants) > 0 {

@@ -77,7 +77,8 @@ func startProgram(t *testing.T, dir, name string, args ...string) (output func()
 }
 
 // startKamailio starts a proxy that stays in the route of the calls that it forwards, and returns its address. route is
-// the script that selects the destination of a request outside of a dialog.
+// the script that selects the destination of a request outside of a dialog. The proxy closes a TCP connection after
+// it has forwarded an ACK.
 func startKamailio(t *testing.T, route string) string {
 	root, err := filepath.Abs("../../bin/kamailio")
 	must(t, err)
@@ -91,7 +92,8 @@ func startKamailio(t *testing.T, route string) string {
 	t.Setenv("LD_LIBRARY_PATH", modules[0])
 	dir, address := t.TempDir(), vacant.Addr(t)
 	must(t, os.WriteFile(filepath.Join(dir, "proxy.cfg"), fmt.Appendf(nil, `listen=udp:%s
-disable_tcp=yes
+listen=tcp:%[1]s
+tcp_children=1
 children=1
 auto_aliases=no
 dns=no
@@ -108,6 +110,9 @@ request_route {
 	if (!loose_route()) {
 		%s
 		record_route();
+	}
+	if (method == "ACK") {
+		set_forward_close();
 	}
 	t_relay();
 }

@@ -3,17 +3,19 @@
 package dialin
 
 import (
+	"net"
 	"strings"
 	"testing"
 
 	"dragoman/config"
 	"dragoman/dialects/admin"
+	"dragoman/dialects/sip/siptest"
 	"dragoman/e2e/node"
 )
 
 // registrarRoute makes Kamailio a provider that sends calls only to registered devices.
 const registrarRoute = `if (method == "REGISTER") {
-			if (!pv_www_authenticate("$fd", "sesame", "0")) {
+			if (!pv_www_authenticate("$fd", "sesame", "0") || $au != "ann") {
 				www_challenge("$fd", "1");
 				exit;
 			}
@@ -27,10 +29,14 @@ const registrarRoute = `if (method == "REGISTER") {
 
 func TestCallThroughARegistrar(t *testing.T) {
 	provider := startKamailio(t, registrarRoute)
+	system := net.DefaultResolver
+	t.Cleanup(func() { net.DefaultResolver = system })
+	net.DefaultResolver = siptest.StartDNS(t, `provider.test. NAPTR 10 0 "s" "SIP+D2U" "" servers.test.`,
+		"servers.test. SRV 0 0 "+strings.TrimPrefix(provider, "127.0.0.1:")+" proxy.test.", "proxy.test. A 127.0.0.1")
 	n := node.Start(t, node.Options{Config: func(c *config.Config) {
 		listenForCalls(c)
 		c.SIP.Trunks = []config.SIPTrunk{{
-			Name: "provider", Addresses: []string{"127.0.0.1"}, Register: config.SIPRegister{Server: provider, Username: "100", Password: "sesame"},
+			Name: "provider", Addresses: []string{"127.0.0.1"}, Register: config.SIPRegister{Server: "provider.test", Username: "100", Login: "ann", Password: "sesame"},
 		}}
 	}})
 	operator, number := openRoom(t, n)

@@ -1,7 +1,8 @@
-// Package siptest provides a scripted telephone and a store for tests of dial-in.
+// Package siptest provides a scripted telephone, a store and a name server for tests of dial-in.
 package siptest
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ func Offer(direction string) string {
 type Phone struct {
 	net.Conn
 	Caller, Called string
+	From           string // a URI; empty: that of Caller
+	Via, Contact   string // hosts, with optional ports and parameters
 
 	t             testing.TB
 	stream        *sip.ParserStream
@@ -35,7 +38,10 @@ type Phone struct {
 // NewPhone returns a telephone that uses a UDP, TCP or TLS connection, and closes that when the test ends.
 func NewPhone(t testing.TB, conn net.Conn, caller, called string) *Phone {
 	t.Cleanup(func() { _ = conn.Close() })
-	return &Phone{Conn: conn, Caller: caller, Called: called, t: t, stream: sip.NewParser().NewSIPStream(), callID: rand.Text()}
+	return &Phone{
+		Conn: conn, Caller: caller, Called: called, Via: conn.LocalAddr().String(), Contact: "phone.invalid",
+		t: t, stream: sip.NewParser().NewSIPStream(), callID: rand.Text(),
+	}
 }
 
 // Text returns the next request. A body is SDP unless a header gives its type.
@@ -46,10 +52,11 @@ func (p *Phone) Text(method, body string, headers ...string) string {
 	if body != "" && !strings.Contains(strings.Join(headers, ""), "Content-Type") {
 		headers = append(headers, "Content-Type: application/sdp")
 	}
-	return fmt.Sprintf("%[1]s sip:%[2]s@dragoman.test SIP/2.0\r\nVia: SIP/2.0/%[3]s phone.test;branch=z9hG4bK%[4]s\r\n"+
-		"From: <sip:%[5]s@phone.test>;tag=1\r\nTo: <sip:%[2]s@dragoman.test>%[6]s\r\nCall-ID: %[7]s\r\nCSeq: %[8]d %[1]s\r\n"+
-		"Contact: <sip:%[5]s@phone.test>\r\n%[9]s\r\n\r\n%[10]s", method, p.Called, strings.ToUpper(p.LocalAddr().Network()), p.branch, p.Caller,
-		p.toTag, p.callID, p.seq, strings.Join(append(headers, fmt.Sprint("Content-Length: ", len(body))), "\r\n"), body)
+	return fmt.Sprintf("%[1]s sip:%[2]s@dragoman.test SIP/2.0\r\nVia: SIP/2.0/%[3]s %[11]s;branch=z9hG4bK%[4]s\r\n"+
+		"From: <%[12]s>;tag=1\r\nTo: <sip:%[2]s@dragoman.test>%[6]s\r\nCall-ID: %[7]s\r\nCSeq: %[8]d %[1]s\r\n"+
+		"Contact: <sip:%[5]s@%[13]s>\r\n%[9]s\r\n\r\n%[10]s", method, p.Called, strings.ToUpper(p.LocalAddr().Network()), p.branch, p.Caller,
+		p.toTag, p.callID, p.seq, strings.Join(append(headers, fmt.Sprint("Content-Length: ", len(body))), "\r\n"), body,
+		p.Via, cmp.Or(p.From, "sip:"+p.Caller+"@phone.test"), p.Contact)
 }
 
 // Send sends text.
