@@ -6,6 +6,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/internal/moderate"
 )
 
 // mediaActions maps the actions of the media namespace to their handlers (PROTOCOL.md 8.1).
@@ -107,19 +108,11 @@ func (ms *membership) moderatorMute(ctx context.Context, q moderatorMute) error 
 	return nil
 }
 
-// unmutesOnLift reports whether lifting a forced mute makes a dialect's participants audible, because their clients
-// cannot signal an unmute. Their sessions enforce the request instead.
-func unmutesOnLift(dialect string) bool {
-	return dialect == "ahoy" || dialect == "spreed" || dialect == "whip"
-}
-
 func (ms *membership) mute(ctx context.Context, m *member, force bool) error {
 	one := []bridge.ParticipantID{m.info().ID}
-	if force && !unmutesOnLift(m.info().Dialect) {
-		for _, off := range []bool{false, true} {
-			if err := ms.session.Do(ctx, bridge.Mute{Targets: one, Track: bridge.Audio, Force: !off, Off: off}); err != nil {
-				return err
-			}
+	if force {
+		if err := moderate.MuteOnce(ctx, ms.session, m.info().ID, m.info().Dialect); err != nil {
+			return err
 		}
 	}
 	if m.info().Dialect != Name {

@@ -7,6 +7,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
+	"dragoman/dialects/internal/moderate"
 )
 
 const nsRecording = "recording"
@@ -102,26 +103,7 @@ func (ms *membership) stopRecording(ctx context.Context, q recordingRef) error {
 	case !ms.notices.IsRecording() || q != ms.recordingID():
 		return refuse("invalid_recording_id")
 	}
-	if err := ms.stopRecorders(ctx); err != nil {
-		ms.log().Warn("could not stop the room's recordings; removing their recorders from the room", "err", err)
-	}
-	// This also ends recordings that only the room knows, and it needs no store.
-	return ms.reportRecordingFailure("The recording could not be stopped: ", ms.session.Do(ctx, bridge.Record{}))
-}
-
-// stopRecorders stops the running recordings of the recording service.
-func (ms *membership) stopRecorders(ctx context.Context) error {
-	service := ms.handler.server.env.Recorder
-	if service == nil {
-		return nil
-	}
-	running, _, err := service.List(ctx, recording.Filter{Room: ms.session.Room(), Running: true})
-	for _, r := range running {
-		if _, failed := service.Control(ctx, r.ID, recording.Stop); failed != nil && bridge.CodeOf(failed) != bridge.Closed {
-			err = failed
-		}
-	}
-	return err
+	return ms.reportRecordingFailure("The recording could not be stopped: ", moderate.StopRecordings(ctx, ms.handler.conn, ms.session))
 }
 
 // setConsent handles set_consent. The other clients receive update.

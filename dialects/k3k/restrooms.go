@@ -105,13 +105,9 @@ func (srv *server) byName(r *request) (reply, error) {
 		return reply{}, err
 	}
 	if _, err = srv.env.Host.Lookup(r.ctx(), room); bridge.CodeOf(err) == bridge.NotFound && srv.cfg.Create {
-		c := srv.cfg.Room
-		err = srv.env.Host.Create(r.ctx(), bridge.Spec{
-			ID: room, Settings: bridge.Settings{
-				Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat, Consent: bridge.ConsentAsk,
-			},
-			EmptyTimeout: c.namedRoomTimeout(), Secrets: passwordSecrets(secured.password()), Creator: bridge.Creator{Remote: dialects.Remote(r.Request)},
-		})
+		spec := srv.cfg.Room.NamedSpec()
+		spec.ID, spec.Secrets, spec.Creator = room, passwordSecrets(secured.password()), bridge.Creator{Remote: dialects.Remote(r.Request)}
+		err = srv.env.Host.Create(r.ctx(), spec)
 		if bridge.CodeOf(err) == bridge.Exists {
 			err = nil
 		}
@@ -123,6 +119,13 @@ func (srv *server) byName(r *request) (reply, error) {
 		Room   string `json:"room_id"`
 		Invite string `json:"invite_code"`
 	}{RoomUUID(room), InviteUUID(room)}}, nil
+}
+
+// NamedSpec returns the settings of a room that a guest creates by name.
+func (r Room) NamedSpec() bridge.Spec {
+	return bridge.Spec{EmptyTimeout: r.namedRoomTimeout(), Settings: bridge.Settings{
+		Max: r.MaxMember, Limit: r.TimeLimit, MaxBitrate: r.MaxVideoBitrate * 1000, KeepChat: r.KeepChat, Consent: bridge.ConsentAsk,
+	}}
 }
 
 // roomDoc is the REST resource of a room (PROTOCOL.md 4.5).

@@ -1,0 +1,46 @@
+// Package moderate has the moderator's actions that take several commands.
+package moderate
+
+import (
+	"context"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+	"dragoman/dialects"
+)
+
+// MuteOnce mutes a microphone so that its owner can unmute it: the room applies a forced mute and lifts it. It skips the
+// dialects whose clients cannot signal an unmute, because lifting makes those audible. They need bridge.Mute.Enforce.
+func MuteOnce(ctx context.Context, s *bridge.Session, target bridge.ParticipantID, dialect string) error {
+	if dialect == "ahoy" || dialect == "spreed" || dialect == "whip" {
+		return nil
+	}
+	for _, off := range []bool{false, true} {
+		if err := s.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{target}, Track: bridge.Audio, Force: !off, Off: off}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// StopRecordings stops all recordings of a session's room. The caller checks the permission.
+func StopRecordings(ctx context.Context, c *dialects.Conn, s *bridge.Session) error {
+	if err := stopRecorders(ctx, c.Env.Recorder, s.Room()); err != nil {
+		c.Log.Warn("could not stop the room's recordings; removing their recorders from the room", "err", err)
+	}
+	// This also ends recordings that only the room knows, and it needs no store.
+	return s.Do(ctx, bridge.Record{})
+}
+
+func stopRecorders(ctx context.Context, service recording.Service, room bridge.RoomID) error {
+	if service == nil {
+		return nil
+	}
+	running, _, err := service.List(ctx, recording.Filter{Room: room, Running: true})
+	for _, r := range running {
+		if _, failed := service.Control(ctx, r.ID, recording.Stop); failed != nil && bridge.CodeOf(failed) != bridge.Closed {
+			err = failed
+		}
+	}
+	return err
+}
