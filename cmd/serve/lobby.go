@@ -11,7 +11,7 @@ import (
 )
 
 // lobbyHandler returns the handler for the requests to the shared listener that match no dialect.
-func (set *dialectSet) lobbyHandler(rooms *access.Host) (http.Handler, error) {
+func (set *dialectSet) lobbyHandler(rooms *access.Host, meeting func(dialect string) lobby.Meeting) (http.Handler, error) {
 	if !set.cfg.Lobby.Enabled {
 		return http.NotFoundHandler(), nil
 	}
@@ -33,7 +33,7 @@ func (set *dialectSet) lobbyHandler(rooms *access.Host) (http.Handler, error) {
 			}
 			return set.joinMethods(r, info, "") // the lobby is public, so it never shows a stored invitation
 		},
-		Link: rooms.CheckLink,
+		Link: rooms.CheckLink, Meeting: meeting,
 	}
 	if set.cfg.Lobby.Rooms {
 		c.Rooms = rooms.List

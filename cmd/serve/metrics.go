@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"dragoman/bridge"
+	"dragoman/dialects/lobby/meeting"
 )
 
 const (
@@ -74,6 +75,12 @@ func exportDialects(set *dialectSet, rooms *bridge.Local) {
 			visible[d.settings.Name] = 0
 			for _, m := range connections {
 				send(to, d.counts, m.with(d.settings.Name))
+			}
+		}
+		if set.cfg.Lobby.Enabled {
+			visible[meeting.Name] = 0
+			for _, m := range connections {
+				send(to, &set.lobbyCounts, m.with(meeting.Name))
 			}
 		}
 		for _, x := range rooms.Sessions() {

@@ -19,7 +19,8 @@ import (
 // dialectSet holds the enabled dialects.
 type dialectSet struct {
 	*env
-	enabled []enabledDialect
+	enabled     []enabledDialect
+	lobbyCounts dialects.Counts // of the meeting view
 }
 
 type enabledDialect struct {
@@ -49,7 +50,7 @@ func (set *dialectSet) countConnections() (n int64) {
 	for _, d := range set.enabled {
 		n += d.counts.Open.Load()
 	}
-	return n
+	return n + set.lobbyCounts.Open.Load()
 }
 
 // completeEnv adds the settings that all dialects share to an environment.
@@ -129,7 +130,7 @@ func startDialects(_ context.Context, s *Server) error {
 			return ""
 		}
 	}
-	page, err := s.dialects.lobbyHandler(s.access)
+	page, err := s.dialects.lobbyHandler(s.access, s.dialects.meetingServers(shared))
 	if err != nil {
 		return err
 	}

@@ -1,5 +1,5 @@
-// Package lobby serves the web page at the root of the shared listener. The page has a small client for each
-// dialect, which speaks the real protocol; this package takes no part in the signalling.
+// Package lobby serves the web page at the root of the shared listener. Its meeting view connects to package
+// meeting. Its developer view has a small client for each dialect, which speaks the real protocol.
 package lobby
 
 import (
@@ -29,6 +29,9 @@ type Config struct {
 	// Link checks the key of an operator's link, and returns NotFound for an invalid one. For a moderator link, it
 	// returns the key for guests.
 	Link func(ctx context.Context, room bridge.RoomID, key bridge.Secret) (guestKey string, err error)
+	// Meeting returns the server of the meeting view for a dialect's own host name or listener, or for "" that of the
+	// shared listener.
+	Meeting func(dialect string) Meeting
 	// Title and Logo identify the site in the page's header.
 	Title string
 	Logo  Logo
@@ -36,7 +39,19 @@ type Config struct {
 	Version string
 	// Dev enables development mode, in which the page signs LiveKit tokens itself and opens in the developer view.
 	Dev bool
+
+	meeting Meeting // of this listener
 }
+
+// Meeting is the server side of the meeting view; see meeting.Server.
+type Meeting interface {
+	http.Handler
+	GuestRights() (byName, creates bool)
+	FindInvite(ctx context.Context, code string) (bridge.Grant, error)
+	FindAccount(r *http.Request, room bridge.RoomID) (bridge.UserID, bridge.Grant, error)
+}
+
+const meetingPath = "/lobby/meeting"
 
 // Dialect is a dialect that a visitor may choose.
 type Dialect struct {
@@ -72,6 +87,7 @@ func New(cfg Config) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
+	cfg.meeting = cfg.Meeting("")
 	return newLobby(cfg, page), nil
 }
 
@@ -95,6 +111,7 @@ func newLobby(cfg Config, page fs.FS) lobby {
 			http.NotFound(w, r)
 		}
 	})
+	mux.Handle("GET "+meetingPath, cfg.meeting)
 	mux.HandleFunc("GET /lobby/server.json", cfg.server)
 	mux.HandleFunc("GET /lobby/card.json", cfg.card)
 	mux.HandleFunc("GET /lobby/room.json", cfg.room)
@@ -112,6 +129,7 @@ func redirectInvite(w http.ResponseWriter, r *http.Request) {
 // Of returns a page that offers only one dialect, for that dialect's own host name or listener.
 func (l lobby) Of(dialect string) http.Handler {
 	cfg := l.cfg
+	cfg.meeting = cfg.Meeting(dialect)
 	cfg.Dialects = func() []Dialect {
 		for _, d := range l.cfg.Dialects() {
 			if d.Name == dialect {
@@ -128,7 +146,7 @@ func (l lobby) Of(dialect string) http.Handler {
 // an invitation link. Other requests, such as health checks, go to the dialect.
 func (l lobby) Welcomes(r *http.Request) bool {
 	switch {
-	case r.Method != http.MethodGet && r.Method != http.MethodHead, r.Header.Get("Upgrade") != "":
+	case r.Method != http.MethodGet && r.Method != http.MethodHead, r.Header.Get("Upgrade") != "" && r.URL.Path != meetingPath:
 		return false
 	case r.URL.Path == "/":
 		q := r.URL.Query()
@@ -156,6 +174,7 @@ func withSecurityHeaders(h http.Handler) http.Handler {
 
 // server sends the dialects and rooms that the page offers.
 func (c Config) server(w http.ResponseWriter, r *http.Request) {
+	byName, creates := c.meeting.GuestRights()
 	out := struct {
 		Version  string    `json:"version"`
 		Dialects []Dialect `json:"dialects"`
@@ -163,7 +182,9 @@ func (c Config) server(w http.ResponseWriter, r *http.Request) {
 		Dev      bool      `json:"development"`
 		Title    string    `json:"title"`
 		Logo     bool      `json:"logo"`
-	}{c.Version, []Dialect{}, []string{}, c.Dev, c.Title, c.Logo.data != nil}
+		ByName   bool      `json:"by_name"`
+		Creates  bool      `json:"creates"`
+	}{c.Version, []Dialect{}, []string{}, c.Dev, c.Title, c.Logo.data != nil, byName, creates}
 	for _, d := range c.Dialects() {
 		if Speaks(d.Name) {
 			out.Dialects = append(out.Dialects, d)

@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/lobby/meeting"
 	"dragoman/e2e/testkit"
 )
 
@@ -23,6 +24,7 @@ func page(t *testing.T, cfg Config) http.Handler {
 			return []Dialect{{"ahoy", "Ahoy!", "/ahoy/", true}, {"esperanto", "Esperanto", "/eo/", false}}
 		}
 	}
+	cfg.Meeting = func(string) Meeting { return meeting.New(meeting.Options{}) }
 	h, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -195,6 +197,7 @@ func TestLinks(t *testing.T) {
 		{"GET", "/?dialect=asn&room=x", "", "", true},
 		{"GET", "/", "*/*", "", false},
 		{"GET", "/", "text/html", "websocket", false},
+		{"GET", "/lobby/meeting", "", "websocket", true},
 		{"POST", "/invite/x", "", "", false},
 		{"GET", "/invite/x", "", "", true},
 		{"GET", "/lobby/lobby.js", "", "", true},

@@ -18,17 +18,16 @@ type roomState struct {
 	Title       string `json:"title,omitempty"`
 	WaitingRoom bool   `json:"waiting_room,omitempty"`
 	GuestKey    string `json:"guest_key,omitempty"` // for the holder of a moderator link
+	Account     bool   `json:"account,omitempty"`   // the visitor's account admits to the room
 }
 
-// room sends the state of a room. The key of a link is sent as a bearer token, because proxies log URLs.
+// room sends the state of a room. The key of a link, or an invitation code in place of the room's name, is sent in the
+// Authorization header, because proxies log URLs.
 func (c Config) room(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
-	id, err := bridge.Normalize(r.FormValue("room"))
-	if err != nil {
+	switch state, err := c.lookUpRequest(r); {
+	case bridge.CodeOf(err) == bridge.BadRequest:
 		http.Error(w, bridge.MessageOf(err), http.StatusBadRequest)
-		return
-	}
-	switch state, err := c.lookUpRoom(r, id); {
 	case err == nil, bridge.CodeOf(err) == bridge.NotFound:
 		reply(w, state)
 	default:
@@ -36,12 +35,33 @@ func (c Config) room(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (c Config) lookUpRoom(r *http.Request, id bridge.RoomID) (roomState, error) {
+func (c Config) lookUpRequest(r *http.Request) (roomState, error) {
+	code, invited := strings.CutPrefix(r.Header.Get("Authorization"), "Invite ")
+	if !invited {
+		id, err := bridge.Normalize(r.FormValue("room"))
+		if err != nil {
+			return roomState{}, err
+		}
+		return c.lookUpRoom(r, bridge.Grant{Room: id})
+	}
+	invite, err := c.meeting.FindInvite(r.Context(), code)
+	if err != nil || invite.Expired() {
+		return roomState{Exists: err == nil, LinkInvalid: true}, err
+	}
+	return c.lookUpRoom(r, invite)
+}
+
+func (c Config) lookUpRoom(r *http.Request, invite bridge.Grant) (roomState, error) {
+	id := invite.Room
 	info, err := c.Lookup(r.Context(), id)
 	if err != nil {
 		return roomState{}, err
 	}
-	s := roomState{Exists: true, Password: info.Invited || info.Secured[bridge.Speaker] && info.Secured[bridge.Listener]}
+	user, account, err := c.meeting.FindAccount(r, id)
+	if err != nil {
+		return roomState{}, err
+	}
+	s := roomState{Exists: true, Account: user != "", Password: info.Invited && !invite.Invites() || info.Secured[bridge.Speaker] && info.Secured[bridge.Listener]}
 	if key, given := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); given {
 		guestKey, err := c.Link(r.Context(), id, bridge.Secret(key))
 		if err != nil || info.Public {
@@ -49,9 +69,9 @@ func (c Config) lookUpRoom(r *http.Request, id bridge.RoomID) (roomState, error)
 			return s, err
 		}
 		s.GuestKey = guestKey
-	} else if s.Password || info.Users {
+	} else if !s.Account && (s.Password || info.Users) {
 		return s, nil
 	}
-	s.Title, s.WaitingRoom = cmp.Or(info.Title, string(id)), info.WaitingRoom
+	s.Title, s.WaitingRoom = cmp.Or(info.Title, string(id)), info.WaitingRoom && account.Role != bridge.Moderator
 	return s, nil
 }

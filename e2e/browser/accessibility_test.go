@@ -97,6 +97,13 @@ func TestAccessibility(t *testing.T) {
 	mona.presses("#show-people", "")
 	mona.presses("#breakouts", "")
 	mona.checkAccessibility("breakouts")
+	mona.presses("#breakout button", "Open rooms")
+	mona.presses("#breakout-banner button", "Breakout rooms")
+	mona.shows("#breakout-rooms section:nth-child(3) label", "")
+	mona.checkAccessibility("groups")
+	mona.presses("#breakout button", "Close all rooms")
+	mona.presses("#end-meeting", "")
+	mona.checkAccessibility("confirm")
 	mona.stopDrawing()
 
 	dashboard := &guest{T: t, Tab: chromium.tab(t, "dashboard"), name: "the operator"}

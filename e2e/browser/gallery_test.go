@@ -76,8 +76,8 @@ func TestAmongFiftyCameras(t *testing.T) {
 	check(t, g.Show(t.Context(), screens["wide"]))
 	g.submitsForm().shows("#people-count", fmt.Sprint(cameras+1))
 	first := g.decodesOnlyVisible()
-	if connections := eval[int](g, "window.lobby.connections().length"); len(first) != 11 || connections > 12+microphones {
-		t.Errorf("%d visible cameras and %d peer connections", len(first), connections)
+	if connections := eval[int](g, "new Set(window.lobby.connections().map((c) => c.pc)).size"); len(first) != 11 || connections != 2 {
+		t.Errorf("%d visible cameras and %d peer connections, want 11 and one for each direction", len(first), connections)
 	}
 	if pictures() {
 		g.save("grid")
@@ -92,7 +92,7 @@ func TestAmongFiftyCameras(t *testing.T) {
 			t.Errorf("%s is on both pages", name)
 		}
 	}
-	const highLayers = `window.lobby.frames().filter((f) => f.dir === "out" && /"substream":[12]/.test(f.text)).length`
+	const highLayers = `window.lobby.frames().filter((f) => f.dir === "out" && /"layer":[12]/.test(f.text)).length`
 	if n := eval[int](g, highLayers); n != 0 {
 		t.Errorf("%d small tiles have requested a high layer", n)
 	}

@@ -122,7 +122,11 @@ func open(t *testing.T, n *node.Node, name, dialect string, q url.Values) *guest
 func openIn(t *testing.T, in *shared, n *node.Node, name, dialect string, q url.Values) *guest {
 	t.Helper()
 	q.Set("name", name)
-	q.Set("dialect", dialect)
+	if dialect == "lobby" {
+		q.Set("view", "meeting")
+	} else {
+		q.Set("dialect", dialect)
+	}
 	return openLink(t, in, n.URL()+"/?"+q.Encode(), name, dialect)
 }
 

@@ -49,6 +49,7 @@ func TestAnotherNetwork(t *testing.T) {
 	at := subnet + "1:0"
 	n := node.Start(t, node.Options{Config: func(c *config.Config) {
 		c.Insecure, c.HTTP.Listen, c.Media.UDP, c.Media.TCP = true, at, at, at
+		c.Rooms = []config.Room{{Name: "lobby"}}
 		c.TLS = certificate(t) // getUserMedia needs a secure context
 	}})
 	laptop := shared{start: func(ctx context.Context) (*Browser, error) {
@@ -73,7 +74,7 @@ func TestAnotherNetwork(t *testing.T) {
 	}
 	legacy := slices.Sorted(maps.Keys(dialects))
 	// A meeting of two does not saturate the host, so the logged times are those a user would see.
-	for _, dialect := range append(legacy, "livekit") {
+	for _, dialect := range append(legacy, "livekit", "lobby") {
 		t.Run(dialect, func(t *testing.T) {
 			q := url.Values{"room": {dialect}, "height": {small}}
 			both := []*guest{openIn(t, &laptop, n, "Anna", dialect, q), openIn(t, &chromium, n, "Ben", dialect, q)}

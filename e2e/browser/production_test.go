@@ -36,7 +36,7 @@ type site struct {
 }
 
 // startSite starts a site. An unlisted room is on neither the dashboard nor the list in which k3k finds invite codes.
-func startSite(t *testing.T, unlisted bool) site {
+func startSite(t *testing.T, unlisted bool, only ...config.Dialect) site {
 	t.Helper()
 	https := vacant.Addr(t)
 	s := site{url: "https://" + https, adminKey: rand.Text() + rand.Text(), recordings: t.TempDir()}
@@ -47,6 +47,9 @@ func startSite(t *testing.T, unlisted bool) site {
 		c.HTTP.PublicURL, c.HTTP.TrustedProxies = s.url, []string{"127.0.0.1"}
 		c.DataDir, c.Recorder.Dir, c.Drain.Timeout = data, s.recordings, time.Millisecond
 		c.Admin.Keys = []config.AdminKey{{Name: "test", Key: bridge.Secret(s.adminKey)}}
+		if only != nil {
+			c.Dialects = only
+		}
 		c.Lobby.Title, c.SIP.Number = "City Library", "+49301234000"
 		c.Rooms = []config.Room{{
 			Name: "board", Secrets: config.Secrets{Speaker: "unknown to guests", Listener: "unknown to guests"},
@@ -95,7 +98,7 @@ func (s site) follow(t *testing.T, in *shared, name string, moderator bool) *gue
 	t.Helper()
 	link, err := s.operator.Link(t.Context(), "board", admin.LinkRequest{Moderator: moderator, ValidFor: "1h"})
 	check(t, err)
-	return openLink(t, in, withSmallVideo(link.URL), name, "k3k")
+	return openLink(t, in, withSmallVideo(link.URL), name, "lobby")
 }
 
 func withSmallVideo(link string) string { return strings.Replace(link, "?", "?height="+small+"&", 1) }
@@ -130,7 +133,7 @@ func TestGuestInProduction(t *testing.T) {
 			mona.presses("#invitation button", "Close")
 			mona.presses("#show-people", "")
 
-			gus := openLink(t, in, withSmallVideo(link), "Gus", "k3k")
+			gus := openLink(t, in, withSmallVideo(link), "Gus", "lobby")
 			waitsAndIsAdmitted(gus, mona)
 			gus.switchesToUSBCamera()
 			mona.seesRed(gus, true)
@@ -200,7 +203,6 @@ func visitsBreakoutRoom(gus, mona *guest) {
 	gus.Helper()
 	mona.presses("#breakouts", "")
 	mona.presses("#breakout button", "Open rooms")
-	gus.presses("#breakout-banner button", "Go now")
 	gus.shows("#breakout-banner", "You are in Room 1")
 	mona.waitForLeave(gus)
 	mona.presses("#breakouts", "")
@@ -209,7 +211,7 @@ func visitsBreakoutRoom(gus, mona *guest) {
 	mona.presses("#breakouts", "")
 	mona.presses("#breakout button", "Close all rooms")
 	for _, g := range []*guest{gus, mona} {
-		g.waitFor(`window.lobby.frames().filter((f) => f.text.includes('"join_success"')).length === 3 && !document.getElementById("breakout-banner")`)
+		g.shows("#status", "You are back in the main room")
 	}
 	meet([]*guest{gus, mona}, []*guest{gus, mona})
 }
@@ -219,7 +221,7 @@ func visitsBreakoutRoom(gus, mona *guest) {
 func TestFrontPageInProduction(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, true)
-	ann := openLink(t, &chromium, s.url+"/?audio=0&video=0", "Ann", "k3k")
+	ann := openLink(t, &chromium, s.url+"/?audio=0&video=0", "Ann", "lobby")
 	ann.waitFor(`document.getElementById("room").value === "" && !` + visibleWith("#speak", ""))
 	ann.types("room", "baord")
 	ann.submitsForm().shows("#problem", "There is no room named “baord”")
@@ -230,7 +232,7 @@ func TestFrontPageInProduction(t *testing.T) {
 	ann.waitJoined()
 	ann.presses("#show-people", "")
 	ann.presses("#record", "")
-	ann.shows("#notice", "creating a room by name is not enough")
+	ann.shows("#status", "creating a room by name is not enough")
 	ann.presses("#invite", "")
 	ann.shows("#invite-result", "Creating the room is not enough")
 	ann.savePicture("unproven")

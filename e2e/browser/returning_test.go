@@ -13,7 +13,7 @@ import (
 	"dragoman/e2e/node"
 )
 
-// TestReturningInProduction checks that guests of k3k and Ahoy keep their admission, role, objection, mute state and
+// TestReturningInProduction checks that guests of the meeting view and Ahoy keep their admission, role, objection, mute state and
 // breakout room in a locked room, after their link has expired, and until it is revoked.
 func TestReturningInProduction(t *testing.T) {
 	s := startSite(t, true)
@@ -22,7 +22,7 @@ func TestReturningInProduction(t *testing.T) {
 	link, err := s.operator.Link(t.Context(), "board", admin.LinkRequest{ValidFor: "45s"})
 	check(t, err)
 	address := withSmallVideo(link.URL)
-	gus := openLink(t, &chromium, address, "Gus", "k3k").submitsForm()
+	gus := openLink(t, &chromium, address, "Gus", "lobby").submitsForm()
 	ada := openLink(t, &chromium, strings.Replace(address, "?", "?dialect=ahoy&", 1), "Ada", "ahoy").submitsForm()
 	guests := []*guest{gus, ada}
 	mona.presses("#admit-all", "")
@@ -94,7 +94,7 @@ func isMutedAndUnmutes(g, mona *guest) {
 // answersInSecondTab copies the browser's storage, because each tab of a test has its own profile.
 func answersInSecondTab(gus *guest, address string) {
 	gus.Helper()
-	second := openLink(gus.T, &chromium, strings.Replace(address, "?", "?audio=0&video=0&", 1), "Gustav", "k3k")
+	second := openLink(gus.T, &chromium, strings.Replace(address, "?", "?audio=0&video=0&", 1), "Gustav", "lobby")
 	second.shows("#problem", "This link has expired")
 	second.run("Object.assign(localStorage, " + eval[string](gus, "JSON.stringify(localStorage)") + ")")
 	second.reloads().shows("#recording-banner", "without you")
@@ -108,7 +108,6 @@ func returnToBreakoutRooms(gus, ada, mona *guest) {
 	mona.presses("#breakouts", "")
 	mona.types("breakout-count", "1")
 	mona.presses("#breakout button", "Open rooms")
-	gus.presses("#breakout-banner button", "Go now")
 	gus.shows("#breakout-banner", "You are in Room 1")
 	ada.reloads().shows(".tile", "Gus")
 	gus.reloads().shows("#breakout-banner", "You are in Room 1")
@@ -124,9 +123,14 @@ func returnToBreakoutRooms(gus, ada, mona *guest) {
 // reloads reloads the page of a guest whose devices are off, and joins again.
 func (g *guest) reloads() *guest {
 	g.Helper()
+	g.reloadsPage().submitsForm().isBackMuted()
+	return g
+}
+
+func (g *guest) reloadsPage() *guest {
+	g.Helper()
 	g.run(`(window.stale = true, setTimeout(() => location.reload(), 100))`)
 	g.waitFor(`!window.stale && document.querySelector("[name=dialect]:checked")`)
-	g.submitsForm().isBackMuted()
 	return g
 }
 

@@ -17,7 +17,7 @@ import (
 // openMeetingView opens the lobby of a development node as it looks in production.
 func openMeetingView(t *testing.T, n *node.Node, room, name string) *guest {
 	t.Helper()
-	return openLink(t, &chromium, n.URL()+"/?"+url.Values{"view": {"meeting"}, "room": {room}, "height": {small}}.Encode(), name, "k3k")
+	return openLink(t, &chromium, n.URL()+"/?"+url.Values{"view": {"meeting"}, "room": {room}, "height": {small}}.Encode(), name, "lobby")
 }
 
 // waitFor waits until an expression is true.

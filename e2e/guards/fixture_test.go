@@ -142,7 +142,7 @@ func newNode(t *testing.T, empty []byte) *node {
 			Counts: new(dialects.Counts), Config: configure, Recorder: n.recorder, WHIP: n.whip,
 		}})
 	}
-	router, err := dialects.NewRouter(routes, nil)
+	router, err := dialects.NewRouter(routes, n.lobbyHandler())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,9 @@
 // The state with which a user returns to a room after a reload or in another tab. The server stores the rest under the key.
 
+import { confirmAction } from "./confirm.js";
+import { inputById } from "./elements.js";
 import { loadPreferences, storePreferences } from "./preferences.js";
+import { text } from "./texts.js";
 
 const STORAGE = "dragoman-attendances";
 const MAX_ROOMS = 20;
@@ -13,6 +16,7 @@ const LIFETIME = 24 * 3600e3; // ms after the last change
  * @property {boolean} [joined] the user has been inside, so an expired link may still admit
  * @property {string} [roomID] k3k's, which an expired invitation no longer reveals
  * @property {Record<import("./types.js").Kind, boolean>} [muted] absent after leaving
+ * @property {boolean} [hand] it is raised
  */
 
 /** @returns {[string, State][]} the current states by room, oldest first */
@@ -28,6 +32,7 @@ function loadStates() {
 
 export class Attendance {
   #id;
+  #release = () => {};
   /** @type {State} used if the browser has stored none */
   #fallback = { key: btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(24)))), changed: 0 };
 
@@ -48,4 +53,30 @@ export class Attendance {
     storePreferences(STORAGE, { rooms: JSON.stringify(all.slice(-MAX_ROOMS)) });
     return this.#fallback;
   }
+
+  /** Marks the room as open in this tab. If another tab has it open, this asks first, and reports the answer. */
+  async claimTab() {
+    const name = STORAGE + this.#id, locks = await navigator.locks?.query().catch(() => {}); // needs HTTPS and storage
+    if (!locks) return true;
+    if (locks.held?.some((lock) => lock.name === name) && !await confirmAction(text("tab.title"), text("tab.text"), text("tab.join"))) return false;
+    const released = new Promise((resolve) => { this.#release = () => resolve(null); });
+    navigator.locks.request(name, { mode: "shared" }, () => released);
+    return true;
+  }
+
+  releaseTab() { this.#release(); }
+}
+
+/**
+ * Selects the devices in the form as they were before a reload, and stores the user's changes. A raised hand outlasts only a reload.
+ * @param {URLSearchParams} params
+ * @param {() => Attendance} attendance returns that of the form's room
+ */
+export function restoreDevices(params, attendance) {
+  const { muted, hand } = attendance().state, audio = inputById("with-audio"), video = inputById("with-video");
+  const [navigation] = /** @type {PerformanceNavigationTiming[]} */ (performance.getEntriesByType("navigation"));
+  if (hand && navigation?.type !== "reload") attendance().store({ hand: false });
+  audio.checked = params.get("audio") !== "0" && !muted?.audio;
+  video.checked = params.get("video") !== "0" && !muted?.video;
+  for (const box of [audio, video]) box.addEventListener("change", () => attendance().store({ muted: { audio: !audio.checked, video: !video.checked } }));
 }

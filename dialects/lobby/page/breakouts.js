@@ -1,18 +1,22 @@
 // Breakout rooms: the banner that moves a participant, and the dialog that opens and lists the rooms.
 
-import { button, byId, create, dialogById, inputById } from "./elements.js";
+import { button, byId, coalesce, create, dialogById, inputById, keepFocus } from "./elements.js";
 import { hideBanner, showBanner, showStatus } from "./notices.js";
 import { formatTime, text } from "./texts.js";
 
 /**
- * The open rooms. A null room is the main room.
- * @typedef {{rooms: {id: string, name: string}[], current: string | null, assignment?: string | null, expires: string | null}} BreakoutState
+ * The open rooms. A null room is the main room. The user cannot enter a closed one.
+ * @typedef {{rooms: {id: string, name: string, closed?: boolean}[], current: string | null, assignment?: string | null, expires: string | null}} BreakoutState
  */
 
 const MOVE_DELAY = 10; // seconds in which a participant can finish a sentence
 
 export class Breakouts {
+  /** Redraws the list of rooms soon. */
+  update = coalesce(() => dialogById("breakout").open && this.#drawRooms(), 100);
+
   #session;
+  #drawn = ""; // the content of the list
   /** @type {BreakoutState | null} */
   #state = null;
   #timer = 0;
@@ -25,6 +29,14 @@ export class Breakouts {
     byId("breakouts").onclick = () => this.#showDialog();
     byId("breakout-count").oninput = () => this.#distribute();
     byId("breakout-form").onsubmit = () => this.#open();
+    byId("broadcast").onsubmit = (e) => {
+      e.preventDefault();
+      dialogById("breakout").close();
+      session.run(async (c) => {
+        await c.broadcast?.(inputById("broadcast-text").value);
+        inputById("broadcast-text").value = "";
+      });
+    };
     byId("breakout-close").onclick = () => {
       dialogById("breakout").close();
       session.run((c) => c.closeBreakouts());
@@ -71,11 +83,38 @@ export class Breakouts {
     const state = this.#state;
     byId("breakout-form").hidden = !!state;
     byId("breakout-list").hidden = !state;
-    byId("breakout-close").hidden = !this.#session.client()?.can.breakouts;
-    byId("breakout-rooms").replaceChildren(...(state?.rooms ?? []).filter((r) => r.id !== state?.current)
-      .map((r) => button(text("breakout.visit", { name: r.name }), () => this.#visit(r.id))));
+    this.#drawRooms();
     if (!state) this.#distribute();
     dialogById("breakout").showModal();
+  }
+
+  #drawRooms() {
+    const state = this.#state, client = this.#session.client(), moderates = !!client?.can.breakouts;
+    const people = (moderates && client?.whereabouts?.() || []).sort((a, b) => a.name.localeCompare(b.name));
+    const content = JSON.stringify([state, moderates, people]), focused = document.activeElement?.id ?? "";
+    if (!state || content === this.#drawn) return;
+    this.#drawn = content;
+    byId("breakout-close").hidden = !moderates;
+    byId("broadcast").hidden = !moderates || !client?.broadcast;
+    const rooms = [{ id: null, name: text("breakout.main"), closed: false }, ...state.rooms];
+    keepFocus(() => byId("breakout-rooms").replaceChildren(...rooms.map(({ id, name, closed }) => create("section", {},
+      create("div", { className: "heading" }, create("h3", {}, name),
+        !closed && id !== state.current && Object.assign(button(text("breakout.visit", { name }), () => this.#visit(id)), { id: "visit-" + id })),
+      ...people.filter((p) => p.room === id).map((p) => this.#drawPerson(p, rooms))))), () => document.getElementById(focused));
+  }
+
+  /**
+   * @param {{id: string, name: string, room: string | null}} person
+   * @param {{id: string | null, name: string}[]} rooms
+   */
+  #drawPerson({ id, name, room }, rooms) {
+    const select = create("select", { id: "assign-" + id }, ...rooms.map((r) => create("option", { selected: r.id === room }, r.name)));
+    select.onchange = () => {
+      const target = rooms[select.selectedIndex].id;
+      select.selectedIndex = rooms.findIndex((r) => r.id === room); // until the participant has moved
+      this.#session.run((c) => c.assign(id, target));
+    };
+    return create("label", {}, create("span", {}, name || text("people.noName")), select);
   }
 
   #roomNames() {

@@ -41,6 +41,7 @@ export class Consent {
       this.#stopped = Date.now();
       showStatus(text("recording.ended"));
     }
+    this.#running = false;
     this.show(on);
   }
 
@@ -49,10 +50,11 @@ export class Consent {
    * @param {boolean} running
    */
   show(running) {
+    const continues = this.#running || this.#interrupted;
     this.#setBadge(running);
     this.#repeatObjection();
-    if (running) this.#showBanner();
-    else if (this.#interrupted) showBanner("recording", text("recording.interrupted"), button(text("meeting.dismiss"), () => hideBanner("recording")));
+    if (running && (!continues || this.#answer === undefined)) this.#showBanner();
+    else if (!running && continues) showBanner("recording", text("recording.interrupted"), button(text("meeting.dismiss"), () => hideBanner("recording")));
     else hideBanner("recording");
     this.#interrupted = false;
   }
@@ -66,7 +68,7 @@ export class Consent {
 
   leave() {
     this.#answer = undefined;
-    this.#interrupted = false;
+    this.#interrupted = this.#running = false;
     this.show(false);
   }
 
@@ -85,9 +87,11 @@ export class Consent {
   /** @param {boolean} yes */
   #give(yes) {
     this.#answer = yes;
-    this.#session.run((c) => c.consent(yes));
-    hideBanner("recording");
-    showStatus(text(yes ? "recording.included" : "recording.excluded"));
+    this.#session.run(async (c) => {
+      await c.consent(yes);
+      hideBanner("recording");
+      showStatus(text(yes ? "recording.included" : "recording.excluded"));
+    });
   }
 
   #describe() {

@@ -8,6 +8,12 @@ import { text } from "./texts.js";
 
 const OWN_SCREEN = "own-screen"; // the ID of the tile
 
+/** The audio of the system or of this tab would echo the meeting, and voice processing distorts music. */
+const SCREEN_AUDIO = {
+  audio: { echoCancellation: false, noiseSuppression: false, autoGainControl: false, restrictOwnAudio: true },
+  systemAudio: "exclude", selfBrowserSurface: "exclude",
+};
+
 export class Controls {
   /** Called whenever the state of the devices is shown. */
   onmedia = () => {};
@@ -18,6 +24,7 @@ export class Controls {
   #picker;
   #problem = ""; // the device problem that is displayed
   #previewing = false;
+  #silenced = false;
 
   /**
    * @param {import("./types.js").Session} session
@@ -33,13 +40,19 @@ export class Controls {
     media.onchange = () => this.showMedia();
     media.onswitch = (name) => showStatus(text("device.switched", { name }));
     for (const kind of kinds) {
-      byId("mute-" + kind).onclick = () => media.setMuted(kind, !media.muted[kind]).catch((e) => showStatus(e.message));
+      byId("mute-" + kind).onclick = () => this.#toggleDevice(kind);
       byId("with-" + kind).onchange = () => this.#previewing && this.openDevices();
     }
     byId("try").onclick = () => this.openDevices();
     byId("share").onclick = () => session.run((c) => (isPressed("share") ? c.unshare() : this.#pickScreen()));
     byId("hand").onclick = () => session.run((c) => c.raiseHand(!isPressed("hand")));
     addEventListener("keydown", pressShortcut);
+  }
+
+  /** @param {import("./types.js").Kind} kind */
+  #toggleDevice(kind) {
+    if (this.#session.client()?.blocked?.(kind)) showStatus(text(`moderated.blocked.${kind}`));
+    else this.#media.setMuted(kind, !this.#media.muted[kind]).catch((e) => showStatus(e.message));
   }
 
   /** Opens the devices that the join form selects, and deselects those that fail. */
@@ -62,6 +75,22 @@ export class Controls {
       share.hidden = share.disabled = !can.screen || !navigator.mediaDevices?.getDisplayMedia;
       byId("hand").hidden = !can.hand;
     });
+    this.#showBlocked();
+  }
+
+  /** Turns off the devices whose media the server drops. They stay off until the user turns them on. */
+  #showBlocked() {
+    const client = this.#session.client(), silenced = !!client?.blocked?.("audio");
+    for (const kind of kinds) {
+      const blocked = !!client?.blocked?.(kind);
+      byId("mute-" + kind).ariaDisabled = String(blocked);
+      if (blocked && !this.#media.muted[kind]) this.#media.setMuted(kind, true);
+    }
+    if (silenced === this.#silenced) return;
+    this.#silenced = silenced;
+    if (silenced) return showBanner("silenced", text("moderated.blocked.audio"), button(text("meeting.dismiss"), () => hideBanner("silenced")));
+    hideBanner("silenced");
+    if (client) showStatus(text("moderated.maySpeak"));
   }
 
   /** Shows the state of the devices in the form, the buttons and the user's tile. */
@@ -102,7 +131,8 @@ export class Controls {
   }
 
   async #pickScreen() {
-    const screen = await navigator.mediaDevices.getDisplayMedia({ video: { frameRate: { max: 15 } }, audio: false }).catch((e) => {
+    const audio = this.#session.client()?.can.screenAudio && SCREEN_AUDIO;
+    const screen = await navigator.mediaDevices.getDisplayMedia({ video: { frameRate: { max: 15 } }, ...audio }).catch((e) => {
       if (e.name !== "NotAllowedError") throw e; // otherwise the user has closed the browser's dialog
     });
     if (!screen) return;
@@ -133,13 +163,20 @@ function streamOf(track) {
 }
 
 /**
+ * Returns the key's Latin letter. On a layout with another script, that is the letter at the key's position on a US keyboard.
+ * @param {{key: string, code: string}} e
+ */
+export const shortcutOf = ({ key, code }) => (/^[ -~]*$/.test(key) ? key.toUpperCase() : code.replace("Key", ""));
+
+/**
  * Presses the button whose aria-keyshortcuts attribute names the key.
  * @param {KeyboardEvent} e
  */
 function pressShortcut(e) {
   const typing = e.target instanceof Element && e.target.matches("input, textarea, select");
   if (typing || e.repeat || e.ctrlKey || e.metaKey || e.altKey || byId("meeting").hidden || document.querySelector("dialog[open]")) return;
-  const target = [...byId("controls").querySelectorAll("button")].find((b) => b.getAttribute("aria-keyshortcuts") === e.key.toUpperCase());
+  const key = shortcutOf(e);
+  const target = [...byId("controls").querySelectorAll("button")].find((b) => b.getAttribute("aria-keyshortcuts") === key);
   if (!target || target.hidden) return;
   e.preventDefault();
   target.click();

@@ -1,6 +1,6 @@
 // The form at the entrance: who, where, in which dialect.
 
-import { Attendance } from "./attendance.js";
+import { Attendance, restoreDevices } from "./attendance.js";
 import { $, el } from "./dom.js";
 import { linked } from "./links.js";
 import { loadPreferences, storePreferences } from "./preferences.js";
@@ -31,11 +31,10 @@ export async function fill(params) {
   $("rooms").replaceChildren(...server.rooms.map((r) => el("option", { value: r })));
   $("room").value = params.get("room") ?? last.room ?? (site.developer ? "demo" : "");
   $("name").value = params.get("name") ?? last.name ?? "";
-  const { muted } = attendanceOf(linked(location.href) || { room: $("room").value }).state;
-  for (const kind of ["audio", "video"]) $("with-" + kind).checked = params.get(kind) !== "0" && !muted?.[kind];
+  restoreDevices(params, () => attendanceOf(linked(location.href) || { room: $("room").value.trim() }));
+  $("name").onchange = () => storePreferences(STORAGE, { name: $("name").value.trim() });
   $("room").oninput = () => { $("create").hidden = true; };
   try {
-    if (!server.dialects.length) throw new Error(tr("entrance.noDialect"));
     return await follow(linked(location.href));
   } finally {
     showDialects(requested || last.dialect);
@@ -65,40 +64,40 @@ function showDialects(wanted) {
 // follow shows who has followed a link what is left to say. In the developer view, a room's name only fills in the form.
 async function follow(link) {
   if (!link || site.developer && !link.invite && !link.key) return false;
-  const room = link.invite ? {} : await checkRoom(link);
+  const room = await checkRoom(link);
   followed = link;
   $("which").hidden = $("speak").hidden = $("room").disabled = true;
-  $("have-password").hidden = !!link.key;
+  $("have-password").hidden = !!link.key || !!room.account;
   $("headline").textContent = room.title || link.room || tr("entrance.invited");
   $("what").textContent = tr(room.waiting_room && !room.guest_key && !attendanceOf(link).state.joined ? "entrance.readyToWait" : "entrance.ready");
   return true;
 }
 
 // checkRoom returns the state of a room. If there is none, it throws, and offers to create the room.
-async function checkRoom({ room: name, key }) {
-  const room = await lookUpRoom(name, key);
-  if (room.link_invalid && !(room.exists && attendanceOf({ room: name }).state.joined)) throw new Error(tr("entrance.linkInvalid"));
+async function checkRoom(link) {
+  const room = await lookUpRoom(link);
+  if (room.link_invalid && !(room.exists && (room.account || attendanceOf(link).state.joined))) throw new Error(tr("entrance.linkInvalid"));
   if (room.exists) return room;
-  $("create").hidden = !!key || !pickDialect(server.dialects, { creates: true });
-  throw new Error(tr("entrance.noRoom", { room: name }));
+  $("create").hidden = !!link.key || !link.room || !pickDialect(server, { creates: true });
+  throw new Error(link.room ? tr("entrance.noRoom", { room: link.room }) : tr("refused.gone"));
 }
 
 // choice is what the form says. Where a room is asked for there may be the link to one. A room is created only
 // on request, or in the developer view.
 export async function choice(createRequested) {
   const link = followed || linked($("room").value) || { room: $("room").value.trim() };
-  const manual = site.developer && !link.key, create = manual || createRequested;
-  const room = link.invite || create ? {} : await checkRoom(link);
-  const name = link.dialect || (manual ? new FormData($("join")).get("dialect") : requested);
-  const dialect = name ? server.dialects.find((d) => d.name === name) : pickDialect(server.dialects, { waits: room.waiting_room, creates: create });
+  const { invite, key } = link, attendance = attendanceOf(link);
+  const manual = site.developer && !key && !invite, create = manual || createRequested, room = create ? {} : await checkRoom(link);
+  const name = invite ? (site.developer || requested) && server.dialects.find((d) => d.name === link.dialect)?.name
+    : link.dialect || (manual ? new FormData($("join")).get("dialect") : requested);
+  const dialect = name ? server.dialects.find((d) => d.name === name) : pickDialect(server, { granted: key || invite || room.account, creates: create });
   if (!dialect) throw new Error(name ? tr("entrance.needsDialect", { name }) : tr("entrance.noDialect"));
   $("create").hidden = true;
-  const { invite, key } = link, attendance = attendanceOf(link);
   const guestKey = room.link_invalid ? undefined : room.guest_key || key; // an expired key may be a moderator's
   return {
     dialect, title: room.title, attendance,
     want: { room: link.room || "", name: $("name").value.trim(), password: key || $("password").value, create, invite, key },
-    access: { room: link.room, invite, guestKey, needsPassword: !guestKey && !!room.password },
+    access: { room: link.room, invite, guestKey, account: room.account, needsPassword: !guestKey && !!room.password },
   };
 }
 

@@ -1,11 +1,12 @@
 // The dialog with the link to the room and its dial-in number.
 
+import { requestGuestLink } from "./account.js";
 import { byId, create, dialogById, inputById } from "./elements.js";
 import { text } from "./texts.js";
 
 /**
  * The way in which guests reach the user's room. It never contains a password or a moderator's key.
- * @typedef {{room?: string, invite?: string, guestKey?: string, needsPassword?: boolean}} Access
+ * @typedef {{room?: string, invite?: string, guestKey?: string, needsPassword?: boolean, account?: boolean}} Access
  */
 
 /**
@@ -20,15 +21,16 @@ export function invitationLink(page, { room = "", invite, guestKey }) {
 }
 
 /**
- * @param {Access} access
+ * @param {{access: Access, want: {create: boolean, password: string}}} visit
  * @param {import("./types.js").Client | null} client
  */
-export async function showInvitation(access, client) {
+export async function showInvitation({ access, want }, client) {
   const link = inputById("invite-link");
   /** @type {string[][]} */
   let details = [];
-  link.value = invitationLink(location.href, access);
-  byId("invite-password").hidden = !access.needsPassword;
+  const guestLink = access.account && client?.room && await requestGuestLink(client.room.id);
+  link.value = guestLink || invitationLink(location.href, access);
+  byId("invite-password").hidden = !!guestLink || !(access.needsPassword || want.create && want.password);
   byId("invite-result").textContent = "";
   byId("dial-in").replaceChildren();
   byId("invite-copy").onclick = async () => {

@@ -12,6 +12,7 @@ import { comeBack } from "./returning.js";
 import { Watch } from "./watch.js";
 import { Network } from "./network.js";
 import { show, showWays, wireTabs } from "./tabs.js";
+import { showHomeLink } from "./account.js";
 import { Breakouts } from "./breakouts.js";
 import { Consent } from "./consent.js";
 import { Controls } from "./controls.js";
@@ -23,6 +24,7 @@ import { Moderation } from "./moderation.js";
 import { hideBanner, showBanner, showStatus as status } from "./notices.js";
 import { Presence } from "./presence.js";
 import { Roster } from "./roster.js";
+import { showNotice, wireNotices } from "./servernotice.js";
 import { text as tr, translatePage } from "./texts.js";
 
 let client = null;
@@ -77,12 +79,14 @@ async function join(create = false) {
   const mine = visit = {};
   try {
     Object.assign(mine, await choice(create));
+    if (!site.developer && !(await mine.attendance.claimTab())) throw new Error("");
+    remember(mine.dialect.name, mine.want);
     await controls.openDevices();
     await enter(mine, informed);
-    remember(mine.dialect.name, mine.want);
   } catch (e) {
     if (visit !== mine) return; // the user has cancelled
     if (state !== "joining") return finish(e.message);
+    mine.attendance?.releaseTab();
     visit = null;
     setState("idle");
     status("");
@@ -94,7 +98,7 @@ async function join(create = false) {
 // enter joins with a client of the dialect. What the server wants to know besides,
 // learn finds out; it says whether that is worth another try.
 async function enter(mine, learn) {
-  const { Client } = await import(`./${mine.dialect.name}.js`);
+  const { Client } = await import(`./${mine.dialect.module ?? mine.dialect.name}.js`);
   while (visit === mine) {
     const { key: attendanceKey, roomID } = mine.attendance.store();
     const c = client = new Client({ path: mine.dialect.path, frames, stream: media.stream, attendanceKey, roomID, ...mine.want });
@@ -131,7 +135,7 @@ function listen(c) {
     waiting: awaitAdmission,
     member(x) {
       stage.change(x.id === c.id ? { id: x.id, talking: x.talking, hand: x.hand } : x);
-      if (x.id === c.id && x.hand !== undefined) setPressed("hand", x.hand);
+      if (x.id === c.id && x.hand !== undefined) setPressed("hand", visit.attendance.store({ hand: x.hand }).hand);
     },
     gone: (x) => stage.remove(x.id),
     media(x) {
@@ -150,6 +154,7 @@ function listen(c) {
     unshared: () => controls.showScreen(null),
     recording: (x) => consent.setRunning(x.on),
     breakouts: (x) => breakouts.show(x),
+    whereabouts: () => breakouts.update(),
     over: left,
   };
   for (const [event, handle] of Object.entries(handlers)) c.on(event, (x) => { if (c === client) handle(x); });
@@ -181,8 +186,7 @@ function hideRoomState() {
 
 // notice shows what the server itself has to say; nothing: it has been taken back.
 function notice(c, text) {
-  $("notice-text").textContent = text;
-  $("notice").hidden = !text;
+  showNotice(text);
   if (text && able(c).chat) line({ from: "server", name: tr("chat.server"), text });
 }
 
@@ -193,7 +197,7 @@ function entered(c, x) {
   if (state !== "joined") stage.clear();
   if (!again) forget();
   setState("joined");
-  visit.attendance.store({ joined: true, roomID: x.roomID });
+  if (visit.attendance.store({ joined: true, roomID: x.roomID }).hand) c.raiseHand?.(true).catch(() => {}); // hands may be off
   showRoom({ title: visit.title || x.title || want.room || tr("meeting.title"), locked: !!x.locked });
   $("badge").textContent = dialect.title;
   stage.change({ id: c.id, name: want.name, self: true, hand: false });
@@ -282,7 +286,8 @@ function leave() {
 }
 
 function finish(message) {
-  visit?.attendance?.store({ muted: undefined });
+  visit?.attendance?.store({ muted: undefined, hand: false });
+  visit?.attendance?.releaseTab();
   visit = null;
   for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
   controls.closeDevices();
@@ -301,14 +306,9 @@ function wire() {
   };
   $("create").onclick = () => $("join").reportValidity() && join(true);
   $("leave").onclick = $("cancel").onclick = leave;
-  $("invite").onclick = $("invite-alone").onclick = () => {
-    const { access, want } = visit;
-    showInvitation({ ...access, needsPassword: access.needsPassword || !!(want.invite || want.create) && !!want.password }, client);
-  };
-  $("dismiss-notice").onclick = () => {
-    $("notice").hidden = true;
-    $("room-name").focus();
-  };
+  $("invite").onclick = $("invite-alone").onclick = () => showInvitation(visit, client);
+  wireNotices();
+  showHomeLink();
   for (const b of document.querySelectorAll("dialog .close")) b.onclick = () => b.closest("dialog").close();
   addEventListener("hashchange", () => state === "idle" && location.reload()); // another link to the same room
   new Panel(frames);

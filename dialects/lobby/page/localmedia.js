@@ -84,8 +84,9 @@ export class LocalMedia {
     return this.#enqueue(async () => {
       if (!this.muted[kind] && !this.#isLive(kind)) await this.#acquire(kind);
       this.applyMute(kind);
-      // Stopping the camera turns its light off. Audio packets keep the publication alive meanwhile.
-      if (this.muted.video && this.#client()?.can.releaseCamera && this.#isLive("audio")) this.track("video")?.stop();
+      // Stopping the camera turns its light off. In most dialects, audio packets must keep the publication alive meanwhile.
+      const can = this.#client()?.can;
+      if (this.muted.video && (can?.idleUplink || can?.releaseCamera && this.#isLive("audio"))) this.track("video")?.stop();
       if (atLeast) await new Promise((resolve) => { setTimeout(resolve, atLeast); });
     });
   }

@@ -1,7 +1,10 @@
 // The moderator's controls for the whole room, and the list of waiting participants.
 
 import { ask } from "./ask.js";
+import { playChime } from "./chime.js";
+import { confirmAction } from "./confirm.js";
 import { button, byId, create, isPressed, keepFocus, setPressed } from "./elements.js";
+import { showStatus } from "./notices.js";
 import { text } from "./texts.js";
 
 export class Moderation {
@@ -17,6 +20,8 @@ export class Moderation {
     byId("waiting-room").onclick = () => run((c) => c.setWaitingRoom(!isPressed("waiting-room")));
     byId("record").onclick = () => run((c) => c.record(!isPressed("record")));
     byId("lower-hands").onclick = () => run((c) => c.lowerHands());
+    byId("lift-bans").onclick = () => run((c) => c.liftBans().then(() => showStatus(text("moderate.bansLifted"))));
+    byId("end-meeting").onclick = async () => await confirmAction(text("moderate.endTitle"), text("moderate.endText"), text("moderate.end")) && run((c) => c.end());
     byId("admit-all").onclick = () => run((c) => Promise.all([...this.#waiting.keys()].map((id) => c.admit(id))));
     byId("mute-all").onclick = () => run((c) => c.muteOthers([...people.values()].filter((p) => !p.self && !p.screen && !p.muted).map((p) => p.id)));
   }
@@ -24,7 +29,10 @@ export class Moderation {
   /** Shows only the controls that the dialect and the user's role offer. */
   showControls() {
     const can = this.#session.client()?.can ?? {};
-    const offered = { "lock": can.lock || can.secret, "waiting-room": can.waitingRoom, "mute-all": can.muteOthers, "record": can.record, "breakouts": can.breakouts };
+    const offered = {
+      "lock": can.lock || can.secret, "waiting-room": can.waitingRoom, "mute-all": can.muteOthers, "record": can.record, "breakouts": can.breakouts,
+      "lift-bans": can.ban, "end-meeting": can.end,
+    };
     keepFocus(() => {
       for (const [id, on] of Object.entries(offered)) byId(id).hidden = !on;
       byId("moderation").hidden = !Object.values(offered).some(Boolean);
@@ -44,6 +52,7 @@ export class Moderation {
   /** @param {{id: string, name?: string, gone?: boolean}} participant has entered or left the waiting room */
   showWaiting({ id, name = "", gone }) {
     const { run } = this.#session;
+    if (!gone && !this.#waiting.has(id)) playChime();
     keepFocus(() => {
       this.#waiting.get(id)?.remove();
       this.#waiting.delete(id);

@@ -1,4 +1,4 @@
-// Rates the connection to each participant by its packet loss.
+// Rates each participant's connection by its packet loss.
 
 import { statsOf } from "./measure.js";
 
@@ -37,15 +37,26 @@ export function rateLoss(before, now) {
   return ratio < 0.1 ? "fair" : "poor";
 }
 
+/**
+ * @param {number} score the server's, from 1 to 5
+ * @returns {Quality}
+ */
+function rateScore(score) {
+  if (score > 3) return "good";
+  return score > 1 ? "fair" : "poor";
+}
+
 export class QualityMeter {
   /** @type {Map<string, Counts>} */
   #last = new Map();
 
   /**
-   * Returns the quality since the last call, for each tile that has a media connection.
+   * Returns the quality since the last call, for each tile that has a media connection. The server's rating is preferred,
+   * because a browser cannot distinguish a sender's loss from its own.
    * @param {import("./types.js").Client} client
    */
   async measure(client) {
+    if (client.scores) return new Map([...client.scores()].filter(([, score]) => score).map(([id, score]) => [id, rateScore(score)]));
     /** @type {Map<string, Quality>} */
     const rated = new Map();
     /** @type {Map<string, Counts>} */

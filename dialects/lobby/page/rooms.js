@@ -1,8 +1,9 @@
-// Looks up a room before joining it, and selects the dialect for it.
+// Looks up a room before joining it, and selects the client for it.
 
 import { text } from "./texts.js";
 
-/** @typedef {{name: string, title: string, path: string, creates: boolean}} Dialect */
+/** @typedef {{name: string, title: string, path: string, creates?: boolean, module?: string}} Dialect */
+/** @typedef {{room?: string, key?: string, invite?: string}} Link */
 
 /**
  * @typedef {object} RoomState
@@ -12,33 +13,36 @@ import { text } from "./texts.js";
  * @property {string} [title]
  * @property {boolean} [waiting_room]
  * @property {string} [guest_key]
+ * @property {boolean} [account]
  */
 
 /**
- * @param {string} room
- * @param {string} [key] of an operator's link
+ * @param {Link} link
  * @returns {Promise<RoomState>}
  */
-export async function lookUpRoom(room, key) {
-  if (key && !/^[\w-]+$/.test(key)) return { exists: true, password: false, link_invalid: true };
-  const response = await fetch("lobby/room.json?" + new URLSearchParams({ room }), { headers: key ? { Authorization: "Bearer " + key } : {} })
+export async function lookUpRoom({ room = "", key, invite }) {
+  if (!/^[\w-]*$/.test(invite ?? key ?? "")) return { exists: false, password: false, link_invalid: true };
+  const credential = invite ? "Invite " + invite : key && "Bearer " + key;
+  const response = await fetch("lobby/room.json?" + new URLSearchParams({ room }), { headers: credential ? { Authorization: credential } : {} })
     .catch(() => { throw new Error(text("server.unreachable")); });
   if (response.status >= 500) throw new Error(text("refused.unavailable"));
   if (!response.ok) throw new Error(text("refused.other", { reason: (await response.text()).trim() }));
   return response.json();
 }
 
-/** The dialects, from the most capable. NkMEDIA needs an account and LiveKit a token, which guests rarely have. */
-const RANKING = ["k3k", "ahoy", "spreed", "asn", "nkmedia", "livekit"];
+/** @type {Dialect} */
+const MEETING_VIEW = { name: "lobby", title: "Lobby", path: "", module: "meetingclient" };
+
+/** The dialects whose clients can ask for an access code, an account or a token. */
+const WITH_LOGIN = ["spreed", "nkmedia", "livekit"];
 
 /**
- * Returns the enabled dialect that can do most in a room.
- * @param {Dialect[]} enabled
- * @param {{waits?: boolean, creates?: boolean}} [needs] the room has a waiting room, or must be created
+ * Returns the client for a visitor who has not chosen a dialect. That is the meeting view's, unless the server would refuse it.
+ * @param {{dialects: Dialect[], by_name: boolean, creates: boolean}} server
+ * @param {{granted?: boolean, creates?: boolean}} needs the visitor has a link, an invitation or an account; the room must be created
  * @returns {Dialect | undefined}
  */
-export function pickDialect(enabled, { waits, creates } = {}) {
-  const ranked = RANKING.flatMap((name) => enabled.find((d) => d.name === name) ?? []);
-  if (creates) return ranked.find((d) => d.creates && d.name !== "livekit");
-  return ranked.find((d) => !waits || d.name !== "asn") ?? ranked[0];
+export function pickDialect(server, { granted, creates }) {
+  if (creates ? server.creates : granted || server.by_name) return MEETING_VIEW;
+  return WITH_LOGIN.flatMap((name) => server.dialects.find((d) => d.name === name) ?? []).find((d) => !creates || d.creates && d.name === "spreed");
 }

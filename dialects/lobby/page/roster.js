@@ -1,5 +1,6 @@
 // The list of participants, and the dialog with the actions for one of them.
 
+import { confirmAction } from "./confirm.js";
 import { icon } from "./dom.js";
 import { button, byId, coalesce, create, dialogById, keepFocus, labelledIcon } from "./elements.js";
 import { QualityMeter } from "./quality.js";
@@ -15,6 +16,12 @@ const QUALITY_INTERVAL = 4000; // ms
  * @param {Person} b
  */
 const compare = (a, b) => Number(b.self) - Number(a.self) || (a.hand || Infinity) - (b.hand || Infinity) || a.name.localeCompare(b.name);
+
+/**
+ * Reports whether a tile stands for a participant. The dialects' clients take one for a screen because of its name.
+ * @param {Person} p
+ */
+const isParticipant = (p) => !p.screen || !p.self && !p.id.includes("#");
 
 export class Roster {
   /** Redraws the list soon. */
@@ -54,7 +61,7 @@ export class Roster {
   }
 
   #draw() {
-    const people = [...this.#session.people.values()].filter((p) => !p.screen).sort(compare);
+    const people = [...this.#session.people.values()].filter(isParticipant).sort(compare);
     const rows = people.map((p) => this.#drawRow(p)), list = byId("roster"), hands = people.filter((p) => p.hand).length;
     if (rows.length !== list.childElementCount || rows.some((row, i) => row !== list.children[i])) {
       keepFocus(() => list.replaceChildren(...rows), () => byId("tab-people"));
@@ -91,14 +98,19 @@ export class Roster {
   /** @param {Person} p */
   #showActions(p) {
     const { client, run } = this.#session, can = p.self ? {} : client()?.can ?? {}, dialog = dialogById("person");
+    const screens = client()?.screensOf?.(p.id) ?? [];
+    const ban = async () => await confirmAction(text("moderate.banTitle", { name: p.name }), text("moderate.banText"), text("moderate.ban")) && run((c) => c.ban(p.id));
     /** @type {[boolean | undefined, import("./texts.js").TextKey, () => unknown, string?][]} */
     const actions = [
       [true, this.#gallery.pinned === p.id ? "people.unpin" : "people.pin", () => this.#gallery.togglePin(p.id)],
       [can.whisper, "people.whisper", () => this.#whisper(p)],
       [can.muteOthers && !p.muted, "moderate.mute", () => run((c) => c.muteOthers([p.id]))],
+      [can.muteOthers && screens.length > 0, "moderate.stopScreen", () => run((c) => Promise.all(screens.map((id) => c.stopStream(id))))],
+      [can.promote && client()?.isSilenced?.(p.id), "moderate.allowSpeaking", () => run((c) => c.allowSpeaking(p.id))],
       [can.promote && !p.moderator, "moderate.promote", () => run((c) => c.promote(p.id, true))],
       [can.promote && p.moderator, "moderate.demote", () => run((c) => c.promote(p.id, false))],
       [can.kick, "moderate.kick", () => run((c) => c.kick(p.id)), "danger"],
+      [can.ban, "moderate.ban", ban, "danger"],
     ];
     byId("person-title").textContent = p.name;
     byId("person-actions").replaceChildren(...actions.filter(([offered]) => offered).map(([, key, act, className]) => button(text(key), () => {

@@ -2,12 +2,15 @@
 
 import { text } from "./texts.js";
 
-const endings = new Map([
+/** The text for each reason why a session ends. */
+export const endings = new Map([
   ["kicked", text("over.kicked")],
   ["banned", text("over.banned")],
   ["revoked", text("over.revoked")],
   ["time_limit", text("over.timeLimit")],
   ["closed", text("over.closed")],
+  ["missed", text("over.missed")],
+  ["full", text("refused.full")],
 ]);
 
 const DETECTION_TIME = 2500; // ms of silence, after which the server has detected that the microphone is off

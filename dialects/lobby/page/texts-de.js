@@ -24,6 +24,11 @@ export default {
   "entrance.try": "Kamera und Mikrofon prüfen",
   "entrance.preview": "Ihre Kamera",
   "entrance.cameraOff": "Ihre Kamera ist aus",
+  "entrance.signIn": "Anmelden",
+  "entrance.home": "Meine Besprechungen",
+  "tab.title": "Diese Besprechung ist in einem anderen Tab geöffnet",
+  "tab.text": "Wenn Sie auch hier beitreten, sehen die anderen Sie doppelt und hören womöglich ein Echo.",
+  "tab.join": "Trotzdem beitreten",
   "waiting.title": "Bitte warten Sie",
   "waiting.text": "Sie sind im Warteraum, bis die Moderation Sie einlässt.",
   "waiting.rejected": "Die Moderation hat Sie nicht eingelassen.",
@@ -117,6 +122,16 @@ export default {
   "moderate.promote": "Moderationsrechte geben",
   "moderate.demote": "Moderationsrechte entziehen",
   "moderate.kick": "Aus der Besprechung entfernen",
+  "moderate.allowSpeaking": "Sprechen erlauben",
+  "moderate.stopScreen": "Bildschirmfreigabe beenden",
+  "moderate.ban": "Ausschließen",
+  "moderate.banTitle": "{name} ausschließen?",
+  "moderate.banText": "Bis zur Aufhebung gilt das auch für alle anderen, die ohne Konto aus demselben Netz beitreten.",
+  "moderate.liftBans": "Ausschlüsse aufheben",
+  "moderate.bansLifted": "Niemand ist mehr ausgeschlossen.",
+  "moderate.end": "Für alle beenden",
+  "moderate.endTitle": "Besprechung beenden?",
+  "moderate.endText": "Alle Teilnehmenden werden getrennt, und eine Aufzeichnung endet.",
   "moderate.lock": "Raum sperren",
   "moderate.pin": "PIN verlangen",
   "moderate.waitingRoom": "Warteraum",
@@ -127,6 +142,11 @@ export default {
   "moderated.on.audio": "Die Moderation bittet Sie, Ihr Mikrofon einzuschalten.",
   "moderated.on.video": "Die Moderation bittet Sie, Ihre Kamera einzuschalten.",
   "moderated.disabled": "Die Moderation hat dies deaktiviert.",
+  "moderated.blocked.audio": "Die anderen hören Sie erst, wenn die Moderation Ihnen das Sprechen erlaubt.",
+  "moderated.blocked.video": "Die anderen sehen Sie erst, wenn die Moderation es erlaubt.",
+  "moderated.maySpeak": "Sie können Ihr Mikrofon jetzt einschalten.",
+  "moderated.screen": "Die Moderation hat Ihre Bildschirmfreigabe beendet.",
+  "moderated.devices": "Die Moderation hat Ihr Mikrofon und Ihre Kamera ausgeschaltet.",
   "moderated.promoted": "Sie moderieren jetzt.",
 
   // Chat.
@@ -169,6 +189,7 @@ export default {
   "recording.no": "Mich nicht aufzeichnen",
   "recording.interrupted": "Die Aufzeichnung wurde beendet, während Ihre Verbindung unterbrochen war. Dieser Raum wird nicht aufgezeichnet.",
   "recording.ended": "Die Aufzeichnung ist beendet.",
+  "recording.link": "Aufzeichnung von {time} öffnen",
 
   // Breakout rooms.
   "breakout.title": "Gruppenräume",
@@ -187,6 +208,8 @@ export default {
   "breakout.visit": "Zu {name}",
   "breakout.return": "Zurück zum Hauptraum",
   "breakout.others": "Andere Räume",
+  "breakout.back": "Sie sind wieder im Hauptraum.",
+  "breakout.broadcast": "Nachricht an alle Räume",
   "breakout.closed": "Die Gruppenräume sind geschlossen.",
 
   // Refusals.
@@ -228,6 +251,8 @@ export default {
   "over.endedBy": "{name} hat die Besprechung beendet.",
   "over.timeLimit": "Der Raum hat sein Zeitlimit erreicht.",
   "over.closed": "Der Raum ist geschlossen.",
+  "over.missed": "Ihre Teilnahme endete, während die Verbindung unterbrochen war.",
+  "over.noAccess": "Sie konnten nicht wieder verbunden werden: Ihr Link oder Passwort gilt nicht mehr.",
   "over.elsewhere": "Sie sind diesem Raum an anderer Stelle beigetreten.",
 
   // The connection to the server.

@@ -23,6 +23,11 @@ export default {
   "entrance.try": "Check camera and microphone",
   "entrance.preview": "Your camera",
   "entrance.cameraOff": "Your camera is off",
+  "entrance.signIn": "Sign in",
+  "entrance.home": "My meetings",
+  "tab.title": "This meeting is open in another tab",
+  "tab.text": "If you join here too, the others see you twice and may hear an echo.",
+  "tab.join": "Join anyway",
   "waiting.title": "Please wait",
   "waiting.text": "You are in the waiting room until a moderator admits you.",
   "waiting.rejected": "A moderator did not admit you.",
@@ -116,6 +121,16 @@ export default {
   "moderate.promote": "Make moderator",
   "moderate.demote": "Remove moderator role",
   "moderate.kick": "Remove from the meeting",
+  "moderate.allowSpeaking": "Allow to speak",
+  "moderate.stopScreen": "Stop the screen share",
+  "moderate.ban": "Ban",
+  "moderate.banTitle": "Ban {name}?",
+  "moderate.banText": "Until bans are lifted, this also keeps out everyone else who joins from the same network without an account.",
+  "moderate.liftBans": "Lift bans",
+  "moderate.bansLifted": "Nobody is banned now.",
+  "moderate.end": "End for all",
+  "moderate.endTitle": "End the meeting?",
+  "moderate.endText": "All participants are disconnected, and a recording stops.",
   "moderate.lock": "Lock room",
   "moderate.pin": "Require a PIN",
   "moderate.waitingRoom": "Waiting room",
@@ -126,6 +141,11 @@ export default {
   "moderated.on.audio": "A moderator asks you to switch your microphone on.",
   "moderated.on.video": "A moderator asks you to switch your camera on.",
   "moderated.disabled": "A moderator has disabled this.",
+  "moderated.blocked.audio": "The others cannot hear you until a moderator allows you to speak.",
+  "moderated.blocked.video": "The others cannot see you until a moderator allows it.",
+  "moderated.maySpeak": "You can now turn your microphone on.",
+  "moderated.screen": "A moderator has stopped your screen share.",
+  "moderated.devices": "A moderator has switched your microphone and camera off.",
   "moderated.promoted": "You are now a moderator.",
 
   // Chat.
@@ -168,6 +188,7 @@ export default {
   "recording.no": "Leave me out",
   "recording.interrupted": "The recording stopped while you were disconnected. This room is not being recorded.",
   "recording.ended": "The recording has ended.",
+  "recording.link": "Open the recording of {time}",
 
   // Breakout rooms.
   "breakout.title": "Breakout rooms",
@@ -186,6 +207,8 @@ export default {
   "breakout.visit": "Go to {name}",
   "breakout.return": "Return to the main room",
   "breakout.others": "Other rooms",
+  "breakout.back": "You are back in the main room.",
+  "breakout.broadcast": "Message to all rooms",
   "breakout.closed": "The breakout rooms are closed.",
 
   // Refusals.
@@ -227,6 +250,8 @@ export default {
   "over.endedBy": "{name} has ended the meeting.",
   "over.timeLimit": "The room has reached its time limit.",
   "over.closed": "The room is closed.",
+  "over.missed": "Your session ended while you were disconnected.",
+  "over.noAccess": "You could not be reconnected: your link or password is no longer valid.",
   "over.elsewhere": "You have joined this room from elsewhere.",
 
   // The connection to the server.

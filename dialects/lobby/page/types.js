@@ -30,7 +30,7 @@
 
 /**
  * @typedef {"kick" | "lock" | "secret" | "admit" | "screen" | "chat" | "whisper" | "hand" | "muteOthers" | "promote"
- *   | "lowerHands" | "waitingRoom" | "record" | "breakouts" | "releaseCamera"} Capability
+ *   | "lowerHands" | "waitingRoom" | "record" | "breakouts" | "releaseCamera" | "idleUplink" | "screenAudio" | "ban" | "end"} Capability
  */
 
 /**
@@ -60,6 +60,19 @@
  * @property {() => Promise<void>} closeBreakouts
  * @property {(room: string | null) => Promise<void>} visit
  * @property {() => Promise<DialIn | "unproven" | null>} [dialIn]
+ * @property {(id: string) => Promise<void>} ban
+ * @property {() => Promise<void>} liftBans
+ * @property {() => Promise<void>} end
+ * @property {{id: string}} [room]
+ * @property {(kind: Kind) => boolean} [blocked] whether the server drops the user's media of this kind
+ * @property {(id: string) => boolean} [isSilenced] whether a participant needs allowSpeaking
+ * @property {(id: string) => Promise<void>} allowSpeaking
+ * @property {(id: string) => string[]} [screensOf] a participant's arguments for stopStream
+ * @property {(stream: string) => Promise<void>} stopStream
+ * @property {() => Map<string, number>} [scores] the server's rating of each participant's connection, from 1 to 5; 0 is unknown
+ * @property {() => {id: string, name: string, room: string | null}[]} [whereabouts] the participants of all rooms of the meeting
+ * @property {(id: string, room: string | null) => Promise<void>} assign
+ * @property {(message: string) => Promise<void>} [broadcast] to all breakout rooms
  */
 
 /**

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { shortcutOf } from "../page/controls.js";
 import { invitationLink } from "../page/invitation.js";
 import { splitLinks } from "../page/linkify.js";
 import { linked } from "../page/links.js";
@@ -27,13 +28,17 @@ test("an invitation has neither the user's name nor the moderator's key", () => 
   assert.equal(invitationLink(page, { invite: "code" }), "https://meet.example/?invite=code");
 });
 
-test("the page picks the dialect that can do most", () => {
-  const pick = (names, needs) => pickDialect(names.map((name) => ({ name, creates: name !== "k3k" })), needs)?.name;
-  assert.equal(pick(["ahoy", "livekit", "k3k"]), "k3k");
-  assert.equal(pick(["ahoy", "k3k"], { creates: true }), "ahoy");
-  assert.equal(pick(["livekit", "k3k"], { creates: true }), undefined);
-  assert.equal(pick(["asn", "nkmedia"]), "asn");
-  assert.equal(pick(["asn", "nkmedia"], { waits: true }), "nkmedia");
+test("a dialect's client is used only if the meeting view would be refused", () => {
+  const pick = (names, rights, needs) => pickDialect({ dialects: names.map((name) => ({ name, creates: true })), ...rights }, needs)?.name;
+  assert.equal(pick(["asn", "nkmedia"], { by_name: true }, {}), "lobby");
+  assert.equal(pick(["livekit"], {}, { granted: true }), "lobby");
+  assert.equal(pick(["livekit", "nkmedia"], {}, {}), "nkmedia");
+  assert.equal(pick(["ahoy"], { creates: true }, { creates: true }), "lobby");
+  assert.equal(pick(["asn", "livekit"], { by_name: true }, { creates: true }), undefined);
+});
+
+test("shortcuts follow the letter on Latin layouts, and the position on others", () => {
+  assert.deepEqual([["m", "Semicolon"], [",", "KeyM"], ["ь", "KeyM"]].map(([key, code]) => shortcutOf({ key, code })), ["M", ",", "M"]);
 });
 
 test("joins, leaves and hands are announced, and a crowd is counted", () => {

@@ -1,0 +1,169 @@
+package meeting
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+)
+
+const (
+	shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsRecording | bridge.ShowsWaiting
+
+	// attrCreator is the room attribute by which the guest who has created the room is recognized.
+	attrCreator = Name + "/creator"
+
+	minKeyLength = 16 // bytes
+)
+
+func errInvalidInvite() error {
+	return bridge.Errorf(bridge.NotFound, "the invitation is invalid or was revoked")
+}
+
+// FindInvite returns the grant of an invitation code, even if it has expired, or NotFound. For a code that stands for a
+// room's name, only Grant.Room is set.
+func (srv *Server) FindInvite(ctx context.Context, text string) (bridge.Grant, error) {
+	var code persist.InviteCode
+	if code.UnmarshalText([]byte(text)) != nil {
+		return bridge.Grant{}, errInvalidInvite()
+	}
+	i, err := srv.Env.Store.Invites().Get(ctx, code)
+	if err == nil {
+		if err = srv.Env.Revocations.CheckGrant(ctx, i.Grant()); !i.Active || bridge.CodeOf(err) == bridge.Forbidden {
+			err = errInvalidInvite()
+		}
+		return i.Grant(), err
+	}
+	if srv.Policy.NameCode == nil {
+		return bridge.Grant{}, err
+	}
+	found, failed := srv.names.Find(ctx, func(r bridge.Info) bool { return srv.Policy.NameCode(r.ID) == code.String() })
+	if len(found) == 0 {
+		return bridge.Grant{}, cmp.Or(failed, err)
+	}
+	return bridge.Grant{Room: found[0].ID}, nil
+}
+
+// FindAccount returns the signed-in user and its grant for a room. They are zero if there is none.
+func (srv *Server) FindAccount(r *http.Request, room bridge.RoomID) (bridge.UserID, bridge.Grant, error) {
+	if srv.Account == nil || !srv.isSameOrigin(r) {
+		return "", bridge.Grant{}, nil
+	}
+	user, _, g, err := srv.Account(r, room)
+	if err != nil {
+		return "", bridge.Grant{}, ignoreNotFound(err)
+	}
+	return user, g, nil
+}
+
+// isSameOrigin reports whether a request's cookies may be used. Browsers also send them with another site's WebSocket.
+func (srv *Server) isSameOrigin(r *http.Request) bool {
+	origin := r.Header.Get("Origin")
+	u, err := url.Parse(origin)
+	if origin == "" || err != nil {
+		return err == nil
+	}
+	page := srv.Env.Outside.Page(nil)
+	return strings.EqualFold(u.Host, r.Host) || page != nil && strings.EqualFold(u.Host, page.Host)
+}
+
+// joinRoom checks the client's credentials and joins.
+func (h *connHandler) joinRoom(ctx context.Context, q joinFields) (*bridge.Session, error) {
+	who := bridge.Credentials{Dialect: Name, Remote: h.conn.Remote}
+	var invite bridge.Grant
+	var err error
+	if q.Invite == "" {
+		invite.Room, err = bridge.Normalize(q.Room)
+	} else if invite, err = h.server.FindInvite(ctx, string(q.Invite)); bridge.CodeOf(err) == bridge.NotFound {
+		h.conn.Env.Gate.Failed(who)
+	}
+	if err != nil {
+		return nil, err
+	}
+	who.Room = invite.Room
+	if _, err := h.conn.Env.Gate.Admit(ctx, who); err != nil {
+		return nil, err
+	}
+	req := bridge.JoinRequest{Room: who.Room, ID: q.participantID(), Name: q.Name, Kind: bridge.Guest, Dialect: Name, Shows: shows, Secret: q.Password, Key: q.Key}
+	if err := req.Check(); err != nil {
+		return nil, err
+	}
+	switch req.User, req.Grant, err = h.server.FindAccount(h.conn.Request, req.Room); {
+	case err != nil:
+		return nil, err
+	case req.User != "":
+		req.Kind, req.Secret = bridge.Person, ""
+	case invite.Invites():
+		req.Grant = invite
+	case !persist.IsLinkKey(req.Secret): // the Host checks a link
+		return h.joinByName(ctx, req, q.Create)
+	}
+	return h.conn.Join(ctx, req)
+}
+
+// joinByName joins a guest who has neither a link nor an invitation.
+func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, create bool) (*bridge.Session, error) {
+	policy := h.server.Policy
+	if policy.ByName == nil {
+		return nil, bridge.Errorf(bridge.Forbidden, "cannot join: this server admits guests only with a link or an invitation")
+	}
+	if create && policy.Create != nil {
+		if err := h.createRoom(ctx, req); err != nil && bridge.CodeOf(err) != bridge.Exists {
+			return nil, err
+		}
+	}
+	room, err := h.conn.Env.Host.Lookup(ctx, req.Room)
+	if err != nil {
+		return nil, err
+	}
+	if req.Grant.Role, err = policy.ByName(ctx, room, req.Secret != ""); err != nil {
+		return nil, err
+	}
+	if password, mark := creatorSecret(req); room.Attrs[attrCreator] == mark {
+		creator := req
+		creator.Secret, creator.Grant = password, bridge.Grant{ServerSecret: true}
+		if s, err := h.conn.Join(ctx, creator); bridge.CodeOf(err) != bridge.WrongSecret { // a moderator can replace the passwords
+			return s, err
+		}
+	}
+	return h.conn.Join(ctx, req)
+}
+
+// createRoom creates a room whose only moderator is the holder of the request's key.
+func (h *connHandler) createRoom(ctx context.Context, req bridge.JoinRequest) error {
+	spec := *h.server.Policy.Create
+	password, mark := creatorSecret(req)
+	spec.ID, spec.Default, spec.Creator = req.Room, bridge.Speaker, bridge.Creator{Remote: h.conn.Remote}
+	spec.Attrs, spec.Secrets = map[string]string{attrCreator: mark}, map[bridge.Role]bridge.Secret{bridge.Moderator: password}
+	if req.Secret != "" {
+		spec.Secrets[bridge.Speaker], spec.Secrets[bridge.Listener] = req.Secret, req.Secret
+	}
+	return h.conn.Env.Host.Create(ctx, spec)
+}
+
+// creatorSecret derives the moderator password of a guest's room, and the public value of attrCreator.
+func creatorSecret(req bridge.JoinRequest) (password bridge.Secret, mark string) {
+	sum := sha256.Sum256([]byte("lobby creator\x00" + string(req.Room) + "\x00" + string(req.Key)))
+	return bridge.Secret(hex.EncodeToString(sum[:16])), hex.EncodeToString(sum[16:])
+}
+
+// participantID derives the id from the visit's secret, so that a page which reconnects replaces its old session.
+func (q joinFields) participantID() bridge.ParticipantID {
+	sum := sha256.Sum256([]byte("lobby visit\x00" + q.Visit))
+	sum[6], sum[8] = sum[6]&0x0f|0x40, sum[8]&0x3f|0x80 // clients of other dialects expect a version 4 UUID
+	id, _ := bridge.ParticipantIDFrom(sum[:16])
+	return id
+}
+
+func ignoreNotFound(err error) error {
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,182 @@
+package meeting
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+const (
+	// resumeTime is how long a session and its media continue without a WebSocket.
+	resumeTime = 20 * time.Second
+	// visitLife is how long the page tries to reconnect.
+	visitLife = 15 * time.Minute
+)
+
+// storedVisit is the record of a closed connection, for a page that reconnects.
+type storedVisit struct {
+	Ended    string        `json:"ended,omitempty"` // why the session has ended; the page may not have received that
+	Token    string        `json:"token,omitempty"` // resumes the session
+	Room     bridge.RoomID `json:"room,omitempty"`
+	Instance string        `json:"instance,omitempty"`
+	Detached time.Time     `json:"detached,omitzero"`
+}
+
+// connHandler serves one WebSocket.
+type connHandler struct {
+	server     *Server
+	conn       *dialects.Conn
+	ticket     bridge.Secret // of the storedVisit
+	membership *membership   // nil before the join
+	ended      string        // see storedVisit.Ended
+}
+
+// errReconnect closes the connection so that the page joins again.
+var errReconnect = &dialects.Hangup{Code: websocket.CloseServiceRestart}
+
+// Open implements dialects.ConnHandler.
+func (h *connHandler) Open(_ context.Context, c *dialects.Conn) error {
+	h.conn = c
+	return nil
+}
+
+// Frame implements dialects.ConnHandler. Every request gets a result.
+func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
+	var q request
+	err := json.Unmarshal(f.Data, &q)
+	switch {
+	case err != nil:
+		err = bridge.Errorf(bridge.BadRequest, "cannot decode the request")
+	case h.membership != nil:
+		err = h.membership.handle(ctx, q)
+	case q.Type == "join":
+		err = h.join(ctx, q.joinFields)
+	default:
+		err = bridge.Errorf(bridge.BadRequest, "the first request must be join")
+	}
+	if _, hangup := errors.AsType[*dialects.Hangup](err); hangup || errors.Is(err, dialects.ErrGone) {
+		return err
+	}
+	result := resultDoc{ID: q.ID}
+	if err != nil {
+		c.Refused()
+		c.Log.Debug("request refused", "err", err)
+		result.Error, result.Message = bridge.CodeOf(err).String(), bridge.MessageOf(err)
+	}
+	return h.send("result", result)
+}
+
+func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
+	if min(len(q.Key), len(q.Visit)) < minKeyLength {
+		return bridge.Errorf(bridge.BadRequest, "key and visit must have at least %d bytes", minKeyLength)
+	}
+	h.ticket = bridge.Secret("lobby visit " + q.participantID().String())
+	var session *bridge.Session
+	if q.Again {
+		session, err = h.resume(ctx)
+	}
+	if session == nil && err == nil {
+		session, err = h.joinRoom(ctx, q)
+	}
+	if err != nil {
+		return err
+	}
+	h.conn.Log = h.conn.Log.With("room", session.At.Room.ID, "participant", session.At.Self.ID)
+	h.conn.Log.Info("joined")
+	ms, resumed := session.Memo.(*membership)
+	if !resumed {
+		ms = &membership{}
+	}
+	h.membership, ms.handler, ms.session, session.Memo = ms, h, session, nil
+	return ms.load(ctx, session.At, resumed)
+}
+
+// resume returns the visit's detached session. It returns neither a session nor an error if the client may join again.
+func (h *connHandler) resume(ctx context.Context) (*bridge.Session, error) {
+	var was storedVisit
+	data, err := h.conn.Env.Store.Tickets().Take(ctx, h.ticket)
+	if err != nil || json.Unmarshal(data, &was) != nil {
+		return nil, nil
+	}
+	if was.Ended != "" {
+		return nil, h.end(was.Ended)
+	}
+	session, err := h.conn.Env.Host.Resume(ctx, bridge.ResumeToken(was.Token))
+	if err == nil {
+		session.WakeBy(h.conn.Wake())
+		h.conn.Attach(session)
+		return session, nil
+	}
+	if bridge.CodeOf(err) == bridge.NotFound && h.hasEndedSince(ctx, was) {
+		return nil, h.end("missed")
+	}
+	return nil, nil
+}
+
+// hasEndedSince reports whether a session that cannot be resumed was removed, or has missed the end of its meeting.
+func (h *connHandler) hasEndedSince(ctx context.Context, was storedVisit) bool {
+	if was.Instance != h.server.instance { // the session's node may have crashed
+		return false
+	}
+	room, err := h.conn.Env.Host.Lookup(ctx, was.Room)
+	return time.Since(was.Detached) < resumeTime || ignoreNotFound(err) == nil && room.Members == 0
+}
+
+// end closes the connection, after which the page must not join again by itself.
+func (h *connHandler) end(reason string) error {
+	h.ended = reason
+	if err := h.send("ended", fields{"reason": reason}); err != nil {
+		return err
+	}
+	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
+}
+
+// Event implements dialects.ConnHandler.
+func (h *connHandler) Event(ctx context.Context, _ *dialects.Conn, _ *bridge.Session, e bridge.Event) error {
+	if err := renderers.Render(ctx, h.membership, e); err != nil {
+		return err
+	}
+	return h.membership.notices.Observe(ctx, e)
+}
+
+// Lost implements dialects.ConnHandler.
+func (*connHandler) Lost(context.Context, *dialects.Conn, *bridge.Session, error) error {
+	return errReconnect
+}
+
+// Close implements dialects.ConnHandler. The page leaves by closing the WebSocket normally.
+func (h *connHandler) Close(ctx context.Context, c *dialects.Conn, err error) {
+	visit := storedVisit{Ended: h.ended}
+	closed, ok := errors.AsType[*websocket.CloseError](err)
+	left := ok && (closed.Code == websocket.CloseNormalClosure || closed.Code == websocket.CloseGoingAway)
+	if ms := h.membership; ms != nil && !ms.waiting && h.ended == "" && !left && errors.Is(err, dialects.ErrGone) {
+		c.Release(ms.session)
+		ms.session.Memo = ms
+		visit = storedVisit{Room: ms.session.MainRoom(), Instance: h.server.instance, Detached: time.Now()}
+		visit.Token = string(ms.session.Detach(ctx, resumeTime))
+	}
+	if visit.Ended == "" && visit.Token == "" {
+		return
+	}
+	data, err := json.Marshal(visit)
+	if err == nil {
+		err = c.Env.Store.Tickets().Put(ctx, h.ticket, data, time.Now().Add(visitLife))
+	}
+	if err != nil {
+		c.Log.Warn("could not store the session's state; a reconnecting page will join again", "err", err)
+	}
+}
+
+func (h *connHandler) send(kind string, data any) error {
+	frame, err := json.Marshal(message{kind, data})
+	if err != nil {
+		return err
+	}
+	return h.conn.Write(frame)
+}

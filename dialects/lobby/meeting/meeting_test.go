@@ -1,0 +1,150 @@
+package meeting
+
+import (
+	"crypto/rand"
+	"net/http"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/e2e/dialecttest"
+)
+
+func TestEveryEvent(t *testing.T) {
+	t.Chdir("..") // EveryEvent reads source files relative to a dialect's folder
+	const absent = "the page has no such feature"
+	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
+		"TypingNow": absent, "SeenBy": absent, "ChatCleared": absent, "PeerChannel": absent, "PeerMessage": absent,
+		"Wanted":        "the page sends all layers",
+		"HandsLowered":  "a Changed event follows for each participant",
+		"PeerCandidate": "candidates are included in the SDP",
+		"PeerNegotiate": "the downlink offers after each of its changes",
+		"PeerTrack":     "the page declares its tracks",
+		"PeerHeard":     "the session converts it to Talking",
+		"PeerSilence":   "the page signals its mute state",
+	})
+}
+
+func TestOnlyTheCreatorModerates(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		password := fields{"password": "for guests"}
+		host, guest := w.join(password), w.join(password)
+		if !host.Self.Moderator || guest.Self.Moderator || !guest.Self.Can["audio"] {
+			t.Fatalf("creator %+v, guest %+v", host.Self, guest.Self)
+		}
+		guest.expect("forbidden", "kick", host.asTarget())
+		host.expect("forbidden", "record", fields{"on": true})
+		host.expect("", "waitingRoom", fields{"on": true})
+		host.expect("", "lock", fields{"on": true})
+		host.ws.Close()
+		time.Sleep(time.Hour) // virtual time
+		if reloaded := w.join(fields{"key": host.credentials["key"], "create": false}); !reloaded.Self.Moderator {
+			t.Errorf("the creator returns as %+v", reloaded.Self)
+		}
+		stranger := w.open(nil)
+		stranger.expect("unauthenticated", "join", stranger.credentials)
+	})
+}
+
+func TestModeratorsOnly(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		host, guest := w.join(), w.join()
+		host.expect("", "openBreakouts", fields{"groups": []fields{{"name": "Red"}}})
+		for _, kind := range []string{"liftBans", "assign"} {
+			q := fields{"target": guest.Self.ID, "text": "hello"}
+			guest.expect("forbidden", kind, q)
+			host.expect("", kind, q)
+		}
+		host.expect("forbidden", "dialIn", nil)
+		must(t, w.Rooms.Create(t.Context(), bridge.Spec{ID: "defined", Settings: bridge.Settings{Default: bridge.Moderator}}))
+		w.join(fields{"room": "defined"}).expect("forbidden", "liftBans", nil)
+	})
+}
+
+func TestInvalidRequests(t *testing.T) {
+	inWorld(t, func(_ *testing.T, w world) {
+		p := w.open(nil)
+		p.expect("bad request", "say", fields{"text": "early"})
+		p.expect("bad request", "join", fields{"room": "r", "create": true})
+		p.expect("", "join", p.credentials)
+		p.expect("not supported", "join", p.credentials)
+		p.expect("bad request", "kick", fields{"target": 5})
+		for _, kind := range []string{"answer", "candidate", "tracks", "watch", "mute"} {
+			p.expect("not found", kind, nil)
+		}
+	})
+}
+
+func TestVisitingGroups(t *testing.T) {
+	inWorld(t, func(_ *testing.T, w world) {
+		host, guest := w.join(), w.join()
+		host.expect("", "openBreakouts", fields{"groups": []groupPlan{{"Red", []bridge.ParticipantID{guest.Self.ID}}, {Name: "Blue"}}})
+		guest.take("room", &guest.Room)
+		red, blue := guest.Room.Groups[0].ID, guest.Room.Groups[1].ID
+		host.receives("elsewhere", red.String())
+		guest.expect("forbidden", "visit", fields{"group": blue})
+		guest.expect("", "visit", nil)
+		host.receives("elsewhere", `"gone":true`)
+		guest.expect("", "visit", fields{"group": red})
+		w.server.Policy.AnyGroup = true
+		guest.expect("", "visit", fields{"group": blue})
+		guest.receives("room", `"group":"`+blue.String())
+	})
+}
+
+func TestResumptionKeepsMediaAndMissedMutes(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		host, guest := w.join(), w.join()
+		guest.publish(false)
+		guest.publish(true)
+		guest.ws.Close()
+		time.Sleep(time.Second) // virtual time
+		host.expect("", "mute", guest.asTarget())
+		back := guest.reconnect()
+		if !back.Resumed || back.Self.ID != guest.Self.ID || len(back.Streams) != 2 {
+			t.Errorf("after the outage: %+v", back.snapshotDoc)
+		}
+		back.receives("muted", "audio")
+
+		back.ws.Close()
+		time.Sleep(2 * resumeTime) // virtual time
+		if back = back.reconnect(); back.Resumed || back.Self.ID != guest.Self.ID {
+			t.Errorf("after a long outage: %+v", back.snapshotDoc)
+		}
+	})
+}
+
+func TestReconnectDoesNotUndoAnEnd(t *testing.T) {
+	for name, c := range map[string]struct {
+		request, reason string
+		outage          time.Duration // after the request; 0 if the server has not noticed it
+	}{
+		"kick": {"kick", "kicked", 0}, "end": {"end", "closed", 0},
+		"kick during an outage": {"kick", "missed", time.Second}, "end during a long outage": {"end", "missed", time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(_ *testing.T, w world) {
+				host, guest := w.join(), w.join()
+				if c.outage > 0 {
+					guest.ws.Close()
+					time.Sleep(time.Second) // virtual time
+				}
+				host.request(c.request, guest.asTarget())
+				time.Sleep(c.outage) // virtual time
+				guest.reconnect().receives("ended", c.reason)
+			})
+		})
+	}
+}
+
+func TestAccountNeedsTheSameOrigin(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		must(t, w.Rooms.Create(t.Context(), bridge.Spec{ID: "r", Invited: true}))
+		w.server.Account = func(*http.Request, bridge.RoomID) (bridge.UserID, string, bridge.Grant, error) {
+			return "file:ann", "Ann", bridge.Grant{Kind: bridge.GrantLink, Role: bridge.Moderator}, nil
+		}
+		for origin, code := range map[string]string{"https://dragoman.test": "", "https://wiki.dragoman.test": "unauthenticated", "null": "unauthenticated"} {
+			w.open(http.Header{"Origin": {origin}}).expect(code, "join", fields{"room": "r", "key": rand.Text(), "visit": rand.Text()})
+		}
+	})
+}

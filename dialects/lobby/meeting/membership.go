@@ -1,0 +1,275 @@
+package meeting
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+	"dragoman/dialects/notice"
+)
+
+// membership is one page's participation in a room. It outlives its connection by resumeTime.
+type membership struct {
+	handler *connHandler
+	session *bridge.Session
+	room    bridge.Info
+	self    bridge.Participant
+	waiting bool
+	members map[bridge.ParticipantID]member // the others in the client's room
+	notices notice.Feed
+
+	group     bridge.GroupID // zero: the main room
+	lastGroup bridge.GroupID // the latest group that was not zero
+
+	uplinks [2]*uplink // by bridge.Source; nil if the source is not published
+	down    downlink
+}
+
+// member holds what the moderator's requests need to know of another participant.
+type member struct {
+	role    bridge.Role
+	dialect string
+}
+
+// renderers maps room events to their handlers. TestEveryEvent lists the events that are ignored.
+var renderers = dialects.NewRenderers(
+	dialects.On((*membership).onRoomChanged),
+	dialects.On((*membership).onEnding),
+	dialects.On((*membership).onRecording),
+	dialects.On((*membership).onSessionMoved),
+	dialects.On(endSession[bridge.Ended]),
+	dialects.On(endSession[bridge.Kicked]),
+	dialects.On(endSession[bridge.Relocated]),
+	dialects.On((*membership).onJoined),
+	dialects.On((*membership).onChanged),
+	dialects.On((*membership).onLeft),
+	dialects.On((*membership).onElsewhere),
+	dialects.On((*membership).onKnocked),
+	dialects.On((*membership).onAdmitted),
+	dialects.On((*membership).onEntered),
+	dialects.On((*membership).onTalking),
+	dialects.On((*membership).onQuality),
+	dialects.On((*membership).onSaid),
+	dialects.On((*membership).onMuteAsked),
+	dialects.On((*membership).onPublished),
+	dialects.On((*membership).onPublicationChanged),
+	dialects.On((*membership).onUnpublished),
+	dialects.On((*membership).onPeerChanged),
+	dialects.On((*membership).onPeerStarved),
+)
+
+func (ms *membership) send(kind string, data any) error { return ms.handler.send(kind, data) }
+
+// load replaces the client's view of the room.
+func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool) error {
+	ms.room, ms.self, ms.members = at.Room, at.Self, map[bridge.ParticipantID]member{}
+	ms.setGroup(at.Group.ID)
+	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
+	if ms.waiting = at.Waiting; ms.waiting {
+		if resumed {
+			_ = ms.session.Do(ctx, bridge.Enter{}) // fails unless the client was admitted while it was away
+		}
+		return ms.startWaiting()
+	}
+	for _, p := range at.Participants {
+		ms.members[p.ID] = member{p.Role, p.Dialect}
+	}
+	if err := ms.resumeUplinks(); err != nil {
+		return err
+	}
+	streams := slices.DeleteFunc(slices.Clone(at.Publications), func(p bridge.Publication) bool { return !ms.isMember(p.Owner) })
+	ms.loadSubscriptions(streams)
+	return ms.send("snapshot", snapshotDoc{
+		Resumed: resumed, ICE: ms.iceServers(), Recorder: ms.handler.conn.Env.Recorder != nil, Self: selfOf(at.Self), Room: ms.roomDoc(),
+		Members: convert(at.Participants, memberOf), Elsewhere: convert(at.Elsewhere, memberOf), Knocking: convert(at.Knocking, memberOf),
+		Streams: convert(append(streams, ms.session.Published()...), streamOf), Chat: convert(at.Chat, chatOf),
+	})
+}
+
+func (ms *membership) isMember(id bridge.ParticipantID) bool {
+	_, known := ms.members[id]
+	return known
+}
+
+func (ms *membership) setGroup(id bridge.GroupID) {
+	ms.group, ms.lastGroup = id, cmp.Or(id, ms.lastGroup)
+}
+
+// startWaiting empties the view. The session has closed the peers.
+func (ms *membership) startWaiting() error {
+	ms.waiting, ms.uplinks, ms.down = true, [2]*uplink{}, downlink{}
+	clear(ms.members)
+	return ms.send("waiting", nil)
+}
+
+func (ms *membership) iceServers() []fields {
+	var all []dialects.ICEServer
+	if list := ms.handler.conn.Env.ICE; list != nil {
+		all = list()
+	}
+	return convert(all, func(s dialects.ICEServer) fields {
+		return fields{"urls": s.URLs, "username": s.Username, "credential": s.Credential}
+	})
+}
+
+// showNotice sends the notices for which the page has no text of its own.
+func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
+	if n.Topic == notice.Recording || n.Topic == notice.Move || n.Topic == notice.Mute {
+		return nil
+	}
+	return ms.send("notice", fields{"text": n.Text})
+}
+
+func endSession[E bridge.Event](ms *membership, _ context.Context, e E) error { //nolint:revive // the signature of a method expression
+	if reason := notice.SessionEvent(e); reason != "" {
+		return ms.handler.end(reason)
+	}
+	return errReconnect
+}
+
+func (ms *membership) sendRoom() error {
+	if ms.waiting {
+		return nil
+	}
+	return ms.send("room", ms.roomDoc())
+}
+
+func (ms *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {
+	e.Room.Recording = ms.room.Recording // merged events can overtake Recording
+	ms.room = e.Room
+	return ms.sendRoom()
+}
+
+func (ms *membership) onEnding(_ context.Context, e bridge.Ending) error {
+	ms.room.Ends = e.At
+	return ms.send("ending", ms.roomDoc())
+}
+
+func (ms *membership) onRecording(_ context.Context, e bridge.Recording) error {
+	ms.room.Recording = e.On
+	return ms.sendRoom()
+}
+
+func (ms *membership) onSessionMoved(_ context.Context, e bridge.SessionMoved) error {
+	ms.setGroup(e.At.Group.ID)
+	return cmp.Or(ms.sendRoom(), ms.send("moved", fields{"title": e.Title}))
+}
+
+func (ms *membership) onJoined(_ context.Context, e bridge.Joined) error {
+	if e.P.Kind.Hidden() {
+		return nil
+	}
+	ms.members[e.P.ID] = member{e.P.Role, e.P.Dialect}
+	return ms.send("member", memberOf(e.P))
+}
+
+func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
+	switch {
+	case ms.isMember(e.P.ID):
+		return ms.onJoined(ctx, bridge.Joined{P: e.P})
+	case e.P.ID != ms.self.ID || ms.waiting:
+		return nil
+	}
+	could := ms.self.Can
+	if ms.self = e.P; (could ^ e.P.Can).Has(bridge.Subscribing) {
+		ms.markChanged(slices.Collect(maps.Values(ms.down.streams))...)
+	}
+	return ms.send("self", selfOf(e.P))
+}
+
+func (ms *membership) sendMember(kind string, p bridge.Participant, gone bool) error {
+	d := memberOf(p)
+	d.Gone = gone
+	return ms.send(kind, d)
+}
+
+func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
+	if !ms.isMember(e.P.ID) {
+		return nil
+	}
+	delete(ms.members, e.P.ID)
+	return ms.sendMember("member", e.P, true)
+}
+
+func (ms *membership) onElsewhere(_ context.Context, e bridge.Elsewhere) error {
+	return ms.sendMember("elsewhere", e.P, e.Gone)
+}
+
+func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
+	if e.P.ID == ms.self.ID {
+		return ms.startWaiting()
+	}
+	return ms.sendMember("knock", e.P, e.Gone)
+}
+
+func (ms *membership) onAdmitted(ctx context.Context, _ bridge.Admitted) error {
+	switch bridge.CodeOf(ms.session.Do(ctx, bridge.Enter{})) {
+	case 0, bridge.Forbidden, bridge.Closed: // an event follows
+		return nil
+	case bridge.RoomFull:
+		return ms.handler.end("full")
+	}
+	return errReconnect
+}
+
+func (ms *membership) onEntered(ctx context.Context, e bridge.Entered) error {
+	return ms.load(ctx, e.At, false)
+}
+
+func (ms *membership) onTalking(_ context.Context, e bridge.Talking) error {
+	return ms.send("activity", fields{"id": e.ID, "talking": e.On})
+}
+
+func (ms *membership) onQuality(_ context.Context, e bridge.Quality) error {
+	return ms.send("activity", fields{"id": e.ID, "quality": max(e.Score, 1)}) // in a memberDoc, 0 means unknown
+}
+
+func (ms *membership) onSaid(_ context.Context, e bridge.Said) error {
+	return ms.send("chat", chatOf(e))
+}
+
+func (ms *membership) onPublished(ctx context.Context, e bridge.Published) error {
+	return ms.onPublicationChanged(ctx, bridge.PublicationChanged{Pub: e.Pub, By: e.Pub.Owner})
+}
+
+func (ms *membership) onPublicationChanged(_ context.Context, e bridge.PublicationChanged) error {
+	switch {
+	case ms.isMember(e.Pub.Owner):
+		ms.updateSubscription(e.Pub)
+	case e.Pub.Owner != ms.self.ID:
+		return nil
+	case e.By != ms.self.ID:
+		if err := ms.reportMutes(e.Pub); err != nil {
+			return err
+		}
+	}
+	return ms.send("stream", streamOf(e.Pub))
+}
+
+func (ms *membership) onUnpublished(_ context.Context, e bridge.Unpublished) error {
+	if up := ms.uplinks[e.Pub.Source]; up != nil && up.pub.ID == e.Pub.ID {
+		if err := ms.revokeUplink(up); err != nil {
+			return err
+		}
+	}
+	ms.removeSubscription(e.Pub.ID)
+	return ms.send("stream", streamDoc{ID: e.Pub.ID, Gone: true})
+}
+
+// onPeerChanged makes the page replace a failed peer connection.
+func (ms *membership) onPeerChanged(_ context.Context, e bridge.PeerChanged) error {
+	if e.State != bridge.PeerFailed && e.State != bridge.PeerClosed {
+		return nil
+	}
+	return ms.send("failed", fields{"peer": e.Peer, "downlink": ms.down.peer != nil && ms.down.peer.ID() == e.Peer})
+}
+
+func (ms *membership) onPeerStarved(_ context.Context, e bridge.PeerStarved) error {
+	if !e.Paused {
+		return nil
+	}
+	return ms.send("slow", nil)
+}

@@ -1,0 +1,170 @@
+package meeting
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+	"dragoman/dialects/internal/moderate"
+	"dragoman/dialects/internal/pins"
+)
+
+// commands holds the requests that are one command each. The room checks the permissions.
+var commands = map[string]func(q request) bridge.Command{
+	"say": func(q request) bridge.Command {
+		return bridge.Say{ID: bridge.NewMessageID(), To: q.Target, Text: q.Text}
+	},
+	"hand":           func(q request) bridge.Command { return bridge.RaiseHand{Up: q.On} },
+	"consent":        consentCommand,
+	"admit":          func(q request) bridge.Command { return bridge.Admit{Target: q.Target, OK: true} },
+	"kick":           func(q request) bridge.Command { return bridge.Kick{Target: q.Target} },
+	"ban":            func(q request) bridge.Command { return bridge.Kick{Target: q.Target, Ban: true} },
+	"promote":        func(q request) bridge.Command { return bridge.SetRole{Target: q.Target, Role: bridge.Moderator} },
+	"demote":         func(q request) bridge.Command { return bridge.SetRole{Target: q.Target, Role: bridge.Speaker} },
+	"stopStream":     func(q request) bridge.Command { return bridge.Unpublish{ID: q.Stream} },
+	"lowerHands":     func(request) bridge.Command { return bridge.LowerHands{} },
+	"lock":           func(q request) bridge.Command { return bridge.Lock{On: q.On} },
+	"waitingRoom":    func(q request) bridge.Command { return bridge.SetWaitingRoom{On: q.On} },
+	"openBreakouts":  breakoutsCommand,
+	"assign":         func(q request) bridge.Command { return bridge.AssignGroup{Target: q.Target, Group: q.Group} },
+	"closeBreakouts": func(request) bridge.Command { return bridge.CloseBreakouts{} },
+	"end":            func(request) bridge.Command { return bridge.CloseRoom{Reason: bridge.ByEnd} },
+}
+
+// handlers holds the other requests of a participant.
+var handlers = map[string]func(*membership, context.Context, request) error{
+	"publish":       (*membership).publish,
+	"tracks":        (*membership).setTracks,
+	"unpublish":     (*membership).unpublish,
+	"candidate":     (*membership).addCandidate,
+	"answer":        (*membership).acceptAnswer,
+	"watch":         (*membership).watch,
+	"resetDownlink": func(ms *membership, _ context.Context, _ request) error { ms.resetDownlink(); return nil },
+	"mute":          (*membership).mute,
+	"allowSpeaking": (*membership).allowSpeaking,
+	"liftBans":      (*membership).liftBans,
+	"visit":         (*membership).visit,
+	"record":        (*membership).record,
+	"dialIn":        (*membership).sendDialIn,
+}
+
+// Requests returns the types of all requests.
+func Requests() []string {
+	return slices.AppendSeq(slices.AppendSeq([]string{"join", "ping"}, maps.Keys(commands)), maps.Keys(handlers))
+}
+
+func (ms *membership) handle(ctx context.Context, q request) error {
+	switch {
+	case q.Type == "ping" && ms.waiting:
+		return nil
+	case q.Type == "ping": // TURN credentials expire
+		return ms.send("reply", fields{"id": q.ID, "ice": ms.iceServers()})
+	case ms.waiting:
+		return bridge.Errorf(bridge.Forbidden, "you are in the waiting room")
+	case commands[q.Type] != nil:
+		return ms.session.Do(ctx, commands[q.Type](q))
+	case handlers[q.Type] != nil:
+		return handlers[q.Type](ms, ctx, q)
+	}
+	return bridge.Errorf(bridge.NotSupported, "the request is not supported: reload the page")
+}
+
+func consentCommand(q request) bridge.Command {
+	if q.On {
+		return bridge.SetConsent{Consent: bridge.ConsentYes}
+	}
+	return bridge.SetConsent{Consent: bridge.ConsentNo}
+}
+
+func breakoutsCommand(q request) bridge.Command {
+	return bridge.OpenBreakouts{Duration: time.Duration(q.Seconds) * time.Second, Groups: convert(q.Groups, func(g groupPlan) bridge.GroupPlan {
+		return bridge.GroupPlan{Group: bridge.Group{Name: g.Name}, Members: g.Members}
+	})}
+}
+
+// mute turns a participant's microphone off. The participant may turn it on again.
+func (ms *membership) mute(ctx context.Context, q request) error {
+	if m, known := ms.members[q.Target]; known {
+		if err := moderate.MuteOnce(ctx, ms.session, q.Target, m.dialect); err != nil {
+			return err
+		}
+	}
+	return ms.session.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{q.Target}, Track: bridge.Audio, Enforce: true})
+}
+
+// allowSpeaking makes a listener a speaker, and lifts a forced mute.
+func (ms *membership) allowSpeaking(ctx context.Context, q request) error {
+	var grant bridge.Command = bridge.Permit{Target: q.Target, Add: bridge.PublishAudio}
+	if ms.members[q.Target].role == bridge.Listener {
+		grant = bridge.SetRole{Target: q.Target, Role: bridge.Speaker}
+	}
+	if err := ms.session.Do(ctx, grant); err != nil {
+		return err
+	}
+	return ms.session.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{q.Target}, Track: bridge.Audio, Off: true})
+}
+
+// liftBans requires a proven moderator in a defined room, whose bans may be the operator's.
+func (ms *membership) liftBans(ctx context.Context, _ request) error {
+	if !ms.session.Proven() && !ms.room.Realm.IsAdHoc() {
+		return bridge.ErrUnproven("lift bans")
+	}
+	return ms.session.Do(ctx, bridge.LiftBans{})
+}
+
+func (ms *membership) mayVisit(group bridge.GroupID) bool {
+	return ms.handler.server.Policy.AnyGroup || group.IsZero() || group == ms.lastGroup
+}
+
+// visit moves the client to a breakout room, or to the main room.
+func (ms *membership) visit(ctx context.Context, q request) error {
+	move := bridge.AssignGroup{Target: ms.self.ID, Group: q.Group}
+	if ms.self.Can.Has(bridge.Managing) || !ms.room.Breakouts.IsOpen() || !ms.mayVisit(q.Group) {
+		return ms.session.Do(ctx, move)
+	}
+	return bridge.RunCommands(ctx, ms.handler.conn.Env.Host, ms.session.MainRoom(), Name, move)
+}
+
+// record starts a recording of the client's room, or stops all of them.
+func (ms *membership) record(ctx context.Context, q request) error {
+	c := ms.handler.conn
+	switch {
+	case !ms.self.Can.Has(bridge.Managing):
+		return bridge.Errorf(bridge.Forbidden, "only moderators can record")
+	case !q.On:
+		return moderate.StopRecordings(ctx, c, ms.session)
+	case c.Env.Recorder == nil:
+		return bridge.Errorf(bridge.NotSupported, "cannot record: recorder.dir is not set")
+	case !ms.session.Proven() && !c.Env.Dev:
+		return bridge.ErrUnproven("use the recorder")
+	case ms.room.Recording:
+		return bridge.Errorf(bridge.Exists, "the room is already being recorded")
+	}
+	room, err := c.Env.Host.Lookup(ctx, ms.session.Room())
+	if err == nil {
+		_, err = c.Env.Recorder.Start(ctx, recording.Request{
+			Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: ms.self.User, ByName: ms.self.Name,
+			Client: bridge.Creator{User: ms.self.User, Remote: c.Remote},
+		})
+	}
+	return err
+}
+
+// sendDialIn replies with the room's dial-in number, if it has one.
+func (ms *membership) sendDialIn(ctx context.Context, q request) error {
+	env := ms.handler.conn.Env
+	switch {
+	case env.Telephone == "":
+		return nil
+	case !ms.session.Proven():
+		return bridge.ErrUnproven("read the dial-in PIN")
+	}
+	n, err := pins.OfModerator(ctx, env, ms.session)
+	if err != nil {
+		return ignoreNotFound(err)
+	}
+	return ms.send("reply", fields{"id": q.ID, "number": fields{"tel": env.Telephone, "id": n.ID, "password": string(n.PIN)}})
+}

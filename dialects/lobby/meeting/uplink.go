@@ -1,0 +1,133 @@
+package meeting
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"dragoman/bridge"
+	"dragoman/bridge/sdpscan"
+	"dragoman/dialects"
+)
+
+// uplink is the peer connection on which the page sends one source. The page offers both kinds once, so that opening a
+// device later needs no negotiation.
+type uplink struct {
+	peer bridge.Peer
+	pub  bridge.Publication // with the track states that the page has declared
+}
+
+// publish answers the page's offer, and replaces the source's publication.
+func (ms *membership) publish(ctx context.Context, q request) error {
+	if err := ms.unpublish(ctx, q); err != nil {
+		return err
+	}
+	peer, err := ms.session.Connect(ctx, bridge.PeerOptions{Simulcast: true})
+	if err != nil {
+		return err
+	}
+	up := &uplink{peer, bridge.Publication{ID: bridge.NewPublicationID(), Source: q.source(), Audio: q.Audio, Video: q.Video}}
+	answer, err := up.negotiate(ctx, q.SDP)
+	if err == nil {
+		err = ms.session.Do(ctx, bridge.Publish{Publication: up.pub})
+	}
+	if err != nil {
+		peer.Close()
+		return err
+	}
+	ms.uplinks[q.source()] = up
+	return ms.send("reply", fields{"id": q.ID, "peer": peer.ID(), "sdp": answer})
+}
+
+func (up *uplink) negotiate(ctx context.Context, offer bridge.SDP) (bridge.SDP, error) {
+	if err := up.peer.Receive(up.pub.ID, up.pub.Source); err != nil {
+		return "", err
+	}
+	for section := range sdpscan.Media(offer) {
+		if up.pub.Layers == nil {
+			up.pub.Layers = dialects.SimulcastLayers(section)
+		}
+	}
+	return up.peer.Answer(ctx, offer)
+}
+
+// setTracks changes the states of a source's tracks. The room keeps a forced mute.
+func (ms *membership) setTracks(ctx context.Context, q request) error {
+	up := ms.uplinks[q.source()]
+	if up == nil {
+		return bridge.Errorf(bridge.NotFound, "the source is not published")
+	}
+	next := up.pub
+	next.Audio, next.Video = q.Audio, q.Video
+	err := ms.session.Do(ctx, bridge.Publish{Publication: next})
+	if err == nil {
+		up.pub = next
+	}
+	return err
+}
+
+func (ms *membership) unpublish(ctx context.Context, q request) error {
+	up := ms.uplinks[q.source()]
+	if up == nil {
+		return nil
+	}
+	ms.uplinks[q.source()] = nil
+	defer up.peer.Close()
+	return ignoreNotFound(ms.session.Do(ctx, bridge.Unpublish{ID: up.pub.ID}))
+}
+
+// revokeUplink closes an uplink whose publication the room has ended.
+func (ms *membership) revokeUplink(up *uplink) error {
+	ms.uplinks[up.pub.Source] = nil
+	up.peer.Close()
+	return ms.send("unpublished", fields{"screen": up.pub.Source == bridge.Screen})
+}
+
+// reportMutes notifies the page of the devices that a moderator has muted.
+func (ms *membership) reportMutes(now bridge.Publication) (err error) {
+	up := ms.uplinks[bridge.Camera]
+	if up == nil || up.pub.ID != now.ID {
+		return nil
+	}
+	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
+		if up.pub.State(t) == bridge.Live && now.State(t) == bridge.Muted {
+			err = cmp.Or(err, ms.sendMuted(t))
+		}
+	}
+	return err
+}
+
+func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
+	return ms.sendMuted(e.Track)
+}
+
+func (ms *membership) sendMuted(t bridge.Track) error {
+	return ms.send("muted", fields{"kind": [...]string{bridge.Audio: "audio", bridge.Video: "video"}[t]})
+}
+
+// resumeUplinks reports the moderators' changes that the page has missed while it was disconnected.
+func (ms *membership) resumeUplinks() (err error) {
+	published := ms.session.Published()
+	for _, up := range ms.uplinks {
+		if up == nil {
+			continue
+		}
+		if i := slices.IndexFunc(published, func(p bridge.Publication) bool { return p.ID == up.pub.ID }); i >= 0 {
+			err = cmp.Or(err, ms.reportMutes(published[i]))
+		} else {
+			err = cmp.Or(err, ms.revokeUplink(up))
+		}
+	}
+	return err
+}
+
+func (ms *membership) addCandidate(ctx context.Context, q request) error {
+	for _, peer := range ms.session.Peers() {
+		if peer.ID() == q.Peer {
+			return peer.AddCandidate(ctx, bridge.Candidate{Text: q.Candidate, Mid: q.Mid, Index: -1})
+		}
+	}
+	return errNoPeer()
+}
+
+func errNoPeer() error { return bridge.Errorf(bridge.NotFound, "there is no such peer connection") }

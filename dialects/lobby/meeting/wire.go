@@ -1,0 +1,187 @@
+package meeting
+
+import (
+	"cmp"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// request is a frame from the page. Its type determines which fields apply.
+type request struct {
+	Type string `json:"type"`
+	ID   int    `json:"id"` // repeated in the result
+	joinFields
+
+	Target  bridge.ParticipantID `json:"target"`
+	On      bool                 `json:"on"`
+	Text    string               `json:"text"`
+	Group   bridge.GroupID       `json:"group"`
+	Groups  []groupPlan          `json:"groups"`
+	Seconds int32                `json:"seconds"`
+
+	Stream    bridge.PublicationID `json:"stream"`
+	Screen    bool                 `json:"screen"`
+	Audio     bridge.TrackState    `json:"audio"`
+	Video     bridge.TrackState    `json:"video"`
+	Layer     uint8                `json:"layer"` // 0 is the lowest
+	Peer      bridge.PeerID        `json:"peer"`
+	SDP       bridge.SDP           `json:"sdp"`
+	Candidate string               `json:"candidate"`
+	Mid       string               `json:"mid"`
+}
+
+type joinFields struct {
+	Room     string        `json:"room"`
+	Invite   bridge.Secret `json:"invite"`   // replaces Room
+	Password bridge.Secret `json:"password"` // or the key of a link
+	Name     string        `json:"name"`
+	Key      bridge.Secret `json:"key"`   // see bridge.JoinRequest.Key
+	Visit    bridge.Secret `json:"visit"` // random; the same from pressing Join until leaving
+	Create   bool          `json:"create"`
+	Again    bool          `json:"again"` // the page is reconnecting
+}
+
+type groupPlan struct {
+	Name    string                 `json:"name"`
+	Members []bridge.ParticipantID `json:"assignments"`
+}
+
+func (q request) source() bridge.Source {
+	if q.Screen {
+		return bridge.Screen
+	}
+	return bridge.Camera
+}
+
+// message is a frame to the page.
+type message struct {
+	Type string `json:"type"`
+	Data any    `json:"data"`
+}
+
+// fields is the data of a small message.
+type fields map[string]any
+
+type resultDoc struct {
+	ID      int    `json:"id"`
+	Error   string `json:"error,omitempty"` // the name of a bridge.Code
+	Message string `json:"message,omitempty"`
+}
+
+type snapshotDoc struct {
+	Resumed   bool        `json:"resumed"` // the peer connections continue
+	ICE       []fields    `json:"ice"`
+	Recorder  bool        `json:"recorder"`
+	Self      selfDoc     `json:"self"`
+	Room      roomDoc     `json:"room"`
+	Members   []memberDoc `json:"members"`
+	Elsewhere []memberDoc `json:"elsewhere"`
+	Knocking  []memberDoc `json:"knocking"`
+	Streams   []streamDoc `json:"streams"`
+	Chat      []chatDoc   `json:"chat"`
+}
+
+type memberDoc struct {
+	ID        bridge.ParticipantID `json:"id"`
+	Name      string               `json:"name"`
+	Moderator bool                 `json:"moderator"`
+	Listener  bool                 `json:"listener"` // may not publish audio
+	Hand      time.Time            `json:"hand,omitzero"`
+	Talking   bool                 `json:"talking"`
+	Quality   uint8                `json:"quality"`
+	Group     bridge.GroupID       `json:"group,omitzero"`
+	Gone      bool                 `json:"gone,omitempty"`
+}
+
+func memberOf(p bridge.Participant) memberDoc {
+	return memberDoc{
+		ID: p.ID, Name: p.Name, Moderator: p.Role == bridge.Moderator, Listener: !p.Can.Has(bridge.PublishAudio),
+		Hand: p.Hand, Talking: p.Talking, Quality: p.Quality, Group: p.In,
+	}
+}
+
+type selfDoc struct {
+	memberDoc
+	Can     map[string]bool `json:"can"`
+	Consent string          `json:"consent,omitempty"`
+}
+
+var permissionNames = map[string]bridge.Permissions{
+	"audio": bridge.PublishAudio, "video": bridge.PublishVideo, "screen": bridge.PublishScreen, "whisper": bridge.ChattingPrivately,
+	"hand": bridge.RaisingHand, "mute": bridge.MutingOthers, "kick": bridge.Kicking, "admit": bridge.Admitting, "manage": bridge.Managing,
+}
+
+func selfOf(p bridge.Participant) selfDoc {
+	d := selfDoc{memberOf(p), map[string]bool{}, map[bridge.Consent]string{bridge.ConsentYes: "yes", bridge.ConsentNo: "no"}[p.Consent]}
+	for name, permission := range permissionNames {
+		d.Can[name] = p.Can.Has(permission)
+	}
+	return d
+}
+
+type roomDoc struct {
+	ID          bridge.RoomID  `json:"id"`
+	Title       string         `json:"title"`
+	Locked      bool           `json:"locked"`
+	WaitingRoom bool           `json:"waitingRoom"`
+	Hands       bool           `json:"hands"`
+	Recording   bool           `json:"recording"`
+	Consent     string         `json:"consent"`
+	Ends        time.Time      `json:"ends,omitzero"`
+	Groups      []groupDoc     `json:"groups"`
+	Group       bridge.GroupID `json:"group,omitzero"` // the one that the client is in
+	GroupsEnd   time.Time      `json:"groupsEnd,omitzero"`
+}
+
+type groupDoc struct {
+	ID   bridge.GroupID `json:"id"`
+	Name string         `json:"name"`
+	Open bool           `json:"open"` // the client can enter it without being a moderator
+}
+
+func (ms *membership) roomDoc() roomDoc {
+	r := ms.room
+	d := roomDoc{
+		ID: r.ID, Title: cmp.Or(r.Title, string(r.ID)), Locked: r.Locked, WaitingRoom: r.WaitingRoom, Hands: !r.NoHands,
+		Recording: r.Recording, Consent: cmp.Or(r.Consent, bridge.ConsentNotice), Ends: r.Ends, Groups: []groupDoc{}, Group: ms.group,
+	}
+	if r.Breakouts.IsOpen() {
+		d.GroupsEnd = r.Breakouts.Ends
+		d.Groups = convert(r.Breakouts.Groups, func(g bridge.Group) groupDoc { return groupDoc{g.ID, g.Name, ms.mayVisit(g.ID)} })
+	}
+	return d
+}
+
+type streamDoc struct {
+	ID     bridge.PublicationID `json:"id"`
+	Owner  bridge.ParticipantID `json:"owner"`
+	Screen bool                 `json:"screen"`
+	Audio  bridge.TrackState    `json:"audio"`
+	Video  bridge.TrackState    `json:"video"`
+	Gone   bool                 `json:"gone,omitempty"`
+}
+
+func streamOf(p bridge.Publication) streamDoc {
+	return streamDoc{ID: p.ID, Owner: p.Owner, Screen: p.Source == bridge.Screen, Audio: p.Audio, Video: p.Video}
+}
+
+type chatDoc struct {
+	ID   bridge.MessageID     `json:"id"`
+	From bridge.ParticipantID `json:"from"`
+	To   bridge.ParticipantID `json:"to,omitzero"`
+	Name string               `json:"name"`
+	Text string               `json:"text"`
+	At   time.Time            `json:"at"`
+}
+
+func chatOf(e bridge.Said) chatDoc { return chatDoc{e.ID, e.From, e.To, e.Name, e.Text, e.At} }
+
+// convert maps a list. The result is never nil, so it is encoded as an array.
+func convert[A, B any](list []A, f func(A) B) []B {
+	out := make([]B, len(list))
+	for i, x := range list {
+		out[i] = f(x)
+	}
+	return out
+}

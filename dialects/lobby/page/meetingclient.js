@@ -1,0 +1,360 @@
+// The client of the meeting view. It reconnects by itself, and keeps sending the same devices and screen.
+
+import { Downlink } from "./downlink.js";
+import { kinds } from "./localmedia.js";
+import { RoomView } from "./roomview.js";
+import { endings } from "./sessionevents.js";
+import { Signalling } from "./signalling.js";
+import { text } from "./texts.js";
+import { Uplink } from "./uplink.js";
+import { Emitter, Trouble, randomHex } from "./wire.js";
+
+/** @typedef {import("./signalling.js").Member} Member */
+/** @typedef {import("./types.js").Kind} Kind */
+
+const RECONNECT_TIME = 15 * 60000; // ms
+const MAX_MISSING = 8; // attempts in which a room may be missing, because its creator reopens it after a restart without a store
+const MAX_READ = 2000; // IDs of chat messages; more than a room stores
+
+/** @type {Record<string, [string, import("./texts.js").TextKey]>} the page's code and text for a refused join */
+const refusals = {
+  "unauthenticated": ["password", "refused.needsPassword"],
+  "wrong secret": ["password", "refused.password"],
+  "not found": ["missing", "refused.missing"],
+  "room locked": ["locked", "refused.locked"],
+  "room full": ["full", "refused.full"],
+  "banned": ["banned", "refused.banned"],
+  "unavailable": ["unreachable", "refused.unavailable"],
+};
+
+export class Client extends Emitter {
+  dialect = "lobby";
+  id = "";
+  /** @type {import("./types.js").Client["can"]} */
+  can = { idleUplink: true };
+  /** @type {import("./signalling.js").Room | undefined} */
+  room;
+
+  /** @type {"new" | "waiting" | "inside" | "reconnecting" | "over"} */
+  #state = "new";
+  #credentials;
+  #signalling;
+  #downlink;
+  /** @type {Uplink} */
+  #camera;
+  /** @type {Uplink} */
+  #screen;
+  #view;
+  /** @type {MediaStream | undefined} */
+  #shared;
+  /** @type {import("./signalling.js").Self | undefined} */
+  #self;
+  #recorder = false;
+  /** @type {Map<string, Member>} the participants in the meeting's other rooms */
+  #elsewhere = new Map();
+  /** @type {Set<string>} */
+  #read = new Set();
+  #breakouts = ""; // the last state that was emitted
+  #reconnects = 0;
+  #onpagehide = () => this.#signalling.close();
+  #onpageshow = (/** @type {PageTransitionEvent} */ e) => e.persisted && this.leave();
+
+  /**
+   * @param {{frames: import("./wire.js").Frames, stream: MediaStream, room: string, invite?: string, name: string, password: string,
+   *   create: boolean, attendanceKey: string}} options
+   */
+  constructor({ frames, stream, room, invite, name, password, create, attendanceKey }) {
+    super();
+    this.#credentials = { room, invite, name, password, create, key: attendanceKey, visit: randomHex(16) };
+    const signalling = this.#signalling = new Signalling(frames);
+    signalling.onmessage = (type, data) => this.#handlers[type]?.(data);
+    signalling.onlost = (byServer) => (this.#state === "inside" || this.#state === "waiting") && this.#reconnect(byServer);
+    this.#view = new RoomView((event, detail) => this.emit(event, detail), (id) => this.#downlink.receivers.get(id));
+    this.#downlink = new Downlink(signalling, () => this.#view.updateMedia());
+    [this.#camera, this.#screen] = [false, true].map((screen) => new Uplink(signalling, screen, () => {
+      const tracks = (screen ? this.#shared : stream)?.getTracks().filter((t) => this.#self?.can[screen ? "screen" : t.kind]);
+      const [audio, video] = kinds.map((kind) => tracks?.find((t) => t.kind === kind));
+      return this.#state === "inside" ? { audio, video } : undefined;
+    }, (error) => this.#stopSending(screen, `${text("media.notSent")} ${error.message}`)));
+  }
+
+  join() {
+    addEventListener("pagehide", this.#onpagehide);
+    addEventListener("pageshow", this.#onpageshow);
+    return new Promise((resolve, reject) => {
+      this.on("joined", resolve).on("over", (/** @type {{message: string}} */ x) => reject(new Trouble("refused", x.message)));
+      this.#connect(false).then((error) => error && this.#state === "new" && reject(error));
+    });
+  }
+
+  /**
+   * @param {boolean} again
+   * @returns {Promise<Trouble | void>} the failure
+   */
+  async #connect(again) {
+    try {
+      await this.#signalling.open();
+      if (this.#state === "over") return this.#signalling.close();
+      await this.#signalling.request("join", { ...this.#credentials, again });
+    } catch (e) {
+      this.#signalling.close();
+      const error = /** @type {Trouble} */ (e), known = refusals[error.code];
+      return known ? new Trouble(known[0], text(known[1])) : error;
+    }
+  }
+
+  /** @param {boolean} ended the server has closed the connection, and the media with it */
+  async #reconnect(ended) {
+    this.#state = "reconnecting";
+    this.emit("problem", { text: text("server.reconnecting"), lasting: true });
+    const mine = ++this.#reconnects, start = Date.now(), going = () => this.#state === "reconnecting" && mine === this.#reconnects;
+    for (let delay = 200, missing = 0; going(); delay = Math.min(delay * 1.5, 2000)) {
+      if (ended || !this.connections().some(({ pc }) => pc.connectionState === "connected")) {
+        this.#view.load([], this.#view.streamsOf(this.id));
+        this.emit("interrupted", {});
+      }
+      await new Promise((resolve) => { setTimeout(resolve, delay * (1 + Math.random() / 2)); });
+      if (Date.now() - start > RECONNECT_TIME) return this.over("gone", text("server.gone"));
+      const error = going() && await this.#connect(true);
+      if (!error || error.code === "unreachable" || error.code === "missing" && ++missing < MAX_MISSING) continue;
+      this.over("refused", error.code === "password" ? text("over.noAccess") : error.message);
+    }
+  }
+
+  /** @type {Record<string, (data: any) => unknown>} */
+  #handlers = {
+    snapshot: (snapshot) => this.#load(snapshot),
+    waiting: () => {
+      this.#state = "waiting";
+      this.#closeMedia();
+      this.unshare();
+      this.#view.load([], []);
+      this.emit("waiting", {});
+    },
+    ended: ({ reason }) => this.over(reason, reason === "kicked" && !this.id ? text("waiting.rejected") : endings.get(reason) ?? text("over.ended")),
+    room: (room) => {
+      if (room.recording !== this.room?.recording) this.emit("recording", { on: room.recording });
+      this.room = room;
+      this.#showState();
+    },
+    ending: (room) => this.emit("problem", { text: room.ends ? text("meeting.closes", { minutes: Math.ceil(secondsLeft(room) / 60) }) : "" }),
+    moved: ({ title }) => this.emit("problem", { text: title ? text("breakout.inside", { name: title }) : this.room?.group ? "" : text("breakout.back") }),
+    self: (self) => {
+      if (self.moderator && !this.#self?.moderator) this.emit("problem", { text: text("moderated.promoted") });
+      this.#self = self;
+      this.#showState();
+      this.#camera.sync();
+    },
+    member: (member) => {
+      this.#view.setMember(member);
+      this.emit("whereabouts", {});
+    },
+    elsewhere: (member) => {
+      if (!member.gone) this.#elsewhere.set(member.id, member);
+      else if (this.#elsewhere.get(member.id)?.group === member.group) this.#elsewhere.delete(member.id);
+      this.emit("whereabouts", {});
+    },
+    activity: (change) => {
+      Object.assign((change.id === this.id ? this.#self : this.#view.members.get(change.id)) ?? {}, change);
+      this.emit("member", change);
+    },
+    stream: (stream) => this.#view.setStream(stream) === this.id && !stream.gone && this.emit("can", {}),
+    knock: (member) => this.emit("knock", member),
+    chat: (message) => this.#showChat({ ...message, at: undefined }),
+    notice: (notice) => this.emit("notice", notice),
+    slow: () => this.emit("slow", {}),
+    offer: (offer) => this.#downlink.answer(offer),
+    failed: ({ peer, downlink }) => (downlink ? this.#downlink.restartSoon() : [this.#camera, this.#screen].find((up) => up.peer === peer)?.restart()),
+    unpublished: ({ screen }) => this.#stopSending(screen, text(screen ? "moderated.screen" : "moderated.devices")),
+    muted: (/** @type {{kind: Kind}} */ { kind }) => {
+      this.emit("muted", { kind });
+      this.emit("problem", { text: text(`moderated.off.${kind}`) });
+    },
+  };
+
+  /** @param {import("./signalling.js").Snapshot} snapshot */
+  #load({ resumed, ice, recorder, self, room, members, elsewhere, knocking, streams, chat }) {
+    Object.assign(this, { id: self.id, room });
+    this.#state = "inside";
+    this.#self = self;
+    this.#recorder = recorder;
+    this.#breakouts = "";
+    this.#signalling.iceServers = ice;
+    this.#elsewhere = new Map(elsewhere.map((m) => [m.id, m]));
+    for (const link of [this.#camera, this.#screen, this.#downlink]) if (!resumed || link.pc?.connectionState !== "connected") link.close();
+    if (resumed && !this.#downlink.pc) this.#signalling.post("resetDownlink");
+    this.emit("joined", { title: room.title, locked: room.locked, recording: room.recording, remaining: secondsLeft(room) });
+    this.#view.load(members, streams);
+    this.#showState();
+    for (const member of knocking) this.emit("knock", member);
+    for (const message of chat) this.#showChat(message);
+    if (this.#shared && !self.can.screen) this.#stopSending(true, text("moderated.screen"));
+    this.#camera.sync();
+    this.#screen.sync();
+  }
+
+  /** Emits the state of the room and of the user. */
+  #showState() {
+    if (!this.room || !this.#self) return;
+    const { room } = this, { can: { screen, whisper, hand, mute, kick, admit, manage }, consent, hand: raised } = this.#self;
+    this.can = {
+      screen, whisper, kick, admit, ban: kick, hand: hand && room.hands, muteOthers: mute, lowerHands: mute, lock: manage, promote: manage,
+      waitingRoom: manage, breakouts: manage, end: manage, record: manage && (this.#recorder || room.recording), screenAudio: true, idleUplink: true,
+    };
+    this.emit("can", {});
+    this.emit("member", { id: this.id, hand: !!raised });
+    this.emit("room", { ...room, ownConsent: consent });
+    const rooms = room.groups.map(({ id, name, open }) => ({ id, name, closed: !open && !manage }));
+    const breakouts = rooms.length ? { rooms, current: room.group ?? null, expires: room.groupsEnd ?? null } : null;
+    if (this.#breakouts !== JSON.stringify(breakouts)) this.emit("breakouts", breakouts);
+    this.#breakouts = JSON.stringify(breakouts);
+  }
+
+  /** @param {import("./signalling.js").ChatMessage} message */
+  #showChat({ id, to, ...message }) {
+    if (this.#read.has(id)) return;
+    if (this.#read.add(id).size > MAX_READ) this.#read.delete(this.#read.values().next().value ?? "");
+    this.emit("chat", { ...message, own: message.from === this.id, private: !!to, to: this.#view.members.get(to ?? "")?.name ?? text("people.somebody") });
+  }
+
+  /**
+   * @param {boolean} screen
+   * @param {string} reason
+   */
+  #stopSending(screen, reason) {
+    if (screen) {
+      this.unshare();
+    } else {
+      this.#camera.close();
+      for (const kind of kinds) this.emit("muted", { kind });
+    }
+    this.emit("problem", { text: reason });
+  }
+
+  #closeMedia() {
+    for (const link of [this.#camera, this.#screen, this.#downlink]) link.close();
+  }
+
+  /** @param {Kind} kind */
+  blocked(kind) { return !!this.#self && (!this.#self.can[kind] || this.#view.isForceMuted(this.id, kind)); }
+
+  /** @param {string} id */
+  isSilenced(id) { return !!this.#view.members.get(id)?.listener || this.#view.isForceMuted(id, "audio"); }
+
+  /** @param {string} id */
+  screensOf(id) { return this.#view.streamsOf(id).filter((s) => s.screen).map((s) => s.id); }
+
+  #present() { return [...this.#self ? [this.#self] : [], ...this.#view.members.values()]; }
+
+  scores() { return new Map(this.#present().map((m) => [m.id, m.quality])); }
+
+  whereabouts() {
+    const here = this.#present().map((m) => ({ ...m, group: this.room?.group }));
+    return [...new Map([...this.#elsewhere.values(), ...here].map(({ id, name, group }) => [id, { id, name, room: group ?? null }])).values()];
+  }
+
+  /** @returns {import("./types.js").Connection[]} */
+  connections() {
+    const { pc } = this.#downlink, own = this.#camera.pc ?? this.#screen.pc;
+    const others = [...this.#view.tiles].flatMap(([id, { receivers }]) => (pc && receivers.length ? { id, pc, receivers } : []));
+    return own ? [...others, { id: this.id, pc: own }] : others;
+  }
+
+  /**
+   * @param {string} id
+   * @param {import("./types.js").Wish} wish
+   */
+  configure(id, { video, substream }) {
+    const stream = this.#view.tiles.get(id)?.stream;
+    if (stream) this.#signalling.post("watch", { stream, on: video, layer: substream });
+  }
+
+  mute() { this.#camera.sync(); }
+  republish() { this.#camera.sync(); }
+  trackReplaced() { this.#camera.sync(); }
+
+  /** @param {MediaStream} screen */
+  async share(screen) {
+    if (this.#state !== "inside" || !this.can.screen) throw new Error(text("media.cannotSend"));
+    this.unshare();
+    this.#shared = screen;
+    this.#screen.sync();
+  }
+
+  async unshare() {
+    if (!this.#shared) return;
+    for (const track of this.#shared.getTracks()) track.stop();
+    this.#shared = undefined;
+    this.#screen.restart();
+    this.emit("unshared", {});
+  }
+
+  say = this.#action("say", "text", "target");
+  raiseHand = this.#action("hand", "on");
+  consent = this.#action("consent", "on");
+  visit = this.#action("visit", "group");
+  admit = this.#action("admit", "target");
+  kick = this.#action("kick", "target");
+  ban = this.#action("ban", "target");
+  liftBans = this.#action("liftBans");
+  allowSpeaking = this.#action("allowSpeaking", "target");
+  stopStream = this.#action("stopStream", "stream");
+  lowerHands = this.#action("lowerHands");
+  lock = this.#action("lock", "on");
+  setWaitingRoom = this.#action("waitingRoom", "on");
+  record = this.#action("record", "on");
+  openBreakouts = this.#action("openBreakouts", "groups", "seconds");
+  assign = this.#action("assign", "target", "group");
+  broadcast = this.#action("broadcast", "text");
+  closeBreakouts = this.#action("closeBreakouts");
+  end = this.#action("end");
+
+  /**
+   * Returns a method that sends a request.
+   * @param {string} type
+   * @param {...string} names the field for each argument
+   * @returns {(...values: unknown[]) => Promise<void>}
+   */
+  #action(type, ...names) {
+    return (...values) => this.#signalling.request(type, Object.fromEntries(names.map((name, i) => [name, values[i]])));
+  }
+
+  /**
+   * @param {string} target
+   * @param {boolean} on
+   */
+  promote(target, on) { return this.#signalling.request(on ? "promote" : "demote", { target }); }
+
+  /** @param {string[]} ids */
+  async muteOthers(ids) { await Promise.all(ids.map((target) => this.#signalling.request("mute", { target }))); }
+
+  async dialIn() {
+    if (!this.can.admit) return null;
+    return this.#signalling.request("dialIn").then((reply) => reply?.number, (error) => (error.code === "forbidden" ? "unproven" : null));
+  }
+
+  moved() {
+    this.#closeMedia();
+    this.#signalling.abandon();
+  }
+
+  leave() { this.over("left", ""); }
+
+  /**
+   * @param {string} why
+   * @param {string} message
+   */
+  over(why, message) {
+    if (this.#state === "over") return;
+    this.#state = "over";
+    removeEventListener("pagehide", this.#onpagehide);
+    removeEventListener("pageshow", this.#onpageshow);
+    this.unshare();
+    this.#signalling.close();
+    this.#closeMedia();
+    this.emit("over", { why, message });
+  }
+}
+
+/** @param {import("./signalling.js").Room} room */
+const secondsLeft = (room) => (room.ends ? Math.max(1, (Date.parse(room.ends) - Date.now()) / 1000) : 0);

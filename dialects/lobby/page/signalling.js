@@ -1,0 +1,119 @@
+// The meeting view's WebSocket, and the types of its messages. See ../meeting/README.md.
+
+import { text } from "./texts.js";
+import { Socket, Trouble, socketURL } from "./wire.js";
+
+export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of a track
+
+/**
+ * @typedef {{id: string, name: string, moderator: boolean, listener: boolean, talking: boolean, quality: number, hand?: string,
+ *   group?: string, gone?: boolean}} Member
+ * @typedef {Member & {can: Record<string, boolean>, consent?: "yes" | "no"}} Self
+ * @typedef {{id: string, owner: string, screen: boolean, audio: number, video: number, gone?: boolean}} Stream
+ * @typedef {{id: string, from: string, to?: string, name: string, text: string, at: string}} ChatMessage
+ * @typedef {{id: string, title: string, locked: boolean, waitingRoom: boolean, hands: boolean, recording: boolean, consent: string,
+ *   ends?: string, groups: {id: string, name: string, open: boolean}[], group?: string, groupsEnd?: string}} Room
+ * @typedef {{resumed: boolean, ice: RTCIceServer[], recorder: boolean, self: Self, room: Room, members: Member[], elsewhere: Member[],
+ *   knocking: Member[], streams: Stream[], chat: ChatMessage[]}} Snapshot
+ */
+
+const PING_INTERVAL = 10000; // ms
+const TIMEOUT = 20000; // ms without a result, after which the connection counts as lost
+
+const lost = () => new Trouble("unreachable", text("server.lost"));
+
+export class Signalling {
+  /** @type {(type: string, data: any) => void} */
+  onmessage = () => {};
+  /** @type {(byServer: boolean) => void} not called after close() */
+  onlost = () => {};
+  /** @type {RTCIceServer[]} */
+  iceServers = [];
+
+  #frames;
+  /** @type {Socket | undefined} */
+  #socket;
+  #lastID = 0;
+  #pings = 0;
+  /** @type {Map<number, {settle: (error?: Error) => void, reply?: unknown}>} */
+  #pending = new Map();
+
+  /** @param {import("./wire.js").Frames} frames */
+  constructor(frames) { this.#frames = frames; }
+
+  async open() {
+    const socket = this.#socket = /** @type {Socket} */ (await Socket.open(socketURL("lobby/meeting"), [], this.#frames));
+    Object.assign(socket, {
+      onmessage: (/** @type {{type: string, data: any}} */ m) => this.#receive(m.type, m.data),
+      onclose: (/** @type {CloseEvent} */ e) => this.abandon(e.code !== 1006),
+    });
+    this.#pings = window.setInterval(async () => { this.iceServers = (await this.post("ping"))?.ice ?? this.iceServers; }, PING_INTERVAL);
+  }
+
+  /**
+   * Sends a request, and resolves with its reply if it has one. A refusal is a Trouble with the server's code.
+   * @param {string} type
+   * @param {object} [fields]
+   * @returns {Promise<any>}
+   */
+  request(type, fields) {
+    return new Promise((resolve, reject) => {
+      if (!this.#socket) throw lost();
+      const id = ++this.#lastID, timer = setTimeout(() => this.abandon(), TIMEOUT);
+      this.#pending.set(id, {
+        settle: (error) => {
+          clearTimeout(timer);
+          if (error) reject(error);
+          else resolve(this.#pending.get(id)?.reply);
+          this.#pending.delete(id);
+        },
+      });
+      this.#socket.send({ type, id, ...fields });
+    });
+  }
+
+  /**
+   * Sends a request that fails only if an event or the next snapshot makes it obsolete.
+   * @param {string} type
+   * @param {object} [fields]
+   */
+  post(type, fields) { return this.request(type, fields).catch(() => {}); }
+
+  /**
+   * Creates a peer connection that trickles its candidates.
+   * @param {() => string} peer returns the server's ID for it
+   * @param {() => void} onfailed
+   */
+  createPeer(peer, onfailed) {
+    const pc = new RTCPeerConnection({ iceServers: this.iceServers, bundlePolicy: "max-bundle" });
+    pc.onicecandidate = ({ candidate: c }) => c?.candidate && this.post("candidate", { peer: peer(), candidate: c.candidate, mid: c.sdpMid });
+    pc.onconnectionstatechange = () => pc.connectionState === "failed" && onfailed();
+    return pc;
+  }
+
+  /** Closes the connection so that the session can be resumed. */
+  abandon(byServer = false) {
+    if (!this.#socket) return;
+    this.#socket.ws.close(4000);
+    this.close();
+    this.onlost(byServer);
+  }
+
+  /** Closes the connection, which leaves the room. */
+  close() {
+    clearInterval(this.#pings);
+    this.#socket?.close();
+    this.#socket = undefined;
+    for (const request of this.#pending.values()) request.settle(lost());
+  }
+
+  /**
+   * @param {string} type
+   * @param {any} data
+   */
+  #receive(type, data) {
+    if (type === "reply") Object.assign(this.#pending.get(data.id) ?? {}, { reply: data });
+    else if (type === "result") this.#pending.get(data.id)?.settle(data.error && new Trouble(data.error, text("refused.other", { reason: data.message })));
+    else this.onmessage(type, data);
+  }
+}
