@@ -3,7 +3,6 @@ package k3k
 import (
 	"context"
 	"maps"
-	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -11,93 +10,26 @@ import (
 	"dragoman/dialects/internal/series"
 )
 
-// An exception is a stored change to one instance of a series. It is a meeting without a creator or attendees, so
-// that no calendar lists it by itself. These attributes mark its values that replace those of the series.
-const (
-	attrOwnTitle       = Name + "/own_title"
-	attrOwnDescription = Name + "/own_description"
-	attrOwnTimes       = Name + "/own_times"
-)
-
 // instanceIDFormat is the format of an instance's ID, which is its original start in UTC.
 const instanceIDFormat = "20060102T150405Z"
 
 func instanceID(start time.Time) string { return start.UTC().Format(instanceIDFormat) }
 
-// recurring is a series with its exceptions.
-type recurring struct {
-	persist.Meeting
-	schedule   *series.Series
-	exceptions []persist.Meeting // sorted by Occurrence
-}
-
-// scheduleOf returns the schedule of a stored event. An event with an invalid pattern has only its first date.
-func scheduleOf(m persist.Meeting) (*series.Series, error) {
-	s, err := series.Parse(m)
-	if err != nil {
-		m.Recurrence, m.Starts.Zone = nil, ""
-		return series.Parse(m)
-	}
-	return s, nil
-}
+// recurring is a series whose instances a client can change.
+type recurring struct{ series.Recurring }
 
 // loadRecurring returns the series of an event, or NotFound if the event does not recur.
 func (srv *server) loadRecurring(ctx context.Context, m persist.Meeting) (r recurring, err error) {
 	if len(m.Recurrence) == 0 {
 		return r, bridge.Errorf(bridge.NotFound, "the event does not recur")
 	}
-	return srv.loadExceptions(ctx, m)
-}
-
-// loadExceptions returns an event with its schedule and its exceptions.
-func (srv *server) loadExceptions(ctx context.Context, m persist.Meeting) (r recurring, err error) {
-	r.Meeting = m
-	if r.schedule, err = scheduleOf(m); err != nil {
-		return r, err
-	}
-	r.exceptions, err = srv.env.Store.Meetings().Exceptions(ctx, m.ID)
+	r.Recurring, err = series.Load(ctx, srv.env.Store.Meetings(), m)
 	return r, err
-}
-
-// exception returns the exception of the instance with the given original start.
-func (r recurring) exception(start time.Time) (persist.Meeting, bool) {
-	i, ok := slices.BinarySearchFunc(r.exceptions, start, func(x persist.Meeting, t time.Time) int { return x.Occurrence.Compare(t) })
-	if !ok {
-		return persist.Meeting{}, false
-	}
-	return r.exceptions[i], true
-}
-
-// instance returns the instance with the given original start, with its exception applied.
-func (r recurring) instance(start time.Time) persist.Meeting {
-	x, _ := r.exception(start)
-	return r.instanceWith(start, x)
-}
-
-// instanceWith applies the exception x, which may be zero, to an instance.
-func (r recurring) instanceWith(start time.Time, x persist.Meeting) persist.Meeting {
-	m := r.Meeting
-	m.Series, m.Occurrence, m.Recurrence, m.LastEnds = r.ID, start, nil, time.Time{}
-	m.Starts.At, m.Ends.At = start, r.schedule.EndOf(start)
-	m.Cancelled, m.Attrs = x.Cancelled, x.Attrs
-	if x.Updated.After(m.Updated) {
-		m.Updated, m.UpdatedBy = x.Updated, x.UpdatedBy
-	}
-	if x.Attrs[attrOwnTitle] != "" {
-		m.Title = x.Title
-	}
-	if x.Attrs[attrOwnDescription] != "" {
-		m.About = x.About
-	}
-	if x.Attrs[attrOwnTimes] != "" {
-		m.AllDay, m.Starts, m.Ends = x.AllDay, x.Starts, x.Ends
-	}
-	return m
 }
 
 // applyToException changes the exception x of the instance with the original start x.Occurrence.
 func (r recurring) applyToException(x *persist.Meeting, f instanceFields, by persist.AccountID) error {
-	m := r.instanceWith(x.Occurrence, *x)
+	m := r.InstanceWith(x.Occurrence, *x)
 	if err := (eventFields{AllDay: f.AllDay, StartsAt: f.StartsAt, EndsAt: f.EndsAt}).setTimes(&m); err != nil {
 		return err
 	}
@@ -106,13 +38,13 @@ func (r recurring) applyToException(x *persist.Meeting, f instanceFields, by per
 	maps.Copy(own, x.Attrs)
 	x.Attrs = own
 	if f.AllDay != nil || f.StartsAt != nil || f.EndsAt != nil {
-		own[attrOwnTimes] = "true"
+		own[series.AttrOwnTimes] = "true"
 	}
 	if f.Title != nil {
-		x.Title, own[attrOwnTitle] = bridge.SingleLine(*f.Title), "true"
+		x.Title, own[series.AttrOwnTitle] = bridge.SingleLine(*f.Title), "true"
 	}
 	if f.Description != nil {
-		x.About, own[attrOwnDescription] = *f.Description, "true"
+		x.About, own[series.AttrOwnDescription] = *f.Description, "true"
 	}
 	if f.Status != "" {
 		x.Cancelled = f.Status == instanceCancelled
@@ -129,9 +61,9 @@ func (r recurring) newException(start time.Time) persist.Meeting {
 }
 
 func (srv *server) checkExceptionLimit(r recurring) error {
-	if len(r.exceptions) >= srv.cfg.Limits.Exceptions {
+	if len(r.Exceptions) >= srv.cfg.Limits.Exceptions {
 		return bridge.Errorf(bridge.TooMany,
-			"exception limit reached: %d dates of the series are changed; start a new series (dialects.k3k.limits.exceptions)", len(r.exceptions))
+			"exception limit reached: %d dates of the series are changed; start a new series (dialects.k3k.limits.exceptions)", len(r.Exceptions))
 	}
 	return nil
 }
@@ -139,7 +71,7 @@ func (srv *server) checkExceptionLimit(r recurring) error {
 // putException creates or changes the exception of an instance. It returns the series as it is afterwards.
 func (srv *server) putException(ctx context.Context, r recurring, start time.Time, f instanceFields, by persist.AccountID) (recurring, error) {
 	meetings := srv.env.Store.Meetings()
-	x, exists := r.exception(start)
+	x, exists := r.Exception(start)
 	if !exists {
 		if err := srv.checkExceptionLimit(r); err != nil {
 			return r, err
@@ -170,13 +102,13 @@ func (srv *server) storeLastEnd(ctx context.Context, m persist.Meeting, revision
 	}
 	m.LastEnds = time.Time{}
 	end := series.LastEnd(m)
-	for _, x := range r.exceptions {
-		if moved := r.instance(x.Occurrence).Ends.At; !end.IsZero() && moved.After(end) {
+	for _, x := range r.Exceptions {
+		if moved := r.Instance(x.Occurrence).Ends.At; !end.IsZero() && moved.After(end) {
 			end = moved
 		}
 	}
 	r.Meeting, err = srv.env.Store.Meetings().Change(ctx, m.ID, func(stored *persist.Meeting) error {
-		if sameSchedule(*stored, m) {
+		if series.SameSchedule(*stored, m) {
 			stored.LastEnds = end
 		}
 		stored.Sequence += revisions
@@ -192,7 +124,7 @@ func (srv *server) pruneExceptions(ctx context.Context, m persist.Meeting) error
 		return err
 	}
 	remains := map[int64]bool{}
-	if s, err := scheduleOf(m); err == nil && len(m.Recurrence) > 0 {
+	if s, err := series.OfStored(m); err == nil && len(m.Recurrence) > 0 {
 		for start := range s.Starts() {
 			if start.After(exceptions[len(exceptions)-1].Occurrence) {
 				break
@@ -212,13 +144,6 @@ func (srv *server) pruneExceptions(ctx context.Context, m persist.Meeting) error
 		_, err = srv.storeLastEnd(ctx, m, 0)
 	}
 	return err
-}
-
-// sameSchedule reports whether two versions of an event have the same times and patterns.
-func sameSchedule(a, b persist.Meeting) bool {
-	same := func(a, b persist.Moment) bool { return a.At.Equal(b.At) && a.Zone == b.Zone }
-	return a.Timeless == b.Timeless && a.AllDay == b.AllDay && same(a.Starts, b.Starts) && same(a.Ends, b.Ends) &&
-		slices.Equal(a.Recurrence, b.Recurrence)
 }
 
 // overlaps reports whether a meeting ends after from and starts before to. A zero time is no bound.

@@ -12,6 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects/internal/mailed"
+	"dragoman/dialects/internal/series"
 )
 
 // exported is an event, a room or an invite in the form in which an OpenTalk controller lists it (PROTOCOL.md 4.4,
@@ -60,7 +61,7 @@ func (im *importer) importEvent(ctx context.Context, x *exported) (importOutcome
 	}
 	im.rooms[m.Room.Spec.ID], im.kept[m.ID] = m.Room.Creator, outcome == itemKept
 	if len(m.Recurrence) > 0 {
-		im.series[m.ID] = &recurring{Meeting: m}
+		im.series[m.ID] = &recurring{series.Recurring{Meeting: m}}
 	}
 	if outcome == itemKept {
 		return outcome, nil
@@ -145,7 +146,7 @@ func (im *importer) updateEvent(ctx context.Context, m persist.Meeting) error {
 
 // sameContent reports whether two versions of an event or an exception agree in all imported fields.
 func sameContent(a, b persist.Meeting) bool {
-	return a.Title == b.Title && a.About == b.About && a.Adhoc == b.Adhoc && a.Cancelled == b.Cancelled && sameSchedule(a, b) &&
+	return a.Title == b.Title && a.About == b.About && a.Adhoc == b.Adhoc && a.Cancelled == b.Cancelled && series.SameSchedule(a, b) &&
 		slices.Equal(a.Attendees, b.Attendees) && maps.Equal(a.Attrs, b.Attrs)
 }
 
@@ -160,9 +161,9 @@ func (im *importer) findSeries(ctx context.Context, id persist.MeetingID) (*recu
 		if err != nil {
 			return nil, err
 		}
-		r = &recurring{Meeting: e.Meeting}
+		r = &recurring{series.Recurring{Meeting: e.Meeting}}
 	}
-	if r.schedule != nil {
+	if r.Schedule != nil {
 		return r, nil
 	}
 	loaded, err := im.loadRecurring(ctx, r.Meeting)
@@ -184,7 +185,7 @@ func (im *importer) importException(ctx context.Context, x *exported) (importOut
 	if err != nil {
 		return itemIgnored, err
 	}
-	stored, exists := r.exception(start)
+	stored, exists := r.Exception(start)
 	m := r.newException(start)
 	m.Attrs = im.markImported(map[string]string{attrImported: stored.Attrs[attrImported]})
 	switch err := r.applyToException(&m, instanceFields{x.Title, x.Description, x.AllDay, x.StartsAt, x.EndsAt, x.Status}, r.Creator); {
@@ -196,8 +197,8 @@ func (im *importer) importException(ctx context.Context, x *exported) (importOut
 	if err := im.checkExceptionLimit(*r); err != nil {
 		return itemIgnored, err
 	}
-	r.exceptions = append(r.exceptions, m)
-	slices.SortFunc(r.exceptions, func(a, b persist.Meeting) int { return a.Occurrence.Compare(b.Occurrence) })
+	r.Exceptions = append(r.Exceptions, m)
+	slices.SortFunc(r.Exceptions, func(a, b persist.Meeting) int { return a.Occurrence.Compare(b.Occurrence) })
 	return itemCreated, im.write(func() error { return im.storeException(ctx, r.Meeting, m) })
 }
 

@@ -2,8 +2,6 @@ package k3k
 
 import (
 	"cmp"
-	"context"
-	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -11,7 +9,6 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/mailed"
 	"dragoman/dialects/internal/pins"
 )
 
@@ -54,25 +51,6 @@ func (srv *server) loadDialIn(r *request, room persist.StoredRoom) (persist.Dial
 		return persist.DialIn{}, cmp.Or(err, errNotInvited())
 	}
 	return pins.OfInvitee(r.ctx(), srv.env, persist.PersonalPIN{Number: n, Invitee: invitee, Organizer: room.Creator}, r.me.ID)
-}
-
-// dialInText returns the paragraph of a mail that explains how to dial in, or "".
-func (srv *server) dialInText(ctx context.Context, n mailNotice, to persist.Attendee) (string, error) {
-	if srv.env.Telephone == "" || !n.invites() {
-		return "", nil
-	}
-	if revoked, err := mailed.IsRevoked(ctx, srv.env, n.event, to); revoked || err != nil {
-		return "", err
-	}
-	number, err := pins.OfRoom(ctx, srv.env, n.event.Room.Spec.ID)
-	if err == nil {
-		number, err = pins.OfAttendee(ctx, srv.env, number, n.event, to)
-	}
-	f, err := srv.dialInFieldsOf(number, err)
-	if err != nil || f.CallIn == nil {
-		return "", err
-	}
-	return fmt.Sprintf("Join by telephone: %s\nMeeting ID: %s\nYour personal PIN: %s\nOne tap: %[1]s,,%[2]s,,%[3]s", f.Tel, f.SIPID, f.Password), nil
 }
 
 // sipDoc is the REST resource of a room's dial-in number (PROTOCOL.md 4.5).

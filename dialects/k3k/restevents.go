@@ -226,10 +226,10 @@ func (f eventFields) applySchedule(m *persist.Meeting) error {
 // setLastEnd validates a changed schedule and computes its end. An unchanged one is not validated, so that an event
 // that was stored with an invalid pattern can still be edited.
 func (f eventFields) setLastEnd(m *persist.Meeting, was persist.Meeting) error {
-	if sameSchedule(was, *m) {
+	if series.SameSchedule(was, *m) {
 		return nil
 	}
-	if f.checked != nil && sameSchedule(*f.checked, *m) {
+	if f.checked != nil && series.SameSchedule(*f.checked, *m) {
 		m.LastEnds = f.checked.LastEnds
 		return nil
 	}
@@ -386,7 +386,7 @@ func (srv *server) changeEvent(r *request) (reply, error) {
 		was = *m
 		return q.apply(m, time.Now(), r.me.ID)
 	})
-	if err == nil && !sameSchedule(was, e.Meeting) {
+	if err == nil && !series.SameSchedule(was, e.Meeting) {
 		err = srv.pruneExceptions(r.ctx(), e.Meeting)
 	}
 	if err == nil {

@@ -7,6 +7,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/series"
 )
 
 // instanceStatus says whether an instance of a series takes place (PROTOCOL.md 4.4).
@@ -81,12 +82,12 @@ func (srv *server) exceptionDocs(r *request, q persist.Query, m persist.Meeting,
 		return nil, nil
 	}
 	m.Recurrence = nil // only the duration is needed, so the patterns are not expanded
-	s, err := srv.loadExceptions(r.ctx(), m)
+	s, err := series.Load(r.ctx(), srv.env.Store.Meetings(), m)
 	if err != nil {
 		return nil, err
 	}
-	for _, x := range s.exceptions {
-		original, changed := s.instanceWith(x.Occurrence, persist.Meeting{}), s.instanceWith(x.Occurrence, x)
+	for _, x := range s.Exceptions {
+		original, changed := s.InstanceWith(x.Occurrence, persist.Meeting{}), s.InstanceWith(x.Occurrence, x)
 		if !overlaps(original, q.From, q.To) && !overlaps(changed, q.From, q.To) {
 			continue
 		}
@@ -96,10 +97,10 @@ func (srv *server) exceptionDocs(r *request, q persist.Query, m persist.Meeting,
 			UpdatedBy: i.UpdatedBy, UpdatedAt: stamp(x.Updated), AllDay: changed.AllDay, StartsAt: i.StartsAt, EndsAt: i.EndsAt,
 			Original: momentOf(original.Starts), Type: "exception", Status: i.Status, CanEdit: i.CanEdit,
 		}
-		if x.Attrs[attrOwnTitle] != "" {
+		if x.Attrs[series.AttrOwnTitle] != "" {
 			doc.Title = &x.Title
 		}
-		if x.Attrs[attrOwnDescription] != "" {
+		if x.Attrs[series.AttrOwnDescription] != "" {
 			doc.Description = &x.About
 		}
 		docs = append(docs, doc)
@@ -127,7 +128,7 @@ func (srv *server) loadSeries(r *request, mine bool) (s recurring, doc eventDoc,
 // findInstance returns the original start of the instance with the given ID.
 func (r recurring) findInstance(id string) (time.Time, error) {
 	start, err := time.Parse(instanceIDFormat, id)
-	if err != nil || !r.schedule.Has(start) {
+	if err != nil || !r.Schedule.Has(start) {
 		return start, bridge.Errorf(bridge.NotFound, "the series has no such instance")
 	}
 	return start, nil
@@ -149,11 +150,11 @@ func (srv *server) listInstances(r *request) (reply, error) {
 	}
 	var a reply
 	all := []instanceDoc{}
-	for start := range s.schedule.Starts() {
+	for start := range s.Schedule.Starts() {
 		if s.isBeyond(start, q.To) {
 			break
 		}
-		m := s.instance(start)
+		m := s.Instance(start)
 		if !start.After(after) || !overlaps(m, q.From, q.To) {
 			continue
 		}
@@ -169,8 +170,8 @@ func (srv *server) listInstances(r *request) (reply, error) {
 
 // isBeyond reports whether no instance with this or a later original start can start before to.
 func (r recurring) isBeyond(start, to time.Time) bool {
-	n := len(r.exceptions)
-	return !to.IsZero() && !start.Before(to) && (n == 0 || start.After(r.exceptions[n-1].Occurrence))
+	n := len(r.Exceptions)
+	return !to.IsZero() && !start.Before(to) && (n == 0 || start.After(r.Exceptions[n-1].Occurrence))
 }
 
 func (srv *server) getInstance(r *request) (reply, error) {
@@ -182,7 +183,7 @@ func (srv *server) getInstance(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	return reply{body: instanceDocOf(event, s.instance(start))}, nil
+	return reply{body: instanceDocOf(event, s.Instance(start))}, nil
 }
 
 // instanceFields are the fields of a request that changes an instance.
@@ -212,14 +213,14 @@ func (srv *server) changeInstance(r *request) (reply, error) {
 	if err != nil || q == (instanceFields{}) {
 		return noContent(), err
 	}
-	was := s.instance(start)
+	was := s.Instance(start)
 	if err := srv.checkMailBudget(r, was); err != nil {
 		return reply{}, err
 	}
 	if s, err = srv.putException(r.ctx(), s, start, q, r.me.ID); err != nil {
 		return reply{}, err
 	}
-	m := s.instance(start)
+	m := s.Instance(start)
 	srv.notifyOfChange(r, was, m)
 	return reply{body: instanceDocOf(event, m)}, nil
 }

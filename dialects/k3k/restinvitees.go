@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"net/mail"
 	"slices"
 	"strings"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects/internal/mailed"
+	"dragoman/dialects/internal/meetingmail"
 )
 
 // inviteeRole is the role that an invitee has in the meeting (PROTOCOL.md 4.4).
@@ -154,7 +154,7 @@ func (srv *server) addInvitee(r *request, event persist.MeetingID, who persist.A
 	if err != nil {
 		return reply{}, err
 	}
-	if err := srv.sendNotice(r, mailNotice{kind: invitationNotice, event: m, to: []persist.Attendee{added}}); err != nil && who.ID.IsZero() {
+	if err := srv.sendNotice(r, meetingmail.Notice{Kind: meetingmail.Invitation, Meeting: m, To: []persist.Attendee{added}}); err != nil && who.ID.IsZero() {
 		_, _, undo := srv.removeInvitee(context.WithoutCancel(r.ctx()), event, who)
 		return reply{}, errors.Join(err, undo)
 	}
@@ -169,17 +169,9 @@ func newAttendee(who persist.Account, role inviteeRole) persist.Attendee {
 	return a
 }
 
-// maxMailAddress is the maximum length of a mail address, in bytes (RFC 5321, 4.5.3.1.3).
-const maxMailAddress = 254
-
-func isMailAddress(address string) bool {
-	a, err := mail.ParseAddress(address)
-	return err == nil && a.Address == address && len(address) <= maxMailAddress
-}
-
 // accountByMail returns the account with a verified mail address. If there is none, the result has only the address.
 func (srv *server) accountByMail(ctx context.Context, address string) (persist.Account, error) {
-	if !isMailAddress(address) {
+	if !meetingmail.IsAddress(address) {
 		return persist.Account{}, &invalidField{"email", "invalid_email", "invalid mail address"}
 	}
 	a, err := srv.env.Store.Accounts().ByMail(ctx, address)
@@ -248,7 +240,7 @@ func (srv *server) withdrawInvitation(r *request, event persist.MeetingID, who p
 	if slices.ContainsFunc(removed, func(a persist.Attendee) bool { return a.Role == bridge.Moderator }) {
 		err = errors.Join(err, srv.setRunningRole(r.ctx(), m.Room, who, bridge.Speaker))
 	}
-	srv.notify(r, mailNotice{kind: removalNotice, event: m, to: removed})
+	srv.notify(r, meetingmail.Notice{Kind: meetingmail.Removal, Meeting: m, To: removed})
 	return err
 }
 

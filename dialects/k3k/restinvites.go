@@ -27,7 +27,7 @@ func (srv *server) inviteDoc(r *request, i persist.Invite) (inviteDoc, error) {
 		return inviteDoc{}, err
 	}
 	updater, err := srv.profileOf(r.ctx(), i.UpdatedBy)
-	return inviteDoc{i.Code, stamp(i.Created), creator, stamp(i.Updated), updater, i.Room, srv.isActive(r.ctx(), i), stampOrNil(i.Expires)}, err
+	return inviteDoc{i.Code, stamp(i.Created), creator, stamp(i.Updated), updater, i.Room, mailed.IsActive(r.ctx(), srv.env, i), stampOrNil(i.Expires)}, err
 }
 
 // expiration is the request body that sets the expiry of an invite.
@@ -138,7 +138,7 @@ func (srv *server) changeInvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	active := srv.isActive(r.ctx(), i)
+	active := mailed.IsActive(r.ctx(), srv.env, i)
 	i, err = srv.env.Store.Invites().Change(r.ctx(), i.Code, func(i *persist.Invite) error {
 		i.Active = i.Active && active // a later Updated would otherwise renew the grant of a mailed link
 		i.Expires, i.Updated, i.UpdatedBy = q.at(), time.Now(), r.me.ID

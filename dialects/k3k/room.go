@@ -108,11 +108,6 @@ func (srv *server) findInvite(ctx context.Context, code persist.InviteCode) (per
 	return persist.Invite{Code: code, Room: p.id, Active: true}, failed
 }
 
-// isActive reports whether neither an invite nor its issuer is revoked.
-func (srv *server) isActive(ctx context.Context, i persist.Invite) bool {
-	return i.Active && bridge.CodeOf(srv.env.Revocations.CheckGrant(ctx, i.Grant())) != bridge.Forbidden
-}
-
 // spec returns the bridge.Spec with which a stored room is started.
 func (srv *server) spec(r persist.StoredRoom) bridge.Spec {
 	r.Spec.Invited = r.Spec.Invited && !srv.cfg.Room.Open

@@ -66,6 +66,11 @@ func revokeStale(ctx context.Context, env dialects.Env, room bridge.RoomID, crea
 	return nil
 }
 
+// IsActive reports whether neither an invite nor its issuer is revoked.
+func IsActive(ctx context.Context, env dialects.Env, i persist.Invite) bool {
+	return i.Active && bridge.CodeOf(env.Revocations.CheckGrant(ctx, i.Grant())) != bridge.Forbidden
+}
+
 // RevokeInvite deactivates an invite, and ends the sessions that have joined with it.
 func RevokeInvite(ctx context.Context, env dialects.Env, code persist.InviteCode, by persist.AccountID) error {
 	i, err := env.Store.Invites().Change(ctx, code, func(i *persist.Invite) error {

@@ -1,0 +1,135 @@
+package meetingmail
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/ical"
+	"dragoman/dialects/internal/series"
+)
+
+// mailText returns the plain text of a mail. It omits the room's password, because queued mail is stored
+// unencrypted.
+func mailText(n Notice, organizer persist.Contact, link, dialIn string) string {
+	m := n.Meeting
+	lines := []string{string(n.Kind) + ": " + m.Title, ""}
+	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	if !m.Timeless {
+		add("Start:     %s", formatMoment(m.Starts))
+		add("End:       %s", formatMoment(m.Ends))
+	}
+	if len(m.Recurrence) > 0 {
+		add("Repeats:   %s", bridge.SingleLine(strings.Join(m.Recurrence, " ")))
+	}
+	add("Organizer: %s", strings.TrimSuffix(organizer.Name+" <"+organizer.Mail+">", " <>"))
+	if !m.Series.IsZero() {
+		add("\nThis applies only to the meeting of the series that was planned for %s.", formatMoment(persist.Moment{At: m.Occurrence, Zone: m.Starts.Zone}))
+	}
+	if m.About != "" && n.invites() {
+		add("\n%s", m.About)
+	}
+	if link != "" {
+		add("\nJoin the meeting: %s", link)
+	}
+	if m.Room.Spec.Secrets[bridge.Speaker] != "" && n.invites() {
+		add("Guests need the meeting's password. Ask the organizer for it.")
+	}
+	if dialIn != "" {
+		add("\n%s", dialIn)
+	}
+	return strings.Join(lines, "\n") + "\n"
+}
+
+func formatMoment(m persist.Moment) string {
+	zone := zoneOf(m)
+	return m.At.In(zone).Format("Monday, 2 January 2006, 15:04") + " (" + zone.String() + ")"
+}
+
+// zoneOf returns the zone of a stored time, or UTC if the zone is unknown.
+func zoneOf(m persist.Moment) *time.Location {
+	zone, err := series.Zone(m.Zone)
+	if err != nil {
+		return time.UTC
+	}
+	return zone
+}
+
+// maxChangedDescriptions is the size of the descriptions of all changed instances in one calendar entry, in bytes.
+const maxChangedDescriptions = 32 << 10
+
+// calendarEntry returns the calendar entry of a notice, without a recipient. It returns nil for a time-independent
+// event.
+func (s Sender) calendarEntry(ctx context.Context, n Notice, organizer persist.Contact) (*ical.Event, error) {
+	m, method := n.Meeting, ical.Request
+	if n.dropped != nil {
+		m = *n.dropped
+	}
+	if m.Timeless {
+		return nil, nil
+	}
+	if !n.invites() || n.dropped != nil {
+		method = ical.Cancel
+	}
+	if from, ok := s.Env.Mail.(persist.Addressed); ok && organizer.Mail == "" {
+		organizer.Mail = from.Address().Mail // calendars refuse an invitation without an organizer
+	}
+	e := entryOf(m, organizer)
+	e.Method, e.Uninvited = method, n.Kind == Removal
+	if !m.Series.IsZero() {
+		whole, err := s.Env.Store.Meetings().Get(ctx, m.Series, persist.AccountID{})
+		e.Instance = instanceOf(whole.Meeting, m.Occurrence)
+		return &e, err
+	}
+	if len(m.Recurrence) == 0 || method == ical.Cancel {
+		return &e, nil
+	}
+	r, err := series.Load(ctx, s.Env.Store.Meetings(), m)
+	if err == nil {
+		addInstances(r, &e, organizer)
+	}
+	return &e, err
+}
+
+// addInstances adds the patterns and the exceptions of a series to its calendar entry.
+func addInstances(r series.Recurring, e *ical.Event, organizer persist.Contact) {
+	var cancelled []time.Time
+	for _, x := range r.Exceptions {
+		if x.Cancelled {
+			cancelled = append(cancelled, x.Occurrence)
+			continue
+		}
+		changed := entryOf(r.InstanceWith(x.Occurrence, x), organizer)
+		changed.Instance = instanceOf(r.Meeting, x.Occurrence)
+		changed.Description = strings.ToValidUTF8(changed.Description[:min(len(changed.Description), maxChangedDescriptions/len(r.Exceptions))], "")
+		e.Changed = append(e.Changed, changed)
+	}
+	e.Recurrence = r.Schedule.Properties(cancelled)
+}
+
+func instanceOf(whole persist.Meeting, start time.Time) ical.Instance {
+	return ical.Instance{Starts: start.In(zoneOf(whole.Starts)), AllDay: whole.AllDay}
+}
+
+func entryOf(m persist.Meeting, organizer persist.Contact) ical.Event {
+	zone := zoneOf(m.Starts)
+	return ical.Event{
+		UID: m.ID.String(), Sequence: m.Sequence, Stamp: time.Now(), Starts: m.Starts.At.In(zone), Ends: m.Ends.At.In(zone), AllDay: m.AllDay,
+		Summary: m.Title, Description: m.About, Organizer: ical.Person{Name: organizer.Name, Mail: organizer.Mail},
+	}
+}
+
+// addressEntry returns a copy of a calendar entry for one recipient.
+func addressEntry(e ical.Event, to ical.Person, link, dialIn string) ical.Event {
+	e.Attendees, e.URL, e.Description = []ical.Person{to}, link, strings.TrimSpace(e.Description+"\n\n"+link)
+	e.Description = strings.TrimSpace(e.Description + "\n\n" + dialIn)
+	changed := e.Changed
+	e.Changed = nil
+	for _, c := range changed {
+		e.Changed = append(e.Changed, addressEntry(c, to, link, dialIn))
+	}
+	return e
+}

@@ -1,0 +1,87 @@
+package series
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dragoman/bridge/persist"
+)
+
+// An exception is a stored change to one instance of a series. It is a meeting without a creator or attendees, so
+// that no calendar lists it by itself. These attributes mark its values that replace those of the series.
+const (
+	AttrOwnTitle       = "k3k/own_title"
+	AttrOwnDescription = "k3k/own_description"
+	AttrOwnTimes       = "k3k/own_times"
+)
+
+// Recurring is a series with its exceptions.
+type Recurring struct {
+	persist.Meeting
+	Schedule   *Series
+	Exceptions []persist.Meeting // sorted by Occurrence
+}
+
+// OfStored returns the schedule of a stored event. An event with an invalid pattern has only its first date.
+func OfStored(m persist.Meeting) (*Series, error) {
+	s, err := Parse(m)
+	if err != nil {
+		m.Recurrence, m.Starts.Zone = nil, ""
+		return Parse(m)
+	}
+	return s, nil
+}
+
+// Load returns an event with its schedule and its exceptions.
+func Load(ctx context.Context, meetings persist.Meetings, m persist.Meeting) (r Recurring, err error) {
+	r.Meeting = m
+	if r.Schedule, err = OfStored(m); err != nil {
+		return r, err
+	}
+	r.Exceptions, err = meetings.Exceptions(ctx, m.ID)
+	return r, err
+}
+
+// Exception returns the exception of the instance with the given original start.
+func (r Recurring) Exception(start time.Time) (persist.Meeting, bool) {
+	i, ok := slices.BinarySearchFunc(r.Exceptions, start, func(x persist.Meeting, t time.Time) int { return x.Occurrence.Compare(t) })
+	if !ok {
+		return persist.Meeting{}, false
+	}
+	return r.Exceptions[i], true
+}
+
+// Instance returns the instance with the given original start, with its exception applied.
+func (r Recurring) Instance(start time.Time) persist.Meeting {
+	x, _ := r.Exception(start)
+	return r.InstanceWith(start, x)
+}
+
+// InstanceWith applies the exception x, which may be zero, to an instance.
+func (r Recurring) InstanceWith(start time.Time, x persist.Meeting) persist.Meeting {
+	m := r.Meeting
+	m.Series, m.Occurrence, m.Recurrence, m.LastEnds = r.ID, start, nil, time.Time{}
+	m.Starts.At, m.Ends.At = start, r.Schedule.EndOf(start)
+	m.Cancelled, m.Attrs = x.Cancelled, x.Attrs
+	if x.Updated.After(m.Updated) {
+		m.Updated, m.UpdatedBy = x.Updated, x.UpdatedBy
+	}
+	if x.Attrs[AttrOwnTitle] != "" {
+		m.Title = x.Title
+	}
+	if x.Attrs[AttrOwnDescription] != "" {
+		m.About = x.About
+	}
+	if x.Attrs[AttrOwnTimes] != "" {
+		m.AllDay, m.Starts, m.Ends = x.AllDay, x.Starts, x.Ends
+	}
+	return m
+}
+
+// SameSchedule reports whether two versions of an event have the same times and patterns.
+func SameSchedule(a, b persist.Meeting) bool {
+	same := func(a, b persist.Moment) bool { return a.At.Equal(b.At) && a.Zone == b.Zone }
+	return a.Timeless == b.Timeless && a.AllDay == b.AllDay && same(a.Starts, b.Starts) && same(a.Ends, b.Ends) &&
+		slices.Equal(a.Recurrence, b.Recurrence)
+}
