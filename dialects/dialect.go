@@ -67,6 +67,8 @@ type Env struct {
 	Telephone   string            // the number that callers dial; may be empty
 
 	RecordingLinks recording.Links // nil if recording is off
+	// CalendarDomain ends the calendar UIDs of the meetings that asn has scheduled. It may be empty.
+	CalendarDomain string
 
 	// Mirror feeds the publication to with the media of a room's publication from, until stop is called. It may be nil.
 	Mirror func(room bridge.RoomID, from, to bridge.PublicationID) (stop func(), err error)

@@ -11,6 +11,7 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
 	"dragoman/dialects/internal/ical"
+	"dragoman/dialects/internal/meetingmail"
 )
 
 // mailTimeout is how long a response waits for the mail server (PROTOCOL.md 8.2).
@@ -67,6 +68,30 @@ func (c *caller) invitations(m persist.Meeting, before []persist.Attendee) []per
 		}
 	}
 	return mails
+}
+
+// updateMails is invitations for a changed meeting. If its room requires an invitation, as those of k3k and the lobby do,
+// each attendee gets a personal link.
+func (c *caller) updateMails(ctx context.Context, m persist.Meeting, before []persist.Attendee) ([]persist.Mail, error) {
+	mails, env := c.invitations(m, before), c.server.env
+	if !m.Room.Spec.Invited || env.Mail == nil {
+		return mails, nil
+	}
+	sender := meetingmail.Sender{
+		Env: env, Organizer: m.Organizer, Account: m.UpdatedBy, Remote: c.remote(), Page: env.Outside.MailedPage(c.request),
+		CheckInviteLimit: func(context.Context, bridge.RoomID) error { return nil }, // the mail budget bounds them
+	}
+	if sender.CheckBudget() != nil {
+		return mails, nil // the mailer refuses them, and the response lists their recipients
+	}
+	added, kept := meetingmail.SplitAttendees(m, m.Attendees, before)
+	invitations, err := sender.Build(ctx, meetingmail.Notice{Kind: meetingmail.Invitation, Meeting: m, To: added})
+	if err != nil {
+		return nil, err
+	}
+	updates, err := sender.Build(ctx, meetingmail.Notice{Kind: meetingmail.Update, Meeting: m, To: kept})
+	removals := slices.DeleteFunc(mails, func(m persist.Mail) bool { return m.Method != ical.Cancel })
+	return slices.Concat(invitations, updates, removals), err
 }
 
 // cancellations returns the mails that cancel a meeting.
@@ -126,7 +151,7 @@ func (c *caller) mailBody(m persist.Meeting, n mailNotice) string {
 func (c *caller) calendarEvent(m persist.Meeting, listed []persist.Attendee, n mailNotice) ical.Event {
 	link := c.mailedJoinURL(m.Room.Spec.ID)
 	e := ical.Event{
-		Method: n.method, UID: string(m.Room.Spec.ID) + "@" + c.server.cfg.Domain, Sequence: m.Sequence,
+		Method: n.method, UID: meetingmail.UID(m, c.server.cfg.Domain), Sequence: m.Sequence,
 		Stamp: time.Now(), Starts: m.Starts.At, Ends: m.Ends.At, Summary: m.Title, Description: m.About, URL: link,
 		Organizer: ical.Person{Name: m.Organizer.Name, Mail: m.Organizer.Mail}, Uninvited: n.uninvited,
 	}

@@ -241,8 +241,17 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 	if err == nil {
 		err = c.server.applyToRoom(ctx, m, before, x.live != nil && a.Subject != nil)
 	}
-	if err == nil {
-		m.Attendees, err = c.server.withContacts(ctx, m.Attendees)
+	if err != nil {
+		return outcome{}, err
+	}
+	return c.updateOutcome(ctx, m, before, a.Notify)
+}
+
+// updateOutcome returns the response and the mails for a changed meeting.
+func (c *caller) updateOutcome(ctx context.Context, m persist.Meeting, before []persist.Attendee, notify bool) (_ outcome, err error) {
+	var mails []persist.Mail
+	if m.Attendees, err = c.server.withContacts(ctx, m.Attendees); err == nil && notify {
+		mails, err = c.updateMails(ctx, m, before)
 	}
 	if err != nil {
 		return outcome{}, err
@@ -252,7 +261,7 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 		return outcome{}, err
 	}
 	r := &rose.UpdateMeetingResult{Meeting: *wire}
-	return c.outcomeWithMail(r, &r.NotNotified, a.Notify, c.invitations(m, before)), nil
+	return c.outcomeWithMail(r, &r.NotNotified, notify, mails), nil
 }
 
 // applyToRoom revokes the grants of a changed meeting's removed attendees, and applies the others' roles. If retitle is
@@ -305,8 +314,8 @@ func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (out
 	if id := m.Room.Spec.Attrs[attrImage]; id != "" {
 		c.server.deleteImage(ctx, id) // only participants can fetch it
 	}
-	err = c.server.runCommand(ctx, m.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd})
-	if code := bridge.CodeOf(err); err != nil && code != bridge.NotFound && code != bridge.Closed {
+	err = ignoreNotRunning(c.server.runCommand(ctx, m.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
+	if err := errors.Join(err, mailed.RevokeAll(context.WithoutCancel(ctx), c.server.env, m.Room.Spec.ID, m.UpdatedBy)); err != nil {
 		return outcome{}, err
 	}
 	r := new(rose.CancelMeetingResult)

@@ -52,7 +52,7 @@ func revokeStale(ctx context.Context, env dialects.Env, room bridge.RoomID, crea
 		return err
 	}
 	for _, a := range m.Attendees {
-		address, err := addressOf(ctx, env.Store.Accounts(), a)
+		address, err := AddressOf(ctx, env.Store.Accounts(), a)
 		if err != nil {
 			return err
 		}
@@ -83,10 +83,19 @@ func RevokeInvite(ctx context.Context, env dialects.Env, code persist.InviteCode
 	return env.Revocations.RetireGrant(ctx, i.Grant().ID)
 }
 
+// RevokeAll revokes all invites of a room.
+func RevokeAll(ctx context.Context, env dialects.Env, room bridge.RoomID, by persist.AccountID) error {
+	all, err := ListActive(ctx, env.Store.Invites(), room)
+	for _, i := range all {
+		err = errors.Join(err, RevokeInvite(ctx, env, i.Code, by))
+	}
+	return err
+}
+
 // RevokeLinks revokes the links that were mailed to a user.
 func RevokeLinks(ctx context.Context, env dialects.Env, user bridge.UserID) error {
 	id := persist.AccountOf(user)
-	address, err := addressOf(ctx, env.Store.Accounts(), persist.Attendee{Account: id})
+	address, err := AddressOf(ctx, env.Store.Accounts(), persist.Attendee{Account: id})
 	if err != nil || address == "" {
 		return err
 	}
@@ -121,7 +130,7 @@ func FindAttendee(ctx context.Context, env dialects.Env, m persist.Meeting, id b
 		return &m.Attendees[i], nil
 	}
 	for _, a := range m.Attendees {
-		address, err := addressOf(ctx, env.Store.Accounts(), a)
+		address, err := AddressOf(ctx, env.Store.Accounts(), a)
 		if err != nil {
 			return nil, err
 		}
@@ -147,21 +156,32 @@ func AccountOf(ctx context.Context, accounts persist.Accounts, a persist.Attende
 // activeCodes returns the codes of a room's active invites that are personal or have one of the creators.
 func activeCodes(ctx context.Context, invites persist.Invites, room bridge.RoomID, creators map[persist.AccountID]bool) (map[persist.InviteCode]bool, error) {
 	codes := map[persist.InviteCode]bool{}
+	all, err := ListActive(ctx, invites, room)
+	for _, i := range all {
+		if i.Code.Derived() || creators[i.Creator] {
+			codes[i.Code] = true
+		}
+	}
+	return codes, err
+}
+
+// ListActive returns the invites of a room that have not been deactivated, oldest first.
+func ListActive(ctx context.Context, invites persist.Invites, room bridge.RoomID) (active []persist.Invite, _ error) {
 	for offset := 0; ; {
 		page, all, err := invites.List(ctx, room, offset, 100)
 		for _, i := range page {
-			if i.Active && (i.Code.Derived() || creators[i.Creator]) {
-				codes[i.Code] = true
+			if i.Active {
+				active = append(active, i)
 			}
 		}
 		if offset += len(page); err != nil || len(page) == 0 || offset >= all {
-			return codes, err
+			return active, err
 		}
 	}
 }
 
-// addressOf returns the trusted address of an attendee, or "".
-func addressOf(ctx context.Context, accounts persist.Accounts, a persist.Attendee) (string, error) {
+// AddressOf returns the trusted address of an attendee, or "".
+func AddressOf(ctx context.Context, accounts persist.Accounts, a persist.Attendee) (string, error) {
 	if a.Account.IsZero() {
 		return a.Mail, nil
 	}

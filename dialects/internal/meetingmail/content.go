@@ -78,7 +78,7 @@ func (s Sender) calendarEntry(ctx context.Context, n Notice, organizer persist.C
 		organizer.Mail = from.Address().Mail // calendars refuse an invitation without an organizer
 	}
 	e := entryOf(m, organizer)
-	e.Method, e.Uninvited = method, n.Kind == Removal
+	e.UID, e.Method, e.Uninvited = UID(m, s.Env.CalendarDomain), method, n.Kind == Removal
 	if !m.Series.IsZero() {
 		whole, err := s.Env.Store.Meetings().Get(ctx, m.Series, persist.AccountID{})
 		e.Instance = instanceOf(whole.Meeting, m.Occurrence)
@@ -103,11 +103,20 @@ func addInstances(r series.Recurring, e *ical.Event, organizer persist.Contact) 
 			continue
 		}
 		changed := entryOf(r.InstanceWith(x.Occurrence, x), organizer)
-		changed.Instance = instanceOf(r.Meeting, x.Occurrence)
+		changed.UID, changed.Instance = e.UID, instanceOf(r.Meeting, x.Occurrence)
 		changed.Description = strings.ToValidUTF8(changed.Description[:min(len(changed.Description), maxChangedDescriptions/len(r.Exceptions))], "")
 		e.Changed = append(e.Changed, changed)
 	}
 	e.Recurrence = r.Schedule.Properties(cancelled)
+}
+
+// UID returns the UID of a meeting's calendar entry, which depends on where the meeting was scheduled. Only asn gives a
+// meeting and its room the same ID.
+func UID(m persist.Meeting, domain string) string {
+	if domain != "" && m.ID.String() == string(m.Room.Spec.ID) {
+		return m.ID.String() + "@" + domain
+	}
+	return m.ID.String()
 }
 
 func instanceOf(whole persist.Meeting, start time.Time) ical.Instance {
@@ -117,7 +126,7 @@ func instanceOf(whole persist.Meeting, start time.Time) ical.Instance {
 func entryOf(m persist.Meeting, organizer persist.Contact) ical.Event {
 	zone := zoneOf(m.Starts)
 	return ical.Event{
-		UID: m.ID.String(), Sequence: m.Sequence, Stamp: time.Now(), Starts: m.Starts.At.In(zone), Ends: m.Ends.At.In(zone), AllDay: m.AllDay,
+		Sequence: m.Sequence, Stamp: time.Now(), Starts: m.Starts.At.In(zone), Ends: m.Ends.At.In(zone), AllDay: m.AllDay,
 		Summary: m.Title, Description: m.About, Organizer: ical.Person{Name: organizer.Name, Mail: organizer.Mail},
 	}
 }

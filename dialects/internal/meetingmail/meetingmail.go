@@ -64,6 +64,22 @@ func OfChange(was, m persist.Meeting) Notice {
 	return n
 }
 
+// SplitAttendees returns the attendees of a list whose invitation is not in another list, and those whose invitation is.
+func SplitAttendees(m persist.Meeting, list, other []persist.Attendee) (only, both []persist.Attendee) {
+	known := map[bridge.GrantID]bool{}
+	for _, a := range other {
+		known[a.InvitationTo(m).ID] = true
+	}
+	for _, a := range list {
+		if known[a.InvitationTo(m).ID] {
+			both = append(both, a)
+		} else {
+			only = append(only, a)
+		}
+	}
+	return only, both
+}
+
 // A Sender sends mail on behalf of a user.
 type Sender struct {
 	Env         dialects.Env
@@ -74,6 +90,14 @@ type Sender struct {
 	FrontendURL string   // OpenTalk's web frontend, which replaces Page; may be empty
 	// CheckInviteLimit returns TooMany if a room cannot have another invite.
 	CheckInviteLimit func(context.Context, bridge.RoomID) error
+}
+
+// CheckBudget returns TooMany if the mailer would refuse the user's next mails.
+func (s Sender) CheckBudget() error {
+	if mailer, ok := s.Env.Mail.(persist.Budgeted); ok {
+		return mailer.CheckBudget(s.Account, s.Remote)
+	}
+	return nil
 }
 
 // Send sends one mail to each recipient that has a trusted address. It logs and returns the first error.
