@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
 	"golang.org/x/time/rate"
 
 	"dragoman/bridge"
@@ -69,6 +70,7 @@ var _ bridge.Identity = (*OIDC)(nil)
 type discovered struct {
 	keys       *keySet
 	introspect string // URL; empty: none
+	endpoint   oauth2.Endpoint
 	until      time.Time
 }
 
@@ -223,7 +225,7 @@ func (o *OIDC) discover(ctx context.Context) (*discovered, error) {
 	if o.cfg.IntrospectID != "" && more.Introspect == "" {
 		return nil, errors.New("the discovery document has no introspection_endpoint")
 	}
-	d := &discovered{introspect: more.Introspect, until: time.Now().Add(discoveryCacheTime)}
+	d := &discovered{introspect: more.Introspect, endpoint: p.Endpoint(), until: time.Now().Add(discoveryCacheTime)}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.found != nil && o.found.keys.url == more.Keys {

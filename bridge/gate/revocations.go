@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dragoman/bridge"
@@ -85,6 +86,9 @@ type Revocations struct {
 	tickets func() TicketStore
 	log     *slog.Logger
 	swept   map[string]sweptGrant // by name; only Run accesses it
+	missing map[string]bool       // names of the sign-ins whose user the previous sweep did not find; only Run accesses it
+
+	signInFile atomic.Pointer[Users]
 
 	mu      sync.Mutex
 	watches map[*loginWatch]struct{}

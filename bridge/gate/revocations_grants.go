@@ -24,6 +24,9 @@ const (
 
 // grantTicket returns the ticket that stores the revocation of a grant or an issuer; see revocationTicket.
 func grantTicket(name string) bridge.Secret {
+	if user, ok := strings.CutPrefix(name, loginNamePrefix); ok {
+		return revocationTicket(bridge.UserID(user))
+	}
 	sum := sha256.Sum256([]byte(name))
 	return bridge.Secret("revocation/grant/" + hex.EncodeToString(sum[:]))
 }
@@ -38,6 +41,9 @@ func revocableNames(g bridge.Grant) (names []string) {
 	}
 	if g.Issuer != "" {
 		names = append(names, strings.Split(g.Issuer, bridge.IssuerSeparator)...)
+	}
+	if isOfSignIn(g) {
+		names = append(names, loginNamePrefix+g.Holder)
 	}
 	return names
 }
@@ -105,6 +111,9 @@ func (r *Revocations) Guard(l *bridge.Local) {
 func (r *Revocations) CheckGrant(ctx context.Context, g bridge.Grant) error {
 	if r == nil {
 		return nil
+	}
+	if r.isHolderDeleted(g) {
+		return &bridge.Error{Code: bridge.Forbidden, Msg: "cannot join: the account no longer exists", Err: ErrRevoked}
 	}
 	ctx, cancel := context.WithTimeout(ctx, grantCheckTimeout)
 	defer cancel()

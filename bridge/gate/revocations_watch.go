@@ -97,6 +97,7 @@ func (r *Revocations) sweepRevoked(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
+	r.sweepDeletedHolders(ctx, sessions)
 	value, err := r.tickets().Get(ctx, generationTicket)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return nil // there has been no revocation

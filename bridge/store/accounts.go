@@ -111,7 +111,7 @@ func (s accounts) Get(ctx context.Context, id persist.AccountID) (a persist.Acco
 // inside a string value, where the quotes would be escaped.
 const verifiedMailPattern = `%"mail_verified":true%`
 
-// ByMail implements persist.Accounts.
+// ByMail implements persist.Accounts. Accounts with a password come last, because k3k's users cannot log in to them.
 func (s accounts) ByMail(ctx context.Context, mail string) (a persist.Account, err error) {
 	key := mailKey(mail)
 	if key == "" || checkText(key) != nil {
@@ -119,7 +119,7 @@ func (s accounts) ByMail(ctx context.Context, mail string) (a persist.Account, e
 	}
 	err = s.readTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
 		a, err = scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts
-			WHERE mail = $1 AND profile LIKE $2 ORDER BY created, id LIMIT 1`, key, verifiedMailPattern))
+			WHERE mail = $1 AND profile LIKE $2 ORDER BY subject LIKE 'file:%' OR subject LIKE 'callback:%', created, id LIMIT 1`, key, verifiedMailPattern))
 		return err
 	})
 	return a, err

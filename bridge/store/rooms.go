@@ -161,6 +161,17 @@ func (s rooms) List(ctx context.Context, creator persist.AccountID, offset, limi
 	return found, all, err
 }
 
+// ListUnscheduledRooms returns a page of an account's rooms that have no meeting, newest first.
+func (db *DB) ListUnscheduledRooms(ctx context.Context, creator persist.AccountID, offset, limit int) (found []persist.StoredRoom, err error) {
+	err = db.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
+		found, err = collect(ctx, tx, db.scanRoom, `SELECT `+roomColumns+` FROM rooms
+			WHERE creator = $1 AND NOT EXISTS (SELECT 1 FROM meetings WHERE meetings.room = rooms.id)
+			ORDER BY created DESC, id DESC LIMIT $2 OFFSET $3`, idText(creator), clampLimit(limit, maxPage, maxPage), max(0, offset))
+		return err
+	})
+	return found, err
+}
+
 // Change implements persist.Rooms.
 func (s rooms) Change(ctx context.Context, id bridge.RoomID, change func(*persist.StoredRoom) error) (r persist.StoredRoom, err error) {
 	if checkText(string(id)) != nil {

@@ -11,7 +11,7 @@ import (
 // The clients that every Issuer has.
 const (
 	Mustang  = "mustang"  // uses the password grant and refresh tokens
-	Frontend = "Frontend" // a web page: authorization code with PKCE, and refresh tokens; redirects to /auth/callback on any port of 127.0.0.1
+	Frontend = "Frontend" // a web page: authorization code with PKCE, and refresh tokens; redirects to any port of redirectURIs
 	Stranger = "stranger" // a client that the server does not trust; may use all those grants
 	Server   = "dragoman" // introspects tokens, with ServerSecret
 )
@@ -50,7 +50,7 @@ func (i *Issuer) client(id string) (client, error) {
 }
 
 func (c client) GetID() string                    { return c.id }
-func (c client) RedirectURIs() []string           { return []string{"http://127.0.0.1/auth/callback"} }
+func (c client) RedirectURIs() []string           { return redirectURIs() }
 func (c client) RedirectURIGlobs() []string       { return nil }
 func (c client) PostLogoutRedirectURIs() []string { return nil }
 func (c client) PostLogoutRedirectURIGlobs() []string {
@@ -95,5 +95,9 @@ func (c client) IDTokenLifetime() time.Duration { return c.settings.IDTokens + 2
 func (c client) RestrictAdditionalIdTokenScopes() func([]string) []string { return all }
 
 func (c client) RestrictAdditionalAccessTokenScopes() func([]string) []string { return all }
+
+func redirectURIs() []string {
+	return []string{"http://127.0.0.1/auth/callback", "http://127.0.0.1/lobby/home/oidc/callback"}
+}
 
 func all(scopes []string) []string { return scopes }

@@ -1,0 +1,78 @@
+package gate
+
+import (
+	"context"
+	"crypto/rand"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+)
+
+const (
+	signInPrefix = "sign-in-"
+	// loginNamePrefix and a user form the revocable name that stands for the user's logins.
+	loginNamePrefix = "login:"
+)
+
+// A SignIn is the login of one browser. Only its end is stored. The JSON form is part of a cookie.
+type SignIn struct {
+	ID      bridge.GrantID `json:"id"`
+	User    bridge.UserID  `json:"user"`
+	Issued  time.Time      `json:"issued"`
+	Expires time.Time      `json:"expires"`
+}
+
+// NewSignIn returns a sign-in with a random ID. issued must precede the check of the credential, so that a concurrent
+// revocation covers it.
+func NewSignIn(user bridge.UserID, issued time.Time, life time.Duration) SignIn {
+	return SignIn{bridge.GrantID(signInPrefix + rand.Text()), user, issued, issued.Add(life)}
+}
+
+// Grant returns a grant that replaces a room's passwords. It is revoked by SignOut, with the user's logins, and when the
+// user is deleted from the user file.
+func (s SignIn) Grant(room bridge.RoomID, role bridge.Role) bridge.Grant {
+	return bridge.Grant{Kind: bridge.GrantLink, Holder: string(s.User), Issuer: string(s.ID), Issued: s.Issued, Room: room, Role: role}
+}
+
+func isOfSignIn(g bridge.Grant) bool { return strings.HasPrefix(g.Issuer, signInPrefix) }
+
+// SetSignInFile sets the user file that must list the file users of sign-ins.
+func (r *Revocations) SetSignInFile(u *Users) { r.signInFile.Store(u) }
+
+// VerifySignIn returns Unauthenticated if a sign-in has ended, and Unavailable if that cannot be checked.
+func (r *Revocations) VerifySignIn(ctx context.Context, s SignIn) error {
+	if _, err := r.Verify(ctx, Login{User: s.User, Issued: s.Issued, File: r.signInFile.Load()}); err != nil {
+		return err
+	}
+	ended, err := r.RevokedAt(ctx, string(s.ID))
+	if !ended.IsZero() || !time.Now().Before(s.Expires) {
+		return bridge.Errorf(bridge.Unauthenticated, "the session has ended: sign in again")
+	}
+	return err
+}
+
+// SignOut ends a sign-in and its grants on all nodes.
+func (r *Revocations) SignOut(ctx context.Context, s SignIn) error {
+	return r.revokeGrantFor(ctx, s.ID, time.Until(s.Expires)+retiredLife)
+}
+
+// isHolderDeleted reports whether a grant derives from the sign-in of a user who has been deleted from the user file. A
+// node without that file cannot tell, but may own the room.
+func (r *Revocations) isHolderDeleted(g bridge.Grant) bool {
+	file := r.signInFile.Load()
+	return file != nil && isOfSignIn(g) && Login{User: bridge.UserID(g.Holder), File: file}.deleted()
+}
+
+// sweepDeletedHolders is sweepDeleted for the sessions that have the grant of a sign-in.
+func (r *Revocations) sweepDeletedHolders(ctx context.Context, sessions map[string][]bridge.LocalSession) {
+	before := r.missing
+	r.missing = map[string]bool{}
+	for name, holders := range sessions {
+		if strings.HasPrefix(name, loginNamePrefix) && r.isHolderDeleted(holders[0].Grant) {
+			if r.missing[name] = true; before[name] {
+				bridge.EndRevoked(ctx, holders)
+			}
+		}
+	}
+}
