@@ -12,14 +12,17 @@ type Budget struct {
 	RecordingsPerHour int
 	// Mails that one account may cause per hour. An address may cause four times as many. 0: no limit.
 	MailsPerHour int
+	// Sign-ins and changes on the lobby's home page per account and hour. An address has four times as many. 0: no limit.
+	ChangesPerHour int
 }
 
 func defaultBudget() Budget {
-	return Budget{Memory: 64 << 20, ActiveRecordings: 32, RecordingsPerHour: 100, MailsPerHour: 1000}
+	return Budget{Memory: 64 << 20, ActiveRecordings: 32, RecordingsPerHour: 100, MailsPerHour: 1000, ChangesPerHour: 500}
 }
 
 func (b Budget) check(p *Problems) {
 	p.notNegative("budget.active_recordings", int64(b.ActiveRecordings))
 	p.notNegative("budget.recordings_per_hour", int64(b.RecordingsPerHour))
 	p.notNegative("budget.mails_per_hour", int64(b.MailsPerHour))
+	p.notNegative("budget.changes_per_hour", int64(b.ChangesPerHour))
 }

@@ -205,6 +205,21 @@ type Lobby struct {
 	Title string
 	// Path of an SVG, PNG, JPEG or WebP file of at most 1 MiB, shown beside the title. Empty: Dragoman's icon.
 	Logo string
+	// Let users sign in to start and schedule meetings, if the node has a source of accounts.
+	SignIn bool
+	// User file for signing in. Empty: the user file or the callback of asn, or else of NkMEDIA.
+	UserFile string
+	// Client ID for signing in at oidc.issuer; one of oidc.client_ids. Its redirect URI is http.public_url plus
+	// /lobby/home/oidc/callback. Empty: no sign-in with OpenID Connect.
+	ClientID string
+	// Client secret for client_id. Empty: a public client.
+	ClientSecret bridge.Secret
+	// Time after which a user must sign in again. Must be positive.
+	LoginLife time.Duration
+	// Number of stored rooms and meetings at which a user can create no more on the page. Must be positive.
+	MaxRooms int
+	// Number of a room's links, including revoked ones, at which its owner can create no more. Must be positive.
+	MaxLinks int
 }
 
 // Log is the log, which is written to standard error.
@@ -347,7 +362,7 @@ func Default() Config {
 		TLS:     TLS{Mode: "off"},
 		Admin:   Admin{Listen: "127.0.0.1:9090"},
 		Media:   onAllInterfaces(media.Default()),
-		Lobby:   Lobby{Enabled: true, Title: "Dragoman"},
+		Lobby:   Lobby{Enabled: true, Title: "Dragoman", SignIn: true, LoginLife: 24 * time.Hour, MaxRooms: 10_000, MaxLinks: 1000},
 		Log:     Log{Level: "info", Format: "auto"},
 		Drain:   Drain{Timeout: 30 * time.Minute, Spread: time.Minute},
 		Cluster: cluster.DefaultSettings(),

@@ -20,6 +20,7 @@ type Setup struct {
 	Address           string         // advertised media address; empty means the host's own
 	DataDir           string
 	KeyHash           string // hash of an admin API key; may be empty
+	UserFile          string // for the lobby, if no dialect has one; may be empty
 }
 
 // SetupDialect is an enabled dialect, with an optional host name of its own.
@@ -105,6 +106,9 @@ func (s Setup) Write(w io.Writer) error {
 	}
 	if s.KeyHash != "" {
 		fmt.Fprintf(&b, "\nadmin: # dashboard and API, on loopback only\n  keys:\n    - name: admin\n      hash: %s\n", s.KeyHash)
+	}
+	if s.UserFile != "" {
+		fmt.Fprintf(&b, "\nlobby:\n  user_file: %q # accounts of hosts\n", s.UserFile)
 	}
 	if len(s.Dialects) > 0 {
 		b.WriteString("\ndialects: # unlisted dialects are disabled\n")

@@ -54,6 +54,7 @@ func (c *Config) Validate() error {
 	c.checkCluster(&p)
 	c.checkLiveKit(&p)
 	c.OIDC.check(&p)
+	c.Lobby.check(&p, c.OIDC)
 	c.Traces.check(&p)
 	p.addEach("mail", c.Mail.Validate())
 	for i, w := range c.Webhooks {
@@ -257,6 +258,15 @@ func (c *Config) checkLiveKit(p *Problems) {
 		case named && theirs == "":
 			p.addf(path, "has no room name after the /: add one, or remove the / to use livekit[].room")
 		}
+	}
+}
+
+func (l Lobby) check(p *Problems, o OIDC) {
+	p.positive("lobby.login_life", int64(l.LoginLife))
+	p.positive("lobby.max_rooms", int64(l.MaxRooms))
+	p.positive("lobby.max_links", int64(l.MaxLinks))
+	if (l.ClientID != "" || l.ClientSecret != "") && !slices.Contains(o.ClientIDs, l.ClientID) {
+		p.addf("lobby.client_id", "%q is not one of oidc.client_ids", l.ClientID)
 	}
 }
 

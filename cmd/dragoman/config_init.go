@@ -238,7 +238,10 @@ func setupFiles(s config.Setup, file string) ([]setupFile, error) {
 			files = append(files, setupFile{s.Dialects[i].SecretFile, "secret of the LiveKit API key " + d.APIKey, 0o640, d.Secret + "\n"})
 		}
 	}
-	if logins && !fileExists(users) {
+	if !logins {
+		s.UserFile = users
+	}
+	if !fileExists(users) {
 		files = append(files, setupFile{users, "user accounts", 0o640, "# One user per line: name:hash Full Name <mail>. Generate the hash with \"dragoman token hash\".\n"})
 	}
 	if name, text := s.ProxyFile(); name != "" {

@@ -21,7 +21,7 @@ func TestSetup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if l.HTTP.PublicURL != "https://meet.example.org" || l.Media.TURN.UDP != ":3478" || len(l.Admin.Keys) != 1 || l.DataDir != dir {
+	if l.HTTP.PublicURL != "https://meet.example.org" || l.Media.TURN.UDP != ":3478" || len(l.Admin.Keys) != 1 || l.DataDir != dir || !fileExists(l.Lobby.UserFile) {
 		t.Errorf("%+v", l.Config)
 	}
 	for _, d := range l.Dialects {
