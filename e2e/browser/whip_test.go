@@ -80,8 +80,8 @@ const playerHears = `(() => {
 	return true;
 })()`
 
-// TestWHEPPage checks that the manual's player follows the speaker, and prefers a shared screen in another codec.
-func TestWHEPPage(t *testing.T) {
+// servePlayer serves the manual's page as /player.html.
+func servePlayer(t *testing.T) *httptest.Server {
 	manual, err := os.ReadFile("../../docs/whip.md")
 	check(t, err)
 	page := regexp.MustCompile("(?s)```html\n(.*?)```").FindStringSubmatch(string(manual))[1]
@@ -90,7 +90,31 @@ func TestWHEPPage(t *testing.T) {
 			_, _ = io.WriteString(w, page)
 		}
 	}))
-	defer site.Close()
+	t.Cleanup(site.Close)
+	return site
+}
+
+// TestWHEPPlaceholder checks that Chromium changes from the placeholder to a camera and back, in every codec.
+func TestWHEPPlaceholder(t *testing.T) {
+	site, n, words := servePlayer(t), node.Start(t, node.Options{}), speech(t, "Hello")
+	for _, codec := range []string{"VP8", "H264", "VP9", "AV1"} {
+		t.Run(codec, func(t *testing.T) {
+			tab := chromium.tab(t, "player")
+			check(t, tab.Open(timeoutContext(t), site.URL+"/player.html#"+url.Values{"url": {n.URL() + "/whep/" + codec + "?codec=" + codec}}.Encode()))
+			prefer := `pc.getTransceivers()[1].setCodecPreferences(RTCRtpSender.getCapabilities("video").codecs.filter((c) => c.mimeType == "video/` + codec + `"));`
+			publish := strings.Replace(fmt.Sprintf(whipSpeaker, n.URL()+"/whip/"+codec, 64, words), "await pc.setLocal", prefer+"await pc.setLocal", 1)
+			for i, action := range []string{"true", publish, "voices[64].pc.close(), true"} {
+				_, err := Eval[any](timeoutContext(t), tab, action)
+				check(t, err)
+				check(t, tab.Wait(timeoutContext(t), fmt.Sprint(`document.querySelector("video").videoWidth == `, []int{320, 64, 320}[i])))
+			}
+		})
+	}
+}
+
+// TestWHEPPage checks that the manual's player follows the speaker, and prefers a shared screen in another codec.
+func TestWHEPPage(t *testing.T) {
+	site := servePlayer(t)
 	n := node.Start(t, node.Options{})
 	run := func(tab *Tab, expression string) {
 		t.Helper()
