@@ -5,42 +5,20 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
-	"sync/atomic"
 )
 
 // IDs converts IDs to unforgeable tokens that can be decoded without a table: 16 bytes of ID and 16 bytes of
 // HMAC-SHA256 over the scope and the ID. All nodes of a cluster have the same key.
-type IDs struct {
-	key []byte
-	// recent caches tokens by the last bytes of their ID: every client of a room needs the same ones.
-	recent *[1 << 13]atomic.Pointer[sealedID]
-}
-
-// sealedID is a result of Seal.
-type sealedID struct {
-	token [32]byte
-	scope []string
-}
+type IDs struct{ key []byte }
 
 // NewIDs returns IDs for a key of at least 16 bytes.
-func NewIDs(key []byte) IDs {
-	return IDs{key: slices.Clone(key), recent: new([1 << 13]atomic.Pointer[sealedID])}
-}
+func NewIDs(key []byte) IDs { return IDs{key: slices.Clone(key)} }
 
 // Seal returns the 32-byte token for an ID. The scope, such as a dialect, a room and a purpose, limits where the
 // token is valid.
 func (d IDs) Seal(id [16]byte, scope ...string) (sealed [32]byte) {
-	var slot *atomic.Pointer[sealedID]
-	if d.recent != nil {
-		slot = &d.recent[(int(id[14])<<8|int(id[15]))%len(d.recent)]
-		if was := slot.Load(); was != nil && [16]byte(was.token[:]) == id && slices.Equal(was.scope, scope) {
-			return was.token
-		}
-	}
 	copy(sealed[:], id[:])
-	if copy(sealed[16:], d.mac(id, scope)); slot != nil {
-		slot.Store(&sealedID{sealed, slices.Clone(scope)})
-	}
+	copy(sealed[16:], d.mac(id, scope))
 	return sealed
 }
 

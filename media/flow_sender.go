@@ -92,7 +92,7 @@ func (snd *sender) setLive(up bool, now int64) {
 	snd.flow.demand.signal()
 	snd.down.SetLive(up)
 	if snd.track != nil {
-		snd.track.UpdateDown(snd.down, now)
+		snd.track.Update(now)
 	}
 	snd.down.Blank(now, codec.VP8)
 }
@@ -134,7 +134,7 @@ func (snd *sender) setNegotiated(l negotiatedLine, now int64) {
 	snd.down.SetRepairs(repairs, ids.Number != 0)
 	snd.writer.SetExtensions(ids, snd.flow.history(ids.Number != 0))
 	if snd.track != nil {
-		snd.track.UpdateDown(snd.down, now)
+		snd.track.Update(now)
 	}
 }
 
@@ -162,7 +162,7 @@ func (snd *sender) applyAllocation(now int64) {
 		snd.down.SetLimit(snd.limit(), now) // first, so that a start from the cache has the limit
 	}
 	if snd.down.SetTarget(rid, paused) {
-		snd.track.UpdateDown(snd.down, now)
+		snd.track.Update(now)
 		snd.flow.demand.signal()
 	}
 	if snd.stills {

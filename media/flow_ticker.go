@@ -28,7 +28,7 @@ func (f *flow) tick(now int64) {
 	f.probe(now)
 	for _, snd := range *f.outs.Load() {
 		if snd.down.Tick(now); snd.down.TakeRetimed() {
-			f.senderReports(now, snd)
+			snd.report(now)
 		}
 	}
 	if n%everyTenth == 0 {
@@ -48,7 +48,7 @@ func (f *flow) tick(now int64) {
 		f.estimateLoss(now)
 	}
 	if n%everyTwoSeconds == 0 || n == everyTenth {
-		f.senderReports(now, *f.outs.Load()...)
+		f.senderReports(now)
 	}
 }
 
@@ -151,39 +151,28 @@ func (in *receiver) allowedBitrate() int {
 	return most
 }
 
-// senderReport holds the values for one stream's sender report.
-type senderReport struct {
-	*sender
-	ts, packets, octets uint32
-}
-
-// senderReports sends a report for each stream that has sent a packet. A client gets several in one compound packet.
-// A relay does not, because its streams are read by different loops.
-func (f *flow) senderReports(now int64, senders ...*sender) {
-	const most = 10 // with the longest CNAMEs, 1 004 bytes
-	all := make([]senderReport, 0, most)
-	for i, snd := range senders {
-		if ts, packets, octets, ok := snd.down.Report(now); ok {
-			all = append(all, senderReport{snd, ts, packets, octets})
-		}
-		if len(all) > 0 && (len(all) == most || !f.client || i == len(senders)-1) {
-			f.writeReports(now, all)
-			all = all[:0]
-		}
+// senderReports sends a sender report for each outgoing stream.
+func (f *flow) senderReports(now int64) {
+	for _, snd := range *f.outs.Load() {
+		snd.report(now)
 	}
 }
 
-func (f *flow) writeReports(now int64, all []senderReport) {
-	ntp, names := ntpTime(f.begin.Add(time.Duration(now))), &rtcp.SourceDescription{}
-	packets := make([]rtcp.Packet, 0, len(all)+1)
-	for _, r := range all {
-		ssrc := r.down.SSRC()
-		packets = append(packets, &rtcp.SenderReport{SSRC: ssrc, NTPTime: ntp, RTPTime: r.ts, PacketCount: r.packets, OctetCount: r.octets})
-		names.Chunks = append(names.Chunks, rtcp.SourceDescriptionChunk{
-			Source: ssrc, Items: []rtcp.SourceDescriptionItem{{Type: rtcp.SDESCNAME, Text: r.stream}},
-		})
+// report sends a sender report, unless nothing has been sent.
+func (snd *sender) report(now int64) {
+	if ts, packets, octets, ok := snd.down.Report(now); ok {
+		snd.writeReport(now, ts, packets, octets)
 	}
-	f.writeRTCP(append(packets, names)...)
+}
+
+func (snd *sender) writeReport(now int64, ts, packets, octets uint32) {
+	ssrc, ntp := snd.down.SSRC(), ntpTime(snd.flow.begin.Add(time.Duration(now)))
+	snd.flow.writeRTCP(
+		&rtcp.SenderReport{SSRC: ssrc, NTPTime: ntp, RTPTime: ts, PacketCount: packets, OctetCount: octets},
+		&rtcp.SourceDescription{Chunks: []rtcp.SourceDescriptionChunk{{
+			Source: ssrc, Items: []rtcp.SourceDescriptionItem{{Type: rtcp.SDESCNAME, Text: snd.stream}},
+		}}},
+	)
 }
 
 // roundTrip computes the round-trip time from a reception report (RFC 3550, 6.4.1), in which

@@ -69,7 +69,7 @@ func (p *peer) updateSelective(snd *sender, now int64) {
 	snd.exempt = exempt
 	snd.down.SetSelective(!exempt)
 	if snd.track != nil {
-		snd.track.UpdateDown(snd.down, now)
+		snd.track.Update(now)
 		snd.flow.demand.signal()
 	}
 }

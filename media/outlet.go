@@ -108,7 +108,7 @@ func (o *Outlet) Pause(on bool) {
 		return
 	}
 	o.down.SetTarget(o.cfg.RID, on)
-	o.pub.tracks[o.cfg.Track].UpdateDown(o.down, o.engine.now())
+	o.pub.tracks[o.cfg.Track].Update(o.engine.now())
 	o.engine.demand.signal()
 }
 

@@ -197,7 +197,7 @@ func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ss
 	// The other node needs the layer's timing with the first packet, at which its subscribers may switch.
 	now := r.engine.now()
 	if ts, ok := snd.track.ReportAhead(snd.down, now); ok {
-		r.flow.writeReports(now, []senderReport{{snd, ts, 0, 0}})
+		snd.writeReport(now, ts, 0, 0)
 	}
 	snd.setLive(true, now)
 	return nil

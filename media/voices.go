@@ -76,7 +76,7 @@ func (r *Relay) SetSelective(ssrc uint32, on bool) {
 		s.stills = on && s.kind == video
 		s.down.SetTarget(s.rid, s.stills)
 		s.down.SetSelective(on && s.kind == audio)
-		s.track.UpdateDown(s.down, r.engine.now())
+		s.track.Update(r.engine.now())
 	}
 }
 

@@ -143,7 +143,7 @@ func (t *Track) Add(d *Down, now int64) {
 	t.mu.Lock()
 	t.downs = append(t.downs, d)
 	t.mu.Unlock()
-	t.UpdateDown(d, now)
+	t.Update(now)
 }
 
 // Remove unsubscribes d, which may then be added to another track.
@@ -152,7 +152,7 @@ func (t *Track) Remove(d *Down) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.downs = slices.DeleteFunc(t.downs, func(o *Down) bool { return o == d })
-	t.listDown(d, nil, nil, false)
+	t.rebuildLists()
 }
 
 // Update chooses a layer for every subscription. It is called when sources, targets or bitrates change.
@@ -178,55 +178,6 @@ func (t *Track) Update(now int64) {
 	for _, l := range keys {
 		l.WantKey(now)
 	}
-}
-
-// UpdateDown is Update after a change of one subscription. It does not visit the others, of which a webinar has
-// thousands.
-func (t *Track) UpdateDown(d *Down, now int64) {
-	var key *Layer
-	t.mu.Lock()
-	if slices.Contains(t.downs, d) {
-		changing := t.source != nil && !t.closed.Load() && d.chooseLayer(t.source.Layers(), now)
-		current, wanted := d.layers()
-		if t.listDown(d, current, wanted, d.sound && !d.selective.Load()); changing {
-			key = d.start(now)
-		}
-	}
-	t.mu.Unlock()
-	if key != nil {
-		key.WantKey(now)
-	}
-}
-
-// listDown puts d on the lists of two layers, which may be nil, and removes it from the others. The lock is held.
-func (t *Track) listDown(d *Down, current, wanted *Layer, complete bool) {
-	for _, l := range [...]*Layer{current, wanted} {
-		if l != nil && !slices.Contains(t.listed, l) {
-			t.listed = append(t.listed, l)
-		}
-	}
-	t.listed = slices.DeleteFunc(t.listed, func(l *Layer) bool {
-		return setListed(&l.downs, d, l == current || l == wanted) == 0
-	})
-	setListed(&t.voice.complete, d, complete)
-}
-
-// setListed adds d to a copy-on-write list or removes it, and returns the list's length.
-func setListed(list *atomic.Pointer[[]*Down], d *Down, on bool) int {
-	var all []*Down
-	if was := list.Load(); was != nil {
-		all = *was
-	}
-	switch i := slices.Index(all, d); {
-	case on && i < 0:
-		all = append(all, d) // readers do not look beyond their length
-	case !on && i >= 0:
-		all = slices.Concat(all[:i], all[i+1:])
-	default:
-		return len(all)
-	}
-	list.Store(new(all))
-	return len(all)
 }
 
 // relist rebuilds the layers' subscriber lists after a layer switch.

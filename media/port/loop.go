@@ -67,8 +67,6 @@ func newLoop(p *Port, id int, d device) *loop {
 func (l *loop) run() {
 	const most = 1000 // errors in a row
 	var turn yieldTimer
-	var pace readPace
-	sleeper, batched := l.dev.(interface{ sleep(d time.Duration) })
 	ended, backlog := int64(0), false
 	for bad := 0; bad < most; {
 		if err := l.dev.receive(&l.in, turn.readTimeout()); err != nil {
@@ -89,9 +87,6 @@ func (l *loop) run() {
 		ended, backlog = l.p.cfg.Now(), l.in.n == inboxSize
 		l.busy.Add(ended - began)
 		l.packets.Add(uint64(l.in.n))
-		if wait := pace.delay(now, ended, l.in.n); wait > 0 && batched {
-			sleeper.sleep(wait)
-		}
 		if turn.shouldYield(now, l.in.n) {
 			yield()
 		}

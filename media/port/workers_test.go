@@ -4,7 +4,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 )
 
 func TestSpreadUsesWorkersAndKeepsTheOrder(t *testing.T) {
@@ -43,21 +42,5 @@ func TestSpreadUsesWorkersAndKeepsTheOrder(t *testing.T) {
 	}
 	if want != [3]byte{200, 200, 200} {
 		t.Errorf("packets sent: %v", want)
-	}
-}
-
-func TestReadsArePacedOnlyAtHighRates(t *testing.T) {
-	for gap, want := range map[time.Duration]bool{time.Millisecond: false, 200 * time.Microsecond: true} {
-		var p readPace
-		now := int64(0)
-		for ; now < 3*paceWindow; now += int64(gap) {
-			p.delay(now, now, 1)
-		}
-		if got := p.delay(now, now, 1) > 0; got != want {
-			t.Errorf("a packet every %v: paced = %v", gap, got)
-		}
-		if p.delay(now, now, inboxSize)+p.delay(now, now+readGap, 1)+p.delay(2*now, 2*now, 1) != 0 {
-			t.Error("the loop waits after a full read, after long work or after a pause")
-		}
 	}
 }
