@@ -59,9 +59,9 @@ func TestRecordingIsDelivered(t *testing.T) {
 	}))
 	t.Cleanup(hooks.Close)
 	nodes := node.Cluster(t, 2, func(c *config.Config) {
-		c.Recorder.FFmpeg, c.Admin.Keys = "", []config.AdminKey{{Name: "full", Key: adminKey}}
-		c.Webhooks = []notify.Webhook{{URL: hooks.URL, Secret: notify.NewSecret()}}
+		c.Recorder.FFmpeg, c.Webhooks = "", []notify.Webhook{{URL: hooks.URL, Secret: notify.NewSecret()}}
 	})
+	nodes[1].Reconfigure(t, func(c *config.Config) { c.Admin.Keys = []config.AdminKey{{Name: "full", Key: adminKey}} })
 	operator := node.Operator(nodes[1].Admin())
 	operator.Key, operator.HTTP.Timeout = adminKey, 0
 	expectWebhook := func(m *meeting, want string) {
@@ -110,10 +110,10 @@ func TestRecordingIsDelivered(t *testing.T) {
 		m.fetch(http.StatusForbidden, "GET", nodes[0].URL()+link.Path+"media", header)
 
 		files := nodes[1].Admin() + "/api/v1/recorder/" + r.ID + "/files/"
-		_, cookies := m.fetch(http.StatusNoContent, "POST", files+"mix.ogg/download", http.Header{"Authorization": {"Bearer " + adminKey}, "Content-Type": {"application/json"}})
+		_, cookies := m.fetch(http.StatusNoContent, "POST", files+r.Files[0].Name+"/download", http.Header{"Authorization": {"Bearer " + adminKey}, "Content-Type": {"application/json"}})
 		header = http.Header{"Cookie": {cookies[0].Name + "=" + cookies[0].Value}}
-		m.fetch(http.StatusOK, "GET", files+"mix.ogg/download", header)
-		m.fetch(http.StatusUnauthorized, "GET", files+"mix.ogg/download", nil)
+		m.fetch(http.StatusOK, "GET", files+r.Files[0].Name+"/download", header)
+		m.fetch(http.StatusUnauthorized, "GET", files+r.Files[0].Name+"/download", nil)
 		m.fetch(http.StatusUnauthorized, "GET", files+"index.jsonl/download", header)
 	}
 
@@ -138,13 +138,24 @@ func TestMessageToAllBreakoutRooms(t *testing.T) {
 	nodes, all := node.Cluster(t, 2), driver.Dialects()
 	m, operator := newMeeting(t, nodes[0], all[0], all[0]), node.Operator(nodes[0].Admin())
 	m.more, m.room = nodes, "class"
-	_, err := operator.Create(m.ctx, admin.Spec{ID: m.room, Settings: admin.Settings{Settings: bridge.Settings{Default: bridge.Moderator}}})
+	err := operator.Do(m.ctx, http.MethodPost, "/api/v1/rooms", map[string]string{"id": m.room, "default_role": "moderator"}, nil)
 	m.must(err, "create the room")
 	var members []driver.Member
 	for _, d := range all {
-		members = append(members, m.enter(d, d.Name))
+		p := m.newMember(d, d.Name)
+		m.must(p.Join(m.ctx, m.room, bridge.Moderator), "%s joins", d.Name)
+		m.must(p.Publish(m.ctx, bridge.Camera), "%s publishes", d.Name)
+		members = append(members, p)
 	}
-	_, err = operator.OpenBreakouts(m.ctx, m.room, admin.OpenBreakouts{Count: len(all)})
+	room, err := operator.Room(m.ctx, m.room)
+	m.must(err, "read the room")
+	var open admin.OpenBreakouts
+	for _, p := range room.Participants {
+		var id bridge.ParticipantID
+		m.must(id.UnmarshalText([]byte(p.ID)), "parse the ID")
+		open.Groups = append(open.Groups, admin.GroupSpec{Participants: []bridge.ParticipantID{id}})
+	}
+	_, err = operator.OpenBreakouts(m.ctx, m.room, open)
 	m.must(err, "open the breakout rooms")
 	for _, p := range members {
 		m.readNotice(p, "You are now in the breakout room")

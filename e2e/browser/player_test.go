@@ -20,6 +20,7 @@ import (
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit/seaweedfs"
 	"dragoman/e2e/testkit/vacant"
 	"dragoman/media/recorder/capture/capturetest"
 	"dragoman/media/synth"
@@ -123,12 +124,14 @@ func (g *guest) checkPlayer(size int64) {
 	}
 }
 
-// TestPlayer opens a link behind nginx, from the start of a recording until its deletion.
+// TestPlayer opens a link behind nginx and with S3, from the start of a recording until its deletion.
 func TestPlayer(t *testing.T) {
 	https, listen, data, dir := vacant.Addr(t), vacant.Addr(t), t.TempDir(), t.TempDir()
+	endpoint := seaweedfs.Start(t).EndpointURL().String()
 	options := node.Options{Config: func(c *config.Config) {
 		c.HTTP.Listen, c.HTTP.PublicURL, c.HTTP.TrustedProxies = listen, "https://"+https, []string{"127.0.0.1"}
 		c.DataDir, c.Recorder.Dir, c.Lobby.Enabled = data, dir, false
+		c.Recorder.S3 = config.RecorderS3{Endpoint: endpoint, Bucket: seaweedfs.Bucket, AccessKey: seaweedfs.AccessKey, Secret: seaweedfs.Secret}
 		c.Rooms = []config.Room{{Name: "meeting", Settings: bridge.Settings{Title: "Board meeting <b>2027</b>"}}}
 	}}
 	n := node.Start(t, options)
@@ -145,7 +148,7 @@ func TestPlayer(t *testing.T) {
 		r, err = operator.Recording(t.Context(), r.ID)
 		check(t, err)
 	}
-	if r.State != recording.Complete || !strings.HasSuffix(r.Location, ".mp4") {
+	if r.State != recording.Complete || !strings.HasPrefix(r.Location, endpoint) || !strings.HasSuffix(r.Location, ".mp4") {
 		t.Fatalf("%+v", r)
 	}
 	first.checkPlayer(r.Files[0].Size)
