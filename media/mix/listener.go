@@ -51,6 +51,8 @@ func (m *Mixer) AddListener(cfg ListenerConfig) (*Listener, error) {
 		return nil, errors.New("a listener requires a supported codec and a Write function")
 	case cfg.Codec.isWave() && m.cfg.Rate != cfg.Codec.SampleRate():
 		return nil, errors.New("a G.711 listener requires a mixer of 8000 Hz, and a G.722 listener one of 16000 Hz")
+	case cfg.Prompts != nil && m.cfg.Stereo:
+		return nil, errors.New("prompts require a mono mixer")
 	}
 	l := &Listener{mixer: m, cfg: cfg, exceptions: map[*Input]struct{}{}}
 	if cfg.Codec == G722 {

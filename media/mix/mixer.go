@@ -2,7 +2,7 @@
 //
 // A [Mixer] has one goroutine and a 20 ms clock. [Input.Write] only copies a packet, so it can be called from the
 // forwarding loop; the mixer's goroutine reorders, decodes, mixes and encodes. The package does not depend on the
-// engine. All audio is mono.
+// engine. Audio is mono, unless Config.Stereo is set.
 package mix
 
 import (
@@ -38,6 +38,9 @@ type Config struct {
 	Bitrate int // of Opus output in bit/s; default 16000 at 8 kHz and otherwise 32000
 	Voices  int // how many of the loudest inputs are mixed; default 4
 
+	// Stereo mixes two channels at 48 kHz, without prompts. Frame.PCM is then interleaved, and Bitrate is per channel.
+	Stereo bool
+
 	// Delay selects how inputs are aligned. Zero is for live listeners: each input has its own jitter buffer of 60 to
 	// 200 ms. A positive value is for recording: audio is mixed this long after its capture, so a frame holds what
 	// all inputs captured at Frame.Time, within 30 ms. An input whose latency exceeds Delay is aligned by arrival.
@@ -62,13 +65,14 @@ type Stats struct {
 
 // Mixer mixes inputs for listeners. Its methods are safe for concurrent use.
 type Mixer struct {
-	cfg   Config
-	step  int64 // ticks per sample
-	size  int   // samples per frame
-	start time.Time
-	stop  chan struct{}
-	done  chan struct{}
-	once  sync.Once
+	cfg      Config
+	step     int64 // ticks per sample
+	size     int   // samples per frame, of all channels
+	channels int64
+	start    time.Time
+	stop     chan struct{}
+	done     chan struct{}
+	once     sync.Once
 
 	mu        sync.Mutex // guards the fields below and the state of inputs and listeners; held while mixing
 	next      int64      // index of the next frame
@@ -104,6 +108,8 @@ func newMixer(cfg Config) (*Mixer, error) {
 	switch {
 	case cfg.Rate != narrowRate && cfg.Rate != wideRate && cfg.Rate != clockRate:
 		return nil, fmt.Errorf("invalid sample rate %d; expected 8000, 16000 or 48000", cfg.Rate)
+	case cfg.Stereo && cfg.Rate != clockRate:
+		return nil, fmt.Errorf("invalid sample rate %d for stereo; expected 48000", cfg.Rate)
 	case cfg.Bitrate < 6000 || cfg.Bitrate > 256000:
 		return nil, fmt.Errorf("invalid bitrate %d; expected 6000 to 256000", cfg.Bitrate)
 	case cfg.Voices < 1 || cfg.Voices > MaxVoices:
@@ -113,12 +119,15 @@ func newMixer(cfg Config) (*Mixer, error) {
 	}
 	step := clockRate / cfg.Rate
 	m := &Mixer{
-		cfg: cfg, step: int64(step), size: frameTicks / step, start: time.Now(),
+		cfg: cfg, step: int64(step), size: frameTicks / step, channels: 1, start: time.Now(),
 		stop: make(chan struct{}), done: make(chan struct{}), scratch: make([]float32, maxPacketTicks/step),
 	}
 	m.out = newOutput(m.size)
 	m.decoders.create = func() (decoder, error) { return newOpusDecoder(cfg.Rate) }
 	m.encoders.create = func() (encoder, error) { return newOpusEncoder(cfg.Rate, cfg.Bitrate, mixComplexity) }
+	if cfg.Stereo {
+		m.enableStereo()
+	}
 	return m, nil
 }
 

@@ -34,16 +34,19 @@ func opusDuration(payload []byte) int64 {
 	return 0
 }
 
-type opusDecoder struct{ d *gopus.Decoder }
+type opusDecoder struct {
+	d        *gopus.Decoder
+	channels int
+}
 
 func newOpusDecoder(rate int) (decoder, error) {
 	d, err := gopus.NewDecoder(gopus.DefaultDecoderConfig(rate, 1))
-	return opusDecoder{d}, err
+	return opusDecoder{d, 1}, err
 }
 
 func (o opusDecoder) decode(payload []byte, pcm []float32) error {
 	n, err := o.d.Decode(payload, pcm)
-	clear(pcm[n:])
+	clear(pcm[n*o.channels:])
 	return err
 }
 
@@ -52,7 +55,7 @@ func (o opusDecoder) conceal(next []byte, pcm []float32) error {
 		return o.decode(nil, pcm)
 	}
 	n, err := o.d.DecodeWithFEC(next, pcm, true)
-	clear(pcm[n:])
+	clear(pcm[n*o.channels:])
 	return err
 }
 

@@ -70,7 +70,7 @@ func (in *Input) finishFrame() {
 // moving it back opens a gap before the next packet.
 func (in *Input) adjustCursor(now int64) {
 	m := in.mixer
-	target := now - in.transit.minimum() + int64(len(in.pcm))*m.step
+	target := now - in.transit.minimum() + m.ticks(int64(len(in.pcm)))
 	behindLimit := int64(tolerance)
 	if m.cfg.Delay == 0 {
 		target -= in.transit.buffer()
@@ -114,7 +114,7 @@ func (in *Input) playPacket(p *packet, decode bool) {
 	if p.end <= in.cursor {
 		return
 	}
-	pcm := m.scratch[:(p.end-p.start)/m.step]
+	pcm := m.scratch[:m.samples(p.end-p.start)]
 	in.conceal = 0
 	switch {
 	case !decode, p.codec == Opus && len(p.payload) <= maxDTXPayload:
@@ -125,7 +125,7 @@ func (in *Input) playPacket(p *packet, decode bool) {
 	default:
 		clear(pcm)
 	}
-	in.pcm, in.cursor = append(in.pcm, pcm[max(in.cursor-p.start, 0)/m.step:]...), p.end
+	in.pcm, in.cursor = append(in.pcm, pcm[m.samples(max(in.cursor-p.start, 0)):]...), p.end
 }
 
 // fillGap appends concealment or silence for the time before the next packet. A gap in the timestamps without a gap
@@ -141,8 +141,8 @@ func (in *Input) fillGap() {
 			redundant = next.payload
 		}
 	}
-	pcm := m.scratch[:(gap+concealmentUnit-1)/concealmentUnit*concealmentUnit/m.step]
-	n := gap / m.step
+	pcm := m.scratch[:m.samples((gap+concealmentUnit-1)/concealmentUnit*concealmentUnit)]
+	n := m.samples(gap)
 	if lost && in.conceal > 0 && in.decoder != nil && in.check(concealLoss(in.decoder, redundant, pcm)) {
 		m.stats.Concealed++
 		in.conceal -= gap
@@ -151,7 +151,7 @@ func (in *Input) fillGap() {
 		in.conceal = 0
 		clear(pcm)
 	}
-	in.pcm, in.cursor = append(in.pcm, pcm[:n]...), in.cursor+n*m.step
+	in.pcm, in.cursor = append(in.pcm, pcm[:n]...), in.cursor+m.ticks(n)
 }
 
 // check counts an error of the decoder, and reports whether there was none.
@@ -172,6 +172,9 @@ func (in *Input) acquireDecoder(c Codec) bool {
 	}
 	if in.pooled = c == Opus; !in.pooled {
 		in.decoder = newWaveDecoder(c, in.mixer.cfg.Rate)
+		if in.mixer.cfg.Stereo {
+			in.decoder = upmixer{in.decoder}
+		}
 		return true
 	}
 	d, err := in.mixer.decoders.get()
