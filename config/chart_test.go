@@ -36,6 +36,7 @@ type object struct {
 			Spec     struct {
 				Grace      int `yaml:"terminationGracePeriodSeconds"`
 				Containers []struct {
+					Image string
 					Args  []string
 					Env   []struct{ Name, Value string }
 					Ports []struct {
@@ -269,6 +270,18 @@ func TestChartKeepsItsDatabase(t *testing.T) {
 		}
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestChartSelectsImageVariant(t *testing.T) {
+	for values, want := range map[string]string{"recorder.enabled=true": "dragoman:latest", "image.ffmpeg=true": "dragoman:latest-ffmpeg"} {
+		all, err := renderChart(t, "--set", values)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := all["StatefulSet meet"].Spec.Template.Spec.Containers[0].Image; got != want {
+			t.Errorf("%s: the image is %s, want %s", values, got, want)
 		}
 	}
 }

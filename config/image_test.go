@@ -42,3 +42,31 @@ func TestImage(t *testing.T) {
 		t.Errorf("%v, %q, %q", err, l.Unused, l.DataDir)
 	}
 }
+
+// TestRecordingImage checks that the compose sample's image differs from the default one only by its base.
+func TestRecordingImage(t *testing.T) {
+	var compose struct {
+		Services map[string]struct {
+			Build       struct{ Target string }
+			Environment map[string]string
+		}
+	}
+	text, _ := os.ReadFile("deploy/compose.recording.yaml")
+	if err := yaml.Unmarshal(text, &compose); err != nil {
+		t.Fatal(err)
+	}
+	service := compose.Services["dragoman"]
+	text, _ = os.ReadFile("deploy/Dockerfile")
+	stages, plain, _ := strings.Cut(string(text), "\nFROM scratch\n")
+	_, variant, _ := strings.Cut(stages, " AS "+service.Build.Target+"\n")
+	if !strings.Contains(variant, plain) || !strings.Contains(variant, " ffmpeg fonts-") {
+		t.Errorf("the stage %q is:\n%s", service.Build.Target, variant)
+	}
+	for name, value := range service.Environment {
+		t.Setenv(name, value)
+	}
+	l, err := Load(Options{File: file(t, "dev: true"), Sections: sections()})
+	if err != nil || len(l.Unused) > 0 || !strings.HasPrefix(l.Recorder.Dir, "/data/") {
+		t.Errorf("%v, %q, %q", err, l.Unused, l.Recorder.Dir)
+	}
+}

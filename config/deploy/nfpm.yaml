@@ -17,6 +17,7 @@ suggests: [ffmpeg]
 # The install script needs a shell and useradd.
 overrides:
   deb:
+    suggests: [ffmpeg, fonts-noto-core, fonts-noto-cjk, fonts-noto-color-emoji]
     depends: [passwd]
   rpm:
     depends: [/bin/sh, /usr/bin/install, /usr/sbin/useradd]

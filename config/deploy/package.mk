@@ -14,7 +14,7 @@ RELEASE    := CGO_ENABLED=0 GOOS=linux $(GO) build -buildvcs=auto -trimpath -ldf
 # The binary to install. By default it is built first.
 BINARY     ?= bin/release/$(HERE)/dragoman
 
-.PHONY: install package image caddy pgbouncer fail2ban pebble helm systemd FORCE
+.PHONY: install package image image-ffmpeg caddy pgbouncer fail2ban pebble helm systemd FORCE
 
 # The programs that the tests of the samples need. Debian has no Helm.
 export PATH := $(CURDIR)/bin/helm/bin:$(PATH)
@@ -65,3 +65,6 @@ bin/release/%/dragoman: FORCE
 
 image: ## build the container image dragoman
 	docker build -f $(DEPLOY)/Dockerfile -t dragoman .
+
+image-ffmpeg: ## build the image dragoman:latest-ffmpeg, which composes recordings
+	docker build -f $(DEPLOY)/Dockerfile --target ffmpeg -t dragoman:latest-ffmpeg .

@@ -2,6 +2,8 @@
 image:
   repository: dragoman
   tag: latest
+  # true: use the tag TAG-ffmpeg, the variant with FFmpeg and fonts ("make image-ffmpeg").
+  ffmpeg: false
   pullPolicy: IfNotPresent
 
 # Several replicas form a cluster, and need a shared database (see secrets).
@@ -39,7 +41,7 @@ drain:
   spread: 60
 
 recorder:
-  # Record meetings into each pod's volume; raise storage.size too. Composing one MP4 file needs an image with FFmpeg.
+  # Record meetings into each pod's volume; raise storage.size too. Composing one MP4 file needs image.ffmpeg.
   enabled: false
 
 # Further keys of dragoman.yaml.
