@@ -20,7 +20,7 @@ export CGO_ENABLED := 0
 RACE    := CGO_ENABLED=1 $(GO) test -race
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy baresip sipp kamailio espeak-ng ffmpeg gstreamer seaweedfs ffmpeg-whip mediamtx clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy baresip sipp kamailio espeak-ng ffmpeg fonts gstreamer seaweedfs ffmpeg-whip mediamtx clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-12s %s\n", $$1, $$2}'
@@ -54,7 +54,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: espeak-ng ffmpeg gstreamer chromium firefox postgresql iproute2 nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(PREVIOUS) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox postgresql iproute2 nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(PREVIOUS) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -168,6 +168,11 @@ espeak-ng: # speech for the tests of audio
 
 ffmpeg: # video files for the codec matrix
 	@command -v ffmpeg >/dev/null 2>&1 || $(call install,ffmpeg)
+
+fonts: # for the names in recordings
+	@for pair in NotoSansThai:core NotoSansCJK:cjk NotoColorEmoji:color-emoji; do \
+	  find /usr/share/fonts -name "$${pair%:*}*" 2>/dev/null | grep -q . || $(call install,fonts-noto-$${pair#*:}) || exit 1; \
+	done
 
 GSTREAMER := python3-gi gir1.2-gst-plugins-bad-1.0 gstreamer1.0-nice $(addprefix gstreamer1.0-plugins-,base good bad ugly)
 gstreamer: # webrtcbin, its encoders and its Python bindings, for the codec matrix

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dragoman/media/recorder/capture/label"
 )
 
 // Format is the kind of file that Compose writes.
@@ -34,8 +36,8 @@ type ComposeOptions struct {
 	Format        Format // default MP4
 	Layout        Layout // default Grid
 	Light         bool   // a light background instead of a dark one
-	Width, Height int    // 160 to 3840 pixels; default 1280x720
-	FrameRate     int    // 1 to 60; default 30
+	Width, Height int    // 160 to 3840 pixels; default 1280x720, or 1920x1080 if a larger screen was shared
+	FrameRate     int    // 1 to 60; default 30, and less for slides
 	Encoder       EncoderOptions
 
 	// Parts are the directories of further captures of the same recording, in any order. Their start times place them.
@@ -93,21 +95,23 @@ func (o ComposeOptions) Validate() error {
 
 func (o *ComposeOptions) setDefaults() {
 	o.FFmpeg, o.Format, o.Layout = cmp.Or(o.FFmpeg, "ffmpeg"), cmp.Or(o.Format, MP4), cmp.Or(o.Layout, Grid)
-	o.Width, o.Height, o.FrameRate = even(cmp.Or(o.Width, 1280)), even(cmp.Or(o.Height, 720)), cmp.Or(o.FrameRate, 30)
+	o.Width, o.Height, o.FrameRate = even(cmp.Or(o.Width, 1280)), even(cmp.Or(o.Height, 720)), cmp.Or(o.FrameRate, fullRate)
 }
 
 // composer is one run of Compose.
 type composer struct {
-	opts     ComposeOptions
-	parts    []*part
-	clips    []clip
-	timeline *Timeline
-	pieces   []piece // none for a format without video
-	hasAudio bool
-	work     string // FFmpeg's working directory; it sees only relative, generated file names
-	labels   bool   // FFmpeg can draw text
-	meter    meter
-	warnings warnings
+	opts       ComposeOptions
+	parts      []*part
+	clips      []clip
+	timeline   *Timeline
+	pieces     []piece // none for a format without video
+	hasAudio   bool
+	adaptsRate bool           // no frame rate was requested
+	enlarged   bool           // the size was chosen for a screen
+	work       string         // FFmpeg's working directory; it sees only relative, generated file names
+	painter    *label.Painter // nil until a name is drawn
+	meter      meter
+	warnings   warnings
 }
 
 // Compose turns the directory of an ended or repaired capture into one seekable file, which appears at the path out
@@ -155,6 +159,10 @@ func (c *composer) plan(dirs []string) (err error) {
 	c.timeline = newTimeline(c.clips)
 	c.hasAudio = slices.ContainsFunc(c.parts, func(p *part) bool { return p.HasMix })
 	c.meter = meter{notify: c.opts.Progress, total: runCost + joinCost*c.timeline.Duration().Seconds()}
+	c.adaptsRate = c.opts.FrameRate == 0
+	if c.enlarged = c.opts.Width == 0 && c.opts.Height == 0 && slices.ContainsFunc(c.parts, (*part).hasLargeScreen); c.enlarged {
+		c.opts.Width, c.opts.Height = 1920, 1080
+	}
 	c.opts.setDefaults()
 	if c.opts.Format == MP4 || c.opts.Format == WebM {
 		c.pieces = c.planPieces()
@@ -201,7 +209,6 @@ func relativePath(from, to string) (_ string, err error) {
 
 // writeResult encodes the video, joins it with the audio, and returns the size of the result.
 func (c *composer) writeResult(ctx context.Context, out string) (int64, error) {
-	c.checkLabels(ctx)
 	if err := c.renderPieces(ctx); err != nil {
 		return 0, err
 	}

@@ -106,16 +106,16 @@ func fakeFFmpeg(t *testing.T, script string) string {
 func TestFFmpegSeesNoNamesAndNoEnvironment(t *testing.T) {
 	t.Setenv("DRAGOMAN_SECRET", "Mallory")
 	dir := placeholderCapture(t, "Mallory'\n;")
-	ffmpeg := fakeFFmpeg(t, `echo "$@ $DRAGOMAN_SECRET" >> ../calls; cat label-0.txt > ../label; `+writeOutput)
+	ffmpeg := fakeFFmpeg(t, `echo "$@ $DRAGOMAN_SECRET" >> ../calls; cat label-0.rgba > ../label; `+writeOutput)
 	result, err := Compose(t.Context(), dir, filepath.Join(dir, "out.mp4"), ComposeOptions{FFmpeg: ffmpeg})
 	if err != nil || result.Size != 5 || result.Duration != time.Second {
 		t.Fatal(result, err)
 	}
 	calls, _ := os.ReadFile(filepath.Join(dir, "calls"))
 	label, _ := os.ReadFile(filepath.Join(dir, "label"))
-	if s := string(calls); strings.Contains(s, "Mallory") || strings.Contains(s, dir) || string(label) != "Mallory' ;" ||
+	if s := string(calls); strings.Contains(s, "Mallory") || strings.Contains(s, dir) || len(label) == 0 ||
 		strings.Count(s, " -i ") != strings.Count(s, "-protocol_whitelist file") {
-		t.Errorf("label %q; calls:\n%s", label, calls)
+		t.Errorf("a label of %d bytes; calls:\n%s", len(label), calls)
 	}
 }
 

@@ -81,6 +81,7 @@ func TryFFmpeg(ctx context.Context, program string) (_ []string, err error) {
 	d := &disk{dir: dir, create: createFile, counts: &counters{}}
 	s, mix := &session{index: d.open(IndexFile)}, newOggMuxer(d.open(MixFile), 1, 0)
 	s.note(0, Event{Type: EventStart, Version: indexVersion})
+	s.note(0, Event{Type: EventSource, Source: 1, Name: "Test"})
 	for at := time.Duration(0); at < length; at += audioFrame {
 		mix.writeAudio(at, audioFrame, silentOpus)
 	}

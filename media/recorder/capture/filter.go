@@ -1,14 +1,18 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"image/color"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
+
+	"dragoman/media/recorder/capture/label"
 )
 
 // demuxers maps file extensions to FFmpeg's demuxers, so that it does not guess the format from the content.
@@ -17,82 +21,119 @@ var demuxers = map[string]string{extWebM: "matroska", extMP4: "mov"}
 // maxPixels bounds the memory of a decoder. It admits a 5K screen.
 const maxPixels = "16777216"
 
+// smallTile is the width below which a camera gets the faster scaler, which would be blocky when it enlarges.
+const smallTile = 480
+
 func seconds(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), 'f', 6, 64) }
 
-// checkLabels tests whether FFmpeg has the drawtext filter and a font.
-func (c *composer) checkLabels(ctx context.Context) {
-	if c.opts.Layout == Single || len(c.pieces) == 0 {
-		return
-	}
-	_, err := c.runFFmpeg(ctx, []string{"-filter_complex", "color=s=32x32,drawtext=text=x", "-frames:v", "1", "-f", "null", "-"})
-	if c.labels = err == nil; !c.labels {
-		c.warnings.add("names were left out: FFmpeg has no drawtext filter or no font")
-	}
+// graph builds the inputs and the filter graph of a piece. The graph has only numbers.
+type graph struct {
+	filters strings.Builder
+	args    []string
+	inputs  int
+	rate    int // at the end of the filters
 }
 
-// runScene runs FFmpeg with a scene's inputs and filter graph. The graph has only numbers and generated file names.
-func (c *composer) runScene(ctx context.Context, s piece, output []string) (warnings, error) {
+// runScene runs FFmpeg with a piece's inputs and filter graph. The slowest tiles are drawn first, at their own rate.
+func (c *composer) runScene(ctx context.Context, p piece, output []string) (warnings, error) {
 	background, placeholder := "0x111111", "0x2b2f36"
 	if c.opts.Light {
 		background, placeholder = "0xffffff", "0xd9dce1"
 	}
-	args := []string{"-copyts"}
-	var graph, labels strings.Builder
-	fmt.Fprintf(&graph, "color=c=%s:s=%dx%d:r=%d,format=yuv420p", background, c.opts.Width, c.opts.Height, c.opts.FrameRate)
-	inputs := 0
-	for i, t := range s.tiles {
-		b := t.box
-		if t.video.file == "" {
-			fmt.Fprintf(&graph, ",drawbox=x=%d:y=%d:w=%d:h=%d:c=%s:t=fill", b.x, b.y, b.w, b.h, placeholder)
+	g := &graph{args: []string{"-copyts"}, rate: 1}
+	fmt.Fprintf(&g.filters, "color=c=%s:s=%dx%d:r=1,format=yuv420p", background, c.opts.Width, c.opts.Height)
+	var labels warnings
+	for _, t := range slices.SortedStableFunc(slices.Values(p.tiles), func(a, b tile) int { return cmp.Compare(p.tileRate(a), p.tileRate(b)) }) {
+		g.setRate(p.tileRate(t))
+		if b := t.box; t.video.file == "" {
+			fmt.Fprintf(&g.filters, ",drawbox=x=%d:y=%d:w=%d:h=%d:c=%s:t=fill", b.x, b.y, b.w, b.h, placeholder)
 		} else {
-			// Decoding starts at the preceding key frame, and overlay repeats the latest frame. So a static screen
-			// and a gap need no special case. Half a frame is subtracted to select the nearest one.
-			b = b.fit(t.video.aspect)
-			offset := s.from - t.video.start
-			args = append(args, "-threads", "1", "-an", "-reinit_filter", "0", "-max_pixels", maxPixels)
-			if offset > 0 {
-				args = append(args, "-noaccurate_seek", "-seek_timestamp", "1", "-ss", seconds(offset))
-			}
-			args = append(args, inputArgs(demuxers[filepath.Ext(t.video.file)], filepath.Join(s.part.relative, t.video.file))...)
-			fmt.Fprintf(&graph, "[b%d];[%[1]d:v]setpts=PTS-(%s)/TB,scale=%d:%d:flags=bilinear,format=yuv420p[v%[1]d];[b%[1]d][v%[1]d]overlay=%[5]d:%d",
-				inputs, seconds(offset+time.Second/time.Duration(2*c.opts.FrameRate)), b.w, b.h, b.x, b.y)
-			inputs++
+			t.box = b.fit(t.video.aspect)
+			g.addVideo(p, t)
 		}
-		label, err := c.labelFilter(i, t, b)
+		complete, err := c.addLabel(g, t)
 		if err != nil {
 			return nil, err
 		}
-		labels.WriteString(label)
-	}
-	return c.runFFmpeg(ctx, append(append(args, "-filter_complex", graph.String()+labels.String()+",setsar=1"), output...))
-}
-
-// labelFilter writes a tile's name to a file, and returns the filter that draws the file's text within b.
-func (c *composer) labelFilter(number int, t tile, b box) (string, error) {
-	size := max(10, min(b.h/9, c.opts.Height/36))
-	place := fmt.Sprintf("x=%d:y=%d:fontcolor=white:box=1:boxcolor=black@0.55:boxborderw=%d", b.x+size/2, b.y+b.h-size*3/2, size/4)
-	if t.video.file == "" {
-		color := "white"
-		if c.opts.Light {
-			color = "black"
+		if !complete {
+			labels.add("some names are incomplete, because the server has no font for their script")
 		}
-		size = max(10, min(b.h/8, c.opts.Height/18))
-		place = fmt.Sprintf("x=%d-text_w/2:y=%d:fontcolor=%s", b.x+b.w/2, b.y+(b.h-size)/2, color)
 	}
-	text := labelText(t.name, b.w*3/2/size-1) // a character is about two thirds of the font size wide
-	if !c.labels || text == "" {
-		return "", nil
-	}
-	name := fmt.Sprintf("label-%d.txt", number)
-	filter := fmt.Sprintf(",drawtext=textfile=%s:expansion=none:fontsize=%d:%s", name, size, place)
-	return filter, os.WriteFile(filepath.Join(c.work, name), []byte(text), 0o600)
+	g.setRate(p.rate)
+	found, err := c.runFFmpeg(ctx, slices.Concat(g.args, []string{"-filter_complex", g.filters.String() + ",setsar=1"}, output))
+	return append(found, labels...), err
 }
 
-// labelText returns a name as one line of at most n printable characters.
-func labelText(name string, n int) string {
-	runes := []rune(strings.Join(strings.FieldsFunc(name, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " "))
-	if len(runes) > n {
-		runes = append(runes[:max(n-1, 0)], '…')
+func (g *graph) setRate(rate int) {
+	if rate != g.rate {
+		g.rate = rate
+		fmt.Fprintf(&g.filters, ",fps=%d", rate)
 	}
-	return string(runes)
+}
+
+// overlayInput adds an input file, filters it and draws it at a position.
+func (g *graph) overlayInput(demuxer, name, filters string, x, y int) {
+	g.args = slices.Concat(g.args, []string{"-threads", "1"}, inputArgs(demuxer, name))
+	fmt.Fprintf(&g.filters, "[b%d];[%[1]d:v]%s[v%[1]d];[b%[1]d][v%[1]d]overlay=%[3]d:%d", g.inputs, filters, x, y)
+	g.inputs++
+}
+
+// addVideo draws a tile's video. Decoding starts at the preceding key frame, and overlay repeats the latest frame. So a
+// static screen and a gap need no special case. Half a frame is subtracted to select the nearest one.
+func (g *graph) addVideo(p piece, t tile) {
+	offset := p.from - t.video.start
+	g.args = append(g.args, "-an", "-reinit_filter", "0", "-max_pixels", maxPixels)
+	if offset > 0 {
+		g.args = append(g.args, "-noaccurate_seek", "-seek_timestamp", "1", "-ss", seconds(offset))
+	}
+	filters, scaler := fmt.Sprintf("setpts=PTS-(%s)/TB,", seconds(offset+time.Second/time.Duration(2*g.rate))), "lanczos"
+	if !t.screen {
+		// Only the first frame of each time slot is scaled. Before the piece, few frames are needed, in case the camera
+		// stalls. A screen keeps all frames, because any of them may stay for minutes.
+		slots := 1000
+		if g.rate <= reducedRate {
+			slots = g.rate
+		}
+		filters += fmt.Sprintf("select='st(0,if(lt(t,-0.5),4,%d));not(eq(ceil(t*ld(0)),ceil(prev_t*ld(0))))',", slots)
+		if scaler = "bilinear"; t.box.w < smallTile {
+			scaler = "area"
+		}
+	}
+	filters += fmt.Sprintf("scale=%d:%d:flags=%s,format=yuva420p", t.box.w, t.box.h, scaler)
+	g.overlayInput(demuxers[filepath.Ext(t.video.file)], filepath.Join(p.part.relative, t.video.file), filters, t.box.x, t.box.y)
+}
+
+// addLabel draws a tile's name, and reports whether the fonts have all of its characters.
+func (c *composer) addLabel(g *graph, t tile) (complete bool, err error) {
+	if t.name == "" {
+		return true, nil
+	}
+	if c.painter == nil {
+		if c.painter, err = label.NewPainter(label.SystemDirs()); err != nil {
+			return false, err
+		}
+	}
+	b := t.box
+	style := label.Style{Size: max(10, min(b.h/9, c.opts.Height/36)), MaxWidth: b.w, Text: color.NRGBA{R: 255, G: 255, B: 255, A: 255}}
+	if t.video.file != "" {
+		style.Background.A = 140
+	} else if style.Size = max(10, min(b.h/8, c.opts.Height/18)); c.opts.Light {
+		style.Text = color.NRGBA{A: 255}
+	}
+	img, complete := c.painter.Draw(t.name, style)
+	if img == nil {
+		return complete, nil
+	}
+	w, h := img.Rect.Dx(), img.Rect.Dy()
+	x, y := b.x, b.y+b.h-h
+	switch {
+	case t.video.file == "":
+		x, y = b.x+(b.w-w)/2, b.y+(b.h-h)/2
+	case t.screen && b.w > c.opts.Width/2 && y+2*h <= c.opts.Height: // below the screen, where it hides no text
+		y += h
+	}
+	name := fmt.Sprintf("label-%d.rgba", g.inputs)
+	g.args = append(g.args, "-pixel_format", "rgba", "-video_size", fmt.Sprintf("%dx%d", w, h))
+	g.overlayInput("rawvideo", name, "format=yuva420p", even(x), even(y))
+	return complete, os.WriteFile(filepath.Join(c.work, name), img.Pix, 0o600)
 }

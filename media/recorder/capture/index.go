@@ -38,6 +38,7 @@ const (
 	EventRemove  = "remove"  // Source
 	EventFile    = "file"    // the source continues in a new file: Source, File, Audio, Video
 	EventSize    = "size"    // first frame of a file, or a new resolution: Source, Width, Height
+	EventRate    = "rate"    // the frame rate of a screen: Source, Rate
 	EventGap     = "gap"     // Source, Track, Reason
 	EventSpeaker = "speaker" // Participant
 	EventPause   = "pause"   // a composition omits the time until EventResume
@@ -67,6 +68,7 @@ type Event struct {
 	Video       string               `json:"video,omitzero"` // likewise
 	Width       int                  `json:"width,omitzero"`
 	Height      int                  `json:"height,omitzero"`
+	Rate        int                  `json:"rate,omitzero"`  // frames per second: up to 5, up to 15, or 30 for more
 	Track       string               `json:"track,omitzero"` // "audio" or "video"
 	Reason      string               `json:"reason,omitzero"`
 }

@@ -16,7 +16,8 @@ const (
 const (
 	maxGridTiles = 16
 	maxSideTiles = 5
-	tileGap      = 4 // pixels
+	tileGap      = 4   // pixels
+	minSideWidth = 256 // pixels that the cameras keep beside a screen
 )
 
 // box is a rectangle in pixels. All values are even, as 4:2:0 video requires.
@@ -60,6 +61,9 @@ func (st *stage) arrange() []tile {
 		return []tile{main}
 	}
 	width := even(canvas.w / maxSideTiles)
+	if main.screen {
+		width = min(width, max(minSideWidth, even(canvas.w/8)))
+	}
 	main.box = box{w: canvas.w - width, h: canvas.h}
 	return append(placeGrid(side, box{x: main.box.w, w: width, h: canvas.h}, 1), main)
 }
@@ -88,4 +92,15 @@ func placeGrid(tiles []tile, area box, columns int) []tile {
 		tiles[i].box = box{even(x + gap/2), even(y + gap/2), w - gap, h - gap}
 	}
 	return tiles
+}
+
+// hasLargeScreen reports whether a screen has more pixels than the default size of a composition.
+func (p *part) hasLargeScreen() bool {
+	screens := map[int]bool{}
+	for _, e := range p.Events {
+		if e.Screen {
+			screens[e.Source] = true
+		}
+	}
+	return slices.ContainsFunc(p.Events, func(e Event) bool { return screens[e.Source] && (e.Width > 1280 || e.Height > 720) })
 }

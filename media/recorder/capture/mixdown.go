@@ -11,7 +11,7 @@ import (
 const (
 	// mixDelay is how long after its sampling audio is mixed, which aligns all sources by their sender reports.
 	mixDelay   = time.Second
-	mixBitrate = 48000
+	mixBitrate = 48000 // per channel
 )
 
 // mixCodecs has the name in media.TimedPacket for each of the mixer's codecs.
@@ -26,7 +26,7 @@ type mixdown struct {
 
 // newMixdown starts a mixer. Its clock starts now, and so must the capture's.
 func newMixdown(d *disk, start time.Time) (*mixdown, error) {
-	mixer, err := mix.New(mix.Config{Delay: mixDelay, Bitrate: mixBitrate})
+	mixer, err := mix.New(mix.Config{Delay: mixDelay, Bitrate: mixBitrate, Stereo: true})
 	if err != nil {
 		return nil, fmt.Errorf("cannot start the audio mixer: %w", err)
 	}
@@ -39,7 +39,7 @@ func newMixdown(d *disk, start time.Time) (*mixdown, error) {
 		return nil, fmt.Errorf("cannot start the audio mixer: %w", err)
 	}
 	out := d.open(MixFile)
-	m.file = mediaFile{out: out, muxer: newOggMuxer(out, 1, mix.PreSkip), hasAudio: true}
+	m.file = mediaFile{out: out, muxer: newOggMuxer(out, 2, mix.PreSkip), hasAudio: true}
 	return m, nil
 }
 

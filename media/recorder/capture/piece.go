@@ -25,6 +25,7 @@ type piece struct {
 	scene
 	part         *part
 	rate, frames int
+	screenRate   int    // 0: rate
 	name         string // of the file; a hash of its content's description, so that a later attempt can reuse the file
 }
 
@@ -45,6 +46,9 @@ func (c *composer) planPieces() (pieces []piece) {
 			}
 			s.from, s.to = (first*time.Second/rate).Round(time.Microsecond)-shift, (end*time.Second/rate).Round(time.Microsecond)-shift
 			p := piece{scene: s, part: clip.part, rate: c.opts.FrameRate, frames: int(end - first)}
+			if c.adaptsRate {
+				p.reduceRate()
+			}
 			description := fmt.Append(nil, p.part.Start.UnixNano(), p.part.Files, s, c.opts.Width, c.opts.Height, c.opts.Light, c.encoderArgs(p))
 			p.name = fmt.Sprintf("piece-%.12x.%s", sha256.Sum256(description), c.opts.Format)
 			pieces = append(pieces, p)

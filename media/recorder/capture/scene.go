@@ -22,6 +22,7 @@ const (
 
 // video is the part of a file that a tile shows.
 type video struct {
+	source int
 	file   string
 	start  time.Duration // of the file
 	aspect int           // width per 100 of height
@@ -105,7 +106,7 @@ func withoutShortTurns(events []Event) (kept []Event) {
 		if e.Type == EventSpeaker {
 			short, next = next-e.at() < minTurn, e.at()
 		}
-		if !short && e.Type != EventGap {
+		if !short && e.Type != EventGap && e.Type != EventRate {
 			kept = append(kept, e)
 		}
 	}
@@ -127,7 +128,7 @@ func (st *stage) apply(e *Event) {
 		s.info, st.sources[e.Source] = *e, s
 	case EventFile: // it may start just before its source
 		if s.video = (video{}); st.files[e.File] && e.Video != "" {
-			s.video = video{file: e.File, start: e.at()}
+			s.video = video{source: e.Source, file: e.File, start: e.at()}
 		}
 		st.sources[e.Source] = s
 	case EventSize:

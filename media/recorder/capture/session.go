@@ -105,6 +105,7 @@ func (s *session) writeUntil(horizon time.Duration) {
 		if src.removed > horizon {
 			return false
 		}
+		src.noteRate(src.removed)
 		src.closeFile()
 		return true
 	})

@@ -53,6 +53,7 @@ type source struct {
 	video    *videoTrack
 	file     *mediaFile // nil: none
 	files    int
+	rate     rateMeter
 	hasAudio bool // the audio track has existed
 }
 
@@ -161,6 +162,9 @@ func (s *source) writeVideo(v *frame) {
 	if f.size != f.notedSize && v.at >= f.nextNote {
 		f.notedSize, f.nextNote = f.size, v.at+noteInterval
 		s.session.note(v.at, Event{Type: EventSize, Source: s.number, Width: f.size[0], Height: f.size[1]})
+	}
+	if s.info.Kind == bridge.Screen {
+		s.countFrame(v.at)
 	}
 	f.fillAudio(v.at)
 	f.muxer.writeVideo(max(v.at-f.start, 0), v)

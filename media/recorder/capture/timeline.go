@@ -10,8 +10,12 @@ import (
 	"dragoman/bridge"
 )
 
-// maxTail is how much of a part's end an overlapping part replaces. The end lacks the media that was still in transit.
-const maxTail = 500 * time.Millisecond
+const (
+	// maxOverlap is how long a part is still used after the next one has started. A node that hung ends its part late.
+	maxOverlap = 3 * time.Second
+	// maxTail is how much of a part's end an overlapping part replaces. The end lacks the media that was still in transit.
+	maxTail = 500 * time.Millisecond
+)
 
 // Timeline maps wall-clock time to the time in a composed recording, which has neither pauses nor gaps between parts.
 type Timeline struct {
@@ -97,15 +101,16 @@ func readParts(dirs []string) (parts []*part, err error) {
 
 // selectClips cuts out the pauses. In an overlap it prefers the earlier part, because the later one waits for key frames.
 func selectClips(parts []*part) (clips []clip) {
+	if used := slices.DeleteFunc(slices.Clone(parts), (*part).isEmpty); len(used) > 0 {
+		parts = used
+	}
 	var at time.Duration
 	covered := parts[0].Start
 	for i, p := range parts {
 		first, last := max(covered.Sub(p.Start), 0), p.Duration
 		if i+1 < len(parts) {
-			next := parts[i+1]
-			if overlap := last - next.Start.Sub(p.Start); overlap > 0 && overlap < next.Duration {
-				last -= min(overlap/4, maxTail)
-			}
+			next := parts[i+1].Start.Sub(p.Start)
+			last = min(last-min(max(last-next, 0)/4, maxTail), next+maxOverlap)
 		}
 		if last = last.Truncate(audioFrame); last <= first {
 			continue
@@ -119,6 +124,11 @@ func selectClips(parts []*part) (clips []clip) {
 		}
 	}
 	return clips
+}
+
+// isEmpty reports whether a part has neither media nor a pause.
+func (p *part) isEmpty() bool {
+	return !slices.ContainsFunc(p.Events, func(e Event) bool { return e.Type == EventFile || e.Type == EventPause })
 }
 
 func (p *part) unpausedClips() []clip {
