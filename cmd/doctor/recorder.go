@@ -10,6 +10,7 @@ import (
 	"dragoman/cmd/serve"
 	"dragoman/media/recorder"
 	"dragoman/media/recorder/capture"
+	"dragoman/media/recorder/capture/label"
 )
 
 // checkRecorder checks the directory, FFmpeg and the bucket of the recording service.
@@ -25,6 +26,9 @@ func checkRecorder(ctx context.Context, c *checkup) []Finding {
 		return found
 	}
 	found := []Finding{checkRecorderDir(c), checkFFmpeg(ctx, r.FFmpeg)}
+	if found[1].Grade == "ok" {
+		found = append(found, checkFonts(label.SystemDirs()))
+	}
 	if r.S3.Bucket == "" {
 		return found
 	}
@@ -61,7 +65,37 @@ func checkFFmpeg(ctx context.Context, name string) Finding {
 	case err != nil:
 		return Finding{what, "fail", program + " cannot compose a test recording: " + err.Error(), "install a build with libx264 and aac that needs no variable but LD_LIBRARY_PATH, or set recorder.ffmpeg"}
 	case len(warnings) > 0:
-		return Finding{what, "warn", "in a test recording, " + strings.Join(warnings, "; "), "install a font, or a complete build of FFmpeg"}
+		return Finding{what, "warn", "in a test recording, " + strings.Join(warnings, "; "), "install a complete build of FFmpeg"}
 	}
 	return Finding{what, "ok", program + " can write MP4 files", ""}
+}
+
+// checkFonts draws a name in each of the most widely used scripts, as a composition does.
+func checkFonts(dirs []string) Finding {
+	const what, fix = "fonts", "install the Noto fonts; on Debian, fonts-noto-core and fonts-noto-cjk"
+	painter, err := label.NewPainter(dirs)
+	if err != nil {
+		return Finding{what, "fail", err.Error(), fix}
+	}
+	var missing []string
+	for _, sample := range []struct{ script, name string }{
+		{"Arabic", "محمد"},
+		{"Bengali", "রহিম"},
+		{"Chinese", "张伟"},
+		{"Devanagari", "प्रिया"},
+		{"Hebrew", "שרה"},
+		{"Japanese", "さくら"},
+		{"Korean", "김민수"},
+		{"Tamil", "அருண்"},
+		{"Thai", "สมชาย"},
+		{"Vietnamese", "Nguyễn"},
+	} {
+		if _, complete := painter.Draw(sample.name, label.Style{Size: 10, MaxWidth: 100}); !complete {
+			missing = append(missing, sample.script)
+		}
+	}
+	if len(missing) > 0 {
+		return Finding{what, "warn", "recordings cannot show names in " + strings.Join(missing, ", "), fix}
+	}
+	return Finding{what, "ok", "recordings can show names in the most widely used scripts", ""}
 }

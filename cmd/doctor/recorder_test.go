@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -44,5 +45,11 @@ func TestFFmpegGetsOnlyTheLibraryPath(t *testing.T) {
 		if f := checkFFmpeg(t.Context(), program); (f.Grade == "fail") != fails {
 			t.Errorf("an FFmpeg that needs %s: %+v", variable, f)
 		}
+	}
+}
+
+func TestMissingFontsAreNamed(t *testing.T) {
+	if f := checkFonts([]string{t.TempDir()}); f.Grade != "warn" || !strings.Contains(fmt.Sprint(f), "Japanese, Korean") {
+		t.Errorf("%+v", f)
 	}
 }
