@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"dragoman/config"
+	"dragoman/dialects/admin"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 )
@@ -70,4 +72,27 @@ func TestDashboardRecords(t *testing.T) {
 	operator.presses("#share-done", "")
 	operator.presses("#recorder-list button", "Delete")
 	operator.waitFor("!document.querySelector('#recorder-list').innerText.includes('.ogg')")
+}
+
+func TestDashboardRetriesRecording(t *testing.T) {
+	t.Parallel()
+	ffmpeg := filepath.Join(t.TempDir(), "ffmpeg")
+	script := "#!/bin/sh\n" + `[ -e "$0.slow" ] || { echo "<b>broken</b>" >&2; exit 1; }; case "$*" in *libx264*) exec sleep 600;; esac`
+	check(t, os.WriteFile(ffmpeg, []byte(script), 0o600)) // not executable yet, so the recording completes without it
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Recorder.FFmpeg = ffmpeg }})
+	anna := enter(t, n, "demo", "Anna", "livekit")
+	_, err := node.Operator(n.Admin()).StartRecording(t.Context(), admin.StartRecording{Room: "demo"})
+	check(t, err)
+	anna.meets(enter(t, n, "demo", "Ben", "livekit"))
+	operator := &guest{T: t, Tab: chromium.tab(t, "dashboard"), name: "the operator"}
+	check(t, operator.Open(t.Context(), n.Admin()))
+	operator.presses("#recorder-list button", "Stop")
+	operator.shows("#recorder-list", "no FFmpeg")
+	check(t, os.Chmod(ffmpeg, 0o700))
+	operator.shows("#recorder-list", "<b>broken</b>")
+	operator.shows("#recorder-list", "Next attempt at")
+	check(t, os.WriteFile(ffmpeg+".slow", nil, 0o600))
+	operator.presses("#recorder-list button", "Retry")
+	operator.shows("#recorder-list", "composing, 0%, about")
+	operator.checkAccessibility("progress")
 }

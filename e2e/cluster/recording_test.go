@@ -147,7 +147,11 @@ func (m *recordedMeeting) checkResult(minParts int, maxGap time.Duration) {
 	beeps, flashes := capturetest.Beeps(m.T, file, beepFrequency, 0, length), capturetest.Flashes(m.T, file, image.Pt(40, 40), 0, length)
 	missing, gaps := m.ended.Sub(m.begin)-length, m.measureGaps(r)
 	m.Logf("%v long, %v missing, %d beeps, %d flashes, video gaps between the parts %v", length, missing.Round(10*time.Millisecond), len(beeps), len(flashes), gaps)
-	if len(gaps)+1 < minParts || max(missing, slices.Max(append(gaps, 0))) > maxGap || min(len(beeps), len(flashes)) < int(length/capturetest.Period)-2 {
+	signals := int(length/capturetest.Period) - 2 // the first may precede a key frame, and the last may be cut
+	if missing > time.Second {                    // a part that ends abruptly also lacks the media that was buffered
+		signals -= 2
+	}
+	if len(gaps)+1 < minParts || max(missing, slices.Max(append(gaps, 0))) > maxGap || min(len(beeps), len(flashes)) < signals {
 		m.Errorf("the result is incomplete: beeps at %v, flashes at %v: %+v", beeps, flashes, r)
 	}
 	if all, err := m.front.operator().Recordings(m.Context(), recording.Filter{}); all.Total != 1 {
@@ -191,7 +195,11 @@ func startRecorders(t *testing.T, storage string) *testCluster {
 	if storage == "S3" {
 		env = append(env, bucketEnv(seaweedfs.Start(t).EndpointURL().String())...)
 	}
-	c.add("n0", append(recorderEnv(t.TempDir(), env...), "DRAGOMAN_RECORDER_MIN_FREE=1000000GiB")...)
+	c.nodes = []*node{{t: c, name: "n0", extra: append(recorderEnv(t.TempDir(), env...), "DRAGOMAN_RECORDER_MIN_FREE=1000000GiB")}}
+	if storage == "previous release" { // with separate directories
+		c.nodes[0].binary = previousRelease
+	}
+	c.nodes[0].start()
 	for _, name := range []string{"n1", "n2", "n3"} {
 		dir := filepath.Join(c.dir, name)
 		if storage == "shared" {
@@ -204,7 +212,7 @@ func startRecorders(t *testing.T, storage string) *testCluster {
 }
 
 func TestRecordingSurvivesRollingRestart(t *testing.T) {
-	for _, storage := range []string{"separate", "shared", "S3"} {
+	for _, storage := range []string{"separate", "shared", "S3", "previous release"} {
 		t.Run(storage, func(t *testing.T) {
 			c := startRecorders(t, storage)
 			m := c.recordMeeting(c.nodes[0], c.nodes[1], c.nodes[1])
