@@ -73,6 +73,9 @@ func (j *job) attempt(last bool) *finisher {
 // collect brings all captured files into this node's directory.
 func (f *finisher) collect(last bool) error {
 	err := f.collectParts(f.ctx)
+	if errors.Is(err, errPartMissing) && f.was.Awaits == recording.AwaitsParts && time.Since(f.was.Ended) > partsWait && f.ctx.Err() == nil {
+		err = f.save(abandonParts)
+	}
 	unchanged := f.was.HasResult && f.was.Awaits == recording.AwaitsParts && slices.Equal(f.was.Remnants, f.current().Remnants)
 	if err != nil && (!errors.Is(err, errPartMissing) || !last || unchanged || f.ctx.Err() != nil) {
 		return err
@@ -80,6 +83,14 @@ func (f *finisher) collect(last bool) error {
 	return f.copyFiles(capturedObjects(f.was), func(file recording.File) (io.ReadSeekCloser, error) {
 		return f.service.bucket.open(f.ctx, capturePath(f.id, file.Name))
 	})
+}
+
+// abandonParts gives up the missing parts. They are still deleted with the recording if their node returns.
+func abandonParts(e *recording.Entry) {
+	for _, r := range e.Remnants {
+		e.Remnants = withRemnant(e.Remnants, recording.Remnant{Volume: r.Volume, Copied: true})
+	}
+	e.EndReason = joinReasons(e.EndReason, "a part of the recording was lost with its node")
 }
 
 // resetEntry derives the final entry from the current one, without the traces of earlier attempts.
@@ -198,13 +209,13 @@ func composeOptions(r recording.Request, ffmpeg string) capture.ComposeOptions {
 
 func (f *finisher) compose(name string) error {
 	s := f.service
-	if !s.hasSpaceFor(0) {
+	if !s.hasWorkSpace(0) {
 		return errDiskFull
 	}
 	ctx, cancel := context.WithCancelCause(f.ctx)
 	defer cancel(nil)
 	defer repeat(ctx, diskInterval, func(context.Context) {
-		if !s.hasSpaceFor(0) {
+		if !s.hasWorkSpace(0) {
 			cancel(errDiskFull)
 		}
 	})()

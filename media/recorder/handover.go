@@ -115,7 +115,7 @@ func (j *job) replaceHolder(ctx context.Context, seen recording.Entry) (*bridge.
 	}
 	// The entry comes first: a node that loses the race for it would stop the room's recording when it leaves.
 	if err = j.takeEntry(ctx, seen); err == nil {
-		err = session.Do(ctx, bridge.Record{On: true})
+		err = j.joinRecorders(session)
 	}
 	if err != nil {
 		leave(ctx, session)
@@ -123,6 +123,25 @@ func (j *job) replaceHolder(ctx context.Context, seen recording.Entry) (*bridge.
 	}
 	j.stored.Store(true)
 	return session, nil
+}
+
+// joinRecorders adds the session to the room's recorders, unless the recording was stopped meanwhile. It retries,
+// because the predecessor has already lost the entry.
+func (j *job) joinRecorders(session *bridge.Session) error {
+	ctx, cancel := context.WithTimeout(j.ctx, 2*roomTimeout)
+	defer cancel()
+	for {
+		room, err := j.service.cfg.Rooms.Lookup(ctx, session.At.Room.ID)
+		if err == nil && !room.Recording {
+			return errEnded
+		}
+		if err == nil {
+			err = session.Do(ctx, bridge.Record{On: true})
+		}
+		if bridge.CodeOf(err) != bridge.Unavailable || !sleep(ctx, batchInterval) {
+			return err
+		}
+	}
 }
 
 func (j *job) takeEntry(ctx context.Context, seen recording.Entry) (err error) {

@@ -114,6 +114,17 @@ func TestMissingPartIsAddedLater(t *testing.T) {
 	}
 }
 
+func TestMissingPartIsGivenUp(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	a, b := w.node("a"), w.node("b")
+	id := w.loseRecorder(a, b, recording.Request{Format: recording.Ogg})
+	w.edit(id, func(e *recording.Entry) { e.Ended = e.Ended.Add(-partsWait) })
+	r := w.sweepAndWait(b, id)
+	if w.wantState(r, recording.Complete, "was lost"); r.Retryable || len(filesIn(b)) != 1 {
+		t.Errorf("%+v, files %v", r, filesIn(b))
+	}
+}
+
 func TestDeletionReachesTheLostNode(t *testing.T) {
 	w := newWorld(t, bridge.Settings{})
 	a, b := w.node("a"), w.node("b")
@@ -141,7 +152,13 @@ func TestSuccessorStopsHolderWithoutStore(t *testing.T) {
 			})
 			id := w.start(a, recording.Request{})
 			w.talk(ann)
-			b.takeOver(w.edit(id, func(e *recording.Entry) { e.Lease = 0 }))
+			expired := w.edit(id, func(e *recording.Entry) { e.Lease = 0 })
+			if b.takeOver(expired); !b.IsIdle() {
+				t.Fatal("a holder that responds has lost its capture, which may be paused")
+			}
+			w.setReachable(a, false)
+			b.takeOver(expired)
+			w.setReachable(a, true)
 			w.await("the first node stops writing", a.IsIdle)
 			w.talk(ann)
 			w.control(b, id, recording.Stop)

@@ -145,7 +145,7 @@ func (j *job) copyFiles(files []recording.File, open func(recording.File) (io.Re
 	}
 	copied := j.startTransfer(recording.Collecting, missing)
 	for _, f := range missing {
-		if !j.service.hasSpaceFor(uint64(f.Size) + spaceMargin) {
+		if !j.service.hasWorkSpace(uint64(f.Size) + spaceMargin) {
 			return errDiskFull
 		}
 		from, err := open(f)

@@ -24,6 +24,7 @@ type Cluster interface {
 // The values of nodeRequest.Op.
 const (
 	opContinue = "continue" // take over the capture, if it has the Epoch
+	opHolds    = "holds"    // confirm that the node has a job
 	opList     = "list"     // list the captured files in Volume, for the holder with the Epoch
 	opDiscard  = "discard"  // delete them
 )
@@ -64,6 +65,8 @@ func (s *Service) Respond(ctx context.Context, request []byte) ([]byte, error) {
 			return nil, err
 		}
 		return json.Marshal(changed)
+	case r.Op == opHolds && s.findJob(r.ID) != nil:
+		return []byte(opHolds), nil
 	case r.Op == opContinue:
 		return s.acceptHandover(ctx, r)
 	case r.Volume != s.dir.volume || s.ctx.Err() != nil:

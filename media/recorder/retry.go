@@ -18,6 +18,8 @@ const (
 	quickRetries  = 6   // while a recording is Ending, after 1, 2, 4 ... seconds
 	maxAttempts   = 170 // afterwards, at intervals of up to an hour: about a week
 	maxBackground = 4   // postponed recordings that a node works on concurrently
+
+	partsWait = 7 * 24 * time.Hour // for a node with a missing part
 )
 
 // finish attempts to create and store the result, and stores the outcome.
@@ -33,14 +35,31 @@ func (j *job) finish() {
 		err = j.save(change)
 	}
 	switch {
-	case err != nil || interrupted:
+	case err != nil:
+		f.removeIfDeleted()
+	case interrupted:
 	case f.err == nil:
 		j.cleanUp(f.e)
-		f.removeUnlistedObjects()
-	case f.e.RetryAt.IsZero():
+		if f.removeUnlistedObjects(); f.isImproved() {
+			j.service.cfg.Notify(j.service.storeCtx, f.e.Recording)
+		}
+	case f.e.RetryAt.IsZero() || f.e.Awaits == recording.AwaitsSpace: // new recordings need the space
 		_ = capture.DiscardWork(j.directory()) // otherwise it is deleted with the recording
 	}
 }
+
+// removeIfDeleted removes the files of a recording that was deleted during the attempt. Its entry lacks the new ones.
+func (f *finisher) removeIfDeleted() {
+	s := f.service
+	if e, err := s.cfg.Store.Get(s.storeCtx, f.id); err == nil && e.Deleted {
+		if err := s.removeFiles(s.storeCtx, f.e); err != nil {
+			s.log.Warn("deleting the files of a recording failed", "recording", f.id, "err", err)
+		}
+	}
+}
+
+// isImproved reports whether a retry has delivered a new result without changing the state.
+func (f *finisher) isImproved() bool { return f.e.HasResult && f.e.State == f.was.State }
 
 // releaseEntry leaves the work to the next process that has access to the files.
 func releaseEntry(e *recording.Entry) {
@@ -106,7 +125,7 @@ func (f *finisher) conclude() {
 			e.Location = f.service.locate(nil, e.Path)
 		}
 	}
-	e.Holder, e.Unrepaired, e.Progress = "", false, recording.Progress{}
+	e.Holder, e.Lease, e.Unrepaired, e.Progress = "", 0, false, recording.Progress{}
 	f.planRetry()
 }
 
@@ -197,9 +216,10 @@ func (s *sweeper) resumePostponed() {
 func (s *sweeper) isConditionMet(e recording.Entry) bool {
 	switch e.Awaits {
 	case recording.AwaitsSpace:
-		return s.hasSpaceFor(spaceMargin)
+		return s.hasWorkSpace(spaceMargin)
 	case recording.AwaitsParts:
-		return !e.LacksParts() || slices.ContainsFunc(e.Remnants, func(r recording.Remnant) bool { return !r.Copied && s.isReachable(r.Volume) })
+		return !e.LacksParts() || time.Since(e.Ended) > partsWait ||
+			slices.ContainsFunc(e.Remnants, func(r recording.Remnant) bool { return !r.Copied && s.isReachable(r.Volume) })
 	default:
 		return true
 	}
@@ -207,7 +227,7 @@ func (s *sweeper) isConditionMet(e recording.Entry) bool {
 
 // isReachable reports whether a node has a volume. It caches a negative result for a minute, or until the nodes change.
 func (s *sweeper) isReachable(volume string) bool {
-	if time.Since(s.probedAt) > time.Minute {
+	if s.nodesChanged.Swap(false) || time.Since(s.probedAt) > time.Minute {
 		s.unreachable, s.probedAt = map[string]bool{}, time.Now()
 	}
 	if volume != s.dir.volume && !s.unreachable[volume] {

@@ -109,6 +109,9 @@ func TestFFmpegInstalledLater(t *testing.T) {
 		if w.wantResult(s, w.sweepAndWait(s, id)); len(filesIn(s))+s3.count() != 1 {
 			t.Errorf("%s: %d objects, files %v", name, s3.count(), filesIn(s))
 		}
+		if got := w.reported[id][3:]; !slices.Equal(got, []recording.State{recording.Complete, recording.Complete}) {
+			t.Errorf("%s: reported %v", name, got)
+		}
 		w.ok(s.Delete(t.Context(), id))
 	}
 }
@@ -146,6 +149,30 @@ func TestFullDiskSuspendsTheRecording(t *testing.T) {
 	r := w.sweepAndWait(s, id)
 	if w.wantState(r, recording.Complete, "while the disk was full"); countSources(r) != 2 || w.read(s, id, "") != "composed\n" {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestCompositionLeavesSpaceToCaptures(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	s := w.node("a", w.withFFmpeg(writeOutput), func(c *Config) { c.DiskFree = func(string) (uint64, bool) { return captureReserve / 2, true } })
+	live := w.start(s, recording.Request{})
+	r := w.record(s, w.join("Ann"), recording.Request{Path: "x"})
+	w.wantState(r, recording.Failed, "recorder.min_free")
+	w.control(s, live, recording.Stop)
+	w.wantResult(s, w.sweepAndWait(s, r.ID))
+}
+
+func TestDeletionDuringRetry(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	s, other := w.node("a", w.withFFmpeg(whileBroken)), &turn{}
+	id := w.record(s, w.join("Ann"), recording.Request{}).ID
+	w.ok(os.WriteFile(s.cfg.FFmpeg+".fixed", nil, 0o600))
+	w.ok(s.queue.await(t.Context(), other, 0))
+	w.control(s, id, recording.Retry)
+	w.ok(s.Delete(t.Context(), id))
+	s.queue.leave(other)
+	if w.await("the job ends", s.IsIdle); len(filesIn(s)) > 0 {
+		t.Errorf("files: %v", filesIn(s))
 	}
 }
 

@@ -50,7 +50,7 @@ type Config struct {
 	DiskFree func(dir string) (n uint64, known bool)
 	// Draining reports whether the node refuses new work.
 	Draining func() bool
-	// Notify is called after a recording's new state has been stored.
+	// Notify is called after a recording's new state or new result has been stored.
 	Notify func(context.Context, recording.Recording)
 }
 
@@ -87,6 +87,7 @@ type Service struct {
 	uncollected sync.Map   // the keys are the ids of the recordings that were handed over to another volume
 
 	diskFull, diskRecovered atomic.Bool // see watchDisk
+	nodesChanged            atomic.Bool // since the sweeper has last looked for volumes
 
 	started, refused, failed, limited, expired, continued, faults atomic.Uint64
 }
@@ -114,6 +115,7 @@ func New(cfg Config) (*Service, error) {
 func (s *Service) Run() {
 	s.tasks.Go(s.renewLeases)
 	s.tasks.Go(s.watchDisk)
+	s.tasks.Go(s.watchNodes)
 	s.tasks.Go((&sweeper{Service: s}).run)
 }
 
@@ -288,13 +290,16 @@ func (s *Service) Delete(ctx context.Context, id bridge.UUID) error {
 		switch {
 		case e.Deleted:
 			return errUnknown
-		case !e.State.Finished() || e.Holder != "" && e.Lease > 0:
+		case !e.State.Finished():
 			return bridge.Errorf(bridge.BadRequest, "the recording has not finished: stop it, and wait for its files")
 		}
-		e.Deleted = true
+		if e.Holder == "" { // otherwise a retry runs, and has the rest of its lease to stop
+			e.Lease = 0
+		}
+		e.Deleted, e.Holder = true, ""
 		return nil
 	})
-	if err == nil && s.canReach(e) {
+	if err == nil && e.Lease == 0 && s.canReach(e) {
 		if err := s.purge(ctx, e); err != nil {
 			s.log.Warn("deleting the files of a recording failed; retrying later", "recording", id, "err", err)
 		}

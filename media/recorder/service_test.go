@@ -265,7 +265,7 @@ func TestRecordingOfDeadNode(t *testing.T) {
 	s := w.node("c", sameDir, w.withFFmpeg(writeOutput))
 	(&sweeper{Service: s}).sweep()
 	w.wantState(w.finished(s, id), recording.Failed, "has failed")
-	if w.read(other.Service, id, "") != "composed\n" || !slices.Equal(w.reported[id], []recording.State{recording.Failed}) {
+	if w.read(other.Service, id, "") != "composed\n" || !slices.Equal(w.reported[id], []recording.State{recording.Failed, recording.Failed}) { // without and with the result
 		t.Errorf("reported %v", w.reported[id])
 	}
 }

@@ -11,6 +11,8 @@ import (
 const (
 	// spaceMargin is the number of bytes above recorder.min_free that work needs to start again.
 	spaceMargin = 8 << 20
+	// captureReserve is the number of bytes above recorder.min_free that other work leaves to running captures.
+	captureReserve = 256 << 20
 	// maxSuspensions bounds the parts that one job creates.
 	maxSuspensions = 100
 )
@@ -21,6 +23,14 @@ var errDiskFull = errors.New("the server's disk is almost full (recorder.min_fre
 func (s *Service) hasSpaceFor(size uint64) bool {
 	free, known := s.cfg.DiskFree(s.dir.name)
 	return !known || free >= s.cfg.MinFree+size
+}
+
+// hasWorkSpace is hasSpaceFor for compositions and copies, which can wait and so must not suspend a capture.
+func (s *Service) hasWorkSpace(size uint64) bool {
+	if s.Stats().Active > 0 {
+		size += captureReserve
+	}
+	return s.hasSpaceFor(size)
 }
 
 // watchDisk measures the free space for the capture loops, which must not wait for the disk.

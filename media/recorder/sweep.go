@@ -55,18 +55,22 @@ type sweeper struct {
 }
 
 func (s *sweeper) run() {
+	for s.sweep(); sleep(s.ctx, sweepInterval); {
+		s.sweep()
+	}
+}
+
+// watchNodes calls rescue after the reachable nodes have changed. It is not part of the sweep, which can wait for S3.
+func (s *Service) watchNodes() {
 	var nodes []bridge.NodeID
-	var sweptAt, changedAt time.Time
-	for running := true; running; running = sleep(s.ctx, rescueInterval) {
+	var changedAt time.Time
+	for s.cfg.Cluster != nil && sleep(s.ctx, rescueInterval) {
 		if now := slices.Sorted(slices.Values(s.otherNodes())); !slices.Equal(now, nodes) {
-			nodes, changedAt, s.probedAt = now, time.Now(), time.Time{}
+			nodes, changedAt = now, time.Now()
+			s.nodesChanged.Store(true)
 		}
 		if time.Since(changedAt) < lease {
 			s.rescue()
-		}
-		if time.Since(sweptAt) >= sweepInterval {
-			s.sweep()
-			sweptAt = time.Now()
 		}
 	}
 }
@@ -121,7 +125,7 @@ func (s *Service) isAbandoned(e recording.Entry) bool {
 }
 
 func (s *sweeper) purgeOrPostpone(e recording.Entry) {
-	if !s.canReach(e) || time.Since(s.purgeFailed) < time.Minute {
+	if e.Lease > 0 || !s.canReach(e) || time.Since(s.purgeFailed) < time.Minute {
 		return
 	}
 	if err := s.purge(s.ctx, e); err != nil && s.ctx.Err() == nil {
@@ -171,7 +175,7 @@ func (s *Service) removeFiles(ctx context.Context, e recording.Entry) error {
 
 // takeOver continues or finishes the recording of a dead process. If it can do neither, it reports the failure.
 func (s *Service) takeOver(seen recording.Entry) {
-	if s.continueCapture(s.ctx, seen) == nil {
+	if s.keepCapturing(seen) {
 		return
 	}
 	local := seen.Volume == s.dir.volume
@@ -198,6 +202,16 @@ func (s *Service) takeOver(seen recording.Entry) {
 	if local {
 		s.startFinishing(e)
 	}
+}
+
+// keepCapturing reports whether the holder of an expired lease still captures, or this node does now. A holder that
+// has lost only the store may have accepted a pause or a stop that the entry lacks, so no node continues for it.
+func (s *Service) keepCapturing(e recording.Entry) bool {
+	if !e.State.Running() || !slices.Contains(s.otherNodes(), e.Node) {
+		return s.continueCapture(s.ctx, e) == nil
+	}
+	response, err := s.cfg.Cluster.Request(s.ctx, e.Node, nodeRequest{ID: e.ID, Op: opHolds}.encode())
+	return err == nil && string(response) == opHolds
 }
 
 // startFinishing starts a job for an entry that this process holds, and whose capture has ended.
