@@ -117,7 +117,9 @@ func (c *call) serve(ctx context.Context) {
 		case <-c.answer.timer.C:
 			c.resendAnswer(ctx)
 		case f := <-c.hopFound:
-			c.onHopFound(f)
+			if res := c.onHopFound(f); res != nil {
+				c.onResponse(ctx, res)
+			}
 		case <-c.request.timer.C:
 			if !c.resendRequest(ctx) {
 				c.end("no response to a re-INVITE or UPDATE arrived")

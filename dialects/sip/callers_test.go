@@ -182,3 +182,10 @@ func TestDrainingNodeStartsNoMeeting(t *testing.T) {
 		p.Accept("BYE", "")
 	})
 }
+
+func TestIndividualRoomDependsOnlyOnFrom(t *testing.T) {
+	inWorld(t, withRule("", persist.DispatchRule{Room: "call", Append: persist.AppendCaller}), func(w *world) {
+		w.callFrom([]string{personal, asserted + switchboard}, "")
+		w.look(bridge.RoomID(fmt.Sprintf("call_%x", ids.PseudoAddress("caller " + number).AsSlice()[1:8])))
+	})
+}

@@ -325,7 +325,9 @@ func (c *call) hangUp(ctx context.Context) {
 				c.request.stop()
 			}
 		case f := <-c.hopFound:
-			c.onHopFound(f)
+			if c.onHopFound(f) != nil {
+				c.request.stop()
+			}
 		case <-c.request.timer.C:
 			c.resendRequest(ctx)
 		case <-stopping:

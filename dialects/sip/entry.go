@@ -205,7 +205,7 @@ func (c *call) pollRoom(ctx context.Context) {
 
 func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
 	rule := route.Rule
-	shown, label := "***"+dialects.LastDigits(c.caller.number), hex.EncodeToString(c.pseudoAddress().AsSlice()[1:8])
+	shown, label := "***"+dialects.LastDigits(c.caller.number), hex.EncodeToString(c.server.env.IDs.PseudoAddress(c.caller.line).AsSlice()[1:8])
 	if c.server.cfg.ShowNumbers && !rule.HideNumber && c.caller.number != "" {
 		shown, label = c.caller.number, c.caller.number
 	}

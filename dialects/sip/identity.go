@@ -11,6 +11,7 @@ import (
 // identity describes a caller.
 type identity struct {
 	number string // empty if it is withheld; other participants and the log see only its end
+	line   string // like person, but equal for all calls with one number in From
 	person string // equal for the calls of one person; it may contain a withheld number, so only its HMAC is shown
 }
 
@@ -27,6 +28,9 @@ func identifyCaller(invite *sip.Request, shared []string) (id identity) {
 	})
 	if id.person = "caller " + strings.Join(numbers, "\n"); len(numbers) == 0 {
 		id.person = "call " + rand.Text()
+	}
+	if id.line = "caller " + from; from == "" {
+		id.line = id.person
 	}
 	return id
 }

@@ -15,11 +15,12 @@ import (
 // nextHop is the destination of a call's requests (RFC 3261, 12.2.1.1; RFC 3263, 4). A call never changes its transport,
 // so keys in the SDP do not leave TLS.
 type nextHop struct {
-	hop      *flow
-	hopKnown bool             // false: the next request starts with a search
-	hopFound <-chan *flow     // the result of the running search; nil: there is none
-	tried    []netip.AddrPort // the hops that have failed for the current request
-	patience time.Time        // when a silent hop counts as failed
+	hop        *flow
+	hopKnown   bool             // false: the next request starts with a search
+	hopFound   <-chan *flow     // the result of the running search; nil: there is none
+	tried      []netip.AddrPort // the hops that have failed for the current request
+	hopRefusal *sip.Response    // that has started the search; it is final if no hop is left
+	patience   time.Time        // when a silent hop counts as failed
 }
 
 const (
@@ -59,7 +60,7 @@ func (c *call) setTarget(contact *sip.ContactHeader) {
 // sendRequest sends a request and starts repeating it. A failure shows as a timeout.
 func (c *call) sendRequest(ctx context.Context, req *sip.Request) {
 	c.request.start(req)
-	c.tried, c.patience = nil, time.Now().Add(hopTimeout)
+	c.tried, c.hopRefusal, c.patience = nil, nil, time.Now().Add(hopTimeout)
 	if c.hopKnown && !c.hop.isClosed() {
 		c.hop.write(req)
 	} else {
@@ -71,6 +72,9 @@ func (c *call) sendRequest(ctx context.Context, req *sip.Request) {
 func (c *call) resendRequest(ctx context.Context) bool {
 	if !c.request.resend(c.hop) {
 		return false
+	}
+	if ctx.Err() != nil && c.hop.remote != c.flow.remote { // a shutdown does not wait for hopTimeout
+		c.flow.write(c.request.msg)
 	}
 	if c.hopFound == nil && (c.hop.isClosed() || time.Now().After(c.patience)) {
 		c.tried = append(c.tried, c.hop.remote)
@@ -92,6 +96,8 @@ func (c *call) resendAnswer(ctx context.Context) {
 	}
 }
 
+var failOverStatuses = []int{sip.StatusForbidden, sip.StatusNotFound, sip.StatusCallTransactionDoesNotExists, sip.StatusServiceUnavailable}
+
 // failOver reports whether a response makes the request go to another hop. An address may have several clients, so a
 // hop other than the call's source may lead to one that does not know the call.
 func (c *call) failOver(ctx context.Context, m message) bool {
@@ -103,14 +109,14 @@ func (c *call) failOver(ctx context.Context, m message) bool {
 	if m.flow.transport == c.flow.transport && (m.flow.transport != viaUDP || slices.Contains(c.tried, m.flow.remote)) {
 		responder = m.flow
 	}
-	if m.res.StatusCode != sip.StatusCallTransactionDoesNotExists || responder.remote == c.flow.remote || len(c.tried) >= maxHops {
+	if !slices.Contains(failOverStatuses, m.res.StatusCode) || responder.remote == c.flow.remote || len(c.tried) >= maxHops {
 		c.hop, c.hopFound, c.patience = responder, nil, c.request.deadline
 		return false
 	}
 	if m.res.CSeq().MethodName == sip.INVITE {
 		responder.write(c.newACK(c.request.msg, m.res))
 	}
-	c.tried = append(c.tried, responder.remote)
+	c.tried, c.hopRefusal = append(c.tried, responder.remote), m.res
 	c.searchHop(ctx)
 	return true
 }
@@ -137,16 +143,19 @@ func (c *call) searchHop(ctx context.Context) {
 	c.server.spawn(func() { found <- search.run() })
 }
 
-// onHopFound sends the request to a new hop. If there is none, the next search starts over.
-func (c *call) onHopFound(f *flow) {
+// onHopFound sends the request to a new hop. If there is none, the next search starts over, and it returns the
+// last hop's refusal, if any.
+func (c *call) onHopFound(f *flow) (final *sip.Response) {
+	final, c.hopRefusal = c.hopRefusal, nil
 	if c.hopFound = nil; f == nil {
 		c.tried = nil
-		return
+		return final
 	}
 	c.hop, c.hopKnown, c.patience = f, true, time.Now().Add(hopTimeout)
 	if c.request.msg != nil {
 		f.write(c.request.msg)
 	}
+	return nil
 }
 
 // hopSearch finds a flow for a call's request, in a goroutine of its own.

@@ -44,7 +44,9 @@ type registrar struct {
 	callID, tag string
 	seq         uint32
 	expiry      time.Duration
-	flow        *flow // nil: no server is selected
+	flow        *flow   // nil: no server is selected
+	connections []*flow // oldest first; one to a server that refuses a REGISTER stays open for its calls
+	encrypted   bool    // a registration has used TLS, so DNS cannot select another transport
 }
 
 func newRegistrar(s *Server, t Trunk) *registrar {
@@ -67,9 +69,11 @@ func (r *registrar) run(ctx context.Context) {
 			log.Info("SIP registration succeeded")
 		}
 		if registered = err == nil; !registered {
+			r.flow = nil // the server may be retired
 			pause(ctx, registerRetry)
 			continue
 		}
+		r.encrypted = r.flow.transport == viaTLS
 		r.server.count.registered.Add(1)
 		r.keepAlive(ctx, max(granted/2, time.Second))
 		r.server.count.registered.Add(-1)
@@ -132,6 +136,9 @@ func (r *registrar) locateServers(ctx context.Context) ([]locate.Target, error) 
 		transport = viaTLS
 	}
 	all, err := r.server.locateHost(ctx, host, port, transport)
+	if err == nil && r.encrypted && all[0].Transport != viaTLS {
+		return nil, errors.New("the DNS records no longer select TLS; set sip.trunks[].register.transport")
+	}
 	if err != nil || port != 0 || len(r.trunk.Networks) == 0 {
 		return all, err
 	}
@@ -151,11 +158,14 @@ func (r *registrar) refresh(ctx context.Context) (time.Duration, error) {
 	}
 	switch {
 	case err != nil:
-		r.disconnect(ctx)
+		if ctx.Err() == nil { // during a shutdown, calls need the connection for their BYE
+			r.flow.close()
+			r.flow = nil
+		}
 		return 0, err
 	case !res.IsSuccess():
 		if res.StatusCode/100 == 5 || res.StatusCode == sip.StatusRequestTimeout {
-			r.disconnect(ctx)
+			r.flow = nil
 		}
 		return 0, fmt.Errorf("the server responded with status %d", res.StatusCode)
 	}
@@ -186,6 +196,10 @@ func (r *registrar) connect(ctx context.Context, t locate.Target) (*flow, error)
 		}
 		return s.datagramFlow(from, t.Addr), nil
 	}
+	r.connections = slices.DeleteFunc(r.connections, (*flow).isClosed)
+	if i := slices.IndexFunc(r.connections, func(f *flow) bool { return f.remote == t.Addr && f.transport == t.Transport }); i >= 0 {
+		return r.connections[i], nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	conn, err := s.dialTarget(ctx, from, t)
@@ -195,15 +209,10 @@ func (r *registrar) connect(ctx context.Context, t locate.Target) (*flow, error)
 	f := &flow{transport: t.Transport}
 	s.serveConnection(conn, f, func() {})
 	f.keepOpen(r.trunk.Name)
-	return f, nil
-}
-
-// disconnect deselects the server, except during a shutdown, when calls need the connection for their BYE.
-func (r *registrar) disconnect(ctx context.Context) {
-	if ctx.Err() == nil {
-		r.flow.close()
-		r.flow = nil
+	if r.connections = append(r.connections, f); len(r.connections) > maxHops {
+		r.connections[0].close()
 	}
+	return f, nil
 }
 
 // exchange sends a REGISTER, answers one challenge, and returns the final response.

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -253,5 +254,51 @@ func TestRefusalsAreReportedAtALimitedRate(t *testing.T) {
 		if len(reports) != 7 || !slices.Equal(reports[4:], want) {
 			w.Errorf("the reports are %q", reports)
 		}
+	})
+}
+
+func TestRefusedRegistrationKeepsItsConnection(t *testing.T) {
+	var lookups atomic.Int32
+	inWorld(t, func(w *world) {
+		withDialer("192.0.2.2:7000")(w)
+		lookUp := w.cfg.Locate
+		w.cfg.Locate = func(ctx context.Context, host string, port uint16, transport string) ([]locate.Target, error) {
+			lookups.Add(1)
+			return lookUp(ctx, host, port, transport)
+		}
+		w.cfg.Trunks[0].Register = sip.Registration{Server: "provider.test", Transport: "tcp", Username: "100"}
+	}, func(w *world) {
+		p := w.acceptAt("192.0.2.2:7000")
+		refuseNext(p, 503)
+		refuseNext(p, 404)
+		if p.Accept("REGISTER", ""); lookups.Load() != 3 {
+			w.Errorf("%d lookups for three attempts", lookups.Load())
+		}
+	})
+}
+
+func TestRefreshThatAllHopsRefuseKeepsTheCall(t *testing.T) {
+	inWorld(t, withDialer("192.0.2.2:7000", "192.0.2.3:7000"), func(w *world) {
+		p := w.phone()
+		p.Via = trunkIP + ":7999"
+		p.Call("Session-Expires: 90", "Allow: UPDATE")
+		w.press(siptest.ID + siptest.PIN)
+		p.Close()
+		refuseNext(w.acceptAt("192.0.2.2:7000"), 503)
+		refuseNext(w.acceptAt("192.0.2.3:7000"), 503)
+		if <-time.After(40 * time.Second); w.caller().ID.IsZero() {
+			w.Error("the call has ended")
+		}
+	})
+}
+
+func TestShutdownAlsoNotifiesTheSource(t *testing.T) {
+	inWorld(t, withDialer("192.0.2.2:7000"), func(w *world) {
+		p := w.join("Session-Expires: 90", "Allow: UPDATE")
+		p.Next() // ignores the refresh, so that the Contact becomes the hop
+		w.acceptAt("192.0.2.2:7000").Accept("UPDATE", "")
+		synctest.Wait()
+		go w.server.Close()
+		p.Accept("BYE", "")
 	})
 }

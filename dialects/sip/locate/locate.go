@@ -4,6 +4,7 @@ package locate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -71,9 +72,12 @@ func (r Resolver) Locate(ctx context.Context, host string, port uint16, transpor
 	}
 	for _, s := range r.lookupServices(ctx, host, transport) {
 		// Only one transport is used, so that a failure of TLS does not lead to an unencrypted one.
-		_, records, _ := r.DNS.LookupSRV(ctx, "", "", s.name) // sorted by priority and weight
+		_, records, err := r.DNS.LookupSRV(ctx, "", "", s.name) // sorted by priority and weight
 		if records = slices.DeleteFunc(records, func(r *net.SRV) bool { return r.Target == "." }); len(records) > 0 {
 			return r.lookupTargets(ctx, records, s.transport, host)
+		}
+		if failed, ok := errors.AsType[*net.DNSError](err); ok && !failed.IsNotFound {
+			return nil, err
 		}
 	}
 	return r.lookupHost(ctx, host, 0, transport, host)
@@ -112,8 +116,12 @@ func (r Resolver) lookupServices(ctx context.Context, domain, transport string) 
 	if transport != "" {
 		return slices.DeleteFunc(defaults, func(s service) bool { return s.transport != transport })
 	}
+	answers, responded := r.queryNAPTR(ctx, domain)
+	if !responded { // some home routers drop this type; the records may have selected TLS
+		slices.Reverse(defaults)
+	}
 	var records []*dns.NAPTR
-	for _, answer := range r.queryNAPTR(ctx, domain) {
+	for _, answer := range answers {
 		if n, ok := answer.(*dns.NAPTR); ok && strings.EqualFold(n.Flags, "s") && naptrTransports[strings.ToUpper(n.Service)] != "" {
 			records = append(records, n)
 		}
@@ -130,8 +138,8 @@ func (r Resolver) lookupServices(ctx context.Context, domain, transport string) 
 	return all
 }
 
-// queryNAPTR queries the system's name servers. A failure counts as no records, because some home routers drop this type.
-func (r Resolver) queryNAPTR(ctx context.Context, domain string) []dns.RR {
+// queryNAPTR queries the system's name servers.
+func (r Resolver) queryNAPTR(ctx context.Context, domain string) (_ []dns.RR, responded bool) {
 	servers := []string{"127.0.0.1"} // the default of resolv.conf(5)
 	if system, err := dns.ClientConfigFromFile("/etc/resolv.conf"); err == nil && len(system.Servers) > 0 {
 		servers = system.Servers
@@ -143,10 +151,10 @@ func (r Resolver) queryNAPTR(ctx context.Context, domain string) []dns.RR {
 			res, err = r.exchange(ctx, "tcp", server, query)
 		}
 		if err == nil && (res.Rcode == dns.RcodeSuccess || res.Rcode == dns.RcodeNameError) {
-			return res.Answer
+			return res.Answer, true
 		}
 	}
-	return nil
+	return nil, false
 }
 
 func (r Resolver) exchange(ctx context.Context, network, server string, query *dns.Msg) (*dns.Msg, error) {

@@ -22,6 +22,9 @@ func TestLocate(t *testing.T) {
 		"_sip._udp.tcp.test. SRV 0 0 0 .",
 		"_sip._tcp.tcp.test. SRV 0 0 7006 a.test.",
 		"_sip._udp.b.test. SRV 0 0 7007 missing.test.",
+		`lost.test. 0 NAPTR 1 0 "s" "SIPS+D2T" "" secure.test.`,
+		"_sip._udp.lost.test. SRV 0 0 7009 a.test.", "_sips._tcp.lost.test. SRV 0 0 7010 a.test.",
+		"_sip._udp.broken.test. 0 SRV 0 0 7011 a.test.", "broken.test. A 127.0.0.5",
 		"a.test. A 127.0.0.2", "b.test. A 127.0.0.3", "phone.invalid. A 127.0.0.4",
 	)}
 	for _, c := range []struct{ server, transport, want string }{
@@ -34,6 +37,8 @@ func TestLocate(t *testing.T) {
 		{"a.test", "TLS", "TLS 127.0.0.2:5061"},
 		{"b.test", "", ""},
 		{"b.test:7008", "", "UDP 127.0.0.3:7008"},
+		{"lost.test", "", "TLS 127.0.0.2:7010"},
+		{"broken.test", "", ""},
 		{"::1", "TCP", "TCP [::1]:5060"},
 		{"phone.invalid", "", ""},
 	} {

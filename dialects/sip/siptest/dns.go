@@ -10,7 +10,7 @@ import (
 )
 
 // StartDNS runs a name server until the test ends, and returns a resolver that queries only that server. Each record is
-// a line of a zone file.
+// a line of a zone file. A record with a TTL of 0 makes its query fail.
 func StartDNS(t testing.TB, records ...string) *net.Resolver {
 	t.Helper()
 	var zone []dns.RR
@@ -33,6 +33,9 @@ func StartDNS(t testing.TB, records ...string) *net.Resolver {
 		for _, r := range zone {
 			if strings.EqualFold(r.Header().Name, q.Name) && r.Header().Rrtype == q.Qtype {
 				res.Answer = append(res.Answer, dns.Copy(r))
+				if r.Header().Ttl == 0 {
+					res.Answer, res.Rcode = nil, dns.RcodeServerFailure
+				}
 			}
 		}
 		_ = w.WriteMsg(res)
