@@ -33,11 +33,17 @@ func acceptPeers(c *config.Config) {
 		}}})
 }
 
+// configureFailover enables LiveKit, and Ahoy so that guests can create rooms.
+func configureFailover(c *config.Config) {
+	c.Dialects = []config.Dialect{{Name: "ahoy", Enabled: true}}
+	acceptPeers(c)
+}
+
 // runNode prints a node's address and serves until standard input is closed.
 func runNode() error {
 	c := config.Development()
 	c.HTTP.Listen, c.Admin.Listen, c.Media.UDP, c.Media.TCP = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
-	acceptPeers(&c)
+	configureFailover(&c)
 	s, err := server.New(c, server.Options{Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if err != nil {
 		return err
@@ -65,7 +71,7 @@ func startFailover(t *testing.T) *failover {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
-	f := &failover{Listener: l, first: exec.CommandContext(t.Context(), os.Args[0]), spare: node.Start(t, node.Options{Config: acceptPeers})}
+	f := &failover{Listener: l, first: exec.CommandContext(t.Context(), os.Args[0]), spare: node.Start(t, node.Options{Config: configureFailover})}
 	f.first.Env, f.first.Stderr = append(os.Environ(), asNode+"=1"), t.Output()
 	_, err = f.first.StdinPipe()
 	check(t, err)

@@ -36,10 +36,13 @@ func TestGuestWithEachDialect(t *testing.T) {
 			gus.reloads().shows("#hand[aria-pressed=true]", "")
 
 			mona.presses("#record", "")
+			mona.shows("#people .recordings a", "Open the recording")
+			mona.savePicture("recording")
 			gus.presses("#recording-banner button", "Leave me out")
 			gus.shows("#status", "without you")
 			gus.reloads().shows("#recording-banner", "without you")
 			mona.presses("#record", "")
+			mona.shows("#notice", "The recording has failed") // no participant has consented
 			mona.presses("#breakouts", "")
 			mona.presses("#breakout button", "Open rooms")
 			gus.shows("#breakout-banner", "You are in Room 1")
@@ -54,6 +57,10 @@ func TestGuestWithEachDialect(t *testing.T) {
 			gus.shows("#breakout-banner", "You are in Room 1")
 			mona.presses("#breakout-banner button", "Breakout rooms")
 			mona.shows("#breakout-rooms section:nth-child(2)", "Gus")
+			mona.types("broadcast-text", "Five minutes")
+			mona.presses("#broadcast button", "")
+			gus.shows("#notice", "Five minutes")
+			mona.presses("#breakouts", "")
 			mona.presses("#breakout button", "Close all rooms")
 			meet([]*guest{gus, mona}, []*guest{gus, mona})
 			talk([]*guest{gus, mona})
@@ -62,6 +69,8 @@ func TestGuestWithEachDialect(t *testing.T) {
 			mona.presses("#end-meeting", "")
 			mona.presses("#confirm-ok", "")
 			gus.shows("#problem", "The room is closed")
+			mona.reloadsPage().shows(".recordings a", "Open the recording")
+			mona.savePicture("ended")
 		})
 	}
 }

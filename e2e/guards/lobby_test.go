@@ -87,6 +87,7 @@ func lobbyRoutes() []route {
 		row("record", "", on, records),
 		after(func(p *person) { p.s.startRecording("") }, row("record", "  off", "", stopsRecording)),
 		row("openBreakouts", "", `,"groups":[{"name":"Red"}]`, opensGroups),
+		row("broadcast", "", `,"text":"hurry"`, messagesGroups),
 		row("closeBreakouts", "", "", closesGroups),
 		row("end", "", "", endsRoom),
 	}

@@ -51,7 +51,7 @@ func TestModeratorsOnly(t *testing.T) {
 		host, guest := w.join(), w.join()
 		host.expect("", "openBreakouts", fields{"groups": []fields{{"name": "Red"}}})
 		for _, kind := range []string{"liftBans", "assign"} {
-			q := fields{"target": guest.Self.ID, "text": "hello"}
+			q := fields{"target": guest.Self.ID}
 			guest.expect("forbidden", kind, q)
 			host.expect("", kind, q)
 		}
@@ -68,6 +68,7 @@ func TestInvalidRequests(t *testing.T) {
 		p.expect("bad request", "join", fields{"room": "r", "create": true})
 		p.expect("", "join", p.credentials)
 		p.expect("not supported", "join", p.credentials)
+		p.expect("bad request", "ping", fields{"groups": make([]struct{}, maxPlanBytes)})
 		p.expect("bad request", "kick", fields{"target": 5})
 		for _, kind := range []string{"answer", "candidate", "tracks", "watch", "mute"} {
 			p.expect("not found", kind, nil)

@@ -30,6 +30,7 @@ var commands = map[string]func(q request) bridge.Command{
 	"waitingRoom":    func(q request) bridge.Command { return bridge.SetWaitingRoom{On: q.On} },
 	"openBreakouts":  breakoutsCommand,
 	"assign":         func(q request) bridge.Command { return bridge.AssignGroup{Target: q.Target, Group: q.Group} },
+	"broadcast":      func(q request) bridge.Command { return bridge.MessageBreakouts{Text: q.Text} },
 	"closeBreakouts": func(request) bridge.Command { return bridge.CloseBreakouts{} },
 	"end":            func(request) bridge.Command { return bridge.CloseRoom{Reason: bridge.ByEnd} },
 }
@@ -146,7 +147,7 @@ func (ms *membership) record(ctx context.Context, q request) error {
 	room, err := c.Env.Host.Lookup(ctx, ms.session.Room())
 	if err == nil {
 		_, err = c.Env.Recorder.Start(ctx, recording.Request{
-			Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: ms.self.User, ByName: ms.self.Name,
+			Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: ms.self.User, ByName: ms.self.Name, Starter: ms.self.ID,
 			Client: bridge.Creator{User: ms.self.User, Remote: c.Remote},
 		})
 	}

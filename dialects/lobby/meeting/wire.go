@@ -2,6 +2,7 @@ package meeting
 
 import (
 	"cmp"
+	"encoding/json"
 	"time"
 
 	"dragoman/bridge"
@@ -17,7 +18,7 @@ type request struct {
 	On      bool                 `json:"on"`
 	Text    string               `json:"text"`
 	Group   bridge.GroupID       `json:"group"`
-	Groups  []groupPlan          `json:"groups"`
+	Groups  groupPlans           `json:"groups"`
 	Seconds int32                `json:"seconds"`
 
 	Stream    bridge.PublicationID `json:"stream"`
@@ -45,6 +46,19 @@ type joinFields struct {
 type groupPlan struct {
 	Name    string                 `json:"name"`
 	Members []bridge.ParticipantID `json:"assignments"`
+}
+
+type groupPlans []groupPlan
+
+// maxPlanBytes has room for bridge.DefaultMax participants. Decoding a list takes many times its size in memory.
+const maxPlanBytes = 256 << 10
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (g *groupPlans) UnmarshalJSON(data []byte) error {
+	if len(data) > maxPlanBytes {
+		return bridge.Errorf(bridge.BadRequest, "the list of breakout rooms is longer than %d bytes", maxPlanBytes)
+	}
+	return json.Unmarshal(data, (*[]groupPlan)(g))
 }
 
 func (q request) source() bridge.Source {

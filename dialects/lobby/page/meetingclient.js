@@ -24,6 +24,7 @@ const refusals = {
   "room locked": ["locked", "refused.locked"],
   "room full": ["full", "refused.full"],
   "banned": ["banned", "refused.banned"],
+  "closed": ["unreachable", "refused.unavailable"],
   "unavailable": ["unreachable", "refused.unavailable"],
 };
 
@@ -183,6 +184,7 @@ export class Client extends Emitter {
     this.#elsewhere = new Map(elsewhere.map((m) => [m.id, m]));
     for (const link of [this.#camera, this.#screen, this.#downlink]) if (!resumed || link.pc?.connectionState !== "connected") link.close();
     if (resumed && !this.#downlink.pc) this.#signalling.post("resetDownlink");
+    this.#view.streams = new Map(streams.map((s) => [s.id, s])); // the listener of joined calls blocked
     this.emit("joined", { title: room.title, locked: room.locked, recording: room.recording, remaining: secondsLeft(room) });
     this.#view.load(members, streams);
     this.#showState();
