@@ -42,7 +42,6 @@ func TestGuestWithEachDialect(t *testing.T) {
 			gus.shows("#status", "without you")
 			gus.reloads().shows("#recording-banner", "without you")
 			mona.presses("#record", "")
-			mona.shows("#notice", "The recording has failed") // no participant has consented
 			mona.presses("#breakouts", "")
 			mona.presses("#breakout button", "Open rooms")
 			gus.shows("#breakout-banner", "You are in Room 1")

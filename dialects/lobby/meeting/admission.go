@@ -98,12 +98,28 @@ func (h *connHandler) joinRoom(ctx context.Context, q joinFields) (*bridge.Sessi
 	case err != nil:
 		return nil, err
 	case req.User != "":
-		req.Kind, req.Secret = bridge.Person, ""
+		return h.joinByAccount(ctx, req)
 	case invite.Invites():
 		req.Grant = invite
 	case !persist.IsLinkKey(req.Secret): // the Host checks a link
 		return h.joinByName(ctx, req, q.Create)
 	}
+	return h.conn.Join(ctx, req)
+}
+
+// joinByAccount joins a signed-in user. An invitee may also have the moderator's password or link.
+func (h *connHandler) joinByAccount(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
+	if req.Kind = bridge.Person; req.Secret != "" && req.Grant.Role != bridge.Moderator {
+		room, err := h.conn.Env.Host.Lookup(ctx, req.Room)
+		if err == nil && (room.Secured[bridge.Moderator] || persist.IsLinkKey(req.Secret)) {
+			bySecret := req
+			bySecret.Grant.Kind, bySecret.Grant.Role = bridge.GrantInvitation, bridge.NoRole
+			if s, err := h.conn.Join(ctx, bySecret); err == nil {
+				return s, nil
+			}
+		}
+	}
+	req.Secret = ""
 	return h.conn.Join(ctx, req)
 }
 

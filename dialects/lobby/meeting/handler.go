@@ -87,6 +87,9 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 	if err != nil {
 		return err
 	}
+	if q.Again {
+		_, _ = h.conn.Env.Store.Tickets().Take(ctx, h.ticket) // there may be none
+	}
 	h.conn.Log = h.conn.Log.With("room", session.At.Room.ID, "participant", session.At.Self.ID)
 	h.conn.Log.Info("joined")
 	ms, resumed := session.Memo.(*membership)
@@ -100,7 +103,7 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 // resume returns the visit's detached session. It returns neither a session nor an error if the client may join again.
 func (h *connHandler) resume(ctx context.Context) (*bridge.Session, error) {
 	var was storedVisit
-	data, err := h.conn.Env.Store.Tickets().Take(ctx, h.ticket)
+	data, err := h.conn.Env.Store.Tickets().Get(ctx, h.ticket)
 	if err != nil || json.Unmarshal(data, &was) != nil {
 		return nil, nil
 	}

@@ -149,3 +149,26 @@ func TestAccountNeedsTheSameOrigin(t *testing.T) {
 		}
 	})
 }
+
+func TestInviteeWithTheModeratorPassword(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		must(t, w.Rooms.Create(t.Context(), bridge.Spec{ID: "r", Invited: true, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "right"}}))
+		w.server.Account = func(*http.Request, bridge.RoomID) (bridge.UserID, string, bridge.Grant, error) {
+			return "file:ann", "Ann", bridge.Grant{Kind: bridge.GrantLink, Role: bridge.Speaker}, nil
+		}
+		for _, password := range []string{"", "wrong", "right"} {
+			if self := w.join(fields{"password": password}).Self; !self.Can["audio"] || self.Moderator != (password == "right") {
+				t.Errorf("with the password %q: %+v", password, self)
+			}
+		}
+	})
+}
+
+func TestRecorderNoticeReachesThePage(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		const text = "The recording has failed"
+		host := w.join()
+		must(t, bridge.RunCommands(t.Context(), w.Rooms, "r", "recorder", bridge.Send{To: host.Self.ID, Topic: bridge.TopicNotice, Data: []byte(text)}))
+		host.receives("notice", text)
+	})
+}
