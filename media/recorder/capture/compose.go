@@ -152,13 +152,23 @@ func (c *composer) plan(dirs []string) (err error) {
 	if len(c.parts) < len(dirs) {
 		c.warnings.add("a part of the recording has no index and was left out")
 	}
-	if slices.ContainsFunc(c.parts, func(p *part) bool { return !p.Ended }) {
+	if !slices.ContainsFunc(c.parts, func(p *part) bool { return p.Ended }) {
 		return errors.New("cannot compose: the capture has not ended")
 	}
+	c.checkParts()
 	c.clips = selectClips(c.parts)
 	c.timeline = newTimeline(c.clips)
 	c.hasAudio = slices.ContainsFunc(c.parts, func(p *part) bool { return p.HasMix })
 	c.meter = meter{notify: c.opts.Progress, total: runCost + joinCost*c.timeline.Duration().Seconds()}
+	c.planVideo()
+	if len(c.clips) == 0 || len(c.pieces) == 0 && !c.hasAudio {
+		return permanentError{errNothingCaptured}
+	}
+	return nil
+}
+
+// planVideo completes the options, and plans the pieces if the format has video.
+func (c *composer) planVideo() {
 	c.adaptsRate = c.opts.FrameRate == 0
 	if c.enlarged = c.opts.Width == 0 && c.opts.Height == 0 && slices.ContainsFunc(c.parts, (*part).hasLargeScreen); c.enlarged {
 		c.opts.Width, c.opts.Height = 1920, 1080
@@ -167,10 +177,18 @@ func (c *composer) plan(dirs []string) (err error) {
 	if c.opts.Format == MP4 || c.opts.Format == WebM {
 		c.pieces = c.planPieces()
 	}
-	if len(c.clips) == 0 || len(c.pieces) == 0 && !c.hasAudio {
-		return permanentError{errNothingCaptured}
+}
+
+// checkParts warns of media that may be missing.
+func (c *composer) checkParts() {
+	for i, p := range c.parts {
+		if !p.Ended {
+			c.warnings.add("a part of the recording was not repaired and may be incomplete")
+		}
+		if i > 0 && !p.isEmpty() && c.parts[i-1].Duration-p.Start.Sub(c.parts[i-1].Start) > 2*maxOverlap {
+			c.warnings.add("the end of a part was left out, because its node hung or the nodes' clocks differ")
+		}
 	}
-	return nil
 }
 
 // prepare finds FFmpeg and creates the working directory.

@@ -7,6 +7,7 @@ import (
 	"image"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -44,7 +45,7 @@ func compose(t *testing.T, dir string, opts ComposeOptions, warnings ...string) 
 	t.Helper()
 	out := filepath.Join(dir, "out-"+string(opts.Layout)+"."+string(opts.Format))
 	result, err := Compose(t.Context(), dir, out, opts)
-	if err != nil || strings.Join(result.Warnings, "\n") != strings.Join(warnings, "\n") {
+	if err != nil || !regexp.MustCompile("^"+strings.Join(warnings, "\n")+"$").MatchString(strings.Join(result.Warnings, "\n")) {
 		t.Fatalf("%+v, %v", result, err)
 	}
 	return out
@@ -200,7 +201,7 @@ func TestComposeMeeting(t *testing.T) {
 		var warnings []string
 		switch layout {
 		case Grid:
-			warnings = []string{"some frames cannot be decoded and were left out"}
+			warnings = []string{"(some frames cannot be decoded|part of source-5-1.webm) .* left out"} // by the version of FFmpeg
 		case Speaker:
 			warnings = []string{"part of source-5-1.webm cannot be read and was left out"}
 			os.WriteFile(filepath.Join(dir, "source-5-1.webm"), []byte("no WebM"), 0o600)

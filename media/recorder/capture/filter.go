@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"image"
 	"image/color"
 	"os"
 	"path/filepath"
@@ -105,14 +106,6 @@ func (g *graph) addVideo(p piece, t tile) {
 
 // addLabel draws a tile's name, and reports whether the fonts have all of its characters.
 func (c *composer) addLabel(g *graph, t tile) (complete bool, err error) {
-	if t.name == "" {
-		return true, nil
-	}
-	if c.painter == nil {
-		if c.painter, err = label.NewPainter(label.SystemDirs()); err != nil {
-			return false, err
-		}
-	}
 	b := t.box
 	style := label.Style{Size: max(10, min(b.h/9, c.opts.Height/36)), MaxWidth: b.w, Text: color.NRGBA{R: 255, G: 255, B: 255, A: 255}}
 	if t.video.file != "" {
@@ -120,9 +113,9 @@ func (c *composer) addLabel(g *graph, t tile) (complete bool, err error) {
 	} else if style.Size = max(10, min(b.h/8, c.opts.Height/18)); c.opts.Light {
 		style.Text = color.NRGBA{A: 255}
 	}
-	img, complete := c.painter.Draw(t.name, style)
+	img, complete, err := c.drawName(t.name, style)
 	if img == nil {
-		return complete, nil
+		return complete, err
 	}
 	w, h := img.Rect.Dx(), img.Rect.Dy()
 	x, y := b.x, b.y+b.h-h
@@ -136,4 +129,18 @@ func (c *composer) addLabel(g *graph, t tile) (complete bool, err error) {
 	g.args = append(g.args, "-pixel_format", "rgba", "-video_size", fmt.Sprintf("%dx%d", w, h))
 	g.overlayInput("rawvideo", name, "format=yuva420p", even(x), even(y))
 	return complete, os.WriteFile(filepath.Join(c.work, name), img.Pix, 0o600)
+}
+
+// drawName is label.Painter.Draw. It scans the fonts for the first name.
+func (c *composer) drawName(name string, style label.Style) (img *image.NRGBA, complete bool, err error) {
+	if name == "" {
+		return nil, true, nil
+	}
+	if c.painter == nil {
+		if c.painter, err = label.NewPainter(label.SystemDirs()); err != nil {
+			return nil, false, err
+		}
+	}
+	img, complete = c.painter.Draw(name, style)
+	return img, complete, nil
 }

@@ -5,19 +5,23 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"dragoman/media/recorder/capture/label"
 )
 
 const (
 	// partialFile is the output of the running FFmpeg, in the working directory.
 	partialFile = "partial"
-	// warningsSuffix is added to the name of a piece for the file with its warnings.
-	warningsSuffix = ".txt"
+	// notesSuffix is added to the name of a piece for the file with its fingerprint and its warnings, one per line.
+	notesSuffix = ".txt"
 )
 
 // piece is a scene as one run of FFmpeg encodes it.
@@ -63,14 +67,15 @@ func (c *composer) renderPieces(ctx context.Context) error {
 	for _, p := range c.pieces {
 		cost := c.estimateCost(p)
 		c.meter.total += cost
-		_, err := os.Stat(filepath.Join(c.work, p.name))
-		stored, readErr := os.ReadFile(filepath.Join(c.work, p.name+warningsSuffix))
-		if err != nil || readErr != nil {
+		if found, ok := c.findFinished(p); ok {
+			c.meter.reused += cost
+			c.warnings.add(found...)
+		} else {
 			missing = append(missing, p)
-			continue
 		}
-		c.meter.reused += cost
-		c.warnings.add(strings.Split(string(stored), "\n")...)
+		if ctx.Err() != nil {
+			return fmt.Errorf("composition stopped: %w", context.Cause(ctx))
+		}
 	}
 	for _, p := range missing {
 		if err := c.meter.report(); err != nil {
@@ -81,17 +86,59 @@ func (c *composer) renderPieces(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		path := filepath.Join(c.work, p.name)
-		if err := os.WriteFile(path+warningsSuffix, []byte(strings.Join(found, "\n")), 0o600); err != nil {
-			return err
-		}
-		if _, err := commitFile(filepath.Join(c.work, partialFile), path); err != nil {
+		if err := c.storePiece(p, found); err != nil {
 			return err
 		}
 		c.warnings.add(found...)
 		c.meter.add(c.estimateCost(p), time.Since(start))
 	}
 	return nil
+}
+
+// storePiece makes partialFile the finished piece.
+func (c *composer) storePiece(p piece, found warnings) error {
+	path := filepath.Join(c.work, p.name)
+	if _, err := commitFile(filepath.Join(c.work, partialFile), path); err != nil {
+		return err
+	}
+	sum, err := c.fingerprint(p)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path+notesSuffix, []byte(sum+"\n"+strings.Join(found, "\n")), 0o600)
+}
+
+// findFinished returns the warnings of a piece that an earlier attempt has stored, if the piece is still valid.
+func (c *composer) findFinished(p piece) (warnings, bool) {
+	notes, err := os.ReadFile(filepath.Join(c.work, p.name+notesSuffix))
+	if err != nil {
+		return nil, false
+	}
+	lines := strings.Split(string(notes), "\n")
+	sum, err := c.fingerprint(p)
+	return lines[1:], err == nil && sum == lines[0]
+}
+
+// fingerprint changes if a piece's file is damaged, FFmpeg is replaced, or a missing font is installed.
+func (c *composer) fingerprint(p piece) (string, error) {
+	program, err := os.Stat(c.opts.FFmpeg)
+	if err != nil {
+		return "", err
+	}
+	f, err := os.Open(filepath.Join(c.work, p.name))
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	complete := make([]bool, len(p.tiles))
+	for i, t := range p.tiles {
+		if _, complete[i], err = c.drawName(t.name, label.Style{Size: 10, MaxWidth: 1000}); err != nil {
+			return "", err
+		}
+	}
+	sum := crc32.NewIEEE()
+	_, err = io.Copy(sum, f)
+	return fmt.Sprint(sum.Sum32(), program.Size(), program.ModTime().Unix(), complete), err
 }
 
 // renderPiece encodes a piece into partialFile. If that fails, it replaces the video that cannot be read and tries again.
@@ -163,7 +210,7 @@ func (c *composer) deleteScratch() error {
 	}
 	entries, err := os.ReadDir(c.work)
 	for _, e := range entries {
-		if !planned[strings.TrimSuffix(e.Name(), warningsSuffix)] {
+		if !planned[strings.TrimSuffix(e.Name(), notesSuffix)] {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(c.work, e.Name())))
 		}
 	}

@@ -10,10 +10,10 @@ type Progress struct {
 
 // Costs are seconds of CPU time on a typical core.
 const (
-	runCost    = 0.2   // to start FFmpeg
-	decodeCost = 0.08  // per second of a source's video
-	pixelCost  = 6e-9  // per encoded pixel
-	joinCost   = 0.015 // per second of the result, mostly for its audio
+	runCost    = 0.2  // to start FFmpeg
+	decodeCost = 0.17 // per second of a source's video
+	pixelCost  = 1e-8 // per encoded pixel
+	joinCost   = 0.02 // per second of the result, mostly for its audio
 )
 
 func (c *composer) estimateCost(p piece) float64 {

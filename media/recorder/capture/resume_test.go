@@ -47,7 +47,7 @@ func TestPartsAndPauses(t *testing.T) {
 		Event{Millis: 4000, Type: EventSpeaker, Participant: ann}, Event{Millis: 6000, Type: EventPause})
 	last, out := writePart(t, 20, 2), filepath.Join(t.TempDir(), "out.ogg")
 	result, err := Compose(t.Context(), next, out, ComposeOptions{Format: Ogg, Parts: []string{last, t.TempDir(), hung}})
-	if err != nil || result.Duration != 11*time.Second || len(result.Warnings) != 1 {
+	if err != nil || result.Duration != 11*time.Second || len(result.Warnings) != 2 {
 		t.Fatal(result, err)
 	}
 	var heard []byte
@@ -63,6 +63,16 @@ func TestPartsAndPauses(t *testing.T) {
 		if got := fmt.Sprint(l.Position(testEpoch.Add(at * time.Second))); got != want {
 			t.Errorf("second %d is at %s, want %s", at, got, want)
 		}
+	}
+}
+
+func TestUnrepairedPartIsComposed(t *testing.T) {
+	crashed, dir := writePart(t, 0, 5), writePart(t, 10, 2)
+	index, _ := os.Stat(filepath.Join(crashed, IndexFile))
+	os.Truncate(filepath.Join(crashed, IndexFile), index.Size()-5)
+	result, err := Compose(t.Context(), dir, filepath.Join(dir, "out.ogg"), ComposeOptions{Format: Ogg, Parts: []string{crashed}})
+	if err != nil || result.Duration != 7*time.Second || len(result.Warnings) != 1 {
+		t.Error(result, err)
 	}
 }
 
@@ -112,7 +122,7 @@ func TestCompositionResumes(t *testing.T) {
 	}
 }
 
-func TestOtherOptionsReuseNoPiece(t *testing.T) {
+func TestOnlyValidPiecesAreReused(t *testing.T) {
 	dir, yield, first := writePart(t, 0, 150), errors.New("yield"), 0
 	opts := ComposeOptions{FFmpeg: fakeFFmpeg(t, writeOutput), Progress: func(p Progress) error {
 		if p.Done > 0 {
@@ -121,12 +131,22 @@ func TestOtherOptionsReuseNoPiece(t *testing.T) {
 		first++
 		return nil
 	}}
-	for _, opts.Light = range []bool{false, false, true} {
+	for _, change := range []func(){
+		func() {},
+		func() {}, // the only attempt that reuses the piece
+		func() { opts.Light = true },
+		func() { opts.FFmpeg = fakeFFmpeg(t, writeOutput+" # upgraded") },
+		func() {
+			pieces, _ := filepath.Glob(filepath.Join(dir, workDir, "*.mp4"))
+			os.Truncate(pieces[0], 1)
+		},
+	} {
+		change()
 		if _, err := Compose(t.Context(), dir, filepath.Join(dir, "out.mp4"), opts); !errors.Is(err, yield) {
 			t.Fatal(err)
 		}
 	}
-	if left, _ := os.ReadDir(filepath.Join(dir, workDir)); first != 2 || len(left) != 2 {
+	if left, _ := os.ReadDir(filepath.Join(dir, workDir)); first != 4 || len(left) != 2 {
 		t.Errorf("the first piece was encoded %d times; the working directory has %v", first, left)
 	}
 }

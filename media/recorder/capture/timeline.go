@@ -2,8 +2,10 @@ package capture
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -37,7 +39,7 @@ type Turn struct {
 	Name        string               `json:"name"`
 }
 
-// ReadTimeline returns the timeline that Compose gives the captures in dirs. It needs only their indexes.
+// ReadTimeline returns the timeline that Compose gives the captures in dirs. Of ended ones, it needs only the indexes.
 func ReadTimeline(dirs ...string) (*Timeline, error) {
 	parts, err := readParts(dirs)
 	if err != nil {
@@ -83,9 +85,9 @@ type clip struct {
 func readParts(dirs []string) (parts []*part, err error) {
 	var skipped error
 	for _, dir := range dirs {
-		switch x, err := ReadIndex(dir); {
+		switch p, err := readPart(dir); {
 		case err == nil:
-			parts = append(parts, &part{Index: x, dir: dir})
+			parts = append(parts, p)
 		case errors.Is(err, fs.ErrNotExist), errors.Is(err, errInvalidIndex):
 			skipped = err
 		default:
@@ -97,6 +99,17 @@ func readParts(dirs []string) (parts []*part, err error) {
 	}
 	slices.SortStableFunc(parts, func(a, b *part) int { return a.Start.Compare(b.Start) })
 	return parts, nil
+}
+
+// readPart reads a capture's index. A capture that could not be repaired lasts as long as its audio.
+func readPart(dir string) (*part, error) {
+	x, err := ReadIndex(dir)
+	if err == nil && !x.Ended && x.HasMix {
+		_, err = readMix(context.Background(), filepath.Join(dir, MixFile), func(at time.Duration, _ []byte) {
+			x.Duration = max(x.Duration, at+audioFrame)
+		})
+	}
+	return &part{Index: x, dir: dir}, err
 }
 
 // selectClips cuts out the pauses. In an overlap it prefers the earlier part, because the later one waits for key frames.
