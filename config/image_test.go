@@ -65,7 +65,7 @@ func TestRecordingImage(t *testing.T) {
 	for name, value := range service.Environment {
 		t.Setenv(name, value)
 	}
-	l, err := Load(Options{File: file(t, "dev: true"), Sections: sections()})
+	l, err := Load(Options{File: file(t, "data_dir: /data\nhttp: {public_url: https://meet.example.org, trusted_proxies: [172.16.0.0/12]}"), Sections: sections()})
 	if err != nil || len(l.Unused) > 0 || !strings.HasPrefix(l.Recorder.Dir, "/data/") {
 		t.Errorf("%v, %q, %q", err, l.Unused, l.Recorder.Dir)
 	}
