@@ -26,6 +26,14 @@ type recorded struct {
 	own  bool        // the publisher has sent the request itself
 }
 
+// findStarter returns the participant that has sent a request, or zero for a sender on another connection or outside the room.
+func (r recorded) findStarter(q *request) bridge.ParticipantID {
+	if r.in == nil || q.from != nil {
+		return bridge.ParticipantID{}
+	}
+	return r.in.self.ID
+}
+
 // recorderAction handles recorder_action for a session of this connection.
 func (m *mediaSession) recorderAction(ctx context.Context, q *request) (any, error) {
 	if isPrivate(m.kind) || m.membership == nil || m.membership.waiting || m.pub.IsZero() {
@@ -101,12 +109,10 @@ func (h *connHandler) startRecording(ctx context.Context, q *request, of recorde
 	service, uri := h.server.env.Recorder, q.values.text("uri")
 	req := recording.Request{
 		Room: of.room, Scope: recording.Tracks, Format: recording.WebM, Key: key, Group: key, Dialect: Name, By: h.grant.User, ByName: h.user,
+		Starter: of.findStarter(q),
 	}
 	if !h.actsAsController(q) { // an application records for many users
 		req.Client = bridge.Creator{User: h.grant.User, Remote: h.conn.Remote}
-	}
-	if of.in != nil && q.from == nil {
-		req.Starter = of.in.self.ID
 	}
 	if of.has[bridge.Audio] {
 		req.Audio = of.pub

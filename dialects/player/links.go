@@ -7,7 +7,7 @@ import (
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
-	"encoding/base64"
+	"encoding/base32"
 	"encoding/binary"
 	"strconv"
 	"strings"
@@ -81,7 +81,8 @@ func (s *Service) newLink(id bridge.UUID, c claims) (recording.Link, error) {
 		return recording.Link{}, bridge.Errorf(bridge.Unavailable, "cannot create a link: the server is not listening")
 	}
 	plain, err := binary.Append(nil, binary.BigEndian, c)
-	key := bridge.Secret(base64.RawURLEncoding.EncodeToString(s.aead.Seal(nil, nil, plain, id[:])))
+	// The 60 bytes need no padding. Mail and chat programs would cut off a final "-" or "_" of base64.
+	key := bridge.Secret(base32.StdEncoding.EncodeToString(s.aead.Seal(nil, nil, plain, id[:])))
 	path := bridge.Secret(prefix+id.String()+"/#key=") + key
 	return recording.Link{URL: bridge.Secret(strings.TrimSuffix(root.String(), "/")) + path, Path: path, Key: key, Expires: c.grant(id).Expires}, err
 }
@@ -89,7 +90,7 @@ func (s *Service) newLink(id bridge.UUID, c claims) (recording.Link, error) {
 // openKey returns the grant of a key, and whether the key was issued for the recording.
 func (s *Service) openKey(id bridge.UUID, key bridge.Secret) (bridge.Grant, bool) {
 	var c claims
-	data, err := base64.RawURLEncoding.DecodeString(string(key))
+	data, err := base32.StdEncoding.DecodeString(string(key))
 	if err == nil {
 		data, err = s.aead.Open(nil, nil, data, id[:])
 	}

@@ -34,7 +34,7 @@ const de = {
   recording: "Aufzeichnung",
   timeline: "Verlauf",
   download: "Herunterladen ({})",
-  downloadCaptions: "Untertitel speichern",
+  downloadCaptions: "Untertitel",
   expiry: "Wer diesen Link hat, kann die Aufzeichnung bis zum {} abspielen.",
   seek: "Zu {} springen",
   unnamed: "Gast",
