@@ -9,6 +9,7 @@ import (
 	"dragoman/dialects"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/player"
+	"dragoman/media/recorder"
 	"dragoman/media/recorder/timeline"
 )
 
@@ -17,7 +18,13 @@ func openTimelines(_ context.Context, s *Server) error {
 	if s.recorder.starter == nil {
 		return nil
 	}
-	s.recorder.timelines = timeline.New(s.db.Timelines(), s.log.With("part", "recorder"))
+	s.recorder.timelines = timeline.New(timeline.Config{
+		Store: s.db.Timelines(), Log: s.log.With("part", "recorder"),
+		ReadRoom: func(ctx context.Context, room bridge.RoomID) (bridge.Snapshot, error) {
+			return bridge.ReadRoom(ctx, s.allRooms(), room, recorder.Dialect)
+		},
+		RevokeStarter: func(ctx context.Context, r recording.Recording) error { return s.recorder.player.RevokeStarter(ctx, r) },
+	})
 	s.life.onStop(func(context.Context) error {
 		s.recorder.timelines.Close()
 		return nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"embed"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -62,6 +63,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request, id bridge.UUID, 
 	if name == "media" {
 		content, file, err := s.env.Recorder.Open(r.Context(), id, "")
 		if err == nil {
+			w.Header().Set("ETag", fmt.Sprintf(`"%x"`, file.Size)) // a retry can replace the file between two range requests
 			dialects.ServeRecording(w, r, file, content)
 		}
 		return err

@@ -184,7 +184,8 @@ func TestStarterGetsNotices(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		ann := w.room.Enter("Ann", bridge.Moderator)
 		w.notify(recording.Starting)
-		w.expect(http.StatusOK, receivedKey(w.mo))
+		first := receivedKey(w.mo)
+		w.expect(http.StatusOK, first)
 
 		w.mo.Leaves()
 		mo := w.joinAsStarter()
@@ -195,7 +196,8 @@ func TestStarterGetsNotices(t *testing.T) {
 		w.notify(recording.Complete)
 		w.expect(http.StatusOK, receivedKey(mo))
 
-		w.ok(w.player.Revoke(t.Context(), w.rec.ID, ""))
+		w.ok(w.player.RevokeStarter(t.Context(), w.rec))
+		w.expect(http.StatusForbidden, first)
 		if w.notify(recording.Complete); receivedKey(mo)+receivedKey(ann) != "" {
 			t.Error("a link was sent after its revocation, or to another moderator")
 		}

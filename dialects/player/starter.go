@@ -33,13 +33,26 @@ func (s *Service) NotifyStarter(ctx context.Context, r recording.Recording) {
 	case r.State == recording.Starting:
 		err = s.sendNotice(ctx, r, "Save this link to watch your recording later: "+string(link.URL))
 	case isReady(r):
-		err = errors.Join(s.sendNotice(ctx, r, "Your recording is ready: "+string(link.URL)), s.sendMail(ctx, r, link))
+		err = errors.Join(s.sendNotice(ctx, r, "Your recording "+describeReady(r)+": "+string(link.URL)), s.sendMail(ctx, r, link))
 	default:
 		err = s.sendMail(ctx, r, link)
 	}
 	if err != nil && !errors.Is(err, errInvalidLink) {
 		s.env.Log.Warn("sending the link of a recording failed", "recording", r.ID, "err", err)
 	}
+}
+
+// RevokeStarter revokes the links that NotifyStarter has sent, and prevents further ones.
+func (s *Service) RevokeStarter(ctx context.Context, r recording.Recording) error {
+	return s.env.Revocations.RevokeGrant(ctx, newClaims(r.By, r.Created, 0).grant(r.ID).ID)
+}
+
+// describeReady returns the predicate for a recording that isReady.
+func describeReady(r recording.Recording) string {
+	if r.RetryAt.IsZero() {
+		return "is ready"
+	}
+	return "is ready in a preliminary version"
 }
 
 func isReady(r recording.Recording) bool {
@@ -101,13 +114,13 @@ func (s *Service) sendMail(ctx context.Context, r recording.Recording, link reco
 		return ignoreAbsence(err)
 	}
 	mail := persist.Mail{To: persist.Contact{Name: account.Name, Mail: account.Mail}, Sender: account.ID}
-	subject, outcome := "Recording ready: ", "is ready"
+	subject, outcome := "Recording ready: ", describeReady(r)
 	if !isReady(r) {
 		subject, outcome = "Recording failed: ", "has failed: "+r.Reason
 	}
 	mail.Subject = subject + titleOf(r)
 	mail.Text = fmt.Sprintf("Your recording of \"%s\" from %s %s.\n", titleOf(r), r.Created.UTC().Format(timeLayout), outcome)
-	if !isReady(r) && !r.RetryAt.IsZero() {
+	if !r.RetryAt.IsZero() {
 		mail.Text += "The server will try again to finish it.\n"
 	}
 	if len(r.Files) > 0 {

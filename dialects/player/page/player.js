@@ -98,6 +98,17 @@ function showPlayer(recording, file) {
   byID("player").hidden = false;
 }
 
+/**
+ * Reloads the page when the server has replaced a preliminary file.
+ * @param {MediaFile} file
+ */
+function awaitReplacement(file) {
+  setInterval(async () => {
+    const response = await fetch("media", { method: "HEAD", headers }).catch(() => undefined);
+    if (response?.ok && Number(response.headers.get("Content-Length") ?? file.size) !== file.size) location.reload();
+  }, 5 * retryDelay);
+}
+
 async function load() {
   const response = await fetch("recording.json", { headers }).catch(() => undefined);
   /** @type {Recording | undefined} */
@@ -112,6 +123,7 @@ async function load() {
   byID("expiry").textContent = text("expiry", formatDate(recording.expires));
   if (recording.file) {
     showPlayer(recording, recording.file);
+    if (recording.retrying) awaitReplacement(recording.file);
   } else if (!recording.retrying && (recording.state === "failed" || recording.state === "aborted")) {
     showStatus(text(recording.state));
   } else {

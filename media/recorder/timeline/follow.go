@@ -49,6 +49,9 @@ type Follower struct {
 	paused bool
 	people map[bridge.ParticipantID]*person
 	used   map[recording.NoteKind]int // bytes
+
+	authors map[bridge.ParticipantID]guestKey // the participants that have notes
+	kicked  time.Time                         // when the starter was kicked; zero if it was not, or has returned
 }
 
 // Follow starts with a session's snapshot. The caller must close the result.
@@ -57,20 +60,22 @@ func (s *Service) Follow(e recording.Entry, at bridge.Snapshot) *Follower {
 		return nil
 	}
 	f := &Follower{
-		out: &writer{service: s, id: e.ID, ended: make(chan struct{})}, owners: e.Owners,
+		out: &writer{service: s, rec: e.Recording, ended: make(chan struct{})}, owners: e.Owners,
 		hasAudio: !e.VideoOnly && (e.Scope != recording.Tracks || !e.Audio.IsZero()) && e.Source != bridge.Screen,
 		room:     at.Room, paused: e.Paused, people: map[bridge.ParticipantID]*person{}, used: map[recording.NoteKind]int{},
+		authors: map[bridge.ParticipantID]guestKey{},
 	}
 	for _, p := range at.Participants {
 		f.setParticipant(p)
 	}
-	s.writers.Go(f.out.run)
+	s.writers.Go(func() { f.out.run(f.readGroupObjections) })
 	return f
 }
 
 // Close ends the capture. The remaining notes are stored in the background.
 func (f *Follower) Close() {
 	if f != nil {
+		f.trackStarter(nil)
 		close(f.out.ended)
 	}
 }
@@ -88,6 +93,7 @@ func (f *Follower) Observe(event bridge.Event) {
 	if f == nil {
 		return
 	}
+	f.trackStarter(event)
 	switch e := event.(type) {
 	case bridge.RoomChanged:
 		e.Room.Recording = f.room.Recording // a merged RoomChanged may be newer than the next Recording event
@@ -100,6 +106,8 @@ func (f *Follower) Observe(event bridge.Event) {
 		f.setParticipant(e.P).since = time.Time{}
 	case bridge.Changed:
 		f.setParticipant(e.P)
+	case bridge.Elsewhere:
+		f.applyObjection(e.P)
 	case bridge.Left:
 		delete(f.people, e.P.ID)
 	case bridge.Talking:
@@ -115,15 +123,15 @@ func (f *Follower) Observe(event bridge.Event) {
 	}
 }
 
-// setParticipant stores a participant's state. An objection also deletes its earlier chat and captions.
+// setParticipant stores a participant's state.
 func (f *Follower) setParticipant(is bridge.Participant) *person {
 	p := f.people[is.ID]
 	if p == nil {
 		p = &person{talking: is.Talking}
 		f.people[is.ID] = p
 	}
-	if is.Consent == bridge.ConsentNo && p.Consent != bridge.ConsentNo {
-		f.out.queue(change{remove: []recording.NoteFilter{{Participant: is.ID, User: is.User}}})
+	if is.Consent != p.Consent {
+		f.applyObjection(is)
 	}
 	p.Participant = is
 	f.updateInclusion(p)
@@ -186,7 +194,8 @@ func (f *Follower) addNote(p *person, n recording.Note) {
 		return
 	}
 	if f.used[n.Kind] += noteOverhead + len(n.Name) + len(n.Text); f.used[n.Kind] >= maxBytes {
-		f.out.service.log.Warn("the timeline of a recording is full; dropping further notes", "recording", f.out.id, "kind", n.Kind, "bytes", maxBytes)
+		f.out.service.cfg.Log.Warn("the timeline of a recording is full; dropping further notes", "recording", f.out.rec.ID, "kind", n.Kind, "bytes", maxBytes)
 	}
+	f.authors[p.ID] = guestKey{p.Name, p.Remote}
 	f.out.queue(change{add: []recording.Note{n}})
 }

@@ -26,10 +26,19 @@ const (
 	batchSize = 500
 )
 
+// Config holds the dependencies of a Service.
+type Config struct {
+	Store recording.Timelines
+	Log   *slog.Logger
+	// ReadRoom is bridge.ReadRoom.
+	ReadRoom func(context.Context, bridge.RoomID) (bridge.Snapshot, error)
+	// RevokeStarter is called, until it succeeds, if a meeting continues after the recording's starter was kicked.
+	RevokeStarter func(context.Context, recording.Recording) error
+}
+
 // Service writes the timelines of one node's recordings. A nil Service stores nothing.
 type Service struct {
-	store   recording.Timelines
-	log     *slog.Logger
+	cfg     Config
 	ctx     context.Context
 	cancel  context.CancelFunc
 	writers sync.WaitGroup
@@ -37,8 +46,8 @@ type Service struct {
 }
 
 // New returns a Service. The caller must call Close.
-func New(store recording.Timelines, log *slog.Logger) *Service {
-	s := &Service{store: store, log: log}
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -98,7 +107,7 @@ func (c *change) merge(later change) {
 func (s *Service) write(ctx context.Context, id bridge.UUID, c change) error {
 	for len(c.remove)+len(c.add) > 0 {
 		n := min(len(c.add), batchSize)
-		if err := s.store.Update(ctx, id, c.remove, c.add[:n]); err != nil {
+		if err := s.cfg.Store.Update(ctx, id, c.remove, c.add[:n]); err != nil {
 			return err
 		}
 		c = change{add: c.add[n:]}
@@ -109,7 +118,8 @@ func (s *Service) write(ctx context.Context, id bridge.UUID, c change) error {
 // writer stores the changes of one capture, so that the capture never waits for the store.
 type writer struct {
 	service *Service
-	id      bridge.UUID
+	rec     recording.Recording
+	revoke  atomic.Bool // Config.RevokeStarter is due
 	ended   chan struct{}
 
 	mu      sync.Mutex
@@ -124,11 +134,17 @@ func (w *writer) queue(c change) {
 
 // flush stores the pending changes. After a temporary failure they stay pending.
 func (w *writer) flush(ctx context.Context) error {
+	if w.revoke.Load() {
+		if err := w.service.cfg.RevokeStarter(ctx, w.rec); err != nil {
+			return err
+		}
+		w.revoke.Store(false)
+	}
 	w.mu.Lock()
 	c := w.pending
 	w.pending = change{}
 	w.mu.Unlock()
-	err := w.service.write(ctx, w.id, c)
+	err := w.service.write(ctx, w.rec.ID, c)
 	if err == nil || bridge.CodeOf(err) == bridge.NotFound { // the recording was deleted
 		return nil
 	}
@@ -139,7 +155,8 @@ func (w *writer) flush(ctx context.Context) error {
 	return err
 }
 
-func (w *writer) run() {
+// run calls finish after the capture has ended, and before the last write.
+func (w *writer) run(finish func(context.Context)) {
 	tick := time.NewTicker(writeInterval)
 	defer tick.Stop()
 	for running := true; running; {
@@ -150,6 +167,7 @@ func (w *writer) run() {
 			running = false
 		}
 	}
+	finish(w.service.ctx)
 	ctx, cancel := context.WithTimeout(w.service.ctx, retryTime)
 	defer cancel()
 	for err := w.flush(ctx); err != nil; err = w.flush(ctx) {
@@ -157,7 +175,7 @@ func (w *writer) run() {
 		case <-tick.C:
 		case <-ctx.Done():
 			w.service.dropped.Add(uint64(len(w.pending.add)))
-			w.service.log.Warn("storing the chat and captions of a recording failed", "recording", w.id, "err", err)
+			w.service.cfg.Log.Warn("storing the chat and captions of a recording failed", "recording", w.rec.ID, "err", err)
 			return
 		}
 	}

@@ -26,6 +26,8 @@ type meeting struct {
 	ann, ben bridge.Participant
 	down     atomic.Bool
 	stored   change
+	inGroups []bridge.Participant
+	revoked  bool
 }
 
 func (m *meeting) Update(_ context.Context, _ bridge.UUID, remove []recording.NoteFilter, add []recording.Note) error {
@@ -41,9 +43,17 @@ func inMeeting(t *testing.T, rule string, test func(*meeting)) {
 		m := &meeting{t: t}
 		m.ann = bridge.Participant{ID: bridge.NewParticipantID(), Name: "Ann", Shows: bridge.ShowsRecording}
 		m.ben = bridge.Participant{ID: bridge.NewParticipantID(), Name: "Ben", Shows: bridge.ShowsRecording}
-		m.service = New(m, slog.New(slog.DiscardHandler))
-		room := bridge.Info{Recording: true, KnowsConsent: true, Settings: bridge.Settings{Consent: rule}}
-		m.Follower = m.service.Follow(recording.Entry{}, bridge.Snapshot{Room: room, Participants: []bridge.Participant{m.ann, m.ben}})
+		m.service = New(Config{
+			Store: m, Log: slog.New(slog.DiscardHandler),
+			ReadRoom: func(context.Context, bridge.RoomID) (bridge.Snapshot, error) {
+				return bridge.Snapshot{Elsewhere: m.inGroups}, nil
+			},
+			RevokeStarter: func(context.Context, recording.Recording) error { m.revoked = true; return nil },
+		})
+		var e recording.Entry
+		e.Starter = m.ann.ID
+		room := bridge.Info{Recording: true, KnowsConsent: true, Breakouts: &bridge.Breakouts{}, Settings: bridge.Settings{Consent: rule}}
+		m.Follower = m.service.Follow(e, bridge.Snapshot{Room: room, Participants: []bridge.Participant{m.ann, m.ben}})
 		wait(time.Minute)
 		test(m)
 	})
@@ -182,4 +192,38 @@ func TestSave(t *testing.T) {
 			m.t.Errorf("Ben starts after %v", got)
 		}
 	})
+}
+
+func TestObjectionAfterLeaving(t *testing.T) {
+	for _, object := range []func(*meeting){
+		func(m *meeting) { m.Observe(bridge.Elsewhere{P: m.ben, Gone: true}) },
+		func(m *meeting) { m.inGroups = append(m.inGroups, m.ben) },
+		func(m *meeting) { m.ben.ID = bridge.NewParticipantID(); m.Observe(bridge.Joined{P: m.ben}) },
+	} {
+		inMeeting(t, "", func(m *meeting) {
+			m.say(m.ann, "stays")
+			m.say(m.ben, "before")
+			m.Observe(bridge.Left{P: m.ben})
+			m.ben.Consent = bridge.ConsentNo
+			object(m)
+			m.expect("chat Ann: stays")
+		})
+	}
+}
+
+func TestKickedStarterLosesLink(t *testing.T) {
+	for _, tt := range []struct {
+		why                bridge.Reason
+		continues, revoked bool
+	}{{bridge.ByModerator, true, true}, {bridge.ByModerator, false, false}, {bridge.ByWish, true, false}} {
+		inMeeting(t, "", func(m *meeting) {
+			if m.Observe(bridge.Left{P: m.ann, Reason: tt.why}); !tt.continues {
+				m.Observe(bridge.Left{P: m.ben, Reason: tt.why})
+			}
+			wait(time.Minute)
+			if m.expect(); m.revoked != tt.revoked {
+				m.t.Errorf("%+v: revoked is %v", tt, m.revoked)
+			}
+		})
+	}
 }
