@@ -236,7 +236,7 @@ func actions() []*action {
 		meets, reads, hears, finds, enters, renames, describesItself, raisesHand, speaks, films, shares, unmutes, receives,
 		endsStream, mutes, setsRole, permits, lowersHands, kicks, admits, sendsToWait, renamesOther, takesOver, invites, says, whispers, types,
 		hasSeen, clearsChat, sends, puts, locks, setsSecrets, describes, setsWaiting, allowsHands, allowsChat, setsMax,
-		setsEnd, records, stopsRecording, consents, endsRoom, opensGroups, closesGroups, entersGroup,
+		setsEnd, records, stopsRecording, consents, endsRoom, opensGroups, closesGroups, messagesGroups, entersGroup,
 	}
 }
 
