@@ -116,7 +116,10 @@ func TestGroupCloseAtEndIsOmitted(t *testing.T) {
 	})
 }
 
-func TestRecordingInMemoryIsBounded(t *testing.T) {
+// In real time, a busy host would add a wait step.
+func TestRecordingInMemoryIsBounded(t *testing.T) { synctest.Test(t, testMemoryIsBounded) }
+
+func testMemoryIsBounded(t *testing.T) {
 	r := NewTranscriber("x", "t")
 	r.to.(*memorySink).script.Steps = make([]transcript.Step, transcript.MaxSteps-2)
 	for i := range 40 {
