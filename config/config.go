@@ -218,7 +218,7 @@ type Lobby struct {
 	LoginLife time.Duration
 	// Number of stored rooms and meetings at which a user can create no more on the page. Must be positive.
 	MaxRooms int
-	// Number of a room's links, including revoked ones, at which its owner can create no more. Must be positive.
+	// Number of a room's links at which its owner can create no more. Must be positive.
 	MaxLinks int
 }
 

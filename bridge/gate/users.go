@@ -209,6 +209,12 @@ func (u *Users) Lookup(name string) (bridge.Principal, bool) {
 	return who.grant(name), true
 }
 
+// PasswordHash returns the stored hash of a user, or "" if the user is not listed.
+func (u *Users) PasswordHash(name string) bridge.Secret {
+	who, _ := u.find(name)
+	return who.hash
+}
+
 func (u userEntry) grant(name string) bridge.Principal {
 	return bridge.Principal{User: bridge.UserID(fileUserPrefix + name), Name: cmp.Or(u.name, name), Profile: profileOf(u.mail)}
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -73,4 +74,18 @@ func (s invites) Change(ctx context.Context, code persist.InviteCode, change fun
 		return err
 	})
 	return i, err
+}
+
+// PruneInvites deletes a room's invites that are deactivated, or have expired more than a week ago. Personal invites
+// remain, because the next mail would create them again; see persist.InviteCode.Derived.
+func (db *DB) PruneInvites(ctx context.Context, room bridge.RoomID) error {
+	return db.writeTx(ctx, "invite", func(ctx context.Context, tx *sql.Tx) error {
+		all, err := collect(ctx, tx, scanInvite, `SELECT `+inviteColumns+` FROM invites WHERE room = $1`, string(room))
+		for _, i := range all {
+			if err == nil && !i.Code.Derived() && !i.Good(time.Now().Add(-expiredGrantLife)) {
+				_, err = tx.ExecContext(ctx, `DELETE FROM invites WHERE code = $1`, idText(i.Code))
+			}
+		}
+		return err
+	})
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"dragoman/bridge/notify/smtptest"
 	"dragoman/dialects/ahoy/client"
 	asn "dragoman/dialects/asn/client"
 	"dragoman/e2e/testkit/vacant"
@@ -56,6 +57,8 @@ func followGuide(t *testing.T, binary string) {
 	}
 	cert, key := pair(t)
 	https, web, admin := vacant.Addr(t), vacant.Addr(t), vacant.Addr(t)
+	smtp, _ := smtptest.Start(t)
+	script = strings.NewReplacer("localhost:25", smtp, "/var/lib/dragoman", filepath.Join(etc, "data")).Replace(script)
 	c := exec.CommandContext(t.Context(), "bash", "-c", script+"turn meeting")
 	c.Env = append(os.Environ(), "etc="+etc, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "SSL_CERT_FILE="+cert,
 		"DRAGOMAN_HTTP_LISTEN="+web, "DRAGOMAN_HTTP_PUBLIC_URL=https://"+https, "DRAGOMAN_ADMIN_LISTEN="+admin, "DRAGOMAN_ADMIN_URL="+admin,

@@ -11,16 +11,17 @@ import (
 	"dragoman/dialects/asn"
 	"dragoman/dialects/k3k"
 	"dragoman/dialects/lobby"
+	"dragoman/dialects/lobby/home"
 	"dragoman/dialects/lobby/meeting"
 	"dragoman/dialects/spreed"
 )
 
 // meetingServers returns lobby.Config.Meeting.
-func (set *dialectSet) meetingServers(shared dialects.Env) func(dialect string) lobby.Meeting {
+func (set *dialectSet) meetingServers(shared dialects.Env, hosts *home.Server) func(dialect string) lobby.Meeting {
 	env := set.completeEnv(shared)
 	env.Outside, env.Log, env.Counts = set.publicEndpoints(enabledDialect{}), shared.Log.With("dialect", meeting.Name), &set.lobbyCounts
 	return func(dialect string) lobby.Meeting {
-		return meeting.New(meeting.Options{Env: env, Policy: set.guestPolicy(env, dialect)})
+		return meeting.New(meeting.Options{Env: env, Policy: set.guestPolicy(env, dialect), Account: hosts.Identify})
 	}
 }
 

@@ -34,6 +34,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, mailMetrics()...)
 	appendUnique(&all, webhookMetrics()...)
 	appendUnique(&all, budgetMetrics()...)
+	appendUnique(&all, homeMetrics()...)
 	appendUnique(&all, recorderMetrics()...)
 	appendUnique(&all, timelineMetrics()...)
 	appendUnique(&all, whipMetrics()...)

@@ -57,6 +57,7 @@ func (set *dialectSet) countConnections() (n int64) {
 func (set *dialectSet) completeEnv(shared dialects.Env) dialects.Env {
 	shared.Dev, shared.IDs, shared.Limits = set.cfg.Dev, dialects.NewIDs(set.key), limits(set.cfg.Limits)
 	shared.Now = func() dialects.Limits { return limits(set.currentConfig().Limits) }
+	shared.CalendarDomain = set.calendarDomain()
 	return shared
 }
 
@@ -86,6 +87,9 @@ func (set *dialectSet) check(a *auth) ([]rawPort, error) {
 		return nil, err
 	}
 	if _, err := set.loadLogo(); err != nil {
+		return nil, err
+	}
+	if _, _, err := set.openLobbyPasswords(); err != nil {
 		return nil, err
 	}
 	raw, err := rawPorts(&set.cfg, routes)
@@ -130,13 +134,20 @@ func startDialects(_ context.Context, s *Server) error {
 			return ""
 		}
 	}
-	page, err := s.dialects.lobbyHandler(s.access, s.dialects.meetingServers(shared))
+	hosts, err := newHome(s, shared)
+	if err != nil {
+		return err
+	}
+	page, err := s.dialects.lobbyHandler(s.access, s.dialects.meetingServers(shared, hosts))
 	if err != nil {
 		return err
 	}
 	router, err := dialects.NewRouter(routes, page)
 	if err != nil {
 		return err
+	}
+	if s.cfg.Lobby.Enabled {
+		router.WrapFallback(hosts.Handler)
 	}
 	if service := s.whip.Load(); service != nil {
 		router.WrapFallback(service.Handler)

@@ -74,11 +74,12 @@ func (c *caller) invitations(m persist.Meeting, before []persist.Attendee) []per
 // each attendee gets a personal link.
 func (c *caller) updateMails(ctx context.Context, m persist.Meeting, before []persist.Attendee) ([]persist.Mail, error) {
 	mails, env := c.invitations(m, before), c.server.env
-	if !m.Room.Spec.Invited || env.Mail == nil {
+	page := env.Outside.MailedPage(c.request)
+	if !m.Room.Spec.Invited || env.Mail == nil || page == nil {
 		return mails, nil
 	}
 	sender := meetingmail.Sender{
-		Env: env, Organizer: m.Organizer, Account: m.UpdatedBy, Remote: c.remote(), Page: env.Outside.MailedPage(c.request),
+		Env: env, Organizer: m.Organizer, Account: m.UpdatedBy, Remote: c.remote(), Page: page,
 		CheckInviteLimit: func(context.Context, bridge.RoomID) error { return nil }, // the mail budget bounds them
 	}
 	if sender.CheckBudget() != nil {

@@ -4,7 +4,6 @@ package node
 import (
 	"crypto/rand"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -105,15 +104,15 @@ func (n *Node) waitForCluster(t testing.TB, size int) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	operator := Operator(n.Admin())
+	if keys := n.cfg.Admin.Keys; len(keys) > 0 {
+		operator.Key = keys[0].Key
+	}
 	for deadline := time.Now().Add(time.Minute); ; <-tick.C {
 		var seen struct{ Nodes []admin.Node }
-		if resp, err := client.Get(n.Admin() + "/api/v1/nodes"); err == nil {
-			err = json.NewDecoder(resp.Body).Decode(&seen)
-			resp.Body.Close()
-			if err == nil && len(seen.Nodes) == size && !slices.ContainsFunc(seen.Nodes, func(o admin.Node) bool { return !o.Answers }) {
-				return
-			}
+		err := operator.Do(t.Context(), http.MethodGet, "/api/v1/nodes", nil, &seen)
+		if err == nil && len(seen.Nodes) == size && !slices.ContainsFunc(seen.Nodes, func(o admin.Node) bool { return !o.Answers }) {
+			return
 		}
 		if time.Now().After(deadline) {
 			t.Fatalf("the nodes did not form a cluster: %+v", seen)

@@ -1,0 +1,135 @@
+package home
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/mailed"
+)
+
+const (
+	day         = 24 * time.Hour
+	maxLinkDays = 3650
+)
+
+// linkDoc is a stored invite. Its ID is that of its grant, so that the code appears in no path of the API.
+type linkDoc struct {
+	ID       bridge.GrantID `json:"id,omitempty"`
+	URL      string         `json:"url"`
+	MailedTo string         `json:"mailed_to,omitempty"`
+	Expires  time.Time      `json:"expires,omitzero"`
+}
+
+func (s *Server) describeLink(r *request, i persist.Invite) linkDoc {
+	return linkDoc{ID: i.Grant().ID, URL: s.env.Outside.Shared(r.Request).JoinPath("invite", i.Code.String()).String(), Expires: i.Expires}
+}
+
+// loadLinks returns the room in the request's path, with the invites that have not been deactivated, newest first.
+func (s *Server) loadLinks(ctx context.Context, r *request) (persist.Meeting, []persist.Invite, error) {
+	m, err := s.loadOwnRoom(ctx, r)
+	if err != nil {
+		return m, nil, err
+	}
+	invites, err := mailed.ListActive(ctx, s.env.Store.Invites(), m.Room.Spec.ID)
+	slices.Reverse(invites)
+	return m, invites, err
+}
+
+func (s *Server) listLinks(ctx context.Context, r *request) (any, error) {
+	m, invites, err := s.loadLinks(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	var doc struct {
+		listDoc[linkDoc]
+		OpenURL string `json:"open_url,omitempty"` // of a room that requires no invitation
+	}
+	if !m.Room.Spec.Invited {
+		doc.OpenURL = s.env.Outside.Shared(r.Request).String() + "?room=" + url.QueryEscape(string(m.Room.Spec.ID))
+	}
+	addresses, err := s.listAddresses(ctx, m.Attendees)
+	recipients := map[persist.InviteCode]string{}
+	for _, address := range addresses {
+		recipients[mailed.Code(s.env.IDs, m.Room.Spec.ID, address)] = address
+	}
+	for _, i := range invites {
+		// A guest can stay and return after the expiry, so the link remains revocable for a day.
+		if i.Good(time.Now().Add(-day)) && mailed.IsActive(ctx, s.env, i) {
+			link := s.describeLink(r, i)
+			link.MailedTo = recipients[i.Code]
+			doc.Items = append(doc.Items, link)
+		}
+	}
+	return doc, err
+}
+
+func (s *Server) createLink(ctx context.Context, r *request) (any, error) {
+	var form struct{ Days uint } // 0: no expiry
+	m, err := s.loadOwnRoom(ctx, r)
+	if err == nil {
+		err = r.decode(&form)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if form.Days > maxLinkDays {
+		return nil, bridge.Errorf(bridge.BadRequest, "a link can be valid for at most %d days, or without an expiry", maxLinkDays)
+	}
+	return s.storeLink(ctx, r, m.Room.Spec.ID, time.Duration(form.Days)*day)
+}
+
+// ensureLink returns one of the user's links that is valid for another day, or else creates one for a week.
+func (s *Server) ensureLink(ctx context.Context, r *request) (any, error) {
+	m, invites, err := s.loadLinks(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	for _, i := range invites {
+		if !i.Code.Derived() && i.Creator == r.user.account() && i.Good(time.Now().Add(day)) && mailed.IsActive(ctx, s.env, i) {
+			return s.describeLink(r, i), nil
+		}
+	}
+	return s.storeLink(ctx, r, m.Room.Spec.ID, 7*day)
+}
+
+func (s *Server) storeLink(ctx context.Context, r *request, room bridge.RoomID, life time.Duration) (any, error) {
+	if err := s.checkLinkLimit(ctx, room); err != nil {
+		return nil, err
+	}
+	i := persist.Invite{Code: persist.NewInviteCode(), Room: room, Creator: r.user.account(), UpdatedBy: r.user.account(), Active: true}
+	if life > 0 {
+		i.Expires = time.Now().Add(life)
+	}
+	return s.describeLink(r, i), s.env.Store.Invites().Create(ctx, i)
+}
+
+func (s *Server) checkLinkLimit(ctx context.Context, room bridge.RoomID) error {
+	_, n, err := s.env.Store.Invites().List(ctx, room, 0, 1)
+	if n >= s.cfg.MaxLinks {
+		if err := s.cfg.PruneLinks(ctx, room); err != nil {
+			return err
+		}
+		_, n, err = s.env.Store.Invites().List(ctx, room, 0, 1)
+	}
+	if n >= s.cfg.MaxLinks {
+		s.Counts.Limited.Add(1)
+		err = bridge.Errorf(bridge.TooMany, "link limit reached: the room has %d links; revoke some (lobby.max_links)", n)
+	}
+	return err
+}
+
+func (s *Server) revokeLink(ctx context.Context, r *request) (any, error) {
+	_, invites, err := s.loadLinks(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	at := slices.IndexFunc(invites, func(i persist.Invite) bool { return string(i.Grant().ID) == r.PathValue("link") })
+	if at < 0 {
+		return nil, errNotFound("link")
+	}
+	return nil, mailed.RevokeInvite(ctx, s.env, invites[at].Code, r.user.account())
+}

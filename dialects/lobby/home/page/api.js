@@ -1,0 +1,50 @@
+// The client of the page's API, and the types of its documents.
+
+import { text } from "./texts.js";
+
+/**
+ * @typedef {{name: string, sends_mail: boolean, recordings: boolean}} User
+ * @typedef {{room: string, title: string, waiting_room: boolean, present: number}} Room
+ * @typedef {Room & {id: string, starts?: string, ends: string, zone?: string, all_day: boolean, repeats: boolean, own: boolean, organizer: string, invited: number}} Meeting
+ * @typedef {{title: string, waiting_room: boolean, about?: string, starts?: string, ends?: string, zone?: string, invitees?: string[], sequence?: number}} Form
+ * @typedef {{room: string, mail_error?: string}} Saved
+ * @typedef {{id: string, url: string, mailed_to?: string, expires?: string}} Link
+ * @typedef {{id: string, title: string, created: string, seconds: number, state: string, finished: boolean, playable: boolean}} Recording
+ */
+
+/** Dispatches "change" after a successful change, and "signedout" when the server has refused the session. */
+export const events = new EventTarget();
+
+/** @type {Record<number, import("./texts.js").TextKey | undefined>} */
+const failures = { 401: "error.password", 404: "error.gone", 409: "error.conflict", 503: "error.unavailable" };
+
+/**
+ * Sends a request and returns the response's document. It throws an error whose message is for the user.
+ * @param {string} method
+ * @param {string} path
+ * @param {object} [body]
+ * @returns {Promise<any>}
+ */
+export async function request(method, path, body) {
+  let response, doc;
+  try {
+    response = await fetch("api/" + path, { method, body: body && JSON.stringify(body), headers: { "Content-Type": "application/json" } });
+    doc = await response.json();
+  } catch (cause) {
+    throw new Error(text("error.unavailable"), { cause });
+  }
+  if (response.ok) {
+    if (method !== "GET" && path !== "session") events.dispatchEvent(new Event("change"));
+    return doc;
+  }
+  const signsIn = method === "POST" && path === "session";
+  if (response.status === 401 && !signsIn) {
+    events.dispatchEvent(new Event("signedout"));
+    throw new Error(text("error.signedOut"));
+  }
+  const known = signsIn && response.status === 429 ? "error.attempts" : failures[response.status];
+  throw new Error(text(known ?? "error.other", { reason: doc.error }));
+}
+
+/** @param {{room: string}} of */
+export const roomPath = (of) => "rooms/" + encodeURIComponent(of.room);

@@ -1,0 +1,114 @@
+// Signs the user in and out, and keeps the lists current.
+
+import { events, request } from "./api.js";
+import { createRoom, scheduleMeeting, startMeeting, toLocalValue } from "./editor.js";
+import { List } from "./list.js";
+import { renderMeeting, renderRecording, renderRoom } from "./rows.js";
+import { text, translatePage } from "./texts.js";
+import { byId, field, handle, messageOf } from "./ui.js";
+
+/** @import {Meeting, Room, User} from "./api.js" */
+
+const REFRESH_INTERVAL = 10_000; // ms
+
+/** @type {User} */
+const nobody = { name: "", sends_mail: false, recordings: false };
+let user = nobody;
+let sessionKnown = false;
+let refreshError = "";
+
+const today = () => toLocalValue(new Date()).slice(0, 10);
+const listStart = () => new Date((field("from").value || today()) + "T00:00").toISOString();
+
+/** @param {Meeting} m */
+const renderForUser = (m) => renderMeeting(m, user);
+
+const lists = [
+  new List("meetings", () => `meetings?from=${listStart()}&`, renderForUser, (a, b) => Date.parse(a.starts ?? "") - Date.parse(b.starts ?? "")),
+  new List("timeless", () => "meetings?", renderForUser),
+  new List("rooms", () => "rooms?", (/** @type {Room} */ room) => renderRoom(room, user)),
+  new List("recordings", () => "recordings?", renderRecording),
+];
+
+/** @param {User} current */
+function showUser(current) {
+  user = current;
+  for (const list of lists) list.clear();
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+  byId("link-list").replaceChildren();
+  byId("sign-in").hidden = user !== nobody;
+  byId("overview").hidden = byId("account").hidden = user === nobody;
+  byId("user-name").textContent = user.name;
+  byId("recordings-card").hidden = !user.recordings;
+  byId("invitees-hint").textContent = text(user.sends_mail ? "form.mailHint" : "form.noMailHint");
+  byId(user === nobody ? "user" : "headline").focus();
+}
+
+/** Also detects that another tab has signed in or out. */
+async function loadSession() {
+  const { password, oidc, user: current } = await request("GET", "session");
+  byId("password-form").hidden = !password;
+  byId("oidc").hidden = !oidc;
+  byId("methods").hidden = !password && !oidc;
+  byId("sign-in-what").textContent = text(password || oidc ? "signIn.what" : "signIn.none");
+  if (sessionKnown && JSON.stringify(current ?? nobody) === JSON.stringify(user)) return;
+  if (sessionKnown) byId("problem").textContent = current ? "" : text("error.signedOut");
+  sessionKnown = true;
+  showUser(current ?? nobody);
+}
+
+async function refresh() {
+  try {
+    await loadSession();
+    if (user !== nobody) await Promise.all(lists.map((list) => list.load()));
+    if (byId("problem").textContent === refreshError) byId("problem").textContent = "";
+  } catch (error) {
+    refreshError = messageOf(error);
+    if (byId("problem").textContent !== refreshError) byId("problem").textContent = refreshError; // announced only once
+  }
+}
+
+async function signIn() {
+  await request("POST", "session", { user: field("user").value.trim(), password: field("password").value });
+  field("password").value = "";
+  await loadSession();
+  if (user === nobody) throw new Error(text("error.cookie"));
+  await refresh();
+}
+
+async function signOut() {
+  await request("DELETE", "session");
+  showUser(nobody);
+}
+
+async function showSite() {
+  const site = await (await fetch("../server.json")).json();
+  if (site.title) document.title += " · " + (byId("site-title").textContent = site.title);
+  if (!site.logo) return;
+  byId("logo").setAttribute("src", "../logo");
+  byId("favicon").setAttribute("href", "../logo");
+}
+
+function showFailedRedirect() {
+  const status = new URLSearchParams(location.search).get("failed");
+  if (!status) return;
+  byId("problem").textContent = text(status === "429" ? "error.attempts" : "error.oidc");
+  history.replaceState(null, "", location.pathname);
+}
+
+translatePage();
+showFailedRedirect();
+field("from").value = today();
+byId("from").onchange = refresh;
+byId("password-form").onsubmit = handle(signIn);
+byId("sign-out").onclick = handle(signOut);
+byId("start").onclick = handle(() => startMeeting(user));
+byId("schedule").onclick = handle(scheduleMeeting);
+byId("new-room").onclick = handle(createRoom);
+for (const e of document.querySelectorAll("[data-close]")) e.addEventListener("click", () => e.closest("dialog")?.close());
+events.addEventListener("change", refresh);
+events.addEventListener("signedout", () => showUser(nobody));
+const refreshIfVisible = () => document.hidden || refresh();
+document.addEventListener("visibilitychange", refreshIfVisible);
+setInterval(refreshIfVisible, REFRESH_INTERVAL);
+await Promise.allSettled([showSite(), refresh()]); // the page works with the default title

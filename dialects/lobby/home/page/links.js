@@ -1,0 +1,78 @@
+// The dialog with the links to a room or a recording.
+
+import { request, roomPath } from "./api.js";
+import { formatMoment, text } from "./texts.js";
+import { button, byId, confirmAction, create, dialog, field, handle, openDialog, report } from "./ui.js";
+
+/** @import {Link, Recording, Room} from "./api.js" */
+
+/** @param {Link} link */
+function describeLink({ mailed_to: address, expires }) {
+  if (address) return text("links.personal", { address });
+  if (!expires) return text("links.permanent");
+  return text(Date.parse(expires) < Date.now() ? "links.expired" : "links.until", { time: formatMoment(expires) });
+}
+
+/**
+ * @param {string} url
+ * @param {string} label
+ * @param {HTMLElement} [revoke]
+ */
+function renderLink(url, label, revoke) {
+  const input = create("input", { value: url, readOnly: true });
+  const copy = async () => {
+    try {
+      await navigator.clipboard.writeText(url);
+      byId("links-result").textContent = text("links.copied");
+    } catch {
+      input.select();
+      byId("links-result").textContent = text("links.copyFailed");
+    }
+  };
+  return create("li", {}, create("label", {}, create("span", {}, label), input), button("links.copy", label, copy, ""), revoke);
+}
+
+/** @param {string} path */
+async function loadLinks(path) {
+  /** @type {{items?: Link[], open_url?: string}} */
+  const { items = [], open_url: open } = await request("GET", path);
+  byId("link-list").replaceChildren(...open ? [renderLink(open, text("links.open"))] : [], ...items.map((link) => {
+    const label = describeLink(link);
+    const revoke = async () => {
+      await request("DELETE", `${path}/${link.id}`);
+      await loadLinks(path);
+      byId("links-result").textContent = text("links.revoked");
+    };
+    return renderLink(link.url, label, button("links.revoke", label, () => confirmAction("revokeLink", label, revoke), "danger"));
+  }));
+}
+
+/**
+ * @param {Room} room
+ * @param {string} title
+ */
+export async function showLinks(room, title) {
+  const path = roomPath(room) + "/links";
+  await loadLinks(path);
+  byId("links-hint").textContent = text("links.hint");
+  byId("new-link").hidden = false;
+  byId("new-link").onsubmit = handle(async () => {
+    await request("POST", path, { days: Number(field("days").value) });
+    await loadLinks(path);
+    byId("links-result").textContent = text("links.created");
+  });
+  openDialog("links", text("links.title", { title }));
+}
+
+/** @param {Recording} recording */
+export async function shareRecording({ id, title }) {
+  const path = `recordings/${id}/links`, link = await request("POST", path);
+  const revoke = async () => {
+    report("links.revoked", await request("DELETE", path));
+    dialog("links").close();
+  };
+  byId("links-hint").textContent = text("recordings.shareHint");
+  byId("new-link").hidden = true;
+  byId("link-list").replaceChildren(renderLink(link.url, describeLink(link), button("links.revokeAll", title, revoke, "danger")));
+  openDialog("links", text("recordings.share", { title }));
+}

@@ -1,0 +1,96 @@
+// The rows of the lists of meetings, rooms and recordings.
+
+import { request, roomPath } from "./api.js";
+import { editMeeting, editRoom, meetingURL } from "./editor.js";
+import { shareRecording, showLinks } from "./links.js";
+import { formatMoment, locale, text } from "./texts.js";
+import { button, confirmAction, create, icon, report } from "./ui.js";
+
+/** @import {Meeting, Recording, Room, User} from "./api.js" */
+
+/**
+ * @param {{mark: (Node | string)[], title: string, details: (string | false)[], live: string | false}} content
+ * @param {...(HTMLElement | false)} actions
+ */
+function renderRow({ mark, title, details, live }, ...actions) {
+  return create("li", {},
+    create("div", { className: "mark", ariaHidden: "true" }, ...mark),
+    create("div", { className: "summary" },
+      create("h4", {}, title),
+      create("p", { className: "hint" }, details.filter(Boolean).join(" · ")),
+      live && create("p", { className: "live" }, live)),
+    create("div", { className: "row" }, ...actions));
+}
+
+/** @param {Room} room */
+const titleOf = (room) => room.title || text("untitled");
+
+/** @param {Room} room */
+const presenceOf = (room) => room.present > 0 && text("row.present", { n: room.present });
+
+/**
+ * @param {Room} room
+ * @param {User} user
+ * @param {boolean} own
+ */
+function renderJoin(room, user, own) {
+  const label = text(own && !room.present ? "row.start" : "row.join");
+  return create("a", { className: "button", href: meetingURL(room, user), ariaLabel: `${label}: ${titleOf(room)}` }, label);
+}
+
+/**
+ * @param {Room} room
+ * @param {User} user
+ */
+export function renderRoom(room, user) {
+  const title = titleOf(room), details = [text(room.waiting_room ? "row.waits" : "row.direct")];
+  const remove = async () => report("deleted", await request("DELETE", roomPath(room)));
+  return renderRow({ mark: [icon("people")], title, details, live: presenceOf(room) },
+    renderJoin(room, user, true),
+    button("row.links", title, () => showLinks(room, title)),
+    button("row.edit", title, () => editRoom(room)),
+    button("row.delete", title, () => confirmAction("deleteRoom", title, remove), "plain danger"));
+}
+
+/**
+ * Returns a meeting's calendar leaf and its times. An all-day meeting has the same dates in every time zone.
+ * @param {Meeting} m
+ */
+function describeTimes(m) {
+  if (!m.starts) return { mark: [icon("people")], when: text("row.timeless") };
+  const starts = new Date(m.starts), ends = Math.max(+starts, Date.parse(m.ends) - Number(m.all_day));
+  /** @param {Intl.DateTimeFormatOptions} options */
+  const format = (options) => new Intl.DateTimeFormat(locale, { ...options, timeZone: m.all_day ? m.zone || "UTC" : undefined });
+  return {
+    mark: [format({ month: "short" }).format(starts), create("b", {}, format({ day: "numeric" }).format(starts))],
+    when: format({ weekday: "short", day: "numeric", month: "short", year: "numeric", ...!m.all_day && { hour: "numeric", minute: "2-digit" } }).formatRange(starts, ends),
+  };
+}
+
+/**
+ * @param {Meeting} m
+ * @param {User} user
+ */
+export function renderMeeting(m, user) {
+  const title = titleOf(m), { mark, when } = describeTimes(m);
+  const people = m.own ? m.invited > 0 && text("row.invited", { n: m.invited }) : m.organizer && text("row.organizer", { name: m.organizer });
+  const cancel = async () => report("cancelled", await request("DELETE", "meetings/" + m.id));
+  return renderRow({ mark, title, details: [when, m.repeats && text("row.repeats"), people], live: presenceOf(m) },
+    renderJoin(m, user, m.own),
+    m.own && button("row.links", title, () => showLinks(m, title)),
+    m.own && button("row.edit", title, () => editMeeting(m)),
+    m.own && button("row.cancel", title, () => confirmAction("cancelMeeting", m.repeats ? text("row.series", { title }) : title, cancel), "plain danger"));
+}
+
+/** @param {Recording} r */
+export function renderRecording(r) {
+  const path = "recordings/" + r.id, when = formatMoment(r.created), subject = `${r.title}, ${when}`;
+  const length = r.seconds < 60 ? `${Math.round(r.seconds)} s` : `${Math.round(r.seconds / 60)} min`;
+  const details = [when, r.finished && (r.playable ? length : text("recordings.empty")), r.state === "failed" && text("recordings.failed")];
+  const live = !r.finished && text(r.state === "ending" ? "recordings.ending" : "recordings.active");
+  const remove = async () => report("deleted", await request("DELETE", path));
+  return renderRow({ mark: [icon("record")], title: r.title, details, live },
+    r.playable && button("row.play", subject, async () => location.assign((await request("POST", path + "/links")).url), "opens"),
+    r.playable && button("row.share", subject, () => shareRecording(r)),
+    r.finished && button("row.delete", subject, () => confirmAction("deleteRecording", subject, remove), "plain danger"));
+}

@@ -1,0 +1,109 @@
+// Elements, error reporting and the confirmation dialog.
+
+import { text } from "./texts.js";
+
+/** @param {string} id */
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+/** @param {string} id */
+export const field = (id) => /** @type {HTMLInputElement} */ (byId(id));
+
+/** @param {string} id */
+export const dialog = (id) => /** @type {HTMLDialogElement} */ (byId(id));
+
+/**
+ * Creates an element. A string becomes a text node, so it is never parsed as HTML.
+ * @template {keyof HTMLElementTagNameMap} T
+ * @param {T} tag
+ * @param {Partial<HTMLElementTagNameMap[T]>} properties
+ * @param {...(Node | string | undefined | false)} children
+ */
+export function create(tag, properties, ...children) {
+  const e = document.createElement(tag);
+  Object.assign(e, properties);
+  for (const child of children) if (child) e.append(child);
+  return e;
+}
+
+/** @param {string} name of a symbol in the lobby's icons.svg */
+export function icon(name) {
+  const [svg, use] = ["svg", "use"].map((tag) => document.createElementNS("http://www.w3.org/2000/svg", tag));
+  use.setAttribute("href", "../icons.svg#" + name);
+  svg.append(use);
+  return svg;
+}
+
+/** @param {unknown} error */
+export const messageOf = (error) => error instanceof Error ? error.message : String(error);
+
+/**
+ * Returns an event handler that runs one action at a time, and shows its error in the dialog, the form or the page.
+ * @param {() => unknown} action
+ * @returns {(event: Event) => Promise<void>}
+ */
+export const handle = (action) => async (event) => {
+  event.preventDefault();
+  const source = /** @type {HTMLElement} */ (event.currentTarget);
+  if (source.ariaBusy) return;
+  const alert = (source.closest("dialog") ?? source.closest("form"))?.querySelector("[role=alert]") ?? byId("problem");
+  alert.textContent = "";
+  source.ariaBusy = "true";
+  try {
+    await action();
+  } catch (error) {
+    (source.checkVisibility() ? alert : byId("problem")).textContent = messageOf(error);
+  } finally {
+    source.ariaBusy = null;
+  }
+};
+
+/**
+ * Creates a button whose accessible name includes its subject.
+ * @param {import("./texts.js").TextKey} label
+ * @param {string} subject
+ * @param {() => unknown} action
+ */
+export const button = (label, subject, action, className = "plain") =>
+  create("button", { type: "button", className, ariaLabel: `${text(label)}: ${subject}`, onclick: handle(action) }, text(label));
+
+/**
+ * Opens a dialog without the messages of its last use.
+ * @param {string} id
+ * @param {string} title
+ */
+export function openDialog(id, title) {
+  for (const e of dialog(id).querySelectorAll("[role=alert], [role=status]")) e.textContent = "";
+  byId(id + "-title").textContent = title;
+  dialog(id).showModal();
+}
+
+/**
+ * Runs an irreversible action after the user has confirmed it.
+ * @param {"deleteRoom" | "cancelMeeting" | "deleteRecording" | "revokeLink"} kind
+ * @param {string} subject
+ * @param {() => Promise<unknown>} action
+ */
+export function confirmAction(kind, subject, action) {
+  byId("confirm-text").textContent = text(`${kind}.effect`);
+  byId("confirm-ok").textContent = text(kind);
+  byId("confirm-form").onsubmit = handle(async () => {
+    await action();
+    dialog("confirm").close();
+    byId(dialog("links").open ? "links-title" : "headline").focus({ preventScroll: true }); // the button's row disappears
+  });
+  openDialog("confirm", subject);
+}
+
+let statusTimer = 0;
+
+/**
+ * Reports the result of a change.
+ * @param {import("./texts.js").TextKey} success
+ * @param {import("./api.js").Saved | null} saved
+ */
+export function report(success, saved) {
+  if (saved?.mail_error) byId("problem").textContent = text("error.mail", { reason: saved.mail_error });
+  byId("status").textContent = text(success);
+  clearTimeout(statusTimer);
+  statusTimer = window.setTimeout(() => { byId("status").textContent = ""; }, 4000);
+}

@@ -1,0 +1,175 @@
+package home
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"net/http"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/gate"
+	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/meetingmail"
+)
+
+const sessionCookie = "dragoman-session"
+
+// session is the content of the session cookie. It is signed with the cluster's key, so every node can verify it.
+type session struct {
+	gate.SignIn
+	Name string `json:"name"`
+	Mail string `json:"mail,omitempty"` // trusted; identifies organizers and attendees
+	// Stamp is the passwordStamp at the time of the sign-in.
+	Stamp string `json:"stamp,omitempty"`
+}
+
+func (u *session) account() persist.AccountID { return persist.AccountOf(u.User) }
+
+func (u *session) hasMail(address string) bool {
+	return u.Mail != "" && strings.EqualFold(u.Mail, address)
+}
+
+// setProfile sets the name and the address. As in asn, a login name that is an address replaces a missing one.
+func (u *session) setProfile(p bridge.Principal, login string) {
+	u.Name, u.Mail = bridge.SingleLine(p.Name), login
+	if p.Profile != nil && p.Profile.MailVerified {
+		u.Mail = p.Profile.Mail
+	}
+	if !meetingmail.IsAddress(u.Mail) {
+		u.Mail = ""
+	}
+}
+
+// newCookie returns a cookie without a value. With HTTPS, its prefix keeps sibling domains from setting it.
+func (s *Server) newCookie(r *http.Request, name string) *http.Cookie {
+	c := &http.Cookie{Name: name, Path: "/", HttpOnly: true, SameSite: http.SameSiteLaxMode}
+	if s.env.Outside.Shared(r).Scheme == "https" {
+		c.Name, c.Secure = "__Host-"+name, true
+	}
+	return c
+}
+
+// setCookie sets a cookie, or deletes it if the value is empty.
+func (s *Server) setCookie(r *request, name, value string, life time.Duration) {
+	c := s.newCookie(r.Request, name)
+	if c.Value, c.MaxAge = value, int(life.Seconds()); value == "" {
+		c.MaxAge = -1
+	}
+	http.SetCookie(r.w, c)
+}
+
+func (s *Server) readCookie(r *http.Request, name string) string {
+	c, err := r.Cookie(s.newCookie(r, name).Name)
+	if err != nil {
+		return ""
+	}
+	return c.Value
+}
+
+// signPayload returns the value of a session cookie.
+func (s *Server) signPayload(payload []byte) string {
+	encode := base64.RawURLEncoding.EncodeToString
+	return encode(payload) + "." + encode(s.env.IDs.Key("lobby session\x00"+string(payload)))
+}
+
+// checkOrigin refuses a request from a page of another origin, whatever its method: a WebSocket starts with GET.
+func (s *Server) checkOrigin(r *http.Request) error {
+	asPost := *r
+	asPost.Method = http.MethodPost
+	if s.origins.Check(&asPost) != nil {
+		return bridge.Errorf(bridge.Forbidden, "request refused: it comes from a page of another origin")
+	}
+	return s.env.CheckOrigin(r)
+}
+
+// authenticate returns the session of a request, or Unauthenticated.
+func (s *Server) authenticate(r *http.Request) (u session, err error) {
+	value := s.readCookie(r, sessionCookie)
+	encoded, _, _ := strings.Cut(value, ".")
+	payload, err := base64.RawURLEncoding.DecodeString(encoded)
+	signed := err == nil && bridge.EqualSecrets(bridge.Secret(s.signPayload(payload)), bridge.Secret(value))
+	if !signed || json.Unmarshal(payload, &u) != nil || !s.hasSource(u.User) || time.Since(u.Issued) >= s.cfg.LoginLife {
+		return session{}, bridge.Errorf(bridge.Unauthenticated, "sign in first")
+	}
+	if err := s.env.Revocations.VerifySignIn(r.Context(), u.SignIn); err != nil {
+		return session{}, err
+	}
+	if name, ok := (gate.Login{User: u.User}).FileUser(); ok {
+		if u.Stamp != s.passwordStamp(name) {
+			return session{}, bridge.Errorf(bridge.Unauthenticated, "the password has changed: sign in again")
+		}
+		file, _ := s.cfg.Passwords.(*gate.Users)
+		current, _ := file.Lookup(name)
+		u.setProfile(current, name)
+	}
+	return u, nil
+}
+
+// passwordStamp returns a value that changes with a user's hash in the user file, and does not reveal it.
+func (s *Server) passwordStamp(name string) string {
+	file, ok := s.cfg.Passwords.(*gate.Users)
+	if !ok {
+		return ""
+	}
+	return base64.RawURLEncoding.EncodeToString(s.env.IDs.Key("lobby password\x00" + string(file.PasswordHash(name)))[:12])
+}
+
+// hasSource reports whether the source of a user's account is still configured.
+func (s *Server) hasSource(user bridge.UserID) (ok bool) {
+	switch source, _, _ := strings.Cut(string(user), ":"); source {
+	case "file":
+		_, ok = s.cfg.Passwords.(*gate.Users)
+	case "callback":
+		_, ok = s.cfg.Passwords.(*gate.Callback)
+	case "open":
+		_, ok = s.cfg.Passwords.(gate.AllowAll)
+	case "oidc":
+		ok = s.cfg.OIDC != nil
+	}
+	return ok
+}
+
+// requireUser authenticates the requests of an endpoint. Deleting, revoking and signing out need no budget.
+func (s *Server) requireUser(e endpoint) endpoint {
+	return func(ctx context.Context, r *request) (_ any, err error) {
+		r.user, err = s.authenticate(r.Request)
+		if err == nil && (r.Method == http.MethodPost || r.Method == http.MethodPut) {
+			err = s.cfg.Budget.Take(r.client())
+		}
+		if err != nil {
+			return nil, err
+		}
+		return e(ctx, r)
+	}
+}
+
+// userDoc describes the user, and the features that the node offers to users.
+type userDoc struct {
+	Name       string `json:"name"`
+	SendsMail  bool   `json:"sends_mail"`
+	Recordings bool   `json:"recordings"`
+}
+
+func (s *Server) getSession(_ context.Context, r *request) (any, error) {
+	doc := struct {
+		Password bool     `json:"password"`
+		OIDC     bool     `json:"oidc"`
+		User     *userDoc `json:"user"`
+	}{Password: s.cfg.Passwords != nil, OIDC: s.cfg.OIDC != nil}
+	u, err := s.authenticate(r.Request)
+	if bridge.CodeOf(err) == bridge.Unauthenticated {
+		return doc, nil
+	}
+	doc.User = &userDoc{u.Name, s.env.Mail != nil, s.env.Recorder != nil}
+	return doc, err
+}
+
+func (s *Server) signOut(ctx context.Context, r *request) (any, error) {
+	err := s.env.Revocations.SignOut(ctx, r.user.SignIn)
+	if err == nil {
+		s.setCookie(r, sessionCookie, "", 0)
+	}
+	return nil, err
+}

@@ -1,0 +1,239 @@
+package hosts
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path"
+	"strings"
+	"testing"
+
+	"dragoman/bridge/gate/oidctest"
+	"dragoman/config"
+)
+
+const (
+	starts, ends = "2099-01-05T09:00:00Z", "2099-01-05T10:00:00Z"
+	upcoming     = "meetings?from=2099-01-01T00:00:00Z"
+)
+
+func meetingForm(title string, invitees ...string) object {
+	for i := range invitees {
+		invitees[i] += "@example.org"
+	}
+	return object{"title": title, "starts": starts, "ends": ends, "zone": "Europe/Berlin", "invitees": invitees}
+}
+
+// only returns the single item of a list.
+func (c client) only(list string) doc {
+	c.Helper()
+	d := c.do(200, "GET", list, nil)
+	if len(d.Items) != 1 {
+		c.Fatalf("%s: %s", list, d.text)
+	}
+	return d.Items[0]
+}
+
+func (c client) listsNothing() {
+	c.Helper()
+	for _, list := range []string{upcoming, "meetings", "rooms", "recordings"} {
+		if d := c.do(200, "GET", list, nil); len(d.Items) > 0 {
+			c.Errorf("%s: %s", list, d.text)
+		}
+	}
+}
+
+// edit loads the form of a meeting, and saves it with changes.
+func (c client) edit(status int, id string, changes object) {
+	c.Helper()
+	var form object
+	c.check(json.Unmarshal([]byte(c.do(200, "GET", "meetings/"+id, nil).text), &form))
+	maps.Copy(form, changes)
+	c.do(status, "PUT", "meetings/"+id, form)
+}
+
+// expectMail checks that Gus gets a mail about the same calendar entry as an earlier one.
+func (s *site) expectMail(subject string, earlier mail) mail {
+	s.Helper()
+	m := s.readMails(1)["gus"]
+	if m.subject != subject || m.uid != earlier.uid || m.uid == "" {
+		s.Errorf("got %+v, want %q after %+v", m, subject, earlier)
+	}
+	return m
+}
+
+func TestRoomsAndLinks(t *testing.T) {
+	s := newSite(t)
+	n := s.start()
+	jane, joe, guest := s.signIn(n, "jane"), s.signIn(n, "joe"), s.newClient(n)
+	room := jane.do(200, "POST", "rooms", object{"title": "Team"})
+	at := room.roomPath()
+	link := jane.do(200, "POST", at+"/links", object{"days": 7})
+	s.contains(jane.do(200, "POST", at+"/guest-link", nil).URL, link.URL)
+	guest.join(false, "room", room.Room)
+	gus := guest.join(true, "invite", path.Base(link.URL))
+	gus.request(false, object{"type": "lock", "on": true})
+
+	joe.listsNothing()
+	joe.join(false, "room", room.Room)
+	for _, route := range []string{"PUT ", "DELETE ", "GET /links", "POST /links", "POST /guest-link", "DELETE /links/" + link.ID} {
+		method, rest, _ := strings.Cut(route, " ")
+		joe.do(404, method, at+rest, object{"title": "Mine"})
+		guest.do(401, method, at+rest, object{"title": "Mine"})
+	}
+	joe.do(404, "DELETE", joe.do(200, "POST", "rooms", object{"title": "Mine"}).roomPath()+"/links/"+link.ID, nil)
+
+	jane.do(200, "PUT", at, object{"title": "Board"})
+	s.contains(gus.await("room"), "Board")
+	s.contains(jane.do(200, "GET", "rooms", nil).text, "Board", `"present":1`)
+	host := jane.join(true, "room", room.Room)
+	jane.do(200, "DELETE", at+"/links/"+jane.only(at+"/links").ID, nil)
+	gus.await("ended")
+	guest.join(false, "invite", path.Base(link.URL))
+	jane.do(200, "DELETE", at, nil)
+	host.await("ended")
+	jane.join(false, "room", room.Room)
+	jane.listsNothing()
+}
+
+func TestSchedule(t *testing.T) {
+	s := newSite(t)
+	n := s.start()
+	jane, joe, guest := s.signIn(n, "jane"), s.signIn(n, "joe"), s.newClient(n)
+	jane.do(200, "POST", "meetings", meetingForm("Review", "gus", "joe", "GUS"))
+	first, m := s.readMails(2), joe.only(upcoming)
+	if m.Own || !jane.only(upcoming).Own || len(jane.do(200, "GET", "rooms", nil).Items) > 0 {
+		t.Error("the meeting has the wrong owner, or is listed as a room")
+	}
+	s.contains(jane.do(200, "GET", m.roomPath()+"/links", nil).text, `"mailed_to":"gus@example.org"`)
+	joe.do(404, "GET", m.roomPath()+"/links", nil)
+	for _, method := range []string{"GET", "PUT", "DELETE"} {
+		joe.do(404, method, "meetings/"+m.ID, meetingForm("Mine"))
+	}
+	gus, invitee := guest.join(true, "invite", first["gus"].code), joe.join(true, "room", m.Room)
+	invitee.request(false, object{"type": "lock", "on": true})
+
+	for _, invalid := range []object{{"title": " "}, {"ends": starts}, {"starts": nil}, {"invitees": []string{"a@b\r\nc"}}, {"about": "\x00"}, {"title": 7}} {
+		jane.edit(400, m.ID, invalid)
+	}
+	jane.do(400, "DELETE", m.roomPath(), nil)
+	jane.edit(200, m.ID, meetingForm("Retro", "gus", "ida"))
+	jane.edit(409, m.ID, object{"sequence": 0})
+	s.contains(fmt.Sprint(s.readMails(3)), "gus:{Updated invitation: Retro "+m.ID+" "+first["gus"].code, "ida:{Invitation: ", "joe:{Invitation withdrawn")
+	invitee.await("ended")
+	joe.join(false, "invite", first["joe"].code)
+	joe.join(false, "room", m.Room)
+	joe.listsNothing()
+
+	jane.do(200, "DELETE", "meetings/"+m.ID, nil)
+	s.contains(fmt.Sprint(s.readMails(2)), "gus:{Cancelled", "ida:{Cancelled")
+	gus.await("ended")
+	jane.listsNothing()
+}
+
+func TestSameMeetingsInASN(t *testing.T) {
+	s := newSite(t)
+	n := s.start()
+	jane, guest := s.signIn(n, "jane"), s.newClient(n)
+	asn := guest.with("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("jane:"+password)))
+
+	room := jane.do(200, "POST", "meetings", meetingForm("From the page", "gus")).Room
+	first := s.readMails(1)["gus"]
+	s.contains(asn.do(200, "POST", "/asn/rest/asnListScheduledMeetings", object{}).text, "From the page", "gus@example.org", "jane Doe")
+	asn.do(200, "POST", "/asn/rest/asnUpdateMeeting", object{"u8sConferenceID": room, "u8sSubject": "Renamed", "bNotify": true})
+	s.contains(jane.only(upcoming).Title, "Renamed")
+	guest.join(true, "invite", s.expectMail("Updated invitation: Renamed", first).code)
+	asn.do(200, "POST", "/asn/rest/asnCancelMeeting", object{"u8sConferenceID": room, "bNotify": true})
+	s.expectMail("Cancelled: Renamed", first)
+	guest.join(false, "invite", first.code)
+	jane.listsNothing()
+
+	asn.do(200, "POST", "/asn/rest/asnScheduleMeeting", object{
+		"u8sSubject": "From asn", "stStart": starts, "stEnd": ends, "bNotify": true, "attendees": []object{
+			{"contact": object{"u8sDisplayName": "Gus Lindqvist", "u8sEMail": "gus@example.org"}, "eRole": 1},
+		},
+	})
+	first, m := s.readMails(1)["gus"], jane.only(upcoming)
+	jane.edit(200, m.ID, object{"title": "Edited"})
+	guest.join(true, "invite", s.expectMail("Updated invitation: Edited", first).code).request(false, object{"type": "lock", "on": true})
+	jane.join(true, "room", m.Room).request(true, object{"type": "lock", "on": true})
+	s.contains(asn.do(200, "POST", "/asn/rest/asnListScheduledMeetings", object{}).text, "Edited", "Gus Lindqvist", `"eRole":1`)
+	s.contains(jane.do(200, "GET", m.roomPath()+"/links", nil).text, "open_url")
+	jane.do(200, "DELETE", "meetings/"+m.ID, nil)
+	s.expectMail("Cancelled: Edited", first)
+}
+
+func TestSameMeetingsInK3k(t *testing.T) {
+	s := newSite(t)
+	s.writeUsers("ann", "joe")
+	before := s.start()
+	s.signIn(before, "ann") // an older account with the same address
+	s.check(before.Close())
+	n, issuer := s.startWithIssuer()
+	ann := s.newClient(n)
+	ann.submitAsAnn(ann.openIssuer())
+	tokens, err := issuer.Client(oidctest.Frontend).Code(t.Context(), "ann", oidctest.Ann().Password)
+	s.check(err)
+	k3k := s.newClient(n).with("Authorization", "Bearer "+tokens.Access)
+
+	ann.do(200, "POST", "meetings", meetingForm("From the page", "gus"))
+	first, m := s.readMails(1)["gus"], ann.only(upcoming)
+	event := "/k3k/v1/events/" + m.ID
+	s.contains(k3k.do(200, "GET", "/k3k/v1/events?invitees_max=5", nil).text, "From the page", "gus@example.org", "Europe/Berlin", `"can_edit":true`)
+	k3k.do(200, "POST", "/k3k/v1/"+m.roomPath()+"/start", object{})
+	k3k.do(204, "POST", event+"/invites", object{"email": "ann@example.org"}) // recognized as the creator
+	k3k.do(200, "PATCH", event, object{"title": "Renamed"})
+	s.expectMail("Updated invitation: Renamed", first)
+	k3k.do(204, "DELETE", event, nil)
+	s.expectMail("Cancelled: Renamed", first)
+	ann.listsNothing()
+
+	event = "/k3k/v1/events/" + k3k.do(200, "POST", "/k3k/v1/events", object{
+		"title": "Weekly", "description": "", "is_time_independent": false, "is_all_day": false, "recurrence_pattern": []string{"RRULE:FREQ=WEEKLY"},
+		"starts_at": object{"datetime": starts, "timezone": "UTC"}, "ends_at": object{"datetime": ends, "timezone": "UTC"}, "password": "unknown",
+	}).ID
+	k3k.do(200, "PATCH", event+"/instances/20990105T090000Z", object{"status": "cancelled"})
+	if m = ann.only(upcoming); !m.Repeats || m.Starts != "2099-01-12T09:00:00Z" {
+		t.Errorf("%+v", m)
+	}
+	ann.edit(400, m.ID, object{"starts": starts, "ends": ends})
+	ann.edit(200, m.ID, object{"title": "Edited"})
+	s.contains(k3k.do(200, "GET", event, nil).text, "Edited", "FREQ=WEEKLY", `"password":"unknown"`)
+	ann.join(true, "room", m.Room).request(true, object{"type": "lock", "on": true})
+	k3k.do(200, "POST", "/k3k/v1/events", object{"title": "Any time", "description": "", "is_time_independent": true})
+	s.contains(ann.only("meetings").Title, "Any time")
+}
+
+func TestLimits(t *testing.T) {
+	s := newSite(t)
+	n := s.start(func(c *config.Config) { c.Lobby.MaxRooms, c.Lobby.MaxLinks, c.Budget.MailsPerHour = 22, 1, 1 })
+	jane, joe := s.signIn(n, "jane"), s.signIn(n, "joe")
+	m := jane.do(200, "POST", "meetings", meetingForm("Review", "gus"))
+	s.contains(jane.do(429, "POST", "meetings", meetingForm("Review", "gus")).Error, "budget.mails_per_hour")
+	s.contains(jane.do(429, "POST", m.roomPath()+"/links", object{}).Error, "lobby.max_links")
+	for i := range 21 {
+		jane.do(200, "POST", "rooms", object{"title": fmt.Sprint("Room ", i)})
+	}
+	s.contains(jane.do(429, "POST", "rooms", object{"title": "Another"}).Error, "lobby.max_rooms")
+	oldest := jane.only("rooms?after=" + jane.do(200, "GET", "rooms", nil).Next)
+	s.contains(oldest.Title, "Room 0")
+	links := oldest.roomPath() + "/links"
+	for range 2 { // a revoked link does not count
+		link := jane.do(200, "POST", links, object{})
+		jane.do(429, "POST", links, object{})
+		jane.do(200, "DELETE", links+"/"+link.ID, nil)
+	}
+
+	n.Reconfigure(t, func(c *config.Config) { c.Budget.ChangesPerHour = 20 })
+	s.contains(jane.do(429, "PUT", oldest.roomPath(), object{"title": "Renamed"}).Error, "budget.changes_per_hour")
+	s.contains(jane.do(200, "DELETE", "meetings/"+jane.only(upcoming).ID, nil).MailError, "budget.mails_per_hour")
+	joe.do(200, "POST", "meetings", meetingForm("Review", "gus"))
+}
+
+func TestWithoutMailServer(t *testing.T) {
+	s := newSite(t)
+	jane := s.signIn(s.start(func(c *config.Config) { c.Mail.Server = "" }), "jane")
+	s.contains(jane.do(200, "POST", "meetings", meetingForm("Review", "gus")).MailError, "mail.server")
+	jane.only(upcoming)
+}

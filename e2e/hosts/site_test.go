@@ -1,0 +1,247 @@
+package hosts
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"io"
+	"mime/quotedprintable"
+	"net/http"
+	"net/http/cookiejar"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gorilla/websocket"
+	"golang.org/x/crypto/bcrypt"
+
+	"dragoman/bridge/gate/oidctest"
+	"dragoman/bridge/notify/smtptest"
+	"dragoman/cmd/ctl"
+	"dragoman/config"
+	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
+)
+
+const (
+	api      = "/lobby/home/api/"
+	password = "open sesame"
+	adminKey = "a-key-that-may-do-everything"
+)
+
+type object = map[string]any
+
+// site holds the services around a node in production mode. Its user file lists jane and joe.
+type site struct {
+	*testing.T
+	users, data, smtp string
+	hash              []byte // of all passwords
+	mails             <-chan smtptest.Mail
+}
+
+func newSite(t *testing.T) *site {
+	t.Parallel()
+	s := &site{T: t, users: filepath.Join(t.TempDir(), "users"), data: t.TempDir()}
+	s.smtp, s.mails = smtptest.Start(t)
+	s.writeUsers("jane", "joe")
+	return s
+}
+
+func (s *site) check(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *site) writeUsers(names ...string) {
+	if s.hash == nil {
+		s.hash, _ = bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
+	}
+	var text []byte
+	for _, name := range names {
+		text = fmt.Appendf(text, "%s:%s %[1]s Doe <%[1]s@example.org>\n", name, s.hash)
+	}
+	s.check(os.WriteFile(s.users, text, 0o600))
+}
+
+func (s *site) configure(c *config.Config) {
+	c.Dev, c.Budget, c.Admin.Keys = false, config.Default().Budget, []config.AdminKey{{Name: "test", Key: adminKey}}
+	c.Mail.Server, c.Mail.Security, c.Mail.From = s.smtp, "plain", "meet@example.org"
+	c.Dialects = []config.Dialect{{Name: "asn", Enabled: true, Settings: object{"user_file": s.users, "domain": "example.org"}}, {Name: "k3k", Enabled: true}}
+}
+
+// start starts a node with the site's data.
+func (s *site) start(edits ...func(*config.Config)) *node.Node {
+	return node.Start(s.T, node.Options{Config: func(c *config.Config) {
+		s.configure(c)
+		c.DataDir = s.data
+		for _, edit := range edits {
+			edit(c)
+		}
+	}})
+}
+
+func (s *site) startWithIssuer() (*node.Node, *oidctest.Issuer) {
+	issuer, err := oidctest.Start()
+	s.check(err)
+	s.Cleanup(func() { issuer.Stop() })
+	return s.start(func(c *config.Config) {
+		c.OIDC.Issuer, c.OIDC.ClientIDs, c.Lobby.ClientID = issuer.URL(), []string{oidctest.Frontend}, oidctest.Frontend
+	}), issuer
+}
+
+func operator(n *node.Node) *ctl.Client {
+	c := node.Operator(n.Admin())
+	c.Key = adminKey
+	return c
+}
+
+// mail is the summary of a received mail.
+type mail struct{ subject, uid, code string }
+
+// readMails returns the next mails by the local part of their recipients.
+func (s *site) readMails(n int) map[string]mail {
+	s.Helper()
+	all := map[string]mail{}
+	for range n {
+		select {
+		case m := <-s.mails:
+			text, _ := io.ReadAll(quotedprintable.NewReader(strings.NewReader(m.Data)))
+			find := func(pattern string) string {
+				return append(regexp.MustCompile(pattern).FindStringSubmatch(string(text)), "", "")[1]
+			}
+			all[strings.TrimSuffix(m.To, "@example.org")] = mail{find(`Subject: ([^\r]+)`), find(`UID:(\S+)`), find(`/invite/([\w-]{36})`)}
+		case <-time.After(testkit.Timeout):
+			s.Fatalf("received only %v", all)
+		}
+	}
+	return all
+}
+
+// client is a browser, or with an Authorization header the client of a dialect.
+type client struct {
+	*site
+	http   *http.Client
+	origin string
+	header http.Header
+}
+
+func (s *site) newClient(n *node.Node) client {
+	jar, _ := cookiejar.New(nil)
+	return client{s, &http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true}}, n.URL(), http.Header{}}
+}
+
+func (s *site) signIn(n *node.Node, user string) client {
+	s.Helper()
+	c := s.newClient(n)
+	c.do(200, "POST", "session", object{"user": user, "password": password})
+	return c
+}
+
+// at returns the same browser at another node.
+func (c client) at(n *node.Node) client {
+	c.origin = n.URL()
+	return c
+}
+
+func (c client) with(name, value string) client {
+	c.header = c.header.Clone()
+	c.header.Set(name, value)
+	return c
+}
+
+func (c client) cookie() string {
+	u, _ := url.Parse(c.origin)
+	return c.http.Jar.Cookies(u)[0].String()
+}
+
+// doc has the fields of all responses.
+type doc struct {
+	ID, Title, URL, Starts, Next, Error string
+	Room                                any
+	Own, Repeats                        bool
+	Items                               []doc
+	MailError                           string `json:"mail_error"`
+
+	text   string
+	header http.Header
+}
+
+func (d doc) roomPath() string { return fmt.Sprint("rooms/", d.Room) }
+
+// do sends a request and checks its status. A relative path is below the API.
+func (c client) do(status int, method, path string, body any) (d doc) {
+	c.Helper()
+	if path[0] != '/' {
+		path = api + path
+	}
+	data, _ := json.Marshal(body)
+	r, err := http.NewRequestWithContext(c.Context(), method, c.origin+path, bytes.NewReader(data))
+	c.check(err)
+	r.Header = c.with("Content-Type", "application/json").header
+	resp, err := c.http.Do(r)
+	c.check(err)
+	defer resp.Body.Close()
+	data, _ = io.ReadAll(resp.Body)
+	if resp.StatusCode != status {
+		c.Fatalf("%s %s: status %d, want %d: %s", method, path, resp.StatusCode, status, data)
+	}
+	json.Unmarshal(data, &d)
+	d.text, d.header = string(data), resp.Header
+	return d
+}
+
+func (s *site) contains(text string, parts ...string) {
+	s.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			s.Errorf("no %q in %s", part, text)
+		}
+	}
+}
+
+// participant is a connection of the meeting view.
+type participant struct {
+	*site
+	ws *websocket.Conn
+}
+
+// join joins by "room" or by "invite", and checks whether that succeeds.
+func (c client) join(succeeds bool, by string, value any) participant {
+	c.Helper()
+	ws, _, err := (&websocket.Dialer{Jar: c.http.Jar}).Dial("ws"+c.origin[len("http"):]+"/lobby/meeting", c.header)
+	c.check(err)
+	c.Cleanup(func() { ws.Close() })
+	p := participant{c.site, ws}
+	p.request(succeeds, object{"type": "join", by: value, "name": rand.Text(), "key": rand.Text(), "visit": rand.Text()})
+	return p
+}
+
+func (p participant) request(succeeds bool, q object) {
+	p.Helper()
+	p.check(p.ws.WriteJSON(q))
+	if result := p.await("result"); strings.Contains(result, `"error"`) == succeeds {
+		p.Fatalf("%v: %s", q, result)
+	}
+}
+
+// await returns the next message of a type.
+func (p participant) await(kind string) string {
+	p.Helper()
+	p.ws.SetReadDeadline(time.Now().Add(testkit.Timeout))
+	for {
+		var m struct {
+			Type string
+			Data json.RawMessage
+		}
+		if p.check(p.ws.ReadJSON(&m)); m.Type == kind {
+			return string(m.Data)
+		}
+	}
+}
