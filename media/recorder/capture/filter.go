@@ -25,6 +25,9 @@ const maxPixels = "16777216"
 // smallTile is the width below which a camera gets the faster scaler, which would be blocky when it enlarges.
 const smallTile = 480
 
+// outputTags ends each graph. Recent versions of FFmpeg would tag each piece with the colour space of its inputs.
+const outputTags = ",setsar=1,setparams=range=tv:colorspace=bt470bg:color_primaries=unknown:color_trc=unknown"
+
 func seconds(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), 'f', 6, 64) }
 
 // graph builds the inputs and the filter graph of a piece. The graph has only numbers.
@@ -61,7 +64,7 @@ func (c *composer) runScene(ctx context.Context, p piece, output []string) (warn
 		}
 	}
 	g.setRate(p.rate)
-	found, err := c.runFFmpeg(ctx, slices.Concat(g.args, []string{"-filter_complex", g.filters.String() + ",setsar=1"}, output))
+	found, err := c.runFFmpeg(ctx, slices.Concat(g.args, []string{"-filter_complex", g.filters.String() + outputTags}, output))
 	return append(found, labels...), err
 }
 
@@ -100,7 +103,7 @@ func (g *graph) addVideo(p piece, t tile) {
 			scaler = "area"
 		}
 	}
-	filters += fmt.Sprintf("scale=%d:%d:flags=%s,format=yuva420p", t.box.w, t.box.h, scaler)
+	filters += fmt.Sprintf("scale=%d:%d:flags=%s:out_range=tv:out_color_matrix=bt601,format=yuva420p", t.box.w, t.box.h, scaler)
 	g.overlayInput(demuxers[filepath.Ext(t.video.file)], filepath.Join(p.part.relative, t.video.file), filters, t.box.x, t.box.y)
 }
 
