@@ -3,6 +3,7 @@
 package recording
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -115,6 +116,8 @@ type Request struct {
 	Key string `json:"key,omitempty"`
 	// Group is a label to list by, such as the room that a breakout room belongs to. Empty: Room.
 	Group string `json:"group,omitempty"`
+	// Parent is the main room of a breakout room. The service sets it.
+	Parent bridge.RoomID `json:"parent,omitempty"`
 	// Dialect is the name of the dialect that starts the recording, "admin", or empty for the room's setting.
 	Dialect string `json:"dialect,omitempty"`
 	// Meta has at most MaxMeta bytes, which only that dialect interprets. It is stored in clear: no credentials.
@@ -131,10 +134,10 @@ type Request struct {
 	Refusal string `json:"-"`
 }
 
-// RoomName returns the room's name for users. For an internal room, whose id is secret, that is Group.
+// RoomName returns the room's name for users. For an internal room, whose id is secret, that is Parent or Group.
 func (r Request) RoomName() string {
 	if r.Room.Internal() {
-		return r.Group
+		return cmp.Or(string(r.Parent), r.Group)
 	}
 	return string(r.Room)
 }

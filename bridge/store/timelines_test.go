@@ -62,7 +62,7 @@ func TestRecordingsOfAccount(t *testing.T) {
 		earlier := createRecording(t, db, recording.Request{Room: "r"})
 		ok(t, db.Rooms().Create(ctx, persist.StoredRoom{Spec: bridge.Spec{ID: "r"}, Creator: persist.AccountOf("file:ann")}))
 		byBen := createRecording(t, db, recording.Request{Room: "r", By: "file:ben"})
-		createRecording(t, db, recording.Request{Room: "breakout*x", Group: "r"})
+		createRecording(t, db, recording.Request{Room: "breakout*x", Parent: "r", Group: "nkmedia/session"})
 		ok(t, db.Rooms().Delete(ctx, "r"))
 		var all bridge.UUID
 		same(t, []int{count("file:ann", all), count("file:ann", byBen), count("file:ann", earlier), count("file:cem", all)}, []int{2, 1, 0, 0})
