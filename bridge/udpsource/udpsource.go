@@ -19,15 +19,7 @@ type Conn struct {
 
 // New wraps a socket.
 func New(socket *net.UDPConn) *Conn {
-	c := &Conn{UDPConn: socket}
-	if local, ok := socket.LocalAddr().(*net.UDPAddr); ok && local.IP.IsUnspecified() {
-		v6 := ipv6.NewPacketConn(socket).SetControlMessage(ipv6.FlagDst, true)
-		v4 := ipv4.NewPacketConn(socket).SetControlMessage(ipv4.FlagDst, true)
-		if v4 == nil || v6 == nil {
-			c.control = make([]byte, 128) // for the messages of both families
-		}
-	}
-	return c
+	return &Conn{UDPConn: socket, control: ReportDestinations(socket)}
 }
 
 // Receive reads a datagram. local is the source address for responses, and is invalid if there is no choice. Only one
@@ -37,16 +29,10 @@ func (c *Conn) Receive(b []byte) (n int, local netip.Addr, remote netip.AddrPort
 	if err != nil {
 		return 0, local, remote, err
 	}
-	var v4 ipv4.ControlMessage
-	var v6 ipv6.ControlMessage
-	switch control := c.control[:size]; {
-	case size == 0:
-	case v4.Parse(control) == nil && v4.Dst != nil:
-		local, _ = netip.AddrFromSlice(v4.Dst)
-	case v6.Parse(control) == nil:
-		local, _ = netip.AddrFromSlice(v6.Dst)
+	if size > 0 {
+		local = ParseDestination(c.control[:size])
 	}
-	return n, local.Unmap(), netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port()), nil
+	return n, local, netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port()), nil
 }
 
 // Send writes a datagram from a local address. The system chooses the source if that address is invalid or unusable,
@@ -54,7 +40,7 @@ func (c *Conn) Receive(b []byte) (n int, local netip.Addr, remote netip.AddrPort
 func (c *Conn) Send(b []byte, local netip.Addr, remote netip.AddrPort) error {
 	remote = netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port())
 	if c.control != nil && local.BitLen() == remote.Addr().BitLen() {
-		if _, _, err := c.WriteMsgUDPAddrPort(b, marshalSource(local), remote); err == nil {
+		if _, _, err := c.WriteMsgUDPAddrPort(b, SourceMessage(local), remote); err == nil {
 			return nil
 		}
 	}
@@ -62,9 +48,36 @@ func (c *Conn) Send(b []byte, local netip.Addr, remote netip.AddrPort) error {
 	return err
 }
 
-func marshalSource(a netip.Addr) []byte {
-	if a.Is4() {
-		return (&ipv4.ControlMessage{Src: a.AsSlice()}).Marshal()
+// ReportDestinations makes a socket that listens on all addresses report each packet's destination. It returns a
+// buffer for the control messages, or nil if there will be none.
+func ReportDestinations(c *net.UDPConn) []byte {
+	if local, _ := c.LocalAddr().(*net.UDPAddr); !local.IP.IsUnspecified() {
+		return nil
 	}
-	return (&ipv6.ControlMessage{Src: a.AsSlice()}).Marshal()
+	v6 := ipv6.NewPacketConn(c).SetControlMessage(ipv6.FlagDst, true)
+	v4 := ipv4.NewPacketConn(c).SetControlMessage(ipv4.FlagDst, true)
+	if v4 != nil && v6 != nil {
+		return nil
+	}
+	return make([]byte, 128) // for the messages of both families
+}
+
+// ParseDestination returns the destination address in control messages, or the zero Addr.
+func ParseDestination(control []byte) (at netip.Addr) {
+	var v4 ipv4.ControlMessage
+	var v6 ipv6.ControlMessage
+	if v4.Parse(control) == nil && v4.Dst != nil {
+		at, _ = netip.AddrFromSlice(v4.Dst)
+	} else if v6.Parse(control) == nil {
+		at, _ = netip.AddrFromSlice(v6.Dst)
+	}
+	return at.Unmap()
+}
+
+// SourceMessage returns the control message that selects a source address.
+func SourceMessage(from netip.Addr) []byte {
+	if from.Is4() {
+		return (&ipv4.ControlMessage{Src: from.AsSlice()}).Marshal()
+	}
+	return (&ipv6.ControlMessage{Src: from.AsSlice()}).Marshal()
 }

@@ -6,8 +6,7 @@ import (
 	"net/netip"
 	"time"
 
-	"golang.org/x/net/ipv4"
-	"golang.org/x/net/ipv6"
+	"dragoman/bridge/udpsource"
 )
 
 // portable is a device for all systems, with one system call per packet.
@@ -41,22 +40,8 @@ func newPortable(c *net.UDPConn, buffer int) (d *portable, err error) {
 	if buffer > 0 {
 		setBuffers(d.conn, buffer)
 	}
-	d.control = ReportDestinations(c)
+	d.control = udpsource.ReportDestinations(c)
 	return d, nil
-}
-
-// ReportDestinations makes a socket that listens on all addresses report each packet's destination. It returns a
-// buffer for the control messages, or nil if there will be none.
-func ReportDestinations(c *net.UDPConn) []byte {
-	if local, _ := c.LocalAddr().(*net.UDPAddr); !local.IP.IsUnspecified() {
-		return nil
-	}
-	v6 := ipv6.NewPacketConn(c).SetControlMessage(ipv6.FlagDst, true)
-	v4 := ipv4.NewPacketConn(c).SetControlMessage(ipv4.FlagDst, true)
-	if v4 != nil && v6 != nil {
-		return nil
-	}
-	return make([]byte, 128) // for the messages of both families
 }
 
 // receive implements device. It needs no timeout, because waiting in Go's poller yields.
@@ -71,21 +56,9 @@ func (d *portable) receive(in *inbox, _ time.Duration) error {
 	in.n, in.size[0] = 1, copy(in.bufs[0][:], d.packet[:n])
 	in.from[0] = netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), from.Port())
 	if d.control != nil && kindOf(d.packet[:n]) == request {
-		in.at[0] = ParseDestination(d.control[:m])
+		in.at[0] = udpsource.ParseDestination(d.control[:m])
 	}
 	return nil
-}
-
-// ParseDestination returns the destination address in control messages, or the zero Addr.
-func ParseDestination(control []byte) (at netip.Addr) {
-	var v4 ipv4.ControlMessage
-	var v6 ipv6.ControlMessage
-	if v4.Parse(control) == nil && v4.Dst != nil {
-		at, _ = netip.AddrFromSlice(v4.Dst)
-	} else if v6.Parse(control) == nil {
-		at, _ = netip.AddrFromSlice(v6.Dst)
-	}
-	return at.Unmap()
 }
 
 // send implements device.
@@ -125,16 +98,8 @@ func (t *Target) controlMessage() []byte {
 	}
 	c := t.control.Load()
 	if c == nil || c.from != from {
-		c = &sourceControl{from: from, message: SourceMessage(from)}
+		c = &sourceControl{from: from, message: udpsource.SourceMessage(from)}
 		t.control.Store(c)
 	}
 	return c.message
-}
-
-// SourceMessage returns the control message that selects a source address.
-func SourceMessage(from netip.Addr) []byte {
-	if from.Is4() {
-		return (&ipv4.ControlMessage{Src: from.AsSlice()}).Marshal()
-	}
-	return (&ipv6.ControlMessage{Src: from.AsSlice()}).Marshal()
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/udpsource"
 	"dragoman/media/port"
 )
 
@@ -34,12 +35,12 @@ func openSocket(o bridge.PlainOptions, number int) (*socket, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &socket{udp: udp, control: port.ReportDestinations(udp)}
+	s := &socket{udp: udp, control: udpsource.ReportDestinations(udp)}
 	if s.sender, err = port.NewSender(udp); err != nil {
 		return nil, errors.Join(err, udp.Close())
 	}
 	if s.control != nil && isLocal(o.Address) {
-		s.source.Store(new(port.SourceMessage(o.Address)))
+		s.source.Store(new(udpsource.SourceMessage(o.Address)))
 	}
 	return s, nil
 }
@@ -75,7 +76,7 @@ func (s *socket) read(receive func(b []byte, from netip.AddrPort, now time.Time)
 		accepted := err == nil && receive(buf[:n], netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), from.Port()), time.Now())
 		if accepted && !bytes.Equal(parsed, s.control[:m]) {
 			parsed = append(parsed[:0], s.control[:m]...)
-			s.source.Store(new(port.SourceMessage(port.ParseDestination(parsed))))
+			s.source.Store(new(udpsource.SourceMessage(udpsource.ParseDestination(parsed))))
 		}
 	}
 }
