@@ -29,8 +29,9 @@ type (
 	// Elsewhere reports that a participant has entered or left another room of the same meeting. P.In is that room: a
 	// group, or zero for the main room. It is not sent again when the participant's name or role changes.
 	Elsewhere struct {
-		P    Participant
-		Gone bool
+		P      Participant
+		Gone   bool
+		Kicked bool // with Gone: a moderator or a revocation has removed the participant
 	}
 	// MoveFailed notifies participants with Managing that a participant stays in its room.
 	MoveFailed struct {
@@ -195,7 +196,7 @@ func (r *room) announceLeft(m *member, e Left) {
 		return
 	}
 	r.notifyObserver(e)
-	r.broadcastExcept(m, Elsewhere{P: m.Participant, Gone: true})
+	r.broadcastExcept(m, Elsewhere{P: m.Participant, Gone: true, Kicked: e.Reason == ByModerator})
 }
 
 // changesGroup reports whether m is a client that reconnects to change between the rooms of a meeting. It then keeps

@@ -144,7 +144,7 @@ func (st *sessionState) fromMainRoom(e Event) Event {
 	case Joined:
 		return Elsewhere{P: is.P}
 	case Left:
-		return Elsewhere{P: withoutGroup(is.P), Gone: true}
+		return Elsewhere{P: withoutGroup(is.P), Gone: true, Kicked: is.Reason == ByModerator}
 	case Elsewhere:
 		if is.P.In != st.group.ID {
 			return e

@@ -227,3 +227,16 @@ func TestKickedStarterLosesLink(t *testing.T) {
 		})
 	}
 }
+
+func TestStarterKickedFromBreakoutRoomLosesLink(t *testing.T) {
+	for _, kicked := range []bool{true, false} {
+		inMeeting(t, "", func(m *meeting) {
+			m.Observe(bridge.Left{P: m.ann, Reason: bridge.ByMove})
+			m.Observe(bridge.Elsewhere{P: m.ann, Gone: true, Kicked: kicked})
+			wait(time.Minute)
+			if m.expect(); m.revoked != kicked {
+				m.t.Errorf("kicked is %v, but revoked is %v", kicked, m.revoked)
+			}
+		})
+	}
+}

@@ -61,6 +61,10 @@ func (f *Follower) trackStarter(event bridge.Event) {
 		if e.Reason == bridge.ByModerator && f.isStarter(e.P) {
 			f.kicked = time.Now()
 		}
+	case bridge.Elsewhere:
+		if e.Kicked && f.isStarter(e.P) {
+			f.kicked = time.Now()
+		}
 	case bridge.Joined:
 		if f.isStarter(e.P) && e.P.Can.Has(bridge.Managing) {
 			f.kicked = time.Time{}
