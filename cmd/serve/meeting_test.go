@@ -48,7 +48,8 @@ func expectPageJoin(t *testing.T, address, want string, credentials object) {
 func startWithDialects(t *testing.T, enabled ...config.Dialect) *Server {
 	c := free()
 	c.Dialects, c.Rooms = enabled, []config.Room{
-		{Name: "open"}, {Name: "equals", Settings: bridge.Settings{Default: bridge.Moderator}},
+		{Name: "open"},
+		{Name: "equals", Settings: bridge.Settings{Default: bridge.Moderator}},
 		{Name: "closed", Secrets: config.Secrets{Speaker: "password", Listener: "password"}},
 	}
 	return start(t, c)

@@ -52,7 +52,7 @@ func TestPartsAndPauses(t *testing.T) {
 	}
 	var heard []byte
 	readMix(t.Context(), out, func(_ time.Duration, packet []byte) { heard = append(heard, packet[1]) })
-	if n, got := len(heard), fmt.Sprint(slices.Compact(heard)); n != 550 || got != "[0 1 4 5 6 7 8 9 10 20 21]" {
+	if n, got := len(heard), fmt.Sprintf("%d", slices.Compact(heard)); n != 550 || got != "[0 1 4 5 6 7 8 9 10 20 21]" {
 		t.Errorf("%d packets from the seconds %s", n, got)
 	}
 	l, err := ReadTimeline(last, next, hung)
@@ -84,7 +84,7 @@ func TestDamagedAudioKeepsItsLength(t *testing.T) {
 	os.WriteFile(path, data, 0o600)
 	result, err := Compose(t.Context(), dir, out, ComposeOptions{Format: Ogg})
 	var last string
-	readMix(t.Context(), out, func(at time.Duration, packet []byte) { last = fmt.Sprint(at, packet) })
+	readMix(t.Context(), out, func(at time.Duration, packet []byte) { last = fmt.Sprintf("%v %d", at, packet) })
 	if err != nil || len(result.Warnings) != 1 || last != "19.98s [248 19]" {
 		t.Error(result, err, last)
 	}
