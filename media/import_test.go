@@ -17,6 +17,7 @@ func TestImports(t *testing.T) {
 		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "hugepages": {"golang.org/x/sys/"},
 		"recorder/capture/capturetest": {"github.com/thesyncim/gopus"},
 		"recorder/capture":             {"dragoman/bridge", "dragoman/media", "github.com/bluenviron/mediacommon/", "github.com/pion/rtp", "github.com/thesyncim/gopus", "github.com/zaf/g711"},
+		"recorder/capture/label":       {"github.com/go-text/typesetting/", "golang.org/x/"},
 		"internal/plain":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/mix", "dragoman/media/port", "dragoman/media/sdp", "dragoman/media/srtp", "github.com/pion/rtcp"},
 		"mix":                          {"github.com/thesyncim/gopus", "github.com/zaf/g711"},
 		"recorder":                     {"dragoman/bridge", "dragoman/media", "github.com/minio/minio-go/v7"},
