@@ -8,16 +8,19 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// party returns the party with the ID from a current party list.
+// party returns the party with the ID from a current party list. It repeats the request, which can overtake the event of
+// another client's join.
 func (m *testClient) party(id string) rose.ConferenceParty {
 	m.t.Helper()
-	var r rose.GetPartyListResult
-	m.call(rose.OpGetPartyList, &rose.GetPartyListArgument{SessionToken: m.me.SessionToken}, &r)
-	i := slices.IndexFunc(r.Parties, func(p rose.ConferenceParty) bool { return p.PartyID == id })
-	if i < 0 {
-		m.t.Fatalf("party %s is not listed", id)
+	for range 50 {
+		var r rose.GetPartyListResult
+		m.call(rose.OpGetPartyList, &rose.GetPartyListArgument{SessionToken: m.me.SessionToken}, &r)
+		if i := slices.IndexFunc(r.Parties, func(p rose.ConferenceParty) bool { return p.PartyID == id }); i >= 0 {
+			return r.Parties[i]
+		}
 	}
-	return r.Parties[i]
+	m.t.Fatalf("party %s is not listed", id)
+	return rose.ConferenceParty{}
 }
 
 func TestCapabilitiesOfOtherDialects(t *testing.T) {
