@@ -19,6 +19,7 @@ func TestImports(t *testing.T) {
 		core + "/bridgetest":      {[]string{core, core + "/sdpscan", "dragoman/e2e/testkit"}, "tests of every package use it, so it may depend only on the room model"},
 		core + "/gate":            {[]string{core, "golang.org/x/oauth2", "dragoman/config/textfile", "golang.org/x/crypto", "golang.org/x/time", "github.com/golang-jwt", "github.com/coreos/go-oidc"}, "a gate verifies credentials: it needs their formats, not media, dialects or the cluster"},
 		core + "/gate/oidctest":   {[]string{"github.com/zitadel/oidc", "github.com/go-jose/go-jose", "golang.org/x/oauth2"}, "it is a standalone OpenID Connect provider for tests"},
+		core + "/history":         {[]string{core}, "it measures sessions through the room model and declares its store, so it depends on neither media nor a database"},
 		core + "/persist":         {[]string{core}, "dialects import it, so it declares stored data and depends on no database"},
 		core + "/recording":       {[]string{core}, "dialects import it, so it declares the recording service and depends on no media"},
 		core + "/sdpscan":         {nil, "dialects import it, so it must not depend on Pion or media"},
