@@ -24,7 +24,7 @@ type Store interface {
 // A Query selects records. A zero field matches all records.
 type Query struct {
 	Room bridge.RoomID
-	Name string    // the start of the participant's name, in any case
+	Name string    // the start of a word of the name, ignoring case and accents; at least 3 bytes or a whole word
 	From time.Time // Until is not before it
 	To   time.Time // Joined is not after it
 

@@ -30,6 +30,8 @@ type engine struct {
 	snapshot      *sql.TxOptions  // options of a read-only transaction
 	forUpdate     string          // suffix of a SELECT that locks its rows
 	migrationLock string          // a statement that excludes other migrations until the transaction ends
+	erasureLock   string          // a statement that excludes the holders of erasureWait until the transaction ends
+	erasureWait   string          // the shared form of erasureLock
 	countTable    string          // a query for the number of tables with the name $1
 	withoutLog    bool            // the SQLite file existed without its write-ahead log
 	state         func(error) int // maps an error to one of the classes below
@@ -88,6 +90,7 @@ func openSQLite(path string) (engine, error) {
 	}
 	e := engine{
 		name: "sqlite", state: sqliteState, migrationLock: `SELECT 1`, withoutLog: hasContent(path) && !hasContent(path+"-shm") && !hasContent(path+"-wal"),
+		erasureLock: `SELECT 1`, erasureWait: `SELECT 1`,
 		countTable: `SELECT COUNT(*) FROM sqlite_master WHERE type = 'table' AND name = $1`,
 	}
 	if e.write, err = sql.Open("sqlite", dsn()); err != nil {
@@ -175,6 +178,8 @@ func openPostgres(text string) (engine, error) {
 		countTable:    `SELECT COUNT(to_regclass($1))`,
 		snapshot:      &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true},
 		migrationLock: `SELECT pg_advisory_xact_lock(7310579611)`, // an arbitrary lock id that no other code uses
+		erasureLock:   `SELECT pg_advisory_xact_lock(7310579658)`,
+		erasureWait:   `SELECT pg_advisory_xact_lock_shared(7310579658)`,
 	}, nil
 }
 

@@ -23,3 +23,13 @@ func (db *DB) OnAll(ctx context.Context, statement string) (err error) {
 	}
 	return err
 }
+
+// Size returns the size of the database on disk, in bytes.
+func (db *DB) Size(ctx context.Context) (n int64, err error) {
+	query := `SELECT pg_database_size(current_database())`
+	if db.isSQLite() {
+		query = `SELECT page_count * page_size FROM pragma_page_count, pragma_page_size`
+	}
+	err = db.read.QueryRowContext(ctx, query).Scan(&n)
+	return n, err
+}

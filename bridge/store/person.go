@@ -17,6 +17,9 @@ import (
 type Person struct {
 	Users []bridge.UserID `json:"users"`
 	Mails []string        `json:"mails"`
+	// Guests are complete names, in any case, under which the person has joined without an account. They select only
+	// records of the call history.
+	Guests []string `json:"guests,omitempty"`
 }
 
 // person is a Person whose addresses are normalized, with its account IDs.
@@ -47,6 +50,11 @@ func (p *person) hasAccount(id persist.AccountID) bool {
 // addresses. An unverified address may belong to another person.
 func findPerson(ctx context.Context, tx *sql.Tx, given Person) (*person, error) {
 	p := &person{}
+	for _, name := range given.Guests {
+		if !slices.ContainsFunc(p.Guests, func(other string) bool { return foldName(other) == foldName(name) }) {
+			p.Guests = append(p.Guests, name)
+		}
+	}
 	for _, user := range given.Users {
 		p.addUser(user)
 	}
@@ -144,6 +152,9 @@ func (db *DB) Erase(ctx context.Context, who Person) (covered Person, all Counts
 		return covered, nil, err
 	}
 	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
+		if err := execAll(ctx, tx, db.erasureLock); err != nil {
+			return err
+		}
 		used := db.crypt.active.Load()
 		p, err := findPerson(ctx, tx, who)
 		if err != nil {
@@ -160,11 +171,8 @@ func (db *DB) Erase(ctx context.Context, who Person) (covered Person, all Counts
 			}
 			all.add(t.name, n)
 		}
-		for _, account := range p.accounts {
-			if _, err := tx.ExecContext(ctx, `INSERT INTO erasures (account, at) VALUES ($1, $2)
-				ON CONFLICT (account) DO UPDATE SET at = excluded.at`, account, toMicros(time.Now())); err != nil {
-				return err
-			}
+		if err := addErasures(ctx, tx, p.accounts); err != nil {
+			return err
 		}
 		return db.crypt.confirmKey(ctx, tx, used)
 	})
@@ -172,6 +180,25 @@ func (db *DB) Erase(ctx context.Context, who Person) (covered Person, all Counts
 		return covered, nil, err
 	}
 	return covered, all, db.scrub(ctx)
+}
+
+func addErasures(ctx context.Context, tx *sql.Tx, ids []string) error {
+	for _, id := range ids {
+		if _, err := tx.ExecContext(ctx, `INSERT INTO erasures (account, at) VALUES ($1, $2)
+			ON CONFLICT (account) DO UPDATE SET at = excluded.at`, id, toMicros(time.Now())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitErasures returns the erasures for a transaction that writes personal data. A concurrent erasure is either
+// among them, or waits for the transaction and sees its rows.
+func (db *DB) awaitErasures(ctx context.Context, tx *sql.Tx) (persist.Erasures, error) {
+	if err := execAll(ctx, tx, db.erasureWait); err != nil {
+		return nil, err
+	}
+	return readErasures(ctx, tx)
 }
 
 // Erasures returns the times of the last day's erasures, and deletes the record of older ones.

@@ -162,7 +162,7 @@ func (db *DB) Rooms() persist.Rooms { return rooms{db} }
 func (db *DB) Invites() persist.Invites { return invites{db} }
 
 // History implements persist.Store.
-func (db *DB) History() bridge.History { return history{db} }
+func (db *DB) History() bridge.History { return chats{db} }
 
 // Tickets implements persist.Store.
 func (db *DB) Tickets() persist.Tickets { return tickets{db} }

@@ -9,8 +9,8 @@ import (
 	"dragoman/bridge"
 )
 
-// history implements bridge.History.
-type history struct{ *DB }
+// chats implements bridge.History.
+type chats struct{ *DB }
 
 // message is the stored form of bridge.Said. The two must have the same fields, and the JSON names must not
 // change. The id and the time have their own columns.
@@ -37,7 +37,7 @@ func scanMessage(r row) (bridge.Said, error) {
 }
 
 // Append implements bridge.History.
-func (s history) Append(ctx context.Context, room bridge.RoomID, said bridge.Said, keep int) error {
+func (s chats) Append(ctx context.Context, room bridge.RoomID, said bridge.Said, keep int) error {
 	if room == "" || checkText(string(room)) != nil || said.ID.IsZero() {
 		return bridge.Errorf(bridge.BadRequest, "a stored message requires an id and a valid room")
 	}
@@ -66,7 +66,7 @@ func (s history) Append(ctx context.Context, room bridge.RoomID, said bridge.Sai
 }
 
 // Last implements bridge.History.
-func (s history) Last(ctx context.Context, room bridge.RoomID, limit int) (found []bridge.Said, err error) {
+func (s chats) Last(ctx context.Context, room bridge.RoomID, limit int) (found []bridge.Said, err error) {
 	if checkText(string(room)) != nil {
 		return nil, nil
 	}
@@ -80,7 +80,7 @@ func (s history) Last(ctx context.Context, room bridge.RoomID, limit int) (found
 }
 
 // Clear implements bridge.History.
-func (s history) Clear(ctx context.Context, room bridge.RoomID) error {
+func (s chats) Clear(ctx context.Context, room bridge.RoomID) error {
 	if checkText(string(room)) != nil {
 		return nil
 	}

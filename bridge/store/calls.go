@@ -1,0 +1,157 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"encoding/base64"
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/history"
+)
+
+// calls implements history.Store.
+type calls struct{ *DB }
+
+// Calls returns the call history.
+func (db *DB) Calls() history.Store { return calls{db} }
+
+// Save implements history.Store. It skips the records that an erasure covers.
+func (s calls) Save(ctx context.Context, records []history.Record) error {
+	return s.writeTx(ctx, "call record", func(ctx context.Context, tx *sql.Tx) error {
+		erased, err := s.awaitErasures(ctx, tx)
+		if err != nil {
+			return err
+		}
+		for _, r := range records {
+			if isCallErased(erased, r) {
+				continue
+			}
+			if err := saveCall(ctx, tx, r); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func saveCall(ctx context.Context, tx *sql.Tx, r history.Record) error {
+	id, room, words := idText(r.ID), hashTerm(string(r.Room)), normalizeName(r.Name)
+	var oldWords string
+	var oldUntil time.Time
+	var oldTerms []int64
+	switch err := tx.QueryRowContext(ctx, `SELECT words, seen FROM call_records WHERE id = $1`, id).Scan(&oldWords, timeScanner{&oldUntil}); {
+	case err == nil:
+		oldTerms = callTerms(oldWords, r.Joined, oldUntil)
+	case !errors.Is(err, sql.ErrNoRows):
+		return err
+	}
+	body, series, err := encodeCall(r)
+	if err != nil {
+		return err
+	}
+	if _, err := tx.ExecContext(ctx, `INSERT INTO call_records (id, room, joined, seen, account, words, body, series)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (id) DO UPDATE SET
+		seen = excluded.seen, account = excluded.account, words = excluded.words, body = excluded.body, series = excluded.series`,
+		id, room, toMicros(r.Joined), toMicros(r.Until), accountText(r.User), words, body, series); err != nil {
+		return err
+	}
+	terms := callTerms(words, r.Joined, r.Until)
+	if slices.ContainsFunc(oldTerms, func(term int64) bool { return !slices.Contains(terms, term) }) {
+		if _, err := tx.ExecContext(ctx, `DELETE FROM call_terms WHERE id = $1`, id); err != nil {
+			return err
+		}
+		oldTerms = nil
+	}
+	var rows [][]any
+	for _, term := range terms {
+		if !slices.Contains(oldTerms, term) {
+			rows = append(rows, []any{term, room, toMicros(r.Joined), id})
+		}
+	}
+	return insert(ctx, tx, `INSERT INTO call_terms (term, room, joined, id) VALUES `, rows)
+}
+
+func encodeCall(r history.Record) (body, series string, err error) {
+	data, err := r.Series.MarshalBinary()
+	if err != nil {
+		return "", "", err
+	}
+	r.Series, r.Joined, r.Until = history.Series{}, r.Joined.UTC(), r.Until.UTC()
+	body, err = encode(r)
+	return body, base64.RawStdEncoding.EncodeToString(data), err
+}
+
+// scanCall scans a body and a series, which may be empty.
+func scanCall(from row) (r history.Record, err error) {
+	var series string
+	if err := from.Scan(jsonScanner{&r}, &series); err != nil || series == "" {
+		return r, err
+	}
+	data, err := base64.RawStdEncoding.DecodeString(series)
+	if err == nil {
+		err = r.Series.UnmarshalBinary(data)
+	}
+	if len(r.Series.Samples) == 0 {
+		r.Series = history.Series{}
+	}
+	return r, err
+}
+
+// Get implements history.Store.
+func (s calls) Get(ctx context.Context, id bridge.UUID) (r history.Record, err error) {
+	err = s.readTx(ctx, "call record", func(ctx context.Context, tx *sql.Tx) (err error) {
+		r, err = scanCall(tx.QueryRowContext(ctx, `SELECT body, series FROM call_records WHERE id = $1`, idText(id)))
+		return err
+	})
+	return r, err
+}
+
+const (
+	callExpiryBatch = 100 // records per transaction, so that other writers do not wait long
+	// MaxExpiredCalls is the number of records that one call of ExpireCalls deletes at most.
+	MaxExpiredCalls = 10 * callExpiryBatch
+)
+
+// ExpireCalls deletes the oldest records whose sessions ended more than retention ago, and returns their number.
+// A retention of 0 selects the last one that any node has used. A node whose history is off therefore neither keeps
+// records for ever nor deletes the new records of other nodes.
+func (db *DB) ExpireCalls(ctx context.Context, retention time.Duration) (total int64, err error) {
+	if retention, err = db.syncCallRetention(ctx, retention); err != nil || retention == 0 {
+		return 0, err
+	}
+	before := toMicros(time.Now().Add(-retention))
+	for n := int64(callExpiryBatch); n == callExpiryBatch && total < MaxExpiredCalls; total += n {
+		err := db.writeTx(ctx, "call record", func(ctx context.Context, tx *sql.Tx) (err error) {
+			lock := db.forUpdate
+			if lock != "" {
+				lock += ` SKIP LOCKED` // all nodes delete concurrently
+			}
+			n, err = execCount(ctx, tx, `DELETE FROM call_records WHERE id IN
+				(SELECT id FROM call_records WHERE joined < $1 AND seen < $1 ORDER BY joined LIMIT $2`+lock+`)`, before, callExpiryBatch)
+			return err
+		})
+		if err != nil {
+			return total, err
+		}
+	}
+	return total, nil
+}
+
+// syncCallRetention stores a retention other than 0, and returns the stored one.
+func (db *DB) syncCallRetention(ctx context.Context, retention time.Duration) (stored time.Duration, err error) {
+	err = db.readTx(ctx, "retention", func(ctx context.Context, tx *sql.Tx) error {
+		return tx.QueryRowContext(ctx, `SELECT COALESCE(MAX(value), '0') FROM meta WHERE name = 'history retention'`).Scan(&stored)
+	})
+	if err != nil || retention == 0 || retention == stored {
+		return stored, err
+	}
+	return retention, db.writeTx(ctx, "retention", func(ctx context.Context, tx *sql.Tx) error {
+		_, err := tx.ExecContext(ctx, `INSERT INTO meta (name, value) VALUES ('history retention', $1)
+			ON CONFLICT (name) DO UPDATE SET value = excluded.value`, strconv.FormatInt(int64(retention), 10))
+		return err
+	})
+}
