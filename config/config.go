@@ -58,6 +58,7 @@ type Config struct {
 	Recorder    Recorder
 	Transcripts Transcripts
 	Retention   Retention
+	History     History
 
 	// Dev selects development mode, which needs no configuration file and listens on loopback only.
 	Dev bool `yaml:"-"`
@@ -148,7 +149,7 @@ type AdminKey struct {
 	Key bridge.Secret
 	// SHA-256 of the API key in hex, as printed by "dragoman token admin". Set either key or hash.
 	Hash string
-	// Restrict the key to reading. It also cannot read transcripts or live views.
+	// Restrict the key to reading. It also cannot read transcripts, live views or the call history.
 	ReadOnly bool
 }
 
@@ -394,6 +395,7 @@ func onAllInterfaces(m media.Config) media.Config {
 func Development() Config {
 	c := Default()
 	c.Dev = true
+	c.History.Retention = devHistoryRetention
 	c.HTTP.Listen = "127.0.0.1:8080"
 	c.Media = media.Default()
 	c.Lobby.Rooms = true

@@ -14,12 +14,13 @@ type Retention struct {
 }
 
 func (r Retention) check(p *Problems) {
-	check := func(key string, age time.Duration) {
-		if age != 0 && age < time.Hour {
-			p.addf(key, "is less than 1h: m means minutes; write days as 90d")
-		}
+	checkAge(p, "retention.chat", r.Chat)
+	checkAge(p, "retention.meetings", r.Meetings)
+	checkAge(p, "retention.transcripts", r.Transcripts)
+}
+
+func checkAge(p *Problems, key string, age time.Duration) {
+	if age != 0 && age < time.Hour {
+		p.addf(key, "is less than 1h: m means minutes; write days as 90d")
 	}
-	check("retention.chat", r.Chat)
-	check("retention.meetings", r.Meetings)
-	check("retention.transcripts", r.Transcripts)
 }

@@ -104,6 +104,7 @@ func (s Setup) Write(w io.Writer) error {
 	if s.DataDir != "" {
 		fmt.Fprintf(&b, "\ndata_dir: %q\n", s.DataDir)
 	}
+	b.WriteString("\nhistory: # stores each participant's name and call quality, which is personal data\n  retention: 14d # 0 turns it off\n")
 	if s.KeyHash != "" {
 		fmt.Fprintf(&b, "\nadmin: # dashboard and API, on loopback only\n  keys:\n    - name: admin\n      hash: %s\n", s.KeyHash)
 	}

@@ -49,6 +49,7 @@ func (c *Config) Validate() error {
 	c.Transcripts.check(&p)
 	c.checkSIP(&p)
 	c.Retention.check(&p)
+	checkAge(&p, "history.retention", c.History.Retention)
 	c.checkBrake(&p)
 	c.checkStore(&p)
 	c.checkCluster(&p)

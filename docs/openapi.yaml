@@ -320,6 +320,28 @@ paths:
       responses:
         "200": {description: OK., content: {application/octet-stream: {schema: {type: string, format: binary}}}}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/history:
+    get:
+      operationId: searchHistory
+      summary: "Search the call history, newest first; needs a key without read_only; 501 if the history is off"
+      parameters:
+        - {name: room, in: query, description: Only this room., schema: {type: string}}
+        - {name: name, in: query, description: "A word of the name or at least its first three letters, ignoring case and accents.", schema: {type: string}}
+        - {name: from, in: query, description: Only sessions that had not ended before this time., schema: {type: string, format: date-time}}
+        - {name: to, in: query, description: Only sessions that had started by this time., schema: {type: string, format: date-time}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
+        - {name: after, in: query, description: The value of next in the previous page., schema: {type: string}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/HistoryPage"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/history/{id}":
+    parameters: [{name: id, in: path, required: true, description: The id of any record of the meeting., schema: {type: string}}]
+    get:
+      operationId: getHistoryMeeting
+      summary: Show a meeting with its timelines and causes; needs a key without read_only
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/CallMeeting"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/unsupported:
     get:
       operationId: listUnsupported
@@ -1138,3 +1160,86 @@ components:
       properties:
         name: {type: string}
         bytes: {type: integer}
+    HistoryPage:
+      type: object
+      additionalProperties: false
+      required: [records, retention_seconds]
+      properties:
+        records: {type: array, description: Without their series., items: {$ref: "#/components/schemas/CallRecord"}}
+        next: {type: string, description: Absent on the last page.}
+        retention_seconds: {type: integer}
+    CallMeeting:
+      type: object
+      description: A period in which a room was never empty for more than three minutes.
+      additionalProperties: false
+      required: [room, started, until, running, participants]
+      properties:
+        room: {type: string}
+        started: {type: string, format: date-time}
+        until: {type: string, format: date-time}
+        running: {type: boolean}
+        truncated: {type: boolean, description: The meeting has further records. A response has at most 500.}
+        participants: {type: array, items: {$ref: "#/components/schemas/CallParticipant"}}
+    CallParticipant:
+      type: object
+      description: One attendance with all its reconnects.
+      additionalProperties: false
+      required: [name, joined, until, reconnects, cause, records]
+      properties:
+        name: {type: string}
+        user: {type: string}
+        joined: {type: string, format: date-time}
+        until: {type: string, format: date-time}
+        end: {$ref: "#/components/schemas/CallRecord/properties/end"}
+        reconnects: {type: integer}
+        cause: {$ref: "#/components/schemas/CallRecord/properties/cause"}
+        impaired_seconds: {$ref: "#/components/schemas/CallRecord/properties/impaired_seconds"}
+        records: {type: array, description: Oldest first., items: {$ref: "#/components/schemas/CallRecord"}}
+    CallRecord:
+      type: object
+      description: One session on one node.
+      additionalProperties: false
+      required: [id, room, participant, name, dialect, node, joined, until, transport, reconnects, cause]
+      properties:
+        id: {type: string}
+        room: {type: string, description: "The main room, also in a breakout group."}
+        participant: {type: string}
+        user: {type: string}
+        device: {type: string, description: A hash that is equal for one client's joins to one room.}
+        name: {type: string}
+        dialect: {type: string}
+        client: {type: string, description: The user agent or SDK.}
+        node: {type: string}
+        joined: {type: string, format: date-time}
+        until: {type: string, format: date-time, description: "The end, or the last write of a running session."}
+        end:
+          type: string
+          description: Absent while the session runs.
+          enum: [left, connection_lost, kicked, refused, time_limit, meeting_ended, too_slow, shutdown, moved, unknown]
+        transport: {type: string, enum: [none, never_connected, udp, tcp, turn]}
+        reconnects: {type: integer}
+        cause: {type: string, description: The likely cause of bad quality., enum: [none, uplink, downlink, blocked_udp, relay, node]}
+        impaired_seconds: {type: object, description: By cause., additionalProperties: {type: integer}}
+        series: {$ref: "#/components/schemas/CallSeries"}
+    CallSeries:
+      type: object
+      description: Sample i starts i times step_seconds after the join.
+      additionalProperties: false
+      required: [step_seconds, samples]
+      properties:
+        step_seconds: {type: integer}
+        samples: {type: array, maxItems: 240, items: {$ref: "#/components/schemas/CallSample"}}
+    CallSample:
+      type: object
+      description: Bitrates are means; the other values are the worst of the step. Up is from the participant to its node.
+      additionalProperties: false
+      properties:
+        up_kbps: {type: integer}
+        down_kbps: {type: integer}
+        up_loss_percent: {type: integer}
+        down_loss_percent: {type: integer}
+        relay_loss_percent: {type: integer}
+        round_trip_ms: {type: integer, description: 0 if unknown.}
+        paused_video: {type: integer, description: Tracks that were not sent for lack of bandwidth.}
+        load_percent: {type: integer, description: Of the node.}
+        cause: {$ref: "#/components/schemas/CallRecord/properties/cause"}

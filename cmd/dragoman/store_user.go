@@ -2,7 +2,9 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,9 +15,17 @@ import (
 )
 
 const personHelp = `Each argument is a user ID, as for "dragoman user revoke", or an email address. Name all that belong
-to the person. An address and an account imply each other only if the identity provider has verified it.`
+to the person. An address and an account imply each other only if the identity provider has verified it.
+--guest selects the call history of all participants without an account who had that complete name.`
 
-func parsePerson(args []string) (p store.Person, err error) {
+func parsePerson(args, guests []string) (p store.Person, err error) {
+	if len(args)+len(guests) == 0 {
+		return p, usageError{errors.New("no person is named: give a user ID, an email address or --guest NAME")}
+	}
+	if slices.ContainsFunc(guests, func(name string) bool { return strings.TrimSpace(name) == "" }) {
+		return p, usageError{errors.New("invalid --guest: the name is empty")}
+	}
+	p.Guests = guests
 	for _, arg := range args {
 		switch {
 		case strings.Contains(arg, ":"):
@@ -23,7 +33,7 @@ func parsePerson(args []string) (p store.Person, err error) {
 		case strings.Contains(arg, "@"):
 			p.Mails = append(p.Mails, arg)
 		default:
-			return p, usageError{fmt.Errorf("%q is neither a user ID like file:jdoe nor an email address", arg)}
+			return p, usageError{fmt.Errorf("%q is neither a user ID like file:jdoe nor an email address; name a guest with --guest", arg)}
 		}
 	}
 	return p, nil
@@ -31,11 +41,12 @@ func parsePerson(args []string) (p store.Person, err error) {
 
 // personCommand completes a command whose arguments name a person.
 func personCommand(c *cobra.Command, do func(*serve.Maintenance, store.Person) error) *cobra.Command {
-	c.Args, c.ValidArgsFunction = cobra.MinimumNArgs(1), cobra.NoFileCompletions
+	c.Args, c.ValidArgsFunction = cobra.ArbitraryArgs, cobra.NoFileCompletions
 	c.Long += "\n\n" + personHelp
 	src := sourceFlags(c)
+	guests := c.Flags().StringArray("guest", nil, "`name` under which the person joined as a guest, in any case; repeatable")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		who, err := parsePerson(args)
+		who, err := parsePerson(args, *guests)
 		if err != nil {
 			return err
 		}
@@ -46,8 +57,8 @@ func personCommand(c *cobra.Command, do func(*serve.Maintenance, store.Person) e
 
 func storeExportUser() *cobra.Command {
 	c := &cobra.Command{
-		Use: "export-user USER|ADDRESS…", Short: "Print a person's stored data as JSON",
-		Long:    "Prints a person's accounts, meetings, rooms, invitations, chat messages and queued mail.",
+		Use: "export-user [USER|ADDRESS…]", Short: "Print a person's stored data as JSON",
+		Long:    "Prints a person's accounts, meetings, rooms, invitations, chat messages, call history and queued mail.",
 		Example: "  dragoman store export-user --config dragoman.yaml file:jdoe jane@example.org > jdoe.json",
 	}
 	return personCommand(c, func(m *serve.Maintenance, who store.Person) error {
@@ -67,8 +78,8 @@ func storeExportUser() *cobra.Command {
 
 func storeEraseUser() *cobra.Command {
 	c := &cobra.Command{
-		Use: "erase-user USER|ADDRESS…", Short: "Erase a person's stored data",
-		Long: "Deletes a person's accounts, chat messages and queued mail, and the meetings and rooms that the\n" +
+		Use: "erase-user [USER|ADDRESS…]", Short: "Erase a person's stored data",
+		Long: "Deletes a person's accounts, chat messages, call history and queued mail, and the meetings and rooms that the\n" +
 			"person has created. It removes the person from all other meetings, and revokes the person's logins.\n" +
 			"This cannot be undone; \"dragoman store export-user\" shows the affected records.",
 		Example: "  dragoman store erase-user --config dragoman.yaml file:jdoe jane@example.org",
@@ -78,7 +89,7 @@ func storeEraseUser() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("erasure failed: %w", err)
 		}
-		names := covered.Mails
+		names := slices.Concat(covered.Guests, covered.Mails)
 		for _, user := range covered.Users {
 			names = append(names, string(user))
 		}

@@ -6,8 +6,10 @@ import (
 	"encoding/hex"
 	"net/http"
 	"strings"
+	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/history"
 	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/admin"
@@ -37,6 +39,7 @@ func startAdmin(_ context.Context, s *Server) error {
 		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },
 		RoundTrips: func() map[string]float64 { return roundTrips(s.engine) },
+		History:    func() (history.Store, time.Duration) { return s.db.Calls(), s.currentConfig().History.Retention },
 		StreamURL: func(room bridge.RoomID, play bool) string {
 			root := s.dialects.publicEndpoints(enabledDialect{}).Shared(nil)
 			if root == nil { // the listeners are closing

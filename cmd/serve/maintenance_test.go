@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/history"
 	"dragoman/bridge/store"
 	"dragoman/config"
 )
@@ -107,12 +108,15 @@ func TestRetention(t *testing.T) {
 		noError(t, os.WriteFile(file, nil, 0o600), os.Chtimes(file, at, at))
 		noError(t, s.db.History().Append(t.Context(), "hall", bridge.Said{ID: bridge.NewMessageID(), At: at}, 10))
 	}
+	noError(t, s.db.Calls().Save(t.Context(), []history.Record{{ID: bridge.NewUUID(), Joined: old, Until: old}}))
 	noError(t, s.Close())
 	cfg.Retention = config.Retention{Chat: time.Hour, Transcripts: time.Hour}
+	cfg.History.Retention = time.Hour
 	s = start(t, cfg)
 	wait(t, "the expiry", func() bool {
 		_, metrics := get(t, "http://"+s.Ports().Admin+"/metrics")
-		return strings.Contains(metrics, "dragoman_expired_transcripts_total 1") && strings.Contains(metrics, "dragoman_expired_messages_total 2")
+		return strings.Contains(metrics, "dragoman_expired_transcripts_total 1") && strings.Contains(metrics, "dragoman_expired_messages_total 2") &&
+			strings.Contains(metrics, "dragoman_expired_call_records_total 1")
 	})
 	left, err := fs.Glob(os.DirFS(cfg.Transcripts.Dir), "*")
 	if chat := joinHall(t, s, "").At.Chat; err != nil || len(chat) != 1 || !slices.Equal(left, []string{"20260101-000000-new.jsonl", "notes.txt"}) {

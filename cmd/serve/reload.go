@@ -49,6 +49,7 @@ func reloadables() []reloadable {
 		{"media.advertise", func(to, from *config.Config) { to.Media.Advertise = from.Media.Advertise }, applyAdvertise},
 		{"drain.", func(to, from *config.Config) { to.Drain = from.Drain }, nil},
 		{"retention.", func(to, from *config.Config) { to.Retention = from.Retention }, nil},
+		{"history.", func(to, from *config.Config) { to.History = from.History }, nil},
 		{"limits.", func(to, from *config.Config) { to.Limits = from.Limits }, applyLimits},
 		{"budget.", func(to, from *config.Config) { to.Budget = from.Budget }, nil},
 		{"load.", func(to, from *config.Config) { to.Load = from.Load }, nil},

@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/store"
 	"dragoman/config"
 )
 
@@ -22,14 +23,17 @@ const (
 // retention deletes old data, and applies erasures to the running rooms. Every node runs it, because rooms and
 // transcripts are local.
 type retention struct {
-	s                           *Server
-	chat, meetings, transcripts atomic.Int64 // deleted so far
+	s                                  *Server
+	chat, meetings, transcripts, calls atomic.Int64 // deleted so far
 
 	// The state of the last pass.
 	at       time.Time
 	applied  config.Retention
 	erased   persist.Erasures
 	erasedAt time.Time // when erased last changed
+
+	callsDue time.Time      // of the next pass over the call history
+	history  config.History // that the last pass has applied
 }
 
 func startRetention(_ context.Context, s *Server) error {
@@ -45,6 +49,7 @@ func startRetention(_ context.Context, s *Server) error {
 
 // run starts a pass if one is due, or if the configuration or the erasures have changed.
 func (r *retention) run(ctx context.Context) {
+	defer r.expireCalls(ctx) // erasures are more urgent
 	erased, err := r.s.db.Erasures(ctx)
 	if err != nil {
 		erased = r.erased // the health check reports an unusable database
@@ -74,6 +79,24 @@ func (r *retention) run(ctx context.Context) {
 		expire(ages.Meetings, &r.meetings, r.s.db.ExpireMeetings),
 		expire(ages.Transcripts, &r.transcripts, func(_ context.Context, before time.Time) (int64, error) { return r.s.taps.Expire(before) }),
 	)
+	r.logFailure(ctx, err)
+}
+
+// expireCalls deletes old records of the call history. A backlog is spread over consecutive runs.
+func (r *retention) expireCalls(ctx context.Context) {
+	cfg := r.s.currentConfig().History
+	if cfg == r.history && time.Now().Before(r.callsDue) {
+		return
+	}
+	n, err := r.s.db.ExpireCalls(ctx, cfg.Retention)
+	r.calls.Add(n)
+	if n < store.MaxExpiredCalls {
+		r.history, r.callsDue = cfg, time.Now().Add(expiryInterval)
+	}
+	r.logFailure(ctx, err)
+}
+
+func (r *retention) logFailure(ctx context.Context, err error) {
 	if err != nil && ctx.Err() == nil && !r.s.life.closing.Load() {
 		r.s.log.Warn("deleting expired data failed; retrying in ten minutes", "err", err)
 	}
@@ -100,6 +123,7 @@ func retentionMetrics() []metric[*retention] {
 	return []metric[r]{
 		newMetric(counter, "expired_messages_total", "Stored chat messages deleted because of retention.chat.", func(s r) int64 { return s.chat.Load() }),
 		newMetric(counter, "expired_meetings_total", "Meetings deleted because of retention.meetings.", func(s r) int64 { return s.meetings.Load() }),
+		newMetric(counter, "expired_call_records_total", "Records of the call history deleted because of history.retention.", func(s r) int64 { return s.calls.Load() }),
 		newMetric(counter, "expired_transcripts_total", "Transcripts deleted because of retention.transcripts.", func(s r) int64 { return s.transcripts.Load() }),
 	}
 }

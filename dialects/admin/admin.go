@@ -17,6 +17,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/access"
+	"dragoman/bridge/history"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
@@ -55,6 +56,8 @@ type Config struct {
 	Failures func() []FailedConnection
 	// Unsupported returns the requests that were refused as unknown or unsupported. It may be nil.
 	Unsupported func() UnsupportedReport
+	// History returns the call history and its retention, which is 0 while the history is off. It may be nil.
+	History func() (history.Store, time.Duration)
 	// Taps records signalling. If it is nil, the transcript routes do not exist.
 	Taps Taps
 	// Nodes lists the nodes of the cluster. It is nil without a cluster.
@@ -146,6 +149,8 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"GET /api/v1/version":                           d.version,
 		"GET /api/v1/traffic":                           d.traffic,
 		"GET /api/v1/failures":                          d.failures,
+		"GET /api/v1/history":                           d.searchHistory,
+		"GET /api/v1/history/{id}":                      d.showHistoryMeeting,
 		"GET /api/v1/unsupported":                       d.listUnsupported,
 		"GET /api/v1/profiles/{kind}":                   d.profile,
 		"GET /api/v1/nodes":                             d.nodes,

@@ -19,6 +19,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
 
+	"dragoman/bridge/history"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	ahoy "dragoman/dialects/ahoy/client"
@@ -95,6 +96,8 @@ func TestOpenAPIFields(t *testing.T) {
 		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Pending": admin.Pending{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
 		"Traffic": admin.Traffic{}, "LayerTraffic": admin.LayerTraffic{}, "FailedConnection": admin.FailedConnection{},
 		"StartRecording": admin.StartRecording{}, "MediaRecordings": admin.MediaRecordings{}, "MediaRecording": admin.MediaRecording{},
+		"HistoryPage": admin.HistoryPage{}, "CallMeeting": history.Meeting{}, "CallParticipant": history.Participant{},
+		"CallRecord": history.Record{}, "CallSeries": history.Series{}, "CallSample": history.Sample{},
 		"Transcripts": admin.Transcripts{}, "Tap": admin.Tap{}, "TranscriptFile": admin.TranscriptFile{},
 	}
 	for name, schema := range loadOpenAPI(t).Components.Schemas {
@@ -253,6 +256,8 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("GET /api/v1/transcripts/{file}", "", 200)
 	c.call("DELETE /api/v1/transcripts/{file}", "", 204)
 	callRecorder(c)
+	c.call("GET /api/v1/history", "", 200)
+	c.call("GET /api/v1/history/{id}", "", 404)
 	c.params["id"] = decode[admin.StreamKey](t, c.call("POST /api/v1/stream-keys", `{"room": "demo", "valid_for": "1h"}`, 201)).ID
 	c.call("GET /api/v1/stream-keys", "", 200)
 	c.call("DELETE /api/v1/stream-keys/{id}", "", 204)

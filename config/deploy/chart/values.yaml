@@ -44,7 +44,8 @@ recorder:
   # Record meetings into each pod's volume; raise storage.size too. Composing one MP4 file needs image.ffmpeg.
   enabled: false
 
-# Further keys of dragoman.yaml.
+# Further keys of dragoman.yaml. For example, "history: {retention: 14d}" turns on the call history, which stores
+# personal data.
 config: {}
 
 storage:
