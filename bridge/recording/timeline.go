@@ -25,6 +25,7 @@ const (
 	CaptionNote NoteKind = "caption" // transcribed speech
 	SpeakerNote NoteKind = "speaker" // a change of the speaker
 	SpanNote    NoteKind = "span"    // a period without a cut; the main file is the sequence of all spans
+	AccountNote NoteKind = "account" // a participant's account, for erasure; List omits it, and no filter matches it
 )
 
 // A Note is an item on a recording's timeline. The JSON form is the stored form.
@@ -39,6 +40,11 @@ type Note struct {
 	Text        string               `json:"text,omitempty"`
 }
 
+// NewAccountNote returns the AccountNote of a participant.
+func NewAccountNote(p bridge.Participant) Note {
+	return Note{ID: "account " + p.ID.String(), Kind: AccountNote, At: p.Joined, Participant: p.ID, User: p.User}
+}
+
 // NoteFilter matches the notes that are equal to it in any field that is not zero.
 type NoteFilter struct {
 	Kind        NoteKind
@@ -48,6 +54,9 @@ type NoteFilter struct {
 
 // Matches reports whether the filter matches a note.
 func (f NoteFilter) Matches(n Note) bool {
+	if n.Kind == AccountNote {
+		return false
+	}
 	return f.Kind == n.Kind || !f.Participant.IsZero() && f.Participant == n.Participant || f.User != "" && f.User == n.User
 }
 

@@ -10,11 +10,6 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// guestErasure returns the ID under which the erasure of a guest's name is listed. No account has this ID.
-func guestErasure(name string) persist.AccountID {
-	return persist.AccountOf(bridge.UserID("\x00guest " + foldName(name)))
-}
-
 // callErasure returns the ID under which the erasure of a running session's record is listed, because the
 // participant may change its name afterwards.
 func callErasure(id bridge.UUID) persist.AccountID {
@@ -22,14 +17,7 @@ func callErasure(id bridge.UUID) persist.AccountID {
 }
 
 func isCallErased(erased persist.Erasures, r history.Record) bool {
-	if len(erased) == 0 {
-		return false
-	}
-	who := persist.AccountOf(r.User)
-	if r.User == "" {
-		who = guestErasure(r.Name)
-	}
-	return r.Joined.Before(erased[who]) || !erased[callErasure(r.ID)].IsZero()
+	return r.Joined.Before(erasureTime(erased, r.User, r.Name)) || !erased[callErasure(r.ID)].IsZero()
 }
 
 func findCalls(ctx context.Context, tx *sql.Tx, p *person) ([]history.Record, error) {
@@ -59,9 +47,6 @@ func (*DB) eraseCalls(ctx context.Context, tx *sql.Tx, p *person) (int64, error)
 		return 0, err
 	}
 	var erased []string
-	for _, name := range p.Guests {
-		erased = append(erased, idText(guestErasure(name)))
-	}
 	for _, r := range found {
 		if _, err := tx.ExecContext(ctx, `DELETE FROM call_records WHERE id = $1`, idText(r.ID)); err != nil {
 			return 0, err

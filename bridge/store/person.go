@@ -18,7 +18,7 @@ type Person struct {
 	Users []bridge.UserID `json:"users"`
 	Mails []string        `json:"mails"`
 	// Guests are complete names, in any case, under which the person has joined without an account. They select only
-	// records of the call history.
+	// records of the call history and notes of recordings.
 	Guests []string `json:"guests,omitempty"`
 }
 
@@ -42,6 +42,10 @@ func (p *person) addMail(mail string) {
 
 func (p *person) hasMail(mail string) bool { return slices.Contains(p.Mails, mailKey(mail)) }
 
+func (p *person) hasGuest(name string) bool {
+	return slices.ContainsFunc(p.Guests, func(other string) bool { return foldName(other) == foldName(name) })
+}
+
 func (p *person) hasAccount(id persist.AccountID) bool {
 	return slices.Contains(p.accounts, idText(id))
 }
@@ -51,7 +55,7 @@ func (p *person) hasAccount(id persist.AccountID) bool {
 func findPerson(ctx context.Context, tx *sql.Tx, given Person) (*person, error) {
 	p := &person{}
 	for _, name := range given.Guests {
-		if !slices.ContainsFunc(p.Guests, func(other string) bool { return foldName(other) == foldName(name) }) {
+		if !p.hasGuest(name) {
 			p.Guests = append(p.Guests, name)
 		}
 	}
@@ -171,7 +175,11 @@ func (db *DB) Erase(ctx context.Context, who Person) (covered Person, all Counts
 			}
 			all.add(t.name, n)
 		}
-		if err := addErasures(ctx, tx, p.accounts); err != nil {
+		erased := slices.Clone(p.accounts)
+		for _, name := range p.Guests {
+			erased = append(erased, idText(guestErasure(name)))
+		}
+		if err := addErasures(ctx, tx, erased); err != nil {
 			return err
 		}
 		return db.crypt.confirmKey(ctx, tx, used)
@@ -180,6 +188,19 @@ func (db *DB) Erase(ctx context.Context, who Person) (covered Person, all Counts
 		return covered, nil, err
 	}
 	return covered, all, db.scrub(ctx)
+}
+
+// guestErasure returns the ID under which the erasure of a guest's name is listed. No account has this ID.
+func guestErasure(name string) persist.AccountID {
+	return persist.AccountOf(bridge.UserID("\x00guest " + foldName(name)))
+}
+
+// erasureTime returns when a user or, without one, a guest's name was erased. It is zero if there is no such erasure.
+func erasureTime(erased persist.Erasures, user bridge.UserID, name string) time.Time {
+	if user == "" {
+		return erased[guestErasure(name)]
+	}
+	return erased[persist.AccountOf(user)]
 }
 
 func addErasures(ctx context.Context, tx *sql.Tx, ids []string) error {

@@ -58,7 +58,7 @@ func tables() []table {
 			user_id = CASE WHEN account = $1 THEN '' ELSE user_id END, user_name = CASE WHEN account = $1 THEN '' ELSE user_name END,
 			account = CASE WHEN account = $1 THEN '' ELSE account END, owner = CASE WHEN owner = $1 THEN '' ELSE owner END
 			WHERE account = $1 OR owner = $1`)},
-		{name: "recording_notes", export: (*DB).exportNotes, erase: eraseByAccount(`DELETE FROM recording_notes WHERE account = $1`)},
+		{name: "recording_notes", export: (*DB).exportNotes, erase: (*DB).eraseNotes},
 		{name: "stream_keys", export: (*DB).exportStreamKeys, erase: (*DB).eraseStreamKeys},
 		{name: "grants", export: (*DB).exportGrants, erase: (*DB).eraseGrants},
 		{name: "call_records", export: (*DB).exportCalls, erase: (*DB).eraseCalls},

@@ -71,3 +71,42 @@ func TestRecordingsOfAccount(t *testing.T) {
 		same(t, []int{count("file:ann", all), count("file:ben", all)}, []int{0, 1})
 	})
 }
+
+func TestSpeakerNamesAreErased(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ctx, s := t.Context(), db.Timelines()
+		var accounts, turns []recording.Note
+		for i, p := range []bridge.Participant{{Name: "Ann", User: "file:ann"}, {Name: "Ben", User: "file:ben"}, {Name: "Ben"}, {Name: "Cem"}} {
+			if p.ID = bridge.NewParticipantID(); p.User != "" {
+				accounts = append(accounts, recording.NewAccountNote(p))
+			}
+			turns = append(turns, recording.Note{ID: string(rune('a' + i)), Kind: recording.SpeakerNote, Participant: p.ID, Name: p.Name})
+		}
+		compose := func(id bridge.UUID) {
+			ok(t, s.Update(ctx, id, []recording.NoteFilter{{Kind: recording.SpeakerNote}}, turns))
+		}
+		expectErased := func(id bridge.UUID) {
+			t.Helper()
+			var names []string
+			for _, n := range must(s.List(ctx, id))(t) {
+				names = append(names, n.Name)
+			}
+			same(t, names, []string{"", "Ben", "", "Cem"})
+		}
+		done, running := createRecording(t, db, recording.Request{Room: "r"}), createRecording(t, db, recording.Request{Room: "r"})
+		ok(t, s.Update(ctx, done, nil, accounts))
+		ok(t, s.Update(ctx, done, []recording.NoteFilter{{User: "file:ann"}}, nil)) // an objection
+		compose(done)
+		_, _, err := db.Erase(ctx, store.Person{Users: []bridge.UserID{"file:ann"}, Guests: []string{"ben"}})
+		ok(t, err)
+		expectErased(done)
+
+		ok(t, s.Update(ctx, running, nil, append(accounts, recording.Note{ID: "late", Kind: recording.ChatNote, User: "file:ann"})))
+		compose(running)
+		expectErased(running)
+
+		ok(t, db.OnAll(ctx, `DELETE FROM erasures`)) // as after a day
+		compose(done)
+		expectErased(done)
+	})
+}

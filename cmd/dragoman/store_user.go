@@ -16,7 +16,7 @@ import (
 
 const personHelp = `Each argument is a user ID, as for "dragoman user revoke", or an email address. Name all that belong
 to the person. An address and an account imply each other only if the identity provider has verified it.
---guest selects the call history of all participants without an account who had that complete name.`
+--guest selects all guests with that complete name, in the call history and the timelines of recordings.`
 
 func parsePerson(args, guests []string) (p store.Person, err error) {
 	if len(args)+len(guests) == 0 {

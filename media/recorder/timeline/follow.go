@@ -30,6 +30,7 @@ const (
 type person struct {
 	bridge.Participant
 	included bool
+	noted    bool      // its account is stored
 	since    time.Time // of included; zero if the participant was included when it joined
 	talking  bool
 	silent   time.Time // when talking last ended
@@ -149,6 +150,10 @@ func (f *Follower) updateInclusion(p *person) {
 	if included != p.included {
 		p.included, p.since, p.interrupted = included, time.Now(), p.talking
 	}
+	if included && p.User != "" && !p.noted {
+		p.noted = true
+		f.queueNote(recording.NewAccountNote(p.Participant))
+	}
 }
 
 func (f *Follower) addChat(e bridge.Said) {
@@ -189,13 +194,20 @@ func (f *Follower) addNote(p *person, n recording.Note) {
 		n.Text = strings.ToValidUTF8(n.Text[:maxText], "") + "…"
 	}
 	n.Participant, n.User, n.Name = p.ID, p.User, p.Name
+	if f.queueNote(n) {
+		f.authors[p.ID] = guestKey{p.Name, p.Remote}
+	}
+}
+
+// queueNote reports whether the note was within the size limit.
+func (f *Follower) queueNote(n recording.Note) bool {
 	if f.used[n.Kind] >= maxBytes {
 		f.out.service.dropped.Add(1)
-		return
+		return false
 	}
 	if f.used[n.Kind] += noteOverhead + len(n.Name) + len(n.Text); f.used[n.Kind] >= maxBytes {
 		f.out.service.cfg.Log.Warn("the timeline of a recording is full; dropping further notes", "recording", f.out.rec.ID, "kind", n.Kind, "bytes", maxBytes)
 	}
-	f.authors[p.ID] = guestKey{p.Name, p.Remote}
 	f.out.queue(change{add: []recording.Note{n}})
+	return true
 }

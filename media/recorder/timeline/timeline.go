@@ -81,7 +81,7 @@ func (s *Service) Save(ctx context.Context, id bridge.UUID, t *capture.Timeline,
 			add(recording.Note{Kind: recording.SpanNote, At: span.Start, Length: span.Length})
 		}
 		for ; len(turns) > 0 && turns[0].At < span.At+span.Length; turns = turns[1:] {
-			add(recording.Note{Kind: recording.SpeakerNote, At: span.Start.Add(turns[0].At - span.At), Name: turns[0].Name})
+			add(recording.Note{Kind: recording.SpeakerNote, At: span.Start.Add(turns[0].At - span.At), Participant: turns[0].Participant, Name: turns[0].Name})
 		}
 	}
 	return s.write(ctx, id, change{[]recording.NoteFilter{{Kind: recording.SpanNote}, {Kind: recording.SpeakerNote}}, notes})

@@ -240,3 +240,18 @@ func TestStarterKickedFromBreakoutRoomLosesLink(t *testing.T) {
 		})
 	}
 }
+
+// An erasure finds a speaker's turns through the participant's account, also after an objection.
+func TestSpeakersHaveAccounts(t *testing.T) {
+	inMeeting(t, "", func(m *meeting) {
+		cem := bridge.Participant{ID: bridge.NewParticipantID(), User: "file:cem", Shows: bridge.ShowsRecording}
+		m.Observe(bridge.Joined{P: cem})
+		m.answer(cem, bridge.ConsentNo)
+		m.expect("account : ")
+		line := &capture.Timeline{Spans: []capture.Span{{Length: time.Minute}}, Speakers: []capture.Turn{{Participant: cem.ID}}}
+		err := m.service.Save(m.t.Context(), bridge.UUID{}, line, true)
+		if n := m.stored.add; err != nil || n[0].User != cem.User || n[0].Participant != cem.ID || n[2].Participant != cem.ID {
+			m.t.Errorf("notes = %+v, %v", n, err)
+		}
+	})
+}

@@ -1,0 +1,92 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"slices"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/recording"
+)
+
+// An erasure leaves a recording.AccountNote without an account for each of the person's participants, because every
+// later composition reads the speakers' names from the captured files again.
+
+// ownNote is a note of a person.
+type ownNote struct {
+	Recording string `json:"recording"`
+	recording.Note
+}
+
+func findNotes(ctx context.Context, tx *sql.Tx, p *person) ([]ownNote, error) {
+	const ofAccounts = `(SELECT recording, participant FROM recording_notes WHERE participant <> '' AND account `
+	scan := func(r row) (n ownNote, err error) {
+		err = r.Scan(&n.Recording, jsonScanner{&n.Note})
+		return n, err
+	}
+	all, err := collectFor(ctx, tx, scan, `SELECT recording, body FROM recording_notes
+		WHERE account = $1 OR (recording, participant) IN `+ofAccounts+`= $1) ORDER BY at, id`, p.accounts)
+	if err != nil || len(p.Guests) == 0 {
+		return all, err
+	}
+	named, err := collectIf(ctx, tx, scan, func(n ownNote) bool { return p.hasGuest(n.Name) }, `SELECT recording, body FROM recording_notes
+		WHERE account = '' AND (recording, participant) NOT IN `+ofAccounts+`<> '' AND kind = 'account') ORDER BY at, id`)
+	return append(all, named...), err
+}
+
+func (*DB) exportNotes(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+	return findNotes(ctx, tx, p)
+}
+
+// eraseNotes keeps a speaker's turns without the name. The player would otherwise attribute them to the previous speaker.
+func (*DB) eraseNotes(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+	found, err := findNotes(ctx, tx, p)
+	for _, n := range found {
+		if _, err := tx.ExecContext(ctx, `DELETE FROM recording_notes WHERE recording = $1 AND id = $2`, n.Recording, n.ID); err != nil {
+			return 0, err
+		}
+		var left []recording.Note
+		if n.Kind == recording.SpeakerNote {
+			left = append(left, anonymizeNote(n.Note))
+		}
+		if !n.Participant.IsZero() {
+			left = append(left, recording.NewAccountNote(bridge.Participant{ID: n.Participant}))
+		}
+		if err := insertNotes(ctx, tx, n.Recording, left); err != nil {
+			return 0, err
+		}
+	}
+	return int64(len(found)), err
+}
+
+func anonymizeNote(n recording.Note) recording.Note {
+	n.User, n.Name = "", ""
+	return n
+}
+
+// applyErasures returns a recording's new notes without the data of erased persons.
+func applyErasures(ctx context.Context, tx *sql.Tx, parent string, erased persist.Erasures, notes []recording.Note) (left []recording.Note, err error) {
+	accounts := map[bridge.ParticipantID]string{}
+	if slices.ContainsFunc(notes, func(n recording.Note) bool { return n.Kind == recording.SpeakerNote }) {
+		_, err = collect(ctx, tx, func(r row) (account string, err error) {
+			var id bridge.ParticipantID
+			err = r.Scan(idScanner{&id}, &account)
+			accounts[id] = account
+			return account, err
+		}, `SELECT participant, account FROM recording_notes WHERE recording = $1 AND kind = 'account'`, parent)
+	}
+	for _, n := range notes {
+		isErased := n.At.Before(erasureTime(erased, n.User, n.Name))
+		if account, known := accounts[n.Participant]; known {
+			isErased = account == ""
+		}
+		switch {
+		case !isErased:
+			left = append(left, n)
+		case n.Kind == recording.SpeakerNote, n.Kind == recording.AccountNote:
+			left = append(left, anonymizeNote(n))
+		}
+	}
+	return left, err
+}
