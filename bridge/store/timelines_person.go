@@ -20,18 +20,19 @@ type ownNote struct {
 }
 
 func findNotes(ctx context.Context, tx *sql.Tx, p *person) ([]ownNote, error) {
-	const ofAccounts = `(SELECT recording, participant FROM recording_notes WHERE participant <> '' AND account `
 	scan := func(r row) (n ownNote, err error) {
 		err = r.Scan(&n.Recording, jsonScanner{&n.Note})
 		return n, err
 	}
 	all, err := collectFor(ctx, tx, scan, `SELECT recording, body FROM recording_notes
-		WHERE account = $1 OR (recording, participant) IN `+ofAccounts+`= $1) ORDER BY at, id`, p.accounts)
+		WHERE account = $1 OR (recording, participant) IN
+		(SELECT recording, participant FROM recording_notes WHERE participant <> '' AND account = $1) ORDER BY at, id`, p.accounts)
 	if err != nil || len(p.Guests) == 0 {
 		return all, err
 	}
-	named, err := collectIf(ctx, tx, scan, func(n ownNote) bool { return p.hasGuest(n.Name) }, `SELECT recording, body FROM recording_notes
-		WHERE account = '' AND (recording, participant) NOT IN `+ofAccounts+`<> '' AND kind = 'account') ORDER BY at, id`)
+	named, err := collectIf(ctx, tx, scan, func(n ownNote) bool { return p.hasGuest(n.Name) }, `SELECT recording, body FROM recording_notes n
+		WHERE account = '' AND NOT EXISTS (SELECT 1 FROM recording_notes a
+		WHERE a.recording = n.recording AND a.id = 'account ' || n.participant AND a.account <> '') ORDER BY at, id`)
 	return append(all, named...), err
 }
 
