@@ -35,6 +35,7 @@ func (st *sessionState) enforce(e Event) bool {
 		st.endPublication(e.Pub)
 		st.forgetAudience(e.Pub.ID)
 	case Kicked, Ended, Relocated:
+		st.endCallBy(e)
 		st.closePeers()
 	default:
 		st.enforceSelf(e)
@@ -86,6 +87,9 @@ func (st *sessionState) enforceSelf(e Event) {
 	switch e := e.(type) {
 	case Changed:
 		if e.P.ID == st.self {
+			st.mu.Lock()
+			st.call.next.Name = e.P.Name
+			st.mu.Unlock()
 			st.applyPermissions(e.P.Can)
 		}
 	case MuteAsked:
@@ -94,7 +98,7 @@ func (st *sessionState) enforceSelf(e Event) {
 		}
 	case Entered:
 		st.mu.Lock()
-		st.waiting = false
+		st.waiting, st.call.next.Name = false, e.At.Self.Name
 		st.mu.Unlock()
 		st.applyPermissions(e.At.Self.Can)
 		st.applyAudiences(e.At)
@@ -307,7 +311,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 		// A room has not noticed the end: a peer's events caused the overflow, or only one membership has ended.
 		_ = st.link.Leave(ctx, reasonOfEnd(events, err))
 	}
-	st.finish()
+	st.finish(reasonOfEnd(events, err))
 	return events, err
 }
 

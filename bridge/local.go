@@ -31,6 +31,9 @@ type LocalConfig struct {
 	// Observe is called with the initial state of each room that opens in this process, and returns its Observer or
 	// nil. It must neither block nor call the Local.
 	Observe func(Snapshot) Observer
+	// ReportCall receives a report for each client's session every MeasureInterval, and when the session leaves its room.
+	// Internal rooms are left out. It may be nil, and must neither block nor call the Local.
+	ReportCall func(CallReport)
 	// LoginLimiter is consulted before a room checks a client's secret. If it is nil, attempts are not
 	// rate-limited.
 	LoginLimiter LoginLimiter
@@ -104,6 +107,9 @@ func (l *Local) Close(ctx context.Context) error {
 	l.closed = true
 	holds := slices.Collect(maps.Keys(l.sessions))
 	l.mu.Unlock()
+	for _, st := range holds {
+		st.endCall(ByShutdown)
+	}
 	l.stop()
 	for _, st := range holds {
 		st.closePeers()

@@ -32,6 +32,7 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	st.applyAudiences(at)
 	s := &Session{Link: st.link, At: st.recordable.filterSnapshot(st.withoutEncrypted(at)), state: st}
 	st.holder = s
+	st.startCall()
 	l.mu.Lock()
 	closed := l.closed
 	if !closed {
@@ -40,7 +41,7 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	}
 	l.mu.Unlock()
 	if closed {
-		_ = st.link.Leave(ctx, ByShutdown)
+		_ = st.leave(ctx, ByShutdown)
 		return nil, errShutdown()
 	}
 	if st.route.mustMove(st.groupID()) { // the assignment has changed while the client was changing nodes

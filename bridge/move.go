@@ -180,7 +180,9 @@ func (st *sessionState) move(ctx context.Context, req JoinRequest) error {
 		return err
 	}
 	st.pauseSubscriptions()
+	st.endCall(ByMove)
 	st.replaceHome(ctx, req, link, out, at)
+	st.startCall()
 	if !shows {
 		st.route.alias = new(was.Room)
 	}

@@ -250,8 +250,10 @@ type Peer interface {
 	// ChangeRoom replaces PeerConfig.Room. Only the session calls it.
 	ChangeRoom(room RoomID)
 
-	// Usage reports the demand for the client's tracks, and the packet loss.
+	// Usage reports the demand for the client's tracks.
 	Usage() Usage
+	// Measure returns the traffic since its previous call. Only the session calls it, from any goroutine.
+	Measure() Traffic
 	// Close closes the peer. It is idempotent, and no event is emitted after it returns.
 	Close() error
 }

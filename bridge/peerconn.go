@@ -67,7 +67,7 @@ func (pc *peerConn) Drop(pub PublicationID) error {
 // Close closes the peer.
 func (pc *peerConn) Close() error {
 	gone := pc.state.removePeer(pc)
-	err := pc.Peer.Close()
+	err := pc.closeMeasured()
 	pc.state.unsubscribe(gone)
 	pc.scheduleCameraUpdate()
 	return err

@@ -39,7 +39,7 @@ func (st *sessionState) runDetached(ctx context.Context, away *detachment, wake 
 		case <-away.stop:
 			return
 		case <-ctx.Done():
-			st.finish()
+			st.finish(ByShutdown)
 			return
 		}
 	}
@@ -75,7 +75,8 @@ func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session,
 	st.mu.Lock()
 	over := st.over
 	st.holder, st.away, s.Memo, st.memo = s, nil, st.memo, nil
-	st.waiting = at.Waiting
+	st.waiting, st.call.next.Name = at.Waiting, at.Self.Name
+	st.call.next.Resumes++
 	st.mu.Unlock()
 	if over {
 		return nil, errNoMember()
@@ -102,7 +103,7 @@ func (l *Local) Release(token ResumeToken) (RoomID, ParticipantID, error) {
 	st.mu.Unlock()
 	close(away.stop)
 	<-away.done
-	st.finish()
+	st.finish(ByMove)
 	return st.room, st.self, nil
 }
 

@@ -52,6 +52,7 @@ type sessionState struct {
 	speakers []ParticipantID // the room's participants who are talking, in the order in which they started
 	cameras  liveCameras
 	quality  qualityMeter
+	call     callMeter
 	peers    []*peerConn
 	opening  map[PeerID]struct{} // peers that are being created
 	ownPubs  map[PublicationID]*ownPublication
@@ -88,12 +89,13 @@ func (st *sessionState) heldBy(s *Session) bool {
 }
 
 func (st *sessionState) leave(ctx context.Context, why Reason) error {
-	st.finish()
+	st.finish(why)
 	return st.link.Leave(ctx, why)
 }
 
 // finish closes the peers and unregisters the session. It is idempotent.
-func (st *sessionState) finish() {
+func (st *sessionState) finish(why Reason) {
+	st.endCall(why)
 	st.mu.Lock()
 	over := st.over
 	st.over = true
@@ -153,7 +155,7 @@ func (st *sessionState) commitPeer(id PeerID, pc *peerConn) bool {
 	}
 	st.peers = append(st.peers, pc)
 	st.local.count.peers.Add(1)
-	st.scheduleQualityCheck()
+	st.startMeasuring()
 	return true
 }
 
@@ -170,7 +172,6 @@ func (st *sessionState) closePeers() {
 	st.mu.Lock()
 	peers := st.peers
 	st.peers = nil
-	st.quality.stop()
 	clear(st.opening)
 	clear(st.subs)
 	for id, p := range st.ownPubs {
@@ -181,7 +182,7 @@ func (st *sessionState) closePeers() {
 	st.mu.Unlock()
 	for _, pc := range peers {
 		st.local.count.peers.Add(-1)
-		_ = pc.Peer.Close()
+		_ = pc.closeMeasured()
 	}
 }
 
@@ -275,6 +276,4 @@ type peerConn struct {
 	sends    map[PublicationID]struct{}
 	wishes   map[PublicationID]LayerWish   // as requested by the dialect
 	reduced  map[PublicationID]reducedSend // nil without PeerOptions.ReduceVideo
-
-	packets, lost uint64 // Usage at the last quality check
 }

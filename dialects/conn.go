@@ -60,6 +60,7 @@ type Conn struct {
 	ID      ConnID
 	Request *http.Request // nil on a raw TCP connection
 	Remote  netip.Addr
+	Client  string // the user agent or SDK, which Attach passes to the session
 	Log     *slog.Logger
 	Env     Env
 
@@ -84,6 +85,7 @@ func (c *Conn) Wake() chan struct{} { return c.wake }
 
 // Attach delivers a session's events to this connection's handler. The session must have been joined with Wake.
 func (c *Conn) Attach(s *bridge.Session) {
+	s.SetClient(c.Client)
 	c.joined = true
 	c.sessions = append(c.sessions, s)
 	if c.observer != nil {

@@ -58,7 +58,7 @@ func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s ConnHan
 	if err != nil {
 		return // Upgrade has sent the error response
 	}
-	serve(r.Context(), &Conn{Request: r, Remote: Remote(r), Env: env, transport: socket{ws}, cork: cork}, o, s)
+	serve(r.Context(), &Conn{Request: r, Remote: Remote(r), Client: r.UserAgent(), Env: env, transport: socket{ws}, cork: cork}, o, s)
 }
 
 // ServeRaw runs the handler on a plain TCP connection until either side closes or ctx is done. It returns when the

@@ -292,6 +292,17 @@ paths:
                   traffic: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
                   unreached: {type: array, items: {type: string}, description: Participants whose media did not connect.}
                   round_trip_ms: {type: object, description: By participant id., additionalProperties: {type: number}}
+                  loss_percent:
+                    type: object
+                    description: Packet loss in five seconds, before retransmission, by participant id.
+                    additionalProperties:
+                      type: object
+                      additionalProperties: false
+                      required: [up, down, relay]
+                      properties:
+                        up: {type: number, description: From the participant to this node.}
+                        down: {type: number, description: From this node to the participant.}
+                        relay: {type: number, description: From other nodes or servers to this node.}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/failures:
     get:

@@ -71,7 +71,8 @@ type flow struct {
 	stale               atomic.Uint64 // packets that were too old for SRTP
 	roundTrip           atomic.Int64  // ns, from the latest reception report
 
-	capacity capacity
+	capacity  capacity
+	relayLoss relayLoss // unused for a client
 
 	// Used only by the ticker.
 	nacks    []uint16

@@ -35,7 +35,8 @@ type receiver struct {
 // stream is an incoming layer with its RTX SSRC.
 type stream struct {
 	*forward.Layer
-	repair uint32 // SSRC of its retransmissions; 0: none seen
+	repair   uint32         // SSRC of its retransmissions; 0: none seen
+	reported reportedCounts // guarded by the mutex of the flow's relayLoss
 }
 
 func newReceiver(f *flow, kind webrtc.RTPCodecType) *receiver {

@@ -8,6 +8,7 @@ import (
 	"github.com/pion/rtcp"
 
 	"dragoman/media/estimate"
+	"dragoman/media/forward"
 )
 
 // maxArrivals limits the packets awaiting transport-wide feedback: 100 ms at about 500 Mbit/s. The sender treats
@@ -61,6 +62,9 @@ type earlyReport struct {
 func (f *flow) handleSenderReport(r *rtcp.SenderReport, now int64) {
 	if s := f.stream(r.SSRC); s != nil {
 		s.SenderReport(r.NTPTime, r.RTPTime, now)
+		if !f.client {
+			f.relayLoss.addReport(s, r.PacketCount)
+		}
 	} else if all := f.routes.Load(); all != nil && all.ssrcs[r.SSRC] != nil {
 		all.ssrcs[r.SSRC].early = earlyReport{ssrc: r.SSRC, ts: r.RTPTime, ntp: r.NTPTime, at: now}
 	}
@@ -105,12 +109,15 @@ func expandNACK(pairs []rtcp.NackPair) []uint16 {
 // handleReports handles the reception reports for an outgoing stream.
 func (f *flow) handleReports(ssrc uint32, reports []rtcp.ReceptionReport) {
 	for _, r := range reports {
-		if rtt, ok := roundTrip(r, f.begin.Add(time.Duration(f.now()))); ok {
+		if rtt, ok := forward.RoundTrip(r.LastSenderReport, r.Delay, f.begin.Add(time.Duration(f.now()))); ok {
 			f.roundTrip.Store(int64(rtt))
 		}
 		out := f.out(ssrc)
+		if r.SSRC != ssrc || out == nil {
+			continue
+		}
+		out.down.NoteReport(r.LastSequenceNumber, r.TotalLost)
 		switch {
-		case r.SSRC != ssrc || out == nil:
 		case out.kind == video:
 			f.capacity.Lock()
 			f.capacity.worst = max(f.capacity.worst, r.FractionLost)

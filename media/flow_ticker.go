@@ -6,6 +6,7 @@ import (
 	"github.com/pion/interceptor/pkg/twcc"
 	"github.com/pion/rtcp"
 
+	"dragoman/media/forward"
 	"dragoman/media/internal/codec"
 )
 
@@ -44,8 +45,16 @@ func (f *flow) tick(now int64) {
 	if f.reportSoon.Swap(false) || n%everySecond == 0 {
 		f.receiverReport(now)
 	}
+	f.tickReports(n, now)
+}
+
+// tickReports evaluates the packet loss and sends sender reports, if tick n is their turn.
+func (f *flow) tickReports(n uint64, now int64) {
 	if n%everySecond == 0 {
 		f.estimateLoss(now)
+	}
+	if n%everyMeasurement == 0 && !f.client {
+		f.updateRelayLoss()
 	}
 	if n%everyTwoSeconds == 0 || n == everyTenth {
 		f.senderReports(now)
@@ -166,21 +175,13 @@ func (snd *sender) report(now int64) {
 }
 
 func (snd *sender) writeReport(now int64, ts, packets, octets uint32) {
-	ssrc, ntp := snd.down.SSRC(), ntpTime(snd.flow.begin.Add(time.Duration(now)))
+	ssrc, ntp := snd.down.SSRC(), forward.NTPTime(snd.flow.begin.Add(time.Duration(now)))
 	snd.flow.writeRTCP(
 		&rtcp.SenderReport{SSRC: ssrc, NTPTime: ntp, RTPTime: ts, PacketCount: packets, OctetCount: octets},
 		&rtcp.SourceDescription{Chunks: []rtcp.SourceDescriptionChunk{{
 			Source: ssrc, Items: []rtcp.SourceDescriptionItem{{Type: rtcp.SDESCNAME, Text: snd.stream}},
 		}}},
 	)
-}
-
-// roundTrip computes the round-trip time from a reception report (RFC 3550, 6.4.1), in which
-// times count 1/65536 s. It is false if the report refers to no recent sender report.
-func roundTrip(r rtcp.ReceptionReport, arrived time.Time) (time.Duration, bool) {
-	units := int32(uint32(ntpTime(arrived)>>16) - r.LastSenderReport - r.Delay)
-	rtt := time.Duration(units) * time.Second >> 16
-	return max(rtt, time.Microsecond), r.LastSenderReport != 0 && rtt.Abs() < time.Minute // rounding can make it negative
 }
 
 // probe sends the padding of a running bandwidth probe.

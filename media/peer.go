@@ -31,7 +31,9 @@ type peer struct {
 	onClose   func(*peer)
 	done      chan struct{} // closed after Close
 
-	roaming roaming
+	roaming      roaming
+	path         atomic.Pointer[selectedPath] // nil until ICE has selected a pair
+	reconnecting atomic.Bool                  // interrupted or restarted since Measure last found the peer connected
 
 	// Serializes the methods that negotiate or change claims. Taken before mu.
 	negotiationMu sync.Mutex
@@ -46,6 +48,7 @@ type peer struct {
 	state     bridge.PeerState
 	deadline  int64  // when the transport must be connected; 0: no deadline
 	begun     int64  // when connectivity checks could start
+	stalled   int64  // see stalledSince
 	stuck     bool   // connecting takes longer than unreachedAfter
 	agreed    bool   // a negotiation has been completed
 	weOffered bool   // the server made the last offer
@@ -186,6 +189,9 @@ func (p *peer) onStateChange() {
 
 // setState queues a state event. The lock is held, which keeps the events in order.
 func (p *peer) setState(s bridge.PeerState) {
+	if p.state == bridge.PeerDisconnected && s == bridge.PeerConnected {
+		p.reconnecting.Store(true)
+	}
 	p.state = s
 	up := s == bridge.PeerConnected
 	if up {

@@ -69,5 +69,6 @@ func (p *peer) addCandidate(text string) error {
 // restartICE restarts ICE and discards all remote candidates. negotiationMu is held.
 func (p *peer) restartICE() error {
 	p.candidates.taken = nil
+	p.reconnecting.Store(p.flow.link.Active())
 	return p.transport.Restart()
 }

@@ -159,7 +159,7 @@ func (s *mixSource) write(c mix.Codec, f mix.Frame, skipped int64) {
 	h, now := &s.header, s.clock.now()
 	h.Seq, h.TS, h.Payload = h.Seq+1, h.TS+ticks(time.Duration(skipped+1)*mix.FrameDuration), f.Payload
 	// The report dates the audio back to its arrival at the mixer, so that the client delays the video to match.
-	s.layer.SenderReport(ntpTime(s.clock.begin.Add(time.Duration(now))), h.TS+ticks(mixLatency), now)
+	s.layer.SenderReport(forward.NTPTime(s.clock.begin.Add(time.Duration(now))), h.TS+ticks(mixLatency), now)
 	s.layer.Push(h, forward.Arrival{At: now, Level: f.Level, HasLevel: true})
 }
 

@@ -24,7 +24,7 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 	p := &peer{
 		engine: e, cfg: cfg, log: e.log.With("peer", cfg.ID, "room", cfg.Room, "participant", cfg.Owner),
 		events: newMailbox(cfg.Notify), onClose: onClose, done: make(chan struct{}),
-		codecs: codec.NewCatalog(cfg.Codecs), session: session{id: rand.Uint64() >> 1},
+		codecs: codec.NewCatalog(cfg.Codecs), session: session{id: rand.Uint64() >> 1}, stalled: e.stalled.Load(),
 	}
 	p.codecs.Prefer(cfg.Preferred)
 	p.codecs.RestrictVideo(cfg.VideoCodec)
@@ -57,7 +57,7 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 	p.transport, err = transport.New(transport.Config{
 		Link: p.flow.link, Identity: p.identity, Log: pionLog{log: p.log}, OnState: p.onStateChange,
 		MaxSSRCs: srtp.MaxStreams + ssrcsPerTrack*cfg.MaxTracks,
-		OnPath:   func(local, remote ice.Candidate) { p.roaming.setSelectedPair(local, remote, e.now()) },
+		OnPath:   p.onPathSelected,
 		Agent: append(agent,
 			ice.WithICELite(e.cfg.ICELite), ice.WithBindingRequestHandler(p.shouldSwitchPair),
 			ice.WithDisconnectedTimeout(disconnectAfter), ice.WithFailedTimeout(max(p.timeout()-disconnectAfter, disconnectAfter)),

@@ -39,6 +39,7 @@ type plainPeer struct {
 	src        bridge.Source
 	sends      map[bridge.PublicationID]plainSend
 	listener   *mixListener
+	stalled    int64 // see stalledSince
 }
 
 // plainSend is a publication that Send has named.
@@ -50,7 +51,7 @@ func newPlainPeer(e *shared, cfg bridge.PeerConfig, onClose func(*plainPeer)) (*
 	p := &plainPeer{
 		engine: e, cfg: cfg, log: e.log.With("peer", cfg.ID, "room", cfg.Room, "participant", cfg.Owner),
 		negotiator: plain.Negotiator{Options: options, Codecs: cfg.Codecs, ID: uint64(rand.Uint32())},
-		sends:      map[bridge.PublicationID]plainSend{},
+		sends:      map[bridge.PublicationID]plainSend{}, stalled: e.stalled.Load(),
 	}
 	if !p.negotiator.HasCodec() {
 		return nil, bridge.Errorf(bridge.NotSupported, "a plain RTP peer requires the codec opus, G722, PCMA or PCMU")

@@ -107,12 +107,11 @@ func (p *plainPeer) ChangeRoom(room bridge.RoomID) {
 	}
 }
 
-// Usage implements bridge.Peer. It reports no loss.
+// Usage implements bridge.Peer.
 func (p *plainPeer) Usage() bridge.Usage {
-	c := p.counts()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	u := bridge.Usage{State: p.state, Packets: c.PacketsIn + c.PacketsOut}
+	var u bridge.Usage
 	if p.pub != nil {
 		u.Demand = map[bridge.PublicationID][2]bridge.Demand{p.pub.id: {{Subscribed: p.pub.tracks[bridge.Audio].Receivers() > 0}}}
 	}

@@ -40,6 +40,7 @@ type shared struct {
 	ports           plain.Ports
 	allocator       *layer.Allocator
 	demand          broadcast    // signalled when subscriptions change
+	stalled         atomic.Int64 // the sum of the ticker's pauses above maxTickGap, in ns
 	warnedUnreached atomic.Int64 // when a client without media was last logged; 0: never
 
 	cacheMu sync.Mutex // guards the fields below

@@ -10,12 +10,15 @@ const (
 	flowsPerCore = 512
 	// flowsPerStep is the number of flows that a core takes at a time.
 	flowsPerStep = 64
+	// maxTickGap is the longest pause of the engine that the jitter buffers of clients hide.
+	maxTickGap = int64(200 * time.Millisecond)
 )
 
 // runTicker runs the periodic work until the engine is closed. It sleeps while there are no flows and no outlets.
 func (e *Engine) runTicker() {
 	t := time.NewTicker(tick)
 	defer t.Stop()
+	last := e.now()
 	for n := 0; ; n++ {
 		if len(*e.snapshot.Load())+len(*e.outlets.Load()) == 0 {
 			t.Stop()
@@ -25,6 +28,7 @@ func (e *Engine) runTicker() {
 			case <-e.registered:
 			}
 			t.Reset(tick)
+			last = e.now()
 		}
 		select {
 		case <-e.quit:
@@ -33,6 +37,8 @@ func (e *Engine) runTicker() {
 		}
 		e.tickFlows()
 		now := e.now()
+		e.countStall(now - last)
+		last = now
 		for _, o := range *e.outlets.Load() {
 			o.tick(now)
 		}
@@ -43,6 +49,13 @@ func (e *Engine) runTicker() {
 				}
 			}
 		}
+	}
+}
+
+// countStall records a long gap between two ticks. The process's CPU use does not show that its host starves it.
+func (e *Engine) countStall(gap int64) {
+	if gap > maxTickGap {
+		e.stalled.Add(gap)
 	}
 }
 

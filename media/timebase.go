@@ -16,9 +16,3 @@ const (
 	everySecond     = 50  // receiver reports and bitrates
 	everyTwoSeconds = 100 // sender reports
 )
-
-// ntpTime converts t to an NTP timestamp (RFC 5905, 6).
-func ntpTime(t time.Time) uint64 {
-	const since1900 = 2208988800
-	return uint64(t.Unix()+since1900)<<32 | uint64(t.Nanosecond())<<32/uint64(time.Second)
-}

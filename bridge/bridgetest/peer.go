@@ -33,6 +33,7 @@ type Peer struct {
 	audio      map[string]bridge.AudioOptions
 	remote     bridge.SDP
 	usage      bridge.Usage
+	traffic    bridge.Traffic
 	metered    bool
 	window     int // bytes; see Grant
 	mix        mixState

@@ -140,7 +140,7 @@ func (r *Record) follows(earlier *Record) bool {
 }
 
 func (p *Participant) add(r Record) {
-	if len(p.Records) > 0 {
+	if len(p.Records) > 0 && (p.End != EndMoved || !p.Until.Equal(r.Joined)) { // not just the next day of one session
 		p.Reconnects++
 	}
 	p.Name, p.User, p.Until, p.End = r.Name, r.User, r.Until, r.End

@@ -73,7 +73,7 @@ const (
 	EndClosed    End = "meeting_ended"
 	EndTooSlow   End = "too_slow" // the client did not read its events
 	EndShutdown  End = "shutdown"
-	EndMoved     End = "moved"   // to another room, node or connection
+	EndMoved     End = "moved"   // to another room, node or connection, or to a new record after MaxDuration
 	EndUnknown   End = "unknown" // the node crashed or lost its store, or the history was turned off
 )
 
@@ -85,9 +85,9 @@ const (
 	CauseNone       Cause = "none"
 	CauseUplink     Cause = "uplink"      // the network from the participant to its node
 	CauseDownlink   Cause = "downlink"    // the network from the node to the participant
-	CauseBlockedUDP Cause = "blocked_udp" // media never connected, or only over TCP
+	CauseBlockedUDP Cause = "blocked_udp" // media never connected, or only over TCP or TURN
 	CauseRelay      Cause = "relay"       // the network from another node or a federated server
-	CauseNode       Cause = "node"        // the participant's node was overloaded
+	CauseNode       Cause = "node"        // the participant's node was overloaded, or lost the packets of most clients
 )
 
 // causes lists the causes. The index is the stored form, so new ones are appended.

@@ -1,9 +1,12 @@
 package history
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
+	"math"
 	"slices"
+	"time"
 )
 
 // MaxSamples is the length of the longest series.
@@ -28,6 +31,29 @@ type Sample struct {
 	PausedVideo uint32 `json:"paused_video"`       // tracks that were not sent for lack of bandwidth
 	Load        uint32 `json:"load_percent"`       // of the node
 	Cause       Cause  `json:"cause,omitempty"`    // empty: not impaired
+}
+
+func (s *Series) duration() time.Duration { return time.Duration(len(s.Samples)*s.Step) * time.Second }
+
+// coarsen doubles the step of a series with an even number of samples.
+func (s *Series) coarsen() {
+	half := len(s.Samples) / 2
+	for i := range half {
+		s.Samples[i] = s.Samples[2*i]
+		s.Samples[i].merge(s.Samples[2*i+1], 0.5)
+	}
+	s.Step, s.Samples = 2*s.Step, s.Samples[:half]
+}
+
+// merge extends a sample by the next one, which covers the given share of their combined time.
+func (s *Sample) merge(next Sample, share float64) {
+	mean := func(a, b uint32) uint32 { return uint32(math.RoundToEven(float64(a)*(1-share) + float64(b)*share)) }
+	*s = Sample{
+		UpKbps: mean(s.UpKbps, next.UpKbps), DownKbps: mean(s.DownKbps, next.DownKbps),
+		UpLoss: max(s.UpLoss, next.UpLoss), DownLoss: max(s.DownLoss, next.DownLoss), RelayLoss: max(s.RelayLoss, next.RelayLoss),
+		RoundTrip: max(s.RoundTrip, next.RoundTrip), PausedVideo: max(s.PausedVideo, next.PausedVideo), Load: max(s.Load, next.Load),
+		Cause: cmp.Or(s.Cause, next.Cause),
+	}
 }
 
 // values lists the numbers in their stored order.

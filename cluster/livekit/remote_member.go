@@ -88,6 +88,7 @@ func (r *roster) join(m *remoteMember, now time.Time) {
 		r.log.Info("could not add a LiveKit participant to the local room", "participant", m.id.String(), "err", err)
 		return
 	}
+	session.SetClient("federated server " + r.server.Name)
 	self := session.At.Self
 	m.session, m.can, m.waiting = session, self.Can, session.At.Waiting
 	m.name, m.attrs, m.hand, m.away, m.talking, m.removed = name, attrs, false, false, false, ""

@@ -40,6 +40,7 @@ func startAdmin(_ context.Context, s *Server) error {
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },
 		RoundTrips: func() map[string]float64 { return roundTrips(s.engine) },
 		History:    func() (history.Store, time.Duration) { return s.db.Calls(), s.currentConfig().History.Retention },
+		Loss:       func() map[string]admin.Loss { return packetLoss(s.rooms) },
 		StreamURL: func(room bridge.RoomID, play bool) string {
 			root := s.dialects.publicEndpoints(enabledDialect{}).Shared(nil)
 			if root == nil { // the listeners are closing

@@ -77,3 +77,12 @@ func roundTrips(engine *media.Engine) map[string]float64 {
 	}
 	return all
 }
+
+// packetLoss returns the loss of each participant whose media is connected to this node.
+func packetLoss(rooms *bridge.Local) map[string]admin.Loss {
+	all := map[string]admin.Loss{}
+	for id, t := range rooms.Traffic() {
+		all[id.String()] = admin.Loss{Up: 100 * t.Up.Loss(), Down: 100 * t.Down.Loss(), Relay: 100 * t.RelayLoss}
+	}
+	return all
+}

@@ -46,6 +46,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, peeringMetrics()...)
 	appendUnique(&all, drainMetrics()...)
 	appendUnique(&all, loadMetrics()...)
+	appendUnique(&all, historyMetrics()...)
 	appendUnique(&all, disallowedMetric())
 	appendUnique(&all, peopleMetric())
 	appendUnique(&all, buildMetric())

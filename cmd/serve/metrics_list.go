@@ -3,6 +3,7 @@ package serve
 import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/bridge/history"
 	"dragoman/bridge/notify"
 	"dragoman/bridge/store"
 	"dragoman/cluster/livekit"
@@ -59,6 +60,17 @@ func loadMetrics() []metric[loadStats] {
 		newMetric(counter, "load_refused_joins_total", refused, func(s l) uint64 { return s.joins.Busy }, "reason").with("busy"),
 		newMetric(counter, "load_refused_joins_total", refused, func(s l) uint64 { return s.joins.Full }, "reason").with("full"),
 		newMetric(counter, "load_refused_connections_total", "Connections refused because of limits.connections.", func(s l) uint64 { return s.connections }),
+	}
+}
+
+func historyMetrics() []metric[history.Stats] {
+	type h = history.Stats
+	return []metric[h]{
+		newMetric(gauge, "history_sessions", "Sessions that the call history is recording.", func(s h) int64 { return int64(s.Running) }),
+		newMetric(gauge, "history_queued_records", "Records of ended sessions that wait for the database.", func(s h) int64 { return int64(s.Queued) }),
+		newMetric(counter, "history_written_records_total", "Records written to the call history, including updates.", func(s h) uint64 { return s.Written }),
+		newMetric(counter, "history_failed_writes_total", "Failed writes to the call history. They are repeated.", func(s h) uint64 { return s.Failed }),
+		newMetric(counter, "history_dropped_records_total", "Records dropped because 5000 were already waiting for the database.", func(s h) uint64 { return s.Dropped }),
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/access"
+	"dragoman/bridge/history"
 	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
 	"dragoman/cluster"
@@ -47,11 +48,13 @@ func services() []service {
 		startMail,
 		openWebhooks,
 		openRecorder,
+		openHistory,
 		startRooms,
 		startCluster,
 		startFederation,
 		startDrainer, // stops before the federation, whose exported participants must leave first
 		startLoad,
+		runHistory,
 		startConfiguredRooms,
 		startAccess,
 		startRetention,
@@ -122,6 +125,7 @@ type Server struct {
 	budgets    budgets
 	mailer     persist.Mailer // nil if no mail server is configured
 	webhooks   *notify.Webhooks
+	calls      *history.Collector
 	rooms      *bridge.Local
 	node       *cluster.Running // nil without a cluster
 	relays     *relay.Relays    // nil without a cluster

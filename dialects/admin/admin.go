@@ -52,6 +52,8 @@ type Config struct {
 	Unreached func() []string
 	// RoundTrips returns the media round-trip time in milliseconds, by participant. It may be nil.
 	RoundTrips func() map[string]float64
+	// Loss returns the current packet loss, by participant. It may be nil.
+	Loss func() map[string]Loss
 	// Failures returns the most recent failed connections, newest first. It may be nil.
 	Failures func() []FailedConnection
 	// Unsupported returns the requests that were refused as unknown or unsupported. It may be nil.

@@ -44,8 +44,15 @@ func (d *Dialect) show(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
+// Loss is a participant's packet loss in its latest measurement, in percent; see bridge.Traffic.
+type Loss struct {
+	Up    float64 `json:"up"`
+	Down  float64 `json:"down"`
+	Relay float64 `json:"relay"`
+}
+
 // traffic reports the receive statistics of this node's publications, the participants without a media connection,
-// and round-trip times.
+// round-trip times and packet loss.
 func (d *Dialect) traffic(w http.ResponseWriter, _ *http.Request) error {
 	all := []Traffic{}
 	if d.cfg.Traffic != nil {
@@ -59,7 +66,11 @@ func (d *Dialect) traffic(w http.ResponseWriter, _ *http.Request) error {
 	if d.cfg.RoundTrips != nil {
 		trips = d.cfg.RoundTrips()
 	}
-	writeJSON(w, http.StatusOK, map[string]any{"traffic": all, "unreached": unreached, "round_trip_ms": trips})
+	loss := map[string]Loss{}
+	if d.cfg.Loss != nil {
+		loss = d.cfg.Loss()
+	}
+	writeJSON(w, http.StatusOK, map[string]any{"traffic": all, "unreached": unreached, "round_trip_ms": trips, "loss_percent": loss})
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -74,6 +75,18 @@ func (srv *server) parseConnect(r *http.Request, v1 bool) (p connectParams, err 
 	}
 	err = p.readQuery(r)
 	return p, err
+}
+
+// describeClient returns the SDK with its version, followed by the user agent.
+func (p connectParams) describeClient(r *http.Request) string {
+	sdk, version := r.FormValue("sdk"), r.FormValue("version")
+	if info := p.initialRequest.GetClientInfo(); p.single && info != nil {
+		sdk, version = strings.ToLower(info.GetSdk().String()), info.GetVersion()
+	}
+	if sdk == "" {
+		return r.UserAgent()
+	}
+	return strings.TrimSpace(fmt.Sprintf("livekit-%.32s/%.32s %s", sdk, version, r.UserAgent()))
 }
 
 // roomIdentity returns the participant's identity. The user and the grant always follow from the token's identity.

@@ -65,6 +65,7 @@ var requestOneof = (&livekit.SignalRequest{}).ProtoReflect().Descriptor().Oneofs
 
 // Open implements dialects.ConnHandler.
 func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
+	c.Client = h.describeClient(c.Request)
 	h.conn = c
 	defer h.dropJoinData()
 	h.watchLogin()

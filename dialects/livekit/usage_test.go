@@ -64,8 +64,12 @@ func TestConnectionQuality(t *testing.T) {
 		for _, step := range []struct {
 			packets, lost uint64
 			want          string
-		}{{1000, 0, "EXCELLENT"}, {2000, 50, "GOOD"}, {3000, 1050, "POOR"}, {4000, 1051, "EXCELLENT"}, {4000, 1051, "EXCELLENT"}} {
-			w.reportUsage(bridge.Usage{Packets: step.packets, Lost: step.lost}, 5*time.Second)
+		}{{1000, 0, "EXCELLENT"}, {1000, 50, "GOOD"}, {1000, 1000, "POOR"}, {1000, 1, "EXCELLENT"}, {0, 0, "EXCELLENT"}} {
+			for _, p := range w.Engine.Peers() {
+				p.SetTraffic(bridge.Traffic{Down: bridge.PacketCounts{Packets: step.packets, Lost: step.lost}})
+			}
+			time.Sleep(bridge.MeasureInterval) // virtual time
+			settle()
 			got := lastReceived(ann, (*livekit.SignalResponse).GetConnectionQuality).GetUpdates()
 			if len(got) != 1 || got[0].Quality.String() != step.want || got[0].ParticipantSid != ann.participantNamed("ANN").GetSid() {
 				t.Errorf("%+v: got %v", step, got)

@@ -63,7 +63,7 @@ func (s *Service) servePost(w http.ResponseWriter, r *http.Request, admit func(*
 		var offer string
 		if offer, err = s.readBody(w, r, typeSDP); err == nil {
 			x = s.newSession(d, bridge.SDP(offer))
-			res, err = x.start(r.Context())
+			res, err = x.start(r.Context(), r.UserAgent())
 		}
 	}
 	if err != nil {

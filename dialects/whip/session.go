@@ -68,7 +68,7 @@ func (s *Service) newSession(d dialects.WHIPSession, offer bridge.SDP) *session 
 }
 
 // start joins the room, answers the offer and starts the session's goroutine.
-func (s *session) start(ctx context.Context) (response, error) {
+func (s *session) start(ctx context.Context, userAgent string) (response, error) {
 	offered, err := offeredKinds(s.offer, s.Play)
 	if err == nil {
 		err = s.service.register(s)
@@ -83,7 +83,7 @@ func (s *session) start(ctx context.Context) (response, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	answer, err := s.connect(ctx)
+	answer, err := s.connect(ctx, userAgent)
 	if err != nil {
 		s.end(err)
 		return response{}, err
@@ -102,10 +102,11 @@ func (s *session) start(ctx context.Context) (response, error) {
 
 // connect joins the room and negotiates. A client in the waiting room gets its answer too, because it cannot wait
 // for one.
-func (s *session) connect(ctx context.Context) (answer bridge.SDP, err error) {
+func (s *session) connect(ctx context.Context, userAgent string) (answer bridge.SDP, err error) {
 	if s.room, err = s.service.env.Host.Join(ctx, s.Join); err != nil {
 		return "", err
 	}
+	s.room.SetClient(userAgent)
 	o := s.role.peerOptions()
 	o.Waits = true
 	if s.peer, err = s.room.Connect(ctx, o); err != nil {

@@ -31,8 +31,8 @@ func BenchmarkPoorNetworks(b *testing.B) {
 	check(b, err)
 	defer browser.Close()
 	n, lk := node.Start(b, node.Options{Level: slog.LevelError}), livekittest.Start(b, livekittest.Options{})
-	dragoman := &lab{B: b, browser: browser, page: serve(b), door: liveKitEndpoint(n.Ports().HTTP), udp: n.Ports().UDP}
-	reference := &lab{B: b, browser: browser, page: dragoman.page, door: lk.Door(), udp: lk.UDP()}
+	dragoman := &lab{TB: b, browser: browser, page: serve(b), door: liveKitEndpoint(n.Ports().HTTP), udp: n.Ports().UDP}
+	reference := &lab{TB: b, browser: browser, page: dragoman.page, door: lk.Door(), udp: lk.UDP()}
 	for round := 1; b.Loop(); round++ {
 		for _, scenario := range []func(*lab){(*lab).simulcast, (*lab).oneLayer} {
 			for _, l := range []*lab{dragoman, reference} {
@@ -115,7 +115,7 @@ func (l *lab) oneLayer() {
 
 // lab is one server with its clients and measurements.
 type lab struct {
-	*testing.B
+	testing.TB
 	browser   *Browser
 	page, udp string
 	door      lkguest.Door

@@ -58,7 +58,7 @@ func run(m *testing.M) int {
 
 // testCluster is a set of nodes that form a cluster.
 type testCluster struct {
-	*testing.T
+	testing.TB
 	dir      string
 	keys     string
 	database string
@@ -81,11 +81,12 @@ type node struct {
 
 type ports struct {
 	HTTP, Admin, Gossip, Link string
+	UDP                       string `json:"media_udp"`
 }
 
 func newTestCluster(t *testing.T) *testCluster {
 	t.Helper()
-	c := &testCluster{T: t, dir: t.TempDir()}
+	c := &testCluster{TB: t, dir: t.TempDir()}
 	c.keys = c.keyFile("keys")
 	var err error
 	if c.database, err = world.database.Database(t.Context()); err != nil {

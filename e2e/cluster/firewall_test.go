@@ -31,7 +31,7 @@ func (f *firewall) guard(name string) []string {
 		f.c.Fatal(err)
 	}
 	f.c.Cleanup(func() { _ = outer.Close() })
-	inner := vacant.Addr(f.c.T)
+	inner := vacant.Addr(f.c.TB)
 	go func() {
 		for {
 			conn, err := outer.Accept()

@@ -175,7 +175,7 @@ func talkers(people []*person) (all []*person) {
 	return all
 }
 
-func dialect(t *testing.T, name string) driver.Dialect {
+func dialect(t testing.TB, name string) driver.Dialect {
 	t.Helper()
 	d, ok := driver.Lookup(name)
 	if !ok {

@@ -77,8 +77,8 @@ func (c *testCluster) recordMeeting(front, owner, recorder *node) *recordedMeeti
 		_, err := front.operator().Create(c.Context(), admin.Spec{ID: room, Settings: admin.Settings{Settings: bridge.Settings{Consent: bridge.ConsentAsk}}})
 		c.check(err)
 	}
-	media := clips{capturetest.Audio(c.T, beepFrequency), capturetest.Video(c.T, "VP8", "red", 320, 180)}
-	m.ann = dialect(c.T, "ahoy").New(driver.Options{
+	media := clips{capturetest.Audio(c.TB, beepFrequency), capturetest.Video(c.TB, "VP8", "red", 320, 180)}
+	m.ann = dialect(c.TB, "ahoy").New(driver.Options{
 		Addr: front.ports.HTTP, Path: "/ahoy", Name: "Ann", Media: synth.Config{Real: media, FewCodecs: true, FPS: int(time.Second / capturetest.VideoInterval)},
 	})
 	m.leave = sync.OnceFunc(m.ann.Close)

@@ -75,6 +75,7 @@ type Down struct {
 	blank      blanker
 	announced  int // packets that Announce has sent
 	still      still
+	loss       downLoss
 
 	over      uint64 // packets before this one predate a pause and are not retransmitted
 	repair    uint32 // RTX SSRC; 0: retransmit on the media SSRC

@@ -163,7 +163,7 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	p = l.ring.put(seq)
 	p.at, p.sent = a.At, SendTime(a.At)
 	p.ts, p.marker, p.pad = h.TS, h.Marker, h.Padding
-	p.level, p.heard = a.Level, a.HasLevel
+	p.level, p.heard, p.late = a.Level, a.HasLevel, !newest
 	p.n = uint16(copy(p.buf[:], h.Payload))
 	l.inspect(p, newest)
 	l.counts.add(p, h)
@@ -227,6 +227,8 @@ func (l *Layer) trackSequence(seq uint64, h *Header, a Arrival, newest bool) {
 	case !newest:
 		if l.missing.remove(seq) {
 			l.counts.repaired++
+		} else if !a.restored && seq > l.counts.first && l.counts.missed > 0 {
+			l.counts.missed-- // only reordered
 		}
 		if seq < l.counts.first { // the beginning came out of order
 			if l.Repair {
@@ -242,6 +244,7 @@ func (l *Layer) trackSequence(seq uint64, h *Header, a Arrival, newest bool) {
 		}
 		l.Due.Mark()
 	}
+	l.counts.countNewest(seq-l.high, a.restored)
 	l.high = seq
 	l.line.packet(h.TS, a.At)
 	l.counts.updateJitter(a.At, h.TS, l.line.rate)

@@ -8,6 +8,8 @@ type reception struct {
 	jitter   int64 // ticks, times 16
 	transit  int64
 	received uint64 // since first
+	expected uint64 // sequence numbers that have passed
+	missed   uint64 // the part of expected whose first transmission has not arrived
 
 	wasExpected, wasReceived uint64 // at the last report
 
@@ -19,6 +21,7 @@ type reception struct {
 	keyRequests                  uint64
 
 	upper partBytes
+	taken Delivery // the counters at the last TakeDelivery
 }
 
 func (r *reception) begin(seq uint64) {
@@ -89,6 +92,7 @@ type LayerStats struct {
 	Packets, Bytes               uint64
 	Duplicates, Stale, Oversized uint64
 	Nacked, Repaired, Lost       uint64
+	Missed                       uint64 // packets whose first transmission has not arrived, also without NACKs
 	KeyRequests                  uint64
 	Jitter                       uint32 // ticks of the RTP clock
 }
@@ -102,7 +106,7 @@ func (l *Layer) Stats() LayerStats {
 	return LayerStats{
 		RID: l.RID, SSRC: l.SSRC, Width: w, Height: h, Packets: c.packets, Bytes: c.bytes,
 		Duplicates: c.duplicates, Stale: c.stale, Oversized: c.oversized,
-		Nacked: c.nacked, Repaired: c.repaired, Lost: c.lost,
+		Nacked: c.nacked, Repaired: c.repaired, Lost: c.lost, Missed: c.missed,
 		KeyRequests: c.keyRequests, Jitter: uint32(c.jitter >> 4),
 	}
 }

@@ -19,6 +19,7 @@ func (d *Down) Repeat(seqs []uint16, now int64, out any) int {
 	}
 	n := 0
 	for _, seq := range seqs {
+		d.countNACK(seq)
 		switch {
 		case d.pace.left() > 0:
 			n += d.answerNACK(seq, now)

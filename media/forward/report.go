@@ -82,5 +82,5 @@ func (d *Down) TakeRetimed() bool { return d.retimed.Load() && d.retimed.Swap(fa
 func (d *Down) CountFrom(s DownStats) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.counts = s
+	d.counts, d.loss.takenPackets, d.loss.takenBytes = s, s.firstTransmissions(), s.Bytes
 }

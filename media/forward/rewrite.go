@@ -164,7 +164,7 @@ func (d *Down) forwardPacket(l *Layer, p *packet) {
 		d.lastIn = p.seq
 	}
 	if s.undecided(p) {
-		d.lastOut = max(d.lastOut, uint64(int64(p.seq)+s.delta))
+		d.skipTo(uint64(int64(p.seq) + s.delta))
 		return
 	}
 	d.send(s, p, late)
@@ -176,7 +176,7 @@ func (d *Down) skip(seq uint64) {
 	if seq > d.now.from {
 		d.archive(seq - 1)
 		// Missing packets before it keep their sequence numbers.
-		d.lastOut = max(d.lastOut, uint64(int64(seq-1)+d.now.delta))
+		d.skipTo(uint64(int64(seq-1) + d.now.delta))
 		d.tail += uint16(min(seq-1-d.lastIn, 1<<10))
 	}
 	d.now.from, d.lastIn = seq+1, seq
@@ -263,6 +263,7 @@ func (d *Down) compose(s *segment, p *packet, time uint32) uint64 {
 
 // recordSent stores the highest sequence number, timestamp and descriptor counters sent.
 func (d *Down) recordSent(s *segment, p *packet, out uint64) {
+	d.skipTo(out - 1)
 	d.lastOut = max(d.lastOut, out)
 	newer := !d.begun || int32(d.out.TS-d.lastTS) > 0
 	if newer {

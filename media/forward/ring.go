@@ -15,6 +15,7 @@ type packet struct {
 	pad     uint8
 	level   uint8
 	heard   bool // level is known
+	late    bool // it arrived after one of its successors
 	picture picture
 	sent    uint32 // at, in abs-send-time format
 }

@@ -33,6 +33,7 @@ func (g generator) AllocatePacketConn(c turn.AllocateListenerConfig) (net.Packet
 		if err != nil {
 			return nil, nil, err
 		}
+		g.s.allocated.Store(localAddr(conn), conn)
 		return &relay{UDPConn: conn, server: g.s, advertised: map[netip.AddrPort]netip.AddrPort{}}, conn.LocalAddr(), nil
 	}
 	return nil, nil, errors.New("no media address in the requested IP family")
@@ -90,6 +91,20 @@ func (r *relay) ReadFrom(b []byte) (int, net.Addr, error) {
 		r.server.counts.strangers.Add(1)
 	}
 }
+
+// Close implements net.PacketConn.
+func (r *relay) Close() error {
+	r.server.allocated.CompareAndDelete(localAddr(r.UDPConn), r.UDPConn)
+	return r.UDPConn.Close()
+}
+
+// IsAllocation reports whether the media port receives a TURN client's packets from an address.
+func (s *Server) IsAllocation(from netip.AddrPort) bool {
+	_, ok := s.allocated.Load(from)
+	return ok
+}
+
+func localAddr(c *net.UDPConn) netip.AddrPort { return unmap(c.LocalAddr().(*net.UDPAddr).AddrPort()) }
 
 func unmap(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()) }
 

@@ -20,6 +20,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -61,6 +62,8 @@ type Server struct {
 	socket udpListener
 	users  quota
 	counts counts
+
+	allocated sync.Map // the relay sockets, by netip.AddrPort
 }
 
 type counts struct{ allocations, refused, strangers atomic.Int64 }

@@ -66,6 +66,7 @@ type Conn struct {
 	sealer    *srtp.Sender     // of encrypter, for RTCP
 	stats     Stats
 	reports   reports
+	meter     meter
 	refused   bool                 // HandleRefused has been called since the last negotiation
 	echoes    [len(keys)]time.Time // when the tone of each key was last sent
 
@@ -235,6 +236,7 @@ func (c *Conn) sendPacket(payload []byte, timestamp uint32, to netip.AddrPort) {
 		c.stats.Unsent++
 		return
 	}
+	c.meter.down.Add(bridge.PacketCounts{Packets: 1, Bytes: uint64(len(payload))})
 	c.stats.PacketsOut++
 	c.stats.BytesOut += uint64(len(payload))
 }
@@ -304,7 +306,8 @@ func (c *Conn) admitPacket(h *forward.Header, b []byte, from netip.AddrPort, now
 		return kind, false, ErrUnexpected
 	}
 	c.stats.LastPacket = now
-	c.reports.reception.add(h, kind, now)
+	c.meter.up.Add(bridge.PacketCounts{Packets: c.reports.reception.add(h, kind, now), Bytes: uint64(len(h.Payload))})
+	c.meter.arrived++
 	kind.audio = kind.audio && c.agreed.Receives && len(h.Payload) > 0
 	return kind, first, nil
 }

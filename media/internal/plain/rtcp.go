@@ -56,10 +56,9 @@ func (c *Conn) buildReport(now time.Time) rtcp.Packet {
 		return &rtcp.ReceiverReport{SSRC: c.ssrc, Reports: blocks}
 	}
 	r.reported = c.stats.PacketsOut
-	const since1900 = 2208988800
 	return &rtcp.SenderReport{
 		SSRC: c.ssrc, Reports: blocks, PacketCount: uint32(c.stats.PacketsOut), OctetCount: uint32(c.stats.BytesOut),
-		NTPTime: uint64(now.Unix()+since1900)<<32 | uint64(now.Nanosecond())<<32/uint64(time.Second),
+		NTPTime: forward.NTPTime(now),
 		RTPTime: c.timestamp + toUnits(now.Sub(r.frameAt), formats[c.agreed.Codec].Rate),
 	}
 }
@@ -99,6 +98,7 @@ func (c *Conn) admitReport(b []byte, from netip.AddrPort, now time.Time, onRTPPo
 		return ErrUnexpected
 	}
 	c.stats.LastPacket = now
+	c.readReportBlocks(h, b, now)
 	if r := &c.reports.reception; h.Type == rtcp.TypeSenderReport && len(b) >= senderInfoEnd && ssrc == r.ssrc {
 		r.senderTime, r.senderTimeAt = binary.BigEndian.Uint32(b[10:]), now
 	}
@@ -126,22 +126,26 @@ type reception struct {
 	senderTimeAt time.Time
 }
 
-func (r *reception) add(h *forward.Header, kind payloadKind, now time.Time) {
+// add counts a packet, and returns by how much it advances the sequence number.
+func (r *reception) add(h *forward.Header, kind payloadKind, now time.Time) (advance uint64) {
 	const maxDropout, maxMisorder = 3000, 100
 	switch step := int16(h.Seq - uint16(r.highest)); {
 	case r.received == 0 || h.SSRC != r.ssrc || step > maxDropout || step < -maxMisorder:
 		*r = reception{ssrc: h.SSRC, first: uint32(h.Seq), highest: uint32(h.Seq)}
+		advance = 1
 	case step > 0:
 		r.highest += uint32(step)
+		advance = uint64(step)
 	}
 	if r.received++; !kind.audio { // the packets of an event share one timestamp
-		return
+		return advance
 	}
 	if !r.arrived.IsZero() {
 		d := int64(int32(toUnits(now.Sub(r.arrived), formats[kind.codec].Rate) - (h.TS - r.timestamp)))
 		r.jitter += max(d, -d) - (r.jitter+8)>>4
 	}
 	r.timestamp, r.arrived = h.TS, now
+	return advance
 }
 
 // report returns a report block, or none if no packet has arrived since the last one.

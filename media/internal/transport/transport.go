@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"time"
 
 	"github.com/pion/ice/v4"
 	"github.com/pion/logging"
@@ -153,6 +154,12 @@ func (t *Transport) State() State {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.state
+}
+
+// RoundTrip returns the round-trip time of the latest ICE consent check, or 0. An ICE-lite agent sends none.
+func (t *Transport) RoundTrip() time.Duration {
+	s, _ := t.agent.GetSelectedCandidatePairStats()
+	return time.Duration(s.CurrentRoundTripTime * float64(time.Second))
 }
 
 // Err returns why the transport has failed; nil: it has not.

@@ -1,0 +1,172 @@
+package bridge
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// MeasureInterval is the time between two measurements of a session.
+	MeasureInterval = 5 * time.Second
+	// maxClient is the length of the longest Call.Client, in bytes.
+	maxClient = 256
+)
+
+// A Call is a session's stay in one main room. It continues after Resume and in breakout groups.
+type Call struct {
+	ID          UUID
+	Room        RoomID
+	Participant ParticipantID // for a second membership, JoinRequest.Of
+	User        UserID
+	Kind        Kind
+	Name        string
+	Dialect     string
+	Client      string // see Session.SetClient
+	Device      string // a hash of the room and JoinRequest.Key; may be empty
+}
+
+// A CallReport describes one period of a call; see LocalConfig.ReportCall.
+type CallReport struct {
+	Call
+	Traffic
+	From, To time.Time
+	Resumes  int
+	Imported []PublicationID // the streams of a Federated participant, which has no peers
+	Ended    bool            // this is the call's last report
+	Reason   Reason          // with Ended
+}
+
+// callMeter measures a session periodically.
+type callMeter struct {
+	reporting sync.Mutex // keeps the reports in order; taken before the mutex of sessionState
+
+	// The mutex of sessionState guards the other fields.
+	timer  *time.Timer // nil until the session is measured
+	next   CallReport  // with the traffic of the peers that were closed in this period
+	latest Traffic
+}
+
+// SetClient sets the client's user agent or SDK, for the call history.
+func (s *Session) SetClient(client string) {
+	client = strings.Clone(strings.ToValidUTF8(client[:min(len(client), maxClient)], ""))
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	s.state.call.next.Client = client
+}
+
+// Traffic returns the latest measurement of each participant whose media is connected to this process.
+func (l *Local) Traffic() map[ParticipantID]Traffic {
+	all := map[ParticipantID]Traffic{}
+	for _, s := range l.SessionsWithHidden() {
+		s.state.mu.Lock()
+		id, t := s.state.call.next.Participant, s.state.call.latest
+		s.state.mu.Unlock()
+		if t.Path.Connected() {
+			t.Add(all[id])
+			all[id] = t
+		}
+	}
+	return all
+}
+
+// startCall starts a call in the room that the session has entered. A hidden participant is measured only from its first
+// peer on. Only the session's goroutine calls it.
+func (st *sessionState) startCall() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	self, req := &st.route.self, &st.route.req
+	st.call.next = CallReport{From: time.Now(), Call: Call{
+		ID: NewUUID(), Room: st.room, Participant: cmp.Or(req.Of, st.self), User: self.User, Kind: st.kind, Name: self.Name,
+		Dialect: st.dialect, Client: st.call.next.Client, Device: hashKey("call\x00"+st.room, req.Key),
+	}}
+	if len(st.peers) > 0 || !st.kind.Hidden() && st.local.cfg.ReportCall != nil {
+		st.startMeasuring()
+	}
+}
+
+// startMeasuring starts the timer unless it runs. The caller holds the mutex.
+func (st *sessionState) startMeasuring() {
+	if st.call.timer == nil && !st.call.next.Ended {
+		st.call.next.From = time.Now()
+		st.call.timer = time.AfterFunc(MeasureInterval, func() { st.measureCall(false, 0) })
+	}
+}
+
+// endCall sends the call's last report. The first reason counts.
+func (st *sessionState) endCall(why Reason) { st.measureCall(true, why) }
+
+// endCallBy is endCall for an event that ends the membership.
+func (st *sessionState) endCallBy(e Event) {
+	why := ByMove
+	switch e := e.(type) {
+	case Ended:
+		why = e.Reason
+	case Kicked:
+		if why = ByModerator; st.waiting {
+			why = Refused
+		}
+	}
+	st.endCall(why)
+}
+
+// measureCall completes the current period and reports it. If the connection quality has changed, it wakes the session's
+// goroutine, which notifies the room.
+func (st *sessionState) measureCall(last bool, why Reason) {
+	st.call.reporting.Lock()
+	defer st.call.reporting.Unlock()
+	r, peers, ok := st.takeReport(last)
+	if !ok {
+		return
+	}
+	for _, pc := range peers {
+		r.Add(pc.Measure())
+	}
+	r.Reason = why
+	st.mu.Lock()
+	st.call.latest = r.Traffic
+	changed := !last && !st.kind.Hidden() && st.quality.update(r.Traffic)
+	st.mu.Unlock()
+	if changed {
+		st.wake()
+	}
+	if report := st.local.cfg.ReportCall; report != nil && !r.Room.Internal() {
+		report(r)
+	}
+}
+
+// takeReport starts the next period, unless this one is the last. It returns false if the session is not being measured.
+func (st *sessionState) takeReport(last bool) (r CallReport, peers []*peerConn, ok bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	m := &st.call
+	if m.next.Ended = m.next.Ended || last; m.timer == nil {
+		return r, nil, false
+	}
+	r = m.next
+	r.To = time.Now()
+	m.next = CallReport{Call: r.Call, From: r.To, Ended: last}
+	if last {
+		m.timer.Stop()
+		m.timer = nil
+	} else {
+		m.timer.Reset(MeasureInterval)
+	}
+	if st.kind == Federated && len(st.peers) == 0 {
+		for id := range st.ownPubs {
+			r.Imported = append(r.Imported, id)
+		}
+	}
+	return r, slices.Clone(st.peers), true
+}
+
+// closeMeasured closes the engine's peer, and adds its last traffic to the current period.
+func (pc *peerConn) closeMeasured() error {
+	t := pc.Measure()
+	pc.state.mu.Lock()
+	pc.state.call.next.Add(t)
+	pc.state.mu.Unlock()
+	return pc.Peer.Close()
+}
