@@ -206,7 +206,7 @@ type Lobby struct {
 	Title string
 	// Path of an SVG, PNG, JPEG or WebP file of at most 1 MiB, shown beside the title. Empty: Dragoman's icon.
 	Logo string
-	// Let users sign in to start and schedule meetings, if the node has a source of accounts.
+	// Let every account sign in to create rooms, mail invitations and record its meetings. On in development mode.
 	SignIn bool
 	// User file for signing in. Empty: the user file or the callback of asn, or else of NkMEDIA.
 	UserFile string
@@ -217,6 +217,9 @@ type Lobby struct {
 	ClientSecret bridge.Secret
 	// Time after which a user must sign in again. Must be positive.
 	LoginLife time.Duration
+	// Interval at which a signed-in account is checked again with the callback or the identity provider. 0: never, which a
+	// callback with one-time passwords needs.
+	Recheck time.Duration
 	// Number of stored rooms and meetings at which a user can create no more on the page. Must be positive.
 	MaxRooms int
 	// Number of a room's links at which its owner can create no more. Must be positive.
@@ -363,7 +366,7 @@ func Default() Config {
 		TLS:     TLS{Mode: "off"},
 		Admin:   Admin{Listen: "127.0.0.1:9090"},
 		Media:   onAllInterfaces(media.Default()),
-		Lobby:   Lobby{Enabled: true, Title: "Dragoman", SignIn: true, LoginLife: 24 * time.Hour, MaxRooms: 10_000, MaxLinks: 1000},
+		Lobby:   Lobby{Enabled: true, Title: "Dragoman", LoginLife: 24 * time.Hour, Recheck: 5 * time.Minute, MaxRooms: 10_000, MaxLinks: 1000},
 		Log:     Log{Level: "info", Format: "auto"},
 		Drain:   Drain{Timeout: 30 * time.Minute, Spread: time.Minute},
 		Cluster: cluster.DefaultSettings(),
@@ -398,7 +401,7 @@ func Development() Config {
 	c.History.Retention = devHistoryRetention
 	c.HTTP.Listen = "127.0.0.1:8080"
 	c.Media = media.Default()
-	c.Lobby.Rooms = true
+	c.Lobby.Rooms, c.Lobby.SignIn = true, true
 	c.Transcripts.Live = true
 	c.WHIP.Enabled = true
 	c.Cluster.Bind, c.Cluster.Link.Listen = "127.0.0.1:7946", "127.0.0.1:7947"

@@ -108,8 +108,9 @@ func (s Setup) Write(w io.Writer) error {
 	if s.KeyHash != "" {
 		fmt.Fprintf(&b, "\nadmin: # dashboard and API, on loopback only\n  keys:\n    - name: admin\n      hash: %s\n", s.KeyHash)
 	}
+	b.WriteString("\nlobby:\n  sign_in: true # every account can host meetings\n")
 	if s.UserFile != "" {
-		fmt.Fprintf(&b, "\nlobby:\n  user_file: %q # accounts of hosts\n", s.UserFile)
+		fmt.Fprintf(&b, "  user_file: %q # accounts of hosts\n", s.UserFile)
 	}
 	if len(s.Dialects) > 0 {
 		b.WriteString("\ndialects: # unlisted dialects are disabled\n")

@@ -264,6 +264,7 @@ func (c *Config) checkLiveKit(p *Problems) {
 
 func (l Lobby) check(p *Problems, o OIDC) {
 	p.positive("lobby.login_life", int64(l.LoginLife))
+	p.notNegative("lobby.recheck", int64(l.Recheck))
 	p.positive("lobby.max_rooms", int64(l.MaxRooms))
 	p.positive("lobby.max_links", int64(l.MaxLinks))
 	if (l.ClientID != "" || l.ClientSecret != "") && !slices.Contains(o.ClientIDs, l.ClientID) {

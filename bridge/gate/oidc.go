@@ -71,6 +71,7 @@ type discovered struct {
 	keys       *keySet
 	introspect string // URL; empty: none
 	endpoint   oauth2.Endpoint
+	scopes     []string // that the issuer supports
 	until      time.Time
 }
 
@@ -213,8 +214,9 @@ func (o *OIDC) discover(ctx context.Context) (*discovered, error) {
 		return nil, err
 	}
 	var more struct {
-		Keys       string `json:"jwks_uri"`
-		Introspect string `json:"introspection_endpoint"`
+		Keys       string     `json:"jwks_uri"`
+		Introspect string     `json:"introspection_endpoint"`
+		Scopes     stringList `json:"scopes_supported"`
 	}
 	if err := p.Claims(&more); err != nil {
 		return nil, err
@@ -225,7 +227,7 @@ func (o *OIDC) discover(ctx context.Context) (*discovered, error) {
 	if o.cfg.IntrospectID != "" && more.Introspect == "" {
 		return nil, errors.New("the discovery document has no introspection_endpoint")
 	}
-	d := &discovered{introspect: more.Introspect, endpoint: p.Endpoint(), until: time.Now().Add(discoveryCacheTime)}
+	d := &discovered{introspect: more.Introspect, endpoint: p.Endpoint(), scopes: more.Scopes, until: time.Now().Add(discoveryCacheTime)}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.found != nil && o.found.keys.url == more.Keys {

@@ -15,18 +15,20 @@ const (
 	loginNamePrefix = "login:"
 )
 
-// A SignIn is the login of one browser. Only its end is stored. The JSON form is part of a cookie.
+// A SignIn is the login of one browser. The JSON form is part of a cookie.
 type SignIn struct {
 	ID      bridge.GrantID `json:"id"`
 	User    bridge.UserID  `json:"user"`
 	Issued  time.Time      `json:"issued"`
 	Expires time.Time      `json:"expires"`
+	// Key decrypts the credential that a Rechecker has stored. Empty: there is none.
+	Key string `json:"key,omitempty"`
 }
 
 // NewSignIn returns a sign-in with a random ID. issued must precede the check of the credential, so that a concurrent
 // revocation covers it.
 func NewSignIn(user bridge.UserID, issued time.Time, life time.Duration) SignIn {
-	return SignIn{bridge.GrantID(signInPrefix + rand.Text()), user, issued, issued.Add(life)}
+	return SignIn{ID: bridge.GrantID(signInPrefix + rand.Text()), User: user, Issued: issued, Expires: issued.Add(life)}
 }
 
 // Grant returns a grant that replaces a room's passwords. It is revoked by SignOut, with the user's logins, and when the
@@ -47,9 +49,13 @@ func (r *Revocations) VerifySignIn(ctx context.Context, s SignIn) error {
 	}
 	ended, err := r.RevokedAt(ctx, string(s.ID))
 	if !ended.IsZero() || !time.Now().Before(s.Expires) {
-		return bridge.Errorf(bridge.Unauthenticated, "the session has ended: sign in again")
+		return errSignInEnded(nil)
 	}
 	return err
+}
+
+func errSignInEnded(cause error) error {
+	return &bridge.Error{Code: bridge.Unauthenticated, Msg: "the session has ended: sign in again", Err: cause}
 }
 
 // SignOut ends a sign-in and its grants on all nodes.

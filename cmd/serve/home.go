@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"dragoman/bridge/gate"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
+	"dragoman/dialects/k3k"
 	"dragoman/dialects/lobby/home"
 	"dragoman/dialects/nkmedia"
 )
@@ -18,14 +20,21 @@ func newHome(s *Server, shared dialects.Env) (_ *home.Server, err error) {
 	l := s.cfg.Lobby
 	c := home.Config{
 		Env: s.dialects.completeEnv(shared), Budget: s.budgets.changes, ListRooms: s.db.ListUnscheduledRooms, PruneLinks: s.db.PruneInvites,
-		LoginLife: l.LoginLife, MaxRooms: l.MaxRooms, MaxLinks: l.MaxLinks,
+		LoginLife: l.LoginLife,
 	}
 	c.Env.Outside, c.Env.Log = s.dialects.publicEndpoints(enabledDialect{}), s.log.With("dialect", "lobby")
+	c.Recheck = gate.Rechecker{Interval: l.Recheck, Tickets: s.db.Tickets(), Leases: s.db.DB, Revocations: c.Env.Revocations, Log: c.Env.Log}
+	if !l.SignIn && (l.UserFile != "" || l.ClientID != "") {
+		s.log.Warn("lobby.user_file and lobby.client_id have no effect: set lobby.sign_in to true")
+	}
+	if c.Limits, err = s.dialects.homeLimits(); err != nil {
+		return nil, err
+	}
 	if c.Passwords, c.PasswordDialect, err = s.dialects.openLobbyPasswords(); err != nil {
 		return nil, err
 	}
 	if issuer, ok := s.auth.login.(*gate.OIDC); ok && l.SignIn && l.ClientID != "" {
-		c.OIDC = &gate.CodeClient{Issuer: issuer, ID: l.ClientID, Secret: l.ClientSecret}
+		c.OIDC = &gate.CodeClient{Issuer: issuer, ID: l.ClientID, Secret: l.ClientSecret, Offline: l.Recheck > 0}
 	}
 	if s.auth.limiter != nil {
 		c.Limiter = s.auth.limiter
@@ -34,6 +43,32 @@ func newHome(s *Server, shared dialects.Env) (_ *home.Server, err error) {
 	export(s.metrics, homeMetrics(), func() *home.Counts { return &page.Counts })
 	return page, nil
 }
+
+// homeLimits returns the strictest limits of the lobby, asn and k3k. They share their accounts and rooms, so the page
+// must not be a way around the limits of an enabled dialect.
+func (set *dialectSet) homeLimits() (home.Limits, error) {
+	var a asn.Config // without defaults: only the limits that the operator has set apply
+	var k k3k.Config
+	err := errors.Join(set.decodeIfEnabled(asn.Name, &a), set.decodeIfEnabled(k3k.Name, &k))
+	l := home.Limits{
+		Rooms:    home.Limit{Max: set.cfg.Lobby.MaxRooms, Key: "lobby.max_rooms"},
+		Links:    home.Limit{Max: set.cfg.Lobby.MaxLinks, Key: "lobby.max_links"},
+		Upcoming: home.Limit{Max: a.Limits.Meetings, Key: "dialects.asn.limits.meetings"},
+		Members:  stricterLimit(a.Room.MaxMember, k.Room.MaxMember),
+		Bitrate:  1000 * stricterLimit(a.Room.MaxVideoBitrate, k.Room.MaxVideoBitrate),
+		Duration: k.Room.TimeLimit,
+	}
+	if n := k.Limits.Rooms; n > 0 && n < l.Rooms.Max {
+		l.Rooms = home.Limit{Max: n, Key: "dialects.k3k.limits.rooms"}
+	}
+	if n := k.Limits.Invites; n > 0 && n < l.Links.Max {
+		l.Links = home.Limit{Max: n, Key: "dialects.k3k.limits.invites"}
+	}
+	return l, err
+}
+
+// stricterLimit returns the lower of two limits, for which 0 means none.
+func stricterLimit(a, b int) int { return cmp.Or(min(a, b), max(a, b)) }
 
 // openLobbyPasswords returns the gate for sign-ins, or nil, and the dialect that it is configured for. There is only one:
 // two sources could give the same user ID to different persons.
@@ -80,6 +115,6 @@ func homeMetrics() []metric[*home.Counts] {
 	type c = *home.Counts
 	return []metric[c]{
 		newMetric(counter, "lobby_sign_ins_total", "Successful sign-ins on the lobby's home page.", func(s c) uint64 { return s.SignIns.Load() }),
-		newMetric(counter, "lobby_limit_refused_total", "Rooms and links refused because of lobby.max_rooms or lobby.max_links.", func(s c) uint64 { return s.Limited.Load() }),
+		newMetric(counter, "lobby_limit_refused_total", "Rooms, meetings and links refused on the lobby's home page because of a limit.", func(s c) uint64 { return s.Limited.Load() }),
 	}
 }

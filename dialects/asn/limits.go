@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -49,22 +48,8 @@ func (srv *server) checkMeetingLimit(ctx context.Context, user persist.AccountID
 	if _, rooms, err := srv.env.Store.Rooms().List(ctx, user, 0, 1); err != nil || rooms < limit {
 		return err // each meeting has a room, and rooms are cheaper to count
 	}
-	q, upcoming := persist.Query{Viewer: user, From: time.Now(), Limit: 100}, 0
-	for {
-		page, err := srv.env.Store.Meetings().List(ctx, q)
-		if err != nil {
-			return err
-		}
-		for _, e := range page.Entries {
-			if e.Creator == user {
-				upcoming++
-			}
-		}
-		if upcoming >= limit {
-			return fail(rose.TooMany, "you have %d upcoming meetings: cancel some (dialects.asn.limits.meetings)", limit)
-		}
-		if q.After = page.Next; q.After == "" {
-			return nil
-		}
+	if upcoming, err := persist.CountUpcoming(ctx, srv.env.Store.Meetings(), user, limit); err != nil || upcoming < limit {
+		return err
 	}
+	return fail(rose.TooMany, "you have %d upcoming meetings: cancel some (dialects.asn.limits.meetings)", limit)
 }

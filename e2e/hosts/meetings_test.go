@@ -231,6 +231,39 @@ func TestLimits(t *testing.T) {
 	joe.do(200, "POST", "meetings", meetingForm("Review", "gus"))
 }
 
+func TestLimitsOfDialects(t *testing.T) {
+	s := newSite(t)
+	n := s.start(func(c *config.Config) {
+		c.Dialects[0].Settings["limits"] = object{"meetings": 2}
+		c.Dialects[0].Settings["room"] = object{"max_member": 1, "max_video_bitrate": 500}
+		c.Dialects[1].Settings = object{"room": object{"max_member": 9, "time_limit": "1h"}, "limits": object{"invites": 1}}
+	})
+	jane := s.signIn(n, "jane")
+	room := jane.do(200, "POST", "rooms", object{"title": "Team"})
+	for _, created := range []doc{room, jane.do(200, "POST", "meetings", meetingForm("Review"))} {
+		jane.join(true, "room", created.Room)
+		link := jane.do(200, "POST", created.roomPath()+"/links", object{}).URL
+		s.newClient(n).join(false, "invite", path.Base(link))
+		s.contains(jane.do(429, "POST", created.roomPath()+"/links", object{}).Error, "dialects.k3k.limits.invites")
+		got, err := operator(n).Room(t.Context(), fmt.Sprint(created.Room))
+		if err != nil || got.Max != 1 || got.MaxBitrate != 500_000 || got.Limit != "1h0m0s" {
+			t.Errorf("%+v, %v", got.Settings, err)
+		}
+	}
+	for range 2 { // with a room and a meeting, then with two meetings
+		for _, list := range []string{"rooms", "meetings"} {
+			s.contains(jane.do(429, "POST", list, meetingForm("Another")).Error, "dialects.asn.limits.meetings")
+		}
+		if len(jane.do(200, "GET", "rooms", nil).Items) > 0 {
+			jane.do(200, "DELETE", room.roomPath(), nil)
+			jane.do(200, "POST", "meetings", meetingForm("Another"))
+		}
+	}
+	s.check(n.Close())
+	n = s.start(func(c *config.Config) { c.Dialects[1].Settings = object{"limits": object{"rooms": 2}} })
+	s.contains(jane.at(n).do(429, "POST", "rooms", object{"title": "Team"}).Error, "dialects.k3k.limits.rooms")
+}
+
 func TestWithoutMailServer(t *testing.T) {
 	s := newSite(t)
 	jane := s.signIn(s.start(func(c *config.Config) { c.Mail.Server = "" }), "jane")

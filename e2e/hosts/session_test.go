@@ -45,6 +45,13 @@ func TestSessionEnds(t *testing.T) {
 	}
 }
 
+// A configuration without a lobby section must not let the accounts of asn record, or those of NkMEDIA send mail.
+func TestSignInIsOffByDefault(t *testing.T) {
+	s := newSite(t)
+	n := s.start(func(c *config.Config) { c.Lobby = config.Default().Lobby })
+	s.newClient(n).do(403, "POST", "session", object{"user": "jane", "password": password})
+}
+
 func TestNewHashEndsSession(t *testing.T) {
 	s := newSite(t)
 	n := s.start()

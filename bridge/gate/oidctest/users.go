@@ -2,6 +2,7 @@ package oidctest
 
 import (
 	"html/template"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -32,6 +33,14 @@ func Ann() User {
 
 // Add adds a user, or changes the one of that name.
 func (i *Issuer) Add(u User) { i.with(func() { i.users[u.Name] = u }) }
+
+// Delete deletes a user, with the user's refresh tokens.
+func (i *Issuer) Delete(u User) {
+	i.with(func() {
+		delete(i.users, u.Name)
+		maps.DeleteFunc(i.refresh, func(_ string, g grant) bool { return g.subject == u.Subject })
+	})
+}
 
 // find returns the first user that matches.
 func (i *Issuer) find(match func(User) bool) (found User, ok bool) {

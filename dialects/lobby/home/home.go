@@ -43,8 +43,8 @@ type Config struct {
 	Limiter         bridge.LoginLimiter // may be nil
 	Budget          *bridge.Quota       // of sign-ins and changes; may be nil
 	LoginLife       time.Duration
-	MaxRooms        int // per account
-	MaxLinks        int // per room
+	Recheck         gate.Rechecker // New sets its Confirm
+	Limits          Limits
 	// ListRooms returns a page of an account's rooms that have no meeting.
 	ListRooms func(ctx context.Context, creator persist.AccountID, offset, limit int) ([]persist.StoredRoom, error)
 	// PruneLinks deletes the invites of a room that can no longer be used.
@@ -54,7 +54,7 @@ type Config struct {
 // Counts holds the metrics of a Server.
 type Counts struct {
 	SignIns atomic.Uint64
-	Limited atomic.Uint64 // refusals because of MaxRooms or MaxLinks
+	Limited atomic.Uint64 // refusals because of Limits
 }
 
 // Server serves the page and its API.
@@ -75,6 +75,7 @@ func New(cfg Config) *Server {
 		cfg.Env.Revocations.SetSignInFile(file)
 	}
 	s := &Server{cfg: cfg, env: cfg.Env}
+	s.cfg.Recheck.Confirm = s.confirmAccount
 	if public := cfg.Env.Outside.Public; public != nil { // a proxy may change the Host header
 		_ = s.origins.AddTrustedOrigin(public.Scheme + "://" + strings.ToLower(public.Host)) // the configuration is validated
 	}
@@ -86,6 +87,7 @@ func (s *Server) Handler(next http.Handler) http.Handler {
 	mux := s.routes()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path+"/", root) {
+			defer s.watchSession(r)()
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -144,6 +146,8 @@ type request struct {
 	*http.Request
 	w    http.ResponseWriter
 	user session // set by requireUser
+
+	refreshToken bridge.Secret // of a sign-in with OpenID Connect
 }
 
 // An endpoint returns the JSON body of its response.

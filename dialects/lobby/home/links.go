@@ -107,21 +107,6 @@ func (s *Server) storeLink(ctx context.Context, r *request, room bridge.RoomID, 
 	return s.describeLink(r, i), s.env.Store.Invites().Create(ctx, i)
 }
 
-func (s *Server) checkLinkLimit(ctx context.Context, room bridge.RoomID) error {
-	_, n, err := s.env.Store.Invites().List(ctx, room, 0, 1)
-	if n >= s.cfg.MaxLinks {
-		if err := s.cfg.PruneLinks(ctx, room); err != nil {
-			return err
-		}
-		_, n, err = s.env.Store.Invites().List(ctx, room, 0, 1)
-	}
-	if n >= s.cfg.MaxLinks {
-		s.Counts.Limited.Add(1)
-		err = bridge.Errorf(bridge.TooMany, "link limit reached: the room has %d links; revoke some (lobby.max_links)", n)
-	}
-	return err
-}
-
 func (s *Server) revokeLink(ctx context.Context, r *request) (any, error) {
 	_, invites, err := s.loadLinks(ctx, r)
 	if err != nil {

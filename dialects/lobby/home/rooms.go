@@ -56,16 +56,14 @@ func (s *Server) listRooms(ctx context.Context, r *request) (any, error) {
 // newRoom returns a room that requires an invitation, without storing it. No user learns its moderator password: k3k and
 // asn present it for the owner.
 func (s *Server) newRoom(ctx context.Context, owner persist.AccountID) (persist.StoredRoom, error) {
-	_, n, err := s.env.Store.Rooms().List(ctx, owner, 0, 1)
-	if n >= s.cfg.MaxRooms {
-		s.Counts.Limited.Add(1)
-		err = bridge.Errorf(bridge.TooMany, "room limit reached: you have %d rooms and meetings; delete some (lobby.max_rooms)", n)
-	}
 	return persist.StoredRoom{Creator: owner, Created: time.Now(), Spec: bridge.Spec{
 		ID: bridge.RoomID(bridge.NewUUID().String()), Invited: true,
-		Secrets:  map[bridge.Role]bridge.Secret{bridge.Moderator: bridge.Secret(rand.Text())},
-		Settings: bridge.Settings{Default: bridge.Speaker, Unlisted: true, Consent: bridge.ConsentAsk, KeepChat: keptChat},
-	}}, err
+		Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: bridge.Secret(rand.Text())},
+		Settings: bridge.Settings{
+			Default: bridge.Speaker, Unlisted: true, Consent: bridge.ConsentAsk, KeepChat: keptChat,
+			Max: s.cfg.Limits.Members, MaxBitrate: s.cfg.Limits.Bitrate, Limit: s.cfg.Limits.Duration,
+		},
+	}}, s.checkRoomLimits(ctx, owner)
 }
 
 // addDialIn gives a new room an ID and a PIN, if the node has a telephone number.

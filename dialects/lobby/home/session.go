@@ -84,8 +84,8 @@ func (s *Server) checkOrigin(r *http.Request) error {
 	return s.env.CheckOrigin(r)
 }
 
-// authenticate returns the session of a request, or Unauthenticated.
-func (s *Server) authenticate(r *http.Request) (u session, err error) {
+// readSession returns the content of a valid cookie, or Unauthenticated. The session may have been ended.
+func (s *Server) readSession(r *http.Request) (u session, err error) {
 	value := s.readCookie(r, sessionCookie)
 	encoded, _, _ := strings.Cut(value, ".")
 	payload, err := base64.RawURLEncoding.DecodeString(encoded)
@@ -93,7 +93,16 @@ func (s *Server) authenticate(r *http.Request) (u session, err error) {
 	if !signed || json.Unmarshal(payload, &u) != nil || !s.hasSource(u.User) || time.Since(u.Issued) >= s.cfg.LoginLife {
 		return session{}, bridge.Errorf(bridge.Unauthenticated, "sign in first")
 	}
-	if err := s.env.Revocations.VerifySignIn(r.Context(), u.SignIn); err != nil {
+	return u, nil
+}
+
+// authenticate returns the session of a request, or Unauthenticated.
+func (s *Server) authenticate(r *http.Request) (session, error) {
+	u, err := s.readSession(r)
+	if err == nil {
+		err = s.cfg.Recheck.Verify(r.Context(), u.SignIn)
+	}
+	if err != nil {
 		return session{}, err
 	}
 	if name, ok := (gate.Login{User: u.User}).FileUser(); ok {
@@ -167,7 +176,7 @@ func (s *Server) getSession(_ context.Context, r *request) (any, error) {
 }
 
 func (s *Server) signOut(ctx context.Context, r *request) (any, error) {
-	err := s.env.Revocations.SignOut(ctx, r.user.SignIn)
+	err := s.cfg.Recheck.SignOut(ctx, r.user.SignIn)
 	if err == nil {
 		s.setCookie(r, sessionCookie, "", 0)
 	}

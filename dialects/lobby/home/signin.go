@@ -56,8 +56,9 @@ func (s *Server) finishOIDC(w http.ResponseWriter, q *http.Request) {
 	}
 	s.setCookie(r, verifierCookie, "", 0)
 	code := bridge.Secret(q.FormValue("code"))
-	s.redirectToPage(w, q, s.signIn(q.Context(), r, bridge.Credentials{Remote: dialects.Remote(q), Secret: code}, func() (bridge.Principal, error) {
-		return s.cfg.OIDC.Finish(q.Context(), s.redirectURI(q), q.FormValue("state"), code, verifier)
+	s.redirectToPage(w, q, s.signIn(q.Context(), r, bridge.Credentials{Remote: dialects.Remote(q), Secret: code}, func() (p bridge.Principal, err error) {
+		p, r.refreshToken, err = s.cfg.OIDC.Finish(q.Context(), s.redirectURI(q), q.FormValue("state"), code, verifier)
+		return p, err
 	}))
 }
 
@@ -78,7 +79,7 @@ func (s *Server) signIn(ctx context.Context, r *request, c bridge.Credentials, v
 	if err != nil {
 		return err
 	}
-	if p.Role != bridge.NoRole && p.Role != bridge.Moderator {
+	if !mayHost(p) {
 		return bridge.Errorf(bridge.Forbidden, "cannot sign in: your account may not moderate meetings")
 	}
 	r.user.SignIn = gate.NewSignIn(p.User, issued, s.cfg.LoginLife)
@@ -87,6 +88,9 @@ func (s *Server) signIn(ctx context.Context, r *request, c bridge.Credentials, v
 		return err
 	}
 	if _, err := s.env.Store.Accounts().LogIn(ctx, s.accountOf(r.user, p, c.User != "")); err != nil {
+		return err
+	}
+	if err := s.enroll(ctx, r, c); err != nil {
 		return err
 	}
 	payload, err := json.Marshal(r.user)

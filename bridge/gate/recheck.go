@@ -1,0 +1,187 @@
+package gate
+
+import (
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"log/slog"
+	"time"
+
+	"dragoman/bridge"
+)
+
+const (
+	// MaxUnconfirmed is how long a sign-in is accepted while its account cannot be checked.
+	MaxUnconfirmed = time.Hour
+
+	recheckRetry   = 30 * time.Second       // after a check without a result
+	confirmTimeout = 10 * time.Second       // for the source of the account
+	recheckLease   = 2 * confirmTimeout     // also covers the writes to the store
+	leasePoll      = 100 * time.Millisecond // while another request holds the lease
+)
+
+// Leases provides locks between nodes; see store.DB.Lease.
+type Leases interface {
+	Lease(ctx context.Context, name, holder string, hold time.Duration) (held bool, err error)
+	Release(ctx context.Context, name, holder string) error
+}
+
+// A ConfirmFunc presents a credential to the source of an account, and returns the credential for the next check.
+// Unauthenticated means that the source has refused it. Any other error counts as an outage.
+type ConfirmFunc func(ctx context.Context, user bridge.UserID, credential bridge.Secret) (bridge.Secret, error)
+
+// A Rechecker ends the sign-ins whose account a callback or an identity provider no longer accepts. It stores each
+// credential encrypted with SignIn.Key, so neither the database nor the cookie alone reveals it.
+type Rechecker struct {
+	Interval    time.Duration // between the checks of a sign-in that is in use; 0: no checks
+	Confirm     ConfirmFunc
+	Tickets     TicketStore
+	Leases      Leases
+	Revocations *Revocations
+	Log         *slog.Logger
+}
+
+// recheckState is the stored state of one sign-in.
+type recheckState struct {
+	Credential   string    `json:"credential"`
+	Attempted    time.Time `json:"attempted"`
+	FailingSince time.Time `json:"failing_since,omitzero"`
+}
+
+func recheckName(s SignIn) string { return "recheck/" + string(s.ID) }
+
+// Enroll stores the credential of a new sign-in and sets its Key. Without a credential, it shortens the sign-in to
+// MaxUnconfirmed instead.
+func (r *Rechecker) Enroll(ctx context.Context, s *SignIn, credential bridge.Secret) error {
+	if r.Interval == 0 {
+		return nil
+	}
+	if credential == "" {
+		s.Expires = s.Issued.Add(min(s.Expires.Sub(s.Issued), max(MaxUnconfirmed, r.Interval)))
+		return nil
+	}
+	s.Key = rand.Text()
+	return r.save(ctx, *s, recheckState{Credential: string(credential), Attempted: s.Issued})
+}
+
+// SignOut is Revocations.SignOut, and also deletes the credential.
+func (r *Rechecker) SignOut(ctx context.Context, s SignIn) error {
+	if err := r.Revocations.SignOut(ctx, s); err != nil || s.Key == "" {
+		return err
+	}
+	return r.Tickets.Put(ctx, bridge.Secret(recheckName(s)), nil, time.Now())
+}
+
+// Verify is Revocations.VerifySignIn, and also checks the account if that is due. It skips the check during an outage of
+// the store, because a replaced credential would be lost.
+func (r *Rechecker) Verify(ctx context.Context, s SignIn) error {
+	if err := r.Revocations.VerifySignIn(ctx, s); err != nil || r.Interval == 0 || s.Key == "" {
+		return err
+	}
+	state, err := r.load(ctx, s)
+	if err == nil && r.isDue(state) {
+		state, err = r.checkWithLease(ctx, s)
+	}
+	switch {
+	case bridge.CodeOf(err) == bridge.Unauthenticated:
+		return err
+	case ctx.Err() != nil: // a client must not skip the check by disconnecting
+		return &bridge.Error{Code: bridge.Unavailable, Msg: "cannot check the account: the request was cancelled", Err: ctx.Err()}
+	case !state.FailingSince.IsZero() && time.Since(state.FailingSince) >= MaxUnconfirmed:
+		return bridge.Errorf(bridge.Unauthenticated, "the account could not be checked for too long: sign in again")
+	}
+	return nil
+}
+
+// Watch verifies a sign-in periodically until ctx ends. It is for a browser in a meeting, which sends no requests.
+func (r *Rechecker) Watch(ctx context.Context, s SignIn) {
+	for r.Interval > 0 && s.Key != "" {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(min(r.Interval, recheckRetry)):
+			_ = r.Verify(ctx, s) // a refusal revokes the grant, which ends the participant's session
+		}
+	}
+}
+
+func (r *Rechecker) isDue(state recheckState) bool {
+	age := time.Since(state.Attempted)
+	return age >= r.Interval || !state.FailingSince.IsZero() && age >= recheckRetry
+}
+
+// checkWithLease serializes the checks of all nodes: a provider may revoke a refresh token that is used twice.
+func (r *Rechecker) checkWithLease(ctx context.Context, s SignIn) (recheckState, error) {
+	holder := rand.Text()
+	for {
+		held, err := r.Leases.Lease(ctx, recheckName(s), holder, recheckLease)
+		if err != nil {
+			return recheckState{}, err
+		}
+		if held {
+			break
+		}
+		select {
+		case <-ctx.Done():
+			return recheckState{}, ctx.Err()
+		case <-time.After(leasePoll):
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recheckLease) // a replaced credential must be stored
+	defer cancel()
+	state, err := r.load(ctx, s)
+	if err == nil && r.isDue(state) {
+		state, err = r.checkAccount(ctx, s, state)
+	}
+	_ = r.Leases.Release(ctx, recheckName(s), holder) // otherwise it expires
+	return state, err
+}
+
+func (r *Rechecker) checkAccount(ctx context.Context, s SignIn, state recheckState) (recheckState, error) {
+	limited, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	next, err := r.Confirm(limited, s.User, bridge.Secret(state.Credential))
+	switch state.Attempted = time.Now(); {
+	case err == nil:
+		state.Credential, state.FailingSince = string(next), time.Time{}
+	case bridge.CodeOf(err) == bridge.Unauthenticated:
+		r.Log.Info("signed out: the account is no longer accepted", "user", string(s.User), "err", err)
+		return state, errSignInEnded(r.SignOut(ctx, s))
+	case state.FailingSince.IsZero():
+		r.Log.Warn("account check failed; the session is kept for an hour", "user", string(s.User), "err", err)
+		state.FailingSince = state.Attempted
+	}
+	return state, r.save(ctx, s, state)
+}
+
+func (s SignIn) newCipher() cipher.AEAD {
+	key := sha256.Sum256([]byte(s.Key))
+	block, _ := aes.NewCipher(key[:])              // the size is valid
+	aead, _ := cipher.NewGCMWithRandomNonce(block) // the cipher is AES
+	return aead
+}
+
+func (r *Rechecker) save(ctx context.Context, s SignIn, state recheckState) error {
+	data, err := json.Marshal(state)
+	if err != nil {
+		return err
+	}
+	return r.Tickets.Put(ctx, bridge.Secret(recheckName(s)), s.newCipher().Seal(nil, nil, data, nil), s.Expires)
+}
+
+// load returns Unauthenticated if the credential has been deleted.
+func (r *Rechecker) load(ctx context.Context, s SignIn) (state recheckState, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*grantCheckTimeout)
+	defer cancel()
+	data, err := r.Tickets.Get(ctx, bridge.Secret(recheckName(s)))
+	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
+		return state, err
+	}
+	if data, err = s.newCipher().Open(nil, nil, data, nil); err != nil || json.Unmarshal(data, &state) != nil {
+		return state, errSignInEnded(nil)
+	}
+	return state, nil
+}

@@ -1,0 +1,123 @@
+package gate_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/gate"
+	"dragoman/bridge/gate/oidctest"
+)
+
+type memoryLeases struct{ sync.Map }
+
+func (l *memoryLeases) Lease(_ context.Context, name, holder string, _ time.Duration) (bool, error) {
+	_, taken := l.LoadOrStore(name, holder)
+	return !taken, nil
+}
+
+func (l *memoryLeases) Release(_ context.Context, name, holder string) error {
+	l.CompareAndDelete(name, holder)
+	return nil
+}
+
+func TestRecheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var calls int
+		var failure error
+		tickets, current := &flakyTickets{}, bridge.Secret("refresh token")
+		r := gate.Rechecker{
+			Interval: 5 * time.Minute, Tickets: tickets, Leases: &memoryLeases{}, Revocations: runRevocations(t, &flakyTickets{}), Log: slog.New(slog.DiscardHandler),
+			Confirm: func(_ context.Context, _ bridge.UserID, token bridge.Secret) (bridge.Secret, error) {
+				<-time.After(time.Second)
+				if calls++; token != current {
+					t.Error("a token was used twice")
+				}
+				if failure == nil {
+					current += "+"
+				}
+				return current, failure
+			},
+		}
+		s := gate.NewSignIn("oidc:test/ann", time.Now(), 24*time.Hour)
+		unchecked := s
+		if err := r.Enroll(t.Context(), &unchecked, ""); err != nil || time.Until(unchecked.Expires) != time.Hour {
+			t.Errorf("without a credential: expires %v, %v", unchecked.Expires, err)
+		}
+		if err := r.Enroll(t.Context(), &s, current); err != nil {
+			t.Fatal(err)
+		}
+		for _, value := range tickets.values.Range {
+			if bytes.Contains(value.([]byte), []byte(current)) {
+				t.Error("the store can read the credential")
+			}
+		}
+		outage, refusal := bridge.Errorf(bridge.Unavailable, "down"), bridge.Errorf(bridge.Unauthenticated, "deleted")
+		for _, step := range []struct {
+			name      string
+			after     time.Duration
+			failure   error
+			storeDown bool
+			calls     int
+			want      bridge.Code
+		}{
+			{name: "not due", after: 4 * time.Minute},
+			{name: "due", after: time.Minute, calls: 1},
+			{name: "store outage", after: time.Hour, storeDown: true},
+			{name: "outage after a long pause", after: 3 * time.Hour, failure: outage, calls: 1},
+			{name: "retry", after: time.Minute, failure: outage, calls: 1},
+			{name: "long outage", after: time.Hour, failure: outage, calls: 1, want: bridge.Unauthenticated},
+			{name: "recovery", after: time.Minute, calls: 1},
+			{name: "deleted", after: 5 * time.Minute, failure: refusal, calls: 1, want: bridge.Unauthenticated},
+			{name: "created again", after: time.Hour, want: bridge.Unauthenticated},
+		} {
+			<-time.After(step.after)
+			calls, failure = 0, step.failure
+			tickets.down.Store(step.storeDown)
+			var requests sync.WaitGroup
+			for range 3 {
+				requests.Go(func() {
+					if err := r.Verify(t.Context(), s); bridge.CodeOf(err) != step.want {
+						t.Errorf("%s: %v", step.name, err)
+					}
+				})
+			}
+			if requests.Wait(); calls != step.calls {
+				t.Errorf("%s: %d checks, want %d", step.name, calls, step.calls)
+			}
+		}
+	})
+}
+
+// An issuer may accept the client's secret only in the header, or only in the body. This one does not rotate tokens.
+func TestRefreshWithClientSecret(t *testing.T) {
+	inScene(t, func(s *scene) {
+		for _, inHeader := range []bool{true, false} {
+			s.i.Instead(oidctest.Token, func(w http.ResponseWriter, r *http.Request) {
+				w.Header().Set("Content-Type", "application/json")
+				token := r.FormValue("refresh_token")
+				code := map[string]string{"of-deleted-user": "invalid_grant", "of-disabled-client": "unauthorized_client"}[token]
+				if _, _, basic := r.BasicAuth(); basic != inHeader {
+					code = "invalid_client"
+				}
+				if code != "" {
+					w.WriteHeader(http.StatusBadRequest)
+				}
+				fmt.Fprintf(w, `{"access_token":"a","error":%q,"error_description":%q}`, code, token)
+			})
+			for token, want := range map[bridge.Secret]bridge.Code{"valid": 0, "of-deleted-user": bridge.Unauthenticated, "of-disabled-client": bridge.Unavailable} {
+				next, err := gate.CodeClient{Issuer: s.o, ID: oidctest.Server, Secret: oidctest.ServerSecret}.Refresh(s.Context(), token)
+				if s.note(string(token), bridge.Principal{}, err); bridge.CodeOf(err) != want || err == nil && next != token {
+					s.Errorf("%s, secret in the header %t: %v", string(token), inHeader, err)
+				}
+			}
+		}
+	})
+}
