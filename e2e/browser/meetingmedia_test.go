@@ -94,20 +94,25 @@ func startLossyRelay(t *testing.T, server netip.AddrPort) int {
 	return relay.LocalAddr().(*net.UDPAddr).Port
 }
 
+// useLossyDownlink routes the media of the next join through startLossyRelay.
+func (g *guest) useLossyDownlink(n *node.Node) {
+	media := netip.MustParseAddrPort(n.Ports().UDP)
+	g.run(fmt.Sprintf(`(() => {
+		const set = RTCPeerConnection.prototype.setRemoteDescription;
+		RTCPeerConnection.prototype.setRemoteDescription = function ({ type, sdp }) {
+			this.onicecandidate = null;
+			return set.call(this, { type, sdp: sdp.replace(/a=candidate.* tcp .*\r\n/gi, "").replaceAll(" %d typ", " %d typ") });
+		};
+	})()`, media.Port(), startLossyRelay(g.T, media)))
+}
+
 // TestMeetingViewRatesOwnLoss checks that loss on a viewer's downlink is not attributed to the sender.
 func TestMeetingViewRatesOwnLoss(t *testing.T) {
 	n := startWithRoom(t)
 	ann := enter(t, n, "meeting", "Ann", "lobby")
 	ann.stopDrawing()
 	ben := open(t, n, "Ben", "lobby", url.Values{"room": {"meeting"}, "audio": {"0"}, "video": {"0"}})
-	media := netip.MustParseAddrPort(n.Ports().UDP)
-	ben.run(fmt.Sprintf(`(() => {
-		const set = RTCPeerConnection.prototype.setRemoteDescription;
-		RTCPeerConnection.prototype.setRemoteDescription = function ({ type, sdp }) {
-			this.onicecandidate = null;
-			return set.call(this, { type, sdp: sdp.replace(/a=candidate.* tcp .*\r\n/gi, "").replaceAll(" %d typ", " %d typ") });
-		};
-	})()`, media.Port(), startLossyRelay(t, media)))
+	ben.useLossyDownlink(n)
 	ben.join().presses("#show-people", "")
 	ben.shows("#roster li:first-child [role=img]", "poor connection")
 	ben.shows("#roster li:last-child [role=img]", "good connection")

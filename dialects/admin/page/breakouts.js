@@ -1,6 +1,7 @@
 // The dialog for a room's breakout rooms.
 
-import { act, call, el, grid } from "./common.js";
+import { act, call, el } from "./common.js";
+import { grid } from "./table.js";
 
 /**
  * @typedef {{id: string, name: string, dialect: string, group?: string}} Participant

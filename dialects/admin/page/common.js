@@ -1,4 +1,4 @@
-// What the parts of the dashboard share: elements, tables, calls of the API.
+// What the parts of the dashboard share: elements and calls of the API.
 
 export const $ = (id) => document.getElementById(id);
 export const open = () => document.body.dataset.state === "open";
@@ -29,16 +29,6 @@ export async function call(method, path, body, signal) {
 export async function act(method, path, body, problem = "problem") {
   $(problem).textContent = "";
   try { await call(method, path, body); } catch (e) { $(problem).textContent = e.message; }
-}
-
-// grid is a table whose cells know their titles: on a phone they stand before them.
-export function grid(head, rows) {
-  for (const row of rows) {
-    if (row.className === "more") continue;
-    [...row.cells].forEach((cell, i) => { cell.dataset.title = head[i]?.textContent || ""; });
-  }
-  for (const title of head) if (!title.textContent) title.append(el("span", { className: "sr" }, "Actions"));
-  return el("table", {}, el("thead", {}, el("tr", {}, ...head)), el("tbody", {}, ...rows));
 }
 
 export const size = (n) => {

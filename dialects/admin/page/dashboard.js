@@ -1,11 +1,14 @@
 // The dashboard: what /api/v1/events tells, as tables. No library, no build step.
 
 import { showBreakouts } from "./breakouts.js";
-import { $, act, call, el, grid, key, open, setKey, size } from "./common.js";
+import { formatDuration } from "./calls.js";
+import { $, act, call, el, key, open, setKey, size } from "./common.js";
 import { showGrants } from "./grants.js";
 import { graph } from "./graphs.js";
+import { addLossGraphs, lossCell } from "./loss.js";
 import { recorder } from "./recorder.js";
 import { failures, recordings } from "./recordings.js";
+import { clip, grid } from "./table.js";
 import { watch } from "./wire.js";
 
 const rooms = new Map(); // id → room as the API shows it, with participants
@@ -46,7 +49,7 @@ function sum(t) {
 const kbits = (n) => n < 10000 ? `${Math.round(n)} kbit/s` : `${(n / 1000).toFixed(1)} Mbit/s`;
 const showPeople = graph($("graphs"), "People", String);
 const showRate = graph($("graphs"), "Media from clients", kbits);
-const showLoss = graph($("graphs"), "Packet loss", (n) => `${n.toFixed(1)} %`);
+const showLoss = addLossGraphs();
 const millis = (n) => !n ? "–" : n < 1 ? "< 1 ms" : `${Math.round(n)} ms`;
 const showTrip = graph($("graphs"), "Round trip, median", millis);
 
@@ -59,15 +62,13 @@ async function traffic() {
   const now = { at: performance.now(), by: new Map(answer.traffic.map((t) => [t.stream + " " + t.track, sum(t)])) };
   if (counted) {
     rates = new Map();
-    const all = { bytes: 0, packets: 0, lost: 0 };
+    const all = { bytes: 0 };
     const seconds = (now.at - counted.at) / 1000;
     for (const [id, s] of now.by) {
       const before = counted.by.get(id);
       if (!before || s.bytes < before.bytes) continue;
       const packets = s.packets - before.packets, lost = Math.max(0, s.lost - before.lost);
       all.bytes += s.bytes - before.bytes;
-      all.packets += packets;
-      all.lost += lost;
       const parts = [`${Math.round((s.bytes - before.bytes) * 8 / seconds / 1000)} kbit/s`];
       if (s.size) parts.push(s.size);
       if (s.layers > 1) parts.push(`${s.layers} layers`);
@@ -76,7 +77,7 @@ async function traffic() {
     }
     showPeople([...rooms.values()].reduce((n, r) => n + (r.participants || []).length, 0));
     showRate(all.bytes * 8 / seconds / 1000);
-    showLoss(all.lost ? 100 * all.lost / (all.packets + all.lost) : 0);
+    showLoss(answer.loss_percent);
     const times = Object.values(trips).sort((a, b) => a - b);
     showTrip(times[times.length >> 1] || 0);
     draw();
@@ -111,12 +112,6 @@ async function nodes() {
 }
 
 // The rooms that are one with a room of a LiveKit server.
-const span = (ms) => {
-  const s = Math.max(0, Math.round(ms / 1000));
-  if (s < 60) return `${s} s`;
-  if (s < 3600) return `${Math.floor(s / 60)} min`;
-  return `${Math.floor(s / 3600)} h ${Math.floor(s % 3600 / 60)} min`;
-};
 const grades = { up: "good", failed: "bad" };
 let moved = null; // bytes of each peering as they were asked last, and when
 
@@ -144,7 +139,7 @@ async function peerings() {
   const titles = ["Room", ...(node ? ["Node"] : []), "Server", "Remote room", "State"];
   const numbers = ["Imported", "Exported", "Views", "Media in", "Media out"];
   const rows = list.flatMap((p) => {
-    const state = el("td", { className: "state" }, el("span", { className: "badge " + (grades[p.state] || "") }, p.state), p.since ? ` ${span(Date.now() - new Date(p.since))}` : "");
+    const state = el("td", { className: "state" }, el("span", { className: "badge " + (grades[p.state] || "") }, p.state), p.since ? ` ${formatDuration(Date.now() - new Date(p.since))}` : "");
     const out = p.puppets === p.out ? p.out : `${p.puppets} of ${p.out}`; // who are there, of those who should be
     const line = el("tr", {}, el("td", {}, p.room), ...(node ? [el("td", {}, p.node || "–")] : []), el("td", {}, p.server), el("td", {}, p.theirs), state,
       ...[p.in, out, p.views].map((n) => el("td", { className: "number" }, String(n))),
@@ -180,13 +175,13 @@ function row(room, p) {
   const silenced = p.streams.some((s) => s.source === "camera" && s.audio === "silenced");
   const name = el("td", { className: p.talking ? "talking" : "" }, p.name || "(no name)");
   for (const [on, text] of [[p.kind === "federated", p.from ? "from " + p.from : "federated"], [p.group, room.breakout_rooms?.[p.group] ?? "returning"], [p.hand, "hand up"], [p.away, "away"], [p.waiting, "waits"], [room.hidden?.includes(p), "hidden"]]) {
-    if (on) name.append(" ", el("span", { className: "badge" }, text));
+    if (on) name.append(" ", el("span", { className: "badge", title: text }, text));
   }
   if (unreached.includes(p.id)) {
     name.append(" ", el("span", { className: "badge bad", title: "This client cannot reach the node's media addresses. Check media.advertise and the firewall." }, "no media"));
   }
   return el("tr", {}, name,
-    el("td", {}, p.dialect), el("td", {}, p.role), el("td", {}, ...tracks(p)),
+    el("td", {}, p.dialect), el("td", {}, p.role), el("td", { className: "streams" }, ...tracks(p)), lossCell(p.id),
     el("td", { className: "state" }, millis(trips[p.id])), el("td", { className: "state" }, new Date(p.joined).toLocaleTimeString()),
     el("td", { className: "actions" },
       p.waiting ? el("button", { type: "button", textContent: "Admit", onclick: () => act("POST", inRoom(room.id, "/admit"), { participant: p.id }) }) : null,
@@ -227,23 +222,23 @@ async function loadHidden(room) {
 function card(room) {
   const people = room.participants || [];
   const flags = [homes.get(room.id) && "on " + homes.get(room.id), room.locked && "locked", room.requires ? room.requires + " required" : room.secured.length && !room.password_gap && "password", room.waiting_room && "waiting room", room.breakout_rooms && "breakout rooms", room.recording && "recording"].filter(Boolean);
-  const head = el("header", {}, el("h3", {}, room.title && room.title !== room.id ? `${room.title} (${room.id})` : room.id),
+  const head = el("header", {}, el("h3", {}, clip(room.title && room.title !== room.id ? `${room.title} (${room.id})` : room.id)),
     el("span", { className: "badge" }, `${room.members}${room.max ? " of " + room.max : ""}`),
     ...flags.map((f) => el("span", { className: "badge" }, f)),
     ...(room.password_gap ? [el("span", { className: "badge bad" }, room.password_gap)] : []),
     el("span", { className: "actions" },
-      el("button", { type: "button", textContent: "Access", onclick: () => showGrants(room.id) }),
+      el("button", { type: "button", textContent: "Access and links", onclick: () => showGrants(room.id) }),
       el("button", { type: "button", textContent: "Breakout rooms", onclick: () => showBreakouts(room.id) }),
       el("button", { type: "button", textContent: "Lift bans", onclick: () => liftBans(room) }),
       el("button", { type: "button", textContent: "Show hidden", onclick: () => loadHidden(room) }),
       el("button", { type: "button", textContent: room.locked ? "Unlock" : "Lock", onclick: () => act("POST", inRoom(room.id, "/lock"), { on: !room.locked }) }),
       el("button", {
         type: "button", className: "danger", textContent: "Close",
-        onclick: () => confirm(`Close ${room.id} and disconnect all participants?`) && act("DELETE", inRoom(room.id, "")),
+        onclick: () => confirm(`Close ${room.id} and disconnect all participants? A kept room is deleted, with its links.`) && act("DELETE", inRoom(room.id, "")),
       })));
   const listed = people.concat(room.hidden || []);
   if (!listed.length) return el("article", {}, head);
-  const titles = ["Name", "Dialect", "Role", "Streams", "Round trip", "Since", ""].map((t) => el("th", { scope: "col" }, t));
+  const titles = ["Name", "Dialect", "Role", "Streams", "Loss", "Round trip", "Since", ""].map((t) => el("th", { scope: "col" }, t));
   return el("article", {}, head, grid(titles, listed.map((p) => row(room, p))));
 }
 
@@ -391,11 +386,6 @@ $("login").onsubmit = (e) => {
   e.preventDefault();
   setKey($("key").value.trim());
   main();
-};
-$("create").onsubmit = (e) => {
-  e.preventDefault();
-  act("POST", "rooms", { id: $("new-room").value, password: $("new-password").value || undefined });
-  $("create").reset();
 };
 $("peer").onsubmit = async (e) => {
   e.preventDefault();

@@ -1,7 +1,7 @@
 // Recordings of audio and video.
 
 import { $, act, call, el, open, size } from "./common.js";
-import { button, cell, show } from "./recordings.js";
+import { button, cell, show } from "./table.js";
 import { downloadFile, showSharing } from "./sharing.js";
 
 /**
@@ -71,7 +71,7 @@ function work({ progress, retry_at: retryAt }) {
 
 /** @param {Recording} r */
 function row(r) {
-  const state = el("td", { className: "text" },
+  const state = el("td", { className: "text reason" },
     el("span", { className: "badge " + (grades[r.state] ?? "") }, r.paused ? "paused" : r.state.replace("_", " ")), " " + (r.reason ?? ""), ...work(r));
   const retry = r.retryable ? [button("Retry", () => change("POST", `/${r.id}/retry`, {}))] : [];
   const file = r.files.length ? `${r.files[0].name} (${size(r.files[0].size)})` : "";

@@ -1,22 +1,9 @@
 // Recordings of signalling, and connections that have failed.
 
-import { $, act, call, el, grid, open, size } from "./common.js";
+import { $, act, call, el, open, size } from "./common.js";
+import { button, cell, show } from "./table.js";
 
-export const cell = (text, className = "") => el("td", { className }, text || "–");
 const clock = (at) => cell(new Date(at).toLocaleTimeString(), "state");
-export const button = (textContent, onclick, className = "") => el("button", { type: "button", textContent, onclick, className });
-
-// show draws a table if it has changed, and keeps focus and scroll position.
-export function show(id, titles, rows, empty = "") {
-  const box = $(id);
-  const next = rows.length ? el("article", {}, grid(titles.map((t) => el("th", { scope: "col" }, t)), rows)) : el("p", { className: "hint" }, empty);
-  if (next.isEqualNode(box.firstChild)) return;
-  const focused = [...box.querySelectorAll("button")].indexOf(document.activeElement);
-  const top = box.firstChild?.scrollTop;
-  box.replaceChildren(next);
-  next.scrollTop = top;
-  box.querySelectorAll("button")[focused]?.focus({ preventScroll: true });
-}
 
 async function ask(path) {
   if (document.hidden || !open()) return null;

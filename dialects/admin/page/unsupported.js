@@ -1,7 +1,7 @@
 // The requests that this node has refused as unknown or unsupported.
 
 import { call, el, open } from "./common.js";
-import { cell, show } from "./recordings.js";
+import { cell, show } from "./table.js";
 
 /**
  * @typedef {{dialect: string, name: string, user_agent: string, count: number, last: string}} Entry
@@ -9,8 +9,6 @@ import { cell, show } from "./recordings.js";
  */
 
 const evicted = /** @type {HTMLElement} */ (document.getElementById("unsupported-evicted"));
-
-let displayed = ""; // an unchanged table is not replaced, so that it keeps the focus
 
 async function refresh() {
   if (document.hidden || !open()) return;
@@ -21,12 +19,9 @@ async function refresh() {
   } catch {
     return; // the page's header shows a lost connection
   }
-  if (JSON.stringify(report) === displayed) return;
-  displayed = JSON.stringify(report);
   const rows = report.requests.map((r) => el("tr", {},
     cell(r.dialect), cell(r.name, "text"), cell(String(r.count)), cell(new Date(r.last).toLocaleString(), "state"), cell(r.user_agent, "text")));
   show("unsupported", ["Dialect", "Request", "Count", "Last", "User agent"], rows, "None since this node started.");
-  document.querySelector("#unsupported article")?.setAttribute("tabindex", "0"); // it scrolls
   evicted.hidden = !report.evicted;
   evicted.textContent = `The list is full. Older requests that are not shown: ${report.evicted}.`;
 }

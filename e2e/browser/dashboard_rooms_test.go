@@ -1,0 +1,100 @@
+//go:build long && !race
+
+package browser
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"dragoman/config"
+	"dragoman/e2e/node"
+)
+
+func openDashboard(t *testing.T, link string) *guest {
+	t.Helper()
+	g := &guest{T: t, Tab: chromium.tab(t, "dashboard"), name: "the operator"}
+	t.Cleanup(func() {
+		for _, text := range g.Thrown() {
+			t.Errorf("the dashboard has an error: %s", text)
+		}
+	})
+	check(t, g.Show(t.Context(), screens["wide"]), g.Open(t.Context(), link))
+	g.run("window.confirm = () => true")
+	return g
+}
+
+// checkTables checks that no row is tall and that nothing must be scrolled sideways, and then runs axe-core.
+func (g *guest) checkTables(what string) {
+	g.Helper()
+	for width, maxHeight := range map[int]int{390: 360, 800: 360, 1024: 120, 1280: 100} {
+		check(g.T, g.Show(g.Context(), Screen{Width: width, Height: 800}))
+		for _, text := range eval[[]string](g, fmt.Sprintf(`[
+			...[...document.querySelectorAll("tr, h2, h3")].filter((e) => e.offsetHeight > %d),
+			...[...document.querySelectorAll("html, article, dialog, dialog > div")].filter((e) => e.scrollWidth > e.clientWidth),
+		].map((e) => e.tagName + " " + e.scrollWidth + "x" + e.offsetHeight + " " + e.textContent.slice(0, 60))`, maxHeight)) {
+			g.Errorf("%s at %d px: too large: %s", what, width, text)
+		}
+	}
+	g.checkAccessibility(what)
+}
+
+// TestDashboardCreatesRoomAndLink creates a kept room and a link, which admits a guest after a restart until it is revoked.
+func TestDashboardCreatesRoomAndLink(t *testing.T) {
+	s := startSite(t, false)
+	op := openDashboard(t, s.Admin())
+	op.types("key", s.adminKey)
+	op.presses("#login button", "Open")
+	op.types("new-room", "board")
+	op.types("new-password", "unknown to guests")
+	op.presses("#new-keep", "")
+	op.presses("#create button", "")
+	op.shows("#problem", "exists")
+	op.types("new-room", "audit")
+	op.presses("#create button", "")
+	op.shows("#rooms article:first-child", "audit")
+	op.presses("#rooms button", "Access")
+	op.presses("#link-create button", "")
+	op.run(`navigator.clipboard.writeText = async (text) => { window.copied = text; }`)
+	op.presses("#grants-list button", "Copy")
+	op.shows("#link-copied", "Copied")
+
+	check(t, s.Close())
+	node.Start(t, s.options)
+	gus := openLink(t, &chromium, withSmallVideo(eval[string](op, "window.copied")), "Gus", "lobby").withoutDevices().submitsForm()
+	gus.waitJoined()
+	op.shows("#grants-list", "Gus")
+	op.shows("#rooms", "Gus")
+	op.checkTables("link")
+	op.presses("#grants-list button", "Revoke")
+	op.waitFor("!" + visibleWith("#rooms, #grants-list", "Gus") + " && !" + visibleWith("#link-url", ""))
+}
+
+func TestDashboardWithLongNames(t *testing.T) {
+	room := strings.Repeat("w", 200)
+	n := node.Start(t, node.Options{Config: func(c *config.Config) {
+		c.Rooms, c.Transcripts.Dir = []config.Room{{Name: room}}, t.TempDir()
+		c.Rooms[0].Title, c.Rooms[0].AutoRecord = strings.Repeat("Quarterly review ", 50), true
+	}})
+	for _, name := range []string{strings.Repeat("W", 250), strings.Repeat("<b>Maria</b> de la Cruz ", 10) + "II"} {
+		g := open(t, n, "guest", "lobby", url.Values{"room": {room}, "height": {small}})
+		g.name = name
+		g.submitsForm().stopDrawing()
+	}
+	op := openDashboard(t, n.Admin())
+	op.types("record-room", room)
+	op.presses("#record button", "")
+	op.shows("#recordings", "www")
+	op.shows("#recorder-list", "www")
+	op.shows("#rooms", "<b>Maria</b>")
+	op.shows("#rooms", "kbit/s")
+	op.checkTables("live")
+	op.presses("#rooms button", "Access")
+	op.shows("#grants-list", "WWW")
+	op.checkTables("access")
+	op.presses("#grants-done", "")
+	op.presses("#rooms button", "Breakout rooms")
+	op.shows("#breakout-people", "WWW")
+	op.checkTables("breakouts")
+}
