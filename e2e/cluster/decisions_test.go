@@ -81,7 +81,7 @@ func (r *round) openRoom(prefix string) string {
 		room := fmt.Sprint(prefix, "-", i)
 		r.survivor.do(http.MethodPost, "rooms", map[string]any{"id": room, "keep": true})
 		if r.owner(room) == r.victim {
-			ahoy := dialect(r.T, "ahoy")
+			ahoy := dialect(r.TB, "ahoy")
 			r.people[room] = []*person{r.enter(r.survivor, ahoy, room, "Near"), r.enter(r.victim, ahoy, room, "Far")}
 			return room
 		}
@@ -125,7 +125,7 @@ func (r *round) join(n *node, room, name, secret string) error {
 	if secret != "" {
 		o.Secrets = map[bridge.Role]string{bridge.Speaker: secret}
 	}
-	client := dialect(r.T, "ahoy").New(o)
+	client := dialect(r.TB, "ahoy").New(o)
 	r.Cleanup(client.Close)
 	ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
 	defer cancel()
@@ -135,14 +135,14 @@ func (r *round) join(n *node, room, name, secret string) error {
 func (r *round) expectRefusal(room, secret string, want bridge.Code) {
 	for _, n := range r.nodes {
 		err := r.join(n, room, "Newcomer", secret)
-		if got, ok := errors.AsType[*driver.Refused](err); !ok || got.Code != dialect(r.T, "ahoy").Refusals[want] {
+		if got, ok := errors.AsType[*driver.Refused](err); !ok || got.Code != dialect(r.TB, "ahoy").Refusals[want] {
 			r.Errorf("joining %s on %s: %v, want %s", room, n.name, err, want)
 		}
 	}
 }
 
 func (r *round) ban(room string) (decide, check func()) {
-	r.enter(r.survivor, dialect(r.T, "ahoy"), room, "Guest")
+	r.enter(r.survivor, dialect(r.TB, "ahoy"), room, "Guest")
 	kick := map[string]any{"participant": r.survivor.id(room, "Guest"), "ban": true}
 	decide = func() { r.survivor.do(http.MethodPost, "rooms/"+room+"/kick", kick) }
 	return decide, func() { r.expectRefusal(room, "", bridge.Banned) }

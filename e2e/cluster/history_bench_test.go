@@ -78,7 +78,7 @@ func BenchmarkHistorySize(b *testing.B) {
 // storeCalls returns the size of a database with n concurrent calls.
 func storeCalls(b *testing.B, n int, length time.Duration) int64 {
 	file := filepath.Join(b.TempDir(), "db")
-	db, err := store.Open(b.Context(), store.Config{URL: bridge.Secret("sqlite:" + file), Key: "the key of this benchmark"})
+	db, err := store.Open(b.Context(), store.Config{URL: "sqlite:" + file, Key: "the key of this benchmark"})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -142,9 +142,9 @@ func (m *recordedMeeting) checkResult(minParts int, maxGap time.Duration) {
 		return r.State == recording.Complete && r.RetryAt.IsZero() && filepath.Ext(r.Files[0].Name) == ".mp4"
 	})
 	file := m.download(r.Files[0].Name, "result.mp4")
-	capturetest.FFmpeg(m.T, "-i", file, "-f", "null", "-")
-	length := time.Duration(len(capturetest.FFmpeg(m.T, "-i", file, "-ar", "1000", "-ac", "1", "-f", "s8", "-"))) * time.Millisecond
-	beeps, flashes := capturetest.Beeps(m.T, file, beepFrequency, 0, length), capturetest.Flashes(m.T, file, image.Pt(40, 40), 0, length)
+	capturetest.FFmpeg(m.TB, "-i", file, "-f", "null", "-")
+	length := time.Duration(len(capturetest.FFmpeg(m.TB, "-i", file, "-ar", "1000", "-ac", "1", "-f", "s8", "-"))) * time.Millisecond
+	beeps, flashes := capturetest.Beeps(m.TB, file, beepFrequency, 0, length), capturetest.Flashes(m.TB, file, image.Pt(40, 40), 0, length)
 	missing, gaps := m.ended.Sub(m.begin)-length, m.measureGaps(r)
 	m.Logf("%v long, %v missing, %d beeps, %d flashes, video gaps between the parts %v", length, missing.Round(10*time.Millisecond), len(beeps), len(flashes), gaps)
 	signals := int(length/capturetest.Period) - 2 // the first may precede a key frame, and the last may be cut
