@@ -115,6 +115,17 @@ func (s *site) stop(node string) {
 	}
 }
 
+// readSection returns the text under a second-level heading of a page of the manual.
+func readSection(t *testing.T, page, heading string) string {
+	t.Helper()
+	_, text, ok := strings.Cut(read(t, docsDir, page), "\n## "+heading+"\n")
+	if !ok {
+		t.Fatalf("%s has no section %q", page, heading)
+	}
+	text, _, _ = strings.Cut(text, "\n## ")
+	return text
+}
+
 // follow runs the commands in a part of a page, and adds its YAML to the configuration.
 func (s *site) follow(page string) (out string) {
 	s.t.Helper()
@@ -176,6 +187,7 @@ func (s *site) expectData(node string) {
 func TestProcedureBackup(t *testing.T) {
 	s := newSite(t, "")
 	backup, restore, _ := strings.Cut(read(t, docsDir, "backup.md"), "## Restore")
+	restore, _, _ = strings.Cut(restore, "## Rotate")
 	contains(t, s.follow(backup), "backed up", "rooms 1", "ok")
 	s.shell(`dragoman store backup - 2>/dev/null | dragoman store check -`)
 	contains(t, s.shell(`! dragoman store backup /etc/dragoman/dragoman.yaml`), "is not a backup")
@@ -197,12 +209,12 @@ func TestProcedureGrow(t *testing.T) {
 	if s.postgres, err = server.Database(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, s.follow(read(t, docsDir, "grow.md")), "restored", "postgres", "node1")
+	contains(t, s.follow(readSection(t, "cluster.md", "From one node to three")), "restored", "postgres", "node1")
 	wait(t, "three nodes", func() bool { return strings.Count(s.admin("node1", "node list"), "\nnode") == 3 })
 	s.expectData("node3")
 
 	// The cluster then rotates its key without stopping.
-	first, rest, _ := strings.Cut(read(t, docsDir, "store-key.md"), "## 2.")
+	first, rest, _ := strings.Cut(readSection(t, "backup.md", "Rotate the store's key"), "## 2.")
 	rest, _, _ = strings.Cut(rest, "## After a leak")
 	s.follow(first)
 	contains(t, s.shell(`! dragoman store rotate-key`), "node2, node3")
@@ -220,7 +232,7 @@ func TestProcedureGrow(t *testing.T) {
 
 func TestProcedureRotateKey(t *testing.T) {
 	s := newSite(t, "store:\n  key_file: /etc/dragoman/store.key\n")
-	rotate, leak, _ := strings.Cut(read(t, docsDir, "store-key.md"), "## After a leak")
+	rotate, leak, _ := strings.Cut(readSection(t, "backup.md", "Rotate the store's key"), "## After a leak")
 	contains(t, s.follow(rotate), "no longer needed", "ok")
 	s.expectData("node1")
 	s.follow(leak)
@@ -265,5 +277,5 @@ func TestProcedureDoctor(t *testing.T) {
 	s.exports = fmt.Sprintf("export DRAGOMAN_ADMIN_LISTEN=%s DRAGOMAN_HTTP_LISTEN=%s DRAGOMAN_MEDIA_UDP=%s DRAGOMAN_MEDIA_TCP=%s DRAGOMAN_MEDIA_ADVERTISE=127.0.0.1\n",
 		p.Admin, p.HTTP, p.UDP, p.TCP)
 	s.configure("log: {level: debug}\n")
-	contains(t, s.follow(read(t, docsDir, "doctor.md")), "running and ready", "is out of date: log.level", "only from inside")
+	contains(t, s.follow(read(t, docsDir, "troubleshooting.md")), "running and ready", "is out of date: log.level", "only from inside")
 }

@@ -46,13 +46,13 @@ func TestFaults(t *testing.T) {
 	m.people = m.spread(faultyRoom)
 	m.checkAgreement("on a detour")
 	m.waitForMedia(m.people)
-	m.expectOutput(m.follow("broken-links.md"), "node2 via node3", "node1 via node3",
+	m.expectOutput(m.follow("cluster-failures.md", "Find a broken link"), "node2 via node3", "node1 via node3",
 		"ok\n", "the cluster link to node2 is routed through node3", "media to node2 is tunneled",
 		"dragoman_cluster_links_detoured 1", "dragoman_cluster_links_down 0", "dragoman_relay_lanes_tunneled 1")
 	m.repairLinks()
 
 	before := m.nodes[0].list()[0].Keys
-	m.expectOutput(m.follow("cluster-key.md"), "applied", "KEYS")
+	m.expectOutput(m.follow("cluster.md", "Rotate the cluster key"), "applied", "KEYS")
 	list := m.nodes[0].list()
 	for _, n := range list {
 		if len(n.Keys) != 1 || !slices.Equal(n.Keys, list[0].Keys) || slices.Equal(n.Keys, before) {
@@ -102,16 +102,18 @@ func startFaultyNodes(t *testing.T) *faultyMeeting {
 	return m
 }
 
-// follow runs the shell commands of a page of the manual. Its ssh runs a command with a node's directory and port.
-func (m *faultyMeeting) follow(page string) string {
+// follow runs the shell commands of a section of the manual. Its ssh runs a command with a node's directory and port.
+func (m *faultyMeeting) follow(page, heading string) string {
 	m.Helper()
 	text, err := os.ReadFile("../../docs/" + page)
 	if err != nil {
 		m.Fatal(err)
 	}
+	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
 	script := `ssh() { local at=${!1} c=${2//\/etc\/dragoman/$PWD/$1}; DRAGOMAN_ADMIN_URL=$at bash -euc "${c//127.0.0.1:9090/$at}"; }` + "\n"
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllSubmatch(text, -1) {
-		script += string(block[1])
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		script += block[1]
 	}
 	cmd := exec.CommandContext(m.Context(), "bash", "-euc", script)
 	cmd.Dir, cmd.Env = m.dir, append(os.Environ(), "no_proxy=127.0.0.1", "PATH="+filepath.Dir(world.binary)+":"+os.Getenv("PATH"))

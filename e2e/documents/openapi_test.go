@@ -48,8 +48,8 @@ func documentedRoutes(doc *openapi3.T) (routes []string) {
 	return routes
 }
 
-// routesIn returns the sorted routes that the files quote with the given character.
-func routesIn(t *testing.T, glob, quote string) (routes []string) {
+// routesIn returns the sorted routes that the files contain as string literals.
+func routesIn(t *testing.T, glob string) (routes []string) {
 	t.Helper()
 	files, err := filepath.Glob(glob)
 	if err != nil {
@@ -60,7 +60,7 @@ func routesIn(t *testing.T, glob, quote string) (routes []string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range regexp.MustCompile(quote+`((?:GET|POST|PUT|PATCH|DELETE) /\S+?)`+quote).FindAllSubmatch(text, -1) {
+		for _, m := range regexp.MustCompile(`"((?:GET|POST|PUT|PATCH|DELETE) /\S+?)"`).FindAllSubmatch(text, -1) {
 			routes = append(routes, string(m[1]))
 		}
 	}
@@ -70,12 +70,8 @@ func routesIn(t *testing.T, glob, quote string) (routes []string) {
 
 func TestOpenAPIRoutes(t *testing.T) {
 	documented := documentedRoutes(loadOpenAPI(t))
-	if mounted := routesIn(t, "../../dialects/admin/*.go", `"`); !slices.Equal(mounted, documented) {
+	if mounted := routesIn(t, "../../dialects/admin/*.go"); !slices.Equal(mounted, documented) {
 		t.Errorf("the admin API mounts\n%q\nbut openapi.yaml has\n%q", mounted, documented)
-	}
-	documented = slices.DeleteFunc(documented, func(route string) bool { return !strings.Contains(route, "/api/") })
-	if listed := routesIn(t, "../../docs/admin-api.md", "`"); !slices.Equal(listed, documented) {
-		t.Errorf("admin-api.md lists\n%q\nbut openapi.yaml has\n%q", listed, documented)
 	}
 }
 
