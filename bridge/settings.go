@@ -33,7 +33,7 @@ type Settings struct {
 	NoHands bool `json:"no_hands,omitempty"`
 	// Number of chat messages stored for late joiners, at most 1000. They survive a restart. 0: none.
 	KeepChat int `json:"keep_chat,omitempty" reload:"empty"`
-	// Maximum video bitrate of each participant, in bit/s. 0: no limit.
+	// Maximum video bitrate of each participant, in bit/s. 0: the dialect's limit, or else media.max_bitrate.
 	MaxBitrate int `json:"max_bitrate" reload:"empty"`
 	// Hide the room from room lists.
 	Unlisted bool `json:"unlisted" reload:"empty"`

@@ -6,6 +6,7 @@ import (
 	"io"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -208,37 +209,56 @@ func formatValue(v any) string {
 	}
 }
 
+// commonKeys are the keys that most operators set. The reference starts with them.
+var commonKeys = []string{
+	"data_dir", "http.listen", "http.public_url", "http.trusted_proxies", "tls.mode", "media.advertise", "media.turn.udp",
+	"admin.keys", "dialects[].name", "dialects[].hosts", "dialects.livekit.keys", "rooms", "lobby.user_file", "oidc.issuer",
+	"mail.server", "mail.from", "recorder.dir", "load.bandwidth_mbit", "store.url", "cluster.seeds",
+}
+
 // WriteReference writes the reference text, in Markdown.
 func WriteReference(w io.Writer, sections []Section) error {
 	var b strings.Builder
 	b.WriteString("# Configuration\n\nFlags override environment variables, which override the file, which overrides the defaults.\n" +
+		"A key that is listed without a variable and a flag can be set only in the file.\n" +
 		"Write durations as `10s` and sizes as `64KiB`. In variables and flags, separate list items with commas.\n" +
 		"To read a secret from a file, append `_file` to its key and give the file's path.\n" +
 		"A relative path refers to the working directory. If it is written in the file and exists only in the file's directory,\n" +
 		"that directory is used. A path that exists in neither, such as a new `data_dir`, refers to the working directory.\n")
+	keys := Keys(sections)
+	b.WriteString("\n## Common keys\n\nStart with these. The following sections list all keys.\n\n")
+	for _, path := range commonKeys {
+		if i := slices.IndexFunc(keys, func(k Key) bool { return k.Path == path }); i >= 0 {
+			writeKey(&b, keys[i])
+		}
+	}
 	last := ""
-	for _, k := range Keys(sections) {
+	for _, k := range keys {
 		head, _, _ := strings.Cut(k.Path, ".")
 		if head = strings.TrimSuffix(head, "[]"); head != last {
 			last = head
 			fmt.Fprintf(&b, "\n## %s\n\n", head)
 		}
-		fmt.Fprintf(&b, "- `%s` (%s", k.Path, k.Type)
-		if k.Default != "" && k.Type != "secret" {
-			fmt.Fprintf(&b, ", default `%s`", k.Default)
-		}
-		if k.Development != "" {
-			fmt.Fprintf(&b, ", in development mode `%s`", k.Development)
-		}
-		fmt.Fprintf(&b, "): %s", k.Text)
-		if k.Env != "" {
-			fmt.Fprintf(&b, " `%s`", k.Env)
-		}
-		if k.Flag != "" {
-			fmt.Fprintf(&b, " `%s`", k.Flag)
-		}
-		b.WriteString("\n")
+		writeKey(&b, k)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func writeKey(b *strings.Builder, k Key) {
+	fmt.Fprintf(b, "- `%s` (%s", k.Path, k.Type)
+	if k.Default != "" && k.Type != "secret" {
+		fmt.Fprintf(b, ", default `%s`", k.Default)
+	}
+	if k.Development != "" {
+		fmt.Fprintf(b, ", in development mode `%s`", k.Development)
+	}
+	fmt.Fprintf(b, "): %s", k.Text)
+	if k.Env != "" {
+		fmt.Fprintf(b, " `%s`", k.Env)
+	}
+	if k.Flag != "" {
+		fmt.Fprintf(b, " `%s`", k.Flag)
+	}
+	b.WriteString("\n")
 }

@@ -44,6 +44,29 @@ func TestReferenceIsCurrent(t *testing.T) {
 	}
 }
 
+func TestDescriptionKeepsLeadingNoun(t *testing.T) {
+	if got := reference()["recorder.s3.secret"].short(); got != "Secret access key" {
+		t.Errorf("recorder.s3.secret is described as %q", got)
+	}
+}
+
+func TestReferenceStartsWithCommonKeys(t *testing.T) {
+	var b strings.Builder
+	var dialects []Section
+	for _, e := range all.List() {
+		dialects = append(dialects, Section{Name: e.New().Name(), Config: e.Config})
+	}
+	if err := WriteReference(&b, dialects); err != nil {
+		t.Fatal(err)
+	}
+	first := strings.Split(b.String(), "\n## ")[1]
+	for _, path := range commonKeys {
+		if !strings.Contains(first, "\n- `"+path+"` (") {
+			t.Errorf("the first section lacks %s", path)
+		}
+	}
+}
+
 type scanner struct {
 	t       *testing.T
 	structs map[string]*ast.StructType // by package and name
@@ -90,7 +113,7 @@ func about(name, comment string) string {
 		return text
 	case verb == "is" || verb == "are" || verb == "says":
 		rest = object
-	case !strings.HasSuffix(verb, "s"): // "Title of the page"
+	case !strings.HasSuffix(verb, "s"), strings.HasSuffix(verb, "ss"): // "Title of the page", "Secret access key"
 		return text
 	}
 	return strings.ToUpper(rest[:1]) + rest[1:]

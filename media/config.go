@@ -33,7 +33,7 @@ type Config struct {
 	// MaxSpeakers is the number of a room's microphones that are forwarded at a time. If more are open, the loudest
 	// are chosen. Screen audio and clients that send no audio levels are always forwarded. 0: no limit.
 	MaxSpeakers int `mapstructure:"max_speakers"`
-	// Loopback also offers loopback addresses as ICE candidates. They are always offered if udp is a loopback
+	// Loopback offers loopback addresses as ICE candidates too. They are always offered if udp is a loopback
 	// address.
 	Loopback bool `mapstructure:"loopback"`
 	// Engine selects the packet I/O: "auto" uses batched system calls where available (Linux); "portable" uses one

@@ -23,7 +23,7 @@ func keyFlags(c *cobra.Command) {
 	annotations := map[string][]string{ofKey: nil} // shared: a map for each flag of each command would take 2 MB
 	keys.VisitAll(func(f *pflag.Flag) { f.Annotations = annotations })
 	c.Flags().AddFlagSet(keys)
-	c.Flags().Bool(helpKeys, false, "list the flags for all configuration keys, and exit")
+	c.Flags().Bool(helpKeys, false, "list the flags that set configuration keys, and exit")
 	for name, choices := range config.Choices(sections()) {
 		// This fails only for an unknown flag.
 		_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp))

@@ -23,7 +23,7 @@ const docsDir = "../../docs"
 // commandReference renders the help of all commands as Markdown.
 func commandReference() string {
 	var b strings.Builder
-	b.WriteString("# Command line\n\nCommands that read the configuration also take its [keys as flags](configuration.md).\n")
+	b.WriteString("# Command line\n\nCommands that read the configuration also take most of its [keys as flags](configuration.md).\n")
 	var render func(c *cobra.Command)
 	render = func(c *cobra.Command) {
 		if c.Hidden {

@@ -95,7 +95,9 @@ func roomMute(t *adminTarget, off bool) *cobra.Command {
 
 func roomLock(t *adminTarget, on bool) *cobra.Command {
 	c := &cobra.Command{
-		Use: "lock ROOM", Short: "Lock a room; joining then requires the moderator password", Args: cobra.ExactArgs(1),
+		Use: "lock ROOM", Short: "Lock a room against new participants", Args: cobra.ExactArgs(1),
+		Long: "Refuses new participants, except those with the moderator password or a moderator link.\n" +
+			"Participants that the room recognizes can return. The lock ends when the last participant leaves.",
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := t.client()
 			if err != nil {

@@ -93,7 +93,8 @@ func serveCommand() *cobra.Command {
 			"drain.timeout; in a cluster the rooms move to other nodes. The remaining clients are then\n" +
 			"disconnected. A second signal stops the node immediately. SIGHUP reloads the configuration,\n" +
 			"like \"dragoman node reload\".\n\n" +
-			"Every configuration key is also a flag; --help-config lists them.",
+			"Most configuration keys are also flags; --help-config lists them. Lists of sections, such as rooms,\n" +
+			"can be set only in the file.",
 	}
 	src := sourceFlags(c)
 	c.Flags().StringVar(&portsFile, "ports-file", os.Getenv("DRAGOMAN_PORTS_FILE"), "write the bound addresses to this file as JSON (DRAGOMAN_PORTS_FILE)")

@@ -62,11 +62,11 @@ type Redirect struct {
 
 // Room holds the default settings of conferences that clients create.
 type Room struct {
-	// Maximum number of members in a conference. 0: no limit.
+	// Maximum number of members in a conference, if its creator sets none. 0: 5000.
 	MaxMember int
-	// Maximum duration of a conference, counted from the first join. 0: no limit.
+	// Maximum duration of a conference, counted from the first join, if its creator sets none. 0: no limit.
 	TimeLimit time.Duration
-	// Maximum video bitrate of each member, in kbit/s. 0: no limit.
+	// Maximum video bitrate of each member, in kbit/s, if the creator sets none. 0: the client's choice, or else 500.
 	MaxVideoBitrate int
 	// Place joiners in a waiting room until a moderator who uses another dialect admits them.
 	WaitingRoom bool

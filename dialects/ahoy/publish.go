@@ -114,7 +114,7 @@ func (pb *publisher) bitrate() int {
 	return bits
 }
 
-// open creates a peer connection and its offer. It offers Opus and VP8, because every dialect can receive them and
+// open creates a peer connection and its offer. Opus and VP8 come first, because every dialect can receive them and
 // old clients support little else (PROTOCOL.md 7.4).
 func (pb *publisher) open(ctx context.Context) (*peerConn, bridge.SDP, error) {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)

@@ -84,7 +84,7 @@ type Config struct {
 
 // Room holds the settings of conferences that this dialect creates.
 type Room struct {
-	// Maximum number of parties in a conference. 0: no limit.
+	// Maximum number of parties in a conference. 0: 5000.
 	MaxMember int
 	// Maximum video bitrate of each party, in kbit/s. 0: no room-specific limit.
 	MaxVideoBitrate int

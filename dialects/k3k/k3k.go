@@ -71,7 +71,7 @@ type Limits struct {
 
 // Room holds the settings of the rooms that this dialect creates.
 type Room struct {
-	// Maximum number of concurrent participants. 0 sets no limit for the room; the server's limit still applies.
+	// Maximum number of concurrent participants. 0: 5000.
 	MaxMember int
 	// Maximum duration of a meeting, counted from the first join. 0 means no limit.
 	TimeLimit time.Duration

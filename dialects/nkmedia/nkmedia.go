@@ -57,7 +57,7 @@ type Room struct {
 	Idle time.Duration
 	// Number of messages stored in a conference's message log, at most 1000.
 	KeepLog int
-	// Maximum video bitrate per publisher, in bit/s, if the conference's creator sets none. 0 means no limit.
+	// Maximum video bitrate per publisher, in bit/s, if the conference's creator sets none. 0: the session's bitrate, or else media.max_bitrate.
 	MaxBitrate int
 	// Admit guests of other dialects, who have no account. Always on in development mode.
 	Open bool
