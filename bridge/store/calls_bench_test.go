@@ -38,7 +38,7 @@ func openWithCalls(b *testing.B, e engine, n int) *store.DB {
 	return db
 }
 
-// BenchmarkCallSearch compares the median time for a page among 100 000 and among a million records.
+// BenchmarkCallSearch compares the shortest time for a page among 100 000 and among a million records.
 func BenchmarkCallSearch(b *testing.B) {
 	const page = 50
 	day, night := noon.AddDate(0, 0, 7).Add(4*time.Hour), noon.AddDate(0, 0, 7).Add(12*time.Hour)
@@ -81,10 +81,9 @@ func compareSearch(b *testing.B, dbs []*store.DB, q history.Query, want int) {
 			took[i] = append(took[i], time.Since(start).Seconds()*1000)
 		}
 	}
-	median := func(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)/2] }
-	b.ReportMetric(median(took[0]), "ms-100k")
-	b.ReportMetric(median(took[1]), "ms-1M")
-	b.ReportMetric(median(took[1])/median(took[0]), "ratio")
+	b.ReportMetric(slices.Min(took[0]), "ms-100k")
+	b.ReportMetric(slices.Min(took[1]), "ms-1M")
+	b.ReportMetric(slices.Min(took[1])/slices.Min(took[0]), "ratio")
 }
 
 // BenchmarkCallSize measures the disk space, with indexes, of one-hour sessions whose series has the maximum length.

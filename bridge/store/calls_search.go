@@ -31,6 +31,12 @@ func (s calls) Search(ctx context.Context, q history.Query) (found []history.Rec
 		scan.term = nameTerm(normalizeName(q.Name))
 	}
 	err = s.readTx(ctx, "call record", func(ctx context.Context, tx *sql.Tx) (err error) {
+		// PostgreSQL underestimates the rows of a period's term, and would read and sort all of them.
+		if !s.isSQLite() {
+			if err := execAll(ctx, tx, `SET LOCAL enable_sort = off`); err != nil {
+				return err
+			}
+		}
 		if found, err = scan.read(ctx, tx); err != nil || q.From.IsZero() || len(found) == q.Limit {
 			return err
 		}
