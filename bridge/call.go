@@ -47,6 +47,7 @@ type callMeter struct {
 	timer  *time.Timer // nil until the session is measured
 	next   CallReport  // with the traffic of the peers that were closed in this period
 	latest Traffic
+	hungUp bool // see Session.NoteHangup
 }
 
 // SetClient sets the client's user agent or SDK, for the call history.
@@ -55,6 +56,14 @@ func (s *Session) SetClient(client string) {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	s.state.call.next.Client = client
+}
+
+// NoteHangup records that the client has closed its connection in an orderly way. Unless the session is resumed, its call
+// then ends ByWish, even if the dialect reports a lost connection to the room.
+func (s *Session) NoteHangup() {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	s.state.call.hungUp = true
 }
 
 // Traffic returns the latest measurement of each participant whose media is connected to this process.
@@ -124,8 +133,10 @@ func (st *sessionState) measureCall(last bool, why Reason) {
 	for _, pc := range peers {
 		r.Add(pc.Measure())
 	}
-	r.Reason = why
 	st.mu.Lock()
+	if r.Reason = why; why == ByLoss && st.call.hungUp {
+		r.Reason = ByWish
+	}
 	st.call.latest = r.Traffic
 	changed := !last && !st.kind.Hidden() && st.quality.update(r.Traffic)
 	st.mu.Unlock()

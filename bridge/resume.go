@@ -77,6 +77,7 @@ func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session,
 	st.holder, st.away, s.Memo, st.memo = s, nil, st.memo, nil
 	st.waiting, st.call.next.Name = at.Waiting, at.Self.Name
 	st.call.next.Resumes++
+	st.call.hungUp = false
 	st.mu.Unlock()
 	if over {
 		return nil, errNoMember()

@@ -340,6 +340,11 @@ func (c *Conn) end(err error, s ConnHandler, silent bool) (sentClose bool) {
 	// The request's context may be canceled, but the sessions must still leave.
 	ctx, cancel := context.WithTimeout(context.Background(), endTime)
 	defer cancel()
+	if errors.Is(err, ErrGone) && leaveReason(err) == bridge.ByWish {
+		for _, x := range c.sessions {
+			x.NoteHangup()
+		}
+	}
 	s.Close(ctx, c, err)
 	for _, x := range c.sessions {
 		if failed := x.Leave(ctx, leaveReason(err)); failed != nil {

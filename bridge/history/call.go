@@ -14,10 +14,11 @@ import (
 
 // call builds the record of a running session from its reports.
 type call struct {
-	record    Record
-	diagnosis diagnosis
-	covered   time.Duration // the measured part of the last sample
-	written   time.Time     // Record.Until at the last write
+	record     Record
+	diagnosis  diagnosis
+	covered    time.Duration // the measured part of the last sample
+	written    time.Time     // Record.Until at the last write
+	allocation netip.Addr    // of the TURN server that the client has used; may be invalid
 
 	// From the latest report.
 	remote      netip.Addr // invalid without media
@@ -46,11 +47,7 @@ func (c *call) add(r *bridge.CallReport, node nodeState) {
 	_, account, _ := strings.Cut(string(r.User), ":") // many tokens have an identity and no name
 	rec.Name, rec.Client = cmp.Or(r.Name, account), r.Client
 	rec.Until = rec.Joined.Add(min(max(toStoredTime(r.To).Sub(rec.Joined), 0), MaxDuration)) // the clock can be set
-	if r.Path.Connected() {
-		rec.Transport = transports[r.Path]
-	} else if r.Path != bridge.NoPath && rec.Transport == TransportNone {
-		rec.Transport = TransportFailed
-	}
+	c.updateTransport(r)
 	c.countReconnects(r)
 	if c.remote, c.lossy = r.Remote.Addr(), max(r.Up.Loss(), r.Down.Loss()) >= badLoss; !hasMedia(&r.Traffic) {
 		c.remote = netip.Addr{}
@@ -65,6 +62,21 @@ func (c *call) add(r *bridge.CallReport, node nodeState) {
 		RoundTrip:   uint32((r.RoundTrip + time.Millisecond - 1).Milliseconds()),
 		PausedVideo: uint32(r.Paused), Load: toPercent(node.load), Cause: cause,
 	}, period)
+}
+
+// updateTransport records the path of a period. A TURN allocation may be released before its peer is measured, so an
+// address that was one stays one.
+func (c *call) updateTransport(r *bridge.CallReport) {
+	if r.Path == bridge.PathTURN {
+		c.allocation = r.Remote.Addr()
+	} else if r.Path == bridge.PathUDP && c.allocation.IsValid() && c.allocation == r.Remote.Addr() {
+		r.Path = bridge.PathTURN
+	}
+	if r.Path.Connected() {
+		c.record.Transport = transports[r.Path]
+	} else if r.Path != bridge.NoPath && c.record.Transport == TransportNone {
+		c.record.Transport = TransportFailed
+	}
 }
 
 // countReconnects counts a change of network once, although signalling and media may return in consecutive periods.

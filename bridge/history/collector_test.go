@@ -86,6 +86,17 @@ func TestCommonLoss(t *testing.T) {
 	}
 }
 
+// A client releases its allocation before the last measurement.
+func TestReleasedTURNAllocation(t *testing.T) {
+	r := bridge.CallReport{Traffic: bridge.Traffic{Path: bridge.PathTURN, Remote: netip.MustParseAddrPort("192.0.2.1:5000")}}
+	c := newCall(&r, "n1")
+	c.add(&r, nodeState{})
+	r.Path = bridge.PathUDP
+	if c.add(&r, nodeState{}); c.record.Transport != TransportTURN {
+		t.Error(c.record.Transport)
+	}
+}
+
 func TestLongCallKeepsABurst(t *testing.T) {
 	inWorld(t, func(w *world) {
 		peer := w.connect(w.join(bridge.JoinRequest{}))
@@ -142,6 +153,9 @@ func TestEnds(t *testing.T) {
 		join := func(e End) *bridge.Session { return w.join(bridge.JoinRequest{Name: string(e)}) }
 		host, kicked, replaced := join(EndShutdown), join(EndKicked), join(EndMoved)
 		join(EndLeft).Leave(ctx, bridge.ByWish)
+		closedPage := join(EndLeft)
+		closedPage.NoteHangup()
+		closedPage.Detach(ctx, time.Second)
 		join(EndLost).Detach(ctx, time.Second)
 		w.join(bridge.JoinRequest{ID: replaced.At.Self.ID, Name: string(EndShutdown)})
 		w.must(host.Do(ctx, bridge.Kick{Target: kicked.At.Self.ID}))
@@ -160,7 +174,7 @@ func TestEnds(t *testing.T) {
 				w.Errorf("%+v", v)
 			}
 		}
-		if n != 6 || w.collector.Stats().Running != 0 {
+		if n != 7 || w.collector.Stats().Running != 0 {
 			w.Errorf("%d records, %+v", n, w.collector.Stats())
 		}
 	})

@@ -119,6 +119,13 @@ func (c *Controller) Status() Status {
 	return s
 }
 
+// CPU returns the used fraction of a number of cores, even if admission ignores the CPU.
+func (c *Controller) CPU(cores float64) float64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.cpuLoad(cores)
+}
+
 // expectedBandwidth returns the load and the level that expectedBitrate would cause. The lock is held.
 func (c *Controller) expectedBandwidth() (float64, Level) {
 	l := c.limits()

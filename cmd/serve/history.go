@@ -45,7 +45,7 @@ type historyNode struct {
 // Load implements history.Node. Memory and connections limit admission, but do not affect media.
 func (n historyNode) Load() float64 {
 	s := n.server.monitor.load.Status()
-	return max(s.CPU, s.Bandwidth)
+	return max(s.CPU, s.Bandwidth, n.server.monitor.load.CPU(n.server.availableCores()))
 }
 
 // IsTURN implements history.Node.
