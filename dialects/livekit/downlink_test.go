@@ -172,7 +172,7 @@ func TestQualityOfOtherDialects(t *testing.T) {
 		if _, err := mo.Connect(t.Context(), bridge.PeerOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		w.reportUsage(bridge.Usage{Packets: 1000, Lost: 50}, 5*time.Second)
+		w.reportLoss(bridge.PacketCounts{Packets: 1000, Lost: 50}, 5*time.Second)
 		mo.Events()
 		ann := w.join("ann")
 		got := lastReceived(ann, (*livekit.SignalResponse).GetConnectionQuality).GetUpdates()

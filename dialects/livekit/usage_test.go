@@ -18,6 +18,15 @@ func (w *world) reportUsage(u bridge.Usage, d time.Duration) {
 	settle()
 }
 
+// reportLoss makes the engine measure c on all peer connections, and advances the time by d.
+func (w *world) reportLoss(c bridge.PacketCounts, d time.Duration) {
+	for _, p := range w.Engine.Peers() {
+		p.SetTraffic(bridge.Traffic{Down: c})
+	}
+	time.Sleep(d) // virtual time
+	settle()
+}
+
 // TestDynacast checks that layers are enabled immediately and disabled after five seconds, and that the lowest
 // stays enabled.
 func TestDynacast(t *testing.T) {
@@ -65,11 +74,7 @@ func TestConnectionQuality(t *testing.T) {
 			packets, lost uint64
 			want          string
 		}{{1000, 0, "EXCELLENT"}, {1000, 50, "GOOD"}, {1000, 1000, "POOR"}, {1000, 1, "EXCELLENT"}, {0, 0, "EXCELLENT"}} {
-			for _, p := range w.Engine.Peers() {
-				p.SetTraffic(bridge.Traffic{Down: bridge.PacketCounts{Packets: step.packets, Lost: step.lost}})
-			}
-			time.Sleep(bridge.MeasureInterval) // virtual time
-			settle()
+			w.reportLoss(bridge.PacketCounts{Packets: step.packets, Lost: step.lost}, 5*time.Second)
 			got := lastReceived(ann, (*livekit.SignalResponse).GetConnectionQuality).GetUpdates()
 			if len(got) != 1 || got[0].Quality.String() != step.want || got[0].ParticipantSid != ann.participantNamed("ANN").GetSid() {
 				t.Errorf("%+v: got %v", step, got)
