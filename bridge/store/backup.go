@@ -53,7 +53,7 @@ func (db *DB) Backup(ctx context.Context, to io.Writer, identity []byte) (all Co
 		if err := out.Encode(h); err != nil {
 			return err
 		}
-		for _, name := range s.dataTables() {
+		for _, name := range s.backupTables() {
 			n, err := writeTable(ctx, tx, tableNamed(name), out)
 			if err != nil {
 				return fmt.Errorf("table %s: %w", name, err)
@@ -70,6 +70,9 @@ func (db *DB) Backup(ctx context.Context, to io.Writer, identity []byte) (all Co
 
 func writeTable(ctx context.Context, tx *sql.Tx, t table, out *json.Encoder) (n int64, err error) {
 	query := `SELECT * FROM ` + t.name
+	if t.transient {
+		query += ` WHERE 1 = 0`
+	}
 	if t.order != "" {
 		query += ` ORDER BY ` + t.order
 	}

@@ -2,9 +2,11 @@ package store_test
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -256,5 +258,20 @@ func TestRestoreRefusesUnderUnregisteredNode(t *testing.T) {
 		expectSecrets(t, db)
 		ok(t, db.Close())
 		ok(t, restore(t, data, url, key, replace))
+	})
+}
+
+// An older version expects a section for a transient table that it does not know, and fills it in its own backups.
+func TestBackupOfNewerTransientTable(t *testing.T) {
+	const section = `{"table":"room_epochs","columns":["room","scope","epoch","closed","rekeyed"]}` + "\n"
+	forEachURL(t, func(t *testing.T, url string) {
+		text := string(must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(backUp(t, open(t, engines[0].url(t))))))(t)))(t))
+		expectText(t, text, true, section)
+		var older bytes.Buffer
+		zip := gzip.NewWriter(&older)
+		must(io.WriteString(zip, strings.Replace(text, section, section+`["hall","",1,1,1]`, 1)))(t)
+		ok(t, zip.Close())
+		ok(t, restore(t, older.Bytes(), url, key, store.RestoreOptions{}))
+		exec(t, url, `INSERT INTO room_epochs VALUES ('hall', '', 1, 1, 1)`) // fails if the row was restored
 	})
 }

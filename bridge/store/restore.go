@@ -137,12 +137,16 @@ func (b *Backup) load(ctx context.Context, e engine, tx *sql.Tx) (all Counts, er
 	if _, err := migrateTx(ctx, e, tx, steps); err != nil {
 		return nil, err
 	}
-	for _, name := range b.header.Migrations.dataTables() {
+	for _, name := range b.header.Migrations.backupTables() {
 		n, err := b.loadTable(ctx, tx, name)
 		if err != nil {
 			return nil, fmt.Errorf("table %s: %w", name, err)
 		}
-		all.add(name, n)
+		if !tableNamed(name).transient {
+			all.add(name, n)
+		} else if err := execAll(ctx, tx, `DELETE FROM `+name); err != nil { // an older version has written its rows
+			return nil, err
+		}
 	}
 	if _, err := b.in.Token(); !errors.Is(err, io.EOF) { // reading the end verifies the checksum
 		return nil, errDamaged(errors.Join(errors.New("invalid end of file"), err))

@@ -103,9 +103,15 @@ func (c *Counts) add(table string, records int64) {
 	}
 }
 
-// dataTables returns the tables of a schema that a backup contains.
+// dataTables returns the tables of a schema whose rows a backup contains.
 func (s schema) dataTables() []string {
 	return slices.DeleteFunc(s.tableNames(), func(name string) bool { return tableNamed(name).transient })
+}
+
+// backupTables returns the tables that have a section in a backup. An older version cannot know that a newer table is
+// transient, so it writes and expects a section for every table but these two.
+func (s schema) backupTables() []string {
+	return slices.DeleteFunc(s.tableNames(), func(name string) bool { return name == "open_nodes" || name == "leases" })
 }
 
 func countRecords(ctx context.Context, tx *sql.Tx, s schema) (all Counts, err error) {
