@@ -25,16 +25,39 @@ func findCalls(ctx context.Context, tx *sql.Tx, p *person) ([]history.Record, er
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range p.Guests {
+	named, err := findCallsByName(ctx, tx, p.Guests)
+	return append(all, slices.DeleteFunc(named, func(r history.Record) bool { return r.User != "" })...), err
+}
+
+func findCallsByName(ctx context.Context, tx *sql.Tx, names []string) (all []history.Record, err error) {
+	for _, name := range names {
 		words := normalizeName(name)
 		found, err := collect(ctx, tx, scanCall, `SELECT body, series FROM call_terms t CROSS JOIN call_records r
 			WHERE r.id = t.id AND term = $1 AND words = $2 ORDER BY t.joined, t.id`, nameTerm(words), words)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, slices.DeleteFunc(found, func(r history.Record) bool { return r.User != "" || foldName(r.Name) != foldName(name) })...)
+		all = append(all, slices.DeleteFunc(found, func(r history.Record) bool { return foldName(r.Name) != foldName(name) })...)
 	}
 	return all, nil
+}
+
+// FindNamesakes returns the other users who have one of a person's guest names in the call history. They may be the
+// same person, because a guest of a federated server or a LiveKit application has a user ID.
+func (db *DB) FindNamesakes(ctx context.Context, who Person) (users []bridge.UserID, err error) {
+	err = db.readTx(ctx, "call record", func(ctx context.Context, tx *sql.Tx) error {
+		if n, err := count(ctx, tx, db.countTable, "call_records"); n == 0 { // OpenExisting does not migrate
+			return err
+		}
+		named, err := findCallsByName(ctx, tx, who.Guests)
+		for _, r := range named {
+			if r.User != "" && !slices.Contains(who.Users, r.User) && !slices.Contains(users, r.User) {
+				users = append(users, r.User)
+			}
+		}
+		return err
+	})
+	return users, err
 }
 
 func (*DB) exportCalls(ctx context.Context, tx *sql.Tx, p *person) (any, error) {

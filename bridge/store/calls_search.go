@@ -81,7 +81,7 @@ func (s callScan) read(ctx context.Context, tx *sql.Tx) ([]history.Record, error
 		where = append(where, `r.seen >= `+bind(toMicros(s.From)))
 	}
 	if words := normalizeName(s.Name); words != truncateTerm(words) {
-		where = append(where, `' ' || r.words LIKE `+bind("% "+words+"%"))
+		where = append(where, `r.words LIKE `+bind("%"+words+"%"))
 	}
 	if !s.After.Joined.IsZero() {
 		where = append(where, `(`+i+`.joined <> `+bind(toMicros(s.After.Joined))+` OR `+i+`.id < `+bind(idText(s.After.ID))+`)`)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/text/cases"
 	"golang.org/x/text/unicode/norm"
@@ -63,6 +64,15 @@ func periodTerm(t time.Time) int64 {
 	return hashTerm("@" + strconv.FormatInt(t.Truncate(termPeriod).Unix(), 10))
 }
 
+// skipWord removes the first word. A Chinese character counts as a word, because such names have no spaces.
+func skipWord(words string) string {
+	if r, size := utf8.DecodeRuneInString(words); unicode.Is(unicode.Han, r) {
+		return strings.TrimSpace(words[size:])
+	}
+	_, rest, _ := strings.Cut(words, " ")
+	return rest
+}
+
 // callTerms returns the terms of a record: the substrings of its normalized name that start with a word, and the
 // periods in which its session ran.
 func callTerms(words string, joined, until time.Time) (terms []int64) {
@@ -73,7 +83,8 @@ func callTerms(words string, joined, until time.Time) (terms []int64) {
 				terms = append(terms, nameTerm(text[:i]))
 			}
 		}
-		_, words, more = strings.Cut(words, " ")
+		words = skipWord(words)
+		more = words != ""
 	}
 	for t := joined.Truncate(termPeriod); !t.After(until) && t.Sub(joined) <= history.MaxDuration; t = t.Add(termPeriod) {
 		terms = append(terms, periodTerm(t))

@@ -50,7 +50,7 @@ func TestCallsByName(t *testing.T) {
 		for query, want := range map[string]string{
 			"JÜR": "Jürgen Groß", "ju\u0308rgen  g": "Jürgen Groß", "GROSS": "Jürgen Groß", "ΟΔΥΣ": "Οδυσσέας", "王": "王小明", "IŞIK": "Işık",
 			"lena": "Anna-Lena Li", "li": "Anna-Lena Li", "conference room berl": long, "room berl": long, "nul\x00": "nul\x00\ufffd",
-			"after": "After", "before": "", "rgen": "", "%": "", "conference room b_rn": "", "conference room \\\xff": "",
+			"after": "After", "小明": "王小明", "before": "", "rgen": "", "%": "", "conference room b_rn": "", "conference room \\\xff": "",
 		} {
 			if got := searchNames(t, db, query); got != want {
 				t.Errorf("%q finds %q, want %q", query, got, want)
@@ -118,6 +118,7 @@ func TestErasedCallsStayErased(t *testing.T) {
 		expectText(t, exported, false, namesake.ID.String(), "René B")
 		_, counts, err := db.Erase(t.Context(), who)
 		same(t, must(counts, err)(t), store.Counts{{Table: "call_records", Records: 2}})
+		same(t, must(db.FindNamesakes(t.Context(), who))(t), []bridge.UserID{namesake.User})
 
 		unwritten := newCall("unwritten", time.Minute)
 		unwritten.User, guest.Name = account.User, "renamed"

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"slices"
 
 	"dragoman/bridge"
@@ -19,21 +20,40 @@ type ownNote struct {
 	recording.Note
 }
 
+func scanOwnNote(r row) (n ownNote, err error) {
+	err = r.Scan(&n.Recording, jsonScanner{&n.Note})
+	return n, err
+}
+
 func findNotes(ctx context.Context, tx *sql.Tx, p *person) ([]ownNote, error) {
-	scan := func(r row) (n ownNote, err error) {
-		err = r.Scan(&n.Recording, jsonScanner{&n.Note})
-		return n, err
-	}
-	all, err := collectFor(ctx, tx, scan, `SELECT recording, body FROM recording_notes
+	all, err := collectFor(ctx, tx, scanOwnNote, `SELECT recording, body FROM recording_notes
 		WHERE account = $1 OR (recording, participant) IN
 		(SELECT recording, participant FROM recording_notes WHERE participant <> '' AND account = $1) ORDER BY at, id`, p.accounts)
 	if err != nil || len(p.Guests) == 0 {
 		return all, err
 	}
-	named, err := collectIf(ctx, tx, scan, func(n ownNote) bool { return p.hasGuest(n.Name) }, `SELECT recording, body FROM recording_notes n
+	named, err := collectIf(ctx, tx, scanOwnNote, func(n ownNote) bool { return p.hasGuest(n.Name) }, `SELECT recording, body FROM recording_notes n
 		WHERE account = '' AND NOT EXISTS (SELECT 1 FROM recording_notes a
 		WHERE a.recording = n.recording AND a.id = 'account ' || n.participant AND a.account <> '') ORDER BY at, id`)
-	return append(all, named...), err
+	others, otherErr := findRenamedNotes(ctx, tx, p, named)
+	return slices.Concat(all, named, others), errors.Join(err, otherErr)
+}
+
+// findRenamedNotes returns the notes that the authors of a guest's notes have under other names.
+func findRenamedNotes(ctx context.Context, tx *sql.Tx, p *person, named []ownNote) (all []ownNote, err error) {
+	seen := map[string]bool{}
+	for _, n := range named {
+		if key := n.Recording + n.Participant.String(); !n.Participant.IsZero() && !seen[key] {
+			seen[key] = true
+			found, err := collect(ctx, tx, scanOwnNote, `SELECT recording, body FROM recording_notes
+				WHERE recording = $1 AND participant = $2 ORDER BY at, id`, n.Recording, idText(n.Participant))
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, slices.DeleteFunc(found, func(n ownNote) bool { return p.hasGuest(n.Name) })...)
+		}
+	}
+	return all, nil
 }
 
 func (*DB) exportNotes(ctx context.Context, tx *sql.Tx, p *person) (any, error) {

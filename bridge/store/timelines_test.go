@@ -96,6 +96,7 @@ func TestSpeakerNamesAreErased(t *testing.T) {
 		done, running := createRecording(t, db, recording.Request{Room: "r"}), createRecording(t, db, recording.Request{Room: "r"})
 		ok(t, s.Update(ctx, done, nil, accounts))
 		ok(t, s.Update(ctx, done, []recording.NoteFilter{{User: "file:ann"}}, nil)) // an objection
+		ok(t, s.Update(ctx, done, nil, []recording.Note{{ID: "x", Kind: recording.ChatNote, Participant: turns[2].Participant, Name: "renamed"}}))
 		compose(done)
 		_, _, err := db.Erase(ctx, store.Person{Users: []bridge.UserID{"file:ann"}, Guests: []string{"ben"}})
 		ok(t, err)

@@ -13,7 +13,7 @@ var causeDescriptions = map[history.Cause]string{
 	history.CauseDownlink:   "downlink (the network to the participant)",
 	history.CauseBlockedUDP: "blocked UDP (a firewall)",
 	history.CauseRelay:      "relay (the network between servers)",
-	history.CauseNode:       "node (overloaded)",
+	history.CauseNode:       "node (its load or its network)",
 }
 
 func formatClock(t time.Time) string { return t.Local().Format(time.TimeOnly) }

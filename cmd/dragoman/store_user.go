@@ -50,7 +50,16 @@ func personCommand(c *cobra.Command, do func(*serve.Maintenance, store.Person) e
 		if err != nil {
 			return err
 		}
-		return withMaintenance(c, src, func(m *serve.Maintenance) error { return do(m, who) })
+		return withMaintenance(c, src, func(m *serve.Maintenance) error {
+			if err := do(m, who); err != nil {
+				return err
+			}
+			others, err := m.FindNamesakes(c.Context(), who)
+			for _, user := range others {
+				c.PrintErrf("not covered: user %q has the same name; if that is the person, add the ID as an argument\n", user)
+			}
+			return err
+		})
 	}
 	return c
 }
