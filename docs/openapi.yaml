@@ -1239,7 +1239,7 @@ components:
       required: [step_seconds, samples]
       properties:
         step_seconds: {type: integer}
-        samples: {type: array, maxItems: 240, items: {$ref: "#/components/schemas/CallSample"}}
+        samples: {type: array, maxItems: 120, items: {$ref: "#/components/schemas/CallSample"}}
     CallSample:
       type: object
       description: Bitrates are means; the other values are the worst of the step. Up is from the participant to its node.

@@ -109,9 +109,9 @@ func TestLongCallKeepsABurst(t *testing.T) {
 			w.Fatalf("%d records until %v, %d reconnects, %v", len(p.Records), p.Until, p.Reconnects, p.Impaired)
 		}
 		s := p.Records[0].Series
-		want := slices.Repeat([]Sample{{UpKbps: 800, DownKbps: 800, RoundTrip: 40}}, 135)
-		want[3600/640].DownLoss, want[3600/640].Cause = 30, CauseDownlink
-		if s.Step != 640 || !slices.Equal(s.Samples, want) {
+		want := slices.Repeat([]Sample{{UpKbps: 800, DownKbps: 800, RoundTrip: 40}}, 68)
+		want[3600/1280].DownLoss, want[3600/1280].Cause = 30, CauseDownlink
+		if s.Step != 1280 || !slices.Equal(s.Samples, want) {
 			w.Errorf("%+v", s)
 		}
 	})

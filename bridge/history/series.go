@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// MaxSamples is the length of the longest series.
-const MaxSamples = 240
+// MaxSamples is the length of the longest series. A stored record then fits into one page of SQLite.
+const MaxSamples = 120
 
 // A Series is the timeline of a record. Sample i starts i*Step seconds after Record.Joined. Step doubles whenever the
 // series would exceed MaxSamples. The binary form is the stored form.

@@ -68,7 +68,7 @@ func BenchmarkHistoryCPU(b *testing.B) {
 func BenchmarkHistorySize(b *testing.B) {
 	for _, length := range []time.Duration{5 * time.Minute, 20 * time.Minute, time.Hour} {
 		b.Run(length.String(), func(b *testing.B) {
-			const calls = 500
+			const calls = 200
 			growth := storeCalls(b, calls, length) - storeCalls(b, 0, length)
 			b.ReportMetric(float64(growth)/1024/calls/length.Hours(), "KiB/participant-hour")
 		})
