@@ -43,7 +43,7 @@ func TestDashboardRevokesALink(t *testing.T) {
 	check(err)
 	defer mo.Close()
 
-	const button = "[...document.querySelectorAll('#rooms button')].find(b => b.innerText === 'Access')"
+	const button = "[...document.querySelectorAll('#rooms button')].find(b => b.innerText === 'Access and links')"
 	const row = "[...document.querySelectorAll('#grants-list tr')].find(r => r.innerText.includes('<b>Mo</b>'))"
 	check(b.Open(ctx, api.Base))
 	check(b.Wait(ctx, "!!"+button+" && !"+button+".click()"))

@@ -28,7 +28,7 @@ func openDashboard(t *testing.T, link string) *guest {
 // checkTables checks that no row is tall and that nothing must be scrolled sideways, and then runs axe-core.
 func (g *guest) checkTables(what string) {
 	g.Helper()
-	for width, maxHeight := range map[int]int{390: 360, 800: 360, 1024: 120, 1280: 100} {
+	for width, maxHeight := range map[int64]int{390: 360, 800: 360, 1024: 120, 1280: 100} {
 		check(g.T, g.Show(g.Context(), Screen{Width: width, Height: 800}))
 		for _, text := range eval[[]string](g, fmt.Sprintf(`[
 			...[...document.querySelectorAll("tr, h2, h3")].filter((e) => e.offsetHeight > %d),
@@ -89,6 +89,7 @@ func TestDashboardWithLongNames(t *testing.T) {
 	op.shows("#recorder-list", "www")
 	op.shows("#rooms", "<b>Maria</b>")
 	op.shows("#rooms", "kbit/s")
+	op.run("scrollTo(0, 0)")
 	op.checkTables("live")
 	op.presses("#rooms button", "Access")
 	op.shows("#grants-list", "WWW")

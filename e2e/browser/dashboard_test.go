@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -70,7 +71,8 @@ func TestDashboardOfAFederation(t *testing.T) {
 	t.Parallel()
 	rooms := bridge.NewLocal(bridge.LocalConfig{})
 	f := &federation{all: []admin.Peering{{
-		Room: "team-9", Server: "backup", Theirs: "team-9", Origin: "rule", State: "failed", Since: time.Now().Add(-3 * time.Hour),
+		Room: strings.Repeat("w", 200), Server: "backup", Theirs: strings.Repeat("team ", 40),
+		Origin: "rule", State: "failed", Since: time.Now().Add(-3 * time.Hour),
 		Error: "dial tcp 192.0.2.1:443: connect: connection refused", Out: 1,
 	}}}
 	mux := http.NewServeMux()
@@ -142,6 +144,7 @@ func TestDashboardOfAFederation(t *testing.T) {
 	does("[...document.querySelectorAll('#peerings tr')].find(r => r.innerText.includes('stage')).querySelector('button').click()")
 	waits("!" + shows("stage"))
 	waits("document.querySelector('#log').innerText.includes('are no longer federated')")
+	(&guest{T: t, Tab: b}).checkTables("long-names")
 }
 
 func join(ctx context.Context, t *testing.T, rooms *bridge.Local, req bridge.JoinRequest) *bridge.Session {

@@ -27,12 +27,11 @@ function drawSessions(p) {
 /**
  * @param {Meeting} m
  * @param {Participant} p
- * @param {boolean} open whether the details are shown
  */
-function drawParticipant(m, p, open) {
+function drawParticipant(m, p) {
   const impaired = Object.entries(p.impaired_seconds ?? {}).map(([cause, s]) => `impaired for ${formatDuration(1000 * s)} (${label(cause)})`);
   const facts = [durationOf(p), ...impaired, p.reconnects && `reconnects: ${p.reconnects}`, endOf(p)].filter(Boolean);
-  const details = el("details", { open }, el("summary", {}, "Measurements and sessions"));
+  const details = el("details", {}, el("summary", {}, "Measurements and sessions"));
   // A large meeting would have thousands of charts.
   details.addEventListener("toggle", () => details.append(...drawCharts(m, p), drawSessions(p)), { once: true });
   return el("article", {},
@@ -58,5 +57,5 @@ export function showMeeting(m, record) {
     m.truncated ? " The meeting has more sessions than this page shows; search by name for the others." : "");
   byId("meeting-refresh").hidden = !m.running;
   byId("meeting-people").replaceChildren(drawAxis(m),
-    ...[...m.participants].sort((a, b) => rank(a) - rank(b)).map((p) => drawParticipant(m, p, isSelected(p))));
+    ...[...m.participants].sort((a, b) => rank(a) - rank(b)).map((p) => drawParticipant(m, p)));
 }
