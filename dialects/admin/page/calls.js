@@ -12,7 +12,7 @@ import { el } from "./common.js";
  */
 
 /** @type {Record<string, string>} */
-const labels = { udp: "UDP", tcp: "TCP", turn: "TURN", blocked_udp: "blocked UDP", node: "node overload" };
+const labels = { udp: "UDP", tcp: "TCP", turn: "TURN", blocked_udp: "blocked UDP" };
 
 /** @param {string} value a cause, a transport or the reason of an end */
 export const label = (value) => labels[value] ?? value.replaceAll("_", " ");

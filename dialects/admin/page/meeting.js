@@ -13,7 +13,7 @@ const explanations = {
   downlink: "The network from the node to this participant was poor. Check the participant's Wi-Fi and download capacity.",
   blocked_udp: "Media did not connect directly over UDP. Check the participant's firewall or VPN; if all participants are affected, check media.advertise and the node's firewall.",
   relay: "Packets were lost before they reached this participant's node. Check the network between the nodes, or to the federated server.",
-  node: "This participant's node was overloaded. Give it more CPU, or add a node.",
+  node: "This participant's node was overloaded, or most of its clients lost packets. If the node load below is high, add CPU or a node; otherwise check the node's network.",
 };
 
 /** @param {Participant} p */
@@ -49,11 +49,13 @@ export function showMeeting(m, record) {
   const isSelected = (/** @type {Participant} */ p) => p.records.some((r) => r.id === record);
   const rank = (/** @type {Participant} */ p) => isSelected(p) ? 0 : isImpaired(p) ? 1 : 2;
   const impaired = m.participants.filter(isImpaired), causes = [...new Set(impaired.map((p) => label(p.cause)))];
+  const interrupted = m.participants.filter((p) => p.reconnects || p.end === "connection_lost" || p.end === "unknown").length;
   byId("meeting-title").replaceChildren(clip(`Meeting in ${m.room}`));
   byId("meeting-summary").replaceChildren(
     `${new Date(m.started).toLocaleString()}, ${formatDuration(Date.parse(m.until) - Date.parse(m.started))}${m.running ? " so far" : ""}. `,
     el("b", { className: impaired.length ? "bad" : "" },
-      impaired.length ? `Impaired participants: ${impaired.length} of ${m.participants.length} (${causes.join(", ")}).` : "No problem was found."),
+      impaired.length ? `Impaired participants: ${impaired.length} of ${m.participants.length} (${causes.join(", ")}).` : "No media problem was found in these sessions."),
+    interrupted ? ` Participants who reconnected or lost their connection: ${interrupted}.` : "",
     m.truncated ? " The meeting has more sessions than this page shows; search by name for the others." : "");
   byId("meeting-refresh").hidden = !m.running;
   byId("meeting-people").replaceChildren(drawAxis(m),
