@@ -20,6 +20,7 @@ const (
 	recheckRetry   = 30 * time.Second       // after a check without a result
 	confirmTimeout = 10 * time.Second       // for the source of the account
 	recheckLease   = 2 * confirmTimeout     // also covers the writes to the store
+	storeTimeout   = 3 * time.Second        // after which a request skips the check
 	leasePoll      = 100 * time.Millisecond // while another request holds the lease
 )
 
@@ -61,6 +62,7 @@ func (r *Rechecker) Enroll(ctx context.Context, s *SignIn, credential bridge.Sec
 	}
 	if credential == "" {
 		s.Expires = s.Issued.Add(min(s.Expires.Sub(s.Issued), max(MaxUnconfirmed, r.Interval)))
+		r.Log.Info("session limited: the identity provider has issued no refresh token (lobby.recheck)", "user", string(s.User), "expires", s.Expires)
 		return nil
 	}
 	s.Key = rand.Text()
@@ -83,15 +85,13 @@ func (r *Rechecker) Verify(ctx context.Context, s SignIn) error {
 	}
 	state, err := r.load(ctx, s)
 	if err == nil && r.isDue(state) {
-		state, err = r.checkWithLease(ctx, s)
+		err = r.checkWithLease(ctx, s)
 	}
 	switch {
 	case bridge.CodeOf(err) == bridge.Unauthenticated:
 		return err
 	case ctx.Err() != nil: // a client must not skip the check by disconnecting
 		return &bridge.Error{Code: bridge.Unavailable, Msg: "cannot check the account: the request was cancelled", Err: ctx.Err()}
-	case !state.FailingSince.IsZero() && time.Since(state.FailingSince) >= MaxUnconfirmed:
-		return bridge.Errorf(bridge.Unauthenticated, "the account could not be checked for too long: sign in again")
 	}
 	return nil
 }
@@ -114,19 +114,21 @@ func (r *Rechecker) isDue(state recheckState) bool {
 }
 
 // checkWithLease serializes the checks of all nodes: a provider may revoke a refresh token that is used twice.
-func (r *Rechecker) checkWithLease(ctx context.Context, s SignIn) (recheckState, error) {
+func (r *Rechecker) checkWithLease(ctx context.Context, s SignIn) error {
 	holder := rand.Text()
 	for {
-		held, err := r.Leases.Lease(ctx, recheckName(s), holder, recheckLease)
+		limited, cancel := context.WithTimeout(ctx, storeTimeout)
+		held, err := r.Leases.Lease(limited, recheckName(s), holder, recheckLease)
+		cancel()
 		if err != nil {
-			return recheckState{}, err
+			return err
 		}
 		if held {
 			break
 		}
 		select {
 		case <-ctx.Done():
-			return recheckState{}, ctx.Err()
+			return ctx.Err()
 		case <-time.After(leasePoll):
 		}
 	}
@@ -134,27 +136,37 @@ func (r *Rechecker) checkWithLease(ctx context.Context, s SignIn) (recheckState,
 	defer cancel()
 	state, err := r.load(ctx, s)
 	if err == nil && r.isDue(state) {
-		state, err = r.checkAccount(ctx, s, state)
+		err = r.checkAccount(ctx, s, state)
 	}
 	_ = r.Leases.Release(ctx, recheckName(s), holder) // otherwise it expires
-	return state, err
+	return err
 }
 
-func (r *Rechecker) checkAccount(ctx context.Context, s SignIn, state recheckState) (recheckState, error) {
+func (r *Rechecker) checkAccount(ctx context.Context, s SignIn, state recheckState) error {
 	limited, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	next, err := r.Confirm(limited, s.User, bridge.Secret(state.Credential))
 	switch state.Attempted = time.Now(); {
 	case err == nil:
 		state.Credential, state.FailingSince = string(next), time.Time{}
-	case bridge.CodeOf(err) == bridge.Unauthenticated:
-		r.Log.Info("signed out: the account is no longer accepted", "user", string(s.User), "err", err)
-		return state, errSignInEnded(r.SignOut(ctx, s))
+	case bridge.CodeOf(err) == bridge.Unauthenticated, !state.FailingSince.IsZero() && time.Since(state.FailingSince) >= MaxUnconfirmed:
+		r.Log.Info("signed out: the account was refused, or could not be checked for an hour", "user", string(s.User), "err", err)
+		return errSignInEnded(r.SignOut(ctx, s))
 	case state.FailingSince.IsZero():
 		r.Log.Warn("account check failed; the session is kept for an hour", "user", string(s.User), "err", err)
 		state.FailingSince = state.Attempted
 	}
-	return state, r.save(ctx, s, state)
+	for { // the previous refresh token may no longer be valid
+		if err = r.save(ctx, s, state); err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			r.Log.Warn("could not store the result of an account check; the user may have to sign in again", "user", string(s.User), "err", err)
+			return err
+		case <-time.After(time.Second):
+		}
+	}
 }
 
 func (s SignIn) newCipher() cipher.AEAD {
@@ -174,7 +186,7 @@ func (r *Rechecker) save(ctx context.Context, s SignIn, state recheckState) erro
 
 // load returns Unauthenticated if the credential has been deleted.
 func (r *Rechecker) load(ctx context.Context, s SignIn) (state recheckState, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*grantCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	data, err := r.Tickets.Get(ctx, bridge.Secret(recheckName(s)))
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,11 +29,23 @@ func (l *memoryLeases) Release(_ context.Context, name, holder string) error {
 	return nil
 }
 
+type failingWrites struct {
+	flakyTickets
+	failNext atomic.Bool
+}
+
+func (f *failingWrites) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
+	if f.failNext.Swap(false) {
+		return bridge.Errorf(bridge.Unavailable, "down")
+	}
+	return f.flakyTickets.Put(ctx, ticket, value, expires)
+}
+
 func TestRecheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls int
 		var failure error
-		tickets, current := &flakyTickets{}, bridge.Secret("refresh token")
+		tickets, current := &failingWrites{}, bridge.Secret("refresh token")
 		r := gate.Rechecker{
 			Interval: 5 * time.Minute, Tickets: tickets, Leases: &memoryLeases{}, Revocations: runRevocations(t, &flakyTickets{}), Log: slog.New(slog.DiscardHandler),
 			Confirm: func(_ context.Context, _ bridge.UserID, token bridge.Secret) (bridge.Secret, error) {
@@ -41,6 +54,7 @@ func TestRecheck(t *testing.T) {
 					t.Error("a token was used twice")
 				}
 				if failure == nil {
+					tickets.failNext.Store(true)
 					current += "+"
 				}
 				return current, failure
@@ -59,7 +73,7 @@ func TestRecheck(t *testing.T) {
 				t.Error("the store can read the credential")
 			}
 		}
-		outage, refusal := bridge.Errorf(bridge.Unavailable, "down"), bridge.Errorf(bridge.Unauthenticated, "deleted")
+		outage := bridge.Errorf(bridge.Unavailable, "down")
 		for _, step := range []struct {
 			name      string
 			after     time.Duration
@@ -73,10 +87,10 @@ func TestRecheck(t *testing.T) {
 			{name: "store outage", after: time.Hour, storeDown: true},
 			{name: "outage after a long pause", after: 3 * time.Hour, failure: outage, calls: 1},
 			{name: "retry", after: time.Minute, failure: outage, calls: 1},
-			{name: "long outage", after: time.Hour, failure: outage, calls: 1, want: bridge.Unauthenticated},
 			{name: "recovery", after: time.Minute, calls: 1},
-			{name: "deleted", after: 5 * time.Minute, failure: refusal, calls: 1, want: bridge.Unauthenticated},
-			{name: "created again", after: time.Hour, want: bridge.Unauthenticated},
+			{name: "second outage", after: time.Hour, failure: outage, calls: 1},
+			{name: "long outage", after: time.Hour, failure: outage, calls: 1, want: bridge.Unauthenticated},
+			{name: "ended", after: time.Hour, want: bridge.Unauthenticated},
 		} {
 			<-time.After(step.after)
 			calls, failure = 0, step.failure
