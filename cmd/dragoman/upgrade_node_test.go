@@ -84,6 +84,7 @@ func TestUpgradeKeepsDataAndRoutes(t *testing.T) {
 	for line := range strings.Lines(read(t, released, "requests.jsonl")) {
 		// The release wrote the times of k3k events with a zero fraction, which the web frontend rejects.
 		line = strings.ReplaceAll(line, `.000000Z","timezone"`, `Z","timezone"`)
+		line = strings.ReplaceAll(line, "?dialect=asn&", "?") // its links selected a protocol client, not the meeting view
 		parseJSON[exchange](t, line).replay(t, p)
 	}
 	contains(t, joinMessage(t, p, "hall"), "said before the upgrade")

@@ -25,7 +25,7 @@ func (srv *server) joinURL(page *url.URL, id bridge.RoomID) string {
 		if page == nil {
 			return ""
 		}
-		base = page.String() + "?dialect=" + Name + "&room="
+		base = page.String() + "?room="
 	}
 	return base + strings.ReplaceAll(url.QueryEscape(string(id)), "+", "%20")
 }

@@ -17,14 +17,14 @@ func TestPublicURLs(t *testing.T) {
 		o                    dialects.PublicEndpoints
 		target, join, server string
 	}{
-		"no public URL": {dialects.PublicEndpoints{}, "ws://dragoman.test/ws", "http://dragoman.test/?dialect=asn&room=", "http://dragoman.test"},
+		"no public URL": {dialects.PublicEndpoints{}, "ws://dragoman.test/ws", "http://dragoman.test/?room=", "http://dragoman.test"},
 		"behind a proxy": {
 			dialects.PublicEndpoints{Public: public, Prefix: "/asn/"},
-			"wss://meet.example.org/asn/ws", "https://meet.example.org/?dialect=asn&room=", "https://meet.example.org/asn",
+			"wss://meet.example.org/asn/ws", "https://meet.example.org/?room=", "https://meet.example.org/asn",
 		},
 		"dedicated host name": {
 			dialects.PublicEndpoints{Public: public, Prefix: "/asn/", Hosts: []string{"dragoman.test"}},
-			"wss://dragoman.test/ws", "https://meet.example.org/?dialect=asn&room=", "https://dragoman.test",
+			"wss://dragoman.test/ws", "https://meet.example.org/?room=", "https://dragoman.test",
 		},
 	} {
 		w := newWorld(t)

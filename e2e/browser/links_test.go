@@ -89,7 +89,14 @@ func TestLinks(t *testing.T) {
 			t.Errorf("the invitation created at %s links to %s", base, link)
 		}
 		link.Host = at
-		arrives(enterAsViewer(t, n, made.Meeting.ConferenceID, "Olga", "asn"), link.String(), "asn")
+		olga := enterAsViewer(t, n, made.Meeting.ConferenceID, "Olga", "asn")
+		arrives(olga, link.String()+"&dialect=asn", "asn")    // as older versions have sent it
+		arrives(olga, link.String()+"&view=meeting", "lobby") // the default outside development mode
+		cancel := rose.CancelMeetingArgument{ConferenceID: made.Meeting.ConferenceID}
+		check(t, client.Post(t.Context(), nil, base, "olga", "", "asnCancelMeeting", &cancel, &rose.CancelMeetingResult{}))
+		late := openLink(t, &chromium, link.String()+"&view=meeting", "Late", "lobby")
+		late.joinByForm()
+		late.shows("#problem", "cancelled")
 	}
 }
 

@@ -1,5 +1,5 @@
-// Links that people are sent: those of k3k end with /invite/CODE, those of asn name the
-// dialect and the room.
+// Links that people are sent: those of k3k end with /invite/CODE, others name the room,
+// and may name a dialect.
 
 // linked returns what a link says: {dialect, invite} or {dialect, room, key}; null: it is no
 // link, or one that leads elsewhere.
