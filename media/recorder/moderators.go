@@ -23,6 +23,8 @@ func failureNotice(e recording.Entry) string {
 	switch {
 	case e.State == recording.Ending && (e.Outcome != recording.Complete || e.EndReason == shutDown.reason):
 		return "The recording has stopped: " + e.Reason + "."
+	case e.State == recording.Aborted && e.Scope == recording.Room: // a plan can start one for each track
+		return "The recording was not saved: no audio or video was captured."
 	case e.HasResult && e.LacksParts():
 		return "The recording is incomplete: " + errPartMissing.Error() + "."
 	case e.State != recording.Failed || e.HasResult: // with a result, the capture has failed, which was reported

@@ -107,6 +107,7 @@ func TestPauseCapturesNothing(t *testing.T) {
 	w.talk(ann)
 	w.control(s, id, recording.Stop)
 	w.wantState(w.finished(s, id), recording.Aborted, "")
+	w.awaitNotice(ann, "The recording was not saved")
 }
 
 func TestRecordingEndsWithItsSubject(t *testing.T) {
