@@ -38,6 +38,23 @@ type RoomRecord struct {
 	Secrets map[Role]Secret // those passwords
 }
 
+// FindEnd returns the last event of a membership that a moderator's decision has ended, or nil.
+func (rec RoomRecord) FindEnd(id ParticipantID, joined time.Time) Event {
+	var d Decisions
+	if rec.Checkpoint != nil {
+		d = rec.Checkpoint.Decided
+	}
+	if max(rec.Closed, d.Ended).covers(joined) {
+		return Ended{Reason: ByEnd}
+	}
+	for _, k := range d.Removals {
+		if k.ID == id && k.At.covers(joined) {
+			return Kicked{Banned: k.Banned}
+		}
+	}
+	return nil
+}
+
 // Checkpoint is the access rules of a room at one time. It contains the room's secrets. The JSON names of its
 // fields, and of their fields, are stored and must not change.
 type Checkpoint struct {

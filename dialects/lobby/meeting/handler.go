@@ -21,11 +21,10 @@ const (
 
 // storedVisit is the record of a closed connection, for a page that reconnects.
 type storedVisit struct {
-	Ended    string        `json:"ended,omitempty"` // why the session has ended; the page may not have received that
-	Token    string        `json:"token,omitempty"` // resumes the session
-	Room     bridge.RoomID `json:"room,omitempty"`
-	Instance string        `json:"instance,omitempty"`
-	Detached time.Time     `json:"detached,omitzero"`
+	Ended string `json:"ended,omitempty"` // why the session has ended; the page may not have received that
+	Token string `json:"token,omitempty"` // resumes the session
+	// OldOwner is set if the room's owner runs an older version, which stores neither kicks nor the end of a meeting.
+	OldOwner bool `json:"old_owner,omitempty"`
 }
 
 // connHandler serves one WebSocket.
@@ -79,7 +78,7 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 	h.ticket = bridge.Secret("lobby visit " + q.participantID().String())
 	var session *bridge.Session
 	if q.Again {
-		session, err = h.resume(ctx)
+		session, err = h.resume(ctx, q.Receipt)
 	}
 	if session == nil && err == nil {
 		session, err = h.joinRoom(ctx, q)
@@ -88,7 +87,9 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 		return err
 	}
 	if q.Again {
-		_, _ = h.conn.Env.Store.Tickets().Take(ctx, h.ticket) // there may be none
+		brief, cancel := context.WithTimeout(ctx, storeTimeout)
+		_, _ = h.conn.Env.Store.Tickets().Take(brief, h.ticket) // there may be none
+		cancel()
 	}
 	h.conn.Log = h.conn.Log.With("room", session.At.Room.ID, "participant", session.At.Self.ID)
 	h.conn.Log.Info("joined")
@@ -101,12 +102,8 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 }
 
 // resume returns the visit's detached session. It returns neither a session nor an error if the client may join again.
-func (h *connHandler) resume(ctx context.Context) (*bridge.Session, error) {
-	var was storedVisit
-	data, err := h.conn.Env.Store.Tickets().Get(ctx, h.ticket)
-	if err != nil || json.Unmarshal(data, &was) != nil {
-		return nil, nil
-	}
+func (h *connHandler) resume(ctx context.Context, signedReceipt []byte) (*bridge.Session, error) {
+	was := h.loadVisit(ctx)
 	if was.Ended != "" {
 		return nil, h.end(was.Ended)
 	}
@@ -116,19 +113,23 @@ func (h *connHandler) resume(ctx context.Context) (*bridge.Session, error) {
 		h.conn.Attach(session)
 		return session, nil
 	}
-	if bridge.CodeOf(err) == bridge.NotFound && h.hasEndedSince(ctx, was) {
+	if reason := h.server.findEnd(ctx, signedReceipt); reason != "" {
+		return nil, h.end(reason)
+	}
+	if bridge.CodeOf(err) == bridge.NotFound && was.OldOwner {
 		return nil, h.end("missed")
 	}
 	return nil, nil
 }
 
-// hasEndedSince reports whether a session that cannot be resumed was removed, or has missed the end of its meeting.
-func (h *connHandler) hasEndedSince(ctx context.Context, was storedVisit) bool {
-	if was.Instance != h.server.instance { // the session's node may have crashed
-		return false
+// loadVisit returns the zero value if the connection has left no record.
+func (h *connHandler) loadVisit(ctx context.Context) (was storedVisit) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	if data, err := h.conn.Env.Store.Tickets().Get(ctx, h.ticket); err != nil || json.Unmarshal(data, &was) != nil {
+		return storedVisit{}
 	}
-	room, err := h.conn.Env.Host.Lookup(ctx, was.Room)
-	return time.Since(was.Detached) < resumeTime || ignoreNotFound(err) == nil && room.Members == 0
+	return was
 }
 
 // end closes the connection, after which the page must not join again by itself.
@@ -161,7 +162,7 @@ func (h *connHandler) Close(ctx context.Context, c *dialects.Conn, err error) {
 	if ms := h.membership; ms != nil && !ms.waiting && h.ended == "" && !left && errors.Is(err, dialects.ErrGone) {
 		c.Release(ms.session)
 		ms.session.Memo = ms
-		visit = storedVisit{Room: ms.session.MainRoom(), Instance: h.server.instance, Detached: time.Now()}
+		visit.OldOwner = ms.room.Realm == ""
 		visit.Token = string(ms.session.Detach(ctx, resumeTime))
 	}
 	if visit.Ended == "" && visit.Token == "" {

@@ -4,7 +4,6 @@ package meeting
 
 import (
 	"context"
-	"crypto/rand"
 	"net/http"
 	"time"
 
@@ -43,13 +42,12 @@ type Options struct {
 // Server serves the page's WebSocket.
 type Server struct {
 	Options
-	names    *dialects.Directory
-	instance string // distinguishes this server from those of other nodes, and from its successor after a restart
+	names *dialects.Directory
 }
 
 // New returns a Server.
 func New(o Options) *Server {
-	return &Server{Options: o, names: dialects.NewDirectory(o.Env.Host), instance: rand.Text()}
+	return &Server{Options: o, names: dialects.NewDirectory(o.Env.Host)}
 }
 
 // ServeHTTP implements http.Handler.

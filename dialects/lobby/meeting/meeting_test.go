@@ -2,6 +2,7 @@ package meeting
 
 import (
 	"crypto/rand"
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -116,26 +117,67 @@ func TestResumptionKeepsMediaAndMissedMutes(t *testing.T) {
 }
 
 func TestReconnectDoesNotUndoAnEnd(t *testing.T) {
-	for name, c := range map[string]struct {
-		request, reason string
-		outage          time.Duration // after the request; 0 if the server has not noticed it
-	}{
-		"kick": {"kick", "kicked", 0}, "end": {"end", "closed", 0},
-		"kick during an outage": {"kick", "missed", time.Second}, "end during a long outage": {"end", "missed", time.Minute},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inWorld(t, func(_ *testing.T, w world) {
-				host, guest := w.join(), w.join()
-				if c.outage > 0 {
-					guest.ws.Close()
-					time.Sleep(time.Second) // virtual time
-				}
-				host.request(c.request, guest.asTarget())
-				time.Sleep(c.outage) // virtual time
-				guest.reconnect().receives("ended", c.reason)
-			})
-		})
+	for request, reason := range map[string]string{"kick": "kicked", "ban": "banned", "end": "closed"} {
+		for _, outage := range []time.Duration{0, time.Second, time.Minute} { // 0: the server has not noticed it
+			for _, keep := range []bool{false, true} {
+				t.Run(fmt.Sprint(request, " ", outage, " ", keep), func(t *testing.T) {
+					inWorld(t, func(_ *testing.T, w world) {
+						w.server.Policy.Create.Keep = keep
+						host, guest := w.join(), w.join()
+						if outage > 0 {
+							guest.ws.Close()
+							time.Sleep(time.Second) // virtual time
+						}
+						host.request(request, guest.asTarget())
+						w.join()           // after an end, this starts the next meeting
+						time.Sleep(outage) // virtual time
+						guest.reconnect().receives("ended", reason)
+					})
+				})
+			}
+		}
 	}
+}
+
+func TestRefusalOutlastsTheGuestsNode(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		host := w.join()
+		host.expect("", "waitingRoom", fields{"on": true})
+		guest, later := w.join(), w.join()
+		id := joinFields{Visit: bridge.Secret(fmt.Sprint(guest.credentials["visit"]))}.participantID()
+		host.expect("", "kick", fields{"target": id})
+		_, err := w.Env.Store.Tickets().Take(t.Context(), bridge.Secret("lobby visit "+id.String())) // a node that crashes stores none
+		must(t, err)
+		guest.reconnect().receives("ended", "kicked")
+
+		later.ws.Close()
+		time.Sleep(time.Second) // virtual time
+		host.request("end", nil)
+		later.reconnect().receives("ended", "closed")
+	})
+}
+
+func TestLongOutage(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		must(t, w.Rooms.Create(t.Context(), bridge.Spec{ID: "r", Keep: true, EmptyTimeout: time.Hour, Settings: bridge.Settings{Limit: 10 * time.Minute}}))
+		guest := w.join()
+		w.server.Account = func(*http.Request, bridge.RoomID) (bridge.UserID, string, bridge.Grant, error) {
+			return "file:ann", "Ann", bridge.Grant{ID: "ann", Kind: bridge.GrantLink, Role: bridge.Speaker}, nil
+		}
+		user := w.join()
+		user.ws.Close()
+		guest.ws.Close()
+		time.Sleep(time.Minute) // virtual time
+		w.server.Account = nil
+		must(t, w.Env.Revocations.RevokeGrant(t.Context(), "ann"))
+		user.reconnect().receives("ended", "revoked")
+		if guest = guest.reconnect(); guest.Self.ID.IsZero() {
+			t.Fatal("an outage of all pages has ended the meeting")
+		}
+		guest.ws.Close()
+		time.Sleep(11 * time.Minute) // virtual time
+		guest.reconnect().receives("ended", "time_limit")
+	})
 }
 
 func TestAccountNeedsTheSameOrigin(t *testing.T) {

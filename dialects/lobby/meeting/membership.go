@@ -68,6 +68,9 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 	ms.room, ms.self, ms.members = at.Room, at.Self, map[bridge.ParticipantID]member{}
 	ms.setGroup(at.Group.ID)
 	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
+	if err := ms.sendReceipt(); err != nil {
+		return err
+	}
 	if ms.waiting = at.Waiting; ms.waiting {
 		if resumed {
 			_ = ms.session.Do(ctx, bridge.Enter{}) // fails unless the client was admitted while it was away
@@ -145,7 +148,7 @@ func (ms *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) err
 
 func (ms *membership) onEnding(_ context.Context, e bridge.Ending) error {
 	ms.room.Ends = e.At
-	return ms.send("ending", ms.roomDoc())
+	return cmp.Or(ms.sendReceipt(), ms.send("ending", ms.roomDoc()))
 }
 
 func (ms *membership) onRecording(_ context.Context, e bridge.Recording) error {
@@ -155,7 +158,8 @@ func (ms *membership) onRecording(_ context.Context, e bridge.Recording) error {
 
 func (ms *membership) onSessionMoved(_ context.Context, e bridge.SessionMoved) error {
 	ms.setGroup(e.At.Group.ID)
-	return cmp.Or(ms.sendRoom(), ms.send("moved", fields{"title": e.Title}))
+	ms.self.Joined = e.At.Self.Joined
+	return cmp.Or(ms.sendReceipt(), ms.sendRoom(), ms.send("moved", fields{"title": e.Title}))
 }
 
 func (ms *membership) onJoined(_ context.Context, e bridge.Joined) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/bridge/store"
 	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
@@ -34,7 +35,8 @@ func inWorld(t *testing.T, test func(t *testing.T, w world)) {
 		db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "db"), Key: dialecttest.Key})
 		must(t, err)
 		t.Cleanup(func() { must(t, db.Close()) })
-		w := world{World: dialecttest.New(t, dialecttest.Options{})}
+		w := world{World: dialecttest.New(t, dialecttest.Options{Rooms: bridge.LocalConfig{Checkpoints: db.Checkpoints()}})}
+		w.Env.Revocations = gate.NewRevocations(func() gate.TicketStore { return db.Tickets() }, w.Env.Log)
 		w.Env.Store, w.Env.Telephone, w.Env.Recorder = db, "+4930123", &dialecttest.Recorder{Host: w.Rooms}
 		w.server = New(Options{Env: w.Env, Policy: Policy{ByName: AnyRoom, Create: &bridge.Spec{}}})
 		w.Local = replay.Handler(w.server)
@@ -90,7 +92,9 @@ func (w world) join(changes ...fields) *page {
 	return p
 }
 
-func (p *page) reconnect() *page { return p.join(p.credentials, fields{"again": true}) }
+func (p *page) reconnect() *page {
+	return p.join(p.credentials, fields{"again": true, "receipt": p.last["receipt"]})
+}
 
 // take decodes the last message of a type, and reports whether there is one that was not taken yet.
 func (p *page) take(kind string, into any) bool {

@@ -40,7 +40,8 @@ type joinFields struct {
 	Key      bridge.Secret `json:"key"`   // see bridge.JoinRequest.Key
 	Visit    bridge.Secret `json:"visit"` // random; the same from pressing Join until leaving
 	Create   bool          `json:"create"`
-	Again    bool          `json:"again"` // the page is reconnecting
+	Again    bool          `json:"again"`   // the page is reconnecting
+	Receipt  []byte        `json:"receipt"` // with Again: the last one that the page has received
 }
 
 type groupPlan struct {

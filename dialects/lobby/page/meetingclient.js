@@ -125,6 +125,7 @@ export class Client extends Emitter {
   /** @type {Record<string, (data: any) => unknown>} */
   #handlers = {
     snapshot: (snapshot) => this.#load(snapshot),
+    receipt: (receipt) => Object.assign(this.#credentials, { receipt }),
     waiting: () => {
       this.#state = "waiting";
       this.#closeMedia();
