@@ -166,7 +166,7 @@ type banKey struct {
 // returns false if there is neither.
 func banKeyOf(user UserID, remote netip.Addr) (banKey, bool) {
 	if user != "" {
-		return banKey{user: user}, true
+		return userKey(user), true
 	}
 	return guestKey(remote)
 }
@@ -175,7 +175,7 @@ func banKeyOf(user UserID, remote netip.Addr) (banKey, bool) {
 // recognized when it returns as a guest.
 func allBanKeys(p Participant) (keys []banKey) {
 	if p.User != "" {
-		keys = append(keys, banKey{user: p.User})
+		keys = append(keys, userKey(p.User))
 	}
 	if key, ok := guestKey(p.Remote); ok {
 		keys = append(keys, key)

@@ -1,6 +1,8 @@
 package bridge
 
 import (
+	"cmp"
+	"encoding/hex"
 	"slices"
 	"strings"
 )
@@ -34,9 +36,48 @@ func (r *room) updateRemoteRecording() {
 // FederatedUserPrefix starts the UserID of a Federated participant.
 const FederatedUserPrefix = "lk:"
 
+// pseudonymMark separates the parts of a pseudonym: the hash of an account or an address, and that of a guest's name. A
+// ban of a UserID that ends with a pseudonym ignores the name, as the ban of a local guest does.
+const pseudonymMark = "#person:"
+
+// Pseudonym returns the ID by which a federated server recognizes the participant's person, or "" if there is none. hash
+// is keyed, and returns at least 16 bytes.
+func (p Participant) Pseudonym(hash func(string) []byte) (id string, guest bool) {
+	keys := p.BanKeys()
+	if len(keys) == 0 {
+		return "", false
+	}
+	id = hex.EncodeToString(hash(keys[0])[:16]) + pseudonymMark
+	_, name, _ := strings.Cut(string(p.User), pseudonymMark) // of a guest in transit
+	if p.User == "" {
+		name = cmp.Or(p.Name, p.ID.String())
+	}
+	if name == "" {
+		return id, false
+	}
+	return id + hex.EncodeToString(hash(keys[0] + "\x00" + name)[:8]), true
+}
+
+func userKey(user UserID) banKey {
+	if i := strings.Index(string(user), pseudonymMark); i >= 0 {
+		user = user[:i+len(pseudonymMark)]
+	}
+	return banKey{user: user}
+}
+
+// IsGuarded reports whether the room's moderators keep participants of a federated server out. That server must then not
+// store the room's chat, because it shows its history to a participant before this room has decided.
+func (i Info) IsGuarded() bool { return i.Locked || i.WaitingRoom || i.RemoteBans }
+
+// Unstored returns the command for a message that late joiners do not receive.
+func (c Say) Unstored() Say {
+	c.Except = append(slices.Clip(c.Except), ParticipantID{})
+	return c
+}
+
 func (r *room) hasRemoteBans() bool {
 	for key := range r.banned {
-		if strings.HasPrefix(string(key.user), FederatedUserPrefix) {
+		if strings.HasPrefix(string(key.user), FederatedUserPrefix) || strings.HasSuffix(string(key.user), pseudonymMark) {
 			return true
 		}
 	}

@@ -284,7 +284,7 @@ type Info struct {
 	Realm Realm // empty if the room's owner runs an older version
 
 	RemoteRecording bool // with Recording: only a federated server records
-	RemoteBans      bool // the room has banned a Federated participant
+	RemoteBans      bool // the room has banned a participant of a federated server
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
-	"encoding/hex"
 	"maps"
 	"slices"
 	"strings"
@@ -76,14 +75,17 @@ func (p *peering) originAttrs(who bridge.Participant) map[string]string {
 	if p.server.isComplete() && !who.IsRemote() {
 		attrs[attrLink] = linkID(cfg.Site, string(p.room.id))
 	}
-	key, name := attrAccount, ""
-	if who.User == "" {
-		key, name = attrGuest, who.Name
-	}
-	if keys := who.BanKeys(); len(keys) > 0 && cmp.Or(string(who.User), name) != "" && who.Kind != bridge.Phone {
+	pseudonym, guest := who.Pseudonym(func(text string) []byte {
 		mac := hmac.New(sha256.New, cfg.PersonKey)
-		mac.Write([]byte(strings.Join([]string{p.remoteRoom, keys[0], name}, "\x00")))
-		attrs[key] = hex.EncodeToString(mac.Sum(nil)[:16])
+		mac.Write([]byte(p.remoteRoom + "\x00" + text))
+		return mac.Sum(nil)
+	})
+	switch {
+	case pseudonym == "" || who.Kind == bridge.Phone:
+	case guest:
+		attrs[attrGuest] = pseudonym
+	default:
+		attrs[attrAccount] = pseudonym
 	}
 	return attrs
 }

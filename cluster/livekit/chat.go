@@ -29,12 +29,14 @@ type chat struct {
 	text            string
 	to              []string // the destinations, if the server reports them
 	private, notice bool     // see streamPrivate and streamNotice
+	guarded         bool     // see streamGuarded
 }
 
 // Attributes of chat streams, which the LiveKit dialect also knows.
 const (
 	streamPrivate = "bridge.private" // LiveKit's SDKs do not show a receiver the destinations
 	streamPublic  = "bridge.public"  // a message to the room, of which only the destinations are admitted
+	streamGuarded = "bridge.guarded" // see bridge.Info.IsGuarded; a Dragoman also sets it as the metadata of such a room
 	streamNotice  = "bridge.notice"  // a notice from a server; see puppet.receiveChat
 )
 
@@ -75,11 +77,11 @@ type packet struct{ *livekit.DataPacket }
 // ToProto implements lksdk.DataPacket.
 func (p packet) ToProto() *livekit.DataPacket { return p.DataPacket }
 
-// streamText sends a text stream to the given identities, or to all participants if to is empty. Otherwise the stream
-// gets the attribute mark.
+// streamText sends a text stream to the given identities, or to all participants if to is empty. The stream gets the
+// attribute mark, unless that is empty.
 func streamText(room *lksdk.Room, id, text string, at time.Time, to []string, mark string) error {
 	size, attributes := uint64(len(text)), map[string]string{}
-	if len(to) > 0 {
+	if mark != "" {
 		attributes[mark] = "true"
 	}
 	send := func(p *livekit.DataPacket) error {

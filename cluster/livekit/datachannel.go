@@ -125,6 +125,7 @@ func (r *chatReader) handleChat(p *livekit.DataPacket, now time.Time) bool {
 func (r *chatReader) startStream(h *livekit.DataStream_Header, c chat, now time.Time) {
 	from, attrs := c.from, h.GetAttributes()
 	c.key, c.private, c.notice = h.GetStreamId(), attrs[streamPrivate] != "", from == "" && attrs[streamNotice] != ""
+	c.guarded = attrs[streamGuarded]+attrs[streamPublic] != ""
 	if from == "" && !c.notice || h.GetTextHeader() == nil || h.GetStreamId() == "" || len(h.GetStreamId()) > maxKey {
 		return
 	}

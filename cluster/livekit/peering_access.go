@@ -18,6 +18,7 @@ type exportRules struct {
 	accessReport
 	readers, subscribers []string    // without Open, the identities that get messages and media
 	recording            bridge.Info // only the fields that Records reads
+	guarded              bool        // see bridge.Info.IsGuarded
 }
 
 // imported reports whether a participant comes from this peering's server.
@@ -42,7 +43,7 @@ func (p *peering) roomView() roomView {
 	r := p.room
 	v := roomView{
 		info: r.info, links: p.otherLinks(),
-		guarded:  r.info.Locked || r.info.RemoteBans || r.info.WaitingRoom || r.info.Max > 0 && len(r.people) >= r.info.Max,
+		guarded:  r.info.IsGuarded() || r.info.Max > 0 && len(r.people) >= r.info.Max,
 		exported: map[bridge.ParticipantID]bool{}, proven: map[bridge.ParticipantID]bool{{}: !r.unproven},
 	}
 	for id, who := range r.people {
@@ -103,7 +104,7 @@ func (p *peering) updateRules() {
 
 func (p *peering) storeRules(into *atomic.Pointer[exportRules], refused []bridge.ParticipantID) {
 	info := p.room.info
-	next := &exportRules{accessReport: p.access, recording: bridge.Info{
+	next := &exportRules{accessReport: p.access, guarded: info.IsGuarded(), recording: bridge.Info{
 		Settings: bridge.Settings{Consent: info.Consent}, Recording: info.Recording, KnowsConsent: info.KnowsConsent,
 	}}
 	if !p.server.Import || info.Realm == "" { // there is no roster, or it runs an older version

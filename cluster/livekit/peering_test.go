@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -146,6 +147,28 @@ func TestBansOutlastTheActor(t *testing.T) {
 	f.room.do(bridge.LiftBans{})
 	if f.room.readEvents(); f.roomView().guarded {
 		t.Error("the room is guarded after the bans were lifted")
+	}
+}
+
+func TestBanOutlastsAGuestsName(t *testing.T) {
+	f := newPeeringFixture(t, bridge.Settings{})
+	join := func(name, addr string) (*bridge.Session, error) {
+		attrs := f.originAttrs(bridge.Participant{ID: bridge.NewParticipantID(), Name: name, Remote: netip.MustParseAddr(addr)})
+		user, grant := participantInfo{identity: "~" + name, attrs: attrs}.identify("there", true)
+		return f.room.federation.cfg.Host.Join(t.Context(), bridge.JoinRequest{Room: f.room.id, Kind: bridge.Federated, User: user, Grant: grant})
+	}
+	eve, err := join("Eve", "192.0.2.1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.room.do(bridge.Kick{Target: eve.At.Self.ID, Ban: true})
+	for _, name := range []string{"Eve", "Eva", ""} {
+		if _, err := join(name, "192.0.2.1"); bridge.CodeOf(err) != bridge.Banned {
+			t.Errorf("as %q: %v", name, err)
+		}
+	}
+	if _, err := join("Eve", "192.0.2.2"); err != nil {
+		t.Errorf("a namesake: %v", err)
 	}
 }
 

@@ -150,8 +150,13 @@ func (p *puppet) sendNext() {
 }
 
 func (p *puppet) send(m outgoing, rules *exportRules) error {
-	mark := streamPrivate
-	if len(m.to) == 0 && !rules.Open {
+	var mark string
+	switch {
+	case len(m.to) > 0:
+		mark = streamPrivate
+	case rules.Open && rules.guarded:
+		mark = streamGuarded
+	case !rules.Open:
 		if m.to, mark = rules.readers, streamPublic; len(m.to) == 0 {
 			return nil
 		}

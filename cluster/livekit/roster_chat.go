@@ -27,6 +27,7 @@ func (r *roster) handleChat(c chat, recipient bridge.ParticipantID) {
 		return
 	}
 	now := time.Now()
+	c.guarded = c.guarded || r.conn != nil && r.conn.Metadata() == streamGuarded
 	if recipient.IsZero() {
 		r.keys = append(r.keys[max(0, len(r.keys)+1-maxKeys):], c.from+"/"+c.key)
 	} else if slices.Contains(r.keys, c.from+"/"+c.key) {
@@ -73,6 +74,8 @@ func (r *roster) deliverChat(e earlyChat) {
 	say := bridge.Say{ID: messageID(r.server.Name, e.from, e.key), Text: e.text, Except: r.except}
 	if !e.recipient.IsZero() {
 		say = bridge.Say{ID: messageID(r.server.Name, e.from, e.key+"/"+e.recipient.String()), To: e.recipient, Text: e.text}
+	} else if e.guarded {
+		say = say.Unstored()
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
 	defer cancel()

@@ -52,6 +52,7 @@ type chatStream struct {
 	blocked        bool                   // the stream is not forwarded either
 	copyOnly       bool                   // see needsCopyOnly
 	public, notice bool                   // see attrPublic and attrNotice
+	guarded        bool                   // see attrGuarded
 	hidden         string                 // see attrHiddenReaders
 }
 
@@ -69,7 +70,7 @@ func (d *dataChannels) beginStream(ctx context.Context, p *livekit.DataPacket, t
 	s := &chatStream{id: h.GetStreamId(), to: to, deflated: h.GetCompression() == livekit.DataStream_DEFLATE_RAW}
 	ms := d.membership
 	s.copyOnly, s.public, s.notice = ms.needsCopyOnly(h), ms.hasExtension(h, attrPublic), ms.hasExtension(h, attrNotice)
-	if s.public {
+	if s.guarded = ms.hasExtension(h, attrGuarded); s.public {
 		s.hidden = ms.encodeHiddenReaders(p)
 	}
 	if len(h.GetAttributes()) > 0 {

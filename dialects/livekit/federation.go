@@ -3,7 +3,6 @@ package livekit
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -23,6 +22,7 @@ const (
 	attrAccount   = "bridge.account"  // token attribute: a pseudonym of the account of a puppet's participant
 	attrGuest     = "bridge.guest"    // token attribute: a pseudonym of a guest's address and name
 	attrPublic    = "bridge.public"   // stream attribute: a message to the room, of which only the destinations are admitted
+	attrGuarded   = "bridge.guarded"  // stream attribute, and room metadata: see bridge.Info.IsGuarded
 	attrNotice    = "bridge.notice"   // stream attribute: a notice from a server
 	notifiedTopic = "bridge.notified" // data topic: the puppet's participant knows of the recording and has not objected
 )
@@ -58,19 +58,21 @@ func (ms *membership) setPseudonym(i *livekit.ParticipantInfo, who participantVi
 	}
 	delete(i.Attributes, attrAccount)
 	delete(i.Attributes, attrGuest)
-	keys := bridge.Participant{User: who.user, Remote: who.remote}.BanKeys()
-	if len(keys) == 0 {
+	person := bridge.Participant{User: who.user, Remote: who.remote, Name: cmp.Or(who.name, who.identity)}
+	pseudonym, guest := person.Pseudonym(func(text string) []byte {
+		return ms.handler.server.env.IDs.Key("federation pseudonym\x00" + string(ms.room.ID) + "\x00" + text)
+	})
+	if pseudonym == "" {
 		return
 	}
-	attr, name := attrAccount, ""
-	if who.user == "" {
-		attr, name = attrGuest, who.name
+	attr := attrAccount
+	if guest {
+		attr = attrGuest
 	}
 	if i.Attributes == nil {
 		i.Attributes = map[string]string{}
 	}
-	sum := ms.handler.server.env.IDs.Key(strings.Join([]string{"federation pseudonym", string(ms.room.ID), keys[0], name}, "\x00"))
-	i.Attributes[attr] = hex.EncodeToString(sum[:16])
+	i.Attributes[attr] = pseudonym
 }
 
 // serverInfo describes this server to the client. A federation also gets the installation's ID.
@@ -88,6 +90,9 @@ func (ms *membership) roomInfo() *livekit.Room {
 	info := api.RoomInfo(ms.room)
 	if ms.room.RemoteRecording && ms.isFederation() {
 		info.ActiveRecording = false
+	}
+	if ms.knowsExtensions() && ms.room.IsGuarded() {
+		info.Metadata = attrGuarded
 	}
 	return info
 }
@@ -184,6 +189,9 @@ func (ms *membership) chatCommands(s *chatStream, say bridge.Say) (all []bridge.
 			}
 		}
 		return []bridge.Command{say}
+	}
+	if s.guarded {
+		say = say.Unstored()
 	}
 	for _, to := range s.to {
 		if say.ID, say.To = api.MessageID(ms.self.ID, s.id, to), to; s.notice {

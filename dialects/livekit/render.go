@@ -61,7 +61,8 @@ func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
 func (ms *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {
 	before := ms.room
 	ms.room = e.Room
-	if before.About == e.Room.About && before.Max == e.Room.Max && before.RemoteRecording == e.Room.RemoteRecording {
+	sameGuard := !ms.knowsExtensions() || before.IsGuarded() == e.Room.IsGuarded()
+	if sameGuard && before.About == e.Room.About && before.Max == e.Room.Max && before.RemoteRecording == e.Room.RemoteRecording {
 		return nil
 	}
 	return ms.sendRoomUpdate()
