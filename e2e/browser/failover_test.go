@@ -69,21 +69,31 @@ type failover struct {
 
 func startFailover(t *testing.T) *failover {
 	t.Helper()
+	first, spare := exec.CommandContext(t.Context(), os.Args[0]), node.Start(t, node.Options{Config: configureFailover})
+	first.Env, first.Stderr = append(os.Environ(), asNode+"=1"), t.Output()
+	_, err := first.StdinPipe()
+	check(t, err)
+	out, err := first.StdoutPipe()
+	check(t, err, first.Start())
+	t.Cleanup(func() { first.Wait() })
+	var target string
+	_, err = fmt.Fscanln(out, &target)
+	check(t, err)
+	f := startBalancer(t, target)
+	f.first, f.spare = first, spare
+	return f
+}
+
+// startBalancer starts only the load balancer.
+func startBalancer(t *testing.T, target string) *failover {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
-	f := &failover{Listener: l, first: exec.CommandContext(t.Context(), os.Args[0]), spare: node.Start(t, node.Options{Config: configureFailover})}
-	f.first.Env, f.first.Stderr = append(os.Environ(), asNode+"=1"), t.Output()
-	_, err = f.first.StdinPipe()
-	check(t, err)
-	out, err := f.first.StdoutPipe()
-	check(t, err, f.first.Start())
+	f := &failover{Listener: l, target: target}
 	t.Cleanup(func() {
 		f.Close()
 		f.cut()
-		f.first.Wait()
 	})
-	_, err = fmt.Fscanln(out, &f.target)
-	check(t, err)
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 			go f.forward(c)
@@ -126,8 +136,11 @@ func (f *failover) kill() error {
 }
 
 // routeTo sends new connections to a node.
-func (f *failover) routeTo(n *node.Node) {
+func (f *failover) routeTo(n *node.Node) { f.setTarget(n.Ports().HTTP) }
+
+// setTarget sends new connections to an address. With "", they fail.
+func (f *failover) setTarget(addr string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.target = n.Ports().HTTP
+	f.target = addr
 }
