@@ -314,7 +314,7 @@ func testThreeServers(t *testing.T, hub site) {
 	})
 }
 
-// A ban applies to a guest who reloads, and so returns with another identity.
+// A ban applies to a guest who reloads, and so returns with another identity and possibly another name.
 func TestFederationBanAfterReload(t *testing.T) {
 	hub := startSite(t)
 	home := startSite(t, hub)
@@ -327,10 +327,12 @@ func TestFederationBanAfterReload(t *testing.T) {
 			m.identity(watcher, "Eve")
 			m.request(home, http.MethodPost, "/kick", admin.Kick{Participant: m.find(home, "Eve"), Ban: true}, nil)
 			m.until("Eve to leave", func() bool { return len(watcher.Named("Eve")) == 0 })
-			m.joinAhoy(other, "Eve")
-			m.identity(watcher, "Eve")
-			m.joinAhoy(other, "Ben")
-			if m.identity(winnie, "Ben"); len(winnie.Named("Eve")) > 0 {
+			for _, name := range []string{"Eve", "Eva"} {
+				m.joinAhoy(other, name)
+				m.identity(watcher, name)
+			}
+			m.join(other, "Ben") // with a token, because all guests have Eve's address
+			if m.identity(winnie, "Ben"); len(winnie.Named("Eve"))+len(winnie.Named("Eva")) > 0 {
 				m.Error("Eve has returned")
 			}
 		})
