@@ -90,7 +90,7 @@ func (s *Series) UnmarshalBinary(b []byte) error {
 		return errCorruptSeries
 	}
 	*s = Series{Step: int(next())}
-	for valid && len(b) > 0 && len(s.Samples) < MaxSamples {
+	for valid && len(b) > 0 {
 		var sample Sample
 		if i := next(); i > 0 && i < uint32(len(causes)) {
 			sample.Cause = causes[i]
@@ -100,7 +100,7 @@ func (s *Series) UnmarshalBinary(b []byte) error {
 		}
 		s.Samples = append(s.Samples, sample)
 	}
-	if !valid || len(b) > 0 {
+	if !valid {
 		return errCorruptSeries
 	}
 	return nil

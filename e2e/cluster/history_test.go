@@ -181,9 +181,11 @@ func TestHistoryNamesTheCause(t *testing.T) {
 		c.newCaller(n, "blocked", "k3k", driver.Options{Media: synth.Config{TCP: true}}),
 		c.newCaller(n, "blocked", "ahoy", driver.Options{Media: synth.Config{Relay: relay}}),
 	}, func() {
-		ctx, cancel := context.WithTimeout(t.Context(), burstTime)
+		ctx, cancel := context.WithTimeout(t.Context(), 12*time.Second) // the engine waits for 8 s
 		defer cancel()
-		_ = c.newCaller(n, "blocked", "nkmedia", behind(c.newProxy(""), n.ports.UDP)).joinAndPublish(ctx) // may wait for its media
+		blocked := c.newCaller(n, "blocked", "nkmedia", behind(c.newProxy(""), n.ports.UDP))
+		defer blocked.Close()
+		_ = blocked.joinAndPublish(ctx) // may wait for its media
 		<-ctx.Done()
 	})
 

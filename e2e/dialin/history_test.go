@@ -20,7 +20,7 @@ func TestHistoryOfACall(t *testing.T) {
 	phone.dial("sip:" + number.ID + "@" + n.Ports().SIP)
 	phone.press(number.PIN)
 	<-time.After(4 * bridge.MeasureInterval)
-	phone.enter("/hangup")
+	phone.enter("/hangup\n")
 	var page admin.HistoryPage
 	await(t, "the call has one record, which has ended", func() bool {
 		page, _ = operator.SearchHistory(t.Context(), admin.HistorySearch{})
