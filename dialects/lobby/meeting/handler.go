@@ -102,7 +102,7 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 }
 
 // resume returns the visit's detached session. It returns neither a session nor an error if the client may join again.
-func (h *connHandler) resume(ctx context.Context, signedReceipt []byte) (*bridge.Session, error) {
+func (h *connHandler) resume(ctx context.Context, encryptedReceipt []byte) (*bridge.Session, error) {
 	was := h.loadVisit(ctx)
 	if was.Ended != "" {
 		return nil, h.end(was.Ended)
@@ -113,7 +113,7 @@ func (h *connHandler) resume(ctx context.Context, signedReceipt []byte) (*bridge
 		h.conn.Attach(session)
 		return session, nil
 	}
-	if reason := h.server.findEnd(ctx, signedReceipt); reason != "" {
+	if reason := h.server.findEnd(ctx, encryptedReceipt); reason != "" {
 		return nil, h.end(reason)
 	}
 	if bridge.CodeOf(err) == bridge.NotFound && was.OldOwner {

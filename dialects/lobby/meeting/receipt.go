@@ -2,7 +2,8 @@ package meeting
 
 import (
 	"context"
-	"crypto/hmac"
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/sha256"
 	"encoding/json"
 	"time"
@@ -15,7 +16,8 @@ import (
 const storeTimeout = 2 * time.Second
 
 // receipt describes a membership. The page holds it, so that any node can determine whether that membership was ended
-// during an outage, even after a crash. It admits no client, and is signed so that it cannot probe other rooms.
+// during an outage, even after a crash. It admits no client. It is encrypted, because its grant names the issuer's
+// account, and because a forged one could probe other rooms.
 type receipt struct {
 	Room   bridge.RoomID        `json:"room"`
 	ID     bridge.ParticipantID `json:"id"`
@@ -24,10 +26,11 @@ type receipt struct {
 	Grant  bridge.Grant         `json:"grant"`
 }
 
-func (srv *Server) signReceipt(data []byte) []byte {
-	mac := hmac.New(sha256.New, srv.Env.IDs.Key("lobby receipt"))
-	mac.Write(data)
-	return mac.Sum(nil)
+func (srv *Server) receiptCipher() cipher.AEAD {
+	key := sha256.Sum256(srv.Env.IDs.Key("lobby receipt"))
+	block, _ := aes.NewCipher(key[:])              // the key size is valid
+	aead, _ := cipher.NewGCMWithRandomNonce(block) // the block is AES
+	return aead
 }
 
 func (ms *membership) sendReceipt() error {
@@ -35,14 +38,14 @@ func (ms *membership) sendReceipt() error {
 	if err != nil {
 		return err
 	}
-	return ms.send("receipt", append(ms.handler.server.signReceipt(data), data...))
+	return ms.send("receipt", ms.handler.server.receiptCipher().Seal(nil, nil, data, nil))
 }
 
-// findEnd returns why the membership of a signed receipt has ended, or "" if it was only interrupted.
-func (srv *Server) findEnd(ctx context.Context, signed []byte) string {
+// findEnd returns why the membership of an encrypted receipt has ended, or "" if it was only interrupted.
+func (srv *Server) findEnd(ctx context.Context, encrypted []byte) string {
 	var was receipt
-	n := min(len(signed), sha256.Size)
-	if !hmac.Equal(signed[:n], srv.signReceipt(signed[n:])) || json.Unmarshal(signed[n:], &was) != nil {
+	data, err := srv.receiptCipher().Open(nil, nil, encrypted, nil)
+	if err != nil || json.Unmarshal(data, &was) != nil {
 		return "" // a node without a store has another key after a restart
 	}
 	if bridge.CodeOf(srv.Env.Revocations.CheckGrant(ctx, was.Grant)) == bridge.Forbidden {
