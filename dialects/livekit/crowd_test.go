@@ -1,6 +1,8 @@
 package livekit_test
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"dragoman/dialects"
 	"dragoman/dialects/crowdtest"
 	dialect "dragoman/dialects/livekit"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/dialecttest"
 )
 
@@ -47,7 +50,21 @@ func clients(b testing.TB) crowdtest.Clients {
 		Joined:  "Guest ",
 		Change:  func(n int) string { return fmt.Sprintf(`{"updateMetadata":{"name":"Name %d"}}`, n) },
 		Changed: "Name ",
+		Reply:   func(frame []byte) []byte { return answerJSONOffer(b, frame) },
 		Host:    w.Rooms, Room: "r",
 		Ask: `{"pingReq":{"timestamp":"1"}}`, Answer: `"pongResp"`,
 	}
+}
+
+// answerJSONOffer returns the answer to a frame with an offer, or nil. The server disconnects a client that sends none.
+func answerJSONOffer(tb testing.TB, frame []byte) []byte {
+	var m struct{ Offer struct{ SDP string } }
+	if !bytes.Contains(frame, []byte(`"offer"`)) || json.Unmarshal(frame, &m) != nil {
+		return nil
+	}
+	answer, err := transcript.Wish{Type: "answer"}.Answer(m.Offer.SDP)
+	if err != nil {
+		tb.Error(err)
+	}
+	return fmt.Appendf(nil, `{"answer":{"type":"answer","sdp":%q}}`, answer)
 }
