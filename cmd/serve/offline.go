@@ -13,7 +13,7 @@ import (
 	"dragoman/dialects"
 )
 
-var errNoDatabase = errors.New("the configuration has no persistent database: set data_dir or store.url")
+var errNoDatabase = errors.New("the configuration has no persistent database: pass --config, or set data_dir or store.url")
 
 // WithStore opens only the database of a configuration, and passes use an Env for it. It works with or
 // without a running node. With dryRun, it neither creates nor migrates the database, and use must not write.

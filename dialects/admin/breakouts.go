@@ -281,6 +281,9 @@ func (d *Dialect) transfer(w http.ResponseWriter, r *http.Request, c bridge.Tran
 		}
 		return bridge.Errorf(bridge.NotFound, "the room has no participant %s", c.Target)
 	})
+	if bridge.CodeOf(err) == bridge.Banned { // the room's message addresses the participant
+		return bridge.Errorf(bridge.Banned, "the participant is banned from room %q", c.Room)
+	}
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)
 	}
