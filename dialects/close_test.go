@@ -223,3 +223,31 @@ func TestPongDoesNotDelayTheEnd(t *testing.T) {
 		}
 	})
 }
+
+// A browser's close() without arguments sends a close frame without a code.
+func TestCloseWithoutCodeEndsTheCallByWish(t *testing.T) {
+	s := &testHandler{open: func(ctx context.Context, c *dialects.Conn) error {
+		_, err := c.Join(ctx, bridge.JoinRequest{Room: "r", Create: &bridge.Spec{}})
+		return err
+	}}
+	inBubble(t, s, func(t *testing.T, n *node) {
+		if err := n.rooms.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		ended := make(chan bridge.Reason, 1)
+		n.rooms = bridge.NewLocal(bridge.LocalConfig{ReportCall: func(r bridge.CallReport) {
+			if r.Ended {
+				ended <- r.Reason
+			}
+		}})
+		n.env.Host = n.rooms
+		p := n.dial()
+		synctest.Wait()
+		if err := p.ws.WriteMessage(websocket.CloseMessage, nil); err != nil {
+			t.Fatal(err)
+		}
+		if got := <-ended; got != bridge.ByWish {
+			t.Errorf("the call ended %v, want %v", got, bridge.ByWish)
+		}
+	})
+}

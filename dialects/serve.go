@@ -340,7 +340,7 @@ func (c *Conn) end(err error, s ConnHandler, silent bool) (sentClose bool) {
 	// The request's context may be canceled, but the sessions must still leave.
 	ctx, cancel := context.WithTimeout(context.Background(), endTime)
 	defer cancel()
-	if errors.Is(err, ErrGone) && leaveReason(err) == bridge.ByWish {
+	if isOrderlyClose(err) {
 		for _, x := range c.sessions {
 			x.NoteHangup()
 		}
@@ -353,6 +353,12 @@ func (c *Conn) end(err error, s ConnHandler, silent bool) (sentClose bool) {
 	}
 	c.timers.clock.Stop()
 	return sentClose
+}
+
+// isOrderlyClose reports whether the client has closed the connection on purpose. A browser's close() sends no code by default.
+func isOrderlyClose(err error) bool {
+	e, ok := errors.AsType[*websocket.CloseError](err)
+	return errors.Is(err, ErrGone) && (leaveReason(err) == bridge.ByWish || ok && e.Code == websocket.CloseNoStatusReceived)
 }
 
 // leaveReason returns the leave reason for the error that ended a connection. The close codes 1000 and 1001 count
