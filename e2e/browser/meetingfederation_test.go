@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/bridge/history"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/node"
@@ -30,7 +31,7 @@ func startFederatedSite(t *testing.T, o node.Options, s bridge.Settings) (*node.
 // TestMeetingViewWithLiveKit has a host in the meeting view moderate a client of a LiveKit server.
 func TestMeetingViewWithLiveKit(t *testing.T) {
 	remote := livekittest.Start(t, livekittest.Options{}).Door()
-	_, join := startFederatedSite(t, federatedWith(remote), bridge.Settings{WaitingRoom: true})
+	n, join := startFederatedSite(t, federatedWith(remote), bridge.Settings{WaitingRoom: true})
 	mona, lara := join("Mona", true, ""), joinWithCodec(t, remote, "r", "Lara", "vp8")
 	mona.shows("#knocking", "Lara")
 	mona.run(`window.lobby.say("confidential")`)
@@ -61,6 +62,18 @@ func TestMeetingViewWithLiveKit(t *testing.T) {
 	mona.presses("#confirm-ok", "")
 	lara.reports(`!s.joined`)
 	joinWithCodec(t, remote, "r", "Lara", "vp8").isCutOff()
+
+	operator := node.Operator(n.Admin())
+	await(t, "the history has Mona's reload and Lara's removal", func() bool {
+		page, err := operator.SearchHistory(t.Context(), admin.HistorySearch{})
+		if check(t, err); len(page.Records) == 0 {
+			return false
+		}
+		m, err := operator.HistoryMeeting(t.Context(), page.Records[0].ID.String())
+		check(t, err)
+		all := m.Participants
+		return len(all) == 2 && all[0].Reconnects > 0 && all[1].Name == "Lara" && all[1].End == history.EndKicked
+	})
 }
 
 // reports waits until an expression about the client's report s is true.
