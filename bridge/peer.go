@@ -178,6 +178,8 @@ type LayerWish struct {
 	NoMore bool   // pause video until the next wish
 	Silent bool   // pause audio until the next wish
 	Stills bool   // send a key frame every few seconds in place of the video
+	// NoPlaceholder pauses PeerOptions.Placeholder. NoMore does not, because it also withholds video that the client expects.
+	NoPlaceholder bool
 	// Announce names the codec of each Track that is muted, for clients that report a track only at its first
 	// packet. If the client has had no packet of that track, it gets some without content.
 	Announce [2]string

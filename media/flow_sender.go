@@ -2,6 +2,7 @@ package media
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/pion/webrtc/v4"
 
@@ -34,6 +35,8 @@ type sender struct {
 	encrypted bool // the track is end-to-end encrypted: clients would decrypt it before they unpack RED
 	stills    bool // only stills of this video are wanted
 	exempt    bool // a client gets this audio even while it is not among the loudest voices
+
+	noPlaceholder atomic.Bool // see bridge.LayerWish; the ticker reads it
 }
 
 func newSender(f *flow, kind webrtc.RTPCodecType, stream string) *sender {
@@ -94,7 +97,13 @@ func (snd *sender) setLive(up bool, now int64) {
 	if snd.track != nil {
 		snd.track.Update(now)
 	}
-	snd.down.Blank(now, codec.VP8)
+	snd.sendPlaceholder(now)
+}
+
+func (snd *sender) sendPlaceholder(now int64) {
+	if !snd.noPlaceholder.Load() {
+		snd.down.Blank(now, codec.VP8)
+	}
 }
 
 // announce sends the packets that LayerWish.Announce requests. Silence would not decrypt in an encrypted track.

@@ -7,7 +7,6 @@ import (
 	"github.com/pion/rtcp"
 
 	"dragoman/media/forward"
-	"dragoman/media/internal/codec"
 )
 
 // tick does the periodic work. Unless the flow is marked as due, most of it runs only on
@@ -34,7 +33,7 @@ func (f *flow) tick(now int64) {
 	}
 	if n%everyTenth == 0 {
 		for _, snd := range *f.outs.Load() {
-			snd.down.Blank(now, codec.VP8)
+			snd.sendPlaceholder(now)
 		}
 		for _, in := range *f.ins.Load() {
 			in.meterTick(now)

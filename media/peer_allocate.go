@@ -21,6 +21,7 @@ func (p *peer) allocate(now int64) {
 		if snd == nil {
 			continue
 		}
+		snd.noPlaceholder.Store(l.refusesPlaceholder())
 		if !l.outgoing {
 			p.reportRejected(l)
 			continue
@@ -189,3 +190,5 @@ func (p *peer) reportMismatch(snd *sender, s *sendClaim) {
 		}
 	}
 }
+
+func (l *line) refusesPlaceholder() bool { return l.send != nil && l.send.wish.NoPlaceholder }

@@ -376,5 +376,5 @@ func (m *mediaSession) sendStream(pub bridge.PublicationID, tracks dialects.Kind
 }
 
 func (m *mediaSession) applyMute(pub bridge.PublicationID) error {
-	return m.peer.Prefer(pub, bridge.LayerWish{NoMore: m.mute[bridge.Video], Silent: m.mute[bridge.Audio]})
+	return m.peer.Prefer(pub, bridge.LayerWish{NoMore: m.mute[bridge.Video], NoPlaceholder: m.mute[bridge.Video], Silent: m.mute[bridge.Audio]})
 }
