@@ -56,12 +56,13 @@ func TestNothingIsLeft(t *testing.T) {
 }
 
 // waitForGoroutines waits until the goroutines started since before have exited, including those of sessions in
-// their grace period. Room loops are ignored, because rooms outlive their last participant for longer.
+// their grace period. The goroutines of rooms are ignored, because rooms outlive their last participant for longer.
 func waitForGoroutines(t *testing.T, before goleak.Option) {
 	t.Helper()
 	rooms := goleak.IgnoreAnyFunction("dragoman/bridge.(*room).loop")
+	writers := goleak.IgnoreAnyFunction("dragoman/bridge.(*checkpointer).run")
 	sdk := goleak.IgnoreAnyFunction(mediatest.Unstopped)
-	if err := leaks.Find(before, rooms, sdk, goleak.IgnoreTopFunction(mediatest.Stuck)); err != nil {
+	if err := leaks.Find(before, rooms, writers, sdk, goleak.IgnoreTopFunction(mediatest.Stuck)); err != nil {
 		t.Fatal(err)
 	}
 }
