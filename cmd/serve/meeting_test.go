@@ -2,6 +2,7 @@ package serve
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"maps"
 	"testing"
 	"time"
@@ -34,7 +35,14 @@ func expectPageJoin(t *testing.T, address, want string, credentials object) {
 		}
 	}
 	ws.SetReadDeadline(time.Now().Add(testkit.Timeout))
-	noError(t, ws.ReadJSON(&m))
+	var frame struct {
+		Type string
+		Data json.RawMessage
+	}
+	for frame.Type == "" || frame.Type == "receipt" {
+		noError(t, ws.ReadJSON(&frame))
+	}
+	noError(t, json.Unmarshal(frame.Data, &m.Data))
 	got := m.Data.Error
 	if got == "" {
 		got = map[bool]string{true: "moderator", false: "guest"}[m.Data.Self.Moderator]
