@@ -3,6 +3,7 @@ package bridge
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -194,13 +195,18 @@ func (l *Local) openNewRoom(s Spec, before func(*room)) (*room, error) {
 	return l.openRoom(s, before)
 }
 
+// ErrRoomLimit is the cause of a refusal because of LocalConfig.Rooms.
+var ErrRoomLimit = errors.New("room limit reached")
+
 // openRoom creates a room, calls before to initialize it, and starts its loop. The caller holds the mutex.
 func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	if l.closed {
 		return nil, errShutdown()
 	}
 	if len(l.rooms) >= l.cfg.Rooms {
-		return nil, Errorf(Unavailable, "cannot create the room: the server already has %d rooms (limits.rooms)", l.cfg.Rooms)
+		err := Errorf(Unavailable, "cannot create the room: the server already has %d rooms (limits.rooms)", l.cfg.Rooms)
+		err.Err = ErrRoomLimit
+		return nil, err
 	}
 	r := newRoom(s, l.cfg.Mailbox, l.cfg.Log, &l.count)
 	r.catchUp, r.memory = l.cfg.CatchUp, l.cfg.Memory

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -29,6 +30,9 @@ func Beat(ctx context.Context, rooms bridge.Host) error {
 	req := bridge.ServiceRequest(id, "admin")
 	req.Create = &spec
 	s, err := rooms.Join(ctx, req)
+	if errors.Is(err, bridge.ErrRoomLimit) {
+		return nil // the host has responded, and a restart would end its meetings
+	}
 	if err != nil {
 		return fmt.Errorf("liveness check could not create a room: %w", err)
 	}
