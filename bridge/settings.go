@@ -18,8 +18,7 @@ type Settings struct {
 	Title string `json:"title"`
 	// Description shown to participants. Empty: none.
 	About string `json:"about"`
-	// Role of participants who give no password, and the highest role without the moderator password. Empty:
-	// speaker. One of: listener, speaker, moderator.
+	// Role of participants who give no password. Empty: speaker. One of: listener, speaker, moderator.
 	Default Role `json:"default_role,omitempty" yaml:"default_role" reload:"empty"`
 	// Maximum number of concurrent participants. 0: 5000.
 	Max int `json:"max"`

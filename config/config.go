@@ -321,7 +321,7 @@ type Limits struct {
 	// Maximum number of empty rooms created by one user or one IP address. 0: 1000.
 	UnusedRooms int
 	// Maximum number of peer connections of one participant. Clients of all dialects but LiveKit need one for each
-	// camera and screen that they receive. 0: 512.
+	// camera and screen that they receive; the meeting view does not. 0: 512.
 	PeerConnections int
 	// Number of cameras that an Ahoy, NkMEDIA or Spreed client receives as video: those of the most recent speakers.
 	// The others show a still every 5 seconds. Screens do not count. 0: no limit.
