@@ -21,7 +21,7 @@ import (
 	"dragoman/media/synth"
 )
 
-// BenchmarkHistoryCPU profiles a node for two minutes during a meeting of ten, and reports the share of measuring and
+// BenchmarkHistoryCPU profiles a node for two minutes during a meeting of eight, and reports the share of measuring and
 // storing the calls. The difference between two runs would be below their noise. Use -benchtime=1x.
 func BenchmarkHistoryCPU(b *testing.B) {
 	const (
@@ -32,7 +32,7 @@ func BenchmarkHistoryCPU(b *testing.B) {
 	c.keys, c.database = c.keyFile("keys"), "sqlite:"+c.dir+"/db"
 	n := c.add("n0")
 	var people []*person
-	for i := range 10 {
+	for i := range 8 { // the default of media.max_speakers
 		p := c.newCaller(n, "room", "ahoy", driver.Options{Name: fmt.Sprint("Participant ", i), Media: synth.Config{Bitrate: 800_000}})
 		c.do("join", p.joinAndPublish)
 		people = append(people, p)
