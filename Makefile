@@ -7,7 +7,7 @@ BIN     := bin/dragoman
 LINT    := GOLANGCI_LINT_CACHE=$(CURDIR)/bin/lint $(GO) tool -modfile=.ci/lint/go.mod golangci-lint
 FUZZ    ?= 10s
 LIVEKIT := bin/livekit-server
-PREVIOUS := bin/dragoman-8fd3ada
+PREVIOUS := bin/dragoman-4e2bb01
 LIVEKIT_JS := e2e/browser/livekit/node_modules/livekit-client/dist/livekit-client.umd.js
 AXE_JS  := e2e/browser/axe/node_modules/axe-core/axe.min.js
 AGENTS_JS := e2e/agents/worker/node_modules/.package-lock.json

@@ -17,7 +17,7 @@ import (
 )
 
 // previousRelease is built by make test-long.
-const previousRelease = "../../bin/dragoman-8fd3ada"
+const previousRelease = "../../bin/dragoman-4e2bb01"
 
 // TestPreviousRelease holds a meeting on a node of the previous release and a current one, with either as the owner. The
 // room has a password, and each client uses a link that the other node has issued. The owner is then killed.

@@ -33,7 +33,7 @@ media: {udp: "127.0.0.1:0", tcp: "127.0.0.1:0"}
 sip: {listen: "127.0.0.1:0"}
 dialects: [{name: livekit, keys: [{key: %s, secret: %s}]}]
 `, siteKey, siteSecret), 0o600))
-	cmd := exec.CommandContext(t.Context(), "../../bin/dragoman-8fd3ada", "serve", "--dev", "-c", file, "--ports-file", portsFile)
+	cmd := exec.CommandContext(t.Context(), "../../bin/dragoman-4e2bb01", "serve", "--dev", "-c", file, "--ports-file", portsFile)
 	cmd.Stderr, cmd.Env = t.Output(), append(os.Environ(), "TMPDIR="+dir)
 	m.must(cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the context kills it
