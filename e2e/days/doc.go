@@ -1,0 +1,2 @@
+// Package days tests ordinary days on an installed site, using only the wire and the command line.
+package days
