@@ -2,7 +2,7 @@
 version: "2"
 run:
   tests: true
-  build-tags: [long] # includes the files of every test tier
+  build-tags: [long, clients] # includes the files of every test tier
 linters:
   default: none
   enable:

@@ -20,7 +20,7 @@ export CGO_ENABLED := 0
 RACE    := CGO_ENABLED=1 $(GO) test -race
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-race test-smoke test-long test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy baresip sipp kamailio espeak-ng ffmpeg fonts gstreamer seaweedfs ffmpeg-whip mediamtx clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-clients test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy baresip sipp kamailio espeak-ng ffmpeg fonts gstreamer seaweedfs ffmpeg-whip mediamtx clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-12s %s\n", $$1, $$2}'
@@ -59,6 +59,9 @@ test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox postgresql iproute2
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
 	exit $$status
+
+test-clients: build chromium postgresql iproute2 ## hold a meeting of the vendors' web clients in the directory CLIENTS; needs root
+	$(GO) test -tags clients -count=1 -v -timeout 30m ./e2e/clients -clients '$(if $(CLIENTS),$(shell realpath -m '$(CLIENTS)'))' $(FLAGS)
 
 TIMES ?= 10
 test-flaky: ## run the gate's tests of PKG, TIMES times, while another process keeps a core busy

@@ -2,6 +2,7 @@ package browser
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -195,4 +196,14 @@ func exception(d *runtime.ExceptionDetails) string {
 		return d.Text + " " + d.Exception.Description
 	}
 	return d.Text
+}
+
+// Preload makes a Chromium tab run a script in each new document, before the document's own scripts.
+func (t *Tab) Preload(script string) error {
+	c, ok := t.driver.(*chromiumTab)
+	if !ok {
+		return errors.New("preloading a script requires Chromium")
+	}
+	_, err := chromedp.Call(c.ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
+	return err
 }

@@ -1,0 +1,163 @@
+//go:build clients
+
+package clients
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"dragoman/bridge/store/pgtest"
+	"dragoman/dialects/admin"
+	"dragoman/e2e/node"
+)
+
+// site is a cluster of two processes with one room.
+type site struct {
+	*testing.T
+	room     string
+	values   map[string]string // set by an adapter's prepare; scripts read them as probe.values
+	env      []string
+	nodes    [2]*process
+	pages    []*page
+	recorder http.Handler // if not nil, the pages reach the nodes through it
+}
+
+// process is a node.
+type process struct {
+	site   *site
+	number int
+	log    *os.File
+	cmd    *exec.Cmd   // nil while the node is stopped
+	ready  atomic.Bool // the load balancer sends it new connections
+}
+
+func startSite(t *testing.T, clients []client) *site {
+	s := &site{T: t, room: "meeting", values: map[string]string{}}
+	s.must(os.MkdirAll(*outDir, 0o755))
+	server, err := pgtest.Start(t.Context())
+	s.must(err)
+	t.Cleanup(func() { _ = server.Close() })
+	database, err := server.Database(t.Context())
+	s.must(err)
+	s.env = []string{
+		"DRAGOMAN_STORE_URL=" + database, "DRAGOMAN_STORE_KEY=a key that both nodes share",
+		"DRAGOMAN_HTTP_TRUSTED_PROXIES=127.0.0.1", "DRAGOMAN_DRAIN_TIMEOUT=2s",
+		"DRAGOMAN_CLUSTER_SEEDS=" + loopback(gossipPort) + "," + loopback(gossipPort+1),
+	}
+	for _, listener := range []string{"DIALECTS_AHOY", "DIALECTS_ASN", "DIALECTS_K3K", "DIALECTS_LIVEKIT", "DIALECTS_NKMEDIA", "DIALECTS_SPREED", "SIP"} {
+		s.env = append(s.env, "DRAGOMAN_"+listener+"_LISTEN="+loopback(0))
+	}
+	for _, c := range clients {
+		if c.env != nil {
+			s.env = append(s.env, c.env(c)...)
+		}
+	}
+	for i := range s.nodes {
+		n := &process{site: s, number: i}
+		n.log, err = os.Create(filepath.Join(*outDir, n.name()+".log"))
+		s.must(err)
+		t.Cleanup(func() {
+			n.stop(syscall.SIGKILL)
+			_ = n.log.Close()
+		})
+		s.nodes[i] = n
+		n.start()
+	}
+	for _, c := range clients {
+		if c.prepare != nil {
+			c.prepare(s)
+		}
+	}
+	return s
+}
+
+func (s *site) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+// poll reports whether a condition became true in time.
+func poll(ok func() bool) bool {
+	tick := time.NewTicker(300 * time.Millisecond)
+	defer tick.Stop()
+	for start := time.Now(); !ok(); <-tick.C {
+		if time.Since(start) > *patience {
+			return false
+		}
+	}
+	return true
+}
+
+// pickNode returns the preferred node if it is ready, and otherwise the other one.
+func (s *site) pickNode(preferred int) *process {
+	if s.nodes[preferred].ready.Load() {
+		return s.nodes[preferred]
+	}
+	return s.nodes[1-preferred]
+}
+
+// participantIDs returns the IDs of the room's participants by name.
+func (s *site) participantIDs() map[string]string {
+	var room admin.Room
+	s.must(s.pickNode(0).callAdmin(http.MethodGet, "rooms/"+s.room, nil, &room))
+	ids := map[string]string{}
+	for _, p := range room.Participants {
+		ids[p.Name] += p.ID
+	}
+	return ids
+}
+
+func (n *process) name() string { return fmt.Sprint("node", n.number+1) }
+
+// addr returns the address of the shared listener.
+func (n *process) addr() string { return loopback(httpPort + n.number) }
+
+func (n *process) callAdmin(method, path string, in, out any) error {
+	return node.Operator("http://"+loopback(adminPort+n.number)).Do(n.site.Context(), method, "/api/v1/"+path, in, out)
+}
+
+// start runs the node, and waits until it is ready.
+func (n *process) start() {
+	media := fmt.Sprint(mediaIP, ":", mediaPort+n.number)
+	cmd := exec.Command(*binary, "serve", "--dev", "--cluster-node", n.name(), "--media-udp", media, "--media-tcp", media,
+		"--http-listen", n.addr(), "--admin-listen", loopback(adminPort+n.number),
+		"--cluster-bind", loopback(gossipPort+n.number), "--cluster-link-listen", loopback(linkPort+n.number))
+	cmd.Env = append(os.Environ(), n.site.env...)
+	cmd.Stderr = n.log
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	n.site.must(cmd.Start())
+	n.cmd = cmd
+	if !poll(n.isReady) {
+		n.site.Fatalf("%s did not become ready; see %s", n.name(), n.log.Name())
+	}
+	n.ready.Store(true)
+}
+
+func (n *process) isReady() bool {
+	r, err := http.Get("http://" + loopback(adminPort+n.number) + "/readyz")
+	if err != nil {
+		return false
+	}
+	defer r.Body.Close()
+	return r.StatusCode == http.StatusOK
+}
+
+// stop sends a signal to a running node, and waits until it has exited.
+func (n *process) stop(signal syscall.Signal) {
+	if n.cmd == nil {
+		return
+	}
+	n.ready.Store(false)
+	n.site.must(n.cmd.Process.Signal(signal))
+	_ = n.cmd.Wait() // the exit status does not matter
+	n.cmd = nil
+}

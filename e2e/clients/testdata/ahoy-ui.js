@@ -1,0 +1,18 @@
+// Operates ahoy-ui.
+/* global probe */
+
+probe.redirectWebSockets("/ahoy/");
+
+globalThis.adapter = {
+  async join(name) {
+    await probe.type(".name-input", name);
+    await probe.click("form button");
+    await probe.until(() => document.querySelector("#localVideo")?.srcObject);
+    await probe.click("[ng-click='next()']");
+    await probe.until("#messageText");
+  },
+  say: async (text) => (await probe.type("#messageText", text)).form.requestSubmit(),
+  chat: () => probe.all("#chatMessages > div").map((e) => e.textContent),
+  nameOf: (video) => video.closest("[id^=video_box]")?.querySelector("p").textContent,
+  dialog: () => document.querySelector(".modal-body")?.textContent,
+};

@@ -1,0 +1,40 @@
+// A minimal application of livekit-client. The token is the URL's fragment.
+/* global probe, LivekitClient */
+
+const legacyTopic = "lk-chat-topic"; // for versions without text streams
+const lines = [];
+const elements = new Map(); // by track
+const owners = new WeakMap(); // by element
+let room;
+
+globalThis.adapter = {
+  async join() {
+    document.body.replaceChildren();
+    await probe.loadScript("livekit-client.umd.js");
+    room = new LivekitClient.Room();
+    room.on("trackSubscribed", (track, _, participant) => {
+      elements.set(track, document.body.appendChild(track.attach()));
+      owners.set(elements.get(track), participant);
+    });
+    room.on("trackUnsubscribed", (track) => elements.get(track)?.remove());
+    room.on("dataReceived", (data, sender, _, topic) => {
+      if (topic === legacyTopic) lines.push(`${sender?.name}: ${JSON.parse(new TextDecoder().decode(data)).message}`);
+    });
+    room.registerTextStreamHandler?.("lk.chat", async (stream, { identity }) => {
+      lines.push(`${room.getParticipantByIdentity(identity)?.name}: ${await stream.readAll()}`);
+    });
+    await room.connect(`ws://${location.host}/livekit`, location.hash.slice(1));
+    await room.localParticipant.setMicrophoneEnabled(true);
+    await room.localParticipant.setCameraEnabled(true);
+  },
+  say(message) {
+    const me = room.localParticipant;
+    if (me.sendText) return me.sendText(message, { topic: "lk.chat" });
+    const data = new TextEncoder().encode(JSON.stringify({ id: crypto.randomUUID(), timestamp: Date.now(), message }));
+    if (room.remoteParticipants) return me.publishData(data, { reliable: true, topic: legacyTopic });
+    return me.publishData(data, LivekitClient.DataPacket_Kind.RELIABLE, { topic: legacyTopic }); // version 1
+  },
+  share: (on) => room.localParticipant.setScreenShareEnabled(on),
+  chat: () => lines,
+  nameOf: (video) => owners.get(video)?.name,
+};

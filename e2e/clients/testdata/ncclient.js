@@ -1,0 +1,47 @@
+// Operates NcClient's page Publish. No page of NcClient shows a whole meeting, so this script lists the publishers,
+// listens and chats through the library.
+/* global probe, mediaMngr, startDemo, NkMedia, ListenMedia, RemoteLogMngr */
+
+probe.redirectWebSockets("/nkmedia/");
+
+const room = { room_id: probe.room };
+const listeners = new Map(); // by publisher
+
+/** @param {string} publisherId */
+const listen = async (publisherId) => {
+  const remoteVideoElement = Object.assign(document.createElement("video"), { autoplay: true });
+  document.body.prepend(remoteVideoElement);
+  const listener = Object.assign(new ListenMedia(), { publisherId, remoteVideoElement });
+  listeners.set(publisherId, listener);
+  await listener.callListen();
+};
+
+globalThis.adapter = {
+  async join(name) {
+    await probe.loadScript("js/ListenMedia.js");
+    RemoteLogMngr.setConsoleLevel(3);
+    await probe.type("#ws_username", name);
+    await probe.type("#ws_clientId", crypto.randomUUID());
+    await probe.type("#roomName", probe.room);
+    await mediaMngr.getLocalFaceStream(true, true);
+    startDemo();
+    await probe.until(() => mediaMngr.nkSessionId);
+  },
+  async refresh() {
+    const { publishers } = (await NkMedia._nkMediaRoomInfo(room)).data;
+    delete publishers[mediaMngr.nkSessionId];
+    for (const [id, listener] of listeners) {
+      if (id in publishers) continue;
+      listeners.delete(id);
+      listener.remoteVideoElement.remove();
+      listener.closePeerConn();
+    }
+    for (const [id, publisher] of Object.entries(publishers)) {
+      if (!listeners.has(id)) await listen(id);
+      listeners.get(id).remoteVideoElement.title = publisher.user;
+    }
+  },
+  say: (text) => NkMedia._nkMediaRoomMsgLogSend({ ...room, msg: { textMessage: text } }),
+  chat: async () => (await NkMedia._nkMediaRoomMsgLogGet(room)).data.map((message) => JSON.stringify(message)),
+  nameOf: (video) => video.title,
+};

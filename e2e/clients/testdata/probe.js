@@ -1,0 +1,140 @@
+// Replaces a page's devices with a tone and a colour, and reports the tones and colours that the page plays.
+/* global probe, adapter */
+
+const tones = [400, 660, 940, 1480, 1730, 2230]; // Hz; none is a harmonic of another
+const [width, height] = [160, 90];
+
+// The upper half of a frame has the page's colour. The lower half has one stripe that marks a screen, and the time.
+const stripes = 10;
+const tick = 250; // ms
+const period = 2 ** (stripes - 1); // ticks
+
+let context;
+const audioContext = () => (context ??= new AudioContext({ latencyHint: "playback" }));
+
+/** @param {boolean} screen */
+const createVideoTrack = (screen) => {
+  const canvas = Object.assign(document.createElement("canvas"), { width, height });
+  const pen = canvas.getContext("2d");
+  const draw = () => {
+    pen.fillStyle = `rgb(${[1, 2, 4].map((bit) => ((probe.number + 1) & bit ? 255 : 0))})`;
+    pen.fillRect(0, 0, width, height);
+    const bits = (Math.floor(Date.now() / tick) % period) * 2 + Number(screen);
+    for (let i = 0; i < stripes; i++) {
+      pen.fillStyle = (bits >> i) & 1 ? "white" : "black";
+      pen.fillRect((i * width) / stripes, height / 2, width / stripes, height / 2);
+    }
+  };
+  draw();
+  setInterval(draw, tick);
+  return canvas.captureStream().getVideoTracks()[0];
+};
+
+const createAudioTrack = () => {
+  const tone = new OscillatorNode(audioContext(), { frequency: tones[probe.number] });
+  const volume = new GainNode(context, { gain: 0.2 });
+  const tremolo = new OscillatorNode(context, { frequency: 4 }); // DTX would take a steady tone for noise
+  const output = new MediaStreamAudioDestinationNode(context, { channelCount: 1 });
+  tremolo.connect(new GainNode(context, { gain: 0.15 })).connect(volume.gain);
+  tone.connect(volume).connect(output);
+  tone.start();
+  tremolo.start();
+  return output.stream.getAudioTracks()[0];
+};
+
+/** @param {MediaStreamConstraints} wanted */
+const getUserMedia = async (wanted) =>
+  new MediaStream([wanted.audio && createAudioTrack(), wanted.video && createVideoTrack(false)].filter(Boolean));
+navigator.mediaDevices.getUserMedia = getUserMedia;
+navigator.mediaDevices.getDisplayMedia = async () => new MediaStream([createVideoTrack(true)]);
+navigator.getUserMedia = navigator.webkitGetUserMedia = (wanted, resolve) => void getUserMedia(wanted).then(resolve);
+
+/** @type {Map<MediaStreamTrack, AudioNode>} */
+const sources = new Map();
+let analyser;
+
+/** Returns the numbers of the pages whose tones the media elements play. */
+const findTones = () => {
+  analyser ??= new AnalyserNode(audioContext(), { fftSize: 8192, smoothingTimeConstant: 0 });
+  const audible = probe.all("audio, video").filter((e) => e.srcObject && !e.muted && !e.paused && e.volume > 0);
+  const tracks = new Set(audible.flatMap((e) => e.srcObject.getAudioTracks()));
+  for (const track of tracks.difference(sources)) {
+    sources.set(track, context.createMediaStreamSource(new MediaStream([track])));
+    sources.get(track).connect(analyser);
+  }
+  for (const track of new Set(sources.keys()).difference(tracks)) {
+    sources.get(track).disconnect();
+    sources.delete(track);
+  }
+  const levels = new Float32Array(analyser.frequencyBinCount);
+  analyser.getFloatFrequencyData(levels);
+  const level = (hertz) => levels[Math.round((hertz * analyser.fftSize) / context.sampleRate)];
+  return [...tones.keys()].filter((i) => tracks.size > 0 && level(tones[i]) > -48);
+};
+
+const reader = new OffscreenCanvas(width, height).getContext("2d", { willReadFrequently: true });
+
+/** @param {HTMLVideoElement} video */
+const readTile = (video) => {
+  reader.clearRect(0, 0, width, height);
+  reader.drawImage(video, 0, 0, width, height);
+  const pixel = (x, y) => [...reader.getImageData(x * width, y * height, 1, 1).data.slice(0, 3)];
+  const toNumber = (values) => values.reduce((sum, value, i) => sum + (Number(value > 127) << i), 0);
+  const bits = toNumber(Array.from({ length: stripes }, (_, i) => pixel((i + 0.5) / stripes, 0.75)[1]));
+  const now = Math.floor(Date.now() / tick);
+  const age = (now - (bits >> 1)) % period;
+  return { number: toNumber(pixel(0.5, 0.25)) - 1, screen: (bits & 1) === 1, drawn: (now - age) * tick, name: adapter.nameOf(video) };
+};
+
+Object.assign(probe, {
+  findTones,
+
+  /** @param {boolean} withChat */
+  async observe(withChat) {
+    await adapter.refresh?.();
+    const videos = probe.all("video").filter((v) => v.videoWidth > 0 && v.checkVisibility({ visibilityProperty: true }));
+    return {
+      tones: findTones(),
+      tiles: videos.map(readTile).filter((t) => t.number in tones),
+      chat: withChat ? await adapter.chat() : [],
+      dialog: adapter.dialog?.(),
+    };
+  },
+
+  /** @param {string} selector */
+  all: (selector) => [...document.querySelectorAll(selector)],
+
+  /** Waits for an element, or until a function returns a true value. @param {string | (() => unknown)} wanted */
+  async until(wanted) {
+    for (;;) {
+      const found = typeof wanted === "string" ? document.querySelector(wanted) : wanted();
+      if (found) return found;
+      await new Promise((resolve) => setTimeout(resolve, 100));
+    }
+  },
+
+  /** @param {string} selector */
+  click: async (selector) => (await probe.until(selector + ":not([disabled])")).click(),
+
+  /** Fills in a field, and returns it. @param {string} selector @param {string} text */
+  async type(selector, text) {
+    const field = await probe.until(selector);
+    Reflect.set(Object.getPrototypeOf(field), "value", text, field); // React intercepts the element's own setter
+    field.dispatchEvent(new Event("input", { bubbles: true }));
+    field.dispatchEvent(new Event("change", { bubbles: true }));
+    return field;
+  },
+
+  /** @param {string} src */
+  loadScript: (src) =>
+    new Promise((onload, onerror) => document.head.append(Object.assign(document.createElement("script"), { src, onload, onerror }))),
+
+  /** Connects the page's WebSockets to a path of its origin, instead of its configured server. @param {string} path */
+  redirectWebSockets(path) {
+    globalThis.WebSocket = class extends WebSocket {
+      constructor(_, protocols) {
+        super(`ws://${location.host}${path}`, protocols);
+      }
+    };
+  },
+});

@@ -1,0 +1,22 @@
+// Operates the web client of spreed-webrtc.
+/* global probe */
+
+globalThis.adapter = {
+  // As on a first visit, the page joins without a name.
+  async join(name) {
+    await probe.until("body[class*=roomType]");
+    await this.rename(name);
+  },
+  async rename(name) {
+    if (!document.querySelector(".withSettings")) await probe.click("[ng-model='layout.settings']");
+    await probe.type("#settings [ng-model='user.displayName']", name);
+    await probe.click("[ng-click='layout.settings=false']");
+  },
+  async say(text) {
+    await probe.type(".chat.with_pictures textarea", text);
+    await probe.click(".chat.with_pictures [ng-click='submit()']");
+  },
+  chat: () => probe.all(".chat .message").map((e) => e.textContent),
+  nameOf: (video) => video.parentElement.querySelector(".peerLabel")?.textContent,
+  dialog: () => document.querySelector(".modal-body")?.textContent,
+};
