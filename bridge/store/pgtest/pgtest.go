@@ -38,6 +38,11 @@ var ErrMissing = errors.New("postgresql is missing: install Debian's package (ap
 
 // Start starts a server and waits until it accepts connections.
 func Start(ctx context.Context) (*Server, error) {
+	return startWith(ctx, rand.Text(), []string{"initdb", "-U", "postgres", "-A", "scram-sha-256", "--pwfile", "password", "--locale=C", "-E", "UTF8"})
+}
+
+// startWith starts a server whose data directory the given command creates.
+func startWith(ctx context.Context, password string, create []string) (*Server, error) {
 	bin, err := findBinaries()
 	if err != nil {
 		return nil, err
@@ -46,8 +51,8 @@ func Start(ctx context.Context) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{dir: dir, pass: rand.Text()}
-	if err := s.start(ctx, bin); err != nil {
+	s := &Server{dir: dir, pass: password}
+	if err := s.start(ctx, bin, create); err != nil {
 		log, _ := os.ReadFile(filepath.Join(dir, "log")) // there may be none yet
 		err = fmt.Errorf("postgres: %w\n%s", err, log)
 		_ = s.Close()
@@ -104,7 +109,7 @@ func unprivileged() (*syscall.Credential, error) {
 	return nil, errors.New("cannot drop root privileges: neither the user postgres nor the user nobody exists")
 }
 
-func (s *Server) start(ctx context.Context, bin string) error {
+func (s *Server) start(ctx context.Context, bin string, create []string) error {
 	who, err := unprivileged()
 	if err != nil {
 		return err
@@ -122,11 +127,10 @@ func (s *Server) start(ctx context.Context, bin string) error {
 	}
 	as := &syscall.SysProcAttr{Credential: who}
 	data := filepath.Join(s.dir, "data")
-	initdb := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", "postgres", "-A", "scram-sha-256",
-		"--pwfile", secret, "--locale=C", "-E", "UTF8", "--no-sync")
-	initdb.SysProcAttr, initdb.Dir = as, s.dir
-	if out, err := initdb.CombinedOutput(); err != nil {
-		return fmt.Errorf("initdb: %w\n%s", err, out)
+	cmd := exec.CommandContext(ctx, filepath.Join(bin, create[0]), append(create[1:], "-D", data, "--no-sync")...)
+	cmd.SysProcAttr, cmd.Dir = as, s.dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", create[0], err, out)
 	}
 	// Another program may take the port between the probe and the start.
 	for range 5 {
