@@ -12,7 +12,6 @@ import (
 
 // The namespace is private, so addresses and ports are fixed. A node or a page adds its number to a port.
 const (
-	mediaIP    = "192.0.2.1"
 	mediaPort  = 7000
 	originPort = 7010
 	httpPort   = 8080
@@ -28,7 +27,7 @@ func setUpNetwork(t *testing.T) {
 		"link add lan type veth peer name void",
 		"link set lan addrgenmode none up",
 		"link set void addrgenmode none up",
-		"address add " + mediaIP + "/24 dev lan",
+		"address add 192.0.2.1/24 dev lan",
 		"neighbour add 192.0.2.254 lladdr 02:00:00:00:00:01 dev lan",
 		"route add default via 192.0.2.254",
 		"route add default via 192.0.2.254 table 7",

@@ -127,7 +127,7 @@ func (n *process) callAdmin(method, path string, in, out any) error {
 
 // start runs the node, and waits until it is ready.
 func (n *process) start() {
-	media := fmt.Sprint(mediaIP, ":", mediaPort+n.number)
+	media := loopback(mediaPort + n.number)
 	cmd := exec.Command(*binary, "serve", "--dev", "--cluster-node", n.name(), "--media-udp", media, "--media-tcp", media,
 		"--http-listen", n.addr(), "--admin-listen", loopback(adminPort+n.number),
 		"--cluster-bind", loopback(gossipPort+n.number), "--cluster-link-listen", loopback(linkPort+n.number))
