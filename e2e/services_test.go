@@ -49,10 +49,9 @@ func startWithAllServices(t *testing.T) *node.Node {
 	})
 	return node.Start(t, node.Options{Config: func(c *config.Config) {
 		c.Traces.Endpoint, c.Traces.SampleRatio = collector.URL, 1
-		// The events of all meetings would saturate SQLite on a busy host. The hall has an event under any -run.
+		// The hall has an event under any -run.
 		c.Rooms = []config.Room{{Name: "hall"}}
-		reported := []string{"hall", t.Name() + " ahoy-*"}
-		c.Webhooks = []notify.Webhook{{URL: collector.URL + "/webhook", Secret: apiSecret, Rooms: reported}}
+		c.Webhooks = []notify.Webhook{{URL: collector.URL + "/webhook", Secret: apiSecret}}
 		c.Transcripts.Dir, c.Recorder.Dir = transcripts, t.TempDir()
 		for _, d := range driver.Dialects() {
 			c.Transcripts.Dialects = append(c.Transcripts.Dialects, d.Name)

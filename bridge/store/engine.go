@@ -26,7 +26,8 @@ import (
 // engine holds the differences between SQLite and PostgreSQL.
 type engine struct {
 	name          string
-	read, write   *sql.DB         // the same pool for PostgreSQL
+	read, write   *sql.DB // the same pool for PostgreSQL
+	queues        writeQueues
 	snapshot      *sql.TxOptions  // options of a read-only transaction
 	forUpdate     string          // suffix of a SELECT that locks its rows
 	migrationLock string          // a statement that excludes other migrations until the transaction ends
@@ -97,6 +98,7 @@ func openSQLite(path string) (engine, error) {
 		return e, err
 	}
 	e.write.SetMaxOpenConns(1)
+	e.queues = newWriteQueues()
 	if e.read, err = sql.Open("sqlite", dsn("query_only(1)")); err != nil {
 		return e, err
 	}

@@ -41,6 +41,7 @@ type DB struct {
 	newer  []string // names of the applied migrations that this version lacks
 	failed atomic.Uint64
 	again  atomic.Uint64
+	waited atomic.Uint64 // in queues.all
 
 	sharesPool bool // the pool's size follows the number of nodes
 }
@@ -188,7 +189,7 @@ type Stats struct {
 
 // Stats returns the current metrics.
 func (db *DB) Stats() Stats {
-	s := Stats{Engine: db.name, Again: db.again.Load(), Failed: db.failed.Load()}
+	s := Stats{Engine: db.name, Waited: db.waited.Load(), Again: db.again.Load(), Failed: db.failed.Load()}
 	handles := []*sql.DB{db.write}
 	if db.read != db.write {
 		handles = append(handles, db.read)
@@ -211,6 +212,11 @@ const maxAttempts = 5
 func (db *DB) writeTx(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	db.waited.Add(uint64(len(db.queues.all)))
+	if err := db.queues.all.enter(ctx); err != nil {
+		return db.wrapError(what, err)
+	}
+	defer db.queues.all.leave()
 	write := func(ctx context.Context, tx *sql.Tx) error {
 		used := db.crypt.active.Load()
 		if err := f(ctx, tx); err != nil {

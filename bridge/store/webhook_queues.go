@@ -57,7 +57,7 @@ func enqueueWebhooks(ctx context.Context, tx *sql.Tx, room bridge.RoomID, q pers
 
 // Take implements persist.Webhooks.
 func (s webhooks) Take(ctx context.Context, receiver string, hold time.Duration, limit int) (due []persist.WebhookBatch, all persist.WebhookBacklog, err error) {
-	err = s.writeTx(ctx, "webhook", func(ctx context.Context, tx *sql.Tx) error {
+	err = s.writeTxAfter(ctx, s.queues.webhookProgress, "webhook", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := s.nowMicros(ctx, tx)
 		if err != nil {
 			return err
@@ -102,7 +102,7 @@ func readWebhookEvents(ctx context.Context, tx *sql.Tx, b *persist.WebhookBatch,
 
 // Finish implements persist.Webhooks. It deletes a queue that has become empty.
 func (s webhooks) Finish(ctx context.Context, b persist.WebhookBatch, done int, pause time.Duration) error {
-	return s.writeTx(ctx, "webhook", func(ctx context.Context, tx *sql.Tx) error {
+	return s.writeTxAfter(ctx, s.queues.webhookProgress, "webhook", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := s.nowMicros(ctx, tx)
 		if err != nil {
 			return err

@@ -23,7 +23,7 @@ const endedRoomLife = 10 * time.Minute
 
 // Update implements persist.Webhooks.
 func (s webhooks) Update(ctx context.Context, room bridge.RoomID, own string, change func(*persist.ReportedRoom) error) (lost int, err error) {
-	err = s.writeTx(ctx, "webhook", func(ctx context.Context, tx *sql.Tx) error {
+	err = s.writeTxAfter(ctx, s.queues.webhookEvents, "webhook", func(ctx context.Context, tx *sql.Tx) error {
 		r, err := s.lockReportedRoom(ctx, tx, room, own)
 		if err != nil {
 			return err
