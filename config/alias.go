@@ -2,9 +2,11 @@ package config
 
 import (
 	"os"
+	"reflect"
 	"strings"
 
 	"github.com/spf13/pflag"
+	yaml "go.yaml.in/yaml/v3"
 )
 
 // The section transcripts has a second released name.
@@ -34,4 +36,15 @@ func (in *layers) givenFlag(path string) *pflag.Flag {
 		}
 	}
 	return nil
+}
+
+// repeatsAliasedSection reports whether a file has the same section under both names, as WriteJSON prints it.
+func repeatsAliasedSection(file, alias *yaml.Node) bool {
+	for i := 0; i+1 < len(file.Content); i += 2 {
+		if file.Content[i].Value == aliasedSection {
+			var first, second any
+			return file.Content[i+1].Decode(&first) == nil && alias.Decode(&second) == nil && reflect.DeepEqual(first, second)
+		}
+	}
+	return false
 }

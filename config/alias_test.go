@@ -1,6 +1,7 @@
 package config
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -22,5 +23,23 @@ func TestTranscriptsHaveTwoNames(t *testing.T) {
 	}
 	if _, err := Load(Options{File: file(t, "transcripts: {taps: 1}\nrecording: {taps: 2}")}); err == nil || !strings.Contains(err.Error(), "set twice") {
 		t.Errorf("both names in one file: %v", err)
+	}
+}
+
+func TestJSONHasBothNamesAndLoads(t *testing.T) {
+	l, err := Load(Options{File: file(t, "transcripts: {taps: 7}")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text strings.Builder
+	var shown struct{ Config, Origins map[string]json.RawMessage }
+	l.WriteJSON(&text)
+	json.Unmarshal([]byte(text.String()), &shown)
+	if shown.Origins["recording.taps"] == nil || shown.Origins["transcripts.taps"] == nil || shown.Config["recording"] == nil {
+		t.Fatal(&text)
+	}
+	both, _ := json.Marshal(shown.Config)
+	if l, err := Load(Options{File: file(t, string(both))}); err != nil || l.Transcripts.Taps != 7 {
+		t.Errorf("the output as a file: %v", err)
 	}
 }

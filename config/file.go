@@ -105,6 +105,9 @@ func (r *reader) section(n *yaml.Node, fields []field, path string, into map[str
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i], n.Content[i+1]
 		if path == "" && key.Value == sectionAlias {
+			if repeatsAliasedSection(n, value) {
+				continue
+			}
 			key.Value = aliasedSection
 		}
 		at := join(path, key.Value)

@@ -23,13 +23,24 @@ type levelHandler struct {
 }
 
 func newLevelHandler(c config.Log, w io.Writer) levelHandler {
-	o := &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: maskInternalRoom}
+	o := &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: replaceLogAttr}
 	h := levelHandler{Handler: slog.NewTextHandler(w, o), levels: &atomic.Pointer[map[string]slog.Level]{}}
 	if c.Format == "json" || c.Format == "auto" && !isTerminal(w) {
 		h.Handler = slog.NewJSONHandler(w, o)
 	}
 	h.setLevels(c)
 	return h
+}
+
+// repeatedNode is a value of remote_node that replaceLogAttr has already repeated.
+type repeatedNode string
+
+// replaceLogAttr repeats remote_node under its other released key, peer, and masks room names.
+func replaceLogAttr(groups []string, a slog.Attr) slog.Attr {
+	if a.Key == "remote_node" && a.Value.Kind() == slog.KindString {
+		return slog.Group("", a.Key, repeatedNode(a.Value.String()), "peer", a.Value)
+	}
+	return maskInternalRoom(groups, a)
 }
 
 // maskInternalRoom keeps the secret part of an internal room's name out of the log.
