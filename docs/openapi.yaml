@@ -238,6 +238,14 @@ paths:
       responses:
         "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Revoked"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/users/restore:
+    post:
+      operationId: restoreUser
+      summary: "Undo the latest revocation of a user's codes, links and PINs; 404 if there is none"
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Restore"}}}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Restored"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/nodes:
     get:
       operationId: listNodes
@@ -1022,6 +1030,36 @@ components:
         at: {type: string, format: date-time, description: Logins up to this time are invalid.}
         undated_until: {type: string, format: date-time}
         other_versions: {type: array, items: {type: string}, description: Nodes that run another version and may ignore the revocation.}
+        credentials: {type: array, items: {$ref: "#/components/schemas/Credential"}}
+        incomplete: {type: boolean, description: "The change is complete, but the list of credentials is not."}
+    Restore:
+      type: object
+      additionalProperties: false
+      required: [user]
+      properties:
+        user: {type: string}
+        earlier: {type: boolean, description: "If the latest revocation is already undone, undo the one before it."}
+    Restored:
+      type: object
+      additionalProperties: false
+      required: [user, undone, credentials]
+      properties:
+        user: {type: string}
+        undone: {type: string, format: date-time, description: The time of the revocation.}
+        remaining: {type: string, format: date-time, description: "The time of an earlier revocation, which still applies."}
+        credentials: {type: array, items: {$ref: "#/components/schemas/Credential"}}
+        incomplete: {type: boolean, description: "The change is complete, but the list of credentials is not."}
+    Credential:
+      description: "A code, link or PIN, without its secret."
+      type: object
+      additionalProperties: false
+      required: [room, id, kind]
+      properties:
+        room: {type: string}
+        title: {type: string, description: Of the room or its meeting.}
+        id: {type: string, description: The ID of its grant.}
+        kind: {type: string, enum: [invitation, pin]}
+        holder: {type: string, description: Of a mailed link or a personal PIN.}
     Peer:
       type: object
       additionalProperties: false

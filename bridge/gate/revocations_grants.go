@@ -2,8 +2,10 @@ package gate
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
@@ -86,6 +88,24 @@ func (r *Revocations) RevokedAt(ctx context.Context, issuer string) (time.Time, 
 	return rec.At, err
 }
 
+// RestoreIssuer moves an issuer's revocation back to an earlier time, so that the grants which it has issued since are
+// valid again. The zero time restores all of them.
+func (r *Revocations) RestoreIssuer(ctx context.Context, issuer string, earlier time.Time) error {
+	rec, expires := revocation{At: earlier}, time.Now().Add(revocationLife)
+	if !earlier.IsZero() {
+		rec.UndatedUntil = expires
+	}
+	data, err := json.Marshal(rec)
+	if err != nil {
+		return err
+	}
+	if err := r.tickets().Put(ctx, grantTicket(issuer), data, expires); err != nil {
+		return err
+	}
+	r.cacheRevoked(issuer, rec)
+	return r.tickets().Put(ctx, generationTicket, []byte(rand.Text()), expires)
+}
+
 func (r *Revocations) revokeGrantFor(ctx context.Context, id bridge.GrantID, life time.Duration) error {
 	if r == nil || id == "" {
 		return nil
@@ -144,15 +164,17 @@ func (r *Revocations) loadGrant(ctx context.Context, name string) (revocation, e
 		defer r.mu.Unlock()
 		return r.revoked[name], err
 	}
-	if !rec.At.IsZero() {
-		r.cacheRevoked(name, rec)
-	}
+	r.cacheRevoked(name, rec)
 	return rec, nil
 }
 
 func (r *Revocations) cacheRevoked(name string, rec revocation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if rec.At.IsZero() { // never revoked, or restored
+		delete(r.revoked, name)
+		return
+	}
 	if len(r.revoked) >= maxKnownRevoked {
 		clear(r.revoked)
 	}

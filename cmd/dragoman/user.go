@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -11,7 +13,8 @@ import (
 
 func userCommand() *cobra.Command {
 	c := &cobra.Command{Use: "user", Short: "Manage users' sessions through the admin API"}
-	c.AddCommand(userRevoke(nodeFlags(c)))
+	target := nodeFlags(c)
+	c.AddCommand(userRevoke(target), userRestore(target))
 	return c
 }
 
@@ -20,7 +23,8 @@ issued to the user until now. The user can log in again: to prevent that, first 
 the account at its source.
 
 Without --logins-only, it also revokes the invitation codes and PINs that the user has issued, and
-the user's own mailed links and personal PINs.
+the user's own mailed links and personal PINs. It lists them, and "dragoman user restore" makes
+them valid again.
 
 USER starts with the source of the account, and is case-sensitive:
 
@@ -62,6 +66,10 @@ func userRevoke(n *adminTarget) *cobra.Command {
 				if len(r.OtherVersions) > 0 {
 					t.row("warning: these nodes run another version and may ignore the revocation: " + strings.Join(r.OtherVersions, ", "))
 				}
+				if !loginsOnly && r.List != nil { // an older node sends no list, and cannot restore
+					writeCredentials(t, "revoked", r.Credentials)
+					t.row("to restore the codes, links and PINs, run: dragoman user restore " + r.User)
+				}
 			})
 		},
 	}
@@ -69,4 +77,53 @@ func userRevoke(n *adminTarget) *cobra.Command {
 	c.Flags().BoolVar(&loginsOnly, "logins-only", false, "keep the user's codes, links and PINs, as after a password change")
 	outputFlag(c, &output)
 	return c
+}
+
+const userRestoreHelp = `Undoes the latest "dragoman user revoke" for the user's codes, links and PINs, and lists them.
+Credentials that were deleted, replaced or revoked in another way stay invalid, as do the user's
+earlier logins and tokens. The user's personal PINs get their previous digits again.`
+
+func userRestore(n *adminTarget) *cobra.Command {
+	var (
+		output  string
+		earlier bool
+	)
+	c := &cobra.Command{
+		Use: "restore USER", Short: "Make a revoked user's codes, links and PINs valid again", Args: cobra.ExactArgs(1),
+		Long: userRestoreHelp, Example: "  dragoman user restore file:ann", ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(c *cobra.Command, args []string) error {
+			client, err := n.client()
+			if err != nil {
+				return err
+			}
+			r, err := client.Restore(c.Context(), admin.Restore{User: args[0], Earlier: earlier})
+			if err != nil {
+				return err
+			}
+			return writeOutput(c, output, r, func(t *table) {
+				t.row("undid the revocation of " + r.Undone.Format(time.RFC3339) + "; the logins of " + r.User + " stay revoked")
+				writeCredentials(t, "restored", r.Credentials)
+				if !r.Remaining.IsZero() {
+					t.row("the revocation of " + r.Remaining.Format(time.RFC3339) + " still applies; --earlier undoes it too")
+				}
+			})
+		},
+	}
+	c.Flags().BoolVar(&earlier, "earlier", false, "if the latest revocation is already undone, undo the one before it")
+	outputFlag(c, &output)
+	return c
+}
+
+func writeCredentials(t *table, verb string, all admin.Credentials) {
+	t.row(verb + " any links to recordings that the user has shared")
+	t.row(verb + " codes, links and PINs of rooms: " + strconv.Itoa(len(all.List)))
+	if len(all.List) > 0 {
+		t.row("ROOM", "TITLE", "KIND", "ID", "HOLDER")
+	}
+	for _, c := range all.List {
+		t.row(string(c.Room), cmp.Or(c.Title, "-"), string(c.Kind), string(c.ID), cmp.Or(c.Holder, "-"))
+	}
+	if all.Incomplete {
+		t.row(`warning: all are ` + verb + `, but the list is incomplete; "dragoman room access ROOM" shows those of a room`)
+	}
 }

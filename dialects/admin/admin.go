@@ -71,10 +71,6 @@ type Config struct {
 	Reload func(ctx context.Context) (Reloaded, error)
 	// Pending compares this node's configuration with its sources. It may be nil.
 	Pending func() Pending
-	// Revoke invalidates a user's logins on all nodes; see gate.Revocations.Revoke. It may be nil.
-	Revoke func(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error)
-	// RevokeLogins is Revoke without the user's grants. It may be nil.
-	RevokeLogins func(ctx context.Context, user bridge.UserID, undated time.Duration) (time.Time, error)
 	// Access issues, lists and revokes grants. It is nil without a database.
 	Access *access.Host
 	// Peerings is the federation with LiveKit. It may be nil.
@@ -160,6 +156,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"POST /api/v1/nodes/reload":                     d.reload,
 		"GET /api/v1/nodes/pending":                     d.pending,
 		"POST /api/v1/users/revoke":                     d.revokeUser,
+		"POST /api/v1/users/restore":                    d.restoreUser,
 		"POST /api/v1/rooms/{room}/move":                d.move,
 		"GET /api/v1/peerings":                          d.peerings,
 		"POST /api/v1/rooms":                            d.create,

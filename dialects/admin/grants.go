@@ -55,23 +55,31 @@ func (d *Dialect) listGrants(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	entries, err := d.cfg.Access.ListGrants(r.Context(), room)
+	entries, err := d.listEntries(r.Context(), room)
 	if err != nil {
 		return err
 	}
 	out := Grants{Grants: []Grant{}}
+	for _, e := range entries {
+		out.Grants = append(out.Grants, grantOf(e))
+	}
+	writeJSON(w, http.StatusOK, out)
+	return nil
+}
+
+// listEntries returns a room's grants, with the recipients of mailed links as their holders.
+func (d *Dialect) listEntries(ctx context.Context, room bridge.RoomID) ([]access.Entry, error) {
+	entries, err := d.cfg.Access.ListGrants(ctx, room)
 	recipients := map[bridge.GrantID]string{}
 	for _, e := range entries {
 		if e.Mail != "" {
 			recipients[persist.Invite{Code: mailed.Code(d.env.IDs, room, e.Mail)}.Grant().ID] = e.Mail
 		}
 	}
-	for _, e := range entries {
-		e.Holder = cmp.Or(e.Holder, recipients[e.ID])
-		out.Grants = append(out.Grants, grantOf(e))
+	for i, e := range entries {
+		entries[i].Holder = cmp.Or(e.Holder, recipients[e.ID])
 	}
-	writeJSON(w, http.StatusOK, out)
-	return nil
+	return entries, err
 }
 
 func (d *Dialect) revokeGrant(w http.ResponseWriter, r *http.Request) error {

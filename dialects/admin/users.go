@@ -9,7 +9,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
-	"dragoman/dialects/internal/mailed"
 )
 
 // DefaultRefuseUndated is the default of Revoke.RefuseUndated.
@@ -35,6 +34,7 @@ type Revoked struct {
 	UndatedUntil time.Time `json:"undated_until"` // credentials without an issue time are refused until then
 	// OtherVersions names the nodes that run another version and may not enforce revocations.
 	OtherVersions []string `json:"other_versions"`
+	Credentials
 }
 
 // validate checks the request and returns RefuseUndated.
@@ -62,22 +62,57 @@ func (d *Dialect) revokeUser(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	revoke := d.cfg.Revoke
-	if in.LoginsOnly {
-		revoke = d.cfg.RevokeLogins
-	}
-	if revoke == nil {
+	if d.cfg.Access == nil {
 		return bridge.Errorf(bridge.NotSupported, "this node cannot revoke logins")
 	}
-	at, err := revoke(r.Context(), bridge.UserID(in.User), undated)
-	if err == nil && !in.LoginsOnly && d.env.Store != nil {
-		err = mailed.RevokeLinks(r.Context(), d.env, bridge.UserID(in.User))
+	ctx, user := context.WithoutCancel(r.Context()), bridge.UserID(in.User) // a lost client must not leave links valid
+	at, err := d.env.Revocations.RevokeLogins(ctx, user, undated)
+	ended := Credentials{List: []Credential{}}
+	if err == nil && !in.LoginsOnly {
+		ended, err = d.revokeCredentials(ctx, user)
 	}
 	if err != nil {
 		return err
 	}
-	d.log.Info("logins revoked", "user", in.User, "logins_only", in.LoginsOnly)
-	writeJSON(w, http.StatusOK, Revoked{User: in.User, At: at.UTC(), UndatedUntil: at.Add(undated).UTC(), OtherVersions: d.otherVersions(r.Context())})
+	d.log.Info("logins revoked", "user", in.User, "logins_only", in.LoginsOnly, "credentials", len(ended.List))
+	writeJSON(w, http.StatusOK, Revoked{
+		User: in.User, At: at.UTC(), UndatedUntil: at.Add(undated).UTC(), OtherVersions: d.otherVersions(r.Context()), Credentials: ended,
+	})
+	return nil
+}
+
+// Restore is the request to undo the latest revocation of a user's codes, links and PINs. Logins stay revoked.
+type Restore struct {
+	User string `json:"user"`
+	// Earlier allows the request although the latest revocation is already undone. It then undoes the one before.
+	Earlier bool `json:"earlier,omitempty"`
+}
+
+// Restored is the response to Restore.
+type Restored struct {
+	User      string    `json:"user"`
+	Undone    time.Time `json:"undone"`             // the time of the revocation
+	Remaining time.Time `json:"remaining,omitzero"` // the time of an earlier revocation, which still applies
+	Credentials
+}
+
+func (d *Dialect) restoreUser(w http.ResponseWriter, r *http.Request) error {
+	var in Restore
+	if err := readJSON(w, r, &in); err != nil {
+		return err
+	}
+	if _, err := (Revoke{User: in.User}).validate(); err != nil {
+		return err
+	}
+	if d.cfg.Access == nil {
+		return bridge.Errorf(bridge.NotSupported, "this node cannot restore credentials")
+	}
+	out, err := d.restoreCredentials(context.WithoutCancel(r.Context()), in)
+	if err != nil {
+		return err
+	}
+	d.log.Info("credentials restored", "user", in.User, "credentials", len(out.List))
+	writeJSON(w, http.StatusOK, out)
 	return nil
 }
 

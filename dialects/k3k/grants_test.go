@@ -291,7 +291,8 @@ func TestRevokedInviteeLosesPINAndLink(t *testing.T) {
 		call, err := pins.Identify(ctx, s.Env, gus.id, bridge.Secret(gus.pin))
 		must(s.t, err)
 		s.Revoke("test:gus")
-		must(s.t, mailed.RevokeLinks(ctx, s.Env, "test:gus"))
+		_, revoking := mailed.RevokeLinks(ctx, s.Env, "test:gus", time.Now())
+		must(s.t, revoking)
 		s.kicks(guest)
 		if s.Env.Revocations.CheckGrant(ctx, call.Grant) == nil {
 			s.t.Error("the grant of a running call is still valid")

@@ -87,6 +87,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"Assignment": admin.Assignment{}, "StreamKeyRequest": admin.StreamKeyRequest{}, "StreamKey": admin.StreamKey{}, "StreamKeys": admin.StreamKeys{},
 		"BreakoutMessage": admin.BreakoutMessage{}, "RecordingLinkRequest": admin.RecordingLinkRequest{},
 		"DialIn": admin.DialIn{}, "DialInRequest": admin.DialInRequest{},
+		"Restore": admin.Restore{}, "Restored": admin.Restored{}, "Credential": admin.Credential{},
 
 		"Node": admin.Node{}, "Drain": admin.Drain{},
 		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Pending": admin.Pending{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
@@ -261,6 +262,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("GET /api/v1/rooms/{room}/dial-in", "", 200)
 	c.call("DELETE /api/v1/rooms/{room}/dial-in", "", 204)
 	c.call("POST /api/v1/users/revoke", `{"user": "file:ann"}`, 200)
+	c.call("POST /api/v1/users/restore", `{"user": "file:ann"}`, 200)
 	c.call("GET /api/v1/nodes/pending", "", 200)
 	c.call("POST /api/v1/nodes/reload", `{}`, 200)
 	c.call("POST /api/v1/nodes/drain", `{"on": false}`, 204)

@@ -92,28 +92,6 @@ func RevokeAll(ctx context.Context, env dialects.Env, room bridge.RoomID, by per
 	return err
 }
 
-// RevokeLinks revokes the links that were mailed to a user.
-func RevokeLinks(ctx context.Context, env dialects.Env, user bridge.UserID) error {
-	id := persist.AccountOf(user)
-	address, err := AddressOf(ctx, env.Store.Accounts(), persist.Attendee{Account: id})
-	if err != nil || address == "" {
-		return err
-	}
-	q := persist.Query{Viewer: id, Mail: address, Limit: 100}
-	for {
-		page, err := env.Store.Meetings().List(ctx, q)
-		for _, e := range page.Entries {
-			err := RevokeInvite(ctx, env, Code(env.IDs, e.Room.Spec.ID, address), persist.AccountID{})
-			if err != nil && bridge.CodeOf(err) != bridge.NotFound {
-				return err
-			}
-		}
-		if q.After = page.Next; err != nil || q.After == "" {
-			return err
-		}
-	}
-}
-
 // IsRevoked reports whether an attendee's account was revoked after the invitation. Mails then contain no credential.
 func IsRevoked(ctx context.Context, env dialects.Env, m persist.Meeting, a persist.Attendee) (bool, error) {
 	account, err := AccountOf(ctx, env.Store.Accounts(), a)

@@ -1,0 +1,100 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/dialects/internal/mailed"
+)
+
+// credentialListTime bounds the listing for a user with thousands of rooms, so that the client gets its response.
+const credentialListTime = 5 * time.Second
+
+// Credentials lists the codes, links and PINs that a request has revoked or restored. Links to recordings are not
+// stored, so they cannot be listed.
+type Credentials struct {
+	List       []Credential `json:"credentials"`
+	Incomplete bool         `json:"incomplete,omitempty"` // only the list, not the change
+}
+
+// Credential is a code, link or PIN, without its secret.
+type Credential struct {
+	Room   bridge.RoomID    `json:"room"`
+	Title  string           `json:"title,omitempty"` // of the room or its meeting
+	ID     bridge.GrantID   `json:"id"`
+	Kind   bridge.GrantKind `json:"kind"`
+	Holder string           `json:"holder,omitempty"`
+}
+
+// revocationScope describes the credentials that one revocation of a user ends.
+type revocationScope struct {
+	user         bridge.UserID
+	address      string
+	after, until time.Time      // the period in which the user has issued them
+	links        []bridge.Grant // mailed to the user
+}
+
+// covers reports whether the user has issued a grant in the period, or holds it as a personal PIN.
+func (s revocationScope) covers(g bridge.Grant) bool {
+	if strings.Contains(g.Issuer, bridge.AccountIssuer(s.user)) {
+		return g.Issued.After(s.after) && !g.Issued.After(s.until)
+	}
+	held := g.Holder == string(s.user) || s.address != "" && strings.EqualFold(g.Holder, s.address)
+	return held && g.Kind == bridge.GrantPIN
+}
+
+func (d *Dialect) listCredentials(ctx context.Context, s revocationScope) Credentials {
+	ctx, cancel := context.WithTimeout(ctx, credentialListTime)
+	defer cancel()
+	titles, err := d.titlesOfOwnRooms(ctx, s.user)
+	err = cmp.Or(err, mailed.VisitMeetings(ctx, d.env, s.user, func(m persist.Meeting, address string) error {
+		titles[m.Room.Spec.ID], s.address = m.Title, address
+		return nil
+	}))
+	grants := s.links
+	for _, room := range slices.Sorted(maps.Keys(titles)) {
+		if err == nil {
+			grants, err = d.appendCovered(ctx, grants, room, s)
+		}
+	}
+	if err != nil {
+		d.log.Warn("could not list all credentials of a user", "user", string(s.user), "err", err)
+	}
+	out := Credentials{List: []Credential{}, Incomplete: err != nil}
+	for _, g := range grants {
+		out.List = append(out.List, Credential{Room: g.Room, Title: titles[g.Room], ID: g.ID, Kind: g.Kind, Holder: g.Holder})
+	}
+	return out
+}
+
+func (d *Dialect) titlesOfOwnRooms(ctx context.Context, user bridge.UserID) (map[bridge.RoomID]string, error) {
+	titles := map[bridge.RoomID]string{}
+	for offset := 0; ; {
+		page, all, err := d.store.Rooms().List(ctx, persist.AccountOf(user), offset, 100)
+		for _, r := range page {
+			titles[r.Spec.ID] = r.Spec.Title
+		}
+		if offset += len(page); err != nil || len(page) == 0 || offset >= all {
+			return titles, err
+		}
+	}
+}
+
+// appendCovered appends a room's grants that are in the scope and otherwise valid.
+func (d *Dialect) appendCovered(ctx context.Context, grants []bridge.Grant, room bridge.RoomID, s revocationScope) ([]bridge.Grant, error) {
+	entries, err := d.listEntries(ctx, room)
+	for _, e := range entries {
+		withoutUser := e.Grant
+		withoutUser.Issuer = strings.ReplaceAll(e.Issuer, bridge.AccountIssuer(s.user), "")
+		if s.covers(e.Grant) && !e.Expired() && d.env.Revocations.CheckGrant(ctx, withoutUser) == nil {
+			grants = append(grants, e.Grant)
+		}
+	}
+	return grants, err
+}
