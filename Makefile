@@ -8,6 +8,7 @@ LINT    := GOLANGCI_LINT_CACHE=$(CURDIR)/bin/lint $(GO) tool -modfile=.ci/lint/g
 FUZZ    ?= 10s
 LIVEKIT := bin/livekit-server
 PREVIOUS := bin/dragoman-4e2bb01
+RELEASES := bin/dragoman-8fd3ada $(PREVIOUS)
 LIVEKIT_JS := e2e/browser/livekit/node_modules/livekit-client/dist/livekit-client.umd.js
 AXE_JS  := e2e/browser/axe/node_modules/axe-core/axe.min.js
 AGENTS_JS := e2e/agents/worker/node_modules/.package-lock.json
@@ -54,7 +55,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox postgresql iproute2 nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(PREVIOUS) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox postgresql iproute2 nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -89,9 +90,9 @@ $(LIVEKIT): e2e/livekitd/go.mod
 	@echo "building a LiveKit server, which takes some minutes the first time"
 	$(GO) build -C e2e/livekitd -o $(CURDIR)/$@ github.com/livekit/livekit-server/cmd/server
 
-$(PREVIOUS): # the previous release, from this repository's history
-	mkdir -p bin/_previous && git archive $(@:bin/dragoman-%=%) | tar -x -C bin/_previous
-	$(GO) build -C bin/_previous -buildvcs=false -o $(CURDIR)/$@ ./cmd/dragoman; status=$$?; rm -rf bin/_previous; exit $$status
+$(RELEASES): # from this repository's history
+	mkdir -p bin/_$(@F) && git archive $(@:bin/dragoman-%=%) | tar -x -C bin/_$(@F)
+	$(GO) build -C bin/_$(@F) -buildvcs=false -o $(CURDIR)/$@ ./cmd/dragoman; status=$$?; rm -rf bin/_$(@F); exit $$status
 
 # npm ci installs exactly the versions in the lock file.
 $(LIVEKIT_JS): e2e/browser/livekit/package-lock.json | npm

@@ -36,10 +36,9 @@ const (
 
 // site is one server of a federation, with real connections.
 type site struct {
-	door     guest.Door
-	admin    string         // empty for a LiveKit server
-	node     *realnode.Node // nil unless it runs in this process
-	previous bool           // it runs the previous release
+	door  guest.Door
+	admin string         // empty for a LiveKit server
+	node  *realnode.Node // nil unless it runs in this process
 }
 
 var quietSDK = sync.OnceFunc(quiet.SDK)

@@ -43,6 +43,6 @@ dialects: [{name: livekit, keys: [{key: %s, secret: %s}]}]
 		return json.Unmarshal(data, &ports) == nil
 	})
 	testFederation(t, site{
-		door: guest.Door{URL: "ws://" + ports.HTTP + "/livekit", Key: siteKey, Secret: siteSecret}, admin: "http://" + ports.Admin, previous: true,
+		door: guest.Door{URL: "ws://" + ports.HTTP + "/livekit", Key: siteKey, Secret: siteSecret}, admin: "http://" + ports.Admin,
 	})
 }

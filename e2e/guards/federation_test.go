@@ -32,9 +32,7 @@ func testFederation(t *testing.T, far site) {
 			cases["locked"], cases["banned"], cases["waiting"], cases["revoked"] = testLocked, testBanned, testWaiting, testRevoked
 			cases["breakout"] = testBreakout
 		}
-		if !home.previous { // it announces no recorder client
-			cases["recorded"] = func(m meeting, home, other site) { testRecorded(m, home, other, home == near) }
-		}
+		cases["recorded"] = func(m meeting, home, other site) { testRecorded(m, home, other, home == near) }
 		for name, run := range cases {
 			t.Run(direction+"/"+name, func(t *testing.T) {
 				t.Parallel()
@@ -108,17 +106,15 @@ func testWaiting(m meeting, home, other site) {
 	m.hears(piet, "Winnie")
 	m.hears(winnie, "Piet")
 	m.expectExcluded(winnie, piet, eve)
-	if !other.previous && piet.Times(guest.Told{What: guest.Said, Text: liveText}) != 1 {
+	if piet.Times(guest.Told{What: guest.Said, Text: liveText}) != 1 {
 		m.Error("Piet did not get the message as a public one")
 	}
 	m.request(home, http.MethodPost, "/admit", admin.Admit{Participant: m.find(home, "Eve")}, nil)
 	m.hears(eve, "Winnie")
-	if !home.previous {
-		m.identity(winnie, "Eve")
-		eve.Leave()
-		m.until("Eve to leave", func() bool { return len(winnie.Named("Eve")) == 0 })
-		m.hears(m.join(other, "Eve"), "Winnie")
-	}
+	m.identity(winnie, "Eve")
+	eve.Leave()
+	m.until("Eve to leave", func() bool { return len(winnie.Named("Eve")) == 0 })
+	m.hears(m.join(other, "Eve"), "Winnie")
 }
 
 // A participant whose grant is revoked also leaves the other server.
@@ -127,28 +123,22 @@ func testRevoked(m meeting, home, other site) {
 	name := "eve-" + m.room // the revocation applies to all rooms
 	m.join(home, name)
 	m.identity(piet, name)
-	if home.previous {
-		m.request(home, http.MethodPost, "/kick", admin.Kick{Participant: m.find(home, name)}, nil)
-	} else {
-		var list struct{ Grants []admin.Grant }
-		m.request(home, http.MethodGet, "/grants", nil, &list)
-		grant := list.Grants[slices.IndexFunc(list.Grants, func(g admin.Grant) bool { return g.Holder == name })]
-		m.request(home, http.MethodDelete, "/grants/"+string(grant.ID), nil, nil)
-	}
+	var list struct{ Grants []admin.Grant }
+	m.request(home, http.MethodGet, "/grants", nil, &list)
+	grant := list.Grants[slices.IndexFunc(list.Grants, func(g admin.Grant) bool { return g.Holder == name })]
+	m.request(home, http.MethodDelete, "/grants/"+string(grant.ID), nil, nil)
 	m.until("Eve to leave", func() bool { return len(piet.Named(name)) == 0 })
 }
 
-// A remote participant stays in the main room. The previous release moves it, so it loses the main room.
+// A remote participant stays in the main room.
 func testBreakout(m meeting, home, other site) {
-	winnie, piet := m.open(home, other)
+	m.open(home, other)
 	eve := m.join(other, "Eve")
 	m.hears(eve, "Winnie")
 	var out admin.Breakouts
 	group := admin.GroupSpec{Name: "group", Participants: []bridge.ParticipantID{m.find(home, "Eve")}}
 	m.request(home, http.MethodPost, "/breakouts", admin.OpenBreakouts{Groups: []admin.GroupSpec{group}}, &out)
-	if home.previous {
-		m.expectExcluded(winnie, piet, eve)
-	} else if len(out.Unmoved) != 1 {
+	if len(out.Unmoved) != 1 {
 		m.Errorf("the unmoved participants are %+v", out.Unmoved)
 	}
 }

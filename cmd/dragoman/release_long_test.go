@@ -1,0 +1,197 @@
+//go:build long && !race
+
+package main
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"mime/quotedprintable"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+
+	"golang.org/x/crypto/bcrypt"
+)
+
+// make test-long builds the releases.
+const previousRelease, release030, release040 = "../../bin/dragoman-4e2bb01", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
+
+var recordRelease = flag.Bool("record-release", false, "write the previous release's answers, and its data if that is missing")
+
+// TestPreviousReleaseAnswers compares this build with the running release, and the release with its recorded answers.
+func TestPreviousReleaseAnswers(t *testing.T) {
+	if _, err := os.Stat(previousData + "data"); err != nil && *recordRelease {
+		recordData(t)
+	}
+	was := collectAnswers(t, previousRelease)
+	for step, a := range was {
+		if a.refusal != "" {
+			t.Fatalf("the release refuses %s: %s", step, a.refusal)
+		}
+	}
+	checkCoverage(t, was)
+	if *recordRelease {
+		writeJSONFile(t, previousData+"answers.json", was)
+	}
+	reportBreaks(t, "answers.json is outdated", was, recordedAnswers(t))
+	reportBreaks(t, "break", was, collectAnswers(t, thisBuild))
+}
+
+// The benchmark needs real time, so the gate omits it.
+func TestPreviousReleaseBench(t *testing.T) {
+	t.Setenv(runMain, "1") // it runs the program again
+	bench := func(binary string) answers {
+		n := &installation{T: t, binary: binary, answers: answers{}, vars: map[string]string{"scenario": "1 publisher to 50"}}
+		if r := n.ask("dragoman bench -o json --duration 1s --scenario $scenario"); !r.accepted {
+			t.Fatal(r)
+		}
+		return n.answers
+	}
+	reportBreaks(t, "break", bench(previousRelease), bench(os.Args[0]))
+}
+
+// TestKnownBreaksAreFound compares two releases whose differences are known.
+func TestKnownBreaksAreFound(t *testing.T) {
+	was := collectAnswers(t, release030)
+	found := strings.Join(findBreaks(was, collectAnswers(t, release040)), "\n")
+	t.Log("\n" + found)
+	contains(t, found, "config show -o json: .config.recording is gone", ".config.cluster.catch_up.bytes was number, is string")
+
+	remaining := strings.Join(findBreaks(was, collectAnswers(t, thisBuild)), "\n") + "\n"
+	if strings.Count(remaining, "\n") != strings.Count(remaining, "was number, is string") {
+		t.Errorf("this build differs from 0.3.0 in more than the form of sizes:\n%s", remaining)
+	}
+}
+
+// TestPreviousReleaseRollback changes between the release and this build on one data directory, during meetings.
+func TestPreviousReleaseRollback(t *testing.T) {
+	for name, binaries := range map[string][2]string{"release": {previousRelease, thisBuild}, "build": {thisBuild, previousRelease}} {
+		t.Run("written by the "+name, func(t *testing.T) {
+			n := newInstallation(t)
+			n.writeData(binaries[0])
+			for _, binary := range []string{binaries[1], binaries[0]} {
+				n.start(binary)
+				if n.useData(); n.Failed() {
+					n.Fatalf("failed with the binary %q", binary)
+				}
+				n.stop()
+			}
+		})
+	}
+}
+
+func writeJSONFile(t *testing.T, name string, v any) {
+	data, err := json.MarshalIndent(v, "", " ")
+	if err == nil {
+		err = os.WriteFile(name, append(data, '\n'), 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func recordData(t *testing.T) {
+	n := newInstallation(t)
+	local := maps.Clone(n.vars)
+	n.writeData(previousRelease)
+	n.check(os.CopyFS(previousData+"data", os.DirFS(n.vars["data"])))
+	maps.DeleteFunc(n.vars, func(name, _ string) bool { return local[name] != "" || name == "http" || name == "cookie" })
+	writeJSONFile(t, previousData+"manifest.json", n.vars)
+}
+
+// writeData starts a node, creates the data that useData expects, and stops the node during three meetings.
+func (n *installation) writeData(binary string) {
+	hash, _ := bcrypt.GenerateFromPassword([]byte("open sesame"), bcrypt.MinCost)
+	var users []byte
+	for _, name := range []string{"jane", "joe", "rex"} {
+		users = fmt.Appendf(users, "%s:%s %[1]s Doe <%[1]s@example.org>\n", name, hash)
+	}
+	n.check(os.WriteFile(n.expand("$data/users"), users, 0o600))
+	n.start(binary)
+	n.scheduleMeeting()
+	n.recordHall()
+	n.holdMeetings()
+	n.stop()
+}
+
+func (n *installation) scheduleMeeting() {
+	signIn := func(user string) string {
+		n.vars["cookie"] = n.do(`POST /lobby/home/api/session {"user": "` + user + `", "password": "open sesame"}`).cookie
+		return n.vars["cookie"]
+	}
+	createCode := func(room string) string {
+		return path.Base(n.do("POST /lobby/home/api/rooms/" + room + "/links {}").get("url"))
+	}
+	n.vars["signedOut"] = signIn("joe")
+	n.do("DELETE /lobby/home/api/session")
+	signIn("rex")
+	n.vars["revokedHostCode"] = createCode(n.do(`POST /lobby/home/api/rooms {"title": "Former team"}`).get("room"))
+	n.do("dragoman user revoke file:rex")
+
+	n.vars["janeCookie"] = signIn("jane")
+	n.vars["planning"] = n.do(`POST /lobby/home/api/meetings {"title": "Planning", "zone": "Europe/Berlin",
+		"starts": "2099-01-05T09:00:00Z", "ends": "2099-01-05T10:00:00Z", "invitees": ["gus@example.org", "joe@example.org"]}`).get("room")
+	n.vars["hostCode"] = createCode("$planning")
+	number := n.do("GET /api/v1/rooms/$planning/dial-in")
+	n.vars["dialInID"], n.vars["roomPIN"] = number.get("id"), number.get("pin")
+	for n.vars["gusPIN"] == "" || n.vars["joePIN"] == "" {
+		select {
+		case m := <-n.mails:
+			text, _ := io.ReadAll(quotedprintable.NewReader(strings.NewReader(m.Data)))
+			if found := regexp.MustCompile(`(?s)/invite/([\w-]{36}).*?personal PIN: (\d{10})`).FindStringSubmatch(string(text)); found != nil {
+				name := strings.TrimSuffix(m.To, "@example.org")
+				n.vars[name+"Code"], n.vars[name+"PIN"] = found[1], found[2]
+			}
+		case <-n.deadline().Done():
+			n.Fatal("an invitation with a link and a PIN is missing")
+		}
+	}
+}
+
+func (n *installation) recordHall() {
+	rita := n.publish("Rita", "hall", "")
+	n.check(rita.Say(n.deadline(), "", "said before the upgrade"))
+	n.vars["recording"] = n.do(`POST /api/v1/recorder {"room": "hall"}`).get("id")
+	n.await("GET /api/v1/recorder/$recording", `"active"`)
+	n.vars["call"] = n.await("GET /api/v1/history?name=rita", "Rita").get("records.0.id")
+	n.do("dragoman recorder stop $recording")
+	n.await("GET /api/v1/recorder/$recording", `"complete"`)
+	n.vars["recordingSum"] = fmt.Sprintf("%x", sha256.Sum256([]byte(n.do("GET /api/v1/recorder/$recording/files/mix.ogg").text)))
+	n.vars["playerKey"] = n.do(`POST /api/v1/recorder/$recording/links {"valid_for": "438000h"}`).get("key")
+	n.check(rita.Leave(n.deadline()))
+}
+
+func (n *installation) holdMeetings() {
+	n.do(`POST /api/v1/rooms {"id": "board", "keep": true, "waiting_room": true, "password": "open sesame"}`)
+	for name, moderator := range map[string]bool{"guestLink": false, "revokedLink": false, "moderatorLink": true} {
+		n.vars[name] = n.do(fmt.Sprintf(`POST /api/v1/rooms/board/links {"valid_for": "0", "moderator": %t}`, moderator)).get("key")
+	}
+	n.do(`POST /api/v1/rooms/board/links/revoke {"key": "$revokedLink"}`)
+	mona := n.visit("snapshot", "Mona", `"room": "board", "password": "$moderatorLink"`)
+	tabs := map[string]lobbyTab{}
+	for _, name := range []string{"Ada", "Ben", "Eve", "Kim", "Walt"} {
+		tabs[name] = n.visit("waiting", name, `"room": "board", "password": "$guestLink"`)
+		if name != "Walt" {
+			n.do("dragoman room admit board " + name)
+			wait(n.T, "the admission", func() bool { return tabs[name].request(`"type": "hand"`).get("data.error") == "" })
+		}
+	}
+	tabs["Ada"].request(`"type": "consent", "on": false`)
+	n.find("board", "Ben")
+	mona.request(`"type": "promote", "target": "$Ben"`)
+	n.do("dragoman room ban board Eve")
+	n.do("dragoman room kick board Kim")
+
+	n.do(`POST /api/v1/rooms {"id": "locked", "password": "open sesame"}`)
+	n.visit("snapshot", "Ida", `"room": "locked", "password": "open sesame"`)
+	n.do("dragoman room lock locked")
+
+	n.publish("Cleo", "hall", "")
+	n.do("dragoman room mute hall Cleo")
+}
