@@ -31,11 +31,22 @@ type RoomRecord struct {
 	// Retired is the last state of a copy that has ended because it was empty. It applies only to copies that were running
 	// then. With nil, Replace leaves the stored one.
 	Retired *Checkpoint
+	// Keep is set for Replace by a room with Spec.Keep.
+	Keep bool
 
 	// Replace ignores these fields.
+	Kept    *Checkpoint     // the Lasting part of a configured room's checkpoint, which other rooms of its name do not replace
 	Foreign bool            // another cluster has written Checkpoint, so it is not from a copy of this room
 	Rekeyed Stamp           // when the passwords of the stored room last changed
 	Secrets map[Role]Secret // those passwords
+}
+
+// findKept returns the last checkpoint of the name's room with Spec.Keep, or nil.
+func (rec RoomRecord) findKept() *Checkpoint {
+	if c := rec.Checkpoint; c != nil && c.Spec.Keep {
+		return c
+	}
+	return rec.Kept
 }
 
 // FindEnd returns the last event of a membership that a moderator's decision has ended, or nil.
@@ -70,20 +81,24 @@ type Checkpoint struct {
 	Created     time.Time    `json:"created,omitzero"`
 	Joined      time.Time    `json:"joined,omitzero"` // time of the meeting's first join
 	Decided     Decisions    `json:"decided,omitzero"`
+	Ends        *time.Time   `json:"ends,omitempty"` // by the time limit or SetEnd; zero: none; nil: Spec.Ends
 }
 
+// KeptCheckpointLife is how long the bans and the lock of a room with Spec.Keep outlast its last run.
+const KeptCheckpointLife = 400 * 24 * time.Hour
+
 const (
-	checkpointLife     = time.Hour            // after a longer outage, the meeting is over
-	keptCheckpointLife = 400 * 24 * time.Hour // for the bans and the lock of a room with Spec.Keep
-	checkpointRefresh  = 10 * time.Minute
+	checkpointLife    = time.Hour // after a longer outage, the meeting is over
+	checkpointRefresh = 10 * time.Minute
 )
 
-// restricts reports whether losing the checkpoint would change a participant's access, role, consent or group.
+// restricts reports whether losing the checkpoint would change a participant's access, role, consent or group, or
+// the meeting's end.
 func (c Checkpoint) restricts() bool {
 	matters := func(a Attendance) bool {
 		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions()
 	}
-	if c.Locked || len(c.Banned)+len(c.Sent) > 0 || c.Breakouts != nil || slices.ContainsFunc(c.Attendances, matters) {
+	if c.Locked || len(c.Banned)+len(c.Sent) > 0 || c.Breakouts != nil || c.Ends != nil || slices.ContainsFunc(c.Attendances, matters) {
 		return true
 	}
 	d := c.Decided // another copy of the room may lack these
@@ -97,7 +112,7 @@ func (s Spec) needsCheckpoint() bool {
 
 func (c Checkpoint) expiry(now time.Time) time.Time {
 	if c.Spec.Keep {
-		return now.Add(keptCheckpointLife)
+		return now.Add(KeptCheckpointLife)
 	}
 	if ends := c.Spec.Ends; !ends.IsZero() && ends.Before(now.Add(checkpointLife)) {
 		return ends
@@ -109,6 +124,7 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 func (r *room) checkpoint() Checkpoint {
 	c := Checkpoint{Spec: r.spec, Locked: r.locked, Banned: listKeys(r.banned), Sent: listKeys(r.sentToWaiting), ForcedMutes: r.listMutes()}
 	c.Created, c.Joined, c.Decided = r.created, r.firstJoin, r.decided
+	c.Ends = r.meetingEnd()
 	if c.Attendances = r.listAttendances(); r.breakouts.IsOpen() {
 		c.Breakouts = r.breakouts
 	}
@@ -134,7 +150,12 @@ func (c Checkpoint) current() Checkpoint {
 	if time.Since(c.Saved) <= checkpointLife {
 		return c
 	}
-	return Checkpoint{Spec: c.Spec, Created: c.Created, Decided: c.Decided, Banned: c.Banned, Locked: c.Locked && len(c.Rejoining) == 0}
+	return c.Lasting()
+}
+
+// Lasting returns the part of a checkpoint that outlasts a meeting.
+func (c Checkpoint) Lasting() Checkpoint {
+	return Checkpoint{Spec: c.Spec, Saved: c.Saved, Created: c.Created, Decided: c.Decided, Banned: c.Banned, Locked: c.Locked && len(c.Rejoining) == 0}
 }
 
 // restoreRecord initializes a new room from the store. The caller has chosen the Spec.
@@ -146,6 +167,8 @@ func (r *room) restoreRecord(rec RoomRecord) {
 	cp.epoch.Store(rec.Epoch)
 	if cp.loaded, cp.stored = true, c != nil; c != nil && c.belongsTo(r.spec) {
 		r.restore(*c)
+	} else if kept := rec.findKept(); kept != nil && (r.spec.Keep || r.spec.Inherits) {
+		r.restore(kept.Lasting())
 	}
 	if rec.Retired != nil {
 		r.created = Stamp(rec.Retired.Saved.UnixNano()).after(r.created)
@@ -157,6 +180,9 @@ func (r *room) restoreRecord(rec RoomRecord) {
 // restore applies the checkpoint of a room's previous instance.
 func (r *room) restore(c Checkpoint) {
 	c = c.current()
+	if !r.restoreTimeLimit(c) {
+		c = c.Lasting()
+	}
 	// The values of a definition must not count as a moderator's decisions.
 	if r.decided = c.Decided; c.Spec.Settings != r.spec.Settings {
 		r.decided.Settings = nil

@@ -15,6 +15,7 @@ const checkpointRetry = 2 * time.Second
 type checkpointer struct {
 	store Checkpoints
 	room  *room
+	keep  bool          // Spec.Keep
 	wake  chan struct{} // capacity 1
 	done  chan struct{}
 	epoch atomic.Int64 // of the record that the room has last written or merged
@@ -35,7 +36,7 @@ func (l *Local) newCheckpointer(r *room) *checkpointer {
 	if !l.hasCheckpoints(r.spec) {
 		return nil
 	}
-	return &checkpointer{store: l.cfg.Checkpoints, room: r, wake: make(chan struct{}, 1), done: make(chan struct{})}
+	return &checkpointer{store: l.cfg.Checkpoints, room: r, keep: r.spec.Keep, wake: make(chan struct{}, 1), done: make(chan struct{})}
 }
 
 // put queues a checkpoint; one without restrictions deletes the stored one. The returned function,
@@ -151,7 +152,7 @@ func (cp *checkpointer) write(ctx context.Context) error {
 }
 
 func (cp *checkpointer) replace(ctx context.Context, rec RoomRecord, c Checkpoint) error {
-	rec.Closed = c.Decided.Closed
+	rec.Closed, rec.Keep = c.Decided.Closed, cp.keep
 	if c.Saved = time.Now(); c.restricts() {
 		rec.Checkpoint = &c
 	}
@@ -302,6 +303,7 @@ func (r *room) lastCheckpoint(rec RoomRecord) Checkpoint {
 	case len(c.Attendances) > 0:
 		return Checkpoint{Spec: c.Spec, Created: c.Created, Banned: c.Banned, Decided: c.Decided}
 	}
+	c.Joined, c.Ends = time.Time{}, nil
 	return c
 }
 

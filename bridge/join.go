@@ -58,6 +58,8 @@ type JoinRequest struct {
 	// Person is the name of the person for whom this client joins, if Name differs from it, as for a second connection
 	// that sends a screen.
 	Person string
+	// Removed is set by the Host if the room has left the configuration. Only the persons of its meeting can join then.
+	Removed bool
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

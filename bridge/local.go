@@ -165,7 +165,7 @@ func (l *Local) storesChat(s Spec) bool { return l.cfg.History != nil && s.Keep 
 
 // loadHistory returns the chat messages that earlier processes stored for a room.
 func (l *Local) loadHistory(ctx context.Context, s Spec) ([]Said, error) {
-	if !l.storesChat(s) {
+	if l.cfg.History == nil || s.KeepChat == 0 || !s.Keep && !s.Inherits {
 		return nil, nil
 	}
 	return l.cfg.History.Last(ctx, s.ID, s.KeepChat)

@@ -261,6 +261,9 @@ func (r *room) decideWaiting(m, old *member, a admission) error {
 // addOrResume adds a new member or, with req.Again, resumes the member with the same id for a client that has
 // moved from another node.
 func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
+	if req.Removed && !a.trusted && r.isNewcomer(m) {
+		return ErrRoomRemoved()
+	}
 	if !req.Again {
 		return r.addMember(m, a, req.New)
 	}

@@ -243,6 +243,9 @@ type Spec struct {
 	Realm Realm `json:"realm,omitempty"` // empty: derived from Creator when the room is created
 	// DefinedSecrets are the Secrets of the room's definition, which participants cannot remove. The room sets them.
 	DefinedSecrets map[Role]Secret `json:"-"`
+
+	// Inherits makes a room without Keep start with the chat and the bans that a room with Keep has left under its name.
+	Inherits bool `json:"inherits,omitempty"`
 }
 
 // Creator identifies the client that creates a room, by user and address.
@@ -285,6 +288,8 @@ type Info struct {
 
 	RemoteRecording bool // with Recording: only a federated server records
 	RemoteBans      bool // the room has banned a participant of a federated server
+
+	Keep bool // see Spec.Keep; false if the room's owner runs an older version
 }
 
 // Remaining returns how long the room has before its end, and false when it has
