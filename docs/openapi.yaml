@@ -6,7 +6,7 @@ paths:
   /api/v1/rooms:
     get:
       operationId: listRooms
-      summary: "List the rooms, except unlisted ones"
+      summary: "List the running, configured and kept rooms, except unlisted ones"
       responses:
         "200":
           description: OK.
@@ -37,6 +37,28 @@ paths:
     delete:
       operationId: closeRoom
       summary: "Close a room, and delete it if it was kept"
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  /api/v1/removed-rooms:
+    get:
+      operationId: listRemovedRooms
+      summary: List the data of the rooms that have left the configuration
+      responses:
+        "200":
+          description: OK.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [rooms]
+                properties:
+                  rooms: {type: array, items: {$ref: "#/components/schemas/RoomData"}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/removed-rooms/{room}":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    delete:
+      operationId: purgeRoom
+      summary: Delete the data of a removed room; 409 if the room is defined or running
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/card":
     parameters: [{$ref: "#/components/parameters/room"}]
@@ -683,6 +705,8 @@ components:
       properties:
         id: {type: string}
         node: {type: string, description: "The node that runs the room, in a cluster."}
+        stopped: {type: boolean, description: "The room is configured or stored, and opens with the next join."}
+        restored: {$ref: "#/components/schemas/RoomData"}
         title: {type: string}
         about: {type: string}
         members: {type: integer, description: "Participants, without hidden and waiting ones."}
@@ -1005,6 +1029,28 @@ components:
       properties:
         taken: {type: array, items: {type: string}, description: Changed keys that now apply.}
         restart: {type: array, items: {type: string}, description: Changed keys that need a restart.}
+        rooms:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [room, change]
+            properties:
+              room: {type: string}
+              change: {type: string, enum: [added, changed, removed]}
+              data: {$ref: "#/components/schemas/RoomData"}
+              note: {type: string, description: Why the change does not apply fully yet.}
+    RoomData:
+      type: object
+      description: The stored data that a removed room has left, or that a new room has taken over.
+      additionalProperties: false
+      required: [room, messages, bans, locked, federated]
+      properties:
+        room: {type: string}
+        messages: {type: integer}
+        bans: {type: integer, description: One person can have several entries.}
+        locked: {type: boolean}
+        federated: {type: boolean, description: The room has peerings from the admin API.}
     Pending:
       type: object
       additionalProperties: false
@@ -1013,6 +1059,18 @@ components:
         invalid: {type: boolean, description: The configuration cannot be loaded.}
         reload: {type: array, items: {type: string}, description: Changed keys that a reload applies.}
         restart: {type: array, items: {type: string}, description: Changed keys that need a restart.}
+        differing_rooms:
+          type: array
+          description: The configured rooms on which the running nodes disagree.
+          items:
+            type: object
+            additionalProperties: false
+            required: [room, nodes, others]
+            properties:
+              room: {type: string}
+              nodes: {type: array, items: {type: string}, description: The nodes whose definition applies.}
+              others: {type: array, items: {type: string}, description: "The nodes with another definition, or none."}
+        unknown_nodes: {type: array, items: {type: string}, description: Nodes whose version does not publish its configured rooms.}
     Revoke:
       type: object
       additionalProperties: false

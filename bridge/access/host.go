@@ -28,8 +28,7 @@ type Config struct {
 	Store Store
 	// Revocations ends the sessions of revoked grants. The caller runs it.
 	Revocations *gate.Revocations
-	// ConfiguredSpec returns a configured room's spec, or nil. It may be nil.
-	ConfiguredSpec func(context.Context, bridge.RoomID) *bridge.Spec
+	Configured  Configured // may be nil
 	// AcceptsClients reports whether the drain state allows a client to join a room. It may be nil.
 	AcceptsClients func(context.Context, bridge.RoomID) bool
 }
@@ -63,7 +62,7 @@ func New(c Config) *Host {
 	h.keyHistory.Store(new(keyHistory))
 	c.Revocations.Guard(c.Local)
 	c.Local.CheckGrants(h.checkGrant)
-	c.Local.ResolveSpecs(h.specForJoin)
+	c.Local.ResolveSpecs(h.specForMove)
 	return h
 }
 
@@ -72,10 +71,10 @@ func (h *Host) acceptsClients(ctx context.Context, room bridge.RoomID) bool {
 }
 
 func (h *Host) configuredSpec(ctx context.Context, room bridge.RoomID) *bridge.Spec {
-	if h.cfg.ConfiguredSpec == nil {
+	if h.cfg.Configured == nil {
 		return nil
 	}
-	return h.cfg.ConfiguredSpec(ctx, room)
+	return h.cfg.Configured.FindSpec(ctx, room)
 }
 
 func errDraining() error {
@@ -84,7 +83,7 @@ func errDraining() error {
 
 // Lookup implements bridge.Host.
 func (h *Host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error) {
-	info, err := h.Host.Lookup(ctx, id)
+	info, err := h.lookUpRunning(ctx, id)
 	if bridge.CodeOf(err) != bridge.NotFound {
 		return info, err
 	}
@@ -153,18 +152,6 @@ func (h *Host) bind(ctx context.Context, g bridge.Grant, secret bridge.Secret, r
 	return err
 }
 
-// ForgetRoom deletes the chat and the bans that a removed room has left, so that the next room of its name starts
-// without them. It does nothing for a configured or stored room.
-func (h *Host) ForgetRoom(ctx context.Context, id bridge.RoomID) error {
-	if s, err := h.definedSpec(ctx, id); s != nil || err != nil {
-		return err
-	}
-	if err := h.stored.History().Clear(ctx, id); err != nil {
-		return err
-	}
-	return h.stored.Checkpoints().Delete(ctx, id)
-}
-
 // joinOrOpen joins a room, and opens it from the right spec if it is not running.
 func (h *Host) joinOrOpen(ctx context.Context, req bridge.JoinRequest) (_ *bridge.Session, err error) {
 	// Dialects use hidden sessions in internal rooms on behalf of clients that have already joined.
@@ -175,17 +162,23 @@ func (h *Host) joinOrOpen(ctx context.Context, req bridge.JoinRequest) (_ *bridg
 	if !h.acceptsClients(ctx, req.Room) {
 		return nil, errDraining()
 	}
+	running, removed, err := h.checkRunning(ctx, req.Room)
+	if err != nil {
+		return nil, err
+	}
+	req.Removed = removed
 	if req.Kind.Hidden() && !req.Grant.ReplacesPassword() { // such clients only observe running rooms
 		return h.Host.Join(ctx, req)
 	}
 	// A running room is joined without the store, and without the client's spec: the room may end meanwhile.
 	requested := req.Create
-	if _, err := h.Host.Lookup(ctx, req.Room); err == nil {
+	if running {
 		req.Create = nil
 		if s, err := h.Host.Join(ctx, req); bridge.CodeOf(err) != bridge.NotFound {
 			return s, err
 		}
 	}
+	req.Removed = false
 	if req.Create, err = h.specForJoin(ctx, req.Room, requested); err != nil {
 		return nil, err
 	}
@@ -204,6 +197,11 @@ func (h *Host) specForJoin(ctx context.Context, id bridge.RoomID, requested *bri
 // clientSpec marks a spec as a client's. If the operator has issued invitation codes for the name,
 // it replaces the client's access rules.
 func (h *Host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) (bridge.Spec, error) {
+	if c := h.cfg.Configured; c != nil {
+		if err := c.CheckName(ctx, id); err != nil {
+			return s, err
+		}
+	}
 	s.Creator.Client = true
 	if s.Invited {
 		s.Realm = cmp.Or(s.Realm, bridge.TokenRealm) // the dispatch rules of older versions name none

@@ -2,6 +2,7 @@ package persist
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"dragoman/bridge"
@@ -29,9 +30,18 @@ func (r StoredRoom) Realm() bridge.Realm {
 	return AccountRealm(r.Creator)
 }
 
+// Info returns the public state of the room while it does not run.
+func (r StoredRoom) Info() bridge.Info {
+	info := r.Spec.Info()
+	info.Realm, info.Created = r.Realm(), r.Created
+	return info
+}
+
 // Rooms stores room definitions.
 type Rooms interface {
 	Create(ctx context.Context, r StoredRoom) error
+	// UndoCreate removes a room that could not be opened. The data that its name had before stays.
+	UndoCreate(ctx context.Context, id bridge.RoomID) error
 	Get(ctx context.Context, id bridge.RoomID) (StoredRoom, error)
 	// List returns the rooms that an account created, oldest first, and their total number. It returns at most
 	// limit rooms, and never more than 100.
@@ -40,4 +50,41 @@ type Rooms interface {
 	Change(ctx context.Context, id bridge.RoomID, change func(*StoredRoom) error) (StoredRoom, error)
 	// Delete removes a room with its meetings, invites and history.
 	Delete(ctx context.Context, id bridge.RoomID) error
+}
+
+// ListKeptRooms returns the operator's stored rooms. With an error, it returns those that it has read.
+func ListKeptRooms(ctx context.Context, rooms Rooms) (kept []StoredRoom, err error) {
+	const pageSize = 100
+	for offset := 0; ; offset += pageSize {
+		page, all, err := rooms.List(ctx, AccountID{}, offset, pageSize)
+		for _, r := range page {
+			if r.Spec.Keep {
+				kept = append(kept, r)
+			}
+		}
+		if err != nil || offset+pageSize >= all {
+			return kept, err
+		}
+	}
+}
+
+// RoomData counts the stored data of an operator's room. The JSON form is that of the admin API.
+type RoomData struct {
+	Room      bridge.RoomID `json:"room"`
+	Messages  int           `json:"messages"`
+	Bans      int           `json:"bans"` // a user and an address count separately
+	Locked    bool          `json:"locked"`
+	Federated bool          `json:"federated"` // it has peerings from the admin API
+}
+
+// String describes the data for an operator.
+func (d RoomData) String() string {
+	text := fmt.Sprintf("chat messages: %d, bans: %d", d.Messages, d.Bans)
+	if d.Locked {
+		text += ", locked"
+	}
+	if d.Federated {
+		text += ", federated"
+	}
+	return text
 }

@@ -46,7 +46,7 @@ func encodeCheckpoint(c bridge.Checkpoint, scope string) ([]byte, error) {
 }
 
 // convertSecrets converts between secrets, which are encoded as "redacted", and plain strings.
-func convertSecrets[To, From ~string](from map[bridge.Role]From) map[bridge.Role]To {
+func convertSecrets[To, From ~string | ~[]byte](from map[bridge.Role]From) map[bridge.Role]To {
 	to := make(map[bridge.Role]To, len(from))
 	for role, secret := range from {
 		to[role] = To(secret)

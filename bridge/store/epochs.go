@@ -35,6 +35,11 @@ func (s checkpoints) Read(ctx context.Context, room bridge.RoomID) (rec bridge.R
 				return err
 			}
 		}
+		if rec.Checkpoint == nil || !rec.Checkpoint.Spec.Keep {
+			if rec.Kept, _, err = s.loadKept(ctx, tx, room); err != nil {
+				return err
+			}
+		}
 		if rec.Rekeyed != 0 {
 			if rec.Secrets, err = s.loadSecrets(ctx, tx, room); errors.Is(err, sql.ErrNoRows) {
 				rec.Rekeyed, err = 0, nil
@@ -71,6 +76,9 @@ func (s checkpoints) Replace(ctx context.Context, room bridge.RoomID, rec bridge
 			if err := s.put(ctx, tx, s.retiredHash(room), *rec.Retired, expires); err != nil {
 				return err
 			}
+		}
+		if err := s.updateKept(ctx, tx, room, rec); err != nil {
+			return err
 		}
 		if rec.Checkpoint == nil {
 			return s.deleteCheckpoint(ctx, tx, room)

@@ -225,6 +225,13 @@ func (s fallbackRooms) Get(ctx context.Context, id bridge.RoomID) (persist.Store
 	return r.entry(id).Room, nil
 }
 
+// List implements persist.Rooms.
+func (s fallbackRooms) List(ctx context.Context, creator persist.AccountID, offset, limit int) ([]persist.StoredRoom, int, error) {
+	ctx, cancel := s.f.limitQuery(ctx)
+	defer cancel()
+	return s.rooms.List(ctx, creator, offset, limit)
+}
+
 // Meetings implements persist.Store.
 func (f *Fallback) Meetings() persist.Meetings { return fallbackMeetings{meetings{f.DB}, f} }
 

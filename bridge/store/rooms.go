@@ -199,12 +199,20 @@ func (s rooms) Delete(ctx context.Context, id bridge.RoomID) error {
 	return s.writeTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) error { return s.deleteAndCloseRoom(ctx, tx, id) })
 }
 
+// UndoCreate implements persist.Rooms.
+func (s rooms) UndoCreate(ctx context.Context, id bridge.RoomID) error {
+	return s.writeTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) error {
+		_, err := tx.ExecContext(ctx, `DELETE FROM rooms WHERE id = $1`, string(id))
+		return err
+	})
+}
+
 // deleteRoom deletes a room and all rows that refer to it.
 func (db *DB) deleteRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) error {
 	if err := db.deleteCheckpoint(ctx, tx, id); err != nil {
 		return err
 	}
-	if _, err := tx.ExecContext(ctx, `DELETE FROM chats WHERE room = $1`, string(id)); err != nil {
+	if err := db.deleteRoomData(ctx, tx, id); err != nil {
 		return err
 	}
 	// The operator's keys must not admit to a later room of the same name. An application deletes its own.

@@ -65,6 +65,8 @@ func tables() []table {
 		{name: "call_terms", impersonal: "derived from call_records, and deleted with them"},
 		{name: "erasures", impersonal: "hashes of users, guests' names and call records, for a day"},
 		{name: "cluster_members", transient: true, impersonal: "nodes"},
+		{name: "room_definitions", impersonal: "names of the operator's rooms"},
+		{name: "node_rooms", transient: true, encrypted: []encryptedColumn{{"body", "id", "node rooms "}}, impersonal: "the operator's rooms"},
 		{name: "open_nodes", transient: true, impersonal: "nodes"},
 		{name: "room_epochs", transient: true, impersonal: "a counter per room"},
 		{name: "leases", transient: true, impersonal: "nodes"},

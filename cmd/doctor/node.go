@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"dragoman/config"
 	"dragoman/config/textfile"
 	"dragoman/dialects"
+	"dragoman/dialects/admin"
 )
 
 // checkNode reports whether a node is running, and records that for the later checks.
@@ -57,7 +59,20 @@ func checkPending(ctx context.Context, c *checkup) (found []Finding) {
 		found = append(found, Finding{what, "warn", "is out of date: " + strings.Join(pending.Restart, ", "), "restart the node; a reload does not apply these keys"})
 	}
 	if len(found) == 0 {
-		return []Finding{{what, "ok", "is up to date", ""}}
+		found = []Finding{{what, "ok", "is up to date", ""}}
+	}
+	return append(found, compareRooms(pending)...)
+}
+
+// compareRooms reports the configured rooms on which the cluster's nodes disagree.
+func compareRooms(pending admin.Pending) (found []Finding) {
+	const what = "rooms"
+	for _, r := range pending.DifferingRooms {
+		text := fmt.Sprintf("%s differs or is missing on %s; the definition of %s applies", r.Room, strings.Join(r.Others, ", "), strings.Join(r.Nodes, ", "))
+		found = append(found, Finding{what, "warn", text, "give all nodes the same rooms, and reload them"})
+	}
+	if nodes := strings.Join(pending.UnknownNodes, ", "); nodes != "" {
+		found = append(found, Finding{what, "warn", "not compared with the older version on " + nodes, "finish the upgrade before you remove or rename a room"})
 	}
 	return found
 }

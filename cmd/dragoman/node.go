@@ -99,7 +99,8 @@ func nodeReload(n *adminTarget) *cobra.Command {
 	c := &cobra.Command{
 		Use: "reload", Short: "Reload a node's configuration", Args: cobra.NoArgs,
 		Long: "Reloads the configuration and the cluster key file of the node at --url, like SIGHUP. Prints which\n" +
-			"changes were applied and which need a restart. An invalid configuration changes nothing.",
+			"changes were applied and which need a restart, and the rooms that were added, changed and removed.\n" +
+			"An invalid configuration changes nothing.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			client, err := n.client()
 			if err != nil {
@@ -115,6 +116,9 @@ func nodeReload(n *adminTarget) *cobra.Command {
 				}
 				for _, key := range r.Taken {
 					t.row("applied", key)
+				}
+				for _, room := range r.Rooms {
+					t.row("room "+room.Change, strings.TrimSuffix(string(room.Room)+": "+room.Details(), ": "))
 				}
 				for _, key := range r.Restart {
 					t.row("needs a restart", key)

@@ -55,7 +55,7 @@ func (t *adminTarget) client() (*ctl.Client, error) {
 func roomCommand() *cobra.Command {
 	c := &cobra.Command{Use: "room", Short: "Manage rooms through the admin API"}
 	t := nodeFlags(c)
-	c.AddCommand(roomList(t), roomShow(t), roomCreate(t), roomClose(t), roomCard(t),
+	c.AddCommand(roomList(t), roomShow(t), roomCreate(t), roomClose(t), roomCard(t), roomRemoved(t), roomPurge(t),
 		roomAccess(t), roomInvite(t), roomLink(t), roomDialIn(t), roomAdmit(t), roomBan(t), roomUnban(t),
 		roomKick(t), roomMute(t, false), roomMute(t, true), roomLock(t, true), roomLock(t, false), roomMove(t), roomPeer(t), roomUnpeer(t), roomPeerings(t))
 	return c
@@ -127,6 +127,12 @@ func writeRoom(t *table, r admin.Room) {
 	if r.Ends != nil {
 		t.row("ends", r.Ends.Local().Format(time.DateTime))
 	}
+	if r.Stopped {
+		t.row("running", "no; the next join opens it")
+	}
+	if r.Restored != nil {
+		t.row("restored", r.Restored.String())
+	}
 	if len(r.Participants)+len(r.Hidden) == 0 {
 		return
 	}
@@ -173,6 +179,9 @@ func roomCreate(n *adminTarget) *cobra.Command {
 			r, err := client.Create(c.Context(), spec)
 			if err != nil {
 				return err
+			}
+			if r.Restored != nil && r.Restored.Messages > r.KeepChat {
+				c.PrintErrf("warning: the room shows only %d of its %d stored chat messages (--keep-chat)\n", r.KeepChat, r.Restored.Messages)
 			}
 			for _, text := range spec.Warnings() {
 				c.PrintErrln("warning:", text)

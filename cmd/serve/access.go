@@ -11,7 +11,7 @@ import (
 // startAccess applies the definitions of rooms and the stored credentials to all joins.
 func startAccess(ctx context.Context, s *Server) error {
 	s.access = access.New(access.Config{
-		Rooms: s.allRooms(), Local: s.rooms, Store: s.db.fallback, Revocations: s.db.revoked, ConfiguredSpec: s.configured.findConfiguredSpec,
+		Rooms: s.allRooms(), Local: s.rooms, Store: s.db.fallback, Revocations: s.db.revoked, Configured: s.configured,
 		AcceptsClients: s.drainer.acceptsClients,
 	})
 	s.life.spawn(func(ctx context.Context) {
@@ -19,9 +19,6 @@ func startAccess(ctx context.Context, s *Server) error {
 			_ = s.access.SaveAPIKeys(ctx) // the health check reports an unusable database
 		}
 	})
-	if err := forgetRemovedRooms(ctx, s, nil); err != nil {
-		s.log.Warn("could not delete the chat and the bans of removed rooms", "err", err)
-	}
 	names, err := liveKitKeyNames(&s.cfg)
 	if err != nil || len(names) == 0 && s.node != nil { // other nodes may serve LiveKit's clients
 		return err

@@ -13,7 +13,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/ahoy/client"
 	"dragoman/e2e/testkit"
@@ -156,30 +155,6 @@ func TestGrantsOfAnAPIKey(t *testing.T) {
 	expect(401, "revoked")
 }
 
-func TestRemovedRoomLeavesNoChatOrBans(t *testing.T) {
-	for _, restart := range []bool{false, true} {
-		c, settings := free(), bridge.Settings{KeepChat: 10}
-		hall := []config.Room{{Name: "hall", Settings: settings}}
-		c.DataDir, c.Rooms = t.TempDir(), hall
-		s := startReloadable(t, &c)
-		eve := joinHall(t, s, "file:eve")
-		noError(t, eve.Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: "confidential"}))
-		s.expectAdmin(t, 204, "POST", "rooms/hall/kick", admin.Kick{Participant: eve.At.Self.ID, Ban: true}, nil)
-		if c.Rooms = nil; restart {
-			noError(t, s.Close())
-			s = start(t, c)
-			s.expectAdmin(t, 201, "POST", "rooms", admin.Spec{ID: "hall", Keep: true, Settings: admin.Settings{Settings: settings}}, nil)
-		} else {
-			s.expectAdmin(t, 200, "POST", "nodes/reload", struct{}{}, nil)
-			c.Rooms = hall
-			s.expectAdmin(t, 200, "POST", "nodes/reload", struct{}{}, nil)
-		}
-		if chat := joinHall(t, s, "file:eve").At.Chat; len(chat) > 0 {
-			t.Errorf("restart %v: the new room has the chat %+v", restart, chat)
-		}
-	}
-}
-
 func TestRevokeAnEventsGrants(t *testing.T) {
 	s := start(t, free())
 	m := persist.Meeting{
@@ -209,39 +184,6 @@ func TestRevokeAnEventsGrants(t *testing.T) {
 			t.Errorf("after revoking %q, the room has %s", step[0], kinds)
 		}
 	}
-}
-
-func TestChatOfARoomThatIsConfiguredAgain(t *testing.T) {
-	c, hall := free(), []config.Room{{Name: "hall", Settings: bridge.Settings{KeepChat: 10}}}
-	c.DataDir, c.Rooms = t.TempDir(), hall
-	s := startReloadable(t, &c)
-	restart := func(rooms []config.Room) {
-		noError(t, s.Close())
-		c.Rooms = rooms
-		s = startReloadable(t, &c)
-	}
-	reload := func(rooms []config.Room) {
-		c.Rooms = rooms
-		s.expectAdmin(t, 200, "POST", "nodes/reload", struct{}{}, nil)
-	}
-	joinAndSay := func(wantChat int) {
-		t.Helper()
-		eve := joinHall(t, s, "file:eve")
-		if len(eve.At.Chat) != wantChat {
-			t.Errorf("the room has %d messages, want %d", len(eve.At.Chat), wantChat)
-		}
-		noError(t, eve.Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: "confidential"}))
-	}
-	joinAndSay(0)
-	restart(hall)
-	joinAndSay(1)
-	restart(nil)
-	restart(hall)
-	joinAndSay(0)
-	reload(nil) // while the room is occupied
-	noError(t, s.configured.runCommands(t.Context(), "hall", bridge.CloseRoom{Reason: bridge.ByEnd}))
-	reload(hall)
-	joinAndSay(0)
 }
 
 func TestRevokeLoginsOnly(t *testing.T) {

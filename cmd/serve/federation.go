@@ -33,12 +33,15 @@ type federator struct {
 	node     *cluster.Running // nil without a cluster
 	ids      dialects.IDs
 
+	isConfigured func(bridge.RoomID) bool
+
 	running atomic.Pointer[livekit.Federation] // nil if no server is configured; a reload replaces it
 	mu      sync.Mutex                         // orders restart and stop
 }
 
 func startFederation(_ context.Context, s *Server) error {
 	fed := &federator{env: s.env, db: s.db, engine: s.engine, local: s.rooms, allRooms: s.allRooms(), node: s.node, ids: dialects.NewIDs(s.key)}
+	fed.isConfigured = func(id bridge.RoomID) bool { return s.life.waitForStart() && s.configured.isConfigured(id) }
 	s.federation = fed
 	s.life.onStop(fed.stop)
 	exportFederation(fed)
@@ -99,7 +102,7 @@ func (fed *federator) storePeerings(ctx context.Context, room bridge.RoomID, agr
 	if bridge.CodeOf(err) != bridge.NotFound {
 		return err
 	}
-	if _, ours := byRoom(fed.currentConfig().Rooms)[room]; ours {
+	if fed.isConfigured(room) {
 		return fed.db.Agree(ctx, room, agreed)
 	}
 	return nil

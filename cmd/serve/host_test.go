@@ -66,7 +66,7 @@ func TestClosedConfiguredRoomKeepsItsPassword(t *testing.T) {
 	c := free()
 	c.Rooms = []config.Room{{Name: "board", Password: "open sesame"}}
 	s := start(t, c)
-	if err := s.configured.runCommands(t.Context(), "board", bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil {
+	if err := bridge.RunCommands(t.Context(), s.rooms, "board", "admin", bridge.CloseRoom{Reason: bridge.ByEnd}); err != nil {
 		t.Fatal(err)
 	}
 	waitUntil(t.Context(), time.Now().Add(testkit.Timeout), func() bool {

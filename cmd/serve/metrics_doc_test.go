@@ -27,6 +27,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, storeMetrics()...)
 	appendUnique(&all, healthMetrics()...)
 	appendUnique(&all, retentionMetrics()...)
+	appendUnique(&all, configuredRoomMetrics()...)
 	appendUnique(&all, certificateMetric(), turnCertificateMetric())
 	appendUnique(&all, socketMetrics()...)
 	appendUnique(&all, oidcMetrics()...)

@@ -1,15 +1,22 @@
 package serve
 
 import (
+	"context"
+
 	"dragoman/config"
 	"dragoman/dialects/admin"
 )
 
 // findPending reads the configuration again, without applying it.
-func (s *Server) findPending() admin.Pending {
+func (s *Server) findPending(ctx context.Context) admin.Pending {
 	s.reloader.mu.Lock()
 	defer s.reloader.mu.Unlock()
 	p := admin.Pending{Reload: []string{}, Restart: []string{}}
+	view := s.configured.freshView(ctx)
+	p.UnknownNodes = view.Unknown
+	for _, r := range view.Differing() {
+		p.DifferingRooms = append(p.DifferingRooms, admin.DifferingRoom{Room: r.Room, Nodes: r.Nodes, Others: r.Others})
+	}
 	if s.reloader.read == nil {
 		return p
 	}

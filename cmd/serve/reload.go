@@ -2,12 +2,9 @@ package serve
 
 import (
 	"context"
-	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
@@ -57,7 +54,7 @@ func reloadables() []reloadable {
 		{"admin.keys", func(to, from *config.Config) { to.Admin.Keys = from.Admin.Keys }, applyAdminKeys},
 		{liveKitKeys, copyLiveKitKeys, applyLiveKitKeys},
 		{"livekit", func(to, from *config.Config) { to.LiveKit = from.LiveKit }, applyLiveKit},
-		{"rooms", func(to, from *config.Config) { to.Rooms = from.Rooms }, applyRooms},
+		{"rooms", func(to, from *config.Config) { to.Rooms = from.Rooms }, nil}, // Reload calls applyRooms, which has its own report
 	}
 }
 
@@ -69,7 +66,7 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	}
 	s.reloader.mu.Lock()
 	defer s.reloader.mu.Unlock()
-	out := admin.Reloaded{Taken: []string{}, Restart: []string{}}
+	out := admin.Reloaded{Taken: []string{}, Restart: []string{}, Rooms: []admin.RoomChange{}}
 	if s.reloader.read == nil {
 		err := s.reloadKeys(&out)
 		return out, err
@@ -99,6 +96,11 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 			}
 		}
 		out.Taken, out.Restart = append(out.Taken, keys...), append(out.Restart, later...)
+	}
+	if slices.Contains(changed, "rooms") {
+		if err := applyRooms(ctx, s, was, &is, &out); err != nil {
+			return out, err
+		}
 	}
 	for _, key := range changed {
 		if !isReloadable(key) && !s.isRetiredKey(key, &read) {
@@ -172,97 +174,4 @@ func applyAdminKeys(_ context.Context, s *Server, _, is *config.Config) ([]strin
 // and rejoin.
 func applyLiveKit(_ context.Context, s *Server, _, _ *config.Config) ([]string, error) {
 	return nil, s.federation.restart()
-}
-
-// applyRooms creates the rooms that were added to the configuration and closes those that were removed. An
-// occupied room gets only the settings that a moderator could change; other changes, and its removal, are deferred
-// and returned in later.
-func applyRooms(ctx context.Context, server *Server, was, is *config.Config) (later []string, err error) {
-	c := server.configured
-	before, after := byRoom(was.Rooms), byRoom(is.Rooms)
-	for id, r := range before {
-		now, stays := after[id]
-		if stays && reflect.DeepEqual(now, r) {
-			continue
-		}
-		info, err := c.allRooms.Lookup(ctx, id)
-		switch {
-		case bridge.CodeOf(err) == bridge.NotFound:
-		case err != nil:
-			return later, err
-		case info.Members == 0:
-			err = c.runCommands(ctx, id, bridge.CloseRoom{Reason: bridge.ByEnd, ThisCopy: true})
-		case stays:
-			err = c.reconfigureRoom(ctx, id, now.Spec())
-			_, deferred := r.Reconfigured(now.Settings)
-			for _, key := range deferred {
-				later = append(later, "rooms: "+key+" of "+now.Name+", because the room has participants")
-			}
-		default:
-			later = append(later, "rooms: "+r.Name+" is not removed, because it has participants")
-		}
-		if err != nil && bridge.CodeOf(err) != bridge.NotFound {
-			return later, err
-		}
-	}
-	for _, r := range is.Rooms {
-		if err := c.addRoom(ctx, r, before); err != nil {
-			return later, err
-		}
-	}
-	return later, forgetRemovedRooms(ctx, server, slices.Collect(maps.Keys(before)))
-}
-
-func byRoom(rooms []config.Room) map[bridge.RoomID]config.Room {
-	out := map[bridge.RoomID]config.Room{}
-	for _, r := range rooms {
-		if id, err := bridge.Normalize(r.Name); err == nil { // Validate has checked the name
-			out[id] = r
-		}
-	}
-	return out
-}
-
-// roomCloseTimeout is how long a closed room may take to disappear.
-const roomCloseTimeout = 2 * time.Second
-
-// ensureRoom creates a configured room unless it exists. A room of that name that a client created is closed
-// first, because it lacks the configured passwords.
-func (c *configuredRooms) ensureRoom(ctx context.Context, r config.Room) error {
-	made := c.configuredSpec(ctx, r)
-	info, err := c.allRooms.Lookup(ctx, made.ID)
-	if err == nil && isClientRoom(info) {
-		c.log.Warn("closing a room that a client created: its name is now configured", "room", string(made.ID))
-		if err := c.runCommands(ctx, made.ID, bridge.CloseRoom{Reason: bridge.ByEnd, ThisCopy: true}); err != nil && bridge.CodeOf(err) != bridge.NotFound {
-			return err
-		}
-	}
-	waitUntil(ctx, time.Now().Add(roomCloseTimeout), func() bool {
-		if err = c.allRooms.Create(ctx, made); bridge.CodeOf(err) != bridge.Exists {
-			return true
-		}
-		_, gone := c.allRooms.Lookup(ctx, made.ID)
-		return gone == nil // it already existed, or was created concurrently
-	})
-	if bridge.CodeOf(err) == bridge.Exists {
-		return nil
-	}
-	return err
-}
-
-// reconfigureRoom applies the secrets and the settings that can change while a room is occupied.
-func (c *configuredRooms) reconfigureRoom(ctx context.Context, id bridge.RoomID, is bridge.Spec) error {
-	secrets := bridge.SetSecrets{Secrets: is.Secrets} // last, so that invalid settings leave the passwords in force
-	err := c.runCommands(ctx, id, bridge.Configure{Settings: is.Settings}, secrets)
-	if bridge.CodeOf(err) != bridge.NotSupported {
-		return err
-	}
-	// The room's owner is an older node, which can change only these settings.
-	return c.runCommands(ctx, id, bridge.Describe{Title: &is.Title, About: &is.About}, bridge.SetMax{Max: is.Max},
-		bridge.SetWaitingRoom{On: is.WaitingRoom}, bridge.AllowHands{On: !is.NoHands}, bridge.AllowChat{On: !is.NoChat}, secrets)
-}
-
-// runCommands runs commands in a room as a hidden moderator.
-func (c *configuredRooms) runCommands(ctx context.Context, room bridge.RoomID, all ...bridge.Command) error {
-	return bridge.RunCommands(ctx, c.allRooms, room, "admin", all...)
 }

@@ -1,90 +1,134 @@
 package serve
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"maps"
 	"slices"
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/config"
+	"dragoman/bridge/persist"
+	"dragoman/cmd/serve/catalog"
 )
 
-// configuredTicket lists the configured rooms of a node without a cluster, and the removed ones that were still running.
-const configuredTicket bridge.Secret = "configured rooms"
+// This file has the rooms that have left the configuration. Only DeleteData deletes their data.
 
-// forgetRemovedRooms deletes the chat and the bans of the given rooms, unless they are configured or running. Without a
-// cluster, it includes the rooms of earlier configurations. In a cluster, another node may still have those.
-func forgetRemovedRooms(ctx context.Context, s *Server, rooms []bridge.RoomID) (err error) {
-	var stored []bridge.RoomID
-	if s.node == nil {
-		if stored, err = s.configured.loadNames(ctx); err != nil {
-			return err
-		}
+// removedRoomGrace is how long a removed room outlives its last participant, who may be reconnecting.
+const removedRoomGrace = 10 * time.Second
+
+// IsRemoved implements access.Configured.
+func (c *configuredRooms) IsRemoved(ctx context.Context, running bridge.Info) bool {
+	return running.Keep && c.catalog.View().IsRemoved(running.ID) && c.freshView(ctx).IsRemoved(running.ID)
+}
+
+// CheckName implements access.Configured.
+func (c *configuredRooms) CheckName(ctx context.Context, id bridge.RoomID) error {
+	view := c.catalog.View()
+	if len(view.Unknown) == 0 || id.Internal() && !view.Former[id] {
+		return nil
 	}
-	remaining := byRoom(s.currentConfig().Rooms)
-	for _, id := range slices.Concat(rooms, stored) {
-		if _, stays := remaining[id]; stays {
+	if data, err := c.findData(ctx, id); data == nil && !view.Former[id] {
+		return err
+	}
+	return bridge.Errorf(bridge.Unavailable, "cannot create the room: another server may have this name in its configuration; try again later")
+}
+
+// closeRemoved closes this node's removed rooms whose meetings are over. The caller holds c.mu.
+func (c *configuredRooms) closeRemoved(ctx context.Context, view *catalog.View) (failed error) {
+	was := c.emptySince
+	c.emptySince = map[bridge.RoomID]time.Time{}
+	for id := range view.Former {
+		info, err := c.local.Lookup(ctx, id)
+		if err != nil || info.Members > 0 {
 			continue
 		}
-		if _, err := s.allRooms().Lookup(ctx, id); bridge.CodeOf(err) != bridge.NotFound {
-			remaining[id] = config.Room{}
-		} else if err := s.access.ForgetRoom(ctx, id); err != nil {
-			return err
+		c.emptySince[id] = cmp.Or(was[id], time.Now())
+		if time.Since(c.emptySince[id]) >= removedRoomGrace && c.IsRemoved(ctx, info) {
+			_, err = c.closeIfEmpty(ctx, id)
+			failed = cmp.Or(err, failed)
 		}
 	}
-	if names := slices.Sorted(maps.Keys(remaining)); s.node == nil && !slices.Equal(names, stored) {
-		s.configured.storeNames(ctx, names)
-	}
-	return nil
+	return failed
 }
 
-func (c *configuredRooms) loadNames(ctx context.Context) (names []bridge.RoomID, err error) {
-	data, err := c.db.Tickets().Get(ctx, configuredTicket)
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return nil, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(data, &names)
-	}
-	return names, err
+func (c *configuredRooms) closeIfEmpty(ctx context.Context, id bridge.RoomID) (occupied bool, err error) {
+	err = bridge.AsService(ctx, c.allRooms, id, "admin", func(s *bridge.Session) error {
+		if occupied = s.At.Room.Members > 0; occupied {
+			return nil
+		}
+		return s.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd, ThisCopy: true})
+	})
+	return occupied, ignoreEnded(err)
 }
 
-func (c *configuredRooms) storeNames(ctx context.Context, names []bridge.RoomID) {
-	data, err := json.Marshal(names)
-	if err == nil {
-		err = c.db.Tickets().Put(ctx, configuredTicket, data, time.Now().AddDate(100, 0, 0))
-	}
-	if err != nil {
-		c.log.Warn("could not store the names of the configured rooms; a room that a restart removes keeps its chat", "err", err)
+// configuredTicket is the list from which version 0.4.0 finds the removed rooms, whose data it deletes when it starts.
+const configuredTicket bridge.Secret = "configured rooms"
+
+// logRemoved reports the removed rooms at start-up, because a restart has no other output.
+func (c *configuredRooms) logRemoved(ctx context.Context) {
+	_, _ = c.db.Tickets().Take(ctx, configuredTicket) // for a rollback; the next start tries again
+	all, _ := c.ListData(ctx)                         // the health check reports an unusable database
+	for _, d := range all {
+		c.log.Info(`a room is no longer configured, and its data is kept; see "dragoman room removed"`, "room", string(d.Room), "details", d.String())
 	}
 }
 
-// addRoom is ensureRoom for a reload. A name that is not in before starts without chat and bans.
-func (c *configuredRooms) addRoom(ctx context.Context, r config.Room, before map[bridge.RoomID]config.Room) error {
-	id, err := bridge.Normalize(r.Name)
-	if _, known := before[id]; err == nil && !known {
-		err = c.clearName(ctx, id)
+// findData returns the stored data of a name, or nil.
+func (c *configuredRooms) findData(ctx context.Context, id bridge.RoomID) (*persist.RoomData, error) {
+	d, err := c.db.CountRoomData(ctx, id)
+	if err != nil || d == (persist.RoomData{Room: id}) {
+		return nil, err
 	}
-	if err != nil {
+	return &d, nil
+}
+
+// ListData implements admin.RemovedRooms.
+func (c *configuredRooms) ListData(ctx context.Context) ([]persist.RoomData, error) {
+	if err := c.catalog.Refresh(ctx); err != nil {
+		return nil, err
+	}
+	all := []persist.RoomData{}
+	for _, id := range slices.Sorted(maps.Keys(c.catalog.View().Former)) {
+		if d, err := c.findData(ctx, id); err != nil {
+			return nil, err
+		} else if d != nil {
+			all = append(all, *d)
+		}
+	}
+	return all, nil
+}
+
+// Inherit implements admin.RemovedRooms.
+func (c *configuredRooms) Inherit(ctx context.Context, s *bridge.Spec) (*persist.RoomData, error) {
+	if c.isConfigured(s.ID) && c.freshView(ctx).Rooms[s.ID].Digest != "" {
+		return nil, bridge.Errorf(bridge.Exists, "the room already exists: a node has it in its configuration")
+	}
+	data, err := c.findData(ctx, s.ID)
+	if data != nil {
+		s.Inherits = !s.Keep
+		c.addPeerings(ctx, s)
+	}
+	return data, err
+}
+
+// DeleteData implements admin.RemovedRooms.
+func (c *configuredRooms) DeleteData(ctx context.Context, id bridge.RoomID) error {
+	if err := c.catalog.Refresh(ctx); err != nil {
 		return err
 	}
-	return c.ensureRoom(ctx, r)
+	if _, err := c.db.Rooms().Get(ctx, id); ignoreCode(err, bridge.NotFound) != nil {
+		return err
+	} else if err == nil || c.isConfigured(id) {
+		return bridge.Errorf(bridge.Exists, "cannot delete the data: the room is stored, or a node has it in its configuration")
+	}
+	if info, err := c.allRooms.Lookup(ctx, id); ignoreCode(err, bridge.NotFound) != nil {
+		return err
+	} else if err == nil && !isClientRoom(info) {
+		return bridge.Errorf(bridge.Exists, "cannot delete the data: the room is running; close it first")
+	}
+	if d, err := c.findData(ctx, id); d == nil {
+		return cmp.Or[error](err, bridge.Errorf(bridge.NotFound, "no removed room of this name has data"))
+	}
+	return c.db.DeleteRoomData(ctx, id)
 }
-
-// clearName deletes the chat and the bans of a name, unless its room is stored, or runs for the operator on any node.
-func (c *configuredRooms) clearName(ctx context.Context, id bridge.RoomID) error {
-	if info, err := c.allRooms.Lookup(ctx, id); bridge.CodeOf(err) != bridge.NotFound && !isClientRoom(info) {
-		return err
-	}
-	if _, err := c.db.Rooms().Get(ctx, id); bridge.CodeOf(err) != bridge.NotFound {
-		return err
-	}
-	if err := c.db.History().Clear(ctx, id); err != nil {
-		return err
-	}
-	return c.db.Checkpoints().Delete(ctx, id)
-}
-
-func isClientRoom(info bridge.Info) bool { return info.Public || info.Invited || info.Users }

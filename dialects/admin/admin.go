@@ -70,7 +70,11 @@ type Config struct {
 	// Reload reloads this node's configuration. It may be nil.
 	Reload func(ctx context.Context) (Reloaded, error)
 	// Pending compares this node's configuration with its sources. It may be nil.
-	Pending func() Pending
+	Pending func(context.Context) Pending
+	// Closed is called after a request has closed a room. It may be nil.
+	Closed func(context.Context, bridge.RoomID)
+	// Removed has the data of the rooms that have left the configuration. It may be nil.
+	Removed RemovedRooms
 	// Access issues, lists and revokes grants. It is nil without a database.
 	Access *access.Host
 	// Peerings is the federation with LiveKit. It may be nil.
@@ -178,6 +182,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		mux.Handle(pattern, d.guard(h))
 	}
 	d.mountTaps(mux)
+	d.mountRemovedRooms(mux)
 	d.mountRecorder(mux, env.Recorder)
 	d.mountSharing(mux, env.Recorder)
 	d.mountBreakouts(mux)
@@ -208,7 +213,19 @@ func withSecurityHeaders(h http.Handler) http.Handler {
 	})
 }
 
-// withSession joins a room as a hidden moderator, calls f with the session, and leaves.
+// withSession joins a room as a hidden moderator, calls f with the session, and leaves. It opens a configured or kept
+// room that does not run.
 func (d *Dialect) withSession(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
+	joined := false
+	err := bridge.AsService(ctx, d.host, room, "admin", func(s *bridge.Session) error {
+		joined = true
+		return f(s)
+	})
+	if joined || bridge.CodeOf(err) != bridge.NotFound || d.cfg.Access == nil {
+		return err
+	}
+	if err := d.cfg.Access.OpenKept(ctx, room); err != nil {
+		return err
+	}
 	return bridge.AsService(ctx, d.host, room, "admin", f)
 }

@@ -81,7 +81,7 @@ func (d *Dialect) cardInvite(r *http.Request, room bridge.Info) (code, note stri
 	case room.Unlisted:
 		return "", noteUnlisted, nil
 	}
-	if _, err := d.host.Lookup(r.Context(), room.ID); bridge.CodeOf(err) == bridge.NotFound {
+	if _, err := d.host.Lookup(r.Context(), room.ID); bridge.CodeOf(err) == bridge.NotFound && !room.Keep {
 		note = noteNotRunning
 	}
 	return "", note, nil

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"reflect"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -73,6 +75,7 @@ type stream struct {
 	wake    chan struct{}
 	rooms   map[bridge.RoomID]*bridge.Session
 
+	stopped  map[string]Room        // the rooms that do not run, as last reported
 	peerings map[peeringKey]Peering // as last reported
 }
 
@@ -119,6 +122,9 @@ func (s *stream) joinNewRooms(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if err := s.reportStopped(ctx, infos); err != nil {
+			return err
+		}
 		ids = ids[:0]
 		for _, info := range infos {
 			ids = append(ids, info.ID)
@@ -139,6 +145,31 @@ func (s *stream) joinNewRooms(ctx context.Context) error {
 		x.At = bridge.Snapshot{} // release the snapshot, which holds the chat and documents
 		if err := s.send(streamEvent{Kind: "room", Room: string(id), Is: &is}); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// reportStopped sends "room" for a configured or kept room that does not run, and "closed" when it no longer exists.
+func (s *stream) reportStopped(ctx context.Context, running []bridge.Info) error {
+	was := s.stopped
+	s.stopped = map[string]Room{}
+	for _, room := range s.dialect.listStopped(ctx, running) {
+		if s.rooms[bridge.RoomID(room.ID)] != nil { // its "closed" comes first
+			continue
+		}
+		s.stopped[room.ID] = room
+		if !reflect.DeepEqual(was[room.ID], room) {
+			if err := s.send(streamEvent{Kind: "room", Room: room.ID, Is: &room}); err != nil {
+				return err
+			}
+		}
+	}
+	for id := range was {
+		if s.stopped[id].ID == "" && !slices.ContainsFunc(running, func(r bridge.Info) bool { return string(r.ID) == id }) {
+			if err := s.send(streamEvent{Kind: "closed", Room: id, Reason: "the room no longer exists"}); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -26,9 +26,7 @@ func (r racingRooms) Create(_ context.Context, room persist.StoredRoom) error {
 	return r.stored(room.Spec)
 }
 
-func (racingRooms) Get(context.Context, bridge.RoomID) (persist.StoredRoom, error) {
-	return persist.StoredRoom{}, bridge.Errorf(bridge.NotFound, "there is no such room")
-}
+func (racingRooms) UndoCreate(context.Context, bridge.RoomID) error { return nil }
 
 func TestKeptRoomIsOpenedWhileItIsCreated(t *testing.T) {
 	rooms := bridge.NewLocal(bridge.LocalConfig{})

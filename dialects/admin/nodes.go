@@ -83,6 +83,8 @@ func (d *Dialect) drain(w http.ResponseWriter, r *http.Request) error {
 type Reloaded struct {
 	Taken   []string `json:"taken"`   // applied now
 	Restart []string `json:"restart"` // need a restart
+
+	Rooms []RoomChange `json:"rooms"`
 }
 
 func (d *Dialect) reload(w http.ResponseWriter, r *http.Request) error {
@@ -102,12 +104,22 @@ type Pending struct {
 	Invalid bool     `json:"invalid"` // the configuration cannot be loaded
 	Reload  []string `json:"reload"`  // a reload applies these
 	Restart []string `json:"restart"` // need a restart
+
+	DifferingRooms []DifferingRoom `json:"differing_rooms,omitempty"`
+	UnknownNodes   []string        `json:"unknown_nodes,omitempty"` // their version does not publish its configured rooms
 }
 
-func (d *Dialect) pending(w http.ResponseWriter, _ *http.Request) error {
+// DifferingRoom is a configured room on which the running nodes disagree.
+type DifferingRoom struct {
+	Room   bridge.RoomID `json:"room"`
+	Nodes  []string      `json:"nodes"`  // their definition applies
+	Others []string      `json:"others"` // they have another definition, or none
+}
+
+func (d *Dialect) pending(w http.ResponseWriter, r *http.Request) error {
 	if d.cfg.Pending == nil {
 		return bridge.Errorf(bridge.NotSupported, "this node cannot read its configuration again")
 	}
-	writeJSON(w, http.StatusOK, d.cfg.Pending())
+	writeJSON(w, http.StatusOK, d.cfg.Pending(r.Context()))
 	return nil
 }

@@ -24,8 +24,20 @@ func (d *Dialect) list(w http.ResponseWriter, r *http.Request) error {
 		rooms[i] = roomOf(info)
 		rooms[i].Node = where[rooms[i].ID]
 	}
+	rooms = append(rooms, d.listStopped(r.Context(), infos)...)
+	slices.SortFunc(rooms, func(a, b Room) int { return cmp.Compare(a.ID, b.ID) })
 	writeJSON(w, http.StatusOK, map[string]any{"rooms": rooms})
 	return nil
+}
+
+func (d *Dialect) listStopped(ctx context.Context, running []bridge.Info) (rooms []Room) {
+	if d.cfg.Access == nil {
+		return nil
+	}
+	for _, info := range d.cfg.Access.ListStopped(ctx, running) {
+		rooms = append(rooms, stoppedRoomOf(info))
+	}
+	return rooms
 }
 
 func roomIn(r *http.Request) (bridge.RoomID, error) { return bridge.Normalize(r.PathValue("room")) }
@@ -35,13 +47,21 @@ func (d *Dialect) show(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return d.withSession(r.Context(), id, func(s *bridge.Session) error {
+	err = bridge.AsService(r.Context(), d.host, id, "admin", func(s *bridge.Session) error {
 		view := viewOf(s.At)
 		view.Hidden = hiddenOf(s.At)
 		view.Node = d.roomOwners(r.Context())[view.ID]
 		writeJSON(w, http.StatusOK, view)
 		return nil
 	})
+	if bridge.CodeOf(err) != bridge.NotFound || d.cfg.Access == nil {
+		return err
+	}
+	info, err := d.cfg.Access.LookUpStopped(r.Context(), id)
+	if err == nil {
+		writeJSON(w, http.StatusOK, stoppedRoomOf(info))
+	}
+	return err
 }
 
 // Loss is a participant's packet loss in its latest measurement, in percent; see bridge.Traffic.
@@ -174,6 +194,12 @@ func (d *Dialect) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	var data *persist.RoomData
+	if d.cfg.Removed != nil {
+		if data, err = d.cfg.Removed.Inherit(r.Context(), &spec); err != nil {
+			return err
+		}
+	}
 	if err := d.createRoom(r.Context(), spec); err != nil {
 		return err
 	}
@@ -181,7 +207,9 @@ func (d *Dialect) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusCreated, roomOf(info))
+	room := roomOf(info)
+	room.Restored = data
+	writeJSON(w, http.StatusCreated, room)
 	return nil
 }
 
@@ -207,11 +235,6 @@ func (d *Dialect) createRoom(ctx context.Context, spec bridge.Spec) error {
 	if _, err := d.host.Lookup(ctx, spec.ID); err == nil {
 		return bridge.Errorf(bridge.Exists, "the room already exists")
 	}
-	if d.cfg.Access != nil {
-		if err := d.cfg.Access.ForgetRoom(ctx, spec.ID); err != nil {
-			return err
-		}
-	}
 	if err := d.store.Rooms().Create(ctx, persist.StoredRoom{Spec: spec}); err != nil {
 		return err
 	}
@@ -220,7 +243,7 @@ func (d *Dialect) createRoom(ctx context.Context, spec bridge.Spec) error {
 	if err == nil || bridge.CodeOf(err) == bridge.Exists && d.isRunningAs(ctx, spec) {
 		return nil
 	}
-	if err := d.deleteStoredRoom(ctx, spec.ID); err != nil {
+	if err := d.store.Rooms().UndoCreate(ctx, spec.ID); err != nil {
 		d.log.Warn("room creation failed, and its stored entry could not be removed", "room", string(spec.ID), "err", err)
 	}
 	return err
@@ -269,6 +292,9 @@ func (d *Dialect) close(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err != nil && (forgotten != nil || bridge.CodeOf(err) != bridge.NotFound) {
 		return err
+	}
+	if d.cfg.Closed != nil {
+		d.cfg.Closed(r.Context(), id)
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // Room is a room as the API shows it.
@@ -27,6 +28,9 @@ type Room struct {
 	Hidden       []Participant `json:"hidden,omitempty"` // hidden clients; only in the response to GET rooms/{room}
 
 	BreakoutRooms map[string]string `json:"breakout_rooms,omitempty"` // the names of the open breakout rooms, by ID
+
+	Stopped  bool              `json:"stopped,omitempty"`  // the room is configured or stored, and opens with the next join
+	Restored *persist.RoomData `json:"restored,omitempty"` // the data of a removed room; only in the response to POST rooms
 }
 
 // Participant is a participant as the API shows it.
@@ -115,6 +119,12 @@ func roomOf(i bridge.Info) Room {
 	if !i.Ends.IsZero() {
 		r.Ends = &i.Ends
 	}
+	return r
+}
+
+func stoppedRoomOf(i bridge.Info) Room {
+	r := roomOf(i)
+	r.Stopped = true
 	return r
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 
 	"dragoman/bridge/history"
+	"dragoman/bridge/persist"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	ahoy "dragoman/dialects/ahoy/client"
@@ -89,7 +90,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"DialIn": admin.DialIn{}, "DialInRequest": admin.DialInRequest{},
 		"Restore": admin.Restore{}, "Restored": admin.Restored{}, "Credential": admin.Credential{},
 
-		"Node": admin.Node{}, "Drain": admin.Drain{},
+		"Node": admin.Node{}, "Drain": admin.Drain{}, "RoomData": persist.RoomData{},
 		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Pending": admin.Pending{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
 		"Traffic": admin.Traffic{}, "LayerTraffic": admin.LayerTraffic{}, "FailedConnection": admin.FailedConnection{},
 		"StartRecording": admin.StartRecording{}, "MediaRecordings": admin.MediaRecordings{}, "MediaRecording": admin.MediaRecording{},
@@ -264,6 +265,8 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("POST /api/v1/users/revoke", `{"user": "file:ann"}`, 200)
 	c.call("POST /api/v1/users/restore", `{"user": "file:ann"}`, 200)
 	c.call("GET /api/v1/nodes/pending", "", 200)
+	c.call("GET /api/v1/removed-rooms", "", 200)
+	c.call("DELETE /api/v1/removed-rooms/{room}", "", 409)
 	c.call("POST /api/v1/nodes/reload", `{}`, 200)
 	c.call("POST /api/v1/nodes/drain", `{"on": false}`, 204)
 	c.call("DELETE "+room, "", 204)

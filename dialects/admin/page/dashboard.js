@@ -277,7 +277,7 @@ const find = (room, id) => room?.participants.find((p) => p.id === id);
 
 // What each event does to what we know.
 const on = {
-  room: (e) => { rooms.set(e.room, e.is); note(`${e.room} is open`); },
+  room: (e) => { rooms.set(e.room, { participants: [], ...e.is }); if (!e.is.stopped) note(`${e.room} is open`); },
   closed: (e) => { rooms.delete(e.room); note(`${e.room} is closed: ${e.reason || ""}`); },
   changed: (e, room) => { if (room) Object.assign(room, { breakout_rooms: undefined }, e.is, { participants: room.participants }); },
   joined: (e, room) => {

@@ -1,0 +1,182 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/cmd/serve/catalog"
+)
+
+// This file applies the definitions to the running rooms. Every node does that, so each step can be repeated.
+
+// unknownDigest stands for the definition of a room that a node of an older version has opened. The room is updated when
+// it is empty, because its differences may be a moderator's changes.
+const unknownDigest = "unknown"
+
+// maintain applies the changes of other nodes, and the changes that wait for a room to be empty.
+func (c *configuredRooms) maintain(ctx context.Context) {
+	for failing := false; pause(ctx, catalog.Interval) && !c.life.closing.Load(); {
+		err := c.applyAll(ctx)
+		if err != nil && !failing && !c.life.closing.Load() {
+			c.log.Warn("could not apply the configuration to a room; retrying", "err", err)
+		}
+		failing = err != nil
+	}
+}
+
+func (c *configuredRooms) applyAll(ctx context.Context) (failed error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	view := c.catalog.View()
+	maps.DeleteFunc(c.applied, func(id bridge.RoomID, _ string) bool { return view.Rooms[id].Digest == "" })
+	for id, r := range view.Rooms {
+		if c.needsUpdate(ctx, view, r) && c.catalog.View().Rooms[id].Digest == r.Digest {
+			failed = cmp.Or(c.apply(ctx, r), failed)
+		}
+	}
+	return cmp.Or(c.closeRemoved(ctx, view), c.copyBans(ctx, view), failed)
+}
+
+// copyBans protects the bans that owners of an older version have stored since the last call; see store.DB.SyncKept.
+func (c *configuredRooms) copyBans(ctx context.Context, view *catalog.View) error {
+	if len(view.Unknown) == 0 {
+		return nil
+	}
+	changed, next, err := c.db.CheckpointsOf(c.cfg.Cluster.Name).Changes(ctx, max(1, c.cursor))
+	for id := range changed {
+		if err == nil && c.isConfigured(id) {
+			err = c.db.SyncKept(ctx, id)
+		}
+	}
+	if err == nil {
+		c.cursor = next
+	}
+	return err
+}
+
+func (c *configuredRooms) needsUpdate(ctx context.Context, view *catalog.View, r catalog.Room) bool {
+	applied := c.applied[r.Room]
+	if applied != r.Digest && applied != unknownDigest {
+		return true
+	}
+	if len(view.Unknown) > 0 { // only a running room keeps an older node from giving the name to a guest
+		info, err := c.allRooms.Lookup(ctx, r.Room)
+		return bridge.CodeOf(err) == bridge.NotFound || err == nil && isUnprotected(info, r)
+	}
+	rooms := bridge.Host(c.local) // each node checks the rooms that it runs
+	if applied == unknownDigest {
+		rooms = c.allRooms
+	}
+	info, err := rooms.Lookup(ctx, r.Room)
+	outdated := applied == unknownDigest || needsReopening(info, r)
+	return err == nil && (isUnprotected(info, r) || outdated && info.Members == 0)
+}
+
+// holdName reopens a closed configured room immediately if an older node could give its name to a guest.
+func (c *configuredRooms) holdName(ctx context.Context, id bridge.RoomID) {
+	view := c.catalog.View()
+	if r, ok := view.Rooms[id]; ok && len(view.Unknown) > 0 {
+		_ = c.open(ctx, r) // maintain tries again
+	}
+}
+
+// apply opens or updates a configured room. The caller holds c.mu.
+func (c *configuredRooms) apply(ctx context.Context, r catalog.Room) error {
+	err := c.update(ctx, r)
+	if err == nil {
+		c.applied[r.Room] = r.Digest
+	}
+	return err
+}
+
+// update opens a configured room, or gives the running one its definition. An occupied room gets only the settings that a
+// moderator could change. A client's room of that name is replaced.
+func (c *configuredRooms) update(ctx context.Context, r catalog.Room) error {
+	updated := false
+	err := bridge.AsService(ctx, c.allRooms, r.Room, "admin", func(s *bridge.Session) error {
+		if isClientRoom(s.At.Room) {
+			c.log.Warn("closing a room that a client created: its name is now configured", "room", string(r.Room))
+		} else if !isEmpty(s.At) || !needsReopening(s.At.Room, r) {
+			updated = true
+			return reconfigureRoom(ctx, s, r.Spec())
+		}
+		return s.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd, ThisCopy: true})
+	})
+	if ignoreEnded(err) != nil || updated && err == nil {
+		return err
+	}
+	waitUntil(ctx, time.Now().Add(roomCloseTimeout), func() bool {
+		if err = c.open(ctx, r); bridge.CodeOf(err) != bridge.Exists {
+			return true
+		}
+		_, gone := c.allRooms.Lookup(ctx, r.Room)
+		return gone == nil // it was created concurrently
+	})
+	return ignoreCode(err, bridge.Exists)
+}
+
+// roomCloseTimeout is how long a closed room may take to disappear.
+const roomCloseTimeout = 2 * time.Second
+
+// reconfigureRoom applies the secrets and the settings that can change while a room is occupied.
+func reconfigureRoom(ctx context.Context, s *bridge.Session, is bridge.Spec) error {
+	err := s.Do(ctx, bridge.Configure{Settings: is.Settings})
+	if bridge.CodeOf(err) == bridge.NotSupported { // the room's owner is an older node, which can change only these settings
+		err = cmp.Or(s.Do(ctx, bridge.Describe{Title: &is.Title, About: &is.About}), s.Do(ctx, bridge.SetMax{Max: is.Max}),
+			s.Do(ctx, bridge.SetWaitingRoom{On: is.WaitingRoom}), s.Do(ctx, bridge.AllowHands{On: !is.NoHands}), s.Do(ctx, bridge.AllowChat{On: !is.NoChat}))
+	}
+	if err != nil {
+		return err // invalid settings leave the passwords in force
+	}
+	return s.Do(ctx, bridge.SetSecrets{Secrets: is.Secrets})
+}
+
+// Enforce implements access.Configured.
+func (c *configuredRooms) Enforce(ctx context.Context, running bridge.Info) (bridge.Info, error) {
+	if !isUnprotected(running, c.catalog.View().Rooms[running.ID]) {
+		return running, nil
+	}
+	r := c.freshView(ctx).Rooms[running.ID]
+	if !isUnprotected(running, r) {
+		return running, nil
+	}
+	if err := c.update(ctx, r); err != nil {
+		return running, err
+	}
+	running, err := c.allRooms.Lookup(ctx, running.ID)
+	if err == nil && isUnprotected(running, r) {
+		err = bridge.Errorf(bridge.Unavailable, "the room is being reconfigured: try again in a moment")
+	}
+	return running, err
+}
+
+// freshView includes a reload that another node has just finished, unless the database is slow.
+func (c *configuredRooms) freshView(ctx context.Context) *catalog.View {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_ = c.catalog.Refresh(ctx) // the previous view applies
+	return c.catalog.View()
+}
+
+// isUnprotected reports whether a running room is a client's, or lacks a password of its definition, which no participant
+// can remove. It is false for the zero definition.
+func isUnprotected(running bridge.Info, r catalog.Room) bool {
+	lacks := func(role bridge.Role) bool { return !running.Secured[role] }
+	return r.Digest != "" && (isClientRoom(running) || slices.ContainsFunc(slices.Collect(maps.Keys(r.Secrets)), lacks))
+}
+
+// needsReopening reports whether a running room differs from its definition in a way that Configure cannot change.
+func needsReopening(running bridge.Info, r catalog.Room) bool {
+	_, deferred := running.Reconfigured(r.Settings)
+	return len(deferred) > 0 || !running.Keep
+}
+
+func isClientRoom(info bridge.Info) bool { return info.Public || info.Invited || info.Users }
+
+func isEmpty(at bridge.Snapshot) bool { return at.Room.Members+len(at.Knocking) == 0 }
+
+func ignoreEnded(err error) error { return ignoreCode(ignoreCode(err, bridge.NotFound), bridge.Closed) }
