@@ -195,3 +195,30 @@ func (n *installation) holdMeetings() {
 	n.publish("Cleo", "hall", "")
 	n.do("dragoman room mute hall Cleo")
 }
+
+// TestPreviousReleasesAndRevokedUsers checks the manual's statements about a rollback after "user revoke".
+func TestPreviousReleasesAndRevokedUsers(t *testing.T) {
+	n := installPreviousData(t)
+	verify := func(binary string, valid map[string]bool) {
+		t.Helper()
+		n.stop()
+		n.start(binary)
+		for code, want := range valid {
+			if r := n.try(`POST /k3k/v1/invite/verify {"invite_code": "$` + code + `"}`); r.accepted != want {
+				t.Errorf("%q answers %s with %s", binary, code, r.status)
+			}
+		}
+	}
+	n.start(thisBuild)
+	n.do("dragoman user revoke file:joe")
+	ended := n.do("dragoman user revoke file:jane -o json")
+	n.do("dragoman room access $planning --revoke " + ended.get("credentials.0.id"))
+	verify(previousRelease, map[string]bool{"hostCode": false, "gusCode": false, "joeCode": false})
+	verify(release030, map[string]bool{"hostCode": true, "gusCode": false, "joeCode": false})
+	n.usePINs("roomPIN")
+	verify(thisBuild, map[string]bool{"hostCode": false})
+	n.do("dragoman user restore file:jane")
+	n.do("dragoman user restore file:joe")
+	verify(previousRelease, map[string]bool{"hostCode": true, "gusCode": false, "joeCode": true})
+	n.usePINs("roomPIN", "joePIN")
+}
