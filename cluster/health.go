@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -23,7 +24,8 @@ func (h *Host) Detoured(id bridge.NodeID) bool { return h.mesh.Detoured(id) }
 // any route and would run its own copies of that member's rooms. Of two such nodes, the one with more links stays
 // ready, or else the one with the smaller ID. CheckLinks also reports the faults that WatchRegistry finds.
 func (h *Host) CheckLinks() error {
-	if err := h.registry.Load().unready; err != nil {
+	r := h.registry.Load()
+	if err := cmp.Or(r.unready, r.joining); err != nil {
 		return err
 	}
 	view, own := h.cfg.Members.View(), h.cfg.Members.Self().Links
@@ -38,6 +40,9 @@ func (h *Host) CheckLinks() error {
 	}
 	return nil
 }
+
+// IsJoining reports whether this node has yet to link with the nodes that were running when it started.
+func (h *Host) IsJoining() bool { return h.registry.Load().joining != nil }
 
 // Inspect returns the link faults and key IDs of all reachable nodes, including this one. It omits nodes of
 // versions that do not report them.

@@ -33,12 +33,13 @@ type Members interface {
 
 // Config configures a Host.
 type Config struct {
-	Local    *bridge.Local // the rooms and sessions of this process
-	Members  Members
-	Listener net.Listener   // accepts links from other nodes
-	Identity *link.Identity // nil disables TLS; use that on loopback only
-	Dial     func(ctx context.Context, addr string) (net.Conn, error)
-	Beat     time.Duration // heartbeat interval of links; default 1 s; see link.Config
+	Local     *bridge.Local // the rooms and sessions of this process
+	Members   Members
+	Discovery *Discovery     // if it is set, the node is unready until WatchRegistry finds that it has joined
+	Listener  net.Listener   // accepts links from other nodes
+	Identity  *link.Identity // nil disables TLS; use that on loopback only
+	Dial      func(ctx context.Context, addr string) (net.Conn, error)
+	Beat      time.Duration // heartbeat interval of links; default 1 s; see link.Config
 	// Asked is called when another node asks this one to start or cancel a drain. It must not wait for the drain
 	// to finish. If it is nil, such requests are refused.
 	Asked func(drain bool)

@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -45,6 +47,13 @@ func (h *Host) AddMember(ctx context.Context, req bridge.JoinRequest, out *bridg
 		}
 		pause(ctx, 10*time.Millisecond)
 	}
+}
+
+// JoinedRooms returns the rooms in which this node has clients.
+func (h *Host) JoinedRooms() []bridge.RoomID {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Collect(maps.Keys(h.rooms))
 }
 
 // proxyFor returns this node's proxy for a room, and creates it if necessary.

@@ -26,7 +26,12 @@ func New(cfg Config) *Host {
 	}
 	h.cfg.Beat = cmp.Or(cfg.Beat, time.Second)
 	h.roomLocks.init()
-	h.registry.Store(&registryState{})
+	initial := &registryState{}
+	if cfg.Discovery != nil {
+		initial.joining = bridge.Errorf(bridge.Unavailable, "joining the cluster")
+	}
+	h.cfg.Discovery = cmp.Or(cfg.Discovery, NewDiscovery(nil))
+	h.registry.Store(initial)
 	h.log = h.log.With("node", string(h.self))
 	h.ctx, h.stop = context.WithCancel(context.Background())
 	h.dir = placement.NewDirectory(&h.clock, placement.Cluster{Nodes: h.usableNodes, Usable: h.Usable, Ask: h.request})

@@ -18,15 +18,23 @@ const (
 	registryInterval = 5 * time.Second
 	// partitionDelay is the time in which the other side of a partition notices it too.
 	partitionDelay = 3 * time.Second
+	// overdueAge is the age of a Registration from which a new node no longer waits for its node.
+	overdueAge = registryInterval + 2*time.Second
+	// joiningInterval replaces registryInterval until the node has joined.
+	joiningInterval = 250 * time.Millisecond
 )
+
+const differentDatabase = " uses a different database; set the same store.url on all nodes, or give a copy its own cluster.seeds"
 
 // Registration is a node's entry in the database.
 type Registration struct {
-	Node     bridge.NodeID
-	Reaches  int           // nodes that it reaches, including itself
-	Oldest   bridge.NodeID // the one of them that started first
-	Draining bool
-	Age      time.Duration // since the last renewal
+	Node      bridge.NodeID
+	Reaches   int           // nodes that it reaches, including itself
+	Oldest    bridge.NodeID // the one of them that started first
+	Draining  bool
+	Age       time.Duration // since the last renewal
+	Gossip    string        // host:port; empty for an older version
+	Confirmed bool          // the node has written it to this very database, so it was not copied from another
 }
 
 // Register stores a registration for RegistryLease, and returns those of all nodes of the cluster, sorted.
@@ -65,7 +73,8 @@ type registryState struct {
 	missing   map[bridge.NodeID]time.Time // since when a registered node has been no member
 	faults    []string
 	unready   error
-	withdrawn bool // this node has the wrong database
+	joining   error // not nil until this node has linked with the nodes that started before it
+	withdrawn bool  // this node has the wrong database
 }
 
 func (r *registryState) has(n membership.Node) bool {
@@ -73,7 +82,9 @@ func (r *registryState) has(n membership.Node) bool {
 }
 
 func (r *registryState) addFault(text string, unready bool) {
-	r.faults = append(r.faults, text)
+	if !slices.Contains(r.faults, text) {
+		r.faults = append(r.faults, text)
+	}
 	if unready && r.unready == nil {
 		r.unready = bridge.Errorf(bridge.Unavailable, "%s", text)
 	}
@@ -91,25 +102,42 @@ func (h *Host) WatchRegistry(ctx context.Context, register Register) {
 		if ctx.Err() != nil || h.ctx.Err() != nil {
 			return
 		}
-		h.registry.Store(now)
-		if gossip, ok := h.cfg.Members.(*membership.Gossip); ok && now.withdrawn != before.withdrawn {
-			gossip.Withdraw(now.withdrawn) // rooms on this node would use the wrong database
-		}
-		for _, fault := range now.faults {
-			if !slices.Contains(before.faults, fault) {
-				h.log.Error("cluster is divided", "reason", fault, "ready", now.unready == nil)
-			}
-		}
-		if len(now.faults) == 0 && len(before.faults) > 0 {
-			h.log.Info("cluster is no longer divided")
+		h.applyRegistry(before, now)
+		interval := registryInterval
+		if now.joining != nil && now.unready == nil {
+			interval = joiningInterval
 		}
 		select {
 		case <-changed:
-			pause(ctx, time.Second) // links change in bursts
-		case <-time.After(registryInterval):
+			if now.joining == nil {
+				pause(ctx, time.Second) // links change in bursts
+			}
+		case <-h.cfg.Discovery.changed:
+		case <-time.After(interval):
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// applyRegistry publishes a new state, and logs its differences.
+func (h *Host) applyRegistry(before, now *registryState) {
+	h.registry.Store(now)
+	if gossip, ok := h.cfg.Members.(*membership.Gossip); ok {
+		if now.withdrawn != before.withdrawn {
+			gossip.Withdraw(now.withdrawn) // rooms on this node would use the wrong database
+		}
+		if len(now.missing) > len(before.missing) {
+			gossip.Rejoin()
+		}
+	}
+	for _, fault := range now.faults {
+		if !slices.Contains(before.faults, fault) {
+			h.log.Error("cluster is divided", "reason", fault, "ready", now.unready == nil)
+		}
+	}
+	if len(now.faults) == 0 && len(before.faults) > 0 {
+		h.log.Info("cluster is no longer divided")
 	}
 }
 
@@ -121,7 +149,8 @@ func (h *Host) compareRegistry(ctx context.Context, before *registryState, regis
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	reached, started := groupOf(nodes), time.Now()
-	entries, err := register(ctx, Registration{Node: h.self, Reaches: reached.size, Oldest: reached.oldest, Draining: h.isDraining()})
+	self, _ := h.cfg.Members.View().Get(h.self)
+	entries, err := register(ctx, Registration{Node: h.self, Gossip: self.Gossip, Reaches: reached.size, Oldest: reached.oldest, Draining: h.isDraining()})
 	if err != nil { // the store's health check reports the outage
 		return before.withoutDatabase(reached)
 	}
@@ -129,12 +158,46 @@ func (h *Host) compareRegistry(ctx context.Context, before *registryState, regis
 	r.sharing = groupOf(slices.DeleteFunc(slices.Clone(nodes), func(n membership.Node) bool { return !r.has(n) }))
 	for _, n := range nodes {
 		if is := unknown[n.ID]; is.Registered > 0 && !r.has(n) && time.Since(started) < requestTimeout {
-			r.addFault(n.Name+" uses a different database; set the same store.url on all nodes", nodeGroup{is.Registered, is.Oldest}.outranks(r.sharing))
+			r.addFault(n.Name+differentDatabase, nodeGroup{is.Registered, is.Oldest}.outranks(r.sharing))
 		}
 	}
+	if before.joining != nil {
+		r.joining = r.findAwaited(nodes)
+	}
+	r.addStrangers(h.cfg.Discovery.listStrangers(h.cfg.Members.View()))
 	r.withdrawn = r.unready != nil
 	r.findPartition(before, h.cfg.Members.View(), reached)
 	return r
+}
+
+// addStrangers reports the seeds that Discovery has not joined.
+func (r *registryState) addStrangers(all []stranger) {
+	for _, s := range all {
+		other := groupOf(s.nodes)
+		name, outranked := link.NameOf(other.oldest), s.early && other.outranks(r.sharing)
+		if !s.pending {
+			r.addFault(name+differentDatabase, outranked)
+		} else if outranked {
+			r.joining = bridge.Errorf(bridge.Unavailable, "joining the cluster: checking that %s uses this database", name)
+		}
+	}
+}
+
+// findAwaited returns an error if a registered node that may be running is not among the linked ones, and its side
+// would serve the clients in a partition. A node has ended if a later one has its name or its address.
+func (r *registryState) findAwaited(linked []membership.Node) error {
+	for _, e := range r.entries {
+		replaced := slices.ContainsFunc(r.entries, func(o Registration) bool {
+			return startOrder(o.Node) > startOrder(e.Node) && (link.NameOf(o.Node) == link.NameOf(e.Node) || o.Gossip != "" && o.Gossip == e.Gossip)
+		})
+		if replaced || e.Draining || e.Age > overdueAge || slices.ContainsFunc(linked, func(n membership.Node) bool { return n.ID == e.Node }) {
+			continue
+		}
+		if (nodeGroup{e.Reaches, e.Oldest}).outranks(groupOf(linked)) {
+			return bridge.Errorf(bridge.Unavailable, "joining the cluster: waiting for a link to %s", link.NameOf(e.Node))
+		}
+	}
+	return nil
 }
 
 // findPartition adds a fault for each node that has renewed its registration since it went missing. A crashed node
@@ -159,6 +222,9 @@ func (r *registryState) withoutDatabase(reached nodeGroup) *registryState {
 		return r
 	}
 	next := &registryState{entries: r.entries, missing: r.missing}
+	if reached.size == 1 {
+		next.joining = r.joining
+	}
 	serving := slices.DeleteFunc(slices.Clone(r.entries), func(e Registration) bool { return e.Draining })
 	if reached.size == 1 && len(serving) > 2 {
 		next.addFault("this node reaches neither the database nor another node; check its network", true)

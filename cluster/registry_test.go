@@ -37,15 +37,22 @@ func (r *memoryRegistry) register(_ context.Context, own cluster.Registration) (
 		return nil, errors.New("unreachable")
 	}
 	r.mu.Lock()
-	defer r.mu.Unlock()
+	own.Confirmed = true
 	r.entries[own.Node], r.renewed[own.Node] = own, time.Now()
+	r.mu.Unlock()
+	return r.list(cluster.RegistryLease), nil
+}
+
+func (r *memoryRegistry) list(maxAge time.Duration) (all []cluster.Registration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(r.entries)) {
 		e := r.entries[id]
-		if e.Age = time.Since(r.renewed[id]); e.Age < cluster.RegistryLease {
+		if e.Age = time.Since(r.renewed[id]); e.Age < maxAge {
 			all = append(all, e)
 		}
 	}
-	return all, nil
+	return all
 }
 
 // readiness waits, and returns a "+" for each ready node and a "-" for each other one.

@@ -145,6 +145,8 @@ type Parts struct {
 	Asked   func(drain bool) // see Config.Asked
 	Report  func(ctx context.Context, topic string) ([]byte, error)
 	Log     *slog.Logger
+
+	Discovery *Discovery // may be nil; see Config.Discovery
 }
 
 // Running is a started cluster node.
@@ -183,15 +185,19 @@ func Start(s Settings, p Parts) (*Running, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen on cluster.link.listen: %w", err)
 	}
-	gossip, err := membership.NewGossip(membership.GossipConfig{
+	gc := membership.GossipConfig{
 		Cluster: s.Name, Node: s.Node, Bind: s.Bind, Advertise: s.Advertise, Seeds: s.Seeds, Keys: keys,
 		Link: s.linkAddress(l.Addr()), Media: p.Media, Version: p.Version, Log: p.Log,
-	})
+	}
+	if p.Discovery != nil {
+		gc.Directory = p.Discovery
+	}
+	gossip, err := membership.NewGossip(gc)
 	if err != nil {
 		_ = l.Close()
 		return nil, err
 	}
-	h := New(Config{Local: p.Local, Members: gossip, Listener: l, Identity: identity, Asked: p.Asked, Report: p.Report, Log: p.Log})
+	h := New(Config{Local: p.Local, Members: gossip, Discovery: p.Discovery, Listener: l, Identity: identity, Asked: p.Asked, Report: p.Report, Log: p.Log})
 	ids := keyIDs(keys)
 	h.keyIDs.Store(&ids)
 	return &Running{Host: h, Gossip: gossip, settings: s}, nil

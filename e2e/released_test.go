@@ -115,6 +115,11 @@ func restoreReleased(t *testing.T, cfg store.Config) {
 	noError(t, err)
 	_, err = backup.Restore(t.Context(), cfg, store.RestoreOptions{})
 	noError(t, err)
+	db, err := store.OpenExisting(t.Context(), cfg) // as "dragoman store queue release" does
+	noError(t, err)
+	noError(t, db.HoldQueuesIfMoved(t.Context()))
+	noError(t, db.ReleaseHeld(t.Context()))
+	noError(t, db.Close())
 }
 
 // readdressWebhooks assigns the queued webhooks to a URL with a free port. It derives the receiver's ID as the

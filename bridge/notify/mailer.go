@@ -104,6 +104,14 @@ func (m *Mailer) Stats() Stats {
 	}
 }
 
+// Poll makes the Mailer look for due mail in the store now.
+func (m *Mailer) Poll() {
+	select {
+	case m.again <- 0:
+	case <-m.ctx.Done():
+	}
+}
+
 // Address implements persist.Addressed.
 func (m *Mailer) Address() persist.Contact { return m.cfg.Sender() }
 

@@ -17,7 +17,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/stdlib"
 	"modernc.org/sqlite"
 
 	"dragoman/bridge"
@@ -34,6 +33,7 @@ type engine struct {
 	erasureLock   string          // a statement that excludes the holders of erasureWait until the transaction ends
 	erasureWait   string          // the shared form of erasureLock
 	countTable    string          // a query for the number of tables with the name $1
+	fileID        string          // of the SQLite file; see identifyFile
 	withoutLog    bool            // the SQLite file existed without its write-ahead log
 	state         func(error) int // maps an error to one of the classes below
 }
@@ -91,7 +91,7 @@ func openSQLite(path string) (engine, error) {
 	}
 	e := engine{
 		name: "sqlite", state: sqliteState, migrationLock: `SELECT 1`, withoutLog: hasContent(path) && !hasContent(path+"-shm") && !hasContent(path+"-wal"),
-		erasureLock: `SELECT 1`, erasureWait: `SELECT 1`,
+		erasureLock: `SELECT 1`, erasureWait: `SELECT 1`, fileID: identifyFile(path),
 		countTable: `SELECT COUNT(*) FROM sqlite_master WHERE type = 'table' AND name = $1`,
 	}
 	if e.write, err = sql.Open("sqlite", dsn()); err != nil {
@@ -172,7 +172,7 @@ func openPostgres(text string) (engine, error) {
 	if cfg.ValidateConnect == nil { // among several hosts, select the writable one
 		cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	}
-	h := stdlib.OpenDB(*cfg)
+	h := sql.OpenDB(newHostRotation(*cfg))
 	setPoolSize(h, maxPoolShare)
 	h.SetConnMaxIdleTime(poolIdleTime)
 	return engine{

@@ -19,9 +19,11 @@ const (
 
 // FallbackConfig holds the dependencies of a Fallback.
 type FallbackConfig struct {
-	Rooms func() []bridge.RoomID // the rooms that run on this node
+	Rooms func() []bridge.RoomID // the rooms that run on this node, or could fail over to it
 	Down  func() bool            // whether the last health check has failed
-	Peers func() []bridge.NodeID // the other nodes
+	Peers func() []Peer          // the other nodes
+	// Stopped reports whether the process of a node is known to have ended.
+	Stopped func(context.Context, Peer) bool
 	// Request passes a request to Fallback.Respond on another node.
 	Request func(ctx context.Context, node bridge.NodeID, request []byte) ([]byte, error)
 }
@@ -29,8 +31,8 @@ type FallbackConfig struct {
 // Fallback is a DB that can decide joins to running rooms while the database is unavailable.
 //
 // Each node has a copy of all revocations, and of the records of its own rooms. When a read fails, all nodes are
-// queried. The read still fails unless every node responds, because a missing node may have stored a revocation that
-// the others have not copied yet.
+// queried. The read still fails unless a majority responds, because this node may be cut off from nodes that continue
+// to store revocations. A node sends each revocation to the others, so that it outlasts that node.
 type Fallback struct {
 	*DB
 	cfg        FallbackConfig
@@ -39,7 +41,7 @@ type Fallback struct {
 
 	mu            sync.Mutex
 	copied        accessCopy
-	written       map[string]timedValue // revocations that this node has stored and copied may lack, with the time of the write
+	written       map[string]timedValue // revocations that a node has stored and copied may lack, with the time of the write
 	unstored      map[string]timedValue // tickets that the database has refused, with their expiry
 	unstoredBytes int
 }
@@ -62,10 +64,12 @@ const (
 	kindGrant      = "grant"
 	kindRevocation = "revocation"
 	kindTicket     = "ticket"
-	kindTake       = "take" // a ticket that is deleted by the request
+	kindTake       = "take"   // a ticket that is deleted by the request
+	kindShare      = "share"  // all records of a room
+	kindRevoke     = "revoke" // a revocation that the request carries
 )
 
-// recordKey names a copied record. Its JSON is the request between nodes.
+// recordKey names a copied record.
 type recordKey struct {
 	Kind string `json:"kind"`
 	ID   string `json:"id"`
@@ -86,19 +90,6 @@ func (r copiedRecord) supersedes(other copiedRecord) bool {
 	return r.Known && (!other.Known || r.Age < other.Age)
 }
 
-// Respond responds to another node's request.
-func (f *Fallback) Respond(request []byte) ([]byte, error) {
-	var key recordKey
-	if err := json.Unmarshal(request, &key); err != nil {
-		return nil, err
-	}
-	r, err := f.findLocal(key)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(r)
-}
-
 func (f *Fallback) findLocal(key recordKey) (r copiedRecord, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -115,38 +106,15 @@ func (f *Fallback) findLocal(key recordKey) (r copiedRecord, err error) {
 	return r, err
 }
 
-// findInCluster returns the best response of all nodes, and whether all have responded.
-func (f *Fallback) findInCluster(ctx context.Context, key recordKey) (best copiedRecord, complete bool) {
-	best, err := f.findLocal(key)
-	complete = err == nil
-	request, _ := json.Marshal(key)                                             // two strings
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), peerTimeout) // the database may have used up the deadline
-	defer cancel()
-	var mu sync.Mutex
-	var requests sync.WaitGroup
-	for _, node := range f.listPeers() {
-		requests.Go(func() {
-			var r copiedRecord
-			data, err := f.cfg.Request(ctx, node, request)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil || json.Unmarshal(data, &r) != nil {
-				complete = false
-			} else if r.supersedes(best) {
-				best = r
-			}
-		})
-	}
-	requests.Wait()
-	return best, complete
-}
-
-// limitQuery keeps a database that hangs from delaying a join. The query is still sent: a read-only database responds.
-func (f *Fallback) limitQuery(ctx context.Context) (context.Context, context.CancelFunc) {
+// runQuery keeps an unusable database from delaying a join. The query is still sent unless the database hangs: a
+// read-only one responds.
+func (f *Fallback) runQuery(ctx context.Context, query func(context.Context) error) error {
 	if f.cfg.Down() {
-		return context.WithTimeout(ctx, outageQueryTimeout)
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, outageQueryTimeout)
+		defer cancel()
 	}
-	return ctx, func() {}
+	return f.wrapError("record", f.hang.interrupt(ctx, query))
 }
 
 // isOutage includes Internal, which is the code of a connection that breaks during a query.
@@ -157,14 +125,16 @@ func isOutage(err error) bool {
 
 // readOrFind reads a record from the database, or else from the nodes' copies.
 func readOrFind[T any](ctx context.Context, f *Fallback, key recordKey, read func(context.Context) (T, error)) (v T, err error) {
-	limited, cancel := f.limitQuery(ctx)
-	defer cancel()
-	stored, err := read(limited)
+	var stored T
+	err = f.runQuery(ctx, func(ctx context.Context) (err error) {
+		stored, err = read(ctx)
+		return err
+	})
 	if !isOutage(err) {
 		return stored, err
 	}
-	switch r, complete := f.findInCluster(ctx, key); {
-	case !r.Known || !complete && key.Kind != kindTake:
+	switch r, confirmed := f.findInCluster(ctx, key); {
+	case !r.Known || !confirmed && key.Kind != kindTake:
 		if used := f.copyUsed.Load(); r.Value != nil || used != nil && time.Since(*used) < maxUnstoredLife {
 			err = unconfirmedError{err}
 		}
@@ -226,10 +196,12 @@ func (s fallbackRooms) Get(ctx context.Context, id bridge.RoomID) (persist.Store
 }
 
 // List implements persist.Rooms.
-func (s fallbackRooms) List(ctx context.Context, creator persist.AccountID, offset, limit int) ([]persist.StoredRoom, int, error) {
-	ctx, cancel := s.f.limitQuery(ctx)
-	defer cancel()
-	return s.rooms.List(ctx, creator, offset, limit)
+func (s fallbackRooms) List(ctx context.Context, creator persist.AccountID, offset, limit int) (page []persist.StoredRoom, total int, err error) {
+	err = s.f.runQuery(ctx, func(ctx context.Context) (err error) {
+		page, total, err = s.rooms.List(ctx, creator, offset, limit)
+		return err
+	})
+	return page, total, err
 }
 
 // Meetings implements persist.Store.

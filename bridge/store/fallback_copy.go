@@ -27,10 +27,16 @@ const (
 // accessCopy is a snapshot of the records that decide joins. Its maps are never modified.
 type accessCopy struct {
 	at         time.Time // when the oldest part was read; zero: there is no copy
-	peers      []bridge.NodeID
+	peers      []Peer
 	generation string
 	tickets    map[string]string // encrypted values by hash; includes all revocations
-	records    map[recordKey]any // nil for a record that does not exist
+	records    map[recordKey]ownedRecord
+}
+
+// ownedRecord is a record with the room that it belongs to.
+type ownedRecord struct {
+	room  bridge.RoomID
+	value any // nil for a record that does not exist
 }
 
 func grantKey(room bridge.RoomID, id bridge.GrantID) recordKey {
@@ -41,9 +47,13 @@ func (c *accessCopy) find(key recordKey, crypt encrypter) (value any, known bool
 	if time.Since(c.at) > maxCopyAge || len(c.tickets) > maxCopiedTickets {
 		return nil, false, nil
 	}
+	if _, copied := c.records[recordKey{kindRoom, key.ID}]; copied && key.Kind == kindShare {
+		value, err = c.shareRoom(bridge.RoomID(key.ID))
+		return value, true, err
+	}
 	if key.Kind != kindRevocation {
-		value, known = c.records[key]
-		return value, known, nil
+		r, known := c.records[key]
+		return r.value, known, nil
 	}
 	if encrypted, ok := c.tickets[key.ID]; ok {
 		value, err = crypt.decrypt("ticket "+key.ID, encrypted)
@@ -51,14 +61,12 @@ func (c *accessCopy) find(key recordKey, crypt encrypter) (value any, known bool
 	return value, true, err
 }
 
-// listPeers includes the nodes that have disappeared since the last copy. They may still reach the database.
-func (f *Fallback) listPeers() []bridge.NodeID {
-	f.mu.Lock()
-	former := f.copied.peers
-	f.mu.Unlock()
-	all := slices.Concat(former, f.cfg.Peers())
-	slices.Sort(all)
-	return slices.Compact(all)
+// withoutCopied deletes the rooms that need no copying from a list.
+func (c *accessCopy) withoutCopied(rooms []bridge.RoomID) []bridge.RoomID {
+	return slices.DeleteFunc(rooms, func(id bridge.RoomID) bool {
+		_, copied := c.records[recordKey{kindRoom, string(id)}]
+		return copied || checkText(string(id)) != nil
+	})
 }
 
 // Refresh copies the records of new rooms, and all records if the copy is older than copyInterval. Call it every
@@ -71,12 +79,9 @@ func (f *Fallback) Refresh(ctx context.Context) error {
 	next := f.copied // only Refresh writes it
 	whole := time.Since(next.at) >= copyInterval || !slices.Equal(peers, next.peers)
 	if whole {
-		next.at, next.peers, next.records = time.Now(), peers, map[recordKey]any{}
+		next.at, next.peers, next.records = time.Now(), peers, map[recordKey]ownedRecord{}
 	}
-	rooms = slices.DeleteFunc(rooms, func(id bridge.RoomID) bool {
-		_, copied := next.records[recordKey{kindRoom, string(id)}]
-		return copied || checkText(string(id)) != nil
-	})
+	rooms = next.withoutCopied(rooms)
 	if !whole && len(rooms) == 0 {
 		return nil
 	}
@@ -93,10 +98,12 @@ func (f *Fallback) Refresh(ctx context.Context) error {
 		}
 		return f.copyRevocations(ctx, tx, &next)
 	})
-	if err == nil {
-		f.installCopy(next, started)
+	if err != nil {
+		f.copyFromPeers(ctx)
+		return err
 	}
-	return err
+	f.installCopy(next, started)
+	return nil
 }
 
 func (f *Fallback) installCopy(next accessCopy, started time.Time) {
@@ -132,11 +139,11 @@ func (f *Fallback) copyRevocations(ctx context.Context, tx *sql.Tx, to *accessCo
 	return err
 }
 
-func (f *Fallback) copyRooms(ctx context.Context, tx *sql.Tx, ids []bridge.RoomID, to map[recordKey]any) error {
+func (f *Fallback) copyRooms(ctx context.Context, tx *sql.Tx, ids []bridge.RoomID, to map[recordKey]ownedRecord) error {
 	var args []any
 	for _, id := range ids {
 		args = append(args, string(id))
-		to[recordKey{kindRoom, string(id)}], to[recordKey{kindMeeting, string(id)}] = nil, nil
+		to[recordKey{kindRoom, string(id)}], to[recordKey{kindMeeting, string(id)}] = ownedRecord{room: id}, ownedRecord{room: id}
 	}
 	in := ` IN (` + placeholders(1, len(ids)) + `)`
 	stored, err := collect(ctx, tx, f.scanRoom, `SELECT `+roomColumns+` FROM rooms WHERE id`+in, args...)
@@ -144,7 +151,7 @@ func (f *Fallback) copyRooms(ctx context.Context, tx *sql.Tx, ids []bridge.RoomI
 		return err
 	}
 	for _, r := range stored {
-		to[recordKey{kindRoom, string(r.Spec.ID)}] = newRoomRecord(persist.Meeting{Room: r})
+		to[recordKey{kindRoom, string(r.Spec.ID)}] = ownedRecord{r.Spec.ID, newRoomRecord(persist.Meeting{Room: r})}
 	}
 	scheduled, err := collect(ctx, tx, func(r row) (*persist.Meeting, error) {
 		m, err := f.scanMeeting(r)
@@ -154,20 +161,20 @@ func (f *Fallback) copyRooms(ctx context.Context, tx *sql.Tx, ids []bridge.RoomI
 		return err
 	}
 	for _, m := range slices.Backward(scheduled) { // OfRoom returns the first
-		to[recordKey{kindMeeting, string(m.Room.Spec.ID)}] = newRoomRecord(*m)
+		to[recordKey{kindMeeting, string(m.Room.Spec.ID)}] = ownedRecord{m.Room.Spec.ID, newRoomRecord(*m)}
 	}
 	codes, err := collect(ctx, tx, scanInvite, `SELECT `+inviteColumns+` FROM invites WHERE room`+in, args...)
 	if err != nil {
 		return err
 	}
 	for _, i := range codes {
-		to[recordKey{kindInvite, i.Code.String()}] = i
+		to[recordKey{kindInvite, i.Code.String()}] = ownedRecord{i.Room, i}
 	}
 	return f.copyGrants(ctx, tx, args, to)
 }
 
 // copyGrants copies the links and codes of rooms, with their tickets.
-func (f *Fallback) copyGrants(ctx context.Context, tx *sql.Tx, rooms []any, to map[recordKey]any) error {
+func (f *Fallback) copyGrants(ctx context.Context, tx *sql.Tx, rooms []any, to map[recordKey]ownedRecord) error {
 	now := time.Now()
 	listed := listedGrant + ` AND room IN (` + placeholders(3, len(rooms)) + `)`
 	args := append([]any{toMicros(now), toMicros(now.Add(-expiredGrantLife))}, rooms...)
@@ -176,14 +183,16 @@ func (f *Fallback) copyGrants(ctx context.Context, tx *sql.Tx, rooms []any, to m
 		return err
 	}
 	for _, g := range found {
-		to[grantKey(g.Room, g.ID)] = g
+		to[grantKey(g.Room, g.ID)] = ownedRecord{g.Room, g}
 	}
 	_, err = collect(ctx, tx, func(r row) (hash string, err error) {
-		var value string
-		if err = r.Scan(&hash, &value); err == nil {
-			to[recordKey{kindTicket, hash}], err = f.crypt.decrypt("ticket "+hash, value)
+		var encrypted string
+		var ticket ownedRecord
+		if err = r.Scan(&hash, &encrypted, &ticket.room); err == nil {
+			ticket.value, err = f.crypt.decrypt("ticket "+hash, encrypted)
 		}
+		to[recordKey{kindTicket, hash}] = ticket
 		return hash, err
-	}, `SELECT hash, value FROM tickets WHERE hash IN (SELECT ticket FROM grants WHERE `+listed+`)`, args...)
+	}, `SELECT hash, value, room FROM tickets JOIN (SELECT ticket, room FROM grants WHERE `+listed+`) AS listed ON hash = ticket`, args...)
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"slices"
 	"testing"
 	"time"
 
@@ -18,11 +19,12 @@ func TestFallback(t *testing.T) {
 		ctx, m, issued := t.Context(), meeting("running"), time.Now()
 		m.Room.Spec.Secrets = map[bridge.Role]bridge.Secret{bridge.Speaker: "sesame"}
 		ok(t, db.Meetings().Create(ctx, m))
-		peers, peerErr := []bridge.NodeID{"b"}, error(nil)
+		peers, peerErr := []store.Peer{{ID: "b"}}, error(nil)
 		f := store.NewFallback(db, store.FallbackConfig{
 			Rooms:   func() []bridge.RoomID { return []bridge.RoomID{m.Room.Spec.ID} },
 			Down:    func() bool { return false },
-			Peers:   func() []bridge.NodeID { return peers },
+			Peers:   func() []store.Peer { return peers },
+			Stopped: func(context.Context, store.Peer) bool { return false },
 			Request: func(context.Context, bridge.NodeID, []byte) ([]byte, error) { return []byte("{}"), peerErr },
 		})
 		revocations := func(in persist.Tickets) *gate.Revocations {
@@ -56,7 +58,8 @@ func TestCopiedRevocationHoldsWithoutAPeer(t *testing.T) {
 		f := store.NewFallback(db, store.FallbackConfig{
 			Rooms:   func() []bridge.RoomID { return nil },
 			Down:    func() bool { return false },
-			Peers:   func() []bridge.NodeID { return []bridge.NodeID{"b"} },
+			Peers:   func() []store.Peer { return []store.Peer{{ID: "b"}} },
+			Stopped: func(context.Context, store.Peer) bool { return false },
 			Request: func(context.Context, bridge.NodeID, []byte) ([]byte, error) { return nil, io.EOF },
 		})
 		ok(t, gate.NewRevocations(func() gate.TicketStore { return db.Tickets() }, log).RevokeGrant(ctx, g.ID))
@@ -64,6 +67,47 @@ func TestCopiedRevocationHoldsWithoutAPeer(t *testing.T) {
 		ok(t, db.Close())
 		if gate.NewRevocations(func() gate.TicketStore { return f.Revocations() }, log).CheckGrant(ctx, g) == nil {
 			t.Error("a revoked grant was accepted")
+		}
+	})
+}
+
+// The room moves from node a to b, and then to c. Only a has copied its records from the database.
+func TestFallbackOutlastsItsNodes(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ctx, m, issued := t.Context(), meeting("running"), time.Now()
+		ok(t, db.Meetings().Create(ctx, m))
+		ok(t, db.Tickets().Put(ctx, "link", []byte("role"), time.Now().Add(time.Hour)))
+		link := must(db.Grants().Add(ctx, bridge.Grant{ID: "link", Room: m.Room.Spec.ID}, "link"))(t)
+		running, stopped := []store.Peer{{ID: "a"}, {ID: "b"}, {ID: "c"}}, false
+		owner, nodes := running[0], map[bridge.NodeID]*store.Fallback{}
+		for _, self := range running {
+			nodes[self.ID] = store.NewFallback(db, store.FallbackConfig{
+				Rooms: func() []bridge.RoomID { return map[store.Peer][]bridge.RoomID{owner: {link.Room}}[self] },
+				Down:  func() bool { return false },
+				Peers: func() []store.Peer {
+					return slices.DeleteFunc(slices.Clone(running), func(p store.Peer) bool { return p == self })
+				},
+				Stopped: func(context.Context, store.Peer) bool { return stopped },
+				Request: func(_ context.Context, to bridge.NodeID, q []byte) ([]byte, error) { return nodes[to].Respond(q) },
+			})
+			ok(t, nodes[self.ID].Refresh(ctx))
+		}
+		at := func(node bridge.NodeID) *gate.Revocations {
+			return gate.NewRevocations(func() gate.TicketStore { return nodes[node].Revocations() }, slog.New(slog.DiscardHandler))
+		}
+		ok(t, at("a").RevokeGrant(ctx, "revoked"))
+		ok(t, db.Close())
+		for len(running) > 1 {
+			owner = running[1]
+			same(t, nodes[owner.ID].Refresh(ctx) != nil, true)
+			if running = running[1:]; len(running) == 1 {
+				fails(t, bridge.Unavailable, at("c").CheckGrant(ctx, link)) // it may be cut off
+				stopped = true
+			}
+			same(t, must(nodes["c"].Grants().Get(ctx, link.Room, link.ID))(t).ID, link.ID)
+			same(t, string(must(nodes["c"].Tickets().Get(ctx, "link"))(t)), "role")
+			ok(t, at("c").CheckGrant(ctx, link))
+			fails(t, bridge.Forbidden, at("c").CheckGrant(ctx, bridge.Grant{ID: "revoked", Issued: issued}))
 		}
 	})
 }

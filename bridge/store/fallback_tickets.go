@@ -24,9 +24,8 @@ type fallbackTickets struct{ *Fallback }
 
 // Put implements persist.Tickets.
 func (f fallbackTickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
-	ctx, cancel := f.limitQuery(ctx)
-	defer cancel()
-	hash, err := f.crypt.hash(ticket), f.DB.Tickets().Put(ctx, ticket, value, expires)
+	err := f.runQuery(ctx, func(ctx context.Context) error { return f.DB.Tickets().Put(ctx, ticket, value, expires) })
+	hash := f.crypt.hash(ticket)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.deleteUnstored(hash)
@@ -50,15 +49,17 @@ func (f fallbackTickets) Take(ctx context.Context, ticket bridge.Secret) ([]byte
 
 func (f *Fallback) readTicket(ctx context.Context, kind string, ticket bridge.Secret, read func(context.Context, bridge.Secret) ([]byte, error)) ([]byte, error) {
 	key := recordKey{kind, f.crypt.hash(ticket)}
-	return readOrFind(ctx, f, key, func(ctx context.Context) ([]byte, error) {
-		stored, err := read(ctx, ticket) // Take must also delete an older value in the database
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		if value, ok := f.findUnstored(key); ok {
-			return value, nil
-		}
-		return stored, err
+	f.mu.Lock()
+	value, ok := f.findUnstored(key)
+	f.mu.Unlock()
+	if !ok {
+		return readOrFind(ctx, f, key, func(ctx context.Context) ([]byte, error) { return read(ctx, ticket) })
+	}
+	_ = f.runQuery(ctx, func(ctx context.Context) error { // Take must also delete an older value in the database
+		_, err := read(ctx, ticket)
+		return err
 	})
+	return value, nil
 }
 
 // findUnstored requires f.mu.
@@ -104,9 +105,11 @@ func (s fallbackRevocations) Put(ctx context.Context, ticket bridge.Secret, valu
 	if err := s.tickets.Put(ctx, ticket, value, expires); err != nil {
 		return err
 	}
-	s.f.mu.Lock()
-	defer s.f.mu.Unlock()
-	s.f.written[s.crypt.hash(ticket)] = timedValue{slices.Clone(value), time.Now()}
+	if ticket != generationTicket {
+		hash := s.crypt.hash(ticket)
+		s.f.addRevocation(hash, value)
+		s.f.requestPeers(ctx, peerRequest{recordKey{kindRevoke, hash}, value}) // a node that misses it copies it within copyInterval
+	}
 	return nil
 }
 

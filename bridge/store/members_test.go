@@ -9,7 +9,7 @@ import (
 
 func TestRegisterMember(t *testing.T) {
 	forEachDB(t, func(t *testing.T, db *store.DB) {
-		a := store.Member{Node: "a", Reaches: 2, Oldest: "b", Draining: true}
+		a := store.Member{Node: "a", Reaches: 2, Oldest: "b", Draining: true, Gossip: "127.0.0.1:7946", Confirmed: true}
 		must(db.RegisterMember(t.Context(), "other", store.Member{Node: "x"}, time.Hour))(t)
 		must(db.RegisterMember(t.Context(), "main", store.Member{Node: "a"}, time.Hour))(t)
 		must(db.RegisterMember(t.Context(), "main", a, time.Hour))(t)

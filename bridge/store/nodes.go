@@ -23,9 +23,12 @@ func (db *DB) RegisterNode(ctx context.Context, id, name string) error {
 		if _, err := tx.ExecContext(ctx, `DELETE FROM open_nodes WHERE expires <= $1`, now); err != nil {
 			return err
 		}
-		_, err = tx.ExecContext(ctx, `INSERT INTO open_nodes (id, name, key_id, expires) VALUES ($1, $2, $3, $4)
+		_, err = tx.ExecContext(ctx, `INSERT INTO open_nodes (id, name, key_id, expires, older) VALUES ($1, $2, $3, $4, 0)
 			ON CONFLICT (id) DO UPDATE SET expires = excluded.expires`, id, name, db.crypt.keys[0].id(), now+NodeLease.Microseconds())
 		if err != nil {
+			return err
+		}
+		if _, err := db.recordLocation(ctx, tx); err != nil { // a database that moves under a running node is no copy
 			return err
 		}
 		return db.resizePool(ctx, tx)

@@ -86,6 +86,9 @@ func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all
 		if all, err = b.load(ctx, db.engine, tx); err != nil {
 			return err
 		}
+		if err := initLocation(ctx, tx, "a backup"); err != nil {
+			return err
+		}
 		return b.adoptKey(ctx, db, tx, o.Cluster)
 	})
 	return all, errors.Join(err, db.Close())

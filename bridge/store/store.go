@@ -42,6 +42,8 @@ type DB struct {
 	failed atomic.Uint64
 	again  atomic.Uint64
 	waited atomic.Uint64 // in queues.all
+	hang   hangState
+	opened int64 // by nowMicros
 
 	sharesPool bool // the pool's size follows the number of nodes
 }
@@ -127,6 +129,9 @@ func (db *DB) prepare(ctx context.Context) error {
 		}
 		if len(db.newer) > 0 {
 			db.log.Info("the database has compatible migrations of a newer version", "steps", strings.Join(db.newer, ", "))
+		}
+		if db.opened, err = db.nowMicros(ctx, tx); err != nil {
+			return err
 		}
 		if err := db.warnIfCopied(ctx, tx, len(applied) == len(known)); err != nil {
 			return err
@@ -236,7 +241,7 @@ func (db *DB) writeTx(ctx context.Context, what string, f func(context.Context, 
 func (db *DB) readTx(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return db.wrapError(what, runTx(ctx, db.read, db.snapshot, f))
+	return db.wrapError(what, db.hang.interrupt(ctx, func(ctx context.Context) error { return runTx(ctx, db.read, db.snapshot, f) }))
 }
 
 func runTx(ctx context.Context, h *sql.DB, o *sql.TxOptions, f func(context.Context, *sql.Tx) error) error {

@@ -19,7 +19,11 @@ func (db *DB) resetIfDemoted(err error) bool {
 	if err == nil || db.read != db.write || db.state(err) != stateReadOnly {
 		return false
 	}
+	db.closeIdleConnections()
+	return true
+}
+
+func (db *DB) closeIdleConnections() {
 	db.write.SetMaxIdleConns(-1)
 	db.write.SetMaxIdleConns(db.write.Stats().MaxOpenConnections)
-	return true
 }

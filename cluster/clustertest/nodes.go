@@ -57,6 +57,11 @@ func NewCluster(n int, log *slog.Logger, local func() bridge.LocalConfig) (*Clus
 
 // Add starts another node. The change functions modify its configuration.
 func (c *Cluster) Add(change ...func(*cluster.Config)) (*Node, error) {
+	return c.AddWith(func(*membership.GossipConfig) {}, change...)
+}
+
+// AddWith is Add with a change to the node's gossip.
+func (c *Cluster) AddWith(changeGossip func(*membership.GossipConfig), change ...func(*cluster.Config)) (*Node, error) {
 	machine, name := c.Net.Host(), fmt.Sprintf("n%d", len(c.Nodes))
 	cfg := membership.GossipConfig{
 		Cluster: "test", Node: name, Keys: []membership.Key{Key()}, Link: machine.At(LinkPort),
@@ -65,6 +70,7 @@ func (c *Cluster) Add(change ...func(*cluster.Config)) (*Node, error) {
 	if len(c.Nodes) > 0 {
 		cfg.Seeds = []string{c.Nodes[0].Machine.Addr.String()}
 	}
+	changeGossip(&cfg)
 	gossip, err := membership.NewGossip(cfg)
 	if err != nil {
 		return nil, err

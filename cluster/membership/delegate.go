@@ -18,9 +18,14 @@ func (delegate) LocalState(bool) []byte          { return nil }
 func (delegate) MergeRemoteState([]byte, bool)   {}
 func (d delegate) NotifyJoin(m *memberlist.Node) { d.NotifyUpdate(m) }
 
-func (d delegate) NotifyUpdate(m *memberlist.Node) {
+func nodeOf(m *memberlist.Node) Node {
 	n := Node{ID: bridge.NodeID(m.Name), Name: NameOf(bridge.NodeID(m.Name)), Gossip: m.Address()}
 	_ = parseMeta(m.Meta, &n) // on an error Proto stays 0; see Compatible
+	return n
+}
+
+func (d delegate) NotifyUpdate(m *memberlist.Node) {
+	n := nodeOf(m)
 	d.g.mu.Lock()
 	d.g.members[n.ID] = n
 	d.g.mu.Unlock()

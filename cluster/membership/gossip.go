@@ -17,15 +17,16 @@ import (
 
 // GossipConfig configures a Gossip.
 type GossipConfig struct {
-	Cluster   string   // cluster name; nodes with another name are ignored
-	Node      string   // name of this node; unique among the running nodes
-	Bind      string   // host:port for gossip, UDP and TCP; default ":7946"
-	Advertise string   // advertised host:port; default: Bind, or a private address
-	Seeds     []string // nodes to join, as host or host:port; a DNS name may resolve to several
-	Keys      []Key    // the first one encrypts, all are accepted; none: no encryption
-	Link      string   // advertised host:port of links
-	Media     string   // advertised host:port of relays; may be empty
-	Version   string   // program version
+	Cluster   string    // cluster name; nodes with another name are ignored
+	Node      string    // name of this node; unique among the running nodes
+	Bind      string    // host:port for gossip, UDP and TCP; default ":7946"
+	Advertise string    // advertised host:port; default: Bind, or a private address
+	Seeds     []string  // nodes to join, as host or host:port; a DNS name may resolve to several
+	Keys      []Key     // the first one encrypts, all are accepted; none: no encryption
+	Link      string    // advertised host:port of links
+	Media     string    // advertised host:port of relays; may be empty
+	Version   string    // program version
+	Directory Directory // nil: only the seeds are joined, without a check
 	Log       *slog.Logger
 
 	// For tests. The defaults are the real network and the system's resolver.
@@ -75,6 +76,7 @@ type Gossip struct {
 	meta        atomic.Pointer[[]byte]
 	notice      chan struct{} // the members have changed; capacity 1
 	announceNow chan struct{} // triggers an immediate announcement of self; capacity 1
+	rejoinNow   chan struct{} // capacity 1
 	ctx         context.Context
 	stop        context.CancelFunc
 	tasks       sync.WaitGroup
@@ -85,6 +87,7 @@ type Gossip struct {
 	linked   atomic.Pointer[func(bridge.NodeID) bool]
 	retained map[bridge.NodeID]time.Time // since when; only refreshView and watch use it
 
+	keysMu   sync.Mutex // ring modifies the slice that it returns
 	updateMu sync.Mutex // serializes calls of UpdateNode
 
 	mu      sync.Mutex
@@ -165,6 +168,8 @@ func (g *Gossip) Rekey(keys []Key) error {
 	if g.ring == nil || len(keys) == 0 {
 		return bridge.Errorf(bridge.NotSupported, "cannot turn gossip encryption on or off while the node is running; restart the node")
 	}
+	g.keysMu.Lock()
+	defer g.keysMu.Unlock()
 	for _, k := range keys {
 		if err := g.ring.AddKey(k); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -8,6 +9,18 @@ import (
 
 	"dragoman/bridge"
 )
+
+// Directory decides which nodes to join.
+type Directory interface {
+	// Addresses returns gossip addresses in addition to the seeds.
+	Addresses(ctx context.Context) []string
+	// MayJoin reports whether to join the node at addr, which knows the given members. It may block. It is not called
+	// for former members.
+	MayJoin(ctx context.Context, addr string, members []Node) bool
+}
+
+// Rejoin starts the next attempt to join the seeds and the Directory's nodes early.
+func (g *Gossip) Rejoin() { signal(g.rejoinNow) }
 
 // rejoin periodically joins the seeds and the missing former members. Without it, a partition that lasts longer
 // than gossipToTheDead never heals.
@@ -17,10 +30,11 @@ func (g *Gossip) rejoin() {
 	was := map[bridge.NodeID]sighting{}
 	twins := map[bridge.NodeID]bool{}
 	for {
-		twins = g.findDuplicateNames(twins)
 		g.joinMissing(was)
 		select {
 		case <-ticker.C:
+			twins = g.findDuplicateNames(twins)
+		case <-g.rejoinNow:
 		case <-g.ctx.Done():
 			return
 		}
@@ -53,11 +67,16 @@ func (g *Gossip) joinMissing(was map[bridge.NodeID]sighting) {
 	targets := resolve(g.ctx, g.cfg.Seeds, g.cfg.Lookup, func(seed string, err error) {
 		g.log.Warn("could not resolve a cluster seed", "seed", seed, "err", err)
 	})
-	targets = append(targets, missing(was, view, now)...)
-	targets = slices.DeleteFunc(targets, func(addr string) bool { return here[addr] })
+	if g.cfg.Directory != nil {
+		targets = append(targets, pickSome(slices.DeleteFunc(g.cfg.Directory.Addresses(g.ctx), func(addr string) bool { return here[addr] }))...)
+	}
+	former := missing(was, view, now)
+	targets = append(targets, former...)
+	slices.Sort(targets)
+	targets = slices.DeleteFunc(slices.Compact(targets), func(addr string) bool { return here[addr] })
 	var all sync.WaitGroup
 	for _, addr := range targets {
-		all.Go(func() { g.join(addr) })
+		all.Go(func() { g.join(addr, slices.Contains(former, addr)) })
 	}
 	all.Wait()
 }
@@ -76,15 +95,41 @@ func missing(was map[bridge.NodeID]sighting, view *View, now time.Time) (addrs [
 			addrs = append(addrs, s.Gossip)
 		}
 	}
+	return pickSome(addrs)
+}
+
+// pickSome returns up to maxRejoins random addresses.
+func pickSome(addrs []string) []string {
 	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
 	return addrs[:min(len(addrs), maxRejoins)]
 }
 
-func (g *Gossip) join(addr string) {
+// peek calls the function peek with this node's current keys.
+func (g *Gossip) peek(addr string) ([]Node, error) {
+	var keys [][]byte
+	if g.ring != nil {
+		g.keysMu.Lock()
+		keys = slices.Clone(g.ring.GetKeys())
+		g.keysMu.Unlock()
+	}
+	return peek(addr, g.cfg.Cluster, keys, g.cfg.Transport)
+}
+
+func (g *Gossip) join(addr string, former bool) {
 	if g.ctx.Err() != nil {
 		return
 	}
-	if _, err := g.list.Join([]string{addr}); err != nil {
+	var err error
+	if g.cfg.Directory != nil && !former {
+		var members []Node
+		if members, err = g.peek(addr); err == nil && !g.cfg.Directory.MayJoin(g.ctx, addr, members) {
+			return
+		}
+	}
+	if err == nil {
+		_, err = g.list.Join([]string{addr})
+	}
+	if err != nil {
 		g.failed.Add(1)
 		g.log.Warn("could not join a cluster node: it is unreachable or uses a different gossip key", "addr", addr, "err", err)
 		return

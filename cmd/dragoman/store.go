@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,7 +21,7 @@ import (
 
 func storeCommand() *cobra.Command {
 	c := &cobra.Command{Use: "store", Short: "Back up, restore and maintain the database"}
-	c.AddCommand(storeBackup(), storeRestore(), storeCheck(), storeRotateKey(), storeExportUser(), storeEraseUser())
+	c.AddCommand(storeBackup(), storeRestore(), storeCheck(), storeQueue(), storeRotateKey(), storeExportUser(), storeEraseUser())
 	return c
 }
 
@@ -171,6 +172,9 @@ func storeRestore() *cobra.Command {
 			return fmt.Errorf("restore failed: %w", err)
 		}
 		c.Printf("restored the backup of %s, %s\n", b.Created().Format(time.RFC3339), describeCounts(counts))
+		if slices.ContainsFunc(counts, isQueue) {
+			c.PrintErrln(heldNotice)
+		}
 		return setOwner()
 	}
 	return c

@@ -15,7 +15,7 @@ import (
 )
 
 // startCluster joins the configured cluster, if any, and starts the media relay between nodes.
-func startCluster(_ context.Context, s *Server) error {
+func startCluster(ctx context.Context, s *Server) error {
 	if !s.cfg.Cluster.Enabled() {
 		return nil
 	}
@@ -41,13 +41,14 @@ func startCluster(_ context.Context, s *Server) error {
 	}
 	node, err := cluster.Start(s.cfg.Cluster, cluster.Parts{
 		Local: s.rooms, Version: s.version, Asked: s.Drain, Report: report, Log: s.log.With("part", "cluster"),
+		Discovery: cluster.NewDiscovery(s.listMembers),
 	})
 	if err != nil {
 		return listen.WithPortAdvice(err, "cluster.bind")
 	}
 	s.node = node
 	s.life.onStop(node.Leave) // the rooms continue on other nodes
-	s.life.spawn(func(ctx context.Context) { node.WatchRegistry(ctx, s.registerMember) })
+	s.watchRegistry(ctx)
 	relays, err := relay.Start(relay.Config{Settings: s.cfg.Relay, Cluster: node, Media: s.engine, Elsewhere: isLiveKitStream, Connected: s.tracer.Relay, Log: s.log})
 	if err != nil {
 		return err
@@ -66,9 +67,29 @@ func startCluster(_ context.Context, s *Server) error {
 	return nil
 }
 
-// registerMember implements cluster.Register.
-func (s *Server) registerMember(ctx context.Context, own cluster.Registration) (all []cluster.Registration, err error) {
-	members, err := s.db.RegisterMember(ctx, s.cfg.Cluster.Name, store.Member(own), cluster.RegistryLease)
+// watchRegistry keeps the node registered until it stops. It waits for the first attempt, because other nodes expect a
+// started node to be registered.
+func (s *Server) watchRegistry(ctx context.Context) {
+	first, attempted := context.WithCancel(ctx)
+	defer attempted()
+	s.life.spawn(func(ctx context.Context) {
+		s.node.WatchRegistry(ctx, func(ctx context.Context, own cluster.Registration) ([]cluster.Registration, error) {
+			defer attempted()
+			return toRegistrations(s.db.RegisterMember(ctx, s.cfg.Cluster.Name, store.Member(own), cluster.RegistryLease))
+		})
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeCheckTimeout)
+		defer cancel()
+		_ = s.db.UnregisterMember(ctx, s.node.Self()) // the registration expires anyway
+	})
+	<-first.Done()
+}
+
+// listMembers implements cluster.ListRegistrations.
+func (s *Server) listMembers(ctx context.Context) ([]cluster.Registration, error) {
+	return toRegistrations(s.db.Members(ctx, s.cfg.Cluster.Name))
+}
+
+func toRegistrations(members []store.Member, err error) (all []cluster.Registration, _ error) {
 	for _, m := range members {
 		all = append(all, cluster.Registration(m))
 	}

@@ -48,7 +48,7 @@ func newClusterWith(t *testing.T, change func(*config.Config), names ...string) 
 		nodes = append(nodes, start(t, c))
 	}
 	for _, n := range nodes {
-		wait(t, "all are linked", func() bool { return n.node.Stats().Links.Usable == len(names)-1 })
+		wait(t, "all are linked", func() bool { return n.node.Stats().Links.Usable == len(names)-1 && !n.node.IsJoining() })
 	}
 	return nodes
 }
@@ -227,11 +227,22 @@ func TestDrainTakesEffectInOrder(t *testing.T) {
 }
 
 func TestANodeWithADifferentDatabaseIsUnready(t *testing.T) {
-	nodes := newClusterWith(t, func(c *config.Config) { c.Store.URL += bridge.Secret(c.Cluster.Node) }, "old", "new")
-	for i, want := range []int{200, 503} {
-		wait(t, "the fault is reported", func() bool {
-			status, text := get(t, "http://"+nodes[i].Ports().Admin+"/readyz")
-			return status == want && strings.Contains(text, "uses a different database")
-		})
+	old := newCluster(t, "old")[0]
+	wait(t, "the node announces its database", func() bool { return old.node.Gossip.View().Nodes[0].Capacity.Known })
+	added := newClusterWith(t, func(c *config.Config) { c.Cluster.Seeds = []string{old.Ports().Gossip} }, "new")[0]
+	wait(t, "the fault is reported", func() bool {
+		status, text := get(t, "http://"+added.Ports().Admin+"/readyz")
+		return status == 503 && strings.Contains(text, "old uses a different database")
+	})
+	if _, text := get(t, "http://"+old.Ports().Admin+"/readyz"); text != "ok\n" || len(old.nodesByName(t)) != 1 {
+		t.Errorf("the running node has noticed the new one: %s", text)
+	}
+}
+
+func TestNodesWithoutSeedsFindEachOther(t *testing.T) {
+	for _, n := range newClusterWith(t, func(c *config.Config) { c.Cluster.Seeds = nil }, "a", "b") {
+		if len(n.nodesByName(t)) != 2 {
+			t.Errorf("nodes = %v", n.nodesByName(t))
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/cluster"
 	"dragoman/cluster/livekit"
 	"dragoman/cmd/serve/catalog"
 )
@@ -48,6 +49,7 @@ func startConfiguredRooms(ctx context.Context, s *Server) error {
 	}
 	s.life.spawn(func(ctx context.Context) {
 		if s.node != nil {
+			waitUntil(ctx, time.Now().Add(cluster.RegistryLease), func() bool { return !s.node.IsJoining() })
 			waitUntil(ctx, time.Now().Add(seedWait), func() bool { return len(s.cfg.Cluster.Seeds) == 0 || s.node.Stats().Links.Usable > 0 })
 			if err := c.openAll(ctx); err != nil && ctx.Err() == nil {
 				s.log.Warn("could not create a configured room", "err", err)

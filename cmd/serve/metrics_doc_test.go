@@ -26,6 +26,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, tapMetrics()...)
 	appendUnique(&all, storeMetrics()...)
 	appendUnique(&all, healthMetrics()...)
+	appendUnique(&all, heldMetrics()...)
 	appendUnique(&all, retentionMetrics()...)
 	appendUnique(&all, configuredRoomMetrics()...)
 	appendUnique(&all, certificateMetric(), turnCertificateMetric())

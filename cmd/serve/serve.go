@@ -66,6 +66,7 @@ func services() []service {
 		startSIP,
 		startAdmin,
 		startListeners,
+		watchHeldQueues,
 		startWebhooks,
 		runRecorder,
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"dragoman/bridge"
@@ -24,6 +25,7 @@ type database struct {
 	file    string // path of the SQLite file; empty for PostgreSQL
 	health  dbHealth
 	revoked *gate.Revocations
+	held    atomic.Int64 // see watchHeldQueues
 
 	fallback *store.Fallback // the store for joins; nil without a running node
 }
@@ -43,6 +45,9 @@ func startStore(ctx context.Context, s *Server) error {
 		s.log.Warn(`the store is still encrypted with the previous key; run "dragoman store rotate-key" when all nodes have the new store.key`)
 	}
 	db.warnOfUnusedSQLite(ctx, s.env)
+	if err := holdCopiedQueues(ctx, s); err != nil {
+		return fmt.Errorf("cannot check whether the store is a copy: %w", err)
+	}
 	if db.scratch == "" {
 		db.register(ctx, s.env)
 	}
@@ -51,6 +56,7 @@ func startStore(ctx context.Context, s *Server) error {
 	s.life.spawn(db.revoked.Run)
 	export(s.metrics, storeMetrics(), db.Stats)
 	export(s.metrics, healthMetrics(), db.health.stats)
+	export(s.metrics, heldMetrics(), db.held.Load)
 	return nil
 }
 

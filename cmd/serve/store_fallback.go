@@ -2,7 +2,12 @@ package serve
 
 import (
 	"context"
+	"errors"
+	"net"
+	"slices"
 	"sync/atomic"
+	"syscall"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
@@ -16,19 +21,27 @@ const fallbackTopic = "store-fallback "
 func (d *database) startFallback(s *Server) {
 	var started atomic.Bool // s.node is set
 	d.fallback = store.NewFallback(d.DB, store.FallbackConfig{
-		Rooms: func() []bridge.RoomID { return s.rooms.Rooms() },
-		Down:  func() bool { return d.health.state() != nil },
-		Peers: func() (ids []bridge.NodeID) {
+		Rooms: func() []bridge.RoomID {
+			rooms := s.rooms.Rooms()
+			if s.node != nil {
+				rooms = append(rooms, s.node.JoinedRooms()...)
+			}
+			slices.Sort(rooms)
+			return slices.Compact(rooms)
+		},
+		Stopped: isStopped,
+		Down:    func() bool { return d.health.state() != nil },
+		Peers: func() (peers []store.Peer) {
 			if !started.Load() || s.node == nil {
 				return nil
 			}
 			self := s.node.Gossip.Self().ID
 			for _, n := range s.node.Gossip.View().Nodes {
 				if n.ID != self && n.Compatible() {
-					ids = append(ids, n.ID)
+					peers = append(peers, store.Peer{ID: n.ID, Address: n.Gossip})
 				}
 			}
-			return ids
+			return peers
 		},
 		Request: func(ctx context.Context, node bridge.NodeID, request []byte) ([]byte, error) {
 			return s.node.ReportOf(ctx, node, fallbackTopic+string(request))
@@ -41,4 +54,13 @@ func (d *database) startFallback(s *Server) {
 			_ = d.fallback.Refresh(ctx) // the health check reports an unusable database
 		}
 	})
+}
+
+// isStopped reports whether a node's host refuses connections to its gossip port. A node that is cut off gets no response.
+func isStopped(ctx context.Context, p store.Peer) bool {
+	c, err := (&net.Dialer{Timeout: 250 * time.Millisecond}).DialContext(ctx, "tcp", p.Address)
+	if err == nil {
+		c.Close()
+	}
+	return errors.Is(err, syscall.ECONNREFUSED)
 }

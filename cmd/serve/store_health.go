@@ -55,10 +55,10 @@ func (d *database) checkHealth(ctx context.Context, write bool) error {
 			return bridge.Errorf(bridge.Unavailable, "no space left on the database's disk")
 		}
 	}
-	if write {
-		return d.Usable(ctx)
+	if err := d.Probe(ctx); err != nil || !write {
+		return err
 	}
-	return d.Ready(ctx)
+	return d.Usable(ctx)
 }
 
 // state returns the error of the last check, or nil.
