@@ -156,9 +156,6 @@ func TestChangingRoomsKeepsRoleAndAdmission(t *testing.T) {
 		if c.count(c.ann, func(m client.Message) bool { return m.Name == "stopped" }) != 1 {
 			c.Error("the guest lost the moderator role")
 		}
-		if _, err := c.w.rest("").StartInvited(c.Context(), c.at.Invite, "", gus.resumption); codeOf(err) != "session_running" {
-			c.Errorf("a takeover without breakout rooms: %v", err)
-		}
 	})
 }
 

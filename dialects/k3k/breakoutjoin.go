@@ -49,19 +49,6 @@ func (srv *server) checkBreakoutRoom(ctx context.Context, c ticketClaims) error 
 	return &restError{http.StatusBadRequest, "invalid_breakout_room_id", "there is no such breakout room"}
 }
 
-// checkTakeover returns errRunning unless a client whose connection is still open may be changing rooms. The web
-// client does not wait for its old connection to close.
-func (srv *server) checkTakeover(ctx context.Context, was, next ticketClaims) error {
-	if was.Group != next.Group {
-		return nil
-	}
-	b, err := srv.breakoutsOf(ctx, next.Room)
-	if err == nil && !b.IsOpen() {
-		return errRunning
-	}
-	return err
-}
-
 // changesRoomsItself reports whether the client knows the breakout namespace. The server moves any other client as
 // soon as it is assigned.
 func (h *connHandler) changesRoomsItself(q join) bool {

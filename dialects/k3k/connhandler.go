@@ -58,7 +58,9 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 		h.claims.Last.Ended = time.Now()
 	}
 	h.watchLogin()
-	return h.storeResumption(ctx)
+	h.storeResumption(ctx)
+	c.After(resumeRenew, h.renewResumption)
+	return nil
 }
 
 // Frame implements dialects.ConnHandler (PROTOCOL.md 6).
@@ -162,5 +164,5 @@ func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, cause error) 
 		h.membership.end()
 		h.membership.holdForSwitch(ctx, cause)
 	}
-	h.releaseResumption(ctx)
+	h.releaseResumption(ctx, cause)
 }

@@ -193,7 +193,11 @@ func (h *connHandler) startMembership(ctx context.Context, session *bridge.Sessi
 		return err
 	}
 	h.membership = ms
-	return ms.sendJoinSuccess(ctx, at)
+	err = ms.sendJoinSuccess(ctx, at)
+	if h.claims.ByName && !h.isRedeemed(ctx) {
+		h.storeResumption(ctx) // reopenNamedRoom needs the room's realm after a crash
+	}
+	return err
 }
 
 // waitingJoin is the state of a client in the waiting room.

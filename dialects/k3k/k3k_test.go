@@ -101,7 +101,7 @@ var (
 		"0":   "POST /names", // a Dragoman extension
 	}
 	// codes lists the codes of REST error bodies.
-	codes = "bad_request unauthorized not_found validation_failed invalid_json invalid_content_type payload_overflow unknown_sub invalid_claims query_too_short invalid_event banned_from_room no_breakout_rooms invalid_breakout_room_id session_running wrong_room_password missing_protocol missing_ticket invalid_ticket internal_server_error"
+	codes = "bad_request unauthorized not_found validation_failed invalid_json invalid_content_type payload_overflow unknown_sub invalid_claims query_too_short invalid_event banned_from_room no_breakout_rooms invalid_breakout_room_id wrong_room_password missing_protocol missing_ticket invalid_ticket internal_server_error"
 	// elsewhere lists the messages and codes that no transcript expects, with the reason. DECISIONS.md 8 explains
 	// why candidates are never sent.
 	elsewhere = map[string]string{

@@ -138,7 +138,7 @@ func (ms *membership) onDebrief(ctx context.Context, scope kickScope, by bridge.
 	if !scope.includes(ms.me) {
 		return ms.handler.send(nsModeration, "debriefing_started", issuedBy{by})
 	}
-	ms.handler.claims.Admitted = false
+	ms.handler.claims.dropAdmission()
 	// Unlike leaving, a kick ends the admission from the waiting room.
 	if err := ms.handler.server.runAsModerator(ctx, ms.session.MainRoom(), bridge.Kick{Target: ms.me.info().ID}); ignoreNotRunning(err) != nil {
 		return err

@@ -82,7 +82,7 @@ func (h *connHandler) onRelocated(e bridge.Relocated) error {
 
 // onKicked closes the connection. A client that resumes must pass the waiting room again (PROTOCOL.md 10).
 func (h *connHandler) onKicked(e bridge.Kicked) error {
-	h.claims.Admitted = false
+	h.claims.dropAdmission()
 	message := "kicked"
 	if e.Banned {
 		message = "banned"

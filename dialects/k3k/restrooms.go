@@ -105,12 +105,7 @@ func (srv *server) byName(r *request) (reply, error) {
 		return reply{}, err
 	}
 	if _, err = srv.env.Host.Lookup(r.ctx(), room); bridge.CodeOf(err) == bridge.NotFound && srv.cfg.Create {
-		spec := srv.cfg.Room.NamedSpec()
-		spec.ID, spec.Secrets, spec.Creator = room, passwordSecrets(secured.password()), bridge.Creator{Remote: dialects.Remote(r.Request)}
-		err = srv.env.Host.Create(r.ctx(), spec)
-		if bridge.CodeOf(err) == bridge.Exists {
-			err = nil
-		}
+		err = srv.createNamedRoom(r, room, secured.password())
 	}
 	if err != nil {
 		return reply{}, err
@@ -119,6 +114,16 @@ func (srv *server) byName(r *request) (reply, error) {
 		Room   string `json:"room_id"`
 		Invite string `json:"invite_code"`
 	}{RoomUUID(room), InviteUUID(room)}}, nil
+}
+
+// createNamedRoom creates a guest's room, unless it exists.
+func (srv *server) createNamedRoom(r *request, room bridge.RoomID, password string) error {
+	spec := srv.cfg.Room.NamedSpec()
+	spec.ID, spec.Secrets, spec.Creator = room, passwordSecrets(password), bridge.Creator{Remote: dialects.Remote(r.Request)}
+	if err := srv.env.Host.Create(r.ctx(), spec); bridge.CodeOf(err) != bridge.Exists {
+		return err
+	}
+	return nil
 }
 
 // NamedSpec returns the settings of a room that a guest creates by name.

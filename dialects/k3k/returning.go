@@ -55,7 +55,13 @@ func (srv *server) recognize(ctx context.Context, c *ticketClaims, q returnField
 func (c *ticketClaims) resume(was *resumptionRecord) {
 	c.ID, c.Key, c.Seen, c.Last = was.ID, cmp.Or(c.Key, was.Key), was.Seen, was.Last
 	c.Admitted = was.Admitted && was.Last.isRecent() && !was.Live // an open connection can still be kicked
+	if c.Admitted && c.Last.Ended.IsZero() {                      // from an older version
+		c.Last.Ended = time.Now()
+	}
 }
+
+// dropAdmission makes a removed client pass the password and the waiting room again.
+func (c *ticketClaims) dropAdmission() { c.Admitted, c.Secret = false, "" }
 
 // provesAdmission reports whether the client was inside with the given grant, and the room cannot know that: it has
 // ended since, or an older version is involved.

@@ -256,7 +256,7 @@ func (srv *server) startInvited(r *request) (reply, error) {
 	q, err := decodeBody[struct {
 		startFields
 		Code     *string `json:"invite_code"`
-		Password *string `json:"password"`
+		Password string  `json:"password"`
 	}](r)
 	if err == nil {
 		err = required(q.Code != nil)
@@ -268,6 +268,19 @@ func (srv *server) startInvited(r *request) (reply, error) {
 	if code.UnmarshalText([]byte(*q.Code)) != nil {
 		return reply{}, &invalidField{"invite_code", "invalid_value", "the invite code is not valid"}
 	}
+	was, outage := srv.findReturningGuest(r, q.Resumption)
+	if was != nil && was.ByName && code.String() == InviteUUID(was.Room) {
+		return srv.resumeByName(r, was, q.Password, q.startFields)
+	}
+	a, err := srv.startGuest(r, code, q.Password, q.startFields, was)
+	if err != nil && outage != nil {
+		err = outage // the token might have admitted the client, which gives up after a refusal
+	}
+	return a, err
+}
+
+// startGuest issues a guest's ticket. The resumption token's record, which may be nil, stands for a missing password.
+func (srv *server) startGuest(r *request, code persist.InviteCode, password string, q startFields, was *resumptionRecord) (reply, error) {
 	i, err := srv.checkInvite(r, code, q.returnFields, srv.cfg.ExpiredInvites)
 	if err != nil {
 		return reply{}, err
@@ -283,13 +296,12 @@ func (srv *server) startInvited(r *request) (reply, error) {
 	if !c.ByName {
 		c.Grant = i.Grant()
 	}
-	if q.Password != nil {
-		c.Secret = *q.Password
-	}
-	if c.Secret, err = srv.verifyPassword(r, at, c.Secret); err != nil {
+	if password == "" && was.hasPasswordOf(at) {
+		c.Secret = was.Secret
+	} else if c.Secret, err = srv.verifyPassword(r, at, password); err != nil {
 		return reply{}, err
 	}
-	t, err := srv.admitTicket(r, c, q.startFields)
+	t, err := srv.admitTicket(r, c, q)
 	return reply{body: t}, err
 }
 

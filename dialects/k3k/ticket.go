@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ const (
 	ticketLife  = 30 * time.Second
 	resumeLife  = 2 * time.Minute
 	resumeRenew = time.Minute
+	restartLife = 15 * time.Minute // of a resumption token whose node stops; long enough for a reboot
 	tokenLength = 64
 )
 
@@ -50,7 +52,8 @@ type ticketClaims struct {
 // resumptionRecord is the data that a resumption token refers to.
 type resumptionRecord struct {
 	ticketClaims
-	Live bool `json:"live,omitempty"` // its connection is open
+	Live       bool `json:"live,omitempty"`       // a node of an older version has its connection open
+	Unfinished bool `json:"unfinished,omitempty"` // its connection is open, or has ended with its node
 }
 
 // newToken returns 64 random letters and digits.
@@ -79,13 +82,18 @@ type startResponse struct {
 // issueTicket creates and stores a ticket. It consumes the resumption token of was, which may be nil; the participant
 // then keeps its ID.
 func (srv *server) issueTicket(ctx context.Context, c ticketClaims, was *resumptionRecord) (startResponse, error) {
-	was, err := srv.redeemResumption(ctx, c, was)
+	was, err := srv.redeemResumption(ctx, was)
 	if err != nil {
 		return startResponse{}, err
 	}
 	c.ID, c.Resumption, c.Admitted = bridge.NewParticipantID(), newToken(), false
 	if was != nil {
 		c.resume(was)
+		// The client now has only the new token, and needs it if its WebSocket fails to open.
+		next := resumptionRecord{ticketClaims: c, Unfinished: was.Unfinished}
+		if err := srv.storeToken(ctx, c.Resumption, next, time.Now().Add(resumeLife)); err != nil {
+			return startResponse{}, err
+		}
 	}
 	t := startResponse{newToken(), c.Resumption}
 	return t, srv.storeToken(ctx, t.Ticket, c, time.Now().Add(ticketLife))
@@ -98,9 +106,6 @@ func (srv *server) storeToken(ctx context.Context, token string, v any, until ti
 	}
 	return srv.env.Store.Tickets().Put(ctx, bridge.Secret(token), data, until)
 }
-
-// errRunning reports that the connection of a resumption token is still open.
-var errRunning = &restError{http.StatusBadRequest, "session_running", "the session of this resumption token is still open"}
 
 // findResumption returns the record of a resumption token, or nil if the token is not valid for this user and room
 // (PROTOCOL.md 5.2). A ticket is not a resumption token.
@@ -122,14 +127,9 @@ func (srv *server) findResumption(ctx context.Context, c ticketClaims, token str
 
 // redeemResumption consumes the token of was, and returns its latest record. That is nil if was is nil, or if a
 // concurrent request has consumed the token.
-func (srv *server) redeemResumption(ctx context.Context, c ticketClaims, was *resumptionRecord) (*resumptionRecord, error) {
+func (srv *server) redeemResumption(ctx context.Context, was *resumptionRecord) (*resumptionRecord, error) {
 	if was == nil {
 		return nil, nil
-	}
-	if was.Live {
-		if err := srv.checkTakeover(ctx, was.ticketClaims, c); err != nil {
-			return nil, err
-		}
 	}
 	r, err := readRecord(srv.env.Store.Tickets().Take(ctx, bridge.Secret(was.Resumption)))
 	if isUnknownToken(err) {
@@ -152,14 +152,19 @@ func readRecord(data []byte, err error) (*resumptionRecord, error) {
 	return r, err
 }
 
-// storeResumption stores the resumption token of an open connection, and schedules its renewal (PROTOCOL.md 5.2).
-func (h *connHandler) storeResumption(ctx context.Context) error {
-	err := h.server.storeToken(ctx, h.claims.Resumption, resumptionRecord{ticketClaims: h.claims, Live: true}, time.Now().Add(resumeLife))
-	if err != nil {
+// storeResumption stores the resumption token of an open connection (PROTOCOL.md 5.2).
+func (h *connHandler) storeResumption(ctx context.Context) {
+	r := resumptionRecord{ticketClaims: h.claims, Unfinished: true}
+	r.Admitted = false // the client can still be kicked
+	if err := h.server.storeToken(ctx, r.Resumption, r, time.Now().Add(restartLife)); err != nil {
 		h.conn.Log.Warn("could not store resumption token", "err", err) // the client will not be able to resume
 	}
-	h.conn.After(resumeRenew, h.renewResumption)
-	return nil
+}
+
+// isRedeemed reports whether the connection's resumption token has been used.
+func (h *connHandler) isRedeemed(ctx context.Context) bool {
+	_, err := h.server.env.Store.Tickets().Get(ctx, bridge.Secret(h.claims.Resumption))
+	return bridge.CodeOf(err) == bridge.NotFound
 }
 
 // renewResumption extends the lifetime of the resumption token. It closes the connection if the token has been
@@ -168,17 +173,25 @@ func (h *connHandler) renewResumption(ctx context.Context) error {
 	if h.membership == nil && h.wait == nil && bridge.CodeOf(h.server.env.Revocations.CheckGrant(ctx, h.claims.Grant)) == bridge.Forbidden {
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: dialects.RevokedReason}
 	}
-	_, err := h.server.env.Store.Tickets().Get(ctx, bridge.Secret(h.claims.Resumption))
-	if bridge.CodeOf(err) == bridge.NotFound {
+	if h.isRedeemed(ctx) {
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 	}
-	return h.storeResumption(ctx)
+	h.storeResumption(ctx)
+	h.conn.After(resumeRenew, h.renewResumption)
+	return nil
 }
 
-// releaseResumption marks the connection as closed, so that its resumption token can be redeemed.
-func (h *connHandler) releaseResumption(ctx context.Context) {
-	err := h.server.storeToken(ctx, h.claims.Resumption, resumptionRecord{ticketClaims: h.claims}, time.Now().Add(resumeLife))
-	if err != nil {
+// releaseResumption stores the final state of a connection, which cause has ended, in its resumption token.
+func (h *connHandler) releaseResumption(ctx context.Context, cause error) {
+	if h.isRedeemed(ctx) {
+		return
+	}
+	r, life := resumptionRecord{ticketClaims: h.claims}, resumeLife
+	hangup, ok := errors.AsType[*dialects.Hangup](cause)
+	if final := errors.Is(cause, dialects.ErrGone) || ok && hangup.Code == websocket.CloseNormalClosure; !final {
+		r.Unfinished, life = true, restartLife
+	}
+	if err := h.server.storeToken(ctx, r.Resumption, r, time.Now().Add(life)); err != nil {
 		h.baseLog.Warn("could not release resumption token", "err", err)
 	}
 }

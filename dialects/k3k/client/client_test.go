@@ -293,8 +293,8 @@ func TestTalkAndModerate(t *testing.T) {
 		if me, err := again.Self(ctx); err != nil || me.ID != people[0].ID {
 			t.Errorf("%+v, %v; want %s", me, err, people[0].ID)
 		}
-		if _, err := w.rest("").StartInvited(ctx, at.Invite, "pw", pass.Resumption); !refusedWith(err, http.StatusBadRequest, "session_running") {
-			t.Errorf("resuming an open session: got %v, want session_running", err)
+		if _, err := w.rest("").StartInvited(ctx, at.Invite, "", pass.Resumption); err != nil {
+			t.Errorf("resuming an open session without the password: %v", err)
 		}
 		if _, err := w.rest("").Named(ctx, "demo"); err != nil {
 			t.Error(err)
