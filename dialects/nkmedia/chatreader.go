@@ -74,11 +74,12 @@ func (ms *membership) extendReading() {
 	})
 }
 
-// wantsMessages reports whether a subscription that names the conference matches its messages.
+// wantsMessages reports whether a subscription names the conference and its messages. One for all types of
+// events only watches, unless the client has used the message log.
 func (w *watch) wantsMessages() bool {
 	return slices.ContainsFunc(w.subs, func(sub subscription) bool {
 		_, ok := sub.matchLevel(topic{mediaClass, confClass, "msglog_new_msg", string(w.room)})
-		return ok && sub.Obj != wildcard
+		return ok && sub.Obj != wildcard && (sub.Type != wildcard || w.usesLog)
 	})
 }
 

@@ -32,6 +32,7 @@ type connHandler struct {
 	api      string           // the API session ID
 	grant    bridge.Principal // the result of the login
 	controls bool             // the user is in Config.Controllers
+	usesLog  bool             // the client has sent msglog_get or msglog_send
 	failed   int              // number of failed logins
 
 	likeWebClient bool // the login's tid is one that the browser client would use

@@ -159,6 +159,7 @@ func (s chatSender) onLost(context.Context, error) error { return nil }
 // chatSession returns the room session from which the client sends a message: a visible participant if the room is
 // not empty, otherwise the client's watch, otherwise a new hidden participant.
 func (h *connHandler) chatSession(ctx context.Context, room bridge.RoomID) (*bridge.Session, error) {
+	h.usesLog = true
 	ms, err := h.joinAsReader(ctx, room)
 	switch w := h.watches[room]; {
 	case err != nil:
@@ -210,6 +211,7 @@ func (h *connHandler) messageLog(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	h.usesLog = true
 	ms, err := h.joinAsReader(ctx, room)
 	if err != nil {
 		return nil, err

@@ -58,6 +58,7 @@ func (a *audience) join(n int) {
 		ws, _, err := dialecttest.Dialer(a.w.Local).Dial("ws://nkmedia.test/", nil)
 		for _, q := range []string{
 			fmt.Sprintf(`"class":"core","subclass":"user","cmd":"login","data":{"user":"user%d","pass":"s"}`, len(a.clients)),
+			`"class":"media","subclass":"conf","cmd":"msglog_get","data":{"conf_id":"x"}`,
 			`"class":"core","subclass":"event","cmd":"subscribe","data":{"class":"media","subclass":"conf","obj_id":"x"}`,
 		} {
 			if err == nil {
