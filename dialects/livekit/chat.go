@@ -233,9 +233,12 @@ func (d *dataChannels) sendChat(ctx context.Context, e bridge.Said) error {
 	return d.sendText(ctx, who, e)
 }
 
-// sendText writes a text stream in the form that all clients support (PROTOCOL.md 13.2). The
+// sendText writes a text stream in its most compatible form (PROTOCOL.md 13.2). The
 // trailer has no attributes, because they crash the Go SDK.
 func (d *dataChannels) sendText(ctx context.Context, who participantView, e bridge.Said) error {
+	if d.membership.handler.noTextStreams {
+		return d.sendLegacyText(ctx, who, e)
+	}
 	id, size, attributes := cmp.Or(e.Attrs[attrStreamID], e.ID.String()), uint64(len(e.Text)), map[string]string{}
 	if extra := e.Attrs[attrStreamAttrs]; extra != "" {
 		_ = json.Unmarshal([]byte(extra), &attributes) // this package wrote the value

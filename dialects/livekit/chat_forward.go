@@ -2,7 +2,9 @@ package livekit
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	"github.com/livekit/protocol/livekit"
@@ -38,6 +40,9 @@ func chatKey(p *livekit.DataPacket) (key string, ok bool) {
 	if u := p.GetUser(); u.GetTopic() == oldChatTopic {
 		var old legacyChat
 		ok = json.Unmarshal(u.GetPayload(), &old) == nil && !old.IgnoreLegacy
+		if old.ID == "" { // early applications send none, and the room drops a repeated ID
+			old.ID = fmt.Sprintf("%x", sha256.Sum256(u.GetPayload()))
+		}
 		return old.ID, ok
 	}
 	return p.GetStreamHeader().GetStreamId(), startsMessage(p.GetStreamHeader())
@@ -218,17 +223,22 @@ func (d *dataChannels) onChatPacket(ctx context.Context, e bridge.Data) {
 		return
 	}
 	if key, isNew := chatKey(p); isNew {
-		if !d.membership.me.view().canRead(p.GetStreamHeader()) {
+		if h := p.GetStreamHeader(); h != nil && d.membership.handler.noTextStreams || !d.membership.me.view().canRead(h) {
 			return
 		}
-		if len(d.forwarded) >= maxForwarded {
-			d.forwarded = d.forwarded[1:]
-		}
-		d.forwarded = append(d.forwarded, api.MessageID(e.From, key, e.To))
+		d.noteForwarded(api.MessageID(e.From, key, e.To))
 	} else if !slices.Contains(d.forwarded, api.MessageID(e.From, p.GetStreamChunk().GetStreamId()+p.GetStreamTrailer().GetStreamId(), e.To)) {
 		return // the client did not get the header
 	}
 	d.queue.Send(ctx, e.Data)
+}
+
+// noteForwarded records that the client has received one form of a message.
+func (d *dataChannels) noteForwarded(id bridge.MessageID) {
+	if len(d.forwarded) >= maxForwarded {
+		d.forwarded = d.forwarded[1:]
+	}
+	d.forwarded = append(d.forwarded, id)
 }
 
 // takeForwarded reports whether the client has received the original of a message, and deletes that record.

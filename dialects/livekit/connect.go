@@ -34,6 +34,7 @@ type connectParams struct {
 	room              bridge.RoomID
 	single            bool   // one peer connection for both directions
 	javaScript        bool   // the client is livekit-client
+	noTextStreams     bool   // see lacksTextStreams
 	autoSubscribe     bool   // auto_subscribe
 	autoSubscribeData bool   // auto_subscribe_data_track
 	brokenEncoder     string // a video codec that the device must not publish; may be empty
@@ -118,6 +119,7 @@ func (p *connectParams) readQuery(r *http.Request) error {
 		return value == "1" || value == "true"
 	}
 	p.javaScript = r.FormValue("sdk") == "js" || r.FormValue("sdk") == "reactnative"
+	p.noTextStreams = lacksTextStreams(r.FormValue("sdk"), r.FormValue("version"))
 	p.autoSubscribe, p.resuming, p.sid = yes("auto_subscribe", "1"), yes("reconnect", ""), r.FormValue("sid")
 	p.autoSubscribeData, p.brokenEncoder = yes("auto_subscribe_data_track", ""), findBrokenEncoder(r.FormValue("os"), r.FormValue("device_model"))
 	sdk := livekit.ClientInfo_SDK(livekit.ClientInfo_SDK_value[strings.ToUpper(r.FormValue("sdk"))])

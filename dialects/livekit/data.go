@@ -247,6 +247,7 @@ func (d *dataChannels) sendLossy(raw []byte) {
 func (ms *membership) onData(ctx context.Context, e bridge.Data) error {
 	switch {
 	case ms.self.Kind == bridge.Recorder && isEncryptedPacket(e):
+	case e.Topic == topicPacket && ms.data.isLegacyDuplicate(e):
 	case e.Topic == topicPacket:
 		ms.data.queue.Send(ctx, e.Data)
 	case e.Topic == topicChat:
