@@ -72,6 +72,38 @@ func (s *Stage) Missing() (gaps []replay.Gap) {
 	return gaps
 }
 
+// Flows implements replay.FlowMonitor. It omits a peer connection that a later one may have replaced.
+func (s *Stage) Flows() (flows []replay.Flow) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, l := range s.links {
+		source := l.videoSource()
+		replaces := func(later link) bool { return later.who == l.who && (source == 0 || later.videoSource() == source) }
+		if slices.ContainsFunc(s.links[i+1:], replaces) {
+			continue
+		}
+		for _, kind := range l.receives {
+			f := replay.Flow{Who: l.who, Peer: l.name, Kind: kind}
+			for _, track := range l.peer.Stats() {
+				if track.Kind == kind && track.Latest.After(f.Latest) {
+					f.Latest = track.Latest
+				}
+			}
+			flows = append(flows, f)
+		}
+	}
+	return flows
+}
+
+// videoSource identifies the camera or screen that a peer connection receives. It is 0 without video.
+func (l link) videoSource() (source int64) {
+	const screenLayer = 3 // of a synth.Client, whose camera has the same Source
+	for _, track := range l.peer.Stats() {
+		source = max(source, int64(track.Last.Source)<<1|int64(boolToInt(track.Last.Layer == screenLayer)))
+	}
+	return source
+}
+
 // explain adds the likely causes to the error of a handshake.
 func (l link) explain(err error) string {
 	if !errors.Is(err, synth.ErrNoICE) {

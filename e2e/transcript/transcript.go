@@ -33,6 +33,8 @@ const (
 	HangUp     = replay.HangUp
 	Duplicate  = replay.Duplicate
 	NoMedia    = replay.NoMedia
+
+	ExtraParticipant = replay.ExtraParticipant
 )
 
 type (

@@ -32,6 +32,7 @@ type Stats struct {
 	Switches    int // changes of camera or layer
 	Last        Frame
 	First       time.Time // when the first packet came
+	Latest      time.Time // when the latest packet came
 	FirstFrame  time.Time // when the first decodable frame was complete
 	MaxDelay    time.Duration
 
@@ -96,6 +97,7 @@ func (r *Receiver) Stuck() bool { return r.needKey && r.stats.Frames > 0 }
 // Push handles an arriving packet and retains it.
 func (r *Receiver) Push(p *rtp.Packet, now time.Time) {
 	r.stats.Packets++
+	r.stats.Latest = now
 	r.stats.Bytes += len(p.Payload)
 	if !r.started {
 		r.started, r.stats.First = true, now

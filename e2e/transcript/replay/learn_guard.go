@@ -14,7 +14,7 @@ import (
 // checkRun returns the first signs that the recorded meeting did not take place in a run. Learning from such a run
 // would remove the expectation of success.
 func checkRun(r *Report) (err error) {
-	for _, problem := range []Problem{Refused, NoMedia, ExtraError, HangUp} {
+	for _, problem := range []Problem{Refused, NoMedia, ExtraError, HangUp, ExtraParticipant} {
 		if i := slices.IndexFunc(r.Findings, func(f Finding) bool {
 			return f.Problem == problem && f.Counts() && (f.gap == nil || !f.gap.Partial)
 		}); i >= 0 {

@@ -7,11 +7,12 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dragoman/dialects/transcript"
 )
 
-// recordingOf returns a recording in which one client logs in and then expects frames. A line with "who" is a step.
+// recordingOf returns a recording in which one client logs in and then expects frames. A line with "who" or "do" is a step.
 func recordingOf(t *testing.T, dialect string, lines ...string) *transcript.Script {
 	t.Helper()
 	text := `{"transcript":1,"dialect":"` + dialect + `","title":"t","needs":[]}
@@ -21,7 +22,7 @@ func recordingOf(t *testing.T, dialect string, lines ...string) *transcript.Scri
 {"who":"a","dir":">","t":2,"msg":{"subclass":"user","cmd":"login","user":"${user1}","pass":"${pass1}"}}
 `
 	for _, line := range lines {
-		if !strings.HasPrefix(line, `{"who"`) {
+		if !strings.HasPrefix(line, `{"who"`) && !strings.HasPrefix(line, `{"do"`) {
 			line = `{"who":"a","dir":"<","t":3,"msg":` + line + `}`
 		}
 		text += line + "\n"
@@ -185,6 +186,73 @@ func TestMissingMedia(t *testing.T) {
 			}
 			if Try(t.Context(), lesson.Script, dark, Options{}).Same() {
 				t.Error("the old server sent video, but the learned script passes without it")
+			}
+		})
+	}
+}
+
+func TestExtraParticipant(t *testing.T) {
+	for dialect, frames := range map[string][3]string{ // the client's own ID, a join and a leave
+		"spreed": {`{"Data":{"Type":"Self","Id":"a"}}`, `{"Data":{"Type":"Joined","Id":"x"}}`, `{"Data":{"Type":"Left","Id":"x"}}`},
+		"k3k": {
+			`{"namespace":"control","payload":{"message":"join_success","id":"a"}}`,
+			`{"namespace":"control","payload":{"message":"joined","id":"x"}}`,
+			`{"namespace":"control","payload":{"message":"left","id":"x"}}`,
+		},
+	} {
+		self, join := frames[0], frames[1]
+		for name, c := range map[string]struct{ recorded, sent []string }{
+			"stays":       {frames[:1], frames[:2]},
+			"leaves":      {frames[:1], frames[:]},
+			"is recorded": {frames[:2], frames[:2]},
+			"is a client": {frames[:1], []string{strings.Replace(join, `"x"`, `"a"`, 1), self}},
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				r := tryScripted(t.Context(), recordingOf(t, dialect, c.recorded...), Options{}, c.sent...)
+				if strings.Contains(fmt.Sprint(r.Findings), string(ExtraParticipant)) != (name == "stays") || name == "stays" && r.Same() {
+					t.Errorf("%s, a participant who %s: %+v", dialect, name, r.Findings)
+				}
+			})
+		}
+	}
+}
+
+// fadingWorld is a FlowMonitor whose only flow ends at a fixed time.
+type fadingWorld struct {
+	World
+	kind string
+	ends time.Time
+}
+
+func (w fadingWorld) Flows() []Flow {
+	return []Flow{{Who: "a", Peer: "p", Kind: w.kind, Latest: time.Now().Add(min(0, time.Until(w.ends)))}}
+}
+
+func TestStreamThatStops(t *testing.T) {
+	const (
+		wait      = `{"do":"wait","t":3,"for":"10s"}`
+		mute      = `{"who":"a","dir":">","t":3,"msg":{"payload":{"media_session_state":{"audio":false,"video":true}}}}`
+		unpublish = `{"who":"a","dir":">","t":3,"msg":{"namespace":"media","payload":{"action":"unpublish"}}}`
+	)
+	for _, c := range []struct {
+		request, kind string // the request is sent after 10 of 20 seconds
+		seconds       int
+		same          bool
+	}{
+		{mute, "audio", 60, true},
+		{mute, "audio", 11, true},
+		{mute, "audio", 5, false},
+		{mute, "video", 11, false},
+		{unpublish, "video", 11, true},
+		{unpublish, "video", 5, false},
+		{unpublish, "video", 15, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := Handler(scriptedServer("?", "?", "?"))
+			defer w.Close()
+			fading := fadingWorld{w, c.kind, time.Now().Add(time.Duration(c.seconds) * time.Second)}
+			if r := Try(t.Context(), recordingOf(t, "k3k", wait, c.request, wait), fading, Options{Pace: true}); r.Same() != c.same {
+				t.Errorf("%+v: %+v", c, r.Findings)
 			}
 		})
 	}

@@ -19,6 +19,8 @@ const (
 	HangUp     Problem = "hang-up" // the server ends a call, a membership or a connection
 	Duplicate  Problem = "duplicate"
 	NoMedia    Problem = "no media"
+
+	ExtraParticipant Problem = "extra participant" // one who is not in the script joins, and stays
 )
 
 // Finding is one difference between a server's behaviour and a script.

@@ -70,6 +70,9 @@ type trial struct {
 	secrets       map[string]string // variable names, by value
 	undefined     *Finding          // the first step that was skipped because of an undefined variable
 
+	roster roster
+	flows  flowWatch
+
 	slow      *time.Timer // fires when progress is to be reported
 	stepStart time.Time
 }
@@ -82,6 +85,7 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 		player: *newPlayer(s, w), quirks: quirks.Of(s.Dialect), report: &Report{Script: s},
 		trialConns: map[string]*trialConn{}, inbox: make(chan event, transport.MaxQueuedFrames), quit: make(chan struct{}), missingKinds: map[string]bool{},
 		dueMedia: map[string]int{}, secrets: map[string]string{},
+		roster: roster{known: map[string]bool{}}, flows: flowWatch{excused: map[string]time.Time{}},
 	}
 	t.Options, t.slow = o, time.NewTimer(firstProgress)
 	t.report.vars = t.vars
@@ -129,6 +133,7 @@ func (t *trial) finishTrial(ctx context.Context) {
 		t.reportRemaining(t.trialConns[who])
 	}
 	t.reportMedia()
+	t.reportExtraParticipants()
 	if r := t.report; r.Same() && t.undefined != nil {
 		r.Findings = append(r.Findings, *t.undefined)
 	}

@@ -136,6 +136,7 @@ func (t *trial) viewStep(ctx context.Context, e *trialConn, s *transcript.Step) 
 	case e.session == nil:
 		return errors.New("another connection has resumed the client's session")
 	case s.Receives != "":
+		t.flows.tracks = append(t.flows.tracks, s)
 		return t.expectMedia(ctx, e, s)
 	}
 	offers, err := e.session.Publish(ctx, s.Track, s.Publish)

@@ -100,6 +100,7 @@ func (t *trial) finishMedia(ctx context.Context) {
 	if t.acted > 0 {
 		last := &t.script.Steps[len(t.script.Steps)-1]
 		t.waitForMedia(ctx, &transcript.Step{T: last.T + 2*mediaTime, Within: last.Within}, true)
+		t.checkFlows(ctx, last)
 	}
 }
 

@@ -34,6 +34,7 @@ func (t *trial) pace(ctx context.Context, s *transcript.Step) {
 	switch {
 	case t.isTeardown(s):
 		t.waitForMedia(ctx, s, s.Do != "close" || !t.answerFollows())
+		t.checkFlowsBefore(ctx, s)
 		if t.tornDown == 0 || s.T-t.tornDown > mediaTime { // an earlier hang-up of the server must not pass for a result of this one
 			t.flushBefore(ctx, s)
 		}
@@ -41,6 +42,9 @@ func (t *trial) pace(ctx context.Context, s *transcript.Step) {
 	case t.negotiated > 0 && (s.T-t.negotiated > mediaTime || s.Do == "dial"):
 		t.waitForMedia(ctx, s, !t.answerFollows())
 		t.settle(ctx, s)
+		fallthrough
+	default:
+		t.checkFlowsBefore(ctx, s)
 	}
 	if containsSDP(s.Msg.V) {
 		t.negotiated = s.T

@@ -43,9 +43,14 @@ func (t *trial) contentKey(x *receivedFrame) string {
 	return ""
 }
 
-// noteExpected stores what problemOf needs to know of a frame that a step has consumed.
+// noteExpected stores what the checks for problems need to know of a frame that a step has consumed.
 func (t *trial) noteExpected(e *trialConn, x *receivedFrame) {
 	e.contents[t.contentKey(x)] = true
+	_, announced := t.quirks.Roster(x.value)
+	t.roster.addKnown(announced)
+	if t.quirks.HangsUp(x.value) {
+		t.flows.excuse("audio", "video")
+	}
 	for _, y := range e.waiting {
 		unrelated := y.At.Before(t.teardownStart) && !x.At.Before(t.teardownStart)
 		y.implied = y.implied || y.n == x.n-1 && !unrelated && quirks.Implies(x.value, y.value)

@@ -65,6 +65,7 @@ func (t *trial) handleEvent(ctx context.Context, ev event) {
 
 // queueFrame stores a frame until a step consumes it.
 func (t *trial) queueFrame(e *trialConn, x *receivedFrame) {
+	t.updateRoster(e, x)
 	if e.c.ignored || t.matchOverdue(e, x) {
 		return
 	}
