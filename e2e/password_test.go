@@ -68,3 +68,21 @@ func joinWithPassword(t *testing.T, n *node.Node, d driver.Dialect, room, passwo
 	}
 	return err
 }
+
+// OpenTalk's page reconnects without the password, while the store still lists its old connection as open.
+func TestOpenTalkReconnects(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Rooms = []config.Room{{Name: "board", Password: "sesame"}} }})
+	d, _ := driver.Lookup("k3k")
+	m := newMeeting(t, n, d, d)
+	m.room = "board"
+	page := func(o *driver.Options) {
+		o.Habit, o.Secrets = driver.OpenTalkLatest, map[bridge.Role]string{bridge.NoRole: "sesame"}
+	}
+	m.a = m.enter(d, "Anna", page)
+	m.must(m.a.Join(m.ctx, m.room, bridge.NoRole), "Anna reconnects")
+	m.b = m.enter(d, "Ben", page)
+	m.must(m.a.Publish(m.ctx, bridge.Camera), "Anna publishes again")
+	m.waitForMedia(m.all(), m.all())
+	m.saw(m.b, driver.Sight{What: driver.Talks, Who: "Anna"})
+}

@@ -96,6 +96,9 @@ func printImported(c *cobra.Command, done k3k.Imported, site k3k.Site, dryRun bo
 	for _, why := range done.Skipped {
 		c.PrintErrln(escapeControl(why, ""))
 	}
+	if site.MayBeLiveKit {
+		c.PrintErrln("warning: the first releases of OpenTalk 2.x have this schema too; only the web frontend 1.x works with Dragoman")
+	}
 	c.Printf("events: %d, rooms without an event: %d, invites: %d, already present: %d\n", done.Events, done.Rooms, done.Invites, done.Present)
 	for _, line := range []struct {
 		label string

@@ -44,9 +44,9 @@ func TestImportK3KDatabase(t *testing.T) {
 	contains(t, run(exitFailed), "refinery_schema_history is missing")
 	site, err := os.ReadFile("testdata/opentalk.sql")
 	check(err)
-	change(string(site) + `INSERT INTO refinery_schema_history VALUES (37)`)
-	contains(t, run(exitFailed), "unknown schema version 37")
-	change(`DELETE FROM refinery_schema_history WHERE version = 37`)
+	change(string(site) + `INSERT INTO refinery_schema_history VALUES (47)`)
+	contains(t, run(exitFailed), "schema version 47 belongs to OpenTalk 2.x")
+	change(`DELETE FROM refinery_schema_history WHERE version = 47`)
 	contains(t, run(exitFailed), `--tenant, such as ["main" "other"]`)
 	dry := run(exitOK, "--tenant=main", "--dry-run")
 	if files, _ := os.ReadDir(dir); len(files) > 0 {
@@ -78,10 +78,12 @@ func TestImportK3KDatabase(t *testing.T) {
 	request("ann", 200, "POST", "rooms")
 
 	change(`ALTER TABLE event_invites ADD role text DEFAULT 'moderator'; ALTER TABLE event_email_invites ADD role text DEFAULT 'guest';
-		UPDATE refinery_schema_history SET version = 36; UPDATE invites SET active = false; DELETE FROM sip_configs;
+		ALTER TABLE events ADD show_meeting_details boolean DEFAULT true; ALTER TABLE users ADD disabled_since timestamptz, ADD avatar_url text;
+		UPDATE refinery_schema_history SET version = 46; UPDATE invites SET active = false; DELETE FROM sip_configs;
 		DELETE FROM event_exceptions WHERE kind = 'cancelled'; DELETE FROM events WHERE id = id(32); DELETE FROM rooms WHERE id = id(23)`)
 	contains(t, run(exitOK, "--tenant=main", "--dry-run"), "updated: 2", "deleted: 4")
 	contains(t, run(exitOK, "--tenant=main"), "updated: 2", "deleted: 4")
+	contains(t, request("ann", 200, "GET", "events/#31"), `"show_meeting_details":true`)
 	contains(t, run(exitOK, "--tenant=other"), "rooms without an event: 1")
 	contains(t, request("ann", 200, "GET", "events/#31/instances?invitees_max=9"), `"20990112T090000Z","status":"ok"`, `"role":"moderator"`)
 	contains(t, request("ann", 200, "GET", "rooms/#21/invites"), `"active":false`)

@@ -1,6 +1,7 @@
 package k3k
 
 import (
+	"encoding/json"
 	"time"
 
 	"dragoman/bridge"
@@ -71,6 +72,9 @@ type (
 		Target    *string `json:"target"`
 		Timestamp *stamp  `json:"timestamp"`
 	}
+	resetHands struct {
+		Targets oneOrMore `json:"target"`
+	}
 	debrief struct {
 		Scope kickScope `json:"kick_scope"`
 	}
@@ -81,6 +85,7 @@ type (
 )
 
 func (noFields) complete() bool     { return true }
+func (resetHands) complete() bool   { return true }
 func (join) complete() bool         { return true }
 func (c target) complete() bool     { return !c.Target.IsZero() }
 func (c session) complete() bool    { return !c.Target.IsZero() && c.Sort != "" }
@@ -102,6 +107,17 @@ func (c rename) complete() bool             { return !c.Target.IsZero() && c.Nam
 
 // at returns the time up to which the client has read.
 func (c lastSeenCommand) at() time.Time { return time.Time(*c.Timestamp) }
+
+// oneOrMore is a list of participants, which a client may also send as a single ID.
+type oneOrMore []bridge.ParticipantID
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (l *oneOrMore) UnmarshalJSON(data []byte) error {
+	if data[0] == '"' {
+		data = []byte("[" + string(data) + "]")
+	}
+	return json.Unmarshal(data, (*[]bridge.ParticipantID)(l))
+}
 
 // scope is the audience of a chat message.
 type scope string

@@ -13,11 +13,12 @@ import (
 
 // connHandler handles one k3k signalling connection.
 type connHandler struct {
-	server  *server
-	conn    *dialects.Conn
-	baseLog *slog.Logger // without the room and participant attributes
-	claims  ticketClaims // from the ticket
-	modern  bool         // the client uses newProtocol
+	server   *server
+	conn     *dialects.Conn
+	baseLog  *slog.Logger // without the room and participant attributes
+	claims   ticketClaims // from the ticket
+	modern   bool         // the client uses newProtocol
+	frontend frontend
 
 	wantsRoomInfo bool // the client has requested room_info, and shows the state of recordings itself
 

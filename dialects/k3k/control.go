@@ -6,9 +6,9 @@ import (
 	"dragoman/bridge"
 )
 
-// raiseHand handles raise_hand. The sender gets no response (PROTOCOL.md 7.2).
+// raiseHand handles raise_hand (PROTOCOL.md 7.2).
 func (ms *membership) raiseHand(ctx context.Context, _ noFields) error {
-	err := ms.session.Do(ctx, bridge.RaiseHand{Up: true})
+	err := ms.setHand(ctx, true, "hand_raised")
 	if bridge.CodeOf(err) == bridge.NotSupported {
 		return refuse("raise_hands_disabled")
 	}
@@ -17,7 +17,15 @@ func (ms *membership) raiseHand(ctx context.Context, _ noFields) error {
 
 // lowerHand handles lower_hand.
 func (ms *membership) lowerHand(ctx context.Context, _ noFields) error {
-	return ms.session.Do(ctx, bridge.RaiseHand{})
+	return ms.setHand(ctx, false, "hand_lowered")
+}
+
+func (ms *membership) setHand(ctx context.Context, up bool, response string) error {
+	ms.handsReset = nil
+	if err := ms.session.Do(ctx, bridge.RaiseHand{Up: up}); err != nil {
+		return err
+	}
+	return ms.handler.sendSince(sinceHandReplies, nsControl, response, nil)
 }
 
 // grantModerator handles grant_moderator_role (PROTOCOL.md 7.5).

@@ -12,7 +12,7 @@ import (
 // The versions of the controller's schema that ReadDatabase knows. A version is the number of the last migration.
 const (
 	oldestSchema = 23
-	newestSchema = 36
+	newestSchema = 46 // controllers 0.21 to 0.28
 )
 
 // ReadDatabase reads one tenant from the PostgreSQL database of an OpenTalk controller, in one read-only
@@ -26,9 +26,11 @@ func ReadDatabase(ctx context.Context, db *sql.DB, tenant string) (site Site, er
 	if _, err := tx.ExecContext(ctx, `SET LOCAL TIME ZONE 'UTC'`); err != nil {
 		return site, err
 	}
-	if err := checkSchemaVersion(ctx, tx); err != nil {
+	version, err := readSchemaVersion(ctx, tx)
+	if err != nil {
 		return site, err
 	}
+	site.MayBeLiveKit = version == newestSchema
 	if site.tenant, err = findTenant(ctx, tx, tenant); err != nil {
 		return site, err
 	}
@@ -46,22 +48,26 @@ func ReadDatabase(ctx context.Context, db *sql.DB, tenant string) (site Site, er
 	return site, err
 }
 
-func checkSchemaVersion(ctx context.Context, tx *sql.Tx) error {
+func readSchemaVersion(ctx context.Context, tx *sql.Tx) (int, error) {
 	var exists bool
 	if err := tx.QueryRowContext(ctx, `SELECT to_regclass('refinery_schema_history') IS NOT NULL`).Scan(&exists); err != nil {
-		return err
+		return 0, err
 	}
 	if !exists {
-		return errors.New("the table refinery_schema_history is missing: name the controller's database")
+		return 0, errors.New("the table refinery_schema_history is missing: name the controller's database")
 	}
 	var version int
 	if err := tx.QueryRowContext(ctx, `SELECT coalesce(max(version), 0) FROM refinery_schema_history`).Scan(&version); err != nil {
-		return err
+		return 0, err
 	}
-	if version < oldestSchema || version > newestSchema {
-		return fmt.Errorf("unknown schema version %d: expected %d to %d; import the controller's REST lists instead", version, oldestSchema, newestSchema)
+	if version > newestSchema {
+		return 0, fmt.Errorf("schema version %d belongs to OpenTalk 2.x, which is not supported because its frontend uses LiveKit for media; "+
+			"expected %d to %d", version, oldestSchema, newestSchema)
 	}
-	return nil
+	if version < oldestSchema {
+		return 0, fmt.Errorf("unknown schema version %d: expected %d to %d; import the controller's REST lists instead", version, oldestSchema, newestSchema)
+	}
+	return version, nil
 }
 
 // findTenant returns a tenant's ID. Tenants are not merged by default, because all users of Dragoman can find each other.
@@ -126,6 +132,7 @@ const (
 		), favorites AS (SELECT event_id, json_agg(user_id) AS list FROM event_favorites GROUP BY event_id)
 		SELECT e.id, CASE WHEN is_recurring THEN 'recurring' ELSE 'single' END AS type, title, description, is_adhoc, is_time_independent,
 			json_build_object('id', e.created_by) AS created_by, e.created_at, e.updated_at, to_jsonb(e) -> 'revision' AS revision,
+			to_jsonb(e) -> 'show_meeting_details' AS show_meeting_details,
 			schedule.*, invitees.list AS invitees, favorites.list AS favorite_of, ` + roomColumn + `
 		FROM events e
 		JOIN rooms r ON r.id = e.room

@@ -116,6 +116,9 @@ func (im *importer) storeEvent(ctx context.Context, m *persist.Meeting, x *expor
 		return itemKept, nil
 	}
 	m.Attrs = im.markImported(stored.Attrs)
+	if x.ShowDetails != nil {
+		setShowsDetails(m, *x.ShowDetails)
+	}
 	keepInvitations(m.Attendees, x, stored.Meeting)
 	if roomOutcome == itemPresent && sameContent(stored.Meeting, *m) {
 		return itemPresent, nil

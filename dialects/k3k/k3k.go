@@ -1,6 +1,6 @@
 // Package k3k implements the signalling of the OpenTalk controller, which the Mustang client calls the M3
 // protocol: REST for rooms, events and invites, and namespaced JSON over one WebSocket per participant. The
-// version is 0.3.1 with the additive fields of 0.7.1. Comments cite the wire reference, PROTOCOL.md.
+// version is 0.3.1 with the additions up to 0.21. Comments cite the wire reference, PROTOCOL.md.
 //
 // Each connection runs in one goroutine (dialects.Serve), without locks.
 //
@@ -50,6 +50,9 @@ type Config struct {
 	// URL of the OpenTalk web frontend, for the links in invitation mail. If empty, the links lead to Dragoman's
 	// lobby page, where invitees join as guests.
 	FrontendURL string
+	// Version of the OpenTalk web frontend, such as 1.22.1. If empty, the page receives the messages of all versions,
+	// and reports those that it does not know to its console and to GlitchTip.
+	FrontendVersion string
 	// Settings of the rooms that this dialect creates.
 	Room Room
 	// Limits on the data that one client can make the server store.
@@ -121,14 +124,17 @@ func (c Config) Validate() error {
 	case r.KeepChat > bridge.MaxKeepChat:
 		return errors.New("room.keep_chat: must be at most 1000")
 	}
-	return checkFrontendURL(c.FrontendURL)
+	return c.checkFrontend()
 }
 
-func checkFrontendURL(text string) error {
-	if text == "" {
+func (c Config) checkFrontend() error {
+	if _, err := parseFrontend(c.FrontendVersion); err != nil && c.FrontendVersion != "" {
+		return err
+	}
+	if c.FrontendURL == "" {
 		return nil
 	}
-	if u, err := url.Parse(text); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+	if u, err := url.Parse(c.FrontendURL); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return errors.New("frontend_url: must be an http or https URL, such as https://meet.example.org")
 	}
 	return nil

@@ -22,8 +22,12 @@ var mediaActions = map[string]handler{
 	"sdp_end_of_candidates": decoded((*membership).endOfCandidates),
 	"configure":             decoded((*membership).configure),
 	"moderator_mute":        decoded((*membership).moderatorMute),
+	"update_speaking_state": decoded((*membership).updateSpeakingState),
 	"grant_presenter_role":  decoded((*membership).grantPresenter),
 	"revoke_presenter_role": decoded((*membership).revokePresenter),
+
+	"moderator_enable_force_mute":  decoded((*membership).enableForceMute),
+	"moderator_disable_force_mute": decoded((*membership).disableForceMute),
 }
 
 // sdpAnswer handles sdp_answer.

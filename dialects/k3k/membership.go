@@ -33,6 +33,8 @@ type membership struct {
 	focus         focus
 	timer         *timer // nil if the room has no timer
 	poll          *poll
+	forceMute     *forceMute // nil unless microphones are disabled
+	handsReset    *issuedBy  // the moderator who is lowering hands, perhaps also the client's; may be nil
 	breakout      breakoutView
 	noticeSender  bridge.ParticipantID // zero until the first notice
 
@@ -103,9 +105,19 @@ func (ms *membership) addMember(m *member) {
 // announcements of the others are queued (PROTOCOL.md 13.1).
 func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) error {
 	waiting := ms.announceFirst()
-	if err := ms.handler.send(nsControl, "join_success", ms.buildJoinSuccess(at)); err != nil {
+	j := ms.buildJoinSuccess(at)
+	if err := ms.handler.addDetails(ctx, &j); err != nil {
+		ms.log().Warn("could not load the meeting's details", "err", err) // they are only displayed
+	}
+	if err := ms.handler.send(nsControl, "join_success", j); err != nil {
 		return err
 	}
+	if ms.handler.frontend.mayLack(sincePresenterState) && ms.me.isPresenter() && !ms.me.isModerator() {
+		if err := ms.handler.send(nsMedia, "presenter_granted", nil); err != nil {
+			return err
+		}
+	}
+	ms.enforceMute(ctx, ms.order...)
 	if err := ms.sendRoomInfo(); err != nil {
 		return err
 	}
@@ -172,6 +184,12 @@ func (ms *membership) buildJoinSuccess(at bridge.Snapshot) joinSuccess {
 			waiting = append(waiting, d)
 		}
 		j.Moderation.WaitingRoom, j.Moderation.Waiting = &ms.room.WaitingRoom, &waiting
+		if ms.handler.frontend.mayLack(sinceWaitingList) {
+			j.Moderation.OldWaiting = waiting
+		}
+	}
+	if ms.handler.frontend.mayHave(sinceSpeakers) {
+		j.Media.Speakers, j.Media.ForceMute = ms.focus.speakers(), ms.forceMuteState()
 	}
 	for _, m := range ms.order {
 		d := ms.joinedPerson(m)

@@ -35,6 +35,10 @@ type mediaDoc struct {
 	IsPresenter bool      `json:"is_presenter"`
 	Video       *stateDoc `json:"video,omitempty"`
 	Screen      *stateDoc `json:"screen,omitempty"`
+
+	// These are only in join_success.
+	Speakers  []speakerDoc  `json:"speakers,omitempty"`
+	ForceMute *forceMuteDoc `json:"force_mute,omitempty"`
 }
 
 // stateDoc reports which tracks of a media session are on.
@@ -61,6 +65,7 @@ type joinSuccess struct {
 	Tariff       tariffDoc            `json:"tariff"`
 	IsRoomOwner  bool                 `json:"is_room_owner"`
 	EventInfo    *eventInfo           `json:"event_info,omitempty"`
+	RoomInfo     *roomDetails         `json:"room_info,omitempty"`
 	Chat         chatState            `json:"chat"`
 	Media        mediaDoc             `json:"media"`
 	Moderation   moderationDoc        `json:"moderation"`
@@ -89,6 +94,10 @@ type eventInfo struct {
 	ID      persist.MeetingID `json:"id"`
 	Title   string            `json:"title"`
 	IsAdhoc bool              `json:"is_adhoc"`
+	Room    bridge.RoomID     `json:"room_id,omitempty"`
+	Details *meetingDetails   `json:"meeting_details,omitempty"`
+
+	showsDetails bool
 }
 
 // moderationDoc holds the room's moderation settings. Only moderators receive the waiting room fields.
@@ -96,6 +105,7 @@ type moderationDoc struct {
 	RaiseHands  bool      `json:"raise_hands_enabled"`
 	WaitingRoom *bool     `json:"waiting_room_enabled,omitempty"`
 	Waiting     *[]person `json:"waiting_room_participants,omitempty"`
+	OldWaiting  []person  `json:"waiting_room,omitempty"` // the name of Waiting before frontend 1.3
 }
 
 // chatState is the chat part of join_success (PROTOCOL.md 9).
@@ -165,6 +175,12 @@ type (
 	}
 	issuedBy struct {
 		By bridge.ParticipantID `json:"issued_by"`
+	}
+	renamedDoc struct {
+		Target bridge.ParticipantID `json:"target"`
+		issuedBy
+		Old string `json:"old_name"`
+		New string `json:"new_name"`
 	}
 	blockedDoc struct {
 		Reason string `json:"reason"`

@@ -22,7 +22,7 @@ var moderationActions = map[string]handler{
 	"disable_waiting_room": moderatorOnly(runCommand(bridge.SetWaitingRoom{})),
 	"enable_raise_hands":   moderatorOnly(runCommand(bridge.AllowHands{On: true})),
 	"disable_raise_hands":  moderatorOnly(runCommand(bridge.AllowHands{})),
-	"reset_raised_hands":   moderatorOnly(runCommand(bridge.LowerHands{})),
+	"reset_raised_hands":   moderatorOnly((*membership).resetHands),
 	"lock_room":            moderatorOnly(runCommand(bridge.Lock{On: true})),
 	"unlock_room":          moderatorOnly(runCommand(bridge.Lock{})),
 	"get_call_in":          moderatorOnly((*membership).sendCallIn),
@@ -44,6 +44,15 @@ func moderatorOnly[T command](f func(*membership, context.Context, T) error) han
 
 func runCommand(c bridge.Command) func(*membership, context.Context, noFields) error {
 	return func(ms *membership, ctx context.Context, _ noFields) error { return ms.session.Do(ctx, c) }
+}
+
+// resetHands handles reset_raised_hands. Without a target, it lowers all hands.
+func (ms *membership) resetHands(ctx context.Context, q resetHands) error {
+	present := slices.DeleteFunc(q.Targets, func(id bridge.ParticipantID) bool { return ms.member(id) == nil })
+	if q.Targets != nil && len(present) == 0 {
+		return nil
+	}
+	return ms.session.Do(ctx, bridge.LowerHands{Targets: present})
 }
 
 func (ms *membership) kick(ctx context.Context, q target) error {
@@ -159,7 +168,11 @@ var topics = map[string]func(*membership, context.Context, bridge.Data) error{
 		return ms.handler.send(nsMedia, "request_mute", muteDoc{Issuer: e.From, Force: d.Force})
 	},
 	topicName: func(t *membership, ctx context.Context, e bridge.Data) error {
-		return t.session.Do(ctx, bridge.Rename{Name: string(e.Data)})
+		d := renamedDoc{t.me.info().ID, issuedBy{e.From}, t.me.info().Name, string(e.Data)}
+		if err := t.session.Do(ctx, bridge.Rename{Name: d.New}); err != nil {
+			return err
+		}
+		return t.handler.sendSince(sinceRenameEvent, nsModeration, "display_name_changed", d)
 	},
 	topicDebrief: func(t *membership, ctx context.Context, e bridge.Data) error {
 		var scope kickScope

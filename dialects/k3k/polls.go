@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -22,10 +24,12 @@ type (
 		Live     *bool     `json:"live"`
 		Choices  *[]string `json:"choices"`
 		Duration *uint64   `json:"duration"`
+		Multiple bool      `json:"multiple_choice"`
 	}
 	votePoll struct {
-		ID     bridge.MessageID `json:"poll_id"`
-		Choice *int             `json:"choice_id"`
+		ID      bridge.MessageID `json:"poll_id"`
+		Choice  *int             `json:"choice_id"`
+		Choices []int            `json:"choice_ids"`
 	}
 	finishPoll struct {
 		ID bridge.MessageID `json:"id"`
@@ -42,7 +46,7 @@ func (c finishPoll) complete() bool { return !c.ID.IsZero() }
 type poll struct {
 	pollDoc
 	Ends     stamp          `json:"ends"`
-	Votes    map[string]int `json:"votes,omitempty"` // by participant ID
+	Votes    map[string]int `json:"votes,omitempty"` // by participant ID; further choices have the suffixes /1, /2, …
 	Finished bool           `json:"finished,omitempty"`
 
 	version uint64
@@ -54,6 +58,7 @@ type pollDoc struct {
 	ID       bridge.MessageID `json:"id"`
 	Topic    string           `json:"topic"`
 	Live     bool             `json:"live"`
+	Multiple bool             `json:"multiple_choice,omitempty"`
 	Choices  []choice         `json:"choices"`
 	Duration uint64           `json:"duration"`
 	Started  *stamp           `json:"started,omitempty"`
@@ -165,7 +170,7 @@ func (ms *membership) startPoll(ctx context.Context, q startPoll) error {
 	}
 	now := time.Now()
 	p := poll{
-		pollDoc: pollDoc{ID: bridge.NewMessageID(), Topic: *q.Topic, Live: *q.Live, Duration: *q.Duration, Started: stampOrNil(now)},
+		pollDoc: pollDoc{ID: bridge.NewMessageID(), Topic: *q.Topic, Live: *q.Live, Multiple: q.Multiple, Duration: *q.Duration, Started: stampOrNil(now)},
 		Ends:    stamp(now.Add(time.Duration(*q.Duration) * time.Second)),
 	}
 	for i, text := range *q.Choices {
@@ -184,6 +189,11 @@ func (ms *membership) startPoll(ctx context.Context, q startPoll) error {
 
 // vote handles the vote action. Clients that use newProtocol may change or withdraw their vote.
 func (ms *membership) vote(ctx context.Context, q votePoll) error {
+	if q.Choice != nil {
+		q.Choices = []int{*q.Choice}
+	}
+	slices.Sort(q.Choices)
+	choices := slices.Compact(q.Choices)
 	return ms.retry(ctx, nsPolls, attempts, func(ctx context.Context) error {
 		if ms.poll.over() || ms.poll.ID != q.ID {
 			return refuse("invalid_poll_id")
@@ -194,23 +204,36 @@ func (ms *membership) vote(ctx context.Context, q votePoll) error {
 		switch {
 		case q.Choice == nil && !ms.handler.modern:
 			return errBadPayload
-		case q.Choice != nil && (*q.Choice < 0 || *q.Choice >= len(p.Choices)):
+		case !p.accepts(choices):
 			return refuse("invalid_choice_id")
 		case voted && !ms.handler.modern:
 			return refuse("voted_already")
 		}
-		votes := make(map[string]int, len(p.Votes)+1)
-		for who, c := range p.Votes {
-			if who != me {
-				votes[who] = c
-			}
-		}
-		if q.Choice != nil {
-			votes[me] = *q.Choice
-		}
-		p.Votes = votes
+		p.Votes = p.votesWith(me, choices)
 		return ms.putDoc(ctx, docPoll, p, p.version)
 	})
+}
+
+// accepts reports whether the choices are a valid vote.
+func (p *poll) accepts(choices []int) bool {
+	unknown := func(c int) bool { return c < 0 || c >= len(p.Choices) }
+	return (p.Multiple || len(choices) <= 1) && !slices.ContainsFunc(choices, unknown)
+}
+
+// votesWith returns a copy of the votes in which a voter has the given choices.
+func (p *poll) votesWith(voter string, choices []int) map[string]int {
+	votes := make(map[string]int, len(p.Votes)+1)
+	for key, c := range p.Votes {
+		if !strings.HasPrefix(key, voter) {
+			votes[key] = c
+		}
+	}
+	key := voter
+	for i, c := range choices {
+		votes[key] = c
+		key = voter + "/" + strconv.Itoa(i+1)
+	}
+	return votes
 }
 
 func (ms *membership) finishPoll(ctx context.Context, q finishPoll) error {

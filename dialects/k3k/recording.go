@@ -2,6 +2,7 @@ package k3k
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	"dragoman/bridge"
@@ -14,9 +15,11 @@ const nsRecording = "recording"
 
 // recordingActions maps the actions of the recording namespace to their handlers (PROTOCOL.md 11.2).
 var recordingActions = map[string]handler{
-	"start":       decoded((*membership).startRecording),
-	"stop":        decoded((*membership).stopRecording),
-	"set_consent": decoded((*membership).setConsent),
+	"start":        decoded((*membership).startRecording),
+	"stop":         decoded((*membership).stopRecording),
+	"set_consent":  decoded((*membership).setConsent),
+	"start_stream": decoded((*membership).startStream),
+	"stop_stream":  decoded((*membership).stopStream),
 }
 
 // The payloads of the recording namespace.
@@ -28,8 +31,21 @@ type (
 		Consent *bool `json:"consent"`
 	}
 	recordingState struct {
-		State string `json:"state"`
-		recordingRef
+		State string `json:"state,omitempty"`
+		*recordingRef
+		Targets map[persist.MeetingID]streamTarget `json:"targets,omitempty"`
+	}
+	streamTarget struct {
+		Name   string `json:"name"`
+		Kind   string `json:"streaming_kind"`
+		Status string `json:"status"`
+	}
+	streamUpdate struct {
+		ID     persist.MeetingID `json:"target_id"`
+		Status string            `json:"status"`
+	}
+	streamCommand struct {
+		IDs []persist.MeetingID `json:"target_ids"`
 	}
 	consentDoc struct {
 		Consents bool `json:"consents_recording"`
@@ -37,6 +53,7 @@ type (
 )
 
 func (c recordingRef) complete() bool   { return c.ID != persist.MeetingID{} }
+func (c streamCommand) complete() bool  { return c.IDs != nil }
 func (c consentCommand) complete() bool { return c.Consent != nil }
 
 // recordingID returns the id under which clients know the room's recordings. The protocol has one recording at a
@@ -53,14 +70,43 @@ func (ms *membership) hasModule(namespace string) bool {
 
 // recordingState returns the value of join_success.recording. The outer pointer is nil if the module is off.
 func (ms *membership) recordingState() **recordingState {
-	var state *recordingState
-	if !ms.hasModule(nsRecording) {
-		return nil
+	state, on := &recordingState{}, ms.notices.IsRecording()
+	if on {
+		state.State, state.recordingRef = "recording", new(ms.recordingID())
 	}
-	if ms.notices.IsRecording() {
-		state = &recordingState{"recording", ms.recordingID()}
+	switch {
+	case ms.handler.frontend.mayHave(sinceStreams): // also without a recorder: the page ignores updates of an unknown target
+		state.Targets = map[persist.MeetingID]streamTarget{recordingTarget(): {"Recording", nsRecording, streamStatus(on)}}
+	case !ms.hasModule(nsRecording):
+		return nil
+	case !on:
+		state = nil
 	}
 	return &state
+}
+
+// recordingTarget returns the ID of the only streaming target, which stands for the recordings of any room.
+func recordingTarget() persist.MeetingID { return uuidV5("dragoman:recording") }
+
+func streamStatus(on bool) string {
+	if on {
+		return "active"
+	}
+	return "inactive"
+}
+
+func (ms *membership) startStream(ctx context.Context, q streamCommand) error {
+	if !slices.Contains(q.IDs, recordingTarget()) {
+		return refuse("invalid_recording_id")
+	}
+	return ms.startRecording(ctx, noFields{})
+}
+
+func (ms *membership) stopStream(ctx context.Context, q streamCommand) error {
+	if !slices.Contains(q.IDs, recordingTarget()) {
+		return refuse("invalid_recording_id")
+	}
+	return ms.stopRecording(ctx, ms.recordingID())
 }
 
 // consent returns the member's "recording" object, or nil if the participant has not answered.
@@ -126,6 +172,10 @@ func (ms *membership) reportRecordingFailure(what string, err error) error {
 }
 
 func (ms *membership) onRecording(_ context.Context, e bridge.Recording) error {
+	err := ms.handler.sendSince(sinceStreams, nsRecording, "stream_updated", streamUpdate{recordingTarget(), streamStatus(e.On)})
+	if err != nil || !ms.handler.frontend.mayLack(sinceStreams) {
+		return err
+	}
 	if e.On {
 		return ms.handler.send(nsRecording, "started", ms.recordingID())
 	}

@@ -221,6 +221,12 @@ func (m *member) update(p bridge.Participant) {
 
 func (ms *membership) selfChanged(p bridge.Participant) error {
 	role, presents := ms.me.role(), ms.me.isPresenter()
+	if by := ms.handsReset; by != nil && p.Hand.IsZero() {
+		ms.handsReset = nil
+		if err := ms.handler.send(nsModeration, "raised_hand_reset_by_moderator", by); err != nil {
+			return err
+		}
+	}
 	ms.me.update(p)
 	ms.breakout.shown = p.Shows.Has(bridge.ShowsBreakouts) // a move to another room clears it
 	if err := ms.sendRoomInfo(); err != nil {
@@ -240,25 +246,20 @@ func (ms *membership) selfChanged(p bridge.Participant) error {
 	return nil
 }
 
-// onHandsLowered reports that a moderator has lowered all hands. It sends nothing after raise_hands_disabled,
+// onHandsLowered reports that a moderator has lowered hands. It sends nothing after raise_hands_disabled,
 // which implies that.
 func (ms *membership) onHandsLowered(_ context.Context, e bridge.HandsLowered) error {
+	ms.handsReset = nil
 	if ms.room.NoHands {
 		return nil
 	}
-	return ms.handler.send(nsModeration, "raised_hand_reset_by_moderator", issuedBy{e.By})
-}
-
-func (ms *membership) onTalking(_ context.Context, e bridge.Talking) error {
-	if ms.members[e.ID] == nil && e.ID != ms.me.info().ID {
+	if ms.handler.modern { // the event does not say whose hands, so selfChanged notifies the client
+		if ms.me.info().Hand != 0 {
+			ms.handsReset = &issuedBy{e.By}
+		}
 		return nil
 	}
-	if e.On {
-		ms.focus.start(e.ID)
-	} else {
-		ms.focus.end(e.ID)
-	}
-	return ms.sendFocus()
+	return ms.handler.send(nsModeration, "raised_hand_reset_by_moderator", issuedBy{e.By})
 }
 
 func (ms *membership) onPeerChanged(ctx context.Context, e bridge.PeerChanged) error {

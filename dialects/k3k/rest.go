@@ -42,6 +42,7 @@ var routes = []route{
 	{"GET /users/me", (*server).me, false},
 	{"PATCH /users/me", (*server).changeMe, false},
 	{"GET /users/me/tariff", (*server).myTariff, false},
+	{"GET /users/me/assets", (*server).listOwnAssets, false},
 	{"GET /users/find", (*server).findUsers, false},
 	{"GET /users/{user}", (*server).user, false},
 	{"PUT /users/me/event_favorites/{event}", (*server).favor, false},

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
 	"dragoman/dialects"
 )
@@ -39,9 +40,49 @@ func (srv *server) listAssets(r *request) (reply, error) {
 	found, n, err := srv.env.Recorder.List(r.ctx(), recording.Filter{Group: string(room.Spec.ID), WithFiles: true, Offset: (page - 1) * per, Limit: per})
 	all := []assetDoc{}
 	for _, a := range found {
-		all = append(all, assetDoc{a.ID, assetName(room.Spec.Title, a.Created, a.Files[0]), nsRecording, stamp(a.Created), a.Files[0].Size})
+		all = append(all, assetDocOf(room.Spec.Title, a))
 	}
 	return reply{body: all, header: pageLinks(r, page, max(1, (n+per-1)/per))}, err
+}
+
+// ownAssetDoc is an item of GET users/me/assets.
+type ownAssetDoc struct {
+	assetDoc
+	Room bridge.RoomID `json:"room_id"`
+}
+
+// findOwnAssets returns the newest recordings of the rooms that the user owns.
+func (srv *server) findOwnAssets(r *request) ([]ownAssetDoc, error) {
+	all := []ownAssetDoc{}
+	if srv.env.Recorder == nil {
+		return all, nil
+	}
+	found, _, err := srv.env.Recorder.List(r.ctx(), recording.Filter{Account: r.me.User, WithFiles: true})
+	rooms := map[bridge.RoomID]persist.StoredRoom{}
+	for _, a := range found {
+		id := cmp.Or(bridge.RoomID(a.Group), a.Room)
+		if _, loaded := rooms[id]; !loaded {
+			room, err := srv.env.Store.Rooms().Get(r.ctx(), id)
+			if err != nil && bridge.CodeOf(err) != bridge.NotFound {
+				return nil, err
+			}
+			rooms[id] = room
+		}
+		if room := rooms[id]; room.Creator == r.me.ID {
+			all = append(all, ownAssetDoc{assetDocOf(room.Spec.Title, a), id})
+		}
+	}
+	return all, err
+}
+
+// listOwnAssets handles GET users/me/assets.
+func (srv *server) listOwnAssets(r *request) (reply, error) {
+	all, err := srv.findOwnAssets(r)
+	return reply{body: map[string][]ownAssetDoc{"owned_assets": all}}, err
+}
+
+func assetDocOf(title string, a recording.Recording) assetDoc {
+	return assetDoc{a.ID, assetName(title, a.Created, a.Files[0]), nsRecording, stamp(a.Created), a.Files[0].Size}
 }
 
 // maxAssetTitle is the number of a title's characters in a file name.

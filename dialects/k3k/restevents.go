@@ -35,6 +35,7 @@ type eventDoc struct {
 	InviteStatus string            `json:"invite_status"`
 	Favorite     bool              `json:"is_favorite"`
 	CanEdit      bool              `json:"can_edit"`
+	ShowDetails  bool              `json:"show_meeting_details,omitempty"`
 }
 
 type eventRoom struct {
@@ -93,7 +94,7 @@ func (srv *server) eventDoc(r *request, e persist.Entry, most int) (eventDoc, er
 		Title: e.Title, Description: e.About, Room: eventRoom{room.Spec.ID, password(room), room.Spec.WaitingRoom, dialIn},
 		Truncated: most == 0 || max(e.Invited, len(e.Attendees)) > most, Invitees: []invitee{},
 		Timeless: e.Timeless, Recurrence: e.Recurrence, Adhoc: e.Adhoc, Type: "single",
-		InviteStatus: statuses[e.Answer], Favorite: e.Favorite, CanEdit: e.Creator == r.me.ID,
+		InviteStatus: statuses[e.Answer], Favorite: e.Favorite, CanEdit: e.Creator == r.me.ID, ShowDetails: e.Attrs[attrDetails] != "",
 	}
 	if len(e.Recurrence) > 0 {
 		doc.Type = "recurring"
@@ -142,6 +143,7 @@ type eventFields struct {
 	EndsAt      *zonedTime `json:"ends_at"`
 	Recurrence  *[]string  `json:"recurrence_pattern"`
 	Adhoc       *bool      `json:"is_adhoc"`
+	ShowDetails *bool      `json:"show_meeting_details"`
 
 	checked *persist.Meeting // the result of an earlier apply, whose series need not be expanded again; may be nil
 }
@@ -191,6 +193,9 @@ func (f eventFields) apply(m *persist.Meeting, now time.Time, by persist.Account
 	}
 	if f.Adhoc != nil {
 		m.Adhoc = *f.Adhoc
+	}
+	if f.ShowDetails != nil {
+		setShowsDetails(m, *f.ShowDetails)
 	}
 	f.roomFields.apply(&m.Room)
 	m.Updated, m.UpdatedBy = now, by
@@ -403,7 +408,7 @@ func (srv *server) changeEvent(r *request) (reply, error) {
 // empty reports whether no field is present.
 func (f eventFields) empty() bool {
 	return !f.Password.set && f.WaitingRoom == nil && f.Title == nil && f.Description == nil && f.Timeless == nil &&
-		f.AllDay == nil && f.StartsAt == nil && f.EndsAt == nil && f.Recurrence == nil && f.Adhoc == nil
+		f.AllDay == nil && f.StartsAt == nil && f.EndsAt == nil && f.Recurrence == nil && f.Adhoc == nil && f.ShowDetails == nil
 }
 
 func (srv *server) deleteEvent(r *request) (reply, error) {

@@ -37,6 +37,7 @@ type ownProfile struct {
 	Dashboard  string `json:"dashboard_theme"`
 	Conference string `json:"conference_theme"`
 	Language   string `json:"language"`
+	Storage    *int64 `json:"used_storage,omitempty"` // in bytes
 }
 
 // noMail is the domain of placeholder mail addresses. One client cannot join unless the profile has a mail address
@@ -55,7 +56,7 @@ func (srv *server) public(a persist.Account) publicProfile {
 }
 
 func (srv *server) own(a persist.Account) ownProfile {
-	p := ownProfile{srv.public(a), usualTheme, usualTheme, a.Attrs[attrLanguage]}
+	p := ownProfile{srv.public(a), usualTheme, usualTheme, a.Attrs[attrLanguage], nil}
 	if theme := a.Attrs[attrDashboard]; theme != "" {
 		p.Dashboard = theme
 	}
@@ -75,7 +76,16 @@ func (srv *server) profileOf(ctx context.Context, id persist.AccountID) (publicP
 	return srv.public(a), err
 }
 
-func (srv *server) me(r *request) (reply, error) { return reply{body: srv.own(r.me)}, nil }
+func (srv *server) me(r *request) (reply, error) {
+	p := srv.own(r.me)
+	if assets, err := srv.findOwnAssets(r); err == nil && srv.env.Recorder != nil { // clients need the profile to join, but not this sum
+		p.Storage = new(int64)
+		for _, a := range assets {
+			*p.Storage += a.Size
+		}
+	}
+	return reply{body: p}, nil
+}
 
 // changeMe handles PATCH users/me.
 func (srv *server) changeMe(r *request) (reply, error) {

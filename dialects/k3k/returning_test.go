@@ -159,7 +159,7 @@ func TestPresenterSurvivesAReload(t *testing.T) {
 		gus := s.admits(s.asGuest(s.Invite, withKey()), `"is_presenter":false`)
 		ben.act("media", "grant_presenter_role", fields{"participant_ids": []string{gus.id}})
 		gus.drop()
-		s.admits(s.asGuest(s.Invite, withKey()), presents+`},"moderation"`)
+		s.admits(s.asGuest(s.Invite, withKey()), presents+`,"force_mute"`)
 		eve := s.admits(s.asGuest(s.Invite, fields{}))
 		ben.read()
 		s.contains(ben.act("control", "grant_moderator_role", fields{"target": eve.id}), presents)

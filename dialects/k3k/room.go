@@ -165,7 +165,7 @@ func (srv *server) meetingOf(ctx context.Context, room bridge.RoomID) (*eventInf
 	m, err := srv.env.Store.Meetings().OfRoom(ctx, room, persist.AccountID{})
 	switch bridge.CodeOf(err) {
 	case 0:
-		return &eventInfo{m.ID, m.Title, m.Adhoc}, nil
+		return &eventInfo{ID: m.ID, Title: m.Title, IsAdhoc: m.Adhoc, showsDetails: m.Attrs[attrDetails] != ""}, nil
 	case bridge.NotFound:
 		return nil, nil
 	}

@@ -23,9 +23,11 @@ const (
 	retryTime = 20 * time.Millisecond
 )
 
-// loadDoc restores the timer or the poll from a document of the snapshot.
+// loadDoc restores the state in a document of the snapshot.
 func (ms *membership) loadDoc(d bridge.Doc) {
 	switch d.Key {
+	case docForceMute:
+		ms.forceMute = readForceMute(d)
 	case docTimer:
 		ms.timer = readTimer(d)
 		ms.timer.scheduleEnd(ms)
@@ -35,9 +37,11 @@ func (ms *membership) loadDoc(d bridge.Doc) {
 	}
 }
 
-// onDocChanged notifies the client of a change of the timer or the poll.
-func (ms *membership) onDocChanged(_ context.Context, e bridge.DocChanged) error {
+// onDocChanged notifies the client of a changed document.
+func (ms *membership) onDocChanged(ctx context.Context, e bridge.DocChanged) error {
 	switch e.Doc.Key {
+	case docForceMute:
+		return ms.onForceMuteChanged(ctx, e)
 	case docTimer:
 		return ms.timerChanged(readTimer(e.Doc))
 	case docPoll:

@@ -16,7 +16,7 @@ func TestSchemaRefuses(t *testing.T) {
 	for name, frame := range map[string]string{
 		"no timestamp":          `{"namespace":"control","payload":{"message":"left","id":` + id + `}}`,
 		"whole seconds":         `{"namespace":"control","timestamp":"2024-01-10T22:22:03Z","payload":{"message":"left","id":` + id + `}}`,
-		"an unknown message":    `{"namespace":"control",` + head + `,"payload":{"message":"hand_raised"}}`,
+		"an unknown message":    `{"namespace":"control",` + head + `,"payload":{"message":"hand_waved"}}`,
 		"another namespace":     `{"namespace":"media",` + head + `,"payload":{"message":"left","id":` + id + `}}`,
 		"an unknown error":      `{"namespace":"media",` + head + `,"payload":{"message":"error","error":"oops"}}`,
 		"no id":                 `{"namespace":"control",` + head + `,"payload":{"message":"left"}}`,

@@ -15,6 +15,7 @@ func (ms *membership) onPublished(ctx context.Context, e bridge.Published) error
 	}
 	ms.owners[e.Pub.ID] = m
 	m.putStream(e.Pub)
+	ms.enforceMute(ctx, m)
 	return ms.syncSession(ctx, m, sessionTypeOf(e.Pub.Source))
 }
 
@@ -27,6 +28,7 @@ func (ms *membership) onPublicationChanged(ctx context.Context, e bridge.Publica
 		return nil
 	}
 	m.putStream(e.Pub)
+	ms.enforceMute(ctx, m)
 	return ms.syncSession(ctx, m, sessionTypeOf(e.Pub.Source))
 }
 

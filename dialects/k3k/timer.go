@@ -40,7 +40,7 @@ const (
 )
 
 func (c startTimer) complete() bool {
-	return c.Kind == stopwatch || c.Kind == countdown && c.Duration != nil
+	return c.Kind == "" || c.Kind == stopwatch || c.Kind == countdown && c.Duration != nil
 }
 func (c stopTimer) complete() bool { return !c.ID.IsZero() }
 func (c setReady) complete() bool  { return !c.ID.IsZero() && c.Status != nil }
@@ -137,6 +137,12 @@ func (t *timer) docVersion() uint64 {
 }
 
 func (ms *membership) startTimer(ctx context.Context, q startTimer) error {
+	if q.Kind == "" { // before frontend 1.2
+		q.Kind = stopwatch
+		if q.Duration != nil {
+			q.Kind = countdown
+		}
+	}
 	now := time.Now()
 	t := timer{timerDoc: timerDoc{
 		ID: bridge.NewMessageID(), StartedAt: stamp(now), Kind: q.Kind,

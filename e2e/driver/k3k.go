@@ -17,7 +17,7 @@ import (
 func k3kDialect() Dialect {
 	return Dialect{
 		Name: "k3k", New: newK3k, PrivateChat: true, CanKick: true, NoLock: true, LongestMessage: 4096,
-		Habits: []Habit{{Name: "mustang"}},
+		Habits: []Habit{{Name: "mustang"}, {Name: OpenTalkLatest}},
 		Refusals: map[bridge.Code]string{
 			bridge.WrongSecret: "wrong_room_password", bridge.Unauthenticated: "wrong_room_password", bridge.NotFound: "not_found",
 			bridge.RoomLocked: "1000", bridge.RoomFull: "join_blocked", bridge.Banned: "banned_from_room",
@@ -25,8 +25,17 @@ func k3kDialect() Dialect {
 	}
 }
 
+// OpenTalkLatest is the habit of OpenTalk's web frontend 1.22. It needs that version's fields and speaker messages. A
+// second Join of the same room reconnects as the page does, with the resumption token and without the password.
+const OpenTalkLatest = "opentalk-1.22"
+
 type k3k struct {
 	*base[client.Client]
+
+	// The last join. Only Join accesses these.
+	room       string
+	place      client.Place
+	resumption string
 }
 
 func newK3k(o Options) Driver {
@@ -52,24 +61,38 @@ func (k *k3k) Join(ctx context.Context, room string, as bridge.Role) error {
 	if err != nil {
 		return err
 	}
-	k.setClient(c)
+	if old := k.setClient(c); old != nil {
+		old.Close()
+	}
 	return nil
 }
 
 func (k *k3k) join(ctx context.Context, rest client.REST, room, secret string) (*client.Client, error) {
-	at, err := rest.Named(ctx, room)
+	pass, err := k.requestTicket(ctx, rest, room, secret)
 	if err != nil {
 		return nil, err
 	}
-	pass, err := rest.StartInvited(ctx, at.Invite, secret, "")
-	if err != nil {
-		return nil, err
+	k.room, k.resumption = room, pass.Resumption
+	cfg := client.Config{URL: k.url("ws", "/signaling"), Dialer: k.dialer(), Name: k.o.Name, Peers: k.peer, Web: k.o.Habit != "mustang"}
+	if k.o.Habit != OpenTalkLatest {
+		return client.Join(ctx, cfg, pass)
 	}
-	return client.Join(ctx, client.Config{
-		URL:    k.url("ws", "/signaling"),
-		Dialer: k.dialer(),
-		Name:   k.o.Name, Peers: k.peer, Web: k.o.Habit != "mustang",
-	}, pass)
+	cfg.Protocol, cfg.Latest = client.LaterProtocol, true
+	c, err := client.Join(ctx, cfg, pass)
+	if err == nil {
+		err = c.Act(ctx, "media", "update_speaking_state", map[string]any{"is_speaking": false}) // this ends focus_update
+	}
+	return c, err
+}
+
+func (k *k3k) requestTicket(ctx context.Context, rest client.REST, room, secret string) (pass client.Pass, err error) {
+	if k.o.Habit == OpenTalkLatest && k.room == room {
+		return rest.Resume(ctx, k.place, k.resumption)
+	}
+	if k.place, err = rest.Named(ctx, room); err != nil {
+		return pass, err
+	}
+	return rest.StartInvited(ctx, k.place.Invite, secret, "")
 }
 
 // peer creates the client's side of a peer connection. It implements client.Config.Peers.
@@ -308,6 +331,16 @@ var k3kSights = map[string]func(m k3kMessage) []Sight{
 			return nil
 		}
 		return []Sight{{What: Talks, Who: m.name(m.Focus)}}
+	},
+	"speaker_updated": func(m k3kMessage) []Sight {
+		var p struct {
+			Participant string
+			Speaking    bool `json:"is_speaking"`
+		}
+		if json.Unmarshal(m.Raw, &p) != nil || !p.Speaking || m.name(p.Participant) == "" {
+			return nil
+		}
+		return []Sight{{What: Talks, Who: m.name(p.Participant)}}
 	},
 	"sdp_offer":         func(m k3kMessage) []Sight { return []Sight{{What: Renegotiate, Who: m.name(m.Source)}} },
 	"request_mute":      func(m k3kMessage) []Sight { return []Sight{{What: Muted, Who: m.own}} },

@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/gorilla/websocket"
@@ -59,6 +60,9 @@ type Config struct {
 	Peers func(ctx context.Context, s Session, publish bool) (Negotiator, error)
 	// Web imitates the web client instead of Mustang.
 	Web bool
+	// Latest adds the quirks of the web frontend 1.22, and needs LaterProtocol: the join fails if join_success lacks a
+	// field that the page reads unconditionally.
+	Latest bool
 }
 
 // State reports which tracks of a media session are on.
@@ -151,12 +155,23 @@ func Join(ctx context.Context, cfg Config, p Pass) (*Client, error) {
 		err = &Blocked{Close: m.Code}
 	case m.Name == "join_blocked":
 		err = &Blocked{Message: m.Name}
+	case m.Name == "join_success" && cfg.Latest:
+		err = checkLatestJoin(m.Raw)
 	}
 	if err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
+}
+
+// checkLatestJoin fails where the web frontend 1.22 throws an exception (PROTOCOL.md 13.7).
+func checkLatestJoin(raw json.RawMessage) error {
+	var j struct{ Media, Recording map[string]any }
+	if json.Unmarshal(raw, &j) != nil || j.Media["force_mute"] == nil || j.Recording != nil && j.Recording["targets"] == nil {
+		return errors.New("join_success lacks media.force_mute or recording.targets")
+	}
+	return nil
 }
 
 func dial(ctx context.Context, cfg Config, p Pass) (*Client, error) {

@@ -143,6 +143,11 @@ func (r REST) StartInvited(ctx context.Context, invite, password, resumption str
 	return r.start(ctx, "/rooms/"+at.Room+"/start_invited", body, resumption)
 }
 
+// Resume requests a guest's ticket as the web client does after a lost connection: in one request, without the password.
+func (r REST) Resume(ctx context.Context, at Place, resumption string) (Pass, error) {
+	return r.start(ctx, "/rooms/"+at.Room+"/start_invited", map[string]any{"breakout_room": nil, "invite_code": at.Invite}, resumption)
+}
+
 func (r REST) start(ctx context.Context, path string, body map[string]any, resumption string) (p Pass, err error) {
 	if resumption != "" {
 		body["resumption"] = resumption

@@ -359,7 +359,7 @@ export class Client extends Emitter {
         await this.#enter();
         return;
       } catch (e) {
-        if (e.code === "running" && tries > 2) this.resumption = undefined; // a crashed node has not released it; the key suffices
+        if (e.code === "running" && tries > 2) this.resumption = undefined; // a node of an older version refuses it; the key suffices
         if (e.code !== "unreachable" && e.code !== "running") {
           this.over("lost", e.message);
           return;
@@ -369,12 +369,8 @@ export class Client extends Emitter {
     this.over("lost", tr("server.lost"));
   }
 
-  // moved: the browser has another network. The server gives nobody a seat back while it takes
-  // its old connection for alive.
-  moved() {
-    this.resumption = undefined;
-    this.socket.cut();
-  }
+  // moved: the browser has another network.
+  moved() { this.socket.cut(); }
 
   // out: the server has forgotten our connections.
   #out() {

@@ -95,16 +95,16 @@ func k3k() *Dialect {
 	return &Dialect{
 		members: indexByKey(map[Sort]string{
 			Chosen: "display_name name",
-			Given: "id source target issuer issued_by room_id poll_id choice_id timer_id participant_id correspondent " +
+			Given: "id source target issuer issued_by room_id poll_id choice_id timer_id participant_id correspondent target_id " +
 				"sip_id breakout_room",
-			Passing: "avatar_url tariff hand_updated_at joined_at uris ttl",
+			Passing: "avatar_url tariff hand_updated_at joined_at uris ttl speakers",
 			Plain:   "oidc.name tariff.name",
-			Secret:  "id_token access_token refresh_token username email sip_password invite_code attendance_key",
+			Secret:  "id_token access_token refresh_token username email sip_password invite_code invite_code_id attendance_key",
 		}),
 		effects: effects{
 			hangUps: "control/left control/room_deleted control/time_limit_quota_elapsed moderation/kicked moderation/banned " +
 				"moderation/session_ended moderation/sent_to_waiting_room",
-			repeatable: "media/webrtc_up media/media_status media/focus_update polls/live_update moderation/room_info",
+			repeatable: "media/webrtc_up media/media_status media/focus_update media/speaker_updated polls/live_update moderation/room_info",
 			chat:       "payload.content",
 			action:     "namespace payload.action",
 			teardowns:  "media/unpublish moderation/kick moderation/ban moderation/debrief moderation/send_to_waiting_room",
@@ -125,7 +125,8 @@ func k3k() *Dialect {
 			}
 		},
 		noise: []any{
-			message("focus_update"), message("webrtc_slow"), message("webrtc_down"),
+			message("focus_update"), object("namespace", "media", "payload", object("message", "speaker_updated")),
+			message("webrtc_slow"), message("webrtc_down"),
 			message("sdp_candidate"), message("sdp_end_of_candidates"),
 			object("namespace", "media", "payload", object("message", "media_status", "receiving", false)),
 		},
