@@ -37,6 +37,7 @@ func adapters() []adapter {
 			path: func(p *page) string { return "/spreed/" + p.site.room },
 			env:  func(c client) []string { return []string{"DRAGOMAN_DIALECTS_SPREED_ASSETS=" + c.dir} },
 		},
+		openTalkAdapter(),
 		{kind: "livekit-client", dialect: "livekit", returns: true, path: liveKitPath},
 		{kind: "ahoy-ui", dialect: "ahoy", path: func(p *page) string { return "/#/join/" + p.site.room }},
 		{kind: "ncclient", dialect: "nkmedia", path: func(*page) string { return "/Publish.html" }},
@@ -83,6 +84,7 @@ func findClients(t *testing.T) (found []client) {
 		case 0:
 			t.Logf("NOT FOUND: %s", a.kind)
 		case 1:
+			a.returns = a.returns && !manualOpenTalk.MatchString(names[0])
 			found = append(found, client{a, filepath.Join(*clientsDir, names[0]), names[0]})
 		default:
 			t.Fatalf("found %s; a meeting takes one version of each client", strings.Join(names, " and "))

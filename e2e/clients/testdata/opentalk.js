@@ -1,0 +1,43 @@
+// Operates OpenTalk's web frontend 1.x as a guest.
+/* global probe */
+
+globalThis.config = {
+  controller: `${location.host}/k3k`,
+  insecure: true,
+  baseUrl: location.origin,
+  userSurveyUrl: "",
+  beta: { isBeta: false },
+  oidcConfig: { authority: location.origin, clientId: "Frontend", scope: "openid", redirectPath: "/auth/callback" },
+  features: {},
+  videoBackgrounds: [],
+};
+
+// Without a GPU, the level meter and the effects take the CPU time of the other pages.
+globalThis.requestAnimationFrame = (draw) => setTimeout(() => draw(performance.now()), 500);
+globalThis.cancelAnimationFrame = (id) => clearTimeout(id);
+const plain = new CSSStyleSheet();
+plain.replaceSync("* { animation: none !important; transition: none !important; backdrop-filter: none !important; background-image: none !important }");
+document.adoptedStyleSheets = [plain];
+
+const chatField = "[name=message]";
+
+/** Clicks a button of the toolbar. @param {string} name */
+const press = (name) => probe.click(`[data-testid=toolbar${name}Button]`);
+
+globalThis.adapter = {
+  async join(name) {
+    const field = await probe.type("input[name=name]", name);
+    if (probe.values.password) await probe.type("input[name=password]", probe.values.password);
+    await probe.until("button[type=submit]:not([disabled])");
+    field.form.requestSubmit();
+    await probe.until(chatField);
+    await press("Video");
+    await probe.until(() => probe.all("video").some((v) => v.srcObject && !adapter.nameOf(v)));
+    await press("Audio");
+  },
+  say: async (text) => (await probe.type(chatField, text)).form.requestSubmit(),
+  share: () => press("BlurScreen"),
+  chat: () => probe.all("li").map((e) => e.textContent),
+  nameOf: (video) => video.closest("[data-testid=ParticipantWindow]")?.querySelector("[data-testid=nameTile]")?.textContent,
+  dialog: () => document.querySelector("[role=dialog]")?.textContent,
+};
