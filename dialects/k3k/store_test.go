@@ -307,6 +307,8 @@ func (m rooms) Change(_ context.Context, id bridge.RoomID, change func(*persist.
 	return r, err
 }
 
+func (m rooms) UndoCreate(ctx context.Context, id bridge.RoomID) error { return m.Delete(ctx, id) }
+
 func (m rooms) Delete(_ context.Context, id bridge.RoomID) error {
 	return m.with(func() error {
 		m.stored = slices.DeleteFunc(m.stored, func(r persist.StoredRoom) bool { return r.Spec.ID == id })
