@@ -15,6 +15,11 @@ type Credentials struct {
 	Secret  Secret // a user's password, a ticket, a JWT, a nonce
 	// Fields is a JSON object with the client's other login fields, for an external authenticator. It may be nil.
 	Fields []byte
+	// Unguessable marks a signature or a random key. The login rate limit neither refuses it nor counts its failures.
+	Unguessable bool
+	// Person identifies a client that has already presented an account or a personal link. It may be empty, and is never
+	// a value that the client chooses.
+	Person string
 }
 
 // Principal is the identity and the rights that a Gate has verified.
@@ -55,7 +60,7 @@ type LoginLimiter interface {
 
 // VerifySecret applies the gate's login rate limit to a secret that a dialect checks itself; holds reports whether
 // the secret is correct. It returns Unauthenticated if no secret was given, WrongSecret if it is incorrect, and
-// TooMany, regardless of the secret, while the client is rate-limited.
+// TooMany, even for a correct password, while the client is rate-limited.
 func VerifySecret(ctx context.Context, g Gate, c Credentials, holds bool) error {
 	if _, err := g.Admit(ctx, c); err != nil {
 		return err

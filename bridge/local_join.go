@@ -66,7 +66,7 @@ func (l *Local) admitMember(ctx context.Context, p Admitter, req JoinRequest, ou
 	if err := l.checkGrant(ctx, req.Grant); err != nil {
 		return nil, Snapshot{}, err
 	}
-	guess := l.cfg.LoginLimiter != nil && req.isGuess()
+	guess := l.cfg.LoginLimiter != nil && req.isGuess() && !l.isValidCode(ctx, req)
 	if req.Grant.ServerSecret = false; guess {
 		if err := l.cfg.LoginLimiter.Try(req.credentials()); err != nil {
 			return nil, Snapshot{}, err
@@ -77,7 +77,7 @@ func (l *Local) admitMember(ctx context.Context, p Admitter, req JoinRequest, ou
 	case guess && err == nil:
 		l.cfg.LoginLimiter.Opened(req.credentials())
 	case guess:
-		l.CountRefusal(req, err)
+		l.countRefusal(req, err, false)
 	case req.Again && err == nil: // only the room knows the grant
 		if CodeOf(l.checkGrant(ctx, at.Grant)) == Forbidden {
 			_ = link.Leave(ctx, ByModerator)
@@ -87,11 +87,20 @@ func (l *Local) admitMember(ctx context.Context, p Admitter, req JoinRequest, ou
 	return link, at, err
 }
 
-// CountRefusal counts a failed login if err is WrongSecret. A Host calls it if it refuses a secret without a join.
-func (l *Local) CountRefusal(req JoinRequest, err error) {
+// isValidCode reports whether a request's secret is an invitation code of the room, without a password.
+func (l *Local) isValidCode(ctx context.Context, req JoinRequest) bool {
+	invited, err := l.checkInvitation(ctx, req)
+	return err == nil && invited.Secret == ""
+}
+
+// CountRefusal counts a failed login if err is WrongSecret. A Host calls it if it refuses the key of a link.
+func (l *Local) CountRefusal(req JoinRequest, err error) { l.countRefusal(req, err, true) }
+
+func (l *Local) countRefusal(req JoinRequest, err error, unguessable bool) {
 	if l.cfg.LoginLimiter != nil && CodeOf(err) == WrongSecret {
 		c := req.credentials()
 		c.User = string(req.User) // for the log
+		c.Unguessable = unguessable
 		l.cfg.LoginLimiter.Failed(c)
 	}
 }
@@ -102,7 +111,7 @@ func (req JoinRequest) isGuess() bool {
 }
 
 func (req JoinRequest) credentials() Credentials {
-	return Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret}
+	return Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret, Person: string(req.User)}
 }
 
 // AddMember adds a member to a room of this process. The outbox receives every event that is newer than the

@@ -18,10 +18,10 @@ const (
 // minGone is the number of departed participants that a room lists while the quota is exhausted.
 const minGone = 8
 
-// chargedTo returns the client against whose limits a room counts. That is none for the operator's rooms and their
-// breakout rooms.
+// chargedTo returns the client against whose limits a room counts. That is none for the rooms of the operator and
+// of LiveKit applications, and for their breakout rooms.
 func (s Spec) chargedTo() Creator {
-	if s.Keep || s.realm() == OperatorRealm {
+	if s.Keep || s.realm() == OperatorRealm || s.realm() == TokenRealm {
 		return Creator{}
 	}
 	return Creator{User: s.Creator.User, Remote: s.Creator.Remote}

@@ -62,6 +62,7 @@ type Env struct {
 
 	Observer    Observer          // may be nil
 	Revocations *gate.Revocations // may be nil; see VerifyLogin and Conn.WatchLogin
+	Refusals    *gate.LogLimiter  // may be nil; see LogRefusedJoin
 	Recorder    recording.Service // nil if recording is off
 	WHIP        WHIP              // nil if WHIP is off
 	Telephone   string            // the number that callers dial; may be empty

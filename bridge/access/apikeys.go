@@ -9,7 +9,7 @@ import (
 	"dragoman/bridge"
 )
 
-// An ingress or a dispatch rule is valid while the API key that created it is configured, or a successor of that key. A
+// An ingress, a trunk or a dispatch rule is valid while the API key that created it is configured, or a successor of that key. A
 // successor is a key that was added while the other was configured, which is how a key is rotated.
 
 const (
@@ -135,8 +135,8 @@ func needsAPIKey(g bridge.Grant) bool {
 	return g.Kind == bridge.GrantIngress || g.Kind == bridge.GrantCallRule
 }
 
-// checkGrant returns Forbidden for a grant that is revoked or has lost its API key.
-func (h *Host) checkGrant(ctx context.Context, g bridge.Grant) error {
+// CheckGrant returns Forbidden for a grant that is revoked or has lost its API key.
+func (h *Host) CheckGrant(ctx context.Context, g bridge.Grant) error {
 	if err := h.cfg.Revocations.CheckGrant(ctx, g); err != nil || !needsAPIKey(g) {
 		return err
 	}

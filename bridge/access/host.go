@@ -61,7 +61,7 @@ func New(c Config) *Host {
 	h.apiKeys.Store(new([]string))
 	h.keyHistory.Store(new(keyHistory))
 	c.Revocations.Guard(c.Local)
-	c.Local.CheckGrants(h.checkGrant)
+	c.Local.CheckGrants(h.CheckGrant)
 	c.Local.ResolveSpecs(h.specForMove)
 	return h
 }

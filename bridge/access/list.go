@@ -54,7 +54,7 @@ func (h *Host) ListGrants(ctx context.Context, room bridge.RoomID) ([]Entry, err
 		e := &l.entries[i]
 		switch {
 		case e.State != "":
-		case e.Kind != KindAPIKey && bridge.CodeOf(h.checkGrant(ctx, e.Grant)) == bridge.Forbidden:
+		case e.Kind != KindAPIKey && bridge.CodeOf(h.CheckGrant(ctx, e.Grant)) == bridge.Forbidden:
 			e.State = Revoked
 		case e.CheckRoom(l.room) != nil:
 			e.State = OtherRoom

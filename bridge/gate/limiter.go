@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,8 +30,9 @@ type LoginLimiterConfig struct {
 // others. After too many failures at a room, one failure is enough to limit an address, so that many addresses
 // together guess no faster. Clients without a valid address count as one address.
 //
-// Requests without a secret are never limited, nor are secrets that were correct before from the same address. One
-// user's guessing therefore does not lock out a whole office.
+// Requests without a guessable secret are never limited, nor are secrets that were correct before from the same address.
+// A verified person is counted apart from the guests at its address. One user's guessing therefore does not lock out a
+// whole office.
 //
 // The table is bounded: the entries with the oldest last failure are evicted.
 type LoginLimiter struct {
@@ -58,10 +60,25 @@ type LoginLimiterStats struct {
 	Forgotten uint64 // addresses and rooms evicted from the full table
 }
 
-// limiterKey identifies an address or a room.
+// limiterKey identifies an address, a person or a room.
 type limiterKey struct {
-	from netip.Prefix
-	room bridge.RoomID
+	from     netip.Prefix
+	verified bool // with from: all verified persons at the address
+	person   string
+	room     bridge.RoomID
+}
+
+// personsPerAddress is the number of persons' limits that the verified persons at one address have together. It bounds a
+// guesser who can register accounts.
+const personsPerAddress = 4
+
+// clientKeys returns the keys under which a client's failures count.
+func clientKeys(c bridge.Credentials) []limiterKey {
+	address := addressKey(c.Remote)
+	if c.Person == "" {
+		return []limiterKey{address}
+	}
+	return []limiterKey{{person: c.Person}, {from: address.from, verified: true}}
 }
 
 // failureRecord counts the failures from one address or at one room.
@@ -117,7 +134,7 @@ func (l *LoginLimiter) Admit(ctx context.Context, c bridge.Credentials) (bridge.
 
 // Try implements bridge.LoginLimiter.
 func (l *LoginLimiter) Try(c bridge.Credentials) error {
-	if c.Secret == "" || !l.isLimited(c, time.Now()) {
+	if c.Secret == "" || c.Unguessable || !l.isLimited(c, time.Now()) {
 		return nil
 	}
 	return bridge.Errorf(bridge.TooMany, "there were too many attempts: try again in a minute")
@@ -125,7 +142,7 @@ func (l *LoginLimiter) Try(c bridge.Credentials) error {
 
 // Opened implements bridge.LoginLimiter.
 func (l *LoginLimiter) Opened(c bridge.Credentials) {
-	if c.Secret == "" {
+	if c.Secret == "" || c.Unguessable {
 		return
 	}
 	sum := l.digest(c)
@@ -152,7 +169,16 @@ func (l *LoginLimiter) Failed(c bridge.Credentials) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stats.Failures++
-	l.countFailure(addressKey(c.Remote), l.cfg.Failures, now)
+	if c.Unguessable {
+		return
+	}
+	for _, k := range clientKeys(c) {
+		most := l.cfg.Failures
+		if k.verified {
+			most *= personsPerAddress
+		}
+		l.countFailure(k, most, now)
+	}
 	if c.Room != "" {
 		l.countFailure(limiterKey{room: c.Room}, l.cfg.RoomFailures, now)
 	}
@@ -177,7 +203,11 @@ func (l *LoginLimiter) retryInterval() time.Duration {
 func (l *LoginLimiter) isLimited(c bridge.Credentials, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	from := l.find(addressKey(c.Remote))
+	return slices.ContainsFunc(clientKeys(c), func(k limiterKey) bool { return l.isKeyLimited(k, c, now) })
+}
+
+func (l *LoginLimiter) isKeyLimited(k limiterKey, c bridge.Credentials, now time.Time) bool {
+	from := l.find(k)
 	if from == nil {
 		return false
 	}

@@ -42,7 +42,7 @@ type Config struct {
 	Hello string
 	// Timeout for each reply of the SMTP server. The reply to the message data gets twice as long.
 	Timeout time.Duration
-	// Maximum number of queued mails. Further mails are refused.
+	// Maximum number of queued mails. Further mails are refused, except for 10 000 cancellations.
 	Queue int
 	// Maximum number of concurrent SMTP connections.
 	Senders int
@@ -118,6 +118,8 @@ type Options struct {
 	Log *slog.Logger // nil: none
 	// Budget limits the mails of each sender. May be nil.
 	Budget *bridge.Quota
+	// Cancellations replaces Budget for the mails with Mail.Cancels. May be nil.
+	Cancellations *bridge.Quota
 	// Dial connects to the server. If it is nil, TCP is used.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Attempted is called after each attempt to send a mail; attempts count from 1. May be nil.

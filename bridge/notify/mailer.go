@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/mail"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -138,9 +139,15 @@ func (m *Mailer) Post(ctx context.Context, mails []persist.Mail) []error {
 			m.setWaiter(l.ID, nil)
 		}
 	}()
-	err := m.queueWithinBudget(ctx, letters)
+	refusals := map[bool]error{} // by Mail.Cancels
+	for _, cancels := range []bool{false, true} {
+		batch := slices.DeleteFunc(slices.Clone(letters), func(l persist.QueuedMail) bool { return l.Cancels != cancels })
+		if len(batch) > 0 {
+			refusals[cancels] = m.queueWithinBudget(ctx, batch)
+		}
+	}
 	for i, result := range results {
-		switch {
+		switch err := refusals[mails[i].Cancels]; {
 		case result == nil:
 		case err != nil:
 			errs[i] = err
@@ -199,28 +206,36 @@ func clientOf(sender persist.AccountID, remote netip.Addr) bridge.Creator {
 	return bridge.Creator{User: bridge.UserID(sender.String()), Remote: remote}
 }
 
+// cancellationReserve is the number of cancellations by which the queue may exceed Config.Queue.
+const cancellationReserve = 10_000
+
 // queueWithinBudget queues all mails or none, so that the attendees of a meeting have the same information.
 func (m *Mailer) queueWithinBudget(ctx context.Context, letters []persist.QueuedMail) error {
 	who := clientOf(letters[0].Sender, letters[0].Remote)
-	if err := m.o.Budget.TakeN(who, len(letters)); err != nil {
+	budget, capacity := m.o.Budget, m.cfg.Queue
+	if letters[0].Cancels {
+		budget, capacity = m.o.Cancellations, capacity+cancellationReserve
+		who.Remote = netip.Addr{} // another account at the address must not block them
+	}
+	if err := budget.TakeN(who, len(letters)); err != nil {
 		m.log.Warn("cannot queue mail", "mails", len(letters), "account", string(who.User), "err", err)
 		return err
 	}
-	err := m.queue(ctx, letters)
+	err := m.queue(ctx, letters, capacity)
 	if err != nil {
-		m.o.Budget.Add(who, -len(letters))
+		budget.Add(who, -len(letters))
 	}
 	return err
 }
 
 // queue stores mails and passes them to the dispatcher. If the dispatcher has stopped, another process sends them.
-func (m *Mailer) queue(ctx context.Context, letters []persist.QueuedMail) error {
+func (m *Mailer) queue(ctx context.Context, letters []persist.QueuedMail, capacity int) error {
 	if m.ctx.Err() != nil {
 		m.refused.Add(int64(len(letters)))
 		return bridge.Errorf(bridge.Unavailable, "the server is shutting down")
 	}
 	m.counting.Lock()
-	err := m.mails.Put(ctx, m.holder, leaseTime, letters, m.cfg.Queue)
+	err := m.mails.Put(ctx, m.holder, leaseTime, letters, capacity)
 	if err == nil {
 		m.waiting += int64(len(letters))
 	}

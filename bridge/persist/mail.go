@@ -16,6 +16,7 @@ type Mail struct {
 	Method   string     // the calendar's method (RFC 5546): "REQUEST", "CANCEL"
 	Sender   AccountID  // the account that caused the mail, for its share of the queue; zero: the server
 	Remote   netip.Addr // the address of Sender's client, for its budget; not stored
+	Cancels  bool       // withdraws an invitation, and is accepted even if other mail is refused; not stored
 }
 
 // A Mailer delivers mail to an SMTP server.

@@ -3,6 +3,9 @@ package serve
 import (
 	"context"
 	"log/slog"
+	"time"
+
+	"golang.org/x/time/rate"
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
@@ -20,7 +23,7 @@ type auth struct {
 func newAuth(e *env, taps *tap.Hub) (*auth, error) {
 	a := &auth{login: gate.DevIdentity{}, gate: gate.AllowAll{}}
 	if !e.cfg.Dev {
-		a.limiter = &loggingLimiter{gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig(e.cfg.Brake)), e.log, taps}
+		a.limiter = &loggingLimiter{gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig(e.cfg.Brake)), e.log, taps, &rate.Sometimes{Interval: time.Second}}
 		a.login, a.gate = gate.DenyAll{}, a.limiter
 		export(e.metrics, brakeMetrics(), a.limiter.Stats)
 	}
@@ -51,8 +54,9 @@ func newOIDC(cfg config.Config, log *slog.Logger) (*gate.OIDC, error) {
 // (config/deploy/fail2ban).
 type loggingLimiter struct {
 	*gate.LoginLimiter
-	log  *slog.Logger
-	taps *tap.Hub
+	log        *slog.Logger
+	taps       *tap.Hub
+	tokenLines *rate.Sometimes
 }
 
 var (
@@ -85,8 +89,14 @@ func (l loggingLimiter) Try(c bridge.Credentials) error {
 	return err
 }
 
-// logRefusal logs the address first, so that no client-controlled text precedes it.
+// logRefusal logs the address first, so that no client-controlled text precedes it. The filter matches only warnings: a
+// client that retries a stale token must not get its address blocked.
 func (l loggingLimiter) logRefusal(c bridge.Credentials) {
-	l.log.Warn("log-in refused", "remote", c.Remote.String(), "dialect", c.Dialect, "user", c.User, "room", string(c.Room))
+	fields := []any{"remote", c.Remote.String(), "dialect", c.Dialect, "user", c.User, "room", string(c.Room)}
+	if c.Unguessable {
+		l.tokenLines.Do(func() { l.log.Info("log-in refused", fields...) })
+	} else {
+		l.log.Warn("log-in refused", fields...)
+	}
 	l.taps.Failed(c.Dialect, c.Remote, c.User, c.Room, "log-in refused")
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // budgets enforces config.Budget.
-type budgets struct{ memory, activeRecordings, recordings, mails, changes *bridge.Quota }
+type budgets struct{ memory, activeRecordings, recordings, mails, cancellations, changes *bridge.Quota }
 
 // accountsPerAddress is the number of accounts' hourly budgets that one address has.
 const accountsPerAddress = 4
@@ -31,6 +31,10 @@ func startBudgets(_ context.Context, s *Server) error {
 			Limit: func() int { return s.currentConfig().Budget.MailsPerHour }, Window: time.Hour, Shared: accountsPerAddress,
 			Refusal: "your account or address has sent too many mails (budget.mails_per_hour): try again later",
 		},
+		cancellations: &bridge.Quota{
+			Limit: func() int { return s.currentConfig().Budget.CancellationsPerHour }, Window: time.Hour,
+			Refusal: "your account has sent too many cancellations (budget.cancellations_per_hour)",
+		},
 		changes: &bridge.Quota{
 			Limit: func() int { return s.currentConfig().Budget.ChangesPerHour }, Window: time.Hour, Shared: accountsPerAddress,
 			Refusal: "your account or address has made too many changes (budget.changes_per_hour): try again later",
@@ -47,6 +51,7 @@ func budgetMetrics() []metric[budgets] {
 		newMetric(counter, "budget_active_recordings_refused_total", "Recordings refused because of budget.active_recordings.", func(s b) uint64 { return s.activeRecordings.Refused() }),
 		newMetric(counter, "budget_recordings_refused_total", "Recordings refused because of budget.recordings_per_hour.", func(s b) uint64 { return s.recordings.Refused() }),
 		newMetric(counter, "budget_mails_refused_total", "Requests whose mails were refused because of budget.mails_per_hour.", func(s b) uint64 { return s.mails.Refused() }),
+		newMetric(counter, "budget_cancellations_refused_total", "Requests whose mails were refused because of budget.cancellations_per_hour.", func(s b) uint64 { return s.cancellations.Refused() }),
 		newMetric(counter, "budget_changes_refused_total", "Requests refused because of budget.changes_per_hour.", func(s b) uint64 { return s.changes.Refused() }),
 	}
 }

@@ -57,6 +57,7 @@ func TestMemoryCountsAsLoad(t *testing.T) {
 func TestMailBudget(t *testing.T) {
 	c := free()
 	c.Mail.Server, _ = smtptest.Start(t)
+	c.Budget.CancellationsPerHour = 2
 	c.Mail.Security, c.Mail.From, c.Budget.MailsPerHour = notify.Plain, "bridge@example.org", 3
 	s, ctx := start(t, c), t.Context()
 	ann, at := createEvent(t, s)
@@ -67,7 +68,16 @@ func TestMailBudget(t *testing.T) {
 	expectErrorText(t, rename("second", ""), "429")
 	expectErrorText(t, ann.Invite(ctx, at.Event, "c@example.org"), "429")
 	noError(t, rename("third", "?suppress_email_notification=true"))
+	noError(t, ann.Do(ctx, http.MethodPatch, "/events/"+at.Event, map[string]bool{"waiting_room": true}, nil))
+	noError(t, ann.Do(ctx, http.MethodDelete, "/events/"+at.Event, nil, nil))
 	s.expectMetric(t, "dragoman_budget_mails_refused_total 2")
+	s.expectMetric(t, "dragoman_budget_cancellations_refused_total 0")
+
+	// Cancellations for recipients who were never mailed are bounded.
+	_, at = createEvent(t, s)
+	noError(t, ann.Do(ctx, http.MethodPost, "/events/"+at.Event+"/invites?suppress_email_notification=true", map[string]string{"email": "d@example.org"}, nil))
+	noError(t, ann.Do(ctx, http.MethodDelete, "/events/"+at.Event, nil, nil))
+	s.expectMetric(t, "dragoman_budget_cancellations_refused_total 1")
 
 	ben := k3k.REST{Base: ann.Base, HTTP: plain, Token: "ben"} // at the same address
 	noError(t, ben.Login(ctx, "ben"))

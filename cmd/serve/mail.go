@@ -18,7 +18,9 @@ func startMail(_ context.Context, s *Server) error {
 	if s.cfg.Mail.Server == "" {
 		return nil
 	}
-	m := notify.New(s.cfg.Mail, s.db.Mails(), notify.Options{Log: s.log.With("part", "mail"), Attempted: s.tracer.Mail, Budget: s.budgets.mails})
+	m := notify.New(s.cfg.Mail, s.db.Mails(), notify.Options{
+		Log: s.log.With("part", "mail"), Attempted: s.tracer.Mail, Budget: s.budgets.mails, Cancellations: s.budgets.cancellations,
+	})
 	s.mailer = m
 	s.life.onClose(func(context.Context) error {
 		m.Close() // the next process sends any mail that is still queued

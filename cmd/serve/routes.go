@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/bridge/store"
 	"dragoman/config"
 	"dragoman/dialects"
@@ -58,14 +59,14 @@ func (set *dialectSet) completeEnv(shared dialects.Env) dialects.Env {
 	shared.Dev, shared.IDs, shared.Limits = set.cfg.Dev, dialects.NewIDs(set.key), limits(set.cfg.Limits)
 	shared.Now = func() dialects.Limits { return limits(set.currentConfig().Limits) }
 	shared.CalendarDomain = set.calendarDomain()
+	shared.Refusals = &gate.LogLimiter{}
 	return shared
 }
 
 // routes returns a new instance of each dialect. Its environment is shared, plus what the configuration provides.
 func (set *dialectSet) routes(shared dialects.Env) (routes []dialects.Route) {
-	shared = set.completeEnv(shared)
 	for _, d := range set.enabled {
-		e, name := shared, d.settings.Name
+		e, name := set.completeEnv(shared), d.settings.Name
 		e.Outside, e.Log, e.Counts, e.Config = set.publicEndpoints(d), shared.Log.With("dialect", name), d.counts, set.cfg.Section(name)
 		routes = append(routes, dialects.Route{Dialect: d.New(), Hosts: d.settings.Hosts, Prefix: d.settings.RoutePrefix(), Label: d.Label, Env: e})
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"syscall"
 
+	"dragoman/bridge/gate"
 	"dragoman/cmd/serve/listen"
 	"dragoman/config"
 	"dragoman/dialects"
@@ -37,6 +38,7 @@ func startSIP(ctx context.Context, s *Server) error {
 	}
 	server, err := sip.Start(c, dialects.Env{
 		Host: s.mounted.host, Gate: s.auth.gate, Store: s.db, Revocations: s.db.revoked, IDs: dialects.NewIDs(s.key), Log: s.log.With("dialect", sip.Name),
+		Refusals: &gate.LogLimiter{},
 	})
 	if err != nil {
 		return err
@@ -58,8 +60,9 @@ func sipConfig(s *Server) (sip.Config, error) {
 	in := s.cfg.SIP
 	c := sip.Config{
 		Draining: s.drainer.refusesCalls, AcceptsClients: s.drainer.acceptsClients, Locate: locate.Resolver{DNS: net.DefaultResolver}.Locate, Dial: sip.Dial,
-		OnRefusal: func(remote netip.Addr, reason string) { s.taps.Failed(sip.Name, remote, "", "", reason) },
-		TLSName:   in.TLSName, Prompts: in.Prompts, StartMuted: in.StartMuted, ShowNumbers: in.ShowNumbers,
+		CheckGrant: s.access.CheckGrant,
+		OnRefusal:  func(remote netip.Addr, reason string) { s.taps.Failed(sip.Name, remote, "", "", reason) },
+		TLSName:    in.TLSName, Prompts: in.Prompts, StartMuted: in.StartMuted, ShowNumbers: in.ShowNumbers,
 		MaxCalls: in.MaxCalls, MaxDuration: in.MaxDuration, RTPTimeout: in.RTPTimeout, RTPAddress: SIPInterface(in),
 	}
 	c.FirstPort, c.LastPort, _ = in.PortRange() // validated

@@ -104,6 +104,14 @@ func (h *connHandler) join(ctx context.Context, m message) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
+	res, err := h.joinConference(ctx, m, q)
+	if _, redirected := errors.AsType[*redirectError](err); err != nil && !redirected {
+		h.conn.Env.LogRefusedJoin(h.conn.Remote, bridge.RoomID(q.ConferenceID), bridge.MessageOf(err))
+	}
+	return res, err
+}
+
+func (h *connHandler) joinConference(ctx context.Context, m message, q joinBody) (result, error) {
 	if err := h.leaveRoom(ctx, bridge.ByWish); err != nil {
 		return result{}, err
 	}

@@ -113,7 +113,7 @@ func (c *caller) buildMails(m persist.Meeting, to []persist.Attendee, n mailNoti
 	}
 	one := persist.Mail{
 		Subject: n.subjectPrefix + ": " + m.Title, Text: c.mailBody(m, n), Calendar: c.calendarEvent(m, listed, n).String(), Method: n.method,
-		Sender: m.UpdatedBy, Remote: c.remote(),
+		Sender: m.UpdatedBy, Remote: c.remote(), Cancels: n.method == ical.Cancel,
 	}
 	if isMailAddress(m.Organizer.Mail) {
 		one.ReplyTo = m.Organizer

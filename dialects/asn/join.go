@@ -20,6 +20,14 @@ const maxMemberships = 32
 
 // join handles asnJoinConference.
 func (c *caller) join(ctx context.Context, a *rose.JoinConferenceArgument) (outcome, error) {
+	out, err := c.joinConference(ctx, a)
+	if err != nil {
+		c.server.env.LogRefusedJoin(c.remote(), bridge.RoomID(a.ConferenceID), failureOf(err).text)
+	}
+	return out, err
+}
+
+func (c *caller) joinConference(ctx context.Context, a *rose.JoinConferenceArgument) (outcome, error) {
 	a.Contact = sanitizeContact(a.Contact)
 	room, who, err := c.checkJoin(ctx, a)
 	if err != nil {

@@ -168,8 +168,8 @@ func (c *caller) findMembership(token *bridge.Secret) (*membership, error) {
 	return nil, nil
 }
 
-// reportInvalidToken reports an invalid token to the gate, which rate-limits failed attempts.
+// reportInvalidToken reports an invalid token to the gate as a failed login.
 func (c *caller) reportInvalidToken() {
-	who := bridge.Credentials{Dialect: Name, Remote: c.remote()}
+	who := bridge.Credentials{Dialect: Name, Remote: c.remote(), Unguessable: true}
 	c.server.env.Gate.Failed(who)
 }

@@ -173,7 +173,7 @@ func (srv *server) runAsModerator(ctx context.Context, room bridge.RoomID, c bri
 // refuseJoin reports a failed join. If the room is full, the client may retry (PROTOCOL.md 7.3). Any other failure
 // closes the connection.
 func (h *connHandler) refuseJoin(err error) error {
-	h.conn.Log.Info("join refused", "room", h.claims.Room, "code", bridge.CodeOf(err), "err", err)
+	h.conn.Env.LogRefusedJoin(h.conn.Remote, h.claims.Room, bridge.MessageOf(err))
 	switch bridge.CodeOf(err) {
 	case bridge.RoomFull:
 		return h.send(nsControl, "join_blocked", blockedDoc{"participant_limit_reached"})

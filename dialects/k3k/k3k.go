@@ -66,7 +66,7 @@ type Limits struct {
 	// Maximum number of invites per room.
 	Invites int
 	// Maximum number of tickets per minute for one user or one IP address. Each join uses one ticket.
-	// So does changing a PIN, adding or removing an invitee, or deleting an invite.
+	// So does changing a PIN, adding an invitee, or creating an invite.
 	Tickets int
 	// Maximum number of changed or cancelled dates per series.
 	Exceptions int

@@ -30,9 +30,9 @@ func (r *request) suppressesMail() bool {
 }
 
 // checkMailBudget refuses a change of an event whose invitees could not be notified.
-func (srv *server) checkMailBudget(r *request, m persist.Meeting) error {
+func (srv *server) checkMailBudget(r *request, was, m persist.Meeting) error {
 	mailer, ok := srv.env.Mail.(persist.Budgeted)
-	if !ok || len(m.Attendees) == 0 || r.suppressesMail() {
+	if !ok || !meetingmail.OfChange(was, m).NeedsBudget() || r.suppressesMail() {
 		return nil
 	}
 	return mailer.CheckBudget(r.me.ID, dialects.Remote(r.Request))

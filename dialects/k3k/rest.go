@@ -33,12 +33,12 @@ var routes = []route{
 	{"POST /auth/login", (*server).login, true},
 	{"GET /turn", (*server).turn, true},
 	{"POST /turn", (*server).guestTurn, true},
-	{"POST /invite/verify", (*server).verify, true},
-	{"POST /rooms/{room}/start_invited", (*server).startInvited, true},
-	{"POST /services/call_in/start", (*server).startCallIn, true},
+	{"POST /invite/verify", withJoinLog((*server).verify), true},
+	{"POST /rooms/{room}/start_invited", withJoinLog((*server).startInvited), true},
+	{"POST /services/call_in/start", withJoinLog((*server).startCallIn), true},
 	{"POST /names", (*server).byName, true},
-	{"POST /names/start", (*server).startByName, true},
-	{"POST /rooms/{room}/start", (*server).start, false},
+	{"POST /names/start", withJoinLog((*server).startByName), true},
+	{"POST /rooms/{room}/start", withJoinLog((*server).start), false},
 	{"GET /users/me", (*server).me, false},
 	{"PATCH /users/me", (*server).changeMe, false},
 	{"GET /users/me/tariff", (*server).myTariff, false},
@@ -60,13 +60,13 @@ var routes = []route{
 	{"DELETE /rooms/{room}/assets/{asset}", (*server).deleteAsset, false},
 	{"GET /rooms/{room}/sip", (*server).getDialIn, false},
 	{"PUT /rooms/{room}/sip", rateLimited((*server).putDialIn), false},
-	{"DELETE /rooms/{room}/sip", rateLimited((*server).deleteDialIn), false},
+	{"DELETE /rooms/{room}/sip", (*server).deleteDialIn, false},
 	{"GET /rooms/{room}/streaming_targets", (*server).listNone, false},
 	{"GET /rooms/{room}/invites", (*server).listInvites, false},
-	{"POST /rooms/{room}/invites", (*server).createInvite, false},
+	{"POST /rooms/{room}/invites", rateLimited((*server).createInvite), false},
 	{"GET /rooms/{room}/invites/{code}", (*server).getInvite, false},
 	{"PUT /rooms/{room}/invites/{code}", (*server).changeInvite, false},
-	{"DELETE /rooms/{room}/invites/{code}", rateLimited((*server).deleteInvite), false},
+	{"DELETE /rooms/{room}/invites/{code}", (*server).deleteInvite, false},
 	{"GET /events", (*server).listEvents, false},
 	{"POST /events", (*server).createEvent, false},
 	{"GET /events/{event}", (*server).getEvent, false},
@@ -74,9 +74,9 @@ var routes = []route{
 	{"DELETE /events/{event}", (*server).deleteEvent, false},
 	{"GET /events/{event}/invites", (*server).listInvitees, false},
 	{"POST /events/{event}/invites", rateLimited((*server).invite), false},
-	{"DELETE /events/{event}/invites/email", rateLimited((*server).uninviteByMail), false},
+	{"DELETE /events/{event}/invites/email", (*server).uninviteByMail, false},
 	{"PATCH /events/{event}/invites/{user}", (*server).changeInvitee, false},
-	{"DELETE /events/{event}/invites/{user}", rateLimited((*server).uninvite), false},
+	{"DELETE /events/{event}/invites/{user}", (*server).uninvite, false},
 	{"PATCH /events/{event}/invite", (*server).acceptEvent, false},
 	{"DELETE /events/{event}/invite", (*server).declineEvent, false},
 	{"GET /events/{event}/instances", (*server).listInstances, false},
@@ -85,7 +85,8 @@ var routes = []route{
 	{"GET /users/me/pending_invites", (*server).pendingInvites, false},
 }
 
-// rateLimited counts a request that can store a revocation against the user's quota of tickets.
+// rateLimited counts a request that issues a credential against the user's quota of tickets. That also bounds the
+// revocations that deletions store, so those are never refused.
 func rateLimited(do func(*server, *request) (reply, error)) func(*server, *request) (reply, error) {
 	return func(srv *server, r *request) (reply, error) {
 		if err := srv.tickets.Take(bridge.Creator{User: r.me.User}); err != nil {
@@ -93,6 +94,22 @@ func rateLimited(do func(*server, *request) (reply, error)) func(*server, *reque
 		}
 		return do(srv, r)
 	}
+}
+
+// withJoinLog logs the refusals of a request that precedes a join.
+func withJoinLog(do func(*server, *request) (reply, error)) func(*server, *request) (reply, error) {
+	return func(srv *server, r *request) (reply, error) {
+		res, err := do(srv, r)
+		if err != nil {
+			srv.logRefusedJoin(r.Request, bridge.RoomID(r.PathValue("room")), err)
+		}
+		return res, err
+	}
+}
+
+func (srv *server) logRefusedJoin(r *http.Request, room bridge.RoomID, err error) {
+	_, body := failureOf(err)
+	srv.env.LogRefusedJoin(dialects.Remote(r), room, body.Message)
 }
 
 // request is a REST request with its authenticated user.

@@ -378,11 +378,11 @@ func (srv *server) changeEvent(r *request) (reply, error) {
 	if q.empty() {
 		return noContent(), nil
 	}
-	if err := srv.checkMailBudget(r, e.Meeting); err != nil {
-		return reply{}, err
-	}
 	draft := e.Meeting // expanding a series takes time, so it is done before the store is locked
 	if err := q.apply(&draft, time.Now(), r.me.ID); err != nil {
+		return reply{}, err
+	}
+	if err := srv.checkMailBudget(r, e.Meeting, draft); err != nil {
 		return reply{}, err
 	}
 	q.checked = &draft

@@ -214,7 +214,14 @@ func (srv *server) changeInstance(r *request) (reply, error) {
 		return noContent(), err
 	}
 	was := s.Instance(start)
-	if err := srv.checkMailBudget(r, was); err != nil {
+	draft, exists := s.Exception(start)
+	if !exists {
+		draft = s.newException(start)
+	}
+	if err := s.applyToException(&draft, q, r.me.ID); err != nil {
+		return reply{}, err
+	}
+	if err := srv.checkMailBudget(r, was, s.InstanceWith(start, draft)); err != nil {
 		return reply{}, err
 	}
 	if s, err = srv.putException(r.ctx(), s, start, q, r.me.ID); err != nil {

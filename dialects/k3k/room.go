@@ -305,10 +305,11 @@ func (srv *server) startGuest(r *request, code persist.InviteCode, password stri
 	return reply{body: t}, err
 }
 
-// checkInvite returns the invite with the given code, subject to the login rate limit. An expired invite is valid only
+// checkInvite returns the invite with the given code. An expired invite is valid only
 // for a returning guest, unless ignoreExpiry is set.
 func (srv *server) checkInvite(r *request, code persist.InviteCode, q returnFields, ignoreExpiry bool) (persist.Invite, error) {
 	who := srv.credentials(r)
+	who.Unguessable = true
 	if _, err := srv.env.Gate.Admit(r.ctx(), who); err != nil {
 		return persist.Invite{}, err
 	}

@@ -233,6 +233,7 @@ func (srv *server) signaling(w http.ResponseWriter, r *http.Request) {
 	}
 	c, err := srv.redeemTicket(r, u)
 	if err != nil {
+		srv.logRefusedJoin(r, c.Room, err)
 		srv.writeError(w, r, err)
 		return
 	}
@@ -247,7 +248,7 @@ func (srv *server) redeemTicket(r *http.Request, u upgrade) (c ticketClaims, err
 	if !u.ticketed {
 		return c, &restError{http.StatusUnauthorized, "missing_ticket", "the request has no ticket"}
 	}
-	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r)}
+	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Unguessable: true}
 	if _, err := srv.env.Gate.Admit(r.Context(), who); err != nil {
 		return c, err
 	}

@@ -255,7 +255,7 @@ func (srv *server) connectHandler(v1 bool) http.HandlerFunc {
 				h.session, err = srv.env.Host.Join(r.Context(), req)
 			}
 			if err != nil {
-				srv.env.Log.Debug("connection refused", "err", bridge.MessageOf(err))
+				srv.env.LogRefusedJoin(dialects.Remote(r), h.room, bridge.MessageOf(err))
 				api.WriteRefusal(w, err)
 			}
 			return err == nil

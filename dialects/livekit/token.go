@@ -27,14 +27,14 @@ type accessToken struct {
 }
 
 // authenticate verifies the request's token, which is in the Authorization header or, from browsers, in the query
-// (PROTOCOL.md 3). A bad signature counts towards the login rate limit; an expired token does not.
+// (PROTOCOL.md 3). A bad signature is reported as a failed login; an expired token is not.
 func (srv *server) authenticate(ctx context.Context, r *http.Request) (accessToken, error) {
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !ok {
 		token = r.FormValue("access_token")
 	}
 	tok, err := srv.verifyToken(token)
-	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: bridge.Secret(token)}
+	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: bridge.Secret(token), Unguessable: true}
 	// The signature is verified before the times, so neither of these is a failed login.
 	late, early := errors.Is(err, jwt.ErrTokenExpired), errors.Is(err, jwt.ErrTokenNotValidYet)
 	switch e := bridge.VerifySecret(ctx, srv.env.Gate, who, err == nil || late || early); bridge.CodeOf(e) {

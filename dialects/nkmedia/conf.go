@@ -318,7 +318,9 @@ func (h *connHandler) joinHidden(ctx context.Context, room bridge.RoomID, p even
 	} else {
 		x, err = h.server.env.Host.Join(ctx, req)
 	}
-	if err == nil && req.Room != room {
+	if err != nil {
+		h.conn.Env.LogRefusedJoin(h.conn.Remote, room, bridge.MessageOf(err))
+	} else if req.Room != room {
 		x.At.Room.ID, x.At.Room.Title, x.At.Room.Created = room, ms.session.At.Room.Title, ms.session.At.Room.Created
 	}
 	return x, h.recordWrongPassword(room, err)

@@ -69,6 +69,7 @@ func (h *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs
 	t := &membership{handler: h, room: room}
 	x, err := h.join(ctx, h.visibleRequest(ctx, room, attrs), t)
 	if err != nil {
+		h.conn.Env.LogRefusedJoin(h.conn.Remote, room, bridge.MessageOf(err))
 		return nil, h.recordWrongPassword(room, err)
 	}
 	t.session, t.waiting, t.conf, t.self = x, x.At.Waiting, confOf(x.At.Room), x.At.Self

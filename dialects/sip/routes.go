@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
@@ -79,7 +80,7 @@ func (s *Server) loadRoutes(ctx context.Context) *routeTable {
 	defer cancel()
 	stored, err := s.env.Store.DialIns().Routes(ctx)
 	table := &routeTable{read: time.Now()}
-	for _, r := range stored {
+	for _, r := range s.withoutRevokedTrunks(ctx, stored) {
 		if r.Rule != nil {
 			table.rules = append(table.rules, r)
 		} else if t, ok := storedTrunk(r); ok {
@@ -92,6 +93,22 @@ func (s *Server) loadRoutes(ctx context.Context) *routeTable {
 	}
 	s.routes.Store(table)
 	return table
+}
+
+// withoutRevokedTrunks omits the trunks whose API key was revoked or removed. A dispatch rule is checked at the join.
+func (s *Server) withoutRevokedTrunks(ctx context.Context, routes []persist.CallRoute) []persist.CallRoute {
+	validSince := map[string]time.Time{} // by issuer; a revocation that spares a trunk also spares all later ones
+	return slices.DeleteFunc(routes, func(r persist.CallRoute) bool {
+		since, known := validSince[r.Issuer]
+		if r.Trunk == nil || s.cfg.CheckGrant == nil || known && !r.Issued.Before(since) {
+			return false
+		}
+		err := s.cfg.CheckGrant(ctx, bridge.Grant{Kind: bridge.GrantCallRule, Issuer: r.Issuer, Issued: r.Issued})
+		if err == nil {
+			validSince[r.Issuer] = r.Issued
+		}
+		return bridge.CodeOf(err) == bridge.Forbidden
+	})
 }
 
 func (s *Server) configuredTrunks() (all []trunk) {

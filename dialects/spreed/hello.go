@@ -28,10 +28,10 @@ func (h *connHandler) onHello(ctx context.Context, r wire.Request) error {
 		t.hasCredentials, t.secret = true, bridge.Secret(c.PIN)
 	}
 	if h.names.disabled(t.key) {
-		return h.reply(t.iid, newError(codeNoDefaultRoom, "this server has no default room"))
+		return h.refuseJoin(t, newError(codeNoDefaultRoom, "this server has no default room"))
 	}
 	if e := h.checkCode(&t); e != nil {
-		return h.reply(t.iid, *e)
+		return h.refuseJoin(t, *e)
 	}
 	// The user agent and Rev change even if the join fails.
 	h.ua, h.wantsSessionEvents = r.Hello.Ua, r.Hello.SessionEvents
@@ -99,6 +99,11 @@ func (h *connHandler) rejectHello(ctx context.Context, t joinAttempt, e wire.Err
 	if err := h.leaveRoom(ctx); err != nil {
 		return err
 	}
+	return h.refuseJoin(t, e)
+}
+
+func (h *connHandler) refuseJoin(t joinAttempt, e wire.Error) error {
+	h.env.LogRefusedJoin(h.conn.Remote, t.room, e.Message)
 	return h.reply(t.iid, e)
 }
 
@@ -183,11 +188,11 @@ func (h *connHandler) credentials(t joinAttempt) bridge.Credentials {
 func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
 	grant, err := h.env.Gate.Admit(ctx, h.credentials(t))
 	if err != nil {
-		return h.reply(t.iid, toHelloError(err, t.hasCredentials))
+		return h.refuseJoin(t, toHelloError(err, t.hasCredentials))
 	}
 	session, err := h.conn.Join(ctx, h.joinRequest(t, grant))
 	if err != nil {
-		return h.reply(t.iid, toHelloError(err, t.hasCredentials))
+		return h.refuseJoin(t, toHelloError(err, t.hasCredentials))
 	}
 	h.counts.joins.Add(1)
 	m := newMeeting(h, t, session)

@@ -67,7 +67,7 @@ func (s *Service) servePost(w http.ResponseWriter, r *http.Request, admit func(*
 		}
 	}
 	if err != nil {
-		s.env.Log.Info("session refused", "remote", dialects.Remote(r), "room", string(room), "err", err)
+		s.env.LogRefusedJoin(dialects.Remote(r), room, err.Error())
 		return errorResponse(err)
 	}
 	h := w.Header()

@@ -18,7 +18,7 @@ func (s *Service) VerifyKey(r *http.Request, secret bridge.Secret, accept func(p
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		return persist.StreamKey{}, err
 	}
-	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: secret}
+	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: secret, Unguessable: true}
 	switch err := bridge.VerifySecret(r.Context(), s.env.Gate, who, err == nil && accept(k)); bridge.CodeOf(err) {
 	case 0:
 		if k.Disabled {

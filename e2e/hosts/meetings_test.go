@@ -226,9 +226,30 @@ func TestLimits(t *testing.T) {
 	}
 
 	n.Reconfigure(t, func(c *config.Config) { c.Budget.ChangesPerHour = 20 })
-	s.contains(jane.do(429, "PUT", oldest.roomPath(), object{"title": "Renamed"}).Error, "budget.changes_per_hour")
-	s.contains(jane.do(200, "DELETE", "meetings/"+jane.only(upcoming).ID, nil).MailError, "budget.mails_per_hour")
+	s.contains(jane.do(429, "POST", links, object{}).Error, "budget.changes_per_hour")
+	jane.do(200, "PUT", oldest.roomPath(), object{"title": "Renamed"})
 	joe.do(200, "POST", "meetings", meetingForm("Review", "gus"))
+}
+
+func TestCleaningUpNeedsNoBudget(t *testing.T) {
+	s := newSite(t)
+	n := s.start(func(c *config.Config) { c.Budget.MailsPerHour, c.Budget.ChangesPerHour = 1, 2 })
+	jane := s.signIn(n, "jane")
+	jane.do(200, "POST", "meetings", meetingForm("Review", "gus", "ida"))
+	jane.do(200, "POST", "rooms", object{"title": "Team"})
+	jane.do(429, "POST", "rooms", object{"title": "Another"})
+	s.readMails(2)
+
+	jane = s.signIn(n, "jane")
+	meeting := "meetings/" + jane.only(upcoming).ID
+	jane.do(429, "PUT", meeting, meetingForm("Renamed", "gus", "ida"))
+	jane.do(429, "PUT", meeting, meetingForm("Review", "gus", "ida", "max"))
+	form := meetingForm("Review", "gus")
+	form["waiting_room"] = true
+	jane.do(200, "PUT", meeting, form)
+	s.contains(s.readMails(1)["ida"].subject, "withdrawn")
+	jane.do(200, "DELETE", meeting, nil)
+	s.contains(s.readMails(1)["gus"].subject, "Cancelled")
 }
 
 func TestLimitsOfDialects(t *testing.T) {

@@ -46,6 +46,9 @@ type Notice struct {
 // invites reports whether the recipients are still expected to join.
 func (n Notice) invites() bool { return n.Kind == Invitation || n.Kind == Update }
 
+// NeedsBudget reports whether the notice sends mails that Sender.CheckBudget applies to.
+func (n Notice) NeedsBudget() bool { return n.invites() && len(n.To) > 0 }
+
 // OfChange returns the notice of a changed meeting or instance. It has no recipients if the mails would not show the change.
 func OfChange(was, m persist.Meeting) Notice {
 	n := Notice{Kind: Update, Meeting: m, To: m.Attendees}
@@ -153,7 +156,7 @@ func (s Sender) Build(ctx context.Context, n Notice) (mails []persist.Mail, err 
 		}
 		mail := persist.Mail{
 			To: to, ReplyTo: organizer, Subject: string(n.Kind) + ": " + n.Meeting.Title, Text: mailText(n, organizer, link, dialIn),
-			Sender: s.Account, Remote: s.Remote,
+			Sender: s.Account, Remote: s.Remote, Cancels: !n.invites(),
 		}
 		if entry != nil {
 			who := ical.Person{Name: to.Name, Mail: to.Mail, Chair: a.Role == bridge.Moderator}

@@ -41,7 +41,7 @@ type Config struct {
 	PasswordDialect string
 	OIDC            *gate.CodeClient    // may be nil
 	Limiter         bridge.LoginLimiter // may be nil
-	Budget          *bridge.Quota       // of sign-ins and changes; may be nil
+	Budget          *bridge.Quota       // of sign-ins, and of new rooms and links; may be nil
 	LoginLife       time.Duration
 	Recheck         gate.Rechecker // New sets its Confirm
 	Limits          Limits

@@ -97,6 +97,9 @@ func (s *Server) ensureLink(ctx context.Context, r *request) (any, error) {
 }
 
 func (s *Server) storeLink(ctx context.Context, r *request, room bridge.RoomID, life time.Duration) (any, error) {
+	if err := s.cfg.Budget.Take(r.client()); err != nil {
+		return nil, err
+	}
 	if err := s.checkLinkLimit(ctx, room); err != nil {
 		return nil, err
 	}

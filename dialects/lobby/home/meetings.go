@@ -104,16 +104,12 @@ func (s *Server) listAddresses(ctx context.Context, attendees []persist.Attendee
 	return all, nil
 }
 
-// decodeMeeting reads the form of a request. It refuses a change whose invitees could not be notified.
-func (s *Server) decodeMeeting(r *request) (form meetingForm, err error) {
-	if err = r.decode(&form); err == nil && len(form.Invitees) > 0 {
+func (s *Server) createMeeting(ctx context.Context, r *request) (any, error) {
+	var form meetingForm
+	err := r.decode(&form)
+	if err == nil && len(form.Invitees) > 0 {
 		err = s.newSender(r).CheckBudget()
 	}
-	return form, err
-}
-
-func (s *Server) createMeeting(ctx context.Context, r *request) (any, error) {
-	form, err := s.decodeMeeting(r)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +117,7 @@ func (s *Server) createMeeting(ctx context.Context, r *request) (any, error) {
 	m := persist.Meeting{
 		ID: persist.NewMeetingID(), Organizer: persist.Contact{Name: r.user.Name, Mail: r.user.Mail}, Creator: owner, UpdatedBy: owner,
 	}
-	if m.Room, err = s.newRoom(ctx, owner); err == nil {
+	if m.Room, err = s.newRoom(ctx, r); err == nil {
 		err = form.applyTo(&m, nil)
 	}
 	if err == nil {
@@ -141,8 +137,8 @@ func (s *Server) changeMeeting(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	form, err := s.decodeMeeting(r)
-	if err != nil {
+	var form meetingForm
+	if err := r.decode(&form); err != nil {
 		return nil, err
 	}
 	addresses, err := s.listAddresses(ctx, was.Attendees)
@@ -154,21 +150,39 @@ func (s *Server) changeMeeting(ctx context.Context, r *request) (any, error) {
 			return bridge.Errorf(bridge.Exists, "cannot save: the meeting was changed elsewhere; open it again")
 		}
 		m.Sequence, m.Updated, m.UpdatedBy = m.Sequence+1, time.Now(), r.user.account()
-		return form.applyTo(m, addresses)
+		if err := form.applyTo(m, addresses); err != nil {
+			return err
+		}
+		return s.checkChangeBudgets(r, was, *m)
 	})
 	if err != nil {
 		return nil, err
 	}
 	err = errors.Join(mailed.Withdraw(ctx, s.env, m, was.Attendees), s.updateRunningRoom(ctx, was.Room.Spec, m.Room.Spec))
+	update, invitation, removal := noticesOfChange(was, m)
+	s.cfg.Budget.Add(r.client(), len(removal.To)) // each has left a revocation in the store
+	return s.sendNotices(ctx, r, update, invitation, removal), err
+}
+
+func noticesOfChange(was, m persist.Meeting) (update, invitation, removal meetingmail.Notice) {
 	added, _ := meetingmail.SplitAttendees(m, m.Attendees, was.Attendees)
 	removed, _ := meetingmail.SplitAttendees(m, was.Attendees, m.Attendees)
-	s.cfg.Budget.Add(r.client(), len(removed)) // each has left a revocation in the store
-	update := meetingmail.OfChange(was, m)
+	update = meetingmail.OfChange(was, m)
 	update.To, _ = meetingmail.SplitAttendees(m, update.To, added)
-	return s.sendNotices(ctx, r, update,
-		meetingmail.Notice{Kind: meetingmail.Invitation, Meeting: m, To: added},
-		meetingmail.Notice{Kind: meetingmail.Removal, Meeting: m, To: removed},
-	), err
+	invitation = meetingmail.Notice{Kind: meetingmail.Invitation, Meeting: m, To: added}
+	removal = meetingmail.Notice{Kind: meetingmail.Removal, Meeting: m, To: removed}
+	return update, invitation, removal
+}
+
+// checkChangeBudgets refuses only a change that adds invitees, or whose update could not be mailed.
+func (s *Server) checkChangeBudgets(r *request, was, m persist.Meeting) error {
+	switch update, invitation, _ := noticesOfChange(was, m); {
+	case invitation.NeedsBudget():
+		return cmp.Or(s.newSender(r).CheckBudget(), s.cfg.Budget.Check(r.client()))
+	case update.NeedsBudget():
+		return s.newSender(r).CheckBudget()
+	}
+	return nil
 }
 
 // cancelMeeting deletes a meeting. The invitees of a past meeting are not notified.

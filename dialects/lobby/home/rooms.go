@@ -55,7 +55,11 @@ func (s *Server) listRooms(ctx context.Context, r *request) (any, error) {
 
 // newRoom returns a room that requires an invitation, without storing it. No user learns its moderator password: k3k and
 // asn present it for the owner.
-func (s *Server) newRoom(ctx context.Context, owner persist.AccountID) (persist.StoredRoom, error) {
+func (s *Server) newRoom(ctx context.Context, r *request) (persist.StoredRoom, error) {
+	if err := s.cfg.Budget.Take(r.client()); err != nil {
+		return persist.StoredRoom{}, err
+	}
+	owner := r.user.account()
 	return persist.StoredRoom{Creator: owner, Created: time.Now(), Spec: bridge.Spec{
 		ID: bridge.RoomID(bridge.NewUUID().String()), Invited: true,
 		Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: bridge.Secret(rand.Text())},
@@ -79,7 +83,7 @@ func (s *Server) createRoom(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(&form); err != nil {
 		return nil, err
 	}
-	room, err := s.newRoom(ctx, r.user.account())
+	room, err := s.newRoom(ctx, r)
 	if err == nil {
 		err = form.applyTo(&room)
 	}

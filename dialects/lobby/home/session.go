@@ -140,14 +140,10 @@ func (s *Server) hasSource(user bridge.UserID) (ok bool) {
 	return ok
 }
 
-// requireUser authenticates the requests of an endpoint. Deleting, revoking and signing out need no budget.
+// requireUser authenticates the requests of an endpoint.
 func (s *Server) requireUser(e endpoint) endpoint {
 	return func(ctx context.Context, r *request) (_ any, err error) {
-		r.user, err = s.authenticate(r.Request)
-		if err == nil && (r.Method == http.MethodPost || r.Method == http.MethodPut) {
-			err = s.cfg.Budget.Take(r.client())
-		}
-		if err != nil {
+		if r.user, err = s.authenticate(r.Request); err != nil {
 			return nil, err
 		}
 		return e(ctx, r)

@@ -84,7 +84,8 @@ func (s *Server) signIn(ctx context.Context, r *request, c bridge.Credentials, v
 	}
 	r.user.SignIn = gate.NewSignIn(p.User, issued, s.cfg.LoginLife)
 	r.user.setProfile(p, c.User)
-	if err := s.cfg.Budget.Take(r.client()); err != nil {
+	// Sign-ins count separately, so that a user who has used the budget can still clean up.
+	if err := s.cfg.Budget.Take(bridge.Creator{User: "sign-in " + p.User}); err != nil {
 		return err
 	}
 	if _, err := s.env.Store.Accounts().LogIn(ctx, s.accountOf(r.user, p, c.User != "")); err != nil {

@@ -73,9 +73,9 @@ func (srv *Server) isSameOrigin(r *http.Request) bool {
 	return strings.EqualFold(u.Host, r.Host) || page != nil && strings.EqualFold(u.Host, page.Host)
 }
 
-// joinRoom checks the client's credentials and joins.
-func (h *connHandler) joinRoom(ctx context.Context, q joinFields) (*bridge.Session, error) {
-	who := bridge.Credentials{Dialect: Name, Remote: h.conn.Remote}
+// joinRoom checks the client's credentials and joins. It sets q.Room to the room of an invitation.
+func (h *connHandler) joinRoom(ctx context.Context, q *joinFields) (*bridge.Session, error) {
+	who := bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, Unguessable: true}
 	var invite bridge.Grant
 	var err error
 	if q.Invite == "" {
@@ -86,7 +86,7 @@ func (h *connHandler) joinRoom(ctx context.Context, q joinFields) (*bridge.Sessi
 	if err != nil {
 		return nil, err
 	}
-	who.Room = invite.Room
+	who.Room, q.Room = invite.Room, string(invite.Room)
 	if _, err := h.conn.Env.Gate.Admit(ctx, who); err != nil {
 		return nil, err
 	}

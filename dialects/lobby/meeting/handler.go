@@ -81,7 +81,9 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 		session, err = h.resume(ctx, q.Receipt)
 	}
 	if session == nil && err == nil {
-		session, err = h.joinRoom(ctx, q)
+		if session, err = h.joinRoom(ctx, &q); err != nil {
+			h.conn.Env.LogRefusedJoin(h.conn.Remote, bridge.RoomID(q.Room), bridge.MessageOf(err))
+		}
 	}
 	if err != nil {
 		return err
