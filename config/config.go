@@ -217,8 +217,7 @@ type Lobby struct {
 	ClientSecret bridge.Secret
 	// Time after which a user must sign in again. Must be positive.
 	LoginLife time.Duration
-	// Interval at which a signed-in account is checked again with the callback or the identity provider. 0: never, which a
-	// callback with one-time passwords needs.
+	// Interval at which a signed-in account is checked again with the identity provider. 0: never, and no refresh token is requested.
 	Recheck time.Duration
 	// Number of stored rooms and meetings at which a user can create no more on the page. Must be positive.
 	MaxRooms int
@@ -276,7 +275,8 @@ type OIDC struct {
 	ClientIDs []string `yaml:"client_ids"`
 	// Accepted audiences of access tokens: this server's names at the issuer. Empty: any of client_ids.
 	Audience []string
-	// Claims that an ID token must contain. Empty: email, given_name, family_name.
+	// Claims that an ID token must contain. The lobby also accepts them from UserInfo. Empty: sub in the lobby; email, given_name
+	// and family_name in the dialects.
 	Required []string
 	// Treat email addresses as verified even without the email_verified claim. Enable this only if users cannot
 	// choose their address, because access to meetings is granted by address.

@@ -114,6 +114,8 @@ func (c *claims) isID() bool {
 // has reports whether a claim from Claims is present.
 func (c *claims) has(name string) bool {
 	switch name {
+	case "sub":
+		return c.Subject != ""
 	case "email":
 		return c.Mail != ""
 	case "given_name":
@@ -136,10 +138,23 @@ func (c *claims) has(name string) bool {
 	return false
 }
 
+// findMissing returns the first of some claims that is absent, or "".
+func (c *claims) findMissing(names []string) string {
+	for _, name := range names {
+		if !c.has(name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// profileClaims returns the claims of a complete profile.
+func profileClaims() []string { return []string{"email", "given_name", "family_name"} }
+
 // Claims returns the claim names that OIDCConfig.Required may contain.
 func Claims() []string {
 	return []string{
-		"email", "given_name", "family_name", "nickname", "name", "preferred_username", "phone_number", "x_grp", "groups", "tenant_id",
+		"sub", "email", "given_name", "family_name", "nickname", "name", "preferred_username", "phone_number", "x_grp", "groups", "tenant_id",
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
-	"golang.org/x/oauth2"
 	"golang.org/x/time/rate"
 
 	"dragoman/bridge"
@@ -30,7 +29,7 @@ type OIDCConfig struct {
 	Name      string   // part of user ids, so it must never change; default: the host of Issuer
 	ClientIDs []string // accepted audiences of ID tokens; at least one
 	Audience  []string // accepted audiences of access tokens; empty: tokens issued to ClientIDs
-	Required  []string // claims that an ID token must have; nil: email, given_name, family_name
+	Required  []string // claims that an ID token must have; nil: email, given_name, family_name, but none for a CodeClient
 	TrustMail bool     // treat email addresses as verified, regardless of email_verified
 
 	// With these client credentials, the server introspects each access token (RFC 7662). Without them, access
@@ -68,11 +67,12 @@ var _ bridge.Identity = (*OIDC)(nil)
 
 // discovered holds the result of discovery.
 type discovered struct {
-	keys       *keySet
-	introspect string // URL; empty: none
-	endpoint   oauth2.Endpoint
-	scopes     []string // that the issuer supports
-	until      time.Time
+	keys         *keySet
+	introspect   string // URL; empty: none
+	provider     *oidc.Provider
+	offlineScope bool // the issuer lists the scope offline_access
+	refreshGrant bool // the issuer lists the grant type refresh_token
+	until        time.Time
 }
 
 // The backoff of discovery attempts, and how long a discovery document is cached.
@@ -102,9 +102,6 @@ func NewOIDC(cfg OIDCConfig) (*OIDC, error) {
 	cfg.Name = cmp.Or(cfg.Name, u.Hostname())
 	cfg.Skew = cmp.Or(cfg.Skew, DefaultSkew)
 	cfg.Timeout = cmp.Or(cfg.Timeout, 5*time.Second)
-	if cfg.Required == nil {
-		cfg.Required = []string{"email", "given_name", "family_name"}
-	}
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
@@ -217,6 +214,7 @@ func (o *OIDC) discover(ctx context.Context) (*discovered, error) {
 		Keys       string     `json:"jwks_uri"`
 		Introspect string     `json:"introspection_endpoint"`
 		Scopes     stringList `json:"scopes_supported"`
+		Grants     stringList `json:"grant_types_supported"`
 	}
 	if err := p.Claims(&more); err != nil {
 		return nil, err
@@ -227,7 +225,10 @@ func (o *OIDC) discover(ctx context.Context) (*discovered, error) {
 	if o.cfg.IntrospectID != "" && more.Introspect == "" {
 		return nil, errors.New("the discovery document has no introspection_endpoint")
 	}
-	d := &discovered{introspect: more.Introspect, endpoint: p.Endpoint(), scopes: more.Scopes, until: time.Now().Add(discoveryCacheTime)}
+	d := &discovered{
+		introspect: more.Introspect, provider: p, until: time.Now().Add(discoveryCacheTime),
+		offlineScope: slices.Contains(more.Scopes, oidc.ScopeOfflineAccess), refreshGrant: slices.Contains(more.Grants, "refresh_token"),
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.found != nil && o.found.keys.url == more.Keys {
@@ -360,30 +361,39 @@ func (o *OIDC) ByIDToken(ctx context.Context, token bridge.Secret) (bridge.Princ
 }
 
 func (o *OIDC) byID(ctx context.Context, token bridge.Secret) (bridge.Principal, error) {
-	c, err := o.verify(ctx, token)
+	c, user, err := o.verifyIDToken(ctx, token)
 	if err != nil {
 		return bridge.Principal{}, err
-	}
-	ours := func(id string) bool { return slices.Contains(o.cfg.ClientIDs, id) }
-	switch {
-	case !slices.ContainsFunc(c.Audience, ours):
-		return bridge.Principal{}, o.refuse(fmt.Errorf("unexpected token audience %q", c.Audience))
-	case c.Party != "" && !ours(c.Party):
-		return bridge.Principal{}, o.refuse(fmt.Errorf("the token was issued to another client, %q", c.Party))
-	case c.isAccess():
-		return bridge.Principal{}, o.refuse(errors.New("expected an ID token, got an access token"))
-	}
-	user, err := o.UserID(c.Subject)
-	if err != nil {
-		return bridge.Principal{}, err
-	}
-	if c.Issued == 0 {
-		return bridge.Principal{}, bridge.Errorf(bridge.BadRequest, "the token has no iat")
 	}
 	if name := o.missingClaim(c); name != "" {
 		return bridge.Principal{}, bridge.Errorf(bridge.BadRequest, "the token has no %s", name)
 	}
 	return o.grant(c, user), nil
+}
+
+// verifyIDToken requires no claims of the profile.
+func (o *OIDC) verifyIDToken(ctx context.Context, token bridge.Secret) (*claims, bridge.UserID, error) {
+	c, err := o.verify(ctx, token)
+	if err != nil {
+		return nil, "", err
+	}
+	ours := func(id string) bool { return slices.Contains(o.cfg.ClientIDs, id) }
+	switch {
+	case !slices.ContainsFunc(c.Audience, ours):
+		return nil, "", o.refuse(fmt.Errorf("unexpected token audience %q", c.Audience))
+	case c.Party != "" && !ours(c.Party):
+		return nil, "", o.refuse(fmt.Errorf("the token was issued to another client, %q", c.Party))
+	case c.isAccess():
+		return nil, "", o.refuse(errors.New("expected an ID token, got an access token"))
+	}
+	user, err := o.UserID(c.Subject)
+	if err != nil {
+		return nil, "", err
+	}
+	if c.Issued == 0 {
+		return nil, "", bridge.Errorf(bridge.BadRequest, "the token has no iat")
+	}
+	return c, user, nil
 }
 
 // grant converts verified claims to a Principal.
@@ -394,12 +404,10 @@ func (o *OIDC) grant(c *claims, user bridge.UserID) bridge.Principal {
 
 // missingClaim returns the name of a required claim that is absent, or "".
 func (o *OIDC) missingClaim(c *claims) string {
-	for _, name := range o.cfg.Required {
-		if !c.has(name) {
-			return name
-		}
+	if o.cfg.Required == nil {
+		return c.findMissing(profileClaims())
 	}
-	return ""
+	return c.findMissing(o.cfg.Required)
 }
 
 // ByAccessToken implements bridge.Identity.

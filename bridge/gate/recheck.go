@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -31,11 +32,12 @@ type Leases interface {
 }
 
 // A ConfirmFunc presents a credential to the source of an account, and returns the credential for the next check.
-// Unauthenticated means that the source has refused it. Any other error counts as an outage.
-type ConfirmFunc func(ctx context.Context, user bridge.UserID, credential bridge.Secret) (bridge.Secret, error)
+// Unauthenticated means that the source has refused it, which revokes the sign-in unless the cause is ErrSignInExpired. Any
+// other error counts as an outage.
+type ConfirmFunc func(ctx context.Context, credential bridge.Secret) (bridge.Secret, error)
 
-// A Rechecker ends the sign-ins whose account a callback or an identity provider no longer accepts. It stores each
-// credential encrypted with SignIn.Key, so neither the database nor the cookie alone reveals it.
+// A Rechecker ends the sign-ins whose account an identity provider no longer accepts. It stores each
+// refresh token encrypted with SignIn.Key, so neither the database nor the cookie alone reveals it.
 type Rechecker struct {
 	Interval    time.Duration // between the checks of a sign-in that is in use; 0: no checks
 	Confirm     ConfirmFunc
@@ -52,6 +54,10 @@ type recheckState struct {
 	FailingSince time.Time `json:"failing_since,omitzero"`
 }
 
+func (s recheckState) hasFailedTooLong() bool {
+	return !s.FailingSince.IsZero() && time.Since(s.FailingSince) >= MaxUnconfirmed
+}
+
 func recheckName(s SignIn) string { return "recheck/" + string(s.ID) }
 
 // Enroll stores the credential of a new sign-in and sets its Key. Without a credential, it shortens the sign-in to
@@ -62,7 +68,6 @@ func (r *Rechecker) Enroll(ctx context.Context, s *SignIn, credential bridge.Sec
 	}
 	if credential == "" {
 		s.Expires = s.Issued.Add(min(s.Expires.Sub(s.Issued), max(MaxUnconfirmed, r.Interval)))
-		r.Log.Info("session limited: the identity provider has issued no refresh token (lobby.recheck)", "user", string(s.User), "expires", s.Expires)
 		return nil
 	}
 	s.Key = rand.Text()
@@ -74,6 +79,11 @@ func (r *Rechecker) SignOut(ctx context.Context, s SignIn) error {
 	if err := r.Revocations.SignOut(ctx, s); err != nil || s.Key == "" {
 		return err
 	}
+	return r.DeleteCredential(ctx, s)
+}
+
+// DeleteCredential deletes the stored credential. A sign-in with a Key has then expired.
+func (r *Rechecker) DeleteCredential(ctx context.Context, s SignIn) error {
 	return r.Tickets.Put(ctx, bridge.Secret(recheckName(s)), nil, time.Now())
 }
 
@@ -145,12 +155,15 @@ func (r *Rechecker) checkWithLease(ctx context.Context, s SignIn) error {
 func (r *Rechecker) checkAccount(ctx context.Context, s SignIn, state recheckState) error {
 	limited, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
-	next, err := r.Confirm(limited, s.User, bridge.Secret(state.Credential))
+	next, err := r.Confirm(limited, bridge.Secret(state.Credential))
 	switch state.Attempted = time.Now(); {
 	case err == nil:
 		state.Credential, state.FailingSince = string(next), time.Time{}
-	case bridge.CodeOf(err) == bridge.Unauthenticated, !state.FailingSince.IsZero() && time.Since(state.FailingSince) >= MaxUnconfirmed:
-		r.Log.Info("signed out: the account was refused, or could not be checked for an hour", "user", string(s.User), "err", err)
+	case errors.Is(err, ErrSignInExpired), bridge.CodeOf(err) != bridge.Unauthenticated && state.hasFailedTooLong():
+		r.Log.Info("sign-in expired: the refresh token is too old, or could not be checked for an hour", "user", string(s.User), "err", err)
+		return errSignInEnded(errors.Join(ErrSignInExpired, r.DeleteCredential(ctx, s)))
+	case bridge.CodeOf(err) == bridge.Unauthenticated:
+		r.Log.Info("signed out: the identity provider has refused the account", "user", string(s.User), "err", err)
 		return errSignInEnded(r.SignOut(ctx, s))
 	case state.FailingSince.IsZero():
 		r.Log.Warn("account check failed; the session is kept for an hour", "user", string(s.User), "err", err)
@@ -193,7 +206,7 @@ func (r *Rechecker) load(ctx context.Context, s SignIn) (state recheckState, err
 		return state, err
 	}
 	if data, err = s.newCipher().Open(nil, nil, data, nil); err != nil || json.Unmarshal(data, &state) != nil {
-		return state, errSignInEnded(nil)
+		return state, errSignInEnded(ErrSignInExpired)
 	}
 	return state, nil
 }

@@ -48,7 +48,7 @@ func TestRecheck(t *testing.T) {
 		tickets, current := &failingWrites{}, bridge.Secret("refresh token")
 		r := gate.Rechecker{
 			Interval: 5 * time.Minute, Tickets: tickets, Leases: &memoryLeases{}, Revocations: runRevocations(t, &flakyTickets{}), Log: slog.New(slog.DiscardHandler),
-			Confirm: func(_ context.Context, _ bridge.UserID, token bridge.Secret) (bridge.Secret, error) {
+			Confirm: func(_ context.Context, token bridge.Secret) (bridge.Secret, error) {
 				<-time.After(time.Second)
 				if calls++; token != current {
 					t.Error("a token was used twice")
@@ -106,6 +106,9 @@ func TestRecheck(t *testing.T) {
 			if requests.Wait(); calls != step.calls {
 				t.Errorf("%s: %d checks, want %d", step.name, calls, step.calls)
 			}
+		}
+		if err := r.Revocations.CheckGrant(t.Context(), s.Grant("team", bridge.Moderator)); err != nil {
+			t.Errorf("the outage has removed the host from the meeting: %v", err)
 		}
 	})
 }

@@ -44,10 +44,10 @@ func revocableNames(g bridge.Grant) (names []string) {
 	if g.Issuer != "" {
 		names = append(names, strings.Split(g.Issuer, bridge.IssuerSeparator)...)
 	}
-	if isOfSignIn(g) {
+	if IsOfSignIn(g) {
 		names = append(names, loginNamePrefix+g.Holder)
 	}
-	return names
+	return slices.Compact(names) // a sign-in is its own issuer
 }
 
 // RevokeGrant revokes the grants that have id as their ID or Issuer and were issued up to now. A grant without an issue

@@ -1,8 +1,10 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"strings"
 	"time"
 
@@ -13,7 +15,13 @@ const (
 	signInPrefix = "sign-in-"
 	// loginNamePrefix and a user form the revocable name that stands for the user's logins.
 	loginNamePrefix = "login:"
+
+	// SignInGrace is how long an expired sign-in admits to the meeting that its user attends.
+	SignInGrace = 24 * time.Hour
 )
+
+// ErrSignInExpired is the cause of the error for a sign-in that has ended without being revoked.
+var ErrSignInExpired = errors.New("sign-in expired")
 
 // A SignIn is the login of one browser. The JSON form is part of a cookie.
 type SignIn struct {
@@ -23,6 +31,8 @@ type SignIn struct {
 	Expires time.Time      `json:"expires"`
 	// Key decrypts the credential that a Rechecker has stored. Empty: there is none.
 	Key string `json:"key,omitempty"`
+	// First is the GrantID of the same user's previous sign-in in this browser. It may be empty.
+	First bridge.GrantID `json:"first,omitempty"`
 }
 
 // NewSignIn returns a sign-in with a random ID. issued must precede the check of the credential, so that a concurrent
@@ -31,13 +41,17 @@ func NewSignIn(user bridge.UserID, issued time.Time, life time.Duration) SignIn 
 	return SignIn{ID: bridge.GrantID(signInPrefix + rand.Text()), User: user, Issued: issued, Expires: issued.Add(life)}
 }
 
+// GrantID returns the ID under which the browser attends meetings. It does not change when the user signs in again.
+func (s SignIn) GrantID() bridge.GrantID { return cmp.Or(s.First, s.ID) }
+
 // Grant returns a grant that replaces a room's passwords. It is revoked by SignOut, with the user's logins, and when the
 // user is deleted from the user file.
 func (s SignIn) Grant(room bridge.RoomID, role bridge.Role) bridge.Grant {
-	return bridge.Grant{Kind: bridge.GrantLink, Holder: string(s.User), Issuer: string(s.ID), Issued: s.Issued, Room: room, Role: role}
+	return bridge.Grant{ID: s.GrantID(), Kind: bridge.GrantLink, Holder: string(s.User), Issuer: string(s.ID), Issued: s.Issued, Room: room, Role: role}
 }
 
-func isOfSignIn(g bridge.Grant) bool { return strings.HasPrefix(g.Issuer, signInPrefix) }
+// IsOfSignIn reports whether a grant derives from a SignIn.
+func IsOfSignIn(g bridge.Grant) bool { return strings.HasPrefix(g.Issuer, signInPrefix) }
 
 // SetSignInFile sets the user file that must list the file users of sign-ins.
 func (r *Revocations) SetSignInFile(u *Users) { r.signInFile.Store(u) }
@@ -48,8 +62,11 @@ func (r *Revocations) VerifySignIn(ctx context.Context, s SignIn) error {
 		return err
 	}
 	ended, err := r.RevokedAt(ctx, string(s.ID))
-	if !ended.IsZero() || !time.Now().Before(s.Expires) {
+	switch {
+	case !ended.IsZero(), time.Since(s.Expires) >= SignInGrace:
 		return errSignInEnded(nil)
+	case err == nil && !time.Now().Before(s.Expires):
+		return errSignInEnded(ErrSignInExpired)
 	}
 	return err
 }
@@ -60,14 +77,18 @@ func errSignInEnded(cause error) error {
 
 // SignOut ends a sign-in and its grants on all nodes.
 func (r *Revocations) SignOut(ctx context.Context, s SignIn) error {
-	return r.revokeGrantFor(ctx, s.ID, time.Until(s.Expires)+retiredLife)
+	life := time.Until(s.Expires) + SignInGrace + retiredLife
+	if err := r.revokeGrantFor(ctx, s.First, life); err != nil {
+		return err
+	}
+	return r.revokeGrantFor(ctx, s.ID, life)
 }
 
 // isHolderDeleted reports whether a grant derives from the sign-in of a user who has been deleted from the user file. A
 // node without that file cannot tell, but may own the room.
 func (r *Revocations) isHolderDeleted(g bridge.Grant) bool {
 	file := r.signInFile.Load()
-	return file != nil && isOfSignIn(g) && Login{User: bridge.UserID(g.Holder), File: file}.deleted()
+	return file != nil && IsOfSignIn(g) && Login{User: bridge.UserID(g.Holder), File: file}.deleted()
 }
 
 // sweepDeletedHolders is sweepDeleted for the sessions that have the grant of a sign-in.

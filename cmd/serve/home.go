@@ -2,6 +2,7 @@ package serve
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -34,7 +35,14 @@ func newHome(s *Server, shared dialects.Env) (_ *home.Server, err error) {
 		return nil, err
 	}
 	if issuer, ok := s.auth.login.(*gate.OIDC); ok && l.SignIn && l.ClientID != "" {
-		c.OIDC = &gate.CodeClient{Issuer: issuer, ID: l.ClientID, Secret: l.ClientSecret, Offline: l.Recheck > 0}
+		c.OIDC = &gate.CodeClient{Issuer: issuer, ID: l.ClientID, Secret: l.ClientSecret}
+	}
+	if _, ok := c.Passwords.(*gate.Callback); ok && c.OIDC == nil { // a stored refresh token looks like a password
+		s.life.spawn(func(ctx context.Context) {
+			if err := s.db.EraseSignInCredentials(ctx); err != nil && ctx.Err() == nil {
+				s.log.Warn("could not erase the passwords of earlier sign-ins; they expire after lobby.login_life", "err", err)
+			}
+		})
 	}
 	if s.auth.limiter != nil {
 		c.Limiter = s.auth.limiter

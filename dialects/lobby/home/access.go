@@ -6,6 +6,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects"
 )
 
 // errNotFound is also the error for another user's object, so that its existence stays hidden.
@@ -53,28 +54,77 @@ func (s *Server) loadOwnMeeting(ctx context.Context, r *request) (persist.Meetin
 }
 
 // Identify returns the signed-in user of a request, with the user's name and grant for a room. It returns NotFound unless
-// the request has this origin, and the user is the room's owner or an invitee.
+// the request has this origin, and the user is the room's owner or an invitee. After the sign-in has expired, the user must
+// also attend the room's meeting.
 func (s *Server) Identify(r *http.Request, room bridge.RoomID) (_ bridge.UserID, name string, g bridge.Grant, err error) {
-	u, err := s.authenticate(r)
+	u, err := s.verifySession(r)
 	if bridge.CodeOf(err) == bridge.Unauthenticated || s.checkOrigin(r) != nil {
 		return "", "", g, errNotFound("session")
 	}
+	if err == nil {
+		g, err = s.findGrant(r.Context(), u, room)
+	}
 	if err != nil { // an outage must not turn a host into a guest
-		return "", "", g, err
+		return "", "", bridge.Grant{}, err
 	}
-	m, err := s.findRoom(r.Context(), room)
+	if u.expired && bridge.CodeOf(s.probeJoin(r, u, g)) == bridge.WrongSecret { // the join reports any other error
+		return "", "", bridge.Grant{}, errNotFound("session")
+	}
+	return u.User, u.Name, g, nil
+}
+
+// findGrant returns the grant of a room's owner or invitee, or NotFound.
+func (s *Server) findGrant(ctx context.Context, u session, room bridge.RoomID) (bridge.Grant, error) {
+	m, err := s.findRoom(ctx, room)
 	if err != nil {
-		return "", "", g, err
+		return bridge.Grant{}, err
 	}
-	g = u.Grant(room, bridge.Moderator)
+	g := u.Grant(room, bridge.Moderator)
+	if u.expired {
+		g.Expires = u.Issued // in the past by the clocks of all nodes
+	}
 	if g.Realm = m.Room.Realm(); u.owns(m) {
-		return u.User, u.Name, g, nil
+		return g, nil
 	}
 	for _, a := range m.Attendees {
-		if (a.Account == u.account() || u.hasMail(a.Mail)) && s.env.Revocations.CheckGrant(r.Context(), a.Grant(m)) == nil {
+		if (a.Account == u.account() || u.hasMail(a.Mail)) && s.env.Revocations.CheckGrant(ctx, a.Grant(m)) == nil {
 			g.ID, g.Role = a.InvitationTo(m).ID, max(a.Role, bridge.Speaker)
-			return u.User, u.Name, g, nil
+			return g, nil
 		}
 	}
-	return "", "", bridge.Grant{}, errNotFound("room")
+	return bridge.Grant{}, errNotFound("room")
+}
+
+// probeJoin joins briefly as a hidden participant, because only the room knows who attends. It returns WrongSecret if an
+// expired grant no longer admits the user.
+func (s *Server) probeJoin(r *http.Request, u session, g bridge.Grant) error {
+	ctx := r.Context()
+	if info, err := s.env.Host.Lookup(ctx, g.Room); err == nil && info.Created.IsZero() { // a join would open the room
+		if _, err := s.env.Store.Checkpoints().Load(ctx, g.Room); bridge.CodeOf(err) == bridge.NotFound {
+			return bridge.Errorf(bridge.WrongSecret, "the meeting has ended")
+		}
+	}
+	probe, err := s.env.Host.Join(ctx, bridge.JoinRequest{
+		Room: g.Room, Kind: bridge.Service, Dialect: dialectName, User: u.User, Remote: dialects.Remote(r), Grant: g,
+	})
+	if err != nil {
+		return err
+	}
+	return probe.Leave(context.WithoutCancel(ctx), bridge.ByLoss)
+}
+
+// requireHost is requireUser for the meeting view. It accepts an expired sign-in whose user attends the room in the path.
+func (s *Server) requireHost(e endpoint) endpoint {
+	return func(ctx context.Context, r *request) (_ any, err error) {
+		if r.user, err = s.verifySession(r.Request); err != nil {
+			return nil, err
+		}
+		if r.user.expired {
+			g, err := s.findGrant(ctx, r.user, bridge.RoomID(r.PathValue("room")))
+			if err != nil || s.probeJoin(r.Request, r.user, g) != nil {
+				return nil, errExpired()
+			}
+		}
+		return e(ctx, r)
+	}
 }

@@ -75,7 +75,9 @@ func New(cfg Config) *Server {
 		cfg.Env.Revocations.SetSignInFile(file)
 	}
 	s := &Server{cfg: cfg, env: cfg.Env}
-	s.cfg.Recheck.Confirm = s.confirmAccount
+	if cfg.OIDC != nil {
+		s.cfg.Recheck.Confirm = cfg.OIDC.Refresh
+	}
 	if public := cfg.Env.Outside.Public; public != nil { // a proxy may change the Host header
 		_ = s.origins.AddTrustedOrigin(public.Scheme + "://" + strings.ToLower(public.Host)) // the configuration is validated
 	}
@@ -113,7 +115,7 @@ func (s *Server) routes() *http.ServeMux {
 	for route, e := range map[string]endpoint{
 		"GET session":    s.getSession,
 		"POST session":   s.signInByPassword,
-		"DELETE session": s.requireUser(s.signOut),
+		"DELETE session": s.signOut,
 
 		"GET rooms":           s.requireUser(s.listRooms),
 		"POST rooms":          s.requireUser(s.createRoom),
@@ -122,7 +124,7 @@ func (s *Server) routes() *http.ServeMux {
 
 		"GET rooms/{room}/links":           s.requireUser(s.listLinks),
 		"POST rooms/{room}/links":          s.requireUser(s.createLink),
-		"POST rooms/{room}/guest-link":     s.requireUser(s.ensureLink),
+		"POST rooms/{room}/guest-link":     s.requireHost(s.ensureLink),
 		"DELETE rooms/{room}/links/{link}": s.requireUser(s.revokeLink),
 
 		"GET meetings":              s.requireUser(s.listMeetings),
@@ -146,8 +148,6 @@ type request struct {
 	*http.Request
 	w    http.ResponseWriter
 	user session // set by requireUser
-
-	refreshToken bridge.Secret // of a sign-in with OpenID Connect
 }
 
 // An endpoint returns the JSON body of its response.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -23,6 +24,8 @@ type session struct {
 	Mail string `json:"mail,omitempty"` // trusted; identifies organizers and attendees
 	// Stamp is the passwordStamp at the time of the sign-in.
 	Stamp string `json:"stamp,omitempty"`
+
+	expired bool // set by verifySession
 }
 
 func (u *session) account() persist.AccountID { return persist.AccountOf(u.User) }
@@ -74,6 +77,14 @@ func (s *Server) signPayload(payload []byte) string {
 	return encode(payload) + "." + encode(s.env.IDs.Key("lobby session\x00"+string(payload)))
 }
 
+func (s *Server) setSession(r *request, u session) error {
+	payload, err := json.Marshal(u)
+	if err == nil {
+		s.setCookie(r, sessionCookie, s.signPayload(payload), time.Until(u.Expires)+gate.SignInGrace)
+	}
+	return err
+}
+
 // checkOrigin refuses a request from a page of another origin, whatever its method: a WebSocket starts with GET.
 func (s *Server) checkOrigin(r *http.Request) error {
 	asPost := *r
@@ -90,7 +101,7 @@ func (s *Server) readSession(r *http.Request) (u session, err error) {
 	encoded, _, _ := strings.Cut(value, ".")
 	payload, err := base64.RawURLEncoding.DecodeString(encoded)
 	signed := err == nil && bridge.EqualSecrets(bridge.Secret(s.signPayload(payload)), bridge.Secret(value))
-	if !signed || json.Unmarshal(payload, &u) != nil || !s.hasSource(u.User) || time.Since(u.Issued) >= s.cfg.LoginLife {
+	if !signed || json.Unmarshal(payload, &u) != nil || !s.hasSource(u.User) || time.Since(u.Issued) >= s.cfg.LoginLife+gate.SignInGrace {
 		return session{}, bridge.Errorf(bridge.Unauthenticated, "sign in first")
 	}
 	return u, nil
@@ -98,13 +109,27 @@ func (s *Server) readSession(r *http.Request) (u session, err error) {
 
 // authenticate returns the session of a request, or Unauthenticated.
 func (s *Server) authenticate(r *http.Request) (session, error) {
+	u, err := s.verifySession(r)
+	if u.expired {
+		return session{}, errExpired()
+	}
+	return u, err
+}
+
+func errExpired() error {
+	return bridge.Errorf(bridge.Unauthenticated, "the session has expired: sign in again")
+}
+
+// verifySession is authenticate, but also returns a session that has expired within gate.SignInGrace.
+func (s *Server) verifySession(r *http.Request) (session, error) {
 	u, err := s.readSession(r)
 	if err == nil {
-		err = s.cfg.Recheck.Verify(r.Context(), u.SignIn)
+		err = s.cfg.Recheck.Verify(r.Context(), u.checkedSignIn())
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, gate.ErrSignInExpired) {
 		return session{}, err
 	}
+	u.expired = err != nil || time.Since(u.Issued) >= s.cfg.LoginLife
 	if name, ok := (gate.Login{User: u.User}).FileUser(); ok {
 		if u.Stamp != s.passwordStamp(name) {
 			return session{}, bridge.Errorf(bridge.Unauthenticated, "the password has changed: sign in again")
@@ -157,7 +182,7 @@ type userDoc struct {
 	Recordings bool   `json:"recordings"`
 }
 
-func (s *Server) getSession(_ context.Context, r *request) (any, error) {
+func (s *Server) getSession(ctx context.Context, r *request) (any, error) {
 	doc := struct {
 		Password bool     `json:"password"`
 		OIDC     bool     `json:"oidc"`
@@ -167,14 +192,22 @@ func (s *Server) getSession(_ context.Context, r *request) (any, error) {
 	if bridge.CodeOf(err) == bridge.Unauthenticated {
 		return doc, nil
 	}
+	s.erasePassword(ctx, r, u)
 	doc.User = &userDoc{u.Name, s.env.Mail != nil, s.env.Recorder != nil}
 	return doc, err
 }
 
 func (s *Server) signOut(ctx context.Context, r *request) (any, error) {
-	err := s.cfg.Recheck.SignOut(ctx, r.user.SignIn)
+	u, err := s.verifySession(r.Request)
 	if err == nil {
-		s.setCookie(r, sessionCookie, "", 0)
+		err = s.cfg.Recheck.SignOut(ctx, u.SignIn)
 	}
-	return nil, err
+	if err != nil {
+		return nil, err
+	}
+	s.setCookie(r, sessionCookie, "", 0)
+	if isOIDCUser(u.User) {
+		s.setCookie(r, signedOutCookie, "1", signedOutLife)
+	}
+	return nil, nil
 }

@@ -2,21 +2,12 @@ package home
 
 import (
 	"context"
-	"encoding/json"
-	"net/http"
-	"strconv"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
-)
-
-const (
-	callbackPath   = root + "oidc/callback"
-	verifierCookie = "dragoman-sign-in"
-	verifierLife   = 30 * time.Minute // the time that a user has at the identity provider
 )
 
 func (s *Server) signInByPassword(ctx context.Context, r *request) (any, error) {
@@ -31,102 +22,64 @@ func (s *Server) signInByPassword(ctx context.Context, r *request) (any, error) 
 	}
 	r.user.Stamp = s.passwordStamp(form.User) // before the check, so that a concurrent change ends the session
 	c := bridge.Credentials{Dialect: s.cfg.PasswordDialect, Remote: dialects.Remote(r.Request), User: form.User, Secret: bridge.Secret(form.Password)}
-	return nil, s.signIn(ctx, r, c, func() (bridge.Principal, error) { return s.cfg.Passwords.Admit(ctx, c) })
-}
-
-func (s *Server) redirectURI(r *http.Request) string {
-	return s.env.Outside.Shared(r).JoinPath(callbackPath).String()
-}
-
-func (s *Server) startOIDC(w http.ResponseWriter, r *http.Request) {
-	location, verifier, err := s.cfg.OIDC.Start(r.Context(), s.redirectURI(r))
-	if err != nil {
-		s.redirectToPage(w, r, err)
-		return
-	}
-	s.setCookie(&request{Request: r, w: w}, verifierCookie, string(verifier), verifierLife)
-	http.Redirect(w, r, location, http.StatusSeeOther)
-}
-
-func (s *Server) finishOIDC(w http.ResponseWriter, q *http.Request) {
-	r, verifier := &request{Request: q, w: w}, bridge.Secret(s.readCookie(q, verifierCookie))
-	if verifier == "" { // any page can cause this request, so it must not count as a failed login
-		s.redirectToPage(w, q, bridge.Errorf(bridge.Unauthenticated, "the browser has not started a sign-in"))
-		return
-	}
-	s.setCookie(r, verifierCookie, "", 0)
-	code := bridge.Secret(q.FormValue("code"))
-	s.redirectToPage(w, q, s.signIn(q.Context(), r, bridge.Credentials{Remote: dialects.Remote(q), Secret: code}, func() (p bridge.Principal, err error) {
-		p, r.refreshToken, err = s.cfg.OIDC.Finish(q.Context(), s.redirectURI(q), q.FormValue("state"), code, verifier)
-		return p, err
-	}))
-}
-
-// redirectToPage passes only the status of an error, so that a link cannot make the page show a stranger's text.
-func (s *Server) redirectToPage(w http.ResponseWriter, r *http.Request, err error) {
-	location := root
-	if err != nil {
-		s.env.Log.Info("sign-in with OpenID Connect failed", "err", err)
-		location += "?failed=" + strconv.Itoa(statusOf(err))
-	}
-	http.Redirect(w, r, location, http.StatusSeeOther)
-}
-
-// signIn starts a session if verify accepts the credentials.
-func (s *Server) signIn(ctx context.Context, r *request, c bridge.Credentials, verify func() (bridge.Principal, error)) error {
 	issued := time.Now()
-	p, err := s.limitLogin(c, verify)
+	p, err := s.checkPassword(ctx, c)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if !mayHost(p) {
-		return bridge.Errorf(bridge.Forbidden, "cannot sign in: your account may not moderate meetings")
+	if p.Role != bridge.NoRole && p.Role != bridge.Moderator {
+		return nil, bridge.Errorf(bridge.Forbidden, "cannot sign in: your account may not moderate meetings")
 	}
-	r.user.SignIn = gate.NewSignIn(p.User, issued, s.cfg.LoginLife)
 	r.user.setProfile(p, c.User)
-	// Sign-ins count separately, so that a user who has used the budget can still clean up.
-	if err := s.cfg.Budget.Take(bridge.Creator{User: "sign-in " + p.User}); err != nil {
-		return err
-	}
-	if _, err := s.env.Store.Accounts().LogIn(ctx, s.accountOf(r.user, p, c.User != "")); err != nil {
-		return err
-	}
-	if err := s.enroll(ctx, r, c); err != nil {
-		return err
-	}
-	payload, err := json.Marshal(r.user)
-	if err != nil {
-		return err
-	}
-	s.setCookie(r, sessionCookie, s.signPayload(payload), s.cfg.LoginLife)
-	s.Counts.SignIns.Add(1)
-	s.env.Log.Info("signed in", "remote", c.Remote.String(), "user", string(p.User))
-	return nil
+	return nil, s.signIn(ctx, r, gate.AuthResult{Principal: p}, issued)
 }
 
-// limitLogin applies the login rate limit to verify.
-func (s *Server) limitLogin(c bridge.Credentials, verify func() (bridge.Principal, error)) (bridge.Principal, error) {
+// checkPassword verifies a password within the login rate limit.
+func (s *Server) checkPassword(ctx context.Context, c bridge.Credentials) (bridge.Principal, error) {
 	if s.cfg.Limiter == nil {
-		return verify()
+		return s.cfg.Passwords.Admit(ctx, c)
 	}
-	c.Dialect = dialectName
-	if err := s.cfg.Limiter.Try(c); err != nil {
+	attempt := c
+	attempt.Dialect = dialectName
+	if err := s.cfg.Limiter.Try(attempt); err != nil {
 		return bridge.Principal{}, err
 	}
-	p, err := verify()
+	p, err := s.cfg.Passwords.Admit(ctx, c)
 	if bridge.CodeOf(err) == bridge.Unauthenticated {
-		s.cfg.Limiter.Failed(c)
-	} else if err == nil && c.User != "" { // an authorization code is valid only once
-		s.cfg.Limiter.Opened(c)
+		s.cfg.Limiter.Failed(attempt)
+	} else if err == nil {
+		s.cfg.Limiter.Opened(attempt)
 	}
 	return p, err
 }
 
+// signIn starts the session of an authenticated user, whose profile is in r.user.
+func (s *Server) signIn(ctx context.Context, r *request, res gate.AuthResult, issued time.Time) error {
+	// Sign-ins count separately, so that a user who has used the budget can still clean up.
+	if err := s.cfg.Budget.Take(bridge.Creator{User: "sign-in " + res.User}); err != nil {
+		return err
+	}
+	r.user.SignIn = gate.NewSignIn(res.User, issued, s.cfg.LoginLife)
+	if was, err := s.readSession(r.Request); err == nil && was.User == res.User {
+		r.user.First = was.GrantID()
+	}
+	_, err := s.env.Store.Accounts().LogIn(ctx, s.accountOf(r.user, res.Principal))
+	if err == nil && isOIDCUser(res.User) {
+		err = s.cfg.Recheck.Enroll(ctx, &r.user.SignIn, res.RefreshToken)
+	}
+	if err != nil {
+		return err
+	}
+	s.Counts.SignIns.Add(1)
+	s.env.Log.Info("signed in", "remote", dialects.Remote(r.Request).String(), "user", string(res.User))
+	return s.setSession(r, r.user)
+}
+
 // accountOf returns the account to store. If there is an identity provider, only its accounts have verified addresses:
 // k3k invites the account that has an address, and its users cannot log in to any other.
-func (s *Server) accountOf(u session, p bridge.Principal, byPassword bool) persist.Account {
+func (s *Server) accountOf(u session, p bridge.Principal) persist.Account {
 	a := persist.Account{User: u.User, Name: u.Name, Until: p.Expires}
-	if byPassword {
+	if !isOIDCUser(u.User) {
 		_, issuer := s.env.Login.Issuer()
 		a.Mail, a.MailVerified = u.Mail, u.Mail != "" && issuer == ""
 		return a
