@@ -12,6 +12,7 @@ RELEASES := bin/dragoman-8fd3ada $(PREVIOUS)
 LIVEKIT_JS := e2e/browser/livekit/node_modules/livekit-client/dist/livekit-client.umd.js
 AXE_JS  := e2e/browser/axe/node_modules/axe-core/axe.min.js
 AGENTS_JS := e2e/agents/worker/node_modules/.package-lock.json
+OIDC_JS := e2e/hosts/provider/node_modules/.package-lock.json
 BENCH   ?= --rounds 3
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 # -trimpath lets checkouts share the build cache.
@@ -46,8 +47,9 @@ test-fast: test
 test-race: ## run the tests without real-time deadlines under the race detector; needs a C compiler
 	$(RACE) -short -timeout 20m ./...
 
-test-smoke: chromium postgresql npm ## run the store on PostgreSQL, the lobby's scripts, and one meeting in Chromium
+test-smoke: chromium postgresql npm $(OIDC_JS) ## run the store on PostgreSQL, the lobby's scripts, single sign-on, and one meeting in Chromium
 	$(GO) test -tags smoke -count=1 -p 1 ./bridge/store ./dialects/lobby ./e2e/browser
+	$(GO) test -tags smoke -count=1 -run RealProvider ./e2e/hosts
 
 # constrained lists the packages that have a test file whose build constraint matches a regular expression.
 constrained = $(sort $(dir $(shell grep -rlE '^//go:build ($(1))$$' --include='*_test.go' --exclude-dir=node_modules --exclude-dir=bin .)))
@@ -55,7 +57,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox postgresql iproute2 nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox postgresql iproute2 nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -105,6 +107,10 @@ $(AXE_JS): e2e/browser/axe/package-lock.json | npm
 
 $(AGENTS_JS): e2e/agents/worker/package-lock.json | npm
 	npm ci --prefix e2e/agents/worker --ignore-scripts --no-audit --no-fund --loglevel=error
+	@touch $@
+
+$(OIDC_JS): e2e/hosts/provider/package-lock.json | npm
+	npm ci --prefix e2e/hosts/provider --ignore-scripts --no-audit --no-fund --loglevel=error
 	@touch $@
 
 $(JS_LINT): .ci/lint/package-lock.json | npm

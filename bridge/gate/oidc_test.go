@@ -183,7 +183,7 @@ func TestTrustMail(t *testing.T) {
 // Each claim that can be required is reported when it is missing.
 func TestRequired(t *testing.T) {
 	claims := map[string]any{"tenant_id": "t", "groups": []string{}}
-	for _, name := range gate.Claims() {
+	for _, name := range gate.Claims()[1:] { // a token without sub is invalid
 		inScene(t, func(s *scene) {
 			good := s.resign(s.login(oidctest.Mustang).ID, nil, claims)
 			g, err := s.id(good)

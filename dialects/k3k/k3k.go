@@ -66,7 +66,7 @@ type Limits struct {
 	// Maximum number of invites per room.
 	Invites int
 	// Maximum number of tickets per minute for one user or one IP address. Each join uses one ticket.
-	// So does changing a PIN, adding an invitee, or creating an invite.
+	// A user may also change a PIN, add an invitee or create an invite this often.
 	Tickets int
 	// Maximum number of changed or cancelled dates per series.
 	Exceptions int

@@ -33,6 +33,7 @@ func TestLimits(t *testing.T) {
 		}
 		_, err = ann.Start(t.Context(), at.Room, "")
 		refused("a fourth ticket", err)
+		must(t, ann.Do(t.Context(), "DELETE", "/rooms/"+at.Room+"/invites/"+at.Invite, nil, nil))
 		if n := w.Env.Counts.Refused.Load(); n != 4 {
 			t.Errorf("counted %d refusals, want 4", n)
 		}

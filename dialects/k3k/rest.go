@@ -85,11 +85,11 @@ var routes = []route{
 	{"GET /users/me/pending_invites", (*server).pendingInvites, false},
 }
 
-// rateLimited counts a request that issues a credential against the user's quota of tickets. That also bounds the
+// rateLimited counts a request that issues a credential against Limits.Tickets, apart from joins. That also bounds the
 // revocations that deletions store, so those are never refused.
 func rateLimited(do func(*server, *request) (reply, error)) func(*server, *request) (reply, error) {
 	return func(srv *server, r *request) (reply, error) {
-		if err := srv.tickets.Take(bridge.Creator{User: r.me.User}); err != nil {
+		if err := srv.tickets.Take(bridge.Creator{User: "issuer " + r.me.User}); err != nil {
 			return reply{}, err
 		}
 		return do(srv, r)
@@ -108,8 +108,11 @@ func withJoinLog(do func(*server, *request) (reply, error)) func(*server, *reque
 }
 
 func (srv *server) logRefusedJoin(r *http.Request, room bridge.RoomID, err error) {
-	_, body := failureOf(err)
-	srv.env.LogRefusedJoin(dialects.Remote(r), room, body.Message)
+	reason := "the user has no access to the room"
+	if _, body := failureOf(err); body != nil {
+		reason = body.Message
+	}
+	srv.env.LogRefusedJoin(dialects.Remote(r), room, reason)
 }
 
 // request is a REST request with its authenticated user.

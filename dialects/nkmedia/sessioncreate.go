@@ -181,6 +181,9 @@ func (h *connHandler) openConference(ctx context.Context, room bridge.RoomID, q 
 	}
 	if !create {
 		_, err := h.server.env.Host.Lookup(ctx, room)
+		if err != nil {
+			h.conn.Env.LogRefusedJoin(h.conn.Remote, room, bridge.MessageOf(err))
+		}
 		return room, false, err
 	}
 	err = h.createRoom(ctx, room, q.values, "conf_")

@@ -163,6 +163,9 @@ func (c *call) verifyPIN(ctx context.Context, id string, holds bool) bool {
 	caller := c.server.env.IDs.PseudoAddress("entry " + id + " " + c.caller.person)
 	err := c.server.env.VerifyPIN(ctx, Name, caller, id, c.digits, holds)
 	c.digits = ""
+	if err != nil {
+		c.server.env.LogRefusedJoin(c.flow.remote.Addr(), "", bridge.MessageOf(err))
+	}
 	switch bridge.CodeOf(err) {
 	case 0:
 	case bridge.TooMany:
@@ -277,12 +280,15 @@ func (c *call) isClosedToRule(ctx context.Context, room bridge.Info) bool {
 
 // refuseJoin tells the caller why a join has failed, and ends the call. It does nothing if err is nil.
 func (c *call) refuseJoin(err error) {
+	if err == nil {
+		return
+	}
+	c.server.env.LogRefusedJoin(c.flow.remote.Addr(), "", bridge.MessageOf(err))
 	if errors.Is(err, errDraining) {
 		c.sayGoodbye(bridge.MessageOf(err), promptRestart)
 		return
 	}
 	switch bridge.CodeOf(err) {
-	case 0:
 	case bridge.RoomLocked:
 		c.sayGoodbye(bridge.MessageOf(err), promptLocked)
 	case bridge.RoomFull:

@@ -120,3 +120,43 @@ func TestCardShowsThePINOnlyToAFullKey(t *testing.T) {
 		t.Errorf("a read-only key reads %+v, or deletes the number", card.DialIn)
 	}
 }
+
+func TestTrunkEndsWithItsKey(t *testing.T) {
+	for name, c := range map[string]struct {
+		revoke bool
+		starts [][]string // the keys at each restart
+		status int
+	}{
+		"rotated": {false, [][]string{{"devkey", "next"}, {"next"}}, 200},
+		"removed": {false, [][]string{{"next"}}, 403},
+		"revoked": {true, [][]string{{"devkey"}}, 403},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			data := t.TempDir()
+			start := func(names ...string) *node.Node {
+				return node.Start(t, node.Options{Config: func(c *config.Config) {
+					var keys []any
+					for _, name := range names {
+						keys = append(keys, map[string]any{"key": name, "secret": "secret"})
+					}
+					listenForCalls(c)
+					c.DataDir, c.SIP.Trunks = data, []config.SIPTrunk{{Name: "other", Addresses: []string{"127.0.0.2"}}}
+					c.Dialects = []config.Dialect{{Name: "livekit", Enabled: true, Settings: map[string]any{"keys": keys}}}
+				}})
+			}
+			n := start("devkey")
+			api := livekit.NewSIPProtobufClient(n.URL()+"/livekit", signedWith(t, auth.VideoGrant{}, auth.SIPGrant{Admin: true}))
+			_, err := api.CreateSIPInboundTrunk(t.Context(), &livekit.CreateSIPInboundTrunkRequest{Trunk: &livekit.SIPInboundTrunkInfo{AllowedAddresses: []string{"127.0.0.1"}}})
+			must(t, err)
+			if c.revoke {
+				must(t, node.Operator(n.Admin()).RevokeGrant(t.Context(), "any", "api_key:devkey"))
+			}
+			for _, keys := range c.starts {
+				must(t, n.Close())
+				n = start(keys...)
+			}
+			scriptedPhone(t, n, "100").Do(c.status, "OPTIONS", "")
+		})
+	}
+}

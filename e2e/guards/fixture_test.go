@@ -1,6 +1,7 @@
 package guards
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"dragoman/bridge"
@@ -32,6 +34,15 @@ type node struct {
 	whip     *whip.Service
 	n        int             // number of fixtures created
 	known    map[string]bool // accounts that have logged in
+	refusals refusalCounter
+}
+
+// refusalCounter counts the log lines about refused joins.
+type refusalCounter struct{ atomic.Int64 }
+
+func (c *refusalCounter) Write(line []byte) (int, error) {
+	c.Add(int64(bytes.Count(line, []byte("join refused"))))
+	return len(line), nil
 }
 
 // gate admits every user except eve, with an account of that name.
@@ -138,7 +149,7 @@ func newNode(t *testing.T, empty []byte) *node {
 		}
 		routes = append(routes, dialects.Route{Dialect: d, Env: dialects.Env{
 			Host: n.rooms, Gate: gate{}, Dev: true, Store: n.db, Login: issuer{},
-			IDs: ids(), Log: slog.New(slog.DiscardHandler),
+			IDs: ids(), Log: slog.New(slog.NewTextHandler(&n.refusals, nil)),
 			Counts: new(dialects.Counts), Config: configure, Recorder: n.recorder, WHIP: n.whip,
 		}})
 	}

@@ -145,12 +145,17 @@ func testCell(n *node, l *dialectTable, w route, d *action, r rule, may bool) {
 	if !r.blocksJoin {
 		s.actor.mark()
 	}
+	logged := n.refusals.Load()
 	if r.again || r.after == nil && w.isJoin() {
 		s.actor.guest = r.asGuest || r.guest
 		l.enter(s.actor)
 	}
 	w.do(s.actor)
 	s.startMedia()
+	refused := w.isJoin() && r.blocksJoin && !s.before.WaitingRoom
+	if refused && dialectTables[l.name] == l && n.refusals.Load() == logged {
+		n.t.Errorf("%s | %s: the refusal is not logged", l.name, r.name)
+	}
 	if done := d.done(s); done != may {
 		n.t.Errorf("%s, %s | %s %s: %v, want %v%s", l.name, w.request, r.name, d.name, done, may, s.actor.recentFrames())
 	}

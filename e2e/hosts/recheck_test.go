@@ -2,115 +2,157 @@ package hosts
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"path"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/gorilla/websocket"
 
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/config"
 	"dragoman/e2e/node"
 )
 
-// accountSource is a callback or an identity provider that has the user ann.
-type accountSource struct {
-	configure func(*config.Config)
-	signIn    func(*node.Node) client
-	setDown   func(bool)
-	endUser   func()
-}
-
-// startCallback starts a callback that responds with status and body after endUser.
-func (s *site) startCallback(status int, body object) accountSource {
-	var down, ended atomic.Bool
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var login struct{ Dialect, User, Password, Remote string }
-		switch json.NewDecoder(r.Body).Decode(&login); {
-		case down.Load():
-			w.WriteHeader(http.StatusBadGateway)
-		case login.Dialect != "asn" || login.User != "ann" || login.Password != password || login.Remote == "":
-			w.WriteHeader(http.StatusForbidden)
-		case ended.Load():
-			w.WriteHeader(status)
-			json.NewEncoder(w).Encode(body)
-		}
-	}))
-	s.Cleanup(server.Close)
-	return accountSource{
-		configure: func(c *config.Config) { c.Dialects[0].Settings = object{"callback": server.URL} },
-		signIn:    func(n *node.Node) client { return s.signIn(n, "ann") },
-		setDown:   down.Store, endUser: func() { ended.Store(true) },
-	}
-}
-
-func (s *site) startProvider() accountSource {
+// startProvider starts an identity provider that has the user ann, and returns the node's settings for it.
+func (s *site) startProvider() (*oidctest.Issuer, func(*config.Config)) {
 	issuer, err := oidctest.Start()
 	s.check(err)
 	s.Cleanup(func() { issuer.Stop() })
-	return accountSource{
-		configure: func(c *config.Config) {
-			c.OIDC.Issuer, c.OIDC.ClientIDs, c.Lobby.ClientID = issuer.URL(), []string{oidctest.Frontend}, oidctest.Frontend
-		},
-		signIn: func(n *node.Node) client {
-			c := s.newClient(n)
-			c.submitAsAnn(c.openIssuer())
-			return c
-		},
-		setDown: func(down bool) { issuer.Instead(oidctest.Token, map[bool]http.HandlerFunc{true: http.NotFound}[down]) },
-		endUser: func() { issuer.Delete(oidctest.Ann()) },
+	return issuer, func(c *config.Config) {
+		c.OIDC.Issuer, c.OIDC.ClientIDs, c.Lobby.ClientID = issuer.URL(), []string{oidctest.Frontend}, oidctest.Frontend
 	}
 }
 
+func (s *site) signInAsAnn(n *node.Node) client {
+	c := s.newClient(n)
+	c.submitAsAnn(c.openIssuer())
+	return c
+}
+
+func checkAlways(c *config.Config) { c.Lobby.Recheck = time.Nanosecond }
+
 func TestExternalAccountAfterRestart(t *testing.T) {
-	for name, start := range map[string]func(*site) accountSource{
-		"provider":   (*site).startProvider,
-		"deleted":    func(s *site) accountSource { return s.startCallback(403, nil) },
-		"demoted":    func(s *site) accountSource { return s.startCallback(200, object{"role": "speaker"}) },
-		"reassigned": func(s *site) accountSource { return s.startCallback(200, object{"user": "another"}) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newSite(t)
-			source, checkAlways := start(s), func(c *config.Config) { c.Lobby.Recheck = time.Nanosecond }
-			n := s.start(source.configure, checkAlways)
-			ann := source.signIn(n)
-			ann.do(200, "POST", "rooms", object{"title": "Team"})
-			s.check(n.Close())
-			ann = ann.at(s.start(source.configure, checkAlways))
-			for _, down := range []bool{true, false, false} {
-				source.setDown(down)
-				ann.only("rooms")
-			}
-			source.endUser()
-			ann.do(401, "GET", "rooms", nil)
-			source.setDown(true)
-			ann.do(401, "GET", "rooms", nil)
-		})
+	s := newSite(t)
+	issuer, useIssuer := s.startProvider()
+	n := s.start(useIssuer, checkAlways)
+	ann := s.signInAsAnn(n)
+	ann.do(200, "POST", "rooms", object{"title": "Team"})
+	s.check(n.Close())
+	ann = ann.at(s.start(useIssuer, checkAlways))
+	for _, outage := range []http.HandlerFunc{http.NotFound, nil, nil} {
+		issuer.Instead(oidctest.Token, outage)
+		ann.only("rooms")
 	}
+	issuer.Delete(oidctest.Ann())
+	ann.do(401, "GET", "rooms", nil)
+	issuer.Instead(oidctest.Token, http.NotFound)
+	ann.do(401, "GET", "rooms", nil)
 }
 
 // The browser is in a meeting on two nodes, and sends no request after its account is deleted.
 func TestDeletedAccountLeavesMeeting(t *testing.T) {
-	for name, start := range map[string]func(*site) accountSource{
-		"provider": (*site).startProvider,
-		"callback": func(s *site) accountSource { return s.startCallback(401, nil) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newSite(t)
-			source := start(s)
-			nodes := node.Cluster(t, 2, func(c *config.Config) {
-				s.configure(c)
-				source.configure(c)
-				c.Lobby.Recheck = 50 * time.Millisecond
-			})
-			ann := source.signIn(nodes[0])
-			room := ann.at(nodes[1]).do(200, "POST", "rooms", object{"title": "Team"}).Room
-			here, there := ann.join(true, "room", room), ann.at(nodes[1]).join(true, "room", room)
-			there.request(true, object{"type": "lock", "on": false})
-			source.endUser()
-			here.await("ended")
-			there.await("ended")
-			ann.do(401, "GET", "rooms", nil)
-		})
+	s := newSite(t)
+	issuer, useIssuer := s.startProvider()
+	nodes := node.Cluster(t, 2, s.configure, useIssuer, func(c *config.Config) { c.Lobby.Recheck = 50 * time.Millisecond })
+	ann := s.signInAsAnn(nodes[0])
+	room := ann.at(nodes[1]).do(200, "POST", "rooms", object{"title": "Team"}).Room
+	here, there := ann.join(true, "room", room), ann.at(nodes[1]).join(true, "room", room)
+	there.request(true, object{"type": "lock", "on": false})
+	issuer.Delete(oidctest.Ann())
+	here.await("ended")
+	there.await("ended")
+	ann.do(401, "GET", "rooms", nil)
+	ann.join(false, "room", room)
+}
+
+func TestExpiredRefreshTokenKeepsMeeting(t *testing.T) {
+	s := newSite(t)
+	issuer, useIssuer := s.startProvider()
+	nodes := node.Cluster(t, 2, s.configure, useIssuer, func(c *config.Config) { c.Lobby.Recheck = 50 * time.Millisecond })
+	ann := s.signInAsAnn(nodes[0])
+	room := ann.do(200, "POST", "rooms", object{"title": "Team"}).Room
+	ann.join(true, "room", room)
+	asked := make(chan struct{})
+	report := sync.OnceFunc(func() { close(asked) })
+	issuer.Instead(oidctest.Token, func(w http.ResponseWriter, _ *http.Request) {
+		report()
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusBadRequest)
+		json.NewEncoder(w).Encode(object{"error": "invalid_grant", "error_description": "AADSTS70043: expired"})
+	})
+	<-asked
+	for _, n := range nodes {
+		ann.at(n).do(401, "GET", "rooms", nil)
+		ann.at(n).join(true, "room", room).request(true, object{"type": "lock", "on": true})
+	}
+}
+
+func TestExpiredSignInKeepsMeeting(t *testing.T) {
+	s := newSite(t)
+	n := s.start()
+	jane, otherBrowser := s.signIn(n, "jane"), s.signIn(n, "jane")
+	room, idle := jane.do(200, "POST", "rooms", object{"title": "Team", "waiting_room": true}), jane.do(200, "POST", "rooms", object{"title": "Idle"})
+	idleLink := path.Base(jane.do(200, "POST", idle.roomPath()+"/guest-link", nil).URL)
+	jane.join(true, "room", room.Room).request(true, object{"type": "lock", "on": true})
+	jane.do(200, "POST", "session", object{"user": "jane", "password": password}) // in another tab
+
+	s.check(n.Close())
+	n = s.start(func(c *config.Config) { c.Lobby.LoginLife = time.Microsecond })
+	jane, otherBrowser = jane.at(n), otherBrowser.at(n)
+	jane.do(401, "GET", "rooms", nil)
+	present := jane.join(true, "room", room.Room)
+	present.request(true, object{"type": "lock", "on": false})
+	link := jane.do(200, "POST", room.roomPath()+"/guest-link", nil).URL
+	s.newClient(n).join(true, "invite", path.Base(link))
+	present.ws.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseGoingAway, "")) // a reload
+	io.Copy(io.Discard, present.ws.NetConn())
+	present = jane.join(true, "room", room.Room)
+
+	otherBrowser.join(false, "room", room.Room)
+	otherBrowser.do(401, "POST", room.roomPath()+"/guest-link", nil)
+	jane.join(false, "room", idle.Room)
+	jane.join(true, "invite", idleLink).request(false, object{"type": "lock", "on": true}) // as a guest
+	jane.do(401, "POST", idle.roomPath()+"/guest-link", nil)
+
+	copied := s.newClient(n).with("Cookie", jane.cookie())
+	jane.do(200, "DELETE", "session", nil)
+	copied.join(false, "room", room.Room)
+	present.await("ended")
+}
+
+func TestCallbackPasswordIsUsedOnce(t *testing.T) {
+	s := newSite(t)
+	var logins atomic.Int32
+	accounts := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if logins.Add(1) > 1 { // the password has changed
+			w.WriteHeader(http.StatusForbidden)
+		}
+	}))
+	defer accounts.Close()
+	ann := s.signIn(s.start(checkAlways, func(c *config.Config) { c.Dialects[0].Settings = object{"callback": accounts.URL} }), "ann")
+	ann.join(true, "room", ann.do(200, "POST", "rooms", object{"title": "Team"}).Room)
+	if n := logins.Load(); n != 1 {
+		t.Errorf("the password was posted %d times", n)
+	}
+}
+
+func TestSignInFromSeveralTabs(t *testing.T) {
+	s := newSite(t)
+	n, _ := s.startWithIssuer()
+	ann := s.newClient(n)
+	var forms []string
+	for range 9 {
+		forms = append(forms, ann.openIssuer())
+	}
+	s.contains(ann.submitAsAnn(forms[0]), "?failed=401") // the number of cookies is bounded
+	for _, form := range forms[7:] {
+		if at := ann.submitAsAnn(form); at != "/lobby/home/" {
+			t.Error(at)
+		}
 	}
 }

@@ -88,12 +88,8 @@ func (s *site) start(edits ...func(*config.Config)) *node.Node {
 }
 
 func (s *site) startWithIssuer() (*node.Node, *oidctest.Issuer) {
-	issuer, err := oidctest.Start()
-	s.check(err)
-	s.Cleanup(func() { issuer.Stop() })
-	return s.start(func(c *config.Config) {
-		c.OIDC.Issuer, c.OIDC.ClientIDs, c.Lobby.ClientID = issuer.URL(), []string{oidctest.Frontend}, oidctest.Frontend
-	}), issuer
+	issuer, useIssuer := s.startProvider()
+	return s.start(useIssuer), issuer
 }
 
 func operator(n *node.Node) *ctl.Client {

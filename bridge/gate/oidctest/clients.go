@@ -97,7 +97,7 @@ func (c client) RestrictAdditionalIdTokenScopes() func([]string) []string { retu
 func (c client) RestrictAdditionalAccessTokenScopes() func([]string) []string { return all }
 
 func redirectURIs() []string {
-	return []string{"http://127.0.0.1/auth/callback", "http://127.0.0.1/lobby/home/oidc/callback"}
+	return []string{"http://127.0.0.1/auth/callback", "http://127.0.0.1/lobby/home/oidc/callback", "https://meet.example.org/lobby/home/oidc/callback"}
 }
 
 func all(scopes []string) []string { return scopes }
