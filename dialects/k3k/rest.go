@@ -85,11 +85,11 @@ var routes = []route{
 	{"GET /users/me/pending_invites", (*server).pendingInvites, false},
 }
 
-// rateLimited counts a request that issues a credential against Limits.Tickets, apart from joins. That also bounds the
+// rateLimited counts a request that issues a credential against Limits.Tickets, per user and route. That also bounds the
 // revocations that deletions store, so those are never refused.
 func rateLimited(do func(*server, *request) (reply, error)) func(*server, *request) (reply, error) {
 	return func(srv *server, r *request) (reply, error) {
-		if err := srv.tickets.Take(bridge.Creator{User: "issuer " + r.me.User}); err != nil {
+		if err := srv.tickets.Take(bridge.Creator{User: bridge.UserID(r.Pattern+" ") + r.me.User}); err != nil {
 			return reply{}, err
 		}
 		return do(srv, r)

@@ -252,6 +252,20 @@ func TestCleaningUpNeedsNoBudget(t *testing.T) {
 	s.contains(s.readMails(1)["gus"].subject, "Cancelled")
 }
 
+func TestCancellationPassesFullQueue(t *testing.T) {
+	s := newSite(t)
+	n := s.start()
+	jane := s.signIn(n, "jane")
+	jane.do(200, "POST", "meetings", meetingForm("Review", "gus", "ida"))
+	s.readMails(2)
+	s.check(n.Close())
+	jane = jane.at(s.start(func(c *config.Config) { c.Mail.Queue = 1 }))
+	if refusal := jane.do(200, "DELETE", "meetings/"+jane.only(upcoming).ID, nil).MailError; refusal != "" {
+		t.Fatal(refusal)
+	}
+	s.readMails(2)
+}
+
 func TestLimitsOfDialects(t *testing.T) {
 	s := newSite(t)
 	n := s.start(func(c *config.Config) {
