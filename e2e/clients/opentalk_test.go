@@ -49,7 +49,7 @@ func serveOpenTalk(p *page, nodes http.Handler) http.Handler {
 	// Guests do not log in, but the page waits for the identity provider's metadata.
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintf(w, `{"authorization_endpoint":%[1]q,"token_endpoint":%[1]q}`, p.origin)
+		fmt.Fprintf(w, `{"authorization_endpoint":%[1]q,"token_endpoint":%[1]q}`, p.origin+"/config.js") // an empty page
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		file := filepath.Join(p.dir, r.URL.Path)

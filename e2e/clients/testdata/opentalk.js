@@ -21,8 +21,11 @@ document.adoptedStyleSheets = [plain];
 
 const chatField = "[name=message]";
 
-/** Clicks a button of the toolbar. @param {string} name */
-const press = (name) => probe.click(`[data-testid=toolbar${name}Button]`);
+/** Clicks a button of the toolbar. Early versions ignore a click without a count. @param {string} name */
+const press = async (name) => {
+  const button = await probe.until(`[data-testid=toolbar${name}Button]:not([disabled])`);
+  button.dispatchEvent(new MouseEvent("click", { bubbles: true, detail: 1 }));
+};
 
 globalThis.adapter = {
   async join(name) {
