@@ -318,6 +318,25 @@ func TestForgedMember(t *testing.T) {
 	})
 }
 
+// TestLateName checks that a member and its screen join again under a name that arrives after their announcement.
+func TestLateName(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		w.createRoom(bridge.Spec{})
+		g := w.Join(bridge.JoinRequest{Room: "r"})
+		g.Share(bridge.Camera, bridge.Live, bridge.Live)
+		g.Share(bridge.Screen, bridge.Absent, bridge.Live)
+		a := w.joinClient("r", "A")
+		g.Must(bridge.Rename{Name: "Zoe"})
+		a.expect("CONFERENCE_LEAVE_indication", object{"member": object{"name": "Guest"}})
+		a.expect("CONFERENCE_LEAVE_indication", object{"member": object{"name": "Guest (screen)"}})
+		a.expect("CONFERENCE_JOIN_indication", object{"member": object{"name": "Zoe"}})
+		a.expect("CONFERENCE_JOIN_indication", object{"member": object{"name": "Zoe (screen)"}})
+		a.expect("MEDIA_indication", object{"video": on()})
+		a.expect("MEDIA_indication", object{"video": on()})
+		a.expectNothing()
+	})
+}
+
 // TestNamelessMember checks that a nameless member of another dialect is announced, with its current media, when
 // it gets a name or after a timeout. Spreed clients send their name about a second after joining
 // (dialects/spreed/PROTOCOL.md 8).
@@ -340,10 +359,10 @@ func TestNamelessMember(t *testing.T) {
 		// timeout.
 		h := w.Join(bridge.JoinRequest{Room: "r"})
 		h.Must(bridge.Say{ID: bridge.NewMessageID(), Text: "hello"})
-		a.expect("CONFERENCE_JOIN_indication", object{"member": object{"name": ""}})
+		a.expect("CONFERENCE_JOIN_indication", object{"member": object{"name": "Guest"}})
 		a.expect("CHAT_MESSAGE_indication", object{"message": object{"text": `{"chat":"hello"}`}})
 		w.Join(bridge.JoinRequest{Room: "r"})
-		a.expect("CONFERENCE_JOIN_indication", object{"member": object{"name": ""}})
+		a.expect("CONFERENCE_JOIN_indication", object{"member": object{"name": "Guest"}})
 
 		// A member that leaves before the timeout is never announced.
 		i := w.Join(bridge.JoinRequest{Room: "r"})

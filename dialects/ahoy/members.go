@@ -101,10 +101,14 @@ func (m mediaState) sameTracks(b mediaState) bool {
 func (m mediaState) any() bool { return m.audio || m.video }
 
 func (m *member) name() string {
-	if m.isExtra() {
-		return m.info().Name + screenSuffix
+	name := m.info().Name
+	if name == "" && m.info().Dialect != Name {
+		name = "Guest"
 	}
-	return m.info().Name
+	if m.isExtra() {
+		return name + screenSuffix
+	}
+	return name
 }
 
 func (m *member) ref() memberRef { return memberRef{Name: m.name(), MemberID: m.id()} }

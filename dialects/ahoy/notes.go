@@ -20,14 +20,16 @@ func (ms *membership) onChanged(_ context.Context, e bridge.Changed) error {
 		return nil
 	}
 	before := m.info()
+	if m != ms.me && before.Name != e.P.Name {
+		if err := ms.rename(m, e.P); err != nil {
+			return err
+		}
+	}
 	m.update(ms, e.P) // the talking state is updated by Talking events instead
 	if m == ms.me {
 		return nil
 	}
-	if m.cancelNameWait != nil && e.P.Name != "" {
-		return ms.announceDelayed(m)
-	}
-	if e.Changes&bridge.NameChanged != 0 && before.Name != e.P.Name {
+	if before.Name != "" && before.Name != e.P.Name {
 		if err := ms.sendNote(m, nameForNote(before.Name)+" is now known as "+nameForNote(e.P.Name)); err != nil {
 			return err
 		}

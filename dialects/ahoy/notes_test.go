@@ -56,6 +56,8 @@ func TestNotes(t *testing.T) {
 			g.Must(bridge.RaiseHand{})
 			expectNote("[Bob lowered their hand]")
 			g.Must(bridge.Rename{Name: "Robert"})
+			a.expect("CONFERENCE_LEAVE_indication", nil)
+			a.expect("CONFERENCE_JOIN_indication", object{"member": object{"memberID": bob, "name": "Robert"}})
 			expectNote("[Bob is now known as Robert]")
 			g.Must(bridge.Record{On: true})
 			expectNote("[Robert started recording this conference]")
@@ -82,6 +84,8 @@ func TestNotes(t *testing.T) {
 				expectNotice(t, a.expect, `join the room "other"`)
 			}
 			g.Must(bridge.Rename{Name: ""})
+			a.expect("CONFERENCE_LEAVE_indication", nil)
+			a.expect("CONFERENCE_JOIN_indication", object{"member": object{"memberID": bob, "name": "Guest"}})
 			expectNote("[Robert is now known as A participant]")
 			g.Must(bridge.SetAttrs{Attrs: map[string]string{"status": "x"}})
 			g.Must(bridge.Typing{On: true})

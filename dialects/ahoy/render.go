@@ -70,8 +70,7 @@ func (ms *membership) sendDescription(text string) error {
 // onKicked sends a kick indication and closes the connection (PROTOCOL.md 5.3).
 func (ms *membership) onKicked(context.Context, bridge.Kicked) error { return ms.sendKickAndClose(0) }
 
-// onEnded ends the conference for the client. On a shutdown or a move it only closes the connection, and the
-// client reconnects.
+// onEnded ends the conference for the client. On a shutdown or a move it only closes the connection.
 func (ms *membership) onEnded(_ context.Context, e bridge.Ended) error {
 	switch e.Reason {
 	case bridge.ByShutdown, bridge.ByMove:
@@ -115,6 +114,30 @@ func (ms *membership) announceDelayed(m *member) error {
 	m.cancelNameWait = nil
 	ms.scheduleIndication(m)
 	return ms.sendJoin(m)
+}
+
+// rename makes a participant's members leave and join again, because clients read a name only at the join.
+func (ms *membership) rename(m *member, p bridge.Participant) error {
+	all := []*member{m}
+	for _, extra := range ms.streams {
+		if extra.owner == m {
+			all = append(all, extra)
+		}
+	}
+	for _, x := range all {
+		if err := ms.sendLeave(x); err != nil {
+			return err
+		}
+	}
+	m.update(ms, p)
+	for _, x := range all {
+		x.lastSent = noMedia()
+		ms.scheduleIndication(x)
+		if err := ms.sendJoin(x); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (ms *membership) sendJoin(m *member) error {

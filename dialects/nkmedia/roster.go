@@ -48,7 +48,7 @@ func (m member) restarts(was member, late bool) bool {
 
 // same reports whether the client needs no event about a member that it knows as was.
 func (m member) same(was member) bool {
-	return !was.over && was.peer == m.peer && (m.nameless || !was.nameless)
+	return !was.over && was.peer == m.peer && (m.nameless || m.user == was.user)
 }
 
 // memberDoc is a member on the wire.
