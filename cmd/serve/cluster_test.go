@@ -179,6 +179,26 @@ func TestNodeDrain(t *testing.T) {
 	}
 }
 
+// TestDrainOrder checks that the clients that do not reconnect are disconnected last.
+func TestDrainOrder(t *testing.T) {
+	n := newCluster(t, "n0", "n1")[0]
+	for _, dialect := range []string{"ahoy", "spreed", "nkmedia", "k3k", "ahoy", "livekit", "nkmedia", "asn"} {
+		if _, err := n.rooms.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}, Dialect: dialect}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ends := n.drainer.sessionClosers()
+	for _, end := range ends[:len(ends)-4] {
+		end()
+	}
+	wait(t, "four clients remain", func() bool { return len(n.rooms.Sessions()) == 4 })
+	for _, x := range n.rooms.Sessions() {
+		if x.Dialect != "ahoy" && x.Dialect != "nkmedia" {
+			t.Errorf("a client of %s is among the last", x.Dialect)
+		}
+	}
+}
+
 // TestLeave checks that a node that shuts down disconnects its clients and hands over its room.
 func TestLeave(t *testing.T) {
 	nodes := newCluster(t, "n0", "n1")

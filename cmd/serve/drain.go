@@ -234,11 +234,11 @@ func (d *drainer) roomClosers(ctx context.Context, final bool) (ends []func()) {
 	return ends
 }
 
-// sessionClosers returns one function per local session that disconnects it. Hidden sessions come first: a client
-// follows several rooms through such a session, and ending it closes the client's connection.
+// sessionClosers returns one function per local session that disconnects it.
 func (d *drainer) sessionClosers() (ends []func()) {
-	var later []func()
-	for _, x := range d.rooms.SessionsWithHidden() {
+	sessions := d.rooms.SessionsWithHidden()
+	slices.SortStableFunc(sessions, func(a, b bridge.LocalSession) int { return drainRank(a) - drainRank(b) })
+	for _, x := range sessions {
 		end := func() {
 			ctx, cancel := context.WithTimeout(d.life.ctx, time.Second)
 			defer cancel()
@@ -249,13 +249,24 @@ func (d *drainer) sessionClosers() (ends []func()) {
 		switch {
 		case x.Dialect == federation: // the federation removes its own participants
 		case x.Dialect == "admin": // admin observers stay until the end
-		case x.Kind.Hidden():
-			ends = append(ends, end)
 		default:
-			later = append(later, end)
+			ends = append(ends, end)
 		}
 	}
-	return append(ends, later...)
+	return ends
+}
+
+// drainRank orders the sessions of a drain. Ahoy and NkMEDIA come last, because their web clients do not reconnect.
+// Otherwise hidden sessions come first: a client follows several rooms through such a session, and ending it closes
+// the client's connection.
+func drainRank(x bridge.LocalSession) (rank int) {
+	if x.Dialect == "ahoy" || x.Dialect == "nkmedia" {
+		rank = 2
+	}
+	if !x.Kind.Hidden() {
+		rank++
+	}
+	return rank
 }
 
 // closeRoom closes a room with the reason ByShutdown.
