@@ -80,7 +80,8 @@ func TestImportSpreed(t *testing.T) {
 	node, got, notes := loadSpreedConf(t, spreedConf+"[app]\ntokenFile = "+codes+"\n")
 	c := spreed.DefaultConfig()
 	c.Title, c.Type, c.DefaultRoom, c.Codes = "Büro: calls", "Room", "", []string{"0123", "sesame"}
-	c.Types, c.Modules = []spreed.RoomType{{Match: "^team/.+", Type: "Conference"}}, []string{"screensharing", "presentation", "contacts"}
+	c.Types, c.Modules = []spreed.RoomType{{Match: "^team/.+", Type: "Conference"}}, []string{"screensharing", "presentation", "contacts", "roomlocking"}
+	c.IgnoreRoomCase = true
 	c.Assets, c.Extra, c.ExtraD, c.Plugin, c.ContentSecurityPolicy = "/srv/www/spreed", "/old/extra", "/srv/extra.d", "extra/static/login.js", "none"
 	c.Users.Enabled, c.Users.AuthorizeRoomJoin, c.Users.Realm, c.Users.Secret = true, true, "office", `"hidden#;\shared"`
 	c.Original = spreed.Original{ServerToken: "0123", SessionSecret: "hidden-session-secret-of-32-bytes", EncryptionSecret: "00112233445566778899001122334455"}
@@ -98,9 +99,18 @@ func TestImportSpreed(t *testing.T) {
 	}
 }
 
+func TestImportSpreedLastRelease(t *testing.T) {
+	_, cfg, notes := loadSpreedConf(t, spreedConf+"[app]\ncaseSensitiveRooms = true\nlockedRoomJoinableWithPIN = false\npublicRooms = ^Public/\n"+
+		"turnPassword = hidden\n[turnService]\nturnServiceAccessToken = hidden\n[nats]\nuseNATS = true\nconfigFromNATS = true\n")
+	if cfg.IgnoreRoomCase || cfg.PinPrompt || cfg.Users.PublicRooms != "^Public/" || strings.Count(notes, "unknown setting") != 1 {
+		t.Errorf("got %+v\n%s", cfg, notes)
+	}
+	contains(t, notes, "settings from NATS are not imported")
+}
+
 func TestImportSpreedAtRoot(t *testing.T) {
 	node, cfg, _ := loadSpreedConf(t, spreedConf+"mode = httpheader\n[http]\nbasePath = /\n"+
-		"[app]\ncontentSecurityPolicy = default-src 'self';\n  img-src *\n[modules]\nscreensharing=0\npresentation=0\ncontacts=0\n")
+		"[app]\ncontentSecurityPolicy = default-src 'self';\n  img-src *\n[modules]\nscreensharing=0\npresentation=0\ncontacts=0\nroomlocking=0\n")
 	for _, d := range node.Dialects {
 		if d.Enabled && d.Listen != "127.0.0.1:8080" {
 			t.Errorf("%s listens at %q", d.Name, d.Listen)
@@ -145,6 +155,7 @@ func TestImportSpreedErrors(t *testing.T) {
 		"sharedsecret_secret: missing":  cutAt("sharedsecret_"),
 		"cannot read the access codes":  spreedConf + "[app]\ntokenFile = absent\n",
 		"has no access codes":           spreedConf + "[app]\ntokenFile = " + write(t, "tokens.txt", "# none\n"),
+		"[app] publicRooms":             spreedConf + "[app]\npublicRooms = (\n",
 		"refers to itself":              spreedConf + "[app]\ntitle = %(title)s%(title)s\n",
 		"line 30 is invalid or cut off": spreedConf + "hidden\n",
 	} {

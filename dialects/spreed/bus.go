@@ -39,6 +39,7 @@ const (
 	topicCall      = "spreed/call"    // the sender's client calls the receiver's
 	topicAccept    = "spreed/accept"  // the sender's client has accepted the call
 	topicBye       = "spreed/bye"     // the sender's client has hung up
+	topicHeld      = "spreed/held"    // the sender's client waits for their interrupted call to continue
 	topicChannel   = "spreed/channel" // a document for the data channel
 )
 

@@ -85,10 +85,10 @@ func (cs *calls) sessionIDs(match func(*member) bool) []string {
 }
 
 // watchIdle calls the client if it has not started any call after idleTime. The iOS client ignores Conference
-// documents while it is not in a call (PROTOCOL.md 14.14).
+// documents while it is not in a call (PROTOCOL.md 14.14). A page is only slow, or waits for its user to allow the camera.
 func (cs *calls) watchIdle() {
 	cs.idle()
-	if cs.rung || len(cs.conns) > 0 {
+	if cs.rung || len(cs.conns) > 0 || cs.handler().isPage() {
 		return
 	}
 	cs.idle = cs.meeting.handler.after(idleTime, func(ctx context.Context) error {

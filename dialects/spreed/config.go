@@ -25,6 +25,11 @@ type Config struct {
 	DefaultRoom string
 	// Room whose participants appear in the user list of every other room. Empty: no global room.
 	GlobalRoom string
+	// Convert room names to lower case, as spreed-webrtc does since 0.29.2, unless a room with the exact name exists.
+	IgnoreRoomCase bool
+	// Let the web client ask for the PIN of a locked room. If false, version 0.29.6 and later only report the lock, so
+	// their users cannot enter a password or an invitation code.
+	PinPrompt bool
 	// Allow clients to create rooms. If false, they can join only existing rooms.
 	Create bool
 	// Media route between Spreed clients: terminate (through the SFU) or relay (peer to peer; the server relays
@@ -35,7 +40,7 @@ type Config struct {
 	// Report events that Spreed clients cannot display (a raised hand, a recording, a force-mute) as chat
 	// messages.
 	Notes bool
-	// Web client modules to enable. The contacts module requires users.enabled.
+	// Web client modules to enable. The contacts module requires users.enabled. Add roomlocking for the lock button of 0.29.
 	Modules []string
 	// URL of a plugin script for the web client.
 	Plugin string
@@ -102,6 +107,9 @@ type Users struct {
 	// Allow only authenticated users to join rooms. In rooms created by Spreed clients, this also applies to other
 	// dialects.
 	AuthorizeRoomJoin bool
+	// Regular expression for the names of rooms that guests may create and join despite authorize_room_creation and
+	// authorize_room_join. Empty: none.
+	PublicRooms string
 }
 
 // Room types (PROTOCOL.md 7). Clients may name others.
@@ -126,7 +134,7 @@ const moduleContacts = "contacts"
 func DefaultConfig() Config {
 	return Config{
 		Title: "Spreed WebRTC", Version: "0.29.7",
-		Type: typeConference, DefaultRoom: "lobby", Create: true,
+		Type: typeConference, DefaultRoom: "lobby", Create: true, PinPrompt: true,
 		Peers: peersTerminate, Grace: graceTime, Notes: true,
 		Modules: []string{"screensharing", "youtube", "presentation", moduleContacts},
 		Users:   Users{Mode: modeSecret, Header: "x-userid", Realm: "local", LoginLife: 24 * time.Hour},

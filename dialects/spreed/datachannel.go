@@ -19,6 +19,7 @@ func (cs *calls) onPeerChanged(ctx context.Context, e bridge.PeerChanged) error 
 		l.connected = true
 		delete(cs.tried, l.remote.ID)
 		cs.up.chooseSource(ctx)
+		cs.meeting.held.save(ctx)
 	case bridge.PeerDisconnected:
 		l.connected = false // it may recover; meanwhile the upload moves to another connection
 		cs.up.chooseSource(ctx)

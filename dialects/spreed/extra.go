@@ -1,6 +1,7 @@
 package spreed
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"html/template"
@@ -19,8 +20,16 @@ type pageExtension struct {
 	static    fs.FS
 }
 
-// newTemplates returns an empty set of templates with the web client's delimiters.
-func newTemplates() *template.Template { return template.New("").Delims("<%", "%>") }
+// newTemplates returns an empty set of templates with the web client's delimiters and functions.
+func newTemplates() *template.Template {
+	return template.New("").Delims("<%", "%>").Funcs(template.FuncMap{"json": encodeForScript})
+}
+
+// encodeForScript returns v as JSON. The encoder escapes <, > and &, so the result cannot end a script element.
+func encodeForScript(v any) (template.JS, error) {
+	text, err := json.Marshal(v)
+	return template.JS(text), err
+}
 
 // parseOptional adds the files that match a pattern to t. There need not be any.
 func parseOptional(t *template.Template, dir, pattern string) error {

@@ -39,6 +39,16 @@ func TestExtra(t *testing.T) {
 	}
 }
 
+// The templates of 0.29.5 and later call the function json.
+func TestTemplateFunctionJSON(t *testing.T) {
+	dir := writeWebClient(t)
+	write(t, dir, "html/main.html", `<%define "mainPage"%><script type="application/json"><%json .%></script><%end%>`)
+	got := body(t, get(mount(t, func(c *spreed.Config) { c.Assets, c.Title = dir, "</script>" }), "/team"))
+	if !strings.Contains(got, `>{"App":"main","Cfg":{"Title":"\u003c/script\u003e",`) {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestInvalidExtra(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, "theme/head.html", `<%.Unknown%>`)

@@ -45,6 +45,8 @@ type connHandler struct {
 	meeting   *meeting       // nil if the client is not in a room
 	waiting   *waitingJoin   // nil if the client is not in a waiting room
 	resumable *pendingResume // membership from before a reconnect; nil if there is none
+	returning bool           // the client has presented a resume token, and has not entered a room since
+	retrying  bool           // see retryLater
 	leaving   bool           // a new connection has taken the session over
 }
 
@@ -74,6 +76,7 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	}
 	if known {
 		h.me, h.user, h.loggedIn = who.id, who.user, who.issued
+		h.returning = true
 		h.watchLogin()
 		if err := h.takeOver(ctx); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 // joinAttempt holds the parameters of one Hello.
 type joinAttempt struct {
 	key            roomKey
+	name           string // the room's name as the client spells it
 	room           bridge.RoomID
 	hasCredentials bool // the Hello has credentials, possibly with an empty PIN
 	secret         bridge.Secret
@@ -23,7 +24,8 @@ func (h *connHandler) onHello(ctx context.Context, r wire.Request) error {
 	if r.Hello == nil {
 		return h.reply(r.Iid, newError(codeBadRequest, "the request has no Hello body"))
 	}
-	t := joinAttempt{iid: r.Iid, key: h.names.key(r.Hello.RoomName(), r.Hello.Type)}
+	t := joinAttempt{iid: r.Iid, name: r.Hello.RoomName()}
+	t.key = h.names.foldCase(ctx, h.env.Host, h.names.key(t.name, r.Hello.Type))
 	if c := r.Hello.Credentials; c != nil {
 		t.hasCredentials, t.secret = true, bridge.Secret(c.PIN)
 	}
@@ -112,11 +114,11 @@ func (h *connHandler) checkJoin(ctx context.Context, t *joinAttempt) *wire.Error
 	info, err := h.env.Host.Lookup(ctx, t.room)
 	exists := err == nil
 	if !exists && bridge.CodeOf(err) != bridge.NotFound {
+		h.retryLater(err)
 		e := toWireError(err)
 		return &e
 	}
-	u := h.cfg.Users
-	if u.Enabled && h.user == "" && (u.AuthorizeRoomJoin || u.AuthorizeRoomCreation && !exists) {
+	if h.user == "" && h.needsAccount(t.key, !exists) {
 		e := newError(codeNeedsAccount, "only authenticated users can join this room")
 		return &e
 	}
@@ -133,6 +135,12 @@ func (h *connHandler) checkJoin(ctx context.Context, t *joinAttempt) *wire.Error
 		return h.recheckSecret(ctx, *t)
 	}
 	return nil
+}
+
+// needsAccount reports whether only users may join a room, or create it.
+func (s *server) needsAccount(k roomKey, create bool) bool {
+	u := s.cfg.Users
+	return u.Enabled && (u.AuthorizeRoomJoin || u.AuthorizeRoomCreation && create) && !s.names.isPublic(k)
 }
 
 // checkPIN returns the credential errors that can be detected without trying the PIN (PROTOCOL.md 6).
@@ -188,10 +196,12 @@ func (h *connHandler) credentials(t joinAttempt) bridge.Credentials {
 func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
 	grant, err := h.env.Gate.Admit(ctx, h.credentials(t))
 	if err != nil {
+		h.retryLater(err)
 		return h.refuseJoin(t, toHelloError(err, t.hasCredentials))
 	}
 	session, err := h.conn.Join(ctx, h.joinRequest(t, grant))
 	if err != nil {
+		h.retryLater(err)
 		return h.refuseJoin(t, toHelloError(err, t.hasCredentials))
 	}
 	h.counts.joins.Add(1)
@@ -225,7 +235,7 @@ func (h *connHandler) joinRequest(t joinAttempt, g bridge.Principal) bridge.Join
 		req.Kind = bridge.Person
 	}
 	if h.cfg.Create {
-		req.Create = &bridge.Spec{Users: h.cfg.Users.Enabled && h.cfg.Users.AuthorizeRoomJoin}
+		req.Create = &bridge.Spec{Users: h.needsAccount(t.key, false)}
 		if t.secret != "" {
 			req.Create.Secrets = pinSecrets(t.secret)
 		}
@@ -243,6 +253,7 @@ func (h *connHandler) repeatHello(ctx context.Context, t joinAttempt) error {
 	if err := h.shareStatus(ctx); err != nil {
 		return err
 	}
+	h.meeting.name = t.name
 	return h.meeting.enterAgain(ctx, t.iid)
 }
 
@@ -268,6 +279,7 @@ func (h *connHandler) resumeRoom(ctx context.Context, t joinAttempt) error {
 		return h.joinRoom(ctx, t)
 	}
 	session.Memo = nil
+	h.returning = false
 	h.meeting = m
 	if err := m.attach(ctx, h, session); err != nil {
 		return err

@@ -17,6 +17,7 @@ type meeting struct {
 	handler         *connHandler
 	session         *bridge.Session
 	key             roomKey
+	name            string        // the room's name as the client spells it
 	moderatorSecret bridge.Secret // the moderator secret, if the client joined with it
 
 	room    bridge.Info
@@ -27,6 +28,7 @@ type meeting struct {
 	mids    map[bridge.ParticipantID][]string           // ids of messages to members of other dialects that await a read receipt
 
 	calls   calls
+	held    heldCalls
 	screens screens
 	permits permits
 	relay   relayRecording
@@ -38,11 +40,12 @@ type meeting struct {
 }
 
 func newMeeting(h *connHandler, t joinAttempt, session *bridge.Session) *meeting {
-	m := &meeting{handler: h, session: session, key: t.key, mids: map[bridge.ParticipantID][]string{}}
+	m := &meeting{handler: h, session: session, key: t.key, name: t.name, mids: map[bridge.ParticipantID][]string{}}
 	if at := session.At; at.Self.Role == bridge.Moderator && at.Room.Secured[bridge.Moderator] && !persist.IsLinkKey(t.secret) {
 		m.moderatorSecret = t.secret
 	}
 	m.calls = newCalls(m)
+	m.held.meeting = m
 	m.calls.flow.Attach(h.conn, session)
 	m.screens = newScreens(m)
 	return m
@@ -75,6 +78,12 @@ func (m *meeting) loadSnapshot(at bridge.Snapshot) {
 func (m *meeting) enter(ctx context.Context, iid string, at bridge.Snapshot) error {
 	m.loadSnapshot(at)
 	m.publishCamera(ctx)
+	if m.handler.returning {
+		m.handler.returning = false
+		if err := m.endDeadCalls(ctx); err != nil {
+			return err
+		}
+	}
 	if err := m.sendWelcome(ctx, iid); err != nil {
 		return err
 	}
@@ -96,7 +105,7 @@ func (m *meeting) enterAgain(ctx context.Context, iid string) error {
 
 func (m *meeting) sendWelcome(ctx context.Context, iid string) error {
 	err := m.handler.reply(iid, wire.Welcome{
-		Type: wire.TypeWelcome, Room: wire.Room{Type: m.key.Kind, Name: m.key.Name}, Users: m.users(ctx),
+		Type: wire.TypeWelcome, Room: wire.Room{Type: m.key.Kind, Name: m.name}, Users: m.users(ctx),
 	})
 	if err != nil {
 		return err
@@ -124,7 +133,7 @@ func (m *meeting) attach(ctx context.Context, h *connHandler, session *bridge.Se
 		return err
 	}
 	m.screens.attach(ctx)
-	return nil
+	return m.held.release() // its timer has ended with the old connection
 }
 
 // detach releases the room session and returns the token with which another connection can resume it.
@@ -145,7 +154,7 @@ func (m *meeting) removeAllMembers(ctx context.Context) error {
 		}
 	}
 	m.calls.close(ctx)
-	return nil
+	return m.held.release()
 }
 
 // users lists the room's participants, the client first (PROTOCOL.md 5.5).

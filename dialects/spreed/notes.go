@@ -102,6 +102,7 @@ func (m *meeting) onEnded(e bridge.Ended) error {
 	case bridge.ByTimeLimit:
 		return m.sendNote(nil, "the meeting has reached its time limit")
 	case bridge.ByShutdown:
+		m.moved = m.moved || !m.handler.wantsSessionEvents // clients other than the lobby rejoin only on a new connection
 		return m.sendNote(nil, "the server is restarting; you will be reconnected automatically")
 	}
 	return m.sendNote(nil, "the meeting has ended")

@@ -59,6 +59,9 @@ func (h *connHandler) onOffer(ctx context.Context, r wire.Request) error {
 	if r.Offer == nil || len(r.Offer.Offer) == 0 {
 		return nil
 	}
+	if m := h.meeting; m != nil && m.held.isPlaceholder(r.Offer.To) {
+		return m.held.onDialled(ctx)
+	}
 	to, ok := h.route(r.Offer.To)
 	var d wire.Description
 	if !ok {
@@ -153,6 +156,9 @@ func (h *connHandler) onBye(ctx context.Context, r wire.Request) error {
 	if r.Bye == nil {
 		return nil
 	}
+	if m := h.meeting; m != nil && m.held.isPlaceholder(r.Bye.To) {
+		return m.held.release()
+	}
 	to, ok := h.route(r.Bye.To)
 	if !ok {
 		return nil // the iOS client sends such a Bye when its user leaves the room's view
@@ -180,10 +186,22 @@ func (cs *calls) handleOffer(ctx context.Context, m *member, d wire.Description)
 	if !cs.meeting.key.automatic() && d.Conference != "" {
 		cs.conference = d.Conference
 	}
-	if l := cs.conns[m.ID]; l != nil && l.state == stateNegotiated && l.origin != "" && l.origin == origin(d.SDP) {
+	switch l := cs.conns[m.ID]; {
+	case cs.meeting.held.isEcho(m, d):
+		return nil
+	case l == nil:
+	case l.state == stateOffered && cs.meeting.key.automatic() && cs.handler().isPage():
+		// Glare. The page applies the server's offer to its own peer connection, so neither offer can succeed.
+		return cs.handleFailure(ctx, l, "failed")
+	case l.state == stateNegotiated && l.origin != "" && l.origin == origin(d.SDP):
 		l.offer = d.SDP // renegotiation of the same connection
 		return cs.sendAnswer(ctx, l)
 	}
+	return cs.startCall(ctx, m, d)
+}
+
+// startCall handles an offer for a new peer connection.
+func (cs *calls) startCall(ctx context.Context, m *member, d wire.Description) error {
 	cs.idle()
 	l := cs.add(ctx, m, stateRinging, d.Conference)
 	if cause := cs.checkPending(len(d.SDP)); cause != nil {
@@ -227,6 +245,9 @@ func (cs *calls) ringMember(ctx context.Context, m *member, conference string) e
 func (cs *calls) onIncomingCall(ctx context.Context, m *member, n callNote) error {
 	switch l := cs.conns[m.ID]; {
 	case l == nil:
+		if err := cs.meeting.held.endPlaceholder(); err != nil { // the page would respond with busy
+			return err
+		}
 		return cs.sendOffer(ctx, m, n.Conference)
 	case l.state == stateRinging: // glare: both clients have called each other
 		if err := cs.sendAccept(ctx, m); err != nil {
@@ -270,6 +291,9 @@ func (cs *calls) handleAnswer(ctx context.Context, l *peerConn, d wire.Descripti
 		return cs.replaceCall(ctx, l)
 	}
 	cs.up.chooseSource(ctx)
+	if err := cs.meeting.held.endPlaceholder(); err != nil {
+		return err
+	}
 	if !l.remote.virtual() {
 		return cs.sendAccept(ctx, l.remote)
 	}

@@ -30,6 +30,10 @@ type settings struct {
 	AuthorizeRoomCreation  bool
 	AuthorizeRoomJoin      bool
 	Modules                []string
+
+	// Added in 0.29. The fixed TURN credentials stay empty: Self has temporary ones.
+	RoomNameCaseSensitive, LockedRoomJoinableWithPIN bool
+	TurnUsername, TurnPassword                       string
 }
 
 // WithModule reports whether a module is enabled. A site's own templates can call it.
@@ -50,6 +54,7 @@ func (c *Config) settings() settings {
 		UsersEnabled: u.Enabled, UsersAllowRegistration: u.Enabled && u.AllowRegistration,
 		DefaultRoomEnabled: c.DefaultRoom != "", Plugin: c.Plugin, Modules: c.Modules,
 		AuthorizeRoomCreation: u.Enabled && u.AuthorizeRoomCreation, AuthorizeRoomJoin: u.Enabled && u.AuthorizeRoomJoin,
+		RoomNameCaseSensitive: !c.IgnoreRoomCase, LockedRoomJoinableWithPIN: c.PinPrompt,
 	}
 	if u.Enabled {
 		out.UsersMode = u.Mode

@@ -38,14 +38,15 @@ type peerConn struct {
 	conference          string
 	early               []bridge.Candidate // received in stateRinging
 	connected           bool
-	open                bool                 // the data channel is open
-	receiving           bool                 // the client sends media on this connection
-	spare               bridge.PublicationID // unannounced publication for the client's media while another connection is the source
-	live                [2]bool              // whether packets arrive, indexed by bridge.Track
-	screen              string               // token of the screen that the remote Spreed client announced last
-	pendingAnnouncement []byte               // that announcement, stored until the data channel opens
-	stop                func()               // cancels the timer
-	queue               *dialects.DataQueue  // outgoing data channel messages
+	open                bool                   // the data channel is open
+	receiving           bool                   // the client sends media on this connection
+	spare               bridge.PublicationID   // unannounced publication for the client's media while another connection is the source
+	live                [2]bool                // whether packets arrive, indexed by bridge.Track
+	screen              string                 // token of the screen that the remote Spreed client announced last
+	pendingAnnouncement []byte                 // that announcement, stored until the data channel opens
+	announced           []bridge.PublicationID // the announced screens of a member of another dialect
+	stop                func()                 // cancels the timer
+	queue               *dialects.DataQueue    // outgoing data channel messages
 }
 
 // maxEarly is the maximum number of ICE candidates buffered for a peerConn that has no peer yet.
@@ -102,6 +103,9 @@ func (cs *calls) add(ctx context.Context, m *member, state negotiationState, con
 		cs.remove(ctx, old)
 	}
 	cs.interrupted = false
+	if len(cs.conns) == 0 && !cs.meeting.held.dialled {
+		cs.meeting.held.peers = nil // a new conversation, into which the held calls must not return
+	}
 	l := &peerConn{remote: m, state: state, conference: conference, stop: func() {}}
 	l.queue = cs.flow.NewQueue(func(ctx context.Context, _ error) error { return cs.handleFailure(ctx, l, "failed") })
 	cs.conns[m.ID] = l
@@ -260,11 +264,8 @@ func (cs *calls) handleFailure(ctx context.Context, l *peerConn, reason string) 
 	if err := cs.sendBye(l.remote, ""); err != nil {
 		return err
 	}
-	switch {
-	case !cs.meeting.key.automatic():
+	if !cs.meeting.key.automatic() {
 		return cs.forwardBye(ctx, l.remote, toObject(wire.Reason{Reason: reason}))
-	case ours && l.remote.virtual() && !cs.meeting.isRecorder(l.remote):
-		return nil // the server called only because the client was idle; see watchIdle
 	}
 	return cs.redial(l.remote, ours && l.conference != "")
 }

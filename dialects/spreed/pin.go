@@ -14,11 +14,11 @@ func (h *connHandler) onRoom(ctx context.Context, r wire.Request) error {
 	switch {
 	case r.Room == nil:
 		return h.reply(r.Iid, newError(codeBadRequest, "the request has no Room body"))
-	case h.meeting == nil || h.names.key(r.Room.Name, r.Room.Type) != h.meeting.key:
+	case h.meeting == nil || h.names.key(r.Room.Name, r.Room.Type) != roomKey{h.meeting.key.Kind, h.meeting.name}:
 		return h.reply(r.Iid, newError(codeNotInRoom, "you are not in that room"))
 	}
 	m := h.meeting
-	doc := wire.Room{Type: m.key.Kind, Name: m.key.Name, Credentials: r.Room.Credentials}
+	doc := wire.Room{Type: m.key.Kind, Name: m.name, Credentials: r.Room.Credentials}
 	if doc.Credentials != nil {
 		if err := m.setPIN(ctx, bridge.Secret(doc.Credentials.PIN)); err != nil {
 			return h.reply(r.Iid, toWireError(err))
@@ -83,10 +83,12 @@ func (m *meeting) shareRoom(ctx context.Context, doc wire.Room) error {
 
 func (m *meeting) onRoomDocument(ctx context.Context, x *member, sealed []byte) error {
 	plain, ok := open(m.handler.tokens.notes, string(sealed))
-	if !ok {
+	var doc wire.Room
+	if !ok || json.Unmarshal(plain, &doc) != nil {
 		return nil
 	}
-	if err := m.broadcast(x, json.RawMessage(plain)); err != nil {
+	doc.Name = m.name // the page would take another spelling for another room
+	if err := m.broadcast(x, doc); err != nil {
 		return err
 	}
 	return m.calls.sendConference(ctx)
@@ -101,7 +103,7 @@ func (m *meeting) onRoomChanged(e bridge.RoomChanged) error {
 	if e.By == m.self.ID || by != nil && !by.virtual() || !needsSecret(was) || e.Room.Secured[bridge.Speaker] {
 		return nil
 	}
-	doc := wire.Room{Type: m.key.Kind, Name: m.key.Name, Credentials: &wire.Credentials{}}
+	doc := wire.Room{Type: m.key.Kind, Name: m.name, Credentials: &wire.Credentials{}}
 	if by == nil {
 		return m.handler.reply("", doc)
 	}

@@ -21,6 +21,9 @@ var renderers = dialects.NewRenderers(
 		if e.Reason == bridge.ByModerator {
 			m.block(e.P)
 		}
+		if err := m.held.onLeft(e); err != nil {
+			return err
+		}
 		return m.onLeft(ctx, e)
 	}),
 	dialects.On(func(m *meeting, ctx context.Context, e bridge.Changed) error {
@@ -110,7 +113,7 @@ func (m *meeting) announceMember(ctx context.Context, x *member) error {
 		return err
 	}
 	m.screens.onMemberJoined(ctx)
-	return nil
+	return m.held.onPresent(ctx, x)
 }
 
 // onLeft announces that a member has left. Left does not end a call, so a Bye is sent first (PROTOCOL.md 14.6).
@@ -271,6 +274,8 @@ func (m *meeting) onData(ctx context.Context, e bridge.Data) error {
 		return m.calls.onIncomingCall(ctx, x, decodePayload[callNote](e))
 	case topicAccept:
 		return m.calls.onAccepted(ctx, x)
+	case topicHeld:
+		return m.held.onHeldByPeer(ctx, x)
 	case topicBye:
 		return m.calls.byeFrom(ctx, x, e.Data)
 	case topicChannel:

@@ -84,6 +84,9 @@ func (s *server) serveConfig(w http.ResponseWriter, r *http.Request) {
 func (s *server) serveNewRoom(w http.ResponseWriter, _ *http.Request) {
 	const size = 11
 	name := rand.Text()[:size]
+	if s.cfg.IgnoreRoomCase {
+		name = strings.ToLower(name)
+	}
 	s.writeJSON(w, http.StatusOK, map[string]string{"name": name, "url": "/" + name})
 }
 

@@ -1,8 +1,10 @@
 package spreed
 
 import (
+	"context"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"dragoman/bridge"
 )
@@ -21,6 +23,8 @@ type roomNamer struct {
 	patterns    []pattern
 	kind        string // type of rooms that match no pattern
 	defaultRoom string // name of the default room
+	ignoreCase  bool
+	public      *regexp.Regexp // may be nil
 }
 
 type pattern struct {
@@ -29,7 +33,16 @@ type pattern struct {
 }
 
 func newRoomNamer(c Config) (roomNamer, error) {
-	n := roomNamer{kind: c.Type, defaultRoom: c.DefaultRoom}
+	n := roomNamer{kind: c.Type, defaultRoom: c.DefaultRoom, ignoreCase: c.IgnoreRoomCase}
+	if public := c.Users.PublicRooms; public != "" {
+		if n.ignoreCase {
+			public = "(?i)" + public
+		}
+		var err error
+		if n.public, err = regexp.Compile(public); err != nil {
+			return n, fmt.Errorf("users.public_rooms: %w", err)
+		}
+	}
 	for i, t := range c.Types {
 		match, err := regexp.Compile(t.Match)
 		if err != nil {
@@ -60,6 +73,23 @@ func (n roomNamer) key(name, kind string) roomKey {
 	}
 	return roomKey{Kind: kind, Name: name}
 }
+
+// foldCase applies Config.IgnoreRoomCase. A room that the operator or another dialect has named with capitals stays
+// reachable by that spelling.
+func (n roomNamer) foldCase(ctx context.Context, host bridge.Host, k roomKey) roomKey {
+	lower := roomKey{k.Kind, strings.ToLower(k.Name)}
+	id, err := n.roomID(k)
+	if !n.ignoreCase || lower == k || err != nil {
+		return k
+	}
+	if _, err := host.Lookup(ctx, id); err == nil {
+		return k
+	}
+	return lower
+}
+
+// isPublic reports whether a room matches Users.PublicRooms.
+func (n roomNamer) isPublic(k roomKey) bool { return n.public != nil && n.public.MatchString(k.Name) }
 
 // roomID returns the bridge's room id for a key. A type other than the name's default type becomes part of the id.
 func (n roomNamer) roomID(k roomKey) (bridge.RoomID, error) {

@@ -119,7 +119,13 @@ func (sc *screens) forwardDocument(ctx context.Context, m *member, doc []byte) {
 	}
 }
 
+// sendAnnouncement announces a screen once per call. The client would display it again for each announcement.
 func (sc *screens) sendAnnouncement(ctx context.Context, l *peerConn, p bridge.Publication) {
+	if slices.Contains(l.announced, p.ID) {
+		return
+	}
+	l.announced = slices.DeleteFunc(l.announced, func(id bridge.PublicationID) bool { return sc.meeting.streams[id].ID != id })
+	l.announced = append(l.announced, p.ID)
 	doc, err := json.Marshal(wire.ChannelDocument{
 		Type: wire.TypeScreenshare, Screenshare: &wire.Screenshare{ID: sc.meeting.screenToken(l.remote, p)},
 	})

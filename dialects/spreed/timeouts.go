@@ -23,6 +23,10 @@ const (
 	firstRedialDelay   = time.Second         // delay before the first redial
 	maxRedialDelay     = 30 * time.Second    // maximum delay between redials
 	maxRedials         = 10                  // attempts, until a participant joins or leaves
+	helloRetryTime     = 2 * time.Second     // until a returning client is made to repeat a failed Hello
+	holdTime           = 30 * time.Second    // for the other side of an interrupted manual call to return
+	storedCallsLife    = 24 * time.Hour      // of the list of a client's manual calls
+	storeTimeout       = time.Second         // for reading or writing that list
 	closeDelay         = time.Second         // for the last data channel message to arrive before the close
 	secondTrackTimeout = time.Second         // for a client's second track to start after its first
 )

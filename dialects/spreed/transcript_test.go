@@ -52,6 +52,11 @@ func settings() map[string]func(*spreed.Config) {
 		"codes-":   func(c *spreed.Config) { c.Codes = []string{"Sesame"} },
 		"stats-":   func(c *spreed.Config) { c.Stats = true },
 		"silent-":  func(c *spreed.Config) { c.Notes = false },
+		"anycase-": func(c *spreed.Config) { c.IgnoreRoomCase = true },
+		"public-": func(c *spreed.Config) {
+			users(c)
+			c.Users.AuthorizeRoomJoin, c.Users.AuthorizeRoomCreation, c.Users.PublicRooms = true, true, "^public/"
+		},
 	}
 }
 

@@ -425,7 +425,7 @@ export class Client extends Emitter {
     }
   }
 
-  byed(doc, from) { this.#hangup(from); }
+  byed(doc, from) { for (const peer of from ? [from] : [...this.calls.keys()]) this.#hangup(peer); }
 
   #channelled(doc, peer) {
     switch (doc.Type) {

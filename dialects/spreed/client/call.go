@@ -119,6 +119,8 @@ func (c *Client) onOffer(r wire.Received) {
 		c.sendBye(r.From, "usermedia")
 	case live != nil && live.connected && !live.lost:
 		c.hangUp(r.From, "unsupported") // renegotiation is off
+	case live != nil && live.dialing && d.Conference != "":
+		c.hangUp(r.From, "error") // glare; the web client also shows an error dialog
 	case c.busy(live, d.Conference):
 		c.sendBye(r.From, "busy")
 	default:
@@ -232,7 +234,11 @@ func (c *Client) onBye(r wire.Received) {
 	}
 	_ = json.Unmarshal(b.Bye, &why)
 	c.record(Entry{Kind: "bye", From: r.From, Text: why.Reason, Doc: r.Data})
-	c.dropCall(r.From)
+	for id := range c.calls {
+		if id == r.From || r.From == "" { // without a sender, the web client ends all calls
+			c.dropCall(id)
+		}
+	}
 }
 
 // dropCall ends a call locally. With fewer than two calls left, the conference id is discarded (PROTOCOL.md 12.1).

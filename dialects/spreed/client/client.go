@@ -8,6 +8,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"time"
@@ -141,7 +142,12 @@ func (c *Client) dial(ctx context.Context, token string) (*websocket.Conn, error
 	if token != "" {
 		u.RawQuery = url.Values{"t": {token}}.Encode()
 	}
-	ws, err := clientloop.Dial(ctx, c.cfg.Dialer, u.String(), c.cfg.Header)
+	header := http.Header{}
+	if !c.cfg.Idle {
+		header.Set("User-Agent", "Mozilla/5.0 (scripted Spreed client)")
+	}
+	maps.Copy(header, c.cfg.Header)
+	ws, err := clientloop.Dial(ctx, c.cfg.Dialer, u.String(), header)
 	if err == nil {
 		ws.SetReadLimit(maxFrame)
 	}

@@ -30,6 +30,9 @@ type dialectEntry struct {
 }
 
 func (c *converter) convertNode() keys {
+	if c.boolean("nats", "configFromNATS", false) {
+		c.warn("nats", "configFromNATS", "settings from NATS are not imported, including access rules; add them to the file and import it again")
+	}
 	dialect := keys{
 		"original": c.convertOriginal(), "users": c.convertUsers(), "type": "Room",
 		"global_room": c.text("app", "globalRoom"), "stats": c.boolean("http", "stats", false),
@@ -37,6 +40,10 @@ func (c *converter) convertNode() keys {
 	if !c.boolean("app", "defaultRoomEnabled", true) {
 		dialect["default_room"] = ""
 	}
+	if !c.boolean("app", "lockedRoomJoinableWithPIN", true) {
+		dialect["pin_prompt"] = false
+	}
+	c.convertRoomCase(dialect)
 	if types := c.convertRoomTypes(); len(types) > 0 {
 		dialect["types"] = types
 	}
@@ -47,6 +54,19 @@ func (c *converter) convertNode() keys {
 	node := keys{"data_dir": "/var/lib/dragoman", "lobby": keys{"enabled": false}, "dialects": []dialectEntry{{spreed.Name, dialect}}}
 	c.convertListener(node, dialect)
 	return node
+}
+
+func (c *converter) convertRoomCase(dialect keys) {
+	if c.boolean("app", "caseSensitiveRooms", false) {
+		return
+	}
+	dialect["ignore_room_case"] = true
+	if global, ok := dialect["global_room"].(string); ok {
+		dialect["global_room"] = strings.ToLower(global)
+	}
+	if c.all.find("app", "caseSensitiveRooms") == nil {
+		c.warn("app", "caseSensitiveRooms", "not set, so room names ignore case; remove ignore_room_case if the old server is older than 0.29.2")
+	}
 }
 
 func (c *converter) convertOriginal() keys {
@@ -62,9 +82,13 @@ func (c *converter) convertOriginal() keys {
 
 func (c *converter) convertUsers() keys {
 	enabled, join := c.boolean("users", "enabled", false), c.boolean("app", "authorizeRoomJoin", false)
+	public := c.text("app", "publicRooms")
+	if _, err := regexp.Compile(public); err != nil {
+		c.fail("app", "publicRooms", err.Error())
+	}
 	users := keys{
 		"realm": c.text("app", "serverRealm"), "allow_registration": c.boolean("users", "allowRegistration", false),
-		"authorize_room_join": join, "authorize_room_creation": c.boolean("app", "authorizeRoomCreation", false),
+		"authorize_room_join": join, "authorize_room_creation": c.boolean("app", "authorizeRoomCreation", false), "public_rooms": public,
 	}.withoutEmpty()
 	users["enabled"] = enabled
 	if !enabled {
@@ -132,7 +156,7 @@ func (c *converter) readCodes(file string) (codes []string) {
 
 func (c *converter) convertPage() keys {
 	modules := []string{}
-	for _, name := range spreed.DefaultConfig().Modules {
+	for _, name := range append(spreed.DefaultConfig().Modules, "roomlocking") {
 		if c.boolean("modules", name, true) {
 			modules = append(modules, name)
 		}

@@ -145,7 +145,7 @@ var reasons = []struct{ section, names, reason string }{
 	{"https", "minversion", "TLS 1.2 or later is required"},
 	{"https", "certificate key", "unused without [https] listen"},
 	{"app", "ver", "the URLs of static files have no version"},
-	{"app", "stunuris turnuris turnsecret", "media goes through this server; open its media ports, and see media.turn"},
+	{"app", "stunuris turnuris turnsecret turnusername turnpassword", "media goes through this server; open its media ports, and see media.turn"},
 	{"app", "renegotiation", "calls are replaced instead of renegotiated"},
 	{"app", "pipelinesenabled", "api/v1/pipelines is not implemented"},
 	{"app", "contentsecuritypolicyreportonly", "let a reverse proxy add the header"},
@@ -154,6 +154,8 @@ var reasons = []struct{ section, names, reason string }{
 	{"users", "certificate_key certificate_certificate certificate_verifiedheader certificate_verifiedheadervalue " +
 		"certificate_certificateheader certificate_validfordays certificate_organization", "client certificates are neither issued nor verified"},
 	{"nats", "channelling_trigger channelling_trigger_subject url establishtimeout client_id", "NATS is not supported; see webhooks"},
+	{"nats", "usenats configfromnatssubject configfromnatstimeout", "NATS is not supported; see webhooks"},
+	{"turnservice", "turnserviceuri turnserviceaccesstoken turnserviceclientid", "media goes through this server; see media.turn"},
 }
 
 // dropUnused lists the settings that the conversion has not read.

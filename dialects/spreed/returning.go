@@ -1,0 +1,63 @@
+package spreed
+
+import (
+	"context"
+	"strings"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+	"dragoman/dialects/spreed/wire"
+)
+
+// isPage reports whether the client runs in a browser, as opposed to the iOS client.
+func (h *connHandler) isPage() bool { return strings.HasPrefix(h.conn.Request.UserAgent(), "Mozilla/") }
+
+// retryLater disconnects a returning client whose Hello has failed for a temporary reason. Clients repeat a Hello only
+// on a new connection.
+func (h *connHandler) retryLater(err error) {
+	if !h.returning || h.retrying || bridge.CodeOf(err) != bridge.Unavailable {
+		return
+	}
+	h.retrying = true
+	h.after(helloRetryTime, func(context.Context) error {
+		if h.meeting != nil || h.waiting != nil {
+			return nil
+		}
+		return &dialects.Hangup{}
+	})
+}
+
+// endDeadCalls ends the calls that a returning client had through its previous node. The client would keep them, and
+// so would not call their members again (PROTOCOL.md 14.15).
+func (m *meeting) endDeadCalls(ctx context.Context) error {
+	h := m.handler
+	if !m.key.automatic() && h.wantsSessionEvents {
+		return nil // the lobby replaces its manual calls itself
+	}
+	if err := m.held.restore(ctx); err != nil {
+		return err
+	}
+	for _, x := range m.order {
+		if m.callsDirectly(x) {
+			continue
+		}
+		if err := m.calls.sendBye(x, ""); err != nil {
+			return err
+		}
+	}
+	if !h.isPage() || m.mayCallDirectly() {
+		return nil
+	}
+	return h.sendByeFrom("") // ends all calls, also those with members that have left
+}
+
+// mayCallDirectly reports whether the client can have calls that do not depend on a node. A manual call can lead to
+// another room.
+func (m *meeting) mayCallDirectly() bool {
+	return !m.key.automatic() || m.handler.cfg.Peers == peersRelay
+}
+
+// sendByeFrom sends a Bye from an Id that need not be a member's.
+func (h *connHandler) sendByeFrom(id string) error {
+	return h.write(wire.Envelope{Data: wire.Bye{To: h.id, Type: wire.TypeBye, Bye: toObject(wire.Reason{})}, From: id, To: h.id})
+}
