@@ -29,7 +29,7 @@ import (
 	"dragoman/media/synth"
 )
 
-// TestRecorded replays recorded meetings of two lobby users, first on a fresh node and then again on the same one,
+// TestRecorded replays recorded meetings of two pages, the lobby's or a vendor's, first on a fresh node and then again on the same one,
 // for all dialects concurrently.
 func TestRecorded(t *testing.T) {
 	t.Parallel()
@@ -52,9 +52,9 @@ func replayRecordings(t *testing.T, times int) {
 		transcripttest.SetTimeout(s)
 		// Parallel subtests would queue behind all other meetings. These take longest and mostly wait.
 		dialects.Go(func() {
-			t.Run(s.Dialect, func(t *testing.T) {
+			t.Run(s.Dialect+"/"+filepath.Base(name), func(t *testing.T) {
 				target := n.URL()
-				if s.Dialect == "livekit" { // recorded at a LiveKit server, which has no path prefix
+				if strings.HasSuffix(name, "livekit/testdata/recorded/meeting.jsonl") { // recorded at a LiveKit server, which has no path prefix
 					target += "/livekit"
 				}
 				for i := range times {

@@ -114,7 +114,7 @@ func (hc *heldCalls) hold(id string, last bool) error {
 // sendConference turns the page's only call, with ids[0], into a conference. The page calls the other Ids.
 func (hc *heldCalls) sendConference(ids ...string) error {
 	doc := wire.Conference{ID: hc.meeting.key.String(), Type: wire.TypeConference, Conference: ids}
-	return hc.meeting.handler.write(wire.Envelope{Data: doc, From: ids[0], To: hc.meeting.handler.id})
+	return hc.meeting.handler.sendFrom(ids[0], doc)
 }
 
 func (hc *heldCalls) isPlaceholder(id string) bool { return id != "" && id == hc.placeholder }

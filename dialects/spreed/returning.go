@@ -57,7 +57,15 @@ func (m *meeting) mayCallDirectly() bool {
 	return !m.key.automatic() || m.handler.cfg.Peers == peersRelay
 }
 
-// sendByeFrom sends a Bye from an Id that need not be a member's.
 func (h *connHandler) sendByeFrom(id string) error {
-	return h.write(wire.Envelope{Data: wire.Bye{To: h.id, Type: wire.TypeBye, Bye: toObject(wire.Reason{})}, From: id, To: h.id})
+	return h.sendFrom(id, wire.Bye{To: h.id, Type: wire.TypeBye, Bye: toObject(wire.Reason{})})
+}
+
+// sendFrom sends a document from an Id that need not be a member's.
+func (h *connHandler) sendFrom(id string, doc any) error {
+	e := wire.Envelope{Data: doc, From: id, To: h.id}
+	if from, ok := h.ids.parse(id); ok {
+		e.A = h.attestationFor(from)
+	}
+	return h.write(e)
 }

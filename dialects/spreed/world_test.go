@@ -42,7 +42,7 @@ func newWorldOn(t testing.TB, rooms dialecttest.Topology) *world {
 			return shared[map[bool]string{true: "restart", false: "stay"}[s.On]](ctx, s)
 		},
 		"create": w.create, "enter": w.enter, "id": w.identify, "heard": w.heard, "secrets": w.GuestVerb(setPIN),
-		"publish": w.publish, "unpublish": w.unpublish, "streams": w.streams,
+		"publish": w.publish, "unpublish": w.unpublish, "streams": w.streams, "silence": w.silence,
 		"peer": w.fire, "sent": w.sent, "legs": w.listPeers, "shows": w.shows,
 	})
 	return w
@@ -204,6 +204,13 @@ func (w *world) publish(ctx context.Context, s dialecttest.Act) (any, error) {
 	}
 	a.Streams[s.Source+s.Text] = id
 	p := bridge.Publication{ID: id, Source: source(s.Source), Audio: bridge.Live, Video: bridge.Live}
+	return nil, a.Do(ctx, bridge.Publish{Publication: p})
+}
+
+// silence mutes the audio of a publication.
+func (w *world) silence(ctx context.Context, s dialecttest.Act) (any, error) {
+	a := w.Guests[s.Who]
+	p := bridge.Publication{ID: a.Streams[s.Source], Source: source(s.Source), Audio: bridge.Muted, Video: bridge.Live}
 	return nil, a.Do(ctx, bridge.Publish{Publication: p})
 }
 
