@@ -58,8 +58,8 @@ func (s *site) check(step string, since time.Time, pages []*page) (longest time.
 		ok = poll(m.update)
 	}
 	s.Logf("%s\n%s", step, m)
-	s.savePages(strings.ReplaceAll(step, " ", "-"))
 	if !ok {
+		s.savePages("failed")
 		s.Fatalf("%s failed; screenshots and logs are in %s", step, *outDir)
 	}
 	for _, gap := range m.gaps {

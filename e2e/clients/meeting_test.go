@@ -48,6 +48,7 @@ func TestMeeting(t *testing.T) {
 			step.run(step.name)
 		}
 	}
+	s.savePages("end")
 }
 
 // joinLate adds a second page of the first client.

@@ -70,6 +70,7 @@ func startSite(t *testing.T, clients []client) *site {
 		s.nodes[i] = n
 		n.start()
 	}
+	s.must(s.nodes[0].callAdmin(http.MethodPost, "rooms", admin.Spec{ID: s.room}, nil)) // ahoy-ui joins only existing rooms
 	for _, c := range clients {
 		if c.prepare != nil {
 			c.prepare(s)

@@ -9,6 +9,13 @@ const stripes = 10;
 const tick = 250; // ms
 const period = 2 ** (stripes - 1); // ticks
 
+// Without a GPU, animations and shadows would take most of the CPU time.
+globalThis.requestAnimationFrame = (callback) => setTimeout(() => callback(performance.now()), tick);
+globalThis.cancelAnimationFrame = (id) => clearTimeout(id);
+const plain = new CSSStyleSheet();
+plain.replaceSync("*, ::before, ::after { animation-duration: 0s !important; transition: none !important; box-shadow: none !important; backdrop-filter: none !important }");
+document.adoptedStyleSheets.push(plain);
+
 let context;
 const audioContext = () => (context ??= new AudioContext({ latencyHint: "playback" }));
 
