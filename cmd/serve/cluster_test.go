@@ -182,20 +182,23 @@ func TestNodeDrain(t *testing.T) {
 // TestDrainOrder checks that the clients that do not reconnect are disconnected last.
 func TestDrainOrder(t *testing.T) {
 	n := newCluster(t, "n0", "n1")[0]
+	sessions := map[*bridge.Session]string{}
 	for _, dialect := range []string{"ahoy", "spreed", "nkmedia", "k3k", "ahoy", "livekit", "nkmedia", "asn"} {
-		if _, err := n.rooms.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}, Dialect: dialect}); err != nil {
+		x, err := n.mounted.host.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}, Dialect: dialect})
+		if err != nil {
 			t.Fatal(err)
 		}
+		sessions[x] = dialect
 	}
 	ends := n.drainer.sessionClosers()
 	for _, end := range ends[:len(ends)-4] {
 		end()
 	}
-	wait(t, "four clients remain", func() bool { return len(n.rooms.Sessions()) == 4 })
-	for _, x := range n.rooms.Sessions() {
-		if x.Dialect != "ahoy" && x.Dialect != "nkmedia" {
-			t.Errorf("a client of %s is among the last", x.Dialect)
+	for x, dialect := range sessions {
+		if err := x.Do(t.Context(), bridge.RaiseHand{}); (err == nil) != (dialect == "ahoy" || dialect == "nkmedia") {
+			t.Errorf("a command of %s before the last four are disconnected: %v", dialect, err)
 		}
+		_ = x.Leave(t.Context(), bridge.ByWish)
 	}
 }
 

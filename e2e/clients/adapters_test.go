@@ -39,9 +39,16 @@ func adapters() []adapter {
 		},
 		openTalkAdapter(),
 		{kind: "livekit-client", dialect: "livekit", returns: true, path: liveKitPath},
-		{kind: "ahoy-ui", dialect: "ahoy", path: func(p *page) string { return "/#/join/" + p.site.room }},
+		{kind: "ahoy-ui", dialect: "ahoy", path: ahoyPath},
 		{kind: "ncclient", dialect: "nkmedia", path: func(*page) string { return "/Publish.html" }},
 	}
+}
+
+func ahoyPath(p *page) string {
+	if p.site.recorder != nil && p.number == 0 {
+		return "/#/start"
+	}
+	return "/#/join"
 }
 
 // liveKitPath returns the directory's index, which the script replaces: the SDK has no page.

@@ -70,7 +70,9 @@ func startSite(t *testing.T, clients []client) *site {
 		s.nodes[i] = n
 		n.start()
 	}
-	s.must(s.nodes[0].callAdmin(http.MethodPost, "rooms", admin.Spec{ID: s.room}, nil)) // ahoy-ui joins only existing rooms
+	if *recordDir == "" { // in a transcript, a client must create the room
+		s.must(s.nodes[0].callAdmin(http.MethodPost, "rooms", admin.Spec{ID: s.room, Keep: true}, nil))
+	}
 	for _, c := range clients {
 		if c.prepare != nil {
 			c.prepare(s)

@@ -5,7 +5,8 @@ probe.redirectWebSockets("/ahoy/");
 
 globalThis.adapter = {
   async join(name) {
-    await probe.type(".name-input", name);
+    await probe.type("[ng-model=name]", name);
+    await probe.type("[ng-model=room]", probe.room);
     await probe.click("form button");
     await probe.until(() => document.querySelector("#localVideo")?.srcObject);
     await probe.click("[ng-click='next()']");
