@@ -53,6 +53,7 @@ func (s *site) addPage(c client) *page {
 		s.must(err)
 		s.must(p.tab.Preload(fmt.Sprintf("if (window === top && location.host) {\n%s}", script)))
 	}
+	s.must(p.tab.Preload("probe.adapter = globalThis.adapter")) // webrtc-adapter overwrites the global
 	return p
 }
 
@@ -94,7 +95,7 @@ func eval[T any](p *page, expression string) (T, error) {
 
 // call calls a method of the page's adapter with a string or a boolean.
 func (p *page) call(method string, argument any) {
-	if _, err := eval[any](p, fmt.Sprintf("(async () => { await adapter.%s(%#v) })()", method, argument)); err != nil {
+	if _, err := eval[any](p, fmt.Sprintf("(async () => { await probe.adapter.%s(%#v) })()", method, argument)); err != nil {
 		p.site.savePages("failed")
 		p.site.Fatalf("%s (%s): %s failed: %v", p.name, p.label, method, err)
 	}
@@ -102,7 +103,7 @@ func (p *page) call(method string, argument any) {
 
 // can reports whether the page's adapter has an optional method.
 func (p *page) can(method string) bool {
-	ok, err := eval[bool](p, fmt.Sprintf("%q in adapter", method))
+	ok, err := eval[bool](p, fmt.Sprintf("%q in probe.adapter", method))
 	p.site.must(err)
 	return ok
 }

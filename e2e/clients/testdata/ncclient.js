@@ -1,6 +1,6 @@
 // Operates NcClient's page Publish. No page of NcClient shows a whole meeting, so this script lists the publishers,
 // listens and chats through the library.
-/* global probe, mediaMngr, startDemo, NkMedia, ListenMedia, RemoteLogMngr */
+/* global probe, mediaMngr, roomMngr, updateLoginObj, NkMedia, ListenMedia, RemoteLogMngr */
 
 probe.redirectWebSockets("/nkmedia/");
 
@@ -23,9 +23,10 @@ globalThis.adapter = {
     await probe.type("#ws_username", name);
     await probe.type("#ws_clientId", crypto.randomUUID());
     await probe.type("#roomName", probe.room);
+    updateLoginObj();
     await mediaMngr.getLocalFaceStream(true, true);
-    startDemo();
-    await probe.until(() => mediaMngr.nkSessionId);
+    await NkMedia._nkMediaRoomInfo(room).catch(() => roomMngr.createRoom());
+    await mediaMngr.callPublish();
   },
   async refresh() {
     const { publishers } = (await NkMedia._nkMediaRoomInfo(room)).data;

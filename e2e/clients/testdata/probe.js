@@ -1,5 +1,5 @@
 // Replaces a page's devices with a tone and a colour, and reports the tones and colours that the page plays.
-/* global probe, adapter */
+/* global probe */
 
 const tones = [400, 660, 940, 1480, 1730, 2230]; // Hz; none is a harmonic of another
 const [width, height] = [160, 90];
@@ -90,7 +90,7 @@ const readTile = (video) => {
   const bits = toNumber(Array.from({ length: stripes }, (_, i) => pixel((i + 0.5) / stripes, 0.75)[1]));
   const now = Math.floor(Date.now() / tick);
   const age = (now - (bits >> 1)) % period;
-  return { number: toNumber(pixel(0.5, 0.25)) - 1, screen: (bits & 1) === 1, drawn: (now - age) * tick, name: adapter.nameOf(video) };
+  return { number: toNumber(pixel(0.5, 0.25)) - 1, screen: (bits & 1) === 1, drawn: (now - age) * tick, name: probe.adapter.nameOf(video) };
 };
 
 Object.assign(probe, {
@@ -98,13 +98,13 @@ Object.assign(probe, {
 
   /** @param {boolean} withChat */
   async observe(withChat) {
-    await adapter.refresh?.();
+    await probe.adapter.refresh?.();
     const videos = probe.all("video").filter((v) => v.videoWidth > 0 && v.checkVisibility({ visibilityProperty: true }));
     return {
       tones: findTones(),
       tiles: videos.map(readTile).filter((t) => t.number in tones),
-      chat: withChat ? await adapter.chat() : [],
-      dialog: adapter.dialog?.(),
+      chat: withChat ? await probe.adapter.chat() : [],
+      dialog: probe.adapter.dialog?.(),
     };
   },
 
