@@ -183,10 +183,15 @@ func (d *drainer) waitForMeetings(ctx context.Context, end time.Time) {
 // a hidden session. It must be called with d.mu held.
 func (d *drainer) announceRestart(at time.Time) {
 	for _, x := range d.rooms.SessionsWithHidden() {
-		if x.Dialect != federation {
+		if !belongsToFederation(x) {
 			x.Warn(at)
 		}
 	}
+}
+
+// belongsToFederation distinguishes the federation's sessions from LiveKit clients, which have the same dialect name.
+func belongsToFederation(x bridge.LocalSession) bool {
+	return x.Dialect == federation && (x.Kind == bridge.Federated || x.Kind.Hidden())
 }
 
 // isLastNode reports whether there is no other node to which clients could reconnect.
@@ -247,7 +252,7 @@ func (d *drainer) sessionClosers() (ends []func()) {
 			}
 		}
 		switch {
-		case x.Dialect == federation: // the federation removes its own participants
+		case belongsToFederation(x): // the federation removes its own participants
 		case x.Dialect == "admin": // admin observers stay until the end
 		default:
 			ends = append(ends, end)
