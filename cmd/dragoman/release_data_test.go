@@ -54,6 +54,8 @@ func (n *installation) redateCheckpoints() {
 
 func TestPreviousData(t *testing.T) {
 	n := installPreviousData(t)
+	n.do("dragoman store backup $tmp/before-upgrade.backup")
+	n.do("dragoman config check")
 	n.start(thisBuild)
 	n.useData()
 }

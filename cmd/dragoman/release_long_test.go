@@ -86,6 +86,18 @@ func TestPreviousReleaseRollback(t *testing.T) {
 	}
 }
 
+// At its start, release 0.4.0 deletes the data of the rooms that it had configured and now lacks.
+func TestPreviousReleaseKeepsRemovedRoom(t *testing.T) {
+	n := installPreviousData(t)
+	misspelt := write(t, "dragoman.yaml", strings.Replace(n.expand(releaseConfig), "hall", "hlal", 1))
+	for _, binary := range []string{thisBuild, previousRelease} {
+		n.start(binary, "--config", misspelt)
+		n.stop()
+	}
+	n.start(thisBuild)
+	n.visit("snapshot", "Lena", `"room": "hall"`).shows("chat.0.text", "said before the upgrade")
+}
+
 func writeJSONFile(t *testing.T, name string, v any) {
 	data, err := json.MarshalIndent(v, "", " ")
 	if err == nil {
