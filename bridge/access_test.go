@@ -58,8 +58,8 @@ func TestForcedMuteFollowsTheParticipant(t *testing.T) {
 	}{
 		"user rejoins from another address":   {muted: userAt("ann", home), next: userAt("ann", office), want: true},
 		"user opens a second session":         {muted: userAt("ann", home), next: userAt("ann", office), stays: true, want: true},
-		"user rejoins as a guest":             {muted: userAt("ann", home), next: guestAt("Eve", home), want: true},
-		"guest rejoins under another name":    {muted: guestAt("Ann", home), next: guestAt("Eve", home), want: true},
+		"user rejoins as a guest":             {muted: withName(userAt("ann", home), "Ann"), next: guestAt("Ann", home), want: true},
+		"the next guest has another name":     {muted: guestAt("Ann", home), next: guestAt("Eve", home)},
 		"guest opens a second session":        {muted: guestAt("Ann", home), next: guestAt("Ann", home), stays: true, want: true},
 		"colleague joins beside the guest":    {muted: guestAt("Ann", office), next: guestAt("Ben", office), stays: true},
 		"other user joins from the address":   {muted: guestAt("Ann", office), next: userAt("ben", office)},

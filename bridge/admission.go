@@ -3,11 +3,7 @@ package bridge
 import (
 	"crypto/sha256"
 	"crypto/subtle"
-	"net/netip"
 )
-
-// MaxBans is the maximum number of participants that one room can ban. Further bans are refused.
-const MaxBans = 1000
 
 // admissionRules holds a room's conditions for joining. It is copied out of the room loop so that slow checks run
 // in the joining client's goroutine.
@@ -154,54 +150,4 @@ func errUninvited(given Secret) error {
 		return Errorf(Unauthenticated, "the room requires an invitation: enter the invitation code as the password")
 	}
 	return Errorf(WrongSecret, "the invitation code is invalid for this room or has expired")
-}
-
-// banKey identifies a banned person.
-type banKey struct {
-	user UserID
-	from netip.Prefix
-}
-
-// banKeyOf returns the key of a user, or of a guest's address (for IPv6 the /64, which is one household). It
-// returns false if there is neither.
-func banKeyOf(user UserID, remote netip.Addr) (banKey, bool) {
-	if user != "" {
-		return userKey(user), true
-	}
-	return guestKey(remote)
-}
-
-// allBanKeys returns all keys that identify a participant. They include the address, so that a user is also
-// recognized when it returns as a guest.
-func allBanKeys(p Participant) (keys []banKey) {
-	if p.User != "" {
-		keys = append(keys, userKey(p.User))
-	}
-	if key, ok := guestKey(p.Remote); ok {
-		keys = append(keys, key)
-	}
-	return keys
-}
-
-// BanKeys returns the keys under which a ban is recorded: the user, then the address (the
-// /64 of IPv6). A client that joins is looked up by the first.
-func (p Participant) BanKeys() (all []string) {
-	for _, key := range allBanKeys(p) {
-		if key.user != "" {
-			all = append(all, "user "+string(key.user))
-		} else {
-			all = append(all, "from "+key.from.String())
-		}
-	}
-	return all
-}
-
-func guestKey(remote netip.Addr) (banKey, bool) {
-	remote = remote.Unmap().WithZone("")
-	bits := 32
-	if remote.Is6() {
-		bits = 64
-	}
-	from, err := remote.Prefix(bits)
-	return banKey{from: from}, err == nil && remote.IsValid()
 }

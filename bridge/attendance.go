@@ -30,17 +30,22 @@ type Attendance struct {
 	Shared  bool    `json:"shared,omitempty"` // different persons have the same Visitor.User, or address and name
 	Grant   GrantID `json:"grant,omitempty"`  // under which the person has the privileges; empty for a name or password
 
-	Admitted bool        `json:"admitted,omitempty"`  // has been inside, and so passes the waiting room and the lock
-	Base     Role        `json:"base,omitempty"`      // the role that the credential gave
-	Role     Role        `json:"role,omitempty"`      // the role that a moderator has assigned; NoRole: none
-	Proven   bool        `json:"proven,omitempty"`    // see Participant.Proven; applies while the person is a moderator
-	Added    Permissions `json:"added,omitempty"`     // by a moderator
-	Removed  Permissions `json:"removed,omitempty"`   // by a moderator
-	Mutes    uint8       `json:"mutes,omitempty"`     // the force-muted tracks, as in Participant.ForcedMutes
-	PassedOn bool        `json:"passed_on,omitempty"` // a guest from the same address has inherited Mutes
+	Admitted bool        `json:"admitted,omitempty"` // see isAdmitted
+	Base     Role        `json:"base,omitempty"`     // the role that the credential gave
+	Role     Role        `json:"role,omitempty"`     // the role that a moderator has assigned; NoRole: none
+	Proven   bool        `json:"proven,omitempty"`   // see Participant.Proven; applies while the person is a moderator
+	Added    Permissions `json:"added,omitempty"`    // by a moderator
+	Removed  Permissions `json:"removed,omitempty"`  // by a moderator
+	Mutes    uint8       `json:"mutes,omitempty"`    // the force-muted tracks, as in Participant.ForcedMutes
+	_        bool        // reserves a field number that older nodes use
 	Consent  Consent     `json:"consent,omitempty"`
 
 	Decided PersonalDecisions `json:"decided,omitzero"`
+
+	Invitee      UserID   `json:"invitee,omitempty"`       // see Grant.Invitee
+	TemporaryKey bool     `json:"temporary_key,omitempty"` // see JoinRequest.TemporaryKey
+	BanCheck     BanCheck `json:"ban_check,omitempty"`
+	Absence      Absence  `json:"absence,omitzero"`
 }
 
 func hashKey(room RoomID, key Secret) string {
@@ -49,33 +54,6 @@ func hashKey(room RoomID, key Secret) string {
 	}
 	sum := sha256.Sum256([]byte(string(room) + "\x00" + string(key)))
 	return base64.RawStdEncoding.EncodeToString(sum[:16])
-}
-
-// sharesSecret reports whether two attendances have the same key or the same participant id, which a client reuses only
-// with a credential.
-func (a *Attendance) sharesSecret(b *Attendance) bool {
-	return a.Visitor.ID == b.Visitor.ID || a.Key != "" && a.Key == b.Key
-}
-
-// isPerson reports whether an account or a secret proves that two attendances belong to one person.
-func (a *Attendance) isPerson(b *Attendance) bool {
-	return a.Visitor.User == b.Visitor.User && (a.sharesSecret(b) || a.Visitor.User != "" && !a.Shared)
-}
-
-// sharesPrivileges reports whether the admission and the role of one attendance apply to the other. They end with the
-// grant under which they were given.
-func (a *Attendance) sharesPrivileges(b *Attendance) bool { return a.Grant == b.Grant && a.isPerson(b) }
-
-// resembles reports whether b probably belongs to the person of a. That is enough for restrictions and for the breakout
-// group.
-func (a *Attendance) resembles(b *Attendance) bool {
-	return a.sharesSecret(b) || a.Visitor.sameAccount(b.Visitor) || a.Visitor.sameNamedGuest(b.Visitor)
-}
-
-// sharesRestrictions is resembles for a change during the meeting, which must not reach the other callers of a
-// switchboard or the other players of a stream key.
-func (a *Attendance) sharesRestrictions(b *Attendance) bool {
-	return a.sharesSecret(b) || !a.Shared && a.resembles(b)
 }
 
 // isPlain reports whether the attendance holds no decision of a moderator, other than admission, and no objection.
@@ -139,7 +117,7 @@ func (r *room) changePerson(m *member, match func(a, b *Attendance) bool, change
 func (r *room) noteAttendance(m *member) {
 	switch {
 	case !m.attends() || r.spec.Parent != "":
-	case !m.attendance.isPlain():
+	case !m.attendance.isPlain() || m.attendance.BanCheck != 0:
 		r.markDirty()
 	default:
 		r.markDirtySoon()
@@ -155,6 +133,8 @@ func (r *room) storeAttendance(m *member) {
 		r.evictAttendance()
 	}
 	r.absent = append(r.absent, m.attendance)
+	r.expireAdmissions()
+	r.markDirtySoon()
 }
 
 // evictAttendance deletes an absent attendance of the address that has the most, so that one client cannot displace the
@@ -201,6 +181,7 @@ func (r *room) loadAttendances(all []Attendance, mutes []ForcedMute) {
 	if r.absent = slices.Clone(all); len(all) == 0 {
 		r.loadMutes(mutes)
 	}
+	r.expireAdmissions()
 	r.awaitReturn(rejoinTime)
 }
 
@@ -253,7 +234,7 @@ func (r *room) updateAttendance(m *member, was Member, applied PersonalDecisions
 	if a.Decided.Consent > applied.Consent {
 		m.Consent = a.Consent
 	}
-	a.Admitted, a.Consent = m.isInside() || m.admitted, m.Consent
+	a.Admitted, a.Absence, a.Consent = m.isInside() || m.admitted, Absence{}, m.Consent
 	a.Proven = a.Proven || m.Proven
 	m.Proven = a.Proven && m.Role == Moderator // a node of an older version drops the field
 	r.noteAttendance(m)
@@ -261,6 +242,7 @@ func (r *room) updateAttendance(m *member, was Member, applied PersonalDecisions
 
 func (m *member) setGrant(g Grant) {
 	m.grant = g
+	m.attendance.Invitee = cmp.Or(g.Invitee, m.attendance.Invitee) // a node of an older version drops the field
 	m.attendance.Shared = m.Kind == Phone && m.User == "" || g.Kind == GrantStreamKey && g.Role == Listener
 	if g.Kind != GrantPassword {
 		m.attendance.Grant = g.ID

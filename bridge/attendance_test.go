@@ -109,7 +109,7 @@ func TestAttendanceSurvives(t *testing.T) {
 			stranger := req
 			stranger.Key = "another key"
 			expectCode(r.T, joinError(r.T, r.rooms, stranger), bridge.WrongSecret)
-			req.Name, req.Remote = "Anne", req.Remote.Next()
+			req.Remote = req.Remote.Next()
 			ann = r.join(req)
 			equal(r.T, "waiting", ann.At.Waiting, false)
 			equal(r.T, "role", ann.At.Self.Role, bridge.Moderator)

@@ -133,7 +133,7 @@ func (r *room) checkpoint() Checkpoint {
 	}
 	c.Rejoining = slices.Clone(r.rejoining)
 	for _, m := range r.order {
-		if m.isInside() {
+		if m.isInside() && !m.attendance.hasLeft() {
 			c.Rejoining = append(c.Rejoining, visitorOf(m.Participant))
 		}
 	}
@@ -190,11 +190,11 @@ func (r *room) restore(c Checkpoint) {
 	if !maps.Equal(c.Spec.Secrets, r.spec.Secrets) {
 		r.decided.Secrets = 0
 	}
-	r.banned, r.bans = setOfKeys(c.Banned), min(len(c.Banned), MaxBans)
+	r.banned = setOfKeys(c.Banned)
 	r.locked, r.sentToWaiting = c.Locked, setOfKeys(c.Sent)
 	r.allowRejoin(c.Rejoining...)
 	r.breakouts = c.Breakouts
-	r.loadAttendances(c.Attendances, c.ForcedMutes)
+	r.loadAttendances(c.resumedAttendances(), c.ForcedMutes)
 	r.resetConsent()
 }
 

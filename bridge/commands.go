@@ -71,6 +71,9 @@ type (
 		// Enforce applies to a request for audio. If a target's client cannot signal a mute (PeerOptions.DetectMute), its
 		// session mutes it until the user has turned the microphone off and on. A node of an older version only asks.
 		Enforce bool
+		// Once mutes the track of these connections instead of asking. Their clients may unmute it. A node of an older
+		// version only asks.
+		Once bool
 	}
 	// SetRole changes a participant's role. It requires Managing.
 	SetRole struct {

@@ -18,6 +18,7 @@ func (r *room) nextDeadline() time.Time {
 	sooner(r.deadlines.empty)
 	sooner(r.deadlines.rejoin)
 	sooner(r.deadlines.absent)
+	sooner(r.deadlines.admission)
 	sooner(r.deadlines.arrivals)
 	sooner(r.breakouts.orZero().Ends)
 	sooner(r.deadlines.recorders)

@@ -12,6 +12,8 @@ import (
 // no decision, or one by a node of an older version.
 type Stamp int64
 
+func stampOf(t time.Time) Stamp { return Stamp(t.UnixNano()) }
+
 // covers reports whether a decision was made at or after t.
 func (s Stamp) covers(t time.Time) bool { return s != 0 && !t.IsZero() && t.UnixNano() <= int64(s) }
 

@@ -36,8 +36,8 @@ func (r *room) updateRemoteRecording() {
 // FederatedUserPrefix starts the UserID of a Federated participant.
 const FederatedUserPrefix = "lk:"
 
-// pseudonymMark separates the parts of a pseudonym: the hash of an account or an address, and that of a guest's name. A
-// ban of a UserID that ends with a pseudonym ignores the name, as the ban of a local guest does.
+// pseudonymMark separates the parts of a pseudonym: the hash of an account or an address, and that of a guest's secret,
+// or else of its address and name.
 const pseudonymMark = "#person:"
 
 // Pseudonym returns the ID by which a federated server recognizes the participant's person, or "" if there is none. hash
@@ -47,22 +47,29 @@ func (p Participant) Pseudonym(hash func(string) []byte) (id string, guest bool)
 	if len(keys) == 0 {
 		return "", false
 	}
-	id = hex.EncodeToString(hash(keys[0])[:16]) + pseudonymMark
-	_, name, _ := strings.Cut(string(p.User), pseudonymMark) // of a guest in transit
-	if p.User == "" {
-		name = cmp.Or(p.Name, p.ID.String())
-	}
-	if name == "" {
+	id = hex.EncodeToString(hash(keys[0]))[:pseudonymDigits] + pseudonymMark
+	var evidence string
+	switch inTransit, ok := parseGuestPseudonym(p.User); {
+	case ok:
+		evidence = string(inTransit.secretKey().user)
+	case p.User != "":
 		return id, false
+	default:
+		evidence = cmp.Or(p.Device, keys[0]+"\x00"+cmp.Or(p.Name, p.ID.String()))
 	}
-	return id + hex.EncodeToString(hash(keys[0] + "\x00" + name)[:8]), true
+	return id + hex.EncodeToString(hash(evidence)[:8]), true
 }
 
-func userKey(user UserID) banKey {
-	if i := strings.Index(string(user), pseudonymMark); i >= 0 {
-		user = user[:i+len(pseudonymMark)]
+// pseudonymDigits is the length of a pseudonym's first part.
+const pseudonymDigits = 32
+
+// parseGuestPseudonym returns the evidence in a UserID that ends with the pseudonym of a guest.
+func parseGuestPseudonym(user UserID) (identity, bool) {
+	head, secret, _ := strings.Cut(string(user), pseudonymMark)
+	if secret == "" || len(head) < pseudonymDigits {
+		return identity{}, false
 	}
-	return banKey{user: user}
+	return identity{secret: secret, site: head[:len(head)-pseudonymDigits], address: banKey{user: user[:len(user)-len(secret)]}}, true
 }
 
 // IsGuarded reports whether the room's moderators keep participants of a federated server out. That server must then not

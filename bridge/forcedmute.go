@@ -1,7 +1,5 @@
 package bridge
 
-import "slices"
-
 func muteBit(src Source, t Track) uint8 { return 1 << (2*uint8(src) + uint8(t)) }
 
 // isForceMuted reports whether a moderator has force-muted a track. A muted microphone also mutes screen audio, which
@@ -55,15 +53,13 @@ func (m *member) exportMutes() bool {
 	return m.ForcedMutes != was
 }
 
-// takeMutesByAddress passes one absent participant's mutes to a guest from the same address, who may have changed its
-// name. They also stay with the absent participant.
-func (r *room) takeMutesByAddress(guest Visitor) uint8 {
-	i := slices.IndexFunc(r.absent, func(a Attendance) bool { return a.Mutes != 0 && a.Visitor.sharesAddress(guest) && !a.PassedOn })
-	if i < 0 {
-		return 0
+// muteOnce implements Mute.Once.
+func (r *room) muteOnce(t *member, track Track, by ParticipantID) {
+	for _, p := range r.pubOrder {
+		if p.owner == t && p.Source == Camera && p.State(track) == Live {
+			r.setTrack(p, track, Muted, by)
+		}
 	}
-	r.absent[i].PassedOn = true
-	return r.absent[i].Mutes
 }
 
 // liftAbsentMutes lifts the forced mute of one track for all absent participants.

@@ -54,6 +54,8 @@ type Grant struct {
 	// ServerSecret reports that JoinRequest.Secret comes from the server, or that the dialect has verified it. It is no
 	// guess, so the login rate limit neither refuses nor counts it.
 	ServerSecret bool `json:"-"`
+	// Invitee is the InvitedGuest of the holder's personal link. It is empty if the credential is meant for several persons.
+	Invitee UserID `json:"invitee,omitempty"`
 }
 
 // IssuerSeparator separates the parts of a Grant.Issuer that names several issuers. Revoking any of them revokes the grant.
@@ -71,13 +73,15 @@ func AccountUUID(user UserID) (id UUID) {
 	return id
 }
 
+const inviteePrefix = "guest:"
+
 // InvitedGuest returns the user under which the guest of a personal invitation joins with another credential, such as a
 // personal PIN. A ban of the guest applies to that user. It is empty for other kinds of grant.
 func (g Grant) InvitedGuest() UserID {
 	if g.Kind != GrantInvitation || g.ID == "" {
 		return ""
 	}
-	return UserID("guest:" + g.ID)
+	return UserID(inviteePrefix + g.ID)
 }
 
 // KeyIssuer returns the Grant.Issuer of the grants that a LiveKit API key issues.

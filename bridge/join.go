@@ -60,6 +60,10 @@ type JoinRequest struct {
 	Person string
 	// Removed is set by the Host if the room has left the configuration. Only the persons of its meeting can join then.
 	Removed bool
+	// TemporaryKey reports that the client loses its Key when it reloads. It is then recognized by address and name.
+	TemporaryKey bool
+	// Knocks lets an unknown guest at a banned address wait for a moderator instead of being refused.
+	Knocks bool
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

@@ -7,7 +7,7 @@ import (
 
 // remove removes a member, ends its session with err and notifies the others.
 func (r *room) remove(m *member, why Reason, err error) {
-	if m.isInside() && m.isDisplaced(why) {
+	if m.isInside() && m.isDisplaced(why) && !m.attendance.hasLeft() {
 		r.allowRejoin(visitorOf(m.Participant))
 	}
 	r.storeAttendance(m)
@@ -78,6 +78,8 @@ func (r *room) setAway(m *member, away bool, grace time.Duration) {
 	delete(r.deadlines.away, m)
 	if away {
 		r.startGrace(m, grace)
+	} else {
+		m.attendance.Absence = Absence{}
 	}
 	if m.Away != away {
 		m.Away, m.MissedRecording = away, away && m.MissedRecording
@@ -97,10 +99,10 @@ func (m *member) nodeLost() bool {
 	return q.lost != nil
 }
 
-// samePerson reports whether two members are one person: the same user, or a guest of the same
-// name from the same address.
-func (m *member) samePerson(o *member) bool {
-	return m.Dialect == o.Dialect && m.User == o.User && (m.User != "" || m.Name == o.Name && m.Remote == o.Remote && m.Remote.IsValid())
+// reconnects reports whether m is a new connection of o's client.
+func (m *member) reconnects(o *member) bool {
+	sameClient := m.Dialect == o.Dialect && m.User == o.User && (m.User != "" || m.Name == o.Name)
+	return sameClient && o.attendance.compare(&m.attendance, true) != otherPerson
 }
 
 // dropStaleMember removes the membership that a new member had on a lost node. A client can rejoin before that
@@ -109,7 +111,7 @@ func (r *room) dropStaleMember(m *member) {
 	if m.Kind.Hidden() {
 		return
 	}
-	i := slices.IndexFunc(r.order, func(o *member) bool { return o != m && m.samePerson(o) && o.nodeLost() })
+	i := slices.IndexFunc(r.order, func(o *member) bool { return o != m && m.reconnects(o) && o.nodeLost() })
 	if i >= 0 {
 		r.remove(r.order[i], ByLoss, Errorf(Closed, "you have reconnected on another connection"))
 	}

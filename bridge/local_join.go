@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -111,7 +112,7 @@ func (req JoinRequest) isGuess() bool {
 }
 
 func (req JoinRequest) credentials() Credentials {
-	return Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret, Person: string(req.User)}
+	return Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret, Person: string(cmp.Or(req.User, req.Grant.Invitee))}
 }
 
 // AddMember adds a member to a room of this process. The outbox receives every event that is newer than the

@@ -90,6 +90,7 @@ func (l localLink) post(ctx context.Context, f func(*room) error) error {
 
 // loadAdmissionRules returns the rules that a join request must satisfy, or Banned.
 func (r *room) loadAdmissionRules(ctx context.Context, req JoinRequest) (admissionRules, error) {
+	who := identity{account: req.User} // the other evidence can depend on the secret
 	return callRoom(ctx, r, func(r *room) (admissionRules, error) {
 		if req.Parent != r.spec.Parent && !req.isTrustedService() {
 			return admissionRules{}, errNoRoom()
@@ -97,19 +98,11 @@ func (r *room) loadAdmissionRules(ctx context.Context, req JoinRequest) (admissi
 		if err := req.Grant.CheckRoom(r.spec.Info()); err != nil {
 			return admissionRules{}, err
 		}
-		if err := r.checkBan(req); err != nil {
-			return admissionRules{}, err
+		if scope, _ := r.banned.find(who); scope == bannedPerson && !req.isTrustedService() {
+			return admissionRules{}, errBanned()
 		}
 		return admissionRules{secrets: r.spec.Secrets, defaultRole: r.spec.Default, invited: r.spec.Invited, users: r.spec.Users, version: r.secretsVersion}, nil
 	})
-}
-
-func (r *room) checkBan(req JoinRequest) error {
-	key, ok := banKeyOf(req.User, req.Remote)
-	if _, banned := r.banned[key]; ok && banned && !req.isTrustedService() {
-		return Errorf(Banned, "you have been banned from this room")
-	}
-	return nil
 }
 
 // errSecretsChanged reports that the room's secrets were replaced while a request was checked.
@@ -122,8 +115,8 @@ func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, a ad
 		if d.version != r.secretsVersion {
 			return Snapshot{}, errSecretsChanged
 		}
-		// A ban may have arrived during the check, and an invitation code has yielded its grant only now.
-		if err := cmp.Or(r.checkBan(req), req.Grant.CheckRoom(r.spec.Info())); err != nil {
+		// An invitation code has yielded its grant only now.
+		if err := cmp.Or(r.checkBan(m, a, req.Knocks), req.Grant.CheckRoom(r.spec.Info())); err != nil {
 			return Snapshot{}, err
 		}
 		if err := r.addOrResume(m, a, req); err != nil {
@@ -177,7 +170,10 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 	if m.ID.IsZero() {
 		m.ID = NewParticipantID()
 	}
-	m.attendance = Attendance{Visitor: visitorOf(m.Participant), Key: from.Key, Base: a.role}
+	m.attendance = Attendance{Visitor: visitorOf(m.Participant), Key: from.Key, TemporaryKey: req.TemporaryKey, Base: a.role}
+	if !req.TemporaryKey {
+		m.Device = from.Key
+	}
 	m.attendance.Visitor.Name = SingleLine(cmp.Or(req.Person, req.Name))
 	if g := &from.Grant; g.Kind == GrantNone && g.ID == "" && a.password != NoRole {
 		g.Kind, g.ID = GrantPassword, PasswordGrantID(a.password)
@@ -191,14 +187,15 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	old := r.members[m.ID]
 	m.Proven = a.isProven(m, r.spec)
 	m.attendance.Proven = m.Proven
-	returns := !a.trusted && r.restorePrivileges(m)
+	past := r.findEarlier(&m.attendance)
+	returns := !a.trusted && m.restorePrivileges(past)
 	if m.grant.Expired() && (!returns || m.grant.ID == "") {
 		return errExpired()
 	}
 	if err := r.decideWaiting(m, old, a); err != nil {
 		return err
 	}
-	if err := r.checkJoin(m, old, a, fresh); err != nil {
+	if err := cmp.Or(r.checkLock(m, a, past), r.checkJoin(m, old, fresh)); err != nil {
 		return err
 	}
 	if err := r.checkAttendanceMemory(m, returns); err != nil {
@@ -210,12 +207,13 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	if old != nil {
 		r.sendTo(old, Relocated{}) // first, so that its session does not follow the assignment of m
 	}
-	r.placeInGroup(m, r.restoreRestrictions(m, a, returns))
+	r.placeInGroup(m, r.restoreRestrictions(m, a, past))
 	r.noteRejoined(m)
+	r.takeOverAbsent(m, past)
 	if old == nil || !r.replaceMember(old, m) {
 		r.appendMember(m)
 	}
-	r.takeOverAbsent(m)
+	r.absent = slices.DeleteFunc(r.absent, func(o Attendance) bool { return o.Visitor.ID == m.ID && !m.Kind.Hidden() })
 	r.noteAttendance(m)
 	if isRecordingClient(m.Kind, m.grant) {
 		r.addRecorder(m)
@@ -250,7 +248,9 @@ func (r *room) decideWaiting(m, old *member, a admission) error {
 		m.Role, m.Can, m.attendance.Proven = old.Role, old.Can, old.Proven
 		return nil
 	}
-	waits := (r.spec.WaitingRoom || r.mustWait(m)) && !a.isVerified() && !m.attendance.Admitted
+	m.readmitted = m.attendance.Admitted && !a.isVerified()
+	passes := m.attendance.Admitted || a.isVerified()
+	waits := m.NearBan || !passes && (r.spec.WaitingRoom || r.mustWait(m))
 	if waits && m.Kind.Hidden() && m.parent.IsZero() {
 		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
 	}
@@ -275,7 +275,7 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	*m = *old
 	m.out, m.since, m.pubs, m.score, m.expected = out, since, 0, -1, false
 	m.Away, m.Talking, m.MissedRecording = false, false, false
-	m.Attrs = maps.Clone(old.Attrs)
+	m.Attrs, m.attendance.Absence = maps.Clone(old.Attrs), Absence{}
 	if m.movable = req.Movable; !m.movable || r.checkGroup(m.In) != nil {
 		m.Participant = withoutGroup(m.Participant)
 	}
@@ -295,14 +295,10 @@ func (r *room) uniqueJoinTime(at time.Time) time.Time {
 }
 
 // checkJoin returns an error if a new member may not join. If fresh is set, the member must not replace an
-// existing one. A member that replaces old bypasses the lock and does not count twice towards the maximum.
-func (r *room) checkJoin(m, old *member, a admission, fresh bool) error {
+// existing one. A member that replaces old does not count twice towards the maximum.
+func (r *room) checkJoin(m, old *member, fresh bool) error {
 	if fresh && old != nil {
 		return Errorf(Exists, "a participant with that id is already in the room")
-	}
-	passes := a.moderatorSecret || a.trusted || old != nil || m.attendance.Admitted || m.isRelay(a)
-	if r.locked && !passes && r.findRejoining(m.Participant) < 0 {
-		return Errorf(RoomLocked, "the room is locked")
 	}
 	if (old == nil || !old.isInside() || old.Dependent) && m.isInside() && r.fullFor(m) {
 		return r.errFull()
@@ -350,12 +346,4 @@ func (r *room) replaceMember(old, m *member) bool {
 		r.broadcastExcept(m, Changed{P: m.Participant, Changes: what})
 	}
 	return true
-}
-
-// mustWait reports whether a participant was moved to the waiting room and has not been admitted since. Leaving
-// and rejoining does not bypass that.
-func (r *room) mustWait(m *member) bool {
-	key, ok := banKeyOf(m.User, m.Remote)
-	_, sent := r.sentToWaiting[key]
-	return ok && sent
 }

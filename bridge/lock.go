@@ -9,6 +9,21 @@ import (
 // locked for that time even if it is empty.
 const rejoinTime = 10 * time.Minute
 
+// checkLock returns RoomLocked unless a joining member has a moderator's credential or was inside.
+func (r *room) checkLock(m *member, a admission, past []earlier) error {
+	exempt := a.moderatorSecret || a.trusted || m.isRelay(a)
+	if !r.locked || exempt {
+		return nil
+	}
+	old := r.members[m.ID]
+	replaces := old != nil && (!old.attendance.hasLeft() || old.attendance.isAdmitted())
+	wasInside := func(o earlier) bool { return o.passesPrivilegesTo(&m.attendance) && o.passesLock(r.decided.Locked) }
+	if replaces || slices.ContainsFunc(past, wasInside) || len(r.findRejoining(m)) > 0 {
+		return nil
+	}
+	return Errorf(RoomLocked, "the room is locked")
+}
+
 // allowRejoin lets participants who were disconnected by the server pass the lock once.
 func (r *room) allowRejoin(visitors ...Visitor) {
 	if !r.locked || len(visitors) == 0 {
@@ -19,23 +34,37 @@ func (r *room) allowRejoin(visitors ...Visitor) {
 	r.markDirty()
 }
 
-// findRejoining returns the index of a joining participant in r.rejoining, or -1. Clients of some
-// dialects send their name only after joining.
-func (r *room) findRejoining(p Participant) int {
-	joiner := visitorOf(p)
-	if i := slices.IndexFunc(r.rejoining, joiner.sameAccount); i >= 0 {
-		return i
+// findRejoining returns the entries of r.rejoining that belong to a joining member. Clients of some dialects send their
+// name only after joining, and checkpoints of older versions have no attendances.
+func (r *room) findRejoining(m *member) (own []ParticipantID) {
+	if len(r.rejoining) == 0 {
+		return nil
 	}
-	return slices.IndexFunc(r.rejoining, func(v Visitor) bool {
-		return v.User == "" && v.sharesAddress(joiner) && v.Dialect == joiner.Dialect && (joiner.Name == "" || v.Name == joiner.Name)
+	joiner, identified := visitorOf(m.Participant), map[ParticipantID]bool{}
+	r.eachAttendance(func(a *Attendance, _ *member) {
+		if same := a.isPerson(&m.attendance); same || !a.identity().isAnonymous() && !a.Shared {
+			identified[a.Visitor.ID] = same
+		}
 	})
+	var byName []ParticipantID
+	for _, v := range r.rejoining {
+		if same, known := identified[v.ID]; same {
+			own = append(own, v.ID)
+		} else if !known && byName == nil && v.mayReturnAs(joiner) {
+			byName = []ParticipantID{v.ID}
+		}
+	}
+	if own == nil {
+		return byName
+	}
+	return own
 }
 
 // noteRejoined updates the participants who may pass the lock after a member has joined.
 func (r *room) noteRejoined(m *member) {
 	r.unsaved = r.unsaved || r.locked && m.isInside()
-	if i := r.findRejoining(m.Participant); i >= 0 && !m.Kind.Hidden() {
-		r.rejoining = slices.Delete(r.rejoining, i, i+1)
+	if own := r.findRejoining(m); len(own) > 0 && !m.Kind.Hidden() {
+		r.rejoining = slices.DeleteFunc(r.rejoining, func(v Visitor) bool { return slices.Contains(own, v.ID) })
 		r.markDirty()
 	}
 }

@@ -18,8 +18,8 @@ func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
 		members:       map[ParticipantID]*member{},
 		pubs:          map[PublicationID]*publication{},
 		docs:          map[string]Doc{},
-		banned:        map[banKey]Stamp{},
-		sentToWaiting: map[banKey]Stamp{},
+		banned:        banList{},
+		sentToWaiting: banList{},
 		created:       time.Now(),
 		origin:        rand.Uint64() | 1,
 	}
@@ -151,6 +151,9 @@ func (r *room) expireAttendances(past func(time.Time) bool) {
 	}
 	if past(r.deadlines.absent) {
 		r.endAttendances()
+	}
+	if past(r.deadlines.admission) {
+		r.expireAdmissions()
 	}
 	if past(r.deadlines.arrivals) {
 		r.deadlines.arrivals = time.Time{}

@@ -35,7 +35,7 @@ func (r *room) estimateMemory() int {
 	}
 	n += max(r.chatBytes, r.recent.bytes) // both hold the newest messages, and share their texts
 	n += entryBytes * (len(r.chat) + len(r.recent.messages) + len(r.docs))
-	return n + attendanceBytes*(len(r.absent)+r.bans) + departedBytes*len(r.gone)
+	return n + attendanceBytes*(len(r.absent)+len(r.banned)) + departedBytes*len(r.gone)
 }
 
 // chargeMemory updates the room's part of its creator's usage.

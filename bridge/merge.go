@@ -48,6 +48,7 @@ func (r *room) mergeRules(c Checkpoint) bool {
 	if current {
 		r.mergeAttendances(c.Attendances)
 		r.mergeLock(c)
+		r.mergeAbsences(c.Attendances)
 		r.pruneRejoining()
 		r.mergeBreakouts(c.Breakouts) // a node with only waiting participants has not seen the latest assignments
 	}
@@ -84,9 +85,6 @@ func (r *room) mergeBans(c Checkpoint) (added bool) {
 		}
 	}
 	maps.DeleteFunc(r.banned, func(_ banKey, at Stamp) bool { return at < r.decided.Unbanned })
-	if added || r.bans > len(r.banned) {
-		r.bans = len(r.banned)
-	}
 	return added
 }
 
@@ -189,11 +187,4 @@ func (r *room) removalFinder() func(*member) (Removal, bool) {
 		at, ok := r.findEvadedBan(m)
 		return Removal{ID: m.ID, At: at, Banned: true, Local: m.IsRemote()}, ok
 	}
-}
-
-// findEvadedBan returns the ban that would have refused a member's join. Guests who were at a banned address earlier stay.
-func (r *room) findEvadedBan(m *member) (Stamp, bool) {
-	key, ok := banKeyOf(m.User, m.Remote)
-	at := r.banned[key]
-	return at, ok && at != 0 && (m.attends() || !m.isService()) && !m.since.IsZero() && !at.covers(m.since) && !at.covers(m.Joined)
 }

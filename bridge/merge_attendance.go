@@ -70,14 +70,9 @@ func (r *room) adoptDecisions(a, o *Attendance, absent bool) {
 // adoptPrivileges is the part of adoptDecisions for the role and the admission of one person.
 func (r *room) adoptPrivileges(a, o *Attendance) {
 	d, from := &a.Decided, o.Decided
-	key := banKey{user: a.Visitor.User}
-	if key.user == "" {
-		key.from = a.Visitor.From
-	}
 	if d.SentBack.advance(from.SentBack) && d.SentBack > d.Admitted {
-		if a.Admitted = false; len(r.sentToWaiting) < MaxBans {
-			r.sentToWaiting[key] = 0
-		}
+		a.Admitted = false
+		r.setMustWait(a, true)
 	}
 	if a.Grant != o.Grant {
 		return
@@ -85,7 +80,7 @@ func (r *room) adoptPrivileges(a, o *Attendance) {
 	dropped := max(d.Dropped, from.Dropped)
 	if from.Admitted > max(dropped, d.SentBack) && d.Admitted.advance(from.Admitted) {
 		a.Admitted = true
-		delete(r.sentToWaiting, key)
+		r.setMustWait(a, false)
 	}
 	if from.Role > dropped && d.Role.advance(from.Role) {
 		a.Role, a.Added, a.Removed, a.Proven = o.Role, o.Added, o.Removed, o.Proven

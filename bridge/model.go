@@ -127,6 +127,11 @@ type Participant struct {
 	// moderator. A room that a guest has created has no such password. Reading a dial-in PIN, overriding the room's
 	// defined passwords and starting the recorder require it; see Session.Proven.
 	Proven bool
+
+	// NearBan marks a participant who waits because it has the address or the browser of a banned person.
+	NearBan bool
+	// Device is a hash of the room's name and a lasting JoinRequest.Key, for Pseudonym. It may be empty.
+	Device string
 }
 
 // Size limits of data from participants.

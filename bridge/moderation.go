@@ -37,8 +37,10 @@ func (c Mute) apply(r *room, m *member) error {
 
 // isForbidden reports whether the mute would act on another server, which m may not do. A puppet passes every mute on.
 func (c Mute) isForbidden(m, t *member) bool {
-	return m.actsOnlyLocally(t) && !c.Off && (!c.Force || t.Kind != Federated)
+	return m.actsOnlyLocally(t) && !c.Off && (c.onlyAsks() || t.Kind != Federated)
 }
+
+func (c Mute) onlyAsks() bool { return !c.Force && !c.Once }
 
 func (c Mute) applyTo(r *room, m, t *member) {
 	if c.isForbidden(m, t) {
@@ -46,8 +48,10 @@ func (c Mute) applyTo(r *room, m, t *member) {
 	}
 	if c.Force || c.Off {
 		r.forceMute(t, c.Source, c.Track, !c.Off, m.actorID())
+	} else if c.Once {
+		r.muteOnce(t, c.Track, m.actorID())
 	}
-	if !c.Off && (!c.Force || t.Kind == Federated) && !m.actsOnlyLocally(t) {
+	if !c.Off && (c.onlyAsks() || t.Kind == Federated) && !m.actsOnlyLocally(t) {
 		r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: c.Track, Enforced: c.Enforce && c.Track == Audio, Source: c.Source})
 	}
 }
@@ -107,55 +111,20 @@ func (c Kick) apply(r *room, m *member) error {
 			r.remove(o, ByModerator, Errorf(Closed, "you have been removed from the room"))
 		}
 	}
-	if key, ok := banKeyOf(t.User, t.Remote); ok { // also remove the client's hidden memberships
-		r.removeHidden(func(o *member) bool {
-			same, known := banKeyOf(o.User, o.Remote)
-			return known && same == key
-		})
-	}
+	r.removeHidden(func(o *member) bool { return o.observesFor(t) })
 	return nil
+}
+
+// observesFor reports whether a hidden member without a parent may belong to the client of t.
+func (m *member) observesFor(t *member) bool {
+	sameGuest := t.attendance.Visitor.sharesAddress(m.attendance.Visitor) && !t.attendance.hasOtherKey(&m.attendance)
+	return m.parent.IsZero() && m.User == t.User && (m.User != "" || sameGuest)
 }
 
 // alsoRemoves reports whether the kick of t applies to another member. A connection that the person has abandoned by
 // reloading would otherwise let the person return.
 func (c Kick) alsoRemoves(o, t *member) bool {
 	return c.Ban && o.isBannedWith(t) || o.Away && o.attends() && t.attendance.isPerson(&o.attendance)
-}
-
-// isBannedWith reports whether a member is another connection of t's person or account.
-func (m *member) isBannedWith(t *member) bool {
-	return m.attends() && (m.User != "" && m.User == cmp.Or(t.User, t.grant.InvitedGuest()) || t.attendance.sharesRestrictions(&m.attendance))
-}
-
-// banMember prevents a participant from rejoining.
-func (r *room) banMember(t *member) error {
-	keys := allBanKeys(t.Participant)
-	if guest := t.grant.InvitedGuest(); guest != "" && t.User == "" {
-		keys = append(keys, banKey{user: guest})
-	}
-	if len(keys) == 0 {
-		return nil
-	}
-	if _, already := r.banned[keys[0]]; !already && r.bans >= MaxBans {
-		return Errorf(TooMany, "the room has reached its maximum number of bans")
-	} else if !already {
-		r.bans++
-	}
-	defer r.announceRemoteBans(r.hasRemoteBans())
-	for _, key := range keys {
-		r.banned[key] = r.stamp()
-	}
-	return nil
-}
-
-func (LiftBans) apply(r *room, m *member) error {
-	if err := m.checkPermission(Kicking); err != nil {
-		return err
-	}
-	defer r.announceRemoteBans(r.hasRemoteBans())
-	clear(r.banned)
-	r.bans, r.decided.Unbanned = 0, r.stamp()
-	return nil
 }
 
 func (c MoveTo) apply(r *room, m *member) error {

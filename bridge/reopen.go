@@ -11,7 +11,7 @@ func (r *room) restoreState(s State) {
 	e := s.Settings
 	r.version = s.Version + 1<<20 // newer than any version that the previous instance has sent
 	r.created, r.firstJoin, r.locked, r.decided = e.Created, e.Joined, e.Locked, e.Decided
-	r.banned, r.sentToWaiting, r.bans = setOfKeys(e.Banned), setOfKeys(e.Sent), len(e.Banned)
+	r.banned, r.sentToWaiting = setOfKeys(e.Banned), setOfKeys(e.Sent)
 	r.gone, r.priorEnd = s.Gone, s.Room.PreviousEnd
 	r.breakouts = s.Room.Breakouts
 	r.loadAttendances(e.Attendances, e.ForcedMutes)

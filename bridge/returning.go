@@ -1,26 +1,57 @@
 package bridge
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
 )
 
 // This file applies a person's attendance to a member that joins (DECISIONS.md 5).
 
+// earlier is an attendance that may belong to the person of a joining member. It is valid until room.absent changes.
+type earlier struct {
+	*Attendance
+	match  match
+	absent bool
+}
+
+func (o earlier) passesPrivilegesTo(a *Attendance) bool {
+	return o.match == samePerson && o.Grant == a.Grant
+}
+
+// findEarlier returns the attendances from which a inherits, in the order of eachAttendance.
+func (r *room) findEarlier(a *Attendance) (found []earlier) {
+	for _, isNew := range [...]bool{false, true} {
+		r.eachAttendance(func(o *Attendance, m *member) {
+			if o == a || isNew && m != nil && !m.Away {
+				return
+			}
+			if how := o.compare(a, isNew); how != otherPerson {
+				found = append(found, earlier{o, how, m == nil})
+			}
+		})
+		if len(found) > 0 {
+			break
+		}
+	}
+	return found
+}
+
 // restorePrivileges gives a joining member the admission and the role that its person had under the same grant, and
-// reports whether there is such a person. It does not change the room, because the join can still fail.
-func (r *room) restorePrivileges(m *member) (returns bool) {
+// reports whether there is such a person.
+func (m *member) restorePrivileges(past []earlier) (returns bool) {
 	a := &m.attendance
 	var was *Attendance
-	r.eachAttendance(func(o *Attendance, _ *member) {
-		if o.sharesPrivileges(a) {
-			was = o
+	for _, o := range past {
+		if o.passesPrivilegesTo(a) {
+			was, a.Admitted = o.Attendance, a.Admitted || o.isAdmitted()
 		}
-	})
+	}
 	if was == nil {
 		return false
 	}
-	a.Admitted, a.Decided = was.Admitted, was.Decided
+	a.Decided, a.Visitor.Name = was.Decided, cmp.Or(a.Visitor.Name, was.Visitor.Name)
 	if was.Base == a.Base && m.attends() { // otherwise the new credential decides
 		a.Role, a.Added, a.Removed = was.Role, was.Added, was.Removed
 		a.Proven = a.Proven || was.Proven && was.Role == Moderator
@@ -50,27 +81,21 @@ func (m *member) roleLimit() Role {
 	return Moderator
 }
 
-// inherit adds the restrictions and the consent of the attendances that resemble a to it, and returns the breakout group
-// of the latest one. A verified moderator inherits a demotion only from its own person, and not from a namesake.
-func (r *room) inherit(a *Attendance, verified bool) (group GroupID) {
+// inherit adds the restrictions and the consent of earlier attendances, and returns the breakout group of the latest
+// one. A verified moderator inherits a demotion only from its own person, and not from a namesake.
+func (a *Attendance) inherit(past []earlier, groups *Breakouts, verified bool) (group GroupID) {
 	certain := false
-	r.eachAttendance(func(o *Attendance, m *member) {
-		if m == nil && o.Consent == ConsentNo && o.Visitor.sameNamelessGuest(a.Visitor) {
-			a.Consent = ConsentNo
-		}
-		if o == a || !o.resembles(a) {
-			return
-		}
-		same := o.isPerson(a)
+	for _, o := range past {
+		same := o.match == samePerson
 		if same || !certain {
-			group, certain = r.breakouts.GroupOf(o.Visitor.ID), same
+			group, certain = groups.GroupOf(o.Visitor.ID), same
 		}
-		a.addRestrictions(o, verified && !same)
+		a.addRestrictions(o.Attendance, verified && !same)
 		if same && a.Consent == ConsentUnknown {
 			a.Consent = o.Consent
 			a.Decided.Consent.advance(o.Decided.Consent)
 		}
-	})
+	}
 	return group
 }
 
@@ -90,9 +115,8 @@ func (a *Attendance) addRestrictions(o *Attendance, verified bool) {
 	}
 }
 
-// restoreRestrictions applies the rest of a person's attendance to a member that has passed all checks. The member
-// takes over from the person's absent attendances.
-func (r *room) restoreRestrictions(m *member, p admission, returns bool) (group GroupID) {
+// restoreRestrictions applies the rest of a person's attendance to a member that has passed all checks.
+func (r *room) restoreRestrictions(m *member, p admission, past []earlier) (group GroupID) {
 	a := &m.attendance
 	if !m.attends() || r.spec.Parent != "" {
 		if old := r.members[m.ID]; old != nil {
@@ -100,7 +124,7 @@ func (r *room) restoreRestrictions(m *member, p admission, returns bool) (group 
 		}
 		return GroupID{}
 	}
-	group = r.inherit(a, p.isVerified())
+	group = a.inherit(past, r.breakouts, p.isVerified())
 	if a.Role != NoRole && a.Role < m.Role {
 		m.Role, m.Can = m.attendedRole()
 	}
@@ -108,39 +132,43 @@ func (r *room) restoreRestrictions(m *member, p admission, returns bool) (group 
 	if m.Kind.Hidden() {
 		return group
 	}
-	if a.Mutes == 0 && !returns && !p.isVerified() {
-		a.Mutes = r.takeMutesByAddress(a.Visitor)
-	}
 	a.Admitted = !m.waiting
 	return group
 }
 
-// takeOverAbsent deletes the absent attendances that a member continues. One that merely resembles the member stays for
-// a client that can prove it, but no longer matches by address.
-func (r *room) takeOverAbsent(m *member) {
+// takeOverAbsent deletes the absent attendances that a member continues. Any other stays for a client that can prove it,
+// but no longer matches by address.
+func (r *room) takeOverAbsent(m *member, past []earlier) {
 	if m.Kind.Hidden() {
 		return
 	}
-	r.absent = slices.DeleteFunc(r.absent, func(o Attendance) bool { return o.sharesPrivileges(&m.attendance) || o.Visitor.ID == m.ID })
-	for i := range r.absent {
-		if o := &r.absent[i]; o.resembles(&m.attendance) {
+	continued := map[ParticipantID]bool{}
+	for _, o := range past {
+		if o.absent {
 			o.Visitor.From = netip.Prefix{}
+			continued[o.Visitor.ID] = o.passesPrivilegesTo(&m.attendance)
 		}
 	}
+	r.absent = slices.DeleteFunc(r.absent, func(o Attendance) bool { return continued[o.Visitor.ID] })
 }
 
 // recognizeByName applies a guest's attendance when the guest first gives a name. Clients of some dialects do that only
 // after joining.
-func (r *room) recognizeByName(m *member) {
+func (r *room) recognizeByName(m *member, first bool) {
 	a := &m.attendance
-	named := a.Visitor.Name != ""
+	expected := a.Visitor.Name
 	a.Visitor.Name = m.Name
 	r.markDirtySoon()
-	if named || m.User != "" || !m.attends() {
+	if !first || m.User != "" || !m.attends() {
 		return
 	}
-	group := r.inherit(a, m.Proven)
-	r.takeOverAbsent(m)
+	if expected != "" && !strings.EqualFold(expected, m.Name) {
+		r.treatAsNewcomer(m)
+		return
+	}
+	past := r.findEarlier(a)
+	group := a.inherit(past, r.breakouts, m.Proven)
+	r.takeOverAbsent(m, past)
 	r.applyMutes(m, ParticipantID{})
 	r.setConsent(m, a.Consent, ParticipantID{})
 	role, can := m.attendedRole()
@@ -149,5 +177,23 @@ func (r *room) recognizeByName(m *member) {
 	}
 	if r.breakouts.GroupOf(m.ID).IsZero() && m.checkMovable() == nil && !m.choosesGroup() {
 		r.assign(m.ID, group, ParticipantID{})
+	}
+}
+
+// treatAsNewcomer withdraws the privileges and the consent that a guest has inherited from another user of its browser.
+func (r *room) treatAsNewcomer(m *member) {
+	a := &m.attendance
+	if a.Role > a.Base {
+		a.Role = NoRole
+	}
+	role := cmp.Or(a.Role, a.Base)
+	a.Added = 0
+	r.setPermissions(m, role, m.Can&(role.Permissions()|m.extra), ParticipantID{})
+	if m.Consent == ConsentYes {
+		r.setConsent(m, ConsentUnknown, ParticipantID{})
+	}
+	if m.readmitted && (r.locked || r.spec.WaitingRoom) {
+		a.Admitted = false
+		r.sendToWaiting(m)
 	}
 }

@@ -36,11 +36,10 @@ type room struct {
 	catchUp         CatchUpLimit
 	origin, chatSeq uint64     // Said.Origin and the last Said.Seq of this instance
 	gone            []Departed // shared with snapshots; existing elements are never modified
-	banned          map[banKey]Stamp
-	bans            int              // number of banned participants; each may have several keys
-	sentToWaiting   map[banKey]Stamp // participants moved to the waiting room; they wait again when they rejoin
-	inside          int              // members that are neither hidden nor waiting
-	waiting         int              // members in the waiting room
+	banned          banList
+	sentToWaiting   banList // participants moved to the waiting room; they wait again when they rejoin
+	inside          int     // members that are neither hidden nor waiting
+	waiting         int     // members in the waiting room
 
 	creator   Creator // see Spec.chargedTo; never changes
 	memory    *Quota  // see LocalConfig.Memory
@@ -84,6 +83,7 @@ type member struct {
 	extra      Permissions // permissions that the gate granted in addition to any role
 	waiting    bool        // in the waiting room
 	admitted   bool        // may Enter
+	readmitted bool        // has joined under an earlier admission
 	grant      Grant
 	attendance Attendance
 	answers    int // changes of consent
@@ -312,6 +312,7 @@ type deadlines struct {
 	rejoin    time.Time // the end of the wait for room.rejoining
 	recorders time.Time // the end of the wait for a recorder after a failover
 	absent    time.Time // when the attendances of the empty room end
+	admission time.Time // when the next admission of an absent person ends
 	arrivals  time.Time // when to replicate and store the attendances of new members
 	armed     time.Time // the time that the loop's timer is set to
 }

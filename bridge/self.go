@@ -15,9 +15,10 @@ func (c Rename) apply(r *room, m *member) error {
 		return err
 	}
 	if name := SingleLine(c.Name); m.Name != name {
+		first := m.Name == ""
 		m.Name = name
 		r.announceChange(m, NameChanged, m.actorID())
-		r.recognizeByName(m)
+		r.recognizeByName(m, first)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ type Host interface {
 	// List returns all rooms except unlisted ones, sorted by id.
 	List(ctx context.Context) ([]Info, error)
 	// Join joins a room. Its errors, in order of precedence, are NotFound, Banned, WrongSecret, Unauthenticated (a
-	// required secret is missing), RoomLocked and RoomFull.
+	// required secret is missing), RoomLocked and RoomFull. A ban of only the address is checked after the secret.
 	Join(ctx context.Context, req JoinRequest) (*Session, error)
 	// Resume resumes a detached session. It returns NotFound if the session no longer exists.
 	Resume(ctx context.Context, token ResumeToken) (*Session, error)
@@ -56,6 +56,13 @@ func (s *Session) Leave(ctx context.Context, why Reason) error {
 		return nil
 	}
 	return s.state.leave(ctx, why)
+}
+
+// EndAdmission sends that command, before Leave. If it fails, the admission ends as after a lost connection.
+func (s *Session) EndAdmission(ctx context.Context, c EndAdmission) {
+	if s.state.heldBy(s) {
+		_ = s.Do(ctx, c)
+	}
 }
 
 // Connect creates a peer for this session. The peer receives only the streams that the participant may publish,

@@ -52,8 +52,8 @@ func (l sessionLink) routeCommand(ctx context.Context, c Command) error {
 		return err
 	}
 	err := home.Do(ctx, c)
-	if mute, ok := c.(Mute); ok && err == nil && group != nil && (mute.Force || mute.Off) {
-		// A forced mute that is lifted immediately is over before the target's session passes it on to the group.
+	if mute, ok := c.(Mute); ok && err == nil && group != nil && (mute.Force || mute.Off || mute.Once) {
+		// The group has the target's streams, and the target's session passes only lasting mutes on to it.
 		_ = group.Do(ctx, c) // fails if a target is in another room
 	}
 	return err
@@ -62,7 +62,7 @@ func (l sessionLink) routeCommand(ctx context.Context, c Command) error {
 // concernsMeeting reports whether a command that is sent from a breakout group goes to the main room.
 func concernsMeeting(c Command) bool {
 	switch c.(type) {
-	case Enter, Rename, SetAttrs, Mute, SetRole, Permit, Amend, Kick, LiftBans, Admit, SendToWaiting, MoveTo, Transfer,
+	case Enter, EndAdmission, Rename, SetAttrs, Mute, SetRole, Permit, Amend, Kick, LiftBans, Admit, SendToWaiting, MoveTo, Transfer,
 		Lock, SetSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, SetMax, CloseRoom,
 		OpenBreakouts, AssignGroup, CloseBreakouts, MessageBreakouts:
 		return true

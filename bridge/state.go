@@ -27,7 +27,7 @@ type ReplicatedSettings struct {
 
 func (ReplicatedSettings) key() string { return "estate" }
 
-// Ban identifies a banned person: by user, or a guest by address.
+// Ban is one piece of evidence of a banned person: an address, or an account, an invitee or a secret as User.
 type Ban struct {
 	User UserID       `json:"user,omitempty"`
 	From netip.Prefix `json:"from,omitzero"`
@@ -104,7 +104,7 @@ func (r *room) replicatedSettings() ReplicatedSettings {
 }
 
 // listKeys converts a set of ban keys to a sorted list.
-func listKeys(keys map[banKey]Stamp) []Ban {
+func listKeys(keys banList) []Ban {
 	var all []Ban
 	for k, at := range keys {
 		all = append(all, Ban{User: k.user, From: k.from, At: at})
@@ -116,11 +116,12 @@ func listKeys(keys map[banKey]Stamp) []Ban {
 }
 
 // setOfKeys is the inverse of listKeys.
-func setOfKeys(all []Ban) map[banKey]Stamp {
-	keys := make(map[banKey]Stamp, len(all))
+func setOfKeys(all []Ban) banList {
+	keys := make(banList, len(all))
 	for _, b := range all {
 		keys[banKey{user: b.User, from: b.From}] = b.At
 	}
+	delete(keys, banKey{}) // it would match all missing evidence
 	return keys
 }
 

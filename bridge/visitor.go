@@ -16,17 +16,20 @@ func visitorOf(p Participant) Visitor {
 	return Visitor{ID: p.ID, User: p.User, From: key.from, Name: p.Name, Dialect: p.Dialect}
 }
 
-func (v Visitor) sameAccount(o Visitor) bool { return v.ID == o.ID || v.User != "" && v.User == o.User }
+// mayReturnAs compares a visitor whose attendance has no better evidence with a client that may have no name yet.
+func (v Visitor) mayReturnAs(o Visitor) bool {
+	if v.ID == o.ID || v.User != "" {
+		return v.User == o.User
+	}
+	return v.sharesAddress(o) && v.Dialect == o.Dialect && (o.Name == "" || v.Name == o.Name)
+}
 
 // sharesAddress reports whether a guest connects from the visitor's address.
 func (v Visitor) sharesAddress(guest Visitor) bool {
 	return guest.User == "" && v.From.IsValid() && v.From == guest.From
 }
 
-func (v Visitor) sameNamedGuest(guest Visitor) bool {
-	return v.sharesAddress(guest) && v.Name != "" && v.Name == guest.Name
-}
-
-func (v Visitor) sameNamelessGuest(guest Visitor) bool {
-	return v.sharesAddress(guest) && v.Name == "" && guest.Name == "" && v.Dialect == guest.Dialect
+// isNamesake reports whether a guest has the visitor's address and name. Without a name, the dialect must match.
+func (v Visitor) isNamesake(guest Visitor) bool {
+	return v.sharesAddress(guest) && v.Name == guest.Name && (v.Name != "" || v.Dialect == guest.Dialect)
 }

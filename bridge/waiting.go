@@ -19,23 +19,32 @@ func (r *room) syncWaitingList(m *member, had Permissions) {
 	}
 }
 
-// setMustWait records whether a participant must wait again when it rejoins.
-func (r *room) setMustWait(m *member, on bool) {
-	key, ok := banKeyOf(m.User, m.Remote)
-	if _, sent := r.sentToWaiting[key]; !ok || sent == on || on && len(r.sentToWaiting) >= MaxBans {
-		return
+// mustWait reports whether a participant was moved to the waiting room and has not been admitted since. Leaving
+// and rejoining does not bypass that.
+func (r *room) mustWait(m *member) bool {
+	scope, _ := r.sentToWaiting.find(m.attendance.identity())
+	return scope != notBanned
+}
+
+// setMustWait records whether a person must wait again when it rejoins.
+func (r *room) setMustWait(a *Attendance, on bool) {
+	r.markDirty()
+	who := a.identity()
+	if who.account != "" || on && !who.isAnonymous() {
+		who.address = banKey{}
 	}
 	if on {
-		r.sentToWaiting[key] = 0
-	} else {
+		r.sentToWaiting.add(who, a.Decided.SentBack)
+		return
+	}
+	for _, key := range who.keys() {
 		delete(r.sentToWaiting, key)
 	}
-	r.markDirty()
 }
 
 // admitWaiting allows a waiting member, and the other connections of its person, to Enter.
 func (r *room) admitWaiting(m *member) {
-	r.setMustWait(m, false)
+	r.setMustWait(&m.attendance, false)
 	at := r.stamp()
 	r.changePerson(m, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
 		if a.Admitted, a.Decided.Admitted = true, at; o != nil {
@@ -63,7 +72,7 @@ func (c Enter) apply(r *room, m *member) error {
 	}
 	m.Joined = r.uniqueJoinTime(time.Now())
 	r.noteJoin(m)
-	m.waiting, m.admitted = false, false
+	m.waiting, m.admitted, m.NearBan = false, false, false
 	r.waiting--
 	r.inside++
 	r.unsaved = r.unsaved || r.locked
@@ -126,7 +135,7 @@ func (r *room) sendToWaiting(t *member) {
 		return
 	case t.waiting:
 		t.admitted = false
-		r.setMustWait(t, true)
+		r.setMustWait(&t.attendance, true)
 		r.sendTo(t, Knocked{P: t.Participant})
 		r.announceWaiting(t, false)
 		return
@@ -140,7 +149,7 @@ func (r *room) sendToWaiting(t *member) {
 	t.waiting = true
 	r.unsaved = r.unsaved || r.locked
 	r.waiting++
-	r.setMustWait(t, true)
+	r.setMustWait(&t.attendance, true)
 	r.removeHidden(func(o *member) bool { return o.parent == t.ID })
 	r.announceDeparture(t, false, ByModerator)
 	t.Participant = withoutGroup(t.Participant)
@@ -166,7 +175,8 @@ func (c SetWaitingRoom) apply(r *room, m *member) error {
 func (r *room) applyWaitingRoom() {
 	clear(r.sentToWaiting)
 	for _, o := range slices.Clone(r.order) {
-		if !r.spec.WaitingRoom && o.waiting && !o.admitted {
+		knocks := o.waiting && !o.admitted
+		if knocks && !r.spec.WaitingRoom && !o.attendance.mayBeBanned() {
 			r.admitWaiting(o)
 		}
 	}

@@ -313,6 +313,7 @@ func (v *View) Diff(fresh bridge.Snapshot) error {
 		}
 	}
 	compare("waiting", v.Waiting, fresh.Waiting)
+	fresh.Self.Device = v.Self.Device // it differs between rooms, and no client is sent it
 	compare("self", v.Self, fresh.Self)
 	if v.Waiting || fresh.Waiting {
 		return errors.Join(wrong...)

@@ -64,14 +64,15 @@ type Invites interface {
 
 // Grant returns the grant that an active invite yields.
 func (i Invite) Grant() bridge.Grant {
-	issued := i.Created
-	if i.Code.Derived() { // an invitee who is invited again gets the same code
-		issued = i.Updated
-	}
-	return bridge.Grant{
+	g := bridge.Grant{
 		ID: GrantIDOf(bridge.GrantInvitation, bridge.Secret(i.Code.String())), Kind: bridge.GrantInvitation,
-		Room: i.Room, Issuer: i.Creator.Issuer(), Issued: issued, Expires: i.Expires,
+		Room: i.Room, Issuer: i.Creator.Issuer(), Issued: i.Created, Expires: i.Expires,
 	}
+	if i.Code.Derived() {
+		g.Invitee = g.InvitedGuest()
+		g.Issued = i.Updated // an invitee who is invited again gets the same code
+	}
+	return g
 }
 
 // GrantIDOf derives the id of a grant from its secret, which must be too long to guess.

@@ -286,6 +286,32 @@ func TestShapes(t *testing.T) {
 	}
 }
 
+// TestReleasedFieldNumbers detects the changes that -update would hide.
+func TestReleasedFieldNumbers(t *testing.T) {
+	fieldsOf := func(path string) (all []string) {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			name, fields, _ := strings.Cut(strings.TrimSpace(line), ": ")
+			for field := range strings.SplitSeq(fields, ", ") {
+				if field != "" {
+					all = append(all, name+" "+field)
+				}
+			}
+		}
+		return all
+	}
+	reserved := []string{"bridge.Attendance 12 PassedOn bool"}
+	current := append(fieldsOf("testdata/shapes.txt"), reserved...)
+	for _, field := range fieldsOf("testdata/shapes-4e2bb01.txt") {
+		if !slices.Contains(current, field) {
+			t.Errorf("a released field has changed: %s", field)
+		}
+	}
+}
+
 func shapes(t reflect.Type, seen map[reflect.Type]bool, lines *[]string) {
 	if t.Kind() == reflect.Slice || t.Kind() == reflect.Pointer || t.Kind() == reflect.Map {
 		if t.Kind() == reflect.Map {

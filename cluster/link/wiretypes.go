@@ -65,6 +65,7 @@ func messages() map[string]any {
 func commands() map[string]any {
 	return map[string]any{
 		"Enter":            bridge.Enter{},
+		"EndAdmission":     bridge.EndAdmission{},
 		"Rename":           bridge.Rename{},
 		"SetAttrs":         bridge.SetAttrs{},
 		"RaiseHand":        bridge.RaiseHand{},

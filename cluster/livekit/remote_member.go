@@ -125,6 +125,9 @@ func (r *roster) leave(m *remoteMember, why bridge.Reason) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), commandTimeout)
 	defer cancel()
+	if why == bridge.ByWish { // the server reports a reload in the same way
+		m.session.EndAdmission(ctx, bridge.EndAdmission{MayReload: true})
+	}
 	if err := m.session.Leave(ctx, why); err != nil {
 		r.log.Debug("could not remove a LiveKit participant from the local room", "participant", m.id.String(), "err", err)
 	}

@@ -217,6 +217,9 @@ func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody
 
 // leave handles CONFERENCE_LEAVE_request (PROTOCOL.md 4.6). The connection may join again.
 func (h *connHandler) leave(ctx context.Context, _ message) (result, error) {
+	if h.membership != nil {
+		h.membership.session.EndAdmission(ctx, bridge.EndAdmission{})
+	}
 	return result{}, h.leaveRoom(ctx, bridge.ByWish)
 }
 

@@ -78,7 +78,11 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 	if e.Gone {
 		return nil
 	}
-	return ms.sendNote(ms.me, nameForNote(e.P.Name)+" is waiting to be admitted")
+	text := nameForNote(e.P.Name) + " is waiting to be admitted"
+	if e.P.NearBan {
+		text += ", from the same network or browser as a banned participant"
+	}
+	return ms.sendNote(ms.me, text)
 }
 
 func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {

@@ -8,6 +8,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
+	"dragoman/dialects/internal/mailed"
 )
 
 // joiner is the verified identity of a join, and the password that the client has presented.
@@ -86,6 +87,9 @@ func (srv *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w adm
 		return w, err
 	}
 	w = admission{room: id, invited: c.invites(j.account), grant: c.grantOf(j), password: j.password, passwordRole: bridge.Speaker}
+	if w.invited {
+		w.grant.Invitee = mailed.Invitee(srv.env.IDs, id, j.account.Mail)
+	}
 	switch {
 	case c.hasEnded(time.Now()):
 		return w, fail(rose.ConferenceEnded, "the conference was cancelled or has ended")

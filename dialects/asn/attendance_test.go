@@ -91,7 +91,7 @@ func TestWaitingRoom(t *testing.T) {
 			t.Errorf("the token of an ended party gives %d", n)
 		}
 		gus.call(rose.OpJoinConference, joinArgument("Gus"), &gus.me)
-		expect(gus, "Mo")
+		expect(gus, marker) // leaving has ended the admission
 	})
 }
 

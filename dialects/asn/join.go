@@ -244,6 +244,7 @@ func (ms *membership) keepAlive(context.Context, *rose.ConferenceKeepAliveArgume
 
 // leaveConference handles asnLeaveConference.
 func (ms *membership) leaveConference(ctx context.Context, _ *rose.LeaveConferenceArgument) (*rose.LeaveConferenceResult, error) {
+	ms.session.EndAdmission(ctx, bridge.EndAdmission{})
 	err := ms.session.Leave(ctx, bridge.ByWish)
 	ms.end(ctx)
 	return new(rose.LeaveConferenceResult), err

@@ -63,6 +63,10 @@ func (h *connHandler) changesRoomsItself(q join) bool {
 // error that ended the connection.
 func (ms *membership) holdForSwitch(ctx context.Context, cause error) {
 	maySwitch := ms.breakout.shown && (ms.room.Breakouts.IsOpen() || !ms.handler.claims.Group.IsZero())
+	if c, ok := errors.AsType[*websocket.CloseError](cause); ok && c.Code == websocket.CloseNormalClosure {
+		ms.session.EndAdmission(ctx, bridge.EndAdmission{MayReload: maySwitch}) // the protocol has no request to leave
+		ms.handler.claims.Admitted = ms.handler.claims.Admitted && maySwitch
+	}
 	if !maySwitch || !errors.Is(cause, dialects.ErrGone) {
 		return
 	}

@@ -102,7 +102,7 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 		Room: c.Room, ID: c.ID, User: c.User, Name: name, Kind: bridge.Guest, Dialect: Name,
 		Shows: bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsWaiting | bridge.ShowsRecording,
 		Attrs: map[string]string{}, Secret: bridge.Secret(c.Secret),
-		Grant: h.server.grantOf(ctx, c), Key: bridge.Secret(c.Key),
+		Grant: h.server.grantOf(ctx, c), Key: bridge.Secret(c.Key), TemporaryKey: strings.HasPrefix(c.Key, issuedKeyPrefix),
 	}
 	for k, v := range map[string]string{
 		attrAvatar: c.Avatar, bridge.AttrGroups: strings.Join(c.Groups, "\n"),

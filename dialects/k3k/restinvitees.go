@@ -72,6 +72,9 @@ func (srv *server) roleIn(ctx context.Context, who persist.Account, room persist
 			role, g = has, a.Grant(e.Meeting)
 		}
 	}
+	if role != bridge.NoRole && who.MailVerified {
+		g.Invitee = mailed.Invitee(srv.env.IDs, room.Spec.ID, who.Mail)
+	}
 	return role, g, err
 }
 

@@ -18,6 +18,9 @@ const (
 	longestKey  = 256
 )
 
+// issuedKeyPrefix starts the key of a client that has sent none. It lasts only as long as the resumption token.
+const issuedKeyPrefix = "issued:"
+
 // returnFields are the body fields with which a client proves that it has been in the meeting.
 type returnFields struct {
 	Resumption string `json:"resumption"`
@@ -47,7 +50,7 @@ func (srv *server) recognize(ctx context.Context, c *ticketClaims, q returnField
 	if c.Key = q.Key; was != nil {
 		c.resume(was)
 	}
-	c.Key = cmp.Or(c.Key, rand.Text())
+	c.Key = cmp.Or(c.Key, issuedKeyPrefix+rand.Text())
 	return was, err
 }
 

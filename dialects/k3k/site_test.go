@@ -109,7 +109,7 @@ func (s *site) connect(a attempt, name string) (*tab, string) {
 // admits joins, and checks that join_success contains the texts.
 func (s *site) admits(a attempt, texts ...string) *tab {
 	s.t.Helper()
-	c, got := s.connect(a, bridge.NewUUID().String()) // no client is recognized by its name
+	c, got := s.connect(a, "Alex") // all are namesakes, so the name identifies no client
 	s.contains(got, append(texts, "join_success")...)
 	return c
 }

@@ -23,6 +23,7 @@ type membership struct {
 	sessions        []*mediaSession
 	reads           bool   // also kept for reading the message log
 	stays           bool   // a listener that is kept without sessions, because it would lose its breakout group
+	hangsUp         bool   // the client has destroyed a session that publishes
 	transferred     bool   // moved to another room than a breakout group
 	cancelReadTimer func() // cancels the timer that ends reads; may be nil
 
@@ -152,6 +153,9 @@ func (ms *membership) leaveIfUnused(ctx context.Context) {
 		ms.cancelReadTimer()
 	}
 	ms.handler.memberships = slices.DeleteFunc(ms.handler.memberships, func(o *membership) bool { return o == ms })
+	if ms.hangsUp {
+		ms.session.EndAdmission(ctx, bridge.EndAdmission{MayReload: true}) // the client may only replace its session
+	}
 	ms.handler.leave(ctx, ms.session)
 	_ = ms.handler.moveWatch(ctx, ms.room) // the read loop detects a closed socket
 }

@@ -94,6 +94,9 @@ func (m *mediaSession) destroy(_ context.Context, q *request) (any, error) {
 		})
 		return nil, nil
 	}
+	if m.membership != nil && m.published {
+		m.membership.hangsUp = true
+	}
 	q.after(func(ctx context.Context) error { return m.end(ctx, userStop) })
 	return nil, nil
 }

@@ -77,6 +77,9 @@ func (c *call) run(ctx context.Context) {
 	if c.session != nil {
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 		defer cancel()
+		if c.why == endedByCaller {
+			c.session.EndAdmission(leaving, bridge.EndAdmission{})
+		}
 		_ = c.session.Leave(leaving, c.leaveReason(ctx)) // the peer is closed even if the room is unreachable
 	}
 	c.server.count.calls.Add(-1)

@@ -3,6 +3,7 @@ package spreed
 import (
 	"crypto/rand"
 	"net/http"
+	"strings"
 
 	"dragoman/bridge"
 )
@@ -26,3 +27,5 @@ func (s *server) attendanceKey(r *http.Request) (bridge.Secret, http.Header) {
 	}
 	return bridge.Secret(c.Value), http.Header{"Set-Cookie": {c.String()}}
 }
+
+func isBrowser(r *http.Request) bool { return strings.HasPrefix(r.UserAgent(), "Mozilla/") }

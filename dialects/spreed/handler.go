@@ -21,12 +21,15 @@ type connHandler struct {
 	conn   *dialects.Conn
 	closed bool // the connection has closed
 
-	me           bridge.ParticipantID
-	id           string        // the Id that clients see
-	user         string        // empty for an anonymous session
-	loggedIn     time.Time     // when the user authenticated
-	key          bridge.Secret // see attendanceKey
-	hasCode      bool          // the client has presented an access code
+	me       bridge.ParticipantID
+	id       string        // the Id that clients see
+	user     string        // empty for an anonymous session
+	loggedIn time.Time     // when the user authenticated
+	key      bridge.Secret // see attendanceKey
+
+	keyIsTemporary bool // the client may not store cookies
+
+	hasCode      bool // the client has presented an access code
 	nonce        nonce
 	ua           string
 	rev          uint64

@@ -80,6 +80,7 @@ func (h *connHandler) leaveRoom(ctx context.Context) error {
 	at := h.meeting
 	h.meeting = nil
 	at.calls.close(ctx)
+	at.session.EndAdmission(ctx, bridge.EndAdmission{})
 	return h.ignoreRefusal(h.conn.Leave(ctx, at.session, bridge.ByWish))
 }
 
@@ -174,7 +175,7 @@ func (h *connHandler) recheckSecret(ctx context.Context, t joinAttempt) *wire.Er
 // trySecret checks a room secret by briefly joining as a hidden participant.
 func (h *connHandler) trySecret(ctx context.Context, room bridge.RoomID, secret bridge.Secret) error {
 	x, err := h.env.Host.Join(ctx, bridge.JoinRequest{
-		Room: room, Kind: bridge.Service, Dialect: Name, User: h.userID(), Remote: h.conn.Remote, Secret: secret,
+		Room: room, Kind: bridge.Service, Dialect: Name, User: h.userID(), Remote: h.conn.Remote, Secret: secret, Key: h.key,
 		Grant: bridge.Grant{ServerSecret: secret == h.defaultSecret()},
 	})
 	switch bridge.CodeOf(err) {
@@ -222,7 +223,7 @@ func (h *connHandler) joinRequest(t joinAttempt, g bridge.Principal) bridge.Join
 	maps.DeleteFunc(attrs, func(_, v string) bool { return v == "" })
 	req := bridge.JoinRequest{
 		Room: t.room, ID: h.me, User: h.userID(), Name: h.name(), Kind: bridge.Guest,
-		Dialect: Name, Shows: shows, Attrs: attrs, Secret: t.secret, Key: h.key,
+		Dialect: Name, Shows: shows, Attrs: attrs, Secret: t.secret, Key: h.key, TemporaryKey: h.keyIsTemporary,
 		Grant: bridge.Grant{Role: g.Role, Add: g.Add},
 	}
 	if h.cfg.Notes {

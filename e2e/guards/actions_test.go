@@ -257,5 +257,6 @@ var byServer = map[string]string{
 	"ReportGroup":       "the session sends it when it has moved",
 	"ReportMoveFailure": "the session sends it when it cannot move",
 	"SyncGroup":         "the session sends it to its breakout group",
+	"EndAdmission":      "it only gives up the sender's admission",
 	"Touch":             "it keeps an empty room open for hidden participants",
 }

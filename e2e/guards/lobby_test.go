@@ -16,7 +16,7 @@ import (
 func TestLobbyGuards(t *testing.T) {
 	const own = "only affects the sender's peer connection"
 	l := &dialectTable{name: lobby.Name, enter: lobbyEnter, react: lobbyReact, routes: lobbyRoutes(), idle: map[string]string{
-		"join": "joins the room", "ping": "keeps the connection", "unpublish": own, "candidate": own, "answer": own, "watch": own,
+		"join": "joins the room", "leave": "leaves the room", "ping": "keeps the connection", "unpublish": own, "candidate": own, "answer": own, "watch": own,
 		"dialIn": "only reads; TestModeratorsOnly checks the role", "liftBans": "TestModeratorsOnly checks the role",
 		"assign": "TestModeratorsOnly checks the role", "visit": "TestVisitingGroups checks it",
 	}}
@@ -39,8 +39,11 @@ func (n *node) lobbyHandler() http.Handler {
 func lobbyEnter(p *person) {
 	p.dial("/meeting", nil)
 	p.vars["room"], p.vars["name"], p.vars["secret"], p.vars["visit"] = string(p.s.room), p.name, p.secret, rand.Text()
+	if p.vars["key"] == "" || p.guest { // the page stores its key; "as a guest" stands for a private window
+		p.vars["key"] = rand.Text()
+	}
 	p.vars["winnie"], p.vars["camera"] = p.s.winnie.id().String(), p.s.camera.String()
-	p.send(`{"type":"join","room":"$room","name":"$name","password":"$secret","key":"$visit","visit":"$visit"}`)
+	p.send(`{"type":"join","room":"$room","name":"$name","password":"$secret","key":"$key","visit":"$visit"}`)
 }
 
 var lobbyOffer = regexp.MustCompile(`"type":"offer".*"peer":"([^"]+)","sdp":"([^"]+)"`)

@@ -197,7 +197,7 @@ function row(room, p) {
       }),
       p.kind === "federated" ? null : el("button", {
         type: "button", className: "danger", textContent: "Ban",
-        onclick: () => confirm(`Ban ${p.name || "this participant"} from ${room.id}? The ban also applies to guests from the same address.`)
+        onclick: () => confirm(`Ban ${p.name || "this participant"} from ${room.id}? The ban also applies to unknown guests from the same address.`)
           && act("POST", inRoom(room.id, "/kick"), { participant: p.id, ban: true }).then(() => room.hidden && loadHidden(room)),
       })));
 }

@@ -20,6 +20,14 @@ func Code(ids dialects.IDs, room bridge.RoomID, address string) persist.InviteCo
 	return persist.DerivedInviteCode([16]byte(ids.Key("mailed-invite\x00" + string(room) + "\x00" + strings.ToLower(address))))
 }
 
+// Invitee returns the bridge.Grant.Invitee of the link in the mails to an address, or "" without an address.
+func Invitee(ids dialects.IDs, room bridge.RoomID, address string) bridge.UserID {
+	if address == "" {
+		return ""
+	}
+	return persist.Invite{Code: Code(ids, room, address)}.Grant().Invitee
+}
+
 // Withdraw revokes the credentials of the attendees in before that a meeting no longer has: their invitations, their
 // personal PINs, the links in their mails, and the invites that they have created.
 func Withdraw(ctx context.Context, env dialects.Env, m persist.Meeting, before []persist.Attendee) error {

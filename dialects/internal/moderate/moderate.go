@@ -9,18 +9,13 @@ import (
 	"dragoman/dialects"
 )
 
-// MuteOnce mutes a microphone so that its owner can unmute it: the room applies a forced mute and lifts it. It skips the
-// dialects whose clients cannot signal an unmute, because lifting makes those audible. They need bridge.Mute.Enforce.
+// MuteOnce mutes one connection's microphone so that its user can unmute it. It skips the dialects whose clients cannot
+// signal an unmute. They need bridge.Mute.Enforce.
 func MuteOnce(ctx context.Context, s *bridge.Session, target bridge.ParticipantID, dialect string) error {
 	if dialect == "ahoy" || dialect == "spreed" || dialect == "whip" {
 		return nil
 	}
-	for _, off := range []bool{false, true} {
-		if err := s.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{target}, Track: bridge.Audio, Force: !off, Off: off}); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{target}, Track: bridge.Audio, Once: true})
 }
 
 // StopRecordings stops all recordings of a session's room. The caller checks the permission.

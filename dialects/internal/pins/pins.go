@@ -233,7 +233,7 @@ func userOf(ctx context.Context, env dialects.Env, room bridge.RoomID, a persist
 	}
 	account, err := env.Store.Accounts().ByMail(ctx, a.Mail)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		return persist.Invite{Code: mailed.Code(env.IDs, room, a.Mail)}.Grant().InvitedGuest(), nil
+		return mailed.Invitee(env.IDs, room, a.Mail), nil
 	}
 	return account.User, err
 }

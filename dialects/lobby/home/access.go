@@ -7,6 +7,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
+	"dragoman/dialects/internal/mailed"
 )
 
 // errNotFound is also the error for another user's object, so that its existence stays hidden.
@@ -89,6 +90,9 @@ func (s *Server) findGrant(ctx context.Context, u session, room bridge.RoomID) (
 	for _, a := range m.Attendees {
 		if (a.Account == u.account() || u.hasMail(a.Mail)) && s.env.Revocations.CheckGrant(ctx, a.Grant(m)) == nil {
 			g.ID, g.Role = a.InvitationTo(m).ID, max(a.Role, bridge.Speaker)
+			if u.hasMail(u.Mail) {
+				g.Invitee = mailed.Invitee(s.env.IDs, room, u.Mail)
+			}
 			return g, nil
 		}
 	}

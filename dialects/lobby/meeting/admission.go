@@ -91,6 +91,7 @@ func (h *connHandler) joinRoom(ctx context.Context, q *joinFields) (*bridge.Sess
 		return nil, err
 	}
 	req := bridge.JoinRequest{Room: who.Room, ID: q.participantID(), Name: q.Name, Kind: bridge.Guest, Dialect: Name, Shows: shows, Secret: q.Password, Key: q.Key}
+	req.Knocks = true
 	if err := req.Check(); err != nil {
 		return nil, err
 	}

@@ -6,8 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gorilla/websocket"
+
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/dialects"
 	"dragoman/dialects/internal/moderate"
 	"dragoman/dialects/internal/pins"
 )
@@ -54,7 +57,7 @@ var handlers = map[string]func(*membership, context.Context, request) error{
 
 // Requests returns the types of all requests.
 func Requests() []string {
-	return slices.AppendSeq(slices.AppendSeq([]string{"join", "ping"}, maps.Keys(commands)), maps.Keys(handlers))
+	return slices.AppendSeq(slices.AppendSeq([]string{"join", "ping", "leave"}, maps.Keys(commands)), maps.Keys(handlers))
 }
 
 func (ms *membership) handle(ctx context.Context, q request) error {
@@ -63,6 +66,9 @@ func (ms *membership) handle(ctx context.Context, q request) error {
 		return nil
 	case q.Type == "ping": // TURN credentials expire
 		return ms.send("reply", fields{"id": q.ID, "ice": ms.iceServers()})
+	case q.Type == "leave": // a page that reloads only closes its WebSocket
+		ms.session.EndAdmission(ctx, bridge.EndAdmission{})
+		return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 	case ms.waiting:
 		return bridge.Errorf(bridge.Forbidden, "you are in the waiting room")
 	case commands[q.Type] != nil:

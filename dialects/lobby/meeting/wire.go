@@ -106,13 +106,14 @@ type memberDoc struct {
 	Talking   bool                 `json:"talking"`
 	Quality   uint8                `json:"quality"`
 	Group     bridge.GroupID       `json:"group,omitzero"`
+	NearBan   bool                 `json:"nearBan,omitempty"`
 	Gone      bool                 `json:"gone,omitempty"`
 }
 
 func memberOf(p bridge.Participant) memberDoc {
 	return memberDoc{
 		ID: p.ID, Name: p.Name, Moderator: p.Role == bridge.Moderator, Listener: !p.Can.Has(bridge.PublishAudio),
-		Hand: p.Hand, Talking: p.Talking, Quality: p.Quality, Group: p.In,
+		Hand: p.Hand, Talking: p.Talking, Quality: p.Quality, Group: p.In, NearBan: p.NearBan,
 	}
 }
 

@@ -341,7 +341,10 @@ export class Client extends Emitter {
     this.#signalling.abandon();
   }
 
-  leave() { this.over("left", ""); }
+  leave() {
+    if (this.#state === "inside" || this.#state === "waiting") this.#signalling.post("leave");
+    this.over("left", "");
+  }
 
   /**
    * @param {string} why

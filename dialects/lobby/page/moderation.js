@@ -49,15 +49,16 @@ export class Moderation {
     byId("locked").hidden = !locked;
   }
 
-  /** @param {{id: string, name?: string, gone?: boolean}} participant has entered or left the waiting room */
-  showWaiting({ id, name = "", gone }) {
+  /** @param {{id: string, name?: string, nearBan?: boolean, gone?: boolean}} participant has entered or left the waiting room */
+  showWaiting({ id, name = "", nearBan, gone }) {
     const { run } = this.#session;
     if (!gone && !this.#waiting.has(id)) playChime();
     keepFocus(() => {
       this.#waiting.get(id)?.remove();
       this.#waiting.delete(id);
       if (!gone) {
-        const row = create("li", { className: "banner" }, create("p", {}, text("moderate.knocks", { name: name || text("people.noName") })),
+        const label = text(nearBan ? "moderate.knocksNearBan" : "moderate.knocks", { name: name || text("people.noName") });
+        const row = create("li", { className: "banner" }, create("p", {}, label),
           create("div", { className: "actions" },
             button(text("moderate.admit"), () => run((c) => c.admit(id)), "primary"), button(text("moderate.reject"), () => run((c) => c.kick(id)))));
         this.#waiting.set(id, row);

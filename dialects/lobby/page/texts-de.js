@@ -113,6 +113,7 @@ export default {
   "moderate.title": "Moderation",
   "moderate.waiting": "Wartende Personen",
   "moderate.knocks": "{name} wartet auf Einlass.",
+  "moderate.knocksNearBan": "{name} wartet auf Einlass und nutzt dasselbe Netzwerk oder denselben Browser wie eine gesperrte Person.",
   "moderate.admit": "Einlassen",
   "moderate.admitAll": "Alle {count} einlassen",
   "moderate.reject": "Abweisen",

@@ -112,6 +112,7 @@ export default {
   "moderate.title": "Moderation",
   "moderate.waiting": "Waiting participants",
   "moderate.knocks": "{name} is waiting to join.",
+  "moderate.knocksNearBan": "{name} is waiting to join, from the same network or browser as a banned participant.",
   "moderate.admit": "Admit",
   "moderate.admitAll": "Admit all {count}",
   "moderate.reject": "Deny",

@@ -1,0 +1,181 @@
+package bridge
+
+import "slices"
+
+// MaxBans is the maximum number of participants that one room can ban. Further bans are refused.
+const MaxBans = 1000
+
+// banList holds the evidence of persons, with the time of the decision about them.
+type banList map[banKey]Stamp
+
+// banScope is the way in which an entry of a banList concerns a client.
+type banScope uint8
+
+const (
+	notBanned    banScope = iota
+	bannedPlace           // its address, or the browser in which it uses a personal link
+	bannedLink            // its personal link, but in another browser
+	bannedPerson          // its best evidence
+)
+
+func (l banList) find(who identity) (banScope, Stamp) {
+	secretAt, bySecret := l[who.secretKey()]
+	linkAt, byLink := l[banKey{user: who.invitee}]
+	addressAt, byAddress := l[who.address]
+	accountAt, byAccount := l[banKey{user: who.account}]
+	switch {
+	case byAccount:
+		return bannedPerson, accountAt
+	case who.account != "":
+	case byLink && (bySecret || who.secret == ""):
+		return bannedPerson, linkAt
+	case byLink:
+		return bannedLink, linkAt
+	case bySecret && who.invitee == "":
+		return bannedPerson, secretAt
+	case bySecret:
+		return bannedPlace, secretAt
+	case byAddress && who.invitee == "":
+		return bannedPlace, addressAt
+	}
+	return notBanned, 0
+}
+
+// add records a person. It reports false if the list has MaxBans other persons.
+func (l banList) add(who identity, at Stamp) bool {
+	keys := who.keys()
+	isNew := func(key banKey) bool {
+		_, known := l[key]
+		return !known
+	}
+	if len(l) >= MaxBans && slices.ContainsFunc(keys, isNew) && l.countPersons() >= MaxBans {
+		return false
+	}
+	for _, key := range keys {
+		l[key] = at
+	}
+	return true
+}
+
+// countPersons relies on the keys of one decision having one stamp. Those of older versions may have none.
+func (l banList) countPersons() (n int) {
+	seen := map[Stamp]bool{}
+	for _, at := range l {
+		if at == 0 || !seen[at] {
+			n++
+		}
+		seen[at] = true
+	}
+	return n
+}
+
+// BanCheck records how a person has joined although a ban covers its address or link. Its values are stored.
+type BanCheck uint8
+
+const (
+	banSpared BanCheck = iota + 1 // has evidence of being another person
+	banKnocks                     // has none, so a moderator decides
+)
+
+func (a *Attendance) mayBeBanned() bool { return a.BanCheck == banKnocks && a.Decided.Admitted == 0 }
+
+func errBanned() error { return Errorf(Banned, "you have been banned from this room") }
+
+// checkBan applies the bans to a joining member (DECISIONS.md 11).
+func (r *room) checkBan(m *member, p admission, knocks bool) error {
+	a := &m.attendance
+	scope, at := r.banned.find(a.identity())
+	switch {
+	case scope == notBanned || p.trusted:
+	case scope == bannedPerson || r.wasBanned(a):
+		return errBanned()
+	case r.attendsApart(m, at), scope == bannedPlace && p.isVerified():
+		a.BanCheck = banSpared
+	case scope == bannedPlace && knocks:
+		a.BanCheck, m.NearBan = banKnocks, true
+	default:
+		return errBanned()
+	}
+	return nil
+}
+
+// wasBanned reports whether a ban has removed the client from this meeting. The banList lacks participant ids, and the
+// secrets of the guests that an older version has banned.
+func (r *room) wasBanned(a *Attendance) bool {
+	return slices.ContainsFunc(r.absent, func(o Attendance) bool {
+		return o.isClient(a) && slices.ContainsFunc(r.decided.Removals, func(k Removal) bool {
+			return k.ID == o.Visitor.ID && k.Banned && k.At > r.decided.Unbanned
+		})
+	})
+}
+
+// isClient reports whether two attendances have the same secret, and no other evidence that differs.
+func (a *Attendance) isClient(b *Attendance) bool {
+	x, y := a.identity(), b.identity()
+	return a.Visitor.ID == b.Visitor.ID || x.sharesSecret(y) && x.account == y.account && x.invitee == y.invitee
+}
+
+// attendsApart reports whether a joining member already attends, and so is not the subject of a decision at the given
+// time. An anonymous guest must have been present then, and return under its name within maxAbsence.
+func (r *room) attendsApart(m *member, decided Stamp) bool {
+	a, found := &m.attendance, !m.parent.IsZero()
+	r.eachAttendance(func(o *Attendance, present *member) {
+		disconnected := present == nil && o.Absence.Since >= decided || present != nil && present.Away
+		found = found || o.isClient(a) && !o.mayBeBanned() || disconnected && o.returnsByName(m)
+	})
+	return found
+}
+
+// returnsByName reports whether m has the name of an admitted guest who has no better evidence.
+func (a *Attendance) returnsByName(m *member) bool {
+	hasCredential := a.Base == Moderator && a.Proven
+	if hasCredential || !a.isAdmitted() || !a.identity().isAnonymous() {
+		return false
+	}
+	if m.Kind.Hidden() && m.Name == "" { // a probe; the join that follows has a name
+		return a.Visitor.sharesAddress(m.attendance.Visitor)
+	}
+	return a.compare(&m.attendance, true) != otherPerson
+}
+
+// findEvadedBan returns the ban that would have refused a member's join, if its copy of the room had known that ban.
+func (r *room) findEvadedBan(m *member) (Stamp, bool) {
+	who := m.attendance.identity()
+	scope, at := r.banned.find(who)
+	joinedLater := at != 0 && !m.since.IsZero() && !at.covers(m.since) && !at.covers(m.Joined)
+	hasEvidence := who.secret != "" || m.Proven || !m.parent.IsZero()
+	if !joinedLater || m.isService() && !m.attends() || scope == bannedPlace && hasEvidence {
+		return at, false
+	}
+	checked := false
+	r.eachAttendance(func(a *Attendance, _ *member) { checked = checked || a.Visitor.ID == m.ID && a.BanCheck != 0 })
+	return at, scope == bannedPerson || !checked
+}
+
+// isBannedWith reports whether a member is another connection of t's person or account.
+func (m *member) isBannedWith(t *member) bool {
+	return m.attends() && (m.User != "" && m.User == t.User || t.attendance.sharesRestrictions(&m.attendance))
+}
+
+// banMember prevents a participant from rejoining.
+func (r *room) banMember(t *member) error {
+	defer r.announceRemoteBans(r.hasRemoteBans())
+	who := t.attendance.identity()
+	if who.account == "" && who.invitee == "" { // a node of an older version does not mark a link as personal
+		who.invitee = t.grant.InvitedGuest()
+	}
+	if !r.banned.add(who, r.stamp()) {
+		return Errorf(TooMany, "the room has reached its maximum number of bans")
+	}
+	return nil
+}
+
+func (LiftBans) apply(r *room, m *member) error {
+	if err := m.checkPermission(Kicking); err != nil {
+		return err
+	}
+	defer r.announceRemoteBans(r.hasRemoteBans())
+	clear(r.banned)
+	r.decided.Unbanned = r.stamp()
+	return nil
+}
