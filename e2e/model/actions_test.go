@@ -6,6 +6,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,11 +27,17 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestMeetings(t *testing.T) {
+func TestMeetings(t *testing.T) { checkMeetings(t, false) }
+
+func checkMeetings(t *testing.T, pinned bool) {
 	rapid.Check(t, func(rt *rapid.T) {
 		dir := t.TempDir()
 		rapid.SyncTest(rt, func(t *rapid.T) {
-			r := &run{model: newModel(), system: startSystem(t, dir)}
+			r := &run{model: newModel(), system: startSystem(t, dir), pinned: pinned}
+			if pinned {
+				r.model.people = r.model.people[:3]
+				r.model.people[0].address = 3
+			}
 			defer r.system.close()
 			r.createRoom(t)
 			t.Repeat(r.actions())
@@ -38,7 +45,7 @@ func TestMeetings(t *testing.T) {
 	})
 }
 
-// TestRareMeetings repeats meetings that few seeds generate. A change of the actions needs new seeds.
+// TestRareMeetings repeats meetings that few seeds generate. A new draw must not apply to them; see run.pinned.
 func TestRareMeetings(t *testing.T) {
 	for _, name := range []string{"rapid.seed", "rapid.checks"} {
 		was := flag.Lookup(name).Value.String()
@@ -51,7 +58,7 @@ func TestRareMeetings(t *testing.T) {
 		"a breakout assignment survives a failover to a waiting participant":   "120000",
 	} {
 		flag.Set("rapid.seed", seed)
-		t.Run(name, TestMeetings)
+		t.Run(name, func(t *testing.T) { checkMeetings(t, true) })
 	}
 }
 
@@ -59,13 +66,17 @@ func TestRareMeetings(t *testing.T) {
 type run struct {
 	model  *model
 	system *system
+	pinned bool // draw only the persons and steps for which the seeds of TestRareMeetings were found
+
+	subject *person          // whom the current step concerns; may be nil
+	before  map[string]state // the cluster's states after the previous step
 
 	reachable func(*tab) bool // selects the connections on the moderator's side of a fault; nil without a fault
 }
 
 // actions returns the steps. Rapid prefers the names that sort first.
 func (r *run) actions() map[string]func(*rapid.T) {
-	return map[string]func(*rapid.T){
+	all := map[string]func(*rapid.T){
 		"":             r.compare,
 		"1 join":       r.join,
 		"2 reload":     r.reload,
@@ -88,6 +99,10 @@ func (r *run) actions() map[string]func(*rapid.T) {
 		"restart":      r.inMeeting(r.restart),
 		"revoke":       r.inMeeting(r.revoke),
 	}
+	if !r.pinned {
+		all["5 press Leave"], all["5 return"], all["absence"] = r.pressLeave, r.comeBack, r.waitOutAbsences
+	}
+	return all
 }
 
 // inMeeting skips a disruptive action while there is little to disrupt.
@@ -101,10 +116,55 @@ func (r *run) inMeeting(action func(*rapid.T)) func(*rapid.T) {
 }
 
 func (r *run) compare(t *rapid.T) {
-	if got, want := r.system.states(), r.model.states(); !reflect.DeepEqual(got, want) {
+	got := r.system.states()
+	r.checkBystanders(t, got)
+	if want := r.model.states(); !reflect.DeepEqual(got, want) {
 		t.Fatalf("the cluster differs from the model\n got %+v\nwant %+v", got, want)
 	}
+	r.subject, r.before = nil, got
+	// The model does not know when exactly the cluster has noticed a failure, so no step runs close to a deadline.
+	if at := r.model.displacedAt; !at.IsZero() && time.Since(at) > 4*time.Minute {
+		time.Sleep(10 * time.Minute) // virtual time
+		r.model.setLock(r.model.locked)
+	}
+	if r.model.hasAbsence(100 * time.Second) {
+		r.waitOutAbsences(t)
+	}
 	r.passExpiries(5 * time.Second) // no credential expires in the middle of a step
+}
+
+// checkBystanders checks, without the model's rules, that a step on one person has changed nothing for another.
+func (r *run) checkBystanders(t *rapid.T, after map[string]state) {
+	if r.subject == nil {
+		return
+	}
+	isSubject := func(id string) bool { return strings.HasPrefix(id, r.subject.name) }
+	describe := func(s state) string {
+		s.Hears = slices.DeleteFunc(slices.Clone(s.Hears), isSubject)
+		return fmt.Sprintf("%+v", s)
+	}
+	for id, was := range r.before {
+		if is, present := after[id]; !isSubject(id) && (!present || describe(is) != describe(was)) {
+			t.Fatalf("a step on %s has changed %s from %+v to %+v (present: %t)", r.subject.name, id, was, is, present)
+		}
+	}
+}
+
+func (r *run) waitOutAbsences(t *rapid.T) {
+	if !r.model.hasAbsence(0) {
+		t.Skip("no admitted person is absent")
+	}
+	time.Sleep(2*time.Minute + failoverTime) // virtual time
+	r.model.endAdmissions(r.model.people...)
+}
+
+// pickTab draws the connection whose person is the subject of the step.
+func (r *run) pickTab(t *rapid.T, label string, match func(*tab) bool) *tab {
+	o := pick(t, label, r.reachableTabs(), match)
+	if r.reachable == nil {
+		r.subject = o.person
+	}
+	return o
 }
 
 // passExpiries waits for the credentials that expire within the given time.
@@ -127,7 +187,7 @@ func pick[T any](t *rapid.T, label string, all []T, match func(T) bool) T {
 }
 
 func (r *run) pickInside(t *rapid.T) *tab {
-	return pick(t, "participant", r.reachableTabs(), func(o *tab) bool { return !o.waiting })
+	return r.pickTab(t, "participant", func(o *tab) bool { return !o.waiting })
 }
 
 func (r *run) createRoom(t *rapid.T) {
@@ -191,7 +251,7 @@ func (r *run) joinAs(t *rapid.T, p *person, c *credential) {
 }
 
 func (r *run) closeTab(t *rapid.T) *tab {
-	o := pick(t, "connection", r.reachableTabs(), nil)
+	o := r.pickTab(t, "connection", nil)
 	r.model.remove(func(x *tab) bool { return x == o })
 	r.system.leave(o.id)
 	return o
@@ -199,18 +259,36 @@ func (r *run) closeTab(t *rapid.T) *tab {
 
 func (r *run) leave(t *rapid.T) { r.closeTab(t) }
 
+func (r *run) pressLeave(t *rapid.T) {
+	o := r.pickTab(t, "connection", nil)
+	r.model.remove(func(x *tab) bool { return x == o })
+	r.model.endAdmissions(o.person)
+	if o.recognizable() {
+		o.displaced = 0
+	}
+	r.system.clients[o.id].EndAdmission(t.Context(), bridge.EndAdmission{})
+	r.system.leave(o.id)
+}
+
+// comeBack joins as a connection that has ended.
+func (r *run) comeBack(t *rapid.T) {
+	o := pick(t, "ended connection", r.model.ended, nil)
+	r.subject = o.person
+	r.joinAs(t, o.person, o.credential)
+}
+
 func (r *run) reload(t *rapid.T) {
 	o := r.closeTab(t)
 	r.joinAs(t, o.person, o.credential)
 }
 
 func (r *run) secondTab(t *rapid.T) {
-	o := pick(t, "connection", r.reachableTabs(), nil)
+	o := r.pickTab(t, "connection", nil)
 	r.joinAs(t, o.person, o.credential)
 }
 
 func (r *run) admit(t *rapid.T) {
-	o := pick(t, "waiting participant", r.reachableTabs(), func(o *tab) bool { return o.waiting })
+	o := r.pickTab(t, "waiting participant", func(o *tab) bool { return o.waiting })
 	r.model.grant(o, func(o *tab, p *privileges) { o.waiting, p.admitted = false, true })
 	r.system.moderate(bridge.Admit{Target: r.system.id(o), OK: true})
 }
@@ -228,11 +306,12 @@ func (r *run) mute(t *rapid.T) {
 }
 
 func (r *run) kick(t *rapid.T) {
-	o := pick(t, "connection", r.reachableTabs(), nil)
-	o.banned = rapid.Bool().Draw(t, "ban")
-	r.model.remove(func(x *tab) bool { return x == o || x.banned })
+	o := r.pickTab(t, "connection", nil)
+	ban := rapid.Bool().Draw(t, "ban")
+	o.banned = o.banned || ban
+	r.model.remove(func(x *tab) bool { return x == o || ban && x.person == o.person })
 	r.model.dropPrivileges(o.person)
-	r.system.moderate(bridge.Kick{Target: r.system.id(o), Ban: o.banned})
+	r.system.moderate(bridge.Kick{Target: r.system.id(o), Ban: ban})
 }
 
 func (r *run) liftBans(*rapid.T) {
@@ -243,6 +322,12 @@ func (r *run) liftBans(*rapid.T) {
 }
 
 func (r *run) lock(*rapid.T) {
+	if !r.model.locked && r.model.hasAbsence(15*time.Second) {
+		time.Sleep(20 * time.Second) // virtual time
+		for _, had := range r.model.absences(r.model.people...) {
+			had.lockedOut = true
+		}
+	}
 	r.model.setLock(!r.model.locked)
 	r.system.moderate(bridge.Lock{On: r.model.locked})
 }

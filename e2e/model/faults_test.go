@@ -117,6 +117,9 @@ func (r *run) decide(t *rapid.T, f fault) {
 		} else {
 			possible["2 object"], possible["mute"], possible["promote"] = r.object, r.mute, r.promote
 		}
+		if !r.pinned && !r.hasDividedPerson() {
+			possible["press Leave"] = r.pressLeave
+		}
 		if f.hangs && !r.model.locked {
 			possible["3 reload"] = r.reload
 		}

@@ -1,9 +1,11 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 )
 
 // This file states the rules of docs/access.md. It imports no code of the server.
@@ -35,19 +37,25 @@ type credential struct {
 }
 
 type person struct {
-	name         string
+	name         string // unique
+	shownName    string
+	address      byte
 	account, key bool // the means by which the person can be recognized
 	attendance
 }
 
 type attendance struct {
-	banned, muted, objects, inGroup bool
+	attends, banned, muted, objects, inGroup bool
 
 	displaced  int                         // connections that a failed node has ended while the room was locked
 	privileges map[*credential]*privileges // the key is nil for the name and the password
 }
 
-type privileges struct{ admitted, promoted bool }
+type privileges struct {
+	admitted, promoted bool
+	lockedOut          bool      // had been gone for 20 s when the room was last locked
+	left               time.Time // when a connection last ended
+}
 
 // tab is one connection.
 type tab struct {
@@ -62,19 +70,26 @@ type model struct {
 	waitingRoom, locked, recording bool
 	people                         []*person
 	credentials                    []*credential
-	tabs                           []*tab
+	tabs, ended                    []*tab
 	joins                          int
+	displacedAt                    time.Time // of the first displacement under this lock
 }
 
 func newModel() *model {
 	return &model{
-		people:      []*person{{name: "ann", account: true}, {name: "bob", key: true}, {name: "cat"}},
+		people: []*person{
+			{name: "ann", shownName: "Alex", address: 1, account: true},
+			{name: "bob", shownName: "Alex", address: 1, key: true},
+			{name: "cat", shownName: "Alex", address: 2},
+			{name: "dan", shownName: "Alex", address: 1, key: true},
+		},
 		credentials: []*credential{{kind: name}, {kind: password}},
 	}
 }
 
 func (m *model) createRoom(creator string, waitingRoom bool) {
 	m.creator, m.waitingRoom, m.locked, m.recording, m.tabs = creator, waitingRoom, false, false, nil
+	m.ended = nil
 	for _, p := range m.people {
 		p.attendance = attendance{privileges: map[*credential]*privileges{}}
 	}
@@ -111,26 +126,72 @@ func (m *model) join(p *person, c *credential) *tab {
 		had = &privileges{}
 	}
 	moderator := c.kind == moderatorLink
-	if p.banned || c.revoked || c.expired && !returns || !m.opens(c, p) || m.locked && !moderator && !had.admitted && p.displaced == 0 {
+	passesLock := moderator || had.admitted && !had.lockedOut || p.displaced > 0
+	if m.isBanned(p, moderator) || c.revoked || c.expired && !returns || !m.opens(c, p) || m.locked && !passesLock {
 		return nil
 	}
 	m.joins++
+	p.attends, had.lockedOut = true, false
 	p.displaced, had.admitted = max(0, p.displaced-1), had.admitted || moderator || !m.waitingRoom
 	if p.recognizable() {
-		p.privileges[c.revocable()] = had
+		p.privileges[c.revocable()], p.displaced = had, 0
 	}
 	t := &tab{person: p, id: fmt.Sprint(p.name, m.joins), credential: c, waiting: !had.admitted, moderator: moderator || had.promoted}
 	m.tabs = append(m.tabs, t)
 	return t
 }
 
-func (m *model) remove(match func(*tab) bool) { m.tabs = slices.DeleteFunc(m.tabs, match) }
+// isBanned reports whether a ban refuses a person: its own, or another at its address.
+func (m *model) isBanned(p *person, moderator bool) bool {
+	if p.account || p.key && p.attends {
+		return p.banned
+	}
+	return !moderator && slices.ContainsFunc(m.people, func(o *person) bool { return o.banned && o.address == p.address })
+}
+
+func (m *model) remove(match func(*tab) bool) {
+	for _, t := range m.tabs {
+		if !match(t) {
+			continue
+		}
+		m.ended = append(m.ended, t)
+		if had := t.privileges[t.credential.revocable()]; had != nil {
+			had.left = time.Now()
+		}
+	}
+	m.tabs = slices.DeleteFunc(m.tabs, match)
+}
+
+// absences returns the admissions of some persons that no connection uses.
+func (m *model) absences(people ...*person) (all []*privileges) {
+	for _, p := range people {
+		for c, had := range p.privileges {
+			if had.admitted && !m.isConnected(p, c) {
+				all = append(all, had)
+			}
+		}
+	}
+	return all
+}
+
+func (m *model) hasAbsence(atLeast time.Duration) bool {
+	return slices.ContainsFunc(m.absences(m.people...), func(had *privileges) bool { return time.Since(had.left) >= atLeast })
+}
+
+// endAdmissions follows Leave, or two minutes of absence.
+func (m *model) endAdmissions(people ...*person) {
+	for _, had := range m.absences(people...) {
+		had.admitted = false
+	}
+}
+
+func (m *model) isConnected(p *person, c *credential) bool {
+	return slices.ContainsFunc(m.tabs, func(t *tab) bool { return t.person == p && t.credential.revocable() == c })
+}
 
 // dropPrivileges follows a kick or a revocation. The person's remaining connections keep their privileges.
 func (m *model) dropPrivileges(p *person) {
-	maps.DeleteFunc(p.privileges, func(c *credential, _ *privileges) bool {
-		return !slices.ContainsFunc(m.tabs, func(t *tab) bool { return t.person == p && t.credential.revocable() == c })
-	})
+	maps.DeleteFunc(p.privileges, func(c *credential, _ *privileges) bool { return !m.isConnected(p, c) })
 }
 
 // grant changes the privileges of a connection, and of those that provably belong with it.
@@ -147,7 +208,7 @@ func (m *model) grant(t *tab, change func(*tab, *privileges)) {
 }
 
 func (m *model) setLock(on bool) {
-	m.locked = on
+	m.locked, m.displacedAt = on, time.Time{}
 	for _, p := range m.people {
 		p.displaced = 0
 	}
@@ -158,6 +219,7 @@ func (m *model) disconnect(match func(*tab) bool) {
 	for _, t := range m.tabs {
 		if match(t) && m.locked && !t.waiting {
 			t.displaced++
+			m.displacedAt = cmp.Or(m.displacedAt, time.Now())
 		}
 	}
 	m.remove(match)

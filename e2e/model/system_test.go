@@ -214,8 +214,8 @@ func (s *system) revoke(c *credential) {
 
 func (s *system) join(p *person, c *credential, i int) (*bridge.Session, *node, error) {
 	req := bridge.JoinRequest{
-		Room: room, Name: p.name, Kind: bridge.Guest, Dialect: "test", Shows: bridge.ShowsRecording,
-		Remote: netip.AddrFrom4([4]byte{192, 0, 2, p.name[0]}), Secret: s.issued[c].secret, Grant: s.issued[c].grant,
+		Room: room, Name: p.shownName, Kind: bridge.Guest, Dialect: "test", Shows: bridge.ShowsRecording,
+		Remote: netip.AddrFrom4([4]byte{192, 0, 2, p.address}), Secret: s.issued[c].secret, Grant: s.issued[c].grant,
 	}
 	if c.kind == password {
 		req.Secret = password
