@@ -7,9 +7,11 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/gorilla/websocket"
 
@@ -164,5 +166,33 @@ func TestConcurrentOffers(t *testing.T) {
 `)
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestStoppedVideoIsReported(t *testing.T) {
+	server := httptest.NewServer(relay())
+	defer server.Close()
+	w, err := transport.Remote(server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The wait for silence lets the last video packets arrive. The time marks the script as a recording.
+	script, err := transcript.Read(strings.NewReader(meet + `{"who":"a","do":"media","sees":["b"],"hears":["b"]}
+{"who":"b","do":"media","publish":"nothing"}
+{"who":"a","do":"media","silent":["b"]}
+{"who":"b","do":"media","t":1,"publish":"microphone"}
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	transcripttest.SetTimeout(script)
+	script.Steps[len(script.Steps)-1].Within = transcript.Duration(300 * time.Millisecond)
+	s := New(w)
+	defer s.Close()
+	r := replay.Try(t.Context(), script, s, replay.Options{})
+	if !slices.ContainsFunc(r.Findings, func(f replay.Finding) bool {
+		return f.Counts() && f.Who == "a" && strings.HasPrefix(f.Want, "video") && strings.Contains(f.Got, "stopped")
+	}) {
+		t.Errorf("%+v, %v", r.Findings, r.Err)
 	}
 }
