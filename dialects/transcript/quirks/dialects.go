@@ -184,8 +184,9 @@ func nkmedia() *Dialect {
 			action:     "subclass cmd",
 			teardowns:  "session/destroy session/stop conf/destroy room/destroy",
 		},
-		account: "user",
-		roster:  nkmediaRoster,
+		account:   "user",
+		roster:    nkmediaRoster,
+		logPrefix: "jsClient_",
 		frame: func(m map[string]any, f *Frame) {
 			switch tid := at(m, "tid"); {
 			case m["result"] != nil:

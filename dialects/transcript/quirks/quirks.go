@@ -36,6 +36,7 @@ type Dialect struct {
 	reply *Reply
 
 	roster      func(m map[string]any) (own, announced []string)
+	logPrefix   string // see IsLog
 	omitsBinary bool
 	pageHasHost bool
 
@@ -92,6 +93,11 @@ func (d *Dialect) OmitsBinary() bool { return d.omitsBinary }
 
 // PageHasHost reports whether the server writes its own address into its web page, where clients read it.
 func (d *Dialect) PageHasHost() bool { return d.pageHasHost }
+
+// IsLog reports whether a field is part of a client's log entry. An SDP in it is a quotation, and negotiates nothing.
+func (d *Dialect) IsLog(path []string) bool {
+	return d.logPrefix != "" && slices.ContainsFunc(path, func(key string) bool { return strings.HasPrefix(key, d.logPrefix) })
+}
 
 // Member returns the class of a field. The path lists the keys that lead to the field, outermost first.
 func (d *Dialect) Member(path ...string) Sort {

@@ -296,6 +296,9 @@ func (g *generalizer) clientTemplate(path []string, v any) any {
 
 func (g *generalizer) clientValue(path []string, s string) any {
 	if m, err := transcript.Meaning(s); err == nil {
+		if g.quirks.IsLog(path) {
+			return "(SDP)"
+		}
 		return g.sdpWish(s, m)
 	}
 	if k, ok := g.known.get(transcript.KeyOf(s)); ok && (!k.plain || g.quirks.Member(path...) != quirks.Plain) {

@@ -153,6 +153,17 @@ func TestRecordBinary(t *testing.T) {
 // advanceTime advances the virtual time of a synctest bubble.
 func advanceTime(d time.Duration) { <-time.After(d) }
 
+// NcClient sends the events that it cannot handle back as log entries. A replay must not negotiate their SDP.
+func TestSDPInLogEntry(t *testing.T) {
+	sdp := transcript.Wish{Type: "offer", Audio: "sendrecv"}.Offer()
+	entry := map[string]any{"jsClient_msg1": transcript.Stringify(map[string]any{"sdp": sdp})}
+	r := NewTranscriber("nkmedia", "t")
+	r.Frame(1, dialects.In, []byte(transcript.Stringify(map[string]any{"cmd": "log", "data": entry})))
+	if got := transcript.Stringify(r.Script()); !strings.Contains(got, `"sdp":"(SDP)"`) {
+		t.Errorf("got %s", got)
+	}
+}
+
 // A server refuses a generated user name, and an attestation of an earlier session.
 func TestValuesThatTheServerChecks(t *testing.T) {
 	for _, c := range []struct{ dialect, server, client, want string }{
