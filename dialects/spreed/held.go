@@ -68,6 +68,7 @@ func (hc *heldCalls) restore(ctx context.Context) error {
 	if err != nil {
 		return h.ignoreRefusal(err)
 	}
+	defer hc.save(ctx)
 	for id := range strings.FieldsSeq(string(value)) {
 		if err := hc.hold(id, true); err != nil {
 			return err
@@ -80,12 +81,13 @@ func (hc *heldCalls) restore(ctx context.Context) error {
 }
 
 // onLeft holds the call with a member that has left without hanging up.
-func (hc *heldCalls) onLeft(e bridge.Left) error {
+func (hc *heldCalls) onLeft(ctx context.Context, e bridge.Left) error {
 	cs := &hc.meeting.calls
 	l := cs.conns[e.P.ID]
 	if l == nil || l.state != stateNegotiated || e.Reason != bridge.ByLoss && e.Reason != bridge.ByShutdown {
 		return nil
 	}
+	defer hc.save(ctx) // this node may be the next to go, before the page has called the placeholder
 	return hc.hold(l.remote.id, len(cs.conns) == 1)
 }
 
@@ -97,7 +99,8 @@ func (hc *heldCalls) hold(id string, last bool) error {
 	if !hc.enabled() {
 		return nil
 	}
-	if !strings.HasPrefix(id, placeholderPrefix) && len(hc.peers) < maxConference {
+	isNewPeer := !strings.HasPrefix(id, placeholderPrefix) && !slices.Contains(hc.peers, id)
+	if isNewPeer && len(hc.peers) < maxConference {
 		hc.peers = append(hc.peers, id)
 	}
 	if hc.stop != nil {
@@ -130,7 +133,6 @@ func (hc *heldCalls) onDialled(ctx context.Context) error {
 		return nil
 	}
 	hc.dialled = true
-	hc.save(ctx)
 	for _, x := range hc.meeting.order {
 		if err := hc.onPresent(ctx, x); err != nil {
 			return err

@@ -21,7 +21,7 @@ var renderers = dialects.NewRenderers(
 		if e.Reason == bridge.ByModerator {
 			m.block(e.P)
 		}
-		if err := m.held.onLeft(e); err != nil {
+		if err := m.held.onLeft(ctx, e); err != nil {
 			return err
 		}
 		return m.onLeft(ctx, e)

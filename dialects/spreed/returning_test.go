@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -49,6 +50,7 @@ type site struct {
 	w       *world
 	store   ticketStore
 	sockets map[string]net.Conn
+	muted   atomic.Bool
 }
 
 func onSite(t *testing.T, cfg func(*spreed.Config), test func(s *site)) {
@@ -94,7 +96,7 @@ func (s *site) addGuest(name string) {
 func (s *site) addPage(name string) *client.Client {
 	d := &websocket.Dialer{NetDialContext: func(ctx context.Context, network, addr string) (_ net.Conn, err error) {
 		s.sockets[name], err = dialer(s.w).NetDialContext(ctx, network, addr)
-		return s.sockets[name], err
+		return muteConn{s.sockets[name], &s.muted}, err
 	}}
 	c, err := client.Dial(s.t.Context(), client.Config{URL: "ws://dragoman.test/ws", Dialer: d, Name: name, Peers: newPeer})
 	s.must(err)
@@ -206,6 +208,32 @@ func TestManualCallWaitsForLostPeer(t *testing.T) {
 		s.must(again.Call(s.t.Context(), "A"))
 		s.must(a.Take(s.t.Context(), "B2"))
 		s.expectCalls(1, 1, a, again)
+	})
+}
+
+// muteConn discards the client's frames once its flag is set.
+type muteConn struct {
+	net.Conn
+	muted *atomic.Bool
+}
+
+func (c muteConn) Write(p []byte) (int, error) {
+	if c.muted.Load() {
+		return len(p), nil
+	}
+	return c.Conn.Write(p)
+}
+
+// A drain disconnects the second page before its call to the placeholder has arrived.
+func TestManualCallSurvivesLossOfBothInTurn(t *testing.T) {
+	onSite(t, func(c *spreed.Config) { c.Type, c.Grace = "Room", 0 }, func(s *site) {
+		a, b := s.addPair("A", "B")
+		s.muted.Store(true)
+		s.must(s.sockets["B"].Close())
+		s.crash()
+		s.muted.Store(false)
+		s.reconnect(a, b)
+		s.expectCalls(1, 1, a, b)
 	})
 }
 
