@@ -90,6 +90,9 @@ func (m *matrix) update() bool {
 				}
 			}
 		})
+		if p.site.recorder != nil {
+			all.Wait() // concurrent requests would have other results in a replay
+		}
 	}
 	all.Wait()
 	return len(m.missing)+len(m.faults) == 0

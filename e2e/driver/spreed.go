@@ -29,6 +29,10 @@ func spreedDialect() Dialect {
 	}
 }
 
+// SpreedReturning is the habit of Spreed's page after a lost connection: a second Join presents the resume token, and
+// keeps the calls even if they are dead.
+const SpreedReturning = "returning"
+
 // spreedPIN is the PIN that Lock sets.
 const spreedPIN = "4711"
 
@@ -47,6 +51,9 @@ func newSpreed(o Options) Driver {
 }
 
 func (s *spreed) Join(ctx context.Context, room string, as bridge.Role) error {
+	if c, err := s.joined(); err == nil && s.o.Habit == SpreedReturning {
+		return c.Reconnect(ctx)
+	}
 	// The client lives until Close, not until ctx ends.
 	c, err := client.Dial(context.WithoutCancel(ctx), client.Config{
 		URL:    s.url("ws", "/ws"),

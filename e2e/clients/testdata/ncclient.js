@@ -20,6 +20,7 @@ globalThis.adapter = {
   async join(name) {
     await probe.loadScript("js/ListenMedia.js");
     RemoteLogMngr.setConsoleLevel(3);
+    RemoteLogMngr.setRemoteLevel(1);
     await probe.type("#ws_username", name);
     await probe.type("#ws_clientId", crypto.randomUUID());
     await probe.type("#roomName", probe.room);
