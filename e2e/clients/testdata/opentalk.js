@@ -40,6 +40,8 @@ globalThis.adapter = {
   },
   say: async (text) => (await probe.type(chatField, text)).form.requestSubmit(),
   share: () => press("BlurScreen"),
+  // The page shows a presenter's camera only while the mouse moves over the screen. The ID is spelled as in the page.
+  refresh: () => document.querySelector("[data-testid=participantSreenShareVideo]")?.dispatchEvent(new MouseEvent("mousemove", { bubbles: true })),
   chat: () => probe.all("li").map((e) => e.textContent),
   nameOf: (video) => video.closest("[data-testid=ParticipantWindow]")?.querySelector("[data-testid=nameTile]")?.textContent,
   dialog: () => document.querySelector("[role=dialog]")?.textContent,
