@@ -36,7 +36,8 @@ func scanMessage(r row) (bridge.Said, error) {
 	return bridge.Said(m), err
 }
 
-// Append implements bridge.History.
+// Append implements bridge.History. Until Clear, the room's largest keep applies, so that a change of the configuration
+// deletes no message.
 func (s chats) Append(ctx context.Context, room bridge.RoomID, said bridge.Said, keep int) error {
 	if room == "" || checkText(string(room)) != nil || said.ID.IsZero() {
 		return bridge.Errorf(bridge.BadRequest, "a stored message requires an id and a valid room")
@@ -49,18 +50,28 @@ func (s chats) Append(ctx context.Context, room bridge.RoomID, said bridge.Said,
 		return s.wrapError("message", err)
 	}
 	return s.writeTx(ctx, "message", func(ctx context.Context, tx *sql.Tx) error {
-		var number int64
+		var number, capacity, stored int
 		if err := tx.QueryRowContext(ctx, `INSERT INTO chats (room, last) VALUES ($1, 1)
-			ON CONFLICT (room) DO UPDATE SET last = chats.last + 1 RETURNING last`, string(room)).Scan(&number); err != nil {
+			ON CONFLICT (room) DO UPDATE SET last = chats.last + 1 RETURNING last, capacity`, string(room)).Scan(&number, &capacity); err != nil {
 			return err
+		}
+		if capacity == 0 { // older versions record none
+			if err := tx.QueryRowContext(ctx, `SELECT COUNT(*) FROM messages WHERE room = $1`, string(room)).Scan(&stored); err != nil {
+				return err
+			}
+		}
+		if needed := min(max(keep, stored), bridge.MaxKeepChat); needed > capacity {
+			capacity = needed
+			if _, err := tx.ExecContext(ctx, `UPDATE chats SET capacity = $2 WHERE room = $1`, string(room), capacity); err != nil {
+				return err
+			}
 		}
 		if _, err := tx.ExecContext(ctx, `INSERT INTO messages (room, number, id, at, body) VALUES ($1, $2, $3, $4, $5)
 			ON CONFLICT (room, id) DO NOTHING`, string(room), number, idText(said.ID), toMicros(said.At), body); err != nil {
 			return err
 		}
 		_, err := tx.ExecContext(ctx, `DELETE FROM messages WHERE room = $1 AND number <=
-			(SELECT number FROM messages WHERE room = $1 ORDER BY number DESC LIMIT 1 OFFSET $2)`,
-			string(room), min(max(0, keep), bridge.MaxKeepChat))
+			(SELECT number FROM messages WHERE room = $1 ORDER BY number DESC LIMIT 1 OFFSET $2)`, string(room), capacity)
 		return err
 	})
 }
