@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"database/sql"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -37,6 +38,18 @@ func (db *DB) Held(ctx context.Context) (h Held, err error) {
 			(SELECT COALESCE(MAX(value), '') FROM meta WHERE name = $1)`, metaPublicURL).Scan(&h.Mails, &h.Webhooks, &h.Rooms, &h.PublicURL)
 	})
 	return h, err
+}
+
+// HeldMailLinksTo reports whether most held mails with links have one to the site at root. Older versions record no
+// Held.PublicURL, and a single link may be from a meeting's description.
+func (db *DB) HeldMailLinksTo(ctx context.Context, root string) (bool, error) {
+	var all, matching int
+	err := db.readTx(ctx, "queue", func(ctx context.Context, tx *sql.Tx) error {
+		return tx.QueryRowContext(ctx, `SELECT COUNT(*), COUNT(*) FILTER (WHERE REPLACE(body, $1, '') <> body) FROM mails
+			WHERE body LIKE '%://%' AND id IN (SELECT mail FROM letters WHERE due = `+heldUntil+`)`,
+			strings.TrimRight(root, "/")+"/").Scan(&all, &matching)
+	})
+	return root != "" && 2*matching > all, err
 }
 
 // HasQueued reports whether HoldQueues would find a record.

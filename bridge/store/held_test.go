@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 )
@@ -86,4 +87,39 @@ func TestACopiedFileHoldsItsQueues(t *testing.T) {
 	ok(t, os.WriteFile(file, must(os.ReadFile(file+".moved"))(t), 0o600))
 	expectDue(t, openAs(t, "sqlite:"+file, newKey), 0)
 	expectDue(t, openAs(t, "sqlite:"+file+".moved", newKey), 2, "old")
+}
+
+func TestBackupOfAnOlderVersionIsHeldOnlyElsewhere(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		db := openWithQueues(t, url)
+		ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "board"}}))
+		raw := openRaw(t, url)
+		must(raw.ExecContext(t.Context(), `DELETE FROM meta WHERE name = 'location'; UPDATE letters SET written = queued`))(t)
+		ok(t, raw.Close())
+		backup := backUp(t, db)
+		ok(t, db.Close())
+		ok(t, restore(t, backup, url, newKey, store.RestoreOptions{Replace: true}))
+		expectDue(t, openAs(t, url, newKey), 2, "old")
+
+		staging := "sqlite:" + filepath.Join(t.TempDir(), "db")
+		for range 2 { // it is refreshed every night
+			ok(t, restore(t, backup, staging, newKey, store.RestoreOptions{Replace: true}))
+			db = openAs(t, staging, newKey)
+			expectDue(t, db, 0)
+			ok(t, db.Close())
+		}
+	})
+}
+
+func TestHeldMailNamesItsSite(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		mails := letters("ann", 0, 3)
+		mails[0].Text = "https://meet.example.org/a"
+		mails[1].Text = "https://meet.example.org/b is about https://staging.example.org/"
+		ok(t, db.Mails().Put(t.Context(), "a", 0, mails, 100))
+		ok(t, db.HoldQueues(t.Context()))
+		for root, want := range map[string]bool{"https://meet.example.org/": true, "https://meet.example": false, "https://staging.example.org": false, "": false} {
+			same(t, must(db.HeldMailLinksTo(t.Context(), root))(t), want)
+		}
+	})
 }

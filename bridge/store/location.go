@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"slices"
 )
 
 // Names in the table meta.
@@ -57,6 +58,56 @@ func (db *DB) recordLocation(ctx context.Context, tx *sql.Tx) (moved bool, err e
 func initLocation(ctx context.Context, tx *sql.Tx, location string) error {
 	_, err := tx.ExecContext(ctx, `INSERT INTO meta (name, value) VALUES ($1, $2) ON CONFLICT (name) DO NOTHING`, metaLocation, location)
 	return err
+}
+
+// ownRecord is a record that was created in a store, and not restored into it.
+type ownRecord struct {
+	table, column string // the column has the time of creation
+	id            string
+	created       int64
+}
+
+// sampleOwnRecords returns the oldest ownRecord of several tables. A restore creates the schema again, so restored records
+// are older than the first migration.
+func (db *DB) sampleOwnRecords(ctx context.Context, tx *sql.Tx) (all []ownRecord, _ error) {
+	s, err := readSchema(ctx, db.engine, tx)
+	if err != nil {
+		return nil, err
+	}
+	columns := map[string]string{
+		"accounts": "created", "rooms": "created", "call_records": "joined",
+		"letters": "written", "webhook_instances": "started",
+	}
+	for table, column := range columns {
+		if !slices.Contains(s.tableNames(), table) {
+			continue
+		}
+		found, err := collect(ctx, tx, func(r row) (own ownRecord, err error) {
+			own.table, own.column = table, column
+			err = r.Scan(&own.id, &own.created)
+			return own, err
+		}, `SELECT id, `+column+` FROM `+table+` WHERE `+column+` > (SELECT MIN(applied) FROM migrations) ORDER BY 2 LIMIT 1`)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
+
+// markIfCopy marks a restored backup without a location as moved, unless it has one of the replaced store's own records.
+// Equal keys would prove nothing, because a staging system has them too.
+func markIfCopy(ctx context.Context, tx *sql.Tx, restored schema, replaced []ownRecord) error {
+	for _, own := range replaced {
+		if !slices.Contains(restored.tableNames(), own.table) {
+			continue
+		}
+		n, err := count(ctx, tx, `SELECT COUNT(*) FROM `+own.table+` WHERE id = $1 AND `+own.column+` = $2`, own.id, own.created)
+		if n > 0 || err != nil {
+			return err
+		}
+	}
+	return initLocation(ctx, tx, "a backup")
 }
 
 // RecordPublicURL stores the value for Held.PublicURL.

@@ -80,13 +80,17 @@ func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all
 		return nil, errors.Join(err, db.Close())
 	}
 	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
+		own, err := db.sampleOwnRecords(ctx, tx)
+		if err != nil {
+			return err
+		}
 		if err := db.dropTables(ctx, tx, o.Replace); err != nil {
 			return err
 		}
 		if all, err = b.load(ctx, db.engine, tx); err != nil {
 			return err
 		}
-		if err := initLocation(ctx, tx, "a backup"); err != nil {
+		if err := markIfCopy(ctx, tx, b.header.Migrations, own); err != nil {
 			return err
 		}
 		return b.adoptKey(ctx, db, tx, o.Cluster)

@@ -11,8 +11,8 @@ import (
 )
 
 // heldNotice follows the restore of a backup with queued records.
-const heldNotice = `the backup has queued mail or webhooks; in another store than the original they are held until the original's ` +
-	`http.public_url leads to a node of this one; see "dragoman store queue"`
+const heldNotice = `the backup has queued mail or webhooks, which are held unless the node can verify that it replaces the original; ` +
+	`after the start, check with "dragoman store queue show", and send them with "dragoman store queue release"`
 
 func isQueue(c store.Count) bool {
 	return c.Table == "letters" || c.Table == "webhook_events" || c.Table == "webhook_instances"

@@ -43,12 +43,18 @@ func watchHeldQueues(ctx context.Context, s *Server) error {
 	if held.Total() == 0 {
 		return s.db.RecordPublicURL(ctx, s.cfg.HTTP.PublicURL)
 	}
+	isOriginalURL := held.PublicURL == s.cfg.HTTP.PublicURL
+	if held.PublicURL == "" {
+		if isOriginalURL, err = s.db.HeldMailLinksTo(ctx, s.cfg.HTTP.PublicURL); err != nil {
+			return err
+		}
+	}
 	s.db.held.Store(int64(held.Total()))
 	s.life.spawn(func(ctx context.Context) {
 		warnings := rate.Sometimes{Interval: time.Hour}
 		for delay := time.Duration(0); held.Total() > 0 && pause(ctx, delay); delay = heldCheckInterval {
 			warnings.Do(func() { s.log.Warn(heldWarning, "mails", held.Mails, "webhooks", held.Webhooks, "rooms", held.Rooms) })
-			if s.respondsAt(ctx, held.PublicURL) && s.db.ReleaseHeld(ctx) == nil {
+			if isOriginalURL && s.respondsAtPublicURL(ctx) && s.db.ReleaseHeld(ctx) == nil {
 				s.log.Info("held mail and webhooks released: the original's public URL leads to this node")
 			}
 			if now, err := s.db.Held(ctx); err == nil { // the health check reports an unusable database
@@ -64,12 +70,9 @@ func watchHeldQueues(ctx context.Context, s *Server) error {
 	return nil
 }
 
-// respondsAt reports whether root is this node's public URL, and a request to it arrives at this process.
-func (e *env) respondsAt(ctx context.Context, root string) bool {
-	if root == "" || root != e.cfg.HTTP.PublicURL {
-		return false
-	}
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(root, "/")+WhoamiPath, http.NoBody)
+// respondsAtPublicURL reports whether a request to http.public_url arrives at this process.
+func (e *env) respondsAtPublicURL(ctx context.Context) bool {
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(e.cfg.HTTP.PublicURL, "/")+WhoamiPath, http.NoBody)
 	if err != nil {
 		return false
 	}
