@@ -23,7 +23,7 @@ type configuredRooms struct {
 	catalog  *catalog.Catalog
 
 	mu sync.Mutex // held while definitions are applied; guards the fields below
-	// applied has the digest of the definition that each running room has; see unknownDigest.
+	// applied has the digest of the definition that each running room has; see pendingDigest.
 	applied    map[bridge.RoomID]string
 	emptySince map[bridge.RoomID]time.Time // of the removed rooms that run on this node
 	cursor     int64                       // of copyBans
@@ -101,7 +101,9 @@ func (c *configuredRooms) openAll(ctx context.Context) (failed error) {
 		case ignoreCode(err, bridge.Exists) != nil:
 			failed = fmt.Errorf("room %q: %w", id, err)
 		case err != nil && len(r.Nodes)+len(r.Others) == 1:
-			c.applied[id] = unknownDigest
+			c.applied[id] = pendingDigest
+		case err != nil:
+			c.markApplied(ctx, r)
 		}
 	}
 	return failed

@@ -13,9 +13,9 @@ import (
 
 // This file applies the definitions to the running rooms. Every node does that, so each step can be repeated.
 
-// unknownDigest stands for the definition of a room that a node of an older version has opened. The room is updated when
-// it is empty, because its differences may be a moderator's changes.
-const unknownDigest = "unknown"
+// pendingDigest marks a room that is updated when it is empty. Either a setting cannot change during a meeting, or a node of
+// an older version has opened the room, whose differences may be a moderator's changes.
+const pendingDigest = "pending"
 
 // maintain applies the changes of other nodes, and the changes that wait for a room to be empty.
 func (c *configuredRooms) maintain(ctx context.Context) {
@@ -60,7 +60,7 @@ func (c *configuredRooms) copyBans(ctx context.Context, view *catalog.View) erro
 
 func (c *configuredRooms) needsUpdate(ctx context.Context, view *catalog.View, r catalog.Room) bool {
 	applied := c.applied[r.Room]
-	if applied != r.Digest && applied != unknownDigest {
+	if applied != r.Digest && applied != pendingDigest {
 		return true
 	}
 	if len(view.Unknown) > 0 { // only a running room keeps an older node from giving the name to a guest
@@ -68,12 +68,11 @@ func (c *configuredRooms) needsUpdate(ctx context.Context, view *catalog.View, r
 		return bridge.CodeOf(err) == bridge.NotFound || err == nil && isUnprotected(info, r)
 	}
 	rooms := bridge.Host(c.local) // each node checks the rooms that it runs
-	if applied == unknownDigest {
+	if applied == pendingDigest {
 		rooms = c.allRooms
 	}
 	info, err := rooms.Lookup(ctx, r.Room)
-	outdated := applied == unknownDigest || needsReopening(info, r)
-	return err == nil && (isUnprotected(info, r) || outdated && info.Members == 0)
+	return err == nil && (isUnprotected(info, r) || applied == pendingDigest && info.Members == 0)
 }
 
 // holdName reopens a closed configured room immediately if an older node could give its name to a guest.
@@ -88,9 +87,17 @@ func (c *configuredRooms) holdName(ctx context.Context, id bridge.RoomID) {
 func (c *configuredRooms) apply(ctx context.Context, r catalog.Room) error {
 	err := c.update(ctx, r)
 	if err == nil {
-		c.applied[r.Room] = r.Digest
+		c.markApplied(ctx, r)
 	}
 	return err
+}
+
+// markApplied records that a room has its definition, or waits for it. The caller holds c.mu.
+func (c *configuredRooms) markApplied(ctx context.Context, r catalog.Room) {
+	c.applied[r.Room] = r.Digest
+	if info, err := c.allRooms.Lookup(ctx, r.Room); err == nil && needsReopening(info, r) {
+		c.applied[r.Room] = pendingDigest
+	}
 }
 
 // update opens a configured room, or gives the running one its definition. An occupied room gets only the settings that a

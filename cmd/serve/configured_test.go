@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bufio"
+	"database/sql"
 	"net/netip"
 	"strings"
 	"testing"
@@ -9,8 +10,11 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/cluster/livekit"
 	"dragoman/config"
 	"dragoman/dialects/admin"
+	"dragoman/dialects/ahoy/client"
+	"dragoman/e2e/testkit/vacant"
 )
 
 func hallWith(password bridge.Secret) config.Room {
@@ -151,7 +155,6 @@ func TestNodesWithDifferentFiles(t *testing.T) {
 			t.Errorf("reload: %+v", got)
 		}
 		a.expectAdmin(t, 204, "DELETE", "rooms/hall", nil, nil)
-		b.expectAdmin(t, 409, "POST", "rooms", admin.Spec{ID: "hall"}, nil)
 		b.expectWholeHall(t, "pw")
 		a.expectWholeHall(t, "pw")
 		if got := a.findPending(t.Context()).DifferingRooms; len(got) != 1 || got[0].Others[0] != "b" {
@@ -198,4 +201,104 @@ func TestStoppedRoomsAreListed(t *testing.T) {
 	s.enterHall(t, 0, "Ann", "pw")
 	s.expectAdmin(t, 204, "DELETE", "rooms/kept", nil, nil)
 	s.expectAdmin(t, 404, "GET", "rooms/kept", nil, nil)
+}
+
+func TestOperatorCreatesAStoppedConfiguredRoom(t *testing.T) {
+	t.Parallel()
+	s := start(t, free())
+	s.reloadRooms(t, hallWith("pw"))
+	s.fillHall(t)
+	s.expectAdmin(t, 409, "POST", "rooms", admin.Spec{ID: "hall"}, nil)
+	for want, requested := range map[bridge.Secret]*string{"pw": nil, "new": new("new")} {
+		s.expectAdmin(t, 204, "DELETE", "rooms/hall", nil, nil)
+		spec := admin.Spec{ID: "hall", Password: requested}
+		spec.KeepChat = 5
+		s.expectAdmin(t, 201, "POST", "rooms", spec, nil)
+		noError(t, s.configured.applyAll(t.Context()))
+		if got := s.enterHall(t, 0, "Ben", want).At.Room.KeepChat; got != 5 {
+			t.Errorf("keep_chat is %d, want the requested 5", got)
+		}
+		s.expectWholeHall(t, want)
+	}
+	s.expectAdmin(t, 204, "DELETE", "rooms/hall", nil, nil)
+	s.expectWholeHall(t, "pw")
+}
+
+func TestRoomsReloadWhileTheStoreFails(t *testing.T) {
+	t.Parallel()
+	s := start(t, free())
+	s.reloadRooms(t, hallWith("pw"))
+	s.fillHall(t)
+	db, err := sql.Open("sqlite", s.db.file+"?_pragma=busy_timeout(10000)")
+	noError(t, err)
+	defer db.Close()
+	_, err = db.ExecContext(t.Context(), `ALTER TABLE room_definitions RENAME TO a; ALTER TABLE messages RENAME TO b`)
+	noError(t, err)
+	next := *s.currentConfig()
+	next.Rooms = []config.Room{{Name: "annex", Settings: bridge.Settings{KeepChat: 1}}, hallWith("new")}
+	s.reloader.read = func() (config.Config, error) { return next, nil }
+	if _, err := s.Reload(t.Context()); err == nil {
+		t.Error("the reload hides that the new room has not opened")
+	}
+	s.expectWholeHall(t, "new")
+	_, err = db.ExecContext(t.Context(), `ALTER TABLE a RENAME TO room_definitions; ALTER TABLE b RENAME TO messages`)
+	noError(t, err)
+	noError(t, s.configured.applyAll(t.Context()))
+	_, err = s.rooms.Lookup(t.Context(), "annex")
+	noError(t, err)
+}
+
+func TestRemovedRoomKeepsItsPeering(t *testing.T) {
+	t.Parallel()
+	c, away := free(), livekit.DefaultSettings()
+	away.Name, away.URL, away.Key, away.Secret = "main", "ws://"+vacant.Addr(t), "key", "a secret of the server"
+	c.LiveKit, c.Rooms = []livekit.Settings{away}, []config.Room{hallWith("pw")}
+	s := start(t, c)
+	expectPeering := func(want bool) {
+		t.Helper()
+		info, err := s.rooms.Lookup(t.Context(), "hall")
+		if err != nil || strings.Contains(info.Attrs[livekit.Agreed], "elsewhere") != want {
+			t.Errorf("attributes %v (%v), want a peering: %v", info.Attrs, err, want)
+		}
+	}
+	s.expectAdmin(t, 204, "POST", "rooms/hall/peerings", map[string]string{"server": "main", "theirs": "elsewhere"}, nil)
+	s.reloadRooms(t)
+	s.expectNewHall(t, "") // a guest's room
+	expectPeering(false)
+	s.reloadRooms(t, hallWith("pw"))
+	expectPeering(true)
+	s.reloadRooms(t)
+	s.expectAdmin(t, 201, "POST", "rooms", admin.Spec{ID: "hall", Keep: true}, nil)
+	expectPeering(true)
+}
+
+func TestRemovedRoomKeepsItsBreakoutGroups(t *testing.T) {
+	t.Parallel()
+	s := start(t, free())
+	s.reloadRooms(t, hallWith("pw"))
+	ann, err := client.Join(t.Context(), client.Config{URL: ahoy(s)}, client.Ticket{Room: "hall", Name: "Ann", Password: "pw"})
+	noError(t, err)
+	defer ann.Kill()
+	findAnn := func() (p bridge.Participant) {
+		noError(t, bridge.AsService(t.Context(), s.rooms, "hall", "admin", func(x *bridge.Session) error {
+			for _, one := range append(x.At.Participants, x.At.Elsewhere...) {
+				if one.Name == "Ann" {
+					p = one
+				}
+			}
+			return nil
+		}))
+		return p
+	}
+	wait(t, "the name", func() bool { return findAnn().Name != "" })
+	groups := []bridge.GroupPlan{{Group: bridge.Group{Name: "one"}, Members: []bridge.ParticipantID{findAnn().ID}}}
+	noError(t, bridge.RunCommands(t.Context(), s.rooms, "hall", "admin", bridge.OpenBreakouts{Groups: groups}))
+	wait(t, "the move to the group", func() bool { return !findAnn().In.IsZero() })
+	s.reloadRooms(t)
+	s.enterHall(t, bridge.RoomLocked, "Ben", "pw")
+	noError(t, bridge.RunCommands(t.Context(), s.rooms, "hall", "admin", bridge.CloseBreakouts{}))
+	wait(t, "the return", func() bool {
+		p := findAnn()
+		return p.Name == "Ann" && p.In.IsZero()
+	})
 }

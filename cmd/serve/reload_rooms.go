@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -12,8 +13,9 @@ import (
 	"dragoman/dialects/admin"
 )
 
-// applyRooms applies and reports the rooms that were added to this node's configuration, changed or removed.
-func applyRooms(ctx context.Context, s *Server, was, is *config.Config, out *admin.Reloaded) error {
+// applyRooms applies and reports the rooms that were added to this node's configuration, changed or removed. A room that
+// fails does not delay the others, and maintain tries it again.
+func applyRooms(ctx context.Context, s *Server, was, is *config.Config, out *admin.Reloaded) (failed error) {
 	c := s.configured
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -35,7 +37,8 @@ func applyRooms(ctx context.Context, s *Server, was, is *config.Config, out *adm
 		}
 		later, err := c.applyChange(ctx, &change)
 		if err != nil {
-			return err
+			failed = cmp.Or(failed, err)
+			continue
 		}
 		if change.Change != admin.RoomChanged {
 			change.Data, _ = c.findData(ctx, id) // the change applies also without the database
@@ -44,7 +47,7 @@ func applyRooms(ctx context.Context, s *Server, was, is *config.Config, out *adm
 		out.Rooms = append(out.Rooms, change)
 		out.Restart = append(out.Restart, later...)
 	}
-	return nil
+	return failed
 }
 
 // applyChange applies a change and sets its note. It returns the settings that wait for the room to be empty.

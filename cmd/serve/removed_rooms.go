@@ -101,8 +101,10 @@ func (c *configuredRooms) ListData(ctx context.Context) ([]persist.RoomData, err
 
 // Inherit implements admin.RemovedRooms.
 func (c *configuredRooms) Inherit(ctx context.Context, s *bridge.Spec) (*persist.RoomData, error) {
-	if c.isConfigured(s.ID) && c.freshView(ctx).Rooms[s.ID].Digest != "" {
-		return nil, bridge.Errorf(bridge.Exists, "the room already exists: a node has it in its configuration")
+	if c.isConfigured(s.ID) {
+		for role, secret := range c.freshView(ctx).Rooms[s.ID].Spec().Secrets {
+			s.Secrets[role] = cmp.Or(s.Secrets[role], secret)
+		}
 	}
 	data, err := c.findData(ctx, s.ID)
 	if data != nil {

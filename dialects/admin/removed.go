@@ -11,8 +11,8 @@ import (
 
 // RemovedRooms manages the data of the rooms that have left the configuration.
 type RemovedRooms interface {
-	// Inherit makes a new room take over the data of its name, and returns that data or nil. It returns Exists for a
-	// configured room, which need not be running.
+	// Inherit makes a new room take over the data of its name, and returns that data or nil. Under a configured
+	// name, it also adds the passwords that Spec.Secrets lacks; that map must not be nil.
 	Inherit(context.Context, *bridge.Spec) (*persist.RoomData, error)
 	// ListData returns the removed rooms that have data, sorted by name.
 	ListData(context.Context) ([]persist.RoomData, error)
