@@ -73,7 +73,7 @@ func (r *room) dropPrivileges(m *member) {
 }
 
 func (a *Attendance) dropPrivileges(at Stamp) {
-	a.Admitted, a.Grant, a.Added = false, "", 0
+	a.Admitted, a.Grant, a.Added, a.BanCheck = false, "", 0, banKnocks
 	if a.Decided.Dropped.advance(at); a.Role > a.Base {
 		a.Role = NoRole
 	}

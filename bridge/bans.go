@@ -13,7 +13,7 @@ type banScope uint8
 
 const (
 	notBanned    banScope = iota
-	bannedPlace           // its address, or the browser in which it uses a personal link
+	bannedPlace           // its address, or other evidence than its best
 	bannedLink            // its personal link, but in another browser
 	bannedPerson          // its best evidence
 )
@@ -26,11 +26,13 @@ func (l banList) find(who identity) (banScope, Stamp) {
 	switch {
 	case byAccount:
 		return bannedPerson, accountAt
-	case who.account != "":
+	case byLink && who.account != "" && !bySecret: // the invitee may have forwarded the link
+		return bannedPlace, linkAt
 	case byLink && (bySecret || who.secret == ""):
 		return bannedPerson, linkAt
 	case byLink:
 		return bannedLink, linkAt
+	case who.account != "":
 	case bySecret && who.invitee == "":
 		return bannedPerson, secretAt
 	case bySecret:
@@ -74,10 +76,12 @@ type BanCheck uint8
 
 const (
 	banSpared BanCheck = iota + 1 // has evidence of being another person
-	banKnocks                     // has none, so a moderator decides
+	banKnocks                     // has none, or was kicked, so a moderator decides
 )
 
-func (a *Attendance) mayBeBanned() bool { return a.BanCheck == banKnocks && a.Decided.Admitted == 0 }
+func (a *Attendance) mayBeBanned() bool {
+	return a.BanCheck == banKnocks && !a.Admitted && a.Decided.Admitted <= a.Decided.Dropped
+}
 
 func errBanned() error { return Errorf(Banned, "you have been banned from this room") }
 
@@ -109,10 +113,11 @@ func (r *room) wasBanned(a *Attendance) bool {
 	})
 }
 
-// isClient reports whether two attendances have the same secret, and no other evidence that differs.
+// isClient reports whether two attendances have the same account or secret, and no other evidence that differs.
 func (a *Attendance) isClient(b *Attendance) bool {
 	x, y := a.identity(), b.identity()
-	return a.Visitor.ID == b.Visitor.ID || x.sharesSecret(y) && x.account == y.account && x.invitee == y.invitee
+	sameGuest := x.sharesSecret(y) && x.invitee == y.invitee
+	return a.Visitor.ID == b.Visitor.ID || x.account == y.account && (x.account != "" || sameGuest)
 }
 
 // attendsApart reports whether a joining member already attends, and so is not the subject of a decision at the given
@@ -143,7 +148,7 @@ func (r *room) findEvadedBan(m *member) (Stamp, bool) {
 	who := m.attendance.identity()
 	scope, at := r.banned.find(who)
 	joinedLater := at != 0 && !m.since.IsZero() && !at.covers(m.since) && !at.covers(m.Joined)
-	hasEvidence := who.secret != "" || m.Proven || !m.parent.IsZero()
+	hasEvidence := who.secret != "" || who.account != "" || m.Proven || !m.parent.IsZero()
 	if !joinedLater || m.isService() && !m.attends() || scope == bannedPlace && hasEvidence {
 		return at, false
 	}

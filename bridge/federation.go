@@ -36,14 +36,17 @@ func (r *room) updateRemoteRecording() {
 // FederatedUserPrefix starts the UserID of a Federated participant.
 const FederatedUserPrefix = "lk:"
 
-// pseudonymMark separates the parts of a pseudonym: the hash of an account or an address, and that of a guest's secret,
-// or else of its address and name.
+// pseudonymMark separates the parts of a pseudonym: the hash of an account, a personal link or an address, and that of a
+// guest's secret, or else of the first part and its name.
 const pseudonymMark = "#person:"
 
 // Pseudonym returns the ID by which a federated server recognizes the participant's person, or "" if there is none. hash
 // is keyed, and returns at least 16 bytes.
 func (p Participant) Pseudonym(hash func(string) []byte) (id string, guest bool) {
 	keys := p.BanKeys()
+	if p.User == "" && p.Invitee != "" {
+		keys = []string{string(p.Invitee)}
+	}
 	if len(keys) == 0 {
 		return "", false
 	}

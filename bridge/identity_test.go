@@ -41,7 +41,7 @@ func atHome(req bridge.JoinRequest) bridge.JoinRequest {
 
 // federated returns the request with which a federation imports a guest of another site.
 func federated(req bridge.JoinRequest) bridge.JoinRequest {
-	id, _ := bridge.Participant{Name: req.Name, Remote: req.Remote, Device: string(req.Key)}.Pseudonym(func(text string) []byte {
+	id, _ := bridge.Participant{Name: req.Name, Remote: req.Remote, Device: string(req.Key), Invitee: req.Grant.Invitee}.Pseudonym(func(text string) []byte {
 		sum := sha256.Sum256([]byte(text))
 		return sum[:]
 	})
@@ -113,6 +113,7 @@ func TestBanFollowsThePerson(t *testing.T) {
 		"the link in another browser":     {atHome(alex("new", "1")), "banned"},
 		"another link in the browser":     {alex("a", "2"), "banned"},
 		"a moderator link in the browser": {bannedModerator, "banned"},
+		"the invitee's account":           {atHome(withUser(alex("a", "1"), "u")), "banned"},
 		"a newcomer":                      {alex("new", ""), "banned"},
 		"the name of a keyed classmate":   {withName(alex("", ""), "Kim"), "banned"},
 		"a newcomer who can knock":        {knocking, "waiting"},
@@ -137,6 +138,15 @@ func TestBanFollowsThePerson(t *testing.T) {
 		s := r.join(knocking)
 		r.do(r.host, bridge.SetWaitingRoom{})
 		expectCode(r.T, s.Do(r.Context(), bridge.Enter{}), bridge.Forbidden)
+	})
+	inAttendedRoom(t, "the browser from which the guest was kicked earlier", func(r *attendedRoom) {
+		r.do(r.host, bridge.Kick{Target: r.admit(alex("a", "")).At.Self.ID}, ban(r.admit(alex("private", ""))))
+		equal(r.T, "outcome", r.outcome(alex("a", "")), "banned")
+	})
+	inAttendedRoom(t, "personal links of a federated site", func(r *attendedRoom) {
+		r.do(r.host, ban(r.admit(federated(alex("a", "1")))))
+		equal(r.T, "the banned link", r.outcome(federated(atHome(alex("b", "1")))), "banned")
+		equal(r.T, "another link", r.outcome(federated(alex("c", "2"))), "waiting")
 	})
 	inAttendedRoom(t, "the name of a present classmate is no evidence", func(r *attendedRoom) {
 		r.admit(withName(alex("", ""), "Kim"))
@@ -206,6 +216,17 @@ func TestAdmissionEnds(t *testing.T) {
 				step(r, s)
 			}
 			equal(r.T, "outcome", r.outcome(alex("a", "")), c.want)
+		})
+	}
+	for kind, want := range map[bridge.GrantKind]string{bridge.GrantToken: "inside", bridge.GrantLink: "wrong secret"} {
+		inAttendedRoom(t, "a moderator returns with an expired "+string(kind), func(r *attendedRoom) {
+			req := withUser(alex("", ""), "u")
+			req.Grant = bridge.Grant{ID: "g", Kind: kind, Role: bridge.Moderator, Expires: time.Now().Add(time.Second)}
+			s := r.join(req)
+			for _, step := range []step{lock, leave(false), wait(2)} {
+				step(r, s)
+			}
+			equal(r.T, "outcome", r.outcome(req), want)
 		})
 	}
 	inAttendedRoom(t, "a namesake does not pass the lock after a restart", func(r *attendedRoom) {

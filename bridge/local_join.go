@@ -67,18 +67,19 @@ func (l *Local) admitMember(ctx context.Context, p Admitter, req JoinRequest, ou
 	if err := l.checkGrant(ctx, req.Grant); err != nil {
 		return nil, Snapshot{}, err
 	}
-	guess := l.cfg.LoginLimiter != nil && req.isGuess() && !l.isValidCode(ctx, req)
-	if req.Grant.ServerSecret = false; guess {
-		if err := l.cfg.LoginLimiter.Try(req.credentials()); err != nil {
+	attempt, guess := l.findGuess(ctx, req)
+	req.Grant.ServerSecret = false
+	if guess {
+		if err := l.cfg.LoginLimiter.Try(attempt.credentials()); err != nil {
 			return nil, Snapshot{}, err
 		}
 	}
 	link, at, err := p.AddMember(ctx, req, out)
 	switch {
 	case guess && err == nil:
-		l.cfg.LoginLimiter.Opened(req.credentials())
+		l.cfg.LoginLimiter.Opened(attempt.credentials())
 	case guess:
-		l.countRefusal(req, err, false)
+		l.countRefusal(attempt, err, false)
 	case req.Again && err == nil: // only the room knows the grant
 		if CodeOf(l.checkGrant(ctx, at.Grant)) == Forbidden {
 			_ = link.Leave(ctx, ByModerator)
@@ -88,10 +89,18 @@ func (l *Local) admitMember(ctx context.Context, p Admitter, req JoinRequest, ou
 	return link, at, err
 }
 
-// isValidCode reports whether a request's secret is an invitation code of the room, without a password.
-func (l *Local) isValidCode(ctx context.Context, req JoinRequest) bool {
+// findGuess returns a request as the login rate limit sees it, and whether that limit applies. A valid invitation code
+// is no guess, and identifies the invitee who sends a password after it.
+func (l *Local) findGuess(ctx context.Context, req JoinRequest) (JoinRequest, bool) {
+	if l.cfg.LoginLimiter == nil || !req.isGuess() {
+		return req, false
+	}
 	invited, err := l.checkInvitation(ctx, req)
-	return err == nil && invited.Secret == ""
+	if err != nil {
+		return req, true
+	}
+	req.Grant.Invitee = invited.Grant.Invitee
+	return req, invited.Secret != ""
 }
 
 // CountRefusal counts a failed login if err is WrongSecret. A Host calls it if it refuses the key of a link.

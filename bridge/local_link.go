@@ -171,6 +171,7 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 		m.ID = NewParticipantID()
 	}
 	m.attendance = Attendance{Visitor: visitorOf(m.Participant), Key: from.Key, TemporaryKey: req.TemporaryKey, Base: a.role}
+	m.Invitee = req.Grant.Invitee
 	if !req.TemporaryKey {
 		m.Device = from.Key
 	}
@@ -189,7 +190,7 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	m.attendance.Proven = m.Proven
 	past := r.findEarlier(&m.attendance)
 	returns := !a.trusted && m.restorePrivileges(past)
-	if m.grant.Expired() && (!returns || m.grant.ID == "") {
+	if m.grant.Expired() && !m.outlastsGrant(returns) {
 		return errExpired()
 	}
 	if err := r.decideWaiting(m, old, a); err != nil {

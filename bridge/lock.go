@@ -17,7 +17,10 @@ func (r *room) checkLock(m *member, a admission, past []earlier) error {
 	}
 	old := r.members[m.ID]
 	replaces := old != nil && (!old.attendance.hasLeft() || old.attendance.isAdmitted())
-	wasInside := func(o earlier) bool { return o.passesPrivilegesTo(&m.attendance) && o.passesLock(r.decided.Locked) }
+	wasInside := func(o earlier) bool {
+		moderates := a.isVerified() && !o.mayBeBanned()
+		return o.passesPrivilegesTo(&m.attendance) && (moderates || o.passesLock(r.decided.Locked))
+	}
 	if replaces || slices.ContainsFunc(past, wasInside) || len(r.findRejoining(m)) > 0 {
 		return nil
 	}

@@ -132,6 +132,8 @@ type Participant struct {
 	NearBan bool
 	// Device is a hash of the room's name and a lasting JoinRequest.Key, for Pseudonym. It may be empty.
 	Device string
+	// Invitee is Grant.Invitee, for Pseudonym.
+	Invitee UserID
 }
 
 // Size limits of data from participants.

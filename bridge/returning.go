@@ -61,6 +61,13 @@ func (m *member) restorePrivileges(past []earlier) (returns bool) {
 	return true
 }
 
+// outlastsGrant reports whether an expired grant admits a joining member. A moderator's sign-in ends with the admission,
+// because the next user of the browser would have it too.
+func (m *member) outlastsGrant(returns bool) bool {
+	signedIn := m.User != "" && m.grant.PassesLock()
+	return returns && m.grant.ID != "" && (m.attendance.Admitted || !signedIn)
+}
+
 // attendedRole returns the role and the permissions that result from a member's grant and attendance.
 func (m *member) attendedRole() (Role, Permissions) {
 	a, role, most := &m.attendance, m.Role, m.roleLimit()

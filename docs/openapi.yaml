@@ -761,6 +761,7 @@ components:
         talking: {type: boolean}
         away: {type: boolean, description: The connection is lost and may resume.}
         waiting: {type: boolean}
+        near_ban: {type: boolean, description: It waits because it has the network or browser of a banned participant.}
         streams: {type: array, items: {$ref: "#/components/schemas/Stream"}}
         group: {type: string, description: The id of the breakout room that the participant is in. Its streams are not listed then.}
     Stream:

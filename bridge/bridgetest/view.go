@@ -313,7 +313,7 @@ func (v *View) Diff(fresh bridge.Snapshot) error {
 		}
 	}
 	compare("waiting", v.Waiting, fresh.Waiting)
-	fresh.Self.Device = v.Self.Device // it differs between rooms, and no client is sent it
+	fresh.Self.Device, fresh.Self.Invitee = v.Self.Device, v.Self.Invitee // they differ between rooms, and reach no client
 	compare("self", v.Self, fresh.Self)
 	if v.Waiting || fresh.Waiting {
 		return errors.Join(wrong...)

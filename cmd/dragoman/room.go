@@ -150,7 +150,9 @@ func writeRoom(t *table, r admin.Room) {
 		if p.Group != "" {
 			name += " (in " + cmp.Or(r.BreakoutRooms[p.Group], "a closed breakout room") + ")"
 		}
-		if p.Waiting {
+		if p.NearBan {
+			name += " (waiting; may be banned)"
+		} else if p.Waiting {
 			name += " (waiting)"
 		}
 		if p.Kind == "federated" {

@@ -48,6 +48,7 @@ type Participant struct {
 	Talking bool      `json:"talking"`
 	Away    bool      `json:"away"`
 	Waiting bool      `json:"waiting"`
+	NearBan bool      `json:"near_ban,omitempty"`
 	Streams []Stream  `json:"streams"`
 	Group   string    `json:"group,omitempty"` // ID of the breakout room that it is in; its streams are not listed then
 }
@@ -148,7 +149,7 @@ func participantOf(p bridge.Participant, waiting bool) Participant {
 	out := Participant{
 		ID: p.ID.String(), Name: p.Name, Dialect: p.Dialect, Role: enumName(roleNames, p.Role), Kind: enumName(kindNames, p.Kind),
 		User: string(p.User), Joined: p.Joined, Hand: !p.Hand.IsZero(), Talking: p.Talking, Away: p.Away, Waiting: waiting,
-		Streams: []Stream{},
+		NearBan: p.NearBan, Streams: []Stream{},
 	}
 	if p.Kind == bridge.Federated {
 		out.From = p.Attrs["livekit.server"]

@@ -80,7 +80,7 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 	}
 	text := nameForNote(e.P.Name) + " is waiting to be admitted"
 	if e.P.NearBan {
-		text += ", from the same network or browser as a banned participant"
+		text += notice.NearBan
 	}
 	return ms.sendNote(ms.me, text)
 }

@@ -182,6 +182,10 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 		return h.send(nsModeration, "in_waiting_room", nil)
 	case e.Gone:
 		return ms.handler.send(nsModeration, "left_waiting_room", idDoc{e.P.ID})
+	case e.P.NearBan:
+		if err := ms.sendNotice(e.P.Name + " is waiting" + notice.NearBan + "."); err != nil {
+			return err
+		}
 	}
 	return ms.handler.send(nsModeration, "joined_waiting_room", person{ID: e.P.ID, Control: newMember(e.P).control()})
 }

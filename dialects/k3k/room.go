@@ -298,7 +298,7 @@ func (srv *server) startGuest(r *request, code persist.InviteCode, password stri
 	}
 	if password == "" && was.hasPasswordOf(at) {
 		c.Secret = was.Secret
-	} else if c.Secret, err = srv.verifyPassword(r, at, password); err != nil {
+	} else if c.Secret, err = srv.verifyPassword(r, at, c.Grant.Invitee, password); err != nil {
 		return reply{}, err
 	}
 	t, err := srv.admitTicket(r, c, q)
@@ -329,13 +329,13 @@ func (srv *server) checkInvite(r *request, code persist.InviteCode, q returnFiel
 
 // verifyPassword checks a guest's password for a stored room, and returns the secret to join with. A room that is
 // not stored checks the password at the join.
-func (srv *server) verifyPassword(r *request, at roomRef, given string) (string, error) {
+func (srv *server) verifyPassword(r *request, at roomRef, invitee bridge.UserID, given string) (string, error) {
 	if at.stored == nil {
 		return given, nil
 	}
 	if password(*at.stored) != nil {
 		who := srv.credentials(r)
-		who.Room, who.Secret = at.id, bridge.Secret(given)
+		who.Room, who.Secret, who.Person = at.id, bridge.Secret(given), string(invitee)
 		matches := bridge.EqualSecrets(at.stored.Spec.Secrets[bridge.Speaker], who.Secret)
 		if err := bridge.VerifySecret(r.ctx(), srv.env.Gate, who, matches); err != nil {
 			return "", passwordError(err)

@@ -58,7 +58,7 @@ func (ms *membership) setPseudonym(i *livekit.ParticipantInfo, who participantVi
 	}
 	delete(i.Attributes, attrAccount)
 	delete(i.Attributes, attrGuest)
-	person := bridge.Participant{User: who.user, Remote: who.remote, Device: who.device, Name: cmp.Or(who.name, who.identity)}
+	person := bridge.Participant{User: who.user, Remote: who.remote, Device: who.device, Invitee: who.invitee, Name: cmp.Or(who.name, who.identity)}
 	pseudonym, guest := person.Pseudonym(func(text string) []byte {
 		return ms.handler.server.env.IDs.Key("federation pseudonym\x00" + string(ms.room.ID) + "\x00" + text)
 	})

@@ -47,6 +47,7 @@ type participantView struct {
 	hidden, forwarded             bool
 	joined                        int64         // Unix time in milliseconds
 	user                          bridge.UserID // only for setPseudonym
+	invitee                       bridge.UserID // only for setPseudonym
 	device                        string        // only for setPseudonym
 	remote                        netip.Addr    // only for setPseudonym
 }
@@ -80,7 +81,7 @@ func viewOf(p bridge.Participant) participantView {
 	if api.IsNative(p) {
 		who.client, who.dataTracks = p.Attrs[attrClient], p.Attrs[attrDataTracks]
 	} else if p.Kind != bridge.Phone { // callers share the address of their trunk
-		who.user, who.remote, who.device = p.User, p.Remote, p.Device
+		who.user, who.remote, who.device, who.invitee = p.User, p.Remote, p.Device, p.Invitee
 	}
 	who.forwarded = p.Attrs[attrForwarded] != ""
 	own := map[string]string{}

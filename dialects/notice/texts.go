@@ -10,6 +10,9 @@ import (
 	"dragoman/bridge"
 )
 
+// NearBan ends a sentence about a waiting participant with bridge.Participant.NearBan.
+const NearBan = ", from the same network or browser as a banned participant"
+
 // ForEvent returns the notice for an event that needs no context, and whether there is one.
 func ForEvent(e bridge.Event) (Notice, bool) {
 	switch e := e.(type) {

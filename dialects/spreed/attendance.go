@@ -28,4 +28,8 @@ func (s *server) attendanceKey(r *http.Request) (bridge.Secret, http.Header) {
 	return bridge.Secret(c.Value), http.Header{"Set-Cookie": {c.String()}}
 }
 
-func isBrowser(r *http.Request) bool { return strings.HasPrefix(r.UserAgent(), "Mozilla/") }
+// storesCookies reports whether a handshake comes from a browser's page on this host. A page of another site does not
+// send the cookie again.
+func storesCookies(r *http.Request) bool {
+	return strings.HasPrefix(r.UserAgent(), "Mozilla/") && strings.HasSuffix(r.Header.Get("Origin"), "://"+r.Host)
+}

@@ -107,7 +107,7 @@ const joinBurst = 400
 // lingers in this goroutine.
 func (s *server) serveWebSocket(w http.ResponseWriter, r *http.Request) {
 	key, header := s.attendanceKey(r)
-	x := &connHandler{server: s, key: key, keyIsTemporary: header != nil && !isBrowser(r)}
+	x := &connHandler{server: s, key: key, keyIsTemporary: header != nil && !storesCookies(r)}
 	s.counts.sessions.Add(1)
 	defer s.counts.sessions.Add(-1)
 	dialects.Serve(w, r, s.env, dialects.Options{Limits: limits(), Silent: true, Header: header}, x)

@@ -71,6 +71,30 @@ func TestReturningInProduction(t *testing.T) {
 	}
 }
 
+// TestLeaveAndBanInProduction checks that Leave ends the admission, and that the next guest at a banned address knocks.
+func TestLeaveAndBanInProduction(t *testing.T) {
+	s := startSite(t, true)
+	mona := s.follow(t, &chromium, "Mona", true).withoutDevices().submitsForm()
+	mona.presses("#show-people", "")
+	gus := s.follow(t, &chromium, "Gus", false).withoutDevices().submitsForm()
+	mona.presses("#knocking button", "Admit")
+	gus.waitJoined()
+	gus.presses("#leave", "")
+	gus.submitsForm().shows("#admission", "waiting room")
+	mona.presses("#waiting-room", "")
+	gus.waitJoined()
+
+	mona.actsOn(gus, "Ban")
+	mona.presses("#confirm-ok", "")
+	gus.shows("#problem", "has banned you")
+	ada := s.follow(t, &chromium, "Ada", false).withoutDevices().submitsForm()
+	mona.shows("#knocking", "as a banned participant")
+	mona.savePicture("near-ban")
+	mona.presses("#knocking button", "Admit")
+	ada.waitJoined()
+	ada.reloads()
+}
+
 func isMutedAndUnmutes(g, mona *guest) {
 	g.Helper()
 	listens := func(muted bool) {
@@ -94,13 +118,14 @@ func isMutedAndUnmutes(g, mona *guest) {
 // answersInSecondTab copies the browser's storage, because each tab of a test has its own profile.
 func answersInSecondTab(gus *guest, address string) {
 	gus.Helper()
-	second := openLink(gus.T, &chromium, strings.Replace(address, "?", "?audio=0&video=0&", 1), "Gustav", "lobby")
+	second := openLink(gus.T, &chromium, strings.Replace(address, "?", "?audio=0&video=0&", 1), "Gus", "lobby")
 	second.shows("#problem", "This link has expired")
 	second.run("Object.assign(localStorage, " + eval[string](gus, "JSON.stringify(localStorage)") + ")")
 	second.reloads().shows("#recording-banner", "without you")
 	second.presses("#recording-banner button", "Include me")
 	gus.shows("#recording-banner", "including you")
-	second.leaves(gus)
+	second.presses("#leave", "")
+	second.shows("#enter", "")
 }
 
 func returnToBreakoutRooms(gus, ada, mona *guest) {

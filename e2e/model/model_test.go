@@ -126,6 +126,7 @@ func (m *model) join(p *person, c *credential) *tab {
 		had = &privileges{}
 	}
 	moderator := c.kind == moderatorLink
+	returns = returns && (had.admitted || !moderator || !p.account)
 	passesLock := moderator || had.admitted && !had.lockedOut || p.displaced > 0
 	if m.isBanned(p, moderator) || c.revoked || c.expired && !returns || !m.opens(c, p) || m.locked && !passesLock {
 		return nil
@@ -143,7 +144,7 @@ func (m *model) join(p *person, c *credential) *tab {
 
 // isBanned reports whether a ban refuses a person: its own, or another at its address.
 func (m *model) isBanned(p *person, moderator bool) bool {
-	if p.account || p.key && p.attends {
+	if p.account || p.key && (p.attends || p.banned) {
 		return p.banned
 	}
 	return !moderator && slices.ContainsFunc(m.people, func(o *person) bool { return o.banned && o.address == p.address })
@@ -191,6 +192,7 @@ func (m *model) isConnected(p *person, c *credential) bool {
 
 // dropPrivileges follows a kick or a revocation. The person's remaining connections keep their privileges.
 func (m *model) dropPrivileges(p *person) {
+	p.attends = slices.ContainsFunc(m.tabs, func(t *tab) bool { return t.person == p })
 	maps.DeleteFunc(p.privileges, func(c *credential, _ *privileges) bool { return !m.isConnected(p, c) })
 }
 

@@ -174,7 +174,7 @@ function move(room, p) {
 function row(room, p) {
   const silenced = p.streams.some((s) => s.source === "camera" && s.audio === "silenced");
   const name = el("td", { className: p.talking ? "talking" : "" }, p.name || "(no name)");
-  for (const [on, text] of [[p.kind === "federated", p.from ? "from " + p.from : "federated"], [p.group, room.breakout_rooms?.[p.group] ?? "returning"], [p.hand, "hand up"], [p.away, "away"], [p.waiting, "waits"], [room.hidden?.includes(p), "hidden"]]) {
+  for (const [on, text] of [[p.kind === "federated", p.from ? "from " + p.from : "federated"], [p.group, room.breakout_rooms?.[p.group] ?? "returning"], [p.near_ban, "may be banned"], [p.hand, "hand up"], [p.away, "away"], [p.waiting, "waits"], [room.hidden?.includes(p), "hidden"]]) {
     if (on) name.append(" ", el("span", { className: "badge", title: text }, text));
   }
   if (unreached.includes(p.id)) {

@@ -218,6 +218,8 @@ func Identify(ctx context.Context, env dialects.Env, id string, pin bridge.Secre
 			return Caller{}, err
 		}
 		if bridge.EqualSecrets(digits, pin) {
+			address, _ := mailed.AddressOf(ctx, env.Store.Accounts(), a) // userOf reports the same error
+			grant.Invitee = mailed.Invitee(env.IDs, n.Room, address)
 			user, err := userOf(ctx, env, n.Room, a)
 			return Caller{grant, user}, cmp.Or(err, checkGrants(ctx, env, n.Grant(), p.Invitee, p.Grant()))
 		}

@@ -18,6 +18,8 @@ const (
 
 	// attrCreator is the room attribute by which the guest who has created the room is recognized.
 	attrCreator = Name + "/creator"
+	// attrCreatorName excludes the next user of that guest's browser. Rooms of older versions lack it.
+	attrCreatorName = Name + "/creator-name"
 
 	minKeyLength = 16 // bytes
 )
@@ -145,7 +147,9 @@ func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, cr
 	if req.Grant.Role, err = policy.ByName(ctx, room, req.Secret != ""); err != nil {
 		return nil, err
 	}
-	if password, mark := creatorSecret(req); room.Attrs[attrCreator] == mark {
+	name := room.Attrs[attrCreatorName]
+	sameName := name == "" || name == hashName(req)
+	if password, mark := creatorSecret(req); room.Attrs[attrCreator] == mark && sameName {
 		creator := req
 		creator.Secret, creator.Grant = password, bridge.Grant{ServerSecret: true}
 		if s, err := h.conn.Join(ctx, creator); bridge.CodeOf(err) != bridge.WrongSecret { // a moderator can replace the passwords
@@ -168,7 +172,7 @@ func (h *connHandler) createRoom(ctx context.Context, req bridge.JoinRequest) er
 	spec := *h.server.Policy.Create
 	password, mark := creatorSecret(req)
 	spec.ID, spec.Default, spec.Creator = req.Room, bridge.Speaker, bridge.Creator{Remote: h.conn.Remote}
-	spec.Attrs, spec.Secrets = map[string]string{attrCreator: mark}, map[bridge.Role]bridge.Secret{bridge.Moderator: password}
+	spec.Attrs, spec.Secrets = map[string]string{attrCreator: mark, attrCreatorName: hashName(req)}, map[bridge.Role]bridge.Secret{bridge.Moderator: password}
 	if req.Secret != "" {
 		spec.Secrets[bridge.Speaker], spec.Secrets[bridge.Listener] = req.Secret, req.Secret
 	}
@@ -179,6 +183,11 @@ func (h *connHandler) createRoom(ctx context.Context, req bridge.JoinRequest) er
 func creatorSecret(req bridge.JoinRequest) (password bridge.Secret, mark string) {
 	sum := sha256.Sum256([]byte("lobby creator\x00" + string(req.Room) + "\x00" + string(req.Key)))
 	return bridge.Secret(hex.EncodeToString(sum[:16])), hex.EncodeToString(sum[16:])
+}
+
+func hashName(req bridge.JoinRequest) string {
+	sum := sha256.Sum256([]byte(string(req.Room) + "\x00" + string(req.Key) + "\x00" + strings.ToLower(req.Name)))
+	return hex.EncodeToString(sum[:8])
 }
 
 // participantID derives the id from the visit's secret, so that a page which reconnects replaces its old session.

@@ -214,3 +214,14 @@ func TestRecorderNoticeReachesThePage(t *testing.T) {
 		host.receives("notice", text)
 	})
 }
+
+func TestNextUserOfTheCreatorsBrowser(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		creator := w.join()
+		next := w.join(fields{"key": creator.credentials["key"]})
+		again := w.join(fields{"key": creator.credentials["key"], "name": creator.credentials["name"]})
+		if next.Self.Moderator || !again.Self.Moderator {
+			t.Errorf("moderator under another name: %t; under the same name: %t", next.Self.Moderator, again.Self.Moderator)
+		}
+	})
+}

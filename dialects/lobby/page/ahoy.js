@@ -367,7 +367,10 @@ export class Client extends Emitter {
   moved() { this.link.socket.cut(); }
 
   // leave does what the web clients do: it closes the socket.
-  leave() { this.over("left", ""); }
+  leave() {
+    if (!this.done) this.link?.socket.send({ messageType: "CONFERENCE_LEAVE_request", transactionID: "leave" });
+    this.over("left", "");
+  }
 
   over(why, message) {
     if (this.done) return;

@@ -42,6 +42,8 @@ export class Attendance {
    */
   constructor({ room = "", invite = "" }, user = "") {
     this.#id = JSON.stringify([room, invite.slice(0, 8), user]); // the whole code would be a credential
+    // Several links can lead to one room, so they share the key.
+    this.#fallback.key = loadStates().find(([id]) => JSON.parse(id)[2] === user)?.[1].key ?? this.#fallback.key;
   }
 
   get state() { return new Map(loadStates()).get(this.#id) ?? this.#fallback; }

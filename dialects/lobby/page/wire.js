@@ -104,6 +104,7 @@ export class Socket {
   cut() {
     const { onclose } = this;
     this.frames.add("note", this.via, "abandoned");
+    this.ws.close(4000); // 1000 would mean Leave
     this.close();
     onclose({ code: 1006 });
   }

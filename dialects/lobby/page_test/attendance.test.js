@@ -6,14 +6,15 @@ function useStorage(storage) { Object.defineProperty(globalThis, "localStorage",
 
 const keyOf = (room) => new Attendance({ room }).store().key;
 
-test("each of the latest rooms has its own key, for a day", (t) => {
+test("all rooms and links share one key, for a day", (t) => {
   let stored = '{"rooms": "[1]"}';
   useStorage({ getItem: () => stored, setItem: (_, value) => { stored = value; } });
   const first = keyOf("a");
   assert.equal(keyOf("a"), first);
-  for (let i = 0; i < 20; i++) assert.notEqual(keyOf("room " + i), first);
-  const second = keyOf("a"), tomorrow = Date.now() + 24 * 3600e3;
-  assert.notEqual(second, first);
+  for (let i = 0; i < 20; i++) assert.equal(keyOf("room " + i), first);
+  const second = keyOf("a"), tomorrow = Date.now() + 25 * 3600e3;
+  assert.equal(new Attendance({ invite: "code" }).store().key, first);
+  assert.notEqual(new Attendance({ room: "a" }, "another user").store().key, first);
   t.mock.method(Date, "now", () => tomorrow);
   assert.notEqual(keyOf("a"), second);
 });
