@@ -126,7 +126,7 @@ export default {
   "moderate.stopScreen": "Stop the screen share",
   "moderate.ban": "Ban",
   "moderate.banTitle": "Ban {name}?",
-  "moderate.banText": "Until bans are lifted, this also keeps out everyone else who joins from the same network without an account.",
+  "moderate.banText": "Until bans are lifted, this person cannot return. New guests from the same network must be admitted.",
   "moderate.liftBans": "Lift bans",
   "moderate.bansLifted": "Nobody is banned now.",
   "moderate.end": "End for all",
