@@ -4,7 +4,7 @@ import "context"
 
 // History stores the chat of rooms, in memory or in a database.
 type History interface {
-	// Append stores a message and retains only the room's latest most messages, at most MaxKeepChat. Appending the
+	// Append stores a message and retains at least the room's latest most messages, at most MaxKeepChat. Appending the
 	// same message again has no effect.
 	Append(ctx context.Context, room RoomID, said Said, most int) error
 	// Last returns the last messages of a room, oldest first; at most MaxKeepChat.

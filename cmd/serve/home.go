@@ -37,12 +37,9 @@ func newHome(s *Server, shared dialects.Env) (_ *home.Server, err error) {
 	if issuer, ok := s.auth.login.(*gate.OIDC); ok && l.SignIn && l.ClientID != "" {
 		c.OIDC = &gate.CodeClient{Issuer: issuer, ID: l.ClientID, Secret: l.ClientSecret}
 	}
+	c.MayErasePasswords = s.isClusterUpgraded
 	if _, ok := c.Passwords.(*gate.Callback); ok && c.OIDC == nil { // a stored refresh token looks like a password
-		s.life.spawn(func(ctx context.Context) {
-			if err := s.db.EraseSignInCredentials(ctx); err != nil && ctx.Err() == nil {
-				s.log.Warn("could not erase the passwords of earlier sign-ins; they expire after lobby.login_life", "err", err)
-			}
-		})
+		s.life.spawn(s.erasePasswords)
 	}
 	if s.auth.limiter != nil {
 		c.Limiter = s.auth.limiter
@@ -124,5 +121,25 @@ func homeMetrics() []metric[*home.Counts] {
 	return []metric[c]{
 		newMetric(counter, "lobby_sign_ins_total", "Successful sign-ins on the lobby's home page.", func(s c) uint64 { return s.SignIns.Load() }),
 		newMetric(counter, "lobby_limit_refused_total", "Rooms, meetings and links refused on the lobby's home page because of a limit.", func(s c) uint64 { return s.Limited.Load() }),
+	}
+}
+
+// isClusterUpgraded reports false while a node of an older version may run. That node ends a sign-in whose password is missing.
+func (s *Server) isClusterUpgraded() bool {
+	if !s.life.waitForStart() {
+		return false
+	}
+	return s.node == nil || !s.node.IsJoining() && len(s.configured.catalog.View().Unknown) == 0
+}
+
+// erasePasswords erases the callback passwords that older versions have stored.
+func (s *Server) erasePasswords(ctx context.Context) {
+	for ready := s.life.waitForStart() && s.node == nil; !ready; ready = s.isClusterUpgraded() {
+		if !pause(ctx, 2*seedWait) { // the other nodes are unknown at first
+			return
+		}
+	}
+	if err := s.db.EraseSignInCredentials(ctx); err != nil && ctx.Err() == nil {
+		s.log.Warn("could not erase the passwords of earlier sign-ins; they expire after lobby.login_life", "err", err)
 	}
 }

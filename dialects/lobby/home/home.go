@@ -49,6 +49,8 @@ type Config struct {
 	ListRooms func(ctx context.Context, creator persist.AccountID, offset, limit int) ([]persist.StoredRoom, error)
 	// PruneLinks deletes the invites of a room that can no longer be used.
 	PruneLinks func(context.Context, bridge.RoomID) error
+	// MayErasePasswords reports whether no node needs the callback passwords that older versions have stored.
+	MayErasePasswords func() bool
 }
 
 // Counts holds the metrics of a Server.

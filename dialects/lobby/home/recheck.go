@@ -23,7 +23,7 @@ func (u *session) checkedSignIn() gate.SignIn {
 
 // erasePassword deletes the callback password that an older version has stored for a session, and its key in the cookie.
 func (s *Server) erasePassword(ctx context.Context, r *request, u session) {
-	if u.Key == "" || isOIDCUser(u.User) {
+	if u.Key == "" || isOIDCUser(u.User) || !s.cfg.MayErasePasswords() {
 		return
 	}
 	_ = s.cfg.Recheck.DeleteCredential(ctx, u.SignIn) // without the key it is unreadable, and it expires
