@@ -126,7 +126,7 @@ func homeMetrics() []metric[*home.Counts] {
 
 // isClusterUpgraded reports false while a node of an older version may run. That node ends a sign-in whose password is missing.
 func (s *Server) isClusterUpgraded() bool {
-	if !s.life.waitForStart() {
+	if !s.life.up.Load() {
 		return false
 	}
 	return s.node == nil || !s.node.IsJoining() && len(s.configured.catalog.View().Unknown) == 0
@@ -134,7 +134,7 @@ func (s *Server) isClusterUpgraded() bool {
 
 // erasePasswords erases the callback passwords that older versions have stored.
 func (s *Server) erasePasswords(ctx context.Context) {
-	for ready := s.life.waitForStart() && s.node == nil; !ready; ready = s.isClusterUpgraded() {
+	for ready := s.node == nil; !ready; ready = s.isClusterUpgraded() {
 		if !pause(ctx, 2*seedWait) { // the other nodes are unknown at first
 			return
 		}
