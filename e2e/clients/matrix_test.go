@@ -25,9 +25,10 @@ type tile struct {
 	Screen bool
 	Name   string
 	Drawn  int64 // when the sender drew the frame, in Unix milliseconds
+	Still  int64 // milliseconds since the tile has changed
 }
 
-// frozenAfter is the age from which a frame counts as frozen.
+// frozenAfter is the time after which a still tile counts as frozen, and a tone as lost.
 const frozenAfter = 4 * time.Second
 
 // pair is one direction between two pages.
@@ -39,6 +40,7 @@ type matrix struct {
 	since   time.Time // older frames do not count
 	pages   []*page
 	gaps    map[pair]time.Duration // from since until audio and video arrived
+	heard   map[pair]time.Time     // when the tone was last found
 	missing map[pair][]string
 	faults  []string // dialogs, frozen tiles and echoes
 
@@ -48,7 +50,7 @@ type matrix struct {
 // check waits until the pages hear, see and read each other under their names, and prints the matrix. It returns the
 // longest gap.
 func (s *site) check(step string, since time.Time, pages []*page) (longest time.Duration) {
-	m := &matrix{step: step, since: since, pages: pages, gaps: map[pair]time.Duration{}}
+	m := &matrix{step: step, since: since, pages: pages, gaps: map[pair]time.Duration{}, heard: map[pair]time.Time{}}
 	ok := poll(m.update)
 	if ok {
 		for _, p := range pages {
@@ -106,7 +108,7 @@ func (m *matrix) findFaults(p *page, v view) {
 		m.faults = append(m.faults, p.name+" hears an echo")
 	}
 	for _, t := range v.Tiles {
-		if t.Number != p.number && time.Since(time.UnixMilli(t.Drawn)) > frozenAfter {
+		if t.Number != p.number && time.Duration(t.Still)*time.Millisecond > frozenAfter {
 			m.faults = append(m.faults, fmt.Sprintf("%s has a frozen tile of %s", p.name, names[t.Number]))
 		}
 	}
@@ -123,7 +125,10 @@ func (m *matrix) checkPair(d pair, v view) {
 			m.missing[d] = append(m.missing[d], what)
 		}
 	}
-	require("audio", slices.Contains(v.Tones, d.sender.number))
+	if slices.Contains(v.Tones, d.sender.number) {
+		m.heard[d] = time.Now()
+	}
+	require("audio", time.Since(m.heard[d]) < frozenAfter)
 	require("video", shows(false, ""))
 	if m.missing[d] == nil && m.gaps[d] == 0 {
 		m.gaps[d] = time.Since(m.since)

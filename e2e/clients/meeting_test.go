@@ -27,7 +27,8 @@ func TestMeeting(t *testing.T) {
 		return
 	}
 	s := startSite(t, clients)
-	for i := range max(2, len(clients)) {
+	early := max(2, len(clients)-1)
+	for i := range early {
 		s.addPage(clients[i%len(clients)]).join()
 	}
 	s.check("join", time.Now(), s.pages)
@@ -35,7 +36,7 @@ func TestMeeting(t *testing.T) {
 		name string
 		run  func(step string)
 	}{
-		{"late join", s.joinLate},
+		{"late join", func(step string) { s.joinLate(step, clients[early%len(clients)]) }},
 		{"rename", s.rename},
 		{"screen", s.shareScreens},
 		{"reload", s.reload},
@@ -51,9 +52,8 @@ func TestMeeting(t *testing.T) {
 	s.savePages("end")
 }
 
-// joinLate adds a second page of the first client.
-func (s *site) joinLate(step string) {
-	s.addPage(s.pages[0].client).join()
+func (s *site) joinLate(step string, c client) {
+	s.addPage(c).join()
 	s.check(step, time.Now(), s.pages)
 }
 
@@ -165,7 +165,7 @@ func recordMeeting(t *testing.T, c client) {
 	}
 	s.recorder = r.Proxy(server)
 	s.addPage(c).join()
-	s.joinLate("join")
+	s.joinLate("join", c)
 	s.rename("rename")
 	s.must(r.Close())
 	file, err := os.Create(filepath.Join(*recordDir, c.label+".jsonl"))

@@ -18,7 +18,7 @@ import (
 )
 
 // names has one name for each tone and colour of probe.js.
-var names = []string{"Anna", "Ben", "Carla", "David", "Eva", "Felix"}
+var names = []string{"Anna", "Ben", "Carla", "David", "Eva"}
 
 // page is a participant. Each has its own Chromium: in a shared process, some pages get no audio.
 type page struct {
@@ -122,6 +122,7 @@ func (s *site) savePages(step string) {
 	ctx, cancel := context.WithTimeout(s.Context(), *patience)
 	defer cancel()
 	for _, p := range s.pages {
+		_, _ = eval[any](p, "probe.reveal()") // Save reports a page that does not respond
 		if err := p.tab.Save(ctx, *outDir, step); err != nil {
 			s.Logf("could not save the page of %s: %v", p.name, err)
 		}

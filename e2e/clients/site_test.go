@@ -90,7 +90,7 @@ func (s *site) must(err error) {
 
 // poll reports whether a condition became true in time.
 func poll(ok func() bool) bool {
-	tick := time.NewTicker(300 * time.Millisecond)
+	tick := time.NewTicker(500 * time.Millisecond)
 	defer tick.Stop()
 	for start := time.Now(); !ok(); <-tick.C {
 		if time.Since(start) > *patience {

@@ -12,13 +12,6 @@ globalThis.config = {
   videoBackgrounds: [],
 };
 
-// Without a GPU, the level meter and the effects take the CPU time of the other pages.
-globalThis.requestAnimationFrame = (draw) => setTimeout(() => draw(performance.now()), 500);
-globalThis.cancelAnimationFrame = (id) => clearTimeout(id);
-const plain = new CSSStyleSheet();
-plain.replaceSync("* { animation: none !important; transition: none !important; backdrop-filter: none !important; background-image: none !important }");
-document.adoptedStyleSheets = [plain];
-
 const chatField = "[name=message]";
 
 /** Clicks a button of the toolbar. Early versions ignore a click without a count. @param {string} name */

@@ -1,7 +1,7 @@
 // Replaces a page's devices with a tone and a colour, and reports the tones and colours that the page plays.
 /* global probe */
 
-const tones = [400, 660, 940, 1480, 1730, 2230]; // Hz; none is a harmonic of another
+const tones = [400, 660, 940, 1480, 1730]; // Hz; none is a harmonic of another
 const [width, height] = [160, 90];
 
 // The upper half of a frame has the page's colour. The lower half has one stripe that marks a screen, and the time.
@@ -9,15 +9,17 @@ const stripes = 10;
 const tick = 250; // ms
 const period = 2 ** (stripes - 1); // ticks
 
-// Without a GPU, animations and shadows would take most of the CPU time.
-globalThis.requestAnimationFrame = (callback) => setTimeout(() => callback(performance.now()), tick);
+// Without a GPU, drawing would take most of the CPU time. The page stays transparent until a screenshot.
+globalThis.requestAnimationFrame = (callback) => setTimeout(() => callback(performance.now()), 500);
 globalThis.cancelAnimationFrame = (id) => clearTimeout(id);
 const plain = new CSSStyleSheet();
-plain.replaceSync("*, ::before, ::after { animation-duration: 0s !important; transition: none !important; box-shadow: none !important; backdrop-filter: none !important }");
-document.adoptedStyleSheets.push(plain);
+plain.replaceSync("*, ::before, ::after { animation: none !important; transition: none !important; box-shadow: none !important; backdrop-filter: none !important }");
+const transparent = new CSSStyleSheet();
+transparent.replaceSync("html { opacity: 0 }");
+addEventListener("DOMContentLoaded", () => document.adoptedStyleSheets.push(plain, transparent));
 
 let context;
-const audioContext = () => (context ??= new AudioContext({ latencyHint: "playback" }));
+const audioContext = () => (context ??= new AudioContext({ latencyHint: 0.1, sampleRate: 16000 }));
 
 /** @param {boolean} screen */
 const createVideoTrack = (screen) => {
@@ -62,7 +64,7 @@ let analyser;
 
 /** Returns the numbers of the pages whose tones the media elements play. */
 const findTones = () => {
-  analyser ??= new AnalyserNode(audioContext(), { fftSize: 8192, smoothingTimeConstant: 0 });
+  analyser ??= new AnalyserNode(audioContext(), { fftSize: 2048, smoothingTimeConstant: 0 });
   const audible = probe.all("audio, video").filter((e) => e.srcObject && !e.muted && !e.paused && e.volume > 0);
   const tracks = new Set(audible.flatMap((e) => e.srcObject.getAudioTracks()));
   for (const track of tracks.difference(sources)) {
@@ -79,6 +81,7 @@ const findTones = () => {
   return [...tones.keys()].filter((i) => tracks.size > 0 && level(tones[i]) > -48);
 };
 
+const changes = new WeakMap(); // the latest change of each video element
 const reader = new OffscreenCanvas(width, height).getContext("2d", { willReadFrequently: true });
 
 /** @param {HTMLVideoElement} video */
@@ -90,11 +93,15 @@ const readTile = (video) => {
   const bits = toNumber(Array.from({ length: stripes }, (_, i) => pixel((i + 0.5) / stripes, 0.75)[1]));
   const now = Math.floor(Date.now() / tick);
   const age = (now - (bits >> 1)) % period;
-  return { number: toNumber(pixel(0.5, 0.25)) - 1, screen: (bits & 1) === 1, drawn: (now - age) * tick, name: probe.adapter.nameOf(video) };
+  const drawn = (now - age) * tick;
+  if (changes.get(video)?.bits !== bits) changes.set(video, { bits, at: changes.has(video) ? Date.now() : drawn });
+  const still = Date.now() - changes.get(video).at;
+  return { number: toNumber(pixel(0.5, 0.25)) - 1, screen: (bits & 1) === 1, drawn, still, name: probe.adapter.nameOf(video) };
 };
 
 Object.assign(probe, {
   findTones,
+  reveal: () => transparent.replaceSync(""),
 
   /** @param {boolean} withChat */
   async observe(withChat) {
