@@ -141,16 +141,16 @@ func (s *site) checkReturn(step string, n *process, fault func()) {
 	if gap := s.check(step, time.Now(), automatic); gap > *maxGap {
 		s.Errorf("%s: the longest gap is %.1f s, want at most %s", step, gap.Seconds(), *maxGap)
 	}
-	for _, p := range automatic {
-		if p.keepsID && s.participantIDs()[p.name] != before[p.name] {
-			s.Errorf("%s: %s has returned as another participant", step, p.name)
-		}
-	}
 	for _, p := range manual {
 		p.join()
 	}
 	if len(manual) > 0 {
 		s.check(step+" and manual joins", time.Now(), s.pages)
+	}
+	for _, p := range automatic {
+		if p.keepsID && s.participantIDs()[p.name] != before[p.name] {
+			s.Errorf("%s: %s has returned as another participant", step, p.name)
+		}
 	}
 }
 
