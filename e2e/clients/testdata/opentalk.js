@@ -28,7 +28,7 @@ globalThis.adapter = {
     field.form.requestSubmit();
     await probe.until(chatField);
     await press("Video");
-    await probe.until(() => probe.all("video").some((v) => v.srcObject && !adapter.nameOf(v)));
+    await probe.until(() => probe.all("video").some((v) => v.srcObject && !probe.adapter.nameOf(v)));
     await press("Audio");
   },
   say: async (text) => (await probe.type(chatField, text)).form.requestSubmit(),
