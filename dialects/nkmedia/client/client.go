@@ -179,6 +179,11 @@ func (c *Client) loadMembers(ctx context.Context) error {
 	if err := c.Do(ctx, "core/event/subscribe", sub, nil); err != nil {
 		return err
 	}
+	// A subscription to all events only watches. This one makes the client a participant who receives the chat.
+	chat := object{"class": "media", "subclass": c.subclass(), "obj_id": c.ticket.Conf, "type": "msglog_new_msg"}
+	if err := c.Do(ctx, "core/event/subscribe", chat, nil); err != nil {
+		return err
+	}
 	// Events that follow the response may be handled before the list.
 	if err := c.loop.Do(ctx, func() { c.stopped = map[string]bool{} }); err != nil {
 		return err
