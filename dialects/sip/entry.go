@@ -252,6 +252,7 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) err
 		return err
 	}
 	req.Name = dialects.CallerName(c.caller.number)
+	req.Person = dialects.CallerName("") // the derived address identifies the caller, who may withhold the number next time
 	if err := c.session.Move(ctx, req); err != nil {
 		return err
 	}
