@@ -46,6 +46,7 @@ func k3kResources() []resource {
 	return []resource{
 		ask("GET /users/me", allAccounts, "", "display_name"),
 		ask("PATCH /users/me", allAccounts, `{"title":"Dr"}`, "Dr"),
+		ask("GET /users/me/assets", allAccounts, "", ""),
 		ask("GET /users/me/tariff", allAccounts, "", ""),
 		ask("GET /users/find  ?q=Ivan", allAccounts, "", "$user"),
 		ask("GET /users/{user}", allAccounts, "", "$user"),

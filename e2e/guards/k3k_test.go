@@ -8,29 +8,34 @@ import (
 	"dragoman/dialects/k3k"
 )
 
+const k3kRecordingTarget = `,"target_ids":["d27eb7b5-bddd-5da9-b8bb-570d5a2dffe5"]`
+
 func k3kTable() *dialectTable {
 	return &dialectTable{
 		name: "k3k", enter: k3kEnter, react: k3kReact, routes: append(append(k3kMedia(), k3kTalk()...), k3kModeration()...),
 		create: k3kCreate, resources: k3kResources(),
 		idle: map[string]string{
-			"echo":                             "is only echoed to the sender",
-			"control/join":                     "joins the room",
-			"control/lower_hand":               "only lowers the sender's hand",
-			"media/unpublish":                  "only ends the sender's publication",
-			"media/sdp_answer":                 "only affects the sender's peer connection",
-			"media/sdp_candidate":              "only affects the sender's peer connection",
-			"media/sdp_end_of_candidates":      "only affects the sender's peer connection",
-			"media/configure":                  "only affects the sender's subscriptions",
-			"chat/set_last_seen_timestamp":     "is stored only for the sender",
-			"moderation/get_call_in":           "only reads; TestOnlyModeratorsGetTheDialInNumber checks the role",
-			"GET /auth/login":                  "returns the login provider",
-			"POST /auth/login":                 "logs in",
-			"GET /turn":                        "is about relays, not rooms",
-			"POST /turn":                       "is about relays, not rooms",
-			"POST /invite/verify":              "returns the room of an invite code",
-			"POST /names":                      "resolves a room name",
-			"POST /names/start":                "issues a ticket, which control/join uses",
-			"POST /rooms/{room}/start_invited": "joins the room",
+			"echo":                               "is only echoed to the sender",
+			"control/join":                       "joins the room",
+			"control/lower_hand":                 "only lowers the sender's hand",
+			"media/unpublish":                    "only ends the sender's publication",
+			"media/sdp_answer":                   "only affects the sender's peer connection",
+			"media/sdp_candidate":                "only affects the sender's peer connection",
+			"media/sdp_end_of_candidates":        "only affects the sender's peer connection",
+			"media/configure":                    "only affects the sender's subscriptions",
+			"media/update_speaking_state":        "only shows the version of the sender's page",
+			"media/moderator_enable_force_mute":  "TestDisabledMicrophones checks the role",
+			"media/moderator_disable_force_mute": "TestDisabledMicrophones checks the role",
+			"chat/set_last_seen_timestamp":       "is stored only for the sender",
+			"moderation/get_call_in":             "only reads; TestOnlyModeratorsGetTheDialInNumber checks the role",
+			"GET /auth/login":                    "returns the login provider",
+			"POST /auth/login":                   "logs in",
+			"GET /turn":                          "is about relays, not rooms",
+			"POST /turn":                         "is about relays, not rooms",
+			"POST /invite/verify":                "returns the room of an invite code",
+			"POST /names":                        "resolves a room name",
+			"POST /names/start":                  "issues a ticket, which control/join uses",
+			"POST /rooms/{room}/start_invited":   "joins the room",
 		},
 	}
 }
@@ -169,6 +174,11 @@ func k3kTalk() []route {
 				p.s.startRecording("")
 				p.capture("recording", `"recording_id":"([^"]+)"`)
 			},
+		},
+		{request: "recording/start_stream", does: []*action{records}, do: k3kDo("recording", "start_stream", k3kRecordingTarget)},
+		{
+			request: "recording/stop_stream", does: []*action{stopsRecording}, do: k3kDo("recording", "stop_stream", k3kRecordingTarget),
+			prepare: func(p *person) { p.s.startRecording("") },
 		},
 		{request: "chat/disable_chat", does: []*action{allowsChat}, do: k3kDo("chat", "disable_chat", "")},
 		{request: "chat/clear_history", does: []*action{clearsChat}, do: k3kDo("chat", "clear_history", "")},

@@ -39,7 +39,7 @@ func TestOnlyTheCreatorModerates(t *testing.T) {
 		host.expect("", "lock", fields{"on": true})
 		host.ws.Close()
 		time.Sleep(time.Hour) // virtual time
-		if reloaded := w.join(fields{"key": host.credentials["key"], "create": false}); !reloaded.Self.Moderator {
+		if reloaded := w.join(fields{"key": host.credentials["key"], "name": host.credentials["name"], "create": false}); !reloaded.Self.Moderator {
 			t.Errorf("the creator returns as %+v", reloaded.Self)
 		}
 		stranger := w.open(nil)
