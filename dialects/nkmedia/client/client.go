@@ -175,13 +175,10 @@ func (c *Client) join(ctx context.Context) error {
 
 // loadMembers subscribes to the conference and then requests its members. In this order, no member is missed.
 func (c *Client) loadMembers(ctx context.Context) error {
+	// The subscription includes the chat only for a client that has requested the message log, even without success.
+	_ = c.Do(ctx, c.conf("msglog_get"), c.withConf(object{}), nil)
 	sub := object{"class": "media", "subclass": c.subclass(), "obj_id": c.ticket.Conf}
 	if err := c.Do(ctx, "core/event/subscribe", sub, nil); err != nil {
-		return err
-	}
-	// A subscription to all events only watches. This one makes the client a participant who receives the chat.
-	chat := object{"class": "media", "subclass": c.subclass(), "obj_id": c.ticket.Conf, "type": "msglog_new_msg"}
-	if err := c.Do(ctx, "core/event/subscribe", chat, nil); err != nil {
 		return err
 	}
 	// Events that follow the response may be handled before the list.
