@@ -73,3 +73,29 @@ func (m *meeting) resumeCamera(ctx context.Context, was, is bridge.Publication) 
 		m.publishCamera(ctx)
 	}
 }
+
+func isMutedScreen(p bridge.Publication) bool {
+	return p.Source == bridge.Screen && p.Video == bridge.ForceMuted
+}
+
+// directPermissions returns a participant's permissions for token connections. A force-muted screen must not use them.
+func (m *meeting) directPermissions(id bridge.ParticipantID, can bridge.Permissions) bridge.Permissions {
+	for _, p := range m.streams {
+		if p.Owner == id && isMutedScreen(p) {
+			return can &^ bridge.PublishScreen
+		}
+	}
+	return can
+}
+
+// endMutedScreen ends the peer-to-peer views of a screen that has become force-muted.
+func (m *meeting) endMutedScreen(ctx context.Context, was, is bridge.Publication) error {
+	switch x := m.members[is.Owner]; {
+	case isMutedScreen(was) || !isMutedScreen(is):
+	case x != nil:
+		return m.restartRestrictedCalls(ctx, bridge.PublishScreen, 0, x)
+	case is.Owner == m.self.ID && m.handler.cfg.Peers == peersRelay:
+		return m.restartRestrictedCalls(ctx, bridge.PublishScreen, 0, m.order...)
+	}
+	return nil
+}

@@ -49,9 +49,10 @@ func (h *connHandler) mustDropSDP(r route, d wire.Description, err error) bool {
 	case r.member == nil || r.to.virtual:
 		return false
 	case err != nil:
-		return !h.meeting.self.Can.Has(bridge.PublishScreen)
+		return !h.meeting.directPermissions(h.meeting.self.ID, h.meeting.self.Can).Has(bridge.PublishScreen)
 	}
-	return d.Token != "" && !h.meeting.permits.allowSDP(h.meeting.self.Can, r.member.Can, d)
+	m := h.meeting
+	return d.Token != "" && !m.permits.allowSDP(m.directPermissions(m.self.ID, m.self.Can), m.directPermissions(r.member.ID, r.member.Can), d)
 }
 
 // onOffer handles Offer (PROTOCOL.md 5.11).

@@ -205,6 +205,9 @@ func (m *meeting) onChanged(ctx context.Context, e bridge.Changed) error {
 
 func (m *meeting) onPublished(ctx context.Context, e bridge.Published) error {
 	m.storeStream(e.Pub)
+	if err := m.endMutedScreen(ctx, bridge.Publication{}, e.Pub); err != nil {
+		return err
+	}
 	if e.Pub.Video == bridge.ForceMuted {
 		m.calls.up.changed(e.Pub) // the mute has followed the client into another room; see resumeCamera
 	}
@@ -214,6 +217,9 @@ func (m *meeting) onPublished(ctx context.Context, e bridge.Published) error {
 func (m *meeting) onPublicationChanged(ctx context.Context, e bridge.PublicationChanged) error {
 	old := m.streams[e.Pub.ID]
 	m.storeStream(e.Pub)
+	if err := m.endMutedScreen(ctx, old, e.Pub); err != nil {
+		return err
+	}
 	if e.Pub.Owner == m.self.ID {
 		was := m.calls.up.now // unlike old, it survives a reconnect
 		m.calls.up.changed(e.Pub)

@@ -52,6 +52,7 @@ func commands(a Act, to bridge.ParticipantID) map[string]bridge.Command {
 		"data":   bridge.Send{Topic: a.Text, Data: []byte("all")},
 		// Other participants.
 		"mute":    bridge.Mute{Targets: targets, Track: Tracks[a.Track], Force: a.On},
+		"blank":   bridge.Mute{Targets: targets, Source: bridge.Screen, Track: bridge.Video, Force: !off, Off: off},
 		"unmute":  bridge.Mute{Targets: targets, Track: Tracks[a.Track], Off: true},
 		"silence": bridge.Mute{Targets: targets, Force: !off, Off: off},
 		"ask":     bridge.Mute{Targets: targets},
