@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"slices"
 	"strings"
 	"time"
@@ -44,7 +45,7 @@ func (hc *heldCalls) save(ctx context.Context) {
 	}
 	ids := slices.Clone(hc.peers)
 	for _, l := range hc.meeting.calls.order {
-		if l.state == stateNegotiated {
+		if l.state == stateNegotiated && !slices.Contains(ids, l.remote.id) { // restore would make the page dial a repeated Id
 			ids = append(ids, l.remote.id)
 		}
 	}
@@ -125,6 +126,17 @@ func (hc *heldCalls) isPlaceholder(id string) bool { return id != "" && id == hc
 // isEcho reports whether an offer is the page's attempt to replace a dead call, which the server has ended meanwhile.
 func (hc *heldCalls) isEcho(x *member, d wire.Description) bool {
 	return hc.placeholder != "" && !hc.dialled && d.Conference != "" && slices.Contains(hc.peers, x.id)
+}
+
+// omitFromConference removes the held calls from another page's Conference document. The page would dial them, and its
+// offer would collide with the server's. Other documents are returned unchanged.
+func (hc *heldCalls) omitFromConference(doc json.RawMessage) any {
+	var c wire.Conference
+	if len(hc.peers) == 0 || json.Unmarshal(doc, &c) != nil || c.Type != wire.TypeConference {
+		return doc
+	}
+	c.Conference = slices.DeleteFunc(c.Conference, func(id string) bool { return slices.Contains(hc.peers, id) })
+	return c
 }
 
 // onDialled handles the page's offer to the placeholder.

@@ -269,7 +269,7 @@ func (m *meeting) onData(ctx context.Context, e bridge.Data) error {
 	}
 	switch e.Topic {
 	case topicDocument:
-		return m.unicast(x, json.RawMessage(e.Data))
+		return m.unicast(x, m.held.omitFromConference(e.Data))
 	case topicBroadcast:
 		return m.broadcast(x, json.RawMessage(e.Data))
 	case topicJoined:
