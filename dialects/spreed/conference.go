@@ -22,7 +22,8 @@ func (h *connHandler) onConference(ctx context.Context, r wire.Request) error {
 		}
 		h.meeting.calls.conference = r.Conference.ID
 	}
-	for _, id := range r.Conference.Conference {
+	// A client calls the higher Ids, which respond with busy unless they already have the document.
+	for _, id := range slices.Backward(slices.Sorted(slices.Values(r.Conference.Conference))) {
 		to, ok := h.ids.parse(id)
 		if !ok || to.virtual || to.id == h.me {
 			continue
