@@ -520,7 +520,7 @@ func TestPage(t *testing.T) {
 // TestImports enforces the dependency rule.
 func TestImports(t *testing.T) {
 	allowed := []string{
-		"bridge", "bridge/access", "bridge/gate", "bridge/history", "bridge/persist", "bridge/recording", "dialects", "dialects/internal/mailed", "dialects/internal/pins",
+		"bridge", "bridge/access", "bridge/gate", "bridge/history", "bridge/persist", "bridge/recording", "dialects", "bridge/schedule/mailed", "bridge/schedule/pins", "dialects/internal/deps",
 	}
 	for _, path := range testkit.Imports(t, "dialects/admin")["dragoman/dialects/admin"] {
 		foreign := strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")

@@ -6,7 +6,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/pins"
+	"dragoman/bridge/schedule/pins"
+	"dragoman/dialects/internal/deps"
 )
 
 // DialIn holds what a caller needs to join a room.
@@ -45,7 +46,7 @@ func (d *Dialect) cardDialIn(r *http.Request, room bridge.RoomID) (*DialIn, erro
 	if d.store == nil {
 		return nil, nil
 	}
-	n, err := pins.OfRoom(r.Context(), d.env, room)
+	n, err := pins.OfRoom(r.Context(), deps.Of(d.env), room)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return nil, nil
 	}
@@ -57,7 +58,7 @@ func (d *Dialect) showDialIn(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	n, err := pins.OfRoom(r.Context(), d.env, room)
+	n, err := pins.OfRoom(r.Context(), deps.Of(d.env), room)
 	if err == nil {
 		writeJSON(w, http.StatusOK, d.dialInOf(r, n))
 	}
@@ -70,7 +71,7 @@ func (d *Dialect) setDialIn(w http.ResponseWriter, r *http.Request) error {
 	if err = cmp.Or(err, readJSON(w, r, &in)); err != nil {
 		return err
 	}
-	n, created, err := pins.Put(r.Context(), d.env, pins.Change{Room: room, ID: in.ID, PIN: bridge.Secret(in.PIN)})
+	n, created, err := pins.Put(r.Context(), deps.Of(d.env), pins.Change{Room: room, ID: in.ID, PIN: bridge.Secret(in.PIN)})
 	if err != nil {
 		return err
 	}
@@ -85,7 +86,7 @@ func (d *Dialect) setDialIn(w http.ResponseWriter, r *http.Request) error {
 func (d *Dialect) deleteDialIn(w http.ResponseWriter, r *http.Request) error {
 	room, err := roomIn(r)
 	if err == nil {
-		err = pins.Delete(r.Context(), d.env, room)
+		err = pins.Delete(r.Context(), deps.Of(d.env), room)
 	}
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)

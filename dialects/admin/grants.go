@@ -10,7 +10,8 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/access"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/mailed"
+	"dragoman/bridge/schedule/mailed"
+	"dragoman/dialects/internal/deps"
 )
 
 // Grants lists who can enter a room.
@@ -115,5 +116,5 @@ func (d *Dialect) removeInvitee(ctx context.Context, room bridge.RoomID, id brid
 	if err != nil {
 		return err
 	}
-	return mailed.Withdraw(ctx, d.env, m, was.Attendees)
+	return mailed.Withdraw(ctx, deps.Of(d.env), m, was.Attendees)
 }

@@ -7,8 +7,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mailed"
 	"dragoman/dialects/asn/rose"
-	"dragoman/dialects/internal/mailed"
 )
 
 // joiner is the verified identity of a join, and the password that the client has presented.

@@ -8,8 +8,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mailed"
 	"dragoman/dialects/asn/rose"
-	"dragoman/dialects/internal/mailed"
 )
 
 // tryCall invokes an operation on a new connection of the user, or of a guest if user is empty. It returns the

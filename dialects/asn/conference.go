@@ -9,8 +9,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/series"
 	"dragoman/dialects/asn/rose"
-	"dragoman/dialects/internal/series"
 )
 
 // conference is a scheduled meeting, a stored room, a running room, or several of these.

@@ -9,9 +9,10 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/ical"
+	"dragoman/bridge/schedule/mail"
 	"dragoman/dialects/asn/rose"
-	"dragoman/dialects/internal/ical"
-	"dragoman/dialects/internal/meetingmail"
+	"dragoman/dialects/internal/deps"
 )
 
 // mailTimeout is how long a response waits for the mail server (PROTOCOL.md 8.2).
@@ -78,19 +79,19 @@ func (c *caller) updateMails(ctx context.Context, m persist.Meeting, before []pe
 	if !m.Room.Spec.Invited || env.Mail == nil || page == nil {
 		return mails, nil
 	}
-	sender := meetingmail.Sender{
-		Env: env, Organizer: m.Organizer, Account: m.UpdatedBy, Remote: c.remote(), Page: page,
+	sender := mail.Sender{
+		Env: deps.Of(env), Organizer: m.Organizer, Account: m.UpdatedBy, Remote: c.remote(), Page: page,
 		CheckInviteLimit: func(context.Context, bridge.RoomID) error { return nil }, // the mail budget bounds them
 	}
 	if sender.CheckBudget() != nil {
 		return mails, nil // the mailer refuses them, and the response lists their recipients
 	}
-	added, kept := meetingmail.SplitAttendees(m, m.Attendees, before)
-	invitations, err := sender.Build(ctx, meetingmail.Notice{Kind: meetingmail.Invitation, Meeting: m, To: added})
+	added, kept := mail.SplitAttendees(m, m.Attendees, before)
+	invitations, err := sender.Build(ctx, mail.Notice{Kind: mail.Invitation, Meeting: m, To: added})
 	if err != nil {
 		return nil, err
 	}
-	updates, err := sender.Build(ctx, meetingmail.Notice{Kind: meetingmail.Update, Meeting: m, To: kept})
+	updates, err := sender.Build(ctx, mail.Notice{Kind: mail.Update, Meeting: m, To: kept})
 	removals := slices.DeleteFunc(mails, func(m persist.Mail) bool { return m.Method != ical.Cancel })
 	return slices.Concat(invitations, updates, removals), err
 }
@@ -152,7 +153,7 @@ func (c *caller) mailBody(m persist.Meeting, n mailNotice) string {
 func (c *caller) calendarEvent(m persist.Meeting, listed []persist.Attendee, n mailNotice) ical.Event {
 	link := c.mailedJoinURL(m.Room.Spec.ID)
 	e := ical.Event{
-		Method: n.method, UID: meetingmail.UID(m, c.server.cfg.Domain), Sequence: m.Sequence,
+		Method: n.method, UID: mail.UID(m, c.server.cfg.Domain), Sequence: m.Sequence,
 		Stamp: time.Now(), Starts: m.Starts.At, Ends: m.Ends.At, Summary: m.Title, Description: m.About, URL: link,
 		Organizer: ical.Person{Name: m.Organizer.Name, Mail: m.Organizer.Mail}, Uninvited: n.uninvited,
 	}

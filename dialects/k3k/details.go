@@ -6,8 +6,9 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/mailed"
-	"dragoman/dialects/internal/pins"
+	"dragoman/bridge/schedule/mailed"
+	"dragoman/bridge/schedule/pins"
+	"dragoman/dialects/internal/deps"
 )
 
 // attrDetails marks an event with show_meeting_details.
@@ -61,14 +62,14 @@ func (h *connHandler) addDetails(ctx context.Context, j *joinSuccess) error {
 	if !h.claims.Owner {
 		return nil
 	}
-	number, err := srv.dialInFieldsOf(pins.OfRoom(ctx, srv.env, id))
+	number, err := srv.dialInFieldsOf(pins.OfRoom(ctx, deps.Of(srv.env), id))
 	if err != nil {
 		return err
 	}
 	j.RoomInfo.Password, j.EventInfo.Details.CallIn = password(room), number.CallIn
 	invites, _, err := srv.env.Store.Invites().List(ctx, id, 0, srv.cfg.Limits.Invites)
 	for _, i := range invites {
-		if i.Expires.IsZero() && mailed.IsActive(ctx, srv.env, i) { // the link for all guests (DECISIONS.md 23)
+		if i.Expires.IsZero() && mailed.IsActive(ctx, deps.Of(srv.env), i) { // the link for all guests (DECISIONS.md 23)
 			j.EventInfo.Details.Invite = i.Code
 			break
 		}

@@ -7,7 +7,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/series"
+	"dragoman/bridge/schedule/series"
 )
 
 // instanceIDFormat is the format of an instance's ID, which is its original start in UTC.

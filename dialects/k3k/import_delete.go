@@ -8,7 +8,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/pins"
+	"dragoman/bridge/schedule/pins"
+	"dragoman/dialects/internal/deps"
 )
 
 // attrImported marks an imported room, event or exception. Its value is the ID of the OpenTalk tenant, or "lists".
@@ -120,7 +121,7 @@ func (im *importer) deleteRemovedDialIn(ctx context.Context, room bridge.RoomID)
 	}
 	_, err := im.store.DialIns().OfRoom(ctx, room)
 	if err == nil {
-		err = im.deleteItem(func() error { return pins.Delete(ctx, im.env, room) })
+		err = im.deleteItem(func() error { return pins.Delete(ctx, deps.Of(im.env), room) })
 	}
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return nil

@@ -12,7 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/meetingmail"
+	"dragoman/bridge/schedule/mail"
 )
 
 // exportedUser is a user's profile (PROTOCOL.md 4.3).
@@ -87,7 +87,7 @@ func (im *importer) ensureOwner(ctx context.Context, u exportedUser) (persist.Ac
 	}
 	a, err := im.store.Accounts().ByMail(ctx, u.Mail)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		if !meetingmail.IsAddress(u.Mail) || strings.HasSuffix(u.Mail, noMail) {
+		if !mail.IsAddress(u.Mail) || strings.HasSuffix(u.Mail, noMail) {
 			return a.ID, fmt.Errorf("the owner's mail address %.100q is invalid", u.Mail)
 		}
 		a = u.account(persist.PlaceholderUser(u.Mail), true)

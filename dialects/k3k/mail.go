@@ -4,23 +4,24 @@ import (
 	"strconv"
 
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mail"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/meetingmail"
+	"dragoman/dialects/internal/deps"
 )
 
 // notifyOfChange notifies the invitees if an event or an instance has changed in a way that their mails show.
 func (srv *server) notifyOfChange(r *request, was, m persist.Meeting) {
-	srv.notify(r, meetingmail.OfChange(was, m))
+	srv.notify(r, mail.OfChange(was, m))
 }
 
 // notifyOfDeletion sends the cancellation of a deleted event.
 func (srv *server) notifyOfDeletion(r *request, m persist.Meeting) {
 	m.Sequence++
-	srv.notify(r, meetingmail.Notice{Kind: meetingmail.Cancellation, Meeting: m, To: m.Attendees})
+	srv.notify(r, mail.Notice{Kind: mail.Cancellation, Meeting: m, To: m.Attendees})
 }
 
 // notify sends a notice about a change that stands even if the mail fails.
-func (srv *server) notify(r *request, n meetingmail.Notice) {
+func (srv *server) notify(r *request, n mail.Notice) {
 	_ = srv.sendNotice(r, n) // sendNotice has logged the error
 }
 
@@ -32,19 +33,19 @@ func (r *request) suppressesMail() bool {
 // checkMailBudget refuses a change of an event whose invitees could not be notified.
 func (srv *server) checkMailBudget(r *request, was, m persist.Meeting) error {
 	mailer, ok := srv.env.Mail.(persist.Budgeted)
-	if !ok || !meetingmail.OfChange(was, m).NeedsBudget() || r.suppressesMail() {
+	if !ok || !mail.OfChange(was, m).NeedsBudget() || r.suppressesMail() {
 		return nil
 	}
 	return mailer.CheckBudget(r.me.ID, dialects.Remote(r.Request))
 }
 
 // sendNotice sends a notice, unless the request suppresses mail. It logs and returns the first error.
-func (srv *server) sendNotice(r *request, n meetingmail.Notice) error {
+func (srv *server) sendNotice(r *request, n mail.Notice) error {
 	if r.suppressesMail() {
 		return nil
 	}
-	return meetingmail.Sender{
-		Env: srv.env, Organizer: meetingmail.ContactOf(r.me), Account: r.me.ID, Remote: dialects.Remote(r.Request),
+	return mail.Sender{
+		Env: deps.Of(srv.env), Organizer: mail.ContactOf(r.me), Account: r.me.ID, Remote: dialects.Remote(r.Request),
 		Page: srv.env.Outside.MailedPage(r.Request), FrontendURL: srv.cfg.FrontendURL, CheckInviteLimit: srv.checkInviteLimit,
 	}.Send(r.ctx(), n)
 }

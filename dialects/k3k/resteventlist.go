@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/series"
+	"dragoman/bridge/schedule/series"
 )
 
 // listEvents handles GET events (PROTOCOL.md 4.4).

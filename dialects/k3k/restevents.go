@@ -9,8 +9,9 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/pins"
-	"dragoman/dialects/internal/series"
+	"dragoman/bridge/schedule/pins"
+	"dragoman/bridge/schedule/series"
+	"dragoman/dialects/internal/deps"
 )
 
 // eventDoc is the REST resource of an event (PROTOCOL.md 4.4).
@@ -321,7 +322,7 @@ func (srv *server) createEvent(r *request) (reply, error) {
 	if err := srv.env.Store.Meetings().Create(r.ctx(), m); err != nil {
 		return reply{}, err
 	}
-	if _, _, err := pins.Put(r.ctx(), srv.env, pins.Change{Room: m.Room.Spec.ID, Issuer: r.me.ID}); err != nil {
+	if _, _, err := pins.Put(r.ctx(), deps.Of(srv.env), pins.Change{Room: m.Room.Spec.ID, Issuer: r.me.ID}); err != nil {
 		return reply{}, err
 	}
 	doc, err := srv.eventDoc(r, persist.Entry{Meeting: m, Involved: true, Answer: persist.Accepted}, mostInvitees)

@@ -7,7 +7,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/series"
+	"dragoman/bridge/schedule/series"
 )
 
 // instanceStatus says whether an instance of a series takes place (PROTOCOL.md 4.4).

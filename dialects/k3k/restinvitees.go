@@ -9,8 +9,9 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/mailed"
-	"dragoman/dialects/internal/meetingmail"
+	"dragoman/bridge/schedule/mail"
+	"dragoman/bridge/schedule/mailed"
+	"dragoman/dialects/internal/deps"
 )
 
 // inviteeRole is the role that an invitee has in the meeting (PROTOCOL.md 4.4).
@@ -128,7 +129,7 @@ func (srv *server) dropRevokedInvitee(ctx context.Context, m persist.Meeting, wh
 	}
 	g := m.Attendees[i].Grant(m)
 	g.Issuer = m.Room.Creator.Issuer()
-	revoked, err := mailed.IsRevoked(ctx, srv.env, m, m.Attendees[i])
+	revoked, err := mailed.IsRevoked(ctx, deps.Of(srv.env), m, m.Attendees[i])
 	if revoked || bridge.CodeOf(srv.env.Revocations.CheckGrant(ctx, g)) == bridge.Forbidden {
 		_, _, err = srv.removeInvitee(ctx, m.ID, who)
 	}
@@ -157,7 +158,7 @@ func (srv *server) addInvitee(r *request, event persist.MeetingID, who persist.A
 	if err != nil {
 		return reply{}, err
 	}
-	if err := srv.sendNotice(r, meetingmail.Notice{Kind: meetingmail.Invitation, Meeting: m, To: []persist.Attendee{added}}); err != nil && who.ID.IsZero() {
+	if err := srv.sendNotice(r, mail.Notice{Kind: mail.Invitation, Meeting: m, To: []persist.Attendee{added}}); err != nil && who.ID.IsZero() {
 		_, _, undo := srv.removeInvitee(context.WithoutCancel(r.ctx()), event, who)
 		return reply{}, errors.Join(err, undo)
 	}
@@ -174,7 +175,7 @@ func newAttendee(who persist.Account, role inviteeRole) persist.Attendee {
 
 // accountByMail returns the account with a verified mail address. If there is none, the result has only the address.
 func (srv *server) accountByMail(ctx context.Context, address string) (persist.Account, error) {
-	if !meetingmail.IsAddress(address) {
+	if !mail.IsAddress(address) {
 		return persist.Account{}, &invalidField{"email", "invalid_email", "invalid mail address"}
 	}
 	a, err := srv.env.Store.Accounts().ByMail(ctx, address)
@@ -243,7 +244,7 @@ func (srv *server) withdrawInvitation(r *request, event persist.MeetingID, who p
 	if slices.ContainsFunc(removed, func(a persist.Attendee) bool { return a.Role == bridge.Moderator }) {
 		err = errors.Join(err, srv.setRunningRole(r.ctx(), m.Room, who, bridge.Speaker))
 	}
-	srv.notify(r, meetingmail.Notice{Kind: meetingmail.Removal, Meeting: m, To: removed})
+	srv.notify(r, mail.Notice{Kind: mail.Removal, Meeting: m, To: removed})
 	return err
 }
 
@@ -262,7 +263,7 @@ func (srv *server) removeInvitee(ctx context.Context, event persist.MeetingID, w
 	if err != nil {
 		return m, nil, err
 	}
-	return m, removed, mailed.Withdraw(ctx, srv.env, m, removed)
+	return m, removed, mailed.Withdraw(ctx, deps.Of(srv.env), m, removed)
 }
 
 // changeInvitee handles PATCH events/{id}/invites/{user}.

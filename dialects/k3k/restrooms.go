@@ -12,8 +12,9 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/pins"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/pins"
+	"dragoman/dialects/internal/deps"
 )
 
 func (srv *server) credentials(r *request) bridge.Credentials {
@@ -289,7 +290,7 @@ func (srv *server) createRoom(r *request) (reply, error) {
 		return reply{}, err
 	}
 	if q.EnableSIP {
-		if _, _, err := pins.Put(r.ctx(), srv.env, pins.Change{Room: room.Spec.ID, Issuer: r.me.ID}); err != nil {
+		if _, _, err := pins.Put(r.ctx(), deps.Of(srv.env), pins.Change{Room: room.Spec.ID, Issuer: r.me.ID}); err != nil {
 			return reply{}, err
 		}
 	}

@@ -12,8 +12,9 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/pins"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/pins"
+	"dragoman/dialects/internal/deps"
 )
 
 // stage is the progress of a call.
@@ -139,7 +140,7 @@ func (c *call) addDigit(ctx context.Context, key bridge.Secret) {
 
 func (c *call) checkPIN(ctx context.Context) {
 	pin := c.digits
-	holder, err := pins.Identify(ctx, c.server.env, c.id, pin)
+	holder, err := pins.Identify(ctx, deps.Of(c.server.env), c.id, pin)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		c.refuseJoin(err)
 		return
@@ -196,7 +197,7 @@ func (c *call) joinByNumber(ctx context.Context, holder pins.Caller) {
 
 // pollRoom tries to join again, unless the PIN has become invalid meanwhile.
 func (c *call) pollRoom(ctx context.Context) {
-	switch holder, err := pins.Identify(ctx, c.server.env, c.id, c.pin); {
+	switch holder, err := pins.Identify(ctx, deps.Of(c.server.env), c.id, c.pin); {
 	case err != nil && bridge.CodeOf(err) != bridge.NotFound:
 		c.entryTimer.Reset(roomPollPeriod)
 	case err != nil:

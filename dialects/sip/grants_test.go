@@ -5,8 +5,9 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/pins"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/pins"
+	"dragoman/dialects/internal/deps"
 	"dragoman/dialects/sip/siptest"
 )
 
@@ -46,7 +47,7 @@ func TestPersonalPINEndsWithABan(t *testing.T) {
 	inWorld(t, func(w *world) { w.store.Event = &event }, func(w *world) {
 		n, err := w.store.DialIns().ByID(w.Context(), siptest.ID)
 		w.must(err)
-		n, err = pins.OfInvitee(w.Context(), dialects.Env{IDs: ids}, persist.PersonalPIN{Number: n, Invitee: event.Attendees[0].Grant(event)}, persist.AccountID{})
+		n, err = pins.OfInvitee(w.Context(), deps.Of(dialects.Env{IDs: ids}), persist.PersonalPIN{Number: n, Invitee: event.Attendees[0].Grant(event)}, persist.AccountID{})
 		w.must(err)
 		w.phone().Call()
 		w.press(n.ID + string(n.PIN))

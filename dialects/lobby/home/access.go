@@ -6,8 +6,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mailed"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/mailed"
 )
 
 // errNotFound is also the error for another user's object, so that its existence stays hidden.

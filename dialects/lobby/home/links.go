@@ -8,7 +8,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/mailed"
+	"dragoman/bridge/schedule/mailed"
+	"dragoman/dialects/internal/deps"
 )
 
 const (
@@ -58,7 +59,7 @@ func (s *Server) listLinks(ctx context.Context, r *request) (any, error) {
 	}
 	for _, i := range invites {
 		// A guest can stay and return after the expiry, so the link remains revocable for a day.
-		if i.Good(time.Now().Add(-day)) && mailed.IsActive(ctx, s.env, i) {
+		if i.Good(time.Now().Add(-day)) && mailed.IsActive(ctx, deps.Of(s.env), i) {
 			link := s.describeLink(r, i)
 			link.MailedTo = recipients[i.Code]
 			doc.Items = append(doc.Items, link)
@@ -89,7 +90,7 @@ func (s *Server) ensureLink(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	for _, i := range invites {
-		if !i.Code.Derived() && i.Creator == r.user.account() && i.Good(time.Now().Add(day)) && mailed.IsActive(ctx, s.env, i) {
+		if !i.Code.Derived() && i.Creator == r.user.account() && i.Good(time.Now().Add(day)) && mailed.IsActive(ctx, deps.Of(s.env), i) {
 			return s.describeLink(r, i), nil
 		}
 	}
@@ -119,5 +120,5 @@ func (s *Server) revokeLink(ctx context.Context, r *request) (any, error) {
 	if at < 0 {
 		return nil, errNotFound("link")
 	}
-	return nil, mailed.RevokeInvite(ctx, s.env, invites[at].Code, r.user.account())
+	return nil, mailed.RevokeInvite(ctx, deps.Of(s.env), invites[at].Code, r.user.account())
 }

@@ -8,8 +8,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/meetingmail"
-	"dragoman/dialects/internal/series"
+	"dragoman/bridge/schedule/mail"
+	"dragoman/bridge/schedule/series"
 )
 
 // The years that k3k and asn can represent.
@@ -71,7 +71,7 @@ func (f meetingForm) setTimes(m *persist.Meeting) error {
 func (f meetingForm) setAttendees(m *persist.Meeting, addresses []string) error {
 	wanted, present := map[string]bool{"": true}, map[string]bool{}
 	for _, address := range f.Invitees {
-		if !meetingmail.IsAddress(address) {
+		if !mail.IsAddress(address) {
 			return bridge.Errorf(bridge.BadRequest, "%.80q is not a mail address", address)
 		}
 		wanted[strings.ToLower(address)] = true

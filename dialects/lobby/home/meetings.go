@@ -9,10 +9,11 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mail"
+	"dragoman/bridge/schedule/mailed"
+	"dragoman/bridge/schedule/series"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/mailed"
-	"dragoman/dialects/internal/meetingmail"
-	"dragoman/dialects/internal/series"
+	"dragoman/dialects/internal/deps"
 )
 
 // meetingDoc is a meeting in a list. A series has the times of its next instance.
@@ -97,7 +98,7 @@ func (s *Server) listAddresses(ctx context.Context, attendees []persist.Attendee
 		if err != nil {
 			return nil, err
 		}
-		if meetingmail.IsAddress(address) {
+		if mail.IsAddress(address) {
 			all[i] = address
 		}
 	}
@@ -129,7 +130,7 @@ func (s *Server) createMeeting(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.sendNotices(ctx, r, meetingmail.Notice{Kind: meetingmail.Invitation, Meeting: m, To: m.Attendees}), nil
+	return s.sendNotices(ctx, r, mail.Notice{Kind: mail.Invitation, Meeting: m, To: m.Attendees}), nil
 }
 
 func (s *Server) changeMeeting(ctx context.Context, r *request) (any, error) {
@@ -158,19 +159,19 @@ func (s *Server) changeMeeting(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = errors.Join(mailed.Withdraw(ctx, s.env, m, was.Attendees), s.updateRunningRoom(ctx, was.Room.Spec, m.Room.Spec))
+	err = errors.Join(mailed.Withdraw(ctx, deps.Of(s.env), m, was.Attendees), s.updateRunningRoom(ctx, was.Room.Spec, m.Room.Spec))
 	update, invitation, removal := noticesOfChange(was, m)
 	s.cfg.Budget.Add(r.client(), len(removal.To)) // each has left a revocation in the store
 	return s.sendNotices(ctx, r, update, invitation, removal), err
 }
 
-func noticesOfChange(was, m persist.Meeting) (update, invitation, removal meetingmail.Notice) {
-	added, _ := meetingmail.SplitAttendees(m, m.Attendees, was.Attendees)
-	removed, _ := meetingmail.SplitAttendees(m, was.Attendees, m.Attendees)
-	update = meetingmail.OfChange(was, m)
-	update.To, _ = meetingmail.SplitAttendees(m, update.To, added)
-	invitation = meetingmail.Notice{Kind: meetingmail.Invitation, Meeting: m, To: added}
-	removal = meetingmail.Notice{Kind: meetingmail.Removal, Meeting: m, To: removed}
+func noticesOfChange(was, m persist.Meeting) (update, invitation, removal mail.Notice) {
+	added, _ := mail.SplitAttendees(m, m.Attendees, was.Attendees)
+	removed, _ := mail.SplitAttendees(m, was.Attendees, m.Attendees)
+	update = mail.OfChange(was, m)
+	update.To, _ = mail.SplitAttendees(m, update.To, added)
+	invitation = mail.Notice{Kind: mail.Invitation, Meeting: m, To: added}
+	removal = mail.Notice{Kind: mail.Removal, Meeting: m, To: removed}
 	return update, invitation, removal
 }
 
@@ -200,18 +201,18 @@ func (s *Server) cancelMeeting(ctx context.Context, r *request) (any, error) {
 	if m.Sequence++; !m.Timeless && len(m.Recurrence) == 0 && m.Ends.At.Before(time.Now()) {
 		m.Attendees = nil
 	}
-	return s.sendNotices(ctx, r, meetingmail.Notice{Kind: meetingmail.Cancellation, Meeting: m, To: m.Attendees}), err
+	return s.sendNotices(ctx, r, mail.Notice{Kind: mail.Cancellation, Meeting: m, To: m.Attendees}), err
 }
 
-func (s *Server) newSender(r *request) meetingmail.Sender {
-	return meetingmail.Sender{
-		Env: s.env, Organizer: persist.Contact{Name: r.user.Name, Mail: r.user.Mail}, Account: r.user.account(),
+func (s *Server) newSender(r *request) mail.Sender {
+	return mail.Sender{
+		Env: deps.Of(s.env), Organizer: persist.Contact{Name: r.user.Name, Mail: r.user.Mail}, Account: r.user.account(),
 		Remote: dialects.Remote(r.Request), Page: s.env.Outside.MailedPage(r.Request), CheckInviteLimit: s.checkLinkLimit,
 	}
 }
 
 // sendNotices sends notices about one meeting.
-func (s *Server) sendNotices(ctx context.Context, r *request, notices ...meetingmail.Notice) (doc savedDoc) {
+func (s *Server) sendNotices(ctx context.Context, r *request, notices ...mail.Notice) (doc savedDoc) {
 	for _, n := range notices {
 		doc.Room = n.Meeting.Room.Spec.ID
 		if s.env.Mail == nil && len(n.To) > 0 {

@@ -12,7 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/meetingmail"
+	"dragoman/bridge/schedule/mail"
 )
 
 const sessionCookie = "dragoman-session"
@@ -40,7 +40,7 @@ func (u *session) setProfile(p bridge.Principal, login string) {
 	if p.Profile != nil && p.Profile.MailVerified {
 		u.Mail = p.Profile.Mail
 	}
-	if !meetingmail.IsAddress(u.Mail) {
+	if !mail.IsAddress(u.Mail) {
 		u.Mail = ""
 	}
 }

@@ -10,9 +10,10 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/bridge/schedule/pins"
 	"dragoman/dialects"
+	"dragoman/dialects/internal/deps"
 	"dragoman/dialects/internal/moderate"
-	"dragoman/dialects/internal/pins"
 )
 
 // commands holds the requests that are one command each. The room checks the permissions.
@@ -169,7 +170,7 @@ func (ms *membership) sendDialIn(ctx context.Context, q request) error {
 	case !ms.session.Proven():
 		return bridge.ErrUnproven("read the dial-in PIN")
 	}
-	n, err := pins.OfModerator(ctx, env, ms.session)
+	n, err := pins.OfModerator(ctx, deps.Of(env), ms.session)
 	if err != nil {
 		return ignoreNotFound(err)
 	}

@@ -1,6 +1,6 @@
-// Package meetingmail sends the invitations, updates and cancellations of scheduled meetings, with a personal link for
+// Package mail sends the invitations, updates and cancellations of scheduled meetings, with a personal link for
 // each recipient.
-package meetingmail
+package mail
 
 import (
 	"cmp"
@@ -13,11 +13,10 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects"
-	"dragoman/dialects/internal/ical"
-	"dragoman/dialects/internal/mailed"
-	"dragoman/dialects/internal/pins"
-	"dragoman/dialects/internal/series"
+	"dragoman/bridge/schedule/ical"
+	"dragoman/bridge/schedule/mailed"
+	"dragoman/bridge/schedule/pins"
+	"dragoman/bridge/schedule/series"
 )
 
 // mailTimeout is how long a response waits for the mail server. Slower deliveries continue afterwards.
@@ -85,7 +84,7 @@ func SplitAttendees(m persist.Meeting, list, other []persist.Attendee) (only, bo
 
 // A Sender sends mail on behalf of a user.
 type Sender struct {
-	Env         dialects.Env
+	Env         mailed.Env
 	Organizer   persist.Contact
 	Account     persist.AccountID // whose budget the mails count against
 	Remote      netip.Addr

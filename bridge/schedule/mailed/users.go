@@ -6,12 +6,11 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects"
 )
 
 // VisitMeetings calls visit with each meeting that a user organizes or is invited to, until visit returns an error.
 // address is the user's trusted address, or "".
-func VisitMeetings(ctx context.Context, env dialects.Env, user bridge.UserID, visit func(m persist.Meeting, address string) error) error {
+func VisitMeetings(ctx context.Context, env Env, user bridge.UserID, visit func(m persist.Meeting, address string) error) error {
 	id := persist.AccountOf(user)
 	address, err := AddressOf(ctx, env.Store.Accounts(), persist.Attendee{Account: id})
 	if err != nil {
@@ -32,7 +31,7 @@ func VisitMeetings(ctx context.Context, env dialects.Env, user bridge.UserID, vi
 }
 
 // changeLinks calls change with each link that was mailed to a user. It returns the grants of the changed links.
-func changeLinks(ctx context.Context, env dialects.Env, user bridge.UserID, change func(persist.Invite) (bool, error)) (all []bridge.Grant, err error) {
+func changeLinks(ctx context.Context, env Env, user bridge.UserID, change func(persist.Invite) (bool, error)) (all []bridge.Grant, err error) {
 	err = VisitMeetings(ctx, env, user, func(m persist.Meeting, address string) error {
 		i, err := env.Store.Invites().Get(ctx, Code(env.IDs, m.Room.Spec.ID, address))
 		changed := false
@@ -53,7 +52,7 @@ func changeLinks(ctx context.Context, env dialects.Env, user bridge.UserID, chan
 
 // RevokeLinks revokes the links that were mailed to a user, and returns their grants. It marks the links with the time of
 // the user's revocation, for RestoreLinks.
-func RevokeLinks(ctx context.Context, env dialects.Env, user bridge.UserID, revoked time.Time) ([]bridge.Grant, error) {
+func RevokeLinks(ctx context.Context, env Env, user bridge.UserID, revoked time.Time) ([]bridge.Grant, error) {
 	return changeLinks(ctx, env, user, func(i persist.Invite) (bool, error) {
 		if !i.Active {
 			return false, nil
@@ -70,7 +69,7 @@ func RevokeLinks(ctx context.Context, env dialects.Env, user bridge.UserID, revo
 }
 
 // RestoreLinks undoes the call of RevokeLinks with the same time, except for the links of a revoked organizer.
-func RestoreLinks(ctx context.Context, env dialects.Env, user bridge.UserID, revoked time.Time) ([]bridge.Grant, error) {
+func RestoreLinks(ctx context.Context, env Env, user bridge.UserID, revoked time.Time) ([]bridge.Grant, error) {
 	return changeLinks(ctx, env, user, func(i persist.Invite) (restored bool, err error) {
 		m, err := env.Store.Meetings().OfRoom(ctx, i.Room, persist.AccountID{})
 		if err != nil {

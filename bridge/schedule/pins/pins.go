@@ -10,14 +10,13 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects"
-	"dragoman/dialects/internal/mailed"
+	"dragoman/bridge/schedule/mailed"
 )
 
 func errNoNumber() error { return bridge.Errorf(bridge.NotFound, "there is no such dial-in number") }
 
 // checkGrants returns NotFound if one of the grants is revoked.
-func checkGrants(ctx context.Context, env dialects.Env, grants ...bridge.Grant) error {
+func checkGrants(ctx context.Context, env mailed.Env, grants ...bridge.Grant) error {
 	for _, g := range grants {
 		if err := env.Revocations.CheckGrant(ctx, g); bridge.CodeOf(err) == bridge.Forbidden {
 			return errNoNumber()
@@ -29,7 +28,7 @@ func checkGrants(ctx context.Context, env dialects.Env, grants ...bridge.Grant) 
 }
 
 // OfRoom returns the number of a room. It returns NotFound also if the PIN is revoked.
-func OfRoom(ctx context.Context, env dialects.Env, room bridge.RoomID) (persist.DialIn, error) {
+func OfRoom(ctx context.Context, env mailed.Env, room bridge.RoomID) (persist.DialIn, error) {
 	n, err := env.Store.DialIns().OfRoom(ctx, room)
 	if err != nil {
 		return n, err
@@ -47,7 +46,7 @@ type Change struct {
 }
 
 // Put applies a change, and revokes the PIN that it replaces. A PIN that no longer opens the room is replaced too.
-func Put(ctx context.Context, env dialects.Env, c Change) (n persist.DialIn, created bool, err error) {
+func Put(ctx context.Context, env mailed.Env, c Change) (n persist.DialIn, created bool, err error) {
 	realm, err := realmOf(ctx, env, c.Room)
 	if err != nil {
 		return n, false, err
@@ -85,7 +84,7 @@ func (c Change) apply(n *persist.DialIn, renew bool) bool {
 
 // realmOf returns the realm to which a new PIN is bound. It is empty if the room does not exist, and for an account's
 // stored room, with which the number is deleted.
-func realmOf(ctx context.Context, env dialects.Env, room bridge.RoomID) (bridge.Realm, error) {
+func realmOf(ctx context.Context, env mailed.Env, room bridge.RoomID) (bridge.Realm, error) {
 	if stored, err := env.Store.Rooms().Get(ctx, room); err == nil && !stored.Creator.IsZero() {
 		return "", nil
 	}
@@ -97,7 +96,7 @@ func realmOf(ctx context.Context, env dialects.Env, room bridge.RoomID) (bridge.
 }
 
 // Delete revokes and deletes the number of a room.
-func Delete(ctx context.Context, env dialects.Env, room bridge.RoomID) error {
+func Delete(ctx context.Context, env mailed.Env, room bridge.RoomID) error {
 	n, err := env.Store.DialIns().OfRoom(ctx, room)
 	if err == nil { // first, so that a failed call can be repeated
 		err = env.Revocations.RetireGrant(ctx, n.Grant().ID)
@@ -111,7 +110,7 @@ func Delete(ctx context.Context, env dialects.Env, room bridge.RoomID) error {
 // OfModerator returns the number of a session's meeting. It returns NotFound unless the participant is a proven
 // moderator and the number was issued for this room, and not for another party's room of the same name. An invitee
 // gets the personal PIN, because the room's would outlast the invitation.
-func OfModerator(ctx context.Context, env dialects.Env, s *bridge.Session) (persist.DialIn, error) {
+func OfModerator(ctx context.Context, env mailed.Env, s *bridge.Session) (persist.DialIn, error) {
 	if !s.Proven() {
 		return persist.DialIn{}, errNoNumber()
 	}
@@ -135,7 +134,7 @@ func OfModerator(ctx context.Context, env dialects.Env, s *bridge.Session) (pers
 }
 
 // personalize replaces the PIN of a number with the personal one, if the grant is an invitee's.
-func personalize(ctx context.Context, env dialects.Env, n persist.DialIn, grant bridge.GrantID) (persist.DialIn, error) {
+func personalize(ctx context.Context, env mailed.Env, n persist.DialIn, grant bridge.GrantID) (persist.DialIn, error) {
 	m, err := env.Store.Meetings().OfRoom(ctx, n.Room, persist.AccountID{})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return n, nil
@@ -151,7 +150,7 @@ func personalize(ctx context.Context, env dialects.Env, n persist.DialIn, grant 
 }
 
 // OfAttendee is OfInvitee for an attendee whose account is not known yet.
-func OfAttendee(ctx context.Context, env dialects.Env, n persist.DialIn, m persist.Meeting, a persist.Attendee) (persist.DialIn, error) {
+func OfAttendee(ctx context.Context, env mailed.Env, n persist.DialIn, m persist.Meeting, a persist.Attendee) (persist.DialIn, error) {
 	holder, err := mailed.AccountOf(ctx, env.Store.Accounts(), a)
 	if err != nil {
 		return persist.DialIn{}, err
@@ -161,7 +160,7 @@ func OfAttendee(ctx context.Context, env dialects.Env, n persist.DialIn, m persi
 
 // OfInvitee returns a number from OfRoom with a personal PIN, or NotFound if that is revoked. The holder is zero for a
 // guest.
-func OfInvitee(ctx context.Context, env dialects.Env, p persist.PersonalPIN, holder persist.AccountID) (n persist.DialIn, err error) {
+func OfInvitee(ctx context.Context, env mailed.Env, p persist.PersonalPIN, holder persist.AccountID) (n persist.DialIn, err error) {
 	n = p.Number
 	n.PIN, _, err = derivePIN(ctx, env, p, holder)
 	return n, cmp.Or(err, checkGrants(ctx, env, p.Invitee, p.Grant()))
@@ -169,7 +168,7 @@ func OfInvitee(ctx context.Context, env dialects.Env, p persist.PersonalPIN, hol
 
 // derivePIN returns the digits of a personal PIN and the grant of its calls. Each revocation of the holder ends those
 // calls and changes the digits.
-func derivePIN(ctx context.Context, env dialects.Env, p persist.PersonalPIN, holder persist.AccountID) (bridge.Secret, bridge.Grant, error) {
+func derivePIN(ctx context.Context, env mailed.Env, p persist.PersonalPIN, holder persist.AccountID) (bridge.Secret, bridge.Grant, error) {
 	g := p.Grant()
 	revoked, err := env.Revocations.RevokedAt(ctx, holder.Issuer())
 	if err != nil {
@@ -195,7 +194,7 @@ type Caller struct {
 }
 
 // Identify returns the holder of an ID and a PIN, or NotFound. Pass the result to dialects.Env.VerifyPIN.
-func Identify(ctx context.Context, env dialects.Env, id string, pin bridge.Secret) (Caller, error) {
+func Identify(ctx context.Context, env mailed.Env, id string, pin bridge.Secret) (Caller, error) {
 	n, err := env.Store.DialIns().ByID(ctx, id)
 	if err != nil {
 		return Caller{}, err
@@ -228,7 +227,7 @@ func Identify(ctx context.Context, env dialects.Env, id string, pin bridge.Secre
 }
 
 // userOf returns the user of an attendee's account, or else the one that stands for the guest with the mailed link.
-func userOf(ctx context.Context, env dialects.Env, room bridge.RoomID, a persist.Attendee) (bridge.UserID, error) {
+func userOf(ctx context.Context, env mailed.Env, room bridge.RoomID, a persist.Attendee) (bridge.UserID, error) {
 	if !a.Account.IsZero() {
 		account, err := env.Store.Accounts().Get(ctx, a.Account)
 		return account.User, err

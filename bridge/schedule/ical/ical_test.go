@@ -8,7 +8,7 @@ import (
 
 	reader "github.com/arran4/golang-ical"
 
-	"dragoman/dialects/internal/ical"
+	"dragoman/bridge/schedule/ical"
 )
 
 func event() ical.Event {

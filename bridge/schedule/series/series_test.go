@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/series"
+	"dragoman/bridge/schedule/series"
 	"dragoman/e2e/testkit"
 )
 
@@ -108,7 +108,7 @@ func TestAllDayOccurrenceEndsAtMidnight(t *testing.T) {
 
 // The host's zone database cannot be hidden from a test, so this test checks the import.
 func TestZoneDatabaseIsEmbedded(t *testing.T) {
-	if !slices.Contains(testkit.Imports(t, "dialects/internal/series")["dragoman/dialects/internal/series"], "time/tzdata") {
+	if !slices.Contains(testkit.Imports(t, "bridge/schedule/series")["dragoman/bridge/schedule/series"], "time/tzdata") {
 		t.Error("time/tzdata is not imported")
 	}
 }

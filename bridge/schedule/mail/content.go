@@ -1,4 +1,4 @@
-package meetingmail
+package mail
 
 import (
 	"context"
@@ -8,8 +8,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects/internal/ical"
-	"dragoman/dialects/internal/series"
+	"dragoman/bridge/schedule/ical"
+	"dragoman/bridge/schedule/series"
 )
 
 // mailText returns the plain text of a mail. It omits the room's password, because queued mail is stored

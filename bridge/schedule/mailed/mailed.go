@@ -11,17 +11,16 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/dialects"
 )
 
 // Code returns the invite code in the mails to an address. It is derived from the cluster's key, so it is the same
 // in every mail about the room.
-func Code(ids dialects.IDs, room bridge.RoomID, address string) persist.InviteCode {
+func Code(ids Keys, room bridge.RoomID, address string) persist.InviteCode {
 	return persist.DerivedInviteCode([16]byte(ids.Key("mailed-invite\x00" + string(room) + "\x00" + strings.ToLower(address))))
 }
 
 // Invitee returns the bridge.Grant.Invitee of the link in the mails to an address, or "" without an address.
-func Invitee(ids dialects.IDs, room bridge.RoomID, address string) bridge.UserID {
+func Invitee(ids Keys, room bridge.RoomID, address string) bridge.UserID {
 	if address == "" {
 		return ""
 	}
@@ -30,7 +29,7 @@ func Invitee(ids dialects.IDs, room bridge.RoomID, address string) bridge.UserID
 
 // Withdraw revokes the credentials of the attendees in before that a meeting no longer has: their invitations, their
 // personal PINs, the links in their mails, and the invites that they have created.
-func Withdraw(ctx context.Context, env dialects.Env, m persist.Meeting, before []persist.Attendee) error {
+func Withdraw(ctx context.Context, env Env, m persist.Meeting, before []persist.Attendee) error {
 	ctx = context.WithoutCancel(ctx) // the removal is stored, so the client cannot repeat it
 	remaining := map[bridge.GrantID]bool{}
 	for _, a := range m.Attendees {
@@ -49,7 +48,7 @@ func Withdraw(ctx context.Context, env dialects.Env, m persist.Meeting, before [
 
 // revokeStale revokes the invites of the given creators, and the personal invites that do not belong to the current
 // address of an attendee.
-func revokeStale(ctx context.Context, env dialects.Env, room bridge.RoomID, creators map[persist.AccountID]bool) error {
+func revokeStale(ctx context.Context, env Env, room bridge.RoomID, creators map[persist.AccountID]bool) error {
 	// An attendee is stored before its invite, so reading in this order never revokes a concurrent invitation.
 	stale, err := activeCodes(ctx, env.Store.Invites(), room, creators)
 	if err != nil || len(stale) == 0 {
@@ -75,12 +74,12 @@ func revokeStale(ctx context.Context, env dialects.Env, room bridge.RoomID, crea
 }
 
 // IsActive reports whether neither an invite nor its issuer is revoked.
-func IsActive(ctx context.Context, env dialects.Env, i persist.Invite) bool {
+func IsActive(ctx context.Context, env Env, i persist.Invite) bool {
 	return i.Active && bridge.CodeOf(env.Revocations.CheckGrant(ctx, i.Grant())) != bridge.Forbidden
 }
 
 // RevokeInvite deactivates an invite, and ends the sessions that have joined with it.
-func RevokeInvite(ctx context.Context, env dialects.Env, code persist.InviteCode, by persist.AccountID) error {
+func RevokeInvite(ctx context.Context, env Env, code persist.InviteCode, by persist.AccountID) error {
 	i, err := env.Store.Invites().Change(ctx, code, func(i *persist.Invite) error {
 		i.Active, i.Updated, i.UpdatedBy = false, time.Now(), by
 		return nil
@@ -92,7 +91,7 @@ func RevokeInvite(ctx context.Context, env dialects.Env, code persist.InviteCode
 }
 
 // RevokeAll revokes all invites of a room.
-func RevokeAll(ctx context.Context, env dialects.Env, room bridge.RoomID, by persist.AccountID) error {
+func RevokeAll(ctx context.Context, env Env, room bridge.RoomID, by persist.AccountID) error {
 	all, err := ListActive(ctx, env.Store.Invites(), room)
 	for _, i := range all {
 		err = errors.Join(err, RevokeInvite(ctx, env, i.Code, by))
@@ -101,7 +100,7 @@ func RevokeAll(ctx context.Context, env dialects.Env, room bridge.RoomID, by per
 }
 
 // IsRevoked reports whether an attendee's account was revoked after the invitation. Mails then contain no credential.
-func IsRevoked(ctx context.Context, env dialects.Env, m persist.Meeting, a persist.Attendee) (bool, error) {
+func IsRevoked(ctx context.Context, env Env, m persist.Meeting, a persist.Attendee) (bool, error) {
 	account, err := AccountOf(ctx, env.Store.Accounts(), a)
 	if err != nil {
 		return false, err
@@ -111,7 +110,7 @@ func IsRevoked(ctx context.Context, env dialects.Env, m persist.Meeting, a persi
 }
 
 // FindAttendee returns the attendee whose invitation or mailed link yields a grant, or nil.
-func FindAttendee(ctx context.Context, env dialects.Env, m persist.Meeting, id bridge.GrantID) (*persist.Attendee, error) {
+func FindAttendee(ctx context.Context, env Env, m persist.Meeting, id bridge.GrantID) (*persist.Attendee, error) {
 	if i := slices.IndexFunc(m.Attendees, func(a persist.Attendee) bool { return a.InvitationTo(m).ID == id }); i >= 0 {
 		return &m.Attendees[i], nil
 	}
