@@ -22,7 +22,7 @@ func TestImports(t *testing.T) {
 		core + "/history":         {[]string{core}, "it measures sessions through the room model and declares its store, so it depends on neither media nor a database"},
 		core + "/persist":         {[]string{core}, "dialects import it, so it declares stored data and depends on no database"},
 		core + "/recording":       {[]string{core}, "dialects import it, so it declares the recording service and depends on no media"},
-		core + "/schedule":        {[]string{core, core + "/gate", core + "/persist", core + "/schedule"}, "dialects import it and its subpackages, so they depend on no dialect, database or mail server"},
+		core + "/schedule":        {[]string{core, core + "/gate", core + "/persist", core + "/schedule", "github.com/teambition/rrule-go"}, "dialects import it and its subpackages, so they depend on no dialect, database or mail server"},
 		core + "/sdpscan":         {nil, "dialects import it, so it must not depend on Pion or media"},
 		core + "/udpsource":       {[]string{"golang.org/x/net"}, "dialects, media and the cluster import it, so it knows only sockets"},
 		core + "/store":           {[]string{core, core + "/persist", core + "/history", core + "/recording", "golang.org/x/sys", "golang.org/x/text", "modernc.org/sqlite", "github.com/jackc/pgx"}, "the store only maps stored data to SQL"},
