@@ -35,7 +35,7 @@ func (c EndAdmission) apply(r *room, m *member) error {
 		}
 	})
 	r.expireAdmissions()
-	if r.locked || r.spec.WaitingRoom {
+	if r.locked || r.needsAdmission(m) {
 		r.markDirty()
 	}
 	return nil

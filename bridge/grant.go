@@ -56,6 +56,8 @@ type Grant struct {
 	ServerSecret bool `json:"-"`
 	// Invitee is the InvitedGuest of the holder's personal link. It is empty if the credential is meant for several persons.
 	Invitee UserID `json:"invitee,omitempty"`
+	// Waits makes the holder wait for a moderator in a room with Spec.Invited, even if its waiting room is off.
+	Waits bool `json:"waits,omitempty"`
 }
 
 // IssuerSeparator separates the parts of a Grant.Issuer that names several issuers. Revoking any of them revokes the grant.

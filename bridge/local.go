@@ -280,7 +280,11 @@ func errNoRoom() error { return Errorf(NotFound, "there is no such room") }
 
 // Lookup returns the public state of a room, or NotFound.
 func (l *Local) Lookup(ctx context.Context, id RoomID) (Info, error) {
-	return callRoomByID(ctx, l, id, func(r *room) (Info, error) { return r.info(), nil })
+	return callRoomByID(ctx, l, id, func(r *room) (Info, error) {
+		info := r.info()
+		info.Waiting = r.waiting
+		return info, nil
+	})
 }
 
 // List returns all rooms except unlisted ones, sorted by id.

@@ -251,7 +251,7 @@ func (r *room) decideWaiting(m, old *member, a admission) error {
 	}
 	m.readmitted = m.attendance.Admitted && !a.isVerified()
 	passes := m.attendance.Admitted || a.isVerified()
-	waits := m.NearBan || !passes && (r.spec.WaitingRoom || r.mustWait(m))
+	waits := m.NearBan || !passes && (r.needsAdmission(m) || r.mustWait(m))
 	if waits && m.Kind.Hidden() && m.parent.IsZero() {
 		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
 	}

@@ -297,6 +297,8 @@ type Info struct {
 	RemoteBans      bool // the room has banned a participant of a federated server
 
 	Keep bool // see Spec.Keep; false if the room's owner runs an older version
+
+	Waiting int // participants in the waiting room; set only by Host.Lookup
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -199,7 +199,7 @@ func (r *room) treatAsNewcomer(m *member) {
 	if m.Consent == ConsentYes {
 		r.setConsent(m, ConsentUnknown, ParticipantID{})
 	}
-	if m.readmitted && (r.locked || r.spec.WaitingRoom) {
+	if m.readmitted && (r.locked || r.needsAdmission(m)) {
 		a.Admitted = false
 		r.sendToWaiting(m)
 	}

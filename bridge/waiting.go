@@ -19,6 +19,11 @@ func (r *room) syncWaitingList(m *member, had Permissions) {
 	}
 }
 
+// needsAdmission reports whether the waiting room applies to a member.
+func (r *room) needsAdmission(m *member) bool {
+	return r.spec.WaitingRoom || r.spec.Invited && m.grant.Waits
+}
+
 // mustWait reports whether a participant was moved to the waiting room and has not been admitted since. Leaving
 // and rejoining does not bypass that.
 func (r *room) mustWait(m *member) bool {

@@ -196,3 +196,17 @@ func TestAdmittingIsGivenAndTaken(t *testing.T) {
 	equal(t, "free", eventTypes(free), "Changed Knocked")
 	equal(t, "waits", len(free.View.Knocking), 0)
 }
+
+func TestGrantThatWaits(t *testing.T) {
+	for _, invited := range []bool{true, false} {
+		l := newScene(t, bridge.Spec{})
+		expectCode(t, l.Create(ctx(t), bridge.Spec{ID: "meeting", Invited: invited}), 0)
+		for _, waits := range []bool{true, false} {
+			s, err := l.Local.Join(ctx(t), bridge.JoinRequest{Room: "meeting", Grant: bridge.Grant{Kind: bridge.GrantInvitation, Waits: waits}})
+			expectCode(t, err, 0)
+			equal(t, "waits", s.At.Waiting, invited && waits)
+		}
+		info, _ := l.Lookup(ctx(t), "meeting")
+		equal(t, "counted", info.Waiting == 1, invited)
+	}
+}

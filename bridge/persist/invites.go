@@ -27,10 +27,18 @@ func DerivedInviteCode(hash [16]byte) InviteCode {
 
 // Derived reports whether the code is a name-based UUID (version 5) instead of a random one. A stored code of that
 // kind belongs to one invitee.
-func (c InviteCode) Derived() bool {
-	const versionDigit = len("xxxxxxxx-xxxx-")
-	return c.String()[versionDigit] == '5'
+func (c InviteCode) Derived() bool { return c.uuid[6]>>4 == 5 }
+
+// NewAddressCode returns a random code for which IsAddress is true.
+func NewAddressCode() InviteCode {
+	c := NewInviteCode()
+	c.uuid[6] = c.uuid[6]&0x0f | 0x80
+	return c
 }
+
+// IsAddress reports whether the code is that of a meeting's address (UUID version 8). Every participant learns the address,
+// so it admits only to the waiting room. It is expired while knocking is off.
+func (c InviteCode) IsAddress() bool { return c.uuid[6]>>4 == 8 }
 
 // Invite admits any client that knows its code to a room.
 type Invite struct {
@@ -71,6 +79,9 @@ func (i Invite) Grant() bridge.Grant {
 	if i.Code.Derived() {
 		g.Invitee = g.InvitedGuest()
 		g.Issued = i.Updated // an invitee who is invited again gets the same code
+	}
+	if i.Code.IsAddress() {
+		g.Holder, g.Waits = "meeting address", true
 	}
 	return g
 }

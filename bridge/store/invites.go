@@ -77,12 +77,13 @@ func (s invites) Change(ctx context.Context, code persist.InviteCode, change fun
 }
 
 // PruneInvites deletes a room's invites that are deactivated, or have expired more than a week ago. Personal invites
-// remain, because the next mail would create them again; see persist.InviteCode.Derived.
+// remain, because the next mail would create them again; see persist.InviteCode.Derived. So does the current address.
 func (db *DB) PruneInvites(ctx context.Context, room bridge.RoomID) error {
 	return db.writeTx(ctx, "invite", func(ctx context.Context, tx *sql.Tx) error {
 		all, err := collect(ctx, tx, scanInvite, `SELECT `+inviteColumns+` FROM invites WHERE room = $1`, string(room))
 		for _, i := range all {
-			if err == nil && !i.Code.Derived() && !i.Good(time.Now().Add(-expiredGrantLife)) {
+			remains := i.Code.Derived() || i.Code.IsAddress() && i.Active
+			if err == nil && !remains && !i.Good(time.Now().Add(-expiredGrantLife)) {
 				_, err = tx.ExecContext(ctx, `DELETE FROM invites WHERE code = $1`, idText(i.Code))
 			}
 		}
