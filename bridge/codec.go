@@ -64,7 +64,7 @@ func (p *Publication) inheritCodecs(old *publication) {
 		switch {
 		case p.State(t) == Absent:
 			p.setCodec(t, Codec{})
-		case old != nil && old.Codec(t) != (Codec{}):
+		case old != nil && old.Serial(t) == p.Serial(t) && old.Codec(t) != (Codec{}):
 			p.setCodec(t, old.Codec(t))
 		}
 	}

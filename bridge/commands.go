@@ -74,6 +74,9 @@ type (
 		// Once mutes the track of these connections instead of asking. Their clients may unmute it. A node of an older
 		// version only asks.
 		Once bool
+		// Publication limits Once to one stream, which may be a screen. A node of an older version mutes all cameras
+		// instead, and refuses a screen.
+		Publication PublicationID
 	}
 	// SetRole changes a participant's role. It requires Managing.
 	SetRole struct {

@@ -42,7 +42,7 @@ func SamePublication(a, b Publication) bool {
 		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience) && slices.Equal(a.Except, b.Except) && a.AudioName == b.AudioName && a.VideoName == b.VideoName &&
 		a.AudioCodec == b.AudioCodec && a.VideoCodec == b.VideoCodec &&
 		a.AudioDescription == b.AudioDescription && a.VideoDescription == b.VideoDescription &&
-		a.AudioBackup == b.AudioBackup && a.VideoBackup == b.VideoBackup
+		a.AudioBackup == b.AudioBackup && a.VideoBackup == b.VideoBackup && a.AudioSerial == b.AudioSerial && a.VideoSerial == b.VideoSerial
 }
 
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.

@@ -78,7 +78,9 @@ func (r *room) scheduleWarning(now time.Time) {
 // unlock it later. If no participant is waiting either, it starts the empty-room timeout. A room with Spec.Keep
 // has that timeout only while dependents are left in it.
 func (r *room) checkEmpty(left *member, why Reason, now time.Time) {
-	r.unlockIfEmpty()
+	if !left.Kind.Hidden() {
+		r.unlockIfEmpty()
+	}
 	if r.isOccupied() {
 		return
 	}
@@ -91,7 +93,9 @@ func (r *room) checkEmpty(left *member, why Reason, now time.Time) {
 		if left.isDisplaced(why) {
 			timeout = rejoinTime
 		}
-		r.awaitReturn(timeout)
+		if !left.Kind.Hidden() {
+			r.awaitReturn(timeout)
+		}
 	}
 	if r.spec.Keep && !r.hasDependents() {
 		r.deadlines.empty = time.Time{}

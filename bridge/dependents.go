@@ -46,3 +46,31 @@ func (r *room) noteArrival(m *member) {
 		r.deadlines.empty = time.Now().Add(r.spec.NeverJoined)
 	}
 }
+
+// isHiddenOccupant reports whether a member is a hidden user of an application. It keeps the room open, but does not
+// prolong the meeting: the lock and the attendances end without regard to it.
+func (m *member) isHiddenOccupant() bool {
+	return m.Kind == Service && m.grant.Kind == GrantToken && m.isHiddenClient() && !m.Dependent && !m.IsRemote()
+}
+
+// Census holds the counts of a room that no event announces.
+type Census struct {
+	Dependents int // among Info.Members
+	Publishers int // among Info.Members, except those in breakout groups
+	Hidden     int // hidden clients that keep the room open
+}
+
+func takeCensus(members []*member) (c Census) {
+	for _, m := range members {
+		if m.isInside() && m.Dependent {
+			c.Dependents++
+		}
+		if m.isInside() && m.pubs > 0 {
+			c.Publishers++
+		}
+		if m.isHiddenOccupant() {
+			c.Hidden++
+		}
+	}
+	return c
+}

@@ -55,3 +55,35 @@ func TestDependentTakesNoPlaceAndHoldsNoLock(t *testing.T) {
 	mo.Leaves()
 	r.Enter("Ann", bridge.Speaker)
 }
+
+func TestHiddenUserKeepsRoomOpen(t *testing.T) {
+	for name, c := range map[string]struct {
+		req   bridge.JoinRequest
+		keeps bool
+	}{
+		"user":       {bridge.JoinRequest{Kind: bridge.Service}, true},
+		"agent":      {bridge.JoinRequest{Kind: bridge.Service, Dependent: true}, false},
+		"recorder":   {bridge.JoinRequest{Kind: bridge.Recorder}, false},
+		"federation": {bridge.JoinRequest{Kind: bridge.Service, Attrs: map[string]string{bridge.AttrVia: "far"}}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := bridgetest.NewRoom(t, bridge.Spec{})
+				c.req.User, c.req.Grant = "eve", bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Speaker}
+				eve := r.Join(c.req)
+				after(time.Hour)
+				equal(t, "exists", exists(r), c.keeps)
+				if !c.keeps {
+					return
+				}
+				r.Enter("Ann", bridge.Speaker).Leaves()
+				after(time.Hour)
+				eve.Leaves()
+				after(bridge.DefaultEmptyTimeout - time.Second)
+				equal(t, "exists before the timeout", exists(r), true)
+				after(2 * time.Second)
+				equal(t, "exists after the timeout", exists(r), false)
+			})
+		})
+	}
+}

@@ -213,6 +213,8 @@ type (
 		Track    Track
 		Enforced bool   // see Mute.Enforce
 		Source   Source // Screen only for a Federated participant, whose server is also asked to apply forced mutes
+
+		Publication PublicationID // see Mute.Publication; zero: all streams of Source
 	}
 	// Invited asks a participant to move to another room.
 	Invited struct {

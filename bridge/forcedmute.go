@@ -54,10 +54,11 @@ func (m *member) exportMutes() bool {
 }
 
 // muteOnce implements Mute.Once.
-func (r *room) muteOnce(t *member, track Track, by ParticipantID) {
+func (r *room) muteOnce(t *member, c Mute, by ParticipantID) {
 	for _, p := range r.pubOrder {
-		if p.owner == t && p.Source == Camera && p.State(track) == Live {
-			r.setTrack(p, track, Muted, by)
+		named := p.Source == c.Source && (c.Publication.IsZero() || c.Publication == p.ID)
+		if p.owner == t && named && p.State(c.Track) == Live {
+			r.setTrack(p, c.Track, Muted, by)
 		}
 	}
 }

@@ -55,6 +55,7 @@ func (r *room) releaseMember(m *member) {
 // room. The member is already removed from r.members, or is now waiting.
 func (r *room) announceDeparture(m *member, waited bool, why Reason) {
 	switch {
+	case m.isHiddenOccupant():
 	case m.Kind.Hidden():
 		return
 	case waited:

@@ -35,6 +35,8 @@ type LocalConfig struct {
 	// ReportCall receives a report for each client's session every MeasureInterval, and when the session leaves its room.
 	// Internal rooms are left out. It may be nil, and must neither block nor call the Local.
 	ReportCall func(CallReport)
+	// MixedVersions reports whether another node of the cluster runs a different version. It may be nil.
+	MixedVersions func() bool
 	// LoginLimiter is consulted before a room checks a client's secret. If it is nil, attempts are not
 	// rate-limited.
 	LoginLimiter LoginLimiter
@@ -282,7 +284,7 @@ func errNoRoom() error { return Errorf(NotFound, "there is no such room") }
 func (l *Local) Lookup(ctx context.Context, id RoomID) (Info, error) {
 	return callRoomByID(ctx, l, id, func(r *room) (Info, error) {
 		info := r.info()
-		info.Waiting = r.waiting
+		info.Waiting, info.Census = r.waiting, takeCensus(r.order)
 		return info, nil
 	})
 }

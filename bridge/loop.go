@@ -135,6 +135,8 @@ func (r *room) expire(now time.Time) {
 	switch {
 	case past(r.deadlines.ends):
 		r.endMeeting(ByTimeLimit)
+	case past(r.deadlines.empty) && takeCensus(r.order).Hidden > 0:
+		r.deadlines.empty = time.Time{} // the departure of such a client restarts the timeout
 	case past(r.deadlines.empty) && r.spec.Keep && r.hasDependents():
 		r.resetMeeting(Unused, now)
 	case past(r.deadlines.empty):

@@ -183,8 +183,8 @@ type Layer struct {
 	Width, Height int    // 0: not known
 }
 
-// Publication is a stream: a camera with its microphone, or a screen with its audio. Its tracks are muted
-// individually, but are published and unpublished together.
+// Publication is a stream: a camera with its microphone, or a screen with its audio. Most dialects publish and
+// unpublish both tracks together. Each track also has its own identity; see TrackID.
 type Publication struct {
 	ID           PublicationID
 	Owner        ParticipantID
@@ -206,6 +206,9 @@ type Publication struct {
 	// Except lists participants that may not receive the publication, because its owner's server has not admitted them.
 	// Shared, do not modify.
 	Except []ParticipantID
+	// AudioSerial and VideoSerial distinguish a track from earlier ones in its place. The publisher chooses them; see
+	// Session.KnowsSerials. A reader may miss the Absent state between two tracks, because events are merged.
+	AudioSerial, VideoSerial uint32
 }
 
 // State returns the state of one track.
@@ -299,6 +302,8 @@ type Info struct {
 	Keep bool // see Spec.Keep; false if the room's owner runs an older version
 
 	Waiting int // participants in the waiting room; set only by Host.Lookup
+
+	Census Census // set only by Host.Lookup and Host.List; zero if the room's owner runs an older version
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -9,7 +9,7 @@ func (c Mute) check() error {
 	switch {
 	case c.Track > Video || c.Source > Screen:
 		return Errorf(BadRequest, "there is no such track")
-	case c.Source == Screen && !c.Force && !c.Off:
+	case c.Source == Screen && !c.Force && !c.Off && (!c.Once || c.Publication.IsZero()):
 		return Errorf(BadRequest, "a screen share can only be force-muted")
 	}
 	return nil
@@ -49,10 +49,10 @@ func (c Mute) applyTo(r *room, m, t *member) {
 	if c.Force || c.Off {
 		r.forceMute(t, c.Source, c.Track, !c.Off, m.actorID())
 	} else if c.Once {
-		r.muteOnce(t, c.Track, m.actorID())
+		r.muteOnce(t, c, m.actorID())
 	}
 	if !c.Off && (c.onlyAsks() || t.Kind == Federated) && !m.actsOnlyLocally(t) {
-		r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: c.Track, Enforced: c.Enforce && c.Track == Audio, Source: c.Source})
+		r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: c.Track, Enforced: c.Enforce && c.Track == Audio, Source: c.Source, Publication: c.Publication})
 	}
 }
 

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"dragoman/bridge"
@@ -136,4 +137,12 @@ type clusterStats struct {
 	gossip membership.GossipStats
 	relays relay.Stats
 	faults int // see cluster.Host.RegistryFaults
+}
+
+// hasMixedVersions reports whether another node may run a different version.
+func (s *Server) hasMixedVersions() bool {
+	if !s.life.up.Load() {
+		return true
+	}
+	return s.node != nil && slices.ContainsFunc(s.node.Gossip.View().Nodes, func(n membership.Node) bool { return n.Version != s.version })
 }
