@@ -117,7 +117,12 @@ const codecTime = time.Second
 func (u *uplink) announce(q *livekit.AddTrackRequest) error {
 	src, kind := placeOf(q)
 	t := &track{cid: q.GetCid(), kind: kind, pub: u.publicationFor(src, kind, q.GetEncryption() != livekit.Encryption_NONE)}
-	t.info = announcedInfo(q, api.TrackSID(t.pub.id, kind), u.membership.mimeFor(kind, requestedCodec(q)))
+	if u.membership.session.KnowsSerials() {
+		t.serial = t.pub.announced[kind]
+	}
+	t.pub.announced[kind]++
+	sid := api.TrackSID(bridge.Publication{ID: t.pub.id, AudioSerial: t.serial, VideoSerial: t.serial}, kind)
+	t.info = announcedInfo(q, sid, u.membership.mimeFor(kind, requestedCodec(q)))
 	t.requested = codecName(kind, requestedCodec(q))
 	t.declareBackup(q)
 	u.tracks = append(u.tracks, t)

@@ -24,7 +24,7 @@ type subscribers struct {
 }
 
 // audience returns the audience of one of the client's publications; nil allows everyone.
-func (s *subscribers) audience(pub bridge.PublicationID) *bridge.Audience {
+func (s *subscribers) audience(pub bridge.Publication) *bridge.Audience {
 	if s == nil {
 		return nil
 	}
@@ -122,7 +122,7 @@ func (ms *membership) onSubscriptionPermission(ctx context.Context, q *livekit.S
 // mayReceive reports whether a publication's owner allows this client to receive one of its tracks.
 func (ms *membership) mayReceive(pub bridge.Publication, track bridge.Track) bool {
 	owner := ms.members[pub.Owner].view()
-	return pub.Allows(ms.self.ID, track) && (owner.only == "" || ms.isListedBy(owner, api.TrackSID(pub.ID, track)))
+	return pub.Allows(ms.self.ID, track) && (owner.only == "" || ms.isListedBy(owner, api.TrackSID(pub, track)))
 }
 
 // isListedBy reports whether a participant's subscription permissions name this client for a track.
@@ -137,25 +137,25 @@ func (ms *membership) isListedBy(owner participantView, sid string) bool {
 	})
 }
 
-// sendSubscriptionPermissions notifies the client which of a member's tracks it may receive, after the member has
-// changed that.
-func (ms *membership) sendSubscriptionPermissions(ctx context.Context, m *member) error {
-	for _, pub := range m.pubs {
+// sendSubscriptionPermissions notifies the client which of a member's tracks it may receive, if the member has
+// ever restricted that.
+func (ms *membership) sendSubscriptionPermissions(m *member, pubs ...bridge.Publication) error {
+	if m.restricts = m.restricts || m.view().only != ""; !m.restricts || m == ms.me {
+		return nil
+	}
+	for _, pub := range pubs {
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
 			if pub.State(track) == bridge.Absent {
 				continue
 			}
 			err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionPermissionUpdate{
 				SubscriptionPermissionUpdate: &livekit.SubscriptionPermissionUpdate{
-					ParticipantSid: m.view().sid, TrackSid: api.TrackSID(pub.ID, track), Allowed: ms.mayReceive(pub, track),
+					ParticipantSid: m.view().sid, TrackSid: api.TrackSID(pub, track), Allowed: ms.mayReceive(pub, track),
 				},
 			}})
 			if err != nil {
 				return err
 			}
-		}
-		if err := ms.down.reconcile(ctx, pub); err != nil {
-			return err
 		}
 	}
 	return nil

@@ -63,14 +63,9 @@ func storePreference[V any](ms *membership, byTrack map[string]V, sids []string,
 	if len(byTrack) <= maxPreferences {
 		return err
 	}
-	present := map[string]bool{}
-	for _, m := range ms.members {
-		for _, pub := range m.pubs {
-			present[api.TrackSID(pub.ID, bridge.Audio)], present[api.TrackSID(pub.ID, bridge.Video)] = true, true
-		}
-	}
-	maps.DeleteFunc(byTrack, func(sid string, _ V) bool { return !present[sid] })
-	if slices.ContainsFunc(sids, func(sid string) bool { return !present[sid] }) {
+	present := ms.listTracks()
+	maps.DeleteFunc(byTrack, func(sid string, _ V) bool { return present[sid] == nil })
+	if slices.ContainsFunc(sids, func(sid string) bool { return present[sid] == nil }) {
 		return bridge.Errorf(bridge.TooMany, "more than %d tracks have preferences; those of unpublished tracks were dropped", maxPreferences)
 	}
 	return err

@@ -300,6 +300,7 @@ func (srv *server) checkJoin(ctx context.Context, req bridge.JoinRequest) error 
 	}
 	probe := req
 	probe.Create, probe.ID, probe.Kind = nil, bridge.ParticipantID{}, bridge.Service
+	probe.Dependent = true // it must not restart the timeout of an empty room
 	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
 	defer cancel()
 	x, err := srv.env.Host.Join(ctx, probe)

@@ -306,7 +306,7 @@ func (ms *membership) onServiceMessage(ctx context.Context, e bridge.Data) error
 		if proto.Unmarshal(e.Data, q) != nil {
 			return nil
 		}
-		return ms.onSubscription(ctx, &livekit.UpdateSubscription{TrackSids: q.GetTrackSids(), Subscribe: q.GetSubscribe(), ParticipantTracks: q.GetParticipantTracks()})
+		return ms.chooseTracks(ctx, choice{subscribe: q.GetSubscribe(), byService: true}, q.GetTrackSids(), q.GetParticipantTracks())
 	}
 	return nil
 }

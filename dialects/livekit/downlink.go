@@ -20,7 +20,7 @@ import (
 type downlink struct {
 	membership *membership
 	peer       bridge.Peer                             // the uplink's peer with a single connection; nil until it is created
-	subscribed map[string]bool                         // the client's explicit subscriptions, by track sid
+	subscribed map[string]choice                       // the client's explicit subscriptions, by track sid
 	settings   map[string]*livekit.UpdateTrackSettings // the client's track settings, by track sid
 	sent       map[bridge.PublicationID][2]bool        // tracks being sent, indexed by bridge.Track
 	bySID      map[string]trackRef                     // the same tracks, by sid
@@ -34,6 +34,8 @@ type downlink struct {
 	failed     map[string]trackCodecs                  // by sid: the codecs of the tracks that the client cannot decode
 	tries      int                                     // media_sections_requirement messages sent since the last change
 	offerID    uint32                                  // id of the server's last offer
+	unanswered bridge.SDP                              // that offer, until the client answers it
+	restart    bool                                    // the next offer restarts ICE
 	expire     func()                                  // cancels the answer timeout; nil if no offer is outstanding
 	pending    func()                                  // cancels the scheduled negotiation; nil if there is none
 }
@@ -42,6 +44,9 @@ func (d *downlink) conn() *dialects.Conn { return d.membership.handler.conn }
 
 func (d *downlink) log() *slog.Logger { return d.membership.handler.conn.Log }
 
+// choice is an explicit subscription or unsubscription, by the client or by RoomService.
+type choice struct{ subscribe, byService bool }
+
 // trackRef identifies one track of a publication.
 type trackRef struct {
 	pub   bridge.Publication
@@ -49,7 +54,7 @@ type trackRef struct {
 }
 
 func (d *downlink) init() {
-	d.subscribed, d.settings = map[string]bool{}, map[string]*livekit.UpdateTrackSettings{}
+	d.subscribed, d.settings = map[string]choice{}, map[string]*livekit.UpdateTrackSettings{}
 	d.sent, d.bySID, d.fresh = map[bridge.PublicationID][2]bool{}, map[string]trackRef{}, map[string]bool{}
 	d.omitted, d.failed = map[string]bool{}, map[string]trackCodecs{}
 	d.offerID = rand.Uint32N(1 << 20)
@@ -82,12 +87,12 @@ func (d *downlink) wants(pub bridge.Publication, t bridge.Track) bool {
 	if pub.State(t) == bridge.Absent || d.membership.waiting || !d.membership.self.Can.Has(bridge.Subscribing) || !d.membership.mayReceive(pub, t) {
 		return false
 	}
-	sid := api.TrackSID(pub.ID, t)
+	sid := api.TrackSID(pub, t)
 	if _, failed := d.failed[sid]; failed || !d.membership.hold.allows(sid) {
 		return false
 	}
 	if wish, said := d.subscribed[sid]; said {
-		return wish
+		return wish.subscribe
 	}
 	return d.membership.handler.autoSubscribe
 }
@@ -107,14 +112,35 @@ func (d *downlink) reconcileAll(ctx context.Context) error {
 	return d.membership.reconcileDataTracks(ctx)
 }
 
-// dropEnded stops sending the publications that ended while the client was disconnected.
-func (d *downlink) dropEnded() {
-	for _, at := range d.bySID {
-		m := d.membership.members[at.pub.Owner]
-		if m == nil || !slices.ContainsFunc(m.pubs, func(p bridge.Publication) bool { return p.ID == at.pub.ID }) {
-			_ = d.peer.Drop(at.pub.ID) // the publication has ended
-			d.recordSent(at.pub, [2]bool{})
+// endTracks stops sending the tracks that a publication has lost or replaced, and deletes the preferences for them.
+func (d *downlink) endTracks(was, is bridge.Publication) {
+	remaining := d.sent[was.ID]
+	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
+		if api.IsTrackEnded(was, is, t) {
+			sid := api.TrackSID(was, t)
+			delete(d.subscribed, sid)
+			delete(d.settings, sid)
+			delete(d.omitted, sid)
+			delete(d.failed, sid)
+			remaining[t] = false
 		}
+	}
+	if remaining == d.sent[was.ID] {
+		return
+	}
+	if remaining == [2]bool{} || d.peer.Send(was.ID, d.sendOptions(was, remaining)) != nil {
+		remaining = [2]bool{}
+		_ = d.peer.Drop(was.ID) // the publication may have ended
+	}
+	d.recordSent(was, remaining)
+}
+
+func (d *downlink) sendOptions(pub bridge.Publication, want [2]bool) bridge.SendOptions {
+	owner := d.membership.members[pub.Owner].view().sid
+	audio, video := api.TrackSID(pub, bridge.Audio), api.TrackSID(pub, bridge.Video)
+	return bridge.SendOptions{
+		NoAudio: !want[bridge.Audio], NoVideo: !want[bridge.Video],
+		Streams: [2]string{owner + "|" + audio, owner + "|" + video}, TrackIDs: [2]string{audio, video},
 	}
 }
 
@@ -146,18 +172,12 @@ func (d *downlink) sendTracks(ctx context.Context, pub bridge.Publication, want 
 		_ = d.peer.Drop(pub.ID) // the publication may have ended
 		return nil
 	}
-	sid := d.membership.members[pub.Owner].view().sid
-	err := d.peer.Send(pub.ID, bridge.SendOptions{
-		NoAudio: !want[bridge.Audio], NoVideo: !want[bridge.Video],
-		Streams:  [2]string{sid + "|" + api.TrackSID(pub.ID, bridge.Audio), sid + "|" + api.TrackSID(pub.ID, bridge.Video)},
-		TrackIDs: [2]string{api.TrackSID(pub.ID, bridge.Audio), api.TrackSID(pub.ID, bridge.Video)},
-	})
-	if err != nil {
+	if err := d.peer.Send(pub.ID, d.sendOptions(pub, want)); err != nil {
 		return d.reportSubscriptionFailure(pub, want, err)
 	}
 	for t, had := range d.sent[pub.ID] {
 		if want[t] && !had {
-			d.fresh[api.TrackSID(pub.ID, bridge.Track(t))] = true
+			d.fresh[api.TrackSID(pub, bridge.Track(t))] = true
 		}
 	}
 	d.recordSent(pub, want)
@@ -172,7 +192,7 @@ func (d *downlink) recordSent(pub bridge.Publication, now [2]bool) {
 			d.count[t]++
 		case had && !now[t]:
 			d.count[t]--
-			d.markEnded(api.TrackSID(pub.ID, bridge.Track(t)))
+			d.markEnded(api.TrackSID(pub, bridge.Track(t)))
 		}
 	}
 	d.sent[pub.ID] = now
@@ -180,11 +200,11 @@ func (d *downlink) recordSent(pub bridge.Publication, now [2]bool) {
 		delete(d.sent, pub.ID)
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		delete(d.bySID, api.TrackSID(pub.ID, t))
+		delete(d.bySID, api.TrackSID(pub, t))
 		if now[t] {
-			d.bySID[api.TrackSID(pub.ID, t)] = trackRef{pub, t}
+			d.bySID[api.TrackSID(pub, t)] = trackRef{pub, t}
 		} else {
-			delete(d.fresh, api.TrackSID(pub.ID, t))
+			delete(d.fresh, api.TrackSID(pub, t))
 		}
 	}
 	d.scheduleNegotiation()
@@ -239,10 +259,12 @@ func (d *downlink) negotiate(ctx context.Context) error {
 	}
 	missing, same := d.diffNegotiated()
 	switch {
+	case d.unanswered != "": // the offer or its answer was lost with a connection
+		return d.writeOffer()
+	case !d.membership.handler.single && (!same || d.restart || d.negotiated == nil):
+		return d.sendOffer(ctx)
 	case same:
 		return nil
-	case !d.membership.handler.single:
-		return d.sendOffer(ctx)
 	case d.owed != [2]int{} && missing[0] <= d.free[0]+d.owed[0] && missing[1] <= d.free[1]+d.owed[1]:
 		return nil // the requested offer will have enough m-lines
 	}
@@ -257,10 +279,15 @@ func (d *downlink) sendOffer(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
 	defer cancel()
-	sdp, err := d.peer.Offer(ctx)
+	create := d.peer.Offer
+	if d.restart && d.negotiated != nil {
+		create = d.peer.Restart
+	}
+	sdp, err := create(ctx)
 	switch {
 	case err == nil:
-		return d.writeOffer(sdp)
+		d.unanswered, d.negotiated, d.restart = sdp, tracksByMid(sdp), false
+		return d.writeOffer()
 	case ctx.Err() != nil: // the connection was lost; the client may still resume
 		return err
 	}
@@ -269,14 +296,13 @@ func (d *downlink) sendOffer(ctx context.Context) error {
 	return d.membership.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 }
 
-func (d *downlink) writeOffer(sdp bridge.SDP) error {
+func (d *downlink) writeOffer() error {
 	d.offerID++
-	d.negotiated = tracksByMid(sdp)
 	d.expire = d.conn().After(answerTime, func(context.Context) error {
 		return d.membership.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	})
 	return d.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Offer{Offer: &livekit.SessionDescription{
-		Type: "offer", Sdp: string(sdp), Id: d.offerID, MidToTrackId: d.negotiated,
+		Type: "offer", Sdp: string(d.unanswered), Id: d.offerID, MidToTrackId: tracksByMid(d.unanswered),
 	}}})
 }
 
@@ -287,7 +313,7 @@ func (ms *membership) onAnswer(ctx context.Context, q *livekit.SessionDescriptio
 		return nil
 	}
 	d.expire()
-	d.expire = nil
+	d.expire, d.unanswered = nil, ""
 	if err := d.peer.Accept(ctx, bridge.SDP(q.GetSdp())); err != nil {
 		ms.log().Info("could not apply the client's answer; asking the client to reconnect", "err", err)
 		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
@@ -396,22 +422,6 @@ func (d *downlink) onAnswerSent(ctx context.Context, offer, answer bridge.SDP) e
 	return d.refill(ctx)
 }
 
-// restartICE sends an ICE restart offer to a client that has resumed its session.
-func (d *downlink) restartICE(ctx context.Context) error {
-	d.pending, d.expire, d.owed = nil, nil, [2]int{} // these timers and requests belonged to the lost connection
-	if d.peer == nil || d.membership.handler.single {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, negotiateTime)
-	defer cancel()
-	sdp, err := d.peer.Restart(ctx)
-	if err != nil { // an earlier offer was never answered
-		d.log().Info("ICE restart failed; asking the client to reconnect", "err", err)
-		return d.membership.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
-	}
-	return d.writeOffer(sdp)
-}
-
 // onTrickle adds a client's ICE candidate, which may arrive before its SDP.
 func (ms *membership) onTrickle(ctx context.Context, q *livekit.TrickleRequest) error {
 	if err := ms.answerJoinOffer(ctx); err != nil {
@@ -434,14 +444,18 @@ func (ms *membership) onTrickle(ctx context.Context, q *livekit.TrickleRequest) 
 	})
 }
 
-// onSubscription subscribes to or unsubscribes from tracks (PROTOCOL.md 10). The choice is stored even while the
-// track is not published.
+// onSubscription subscribes to or unsubscribes from tracks (PROTOCOL.md 10). A choice may precede its track, and ends
+// with it.
 func (ms *membership) onSubscription(ctx context.Context, q *livekit.UpdateSubscription) error {
-	all := slices.Clone(q.GetTrackSids())
-	for _, p := range q.GetParticipantTracks() {
+	return ms.chooseTracks(ctx, choice{subscribe: q.GetSubscribe()}, q.GetTrackSids(), q.GetParticipantTracks())
+}
+
+func (ms *membership) chooseTracks(ctx context.Context, c choice, sids []string, more []*livekit.ParticipantTracks) error {
+	all := slices.Clone(sids)
+	for _, p := range more {
 		all = append(all, p.GetTrackSids()...)
 	}
-	if err := ms.reportFailure(storePreference(ms, ms.down.subscribed, all, q.GetSubscribe())); err != nil {
+	if err := ms.reportFailure(storePreference(ms, ms.down.subscribed, all, c)); err != nil {
 		return err
 	}
 	return ms.down.reconcileAll(ctx)

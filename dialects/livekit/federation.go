@@ -88,6 +88,8 @@ func (ms *membership) serverInfo() *livekit.ServerInfo {
 // include its participants. In a ring of servers, the recording would otherwise never end.
 func (ms *membership) roomInfo() *livekit.Room {
 	info := api.RoomInfo(ms.room)
+	ms.counts.recount(ms.members)
+	info.NumParticipants, info.NumPublishers = ms.counts.participants, ms.counts.publishers
 	if ms.room.RemoteRecording && ms.isFederation() {
 		info.ActiveRecording = false
 	}

@@ -248,6 +248,7 @@ func (f *forwarder) updateStream(ctx context.Context, pub bridge.Publication) {
 	s.pub = bridge.Publication{
 		ID: s.pub.ID, Source: pub.Source, Audio: min(pub.Audio, bridge.Muted), Video: min(pub.Video, bridge.Muted),
 		AudioName: pub.AudioName, VideoName: pub.VideoName, AudioCodec: pub.AudioCodec, VideoCodec: pub.VideoCodec,
+		AudioSerial: pub.AudioSerial, VideoSerial: pub.VideoSerial,
 	}
 	if n := len(pub.Layers); n > 0 {
 		_ = f.source.Do(ctx, bridge.Want{ID: pub.ID, Layer: pub.Layers[n-1].RID}) // the stream may have just ended

@@ -54,7 +54,7 @@ func (d *downlink) selectLayer(pub bridge.Publication) error {
 	if d.sent[pub.ID] == [2]bool{} {
 		return nil
 	}
-	video, audio := api.TrackSID(pub.ID, bridge.Video), api.TrackSID(pub.ID, bridge.Audio)
+	video, audio := api.TrackSID(pub, bridge.Video), api.TrackSID(pub, bridge.Audio)
 	look := d.settings[video]
 	w := bridge.LayerWish{NoMore: look.GetDisabled() || d.fresh[video], Silent: d.settings[audio].GetDisabled() || d.fresh[audio]}
 	if look != nil && len(pub.Layers) > 0 {
@@ -70,16 +70,16 @@ func (d *downlink) selectLayer(pub bridge.Publication) error {
 
 // reselectLayer selects the layer again if the layers or mute states of a sent publication have changed.
 func (d *downlink) reselectLayer(pub bridge.Publication) {
-	at, sent := d.bySID[api.TrackSID(pub.ID, bridge.Video)]
+	at, sent := d.bySID[api.TrackSID(pub, bridge.Video)]
 	if !sent {
-		at, sent = d.bySID[api.TrackSID(pub.ID, bridge.Audio)]
+		at, sent = d.bySID[api.TrackSID(pub, bridge.Audio)]
 	}
 	if !sent || slices.Equal(at.pub.Layers, pub.Layers) && at.pub.Audio == pub.Audio && at.pub.Video == pub.Video {
 		return
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		if d.sent[pub.ID][t] {
-			d.bySID[api.TrackSID(pub.ID, t)] = trackRef{pub, t}
+			d.bySID[api.TrackSID(pub, t)] = trackRef{pub, t}
 		}
 	}
 	if err := d.selectLayer(pub); err != nil {
@@ -133,7 +133,7 @@ func (d *downlink) reportSubscriptionFailure(pub bridge.Publication, want [2]boo
 			continue
 		}
 		err := d.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SubscriptionResponse{
-			SubscriptionResponse: &livekit.SubscriptionResponse{TrackSid: api.TrackSID(pub.ID, bridge.Track(track))},
+			SubscriptionResponse: &livekit.SubscriptionResponse{TrackSid: api.TrackSID(pub, bridge.Track(track))},
 		}})
 		if err != nil {
 			return err

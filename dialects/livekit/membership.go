@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/livekit/protocol/livekit"
 
@@ -36,13 +37,15 @@ type membership struct {
 	hold        *reconnectHold              // nil unless the client has just reconnected
 	subscribers *subscribers                // nil: every participant may receive the client's tracks
 
-	notices notice.Feed
+	notices       notice.Feed
+	counts        roomCounts
+	lastDeparture time.Time // of another member
 }
 
 func (ms *membership) log() *slog.Logger { return ms.handler.conn.Log }
 
 func newMembership(h *connHandler) *membership {
-	ms := &membership{handler: h, session: h.session, waiting: h.session.At.Waiting}
+	ms := &membership{handler: h, session: h.session}
 	ms.up.membership, ms.down.membership, ms.data.membership = ms, ms, ms
 	ms.down.init()
 	ms.data.attach()
@@ -76,31 +79,15 @@ func (ms *membership) sendJoin(ctx context.Context) error {
 		Room: ms.roomInfo(), Participant: ms.nextInfo(ms.me), ServerInfo: ms.serverInfo(), ServerVersion: api.ServerInfo().Version, IceServers: ms.iceServers(),
 		PingInterval: pingInterval, PingTimeout: pingTimeout, FastPublish: true, SubscriberPrimary: !ms.handler.single,
 		EnabledPublishCodecs: ms.enabledPublishCodecs(), ClientConfiguration: ms.handler.server.forcedRelays.takeConfiguration(ms.self.ID),
-	}
-	for _, m := range ms.members {
-		if m != ms.me {
-			j.OtherParticipants = append(j.OtherParticipants, ms.nextInfo(m))
-		}
+		OtherParticipants: ms.otherInfos(),
 	}
 	if err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Join{Join: j}}); err != nil {
 		return err
 	}
-	if err := ms.refreshToken(ctx); err != nil {
-		return err
-	}
-	if err := ms.sendActiveSpeakers(at); err != nil {
-		return err
-	}
 	ms.data.sendHistory(ctx, at.Chat)
-	if err := ms.sendAllQualities(); err != nil {
-		return err
-	}
 	ms.holdAfterReconnect(at)
-	if err := ms.down.reconcileAll(ctx); err != nil {
+	if err := ms.reconcile(ctx, at, nil); err != nil {
 		return err
-	}
-	if !ms.handler.single {
-		return ms.down.sendOffer(ctx)
 	}
 	for _, q := range ms.handler.initialRequest.GetAddTrackRequests() {
 		if err := ms.onAddTrack(ctx, q); err != nil {

@@ -106,7 +106,7 @@ func (ms *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved)
 func (ms *membership) sendRoomMoved(ctx context.Context, at bridge.Snapshot) error {
 	ms.forgetRoom()
 	version := ms.me.version
-	ms.members, ms.waiting = nil, at.Waiting
+	ms.members = nil
 	ms.loadSnapshot(at)
 	ms.me.version = version
 	ms.handler.room, ms.handler.Video.Room, ms.handler.Video.RoomAdmin = at.Room.ID, string(at.Room.ID), false
@@ -116,37 +116,18 @@ func (ms *membership) sendRoomMoved(ctx context.Context, at bridge.Snapshot) err
 	if err != nil {
 		return err
 	}
-	moved := &livekit.RoomMovedResponse{Room: api.RoomInfo(ms.room), Token: token, Participant: ms.nextInfo(ms.me)}
-	for _, m := range ms.members {
-		if m != ms.me {
-			moved.OtherParticipants = append(moved.OtherParticipants, ms.nextInfo(m))
-		}
-	}
+	moved := &livekit.RoomMovedResponse{Room: ms.roomInfo(), Token: token, Participant: ms.nextInfo(ms.me), OtherParticipants: ms.otherInfos()}
 	if err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RoomMoved{RoomMoved: moved}}); err != nil {
 		return err
 	}
-	return ms.completeMove(ctx, at)
-}
-
-// completeMove sends the messages that follow room_moved.
-func (ms *membership) completeMove(ctx context.Context, at bridge.Snapshot) error {
-	if err := ms.refreshToken(ctx); err != nil { // the SDKs reconnect only with a token from this message
-		return err
-	}
-	if err := ms.sendActiveSpeakers(at); err != nil {
-		return err
-	}
 	ms.data.sendHistory(ctx, at.Chat)
-	if err := ms.sendAllQualities(); err != nil {
-		return err
-	}
 	// The identities in the client's subscription permissions have other ids in this room.
 	if q := (&livekit.SubscriptionPermission{}); !ms.waiting && protojson.Unmarshal([]byte(ms.me.view().only), q) == nil {
 		if err := ms.onSubscriptionPermission(ctx, q); err != nil {
 			return err
 		}
 	}
-	return ms.down.reconcileAll(ctx)
+	return ms.reconcile(ctx, at, nil)
 }
 
 // forgetRoom ends the subscriptions and delayed announcements of the room that the client has left.
@@ -155,14 +136,10 @@ func (ms *membership) forgetRoom() {
 		if m.unannounced() {
 			m.cancelDelay()
 		}
+		for _, pub := range m.pubs {
+			ms.down.endTracks(pub, bridge.Publication{})
+		}
 	}
-	for _, at := range ms.down.bySID {
-		_ = ms.down.peer.Drop(at.pub.ID) // the publication may have ended
-		ms.down.recordSent(at.pub, [2]bool{})
-	}
-	clear(ms.down.subscribed)
-	clear(ms.down.settings)
-	clear(ms.down.omitted)
 	if ms.hold != nil {
 		clear(ms.hold.updates)
 	}

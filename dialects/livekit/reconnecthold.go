@@ -33,7 +33,7 @@ func (ms *membership) holdAfterReconnect(at bridge.Snapshot) {
 	ms.hold = &reconnectHold{tracks: map[string]bool{}, updates: map[string]*livekit.ParticipantInfo{}}
 	for _, pub := range at.Publications {
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
-			ms.hold.tracks[api.TrackSID(pub.ID, track)] = pub.State(track) != bridge.Absent
+			ms.hold.tracks[api.TrackSID(pub, track)] = pub.State(track) != bridge.Absent
 		}
 	}
 }

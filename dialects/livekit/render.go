@@ -47,6 +47,7 @@ func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
 	if err := renderers.Render(ctx, ms, e); err != nil {
 		return err
 	}
+	ms.scheduleRecount(e)
 	if ms.affectsDataTracks(e) {
 		if err := ms.reconcileDataTracks(ctx); err != nil {
 			return err
@@ -136,6 +137,7 @@ func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
 		return nil
 	}
 	delete(ms.members, e.P.ID)
+	ms.lastDeparture = time.Now()
 	if m.unannounced() {
 		m.cancelDelay()
 		return nil
@@ -164,26 +166,7 @@ func (ms *membership) onAdmitted(ctx context.Context, _ bridge.Admitted) error {
 
 // onEntered sends the room's state to a client that was admitted from the waiting room.
 func (ms *membership) onEntered(ctx context.Context, e bridge.Entered) error {
-	ms.waiting = false
-	ms.loadSnapshot(e.At)
-	ms.data.sendHistory(ctx, e.At.Chat)
-	var all []*livekit.ParticipantInfo
-	for _, m := range ms.members {
-		all = append(all, ms.nextInfo(m))
-	}
-	if err := ms.sendUpdate(all...); err != nil {
-		return err
-	}
-	if err := ms.sendAllQualities(); err != nil {
-		return err
-	}
-	if err := ms.sendActiveSpeakers(e.At); err != nil {
-		return err
-	}
-	if err := ms.sendRoomUpdate(); err != nil {
-		return err
-	}
-	return ms.down.reconcileAll(ctx)
+	return ms.replaceView(ctx, e.At)
 }
 
 func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
@@ -209,7 +192,7 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 		if m.view().only == before.Value().only {
 			return nil
 		}
-		return ms.sendSubscriptionPermissions(ctx, m)
+		return ms.offerTracks(ctx, m, m.pubs...)
 	}
 	could := ms.self.Can
 	ms.self = e.P
@@ -241,6 +224,7 @@ func (ms *membership) updatePublication(ctx context.Context, pub bridge.Publicat
 		return nil
 	}
 	if i := slices.IndexFunc(m.pubs, func(p bridge.Publication) bool { return p.ID == pub.ID }); i >= 0 {
+		ms.down.endTracks(m.pubs[i], pub)
 		m.pubs[i] = pub
 	} else {
 		m.pubs = append(m.pubs, pub)
@@ -256,16 +240,29 @@ func (ms *membership) updatePublication(ctx context.Context, pub bridge.Publicat
 	if err := ms.sendUpdate(ms.nextInfo(m)); err != nil || m == ms.me {
 		return err
 	}
-	return ms.down.reconcile(ctx, pub)
+	return ms.offerTracks(ctx, m, pub)
 }
 
-func (ms *membership) onUnpublished(ctx context.Context, e bridge.Unpublished) error {
+// offerTracks applies a member's subscription permissions and the client's subscriptions to publications.
+func (ms *membership) offerTracks(ctx context.Context, m *member, pubs ...bridge.Publication) error {
+	if err := ms.sendSubscriptionPermissions(m, pubs...); err != nil {
+		return err
+	}
+	for _, pub := range pubs {
+		if err := ms.down.reconcile(ctx, pub); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (ms *membership) onUnpublished(_ context.Context, e bridge.Unpublished) error {
 	m := ms.members[e.Pub.Owner]
 	if m == nil {
 		return nil
 	}
+	ms.down.endTracks(m.findPublication(e.Pub.ID), bridge.Publication{})
 	m.pubs = slices.DeleteFunc(m.pubs, func(p bridge.Publication) bool { return p.ID == e.Pub.ID })
-	e.Pub.Audio, e.Pub.Video = bridge.Absent, bridge.Absent
 	if m == ms.me {
 		if err := ms.up.onUnpublished(e.Pub.ID); err != nil {
 			return err
@@ -274,10 +271,7 @@ func (ms *membership) onUnpublished(ctx context.Context, e bridge.Unpublished) e
 	if m.unannounced() {
 		return nil
 	}
-	if err := ms.sendUpdate(ms.nextInfo(m)); err != nil || m == ms.me {
-		return err
-	}
-	return ms.down.reconcile(ctx, e.Pub)
+	return ms.sendUpdate(ms.nextInfo(m))
 }
 
 // onTalking reports a change of the active speakers. The audio level is not known here.
@@ -332,14 +326,10 @@ func (ms *membership) sendSpeakersChanged(all ...*livekit.SpeakerInfo) error {
 func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
 	for _, one := range ms.up.tracks {
 		if one.kind == e.Track && one.pub.src == bridge.Camera && !one.info.Muted {
-			if err := ms.muteClient(one.info.Sid); err != nil {
+			if err := ms.up.muteClient(one); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
-}
-
-func (ms *membership) muteClient(sid string) error {
-	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Mute{Mute: &livekit.MuteTrackRequest{Sid: sid, Muted: true}}})
 }

@@ -64,7 +64,7 @@ func (h *connHandler) resumeSession(ctx context.Context) error {
 	if !ok { // the peer connections were on another node
 		return h.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
-	session.Memo, ms.renewal = nil, nil
+	session.Memo = nil
 	h.membership, ms.handler, ms.session = ms, h, session
 	ms.data.attach()
 	return ms.resumeWithFault(ctx)
@@ -110,88 +110,35 @@ func (ms *membership) yield() error {
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: "replaced by a newer connection"}
 }
 
-// resume sends the client the room's current state and restarts ICE (PROTOCOL.md 14).
+// resume sends the client the room's current state and restarts ICE (PROTOCOL.md 14). A client that was sent to the
+// waiting room meanwhile has lost its peer connections.
 func (ms *membership) resume(ctx context.Context) error {
-	before, at := ms.members, ms.session.At
-	ms.hold = nil // livekit-client emits its buffered events after a resume
-	ms.loadSnapshot(at)
-	ms.down.dropEnded()
-	ms.dataTracks.resend, ms.blobs.pending = ms.dataTracks.lastHandle != 0, nil // messages and timers were lost with the connection
+	if ms.down.peer != nil && ms.session.PeerCount() == 0 {
+		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	}
+	ms.resetConnectionState()
 	err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Reconnect{Reconnect: &livekit.ReconnectResponse{
 		IceServers: ms.iceServers(), ServerInfo: api.ServerInfo(), LastMessageSeq: ms.lastSequence,
 	}}})
 	if err != nil {
 		return err
 	}
-	if err := ms.resendParticipants(before, at); err != nil {
+	if err := ms.replaceView(ctx, ms.session.At); err != nil || !ms.waiting {
 		return err
 	}
-	if err := ms.sendRoomUpdate(); err != nil {
-		return err
-	}
-	if err := ms.up.revokeForbidden(ctx); err != nil {
-		return err
-	}
-	ms.up.watching = false
-	ms.up.watchDemand()
+	return ms.onAdmitted(ctx, bridge.Admitted{}) // no snapshot shows an admission
+}
+
+// resetConnectionState deletes what has ended with the previous connection: its timers, its unread events, and the
+// record of messages that it may not have delivered.
+func (ms *membership) resetConnectionState() {
+	ms.hold = nil // livekit-client emits its buffered events after a resume
+	ms.renewal, ms.blobs.pending, ms.down.pending, ms.down.expire = nil, nil, nil, nil
+	ms.up.watching, ms.counts.scheduled = false, false
+	ms.down.owed, ms.down.tries = [2]int{}, 0
+	ms.down.restart = !ms.handler.single
+	ms.dataTracks.resend = ms.dataTracks.lastHandle != 0
 	for _, t := range ms.up.tracks {
-		if err := ms.up.confirm(t); err != nil {
-			return err
-		}
-		t.demand.layers = 0                                      // the last update may have been lost
-		if err := ms.up.publishDelayed(ctx, t.pub); err != nil { // the old connection's timers are gone
-			return err
-		}
+		t.demand.layers, t.pub.ended = 0, 0
 	}
-	if err := ms.refreshToken(ctx); err != nil {
-		return err
-	}
-	if err := ms.down.restartICE(ctx); err != nil {
-		return err
-	}
-	return ms.down.reconcileAll(ctx)
-}
-
-// resendParticipants sends all participants and active speakers after a resume. before holds the members that the
-// client knew; those that have left are sent as disconnected.
-func (ms *membership) resendParticipants(before map[bridge.ParticipantID]*member, at bridge.Snapshot) error {
-	var all []*livekit.ParticipantInfo
-	for id, m := range before {
-		if ms.members[id] != nil || m.unannounced() {
-			continue
-		}
-		if err := ms.sendTalking(m, false); err != nil {
-			return err
-		}
-		all = append(all, ms.disconnectedInfo(m, bridge.ByWish))
-	}
-	all = append(all, ms.nextInfo(ms.me))
-	for _, m := range ms.members {
-		if m != ms.me {
-			all = append(all, ms.nextInfo(m))
-		}
-	}
-	if err := ms.sendUpdate(all...); err != nil {
-		return err
-	}
-	if err := ms.sendAllQualities(); err != nil {
-		return err
-	}
-	return ms.sendActiveSpeakers(at)
-}
-
-// onSyncState checks the client's state after a resume. If the client has tracks that the server does not know, it
-// must reconnect in full to publish them again.
-func (ms *membership) onSyncState(ctx context.Context, q *livekit.SyncState) error {
-	for _, p := range q.GetPublishDataTracks() {
-		if ms.dataTracks.find(p.GetInfo().GetPubHandle()) == nil {
-			return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
-		}
-	}
-	for _, p := range q.GetPublishTracks() {
-		if ms.up.bySID(p.GetTrack().GetSid()) == nil {
-			return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
-		}
-	}
-	return nil
 }

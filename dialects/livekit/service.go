@@ -95,7 +95,7 @@ func (s service) room(ctx context.Context, id bridge.RoomID) (*livekit.Room, err
 	if err != nil {
 		return nil, api.TwirpError(err)
 	}
-	return api.RoomInfo(info), nil
+	return listedRoom(info), nil
 }
 
 // ListRooms implements livekit.RoomService. Unlisted rooms are returned only if requested by name.
@@ -112,7 +112,7 @@ func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*l
 		seen[name] = true
 		info, err := s.server.env.Host.Lookup(ctx, bridge.RoomID(name))
 		if code := bridge.CodeOf(err); err == nil {
-			out.Rooms = append(out.Rooms, api.RoomInfo(info))
+			out.Rooms = append(out.Rooms, listedRoom(info))
 		} else if code != bridge.NotFound && code != bridge.BadRequest && code != bridge.Closed {
 			return nil, api.TwirpError(err)
 		}
@@ -122,7 +122,7 @@ func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*l
 	}
 	all, err := s.server.env.Host.List(ctx)
 	for _, info := range all {
-		out.Rooms = append(out.Rooms, api.RoomInfo(info))
+		out.Rooms = append(out.Rooms, listedRoom(info))
 	}
 	return out, api.TwirpError(err)
 }

@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -138,7 +139,7 @@ func (ms *membership) storeGrants(ctx context.Context, p *livekit.ParticipantPer
 	}
 }
 
-// MutePublishedTrack implements livekit.RoomService. LiveKit clients may unmute themselves afterwards.
+// MutePublishedTrack implements livekit.RoomService. LiveKit clients, also federated ones, may unmute themselves afterwards.
 // Encoders and participants of other dialects stay force-muted until a call lifts the mute, because not all of their clients
 // can signal an unmute.
 func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrackRequest) (*livekit.MuteRoomTrackResponse, error) {
@@ -146,13 +147,13 @@ func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrac
 	return out, s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
 		for _, pub := range x.At.Publications {
 			for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
-				if pub.Owner != p.ID || pub.State(track) == bridge.Absent || api.TrackSID(pub.ID, track) != q.GetTrackSid() {
+				if pub.Owner != p.ID || pub.State(track) == bridge.Absent || api.TrackSID(pub, track) != q.GetTrackSid() {
 					continue
 				}
 				out.Track = api.TrackInfo(pub, track)
 				out.Track.Muted = out.Track.Muted || q.GetMuted()
 				mute := func(x *bridge.Session) error { return setMuted(ctx, x, p, pub, track, q.GetMuted()) }
-				if api.IsNative(p) { // its forced mute is lifted immediately, so the main room need not store it
+				if api.IsNative(p) { // the main room stores only forced mutes
 					return s.server.inRoomOf(ctx, x, p.ID, mute)
 				}
 				return mute(x)
@@ -162,22 +163,30 @@ func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrac
 	})
 }
 
-// setMuted mutes a track. The only unmute that it performs is to lift the force-mute by which it
-// mutes participants of other dialects.
+// setMuted mutes a track. The only unmute that it performs is to lift a force-mute of a participant that is no local
+// LiveKit client.
 func setMuted(ctx context.Context, x *bridge.Session, p bridge.Participant, pub bridge.Publication, track bridge.Track, muted bool) error {
-	force := bridge.Mute{Targets: []bridge.ParticipantID{p.ID}, Source: pub.Source, Track: track, Force: true}
-	lift := force
-	lift.Force, lift.Off = false, true
-	switch state := pub.State(track); {
+	c := bridge.Mute{Targets: []bridge.ParticipantID{p.ID}, Source: pub.Source, Track: track}
+	state, federated := pub.State(track), p.Kind == bridge.Federated
+	switch {
 	case muted && state == bridge.ForceMuted, !muted && state == bridge.Live && !unmutesItself(p):
 		return nil
-	case !muted && state == bridge.ForceMuted && !unmutesItself(p):
-		return x.Do(ctx, lift)
-	case !muted:
+	case !muted && (unmutesItself(p) || state == bridge.Muted && !federated):
 		return twirp.FailedPrecondition.Error("remote unmute is not supported: only the participant can unmute its track")
+	case muted && (unmutesItself(p) || federated):
+		return muteOnce(ctx, x, c, pub.ID)
 	}
-	if err := x.Do(ctx, force); err != nil || !unmutesItself(p) {
+	c.Force, c.Off = muted, !muted
+	return x.Do(ctx, c)
+}
+
+// muteOnce mutes one track, which its owner may unmute. A room on a node of an older version can only force-mute a screen.
+func muteOnce(ctx context.Context, x *bridge.Session, c bridge.Mute, pub bridge.PublicationID) error {
+	c.Once, c.Publication = true, pub
+	if err := x.Do(ctx, c); bridge.CodeOf(err) != bridge.BadRequest {
 		return err
 	}
-	return x.Do(ctx, lift)
+	force, lift := c, c
+	force.Force, lift.Off = true, true
+	return cmp.Or(x.Do(ctx, force), x.Do(ctx, lift))
 }

@@ -31,7 +31,7 @@ func (d *downlink) exceededLimit(n [2]int) string {
 func (d *downlink) applyTrackLimit(ctx context.Context, pub bridge.Publication, want [2]bool) ([2]bool, error) {
 	var added [2]int
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		sid := api.TrackSID(pub.ID, t)
+		sid := api.TrackSID(pub, t)
 		if !want[t] || d.sent[pub.ID][t] {
 			delete(d.omitted, sid)
 			continue
@@ -70,7 +70,7 @@ func (d *downlink) displaceVideo(ctx context.Context, key string) error {
 	if err := d.sendTracks(ctx, *victim, [2]bool{bridge.Audio: d.sent[victim.ID][bridge.Audio]}); err != nil {
 		return err
 	}
-	return d.omit(api.TrackSID(victim.ID, bridge.Video), key)
+	return d.omit(api.TrackSID(*victim, bridge.Video), key)
 }
 
 // omit records that a wanted track is not sent, and notifies the client once.
@@ -99,7 +99,7 @@ func (d *downlink) refill(ctx context.Context) error {
 	present := map[string]bool{}
 	for _, m := range d.membership.members {
 		for _, pub := range m.pubs {
-			if audio, video := api.TrackSID(pub.ID, bridge.Audio), api.TrackSID(pub.ID, bridge.Video); d.omitted[audio] || d.omitted[video] {
+			if audio, video := api.TrackSID(pub, bridge.Audio), api.TrackSID(pub, bridge.Video); d.omitted[audio] || d.omitted[video] {
 				present[audio], present[video], pubs = true, true, append(pubs, pub)
 			}
 		}

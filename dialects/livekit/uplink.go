@@ -22,7 +22,8 @@ type uplink struct {
 	tracks     []*track       // in order of announcement
 	unmatched  []mediaSection // sending m-lines that match no announced track yet
 
-	queued []*livekit.AddTrackRequest // wait for the track with the same cid to end; at most one per track
+	queued  []*livekit.AddTrackRequest // wait for the track with the same cid to end; at most one per track
+	revoked []string                   // sids of the latest tracks that the server has ended
 
 	watching bool // a demand check is scheduled
 	firefox  bool
@@ -38,6 +39,7 @@ type track struct {
 	info   *livekit.TrackInfo
 	kind   bridge.Track
 	pub    *publication
+	serial uint32 // see bridge.Publication.Serial
 	mid    string // empty until the track is offered
 	rids   []string
 	demand demand
@@ -49,6 +51,7 @@ type track struct {
 	successor      *mediaSection // the m-line in the last offer, if it has another track id or SSRC by now
 	codecInOffer   bool          // the first codec of the m-line is the one that the client sends
 	unconfirmed    bool          // track_published has not been sent yet
+	muteAsked      bool          // the client was asked to mute the track, and has sent no mute request since
 }
 
 // publication groups the audio and video track of one source.
@@ -59,6 +62,8 @@ type publication struct {
 	held  bool // waiting for the other announced track before publishing
 	late  bool // that wait has timed out
 	ended int  // number of own Unpublish commands whose event has not arrived yet
+
+	announced [2]uint32 // number of tracks so far, by bridge.Track
 }
 
 // pairTime is how long a publication waits for its second announced track. Clients of some dialects must reconnect
@@ -239,7 +244,7 @@ func (u *uplink) receive(of *publication) error {
 
 // currentState returns a publication's current state in the room model's form.
 func (u *uplink) currentState(of *publication) bridge.Publication {
-	p := bridge.Publication{ID: of.id, Source: of.src, Audience: u.membership.subscribers.audience(of.id)}
+	p := bridge.Publication{ID: of.id, Source: of.src}
 	for _, t := range u.tracks {
 		if t.pub != of || t.mid == "" {
 			continue
@@ -254,12 +259,13 @@ func (u *uplink) currentState(of *publication) bridge.Publication {
 		}
 		if t.kind == bridge.Audio {
 			p.Audio, p.AudioName, p.AudioDescription = state, name, t.description()
-			p.AudioBackup, p.AudioCodec = t.backup.codec, t.declaredStereo()
+			p.AudioBackup, p.AudioCodec, p.AudioSerial = t.backup.codec, t.declaredStereo(), t.serial
 		} else {
 			p.Video, p.VideoName, p.VideoDescription, p.Layers = state, name, t.description(), t.layers()
-			p.VideoBackup = t.backup.codec
+			p.VideoBackup, p.VideoSerial = t.backup.codec, t.serial
 		}
 	}
+	p.Audience = u.membership.subscribers.audience(p)
 	return p
 }
 
@@ -309,17 +315,29 @@ func (u *uplink) publishDelayed(ctx context.Context, of *publication) error {
 // syncMute makes the client mute the tracks that another participant has muted or force-muted.
 func (u *uplink) syncMute(pub bridge.Publication, others bool) error {
 	for _, t := range u.tracks {
-		state := pub.State(t.kind)
-		muted := state == bridge.ForceMuted || others && state == bridge.Muted
-		if t.pub.id != pub.ID || t.info.Muted || !muted {
-			continue
-		}
-		t.info.Muted = true
-		if err := u.membership.muteClient(t.info.Sid); err != nil {
-			return err
+		if t.adoptMute(pub, others) {
+			if err := u.muteClient(t); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// adoptMute mutes the track if the room has done so, and reports whether that is a change.
+func (t *track) adoptMute(pub bridge.Publication, others bool) bool {
+	state := pub.State(t.kind)
+	muted := state == bridge.ForceMuted || others && state == bridge.Muted
+	if t.pub.id != pub.ID || t.serial != pub.Serial(t.kind) || t.info.Muted || !muted {
+		return false
+	}
+	t.info.Muted = true
+	return true
+}
+
+func (u *uplink) muteClient(t *track) error {
+	t.muteAsked = true
+	return u.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Mute{Mute: &livekit.MuteTrackRequest{Sid: t.info.Sid, Muted: true}}})
 }
 
 // revoke removes the matching tracks and sends track_unpublished, without which the client would keep sending.
@@ -329,14 +347,18 @@ func (u *uplink) revoke(is func(*track) bool) error {
 			continue
 		}
 		u.removeTrack(t)
-		err := u.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_TrackUnpublished{
-			TrackUnpublished: &livekit.TrackUnpublishedResponse{TrackSid: t.info.Sid},
-		}})
-		if err != nil {
+		u.revoked = append(u.revoked[max(0, len(u.revoked)-2*bridge.MaxPublications):], t.info.Sid)
+		if err := u.sendUnpublished(t.info.Sid); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (u *uplink) sendUnpublished(sid string) error {
+	return u.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_TrackUnpublished{
+		TrackUnpublished: &livekit.TrackUnpublishedResponse{TrackSid: sid},
+	}})
 }
 
 // onUnpublished revokes the tracks of an ended publication, unless the client ended it itself.
@@ -356,7 +378,7 @@ func (ms *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) e
 	if t == nil {
 		return ms.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_Mute{Mute: q}})
 	}
-	t.info.Muted = q.GetMuted()
+	t.info.Muted, t.muteAsked = q.GetMuted(), false
 	if !t.pub.live {
 		return nil
 	}
@@ -369,7 +391,7 @@ func (ms *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) e
 		return err
 	}
 	t.info.Muted = true // clients do not act on the refusal
-	return ms.muteClient(t.info.Sid)
+	return ms.up.muteClient(t)
 }
 
 func (ms *membership) onUpdateAudioTrack(ctx context.Context, q *livekit.UpdateLocalAudioTrack) error {

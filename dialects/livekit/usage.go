@@ -153,7 +153,7 @@ func (ms *membership) sendQualities(members ...*member) error {
 
 // onPeerStarved notifies the client that a video track was paused for lack of bandwidth, or has resumed.
 func (ms *membership) onPeerStarved(_ context.Context, e bridge.PeerStarved) error {
-	state := &livekit.StreamStateInfo{TrackSid: api.TrackSID(e.Pub, bridge.Video)}
+	state := &livekit.StreamStateInfo{TrackSid: api.TrackSID(ms.findPublication(e.Pub), bridge.Video)}
 	owner := ms.members[ms.down.bySID[state.TrackSid].pub.Owner]
 	if owner == nil {
 		return nil // the publication has ended

@@ -44,7 +44,7 @@ type participantView struct {
 	kind                          livekit.ParticipantInfo_Kind
 	can                           bridge.Permissions
 	grants                        grants
-	hidden, forwarded             bool
+	hidden, forwarded, dependent  bool
 	joined                        int64         // Unix time in milliseconds
 	user                          bridge.UserID // only for setPseudonym
 	invitee                       bridge.UserID // only for setPseudonym
@@ -60,6 +60,7 @@ type member struct {
 	quality     uint8                // bridge.Participant.Quality
 	talks       bool                 // last speaking state sent
 	talked      bool                 // a speaking state has been sent
+	restricts   bool                 // it has had subscription permissions
 	cancelDelay func()               // cancels the delayed announcement of a nameless member; nil once announced
 }
 
@@ -70,6 +71,16 @@ func (m *member) unannounced() bool { return m.cancelDelay != nil }
 
 func (m *member) update(p bridge.Participant) { m.handle = unique.Make(viewOf(p)) }
 
+// findPublication returns the zero Publication if the member is nil or has no such publication.
+func (m *member) findPublication(id bridge.PublicationID) bridge.Publication {
+	if m != nil {
+		if i := slices.IndexFunc(m.pubs, func(p bridge.Publication) bool { return p.ID == id }); i >= 0 {
+			return m.pubs[i]
+		}
+	}
+	return bridge.Publication{}
+}
+
 // viewOf returns the client-visible part of a participant.
 func viewOf(p bridge.Participant) participantView {
 	who := participantView{
@@ -77,7 +88,7 @@ func viewOf(p bridge.Participant) participantView {
 		only: p.Attrs[attrOnly], kind: api.KindOf(p), can: p.Can, joined: p.Joined.UnixMilli(),
 	}
 	who.grants, _ = grantsOf(p)
-	who.hidden = p.Kind.Hidden()
+	who.hidden, who.dependent = p.Kind.Hidden(), p.Dependent || p.Kind == bridge.Recorder
 	if api.IsNative(p) {
 		who.client, who.dataTracks = p.Attrs[attrClient], p.Attrs[attrDataTracks]
 	} else if p.Kind != bridge.Phone { // callers share the address of their trunk
@@ -119,7 +130,8 @@ func (ms *membership) isVisible(p bridge.Participant) bool {
 
 // loadSnapshot replaces the membership's state with a room snapshot.
 func (ms *membership) loadSnapshot(at bridge.Snapshot) {
-	versions := ms.members
+	before := ms.members
+	ms.waiting = at.Waiting
 	ms.room, ms.self, ms.members = at.Room, at.Self, map[bridge.ParticipantID]*member{}
 	ms.me = &member{pubs: ms.session.Published(), quality: at.Self.Quality}
 	ms.me.update(at.Self)
@@ -136,13 +148,52 @@ func (ms *membership) loadSnapshot(at bridge.Snapshot) {
 			m.pubs = append(m.pubs, p)
 		}
 	}
-	for id, m := range ms.members {
-		if was := versions[id]; was != nil {
-			m.version, m.talks, m.talked = was.version, was.talks, was.talked
+	for id, was := range before {
+		m := ms.members[id]
+		if m != nil {
+			m.version, m.talks, m.talked, m.restricts = was.version, was.talks, was.talked, was.restricts
+		}
+		for _, pub := range was.pubs {
+			ms.down.endTracks(pub, m.findPublication(pub.ID))
 		}
 	}
 	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
 	ms.session.At = bridge.Snapshot{} // each member would otherwise retain a copy of the whole room
+}
+
+// findPublication returns the zero Publication if no member has that publication.
+func (ms *membership) findPublication(id bridge.PublicationID) (pub bridge.Publication) {
+	for _, m := range ms.members {
+		if pub = m.findPublication(id); pub.ID == id {
+			break
+		}
+	}
+	return pub
+}
+
+// listTracks returns the publication of each track in the room, by sid.
+func (ms *membership) listTracks() map[string]*bridge.Publication {
+	all := map[string]*bridge.Publication{}
+	for _, m := range ms.members {
+		for i, pub := range m.pubs {
+			for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
+				if pub.State(t) != bridge.Absent {
+					all[api.TrackSID(pub, t)] = &m.pubs[i]
+				}
+			}
+		}
+	}
+	return all
+}
+
+// otherInfos returns nextInfo for all members except the client.
+func (ms *membership) otherInfos() (all []*livekit.ParticipantInfo) {
+	for _, m := range ms.members {
+		if m != ms.me {
+			all = append(all, ms.nextInfo(m))
+		}
+	}
+	return all
 }
 
 // byIdentity returns the member with an identity, which may be the client itself, or nil.

@@ -116,11 +116,11 @@ func (w *webhookEvents) tracksChanged(owner bridge.Participant, was, is bridge.P
 		return
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		switch had, has := was.State(t) != bridge.Absent, is.State(t) != bridge.Absent; {
-		case has && !had:
-			w.emit("track_published", owner.User, viewOf(owner).info(nil), api.TrackInfo(is, t))
-		case had && !has:
+		if api.IsTrackEnded(was, is, t) {
 			w.emit("track_unpublished", owner.User, viewOf(owner).info(nil), api.TrackInfo(was, t))
+		}
+		if started := api.IsTrackEnded(is, was, t); started {
+			w.emit("track_published", owner.User, viewOf(owner).info(nil), api.TrackInfo(is, t))
 		}
 	}
 }

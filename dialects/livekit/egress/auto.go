@@ -149,7 +149,7 @@ func (Hooks) PlanRecordings(plan []byte, c persist.RoomChange) (all []recording.
 		add(fmt.Sprint(p.ID, "/", p.Joined.UnixMilli()), participantEgress(auto, room, api.IdentityOf(p)))
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		if sid := api.TrackSID(pub.ID, t); e.GetTracks() != nil && pub.State(t) != bridge.Absent {
+		if sid := api.TrackSID(pub, t); e.GetTracks() != nil && pub.State(t) != bridge.Absent {
 			add(sid, trackEgress(e.GetTracks(), room, sid))
 		}
 	}

@@ -85,7 +85,7 @@ func (s *egressSpec) resolve(at bridge.Snapshot, now time.Time) (recording.Reque
 	}
 	for t, target := range []*bridge.PublicationID{bridge.Audio: &req.Audio, bridge.Video: &req.Video} {
 		t, sid := bridge.Track(t), cmp.Or(s.nativeSID, s.trackSIDs[t])
-		i := slices.IndexFunc(at.Publications, func(p bridge.Publication) bool { return p.State(t) != bridge.Absent && api.TrackSID(p.ID, t) == sid })
+		i := slices.IndexFunc(at.Publications, func(p bridge.Publication) bool { return p.State(t) != bridge.Absent && api.TrackSID(p, t) == sid })
 		if i >= 0 {
 			*target = at.Publications[i].ID
 			addTrackValues(values, at, at.Publications[i], t)
@@ -102,7 +102,7 @@ func (s *egressSpec) resolve(at bridge.Snapshot, now time.Time) (recording.Reque
 
 // addTrackValues adds the placeholders of a track.
 func addTrackValues(values map[string]string, at bridge.Snapshot, pub bridge.Publication, t bridge.Track) {
-	values["{track_id}"], values["{track_type}"] = api.TrackSID(pub.ID, t), api.MediaTypes[t]
+	values["{track_id}"], values["{track_type}"] = api.TrackSID(pub, t), api.MediaTypes[t]
 	values["{track_source}"] = strings.ToLower(api.TrackInfo(pub, t).GetSource().String())
 	for _, p := range api.AllParticipants(at) {
 		if p.ID == pub.Owner {

@@ -40,8 +40,11 @@ func ParticipantSID(p bridge.Participant) string {
 }
 
 // TrackSID returns the id of a publication's track.
-func TrackSID(pub bridge.PublicationID, t bridge.Track) string {
-	return DeriveSID(TrackPrefix, pub.String(), [...]string{"audio", "video"}[t])
+func TrackSID(pub bridge.Publication, t bridge.Track) string { return TrackPrefix + pub.TrackID(t) }
+
+// IsTrackEnded reports whether a publication has lost or replaced a track between two of its states.
+func IsTrackEnded(was, is bridge.Publication, t bridge.Track) bool {
+	return was.State(t) != bridge.Absent && (is.State(t) == bridge.Absent || is.Serial(t) != was.Serial(t))
 }
 
 // uuidNamespace is the namespace (RFC 9562, 5.5) of ids derived from identities. It must never change, because all

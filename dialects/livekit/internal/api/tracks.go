@@ -44,7 +44,7 @@ func TrackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
 		SetMime(i, pub.MIMEType(t))
 	}
 	state := pub.State(t)
-	i.Sid, i.Muted = TrackSID(pub.ID, t), state == bridge.Muted || state == bridge.ForceMuted
+	i.Sid, i.Muted = TrackSID(pub, t), state == bridge.Muted || state == bridge.ForceMuted
 	return i
 }
 
