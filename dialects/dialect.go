@@ -17,6 +17,8 @@ import (
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
+	"dragoman/bridge/schedule"
+	"dragoman/bridge/schedule/mailed"
 )
 
 // A Dialect is one signalling protocol.
@@ -82,6 +84,14 @@ type Env struct {
 	Unsupported func(name, userAgent string)
 
 	Avatars map[string]AvatarSource // by dialect name; set by NewRouter
+}
+
+// Schedule returns the service for scheduled meetings, users' rooms and invites. It requires a Store.
+func (e *Env) Schedule() *schedule.Service {
+	return schedule.New(mailed.Env{
+		Store: e.Store, Host: e.Host, IDs: e.IDs, Revocations: e.Revocations, Mail: e.Mail, Log: e.Log,
+		Telephone: e.Telephone, CalendarDomain: e.CalendarDomain,
+	})
 }
 
 // OtherNode returns the result of Redirect, or "" if that is nil.

@@ -15,11 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"dragoman/e2e/testkit"
-	"dragoman/e2e/testkit/leaks"
-
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/leaks"
 )
 
 func TestMain(m *testing.M) { leaks.Main(m) }
@@ -520,7 +519,7 @@ func TestPage(t *testing.T) {
 // TestImports enforces the dependency rule.
 func TestImports(t *testing.T) {
 	allowed := []string{
-		"bridge", "bridge/access", "bridge/gate", "bridge/history", "bridge/persist", "bridge/recording", "dialects", "bridge/schedule/mailed", "bridge/schedule/pins", "dialects/internal/deps",
+		"bridge", "bridge/access", "bridge/gate", "bridge/history", "bridge/persist", "bridge/recording", "dialects", "bridge/schedule/mailed", "bridge/schedule/pins", "bridge/schedule",
 	}
 	for _, path := range testkit.Imports(t, "dialects/admin")["dragoman/dialects/admin"] {
 		foreign := strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")

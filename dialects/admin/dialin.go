@@ -7,7 +7,6 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/pins"
-	"dragoman/dialects/internal/deps"
 )
 
 // DialIn holds what a caller needs to join a room.
@@ -46,7 +45,7 @@ func (d *Dialect) cardDialIn(r *http.Request, room bridge.RoomID) (*DialIn, erro
 	if d.store == nil {
 		return nil, nil
 	}
-	n, err := pins.OfRoom(r.Context(), deps.Of(d.env), room)
+	n, err := d.env.Schedule().PINs.OfRoom(r.Context(), room)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return nil, nil
 	}
@@ -58,7 +57,7 @@ func (d *Dialect) showDialIn(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	n, err := pins.OfRoom(r.Context(), deps.Of(d.env), room)
+	n, err := d.env.Schedule().PINs.OfRoom(r.Context(), room)
 	if err == nil {
 		writeJSON(w, http.StatusOK, d.dialInOf(r, n))
 	}
@@ -71,7 +70,7 @@ func (d *Dialect) setDialIn(w http.ResponseWriter, r *http.Request) error {
 	if err = cmp.Or(err, readJSON(w, r, &in)); err != nil {
 		return err
 	}
-	n, created, err := pins.Put(r.Context(), deps.Of(d.env), pins.Change{Room: room, ID: in.ID, PIN: bridge.Secret(in.PIN)})
+	n, created, err := d.env.Schedule().PINs.Put(r.Context(), pins.Change{Room: room, ID: in.ID, PIN: bridge.Secret(in.PIN)})
 	if err != nil {
 		return err
 	}
@@ -86,7 +85,7 @@ func (d *Dialect) setDialIn(w http.ResponseWriter, r *http.Request) error {
 func (d *Dialect) deleteDialIn(w http.ResponseWriter, r *http.Request) error {
 	room, err := roomIn(r)
 	if err == nil {
-		err = pins.Delete(r.Context(), deps.Of(d.env), room)
+		err = d.env.Schedule().PINs.Delete(r.Context(), room)
 	}
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)

@@ -11,7 +11,6 @@ import (
 	"dragoman/bridge/access"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/mailed"
-	"dragoman/dialects/internal/deps"
 )
 
 // Grants lists who can enter a room.
@@ -116,5 +115,5 @@ func (d *Dialect) removeInvitee(ctx context.Context, room bridge.RoomID, id brid
 	if err != nil {
 		return err
 	}
-	return mailed.Withdraw(ctx, deps.Of(d.env), m, was.Attendees)
+	return d.env.Schedule().Links.Withdraw(ctx, m, was.Attendees)
 }

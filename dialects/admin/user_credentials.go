@@ -10,8 +10,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/mailed"
-	"dragoman/dialects/internal/deps"
 )
 
 // credentialListTime bounds the listing for a user with thousands of rooms, so that the client gets its response.
@@ -54,7 +52,7 @@ func (d *Dialect) listCredentials(ctx context.Context, s revocationScope) Creden
 	ctx, cancel := context.WithTimeout(ctx, credentialListTime)
 	defer cancel()
 	titles, err := d.titlesOfOwnRooms(ctx, s.user)
-	err = cmp.Or(err, mailed.VisitMeetings(ctx, deps.Of(d.env), s.user, func(m persist.Meeting, address string) error {
+	err = cmp.Or(err, d.env.Schedule().Links.VisitMeetings(ctx, s.user, func(m persist.Meeting, address string) error {
 		titles[m.Room.Spec.ID], s.address = m.Title, address
 		return nil
 	}))

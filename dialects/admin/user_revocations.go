@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/schedule/mailed"
-	"dragoman/dialects/internal/deps"
 )
 
 const (
@@ -71,7 +69,7 @@ func (d *Dialect) revokeCredentials(ctx context.Context, user bridge.UserID) (_ 
 	if scope.until, err = d.env.Revocations.RevokedAt(ctx, issuer); err != nil {
 		return Credentials{}, err
 	}
-	if scope.links, err = mailed.RevokeLinks(ctx, deps.Of(d.env), user, scope.until); err != nil {
+	if scope.links, err = d.env.Schedule().Links.RevokeLinks(ctx, user, scope.until); err != nil {
 		return Credentials{}, err
 	}
 	return d.listCredentials(ctx, scope), nil
@@ -94,7 +92,7 @@ func (d *Dialect) restoreCredentials(ctx context.Context, q Restore) (Restored, 
 	if earlier := all.beforeCurrent(); len(earlier) > 0 {
 		scope.after = earlier[len(earlier)-1]
 	}
-	if scope.links, err = mailed.RestoreLinks(ctx, deps.Of(d.env), user, scope.until); err != nil {
+	if scope.links, err = d.env.Schedule().Links.RestoreLinks(ctx, user, scope.until); err != nil {
 		return Restored{}, err
 	}
 	if err := d.env.Revocations.RestoreIssuer(ctx, bridge.AccountIssuer(user), scope.after); err != nil {

@@ -9,9 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/mailed"
 	"dragoman/dialects/asn/rose"
-	"dragoman/dialects/internal/deps"
 )
 
 // wireMeeting converts a meeting to its wire form (PROTOCOL.md 8.1, 8.3).
@@ -269,7 +267,7 @@ func (c *caller) updateOutcome(ctx context.Context, m persist.Meeting, before []
 // set, it also sets the title of the running room.
 func (srv *server) applyToRoom(ctx context.Context, m persist.Meeting, before []persist.Attendee, retitle bool) error {
 	s := m.Room.Spec
-	if err := errors.Join(mailed.Withdraw(ctx, deps.Of(srv.env), m, before), srv.setRunningRoles(ctx, m, before)); err != nil || !retitle {
+	if err := errors.Join(srv.env.Schedule().Links.Withdraw(ctx, m, before), srv.setRunningRoles(ctx, m, before)); err != nil || !retitle {
 		return err
 	}
 	err := srv.runCommand(ctx, s.ID, bridge.Describe{Title: &s.Title})
@@ -316,7 +314,7 @@ func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (out
 		c.server.deleteImage(ctx, id) // only participants can fetch it
 	}
 	err = ignoreNotRunning(c.server.runCommand(ctx, m.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
-	if err := errors.Join(err, mailed.RevokeAll(context.WithoutCancel(ctx), deps.Of(c.server.env), m.Room.Spec.ID, m.UpdatedBy)); err != nil {
+	if err := errors.Join(err, c.server.env.Schedule().Links.RevokeAll(context.WithoutCancel(ctx), m.Room.Spec.ID, m.UpdatedBy)); err != nil {
 		return outcome{}, err
 	}
 	r := new(rose.CancelMeetingResult)

@@ -6,9 +6,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/mailed"
-	"dragoman/bridge/schedule/pins"
-	"dragoman/dialects/internal/deps"
 )
 
 // attrDetails marks an event with show_meeting_details.
@@ -62,14 +59,14 @@ func (h *connHandler) addDetails(ctx context.Context, j *joinSuccess) error {
 	if !h.claims.Owner {
 		return nil
 	}
-	number, err := srv.dialInFieldsOf(pins.OfRoom(ctx, deps.Of(srv.env), id))
+	number, err := srv.dialInFieldsOf(srv.env.Schedule().PINs.OfRoom(ctx, id))
 	if err != nil {
 		return err
 	}
 	j.RoomInfo.Password, j.EventInfo.Details.CallIn = password(room), number.CallIn
 	invites, _, err := srv.env.Store.Invites().List(ctx, id, 0, srv.cfg.Limits.Invites)
 	for _, i := range invites {
-		if i.Expires.IsZero() && mailed.IsActive(ctx, deps.Of(srv.env), i) { // the link for all guests (DECISIONS.md 23)
+		if i.Expires.IsZero() && srv.env.Schedule().Links.IsActive(ctx, i) { // the link for all guests (DECISIONS.md 23)
 			j.EventInfo.Details.Invite = i.Code
 			break
 		}

@@ -12,9 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/access"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/mailed"
 	"dragoman/bridge/schedule/pins"
-	"dragoman/dialects/internal/deps"
 	"dragoman/dialects/k3k"
 	"dragoman/dialects/k3k/client"
 )
@@ -157,7 +155,7 @@ func TestCallerIsNotPromoted(t *testing.T) {
 
 // issueNumber creates a room's dial-in number as the operator.
 func (s *site) issueNumber(room bridge.RoomID) credentials {
-	n, _, err := pins.Put(s.t.Context(), deps.Of(s.Env), pins.Change{Room: room})
+	n, _, err := s.Env.Schedule().PINs.Put(s.t.Context(), pins.Change{Room: room})
 	must(s.t, err)
 	return credentials{id: n.ID, pin: string(n.PIN)}
 }
@@ -289,10 +287,10 @@ func TestRevokedInviteeLosesPINAndLink(t *testing.T) {
 		ctx, gus := s.t.Context(), s.invite("gus", "user")
 		must(s.t, s.rest("").Login(ctx, "gus"))
 		guest := s.admits(s.asGuest(gus.code, fields{}))
-		call, err := pins.Identify(ctx, deps.Of(s.Env), gus.id, bridge.Secret(gus.pin))
+		call, err := s.Env.Schedule().PINs.Identify(ctx, gus.id, bridge.Secret(gus.pin))
 		must(s.t, err)
 		s.Revoke("test:gus")
-		_, revoking := mailed.RevokeLinks(ctx, deps.Of(s.Env), "test:gus", time.Now())
+		_, revoking := s.Env.Schedule().Links.RevokeLinks(ctx, "test:gus", time.Now())
 		must(s.t, revoking)
 		s.kicks(guest)
 		if s.Env.Revocations.CheckGrant(ctx, call.Grant) == nil {
@@ -317,7 +315,7 @@ func TestInvitedModeratorGetsThePersonalPIN(t *testing.T) {
 
 func TestRevocationsAreBounded(t *testing.T) {
 	atSite(t, func(s *site) {
-		first, err := pins.OfRoom(s.t.Context(), deps.Of(s.Env), bridge.RoomID(s.Room))
+		first, err := s.Env.Schedule().PINs.OfRoom(s.t.Context(), bridge.RoomID(s.Room))
 		must(s.t, err)
 		for i := range 4 {
 			err := s.rest("ann").Do(s.t.Context(), http.MethodPut, "/rooms/"+s.Room+"/sip", fields{"password": "014862235" + strconv.Itoa(i)}, nil)

@@ -8,8 +8,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/pins"
-	"dragoman/dialects/internal/deps"
 )
 
 // attrImported marks an imported room, event or exception. Its value is the ID of the OpenTalk tenant, or "lists".
@@ -121,7 +119,7 @@ func (im *importer) deleteRemovedDialIn(ctx context.Context, room bridge.RoomID)
 	}
 	_, err := im.store.DialIns().OfRoom(ctx, room)
 	if err == nil {
-		err = im.deleteItem(func() error { return pins.Delete(ctx, deps.Of(im.env), room) })
+		err = im.deleteItem(func() error { return im.env.Schedule().PINs.Delete(ctx, room) })
 	}
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return nil

@@ -11,9 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/mailed"
 	"dragoman/bridge/schedule/series"
-	"dragoman/dialects/internal/deps"
 )
 
 // exported is an event, a room or an invite in the form in which an OpenTalk controller lists it (PROTOCOL.md 4.4,
@@ -145,7 +143,7 @@ func (im *importer) updateEvent(ctx context.Context, m persist.Meeting) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(im.pruneExceptions(ctx, m), mailed.Withdraw(ctx, deps.Of(im.env), m, was.Attendees))
+	return errors.Join(im.pruneExceptions(ctx, m), im.env.Schedule().Links.Withdraw(ctx, m, was.Attendees))
 }
 
 // sameContent reports whether two versions of an event or an exception agree in all imported fields.

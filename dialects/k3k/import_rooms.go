@@ -9,8 +9,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/mailed"
-	"dragoman/dialects/internal/deps"
 )
 
 // convertRoom returns a room as it should be stored, and the outcome of storing it.
@@ -151,7 +149,7 @@ func (im *importer) importInvite(ctx context.Context, x *exported) (importOutcom
 	case err != nil || !stored.Active || x.Active && stored.Expires.Equal(expires):
 		return itemPresent, err
 	case !x.Active:
-		return itemUpdated, im.write(func() error { return mailed.RevokeInvite(ctx, deps.Of(im.env), x.Code, owner) })
+		return itemUpdated, im.write(func() error { return im.env.Schedule().Links.RevokeInvite(ctx, x.Code, owner) })
 	}
 	return itemUpdated, im.write(func() error {
 		_, err := im.store.Invites().Change(ctx, x.Code, func(i *persist.Invite) error {

@@ -5,8 +5,6 @@ import (
 	"context"
 
 	"dragoman/bridge"
-	"dragoman/bridge/schedule/pins"
-	"dragoman/dialects/internal/deps"
 )
 
 // Dragoman's extensions of the protocol for its lobby page (PROTOCOL.md 4.5, 10).
@@ -94,7 +92,7 @@ func (ms *membership) sendCallIn(ctx context.Context, _ noFields) error {
 	var f dialInFields
 	if srv := ms.handler.server; srv.env.Telephone != "" {
 		var err error
-		if f, err = srv.dialInFieldsOf(pins.OfModerator(ctx, deps.Of(srv.env), ms.session)); err != nil {
+		if f, err = srv.dialInFieldsOf(srv.env.Schedule().PINs.OfModerator(ctx, ms.session)); err != nil {
 			return err
 		}
 	}

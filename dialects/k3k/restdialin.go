@@ -10,7 +10,6 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/pins"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/deps"
 )
 
 // dialInFields are the dial-in fields of an event's room. Each version of the web client reads one of the two forms
@@ -43,7 +42,7 @@ func (srv *server) dialInFieldsOf(n persist.DialIn, err error) (f dialInFields, 
 
 // loadDialIn returns the number of a room: with the room's PIN for its owner, and with a personal one for an invitee.
 func (srv *server) loadDialIn(r *request, room persist.StoredRoom) (persist.DialIn, error) {
-	n, err := pins.OfRoom(r.ctx(), deps.Of(srv.env), room.Spec.ID)
+	n, err := srv.env.Schedule().PINs.OfRoom(r.ctx(), room.Spec.ID)
 	if err != nil || room.Creator == r.me.ID {
 		return n, err
 	}
@@ -51,7 +50,7 @@ func (srv *server) loadDialIn(r *request, room persist.StoredRoom) (persist.Dial
 	if err != nil || role == bridge.NoRole {
 		return persist.DialIn{}, cmp.Or(err, errNotInvited())
 	}
-	return pins.OfInvitee(r.ctx(), deps.Of(srv.env), persist.PersonalPIN{Number: n, Invitee: invitee, Organizer: room.Creator}, r.me.ID)
+	return srv.env.Schedule().PINs.OfInvitee(r.ctx(), persist.PersonalPIN{Number: n, Invitee: invitee, Organizer: room.Creator}, r.me.ID)
 }
 
 // sipDoc is the REST resource of a room's dial-in number (PROTOCOL.md 4.5).
@@ -94,7 +93,7 @@ func (srv *server) putDialIn(r *request) (reply, error) {
 	if q.Password != nil {
 		change.PIN = bridge.Secret(*q.Password)
 	}
-	n, created, err := pins.Put(r.ctx(), deps.Of(srv.env), change)
+	n, created, err := srv.env.Schedule().PINs.Put(r.ctx(), change)
 	if created {
 		return reply{status: http.StatusCreated, body: sipDocOf(n)}, err
 	}
@@ -104,7 +103,7 @@ func (srv *server) putDialIn(r *request) (reply, error) {
 func (srv *server) deleteDialIn(r *request) (reply, error) {
 	room, err := srv.loadRoom(r, false)
 	if err == nil {
-		err = pins.Delete(r.ctx(), deps.Of(srv.env), room.Spec.ID)
+		err = srv.env.Schedule().PINs.Delete(r.ctx(), room.Spec.ID)
 	}
 	return noContent(), err
 }
@@ -144,7 +143,7 @@ func (srv *server) startCallIn(r *request) (reply, error) {
 		return reply{}, err
 	}
 	pin := bridge.Secret(q.PIN)
-	caller, err := pins.Identify(r.ctx(), deps.Of(srv.env), q.ID, pin)
+	caller, err := srv.env.Schedule().PINs.Identify(r.ctx(), q.ID, pin)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		return reply{}, err
 	}

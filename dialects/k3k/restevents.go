@@ -11,7 +11,6 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/pins"
 	"dragoman/bridge/schedule/series"
-	"dragoman/dialects/internal/deps"
 )
 
 // eventDoc is the REST resource of an event (PROTOCOL.md 4.4).
@@ -322,7 +321,7 @@ func (srv *server) createEvent(r *request) (reply, error) {
 	if err := srv.env.Store.Meetings().Create(r.ctx(), m); err != nil {
 		return reply{}, err
 	}
-	if _, _, err := pins.Put(r.ctx(), deps.Of(srv.env), pins.Change{Room: m.Room.Spec.ID, Issuer: r.me.ID}); err != nil {
+	if _, _, err := srv.env.Schedule().PINs.Put(r.ctx(), pins.Change{Room: m.Room.Spec.ID, Issuer: r.me.ID}); err != nil {
 		return reply{}, err
 	}
 	doc, err := srv.eventDoc(r, persist.Entry{Meeting: m, Involved: true, Answer: persist.Accepted}, mostInvitees)

@@ -11,7 +11,6 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/mail"
 	"dragoman/bridge/schedule/mailed"
-	"dragoman/dialects/internal/deps"
 )
 
 // inviteeRole is the role that an invitee has in the meeting (PROTOCOL.md 4.4).
@@ -129,7 +128,7 @@ func (srv *server) dropRevokedInvitee(ctx context.Context, m persist.Meeting, wh
 	}
 	g := m.Attendees[i].Grant(m)
 	g.Issuer = m.Room.Creator.Issuer()
-	revoked, err := mailed.IsRevoked(ctx, deps.Of(srv.env), m, m.Attendees[i])
+	revoked, err := srv.env.Schedule().Links.IsRevoked(ctx, m, m.Attendees[i])
 	if revoked || bridge.CodeOf(srv.env.Revocations.CheckGrant(ctx, g)) == bridge.Forbidden {
 		_, _, err = srv.removeInvitee(ctx, m.ID, who)
 	}
@@ -263,7 +262,7 @@ func (srv *server) removeInvitee(ctx context.Context, event persist.MeetingID, w
 	if err != nil {
 		return m, nil, err
 	}
-	return m, removed, mailed.Withdraw(ctx, deps.Of(srv.env), m, removed)
+	return m, removed, srv.env.Schedule().Links.Withdraw(ctx, m, removed)
 }
 
 // changeInvitee handles PATCH events/{id}/invites/{user}.

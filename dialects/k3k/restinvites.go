@@ -6,8 +6,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/mailed"
-	"dragoman/dialects/internal/deps"
 )
 
 // inviteDoc is the REST resource of an invite (PROTOCOL.md 4.5).
@@ -28,7 +26,7 @@ func (srv *server) inviteDoc(r *request, i persist.Invite) (inviteDoc, error) {
 		return inviteDoc{}, err
 	}
 	updater, err := srv.profileOf(r.ctx(), i.UpdatedBy)
-	return inviteDoc{i.Code, stamp(i.Created), creator, stamp(i.Updated), updater, i.Room, mailed.IsActive(r.ctx(), deps.Of(srv.env), i), stampOrNil(i.Expires)}, err
+	return inviteDoc{i.Code, stamp(i.Created), creator, stamp(i.Updated), updater, i.Room, srv.env.Schedule().Links.IsActive(r.ctx(), i), stampOrNil(i.Expires)}, err
 }
 
 // expiration is the request body that sets the expiry of an invite.
@@ -139,7 +137,7 @@ func (srv *server) changeInvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	active := mailed.IsActive(r.ctx(), deps.Of(srv.env), i)
+	active := srv.env.Schedule().Links.IsActive(r.ctx(), i)
 	i, err = srv.env.Store.Invites().Change(r.ctx(), i.Code, func(i *persist.Invite) error {
 		i.Active = i.Active && active // a later Updated would otherwise renew the grant of a mailed link
 		i.Expires, i.Updated, i.UpdatedBy = q.at(), time.Now(), r.me.ID
@@ -158,5 +156,5 @@ func (srv *server) deleteInvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	return noContent(), mailed.RevokeInvite(r.ctx(), deps.Of(srv.env), i.Code, r.me.ID)
+	return noContent(), srv.env.Schedule().Links.RevokeInvite(r.ctx(), i.Code, r.me.ID)
 }

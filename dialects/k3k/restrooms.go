@@ -14,7 +14,6 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/pins"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/deps"
 )
 
 func (srv *server) credentials(r *request) bridge.Credentials {
@@ -290,7 +289,7 @@ func (srv *server) createRoom(r *request) (reply, error) {
 		return reply{}, err
 	}
 	if q.EnableSIP {
-		if _, _, err := pins.Put(r.ctx(), deps.Of(srv.env), pins.Change{Room: room.Spec.ID, Issuer: r.me.ID}); err != nil {
+		if _, _, err := srv.env.Schedule().PINs.Put(r.ctx(), pins.Change{Room: room.Spec.ID, Issuer: r.me.ID}); err != nil {
 			return reply{}, err
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/pins"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/deps"
 )
 
 // stage is the progress of a call.
@@ -140,7 +139,7 @@ func (c *call) addDigit(ctx context.Context, key bridge.Secret) {
 
 func (c *call) checkPIN(ctx context.Context) {
 	pin := c.digits
-	holder, err := pins.Identify(ctx, deps.Of(c.server.env), c.id, pin)
+	holder, err := c.server.env.Schedule().PINs.Identify(ctx, c.id, pin)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		c.refuseJoin(err)
 		return
@@ -197,7 +196,7 @@ func (c *call) joinByNumber(ctx context.Context, holder pins.Caller) {
 
 // pollRoom tries to join again, unless the PIN has become invalid meanwhile.
 func (c *call) pollRoom(ctx context.Context) {
-	switch holder, err := pins.Identify(ctx, deps.Of(c.server.env), c.id, c.pin); {
+	switch holder, err := c.server.env.Schedule().PINs.Identify(ctx, c.id, c.pin); {
 	case err != nil && bridge.CodeOf(err) != bridge.NotFound:
 		c.entryTimer.Reset(roomPollPeriod)
 	case err != nil:

@@ -5,9 +5,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/pins"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/deps"
 	"dragoman/dialects/sip/siptest"
 )
 
@@ -47,7 +45,7 @@ func TestPersonalPINEndsWithABan(t *testing.T) {
 	inWorld(t, func(w *world) { w.store.Event = &event }, func(w *world) {
 		n, err := w.store.DialIns().ByID(w.Context(), siptest.ID)
 		w.must(err)
-		n, err = pins.OfInvitee(w.Context(), deps.Of(dialects.Env{IDs: ids}), persist.PersonalPIN{Number: n, Invitee: event.Attendees[0].Grant(event)}, persist.AccountID{})
+		n, err = (&dialects.Env{IDs: ids}).Schedule().PINs.OfInvitee(w.Context(), persist.PersonalPIN{Number: n, Invitee: event.Attendees[0].Grant(event)}, persist.AccountID{})
 		w.must(err)
 		w.phone().Call()
 		w.press(n.ID + string(n.PIN))

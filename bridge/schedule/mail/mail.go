@@ -208,7 +208,7 @@ func (s Sender) joinLink(ctx context.Context, n Notice, a persist.Attendee, addr
 	case s.FrontendURL != "" && !a.Account.IsZero():
 		return base.JoinPath("room", string(n.Meeting.Room.Spec.ID)).String(), nil
 	}
-	if revoked, err := mailed.IsRevoked(ctx, s.Env, n.Meeting, a); revoked || err != nil {
+	if revoked, err := mailed.New(s.Env).IsRevoked(ctx, n.Meeting, a); revoked || err != nil {
 		return "", err
 	}
 	code, err := s.mailedInvite(ctx, n, address)
@@ -239,7 +239,7 @@ func (s Sender) mailedInvite(ctx context.Context, n Notice, address string) (per
 		if bridge.CodeOf(err) == bridge.Exists {
 			err = nil
 		}
-	case err != nil || i.Good(now) && mailed.IsActive(ctx, s.Env, i):
+	case err != nil || i.Good(now) && mailed.New(s.Env).IsActive(ctx, i):
 	case n.Kind == Invitation:
 		_, err = invites.Change(ctx, code, func(i *persist.Invite) error {
 			i.Active, i.Expires, i.Updated = true, expires, now
@@ -256,12 +256,12 @@ func (s Sender) dialInText(ctx context.Context, n Notice, to persist.Attendee) (
 	if s.Env.Telephone == "" || !n.invites() {
 		return "", nil
 	}
-	if revoked, err := mailed.IsRevoked(ctx, s.Env, n.Meeting, to); revoked || err != nil {
+	if revoked, err := mailed.New(s.Env).IsRevoked(ctx, n.Meeting, to); revoked || err != nil {
 		return "", err
 	}
-	number, err := pins.OfRoom(ctx, s.Env, n.Meeting.Room.Spec.ID)
+	number, err := pins.New(s.Env).OfRoom(ctx, n.Meeting.Room.Spec.ID)
 	if err == nil {
-		number, err = pins.OfAttendee(ctx, s.Env, number, n.Meeting, to)
+		number, err = pins.New(s.Env).OfAttendee(ctx, number, n.Meeting, to)
 	}
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return "", nil

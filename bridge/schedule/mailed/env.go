@@ -25,3 +25,9 @@ type Env struct {
 	// CalendarDomain ends the calendar UIDs of the meetings that asn has scheduled. It may be empty.
 	CalendarDomain string
 }
+
+// Links checks and revokes the invites of stored rooms.
+type Links struct{ env Env }
+
+// New returns the Links of a store.
+func New(env Env) Links { return Links{env} }

@@ -29,7 +29,7 @@ func Invitee(ids Keys, room bridge.RoomID, address string) bridge.UserID {
 
 // Withdraw revokes the credentials of the attendees in before that a meeting no longer has: their invitations, their
 // personal PINs, the links in their mails, and the invites that they have created.
-func Withdraw(ctx context.Context, env Env, m persist.Meeting, before []persist.Attendee) error {
+func (l Links) Withdraw(ctx context.Context, m persist.Meeting, before []persist.Attendee) error {
 	ctx = context.WithoutCancel(ctx) // the removal is stored, so the client cannot repeat it
 	remaining := map[bridge.GrantID]bool{}
 	for _, a := range m.Attendees {
@@ -39,34 +39,34 @@ func Withdraw(ctx context.Context, env Env, m persist.Meeting, before []persist.
 	var errs []error
 	creators := map[persist.AccountID]bool{}
 	for _, a := range removed {
-		account, err := AccountOf(ctx, env.Store.Accounts(), a)
+		account, err := AccountOf(ctx, l.env.Store.Accounts(), a)
 		creators[account] = !account.IsZero() && account != m.Room.Creator
-		errs = append(errs, err, env.Revocations.RetireGrant(ctx, a.InvitationTo(m).ID))
+		errs = append(errs, err, l.env.Revocations.RetireGrant(ctx, a.InvitationTo(m).ID))
 	}
-	return errors.Join(append(errs, revokeStale(ctx, env, m.Room.Spec.ID, creators))...)
+	return errors.Join(append(errs, l.revokeStale(ctx, m.Room.Spec.ID, creators))...)
 }
 
 // revokeStale revokes the invites of the given creators, and the personal invites that do not belong to the current
 // address of an attendee.
-func revokeStale(ctx context.Context, env Env, room bridge.RoomID, creators map[persist.AccountID]bool) error {
+func (l Links) revokeStale(ctx context.Context, room bridge.RoomID, creators map[persist.AccountID]bool) error {
 	// An attendee is stored before its invite, so reading in this order never revokes a concurrent invitation.
-	stale, err := activeCodes(ctx, env.Store.Invites(), room, creators)
+	stale, err := activeCodes(ctx, l.env.Store.Invites(), room, creators)
 	if err != nil || len(stale) == 0 {
 		return err
 	}
-	m, err := env.Store.Meetings().OfRoom(ctx, room, persist.AccountID{})
+	m, err := l.env.Store.Meetings().OfRoom(ctx, room, persist.AccountID{})
 	if err != nil {
 		return err
 	}
 	for _, a := range m.Attendees {
-		address, err := AddressOf(ctx, env.Store.Accounts(), a)
+		address, err := AddressOf(ctx, l.env.Store.Accounts(), a)
 		if err != nil {
 			return err
 		}
-		delete(stale, Code(env.IDs, room, address))
+		delete(stale, Code(l.env.IDs, room, address))
 	}
 	for code := range stale {
-		if err := RevokeInvite(ctx, env, code, m.Creator); err != nil {
+		if err := l.RevokeInvite(ctx, code, m.Creator); err != nil {
 			return err
 		}
 	}
@@ -74,52 +74,52 @@ func revokeStale(ctx context.Context, env Env, room bridge.RoomID, creators map[
 }
 
 // IsActive reports whether neither an invite nor its issuer is revoked.
-func IsActive(ctx context.Context, env Env, i persist.Invite) bool {
-	return i.Active && bridge.CodeOf(env.Revocations.CheckGrant(ctx, i.Grant())) != bridge.Forbidden
+func (l Links) IsActive(ctx context.Context, i persist.Invite) bool {
+	return i.Active && bridge.CodeOf(l.env.Revocations.CheckGrant(ctx, i.Grant())) != bridge.Forbidden
 }
 
 // RevokeInvite deactivates an invite, and ends the sessions that have joined with it.
-func RevokeInvite(ctx context.Context, env Env, code persist.InviteCode, by persist.AccountID) error {
-	i, err := env.Store.Invites().Change(ctx, code, func(i *persist.Invite) error {
+func (l Links) RevokeInvite(ctx context.Context, code persist.InviteCode, by persist.AccountID) error {
+	i, err := l.env.Store.Invites().Change(ctx, code, func(i *persist.Invite) error {
 		i.Active, i.Updated, i.UpdatedBy = false, time.Now(), by
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	return env.Revocations.RetireGrant(ctx, i.Grant().ID)
+	return l.env.Revocations.RetireGrant(ctx, i.Grant().ID)
 }
 
 // RevokeAll revokes all invites of a room.
-func RevokeAll(ctx context.Context, env Env, room bridge.RoomID, by persist.AccountID) error {
-	all, err := ListActive(ctx, env.Store.Invites(), room)
+func (l Links) RevokeAll(ctx context.Context, room bridge.RoomID, by persist.AccountID) error {
+	all, err := ListActive(ctx, l.env.Store.Invites(), room)
 	for _, i := range all {
-		err = errors.Join(err, RevokeInvite(ctx, env, i.Code, by))
+		err = errors.Join(err, l.RevokeInvite(ctx, i.Code, by))
 	}
 	return err
 }
 
 // IsRevoked reports whether an attendee's account was revoked after the invitation. Mails then contain no credential.
-func IsRevoked(ctx context.Context, env Env, m persist.Meeting, a persist.Attendee) (bool, error) {
-	account, err := AccountOf(ctx, env.Store.Accounts(), a)
+func (l Links) IsRevoked(ctx context.Context, m persist.Meeting, a persist.Attendee) (bool, error) {
+	account, err := AccountOf(ctx, l.env.Store.Accounts(), a)
 	if err != nil {
 		return false, err
 	}
-	at, err := env.Revocations.RevokedAt(ctx, account.Issuer())
+	at, err := l.env.Revocations.RevokedAt(ctx, account.Issuer())
 	return !at.IsZero() && !a.InvitationTo(m).Issued.After(at), err
 }
 
 // FindAttendee returns the attendee whose invitation or mailed link yields a grant, or nil.
-func FindAttendee(ctx context.Context, env Env, m persist.Meeting, id bridge.GrantID) (*persist.Attendee, error) {
+func (l Links) FindAttendee(ctx context.Context, m persist.Meeting, id bridge.GrantID) (*persist.Attendee, error) {
 	if i := slices.IndexFunc(m.Attendees, func(a persist.Attendee) bool { return a.InvitationTo(m).ID == id }); i >= 0 {
 		return &m.Attendees[i], nil
 	}
 	for _, a := range m.Attendees {
-		address, err := AddressOf(ctx, env.Store.Accounts(), a)
+		address, err := AddressOf(ctx, l.env.Store.Accounts(), a)
 		if err != nil {
 			return nil, err
 		}
-		if (persist.Invite{Code: Code(env.IDs, m.Room.Spec.ID, address)}).Grant().ID == id {
+		if (persist.Invite{Code: Code(l.env.IDs, m.Room.Spec.ID, address)}).Grant().ID == id {
 			return &a, nil
 		}
 	}

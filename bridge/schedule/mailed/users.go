@@ -10,15 +10,15 @@ import (
 
 // VisitMeetings calls visit with each meeting that a user organizes or is invited to, until visit returns an error.
 // address is the user's trusted address, or "".
-func VisitMeetings(ctx context.Context, env Env, user bridge.UserID, visit func(m persist.Meeting, address string) error) error {
+func (l Links) VisitMeetings(ctx context.Context, user bridge.UserID, visit func(m persist.Meeting, address string) error) error {
 	id := persist.AccountOf(user)
-	address, err := AddressOf(ctx, env.Store.Accounts(), persist.Attendee{Account: id})
+	address, err := AddressOf(ctx, l.env.Store.Accounts(), persist.Attendee{Account: id})
 	if err != nil {
 		return err
 	}
 	q := persist.Query{Viewer: id, Mail: address, Limit: 100}
 	for {
-		page, err := env.Store.Meetings().List(ctx, q)
+		page, err := l.env.Store.Meetings().List(ctx, q)
 		for _, e := range page.Entries {
 			if err := visit(e.Meeting, address); err != nil {
 				return err
@@ -31,9 +31,9 @@ func VisitMeetings(ctx context.Context, env Env, user bridge.UserID, visit func(
 }
 
 // changeLinks calls change with each link that was mailed to a user. It returns the grants of the changed links.
-func changeLinks(ctx context.Context, env Env, user bridge.UserID, change func(persist.Invite) (bool, error)) (all []bridge.Grant, err error) {
-	err = VisitMeetings(ctx, env, user, func(m persist.Meeting, address string) error {
-		i, err := env.Store.Invites().Get(ctx, Code(env.IDs, m.Room.Spec.ID, address))
+func (l Links) changeLinks(ctx context.Context, user bridge.UserID, change func(persist.Invite) (bool, error)) (all []bridge.Grant, err error) {
+	err = l.VisitMeetings(ctx, user, func(m persist.Meeting, address string) error {
+		i, err := l.env.Store.Invites().Get(ctx, Code(l.env.IDs, m.Room.Spec.ID, address))
 		changed := false
 		if err == nil {
 			changed, err = change(i)
@@ -52,15 +52,15 @@ func changeLinks(ctx context.Context, env Env, user bridge.UserID, change func(p
 
 // RevokeLinks revokes the links that were mailed to a user, and returns their grants. It marks the links with the time of
 // the user's revocation, for RestoreLinks.
-func RevokeLinks(ctx context.Context, env Env, user bridge.UserID, revoked time.Time) ([]bridge.Grant, error) {
-	return changeLinks(ctx, env, user, func(i persist.Invite) (bool, error) {
+func (l Links) RevokeLinks(ctx context.Context, user bridge.UserID, revoked time.Time) ([]bridge.Grant, error) {
+	return l.changeLinks(ctx, user, func(i persist.Invite) (bool, error) {
 		if !i.Active {
 			return false, nil
 		}
-		if err := env.Revocations.RetireGrant(ctx, i.Grant().ID); err != nil { // first, so that a failed call can be repeated
+		if err := l.env.Revocations.RetireGrant(ctx, i.Grant().ID); err != nil { // first, so that a failed call can be repeated
 			return false, err
 		}
-		_, err := env.Store.Invites().Change(ctx, i.Code, func(i *persist.Invite) error {
+		_, err := l.env.Store.Invites().Change(ctx, i.Code, func(i *persist.Invite) error {
 			i.Active, i.Updated, i.UpdatedBy = false, revoked, persist.AccountID{}
 			return nil
 		})
@@ -69,21 +69,21 @@ func RevokeLinks(ctx context.Context, env Env, user bridge.UserID, revoked time.
 }
 
 // RestoreLinks undoes the call of RevokeLinks with the same time, except for the links of a revoked organizer.
-func RestoreLinks(ctx context.Context, env Env, user bridge.UserID, revoked time.Time) ([]bridge.Grant, error) {
-	return changeLinks(ctx, env, user, func(i persist.Invite) (restored bool, err error) {
-		m, err := env.Store.Meetings().OfRoom(ctx, i.Room, persist.AccountID{})
+func (l Links) RestoreLinks(ctx context.Context, user bridge.UserID, revoked time.Time) ([]bridge.Grant, error) {
+	return l.changeLinks(ctx, user, func(i persist.Invite) (restored bool, err error) {
+		m, err := l.env.Store.Meetings().OfRoom(ctx, i.Room, persist.AccountID{})
 		if err != nil {
 			return false, err
 		}
-		a, err := FindAttendee(ctx, env, m.Meeting, i.Grant().ID)
+		a, err := l.FindAttendee(ctx, m.Meeting, i.Grant().ID)
 		if err != nil || a == nil {
 			return false, err
 		}
-		organizerRevoked, err := env.Revocations.RevokedAt(ctx, i.Creator.Issuer())
+		organizerRevoked, err := l.env.Revocations.RevokedAt(ctx, i.Creator.Issuer())
 		if err != nil || organizerRevoked.After(a.InvitationTo(m.Meeting).Issued) {
 			return false, err
 		}
-		_, err = env.Store.Invites().Change(ctx, i.Code, func(i *persist.Invite) error {
+		_, err = l.env.Store.Invites().Change(ctx, i.Code, func(i *persist.Invite) error {
 			if restored = !i.Active && i.Updated.UnixMicro() == revoked.UnixMicro(); restored {
 				i.Active, i.Updated, i.UpdatedBy = true, time.Now(), i.Creator
 			}

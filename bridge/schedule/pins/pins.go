@@ -13,12 +13,18 @@ import (
 	"dragoman/bridge/schedule/mailed"
 )
 
+// Registry manages the dial-in numbers of all rooms.
+type Registry struct{ env mailed.Env }
+
+// New returns the Registry of a store.
+func New(env mailed.Env) Registry { return Registry{env} }
+
 func errNoNumber() error { return bridge.Errorf(bridge.NotFound, "there is no such dial-in number") }
 
 // checkGrants returns NotFound if one of the grants is revoked.
-func checkGrants(ctx context.Context, env mailed.Env, grants ...bridge.Grant) error {
+func (r Registry) checkGrants(ctx context.Context, grants ...bridge.Grant) error {
 	for _, g := range grants {
-		if err := env.Revocations.CheckGrant(ctx, g); bridge.CodeOf(err) == bridge.Forbidden {
+		if err := r.env.Revocations.CheckGrant(ctx, g); bridge.CodeOf(err) == bridge.Forbidden {
 			return errNoNumber()
 		} else if err != nil {
 			return err
@@ -28,12 +34,12 @@ func checkGrants(ctx context.Context, env mailed.Env, grants ...bridge.Grant) er
 }
 
 // OfRoom returns the number of a room. It returns NotFound also if the PIN is revoked.
-func OfRoom(ctx context.Context, env mailed.Env, room bridge.RoomID) (persist.DialIn, error) {
-	n, err := env.Store.DialIns().OfRoom(ctx, room)
+func (r Registry) OfRoom(ctx context.Context, room bridge.RoomID) (persist.DialIn, error) {
+	n, err := r.env.Store.DialIns().OfRoom(ctx, room)
 	if err != nil {
 		return n, err
 	}
-	return n, checkGrants(ctx, env, n.Grant())
+	return n, r.checkGrants(ctx, n.Grant())
 }
 
 // A Change creates or changes the number of a room. An empty ID or PIN stays as it is, or is random in a new number.
@@ -46,18 +52,18 @@ type Change struct {
 }
 
 // Put applies a change, and revokes the PIN that it replaces. A PIN that no longer opens the room is replaced too.
-func Put(ctx context.Context, env mailed.Env, c Change) (n persist.DialIn, created bool, err error) {
-	realm, err := realmOf(ctx, env, c.Room)
+func (r Registry) Put(ctx context.Context, c Change) (n persist.DialIn, created bool, err error) {
+	realm, err := r.realmOf(ctx, c.Room)
 	if err != nil {
 		return n, false, err
 	}
-	seen, err := OfRoom(ctx, env, c.Room)
+	seen, err := r.OfRoom(ctx, c.Room)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		return n, false, err
 	}
 	invalid := err != nil || !realm.Accepts(seen.Realm)
 	var replaced bridge.GrantID
-	n, created, err = env.Store.DialIns().Put(ctx, c.Room, func(n *persist.DialIn, created bool) error {
+	n, created, err = r.env.Store.DialIns().Put(ctx, c.Room, func(n *persist.DialIn, created bool) error {
 		was := n.Grant().ID
 		if replaced = ""; c.apply(n, invalid && !created && was == seen.Grant().ID) || created {
 			if n.Issue(realm, c.Issuer); !created {
@@ -69,7 +75,7 @@ func Put(ctx context.Context, env mailed.Env, c Change) (n persist.DialIn, creat
 	if err != nil {
 		return n, false, err
 	}
-	return n, created, env.Revocations.RetireGrant(context.WithoutCancel(ctx), replaced)
+	return n, created, r.env.Revocations.RetireGrant(context.WithoutCancel(ctx), replaced)
 }
 
 // apply reports whether the result is a new credential, which renew enforces.
@@ -84,11 +90,11 @@ func (c Change) apply(n *persist.DialIn, renew bool) bool {
 
 // realmOf returns the realm to which a new PIN is bound. It is empty if the room does not exist, and for an account's
 // stored room, with which the number is deleted.
-func realmOf(ctx context.Context, env mailed.Env, room bridge.RoomID) (bridge.Realm, error) {
-	if stored, err := env.Store.Rooms().Get(ctx, room); err == nil && !stored.Creator.IsZero() {
+func (r Registry) realmOf(ctx context.Context, room bridge.RoomID) (bridge.Realm, error) {
+	if stored, err := r.env.Store.Rooms().Get(ctx, room); err == nil && !stored.Creator.IsZero() {
 		return "", nil
 	}
-	info, err := env.Host.Lookup(ctx, room)
+	info, err := r.env.Host.Lookup(ctx, room)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return "", nil
 	}
@@ -96,81 +102,81 @@ func realmOf(ctx context.Context, env mailed.Env, room bridge.RoomID) (bridge.Re
 }
 
 // Delete revokes and deletes the number of a room.
-func Delete(ctx context.Context, env mailed.Env, room bridge.RoomID) error {
-	n, err := env.Store.DialIns().OfRoom(ctx, room)
+func (r Registry) Delete(ctx context.Context, room bridge.RoomID) error {
+	n, err := r.env.Store.DialIns().OfRoom(ctx, room)
 	if err == nil { // first, so that a failed call can be repeated
-		err = env.Revocations.RetireGrant(ctx, n.Grant().ID)
+		err = r.env.Revocations.RetireGrant(ctx, n.Grant().ID)
 	}
 	if err != nil {
 		return err
 	}
-	return env.Store.DialIns().Delete(ctx, room)
+	return r.env.Store.DialIns().Delete(ctx, room)
 }
 
 // OfModerator returns the number of a session's meeting. It returns NotFound unless the participant is a proven
 // moderator and the number was issued for this room, and not for another party's room of the same name. An invitee
 // gets the personal PIN, because the room's would outlast the invitation.
-func OfModerator(ctx context.Context, env mailed.Env, s *bridge.Session) (persist.DialIn, error) {
+func (r Registry) OfModerator(ctx context.Context, s *bridge.Session) (persist.DialIn, error) {
 	if !s.Proven() {
 		return persist.DialIn{}, errNoNumber()
 	}
-	n, err := OfRoom(ctx, env, s.MainRoom())
+	n, err := r.OfRoom(ctx, s.MainRoom())
 	if err != nil {
 		return n, err
 	}
-	room, err := env.Host.Lookup(ctx, n.Room)
+	room, err := r.env.Host.Lookup(ctx, n.Room)
 	switch {
 	case err != nil, room.Realm == cmp.Or(n.Realm, bridge.OperatorRealm), n.Realm == "" && room.Realm == bridge.TokenRealm:
 	case room.Realm == "" && !room.Public && !room.Users: // the room's owner runs an older version
 	case n.Realm == "":
-		_, err = env.Store.Rooms().Get(ctx, n.Room)
+		_, err = r.env.Store.Rooms().Get(ctx, n.Room)
 	default:
 		err = errNoNumber()
 	}
 	if err != nil || s.Grant().ID == "" {
 		return n, err
 	}
-	return personalize(ctx, env, n, s.Grant().ID)
+	return r.personalize(ctx, n, s.Grant().ID)
 }
 
 // personalize replaces the PIN of a number with the personal one, if the grant is an invitee's.
-func personalize(ctx context.Context, env mailed.Env, n persist.DialIn, grant bridge.GrantID) (persist.DialIn, error) {
-	m, err := env.Store.Meetings().OfRoom(ctx, n.Room, persist.AccountID{})
+func (r Registry) personalize(ctx context.Context, n persist.DialIn, grant bridge.GrantID) (persist.DialIn, error) {
+	m, err := r.env.Store.Meetings().OfRoom(ctx, n.Room, persist.AccountID{})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return n, nil
 	}
 	if err != nil {
 		return n, err
 	}
-	a, err := mailed.FindAttendee(ctx, env, m.Meeting, grant)
+	a, err := mailed.New(r.env).FindAttendee(ctx, m.Meeting, grant)
 	if err != nil || a == nil {
 		return n, err
 	}
-	return OfAttendee(ctx, env, n, m.Meeting, *a)
+	return r.OfAttendee(ctx, n, m.Meeting, *a)
 }
 
 // OfAttendee is OfInvitee for an attendee whose account is not known yet.
-func OfAttendee(ctx context.Context, env mailed.Env, n persist.DialIn, m persist.Meeting, a persist.Attendee) (persist.DialIn, error) {
-	holder, err := mailed.AccountOf(ctx, env.Store.Accounts(), a)
+func (r Registry) OfAttendee(ctx context.Context, n persist.DialIn, m persist.Meeting, a persist.Attendee) (persist.DialIn, error) {
+	holder, err := mailed.AccountOf(ctx, r.env.Store.Accounts(), a)
 	if err != nil {
 		return persist.DialIn{}, err
 	}
-	return OfInvitee(ctx, env, persist.PersonalPIN{Number: n, Invitee: a.Grant(m), Organizer: m.Room.Creator}, holder)
+	return r.OfInvitee(ctx, persist.PersonalPIN{Number: n, Invitee: a.Grant(m), Organizer: m.Room.Creator}, holder)
 }
 
 // OfInvitee returns a number from OfRoom with a personal PIN, or NotFound if that is revoked. The holder is zero for a
 // guest.
-func OfInvitee(ctx context.Context, env mailed.Env, p persist.PersonalPIN, holder persist.AccountID) (n persist.DialIn, err error) {
+func (r Registry) OfInvitee(ctx context.Context, p persist.PersonalPIN, holder persist.AccountID) (n persist.DialIn, err error) {
 	n = p.Number
-	n.PIN, _, err = derivePIN(ctx, env, p, holder)
-	return n, cmp.Or(err, checkGrants(ctx, env, p.Invitee, p.Grant()))
+	n.PIN, _, err = r.derivePIN(ctx, p, holder)
+	return n, cmp.Or(err, r.checkGrants(ctx, p.Invitee, p.Grant()))
 }
 
 // derivePIN returns the digits of a personal PIN and the grant of its calls. Each revocation of the holder ends those
 // calls and changes the digits.
-func derivePIN(ctx context.Context, env mailed.Env, p persist.PersonalPIN, holder persist.AccountID) (bridge.Secret, bridge.Grant, error) {
+func (r Registry) derivePIN(ctx context.Context, p persist.PersonalPIN, holder persist.AccountID) (bridge.Secret, bridge.Grant, error) {
 	g := p.Grant()
-	revoked, err := env.Revocations.RevokedAt(ctx, holder.Issuer())
+	revoked, err := r.env.Revocations.RevokedAt(ctx, holder.Issuer())
 	if err != nil {
 		return "", g, err
 	}
@@ -184,7 +190,7 @@ func derivePIN(ctx context.Context, env mailed.Env, p persist.PersonalPIN, holde
 			g.Issued = revoked.Add(time.Microsecond)
 		}
 	}
-	return bridge.Secret(fmt.Sprintf("%010d", binary.BigEndian.Uint64(env.IDs.Key(name))%1e10)), g, nil
+	return bridge.Secret(fmt.Sprintf("%010d", binary.BigEndian.Uint64(r.env.IDs.Key(name))%1e10)), g, nil
 }
 
 // A Caller is the holder of a valid PIN.
@@ -194,47 +200,47 @@ type Caller struct {
 }
 
 // Identify returns the holder of an ID and a PIN, or NotFound. Pass the result to dialects.Env.VerifyPIN.
-func Identify(ctx context.Context, env mailed.Env, id string, pin bridge.Secret) (Caller, error) {
-	n, err := env.Store.DialIns().ByID(ctx, id)
+func (r Registry) Identify(ctx context.Context, id string, pin bridge.Secret) (Caller, error) {
+	n, err := r.env.Store.DialIns().ByID(ctx, id)
 	if err != nil {
 		return Caller{}, err
 	}
 	if bridge.EqualSecrets(n.PIN, pin) {
-		return Caller{Grant: n.Grant()}, checkGrants(ctx, env, n.Grant())
+		return Caller{Grant: n.Grant()}, r.checkGrants(ctx, n.Grant())
 	}
-	m, err := env.Store.Meetings().OfRoom(ctx, n.Room, persist.AccountID{})
+	m, err := r.env.Store.Meetings().OfRoom(ctx, n.Room, persist.AccountID{})
 	if err != nil {
 		return Caller{}, err
 	}
 	for _, a := range m.Attendees {
-		holder, err := mailed.AccountOf(ctx, env.Store.Accounts(), a)
+		holder, err := mailed.AccountOf(ctx, r.env.Store.Accounts(), a)
 		if err != nil {
 			return Caller{}, err
 		}
 		p := persist.PersonalPIN{Number: n, Invitee: a.Grant(m.Meeting), Organizer: m.Room.Creator}
-		digits, grant, err := derivePIN(ctx, env, p, holder)
+		digits, grant, err := r.derivePIN(ctx, p, holder)
 		if err != nil {
 			return Caller{}, err
 		}
 		if bridge.EqualSecrets(digits, pin) {
-			address, _ := mailed.AddressOf(ctx, env.Store.Accounts(), a) // userOf reports the same error
-			grant.Invitee = mailed.Invitee(env.IDs, n.Room, address)
-			user, err := userOf(ctx, env, n.Room, a)
-			return Caller{grant, user}, cmp.Or(err, checkGrants(ctx, env, n.Grant(), p.Invitee, p.Grant()))
+			address, _ := mailed.AddressOf(ctx, r.env.Store.Accounts(), a) // userOf reports the same error
+			grant.Invitee = mailed.Invitee(r.env.IDs, n.Room, address)
+			user, err := r.userOf(ctx, n.Room, a)
+			return Caller{grant, user}, cmp.Or(err, r.checkGrants(ctx, n.Grant(), p.Invitee, p.Grant()))
 		}
 	}
 	return Caller{}, errNoNumber()
 }
 
 // userOf returns the user of an attendee's account, or else the one that stands for the guest with the mailed link.
-func userOf(ctx context.Context, env mailed.Env, room bridge.RoomID, a persist.Attendee) (bridge.UserID, error) {
+func (r Registry) userOf(ctx context.Context, room bridge.RoomID, a persist.Attendee) (bridge.UserID, error) {
 	if !a.Account.IsZero() {
-		account, err := env.Store.Accounts().Get(ctx, a.Account)
+		account, err := r.env.Store.Accounts().Get(ctx, a.Account)
 		return account.User, err
 	}
-	account, err := env.Store.Accounts().ByMail(ctx, a.Mail)
+	account, err := r.env.Store.Accounts().ByMail(ctx, a.Mail)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		return mailed.Invitee(env.IDs, room, a.Mail), nil
+		return mailed.Invitee(r.env.IDs, room, a.Mail), nil
 	}
 	return account.User, err
 }

@@ -9,7 +9,6 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/mailed"
-	"dragoman/dialects/internal/deps"
 )
 
 const (
@@ -59,7 +58,7 @@ func (s *Server) listLinks(ctx context.Context, r *request) (any, error) {
 	}
 	for _, i := range invites {
 		// A guest can stay and return after the expiry, so the link remains revocable for a day.
-		if i.Good(time.Now().Add(-day)) && mailed.IsActive(ctx, deps.Of(s.env), i) {
+		if i.Good(time.Now().Add(-day)) && s.env.Schedule().Links.IsActive(ctx, i) {
 			link := s.describeLink(r, i)
 			link.MailedTo = recipients[i.Code]
 			doc.Items = append(doc.Items, link)
@@ -90,7 +89,7 @@ func (s *Server) ensureLink(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	for _, i := range invites {
-		if !i.Code.Derived() && i.Creator == r.user.account() && i.Good(time.Now().Add(day)) && mailed.IsActive(ctx, deps.Of(s.env), i) {
+		if !i.Code.Derived() && i.Creator == r.user.account() && i.Good(time.Now().Add(day)) && s.env.Schedule().Links.IsActive(ctx, i) {
 			return s.describeLink(r, i), nil
 		}
 	}
@@ -120,5 +119,5 @@ func (s *Server) revokeLink(ctx context.Context, r *request) (any, error) {
 	if at < 0 {
 		return nil, errNotFound("link")
 	}
-	return nil, mailed.RevokeInvite(ctx, deps.Of(s.env), invites[at].Code, r.user.account())
+	return nil, s.env.Schedule().Links.RevokeInvite(ctx, invites[at].Code, r.user.account())
 }

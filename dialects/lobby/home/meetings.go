@@ -159,7 +159,7 @@ func (s *Server) changeMeeting(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = errors.Join(mailed.Withdraw(ctx, deps.Of(s.env), m, was.Attendees), s.updateRunningRoom(ctx, was.Room.Spec, m.Room.Spec))
+	err = errors.Join(s.env.Schedule().Links.Withdraw(ctx, m, was.Attendees), s.updateRunningRoom(ctx, was.Room.Spec, m.Room.Spec))
 	update, invitation, removal := noticesOfChange(was, m)
 	s.cfg.Budget.Add(r.client(), len(removal.To)) // each has left a revocation in the store
 	return s.sendNotices(ctx, r, update, invitation, removal), err

@@ -10,7 +10,6 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/pins"
-	"dragoman/dialects/internal/deps"
 )
 
 // keptChat is the number of chat messages that a late joiner receives.
@@ -74,7 +73,7 @@ func (s *Server) newRoom(ctx context.Context, r *request) (persist.StoredRoom, e
 // addDialIn gives a new room an ID and a PIN, if the node has a telephone number.
 func (s *Server) addDialIn(ctx context.Context, room persist.StoredRoom) (err error) {
 	if s.env.Telephone != "" {
-		_, _, err = pins.Put(ctx, deps.Of(s.env), pins.Change{Room: room.Spec.ID, Issuer: room.Creator})
+		_, _, err = s.env.Schedule().PINs.Put(ctx, pins.Change{Room: room.Spec.ID, Issuer: room.Creator})
 	}
 	return err
 }

@@ -10,9 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
-	"dragoman/bridge/schedule/pins"
 	"dragoman/dialects"
-	"dragoman/dialects/internal/deps"
 	"dragoman/dialects/internal/moderate"
 )
 
@@ -170,7 +168,7 @@ func (ms *membership) sendDialIn(ctx context.Context, q request) error {
 	case !ms.session.Proven():
 		return bridge.ErrUnproven("read the dial-in PIN")
 	}
-	n, err := pins.OfModerator(ctx, deps.Of(env), ms.session)
+	n, err := env.Schedule().PINs.OfModerator(ctx, ms.session)
 	if err != nil {
 		return ignoreNotFound(err)
 	}
