@@ -33,7 +33,9 @@ type Config struct {
 	AcceptsClients func(context.Context, bridge.RoomID) bool
 }
 
-// Host is the bridge.Host that dialects use. It adds three rules.
+// Host is the bridge.Host that dialects use. It adds four rules.
+//
+// The room of a cancelled meeting does not open.
 //
 // The key of an operator's link replaces the room's password.
 //
@@ -80,6 +82,8 @@ func (h *Host) configuredSpec(ctx context.Context, room bridge.RoomID) *bridge.S
 func errDraining() error {
 	return bridge.Errorf(bridge.Unavailable, "the server is shutting down: try again in a moment")
 }
+
+func errCancelled() error { return bridge.Errorf(bridge.Forbidden, "the meeting was cancelled") }
 
 // Lookup implements bridge.Host.
 func (h *Host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error) {
@@ -187,7 +191,13 @@ func (h *Host) joinOrOpen(ctx context.Context, req bridge.JoinRequest) (_ *bridg
 
 // specForJoin returns the spec from which a join creates a room that is not running, or nil.
 func (h *Host) specForJoin(ctx context.Context, id bridge.RoomID, requested *bridge.Spec) (*bridge.Spec, error) {
-	if known, err := h.spec(ctx, id); known != nil || err != nil || requested == nil {
+	known, err := h.spec(ctx, id)
+	if known != nil && !known.Keep {
+		if m, err := h.stored.Meetings().OfRoom(ctx, id, persist.AccountID{}); err == nil && m.Cancelled {
+			return nil, errCancelled()
+		}
+	}
+	if known != nil || err != nil || requested == nil {
 		return known, err
 	}
 	s, err := h.clientSpec(ctx, id, *requested)
@@ -200,6 +210,11 @@ func (h *Host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) 
 	if c := h.cfg.Configured; c != nil {
 		if err := c.CheckName(ctx, id); err != nil {
 			return s, err
+		}
+	}
+	if new(persist.MeetingID).UnmarshalText([]byte(id)) == nil { // the rooms of meetings have UUIDs
+		if _, err := h.stored.Tickets().Get(ctx, persist.CancellationTicket(string(id))); err == nil {
+			return s, errCancelled()
 		}
 	}
 	s.Creator.Client = true

@@ -2,6 +2,7 @@ package persist
 
 import (
 	"context"
+	"crypto/sha1"
 	"time"
 
 	"dragoman/bridge"
@@ -122,4 +123,16 @@ type Meetings interface {
 	Delete(ctx context.Context, id MeetingID) error
 	// Favor sets or clears an account's favorite mark on a meeting, and reports whether it changed.
 	Favor(ctx context.Context, who AccountID, id MeetingID, on bool) (changed bool, err error)
+}
+
+// CancellationTicket returns the ticket that records the cancellation of a meeting, for its room's ID or an invite code.
+func CancellationTicket(name string) bridge.Secret {
+	return bridge.Secret("cancelled meeting\x00" + name)
+}
+
+// MeetingIDOfURL returns the version 5 UUID of a URL (RFC 9562, 5.5), which requires SHA-1.
+func MeetingIDOfURL(url string) MeetingID {
+	space := [16]byte{0x6b, 0xa7, 0xb8, 0x11, 0x9d, 0xad, 0x11, 0xd1, 0x80, 0xb4, 0x00, 0xc0, 0x4f, 0xd4, 0x30, 0xc8}
+	sum := sha1.Sum(append(space[:], url...))
+	return MeetingID(DerivedInviteCode([16]byte(sum[:])))
 }

@@ -44,7 +44,7 @@ type Rooms interface {
 	UndoCreate(ctx context.Context, id bridge.RoomID) error
 	Get(ctx context.Context, id bridge.RoomID) (StoredRoom, error)
 	// List returns the rooms that an account created, oldest first, and their total number. It returns at most
-	// limit rooms, and never more than 100.
+	// limit rooms, and never more than 100. It omits the rooms of cancelled meetings.
 	List(ctx context.Context, creator AccountID, offset, limit int) (rooms []StoredRoom, all int, err error)
 	// Change changes a room's Spec, but not its id.
 	Change(ctx context.Context, id bridge.RoomID, change func(*StoredRoom) error) (StoredRoom, error)

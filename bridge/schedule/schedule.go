@@ -3,6 +3,12 @@
 package schedule
 
 import (
+	"context"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mail"
 	"dragoman/bridge/schedule/mailed"
 	"dragoman/bridge/schedule/pins"
 )
@@ -17,3 +23,73 @@ type Service struct {
 
 // New returns a Service.
 func New(env mailed.Env) *Service { return &Service{mailed.New(env), pins.New(env), env} }
+
+// changeTimeout limits a change with all its effects.
+const changeTimeout = time.Minute
+
+// detach returns the context of a change. A client that disconnects must not separate a stored change from its effects.
+func detach(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), changeTimeout)
+}
+
+// An Actor is a user who makes a change through an API.
+type Actor struct {
+	Person
+	Options
+	Client bridge.Creator // against whose budgets the change counts
+	Links  mail.Links
+	Silent bool // send no mail
+	// Authorized means that the API has verified another right to the change than owning the meeting.
+	Authorized bool
+}
+
+// Options holds the documented differences between the APIs.
+type Options struct {
+	Limits Limits
+	// AlwaysDialIn gives a new meeting a PIN even without a telephone number, for an external SIP gateway.
+	AlwaysDialIn bool
+	// WaitingRoomAtStart applies a changed waiting room setting only when the room starts again.
+	WaitingRoomAtStart bool
+	// KeepsCancelled stores a cancelled meeting until its retention period ends, instead of deleting it.
+	KeepsCancelled bool
+	// MailsEveryChange sends an update even if it shows no change. An exhausted mail budget then refuses only the mails.
+	MailsEveryChange bool
+	// DefersMail leaves the call of Outbox.Send to the API.
+	DefersMail bool
+}
+
+// Result is a stored change. It is also valid with an error if a later effect has failed; see Stored.
+type Result struct {
+	Meeting persist.Meeting
+	mail.Outbox
+}
+
+// Stored reports whether the change was stored.
+func (r Result) Stored() bool { return r.Meeting.Room.Spec.ID != "" }
+
+func (s *Service) newSender(a Actor) mail.Sender {
+	return mail.Sender{
+		Env: s.env, Account: a.Account, Remote: a.Client.Remote, Links: a.Links,
+		CheckInviteLimit: func(ctx context.Context, room bridge.RoomID) error { return s.checkInviteLimit(ctx, a.Limits, room) },
+	}
+}
+
+// notify sends the mails about a stored change.
+func (s *Service) notify(ctx context.Context, a Actor, m persist.Meeting, notices ...mail.Notice) Result {
+	r := Result{Meeting: m}
+	if a.Silent {
+		return r
+	}
+	r.Outbox = s.newSender(a).Build(ctx, m, notices)
+	if !a.DefersMail {
+		r.Send(ctx)
+	}
+	return r
+}
+
+func ignoreNotFound(err error) error {
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return nil
+	}
+	return err
+}

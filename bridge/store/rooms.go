@@ -148,13 +148,17 @@ func (s rooms) Get(ctx context.Context, id bridge.RoomID) (r persist.StoredRoom,
 	return r, err
 }
 
+// notCancelled selects the rooms without a cancelled meeting. Any other meeting is in its creator's calendar.
+const notCancelled = `NOT EXISTS (SELECT 1 FROM meetings WHERE meetings.room = rooms.id AND series IS NULL AND meetings.creator <> ''
+	AND NOT EXISTS (SELECT 1 FROM calendar WHERE calendar.meeting = meetings.id))`
+
 // List implements persist.Rooms.
 func (s rooms) List(ctx context.Context, creator persist.AccountID, offset, limit int) (found []persist.StoredRoom, all int, err error) {
 	err = s.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
-		if all, err = count(ctx, tx, `SELECT COUNT(*) FROM rooms WHERE creator = $1`, idText(creator)); err != nil {
+		if all, err = count(ctx, tx, `SELECT COUNT(*) FROM rooms WHERE creator = $1 AND `+notCancelled, idText(creator)); err != nil {
 			return err
 		}
-		found, err = collect(ctx, tx, s.scanRoom, `SELECT `+roomColumns+` FROM rooms WHERE creator = $1
+		found, err = collect(ctx, tx, s.scanRoom, `SELECT `+roomColumns+` FROM rooms WHERE creator = $1 AND `+notCancelled+`
 			ORDER BY created, id LIMIT $2 OFFSET $3`, idText(creator), clampLimit(limit, maxPage, maxPage), max(0, offset))
 		return err
 	})

@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/bridge/schedule"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/k3k"
@@ -20,17 +21,17 @@ import (
 func newHome(s *Server, shared dialects.Env) (_ *home.Server, err error) {
 	l := s.cfg.Lobby
 	c := home.Config{
-		Env: s.dialects.completeEnv(shared), Budget: s.budgets.changes, ListRooms: s.db.ListUnscheduledRooms, PruneLinks: s.db.PruneInvites,
-		LoginLife: l.LoginLife,
+		Env: s.dialects.completeEnv(shared), Budget: s.budgets.changes, LoginLife: l.LoginLife,
 	}
 	c.Env.Outside, c.Env.Log = s.dialects.publicEndpoints(enabledDialect{}), s.log.With("dialect", "lobby")
 	c.Recheck = gate.Rechecker{Interval: l.Recheck, Tickets: s.db.Tickets(), Leases: s.db.DB, Revocations: c.Env.Revocations, Log: c.Env.Log}
 	if !l.SignIn && (l.UserFile != "" || l.ClientID != "") {
 		s.log.Warn("lobby.user_file and lobby.client_id have no effect: set lobby.sign_in to true")
 	}
-	if c.Limits, err = s.dialects.homeLimits(); err != nil {
+	if c.Limits, c.Room, err = s.dialects.homeLimits(); err != nil {
 		return nil, err
 	}
+	c.Limits.ListUnscheduled, c.Limits.PruneInvites = s.db.ListUnscheduledRooms, s.db.PruneInvites
 	if c.Passwords, c.PasswordDialect, err = s.dialects.openLobbyPasswords(); err != nil {
 		return nil, err
 	}
@@ -51,25 +52,27 @@ func newHome(s *Server, shared dialects.Env) (_ *home.Server, err error) {
 
 // homeLimits returns the strictest limits of the lobby, asn and k3k. They share their accounts and rooms, so the page
 // must not be a way around the limits of an enabled dialect.
-func (set *dialectSet) homeLimits() (home.Limits, error) {
+func (set *dialectSet) homeLimits() (schedule.Limits, bridge.Settings, error) {
 	var a asn.Config // without defaults: only the limits that the operator has set apply
 	var k k3k.Config
 	err := errors.Join(set.decodeIfEnabled(asn.Name, &a), set.decodeIfEnabled(k3k.Name, &k))
-	l := home.Limits{
-		Rooms:    home.Limit{Max: set.cfg.Lobby.MaxRooms, Key: "lobby.max_rooms"},
-		Links:    home.Limit{Max: set.cfg.Lobby.MaxLinks, Key: "lobby.max_links"},
-		Upcoming: home.Limit{Max: a.Limits.Meetings, Key: "dialects.asn.limits.meetings"},
-		Members:  stricterLimit(a.Room.MaxMember, k.Room.MaxMember),
-		Bitrate:  1000 * stricterLimit(a.Room.MaxVideoBitrate, k.Room.MaxVideoBitrate),
-		Duration: k.Room.TimeLimit,
+	l := schedule.Limits{
+		Rooms:    schedule.Limit{Max: set.cfg.Lobby.MaxRooms, Key: "lobby.max_rooms"},
+		Invites:  schedule.Limit{Max: set.cfg.Lobby.MaxLinks, Key: "lobby.max_links"},
+		Upcoming: schedule.Limit{Max: a.Limits.Meetings, Key: "dialects.asn.limits.meetings"},
+	}
+	room := bridge.Settings{
+		Max:        stricterLimit(a.Room.MaxMember, k.Room.MaxMember),
+		MaxBitrate: 1000 * stricterLimit(a.Room.MaxVideoBitrate, k.Room.MaxVideoBitrate),
+		Limit:      k.Room.TimeLimit,
 	}
 	if n := k.Limits.Rooms; n > 0 && n < l.Rooms.Max {
-		l.Rooms = home.Limit{Max: n, Key: "dialects.k3k.limits.rooms"}
+		l.Rooms = schedule.Limit{Max: n, Key: "dialects.k3k.limits.rooms"}
 	}
-	if n := k.Limits.Invites; n > 0 && n < l.Links.Max {
-		l.Links = home.Limit{Max: n, Key: "dialects.k3k.limits.invites"}
+	if n := k.Limits.Invites; n > 0 && n < l.Invites.Max {
+		l.Invites = schedule.Limit{Max: n, Key: "dialects.k3k.limits.invites"}
 	}
-	return l, err
+	return l, room, err
 }
 
 // stricterLimit returns the lower of two limits, for which 0 means none.

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"slices"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/access"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
 	"dragoman/bridge/schedule/mailed"
 )
 
@@ -97,23 +97,15 @@ func (d *Dialect) revokeGrant(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// removeInvitee removes the attendee that has a grant, if there is one, and revokes its mailed link and its PIN.
+// removeInvitee removes the attendee that has a grant, if there is one.
 func (d *Dialect) removeInvitee(ctx context.Context, room bridge.RoomID, id bridge.GrantID) error {
-	was, err := d.store.Meetings().OfRoom(ctx, room, persist.AccountID{})
+	m, err := d.env.Schedule().FindRoom(ctx, room)
+	if err == nil && len(m.Attendees) > 0 {
+		operator := schedule.Actor{Authorized: true, Silent: true}
+		err = d.env.Schedule().RemoveAttendees(ctx, operator, m.ID, func(a persist.Attendee) bool { return a.InvitationTo(m).ID == id })
+	}
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return nil
 	}
-	hasGrant := func(a persist.Attendee) bool { return a.InvitationTo(was.Meeting).ID == id }
-	if err != nil || !slices.ContainsFunc(was.Attendees, hasGrant) {
-		return err
-	}
-	m, err := d.store.Meetings().Change(ctx, was.ID, func(m *persist.Meeting) error {
-		m.Attendees = slices.DeleteFunc(slices.Clone(m.Attendees), hasGrant)
-		m.Sequence++
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	return d.env.Schedule().Links.Withdraw(ctx, m, was.Attendees)
+	return err
 }

@@ -60,7 +60,7 @@ func (srv *server) isPassword(ctx context.Context, room bridge.RoomID, token bri
 	if persist.IsLinkKey(token) {
 		return true
 	}
-	c, err := srv.findConference(ctx, room)
+	c, err := srv.findConference(ctx, room, account{})
 	info := c.info()
 	return err == nil && (info.Invited || info.Secured[bridge.Speaker] || info.Secured[bridge.Moderator])
 }
@@ -82,13 +82,15 @@ type admission struct {
 
 // admit decides whether and how a caller may join (PROTOCOL.md 3501).
 func (srv *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w admission, err error) {
-	c, err := srv.findConference(ctx, id)
+	c, err := srv.findConference(ctx, id, j.account)
 	if err != nil {
 		return w, err
 	}
-	w = admission{room: id, invited: c.invites(j.account), grant: c.grantOf(j), password: j.password, passwordRole: bridge.Speaker}
-	if w.invited {
-		w.grant.Invitee = mailed.Invitee(srv.env.IDs, id, j.account.Mail)
+	w = admission{room: id, invited: c.access.Role != bridge.NoRole, grant: j.grant, password: j.password, passwordRole: bridge.Speaker}
+	if c.access.Owner {
+		w.grant.Kind, w.grant.Invitee = bridge.GrantInvitation, mailed.Invitee(srv.env.IDs, id, j.account.Mail)
+	} else if w.invited {
+		w.grant = c.access.Grant
 	}
 	switch {
 	case c.hasEnded(time.Now()):
@@ -103,7 +105,7 @@ func (srv *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w adm
 		w.create, w.moderator = new(srv.withDefaults(spec)), true
 	}
 	if j.claims != nil {
-		w.moderator = w.moderator || j.claims.grantsModerator(c) || c.moderates(j.account)
+		w.moderator = w.moderator || j.claims.grantsModerator(c) || c.moderates()
 	}
 	if c.info().Secured[bridge.Moderator] || persist.IsLinkKey(j.password) {
 		w.passwordRole = bridge.NoRole // only the moderator password or a moderator link gives that role
@@ -133,7 +135,7 @@ func (srv *server) secretFor(c conference, j joiner, w admission) bridge.Secret 
 		stored = c.stored.Spec.Secrets
 	}
 	switch {
-	case w.moderator && stored[bridge.Moderator] != "" && (!j.claims.isThirdParty() || c.moderates(j.account)):
+	case w.moderator && stored[bridge.Moderator] != "" && (!j.claims.isThirdParty() || c.moderates()):
 		return stored[bridge.Moderator]
 	case w.invited && stored[bridge.Speaker] != "":
 		return stored[bridge.Speaker]

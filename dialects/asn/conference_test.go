@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
 )
 
 // A k3k series ends with its last occurrence, even if it was stored without its end.
@@ -15,7 +16,7 @@ func TestSeriesEnds(t *testing.T) {
 		Recurrence: []string{"RRULE:FREQ=WEEKLY;COUNT=3"},
 	}
 	end := time.Date(2025, 3, 31, 9, 0, 0, 0, time.UTC)
-	if endHasPassed(m, end.Add(-time.Second)) || !endHasPassed(m, end) {
+	if schedule.HasEnded(m, end.Add(-time.Second)) || !schedule.HasEnded(m, end) {
 		t.Errorf("the series does not end at %v", end)
 	}
 }

@@ -75,11 +75,7 @@ func isMailAddress(s string) bool {
 // applyTo writes the draft into a meeting. Attendees listed in known keep their accounts and their replies.
 func (d draft) applyTo(m *persist.Meeting, known []persist.Attendee) error {
 	m.Title, m.About = d.subject, d.text
-	if !m.Starts.At.Equal(d.starts) || !m.Ends.At.Equal(d.ends) {
-		m.LastEnds = time.Time{} // the end of a k3k series is computed again when it is needed
-	}
 	m.Starts.At, m.Ends.At = d.starts, d.ends
-	m.Organizer = persist.Contact{Name: d.organizer.DisplayName, Mail: deref(d.organizer.Mail)}
 	m.Room.Spec.Title, m.Room.Spec.About = truncate(d.subject, bridge.MaxTitle), truncate(d.text, bridge.MaxAbout)
 	people := map[string]json.RawMessage{}
 	note := func(c rose.ConferenceContact) {

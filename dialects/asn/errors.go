@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"dragoman/bridge"
+	"dragoman/bridge/schedule"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -65,6 +66,9 @@ func failureOf(err error) *failure {
 	n, ok := errorNumbers[bridge.CodeOf(err)]
 	if !ok {
 		n = rose.InternalError
+	}
+	if errors.Is(err, schedule.ErrCancelled) {
+		n = rose.ConferenceEnded
 	}
 	return &failure{n, bridge.MessageOf(err), err}
 }

@@ -11,7 +11,7 @@ import (
 // AdmitGuest applies this dialect's rules for a caller without a token to a guest of the lobby. It returns the guest's
 // highest role, or NoRole if the room's passwords give no higher role than this dialect does.
 func AdmitGuest(ctx context.Context, env dialects.Env, room bridge.Info, hasPassword bool) (bridge.Role, error) {
-	c, err := (&server{env: env}).findConference(ctx, room.ID)
+	c, err := (&server{env: env}).findConference(ctx, room.ID, account{})
 	switch {
 	case err != nil:
 		return bridge.NoRole, err

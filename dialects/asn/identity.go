@@ -11,6 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
 	"dragoman/dialects"
 	"dragoman/dialects/asn/rose"
 )
@@ -30,6 +31,13 @@ func (a account) known() bool { return a.User != "" }
 
 // id returns the account's ID in the store.
 func (a account) id() persist.AccountID { return persist.AccountOf(a.User) }
+
+func (a account) person() schedule.Person {
+	if !a.known() {
+		return schedule.Person{}
+	}
+	return schedule.Person{Account: a.id(), Mail: a.Mail}
+}
 
 func (c Claims) account() account {
 	return account{User: c.User, Login: c.Login, Name: c.Name, Mail: c.Mail, AuthTime: cmp.Or(c.AuthTime, c.Issued*1000), Expires: c.Expires}

@@ -1,12 +1,11 @@
 package asn
 
 import (
-	"context"
 	"errors"
 	"fmt"
 
 	"dragoman/bridge"
-	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -41,15 +40,6 @@ func (srv *server) refuseOversized(e rose.Encoding, data []byte) *rose.Message {
 	return rose.Refuse(0, rose.MistypedArgument, fmt.Sprintf("the message has more than %d values (dialects.asn.limits.elements)", limit))
 }
 
-// checkMeetingLimit returns an error if a user has reached Limits.Meetings. Past and cancelled
-// meetings do not count, because this protocol cannot delete them.
-func (srv *server) checkMeetingLimit(ctx context.Context, user persist.AccountID) error {
-	limit := srv.cfg.Limits.Meetings
-	if _, rooms, err := srv.env.Store.Rooms().List(ctx, user, 0, 1); err != nil || rooms < limit {
-		return err // each meeting has a room, and rooms are cheaper to count
-	}
-	if upcoming, err := persist.CountUpcoming(ctx, srv.env.Store.Meetings(), user, limit); err != nil || upcoming < limit {
-		return err
-	}
-	return fail(rose.TooMany, "you have %d upcoming meetings: cancel some (dialects.asn.limits.meetings)", limit)
+func (l Limits) ofSchedule() schedule.Limits {
+	return schedule.Limits{Upcoming: schedule.Limit{Max: l.Meetings, Key: "dialects.asn.limits.meetings"}}
 }

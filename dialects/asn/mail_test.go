@@ -138,7 +138,7 @@ func TestInvitations(t *testing.T) {
 				i.property(reader.ComponentPropertyStatus) != status || !strings.Contains(i.subject, subject) {
 				t.Errorf("%s: %+v\n%s", i.to, i, i.event.Serialize(&reader.SerializationConfiguration{}))
 			}
-			if i.property(reader.ComponentPropertyDtStart) != start.Format("20060102T150405Z") || !strings.Contains(i.text, start.Format("2 January 2006, 15:04 MST")) {
+			if i.property(reader.ComponentPropertyDtStart) != start.Format("20060102T150405Z") || !strings.Contains(i.text, start.Format("2 January 2006, 15:04 (MST)")) {
 				t.Errorf("%s: wrong start time: %s", i.to, i.text)
 			}
 			delete(want, i.to)

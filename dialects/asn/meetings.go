@@ -3,12 +3,13 @@ package asn
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
+	"dragoman/bridge/schedule/mail"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -45,7 +46,7 @@ func (c *caller) wireMeeting(ctx context.Context, m persist.Meeting) (*rose.Meet
 		out.State = rose.MeetingCancelled
 	case info.Members > 0:
 		out.State = rose.MeetingRunning
-	case endHasPassed(m, time.Now()):
+	case schedule.HasEnded(m, time.Now()):
 		out.State = rose.MeetingEnded
 	}
 	return out, nil
@@ -67,6 +68,35 @@ func (srv *server) storeMeetingImage(ctx context.Context, i *rose.ConferenceImag
 	return nil
 }
 
+func (srv *server) deleteMeetingImage(ctx context.Context, m persist.Meeting) {
+	if id := m.Room.Spec.Attrs[attrImage]; id != "" {
+		srv.deleteImage(ctx, id)
+	}
+}
+
+// actor returns the caller as the author of a change that findEditableMeeting has permitted. Past meetings do not count
+// towards the limit, because this protocol cannot delete them.
+func (c *caller) actor(claims Claims, notify bool) schedule.Actor {
+	return schedule.Actor{
+		Person: claims.account().person(), Client: bridge.Creator{Remote: c.remote()}, Silent: !notify, Authorized: true,
+		Links:   mail.Links{Page: c.server.env.Outside.MailedPage(c.request), ByID: c.mailedJoinURL},
+		Options: schedule.Options{Limits: c.server.cfg.Limits.ofSchedule(), KeepsCancelled: true, MailsEveryChange: true, DefersMail: true},
+	}
+}
+
+// outcomeWithMail returns an outcome that sends the mails of a change, and sets missed to the failed addresses
+// (PROTOCOL.md 8.2).
+func outcomeWithMail(value rose.Value, missed *[]string, saved schedule.Result) outcome {
+	*missed = saved.NotNotified
+	if len(saved.Mails) == 0 {
+		return outcome{value: value}
+	}
+	return outcome{value: value, finish: func(ctx context.Context) {
+		saved.Send(ctx)
+		*missed = saved.NotNotified
+	}}
+}
+
 // schedule handles asnScheduleMeeting.
 func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) (outcome, error) {
 	claims, err := c.requireUser(ctx, a.Token)
@@ -76,27 +106,35 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 	if err != nil {
 		return outcome{}, err
 	}
-	now := time.Now()
 	d := draft{
 		subject: sanitizeLine(a.Subject), text: sanitizeText(deref(a.Text)), starts: a.Start, ends: a.End, organizer: organizer(claims, a.Organizer), notify: a.Notify,
 	}
 	d.setAttendees(a.Attendees)
-	if err := d.check(now, true); err != nil {
+	if err := d.check(time.Now(), true); err != nil {
 		return outcome{}, err
 	}
 	meeting := persist.NewMeetingID()
 	id := bridge.RoomID(meeting.String()) // a UUID, like the room IDs of the k3k dialect
-	who := claims.account().id()
 	m := persist.Meeting{
-		ID: meeting, Creator: who, Created: now, UpdatedBy: who,
-		Room: persist.StoredRoom{Creator: who, Spec: c.server.withDefaults(bridge.Spec{
+		ID: meeting, Organizer: persist.Contact{Name: d.organizer.DisplayName, Mail: deref(d.organizer.Mail)},
+		Room: persist.StoredRoom{Creator: claims.account().id(), Spec: c.server.withDefaults(bridge.Spec{
 			ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: c.server.moderatorSecret(id)},
 		})},
 	}
 	if err := d.applyTo(&m, nil); err != nil {
 		return outcome{}, err
 	}
-	if err := c.server.storeMeeting(ctx, claims, &m, a.Image); err != nil {
+	if err := c.server.ensureAccount(ctx, claims); err != nil {
+		return outcome{}, err
+	}
+	if err := c.server.storeMeetingImage(ctx, a.Image, d.ends, &m); err != nil {
+		return outcome{}, err
+	}
+	saved, err := c.server.env.Schedule().Create(ctx, c.actor(claims, a.Notify), m)
+	if !saved.Stored() {
+		c.server.deleteMeetingImage(ctx, m)
+	}
+	if err != nil {
 		return outcome{}, err
 	}
 	wire, err := c.wireMeeting(ctx, m)
@@ -104,25 +142,7 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 		return outcome{}, err
 	}
 	r := &rose.ScheduleMeetingResult{Meeting: *wire}
-	return c.outcomeWithMail(r, &r.NotNotified, a.Notify, c.invitations(m, nil)), nil
-}
-
-// storeMeeting stores a new meeting with its image, which may be nil.
-func (srv *server) storeMeeting(ctx context.Context, claims Claims, m *persist.Meeting, image *rose.ConferenceImage) error {
-	if err := srv.checkMeetingLimit(ctx, m.Creator); err != nil {
-		return err
-	}
-	if err := srv.storeMeetingImage(ctx, image, m.Ends.At, m); err != nil {
-		return err
-	}
-	err := srv.ensureAccount(ctx, claims)
-	if err == nil {
-		err = srv.env.Store.Meetings().Create(ctx, *m)
-	}
-	if err != nil && image != nil {
-		srv.deleteImage(ctx, m.Room.Spec.Attrs[attrImage])
-	}
-	return err
+	return outcomeWithMail(r, &r.NotNotified, saved), nil
 }
 
 // organizer returns the organizer for invitations. The account's name and address override those that the client
@@ -181,12 +201,12 @@ func (c *caller) findEditableMeeting(ctx context.Context, token *bridge.Secret, 
 	if err != nil {
 		return claims, conference{}, fail(rose.ConferenceNotFound, "there is no such meeting")
 	}
-	x, err := c.server.findConference(ctx, room)
+	x, err := c.server.findConference(ctx, room, claims.account())
 	switch {
 	case err != nil:
 	case x.meeting == nil:
 		err = fail(rose.ConferenceNotFound, "there is no such meeting")
-	case !c.server.mayEdit(x, claims.account()):
+	case !x.mayEdit():
 		err = fail(rose.Forbidden, "only the organizer and moderators may change or cancel this meeting")
 	case x.hasEnded(time.Now()):
 		err = fail(rose.ConferenceEnded, "the meeting was cancelled or has ended")
@@ -194,12 +214,6 @@ func (c *caller) findEditableMeeting(ctx context.Context, token *bridge.Secret, 
 		x.meeting.Attendees, err = c.server.withContacts(ctx, x.meeting.Attendees)
 	}
 	return claims, x, err
-}
-
-// mayEdit reports whether the account may change or cancel a meeting. In other dialects only the organizer may.
-func (srv *server) mayEdit(c conference, a account) bool {
-	scheduledHere := c.meeting.Room.Spec.Secrets[bridge.Moderator] == srv.moderatorSecret(c.id)
-	return organizes(c.meeting.Meeting, a) || scheduledHere && c.moderates(a)
 }
 
 // update handles asnUpdateMeeting.
@@ -211,7 +225,7 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 	if err != nil {
 		return outcome{}, err
 	}
-	d := draftOf(x.meeting.Meeting)
+	d := draftOf(*x.meeting)
 	d.applyUpdate(a)
 	if err := d.check(time.Now(), a.Start != nil || a.End != nil); err != nil {
 		return outcome{}, err
@@ -220,73 +234,28 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 	if err := c.server.storeMeetingImage(ctx, a.Image, d.ends, &withImage); err != nil {
 		return outcome{}, err
 	}
-	before := x.meeting.Attendees
-	m, err := c.server.env.Store.Meetings().Change(ctx, x.meeting.ID, func(m *persist.Meeting) error {
-		if m.Cancelled {
-			return fail(rose.ConferenceEnded, "the meeting was cancelled")
-		}
+	saved, err := c.server.env.Schedule().Change(ctx, c.actor(claims, a.Notify), x.meeting.ID, func(m *persist.Meeting) error {
 		d := draftOf(*m)
 		d.applyUpdate(a)
-		m.Sequence++
-		m.UpdatedBy, m.Updated = claims.account().id(), time.Now()
-		if withImage.Room.Spec.Attrs != nil {
+		if a.Image != nil {
 			m.Room.Spec.Attrs = withImage.Room.Spec.Attrs
 		}
-		return d.applyTo(m, before)
+		return d.applyTo(m, x.meeting.Attendees)
 	})
-	if unused := unusedImage(x.meeting.Room.Spec, withImage.Room.Spec, err); unused != "" {
-		c.server.deleteImage(ctx, unused)
-	}
-	if err == nil {
-		err = c.server.applyToRoom(ctx, m, before, x.live != nil && a.Subject != nil)
-	}
-	if err != nil {
-		return outcome{}, err
-	}
-	return c.updateOutcome(ctx, m, before, a.Notify)
-}
-
-// updateOutcome returns the response and the mails for a changed meeting.
-func (c *caller) updateOutcome(ctx context.Context, m persist.Meeting, before []persist.Attendee, notify bool) (_ outcome, err error) {
-	var mails []persist.Mail
-	if m.Attendees, err = c.server.withContacts(ctx, m.Attendees); err == nil && notify {
-		mails, err = c.updateMails(ctx, m, before)
+	if !saved.Stored() {
+		c.server.deleteMeetingImage(ctx, withImage)
+	} else if a.Image != nil {
+		c.server.deleteMeetingImage(ctx, *x.meeting)
 	}
 	if err != nil {
 		return outcome{}, err
 	}
-	wire, err := c.wireMeeting(ctx, m)
+	wire, err := c.wireMeeting(ctx, saved.Meeting)
 	if err != nil {
 		return outcome{}, err
 	}
 	r := &rose.UpdateMeetingResult{Meeting: *wire}
-	return c.outcomeWithMail(r, &r.NotNotified, notify, mails), nil
-}
-
-// applyToRoom revokes the grants of a changed meeting's removed attendees, and applies the others' roles. If retitle is
-// set, it also sets the title of the running room.
-func (srv *server) applyToRoom(ctx context.Context, m persist.Meeting, before []persist.Attendee, retitle bool) error {
-	s := m.Room.Spec
-	if err := errors.Join(srv.env.Schedule().Links.Withdraw(ctx, m, before), srv.setRunningRoles(ctx, m, before)); err != nil || !retitle {
-		return err
-	}
-	err := srv.runCommand(ctx, s.ID, bridge.Describe{Title: &s.Title})
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return nil
-	}
-	return err
-}
-
-// unusedImage returns the ID of the image to delete after an update: the old one, the new one if the update
-// failed, or "" if the update had no image.
-func unusedImage(old, changed bridge.Spec, err error) string {
-	switch {
-	case changed.Attrs[attrImage] == "":
-		return ""
-	case err != nil:
-		return changed.Attrs[attrImage]
-	}
-	return old.Attrs[attrImage]
+	return outcomeWithMail(r, &r.NotNotified, saved), nil
 }
 
 // cancel handles asnCancelMeeting.
@@ -298,30 +267,10 @@ func (c *caller) cancel(ctx context.Context, a *rose.CancelMeetingArgument) (out
 	if err != nil {
 		return outcome{}, err
 	}
-	m, err := c.server.env.Store.Meetings().Change(ctx, x.meeting.ID, func(m *persist.Meeting) error {
-		if m.Cancelled {
-			return fail(rose.ConferenceEnded, "the meeting was cancelled")
-		}
-		m.Cancelled = true
-		m.Sequence++
-		m.UpdatedBy, m.Updated = claims.account().id(), time.Now()
-		return nil
-	})
-	if err != nil {
-		return outcome{}, err
-	}
-	if id := m.Room.Spec.Attrs[attrImage]; id != "" {
-		c.server.deleteImage(ctx, id) // only participants can fetch it
-	}
-	err = ignoreNotRunning(c.server.runCommand(ctx, m.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
-	if err := errors.Join(err, c.server.env.Schedule().Links.RevokeAll(context.WithoutCancel(ctx), m.Room.Spec.ID, m.UpdatedBy)); err != nil {
-		return outcome{}, err
-	}
+	saved, err := c.server.env.Schedule().Cancel(ctx, c.actor(claims, a.Notify), *x.meeting, sanitizeText(deref(a.Reason)))
+	c.server.deleteMeetingImage(ctx, saved.Meeting) // only participants can fetch it
 	r := new(rose.CancelMeetingResult)
-	if m.Attendees, err = c.server.withContacts(ctx, m.Attendees); err != nil {
-		return outcome{}, err
-	}
-	return c.outcomeWithMail(r, &r.NotNotified, a.Notify, c.cancellations(m, sanitizeText(deref(a.Reason)))), nil
+	return outcomeWithMail(r, &r.NotNotified, saved), err
 }
 
 // listPage is the number of meetings loaded per query. One meeting can use as much memory as a message.

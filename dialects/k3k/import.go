@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/series"
 	"dragoman/dialects"
 )
 
@@ -70,7 +71,7 @@ type importer struct {
 	// Later items refer to these, which a dry run does not store.
 	accounts map[string]persist.Account // by the database's user ID
 	rooms    map[bridge.RoomID]persist.AccountID
-	series   map[persist.MeetingID]*recurring
+	series   map[persist.MeetingID]*series.Recurring
 	kept     map[persist.MeetingID]bool
 }
 
@@ -82,7 +83,7 @@ func Import(ctx context.Context, env dialects.Env, site Site, o ImportOptions) (
 		server: &server{cfg: DefaultConfig(), env: env}, ImportOptions: o, store: env.Store, tenant: site.tenant,
 		result:   Imported{Total: len(site.users) + len(site.Items)},
 		accounts: map[string]persist.Account{}, rooms: map[bridge.RoomID]persist.AccountID{},
-		series: map[persist.MeetingID]*recurring{}, kept: map[persist.MeetingID]bool{}, revoked: map[persist.InviteCode]bool{},
+		series: map[persist.MeetingID]*series.Recurring{}, kept: map[persist.MeetingID]bool{}, revoked: map[persist.InviteCode]bool{},
 	}
 	err := env.Config(&im.cfg)
 	if err == nil {

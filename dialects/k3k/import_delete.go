@@ -8,6 +8,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/series"
 )
 
 // attrImported marks an imported room, event or exception. Its value is the ID of the OpenTalk tenant, or "lists".
@@ -92,7 +93,7 @@ func (im *importer) deleteRemovedEvent(ctx context.Context, room bridge.RoomID, 
 	}
 	exceptions, err := meetings.Exceptions(ctx, e.ID)
 	for _, x := range exceptions {
-		if err == nil && x.Attrs[attrImported] == im.tenant && !listed[e.ID.String()+"_"+instanceID(x.Occurrence)] {
+		if err == nil && x.Attrs[attrImported] == im.tenant && !listed[e.ID.String()+"_"+series.InstanceID(x.Occurrence)] {
 			err = im.deleteItem(func() error { return meetings.Delete(ctx, x.ID) })
 		}
 	}

@@ -60,7 +60,7 @@ func (im *importer) importEvent(ctx context.Context, x *exported) (importOutcome
 	}
 	im.rooms[m.Room.Spec.ID], im.kept[m.ID] = m.Room.Creator, outcome == itemKept
 	if len(m.Recurrence) > 0 {
-		im.series[m.ID] = &recurring{series.Recurring{Meeting: m}}
+		im.series[m.ID] = &series.Recurring{Meeting: m}
 	}
 	if outcome == itemKept {
 		return outcome, nil
@@ -86,11 +86,11 @@ func (im *importer) convertEvent(ctx context.Context, x *exported) (m persist.Me
 		return m, fmt.Errorf("it has more than %d invitees", persist.MaxAttendees)
 	}
 	updated, _ := time.Parse(time.RFC3339, x.UpdatedAt)
-	m = persist.Meeting{Timeless: true, Created: x.CreatedAt, Attrs: im.markImported(nil)}
-	if err := errors.Join(m.ID.UnmarshalText([]byte(x.ID)), x.check(), x.apply(&m, updated, m.Creator)); err != nil {
+	m = persist.Meeting{Timeless: true, Created: x.CreatedAt, Updated: updated, Attrs: im.markImported(nil)}
+	if err := errors.Join(m.ID.UnmarshalText([]byte(x.ID)), x.check(), x.applyChecked(&m)); err != nil {
 		return m, err
 	}
-	m.Sequence = x.Revision
+	m.Sequence, m.LastEnds = x.Revision, series.LastEnd(m)
 	m.Attendees, err = im.findAttendees(ctx, x)
 	return m, err
 }
@@ -143,7 +143,7 @@ func (im *importer) updateEvent(ctx context.Context, m persist.Meeting) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(im.pruneExceptions(ctx, m), im.env.Schedule().Links.Withdraw(ctx, m, was.Attendees))
+	return errors.Join(im.env.Schedule().Reschedule(ctx, m), im.env.Schedule().Links.Withdraw(ctx, m, was.Attendees))
 }
 
 // sameContent reports whether two versions of an event or an exception agree in all imported fields.
@@ -153,7 +153,7 @@ func sameContent(a, b persist.Meeting) bool {
 }
 
 // findSeries returns a series of this or an earlier import, with its exceptions.
-func (im *importer) findSeries(ctx context.Context, id persist.MeetingID) (*recurring, error) {
+func (im *importer) findSeries(ctx context.Context, id persist.MeetingID) (*series.Recurring, error) {
 	r := im.series[id]
 	if r == nil {
 		e, err := im.store.Meetings().Get(ctx, id, persist.AccountID{})
@@ -163,12 +163,12 @@ func (im *importer) findSeries(ctx context.Context, id persist.MeetingID) (*recu
 		if err != nil {
 			return nil, err
 		}
-		r = &recurring{series.Recurring{Meeting: e.Meeting}}
+		r = &series.Recurring{Meeting: e.Meeting}
 	}
 	if r.Schedule != nil {
 		return r, nil
 	}
-	loaded, err := im.loadRecurring(ctx, r.Meeting)
+	loaded, err := im.env.Schedule().LoadSeries(ctx, r.Meeting)
 	if err == nil {
 		im.series[id] = &loaded
 	}
@@ -183,20 +183,22 @@ func (im *importer) importException(ctx context.Context, x *exported) (importOut
 	if err := errors.Join(err, x.check()); err != nil {
 		return itemIgnored, err
 	}
-	start, err := r.findInstance(x.Instance)
+	start, err := findInstance(*r, x.Instance)
 	if err != nil {
 		return itemIgnored, err
 	}
 	stored, exists := r.Exception(start)
-	m := r.newException(start)
+	m := r.NewException(start)
 	m.Attrs = im.markImported(map[string]string{attrImported: stored.Attrs[attrImported]})
-	switch err := r.applyToException(&m, instanceFields{x.Title, x.Description, x.AllDay, x.StartsAt, x.EndsAt, x.Status}, r.Creator); {
+	change, err := instanceFields{x.Title, x.Description, x.AllDay, x.StartsAt, x.EndsAt, x.Status}.parse(r.InstanceWith(start, m))
+	r.Apply(&m, change, r.Creator)
+	switch {
 	case err != nil || exists && sameContent(stored, m):
 		return itemPresent, err
 	case exists:
 		return itemUpdated, im.write(func() error { return im.storeException(ctx, r.Meeting, m) })
 	}
-	if err := im.checkExceptionLimit(*r); err != nil {
+	if err := im.cfg.Limits.ofSchedule().CheckExceptions(*r); err != nil {
 		return itemIgnored, err
 	}
 	r.Exceptions = append(r.Exceptions, m)
@@ -215,7 +217,7 @@ func (im *importer) storeException(ctx context.Context, series, x persist.Meetin
 		})
 	}
 	if err == nil {
-		_, err = im.storeLastEnd(ctx, series, 1)
+		_, err = im.env.Schedule().StoreLastEnd(ctx, series, 1)
 	}
 	return err
 }

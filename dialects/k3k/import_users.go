@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
 	"dragoman/bridge/schedule/mail"
 )
 
@@ -142,7 +143,7 @@ func keepInvitations(attendees []persist.Attendee, x *exported, stored persist.M
 	unmatched := slices.Clone(stored.Attendees)
 	for i, a := range attendees {
 		who := persist.Account{ID: a.Account, Profile: bridge.Profile{Mail: x.Invitees[i].Profile.Mail, MailVerified: true}}
-		if at := slices.IndexFunc(unmatched, attendeeOf(who)); at >= 0 {
+		if at := slices.IndexFunc(unmatched, schedule.PersonOf(who).Is); at >= 0 {
 			attendees[i].Invitation = unmatched[at].InvitationTo(stored)
 			unmatched = slices.Delete(unmatched, at, at+1)
 		}

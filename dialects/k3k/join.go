@@ -158,11 +158,11 @@ func (srv *server) currentSecret(ctx context.Context, c ticketClaims, room persi
 	if err != nil {
 		return "", err
 	}
-	role, _, err := srv.roleIn(ctx, who, room)
-	if err == nil && role == bridge.NoRole {
+	access, err := srv.findAccess(ctx, who, room.Spec.ID)
+	if err == nil && access.Role == bridge.NoRole {
 		err = bridge.Errorf(bridge.Forbidden, "cannot join: the invitation was withdrawn")
 	}
-	return room.Spec.Secrets[role], err
+	return room.Spec.Secrets[access.Role], err
 }
 
 // runAsModerator runs a command in a room as a hidden moderator.

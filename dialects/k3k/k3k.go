@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/schedule"
 	"dragoman/dialects"
 )
 
@@ -166,6 +167,14 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	}
 	newServer(cfg, env).mount(mux)
 	return nil
+}
+
+func (l Limits) ofSchedule() schedule.Limits {
+	return schedule.Limits{
+		Rooms:      schedule.Limit{Max: l.Rooms, Key: "dialects.k3k.limits.rooms"},
+		Invites:    schedule.Limit{Max: l.Invites, Key: "dialects.k3k.limits.invites"},
+		Exceptions: schedule.Limit{Max: l.Exceptions, Key: "dialects.k3k.limits.exceptions"},
+	}
 }
 
 // server is the state that all connections and requests share.

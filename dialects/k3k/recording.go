@@ -59,7 +59,7 @@ func (c consentCommand) complete() bool { return c.Consent != nil }
 // recordingID returns the id under which clients know the room's recordings. The protocol has one recording at a
 // time, so the id stands for all that run, whichever dialect has started them.
 func (ms *membership) recordingID() recordingRef {
-	return recordingRef{uuidV5(roomURL + string(ms.room.ID) + "#recording/" + strconv.FormatInt(ms.room.Created.UnixMicro(), 10))}
+	return recordingRef{persist.MeetingIDOfURL(roomURL + string(ms.room.ID) + "#recording/" + strconv.FormatInt(ms.room.Created.UnixMicro(), 10))}
 }
 
 // hasModule reports whether a namespace is enabled. Consent is possible during any recording, also if this node has
@@ -86,7 +86,7 @@ func (ms *membership) recordingState() **recordingState {
 }
 
 // recordingTarget returns the ID of the only streaming target, which stands for the recordings of any room.
-func recordingTarget() persist.MeetingID { return uuidV5("dragoman:recording") }
+func recordingTarget() persist.MeetingID { return persist.MeetingIDOfURL("dragoman:recording") }
 
 func streamStatus(on bool) string {
 	if on {

@@ -46,11 +46,14 @@ func (srv *server) loadDialIn(r *request, room persist.StoredRoom) (persist.Dial
 	if err != nil || room.Creator == r.me.ID {
 		return n, err
 	}
-	role, invitee, err := srv.roleIn(r.ctx(), r.me, room)
-	if err != nil || role == bridge.NoRole {
+	access, err := srv.findAccess(r.ctx(), r.me, room.Spec.ID)
+	if access.Owner {
+		return n, nil
+	}
+	if err != nil || access.Role == bridge.NoRole {
 		return persist.DialIn{}, cmp.Or(err, errNotInvited())
 	}
-	return srv.env.Schedule().PINs.OfInvitee(r.ctx(), persist.PersonalPIN{Number: n, Invitee: invitee, Organizer: room.Creator}, r.me.ID)
+	return srv.env.Schedule().PINs.OfInvitee(r.ctx(), persist.PersonalPIN{Number: n, Invitee: access.Grant, Organizer: room.Creator}, r.me.ID)
 }
 
 // sipDoc is the REST resource of a room's dial-in number (PROTOCOL.md 4.5).

@@ -53,7 +53,7 @@ func (srv *server) listMeetings(ctx context.Context, q persist.Query) (persist.P
 			if !e.LastEnds.IsZero() || series.LastEnd(e.Meeting).IsZero() {
 				continue
 			}
-			r, err := srv.storeLastEnd(ctx, e.Meeting, 0)
+			r, err := srv.env.Schedule().StoreLastEnd(ctx, e.Meeting, 0)
 			if err != nil {
 				return page, err
 			}

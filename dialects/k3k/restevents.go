@@ -2,15 +2,19 @@ package k3k
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/pins"
+	"dragoman/bridge/schedule"
+	"dragoman/bridge/schedule/mail"
 	"dragoman/bridge/schedule/series"
+	"dragoman/dialects"
 )
 
 // eventDoc is the REST resource of an event (PROTOCOL.md 4.4).
@@ -94,7 +98,7 @@ func (srv *server) eventDoc(r *request, e persist.Entry, most int) (eventDoc, er
 		Title: e.Title, Description: e.About, Room: eventRoom{room.Spec.ID, password(room), room.Spec.WaitingRoom, dialIn},
 		Truncated: most == 0 || max(e.Invited, len(e.Attendees)) > most, Invitees: []invitee{},
 		Timeless: e.Timeless, Recurrence: e.Recurrence, Adhoc: e.Adhoc, Type: "single",
-		InviteStatus: statuses[e.Answer], Favorite: e.Favorite, CanEdit: e.Creator == r.me.ID, ShowDetails: e.Attrs[attrDetails] != "",
+		InviteStatus: statuses[e.Answer], Favorite: e.Favorite, CanEdit: schedule.PersonOf(r.me).Owns(e.Meeting), ShowDetails: e.Attrs[attrDetails] != "",
 	}
 	if len(e.Recurrence) > 0 {
 		doc.Type = "recurring"
@@ -144,8 +148,6 @@ type eventFields struct {
 	Recurrence  *[]string  `json:"recurrence_pattern"`
 	Adhoc       *bool      `json:"is_adhoc"`
 	ShowDetails *bool      `json:"show_meeting_details"`
-
-	checked *persist.Meeting // the result of an earlier apply, whose series need not be expanded again; may be nil
 }
 
 // Bounds of events (PROTOCOL.md 4.4).
@@ -183,7 +185,7 @@ func (f eventFields) check() error {
 }
 
 // apply copies the fields that are present to a meeting.
-func (f eventFields) apply(m *persist.Meeting, now time.Time, by persist.AccountID) error {
+func (f eventFields) apply(m *persist.Meeting) error {
 	if f.Title != nil {
 		m.Title = bridge.SingleLine(*f.Title)
 		m.Room.Spec.Title = m.Title
@@ -198,8 +200,6 @@ func (f eventFields) apply(m *persist.Meeting, now time.Time, by persist.Account
 		setShowsDetails(m, *f.ShowDetails)
 	}
 	f.roomFields.apply(&m.Room)
-	m.Updated, m.UpdatedBy = now, by
-	m.Sequence++
 	return f.applySchedule(m)
 }
 
@@ -222,31 +222,19 @@ func (f eventFields) applySchedule(m *persist.Meeting) error {
 	case was.Timeless && !all:
 		return bridge.Errorf(bridge.BadRequest, "a scheduled event requires is_all_day, starts_at and ends_at")
 	}
-	if err := f.setTimes(m); err != nil {
-		return err
-	}
-	return f.setLastEnd(m, was)
+	return f.setTimes(m)
 }
 
-// setLastEnd validates a changed schedule and computes its end. An unchanged one is not validated, so that an event
-// that was stored with an invalid pattern can still be edited.
-func (f eventFields) setLastEnd(m *persist.Meeting, was persist.Meeting) error {
-	if series.SameSchedule(was, *m) {
-		return nil
+// applyChecked is apply that also validates a changed series, which takes too long for the store's lock. An event that
+// was stored with an invalid pattern can still be edited.
+func (f eventFields) applyChecked(m *persist.Meeting) error {
+	was := *m
+	if err := f.apply(m); err != nil || len(m.Recurrence) == 0 || series.SameSchedule(was, *m) {
+		return err
 	}
-	if f.checked != nil && series.SameSchedule(*f.checked, *m) {
-		m.LastEnds = f.checked.LastEnds
-		return nil
-	}
-	m.LastEnds = time.Time{}
-	if len(m.Recurrence) == 0 {
-		return nil
-	}
-	s, err := series.Parse(*m)
-	if err != nil {
+	if _, err := series.Parse(*m); err != nil {
 		return invalidEvent(err.Error())
 	}
-	m.LastEnds = s.LastEnd()
 	return nil
 }
 
@@ -296,6 +284,16 @@ func (z zonedTime) parse() (persist.Moment, error) {
 	return persist.Moment{At: z.At.UTC().Truncate(time.Microsecond), Zone: *z.Zone}, nil
 }
 
+// actor returns the user of a request as the author of a change (PROTOCOL.md 10).
+func (srv *server) actor(r *request) schedule.Actor {
+	silent, _ := strconv.ParseBool(r.URL.Query().Get("suppress_email_notification"))
+	return schedule.Actor{
+		Person: schedule.PersonOf(r.me), Client: bridge.Creator{Remote: dialects.Remote(r.Request)}, Silent: silent,
+		Links:   mail.Links{Page: srv.env.Outside.MailedPage(r.Request), FrontendURL: srv.cfg.FrontendURL},
+		Options: schedule.Options{Limits: srv.cfg.Limits.ofSchedule(), AlwaysDialIn: true, WaitingRoomAtStart: true},
+	}
+}
+
 func (srv *server) createEvent(r *request) (reply, error) {
 	q, err := decodeBody[eventFields](r)
 	if err == nil {
@@ -307,47 +305,30 @@ func (srv *server) createEvent(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if err := srv.checkRoomLimit(r); err != nil {
+	m := persist.Meeting{ID: persist.NewMeetingID(), Room: srv.newRoom(r.me.ID, *q.Title, "", false), Timeless: true}
+	if err := q.applyChecked(&m); err != nil {
 		return reply{}, err
 	}
-	now := time.Now()
-	m := persist.Meeting{
-		ID: persist.NewMeetingID(), Room: srv.newRoom(r.me.ID, *q.Title, "", false), Timeless: true,
-		Creator: r.me.ID, Created: now, Sequence: -1,
-	}
-	if err := q.apply(&m, now, r.me.ID); err != nil {
+	saved, err := srv.env.Schedule().Create(r.ctx(), srv.actor(r), m)
+	if err != nil {
 		return reply{}, err
 	}
-	if err := srv.env.Store.Meetings().Create(r.ctx(), m); err != nil {
-		return reply{}, err
-	}
-	if _, _, err := srv.env.Schedule().PINs.Put(r.ctx(), pins.Change{Room: m.Room.Spec.ID, Issuer: r.me.ID}); err != nil {
-		return reply{}, err
-	}
-	doc, err := srv.eventDoc(r, persist.Entry{Meeting: m, Involved: true, Answer: persist.Accepted}, mostInvitees)
+	doc, err := srv.eventDoc(r, persist.Entry{Meeting: saved.Meeting, Involved: true, Answer: persist.Accepted}, mostInvitees)
 	return reply{body: doc}, err
 }
 
 // mostInvitees is the number of invitees that are listed if the client sets no limit.
 const mostInvitees = persist.MaxAttendees
 
-// loadEvent returns the event in the request's path. The user must be its creator or, unless mine is set, an
-// invitee.
+// loadEvent returns the event in the request's path. The user must be its owner or, unless mine is set, an invitee.
 func (srv *server) loadEvent(r *request, mine bool) (persist.Entry, error) {
-	var id persist.MeetingID
-	if id.UnmarshalText([]byte(r.PathValue("event"))) != nil {
-		return persist.Entry{}, bridge.Errorf(bridge.NotFound, "there is no such event")
+	e, err := srv.env.Schedule().Find(r.ctx(), r.PathValue("event"), r.me.ID)
+	me := schedule.PersonOf(r.me)
+	allowed := me.Owns(e.Meeting) || !mine && slices.ContainsFunc(e.Attendees, me.Is)
+	if !e.ID.IsZero() && !allowed {
+		err = errDenied
 	}
-	e, err := srv.env.Store.Meetings().Get(r.ctx(), id, r.me.ID)
-	switch {
-	case err != nil:
-		return e, err
-	case e.Creator == r.me.ID:
-		return e, nil
-	case mine || !e.Involved && !slices.ContainsFunc(e.Attendees, attendeeOf(r.me)):
-		return e, errDenied
-	}
-	return e, nil
+	return e, err
 }
 
 func (srv *server) getEvent(r *request) (reply, error) {
@@ -378,29 +359,14 @@ func (srv *server) changeEvent(r *request) (reply, error) {
 	if q.empty() {
 		return noContent(), nil
 	}
-	draft := e.Meeting // expanding a series takes time, so it is done before the store is locked
-	if err := q.apply(&draft, time.Now(), r.me.ID); err != nil {
+	if err := q.applyChecked(&e.Meeting); err != nil {
 		return reply{}, err
 	}
-	if err := srv.checkMailBudget(r, e.Meeting, draft); err != nil {
-		return reply{}, err
-	}
-	q.checked = &draft
-	var was persist.Meeting
-	e.Meeting, err = srv.env.Store.Meetings().Change(r.ctx(), e.ID, func(m *persist.Meeting) error {
-		was = *m
-		return q.apply(m, time.Now(), r.me.ID)
-	})
-	if err == nil && !series.SameSchedule(was, e.Meeting) {
-		err = srv.pruneExceptions(r.ctx(), e.Meeting)
-	}
-	if err == nil {
-		err = srv.updateRunningRoom(r, e.Room, q.roomFields)
-		srv.notifyOfChange(r, was, e.Meeting)
-	}
+	saved, err := srv.env.Schedule().Change(r.ctx(), srv.actor(r), e.ID, q.apply)
 	if err != nil {
 		return reply{}, err
 	}
+	e.Meeting = saved.Meeting
 	doc, err := srv.eventDoc(r, e, mostInvitees)
 	return reply{body: doc}, err
 }
@@ -411,17 +377,11 @@ func (f eventFields) empty() bool {
 		f.AllDay == nil && f.StartsAt == nil && f.EndsAt == nil && f.Recurrence == nil && f.Adhoc == nil && f.ShowDetails == nil
 }
 
+// deleteEvent also deletes the data of a meeting that asn has cancelled.
 func (srv *server) deleteEvent(r *request) (reply, error) {
 	e, err := srv.loadEvent(r, true)
-	if err == nil {
-		err = srv.env.Store.Meetings().Delete(r.ctx(), e.ID)
+	if err == nil || errors.Is(err, schedule.ErrCancelled) {
+		_, err = srv.env.Schedule().Cancel(r.ctx(), srv.actor(r), e.Meeting, "")
 	}
-	if err != nil {
-		return reply{}, err
-	}
-	defer srv.notifyOfDeletion(r, e.Meeting) // after the room is closed, because it waits for the mail server
-	if _, err := srv.env.Store.Rooms().Get(r.ctx(), e.Room.Spec.ID); bridge.CodeOf(err) == bridge.NotFound {
-		return noContent(), ignoreNotRunning(srv.runAsModerator(r.ctx(), e.Room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
-	}
-	return noContent(), nil
+	return noContent(), err
 }

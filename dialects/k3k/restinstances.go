@@ -52,7 +52,7 @@ type instanceDoc struct {
 func instanceDocOf(doc eventDoc, m persist.Meeting) instanceDoc {
 	doc.Type, doc.Recurrence, doc.Title, doc.Description, doc.UpdatedAt = "instance", nil, m.Title, m.About, stamp(m.Updated)
 	doc.AllDay, doc.StartsAt, doc.EndsAt = &m.AllDay, momentOf(m.Starts), momentOf(m.Ends)
-	id := instanceID(m.Occurrence)
+	id := series.InstanceID(m.Occurrence)
 	return instanceDoc{m.Series.String() + "_" + id, doc, m.Series, id, statusOf(m)}
 }
 
@@ -109,7 +109,7 @@ func (srv *server) exceptionDocs(r *request, q persist.Query, m persist.Meeting,
 }
 
 // loadSeries returns the recurring event in the request's path, and its resource.
-func (srv *server) loadSeries(r *request, mine bool) (s recurring, doc eventDoc, err error) {
+func (srv *server) loadSeries(r *request, mine bool) (s series.Recurring, doc eventDoc, err error) {
 	most, err := queryInt(r, "invitees_max", 0, 0, 1<<20)
 	if err != nil {
 		return s, doc, err
@@ -118,7 +118,7 @@ func (srv *server) loadSeries(r *request, mine bool) (s recurring, doc eventDoc,
 	if err != nil {
 		return s, doc, err
 	}
-	if s, err = srv.loadRecurring(r.ctx(), e.Meeting); err != nil {
+	if s, err = srv.env.Schedule().LoadSeries(r.ctx(), e.Meeting); err != nil {
 		return s, doc, err
 	}
 	doc, err = srv.eventDoc(r, e, most)
@@ -126,8 +126,8 @@ func (srv *server) loadSeries(r *request, mine bool) (s recurring, doc eventDoc,
 }
 
 // findInstance returns the original start of the instance with the given ID.
-func (r recurring) findInstance(id string) (time.Time, error) {
-	start, err := time.Parse(instanceIDFormat, id)
+func findInstance(r series.Recurring, id string) (time.Time, error) {
+	start, err := time.Parse(series.InstanceIDFormat, id)
 	if err != nil || !r.Schedule.Has(start) {
 		return start, bridge.Errorf(bridge.NotFound, "the series has no such instance")
 	}
@@ -140,7 +140,7 @@ func (srv *server) listInstances(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	after, err := time.Parse(instanceIDFormat, q.After)
+	after, err := time.Parse(series.InstanceIDFormat, q.After)
 	if err != nil && q.After != "" {
 		return reply{}, bridge.Errorf(bridge.BadRequest, "invalid page cursor: request the first page again")
 	}
@@ -151,7 +151,7 @@ func (srv *server) listInstances(r *request) (reply, error) {
 	var a reply
 	all := []instanceDoc{}
 	for start := range s.Schedule.Starts() {
-		if s.isBeyond(start, q.To) {
+		if s.IsBeyond(start, q.To) {
 			break
 		}
 		m := s.Instance(start)
@@ -168,18 +168,12 @@ func (srv *server) listInstances(r *request) (reply, error) {
 	return a, nil
 }
 
-// isBeyond reports whether no instance with this or a later original start can start before to.
-func (r recurring) isBeyond(start, to time.Time) bool {
-	n := len(r.Exceptions)
-	return !to.IsZero() && !start.Before(to) && (n == 0 || start.After(r.Exceptions[n-1].Occurrence))
-}
-
 func (srv *server) getInstance(r *request) (reply, error) {
 	s, event, err := srv.loadSeries(r, false)
 	if err != nil {
 		return reply{}, err
 	}
-	start, err := s.findInstance(r.PathValue("instance"))
+	start, err := findInstance(s, r.PathValue("instance"))
 	if err != nil {
 		return reply{}, err
 	}
@@ -209,25 +203,35 @@ func (srv *server) changeInstance(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	start, err := s.findInstance(r.PathValue("instance"))
+	start, err := findInstance(s, r.PathValue("instance"))
 	if err != nil || q == (instanceFields{}) {
 		return noContent(), err
 	}
-	was := s.Instance(start)
-	draft, exists := s.Exception(start)
-	if !exists {
-		draft = s.newException(start)
-	}
-	if err := s.applyToException(&draft, q, r.me.ID); err != nil {
+	change, err := q.parse(s.Instance(start))
+	if err != nil {
 		return reply{}, err
 	}
-	if err := srv.checkMailBudget(r, was, s.InstanceWith(start, draft)); err != nil {
-		return reply{}, err
+	saved, err := srv.env.Schedule().ChangeInstance(r.ctx(), srv.actor(r), s, start, change)
+	return reply{body: instanceDocOf(event, saved.Meeting)}, err
+}
+
+// parse validates the fields.
+func (f instanceFields) parse(instance persist.Meeting) (c series.Change, err error) {
+	c.About = f.Description
+	if f.Title != nil {
+		c.Title = new(bridge.SingleLine(*f.Title))
 	}
-	if s, err = srv.putException(r.ctx(), s, start, q, r.me.ID); err != nil {
-		return reply{}, err
+	if f.Status != "" {
+		c.Cancelled = new(f.Status == instanceCancelled)
 	}
-	m := s.Instance(start)
-	srv.notifyOfChange(r, was, m)
-	return reply{body: instanceDocOf(event, m)}, nil
+	if f.AllDay != nil || f.StartsAt != nil || f.EndsAt != nil {
+		err = eventFields{AllDay: f.AllDay, StartsAt: f.StartsAt, EndsAt: f.EndsAt}.setTimes(&instance)
+		c.AllDay, c.Starts, c.Ends = instance.AllDay, instance.Starts, instance.Ends
+	}
+	return c, err
+}
+
+// overlaps reports whether a meeting ends after from and starts before to. A zero time is no bound.
+func overlaps(m persist.Meeting, from, to time.Time) bool {
+	return m.Ends.At.After(from) && (to.IsZero() || m.Starts.At.Before(to))
 }

@@ -5,12 +5,11 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
 	"dragoman/bridge/schedule/mail"
-	"dragoman/bridge/schedule/mailed"
 )
 
 // inviteeRole is the role that an invitee has in the meeting (PROTOCOL.md 4.4).
@@ -46,36 +45,13 @@ func inviteeRoleOf(a persist.Attendee) inviteeRole {
 	return plainInvitee
 }
 
-// attendeeOf returns a function that reports whether an attendee is the user, by account or by verified address.
-func attendeeOf(who persist.Account) func(persist.Attendee) bool {
-	return func(a persist.Attendee) bool {
-		if !a.Account.IsZero() {
-			return a.Account == who.ID
-		}
-		return who.MailVerified && who.Mail != "" && strings.EqualFold(a.Mail, who.Mail)
+// findAccess returns a user's role and grant for a stored room.
+func (srv *server) findAccess(ctx context.Context, who persist.Account, room bridge.RoomID) (schedule.Access, error) {
+	m, err := srv.env.Schedule().FindRoom(ctx, room)
+	if err != nil {
+		return schedule.Access{}, err
 	}
-}
-
-// roleIn returns the role and the grant with which a user joins a stored room. It returns NoRole unless the user is the
-// room's creator, who needs no grant, or has a valid invitation to its event.
-func (srv *server) roleIn(ctx context.Context, who persist.Account, room persist.StoredRoom) (role bridge.Role, g bridge.Grant, err error) {
-	if room.Creator == who.ID {
-		return bridge.Moderator, g, nil
-	}
-	e, err := srv.env.Store.Meetings().OfRoom(ctx, room.Spec.ID, who.ID)
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return bridge.NoRole, g, nil
-	}
-	isUser := attendeeOf(who)
-	for _, a := range e.Attendees {
-		if has := max(a.Role, bridge.Speaker); isUser(a) && has > role && srv.env.Revocations.CheckGrant(ctx, a.Grant(e.Meeting)) == nil {
-			role, g = has, a.Grant(e.Meeting)
-		}
-	}
-	if role != bridge.NoRole && who.MailVerified {
-		g.Invitee = mailed.Invitee(srv.env.IDs, room.Spec.ID, who.Mail)
-	}
-	return role, g, err
+	return srv.env.Schedule().AccessOf(ctx, schedule.PersonOf(who), m)
 }
 
 func (srv *server) listInvitees(r *request) (reply, error) {
@@ -122,7 +98,7 @@ func (srv *server) invite(r *request) (reply, error) {
 // dropRevokedInvitee removes an invitee whose grant or mailed credentials are revoked, so that the owner can invite them
 // again.
 func (srv *server) dropRevokedInvitee(ctx context.Context, m persist.Meeting, who persist.Account) error {
-	i := slices.IndexFunc(m.Attendees, attendeeOf(who))
+	i := slices.IndexFunc(m.Attendees, schedule.PersonOf(who).Is)
 	if i < 0 {
 		return nil
 	}
@@ -130,9 +106,13 @@ func (srv *server) dropRevokedInvitee(ctx context.Context, m persist.Meeting, wh
 	g.Issuer = m.Room.Creator.Issuer()
 	revoked, err := srv.env.Schedule().Links.IsRevoked(ctx, m, m.Attendees[i])
 	if revoked || bridge.CodeOf(srv.env.Revocations.CheckGrant(ctx, g)) == bridge.Forbidden {
-		_, _, err = srv.removeInvitee(ctx, m.ID, who)
+		err = srv.removeSilently(ctx, m.ID, who)
 	}
 	return err
+}
+
+func (srv *server) removeSilently(ctx context.Context, event persist.MeetingID, who persist.Account) error {
+	return srv.env.Schedule().RemoveAttendees(ctx, schedule.Actor{Authorized: true, Silent: true}, event, schedule.PersonOf(who).Is)
 }
 
 // errInvited ends the change of an event that has the invitee already.
@@ -143,12 +123,11 @@ var errInvited = errors.New("already invited")
 func (srv *server) addInvitee(r *request, event persist.MeetingID, who persist.Account, role inviteeRole) (reply, error) {
 	added := newAttendee(who, role)
 	added.Invitation = persist.NewInvitation()
-	m, err := srv.env.Store.Meetings().Change(r.ctx(), event, func(m *persist.Meeting) error {
-		if who.ID == m.Creator || slices.ContainsFunc(m.Attendees, attendeeOf(who)) {
+	saved, err := srv.env.Schedule().ChangeAttendees(r.ctx(), srv.actor(r), event, func(m *persist.Meeting) error {
+		if who.ID == m.Creator || slices.ContainsFunc(m.Attendees, schedule.PersonOf(who).Is) {
 			return errInvited
 		}
-		m.Attendees = append(slices.Clone(m.Attendees), added)
-		m.Sequence++
+		m.Attendees = append(m.Attendees, added)
 		return nil
 	})
 	if errors.Is(err, errInvited) {
@@ -157,9 +136,8 @@ func (srv *server) addInvitee(r *request, event persist.MeetingID, who persist.A
 	if err != nil {
 		return reply{}, err
 	}
-	if err := srv.sendNotice(r, mail.Notice{Kind: mail.Invitation, Meeting: m, To: []persist.Attendee{added}}); err != nil && who.ID.IsZero() {
-		_, _, undo := srv.removeInvitee(context.WithoutCancel(r.ctx()), event, who)
-		return reply{}, errors.Join(err, undo)
+	if err := saved.MailError; err != nil && !errors.Is(err, mail.ErrNoServer) && who.ID.IsZero() {
+		return reply{}, errors.Join(err, srv.removeSilently(r.ctx(), event, who))
 	}
 	return reply{status: http.StatusCreated}, nil
 }
@@ -208,7 +186,7 @@ func (srv *server) uninvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	return noContent(), srv.withdrawInvitation(r, e.ID, who)
+	return noContent(), srv.env.Schedule().RemoveAttendees(r.ctx(), srv.actor(r), e.ID, schedule.PersonOf(who).Is)
 }
 
 // uninviteByMail handles DELETE events/{id}/invites/email.
@@ -230,39 +208,7 @@ func (srv *server) uninviteByMail(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	return noContent(), srv.withdrawInvitation(r, e.ID, who)
-}
-
-// withdrawInvitation removes an invitee and notifies them. The revocation ends their sessions within seconds, but they
-// lose the moderator role immediately.
-func (srv *server) withdrawInvitation(r *request, event persist.MeetingID, who persist.Account) error {
-	m, removed, err := srv.removeInvitee(r.ctx(), event, who)
-	if len(removed) == 0 {
-		return err
-	}
-	if slices.ContainsFunc(removed, func(a persist.Attendee) bool { return a.Role == bridge.Moderator }) {
-		err = errors.Join(err, srv.setRunningRole(r.ctx(), m.Room, who, bridge.Speaker))
-	}
-	srv.notify(r, mail.Notice{Kind: mail.Removal, Meeting: m, To: removed})
-	return err
-}
-
-// removeInvitee removes a user from the attendees of an event, and revokes their credentials.
-func (srv *server) removeInvitee(ctx context.Context, event persist.MeetingID, who persist.Account) (m persist.Meeting, removed []persist.Attendee, err error) {
-	isUser := attendeeOf(who)
-	m, err = srv.env.Store.Meetings().Change(ctx, event, func(m *persist.Meeting) error {
-		removed = slices.DeleteFunc(slices.Clone(m.Attendees), func(a persist.Attendee) bool { return !isUser(a) })
-		if len(removed) == 0 {
-			return errNotInvited()
-		}
-		m.Attendees = slices.DeleteFunc(slices.Clone(m.Attendees), isUser)
-		m.Sequence++
-		return nil
-	})
-	if err != nil {
-		return m, nil, err
-	}
-	return m, removed, srv.env.Schedule().Links.Withdraw(ctx, m, removed)
+	return noContent(), srv.env.Schedule().RemoveAttendees(r.ctx(), srv.actor(r), e.ID, schedule.PersonOf(who).Is)
 }
 
 // changeInvitee handles PATCH events/{id}/invites/{user}.
@@ -280,25 +226,18 @@ func (srv *server) changeInvitee(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	err = srv.changeAttendee(r.ctx(), e.ID, who, func(a *persist.Attendee) { a.Role = q.Role.stored() })
-	if err != nil {
-		return reply{}, err
-	}
-	role := bridge.Speaker
-	if q.Role == moderatorInvitee {
-		role = bridge.Moderator
-	}
-	return noContent(), srv.setRunningRole(r.ctx(), e.Room, who, role)
+	return noContent(), srv.changeAttendee(r, e.ID, who, func(a *persist.Attendee) { a.Role = q.Role.stored() })
 }
 
 // changeAttendee changes the attendees of an event that stand for a user.
-func (srv *server) changeAttendee(ctx context.Context, event persist.MeetingID, who persist.Account, change func(*persist.Attendee)) error {
-	isUser := attendeeOf(who)
-	_, err := srv.env.Store.Meetings().Change(ctx, event, func(m *persist.Meeting) error {
+func (srv *server) changeAttendee(r *request, event persist.MeetingID, who persist.Account, change func(*persist.Attendee)) error {
+	isUser := schedule.PersonOf(who).Is
+	actor := srv.actor(r)
+	actor.Authorized = who.ID == r.me.ID // an invitee responds
+	_, err := srv.env.Schedule().ChangeAttendees(r.ctx(), actor, event, func(m *persist.Meeting) error {
 		if !slices.ContainsFunc(m.Attendees, isUser) {
 			return errNotInvited()
 		}
-		m.Attendees = slices.Clone(m.Attendees)
 		for i, a := range m.Attendees {
 			if isUser(a) {
 				m.Attendees[i].Invitation = a.InvitationTo(*m) // a substitute would change when the account is linked
@@ -308,21 +247,6 @@ func (srv *server) changeAttendee(ctx context.Context, event persist.MeetingID, 
 		return nil
 	})
 	return err
-}
-
-// setRunningRole grants or revokes the moderator role of a user who is in the meeting. The room's creator keeps it.
-func (srv *server) setRunningRole(ctx context.Context, room persist.StoredRoom, who persist.Account, role bridge.Role) error {
-	if who.User == "" || who.ID == room.Creator {
-		return nil
-	}
-	return ignoreNotRunning(bridge.AsService(ctx, srv.env.Host, room.Spec.ID, Name, func(s *bridge.Session) (err error) {
-		for _, p := range slices.Concat(s.At.Participants, s.At.Elsewhere) {
-			if p.User == who.User && p.Kind != bridge.Phone && (p.Role == bridge.Moderator) != (role == bridge.Moderator) {
-				err = errors.Join(err, ignoreNotRunning(s.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
-			}
-		}
-		return err
-	}))
 }
 
 func (srv *server) acceptEvent(r *request) (reply, error) {
@@ -340,7 +264,7 @@ func (srv *server) answerInvitation(r *request, answer persist.Answer) (reply, e
 	if err != nil {
 		return reply{}, err
 	}
-	return noContent(), srv.changeAttendee(r.ctx(), e.ID, r.me, func(a *persist.Attendee) {
+	return noContent(), srv.changeAttendee(r, e.ID, r.me, func(a *persist.Attendee) {
 		a.Account, a.Contact, a.Answer = r.me.ID, persist.Contact{}, answer
 	})
 }

@@ -1,7 +1,6 @@
 package k3k
 
 import (
-	"context"
 	"time"
 
 	"dragoman/bridge"
@@ -50,28 +49,12 @@ func (srv *server) createInvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if err := srv.checkInviteLimit(r.ctx(), room.Spec.ID); err != nil {
-		return reply{}, err
-	}
-	now := time.Now()
-	i := persist.Invite{
-		Code: persist.NewInviteCode(), Room: room.Spec.ID, Creator: r.me.ID, Created: now,
-		UpdatedBy: r.me.ID, Updated: now, Expires: q.at(), Active: true,
-	}
-	if err := srv.env.Store.Invites().Create(r.ctx(), i); err != nil {
+	i, err := srv.env.Schedule().CreateInvite(r.ctx(), srv.actor(r), room.Spec.ID, q.at())
+	if err != nil {
 		return reply{}, err
 	}
 	doc, err := srv.inviteDoc(r, i)
 	return reply{body: doc}, err
-}
-
-// checkInviteLimit returns TooMany if the room has reached Limits.Invites.
-func (srv *server) checkInviteLimit(ctx context.Context, room bridge.RoomID) error {
-	_, n, err := srv.env.Store.Invites().List(ctx, room, 0, 1)
-	if err == nil && n >= srv.cfg.Limits.Invites {
-		err = bridge.Errorf(bridge.TooMany, "invite limit reached: the room has %d invites; use one of them (dialects.k3k.limits.invites)", n)
-	}
-	return err
 }
 
 func (srv *server) listInvites(r *request) (reply, error) {
@@ -137,12 +120,7 @@ func (srv *server) changeInvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	active := srv.env.Schedule().Links.IsActive(r.ctx(), i)
-	i, err = srv.env.Store.Invites().Change(r.ctx(), i.Code, func(i *persist.Invite) error {
-		i.Active = i.Active && active // a later Updated would otherwise renew the grant of a mailed link
-		i.Expires, i.Updated, i.UpdatedBy = q.at(), time.Now(), r.me.ID
-		return nil
-	})
+	i, err = srv.env.Schedule().SetExpiry(r.ctx(), srv.actor(r), i, q.at())
 	if err != nil {
 		return reply{}, err
 	}

@@ -12,7 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/pins"
+	"dragoman/bridge/schedule"
 	"dragoman/dialects"
 )
 
@@ -157,11 +157,9 @@ func (srv *server) loadRoom(r *request, guest bool) (persist.StoredRoom, error) 
 	if at.stored == nil {
 		return persist.StoredRoom{}, errDenied // a room that is not stored has no owner
 	}
-	if at.stored.Creator == r.me.ID {
-		return *at.stored, nil
-	}
-	role, _, err := srv.roleIn(r.ctx(), r.me, *at.stored)
-	if err == nil && (role == bridge.NoRole || !guest) {
+	access, err := srv.findAccess(r.ctx(), r.me, at.id)
+	allowed := access.Owner || guest && access.Role != bridge.NoRole
+	if err == nil && !allowed {
 		err = errDenied
 	}
 	return *at.stored, err
@@ -281,29 +279,12 @@ func (srv *server) createRoom(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if err := srv.checkRoomLimit(r); err != nil {
-		return reply{}, err
-	}
 	room := srv.newRoom(r.me.ID, "", q.password(), q.waits())
-	if err := srv.env.Store.Rooms().Create(r.ctx(), room); err != nil {
+	if err := srv.env.Schedule().CreateRoom(r.ctx(), srv.actor(r), room, q.EnableSIP); err != nil {
 		return reply{}, err
-	}
-	if q.EnableSIP {
-		if _, _, err := srv.env.Schedule().PINs.Put(r.ctx(), pins.Change{Room: room.Spec.ID, Issuer: r.me.ID}); err != nil {
-			return reply{}, err
-		}
 	}
 	doc, err := srv.roomDoc(r, room)
 	return reply{body: doc}, err
-}
-
-// checkRoomLimit returns TooMany if the user has reached Limits.Rooms.
-func (srv *server) checkRoomLimit(r *request) error {
-	_, n, err := srv.env.Store.Rooms().List(r.ctx(), r.me.ID, 0, 1)
-	if err == nil && n >= srv.cfg.Limits.Rooms {
-		err = bridge.Errorf(bridge.TooMany, "room limit reached: you have %d rooms and events; delete some (dialects.k3k.limits.rooms)", n)
-	}
-	return err
 }
 
 func (srv *server) getRoom(r *request) (reply, error) {
@@ -327,27 +308,15 @@ func (srv *server) changeRoom(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	room, err = srv.env.Store.Rooms().Change(r.ctx(), room.Spec.ID, func(room *persist.StoredRoom) error {
+	room, err = srv.env.Schedule().ChangeRoom(r.ctx(), srv.actor(r), room.Spec.ID, func(room *persist.StoredRoom) error {
 		q.apply(room)
 		return nil
 	})
-	if err == nil {
-		err = srv.updateRunningRoom(r, room, q)
-	}
 	if err != nil {
 		return reply{}, err
 	}
 	doc, err := srv.roomDoc(r, room)
 	return reply{body: doc}, err
-}
-
-// updateRunningRoom applies a new password to a running room. The stored waiting room setting applies only when a
-// room starts (PROTOCOL.md 10).
-func (srv *server) updateRunningRoom(r *request, room persist.StoredRoom, f roomFields) error {
-	if !f.Password.set {
-		return nil
-	}
-	return ignoreNotRunning(srv.runAsModerator(r.ctx(), room.Spec.ID, bridge.SetSecrets{Secrets: room.Spec.Secrets}))
 }
 
 // ignoreNotRunning returns nil if err means that the room is not running, and err otherwise.
@@ -360,16 +329,8 @@ func ignoreNotRunning(err error) error {
 
 func (srv *server) deleteRoom(r *request) (reply, error) {
 	room, err := srv.loadRoom(r, false)
-	if err != nil {
-		return reply{}, err
-	}
-	event, err := srv.env.Store.Meetings().OfRoom(r.ctx(), room.Spec.ID, r.me.ID)
-	if err == nil || bridge.CodeOf(err) == bridge.NotFound {
-		err = srv.env.Store.Rooms().Delete(r.ctx(), room.Spec.ID)
-	}
-	if err == nil {
-		err = ignoreNotRunning(srv.runAsModerator(r.ctx(), room.Spec.ID, bridge.CloseRoom{Reason: bridge.ByEnd}))
-		srv.notifyOfDeletion(r, event.Meeting)
+	if err == nil || errors.Is(err, schedule.ErrCancelled) {
+		err = srv.env.Schedule().DeleteRoom(r.ctx(), srv.actor(r), room.Spec.ID)
 	}
 	return noContent(), err
 }

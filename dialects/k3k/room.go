@@ -3,7 +3,6 @@ package k3k
 import (
 	"context"
 	"crypto/rand"
-	"crypto/sha1" // version 5 UUIDs require SHA-1 (RFC 9562)
 	"math"
 	"net/http"
 	"slices"
@@ -27,21 +26,12 @@ func RoomUUID(room bridge.RoomID) string {
 	if id.UnmarshalText([]byte(room)) == nil {
 		return id.String()
 	}
-	return uuidV5(roomURL + string(room)).String()
+	return persist.MeetingIDOfURL(roomURL + string(room)).String()
 }
 
 // InviteUUID returns the invite code of a named room.
-func InviteUUID(room bridge.RoomID) string { return uuidV5(inviteURL + string(room)).String() }
-
-// uuidV5 returns the version 5 UUID of a URL.
-func uuidV5(url string) (id persist.MeetingID) {
-	space := [16]byte{0x6b, 0xa7, 0xb8, 0x11, 0x9d, 0xad, 0x11, 0xd1, 0x80, 0xb4, 0x00, 0xc0, 0x4f, 0xd4, 0x30, 0xc8}
-	sum := sha1.Sum(append(space[:], url...))
-	sum[6] = sum[6]&0x0f | 0x50
-	sum[8] = sum[8]&0x3f | 0x80
-	p, _ := bridge.ParticipantIDFrom(sum[:16])
-	_ = id.UnmarshalText([]byte(p.String())) // cannot fail: the text is a UUID
-	return id
+func InviteUUID(room bridge.RoomID) string {
+	return persist.MeetingIDOfURL(inviteURL + string(room)).String()
 }
 
 // roomRef is the room that a request refers to.
@@ -217,15 +207,15 @@ func (srv *server) start(r *request) (reply, error) {
 	}
 	c := ticketClaims{Room: at.id, User: r.me.User, Issued: r.at, Avatar: srv.avatar(r.me.Mail), Groups: r.me.Groups, ByName: at.stored == nil}
 	if at.stored != nil {
-		role, grant, err := srv.roleIn(r.ctx(), r.me, *at.stored)
+		access, err := srv.findAccess(r.ctx(), r.me, at.id)
 		if err != nil {
 			return reply{}, err
 		}
-		if role == bridge.NoRole {
+		if access.Role == bridge.NoRole {
 			return reply{}, errDenied
 		}
-		c.Owner, c.Grant = at.stored.Creator == r.me.ID, grant
-		c.Secret = string(at.stored.Spec.Secrets[role])
+		c.Owner, c.Grant = access.Owner, access.Grant
+		c.Secret = string(at.stored.Spec.Secrets[access.Role])
 	}
 	t, err := srv.admitTicket(r, c, q)
 	return reply{body: t}, err

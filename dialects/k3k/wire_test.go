@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 	"unicode/utf8"
 
 	"dragoman/bridge"
@@ -124,7 +123,7 @@ func FuzzREST(f *testing.F) {
 		var e eventFields
 		if json.Unmarshal(data, &e) == nil && e.check() == nil {
 			m := persist.Meeting{Timeless: true}
-			if e.apply(&m, time.Now(), persist.AccountID{}) == nil && m.Timeless != (m.Starts.At.IsZero() && m.Starts.Zone == "") && !m.Starts.At.IsZero() {
+			if e.applyChecked(&m) == nil && m.Timeless != (m.Starts.At.IsZero() && m.Starts.Zone == "") && !m.Starts.At.IsZero() {
 				t.Errorf("%s yields an inconsistent meeting: %+v", data, m)
 			}
 		}
@@ -208,7 +207,7 @@ func TestTokens(t *testing.T) {
 
 // The derived UUIDs must not change: the lobby and the command line print them, and clients store them.
 func TestNames(t *testing.T) {
-	if got := RoomUUID("demo"); got != uuidV5("dragoman:room/demo").String() || got[14] != '5' {
+	if got := RoomUUID("demo"); got != persist.MeetingIDOfURL("dragoman:room/demo").String() || got[14] != '5' {
 		t.Errorf("RoomUUID(demo) = %s, want the version 5 UUID of its URL", got)
 	}
 	if id := "1FE81F50-C619-4106-86A2-2C3D0C96CEE1"; RoomUUID(bridge.RoomID(id)) != strings.ToLower(id) {
@@ -219,7 +218,7 @@ func TestNames(t *testing.T) {
 	}
 	// RFC 9562, A.4 has www.example.com in the DNS namespace. This is its counterpart in the URL namespace, as
 	// other implementations compute it.
-	if got := uuidV5("http://www.example.com/").String(); got != "fcde3c85-2270-590f-9e7c-ee003d65e0e2" {
+	if got := persist.MeetingIDOfURL("http://www.example.com/").String(); got != "fcde3c85-2270-590f-9e7c-ee003d65e0e2" {
 		t.Errorf("wrong version 5 UUID: %s", got)
 	}
 }

@@ -29,6 +29,9 @@ func mailText(n Notice, organizer persist.Contact, link, dialIn string) string {
 	if !m.Series.IsZero() {
 		add("\nThis applies only to the meeting of the series that was planned for %s.", formatMoment(persist.Moment{At: m.Occurrence, Zone: m.Starts.Zone}))
 	}
+	if n.Reason != "" {
+		add("\n%s", n.Reason)
+	}
 	if m.About != "" && n.invites() {
 		add("\n%s", m.About)
 	}
@@ -110,10 +113,9 @@ func addInstances(r series.Recurring, e *ical.Event, organizer persist.Contact) 
 	e.Recurrence = r.Schedule.Properties(cancelled)
 }
 
-// UID returns the UID of a meeting's calendar entry, which depends on where the meeting was scheduled. Only asn gives a
-// meeting and its room the same ID.
+// UID returns the UID of a meeting's calendar entry, which depends on where the meeting was scheduled.
 func UID(m persist.Meeting, domain string) string {
-	if domain != "" && m.ID.String() == string(m.Room.Spec.ID) {
+	if domain != "" && IsConference(m) {
 		return m.ID.String() + "@" + domain
 	}
 	return m.ID.String()

@@ -9,6 +9,7 @@ import (
 	"net/mail"
 	"net/netip"
 	"net/url"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -18,9 +19,6 @@ import (
 	"dragoman/bridge/schedule/pins"
 	"dragoman/bridge/schedule/series"
 )
-
-// mailTimeout is how long a response waits for the mail server. Slower deliveries continue afterwards.
-const mailTimeout = 3 * time.Second
 
 // Kind is the occasion of a mail, and the prefix of its subject.
 type Kind string
@@ -38,6 +36,7 @@ type Notice struct {
 	Kind    Kind
 	Meeting persist.Meeting
 	To      []persist.Attendee
+	Reason  string // of a cancellation; may be empty
 	// dropped is the previous version of an event that has become time-independent. Its calendar entry is cancelled.
 	dropped *persist.Meeting
 }
@@ -66,30 +65,25 @@ func OfChange(was, m persist.Meeting) Notice {
 	return n
 }
 
-// SplitAttendees returns the attendees of a list whose invitation is not in another list, and those whose invitation is.
-func SplitAttendees(m persist.Meeting, list, other []persist.Attendee) (only, both []persist.Attendee) {
-	known := map[bridge.GrantID]bool{}
-	for _, a := range other {
-		known[a.InvitationTo(m).ID] = true
-	}
-	for _, a := range list {
-		if known[a.InvitationTo(m).ID] {
-			both = append(both, a)
-		} else {
-			only = append(only, a)
-		}
-	}
-	return only, both
-}
-
-// A Sender sends mail on behalf of a user.
-type Sender struct {
-	Env         mailed.Env
-	Organizer   persist.Contact
-	Account     persist.AccountID // whose budget the mails count against
-	Remote      netip.Addr
+// Links holds the addresses to which the mails of an API lead.
+type Links struct {
 	Page        *url.URL // the lobby; nil: unknown
 	FrontendURL string   // OpenTalk's web frontend, which replaces Page; may be empty
+	// ByID returns a link without a credential, which replaces the personal links to a room that admits guests by its ID.
+	// It may be nil.
+	ByID func(bridge.RoomID) string
+}
+
+// IsConference reports whether asn has scheduled a meeting: only asn gives a meeting and its room the same ID. The
+// calendar entries of such a meeting list all attendees.
+func IsConference(m persist.Meeting) bool { return m.ID.String() == string(m.Room.Spec.ID) }
+
+// A Sender builds mail on behalf of a user.
+type Sender struct {
+	Links
+	Env     mailed.Env
+	Account persist.AccountID // whose budget the mails count against
+	Remote  netip.Addr
 	// CheckInviteLimit returns TooMany if a room cannot have another invite.
 	CheckInviteLimit func(context.Context, bridge.RoomID) error
 }
@@ -102,68 +96,122 @@ func (s Sender) CheckBudget() error {
 	return nil
 }
 
-// Send sends one mail to each recipient that has a trusted address. It logs and returns the first error.
-func (s Sender) Send(ctx context.Context, n Notice) error {
-	if len(n.To) == 0 {
-		return nil
+// Build returns the mails of the notices about a meeting, one for each recipient that has a trusted address.
+func (s Sender) Build(ctx context.Context, m persist.Meeting, notices []Notice) Outbox {
+	out := Outbox{env: s.Env, meeting: m.ID}
+	needsInvites := m.Room.Spec.Invited && s.Page != nil && slices.ContainsFunc(notices, Notice.NeedsBudget)
+	if s.ByID != nil && needsInvites && s.CheckBudget() == nil { // only the budget bounds the invites of this API
+		s.ByID = nil
 	}
-	if s.Env.Mail == nil {
-		if n.Kind == Invitation {
-			s.Env.Log.Warn("invitation mail not sent: no mail server is configured; set mail.server", "event", n.Meeting.ID)
-		}
-		return nil
-	}
-	// The change is stored, so its mails are queued even if the client disconnects.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
-	defer cancel()
-	mails, err := s.Build(ctx, n)
-	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, mailTimeout)
-		defer cancel()
-		err = cmp.Or(s.Env.Mail.Post(ctx, mails)...)
-	}
-	if err != nil {
-		// The cause may quote an address.
-		s.Env.Log.Warn("could not send mail about an event", "event", n.Meeting.ID, "reason", bridge.MessageOf(err))
-	}
-	return err
-}
-
-// Build returns the mails of a notice. Each names only the organizer and its recipient, who may be a guest
-// without access to the list of invitees.
-func (s Sender) Build(ctx context.Context, n Notice) (mails []persist.Mail, err error) {
-	organizer := s.Organizer
-	entry, err := s.calendarEntry(ctx, n, organizer)
-	if err != nil {
-		return nil, err
-	}
-	for _, a := range n.To {
-		to, err := s.recipientOf(ctx, a)
-		if err != nil {
-			return nil, err
-		}
-		if !IsAddress(to.Mail) {
+	for _, n := range notices {
+		if len(n.To) == 0 {
 			continue
 		}
-		link, err := s.joinLink(ctx, n, a, to.Mail)
-		if err != nil {
-			return nil, err
+		d, failed := s.newDraft(ctx, n)
+		for _, a := range n.To {
+			to, err := s.recipientOf(ctx, a)
+			if err == nil && !IsAddress(to.Mail) {
+				continue
+			}
+			if err := cmp.Or(failed, err); err != nil {
+				out.addFailure(to.Mail, err)
+			} else if mail, err := s.buildMail(ctx, &d, a, to); err != nil {
+				out.addFailure(to.Mail, err)
+			} else {
+				out.Mails = append(out.Mails, mail)
+			}
 		}
-		dialIn, err := s.dialInText(ctx, n, a)
-		if err != nil {
-			return nil, err
-		}
-		mail := persist.Mail{
-			To: to, ReplyTo: organizer, Subject: string(n.Kind) + ": " + n.Meeting.Title, Text: mailText(n, organizer, link, dialIn),
-			Sender: s.Account, Remote: s.Remote, Cancels: !n.invites(),
-		}
-		if entry != nil {
-			who := ical.Person{Name: to.Name, Mail: to.Mail, Chair: a.Role == bridge.Moderator}
-			mail.Calendar, mail.Method = addressEntry(*entry, who, link, dialIn).String(), entry.Method
-		}
-		mails = append(mails, mail)
 	}
-	return mails, nil
+	return out
+}
+
+// draft holds the parts that all mails of a notice share.
+type draft struct {
+	Notice
+	organizer persist.Contact
+	entry     *ical.Event // nil: none
+	// listed is empty unless the meeting lists all attendees. Otherwise a mail names only the organizer and its recipient.
+	listed    []ical.Person
+	calendars map[string]string // with listed, by join link
+}
+
+func (s Sender) newDraft(ctx context.Context, n Notice) (d draft, err error) {
+	if s.Env.Mail == nil {
+		return d, ErrNoServer
+	}
+	d = draft{Notice: n, calendars: map[string]string{}}
+	if d.organizer, err = s.organizerOf(ctx, n.Meeting); err != nil {
+		return d, err
+	}
+	if d.entry, err = s.calendarEntry(ctx, n, d.organizer); err != nil || !IsConference(n.Meeting) {
+		return d, err
+	}
+	if s.ByID != nil && n.Meeting.Sequence > 0 { // asn has only these two subjects for a change
+		d.Kind = Cancellation
+		if n.invites() {
+			d.Kind = Update
+		}
+	}
+	if n.Kind == Removal {
+		return d, nil
+	}
+	for _, a := range n.Meeting.Attendees {
+		to, err := s.recipientOf(ctx, a)
+		if err != nil {
+			return d, err
+		}
+		if IsAddress(to.Mail) {
+			d.listed = append(d.listed, personOf(a, to))
+		}
+	}
+	return d, nil
+}
+
+func personOf(a persist.Attendee, c persist.Contact) ical.Person {
+	return ical.Person{Name: c.Name, Mail: c.Mail, Chair: a.Role == bridge.Moderator}
+}
+
+// organizerOf returns the organizer of all mails about a meeting. k3k stores only the creator.
+func (s Sender) organizerOf(ctx context.Context, m persist.Meeting) (persist.Contact, error) {
+	if IsAddress(m.Organizer.Mail) {
+		return m.Organizer, nil
+	}
+	creator, err := s.recipientOf(ctx, persist.Attendee{Account: m.Creator})
+	if creator.Mail == "" {
+		creator.Name = cmp.Or(m.Organizer.Name, creator.Name)
+	}
+	return creator, err
+}
+
+func (s Sender) buildMail(ctx context.Context, d *draft, a persist.Attendee, to persist.Contact) (persist.Mail, error) {
+	n := d.Notice
+	link, err := s.joinLink(ctx, n, a, to.Mail)
+	if err != nil {
+		return persist.Mail{}, err
+	}
+	dialIn, err := s.dialInText(ctx, n, a)
+	mail := persist.Mail{
+		To: to, ReplyTo: d.organizer, Subject: string(n.Kind) + ": " + n.Meeting.Title, Text: mailText(n, d.organizer, link, dialIn),
+		Sender: s.Account, Remote: s.Remote, Cancels: !n.invites(),
+	}
+	if d.entry != nil {
+		mail.Calendar, mail.Method = d.formatCalendar(personOf(a, to), link, dialIn), d.entry.Method
+	}
+	return mail, err
+}
+
+// formatCalendar returns a recipient's calendar object. One that lists all attendees is large, so it omits the personal
+// PIN, and the mails share it.
+func (d *draft) formatCalendar(to ical.Person, link, dialIn string) string {
+	if len(d.listed) == 0 {
+		return addressEntry(*d.entry, to, link, dialIn).String()
+	}
+	if d.calendars[link] == "" {
+		e := addressEntry(*d.entry, to, link, "")
+		e.Attendees = d.listed
+		d.calendars[link] = e.String()
+	}
+	return d.calendars[link]
 }
 
 // maxMailAddress is the maximum length of a mail address, in bytes (RFC 5321, 4.5.3.1.3).
@@ -203,6 +251,8 @@ func (s Sender) joinLink(ctx context.Context, n Notice, a persist.Attendee, addr
 		base = frontend
 	}
 	switch {
+	case s.ByID != nil && n.invites():
+		return s.ByID(n.Meeting.Room.Spec.ID), nil
 	case base == nil || !n.invites():
 		return "", nil
 	case s.FrontendURL != "" && !a.Account.IsZero():

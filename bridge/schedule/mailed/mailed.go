@@ -50,7 +50,7 @@ func (l Links) Withdraw(ctx context.Context, m persist.Meeting, before []persist
 // address of an attendee.
 func (l Links) revokeStale(ctx context.Context, room bridge.RoomID, creators map[persist.AccountID]bool) error {
 	// An attendee is stored before its invite, so reading in this order never revokes a concurrent invitation.
-	stale, err := activeCodes(ctx, l.env.Store.Invites(), room, creators)
+	stale, err := l.activeCodes(ctx, room, creators)
 	if err != nil || len(stale) == 0 {
 		return err
 	}
@@ -92,7 +92,7 @@ func (l Links) RevokeInvite(ctx context.Context, code persist.InviteCode, by per
 
 // RevokeAll revokes all invites of a room.
 func (l Links) RevokeAll(ctx context.Context, room bridge.RoomID, by persist.AccountID) error {
-	all, err := ListActive(ctx, l.env.Store.Invites(), room)
+	all, err := l.ListActive(ctx, room)
 	for _, i := range all {
 		err = errors.Join(err, l.RevokeInvite(ctx, i.Code, by))
 	}
@@ -139,9 +139,9 @@ func AccountOf(ctx context.Context, accounts persist.Accounts, a persist.Attende
 }
 
 // activeCodes returns the codes of a room's active invites that are personal or have one of the creators.
-func activeCodes(ctx context.Context, invites persist.Invites, room bridge.RoomID, creators map[persist.AccountID]bool) (map[persist.InviteCode]bool, error) {
+func (l Links) activeCodes(ctx context.Context, room bridge.RoomID, creators map[persist.AccountID]bool) (map[persist.InviteCode]bool, error) {
 	codes := map[persist.InviteCode]bool{}
-	all, err := ListActive(ctx, invites, room)
+	all, err := l.ListActive(ctx, room)
 	for _, i := range all {
 		if i.Code.Derived() || creators[i.Creator] {
 			codes[i.Code] = true
@@ -151,9 +151,9 @@ func activeCodes(ctx context.Context, invites persist.Invites, room bridge.RoomI
 }
 
 // ListActive returns the invites of a room that have not been deactivated, oldest first.
-func ListActive(ctx context.Context, invites persist.Invites, room bridge.RoomID) (active []persist.Invite, _ error) {
+func (l Links) ListActive(ctx context.Context, room bridge.RoomID) (active []persist.Invite, _ error) {
 	for offset := 0; ; {
-		page, all, err := invites.List(ctx, room, offset, 100)
+		page, all, err := l.env.Store.Invites().List(ctx, room, offset, 100)
 		for _, i := range page {
 			if i.Active {
 				active = append(active, i)

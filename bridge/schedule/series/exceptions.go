@@ -2,6 +2,7 @@ package series
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -84,4 +85,53 @@ func SameSchedule(a, b persist.Meeting) bool {
 	same := func(a, b persist.Moment) bool { return a.At.Equal(b.At) && a.Zone == b.Zone }
 	return a.Timeless == b.Timeless && a.AllDay == b.AllDay && same(a.Starts, b.Starts) && same(a.Ends, b.Ends) &&
 		slices.Equal(a.Recurrence, b.Recurrence)
+}
+
+// InstanceIDFormat is the time format of an instance's ID.
+const InstanceIDFormat = utcFormat
+
+// InstanceID returns the ID of the instance with the given original start.
+func InstanceID(start time.Time) string { return start.UTC().Format(InstanceIDFormat) }
+
+// NewException returns an empty exception for an instance.
+func (r Recurring) NewException(start time.Time) persist.Meeting {
+	return persist.Meeting{
+		ID:   persist.MeetingIDOfURL("dragoman:instance/" + r.ID.String() + "_" + InstanceID(start)),
+		Room: r.Room, Series: r.ID, Occurrence: start.UTC(), Created: time.Now(),
+	}
+}
+
+// A Change changes one instance. Nil fields stay as they are, and so do the times if Starts is zero.
+type Change struct {
+	Title, About *string
+	Cancelled    *bool
+	Starts, Ends persist.Moment
+	AllDay       bool
+}
+
+// Apply changes the exception x.
+func (r Recurring) Apply(x *persist.Meeting, c Change, by persist.AccountID) {
+	m := r.InstanceWith(x.Occurrence, *x)
+	x.AllDay, x.Starts, x.Ends = m.AllDay, m.Starts, m.Ends
+	x.Updated, x.UpdatedBy = time.Now(), by
+	x.Attrs = maps.Collect(maps.All(x.Attrs))
+	if !c.Starts.At.IsZero() {
+		x.AllDay, x.Starts, x.Ends = c.AllDay, c.Starts, c.Ends
+		x.Attrs[AttrOwnTimes] = "true"
+	}
+	if c.Title != nil {
+		x.Title, x.Attrs[AttrOwnTitle] = *c.Title, "true"
+	}
+	if c.About != nil {
+		x.About, x.Attrs[AttrOwnDescription] = *c.About, "true"
+	}
+	if c.Cancelled != nil {
+		x.Cancelled = *c.Cancelled
+	}
+}
+
+// IsBeyond reports whether no instance with this or a later original start can start before to.
+func (r Recurring) IsBeyond(start, to time.Time) bool {
+	n := len(r.Exceptions)
+	return !to.IsZero() && !start.Before(to) && (n == 0 || start.After(r.Exceptions[n-1].Occurrence))
 }

@@ -1,12 +1,12 @@
 package home
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/mailed"
 	"dragoman/dialects"
 )
 
@@ -15,27 +15,10 @@ func errNotFound(what string) error {
 	return bridge.Errorf(bridge.NotFound, "there is no such %s", what)
 }
 
-// owns reports whether the user has created a meeting's room or, as asn defines it, is its organizer.
-func (u *session) owns(m persist.Meeting) bool {
-	return m.Room.Creator == u.account() || u.hasMail(m.Organizer.Mail)
-}
-
-// findRoom returns a stored room inside its meeting. If it has no meeting, only Room is set.
-func (s *Server) findRoom(ctx context.Context, id bridge.RoomID) (persist.Meeting, error) {
-	e, err := s.env.Store.Meetings().OfRoom(ctx, id, persist.AccountID{})
-	if bridge.CodeOf(err) == bridge.NotFound {
-		e.Room, err = s.env.Store.Rooms().Get(ctx, id)
-	}
-	if e.Cancelled {
-		err = errNotFound("room")
-	}
-	return e.Meeting, err
-}
-
-// loadOwnRoom is findRoom for the room in the request's path, which the user must own.
+// loadOwnRoom is schedule.Service.FindRoom for the room in the request's path, which the user must own.
 func (s *Server) loadOwnRoom(ctx context.Context, r *request) (persist.Meeting, error) {
-	m, err := s.findRoom(ctx, bridge.RoomID(r.PathValue("room")))
-	if err == nil && !r.user.owns(m) {
+	m, err := s.schedule.FindRoom(ctx, bridge.RoomID(r.PathValue("room")))
+	if m.Cancelled || err == nil && !r.user.person().Owns(m) {
 		err = errNotFound("room")
 	}
 	return m, err
@@ -43,12 +26,8 @@ func (s *Server) loadOwnRoom(ctx context.Context, r *request) (persist.Meeting, 
 
 // loadOwnMeeting returns the meeting in the request's path, which the user must own.
 func (s *Server) loadOwnMeeting(ctx context.Context, r *request) (persist.Meeting, error) {
-	var id persist.MeetingID
-	if id.UnmarshalText([]byte(r.PathValue("meeting"))) != nil {
-		return persist.Meeting{}, errNotFound("meeting")
-	}
-	e, err := s.env.Store.Meetings().Get(ctx, id, persist.AccountID{})
-	if err == nil && (!r.user.owns(e.Meeting) || e.Cancelled || !e.Series.IsZero()) {
+	e, err := s.schedule.Find(ctx, r.PathValue("meeting"), persist.AccountID{})
+	if e.Cancelled || err == nil && !r.user.person().Owns(e.Meeting) {
 		err = errNotFound("meeting")
 	}
 	return e.Meeting, err
@@ -76,27 +55,20 @@ func (s *Server) Identify(r *http.Request, room bridge.RoomID) (_ bridge.UserID,
 
 // findGrant returns the grant of a room's owner or invitee, or NotFound.
 func (s *Server) findGrant(ctx context.Context, u session, room bridge.RoomID) (bridge.Grant, error) {
-	m, err := s.findRoom(ctx, room)
+	m, err := s.schedule.FindRoom(ctx, room)
 	if err != nil {
 		return bridge.Grant{}, err
 	}
-	g := u.Grant(room, bridge.Moderator)
+	access, err := s.schedule.AccessOf(ctx, u.person(), m)
+	if access.Role == bridge.NoRole {
+		return bridge.Grant{}, cmp.Or(err, errNotFound("room"))
+	}
+	g := u.Grant(room, access.Role)
+	g.ID, g.Invitee, g.Realm = cmp.Or(access.Grant.ID, g.ID), access.Grant.Invitee, m.Room.Realm()
 	if u.expired {
 		g.Expires = u.Issued // in the past by the clocks of all nodes
 	}
-	if g.Realm = m.Room.Realm(); u.owns(m) {
-		return g, nil
-	}
-	for _, a := range m.Attendees {
-		if (a.Account == u.account() || u.hasMail(a.Mail)) && s.env.Revocations.CheckGrant(ctx, a.Grant(m)) == nil {
-			g.ID, g.Role = a.InvitationTo(m).ID, max(a.Role, bridge.Speaker)
-			if u.hasMail(u.Mail) {
-				g.Invitee = mailed.Invitee(s.env.IDs, room, u.Mail)
-			}
-			return g, nil
-		}
-	}
-	return bridge.Grant{}, errNotFound("room")
+	return g, nil
 }
 
 // probeJoin joins briefly as a hidden participant, because only the room knows who attends. It returns WrongSecret if an

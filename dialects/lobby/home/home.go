@@ -15,7 +15,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
-	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
+	"dragoman/bridge/schedule/mail"
 	"dragoman/dialects"
 )
 
@@ -43,12 +44,9 @@ type Config struct {
 	Limiter         bridge.LoginLimiter // may be nil
 	Budget          *bridge.Quota       // of sign-ins, and of new rooms and links; may be nil
 	LoginLife       time.Duration
-	Recheck         gate.Rechecker // New sets its Confirm
-	Limits          Limits
-	// ListRooms returns a page of an account's rooms that have no meeting.
-	ListRooms func(ctx context.Context, creator persist.AccountID, offset, limit int) ([]persist.StoredRoom, error)
-	// PruneLinks deletes the invites of a room that can no longer be used.
-	PruneLinks func(context.Context, bridge.RoomID) error
+	Recheck         gate.Rechecker  // New sets its Confirm
+	Limits          schedule.Limits // requires ListUnscheduled; New sets Budget and Refused
+	Room            bridge.Settings // Max, MaxBitrate and Limit of new rooms
 	// MayErasePasswords reports whether no node needs the callback passwords that older versions have stored.
 	MayErasePasswords func() bool
 }
@@ -63,9 +61,10 @@ type Counts struct {
 type Server struct {
 	Counts Counts
 
-	cfg     Config
-	env     dialects.Env
-	origins http.CrossOriginProtection
+	cfg      Config
+	env      dialects.Env
+	schedule *schedule.Service
+	origins  http.CrossOriginProtection
 }
 
 //go:embed page
@@ -76,7 +75,8 @@ func New(cfg Config) *Server {
 	if file, ok := cfg.Passwords.(*gate.Users); ok {
 		cfg.Env.Revocations.SetSignInFile(file)
 	}
-	s := &Server{cfg: cfg, env: cfg.Env}
+	s := &Server{cfg: cfg, env: cfg.Env, schedule: cfg.Env.Schedule()}
+	s.cfg.Limits.Budget, s.cfg.Limits.Refused = cfg.Budget, &s.Counts.Limited
 	if cfg.OIDC != nil {
 		s.cfg.Recheck.Confirm = cfg.OIDC.Refresh
 	}
@@ -209,4 +209,12 @@ func (r *request) offset() int {
 // client returns the party against whose budget the request counts.
 func (r *request) client() bridge.Creator {
 	return bridge.Creator{User: r.user.User, Remote: dialects.Remote(r.Request)}
+}
+
+// actor returns the user of a request as the author of a change.
+func (s *Server) actor(r *request) schedule.Actor {
+	return schedule.Actor{
+		Person: r.user.person(), Client: r.client(), Options: schedule.Options{Limits: s.cfg.Limits},
+		Links: mail.Links{Page: s.env.Outside.MailedPage(r.Request)},
+	}
 }

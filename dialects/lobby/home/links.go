@@ -34,7 +34,7 @@ func (s *Server) loadLinks(ctx context.Context, r *request) (persist.Meeting, []
 	if err != nil {
 		return m, nil, err
 	}
-	invites, err := mailed.ListActive(ctx, s.env.Store.Invites(), m.Room.Spec.ID)
+	invites, err := s.schedule.Links.ListActive(ctx, m.Room.Spec.ID)
 	slices.Reverse(invites)
 	return m, invites, err
 }
@@ -58,7 +58,7 @@ func (s *Server) listLinks(ctx context.Context, r *request) (any, error) {
 	}
 	for _, i := range invites {
 		// A guest can stay and return after the expiry, so the link remains revocable for a day.
-		if i.Good(time.Now().Add(-day)) && s.env.Schedule().Links.IsActive(ctx, i) {
+		if i.Good(time.Now().Add(-day)) && s.schedule.Links.IsActive(ctx, i) {
 			link := s.describeLink(r, i)
 			link.MailedTo = recipients[i.Code]
 			doc.Items = append(doc.Items, link)
@@ -89,7 +89,7 @@ func (s *Server) ensureLink(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	for _, i := range invites {
-		if !i.Code.Derived() && i.Creator == r.user.account() && i.Good(time.Now().Add(day)) && s.env.Schedule().Links.IsActive(ctx, i) {
+		if !i.Code.Derived() && i.Creator == r.user.account() && i.Good(time.Now().Add(day)) && s.schedule.Links.IsActive(ctx, i) {
 			return s.describeLink(r, i), nil
 		}
 	}
@@ -97,17 +97,12 @@ func (s *Server) ensureLink(ctx context.Context, r *request) (any, error) {
 }
 
 func (s *Server) storeLink(ctx context.Context, r *request, room bridge.RoomID, life time.Duration) (any, error) {
-	if err := s.cfg.Budget.Take(r.client()); err != nil {
-		return nil, err
-	}
-	if err := s.checkLinkLimit(ctx, room); err != nil {
-		return nil, err
-	}
-	i := persist.Invite{Code: persist.NewInviteCode(), Room: room, Creator: r.user.account(), UpdatedBy: r.user.account(), Active: true}
+	var expires time.Time
 	if life > 0 {
-		i.Expires = time.Now().Add(life)
+		expires = time.Now().Add(life)
 	}
-	return s.describeLink(r, i), s.env.Store.Invites().Create(ctx, i)
+	i, err := s.schedule.CreateInvite(ctx, s.actor(r), room, expires)
+	return s.describeLink(r, i), err
 }
 
 func (s *Server) revokeLink(ctx context.Context, r *request) (any, error) {
@@ -119,5 +114,5 @@ func (s *Server) revokeLink(ctx context.Context, r *request) (any, error) {
 	if at < 0 {
 		return nil, errNotFound("link")
 	}
-	return nil, s.env.Schedule().Links.RevokeInvite(ctx, invites[at].Code, r.user.account())
+	return nil, s.schedule.Links.RevokeInvite(ctx, invites[at].Code, r.user.account())
 }

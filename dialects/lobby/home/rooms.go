@@ -9,7 +9,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule/pins"
 )
 
 // keptChat is the number of chat messages that a late joiner receives.
@@ -43,7 +42,7 @@ func (s *Server) describeRoom(ctx context.Context, room bridge.Spec) roomDoc {
 
 func (s *Server) listRooms(ctx context.Context, r *request) (any, error) {
 	var doc listDoc[roomDoc]
-	rooms, err := s.cfg.ListRooms(ctx, r.user.account(), r.offset(), pageSize+1)
+	rooms, err := s.cfg.Limits.ListUnscheduled(ctx, r.user.account(), r.offset(), pageSize+1)
 	if len(rooms) > pageSize {
 		rooms, doc.Next = rooms[:pageSize], strconv.Itoa(r.offset()+pageSize)
 	}
@@ -55,27 +54,15 @@ func (s *Server) listRooms(ctx context.Context, r *request) (any, error) {
 
 // newRoom returns a room that requires an invitation, without storing it. No user learns its moderator password: k3k and
 // asn present it for the owner.
-func (s *Server) newRoom(ctx context.Context, r *request) (persist.StoredRoom, error) {
-	if err := s.cfg.Budget.Take(r.client()); err != nil {
-		return persist.StoredRoom{}, err
-	}
-	owner := r.user.account()
-	return persist.StoredRoom{Creator: owner, Created: time.Now(), Spec: bridge.Spec{
+func (s *Server) newRoom(r *request) persist.StoredRoom {
+	return persist.StoredRoom{Creator: r.user.account(), Created: time.Now(), Spec: bridge.Spec{
 		ID: bridge.RoomID(bridge.NewUUID().String()), Invited: true,
 		Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: bridge.Secret(rand.Text())},
 		Settings: bridge.Settings{
 			Default: bridge.Speaker, Unlisted: true, Consent: bridge.ConsentAsk, KeepChat: keptChat,
-			Max: s.cfg.Limits.Members, MaxBitrate: s.cfg.Limits.Bitrate, Limit: s.cfg.Limits.Duration,
+			Max: s.cfg.Room.Max, MaxBitrate: s.cfg.Room.MaxBitrate, Limit: s.cfg.Room.Limit,
 		},
-	}}, s.checkRoomLimits(ctx, owner)
-}
-
-// addDialIn gives a new room an ID and a PIN, if the node has a telephone number.
-func (s *Server) addDialIn(ctx context.Context, room persist.StoredRoom) (err error) {
-	if s.env.Telephone != "" {
-		_, _, err = s.env.Schedule().PINs.Put(ctx, pins.Change{Room: room.Spec.ID, Issuer: room.Creator})
-	}
-	return err
+	}}
 }
 
 func (s *Server) createRoom(ctx context.Context, r *request) (any, error) {
@@ -83,17 +70,11 @@ func (s *Server) createRoom(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(&form); err != nil {
 		return nil, err
 	}
-	room, err := s.newRoom(ctx, r)
-	if err == nil {
-		err = form.applyTo(&room)
-	}
-	if err == nil {
-		err = s.env.Store.Rooms().Create(ctx, room)
-	}
-	if err != nil {
+	room := s.newRoom(r)
+	if err := form.applyTo(&room); err != nil {
 		return nil, err
 	}
-	return savedDoc{Room: room.Spec.ID}, s.addDialIn(ctx, room)
+	return savedDoc{Room: room.Spec.ID}, s.schedule.CreateRoom(ctx, s.actor(r), room, s.env.Telephone != "")
 }
 
 // loadUnscheduledRoom is loadOwnRoom for the changes that must go through a room's meeting, if it has one.
@@ -114,38 +95,14 @@ func (s *Server) changeRoom(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	room, err := s.env.Store.Rooms().Change(ctx, was.ID, form.applyTo)
-	if err != nil {
-		return nil, err
-	}
-	return savedDoc{Room: was.ID}, s.updateRunningRoom(ctx, was, room.Spec)
-}
-
-// updateRunningRoom leaves an unchanged waiting room alone, because a moderator may have switched it in the meeting.
-func (s *Server) updateRunningRoom(ctx context.Context, was, now bridge.Spec) error {
-	commands := []bridge.Command{bridge.Describe{Title: &now.Title}}
-	if was.WaitingRoom != now.WaitingRoom {
-		commands = append(commands, bridge.SetWaitingRoom{On: now.WaitingRoom})
-	}
-	return s.runCommands(ctx, now.ID, commands...)
+	_, err = s.schedule.ChangeRoom(ctx, s.actor(r), was.ID, form.applyTo)
+	return savedDoc{Room: was.ID}, err
 }
 
 func (s *Server) deleteRoom(ctx context.Context, r *request) (any, error) {
 	room, err := s.loadUnscheduledRoom(ctx, r)
 	if err == nil {
-		err = s.env.Store.Rooms().Delete(ctx, room.ID)
+		err = s.schedule.DeleteRoom(ctx, s.actor(r), room.ID)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return nil, s.runCommands(ctx, room.ID, bridge.CloseRoom{Reason: bridge.ByEnd})
-}
-
-// runCommands does nothing if the room is not running.
-func (s *Server) runCommands(ctx context.Context, room bridge.RoomID, commands ...bridge.Command) error {
-	err := bridge.RunCommands(ctx, s.env.Host, room, dialectName, commands...)
-	if code := bridge.CodeOf(err); code == bridge.NotFound || code == bridge.Closed {
-		return nil
-	}
-	return err
+	return nil, err
 }

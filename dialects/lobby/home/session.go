@@ -12,6 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
 	"dragoman/bridge/schedule/mail"
 )
 
@@ -30,8 +31,8 @@ type session struct {
 
 func (u *session) account() persist.AccountID { return persist.AccountOf(u.User) }
 
-func (u *session) hasMail(address string) bool {
-	return u.Mail != "" && strings.EqualFold(u.Mail, address)
+func (u *session) person() schedule.Person {
+	return schedule.Person{Account: u.account(), Mail: u.Mail}
 }
 
 // setProfile sets the name and the address. As in asn, a login name that is an address replaces a missing one.

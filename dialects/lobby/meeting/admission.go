@@ -141,9 +141,6 @@ func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, cr
 	if err != nil {
 		return nil, err
 	}
-	if !room.Realm.IsAdHoc() && h.server.isCancelled(ctx, req.Room) {
-		return nil, bridge.Errorf(bridge.Forbidden, "the meeting was cancelled")
-	}
 	if req.Grant.Role, err = policy.ByName(ctx, room, req.Secret != ""); err != nil {
 		return nil, err
 	}
@@ -157,14 +154,6 @@ func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, cr
 		}
 	}
 	return h.conn.Join(ctx, req)
-}
-
-// isCancelled reports whether a room belongs to a cancelled meeting. asn's invitations link to it by name.
-func (srv *Server) isCancelled(ctx context.Context, room bridge.RoomID) bool {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	m, err := srv.Env.Store.Meetings().OfRoom(ctx, room, persist.AccountID{})
-	return err == nil && m.Cancelled
 }
 
 // createRoom creates a room whose only moderator is the holder of the request's key.

@@ -1,0 +1,129 @@
+package schedule
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mail"
+	"dragoman/bridge/schedule/series"
+)
+
+// LoadSeries returns the series of a meeting, or NotFound if the meeting does not recur.
+func (s *Service) LoadSeries(ctx context.Context, m persist.Meeting) (series.Recurring, error) {
+	if len(m.Recurrence) == 0 {
+		return series.Recurring{}, bridge.Errorf(bridge.NotFound, "the meeting does not recur")
+	}
+	return series.Load(ctx, s.env.Store.Meetings(), m)
+}
+
+// Next returns the earliest instance of a series that ends after a time and is not cancelled, or else m.
+func (s *Service) Next(ctx context.Context, m persist.Meeting, after time.Time) (persist.Meeting, error) {
+	r, err := s.LoadSeries(ctx, m)
+	if err != nil {
+		return m, ignoreNotFound(err)
+	}
+	var earliest time.Time
+	for start := range r.Schedule.Starts() {
+		if r.IsBeyond(start, earliest) {
+			break
+		}
+		next := r.Instance(start)
+		upcoming := !next.Cancelled && next.Ends.At.After(after)
+		if upcoming && (earliest.IsZero() || next.Starts.At.Before(earliest)) {
+			m, earliest = next, next.Starts.At
+		}
+	}
+	return m, nil
+}
+
+// ChangeInstance changes or cancels the instance with the given original start. The result holds that instance.
+func (s *Service) ChangeInstance(ctx context.Context, a Actor, r series.Recurring, start time.Time, c series.Change) (Result, error) {
+	ctx, cancel := detach(ctx)
+	defer cancel()
+	was := r.Instance(start)
+	x, exists := r.Exception(start)
+	err := a.checkOwner(r.Meeting)
+	if !exists {
+		x = r.NewException(start)
+		err = cmp.Or(err, a.Limits.CheckExceptions(r))
+	}
+	r.Apply(&x, c, a.Account)
+	if err == nil {
+		err = s.checkMailBudget(a, mail.OfChange(was, r.InstanceWith(start, x)))
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	if !exists {
+		err = s.env.Store.Meetings().Create(ctx, x)
+	}
+	if exists || bridge.CodeOf(err) == bridge.Exists { // Exists: a concurrent request was first
+		_, err = s.env.Store.Meetings().Change(ctx, x.ID, func(x *persist.Meeting) error {
+			r.Apply(x, c, a.Account)
+			return nil
+		})
+	}
+	if err == nil {
+		r, err = s.StoreLastEnd(ctx, r.Meeting, 1)
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	m := r.Instance(start)
+	return s.notify(ctx, a, m, mail.OfChange(was, m)), nil
+}
+
+// StoreLastEnd stores the end of a series' last instance, which an exception may have moved, and adds revisions to
+// its sequence number.
+func (s *Service) StoreLastEnd(ctx context.Context, m persist.Meeting, revisions int) (series.Recurring, error) {
+	r, err := s.LoadSeries(ctx, m)
+	if err != nil {
+		return r, err
+	}
+	m.LastEnds = time.Time{}
+	end := series.LastEnd(m)
+	for _, x := range r.Exceptions {
+		if moved := r.Instance(x.Occurrence).Ends.At; !end.IsZero() && moved.After(end) {
+			end = moved
+		}
+	}
+	r.Meeting, err = s.env.Store.Meetings().Change(ctx, m.ID, func(stored *persist.Meeting) error {
+		if series.SameSchedule(*stored, m) {
+			stored.LastEnds = end
+		}
+		stored.Sequence += revisions
+		return nil
+	})
+	return r, err
+}
+
+// Reschedule deletes the exceptions of the instances that a changed meeting no longer has, and stores the end of a
+// series. Only an import needs to call it.
+func (s *Service) Reschedule(ctx context.Context, m persist.Meeting) error {
+	exceptions, err := s.env.Store.Meetings().Exceptions(ctx, m.ID)
+	if err != nil {
+		return err
+	}
+	remains := map[int64]bool{}
+	if dates, err := series.OfStored(m); err == nil && len(m.Recurrence) > 0 {
+		for start := range dates.Starts() {
+			if len(exceptions) == 0 || start.After(exceptions[len(exceptions)-1].Occurrence) {
+				break
+			}
+			remains[start.Unix()] = true
+		}
+	}
+	for _, x := range exceptions {
+		if remains[x.Occurrence.Unix()] {
+			continue
+		}
+		if err := s.env.Store.Meetings().Delete(ctx, x.ID); ignoreNotFound(err) != nil {
+			return err
+		}
+	}
+	_, err = s.StoreLastEnd(ctx, m, 0)
+	return ignoreNotFound(err)
+}

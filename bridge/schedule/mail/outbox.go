@@ -1,0 +1,52 @@
+package mail
+
+import (
+	"context"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mailed"
+)
+
+// mailTimeout is how long a response waits for the mail server. Slower deliveries continue afterwards.
+const mailTimeout = 3 * time.Second
+
+// ErrNoServer is the Outbox.MailError of a node without a mail server.
+var ErrNoServer error = bridge.Errorf(bridge.Unavailable, "no mail server is configured (mail.server)")
+
+// An Outbox holds the mails about one change, and their failures.
+type Outbox struct {
+	Mails       []persist.Mail
+	NotNotified []string // addresses
+	MailError   error    // the first failure
+
+	env     mailed.Env
+	meeting persist.MeetingID
+}
+
+// Send queues the mails, and waits briefly for the mail server.
+func (o *Outbox) Send(ctx context.Context) {
+	if len(o.Mails) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, mailTimeout)
+	defer cancel()
+	for i, err := range o.env.Mail.Post(ctx, o.Mails) {
+		if err != nil {
+			o.addFailure(o.Mails[i].To.Mail, err)
+		}
+	}
+}
+
+// addFailure records that a recipient was not notified. The address is empty if it could not be read.
+func (o *Outbox) addFailure(address string, err error) {
+	if address != "" {
+		o.NotNotified = append(o.NotNotified, address)
+	}
+	if o.MailError == nil {
+		o.MailError = err
+		// The cause may quote an address.
+		o.env.Log.Warn("could not send mail about an event", "event", o.meeting, "reason", bridge.MessageOf(err))
+	}
+}

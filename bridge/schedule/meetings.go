@@ -1,0 +1,175 @@
+package schedule
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mail"
+	"dragoman/bridge/schedule/series"
+)
+
+// attrDialIn marks a meeting of asn that has received its PIN, so that a deleted PIN does not return.
+const attrDialIn = "dial_in"
+
+// Create stores a new meeting with its room and a PIN, and invites the attendees.
+func (s *Service) Create(ctx context.Context, a Actor, m persist.Meeting) (Result, error) {
+	ctx, cancel := detach(ctx)
+	defer cancel()
+	now := time.Now()
+	m.Creator, m.Created = a.Account, now
+	m.UpdatedBy, m.Updated = a.Account, now
+	m.LastEnds = series.LastEnd(m)
+	s.markDialIn(&m)
+	invitation := mail.Notice{Kind: mail.Invitation, Meeting: m, To: m.Attendees}
+	err := s.checkMailBudget(a, invitation)
+	if err == nil {
+		err = s.checkRoomLimits(ctx, a)
+	}
+	if err == nil {
+		err = s.env.Store.Meetings().Create(ctx, m)
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	if a.AlwaysDialIn || s.env.Telephone != "" {
+		err = s.addDialIn(ctx, m.Room)
+	}
+	return s.notify(ctx, a, m, invitation), err
+}
+
+// markDialIn sets attrDialIn. Older versions gave asn's meetings no PIN, so those get one at their next change.
+func (s *Service) markDialIn(m *persist.Meeting) {
+	if s.env.Telephone != "" && mail.IsConference(*m) {
+		attrs := map[string]string{attrDialIn: "true"}
+		maps.Copy(attrs, m.Attrs)
+		m.Attrs = attrs
+	}
+}
+
+// Change stores a new revision of a meeting, and applies its effects. edit follows the rules of persist.Store, and
+// replaces the maps that it changes.
+func (s *Service) Change(ctx context.Context, a Actor, id persist.MeetingID, edit func(*persist.Meeting) error) (Result, error) {
+	return s.change(ctx, a, id, func(was persist.Meeting, m *persist.Meeting) error {
+		if err := edit(m); err != nil {
+			return err
+		}
+		a.revise(m)
+		s.markDialIn(m)
+		if !series.SameSchedule(was, *m) {
+			m.LastEnds = time.Time{} // expanding a series takes too long for the store's lock
+		}
+		update, invitation, _ := a.noticesOf(was, *m)
+		if err := s.checkMailBudget(a, update, invitation); err != nil || len(invitation.To) == 0 {
+			return err
+		}
+		return a.Limits.Budget.Check(a.Client)
+	})
+}
+
+// ChangeAttendees is Change for an edit of only the attendees. It leaves Updated, and needs no mail budget. A new role
+// or response is not a new revision.
+func (s *Service) ChangeAttendees(ctx context.Context, a Actor, id persist.MeetingID, edit func(*persist.Meeting) error) (Result, error) {
+	return s.change(ctx, a, id, func(was persist.Meeting, m *persist.Meeting) error {
+		err := edit(m)
+		if len(m.Attendees) != len(was.Attendees) {
+			m.Sequence++
+		}
+		return err
+	})
+}
+
+// RemoveAttendees removes the attendees that match, or returns NotFound.
+func (s *Service) RemoveAttendees(ctx context.Context, a Actor, id persist.MeetingID, match func(persist.Attendee) bool) error {
+	_, err := s.ChangeAttendees(ctx, a, id, func(m *persist.Meeting) error {
+		if !slices.ContainsFunc(m.Attendees, match) {
+			return bridge.Errorf(bridge.NotFound, "that user is not invited")
+		}
+		m.Attendees = slices.DeleteFunc(m.Attendees, match)
+		return nil
+	})
+	return err
+}
+
+// change derives all effects from the old and the new meeting. Their order is: permission and budget, store, revocation,
+// running room, mail.
+func (s *Service) change(ctx context.Context, a Actor, id persist.MeetingID, edit func(was persist.Meeting, m *persist.Meeting) error) (Result, error) {
+	ctx, cancel := detach(ctx)
+	defer cancel()
+	var was persist.Meeting
+	m, err := s.env.Store.Meetings().Change(ctx, id, func(m *persist.Meeting) error {
+		if m.Cancelled {
+			return ErrCancelled
+		}
+		if err := a.checkOwner(*m); err != nil {
+			return err
+		}
+		was = *m
+		m.Attendees = slices.Clone(m.Attendees)
+		return edit(was, m)
+	})
+	if err != nil {
+		return Result{}, err
+	}
+	if !series.SameSchedule(was, m) {
+		err = s.Reschedule(ctx, m)
+	}
+	if was.Attrs[attrDialIn] != m.Attrs[attrDialIn] {
+		err = errors.Join(err, s.addDialIn(ctx, m.Room))
+	}
+	update, invitation, removal := a.noticesOf(was, m)
+	if len(removal.To) > 0 {
+		a.Limits.Budget.Add(a.Client, len(removal.To)) // each leaves a revocation in the store
+		err = errors.Join(err, s.Links.Withdraw(ctx, m, removal.To))
+	}
+	err = errors.Join(err, s.updateRunningRoom(ctx, a, was.Room.Spec, m.Room.Spec))
+	err = errors.Join(err, s.updateRunningRoles(ctx, was, m))
+	return s.notify(ctx, a, m, update, invitation, removal), err
+}
+
+func (a Actor) revise(m *persist.Meeting) {
+	m.Sequence++
+	m.UpdatedBy, m.Updated = a.Account, time.Now()
+}
+
+func (a Actor) noticesOf(was, m persist.Meeting) (update, invitation, removal mail.Notice) {
+	added, kept := splitAttendees(m, m.Attendees, was.Attendees)
+	removed, _ := splitAttendees(m, was.Attendees, m.Attendees)
+	update = mail.OfChange(was, m)
+	if len(update.To) > 0 || a.MailsEveryChange {
+		update.To = kept
+	}
+	return update, mail.Notice{Kind: mail.Invitation, Meeting: m, To: added}, mail.Notice{Kind: mail.Removal, Meeting: m, To: removed}
+}
+
+// splitAttendees returns the attendees of a list whose invitation is not in another list, and those whose invitation is.
+func splitAttendees(m persist.Meeting, list, other []persist.Attendee) (only, both []persist.Attendee) {
+	known := map[bridge.GrantID]bool{}
+	for _, a := range other {
+		known[a.InvitationTo(m).ID] = true
+	}
+	for _, a := range list {
+		if known[a.InvitationTo(m).ID] {
+			both = append(both, a)
+		} else {
+			only = append(only, a)
+		}
+	}
+	return only, both
+}
+
+// HasEnded reports whether the end time of a meeting has passed.
+func HasEnded(m persist.Meeting, now time.Time) bool {
+	switch {
+	case m.Timeless:
+		return false
+	case len(m.Recurrence) > 0:
+		end := series.LastEnd(m)
+		return !end.IsZero() && !end.After(now)
+	}
+	return !m.Ends.At.After(now)
+}

@@ -1,0 +1,73 @@
+package schedule
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/pins"
+)
+
+// CreateRoom stores a room without a meeting.
+func (s *Service) CreateRoom(ctx context.Context, a Actor, room persist.StoredRoom, dialIn bool) error {
+	err := s.checkRoomLimits(ctx, a)
+	if err == nil {
+		err = s.env.Store.Rooms().Create(ctx, room)
+	}
+	if err != nil || !dialIn {
+		return err
+	}
+	return s.addDialIn(ctx, room)
+}
+
+func (s *Service) addDialIn(ctx context.Context, room persist.StoredRoom) error {
+	_, _, err := s.PINs.Put(ctx, pins.Change{Room: room.Spec.ID, Issuer: room.Creator})
+	return err
+}
+
+// ChangeRoom changes a room, also while it runs. See Change for edit.
+func (s *Service) ChangeRoom(ctx context.Context, a Actor, id bridge.RoomID, edit func(*persist.StoredRoom) error) (persist.StoredRoom, error) {
+	ctx, cancel := detach(ctx)
+	defer cancel()
+	m, err := s.FindRoom(ctx, id)
+	if err := cmp.Or(err, a.checkOwner(m)); err != nil {
+		return persist.StoredRoom{}, err
+	}
+	var was bridge.Spec
+	room, err := s.env.Store.Rooms().Change(ctx, id, func(room *persist.StoredRoom) error {
+		was = room.Spec
+		return edit(room)
+	})
+	if err != nil {
+		return room, err
+	}
+	return room, s.updateRunningRoom(ctx, a, was, room.Spec)
+}
+
+// CreateInvite stores a link to a room that the API has authorized the actor to share. Without an expiry, the link lasts
+// as long as the room.
+func (s *Service) CreateInvite(ctx context.Context, a Actor, room bridge.RoomID, expires time.Time) (persist.Invite, error) {
+	now := time.Now()
+	i := persist.Invite{
+		Code: persist.NewInviteCode(), Room: room, Creator: a.Account, Created: now, UpdatedBy: a.Account, Updated: now, Expires: expires, Active: true,
+	}
+	if err := a.Limits.Budget.Take(a.Client); err != nil {
+		return i, err
+	}
+	if err := s.checkInviteLimit(ctx, a.Limits, room); err != nil {
+		return i, err
+	}
+	return i, s.env.Store.Invites().Create(ctx, i)
+}
+
+// SetExpiry changes the expiry of an invite. A revoked invite stays revoked.
+func (s *Service) SetExpiry(ctx context.Context, a Actor, i persist.Invite, expires time.Time) (persist.Invite, error) {
+	active := s.Links.IsActive(ctx, i)
+	return s.env.Store.Invites().Change(ctx, i.Code, func(i *persist.Invite) error {
+		i.Active = i.Active && active // a later Updated would otherwise renew the grant of a mailed link
+		i.Expires, i.Updated, i.UpdatedBy = expires, time.Now(), a.Account
+		return nil
+	})
+}

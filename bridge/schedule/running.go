@@ -1,0 +1,85 @@
+package schedule
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mailed"
+)
+
+// updateRunningRoom leaves the unchanged settings alone, because a moderator may have changed them in the meeting.
+func (s *Service) updateRunningRoom(ctx context.Context, a Actor, was, now bridge.Spec) error {
+	var commands []bridge.Command
+	if !maps.Equal(was.Secrets, now.Secrets) {
+		commands = append(commands, bridge.SetSecrets{Secrets: now.Secrets})
+	}
+	if was.WaitingRoom != now.WaitingRoom && !a.WaitingRoomAtStart {
+		commands = append(commands, bridge.SetWaitingRoom{On: now.WaitingRoom})
+	}
+	if was.Title != now.Title {
+		commands = append(commands, bridge.Describe{Title: &now.Title})
+	}
+	if len(commands) == 0 {
+		return nil
+	}
+	return s.runCommands(ctx, now.ID, commands...)
+}
+
+func (s *Service) runCommands(ctx context.Context, room bridge.RoomID, commands ...bridge.Command) error {
+	return ignoreNotRunning(bridge.RunCommands(ctx, s.env.Host, room, "schedule", commands...))
+}
+
+// updateRunningRoles applies promotions and demotions to the attendees who are in a meeting, also in breakout rooms. The
+// owner stays a moderator. A removed moderator is demoted, because the revocation takes seconds to end the session.
+func (s *Service) updateRunningRoles(ctx context.Context, was, m persist.Meeting) error {
+	byGrant, byAccount := map[bridge.GrantID]bridge.Role{}, map[persist.AccountID]bridge.Role{}
+	for _, a := range changedRoles(was, m) {
+		account, _ := mailed.AccountOf(ctx, s.env.Store.Accounts(), a) // the grant also identifies the attendee
+		if !(Person{account, a.Mail}).Owns(m) {
+			byGrant[a.InvitationTo(m).ID], byAccount[account] = a.Role, a.Role
+		}
+	}
+	if len(byGrant) == 0 {
+		return nil
+	}
+	return ignoreNotRunning(bridge.AsService(ctx, s.env.Host, m.Room.Spec.ID, bridge.AccessService, func(room *bridge.Session) (err error) {
+		grants := map[bridge.ParticipantID]bridge.GrantID{}
+		for _, p := range room.At.Present {
+			grants[p.ID] = p.Grant.ID
+		}
+		for _, p := range slices.Concat(room.At.Participants, room.At.Elsewhere, room.At.Knocking) {
+			role := cmp.Or(byAccount[persist.AccountOf(p.User)], byGrant[grants[p.ID]])
+			affected := role != bridge.NoRole && p.User != "" && p.Kind != bridge.Phone
+			if affected && (p.Role == bridge.Moderator) != (role == bridge.Moderator) {
+				err = errors.Join(err, ignoreNotRunning(room.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
+			}
+		}
+		return err
+	}))
+}
+
+// changedRoles returns the attendees who have lost the moderator role as speakers, and then those who have gained it.
+func changedRoles(was, m persist.Meeting) []persist.Attendee {
+	moderators := func(m persist.Meeting) []persist.Attendee {
+		return slices.DeleteFunc(slices.Clone(m.Attendees), func(a persist.Attendee) bool { return a.Role != bridge.Moderator })
+	}
+	demoted, _ := splitAttendees(m, moderators(was), moderators(m))
+	for i := range demoted {
+		demoted[i].Role = bridge.Speaker
+	}
+	promoted, _ := splitAttendees(m, moderators(m), moderators(was))
+	return append(demoted, promoted...)
+}
+
+// ignoreNotRunning returns nil if err means that the room or the participant is gone, and err otherwise.
+func ignoreNotRunning(err error) error {
+	if bridge.CodeOf(err) == bridge.Closed {
+		return nil
+	}
+	return ignoreNotFound(err)
+}
