@@ -47,10 +47,10 @@ type RawDialect interface {
 type Env struct {
 	Host  bridge.Host
 	Gate  bridge.Gate
-	Store persist.Store   // persistent storage; may be nil
-	Login bridge.Identity // verifies login tokens; may be nil
-	Dev   bool            // development mode: all logins are accepted unverified
-	Mail  persist.Mailer  // may be nil
+	Store persist.DialectStore // a whole persist.Store, or nil; see Schedule
+	Login bridge.Identity      // verifies login tokens; may be nil
+	Dev   bool                 // development mode: all logins are accepted unverified
+	Mail  persist.Mailer       // may be nil
 	IDs   IDs
 	// Outside provides the dialect's public URLs, for links and addresses.
 	Outside PublicEndpoints
@@ -88,8 +88,9 @@ type Env struct {
 
 // Schedule returns the service for scheduled meetings, users' rooms and invites. It requires a Store.
 func (e *Env) Schedule() *schedule.Service {
+	store, _ := e.Store.(persist.Store)
 	return schedule.New(mailed.Env{
-		Store: e.Store, Host: e.Host, IDs: e.IDs, Revocations: e.Revocations, Mail: e.Mail, Log: e.Log,
+		Store: store, Host: e.Host, IDs: e.IDs, Revocations: e.Revocations, Mail: e.Mail, Log: e.Log,
 		Telephone: e.Telephone, CalendarDomain: e.CalendarDomain,
 	})
 }

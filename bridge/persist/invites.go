@@ -57,15 +57,20 @@ func (i Invite) Good(now time.Time) bool {
 	return i.Active && (i.Expires.IsZero() || now.Before(i.Expires))
 }
 
-// Invites stores the invitation codes of rooms.
-type Invites interface {
-	// Create stores an invite. It returns NotFound if the room is not stored.
-	Create(ctx context.Context, i Invite) error
+// InviteReader is the read-only part of Invites.
+type InviteReader interface {
 	// Get returns an invite, even if it is expired or inactive.
 	Get(ctx context.Context, code InviteCode) (Invite, error)
 	// List returns a room's invites, oldest first, and their total number. It returns at most limit invites, and
 	// never more than 100.
 	List(ctx context.Context, room bridge.RoomID, offset, limit int) (invites []Invite, all int, err error)
+}
+
+// Invites stores the invitation codes of rooms.
+type Invites interface {
+	InviteReader
+	// Create stores an invite. It returns NotFound if the room is not stored.
+	Create(ctx context.Context, i Invite) error
 	// Change changes Expires, Active, Updated and UpdatedBy.
 	Change(ctx context.Context, code InviteCode, change func(*Invite) error) (Invite, error)
 }

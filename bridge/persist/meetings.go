@@ -104,10 +104,8 @@ type Page struct {
 	Next    string // opaque cursor for Query.After; empty on the last page
 }
 
-// Meetings stores the calendars.
-type Meetings interface {
-	// Create stores a meeting, and its room if that is not stored yet.
-	Create(ctx context.Context, m Meeting) error
+// MeetingReader is the part of Meetings that changes no meeting.
+type MeetingReader interface {
 	// Get returns a meeting with all attendees, from the perspective of viewer, which may be zero.
 	Get(ctx context.Context, id MeetingID, viewer AccountID) (Entry, error)
 	// OfRoom returns a room's oldest meeting that is not an exception of a series.
@@ -116,13 +114,20 @@ type Meetings interface {
 	// Occurrence.
 	Exceptions(ctx context.Context, series MeetingID) ([]Meeting, error)
 	List(ctx context.Context, q Query) (Page, error)
+	// Favor sets or clears an account's favorite mark on a meeting, and reports whether it changed.
+	Favor(ctx context.Context, who AccountID, id MeetingID, on bool) (changed bool, err error)
+}
+
+// Meetings stores the calendars.
+type Meetings interface {
+	MeetingReader
+	// Create stores a meeting, and its room if that is not stored yet.
+	Create(ctx context.Context, m Meeting) error
 	// Change changes a meeting, its attendees and its room, but not the creator or the ids.
 	Change(ctx context.Context, id MeetingID, change func(*Meeting) error) (Meeting, error)
 	// Delete deletes a meeting and its exceptions. If no other meeting uses the room, it also deletes the room
 	// with its invites and history.
 	Delete(ctx context.Context, id MeetingID) error
-	// Favor sets or clears an account's favorite mark on a meeting, and reports whether it changed.
-	Favor(ctx context.Context, who AccountID, id MeetingID, on bool) (changed bool, err error)
 }
 
 // CancellationTicket returns the ticket that records the cancellation of a meeting, for its room's ID or an invite code.

@@ -37,15 +37,20 @@ func (r StoredRoom) Info() bridge.Info {
 	return info
 }
 
-// Rooms stores room definitions.
-type Rooms interface {
-	Create(ctx context.Context, r StoredRoom) error
-	// UndoCreate removes a room that could not be opened. The data that its name had before stays.
-	UndoCreate(ctx context.Context, id bridge.RoomID) error
+// RoomReader is the read-only part of Rooms.
+type RoomReader interface {
 	Get(ctx context.Context, id bridge.RoomID) (StoredRoom, error)
 	// List returns the rooms that an account created, oldest first, and their total number. It returns at most
 	// limit rooms, and never more than 100. It omits the rooms of cancelled meetings.
 	List(ctx context.Context, creator AccountID, offset, limit int) (rooms []StoredRoom, all int, err error)
+}
+
+// Rooms stores room definitions.
+type Rooms interface {
+	RoomReader
+	Create(ctx context.Context, r StoredRoom) error
+	// UndoCreate removes a room that could not be opened. The data that its name had before stays.
+	UndoCreate(ctx context.Context, id bridge.RoomID) error
 	// Change changes a room's Spec, but not its id.
 	Change(ctx context.Context, id bridge.RoomID, change func(*StoredRoom) error) (StoredRoom, error)
 	// Delete removes a room with its meetings, invites and history.

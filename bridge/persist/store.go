@@ -7,6 +7,17 @@ import (
 	"dragoman/bridge"
 )
 
+// DialectStore is a Store without the tables that dialects change through package schedule.
+type DialectStore interface {
+	Accounts() Accounts
+	DialIns() DialIns
+	History() bridge.History
+	Checkpoints() bridge.Checkpoints
+	Tickets() Tickets
+	// Ready returns an error if the database does not respond.
+	Ready(ctx context.Context) error
+}
+
 // Store holds the data that survives a restart. The state of running rooms is held by their owner nodes instead.
 //
 // An acknowledged write survives a crash. Methods are safe for concurrent use. They may block on disk or network
@@ -21,16 +32,10 @@ import (
 //
 // A zero Created is set to the current time, and a zero Updated to Created. The caller of Change sets Updated.
 type Store interface {
-	Accounts() Accounts
+	DialectStore
 	Meetings() Meetings
 	Rooms() Rooms
 	Invites() Invites
-	DialIns() DialIns
-	History() bridge.History
-	Checkpoints() bridge.Checkpoints
-	Tickets() Tickets
-	// Ready returns an error if the database does not respond.
-	Ready(ctx context.Context) error
 }
 
 // Tickets stores values under short-lived secrets that are valid on every node. The secrets are stored as hashes,

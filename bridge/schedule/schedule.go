@@ -24,6 +24,15 @@ type Service struct {
 // New returns a Service.
 func New(env mailed.Env) *Service { return &Service{mailed.New(env), pins.New(env), env} }
 
+// Meetings gives read access to the stored meetings.
+func (s *Service) Meetings() persist.MeetingReader { return s.env.Store.Meetings() }
+
+// Rooms gives read access to the stored rooms.
+func (s *Service) Rooms() persist.RoomReader { return s.env.Store.Rooms() }
+
+// Invites gives read access to the stored invites.
+func (s *Service) Invites() persist.InviteReader { return s.env.Store.Invites() }
+
 // changeTimeout limits a change with all its effects.
 const changeTimeout = time.Minute
 

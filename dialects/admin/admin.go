@@ -133,7 +133,8 @@ func (*Dialect) Subprotocols() []string { return nil }
 
 // Mount implements dialects.Dialect.
 func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
-	d.host, d.store, d.log, d.env = env.Host, env.Store, env.Log, env
+	d.host, d.log, d.env = env.Host, env.Log, env
+	d.store, _ = env.Store.(persist.Store) // the admin API stores the operator's rooms
 	mux.HandleFunc("GET /livez", d.livez)
 	mux.HandleFunc("GET /readyz", d.readyz)
 	mux.HandleFunc("GET /startupz", d.startupz)

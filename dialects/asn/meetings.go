@@ -298,7 +298,7 @@ func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument
 	r := &rose.ListScheduledMeetingsResult{Meetings: []rose.Meeting{}}
 	size, limit := 0, int(c.server.cfg.Limits.ListSize)
 	for {
-		page, err := c.server.env.Store.Meetings().List(ctx, q)
+		page, err := c.server.env.Schedule().Meetings().List(ctx, q)
 		if err != nil {
 			return outcome{}, err
 		}

@@ -46,7 +46,7 @@ func (h *connHandler) addDetails(ctx context.Context, j *joinSuccess) error {
 		return nil
 	}
 	srv, id := h.server, h.claims.Room
-	room, err := srv.env.Store.Rooms().Get(ctx, id)
+	room, err := srv.env.Schedule().Rooms().Get(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (h *connHandler) addDetails(ctx context.Context, j *joinSuccess) error {
 		return err
 	}
 	j.RoomInfo.Password, j.EventInfo.Details.CallIn = password(room), number.CallIn
-	invites, _, err := srv.env.Store.Invites().List(ctx, id, 0, srv.cfg.Limits.Invites)
+	invites, _, err := srv.env.Schedule().Invites().List(ctx, id, 0, srv.cfg.Limits.Invites)
 	for _, i := range invites {
 		if i.Expires.IsZero() && srv.env.Schedule().Links.IsActive(ctx, i) { // the link for all guests (DECISIONS.md 23)
 			j.EventInfo.Details.Invite = i.Code

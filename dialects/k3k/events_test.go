@@ -248,7 +248,7 @@ func (p *planner) storeUnchecked(pattern string) (event string) {
 	event, _ = p.createSeries()
 	var id persist.MeetingID
 	must(p.t, id.UnmarshalText([]byte(strings.TrimPrefix(event, "/events/"))))
-	_, err := p.Env.Store.Meetings().Change(p.t.Context(), id, func(m *persist.Meeting) error {
+	_, err := p.Env.Store.(persist.Store).Meetings().Change(p.t.Context(), id, func(m *persist.Meeting) error {
 		m.Recurrence, m.LastEnds = []string{pattern}, time.Time{}
 		return nil
 	})

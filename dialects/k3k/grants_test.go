@@ -244,7 +244,7 @@ func TestClientCannotNameOtherTickets(t *testing.T) {
 func TestEarlyTicketsAreRateLimited(t *testing.T) {
 	atSite(t, func(s *site) {
 		secrets := map[bridge.Role]bridge.Secret{bridge.Speaker: "right", bridge.Listener: "right"}
-		must(s.t, s.Env.Store.Rooms().Create(s.t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "idle", Keep: true, Secrets: secrets}}))
+		must(s.t, s.Env.Store.(persist.Store).Rooms().Create(s.t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "idle", Keep: true, Secrets: secrets}}))
 		var tickets []attempt
 		for i := range 25 {
 			tickets = append(tickets, s.byName("idle", bridge.Secret(strconv.Itoa(i))))

@@ -80,7 +80,7 @@ type importer struct {
 // env.Revocations and env.Config.
 func Import(ctx context.Context, env dialects.Env, site Site, o ImportOptions) (Imported, error) {
 	im := &importer{
-		server: &server{cfg: DefaultConfig(), env: env}, ImportOptions: o, store: env.Store, tenant: site.tenant,
+		server: &server{cfg: DefaultConfig(), env: env}, ImportOptions: o, store: env.Store.(persist.Store), tenant: site.tenant,
 		result:   Imported{Total: len(site.users) + len(site.Items)},
 		accounts: map[string]persist.Account{}, rooms: map[bridge.RoomID]persist.AccountID{},
 		series: map[persist.MeetingID]*series.Recurring{}, kept: map[persist.MeetingID]bool{}, revoked: map[persist.InviteCode]bool{},

@@ -123,7 +123,7 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 	if c.Owner {
 		req.Attrs[attrOwner] = "true"
 	}
-	if r, err := h.server.env.Store.Rooms().Get(ctx, c.Room); err == nil {
+	if r, err := h.server.env.Schedule().Rooms().Get(ctx, c.Room); err == nil {
 		spec := h.server.spec(r)
 		req.Create = &spec
 		if req.Secret, err = h.server.currentSecret(ctx, c, r); err != nil {

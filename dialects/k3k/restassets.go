@@ -62,7 +62,7 @@ func (srv *server) findOwnAssets(r *request) ([]ownAssetDoc, error) {
 	for _, a := range found {
 		id := cmp.Or(bridge.RoomID(a.Group), a.Room)
 		if _, loaded := rooms[id]; !loaded {
-			room, err := srv.env.Store.Rooms().Get(r.ctx(), id)
+			room, err := srv.env.Schedule().Rooms().Get(r.ctx(), id)
 			if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 				return nil, err
 			}

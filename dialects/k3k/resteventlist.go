@@ -44,7 +44,7 @@ func (srv *server) listEvents(r *request) (reply, error) {
 // gets its end here. The page is read again if that series does not belong on it.
 func (srv *server) listMeetings(ctx context.Context, q persist.Query) (persist.Page, error) {
 	for {
-		page, err := srv.env.Store.Meetings().List(ctx, q)
+		page, err := srv.env.Schedule().Meetings().List(ctx, q)
 		if err != nil {
 			return page, err
 		}
@@ -128,7 +128,7 @@ func (srv *server) setFavorite(r *request, on bool) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	changed, err := srv.env.Store.Meetings().Favor(r.ctx(), r.me.ID, e.ID, on)
+	changed, err := srv.env.Schedule().Meetings().Favor(r.ctx(), r.me.ID, e.ID, on)
 	if err == nil && changed && on {
 		return reply{status: http.StatusCreated}, nil
 	}

@@ -82,7 +82,7 @@ func (srv *server) exceptionDocs(r *request, q persist.Query, m persist.Meeting,
 		return nil, nil
 	}
 	m.Recurrence = nil // only the duration is needed, so the patterns are not expanded
-	s, err := series.Load(r.ctx(), srv.env.Store.Meetings(), m)
+	s, err := series.Load(r.ctx(), srv.env.Schedule().Meetings(), m)
 	if err != nil {
 		return nil, err
 	}

@@ -279,7 +279,7 @@ func (srv *server) pendingInvites(r *request) (reply, error) {
 		Total int `json:"total_pending_invites"`
 	}
 	for {
-		page, err := srv.env.Store.Meetings().List(r.ctx(), q)
+		page, err := srv.env.Schedule().Meetings().List(r.ctx(), q)
 		doc.Total += len(page.Entries)
 		if q.After = page.Next; err != nil || q.After == "" || doc.Total >= srv.cfg.Limits.Rooms {
 			return reply{body: doc}, err

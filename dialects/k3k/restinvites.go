@@ -70,7 +70,7 @@ func (srv *server) listInvites(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	invites, n, err := srv.env.Store.Invites().List(r.ctx(), room.Spec.ID, (page-1)*per, per)
+	invites, n, err := srv.env.Schedule().Invites().List(r.ctx(), room.Spec.ID, (page-1)*per, per)
 	if err != nil {
 		return reply{}, err
 	}
@@ -95,7 +95,7 @@ func (srv *server) loadInvite(r *request) (persist.Invite, error) {
 	if code.UnmarshalText([]byte(r.PathValue("code"))) != nil {
 		return persist.Invite{}, bridge.Errorf(bridge.NotFound, "there is no such invite")
 	}
-	i, err := srv.env.Store.Invites().Get(r.ctx(), code)
+	i, err := srv.env.Schedule().Invites().Get(r.ctx(), code)
 	if err == nil && i.Room != room.Spec.ID {
 		err = bridge.Errorf(bridge.NotFound, "there is no such invite")
 	}

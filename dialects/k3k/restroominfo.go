@@ -43,7 +43,7 @@ func (srv *server) visibleRoom(r *request) (bridge.Info, error) {
 	if !strings.EqualFold(RoomUUID(i.Room), r.PathValue("room")) {
 		return bridge.Info{}, bridge.Errorf(bridge.Forbidden, "the invite is for another room")
 	}
-	stored, err := srv.env.Store.Rooms().Get(r.ctx(), i.Room)
+	stored, err := srv.env.Schedule().Rooms().Get(r.ctx(), i.Room)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return srv.env.Host.Lookup(r.ctx(), i.Room)
 	}

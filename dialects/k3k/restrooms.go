@@ -170,7 +170,7 @@ func (srv *server) listRooms(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	rooms, n, err := srv.env.Store.Rooms().List(r.ctx(), r.me.ID, (page-1)*per, per)
+	rooms, n, err := srv.env.Schedule().Rooms().List(r.ctx(), r.me.ID, (page-1)*per, per)
 	if err != nil {
 		return reply{}, err
 	}

@@ -103,7 +103,7 @@ func (srv *server) checkReturn(r *request, i persist.Invite, q returnFields) err
 	if (was == nil || !was.isGuestOf(c.Grant.ID)) && q.Key == "" {
 		return errNoInvite()
 	}
-	room, err := srv.env.Store.Rooms().Get(r.ctx(), i.Room)
+	room, err := srv.env.Schedule().Rooms().Get(r.ctx(), i.Room)
 	if err != nil {
 		return err
 	}

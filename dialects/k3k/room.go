@@ -50,7 +50,7 @@ func (srv *server) findRoom(ctx context.Context, uuid string) (roomRef, error) {
 		return roomRef{}, errNoRoom()
 	}
 	p := roomRef{id: bridge.RoomID(id.String())}
-	stored, err := srv.env.Store.Rooms().Get(ctx, p.id)
+	stored, err := srv.env.Schedule().Rooms().Get(ctx, p.id)
 	if err == nil {
 		p.stored = &stored
 		return p, nil
@@ -84,7 +84,7 @@ func errNoInvite() error { return bridge.Errorf(bridge.NotFound, "there is no su
 
 // findInvite returns the invite with the given code, unless it is revoked. It may have expired.
 func (srv *server) findInvite(ctx context.Context, code persist.InviteCode) (persist.Invite, error) {
-	i, err := srv.env.Store.Invites().Get(ctx, code)
+	i, err := srv.env.Schedule().Invites().Get(ctx, code)
 	if err == nil {
 		if err = srv.env.Revocations.CheckGrant(ctx, i.Grant()); !i.Active || bridge.CodeOf(err) == bridge.Forbidden {
 			err = errNoInvite()
@@ -152,7 +152,7 @@ func password(r persist.StoredRoom) *string {
 
 // meetingOf returns the stored event that a room belongs to, or nil.
 func (srv *server) meetingOf(ctx context.Context, room bridge.RoomID) (*eventInfo, error) {
-	m, err := srv.env.Store.Meetings().OfRoom(ctx, room, persist.AccountID{})
+	m, err := srv.env.Schedule().Meetings().OfRoom(ctx, room, persist.AccountID{})
 	switch bridge.CodeOf(err) {
 	case 0:
 		return &eventInfo{ID: m.ID, Title: m.Title, IsAdhoc: m.Adhoc, showsDetails: m.Attrs[attrDetails] != ""}, nil

@@ -275,7 +275,7 @@ func (c *call) isClosedToRule(ctx context.Context, room bridge.Info) bool {
 	case room.Realm != "" && room.Realm != bridge.UnknownRealm:
 		return true
 	}
-	_, err := c.server.env.Store.Rooms().Get(ctx, room.ID)
+	_, err := c.server.env.Schedule().Rooms().Get(ctx, room.ID)
 	return bridge.CodeOf(err) != bridge.NotFound
 }
 

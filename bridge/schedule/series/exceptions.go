@@ -35,7 +35,7 @@ func OfStored(m persist.Meeting) (*Series, error) {
 }
 
 // Load returns an event with its schedule and its exceptions.
-func Load(ctx context.Context, meetings persist.Meetings, m persist.Meeting) (r Recurring, err error) {
+func Load(ctx context.Context, meetings persist.MeetingReader, m persist.Meeting) (r Recurring, err error) {
 	r.Meeting = m
 	if r.Schedule, err = OfStored(m); err != nil {
 		return r, err

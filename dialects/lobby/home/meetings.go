@@ -50,7 +50,7 @@ func (s *Server) listMeetings(ctx context.Context, r *request) (any, error) {
 	if from != "" && q.From.UnmarshalText([]byte(from)) != nil {
 		return nil, bridge.Errorf(bridge.BadRequest, "the start of the list is not a valid time")
 	}
-	page, err := s.env.Store.Meetings().List(ctx, q)
+	page, err := s.schedule.Meetings().List(ctx, q)
 	doc := listDoc[meetingDoc]{Next: page.Next}
 	for _, e := range page.Entries {
 		m, err := s.schedule.Next(ctx, e.Meeting, q.From)

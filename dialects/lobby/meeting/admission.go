@@ -35,7 +35,7 @@ func (srv *Server) FindInvite(ctx context.Context, text string) (bridge.Grant, e
 	if code.UnmarshalText([]byte(text)) != nil {
 		return bridge.Grant{}, errInvalidInvite()
 	}
-	i, err := srv.Env.Store.Invites().Get(ctx, code)
+	i, err := srv.Env.Schedule().Invites().Get(ctx, code)
 	if err == nil {
 		if err = srv.Env.Revocations.CheckGrant(ctx, i.Grant()); !i.Active || bridge.CodeOf(err) == bridge.Forbidden {
 			err = errInvalidInvite()
