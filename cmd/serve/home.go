@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,10 +8,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
-	"dragoman/bridge/schedule"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
-	"dragoman/dialects/k3k"
 	"dragoman/dialects/lobby/home"
 	"dragoman/dialects/nkmedia"
 )
@@ -28,9 +25,7 @@ func newHome(s *Server, shared dialects.Env) (_ *home.Server, err error) {
 	if !l.SignIn && (l.UserFile != "" || l.ClientID != "") {
 		s.log.Warn("lobby.user_file and lobby.client_id have no effect: set lobby.sign_in to true")
 	}
-	if c.Limits, c.Room, err = s.dialects.homeLimits(); err != nil {
-		return nil, err
-	}
+	c.Limits, c.Room = s.dialects.homeLimits()
 	c.Limits.ListUnscheduled, c.Limits.PruneInvites = s.db.ListUnscheduledRooms, s.db.PruneInvites
 	if c.Passwords, c.PasswordDialect, err = s.dialects.openLobbyPasswords(); err != nil {
 		return nil, err
@@ -49,34 +44,6 @@ func newHome(s *Server, shared dialects.Env) (_ *home.Server, err error) {
 	export(s.metrics, homeMetrics(), func() *home.Counts { return &page.Counts })
 	return page, nil
 }
-
-// homeLimits returns the strictest limits of the lobby, asn and k3k. They share their accounts and rooms, so the page
-// must not be a way around the limits of an enabled dialect.
-func (set *dialectSet) homeLimits() (schedule.Limits, bridge.Settings, error) {
-	var a asn.Config // without defaults: only the limits that the operator has set apply
-	var k k3k.Config
-	err := errors.Join(set.decodeIfEnabled(asn.Name, &a), set.decodeIfEnabled(k3k.Name, &k))
-	l := schedule.Limits{
-		Rooms:    schedule.Limit{Max: set.cfg.Lobby.MaxRooms, Key: "lobby.max_rooms"},
-		Invites:  schedule.Limit{Max: set.cfg.Lobby.MaxLinks, Key: "lobby.max_links"},
-		Upcoming: schedule.Limit{Max: a.Limits.Meetings, Key: "dialects.asn.limits.meetings"},
-	}
-	room := bridge.Settings{
-		Max:        stricterLimit(a.Room.MaxMember, k.Room.MaxMember),
-		MaxBitrate: 1000 * stricterLimit(a.Room.MaxVideoBitrate, k.Room.MaxVideoBitrate),
-		Limit:      k.Room.TimeLimit,
-	}
-	if n := k.Limits.Rooms; n > 0 && n < l.Rooms.Max {
-		l.Rooms = schedule.Limit{Max: n, Key: "dialects.k3k.limits.rooms"}
-	}
-	if n := k.Limits.Invites; n > 0 && n < l.Invites.Max {
-		l.Invites = schedule.Limit{Max: n, Key: "dialects.k3k.limits.invites"}
-	}
-	return l, room, err
-}
-
-// stricterLimit returns the lower of two limits, for which 0 means none.
-func stricterLimit(a, b int) int { return cmp.Or(min(a, b), max(a, b)) }
 
 // openLobbyPasswords returns the gate for sign-ins, or nil, and the dialect that it is configured for. There is only one:
 // two sources could give the same user ID to different persons.

@@ -3,7 +3,6 @@ package serve
 import (
 	"fmt"
 	"net/http"
-	"reflect"
 
 	"dragoman/bridge"
 	"dragoman/bridge/access"
@@ -17,7 +16,7 @@ func (set *dialectSet) lobbyHandler(rooms *access.Host, meeting func(dialect str
 	}
 	var offered []lobby.Dialect
 	for _, d := range set.enabled {
-		offered = append(offered, lobby.Dialect{Name: d.settings.Name, Title: d.Title, Path: d.settings.RoutePrefix(), Creates: set.createsRooms(d)})
+		offered = append(offered, lobby.Dialect{Name: d.settings.Name, Title: d.Title, Path: d.settings.RoutePrefix(), Creates: set.policyOf(d.New()).Creates})
 	}
 	logo, err := set.loadLogo()
 	if err != nil {
@@ -49,21 +48,6 @@ func (set *dialectSet) loadLogo() (logo lobby.Logo, err error) {
 		}
 	}
 	return logo, err
-}
-
-// createsRooms reports whether the dialect's section has a key create that is on.
-func (set *dialectSet) createsRooms(d enabledDialect) bool {
-	defaults := reflect.ValueOf(d.Config)
-	if defaults.Kind() != reflect.Struct {
-		return false
-	}
-	section := reflect.New(defaults.Type())
-	section.Elem().Set(defaults)
-	if set.cfg.Section(d.settings.Name)(section.Interface()) != nil {
-		return false // mounting the dialect reports the error
-	}
-	create := section.Elem().FieldByName("Create")
-	return create.Kind() == reflect.Bool && create.Bool()
 }
 
 // lobbyURL returns the address of the lobby page, or "" if it is not served.

@@ -141,6 +141,13 @@ func connLimits() dialects.Limits {
 	return dialects.Limits{First: joinTimeout, Join: joinTimeout}
 }
 
+// Policy implements dialects.PolicyDialect.
+func (Dialect) Policy(env dialects.Env) dialects.Policy {
+	c := DefaultConfig()
+	_ = env.Config(&c)
+	return dialects.Policy{Creates: c.Create, Guests: dialects.OpenToGuests(c.Create, c.spec("", createBody{})), Rank: 2}
+}
+
 // Mount implements dialects.Dialect. Clients may connect on any path (PROTOCOL.md 2).
 func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	cfg := DefaultConfig()

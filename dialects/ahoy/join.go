@@ -63,9 +63,6 @@ func (h *connHandler) create(ctx context.Context, m message) (result, error) {
 	return result{body: r}, nil
 }
 
-// RoomSpec returns the default settings of a conference that a client creates.
-func (c Config) RoomSpec() bridge.Spec { return c.spec("", createBody{}) }
-
 // spec returns the room settings for a create request, with defaults from the configuration.
 func (c Config) spec(id bridge.RoomID, q createBody) bridge.Spec {
 	s := bridge.Spec{

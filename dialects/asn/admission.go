@@ -165,3 +165,13 @@ func (c *caller) joinRoom(ctx context.Context, req bridge.JoinRequest, w admissi
 	}
 	return session, err
 }
+
+// guestRole applies the rules for a caller without a token to a guest of the lobby. It returns the guest's highest role,
+// or NoRole if the room's passwords give no higher role than this dialect does.
+func guestRole(room bridge.Info, hasPassword bool) bridge.Role {
+	byPassword := room.Secured[bridge.Moderator] && (hasPassword || room.Default == bridge.NoRole)
+	if byPassword || room.Default == bridge.Listener || room.Default == bridge.Speaker {
+		return bridge.NoRole
+	}
+	return bridge.Speaker
+}

@@ -192,6 +192,16 @@ func (*Dialect) Name() string { return Name }
 // Subprotocols implements dialects.Dialect. The protocol has no WebSocket subprotocols.
 func (*Dialect) Subprotocols() []string { return nil }
 
+// Policy implements dialects.PolicyDialect.
+func (*Dialect) Policy(env dialects.Env) dialects.Policy {
+	var set Config
+	_ = env.Config(&set)
+	return dialects.Policy{
+		Guests: dialects.GuestPolicy{ByName: guestRole}, Limits: set.Limits.ofSchedule(),
+		Room: bridge.Settings{Max: set.Room.MaxMember, MaxBitrate: set.Room.MaxVideoBitrate * 1000},
+	}
+}
+
 // Mount implements dialects.Dialect.
 func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	cfg := DefaultConfig()

@@ -153,6 +153,17 @@ func (Dialect) Name() string { return Name }
 // Subprotocols implements dialects.Dialect.
 func (Dialect) Subprotocols() []string { return []string{oldProtocol, newProtocol} }
 
+// Policy implements dialects.PolicyDialect.
+func (Dialect) Policy(env dialects.Env) dialects.Policy {
+	c := DefaultConfig()
+	_ = env.Config(&c)
+	var set Config
+	_ = env.Config(&set)
+	guests := dialects.OpenToGuests(c.Create, c.Room.namedSpec())
+	guests.NameCode, guests.AnyGroup = InviteUUID, true
+	return dialects.Policy{Creates: c.Create, Guests: guests, Rank: 3, Limits: set.Limits.ofSchedule(), Room: set.Room.namedSpec().Settings}
+}
+
 // Mount implements dialects.Dialect.
 func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	cfg := DefaultConfig()

@@ -118,7 +118,7 @@ func (srv *server) byName(r *request) (reply, error) {
 
 // createNamedRoom creates a guest's room, unless it exists.
 func (srv *server) createNamedRoom(r *request, room bridge.RoomID, password string) error {
-	spec := srv.cfg.Room.NamedSpec()
+	spec := srv.cfg.Room.namedSpec()
 	spec.ID, spec.Secrets, spec.Creator = room, passwordSecrets(password), bridge.Creator{Remote: dialects.Remote(r.Request)}
 	if err := srv.env.Host.Create(r.ctx(), spec); bridge.CodeOf(err) != bridge.Exists {
 		return err
@@ -126,8 +126,8 @@ func (srv *server) createNamedRoom(r *request, room bridge.RoomID, password stri
 	return nil
 }
 
-// NamedSpec returns the settings of a room that a guest creates by name.
-func (r Room) NamedSpec() bridge.Spec {
+// namedSpec returns the settings of a room that a guest creates by name.
+func (r Room) namedSpec() bridge.Spec {
 	return bridge.Spec{EmptyTimeout: r.namedRoomTimeout(), Settings: bridge.Settings{
 		Max: r.MaxMember, Limit: r.TimeLimit, MaxBitrate: r.MaxVideoBitrate * 1000, KeepChat: r.KeepChat, Consent: bridge.ConsentAsk,
 	}}

@@ -159,6 +159,13 @@ type server struct {
 	forwarders   atomic.Int64 // running on this node
 }
 
+// Policy implements dialects.PolicyDialect.
+func (*Dialect) Policy(env dialects.Env) dialects.Policy {
+	c := DefaultConfig()
+	_ = env.Config(&c)
+	return dialects.Policy{Creates: c.Create}
+}
+
 // Mount implements dialects.Dialect.
 func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	cfg := DefaultConfig()

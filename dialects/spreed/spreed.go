@@ -62,6 +62,17 @@ type counts struct {
 	resumed, takenOver, abandoned atomic.Int64
 }
 
+// Policy implements dialects.PolicyDialect.
+func (Dialect) Policy(env dialects.Env) dialects.Policy {
+	c := DefaultConfig()
+	_ = env.Config(&c)
+	p := dialects.Policy{Creates: c.Create, Rank: 1}
+	if len(c.Codes) == 0 && (!c.Users.Enabled || !c.Users.AuthorizeRoomJoin) {
+		p.Guests = dialects.OpenToGuests(c.Create && (!c.Users.Enabled || !c.Users.AuthorizeRoomCreation), bridge.Spec{})
+	}
+	return p
+}
+
 // Mount implements dialects.Dialect.
 func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	cfg := DefaultConfig()

@@ -30,7 +30,7 @@ func TestLobbyGuards(t *testing.T) {
 
 func (n *node) lobbyHandler() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/lobby/meeting", lobby.New(lobby.Options{Policy: lobby.Policy{ByName: lobby.AnyRoom}, Env: dialects.Env{
+	mux.Handle("/lobby/meeting", lobby.New(lobby.Options{Policy: dialects.GuestPolicy{ByName: dialects.AnyRoom}, Env: dialects.Env{
 		Host: n.rooms, Gate: gate{}, Dev: true, Store: n.db, Log: slog.New(slog.DiscardHandler), Recorder: n.recorder,
 	}}))
 	return mux

@@ -141,9 +141,7 @@ func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, cr
 	if err != nil {
 		return nil, err
 	}
-	if req.Grant.Role, err = policy.ByName(ctx, room, req.Secret != ""); err != nil {
-		return nil, err
-	}
+	req.Grant.Role = policy.ByName(room, req.Secret != "")
 	name := room.Attrs[attrCreatorName]
 	sameName := name == "" || name == hashName(req)
 	if password, mark := creatorSecret(req); room.Attrs[attrCreator] == mark && sameName {

@@ -3,7 +3,6 @@
 package meeting
 
 import (
-	"context"
 	"net/http"
 	"time"
 
@@ -14,27 +13,10 @@ import (
 // Name is the dialect name of the page's participants.
 const Name = "lobby"
 
-// Policy holds the rights that the enabled dialects give to guests. With the zero Policy, only links, stored invitations
-// and Options.Account admit.
-type Policy struct {
-	// ByName decides on a guest who has only a room's name, and possibly a password. It returns the highest role, or
-	// NoRole to leave that to the room. If it is nil, such guests are refused.
-	ByName func(ctx context.Context, room bridge.Info, hasPassword bool) (bridge.Role, error)
-	// NameCode returns the invitation code that stands for the name of a listed room. It may be nil.
-	NameCode func(bridge.RoomID) string
-	// Create holds the settings of the rooms that guests create. If it is nil, they cannot create any.
-	Create *bridge.Spec
-	// AnyGroup lets participants enter breakout rooms that they were not assigned to.
-	AnyGroup bool
-}
-
-// AnyRoom is the Policy.ByName that leaves all decisions to the room.
-func AnyRoom(context.Context, bridge.Info, bool) (bridge.Role, error) { return bridge.NoRole, nil }
-
 // Options holds the dependencies of a Server.
 type Options struct {
 	Env    dialects.Env // its Store is required
-	Policy Policy
+	Policy dialects.GuestPolicy
 	// Account returns the grant that the request's signed-in user has for a room, or NotFound. It may be nil.
 	Account func(r *http.Request, room bridge.RoomID) (user bridge.UserID, name string, g bridge.Grant, err error)
 }

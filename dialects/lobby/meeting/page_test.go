@@ -18,6 +18,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/store"
+	"dragoman/dialects"
 	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/replay"
@@ -38,7 +39,7 @@ func inWorld(t *testing.T, test func(t *testing.T, w world)) {
 		w := world{World: dialecttest.New(t, dialecttest.Options{Rooms: bridge.LocalConfig{Checkpoints: db.Checkpoints()}})}
 		w.Env.Revocations = gate.NewRevocations(func() gate.TicketStore { return db.Tickets() }, w.Env.Log)
 		w.Env.Store, w.Env.Telephone, w.Env.Recorder = db, "+4930123", &dialecttest.Recorder{Host: w.Rooms}
-		w.server = New(Options{Env: w.Env, Policy: Policy{ByName: AnyRoom, Create: &bridge.Spec{}}})
+		w.server = New(Options{Env: w.Env, Policy: dialects.GuestPolicy{ByName: dialects.AnyRoom, Create: &bridge.Spec{}}})
 		w.Local = replay.Handler(w.server)
 		t.Cleanup(func() { must(t, w.Close()) })
 		test(t, w)

@@ -1,0 +1,67 @@
+package serve
+
+import (
+	"cmp"
+	"slices"
+
+	"dragoman/bridge"
+	"dragoman/bridge/schedule"
+	"dragoman/dialects"
+)
+
+func (set *dialectSet) policyOf(d dialects.Dialect) dialects.Policy {
+	if p, ok := d.(dialects.PolicyDialect); ok {
+		return p.Policy(dialects.Env{Config: set.cfg.Section(d.Name())})
+	}
+	return dialects.Policy{}
+}
+
+// policies returns the policies of the enabled dialects, or of only one if that is named, by ascending rank.
+func (set *dialectSet) policies(only string) (all []dialects.Policy) {
+	for _, d := range set.enabled {
+		if only == "" || only == d.settings.Name {
+			all = append(all, set.policyOf(d.New()))
+		}
+	}
+	slices.SortStableFunc(all, func(a, b dialects.Policy) int { return cmp.Compare(a.Rank, b.Rank) })
+	return all
+}
+
+// guestPolicy gives the lobby's guests each right that they have through a dialect; see policies.
+func (set *dialectSet) guestPolicy(only string) (g dialects.GuestPolicy) {
+	for _, p := range set.policies(only) {
+		if p.Guests.ByName != nil {
+			g.ByName = p.Guests.ByName
+		}
+		if p.Guests.NameCode != nil {
+			g.NameCode = p.Guests.NameCode
+		}
+		g.Create = cmp.Or(p.Guests.Create, g.Create)
+		g.AnyGroup = g.AnyGroup || p.Guests.AnyGroup
+	}
+	return g
+}
+
+// homeLimits returns the strictest limits of the lobby and the enabled dialects. They share their accounts and rooms, so
+// the page must not be a way around a dialect's limits.
+func (set *dialectSet) homeLimits() (l schedule.Limits, room bridge.Settings) {
+	l.Rooms = schedule.Limit{Max: set.cfg.Lobby.MaxRooms, Key: "lobby.max_rooms"}
+	l.Invites = schedule.Limit{Max: set.cfg.Lobby.MaxLinks, Key: "lobby.max_links"}
+	tighten := func(l *schedule.Limit, other schedule.Limit) {
+		if stricterLimit(l.Max, other.Max) != l.Max {
+			*l = other
+		}
+	}
+	for _, p := range set.policies("") {
+		tighten(&l.Rooms, p.Limits.Rooms)
+		tighten(&l.Upcoming, p.Limits.Upcoming)
+		tighten(&l.Invites, p.Limits.Invites)
+		room.Max = stricterLimit(room.Max, p.Room.Max)
+		room.MaxBitrate = stricterLimit(room.MaxBitrate, p.Room.MaxBitrate)
+		room.Limit = stricterLimit(room.Limit, p.Room.Limit)
+	}
+	return l, room
+}
+
+// stricterLimit returns the lower of two limits, for which 0 means none.
+func stricterLimit[T cmp.Ordered](a, b T) T { return cmp.Or(min(a, b), max(a, b)) }

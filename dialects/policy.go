@@ -1,0 +1,47 @@
+package dialects
+
+import (
+	"dragoman/bridge"
+	"dragoman/bridge/schedule"
+)
+
+// A PolicyDialect is a Dialect whose rules also apply on the lobby's pages.
+type PolicyDialect interface {
+	// Policy does not require Mount. It ignores an invalid section, which Mount reports.
+	Policy(env Env) Policy
+}
+
+// Policy holds the limits and the guest rights that a dialect is configured with.
+type Policy struct {
+	Creates bool // its own clients can create a room by name
+	Guests  GuestPolicy
+	Rank    int // among several dialects, the Guests of the highest rank take precedence
+	// Limits and Room hold only the values that the operator has set. Room has Max, MaxBitrate and Limit.
+	Limits schedule.Limits
+	Room   bridge.Settings
+}
+
+// GuestPolicy holds the rights that dialects give to guests. With the zero value, only links, stored invitations
+// and accounts admit.
+type GuestPolicy struct {
+	// ByName decides on a guest who has only a room's name, and possibly a password. It returns the highest role, or
+	// NoRole to leave that to the room. If it is nil, such guests are refused.
+	ByName func(room bridge.Info, hasPassword bool) bridge.Role
+	// NameCode returns the invitation code that stands for the name of a listed room. It may be nil.
+	NameCode func(bridge.RoomID) string
+	// Create holds the settings of the rooms that guests create. If it is nil, they cannot create any.
+	Create *bridge.Spec
+	// AnyGroup lets participants enter breakout rooms that they were not assigned to.
+	AnyGroup bool
+}
+
+// AnyRoom is the GuestPolicy.ByName that leaves all decisions to the room.
+func AnyRoom(bridge.Info, bool) bridge.Role { return bridge.NoRole }
+
+// OpenToGuests returns the policy that admits guests by a room's name, and lets them create rooms if create is set.
+func OpenToGuests(create bool, spec bridge.Spec) GuestPolicy {
+	if !create {
+		return GuestPolicy{ByName: AnyRoom}
+	}
+	return GuestPolicy{ByName: AnyRoom, Create: &spec}
+}
