@@ -9,11 +9,8 @@ import (
 	"dragoman/bridge/persist"
 )
 
-const (
-	invitePage = 100
-	// liveKit is the name of the dialect that has ingresses and API keys.
-	liveKit = "livekit"
-)
+// liveKit is the name of the dialect that has ingresses and API keys.
+const liveKit = "livekit"
 
 // addRoom adds the grants that follow from the room's own rules.
 func (l *grantList) addRoom(ctx context.Context) error {
@@ -58,17 +55,13 @@ func (l *grantList) addLinksAndCodes(ctx context.Context) error {
 }
 
 func (l *grantList) addInvites(ctx context.Context) error {
-	for offset := 0; ; {
-		page, all, err := l.host.stored.Invites().List(ctx, l.room.ID, offset, invitePage)
-		for _, i := range page {
-			if i.Active {
-				l.add(i.Grant(), func(ctx context.Context) error { return l.host.revokeInvite(ctx, i) })
-			}
-		}
-		if offset += len(page); err != nil || len(page) == 0 || offset >= all {
-			return err
+	all, err := persist.ListAll(ctx, l.host.stored.Invites().List, l.room.ID)
+	for _, i := range all {
+		if i.Active {
+			l.add(i.Grant(), func(ctx context.Context) error { return l.host.revokeInvite(ctx, i) })
 		}
 	}
+	return err
 }
 
 func (l *grantList) addInviteesAndPINs(ctx context.Context) error {

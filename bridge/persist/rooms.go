@@ -3,6 +3,7 @@ package persist
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -57,20 +58,21 @@ type Rooms interface {
 	Delete(ctx context.Context, id bridge.RoomID) error
 }
 
-// ListKeptRooms returns the operator's stored rooms. With an error, it returns those that it has read.
-func ListKeptRooms(ctx context.Context, rooms Rooms) (kept []StoredRoom, err error) {
-	const pageSize = 100
-	for offset := 0; ; offset += pageSize {
-		page, all, err := rooms.List(ctx, AccountID{}, offset, pageSize)
-		for _, r := range page {
-			if r.Spec.Keep {
-				kept = append(kept, r)
-			}
-		}
-		if err != nil || offset+pageSize >= all {
-			return kept, err
+// ListAll returns all pages of Rooms.List or Invites.List. With an error, it returns those that it has read.
+func ListAll[K, T any](ctx context.Context, list func(context.Context, K, int, int) ([]T, int, error), key K) (all []T, _ error) {
+	for {
+		page, total, err := list(ctx, key, len(all), 100)
+		all = append(all, page...)
+		if err != nil || len(page) == 0 || len(all) >= total {
+			return all, err
 		}
 	}
+}
+
+// ListKeptRooms is ListAll for the operator's stored rooms.
+func ListKeptRooms(ctx context.Context, rooms Rooms) ([]StoredRoom, error) {
+	all, err := ListAll(ctx, rooms.List, AccountID{})
+	return slices.DeleteFunc(all, func(r StoredRoom) bool { return !r.Spec.Keep }), err
 }
 
 // RoomData counts the stored data of an operator's room. The JSON form is that of the admin API.

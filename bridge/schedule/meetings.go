@@ -10,6 +10,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/mail"
+	"dragoman/bridge/schedule/mailed"
 	"dragoman/bridge/schedule/series"
 )
 
@@ -137,29 +138,13 @@ func (a Actor) revise(m *persist.Meeting) {
 }
 
 func (a Actor) noticesOf(was, m persist.Meeting) (update, invitation, removal mail.Notice) {
-	added, kept := splitAttendees(m, m.Attendees, was.Attendees)
-	removed, _ := splitAttendees(m, was.Attendees, m.Attendees)
+	added, kept := mailed.SplitAttendees(m, m.Attendees, was.Attendees)
+	removed, _ := mailed.SplitAttendees(m, was.Attendees, m.Attendees)
 	update = mail.OfChange(was, m)
 	if len(update.To) > 0 || a.MailsEveryChange {
 		update.To = kept
 	}
 	return update, mail.Notice{Kind: mail.Invitation, Meeting: m, To: added}, mail.Notice{Kind: mail.Removal, Meeting: m, To: removed}
-}
-
-// splitAttendees returns the attendees of a list whose invitation is not in another list, and those whose invitation is.
-func splitAttendees(m persist.Meeting, list, other []persist.Attendee) (only, both []persist.Attendee) {
-	known := map[bridge.GrantID]bool{}
-	for _, a := range other {
-		known[a.InvitationTo(m).ID] = true
-	}
-	for _, a := range list {
-		if known[a.InvitationTo(m).ID] {
-			both = append(both, a)
-		} else {
-			only = append(only, a)
-		}
-	}
-	return only, both
 }
 
 // HasEnded reports whether the end time of a meeting has passed.

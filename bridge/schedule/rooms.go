@@ -3,12 +3,24 @@ package schedule
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/pins"
 )
+
+// NewRoom returns an unlisted room that requires an invitation, without storing it. No user learns its moderator
+// password: a dialect presents it for the owner.
+func NewRoom(owner persist.AccountID, settings bridge.Settings) persist.StoredRoom {
+	now := time.Now()
+	settings.Default, settings.Unlisted, settings.Consent = bridge.Speaker, true, bridge.ConsentAsk
+	return persist.StoredRoom{Creator: owner, Created: now, Updated: now, Spec: bridge.Spec{
+		ID: bridge.RoomID(bridge.NewUUID().String()), Invited: true, Settings: settings,
+		Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: bridge.Secret(rand.Text())},
+	}}
+}
 
 // CreateRoom stores a room without a meeting.
 func (s *Service) CreateRoom(ctx context.Context, a Actor, room persist.StoredRoom, dialIn bool) error {

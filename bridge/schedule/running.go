@@ -31,7 +31,7 @@ func (s *Service) updateRunningRoom(ctx context.Context, a Actor, was, now bridg
 }
 
 func (s *Service) runCommands(ctx context.Context, room bridge.RoomID, commands ...bridge.Command) error {
-	return ignoreNotRunning(bridge.RunCommands(ctx, s.env.Host, room, "schedule", commands...))
+	return IgnoreNotRunning(bridge.RunCommands(ctx, s.env.Host, room, "schedule", commands...))
 }
 
 // updateRunningRoles applies promotions and demotions to the attendees who are in a meeting, also in breakout rooms. The
@@ -47,7 +47,7 @@ func (s *Service) updateRunningRoles(ctx context.Context, was, m persist.Meeting
 	if len(byGrant) == 0 {
 		return nil
 	}
-	return ignoreNotRunning(bridge.AsService(ctx, s.env.Host, m.Room.Spec.ID, bridge.AccessService, func(room *bridge.Session) (err error) {
+	return IgnoreNotRunning(bridge.AsService(ctx, s.env.Host, m.Room.Spec.ID, bridge.AccessService, func(room *bridge.Session) (err error) {
 		grants := map[bridge.ParticipantID]bridge.GrantID{}
 		for _, p := range room.At.Present {
 			grants[p.ID] = p.Grant.ID
@@ -56,7 +56,7 @@ func (s *Service) updateRunningRoles(ctx context.Context, was, m persist.Meeting
 			role := cmp.Or(byAccount[persist.AccountOf(p.User)], byGrant[grants[p.ID]])
 			affected := role != bridge.NoRole && p.User != "" && p.Kind != bridge.Phone
 			if affected && (p.Role == bridge.Moderator) != (role == bridge.Moderator) {
-				err = errors.Join(err, ignoreNotRunning(room.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
+				err = errors.Join(err, IgnoreNotRunning(room.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
 			}
 		}
 		return err
@@ -68,16 +68,16 @@ func changedRoles(was, m persist.Meeting) []persist.Attendee {
 	moderators := func(m persist.Meeting) []persist.Attendee {
 		return slices.DeleteFunc(slices.Clone(m.Attendees), func(a persist.Attendee) bool { return a.Role != bridge.Moderator })
 	}
-	demoted, _ := splitAttendees(m, moderators(was), moderators(m))
+	demoted, _ := mailed.SplitAttendees(m, moderators(was), moderators(m))
 	for i := range demoted {
 		demoted[i].Role = bridge.Speaker
 	}
-	promoted, _ := splitAttendees(m, moderators(m), moderators(was))
+	promoted, _ := mailed.SplitAttendees(m, moderators(m), moderators(was))
 	return append(demoted, promoted...)
 }
 
-// ignoreNotRunning returns nil if err means that the room or the participant is gone, and err otherwise.
-func ignoreNotRunning(err error) error {
+// IgnoreNotRunning returns nil if err means that the room or the participant is gone, and err otherwise.
+func IgnoreNotRunning(err error) error {
 	if bridge.CodeOf(err) == bridge.Closed {
 		return nil
 	}

@@ -90,24 +90,18 @@ func (d *Dialect) cardInvite(r *http.Request, room bridge.Info) (code, note stri
 // longestInvite returns the code of a room's valid invite that expires last, or "". It skips the personal codes of
 // invitees, which stop working when the invitee is removed.
 func (d *Dialect) longestInvite(ctx context.Context, room bridge.RoomID) (string, error) {
-	const pageSize = 100
 	var best persist.Invite
-	for offset := 0; ; offset += pageSize {
-		page, all, err := d.store.Invites().List(ctx, room, offset, pageSize)
-		if err != nil {
-			return "", err
-		}
-		for _, i := range page {
-			switch {
-			case !i.Good(time.Now()) || i.Code.Derived():
-			case i.Expires.IsZero():
-				return i.Code.String(), nil
-			case i.Expires.After(best.Expires):
-				best = i
-			}
-		}
-		if offset+pageSize >= all {
-			break
+	all, err := persist.ListAll(ctx, d.store.Invites().List, room)
+	if err != nil {
+		return "", err
+	}
+	for _, i := range all {
+		switch {
+		case !i.Good(time.Now()) || i.Code.Derived():
+		case i.Expires.IsZero():
+			return i.Code.String(), nil
+		case i.Expires.After(best.Expires):
+			best = i
 		}
 	}
 	if best.Code.IsZero() {

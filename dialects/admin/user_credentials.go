@@ -51,7 +51,11 @@ func (s revocationScope) covers(g bridge.Grant) bool {
 func (d *Dialect) listCredentials(ctx context.Context, s revocationScope) Credentials {
 	ctx, cancel := context.WithTimeout(ctx, credentialListTime)
 	defer cancel()
-	titles, err := d.titlesOfOwnRooms(ctx, s.user)
+	titles := map[bridge.RoomID]string{}
+	own, err := persist.ListAll(ctx, d.store.Rooms().List, persist.AccountOf(s.user))
+	for _, r := range own {
+		titles[r.Spec.ID] = r.Spec.Title
+	}
 	err = cmp.Or(err, d.env.Schedule().Links.VisitMeetings(ctx, s.user, func(m persist.Meeting, address string) error {
 		titles[m.Room.Spec.ID], s.address = m.Title, address
 		return nil
@@ -70,19 +74,6 @@ func (d *Dialect) listCredentials(ctx context.Context, s revocationScope) Creden
 		out.List = append(out.List, Credential{Room: g.Room, Title: titles[g.Room], ID: g.ID, Kind: g.Kind, Holder: g.Holder})
 	}
 	return out
-}
-
-func (d *Dialect) titlesOfOwnRooms(ctx context.Context, user bridge.UserID) (map[bridge.RoomID]string, error) {
-	titles := map[bridge.RoomID]string{}
-	for offset := 0; ; {
-		page, all, err := d.store.Rooms().List(ctx, persist.AccountOf(user), offset, 100)
-		for _, r := range page {
-			titles[r.Spec.ID] = r.Spec.Title
-		}
-		if offset += len(page); err != nil || len(page) == 0 || offset >= all {
-			return titles, err
-		}
-	}
 }
 
 // appendCovered appends a room's grants that are in the scope and otherwise valid.

@@ -2,14 +2,14 @@ package asn
 
 import (
 	"encoding/json"
-	"net/mail"
+	"maps"
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mail"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -53,7 +53,7 @@ func (d draft) check(now time.Time, fresh bool) error {
 		switch {
 		case strings.TrimSpace(a.Contact.DisplayName) == "":
 			return fail(rose.DisplayNameMissing, "an attendee has no display name")
-		case d.notify && !isMailAddress(address):
+		case d.notify && !mail.IsAddress(address):
 			return fail(rose.MailAddressMissing, "an attendee has no valid mail address")
 		case address != "" && seen[address]:
 			return fail(rose.InvalidArgument, "two attendees have the same mail address")
@@ -61,15 +61,6 @@ func (d draft) check(now time.Time, fresh bool) error {
 		seen[address] = true
 	}
 	return nil
-}
-
-// isMailAddress reports whether s is a valid mail address without a display name.
-func isMailAddress(s string) bool {
-	if len(s) > 254 || strings.ContainsFunc(s, func(r rune) bool { return unicode.IsControl(r) || unicode.IsSpace(r) }) {
-		return false
-	}
-	a, err := mail.ParseAddress("<" + s + ">")
-	return err == nil && a.Address == s
 }
 
 // applyTo writes the draft into a meeting. Attendees listed in known keep their accounts and their replies.
@@ -92,10 +83,7 @@ func (d draft) applyTo(m *persist.Meeting, known []persist.Attendee) error {
 	if d.invited {
 		m.Attendees = attendees
 	}
-	attrs := map[string]string{}
-	for k, v := range m.Attrs {
-		attrs[k] = v
-	}
+	attrs := maps.Collect(maps.All(m.Attrs))
 	delete(attrs, attrPeople)
 	if len(people) > 0 {
 		attrs[attrPeople] = string(marshal(people))

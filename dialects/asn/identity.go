@@ -12,6 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule"
+	"dragoman/bridge/schedule/mail"
 	"dragoman/dialects"
 	"dragoman/dialects/asn/rose"
 )
@@ -57,7 +58,7 @@ func passwordAccount(g bridge.Principal, login string, at time.Time) account {
 	if g.Profile != nil && g.Profile.MailVerified {
 		a.Mail = g.Profile.Mail
 	}
-	if a.Mail == "" && isMailAddress(login) {
+	if a.Mail == "" && mail.IsAddress(login) {
 		a.Mail = login
 	}
 	return a

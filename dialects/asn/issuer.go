@@ -17,6 +17,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/bridge/schedule/mail"
 )
 
 // TokenIssuer describes the third party, such as UC-Connect, whose JWTs are accepted as tokens.
@@ -191,8 +192,8 @@ func (p thirdParty) convert(registered jwt.Claims, all map[string]any) (c Claims
 	if registered.IssuedAt != nil {
 		c.Issued = registered.IssuedAt.Time().Unix()
 	}
-	if mail := text("email"); (p.TrustMail || all["email_verified"] == true) && isMailAddress(mail) {
-		c.Mail = mail
+	if address := text("email"); (p.TrustMail || all["email_verified"] == true) && mail.IsAddress(address) {
+		c.Mail = address
 	}
 	if all[p.ConferenceClaim] != nil {
 		if c.Conference, err = bridge.Normalize(text(p.ConferenceClaim)); err != nil {

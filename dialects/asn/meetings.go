@@ -161,20 +161,11 @@ func organizer(claims Claims, given *rose.ConferenceContact) rose.ConferenceCont
 func (srv *server) withContacts(ctx context.Context, all []persist.Attendee) ([]persist.Attendee, error) {
 	all = slices.Clone(all)
 	for i, a := range all {
-		if a.Account.IsZero() || a.Contact != (persist.Contact{}) {
-			continue
-		}
-		who, err := srv.env.Store.Accounts().Get(ctx, a.Account)
-		if bridge.CodeOf(err) == bridge.NotFound {
-			continue
-		}
+		who, err := srv.env.Schedule().Links.ContactOf(ctx, a)
 		if err != nil {
 			return nil, err
 		}
-		all[i].Name = who.Name
-		if who.MailVerified {
-			all[i].Mail = who.Mail
-		}
+		all[i].Contact = cmp.Or(a.Contact, who)
 	}
 	return all, nil
 }

@@ -13,6 +13,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mail"
 	"dragoman/dialects"
 )
 
@@ -62,7 +63,7 @@ func tokenKey(ids dialects.IDs) []byte { return ids.Key("asn-token") }
 // MakeToken returns a JWT (RFC 7519) signed with HMAC-SHA256 that expires after life. Its bearer has the user's
 // rights. If Mail is empty and Login is a mail address, Login is used, as for password logins.
 func MakeToken(ids dialects.IDs, c Claims, life time.Duration) (bridge.Secret, error) {
-	if c.Mail == "" && isMailAddress(c.Login) {
+	if c.Mail == "" && mail.IsAddress(c.Login) {
 		c.Mail = c.Login
 	}
 	s, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: tokenKey(ids)}, (&jose.SignerOptions{}).WithType("JWT"))

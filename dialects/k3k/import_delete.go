@@ -15,9 +15,6 @@ import (
 // An import from a database deletes only items of the same tenant.
 const attrImported = Name + "/imported"
 
-// storePageSize is the largest page of the store's lists.
-const storePageSize = 100
-
 // markImported returns a copy of attrs with attrImported.
 func (im *importer) markImported(attrs map[string]string) map[string]string {
 	marked := map[string]string{}
@@ -61,15 +58,13 @@ func (im *importer) deleteRemoved(ctx context.Context, site Site) error {
 
 func (im *importer) listImportedRooms(ctx context.Context, owners ...persist.AccountID) (ids []bridge.RoomID, err error) {
 	for _, owner := range owners {
-		for offset, total := 0, 1; offset < total; offset += storePageSize {
-			var page []persist.StoredRoom
-			if page, total, err = im.store.Rooms().List(ctx, owner, offset, storePageSize); err != nil {
-				return nil, err
-			}
-			for _, r := range page {
-				if r.Spec.Attrs[attrImported] == im.tenant {
-					ids = append(ids, r.Spec.ID)
-				}
+		rooms, err := persist.ListAll(ctx, im.store.Rooms().List, owner)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range rooms {
+			if r.Spec.Attrs[attrImported] == im.tenant {
+				ids = append(ids, r.Spec.ID)
 			}
 		}
 	}
@@ -102,15 +97,11 @@ func (im *importer) deleteRemovedEvent(ctx context.Context, room bridge.RoomID, 
 
 // collectRevoked adds a room's revoked invites to im.revoked. They are deleted with its event, and then imported again.
 func (im *importer) collectRevoked(ctx context.Context, room bridge.RoomID) error {
-	for offset := 0; ; offset += storePageSize {
-		page, _, err := im.store.Invites().List(ctx, room, offset, storePageSize)
-		for _, i := range page {
-			im.revoked[i.Code] = !i.Active
-		}
-		if err != nil || len(page) < storePageSize {
-			return err
-		}
+	all, err := persist.ListAll(ctx, im.store.Invites().List, room)
+	for _, i := range all {
+		im.revoked[i.Code] = !i.Active
 	}
+	return err
 }
 
 // deleteRemovedDialIn is called for a room that has no number on the site.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
 	"dragoman/bridge/schedule/series"
 )
 
@@ -68,10 +69,7 @@ func (srv *server) listMeetings(ctx context.Context, q persist.Query) (persist.P
 // parseEventQuery parses the query parameters of GET events.
 func parseEventQuery(r *request) (q persist.Query, err error) {
 	get := r.URL.Query().Get
-	q = persist.Query{Viewer: r.me.ID, After: get("after")}
-	if r.me.MailVerified {
-		q.Mail = r.me.Mail
-	}
+	q = persist.Query{Viewer: r.me.ID, Mail: schedule.PersonOf(r.me).Mail, After: get("after")}
 	if q.Attendees, err = queryInt(r, "invitees_max", 0, 0, 1<<20); err != nil {
 		return q, err
 	}

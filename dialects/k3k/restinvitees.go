@@ -271,10 +271,7 @@ func (srv *server) answerInvitation(r *request, answer persist.Answer) (reply, e
 
 // pendingInvites handles GET users/me/pending_invites. It stops counting at Limits.Rooms.
 func (srv *server) pendingInvites(r *request) (reply, error) {
-	q := persist.Query{Viewer: r.me.ID, Answers: []persist.Answer{persist.Unanswered}, Limit: 100}
-	if r.me.MailVerified {
-		q.Mail = r.me.Mail
-	}
+	q := persist.Query{Viewer: r.me.ID, Mail: schedule.PersonOf(r.me).Mail, Answers: []persist.Answer{persist.Unanswered}, Limit: 100}
 	var doc struct {
 		Total int `json:"total_pending_invites"`
 	}

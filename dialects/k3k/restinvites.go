@@ -62,11 +62,7 @@ func (srv *server) listInvites(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	per, err := queryInt(r, "per_page", 30, 1, 100)
-	if err != nil {
-		return reply{}, err
-	}
-	page, err := queryInt(r, "page", 1, 1, 1<<20)
+	page, per, err := queryPage(r)
 	if err != nil {
 		return reply{}, err
 	}

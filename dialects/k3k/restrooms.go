@@ -319,14 +319,6 @@ func (srv *server) changeRoom(r *request) (reply, error) {
 	return reply{body: doc}, err
 }
 
-// ignoreNotRunning returns nil if err means that the room is not running, and err otherwise.
-func ignoreNotRunning(err error) error {
-	if code := bridge.CodeOf(err); code == bridge.NotFound || code == bridge.Closed {
-		return nil
-	}
-	return err
-}
-
 func (srv *server) deleteRoom(r *request) (reply, error) {
 	room, err := srv.loadRoom(r, false)
 	if err == nil || errors.Is(err, schedule.ErrCancelled) {

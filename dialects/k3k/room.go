@@ -2,7 +2,6 @@ package k3k
 
 import (
 	"context"
-	"crypto/rand"
 	"math"
 	"net/http"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
 	"dragoman/dialects"
 )
 
@@ -104,22 +104,11 @@ func (srv *server) spec(r persist.StoredRoom) bridge.Spec {
 	return r.Spec
 }
 
-// randomRoom generates the ID of a new room and the secret for its owner.
-func randomRoom() (bridge.RoomID, bridge.Secret) {
-	return bridge.RoomID(persist.NewMeetingID().String()), bridge.Secret(rand.Text())
-}
-
 // newRoom returns a new room that the account owns. It does not store the room.
 func (srv *server) newRoom(who persist.AccountID, title, password string, waiting bool) persist.StoredRoom {
-	id, owner := randomRoom()
-	c, now := srv.cfg.Room, time.Now()
-	r := persist.StoredRoom{Creator: who, Created: now, Updated: now, Spec: bridge.Spec{
-		ID: id, Invited: !c.Open, EmptyTimeout: c.EmptyTimeout, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: owner},
-		Settings: bridge.Settings{
-			Title: title, Default: bridge.Speaker, WaitingRoom: waiting, Unlisted: true, Consent: bridge.ConsentAsk,
-			Max: c.MaxMember, Limit: c.TimeLimit, MaxBitrate: c.MaxVideoBitrate * 1000, KeepChat: c.KeepChat,
-		},
-	}}
+	r := schedule.NewRoom(who, srv.cfg.Room.namedSpec().Settings)
+	r.Spec.Invited, r.Spec.EmptyTimeout = !srv.cfg.Room.Open, srv.cfg.Room.EmptyTimeout
+	r.Spec.Title, r.Spec.WaitingRoom = title, waiting
 	setPassword(&r, password)
 	return r
 }

@@ -110,7 +110,7 @@ func (s Sender) Build(ctx context.Context, m persist.Meeting, notices []Notice) 
 		d, failed := s.newDraft(ctx, n)
 		for _, a := range n.To {
 			to, err := s.recipientOf(ctx, a)
-			if err == nil && !IsAddress(to.Mail) {
+			if err == nil && to.Mail == "" {
 				continue
 			}
 			if err := cmp.Or(failed, err); err != nil {
@@ -160,7 +160,7 @@ func (s Sender) newDraft(ctx context.Context, n Notice) (d draft, err error) {
 		if err != nil {
 			return d, err
 		}
-		if IsAddress(to.Mail) {
+		if to.Mail != "" {
 			d.listed = append(d.listed, personOf(a, to))
 		}
 	}
@@ -223,24 +223,13 @@ func IsAddress(address string) bool {
 	return err == nil && a.Address == address && len(address) <= maxMailAddress
 }
 
-// ContactOf returns the name of an account, and its address if that is verified.
-func ContactOf(a persist.Account) persist.Contact {
-	c := persist.Contact{Name: a.Name}
-	if a.MailVerified && IsAddress(a.Mail) {
-		c.Mail = a.Mail
-	}
-	return c
-}
-
+// recipientOf returns the name of an attendee, and the address if mail can be sent to it.
 func (s Sender) recipientOf(ctx context.Context, a persist.Attendee) (persist.Contact, error) {
-	if a.Account.IsZero() {
-		return a.Contact, nil
+	to, err := mailed.New(s.Env).ContactOf(ctx, a)
+	if !IsAddress(to.Mail) {
+		to.Mail = ""
 	}
-	account, err := s.Env.Store.Accounts().Get(ctx, a.Account)
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return persist.Contact{}, nil
-	}
-	return ContactOf(account), err
+	return to, err
 }
 
 // joinLink returns the link in a recipient's mail, or "" if there is none. Users get the web frontend's page of the

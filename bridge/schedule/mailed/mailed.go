@@ -31,11 +31,7 @@ func Invitee(ids Keys, room bridge.RoomID, address string) bridge.UserID {
 // personal PINs, the links in their mails, and the invites that they have created.
 func (l Links) Withdraw(ctx context.Context, m persist.Meeting, before []persist.Attendee) error {
 	ctx = context.WithoutCancel(ctx) // the removal is stored, so the client cannot repeat it
-	remaining := map[bridge.GrantID]bool{}
-	for _, a := range m.Attendees {
-		remaining[a.InvitationTo(m).ID] = true
-	}
-	removed := slices.DeleteFunc(slices.Clone(before), func(a persist.Attendee) bool { return remaining[a.InvitationTo(m).ID] })
+	removed, _ := SplitAttendees(m, before, m.Attendees)
 	var errs []error
 	creators := map[persist.AccountID]bool{}
 	for _, a := range removed {
@@ -50,7 +46,8 @@ func (l Links) Withdraw(ctx context.Context, m persist.Meeting, before []persist
 // address of an attendee.
 func (l Links) revokeStale(ctx context.Context, room bridge.RoomID, creators map[persist.AccountID]bool) error {
 	// An attendee is stored before its invite, so reading in this order never revokes a concurrent invitation.
-	stale, err := l.activeCodes(ctx, room, creators)
+	stale, err := l.ListActive(ctx, room)
+	stale = slices.DeleteFunc(stale, func(i persist.Invite) bool { return !i.Code.Derived() && !creators[i.Creator] })
 	if err != nil || len(stale) == 0 {
 		return err
 	}
@@ -59,14 +56,15 @@ func (l Links) revokeStale(ctx context.Context, room bridge.RoomID, creators map
 		return err
 	}
 	for _, a := range m.Attendees {
-		address, err := AddressOf(ctx, l.env.Store.Accounts(), a)
+		who, err := l.ContactOf(ctx, a)
 		if err != nil {
 			return err
 		}
-		delete(stale, Code(l.env.IDs, room, address))
+		current := Code(l.env.IDs, room, who.Mail)
+		stale = slices.DeleteFunc(stale, func(i persist.Invite) bool { return i.Code == current })
 	}
-	for code := range stale {
-		if err := l.RevokeInvite(ctx, code, m.Creator); err != nil {
+	for _, i := range stale {
+		if err := l.RevokeInvite(ctx, i.Code, m.Creator); err != nil {
 			return err
 		}
 	}
@@ -115,11 +113,11 @@ func (l Links) FindAttendee(ctx context.Context, m persist.Meeting, id bridge.Gr
 		return &m.Attendees[i], nil
 	}
 	for _, a := range m.Attendees {
-		address, err := AddressOf(ctx, l.env.Store.Accounts(), a)
+		who, err := l.ContactOf(ctx, a)
 		if err != nil {
 			return nil, err
 		}
-		if (persist.Invite{Code: Code(l.env.IDs, m.Room.Spec.ID, address)}).Grant().ID == id {
+		if (persist.Invite{Code: Code(l.env.IDs, m.Room.Spec.ID, who.Mail)}).Grant().ID == id {
 			return &a, nil
 		}
 	}
@@ -138,44 +136,39 @@ func AccountOf(ctx context.Context, accounts persist.Accounts, a persist.Attende
 	return account.ID, err
 }
 
-// activeCodes returns the codes of a room's active invites that are personal or have one of the creators.
-func (l Links) activeCodes(ctx context.Context, room bridge.RoomID, creators map[persist.AccountID]bool) (map[persist.InviteCode]bool, error) {
-	codes := map[persist.InviteCode]bool{}
-	all, err := l.ListActive(ctx, room)
-	for _, i := range all {
-		if i.Code.Derived() || creators[i.Creator] {
-			codes[i.Code] = true
-		}
-	}
-	return codes, err
-}
-
 // ListActive returns the invites of a room that have not been deactivated, oldest first.
-func (l Links) ListActive(ctx context.Context, room bridge.RoomID) (active []persist.Invite, _ error) {
-	for offset := 0; ; {
-		page, all, err := l.env.Store.Invites().List(ctx, room, offset, 100)
-		for _, i := range page {
-			if i.Active {
-				active = append(active, i)
-			}
-		}
-		if offset += len(page); err != nil || len(page) == 0 || offset >= all {
-			return active, err
-		}
-	}
+func (l Links) ListActive(ctx context.Context, room bridge.RoomID) ([]persist.Invite, error) {
+	all, err := persist.ListAll(ctx, l.env.Store.Invites().List, room)
+	return slices.DeleteFunc(all, func(i persist.Invite) bool { return !i.Active }), err
 }
 
-// AddressOf returns the trusted address of an attendee, or "".
-func AddressOf(ctx context.Context, accounts persist.Accounts, a persist.Attendee) (string, error) {
+// ContactOf returns the name and the trusted address of an attendee. Either may be empty.
+func (l Links) ContactOf(ctx context.Context, a persist.Attendee) (persist.Contact, error) {
 	if a.Account.IsZero() {
-		return a.Mail, nil
+		return a.Contact, nil
 	}
-	account, err := accounts.Get(ctx, a.Account)
-	switch {
-	case bridge.CodeOf(err) == bridge.NotFound:
-		return "", nil
-	case err != nil || !account.MailVerified:
-		return "", err
+	account, err := l.env.Store.Accounts().Get(ctx, a.Account)
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return persist.Contact{}, nil
 	}
-	return account.Mail, nil
+	if !account.MailVerified {
+		account.Mail = ""
+	}
+	return persist.Contact{Name: account.Name, Mail: account.Mail}, err
+}
+
+// SplitAttendees returns the attendees of a list whose invitation is not in another list, and those whose invitation is.
+func SplitAttendees(m persist.Meeting, list, other []persist.Attendee) (only, both []persist.Attendee) {
+	known := map[bridge.GrantID]bool{}
+	for _, a := range other {
+		known[a.InvitationTo(m).ID] = true
+	}
+	for _, a := range list {
+		if known[a.InvitationTo(m).ID] {
+			both = append(both, a)
+		} else {
+			only = append(only, a)
+		}
+	}
+	return only, both
 }

@@ -12,15 +12,15 @@ import (
 // address is the user's trusted address, or "".
 func (l Links) VisitMeetings(ctx context.Context, user bridge.UserID, visit func(m persist.Meeting, address string) error) error {
 	id := persist.AccountOf(user)
-	address, err := AddressOf(ctx, l.env.Store.Accounts(), persist.Attendee{Account: id})
+	who, err := l.ContactOf(ctx, persist.Attendee{Account: id})
 	if err != nil {
 		return err
 	}
-	q := persist.Query{Viewer: id, Mail: address, Limit: 100}
+	q := persist.Query{Viewer: id, Mail: who.Mail, Limit: 100}
 	for {
 		page, err := l.env.Store.Meetings().List(ctx, q)
 		for _, e := range page.Entries {
-			if err := visit(e.Meeting, address); err != nil {
+			if err := visit(e.Meeting, who.Mail); err != nil {
 				return err
 			}
 		}

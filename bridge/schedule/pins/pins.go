@@ -223,8 +223,8 @@ func (r Registry) Identify(ctx context.Context, id string, pin bridge.Secret) (C
 			return Caller{}, err
 		}
 		if bridge.EqualSecrets(digits, pin) {
-			address, _ := mailed.AddressOf(ctx, r.env.Store.Accounts(), a) // userOf reports the same error
-			grant.Invitee = mailed.Invitee(r.env.IDs, n.Room, address)
+			who, _ := mailed.New(r.env).ContactOf(ctx, a) // userOf reports the same error
+			grant.Invitee = mailed.Invitee(r.env.IDs, n.Room, who.Mail)
 			user, err := r.userOf(ctx, n.Room, a)
 			return Caller{grant, user}, cmp.Or(err, r.checkGrants(ctx, n.Grant(), p.Invitee, p.Grant()))
 		}

@@ -77,6 +77,7 @@ func New(cfg Config) *Server {
 	}
 	s := &Server{cfg: cfg, env: cfg.Env, schedule: cfg.Env.Schedule()}
 	s.cfg.Limits.Budget, s.cfg.Limits.Refused = cfg.Budget, &s.Counts.Limited
+	s.cfg.Room.KeepChat = keptChat
 	if cfg.OIDC != nil {
 		s.cfg.Recheck.Confirm = cfg.OIDC.Refresh
 	}

@@ -9,7 +9,6 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule"
 	"dragoman/bridge/schedule/mail"
-	"dragoman/bridge/schedule/mailed"
 )
 
 // meetingDoc is a meeting in a list. A series has the times of its next instance.
@@ -83,12 +82,12 @@ func (s *Server) getMeeting(ctx context.Context, r *request) (any, error) {
 func (s *Server) listAddresses(ctx context.Context, attendees []persist.Attendee) ([]string, error) {
 	all := make([]string, len(attendees))
 	for i, a := range attendees {
-		address, err := mailed.AddressOf(ctx, s.env.Store.Accounts(), a)
+		who, err := s.schedule.Links.ContactOf(ctx, a)
 		if err != nil {
 			return nil, err
 		}
-		if mail.IsAddress(address) {
-			all[i] = address
+		if mail.IsAddress(who.Mail) {
+			all[i] = who.Mail
 		}
 	}
 	return all, nil
@@ -99,7 +98,7 @@ func (s *Server) createMeeting(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(&form); err != nil {
 		return nil, err
 	}
-	m := persist.Meeting{ID: persist.NewMeetingID(), Room: s.newRoom(r), Organizer: persist.Contact{Name: r.user.Name, Mail: r.user.Mail}}
+	m := persist.Meeting{ID: persist.NewMeetingID(), Room: schedule.NewRoom(r.user.account(), s.cfg.Room), Organizer: persist.Contact{Name: r.user.Name, Mail: r.user.Mail}}
 	if err := form.applyTo(&m, nil); err != nil {
 		return nil, err
 	}

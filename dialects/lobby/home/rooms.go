@@ -2,13 +2,13 @@ package home
 
 import (
 	"context"
-	"crypto/rand"
 	"strconv"
 	"strings"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
 )
 
 // keptChat is the number of chat messages that a late joiner receives.
@@ -52,25 +52,12 @@ func (s *Server) listRooms(ctx context.Context, r *request) (any, error) {
 	return doc, err
 }
 
-// newRoom returns a room that requires an invitation, without storing it. No user learns its moderator password: k3k and
-// asn present it for the owner.
-func (s *Server) newRoom(r *request) persist.StoredRoom {
-	return persist.StoredRoom{Creator: r.user.account(), Created: time.Now(), Spec: bridge.Spec{
-		ID: bridge.RoomID(bridge.NewUUID().String()), Invited: true,
-		Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: bridge.Secret(rand.Text())},
-		Settings: bridge.Settings{
-			Default: bridge.Speaker, Unlisted: true, Consent: bridge.ConsentAsk, KeepChat: keptChat,
-			Max: s.cfg.Room.Max, MaxBitrate: s.cfg.Room.MaxBitrate, Limit: s.cfg.Room.Limit,
-		},
-	}}
-}
-
 func (s *Server) createRoom(ctx context.Context, r *request) (any, error) {
 	var form roomForm
 	if err := r.decode(&form); err != nil {
 		return nil, err
 	}
-	room := s.newRoom(r)
+	room := schedule.NewRoom(r.user.account(), s.cfg.Room)
 	if err := form.applyTo(&room); err != nil {
 		return nil, err
 	}
