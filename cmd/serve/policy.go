@@ -7,6 +7,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/schedule"
 	"dragoman/dialects"
+	"dragoman/dialects/k3k"
 )
 
 func (set *dialectSet) policyOf(d dialects.Dialect) dialects.Policy {
@@ -47,6 +48,7 @@ func (set *dialectSet) guestPolicy(only string) (g dialects.GuestPolicy) {
 func (set *dialectSet) homeLimits() (l schedule.Limits, room bridge.Settings) {
 	l.Rooms = schedule.Limit{Max: set.cfg.Lobby.MaxRooms, Key: "lobby.max_rooms"}
 	l.Invites = schedule.Limit{Max: set.cfg.Lobby.MaxLinks, Key: "lobby.max_links"}
+	l.Exceptions = set.policyOf(k3k.New()).Limits.Exceptions // also if that dialect is disabled
 	tighten := func(l *schedule.Limit, other schedule.Limit) {
 		if stricterLimit(l.Max, other.Max) != l.Max {
 			*l = other

@@ -157,7 +157,7 @@ func (Dialect) Subprotocols() []string { return []string{oldProtocol, newProtoco
 func (Dialect) Policy(env dialects.Env) dialects.Policy {
 	c := DefaultConfig()
 	_ = env.Config(&c)
-	var set Config
+	set := Config{Limits: Limits{Exceptions: c.Limits.Exceptions}} // the lobby has no such limit of its own
 	_ = env.Config(&set)
 	guests := dialects.OpenToGuests(c.Create, c.Room.namedSpec())
 	guests.NameCode, guests.AnyGroup = InviteUUID, true

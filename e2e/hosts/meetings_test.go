@@ -190,7 +190,7 @@ func TestSameMeetingsInK3k(t *testing.T) {
 	ann.listsNothing()
 
 	event = "/k3k/v1/events/" + k3k.do(200, "POST", "/k3k/v1/events", object{
-		"title": "Weekly", "description": "", "is_time_independent": false, "is_all_day": false, "recurrence_pattern": []string{"RRULE:FREQ=WEEKLY"},
+		"title": "Weekly", "description": "", "is_time_independent": false, "is_all_day": false, "recurrence_pattern": []string{"RRULE:FREQ=WEEKLY;COUNT=9"},
 		"starts_at": object{"datetime": starts, "timezone": "UTC"}, "ends_at": object{"datetime": ends, "timezone": "UTC"}, "password": "unknown",
 	}).ID
 	k3k.do(200, "PATCH", event+"/instances/20990105T090000Z", object{"status": "cancelled"})

@@ -136,6 +136,10 @@ func (s *Server) routes() *http.ServeMux {
 		"PUT meetings/{meeting}":    s.requireUser(s.changeMeeting),
 		"DELETE meetings/{meeting}": s.requireUser(s.cancelMeeting),
 
+		"GET meetings/{meeting}/dates":           s.requireUser(s.listDates),
+		"PUT meetings/{meeting}/dates/{date}":    s.requireUser(s.changeDate),
+		"DELETE meetings/{meeting}/dates/{date}": s.requireUser(s.changeDate),
+
 		"GET recordings":                      s.requireUser(s.listRecordings),
 		"DELETE recordings/{recording}":       s.requireUser(s.deleteRecording),
 		"POST recordings/{recording}/links":   s.requireUser(s.shareRecording),

@@ -82,16 +82,22 @@ func (s *Server) createLink(ctx context.Context, r *request) (any, error) {
 	return s.storeLink(ctx, r, m.Room.Spec.ID, time.Duration(form.Days)*day)
 }
 
-// ensureLink returns one of the user's links that is valid for another day, or else creates one for a week.
+// ensureLink returns one of the user's links that is valid for another day, or else creates one for a week. The link
+// of a meeting has no expiry, because the meeting may move.
 func (s *Server) ensureLink(ctx context.Context, r *request) (any, error) {
 	m, invites, err := s.loadLinks(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	for _, i := range invites {
-		if !i.Code.Derived() && i.Creator == r.user.account() && i.Good(time.Now().Add(day)) && s.schedule.Links.IsActive(ctx, i) {
+		own := !i.Code.Derived() && i.Creator == r.user.account()
+		lasts := i.Expires.IsZero() || m.ID.IsZero() && i.Good(time.Now().Add(day))
+		if own && lasts && s.schedule.Links.IsActive(ctx, i) {
 			return s.describeLink(r, i), nil
 		}
+	}
+	if !m.ID.IsZero() {
+		return s.storeLink(ctx, r, m.Room.Spec.ID, 0)
 	}
 	return s.storeLink(ctx, r, m.Room.Spec.ID, 7*day)
 }

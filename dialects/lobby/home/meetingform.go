@@ -18,23 +18,31 @@ const firstYear, lastYear = 1000, 9000
 // meetingForm holds the fields of a meeting that the page edits. A change preserves all others.
 type meetingForm struct {
 	roomForm
-	About    string    `json:"about"`
-	Starts   time.Time `json:"starts,omitzero"` // zero unless hasPlainTimes
-	Ends     time.Time `json:"ends,omitzero"`
-	Zone     string    `json:"zone,omitempty"`
-	Invitees []string  `json:"invitees,omitempty"` // mail addresses
-	Sequence int       `json:"sequence"`           // of the version that the user has edited
+	About    string      `json:"about"`
+	Starts   time.Time   `json:"starts,omitzero"` // zero unless hasPlainTimes
+	Ends     time.Time   `json:"ends,omitzero"`
+	Zone     string      `json:"zone,omitempty"`
+	Repeat   *repetition `json:"repeat,omitempty"`   // nil: unchanged, with Until
+	Until    string      `json:"until,omitempty"`    // the last day of a series, in Zone; empty: none
+	Invitees []string    `json:"invitees,omitempty"` // mail addresses
+	Sequence int         `json:"sequence"`           // of the version that the user has edited
 }
 
 // hasPlainTimes reports whether the page can edit the times of a meeting. Only k3k creates other meetings.
-func hasPlainTimes(m persist.Meeting) bool { return !m.Timeless && !m.AllDay && len(m.Recurrence) == 0 }
+func hasPlainTimes(m persist.Meeting) bool {
+	repeat, _ := repetitionOf(m)
+	knownRule := repeat != once || len(m.Recurrence) == 0
+	return !m.Timeless && !m.AllDay && knownRule
+}
 
 // formOf returns the form of a meeting; see listAddresses.
 func formOf(m persist.Meeting, addresses []string) meetingForm {
 	f := meetingForm{roomForm: roomForm{m.Title, m.Room.Spec.WaitingRoom}, About: m.About, Sequence: m.Sequence}
 	f.Invitees = slices.DeleteFunc(addresses, func(a string) bool { return a == "" })
 	if hasPlainTimes(m) {
-		f.Starts, f.Ends = m.Starts.At, m.Ends.At
+		repeat, until := repetitionOf(m)
+		f.Starts, f.Ends, f.Zone = m.Starts.At, m.Ends.At, m.Starts.Zone
+		f.Repeat, f.Until = &repeat, until
 	}
 	return f
 }
@@ -50,21 +58,53 @@ func (f meetingForm) applyTo(m *persist.Meeting, addresses []string) error {
 }
 
 func (f meetingForm) setTimes(m *persist.Meeting) error {
-	switch {
-	case !hasPlainTimes(*m) && !f.Starts.IsZero():
-		return bridge.Errorf(bridge.BadRequest, "cannot change the times of this meeting: use the application that has scheduled it")
-	case !hasPlainTimes(*m), !f.Starts.IsZero() && f.Starts.Equal(m.Starts.At) && f.Ends.Equal(m.Ends.At):
-		return nil
-	case f.Starts.Year() < firstYear || f.Ends.Year() > lastYear:
-		return bridge.Errorf(bridge.BadRequest, "the year must be between %d and %d", firstYear, lastYear)
-	case !f.Ends.After(f.Starts) || f.Ends.Before(time.Now()):
-		return bridge.Errorf(bridge.BadRequest, "the meeting must end after its start, and in the future")
+	was := formOf(*m, nil)
+	if f.Repeat == nil {
+		f.Repeat, f.Until = was.Repeat, was.Until
 	}
-	if _, err := series.Zone(f.Zone); err != nil {
-		f.Zone = "" // the zone is the browser's, and only formats the times in mails
+	switch plain := hasPlainTimes(*m); {
+	case f.Starts.IsZero() && (!plain || len(m.Recurrence) > 0):
+		return nil
+	case !plain:
+		return bridge.Errorf(bridge.BadRequest, "cannot change the times of this meeting: use the application that has scheduled it")
+	case f.Starts.IsZero() || !f.Starts.Equal(was.Starts) || !f.Ends.Equal(was.Ends):
+	case *f.Repeat == *was.Repeat && f.Until == was.Until:
+		return nil
+	case *was.Repeat != once:
+		f.Zone = was.Zone // a host who travels must not shift the dates
+	}
+	return f.replaceTimes(m)
+}
+
+func (f meetingForm) replaceTimes(m *persist.Meeting) error {
+	if err := checkPeriod(f.Starts, f.Ends, *f.Repeat == once); err != nil {
+		return err
+	}
+	zone, err := series.Zone(f.Zone)
+	if err != nil && *f.Repeat != once {
+		return bridge.Errorf(bridge.BadRequest, "cannot repeat the meeting: %v", err)
+	}
+	if err != nil {
+		zone, f.Zone = time.UTC, "" // the zone is the browser's, and only formats the times in mails
 	}
 	m.Starts, m.Ends = persist.Moment{At: f.Starts.UTC(), Zone: f.Zone}, persist.Moment{At: f.Ends.UTC(), Zone: f.Zone}
+	m.Recurrence, err = f.Repeat.patterns(f.Starts.In(zone), f.Until)
+	return err
+}
+
+// checkPeriod validates the times of a meeting or a date. Only the first date of a series need not be upcoming.
+func checkPeriod(starts, ends time.Time, upcoming bool) error {
+	switch {
+	case starts.Year() < firstYear || ends.Year() > lastYear:
+		return bridge.Errorf(bridge.BadRequest, "the year must be between %d and %d", firstYear, lastYear)
+	case !ends.After(starts), upcoming && ends.Before(time.Now()):
+		return errPeriod()
+	}
 	return nil
+}
+
+func errPeriod() error {
+	return bridge.Errorf(bridge.BadRequest, "the meeting must end after its start, and in the future")
 }
 
 // setAttendees preserves the attendees that remain, and those that the form cannot show.

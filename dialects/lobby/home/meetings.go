@@ -20,6 +20,7 @@ type meetingDoc struct {
 	Zone      string            `json:"zone,omitempty"`
 	AllDay    bool              `json:"all_day"`
 	Repeats   bool              `json:"repeats"`
+	Repeat    repetition        `json:"repeat,omitempty"`
 	Own       bool              `json:"own"`
 	Organizer string            `json:"organizer"`
 	Invited   int               `json:"invited"`
@@ -61,9 +62,10 @@ func (s *Server) listMeetings(ctx context.Context, r *request) (any, error) {
 			m.Organizer.Name = creator.Name
 		}
 		m.Room.Spec.Title = m.Title
+		repeat, _ := repetitionOf(e.Meeting)
 		doc.Items = append(doc.Items, meetingDoc{
-			roomDoc: s.describeRoom(ctx, m.Room.Spec), ID: e.ID, Starts: m.Starts.At, Ends: m.Ends.At, Zone: m.Starts.Zone, AllDay: m.AllDay,
-			Repeats: len(e.Recurrence) > 0, Own: r.user.person().Owns(m), Organizer: m.Organizer.Name, Invited: m.Invited,
+			roomDoc: s.describeRoom(ctx, m.Room.Spec), ID: e.ID, Starts: m.Starts.At.UTC(), Ends: m.Ends.At.UTC(), Zone: m.Starts.Zone, AllDay: m.AllDay,
+			Repeats: len(e.Recurrence) > 0, Repeat: repeat, Own: r.user.person().Owns(m), Organizer: m.Organizer.Name, Invited: m.Invited,
 		})
 	}
 	return doc, err
@@ -101,6 +103,9 @@ func (s *Server) createMeeting(ctx context.Context, r *request) (any, error) {
 	m := persist.Meeting{ID: persist.NewMeetingID(), Room: schedule.NewRoom(r.user.account(), s.cfg.Room), Organizer: persist.Contact{Name: r.user.Name, Mail: r.user.Mail}}
 	if err := form.applyTo(&m, nil); err != nil {
 		return nil, err
+	}
+	if schedule.HasEnded(m, time.Now()) {
+		return nil, errPeriod()
 	}
 	return describeSaved(s.schedule.Create(ctx, s.actor(r), m))
 }
