@@ -222,6 +222,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err != nil {
 		return err
 	}
+	env.CalendarDomain = cfg.Domain
 	d.server = &server{cfg: cfg, env: env, bus: newBus(env), passwords: passwords, thirdParty: third}
 	if !env.Dev {
 		issuer := false

@@ -136,7 +136,7 @@ func TestInvitations(t *testing.T) {
 			}
 			if i.property(reader.ComponentPropertyUniqueId) != uid || i.property(reader.ComponentPropertySummary) != subject ||
 				i.property(reader.ComponentPropertyStatus) != status || !strings.Contains(i.subject, subject) {
-				t.Errorf("%s: %+v\n%s", i.to, i, i.event.Serialize(&reader.SerializationConfiguration{}))
+				t.Errorf("%s: %+v\n%s", i.to, i, i.event.Serialize(&reader.SerializationConfiguration{MaxLength: 75, NewLine: "\n"}))
 			}
 			if i.property(reader.ComponentPropertyDtStart) != start.Format("20060102T150405Z") || !strings.Contains(i.text, start.Format("2 January 2006, 15:04 (MST)")) {
 				t.Errorf("%s: wrong start time: %s", i.to, i.text)
