@@ -1,6 +1,7 @@
 package media
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -70,20 +71,28 @@ func advertised(candidate string, list []address) []string {
 		return nil
 	}
 	local, err := netip.ParseAddr(f[4])
-	if err != nil || len(list) == 0 {
+	if err != nil {
 		return []string{candidate}
 	}
+	port, _ := strconv.ParseUint(f[5], 10, 16) // Pion has written it
 	var all []string
+	for _, public := range publicAddrs(netip.AddrPortFrom(local, uint16(port)), list) {
+		f[4], f[5] = public.Addr().String(), strconv.Itoa(int(public.Port()))
+		all = append(all, strings.Join(f, " "))
+	}
+	return all
+}
+
+// publicAddrs returns the addresses that clients get for a local one. An address family without entries is not mapped.
+func publicAddrs(local netip.AddrPort, list []address) (all []netip.AddrPort) {
+	sameFamily := func(a address) bool { return a.public.Is4() == local.Addr().Is4() }
+	if !slices.ContainsFunc(list, sameFamily) {
+		return []netip.AddrPort{local}
+	}
 	for _, a := range list {
-		if a.local.IsValid() && a.local != local || a.public.Is4() != local.Is4() {
-			continue
+		if sameFamily(a) && (!a.local.IsValid() || a.local == local.Addr()) {
+			all = append(all, netip.AddrPortFrom(a.public, cmp.Or(a.port, local.Port())))
 		}
-		out := slices.Clone(f)
-		out[4] = a.public.String()
-		if a.port != 0 {
-			out[5] = strconv.Itoa(int(a.port))
-		}
-		all = append(all, strings.Join(out, " "))
 	}
 	return all
 }

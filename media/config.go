@@ -23,7 +23,8 @@ type Config struct {
 	TCP string `mapstructure:"tcp"`
 	// Advertise lists the addresses sent to clients in place of the host's own, as needed behind NAT. An entry is
 	// an IP address or a host name, with :PORT if the port is mapped too; append /LOCAL_IP to map only one local
-	// address. Host names are resolved every 10 s. The entries apply to UDP and TCP.
+	// address. Host names are resolved every 10 s. The entries apply to UDP and TCP. An address family without an entry
+	// keeps the host's own addresses.
 	Advertise []string `mapstructure:"advertise"`
 	// ICELite leaves the connectivity checks to the clients (RFC 8445, 2.5). Use it only if all clients can reach
 	// the server directly.
@@ -59,14 +60,20 @@ type TURN struct {
 	TCP string `mapstructure:"tcp"`
 	// TLS is the listen address for TURN over TLS. Empty disables it.
 	TLS string `mapstructure:"tls"`
+	// UDPPort is the port of udp as sent to clients, if a router or proxy maps it. 0: the listener's port.
+	UDPPort int `mapstructure:"udp_port"`
+	// TCPPort is the port of tcp as sent to clients. 0: the listener's port.
+	TCPPort int `mapstructure:"tcp_port"`
+	// TLSPort is the port of tls as sent to clients. 0: the listener's port.
+	TLSPort int `mapstructure:"tls_port"`
 	// CertFile is the PEM certificate chain for TURN over TLS, needed if a reverse proxy terminates HTTPS. It is
 	// reloaded when the file changes. Empty uses the certificate of the tls section.
 	CertFile string `mapstructure:"cert_file"`
 	// KeyFile is the PEM private key for cert_file.
 	KeyFile string `mapstructure:"key_file"`
 	// Host is the TURN server's host name or IP address as sent to clients. Empty uses the host of
-	// http.public_url, else the first entry of media.advertise, else the listen address. A LOCAL_IP of media.advertise
-	// is replaced by its public address.
+	// load.node_url in a cluster, else of http.public_url, else the first entry of media.advertise, else the listen
+	// address. A LOCAL_IP of media.advertise is replaced by its public address.
 	Host string `mapstructure:"host"`
 	// Secret is the key from which TURN credentials are derived. Nodes with the same secret accept each other's
 	// credentials. Empty generates a random secret at each start.
@@ -77,7 +84,7 @@ type TURN struct {
 	Allocations int `mapstructure:"allocations"`
 }
 
-// On reports whether the TURN server is enabled.
+// On reports whether the TURN server has a listener of its own.
 func (t TURN) On() bool { return t.UDP != "" || t.TCP != "" || t.TLS != "" }
 
 // Default returns the configuration of a development machine.
@@ -117,9 +124,7 @@ func (c Config) Validate() error {
 	if _, err := parseAdvertise(c.Advertise); err != nil {
 		errs = append(errs, err)
 	}
-	if c.TURN.Life < 0 || c.TURN.Allocations < 0 {
-		errs = append(errs, errors.New("turn: life and allocations must not be negative"))
-	}
+	errs = append(errs, c.TURN.check()...)
 	if c.MaxBitrate != 0 && c.MaxBitrate < lowestBitrate {
 		errs = append(errs, fmt.Errorf("max_bitrate: %d bit/s is too low for video; the minimum is 30000", c.MaxBitrate))
 	}
@@ -130,4 +135,14 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("engine: invalid value %q; expected auto or portable", c.Engine))
 	}
 	return errors.Join(errs...)
+}
+
+func (t TURN) check() (errs []error) {
+	if t.Life < 0 || t.Allocations < 0 {
+		errs = append(errs, errors.New("turn: life and allocations must not be negative"))
+	}
+	if max(uint(t.UDPPort), uint(t.TCPPort), uint(t.TLSPort)) > 65535 {
+		errs = append(errs, errors.New("turn: udp_port, tcp_port and tls_port must be between 0 and 65535"))
+	}
+	return errs
 }

@@ -60,7 +60,8 @@ func TestAdvertised(t *testing.T) {
 		{"port", tcp, []string{"203.0.113.7:443"}, []string{"4 1 tcp 1671430143 203.0.113.7 443 typ host tcptype passive"}},
 		{"mine", udp4, []string{"203.0.113.7/10.0.0.1", "203.0.113.8/10.0.0.2"}, []string{"1 1 udp 2130706431 203.0.113.7 7000 typ host ufrag x"}},
 		{"the other's", other, []string{"203.0.113.7/10.0.0.1"}, nil},
-		{"other family", udp6, []string{"203.0.113.7"}, nil},
+		{"other family", udp6, []string{"203.0.113.7"}, []string{udp6}},
+		{"only IPv6 is mapped", udp4, []string{"2001:db8::1"}, []string{udp4}},
 		{"same family", udp6, []string{"203.0.113.7", "2001:db8::1"}, []string{"3 1 udp 2130706431 2001:db8::1 7000 typ host"}},
 	}
 	for _, tt := range tests {

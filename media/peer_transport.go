@@ -58,6 +58,7 @@ func (p *peer) writeSDP(lines sdp.Summary, setup string) (string, error) {
 			}
 		}
 	}
+	sent = withSharedPort(sent, p.engine.sharedPort.Load())
 	if fresh := p.roaming.setLocalUfrag(local.Ufrag); p.cfg.Trickle {
 		if fresh {
 			p.trickle(sent, lines)

@@ -33,6 +33,8 @@ type shared struct {
 	tcp    *socket.TCP // nil: none
 	tcpMux *ice.TCPMuxDefault
 
+	sharedPort atomic.Uint32 // see SharePort; 0: none
+
 	pubs            registry
 	viewers         viewers
 	listeners       listeners

@@ -66,17 +66,7 @@ func (e *shared) Addrs() (udp, tcp net.Addr) {
 func (e *shared) AdvertisedAddrs() map[netip.AddrPort]netip.AddrPort {
 	addrs, entries := map[netip.AddrPort]netip.AddrPort{}, e.advertise.current()
 	for _, local := range e.port.Reach().Offered() {
-		if len(entries) == 0 {
-			addrs[local] = local
-		}
-		for _, a := range entries {
-			if a.local.IsValid() && a.local != local.Addr() || a.public.Is4() != local.Addr().Is4() {
-				continue
-			}
-			public := netip.AddrPortFrom(a.public, local.Port())
-			if a.port != 0 {
-				public = netip.AddrPortFrom(a.public, a.port)
-			}
+		for _, public := range publicAddrs(local, entries) {
 			if _, taken := addrs[public]; !taken {
 				addrs[public] = local
 			}

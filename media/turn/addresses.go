@@ -47,3 +47,12 @@ func (s *Server) SetMedia(media map[netip.AddrPort]netip.AddrPort) {
 		}
 	}
 }
+
+func hasIPv4(media map[netip.AddrPort]netip.AddrPort) bool {
+	for advertised := range media {
+		if advertised.Addr().Is4() {
+			return true
+		}
+	}
+	return false
+}

@@ -16,7 +16,7 @@ var errOnlyUDP = errors.New("media is relayed over UDP only")
 
 // Validate implements turn.RelayAddressGenerator.
 func (g generator) Validate() error {
-	if len(g.s.cfg.Media) == 0 {
+	if len(g.s.cfg.Media) == 0 && !g.s.cfg.Shared { // a node that only shares its port starts before the network is up
 		return errors.New("no media address to relay to")
 	}
 	return nil

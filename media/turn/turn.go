@@ -27,9 +27,11 @@ import (
 	"github.com/pion/logging"
 	"github.com/pion/stun/v4"
 	"github.com/pion/turn/v5"
+	"golang.org/x/time/rate"
 
 	"dragoman/bridge"
 	"dragoman/bridge/udpsource"
+	"dragoman/media/handoff"
 )
 
 // Config configures a Server. Zero fields select defaults.
@@ -38,6 +40,8 @@ type Config struct {
 	TLS string      // listen address for TLS; empty: disabled
 	TCP string      // listen address for plain TCP; empty: disabled
 	Key *tls.Config // for TLS
+
+	Shared bool // accept connections from ServeConn
 
 	// Media maps each advertised media address to its local address.
 	Media map[netip.AddrPort]netip.AddrPort
@@ -64,6 +68,11 @@ type Server struct {
 	counts counts
 
 	allocated sync.Map // the relay sockets, by netip.AddrPort
+
+	shared  *handoff.Listener
+	conns   sync.Map // of *sharedConn, by connKey
+	perUser atomic.Int64
+	warning rate.Sometimes
 }
 
 type counts struct{ allocations, refused, strangers atomic.Int64 }
@@ -81,23 +90,26 @@ func Start(cfg Config) (*Server, error) {
 	cfg.Secret = cmp.Or(cfg.Secret, bridge.Secret(rand.Text()))
 	cfg.Life = cmp.Or(cfg.Life, 12*time.Hour)
 	cfg.Allocations = cmp.Or(cfg.Allocations, 4096)
-	cfg.PerUser = cmp.Or(cfg.PerUser, 16)
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
-	s := &Server{cfg: cfg, users: quota{of: map[string]int{}}}
+	s := &Server{cfg: cfg, users: quota{of: map[string]int{}}, warning: rate.Sometimes{Interval: 10 * time.Second}}
+	s.SetPerUser(cmp.Or(cfg.PerUser, 16))
 	s.media.Store(&mediaMaps{cfg.Media})
 	c := turn.ServerConfig{
 		Realm: realm, AuthHandler: s.auth, QuotaHandler: s.mayAllocate, LoggerFactory: silentLogger(),
+		StrictAddressFamily: hasIPv4(cfg.Media), // the default of RFC 8656, 7.2; otherwise Pion uses the client's family
 		EventHandler: turn.EventHandler{
-			OnAllocationCreated: func(client, _ net.Addr, _, user, _ string, _ net.Addr, _ int) {
+			OnAllocationCreated: func(client, local net.Addr, _, user, _ string, _ net.Addr, _ int) {
 				s.counts.allocations.Add(1)
 				s.users.add(user)
 				s.socket.addAllocation(client)
+				s.setConnDeadline(client, local, time.Time{})
 			},
-			OnAllocationDeleted: func(client, _ net.Addr, _, user, _ string) {
+			OnAllocationDeleted: func(client, local net.Addr, _, user, _ string) {
 				s.users.drop(user)
 				s.socket.deleteAllocation(client)
+				s.setConnDeadline(client, local, time.Now().Add(lingerTime))
 			},
 		},
 	}
@@ -126,6 +138,10 @@ func silentLogger() logging.LoggerFactory {
 
 func (s *Server) listen(c *turn.ServerConfig) error {
 	relay := generator{s}
+	if s.cfg.Shared {
+		s.shared = handoff.New(&net.TCPAddr{})
+		c.ListenerConfigs = append(c.ListenerConfigs, turn.ListenerConfig{Listener: s.shared, RelayAddressGenerator: relay, PermissionHandler: s.permit})
+	}
 	if s.cfg.UDP != "" {
 		at, err := net.ResolveUDPAddr("udp", s.cfg.UDP)
 		if err != nil {
@@ -175,7 +191,18 @@ func (s *Server) Stats() Stats {
 }
 
 // Close closes the listeners and ends all allocations.
-func (s *Server) Close() error { return s.server.Close() }
+func (s *Server) Close() error {
+	err := s.server.Close()
+	var closing sync.WaitGroup // TLS waits for a client that does not read
+	for _, c := range s.conns.Range {
+		closing.Go(func() { _ = c.(*sharedConn).Close() })
+	}
+	closing.Wait()
+	return err
+}
+
+// SetPerUser replaces Config.PerUser. It ends no allocation.
+func (s *Server) SetPerUser(limit int) { s.perUser.Store(int64(limit)) }
 
 // Credentials returns new credentials for one client, and their lifetime.
 func (s *Server) Credentials(now time.Time) (user string, password bridge.Secret, life time.Duration) {
@@ -211,10 +238,19 @@ func (s *Server) permit(_ net.Addr, peer net.IP) bool {
 	return false
 }
 
-func (s *Server) mayAllocate(user, _ string, _ net.Addr) bool {
-	if s.users.all() < s.cfg.Allocations && s.users.count(user) < s.cfg.PerUser {
+func (s *Server) mayAllocate(user, _ string, client net.Addr) bool {
+	var limit string
+	switch {
+	case s.users.all() >= s.cfg.Allocations:
+		limit = "media.turn.allocations"
+	case s.users.count(user) >= int(s.perUser.Load()):
+		limit = "limits.peer_connections"
+	default:
 		return true
 	}
-	s.counts.refused.Add(1)
+	total := s.counts.refused.Add(1)
+	s.warning.Do(func() {
+		s.cfg.Log.Warn("TURN allocation refused", "limit", limit, "remote", client.String(), "refused", total)
+	})
 	return false
 }

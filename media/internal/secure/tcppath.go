@@ -66,6 +66,9 @@ const maxRemotes = 16
 func (t *tcpPath) ReadFrom(b []byte) (int, net.Addr, error) {
 	for {
 		n, from, err := t.PacketConn.ReadFrom(b)
+		if err != nil && from != nil {
+			continue // one connection has ended; the client may use another, such as that to the shared port
+		}
 		if err != nil || n == 0 {
 			return n, from, err
 		}

@@ -3,22 +3,26 @@
 package socket
 
 import (
+	"errors"
 	"io"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"dragoman/media/handoff"
 	"dragoman/media/port"
 )
 
 // TCP accepts a limited number of ICE-TCP connections. Each has its own send queue, so a client that does not read
 // blocks no other.
 type TCP struct {
-	net.Listener
-	open    atomic.Int64
-	refused atomic.Uint64
-	full    atomic.Uint64 // packets that found no room in a queue
+	*handoff.Listener
+	socket    net.Listener
+	accepting sync.WaitGroup
+	open      atomic.Int64
+	refused   atomic.Uint64
+	full      atomic.Uint64 // packets that found no room in a queue
 }
 
 const (
@@ -39,7 +43,19 @@ func ListenTCP(addr string) (*TCP, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &TCP{Listener: l}, nil
+	t := &TCP{Listener: handoff.New(l.Addr()), socket: l}
+	t.accepting.Go(func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			t.Deliver(c)
+		}
+	})
+	return t, nil
+}
+
+// Close implements net.Listener.
+func (l *TCP) Close() error {
+	defer l.accepting.Wait()
+	return errors.Join(l.socket.Close(), l.Listener.Close())
 }
 
 // Accept implements net.Listener.
