@@ -22,7 +22,7 @@ export CGO_ENABLED := 0
 RACE    := CGO_ENABLED=1 $(GO) test -race
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-race test-smoke test-long test-clients test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nginx haproxy baresip sipp kamailio espeak-ng ffmpeg fonts gstreamer seaweedfs ffmpeg-whip mediamtx clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-clients test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nftables nginx haproxy baresip sipp kamailio espeak-ng ffmpeg fonts gstreamer seaweedfs ffmpeg-whip mediamtx clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-12s %s\n", $$1, $$2}'
@@ -57,7 +57,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox postgresql iproute2 nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox postgresql iproute2 nftables nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -159,6 +159,7 @@ postgresql: # the server's programs are not on PATH in Debian
 
 nginx: # Debian installs it in /usr/sbin
 	@[ -x /usr/sbin/nginx ] || command -v nginx >/dev/null 2>&1 || $(call install,nginx)
+	@[ -f /usr/lib/nginx/modules/ngx_stream_module.so ] || $(call install,libnginx-mod-stream)
 
 haproxy:
 	@[ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || $(call install,haproxy)
@@ -214,6 +215,9 @@ mediamtx: # a WHEP player; Debian has no package
 
 iproute2: # network namespaces for partition tests
 	@command -v ip >/dev/null 2>&1 || $(call install,iproute2)
+
+nftables: # NAT and firewalls between network namespaces
+	@[ -x /usr/sbin/nft ] || command -v nft >/dev/null 2>&1 || $(call install,nftables)
 
 install = { echo "$(1) is missing: installing Debian's package"; \
 	{ apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -qq --no-install-recommends $(1); } \
