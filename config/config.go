@@ -87,6 +87,17 @@ type HTTP struct {
 	// X-Forwarded-For, or Forwarded if that is absent. If your proxies send Forwarded, select it explicitly,
 	// because a client could add X-Forwarded-For. One of: auto, X-Forwarded-For, Forwarded.
 	ProxyHeader string
+	// Port at which clients reach listen with ICE-TCP and TURN over TLS. Set it if a reverse proxy passes these on;
+	// trusted_proxies may send them with a PROXY header. 0: the port of HTTPS if the node terminates TLS, otherwise
+	// none. -1: none.
+	MediaPort int
+	// Address and port of the reverse proxy's HTTPS listener with the PROXY protocol. HTTP that the proxy has passed
+	// on as media is returned to it, so that its access rules apply. nginx needs this with media_port. Empty: such
+	// connections are closed, unless proxy_protocol is set.
+	ReturnTo string
+	// Maximum number of connections that have not yet started a request, ICE-TCP or a TURN allocation, if listen
+	// carries media. The oldest is closed at the limit, and each after header_timeout. Must be positive.
+	MaxUnidentified int
 	// Timeout for reading the headers of a request. Must be positive.
 	HeaderTimeout time.Duration
 	// Maximum size of the headers of a request, from 1KiB to 1MiB.
@@ -361,7 +372,7 @@ func Default() Config {
 	return Config{
 		HTTP: HTTP{
 			Listen: ":8080", ProxyHeader: "auto", HeaderTimeout: 10 * time.Second, HeaderSize: 64 << 10,
-			BodyTimeout: time.Minute, IdleTimeout: 2 * time.Minute,
+			BodyTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxUnidentified: 4096,
 		},
 		TLS:     TLS{Mode: "off"},
 		Admin:   Admin{Listen: "127.0.0.1:9090"},

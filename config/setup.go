@@ -1,7 +1,7 @@
 package config
 
 import (
-	_ "embed"
+	"embed"
 	"fmt"
 	"io"
 	"slices"
@@ -36,15 +36,10 @@ type SetupDialect struct {
 	APIKey, Secret, SecretFile string
 }
 
-// The reverse proxy samples are written out unchanged, except for the host names.
-var (
-	//go:embed deploy/nginx.conf
-	nginxSample string
-	//go:embed deploy/Caddyfile
-	caddySample string
-	//go:embed deploy/haproxy.cfg
-	haproxySample string
-)
+// proxySamples are written out unchanged, except for the host names.
+//
+//go:embed deploy/nginx.conf deploy/Caddyfile deploy/haproxy.cfg deploy/*-443*
+var proxySamples embed.FS
 
 // sampleName is the host name in all samples.
 const sampleName = "meet.example.org"
@@ -70,16 +65,26 @@ func (s Setup) Hosts() []string {
 
 // ProxyFile returns the file name and the content of the reverse proxy's configuration.
 func (s Setup) ProxyFile() (name, text string) {
-	all := s.Hosts()
-	switch s.Proxy {
-	case "nginx":
-		return "nginx.conf", strings.NewReplacer("server_name "+sampleName, "server_name "+strings.Join(all, " "), sampleName, s.Domain).Replace(nginxSample)
-	case "caddy":
-		return "Caddyfile", strings.NewReplacer("\n"+sampleName+" {", "\n"+strings.Join(all, ", ")+" {", sampleName, s.Domain).Replace(caddySample)
-	case "haproxy":
-		return "haproxy.cfg", strings.ReplaceAll(haproxySample, sampleName, s.Domain)
-	}
-	return "", ""
+	name = map[string]string{"nginx": "nginx.conf", "caddy": "Caddyfile", "haproxy": "haproxy.cfg"}[s.Proxy]
+	return name, s.FillSample(name)
+}
+
+// SharedPortFiles returns the names of the samples that replace ProxyFile to carry media on the proxy's port 443.
+func (s Setup) SharedPortFiles() []string {
+	return map[string][]string{"nginx": {"nginx-443.conf", "nginx-443-stream.conf"}, "haproxy": {"haproxy-443.cfg"}}[s.Proxy]
+}
+
+// sharesPort reports whether port 443 carries media. TURN over plain TCP would then only cost allocations.
+func (s Setup) sharesPort() bool { return s.Proxy == "" || s.SharedPortFiles() != nil }
+
+// FillSample returns a reverse proxy's sample with the site's host names, or "" for an unknown name.
+func (s Setup) FillSample(name string) string {
+	text, _ := proxySamples.ReadFile("deploy/" + name)
+	return strings.NewReplacer(
+		"server_name "+sampleName, "server_name "+strings.Join(s.Hosts(), " "),
+		"\n"+sampleName+" {", "\n"+strings.Join(s.Hosts(), ", ")+" {",
+		sampleName, s.Domain,
+	).Replace(string(text))
 }
 
 // Write writes a commented configuration with only the keys that differ from the defaults.
@@ -89,6 +94,12 @@ func (s Setup) Write(w io.Writer) error {
 	switch {
 	case s.Proxy != "":
 		fmt.Fprintf(&b, "  listen: 127.0.0.1:8080 # %s forwards to this address\n  public_url: https://%s\n  trusted_proxies: [127.0.0.1]\n  proxy_header: X-Forwarded-For\n", s.Proxy, s.Domain)
+		if s.sharesPort() {
+			fmt.Fprintf(&b, "  media_port: 443 # needs %s\n", strings.Join(s.SharedPortFiles(), " and "))
+		}
+		if s.Proxy == "nginx" {
+			b.WriteString("  return_to: 127.0.0.1:8443 # for HTTPS that nginx cannot tell from TURN\n")
+		}
 	case s.ACME:
 		fmt.Fprintf(&b, "  listen: \":443\"\n  public_url: https://%s\n\ntls:\n  mode: acme # uses Let's Encrypt and accepts its terms\n  acme:\n    names: [%s]\n    mail: %q\n", s.Domain, strings.Join(s.Hosts(), ", "), s.ACMEMail)
 	default:
@@ -100,7 +111,10 @@ func (s Setup) Write(w io.Writer) error {
 	} else {
 		b.WriteString("  # Behind NAT or in a cloud, set the host's public address:\n  # advertise: [192.0.2.1]\n")
 	}
-	b.WriteString("  turn: # for clients behind restrictive firewalls\n    udp: \":3478\"\n    tcp: \":3478\"\n")
+	b.WriteString("  turn: # for clients behind restrictive firewalls\n    udp: \":3478\"\n")
+	if !s.sharesPort() {
+		b.WriteString("    tcp: \":3478\"\n")
+	}
 	if s.DataDir != "" {
 		fmt.Fprintf(&b, "\ndata_dir: %q\n", s.DataDir)
 	}
@@ -153,13 +167,22 @@ type FirewallRule struct{ Port, What, To string }
 // Ports lists the ports to open in the firewall, and those that are used only locally.
 func (s Setup) Ports() []FirewallRule {
 	web := FirewallRule{"443/tcp", "web pages and signalling", "all clients"}
+	if s.sharesPort() {
+		web.What = "web pages, signalling, and media if the other ports are blocked"
+	}
 	all := []FirewallRule{web}
 	if s.Proxy != "" {
 		all = []FirewallRule{{web.Port, web.What + ", through " + s.Proxy, web.To}, {"80/tcp", "redirect to 443 and ACME challenges, through " + s.Proxy, web.To}}
 	}
 	all = append(all,
 		FirewallRule{"7000/udp", "audio and video", web.To}, FirewallRule{"7000/tcp", "audio and video if UDP is blocked", web.To},
-		FirewallRule{"3478/udp", "TURN", web.To}, FirewallRule{"3478/tcp", "TURN", web.To})
+		FirewallRule{"3478/udp", "TURN", web.To})
+	if !s.sharesPort() {
+		all = append(all, FirewallRule{"3478/tcp", "TURN", web.To})
+	}
+	if inner := map[string]string{"nginx": "8443-8444/tcp", "haproxy": "8443/tcp"}[s.Proxy]; inner != "" {
+		all = append(all, FirewallRule{inner, "used by " + s.Proxy + " to share port 443", "this host"})
+	}
 	if s.Proxy != "" {
 		all = append(all, FirewallRule{"8080/tcp", "upstream of " + s.Proxy, "this host"})
 	}

@@ -83,6 +83,13 @@ func (h HTTP) check(p *Problems) {
 	p.positive("http.header_timeout", int64(h.HeaderTimeout))
 	p.positive("http.body_timeout", int64(h.BodyTimeout))
 	p.positive("http.idle_timeout", int64(h.IdleTimeout))
+	p.positive("http.max_unidentified", int64(h.MaxUnidentified))
+	if h.MediaPort < -1 || h.MediaPort > 65535 {
+		p.addf("http.media_port", "%d is not a port, 0 or -1", h.MediaPort)
+	}
+	if h.ReturnTo != "" {
+		p.checkAddress("http.return_to", h.ReturnTo)
+	}
 	if h.HeaderSize < 1<<10 || h.HeaderSize > 1<<20 {
 		p.addf("http.header_size", "%s is not between 1KiB and 1MiB", h.HeaderSize)
 	}

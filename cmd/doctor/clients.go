@@ -31,10 +31,11 @@ func checkClients(ctx context.Context, c *checkup) []Finding {
 	if c.running {
 		arrived = func() uint64 { return scrapeUnknownPackets(ctx, c.admin) }
 	}
+	paths := checkPaths(ctx, c, r)
 	if !c.running && c.cfg.TLS.Mode == "acme" && c.cfg.Media.TURN.CertFile == "" { // no certificate yet
 		r.TURN = slices.DeleteFunc(r.TURN, func(l serve.TURNListener) bool { return l.Transport == "tls" })
 	}
-	return slices.Concat(found, checkMedia(ctx, r, arrived), checkTURN(ctx, r), []Finding{{
+	return slices.Concat(found, checkMedia(ctx, r, arrived), checkTURN(ctx, r), paths, []Finding{{
 		"clients", "ok", "connections were checked only from inside, from this host: firewalls, NAT and DNS may differ for clients",
 		"to check from outside, join a meeting from another network",
 	}})

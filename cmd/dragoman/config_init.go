@@ -245,7 +245,10 @@ func setupFiles(s config.Setup, file string) ([]setupFile, error) {
 		files = append(files, setupFile{users, "user accounts", 0o640, "# One user per line: name:hash Full Name <mail>. Generate the hash with \"dragoman token hash\".\n"})
 	}
 	if name, text := s.ProxyFile(); name != "" {
-		files = append(files, setupFile{filepath.Join(dir, name), "for " + s.Proxy, 0o640, text}.forInstalledCaddy())
+		files = append(files, setupFile{filepath.Join(dir, name), "for " + s.Proxy + ", without media on port 443", 0o640, text}.forInstalledCaddy())
+	}
+	for _, name := range s.SharedPortFiles() {
+		files = append(files, setupFile{filepath.Join(dir, name), "for " + s.Proxy + ", with media on port 443 (recommended)", 0o640, s.FillSample(name)})
 	}
 	var text strings.Builder
 	err = s.Write(&text)
@@ -278,6 +281,11 @@ func writeSetup(c *cobra.Command, s config.Setup, file string) error {
 	return writeOutput(c, "table", nil, func(t *table) {
 		for _, f := range files {
 			t.row("written", f.name, f.purpose)
+		}
+		if shared := s.SharedPortFiles(); shared != nil {
+			t.row()
+			t.row("Install " + strings.Join(shared, " and ") + ", so that guests whose network allows only port 443 have audio and video.")
+			t.row("Other sites on this proxy can then no longer listen on port 443 themselves: " + shared[len(shared)-1] + " says what to change.")
 		}
 		t.row()
 		t.row("Host names for DNS and the certificate:", strings.Join(s.Hosts(), " "))

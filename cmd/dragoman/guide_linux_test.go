@@ -27,7 +27,7 @@ import (
 const guidePrelude = `set -eu
 exec 2>&1
 turn() { echo "turn: $1"; read -r; }
-apt() { :; }
+apt() { echo 'events { worker_connections 768; }' >"$etc/nginx/nginx.conf"; }
 systemctl() {
   case "$*" in
   "enable --now dragoman")
@@ -45,7 +45,7 @@ trap 'kill $(jobs -p) 2>/dev/null; wait' EXIT
 func followGuide(t *testing.T, binary string) {
 	t.Helper()
 	etc := t.TempDir()
-	for _, dir := range []string{"dragoman", "nginx/conf.d"} {
+	for _, dir := range []string{"dragoman", "nginx/conf.d", "nginx/modules-enabled"} {
 		if err := os.MkdirAll(filepath.Join(etc, dir), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -57,13 +57,16 @@ func followGuide(t *testing.T, binary string) {
 	}
 	cert, key := pair(t)
 	https, web, admin := vacant.Addr(t), vacant.Addr(t), vacant.Addr(t)
+	inner := vacant.Addr(t)
+	_, port, _ := strings.Cut(https, ":")
 	smtp, _ := smtptest.Start(t)
 	script = strings.NewReplacer("localhost:25", smtp, "/var/lib/dragoman", filepath.Join(etc, "data")).Replace(script)
 	c := exec.CommandContext(t.Context(), "bash", "-c", script+"turn meeting")
 	c.Env = append(os.Environ(), "etc="+etc, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "SSL_CERT_FILE="+cert,
 		"DRAGOMAN_HTTP_LISTEN="+web, "DRAGOMAN_HTTP_PUBLIC_URL=https://"+https, "DRAGOMAN_ADMIN_LISTEN="+admin, "DRAGOMAN_ADMIN_URL="+admin,
+		"DRAGOMAN_HTTP_MEDIA_PORT="+port, "DRAGOMAN_HTTP_RETURN_TO="+inner,
 		"DRAGOMAN_MEDIA_UDP="+vacant.Addr(t), "DRAGOMAN_MEDIA_TCP="+vacant.Addr(t), "DRAGOMAN_MEDIA_ADVERTISE=127.0.0.1",
-		"DRAGOMAN_MEDIA_TURN_UDP="+vacant.Addr(t), "DRAGOMAN_MEDIA_TURN_TCP="+vacant.Addr(t), "DRAGOMAN_DATA_DIR="+filepath.Join(etc, "data"))
+		"DRAGOMAN_MEDIA_TURN_UDP="+vacant.Addr(t), "DRAGOMAN_DATA_DIR="+filepath.Join(etc, "data"))
 	stdin, _ := c.StdinPipe()
 	stdout, _ := c.StdoutPipe()
 	if err := c.Start(); err != nil {
@@ -75,8 +78,13 @@ func followGuide(t *testing.T, binary string) {
 	for lines := bufio.NewScanner(io.TeeReader(stdout, &out)); lines.Scan(); {
 		switch lines.Text() {
 		case "turn: nginx":
-			text := strings.ReplaceAll(read(t, etc, "nginx/conf.d/dragoman.conf"), "127.0.0.1:8080", web)
-			runs(t, "nginx", write(t, "nginx.conf", fronts["nginx"].change(text, https, vacant.Addr(t), cert, key, etc)), etc, https)
+			text := fronts["nginx"].change(read(t, etc, "nginx/conf.d/dragoman.conf"), https, vacant.Addr(t), cert, key, etc)
+			text = strings.NewReplacer(
+				"events {}", read(t, etc, "nginx/nginx.conf"), "listen 443", "listen "+https, "listen [", "# listen [",
+				"127.0.0.1:8080", web, "127.0.0.1:8443", inner, "127.0.0.1:8444", vacant.Addr(t), `\Qmeet.example.org\E`, "", // an IP address has no SNI
+				"/etc/letsencrypt/live/meet.example.org/fullchain.pem", cert, "/etc/letsencrypt/live/meet.example.org/privkey.pem", key,
+			).Replace("include /etc/nginx/modules-enabled/*mod-stream.conf;\n" + read(t, etc, "nginx/modules-enabled/90-dragoman.conf") + text)
+			runs(t, "nginx", write(t, "nginx.conf", text), etc, https)
 			fmt.Fprintln(stdin)
 		case "turn: meeting":
 			meetBehindProxy(t, https, admin)
@@ -86,7 +94,7 @@ func followGuide(t *testing.T, binary string) {
 	if err := c.Wait(); err != nil {
 		t.Fatalf("%v\n%s", err, &out)
 	}
-	contains(t, out.String(), "443/tcp", "reaches this node, including WebSockets", "TURN answers", "Stand-up", "nothing has changed", "\nturn: meeting\n")
+	contains(t, out.String(), "443/tcp", "reaches this node, including WebSockets", "TURN answers", "TCP "+port+", TURN over TLS "+port, "Stand-up", "nothing has changed", "\nturn: meeting\n")
 }
 
 // meetBehindProxy: the guide's user logs in and meets a guest of another dialect in its room.

@@ -1,9 +1,9 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -22,6 +22,8 @@ type DryRun struct {
 	UDP, TCP []netip.AddrPort
 	// TURN lists the TURN listeners as advertised to clients.
 	TURN []TURNListener
+	// Shared lists the media addresses of http.listen: ICE-TCP with the transport tcp, and TURN with tls.
+	Shared []TURNListener
 }
 
 // TURNListener is a listener of the TURN server.
@@ -47,6 +49,7 @@ func StartDryRun(ctx context.Context, cfg config.Config, running bool) (*DryRun,
 	if err := s.start(ctx, list); err != nil {
 		return nil, err
 	}
+	r.setSharedAddrs(cmp.Or(s.Ports().HTTP, cfg.HTTP.Listen))
 	return r, nil
 }
 
@@ -75,9 +78,9 @@ func (r *DryRun) startMedia(_ context.Context, s *Server) error {
 
 func (r *DryRun) startListener(ctx context.Context, s *Server) error {
 	if at := s.Ports().TURN; at != nil {
-		r.setTURNAddrs(at.UDP, at.TCP, at.TLS)
+		r.TURN = advertisedTURN(&s.cfg, *at)
 	}
-	return newListeners(s.env, s.tls).openPublic(ctx, "http", "http.listen", s.cfg.HTTP.Listen, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+	return newListeners(s.env, s.tls).openShared(ctx, s, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path != WhoamiPath {
 			http.Error(w, "dragoman doctor is testing this port; no node is running", http.StatusServiceUnavailable)
 			return
@@ -95,7 +98,7 @@ func (r *DryRun) computeAddrs(_ context.Context, s *Server) error {
 		return err
 	}
 	r.setMediaAddrs(listen.PortOf(s.cfg.Media.UDP), listen.PortOf(s.cfg.Media.TCP))
-	r.setTURNAddrs(c.TURN.UDP, c.TURN.TCP, c.TURN.TLS)
+	r.TURN = advertisedTURN(&s.cfg, TURNPorts{c.TURN.UDP, c.TURN.TCP, c.TURN.TLS})
 	return nil
 }
 
@@ -119,13 +122,16 @@ func (r *DryRun) setMediaAddrs(udp, tcp uint16) {
 	slices.SortFunc(r.TCP, netip.AddrPort.Compare)
 }
 
-func (r *DryRun) setTURNAddrs(udp, tcp, tls string) {
-	at := map[string]string{"udp": udp, "tcp": tcp, "tls": tls}
-	for _, transport := range slices.Sorted(maps.Keys(at)) {
-		if bound := at[transport]; bound != "" {
-			r.TURN = append(r.TURN, TURNListener{"media.turn." + transport, transport, advertisedTURNAddr(&r.server.cfg, bound)})
-		}
+func (r *DryRun) setSharedAddrs(bound string) {
+	const key = "http.media_port"
+	port := sharedPort(&r.server.cfg, bound)
+	if port == 0 {
+		return
 	}
+	for _, at := range r.TCP {
+		r.Shared = append(r.Shared, TURNListener{key, "tcp", netip.AddrPortFrom(at.Addr(), port).String()})
+	}
+	r.Shared = append(slices.Compact(r.Shared), TURNListener{key, "tls", r.server.sharedTURNAddr(bound)})
 }
 
 // Arrived returns the number of packets that the media port received from unknown addresses.

@@ -30,6 +30,7 @@ func newListeners(e *env, tls clientTLS) *listeners {
 func startListeners(ctx context.Context, s *Server) error {
 	ls := newListeners(s.env, s.tls)
 	export(s.metrics, []metric[uint64]{disallowedMetric()}, ls.group.Disallowed)
+	export(s.metrics, unidentifiedMetrics(), ls.group.Unidentified)
 	raw, err := rawPorts(&s.cfg, s.mounted.routes)
 	if err != nil {
 		return err
@@ -42,7 +43,7 @@ func startListeners(ctx context.Context, s *Server) error {
 		s.ports.update(func(all *Ports) { all.Raw = withEntry(all.Raw, p.name, at) })
 	}
 	shared := sharedHandler(s.env, s.federation, s.recorder.withPlayer(s.monitor.withProxyRetry(s.mounted.router)))
-	if err := ls.openPublic(ctx, "http", "http.listen", s.cfg.HTTP.Listen, shared); err != nil {
+	if err := ls.openShared(ctx, s, shared); err != nil {
 		return err
 	}
 	for _, e := range s.dialects.enabled {
@@ -87,6 +88,23 @@ func sharedHandler(e *env, fed *federator, router http.Handler) http.Handler {
 			f.ServeHTTP(w, r)
 		}
 	})
+}
+
+// openShared is openPublic for http.listen, which may also carry media.
+func (ls *listeners) openShared(ctx context.Context, s *Server, h http.Handler) error {
+	b := listen.Binding{Name: "http", Key: "http.listen", Address: ls.cfg.HTTP.Listen, TLS: ls.tls.config, Slots: &ls.slots, Proxied: true}
+	if !sharesPort(&ls.cfg) {
+		return ls.open(ctx, b, h)
+	}
+	b.Media = &listen.Media{ICE: s.engine.ServeTCP, TURN: s.turn.ServeConn}
+	offerPort := func(bound string) {
+		s.engine.SharePort(sharedPort(&ls.cfg, bound))
+		s.turn.shared.Store(new(ls.sharedTURNAddr(bound)))
+	}
+	offerPort(b.Address) // before the first client
+	err := ls.open(ctx, b, h)
+	offerPort(ls.ports.get().HTTP) // port 0 is known only now
+	return err
 }
 
 // openPublic opens a client listener, with TLS, reverse proxy support and the connection limit.

@@ -50,6 +50,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, loadMetrics()...)
 	appendUnique(&all, historyMetrics()...)
 	appendUnique(&all, disallowedMetric())
+	appendUnique(&all, unidentifiedMetrics()...)
 	appendUnique(&all, peopleMetric())
 	appendUnique(&all, buildMetric())
 	slices.SortFunc(all, func(a, b about) int { return cmp.Compare(a.name, b.name) })

@@ -147,6 +147,7 @@ func isReloadable(key string) bool {
 func applyLimits(_ context.Context, s *Server, was, is *config.Config) ([]string, error) {
 	s.rooms.Limit(is.Limits.Rooms, is.Limits.UnusedRooms)
 	s.rooms.LimitPeers(is.Limits.PeerConnections)
+	s.turn.limitSessions(is)
 	s.rooms.LimitCameras(is.Limits.LiveCameras)
 	s.rooms.LimitGroups(is.Limits.BreakoutRooms)
 	if was.Limits.Connections != is.Limits.Connections {

@@ -1,11 +1,14 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"dragoman/cmd/serve/certs"
@@ -18,17 +21,19 @@ import (
 // turnServer is the built-in TURN server.
 type turnServer struct {
 	*turn.Server
-	cfg func() *config.Config
+	cfg    func() *config.Config
+	own    TURNPorts              // its own listeners
+	shared atomic.Pointer[string] // see sharedTURNAddr
 }
 
 // startTURN starts the TURN server if it is enabled.
 func startTURN(_ context.Context, s *Server) error {
 	c := s.cfg.Media.TURN
-	if !c.On() {
+	if !c.On() && !sharesPort(&s.cfg) {
 		return nil
 	}
 	keys := s.tls.config
-	if c.CertFile != "" {
+	if c.On() && c.CertFile != "" {
 		own, err := certs.ReadFiles(c.CertFile, c.KeyFile, s.log)
 		if err != nil {
 			return err
@@ -39,20 +44,38 @@ func startTURN(_ context.Context, s *Server) error {
 		keys = s.tls.acme.Config(c.Host)
 	}
 	server, err := turn.Start(turn.Config{
-		UDP: c.UDP, TCP: c.TCP, TLS: c.TLS, Key: keys, Media: s.engine.AdvertisedAddrs(),
+		UDP: c.UDP, TCP: c.TCP, TLS: c.TLS, Key: keys, Shared: sharesPort(&s.cfg), Media: s.engine.AdvertisedAddrs(),
 		Secret: c.Secret, Life: c.Life, Allocations: c.Allocations, Log: s.log.With("part", "turn"),
 	})
 	if err != nil {
 		return listen.WithPortAdvice(err, "media.turn.udp")
 	}
-	s.turn = &turnServer{server, s.currentConfig}
 	s.life.onClose(func(context.Context) error { return server.Close() })
 	export(s.metrics, turnMetrics(), server.Stats)
 	udp, tcp, tls := server.Addrs()
 	at := TURNPorts{addrString(udp), addrString(tcp), addrString(tls)}
-	s.ports.update(func(p *Ports) { p.TURN = &at })
-	s.log.Info("TURN server started", "udp", at.UDP, "tcp", at.TCP, "tls", at.TLS)
+	s.turn = &turnServer{Server: server, cfg: s.currentConfig, own: at}
+	s.turn.shared.Store(new(""))
+	s.turn.limitSessions(&s.cfg)
+	if c.On() {
+		s.ports.update(func(p *Ports) { p.TURN = &at })
+	}
+	s.log.Info("TURN server started", "udp", at.UDP, "tcp", at.TCP, "tls", at.TLS, "on_http_port", sharesPort(&s.cfg))
 	return nil
+}
+
+// limitSessions derives the quota of a session's credentials from its peer connections. A browser allocates for each of
+// them once per URL and network, and again during an ICE restart.
+func (t *turnServer) limitSessions(cfg *config.Config) {
+	const allocationsPerURL = 4
+	if t == nil {
+		return
+	}
+	urls := len(advertisedTURN(cfg, t.own))
+	if sharesPort(cfg) {
+		urls++
+	}
+	t.SetPerUser(cmp.Or(cfg.Limits.PeerConnections, config.Default().Limits.PeerConnections) * urls * allocationsPerURL)
 }
 
 // addrString formats an address, or returns "" for nil.
@@ -68,18 +91,39 @@ func (t *turnServer) iceServers() []dialects.ICEServer {
 	if t == nil {
 		return nil
 	}
-	udp, tcp, tls := t.Addrs()
+	all, shared := advertisedTURN(t.cfg(), t.own), *t.shared.Load()
+	// Each URL costs an allocation for each peer connection. The shared port has none for plain TCP, which ICE-TCP covers.
+	isEquivalent := func(l TURNListener) bool {
+		return l.Transport == "tls" && listen.PortOf(l.Address) == listen.PortOf(shared)
+	}
+	if shared != "" && !slices.ContainsFunc(all, isEquivalent) {
+		all = append(all, TURNListener{Transport: "tls", Address: shared})
+	}
 	var urls []string
-	for _, l := range []struct {
-		at                net.Addr
-		scheme, transport string
-	}{{udp, "turn", "udp"}, {tcp, "turn", "tcp"}, {tls, "turns", "tcp"}} {
-		if l.at != nil {
-			urls = append(urls, l.scheme+":"+advertisedTURNAddr(t.cfg(), l.at.String())+"?transport="+l.transport)
+	for _, l := range all {
+		if l.Transport == "tls" {
+			urls = append(urls, "turns:"+l.Address+"?transport=tcp")
+		} else {
+			urls = append(urls, "turn:"+l.Address+"?transport="+l.Transport)
 		}
 	}
 	user, password, life := t.Credentials(time.Now())
 	return []dialects.ICEServer{{URLs: urls, Username: user, Credential: string(password), TTL: life}}
+}
+
+// advertisedTURN lists the TURN server's own listeners as clients reach them, the preferred one first.
+func advertisedTURN(cfg *config.Config, bound TURNPorts) (all []TURNListener) {
+	c := cfg.Media.TURN
+	for _, l := range []struct {
+		transport, at string
+		port          int
+	}{{"udp", bound.UDP, c.UDPPort}, {"tcp", bound.TCP, c.TCPPort}, {"tls", bound.TLS, c.TLSPort}} {
+		if host, _, err := net.SplitHostPort(l.at); err == nil {
+			at := net.JoinHostPort(host, strconv.Itoa(cmp.Or(l.port, int(listen.PortOf(l.at)))))
+			all = append(all, TURNListener{"media.turn." + l.transport, l.transport, advertisedTURNAddr(cfg, at)})
+		}
+	}
+	return all
 }
 
 // advertisedTURNAddr returns the address at which clients reach a TURN listener.
@@ -91,6 +135,8 @@ func advertisedTURNAddr(cfg *config.Config, bound string) string {
 		if i := slices.IndexFunc(cfg.Media.Advertise, func(entry string) bool { return strings.HasSuffix(entry, "/"+host) }); i >= 0 {
 			host = advertisedHost(cfg.Media.Advertise[i])
 		}
+	case nodeURL(cfg).Hostname() != "":
+		host = nodeURL(cfg).Hostname()
 	case err == nil && public.Hostname() != "":
 		host = public.Hostname()
 	case len(cfg.Media.Advertise) > 0:

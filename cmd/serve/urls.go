@@ -37,13 +37,16 @@ func (set *dialectSet) publicEndpoints(e enabledDialect) dialects.PublicEndpoint
 // hasCertificate reports whether a host is in tls.acme.names, or is named in tls.cert_file. A wildcard does not count,
 // because it also covers other servers.
 func (e *env) hasCertificate(host string) bool {
-	names := e.cfg.TLS.ACME.Names
+	return slices.ContainsFunc(e.certificateNames(), func(name string) bool { return strings.EqualFold(name, host) })
+}
+
+func (e *env) certificateNames() []string {
 	if e.cfg.TLS.Mode == "files" {
 		if pair, err := tls.LoadX509KeyPair(e.cfg.TLS.CertFile, e.cfg.TLS.KeyFile); err == nil {
-			names = pair.Leaf.DNSNames
+			return pair.Leaf.DNSNames
 		}
 	}
-	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, host) })
+	return e.cfg.TLS.ACME.Names
 }
 
 func reachable(address string) string { return dialects.Reachable(address) }

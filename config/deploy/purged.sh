@@ -3,7 +3,7 @@
 # stay, because they cannot be generated again.
 set -e
 [ "$1" = purge ] || exit 0
-for file in dragoman.yaml admin.key livekit.secret users nginx.conf Caddyfile haproxy.cfg; do
+for file in dragoman.yaml admin.key livekit.secret users nginx.conf Caddyfile haproxy.cfg nginx-443.conf nginx-443-stream.conf haproxy-443.cfg; do
   rm -f "/etc/dragoman/$file"
 done
 rmdir /etc/dragoman 2>/dev/null || true

@@ -53,18 +53,28 @@ func (s *Slots) Limit(l net.Listener) net.Listener { return limitedListener{l, s
 
 // add counts a new connection. It returns nil if there is no room for it even above the limit.
 func (s *Slots) add(c net.Conn) *slotConn {
+	if counted := (&slotConn{Conn: c, slots: s}); counted.occupy() {
+		return counted
+	}
+	return nil
+}
+
+// occupy is add for a connection that is already wrapped.
+func (c *slotConn) occupy() bool {
+	s := c.slots
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case s.most == 0 || s.used < s.most:
-		s.used++
-		return &slotConn{Conn: c, slots: s, counter: &s.used}
+		c.counter = &s.used
 	case s.excess < MaxExcess:
-		s.excess++
-		return &slotConn{Conn: c, slots: s, counter: &s.excess}
+		c.counter = &s.excess
+	default:
+		s.refused.Add(1)
+		return false
 	}
-	s.refused.Add(1)
-	return nil
+	*c.counter++
+	return true
 }
 
 // evictIdle closes the oldest idle connection if no slot is free.
@@ -105,7 +115,7 @@ func (l limitedListener) Accept() (net.Conn, error) {
 type slotConn struct {
 	net.Conn
 	slots   *Slots
-	counter *int          // &slots.used or &slots.excess; nil after Close. slots.mu guards it.
+	counter *int          // &slots.used or &slots.excess; nil before occupy and after Close. slots.mu guards it.
 	idle    *list.Element // in slots.idle, or nil; likewise
 }
 
@@ -153,6 +163,10 @@ func slotConnOf(conn net.Conn) *slotConn {
 		return slotConnOf(c.NetConn())
 	case *proxyproto.Conn:
 		return slotConnOf(c.Raw())
+	case decryptedConn:
+		return slotConnOf(c.secure)
+	case *bufferedConn:
+		return slotConnOf(c.Conn)
 	case *slotConn:
 		return c
 	}

@@ -1,4 +1,5 @@
-// Package listen opens a node's TCP listeners. It applies allowed networks, the connection limit, proxy headers and TLS.
+// Package listen opens a node's TCP listeners. It applies allowed networks, the connection limit, proxy headers and TLS,
+// and separates media from HTTP on a shared port.
 package listen
 
 import (
@@ -17,10 +18,12 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"dragoman/config"
 )
 
-// Group owns listeners and their connections. Only Disallowed may be called concurrently with other methods.
+// Group owns listeners and their connections. Only Disallowed and Unidentified may be called concurrently with other methods.
 type Group struct {
 	base       context.Context
 	cfg        config.HTTP
@@ -28,11 +31,17 @@ type Group struct {
 	closers    []func(context.Context)
 	tasks      sync.WaitGroup // accept loops, plain TCP connections, and requests including WebSockets
 	disallowed atomic.Uint64
+
+	unidentified  unidentified
+	returnWarning rate.Sometimes
 }
 
 // NewGroup returns an empty group. The contexts of its connections and requests end with base.
 func NewGroup(base context.Context, c config.HTTP, log *slog.Logger) *Group {
-	return &Group{base: base, cfg: c, log: log}
+	return &Group{
+		base: base, cfg: c, log: log, returnWarning: rate.Sometimes{Interval: time.Minute},
+		unidentified: unidentified{limit: c.MaxUnidentified, timeout: c.HeaderTimeout, log: log, warning: rate.Sometimes{Interval: time.Minute}},
+	}
 }
 
 // Binding holds the parameters of a listener.
@@ -45,6 +54,7 @@ type Binding struct {
 	Proxied    bool        // trusted proxies may report the client's address
 	TLS        *tls.Config // nil for none
 	AllowPlain bool        // also accept connections without TLS
+	Media      *Media      // shares the port, and requires Slots; nil for none
 }
 
 // open returns the listener, and the trusted proxies.
@@ -63,6 +73,9 @@ func (g *Group) open(ctx context.Context, b Binding) (net.Listener, []netip.Pref
 	}
 	if len(allowed) > 0 {
 		l = &filteredListener{Listener: l, key: b.Name + ".allow_from", allowed: allowed, refused: &g.disallowed, log: g.log}
+	}
+	if b.Media != nil {
+		return g.share(l, b, trusted), trusted, nil
 	}
 	if b.Slots != nil {
 		l = b.Slots.Limit(l)
@@ -121,11 +134,22 @@ func (g *Group) OpenRaw(ctx context.Context, b Binding, serve func(context.Conte
 	if err != nil {
 		return "", err
 	}
+	g.acceptAll(l, b.Name, func(c net.Conn) {
+		defer c.Close()
+		if waitForSlot(g.base, c) {
+			serve(g.base, c)
+		}
+	})
+	return l.Addr().String(), nil
+}
+
+// acceptAll starts calling serve in a goroutine for each connection, until the group closes.
+func (g *Group) acceptAll(l net.Listener, name string, serve func(net.Conn)) {
 	g.closers = append(g.closers, func(context.Context) { l.Close() })
 	g.tasks.Go(func() {
 		for c, err := l.Accept(); !errors.Is(err, net.ErrClosed); c, err = l.Accept() {
 			if err != nil { // affects one client, or file descriptors ran out; existing connections continue
-				g.log.Warn("could not accept a plain TCP connection", "listener", b.Name, "err", err)
+				g.log.Warn("could not accept a TCP connection", "listener", name, "err", err)
 				select {
 				case <-time.After(acceptRetryDelay):
 					continue
@@ -133,15 +157,9 @@ func (g *Group) OpenRaw(ctx context.Context, b Binding, serve func(context.Conte
 					return
 				}
 			}
-			g.tasks.Go(func() {
-				defer c.Close()
-				if waitForSlot(g.base, c) {
-					serve(g.base, c)
-				}
-			})
+			g.tasks.Go(func() { serve(c) })
 		}
 	})
-	return l.Addr().String(), nil
 }
 
 // withBodyTimeout closes connections whose request body does not arrive within timeout.

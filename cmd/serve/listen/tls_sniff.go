@@ -40,7 +40,7 @@ const tlsHandshakeRecord = 22
 
 func (c *tlsSniffConn) detect() (net.Conn, error) {
 	c.once.Do(func() {
-		plain := &bufferedConn{c.Conn, bufio.NewReader(c.Conn)}
+		plain := newBufferedConn(c.Conn)
 		first, err := plain.in.Peek(1)
 		c.detected, c.err = plain, err
 		if err == nil && first[0] == tlsHandshakeRecord {
@@ -78,11 +78,14 @@ func (c *tlsSniffConn) Close() error {
 	return c.Conn.Close()
 }
 
-// bufferedConn reads through the buffer that holds the peeked byte.
+// bufferedConn reads through the buffer that holds the peeked bytes.
 type bufferedConn struct {
 	net.Conn
 	in *bufio.Reader
 }
+
+// newBufferedConn buffers a whole short request, because unread data would turn its refusal into a TCP reset.
+func newBufferedConn(c net.Conn) *bufferedConn { return &bufferedConn{c, bufio.NewReaderSize(c, 1024)} }
 
 // Read implements net.Conn.
 func (p *bufferedConn) Read(b []byte) (int, error) { return p.in.Read(b) }
