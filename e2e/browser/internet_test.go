@@ -46,8 +46,8 @@ func newNamespace(t *testing.T) *namespace {
 
 // resolveSiteTo gives siteDomain the addresses of a host.
 func (n *namespace) resolveSiteTo(host int) {
-	const lines = "203.0.113.%[1]d %[2]s\n2001:db8:%[1]d::2 %[2]s\n"
-	text := "127.0.0.1 localhost\n" + fmt.Sprintf(lines, host, siteDomain+" controller."+siteDomain) +
+	const lines = "203.0.113.%[1]d %[2]s %[2]s.\n2001:db8:%[1]d::2 %[2]s %[2]s.\n" // Chromium adds a dot to a TURN server's name
+	text := "127.0.0.1 localhost\n" + fmt.Sprintf(lines, host, siteDomain) + fmt.Sprintf(lines, host, "controller."+siteDomain) +
 		fmt.Sprintf(lines, 1, "node1.example.org") + fmt.Sprintf(lines, 2, "node2.example.org")
 	check(n.t, os.WriteFile(n.hosts, []byte(text), 0o644))
 }
@@ -77,9 +77,10 @@ func (n *namespace) do(f func()) {
 	f()
 }
 
-// command returns a command in the namespace. "ip netns exec" makes the mount private.
+// command returns a command in the namespace. "ip netns exec" makes the mounts private.
 func (n *namespace) command(args ...string) *exec.Cmd {
-	cmd := exec.Command("ip", slices.Concat([]string{"netns", "exec", n.name, "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, n.hosts}, args)...)
+	const script = `mount --bind "$0" /etc/hosts && mount --bind /dev/null /etc/resolv.conf && exec "$@"`
+	cmd := exec.Command("ip", slices.Concat([]string{"netns", "exec", n.name, "sh", "-c", script, n.hosts}, args)...)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH") + ":/usr/sbin"}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd
