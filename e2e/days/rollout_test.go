@@ -94,7 +94,7 @@ func TestDifferentFilesDuringAnUpgrade(t *testing.T) {
 	current, old := c.nodes[0], c.nodes[1]
 	released, err := filepath.Abs("../../bin/dragoman-4e2bb01")
 	must(t, err)
-	old.binary = released
+	old.useRelease(released)
 	current.configure("%s", teamRoomsWith("pw"))
 	c.start()
 	for _, room := range teamRooms {

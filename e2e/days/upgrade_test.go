@@ -5,7 +5,9 @@ package days
 import (
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +21,7 @@ func TestMeetingDuringAnUpgrade(t *testing.T) {
 	old, current := c.nodes[0], c.nodes[1]
 	released, err := filepath.Abs("../../bin/dragoman-4e2bb01")
 	must(t, err)
-	old.binary = released
+	old.useRelease(released)
 	c.configure(`{dialects: [{name: nkmedia, callback: %q}], drain: {spread: 0s}}`, accounts.URL)
 	old.start()
 
@@ -60,4 +62,13 @@ func TestMeetingDuringAnUpgrade(t *testing.T) {
 	banned.is("banned", banned.reload())
 	pupil.site = old.site
 	pupil.is(inside, pupil.reload())
+}
+
+// useRelease selects a released program, and removes the keys that its config init did not write.
+func (s *site) useRelease(program string) {
+	s.t.Helper()
+	s.binary = program
+	text, err := os.ReadFile(s.file("dragoman.yaml"))
+	must(s.t, err)
+	must(s.t, os.WriteFile(s.file("dragoman.yaml"), regexp.MustCompile(`(?m)^ +(media_port|return_to):.*\n`).ReplaceAll(text, nil), 0o600))
 }
