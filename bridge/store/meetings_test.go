@@ -288,3 +288,22 @@ func TestListRefuses(t *testing.T) {
 		fails(t, bridge.BadRequest, err)
 	})
 }
+
+func TestRoomsOfCancelledMeetingsAreNotListed(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ann := account(t, db, "ann")
+		for _, title := range []string{"planned", "cancelled"} {
+			m := meeting(title)
+			m.Creator, m.Room.Creator, m.Room.Spec.Title = ann, ann, title
+			m.Cancelled = title == "cancelled"
+			ok(t, db.Meetings().Create(t.Context(), m))
+			m.ID, m.Series, m.Cancelled = persist.NewMeetingID(), m.ID, true // one date
+			ok(t, db.Meetings().Create(t.Context(), m))
+		}
+		rooms, n, err := db.Rooms().List(t.Context(), ann, 0, 10)
+		ok(t, err)
+		if n != 1 || len(rooms) != 1 || rooms[0].Spec.Title != "planned" {
+			t.Errorf("%d rooms: %+v", n, rooms)
+		}
+	})
+}

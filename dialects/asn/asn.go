@@ -11,7 +11,7 @@
 //	bus          delivers calls to a party from another connection or from HTTP
 //	uplink       the peer connection on which a party publishes
 //	downlink     the peer connection of one subscription
-//	draft        a scheduled meeting before it is stored (meetings.go, invite.go)
+//	draft        a scheduled meeting before it is stored (draft.go)
 package asn
 
 import (

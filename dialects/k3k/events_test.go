@@ -13,6 +13,8 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/recording"
+	"dragoman/bridge/schedule"
 	"dragoman/bridge/store"
 	"dragoman/dialects/k3k"
 	"dragoman/e2e/dialecttest"
@@ -282,5 +284,31 @@ func TestStoredInvalidPattern(t *testing.T) {
 		}
 		p.do("PATCH "+event, `{"recurrence_pattern":["RRULE:FREQ=WEEKLY;INTERVAL=2"]}`)
 		p.do("GET "+event+"/instances/20250331T080000Z", "")
+	})
+}
+
+// noRecordings is a recorder whose list is empty.
+type noRecordings struct{ recording.Service }
+
+func (noRecordings) List(context.Context, recording.Filter) ([]recording.Recording, int, error) {
+	return nil, 0, nil
+}
+
+func TestCreatorKeepsDataOfCancelledMeeting(t *testing.T) {
+	withPreparedPlanner(t, func(p *planner, _ *store.DB) { p.Env.Recorder = noRecordings{} }, func(p *planner) {
+		_, room := p.createSeries()
+		ctx, service := p.t.Context(), p.Env.Schedule()
+		m, err := service.FindRoom(ctx, bridge.RoomID(strings.TrimPrefix(room, "/rooms/")))
+		must(p.t, err)
+		_, err = service.Cancel(ctx, schedule.Actor{Authorized: true, Options: schedule.Options{KeepsCancelled: true}}, m, "")
+		must(p.t, err)
+		if _, err := p.try("POST "+room+"/invites", "{}"); err == nil {
+			p.t.Error("the cancelled meeting got an invite")
+		}
+		if p.rest("ben").Do(ctx, "GET", room+"/assets", nil, new(json.RawMessage)) == nil {
+			p.t.Error("another user lists the recordings")
+		}
+		p.do("GET "+room+"/assets", "")
+		p.do("DELETE "+room, "")
 	})
 }

@@ -107,7 +107,7 @@ func (im *importer) storeDialIn(ctx context.Context, n persist.DialIn, lobby *bo
 	return outcome, im.write(func() error { return im.replaceDialIn(ctx, n) })
 }
 
-// replaceDialIn stores a number, and revokes the PIN that it replaces. Unlike pins.Put, it needs no running node.
+// replaceDialIn stores a number, and revokes the PIN that it replaces. Unlike pins.Registry.Put, it needs no running node.
 func (im *importer) replaceDialIn(ctx context.Context, n persist.DialIn) error {
 	var replaced bridge.GrantID
 	_, _, err := im.store.DialIns().Put(ctx, n.Room, func(stored *persist.DialIn, created bool) error {

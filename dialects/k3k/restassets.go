@@ -29,7 +29,7 @@ func (srv *server) listAssets(r *request) (reply, error) {
 	if srv.env.Recorder == nil {
 		return srv.listNone(r)
 	}
-	room, err := srv.loadRoom(r, true)
+	room, err := srv.loadRoomData(r, true)
 	if err != nil {
 		return reply{}, err
 	}
@@ -97,7 +97,7 @@ func assetName(title string, created time.Time, file recording.File) string {
 
 // loadAsset returns the recording in the request's path, and the title of its room. See loadRoom for guest.
 func (srv *server) loadAsset(r *request, guest bool) (a recording.Recording, title string, err error) {
-	room, err := srv.loadRoom(r, guest)
+	room, err := srv.loadRoomData(r, guest)
 	if err != nil {
 		return a, "", err
 	}

@@ -165,6 +165,15 @@ func (srv *server) loadRoom(r *request, guest bool) (persist.StoredRoom, error) 
 	return *at.stored, err
 }
 
+// loadRoomData is loadRoom that also gives the creator the room of a cancelled meeting, whose data is still stored.
+func (srv *server) loadRoomData(r *request, guest bool) (persist.StoredRoom, error) {
+	room, err := srv.loadRoom(r, guest)
+	if errors.Is(err, schedule.ErrCancelled) && room.Creator == r.me.ID {
+		return room, nil
+	}
+	return room, err
+}
+
 func (srv *server) listRooms(r *request) (reply, error) {
 	page, per, err := queryPage(r)
 	if err != nil {
@@ -320,8 +329,8 @@ func (srv *server) changeRoom(r *request) (reply, error) {
 }
 
 func (srv *server) deleteRoom(r *request) (reply, error) {
-	room, err := srv.loadRoom(r, false)
-	if err == nil || errors.Is(err, schedule.ErrCancelled) {
+	room, err := srv.loadRoomData(r, false)
+	if err == nil {
 		err = srv.env.Schedule().DeleteRoom(r.ctx(), srv.actor(r), room.Spec.ID)
 	}
 	return noContent(), err
