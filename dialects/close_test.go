@@ -251,3 +251,44 @@ func TestCloseWithoutCodeEndsTheCallByWish(t *testing.T) {
 		}
 	})
 }
+
+// A leave counts although the responses to it and to earlier frames cannot be written.
+func TestLeaveCountsAfterFailedWrite(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind int
+		data []byte
+		why  bridge.Reason
+	}{
+		"request":     {websocket.TextMessage, []byte("leave"), bridge.ByWish},
+		"close frame": {websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseGoingAway, ""), bridge.ByWish},
+		"no leave":    {websocket.TextMessage, []byte("other"), bridge.ByLoss},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &testHandler{
+				open: func(ctx context.Context, conn *dialects.Conn) error {
+					_, err := conn.Join(ctx, bridge.JoinRequest{Room: "r"})
+					<-time.After(time.Second) // the client closes its socket meanwhile
+					return errors.Join(err, conn.Write([]byte("welcome")))
+				},
+				frame: func(_ context.Context, conn *dialects.Conn, f dialects.Frame) error {
+					if err := conn.Write(f.Data); err != nil || string(f.Data) != "leave" {
+						return err
+					}
+					return &dialects.Hangup{Code: websocket.CloseNormalClosure}
+				},
+			}
+			inBubble(t, s, func(t *testing.T, n *node) {
+				w, p := n.member(), n.dialWithoutReading()
+				p.send("ping")
+				if err := errors.Join(p.ws.WriteMessage(websocket.PingMessage, nil), p.ws.WriteMessage(c.kind, c.data), p.ws.Close()); err != nil {
+					t.Fatal(err)
+				}
+				w.left() // an unread join and a leave would cancel each other
+				wait(time.Second)
+				if got := w.left(); !slices.Equal(got, []bridge.Reason{c.why}) {
+					t.Errorf("leave reasons: %v, want %v", got, c.why)
+				}
+			})
+		})
+	}
+}

@@ -1,10 +1,12 @@
 package dialects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/netip"
 	"os"
@@ -73,6 +75,8 @@ type Conn struct {
 	unread    []*bridge.Session // scratch copy of sessions for dispatchEvents
 	joined    bool              // a session has been attached
 	gotFrame  bool              // a frame has been received
+	broken    error             // of the first write to a client that has gone; see deferFailure
+	ended     bool              // the main loop has returned
 	timers    timers
 	liveness  livenessFailure
 	logins    watchedLogins
@@ -126,7 +130,7 @@ func (c *Conn) Leave(ctx context.Context, s *bridge.Session, r bridge.Reason) er
 }
 
 // Write sends a text frame. It blocks for at most the write deadline. Meanwhile the room's events accumulate in
-// the bounded outbox.
+// the bounded outbox. A frame for a client that has just gone is discarded without an error.
 func (c *Conn) Write(data []byte) error { return c.WriteFrame(Frame{Data: data}) }
 
 // WriteFrame is Write for frames of either kind.
@@ -139,7 +143,7 @@ func (c *Conn) WriteFrame(f Frame) error {
 	return c.writeError(c.transport.write(f, c.limits.Write))
 }
 
-// writeError counts a failed write and wraps its error.
+// writeError counts a failed write, and returns the error for the handler.
 func (c *Conn) writeError(err error) error {
 	if err == nil {
 		return nil
@@ -147,7 +151,21 @@ func (c *Conn) writeError(err error) error {
 	if n := c.Env.Counts; n != nil && errors.Is(err, os.ErrDeadlineExceeded) {
 		n.Lagged.Add(1)
 	}
-	return fmt.Errorf("%w: %w", ErrGone, err)
+	return c.deferFailure(err)
+}
+
+// deferFailure stores the error of a write to a client that has gone, and returns nil. The handler thus finishes its work,
+// and the main loop reads the client's last frames, which may hold a leave. A timeout ends the connection immediately.
+func (c *Conn) deferFailure(err error) error {
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("%w: %w", ErrGone, err)
+	if e, ok := errors.AsType[net.Error](err); c.ended || ok && e.Timeout() {
+		return err
+	}
+	c.broken = cmp.Or(c.broken, err)
+	return nil
 }
 
 // After calls f from the handler's goroutine once d has passed. The returned function cancels the call and is

@@ -1,7 +1,6 @@
 package dialects
 
 import (
-	"fmt"
 	"time"
 
 	"dragoman/bridge"
@@ -38,8 +37,5 @@ func (c *Conn) checkLiveness(x *bridge.Session, e bridge.Event) error {
 	}
 	c.liveness.duplicate = false
 	c.transport.setPongDeadline(livenessTimeout)
-	if err := c.transport.ping(c.limits.Write); err != nil {
-		return fmt.Errorf("%w: %w", ErrGone, err)
-	}
-	return nil
+	return c.deferFailure(c.transport.ping(c.limits.Write))
 }

@@ -125,7 +125,7 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 	c.requireWithin(c.limits.Join, func() bool { return c.joined })
 	ping := time.NewTicker(c.limits.Ping)
 	defer ping.Stop()
-	for {
+	for c.broken == nil {
 		var err error
 		select {
 		case f := <-frames:
@@ -139,21 +139,45 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 		case <-c.timers.clock.C:
 			err = c.timers.run(ctx)
 		case <-ping.C:
-			if err = c.transport.ping(c.limits.Write); err != nil {
-				err = fmt.Errorf("%w: %w", ErrGone, err)
-			}
+			err = c.deferFailure(c.transport.ping(c.limits.Write))
 		case <-ctx.Done():
-			if cause := context.Cause(ctx); errors.Is(cause, ErrGone) {
-				return cause
-			}
-			return ErrShutdown
+			return causeOfEnd(ctx)
 		}
 		if err != nil {
 			return err
 		}
 		c.creditPeers()
 	}
+	return c.handleLastFrames(ctx, s, frames, idle)
 }
+
+// causeOfEnd returns why the main loop's context is done.
+func causeOfEnd(ctx context.Context) error {
+	if cause := context.Cause(ctx); errors.Is(cause, ErrGone) {
+		return cause
+	}
+	return ErrShutdown
+}
+
+// handleLastFrames handles the unread frames after a write has failed. Events stay unread, for a client that resumes.
+func (c *Conn) handleLastFrames(ctx context.Context, s ConnHandler, frames <-chan Frame, idle chan<- struct{}) error {
+	for late := time.After(lastFramesTime); ; {
+		select {
+		case f := <-frames:
+			if err := s.Frame(ctx, c, f); err != nil {
+				return err
+			}
+		case idle <- struct{}{}:
+		case <-late:
+			return c.broken
+		case <-ctx.Done():
+			return causeOfEnd(ctx)
+		}
+	}
+}
+
+// lastFramesTime bounds handleLastFrames. Usually the reader reaches the end of the connection first.
+const lastFramesTime = 2 * time.Second
 
 // requireWithin ends the connection unless ok returns true after d. A negative d disables the check.
 func (c *Conn) requireWithin(d time.Duration, ok func() bool) {
@@ -176,14 +200,14 @@ func (c *Conn) requireWithin(d time.Duration, ok func() bool) {
 func (c *Conn) dispatchEvents(ctx context.Context, s ConnHandler) error {
 	c.unread = append(c.unread[:0], c.sessions...) // a copy, because the handler may join and leave
 	for _, x := range c.unread {
-		if !c.Has(x) {
+		if !c.Has(x) || c.broken != nil {
 			continue
 		}
 		events, lost := x.Drain(ctx)
 		if err := c.handleEvents(ctx, s, x, events); err != nil {
 			return err
 		}
-		if lost == nil || !c.Has(x) {
+		if lost == nil || !c.Has(x) || c.broken != nil {
 			continue
 		}
 		if n := c.Env.Counts; n != nil && bridge.CodeOf(lost) == bridge.Lagged {
@@ -206,7 +230,7 @@ func (c *Conn) handleEvents(ctx context.Context, s ConnHandler, x *bridge.Sessio
 		if !c.Has(x) {
 			break
 		}
-		if err := cmp.Or(c.setCorked(len(events) >= minCorked && bridge.IsRosterEvent(e)), c.checkLiveness(x, e)); err != nil {
+		if err := cmp.Or(c.setCorked(len(events) >= minCorked && bridge.IsRosterEvent(e)), c.checkLiveness(x, e)); err != nil || c.broken != nil {
 			x.Requeue(events[i:])
 			return err
 		}
@@ -328,6 +352,7 @@ const endTime = 5 * time.Second
 
 // end sends the close frame and then leaves the rooms. It reports whether a close frame was sent.
 func (c *Conn) end(err error, s ConnHandler, silent bool) (sentClose bool) {
+	c.ended = true
 	if c.observer != nil {
 		c.observer.Closed(c.ending(err, silent))
 		c.observer = nil

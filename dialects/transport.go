@@ -37,7 +37,8 @@ func (s socket) onControl(ping, pong func() error) {
 		if err := ping(); err != nil {
 			return err
 		}
-		return answer(data)
+		_ = answer(data) // a client that has gone may have sent further frames
+		return nil
 	})
 	s.SetPongHandler(func(string) error { return pong() })
 }

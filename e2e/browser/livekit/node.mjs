@@ -88,6 +88,11 @@ const client = {
     }
   },
   leave: () => room.disconnect(),
+  async visit(url, token) {
+    const other = new rtc.Room();
+    await other.connect(url, token);
+    await other.disconnect();
+  },
   stats: () => ({ chat, data, problems, reconnects, participants: [...room.remoteParticipants.values()].map(describe) }),
 };
 

@@ -1,0 +1,57 @@
+package guards
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/bridge"
+	lobby "dragoman/dialects/lobby/meeting"
+)
+
+// A client sends requests and its leave, and closes the socket before the server can respond.
+func TestLeaveCountsAfterFailedWrite(t *testing.T) {
+	for name, c := range map[string]struct{ request, leave string }{ // without a leave, the client sends a close frame
+		"ahoy":     {`{"messageType":"MEDIA_SHARE_request","transactionID":"2"}`, `{"messageType":"CONFERENCE_LEAVE_request","transactionID":"3"}`},
+		"asn":      {`{"invoke":{"invokeID":2,"operationID":1}}`, `{"invoke":{"invokeID":3,"operationID":3502,"argument":{"u8sSessionToken":"$token"}}}`},
+		"k3k":      {`{"namespace":"control","payload":{"action":"unknown"}}`, ""},
+		"livekit":  {`{"ping":1}`, `{"leave":{}}`},
+		"nkmedia":  {`{"class":"core","cmd":"ping","tid":2}`, ""},
+		"spreed":   {`{"Type":"Alive","Alive":{"Type":"Alive","Alive":1}}`, `{"Type":"Leave","Leave":{}}`},
+		lobby.Name: {`{"type":"ping"}`, `{"type":"leave"}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(n *node) {
+				table := dialectTables[name]
+				if name == lobby.Name {
+					table = &dialectTable{name: name, enter: lobbyEnter}
+				}
+				s := n.newFixture(table, nil)
+				defer s.close()
+				table.enter(s.actor)
+				s.winnie.clearEvents()
+				s.actor.leaveAbruptly(c.request, c.leave)
+				events := s.winnie.events()
+				if !slices.ContainsFunc(events, func(e bridge.Event) bool { left, ok := e.(bridge.Left); return ok && left.Reason == bridge.ByWish }) {
+					t.Errorf("the client has not left by its wish: %+v", events)
+				}
+			})
+		})
+	}
+}
+
+// leaveAbruptly sends a request several times and then the leave, all in one write, and closes the socket.
+func (p *person) leaveAbruptly(request, leave string) {
+	frame := func(opcode byte, text string) []byte { // RFC 6455, 5.2, with a mask of zeros
+		return append([]byte{0x80 | opcode, 0x80 | 126, byte(len(text) >> 8), byte(len(text)), 0, 0, 0, 0}, text...)
+	}
+	last := []byte("\x88\x82\x00\x00\x00\x00\x03\xe8") // a close frame with the code 1000
+	if leave != "" {
+		last = frame(websocket.TextMessage, p.fill(leave))
+	}
+	if _, err := p.ws.NetConn().Write(append(slices.Repeat(frame(websocket.TextMessage, request), 5), last...)); err != nil {
+		p.s.node.t.Error(err)
+	}
+	p.hangUp()
+}
