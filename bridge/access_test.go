@@ -2,6 +2,7 @@ package bridge_test
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"sync"
 	"testing"
@@ -119,7 +120,7 @@ func TestAudience(t *testing.T) {
 	expectWish := func(when string, p *bridgetest.Peer, want bridge.LayerWish) {
 		t.Helper()
 		got, _ := p.Wish(c.cam)
-		equal(t, when, got, want)
+		equal(t, when, fmt.Sprint(got), fmt.Sprint(want))
 	}
 	restrict(&bridge.Audience{Audio: []bridge.ParticipantID{id(c.bob)}})
 	expectWish("only audio is allowed", c.downF, bridge.LayerWish{NoMore: true})

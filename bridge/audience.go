@@ -32,9 +32,9 @@ func (a *Audience) equal(b *Audience) bool {
 // deniedTracks marks, by Track, the tracks of a publication that a session may not receive.
 type deniedTracks [2]bool
 
-// restrict pauses the denied tracks in a wish.
+// restrict pauses the denied tracks in a wish. A mix contains no denied track.
 func (d deniedTracks) restrict(w LayerWish) LayerWish {
-	w.Silent, w.NoMore = w.Silent || d[Audio], w.NoMore || d[Video]
+	w.Silent, w.NoMore = w.Silent || d[Audio] && len(w.Mix) == 0, w.NoMore || d[Video]
 	return w
 }
 
@@ -42,6 +42,7 @@ func (d deniedTracks) restrict(w LayerWish) LayerWish {
 // track stays negotiated, so it resumes in every dialect without a new offer.
 func (st *sessionState) applyAudience(pub Publication) {
 	st.denyTracks(pub.ID, deniedTracks{!pub.Allows(st.self, Audio), !pub.Allows(st.self, Video)})
+	st.updateMixes(pub.Owner)
 }
 
 func (st *sessionState) denyTracks(pub PublicationID, denied deniedTracks) {
@@ -54,15 +55,26 @@ func (st *sessionState) denyTracks(pub PublicationID, denied deniedTracks) {
 	if denied == (deniedTracks{}) {
 		delete(st.denied, pub)
 	}
-	wishes := map[*peerConn]LayerWish{}
+	var changes []wishChange
 	for _, pc := range st.peers {
 		if _, sends := pc.sends[pub]; sends {
-			wishes[pc] = pc.restrictWish(pub, pc.wishes[pub])
+			changes = append(changes, wishChange{pc.Peer, pub, pc.restrictWish(pub, pc.wishes[pub])})
 		}
 	}
 	st.mu.Unlock()
-	for pc, w := range wishes {
-		_ = pc.Peer.Prefer(pub, w) // fails only if the peer no longer sends the publication
+	applyWishes(changes)
+}
+
+// wishChange is a call of the engine's Prefer that waits until the session's mutex is released.
+type wishChange struct {
+	peer Peer
+	pub  PublicationID
+	wish LayerWish
+}
+
+func applyWishes(changes []wishChange) {
+	for _, c := range changes {
+		_ = c.peer.Prefer(c.pub, c.wish) // fails only if the peer no longer sends the publication
 	}
 }
 
@@ -80,6 +92,7 @@ func (st *sessionState) applyAudiences(at Snapshot) {
 // the stream may continue in another room.
 func (st *sessionState) forgetAudience(pub PublicationID) {
 	st.mu.Lock()
+	defer st.updateMixes(st.known[pub].encodings().video.owner)
 	delete(st.known, pub)
 	sends := st.subs[pub] > 0
 	if !sends {

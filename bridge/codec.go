@@ -142,7 +142,7 @@ func (st *sessionState) rememberCodecs(pub Publication) {
 		}
 	}
 	video := videoState{pub.Owner, pub.Source, pub.Video == Live, pub.Audio != Absent}
-	known.shared = unique.Make(encodings{codecs, [2]string{pub.AudioBackup, pub.VideoBackup}, video})
+	known.shared = unique.Make(encodings{codecs, [2]string{pub.AudioBackup, pub.VideoBackup}, video, pub.Audio == Live})
 	st.known[pub.ID] = known
 }
 
@@ -157,6 +157,7 @@ type encodings struct {
 	codecs  [2]Codec
 	backups [2]string
 	video   videoState
+	audible bool // the audio track is Live
 }
 
 func (k knownPublication) encodings() encodings {

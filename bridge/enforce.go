@@ -141,6 +141,7 @@ func (st *sessionState) applyPermissions(can Permissions) {
 			clear(pc.sends)
 			clear(pc.wishes)
 			clear(pc.reduced)
+			pc.mixed = nil
 		}
 		clear(st.subs)
 	}
@@ -301,7 +302,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 		st.followRoute(ctx, keep != nil)
 		events = append(events, st.takePending()...)
 	}
-	events = st.recordable.filterEvents(st.hideEncrypted(events))
+	events = st.recordable.filterEvents(st.viewers.filterEvents(st.hideEncrypted(events)))
 	if err == nil {
 		st.updateCameras()
 		st.reportHeard(ctx)

@@ -78,17 +78,17 @@ func (pc *peerConn) scheduleCameraUpdate() {
 // restrictWish returns a dialect's wish as the engine gets it. The caller holds the mutex.
 func (pc *peerConn) restrictWish(pub PublicationID, w LayerWish) LayerWish {
 	w.Stills = w.Stills || pc.reduced[pub].stills
+	for _, m := range pc.mixed {
+		if m.pub == pub {
+			w.Mix = m.inputs
+		}
+	}
 	return pc.state.denied[pub].restrict(w)
 }
 
 // updateCameras switches cameras between video and stills if the limit or an input of the choice has changed.
 func (st *sessionState) updateCameras() {
-	type change struct {
-		peer Peer
-		pub  PublicationID
-		wish LayerWish
-	}
-	var changes []change
+	var changes []wishChange
 	st.mu.Lock()
 	if st.cameras.takeUpdate(int(st.local.maxCameras.Load())) {
 		stills := st.chooseStills()
@@ -97,15 +97,13 @@ func (st *sessionState) updateCameras() {
 				if s.stills != stills[pub] {
 					s.stills = stills[pub]
 					pc.reduced[pub] = s
-					changes = append(changes, change{pc.Peer, pub, pc.restrictWish(pub, pc.wishes[pub])})
+					changes = append(changes, wishChange{pc.Peer, pub, pc.restrictWish(pub, pc.wishes[pub])})
 				}
 			}
 		}
 	}
 	st.mu.Unlock()
-	for _, c := range changes {
-		_ = c.peer.Prefer(c.pub, c.wish) // fails only if the peer is closed
-	}
+	applyWishes(changes)
 }
 
 // takeUpdate stores the limit, and reports whether the cameras must be chosen again.

@@ -162,6 +162,8 @@ type SendOptions struct {
 	// Codecs holds the publication's codec for each Track, so that an offer can name it before its packets reach
 	// this node. The session sets it.
 	Codecs [2]Codec
+	// AllAudio adds other audio tracks to the publication's. The session applies it through LayerWish.Mix.
+	AllAudio AllAudio
 }
 
 // AudioOptions holds the Opus parameters (RFC 7587) that are requested from a publisher. The zero value requests
@@ -183,6 +185,8 @@ type LayerWish struct {
 	// Announce names the codec of each Track that is muted, for clients that report a track only at its first
 	// packet. If the client has had no packet of that track, it gets some without content.
 	Announce [2]string
+	// Mix replaces the stream's audio by a mix of these publications, unless it is empty. Only the session sets it.
+	Mix []PublicationID
 }
 
 // A Peer is one peer connection. The dialect decides which streams it carries and which side offers. Its methods,

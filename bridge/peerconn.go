@@ -44,6 +44,7 @@ func (pc *peerConn) Send(pub PublicationID, o SendOptions) error {
 		pc.state.unsubscribe(pc.state.removePublication(pc, pub))
 	} else {
 		pc.addReduced(pub, o)
+		pc.setAllAudio(pub, o)
 	}
 	pc.setVideoCandidate(pub, err == nil && !o.NoVideo)
 	return err
@@ -145,6 +146,7 @@ func (st *sessionState) removePublication(pc *peerConn, pub PublicationID) []Pub
 	delete(pc.sends, pub)
 	delete(pc.wishes, pub)
 	delete(pc.reduced, pub)
+	pc.removeMixed(pub)
 	if st.subs[pub]--; st.subs[pub] > 0 {
 		return nil
 	}

@@ -32,7 +32,8 @@ type sessionState struct {
 	out   *Outbox    // for the events of room and of the peers
 
 	route      route
-	pending    []Event       // already enforced; the next Drain returns them first
+	pending    []Event // already enforced; the next Drain returns them first
+	viewers    viewerFilter
 	recordable *recordFilter // nil unless the session is a recording service
 
 	showsEncrypted  bool // the participant has ShowsEncrypted
@@ -274,6 +275,7 @@ type peerConn struct {
 	video    *videoSwitch // nil without PeerOptions.SwitchVideo
 	receives map[PublicationID]struct{}
 	sends    map[PublicationID]struct{}
-	wishes   map[PublicationID]LayerWish   // as requested by the dialect
+	wishes   map[PublicationID]LayerWish // as requested by the dialect
+	mixed    []mixedSend
 	reduced  map[PublicationID]reducedSend // nil without PeerOptions.ReduceVideo
 }

@@ -65,7 +65,10 @@ func (p *peer) addDemands(now int64, all map[bridge.PublicationID]Demand) {
 // sendsRemote reports whether the line carries a publication that no local client publishes. The peer's lock is
 // held.
 func (l *line) sendsRemote() bool {
-	return l.send != nil && l.send.pub != nil && !l.send.internal && l.out != nil && l.out.up && l.out.track != nil && !l.send.pub.fromClient()
+	if l.send == nil || l.kind == audio && l.send.mix != nil { // the inputs of a mix have their own demand
+		return false
+	}
+	return l.send.pub != nil && !l.send.internal && l.out != nil && l.out.up && l.out.track != nil && !l.send.pub.fromClient()
 }
 
 // add adds the demand of one line. It reports whether any track is wanted.

@@ -11,7 +11,7 @@ import (
 	"dragoman/media/mix"
 )
 
-// mixers holds the node's audio mixers: one for each room and sample rate that has a listener.
+// mixers holds the node's audio mixers: one for each mixerKey that has a listener.
 type mixers struct {
 	log       *slog.Logger
 	newOutlet func(OutletConfig) (*Outlet, error)
@@ -23,6 +23,7 @@ type mixers struct {
 type mixerKey struct {
 	room bridge.RoomID
 	rate int
+	of   bridge.ParticipantID // see mixListener
 }
 
 // roomMixer is a mixer with the publications that its listeners hear.
@@ -107,6 +108,8 @@ func (in *mixInput) writeRTP(h *rtp.Header, payload []byte, level uint8, hasLeve
 type mixListener struct {
 	mixers  *mixers
 	prompts *mix.Player // may be nil
+	// of is the participant whose tracks are mixed, so that they compete only with each other. Zero: the whole room.
+	of bridge.ParticipantID
 	// write receives each frame in the mixer's goroutine. skipped is the number of frames since the previous one.
 	write func(c mix.Codec, f mix.Frame, skipped int64)
 
@@ -127,7 +130,7 @@ func (l *mixListener) start(room bridge.RoomID, c mix.Codec) error {
 		return nil
 	}
 	l.stop()
-	key := mixerKey{room, c.SampleRate()}
+	key := mixerKey{room, c.SampleRate(), l.of}
 	l.mixers.mu.Lock()
 	defer l.mixers.mu.Unlock()
 	r, err := l.mixers.acquire(key)

@@ -127,6 +127,7 @@ type sendClaim struct {
 	pub    *publication // nil: not known yet
 	wish   bridge.LayerWish
 	needs  []*lineRequest
+	mix    *claimMix // nil without bridge.LayerWish.Mix
 
 	internal bool // it belongs to sharedLines, and pub is not in the registry
 }

@@ -171,6 +171,11 @@ func (p *peer) allocateLayers(now int64) {
 		p.sharing.audio.pub.tracks[bridge.Audio].Tick(now)
 		p.chooseAudioTrack(now)
 	}
+	for _, s := range p.sends {
+		if s.mix != nil {
+			s.mix.pub.tracks[bridge.Audio].Tick(now)
+		}
+	}
 	if p.cfg.SwitchVideo && p.cfg.Placeholder && !p.closed {
 		p.sendPlaceholder(now)
 	}

@@ -20,6 +20,9 @@ type backupState struct {
 
 // source returns the publication from which a track is sent.
 func (s *sendClaim) source(t bridge.Track) *publication {
+	if t == bridge.Audio && s.mix != nil {
+		return s.mix.pub
+	}
 	if s.backup.on[t] {
 		return s.backup.pub
 	}

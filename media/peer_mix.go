@@ -79,19 +79,27 @@ func (p *peer) updateSharedLines(s *sendClaim, dropped bool) error {
 // needsLine reports whether a request of a send claim is waiting for an m-line of its own.
 func (p *peer) needsLine(n *lineRequest) bool { return unmet(n) && !p.sharesLine(trackOf(n.kind)) }
 
-// updateMixer joins the room's mixer while the client is connected and receives the mix. The lock is held.
+// updateMixer joins or leaves the mixer of each of the peer's mixes. The lock is held.
 func (p *peer) updateMixer() {
-	if !p.cfg.Mix {
-		return
+	if p.cfg.Mix {
+		p.updateListener(p.sharing.listener, p.sharing.audio.audioLine())
 	}
-	l := p.sharing.audio.needs[0].line
+	for _, s := range p.sends {
+		if s.mix != nil {
+			p.updateListener(s.mix.listener, s.audioLine())
+		}
+	}
+}
+
+// updateListener runs a listener while the client is connected and receives its line. The lock is held.
+func (p *peer) updateListener(listener *mixListener, l *line) {
 	i := -1
 	if !p.closed && l != nil && l.out != nil && l.out.up {
 		i = slices.IndexFunc(mixFormats[:], func(name string) bool { return l.out.down.HasFormat(formatsNamed(name)) })
 	}
 	if i < 0 {
-		p.sharing.listener.stop()
-	} else if err := p.sharing.listener.start(p.cfg.Room, mix.Codec(i)); err != nil {
+		listener.stop()
+	} else if err := listener.start(p.cfg.Room, mix.Codec(i)); err != nil {
 		p.log.Warn("cannot join the audio mixer", "error", err)
 	}
 }

@@ -1,6 +1,7 @@
 package media
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -229,7 +230,7 @@ func (p *peer) attach(l *line, s *sendClaim) {
 		l.out.spent = true // the next negotiation creates a sender with the new stream ID
 		return
 	}
-	if s.pub != nil {
+	if s.source(trackOf(l.kind)) != nil {
 		// Apply the layer preference now: it may predate the line, and a pause cannot wait for the next
 		// allocation.
 		if l.out.encrypted = s.id.Encrypted(); l.out.encrypted {
@@ -294,6 +295,7 @@ func (p *peer) dropReceive(r *receiveClaim, now int64) {
 // dropSend frees the lines of a publication. The lock is held.
 func (p *peer) dropSend(s *sendClaim, _ int64) {
 	_ = p.updateSharedLines(s, true) // only adding to a mix can fail
+	s.stopMix()
 	p.sends = slices.DeleteFunc(p.sends, func(o *sendClaim) bool { return o == s })
 	for _, n := range s.needs {
 		s.free(n)
@@ -327,8 +329,9 @@ func (p *peer) Prefer(id bridge.PublicationID, w bridge.LayerWish) error {
 			return bridge.Errorf(bridge.NotFound, "the stream is not sent on this peer")
 		}
 		p.sends[i].wish = w
+		err := p.updateClaimMix(p.sends[i])
 		p.countAudio()
 		p.allocate(p.engine.now())
-		return p.updateSharedLines(p.sends[i], false)
+		return cmp.Or(err, p.updateSharedLines(p.sends[i], false))
 	})
 }

@@ -251,7 +251,7 @@ func (s *Subscription) updateTarget(now time.Duration, cfg Config) bool {
 	switch alive := old > 0 && s.Layers[s.choice[s.now]].RID == s.rid; {
 	case old == 0:
 		s.since, s.raised, s.hold, s.now = now, now-lasting*cfg.Hold, cfg.Hold, s.plan
-	case !alive || s.Wish != s.wished || now-s.since < cfg.Hold:
+	case !alive || s.Wish.RID != s.wished.RID || s.Wish.Stills != s.wished.Stills || now-s.since < cfg.Hold:
 		s.now = s.plan
 	default:
 		s.applyPlan(now, cfg)
