@@ -38,3 +38,22 @@ func (k Kinds) Names() (all []string) {
 	}
 	return all
 }
+
+// CombineStreams returns a participant's publications of one source as one, for clients that show only one. That is the
+// first with video, or else with audio. Its audio state stands for all, so it must be sent with SendOptions.AllAudio.
+func CombineStreams(pubs []bridge.Publication, src bridge.Source) (one bridge.Publication, ok bool) {
+	audio := bridge.Absent
+	for _, p := range pubs {
+		if p.Source != src || KindsOf(p).None() {
+			continue
+		}
+		if !ok || one.Video == bridge.Absent && p.Video != bridge.Absent {
+			one, ok = p, true
+		}
+		if audio == bridge.Absent || p.Audio == bridge.Live {
+			audio = p.Audio
+		}
+	}
+	one.Audio = audio
+	return one, ok
+}

@@ -76,7 +76,9 @@ func (d *downlink) syncSource(m *member, src bridge.Source) error {
 			return err
 		}
 	}
-	o := bridge.SendOptions{NoAudio: !want.audio, NoVideo: !want.video, Stream: mediaStream(d.publisher, src)}
+	o := bridge.SendOptions{
+		NoAudio: !want.audio, NoVideo: !want.video, Stream: mediaStream(d.publisher, src), AllAudio: bridge.AudioOf(d.publisher, src),
+	}
 	if err := d.peer.Send(want.pub, o); err != nil {
 		delete(d.sent, src)
 		return err

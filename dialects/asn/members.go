@@ -8,6 +8,7 @@ import (
 	"unique"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -141,15 +142,12 @@ func (m *member) removePublication(id bridge.PublicationID) {
 	m.pubs = slices.DeleteFunc(m.pubs, func(o bridge.Publication) bool { return o.ID == id })
 }
 
-// stream returns the oldest publication that carries the media type.
-func (m *member) stream(media rose.ConferenceMediaType) (p bridge.Publication, ok bool) {
-	at := trackSlotOf(media)
-	for _, p := range m.pubs {
-		if p.Source == at.source && (p.State(at.track) != bridge.Absent || media == rose.MediaScreen && p.Audio != bridge.Absent) {
-			return p, true
-		}
+// stream returns the publication that carries the media type.
+func (m *member) stream(media rose.ConferenceMediaType) (bridge.Publication, bool) {
+	if p, _ := dialects.CombineStreams(m.pubs, trackSlotOf(media).source); mediaState(p, media) != bridge.Absent {
+		return p, true
 	}
-	return p, false
+	return bridge.Publication{}, false
 }
 
 // mediaState returns the state of a media type in a publication. For a screen share without video it is the state

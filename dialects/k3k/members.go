@@ -31,7 +31,7 @@ type member struct {
 	interned  unique.Handle[participant]
 	hand      int64                      // when the hand was last raised or lowered, in Unix nanoseconds
 	talking   bool                       // whether the participant was talking when the member was created
-	streams   []bridge.Publication       // oldest first; the client sees the first of each session type that has a track
+	streams   []bridge.Publication       // oldest first
 	announced map[sessionType]mediaState // state last sent to the client; no entry if the session is not announced
 }
 
@@ -116,12 +116,7 @@ func (m *member) removeStream(p bridge.Publication) {
 
 // stream returns the stream that the client sees for a session type. Clients support only one stream of each type.
 func (m *member) stream(sort sessionType) (bridge.Publication, bool) {
-	for _, p := range m.streams {
-		if sessionTypeOf(p.Source) == sort && !dialects.KindsOf(p).None() {
-			return p, true
-		}
-	}
-	return bridge.Publication{}, false
+	return dialects.CombineStreams(m.streams, sort.source())
 }
 
 func (m *member) isModerator() bool { return m.info().Role == bridge.Moderator }

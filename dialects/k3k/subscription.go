@@ -135,7 +135,9 @@ func (s *subscription) open(ctx context.Context) (bridge.SDP, error) {
 	}
 	s.peer = peer
 	var offer bridge.SDP
-	err = peer.Send(s.pub, bridge.SendOptions{NoAudio: !s.kinds[bridge.Audio], NoVideo: !s.kinds[bridge.Video]})
+	err = peer.Send(s.pub, bridge.SendOptions{
+		NoAudio: !s.kinds[bridge.Audio], NoVideo: !s.kinds[bridge.Video], AllAudio: bridge.AudioOf(s.key.who, s.key.sort.source()),
+	})
 	if err == nil {
 		offer, err = peer.Offer(ctx)
 	}

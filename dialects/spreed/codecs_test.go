@@ -27,6 +27,7 @@ func TestSelectCodecs(t *testing.T) {
 		x := new(member)
 		x.ID = bridge.NewParticipantID()
 		m.members = map[bridge.ParticipantID]*member{x.ID: x}
+		m.streams = map[bridge.PublicationID]bridge.Publication{}
 		if c.camera != "" {
 			m.storeStream(bridge.Publication{ID: bridge.NewPublicationID(), Owner: x.ID, Video: bridge.Live, VideoCodec: bridge.Codec{Name: c.camera}})
 		}

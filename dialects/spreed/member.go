@@ -87,43 +87,46 @@ func (m *meeting) addMember(p bridge.Participant) *member {
 	return x
 }
 
-// storeStream stores a publication. If a member has several cameras, the one with the lowest id is shown.
-func (m *meeting) storeStream(p bridge.Publication) {
-	x := m.members[p.Owner]
-	if x == nil || p.Source != bridge.Camera {
-		m.streams[p.ID] = p
-		return
-	}
-	if last := x.camera.id; !last.IsZero() && last != p.ID {
-		if last.String() < p.ID.String() {
-			m.streams[p.ID] = p
-			return
-		}
-		m.streams[last], _ = m.camera(x.ID)
-		delete(m.streams, p.ID)
-	}
-	x.camera = cameraState{p.ID, p.Audio, p.Video, p.VideoCodec.Name}
+// sendOptions returns the options of the stream on the call with the member. Audio and video must be in one stream, or
+// the client displays the participant twice. The connection for a screen has no audio.
+func (m *member) sendOptions() bridge.SendOptions {
+	return bridge.SendOptions{Stream: m.id, AllAudio: bridge.AudioOf(m.ID, bridge.Camera, bridge.Screen)}
 }
 
-// deleteStream deletes a publication, and selects the member's next camera if there is one.
+// storeStream stores a publication.
+func (m *meeting) storeStream(p bridge.Publication) {
+	m.streams[p.ID] = p
+	m.selectCamera(p.Owner)
+}
+
+// deleteStream deletes a publication.
 func (m *meeting) deleteStream(p bridge.Publication) {
 	delete(m.streams, p.ID)
-	x := m.members[p.Owner]
-	if x == nil || x.camera.id != p.ID {
-		return
+	if x := m.members[p.Owner]; x != nil && x.camera.id == p.ID {
+		x.camera = cameraState{}
+		m.selectCamera(x.ID)
 	}
-	x.camera = cameraState{}
-	var next []bridge.Publication
-	for _, o := range m.streams {
-		if o.Owner == x.ID && o.Source == bridge.Camera {
-			next = append(next, o)
+}
+
+// selectCamera moves one of a member's camera publications from streams to member.camera: the one with the lowest id,
+// among those with video if there are any.
+func (m *meeting) selectCamera(id bridge.ParticipantID) {
+	if was, ok := m.camera(id); ok && m.streams[was.ID].ID.IsZero() {
+		m.streams[was.ID] = was
+	}
+	var all []bridge.Publication
+	for _, p := range m.streams {
+		if p.Owner == id && p.Source == bridge.Camera {
+			all = append(all, p)
 		}
 	}
-	if len(next) > 0 {
-		o := slices.MinFunc(next, func(a, b bridge.Publication) int { return strings.Compare(a.ID.String(), b.ID.String()) })
-		delete(m.streams, o.ID)
-		m.storeStream(o)
+	if m.members[id] == nil || len(all) == 0 {
+		return
 	}
+	slices.SortFunc(all, func(a, b bridge.Publication) int { return strings.Compare(a.ID.String(), b.ID.String()) })
+	p := all[max(0, slices.IndexFunc(all, func(p bridge.Publication) bool { return p.Video != bridge.Absent }))]
+	delete(m.streams, p.ID)
+	m.members[id].camera = cameraState{p.ID, p.Audio, p.Video, p.VideoCodec.Name}
 }
 
 // camera returns the publication that is sent on the call with a member.

@@ -160,11 +160,10 @@ func (cs *calls) createPeer(ctx context.Context, l *peerConn) error {
 	if publishes {
 		l.stream = camera.ID
 	}
-	// A participant's audio and video must be in one stream, or the client displays the participant twice.
-	err = peer.Send(l.stream, bridge.SendOptions{Stream: l.remote.id})
+	err = peer.Send(l.stream, l.remote.sendOptions())
 	if bridge.CodeOf(err) == bridge.NotFound { // the stream was just unpublished
 		l.stream = bridge.PublicationID{}
-		err = peer.Send(l.stream, bridge.SendOptions{Stream: l.remote.id})
+		err = peer.Send(l.stream, l.remote.sendOptions())
 	}
 	if err != nil && bridge.CodeOf(err) != bridge.Forbidden { // a client that may not receive may still send
 		return err
@@ -318,7 +317,7 @@ func (cs *calls) switchStream(m *member, p bridge.Publication) error {
 	}
 	_ = cs.handler().ignoreRefusal(l.peer.Drop(l.stream)) // the stream may already be unpublished
 	l.stream = p.ID
-	return cs.handler().ignoreRefusal(l.peer.Send(p.ID, bridge.SendOptions{Stream: m.id}))
+	return cs.handler().ignoreRefusal(l.peer.Send(p.ID, m.sendOptions()))
 }
 
 // attach resumes the calls after a reconnect. Connected calls continue. Calls that are still negotiating, or whose

@@ -226,6 +226,9 @@ func (m *meeting) onPublicationChanged(ctx context.Context, e bridge.Publication
 		m.resumeCamera(ctx, was, e.Pub)
 		return m.noteForceMute(old, e)
 	}
+	if shown, ok := m.camera(e.Pub.Owner); ok && e.Pub.Source == bridge.Camera {
+		return m.offerStream(ctx, shown) // another one, if this publication has lost its video
+	}
 	return m.offerStream(ctx, e.Pub)
 }
 

@@ -19,6 +19,8 @@ import (
 	"github.com/thesyncim/gopus"
 
 	"dragoman/bridge"
+	"dragoman/cluster/livekit/guest"
+	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cmd/ctl"
 	"dragoman/config"
 	"dragoman/dialects/admin"
@@ -196,4 +198,20 @@ func selfSigned(t *testing.T) config.TLS {
 	pair := slices.Concat(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}))
 	must(t, os.WriteFile(file, pair, 0o600))
 	return config.TLS{Mode: "files", CertFile: file, KeyFile: file}
+}
+
+func TestCallerHearsAllTracksOfAParticipant(t *testing.T) {
+	n := node.Start(t, node.Options{Config: listenForCalls})
+	_, number := openRoom(t, n)
+	door := guest.Door{URL: "ws://" + n.Ports().HTTP + "/livekit", Key: "devkey", Secret: "secret"}
+	agent, err := door.Dial(t.Context(), room, "Agent", guest.JoinOptions{})
+	must(t, err)
+	t.Cleanup(agent.Leave)
+	livekittest.PublishTone(t, agent, guest.Microphone, 700)
+	livekittest.PublishTone(t, agent, guest.Microphone, 900)
+	livekittest.PublishTone(t, agent, guest.ScreenSound, 1100)
+	phone := startSoftphone(t, 440, "<sip:+49301234567@127.0.0.1>;audio_codecs=PCMA")
+	phone.dial("sip:100@" + n.Ports().SIP)
+	phone.press(number.ID + number.PIN)
+	phone.hears([]float64{700, 900, 1100}, []float64{440})
 }

@@ -182,12 +182,12 @@ export class Client extends Emitter {
     this.#tiles = new Map();
     this.#videos.clear();
     const tile = (id, name, screen, tracks, hand) => {
-      const [audio, video] = [tracks.find((t) => !t.type), tracks.find((t) => t.type)];
-      const receivers = [audio, video].flatMap((t) => lines.find((l) => l.mid === this.#mids.get(t?.sid))?.receiver || []);
+      const [audio, video] = [tracks.filter((t) => !t.type), tracks.find((t) => t.type)];
+      const receivers = [...audio, video].flatMap((t) => lines.find((l) => l.mid === this.#mids.get(t?.sid))?.receiver || []);
       const had = before.get(id) || [];
       this.#tiles.set(id, receivers);
       this.#videos.set(id, video?.sid);
-      this.emit("member", { id, name, screen, hand, audioMuted: !audio || !!audio.muted, videoMuted: !video || !!video.muted });
+      this.emit("member", { id, name, screen, hand, audioMuted: audio.every((t) => t.muted), videoMuted: !video || !!video.muted });
       if (had.length === receivers.length && had.every((r, i) => r === receivers[i])) return;
       this.emit("media", { id, stream: receivers.length ? new MediaStream(receivers.map((r) => r.track)) : null });
     };

@@ -61,6 +61,15 @@ export class RoomView {
   /** @param {string} owner */
   streamsOf(owner) { return [...this.streams.values()].filter((s) => s.owner === owner); }
 
+  /**
+   * Returns the streams on a participant's own tile: the first camera, and all microphones without one.
+   * @param {string} owner
+   */
+  #streamsOfTile(owner) {
+    const streams = this.streamsOf(owner).filter((s) => !s.screen);
+    return [...streams.filter((s) => s.video).slice(0, 1), ...streams.filter((s) => !s.video)];
+  }
+
   /** Passes the current receivers to the tiles. */
   updateMedia() {
     for (const [id, { owner, stream }] of this.tiles) this.#setTile(id, owner, stream);
@@ -73,12 +82,13 @@ export class RoomView {
   #draw(owner) {
     const member = this.members.get(owner), shown = new Set();
     if (member) {
-      const streams = this.streamsOf(owner), camera = streams.find((s) => !s.screen), others = streams.filter((s) => s !== camera);
+      const own = this.#streamsOfTile(owner), [camera] = own, others = this.streamsOf(owner).filter((s) => !own.includes(s));
       const { moderator, talking, listener, hand } = member, name = member.name || text("people.noName");
       for (const stream of [camera, ...others]) {
         const id = stream === camera ? owner : `${owner}#${stream?.id}`;
         const state = id === owner ? { moderator, talking, hand: hand ? Date.parse(hand) : 0 } : { screen: true };
-        this.#emit("member", { id, name, audioMuted: listener || stream?.audio !== LIVE, videoMuted: stream?.video !== LIVE, ...state });
+        const audible = (id === owner ? own : [stream]).some((s) => s.audio === LIVE);
+        this.#emit("member", { id, name, audioMuted: listener || !audible, videoMuted: stream?.video !== LIVE, ...state });
         this.#setTile(id, owner, stream?.id);
         shown.add(id);
       }
@@ -94,7 +104,8 @@ export class RoomView {
    * @param {string} [stream]
    */
   #setTile(id, owner, stream) {
-    const was = this.tiles.get(id), receivers = this.#receiversOf(stream ?? "") ?? [];
+    const ids = id === owner ? this.#streamsOfTile(owner).map((s) => s.id) : [stream ?? ""];
+    const was = this.tiles.get(id), receivers = ids.flatMap((one) => this.#receiversOf(one) ?? []);
     this.tiles.set(id, { owner, stream, receivers });
     if (was?.stream === stream && was?.receivers.length === receivers.length && receivers.every((r) => was.receivers.includes(r))) return;
     this.#emit("media", { id, stream: receivers.length ? new MediaStream(receivers.map((r) => r.track)) : null });
