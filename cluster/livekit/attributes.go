@@ -21,7 +21,7 @@ const (
 
 // isApplicationAttr reports whether an attribute crosses unchanged. The federation sets the others itself.
 func isApplicationAttr(key string) bool {
-	return !strings.HasPrefix(key, "bridge.") && !slices.Contains(handKeys(), key)
+	return !strings.HasPrefix(key, "bridge.")
 }
 
 // addApplicationAttrs adds the participant's metadata, and the attributes that fit, to its local attributes.

@@ -18,4 +18,4 @@ func (f *Federation) Speak(room bridge.RoomID, server string, who ...string) {
 func quietLog() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // The notices that tests expect.
-const NoticeRefused, NoticeGap = noticeRefused, noticeGap
+const NoticeRefused, NoticeGap, NoticeDeleted, NoticeForceMuted = noticeRefused, noticeGap, noticeDeleted, noticeForceMuted

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
-	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
 )
@@ -34,15 +33,9 @@ func publicationID(server string, room bridge.RoomID, identity string, src bridg
 	return id
 }
 
-// streamID returns the ID of the publication that a LiveKit track belongs to. If there are several cameras, camera
-// is the SID of the first, which shares a publication with the microphone. Each other camera is a separate
-// publication.
-func streamID(server string, room bridge.RoomID, identity, camera string, info *livekit.TrackInfo) bridge.PublicationID {
-	src, kind := sourceOf(info)
-	if camera == "" || info.Sid == camera || src != bridge.Camera || kind != bridge.Video {
-		return publicationID(server, room, identity, src)
-	}
-	u := uuid.NewSHA1(idNamespace(), []byte("lk:"+server+":"+string(room)+":"+identity+":camera:"+info.Sid))
+// furtherPublicationID returns the ID of a publication beyond those of publicationID. sid is that of its first track.
+func furtherPublicationID(server string, room bridge.RoomID, identity, sid string) bridge.PublicationID {
+	u := uuid.NewSHA1(idNamespace(), []byte("lk:"+server+":"+string(room)+":"+identity+":camera:"+sid))
 	id, _ := bridge.PublicationIDFrom(u[:]) // cannot fail for 16 bytes
 	return id
 }

@@ -81,20 +81,29 @@ func (p *peering) otherLinks() map[string]bool {
 	return links
 }
 
-// isRedundant reports whether the remote room is federated with the local one too, and its peering takes precedence.
+// incomingLinks returns the rooms that have puppets in the local one, and whether any of those is connected.
+func (p *peering) incomingLinks() map[string]bool {
+	links := map[string]bool{}
+	for _, who := range p.room.people {
+		if link := who.Attrs[attrOwn+attrLink]; who.Attrs[attrVia] != "" {
+			links[link] = links[link] || !who.Away
+		}
+	}
+	return links
+}
+
+// isRedundant reports whether the remote room is federated with the local one too, and its peering takes precedence. The
+// first peering with a puppet does, so that no participant changes its route. The lower site ID breaks a tie.
 func (p *peering) isRedundant() bool {
 	f := p.room.federation
 	site := f.siteOf(p.server)
-	if site == "" || site >= f.cfg.Site && p.server.isComplete() {
-		return false
-	}
-	link := linkID(site, p.remoteRoom)
-	for _, who := range p.room.people {
-		if who.Attrs[attrVia] != "" && who.Attrs[attrOwn+attrLink] == link {
-			return true
-		}
-	}
-	return false
+	connected, exists := p.incomingLinks()[linkID(site, p.remoteRoom)]
+	return exists && (connected && len(p.puppets) == 0 || site < f.cfg.Site || !p.server.isComplete())
+}
+
+// hasReverseRoute reports whether the remote participants are in the room as puppets, until their peering has yielded.
+func (r *roster) hasReverseRoute() bool {
+	return r.view.incoming[linkID(r.conn.ServerInfo().GetDebugInfo(), r.remoteRoom)]
 }
 
 // federated reports whether a participant was imported from LiveKit, and from which server.

@@ -2,8 +2,12 @@ package livekit
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/livekit/protocol/livekit"
+	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
 )
@@ -36,11 +40,11 @@ func (r *roster) runCalls(calls chan func()) {
 	}
 }
 
-// muteSource mutes one track of all of a participant's cameras or screens in LiveKit.
-func (r *roster) muteSource(m *remoteMember, src bridge.Source, t bridge.Track) {
-	for _, pub := range m.info.publications(r.server.Name, r.room) {
-		if pub.Source == src {
-			r.muteRemote(m, pub.ID, t)
+// muteSource mutes the requested tracks of a participant's cameras or screens in LiveKit.
+func (r *roster) muteSource(m *remoteMember, e bridge.MuteAsked) {
+	for _, pub := range m.info.publications() {
+		if pub.Source == e.Source && (e.Publication.IsZero() || e.Publication == pub.ID) {
+			r.muteRemote(m, pub.ID, e.Track)
 		}
 	}
 }
@@ -49,19 +53,47 @@ func (r *roster) muteSource(m *remoteMember, src bridge.Source, t bridge.Track) 
 func (r *roster) muteRemote(m *remoteMember, pub bridge.PublicationID, tracks ...bridge.Track) {
 	who := m.info.identity // copied, because the call runs in another goroutine
 	for _, info := range m.info.tracks {
-		_, kind := sourceOf(info)
-		of := streamID(r.server.Name, r.room, who, m.info.camera, info)
-		for _, t := range tracks {
-			if of != pub || kind != t || info.Muted {
-				continue
+		if at := m.info.places[info.Sid]; at.pub != pub || !slices.Contains(tracks, at.track) || info.Muted {
+			continue
+		}
+		m.muting[info.Sid] = time.Now().Add(lowerTime)
+		r.queueAPICall("mute", func(ctx context.Context, api livekit.RoomService) error {
+			_, err := api.MutePublishedTrack(ctx, &livekit.MuteRoomTrackRequest{Room: r.remoteRoom, Identity: who, TrackSid: info.Sid, Muted: true})
+			return err
+		})
+	}
+}
+
+// anticipateMutes marks the tracks of a new snapshot as muted for which LiveKit has yet to confirm that.
+func (m *remoteMember) anticipateMutes(now time.Time) {
+	maps.DeleteFunc(m.muting, func(_ string, until time.Time) bool { return now.After(until) })
+	for i, info := range m.info.tracks {
+		if _, pending := m.muting[info.Sid]; info.Muted {
+			delete(m.muting, info.Sid)
+		} else if pending {
+			m.info.tracks[i] = proto.CloneOf(info)
+			m.info.tracks[i].Muted = true
+		}
+	}
+}
+
+// forcedTracks returns the tracks that the local room has force-muted. The member must have a session.
+func (m *remoteMember) forcedTracks() (all []trackKey) {
+	for _, pub := range m.session.Published() {
+		for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
+			if pub.State(t) == bridge.ForceMuted {
+				all = append(all, trackKey{pub.ID, t})
 			}
-			sid := info.Sid
-			r.queueAPICall("mute", func(ctx context.Context, api livekit.RoomService) error {
-				_, err := api.MutePublishedTrack(ctx, &livekit.MuteRoomTrackRequest{
-					Room: r.remoteRoom, Identity: who, TrackSid: sid, Muted: true,
-				})
-				return err
-			})
+		}
+	}
+	return all
+}
+
+// repeatForcedMutes mutes the force-muted tracks that a participant has unmuted, because LiveKit has no forced mute.
+func (r *roster) repeatForcedMutes(m *remoteMember) {
+	if r.view.proven[bridge.ParticipantID{}] { // a publication does not name the moderator
+		for _, at := range m.forcedTracks() {
+			r.muteRemote(m, at.pub, at.track)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	protocol "github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/cluster/livekit"
 	"dragoman/cluster/livekit/livekittest"
 )
 
@@ -52,6 +53,8 @@ func TestLocalModerationAppliesInLiveKit(t *testing.T) {
 	ann.do(bridge.Mute{Targets: []bridge.ParticipantID{id}, Track: bridge.Audio, Force: true})
 	audio(bridge.ForceMuted)
 	must(t, lucy.Wait(ctx, "to be muted", muted), lucy.Mute(livekittest.Microphone, false))
+	must(t, lucy.Wait(ctx, "to be muted again", muted))
+	waitRemoteNotice(t, lucy, livekit.NoticeForceMuted)
 	ann.do(bridge.Mute{Targets: []bridge.ParticipantID{id}, Track: bridge.Audio, Off: true})
 	unmutes()
 
@@ -106,4 +109,16 @@ func TestLiveKitModerationAppliesLocally(t *testing.T) {
 		t.Errorf("removed: %d, %v", other.Stats().Removed, err)
 	}
 	cem.waitNamed("Lucy")
+}
+
+func TestDeletedRoomIsReported(t *testing.T) {
+	t.Parallel()
+	server := livekittest.Share(t)
+	server.Join(t, "meeting", "lucy", livekittest.JoinOptions{})
+	ann := newSite(t, "here", settings(server, "there")).join("meeting", "Ann")
+	ann.sees("lucy")
+	_, err := server.API().DeleteRoom(within(t), &protocol.DeleteRoomRequest{Room: server.Room("meeting")})
+	must(t, err)
+	ann.waitNotice(livekit.NoticeDeleted)
+	ann.sees()
 }

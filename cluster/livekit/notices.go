@@ -16,6 +16,8 @@ const (
 	noticeRefused       = "The other server of this meeting has not admitted you. You and its participants cannot see, hear or write to each other."
 	noticeSiteRefused   = "You cannot see or hear the participants of one server of this meeting, because it has not admitted another participant of your server."
 	noticeAdmitted      = "The other server of this meeting has admitted you."
+	noticeDeleted       = "The other server has ended its part of this meeting. Its participants appear again if they return."
+	noticeForceMuted    = "A moderator on the other server has muted you. Its participants do not receive the muted audio or video until the moderator allows it."
 	noticeGap           = "The connection between the servers of this meeting was interrupted. Messages from that time may not have reached the other server."
 	noticeLostChat      = "Your message was not delivered to the other server: "
 	noticeLostData      = "Data from your application was not delivered to the other server: "
@@ -73,8 +75,8 @@ func (r *roster) notifyRemote(text string, members ...*remoteMember) {
 	}
 }
 
-// noticeState holds the latest notices about a participant's admission, the recording and encrypted tracks.
-type noticeState [3]string
+// noticeState holds the latest notices about a participant's admission, the recording, encrypted tracks and forced mutes.
+type noticeState [4]string
 
 // change moves to the next state, and returns the notices to send. An empty entry ends the previous notice.
 func (s *noticeState) change(next noticeState) (texts []string) {
@@ -109,6 +111,9 @@ func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool) (s no
 	}
 	if m.attrs[attrEncrypted] != "" {
 		s[2] = noticeEncrypted
+	}
+	if len(m.forcedTracks()) > 0 {
+		s[3] = noticeForceMuted
 	}
 	return s
 }

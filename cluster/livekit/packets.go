@@ -1,9 +1,6 @@
 package livekit
 
 import (
-	"crypto/sha256"
-	"encoding/base32"
-	"encoding/binary"
 	"slices"
 	"time"
 
@@ -87,18 +84,16 @@ func localIdentity(who bridge.Participant) string {
 }
 
 // localMicrophone returns the SID that the LiveKit dialect derives for a participant's microphone, or "".
-func (r *room) localMicrophone(identity string) string {
+func (r *room) localMicrophone(identity string) (sid string) {
 	for _, pub := range r.pubs {
-		if pub.Source == bridge.Camera && pub.Audio != bridge.Absent && localIdentity(r.people[pub.Owner]) == identity {
-			var input []byte
-			for _, part := range []string{pub.ID.String(), "audio"} {
-				input = append(binary.BigEndian.AppendUint32(input, uint32(len(part))), part...)
-			}
-			sum := sha256.Sum256(input)
-			return "TR_" + base32.StdEncoding.EncodeToString(sum[:10])
+		if pub.Source != bridge.Camera || pub.Audio == bridge.Absent || localIdentity(r.people[pub.Owner]) != identity {
+			continue
+		}
+		if sid == "" || readDescription(pub, bridge.Audio).GetSource() == livekit.TrackSource_MICROPHONE {
+			sid = "TR_" + pub.TrackID(bridge.Audio)
 		}
 	}
-	return ""
+	return sid
 }
 
 // remoteMicrophone returns the SID of a participant's microphone in LiveKit, or "".

@@ -23,7 +23,7 @@ const (
 	attrIdentity  = "livekit.identity"
 	attrKind      = "livekit.kind"      // person, agent, ingress, sip, bridge
 	attrEncrypted = "livekit.encrypted" // "true" if a track is end-to-end encrypted and cannot be forwarded
-	attrCamera    = "livekit.camera"    // SID of the first camera, if there are several
+	attrCamera    = "livekit.camera"    // SID of the first camera, if there are others; for nodes of older versions
 )
 
 // attrVia marks the puppets of another federation that has joined a local room through the LiveKit dialect.
@@ -40,33 +40,7 @@ type participantInfo struct {
 	kind                  livekit.ParticipantInfo_Kind
 	attrs                 map[string]string
 	tracks                []*livekit.TrackInfo
-	camera                string // SID of the first camera if there are several, otherwise empty
-}
-
-// keepFirstCamera sets p.camera so that the previous snapshot's first camera stays first until it is unpublished.
-func (p *participantInfo) keepFirstCamera(was participantInfo) {
-	var cameras []string
-	for _, info := range p.tracks {
-		if src, kind := sourceOf(info); src == bridge.Camera && kind == bridge.Video {
-			cameras = append(cameras, info.Sid)
-		}
-	}
-	first := was.camera
-	if first == "" {
-		for _, info := range was.tracks {
-			if src, kind := sourceOf(info); src == bridge.Camera && kind == bridge.Video {
-				first = info.Sid
-			}
-		}
-	}
-	switch {
-	case len(cameras) < 2:
-		p.camera = ""
-	case slices.Contains(cameras, first):
-		p.camera = first
-	default:
-		p.camera = cameras[0]
-	}
+	places                placement // see placeTracks
 }
 
 // participantInfoOf takes a snapshot of the SDK's participant.
@@ -100,37 +74,35 @@ func sourceOf(info *livekit.TrackInfo) (bridge.Source, bridge.Track) {
 	}
 }
 
-// publications returns the participant's unencrypted tracks as local publications: the camera with the microphone,
-// the screen, and further cameras.
-func (p participantInfo) publications(server string, room bridge.RoomID) (pubs []bridge.Publication) {
-	pubs = []bridge.Publication{
-		{ID: publicationID(server, room, p.identity, bridge.Camera), Source: bridge.Camera},
-		{ID: publicationID(server, room, p.identity, bridge.Screen), Source: bridge.Screen},
-	}
+// publications returns the participant's placed tracks as local publications.
+func (p participantInfo) publications() (pubs []bridge.Publication) {
 	for _, info := range p.tracks {
-		if id := streamID(server, room, p.identity, p.camera, info); !slices.ContainsFunc(pubs, func(pub bridge.Publication) bool { return pub.ID == id }) {
-			pubs = append(pubs, bridge.Publication{ID: id, Source: bridge.Camera})
+		at, placed := p.places[info.Sid]
+		if !placed {
+			continue
 		}
-	}
-	for i := range pubs {
-		pub := &pubs[i]
-		for _, info := range p.tracks {
-			_, t := sourceOf(info)
-			if streamID(server, room, p.identity, p.camera, info) != pub.ID || info.Type == livekit.TrackType_DATA || info.Encryption != livekit.Encryption_NONE || pub.State(t) != bridge.Absent {
-				continue
-			}
-			state := bridge.Live
-			if info.Muted {
-				state = bridge.Muted
-			}
-			if t == bridge.Audio {
-				pub.Audio, pub.AudioCodec = state, announcedCodec(info)
-			} else {
-				pub.Video, pub.Layers, pub.VideoCodec = state, layersOf(info), announcedCodec(info)
-			}
+		i := slices.IndexFunc(pubs, func(pub bridge.Publication) bool { return pub.ID == at.pub })
+		if i < 0 {
+			src, _ := sourceOf(info)
+			i, pubs = len(pubs), append(pubs, bridge.Publication{ID: at.pub, Source: src})
 		}
+		setTrack(&pubs[i], at, info)
 	}
-	return slices.DeleteFunc(pubs, func(pub bridge.Publication) bool { return pub.Audio == bridge.Absent && pub.Video == bridge.Absent })
+	return pubs
+}
+
+func setTrack(pub *bridge.Publication, at place, info *livekit.TrackInfo) {
+	state, name := bridge.Live, truncateName(info.Name)
+	if info.Muted {
+		state = bridge.Muted
+	}
+	if at.track == bridge.Audio {
+		pub.Audio, pub.AudioCodec = state, announcedCodec(info)
+		pub.AudioName, pub.AudioDescription, pub.AudioSerial = name, describeTrack(info), at.serial
+	} else {
+		pub.Video, pub.Layers, pub.VideoCodec = state, layersOf(info), announcedCodec(info)
+		pub.VideoName, pub.VideoDescription, pub.VideoSerial = name, describeTrack(info), at.serial
+	}
 }
 
 // rids maps LiveKit's video qualities to RIDs.
@@ -151,7 +123,7 @@ func layersOf(info *livekit.TrackInfo) (layers []bridge.Layer) {
 }
 
 // localAttrs returns the participant's attributes in the local room.
-func (p participantInfo) localAttrs(server string) map[string]string {
+func (p participantInfo) localAttrs(server string, room bridge.RoomID) map[string]string {
 	attrs := map[string]string{attrServer: server, attrIdentity: p.identity, attrKind: kindOf(p.kind)}
 	for _, key := range []string{attrCluster, attrDialect, attrPath, attrSites, attrLink} { // a bridge participant's origin
 		if v := p.attrs[key]; p.isPuppet() && v != "" && len(v) <= maxAttr && utf8.ValidString(v) {
@@ -159,8 +131,8 @@ func (p participantInfo) localAttrs(server string) map[string]string {
 		}
 	}
 	p.addApplicationAttrs(attrs)
-	if p.camera != "" {
-		attrs[attrCamera] = p.camera
+	if sid := p.firstCamera(server, room); sid != "" {
+		attrs[attrCamera] = sid
 	}
 	if slices.ContainsFunc(p.tracks, func(t *livekit.TrackInfo) bool { return t.Encryption != livekit.Encryption_NONE }) {
 		attrs[attrEncrypted] = "true"
@@ -193,6 +165,12 @@ func raisedHandKeys(attrs map[string]string) (keys []string) {
 	return keys
 }
 
+// raisesHand reports whether the participant's hand is up. If a Dragoman's moderator lowers a hand, only attrHand changes.
+func (p participantInfo) raisesHand() bool {
+	keys := raisedHandKeys(p.attrs)
+	return len(keys) > 0 && (!p.isPuppet() || keys[0] == attrHand)
+}
+
 // handValue returns the value of attrHand for a hand raised at the given time.
 func handValue(at time.Time) string {
 	if at.IsZero() {
@@ -203,7 +181,10 @@ func handValue(at time.Time) string {
 
 // displayName returns the participant's name in local rooms.
 func (p participantInfo) displayName() string {
-	name := strings.ToValidUTF8(cmp.Or(strings.TrimSpace(p.name), p.identity), "?")
+	return truncateName(strings.ToValidUTF8(cmp.Or(strings.TrimSpace(p.name), p.identity), "?"))
+}
+
+func truncateName(name string) string {
 	for len(name) > bridge.MaxName {
 		_, size := utf8.DecodeLastRuneInString(name)
 		name = name[:len(name)-size]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"maps"
+	"reflect"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -35,10 +36,10 @@ type peering struct {
 	transitRules atomic.Pointer[exportRules]              // for the puppets of imported participants
 	early        map[bridge.ParticipantID][]inboundPacket // by recipient
 
-	views   *views       // nil until this node needs media from LiveKit
-	cameras atomic.Value // map[string]string: SID of the first camera by identity, for participants with several
-	gone    traffic      // traffic of closed puppets
-	counted traffic      // traffic already added to the counters
+	views   *views // nil until this node needs media from LiveKit
+	index   atomic.Pointer[trackIndex]
+	gone    traffic // traffic of closed puppets
+	counted traffic // traffic already added to the counters
 
 	speaking []string // the last reported active speakers
 	spoken   time.Time
@@ -238,14 +239,19 @@ func (p *peering) isAuthenticatedModerator(who bridge.Participant) bool {
 
 // applyRemoteMute asks a local participant to mute a track that a LiveKit moderator has muted. This includes
 // moderators, because the track is already silent in LiveKit. A screen share has no mute request, so it is
-// force-muted.
+// force-muted. A LiveKit client is muted as by its own server: only that track, and it may unmute.
 func (p *peering) applyRemoteMute(id bridge.PublicationID, t bridge.Track) {
 	pub, there := p.room.pubs[id]
 	force := pub.Source == bridge.Screen
 	if !p.server.Moderates || !there || pub.State(t) != bridge.Live || force && p.isAuthenticatedModerator(p.room.people[pub.Owner]) {
 		return
 	}
-	p.room.do(bridge.Mute{Targets: []bridge.ParticipantID{pub.Owner}, Source: pub.Source, Track: t, Force: force})
+	targets := []bridge.ParticipantID{pub.Owner}
+	once := bridge.Mute{Targets: targets, Source: pub.Source, Track: t, Once: true, Publication: id}
+	if pub.Description(t) != "" && p.room.tryCommand(once) == nil { // an owner of an older version refuses a screen
+		return
+	}
+	p.room.do(bridge.Mute{Targets: targets, Source: pub.Source, Track: t, Force: force})
 }
 
 // reportSpeakers passes the active LiveKit speakers whose audio this node receives to the roster.
@@ -269,13 +275,8 @@ func (p *peering) tick(now time.Time) {
 // syncViews passes this node's demand for LiveKit media and the mute states to the views.
 func (p *peering) syncViews(wishes map[bridge.PublicationID]media.Demand, foreign map[bridge.PublicationID]string) {
 	want, open := map[bridge.PublicationID]media.Demand{}, map[bridge.PublicationID][2]bool{}
-	cameras := map[string]string{}
-	for _, who := range p.room.people {
-		if server, remote := federated(who); remote && server == p.server.Name && who.Attrs[attrCamera] != "" {
-			cameras[who.Attrs[attrIdentity]] = who.Attrs[attrCamera]
-		}
-	}
-	p.cameras.Store(cameras)
+	index := p.indexTracks()
+	previous := p.index.Swap(index)
 	for id, server := range foreign {
 		if server != p.server.Name {
 			continue
@@ -293,11 +294,13 @@ func (p *peering) syncViews(wishes map[bridge.PublicationID]media.Demand, foreig
 		p.views = newViews(viewsConfig{
 			engine: p.room.federation.cfg.Media, room: p.room.id, log: p.room.log.With("livekit", p.server.Name), dial: p.dial,
 			ids: func(identity string, info *livekit.TrackInfo) bridge.PublicationID {
-				first, _ := p.cameras.Load().(map[string]string)
-				return streamID(p.server.Name, p.room.id, identity, first[identity], info)
+				return p.index.Load().find(identity, info)
 			},
 			speakers: func(who []string) { p.room.post(func() { p.reportSpeakers(who) }) },
 		})
+	}
+	if !reflect.DeepEqual(index, previous) {
+		p.views.rescan()
 	}
 	p.views.setDemands(want)
 	p.views.setGates(open)

@@ -18,6 +18,7 @@ type exportRules struct {
 	accessReport
 	readers, subscribers []string    // without Open, the identities that get messages and media
 	recording            bridge.Info // only the fields that Records reads
+	viewers              string      // the value of attrViewers
 	guarded              bool        // see bridge.Info.IsGuarded
 }
 
@@ -39,16 +40,22 @@ func (p *peering) checkOpen() {
 	}
 }
 
+// mayRefuse reports whether the room may refuse a newcomer.
+func (r *room) mayRefuse() bool {
+	return r.info.IsGuarded() || r.info.Max > 0 && len(r.people) >= r.info.Max
+}
+
 func (p *peering) roomView() roomView {
 	r := p.room
 	v := roomView{
-		info: r.info, links: p.otherLinks(),
-		guarded:  r.info.IsGuarded() || r.info.Max > 0 && len(r.people) >= r.info.Max,
+		info: r.info, links: p.otherLinks(), incoming: p.incomingLinks(), names: map[bridge.ParticipantID]string{},
+		serials:  r.session != nil && r.session.KnowsSerials(),
+		guarded:  r.mayRefuse(),
 		exported: map[bridge.ParticipantID]bool{}, proven: map[bridge.ParticipantID]bool{{}: !r.unproven},
 	}
 	for id, who := range r.people {
 		if exported := p.exports(who); exported || !who.IsRemote() {
-			v.exported[id] = exported
+			v.exported[id], v.names[id] = exported, who.ViewerName()
 		}
 		if who.Proven {
 			v.proven[id] = true
@@ -109,6 +116,8 @@ func (p *peering) storeRules(into *atomic.Pointer[exportRules], refused []bridge
 	}}
 	if !p.server.Import || info.Realm == "" { // there is no roster, or it runs an older version
 		next.accessReport = accessReport{Ready: true, Open: true}
+	} else {
+		next.viewers = p.listViewers(refused)
 	}
 	if next.Open = next.Open && len(refused) == 0; !next.Open {
 		next.readers, next.subscribers = slices.Clone(next.Hidden), slices.Clone(next.Hidden)
@@ -126,6 +135,21 @@ func (p *peering) storeRules(into *atomic.Pointer[exportRules], refused []bridge
 	if !reflect.DeepEqual(next, into.Load()) {
 		into.Store(next)
 	}
+}
+
+// listViewers returns the value of attrViewers: the admitted participants, if any other is or may be refused.
+func (p *peering) listViewers(refused []bridge.ParticipantID) string {
+	if !p.room.mayRefuse() && !p.access.Refuses && len(refused) == 0 {
+		return ""
+	}
+	var names []string
+	for _, who := range p.room.people {
+		if p.imported(who) && !slices.Contains(refused, who.ID) {
+			names = append(names, who.Attrs[attrIdentity])
+		}
+	}
+	slices.Sort(names)
+	return bridge.EncodeViewers(names)
 }
 
 // excludeRemoved stops sending to a LiveKit participant that a moderator has removed, before the roster reports it.

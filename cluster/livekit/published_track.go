@@ -27,8 +27,8 @@ import (
 type publishedTrack struct {
 	tracks *tracks
 	key    trackKey
+	serial uint32 // see bridge.Publication.Serial
 	room   *lksdk.Room
-	source livekit.TrackSource
 	codec  webrtc.RTPCodecCapability
 	seen   time.Time     // when media first arrived
 	missed time.Time     // since when the SDK no longer lists the track as published; zero if it does
@@ -143,7 +143,8 @@ func (t *publishedTrack) requestKeyFrames() {
 
 // outdated reports whether the source has a different codec or a layer that was not published.
 func (t *publishedTrack) outdated(codec webrtc.RTPCodecCapability, offer media.Availability) bool {
-	if codec.MimeType != t.codec.MimeType {
+	lacksProfile := codec.MimeType == webrtc.MimeTypeH264 && t.codec.SDPFmtpLine == "" && codec.SDPFmtpLine != "" // published muted
+	if codec.MimeType != t.codec.MimeType || lacksProfile {
 		return true
 	}
 	return t.key.track == bridge.Video && slices.ContainsFunc(offer.Layers, func(o forward.Offer) bool {
@@ -185,7 +186,8 @@ func (t *publishedTrack) prime(on bool, offer media.Availability) {
 }
 
 // publish publishes the track. It blocks until the server responds.
-func (t *publishedTrack) publish(codec webrtc.RTPCodecCapability, layers []forward.Offer, now time.Time) {
+func (t *publishedTrack) publish(pub bridge.Publication, codec webrtc.RTPCodecCapability, layers []forward.Offer, now time.Time) {
+	o := trackOptions(pub, t.key.track, t.room.LocalParticipant.Permissions().GetCanPublishSources())
 	made, err := t.createLayers(codec, layers)
 	if err == nil {
 		t.codec, t.missed = codec, time.Time{}
@@ -193,16 +195,17 @@ func (t *publishedTrack) publish(codec webrtc.RTPCodecCapability, layers []forwa
 		t.layers = made
 		t.mu.Unlock()
 		t.muted.Store(false)
-		err = t.publishLayers(made, layers)
+		err = t.publishLayers(made, layers, &o)
 	}
 	if err != nil {
 		t.tracks.count.refused.Add(1)
-		t.tracks.cfg.log.Warn("could not publish a track to LiveKit", "publication", t.key.pub, "source", t.source.String(), "err", err)
+		t.tracks.cfg.log.Warn("could not publish a track to LiveKit", "publication", t.key.pub, "source", o.Source.String(), "err", err)
 		t.release()
 		t.retry = now.Add(publishRetry)
 		return
 	}
 	t.tracks.count.published.Add(1)
+	t.setMuted(pub.State(t.key.track) != bridge.Live, false)
 	t.requestKeyFrames()
 }
 
@@ -262,13 +265,9 @@ func (t *publishedTrack) handleRTCP(l *publishedLayer, p rtcp.Packet) {
 }
 
 // publishLayers publishes the created layers through the SDK.
-func (t *publishedTrack) publishLayers(made []*publishedLayer, layers []forward.Offer) (err error) {
-	names := map[livekit.TrackSource]string{
-		livekit.TrackSource_MICROPHONE: "microphone", livekit.TrackSource_CAMERA: "camera",
-		livekit.TrackSource_SCREEN_SHARE: "screen", livekit.TrackSource_SCREEN_SHARE_AUDIO: "screen sound",
-	}
+func (t *publishedTrack) publishLayers(made []*publishedLayer, layers []forward.Offer, o *lksdk.TrackPublicationOptions) (err error) {
 	best := layers[len(layers)-1]
-	o := &lksdk.TrackPublicationOptions{Name: names[t.source], Source: t.source, VideoWidth: best.Width, VideoHeight: best.Height}
+	o.VideoWidth, o.VideoHeight = best.Width, best.Height
 	var pub *lksdk.LocalTrackPublication
 	if len(made) == 1 {
 		pub, err = t.room.LocalParticipant.PublishTrack(made[0].track, o)

@@ -42,6 +42,7 @@ type puppet struct {
 	conn       *lksdk.Room
 	feed       *connEvents
 	retry      time.Time          // earliest retry of a failed participant update
+	viewers    string             // the value of attrViewers at the server
 	lastSent   bridge.Participant // the state last sent to the server
 
 	mu     sync.Mutex
@@ -98,6 +99,9 @@ func (p *puppet) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		is, _ := p.desired()
 		is = forToken(is)
+		if p.viewers = ""; p.rules.Load().viewers != "" {
+			p.viewers = bridge.EncodeViewers(nil) // the list may be too long for a token, so sync sends it
+		}
 		c := p.server.connect(ctx, p.identity(is), p.newEvents(), p.hears, p.callbacks)
 		if ctx.Err() != nil {
 			disconnect(c.room)
@@ -158,6 +162,9 @@ func (p *puppet) attrs(is bridge.Participant) map[string]string {
 	maps.Copy(attrs, applicationAttrs(is))
 	if server, ok := federated(is); ok {
 		attrs[attrOrigin] = server
+	}
+	if p.viewers != "" {
+		attrs[attrViewers] = p.viewers
 	}
 	if !is.Hand.IsZero() {
 		attrs[attrHand] = handValue(is.Hand)
@@ -242,14 +249,18 @@ func (p *puppet) sync(ctx context.Context) {
 		p.media.set(pubs)
 		p.media.poll(time.Now())
 	}
-	if !p.admitted || sameProfile(is, p.lastSent) || time.Now().Before(p.retry) {
+	var viewers string
+	if isDragoman(p.conn) { // LiveKit's server cannot hide a participant from only some
+		viewers = p.rules.Load().viewers
+	}
+	if !p.admitted || sameProfile(is, p.lastSent) && viewers == p.viewers || time.Now().Before(p.retry) {
 		return
 	}
 	req := &livekit.UpdateParticipantRequest{
 		Room: p.remoteRoom, Identity: puppetIdentity(p.cluster, p.id), Name: cmp.Or(is.Name, is.Dialect),
 		Metadata: is.Attrs[bridge.AttrMetadata], Attributes: attrChanges(applicationAttrs(p.lastSent), applicationAttrs(is)),
 	}
-	req.Attributes[attrHand] = handValue(is.Hand)
+	req.Attributes[attrHand], req.Attributes[attrViewers] = handValue(is.Hand), viewers
 	if is.Can != p.lastSent.Can {
 		sources := puppetSources(is.Can)
 		req.Permission = &livekit.ParticipantPermission{CanSubscribe: true, CanPublish: len(sources) > 0, CanPublishSources: sources, CanPublishData: true}
@@ -259,7 +270,7 @@ func (p *puppet) sync(ctx context.Context) {
 		return err
 	})
 	if err == nil {
-		p.lastSent = is
+		p.lastSent, p.viewers = is, viewers
 	} else {
 		p.retry = time.Now().Add(retryTime)
 		p.log.Warn("could not update a participant in LiveKit", "participant", p.id.String(), "err", err)

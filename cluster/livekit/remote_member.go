@@ -14,7 +14,7 @@ const (
 	keepTime       = 15 * time.Second // members stay this long after the connection to LiveKit is lost
 	retryTime      = 10 * time.Second // before a refused join is retried
 	commandTimeout = 5 * time.Second  // for a command
-	lowerTime      = 5 * time.Second  // for LiveKit to confirm a lowered hand; it sends updates every 3 s
+	lowerTime      = 5 * time.Second  // for LiveKit to confirm a lowered hand or a mute; it sends updates every 3 s
 	backTime       = time.Second      // an unpublished track is kept this long, because it returns after a full reconnect
 )
 
@@ -38,14 +38,15 @@ type remoteMember struct {
 	gone  map[bridge.PublicationID]time.Time // when each sent publication disappeared from LiveKit
 	// Publications that a local moderator has ended. They are not republished until they have ended in LiveKit.
 	cut     map[bridge.PublicationID]bool
-	lowered time.Time // until this time, ignore a raised hand that a moderator has lowered
-	removed string    // SID of the session that was kicked locally; it is not added again
-	retry   time.Time // earliest time of the next join attempt
+	muting  map[string]time.Time // by SID: until this time, LiveKit has yet to confirm the mute of a track
+	lowered time.Time            // until this time, ignore a raised hand that a moderator has lowered
+	removed string               // SID of the session that was kicked locally; it is not added again
+	retry   time.Time            // earliest time of the next join attempt
 }
 
 func (r *roster) newMember(p participantInfo) *remoteMember {
 	return &remoteMember{
-		info: p, id: participantID(r.server.Name, p.identity),
+		info: p, id: participantID(r.server.Name, p.identity), muting: map[string]time.Time{},
 		sent: map[bridge.PublicationID]bridge.Publication{}, gone: map[bridge.PublicationID]time.Time{}, cut: map[bridge.PublicationID]bool{},
 	}
 }
@@ -67,14 +68,14 @@ func (m *remoteMember) audible() bool {
 
 // join adds a LiveKit participant to the local room.
 func (r *roster) join(m *remoteMember, now time.Time) {
-	if m.removed == m.info.sid || now.Before(m.retry) || r.isOutside() {
+	if m.removed == m.info.sid || now.Before(m.retry) || r.isOutside() || r.hasReverseRoute() {
 		return
 	}
 	shows := bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking
 	if r.server.Export == exportAll {
 		shows |= bridge.ShowsPrivateChat // every sender has a puppet that can forward the message
 	}
-	name, attrs := m.info.displayName(), m.info.localAttrs(r.server.Name)
+	name, attrs := m.info.displayName(), r.memberAttrs(m)
 	ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
 	defer cancel()
 	user, grant := m.info.identify(r.server.Name, isDragoman(r.conn))
@@ -158,10 +159,10 @@ func (r *roster) syncMember(m *remoteMember, now time.Time) {
 	if name := m.info.displayName(); name != m.name && r.do(m, bridge.Rename{Name: name}) {
 		m.name = name
 	}
-	if attrs := m.info.localAttrs(r.server.Name); !maps.Equal(attrs, m.attrs) && r.do(m, bridge.SetAttrs{Attrs: attrChanges(m.attrs, attrs)}) {
+	if attrs := r.memberAttrs(m); !maps.Equal(attrs, m.attrs) && r.do(m, bridge.SetAttrs{Attrs: attrChanges(m.attrs, attrs)}) {
 		m.attrs = attrs
 	}
-	up := len(raisedHandKeys(m.info.attrs)) > 0
+	up := m.info.raisesHand()
 	if !up {
 		m.lowered = time.Time{}
 	}
@@ -169,11 +170,13 @@ func (r *roster) syncMember(m *remoteMember, now time.Time) {
 		m.hand = up
 	}
 	r.syncPublications(m, now)
+	r.repeatForcedMutes(m)
 }
 
 // attrChanges returns the SetAttrs argument that turns was into is.
 func attrChanges(was, is map[string]string) map[string]string {
 	set := maps.Clone(is)
+	maps.DeleteFunc(set, func(key, value string) bool { return was[key] == value })
 	for k := range was {
 		if _, there := is[k]; !there {
 			set[k] = ""
@@ -185,12 +188,12 @@ func attrChanges(was, is map[string]string) map[string]string {
 // syncPublications sends a member's publication changes to the local room.
 func (r *roster) syncPublications(m *remoteMember, at time.Time) {
 	var now []bridge.PublicationID
-	for _, p := range m.info.publications(r.server.Name, r.room) {
+	for _, p := range m.info.publications() {
 		now = append(now, p.ID)
 		delete(m.gone, p.ID)
 		p.Except = r.except
 		p, ok := permitted(p, m.can)
-		if was, told := m.sent[p.ID]; !ok || m.cut[p.ID] || told && samePublication(was, p) && slices.Equal(was.Except, p.Except) {
+		if was, told := m.sent[p.ID]; !ok || m.cut[p.ID] || told && bridge.SamePublication(was, p) {
 			continue
 		}
 		if r.do(m, bridge.Publish{Publication: p}) && r.reportCodecs(m, p) {
@@ -209,11 +212,6 @@ func (r *roster) syncPublications(m *remoteMember, at time.Time) {
 		}
 	}
 	maps.DeleteFunc(m.cut, func(id bridge.PublicationID, _ bool) bool { return !slices.Contains(now, id) })
-}
-
-func samePublication(a, b bridge.Publication) bool {
-	return a.ID == b.ID && a.Audio == b.Audio && a.Video == b.Video && slices.Equal(a.Layers, b.Layers) &&
-		a.AudioCodec == b.AudioCodec && a.VideoCodec == b.VideoCodec
 }
 
 // permitted strips the tracks that the permissions forbid. It reports false if none remain.
@@ -294,7 +292,7 @@ func (r *roster) forwardAddressed(m *remoteMember, e bridge.Event) {
 func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 	switch e := e.(type) {
 	case bridge.MuteAsked:
-		r.muteSource(m, e.Source, e.Track)
+		r.muteSource(m, e)
 	case bridge.Kicked:
 		m.removed, m.refused = m.info.sid, e.Local
 		if !e.Local {

@@ -3,6 +3,8 @@ package livekit
 import (
 	"context"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -251,6 +253,7 @@ func (r *roster) handleDisconnect() {
 		r.status.set(Waiting, nil)
 	case livekit.DisconnectReason_ROOM_DELETED:
 		r.leaveAll(bridge.ByEnd)
+		r.notifyLocal(noticeDeleted, slices.Collect(maps.Keys(r.locals)))
 		r.next = time.Now().Add(refusedTime)
 		r.status.set(Failed, bridge.Errorf(bridge.Closed, "the LiveKit room was deleted"))
 	default:

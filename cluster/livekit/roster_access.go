@@ -22,11 +22,14 @@ const (
 // roomView is the room actor's state that the roster needs. It is not modified.
 type roomView struct {
 	info            bridge.Info
-	guarded         bool                          // the room may refuse a newcomer
-	exported        map[bridge.ParticipantID]bool // for each participant that can receive this peering: whether it needs a puppet
-	proven          map[bridge.ParticipantID]bool // the actors that may moderate in LiveKit; zero stands for a hidden one
-	links           map[string]bool               // see otherLinks
-	transitRecorded bool                          // the members are forwarded to a server that records
+	guarded         bool                            // the room may refuse a newcomer
+	exported        map[bridge.ParticipantID]bool   // for each participant that can receive this peering: whether it needs a puppet
+	proven          map[bridge.ParticipantID]bool   // the actors that may moderate in LiveKit; zero stands for a hidden one
+	links           map[string]bool                 // see otherLinks
+	incoming        map[string]bool                 // see incomingLinks
+	names           map[bridge.ParticipantID]string // see bridge.Participant.ViewerName
+	serials         bool                            // see bridge.Session.KnowsSerials
+	transitRecorded bool                            // the members are forwarded to a server that records
 }
 
 // needsConsent reports whether a recording outside their own server would include the members.
@@ -37,6 +40,7 @@ func (v roomView) needsConsent() bool {
 // localMember is the standing of a local participant in the LiveKit room.
 type localMember struct {
 	admitted  bool
+	sees      bool      // it is admitted, or its puppet is only reconnecting
 	refused   bool      // its puppet has reported a refusal or a waiting room
 	confirmed time.Time // when its puppet reported its admission, which LiveKit announces up to 3 s later
 	since     time.Time // when it joined, or was last admitted
@@ -55,6 +59,7 @@ type accessReport struct {
 	Recording bool                   `json:"recording,omitempty"` // the LiveKit room is being recorded
 	Hidden    []string               `json:"hidden,omitempty"`    // hidden participants that may receive without Open
 	Absent    []bridge.ParticipantID `json:"absent,omitempty"`    // see localMember.isAbsent
+	Refuses   bool                   `json:"refuses,omitempty"`   // the local room has refused or removed a LiveKit participant
 	Site      string                 `json:"site,omitempty"`      // see Federation.siteOf
 }
 
@@ -84,6 +89,7 @@ func (r *roster) syncLocals(listed map[bridge.ParticipantID]bool, now time.Time)
 			l.confirmed, l.refused = time.Time{}, !subscribes
 		}
 		l.admitted = !exported || subscribes || now.Sub(l.confirmed) < earlyTime || listed == nil && l.admitted
+		l.sees = l.admitted || l.sees && !l.isAbsent(now)
 		if l.admitted {
 			l.since = now
 		} else {
@@ -91,6 +97,30 @@ func (r *roster) syncLocals(listed map[bridge.ParticipantID]bool, now time.Time)
 		}
 	}
 	slices.SortFunc(r.except, func(a, b bridge.ParticipantID) int { return bytes.Compare(a.Bytes(), b.Bytes()) })
+}
+
+// memberAttrs returns a member's attributes in the local room. They hide it from the local participants that its server
+// has refused, and also from newcomers while that server may refuse them.
+func (r *roster) memberAttrs(m *remoteMember) map[string]string {
+	attrs := m.info.localAttrs(r.server.Name, r.room)
+	var third string // the list of a third installation
+	if m.info.isPuppet() && isDragoman(r.conn) {
+		third = m.info.attrs[attrViewers]
+	}
+	restricted := third != "" || r.conn.Metadata() == streamGuarded ||
+		slices.ContainsFunc(r.except, func(id bridge.ParticipantID) bool { return r.locals[id].isAbsent(time.Now()) })
+	if !restricted {
+		return attrs
+	}
+	var names []string
+	for id, l := range r.locals {
+		if l.sees && (!r.view.exported[id] || bridge.AllowsViewer(third, puppetIdentity(r.cluster, id))) {
+			names = append(names, r.view.names[id])
+		}
+	}
+	slices.Sort(names)
+	attrs[bridge.AttrViewers] = bridge.EncodeViewers(names)
+	return attrs
 }
 
 func (r *roster) localMember(id bridge.ParticipantID, now time.Time) *localMember {
@@ -175,6 +205,9 @@ func (r *roster) reportAccess(now time.Time) {
 		if site := r.conn.ServerInfo().GetDebugInfo(); isDragoman(r.conn) && validName(site) {
 			report.Site = site
 		}
+	}
+	for _, m := range r.members {
+		report.Refuses = report.Refuses || m.refused || m.waiting
 	}
 	var shared bool
 	if report.Hidden, shared = r.allowedHidden(); shared && !report.Open && r.list.Sub(now) > relayTime {

@@ -102,8 +102,9 @@ func (r *roster) syncConnected(now time.Time) {
 		if p.sid != m.info.sid { // a new session gets the notices again
 			m.noticed, m.retry = noticeState{}, time.Time{}
 		}
-		p.keepFirstCamera(m.info)
+		p.placeTracks(r.server.Name, r.room, m.info.places, r.view.serials)
 		m.info = p
+		m.anticipateMutes(now)
 		r.syncMember(m, now)
 	}
 	for who, m := range r.members {

@@ -22,6 +22,7 @@ const (
 	attrLink        = "bridge.link"    // see linkID; only if the peering imports and exports all participants
 	attrAccount     = "bridge.account" // a pseudonym of the participant's account, by which a Dragoman recognizes the person
 	attrGuest       = "bridge.guest"   // the same for a guest's address and name
+	attrViewers     = "bridge.viewers" // becomes bridge.AttrViewers at a Dragoman
 )
 
 // tokenTime is the validity of an access token. The server refreshes the tokens of connected participants.
@@ -77,6 +78,7 @@ func puppetSources(can bridge.Permissions) (all []livekit.TrackSource) {
 	}{
 		{bridge.PublishVideo, []livekit.TrackSource{livekit.TrackSource_CAMERA}},
 		{bridge.PublishAudio, []livekit.TrackSource{livekit.TrackSource_MICROPHONE}},
+		{bridge.PublishAudio | bridge.PublishVideo, []livekit.TrackSource{livekit.TrackSource_UNKNOWN}},
 		{bridge.PublishScreen, []livekit.TrackSource{livekit.TrackSource_SCREEN_SHARE, livekit.TrackSource_SCREEN_SHARE_AUDIO}},
 	} {
 		if can.Has(of.needs) {

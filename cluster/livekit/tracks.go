@@ -1,13 +1,13 @@
 package livekit
 
 import (
+	"cmp"
 	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/livekit/protocol/livekit"
 	lksdk "github.com/livekit/server-sdk-go/v2"
 	"github.com/pion/webrtc/v4"
 
@@ -215,16 +215,19 @@ func (t *tracks) reconcile(now time.Time) {
 	}
 }
 
-// trackFor returns a track's state, and resets it if the connection has changed.
+// trackFor returns a track's state, and resets it if the connection has changed or another track has taken its place.
 func (t *tracks) trackFor(key trackKey, pub bridge.Publication, room *lksdk.Room) *publishedTrack {
 	u := t.byKey[key]
 	if u != nil && u.room == room {
-		return u
+		if u.serial == pub.Serial(key.track) {
+			return u
+		}
+		u.unpublish()
 	}
 	if u != nil {
 		u.release()
 	}
-	next := &publishedTrack{tracks: t, key: key, room: room, source: trackSource(pub.Source, key.track)}
+	next := &publishedTrack{tracks: t, key: key, serial: pub.Serial(key.track), room: room}
 	if u != nil {
 		next.primed, next.rid = u.primed, u.rid
 	}
@@ -253,11 +256,7 @@ func (t *tracks) reconcileTrack(u *publishedTrack, pub bridge.Publication, offer
 		u.unpublish()
 	}
 	if !u.published() {
-		u.prime(t.cfg.transit && live && codec.MimeType == "", offer)
-		if live && codec.MimeType != "" && u.ready(pub, offer, now) && u.room.ConnectionState() == lksdk.ConnectionStateConnected {
-			u.publish(codec, exportedLayers(pub, offer, u.key.track), now)
-			u.prime(false, offer)
-		}
+		t.publishIfReady(u, pub, offer, now)
 		return
 	}
 	if u.isLost(now) { // the server has unpublished it, probably for lack of permission
@@ -267,6 +266,24 @@ func (t *tracks) reconcileTrack(u *publishedTrack, pub bridge.Publication, offer
 	}
 	u.setMuted(!live, again)
 	u.pauseUnwanted(now)
+}
+
+// publishIfReady publishes a track once its codec is known. A muted track waits for its unmute, unless it is a LiveKit
+// client's, whose application expects to see it.
+func (t *tracks) publishIfReady(u *publishedTrack, pub bridge.Publication, offer media.Availability, now time.Time) {
+	kind := u.key.track
+	live := pub.State(kind) == bridge.Live
+	info := readDescription(pub, kind)
+	if !live && info != nil {
+		offer.Codecs[kind] = cmp.Or(offer.Codecs[kind], pub.Codec(kind).Name, announcedCodec(info).Name)
+	}
+	codec := codecOf(offer, kind)
+	u.prime(t.cfg.transit && live && codec.MimeType == "", offer)
+	due := codec.MimeType != "" && (live || info != nil)
+	if due && u.ready(pub, offer, now) && u.room.ConnectionState() == lksdk.ConnectionStateConnected {
+		u.publish(pub, codec, exportedLayers(pub, offer, kind), now)
+		u.prime(false, offer)
+	}
 }
 
 // clear releases all tracks at close.
@@ -295,14 +312,6 @@ func (t *tracks) stats() trackStats {
 		}
 	}
 	return s
-}
-
-// trackSource returns the LiveKit source of a local track.
-func trackSource(src bridge.Source, track bridge.Track) livekit.TrackSource {
-	return [2][2]livekit.TrackSource{
-		{livekit.TrackSource_MICROPHONE, livekit.TrackSource_CAMERA},
-		{livekit.TrackSource_SCREEN_SHARE_AUDIO, livekit.TrackSource_SCREEN_SHARE},
-	}[src&1][track&1]
 }
 
 // codecOf returns the codec of a track's incoming media. MimeType is empty if there is no media or LiveKit does

@@ -41,6 +41,9 @@ func (t *transportTuner) WithValues(keysAndValues ...any) logger.Logger {
 }
 
 func (t *transportTuner) tune(target livekit.SignalTarget) {
+	if t.created.Load() == 0 {
+		installSourceRestorer(t.room)
+	}
 	field := "subscriber"
 	if target == livekit.SignalTarget_PUBLISHER {
 		field = "publisher"
@@ -93,7 +96,7 @@ func readMessages(c *webrtc.DataChannel, handle func(webrtc.DataChannelMessage))
 	})
 }
 
-// unexportedField follows a path of pointer fields. It returns nil if the path does not lead to a *T.
+// unexportedField follows a path of pointer fields. It returns nil if the path does not lead to a T or a *T.
 func unexportedField[T any](from any, path ...string) *T {
 	v := reflect.ValueOf(from)
 	for _, name := range path {
@@ -101,6 +104,9 @@ func unexportedField[T any](from any, path ...string) *T {
 			return nil
 		}
 		v = v.Elem().FieldByName(name)
+	}
+	if v.CanAddr() && v.Type() == reflect.TypeFor[T]() {
+		v = v.Addr()
 	}
 	if !v.IsValid() || v.Type() != reflect.TypeFor[*T]() {
 		return nil

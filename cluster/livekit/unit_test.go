@@ -223,7 +223,7 @@ func TestBackoff(t *testing.T) {
 	}
 }
 
-// LiveKit tracks map to one publication per source. Encrypted tracks are skipped.
+// LiveKit tracks are paired by source. Encrypted tracks are skipped.
 func TestPublications(t *testing.T) {
 	track := func(sid string, src livekit.TrackSource, kind livekit.TrackType, change func(*livekit.TrackInfo)) *livekit.TrackInfo {
 		i := &livekit.TrackInfo{Sid: sid, Source: src, Type: kind}
@@ -252,19 +252,25 @@ func TestPublications(t *testing.T) {
 			ID: publicationID("s", "r", "lucy", bridge.Camera), Audio: bridge.Muted, Video: bridge.Live,
 			Layers: []bridge.Layer{{RID: "q", Width: 320, Height: 160}, {RID: "h", Width: 640, Height: 320}, {RID: "f", Width: 1280, Height: 640}},
 		},
+		{ID: furtherPublicationID("s", "r", "lucy", "3"), Audio: bridge.Live},
 		{ID: publicationID("s", "r", "lucy", bridge.Screen), Source: bridge.Screen, Audio: bridge.Live},
 	}
-	if got := p.publications("s", "r"); !reflect.DeepEqual(got, want) {
+	p.placeTracks("s", "r", nil, false)
+	got := p.publications()
+	for i := range got {
+		got[i].AudioDescription, got[i].VideoDescription = "", ""
+	}
+	if !reflect.DeepEqual(got, want) {
 		t.Errorf("streams are %+v, want %+v", got, want)
 	}
-	if a := p.localAttrs("s"); a[attrEncrypted] != "true" || a[attrServer] != "s" {
+	if a := p.localAttrs("s", "r"); a[attrEncrypted] != "true" || a[attrServer] != "s" {
 		t.Errorf("attributes are %v", a)
 	}
 	pub, ok := permitted(want[0], bridge.PublishVideo)
 	if !ok || pub.Audio != bridge.Absent || pub.Video != bridge.Live {
 		t.Errorf("permitted: %+v", pub)
 	}
-	if _, ok := permitted(want[1], bridge.PublishVideo); ok {
+	if _, ok := permitted(want[2], bridge.PublishVideo); ok {
 		t.Error("a screen is permitted")
 	}
 }

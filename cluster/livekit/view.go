@@ -123,8 +123,12 @@ func (v *view) runConnection() {
 	v.reconcileLoop(room, lost)
 	v.up.Store(false)
 	v.stopReaders()
+	deleted := room.DisconnectReason() == livekit.DisconnectReason_ROOM_DELETED
 	room.Disconnect()
 	v.reportSpeakers(nil)
+	if deleted { // wait until the unused view is stopped, because a join would create the room again
+		pause(v.ctx, lingerTime+2*idleTime)
+	}
 }
 
 // reconcileLoop maintains the subscriptions until the connection is lost.
@@ -200,16 +204,16 @@ func (v *view) reconcile(room *lksdk.Room, now time.Time) {
 	v.mu.Lock()
 	wanted := v.wanted
 	v.mu.Unlock()
-	for at := range wanted {
-		v.subscribe(at, now)
-	}
 	for at, s := range v.subs {
-		if !wanted[at] {
+		if found := v.all[target{pub: at.pub, track: at.track}]; !wanted[at] || found.pub != s.pub {
 			_ = s.pub.SetSubscribed(false) // fails only without a connection, which has no subscriptions
 			delete(v.subs, at)
 			v.left[s.sid] = now
 			v.stopForwarding(at, s.sid)
 		}
+	}
+	for at := range wanted {
+		v.subscribe(at, now)
 	}
 	v.shareSubscriptions()
 	v.sendKeyFrameRequests(now)
@@ -238,7 +242,7 @@ func (v *view) subscribe(at target, now time.Time) {
 	if !is {
 		return
 	}
-	if s := v.subs[at]; s != nil && s.sid == found.pub.SID() {
+	if s := v.subs[at]; s != nil {
 		if !s.renew.IsZero() && now.After(s.renew) && v.requestTrack(at, s) == nil {
 			s.renew = time.Time{}
 		}
@@ -298,13 +302,13 @@ func (v *view) scanTracks(room *lksdk.Room) map[target]remoteTrack {
 				continue
 			}
 			info := pub.TrackInfo()
-			if info == nil || info.Type == livekit.TrackType_DATA || info.Encryption != livekit.Encryption_NONE {
+			if !isForwardable(info) {
 				continue
 			}
 			_, track := sourceOf(info)
 			at := target{pub: v.views.cfg.ids(rp.Identity(), info), track: track}
 			if other, is := all[at]; is && other.pub.SID() < pub.SID() {
-				continue // the first of the two is not known yet; pick the same one on all connections
+				continue // a roster of an older version has no place for the second; pick the same one on all connections
 			}
 			all[at] = remoteTrack{pub, rp}
 			of := known[at.pub]

@@ -131,6 +131,15 @@ func (v *views) setGates(all map[bridge.PublicationID][2]bool) {
 	v.nudge()
 }
 
+// rescan reports that the results of viewsConfig.ids have changed.
+func (v *views) rescan() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, c := range v.views {
+		c.changed()
+	}
+}
+
 func (v *views) nudge() { signal(v.wake) }
 
 // close closes all connections and waits for them.

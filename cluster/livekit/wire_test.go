@@ -18,8 +18,13 @@ import (
 // startWithMedia starts a federation with a media engine.
 func startWithMedia(t *testing.T, n mediaNode, servers ...Settings) (*Federation, *bridge.Local) {
 	t.Helper()
+	return startCluster(t, "here", n, servers...)
+}
+
+func startCluster(t *testing.T, name string, n mediaNode, servers ...Settings) (*Federation, *bridge.Local) {
+	t.Helper()
 	local := bridge.NewLocal(bridge.LocalConfig{Media: n.Engine})
-	f, err := Start(Config{Servers: servers, Cluster: "here", Node: "n1", Host: local, Local: local, Media: n.Engine, Log: testLog()})
+	f, err := Start(Config{Servers: servers, Cluster: name, Node: "n1", Host: local, Local: local, Media: n.Engine, Log: testLog()})
 	must(t, err)
 	t.Cleanup(func() {
 		f.Close()

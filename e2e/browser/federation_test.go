@@ -4,6 +4,7 @@ package browser
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -147,4 +148,44 @@ func TestRemoteRestartWithPassiveViewer(t *testing.T) {
 	<-time.After(time.Second) // the outage makes the SDK's attempt to resume fail
 	f.routeTo(f.spare)
 	receivesVideo()
+}
+
+// After a crash of the remote node, pages that stay connected here get the video of its returning clients within 10 s.
+func TestRemoteCrashWithPages(t *testing.T) {
+	f := startFailover(t)
+	remote := peerEndpoint(f.Addr().String())
+	n := node.Start(t, federatedWith(remote))
+	q := url.Values{"room": {"r"}, "autojoin": {"1"}, "height": {small}, "name": {"Anna"}, "dialect": {"ahoy"}}
+	lara := joinWithCodec(t, remote, "r", "Lara", "vp8")
+	anna := openLink(t, &chromium, "http://"+f.Addr().String()+"/?"+q.Encode(), "Anna", "ahoy")
+	local := []*guest{enter(t, n, "r", "Kim", "k3k"), enter(t, n, "r", "Sam", "spreed")}
+	far := []*guest{anna, lara.guest}
+	for _, o := range far {
+		together(local, "decodes "+o.name, func(*guest) func(stats) error { return decodes(o) })
+	}
+	check(t, f.first.Process.Kill())
+	<-time.After(time.Second) // the outage makes the SDK's attempt to resume fail
+	f.routeTo(f.spare)
+	restarted := time.Now()
+	for _, o := range far {
+		together(local, "decodes "+o.name+" again", func(*guest) func(stats) error { return showsNewFrames(o.name) })
+	}
+	if t.Logf("all video is back after %s", time.Since(restarted)); time.Since(restarted) > 10*time.Second {
+		t.Error("that is more than 10 s")
+	}
+}
+
+// showsNewFrames returns a condition that holds once a participant's video has advanced, possibly on a new connection.
+func showsNewFrames(name string) func(stats) error {
+	since := -1
+	return func(s stats) error {
+		p, err := s.find(name, false)
+		if since < 0 || p.Frames < since {
+			since = p.Frames
+		}
+		if err == nil && p.Frames < since+10 {
+			err = fmt.Errorf("%+v", s.Participants)
+		}
+		return err
+	}
 }

@@ -70,12 +70,14 @@ type meeting struct {
 	*testing.T
 	ctx  context.Context
 	room string
+	// showsNames means that the server of a refused participant cannot hide the other side from it.
+	showsNames bool
 }
 
 func newMeeting(t *testing.T) meeting {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*testkit.Timeout)
 	t.Cleanup(cancel)
-	return meeting{t, ctx, bridge.NewParticipantID().String()}
+	return meeting{T: t, ctx: ctx, room: bridge.NewParticipantID().String()}
 }
 
 func (m meeting) must(errs ...error) {

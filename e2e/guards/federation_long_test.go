@@ -8,11 +8,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
+	"sync"
 	"testing"
+	"time"
 
 	"dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cmd/serve"
+	"dragoman/config"
 )
 
 func TestFederationWithLiveKit(t *testing.T) {
@@ -45,4 +49,39 @@ dialects: [{name: livekit, keys: [{key: %s, secret: %s}]}]
 	testFederation(t, site{
 		door: guest.Door{URL: "ws://" + ports.HTTP + "/livekit", Key: siteKey, Secret: siteSecret}, admin: "http://" + ports.Admin,
 	})
+}
+
+// Two installations that list each other never show a person twice, whichever side is first, and however soon the other follows.
+func TestFederationShowsNobodyTwice(t *testing.T) {
+	a := startSite(t)
+	sites := []site{a, startSite(t, a)}
+	a.node.Reconfigure(t, func(c *config.Config) { c.LiveKit = listing(sites[1]) })
+	for i := range 30 {
+		t.Run(strconv.Itoa(i), func(t *testing.T) {
+			m := newMeeting(t)
+			var all [2]*guest.Client
+			var errs [2]error
+			var joins sync.WaitGroup
+			for n := range all {
+				joins.Go(func() {
+					<-time.After(time.Duration(n*(i/2)*(i/2)) * 2 * time.Millisecond)
+					all[n], errs[n] = sites[(i+n)%2].door.Dial(m.ctx, m.room, strconv.Itoa(n), guest.JoinOptions{})
+				})
+			}
+			joins.Wait()
+			m.must(errs[:]...)
+			for _, c := range all {
+				t.Cleanup(c.Leave)
+			}
+			for settled := time.Now(); time.Since(settled) < time.Second; <-time.After(time.Millisecond) {
+				for _, c := range all {
+					if people := c.People(); len(people) > 1 || m.ctx.Err() != nil {
+						t.Fatalf("%s lists %v", c.Identity(), people)
+					} else if len(people) == 0 {
+						settled = time.Now()
+					}
+				}
+			}
+		})
+	}
 }

@@ -27,7 +27,7 @@ func testFederation(t *testing.T, far site) {
 	near := startSite(t, far)
 	for direction, sites := range map[string][2]site{"import": {near, far}, "export": {far, near}} {
 		home, other := sites[0], sites[1]
-		cases := map[string]func(meeting, site, site){"full": testFull, "application": testApplication}
+		cases := map[string]func(meeting, site, site){"full": testFull, "application": testApplication, "tracks": testTracks}
 		if home.admin != "" { // a LiveKit server lacks these rules
 			cases["locked"], cases["banned"], cases["waiting"], cases["revoked"] = testLocked, testBanned, testWaiting, testRevoked
 			cases["breakout"] = testBreakout
@@ -36,7 +36,9 @@ func testFederation(t *testing.T, far site) {
 		for name, run := range cases {
 			t.Run(direction+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				run(newMeeting(t), home, other)
+				m := newMeeting(t)
+				m.showsNames = other.node == nil
+				run(m, home, other)
 			})
 		}
 	}
@@ -55,6 +57,7 @@ func (m meeting) open(home, other site) (winnie, piet *guest.Client) {
 func (m meeting) expectExcluded(winnie, piet, eve *guest.Client) {
 	m.Helper()
 	m.reads(eve, refusedNotice)
+	m.until("Winnie to be hidden from Eve", func() bool { return m.showsNames || len(eve.Named("Winnie")) == 0 })
 	m.must(eve.WaitQuiet(m.ctx, m.identity(piet, "Winnie"), guest.Microphone, time.Second))
 	m.hears(piet, "Winnie")
 	eve.Say(actorText)
@@ -106,6 +109,9 @@ func testWaiting(m meeting, home, other site) {
 	m.hears(piet, "Winnie")
 	m.hears(winnie, "Piet")
 	m.expectExcluded(winnie, piet, eve)
+	if !m.showsNames && eve.Times(guest.Told{What: guest.Came, Who: m.identity(piet, "Winnie")}) > 0 {
+		m.Error("Eve has seen Winnie's name while waiting")
+	}
 	if piet.Times(guest.Told{What: guest.Said, Text: liveText}) != 1 {
 		m.Error("Piet did not get the message as a public one")
 	}
@@ -165,6 +171,25 @@ func testRecorded(m meeting, home, other site, homeLists bool) {
 	recorder.Leave()
 	m.until("the end of the recording", func() bool { return !winnie.Room.IsRecording() && !piet.Room.IsRecording() })
 	m.hears(winnie, "Piet")
+}
+
+// Names of tracks and a raised hand cross unchanged, and a participant may unmute after a mute by the other side's RoomService.
+func testTracks(m meeting, home, other site) {
+	winnie, piet := m.open(home, other)
+	id := m.identity(piet, "Winnie")
+	track := piet.Track(id, guest.Microphone)
+	if track.Name != guest.Microphone.String() {
+		m.Errorf("the track's name is %q", track.Name)
+	}
+	winnie.Room.LocalParticipant.SetAttributes(map[string]string{"handRaised": "yes"})
+	m.until("the hand", func() bool { return piet.Room.GetParticipantByIdentity(id).Attributes()["handRaised"] == "yes" })
+
+	api := lksdk.NewRoomServiceClient(other.door.URL, other.door.Key, other.door.Secret)
+	_, err := api.MutePublishedTrack(m.ctx, &livekit.MuteRoomTrackRequest{Room: m.room, Identity: id, TrackSid: track.Sid, Muted: true})
+	m.must(err)
+	m.until("the mute", winnie.Room.LocalParticipant.GetTrackPublication(guest.Microphone).IsMuted)
+	m.must(piet.WaitQuiet(m.ctx, id, guest.Microphone, time.Second), winnie.Mute(guest.Microphone, false))
+	m.hears(piet, "Winnie")
 }
 
 type rawPacket struct{ *livekit.DataPacket }
