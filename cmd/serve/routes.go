@@ -115,7 +115,7 @@ func startDialects(_ context.Context, s *Server) error {
 	rooms = admittingHost{rooms, s.monitor.load, s.monitor.hasBetterNode}
 	rooms = s.tracer.Host(rooms)
 	shared := dialects.Env{
-		Host: rooms, Gate: s.auth.gate, Store: s.db.fallback, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
+		Host: rooms, Gate: s.auth.gate, Store: clusterStore{s.db.fallback, s.cfg.Cluster.Name}, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
 		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recorder.forDialects(), Telephone: s.cfg.SIP.Number,
 		RecordingLinks: s.recorder.linksForDialects(),
 	}

@@ -64,3 +64,12 @@ func isStopped(ctx context.Context, p store.Peer) bool {
 	}
 	return errors.Is(err, syscall.ECONNREFUSED)
 }
+
+// clusterStore gives the dialects the records that this cluster's rooms write. Only those show that a room was closed.
+type clusterStore struct {
+	*store.Fallback
+	cluster string
+}
+
+// Checkpoints implements persist.Store.
+func (s clusterStore) Checkpoints() bridge.Checkpoints { return s.CheckpointsOf(s.cluster) }
