@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"net/mail"
 	"strings"
 	"unicode"
@@ -25,7 +26,7 @@ func parseRecipient(address string) (*mail.Address, error) {
 // contain non-ASCII characters.
 func (m *Mailer) buildMessage(l persist.QueuedMail, to *mail.Address, wide bool) *gomail.Msg {
 	msg := gomail.NewMsg(gomail.WithNoDefaultUserAgent())
-	msg.FromMailAddress(m.from)
+	msg.FromMailAddress(m.authorOf(l.Mail))
 	msg.ToMailAddress(&mail.Address{Name: oneLine(l.To.Name), Address: to.Address})
 	if reply, err := parseRecipient(l.ReplyTo.Mail); err == nil && (wide || isASCII(reply.Address)) {
 		msg.ReplyToMailAddress(&mail.Address{Name: oneLine(l.ReplyTo.Name), Address: reply.Address})
@@ -39,6 +40,17 @@ func (m *Mailer) buildMessage(l persist.QueuedMail, to *mail.Address, wide bool)
 		msg.AddAlternativeString(gomail.ContentType("text/calendar; method="+l.Method), l.Calendar)
 	}
 	return msg
+}
+
+// authorOf returns the From header. The address stays the server's, which SPF and DKIM authorize. The name includes the
+// server's, because users choose their own.
+func (m *Mailer) authorOf(l persist.Mail) *mail.Address {
+	name := oneLine(l.ReplyTo.Name)
+	if name == "" {
+		return m.from
+	}
+	_, domain, _ := strings.Cut(m.from.Address, "@")
+	return &mail.Address{Name: name + " via " + cmp.Or(m.from.Name, domain), Address: m.from.Address}
 }
 
 // oneLine replaces line breaks and control characters, which prevents header injection.

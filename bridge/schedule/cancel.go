@@ -29,6 +29,7 @@ type Cancelled struct {
 	Starts time.Time `json:"starts,omitzero"`
 	Ends   time.Time `json:"ends,omitzero"`
 	AllDay bool      `json:"all_day,omitempty"`
+	Zone   string    `json:"zone,omitempty"`
 }
 
 // Cancel cancels a meeting, ends it if it runs, and notifies the attendees. The reason may be empty.
@@ -80,7 +81,7 @@ func (s *Service) remove(ctx context.Context, a Actor, m persist.Meeting, reason
 	}
 	a.Silent = a.Silent || m.Cancelled || m.ID.IsZero()
 	a.revise(&m)
-	return s.notify(ctx, a, m, mail.Notice{Kind: mail.Cancellation, Meeting: m, To: m.Attendees, Reason: reason}), err
+	return s.notify(ctx, a, m, mail.Notice{Kind: mail.Cancellation, Meeting: m, To: m.Attendees, ToOrganizer: true, Reason: reason}), err
 }
 
 // cancelledRecords holds the records of one meeting.
@@ -103,14 +104,14 @@ func (s *Service) describeCancelled(ctx context.Context, m persist.Meeting) (r c
 	r.byName = map[string]Cancelled{string(room.ID): {}}
 	var record Cancelled
 	if room.Secrets[bridge.Speaker] == "" {
-		record = Cancelled{m.Title, m.Starts.At, m.Ends.At, m.AllDay}
+		record = Cancelled{m.Title, m.Starts.At, m.Ends.At, m.AllDay, m.Starts.Zone}
 	}
 	if !room.Invited {
 		r.byName[string(room.ID)] = record
 	}
 	invites, err := s.Links.ListActive(ctx, room.ID)
 	for _, i := range invites {
-		if i.Good(now) && s.Links.IsActive(ctx, i) {
+		if (i.Good(now) || i.Code.IsAddress()) && s.Links.IsActive(ctx, i) {
 			r.byName[i.Code.String()] = record
 		}
 	}

@@ -98,15 +98,30 @@ func (s *Service) countUpcoming(ctx context.Context, creator persist.AccountID, 
 
 func (s *Service) checkInviteLimit(ctx context.Context, l Limits, room bridge.RoomID) error {
 	message := "invite limit reached: the room has %d invites; use one of them"
+	if l.PruneInvites != nil {
+		message = "link limit reached: the room has %d links; revoke some"
+	}
+	n, err := s.countInvites(ctx, l, room)
+	return cmp.Or(err, l.check(l.Invites, n, message))
+}
+
+// countInvites counts a room's invites. At the limit, it prunes them first, and excludes the address.
+func (s *Service) countInvites(ctx context.Context, l Limits, room bridge.RoomID) (int, error) {
 	_, n, err := s.env.Store.Invites().List(ctx, room, 0, 1)
 	if l.PruneInvites != nil && l.Invites.isReached(n) {
 		if err := l.PruneInvites(ctx, room); err != nil {
-			return err
+			return 0, err
 		}
-		message = "link limit reached: the room has %d links; revoke some"
 		_, n, err = s.env.Store.Invites().List(ctx, room, 0, 1)
 	}
-	return cmp.Or(err, l.check(l.Invites, n, message))
+	if !l.Invites.isReached(n) {
+		return n, err
+	}
+	address, err := s.Links.FindAddress(ctx, room)
+	if address.Active {
+		n--
+	}
+	return n, err
 }
 
 // checkMailBudget refuses a change whose invitations or updates could not be mailed.

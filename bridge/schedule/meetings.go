@@ -26,7 +26,7 @@ func (s *Service) Create(ctx context.Context, a Actor, m persist.Meeting) (Resul
 	m.UpdatedBy, m.Updated = a.Account, now
 	m.LastEnds = series.LastEnd(m)
 	s.markDialIn(&m)
-	invitation := mail.Notice{Kind: mail.Invitation, Meeting: m, To: m.Attendees}
+	invitation := mail.Notice{Kind: mail.Invitation, Meeting: m, To: m.Attendees, ToOrganizer: true}
 	err := s.checkMailBudget(a, invitation)
 	if err == nil {
 		err = s.checkRoomLimits(ctx, a)
@@ -39,6 +39,9 @@ func (s *Service) Create(ctx context.Context, a Actor, m persist.Meeting) (Resul
 	}
 	if a.AlwaysDialIn || s.env.Telephone != "" {
 		err = s.addDialIn(ctx, m.Room)
+	}
+	if err == nil && a.AddsAddress {
+		_, err = s.addAddress(ctx, a, m.Room, true)
 	}
 	return s.notify(ctx, a, m, invitation), err
 }

@@ -28,6 +28,9 @@ func (s *Service) CreateRoom(ctx context.Context, a Actor, room persist.StoredRo
 	if err == nil {
 		err = s.env.Store.Rooms().Create(ctx, room)
 	}
+	if err == nil && a.AddsAddress {
+		_, err = s.addAddress(ctx, a, room, true)
+	}
 	if err != nil || !dialIn {
 		return err
 	}

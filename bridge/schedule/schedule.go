@@ -57,6 +57,8 @@ type Options struct {
 	Limits Limits
 	// AlwaysDialIn gives a new meeting a PIN even without a telephone number, for an external SIP gateway.
 	AlwaysDialIn bool
+	// AddsAddress gives a new meeting or room an address; see persist.InviteCode.IsAddress.
+	AddsAddress bool
 	// WaitingRoomAtStart applies a changed waiting room setting only when the room starts again.
 	WaitingRoomAtStart bool
 	// KeepsCancelled stores a cancelled meeting until its retention period ends, instead of deleting it.
@@ -81,6 +83,11 @@ func (s *Service) newSender(a Actor) mail.Sender {
 		Env: s.env, Account: a.Account, Remote: a.Client.Remote, Links: a.Links,
 		CheckInviteLimit: func(ctx context.Context, room bridge.RoomID) error { return s.checkInviteLimit(ctx, a.Limits, room) },
 	}
+}
+
+// FormatCalendar returns a meeting's calendar entry for its organizer to import.
+func (s *Service) FormatCalendar(ctx context.Context, a Actor, m persist.Meeting) (string, error) {
+	return s.newSender(a).FormatCalendar(ctx, m)
 }
 
 // notify sends the mails about a stored change.

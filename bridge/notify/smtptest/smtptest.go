@@ -1,4 +1,4 @@
-// Package smtptest starts a real SMTP server for tests. It accepts every mail and passes it to the test.
+// Package smtptest starts a real SMTP server for tests. It passes each mail to the test, except those to Unknown.
 package smtptest
 
 import (
@@ -13,8 +13,11 @@ import (
 // Mail is a received mail: its last recipient, and its data including the header.
 type Mail struct{ To, Data string }
 
+// Unknown is an address that the server refuses.
+const Unknown = "no-such-user@example.org"
+
 // maxUnread is the number of mails that are buffered before the server blocks.
-const maxUnread = 10
+const maxUnread = 100
 
 // Start starts a server on a free loopback port. It stops when the test ends.
 func Start(t testing.TB) (addr string, got <-chan Mail) {
@@ -45,10 +48,17 @@ type session struct {
 	to string
 }
 
-func (*session) Mail(string, *smtp.MailOptions) error        { return nil }
-func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error { s.to = to; return nil }
-func (*session) Reset()                                      {}
-func (*session) Logout() error                               { return nil }
+func (*session) Mail(string, *smtp.MailOptions) error { return nil }
+func (*session) Reset()                               {}
+func (*session) Logout() error                        { return nil }
+
+func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
+	if to == Unknown {
+		return &smtp.SMTPError{Code: 550, Message: "no such user"}
+	}
+	s.to = to
+	return nil
+}
 
 func (s *session) Data(r io.Reader) error {
 	data, err := io.ReadAll(r)

@@ -12,6 +12,7 @@ import (
 
 // Methods of a calendar object (RFC 5546, 3.2).
 const (
+	Publish = "PUBLISH"
 	Request = "REQUEST"
 	Cancel  = "CANCEL"
 )
@@ -20,6 +21,7 @@ const (
 type Person struct {
 	Name, Mail string
 	Chair      bool
+	Accepted   bool // no response is requested
 }
 
 // Event is the content of a calendar object. Its strings may contain any characters; String escapes them.
@@ -124,7 +126,11 @@ func (w *writer) event(e Event) {
 		if p.Chair {
 			role = "CHAIR"
 		}
-		w.line("ATTENDEE" + name(p) + ";ROLE=" + role + ";PARTSTAT=NEEDS-ACTION;RSVP=TRUE:mailto:" + stripControls(p.Mail))
+		status := "NEEDS-ACTION;RSVP=TRUE"
+		if p.Accepted {
+			status = "ACCEPTED"
+		}
+		w.line("ATTENDEE" + name(p) + ";ROLE=" + role + ";PARTSTAT=" + status + ":mailto:" + stripControls(p.Mail))
 	}
 	switch {
 	case e.Uninvited: // RFC 5546, 3.2.5: a STATUS would cancel the whole event

@@ -2,7 +2,6 @@ package mail
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
@@ -12,44 +11,47 @@ import (
 	"dragoman/bridge/schedule/series"
 )
 
+const (
+	textInstance = "This applies only to the meeting of the series that was planned for %s."
+	textPassword = "Guests need the meeting's password. Ask the organizer for it."
+	textDialIn   = "Join by telephone: %s\nMeeting ID: %s\nYour personal PIN: %s\nOne tap: %[1]s,,%[2]s,,%[3]s"
+)
+
+func (n Notice) subject() string {
+	return n.language.translate(string(n.Kind)) + ": " + n.Meeting.Title
+}
+
 // mailText returns the plain text of a mail. It omits the room's password, because queued mail is stored
 // unencrypted.
 func mailText(n Notice, organizer persist.Contact, link, dialIn string) string {
-	m := n.Meeting
-	lines := []string{string(n.Kind) + ": " + m.Title, ""}
-	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	m, l := n.Meeting, n.language
+	lines := []string{n.subject(), ""}
 	if !m.Timeless {
-		add("Start:     %s", formatMoment(m.Starts))
-		add("End:       %s", formatMoment(m.Ends))
+		lines = append(lines, l.format("Start:     %s", l.formatMoment(m.Starts)), l.format("End:       %s", l.formatMoment(m.Ends)))
 	}
 	if len(m.Recurrence) > 0 {
-		add("Repeats:   %s", bridge.SingleLine(strings.Join(m.Recurrence, " ")))
+		lines = append(lines, l.format("Repeats:   %s", n.repetition))
 	}
-	add("Organizer: %s", strings.TrimSuffix(organizer.Name+" <"+organizer.Mail+">", " <>"))
+	lines = append(lines, l.format("Organizer: %s", strings.TrimSuffix(organizer.Name+" <"+organizer.Mail+">", " <>")))
 	if !m.Series.IsZero() {
-		add("\nThis applies only to the meeting of the series that was planned for %s.", formatMoment(persist.Moment{At: m.Occurrence, Zone: m.Starts.Zone}))
+		lines = append(lines, "", l.format(textInstance, l.formatMoment(persist.Moment{At: m.Occurrence, Zone: m.Starts.Zone})))
 	}
 	if n.Reason != "" {
-		add("\n%s", n.Reason)
+		lines = append(lines, "", n.Reason)
 	}
 	if m.About != "" && n.invites() {
-		add("\n%s", m.About)
+		lines = append(lines, "", m.About)
 	}
 	if link != "" {
-		add("\nJoin the meeting: %s", link)
+		lines = append(lines, "", l.format("Join the meeting: %s", link))
 	}
 	if m.Room.Spec.Secrets[bridge.Speaker] != "" && n.invites() {
-		add("Guests need the meeting's password. Ask the organizer for it.")
+		lines = append(lines, l.translate(textPassword))
 	}
 	if dialIn != "" {
-		add("\n%s", dialIn)
+		lines = append(lines, "", dialIn)
 	}
 	return strings.Join(lines, "\n") + "\n"
-}
-
-func formatMoment(m persist.Moment) string {
-	zone := zoneOf(m)
-	return m.At.In(zone).Format("Monday, 2 January 2006, 15:04") + " (" + zone.String() + ")"
 }
 
 // zoneOf returns the zone of a stored time, or UTC if the zone is unknown.
@@ -133,9 +135,12 @@ func entryOf(m persist.Meeting, organizer persist.Contact) ical.Event {
 	}
 }
 
-// addressEntry returns a copy of a calendar entry for one recipient.
+// addressEntry returns a copy of a calendar entry for one recipient, who may be zero.
 func addressEntry(e ical.Event, to ical.Person, link, dialIn string) ical.Event {
-	e.Attendees, e.URL, e.Description = []ical.Person{to}, link, strings.TrimSpace(e.Description+"\n\n"+link)
+	if to.Mail != "" {
+		e.Attendees = []ical.Person{to}
+	}
+	e.URL, e.Description = link, strings.TrimSpace(e.Description+"\n\n"+link)
 	e.Description = strings.TrimSpace(e.Description + "\n\n" + dialIn)
 	changed := e.Changed
 	e.Changed = nil

@@ -5,7 +5,6 @@ package mail
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/mail"
 	"net/netip"
 	"net/url"
@@ -37,6 +36,10 @@ type Notice struct {
 	Meeting persist.Meeting
 	To      []persist.Attendee
 	Reason  string // of a cancellation; may be empty
+	// ToOrganizer is set if the notice changes the organizer's own calendar.
+	ToOrganizer bool
+	language    language
+	repetition  string // in words
 	// dropped is the previous version of an event that has become time-independent. Its calendar entry is cancelled.
 	dropped *persist.Meeting
 }
@@ -49,15 +52,15 @@ func (n Notice) NeedsBudget() bool { return n.invites() && len(n.To) > 0 }
 
 // OfChange returns the notice of a changed meeting or instance. It has no recipients if the mails would not show the change.
 func OfChange(was, m persist.Meeting) Notice {
-	n := Notice{Kind: Update, Meeting: m, To: m.Attendees}
+	n := Notice{Kind: Update, Meeting: m, To: m.Attendees, ToOrganizer: true}
 	samePassword := was.Room.Spec.Secrets[bridge.Speaker] == m.Room.Spec.Secrets[bridge.Speaker]
 	switch {
 	case m.Cancelled && was.Cancelled:
-		n.To = nil
+		n.To, n.ToOrganizer = nil, false
 	case m.Cancelled:
 		n.Kind = Cancellation
 	case !was.Cancelled && series.SameSchedule(was, m) && was.Title == m.Title && was.About == m.About && samePassword:
-		n.To = nil
+		n.To, n.ToOrganizer = nil, false
 	case m.Timeless && !was.Timeless:
 		was.Sequence = m.Sequence
 		n.dropped = &was
@@ -103,26 +106,38 @@ func (s Sender) Build(ctx context.Context, m persist.Meeting, notices []Notice) 
 	if s.ByID != nil && needsInvites && s.CheckBudget() == nil { // only the budget bounds the invites of this API
 		s.ByID = nil
 	}
+	language, byLobby := s.findLanguage(ctx, m)
+	repetition := language.describeRepetition(m)
+	for i := range notices {
+		notices[i].language, notices[i].repetition = language, repetition
+		s.addMails(ctx, &out, notices[i])
+	}
 	for _, n := range notices {
-		if len(n.To) == 0 {
-			continue
-		}
-		d, failed := s.newDraft(ctx, n)
-		for _, a := range n.To {
-			to, err := s.recipientOf(ctx, a)
-			if err == nil && to.Mail == "" {
-				continue
-			}
-			if err := cmp.Or(failed, err); err != nil {
-				out.addFailure(to.Mail, err)
-			} else if mail, err := s.buildMail(ctx, &d, a, to); err != nil {
-				out.addFailure(to.Mail, err)
-			} else {
-				out.Mails = append(out.Mails, mail)
-			}
+		if byLobby && n.ToOrganizer {
+			s.addOrganizerCopy(ctx, &out, n)
 		}
 	}
 	return out
+}
+
+func (s Sender) addMails(ctx context.Context, out *Outbox, n Notice) {
+	if len(n.To) == 0 {
+		return
+	}
+	d, failed := s.newDraft(ctx, n)
+	for _, a := range n.To {
+		to, err := s.recipientOf(ctx, a)
+		if err == nil && to.Mail == "" {
+			continue
+		}
+		if err := cmp.Or(failed, err); err != nil {
+			out.addFailure(to.Mail, err)
+		} else if mail, err := s.buildMail(ctx, &d, a, to); err != nil {
+			out.addFailure(to.Mail, err)
+		} else {
+			out.Mails = append(out.Mails, mail)
+		}
+	}
 }
 
 // draft holds the parts that all mails of a notice share.
@@ -190,14 +205,19 @@ func (s Sender) buildMail(ctx context.Context, d *draft, a persist.Attendee, to 
 		return persist.Mail{}, err
 	}
 	dialIn, err := s.dialInText(ctx, n, a)
+	return s.newMail(d, personOf(a, to), link, dialIn), err
+}
+
+func (s Sender) newMail(d *draft, to ical.Person, link, dialIn string) persist.Mail {
+	n := d.Notice
 	mail := persist.Mail{
-		To: to, ReplyTo: d.organizer, Subject: string(n.Kind) + ": " + n.Meeting.Title, Text: mailText(n, d.organizer, link, dialIn),
+		To: persist.Contact{Name: to.Name, Mail: to.Mail}, ReplyTo: d.organizer, Subject: n.subject(), Text: mailText(n, d.organizer, link, dialIn),
 		Sender: s.Account, Remote: s.Remote, Cancels: !n.invites(),
 	}
 	if d.entry != nil {
-		mail.Calendar, mail.Method = d.formatCalendar(personOf(a, to), link, dialIn), d.entry.Method
+		mail.Calendar, mail.Method = d.formatCalendar(to, link, dialIn), d.entry.Method
 	}
-	return mail, err
+	return mail
 }
 
 // formatCalendar returns a recipient's calendar object. One that lists all attendees is large, so it omits the personal
@@ -308,5 +328,5 @@ func (s Sender) dialInText(ctx context.Context, n Notice, to persist.Attendee) (
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("Join by telephone: %s\nMeeting ID: %s\nYour personal PIN: %s\nOne tap: %[1]s,,%[2]s,,%[3]s", s.Env.Telephone, number.ID, string(number.PIN)), nil
+	return n.language.format(textDialIn, s.Env.Telephone, number.ID, string(number.PIN)), nil
 }

@@ -1,0 +1,64 @@
+package schedule
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"dragoman/bridge/persist"
+)
+
+// expiryOf returns the expiry of an address. It is never zero, because OpenTalk's frontend offers the first invite without
+// an expiry as the link for all guests.
+func expiryOf(knocking bool) time.Time {
+	if knocking {
+		return time.Now().AddDate(100, 0, 0)
+	}
+	return time.Now().Add(-time.Minute) // in the past by the clocks of all nodes
+}
+
+func (s *Service) addAddress(ctx context.Context, a Actor, room persist.StoredRoom, knocking bool) (persist.Invite, error) {
+	i := persist.Invite{
+		Code: persist.NewAddressCode(), Room: room.Spec.ID, Creator: a.Account, UpdatedBy: a.Account, Expires: expiryOf(knocking), Active: true,
+	}
+	return i, s.env.Store.Invites().Create(ctx, i)
+}
+
+// EnsureAddress returns the address of a result of FindRoom, and creates it if there is none.
+func (s *Service) EnsureAddress(ctx context.Context, a Actor, m persist.Meeting) (persist.Invite, error) {
+	i, err := s.Links.FindAddress(ctx, m.Room.Spec.ID)
+	if err := cmp.Or(err, a.checkOwner(m)); err != nil || i.Active {
+		return i, err
+	}
+	return s.ReplaceAddress(ctx, a, m, true)
+}
+
+// SetKnocking decides whether new guests can knock at the address. Guests who attend with it stay, and can return.
+func (s *Service) SetKnocking(ctx context.Context, a Actor, m persist.Meeting, on bool) (persist.Invite, error) {
+	i, err := s.EnsureAddress(ctx, a, m)
+	if err != nil {
+		return i, err
+	}
+	return s.SetExpiry(ctx, a, i, expiryOf(on))
+}
+
+// ReplaceAddress revokes the address, which disconnects its guests, and creates another.
+func (s *Service) ReplaceAddress(ctx context.Context, a Actor, m persist.Meeting, knocking bool) (persist.Invite, error) {
+	room := m.Room.Spec.ID
+	if err := cmp.Or(a.checkOwner(m), a.Limits.Budget.Take(a.Client)); err != nil {
+		return persist.Invite{}, err
+	}
+	if _, err := s.countInvites(ctx, a.Limits, room); err != nil { // prunes the earlier addresses
+		return persist.Invite{}, err
+	}
+	all, err := s.Links.ListActive(ctx, room)
+	for _, i := range all {
+		if err == nil && i.Code.IsAddress() && s.Links.IsActive(ctx, i) {
+			err = s.Links.RevokeInvite(ctx, i.Code, a.Account)
+		}
+	}
+	if err != nil {
+		return persist.Invite{}, err
+	}
+	return s.addAddress(ctx, a, m.Room, knocking)
+}

@@ -1,0 +1,76 @@
+package mail
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/teambition/rrule-go"
+
+	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/series"
+)
+
+// describeRepetition returns the rule of a series in words. For an unusual rule, it refers to the calendar entry.
+func (l language) describeRepetition(m persist.Meeting) string {
+	if len(m.Recurrence) == 0 {
+		return ""
+	}
+	zone, unusual := zoneOf(m.Starts), l.translate("see the calendar entry")
+	rule, err := rrule.StrToROption(strings.ToUpper(strings.Trim(m.Recurrence[0], " ;")))
+	if err != nil || len(m.Recurrence) > 1 {
+		return unusual
+	}
+	unit := map[rrule.Frequency]string{rrule.DAILY: "day", rrule.WEEKLY: "week", rrule.MONTHLY: "month", rrule.YEARLY: "year"}[rule.Freq]
+	days, ok := l.describeDays(rule, m.Starts.At.In(zone))
+	others := slices.Concat(rule.Bymonth, rule.Byyearday, rule.Byweekno, rule.Byhour, rule.Byminute, rule.Bysecond)
+	if unit == "" || !ok || len(others) > 0 {
+		return unusual
+	}
+	text := l.translate("every " + unit)
+	if rule.Interval > 1 {
+		text = l.format("every %d "+unit+"s", rule.Interval)
+	}
+	if days != "" {
+		text = l.format("%s on %s", text, days)
+	}
+	if last := series.LastEnd(m); !last.IsZero() {
+		text = l.format("%s, until %s", text, l.formatDay(last.Add(-time.Second).In(zone)))
+	}
+	return text
+}
+
+// describeDays returns the days of the week or the month that a rule selects, or false if it has no words for them.
+func (l language) describeDays(rule *rrule.ROption, start time.Time) (string, bool) {
+	plain := len(rule.Bymonthday)+len(rule.Bysetpos) == 0
+	switch {
+	case len(rule.Byweekday) > 0:
+		return l.describeWeekdays(rule)
+	case rule.Freq == rrule.WEEKLY:
+		return l.translate(start.Weekday().String()), plain
+	case rule.Freq != rrule.MONTHLY:
+		return "", plain
+	case slices.Equal(rule.Bymonthday, []int{-1}):
+		return l.translate("the last day"), true
+	}
+	return l.format("day %d", start.Day()), plain || slices.Equal(rule.Bymonthday, []int{start.Day()})
+}
+
+func (l language) describeWeekdays(rule *rrule.ROption) (string, bool) {
+	position := 0
+	if len(rule.Bysetpos) == 1 && len(rule.Byweekday) == 1 {
+		position = rule.Bysetpos[0]
+	}
+	ordinals := map[int]string{0: "", 1: "the first", 2: "the second", 3: "the third", 4: "the fourth", -1: "the last"}
+	var names []string
+	for _, day := range rule.Byweekday {
+		ordinal, known := ordinals[cmp.Or(day.N(), position)]
+		if !known {
+			return "", false
+		}
+		weekday := time.Weekday((day.Day() + 1) % 7) // the library counts from Monday
+		names = append(names, strings.TrimSpace(l.translate(ordinal)+" "+l.translate(weekday.String())))
+	}
+	return strings.Join(names, ", "), len(rule.Bymonthday) == 0 && (position != 0 || len(rule.Bysetpos) == 0)
+}
