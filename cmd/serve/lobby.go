@@ -7,10 +7,11 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/access"
 	"dragoman/dialects/lobby"
+	"dragoman/dialects/lobby/meeting"
 )
 
 // lobbyHandler returns the handler for the requests to the shared listener that match no dialect.
-func (set *dialectSet) lobbyHandler(rooms *access.Host, meeting func(dialect string) lobby.Meeting) (http.Handler, error) {
+func (set *dialectSet) lobbyHandler(rooms *access.Host, servers func(dialect string) *meeting.Server) (http.Handler, error) {
 	if !set.cfg.Lobby.Enabled {
 		return http.NotFoundHandler(), nil
 	}
@@ -32,7 +33,7 @@ func (set *dialectSet) lobbyHandler(rooms *access.Host, meeting func(dialect str
 			}
 			return set.joinMethods(r, info, "") // the lobby is public, so it never shows a stored invitation
 		},
-		Link: rooms.CheckLink, Meeting: meeting,
+		Link: rooms.CheckLink, Meeting: servers,
 	}
 	if set.cfg.Lobby.Rooms {
 		c.Rooms = rooms.List

@@ -2,16 +2,15 @@ package serve
 
 import (
 	"dragoman/dialects"
-	"dragoman/dialects/lobby"
 	"dragoman/dialects/lobby/home"
 	"dragoman/dialects/lobby/meeting"
 )
 
 // meetingServers returns lobby.Config.Meeting.
-func (set *dialectSet) meetingServers(shared dialects.Env, hosts *home.Server) func(dialect string) lobby.Meeting {
+func (set *dialectSet) meetingServers(shared dialects.Env, hosts *home.Server) func(dialect string) *meeting.Server {
 	env := set.completeEnv(shared)
 	env.Outside, env.Log, env.Counts = set.publicEndpoints(enabledDialect{}), shared.Log.With("dialect", meeting.Name), &set.lobbyCounts
-	return func(dialect string) lobby.Meeting {
+	return func(dialect string) *meeting.Server {
 		return meeting.New(meeting.Options{Env: env, Policy: set.guestPolicy(dialect), Account: hosts.Identify})
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/dialects/lobby/meeting"
 )
 
 // Config holds the lobby's dependencies.
@@ -31,7 +32,7 @@ type Config struct {
 	Link func(ctx context.Context, room bridge.RoomID, key bridge.Secret) (guestKey string, err error)
 	// Meeting returns the server of the meeting view for a dialect's own host name or listener, or for "" that of the
 	// shared listener.
-	Meeting func(dialect string) Meeting
+	Meeting func(dialect string) *meeting.Server
 	// Title and Logo identify the site in the page's header.
 	Title string
 	Logo  Logo
@@ -40,15 +41,7 @@ type Config struct {
 	// Dev enables development mode, in which the page signs LiveKit tokens itself and opens in the developer view.
 	Dev bool
 
-	meeting Meeting // of this listener
-}
-
-// Meeting is the server side of the meeting view; see meeting.Server.
-type Meeting interface {
-	http.Handler
-	GuestRights() (byName, creates bool)
-	FindInvite(ctx context.Context, code string) (bridge.Grant, error)
-	FindAccount(r *http.Request, room bridge.RoomID) (bridge.UserID, bridge.Grant, error)
+	meeting *meeting.Server // of this listener
 }
 
 const meetingPath = "/lobby/meeting"

@@ -24,7 +24,7 @@ func page(t *testing.T, cfg Config) http.Handler {
 			return []Dialect{{"ahoy", "Ahoy!", "/ahoy/", true}, {"esperanto", "Esperanto", "/eo/", false}}
 		}
 	}
-	cfg.Meeting = func(string) Meeting { return meeting.New(meeting.Options{}) }
+	cfg.Meeting = func(string) *meeting.Server { return meeting.New(meeting.Options{}) }
 	h, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -216,8 +216,9 @@ func TestLinks(t *testing.T) {
 
 // TestImports checks that the lobby imports no dialect; the page reaches them over the network.
 func TestImports(t *testing.T) {
+	allowed := map[string]bool{"dragoman/bridge": true, "dragoman/bridge/persist": true, "dragoman/dialects/lobby/meeting": true}
 	for _, path := range testkit.Imports(t, "dialects/lobby")["dragoman/dialects/lobby"] {
-		if (strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")) && path != "dragoman/bridge" || path == "sync" {
+		if (strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")) && !allowed[path] || path == "sync" {
 			t.Errorf("lobby imports %s", path)
 		}
 	}

@@ -37,13 +37,13 @@ func TestRoomState(t *testing.T) {
 	})
 	for _, c := range []struct{ room, key, want string }{
 		{"typo", "", `{"exists":false,"password":false,"link_invalid":false}`},
-		{"open", "", `{"exists":true,"password":false,"link_invalid":false,"title":"Board","waiting_room":true}`},
+		{"open", "", `{"exists":true,"password":false,"link_invalid":false,"no_password":true,"title":"Board","waiting_room":true}`},
 		{"password", "", `{"exists":true,"password":true,"link_invalid":false}`},
-		{"invited", "", `{"exists":true,"password":true,"link_invalid":false}`},
-		{"accounts", "", `{"exists":true,"password":false,"link_invalid":false}`},
+		{"invited", "", `{"exists":true,"password":true,"link_invalid":false,"needs_link":true}`},
+		{"accounts", "", `{"exists":true,"password":false,"link_invalid":false,"no_password":true}`},
 		{"password", "old", `{"exists":true,"password":true,"link_invalid":true}`},
 		{"password", "valid", `{"exists":true,"password":true,"link_invalid":false,"title":"Board","waiting_room":true,"guest_key":"guests"}`},
-		{"public", "valid", `{"exists":true,"password":false,"link_invalid":true}`},
+		{"public", "valid", `{"exists":true,"password":false,"link_invalid":true,"no_password":true}`},
 		{"down", "", "no room"},
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/lobby/room.json?room="+c.room, nil)

@@ -29,6 +29,14 @@ type installation struct {
 	mails <-chan smtptest.Mail
 }
 
+func buildBinary(t *testing.T) string {
+	binary := filepath.Join(t.TempDir(), "dragoman")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", binary, "../../cmd/dragoman").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return binary
+}
+
 // install runs the guide's commands that configure the node and add a user, with other paths and ports. The test
 // replaces systemd.
 func install(t *testing.T, binary string) installation {
@@ -66,11 +74,14 @@ func install(t *testing.T, binary string) installation {
 	return installation{"https://" + https, mails}
 }
 
-// readMailedLink returns the link in the next mail.
+// readMailedLink returns the link in the next mail to an invitee.
 func (s installation) readMailedLink(t *testing.T) string {
 	t.Helper()
 	select {
 	case m := <-s.mails:
+		if m.To == "jane@example.org" {
+			return s.readMailedLink(t)
+		}
 		text, _ := io.ReadAll(quotedprintable.NewReader(strings.NewReader(m.Data)))
 		return string(regexp.MustCompile(`https://\S+/invite/\S+`).Find(text))
 	case <-time.After(testkit.Timeout):
@@ -116,10 +127,7 @@ func (g *guest) joinsFromPreview() {
 
 // TestHostInProduction takes a host from signing in to playing the recording of a scheduled meeting.
 func TestHostInProduction(t *testing.T) {
-	binary := filepath.Join(t.TempDir(), "dragoman")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", binary, "../../cmd/dragoman").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	binary := buildBinary(t)
 	for name, in := range map[string]*shared{"chromium": &chromium, "firefox": loopbackFirefox(t)} {
 		t.Run(name, func(t *testing.T) {
 			s := install(t, binary)
@@ -128,7 +136,7 @@ func TestHostInProduction(t *testing.T) {
 			jane.saves("#schedule", "", "title", "Budget review", "invitees", "Lindqvist, Gus <gus@example.org>")
 			jane.presses("#meetings a", "Start: Budget review")
 			jane.shows("#entrance #headline", "Budget review")
-			room := eval[string](jane, "location.href")
+			room := eval[string](jane, "history.state.ownURL")
 			check(t, jane.Open(t.Context(), withSmallVideo(room)))
 			jane.joinsFromPreview()
 			gus := openLink(t, in, s.readMailedLink(t), "Gus", "lobby")
@@ -142,7 +150,7 @@ func TestHostInProduction(t *testing.T) {
 			jane.saves("#start", "")
 			jane.withoutDevices().submitsForm().waitJoined()
 			jane.presses("#invite", "")
-			jane.waitFor(`document.getElementById("invite-link").value.includes("/invite/")`)
+			jane.waitFor(`document.getElementById("invite-link").value.includes("?invite=")`)
 			if in == &chromium {
 				jane.checkHomeAccessibility(s, "de")
 				jane.checkHomeAccessibility(s, "en")
@@ -200,7 +208,7 @@ func (g *guest) seesNothingOf(room, recording string) {
 		}
 	}
 	check(g.T, g.Open(g.Context(), room))
-	g.withoutDevices().submitsForm().shows("dialog [type=password]", "")
+	g.shows("#what", "you need an invitation link")
 	g.waitFor(`!document.body.innerText.includes("Budget review")`)
 }
 

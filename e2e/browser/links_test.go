@@ -96,7 +96,7 @@ func TestLinks(t *testing.T) {
 		check(t, client.Post(t.Context(), nil, base, "olga", "", "asnCancelMeeting", &cancel, &rose.CancelMeetingResult{}))
 		late := openLink(t, &chromium, link.String()+"&view=meeting", "Late", "lobby")
 		late.joinByForm()
-		late.shows("#problem", "cancelled")
+		late.shows("#problem, #what", "cancelled")
 	}
 }
 

@@ -109,6 +109,7 @@ func TestExpiredSignInKeepsMeeting(t *testing.T) {
 	present.request(true, object{"type": "lock", "on": false})
 	link := jane.do(200, "POST", room.roomPath()+"/guest-link", nil).URL
 	s.newClient(n).join(true, "invite", path.Base(link))
+	s.contains(jane.lookUp(jane.address("POST", room, nil)), `"account":true`)
 	present.ws.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseGoingAway, "")) // a reload
 	io.Copy(io.Discard, present.ws.NetConn())
 	present = jane.join(true, "room", room.Room)

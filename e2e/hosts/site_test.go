@@ -101,14 +101,18 @@ func operator(n *node.Node) *ctl.Client {
 // mail is the summary of a received mail.
 type mail struct{ subject, uid, code string }
 
-// readMails returns the next mails by the local part of their recipients.
+// readMails returns the next mails by the local part of their recipients. It skips the organizers' copies.
 func (s *site) readMails(n int) map[string]mail {
 	s.Helper()
 	all := map[string]mail{}
-	for range n {
+	for n > 0 {
 		select {
 		case m := <-s.mails:
 			text, _ := io.ReadAll(quotedprintable.NewReader(strings.NewReader(m.Data)))
+			if strings.Contains(string(text), "PARTSTAT=ACCEPTED") {
+				continue
+			}
+			n--
 			find := func(pattern string) string {
 				return append(regexp.MustCompile(pattern).FindStringSubmatch(string(text)), "", "")[1]
 			}

@@ -125,6 +125,8 @@ func (s *Server) routes() *http.ServeMux {
 		"PUT rooms/{room}":    s.requireUser(s.changeRoom),
 		"DELETE rooms/{room}": s.requireUser(s.deleteRoom),
 
+		"POST rooms/{room}/address":        s.requireHost(s.ensureAddress),
+		"PUT rooms/{room}/address":         s.requireUser(s.changeAddress),
 		"GET rooms/{room}/links":           s.requireUser(s.listLinks),
 		"POST rooms/{room}/links":          s.requireUser(s.createLink),
 		"POST rooms/{room}/guest-link":     s.requireHost(s.ensureLink),
@@ -136,6 +138,7 @@ func (s *Server) routes() *http.ServeMux {
 		"PUT meetings/{meeting}":    s.requireUser(s.changeMeeting),
 		"DELETE meetings/{meeting}": s.requireUser(s.cancelMeeting),
 
+		"GET meetings/{meeting}/calendar":        s.requireUser(s.downloadCalendar),
 		"GET meetings/{meeting}/dates":           s.requireUser(s.listDates),
 		"PUT meetings/{meeting}/dates/{date}":    s.requireUser(s.changeDate),
 		"DELETE meetings/{meeting}/dates/{date}": s.requireUser(s.changeDate),
@@ -157,8 +160,11 @@ type request struct {
 	user session // set by requireUser
 }
 
-// An endpoint returns the JSON body of its response.
+// An endpoint returns the JSON body of its response, or a calendarFile.
 type endpoint func(context.Context, *request) (any, error)
+
+// calendarFile is an iCalendar object.
+type calendarFile []byte
 
 // listDoc is one page of a list.
 type listDoc[T any] struct {
@@ -177,6 +183,11 @@ func (s *Server) serveAPI(w http.ResponseWriter, r *http.Request, e endpoint) {
 	err := s.checkOrigin(r)
 	if err == nil {
 		body, err = e(ctx, &request{Request: r, w: w})
+	}
+	if file, ok := body.(calendarFile); ok && err == nil {
+		w.Header().Set("Content-Type", "text/calendar; charset=utf-8")
+		w.Write(file)
+		return
 	}
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	if err != nil {
@@ -219,7 +230,7 @@ func (r *request) client() bridge.Creator {
 // actor returns the user of a request as the author of a change.
 func (s *Server) actor(r *request) schedule.Actor {
 	return schedule.Actor{
-		Person: r.user.person(), Client: r.client(), Options: schedule.Options{Limits: s.cfg.Limits},
+		Person: r.user.person(), Client: r.client(), Options: schedule.Options{Limits: s.cfg.Limits, AddsAddress: true},
 		Links: mail.Links{Page: s.env.Outside.MailedPage(r.Request)},
 	}
 }

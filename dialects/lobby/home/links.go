@@ -46,7 +46,8 @@ func (s *Server) listLinks(ctx context.Context, r *request) (any, error) {
 	}
 	var doc struct {
 		listDoc[linkDoc]
-		OpenURL string `json:"open_url,omitempty"` // of a room that requires no invitation
+		OpenURL string      `json:"open_url,omitempty"` // of a room that requires no invitation
+		Address *addressDoc `json:"address,omitempty"`
 	}
 	if !m.Room.Spec.Invited {
 		doc.OpenURL = s.env.Outside.Shared(r.Request).String() + "?room=" + url.QueryEscape(string(m.Room.Spec.ID))
@@ -57,8 +58,11 @@ func (s *Server) listLinks(ctx context.Context, r *request) (any, error) {
 		recipients[mailed.Code(s.env.IDs, m.Room.Spec.ID, address)] = address
 	}
 	for _, i := range invites {
-		// A guest can stay and return after the expiry, so the link remains revocable for a day.
-		if i.Good(time.Now().Add(-day)) && s.schedule.Links.IsActive(ctx, i) {
+		switch {
+		case !s.schedule.Links.IsActive(ctx, i):
+		case i.Code.IsAddress():
+			doc.Address = s.describeAddress(r, i)
+		case i.Good(time.Now().Add(-day)): // a guest can stay and return after the expiry, so the link remains revocable
 			link := s.describeLink(r, i)
 			link.MailedTo = recipients[i.Code]
 			doc.Items = append(doc.Items, link)
@@ -90,7 +94,7 @@ func (s *Server) ensureLink(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	for _, i := range invites {
-		own := !i.Code.Derived() && i.Creator == r.user.account()
+		own := !i.Code.Derived() && !i.Code.IsAddress() && i.Creator == r.user.account()
 		lasts := i.Expires.IsZero() || m.ID.IsZero() && i.Good(time.Now().Add(day))
 		if own && lasts && s.schedule.Links.IsActive(ctx, i) {
 			return s.describeLink(r, i), nil

@@ -2,6 +2,7 @@ package home
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +27,7 @@ type meetingForm struct {
 	Until    string      `json:"until,omitempty"`    // the last day of a series, in Zone; empty: none
 	Invitees []string    `json:"invitees,omitempty"` // mail addresses
 	Sequence int         `json:"sequence"`           // of the version that the user has edited
+	Language string      `json:"language,omitempty"` // of the page, for the mails; empty: unchanged
 }
 
 // hasPlainTimes reports whether the page can edit the times of a meeting. Only k3k creates other meetings.
@@ -54,7 +56,15 @@ func (f meetingForm) applyTo(m *persist.Meeting, addresses []string) error {
 	}
 	err := cmp.Or(f.roomForm.applyTo(&m.Room), f.setTimes(m), f.setAttendees(m, addresses))
 	m.Title, m.About, m.Room.Spec.About = m.Room.Spec.Title, f.About, f.About
+	f.setLanguage(m)
 	return err
+}
+
+func (f meetingForm) setLanguage(m *persist.Meeting) {
+	attrs := map[string]string{}
+	maps.Copy(attrs, m.Attrs)
+	attrs[mail.AttrLanguage] = cmp.Or(f.Language, attrs[mail.AttrLanguage], "en")
+	m.Attrs = attrs
 }
 
 func (f meetingForm) setTimes(m *persist.Meeting) error {

@@ -63,9 +63,13 @@ func (s *Server) listMeetings(ctx context.Context, r *request) (any, error) {
 		}
 		m.Room.Spec.Title = m.Title
 		repeat, _ := repetitionOf(e.Meeting)
+		room, own := s.describeRoom(ctx, m.Room.Spec), r.user.person().Owns(m)
+		if !own {
+			room.Waiting = 0
+		}
 		doc.Items = append(doc.Items, meetingDoc{
-			roomDoc: s.describeRoom(ctx, m.Room.Spec), ID: e.ID, Starts: m.Starts.At.UTC(), Ends: m.Ends.At.UTC(), Zone: m.Starts.Zone, AllDay: m.AllDay,
-			Repeats: len(e.Recurrence) > 0, Repeat: repeat, Own: r.user.person().Owns(m), Organizer: m.Organizer.Name, Invited: m.Invited,
+			roomDoc: room, ID: e.ID, Starts: m.Starts.At.UTC(), Ends: m.Ends.At.UTC(), Zone: m.Starts.Zone, AllDay: m.AllDay,
+			Repeats: len(e.Recurrence) > 0, Repeat: repeat, Own: own, Organizer: m.Organizer.Name, Invited: m.Invited,
 		})
 	}
 	return doc, err
@@ -78,6 +82,17 @@ func (s *Server) getMeeting(ctx context.Context, r *request) (any, error) {
 	}
 	addresses, err := s.listAddresses(ctx, m.Attendees)
 	return formOf(m, addresses), err
+}
+
+func (s *Server) downloadCalendar(ctx context.Context, r *request) (any, error) {
+	m, err := s.loadOwnMeeting(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	actor := s.actor(r)
+	actor.Links.Page = s.env.Outside.Shared(r.Request) // known even without a public URL
+	text, err := s.schedule.FormatCalendar(ctx, actor, m)
+	return calendarFile(text), err
 }
 
 // listAddresses returns the address of each attendee, or "" for one without a valid address.

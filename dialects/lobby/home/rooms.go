@@ -24,6 +24,7 @@ type roomDoc struct {
 	roomForm
 	Room    bridge.RoomID `json:"room"`
 	Present int           `json:"present"`
+	Waiting int           `json:"waiting,omitempty"` // only for the owner
 }
 
 func (f roomForm) applyTo(room *persist.StoredRoom) error {
@@ -37,7 +38,7 @@ func (f roomForm) applyTo(room *persist.StoredRoom) error {
 
 func (s *Server) describeRoom(ctx context.Context, room bridge.Spec) roomDoc {
 	info, _ := s.env.Host.Lookup(ctx, room.ID) // a list is useful without the number
-	return roomDoc{roomForm{room.Title, room.WaitingRoom}, room.ID, info.Members}
+	return roomDoc{roomForm{room.Title, room.WaitingRoom}, room.ID, info.Members, info.Waiting}
 }
 
 func (s *Server) listRooms(ctx context.Context, r *request) (any, error) {

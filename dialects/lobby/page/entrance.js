@@ -1,8 +1,11 @@
 // The form at the entrance: who, where, in which dialect.
 
+import { findUserName, offerSignIn } from "./account.js";
+import { ownURL, showAddress } from "./address.js";
 import { Attendance, restoreDevices } from "./attendance.js";
 import { $, el } from "./dom.js";
 import { linked } from "./links.js";
+import { findObstacle, showMeetingState } from "./meetingstate.js";
 import { loadPreferences, storePreferences } from "./preferences.js";
 import { lookUpRoom, pickDialect } from "./rooms.js";
 import { text as tr } from "./texts.js";
@@ -18,7 +21,7 @@ export const site = { title: "Dragoman", developer: false };
 // In the developer view, tabs with different names are different persons.
 const attendanceOf = (link) => new Attendance(link, site.developer ? $("name").value.trim() : "");
 
-// fill asks the server what there is to choose from. It reports whether a link has led to an existing room.
+// fill asks the server what there is to choose from. It reports whether a link has led to a room that the user can join.
 export async function fill(params) {
   const last = loadPreferences(STORAGE);
   try {
@@ -31,11 +34,12 @@ export async function fill(params) {
   $("rooms").replaceChildren(...server.rooms.map((r) => el("option", { value: r })));
   $("room").value = params.get("room") ?? last.room ?? (site.developer ? "demo" : "");
   $("name").value = params.get("name") ?? last.name ?? "";
-  restoreDevices(params, () => attendanceOf(linked(location.href) || { room: $("room").value.trim() }));
+  restoreDevices(params, () => attendanceOf(linked(ownURL()) || { room: $("room").value.trim() }));
   $("name").onchange = () => storePreferences(STORAGE, { name: $("name").value.trim() });
   $("room").oninput = () => { $("create").hidden = true; };
+  $("have-code").onclick = askForCode;
   try {
-    return await follow(linked(location.href));
+    return await follow(linked(ownURL()));
   } finally {
     showDialects(requested || last.dialect);
     $("entrance").classList.remove("loading");
@@ -64,19 +68,59 @@ function showDialects(wanted) {
 // follow shows who has followed a link what is left to say. In the developer view, a room's name only fills in the form.
 async function follow(link) {
   if (!link || site.developer && !link.invite && !link.key) return false;
-  const room = await checkRoom(link);
-  followed = link;
+  const room = await followRoom(link);
   $("which").hidden = $("speak").hidden = $("room").disabled = true;
-  $("have-password").hidden = !!link.key || !!room.account;
-  $("headline").textContent = room.title || link.room || tr("entrance.invited");
-  $("what").textContent = tr(room.waiting_room && !room.guest_key && !attendanceOf(link).state.joined ? "entrance.readyToWait" : "entrance.ready");
-  return true;
+  if (room.account && !$("name").value) $("name").value = await findUserName();
+  return !$("join").hidden;
 }
 
+// followRoom shows the room of a link, and returns its state. The meeting's address replaces a link that no longer admits.
+async function followRoom(link) {
+  let room = await lookUpRoom(link);
+  if (history.state && !room.title && (!room.exists || room.needs_link || isInvalid(link, room))) {
+    link = linked(location.href);
+    room = await lookUpRoom(link);
+  }
+  checkRoom(link, room);
+  // An account does not depend on the address, which the host can replace during the meeting.
+  const isReplaceable = link.invite && (link.invite === room.address || room.link_invalid);
+  if (room.account && room.room && isReplaceable) return followRoom({ room: room.room });
+  followed = link;
+  if (!site.developer) showAddress(followed, room);
+  showRoom(followed, room);
+  return room;
+}
+
+function showRoom(link, room) {
+  const obstacle = obstacleOf(link, room), waits = room.waiting_room && !room.guest_key && !attendanceOf(link).state.joined;
+  $("join").hidden = !!obstacle && $("admission").hidden;
+  $("have-code").hidden = !obstacle || !room.needs_link;
+  $("have-password").hidden = !!link.key || !!room.account || !!room.no_password;
+  $("headline").textContent = room.title || (obstacle ? tr("entrance.headline") : link.room) || tr("entrance.invited");
+  $("what").textContent = obstacle || tr(waits ? "entrance.readyToWait" : "entrance.ready");
+  showMeetingState(room.meeting);
+  offerSignIn(!room.account && (room.needs_link || !!room.meeting && room.meeting.state !== "cancelled"));
+}
+
+// refreshEntrance updates a stored meeting's state and address. After a failure the last state stays, and Join reports the error.
+export const refreshEntrance = () => !$("schedule").hidden && followRoom(followed).catch(() => {});
+
+function askForCode() {
+  $("have-code").hidden = $("have-password").open = true;
+  $("join").hidden = false;
+  $("have-password").firstElementChild.textContent = $("password").ariaLabel = tr("entrance.code");
+  $("password").focus();
+}
+
+const isInvalid = (link, room) => room.link_invalid && !(room.exists && (room.account || attendanceOf(link).state.joined));
+
+// A dialect's client asks for its own credential.
+const obstacleOf = (link, room) => findObstacle(room, { joined: attendanceOf(link).state.joined, hasCode: $("have-password").open || !!requested });
+
 // checkRoom returns the state of a room. If there is none, it throws, and offers to create the room.
-async function checkRoom(link) {
-  const room = await lookUpRoom(link);
-  if (room.link_invalid && !(room.exists && (room.account || attendanceOf(link).state.joined))) throw new Error(tr("entrance.linkInvalid"));
+function checkRoom(link, room) {
+  if (room.meeting?.state === "cancelled") return room;
+  if (isInvalid(link, room)) throw new Error(tr("entrance.linkInvalid"));
   if (room.exists) return room;
   $("create").hidden = !!link.key || !link.room || !pickDialect(server, { creates: true });
   throw new Error(link.room ? tr("entrance.noRoom", { room: link.room }) : tr("refused.gone"));
@@ -85,19 +129,22 @@ async function checkRoom(link) {
 // choice is what the form says. Where a room is asked for there may be the link to one. A room is created only
 // on request, or in the developer view.
 export async function choice(createRequested) {
+  const current = followed && !createRequested && await followRoom(followed);
   const link = followed || linked($("room").value) || { room: $("room").value.trim() };
   const { invite, key } = link, attendance = attendanceOf(link);
-  const manual = site.developer && !key && !invite, create = manual || createRequested, room = create ? {} : await checkRoom(link);
+  const manual = site.developer && !key && !invite, create = manual || createRequested;
+  const room = create ? {} : current || checkRoom(link, await lookUpRoom(link)), obstacle = obstacleOf(link, room);
+  if (!site.developer) showAddress(link, room);
+  if (obstacle && room.needs_link) await follow(link); // offers to sign in or to enter a code
+  if (obstacle) throw new Error($("join").hidden ? "" : obstacle);
   const name = invite ? (site.developer || requested) && server.dialects.find((d) => d.name === link.dialect)?.name
     : link.dialect || (manual ? new FormData($("join")).get("dialect") : requested);
   const dialect = name ? server.dialects.find((d) => d.name === name) : pickDialect(server, { granted: key || invite || room.account, creates: create });
   if (!dialect) throw new Error(name ? tr("entrance.needsDialect", { name }) : tr("entrance.noDialect"));
   $("create").hidden = true;
-  const guestKey = room.link_invalid ? undefined : room.guest_key || key; // an expired key may be a moderator's
   return {
-    dialect, title: room.title, attendance,
+    dialect, title: room.title, attendance, link, room,
     want: { room: link.room || "", name: $("name").value.trim(), password: key || $("password").value, create, invite, key },
-    access: { room: link.room, invite, guestKey, account: room.account, needsPassword: !guestKey && !!room.password },
   };
 }
 

@@ -1,36 +1,44 @@
 // The dialog with the link to the room and its dial-in number.
 
-import { requestGuestLink } from "./account.js";
+import { createAddress } from "./account.js";
+import { findAddress, formatLink, showAddress } from "./address.js";
 import { byId, create, dialogById, inputById } from "./elements.js";
+import { lookUpRoom } from "./rooms.js";
 import { text } from "./texts.js";
 
 /**
- * The way in which guests reach the user's room. It never contains a password or a moderator's key.
- * @typedef {{room?: string, invite?: string, guestKey?: string, needsPassword?: boolean, account?: boolean}} Access
+ * @typedef {object} Visit
+ * @property {import("./rooms.js").Link} link
+ * @property {Partial<import("./rooms.js").RoomState>} room
+ * @property {{create: boolean, password: string}} want
  */
 
 /**
- * @param {string} page the address of this page
- * @param {Access} access
+ * Returns the meeting's address, which the host may have replaced since the user has joined.
+ * @param {Visit} visit
  */
-export function invitationLink(page, { room = "", invite, guestKey }) {
-  const url = new URL(page);
-  url.search = new URLSearchParams(invite ? { invite } : { room }).toString();
-  url.hash = guestKey ? "key=" + guestKey : "";
-  return url.href;
+async function loadAddress(visit) {
+  if (visit.room.account && visit.room.room) await createAddress(visit.room.room);
+  const current = await lookUpRoom(visit.link).catch(() => {});
+  if (current?.exists && !current.link_invalid && !current.needs_link) visit.room = current;
+  if (!history.state) return formatLink(location.href, findAddress(visit.link, visit.room)); // the developer view
+  showAddress(visit.link, visit.room);
+  return location.href;
 }
 
 /**
- * @param {{access: Access, want: {create: boolean, password: string}}} visit
+ * @param {Visit} visit
  * @param {import("./types.js").Client | null} client
  */
-export async function showInvitation({ access, want }, client) {
+export async function showInvitation(visit, client) {
   const link = inputById("invite-link");
   /** @type {string[][]} */
   let details = [];
-  const guestLink = access.account && client?.room && await requestGuestLink(client.room.id);
-  link.value = guestLink || invitationLink(location.href, access);
-  byId("invite-password").hidden = !!guestLink || !(access.needsPassword || want.create && want.password);
+  link.value = await loadAddress(visit);
+  const { room, want } = visit, hasKey = !!new URL(link.value).hash;
+  const needsPassword = room.password && !room.no_password || want.create && want.password;
+  byId("invite-password").hidden = hasKey || !needsPassword;
+  byId("invite-closed").hidden = hasKey || !room.invitees_only;
   byId("invite-result").textContent = "";
   byId("dial-in").replaceChildren();
   byId("invite-copy").onclick = async () => {

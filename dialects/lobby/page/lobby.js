@@ -6,13 +6,14 @@ import { Panel } from "./panel.js";
 import { Stage } from "./stage.js";
 import { expose } from "./testing.js";
 import { ask, askAccount } from "./ask.js";
-import { choice, fill, remember, site } from "./entrance.js";
+import { choice, fill, refreshEntrance, remember, site } from "./entrance.js";
 import { forget, line, say, whisper, wireChat } from "./chat.js";
 import { comeBack } from "./returning.js";
 import { Watch } from "./watch.js";
 import { Network } from "./network.js";
 import { show, showWays, wireTabs } from "./tabs.js";
 import { showHomeLink } from "./account.js";
+import { ownURL } from "./address.js";
 import { Breakouts } from "./breakouts.js";
 import { Consent } from "./consent.js";
 import { Controls } from "./controls.js";
@@ -27,11 +28,13 @@ import { Roster } from "./roster.js";
 import { showNotice, wireNotices } from "./servernotice.js";
 import { text as tr, translatePage } from "./texts.js";
 
+const REFRESH_INTERVAL = 10_000; // ms
+
 let client = null;
 let state = "idle"; // idle, joining, joined, waiting for the server to come back
 let visit = null; // the form's choice, from joining until leaving
 
-const params = new URLSearchParams(location.search);
+const params = new URL(ownURL()).searchParams;
 const frames = new Frames();
 const stage = new Stage({
   onchange: () => { for (const view of [gallery, roster, presence]) view.update(); },
@@ -92,6 +95,7 @@ async function join(create = false) {
     status("");
     problem(e.message);
     $("enter").focus();
+    refresh();
   }
 }
 
@@ -111,6 +115,9 @@ async function enter(mine, learn) {
       c.leave();
       // Spreed reports a locked room as a wrong password, too.
       if (e.code === "password" && mine.want.key && c.dialect !== "spreed") throw new Error(tr("entrance.linkInvalid"));
+      if (e.code === "password" && mine.room.no_password && c.dialect === "lobby") {
+        throw new Error(tr(mine.room.link_invalid ? "entrance.linkInvalid" : "entrance.needsLink"));
+      }
       if (visit !== mine || !(await learn(e, mine.want))) throw e;
     }
   }
@@ -297,6 +304,12 @@ function finish(message) {
   document.title = site.title;
   problem(message);
   $("enter").focus();
+  refresh();
+}
+
+async function refresh() {
+  await refreshEntrance();
+  if (state === "idle" && $("join").hidden) controls.closeDevices(); // their preview is hidden
 }
 
 function wire() {
@@ -311,6 +324,8 @@ function wire() {
   showHomeLink();
   for (const b of document.querySelectorAll("dialog .close")) b.onclick = () => b.closest("dialog").close();
   addEventListener("hashchange", () => state === "idle" && location.reload()); // another link to the same room
+  document.addEventListener("visibilitychange", () => document.hidden || refresh());
+  setInterval(() => document.hidden || $("entrance").hidden || refresh(), REFRESH_INTERVAL);
   new Panel(frames);
   wireTabs();
   wireChat(session);
@@ -331,7 +346,7 @@ async function start() {
   $("side").hidden = !site.developer || innerWidth < 900;
   show(site.developer ? "chat" : "people");
   if (invited === undefined) return;
-  if (params.get("autojoin") === "1") return join();
+  if (params.get("autojoin") === "1") return $("join").hidden || join();
   ([$("room"), $("name")].find((field) => !field.disabled && !field.value) || $("enter")).focus();
   if (invited && !site.developer) await controls.openDevices();
 }

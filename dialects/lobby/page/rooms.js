@@ -14,6 +14,18 @@ import { text } from "./texts.js";
  * @property {boolean} [waiting_room]
  * @property {string} [guest_key]
  * @property {boolean} [account]
+ * @property {boolean} [needs_link]
+ * @property {boolean} [no_password]
+ * @property {boolean} [refused]
+ * @property {string} [room]
+ * @property {string} [address]
+ * @property {boolean} [invitees_only]
+ * @property {MeetingState} [meeting]
+ */
+
+/**
+ * @typedef {{state: "ahead" | "empty" | "running" | "over" | "cancelled", starts?: string, ends: string, skipped?: string,
+ *   all_day?: boolean, zone?: string}} MeetingState
  */
 
 /**

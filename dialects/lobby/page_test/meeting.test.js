@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { shortcutOf } from "../page/controls.js";
-import { invitationLink } from "../page/invitation.js";
+import { formatLink } from "../page/address.js";
 import { splitLinks } from "../page/linkify.js";
 import { linked } from "../page/links.js";
 import { describeChange } from "../page/presence.js";
@@ -23,9 +23,9 @@ test("only web addresses become links, and no text is lost", () => {
 
 test("an invitation has neither the user's name nor the moderator's key", () => {
   const page = "https://meet.example/?room=a%26b&name=Mona&autojoin=1#key=moderator";
-  assert.deepEqual(linked(invitationLink(page, { room: "a&b", guestKey: "guest" })), { dialect: "", room: "a&b", key: "guest" });
-  assert.equal(invitationLink(page, { room: "a&b" }), "https://meet.example/?room=a%26b");
-  assert.equal(invitationLink(page, { invite: "code" }), "https://meet.example/?invite=code");
+  assert.deepEqual(linked(formatLink(page, { room: "a&b", key: "guest" })), { dialect: "", room: "a&b", key: "guest" });
+  assert.equal(formatLink(page, { room: "a&b" }), "https://meet.example/?room=a%26b");
+  assert.equal(formatLink(page, { invite: "code" }), "https://meet.example/?invite=code");
 });
 
 test("a dialect's client is used only if the meeting view would be refused", () => {

@@ -1,7 +1,8 @@
 // The dialog that creates and changes rooms and meetings.
 
+import { parseAddresses } from "./addresslist.js";
 import { request, roomPath } from "./api.js";
-import { text } from "./texts.js";
+import { language, text } from "./texts.js";
 import { byId, dialog, field, handle, openDialog, report } from "./ui.js";
 
 /** @import {Form, Meeting, Room, User} from "./api.js" */
@@ -22,34 +23,60 @@ export const meetingURL = (of, user) => "../../?" + new URLSearchParams({ room: 
  */
 export const toLocalValue = (at) => new Date(+at - at.getTimezoneOffset() * MINUTE).toISOString().slice(0, 16);
 
-/**
- * Returns the addresses in a text, which may be pasted from a mail program: "Doe, Jane" <jane@example.org>; joe@example.org
- * @param {string} list
- */
-function parseAddresses(list) {
-  const all = list.replace(/(?<=^|[\s,;])(?:"[^"]*"\s*|[^@<>;\n]*)<([^<>]*)>/g, " $1 ").split(/[\s,;]+/).filter(Boolean);
-  const invalid = all.find((address) => !/^[^@]+@[^@]+$/.test(address));
+function readInvitees() {
+  const { addresses, invalid } = parseAddresses(field("invitees").value);
   if (invalid) throw new Error(text("error.address", { address: invalid }));
-  return all;
+  return addresses;
+}
+
+/** Shows how the list of invitees is understood. */
+function showInviteeCount() {
+  const { addresses, headings } = parseAddresses(field("invitees").value);
+  const skipped = headings.length ? " " + text("form.skipped", { lines: headings.join(", ") }) : "";
+  byId("invitees-count").textContent = addresses.length ? text("form.addresses", { n: addresses.length }) + skipped : "";
 }
 
 /**
- * Shows the times of a form, and returns a function that reads the changed ones. The fields have no seconds.
+ * Shows times in a start field and a duration field, and returns a function that reads them. The fields have no seconds.
+ * @param {{starts?: string, ends?: string}} times
+ * @param {string} [prefix] of the fields' ids
+ */
+export function showTimes({ starts, ends }, prefix = "") {
+  if (!starts || !ends) return () => ({});
+  const start = field(prefix + "starts"), minutes = field(prefix + "minutes"), readFields = () => `${start.value} ${minutes.value}`;
+  start.value = toLocalValue(new Date(starts));
+  minutes.value = String(Math.max(1, Math.round((Date.parse(ends) - Date.parse(starts)) / MINUTE)));
+  const shown = readFields();
+  return (allowsPast = false) => {
+    if (readFields() === shown) return { starts, ends };
+    const from = new Date(start.value), to = new Date(+from + minutes.valueAsNumber * MINUTE);
+    if (+to < Date.now() && !allowsPast) throw new Error(text("error.past"));
+    return { starts: from.toISOString(), ends: to.toISOString() };
+  };
+}
+
+/**
+ * Shows the times and the repetition of a form, and returns a function that reads them. A series keeps its time zone while its
+ * host travels.
  * @param {Form} form
  * @returns {() => Partial<Form>}
  */
-function showTimes({ starts, ends }) {
-  byId("times").hidden = field("times").disabled = !starts;
-  byId("fixed-times").hidden = !!starts;
-  if (!starts || !ends) return () => ({});
-  const start = field("starts").value = toLocalValue(new Date(starts));
-  const minutes = field("minutes").value = String(Math.max(1, Math.round((Date.parse(ends) - Date.parse(starts)) / MINUTE)));
-  return () => {
-    if (field("starts").value === start && field("minutes").value === minutes) return {};
-    const from = new Date(field("starts").value), to = new Date(+from + field("minutes").valueAsNumber * MINUTE);
-    if (+to < Date.now()) throw new Error(text("error.past"));
-    return { starts: from.toISOString(), ends: to.toISOString() };
+function showSchedule(form) {
+  byId("times").hidden = field("times").disabled = !form.starts;
+  byId("fixed-times").hidden = !!form.starts;
+  if (!form.starts) return () => ({});
+  const readTimes = showTimes(form), repeat = field("repeat"), until = field("until");
+  const zone = form.repeat ? form.zone : Intl.DateTimeFormat().resolvedOptions().timeZone;
+  const update = () => {
+    byId("until-field").hidden = byId("series-hint").hidden = until.disabled = !repeat.value;
+    until.min = field("starts").value.slice(0, 10);
   };
+  repeat.value = form.repeat ?? "";
+  until.value = form.until ?? "";
+  repeat.onchange = field("starts").onchange = update;
+  byId("series-hint").textContent = text("form.zone", { zone: zone || "UTC" });
+  update();
+  return () => ({ ...readTimes(!!repeat.value), zone, repeat: repeat.value, until: repeat.value && until.value });
 }
 
 /**
@@ -59,17 +86,19 @@ function showTimes({ starts, ends }) {
  * @param {(form: Form) => Promise<void>} save
  */
 function openEditor(heading, action, form, save) {
-  const readTimes = showTimes(form);
+  const readSchedule = showSchedule(form);
   byId("meeting-fields").hidden = form.sequence === undefined;
   field("title").value = form.title;
   field("about").value = form.about ?? "";
   field("invitees").value = form.invitees?.join(", ") ?? "";
+  field("invitees").oninput = showInviteeCount;
+  showInviteeCount();
   field("waiting-room").checked = form.waiting_room;
   byId("save").textContent = text(action);
   byId("editor-form").onsubmit = handle(async () => {
     await save({
-      ...form, ...readTimes(), title: field("title").value, about: field("about").value, waiting_room: field("waiting-room").checked,
-      invitees: parseAddresses(field("invitees").value), zone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+      ...form, ...readSchedule(), title: field("title").value, about: field("about").value, waiting_room: field("waiting-room").checked,
+      invitees: readInvitees(), language,
     });
     dialog("editor").close();
   });

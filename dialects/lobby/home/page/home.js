@@ -30,12 +30,19 @@ const lists = [
   new List("recordings", () => "recordings?", renderRecording),
 ];
 
+/** Returns to the meeting whose entrance has offered this sign-in; see storeReturn in the lobby's account.js. */
+function returnToMeeting() {
+  const url = window.sessionStorage?.getItem("dragoman-return");
+  if (url) location.replace(url);
+}
+
 /** @param {User} current */
 function showUser(current) {
   user = current;
+  if (user !== nobody) returnToMeeting();
   for (const list of lists) list.clear();
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
-  byId("link-list").replaceChildren();
+  for (const id of ["address", "link-list", "date-list"]) byId(id).replaceChildren();
   byId("sign-in").hidden = user !== nobody;
   byId("overview").hidden = byId("account").hidden = user === nobody;
   byId("user-name").textContent = user.name;

@@ -4,7 +4,7 @@ import { request, roomPath } from "./api.js";
 import { formatMoment, text } from "./texts.js";
 import { button, byId, confirmAction, create, dialog, field, handle, openDialog, report } from "./ui.js";
 
-/** @import {Link, Recording, Room} from "./api.js" */
+/** @import {Address, Link, Recording, Room} from "./api.js" */
 
 /** @param {Link} link */
 function describeLink({ mailed_to: address, expires }) {
@@ -32,15 +32,45 @@ function renderLink(url, label, revoke) {
   return create("li", {}, create("label", {}, create("span", {}, label), input), button("links.copy", label, copy, ""), revoke);
 }
 
-/** @param {string} path */
-async function loadLinks(path) {
-  /** @type {{items?: Link[], open_url?: string}} */
-  const { items = [], open_url: open } = await request("GET", path);
+/**
+ * @param {Room} room
+ * @param {Address} [address]
+ */
+function showAddress(room, address) {
+  const label = text("address.label"), path = roomPath(room) + "/address";
+  const show = (/** @type {Address} */ changed) => {
+    showAddress(room, changed);
+    byId("links-title").focus();
+    byId("links-result").textContent = text("saved");
+  };
+  if (!address) {
+    const add = handle(async () => show(await request("POST", path)));
+    byId("address").replaceChildren(create("li", {}, create("button", { type: "button", onclick: add }, text("address.create"))));
+    return;
+  }
+  const knocking = create("input", { type: "checkbox", id: "knocking", checked: address.knocking });
+  knocking.onclick = handle(async () => { // the box changes only with the response
+    knocking.checked = (await request("PUT", path, { knocking: knocking.checked })).knocking;
+    byId("links-result").textContent = text("saved");
+  });
+  const replace = async () => show(await request("PUT", path, { knocking: knocking.checked, replace: true }));
+  const row = renderLink(address.url, label, button("address.replace", label, () => confirmAction("replaceAddress", label, replace), "danger"));
+  row.append(create("label", { className: "inline" }, knocking, create("span", {}, text("address.knocking"))));
+  byId("address").replaceChildren(row);
+}
+
+/** @param {Room} room */
+async function loadLinks(room) {
+  const path = roomPath(room) + "/links";
+  /** @type {{items?: Link[], open_url?: string, address?: Address}} */
+  const { items = [], open_url: open, address } = await request("GET", path);
+  byId("address").hidden = !!open && !address;
+  showAddress(room, address);
   byId("link-list").replaceChildren(...open ? [renderLink(open, text("links.open"))] : [], ...items.map((link) => {
     const label = describeLink(link);
     const revoke = async () => {
       await request("DELETE", `${path}/${link.id}`);
-      await loadLinks(path);
+      await loadLinks(room);
       byId("links-result").textContent = text("links.revoked");
     };
     return renderLink(link.url, label, button("links.revoke", label, () => confirmAction("revokeLink", label, revoke), "danger"));
@@ -53,12 +83,12 @@ async function loadLinks(path) {
  */
 export async function showLinks(room, title) {
   const path = roomPath(room) + "/links";
-  await loadLinks(path);
+  await loadLinks(room);
   byId("links-hint").textContent = text("links.hint");
   byId("new-link").hidden = false;
   byId("new-link").onsubmit = handle(async () => {
     await request("POST", path, { days: Number(field("days").value) });
-    await loadLinks(path);
+    await loadLinks(room);
     byId("links-result").textContent = text("links.created");
   });
   openDialog("links", text("links.title", { title }));
@@ -72,7 +102,7 @@ export async function shareRecording({ id, title }) {
     dialog("links").close();
   };
   byId("links-hint").textContent = text("recordings.shareHint");
-  byId("new-link").hidden = true;
+  byId("new-link").hidden = byId("address").hidden = true;
   byId("link-list").replaceChildren(renderLink(link.url, describeLink(link), button("links.revokeAll", title, revoke, "danger")));
   openDialog("links", text("recordings.share", { title }));
 }

@@ -2,7 +2,7 @@
 
 import { request } from "./api.js";
 import { text } from "./texts.js";
-import { byId, create, handle } from "./ui.js";
+import { byId, create, findHeading, handle } from "./ui.js";
 
 /** @template T */
 export class List {
@@ -65,6 +65,6 @@ export class List {
     list.dataset.loaded = "true";
     if (!focused || focused.isConnected) return;
     const controls = [...list.querySelectorAll("a"), ...list.querySelectorAll("button")];
-    (controls.find((e) => e.ariaLabel === focused.ariaLabel) ?? byId("headline")).focus({ preventScroll: true });
+    (controls.find((e) => e.ariaLabel === focused.ariaLabel) ?? findHeading()).focus({ preventScroll: true });
   }
 }

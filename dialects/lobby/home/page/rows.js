@@ -1,6 +1,7 @@
 // The rows of the lists of meetings, rooms and recordings.
 
 import { request, roomPath } from "./api.js";
+import { showDates } from "./dates.js";
 import { editMeeting, editRoom, meetingURL } from "./editor.js";
 import { shareRecording, showLinks } from "./links.js";
 import { formatMoment, locale, text } from "./texts.js";
@@ -9,16 +10,18 @@ import { button, confirmAction, create, icon, report } from "./ui.js";
 /** @import {Meeting, Recording, Room, User} from "./api.js" */
 
 /**
- * @param {{mark: (Node | string)[], title: string, details: (string | false)[], live: string | false}} content
+ * @param {{mark: (Node | string)[], title: string, details: (string | false)[], live: string | false, waiting?: number, download?: HTMLElement | false}} content
  * @param {...(HTMLElement | false)} actions
  */
-function renderRow({ mark, title, details, live }, ...actions) {
+function renderRow({ mark, title, details, live, waiting, download }, ...actions) {
   return create("li", {},
     create("div", { className: "mark", ariaHidden: "true" }, ...mark),
     create("div", { className: "summary" },
       create("h4", {}, title),
       create("p", { className: "hint" }, details.filter(Boolean).join(" · ")),
-      live && create("p", { className: "live" }, live)),
+      download,
+      live && create("p", { className: "live" }, live),
+      !!waiting && create("p", { className: "live waiting" }, text("row.waiting", { n: waiting }))),
     create("div", { className: "row" }, ...actions));
 }
 
@@ -45,7 +48,7 @@ function renderJoin(room, user, own) {
 export function renderRoom(room, user) {
   const title = titleOf(room), details = [text(room.waiting_room ? "row.waits" : "row.direct")];
   const remove = async () => report("deleted", await request("DELETE", roomPath(room)));
-  return renderRow({ mark: [icon("people")], title, details, live: presenceOf(room) },
+  return renderRow({ mark: [icon("people")], title, details, live: presenceOf(room), waiting: room.waiting },
     renderJoin(room, user, true),
     button("row.links", title, () => showLinks(room, title)),
     button("row.edit", title, () => editRoom(room)),
@@ -75,10 +78,14 @@ export function renderMeeting(m, user) {
   const title = titleOf(m), { mark, when } = describeTimes(m);
   const people = m.own ? m.invited > 0 && text("row.invited", { n: m.invited }) : m.organizer && text("row.organizer", { name: m.organizer });
   const cancel = async () => report("cancelled", await request("DELETE", "meetings/" + m.id));
-  return renderRow({ mark, title, details: [when, m.repeats && text("row.repeats"), people], live: presenceOf(m) },
+  const details = [when, m.repeats && text(m.repeat ? `repeat.${m.repeat}` : "row.repeats"), people];
+  const download = m.own && !!m.starts &&
+    create("a", { className: "download", href: `api/meetings/${m.id}/calendar`, download: title + ".ics", ariaLabel: `${text("row.calendar")}: ${title}` }, text("row.calendar"));
+  return renderRow({ mark, title, details, live: presenceOf(m), waiting: m.waiting, download },
     renderJoin(m, user, m.own),
     m.own && button("row.links", title, () => showLinks(m, title)),
     m.own && button("row.edit", title, () => editMeeting(m)),
+    m.own && m.repeats && !m.all_day && button("row.dates", title, () => showDates(m, title)),
     m.own && button("row.cancel", title, () => confirmAction("cancelMeeting", m.repeats ? text("row.series", { title }) : title, cancel), "plain danger"));
 }
 

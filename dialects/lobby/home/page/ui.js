@@ -77,9 +77,12 @@ export function openDialog(id, title) {
   dialog(id).showModal();
 }
 
+/** Returns the heading of the open dialog or of the page, which takes the focus from an element that disappears. */
+export const findHeading = () => byId(document.querySelector("dialog[open] h2")?.id ?? "headline");
+
 /**
  * Runs an irreversible action after the user has confirmed it.
- * @param {"deleteRoom" | "cancelMeeting" | "deleteRecording" | "revokeLink"} kind
+ * @param {"deleteRoom" | "cancelMeeting" | "deleteRecording" | "revokeLink" | "replaceAddress" | "cancelDate"} kind
  * @param {string} subject
  * @param {() => Promise<unknown>} action
  */
@@ -89,9 +92,16 @@ export function confirmAction(kind, subject, action) {
   byId("confirm-form").onsubmit = handle(async () => {
     await action();
     dialog("confirm").close();
-    byId(dialog("links").open ? "links-title" : "headline").focus({ preventScroll: true }); // the button's row disappears
+    findHeading().focus({ preventScroll: true }); // the button's row disappears
   });
   openDialog("confirm", subject);
+}
+
+/** @param {import("./api.js").Saved | null} saved */
+export function describeMailError(saved) {
+  const { mail_error: cause, not_notified: addresses = [] } = saved ?? {};
+  const reason = cause === "the mail server did not accept the mail" ? text("error.mailRefused") : cause;
+  return reason ? text(addresses.length ? "error.mailTo" : "error.mail", { reason, addresses: addresses.join(", ") }) : "";
 }
 
 let statusTimer = 0;
@@ -102,7 +112,7 @@ let statusTimer = 0;
  * @param {import("./api.js").Saved | null} saved
  */
 export function report(success, saved) {
-  if (saved?.mail_error) byId("problem").textContent = text("error.mail", { reason: saved.mail_error });
+  if (saved?.mail_error) byId("problem").textContent = describeMailError(saved);
   byId("status").textContent = text(success);
   clearTimeout(statusTimer);
   statusTimer = window.setTimeout(() => { byId("status").textContent = ""; }, 4000);
