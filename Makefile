@@ -10,6 +10,7 @@ LIVEKIT := bin/livekit-server
 PREVIOUS := bin/dragoman-4e2bb01
 RELEASES := bin/dragoman-8fd3ada $(PREVIOUS)
 LIVEKIT_JS := e2e/browser/livekit/node_modules/livekit-client/dist/livekit-client.umd.js
+ICAL_JS := e2e/browser/calendar/node_modules/ical.js/package.json
 AXE_JS  := e2e/browser/axe/node_modules/axe-core/axe.min.js
 AGENTS_JS := e2e/agents/worker/node_modules/.package-lock.json
 OIDC_JS := e2e/hosts/provider/node_modules/.package-lock.json
@@ -57,7 +58,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox postgresql iproute2 nftables nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox postgresql iproute2 nftables nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(ICAL_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -99,6 +100,10 @@ $(RELEASES): # from this repository's history
 # npm ci installs exactly the versions in the lock file.
 $(LIVEKIT_JS): e2e/browser/livekit/package-lock.json | npm
 	npm ci --prefix e2e/browser/livekit --ignore-scripts --no-audit --no-fund --loglevel=error
+	@touch $@
+
+$(ICAL_JS): e2e/browser/calendar/package-lock.json | npm
+	npm ci --prefix e2e/browser/calendar --ignore-scripts --no-audit --no-fund --loglevel=error
 	@touch $@
 
 $(AXE_JS): e2e/browser/axe/package-lock.json | npm
@@ -226,4 +231,4 @@ install = { echo "$(1) is missing: installing Debian's package"; \
 include config/deploy/package.mk
 
 clean: ## remove build outputs
-	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules e2e/browser/axe/node_modules e2e/agents/worker/node_modules
+	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules e2e/browser/axe/node_modules e2e/browser/calendar/node_modules e2e/agents/worker/node_modules

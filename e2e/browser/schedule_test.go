@@ -1,0 +1,198 @@
+//go:build long && !race
+
+package browser
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"mime"
+	"mime/multipart"
+	"net/mail"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+
+	"dragoman/bridge/notify/smtptest"
+)
+
+// mailbox holds the texts, with their senders, and the calendar entries that one address has received.
+type mailbox struct{ texts, entries []string }
+
+// mailboxes holds a mailbox for each local part.
+type mailboxes map[string]mailbox
+
+// receive waits for one mail to each recipient.
+func (all mailboxes) receive(t *testing.T, s installation, recipients ...string) {
+	t.Helper()
+	for len(recipients) > 0 {
+		var got smtptest.Mail
+		select {
+		case got = <-s.mails:
+		case <-timeoutContext(t).Done():
+			t.Fatalf("no mail to %v", recipients)
+		}
+		to, _, _ := strings.Cut(got.To, "@")
+		if !slices.Contains(recipients, to) {
+			t.Fatalf("unexpected mail:\n%s", got.Data)
+		}
+		recipients = slices.DeleteFunc(recipients, func(r string) bool { return r == to })
+		m, err := mail.ReadMessage(strings.NewReader(got.Data))
+		check(t, err)
+		_, params, _ := mime.ParseMediaType(m.Header.Get("Content-Type"))
+		parts := multipart.NewReader(m.Body, params["boundary"])
+		readPart := func() string {
+			part, err := parts.NextPart()
+			check(t, err)
+			data, _ := io.ReadAll(part)
+			return string(data)
+		}
+		all[to] = mailbox{append(all[to].texts, m.Header.Get("From")+"\n"+readPart()), append(all[to].entries, readPart())}
+	}
+}
+
+func (m mailbox) link() string { return regexp.MustCompile(`https://\S+`).FindString(m.texts[0]) }
+
+// expectDates checks the starts, in UTC, that ical.js derives from calendar entries.
+func expectDates(t *testing.T, entries []string, want ...string) {
+	t.Helper()
+	data, _ := json.Marshal(entries)
+	calendar := exec.CommandContext(t.Context(), "node", "calendar/calendar.mjs")
+	calendar.Stdin = bytes.NewReader(data)
+	if out, err := calendar.CombinedOutput(); err != nil || !slices.Equal(strings.Fields(string(out)), want) {
+		t.Errorf("want %v; the calendar reports %v:\n%s", want, err, out)
+	}
+}
+
+// visitFrom opens a link in a browser with a time zone and a language.
+func (s installation) visitFrom(t *testing.T, zone, language, name, link string) *guest {
+	t.Helper()
+	g := openLink(t, &chromium, s.url, name, "lobby")
+	ctx := g.driver.(*chromiumTab).ctx
+	_, err := chromedp.Call(ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: zone})
+	check(t, err)
+	_, err = chromedp.Call(ctx, emulation.SetUserAgentOverride,
+		emulation.SetUserAgentOverrideParams{UserAgent: eval[string](g, "navigator.userAgent"), AcceptLanguage: language})
+	check(t, err, g.Open(t.Context(), link))
+	return g
+}
+
+// passesOn checks the address bar and the Invite button.
+func (g *guest) passesOn(address string) {
+	g.Helper()
+	g.presses("#invite", "")
+	g.waitFor(fmt.Sprintf(`location.href === %q && document.querySelector("[open] #invite-link")?.value === location.href`, address))
+	g.presses("#invitation .close", "")
+}
+
+// TestWeeklyMeeting follows a series across the change to summer time in Berlin, on 28 March 2049.
+func TestWeeklyMeeting(t *testing.T) {
+	s, mails := install(t, buildBinary(t)), mailboxes{}
+	jane := s.visitFrom(t, "Europe/Berlin", "de", "Jane Doe", s.url).opensHome()
+	jane.signsIn("jdoe", "open sesame")
+	jane.presses("#schedule", "")
+	for id, value := range map[string]string{
+		"title": "Jour fixe", "starts": "2049-03-22T10:00", "repeat": "weekly", "until": "2049-04-12",
+		"invitees": "Name\tE-Mail\nLindqvist, Gus\tgus@example.org\nIda\tida@example.org\nUwe\t" + smtptest.Unknown,
+	} {
+		jane.types(id, value)
+	}
+	jane.checkAccessibility("series-form")
+	jane.presses("#save", "")
+	jane.shows("#problem", "an "+smtptest.Unknown+" konnte keine E-Mail gesendet werden: Der Mailserver")
+	mails.receive(t, s, "jane", "gus", "ida")
+	for _, want := range []string{`"Jane Doe via`, "Einladung: Jour fixe", "wöchentlich am Montag, bis Montag, 12.04.2049"} {
+		if text := mails["gus"].texts[0]; !strings.Contains(text, want) {
+			t.Errorf("no %q in %s", want, text)
+		}
+	}
+	expectDates(t, mails["ida"].entries, "2049-03-22T09:00", "2049-03-29T08:00", "2049-04-05T08:00", "2049-04-12T08:00")
+
+	jane.presses("#meetings button", "Termine")
+	jane.presses("#date-list li:nth-child(3) button", "Verschieben")
+	jane.types("move-starts", "2049-04-06T14:00")
+	jane.checkAccessibility("series-move")
+	jane.presses("#move .primary", "")
+	jane.shows("#date-list", "Verschoben vom 05.04.2049")
+	mails.receive(t, s, "jane", "gus", "ida")
+	jane.presses("#date-list li:nth-child(1) button", "Absagen")
+	jane.presses("#confirm-ok", "")
+	jane.shows("#date-list", "Abgesagt")
+	mails.receive(t, s, "jane", "gus", "ida")
+	jane.checkAccessibility("series-dates")
+	jane.presses("#dates [data-close]", "")
+	dates := []string{"2049-03-29T08:00", "2049-04-06T12:00", "2049-04-12T08:00"}
+	expectDates(t, mails["ida"].entries, dates...)
+
+	jane.saves("#meetings button", "Ändern", "invitees", "Lindqvist, Gus <gus@example.org>;", "about", "Zahlen mitbringen")
+	mails.receive(t, s, "jane", "gus", "ida")
+	expectDates(t, mails["ida"].entries)
+	expectDates(t, mails["gus"].entries, dates...)
+	expectDates(t, mails["jane"].entries, dates...)
+	expectDates(t, []string{eval[string](jane, `fetch(document.querySelector("a[download]").href).then((r) => r.text())`)}, dates...)
+	ida := openLink(t, &chromium, mails["ida"].link(), "Ida", "lobby")
+	ida.shows("#problem", "revoked")
+
+	// An early guest waits, and the host signs in at the address on a second device.
+	address := mails["jane"].link()
+	gus := s.visitFrom(t, "America/New_York", "en-US", "Gus", mails["gus"].link())
+	gus.shows("#when", "Mar 29, 2049, 4:00")
+	gus.shows("#skipped", "Mar 22, 2049, 5:00")
+	gus.waitFor(`document.getElementById("have-password").hidden`)
+	gus.withoutDevices().checkAccessibility("address-ahead")
+	gus.submitsForm().shows("#admission", "")
+	gus.shows("#meeting-state", "Not started yet")
+	jane.shows("#meetings", "1 im Warteraum")
+	jane.checkAccessibility("series-waiting")
+	tablet := openLink(t, &chromium, address, "Jane Doe", "lobby")
+	tablet.presses("#sign-in", "")
+	tablet.shows("#password-form", "")
+	tablet.signsIn("jdoe", "open sesame")
+	tablet.waitFor(`document.getElementById("name")?.value === "Jane Doe"`)
+	tablet.withoutDevices().submitsForm().presses("#knocking button", "Admit")
+	gus.waitJoined()
+	gus.passesOn(address)
+	tablet.passesOn(address)
+
+	jane.presses("#meetings button", "Links")
+	jane.presses("#knocking", "")
+	jane.waitFor(`!document.getElementById("knocking").checked`)
+	jane.checkAccessibility("address-links")
+	check(t, ida.Open(t.Context(), address))
+	ida.shows("#what", "invitees only")
+	ida.shows("#meeting-state", "In progress")
+	ida.checkAccessibility("address-closed")
+	jane.presses("#address button", "Ersetzen")
+	jane.presses("#confirm-ok", "")
+	jane.waitFor(`!document.querySelector("#confirm[open]")`)
+	address = eval[string](jane, `document.querySelector("#address input").value`)
+	jane.presses("#links [data-close]", "")
+	ida.reloadsPage()
+	ida.shows("#problem", "revoked")
+	for _, g := range []*guest{gus, tablet} { // their address bars still show the old address
+		g.reloadsPage()
+		g.submitsForm().waitJoined()
+		g.passesOn(address)
+	}
+
+	jane.presses("#meetings button", "Absagen")
+	jane.presses("#confirm-ok", "")
+	mails.receive(t, s, "jane", "gus")
+	expectDates(t, mails["gus"].entries)
+	expectDates(t, mails["jane"].entries)
+	check(t, ida.Open(t.Context(), address))
+	for _, g := range []*guest{gus, tablet, ida} {
+		g.shows("#meeting-state", "Cancelled")
+		g.shows("#headline", "Jour fixe")
+	}
+	gus.checkAccessibility("address-cancelled")
+	if text := mails["gus"].texts[1]; !strings.Contains(text, "Dies betrifft nur den Termin") {
+		t.Errorf("the mail about one date is not German: %s", text)
+	}
+}
