@@ -95,8 +95,7 @@ func TestLinks(t *testing.T) {
 		cancel := rose.CancelMeetingArgument{ConferenceID: made.Meeting.ConferenceID}
 		check(t, client.Post(t.Context(), nil, base, "olga", "", "asnCancelMeeting", &cancel, &rose.CancelMeetingResult{}))
 		late := openLink(t, &chromium, link.String()+"&view=meeting", "Late", "lobby")
-		late.joinByForm()
-		late.shows("#problem, #what", "cancelled")
+		late.shows("#what", "cancelled")
 	}
 }
 

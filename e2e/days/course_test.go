@@ -67,7 +67,7 @@ func TestCourseIsEditedAndCancelled(t *testing.T) {
 	}
 	form := fields{"title": "Course", "starts": "2099-01-05T09:00:00Z", "ends": "2099-01-05T10:00:00Z", "invitees": invitees}
 	teacher.callHome("POST", "meetings", form)
-	awaitMails(150, "Invitation: Course")
+	awaitMails(151, "Invitation: Course") // with the teacher's copy
 	var list struct{ Items []struct{ ID string } }
 	must(t, json.Unmarshal([]byte(teacher.callHome("GET", "meetings?from=2099-01-01T00:00:00Z", nil)), &list))
 	course := "meetings/" + list.Items[0].ID
@@ -75,7 +75,7 @@ func TestCourseIsEditedAndCancelled(t *testing.T) {
 	for i := range 10 {
 		form["sequence"], form["about"] = i, fmt.Sprint("Read chapter ", i)
 		teacher.callHome("PUT", course, form)
-		awaitMails(150*(i+1), "Updated invitation: Course")
+		awaitMails(151*(i+1), "Updated invitation: Course")
 	}
 
 	// One student drops out, and then the course is cancelled.
@@ -83,5 +83,5 @@ func TestCourseIsEditedAndCancelled(t *testing.T) {
 	teacher.callHome("PUT", course, form)
 	awaitMails(1, "Invitation withdrawn: Course")
 	teacher.callHome("DELETE", course, nil)
-	awaitMails(149, "Cancelled: Course")
+	awaitMails(150, "Cancelled: Course")
 }
