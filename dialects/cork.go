@@ -52,6 +52,19 @@ func (c *corkConn) setCorked(on bool) (err error) {
 	return err
 }
 
+// flush sends the buffered writes, from any goroutine. A nil receiver does nothing.
+func (c *corkConn) flush() error {
+	if c == nil {
+		return nil
+	}
+	c.lock <- struct{}{}
+	defer func() { <-c.lock }()
+	if c.buffer == nil {
+		return nil
+	}
+	return c.buffer.Flush()
+}
+
 // corkHijacker makes a WebSocket upgrade use conn.
 type corkHijacker struct {
 	http.ResponseWriter

@@ -28,6 +28,8 @@ type Options struct {
 	// Before, if not nil, is called before the upgrade, for dialects that refuse clients with an HTTP response. It
 	// returns false if it has responded.
 	Before func() bool
+	// Heartbeat is the interval of empty binary frames, by which a client can detect a dead connection. 0: none.
+	Heartbeat time.Duration
 }
 
 const frameBuffer = 1 << 10 // bytes; most frames are shorter, and longer ones bypass the buffer
@@ -79,6 +81,11 @@ func serve(ctx context.Context, c *Conn, o Options, s ConnHandler) {
 	c.wake, c.timers = make(chan struct{}, 1), newTimers()
 	c.logins = watchedLogins{lifetime: ctx, signal: make(chan struct{}, 1)}
 	c.Log = c.Env.Log.With("conn", uint64(c.ID))
+	if o.Heartbeat > 0 {
+		var stop func()
+		c.transport, stop = startHeartbeat(c.transport, c.cork, o.Heartbeat)
+		defer stop()
+	}
 	defer c.transport.net().Close()
 	if n := c.Env.Counts; n != nil {
 		n.Accepted.Add(1)

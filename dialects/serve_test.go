@@ -58,6 +58,23 @@ func TestEchoAndEnd(t *testing.T) {
 	})
 }
 
+func TestHeartbeatWhileTheHandlerWaits(t *testing.T) {
+	s := &testHandler{frame: func(_ context.Context, c *dialects.Conn, f dialects.Frame) error {
+		<-time.After(6 * time.Second)
+		return c.Write(f.Data)
+	}}
+	inBubble(t, s, func(t *testing.T, n *node) {
+		n.o.Heartbeat = 2 * time.Second
+		p := n.dial()
+		p.send("a")
+		wait(5 * time.Second)
+		if !slices.Equal(p.got, []string{"", "", ""}) {
+			t.Errorf("got %q, want three empty frames", p.got)
+		}
+		wait(2 * time.Second)
+	})
+}
+
 // tap records the frames that it receives.
 type tap struct{ seen []string }
 

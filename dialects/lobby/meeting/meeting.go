@@ -35,7 +35,11 @@ func New(o Options) *Server {
 // ServeHTTP implements http.Handler.
 func (srv *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	limits := dialects.Limits{Read: 2 << 20, Rate: 50, Burst: 500, Ping: 10 * time.Second, Pong: 30 * time.Second}
-	dialects.Serve(w, r, srv.Env, dialects.Options{Limits: limits}, &connHandler{server: srv})
+	o := dialects.Options{Limits: limits}
+	if r.URL.Query().Has("heartbeat") { // see ../page/heartbeat.js
+		o.Heartbeat = 2 * time.Second
+	}
+	dialects.Serve(w, r, srv.Env, o, &connHandler{server: srv})
 }
 
 // GuestRights reports whether a guest can join a room by its name, and create one.

@@ -1,5 +1,6 @@
 // The meeting view's WebSocket, and the types of its messages. See ../meeting/README.md.
 
+import { watchHeartbeat } from "./heartbeat.js";
 import { text } from "./texts.js";
 import { Socket, Trouble, socketURL } from "./wire.js";
 
@@ -35,6 +36,7 @@ export class Signalling {
   #socket;
   #lastID = 0;
   #pings = 0;
+  #stopWatching = () => {};
   /** @type {Map<number, {settle: (error?: Error) => void, reply?: unknown}>} */
   #pending = new Map();
 
@@ -42,12 +44,13 @@ export class Signalling {
   constructor(frames) { this.#frames = frames; }
 
   async open() {
-    const socket = this.#socket = /** @type {Socket} */ (await Socket.open(socketURL("lobby/meeting"), [], this.#frames));
+    const socket = this.#socket = /** @type {Socket} */ (await Socket.open(socketURL("lobby/meeting?heartbeat"), [], this.#frames));
     Object.assign(socket, {
       onmessage: (/** @type {{type: string, data: any}} */ m) => this.#receive(m.type, m.data),
       onclose: (/** @type {CloseEvent} */ e) => this.abandon(e.code !== 1006),
     });
     this.#pings = window.setInterval(async () => { this.iceServers = (await this.post("ping"))?.ice ?? this.iceServers; }, PING_INTERVAL);
+    this.#stopWatching = watchHeartbeat(socket.ws, () => this.abandon());
   }
 
   /**
@@ -102,6 +105,7 @@ export class Signalling {
   /** Closes the connection, which leaves the room. */
   close() {
     clearInterval(this.#pings);
+    this.#stopWatching();
     this.#socket?.close();
     this.#socket = undefined;
     for (const request of this.#pending.values()) request.settle(lost());

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { watchHeartbeat } from "../page/heartbeat.js";
+
+const CONNECTING = 0, OPEN = 1, CLOSED = 3;
+
+for (const [name, beats, probeState, dead] of [
+  ["a change of network", 1, OPEN, true],
+  ["a healthy connection", Infinity, OPEN, false],
+  ["an outage", 1, CONNECTING, false],
+  ["a node that refuses new connections", 1, CLOSED, false],
+  ["a node without heartbeats", 0, OPEN, false],
+]) {
+  test(`${name} ${dead ? "ends" : "keeps"} the WebSocket`, (t) => {
+    t.mock.timers.enable();
+    globalThis.WebSocket = Object.assign(class {
+      readyState = probeState;
+      close() {}
+    }, { OPEN, CLOSED });
+    const ws = new EventTarget(), ondead = t.mock.fn(), stop = watchHeartbeat(ws, ondead);
+    for (let step = 0; step < (dead ? 10 : 40); step++) {
+      if (step % 4 === 0 && step / 4 < beats) ws.dispatchEvent(new MessageEvent("message", { data: new Blob() }));
+      t.mock.timers.tick(500);
+    }
+    stop();
+    assert.equal(ondead.mock.callCount(), Number(dead));
+  });
+}
