@@ -37,6 +37,9 @@ type CallReport struct {
 	Imported []PublicationID // the streams of a Federated participant, which has no peers
 	Ended    bool            // this is the call's last report
 	Reason   Reason          // with Ended
+
+	Faults    AudioFaults   // the latest in this period
+	FaultTime time.Duration // their duration, including the time before their detection
 }
 
 // callMeter measures a session periodically.
@@ -121,8 +124,8 @@ func (st *sessionState) endCallBy(e Event) {
 	st.endCall(why)
 }
 
-// measureCall completes the current period and reports it. If the connection quality has changed, it wakes the session's
-// goroutine, which notifies the room.
+// measureCall completes the current period and reports it. If the connection quality or the audio faults have changed, it
+// wakes the session's goroutine, which notifies the room or the client.
 func (st *sessionState) measureCall(last bool, why Reason) {
 	st.call.reporting.Lock()
 	defer st.call.reporting.Unlock()
@@ -138,7 +141,8 @@ func (st *sessionState) measureCall(last bool, why Reason) {
 		r.Reason = ByWish
 	}
 	st.call.latest = r.Traffic
-	changed := !last && !st.kind.Hidden() && st.quality.update(r.Traffic)
+	changed := !last && !st.kind.Hidden() && st.quality.update(r.Traffic, st.audio.faults)
+	changed = changed || st.audio.isPending()
 	st.mu.Unlock()
 	if changed {
 		st.wake()
@@ -156,6 +160,7 @@ func (st *sessionState) takeReport(last bool) (r CallReport, peers []*peerConn, 
 	if m.next.Ended = m.next.Ended || last; m.timer == nil {
 		return r, nil, false
 	}
+	st.updateAudioFaults(0)
 	r = m.next
 	r.To = time.Now()
 	m.next = CallReport{Call: r.Call, From: r.To, Ended: last}

@@ -21,6 +21,11 @@ func (st *sessionState) enforce(e Event) bool {
 	case PeerUndecodable:
 		st.onUndecodable(e)
 		return false
+	case PeerAudio:
+		st.trackAudioFaults(e.Peer, e)
+		return false
+	case PeerChanged:
+		st.trackAudioFaults(e.Peer, e)
 	case PeerTrack:
 		st.trackStarted(e)
 	case Published:
@@ -306,7 +311,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 	if err == nil {
 		st.updateCameras()
 		st.reportHeard(ctx)
-		return events, nil
+		return st.appendAudioFaults(events), nil
 	}
 	if CodeOf(err) == Lagged || st.group != nil || st.route.aborted {
 		// A room has not noticed the end: a peer's events caused the overflow, or only one membership has ended.

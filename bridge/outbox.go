@@ -279,7 +279,7 @@ func peerOf(e Event) (id PeerID, ok bool) {
 // isPeerEvent reports whether an event comes from the session's own peers.
 func isPeerEvent(e Event) bool {
 	switch e.(type) {
-	case PeerHeard, PeerSilence, PeerCodec, PeerUndecodable:
+	case PeerAudio, PeerHeard, PeerSilence, PeerCodec, PeerUndecodable:
 		return true
 	}
 	_, ok := peerOf(e)

@@ -26,9 +26,11 @@ func (q *qualityMeter) pendingReport() []Command {
 
 // update scores a measurement, and reports whether the room has another score. Without enough packets, only the state of
 // the transports counts.
-func (q *qualityMeter) update(t Traffic) (changed bool) {
+func (q *qualityMeter) update(t Traffic, faults AudioFaults) (changed bool) {
 	q.packets, q.lost = q.packets+t.Up.Packets+t.Down.Packets, q.lost+t.Up.Lost+t.Down.Lost
 	switch {
+	case faults != 0:
+		q.score, q.packets, q.lost = poorQuality, 0, 0
 	case q.packets >= minQualitySample:
 		q.score = scoreLoss(float64(q.lost) / float64(q.packets))
 		q.packets, q.lost = 0, 0

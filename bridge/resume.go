@@ -78,6 +78,7 @@ func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session,
 	st.waiting, st.call.next.Name = at.Waiting, at.Self.Name
 	st.call.next.Resumes++
 	st.call.hungUp = false
+	st.audio.repeat = st.audio.notified != 0
 	st.mu.Unlock()
 	if over {
 		return nil, errNoMember()

@@ -53,6 +53,7 @@ type sessionState struct {
 	speakers []ParticipantID // the room's participants who are talking, in the order in which they started
 	cameras  liveCameras
 	quality  qualityMeter
+	audio    audioMonitor
 	call     callMeter
 	peers    []*peerConn
 	opening  map[PeerID]struct{} // peers that are being created
@@ -278,4 +279,7 @@ type peerConn struct {
 	wishes   map[PublicationID]LayerWish // as requested by the dialect
 	mixed    []mixedSend
 	reduced  map[PublicationID]reducedSend // nil without PeerOptions.ReduceVideo
+
+	connected bool
+	faults    AudioFaults
 }

@@ -48,7 +48,7 @@ type Path uint8
 const (
 	NoPath          Path = iota // not negotiated, or closed
 	PathConnecting              // negotiated, and never connected
-	PathUnreached               // the same, and no packet has passed for several seconds
+	PathUnreached               // the same, after several seconds
 	PathInterrupted             // no longer connected
 	PathUDP
 	PathTCP

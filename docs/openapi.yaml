@@ -1326,8 +1326,9 @@ components:
           enum: [left, connection_lost, kicked, refused, time_limit, meeting_ended, too_slow, shutdown, moved, unknown]
         transport: {type: string, enum: [none, never_connected, udp, tcp, turn]}
         reconnects: {type: integer}
-        cause: {type: string, description: The likely cause of bad quality., enum: [none, uplink, downlink, blocked_udp, relay, node]}
+        cause: {type: string, description: The likely cause of bad quality., enum: [none, uplink, downlink, blocked_udp, relay, node, not_heard, not_hearing, no_audio, never_connected]}
         impaired_seconds: {type: object, description: By cause., additionalProperties: {type: integer}}
+        impaired_percent: {type: integer, description: "The share of the session that any cause has impaired, rounded up; absent if 0."}
         series: {$ref: "#/components/schemas/CallSeries"}
     CallSeries:
       type: object

@@ -56,6 +56,7 @@ func New(cfg Config) (*Engine, error) {
 		e.log = slog.New(slog.DiscardHandler)
 	}
 	e.mixers = mixers{log: e.log, newOutlet: e.NewOutlet, all: map[mixerKey]*roomMixer{}}
+	e.hasReception = e.findReception
 	e.snapshot.Store(&[]*flow{})
 	e.outlets.Store(&[]*Outlet{})
 	e.advertise = newAdvertiser(cfg, e.log)

@@ -39,6 +39,7 @@ type flowConfig struct {
 	client      bool
 	peerID      bridge.PeerID
 	detectMute  bool
+	checkAudio  func()            // called every oneway.Interval, connected or not
 	sampler     *mix.LevelSampler // nil without bridge.PeerOptions.MeasureAudio; guarded by recvMu
 	placeholder []byte            // the key frame sent while there is no video; nil: none
 }
@@ -72,7 +73,8 @@ type flow struct {
 	roundTrip           atomic.Int64  // ns, from the latest reception report
 
 	capacity  capacity
-	relayLoss relayLoss // unused for a client
+	relayLoss relayLoss  // unused for a client
+	audio     audioWatch // checked only for a client
 
 	// Used only by the ticker.
 	nacks    []uint16

@@ -12,6 +12,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/media/forward"
 	"dragoman/media/internal/codec"
+	"dragoman/media/internal/oneway"
 	"dragoman/media/level"
 )
 
@@ -30,6 +31,8 @@ type receiver struct {
 	meter  *level.Meter
 	codec  bridge.Codec // as last reported for pub
 	silent bool         // silence has been reported
+
+	uplink oneway.Uplink // guarded by the mutex of the flow's audioWatch
 }
 
 // stream is an incoming layer with its RTX SSRC.

@@ -60,13 +60,15 @@ type earlyReport struct {
 
 // handleSenderReport passes a sender report to its layer, or stores it until the layer exists.
 func (f *flow) handleSenderReport(r *rtcp.SenderReport, now int64) {
-	if s := f.stream(r.SSRC); s != nil {
+	if in, s := f.stream(r.SSRC); s != nil {
+		f.audio.noteSenderReport(in, r)
 		s.SenderReport(r.NTPTime, r.RTPTime, now)
 		if !f.client {
 			f.relayLoss.addReport(s, r.PacketCount)
 		}
 	} else if all := f.routes.Load(); all != nil && all.ssrcs[r.SSRC] != nil {
 		all.ssrcs[r.SSRC].early = earlyReport{ssrc: r.SSRC, ts: r.RTPTime, ntp: r.NTPTime, at: now}
+		f.audio.noteSenderReport(all.ssrcs[r.SSRC].in, r)
 	}
 }
 
@@ -117,6 +119,7 @@ func (f *flow) handleReports(ssrc uint32, reports []rtcp.ReceptionReport) {
 			continue
 		}
 		out.down.NoteReport(r.LastSequenceNumber, r.TotalLost)
+		f.audio.noteReceptionReport(out, r.LastSequenceNumber, time.Duration(f.roundTrip.Load()))
 		switch {
 		case out.kind == video:
 			f.capacity.Lock()
@@ -128,15 +131,15 @@ func (f *flow) handleReports(ssrc uint32, reports []rtcp.ReceptionReport) {
 	}
 }
 
-func (f *flow) stream(ssrc uint32) *stream {
+func (f *flow) stream(ssrc uint32) (*receiver, *stream) {
 	for _, in := range *f.ins.Load() {
 		for _, s := range *in.layers.Load() {
 			if s.SSRC == ssrc {
-				return s
+				return in, s
 			}
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 func (f *flow) out(ssrc uint32) *sender {
@@ -184,6 +187,7 @@ func (f *flow) handleRTCP(b []byte, via any) {
 		f.malformed.Add(1)
 		return
 	}
+	f.audio.noteRTCP()
 	for _, packet := range packets {
 		ssrcs := packet.DestinationSSRC()
 		for i, ssrc := range ssrcs {

@@ -9,6 +9,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/media/forward"
 	"dragoman/media/internal/codec"
+	"dragoman/media/internal/oneway"
 	"dragoman/media/internal/secure"
 	"dragoman/media/layer"
 	"dragoman/media/sdp"
@@ -36,7 +37,8 @@ type sender struct {
 	stills    bool // only stills of this video are wanted
 	exempt    bool // a client gets this audio even while it is not among the loudest voices
 
-	noPlaceholder atomic.Bool // see bridge.LayerWish; the ticker reads it
+	noPlaceholder atomic.Bool   // see bridge.LayerWish; the ticker reads it
+	delivery      oneway.Stream // guarded by the mutex of the flow's audioWatch
 }
 
 func newSender(f *flow, kind webrtc.RTPCodecType, stream string) *sender {
@@ -133,6 +135,9 @@ func (snd *sender) setNegotiated(l negotiatedLine, now int64) {
 	}
 	if snd.kind == video && hasTWCC(l.answer) && allHaveRTX(f, repairs) {
 		ids.Number = extensionID(l.answer, codec.URITransport)
+	}
+	if snd.kind == audio && ids.Time != 0 {
+		snd.flow.audio.quiet.Store(true)
 	}
 	snd.down.SetFormats(f)
 	if red, ok := codec.RedundantType(l.remote); ok && snd.kind == audio && snd.flow.client {

@@ -21,6 +21,9 @@ func (f *flow) tick(now int64) {
 		return
 	}
 	f.owner.checkTimeout(now)
+	if f.checkAudio != nil && n%everyAudioCheck == 0 {
+		f.checkAudio()
+	}
 	if !f.connected.Load() {
 		return
 	}

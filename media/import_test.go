@@ -14,11 +14,11 @@ func TestImports(t *testing.T) {
 	allowed := []string{"dragoman/bridge", "dragoman/media", "github.com/pion/", "golang.org/x/"}
 	pure := []string{"dragoman/bridge"}
 	rules := map[string][]string{
-		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "hugepages": {"golang.org/x/sys/"},
+		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "internal/oneway": {}, "hugepages": {"golang.org/x/sys/"},
 		"recorder/capture/capturetest": {"github.com/thesyncim/gopus"},
 		"recorder/capture":             {"dragoman/bridge", "dragoman/media", "github.com/bluenviron/mediacommon/", "github.com/pion/rtp", "github.com/thesyncim/gopus", "github.com/zaf/g711"},
 		"recorder/capture/label":       {"github.com/go-text/typesetting/", "golang.org/x/"},
-		"internal/plain":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/mix", "dragoman/media/port", "dragoman/media/sdp", "dragoman/media/srtp", "github.com/pion/rtcp"},
+		"internal/plain":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/internal/oneway", "dragoman/media/mix", "dragoman/media/port", "dragoman/media/sdp", "dragoman/media/srtp", "github.com/pion/rtcp"},
 		"mix":                          {"github.com/thesyncim/gopus", "github.com/zaf/g711"},
 		"recorder":                     {"dragoman/bridge", "dragoman/media", "github.com/minio/minio-go/v7"},
 		"internal/codec":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},

@@ -70,7 +70,7 @@ func (p *peer) currentPath() (bridge.Path, netip.AddrPort) {
 		kind = bridge.NoPath
 	case p.flow.link.Active() && p.state != bridge.PeerNew:
 		kind = bridge.PathInterrupted
-	case p.stuck && path == nil:
+	case p.stuck:
 		kind = bridge.PathUnreached
 	}
 	return kind, netip.AddrPort{}

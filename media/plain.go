@@ -58,7 +58,7 @@ func newPlainPeer(e *shared, cfg bridge.PeerConfig, onClose func(*plainPeer)) (*
 	}
 	p.flow.init(flowConfig{
 		timebase: e.timebase, owner: p, events: newMailbox(cfg.Notify), demand: &e.demand, spreader: e.port,
-		client: true, peerID: cfg.ID, detectMute: cfg.DetectMute,
+		client: true, peerID: cfg.ID, detectMute: cfg.DetectMute, checkAudio: p.checkAudio,
 	})
 	p.input.init(&p.flow, p.onConnected)
 	p.listener = newMixListener(&e.mixers, &p.prompts, func(c mix.Codec, f mix.Frame, skipped int64) {

@@ -45,6 +45,8 @@ type shared struct {
 	stalled         atomic.Int64 // the sum of the ticker's pauses above maxTickGap, in ns
 	warnedUnreached atomic.Int64 // when a client without media was last logged; 0: never
 
+	hasReception func(bridge.ParticipantID) bool // Engine.findReception
+
 	cacheMu sync.Mutex // guards the fields below
 	cert    *transport.Identity
 	net     *stdnet.Net // cached network interfaces

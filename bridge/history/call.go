@@ -52,7 +52,7 @@ func (c *call) add(r *bridge.CallReport, node nodeState) {
 	if c.remote, c.lossy = r.Remote.Addr(), max(r.Up.Loss(), r.Down.Loss()) >= badLoss; !hasMedia(&r.Traffic) {
 		c.remote = netip.Addr{}
 	}
-	cause, impaired := c.diagnosis.judge(&r.Traffic, period, node)
+	cause, impaired := c.diagnosis.judge(r, period, node)
 	if seconds := toSeconds(impaired); cause != "" && seconds > 0 {
 		rec.Impaired[cause] += seconds
 	}

@@ -20,6 +20,7 @@ func TestCauses(t *testing.T) {
 	}
 	for key, change := range map[rune]bridge.Traffic{
 		'r': {RelayLoss: 0.2}, 'g': {Gaps: 150}, 'p': {Paused: 1}, 't': {Path: bridge.PathTCP}, 's': {Stalled: 9 * time.Second},
+		'R': {RelayLoss: 0.2, Gaps: 150}, 'L': {Path: bridge.PathTURN, Up: bridge.PacketCounts{Lost: 100}},
 		'T': {Path: bridge.PathUDP, Remote: netip.AddrPortFrom(netip.IPv6Loopback(), turnPort)},
 	} {
 		change.Add(clean)
@@ -30,18 +31,20 @@ func TestCauses(t *testing.T) {
 		load, drops uint64
 		want        string // cause, transport and reconnects
 	}{
-		"clean":                          {"c....", 80, 0, "none udp 0"},
-		"one bad period":                 {".u...", 0, 0, "none udp 0"},
-		"uplink":                         {".uu.d", 0, 0, "uplink udp 0"},
-		"downlink":                       {".dd..", 0, 0, "downlink udp 0"},
-		"little bandwidth":               {".pp..", 0, 0, "downlink udp 0"},
-		"a publisher's loss":             {".ggppp", 0, 0, "none udp 0"},
-		"a pause after loss on a relay":  {".rppp", 0, 0, "relay udp 0"},
-		"never connected":                {"cx", 0, 0, "blocked_udp never_connected 0"},
-		"left while connecting":          {"c", 0, 0, "none never_connected 0"},
-		"TCP":                            {"ttt", 0, 0, "blocked_udp tcp 0"},
+		"clean":                         {"c....", 80, 0, "none udp 0"},
+		"one bad period":                {".u...", 0, 0, "none udp 0"},
+		"uplink":                        {".uu.d", 0, 0, "uplink udp 0"},
+		"downlink":                      {".dd..", 0, 0, "downlink udp 0"},
+		"little bandwidth":              {".pp..", 0, 0, "downlink udp 0"},
+		"a publisher's loss":            {".ggppp", 0, 0, "none udp 0"},
+		"a pause after loss on a relay": {".rppp", 0, 0, "relay udp 0"},
+		"never connected":               {"cx", 0, 0, "never_connected never_connected 0"},
+		"left while connecting":         {"c", 0, 0, "none never_connected 0"},
+		"TCP":                           {"ttt", 0, 0, "none tcp 0"},
+		"loss over TURN":                {"TLL", 0, 0, "uplink turn 0"},
+		"a publisher's loss during loss on a relay": {".Rppp", 0, 0, "relay udp 0"},
 		"TCP at first":                   {"t..", 0, 0, "none udp 0"},
-		"TURN":                           {"TTT", 0, 0, "blocked_udp turn 0"},
+		"TURN":                           {"TTT", 0, 0, "none turn 0"},
 		"outage":                         {".iid.", 0, 0, "downlink udp 1"},
 		"vanished":                       {".iiii", 0, 0, "none udp 0"},
 		"overload":                       {".ddd", 100, 0, "node udp 0"},
@@ -66,6 +69,54 @@ func TestCauses(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestAudioFaultsAreStored(t *testing.T) {
+	for faults, want := range map[bridge.AudioFaults]Cause{
+		bridge.NotHeard: CauseNotHeard, bridge.NotHearing: CauseNotHearing, bridge.NotHeard | bridge.NotHearing: CauseNoAudio,
+	} {
+		inWorld(t, func(w *world) {
+			s := w.join(bridge.JoinRequest{})
+			peer := w.connect(s)
+			peer.SetTraffic(traffic(0, 0))
+			for _, e := range []bridge.PeerAudio{{Faults: faults, Age: 4 * time.Second}, {}} {
+				wait(21 * time.Second)
+				e.Peer = peer.ID()
+				peer.Fire(e)
+				s.Drain(w.Context())
+			}
+			wait(8 * time.Second)
+			w.must(s.Leave(w.Context(), bridge.ByWish))
+			if r := w.stored("room")[0].Records[0]; r.Cause != want || r.Impaired[want] != 25 || r.ImpairedPercent != 50 || r.Series.Samples[5].Cause != want {
+				w.Errorf("want %s for 25 of 50 s: %+v", want, r)
+			}
+		})
+	}
+}
+
+// A closed laptop loses its media connection before its session ends.
+func TestVanishedClientHasNoCause(t *testing.T) {
+	inWorld(t, func(w *world) {
+		s := w.join(bridge.JoinRequest{})
+		peer := w.connect(s)
+		peer.SetTraffic(bridge.Traffic{Path: bridge.PathInterrupted})
+		peer.Fire(bridge.PeerAudio{Peer: peer.ID(), Faults: bridge.NotConnected | bridge.NotHeard})
+		s.Detach(w.Context(), time.Minute)
+		wait(time.Minute)
+		if p := w.stored("room")[0]; len(p.Impaired) > 0 {
+			w.Errorf("%+v", p)
+		}
+	})
+}
+
+// Release 0.4 reads and writes version 1, has the first five causes, and ignores the others.
+func TestStoredFormOfCauses(t *testing.T) {
+	for i, cause := range []Cause{"uplink", "downlink", "blocked_udp", "relay", "node", "not_heard", "not_hearing", "no_audio", "never_connected"} {
+		b, _ := Series{Step: 5, Samples: []Sample{{Cause: cause}}}.MarshalBinary()
+		if want := []byte{1, 5, byte(i + 1), 0, 0, 0, 0, 0, 0, 0, 0}; !slices.Equal(b, want) {
+			t.Errorf("%s is stored as %v, want %v", cause, b, want)
+		}
 	}
 }
 

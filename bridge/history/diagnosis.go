@@ -30,27 +30,36 @@ type diagnosis struct {
 }
 
 // judge returns the cause that has impaired a period, or "", and the time that counts for it.
-func (d *diagnosis) judge(t *bridge.Traffic, period time.Duration, node nodeState) (Cause, time.Duration) {
-	switch {
-	case t.Path == bridge.PathInterrupted: // counts only if the client returns; otherwise it may just have been closed
-		d.outage += period
-	case t.Path.Connected():
-		period, d.outage, d.unreached = period+d.outage, 0, false
-	case t.Path == bridge.PathUnreached && !d.unreached:
-		period, d.unreached = max(period, minImpaired*time.Second), true // the engine has waited that long
-	}
+func (d *diagnosis) judge(r *bridge.CallReport, period time.Duration, node nodeState) (Cause, time.Duration) {
+	t := &r.Traffic
+	earlier := d.followPath(t.Path, period)
 	if (hasMedia(t) || d.unreached) && (node.load >= badLoad || t.Stalled >= badStall) {
-		return d.explainPause(t, CauseNode), max(period, t.Stalled)
+		return d.explainPause(t, CauseNode), max(period+earlier, t.Stalled)
 	}
 	cause := d.explainPause(t, findLoss(t, node))
-	if d.isBlocked(t) && cause != CauseNode && cause != CauseRelay {
-		cause = CauseBlockedUDP
+	switch {
+	case d.unreached:
+		cause = CauseNeverConnected
+	case r.Faults != 0 && t.Path.Connected():
+		cause, period = cmp.Or(oneWayCauses[r.Faults], CauseNoAudio), r.FaultTime
 	}
-	return cause, period
+	return cause, period + earlier
 }
 
-func (d *diagnosis) isBlocked(t *bridge.Traffic) bool {
-	return d.unreached || t.Path == bridge.PathTCP || t.Path == bridge.PathTURN
+var oneWayCauses = map[bridge.AudioFaults]Cause{bridge.NotHeard: CauseNotHeard, bridge.NotHearing: CauseNotHearing}
+
+// followPath tracks the media connection. It returns the time before a period that counts for the period's cause.
+func (d *diagnosis) followPath(path bridge.Path, period time.Duration) (earlier time.Duration) {
+	switch {
+	case path.Connected():
+		earlier, d.outage, d.unreached = d.outage, 0, false
+	case d.unreached:
+	case path == bridge.PathInterrupted: // counts only if the client returns; otherwise it may just have been closed
+		d.outage += period
+	case path == bridge.PathUnreached:
+		earlier, d.unreached = max(minImpaired*time.Second-period, 0), true // the engine has waited that long
+	}
+	return earlier
 }
 
 func hasMedia(t *bridge.Traffic) bool { return t.Up.Bytes+t.Down.Bytes > 0 || t.Paused > 0 }

@@ -34,6 +34,8 @@ type Record struct {
 
 	Cause    Cause         `json:"cause"`                      // the likely one, derived from Impaired
 	Impaired map[Cause]int `json:"impaired_seconds,omitempty"` // how long each cause impaired the call
+	// ImpairedPercent is the share of the call that any cause has impaired, rounded up. Settle derives it.
+	ImpairedPercent int `json:"impaired_percent,omitempty"`
 
 	Series Series `json:"series,omitzero"`
 }
@@ -41,11 +43,23 @@ type Record struct {
 // staleAfter is the age at which the record of a running session shows that its node has stopped writing.
 const staleAfter = 5 * time.Minute
 
-// Settle sets End to EndUnknown if the record's node has stopped updating it.
+// Settle completes a stored record: it sets ImpairedPercent, and EndUnknown if the record's node has stopped updating it.
 func (r *Record) Settle(now time.Time) {
 	if r.End == "" && now.Sub(r.Until) > staleAfter {
 		r.End = EndUnknown
 	}
+	if impaired := r.ImpairedTime(); impaired > 0 {
+		length := r.Until.Sub(r.Joined).Round(time.Second)
+		r.ImpairedPercent = int((100*impaired + length - 1) / length)
+	}
+}
+
+// ImpairedTime returns for how long any cause has impaired the call, in whole seconds.
+func (r *Record) ImpairedTime() (sum time.Duration) {
+	for _, seconds := range r.Impaired {
+		sum += time.Duration(seconds) * time.Second
+	}
+	return min(sum, r.Until.Sub(r.Joined).Round(time.Second))
 }
 
 // Transport is the way in which a client's media reaches its node.
@@ -85,13 +99,21 @@ const (
 	CauseNone       Cause = "none"
 	CauseUplink     Cause = "uplink"      // the network from the participant to its node
 	CauseDownlink   Cause = "downlink"    // the network from the node to the participant
-	CauseBlockedUDP Cause = "blocked_udp" // media never connected, or only over TCP or TURN
+	CauseBlockedUDP Cause = "blocked_udp" // only in records of release 0.4: media never connected, or used TCP or TURN
 	CauseRelay      Cause = "relay"       // the network from another node or a federated server
 	CauseNode       Cause = "node"        // the participant's node was overloaded, or lost the packets of most clients
+
+	CauseNotHeard       Cause = "not_heard"       // the participant's audio did not reach its node
+	CauseNotHearing     Cause = "not_hearing"     // the node's audio did not reach the participant
+	CauseNoAudio        Cause = "no_audio"        // both, or the media connection was down for a while
+	CauseNeverConnected Cause = "never_connected" // the media connection could not be established
 )
 
 // causes lists the causes. The index is the stored form, so new ones are appended.
-var causes = [...]Cause{CauseNone, CauseUplink, CauseDownlink, CauseBlockedUDP, CauseRelay, CauseNode}
+var causes = [...]Cause{
+	CauseNone, CauseUplink, CauseDownlink, CauseBlockedUDP, CauseRelay, CauseNode,
+	CauseNotHeard, CauseNotHearing, CauseNoAudio, CauseNeverConnected,
+}
 
 // A cause is likely if it has impaired a call for minImpaired seconds.
 const minImpaired = 8

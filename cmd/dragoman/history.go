@@ -89,10 +89,10 @@ func parseHistoryTime(flag, text string, now time.Time) (time.Time, error) {
 
 func writeHistoryPage(c *cobra.Command, output string, page admin.HistoryPage, byName bool) error {
 	err := writeOutput(c, output, page, func(t *table) {
-		t.row("ID", "JOINED", "DURATION", "ROOM", "NAME", "END", "CAUSE")
+		t.row("ID", "JOINED", "DURATION", "ROOM", "NAME", "END", "CAUSE", "IMPAIRED")
 		for _, r := range page.Records {
 			t.row(r.ID.String(), r.Joined.Local().Format(time.DateTime), r.Until.Sub(r.Joined).Round(time.Second).String(),
-				shortenCell(string(r.Room)), shortenCell(r.Name), cmp.Or(string(r.End), "running"), string(r.Cause))
+				shortenCell(string(r.Room)), shortenCell(r.Name), cmp.Or(string(r.End), "running"), string(r.Cause), formatImpaired(r))
 		}
 	})
 	switch {
@@ -102,6 +102,14 @@ func writeHistoryPage(c *cobra.Command, output string, page admin.HistoryPage, b
 		c.PrintErrln("no session matches; --name needs a whole word, or at least its first three letters")
 	}
 	return err
+}
+
+func formatImpaired(r history.Record) string {
+	if r.ImpairedTime() <= 0 {
+		return "-"
+	}
+	r.Settle(r.Until) // a node of release 0.4 sends no percentage
+	return fmt.Sprintf("%s (%d %%)", r.ImpairedTime(), r.ImpairedPercent)
 }
 
 // shortenCell keeps one long name from widening all rows.

@@ -14,6 +14,11 @@ var causeDescriptions = map[history.Cause]string{
 	history.CauseBlockedUDP: "blocked UDP (a firewall)",
 	history.CauseRelay:      "relay (the network between servers)",
 	history.CauseNode:       "node (its load or its network)",
+
+	history.CauseNotHeard:       "was not heard",
+	history.CauseNotHearing:     "did not hear others",
+	history.CauseNoAudio:        "no audio in either direction",
+	history.CauseNeverConnected: "media did not connect",
 }
 
 func formatClock(t time.Time) string { return t.Local().Format(time.TimeOnly) }

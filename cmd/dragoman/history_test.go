@@ -42,7 +42,7 @@ func TestHistoryCommand(t *testing.T) {
 	r.Series.Samples = []history.Sample{{UpKbps: 100}, {UpKbps: 300}, {DownLoss: 30, Cause: history.CauseDownlink}}
 	startNodeWithCalls(t, records)
 
-	contains(t, want(t, exitOK, "history", "--name", "JÜRG", "--room", "a&b c", "--from", "1d"), r.ID.String(), "unknown")
+	contains(t, want(t, exitOK, "history", "--name", "JÜRG", "--room", "a&b c", "--from", "1d"), r.ID.String(), "unknown", "10s (17 %)")
 	contains(t, want(t, exitOK, "history", "--name", "JÜRG", "--from", "1h"), "no session matches")
 	shown := want(t, exitOK, "history", r.ID.String())
 	t.Log(shown)

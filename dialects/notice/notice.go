@@ -33,6 +33,7 @@ const (
 	Activity         // a poll or a timer
 	Waiting          // the user is in the waiting room
 	Mute             // a moderator has muted the user, who may unmute
+	Audio            // the user is not heard, or does not hear
 )
 
 // The sender of notices.

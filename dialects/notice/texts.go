@@ -18,6 +18,8 @@ func ForEvent(e bridge.Event) (Notice, bool) {
 	switch e := e.(type) {
 	case bridge.Restarting:
 		return restartNotice(e.At), true
+	case bridge.PeerAudio:
+		return audioNotice(e.Faults), true
 	case bridge.ChatGap:
 		return Notice{Topic: Chat, Text: "Some chat messages are missing here, because the connection between the servers was interrupted."}, true
 	case bridge.MuteAsked:
@@ -58,6 +60,23 @@ func restartNotice(at time.Time) Notice {
 		Topic: Restart, Lasting: true, Label: "The server restarts soon",
 		Text: "The server restarts " + relativeTime(time.Until(at)) + ". You can come back right after that.",
 	}
+}
+
+func audioNotice(faults bridge.AudioFaults) Notice {
+	label := "Audio problem: "
+	switch faults {
+	case 0: // also after a mute, so the audio need not work
+		return Notice{Topic: Audio, Lasting: true, Text: "The server no longer detects an audio problem."}
+	case bridge.NotHeard:
+		label += "the others cannot hear you"
+	case bridge.NotHearing:
+		label += "audio from others does not reach you"
+	case bridge.NotConnected:
+		label += "you have no media connection"
+	default:
+		label += "you cannot hear or be heard"
+	}
+	return Notice{Topic: Audio, Lasting: true, Label: label, Text: label + ". A firewall or VPN may be the cause. Join again, or try another network."}
 }
 
 func movedText(e bridge.SessionMoved) string {

@@ -114,6 +114,7 @@ func TestDashboardSearchesHistory(t *testing.T) {
 	}
 	op.reloadsDashboard()
 	op.waitFor(fmt.Sprintf(`document.getElementById("history-from").value === %q`, before))
+	op.shows("#history-list td", " %)")
 	op.presses("#history-list a", "<b>Mona</b>")
 	op.shows("#meeting-summary", "2 of 3 (uplink, blocked UDP)")
 	op.checkTables("timelines")

@@ -208,7 +208,7 @@ func TestHistoryNamesTheCause(t *testing.T) {
 	n.expectCauses("clean", size, nil)
 	n.expectCauses("uplink", size, map[string]string{"k3k": "uplink udp"})
 	n.expectCauses("downlink", size, map[string]string{"ahoy": "downlink udp"})
-	n.expectCauses("blocked", 4, map[string]string{"k3k": "blocked_udp tcp", "ahoy": "blocked_udp turn", "nkmedia": "blocked_udp never_connected"})
+	n.expectCauses("blocked", 4, map[string]string{"k3k": "none tcp", "ahoy": "none turn", "nkmedia": "never_connected never_connected"})
 	n.expectCauses("starved", 2, map[string]string{"k3k": "node udp", "ahoy": "node udp"})
 	n.expectCauses("full", 2, map[string]string{"k3k": "node udp", "ahoy": "node udp"})
 }

@@ -29,7 +29,8 @@ func TestHistoryOfACall(t *testing.T) {
 	m, err := operator.HistoryMeeting(t.Context(), page.Records[0].ID.String())
 	must(t, err)
 	r := m.Participants[0].Records[0]
-	if s := r.Series.Samples[2]; r.Room != room || !strings.HasPrefix(r.Client, "baresip") || r.Transport != history.TransportUDP || s.UpKbps < 50 || s.DownKbps < 50 || s.RoundTrip == 0 {
+	if s := r.Series.Samples[2]; r.Room != room || !strings.HasPrefix(r.Client, "baresip") || r.Transport != history.TransportUDP || s.UpKbps < 50 || s.DownKbps < 50 || s.RoundTrip == 0 ||
+		r.Impaired[history.CauseNotHeard]+r.Impaired[history.CauseNotHearing] > 0 {
 		t.Errorf("%+v", r)
 	}
 }

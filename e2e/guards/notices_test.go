@@ -43,6 +43,25 @@ func TestNoticesOfInvitationAndRestart(t *testing.T) {
 	})
 }
 
+func TestNoticeOfAudioFault(t *testing.T) {
+	inEachDialect(t, func(dialect string, s *fixture) {
+		start, end := "the others cannot hear you", "no longer detects an audio problem"
+		if dialect == "lobby" { // the page has its own texts
+			start, end = "not_heard", `"fault":""`
+		}
+		report := func(faults bridge.AudioFaults) {
+			for _, p := range s.node.media.Peers() {
+				p.Fire(bridge.PeerAudio{Peer: p.ID(), Faults: faults})
+			}
+		}
+		report(bridge.NotHeard)
+		s.expectNotice(start, true)
+		s.expectNotice(end, false)
+		report(0)
+		s.expectNotice(end, dialect != "asn") // asn only removes its marker
+	})
+}
+
 func TestNoticesOfPollAndTimer(t *testing.T) {
 	inEachDialect(t, func(dialect string, s *fixture) {
 		want := dialect != "k3k"

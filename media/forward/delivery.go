@@ -104,6 +104,13 @@ func (d *Down) countNACK(seq uint16) {
 	}
 }
 
+// HighestSeq returns the highest sequence number that was sent.
+func (d *Down) HighestSeq() uint16 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return uint16(d.lastOut)
+}
+
 // NoteReport records the extended highest sequence number and the cumulative loss of a reception report.
 func (d *Down) NoteReport(highest, totalLost uint32) {
 	d.mu.Lock()

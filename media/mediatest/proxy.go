@@ -13,6 +13,7 @@ import (
 // Loss configures a Proxy's impairments. Fractions are from 0 to 1.
 type Loss struct {
 	Up, Down  float64 // fraction lost from and to the clients
+	SpareRTCP bool    // only RTP is impaired
 	Reordered float64 // held back until some others have passed
 	Doubled   float64
 	Delay     time.Duration // of every packet
@@ -160,7 +161,7 @@ type held struct {
 func (w *path) pass(b []byte, send func([]byte)) {
 	l := w.p.loss.Load()
 	const media = 128 // first byte of RTP and RTCP (RFC 7983)
-	if b[0] < media || b[0] >= 192 {
+	if b[0] < media || b[0] >= 192 || l.SpareRTCP && isRTCP(b) {
 		if isCheck(b) {
 			if w.asked++; w.asked <= w.checks(l) {
 				return
@@ -203,6 +204,9 @@ func (w *path) pass(b []byte, send func([]byte)) {
 	}
 	w.held = keep
 }
+
+// isRTCP distinguishes RTCP from RTP (RFC 5761, 4).
+func isRTCP(b []byte) bool { return len(b) > 1 && b[1] >= 192 && b[1] <= 223 }
 
 // isCheck reports whether a packet is a binding request of STUN (RFC 8489, 5).
 func isCheck(b []byte) bool { return len(b) >= 20 && b[0] == 0 && b[1] == 1 }

@@ -6,7 +6,7 @@ import { el } from "./common.js";
  * @typedef {"up_kbps" | "down_kbps" | "up_loss_percent" | "down_loss_percent" | "relay_loss_percent" | "round_trip_ms" | "paused_video" | "load_percent"} Measure
  * @typedef {Record<Measure, number> & {cause?: string}} Sample
  * @typedef {{name: string, user?: string, joined: string, until: string, end?: string, reconnects: number, cause: string, impaired_seconds?: Record<string, number>}} Attendance
- * @typedef {Attendance & {id: string, room: string, dialect: string, client?: string, node: string, transport: string, series?: {step_seconds: number, samples: Sample[] | null}}} Session
+ * @typedef {Attendance & {id: string, room: string, dialect: string, client?: string, node: string, transport: string, impaired_percent?: number, series?: {step_seconds: number, samples: Sample[] | null}}} Session
  * @typedef {Attendance & {records: Session[]}} Participant
  * @typedef {{room: string, started: string, until: string, running: boolean, truncated?: boolean, participants: Participant[]}} Meeting
  */
@@ -42,3 +42,9 @@ export function formatDuration(ms) {
 
 /** @param {Attendance} a */
 export const durationOf = (a) => formatDuration(Date.parse(a.until) - Date.parse(a.joined));
+
+/** @param {Session} s */
+export function impairedShareOf(s) {
+  const ms = 1000 * Object.values(s.impaired_seconds ?? {}).reduce((a, b) => a + b, 0);
+  return s.impaired_percent ? `${formatDuration(Math.min(ms, Date.parse(s.until) - Date.parse(s.joined)))} (${s.impaired_percent} %)` : "";
+}

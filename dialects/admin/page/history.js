@@ -1,7 +1,7 @@
 // The search of the call history, and the choice of the view. The URL's fragment holds all state:
 // #history?QUERY is a search with the API's parameters, and #history/ID is the meeting of a record.
 
-import { causeBadge, durationOf, endOf, formatDuration, label, nameOf } from "./calls.js";
+import { causeBadge, durationOf, endOf, formatDuration, impairedShareOf, label, nameOf } from "./calls.js";
 import { call, el, open } from "./common.js";
 import { showMeeting } from "./meeting.js";
 import { byId, cell, clip, show } from "./table.js";
@@ -37,7 +37,8 @@ function fillForm(query) {
 function showResults({ records, next, retention_seconds: retention }, query) {
   show("history-list", ["Joined", "Room", "Name", "Duration", "Dialect", "Transport", "End", "Likely cause"], records.map((r) => el("tr", {},
     cell(new Date(r.joined).toLocaleString(), "state"), cell(r.room), cell(el("a", { href: "#history/" + r.id }, clip(nameOf(r)))),
-    cell(durationOf(r), "state"), ...[r.dialect, label(r.transport), endOf(r)].map((text) => cell(text)), cell(causeBadge(r), "state"))));
+    cell(durationOf(r), "state"), ...[r.dialect, label(r.transport), endOf(r)].map((text) => cell(text)),
+    cell(el("div", {}, causeBadge(r), el("div", {}, impairedShareOf(r))), "state"))));
   const kept = retention >= 2 * day ? `${Math.floor(retention / day)} days` : formatDuration(1000 * retention);
   const advice = records.length ? "Select a name to open its meeting." : "No call matches. A new call can take a minute to appear.";
   byId("history-state").textContent = `${advice} Calls are stored for ${kept}. Times are in your time zone.`;

@@ -11,6 +11,10 @@ import { drawAxis, drawCharts, drawTimeline } from "./timeline.js";
 const explanations = {
   uplink: "The network from this participant to the node was poor, which affects what all others receive. Check the participant's Wi-Fi and upload capacity.",
   downlink: "The network from the node to this participant was poor. Check the participant's Wi-Fi and download capacity.",
+  not_heard: "This participant sent audio that did not reach the node. Check the participant's firewall or VPN.",
+  not_hearing: "The node sent audio that did not reach this participant. Check the participant's firewall or VPN.",
+  no_audio: "Audio was lost in both directions, or the media connection was down for a while. Check the participant's network.",
+  never_connected: "The media connection could not be established. Check the participant's firewall or VPN; if all participants are affected, run dragoman doctor.",
   blocked_udp: "Media did not connect directly over UDP. Check the participant's firewall or VPN; if all participants are affected, check media.advertise and the node's firewall.",
   relay: "Packets were lost before they reached this participant's node. Check the network between the nodes, or to the federated server.",
   node: "This participant's node was overloaded, or most of its clients lost packets. If the node load below is high, add CPU or a node; otherwise check the node's network.",

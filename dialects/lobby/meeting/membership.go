@@ -59,6 +59,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onUnpublished),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerStarved),
+	dialects.On((*membership).onPeerAudio),
 )
 
 func (ms *membership) send(kind string, data any) error { return ms.handler.send(kind, data) }
@@ -120,7 +121,7 @@ func (ms *membership) iceServers() []fields {
 
 // showNotice sends the notices for which the page has no text of its own.
 func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
-	if n.Topic == notice.Recording || n.Topic == notice.Move || n.Topic == notice.Mute {
+	if n.Topic == notice.Recording || n.Topic == notice.Move || n.Topic == notice.Mute || n.Topic == notice.Audio {
 		return nil
 	}
 	return ms.send("notice", fields{"text": n.Text})
@@ -276,4 +277,8 @@ func (ms *membership) onPeerStarved(_ context.Context, e bridge.PeerStarved) err
 		return nil
 	}
 	return ms.send("slow", nil)
+}
+
+func (ms *membership) onPeerAudio(_ context.Context, e bridge.PeerAudio) error {
+	return ms.send("audio", fields{"fault": e.Faults.String()})
 }

@@ -9,6 +9,7 @@ import { ask, askAccount } from "./ask.js";
 import { choice, fill, refreshEntrance, remember, site } from "./entrance.js";
 import { forget, line, say, whisper, wireChat } from "./chat.js";
 import { comeBack } from "./returning.js";
+import { showAudioFault } from "./audiofault.js";
 import { Watch } from "./watch.js";
 import { Network } from "./network.js";
 import { show, showWays, wireTabs } from "./tabs.js";
@@ -153,6 +154,7 @@ function listen(c) {
     problem: (x) => status(x.text, x.lasting),
     slow: () => status(tr("meeting.slow")),
     notice: (x) => notice(c, x.text),
+    audio: (x) => showAudioFault(x.fault),
     room: showRoom,
     can: () => showRights(c),
     muted: (x) => media.setMuted(x.kind, true, x.atLeast),
@@ -187,6 +189,7 @@ function hideRoomState() {
   consent.interrupt();
   breakouts.reset();
   moderation.clearWaiting();
+  showAudioFault("");
   hideBanner("admission");
   $("notice").hidden = true;
 }
@@ -211,6 +214,7 @@ function entered(c, x) {
   setPressed("hand", false);
   presence.reset();
   moderation.clearWaiting();
+  showAudioFault("");
   hideBanner("admission");
   $("notice").hidden = true;
   for (const kind of kinds) media.applyMute(kind);

@@ -164,6 +164,7 @@ export class Client extends Emitter {
     knock: (member) => this.emit("knock", member),
     chat: (message) => this.#showChat({ ...message, at: undefined }),
     notice: (notice) => this.emit("notice", notice),
+    audio: (state) => this.emit("audio", state),
     slow: () => this.emit("slow", {}),
     offer: (offer) => this.#downlink.answer(offer),
     failed: ({ peer, downlink }) => (downlink ? this.#downlink.restartSoon() : [this.#camera, this.#screen].find((up) => up.peer === peer)?.restart()),

@@ -281,6 +281,11 @@ export default {
   "server.noAnswer": "Der Server hat {request} nicht beantwortet.",
 
   // Media connections.
+  "audio.notHeard": "Die anderen können Sie nicht hören: Ihr Ton kommt beim Server nicht an.",
+  "audio.notHearing": "Sie können die anderen nicht hören: Deren Ton kommt bei Ihnen nicht an.",
+  "audio.neither": "Sie können die anderen nicht hören und werden auch nicht gehört.",
+  "audio.notConnected": "Sie haben keine Verbindung für Ton und Bild.",
+  "audio.advice": "Vielleicht liegt es an einer Firewall oder einem VPN. Laden Sie die Seite neu, oder wechseln Sie das Netzwerk.",
   "media.unseen": "Die anderen können Sie nicht sehen oder hören.",
   "media.unheard": "Ton und Bild kommen nicht an.",
   "media.notSent": "Ihr Ton und Bild kommen bei den anderen nicht an.",

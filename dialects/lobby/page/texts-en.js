@@ -280,6 +280,11 @@ export default {
   "server.noAnswer": "The server did not answer {request}.",
 
   // Media connections.
+  "audio.notHeard": "The others cannot hear you: your audio does not reach the server.",
+  "audio.notHearing": "You cannot hear the others: their audio does not reach you.",
+  "audio.neither": "You cannot hear the others, and they cannot hear you.",
+  "audio.notConnected": "You have no connection for audio and video.",
+  "audio.advice": "A firewall or VPN may be the cause. Reload the page, or try another network.",
   "media.unseen": "The others cannot see or hear you.",
   "media.unheard": "Audio and video are not arriving.",
   "media.notSent": "The others are not receiving your media.",

@@ -10,6 +10,35 @@ import (
 	"dragoman/media/forward"
 )
 
+func TestCheckAudio(t *testing.T) {
+	for _, lost := range []struct{ up, down bool }{{}, {up: true}, {down: true}} {
+		c, _, _ := socketless(t, pcma)
+		now, from := time.Unix(1000, 0), netip.MustParseAddrPort("192.0.2.7:4000")
+		var up, down time.Duration
+		for seq := range uint16(500) { // 10 s
+			c.seq++
+			if !lost.up || seq < 10 {
+				c.receivePacket(packet(8, seq, 160*uint32(seq), 1, 0xd5), from, now)
+			}
+			if seq%200 == 0 {
+				report := rtcp.SenderReport{SSRC: 1, PacketCount: uint32(seq)}
+				if !lost.down { // a gateway has renumbered the stream
+					report.Reports = []rtcp.ReceptionReport{{SSRC: c.ssrc, LastSequenceNumber: uint32(c.seq - 5000)}}
+				}
+				b, _ := report.Marshal()
+				c.receivePacket(b, from, now)
+				c.Measure()
+			}
+			if seq%20 == 0 {
+				up, down = c.CheckAudio(true)
+			}
+		}
+		if (up > 0) != lost.up || (down > 0) != lost.down {
+			t.Errorf("lost: %+v; detected: %v up, %v down", lost, up, down)
+		}
+	}
+}
+
 func TestMeasure(t *testing.T) {
 	c, _, _ := socketless(t, pcma)
 	now, from := time.Unix(1000, 0), netip.MustParseAddrPort("192.0.2.7:4000")
