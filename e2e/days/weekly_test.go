@@ -50,32 +50,47 @@ func TestWeeklyMeetingAcrossSummerTime(t *testing.T) {
 	must(t, json.Unmarshal([]byte(ann.callHome("GET", upcoming, nil)), &list))
 	ann.is("weekly", list.Items[0].Repeat)
 	meeting, room := "meetings/"+list.Items[0].ID, list.Items[0].Room
-	haveDates("Mar 23 09:00, Mar 30 08:00, Apr 6 08:00, Apr 13 08:00", "gus", "ida")
+	haveDates("Mar 23 09:00, Mar 30 08:00, Apr 6 08:00, Apr 13 08:00", "ann", "gus", "ida")
 	firstLink := linkOf("gus")
 
 	ann.callHome("PUT", meeting+"/dates/2099-03-30T08:00:00Z", fields{"starts": "2099-03-31T12:00:00Z", "ends": "2099-03-31T13:00:00Z"})
 	ann.callHome("DELETE", meeting+"/dates/2099-04-06T08:00:00Z", nil)
-	haveDates("Mar 23 09:00, Mar 31 12:00, Apr 13 08:00", "gus", "ida")
+	haveDates("Mar 23 09:00, Mar 31 12:00, Apr 13 08:00", "ann", "gus", "ida")
 
 	// Max replaces Ida, and the series gets another week.
 	must(t, json.Unmarshal([]byte(ann.callHome("GET", meeting, nil)), &form))
 	form["invitees"], form["until"] = []string{"gus@example.org", "max@example.org"}, "2099-04-20"
 	ann.callHome("PUT", meeting, form)
-	haveDates("Mar 23 09:00, Mar 31 12:00, Apr 13 08:00, Apr 20 08:00", "gus", "max")
+	haveDates("Mar 23 09:00, Mar 31 12:00, Apr 13 08:00, Apr 20 08:00", "ann", "gus", "max")
 	haveDates("", "ida")
 	ida := s.browser("Ida", "192.0.2.2")
 	ida.is("not found", ida.joinWith(linkOf("ida")))
 
+	entranceShows := func(texts ...string) {
+		t.Helper()
+		header := proxyHeader("192.0.2.4")
+		_, address, _ := strings.Cut(calendars["ann"].link, "?invite=")
+		header.Set("Authorization", "Invite "+address)
+		_, state := s.request(header, "GET", "/lobby/room.json", "")
+		for _, text := range texts {
+			if !strings.Contains(state, text) {
+				t.Fatalf("the entrance lacks %q: %s", text, state)
+			}
+		}
+	}
+
 	// Gus is early, and uses the link in his first mail.
 	gus := s.browser("Gus", "192.0.2.3")
 	gus.is(waiting, gus.joinWith(firstLink))
+	entranceShows("Weekly", "ahead", "2099-03-23")
 	ann.is(inside, ann.join(room, ""))
 	ann.sees("snapshot", `"Gus"`)
 
 	ann.callHome("DELETE", meeting, nil)
-	haveDates("", "gus", "max")
+	haveDates("", "ann", "gus", "max")
 	gus.sees("ended", "")
 	s.crash()
 	s.start()
+	entranceShows("Weekly", "cancelled")
 	gus.is("not found", gus.joinWith(firstLink))
 }

@@ -98,6 +98,7 @@ func (p *pair) run() {
 			p.Errorf("%s does not refuse the cancelled meeting: %v", d.Name, err)
 		}
 	}
+	p.contains(p.newClient(p.node).lookUp(code), p.title, `"cancelled"`)
 	page.join(false, "room", p.room)
 	p.newClient(p.node).join(false, "invite", code)
 	k3k.do(404, "POST", "/k3k/v1/"+m.roomPath()+"/start", object{})
