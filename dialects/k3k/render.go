@@ -257,10 +257,11 @@ func (ms *membership) onHandsLowered(_ context.Context, e bridge.HandsLowered) e
 	if ms.room.NoHands {
 		return nil
 	}
-	if ms.handler.modern { // the event does not say whose hands, so selfChanged notifies the client
-		if ms.me.info().Hand != 0 {
-			ms.handsReset = &issuedBy{e.By}
-		}
+	if ms.me.info().Hand != 0 { // the event does not say whose hands, so selfChanged notifies the client
+		ms.handsReset = &issuedBy{e.By}
+		return nil
+	}
+	if ms.handler.modern {
 		return nil
 	}
 	return ms.handler.send(nsModeration, "raised_hand_reset_by_moderator", issuedBy{e.By})
