@@ -105,7 +105,7 @@ func (h *connHandler) joinRoom(ctx context.Context, q *joinFields) (*bridge.Sess
 	case invite.Invites():
 		req.Grant = invite
 	case !persist.IsLinkKey(req.Secret): // the Host checks a link
-		return h.joinByName(ctx, req, q.Create)
+		return h.joinByName(ctx, req, q)
 	}
 	return h.conn.Join(ctx, req)
 }
@@ -127,13 +127,14 @@ func (h *connHandler) joinByAccount(ctx context.Context, req bridge.JoinRequest)
 }
 
 // joinByName joins a guest who has neither a link nor an invitation.
-func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, create bool) (*bridge.Session, error) {
+func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, q *joinFields) (*bridge.Session, error) {
 	policy := h.server.Policy
 	if policy.ByName == nil {
 		return nil, bridge.Errorf(bridge.Forbidden, "cannot join: this server admits guests only with a link or an invitation")
 	}
-	if create && policy.Create != nil {
-		if err := h.createRoom(ctx, req); err != nil && bridge.CodeOf(err) != bridge.Exists {
+	firstName := hashName(req, cmp.Or(q.FirstName, q.Name))
+	if q.Create && policy.Create != nil {
+		if err := h.createRoom(ctx, req, firstName); err != nil && bridge.CodeOf(err) != bridge.Exists {
 			return nil, err
 		}
 	}
@@ -143,7 +144,7 @@ func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, cr
 	}
 	req.Grant.Role = policy.ByName(room, req.Secret != "")
 	name := room.Attrs[attrCreatorName]
-	sameName := name == "" || name == hashName(req)
+	sameName := name == "" || name == firstName || name == hashName(req, q.Name)
 	if password, mark := creatorSecret(req); room.Attrs[attrCreator] == mark && sameName {
 		creator := req
 		creator.Secret, creator.Grant = password, bridge.Grant{ServerSecret: true}
@@ -155,11 +156,11 @@ func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, cr
 }
 
 // createRoom creates a room whose only moderator is the holder of the request's key.
-func (h *connHandler) createRoom(ctx context.Context, req bridge.JoinRequest) error {
+func (h *connHandler) createRoom(ctx context.Context, req bridge.JoinRequest, nameHash string) error {
 	spec := *h.server.Policy.Create
 	password, mark := creatorSecret(req)
 	spec.ID, spec.Default, spec.Creator = req.Room, bridge.Speaker, bridge.Creator{Remote: h.conn.Remote}
-	spec.Attrs, spec.Secrets = map[string]string{attrCreator: mark, attrCreatorName: hashName(req)}, map[bridge.Role]bridge.Secret{bridge.Moderator: password}
+	spec.Attrs, spec.Secrets = map[string]string{attrCreator: mark, attrCreatorName: nameHash}, map[bridge.Role]bridge.Secret{bridge.Moderator: password}
 	if req.Secret != "" {
 		spec.Secrets[bridge.Speaker], spec.Secrets[bridge.Listener] = req.Secret, req.Secret
 	}
@@ -172,8 +173,8 @@ func creatorSecret(req bridge.JoinRequest) (password bridge.Secret, mark string)
 	return bridge.Secret(hex.EncodeToString(sum[:16])), hex.EncodeToString(sum[16:])
 }
 
-func hashName(req bridge.JoinRequest) string {
-	sum := sha256.Sum256([]byte(string(req.Room) + "\x00" + string(req.Key) + "\x00" + strings.ToLower(req.Name)))
+func hashName(req bridge.JoinRequest, name string) string {
+	sum := sha256.Sum256([]byte(string(req.Room) + "\x00" + string(req.Key) + "\x00" + strings.ToLower(name)))
 	return hex.EncodeToString(sum[:8])
 }
 

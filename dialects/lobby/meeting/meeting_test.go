@@ -47,6 +47,23 @@ func TestOnlyTheCreatorModerates(t *testing.T) {
 	})
 }
 
+func TestRenamedCreatorReturns(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		host, guest := w.join(fields{"name": "Ann"}), w.join()
+		host.expect("", "rename", fields{"name": "Chair"})
+		guest.receives("member", "Chair")
+		host.request("leave", nil)
+		key := fields{"key": host.credentials["key"]}
+		renamed := fields{"name": "Chair", "firstName": "Ann"}
+		if w.join(key, fields{"name": "Next user"}).Self.Moderator || w.join(renamed).Self.Moderator {
+			t.Error("another person has the creator's role")
+		}
+		if !w.join(key, renamed).Self.Moderator {
+			t.Error("the creator has lost the role")
+		}
+	})
+}
+
 func TestModeratorsOnly(t *testing.T) {
 	inWorld(t, func(t *testing.T, w world) {
 		host, guest := w.join(), w.join()

@@ -20,6 +20,7 @@ var commands = map[string]func(q request) bridge.Command{
 		return bridge.Say{ID: bridge.NewMessageID(), To: q.Target, Text: q.Text}
 	},
 	"hand":           func(q request) bridge.Command { return bridge.RaiseHand{Up: q.On} },
+	"rename":         func(q request) bridge.Command { return bridge.Rename{Name: q.Name} },
 	"consent":        consentCommand,
 	"admit":          func(q request) bridge.Command { return bridge.Admit{Target: q.Target, OK: true} },
 	"kick":           func(q request) bridge.Command { return bridge.Kick{Target: q.Target} },
@@ -27,6 +28,7 @@ var commands = map[string]func(q request) bridge.Command{
 	"promote":        func(q request) bridge.Command { return bridge.SetRole{Target: q.Target, Role: bridge.Moderator} },
 	"demote":         func(q request) bridge.Command { return bridge.SetRole{Target: q.Target, Role: bridge.Speaker} },
 	"stopStream":     func(q request) bridge.Command { return bridge.Unpublish{ID: q.Stream} },
+	"lowerHand":      func(q request) bridge.Command { return bridge.LowerHands{Targets: []bridge.ParticipantID{q.Target}} },
 	"lowerHands":     func(request) bridge.Command { return bridge.LowerHands{} },
 	"lock":           func(q request) bridge.Command { return bridge.Lock{On: q.On} },
 	"waitingRoom":    func(q request) bridge.Command { return bridge.SetWaitingRoom{On: q.On} },

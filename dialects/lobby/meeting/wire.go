@@ -42,6 +42,8 @@ type joinFields struct {
 	Create   bool          `json:"create"`
 	Again    bool          `json:"again"`   // the page is reconnecting
 	Receipt  []byte        `json:"receipt"` // with Again: the last one that the page has received
+
+	FirstName string `json:"firstName"` // the name before the user's first rename in this room, if there was one
 }
 
 type groupPlan struct {
@@ -108,12 +110,15 @@ type memberDoc struct {
 	Group     bridge.GroupID       `json:"group,omitzero"`
 	NearBan   bool                 `json:"nearBan,omitempty"`
 	Gone      bool                 `json:"gone,omitempty"`
+
+	NoControls bool `json:"noControls,omitempty"` // the client could not moderate
 }
 
 func memberOf(p bridge.Participant) memberDoc {
 	return memberDoc{
 		ID: p.ID, Name: p.Name, Moderator: p.Role == bridge.Moderator, Listener: !p.Can.Has(bridge.PublishAudio),
 		Hand: p.Hand, Talking: p.Talking, Quality: p.Quality, Group: p.In, NearBan: p.NearBan,
+		NoControls: p.Kind != bridge.Person && p.Kind != bridge.Guest || p.Dialect == "whip",
 	}
 }
 
