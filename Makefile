@@ -23,7 +23,7 @@ export CGO_ENABLED := 0
 RACE    := CGO_ENABLED=1 $(GO) test -race
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-race test-smoke test-long test-clients test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox npm postgresql iproute2 nftables nginx haproxy baresip sipp kamailio espeak-ng ffmpeg fonts gstreamer seaweedfs ffmpeg-whip mediamtx clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-clients test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox webkit npm postgresql iproute2 nftables nginx haproxy baresip sipp kamailio espeak-ng ffmpeg fonts gstreamer seaweedfs ffmpeg-whip mediamtx clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-12s %s\n", $$1, $$2}'
@@ -58,7 +58,7 @@ LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
-test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox postgresql iproute2 nftables nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(ICAL_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng ffmpeg fonts gstreamer chromium firefox webkit postgresql iproute2 nftables nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(ICAL_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
 	status=0; \
 	$(GO) test $(LONG) $(or $(PKG),$(call constrained,long.*|smoke .. long)) || status=1; \
 	$(RACE) $(LONG) -parallel 4 $(or $(PKG),$(call constrained,(.* )?long)) || status=1; \
@@ -155,6 +155,9 @@ chromium: # the headless shell needs a third less CPU; the full browser is the f
 
 firefox:
 	@command -v firefox-esr >/dev/null 2>&1 || command -v firefox >/dev/null 2>&1 || $(call install,firefox-esr)
+
+webkit: # WebKitGTK has no headless mode
+	@dpkg -s webkit2gtk-driver xvfb xauth >/dev/null 2>&1 || $(call install,webkit2gtk-driver xvfb xauth)
 
 npm:
 	@command -v npm >/dev/null 2>&1 || $(call install,npm)

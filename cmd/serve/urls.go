@@ -78,7 +78,8 @@ func (s *Server) WriteBanner(w io.Writer) error {
 		line("open", root)
 	}
 	if s.cfg.Lobby.Enabled && s.cfg.Dev {
-		line("", "in two tabs, and join the same room with two different dialects")
+		line("", "and choose Start a meeting; Sign in accepts any user name and password")
+		line("protocols", root+"?view=developer")
 	}
 	for _, e := range s.dialects.enabled {
 		d := e.settings

@@ -38,7 +38,7 @@ type Config struct {
 	Logo  Logo
 	// Version is shown on the page.
 	Version string
-	// Dev enables development mode, in which the page signs LiveKit tokens itself and opens in the developer view.
+	// Dev enables development mode, in which the page signs LiveKit tokens itself and links to the developer view.
 	Dev bool
 
 	meeting *meeting.Server // of this listener

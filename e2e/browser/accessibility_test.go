@@ -98,11 +98,11 @@ func TestAccessibility(t *testing.T) {
 	mona.presses("#breakouts", "")
 	mona.checkAccessibility("breakouts")
 	mona.presses("#breakout button", "Open rooms")
-	mona.presses("#breakout-banner button", "Breakout rooms")
+	mona.presses("#group", "Main room")
 	mona.shows("#breakout-rooms section:nth-child(3) label", "")
 	mona.checkAccessibility("groups")
 	mona.presses("#breakout button", "Close all rooms")
-	mona.presses("#end-meeting", "")
+	mona.choosesFromMenu("#end-meeting")
 	mona.checkAccessibility("confirm")
 	mona.stopDrawing()
 

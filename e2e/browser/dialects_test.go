@@ -136,4 +136,11 @@ func TestGerman(t *testing.T) {
 		t.Errorf("the page has the language and text %q", text)
 	}
 	g.checkAccessibility("german")
+	g.presses("#record", "")
+	g.shows("#record", "Aufzeichnung beenden")
+	g.activates("#more")
+	g.checkAccessibility("german-menu")
+	g.activates("#end-meeting")
+	g.activates("#confirm-ok")
+	g.shows("#ended", "Die Besprechung ist beendet")
 }

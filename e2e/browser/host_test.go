@@ -170,8 +170,7 @@ func holdsRecordedMeeting(jane, gus *guest) {
 	gus.waitJoined()
 	gus.waitFor(`document.getElementById("moderation").hidden`)
 	jane.presses("#record", "")
-	jane.presses("#recording-banner button", "Include me")
-	gus.presses("#recording-banner button", "Include me")
+	gus.presses("#consent button", "Include me")
 	const frames = `Promise.resolve(window.lobby.stats()).then((s) => Math.max(0, ...s.participants.map((p) => p.frames || 0)))`
 	seen := eval[int](gus, frames)
 	gus.until("sees the host during the recording", func(stats) error {
@@ -180,9 +179,9 @@ func holdsRecordedMeeting(jane, gus *guest) {
 		}
 		return nil
 	})
-	jane.presses("#end-meeting", "")
+	jane.choosesFromMenu("#end-meeting")
 	jane.presses("#confirm-ok", "")
-	gus.shows("#problem", "The room is closed")
+	gus.shows("#ended", "The meeting is over")
 }
 
 func (g *guest) playsRecording() {

@@ -159,7 +159,7 @@ func TestMeetingViewInCluster(t *testing.T) {
 			mona.actsOn(gus, "Remove from the meeting")
 			mona.waitForLeave(gus)
 			front.setTarget(nodes[2].HTTP)
-			gus.shows("#problem", "A moderator has removed you")
+			gus.shows("#ended", "A moderator has removed you")
 		})
 	}
 }
@@ -184,5 +184,5 @@ func TestRevokedWhileOffline(t *testing.T) {
 	gus.goesOffline(front)
 	check(t, s.operator.RevokeLink(t.Context(), "open", link.Key))
 	front.routeTo(s.Node)
-	gus.shows("#problem", "Your link or invitation was revoked")
+	gus.shows("#ended", "Your link or invitation was revoked")
 }

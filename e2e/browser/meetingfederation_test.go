@@ -111,7 +111,7 @@ func TestBanAcrossFederation(t *testing.T) {
 			talk([]*guest{mona, ben, eve})
 			mona.actsOn(eve, "Ban")
 			mona.presses("#confirm-ok", "")
-			eve.shows("#problem", "A moderator has")
+			eve.shows("#ended", "A moderator has")
 			ben.waitForLeave(eve)
 			mona.run(`window.lobby.say("confidential")`)
 			ben.reads(mona, "confidential")

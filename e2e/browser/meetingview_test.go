@@ -38,7 +38,7 @@ func TestGuestWithEachDialect(t *testing.T) {
 			mona.presses("#record", "")
 			mona.shows("#people .recordings a", "Open the recording")
 			mona.savePicture("recording")
-			gus.presses("#recording-banner button", "Leave me out")
+			gus.presses("#consent button", "Leave me out")
 			gus.shows("#status", "without you")
 			gus.reloads().shows("#recording-banner", "without you")
 			mona.presses("#record", "")
@@ -54,7 +54,7 @@ func TestGuestWithEachDialect(t *testing.T) {
 			gus.waitFor("!" + visibleWith(".banner", ""))
 			node.Start(t, s.options)
 			gus.shows("#breakout-banner", "You are in Room 1")
-			mona.presses("#breakout-banner button", "Breakout rooms")
+			mona.presses("#group", "Main room")
 			mona.shows("#breakout-rooms section:nth-child(2)", "Gus")
 			mona.types("broadcast-text", "Five minutes")
 			mona.presses("#broadcast button", "")
@@ -65,9 +65,9 @@ func TestGuestWithEachDialect(t *testing.T) {
 			talk([]*guest{gus, mona})
 			gus.waitFor(`!performance.getEntriesByType("resource").some((r) => /\/(ahoy|asn|k3k|livekit|nkmedia|spreed)\b/.test(r.name))`)
 
-			mona.presses("#end-meeting", "")
+			mona.choosesFromMenu("#end-meeting")
 			mona.presses("#confirm-ok", "")
-			gus.shows("#problem", "The room is closed")
+			gus.shows("#ended", "The meeting is over")
 			mona.reloadsPage().shows(".recordings a", "Open the recording")
 			mona.savePicture("ended")
 		})
@@ -116,7 +116,7 @@ func TestTrueState(t *testing.T) {
 
 	mona.actsOn(hall, "Ban")
 	mona.presses("#confirm-ok", "")
-	hall.shows("#problem", "A moderator has banned you")
+	hall.shows("#ended", "A moderator has banned you")
 	hall.submitsForm().shows("#problem", "You have been banned")
 	mona.presses("#lift-bans", "")
 	mona.shows("#status", "Nobody is banned")
@@ -141,7 +141,8 @@ func sharesAcrossOutage(g, mona *guest) {
 	g.run(`navigator.mediaDevices.getDisplayMedia = ({ audio }) => navigator.mediaDevices.getUserMedia({ audio: !!audio, video: { height: 120 } })`)
 	g.presses("#share", "")
 	mona.presses("#record", "")
-	g.presses("#recording-banner button", "Include me")
+	g.presses("#recording", "")
+	g.presses("#consent button", "Include me")
 	g.shows("#status", "including you")
 	var was person
 	for range 2 {

@@ -105,15 +105,9 @@ func withSmallVideo(link string) string { return strings.Replace(link, "?", "?he
 
 // loopbackFirefox returns a Firefox that accepts media from loopback.
 func loopbackFirefox(t *testing.T) *shared {
-	s := &shared{start: func(ctx context.Context) (*Browser, error) {
+	return ownBrowser(t, func(ctx context.Context) (*Browser, error) {
 		return startFirefox(ctx, `user_pref("media.peerconnection.ice.loopback", true);`)
-	}}
-	t.Cleanup(func() {
-		if s.browser != nil {
-			s.browser.Close()
-		}
 	})
-	return s
 }
 
 // TestGuestInProduction takes a guest through a meeting, from a moderator's invitation to being removed.
@@ -155,7 +149,7 @@ func TestGuestInProduction(t *testing.T) {
 			visitsBreakoutRoom(gus, mona)
 
 			mona.actsOn(gus, "Remove from the meeting")
-			gus.shows("#problem", "A moderator has removed you")
+			gus.shows("#ended", "A moderator has removed you")
 			mona.waitFor(`document.getElementById("announcements").textContent.endsWith("Gus left.")`)
 		})
 	}
@@ -178,11 +172,18 @@ func waitsAndIsAdmitted(gus, mona *guest) {
 func consentsToRecording(s site, gus, mona *guest) {
 	gus.Helper()
 	mona.presses("#record", "")
-	gus.shows("#recording-banner", "May the recording include")
-	mona.presses("#recording-banner button", "Leave me out")
-	gus.presses("#recording-banner button", "Include me")
+	gus.shows("#consent", "May the recording include")
+	gus.until("is not in the recording", s.capturesCameras(1))
+	gus.presses("#consent button", "Include me")
 	gus.shows("#recording", "Recording")
-	gus.until("is the only participant in the recording", func(stats) error {
+	gus.until("is in the recording", s.capturesCameras(2))
+	mona.presses("#record", "")
+	gus.shows("#status", "The recording has ended")
+}
+
+// capturesCameras returns a condition that holds when the site has captured a number of cameras.
+func (s site) capturesCameras(want int) func(stats) error {
+	return func(stats) error {
 		var cameras []string
 		err := filepath.WalkDir(s.recordings, func(path string, _ fs.DirEntry, err error) error {
 			if filepath.Ext(path) == ".webm" {
@@ -190,13 +191,11 @@ func consentsToRecording(s site, gus, mona *guest) {
 			}
 			return err
 		})
-		if err == nil && len(cameras) != 1 {
+		if err == nil && len(cameras) != want {
 			err = fmt.Errorf("captured: %q", cameras)
 		}
 		return err
-	})
-	mona.presses("#record", "")
-	gus.shows("#status", "The recording has ended")
+	}
 }
 
 func visitsBreakoutRoom(gus, mona *guest) {

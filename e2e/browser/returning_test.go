@@ -36,8 +36,7 @@ func TestReturningInProduction(t *testing.T) {
 	mona.actsOn(gus, "Make moderator")
 	mona.presses("#lock", "")
 	mona.presses("#record", "")
-	mona.presses("#recording-banner button", "Include me")
-	gus.presses("#recording-banner button", "Leave me out")
+	gus.presses("#consent button", "Leave me out")
 	ada.shows("#notice", "without you")
 	ada.run(`window.lobby.say("/consent yes")`)
 	ada.shows("#notice", "including you")
@@ -65,7 +64,7 @@ func TestReturningInProduction(t *testing.T) {
 	returnToBreakoutRooms(gus, ada, mona)
 	check(t, s.operator.RevokeLink(t.Context(), "board", link.Key))
 	for _, g := range guests {
-		g.shows("#problem", "Your link or invitation was revoked")
+		g.shows("#ended", "Your link or invitation was revoked")
 		g.savePicture("revoked")
 		g.submitsForm().shows("#problem", "This link has expired or was revoked")
 	}
@@ -86,7 +85,7 @@ func TestLeaveAndBanInProduction(t *testing.T) {
 
 	mona.actsOn(gus, "Ban")
 	mona.presses("#confirm-ok", "")
-	gus.shows("#problem", "has banned you")
+	gus.shows("#ended", "has banned you")
 	ada := s.follow(t, &chromium, "Ada", false).withoutDevices().submitsForm()
 	mona.shows("#knocking", "as a banned participant")
 	mona.savePicture("near-ban")
@@ -125,7 +124,7 @@ func answersInSecondTab(gus *guest, address string) {
 	second.presses("#recording-banner button", "Include me")
 	gus.shows("#recording-banner", "including you")
 	second.presses("#leave", "")
-	second.shows("#enter", "")
+	second.shows("#ended", "You have left")
 }
 
 func returnToBreakoutRooms(gus, ada, mona *guest) {

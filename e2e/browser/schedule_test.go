@@ -187,6 +187,8 @@ func TestWeeklyMeeting(t *testing.T) {
 	expectDates(t, mails["gus"].entries)
 	expectDates(t, mails["jane"].entries)
 	check(t, ida.Open(t.Context(), address))
+	gus.presses("#rejoin", "")
+	tablet.presses("#rejoin", "")
 	for _, g := range []*guest{gus, tablet, ida} {
 		g.shows("#meeting-state", "Cancelled")
 		g.shows("#headline", "Jour fixe")

@@ -53,12 +53,20 @@ func (g *guest) types(id, value string) {
 	g.run(fmt.Sprintf(`((e) => { e.value = %q; e.dispatchEvent(new Event("input")); e.dispatchEvent(new Event("change")); })(document.getElementById(%q))`, value, id))
 }
 
-// submitsForm enters the guest's name and presses Join.
+// submitsForm returns to the form after a meeting, enters the guest's name and presses Join.
 func (g *guest) submitsForm() *guest {
 	g.Helper()
+	g.run(visibleWith("#rejoin", "") + "?.click()")
 	g.types("name", g.name)
 	g.presses("#enter", "")
 	return g
+}
+
+// choosesFromMenu presses an item of the menu More.
+func (g *guest) choosesFromMenu(selector string) {
+	g.Helper()
+	g.presses("#more", "")
+	g.presses(selector, "")
 }
 
 // withoutDevices waits for the preview, and deselects microphone and camera.
@@ -141,7 +149,7 @@ func (g *guest) switchesToUSBCamera() {
 	g.Helper()
 	g.run(usbCamera)
 	g.run("window.plug(true)")
-	g.presses("#settings", "")
+	g.choosesFromMenu("#settings")
 	g.waitFor(`document.querySelector("#settings-dialog[open] #device-video [value=usb]")`)
 	g.types("device-video", "usb")
 	g.presses("#settings-dialog button", "Close")

@@ -13,6 +13,7 @@ export const ownURL = () => history.state?.ownURL ?? location.href;
 export function formatLink(page, { room = "", invite, key }) {
   const url = new URL(page);
   url.search = new URLSearchParams(invite ? { invite } : { room }).toString();
+  if (new URL(page).searchParams.get("view") === "meeting") url.searchParams.set("view", "meeting"); // for development mode
   url.hash = key ? "key=" + key : "";
   return url.href;
 }
@@ -40,4 +41,15 @@ export function showAddress(link, state) {
   const own = new URL(formatLink(location.href, link));
   for (const [name, value] of new URL(ownURL()).searchParams) if (name !== "room" && name !== "invite") own.searchParams.set(name, value);
   history.replaceState({ ownURL: own.href }, "", formatLink(location.href, findAddress(link, state)));
+}
+
+/**
+ * Stores the user's name for a reload of this tab. Another tab may use another name.
+ * @param {string} name
+ */
+export function storeOwnName(name) {
+  if (!history.state) return;
+  const own = new URL(ownURL());
+  own.searchParams.set("name", name);
+  history.replaceState({ ownURL: own.href }, "");
 }

@@ -7,6 +7,7 @@ import { text } from "./texts.js";
 
 const STORAGE = "dragoman-attendances";
 const MAX_ROOMS = 20;
+const MAX_RENAMES = 10;
 const LIFETIME = 24 * 3600e3; // ms after the last change
 
 /**
@@ -17,6 +18,8 @@ const LIFETIME = 24 * 3600e3; // ms after the last change
  * @property {string} [roomID] k3k's, which an expired invitation no longer reveals
  * @property {Record<import("./types.js").Kind, boolean>} [muted] absent after leaving
  * @property {boolean} [hand] it is raised
+ * @property {boolean} [audioOnly]
+ * @property {[string, string][]} [renames] the latest names that were chosen in the meeting, each with the user's first name there
  */
 
 /** @returns {[string, State][]} the current states by room, oldest first */
@@ -55,6 +58,17 @@ export class Attendance {
     storePreferences(STORAGE, { rooms: JSON.stringify(all.slice(-MAX_ROOMS)) });
     return this.#fallback;
   }
+
+  /** @param {{name: string, firstName: string}} change */
+  storeRename({ name, firstName }) {
+    this.store({ renames: [...this.state.renames?.slice(1 - MAX_RENAMES) ?? [], [name.toLowerCase(), firstName]] });
+  }
+
+  /**
+   * Returns the name by which the server recognizes a renamed creator of the room.
+   * @param {string} name the current one
+   */
+  findFirstName(name) { return new Map(this.state.renames).get(name.toLowerCase()); }
 
   /** Marks the room as open in this tab. If another tab has it open, this asks first, and reports the answer. */
   async claimTab() {

@@ -1,7 +1,7 @@
 // Breakout rooms: the banner that moves a participant, and the dialog that opens and lists the rooms.
 
 import { button, byId, coalesce, create, dialogById, inputById, keepFocus } from "./elements.js";
-import { hideBanner, showBanner, showStatus } from "./notices.js";
+import { hideBanner, showBanner, showBriefBanner, showStatus } from "./notices.js";
 import { formatTime, text } from "./texts.js";
 
 /**
@@ -26,7 +26,7 @@ export class Breakouts {
   /** @param {import("./types.js").Session} session */
   constructor(session) {
     this.#session = session;
-    byId("breakouts").onclick = () => this.#showDialog();
+    byId("breakouts").onclick = byId("group").onclick = () => this.#showDialog();
     byId("breakout-count").oninput = () => this.#distribute();
     byId("breakout-form").onsubmit = () => this.#open();
     byId("broadcast").onsubmit = (e) => {
@@ -58,7 +58,11 @@ export class Breakouts {
       return;
     }
     const where = current ? text("breakout.inside", { name: this.#nameOf(current) }) : text("breakout.areOpen");
-    showBanner("breakout", expires ? `${where} ${text("breakout.until", { time: formatTime(new Date(expires)) })}` : where,
+    const until = expires ? text("breakout.until", { time: formatTime(new Date(expires)) }) : "";
+    byId("group").hidden = false;
+    byId("group-name").textContent = this.#nameOf(current);
+    byId("breakout-until").textContent = until;
+    showBriefBanner("breakout", `${where} ${until}`,
       current !== null && button(text("breakout.return"), () => this.#visit(null)),
       button(text(current ? "breakout.others" : "breakout.title"), () => this.#showDialog()));
   }
@@ -66,6 +70,7 @@ export class Breakouts {
   reset() {
     clearTimeout(this.#timer);
     this.#state = null;
+    byId("group").hidden = true;
     hideBanner("breakout");
   }
 

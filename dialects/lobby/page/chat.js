@@ -2,7 +2,7 @@
 
 import { $, el } from "./dom.js";
 import { splitLinks } from "./linkify.js";
-import { announce, showStatus } from "./notices.js";
+import { announce, showStatus, showToast } from "./notices.js";
 import { openPanel } from "./tabs.js";
 import { formatTime, text as tr } from "./texts.js";
 
@@ -78,4 +78,6 @@ export function line({ from, name, text, own, private: direct, to, at }) {
   $("unread").hidden = false;
   $("unread").textContent = String(Number($("unread").textContent || 0) + 1);
   announce(tr("chat.new", { name, text }));
+  const exposed = direct && $("share").ariaPressed === "true"; // the shared screen may show this page
+  if (from !== "server") showToast("chat", author, exposed ? "" : text);
 }

@@ -1,14 +1,19 @@
-// Shows that the meeting is being recorded, and asks for the user's consent.
+// Starts and stops a recording, shows that one is running, and asks for the user's consent.
 
-import { button, byId, keepFocus, setPressed } from "./elements.js";
-import { hideBanner, showBanner, showStatus } from "./notices.js";
+import { button, byId, dialogById, keepFocus } from "./elements.js";
+import { hideBanner, showBanner, showBriefBanner, showStatus } from "./notices.js";
+import { noteOtherRecording } from "./servernotice.js";
 import { text } from "./texts.js";
 
 const SHUTDOWN_TIME = 5000; // ms; a server that shuts down stops its recordings before it disconnects
 
 export class Consent {
+  /** Whether a recording has run during this visit. */
+  recorded = false;
+
   #session;
   #running = false;
+  #starting = false; // the user has pressed Record, and is not asked
   #stopped = 0; // when the last recording stopped, in ms since the epoch
   #interrupted = false; // the connection was lost during a recording
   #optIn = true; // the room records only participants who consent
@@ -18,7 +23,27 @@ export class Consent {
   /** @param {import("./types.js").Session} session */
   constructor(session) {
     this.#session = session;
-    byId("recording").onclick = () => this.#showBanner();
+    byId("recording").onclick = () => this.#showDialog();
+    byId("record").onclick = () => session.run((c) => (this.#running ? c.record(false) : this.#start(c)));
+    byId("consent-yes").onclick = () => this.#give(true);
+    byId("consent-no").onclick = () => this.#give(false);
+  }
+
+  /**
+   * Starts a recording, which is the user's consent.
+   * @param {import("./types.js").Client} client
+   */
+  async #start(client) {
+    if (this.#starting) return;
+    this.#starting = true;
+    try {
+      await client.record(true);
+      await client.consent(true);
+      this.#answer = true;
+    } finally {
+      this.#starting = false;
+      if (this.#running && !this.#answer) this.#notify();
+    }
   }
 
   /**
@@ -32,7 +57,7 @@ export class Consent {
     if (answer) this.#answer = answer === "yes";
     else if (this.#answer) this.#answer = undefined;
     else this.#repeatObjection();
-    if (this.#running && shown !== this.#describe()) this.#showBanner();
+    if (this.#running && shown !== this.#describe()) this.#notify();
   }
 
   /** @param {boolean} on whether a recording has started or stopped */
@@ -41,6 +66,7 @@ export class Consent {
       this.#stopped = Date.now();
       showStatus(text("recording.ended"));
     }
+    if (on && !this.#starting) noteOtherRecording();
     this.#running = false;
     this.show(on);
   }
@@ -53,7 +79,7 @@ export class Consent {
     const continues = this.#running || this.#interrupted;
     this.#setBadge(running);
     this.#repeatObjection();
-    if (running && (!continues || this.#answer === undefined)) this.#showBanner();
+    if (running && (!continues || this.#answer === undefined)) this.#notify();
     else if (!running && continues) showBanner("recording", text("recording.interrupted"), button(text("meeting.dismiss"), () => hideBanner("recording")));
     else hideBanner("recording");
     this.#interrupted = false;
@@ -68,7 +94,7 @@ export class Consent {
 
   leave() {
     this.#answer = undefined;
-    this.#interrupted = this.#running = false;
+    this.recorded = this.#interrupted = this.#running = false;
     this.show(false);
   }
 
@@ -76,7 +102,10 @@ export class Consent {
   #setBadge(running) {
     this.#running = running;
     keepFocus(() => { byId("recording").hidden = !running; });
-    setPressed("record", running);
+    this.recorded ||= running;
+    byId("record").classList.toggle("running", running);
+    byId("record-label").textContent = byId("record").title = text(running ? "recording.stop" : "moderate.record");
+    if (!running) dialogById("consent").close();
   }
 
   /** A server without a store loses the objection in a restart. */
@@ -99,8 +128,19 @@ export class Consent {
     return text(this.#answer === false ? "recording.excluded" : "recording.included");
   }
 
-  #showBanner() {
-    showBanner("recording", this.#describe(),
-      button(text("recording.yes"), () => this.#give(true)), button(text("recording.no"), () => this.#give(false)));
+  #notify() {
+    if (this.#starting) return;
+    if (this.#answer === undefined && this.#optIn) return this.#showDialog();
+    const excluded = this.#answer === false;
+    dialogById("consent").close();
+    showBriefBanner("recording", this.#describe(), button(text(excluded ? "recording.yes" : "recording.no"), () => this.#give(excluded)));
+  }
+
+  #showDialog() {
+    hideBanner("recording");
+    byId("consent-text").textContent = this.#describe();
+    if (dialogById("consent").open) return;
+    dialogById("consent").showModal();
+    byId("consent-title").focus(); // a user who is typing must not answer by accident
   }
 }

@@ -2,11 +2,13 @@
 
 import { DevicePicker } from "./devicepicker.js";
 import { button, byId, inputById, isPressed, keepFocus, setPressed } from "./elements.js";
-import { kinds } from "./localmedia.js";
-import { hideBanner, showBanner, showStatus } from "./notices.js";
+import { hasWebRTC, kinds } from "./localmedia.js";
+import { MutedHint } from "./mutedhint.js";
+import { hideBanner, showBanner, showBriefBanner, showStatus } from "./notices.js";
 import { text } from "./texts.js";
 
 const OWN_SCREEN = "own-screen"; // the ID of the tile
+const DEVICE_WAIT = 5000; // ms
 
 /** The audio of the system or of this tab would echo the meeting, and voice processing distorts music. */
 const SCREEN_AUDIO = {
@@ -22,6 +24,7 @@ export class Controls {
   #media;
   #stage;
   #picker;
+  #hint = new MutedHint();
   #problem = ""; // the device problem that is displayed
   #previewing = false;
   #silenced = false;
@@ -41,7 +44,7 @@ export class Controls {
     media.onswitch = (name) => showStatus(text("device.switched", { name }));
     for (const kind of kinds) {
       byId("mute-" + kind).onclick = () => this.#toggleDevice(kind);
-      byId("with-" + kind).onchange = () => this.#previewing && this.openDevices();
+      byId("with-" + kind).onchange = () => this.#applySwitch(kind);
     }
     byId("try").onclick = () => this.openDevices();
     byId("share").onclick = () => session.run((c) => (isPressed("share") ? c.unshare() : this.#pickScreen()));
@@ -55,12 +58,21 @@ export class Controls {
     else this.#media.setMuted(kind, !this.#media.muted[kind]).catch((e) => showStatus(e.message));
   }
 
-  /** Opens the devices that the join form selects, and deselects those that fail. */
+  /**
+   * Applies a switch of the join form. In the waiting room, a client already has the tracks.
+   * @param {import("./types.js").Kind} kind
+   */
+  #applySwitch(kind) {
+    if (this.#session.client()) this.#media.setMuted(kind, !inputById("with-" + kind).checked).catch((e) => showStatus(e.message));
+    else if (this.#previewing) this.openDevices();
+  }
+
+  /** Opens the devices that the join form selects. It does not wait for the answer to a permission prompt. */
   async openDevices() {
     const wanted = { audio: inputById("with-audio").checked, video: inputById("with-video").checked };
     this.#previewing = true;
-    await this.#media.open(wanted);
-    for (const kind of kinds) if (wanted[kind] && this.#media.muted[kind]) inputById("with-" + kind).checked = false;
+    const opened = this.#media.open(wanted).catch((e) => showStatus(e.message));
+    if (!this.#media.prompting) await Promise.race([opened, new Promise((resolve) => { setTimeout(resolve, DEVICE_WAIT); })]);
   }
 
   closeDevices() {
@@ -74,8 +86,10 @@ export class Controls {
     keepFocus(() => {
       share.hidden = share.disabled = !can.screen || !navigator.mediaDevices?.getDisplayMedia;
       byId("hand").hidden = !can.hand;
+      byId("rename").hidden = !can.rename;
     });
     this.#showBlocked();
+    this.#watchMicrophone();
   }
 
   /** Turns off the devices whose media the server drops. They stay off until the user turns them on. */
@@ -88,7 +102,7 @@ export class Controls {
     }
     if (silenced === this.#silenced) return;
     this.#silenced = silenced;
-    if (silenced) return showBanner("silenced", text("moderated.blocked.audio"), button(text("meeting.dismiss"), () => hideBanner("silenced")));
+    if (silenced) return showBriefBanner("silenced", text("moderated.blocked.audio"), button(text("meeting.dismiss"), () => hideBanner("silenced")));
     hideBanner("silenced");
     if (client) showStatus(text("moderated.maySpeak"));
   }
@@ -97,7 +111,11 @@ export class Controls {
   showMedia() {
     const media = this.#media, self = [...this.#session.people.values()].find((p) => p.self && !p.screen);
     const camera = media.track("video"), preview = /** @type {HTMLVideoElement} */ (byId("preview"));
-    for (const kind of kinds) setPressed("mute-" + kind, media.muted[kind]);
+    for (const kind of kinds) {
+      setPressed("mute-" + kind, media.muted[kind]);
+      if (this.#previewing) inputById("with-" + kind).checked = !media.muted[kind];
+    }
+    document.body.classList.toggle("rear-camera", media.facing === "environment");
     const shown = camera ? streamOf(camera) : null;
     if (preview.srcObject !== (self ? null : shown)) preview.srcObject = self ? null : shown;
     keepFocus(() => { byId("try").hidden = this.#previewing; }, () => byId("name"));
@@ -106,9 +124,17 @@ export class Controls {
       this.#stage.change({ id: self.id, audioMuted: media.muted.audio, videoMuted: media.muted.video });
       this.#stage.media(self.id, shown);
     }
-    this.#showProblem([...new Set(Object.values(media.problems))].join(" ").trim());
+    const prompts = media.prompting && kinds.some((kind) => !media.muted[kind] && !media.liveTrack(kind));
+    const problem = prompts ? text("device.prompt") : [...new Set(Object.values(media.problems))].join(" ").trim();
+    this.#showProblem(hasWebRTC ? problem : text("device.noWebRTC"));
+    this.#watchMicrophone();
     this.#picker.update();
     this.onmedia();
+  }
+
+  #watchMicrophone() {
+    const mayUnmute = !byId("meeting").hidden && this.#session.client()?.blocked?.("audio") === false;
+    this.#hint.watch(mayUnmute && this.#media.muted.audio ? this.#media.liveTrack("audio") : undefined);
   }
 
   /** @param {string} problem */
@@ -118,7 +144,8 @@ export class Controls {
     if (!problem) return hideBanner("device");
     showBanner("device", problem, button(text("meeting.dismiss"), () => {
       this.#media.problems = { audio: "", video: "" };
-      this.#showProblem("");
+      this.showMedia();
+      hideBanner("device");
     }));
   }
 
@@ -131,6 +158,7 @@ export class Controls {
   }
 
   async #pickScreen() {
+    if (!("getDisplayMedia" in navigator.mediaDevices)) return;
     const audio = this.#session.client()?.can.screenAudio && SCREEN_AUDIO;
     const screen = await navigator.mediaDevices.getDisplayMedia({ video: { frameRate: { max: 15 } }, ...audio }).catch((e) => {
       if (e.name !== "NotAllowedError") throw e; // otherwise the user has closed the browser's dialog

@@ -1,7 +1,11 @@
 // The menus for microphone, camera and speaker, and the microphone's level meter. They are part of the join form,
 // and of a dialog during the meeting.
 
-import { byId, create, dialogById } from "./elements.js";
+import { canBlur, isBlurred } from "./blur.js";
+import { testSpeaker } from "./chime.js";
+import { byId, create, dialogById, inputById } from "./elements.js";
+import { LevelMeter } from "./level.js";
+import { showStatus } from "./notices.js";
 import { text } from "./texts.js";
 
 const DEVICE_KINDS = /** @type {const} */ ([["audio", "audioinput"], ["video", "videoinput"], ["speaker", "audiooutput"]]);
@@ -14,14 +18,17 @@ export class DevicePicker {
   onspeaker = () => {};
 
   #media;
-  /** @type {{track: MediaStreamTrack, context: AudioContext, timer: number} | null} */
-  #meter = null;
+  #meter = new LevelMeter((peak) => byId("level").setAttribute("value", String(Math.sqrt(peak))));
 
   /** @param {import("./localmedia.js").LocalMedia} media */
   constructor(media) {
     this.#media = media;
     for (const [kind] of DEVICE_KINDS) menuOf(kind).onchange = () => media.choose(kind, menuOf(kind).value);
     navigator.mediaDevices?.addEventListener("devicechange", async () => media.follow(await navigator.mediaDevices.enumerateDevices()));
+    const report = (/** @type {Error} */ e) => showStatus(e.message);
+    byId("test-speaker").onclick = () => testSpeaker(menuOf("speaker").value).catch(report);
+    byId("blur").onchange = () => media.setBlur(inputById("blur").checked).catch(report);
+    byId("flip").onclick = () => media.flipCamera().catch(report);
     byId("settings").onclick = () => {
       byId("settings-devices").append(byId("devices"));
       dialogById("settings-dialog").showModal();
@@ -35,14 +42,20 @@ export class DevicePicker {
 
   /** Lists the current devices. Browsers name them only after the user has allowed one. */
   async update() {
+    const microphone = byId("devices").offsetParent ? this.#media.liveTrack("audio") : undefined;
+    this.#meter.measure(microphone);
+    byId("level").hidden = !microphone;
     const all = await navigator.mediaDevices?.enumerateDevices() ?? [];
     for (const [kind, deviceKind] of DEVICE_KINDS) {
       const supported = kind !== "speaker" || "setSinkId" in HTMLMediaElement.prototype;
       this.#fillMenu(kind, all.filter((d) => supported && d.kind === deviceKind && d.deviceId && d.label));
     }
     this.onspeaker(menuOf("speaker").value);
-    const microphone = this.#media.track("audio");
-    this.#showLevel(byId("devices").offsetParent && microphone?.readyState === "live" ? microphone : undefined);
+    const camera = this.#media.liveTrack("video");
+    if (!camera && !this.#media.muted.video) return; // it is being replaced, and a hidden button would lose the focus
+    byId("blur-row").hidden = !canBlur(camera);
+    inputById("blur").checked = isBlurred(camera);
+    byId("flip").hidden = !this.#media.facing || menuOf("video").length < 2;
   }
 
   /**
@@ -59,23 +72,5 @@ export class DevicePicker {
     const current = track?.readyState === "live" ? track.getSettings().deviceId : this.#media.chosen[kind];
     menu.selectedIndex = Math.max(0, entries.findIndex(([id]) => id === current));
     byId(`device-${kind}-row`).hidden = devices.length === 0;
-  }
-
-  /** @param {MediaStreamTrack | undefined} track undefined stops the meter */
-  #showLevel(track) {
-    if (this.#meter?.track === track) return;
-    clearInterval(this.#meter?.timer);
-    this.#meter?.context.close();
-    this.#meter = null;
-    const level = /** @type {HTMLMeterElement} */ (byId("level"));
-    level.hidden = !track;
-    if (!track) return;
-    const context = new AudioContext(), analyser = context.createAnalyser(), samples = new Float32Array(analyser.fftSize);
-    context.createMediaStreamSource(new MediaStream([track])).connect(analyser);
-    const timer = window.setInterval(() => {
-      analyser.getFloatTimeDomainData(samples);
-      level.value = Math.sqrt(samples.reduce((peak, s) => Math.max(peak, Math.abs(s)), 0));
-    }, 100);
-    this.#meter = { track, context, timer };
   }
 }

@@ -1,9 +1,10 @@
 // The form at the entrance: who, where, in which dialect.
 
 import { findUserName, offerSignIn } from "./account.js";
-import { ownURL, showAddress } from "./address.js";
+import { ownURL, showAddress, storeOwnName } from "./address.js";
 import { Attendance, restoreDevices } from "./attendance.js";
 import { $, el } from "./dom.js";
+import { createRoomName, isDeveloperView } from "./frontpage.js";
 import { linked } from "./links.js";
 import { findObstacle, showMeetingState } from "./meetingstate.js";
 import { loadPreferences, storePreferences } from "./preferences.js";
@@ -16,7 +17,7 @@ let server = { dialects: [], rooms: [] };
 let followed = null; // the link that has led here, if it decides the room; see linked
 let requested = ""; // the dialect that the page's URL names
 
-export const site = { title: "Dragoman", developer: false };
+export const site = { title: "Dragoman", developer: false, development: false, dialects: [] };
 
 // In the developer view, tabs with different names are different persons.
 const attendanceOf = (link) => new Attendance(link, site.developer ? $("name").value.trim() : "");
@@ -29,13 +30,17 @@ export async function fill(params) {
   } catch {
     throw new Error(tr("entrance.noServer"));
   }
-  showSite(params.get("view"));
+  showSite(params);
+  $("password").value = new URLSearchParams(location.hash.slice(1)).get("code") ?? "";
   requested = params.get("dialect") || "";
   $("rooms").replaceChildren(...server.rooms.map((r) => el("option", { value: r })));
   $("room").value = params.get("room") ?? last.room ?? (site.developer ? "demo" : "");
   $("name").value = params.get("name") ?? last.name ?? "";
   restoreDevices(params, () => attendanceOf(linked(ownURL()) || { room: $("room").value.trim() }));
-  $("name").onchange = () => storePreferences(STORAGE, { name: $("name").value.trim() });
+  $("name").onchange = () => {
+    storePreferences(STORAGE, { name: $("name").value.trim() });
+    storeOwnName($("name").value.trim());
+  };
   $("room").oninput = () => { $("create").hidden = true; };
   $("have-code").onclick = askForCode;
   try {
@@ -46,15 +51,41 @@ export async function fill(params) {
   }
 }
 
-function showSite(view) {
+function showSite(params) {
   site.title = server.title || site.title;
-  site.developer = view ? view === "developer" : server.development;
+  Object.assign(site, { developer: isDeveloperView(params, server.development), development: server.development, dialects: server.dialects });
+  if (site.development && !site.developer) {
+    const url = new URL(location.href);
+    url.searchParams.set("view", "meeting");
+    history.replaceState(history.state, "", url);
+  }
+  $("to-developer").hidden = $("clients-shortcut").hidden = !site.development || site.developer;
+  $("to-meeting").hidden = !site.developer;
+  if (!site.developer && server.creates && !linked(ownURL())) offerStart();
   $("site-title").textContent = document.title = site.title;
   if (server.logo) $("logo").src = $("favicon").href = "lobby/logo";
   for (const id of ["speak", "badge", "tab-wire", "tab-ways"]) $(id).hidden = !site.developer;
   if (!site.developer) return;
   $("headline").textContent = tr("developer.headline");
   $("what").textContent = tr("developer.what");
+}
+
+function offerStart() {
+  $("starting").hidden = false;
+  $("name").onkeydown = (e) => {
+    if (e.key !== "Enter" || e.isComposing || $("room").value) return;
+    e.preventDefault();
+    $("start").click();
+  };
+  $("enter").classList.remove("primary");
+  $("headline").textContent = tr("entrance.startHeadline");
+  $("what").textContent = tr("entrance.startWhat");
+}
+
+// fillNewRoom fills in the form for a meeting that starts with one click.
+export function fillNewRoom() {
+  $("room").value = createRoomName();
+  $("name").value = $("name").value.trim() || tr("entrance.host");
 }
 
 function showDialects(wanted) {
@@ -69,7 +100,8 @@ function showDialects(wanted) {
 async function follow(link) {
   if (!link || site.developer && !link.invite && !link.key) return false;
   const room = await followRoom(link);
-  $("which").hidden = $("speak").hidden = $("room").disabled = true;
+  $("enter").classList.add("primary");
+  $("starting").hidden = $("which").hidden = $("speak").hidden = $("room").disabled = true;
   if (room.account && !$("name").value) $("name").value = await findUserName();
   return !$("join").hidden;
 }
@@ -150,5 +182,7 @@ export async function choice(createRequested) {
 
 // remember fills in the form the next time.
 export function remember(dialect, want) {
+  storeOwnName(want.name);
+  if (site.developer && new URLSearchParams(location.search).has("autojoin")) return; // the link has chosen the name
   storePreferences(STORAGE, { name: want.name, ...(want.room && !want.key && { dialect, room: want.room }) });
 }

@@ -1,7 +1,7 @@
 // Decides which tiles are visible and how large, and requests only that video.
 
 import { byId, coalesce, keepFocus, setPressed } from "./elements.js";
-import { gridCapacity, placeAroundMain, placeGrid, promoteToFirstPage, stripOf, substreamFor } from "./layout.js";
+import { gridCapacity, placeAroundMain, placeGrid, placePair, promoteToFirstPage, stripOf, substreamFor } from "./layout.js";
 import { text } from "./texts.js";
 
 /** @typedef {import("./types.js").Person} Person */
@@ -14,8 +14,8 @@ const EVERYTHING = { video: true, substream: 2 };
 
 /** @param {Person} p */
 function rankOf(p) {
-  if (p.self || p.screen) return 8;
-  return (p.talking ? 4 : 0) + (Date.now() - p.spoke < RECENT ? 2 : 0) + (p.dark ? 0 : 1);
+  if (p.self || p.screen) return 16;
+  return (p.talking ? 8 : 0) + (p.hand ? 4 : 0) + (Date.now() - p.spoke < RECENT ? 2 : 0) + (p.dark ? 0 : 1);
 }
 
 export class Gallery {
@@ -29,6 +29,7 @@ export class Gallery {
   #session;
   #page = 0;
   #speakerView = false;
+  #audioOnly = false;
   /** @type {Person[]} */
   #order = [];
   /** @type {Person | undefined} the tile that is shown large */
@@ -46,6 +47,15 @@ export class Gallery {
     byId("previous-page").onclick = () => this.#turnPage(-1);
     byId("next-page").onclick = () => this.#turnPage(1);
     byId("speaker-view").onclick = () => this.#toggleView();
+  }
+
+  /** @param {boolean} on pauses all video that the user receives */
+  setAudioOnly(on) {
+    this.#audioOnly = on;
+    setPressed("audio-only", on);
+    keepFocus(() => { byId("audio-only-badge").hidden = !on; });
+    byId("tiles").classList.toggle("audio-only", on);
+    this.update();
   }
 
   /** @param {string} id */
@@ -102,8 +112,13 @@ export class Gallery {
       this.#order = this.#order.map((p) => (p === main ? p : rest[next++]));
     }
     const onPage = rest.slice(this.#page * pageSize, (this.#page + 1) * pageSize);
-    const rects = main ? placeAroundMain(onPage.length, box) : placeGrid(onPage.length, box);
-    const places = new Map((main ? [main, ...onPage] : onPage).map((p, i) => [p, rects[i]]));
+    const own = onPage.find((p) => p.self), other = onPage.find((p) => !p.self);
+    const pair = this.adaptive && people.size === 2 && own && other && [other, own];
+    const shown = pair || (main ? [main, ...onPage] : onPage);
+    const aspects = shown.map((p) => (pages > 1 && p !== main ? undefined : p.aspect)); // a crowd's tiles stay in place
+    const rects = pair ? placePair(box, aspects) : (main ? placeAroundMain : placeGrid)(onPage.length, box, aspects);
+    const places = new Map(shown.map((p, i) => [p, rects[i]]));
+    byId("tiles").classList.toggle("two", !!pair);
     keepFocus(() => {
       for (const p of this.#order) this.#place(p, places.get(p));
       byId("pager").hidden = pages === 1;
@@ -118,13 +133,13 @@ export class Gallery {
    * @param {import("./layout.js").Rect | undefined} rect undefined if the tile is on another page
    */
   #place(p, rect) {
-    const full = document.fullscreenElement;
+    const full = "fullscreenElement" in document && document.fullscreenElement;
     p.tile.hidden = !rect && full !== p.tile;
     p.tile.classList.toggle("main", p === this.#main);
     p.pin.setAttribute("aria-pressed", String(p.id === this.pinned));
     for (const [name, value] of Object.entries(rect ?? {})) p.tile.style.setProperty(name, value + "px");
     if (p.self) return;
-    const visible = full ? full === p.tile : !!rect;
+    const visible = !this.#audioOnly && (full ? full === p.tile : !!rect);
     if (!visible || this.adaptive && document.hidden && !document.pictureInPictureElement) this.#request(p, { video: false, substream: 0 });
     else if (!rect || full || p.screen || !this.adaptive) this.#request(p, EVERYTHING);
     else this.#request(p, { video: true, substream: substreamFor(rect, devicePixelRatio) });

@@ -17,7 +17,7 @@ import { text } from "./texts.js";
  * Returns the meeting's address, which the host may have replaced since the user has joined.
  * @param {Visit} visit
  */
-async function loadAddress(visit) {
+export async function loadAddress(visit) {
   if (visit.room.account && visit.room.room) await createAddress(visit.room.room);
   const current = await lookUpRoom(visit.link).catch(() => {});
   if (current?.exists && !current.link_invalid && !current.needs_link) visit.room = current;

@@ -5,6 +5,15 @@
 
 const GAP = 8;
 const NARROW = 600; // a narrower box is a phone's
+const WIDE = 16 / 9, UPRIGHT = 9 / 16; // the limits of a tile's aspect ratio
+
+const limitAspect = (aspect = WIDE) => Math.min(WIDE, Math.max(UPRIGHT, aspect));
+
+/** @param {Size} box */
+const isUpright = (box) => box.height > box.width * 1.2;
+
+/** @param {number[]} numbers */
+const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
 
 /**
  * Returns how many tiles of a size fit into a length.
@@ -23,29 +32,56 @@ export function gridCapacity({ width, height }) {
 }
 
 /**
- * Places tiles of the largest size that fits, with an aspect ratio between 4:3 and 16:9; on a phone, from 1:1.
- * @param {number} count
+ * Places tiles of one height in centred rows. A wide tile may be narrowed to 4:3, or on a phone to 1:1.
+ * @param {number[][]} rows the aspect ratios of the tiles
  * @param {Size} box
  * @returns {Rect[]}
  */
-export function placeGrid(count, box) {
-  const tallest = box.width < NARROW ? 1 : 3 / 4;
-  let best = { columns: 1, width: 0, height: 0 };
-  for (let columns = 1; columns <= count; columns++) {
-    const rows = Math.ceil(count / columns);
-    const cellWidth = (box.width + GAP) / columns - GAP, cellHeight = (box.height + GAP) / rows - GAP;
-    const width = Math.floor(Math.min(cellWidth, cellHeight * 16 / 9)), height = Math.floor(Math.min(cellHeight, width * tallest));
-    if (width > 0 && width * height > best.width * best.height) best = { columns, width, height };
-  }
-  const { columns, width, height } = best, rows = Math.ceil(count / columns);
-  return Array.from({ length: count }, (_, i) => {
-    const row = Math.floor(i / columns), inRow = Math.min(columns, count - row * columns);
-    return {
-      width, height,
-      left: (box.width + GAP - inRow * (width + GAP)) / 2 + (i % columns) * (width + GAP),
-      top: (box.height + GAP - rows * (height + GAP)) / 2 + row * (height + GAP),
-    };
+function placeRows(rows, box) {
+  const narrowed = (/** @type {number} */ aspect) => Math.min(aspect, box.width < NARROW ? 1 : 4 / 3);
+  const spans = rows.map((row) => ({ room: box.width - GAP * (row.length - 1), least: sum(row.map(narrowed)), most: sum(row) }));
+  const height = Math.max(1, Math.floor(Math.min((box.height + GAP) / rows.length - GAP, ...spans.map((s) => s.room / s.least))));
+  const stretch = Math.min(1, ...spans.filter((s) => s.most > s.least).map((s) => (s.room / height - s.least) / (s.most - s.least)));
+  return rows.flatMap((row, r) => {
+    const widths = row.map((aspect) => Math.floor(height * (narrowed(aspect) + stretch * (aspect - narrowed(aspect)))));
+    const start = (spans[r].room - sum(widths)) / 2, top = (box.height + GAP - rows.length * (height + GAP)) / 2 + r * (height + GAP);
+    return widths.map((width, i) => ({ width, height, top, left: start + sum(widths.slice(0, i)) + i * GAP }));
   });
+}
+
+/**
+ * Places tiles of the largest height that fits, which gives the largest faces.
+ * @param {number} count
+ * @param {Size} box
+ * @param {(number | undefined)[]} [aspects] of the videos; the default is 16:9
+ */
+export function placeGrid(count, box, aspects = []) {
+  const all = Array.from({ length: count }, (_, i) => limitAspect(aspects[i]));
+  /** @type {Rect[]} */
+  let best = [];
+  for (let rows = 1; rows <= count; rows++) {
+    for (const round of [Math.ceil, Math.floor]) { // the shorter rows last, or first
+      const startOf = (/** @type {number} */ row) => round(row * count / rows);
+      const rects = placeRows(Array.from({ length: rows }, (_, row) => all.slice(startOf(row), startOf(row + 1))), box);
+      if (rects[0].height > (best[0]?.height ?? 0)) best = rects;
+    }
+  }
+  return best;
+}
+
+/**
+ * Places the tiles of a call of two: the other participant's, and the user's small one beside it or over its corner.
+ * @param {Size} box
+ * @param {(number | undefined)[]} aspects in the same order
+ * @returns {Rect[]}
+ */
+export function placePair(box, [other, own]) {
+  const [main] = placeGrid(1, box, [other]), aspect = limitAspect(own);
+  const height = Math.floor(Math.min(box.height / 2.5, Math.sqrt(Math.max(12000, box.width * box.height / 28) / aspect)));
+  const width = Math.floor(height * aspect), right = main.left + main.width, bottom = main.top + main.height;
+  if (main.left >= width + GAP) return [main, { width, height, left: right + GAP, top: bottom - height }];
+  if (main.top > height / 4) return [{ ...main, top: Math.max(0, main.top - (height + GAP) / 2) }, { width, height, left: right - width - GAP, top: box.height - height }];
+  return [main, { width, height, left: Math.max(right - GAP, box.width < NARROW ? box.width : 0) - width, top: bottom - height - GAP }];
 }
 
 /**
@@ -54,20 +90,27 @@ export function placeGrid(count, box) {
  */
 export function stripOf(box) {
   const beside = box.width > box.height * 1.65;
-  const width = Math.floor(Math.min(200, beside ? box.width / 5 : (box.width - 2 * GAP) / 3));
+  const width = Math.floor(Math.min(192, beside ? box.width / 5 : (box.width - 2 * GAP) / 3));
   const height = Math.floor(width * (box.width < NARROW ? 3 / 4 : 9 / 16));
-  return { beside, width, height, capacity: Math.min(6, beside ? fit(box.height, height) : fit(box.width, width)) };
+  const capacity = Math.min(6, beside ? fit(box.height, height) : fit(box.width, width));
+  return { beside, width, height, capacity: isUpright(box) ? 6 : capacity };
 }
 
 /**
  * Places the main tile, which is the first of the result, and small tiles in the strip.
  * @param {number} count of small tiles
  * @param {Size} box
+ * @param {(number | undefined)[]} [aspects] of the videos, in the order of the result
  * @returns {Rect[]}
  */
-export function placeAroundMain(count, box) {
+export function placeAroundMain(count, box, [mainAspect, ...aspects] = []) {
   const main = { left: 0, top: 0, ...box };
   if (count === 0) return [main];
+  if (isUpright(box)) { // there is room for a grid below a wide video
+    const needed = Math.ceil(Math.min(box.height * 0.7, box.width / limitAspect(mainAspect)));
+    const below = placeGrid(count, { width: box.width, height: box.height - needed - GAP }, aspects);
+    return [{ ...main, top: below[0].top, height: needed }, ...below.map((r) => ({ ...r, top: r.top + needed + GAP }))];
+  }
   const { beside, width, height } = stripOf(box);
   if (beside) main.width -= width + GAP;
   else main.height -= height + GAP;

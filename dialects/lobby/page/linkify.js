@@ -10,6 +10,15 @@ function trimAddress(address) {
   return address.slice(0, end);
 }
 
+/** @param {string} address */
+function parseURL(address) {
+  try {
+    return new URL(address);
+  } catch {
+    return null;
+  }
+}
+
 /**
  * Splits a text into plain parts and links. Only http and https addresses become links, and only if they have no
  * user name, which could disguise the host.
@@ -20,7 +29,7 @@ export function splitLinks(message) {
   const parts = [];
   let end = 0;
   for (const match of message.matchAll(/\bhttps?:\/\/[^\s<>"\p{Cf}]+/giu)) {
-    const address = trimAddress(match[0]), url = URL.canParse(address) ? new URL(address) : null;
+    const address = trimAddress(match[0]), url = parseURL(address);
     if (!url || url.username || url.password) continue;
     parts.push({ text: message.slice(end, match.index) }, { text: address, href: url.href });
     end = match.index + address.length;

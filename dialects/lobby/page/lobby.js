@@ -6,7 +6,7 @@ import { Panel } from "./panel.js";
 import { Stage } from "./stage.js";
 import { expose } from "./testing.js";
 import { ask, askAccount } from "./ask.js";
-import { choice, fill, refreshEntrance, remember, site } from "./entrance.js";
+import { choice, fill, fillNewRoom, refreshEntrance, remember, site } from "./entrance.js";
 import { forget, line, say, whisper, wireChat } from "./chat.js";
 import { comeBack } from "./returning.js";
 import { showAudioFault } from "./audiofault.js";
@@ -14,20 +14,25 @@ import { Watch } from "./watch.js";
 import { Network } from "./network.js";
 import { show, showWays, wireTabs } from "./tabs.js";
 import { showHomeLink } from "./account.js";
-import { ownURL } from "./address.js";
+import { ownURL, storeOwnName } from "./address.js";
 import { Breakouts } from "./breakouts.js";
 import { Consent } from "./consent.js";
 import { Controls } from "./controls.js";
-import { setPressed } from "./elements.js";
+import { isPressed, setPressed } from "./elements.js";
 import { Gallery } from "./gallery.js";
 import { showInvitation } from "./invitation.js";
+import { requestLeave, showEnd } from "./leaving.js";
 import { LocalMedia, kinds } from "./localmedia.js";
 import { Moderation } from "./moderation.js";
 import { hideBanner, showBanner, showStatus as status } from "./notices.js";
+import { showOtherClients } from "./otherclients.js";
+import { Playback } from "./playback.js";
 import { Presence } from "./presence.js";
+import { showRename } from "./rename.js";
 import { Roster } from "./roster.js";
 import { showNotice, wireNotices } from "./servernotice.js";
 import { text as tr, translatePage } from "./texts.js";
+import { ScreenLock } from "./wakelock.js";
 
 const REFRESH_INTERVAL = 10_000; // ms
 
@@ -40,11 +45,14 @@ const frames = new Frames();
 const stage = new Stage({
   onchange: () => { for (const view of [gallery, roster, presence]) view.update(); },
   onpin: (id) => gallery.togglePin(id),
+  play: (p) => playback.play(p),
 });
 const session = { client: () => client, people: stage.people, run };
 const media = new LocalMedia(session.client, Number(params.get("height")) || 0);
 const gallery = new Gallery(session);
-const roster = new Roster(session, gallery, whisper);
+const playback = new Playback(stage.people);
+const screenLock = new ScreenLock();
+const roster = new Roster(session, gallery, playback, whisper);
 const presence = new Presence(stage.people);
 const controls = new Controls(session, media, stage);
 controls.onmedia = () => (state === "joined" || state === "waiting") && visit?.attendance.store({ muted: media.muted });
@@ -66,6 +74,8 @@ function setState(s) {
   document.body.dataset.state = s;
   const inside = s === "joined" || s === "waiting";
   $("entrance").hidden = inside;
+  $("ended").hidden = true;
+  screenLock.hold(s !== "idle");
   $("meeting").hidden = $("where").hidden = !inside;
   $("waiting").hidden = s !== "waiting";
   $("admission").hidden = true;
@@ -83,9 +93,10 @@ async function join(create = false) {
   const mine = visit = {};
   try {
     Object.assign(mine, await choice(create));
-    if (!site.developer && !(await mine.attendance.claimTab())) throw new Error("");
+    if (!site.developer && !site.development && !(await mine.attendance.claimTab())) throw new Error("");
     remember(mine.dialect.name, mine.want);
-    await controls.openDevices();
+    const opened = controls.openDevices();
+    if (mine.dialect.name !== "lobby") await opened; // some dialects negotiate their tracks while joining
     await enter(mine, informed);
   } catch (e) {
     if (visit !== mine) return; // the user has cancelled
@@ -105,8 +116,8 @@ async function join(create = false) {
 async function enter(mine, learn) {
   const { Client } = await import(`./${mine.dialect.module ?? mine.dialect.name}.js`);
   while (visit === mine) {
-    const { key: attendanceKey, roomID } = mine.attendance.store();
-    const c = client = new Client({ path: mine.dialect.path, frames, stream: media.stream, attendanceKey, roomID, ...mine.want });
+    const { key: attendanceKey, roomID } = mine.attendance.store(), firstName = mine.attendance.findFirstName(mine.want.name);
+    const c = client = new Client({ path: mine.dialect.path, frames, stream: media.stream, attendanceKey, roomID, firstName, ...mine.want });
     listen(c);
     try {
       await c.join();
@@ -143,7 +154,13 @@ function listen(c) {
     waiting: awaitAdmission,
     member(x) {
       stage.change(x.id === c.id ? { id: x.id, talking: x.talking, hand: x.hand } : x);
-      if (x.id === c.id && x.hand !== undefined) setPressed("hand", visit.attendance.store({ hand: x.hand }).hand);
+      if (x.id === c.id && x.hand !== undefined) setPressed("hand", visit.attendance.store({ hand: !!x.hand }).hand);
+    },
+    renamed(x) {
+      $("name").value = visit.want.name = x.name;
+      visit.attendance.storeRename(x);
+      storeOwnName(x.name);
+      stage.change({ id: c.id, name: x.name });
     },
     gone: (x) => stage.remove(x.id),
     media(x) {
@@ -196,7 +213,7 @@ function hideRoomState() {
 
 // notice shows what the server itself has to say; nothing: it has been taken back.
 function notice(c, text) {
-  showNotice(text);
+  showNotice(text, { room: visit.roomName, brief: c.dialect === "lobby" }); // the chat keeps it
   if (text && able(c).chat) line({ from: "server", name: tr("chat.server"), text });
 }
 
@@ -207,6 +224,8 @@ function entered(c, x) {
   if (state !== "joined") stage.clear();
   if (!again) forget();
   setState("joined");
+  visit.roomName ??= want.room || c.room?.id || x.roomID;
+  gallery.setAudioOnly(!!visit.attendance.state.audioOnly);
   if (visit.attendance.store({ joined: true, roomID: x.roomID }).hand) c.raiseHand?.(true).catch(() => {}); // hands may be off
   showRoom({ title: visit.title || x.title || want.room || tr("meeting.title"), locked: !!x.locked });
   $("badge").textContent = dialect.title;
@@ -254,7 +273,7 @@ function left({ why, message }) {
   watch.stop();
   if (why === "revoked") visit.attendance.store({ joined: false, roomID: undefined });
   if (why === "lost") wait(visit);
-  else finish(why === "left" ? "" : message);
+  else finish(why === "left" ? "" : message, why);
 }
 
 // wait stays in the meeting, alone, until the server is back.
@@ -291,13 +310,14 @@ function leave() {
   const c = client;
   if (state !== "joined") {
     client = null;
-    finish("");
+    finish("", "left");
   }
   c?.leave();
 }
 
-function finish(message) {
-  visit?.attendance?.store({ muted: undefined, hand: false });
+function finish(message, why = "") {
+  const end = !site.developer && !$("meeting").hidden && { why, message, room: visit.roomName, recorded: consent.recorded };
+  visit?.attendance?.store({ muted: undefined, hand: false, audioOnly: false });
   visit?.attendance?.releaseTab();
   visit = null;
   for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
@@ -306,14 +326,30 @@ function finish(message) {
   consent.leave();
   setState("idle");
   document.title = site.title;
-  problem(message);
+  problem(end ? "" : message);
   $("enter").focus();
-  refresh();
+  if (end) showEnd(end, refresh);
+  else refresh();
 }
 
 async function refresh() {
   await refreshEntrance();
   if (state === "idle" && $("join").hidden) controls.closeDevices(); // their preview is hidden
+}
+
+function toggleAudioOnly() {
+  const audioOnly = !isPressed("audio-only");
+  visit.attendance.store({ audioOnly });
+  gallery.setAudioOnly(audioOnly);
+  if (audioOnly) media.setMuted("video", true);
+}
+
+function wireMenu() {
+  $("more").onclick = () => $("menu").showModal();
+  $("menu").addEventListener("click", () => $("menu").close(), { capture: true }); // before an item opens its dialog
+  $("rename").onclick = () => showRename(session);
+  $("audio-only").onclick = $("audio-only-badge").onclick = toggleAudioOnly;
+  $("other-clients").onclick = $("clients-shortcut").onclick = () => showOtherClients(visit, visit.roomName, site.dialects);
 }
 
 function wire() {
@@ -322,11 +358,17 @@ function wire() {
     join();
   };
   $("create").onclick = () => $("join").reportValidity() && join(true);
-  $("leave").onclick = $("cancel").onclick = leave;
+  $("start").onclick = () => {
+    if (state === "idle") fillNewRoom();
+    join(true);
+  };
+  $("leave").onclick = () => requestLeave(session, leave);
+  $("cancel").onclick = leave;
+  wireMenu();
   $("invite").onclick = $("invite-alone").onclick = () => showInvitation(visit, client);
   wireNotices();
   showHomeLink();
-  for (const b of document.querySelectorAll("dialog .close")) b.onclick = () => b.closest("dialog").close();
+  for (const b of document.querySelectorAll("dialog .close")) b.addEventListener("click", () => b.closest("dialog").close());
   addEventListener("hashchange", () => state === "idle" && location.reload()); // another link to the same room
   document.addEventListener("visibilitychange", () => document.hidden || refresh());
   setInterval(() => document.hidden || $("entrance").hidden || refresh(), REFRESH_INTERVAL);
@@ -351,7 +393,7 @@ async function start() {
   show(site.developer ? "chat" : "people");
   if (invited === undefined) return;
   if (params.get("autojoin") === "1") return $("join").hidden || join();
-  ([$("room"), $("name")].find((field) => !field.disabled && !field.value) || $("enter")).focus();
+  ([$("name"), $("room")].find((field) => !field.disabled && !field.value) || $("enter")).focus();
   if (invited && !site.developer) await controls.openDevices();
 }
 

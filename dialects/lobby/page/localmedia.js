@@ -1,5 +1,6 @@
 // The user's camera and microphone: opening, muting and replacing them, also while a client sends them.
 
+import { applyBlur } from "./blur.js";
 import { loadPreferences, storePreferences } from "./preferences.js";
 import { text } from "./texts.js";
 
@@ -8,7 +9,12 @@ import { text } from "./texts.js";
 /** @type {Kind[]} */
 export const kinds = ["audio", "video"];
 
+/** Some browsers are built without WebRTC, and others can disable it. */
+export const hasWebRTC = "RTCPeerConnection" in globalThis;
+
 const STORAGE = "dragoman-devices";
+const PROMPT_DELAY = 2000; // ms after which an unanswered request counts as a permission prompt
+const SETTLE_TIME = 1000; // ms between a change of the page's visibility and its effect on the devices
 
 /**
  * @param {Kind} kind
@@ -26,10 +32,12 @@ export class LocalMedia {
   stream = new MediaStream();
   /** Whether each device is muted or not open. */
   muted = { audio: true, video: true };
-  /** The device ID that the user has chosen for audio, video and speaker. */
+  /** The device ID that the user has chosen for audio, video and speaker, and "on" for blur. */
   chosen = loadPreferences(STORAGE);
   /** Why a device could not be opened. */
   problems = { audio: "", video: "" };
+  /** Whether the browser seems to be showing a permission prompt. */
+  prompting = false;
   /** Called after every change. */
   onchange = () => {};
   /** @type {(label: string) => void} called when a plugged or unplugged device has caused a switch */
@@ -38,6 +46,10 @@ export class LocalMedia {
   #client;
   #maxHeight;
   #work = Promise.resolve();
+  /** @type {string | undefined} the facingMode after the camera was flipped */
+  #facing;
+  /** @type {WeakSet<MediaStreamTrack>} tracks that the system has muted in the background */
+  #suspended = new WeakSet();
 
   /**
    * @param {() => import("./types.js").Client | null} client
@@ -46,26 +58,32 @@ export class LocalMedia {
   constructor(client, maxHeight) {
     this.#client = client;
     this.#maxHeight = maxHeight;
+    document.addEventListener("visibilitychange", () => setTimeout(() => document.hidden || this.#restore(), SETTLE_TIME));
   }
 
   /** @param {Kind} kind */
   track(kind) { return this.stream.getTracks().find((t) => t.kind === kind); }
+
+  /** @param {Kind} kind */
+  liveTrack(kind) { return this.#isLive(kind) ? this.track(kind) : undefined; }
 
   /**
    * Opens the wanted devices and closes the others, before joining. A device that fails stays muted.
    * @param {Record<Kind, boolean>} wanted
    */
   open(wanted) {
+    for (const kind of kinds) { // immediately, because a permission prompt may block the queue
+      this.muted[kind] = !wanted[kind];
+      if (!wanted[kind] || !this.#isLive(kind)) this.#remove(kind);
+      this.applyMute(kind);
+    }
+    this.onchange();
     return this.#enqueue(async () => {
-      for (const kind of kinds) {
-        this.muted[kind] = !wanted[kind];
-        if (!wanted[kind] || !this.#isLive(kind)) this.#remove(kind);
-      }
-      const missing = kinds.filter((kind) => wanted[kind] && !this.track(kind));
+      const isMissing = (/** @type {Kind} */ kind) => !this.muted[kind] && !this.track(kind);
       // One request shows one permission prompt. Separate requests then find out which device has failed.
-      const both = missing.length > 1 ? await this.#request(missing, true).catch(() => null) : null;
+      const both = kinds.every(isMissing) ? await this.#request(kinds, true).catch(() => null) : null;
       for (const track of both?.getTracks() ?? []) await this.#install(track);
-      if (!both) for (const kind of missing) await this.#acquire(kind);
+      for (const kind of kinds) if (isMissing(kind)) await this.#acquire(kind);
     });
   }
 
@@ -79,7 +97,7 @@ export class LocalMedia {
    */
   setMuted(kind, on, atLeast = 0) {
     this.muted[kind] = on;
-    if (on) this.applyMute(kind);
+    if (on || this.prompting) this.applyMute(kind);
     this.onchange();
     return this.#enqueue(async () => {
       if (!this.muted[kind] && !this.#isLive(kind)) await this.#acquire(kind);
@@ -109,9 +127,43 @@ export class LocalMedia {
    */
   choose(kind, deviceId) {
     this.chosen[kind] = deviceId;
+    if (kind === "video") this.#facing = undefined;
     storePreferences(STORAGE, { [kind]: deviceId });
     return this.#enqueue(async () => {
       if (kind !== "speaker" && this.#isLive(kind)) await this.#acquire(kind);
+    });
+  }
+
+  /** The side of a phone on which the open camera is: "user" or "environment". Most other cameras have none. */
+  get facing() { return this.liveTrack("video")?.getSettings().facingMode; }
+
+  flipCamera() {
+    return this.#enqueue(async () => {
+      if (!this.facing) return;
+      this.#facing = this.facing === "environment" ? "user" : "environment";
+      this.chosen.video = undefined;
+      await this.#acquire("video");
+    });
+  }
+
+  /** @param {boolean} on */
+  setBlur(on) {
+    this.chosen.blur = on ? "on" : undefined;
+    storePreferences(STORAGE, { blur: this.chosen.blur });
+    return this.#enqueue(async () => {
+      const track = this.track("video");
+      if (track) await applyBlur(track, on);
+    });
+  }
+
+  /** Reopens the devices that a phone has taken away in the background. */
+  #restore() {
+    return this.#enqueue(async () => {
+      for (const kind of kinds) {
+        const track = this.track(kind);
+        if (track?.muted && this.#suspended.has(track)) track.stop();
+        if (track?.readyState === "ended" && !this.muted[kind]) await this.#acquire(kind);
+      }
     });
   }
 
@@ -164,11 +216,21 @@ export class LocalMedia {
       ? { width: { max: height * 4 / 3 }, height: { max: height }, frameRate: { max: 15 } }
       : { width: { ideal: 640 }, height: { ideal: 360 }, frameRate: { max: 30 } };
     // A client may have raised the resolution for simulcast.
-    const base = { audio: { echoCancellation: true }, video: { ...size, ...this.track("video")?.getConstraints() } };
-    return navigator.mediaDevices.getUserMedia(Object.fromEntries(wanted.map((kind) => {
-      const exact = useChosen && this.chosen[kind];
-      return [kind, { ...base[kind], deviceId: exact ? { exact } : undefined }];
-    })));
+    const video = { ...size, ...this.track("video")?.getConstraints(), facingMode: this.#facing, backgroundBlur: undefined };
+    const base = { audio: { echoCancellation: true }, video };
+    const timer = setTimeout(() => {
+      this.prompting = true;
+      this.onchange();
+    }, PROMPT_DELAY);
+    try {
+      return await navigator.mediaDevices.getUserMedia(Object.fromEntries(wanted.map((kind) => {
+        const exact = useChosen && this.chosen[kind];
+        return [kind, { ...base[kind], deviceId: exact ? { exact } : undefined }];
+      })));
+    } finally {
+      clearTimeout(timer);
+      this.prompting = false;
+    }
   }
 
   /**
@@ -177,6 +239,7 @@ export class LocalMedia {
    */
   async #acquire(kind) {
     this.track(kind)?.stop(); // phones cannot open two cameras
+    this.onchange(); // the level meters release their copies
     let stream;
     try {
       stream = await this.#request([kind], true).catch((error) => {
@@ -185,7 +248,7 @@ export class LocalMedia {
       });
     } catch (error) {
       this.problems[kind] = describeFailure(kind, error);
-      this.muted[kind] = true;
+      if (!document.hidden || !this.track(kind)) this.muted[kind] = true; // otherwise restore tries again
       this.applyMute(kind);
       return false;
     }
@@ -195,13 +258,19 @@ export class LocalMedia {
 
   /** @param {MediaStreamTrack} track */
   async #install(track) {
+    if (this.chosen.blur) await applyBlur(track, true).catch(() => {}); // the switch then shows that it is off
     const kind = /** @type {Kind} */ (track.kind), old = this.track(kind), client = this.#client();
+    if (!old && this.muted[kind]) return track.stop(); // it was switched off during the permission prompt
     this.#remove(kind);
     this.problems[kind] = "";
     track.enabled = !this.muted[kind];
     track.addEventListener("ended", () => this.#enqueue(async () => {
       if (this.track(kind) === track) await this.#switchAutomatically(kind);
     }));
+    // A mute in the foreground is the user's, by the browser's own switch.
+    const noteSuspension = () => document.hidden && this.#suspended.add(track);
+    track.addEventListener("mute", () => noteSuspension() || setTimeout(noteSuspension, SETTLE_TIME));
+    track.addEventListener("unmute", () => this.#suspended.delete(track));
     this.stream.addTrack(track);
     if (!client) return;
     const senders = client.connections().flatMap(({ pc }) => pc.getSenders()).filter((s) => old && s.track === old);

@@ -1,7 +1,7 @@
 // The client of the meeting view. It reconnects by itself, and keeps sending the same devices and screen.
 
 import { Downlink } from "./downlink.js";
-import { kinds } from "./localmedia.js";
+import { hasWebRTC, kinds } from "./localmedia.js";
 import { RoomView } from "./roomview.js";
 import { endings } from "./sessionevents.js";
 import { Signalling } from "./signalling.js";
@@ -62,11 +62,11 @@ export class Client extends Emitter {
 
   /**
    * @param {{frames: import("./wire.js").Frames, stream: MediaStream, room: string, invite?: string, name: string, password: string,
-   *   create: boolean, attendanceKey: string}} options
+   *   create: boolean, attendanceKey: string, firstName?: string}} options
    */
-  constructor({ frames, stream, room, invite, name, password, create, attendanceKey }) {
+  constructor({ frames, stream, room, invite, name, password, create, attendanceKey, firstName }) {
     super();
-    this.#credentials = { room, invite, name, password, create, key: attendanceKey, visit: randomHex(16) };
+    this.#credentials = { room, invite, name, firstName, password, create, key: attendanceKey, visit: randomHex(16) };
     const signalling = this.#signalling = new Signalling(frames);
     signalling.onmessage = (type, data) => this.#handlers[type]?.(data);
     signalling.onlost = (byServer) => (this.#state === "inside" || this.#state === "waiting") && this.#reconnect(byServer);
@@ -75,7 +75,7 @@ export class Client extends Emitter {
     [this.#camera, this.#screen] = [false, true].map((screen) => new Uplink(signalling, screen, () => {
       const tracks = (screen ? this.#shared : stream)?.getTracks().filter((t) => this.#self?.can[screen ? "screen" : t.kind]);
       const [audio, video] = kinds.map((kind) => tracks?.find((t) => t.kind === kind));
-      return this.#state === "inside" ? { audio, video } : undefined;
+      return this.#state === "inside" && hasWebRTC ? { audio, video } : undefined;
     }, (error) => this.#stopSending(screen, `${text("media.notSent")} ${error.message}`)));
   }
 
@@ -166,7 +166,7 @@ export class Client extends Emitter {
     notice: (notice) => this.emit("notice", notice),
     audio: (state) => this.emit("audio", state),
     slow: () => this.emit("slow", {}),
-    offer: (offer) => this.#downlink.answer(offer),
+    offer: (offer) => hasWebRTC && this.#downlink.answer(offer),
     failed: ({ peer, downlink }) => (downlink ? this.#downlink.restartSoon() : [this.#camera, this.#screen].find((up) => up.peer === peer)?.restart()),
     unpublished: ({ screen }) => this.#stopSending(screen, text(screen ? "moderated.screen" : "moderated.devices")),
     muted: (/** @type {{kind: Kind}} */ { kind }) => {
@@ -204,14 +204,27 @@ export class Client extends Emitter {
     this.can = {
       screen, whisper, kick, admit, ban: kick, hand: hand && room.hands, muteOthers: mute, lowerHands: mute, lock: manage, promote: manage,
       waitingRoom: manage, breakouts: manage, end: manage, record: manage && (this.#recorder || room.recording), screenAudio: true, idleUplink: true,
+      rename: true,
     };
+    this.#adoptName(this.#self.name);
     this.emit("can", {});
-    this.emit("member", { id: this.id, hand: !!raised });
+    this.emit("member", { id: this.id, hand: raised ? Date.parse(raised) : 0 });
     this.emit("room", { ...room, ownConsent: consent });
     const rooms = room.groups.map(({ id, name, open }) => ({ id, name, closed: !open && !manage }));
     const breakouts = rooms.length ? { rooms, current: room.group ?? null, expires: room.groupsEnd ?? null } : null;
     if (this.#breakouts !== JSON.stringify(breakouts)) this.emit("breakouts", breakouts);
     this.#breakouts = JSON.stringify(breakouts);
+  }
+
+  /**
+   * Reconnects under the current name, because the room recognizes a guest by key and name.
+   * @param {string} name
+   */
+  #adoptName(name) {
+    if (!name || name === this.#credentials.name) return;
+    const firstName = this.#credentials.firstName ?? this.#credentials.name;
+    Object.assign(this.#credentials, { name, firstName });
+    this.emit("renamed", { name, firstName });
   }
 
   /** @param {import("./signalling.js").ChatMessage} message */
@@ -249,6 +262,11 @@ export class Client extends Emitter {
   screensOf(id) { return this.#view.streamsOf(id).filter((s) => s.screen).map((s) => s.id); }
 
   #present() { return [...this.#self ? [this.#self] : [], ...this.#view.members.values()]; }
+
+  others() {
+    const all = new Map([...this.#elsewhere, ...this.#view.members]);
+    return this.#state === "inside" ? [...all.values()].filter((m) => m.id !== this.id) : [];
+  }
 
   scores() { return new Map(this.#present().map((m) => [m.id, m.quality])); }
 
@@ -295,6 +313,7 @@ export class Client extends Emitter {
 
   say = this.#action("say", "text", "target");
   raiseHand = this.#action("hand", "on");
+  rename = this.#action("rename", "name");
   consent = this.#action("consent", "on");
   visit = this.#action("visit", "group");
   admit = this.#action("admit", "target");
@@ -303,6 +322,7 @@ export class Client extends Emitter {
   liftBans = this.#action("liftBans");
   allowSpeaking = this.#action("allowSpeaking", "target");
   stopStream = this.#action("stopStream", "stream");
+  lowerHand = this.#action("lowerHand", "target");
   lowerHands = this.#action("lowerHands");
   lock = this.#action("lock", "on");
   setWaitingRoom = this.#action("waitingRoom", "on");

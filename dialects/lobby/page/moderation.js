@@ -18,10 +18,11 @@ export class Moderation {
     const { run, people } = session;
     byId("lock").onclick = () => run((c) => toggleLock(c));
     byId("waiting-room").onclick = () => run((c) => c.setWaitingRoom(!isPressed("waiting-room")));
-    byId("record").onclick = () => run((c) => c.record(!isPressed("record")));
     byId("lower-hands").onclick = () => run((c) => c.lowerHands());
     byId("lift-bans").onclick = () => run((c) => c.liftBans().then(() => showStatus(text("moderate.bansLifted"))));
     byId("end-meeting").onclick = async () => await confirmAction(text("moderate.endTitle"), text("moderate.endText"), text("moderate.end")) && run((c) => c.end());
+    byId("hide-door").onclick = () => collapseWaiting(true);
+    byId("show-door").onclick = () => collapseWaiting(false);
     byId("admit-all").onclick = () => run((c) => Promise.all([...this.#waiting.keys()].map((id) => c.admit(id))));
     byId("mute-all").onclick = () => run((c) => c.muteOthers([...people.values()].filter((p) => !p.self && !p.screen && !p.muted).map((p) => p.id)));
   }
@@ -52,13 +53,14 @@ export class Moderation {
   /** @param {{id: string, name?: string, nearBan?: boolean, gone?: boolean}} participant has entered or left the waiting room */
   showWaiting({ id, name = "", nearBan, gone }) {
     const { run } = this.#session;
-    if (!gone && !this.#waiting.has(id)) playChime();
+    const isNew = !gone && !this.#waiting.has(id);
+    if (isNew) playChime();
     keepFocus(() => {
       this.#waiting.get(id)?.remove();
       this.#waiting.delete(id);
       if (!gone) {
         const label = text(nearBan ? "moderate.knocksNearBan" : "moderate.knocks", { name: name || text("people.noName") });
-        const row = create("li", { className: "banner" }, create("p", {}, label),
+        const row = create("li", {}, create("p", {}, label),
           create("div", { className: "actions" },
             button(text("moderate.admit"), () => run((c) => c.admit(id)), "primary"), button(text("moderate.reject"), () => run((c) => c.kick(id)))));
         this.#waiting.set(id, row);
@@ -67,11 +69,21 @@ export class Moderation {
       byId("admit-all").hidden = this.#waiting.size < 2;
     }, () => byId("knocking").querySelector("button"));
     byId("admit-all").textContent = text("moderate.admitAll", { count: this.#waiting.size });
+    byId("waiting-count").textContent = String(this.#waiting.size);
+    if (isNew || this.#waiting.size === 0) collapseWaiting(false);
   }
 
   clearWaiting() {
     for (const id of [...this.#waiting.keys()]) this.showWaiting({ id, gone: true });
   }
+}
+
+/** @param {boolean} on replaces the list of waiting participants, which covers a tile, with a badge */
+function collapseWaiting(on) {
+  keepFocus(() => {
+    byId("door").hidden = on;
+    byId("show-door").hidden = !on;
+  }, () => (on ? byId("show-door") : byId("knocking").querySelector("button")));
 }
 
 /**

@@ -1,7 +1,7 @@
-// Announces joins, leaves and raised hands to screen readers.
+// Announces joins, leaves and raised hands to screen readers, and shows raised hands briefly.
 
 import { coalesce } from "./elements.js";
-import { announce } from "./notices.js";
+import { announce, showToast } from "./notices.js";
 import { text } from "./texts.js";
 
 const MAX_NAMES = 3; // more participants are only counted
@@ -43,6 +43,9 @@ export class Presence {
     const others = [...this.#people.values()].filter((p) => !p.self && !p.screen);
     const now = new Map(others.map((p) => [p.id, { name: p.name, hand: p.hand > 0 }]));
     if (this.#known) describeChange(this.#known, now).forEach(announce);
+    for (const [id, { name, hand }] of now) {
+      if (hand && this.#known && !this.#known.get(id)?.hand) showToast("hand", text("people.raised", { names: name }));
+    }
     this.#known = now;
   }
 }

@@ -4,6 +4,7 @@ import { confirmAction } from "./confirm.js";
 import { icon } from "./dom.js";
 import { button, byId, coalesce, create, dialogById, keepFocus, labelledIcon } from "./elements.js";
 import { QualityMeter } from "./quality.js";
+import { showRename } from "./rename.js";
 import { text } from "./texts.js";
 
 /** @typedef {import("./types.js").Person} Person */
@@ -29,6 +30,7 @@ export class Roster {
 
   #session;
   #gallery;
+  #playback;
   #whisper;
   /** @type {Map<string, import("./quality.js").Quality>} */
   #quality = new Map();
@@ -38,11 +40,13 @@ export class Roster {
   /**
    * @param {import("./types.js").Session} session
    * @param {import("./gallery.js").Gallery} gallery
+   * @param {import("./playback.js").Playback} playback
    * @param {(p: Person) => void} whisper starts a private message
    */
-  constructor(session, gallery, whisper) {
+  constructor(session, gallery, playback, whisper) {
     this.#session = session;
     this.#gallery = gallery;
+    this.#playback = playback;
     this.#whisper = whisper;
     this.#measureQuality(new QualityMeter());
   }
@@ -62,7 +66,8 @@ export class Roster {
 
   #draw() {
     const people = [...this.#session.people.values()].filter(isParticipant).sort(compare);
-    const rows = people.map((p) => this.#drawRow(p)), list = byId("roster"), hands = people.filter((p) => p.hand).length;
+    const queue = people.filter((p) => p.hand).sort((a, b) => a.hand - b.hand), hands = queue.length;
+    const rows = people.map((p) => this.#drawRow(p, queue.indexOf(p) + 1)), list = byId("roster");
     if (rows.length !== list.childElementCount || rows.some((row, i) => row !== list.children[i])) {
       keepFocus(() => list.replaceChildren(...rows), () => byId("tab-people"));
     }
@@ -71,8 +76,11 @@ export class Roster {
     byId("lower-hands").hidden = hands === 0 || !this.#session.client()?.can.lowerHands;
   }
 
-  /** @param {Person} p */
-  #drawRow(p) {
+  /**
+   * @param {Person} p
+   * @param {number} position among the raised hands, from 1; 0 if the hand is down
+   */
+  #drawRow(p, position) {
     let entry = this.#rows.get(p);
     if (!entry) {
       const content = create("div", { className: "person" });
@@ -80,14 +88,16 @@ export class Roster {
       this.#rows.set(p, entry = { row: create("li", {}, content, more), content, more, shown: "" });
     }
     entry.row.classList.toggle("talking", p.talking && !p.muted);
-    const quality = this.#quality.get(p.id), shown = JSON.stringify([p.name, p.moderator, p.hand, p.muted, p.dark, quality]);
+    const quality = this.#quality.get(p.id), shown = JSON.stringify([p.name, p.moderator, position, p.muted, p.dark, quality]);
     if (entry.shown === shown) return entry.row;
     entry.shown = shown;
     entry.more.ariaLabel = entry.more.title = text("people.actions", { name: p.name });
     const name = create("span", { className: "who" }, p.self ? text("tile.you", { name: p.name }) : p.name,
       p.moderator && create("small", {}, text("people.moderator")));
-    entry.content.replaceChildren(name, ...[
-      p.hand > 0 && labelledIcon("hand", text("people.hand")),
+    const hand = labelledIcon("hand", text("people.handPosition", { position }));
+    hand.dataset.position = p.raised.dataset.position = String(position);
+    entry.content.replaceChildren(p.tile.children[0].cloneNode(true), name, ...[
+      position > 0 && hand,
       p.dark && labelledIcon("camera-off", text("people.cameraOff")),
       p.muted && labelledIcon("muted", text("people.muted")),
       quality && labelledIcon(quality, text(`people.quality.${quality}`)),
@@ -103,6 +113,8 @@ export class Roster {
     /** @type {[boolean | undefined, import("./texts.js").TextKey, () => unknown, string?][]} */
     const actions = [
       [true, this.#gallery.pinned === p.id ? "people.unpin" : "people.pin", () => this.#gallery.togglePin(p.id)],
+      [p.self && client()?.can.rename, "rename.title", () => showRename(this.#session)],
+      [can.lowerHands && p.hand > 0 && !!client()?.lowerHand, "moderate.lowerHand", () => run((c) => c.lowerHand?.(p.id))],
       [can.whisper, "people.whisper", () => this.#whisper(p)],
       [can.muteOthers && !p.muted, "moderate.mute", () => run((c) => c.muteOthers([p.id]))],
       [can.muteOthers && screens.length > 0, "moderate.stopScreen", () => run((c) => Promise.all(screens.map((id) => c.stopStream(id))))],
@@ -117,6 +129,7 @@ export class Roster {
       dialog.close();
       act();
     }, className)));
+    if (!p.self) byId("person-actions").prepend(this.#playback.createSlider(p.id));
     dialog.showModal();
   }
 }

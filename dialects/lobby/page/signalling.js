@@ -8,7 +8,7 @@ export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of 
 
 /**
  * @typedef {{id: string, name: string, moderator: boolean, listener: boolean, talking: boolean, quality: number, hand?: string,
- *   group?: string, nearBan?: boolean, gone?: boolean}} Member
+ *   group?: string, nearBan?: boolean, noControls?: boolean, gone?: boolean}} Member
  * @typedef {Member & {can: Record<string, boolean>, consent?: "yes" | "no"}} Self
  * @typedef {{id: string, owner: string, screen: boolean, audio: number, video: number, gone?: boolean}} Stream
  * @typedef {{id: string, from: string, to?: string, name: string, text: string, at: string}} ChatMessage

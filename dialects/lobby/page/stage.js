@@ -4,9 +4,9 @@ import { $, el, icon } from "./dom.js";
 import { text as tr } from "./texts.js";
 
 export class Stage {
-  // onchange is called after every change, and onpin with the id of a tile whose pin is pressed.
-  constructor({ onchange = () => {}, onpin }) {
-    Object.assign(this, { onchange, onpin });
+  // onchange is called after every change, and onpin with the id of a tile whose pin is pressed. play starts a person's audio.
+  constructor({ onchange = () => {}, onpin, play = (p) => p.sound.play() }) {
+    Object.assign(this, { onchange, onpin, play });
     this.people = new Map(); // id → Person; see types.js
     this.speaker = ""; // the device ID of the audio output
   }
@@ -61,7 +61,7 @@ export class Stage {
     const played = p.sound.srcObject?.getTracks() || [];
     if (tracks.length === played.length && tracks.every((t) => played.includes(t))) return;
     p.sound.srcObject = tracks.length ? new MediaStream(tracks) : null;
-    if (tracks.length) p.sound.play().catch(() => {}); // as above
+    if (tracks.length) this.play(p);
   }
 
   // trouble says on a tile what is wrong; "": nothing.
@@ -113,6 +113,7 @@ export class Stage {
     const shown = !p.dark && !!p.stream?.getVideoTracks().some((t) => t.readyState === "live" && t.enabled) && (p.self || p.video.videoWidth > 0);
     const name = p.screen && !p.self ? tr("tile.screen", { name: p.name.replace(/ \(screen\)$/, "") }) : p.name;
     const label = p.self && !p.screen ? tr("tile.you", { name }) : name;
+    if (shown && p.video.videoHeight > 2) p.aspect = p.video.videoWidth / p.video.videoHeight; // a track without frames is 2x2
     p.tile.classList.toggle("seen", shown);
     p.tile.classList.toggle("talking", p.talking && !p.muted);
     p.mark.hidden = !p.muted || p.screen;

@@ -20,7 +20,7 @@ export function expose({ client, state, able, stage, frames, join, leave, say, s
       return {
         state: state(), dialect: client()?.dialect || "", id: client()?.id || "", can: able(client()), moderator: !!client()?.can.kick, locked: !$("locked").hidden,
         trouble: [...stage.people.values()].find((p) => p.self && !p.screen)?.trouble.textContent || "", waiting: state() === "waiting" ? $("waiting").textContent : "",
-        problem: $("problem").textContent, status: $("status").textContent, participants, chat, frames: { ...frames.counts },
+        problem: $($("ended").hidden ? "problem" : "ended-text").textContent, status: $("status").textContent, participants, chat, frames: { ...frames.counts },
       };
     },
     frames: () => frames.list.map(({ dir, via, text, title }) => ({ dir, via, text, title })),

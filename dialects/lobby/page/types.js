@@ -16,6 +16,10 @@
  * @property {number} hand when the hand was raised, in ms since the epoch; 0 if it is down
  * @property {boolean} [moderator]
  * @property {HTMLElement} tile
+ * @property {number} [aspect] the width of the latest frame, divided by its height
+ * @property {HTMLVideoElement} video
+ * @property {HTMLAudioElement} sound
+ * @property {HTMLElement} raised the tile's hand
  * @property {HTMLElement} pin the tile's button
  */
 
@@ -30,7 +34,7 @@
 
 /**
  * @typedef {"kick" | "lock" | "secret" | "admit" | "screen" | "chat" | "whisper" | "hand" | "muteOthers" | "promote"
- *   | "lowerHands" | "waitingRoom" | "record" | "breakouts" | "releaseCamera" | "idleUplink" | "screenAudio" | "ban" | "end"} Capability
+ *   | "lowerHands" | "waitingRoom" | "record" | "breakouts" | "releaseCamera" | "idleUplink" | "screenAudio" | "ban" | "end" | "rename"} Capability
  */
 
 /**
@@ -53,6 +57,9 @@
  * @property {(ids: string[]) => Promise<void>} muteOthers
  * @property {(id: string, on: boolean) => Promise<void>} promote
  * @property {() => Promise<void>} lowerHands
+ * @property {(id: string) => Promise<void>} [lowerHand]
+ * @property {(name: string) => Promise<void>} rename
+ * @property {() => import("./signalling.js").Member[]} [others] the participants of all rooms of the meeting; none while reconnecting
  * @property {(on: boolean) => Promise<void>} setWaitingRoom
  * @property {(on: boolean) => Promise<void>} record
  * @property {(yes: boolean) => Promise<void>} consent

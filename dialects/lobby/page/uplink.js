@@ -1,5 +1,6 @@
 // Sends the camera with its microphone, or the screen with its audio, on one peer connection.
 
+import { applyBlur, isBlurred } from "./blur.js";
 import { ABSENT, LIVE, MUTED } from "./signalling.js";
 
 /** @typedef {Record<import("./types.js").Kind, MediaStreamTrack | undefined>} Tracks */
@@ -20,6 +21,13 @@ const RETRY_DELAY = 2000; // ms
 function stateOf(track) {
   if (!track) return ABSENT;
   return track.enabled && track.readyState === "live" ? LIVE : MUTED;
+}
+
+/** @param {MediaStreamTrack} track */
+async function enlargeCamera(track) {
+  const blurred = isBlurred(track);
+  await track.applyConstraints(CAMERA).catch(() => {}); // then there are fewer layers
+  await applyBlur(track, blurred);
 }
 
 export class Uplink {
@@ -108,7 +116,7 @@ export class Uplink {
       const track = tracks[i] ?? null;
       if (sender.track === track) continue;
       const limited = this.#screen || track?.kind !== "video" || Object(track.getConstraints().height).max;
-      if (!limited) await track?.applyConstraints(CAMERA).catch(() => {}); // then there are fewer layers
+      if (track && !limited) await enlargeCamera(track);
       await sender.replaceTrack(track);
     }
   }

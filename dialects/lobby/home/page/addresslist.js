@@ -18,7 +18,7 @@ const normalize = (list) => list.normalize("NFKC").replace(/\p{Cf}/gu, "").repla
  */
 function findAddresses(cell) {
   const words = cell.replace(/(?:"[^"]*"\s*|[^\s<>]*)<(?=[^<>]*@)/g, " <").match(WORD_WITH_AT) ?? [];
-  return words.map((word) => word.replace(/^'+|(?<=@.*)(\?.*|['.]+)$/g, ""));
+  return words.map((word) => word.replace(/^'+/, "").replace(/(@.*?)(\?.*|['.]+)$/, "$1"));
 }
 
 /** @param {string} line */

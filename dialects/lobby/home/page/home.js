@@ -91,6 +91,7 @@ async function signOut() {
 async function showSite() {
   const site = await (await fetch("../server.json")).json();
   if (site.title) document.title += " · " + (byId("site-title").textContent = site.title);
+  byId("development").hidden = !site.development;
   if (!site.logo) return;
   byId("logo").setAttribute("src", "../logo");
   byId("favicon").setAttribute("href", "../logo");

@@ -14,6 +14,7 @@ export default {
   "signIn": "Anmelden",
   "signIn.what": "Mit Ihrem Konto starten und planen Sie Besprechungen.",
   "signIn.none": "Dieser Server bietet keine Anmeldung an. Fragen Sie den Betreiber.",
+  "signIn.development": "Im Entwicklungsmodus gilt jeder Benutzername mit jedem Passwort, sofern keine Konten eingerichtet sind.",
   "signIn.user": "Benutzername",
   "signIn.password": "Passwort",
   "signIn.oidc": "Weiter mit Single Sign-on",

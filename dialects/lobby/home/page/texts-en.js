@@ -14,6 +14,7 @@ export default {
   "signIn": "Sign in",
   "signIn.what": "Start and schedule meetings with your account.",
   "signIn.none": "This server offers no sign-in. Ask its operator.",
+  "signIn.development": "Development mode accepts any user name and password, unless accounts are configured.",
   "signIn.user": "User name",
   "signIn.password": "Password",
   "signIn.oidc": "Continue with single sign-on",

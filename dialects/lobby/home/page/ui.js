@@ -51,7 +51,7 @@ export const handle = (action) => async (event) => {
   try {
     await action();
   } catch (error) {
-    (source.checkVisibility() ? alert : byId("problem")).textContent = messageOf(error);
+    (source.getClientRects().length ? alert : byId("problem")).textContent = messageOf(error);
   } finally {
     source.ariaBusy = null;
   }

@@ -1,0 +1,185 @@
+//go:build long && !race
+
+package browser
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"dragoman/e2e/node"
+)
+
+// opensOtherClient follows a link of the dialog "Open another client".
+func (g *guest) opensOtherClient(dialect string) *guest {
+	g.Helper()
+	g.choosesFromMenu("#other-clients")
+	link := visibleWith("#client-links [href*='dialect="+dialect+"']", "")
+	g.waitFor(link)
+	href, title := eval[string](g, link+".href"), eval[string](g, link+".textContent")
+	g.presses("#clients button", "Close")
+	return openLink(g.T, &chromium, withSmallVideo(href), title+" guest", dialect)
+}
+
+// TestFirstMinute follows the README's first steps.
+func TestFirstMinute(t *testing.T) {
+	n := node.Start(t, node.Options{})
+	host := openLink(t, &chromium, n.URL()+"/?audio=0&video=0", "Host", "lobby")
+	host.shows("#to-developer", "")
+	host.checkAccessibility("front")
+	host.presses("#start", "Start a meeting")
+	host.shows("#controls #record", "Record")
+	gus := openLink(t, &chromium, eval[string](host, "location.href")+"&audio=0&video=0", "Gus", "lobby").submitsForm()
+	gus.waitJoined()
+	host.shows(".tile", "Gus")
+	for _, dialect := range []string{"ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"} {
+		other := host.opensOtherClient(dialect)
+		other.waitJoined()
+		host.shows(".tile.seen", other.name)
+		other.leaves(host)
+	}
+	host.reloads().shows("#record", "")
+	for _, released := range []string{"view=developer", "room=demo", "dialect=spreed"} {
+		check(t, gus.Open(t.Context(), n.URL()+"/?"+released))
+		gus.shows("#speak", "Protocol")
+	}
+	gus.opensHome().shows("#sign-in", "any user name and password")
+}
+
+// TestHostsRoom checks a signed-in host's room: other clients knock, and the host keeps the role under another name.
+func TestHostsRoom(t *testing.T) {
+	n := node.Start(t, node.Options{})
+	jane := openLink(t, &chromium, n.URL(), "Jane", "lobby").opensHome()
+	jane.signsIn("jane", "any")
+	jane.saves("#start", "")
+	jane.withoutDevices().submitsForm().renames("Chair")
+	jane.rejoinsAfterReload().shows("#record", "")
+	for _, dialect := range []string{"ahoy", "asn", "k3k", "nkmedia", "spreed"} {
+		other := jane.opensOtherClient(dialect)
+		jane.presses("#knocking button", "Admit")
+		jane.shows(".tile.seen", other.name)
+		other.leaves(jane)
+	}
+}
+
+// TestRecordingAndHandingOver checks that Record is the host's consent, the last moderator's choices, and the last page.
+func TestRecordingAndHandingOver(t *testing.T) {
+	s := startSite(t, true)
+	mona, gus := s.follow(t, &chromium, "Mona", true).withoutDevices().submitsForm(), s.follow(t, &chromium, "Gus", false).withoutDevices()
+	mona.presses("#controls #record", "Record")
+	mona.shows("#notice a", "Open the recording")
+	mona.presses("#record", "Stop recording")
+	mona.shows("#notice", "not saved")
+	mona.waitFor(`!document.querySelector(".recordings a")`)
+
+	mona.presses("#mute-video", "")
+	mona.presses("#record", "Record")
+	mona.until("is in the recording", s.capturesCameras(1))
+	mona.waitFor("!" + visibleWith("dialog", ""))
+	mona.presses("#mute-video", "")
+	gus.submitsForm()
+	mona.presses("#knocking button", "Admit")
+	gus.shows("#consent", "May the recording include")
+	gus.checkAccessibility("consent")
+	gus.activates("#consent-no")
+
+	mona.activates("#leave")
+	mona.shows("#leaving", "the recording continues")
+	mona.checkAccessibility("leaving")
+	mona.activates("#hand-over")
+	mona.shows("#ended", "You have left")
+	mona.shows("#ended a", "Open the recording")
+	mona.checkAccessibility("left")
+	gus.presses("#record", "Stop recording")
+
+	mona.submitsForm().waitJoined()
+	mona.presses("#show-people", "")
+	mona.actsOn(gus, "Remove moderator role")
+	mona.waitFor("!" + visibleWith("#roster li:last-child", "Moderator"))
+	mona.presses("#leave", "")
+	mona.activates("#end-instead")
+	for _, g := range []*guest{mona, gus} {
+		g.shows("#ended h2", "The meeting is over")
+		g.waitFor("!" + visibleWith("#join, [role=alert]", ""))
+	}
+	mona.shows("#ended a", "Open the recording")
+	gus.shows("#ended", "This meeting was recorded")
+}
+
+// activates reaches an element with the Tab key, and presses Enter.
+func (g *guest) activates(selector string) {
+	g.Helper()
+	g.shows(selector, "")
+	press := func(key string) {
+		_, err := run(g.Context(), g.driver.(*chromiumTab), chromedp.KeyEvent(key))
+		check(g.T, err)
+	}
+	for range 60 {
+		if eval[bool](g, fmt.Sprintf("document.activeElement.matches(%q)", selector)) {
+			press("\r")
+			return
+		}
+		press("\t")
+	}
+	g.Fatalf("the Tab key does not reach %s", selector)
+}
+
+func (g *guest) renames(name string) {
+	g.Helper()
+	g.activates("#more")
+	g.activates("#rename")
+	g.types("new-name", name)
+	g.activates("#renaming .primary")
+	g.name = name
+	g.shows(".tile.self", name)
+}
+
+// rejoinsAfterReload joins under the name that the form offers.
+func (g *guest) rejoinsAfterReload() *guest {
+	g.Helper()
+	g.reloadsPage().presses("#enter", "")
+	g.shows(".tile.self", g.name)
+	return g
+}
+
+// TestRenaming checks that a host, a room's creator and their guests keep admission and role in a locked room, after a
+// reload and a restart.
+func TestRenaming(t *testing.T) {
+	s := startSite(t, true)
+	host := s.follow(t, &chromium, "Mona", true).withoutDevices().submitsForm()
+	creator := openLink(t, &chromium, s.url+"/?audio=0&video=0&name=Ann", "Ann", "lobby")
+	creator.presses("#start", "")
+	var all []*guest
+	for _, moderator := range []*guest{host, creator} {
+		moderator.presses("#show-people", "")
+		link := strings.Replace(eval[string](moderator, "location.href"), "?", "?audio=0&video=0&name=Gus&", 1)
+		gus := openLink(t, &chromium, link, "Gus", "lobby").submitsForm()
+		if moderator == host {
+			host.presses("#knocking button", "Admit")
+			host.actsOn(gus, "Make moderator")
+		}
+		gus.renames("Gustav")
+		moderator.renames("Chair")
+		moderator.presses("#lock", "")
+		moderator.shows("#roster", "Gustav")
+		all = append(all, moderator, gus)
+	}
+	checkRoles := func() {
+		for i, g := range all {
+			g.waitFor(fmt.Sprintf(`document.getElementById("moderation").hidden === %t`, i == 3))
+			g.shows(".tile:not(.self)", all[i^1].name)
+		}
+	}
+	for _, g := range all {
+		g.rejoinsAfterReload().renames(g.name + " II")
+	}
+	checkRoles()
+	check(t, s.Close())
+	node.Start(t, s.options)
+	for _, g := range all {
+		g.waitFor(`window.lobby.frames().filter((f) => f.text.startsWith('{"type":"snapshot"')).length === 2`)
+	}
+	checkRoles()
+}
