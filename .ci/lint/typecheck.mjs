@@ -1,4 +1,4 @@
-// Runs tsc --checkJs --strict on the JavaScript files that are neither exempt nor tests.
+// Runs tsc --checkJs --strict on the JavaScript files that are neither exempt nor tests, and checkSafari on those of the pages.
 //
 // The tsc command cannot do this: it also reports errors in the exempt files that a checked file
 // imports.
@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import ts from "typescript";
 
 import { exempt, foreign, tests } from "./files.mjs";
+import { checkSafari } from "./safari.mjs";
 
 const config = ts.parseJsonConfigFileContent(
   {
@@ -36,7 +37,8 @@ const errors = [
   ...program.getGlobalDiagnostics(),
   ...config.fileNames.flatMap((name) => {
     const file = program.getSourceFile(name);
-    return [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)];
+    const unsupported = file && name.includes("/page/") ? checkSafari(program, file) : [];
+    return [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file), ...unsupported];
   }),
 ];
 
