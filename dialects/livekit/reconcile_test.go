@@ -1,0 +1,96 @@
+package livekit_test
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+	dialect "dragoman/dialects/livekit"
+	"dragoman/dialects/livekit/internal/api"
+	"dragoman/e2e/dialecttest"
+)
+
+// resumeAfter closes the client's WebSocket, calls gap, and resumes.
+func (p *testClient) resumeAfter(gap func()) *testClient {
+	p.ws.Close()
+	settle()
+	gap()
+	return p.w.connect(p.name, "/rtc?reconnect=1", token(p.w.T, p.name))
+}
+
+// A subscriber may miss the state between a track and its successor.
+func TestTrackIsReplacedInOneEvent(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, ann := w.guest("Mo"), w.join("ann")
+		pub := bridge.Publication{ID: mo.publish(bridge.Camera), Audio: bridge.Live, Video: bridge.Live}
+		replace := func() {
+			pub.VideoSerial++
+			mo.do(bridge.Publish{Publication: pub})
+		}
+		for _, away := range []bool{false, true} {
+			ann.do(`{"trackSetting":{"disabled":true,"trackSids":["` + api.TrackSID(pub, bridge.Video) + `"]}}`)
+			if away {
+				ann = ann.resumeAfter(replace)
+			} else {
+				replace()
+			}
+			offered := slices.Collect(maps.Values(ann.offeredTracks()))
+			wish, _ := w.Engine.Sending(pub.ID)[0].Wish(pub.ID)
+			if len(offered) != 2 || !slices.Contains(offered, api.TrackSID(pub, bridge.Video)) || wish.NoMore {
+				t.Errorf("away=%t: offered %v with %+v, want the new camera", away, offered, wish)
+			}
+		}
+	})
+}
+
+// Beside a node of another version, a republished track has the sid that such a node derives, but no old preferences.
+func TestRepublishInMixedCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{dialecttest.New(t, dialecttest.Options{Rooms: bridge.LocalConfig{MixedVersions: func() bool { return true }}})}
+		w.Engine.Connects, w.Env.Dev = true, true
+		w.OpenForCrowd(dialect.New())
+		mo, ann, ben := w.guest("Mo"), w.join("ann"), w.join("ben")
+		ann.do(addTrack("mic", livekit.TrackSource_MICROPHONE))
+		for _, cid := range []string{"old", "new"} {
+			ann.do(offer("audio 0 mic", "video 1 -"))
+			ann.do(addTrack(cid, livekit.TrackSource_CAMERA))
+			ann.do(offer("audio 0 mic", "video 1 "+cid))
+			e, _ := last[bridge.Published](mo)
+			sid := api.DeriveSID(api.TrackPrefix, e.Pub.ID.String(), "video")
+			if !slices.Contains(slices.Collect(maps.Values(ben.offeredTracks())), sid) {
+				t.Errorf("the %s camera: offered %v, want %s", cid, ben.offeredTracks(), sid)
+			}
+			ben.do(`{"subscription":{"trackSids":["` + sid + `"]}}`)
+		}
+	})
+}
+
+func TestModerationDuringGap(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, ann := w.guest("Mo"), w.join("ann")
+		ann.do(addTrack("screen", livekit.TrackSource_SCREEN_SHARE))
+		ann.do(offer("video 0 screen"))
+		e, _ := last[bridge.Published](mo)
+		ann = ann.resumeAfter(func() { mo.do(bridge.Unpublish{ID: e.Pub.ID}) })
+		if lastReceived(ann, (*livekit.SignalResponse).GetTrackUnpublished) == nil {
+			t.Error("the client was not notified that its screen has ended")
+		}
+		mo.do(bridge.SetWaitingRoom{On: true})
+		ann = ann.resumeAfter(func() { mo.do(bridge.SendToWaiting{Target: e.Pub.Owner}) })
+		if got := ann.leaveStatus(); got != "STATE_MISMATCH RECONNECT" {
+			t.Errorf("after a move to the waiting room: got %q, want a full reconnect", got)
+		}
+		ann = w.join("ann").resumeAfter(func() {})
+		if ann.participantNamed("Mo") != nil || ann.leaveStatus() != "" {
+			t.Fatal("the client must still wait after a resume")
+		}
+		ann = ann.resumeAfter(func() { mo.do(bridge.Admit{Target: e.Pub.Owner, OK: true}) })
+		if ann.participantNamed("Mo") == nil {
+			t.Error("the admitted client has not entered")
+		}
+	})
+}
