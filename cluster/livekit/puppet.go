@@ -244,6 +244,10 @@ func (p *puppet) checkReconnect(ctx context.Context) {
 // sync updates the LiveKit connection to match the local participant.
 func (p *puppet) sync(ctx context.Context) {
 	is, pubs := p.desired()
+	if is.Attrs[bridge.AttrMetadata] == "" && p.lastSent.Attrs[bridge.AttrMetadata] != "" {
+		signal(p.renew) // the participant has joined again, and UpdateParticipant cannot delete metadata
+		return
+	}
 	pubs = p.applyRules(is, pubs)
 	if p.media != nil {
 		p.media.set(pubs)

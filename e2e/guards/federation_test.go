@@ -27,7 +27,7 @@ func testFederation(t *testing.T, far site) {
 	near := startSite(t, far)
 	for direction, sites := range map[string][2]site{"import": {near, far}, "export": {far, near}} {
 		home, other := sites[0], sites[1]
-		cases := map[string]func(meeting, site, site){"full": testFull, "application": testApplication, "tracks": testTracks}
+		cases := map[string]func(meeting, site, site){"full": testFull, "application": testApplication, "tracks": testTracks, "rejoin": testRejoin}
 		if home.admin != "" { // a LiveKit server lacks these rules
 			cases["locked"], cases["banned"], cases["waiting"], cases["revoked"] = testLocked, testBanned, testWaiting, testRevoked
 			cases["breakout"] = testBreakout
@@ -190,6 +190,19 @@ func testTracks(m meeting, home, other site) {
 	m.until("the mute", winnie.Room.LocalParticipant.GetTrackPublication(guest.Microphone).IsMuted)
 	m.must(piet.WaitQuiet(m.ctx, id, guest.Microphone, time.Second), winnie.Mute(guest.Microphone, false))
 	m.hears(piet, "Winnie")
+}
+
+// A client that replaces an older one of its identity does not inherit the metadata.
+func testRejoin(m meeting, home, other site) {
+	_, piet := m.open(home, other)
+	for _, metadata := range []string{"first", ""} {
+		m.join(home, "Eve", func(o *guest.JoinOptions) { o.Metadata = metadata })
+		m.until("Eve's metadata", func() bool {
+			return slices.ContainsFunc(piet.Room.GetRemoteParticipants(), func(p *lksdk.RemoteParticipant) bool {
+				return p.Name() == "Eve" && p.Metadata() == metadata
+			})
+		})
+	}
 }
 
 type rawPacket struct{ *livekit.DataPacket }
