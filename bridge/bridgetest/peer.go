@@ -427,3 +427,17 @@ func (p *Peer) Fire(e bridge.Event) {
 		p.Config.Notify(e)
 	}
 }
+
+// ReceivedMids returns the mids that Receive has assigned to publications, sorted.
+func (p *Peer) ReceivedMids() (mids []string) {
+	_ = p.with(func() error { // a closed peer receives nothing
+		for _, c := range p.table.claims {
+			if c.recv {
+				mids = append(mids, c.mid)
+			}
+		}
+		return nil
+	})
+	slices.Sort(mids)
+	return mids
+}

@@ -127,11 +127,3 @@ func (u *uplink) receiveBackups(of *publication) {
 		u.log().Info("could not receive the client's backup codec", "err", err)
 	}
 }
-
-// removeTrack deletes a track with its backup.
-func (u *uplink) removeTrack(t *track) {
-	u.tracks = slices.DeleteFunc(u.tracks, func(o *track) bool { return o == t })
-	if t.backup.mid != "" {
-		u.receiveBackups(t.pub)
-	}
-}

@@ -94,3 +94,35 @@ func TestModerationDuringGap(t *testing.T) {
 		}
 	})
 }
+
+// The client may return before the server has noticed the loss and stored the session.
+func TestResumeDuringDatabaseOutage(t *testing.T) {
+	inBubble(t, func(w *world) {
+		w.Env.Store.(*ticketStore).outage = true
+		w.join("ann")
+		ann := w.connect("ann", "/rtc?reconnect=1", token(t, "ann"))
+		if lastReceived(ann, (*livekit.SignalResponse).GetReconnect) == nil {
+			t.Errorf("the client has not resumed: %s", ann.leaveStatus())
+		}
+	})
+}
+
+// The engine gives an m-line to the first publication that claims it, and the Go SDK reuses the m-lines of ended tracks.
+func TestEndedTrackFreesItsLine(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, ann := w.guest("Mo"), w.join("ann")
+		ann.do(addTrack("mic", livekit.TrackSource_MICROPHONE))
+		ann.do(addTrack("cam", livekit.TrackSource_CAMERA))
+		ann.do(offer("audio 0 mic", "video 1 cam"))
+		e, _ := last[bridge.Published](mo)
+		peer := w.Engine.Receiving(e.Pub.ID)
+		ann.do(offer("audio 0 mic", "video 1 -"))
+		if got := peer.ReceivedMids(); !slices.Equal(got, []string{"0"}) {
+			t.Errorf("after the client has ended its camera, the m-lines %q are claimed", got)
+		}
+		mo.do(bridge.Unpublish{ID: e.Pub.ID})
+		if got := peer.ReceivedMids(); len(got) > 0 {
+			t.Errorf("after a moderator has ended the stream, the m-lines %q are claimed", got)
+		}
+	})
+}

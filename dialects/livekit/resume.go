@@ -89,7 +89,7 @@ func (srv *server) reclaimSession(ctx context.Context, room bridge.RoomID, ident
 			}
 			return srv.env.Host.Resume(ctx, bridge.ResumeToken(k.Token))
 		}
-		if bridge.CodeOf(err) != bridge.NotFound {
+		if code := bridge.CodeOf(err); code != bridge.NotFound && code != bridge.Unavailable { // in an outage, the store still returns new tickets
 			return nil, err
 		}
 		if !asked {

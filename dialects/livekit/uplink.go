@@ -193,6 +193,30 @@ func (u *uplink) endTrack(ctx context.Context, t *track) error {
 	return u.publish(ctx, t.pub)
 }
 
+// removeTrack deletes a track with its backup. It frees their m-lines, which the client may reuse for any other track.
+func (u *uplink) removeTrack(t *track) {
+	u.tracks = slices.DeleteFunc(u.tracks, func(o *track) bool { return o == t })
+	if t.backup.mid != "" {
+		u.receiveBackups(t.pub)
+	}
+	switch mids := u.midsOf(t.pub); {
+	case t.mid == "":
+	case len(mids) == 0:
+		_ = u.peer.Drop(t.pub.id) // fails only if it was not received
+	default:
+		_ = u.peer.Receive(t.pub.id, t.pub.src, mids...) // if the permission has ended, the other track ends too
+	}
+}
+
+func (u *uplink) midsOf(of *publication) (mids []string) {
+	for _, t := range u.tracks {
+		if t.pub == of && t.mid != "" {
+			mids = append(mids, t.mid)
+		}
+	}
+	return mids
+}
+
 // hasCID reports whether the client has announced a track with that cid.
 func (u *uplink) hasCID(cid string) bool {
 	return u.findTrack(func(t *track) bool { return t.cid == cid }) != nil
@@ -229,13 +253,7 @@ func (u *uplink) receiveAndPublish(ctx context.Context, of *publication) error {
 
 // receive routes the m-lines of a publication's tracks into the publication, or revokes the tracks.
 func (u *uplink) receive(of *publication) error {
-	var mids []string
-	for _, t := range u.tracks {
-		if t.pub == of && t.mid != "" {
-			mids = append(mids, t.mid)
-		}
-	}
-	if err := u.peer.Receive(of.id, of.src, mids...); err != nil {
+	if err := u.peer.Receive(of.id, of.src, u.midsOf(of)...); err != nil {
 		u.log().Info("could not receive the client's track; unpublishing it", "err", err)
 		return u.revoke(func(x *track) bool { return x.pub == of && x.mid != "" })
 	}
@@ -285,7 +303,6 @@ func (u *uplink) publish(ctx context.Context, of *publication) error {
 		of.live = false
 		of.ended++
 		err = u.membership.session.Do(ctx, bridge.Unpublish{ID: of.id})
-		_ = u.peer.Drop(of.id) // no more media arrives for it
 	}
 	if err == nil || bridge.CodeOf(err) == bridge.NotFound || bridge.CodeOf(err) == bridge.Closed {
 		return nil

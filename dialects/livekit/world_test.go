@@ -34,6 +34,8 @@ type ticketStore struct {
 	persist.Store
 	mu  sync.Mutex
 	all map[bridge.Secret][]byte
+
+	outage bool // the store cannot confirm that a ticket is absent
 }
 
 func (s *ticketStore) Tickets() persist.Tickets { return s }
@@ -54,6 +56,9 @@ func (s *ticketStore) Take(_ context.Context, ticket bridge.Secret) ([]byte, err
 	defer s.mu.Unlock()
 	value, ok := s.all[ticket]
 	delete(s.all, ticket)
+	if !ok && s.outage {
+		return nil, bridge.Errorf(bridge.Unavailable, "the database is unavailable")
+	}
 	if !ok {
 		return nil, bridge.Errorf(bridge.NotFound, "ticket not found")
 	}
