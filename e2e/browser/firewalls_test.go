@@ -73,7 +73,9 @@ func TestFirewalls(t *testing.T) {
 						if !slices.Contains(strings.Fields(want), string(r.Transport)) {
 							t.Errorf("%s has the transport %q, want one of: %s", r.Name, r.Transport, want)
 						}
-						//CAUSE
+						if r.Cause != history.CauseNone {
+							t.Errorf("%s has the cause %s", r.Name, r.Cause)
+						}
 					}
 					if strings.Contains(s.read("node.log")[logged:], "audio fault detected") {
 						t.Error("the node has reported an audio fault")

@@ -77,7 +77,7 @@ const narrowbandAudio = `(() => {
 // lowRateVideo makes a page send a canvas at five frames per second, for rooms in which more than five
 // participants decode each other on one host.
 const lowRateVideo = `(() => {
-	const get = navigator.mediaDevices.getUserMedia;
+	const get = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
 	navigator.mediaDevices.getUserMedia = async ({ audio }) => {
 		const canvas = Object.assign(document.createElement("canvas"), { width: 96, height: 96 }), g = canvas.getContext("2d");
 		let n = 0;
