@@ -178,9 +178,7 @@ func openSite(t *testing.T, in *shared, room, name, dialect string) *guest {
 		q.Set("dialect", dialect)
 	}
 	g := openLink(t, in, "https://"+siteDomain+"/?"+q.Encode(), name, dialect)
-	if dialect != "lobby" { // the meeting view requests only the video that it shows
-		g.stopDrawing()
-	}
+	g.run(`document.body.style.opacity = 0`) // not stopDrawing: the meeting view requests only the video for which it has room
 	g.run(narrowbandAudio)
 	if !eval[bool](g, `navigator.userAgent.includes("Firefox")`) { // its AudioContext needs a sound card
 		g.run(cheapDevices)

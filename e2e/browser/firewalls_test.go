@@ -112,7 +112,7 @@ func (s *cloudHost) holdCall(t *testing.T, room string, home, away *laptop, turn
 			return err
 		})
 	})
-	for _, g := range []*guest{mia, abe} {
+	for _, g := range []*guest{abe, mia} {
 		connectsInTime(g, host, func() { g.join().receives(host) })
 	}
 	guests := []*guest{mia, abe, liv.guest}
@@ -149,13 +149,15 @@ func connectsInTime(g, host *guest, join func()) {
 // receives waits for the first decoded audio and video of another participant.
 func (g *guest) receives(other *guest) {
 	g.Helper()
-	g.until("receives "+other.name, func(s stats) error {
-		p, err := s.find(other.name, false)
-		if err == nil && (p.Frames == 0 || p.AudioEnergy == 0) {
-			err = fmt.Errorf("%+v", p)
+	for ctx, tick := timeoutContext(g.T), time.Tick(200*time.Millisecond); ; <-tick { // pollDelay would add to the measured time
+		p, err := eval[stats](g, "window.lobby.stats()").find(other.name, false)
+		if p.Frames > 0 && p.AudioEnergy > 0 {
+			return
 		}
-		return err
-	})
+		if ctx.Err() != nil {
+			g.Fatalf("%s does not receive %s: %+v, %v", g.name, other.name, p, err)
+		}
+	}
 }
 
 // waitForRecords waits until the history has a number of ended sessions of a room.
