@@ -64,7 +64,7 @@ func TestUnreachableAddresses(t *testing.T) {
 func TestUnusedSQLiteStore(t *testing.T) {
 	c := &checkup{cfg: loopbackConfig(t)}
 	err := serve.WithStore(t.Context(), c.cfg, false, func(e dialects.Env) error {
-		return e.Store.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "hall"}})
+		return e.Store.(persist.Store).Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "hall"}})
 	})
 	c.cfg.Store.URL = bridge.Secret("sqlite:" + filepath.Join(t.TempDir(), "db"))
 	contains(t, fmt.Sprint(err, checkStore(t.Context(), c)), "<nil>", "dragoman.db is unused")
