@@ -38,11 +38,15 @@ func sameClient(a, b Participant) bool {
 
 // SamePublication reports whether two states of a publication are equal. It ignores the ids.
 func SamePublication(a, b Publication) bool {
-	return a.Owner == b.Owner && a.Source == b.Source && a.Audio == b.Audio && a.Video == b.Video &&
-		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience) && slices.Equal(a.Except, b.Except) && a.AudioName == b.AudioName && a.VideoName == b.VideoName &&
-		a.AudioCodec == b.AudioCodec && a.VideoCodec == b.VideoCodec &&
+	return a.Owner == b.Owner && a.Source == b.Source && sameTracks(a, b) &&
+		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience) && slices.Equal(a.Except, b.Except)
+}
+
+func sameTracks(a, b Publication) bool {
+	return a.Audio == b.Audio && a.Video == b.Video && a.AudioSerial == b.AudioSerial && a.VideoSerial == b.VideoSerial &&
+		a.AudioName == b.AudioName && a.VideoName == b.VideoName && a.AudioCodec == b.AudioCodec && a.VideoCodec == b.VideoCodec &&
 		a.AudioDescription == b.AudioDescription && a.VideoDescription == b.VideoDescription &&
-		a.AudioBackup == b.AudioBackup && a.VideoBackup == b.VideoBackup && a.AudioSerial == b.AudioSerial && a.VideoSerial == b.VideoSerial
+		a.AudioBackup == b.AudioBackup && a.VideoBackup == b.VideoBackup
 }
 
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.
