@@ -93,6 +93,9 @@ func rewriteOffer(sdp bridge.SDP, party string, media map[string]rose.Conference
 func rewriteSection(part, party string, m rose.ConferenceMediaType, active bool) string {
 	lines := strings.Split(part, "\r\n")
 	named := party + " " + party + "-" + string(rune('0'+m))
+	if m == rose.MediaScreen && strings.HasPrefix(part, "audio") {
+		named += "-audio" // two m-lines must not have the same msid (RFC 8830, 2), and Chromium refuses such an offer
+	}
 	out := lines[:0]
 	for _, l := range lines {
 		a := strings.TrimPrefix(l, "a=")

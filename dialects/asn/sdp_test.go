@@ -113,3 +113,12 @@ func FuzzSections(f *testing.F) {
 		}
 	})
 }
+
+func TestTracksOfAScreenHaveDifferentIDs(t *testing.T) {
+	const offer = "v=0\r\nm=audio 9 RTP/AVP 0\r\na=mid:0\r\na=msid:s a\r\nm=video 9 RTP/AVP 96\r\na=mid:1\r\na=msid:s v\r\n"
+	media := map[string]rose.ConferenceMediaType{"0": rose.MediaScreen, "1": rose.MediaScreen}
+	got := parseSections(rewriteOffer(offer, "p", media, func(rose.ConferenceMediaType) bool { return true }))
+	if audio, video := got[0].Value("msid"), got[1].Value("msid"); audio != "p p-3-audio" || video != "p p-3" {
+		t.Errorf("the msids are %q and %q", audio, video)
+	}
+}

@@ -4,6 +4,7 @@ package browser
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 
 	"dragoman/cluster/livekit/livekittest"
@@ -29,7 +30,8 @@ const playedTones = `(async () => {
 func TestAllAudioTracksArePlayed(t *testing.T) {
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, federatedWith(lk.Door()))
-	for _, dialect := range []string{"ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed", "lobby"} {
+	check(t, node.Operator(n.Admin()).Do(t.Context(), http.MethodPost, "/api/v1/rooms", map[string]any{"id": "lobby"}, nil))
+	for _, dialect := range []string{"lobby", "ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"} {
 		t.Run(dialect, func(t *testing.T) {
 			agent := lk.Join(t, dialect, "Agent", livekittest.JoinOptions{Manual: true})
 			voice := livekittest.PublishTone(t, agent, livekittest.Microphone, 500)
