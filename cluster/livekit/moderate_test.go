@@ -90,10 +90,11 @@ func TestLiveKitModerationAppliesLocally(t *testing.T) {
 		must(t, lucy.Wait(ctx, name+" to be gone", func() bool { return len(lucy.Named(name)) == 0 }))
 	}
 	ann.waitNamed("Lucy")
+	s.until(ctx, "both puppets", func() bool { p := s.Peerings(); return len(p) == 1 && p[0].Puppets == 2 })
 	remove("Ann")
 	remove("Ben")
 	event(ben, "to be kicked", func(e bridge.Kicked) bool { return e.Reason != "" })
-	ann.sees("Lucy")
+	ann.do(bridge.RaiseHand{Up: true}) // she is still in the room
 	if n := s.Stats().Removed; n != 1 {
 		t.Errorf("%d were removed", n)
 	}
@@ -108,7 +109,7 @@ func TestLiveKitModerationAppliesLocally(t *testing.T) {
 	if _, err := other.local.Lookup(ctx, "meeting"); err != nil || other.Stats().Removed > 0 {
 		t.Errorf("removed: %d, %v", other.Stats().Removed, err)
 	}
-	cem.waitNamed("Lucy")
+	cem.do(bridge.RaiseHand{Up: true})
 }
 
 func TestDeletedRoomIsReported(t *testing.T) {

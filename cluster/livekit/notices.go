@@ -96,7 +96,7 @@ func (s *noticeState) change(next noticeState) (texts []string) {
 // noticesFor returns the notices that apply to a LiveKit participant.
 func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool) (s noticeState) {
 	if !m.isInside() {
-		if s = m.noticed; m.waiting || m.refused {
+		if s = m.noticed; m.isRefused() {
 			s[0] = noticeRefused
 		}
 		return s

@@ -53,6 +53,8 @@ func (r *roster) newMember(p participantInfo) *remoteMember {
 
 func (m *remoteMember) isInside() bool { return m.session != nil && !m.waiting }
 
+func (m *remoteMember) isRefused() bool { return m.refused || m.waiting }
+
 func (m *remoteMember) mayReceive() bool { return m.isInside() && m.can.Has(bridge.Subscribing) }
 
 // audible reports whether the local room knows of an unmuted microphone. Until then the room drops talking

@@ -206,9 +206,7 @@ func (r *roster) reportAccess(now time.Time) {
 			report.Site = site
 		}
 	}
-	for _, m := range r.members {
-		report.Refuses = report.Refuses || m.refused || m.waiting
-	}
+	report.Refuses = slices.ContainsFunc(slices.Collect(maps.Values(r.members)), (*remoteMember).isRefused)
 	var shared bool
 	if report.Hidden, shared = r.allowedHidden(); shared && !report.Open && r.list.Sub(now) > relayTime {
 		r.list = now.Add(relayTime)

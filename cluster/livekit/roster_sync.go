@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -107,12 +108,21 @@ func (r *roster) syncConnected(now time.Time) {
 		m.anticipateMutes(now)
 		r.syncMember(m, now)
 	}
+	r.removeMissing(there, now)
+	if r.gap && !r.isOutside() {
+		r.gap = false
+		r.reportGap()
+	}
+}
+
+// removeMissing removes the members that LiveKit no longer lists.
+func (r *roster) removeMissing(there map[string]participantInfo, now time.Time) {
 	for who, m := range r.members {
 		if _, is := there[who]; is {
 			continue
 		}
 		switch {
-		case now.Before(r.grace) && m.session != nil: // it may still be reconnecting
+		case now.Before(r.grace) && m.session != nil && !m.info.hasSuccessor(there): // it may still be reconnecting
 		case !r.grace.IsZero() && m.away:
 			r.leave(m, bridge.ByLoss)
 			delete(r.members, who)
@@ -121,10 +131,17 @@ func (r *roster) syncConnected(now time.Time) {
 			delete(r.members, who)
 		}
 	}
-	if r.gap && !r.isOutside() {
-		r.gap = false
-		r.reportGap()
+}
+
+// hasSuccessor reports whether a missing participant has returned under another identity, as the clients of a Dragoman's
+// other dialects do after a crash. Its frozen video would otherwise stay beside the new one.
+func (p participantInfo) hasSuccessor(there map[string]participantInfo) bool {
+	for _, other := range there {
+		if other.name == p.name && strings.HasPrefix(p.identity, "~") && strings.HasPrefix(other.identity, "~") {
+			return true
+		}
 	}
+	return false
 }
 
 // importable returns the participants to add to the local room by identity, and for each of this installation's

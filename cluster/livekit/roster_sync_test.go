@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
 )
 
 // A speaker report and an unmute use different connections, so the report may arrive first.
@@ -32,5 +33,18 @@ func TestSpeakerReportBeforeUnmute(t *testing.T) {
 		if err != nil || talks != (camera.Audio == bridge.Live) {
 			t.Errorf("microphone state %v: events %+v, %v", camera.Audio, events, err)
 		}
+	}
+}
+
+// After an outage, the roster waits for missing participants, except one that is back under a new identity.
+func TestReturnedParticipantReplacesItsPredecessor(t *testing.T) {
+	room, now := bridgetest.NewRoom(t, bridge.Spec{}), time.Now()
+	r := &roster{ctx: t.Context(), log: quietLog(), grace: now.Add(keepTime), members: map[string]*remoteMember{}}
+	for identity, name := range map[string]string{"~1": "Anna", "~2": "Ben", "token": "Anna"} {
+		r.members[identity] = &remoteMember{info: participantInfo{identity: identity, name: name}, session: room.Enter(name, bridge.Speaker).Session}
+	}
+	r.removeMissing(map[string]participantInfo{"~3": {identity: "~3", name: "Anna"}}, now)
+	if len(r.members) != 2 || r.members["~1"] != nil {
+		t.Errorf("the members are %v", r.members)
 	}
 }

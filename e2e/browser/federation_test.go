@@ -161,7 +161,7 @@ func TestRemoteCrashWithPages(t *testing.T) {
 	local := []*guest{enter(t, n, "r", "Kim", "k3k"), enter(t, n, "r", "Sam", "spreed")}
 	far := []*guest{anna, lara.guest}
 	for _, o := range far {
-		together(local, "decodes "+o.name, func(*guest) func(stats) error { return decodes(o) })
+		together(local, "decodes "+o.name, func(*guest) func(stats) error { return showsNewFrames(o.name) })
 	}
 	check(t, f.first.Process.Kill())
 	<-time.After(time.Second) // the outage makes the SDK's attempt to resume fail
