@@ -29,14 +29,6 @@ type installation struct {
 	mails <-chan smtptest.Mail
 }
 
-func buildBinary(t *testing.T) string {
-	binary := filepath.Join(t.TempDir(), "dragoman")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", binary, "../../cmd/dragoman").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return binary
-}
-
 // install runs the guide's commands that configure the node and add a user, with other paths and ports. The test
 // replaces systemd.
 func install(t *testing.T, binary string) installation {
@@ -44,6 +36,7 @@ func install(t *testing.T, binary string) installation {
 	guide, err := os.ReadFile("../../docs/install.md")
 	etc, https, web := t.TempDir(), vacant.Addr(t), vacant.Addr(t)
 	check(t, err, os.MkdirAll(etc+"/dragoman", 0o700), os.MkdirAll(etc+"/nginx/conf.d", 0o700))
+	check(t, os.Mkdir(etc+"/nginx/modules-enabled", 0o700), os.WriteFile(etc+"/nginx/nginx.conf", nil, 0o600))
 	smtp, mails := smtptest.Start(t)
 	commandsOf := func(heading string) string {
 		block := regexp.MustCompile("(?s)## " + heading + ".*?```sh\n(.*?)```").FindSubmatch(guide)[1]
@@ -127,7 +120,7 @@ func (g *guest) joinsFromPreview() {
 
 // TestHostInProduction takes a host from signing in to playing the recording of a scheduled meeting.
 func TestHostInProduction(t *testing.T) {
-	binary := buildBinary(t)
+	binary := buildProgram(t)
 	for name, in := range map[string]*shared{"chromium": &chromium, "firefox": loopbackFirefox(t)} {
 		t.Run(name, func(t *testing.T) {
 			s := install(t, binary)

@@ -93,7 +93,7 @@ func (g *guest) passesOn(address string) {
 
 // TestWeeklyMeeting follows a series across the change to summer time in Berlin, on 28 March 2049.
 func TestWeeklyMeeting(t *testing.T) {
-	s, mails := install(t, buildBinary(t)), mailboxes{}
+	s, mails := install(t, buildProgram(t)), mailboxes{}
 	jane := s.visitFrom(t, "Europe/Berlin", "de", "Jane Doe", s.url).opensHome()
 	jane.signsIn("jdoe", "open sesame")
 	jane.presses("#schedule", "")
