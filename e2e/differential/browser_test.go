@@ -38,9 +38,11 @@ func TestBrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(chromium.Close)
-	tab, err := chromium.Tab(t.Context(), "clients")
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
+	defer cancel()
+	tab, err := chromium.Tab(ctx, "clients")
 	if err == nil {
-		err = errors.Join(tab.Open(t.Context(), site.URL), tab.Wait(t.Context(), "window.clients"))
+		err = errors.Join(tab.Open(ctx, site.URL), tab.Wait(ctx, "window.clients"))
 	}
 	if err != nil {
 		t.Fatal(err)
