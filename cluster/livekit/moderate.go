@@ -56,7 +56,7 @@ func (r *roster) muteRemote(m *remoteMember, pub bridge.PublicationID, tracks ..
 		if at := m.info.places[info.Sid]; at.pub != pub || !slices.Contains(tracks, at.track) || info.Muted {
 			continue
 		}
-		m.muting[info.Sid] = time.Now().Add(lowerTime)
+		m.muting[info.Sid] = time.Now().Add(muteTime)
 		r.queueAPICall("mute", func(ctx context.Context, api livekit.RoomService) error {
 			_, err := api.MutePublishedTrack(ctx, &livekit.MuteRoomTrackRequest{Room: r.remoteRoom, Identity: who, TrackSid: info.Sid, Muted: true})
 			return err

@@ -14,7 +14,8 @@ const (
 	keepTime       = 15 * time.Second // members stay this long after the connection to LiveKit is lost
 	retryTime      = 10 * time.Second // before a refused join is retried
 	commandTimeout = 5 * time.Second  // for a command
-	lowerTime      = 5 * time.Second  // for LiveKit to confirm a lowered hand or a mute; it sends updates every 3 s
+	lowerTime      = 5 * time.Second  // for LiveKit to confirm a lowered hand; it sends updates every 3 s
+	muteTime       = time.Second      // for LiveKit to confirm a mute; an immediate unmute may hide that
 	backTime       = time.Second      // an unpublished track is kept this long, because it returns after a full reconnect
 )
 
