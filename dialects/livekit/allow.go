@@ -112,6 +112,9 @@ func (ms *membership) onSubscriptionPermission(ctx context.Context, q *livekit.S
 	if bridge.CodeOf(err) == bridge.BadRequest { // too large for an attribute; the audience alone enforces it
 		err = ms.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOnly: ""}})
 	}
+	if bridge.CodeOf(err) == bridge.Closed {
+		return nil // the next event has the reason, which may be a removal
+	}
 	if err != nil { // the client sends its permissions again after reconnecting
 		ms.log().Info("cannot change subscription permissions", "err", err)
 		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)

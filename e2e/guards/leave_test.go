@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
 	lobby "dragoman/dialects/lobby/meeting"
@@ -54,4 +55,25 @@ func (p *person) leaveAbruptly(request, leave string) {
 		p.s.node.t.Error(err)
 	}
 	p.hangUp()
+}
+
+// A removed client is not asked to reconnect because one of its requests has crossed the removal. A federation's puppet
+// sends this request when it has joined.
+func TestRemovalDuringSubscriptionPermission(t *testing.T) {
+	inBubble(t, func(n *node) {
+		for range 20 { // the server handles either the request or the event first
+			s := n.newFixture(dialectTables["livekit"], nil)
+			lkEnter(s.actor)
+			for range 20 {
+				if err := s.actor.ws.WriteMessage(websocket.TextMessage, []byte(`{"subscriptionPermission":{}}`)); err != nil {
+					n.t.Error(err)
+				}
+			}
+			s.must(bridge.Kick{Target: s.others()[0].ID})
+			s.close()
+			if last := lkRead(s.actor.received[len(s.actor.received)-1]); last.GetLeave().GetReason() != livekit.DisconnectReason_PARTICIPANT_REMOVED {
+				n.t.Errorf("the last message is %v", last)
+			}
+		}
+	})
 }
