@@ -84,7 +84,8 @@ var (
 		done: func(s *fixture) bool {
 			return slices.ContainsFunc(s.node.media.Sending(s.camera), func(p *bridgetest.Peer) bool {
 				wish, _ := p.Wish(s.camera)
-				return !s.restricted || !wish.Silent || !wish.NoMore
+				replaced := len(wish.Mix) > 0 && !slices.Contains(wish.Mix, s.camera) // by the audio of her screen
+				return !s.restricted || !wish.Silent && !replaced || !wish.NoMore
 			})
 		},
 	}
