@@ -45,6 +45,9 @@ func (s *site) addPage(c client) *page {
 	s.Cleanup(b.Close)
 	p.tab, err = b.Tab(s.Context(), p.name)
 	s.must(err)
+	if c.kind == "opentalk" { // the width for four thumbnails below a screen
+		s.must(p.tab.Show(s.Context(), browser.Screen{Width: 1500, Height: 720}))
+	}
 	settings, err := json.Marshal(map[string]any{"number": number, "room": s.room, "values": s.values})
 	s.must(err)
 	s.must(p.tab.Preload(fmt.Sprintf("globalThis.probe = %s", settings)))

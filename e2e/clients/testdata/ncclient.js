@@ -33,7 +33,9 @@ globalThis.adapter = {
     const { publishers } = (await NkMedia._nkMediaRoomInfo(room)).data;
     delete publishers[mediaMngr.nkSessionId];
     for (const [id, listener] of listeners) {
-      if (id in publishers) continue;
+      // Headless Chromium sometimes gathers no ICE candidate for a connection.
+      const hasCandidate = listener.peerConn?.localDescription.sdp.includes("a=candidate");
+      if (id in publishers && hasCandidate) continue;
       listeners.delete(id);
       listener.remoteVideoElement.remove();
       listener.closePeerConn();

@@ -35,7 +35,11 @@ globalThis.adapter = {
   share: () => press("BlurScreen"),
   // The page shows a presenter's camera only while the mouse moves over the screen. The ID is spelled as in the page.
   refresh: () => document.querySelector("[data-testid=participantSreenShareVideo]")?.dispatchEvent(new MouseEvent("mousemove", { bubbles: true })),
-  chat: () => probe.all("li").map((e) => e.textContent),
+  chat() {
+    const lines = probe.all("li");
+    for (let e = lines.at(-1); e; e = e.parentElement) e.scrollTop = e.scrollHeight; // the page renders only visible lines
+    return lines.map((e) => e.textContent);
+  },
   nameOf: (video) => video.closest("[data-testid=ParticipantWindow]")?.querySelector("[data-testid=nameTile]")?.textContent,
   dialog: () => document.querySelector("[role=dialog]")?.textContent,
 };

@@ -4,6 +4,9 @@
 globalThis.adapter = {
   // As on a first visit, the page joins without a name.
   async join(name) {
+    // With the probe's slow animation frames, ngAnimate would leave outdated classes, which hide videos.
+    const injector = await probe.until(() => globalThis.angular?.element?.(document.body).injector());
+    injector.get("$animate").enabled(false);
     await probe.until("body[class*=roomType]");
     await this.rename(name);
   },
