@@ -3,6 +3,7 @@ package bridge
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 )
@@ -21,6 +22,7 @@ const (
 // change is dropped.
 type archive struct {
 	history History
+	name    RoomID // in history
 	log     *slog.Logger
 	count   *counters
 	wake    chan struct{} // capacity 1
@@ -89,8 +91,18 @@ func (a *archive) drop(e *archiveEntry) {
 	close(e.done)
 }
 
-// stop signals that no further changes will be queued.
-func (a *archive) stop() {
+// isTemporary reports whether the chat is deleted when the meeting ends. a may be nil.
+func (a *archive) isTemporary() bool {
+	return a != nil && strings.HasPrefix(string(a.name), MeetingChat)
+}
+
+func (a *archive) clear(ctx context.Context, h History) error { return h.Clear(ctx, a.name) }
+
+// stop signals that no further changes will be queued. If discard is set, a temporary chat is deleted.
+func (a *archive) stop(discard bool) {
+	if discard && a.isTemporary() {
+		a.enqueue(0, a.clear)
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.until = time.Now().Add(archiveDrainTime)

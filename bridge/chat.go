@@ -71,7 +71,7 @@ func (c Say) deliver(r *room, m, to *member) error {
 		said.Origin, said.Seq = r.origin, r.chatSeq
 		r.storeMessage(said)
 		most := r.spec.KeepChat
-		r.updateHistory(said.size(), func(ctx context.Context, h History) error { return h.Append(ctx, r.id, said, most) })
+		r.updateHistory(said.size(), func(ctx context.Context, h History) error { return h.Append(ctx, r.chatArchive.name, said, most) })
 	}
 	r.broadcastIf(said, receives)
 	return nil
@@ -129,6 +129,7 @@ func (r *room) storeMessage(s Said) {
 	if r.spec.KeepChat == 0 {
 		return
 	}
+	r.unsaved = r.unsaved || len(r.chat) == 0 && r.chatArchive.isTemporary() // for Checkpoint.ChatFrom
 	r.chat = append(r.chat, s)
 	r.chatBytes += s.size()
 	r.trimChat()
@@ -215,7 +216,7 @@ func (c ClearChat) apply(r *room, m *member) error {
 	}
 	r.chat, r.chatBytes = nil, 0
 	r.recent.Clear()
-	r.updateHistory(0, func(ctx context.Context, h History) error { return h.Clear(ctx, r.id) })
+	r.updateHistory(0, r.chatArchive.clear)
 	r.broadcast(ChatCleared{By: m.actorID()})
 	return nil
 }

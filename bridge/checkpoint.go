@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -81,7 +82,9 @@ type Checkpoint struct {
 	Created     time.Time    `json:"created,omitzero"`
 	Joined      time.Time    `json:"joined,omitzero"` // time of the meeting's first join
 	Decided     Decisions    `json:"decided,omitzero"`
-	Ends        *time.Time   `json:"ends,omitempty"` // by the time limit or SetEnd; zero: none; nil: Spec.Ends
+	Ends        *time.Time   `json:"ends,omitempty"`     // by the time limit or SetEnd; zero: none; nil: Spec.Ends
+	Recorded    bool         `json:"recorded,omitempty"` // by a recording service
+	ChatFrom    time.Time    `json:"chat_from,omitzero"` // older messages under MeetingChat are of other meetings; zero: all are
 }
 
 // KeptCheckpointLife is how long the bans and the lock of a room with Spec.Keep outlast its last run.
@@ -90,10 +93,12 @@ const KeptCheckpointLife = 400 * 24 * time.Hour
 const (
 	checkpointLife    = time.Hour // after a longer outage, the meeting is over
 	checkpointRefresh = 10 * time.Minute
+	// restartLife is the age of a checkpoint up to which its recording and chat continue.
+	restartLife = checkpointRefresh + 5*time.Minute
 )
 
 // restricts reports whether losing the checkpoint would change a participant's access, role, consent or group, or
-// the meeting's end.
+// the meeting's end, recording or chat.
 func (c Checkpoint) restricts() bool {
 	matters := func(a Attendance) bool {
 		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions()
@@ -101,6 +106,10 @@ func (c Checkpoint) restricts() bool {
 	if c.Locked || len(c.Banned)+len(c.Sent) > 0 || c.Breakouts != nil || c.Ends != nil || slices.ContainsFunc(c.Attendances, matters) {
 		return true
 	}
+	return c.Recorded || !c.ChatFrom.IsZero() || c.hasDecisions()
+}
+
+func (c Checkpoint) hasDecisions() bool {
 	d := c.Decided // another copy of the room may lack these
 	return max(d.Ended, d.Locked, d.Unlocked, d.Unbanned, d.Secrets, d.Settings["waiting_room"]) != 0 || len(d.Removals) > 0 || c.Spec.needsCheckpoint()
 }
@@ -125,6 +134,10 @@ func (r *room) checkpoint() Checkpoint {
 	c := Checkpoint{Spec: r.spec, Locked: r.locked, Banned: listKeys(r.banned), Sent: listKeys(r.sentToWaiting), ForcedMutes: r.listMutes()}
 	c.Created, c.Joined, c.Decided = r.created, r.firstJoin, r.decided
 	c.Ends = r.meetingEnd()
+	c.Recorded = !r.deadlines.recorders.IsZero() || slices.ContainsFunc(r.recorders, (*member).isRecordingService)
+	if r.chatArchive.isTemporary() && len(r.chat) > 0 {
+		c.ChatFrom = cmp.Or(r.chatFrom, r.created)
+	}
 	if c.Attendances = r.listAttendances(); r.breakouts.IsOpen() {
 		c.Breakouts = r.breakouts
 	}
@@ -195,7 +208,14 @@ func (r *room) restore(c Checkpoint) {
 	r.allowRejoin(c.Rejoining...)
 	r.breakouts = c.Breakouts
 	r.loadAttendances(c.resumedAttendances(), c.ForcedMutes)
-	r.resetConsent()
+	r.chatFrom = c.findChat(r.spec)
+	if c.Recorded && time.Since(c.Saved) <= restartLife {
+		r.resumes = c.Created
+		r.expectRecorders(time.Now())
+		r.markDirty()
+	} else {
+		r.resetConsent()
+	}
 }
 
 // hasCheckpoints excludes the dialects' own rooms. A user's room can also have a "*" in its name.

@@ -303,7 +303,7 @@ func (r *room) lastCheckpoint(rec RoomRecord) Checkpoint {
 	case len(c.Attendances) > 0:
 		return Checkpoint{Spec: c.Spec, Created: c.Created, Banned: c.Banned, Decided: c.Decided}
 	}
-	c.Joined, c.Ends = time.Time{}, nil
+	c.Joined, c.Ends, c.Recorded = time.Time{}, nil, false
 	return c
 }
 

@@ -129,9 +129,11 @@ func (i Info) MayRecord(owner Participant, p Publication) bool {
 // client is present, and its session hides publications as that of a recording service does.
 func isRecordingClient(kind Kind, g Grant) bool { return kind == Recorder && g.Kind == GrantToken }
 
+func (m *member) isRecordingService() bool { return m.Kind == Recorder && m.isService() }
+
 // checkRecordable returns NotFound if m is a recording service that may not record a publication.
 func (r *room) checkRecordable(m *member, p *publication) error {
-	if m.Kind != Recorder || !m.isService() || slices.Contains(r.recorders, m) && r.info().MayRecord(p.owner.Participant, p.Publication) {
+	if !m.isRecordingService() || slices.Contains(r.recorders, m) && r.info().MayRecord(p.owner.Participant, p.Publication) {
 		return nil
 	}
 	return Errorf(NotFound, "the stream may not be recorded")
@@ -144,6 +146,8 @@ func (c Record) apply(r *room, m *member) error {
 	switch {
 	case c.On:
 		r.addRecorder(m)
+	case m.isRecordingService() && len(r.recorders) == 0 && !r.resumes.IsZero(): // the recording has ended during the restart
+		r.stopRecording(ParticipantID{})
 	case m.Kind == Recorder || m.IsRemote() || slices.Contains(r.recorders, m):
 		r.removeRecorder(m)
 	default:
@@ -156,6 +160,7 @@ func (c Record) apply(r *room, m *member) error {
 func (r *room) addRecorder(m *member) {
 	if !slices.Contains(r.recorders, m) {
 		r.recorders = append(r.recorders, m)
+		r.unsaved = true
 	}
 	r.updateRemoteRecording()
 	r.deadlines.recorders = time.Time{}
@@ -188,6 +193,7 @@ func (r *room) stopRecording(by ParticipantID) {
 		return
 	}
 	r.recorders, r.recording, r.deadlines.recorders = nil, false, time.Time{}
+	r.resumes = time.Time{}
 	r.broadcast(Recording{By: by})
 	r.resetConsent()
 }
@@ -228,7 +234,7 @@ const recorderGrace = 12 * time.Second
 
 // awaitSuccessor keeps the recording on if its last recorder is a service whose node is lost.
 func (r *room) awaitSuccessor(m *member, why Reason) {
-	if why == ByLoss && m.Kind == Recorder && m.isService() && m.nodeLost() && slices.Equal(r.recorders, []*member{m}) {
+	if why == ByLoss && m.isRecordingService() && m.nodeLost() && slices.Equal(r.recorders, []*member{m}) {
 		r.recorders = nil
 		r.expectRecorders(time.Now())
 	}

@@ -1,6 +1,10 @@
 package bridge
 
-import "context"
+import (
+	"context"
+	"slices"
+	"time"
+)
 
 // History stores the chat of rooms, in memory or in a database.
 type History interface {
@@ -10,6 +14,47 @@ type History interface {
 	// Last returns the last messages of a room, oldest first; at most MaxKeepChat.
 	Last(ctx context.Context, room RoomID, most int) ([]Said, error)
 	Clear(ctx context.Context, room RoomID) error
+}
+
+// MeetingChat starts the History name of a room without Spec.Keep, whose chat is stored only while its meeting runs. No
+// room's ID has a control character.
+const MeetingChat = "\x1f"
+
+// startArchive starts a room's chat archive, if it has one. The goroutine that runs the room stops it.
+func (l *Local) startArchive(r *room) {
+	s := r.spec
+	if l.cfg.History == nil || s.KeepChat == 0 || !s.Keep && !l.hasCheckpoints(s) {
+		return
+	}
+	r.chatArchive = &archive{history: l.cfg.History, name: s.ID, log: r.log, count: &l.count, wake: make(chan struct{}, 1)}
+	if !s.Keep {
+		r.chatArchive.name = MeetingChat + s.ID
+	}
+	l.tasks.Go(r.chatArchive.run)
+}
+
+// findChat returns ChatFrom if a room with the spec s continues the checkpoint's chat, and otherwise zero.
+func (c Checkpoint) findChat(s Spec) time.Time {
+	if s.Keep || c.Spec.realm() != s.realm() || time.Since(c.Saved) > restartLife {
+		return time.Time{}
+	}
+	return c.ChatFrom
+}
+
+// loadHistory returns the chat messages that earlier processes stored for a room. Its checkpoint may be nil.
+func (l *Local) loadHistory(ctx context.Context, s Spec, c *Checkpoint) (past []Said, err error) {
+	if l.cfg.History == nil || s.KeepChat == 0 {
+		return nil, nil
+	}
+	if s.Keep || s.Inherits {
+		past, err = l.cfg.History.Last(ctx, s.ID, s.KeepChat)
+	}
+	if err != nil || c == nil || c.findChat(s).IsZero() {
+		return past, err
+	}
+	own, err := l.cfg.History.Last(ctx, MeetingChat+s.ID, s.KeepChat)
+	isEarlier := func(m Said) bool { return m.At.UnixMicro() < c.ChatFrom.UnixMicro() } // of a meeting that a crash has ended
+	return append(past, slices.DeleteFunc(own, isEarlier)...), err
 }
 
 // size returns the approximate size of a message in bytes.

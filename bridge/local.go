@@ -20,7 +20,7 @@ type LocalConfig struct {
 	Check func(stored, given Secret) bool
 	// Defaults fills the zero fields of a new room's Spec. A boolean that is true here is true in every room.
 	Defaults Spec
-	// History persists the chat of rooms with Spec.Keep and Spec.KeepChat across restarts. If it is nil, a restart
+	// History persists the chat of rooms with Spec.KeepChat across restarts. If it is nil, a restart
 	// loses the chat.
 	History History
 	// Checkpoints stores the passwords, bans, locks and forced mutes of running rooms. If it is nil, a restart
@@ -162,24 +162,13 @@ func (l *Local) Create(ctx context.Context, s Spec) error {
 	return err
 }
 
-// storesChat reports whether the chat of a room persists across restarts.
-func (l *Local) storesChat(s Spec) bool { return l.cfg.History != nil && s.Keep && s.KeepChat > 0 }
-
-// loadHistory returns the chat messages that earlier processes stored for a room.
-func (l *Local) loadHistory(ctx context.Context, s Spec) ([]Said, error) {
-	if l.cfg.History == nil || s.KeepChat == 0 || !s.Keep && !s.Inherits {
-		return nil, nil
-	}
-	return l.cfg.History.Last(ctx, s.ID, s.KeepChat)
-}
-
 // loadRoom reads the stored chat and checkpoint of a room, and returns a function that applies them.
 func (l *Local) loadRoom(ctx context.Context, s Spec) (func(*room), error) {
-	past, err := l.loadHistory(ctx, s)
+	saved, err := l.loadRecord(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	saved, err := l.loadRecord(ctx, s)
+	past, err := l.loadHistory(ctx, s, saved.Checkpoint)
 	return func(r *room) {
 		r.loadChat(past)
 		r.restoreRecord(saved)
@@ -212,9 +201,7 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	}
 	r := newRoom(s, l.cfg.Mailbox, l.cfg.Log, &l.count)
 	r.catchUp, r.memory = l.cfg.CatchUp, l.cfg.Memory
-	if l.storesChat(s) {
-		l.startArchive(r)
-	}
+	l.startArchive(r)
 	r.checkpoints = l.newCheckpointer(r)
 	before(r)
 	r.chargeMemory()
@@ -226,7 +213,7 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 		r.loop(l.ctx.Done())
 		r.memory.Add(r.creator, -r.charged)
 		if r.chatArchive != nil {
-			r.chatArchive.stop()
+			r.chatArchive.stop(!r.continues() && r.chatCount > 0)
 		}
 		stored := r.closeCheckpoints()
 		r.log.Info("room ended", "reason", r.why.String())
@@ -305,13 +292,6 @@ func (l *Local) List(ctx context.Context) ([]Info, error) {
 		}
 	}
 	return list, nil
-}
-
-// startArchive starts a room's chat archive. The goroutine that runs the room stops it.
-func (l *Local) startArchive(r *room) {
-	a := &archive{history: l.cfg.History, log: r.log, count: &l.count, wake: make(chan struct{}, 1)}
-	r.chatArchive = a
-	l.tasks.Go(a.run)
 }
 
 // call runs a function in the loop of a room. It returns NotFound if the room has ended.

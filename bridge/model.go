@@ -304,6 +304,10 @@ type Info struct {
 	Waiting int // participants in the waiting room; set only by Host.Lookup
 
 	Census Census // set only by Host.Lookup and Host.List; zero if the room's owner runs an older version
+
+	// Resumes is Created of the room from before a restart, if this room continues its recording. Only Lookup has the
+	// current value.
+	Resumes time.Time
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -50,7 +50,8 @@ type room struct {
 	lastJoin  time.Time // time of the latest join
 	locked    bool
 	recorders []*member
-	recording bool // the room has recorders, or expects them after a failover
+	recording bool      // the room has recorders, or expects them after a failover
+	resumes   time.Time // see Info.Resumes
 	speaker   ParticipantID
 	breakouts *Breakouts // replaced on every change; may be nil
 
@@ -62,6 +63,7 @@ type room struct {
 	slow      []*member
 
 	observer    Observer              // may be nil
+	chatFrom    time.Time             // Checkpoint.ChatFrom before a restart
 	chatArchive *archive              // persists the chat; may be nil
 	followUp    func(context.Context) // slow work that the command's caller runs after the loop has responded; may be nil
 	dirty       bool                  // the ReplicatedSettings have changed
@@ -326,6 +328,7 @@ func (r *room) info() Info {
 	i := r.spec.Info()
 	i.ID, i.Locked, i.Members, i.Ends = r.id, r.locked, r.inside, r.deadlines.ends
 	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
+	i.Resumes = r.resumes
 	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.hasRemoteBans()
 	i.KnowsConsent = true
 	return i

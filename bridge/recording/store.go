@@ -24,6 +24,8 @@ type Store interface {
 	Remove(ctx context.Context, id bridge.UUID) error
 	// Renew sets the Lease of a holder's entries, and returns their IDs.
 	Renew(ctx context.Context, holder string, lease time.Duration) ([]bridge.UUID, error)
+	// ClockOffset returns the store's time minus the local time.
+	ClockOffset(ctx context.Context) (time.Duration, error)
 	// Pending returns up to MaxPage entries that are unfinished, or that are Deleted or Unrepaired and in a volume.
 	Pending(ctx context.Context, volume string) ([]Entry, error)
 	// Postponed returns up to MaxPage finished entries of a volume, or of none, that have a RetryAt and no valid lease.
@@ -47,7 +49,7 @@ type Entry struct {
 	Deleted bool `json:"-"`
 
 	NodeName    string `json:"node_name,omitempty"`   // unlike Node, the same after a restart
-	Outcome     State  `json:"outcome,omitempty"`     // while Ending: the final state, unless a later step fails
+	Outcome     State  `json:"outcome,omitempty"`     // the final state, unless a later step fails; while Active: after a shutdown
 	Interrupted bool   `json:"interrupted,omitempty"` // an automatic recording starts again if the meeting continues
 	Unrepaired  bool   `json:"unrepaired,omitempty"`  // reported as failed by a node that could not read the files
 	HasResult   bool   `json:"has_result,omitempty"`  // Files[0] is at Path; all other files are captured ones

@@ -25,6 +25,7 @@ const (
 	CaptionNote NoteKind = "caption" // transcribed speech
 	SpeakerNote NoteKind = "speaker" // a change of the speaker
 	SpanNote    NoteKind = "span"    // a period without a cut; the main file is the sequence of all spans
+	GapNote     NoteKind = "gap"     // missing media; Text is "audio", "video", or empty for all
 	AccountNote NoteKind = "account" // a participant's account, for erasure; List omits it, and no filter matches it
 )
 
@@ -33,7 +34,7 @@ type Note struct {
 	ID          string               `json:"id"`
 	Kind        NoteKind             `json:"kind"`
 	At          time.Time            `json:"at"`
-	Length      time.Duration        `json:"length,omitempty"` // of a caption or a span
+	Length      time.Duration        `json:"length,omitempty"` // of a caption, a span or a gap
 	Participant bridge.ParticipantID `json:"participant,omitzero"`
 	User        bridge.UserID        `json:"-"` // for export and erasure; List omits it
 	Name        string               `json:"name,omitempty"`

@@ -27,6 +27,18 @@ func (db *DB) ExpireChat(ctx context.Context, before time.Time) (total int64, er
 	return total, nil
 }
 
+// meetingChatLife is how long the chat under bridge.MeetingChat outlasts its latest message.
+const meetingChatLife = 24 * time.Hour
+
+// ExpireMeetingChats deletes the chat of meetings that have not continued after a restart.
+func (db *DB) ExpireMeetingChats(ctx context.Context) error {
+	return db.writeTx(ctx, "message", func(ctx context.Context, tx *sql.Tx) error {
+		_, err := tx.ExecContext(ctx, `DELETE FROM chats WHERE room LIKE $1 AND NOT EXISTS (SELECT 1 FROM messages WHERE room = chats.room AND at > $2)`,
+			bridge.MeetingChat+"%", toMicros(time.Now().Add(-meetingChatLife)))
+		return err
+	})
+}
+
 // endedBefore reports whether a meeting was over, and last changed, before a time. A series without a known end is
 // never over. A meeting without a time is over only if it is ad hoc.
 func (b body) endedBefore(t time.Time) bool {

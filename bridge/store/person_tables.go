@@ -41,7 +41,11 @@ func findMessages(ctx context.Context, tx *sql.Tx, p *person) ([]sentMessage, er
 }
 
 func (*DB) exportMessages(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
-	return findMessages(ctx, tx, p)
+	found, err := findMessages(ctx, tx, p)
+	for i, m := range found {
+		found[i].Room = strings.TrimPrefix(m.Room, bridge.MeetingChat)
+	}
+	return found, err
 }
 
 func (*DB) eraseMessages(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {

@@ -211,6 +211,16 @@ func (s recordings) Renew(ctx context.Context, holder string, lease time.Duratio
 	return ids, err
 }
 
+// ClockOffset implements recording.Store.
+func (s recordings) ClockOffset(ctx context.Context) (offset time.Duration, err error) {
+	err = s.readTx(ctx, "recording", func(ctx context.Context, tx *sql.Tx) error {
+		now, err := s.nowMicros(ctx, tx)
+		offset = time.Until(time.UnixMicro(now))
+		return err
+	})
+	return offset, err
+}
+
 // Pending implements recording.Store. Entries without a volume match every volume.
 func (s recordings) Pending(ctx context.Context, volume string) (found []recording.Entry, err error) {
 	err = s.readTx(ctx, "recording", func(ctx context.Context, tx *sql.Tx) (err error) {

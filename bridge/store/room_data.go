@@ -80,7 +80,7 @@ func (db *DB) ListConfiguredNames(ctx context.Context) (names []bridge.RoomID, e
 	err = db.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
 		names, err = collect(ctx, tx, func(r row) (id bridge.RoomID, err error) { return id, r.Scan(&id) },
 			`SELECT room FROM (SELECT room FROM room_definitions UNION SELECT room FROM chats UNION SELECT room FROM peerings) AS used
-			WHERE NOT EXISTS (SELECT 1 FROM rooms WHERE id = used.room) ORDER BY room`)
+			WHERE NOT EXISTS (SELECT 1 FROM rooms WHERE id = used.room) AND room NOT LIKE $1 ORDER BY room`, bridge.MeetingChat+"%")
 		return err
 	})
 	return names, err

@@ -75,6 +75,7 @@ func (r *retention) run(ctx context.Context) {
 	err = errors.Join(
 		r.pruneRooms(ctx),
 		r.s.db.ExpireGrants(ctx),
+		r.s.db.ExpireMeetingChats(ctx),
 		expire(ages.Chat, &r.chat, r.s.db.ExpireChat),
 		expire(ages.Meetings, &r.meetings, r.s.db.ExpireMeetings),
 		expire(ages.Transcripts, &r.transcripts, func(_ context.Context, before time.Time) (int64, error) { return r.s.taps.Expire(before) }),
