@@ -116,10 +116,11 @@ func (o *Outlet) addDemand(d Demand) Demand {
 
 // wantedRID returns the layer to request from the publisher's node.
 func (o *Outlet) wantedRID() string {
-	if s := o.pub.tracks[o.cfg.Track].Source(); o.cfg.Best && s != nil {
+	rid := *o.target.Load()
+	if s := o.pub.tracks[o.cfg.Track].Source(); o.cfg.Best && rid == "" && s != nil {
 		if offered := s.Offered(); len(offered) > 0 {
 			return offered[len(offered)-1].RID
 		}
 	}
-	return o.cfg.RID
+	return rid
 }

@@ -22,7 +22,7 @@ type OutletConfig struct {
 	// Selective passes on a microphone only while it is among the loudest of its room, as for a client. Otherwise the
 	// outlet gets all audio, also from other nodes.
 	Selective bool
-	// Best follows the best simulcast layer that flows, in place of RID.
+	// Best follows the best simulcast layer that flows, in place of RID; see also Outlet.Fit.
 	Best bool
 	// JoinAV1 makes the spatial layers of an AV1 picture one frame, as for a client. Best implies it.
 	JoinAV1 bool
@@ -60,8 +60,9 @@ type Outlet struct {
 	cfg     OutletConfig
 	pub     *publication
 	down    *forward.Down
-	key     atomic.Bool // a key frame is wanted
-	paused  atomic.Bool // set by Pause
+	key     atomic.Bool            // a key frame is wanted
+	paused  atomic.Bool            // set by Pause
+	target  atomic.Pointer[string] // OutletConfig.RID, or the result of Fit
 	end     func()
 	onClose func(*Outlet)
 }
@@ -89,6 +90,7 @@ func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, err
 	}
 	o.down = forward.NewDown(forward.DownConfig{SSRC: rand.Uint32(), Rate: rate, Sound: sound, Exact: !cfg.Best, JoinAV1: cfg.JoinAV1, Writer: w})
 	o.down.SetFormats(codec.DefaultTypes())
+	o.target.Store(&cfg.RID)
 	o.down.SetTarget(cfg.RID, false)
 	o.down.SetSelective(cfg.Selective)
 	o.end = sync.OnceFunc(o.close)
@@ -104,12 +106,26 @@ func (o *Outlet) RequestKeyFrame() { o.key.Store(true) }
 // Pause stops the output, or resumes it at a key frame with contiguous sequence numbers. A paused outlet creates
 // no demand.
 func (o *Outlet) Pause(on bool) {
-	if o.paused.Swap(on) == on {
-		return
+	o.paused.Store(on)
+	o.applyTarget()
+}
+
+// Fit makes an outlet with Best follow the lowest layer that now fills a box without being enlarged. It returns that
+// layer's RID, which is empty for the best one. A width of 0 selects the best.
+func (o *Outlet) Fit(width, height int) (rid string) {
+	if s := o.pub.tracks[o.cfg.Track].Source(); s != nil && width > 0 {
+		rid = s.FindFilling(width, height)
 	}
-	o.down.SetTarget(o.cfg.RID, on)
-	o.pub.tracks[o.cfg.Track].Update(o.engine.now())
-	o.engine.demand.signal()
+	o.target.Store(&rid)
+	o.applyTarget()
+	return rid
+}
+
+func (o *Outlet) applyTarget() {
+	if o.down.SetTarget(*o.target.Load(), o.paused.Load()) {
+		o.pub.tracks[o.cfg.Track].Update(o.engine.now())
+		o.engine.demand.signal()
+	}
 }
 
 // tick sends paced packets and a pending key frame request.

@@ -13,11 +13,12 @@ import (
 
 // item is a note at its position in the main file. Its times are in milliseconds.
 type item struct {
-	Kind recording.NoteKind `json:"kind"`
-	At   int64              `json:"at"`
-	End  int64              `json:"end"`
-	Name string             `json:"name"`
-	Text string             `json:"text,omitempty"`
+	Kind   recording.NoteKind `json:"kind"`
+	At     int64              `json:"at"`
+	End    int64              `json:"end"`
+	Name   string             `json:"name"`
+	Text   string             `json:"text,omitempty"`
+	Length int64              `json:"length,omitempty"` // of a gap, which a cut may hide
 }
 
 // findSpans returns the periods of the main file, of which there is at least one.
@@ -42,8 +43,12 @@ func placeNotes(r recording.Recording, notes []recording.Note) []item {
 	}
 	items := []item{}
 	for _, n := range notes {
-		it := item{n.Kind, position(n.At), position(n.At.Add(n.Length)), n.Name, n.Text}
-		if n.Kind == recording.ChatNote || n.Kind == recording.SpeakerNote || n.Kind == recording.CaptionNote && it.End > it.At {
+		it := item{Kind: n.Kind, At: position(n.At), End: position(n.At.Add(n.Length)), Name: n.Name, Text: n.Text}
+		if n.Kind == recording.GapNote {
+			it.Length = n.Length.Milliseconds()
+		}
+		isMark := n.Kind == recording.ChatNote || n.Kind == recording.SpeakerNote || n.Kind == recording.GapNote
+		if isMark || n.Kind == recording.CaptionNote && it.End > it.At {
 			items = append(items, it)
 		}
 	}

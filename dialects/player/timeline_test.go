@@ -22,6 +22,9 @@ func TestPlaceNotes(t *testing.T) {
 	if got := placeNotes(r, notes); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
+	if got := placeNotes(r, append(notes, note("gap", 11, 19))); got[4] != (item{Kind: "gap", At: 10000, End: 10000, Length: 19000}) {
+		t.Errorf("a gap between two parts: %v", got)
+	}
 	if got := placeNotes(r, notes[3:4]); got[0].At != 20000 {
 		t.Errorf("without spans: %v", got)
 	}
@@ -29,10 +32,10 @@ func TestPlaceNotes(t *testing.T) {
 
 func TestWebVTTKeepsTextAsText(t *testing.T) {
 	got := string(formatWebVTT([]item{
-		{"chat", 0, 0, "Ann", "no caption"},
-		{"caption", 1, 1500, "<v Ben>\n\n", "<b>a</b> &amp;\r\n\r\n00:00.000 --> 00:09.000\x00\u2028b"},
-		{"caption", 3_661_001, 3_662_000, "<v Ben>\n\n", "again"},
-		{"caption", 3_663_000, 3_664_000, "Ann", "\x01"},
+		{"chat", 0, 0, "Ann", "no caption", 0},
+		{"caption", 1, 1500, "<v Ben>\n\n", "<b>a</b> &amp;\r\n\r\n00:00.000 --> 00:09.000\x00\u2028b", 0},
+		{"caption", 3_661_001, 3_662_000, "<v Ben>\n\n", "again", 0},
+		{"caption", 3_663_000, 3_664_000, "Ann", "\x01", 0},
 	}))
 	const want = `WEBVTT
 

@@ -209,6 +209,13 @@ func (s *site) stop() {
 	<-s.exited
 }
 
+// drain stops the node as systemd does.
+func (s *site) drain() {
+	s.t.Helper()
+	must(s.t, s.process.Signal(syscall.SIGTERM))
+	<-s.exited
+}
+
 func (s *site) crash() {
 	if s.process != nil {
 		s.process.Kill()

@@ -16,6 +16,8 @@ import (
 	"dragoman/cmd/serve"
 	"dragoman/config"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
+	"dragoman/e2e/testkit/vacant"
 	"dragoman/media/recorder/capture"
 	"dragoman/media/recorder/capture/capturetest"
 	"dragoman/media/synth"
@@ -24,10 +26,16 @@ import (
 // These variables make TestKill run a node with that data directory and FFmpeg, for its parent process.
 const dataEnv, ffmpegEnv = "RECORDING_TEST_DATA", "RECORDING_TEST_FFMPEG"
 
+// advertiseEnv is the address of a proxy for the ICE-TCP port of that node.
+const advertiseEnv = "RECORDING_TEST_ADVERTISE"
+
 func startNode(tb testing.TB, dir, ffmpeg string) *node.Node {
 	return node.Start(tb, node.Options{Config: func(c *config.Config) {
 		c.DataDir, c.Recorder.Dir, c.Recorder.MinFree = dir, filepath.Join(dir, "recordings"), 0
 		c.Recorder.FFmpeg = ffmpeg
+		if addr := os.Getenv(advertiseEnv); addr != "" {
+			c.Media.Advertise, c.Media.ICELite = []string{addr}, true
+		}
 	}})
 }
 
@@ -66,7 +74,10 @@ func TestKill(t *testing.T) {
 	check(t, process.Process.Kill())
 	_ = process.Wait()
 
-	r, dir := download(t, node.Operator(startNode(t, data, "ffmpeg").Admin()), id)
+	operator := node.Operator(startNode(t, data, "ffmpeg").Admin())
+	_, err := operator.ControlRecording(t.Context(), id, "stop") // it would wait for Ann
+	check(t, err)
+	r, dir := download(t, operator, id)
 	x, err := capture.ReadIndex(dir)
 	check(t, err)
 	result, recorded := filepath.Join(dir, r.Files[0].Name), killed.Sub(x.Start)
@@ -86,4 +97,26 @@ func TestKill(t *testing.T) {
 	if len(flashes) == 0 || time.Duration(frames)*capturetest.VideoInterval < recorded-source.Start-5*time.Second {
 		t.Errorf("%d frames; the last flashes are at %v", frames, flashes)
 	}
+}
+
+func TestUnfinishedRecordingOfPreviousRelease(t *testing.T) {
+	data, web, api, media := t.TempDir(), vacant.Addr(t), vacant.Addr(t), vacant.Addr(t)
+	old := exec.CommandContext(t.Context(), "../../bin/dragoman-4e2bb01", "serve", "--dev", "--http-listen", web, "--admin-listen", api, "--media-udp", media, "--media-tcp", media)
+	old.Env = []string{"DRAGOMAN_DATA_DIR=" + data, "DRAGOMAN_RECORDER_DIR=" + filepath.Join(data, "recordings")}
+	old.Stderr = t.Output()
+	check(t, old.Start())
+	operator := node.Operator("http://" + api)
+	for deadline := time.Now().Add(testkit.Timeout); operator.Do(t.Context(), "GET", "/api/v1/rooms", nil, nil) != nil && time.Now().Before(deadline); {
+		<-time.After(50 * time.Millisecond)
+	}
+	join(t, "ahoy", web, "Ann", synth.Config{Real: newClips(t, "red", 1000)})
+	id := startRecording(t, operator)
+	<-time.After(10 * time.Second)
+	check(t, old.Process.Kill())
+	_ = old.Wait()
+
+	n := startNode(t, data, "ffmpeg")
+	join(t, "ahoy", n.Ports().HTTP, "Ann", synth.Config{Sparse: true}) // that release has not stored the consent, so the recording ends
+	r, dir := download(t, node.Operator(n.Admin()), id)
+	checkSync(t, filepath.Join(dir, r.Files[0].Name), "Ann", 1000, image.Pt(20, 20), 2*time.Second)
 }

@@ -88,11 +88,11 @@ func TestMixedMeeting(t *testing.T) {
 	for _, probe := range []struct {
 		at     time.Duration
 		points []image.Point
-		colors string // sorted; Cem's best layer is blue
+		colors string // sorted; Cem's best layer is blue, and a yellow one fills the tile beside the screen
 	}{
 		{late, []image.Point{{20, 200}, {660, 200}}, "green red"},
 		{shared, []image.Point{{20, 20}, {660, 20}, {340, 380}}, "blue green red"},
-		{end, []image.Point{{20, 100}, {1040, 160}, {1040, 300}, {1040, 445}}, "blue green purple red"},
+		{end, []image.Point{{20, 100}, {1040, 160}, {1040, 300}, {1040, 445}}, "green purple red yellow"},
 	} {
 		if got := colorsBefore(t, file, probe.at, probe.points); got != probe.colors {
 			t.Errorf("before %v: %s, want %s", probe.at, got, probe.colors)
@@ -103,7 +103,7 @@ func TestMixedMeeting(t *testing.T) {
 	}
 	checkSync(t, file, "Ann at the start", 1000, findColor(t, file, late, "red"), late-5*time.Second)
 	checkSync(t, file, "Ben at the start", 2000, findColor(t, file, late, "green"), late-5*time.Second)
-	for i, color := range []string{"red", "green", "blue"} {
+	for i, color := range []string{"red", "green", "yellow"} {
 		checkSync(t, file, color+" at the end", 1000*(i+1), findColor(t, file, end, color), end-5*time.Second)
 	}
 	x, err := capture.ReadIndex(dir)

@@ -1,13 +1,24 @@
 package forward
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
+
+// A report that is later than maxReportDelay was delayed by a stall, and says nothing about the sender's clock. If all
+// reports are late for clockPatience, that clock or the route has changed.
+const (
+	maxReportDelay = int64(250 * time.Millisecond)
+	clockPatience  = int64(30 * time.Second)
+)
 
 // Clock maps the NTP clock of a sender's reports to the local clock. All sources of a connection share one, which
 // keeps audio and video in sync (RFC 3550, 6.4).
 type Clock struct {
-	mu     sync.Mutex
-	known  bool
-	offset int64 // local minus sender time, at the shortest delay seen
+	mu      sync.Mutex
+	known   bool
+	offset  int64 // local minus sender time, at the shortest delay seen
+	updated int64 // when a report last counted
 }
 
 // ntpNanos turns an NTP time stamp into nanoseconds.
@@ -22,11 +33,11 @@ func (c *Clock) observe(ntp uint64, now int64) (sent int64) {
 	sent = ntpNanos(ntp)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch offset := now - sent; {
-	case !c.known || offset < c.offset:
-		c.known, c.offset = true, offset
-	default:
-		c.offset += (offset - c.offset) / 64 // clocks drift apart
+	switch excess := now - sent - c.offset; {
+	case !c.known || excess < 0 || excess > maxReportDelay && now-c.updated > clockPatience:
+		c.known, c.offset, c.updated = true, now-sent, now
+	case excess <= maxReportDelay:
+		c.offset, c.updated = c.offset+excess/64, now // clocks drift apart
 	}
 	return sent
 }

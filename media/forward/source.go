@@ -180,3 +180,18 @@ func (s *Source) begin(l *Layer, now int64) {
 	}
 	s.up.Began(s, l)
 }
+
+// FindFilling returns the RID of the lowest layer that has at least the width or the height, or "".
+func (s *Source) FindFilling(width, height int) string {
+	for _, o := range s.Offered() {
+		if o.Width >= width || o.Height >= height {
+			return o.RID
+		}
+	}
+	for _, l := range s.Layers() {
+		if w, h := l.Size(); w >= width || h >= height {
+			return l.RID
+		}
+	}
+	return ""
+}

@@ -4,7 +4,6 @@ package mix
 
 import (
 	"testing"
-	"time"
 )
 
 // Instrumented code allocates, so this test runs only without the race detector.
@@ -16,7 +15,7 @@ func TestNoAllocations(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	in, p := m.AddInput(), Packet{Payload: make([]byte, 80), Captured: time.Now()}
+	in, p := m.AddInput(), Packet{Payload: make([]byte, 80)}
 	if n := testing.AllocsPerRun(50, func() { in.Write(p) }); n != 0 {
 		t.Errorf("Write allocates %v times", n)
 	}

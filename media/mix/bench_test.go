@@ -36,7 +36,7 @@ func meeting(t testing.TB, cfg Config, participants, listeners int, out Codec) f
 		if err != nil {
 			t.Fatal(err)
 		}
-		l.SetAudible(m.inputs[i], cfg.Delay > 0)
+		l.SetAudible(m.inputs[i], false)
 	}
 	frame := 0
 	next := func() {
@@ -46,7 +46,7 @@ func meeting(t testing.TB, cfg Config, participants, listeners int, out Codec) f
 			in.ring.push(h, p.Payload)
 		}
 		frame++
-		m.mixUntil(time.Duration(frame)*FrameDuration - cfg.Delay)
+		m.mixUntil(time.Duration(frame) * FrameDuration)
 	}
 	for range 100 {
 		next()
@@ -62,7 +62,7 @@ func BenchmarkMix(b *testing.B) {
 		participants, listeners int
 		out                     Codec
 	}{
-		{"recording", Config{Delay: 500 * time.Millisecond}, 10, 1, Opus},
+		{"one listener", Config{}, 10, 1, Opus},
 		{"opus", Config{}, 100, 100, Opus},
 		{"pcma", Config{Rate: 8000}, 100, 100, PCMA},
 	} {

@@ -55,7 +55,7 @@ func TestInvalidPacketsAndFloods(t *testing.T) {
 }
 
 func TestInvalidConfig(t *testing.T) {
-	for _, cfg := range []Config{{Rate: 44100}, {Bitrate: 1}, {Voices: 33}, {Voices: -1}, {Delay: time.Minute}} {
+	for _, cfg := range []Config{{Rate: 44100}, {Bitrate: 1}, {Voices: 33}, {Voices: -1}} {
 		if _, err := New(cfg); err == nil {
 			t.Errorf("%+v was accepted", cfg)
 		}
@@ -70,16 +70,14 @@ func TestInvalidConfig(t *testing.T) {
 }
 
 func TestStall(t *testing.T) {
-	for delay, want := range map[time.Duration]int{0: 1, time.Second: 100} {
-		m, err := newMixer(Config{Delay: delay})
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := listen(t, m, PCM, true)
-		m.mixUntil(2 * time.Second)
-		if n := len(s.frames); n != want || s.frames[n-1].Index != 99 {
-			t.Errorf("delay %v: %d frames after a stall; want %d", delay, n, want)
-		}
+	m, err := newMixer(Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := listen(t, m, PCM, true)
+	m.mixUntil(2 * time.Second)
+	if len(s.frames) != 1 || s.frames[0].Index != 99 {
+		t.Errorf("%d frames after a stall; want the last one", len(s.frames))
 	}
 }
 

@@ -18,10 +18,6 @@ type Packet struct {
 	Payload   []byte
 	Level     uint8 // in -dBov (RFC 6464)
 	HasLevel  bool  // an input without levels is always decoded, to measure its level
-
-	// Captured is the local time that corresponds to Timestamp, according to the sender's reports. Only a mixer with
-	// a Delay uses it. If it is zero, the arrival times of the fastest packets are used instead.
-	Captured time.Time
 }
 
 // Input is one RTP stream into a mixer.
@@ -69,9 +65,6 @@ func (in *Input) Write(p Packet) {
 		arrived: in.mixer.ticksAt(time.Now()), timestamp: p.Timestamp, seq: p.Seq, codec: p.Codec,
 		level: p.Level & silentLevel, hasLevel: p.HasLevel,
 	}
-	if !p.Captured.IsZero() {
-		h.captured, h.hasCaptured = in.mixer.ticksAt(p.Captured), true
-	}
 	if !in.ring.push(h, p.Payload) {
 		in.overflow.Add(1)
 	}
@@ -111,7 +104,7 @@ func (in *Input) queuePacket(h header, payload []byte) bool {
 		in.restart()
 	}
 	in.last, in.lastStart = h, start
-	in.measureTransit(&p)
+	in.transit.observe(p.arrived, p.arrived-p.start)
 	if in.isLate(&p) {
 		if !in.late {
 			in.late, in.lateSince = true, h.arrived
@@ -144,16 +137,4 @@ func (in *Input) restart() {
 	}
 	in.releaseDecoder()
 	in.transit, in.late, in.started, in.played = transitRange{}, false, false, math.MinInt64
-}
-
-func (in *Input) measureTransit(p *packet) {
-	at := p.arrived
-	if delay := in.mixer.cfg.Delay; delay > 0 {
-		at -= p.end - p.start // a packet is sent after its last sample
-		// A capture time in the future, or one that would make the packet late, comes from an invalid report.
-		if age := p.arrived - p.captured; p.hasCaptured && age > -maxBuffer && age < delay.Milliseconds()*millisecond {
-			at = p.captured
-		}
-	}
-	in.transit.observe(p.arrived, at-p.start)
 }

@@ -12,7 +12,7 @@ const (
 
 	// transitWindow is the length of each of the two windows in which transit times are measured.
 	transitWindow = 2000 * millisecond
-	// maxQueued is the capacity of a jitter buffer: MaxDelay and a stall, in packets of 10 ms.
+	// maxQueued is the capacity of a jitter buffer: a stall of 4 s, in packets of 10 ms.
 	maxQueued = 400
 )
 

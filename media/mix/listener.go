@@ -11,7 +11,7 @@ type Frame struct {
 	// Index counts the mixer's frames. It rises by one, silence included, except that a live mixer skips frames after
 	// a stall. An RTP timestamp is Index times 960 for Opus, at any sample rate, and Index times 160 otherwise.
 	Index int64
-	// Time is the mixer's start plus Index times FrameDuration. With a Delay, it is the capture time of the first sample.
+	// Time is the mixer's start plus Index times FrameDuration.
 	Time    time.Time
 	Payload []byte  // in the listener's codec; nil for PCM
 	PCM     []int16 // at the mixer's rate
@@ -51,8 +51,6 @@ func (m *Mixer) AddListener(cfg ListenerConfig) (*Listener, error) {
 		return nil, errors.New("a listener requires a supported codec and a Write function")
 	case cfg.Codec.isWave() && m.cfg.Rate != cfg.Codec.SampleRate():
 		return nil, errors.New("a G.711 listener requires a mixer of 8000 Hz, and a G.722 listener one of 16000 Hz")
-	case cfg.Prompts != nil && m.cfg.Stereo:
-		return nil, errors.New("prompts require a mono mixer")
 	}
 	l := &Listener{mixer: m, cfg: cfg, exceptions: map[*Input]struct{}{}}
 	if cfg.Codec == G722 {

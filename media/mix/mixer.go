@@ -2,7 +2,7 @@
 //
 // A [Mixer] has one goroutine and a 20 ms clock. [Input.Write] only copies a packet, so it can be called from the
 // forwarding loop; the mixer's goroutine reorders, decodes, mixes and encodes. The package does not depend on the
-// engine. Audio is mono, unless Config.Stereo is set.
+// engine. Its audio is mono. [Mixdown] mixes stored tracks instead, in stereo.
 package mix
 
 import (
@@ -18,8 +18,6 @@ const (
 	FrameDuration = 20 * time.Millisecond
 	// PreSkip is the delay of the Opus encoder in samples at 48 kHz, for the header of an Ogg file (RFC 7845, 4.2).
 	PreSkip = 312
-	// MaxDelay is the upper limit of Config.Delay.
-	MaxDelay = 2 * time.Second
 	// MaxVoices is the upper limit of Config.Voices.
 	MaxVoices = 32
 
@@ -28,7 +26,7 @@ const (
 	millisecond = clockRate / 1000
 	frameTicks  = 20 * millisecond
 
-	// maxBacklog is the number of overdue frames that a live mixer still mixes after a stall.
+	// maxBacklog is the number of overdue frames that a mixer still mixes after a stall.
 	maxBacklog = 10
 )
 
@@ -37,14 +35,6 @@ type Config struct {
 	Rate    int // sample rate in Hz: 8000, 16000 or 48000 (default)
 	Bitrate int // of Opus output in bit/s; default 16000 at 8 kHz and otherwise 32000
 	Voices  int // how many of the loudest inputs are mixed; default 4
-
-	// Stereo mixes two channels at 48 kHz, without prompts. Frame.PCM is then interleaved, and Bitrate is per channel.
-	Stereo bool
-
-	// Delay selects how inputs are aligned. Zero is for live listeners: each input has its own jitter buffer of 60 to
-	// 200 ms. A positive value is for recording: audio is mixed this long after its capture, so a frame holds what
-	// all inputs captured at Frame.Time, within 30 ms. An input whose latency exceeds Delay is aligned by arrival.
-	Delay time.Duration
 }
 
 // Stats holds the counters of a mixer.
@@ -52,7 +42,7 @@ type Stats struct {
 	Inputs, Listeners int
 
 	Frames    uint64 // ticks of the 20 ms clock that were mixed
-	Skipped   uint64 // frames that a live mixer left out after a stall
+	Skipped   uint64 // frames that a mixer left out after a stall
 	Decoded   uint64 // packets
 	Encoded   uint64 // Opus frames; listeners with the same mix share one
 	Concealed uint64 // gaps of up to 20 ms that were filled by concealment or FEC
@@ -65,14 +55,13 @@ type Stats struct {
 
 // Mixer mixes inputs for listeners. Its methods are safe for concurrent use.
 type Mixer struct {
-	cfg      Config
-	step     int64 // ticks per sample
-	size     int   // samples per frame, of all channels
-	channels int64
-	start    time.Time
-	stop     chan struct{}
-	done     chan struct{}
-	once     sync.Once
+	cfg   Config
+	step  int64 // ticks per sample
+	size  int   // samples per frame
+	start time.Time
+	stop  chan struct{}
+	done  chan struct{}
+	once  sync.Once
 
 	mu        sync.Mutex // guards the fields below and the state of inputs and listeners; held while mixing
 	next      int64      // index of the next frame
@@ -108,31 +97,23 @@ func newMixer(cfg Config) (*Mixer, error) {
 	switch {
 	case cfg.Rate != narrowRate && cfg.Rate != wideRate && cfg.Rate != clockRate:
 		return nil, fmt.Errorf("invalid sample rate %d; expected 8000, 16000 or 48000", cfg.Rate)
-	case cfg.Stereo && cfg.Rate != clockRate:
-		return nil, fmt.Errorf("invalid sample rate %d for stereo; expected 48000", cfg.Rate)
 	case cfg.Bitrate < 6000 || cfg.Bitrate > 256000:
 		return nil, fmt.Errorf("invalid bitrate %d; expected 6000 to 256000", cfg.Bitrate)
 	case cfg.Voices < 1 || cfg.Voices > MaxVoices:
 		return nil, fmt.Errorf("invalid number of voices %d; expected 1 to %d", cfg.Voices, MaxVoices)
-	case cfg.Delay < 0 || cfg.Delay > MaxDelay:
-		return nil, fmt.Errorf("invalid delay %v; expected at most %v", cfg.Delay, MaxDelay)
 	}
 	step := clockRate / cfg.Rate
 	m := &Mixer{
-		cfg: cfg, step: int64(step), size: frameTicks / step, channels: 1, start: time.Now(),
+		cfg: cfg, step: int64(step), size: frameTicks / step, start: time.Now(),
 		stop: make(chan struct{}), done: make(chan struct{}), scratch: make([]float32, maxPacketTicks/step),
 	}
 	m.out = newOutput(m.size)
 	m.decoders.create = func() (decoder, error) { return newOpusDecoder(cfg.Rate) }
 	m.encoders.create = func() (encoder, error) { return newOpusEncoder(cfg.Rate, cfg.Bitrate, mixComplexity) }
-	if cfg.Stereo {
-		m.enableStereo()
-	}
 	return m, nil
 }
 
-// Close stops the mixer. A mixer with a Delay first delivers the audio captured until now. No listener is called
-// after Close returns. It is idempotent.
+// Close stops the mixer. No listener is called after Close returns. It is idempotent.
 func (m *Mixer) Close() {
 	m.once.Do(func() { close(m.stop) })
 	<-m.done
@@ -154,11 +135,8 @@ func (m *Mixer) run() {
 	for {
 		select {
 		case <-ticker.C:
-			m.mixUntil(time.Since(m.start) - m.cfg.Delay)
+			m.mixUntil(time.Since(m.start))
 		case <-m.stop:
-			if m.cfg.Delay > 0 {
-				m.mixUntil(time.Since(m.start))
-			}
 			return
 		}
 	}
@@ -172,7 +150,7 @@ func (m *Mixer) mixUntil(end time.Duration) {
 		in.drainRing()
 	}
 	due := int64(end / FrameDuration)
-	if behind := due - m.next; m.cfg.Delay == 0 && behind > maxBacklog {
+	if behind := due - m.next; behind > maxBacklog {
 		m.stats.Skipped += uint64(behind - 1)
 		m.next = due - 1
 	}
@@ -216,3 +194,9 @@ func (m *Mixer) removeIfFinished(in *Input) bool {
 func (m *Mixer) ticksAt(t time.Time) int64 {
 	return t.Sub(m.start).Microseconds() * millisecond / 1000
 }
+
+// samples converts ticks to a number of samples.
+func (m *Mixer) samples(ticks int64) int64 { return ticks / m.step }
+
+// ticks is the inverse of samples.
+func (m *Mixer) ticks(samples int64) int64 { return samples * m.step }

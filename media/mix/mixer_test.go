@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"testing"
-	"time"
 )
 
 func TestCodecsAndRates(t *testing.T) {
@@ -59,44 +58,4 @@ func TestListenersHearOnlyTheirInputs(t *testing.T) {
 			t.Errorf("a listener that was closed after 25 frames got %d", len(all.frames))
 		}
 	})
-}
-
-// A beep must keep its capture time for ten minutes, although the sender's clock drifts by 300 ms.
-func TestCaptureTimeWithDrift(t *testing.T) {
-	for _, c := range []struct {
-		drift, floor float64
-		reports      bool
-	}{{500e-6, 0, true}, {-500e-6, 0.02, true}, {500e-6, 0.02, false}} {
-		withMixer(t, Config{Rate: 8000, Delay: 500 * time.Millisecond}, func(t *testing.T, m *Mixer) {
-			s, in, start := listen(t, m, PCM, true), m.AddInput(), time.Now()
-			local := func(at float64) time.Time { return start.Add(time.Duration(at * (1 + c.drift) * 1e9)) }
-			src := newSender(t, PCMU, func(at float64) float64 {
-				if s := int(at * 5); s%50 == 5 {
-					return 0.5
-				}
-				return c.floor // never quiet, if it is set
-			})
-			for i := range 30000 {
-				p, captured := src.next(), local(float64(i)/50)
-				latency := time.Duration(20+i*7%15) * time.Millisecond
-				if c.reports {
-					p.Captured, latency = captured, latency+200*time.Millisecond
-				}
-				time.Sleep(time.Until(captured.Add(latency))) // virtual time
-				if i%20 != 13 {
-					in.Write(p)
-				}
-			}
-			m.Close()
-			onsets := s.onsets()
-			if len(onsets) != 60 {
-				t.Fatalf("%+v: %d beeps; want 60", c, len(onsets))
-			}
-			for i, at := range onsets {
-				if off := at.Sub(local(float64(i*10 + 1))); off.Abs() > 35*time.Millisecond {
-					t.Errorf("%+v: beep %d is off by %v", c, i, off)
-				}
-			}
-		})
-	}
 }

@@ -70,18 +70,13 @@ func (in *Input) finishFrame() {
 // moving it back opens a gap before the next packet.
 func (in *Input) adjustCursor(now int64) {
 	m := in.mixer
-	target := now - in.transit.minimum() + m.ticks(int64(len(in.pcm)))
-	behindLimit := int64(tolerance)
-	if m.cfg.Delay == 0 {
-		target -= in.transit.buffer()
-		behindLimit = liveTolerance
-	}
+	target := now - in.transit.minimum() - in.transit.buffer() + m.ticks(int64(len(in.pcm)))
 	target -= target % m.step
 	behind := target - in.cursor
 	switch {
 	case !in.started:
 		in.started, in.cursor = true, target
-	case behind > behindLimit, -behind > tolerance, in.level >= quietLevel && max(behind, -behind) > quietTolerance:
+	case behind > liveTolerance, -behind > tolerance, in.level >= quietLevel && max(behind, -behind) > quietTolerance:
 		in.cursor = target
 		m.stats.Adjusted++
 	}
@@ -172,9 +167,6 @@ func (in *Input) acquireDecoder(c Codec) bool {
 	}
 	if in.pooled = c == Opus; !in.pooled {
 		in.decoder = newWaveDecoder(c, in.mixer.cfg.Rate)
-		if in.mixer.cfg.Stereo {
-			in.decoder = upmixer{in.decoder}
-		}
 		return true
 	}
 	d, err := in.mixer.decoders.get()

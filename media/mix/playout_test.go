@@ -91,7 +91,7 @@ func TestLossIsRepairedByFEC(t *testing.T) {
 }
 
 func TestDTXIsSilentAndKeepsTime(t *testing.T) {
-	withMixer(t, Config{Delay: 600 * time.Millisecond}, func(t *testing.T, m *Mixer) {
+	withMixer(t, Config{}, func(t *testing.T, m *Mixer) {
 		s, in, src := listen(t, m, PCM, true), m.AddInput(), newSender(t, Opus, tone(440, 0.3))
 		play(m, 50, func(i int) {
 			if p := src.next(); i < 10 || i >= 30 {
@@ -100,17 +100,13 @@ func TestDTXIsSilentAndKeepsTime(t *testing.T) {
 				src.seq--
 			}
 		})
-		concealed := m.Stats().Concealed
 		m.Close()
 		onsets := s.onsets()
-		if len(onsets) != 2 || concealed != 0 {
+		if len(onsets) != 2 {
 			t.Fatalf("onsets %v, %+v", onsets, m.Stats())
 		}
-		if len(s.frames) != 50 {
-			t.Errorf("Close delivered up to frame %d; want 50", len(s.frames))
-		}
-		if end := s.frames[0].Time.Add(600 * time.Millisecond); onsets[1].Sub(end).Abs() > 25*time.Millisecond {
-			t.Errorf("audio resumes %v after its capture", onsets[1].Sub(end))
+		if d := onsets[1].Sub(onsets[0]); (d - 600*time.Millisecond).Abs() > 25*time.Millisecond {
+			t.Errorf("audio resumes after %v", d)
 		}
 	})
 }
@@ -187,35 +183,32 @@ func TestTimelineChanges(t *testing.T) {
 				p.Timestamp += 1 << 20
 			}
 		},
-		"invalid capture time": func(_ int, p *Packet) { p.Captured = time.Now().Add(-time.Hour) },
-		"codec":                func(_ int, p *Packet) { p.Codec, p.Timestamp = PCMA, p.Timestamp+12345 },
+		"codec": func(_ int, p *Packet) { p.Codec, p.Timestamp = PCMA, p.Timestamp+12345 },
 	} {
-		for _, delay := range []time.Duration{0, 300 * time.Millisecond} {
-			withMixer(t, Config{Rate: 8000, Delay: delay}, func(t *testing.T, m *Mixer) {
-				s, in, src := listen(t, m, PCM, true), m.AddInput(), newSender(t, PCMU, tone(440, 0.2))
-				play(m, 75, func(i int) {
-					p := src.next()
-					if i >= 20 {
-						change(i, &p)
-					}
-					in.Write(p)
-				})
-				if level := quietest(s, len(s.frames)-10); level > 30 {
-					t.Errorf("%s, delay %v: the input stays at -%d dBov; %+v", name, delay, level, m.Stats())
+		withMixer(t, Config{Rate: 8000}, func(t *testing.T, m *Mixer) {
+			s, in, src := listen(t, m, PCM, true), m.AddInput(), newSender(t, PCMU, tone(440, 0.2))
+			play(m, 75, func(i int) {
+				p := src.next()
+				if i >= 20 {
+					change(i, &p)
 				}
+				in.Write(p)
 			})
-		}
+			if level := quietest(s, len(s.frames)-10); level > 30 {
+				t.Errorf("%s: the input stays at -%d dBov; %+v", name, level, m.Stats())
+			}
+		})
 	}
 }
 
 func TestClosedInputPlaysOut(t *testing.T) {
-	withMixer(t, Config{Rate: 8000, Delay: time.Second}, func(t *testing.T, m *Mixer) {
+	withMixer(t, Config{Rate: 8000}, func(t *testing.T, m *Mixer) {
 		s := listen(t, m, PCM, false)
 		in, write := addTone(t, m, PCMU, 440, 0.2)
 		s.SetAudible(in, true)
 		play(m, 20, func(int) { write() })
 		in.Close()
-		play(m, 47, func(int) {})
+		play(m, 2, func(int) {})
 		s.expect(t, []float64{440}, 440)
 		play(m, 5, func(int) {})
 		s.SetAudible(in, true)

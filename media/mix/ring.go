@@ -11,13 +11,12 @@ const (
 
 // header is the part of a packet that is not its payload.
 type header struct {
-	arrived, captured int64
-	timestamp         uint32
-	seq, size         uint16
-	codec             Codec
-	level             uint8
-	hasLevel          bool
-	hasCaptured       bool
+	arrived   int64
+	timestamp uint32
+	seq, size uint16
+	codec     Codec
+	level     uint8
+	hasLevel  bool
 }
 
 // ring is a lock-free packet queue with one writer and one reader.

@@ -17,12 +17,14 @@ const (
 	gateLevel = 60
 	gateDelay = 500 * millisecond
 
-	// A sender has restarted if its timestamps differ from the arrival times by maxSkew, or its sequence numbers jump
-	// by maxSeqJump.
+	// A sender has restarted if its timestamps are ahead of the arrival times by maxSkew or behind them by maxStall, or
+	// if its sequence numbers jump by maxSeqJump without its timestamps.
 	maxSkew    = 1000 * millisecond
+	maxStall   = 15000 * millisecond
 	maxSeqJump = 100
 
-	// maxCredit is how much audio a sender may deliver at once. In the long run it may exceed real time by a quarter.
+	// maxCredit is how much audio a sender may deliver at once, except after a stall. In the long run it may
+	// exceed real time by a quarter.
 	maxCredit     = 2000 * millisecond
 	minPacketCost = 5 * millisecond
 )
@@ -96,7 +98,7 @@ func (t *Transcoder) transcode(p Packet, ssrc uint32, now time.Time) bool {
 	case steps <= 0 || start < t.end:
 		return false
 	default:
-		t.encodeWave(p, steps > 1, start)
+		t.encodeWave(p, steps-1, start)
 	}
 	if steps > 0 {
 		p.Payload = nil
@@ -107,7 +109,11 @@ func (t *Transcoder) transcode(p Packet, ssrc uint32, now time.Time) bool {
 
 func (t *Transcoder) spendCredit(cost int64, now time.Time) bool {
 	earned := min(now.Sub(t.creditAt), time.Minute).Microseconds() * millisecond / 1000 * 5 / 4
-	t.credit, t.creditAt = min(t.credit+earned, maxCredit), now
+	most := int64(maxCredit)
+	if t.started && (earned > maxSkew || t.credit > maxCredit) {
+		most += maxStall
+	}
+	t.credit, t.creditAt = min(t.credit+earned, most), now
 	if t.credit < cost {
 		return false
 	}
@@ -118,12 +124,14 @@ func (t *Transcoder) spendCredit(cost int64, now time.Time) bool {
 // isRestart reports whether a packet starts a new timeline. steps and advance are its distance from the newest packet.
 func (t *Transcoder) isRestart(p Packet, ssrc uint32, steps int16, advance, elapsed int64) bool {
 	switch {
-	case !t.started || ssrc != t.ssrc || p.Codec != t.last.Codec || steps > maxSeqJump || steps < -maxSeqJump:
+	case !t.started || ssrc != t.ssrc || p.Codec != t.last.Codec || steps < -maxSeqJump:
+		return true
+	case steps > maxSeqJump && advance < int64(steps)*minPacketCost:
 		return true
 	case steps <= 0:
 		return elapsed > maxSkew
 	}
-	return advance < t.end-t.start || advance > elapsed+maxSkew || advance < elapsed-maxSkew
+	return advance < t.end-t.start || advance > elapsed+maxSkew || advance < elapsed-maxStall
 }
 
 // forwardOpus keeps gaps and the order of packets, since the receivers have jitter buffers.
@@ -141,7 +149,7 @@ func (t *Transcoder) forwardOpus(p Packet, steps int16, start, duration int64) {
 }
 
 // encodeWave appends a packet to the pending samples, and writes all complete frames.
-func (t *Transcoder) encodeWave(p Packet, afterLoss bool, start int64) {
+func (t *Transcoder) encodeWave(p Packet, lost int16, start int64) {
 	if t.decoder == nil {
 		t.decoder = newWaveDecoder(p.Codec, p.Codec.SampleRate())
 	}
@@ -150,10 +158,11 @@ func (t *Transcoder) encodeWave(p Packet, afterLoss bool, start int64) {
 	}
 	switch gap := start - t.end; {
 	case gap == 0:
-	case afterLoss && gap <= maxConcealment:
+	case lost > 0 && gap <= maxConcealment:
 		t.credit -= gap
 		_ = t.decoder.conceal(nil, t.extend(int(gap/narrowStep)*t.scale)) // a waveDecoder cannot fail
 	default: // silence suppression, or a long outage
+		t.seq += uint16(lost)
 		t.pcm = t.pcm[:0]
 	}
 	decoded, size := t.extend(len(p.Payload)*t.scale), narrowFrame*t.scale

@@ -133,6 +133,28 @@ func TestTranscoderKeepsOpusOrderAndPauses(t *testing.T) {
 	}
 }
 
+func TestTranscoderKeepsTimestampsAfterStall(t *testing.T) {
+	c, src := newCall(), newSender(t, PCMU, tone(440, 0.2))
+	c.Muted = true
+	c.push(src.next(), 1)
+	c.now = c.now.Add(10 * time.Second)
+	for range 500 {
+		c.Push(src.next(), 1, c.now)
+	}
+	c.expectContinuous(t, 501)
+
+	for range 150 { // lost
+		src.next()
+	}
+	c.now = c.now.Add(3 * time.Second)
+	for range 10 {
+		c.push(src.next(), 1)
+	}
+	if p, q := c.packets[500], c.packets[501]; q.Seq-p.Seq != 151 || q.Timestamp-p.Timestamp != 151*frameTicks {
+		t.Errorf("after an outage: %+v, then %+v", p, q)
+	}
+}
+
 func TestTranscoderSavesWork(t *testing.T) {
 	amplitude := 0.0005
 	c, src := newCall(), newSender(t, PCMU, func(at float64) float64 { return tone(440, amplitude)(at) })

@@ -29,7 +29,7 @@ type finisher struct {
 	*job
 	was        recording.Entry // before the attempt
 	e          recording.Entry // the final entry
-	parts      []string        // see partDirectories
+	parts      []string        // see listParts
 	result     string          // the file, among the captured ones, that belongs at Path; empty: none
 	uncomposed bool            // there is no FFmpeg
 	uploaded   *meter
@@ -44,6 +44,14 @@ func (j *job) attempt(last bool) *finisher {
 	f := &finisher{job: j, was: j.current(), step: "collecting"}
 	f.err = f.collect(last)
 	f.resetEntry()
+	f.parts = j.service.dir.listParts(j.id)
+	if !f.intact {
+		f.repair()
+	}
+	if f.err == nil && f.e.Format != recording.Native {
+		f.setProgress(func() recording.Progress { return recording.Progress{Step: recording.Composing} })
+		f.step, f.err = "composing", capture.Mix(j.ctx, f.parts...)
+	}
 	if err := f.listFiles(); err != nil {
 		f.step, f.err = "reading", rootCause(err)
 	}
@@ -114,8 +122,7 @@ func (f *finisher) addReason(reason string) { f.e.Reason = joinReasons(f.e.Reaso
 
 // repair completes files that were not closed. If it fails, they are still offered for download.
 func (f *finisher) repair() {
-	files, _ := f.service.dir.listCaptured(capturePath(f.id, ""), "") // listFiles reports the error
-	for _, dir := range f.partDirectories(files) {
+	for _, dir := range f.parts {
 		if _, err := capture.Repair(dir); err != nil {
 			f.service.log.Warn("repairing a recording failed", "recording", f.id, "err", err)
 		}
@@ -124,14 +131,11 @@ func (f *finisher) repair() {
 
 // listFiles sets Files to the captured files, the most useful one first, or to none if they have no media.
 func (f *finisher) listFiles() error {
-	if !f.intact {
-		f.repair()
-	}
 	files, err := f.service.dir.listCaptured(capturePath(f.id, ""), "")
 	if f.e.Files = nil; err != nil || !slices.ContainsFunc(files, isSource) {
 		return err
 	}
-	f.e.Files, f.parts = files, f.partDirectories(files)
+	f.e.Files = files
 	if timeline, err := capture.ReadTimeline(f.parts...); err == nil {
 		f.e.Duration = timeline.Duration()
 	}

@@ -53,15 +53,17 @@ type follower struct {
 	suspensions int
 	suspendedAt time.Time
 
-	room     bridge.Info
-	names    map[bridge.ParticipantID]string
-	people   attendance
-	empty    *time.Timer
-	pubs     map[bridge.PublicationID]bridge.Publication // those in the capture
-	wanted   map[bridge.PublicationID]string             // the layers that were requested from the room
-	isPaused bool
-	hadTrack bool
-	failure  error
+	room      bridge.Info
+	names     map[bridge.ParticipantID]string
+	people    attendance
+	empty     *time.Timer
+	pubs      map[bridge.PublicationID]bridge.Publication // those in the capture
+	wanted    map[bridge.PublicationID]string             // the layers that were requested from the room
+	speakers  []bridge.ParticipantID                      // the latest ones, newest first
+	fitsTiles bool                                        // see needsOnlyTiles
+	isPaused  bool
+	hadTrack  bool
+	failure   error
 }
 
 // follow captures until the recording ends, and returns the reason.
@@ -73,6 +75,10 @@ func follow(j *job, session *bridge.Session, e recording.Entry) ending {
 		pubs: map[bridge.PublicationID]bridge.Publication{}, wanted: map[bridge.PublicationID]string{},
 	}
 	defer f.empty.Stop()
+	if !f.room.Resumes.IsZero() {
+		f.empty.Reset(restartWait)
+	}
+	f.fitsTiles = j.service.needsOnlyTiles(e.Request)
 	f.notes = j.service.cfg.Timelines.Follow(e, session.At)
 	defer f.notes.Close()
 	for _, p := range session.At.Participants {
@@ -235,6 +241,7 @@ func (f *follower) apply(event bridge.Event) {
 	case bridge.Talking:
 		if e.On && !f.isPaused && f.capture != nil {
 			f.capture.SetSpeaker(e.ID)
+			f.noteSpeaker(e.ID)
 		}
 	}
 }
@@ -304,26 +311,5 @@ func (f *follower) setPublication(pub bridge.Publication) {
 func (f *follower) removePublication(id bridge.PublicationID) {
 	if delete(f.pubs, id); f.capture != nil {
 		f.capture.Remove(id)
-	}
-}
-
-// requestLayers subscribes to the highest layer of each video, so that publishers with dynacast send it. A failed
-// command only lowers the quality, and is repeated after the next event.
-func (f *follower) requestLayers() {
-	ctx, cancel := context.WithTimeout(f.ctx, roomTimeout)
-	defer cancel()
-	for id := range f.wanted {
-		if _, ok := f.pubs[id]; !ok && f.session.Do(ctx, bridge.Unsubscribe{ID: id}) == nil {
-			delete(f.wanted, id)
-		}
-	}
-	for id, pub := range f.pubs {
-		layer := ""
-		if len(pub.Layers) > 0 && f.trackState(pub, bridge.Video) != bridge.Absent {
-			layer = pub.Layers[len(pub.Layers)-1].RID
-		}
-		if old, ok := f.wanted[id]; (!ok || old != layer) && f.session.Do(ctx, bridge.Want{ID: id, Layer: layer}) == nil {
-			f.wanted[id] = layer
-		}
 	}
 }

@@ -109,12 +109,12 @@ func (j *job) replaceHolder(ctx context.Context, seen recording.Entry) (*bridge.
 	if err != nil {
 		return nil, err
 	}
-	if room := session.At.Room; !room.Recording || !room.KnowsConsent || !isSameRoom(room, seen.RoomCreated) {
+	if room := session.At.Room; !room.Recording || !room.KnowsConsent || !isSameRoom(room, seen.RoomCreated) && !s.isRestartedRoom(ctx, seen) {
 		leave(ctx, session)
 		return nil, errEnded
 	}
 	// The entry comes first: a node that loses the race for it would stop the room's recording when it leaves.
-	if err = j.takeEntry(ctx, seen); err == nil {
+	if err = j.takeEntry(ctx, seen, session.At.Room.Created); err == nil {
 		err = j.joinRecorders(session)
 	}
 	if err != nil {
@@ -144,7 +144,7 @@ func (j *job) joinRecorders(session *bridge.Session) error {
 	}
 }
 
-func (j *job) takeEntry(ctx context.Context, seen recording.Entry) (err error) {
+func (j *job) takeEntry(ctx context.Context, seen recording.Entry, roomCreated time.Time) (err error) {
 	s := j.service
 	s.discarding.Lock()
 	defer s.discarding.Unlock()
@@ -154,6 +154,7 @@ func (j *job) takeEntry(ctx context.Context, seen recording.Entry) (err error) {
 		if e.Epoch != seen.Epoch || !e.State.Running() || e.Holder != s.holder && e.Lease > seen.Lease {
 			return errLost
 		}
+		e.RoomCreated, e.Outcome = roomCreated, ""
 		e.Remnants = withoutVolume(withRemnant(e.Remnants, recording.Remnant{Volume: e.Volume}), s.dir.volume)
 		e.Holder, e.Lease, e.Volume, e.Node, e.NodeName, e.Epoch = s.holder, lease, s.dir.volume, s.cfg.Node, s.cfg.NodeName, j.epoch
 		return nil

@@ -42,8 +42,9 @@ type job struct {
 	suspended    atomic.Bool // the capture waits for disk space
 	unsaved      atomic.Bool // the last save has failed
 	progress     atomic.Pointer[func() recording.Progress]
-	intact       bool   // the captured files need no repair
-	releaseFiles func() // set by claimFiles
+	intact       bool           // the captured files need no repair
+	clockOffset  *time.Duration // see capture.Config
+	releaseFiles func()         // set by claimFiles
 
 	mu       sync.Mutex // held while the entry is stored
 	entry    recording.Entry
@@ -97,7 +98,7 @@ func (j *job) run(session *bridge.Session) {
 		return
 	}
 	defer j.releaseFiles()
-	if !j.isLost() {
+	if !j.isLost() && !j.current().State.Running() {
 		j.finish()
 	}
 }
@@ -165,7 +166,7 @@ func (j *job) control(ctx context.Context, a recording.Action) (r recording.Reco
 	case a == recording.Stop:
 		r, err = j.stopCapture(ctx)
 	default:
-		err = bridge.Errorf(bridge.BadRequest, "the action must be pause, resume, stop or retry")
+		err = errUnknownAction
 	}
 	if j.isLost() && j.current().State.Running() {
 		return recording.Recording{}, errMoved
@@ -188,6 +189,8 @@ func (j *job) stopCapture(ctx context.Context) (recording.Recording, error) {
 
 var errMoved = bridge.Errorf(bridge.Unavailable, "the recording is moving to another node: try again in a moment")
 
+var errUnknownAction = bridge.Errorf(bridge.BadRequest, "the action must be pause, resume, stop or retry")
+
 var errTimeout = bridge.Errorf(bridge.Unavailable, "the recording has not responded in time")
 
 func (j *job) setPaused(ctx context.Context, on bool) (recording.Recording, error) {
@@ -209,12 +212,19 @@ func (j *job) capture(session *bridge.Session) {
 	if j.current().State == recording.Starting {
 		_ = j.save(func(e *recording.Entry) { e.State, e.Started = recording.Active, time.Now().UTC() })
 	}
+	if offset, err := j.service.cfg.Store.ClockOffset(j.ctx); err == nil {
+		j.clockOffset = &offset
+	}
 	started := j.current()
 	defer j.assistCapture()()
 	why := follow(j, session, started)
 	close(j.closed)
-	leave(j.ctx, session)
-	_ = j.save(func(e *recording.Entry) { endCapture(e, why) })
+	if why == shutDown && !j.isLost() && j.service.outlastsRestart(started) { // leaving would end the consent
+		_ = j.save(func(e *recording.Entry) { e.Outcome = recording.Complete })
+	} else {
+		leave(j.ctx, session)
+		_ = j.save(func(e *recording.Entry) { endCapture(e, why) })
+	}
 	j.last = j.current().Recording
 	close(j.ended)
 }

@@ -72,11 +72,12 @@ func (d *directory) listCaptured(dir, prefix string) (files []recording.File, er
 	return files, err
 }
 
-// partDirectories returns the absolute paths of the parts that have an index among files.
-func (j *job) partDirectories(files []recording.File) (dirs []string) {
+// listParts returns the absolute paths of a recording's parts that have an index.
+func (d *directory) listParts(id bridge.UUID) (dirs []string) {
+	files, _ := d.listCaptured(capturePath(id, ""), "") // the callers list the files afterwards, and report the error
 	for _, file := range files {
 		if part, _ := splitName(file.Name); isIndex(file) {
-			dirs = append(dirs, j.service.dir.absolute(capturePath(j.id, part)))
+			dirs = append(dirs, d.absolute(capturePath(id, part)))
 		}
 	}
 	slices.Sort(dirs)
@@ -112,7 +113,7 @@ func (j *job) copyRemnant(ctx context.Context, volume string) error {
 	}
 	var files []recording.File
 	for _, node := range nodes { // each confirms that it has stopped writing
-		list, err := s.cfg.Cluster.Request(ctx, node, nodeRequest{ID: j.id, Op: opList, Volume: volume, Epoch: j.epoch}.encode())
+		list, err := s.cfg.Cluster.Request(ctx, node, nodeRequest{ID: j.id, Op: opList, Volume: volume, Epoch: j.epoch, Mixes: true}.encode())
 		if err != nil || json.Unmarshal(list, &files) != nil {
 			return errPartMissing
 		}
@@ -199,11 +200,25 @@ func (s *Service) serveList(r nodeRequest) ([]byte, error) {
 		}
 		return nil, errInUse
 	}
+	if !r.Mixes {
+		if err := s.mixForOlderNode(r.ID); err != nil {
+			return nil, err
+		}
+	}
 	files, err := s.dir.listCaptured(capturePath(r.ID, ""), "")
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(files)
+}
+
+// mixForOlderNode mixes a recording's local parts. It continues after the request's timeout, because that node retries.
+func (s *Service) mixForOlderNode(id bridge.UUID) error {
+	if !s.mixing.TryLock() {
+		return errInUse
+	}
+	defer s.mixing.Unlock()
+	return capture.Mix(s.ctx, s.dir.listParts(id)...)
 }
 
 // serveDiscard serves opDiscard. The store decides, because the request may be outdated.

@@ -38,6 +38,7 @@ type nodeRequest struct {
 	Offset int64            `json:"offset,omitempty"`
 	Op     string           `json:"op,omitempty"`
 	Epoch  int              `json:"epoch,omitempty"`
+	Mixes  bool             `json:"mixes,omitempty"` // the sender can mix a part; older versions cannot
 }
 
 func (r nodeRequest) encode() []byte {
@@ -100,6 +101,9 @@ func (s *Service) controlLocal(ctx context.Context, id bridge.UUID, a recording.
 }
 
 func (s *Service) controlHolder(ctx context.Context, e recording.Entry, a recording.Action) (r recording.Recording, err error) {
+	if s.awaitsRoom(e) && s.findJob(e.ID) == nil {
+		return s.controlWaiting(ctx, e, a)
+	}
 	if s.cfg.Cluster == nil || e.NodeName == s.cfg.NodeName {
 		return s.controlLocal(ctx, e.ID, a)
 	}

@@ -70,7 +70,11 @@ type Service struct {
 	bucket *bucket // nil without recorder.s3
 	queue  queue
 
-	quickRetries int // tests lower it
+	opened time.Time
+
+	// Tests lower these.
+	quickRetries int
+	restartWait  time.Duration
 
 	ctx    context.Context // ends the captures and the slow work
 	cancel context.CancelFunc
@@ -84,6 +88,7 @@ type Service struct {
 	notices map[roomNotice]time.Time // when they were sent
 
 	discarding  sync.Mutex // orders the deletion of a remnant and the return of its recording to this node
+	mixing      sync.Mutex // held by mixForOlderNode
 	uncollected sync.Map   // the keys are the ids of the recordings that were handed over to another volume
 
 	diskFull, diskRecovered atomic.Bool // see watchDisk
@@ -97,6 +102,7 @@ var _ recording.Service = (*Service)(nil)
 // New opens the directory. The caller must call Close.
 func New(cfg Config) (*Service, error) {
 	s := &Service{cfg: cfg, log: cfg.Log, holder: rand.Text(), quickRetries: quickRetries, jobs: map[bridge.UUID]*job{}, notices: map[roomNotice]time.Time{}}
+	s.opened, s.restartWait = time.Now(), restartWait
 	var err error
 	if cfg.S3.Bucket != "" {
 		if s.bucket, err = newBucket(cfg.S3, cfg.S3Prefix); err != nil {
@@ -122,7 +128,7 @@ func (s *Service) Run() {
 // closeTimeout is how long Close waits for the store.
 const closeTimeout = 4 * time.Second
 
-// Close stops the captures and closes their files. The next process composes and uploads them.
+// Close stops the captures and closes their files. The next process continues or finishes them.
 func (s *Service) Close() error {
 	s.mu.Lock()
 	s.cancel()

@@ -255,7 +255,7 @@ func TestNextStartFinishesAfterShutdown(t *testing.T) {
 
 func TestRecordingOfDeadNode(t *testing.T) {
 	w := newWorld(t, bridge.Settings{})
-	id, sameDir := w.interrupt(func(e *recording.Entry) { e.State, e.Lease = recording.Active, 0 })
+	id, sameDir := w.interrupt(func(e *recording.Entry) { e.State, e.Outcome, e.Lease = recording.Active, "", 0 })
 	clear(w.reported)
 	other := &sweeper{Service: w.node("b")}
 	other.sweep()

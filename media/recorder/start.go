@@ -177,6 +177,9 @@ func (j *job) announce(ctx context.Context, target *recording.S3) (*bridge.Sessi
 		return nil, err
 	}
 	if err = errOldOwner; session.At.Room.KnowsConsent {
+		err = j.resetStaleConsent(ctx, session)
+	}
+	if err == nil {
 		err = session.Do(ctx, bridge.Record{On: true})
 	}
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"dragoman/bridge/recording"
 	"dragoman/media/recorder/capture"
 )
 
@@ -50,7 +49,7 @@ func (f *follower) openPart() (err error) {
 	}
 	f.capture, err = capture.Start(capture.Config{
 		Dir: f.service.dir.absolute(capturePath(f.id, part)), Media: f.service.cfg.Media, Room: f.req.Room,
-		NoMix: f.req.VideoOnly || f.req.Format == recording.Native,
+		ClockOffset: f.clockOffset,
 	})
 	if err == nil {
 		f.captureDone = f.capture.Done()

@@ -60,16 +60,18 @@ func (s *sweeper) run() {
 	}
 }
 
-// watchNodes calls rescue after the reachable nodes have changed. It is not part of the sweep, which can wait for S3.
+// watchNodes calls rescue after a start, and after the reachable nodes have changed. It is not part of the sweep, which
+// can wait for S3.
 func (s *Service) watchNodes() {
 	var nodes []bridge.NodeID
 	var changedAt time.Time
-	for s.cfg.Cluster != nil && sleep(s.ctx, rescueInterval) {
+	isNew := func() bool { return time.Since(s.opened) < s.restartWait }
+	for (s.cfg.Cluster != nil || isNew()) && sleep(s.ctx, rescueInterval) {
 		if now := slices.Sorted(slices.Values(s.otherNodes())); !slices.Equal(now, nodes) {
 			nodes, changedAt = now, time.Now()
 			s.nodesChanged.Store(true)
 		}
-		if time.Since(changedAt) < lease {
+		if time.Since(changedAt) < lease || isNew() {
 			s.rescue()
 		}
 	}
@@ -173,17 +175,23 @@ func (s *Service) removeFiles(ctx context.Context, e recording.Entry) error {
 	return nil
 }
 
-// takeOver continues or finishes the recording of a dead process. If it can do neither, it reports the failure.
+// takeOver continues or finishes the recording of a dead process.
 func (s *Service) takeOver(seen recording.Entry) {
-	if s.keepCapturing(seen) {
-		return
+	if !s.keepCapturing(seen) {
+		_, _ = s.finishOrphan(seen) // the next sweep retries
 	}
+}
+
+// finishOrphan finishes the recording of a dead process, or reports its failure if the files are unavailable.
+func (s *Service) finishOrphan(seen recording.Entry) (recording.Recording, error) {
 	local := seen.Volume == s.dir.volume
 	e, err := s.cfg.Store.Change(s.ctx, seen.ID, func(e *recording.Entry) error {
 		if e.Holder != seen.Holder || e.State != seen.State || e.Deleted || e.Holder != s.holder && e.Lease > seen.Lease {
-			return errLost
+			return errMoved
 		}
-		if e.State.Running() {
+		if e.State.Running() && e.Outcome == recording.Complete {
+			endCapture(e, shutDown)
+		} else if e.State.Running() {
 			endCapture(e, ending{recording.Failed, "the node that was recording has failed", true})
 		}
 		e.Holder, e.Lease, e.NodeName, e.Updated = s.holder, lease, s.cfg.NodeName, time.Now().UTC()
@@ -194,7 +202,7 @@ func (s *Service) takeOver(seen recording.Entry) {
 		return nil
 	})
 	if err != nil {
-		return
+		return recording.Recording{}, err
 	}
 	if e.State != seen.State {
 		s.notify(e)
@@ -202,13 +210,15 @@ func (s *Service) takeOver(seen recording.Entry) {
 	if local {
 		s.startFinishing(e)
 	}
+	return e.Recording, nil
 }
 
-// keepCapturing reports whether the holder of an expired lease still captures, or this node does now. A holder that
-// has lost only the store may have accepted a pause or a stop that the entry lacks, so no node continues for it.
+// keepCapturing reports whether the holder of an expired lease still captures, or this node does now or soon. A holder
+// that has lost only the store may have accepted a pause or a stop that the entry lacks, so no node continues for it.
 func (s *Service) keepCapturing(e recording.Entry) bool {
 	if !e.State.Running() || !slices.Contains(s.otherNodes(), e.Node) {
-		return s.continueCapture(s.ctx, e) == nil
+		err := s.continueCapture(s.ctx, e)
+		return err == nil || !errors.Is(err, errEnded) && s.awaitsRoom(e)
 	}
 	response, err := s.cfg.Cluster.Request(s.ctx, e.Node, nodeRequest{ID: e.ID, Op: opHolds}.encode())
 	return err == nil && string(response) == opHolds

@@ -103,7 +103,7 @@ func (w *world) node(name string, edit ...func(*Config)) *Service {
 	s, err := New(c)
 	w.ok(err)
 	w.Cleanup(func() { _ = s.Close() })
-	s.quickRetries = 0
+	s.quickRetries, s.restartWait = 0, 0
 	w.setReachable(s, true)
 	return s
 }
@@ -165,7 +165,7 @@ type speaker struct {
 }
 
 func (w *world) join(name string) *speaker {
-	s, err := w.rooms.Join(w.Context(), bridge.JoinRequest{Room: room, Name: name, Shows: bridge.ShowsRecording})
+	s, err := w.rooms.Join(w.Context(), bridge.JoinRequest{Room: room, Name: name, Key: bridge.Secret(name), Shows: bridge.ShowsRecording})
 	w.ok(err)
 	p := &speaker{Session: s, pub: bridge.NewPublicationID()}
 	in, err := w.engine.NewInlet(p.pub, func(string) {})

@@ -5,11 +5,12 @@ import { formatPosition, text } from "./texts.js";
 
 /**
  * @typedef {object} Item
- * @property {"speaker" | "chat" | "caption"} kind
+ * @property {"speaker" | "chat" | "caption" | "gap"} kind
  * @property {number} at in milliseconds
  * @property {number} end in milliseconds
  * @property {string} name
  * @property {string} [text]
+ * @property {number} [length] of a gap, in milliseconds
  */
 
 /** The number of lanes for speakers. Those who speak least share the last one. */
@@ -35,6 +36,7 @@ function groupLanes(items, length) {
   const lanes = [...speakers].sort((a, b) => total(b[1]) - total(a[1]));
   if (lanes.length > speakerLanes) lanes.push([text("others"), lanes.splice(speakerLanes - 1).flatMap(([, turns]) => turns)]);
   lanes.push([text("chat"), items.filter((item) => item.kind === "chat")]);
+  lanes.push([text("gap"), items.filter((item) => item.kind === "gap")]);
   return lanes.filter(([, marks]) => marks.length);
 }
 
@@ -64,7 +66,7 @@ function showLanes(media, items, length) {
 function createRow(media, item) {
   const position = formatPosition(item.at / 1000);
   const seek = createElement("button", { ariaLabel: text("seek", position), onclick: () => { media.currentTime = item.at / 1000; } }, position);
-  const content = createElement("div", {}, createElement("bdi", {}, nameOf(item)), " ", createElement("small", {}, text(`${item.kind}Verb`)));
+  const content = createElement("div", {}, createElement("bdi", {}, nameOf(item)), " ", createElement("small", {}, text(`${item.kind}Verb`, formatPosition(Math.max(1, Math.round((item.length ?? 0) / 1000))))));
   if (item.text) content.append(createElement("p", { dir: "auto" }, item.text));
   return createElement("li", { className: item.kind }, seek, content);
 }
@@ -88,7 +90,7 @@ function showList(media, items) {
     if (row && !list.matches(":hover") && !list.querySelector(":focus-visible")) list.scrollTop = row.offsetTop - list.clientHeight / 3;
   };
   media.addEventListener("timeupdate", markCurrent);
-  for (const kind of /** @type {const} */ (["speaker", "chat", "caption"])) {
+  for (const kind of /** @type {const} */ (["speaker", "chat", "caption", "gap"])) {
     const own = rows.filter((_, i) => items[i].kind === kind);
     const box = createElement("input", { type: "checkbox", checked: true });
     box.onchange = () => {
@@ -100,6 +102,16 @@ function showList(media, items) {
 }
 
 /**
+ * Names a gap by what is missing.
+ * @param {Item} item
+ */
+function describeGap(item) {
+  if (item.kind !== "gap") return item;
+  const track = item.text === "audio" || item.text === "video" ? item.text : "all";
+  return { ...item, name: text(`${track}Gap`), text: "" };
+}
+
+/**
  * Fills the lanes and the list, which then follow the playback.
  * @param {HTMLMediaElement} media
  * @param {Item[]} items sorted by position
@@ -107,6 +119,7 @@ function showList(media, items) {
  */
 export function showTimeline(media, items, seconds) {
   byID("timeline").hidden = !items.length;
-  showLanes(media, items, seconds * 1000);
-  showList(media, items);
+  const described = items.map(describeGap);
+  showLanes(media, described, seconds * 1000);
+  showList(media, described);
 }

@@ -19,9 +19,12 @@ const (
 	audioFrame = 20 * time.Millisecond
 	// maxOpusPacket is the longest duration of a packet (RFC 6716, 3.2.5).
 	maxOpusPacket = 120 * time.Millisecond
-	// audioWait and maxAudioLag add up to less than delay, so that audio is never too late for its file.
-	audioWait   = 400 * time.Millisecond
-	maxAudioLag = 900 * time.Millisecond
+	// audioWait is how long a missing audio packet may take.
+	audioWait = 400 * time.Millisecond
+	// minAudioGap is the shortest loss that is noted. A decoder conceals less.
+	minAudioGap = 100 * time.Millisecond
+	// dropInterval is the shortest distance between the frames that are dropped from speech which is behind its time.
+	dropInterval = time.Second
 	// maxDrift is how far contiguous audio may move from its time before a frame is inserted or dropped.
 	maxDrift = 20 * time.Millisecond
 )
@@ -34,16 +37,15 @@ type audioPacket struct {
 
 // audioTrack places the packets of one input on the capture's clock, without overlaps.
 type audioTrack struct {
-	in      *input
-	onError func(at time.Duration, reason error)
-	order   reorderer
-	clock   trackClock
+	receiver
+	onGap   gapFunc
 	packets []audioPacket // not yet written
 
-	ts     uint32        // of the previous packet
-	at     time.Duration // likewise
-	end    time.Duration // of the last packet that was kept
-	failed bool          // onError has been called
+	ts       uint32        // of the previous packet
+	at       time.Duration // likewise
+	end      time.Duration // of the last packet that was kept
+	failed   bool          // an invalid packet has been noted
+	nextDrop time.Duration
 
 	encoder *gopus.Encoder // for G.711 and G.722
 	codec   string         // of the encoder's input
@@ -51,13 +53,28 @@ type audioTrack struct {
 	pcm     []int16 // samples that do not yet fill a frame
 }
 
-func newAudioTrack(onError func(time.Duration, error)) *audioTrack {
-	a := &audioTrack{onError: onError, clock: trackClock{maxLag: maxAudioLag}}
-	a.order = reorderer{wait: audioWait, emit: a.addPacket}
+func newAudioTrack(onGap gapFunc) *audioTrack {
+	a := &audioTrack{onGap: onGap}
+	a.init(audioWait, a.addPacket)
 	return a
 }
 
-func (a *audioTrack) addPacket(p packet, gap bool) {
+// progress returns the time up to which the audio has arrived or is no longer expected.
+func (a *audioTrack) progress(now time.Duration) time.Duration {
+	switch {
+	case len(a.clock.held) > 0:
+		return max(min(a.end, now), now-maxLate-lateWindow)
+	case a.end > 0:
+		return max(min(a.end, now), now-maxLate)
+	}
+	return now
+}
+
+func (a *audioTrack) addPacket(p packet) {
+	// During DTX, a hole is longer than the lost audio.
+	if from := max(a.end, p.since); min(p.at-from, time.Duration(p.missing)*audioFrame) >= minAudioGap {
+		a.onGap(from, p.at-from, p.gap)
+	}
 	if len(p.payload) == 0 {
 		return
 	}
@@ -66,37 +83,47 @@ func (a *audioTrack) addPacket(p packet, gap bool) {
 	case "opus":
 		err = a.addOpus(p)
 	case "PCMU", "PCMA", "G722":
-		err = a.transcode(p, gap)
+		err = a.transcode(p)
 	default:
 		err = fmt.Errorf("unsupported codec %s", p.codec)
 	}
 	if err != nil && !a.failed {
 		a.failed = true
-		a.onError(p.arrived, err)
+		a.onGap(p.at, 0, err)
 	}
 }
 
 func (a *audioTrack) addOpus(p packet) error {
-	length := time.Duration(opus.PacketDuration2(p.payload)) * time.Second / opusRate
+	length := opusLength(p.payload)
 	if length == 0 || length > maxOpusPacket {
 		return errors.New("damaged Opus packet")
 	}
-	started := a.clock.started
-	target := a.clock.timeOf(&p)
 	at := a.at + rtpDuration(p.ts-a.ts, p.rate)
-	if !started || (at-target).Abs() > maxDrift {
-		at = target.Round(audioFrame)
+	if p.restart || (at-p.at).Abs() > maxDrift {
+		at = p.at.Round(audioFrame)
 	}
 	a.ts, a.at = p.ts, at
-	if at >= a.end && at >= p.since-maxHistory {
+	switch {
+	case p.at < p.since-audioFrame || at < 0:
+	case at < a.end && (p.quiet || a.end >= a.nextDrop):
+		a.nextDrop = a.end + dropInterval
+	case a.end > p.arrived+maxLate:
+		return errors.New("the audio arrives faster than it plays")
+	default:
+		at = max(at, a.end)
 		a.packets = append(a.packets, audioPacket{at: at, length: length, data: p.payload})
 		a.end = at + length
 	}
 	return nil
 }
 
+// opusLength returns the duration of a packet, or 0 for an invalid one.
+func opusLength(packet []byte) time.Duration {
+	return time.Duration(opus.PacketDuration2(packet)) * time.Second / opusRate
+}
+
 // transcode converts a packet to Opus, because WebM and Ogg cannot hold G.711 or G.722.
-func (a *audioTrack) transcode(p packet, gap bool) (err error) {
+func (a *audioTrack) transcode(p packet) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			a.encoder, err = nil, fmt.Errorf("the Opus encoder failed: %v", r)
@@ -117,17 +144,17 @@ func (a *audioTrack) transcode(p packet, gap bool) (err error) {
 		}
 		a.encoder, a.codec, a.g722, a.pcm = e, p.codec, mix.NewG722Coder(), nil
 	}
-	if gap {
+	if p.restart || p.gap != nil {
 		a.pcm = nil
 	}
 	p.ts -= uint32(len(a.pcm) / scale)
-	p.sampled -= rtpDuration(uint32(len(a.pcm)/scale), p.rate)
+	p.at -= rtpDuration(uint32(len(a.pcm)/scale), p.rate)
 	a.appendSamples(p)
 	for ; len(a.pcm) >= n && err == nil; a.pcm = a.pcm[n:] {
 		if p.payload, err = a.encoder.EncodeInt16Slice(a.pcm[:n]); err == nil {
 			err = a.addOpus(p)
 		}
-		p.ts, p.sampled = p.ts+uint32(n/scale), p.sampled+audioFrame
+		p.ts, p.at = p.ts+uint32(n/scale), p.at+audioFrame
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -36,9 +37,13 @@ func benchInputs(b *testing.B, dir string) {
 			capturetest.FFmpeg(b, append(strings.Fields(args[1]), "-filter_complex", args[0], "-t", seconds(benchLength), path)...)
 		}
 	}
+	layer := filepath.Join(dir, "layer.webm") // the camera's middle simulcast layer
+	if _, err := os.Stat(layer); err != nil {
+		capturetest.FFmpeg(b, slices.Concat([]string{"-i", filepath.Join(dir, "camera.webm")}, strings.Fields(vp8+" -b:v 500k -s 640x360"), []string{layer})...)
+	}
 }
 
-// benchCapture returns a capture with a source for each input, "camera" or "screen".
+// benchCapture returns a capture with a source for each input, "camera", "layer" or "screen".
 func benchCapture(b *testing.B, inputs string, kinds []string) string {
 	dir := b.TempDir()
 	s := &session{index: (&disk{dir: dir, create: createFile, counts: &counters{}}).open(IndexFile)}
@@ -82,6 +87,7 @@ func BenchmarkCompose(b *testing.B) {
 		{name: "talk", sources: "camera screen"},
 		{name: "talk720p", sources: "camera screen", opts: ComposeOptions{Width: 1280, Height: 720}},
 		{name: "five", sources: strings.Repeat("camera ", 5)},
+		{name: "fiveSimulcast", sources: strings.Repeat("layer ", 5)},
 		{name: "five1080p", sources: strings.Repeat("camera ", 5), opts: ComposeOptions{Width: 1920, Height: 1080}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
@@ -96,4 +102,17 @@ func BenchmarkCompose(b *testing.B) {
 			b.ReportMetric(float64(size)/125/benchLength.Seconds(), "kbit/s")
 		})
 	}
+}
+
+// BenchmarkMix reports the time per second of a meeting in which five participants talk continuously.
+func BenchmarkMix(b *testing.B) {
+	dir, x := b.TempDir(), &Index{Ended: true, Duration: benchLength, Files: slices.Repeat([]File{{Name: "voice.ogg", Audio: "opus"}}, 5)}
+	capturetest.FFmpeg(b, "-filter_complex", "anoisesrc=c=pink:a=0.2,tremolo=3:1", "-c:a", "libopus", "-application", "voip", "-b:a", "32k",
+		"-t", seconds(benchLength), filepath.Join(dir, x.Files[0].Name))
+	for b.Loop() {
+		if err := writeMix(b.Context(), dir, x); err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.ReportMetric(b.Elapsed().Seconds()/float64(b.N)/benchLength.Seconds(), "cores")
 }

@@ -1,7 +1,7 @@
 // Package capture captures publications into files without transcoding video, and composes the files into one.
 //
-// A Capture writes one file per publication, the audio mix and an index into a directory. Repair completes such a
-// directory after a crash, and Compose turns it into one file with FFmpeg.
+// A Capture writes one file per publication and an index into a directory. Repair completes such a directory after a
+// crash, Mix adds the audio mix, and Compose turns it into one file with FFmpeg.
 //
 // All times in this package are durations since the start of the capture.
 package capture
@@ -9,6 +9,7 @@ package capture
 import (
 	"errors"
 	"fmt"
+	"image"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -16,7 +17,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/mix"
 )
 
 const (
@@ -40,7 +40,8 @@ type Config struct {
 	Dir   string // created if necessary; it must not contain another capture
 	Media Media
 	Room  bridge.RoomID // of the publications
-	NoMix bool          // do not write MixFile; a composition then has no audio
+	// ClockOffset is the time of the clock that all nodes share minus the local time; nil: unknown.
+	ClockOffset *time.Duration
 }
 
 // Source is a publication to capture.
@@ -70,6 +71,7 @@ type counters struct {
 // outlet is the part of *media.Outlet that a capture uses.
 type outlet interface {
 	RequestKeyFrame()
+	Fit(width, height int) (rid string)
 	Close()
 }
 
@@ -78,7 +80,6 @@ type Capture struct {
 	room      bridge.RoomID
 	subscribe func(media.OutletConfig) (outlet, error)
 	start     time.Time
-	mixer     *mix.Mixer // nil: none
 	counts    counters
 	quit      chan struct{}
 	done      chan struct{}
@@ -104,12 +105,9 @@ func start(cfg Config, subscribe func(media.OutletConfig) (outlet, error), creat
 		room: cfg.Room, subscribe: subscribe, start: time.Now(), quit: make(chan struct{}), done: make(chan struct{}),
 		inputs: map[bridge.PublicationID]*[2]*input{},
 	}
-	s, err := newSession(&disk{dir: cfg.Dir, create: create, counts: &c.counts}, c.start, !cfg.NoMix)
+	s, err := newSession(&disk{dir: cfg.Dir, create: create, counts: &c.counts}, c.start, cfg.ClockOffset)
 	if err != nil {
 		return nil, err
-	}
-	if s.mix != nil {
-		c.mixer = s.mix.mixer
 	}
 	go c.run(s)
 	return c, nil
@@ -150,16 +148,22 @@ func (c *Capture) Set(src Source) error {
 
 func (c *Capture) openInput(id bridge.PublicationID, track bridge.Track, now time.Duration) (*input, error) {
 	in := newInput([...]queueSize{bridge.Audio: audioQueue, bridge.Video: videoQueue}[track], c.start, now, &c.counts)
-	if track == bridge.Audio && c.mixer != nil {
-		in.voice = c.mixer.AddInput()
-	}
 	out, err := c.subscribe(media.OutletConfig{Publication: id, Track: track, Room: c.room, Best: true, WriteTimed: in.push})
 	if err != nil {
-		in.close()
 		return nil, fmt.Errorf("cannot subscribe to publication %s: %w", id, err)
 	}
 	in.outlet = out
 	return in, nil
+}
+
+// Fit captures the simulcast layer of a source that fills a tile; see media.Outlet.Fit.
+func (c *Capture) Fit(id bridge.PublicationID, tile image.Point) (rid string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if inputs := c.inputs[id]; inputs != nil && inputs[bridge.Video] != nil {
+		return inputs[bridge.Video].outlet.Fit(tile.X, tile.Y)
+	}
+	return ""
 }
 
 // checkOpen returns an error if the capture accepts no more changes. The lock is held.

@@ -76,7 +76,7 @@ func TestLossSkipsToKeyFrame(t *testing.T) {
 		if !next.key || next.at > 3100*time.Millisecond {
 			t.Errorf("the first frame after the loss is at %v, key %v", next.at, next.key)
 		}
-		if gaps := eventsOf(x, EventGap); len(gaps) != 1 || gaps[0].Reason != "packet loss" {
+		if gaps := eventsOf(x, EventGap); len(gaps) != 1 || gaps[0].Reason != "packet loss" || gaps[0].Millis+gaps[0].Length != next.at.Milliseconds() {
 			t.Errorf("gaps: %+v", gaps)
 		}
 	})
@@ -205,10 +205,10 @@ func TestPublisherCannotFloodTheIndex(t *testing.T) {
 }
 
 func TestVP9FrameWithoutMarker(t *testing.T) {
-	v := newVideoTrack(func(_ time.Duration, reason error) { t.Error(reason) })
+	v := newVideoTrack(func(_, _ time.Duration, reason error) { t.Error(reason) })
 	key := []byte{0x0c, 0x82, 0x49, 0x83, 0x42, 0x00, 0x77, 0xf0, 0x32, 0x34}
 	for i, payload := range [][]byte{key, {0x4c, 0x86, 0}, {0x4c, 0x86, 0}} {
-		v.addPacket(packet{codec: codecVP9, rate: videoRate, ts: uint32(3000 * i), marker: i != 1, payload: payload}, false)
+		v.addPacket(packet{codec: codecVP9, rate: videoRate, ts: uint32(3000 * i), marker: i != 1, payload: payload})
 	}
 	if len(v.frames) != 3 {
 		t.Errorf("%d frames", len(v.frames))
@@ -287,7 +287,7 @@ func TestBlockedDisk(t *testing.T) {
 		var block atomic.Bool
 		r := newRig(t, faultyDisk(func(n int) int {
 			if block.Swap(false) {
-				time.Sleep(20 * time.Second) // virtual time
+				time.Sleep(120 * time.Second) // virtual time
 			}
 			return n
 		}))
@@ -301,7 +301,7 @@ func TestBlockedDisk(t *testing.T) {
 		if time.Since(before) != 0 {
 			t.Error("Set waited for the disk")
 		}
-		time.Sleep(22 * time.Second) // virtual time
+		time.Sleep(122 * time.Second) // virtual time
 		x := r.finish()
 		_, video := readWebM(t, r.dir, x.Files[0])
 		for i, b := range video[1:] {
@@ -309,11 +309,11 @@ func TestBlockedDisk(t *testing.T) {
 				t.Errorf("the frame of %v follows a gap", b.sent())
 			}
 		}
-		if r.Stats().Dropped == 0 || video[len(video)-1].at < 29*time.Second {
+		if r.Stats().Dropped == 0 || video[len(video)-1].at < 129*time.Second {
 			t.Errorf("%+v; the video ends at %v", r.Stats(), video[len(video)-1].at)
 		}
-		if length, err := finishFile(filepath.Join(r.dir, MixFile)); err != nil || length != 30*time.Second {
-			t.Errorf("the mix lasts %v, %v", length, err)
+		if gaps := eventsOf(x, EventGap); len(gaps) != 1 || gaps[0].Reason != errQueueFull.Error() || gaps[0].Length < 5000 {
+			t.Errorf("gaps: %+v", gaps)
 		}
 	})
 }
@@ -343,6 +343,9 @@ func TestRepair(t *testing.T) {
 		}
 		entries, _ := os.ReadDir(dir)
 		for _, e := range entries {
+			if e.IsDir() {
+				continue
+			}
 			data, _ := os.ReadFile(filepath.Join(dir, e.Name()))
 			if e.Name() == IndexFile {
 				data = append(data, `{"t":9000,"event":"remove"`...)
@@ -352,6 +355,9 @@ func TestRepair(t *testing.T) {
 		x, err := Repair(dir)
 		if err != nil || !x.Ended || x.Failure != "the capture was interrupted" || len(x.Files) != 3 || x.Duration < crash-5*time.Second {
 			t.Fatalf("%+v, %v", x, err)
+		}
+		if err := Mix(t.Context(), dir); err != nil {
+			t.Fatal(err)
 		}
 		for _, f := range append(x.Files, File{Name: MixFile}) {
 			before, _ := os.ReadFile(filepath.Join(dir, f.Name))
@@ -371,7 +377,7 @@ func TestRepair(t *testing.T) {
 
 func TestPushDoesNotAllocate(t *testing.T) {
 	in, p := newInput(videoQueue, time.Now(), 0, new(counters)), &media.TimedPacket{Payload: make([]byte, 1200)}
-	if n := testing.AllocsPerRun(2000, func() { in.push(p) }); n != 0 || in.counts.dropped.Load() == 0 {
+	if n := testing.AllocsPerRun(10000, func() { in.push(p) }); n != 0 || in.counts.dropped.Load() == 0 {
 		t.Errorf("%v allocations; %d dropped", n, in.counts.dropped.Load())
 	}
 }

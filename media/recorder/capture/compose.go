@@ -37,7 +37,7 @@ type ComposeOptions struct {
 	Layout        Layout // default Grid
 	Light         bool   // a light background instead of a dark one
 	Width, Height int    // 160 to 3840 pixels; default 1280x720, or 1920x1080 if a larger screen was shared
-	FrameRate     int    // 1 to 60; default 30, and less for slides
+	FrameRate     int    // 1 to 60; default 30, and less for slides and large grids
 	Encoder       EncoderOptions
 
 	// Parts are the directories of further captures of the same recording, in any order. Their start times place them.
@@ -95,7 +95,7 @@ func (o ComposeOptions) Validate() error {
 
 func (o *ComposeOptions) setDefaults() {
 	o.FFmpeg, o.Format, o.Layout = cmp.Or(o.FFmpeg, "ffmpeg"), cmp.Or(o.Format, MP4), cmp.Or(o.Layout, Grid)
-	o.Width, o.Height, o.FrameRate = even(cmp.Or(o.Width, 1280)), even(cmp.Or(o.Height, 720)), cmp.Or(o.FrameRate, fullRate)
+	o.Width, o.Height, o.FrameRate = even(cmp.Or(o.Width, defaultWidth)), even(cmp.Or(o.Height, defaultHeight)), cmp.Or(o.FrameRate, fullRate)
 }
 
 // composer is one run of Compose.
@@ -116,13 +116,13 @@ type composer struct {
 
 // Compose turns the directory of an ended or repaired capture into one seekable file, which appears at the path out
 // only when it is complete. out must be on the file system of dir. FFmpeg runs at the lowest priority and is killed
-// when ctx ends. The captured files stay unchanged.
+// when ctx ends. The captured files stay unchanged, except that Mix is called.
 //
 // After a crash or an error that is not permanent, the finished video stays in dir, and the next call continues from
 // there. Calls for one directory must not be concurrent.
 func Compose(ctx context.Context, dir, out string, opts ComposeOptions) (Composition, error) {
 	c := &composer{opts: opts, work: filepath.Join(dir, workDir)}
-	if err := c.plan(append([]string{dir}, opts.Parts...)); err != nil {
+	if err := c.plan(ctx, append([]string{dir}, opts.Parts...)); err != nil {
 		if IsPermanent(err) {
 			err = errors.Join(err, DiscardWork(dir))
 		}
@@ -142,9 +142,12 @@ func Compose(ctx context.Context, dir, out string, opts ComposeOptions) (Composi
 func DiscardWork(dir string) error { return os.RemoveAll(filepath.Join(dir, workDir)) }
 
 // plan reads the indexes and decides what the result shows.
-func (c *composer) plan(dirs []string) (err error) {
+func (c *composer) plan(ctx context.Context, dirs []string) (err error) {
 	if err := c.opts.Validate(); err != nil {
 		return permanentError{err}
+	}
+	if err := Mix(ctx, dirs...); err != nil {
+		return err
 	}
 	if c.parts, err = readParts(dirs); err != nil {
 		return err
@@ -185,7 +188,10 @@ func (c *composer) checkParts() {
 		if !p.Ended {
 			c.warnings.add("a part of the recording was not repaired and may be incomplete")
 		}
-		if i > 0 && !p.isEmpty() && c.parts[i-1].Duration-p.Start.Sub(c.parts[i-1].Start) > 2*maxOverlap {
+		if slices.ContainsFunc(p.Events, func(e Event) bool { return e.Reason == errDamaged.Error() }) {
+			c.warnings.add("part of the audio cannot be read and was left out")
+		}
+		if i > 0 && !p.isEmpty() && c.parts[i-1].Duration-p.begin.Sub(c.parts[i-1].begin) > 2*maxOverlap {
 			c.warnings.add("the end of a part was left out, because its node hung or the nodes' clocks differ")
 		}
 	}

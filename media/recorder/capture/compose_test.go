@@ -76,12 +76,12 @@ func TestScenesFollowSpeakers(t *testing.T) {
 	}
 }
 
-// placeholderCapture returns the directory of a capture of one participant without media.
+// placeholderCapture returns the directory of a capture of one participant without video.
 func placeholderCapture(t *testing.T, name string) string {
 	dir := filepath.Join(t.TempDir(), "capture")
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
-		r.publish(name, bridge.Camera, muted, muted)
+		r.publish(name, bridge.Camera, live, muted).send(fakeOpus())
 		time.Sleep(time.Second) // virtual time
 		r.finish()
 		os.CopyFS(dir, os.DirFS(r.dir))

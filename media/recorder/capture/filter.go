@@ -83,14 +83,15 @@ func (g *graph) overlayInput(demuxer, name, filters string, x, y int) {
 }
 
 // addVideo draws a tile's video. Decoding starts at the preceding key frame, and overlay repeats the latest frame. So a
-// static screen and a gap need no special case. Half a frame is subtracted to select the nearest one.
+// static screen and a gap need no special case. Half a frame is subtracted to select the nearest one. The first frame
+// also covers the time before it.
 func (g *graph) addVideo(p piece, t tile) {
 	offset := p.from - t.video.start
 	g.args = append(g.args, "-an", "-reinit_filter", "0", "-max_pixels", maxPixels)
 	if offset > 0 {
 		g.args = append(g.args, "-noaccurate_seek", "-seek_timestamp", "1", "-ss", seconds(offset))
 	}
-	filters, scaler := fmt.Sprintf("setpts=PTS-(%s)/TB,", seconds(offset+time.Second/time.Duration(2*g.rate))), "lanczos"
+	filters, scaler := fmt.Sprintf("setpts='st(0,PTS-(%s)/TB);if(N,ld(0),min(ld(0),0))',", seconds(offset+time.Second/time.Duration(2*g.rate))), "lanczos"
 	if !t.screen {
 		// Only the first frame of each time slot is scaled. Before the piece, few frames are needed, in case the camera
 		// stalls. A screen keeps all frames, because any of them may stay for minutes.

@@ -105,6 +105,8 @@ func (o *testOutlet) Write(p *forward.Packet) error {
 
 func (o *testOutlet) RequestKeyFrame() { o.pub.RequestKey(nil) }
 
+func (*testOutlet) Fit(int, int) string { return "" }
+
 func (o *testOutlet) Close() {
 	o.down.SetLive(false)
 	o.track.Remove(o.down)
@@ -153,6 +155,10 @@ type stream struct {
 	latency time.Duration // from sampling to sending
 	// delay returns a packet's time in the network, or a negative value if it is lost.
 	delay func(at time.Duration) time.Duration
+	// sendAt, if set, returns when the packets and the report of a time are sent.
+	sendAt    func(at time.Duration) time.Duration
+	jump      func(at time.Duration) time.Duration // if set, it is added to the timestamps
+	noReports bool
 }
 
 // send sends a stream, with a sender report every second, until the test ends or stop is called.
@@ -176,8 +182,14 @@ func (p *publisher) send(s stream) (stop func()) {
 			at := begin + time.Duration(float64(n*s.interval)/(1+s.drift))
 			time.Sleep(at + s.latency - time.Since(p.r.start)) // virtual time
 			ts := ts0 + uint32(int64((n*s.interval).Seconds()*float64(c.rate)+0.5))
-			if n*s.interval%time.Second < s.interval {
-				ntp := uint64(time.Since(p.r.epoch).Seconds() * (1 + 50e-6) * (1 << 32))
+			ntp := uint64((p.r.start.Sub(p.r.epoch) + at + s.latency).Seconds() * (1 + 50e-6) * (1 << 32))
+			if s.sendAt != nil {
+				time.Sleep(s.sendAt(at) - time.Since(p.r.start)) // virtual time
+			}
+			if s.jump != nil {
+				ts += uint32(int64(s.jump(at).Seconds() * float64(c.rate)))
+			}
+			if n*s.interval%time.Second < s.interval && !s.noReports {
 				layer.SenderReport(ntp, ts+uint32(s.latency.Seconds()*float64(c.rate)), p.r.now())
 			}
 			payloads := payloader.Payload(1100, s.frame(at))

@@ -33,13 +33,13 @@ var sourceFileName = regexp.MustCompile(`^source-\d+-\d+\.(ogg|webm|mp4)$`)
 
 // The types of events, with the fields that each sets.
 const (
-	EventStart   = "start"   // Version, Time
+	EventStart   = "start"   // Version, Time, StoreTime
 	EventSource  = "source"  // added or changed: Source, Publication, Participant, Name, Screen, Audio, Video
 	EventRemove  = "remove"  // Source
 	EventFile    = "file"    // the source continues in a new file: Source, File, Audio, Video
 	EventSize    = "size"    // first frame of a file, or a new resolution: Source, Width, Height
 	EventRate    = "rate"    // the frame rate of a screen: Source, Rate
-	EventGap     = "gap"     // Source, Track, Reason
+	EventGap     = "gap"     // Source, Track, Length, Reason
 	EventSpeaker = "speaker" // Participant
 	EventPause   = "pause"   // a composition omits the time until EventResume
 	EventResume  = "resume"
@@ -71,6 +71,8 @@ type Event struct {
 	Rate        int                  `json:"rate,omitzero"`  // frames per second: up to 5, up to 15, or 30 for more
 	Track       string               `json:"track,omitzero"` // "audio" or "video"
 	Reason      string               `json:"reason,omitzero"`
+	Length      int64                `json:"length,omitzero"`     // milliseconds
+	StoreTime   time.Time            `json:"store_time,omitzero"` // Time on the clock that all nodes share
 }
 
 func (e *Event) at() time.Duration { return time.Duration(e.Millis) * time.Millisecond }
@@ -123,8 +125,8 @@ func ReadIndex(dir string) (*Index, error) {
 	}
 	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(a.Millis, b.Millis) })
 	x := &Index{Start: events[0].Time, Events: events}
-	_, err = os.Stat(filepath.Join(dir, MixFile))
-	x.HasMix = err == nil
+	mix, err := os.Stat(filepath.Join(dir, MixFile))
+	x.HasMix = err == nil && !mix.IsDir()
 	sources := map[int]Event{}
 	for _, e := range events {
 		if e.Type == EventSource {

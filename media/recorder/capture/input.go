@@ -2,21 +2,26 @@ package capture
 
 import (
 	"bytes"
+	"errors"
 	"sync"
 	"time"
 
 	"dragoman/media"
-	"dragoman/media/mix"
 )
 
-// queueSize is the capacity of a queue. A full queue drops new packets.
+// queueSize is the limit of a queue. A full queue drops new packets.
 type queueSize struct{ bytes, packets int }
 
+// The limits admit the burst that follows a stall of maxLate.
 var (
-	videoQueue = queueSize{1 << 20, 1024}   // 3 s at 2.5 Mbit/s
-	audioQueue = queueSize{64 << 10, 256}   // 5 s
-	mixQueue   = queueSize{512 << 10, 3000} // a minute
+	videoQueue = queueSize{8 << 20, 8192} // 4 Mbit/s
+	audioQueue = queueSize{1 << 20, 2048} // 510 kbit/s, in packets of 10 ms
 )
+
+// quietLevel is the audio level from which a packet has no speech, in -dBov.
+const quietLevel = 50
+
+var errQueueFull = errors.New("the server could not write fast enough")
 
 // packet is an RTP packet on the capture's clock.
 type packet struct {
@@ -29,9 +34,13 @@ type packet struct {
 	payload          []byte
 	arrived, sampled time.Duration
 	since            time.Duration // media from before this time must not be captured
+	quiet            bool          // audio without speech
+	gap              error         // why packets before this one are missing; nil: none is
+	missing          int           // the number of those packets
+	at               time.Duration // set by trackClock
 }
 
-// queue holds packets and their payloads in preallocated memory.
+// queue holds packets and their payloads in memory that is reused.
 type queue struct {
 	packets []packet
 	data    []byte
@@ -40,7 +49,7 @@ type queue struct {
 // input passes one track's packets from the forwarding goroutine to the capture's goroutine.
 type input struct {
 	outlet outlet
-	voice  *mix.Input // nil: not mixed
+	limit  queueSize
 	start  time.Time
 	counts *counters
 	spare  queue // used only by take
@@ -49,18 +58,16 @@ type input struct {
 	queue   queue
 	muted   bool
 	restart bool
+	dropped int // packets since the last queued one
 	since   time.Duration
 }
 
 func newInput(size queueSize, start time.Time, now time.Duration, counts *counters) *input {
-	in := &input{start: start, counts: counts, since: now}
-	for _, q := range []*queue{&in.queue, &in.spare} {
-		q.packets, q.data = make([]packet, 0, size.packets), make([]byte, 0, size.bytes)
-	}
-	return in
+	return &input{limit: size, start: start, counts: counts, since: now}
 }
 
-// push copies a packet into the queue. It runs in the forwarding loop, so it neither allocates nor waits.
+// push copies a packet into the queue. It runs in the forwarding loop, so it does not wait, and allocates only for
+// a larger burst than any before.
 func (in *input) push(p *media.TimedPacket) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -68,11 +75,9 @@ func (in *input) push(p *media.TimedPacket) {
 	if in.muted {
 		return
 	}
-	if in.voice != nil {
-		in.voice.Write(mixPacket(p))
-	}
-	if len(q.packets) == cap(q.packets) || len(q.data)+len(p.Payload) > cap(q.data) {
+	if len(q.packets) == in.limit.packets || len(q.data)+len(p.Payload) > in.limit.bytes {
 		in.restart = true
+		in.dropped++
 		in.counts.dropped.Add(1)
 		return
 	}
@@ -80,21 +85,14 @@ func (in *input) push(p *media.TimedPacket) {
 	q.data = append(q.data, p.Payload...)
 	q.packets = append(q.packets, packet{
 		codec: p.Codec, rate: p.Rate, seq: p.Seq, ts: p.Timestamp, marker: p.Marker, restart: in.restart,
-		payload: q.data[at:],
+		payload: q.data[at:], missing: in.dropped, quiet: p.HasLevel && p.Level >= quietLevel,
 		arrived: p.Arrived.Sub(in.start), sampled: p.Sampled.Sub(in.start), since: in.since,
 	})
-	in.restart = false
+	in.restart, in.dropped = false, 0
 }
 
 // close unsubscribes. The queue can still be taken.
-func (in *input) close() {
-	if in.outlet != nil {
-		in.outlet.Close()
-	}
-	if in.voice != nil {
-		in.voice.Close()
-	}
-}
+func (in *input) close() { in.outlet.Close() }
 
 // setMuted drops or accepts further packets.
 func (in *input) setMuted(muted bool, now time.Duration) {
@@ -114,6 +112,9 @@ func (in *input) take(each func(packet)) {
 	q := &in.spare
 	for _, p := range q.packets {
 		p.payload = bytes.Clone(p.payload)
+		if p.missing > 0 {
+			p.gap = errQueueFull
+		}
 		each(p)
 	}
 	q.packets, q.data = q.packets[:0], q.data[:0]

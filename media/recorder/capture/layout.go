@@ -1,6 +1,9 @@
 package capture
 
-import "slices"
+import (
+	"image"
+	"slices"
+)
 
 // Layout is the arrangement of the video in a composition.
 type Layout string
@@ -14,6 +17,8 @@ const (
 )
 
 const (
+	defaultWidth, defaultHeight = 1280, 720
+
 	maxGridTiles = 16
 	maxSideTiles = 5
 	tileGap      = 4   // pixels
@@ -68,6 +73,15 @@ func (st *stage) arrange() []tile {
 	return append(placeGrid(side, box{x: main.box.w, w: width, h: canvas.h}, 1), main)
 }
 
+// CameraTile returns the size of a camera's tile in a result of the default size: in a grid of n, or beside a screen or a speaker.
+func CameraTile(n int, beside bool) image.Point {
+	if beside {
+		return image.Pt(minSideWidth, minSideWidth*9/16)
+	}
+	b := placeGrid(make([]tile, min(max(n, 1), maxGridTiles)), box{w: defaultWidth, h: defaultHeight}, 0)[0].box
+	return image.Pt(b.w, b.h)
+}
+
 // placeGrid places tiles of 16:9 in centered rows. If columns is 0, it chooses the number that gives the largest tiles.
 func placeGrid(tiles []tile, area box, columns int) []tile {
 	n := len(tiles)
@@ -102,5 +116,5 @@ func (p *part) hasLargeScreen() bool {
 			screens[e.Source] = true
 		}
 	}
-	return slices.ContainsFunc(p.Events, func(e Event) bool { return screens[e.Source] && (e.Width > 1280 || e.Height > 720) })
+	return slices.ContainsFunc(p.Events, func(e Event) bool { return screens[e.Source] && (e.Width > defaultWidth || e.Height > defaultHeight) })
 }

@@ -13,6 +13,9 @@ const (
 	fullRate    = 30
 )
 
+// largeGrid is the number of tiles from which a grid has reducedRate.
+const largeGrid = 5
+
 // rateWindow is the period over which the frame rate of a screen is measured.
 const rateWindow = 2 * time.Second
 
@@ -67,7 +70,7 @@ func (x *Index) highestRate(source int, from, to time.Duration) (rate int) {
 	return rate
 }
 
-// reduceRate lowers the frame rate of a piece that shows slides or no video, because encoding costs time per frame.
+// reduceRate lowers the frame rate of a piece that shows slides, a large grid or no video, because encoding costs time per frame.
 func (p *piece) reduceRate() {
 	for _, t := range p.tiles {
 		if t.screen {
@@ -79,6 +82,8 @@ func (p *piece) reduceRate() {
 		p.rate = max(p.screenRate, stillRate)
 	case p.screenRate != 0: // the cameras are thumbnails
 		p.rate = max(p.screenRate, reducedRate)
+	case len(p.tiles) >= largeGrid && p.tiles[0].box.w == p.tiles[len(p.tiles)-1].box.w:
+		p.rate = reducedRate
 	}
 	p.frames = max(1, p.frames*p.rate/fullRate)
 }

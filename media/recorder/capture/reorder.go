@@ -10,9 +10,8 @@ const maxReordered = 2048
 
 // reorderer puts a track's packets into the order of their sequence numbers.
 type reorderer struct {
-	wait time.Duration // for a missing packet
-	// emit receives the packets in order. gap is set if packets before p are missing.
-	emit func(p packet, gap bool)
+	wait time.Duration  // for a missing packet
+	emit func(p packet) // receives the packets in order
 
 	started bool
 	next    uint16
@@ -23,7 +22,8 @@ func (r *reorderer) push(p packet) {
 	if p.restart || !r.started {
 		r.flush()
 		r.started, r.next = true, p.seq+1
-		r.emit(p, true)
+		p.restart = true
+		r.emit(p)
 		return
 	}
 	if int16(p.seq-r.next) < 0 {
@@ -49,7 +49,10 @@ func (r *reorderer) release(before time.Duration) {
 		if p.seq != r.next && p.arrived > before && len(r.held)-n <= maxReordered {
 			break
 		}
-		r.emit(p, p.seq != r.next)
+		if p.seq != r.next {
+			p.missing, p.gap = int(p.seq-r.next), errPacketLoss
+		}
+		r.emit(p)
 		r.next = p.seq + 1
 		n++
 	}

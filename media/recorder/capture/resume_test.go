@@ -51,7 +51,7 @@ func TestPartsAndPauses(t *testing.T) {
 		t.Fatal(result, err)
 	}
 	var heard []byte
-	readMix(t.Context(), out, func(_ time.Duration, packet []byte) { heard = append(heard, packet[1]) })
+	readAll(out, func(_ time.Duration, packet []byte) { heard = append(heard, packet[1]) })
 	if n, got := len(heard), fmt.Sprintf("%d", slices.Compact(heard)); n != 550 || got != "[0 1 4 5 6 7 8 9 10 20 21]" {
 		t.Errorf("%d packets from the seconds %s", n, got)
 	}
@@ -84,7 +84,7 @@ func TestDamagedAudioKeepsItsLength(t *testing.T) {
 	os.WriteFile(path, data, 0o600)
 	result, err := Compose(t.Context(), dir, out, ComposeOptions{Format: Ogg})
 	var last string
-	readMix(t.Context(), out, func(at time.Duration, packet []byte) { last = fmt.Sprintf("%v %d", at, packet) })
+	readAll(out, func(at time.Duration, packet []byte) { last = fmt.Sprintf("%v %d", at, packet) })
 	if err != nil || len(result.Warnings) != 1 || last != "19.98s [248 19]" {
 		t.Error(result, err, last)
 	}
@@ -171,7 +171,7 @@ func TestFrameRateFollowsTheScreen(t *testing.T) {
 		r.finish()
 		for requested, want := range map[int][]int{0: {5, 15, 30}, 30: {30, 30, 30}} {
 			c := &composer{opts: ComposeOptions{FrameRate: requested}}
-			err := c.plan([]string{r.dir})
+			err := c.plan(t.Context(), []string{r.dir})
 			var rates []int
 			for _, p := range c.pieces {
 				rates = append(rates, p.rate)
@@ -181,4 +181,29 @@ func TestFrameRateFollowsTheScreen(t *testing.T) {
 			}
 		}
 	})
+}
+
+func readAll(path string, each func(time.Duration, []byte)) error {
+	return readAudioFile(path, func(at time.Duration, packet []byte) bool {
+		each(at, packet)
+		return true
+	})
+}
+
+// The second node takes over at 18 s, and the third after an outage from 28 to 40 s.
+func TestNodesWithDifferentClocks(t *testing.T) {
+	for _, skew := range []int{-25, -7, 0, 7} {
+		var dirs []string
+		for _, p := range [][3]int{{0, 20, 0}, {18, 10, skew}, {40, 5, -skew}} {
+			dir := writePart(t, p[0]+p[2], p[1])
+			index, _ := os.ReadFile(filepath.Join(dir, IndexFile))
+			stored := testEpoch.Add(time.Hour + time.Duration(p[0])*time.Second).Format(time.RFC3339)
+			os.WriteFile(filepath.Join(dir, IndexFile), fmt.Appendf(nil, `{"store_time":%q,%s`, stored, index[1:]), 0o600)
+			dirs = append(dirs, dir)
+		}
+		l, err := ReadTimeline(dirs...)
+		if err != nil || l.Duration() != 33*time.Second || len(l.Gaps) != 1 || l.Gaps[0].Length != 12*time.Second {
+			t.Errorf("a skew of %d s: %+v, %v", skew, l, err)
+		}
+	}
 }

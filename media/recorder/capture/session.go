@@ -1,6 +1,8 @@
 package capture
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -11,24 +13,24 @@ import (
 type session struct {
 	disk    *disk
 	index   *output
-	mix     *mixdown // nil: none
 	sources []*source
 	count   int // of all sources so far
 	speaker bridge.ParticipantID
 	flushed time.Duration
 }
 
-func newSession(d *disk, start time.Time, mixed bool) (*session, error) {
+func newSession(d *disk, start time.Time, clockOffset *time.Duration) (*session, error) {
 	s := &session{disk: d, index: d.open(IndexFile)}
 	if d.err != nil {
 		return nil, d.err
 	}
-	s.note(0, Event{Type: EventStart, Version: indexVersion, Time: start.UTC()})
-	if mixed {
-		var err error
-		s.mix, err = newMixdown(d, start)
-		d.fail(MixFile, err)
+	e := Event{Type: EventStart, Version: indexVersion, Time: start.UTC()}
+	if clockOffset != nil {
+		e.StoreTime = e.Time.Add(*clockOffset)
 	}
+	s.note(0, e)
+	// A node of an older version takes a capture without MixFile for silent. It fails at a directory, and keeps the files.
+	d.fail(MixFile, os.Mkdir(filepath.Join(d.dir, MixFile), 0o700))
 	if d.err != nil {
 		return nil, s.close(0)
 	}
@@ -78,13 +80,15 @@ func (s *session) setSpeaker(id bridge.ParticipantID, now time.Duration) {
 
 // advance reads the queues and writes the media that is older than delay.
 func (s *session) advance(now time.Duration) {
+	isOver := func(src *source) bool { return src.removed <= now-delay }
 	for _, src := range s.sources {
-		src.receive(now)
+		if isOver(src) {
+			src.close()
+		} else {
+			src.advance(now)
+		}
 	}
-	if s.mix != nil {
-		s.mix.receive()
-	}
-	s.writeUntil(now - delay)
+	s.sources = slices.DeleteFunc(s.sources, isOver)
 	if now-s.flushed < flushInterval {
 		return
 	}
@@ -92,23 +96,6 @@ func (s *session) advance(now time.Duration) {
 	for _, src := range s.sources {
 		src.flush()
 	}
-	if s.mix != nil {
-		s.mix.file.muxer.flush()
-	}
-}
-
-func (s *session) writeUntil(horizon time.Duration) {
-	for _, src := range s.sources {
-		src.writeUntil(min(horizon, src.removed))
-	}
-	s.sources = slices.DeleteFunc(s.sources, func(src *source) bool {
-		if src.removed > horizon {
-			return false
-		}
-		src.noteRate(src.removed)
-		src.closeFile()
-		return true
-	})
 }
 
 // close writes the remaining media and completes all files.
@@ -116,10 +103,7 @@ func (s *session) close(now time.Duration) error {
 	for _, src := range s.sources {
 		src.setInputs([2]*input{})
 		src.removed = min(src.removed, now)
-	}
-	s.writeUntil(now)
-	if s.mix != nil {
-		s.mix.close()
+		src.close()
 	}
 	end := Event{Type: EventEnd}
 	if s.disk.err != nil {

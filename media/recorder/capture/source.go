@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -59,43 +60,53 @@ type source struct {
 
 func newSource(s *session, number int) *source {
 	src := &source{session: s, number: number, removed: forever}
-	noteGap := func(at time.Duration, track string, reason error) {
-		s.note(at, Event{Type: EventGap, Source: number, Track: track, Reason: reason.Error()})
-	}
-	src.audio = newAudioTrack(func(at time.Duration, reason error) { noteGap(at, "audio", reason) })
-	var nextNote time.Duration
-	src.video = newVideoTrack(func(at time.Duration, reason error) {
-		if s.disk.counts.gaps.Add(1); at >= nextNote {
-			nextNote = at + noteInterval
-			noteGap(at, "video", reason)
-		}
+	src.audio = newAudioTrack(s.newGapFunc(number, "audio"))
+	noteVideoGap := s.newGapFunc(number, "video")
+	src.video = newVideoTrack(func(at, length time.Duration, reason error) {
+		s.disk.counts.gaps.Add(1)
+		noteVideoGap(at, length, reason)
 	})
 	return src
 }
 
-// setInputs replaces the inputs, after reading the rest of the previous ones.
-func (s *source) setInputs(inputs [2]*input) {
-	replace := func(in **input, next *input, order *reorderer) {
-		if *in != nil && *in != next {
-			(*in).take(order.push)
-			order.flush()
-			order.started = false
+// gapFunc notes that media is missing.
+type gapFunc func(at, length time.Duration, reason error)
+
+func (s *session) newGapFunc(source int, track string) gapFunc {
+	var nextNote time.Duration
+	return func(at, length time.Duration, reason error) {
+		if at+length >= nextNote {
+			nextNote = at + length + noteInterval
+			s.note(at, Event{Type: EventGap, Source: source, Track: track, Length: length.Milliseconds(), Reason: reason.Error()})
 		}
-		*in = next
 	}
-	replace(&s.audio.in, inputs[bridge.Audio], &s.audio.order)
-	replace(&s.video.in, inputs[bridge.Video], &s.video.order)
 }
 
-func (s *source) receive(now time.Duration) {
-	if in := s.audio.in; in != nil {
-		in.take(s.audio.order.push)
-		s.audio.order.expire(now)
+func (s *source) setInputs(inputs [2]*input) {
+	s.audio.setInput(inputs[bridge.Audio])
+	s.video.setInput(inputs[bridge.Video])
+}
+
+// advance reads the queues and writes the media that is older than delay. The file waits for stalled audio, because
+// silence that it has in its place cannot be replaced.
+func (s *source) advance(now time.Duration) {
+	s.audio.receive(now)
+	s.video.receive(now)
+	if s.info.Video != bridge.Live {
+		s.video.endGap(now)
 	}
-	if in := s.video.in; in != nil {
-		in.take(s.video.order.push)
-		s.video.order.expire(now)
+	if s.info.Audio == bridge.Live || len(s.audio.clock.held) > 0 {
+		now = s.audio.progress(now)
 	}
+	s.writeUntil(min(now-delay, s.removed))
+}
+
+// close writes the rest of a removed source.
+func (s *source) close() {
+	s.writeUntil(s.removed)
+	s.video.endGap(s.removed)
+	s.noteRate(s.removed)
+	s.closeFile()
 }
 
 // writeUntil writes the audio and video before a time, interleaved.
@@ -121,18 +132,21 @@ func (s *source) writeUntil(horizon time.Duration) {
 	}
 }
 
+var errTooLate = errors.New("the audio has arrived too late")
+
 // writeAudio writes a packet. If it is the first, the upcoming video decides the file's format.
 func (s *source) writeAudio(p audioPacket, upcoming []frame) {
-	switch {
-	case s.file != nil:
-	case len(upcoming) > 0 && upcoming[0].key:
-		s.openFile(p.at, &upcoming[0])
-	default:
-		s.openFile(p.at, nil)
+	if s.file == nil || !s.file.hasAudio {
+		var key *frame
+		if i := slices.IndexFunc(upcoming, func(f frame) bool { return f.key }); i >= 0 {
+			key = &upcoming[i]
+		}
+		s.openFile(p.at, key)
 	}
-	if s.file != nil {
-		s.file.writeAudio(p)
+	if late := s.file.audioEnd - p.at; late >= minAudioGap {
+		s.audio.onGap(p.at, late, errTooLate)
 	}
+	s.file.writeAudio(p)
 }
 
 func (f *mediaFile) writeAudio(p audioPacket) {
@@ -158,6 +172,9 @@ func (s *source) writeVideo(v *frame) {
 	}
 	if v.key {
 		f.size = [2]int{v.width, v.height}
+	}
+	if f.size == [2]int{} { // the file was opened for a later key frame
+		return
 	}
 	if f.size != f.notedSize && v.at >= f.nextNote {
 		f.notedSize, f.nextNote = f.size, v.at+noteInterval

@@ -2,7 +2,6 @@ package capture
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"io/fs"
 	"path/filepath"
@@ -23,6 +22,7 @@ const (
 type Timeline struct {
 	Spans    []Span `json:"spans"`
 	Speakers []Turn `json:"speakers,omitempty"`
+	Gaps     []Gap  `json:"gaps,omitempty"`
 }
 
 // Span is a period that the result has without a cut.
@@ -70,6 +70,7 @@ func (l *Timeline) Position(t time.Time) (at time.Duration, recorded bool) {
 // part is one of the captures of a recording.
 type part struct {
 	*Index
+	begin    time.Time // Start, on a clock that all parts share
 	dir      string
 	relative string // dir, as seen from the working directory of a composition
 }
@@ -97,7 +98,14 @@ func readParts(dirs []string) (parts []*part, err error) {
 	if len(parts) == 0 {
 		return nil, permanentError{cmp.Or(skipped, errNothingCaptured)}
 	}
-	slices.SortStableFunc(parts, func(a, b *part) int { return a.Start.Compare(b.Start) })
+	lacksStoreTime := slices.ContainsFunc(parts, func(p *part) bool { return p.Events[0].StoreTime.IsZero() })
+	for _, p := range parts {
+		p.begin = p.Events[0].StoreTime
+		if lacksStoreTime {
+			p.begin = p.Start
+		}
+	}
+	slices.SortStableFunc(parts, func(a, b *part) int { return a.begin.Compare(b.begin) })
 	return parts, nil
 }
 
@@ -105,9 +113,13 @@ func readParts(dirs []string) (parts []*part, err error) {
 func readPart(dir string) (*part, error) {
 	x, err := ReadIndex(dir)
 	if err == nil && !x.Ended && x.HasMix {
-		_, err = readMix(context.Background(), filepath.Join(dir, MixFile), func(at time.Duration, _ []byte) {
+		err = readAudioFile(filepath.Join(dir, MixFile), func(at time.Duration, _ []byte) bool {
 			x.Duration = max(x.Duration, at+audioFrame)
+			return true
 		})
+	}
+	if errors.Is(err, errDamaged) { // the composition reports it
+		err = nil
 	}
 	return &part{Index: x, dir: dir}, err
 }
@@ -118,17 +130,17 @@ func selectClips(parts []*part) (clips []clip) {
 		parts = used
 	}
 	var at time.Duration
-	covered := parts[0].Start
+	covered := parts[0].begin
 	for i, p := range parts {
-		first, last := max(covered.Sub(p.Start), 0), p.Duration
+		first, last := max(covered.Sub(p.begin), 0), p.Duration
 		if i+1 < len(parts) {
-			next := parts[i+1].Start.Sub(p.Start)
+			next := parts[i+1].begin.Sub(p.begin)
 			last = min(last-min(max(last-next, 0)/4, maxTail), next+maxOverlap)
 		}
 		if last = last.Truncate(audioFrame); last <= first {
 			continue
 		}
-		covered = p.Start.Add(last)
+		covered = p.begin.Add(last)
 		for _, c := range p.unpausedClips() {
 			c.from, c.to, c.at = max(c.from, first).Truncate(audioFrame), min(c.to, last).Truncate(audioFrame), at
 			if c.to > c.from {
@@ -158,7 +170,7 @@ func (p *part) unpausedClips() []clip {
 }
 
 func newTimeline(clips []clip) *Timeline {
-	l := &Timeline{}
+	l := &Timeline{Gaps: findGaps(clips)}
 	names := map[bridge.ParticipantID]string{}
 	var events []Event
 	for i, c := range clips {

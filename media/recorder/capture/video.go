@@ -8,8 +8,8 @@ import (
 const (
 	// videoWait is how long a missing video packet may take to be retransmitted.
 	videoWait = 800 * time.Millisecond
-	// maxVideoLag exceeds the age of a cached key frame that has crossed a relay.
-	maxVideoLag = 5 * time.Second
+	// maxPacketDistance is the time that a lost packet stands for at most. A static screen sends none for minutes.
+	maxPacketDistance = 200 * time.Millisecond
 	// keyInterval is the longest distance between key frames, which seeking needs. Browsers send them only on request.
 	keyInterval = 20 * time.Second
 	// keyRetry is the interval between requests while frames are being skipped.
@@ -32,10 +32,8 @@ type frame struct {
 
 // videoTrack assembles the packets of one input into decodable frames.
 type videoTrack struct {
-	in     *input
-	onGap  func(at time.Duration, reason error)
-	order  reorderer
-	clock  trackClock
+	receiver
+	onGap  gapFunc
 	parser frameParser
 	frames []frame // not yet written
 
@@ -47,26 +45,25 @@ type videoTrack struct {
 	last        time.Duration
 	keyAt       time.Duration
 	nextRequest time.Duration
+	gap         error // why frames are being skipped; nil: not because of a fault
+	gapFrom     time.Duration
 }
 
-func newVideoTrack(onGap func(time.Duration, error)) *videoTrack {
-	v := &videoTrack{onGap: onGap, clock: trackClock{maxLag: maxVideoLag}, last: -time.Millisecond}
-	v.order = reorderer{wait: videoWait, emit: v.addPacket}
+func newVideoTrack(onGap gapFunc) *videoTrack {
+	v := &videoTrack{onGap: onGap, last: -time.Millisecond}
+	v.init(videoWait, v.addPacket)
 	return v
 }
 
-func (v *videoTrack) addPacket(p packet, gap bool) {
-	switch {
-	case p.restart:
-		v.interrupt(p.arrived, nil)
-	case gap:
-		v.interrupt(p.arrived, errPacketLoss)
+func (v *videoTrack) addPacket(p packet) {
+	if p.restart || p.gap != nil {
+		v.interrupt(p.at-time.Duration(p.missing)*maxPacketDistance, p.gap)
 	}
 	if len(p.payload) == 0 {
 		return
 	}
 	if len(v.payloads) > 0 && (p.ts != v.first.ts || p.codec != v.first.codec) {
-		v.endUnmarkedFrame(p.arrived)
+		v.endUnmarkedFrame(p.at)
 	}
 	if len(v.payloads) == 0 {
 		v.first = p
@@ -74,7 +71,7 @@ func (v *videoTrack) addPacket(p packet, gap bool) {
 	v.payloads, v.size = append(v.payloads, p.payload), v.size+len(p.payload)
 	switch {
 	case v.size > maxFrameBytes:
-		v.interrupt(p.arrived, errors.New("a frame is larger than 8 MiB"))
+		v.interrupt(p.at, errors.New("a frame is larger than 8 MiB"))
 	case p.marker:
 		v.addFrame()
 	}
@@ -94,18 +91,26 @@ func (v *videoTrack) endUnmarkedFrame(at time.Duration) {
 // interrupt skips frames until the next key frame.
 func (v *videoTrack) interrupt(at time.Duration, reason error) {
 	if v.decodable && reason != nil {
-		v.onGap(at, reason)
+		v.gapFrom, v.gap = max(at, v.last), reason
 	}
 	v.decodable, v.payloads, v.size = false, nil, 0
+}
+
+// endGap notes a fault's gap, if there is one.
+func (v *videoTrack) endGap(at time.Duration) {
+	if v.gap != nil {
+		v.onGap(v.gapFrom, max(at-v.gapFrom, 0), v.gap)
+		v.gap = nil
+	}
 }
 
 func (v *videoTrack) addFrame() {
 	p := &v.first
 	f, err := v.parser.parse(p.codec, v.payloads)
 	v.payloads, v.size = v.payloads[:0], 0
-	f.at = v.clock.timeOf(p)
+	f.at = p.at
 	if err != nil || !f.key && !v.decodable || f.at < p.since-maxHistory {
-		v.interrupt(p.arrived, err)
+		v.interrupt(p.at, err)
 		v.requestKeyFrame(p.arrived, keyRetry)
 		return
 	}
@@ -114,9 +119,10 @@ func (v *videoTrack) addFrame() {
 	}
 	f.at = max(f.at, v.last+time.Millisecond, p.since) // WebM counts milliseconds
 	if f.at > p.arrived+time.Second {
-		v.interrupt(p.arrived, errors.New("more than 1000 frames per second"))
+		v.interrupt(p.at, errors.New("more than 1000 frames per second"))
 		return
 	}
+	v.endGap(f.at)
 	v.frames, v.last, v.decodable = append(v.frames, f), f.at, true
 	if f.key {
 		v.keyAt, v.nextRequest = f.at, 0

@@ -62,7 +62,7 @@ func (s *Service) Close() {
 // Dropped returns the number of notes that exceeded the size limit or could not be stored.
 func (s *Service) Dropped() uint64 { return s.dropped.Load() }
 
-// Save replaces a recording's speakers and spans. If cut is false, its main file still has the pauses.
+// Save replaces a recording's speakers, spans and gaps. If cut is false, its main file still has the pauses.
 func (s *Service) Save(ctx context.Context, id bridge.UUID, t *capture.Timeline, cut bool) error {
 	if s == nil || t == nil || len(t.Spans) == 0 {
 		return nil
@@ -84,7 +84,10 @@ func (s *Service) Save(ctx context.Context, id bridge.UUID, t *capture.Timeline,
 			add(recording.Note{Kind: recording.SpeakerNote, At: span.Start.Add(turns[0].At - span.At), Participant: turns[0].Participant, Name: turns[0].Name})
 		}
 	}
-	return s.write(ctx, id, change{[]recording.NoteFilter{{Kind: recording.SpanNote}, {Kind: recording.SpeakerNote}}, notes})
+	for i, gap := range t.Gaps { // an older version does not delete them, so their IDs differ from those of the others
+		notes = append(notes, recording.Note{ID: "gap " + strconv.Itoa(i), Kind: recording.GapNote, At: gap.Start, Length: gap.Length, Text: gap.Track})
+	}
+	return s.write(ctx, id, change{[]recording.NoteFilter{{Kind: recording.GapNote}, {Kind: recording.SpanNote}, {Kind: recording.SpeakerNote}}, notes})
 }
 
 // change holds the arguments of recording.Timelines.Update.

@@ -1,0 +1,175 @@
+package mix
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/thesyncim/gopus"
+)
+
+const (
+	// mixdownVoices is the number of tracks that are mixed at a time. The noise of more would add up.
+	mixdownVoices = 4
+	stereoFrame   = 2 * frameTicks // samples
+)
+
+// Track is stored Opus audio.
+type Track struct {
+	Start time.Duration // in the mix
+	// Packets yields the packets in order, with their times since Start. A packet without data stands for a lost one.
+	Packets iter.Seq2[time.Duration, []byte]
+}
+
+// Mixdown mixes the loudest tracks at each moment into Opus packets of FrameDuration, until the last track has ended.
+// It reads each track only while that plays, and stops at the first error of write, which must not retain the packet.
+func Mixdown(tracks []Track, write func(at time.Duration, packet []byte) error) error {
+	tracks = slices.SortedFunc(slices.Values(tracks), func(a, b Track) int { return cmp.Compare(a.Start, b.Start) })
+	m := &mixdown{decoders: pool[decoder]{create: newStereoDecoder}, out: newOutput(stereoFrame)}
+	defer func() {
+		for _, r := range m.playing {
+			r.stop()
+		}
+	}()
+	for at := time.Duration(0); len(tracks)+len(m.playing) > 0; at += FrameDuration {
+		for ; len(tracks) > 0 && tracks[0].Start <= at; tracks = tracks[1:] {
+			m.playing = append(m.playing, newTrackReader(tracks[0], &m.decoders))
+		}
+		packet, err := m.mixFrame()
+		if err == nil {
+			err = write(at, packet)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mixdown is the state of Mixdown.
+type mixdown struct {
+	playing  []*trackReader
+	decoders pool[decoder]
+	encoder  encoder // nil at the start and after a failure
+	out      output
+}
+
+func (m *mixdown) mixFrame() (packet []byte, err error) {
+	for _, r := range m.playing {
+		r.decodeFrame()
+	}
+	slices.SortStableFunc(m.playing, func(a, b *trackReader) int { return cmp.Compare(b.loudness, a.loudness) })
+	sum, audible := m.out.sum, false
+	clear(sum)
+	for rank, r := range m.playing {
+		if rank < mixdownVoices && r.loudness > silentLevel-faintLevel {
+			audible = true
+			for i := range sum {
+				sum[i] += r.pcm[i]
+			}
+		}
+		r.pcm = slices.Delete(r.pcm, 0, stereoFrame)
+	}
+	m.playing = slices.DeleteFunc(m.playing, func(r *trackReader) bool { return !r.more && len(r.pcm) == 0 })
+	if !audible {
+		return opusSilence, nil
+	}
+	return m.encodeSum()
+}
+
+func (m *mixdown) encodeSum() (packet []byte, err error) {
+	if m.encoder == nil {
+		if m.encoder, err = newStereoEncoder(); err != nil {
+			return nil, err
+		}
+	}
+	for i, s := range m.out.sum {
+		m.out.sum[i] = limit(s)
+	}
+	if n, err := encodeFrame(m.encoder, m.out.sum, m.out.payload); err == nil {
+		return m.out.payload[:n], nil
+	}
+	m.encoder = nil // a failure costs one frame
+	return opusSilence, nil
+}
+
+// trackReader decodes a Track.
+type trackReader struct {
+	next func() (time.Duration, []byte, bool)
+	stop func()
+
+	// The result of next that is not decoded yet.
+	at     time.Duration
+	packet []byte
+	more   bool
+
+	decoders *pool[decoder]
+	decoder  decoder       // nil during silence
+	conceal  int64         // how much of a following loss may still be concealed
+	pcm      []float32     // not mixed yet
+	end      time.Duration // of pcm
+	loudness float32       // as in voice
+}
+
+func newTrackReader(t Track, decoders *pool[decoder]) *trackReader {
+	r := &trackReader{decoders: decoders}
+	r.next, r.stop = iter.Pull2(t.Packets)
+	r.at, r.packet, r.more = r.next()
+	return r
+}
+
+// decodeFrame extends pcm to at least one frame, and measures that frame.
+func (r *trackReader) decodeFrame() {
+	for len(r.pcm) < stereoFrame {
+		if !r.more || r.at >= r.end+FrameDuration {
+			r.appendSilence(int64(stereoFrame-len(r.pcm)) / 2)
+			break
+		}
+		packet := r.packet
+		r.at, r.packet, r.more = r.next()
+		if pcm := r.appendSilence(opusDuration(packet)); r.decode(packet, pcm) != nil {
+			clear(pcm)
+			r.decoder = nil // its state is unknown, so it does not return to the pool
+		}
+	}
+	r.loudness = max(float32(silentLevel-levelOf(r.pcm[:stereoFrame])), r.loudness-loudnessDecay)
+}
+
+// appendSilence returns the new samples.
+func (r *trackReader) appendSilence(ticks int64) []float32 {
+	r.pcm = append(r.pcm, make([]float32, 2*ticks)...)
+	r.end += time.Duration(ticks) * time.Second / clockRate
+	return r.pcm[int64(len(r.pcm))-2*ticks:]
+}
+
+// decode leaves pcm unchanged for a packet of silence.
+func (r *trackReader) decode(packet []byte, pcm []float32) (err error) {
+	switch {
+	case len(pcm) == 0:
+	case len(packet) > len(opusSilence):
+		if r.decoder == nil {
+			if r.decoder, err = r.decoders.get(); err != nil {
+				return err
+			}
+		}
+		r.conceal = maxConcealment
+		return decodePacket(r.decoder, packet, pcm)
+	case r.decoder == nil:
+	case len(packet) <= maxDTXPayload && r.conceal > 0:
+		r.conceal -= int64(len(pcm) / 2)
+		return concealLoss(r.decoder, r.findRedundancy(len(pcm)/2), pcm)
+	default:
+		r.decoders.put(r.decoder)
+		r.decoder = nil
+	}
+	return nil
+}
+
+// findRedundancy returns the next packet if its FEC data would replace a loss of that many ticks, or nil.
+func (r *trackReader) findRedundancy(ticks int) []byte {
+	if len(r.packet) > len(opusSilence) && gopus.ParseTOC(r.packet[0]).FrameSize == ticks {
+		return r.packet
+	}
+	return nil
+}
