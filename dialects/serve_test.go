@@ -60,7 +60,7 @@ func TestEchoAndEnd(t *testing.T) {
 
 func TestHeartbeatWhileTheHandlerWaits(t *testing.T) {
 	s := &testHandler{frame: func(_ context.Context, c *dialects.Conn, f dialects.Frame) error {
-		<-time.After(6 * time.Second)
+		<-time.After(5 * time.Second)
 		return c.Write(f.Data)
 	}}
 	inBubble(t, s, func(t *testing.T, n *node) {
@@ -68,10 +68,9 @@ func TestHeartbeatWhileTheHandlerWaits(t *testing.T) {
 		p := n.dial()
 		p.send("a")
 		wait(5 * time.Second)
-		if !slices.Equal(p.got, []string{"", "", ""}) {
-			t.Errorf("got %q, want three empty frames", p.got)
+		if !slices.Equal(p.got, []string{"", "", "", "a"}) {
+			t.Errorf("got %q, want three empty frames before the response", p.got)
 		}
-		wait(2 * time.Second)
 	})
 }
 
