@@ -26,7 +26,7 @@ func TestImports(t *testing.T) {
 		}, "federation connects rooms and media to LiveKit; it is independent of dialects and of other nodes"},
 		root + "/livekit/quiet":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "go.uber.org/zap"}, "it only disables the SDK's logging"},
 		root + "/livekit/guest":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "dragoman/media/synth"}, "it joins like a LiveKit client and knows a server only by its address"},
-		root + "/livekit/livekittest": {[]string{"github.com/livekit/server-sdk-go/v2", root + "/livekit/guest", root + "/livekit/quiet", "dragoman/e2e/testkit", "dragoman/e2e/testkit/vacant"}, "tests use it to start a LiveKit server and join it as a LiveKit client"},
+		root + "/livekit/livekittest": {[]string{"github.com/livekit/protocol", "github.com/pion", "github.com/thesyncim/gopus", "github.com/livekit/server-sdk-go/v2", root + "/livekit/guest", root + "/livekit/quiet", "dragoman/e2e/testkit", "dragoman/e2e/testkit/vacant"}, "tests use it to start a LiveKit server and join it as a LiveKit client"},
 		root + "/clustertest":         {[]string{"dragoman/bridge", root, root + "/link", root + "/membership", "dragoman/e2e/memnet", "github.com/hashicorp/memberlist"}, "dialect tests import it, so it may depend only on the cluster and in-memory connections"},
 	}
 	seen := 0
