@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/config"
+	testnode "dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 )
 
 var updateDocs = flag.Bool("update-docs", false, "rewrite the generated pages of the manual")
@@ -159,6 +161,13 @@ func TestDocsCommands(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestDocsTranscript replays the example of the transcript format against a node without rooms.
+func TestDocsTranscript(t *testing.T) {
+	example := submatches("(?s)```json\n(.*?)```", read(t, docsDir, "transcripts.md"))[0]
+	target := testnode.Start(t, testnode.Options{}).URL() + "/ahoy"
+	contains(t, want(t, exitOK, "replay", write(t, "join.jsonl", example), "--target", target, "--timeout", testkit.Timeout.String()), "matches")
 }
 
 // TestDocsKeysAndMetrics checks the configuration keys and metrics in code spans.
