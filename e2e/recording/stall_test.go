@@ -6,6 +6,7 @@ import (
 	"image"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -131,7 +132,8 @@ func TestStalls(t *testing.T) {
 			mix, source := filepath.Join(dir, r.Files[0].Name), filepath.Join(dir, r.Files[1].Name)
 			lost := silenceIn(t, mix)
 			if t.Logf("%v are lost", lost); lost > 100*time.Millisecond {
-				t.Errorf("%+v", r)
+				index, _ := os.ReadFile(filepath.Join(dir, "index.jsonl"))
+				t.Errorf("%+v\n%s", r, index)
 			}
 			if isBrowser {
 				return

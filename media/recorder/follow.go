@@ -63,6 +63,7 @@ type follower struct {
 	fitsTiles bool                                        // see needsOnlyTiles
 	isPaused  bool
 	hadTrack  bool
+	first     [2]bridge.Publication // by bridge.Track: the first state of each requested track
 	failure   error
 }
 
@@ -280,14 +281,22 @@ func (f *follower) trackState(pub bridge.Publication, track bridge.Track) bridge
 		named, excluded = r.Video, r.AudioOnly
 	}
 	switch {
-	case excluded, r.Scope == recording.Tracks && pub.ID != named:
+	case excluded, r.Scope == recording.Tracks && (pub.ID != named || !f.pinTrack(pub, track)):
 		return bridge.Absent
 	case r.Scope == recording.Participant && (pub.Owner != r.Participant || pub.Source != r.Source):
 		return bridge.Absent
-	case f.isPaused && pub.State(track) == bridge.Live:
-		return bridge.Muted
+	case f.isPaused && pub.State(track) != bridge.Absent:
+		return bridge.ForceMuted
 	}
 	return pub.State(track)
+}
+
+// pinTrack reports whether a publication still has the track that it had at the first call.
+func (f *follower) pinTrack(pub bridge.Publication, track bridge.Track) bool {
+	if f.first[track].State(track) == bridge.Absent {
+		f.first[track] = pub
+	}
+	return f.first[track].Serial(track) == pub.Serial(track)
 }
 
 func (f *follower) setPublication(pub bridge.Publication) {

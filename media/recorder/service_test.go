@@ -128,6 +128,17 @@ func TestRecordingEndsWithItsSubject(t *testing.T) {
 	}
 }
 
+func TestReplacedTrackIsNotRecorded(t *testing.T) {
+	pub := bridge.Publication{ID: bridge.NewPublicationID(), Audio: bridge.Live}
+	f := &follower{req: recording.Request{Scope: recording.Tracks, Audio: pub.ID}}
+	for _, want := range []bridge.TrackState{bridge.Live, bridge.Absent} {
+		pub.AudioSerial++
+		if got := f.trackState(pub, bridge.Audio); got != want {
+			t.Errorf("serial %d: %v, want %v", pub.AudioSerial, got, want)
+		}
+	}
+}
+
 func TestRecordingOutlastsBreakouts(t *testing.T) {
 	t.Parallel()
 	f := &follower{people: attendance{}, names: map[bridge.ParticipantID]string{}, empty: time.NewTimer(time.Hour)}

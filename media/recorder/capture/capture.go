@@ -50,8 +50,9 @@ type Source struct {
 	Participant bridge.ParticipantID
 	Name        string // the participant's display name
 	Kind        bridge.Source
-	// Audio and Video are captured only while they are Live. Absent also releases the track; use it for a track that
-	// is not to be captured.
+	// Audio and Video are captured while they are Live. Audio that arrives while it is Muted is captured too: the room
+	// hears it, because the mute was only inferred from silence or a stall. ForceMuted excludes all media, and Absent
+	// also releases the track.
 	Audio, Video bridge.TrackState
 }
 
@@ -138,7 +139,8 @@ func (c *Capture) Set(src Source) error {
 			in.close()
 			inputs[track] = nil
 		case in != nil:
-			in.setMuted(state != bridge.Live, now)
+			audible := state == bridge.Muted && bridge.Track(track) == bridge.Audio
+			in.setMuted(state != bridge.Live && !audible, now)
 		}
 	}
 	current := *inputs
@@ -209,7 +211,7 @@ func (c *Capture) SetSpeaker(id bridge.ParticipantID) {
 	}
 }
 
-// SetPaused notes the start or the end of a pause, which Compose cuts out. The caller mutes the sources meanwhile.
+// SetPaused notes the start or the end of a pause, which Compose cuts out. The caller force-mutes the sources meanwhile.
 func (c *Capture) SetPaused(paused bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

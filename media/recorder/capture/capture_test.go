@@ -17,7 +17,7 @@ import (
 	"dragoman/media"
 )
 
-const live, muted, absent = bridge.Live, bridge.Muted, bridge.Absent
+const live, muted, absent = bridge.Live, bridge.ForceMuted, bridge.Absent
 
 func TestCaptureFollowsSenderReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

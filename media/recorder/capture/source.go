@@ -95,7 +95,8 @@ func (s *source) advance(now time.Duration) {
 	if s.info.Video != bridge.Live {
 		s.video.endGap(now)
 	}
-	if s.info.Audio == bridge.Live || len(s.audio.clock.held) > 0 {
+	mayBeStalled := s.info.Audio == bridge.Muted && now < s.audio.end+maxLate
+	if s.info.Audio == bridge.Live || mayBeStalled || len(s.audio.clock.held) > 0 {
 		now = s.audio.progress(now)
 	}
 	s.writeUntil(min(now-delay, s.removed))

@@ -83,6 +83,33 @@ func TestStallLosesNothing(t *testing.T) {
 	}
 }
 
+// The room takes a stall for a mute, but only a real mute closes the gate.
+func TestInferredAndRealMute(t *testing.T) {
+	for gated, want := range map[bool]time.Duration{false: 12 * time.Second, true: 9 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			r, s := newRig(t, createFile), markedOpus()
+			if !gated {
+				s.sendAt = stall(3900*time.Millisecond, 1000)
+			}
+			p := r.publish("Ann", bridge.Camera, live, absent)
+			p.send(s)
+			time.Sleep(4010 * time.Millisecond) // virtual time
+			p.set(bridge.Muted, absent)
+			p.tracks[bridge.Audio].Gate(!gated, r.now())
+			time.Sleep(3 * time.Second) // virtual time
+			p.set(live, absent)
+			p.tracks[bridge.Audio].Gate(true, r.now())
+			time.Sleep(5 * time.Second) // virtual time
+			x := r.finish()
+			found := readMarked(t, r.dir, x)
+			wantInPlace(t, found, audioFrame, want)
+			if gaps := eventsOf(x, EventGap); len(gaps) > 0 || len(found) > int(want/audioFrame)+2 {
+				t.Errorf("gated %t: %d packets, gaps %+v", gated, len(found), gaps)
+			}
+		})
+	}
+}
+
 func TestTimestampJumps(t *testing.T) {
 	for _, jump := range []time.Duration{-time.Hour, -5 * time.Second, -500 * time.Millisecond, 5 * time.Second, time.Hour} {
 		for _, reports := range []bool{false, true} {

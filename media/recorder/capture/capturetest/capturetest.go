@@ -115,7 +115,7 @@ func Flashes(tb testing.TB, file string, p image.Point, from, length time.Durati
 	tb.Helper()
 	filter := fmt.Sprintf("crop=2:2:%d:%d,scale=1:1,format=gray,fps=200:start_time=0", p.X, p.Y)
 	luma := FFmpeg(tb, append(excerpt(file, from, length), "-vf", filter, "-f", "rawvideo", "-")...)
-	return findOnsets(len(luma), from, 5*time.Millisecond, func(i int) bool { return luma[i] > 225 })
+	return findOnsets(len(luma), from, 5*time.Millisecond, func(i int) bool { return luma[i] > 240 }) // yellow is 226
 }
 
 // Beeps returns the times at which a tone of a frequency starts, in an excerpt of a file.
