@@ -46,6 +46,11 @@ func applicationAttrs(who bridge.Participant) map[string]string {
 			attrs[name] = value
 		}
 	}
+	if who.Hand.IsZero() { // a moderator lowers a hand without changing the application's attribute
+		for _, key := range raisedHandKeys(attrs) {
+			delete(attrs, key)
+		}
+	}
 	return attrs
 }
 

@@ -2,11 +2,14 @@ package livekit
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/livekit/protocol/livekit"
+	"github.com/twitchtv/twirp"
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
@@ -49,32 +52,58 @@ func (r *roster) muteSource(m *remoteMember, e bridge.MuteAsked) {
 	}
 }
 
+// pendingMute is a mute that LiveKit has yet to confirm. Meanwhile the track is muted in the local room.
+type pendingMute struct {
+	retry    time.Time
+	answered atomic.Pointer[time.Time] // set by the goroutine that calls the API
+}
+
 // muteRemote mutes a participant's tracks in LiveKit. The participant can unmute them.
 func (r *roster) muteRemote(m *remoteMember, pub bridge.PublicationID, tracks ...bridge.Track) {
-	who := m.info.identity // copied, because the call runs in another goroutine
-	for _, info := range m.info.tracks {
-		if at := m.info.places[info.Sid]; at.pub != pub || !slices.Contains(tracks, at.track) || info.Muted {
-			continue
+	for i, info := range m.info.tracks {
+		if at := m.info.places[info.Sid]; at.pub == pub && slices.Contains(tracks, at.track) && !info.Muted {
+			m.muting[info.Sid] = &pendingMute{}
+			r.applyMute(m, i, time.Now())
 		}
-		m.muting[info.Sid] = time.Now().Add(muteTime)
-		r.queueAPICall("mute", func(ctx context.Context, api livekit.RoomService) error {
-			_, err := api.MutePublishedTrack(ctx, &livekit.MuteRoomTrackRequest{Room: r.remoteRoom, Identity: who, TrackSid: info.Sid, Muted: true})
-			return err
-		})
 	}
 }
 
-// anticipateMutes marks the tracks of a new snapshot as muted for which LiveKit has yet to confirm that.
-func (m *remoteMember) anticipateMutes(now time.Time) {
-	maps.DeleteFunc(m.muting, func(_ string, until time.Time) bool { return now.After(until) })
+// applyPendingMutes applies the unconfirmed mutes to a new snapshot of a member.
+func (r *roster) applyPendingMutes(m *remoteMember, now time.Time) {
+	maps.DeleteFunc(m.muting, func(sid string, mute *pendingMute) bool {
+		live := slices.ContainsFunc(m.info.tracks, func(t *livekit.TrackInfo) bool { return t.Sid == sid && !t.Muted })
+		answered := mute.answered.Load()
+		return !live || answered != nil && now.Sub(*answered) > muteTime
+	})
 	for i, info := range m.info.tracks {
-		if _, pending := m.muting[info.Sid]; info.Muted {
-			delete(m.muting, info.Sid)
-		} else if pending {
-			m.info.tracks[i] = proto.CloneOf(info)
-			m.info.tracks[i].Muted = true
+		if m.muting[info.Sid] != nil {
+			r.applyMute(m, i, now)
 		}
 	}
+}
+
+// applyMute marks a member's track as muted, and calls the API if an attempt is due.
+func (r *roster) applyMute(m *remoteMember, track int, now time.Time) {
+	info := proto.CloneOf(m.info.tracks[track])
+	info.Muted = true
+	m.info.tracks[track] = info
+	mute := m.muting[info.Sid]
+	if now.Before(mute.retry) {
+		return
+	}
+	mute.retry = now.Add(retryTime)
+	req := &livekit.MuteRoomTrackRequest{Room: r.remoteRoom, Identity: m.info.identity, TrackSid: info.Sid, Muted: true}
+	r.queueAPICall("mute", func(ctx context.Context, api livekit.RoomService) error {
+		if mute.answered.Load() != nil {
+			return nil
+		}
+		_, err := api.MutePublishedTrack(ctx, req)
+		refusal, _ := errors.AsType[twirp.Error](err)
+		if err == nil || refusal != nil && refusal.Code() == twirp.PermissionDenied {
+			mute.answered.Store(new(time.Now()))
+		}
+		return err
+	})
 }
 
 // forcedTracks returns the tracks that the local room has force-muted. The member must have a session.

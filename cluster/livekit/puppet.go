@@ -260,15 +260,7 @@ func (p *puppet) sync(ctx context.Context) {
 	if !p.admitted || sameProfile(is, p.lastSent) && viewers == p.viewers || time.Now().Before(p.retry) {
 		return
 	}
-	req := &livekit.UpdateParticipantRequest{
-		Room: p.remoteRoom, Identity: puppetIdentity(p.cluster, p.id), Name: cmp.Or(is.Name, is.Dialect),
-		Metadata: is.Attrs[bridge.AttrMetadata], Attributes: attrChanges(applicationAttrs(p.lastSent), applicationAttrs(is)),
-	}
-	req.Attributes[attrHand], req.Attributes[attrViewers] = handValue(is.Hand), viewers
-	if is.Can != p.lastSent.Can {
-		sources := puppetSources(is.Can)
-		req.Permission = &livekit.ParticipantPermission{CanSubscribe: true, CanPublish: len(sources) > 0, CanPublishSources: sources, CanPublishData: true}
-	}
+	req := p.buildUpdate(is, viewers)
 	err := p.server.callAPI(ctx, p.remoteRoom, func(ctx context.Context, api livekit.RoomService) error {
 		_, err := api.UpdateParticipant(ctx, req)
 		return err
@@ -279,6 +271,23 @@ func (p *puppet) sync(ctx context.Context) {
 		p.retry = time.Now().Add(retryTime)
 		p.log.Warn("could not update a participant in LiveKit", "participant", p.id.String(), "err", err)
 	}
+}
+
+// buildUpdate returns the request that changes the last sent state to the current one.
+func (p *puppet) buildUpdate(is bridge.Participant, viewers string) *livekit.UpdateParticipantRequest {
+	req := &livekit.UpdateParticipantRequest{
+		Room: p.remoteRoom, Identity: puppetIdentity(p.cluster, p.id), Name: cmp.Or(is.Name, is.Dialect),
+		Metadata: is.Attrs[bridge.AttrMetadata], Attributes: attrChanges(applicationAttrs(p.lastSent), applicationAttrs(is)),
+	}
+	req.Attributes[attrViewers] = viewers
+	if is.Hand.IsZero() || !is.Hand.Equal(p.lastSent.Hand) { // a remote moderator may have lowered an unchanged hand
+		req.Attributes[attrHand] = handValue(is.Hand)
+	}
+	if is.Can != p.lastSent.Can {
+		sources := puppetSources(is.Can)
+		req.Permission = &livekit.ParticipantPermission{CanSubscribe: true, CanPublish: len(sources) > 0, CanPublishSources: sources, CanPublishData: true}
+	}
+	return req
 }
 
 // waitToReconnect reports whether to reconnect after a disconnect, and waits for the backoff first.

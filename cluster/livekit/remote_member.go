@@ -39,15 +39,15 @@ type remoteMember struct {
 	gone  map[bridge.PublicationID]time.Time // when each sent publication disappeared from LiveKit
 	// Publications that a local moderator has ended. They are not republished until they have ended in LiveKit.
 	cut     map[bridge.PublicationID]bool
-	muting  map[string]time.Time // by SID: until this time, LiveKit has yet to confirm the mute of a track
-	lowered time.Time            // until this time, ignore a raised hand that a moderator has lowered
-	removed string               // SID of the session that was kicked locally; it is not added again
-	retry   time.Time            // earliest time of the next join attempt
+	muting  map[string]*pendingMute // by SID
+	lowered time.Time               // until this time, ignore a raised hand that a moderator has lowered
+	removed string                  // SID of the session that was kicked locally; it is not added again
+	retry   time.Time               // earliest time of the next join attempt
 }
 
 func (r *roster) newMember(p participantInfo) *remoteMember {
 	return &remoteMember{
-		info: p, id: participantID(r.server.Name, p.identity), muting: map[string]time.Time{},
+		info: p, id: participantID(r.server.Name, p.identity), muting: map[string]*pendingMute{},
 		sent: map[bridge.PublicationID]bridge.Publication{}, gone: map[bridge.PublicationID]time.Time{}, cut: map[bridge.PublicationID]bool{},
 	}
 }

@@ -105,7 +105,7 @@ func (r *roster) syncConnected(now time.Time) {
 		}
 		p.placeTracks(r.server.Name, r.room, m.info.places, r.view.serials)
 		m.info = p
-		m.anticipateMutes(now)
+		r.applyPendingMutes(m, now)
 		r.syncMember(m, now)
 	}
 	r.removeMissing(there, now)

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/livekit/protocol/livekit"
+
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
 )
@@ -46,5 +48,33 @@ func TestReturnedParticipantReplacesItsPredecessor(t *testing.T) {
 	r.removeMissing(map[string]participantInfo{"~3": {identity: "~3", name: "Anna"}}, now)
 	if len(r.members) != 2 || r.members["~1"] != nil {
 		t.Errorf("the members are %v", r.members)
+	}
+}
+
+func TestMuteLastsUntilTheServerResponds(t *testing.T) {
+	r := &roster{apiCalls: make(chan func(), maxQueuedCalls)}
+	m := &remoteMember{muting: map[string]*pendingMute{}}
+	isMutedAfter := func(d time.Duration) bool {
+		m.info.tracks = []*livekit.TrackInfo{{Sid: "TR_1"}}
+		r.applyPendingMutes(m, time.Now().Add(d))
+		return m.info.tracks[0].Muted
+	}
+	isMutedAfter(0)
+	r.muteRemote(m, bridge.PublicationID{}, bridge.Audio)
+	if !m.info.tracks[0].Muted || !isMutedAfter(time.Hour) || len(r.apiCalls) != 2 {
+		t.Fatalf("without a response: %v after %d calls", m.info.tracks, len(r.apiCalls))
+	}
+	m.muting["TR_1"].answered.Store(new(time.Now()))
+	if isMutedAfter(2 * muteTime) {
+		t.Error("the participant cannot unmute")
+	}
+}
+
+func TestLoweredHandDoesNotCross(t *testing.T) {
+	who := bridge.Participant{Attrs: map[string]string{attrOwn + "handRaised": "true"}}
+	lowered := applicationAttrs(who)
+	who.Hand = time.Now()
+	if raised := applicationAttrs(who); len(lowered) != 0 || len(raised) != 1 {
+		t.Errorf("lowered: %v; raised: %v", lowered, raised)
 	}
 }
