@@ -15,8 +15,9 @@ type ledger struct {
 	record  *persist.ReportedRoom
 	rosters map[string]roster // by instance ID
 	room    bridge.Info       // as reported
-	at      time.Time         // of the current change
-	first   bool              // see persist.RoomChange.First
+	census  census
+	at      time.Time // of the current change
+	first   bool      // see persist.RoomChange.First
 	changes []persist.RoomChange
 }
 
@@ -27,7 +28,8 @@ func newLedger(r *persist.ReportedRoom, known map[string]roster) *ledger {
 		l.rosters[in.ID] = decodeRoster(in.Entries)
 	}
 	maps.Copy(l.rosters, known)
-	l.room = l.union().info()
+	all := l.union()
+	l.room, l.census = all.info(), takeCensus(all)
 	return l
 }
 
@@ -86,7 +88,8 @@ func (l *ledger) reconcile(why bridge.Reason, change func()) {
 	if was != nil {
 		l.add(persist.RoomChange{Event: bridge.Ended{Reason: why}, State: before.snapshot()})
 	}
-	if l.room = after.info(); is != nil {
+	l.room, l.census = after.info(), takeCensus(after)
+	if is != nil {
 		l.add(persist.RoomChange{Event: bridge.Entered{}, State: after.snapshot(), First: l.first})
 	}
 	l.first = false
@@ -110,6 +113,8 @@ func (l *ledger) reportEntry(before, after *entry, find func(string) *entry, why
 	if before == after {
 		return
 	}
+	l.census.add(before, -1)
+	l.census.add(after, 1)
 	var was, is entry
 	if before != nil {
 		was = *before
@@ -182,5 +187,6 @@ func (l *ledger) reportPublication(was, is *bridge.Publication, find func(string
 
 func (l *ledger) add(c persist.RoomChange) {
 	c.Room, c.At = l.room, l.at
+	c.Room.Census = bridge.Census{Dependents: l.census.dependents, Publishers: len(l.census.publications)}
 	l.changes = append(l.changes, anonymizeErased(c, l.record.Erased))
 }

@@ -15,7 +15,7 @@ import (
 // webhookEvents collects the webhook events of one change of a room (PROTOCOL.md 16).
 type webhookEvents struct {
 	change   persist.RoomChange
-	room     bridge.Info // Members follows the events
+	room     bridge.Info // Members and Census follow the events
 	messages []persist.WebhookMessage
 }
 
@@ -31,9 +31,9 @@ func (*Dialect) RenderWebhook(c persist.RoomChange) []persist.WebhookMessage {
 		w.participantJoined(e.P)
 	case bridge.Changed:
 		if api.ParticipantSID(e.P) != api.ParticipantSID(c.Participant) { // a new connection of the same identity
-			w.room.Members--
+			w.count(e.P, -1)
 			w.participantLeft(c.Participant, livekit.DisconnectReason_DUPLICATE_IDENTITY)
-			w.room.Members++
+			w.count(e.P, 1)
 			w.participantJoined(e.P)
 		}
 	case bridge.Left:
@@ -48,11 +48,18 @@ func (*Dialect) RenderWebhook(c persist.RoomChange) []persist.WebhookMessage {
 	return w.messages
 }
 
+func (w *webhookEvents) count(p bridge.Participant, n int) {
+	w.room.Members += n
+	if p.Dependent {
+		w.room.Census.Dependents += n
+	}
+}
+
 // emit adds an event. The first room_started and participant_joined have the ids that nodes of older versions
 // derive, because those repeat the events when they take a room over. All other ids are random: a receiver that
 // ignores known ids must not miss the return of a participant that it has seen leave.
 func (w *webhookEvents) emit(kind string, user bridge.UserID, p *livekit.ParticipantInfo, t *livekit.TrackInfo) {
-	room, unique := api.RoomInfo(w.room), rand.Text()
+	room, unique := listedRoom(w.room), rand.Text()
 	if w.change.First && t == nil {
 		unique = strconv.FormatInt(p.GetJoinedAtMs(), 10)
 	}
@@ -66,14 +73,15 @@ func (w *webhookEvents) emit(kind string, user bridge.UserID, p *livekit.Partici
 }
 
 func (w *webhookEvents) roomStarted(at bridge.Snapshot) {
-	w.room.Members = 0
+	w.room.Members, w.room.Census = 0, bridge.Census{}
 	w.emit("room_started", "", nil, nil)
 	owners := map[bridge.ParticipantID]bridge.Participant{}
 	for _, p := range at.Participants {
 		owners[p.ID] = p
-		w.room.Members++
+		w.count(p, 1)
 		w.participantJoined(p)
 	}
+	w.room.Census.Publishers = w.change.Room.Census.Publishers
 	for _, pub := range at.Publications {
 		w.tracksChanged(owners[pub.Owner], bridge.Publication{}, pub)
 	}
@@ -91,8 +99,9 @@ func (w *webhookEvents) roomFinished(at bridge.Snapshot, reason bridge.Reason) {
 	for _, pub := range at.Publications {
 		w.tracksChanged(owners[pub.Owner], pub, bridge.Publication{})
 	}
+	w.room.Census.Publishers = 0
 	for _, p := range at.Participants {
-		w.room.Members--
+		w.count(p, -1)
 		w.participantLeft(p, why)
 	}
 	w.emit("room_finished", "", nil, nil)
