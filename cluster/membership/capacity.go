@@ -7,6 +7,7 @@ const MaxURL = 128
 type Capacity struct {
 	Known   bool   // false for a node that is starting, or of a release that does not report it
 	NoStore bool   // the node cannot use the database
+	Serials bool   // the node knows bridge.Publication.Serial; release 0.4 does not
 	Level   uint8  // a load.Level
 	Percent uint8  // load, rounded so that it changes rarely
 	URL     string // at which clients reach this very node; may be empty
@@ -16,6 +17,7 @@ type Capacity struct {
 const (
 	capacityKnown = 1 << iota
 	capacityNoStore
+	capacitySerials
 )
 
 // appendCapacity appends the flags, Level, Percent and the length-prefixed URL. A URL that is too long is omitted.
@@ -26,6 +28,9 @@ func appendCapacity(b []byte, c Capacity) []byte {
 	flags := byte(capacityKnown)
 	if c.NoStore {
 		flags |= capacityNoStore
+	}
+	if c.Serials {
+		flags |= capacitySerials
 	}
 	if len(c.URL) > MaxURL {
 		c.URL = ""
@@ -38,7 +43,10 @@ func parseCapacity(b []byte) Capacity {
 	if len(b) < 4 || b[0]&capacityKnown == 0 || len(b) < 4+int(b[3]) {
 		return Capacity{}
 	}
-	return Capacity{Known: true, NoStore: b[0]&capacityNoStore != 0, Level: b[1], Percent: b[2], URL: string(b[4 : 4+int(b[3])])}
+	return Capacity{
+		Known: true, NoStore: b[0]&capacityNoStore != 0, Serials: b[0]&capacitySerials != 0,
+		Level: b[1], Percent: b[2], URL: string(b[4 : 4+int(b[3])]),
+	}
 }
 
 // SetCapacity sets this node's capacity. A change of Percent alone is announced within loadInterval, any other

@@ -139,10 +139,11 @@ type clusterStats struct {
 	faults int // see cluster.Host.RegistryFaults
 }
 
-// hasMixedVersions reports whether another node may run a different version.
+// hasMixedVersions reports whether another node may run a version without track serials.
 func (s *Server) hasMixedVersions() bool {
 	if !s.life.up.Load() {
 		return true
 	}
-	return s.node != nil && slices.ContainsFunc(s.node.Gossip.View().Nodes, func(n membership.Node) bool { return n.Version != s.version })
+	isOld := func(n membership.Node) bool { return n.Version != s.version && !n.Capacity.Serials }
+	return s.node != nil && slices.ContainsFunc(s.node.Gossip.View().Nodes, isOld)
 }
