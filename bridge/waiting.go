@@ -181,7 +181,7 @@ func (r *room) applyWaitingRoom() {
 	clear(r.sentToWaiting)
 	for _, o := range slices.Clone(r.order) {
 		knocks := o.waiting && !o.admitted
-		if knocks && !r.spec.WaitingRoom && !o.attendance.mayBeBanned() {
+		if knocks && !r.needsAdmission(o) && !o.attendance.mayBeBanned() {
 			r.admitWaiting(o)
 		}
 	}

@@ -3,6 +3,7 @@ package schedule
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"dragoman/bridge/persist"
@@ -30,7 +31,32 @@ func (s *Service) EnsureAddress(ctx context.Context, a Actor, m persist.Meeting)
 	if err := cmp.Or(err, a.checkOwner(m)); err != nil || i.Active {
 		return i, err
 	}
-	return s.ReplaceAddress(ctx, a, m, true)
+	earlier, err := s.prepareAddress(ctx, a, m)
+	if err != nil {
+		return i, err
+	}
+	knocking := len(earlier) == 0 || earlier[len(earlier)-1].Expires.After(time.Now())
+	created, err := s.addAddress(ctx, a, m.Room, knocking)
+	if err != nil {
+		return i, err
+	}
+	i, err = s.Links.FindAddress(ctx, m.Room.Spec.ID)
+	if err == nil && i.Code != created.Code { // a concurrent request was first
+		err = s.Links.RevokeInvite(ctx, created.Code, a.Account)
+	}
+	return i, err
+}
+
+// prepareAddress checks that a room may get a new address, and returns the earlier ones, oldest first.
+func (s *Service) prepareAddress(ctx context.Context, a Actor, m persist.Meeting) ([]persist.Invite, error) {
+	if err := cmp.Or(a.checkOwner(m), a.Limits.Budget.Take(a.Client)); err != nil {
+		return nil, err
+	}
+	all, err := persist.ListAll(ctx, s.env.Store.Invites().List, m.Room.Spec.ID)
+	if err == nil {
+		_, err = s.countInvites(ctx, a.Limits, m.Room.Spec.ID) // prunes the revoked addresses
+	}
+	return slices.DeleteFunc(all, func(i persist.Invite) bool { return !i.Code.IsAddress() }), err
 }
 
 // SetKnocking decides whether new guests can knock at the address. Guests who attend with it stay, and can return.
@@ -44,16 +70,9 @@ func (s *Service) SetKnocking(ctx context.Context, a Actor, m persist.Meeting, o
 
 // ReplaceAddress revokes the address, which disconnects its guests, and creates another.
 func (s *Service) ReplaceAddress(ctx context.Context, a Actor, m persist.Meeting, knocking bool) (persist.Invite, error) {
-	room := m.Room.Spec.ID
-	if err := cmp.Or(a.checkOwner(m), a.Limits.Budget.Take(a.Client)); err != nil {
-		return persist.Invite{}, err
-	}
-	if _, err := s.countInvites(ctx, a.Limits, room); err != nil { // prunes the earlier addresses
-		return persist.Invite{}, err
-	}
-	all, err := s.Links.ListActive(ctx, room)
-	for _, i := range all {
-		if err == nil && i.Code.IsAddress() && s.Links.IsActive(ctx, i) {
+	earlier, err := s.prepareAddress(ctx, a, m)
+	for _, i := range earlier {
+		if err == nil && s.Links.IsActive(ctx, i) {
 			err = s.Links.RevokeInvite(ctx, i.Code, a.Account)
 		}
 	}

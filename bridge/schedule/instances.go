@@ -100,6 +100,33 @@ func (s *Service) StoreLastEnd(ctx context.Context, m persist.Meeting, revisions
 	return r, err
 }
 
+// carryExceptions copies the changes of single dates to a rescheduled series' instances on the same days.
+func (s *Service) carryExceptions(ctx context.Context, was, m persist.Meeting) error {
+	r, err := s.LoadSeries(ctx, m)
+	if err != nil || len(r.Exceptions) == 0 {
+		return ignoreNotFound(err)
+	}
+	oldZone, oldErr := series.Zone(was.Starts.Zone)
+	zone, err := series.Zone(m.Starts.Zone)
+	if err := cmp.Or(oldErr, err); err != nil {
+		return err
+	}
+	hour, minute, second := m.Starts.At.In(zone).Clock()
+	for _, x := range r.Exceptions {
+		year, month, day := x.Occurrence.In(oldZone).Date()
+		start := time.Date(year, month, day, hour, minute, second, 0, zone)
+		if r.Schedule.Has(x.Occurrence) || !r.Schedule.Has(start) {
+			continue
+		}
+		x.ID, x.Occurrence = r.NewException(start).ID, start.UTC()
+		r.Apply(&x, series.Change{}, m.UpdatedBy)
+		if err := s.env.Store.Meetings().Create(ctx, x); err != nil && bridge.CodeOf(err) != bridge.Exists {
+			return err
+		}
+	}
+	return nil
+}
+
 // Reschedule deletes the exceptions of the instances that a changed meeting no longer has, and stores the end of a
 // series. Only an import needs to call it.
 func (s *Service) Reschedule(ctx context.Context, m persist.Meeting) error {

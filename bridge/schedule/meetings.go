@@ -120,7 +120,8 @@ func (s *Service) change(ctx context.Context, a Actor, id persist.MeetingID, edi
 		return Result{}, err
 	}
 	if !series.SameSchedule(was, m) {
-		err = s.Reschedule(ctx, m)
+		err = s.carryExceptions(ctx, was, m)
+		err = errors.Join(err, s.Reschedule(ctx, m))
 	}
 	if was.Attrs[attrDialIn] != m.Attrs[attrDialIn] {
 		err = errors.Join(err, s.addDialIn(ctx, m.Room))

@@ -13,6 +13,7 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule"
 	"dragoman/bridge/schedule/mailed"
+	"dragoman/bridge/schedule/series"
 	"dragoman/bridge/store"
 )
 
@@ -105,6 +106,41 @@ func TestOnlyTheOwnerChanges(t *testing.T) {
 			_, err = s.Cancel(t.Context(), other, m, "")
 			hasCode(t, bridge.Forbidden, err)
 			hasCode(t, bridge.Forbidden, s.DeleteRoom(t.Context(), other, m.Room.Spec.ID))
+		}
+	})
+}
+
+func TestCancelledDateFollowsItsSeries(t *testing.T) {
+	withMeeting(t, func(t *testing.T, s *schedule.Service, ann schedule.Actor, m persist.Meeting) {
+		postpone := func() series.Recurring {
+			result, err := s.Change(t.Context(), ann, m.ID, func(m *persist.Meeting) error {
+				m.Recurrence = []string{"RRULE:FREQ=WEEKLY"}
+				m.Starts = persist.Moment{At: m.Starts.At.Add(30 * time.Minute), Zone: "Europe/Berlin"}
+				m.Ends = m.Starts
+				return nil
+			})
+			hasCode(t, 0, err)
+			r, err := s.LoadSeries(t.Context(), result.Meeting)
+			hasCode(t, 0, err)
+			return r
+		}
+		r := postpone()
+		_, err := s.ChangeInstance(t.Context(), ann, r, r.Starts.At.Add(7*day), series.Change{Cancelled: new(true)})
+		hasCode(t, 0, err)
+		if r = postpone(); len(r.Exceptions) != 1 || !r.Instance(r.Starts.At.Add(7*day)).Cancelled {
+			t.Errorf("exceptions: %+v", r.Exceptions)
+		}
+	})
+}
+
+func TestSuccessorOfARevokedAddressStaysClosed(t *testing.T) {
+	withMeeting(t, func(t *testing.T, s *schedule.Service, ann schedule.Actor, m persist.Meeting) {
+		closed, err := s.SetKnocking(t.Context(), ann, m, false)
+		hasCode(t, 0, err)
+		hasCode(t, 0, s.Links.RevokeInvite(t.Context(), closed.Code, ann.Account))
+		next, err := s.EnsureAddress(t.Context(), ann, m)
+		if err != nil || !next.Active || next.Good(time.Now()) {
+			t.Errorf("%+v, %v", next, err)
 		}
 	})
 }

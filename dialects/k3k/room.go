@@ -293,7 +293,7 @@ func (srv *server) checkInvite(r *request, code persist.InviteCode, q returnFiel
 		return persist.Invite{}, err
 	}
 	i, err := srv.findInvite(r.ctx(), code)
-	if ignoreExpiry {
+	if ignoreExpiry && !code.IsAddress() { // an address is expired while knocking is off
 		i.Expires = time.Time{}
 	}
 	if err == nil && !i.Good(time.Now()) {

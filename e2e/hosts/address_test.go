@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/config"
+	"dragoman/e2e/testkit"
 )
 
 // address calls the route of a room's address, and returns its code.
@@ -59,6 +60,9 @@ func TestAddress(t *testing.T) {
 	guest.join(false, "invite", code)
 	joe.join(true, "invite", code).request(true, object{"type": "hand"})
 	host := jane.join(true, "invite", code)
+	host.request(true, object{"type": "waitingRoom", "on": true})
+	host.request(true, object{"type": "waitingRoom", "on": false})
+	s.contains(jane.do(200, "GET", upcoming, nil).text, `"waiting":1`)
 
 	replaced := jane.address("PUT", m, object{"replace": true})
 	knocker.await("ended")
@@ -101,4 +105,24 @@ func TestRoomWithoutAddress(t *testing.T) {
 	s.omits(ann.do(200, "GET", room.roomPath()+"/links", nil).text+ann.lookUp(link)+guest.lookUp(link), `"address"`)
 	code := ann.address("POST", room, nil)
 	s.contains(guest.lookUp(link), `"address":"`+code)
+}
+
+func TestHostRemovesOwnAddress(t *testing.T) {
+	s := newSite(t)
+	jane := s.signIn(s.start(), "jane")
+	jane.do(200, "POST", "meetings", meetingForm("Review", "jane"))
+	s.nextMail()
+	jane.do(200, "PUT", "meetings/"+jane.only(upcoming).ID, meetingForm("Review"))
+	s.contains(s.nextMail(), "METHOD:REQUEST")
+}
+
+func (s *site) nextMail() string {
+	s.Helper()
+	select {
+	case m := <-s.mails:
+		return m.Data
+	case <-time.After(testkit.Timeout):
+		s.Fatal("no mail has arrived")
+		return ""
+	}
 }

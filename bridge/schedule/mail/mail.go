@@ -108,6 +108,9 @@ func (s Sender) Build(ctx context.Context, m persist.Meeting, notices []Notice) 
 	}
 	language, byLobby := s.findLanguage(ctx, m)
 	repetition := language.describeRepetition(m)
+	if byLobby {
+		notices = s.keepOrganizer(ctx, notices)
+	}
 	for i := range notices {
 		notices[i].language, notices[i].repetition = language, repetition
 		s.addMails(ctx, &out, notices[i])

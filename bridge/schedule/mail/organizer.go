@@ -31,6 +31,21 @@ func (s Sender) addOrganizerCopy(ctx context.Context, out *Outbox, n Notice) {
 	out.Mails = append(out.Mails, s.newMail(&draft{Notice: n, organizer: to, entry: entry}, chair, link, ""))
 }
 
+// keepOrganizer replaces the removal of the organizer from the attendees with an update of the organizer's own entry.
+func (s Sender) keepOrganizer(ctx context.Context, notices []Notice) []Notice {
+	i := slices.IndexFunc(notices, func(n Notice) bool { return n.Kind == Removal && len(n.To) > 0 })
+	if i < 0 {
+		return notices
+	}
+	removal := notices[i]
+	organizer, _ := s.organizerOf(ctx, removal.Meeting) // addMails reports the errors
+	notices[i].To = slices.DeleteFunc(slices.Clone(removal.To), func(a persist.Attendee) bool {
+		to, _ := s.recipientOf(ctx, a)
+		return to.Mail != "" && strings.EqualFold(to.Mail, organizer.Mail)
+	})
+	return append(notices, Notice{Kind: Update, Meeting: removal.Meeting, ToOrganizer: len(notices[i].To) < len(removal.To)})
+}
+
 // organizerLink returns the meeting's address, or else a link at which the organizer signs in.
 func (s Sender) organizerLink(ctx context.Context, n Notice) (string, error) {
 	if s.Page == nil || !n.invites() {
