@@ -110,6 +110,21 @@ func TestVanishedClientHasNoCause(t *testing.T) {
 	})
 }
 
+func TestClientGivesUpWithoutMedia(t *testing.T) {
+	inWorld(t, func(w *world) {
+		s := w.join(bridge.JoinRequest{})
+		peer := w.connect(s)
+		peer.SetTraffic(bridge.Traffic{Path: bridge.PathInterrupted})
+		peer.Fire(bridge.PeerAudio{Peer: peer.ID(), Faults: bridge.NotConnected | bridge.NotHeard})
+		s.Drain(w.Context())
+		wait(time.Minute)
+		w.must(s.Leave(w.Context(), bridge.ByWish))
+		if r := w.stored("room")[0].Records[0]; r.Impaired[CauseNoAudio] != 60 {
+			w.Errorf("%+v", r)
+		}
+	})
+}
+
 // Release 0.4 reads and writes version 1, has the first five causes, and ignores the others.
 func TestStoredFormOfCauses(t *testing.T) {
 	for i, cause := range []Cause{"uplink", "downlink", "blocked_udp", "relay", "node", "not_heard", "not_hearing", "no_audio", "never_connected"} {

@@ -23,6 +23,7 @@ type nodeState struct {
 // diagnosis finds the cause for each period of a call. It runs before the series is coarsened, because the peaks within
 // a long step need not coincide.
 type diagnosis struct {
+	inaudible time.Duration // the part of outage in which audio was expected
 	outage    time.Duration // since the media connection was interrupted
 	unreached bool          // the latest attempt to connect has failed
 	paused    bool          // video was paused in the previous period
@@ -37,7 +38,14 @@ func (d *diagnosis) judge(r *bridge.CallReport, period time.Duration, node nodeS
 		return d.explainPause(t, CauseNode), max(period+earlier, t.Stalled)
 	}
 	cause := d.explainPause(t, findLoss(t, node))
+	if d.outage > 0 {
+		d.inaudible += r.FaultTime
+	} else {
+		d.inaudible = 0
+	}
 	switch {
+	case d.inaudible > 0 && r.Ended && r.Reason == bridge.ByWish: // the client was still there, and has given up
+		cause, period = CauseNoAudio, d.inaudible
 	case d.unreached:
 		cause = CauseNeverConnected
 	case r.Faults != 0 && t.Path.Connected():

@@ -104,6 +104,7 @@ type Downlink struct {
 	reporting   bool          // RTCP has arrived that could have confirmed that audio
 	proven      bool          // the client has ever reported on a stream
 	lagging     bool          // its latest report may show the start of a fault, after which a browser omits the stream
+	faulted     bool          // a fault lasted until the audio paused
 	age         time.Duration // of the fault when it was detected; 0: no fault
 }
 
@@ -148,15 +149,27 @@ func (d *Downlink) Check(sending bool) time.Duration {
 	)
 	if !sending {
 		if d.idle += Interval; d.idle >= maxIdle {
-			*d = Downlink{proven: d.proven}
+			d.pause()
 		}
 		return d.age
 	}
 	d.idle = 0
 	d.unconfirmed += Interval
-	suspect := d.lagging || d.reporting && (!d.proven || d.unconfirmed >= severalReports)
+	suspect := d.lagging || d.faulted || d.reporting && (!d.proven || d.unconfirmed >= severalReports)
 	if d.age == 0 && suspect && d.unconfirmed >= oneReport {
 		d.age = d.unconfirmed
 	}
 	return d.age
+}
+
+// pause ends a fault while no audio is sent. Short utterances still add up to the next one.
+func (d *Downlink) pause() {
+	switch {
+	case d.age > 0:
+		*d = Downlink{proven: d.proven, faulted: true}
+	case d.proven || d.faulted:
+		d.lagging = false
+	default:
+		*d = Downlink{}
+	}
 }

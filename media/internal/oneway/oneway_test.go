@@ -132,3 +132,14 @@ func TestMutedUplinkHasNoFault(t *testing.T) {
 		}
 	}
 }
+
+func TestFaultOutlastsPauses(t *testing.T) {
+	for name, sends := range map[string]pattern{
+		"a long pause": func(at time.Duration) bool { return at < 30*time.Second || at >= 50*time.Second },
+		"push to talk": func(at time.Duration) bool { return at%(12*time.Second) < 5*time.Second },
+	} {
+		if s := simulate(rand.New(rand.NewPCG(1, 2)), sends, between(11*time.Second, time.Minute), 0)[1]; s.last < 48*time.Second {
+			t.Errorf("%s: reported from %v to %v", name, s.first, s.last)
+		}
+	}
+}
