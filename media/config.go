@@ -91,7 +91,7 @@ func (t TURN) On() bool { return t.UDP != "" || t.TCP != "" || t.TLS != "" }
 func Default() Config {
 	return Config{
 		UDP: "127.0.0.1:7000", TCP: "127.0.0.1:7000", MaxBitrate: 2_500_000, MaxSpeakers: 8, Engine: "auto",
-		TURN: TURN{Life: 12 * time.Hour, Allocations: 4096},
+		TURN: TURN{Life: 12 * time.Hour, Allocations: 16384},
 	}
 }
 

@@ -48,10 +48,16 @@ func (e *env) sharedTURNAddr(bound string) string {
 		return ""
 	}
 	public, _ := url.Parse(e.cfg.HTTP.PublicURL) // validated
-	names := append([]string{e.cfg.Media.TURN.Host, public.Hostname()}, e.certificateNames()...)
+	names := []string{nodeURL(&e.cfg).Hostname(), e.cfg.Media.TURN.Host}
+	if slices.Contains(e.certificateNames(), e.cfg.Media.TURN.Host) { // the public name may lead to a CDN
+		slices.Reverse(names)
+	}
+	if nodeURL(&e.cfg).Host == "" {
+		names = append(append(names, public.Hostname()), e.certificateNames()...)
+	}
 	names = slices.DeleteFunc(names, func(name string) bool { return net.ParseIP(name) != nil || strings.HasPrefix(name, "*") })
 	fallback, _, _ := net.SplitHostPort(advertisedTURNAddr(&e.cfg, bound))
-	return net.JoinHostPort(cmp.Or(nodeURL(&e.cfg).Hostname(), cmp.Or(names...), fallback), strconv.Itoa(int(port)))
+	return net.JoinHostPort(cmp.Or(cmp.Or(names...), nodeURL(&e.cfg).Hostname(), fallback), strconv.Itoa(int(port)))
 }
 
 func unidentifiedMetrics() []metric[listen.UnidentifiedStats] {

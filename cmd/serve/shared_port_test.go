@@ -203,4 +203,8 @@ func TestTURNNamesItsOwnNodeInACluster(t *testing.T) {
 	if got := e.sharedTURNAddr(":8443") + " " + advertisedTURNAddr(&e.cfg, ":3478"); got != "node2.example.org:443 node2.example.org:3478" {
 		t.Errorf("got %s", got)
 	}
+	e.cfg.Load.NodeURL, e.cfg.Media.TURN.Host = "https://203.0.113.5", "turn2.example.org"
+	if got := e.sharedTURNAddr(":8443"); got != "turn2.example.org:443" {
+		t.Errorf("with an IP address in load.node_url: %s", got)
+	}
 }
