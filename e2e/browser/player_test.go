@@ -183,3 +183,28 @@ func TestPlayer(t *testing.T) {
 	cut.shows("#status", "This link is incomplete")
 	cut.checkAccessibility("invalid")
 }
+
+// TestPlayerShowsGap checks the mark for a restart during the recording.
+func TestPlayerShowsGap(t *testing.T) {
+	s := startSite(t, true)
+	mona := s.follow(t, &chromium, "Mona", true).useDrawnCamera(200).submitsForm()
+	mona.presses("#record", "")
+	mona.shows("#notice a", "Open the recording")
+	link := eval[string](mona, `document.querySelector("#notice a").href`)
+	record := func(message string) {
+		mona.shows("#recording", "")
+		mona.run(fmt.Sprintf("window.lobby.say(%q)", message))
+		<-time.After(5 * time.Second) // a period of the recording
+	}
+	record("Before the restart")
+	check(t, s.Close())
+	mona.shows("#status", "reconnected automatically")
+	node.Start(t, s.options)
+	record("After the restart")
+	mona.presses("#record", "Stop recording")
+	player := openPlayer(t, &chromium, "player", link)
+	player.shows("#items .gap", "The recording was interrupted")
+	player.shows("#items .gap small", "second")
+	player.shows("#lanes .gap", "")
+	player.checkAccessibility("gap")
+}

@@ -16,7 +16,7 @@ const en = {
   chatVerb: "writes",
   captionVerb: "says",
   gap: "Gaps",
-  gapVerb: "for {} min",
+  gapVerb: "for {}",
   audioGap: "Some audio is missing",
   videoGap: "Some video is missing",
   allGap: "The recording was interrupted",
@@ -51,7 +51,7 @@ const de = {
   chatVerb: "schreibt",
   captionVerb: "sagt",
   gap: "Lücken",
-  gapVerb: "für {} min",
+  gapVerb: "für {}",
   audioGap: "Ton fehlt teilweise",
   videoGap: "Video fehlt teilweise",
   allGap: "Die Aufzeichnung war unterbrochen",
@@ -95,4 +95,10 @@ export function formatSize(bytes) {
   const power = bytes < 1e6 ? 1 : bytes < 1e9 ? 2 : 3;
   const unit = ["kilobyte", "megabyte", "gigabyte"][power - 1];
   return (bytes / 1000 ** power).toLocaleString(locale, { style: "unit", unit, maximumSignificantDigits: 3 });
+}
+
+/** @param {number} ms the length of a gap */
+export function formatLength(ms) {
+  const seconds = Math.max(1, Math.round(ms / 1000)), isShort = seconds < 120;
+  return (isShort ? seconds : Math.round(seconds / 60)).toLocaleString(locale, { style: "unit", unit: isShort ? "second" : "minute", unitDisplay: "long" });
 }

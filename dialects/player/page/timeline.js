@@ -1,7 +1,7 @@
 // The lanes below the video, and the list beside it.
 
 import { byID, createElement } from "./dom.js";
-import { formatPosition, text } from "./texts.js";
+import { formatLength, formatPosition, text } from "./texts.js";
 
 /**
  * @typedef {object} Item
@@ -66,7 +66,7 @@ function showLanes(media, items, length) {
 function createRow(media, item) {
   const position = formatPosition(item.at / 1000);
   const seek = createElement("button", { ariaLabel: text("seek", position), onclick: () => { media.currentTime = item.at / 1000; } }, position);
-  const content = createElement("div", {}, createElement("bdi", {}, nameOf(item)), " ", createElement("small", {}, text(`${item.kind}Verb`, formatPosition(Math.max(1, Math.round((item.length ?? 0) / 1000))))));
+  const content = createElement("div", {}, createElement("bdi", {}, nameOf(item)), " ", createElement("small", {}, text(`${item.kind}Verb`, formatLength(item.length ?? 0))));
   if (item.text) content.append(createElement("p", { dir: "auto" }, item.text));
   return createElement("li", { className: item.kind }, seek, content);
 }
