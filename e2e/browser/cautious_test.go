@@ -72,6 +72,7 @@ func TestCautiousBrowser(t *testing.T) {
 				check(t, gus.Preload(pendingPrompt))
 			}
 			gus.presses("#leave", "")
+			gus.run("localStorage.clear()") // otherwise the devices stay off
 			check(t, gus.Open(t.Context(), n.URL()+"/?view=meeting&room=meeting"))
 			gus.shows("#device-problem", "when your browser asks")
 			gus.presses("#with-audio", "")
@@ -120,7 +121,7 @@ const phoneDevices = `(() => {
 		setInterval(() => g.fillRect(0, 0, 180, 320), 300);
 		const stream = canvas.captureStream(), settings = { facingMode };
 		window.camera = Object.assign(stream.getTracks()[0], {
-			getSettings: () => settings, getCapabilities: () => ({ backgroundBlur: [false, true] }),
+			getSettings: () => settings, getCapabilities: () => ({ backgroundBlur: window.noBlur ? [false] : [false, true] }),
 			applyConstraints: async (c) => { settings.backgroundBlur = c.backgroundBlur; },
 		});
 		return stream;
@@ -155,6 +156,12 @@ func TestPhone(t *testing.T) {
 		gus.waitFor(`!wakeLock.released && camera.getSettings().backgroundBlur`)
 		ann.seesRed(gus, true)
 	}
+	gus.run("window.noBlur = true")
+	gus.presses("#flip", "")
+	gus.shows("#device-banner", "cannot blur")
+	gus.savePicture("no-blur")
+	gus.presses("#mute-video[aria-pressed=true]", "")
+	ann.seesRed(gus, false)
 	gus.presses("#leave", "")
 	gus.waitFor(`wakeLock.released && camera.readyState === "ended"`)
 }

@@ -34,13 +34,27 @@ func TestFirstMinute(t *testing.T) {
 	gus := openLink(t, &chromium, eval[string](host, "location.href")+"&audio=0&video=0", "Gus", "lobby").submitsForm()
 	gus.waitJoined()
 	host.shows(".tile", "Gus")
+	unseen := host.opensOtherClient("ahoy")
+	unseen.isBackMuted()
+	unseen.leaves(host)
+	host.run(fmt.Sprintf(drawnCamera, 200))
+	host.presses("#mute-video", "")
 	for _, dialect := range []string{"ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"} {
 		other := host.opensOtherClient(dialect)
 		other.waitJoined()
 		host.shows(".tile.seen", other.name)
 		other.leaves(host)
 	}
-	host.reloads().shows("#record", "")
+	host.presses("#mute-video", "")
+	host.rejoinsAfterReload().shows("#record", "")
+
+	// The generated name applies only to its room.
+	address := eval[string](host, "location.href")
+	check(t, host.Open(t.Context(), n.URL()))
+	host.shows("#start", "")
+	host.waitFor(`document.getElementById("name").value === ""`)
+	check(t, host.Open(t.Context(), address+"&autojoin=1"))
+	host.shows("#record", "")
 	for _, released := range []string{"view=developer", "room=demo", "dialect=spreed"} {
 		check(t, gus.Open(t.Context(), n.URL()+"/?"+released))
 		gus.shows("#speak", "Protocol")
@@ -58,10 +72,33 @@ func TestHostsRoom(t *testing.T) {
 	jane.rejoinsAfterReload().shows("#record", "")
 	for _, dialect := range []string{"ahoy", "asn", "k3k", "nkmedia", "spreed"} {
 		other := jane.opensOtherClient(dialect)
+		if dialect == "nkmedia" { // only a publisher can wait
+			other.shows("#problem", "join with your microphone or camera")
+			other.presses("#with-audio", "")
+			other.submitsForm()
+		}
 		jane.presses("#knocking button", "Admit")
-		jane.shows(".tile.seen", other.name)
+		jane.shows(".tile", other.name)
+		other.shows("#mute-video[aria-pressed=true]", "")
 		other.leaves(jane)
 	}
+}
+
+// TestReplacedAddress checks that a host who is signed out returns to the meeting from its previous address.
+func TestReplacedAddress(t *testing.T) {
+	jane := openLink(t, &chromium, node.Start(t, node.Options{}).URL(), "Jane", "lobby").opensHome()
+	jane.signsIn("jane", "any")
+	jane.saves("#start", "")
+	address := eval[string](jane.withoutDevices(), "location.href")
+	jane.run(`fetch("lobby/home/api/rooms/" + new URL(history.state.ownURL).searchParams.get("room") + "/address",
+		{ method: "PUT", headers: { "Content-Type": "application/json" }, body: '{"replace": true}' })`)
+	tablet := openLink(t, &chromium, address, "Jane", "lobby")
+	tablet.shows("#problem", "revoked")
+	tablet.presses("#sign-in", "")
+	tablet.shows("#password-form", "")
+	tablet.signsIn("jane", "any")
+	tablet.shows("#schedule", "")
+	tablet.withoutDevices().submitsForm().shows("#record", "")
 }
 
 // TestRecordingAndHandingOver checks that Record is the host's consent, the last moderator's choices, and the last page.
@@ -71,7 +108,7 @@ func TestRecordingAndHandingOver(t *testing.T) {
 	mona.presses("#controls #record", "Record")
 	mona.shows("#notice a", "Open the recording")
 	mona.presses("#record", "Stop recording")
-	mona.shows("#notice", "not saved")
+	mona.shows("#result-banner", "not saved")
 	mona.waitFor(`!document.querySelector(".recordings a")`)
 
 	mona.presses("#mute-video", "")
@@ -105,7 +142,61 @@ func TestRecordingAndHandingOver(t *testing.T) {
 		g.waitFor("!" + visibleWith("#join, [role=alert]", ""))
 	}
 	mona.shows("#ended a", "Open the recording")
-	gus.shows("#ended", "This meeting was recorded")
+	gus.shows("#ended", "A recording ran")
+}
+
+// TestLastModerator checks the question with a waiting guest, in a breakout room and during an outage, and the last
+// page after a recording without media.
+func TestLastModerator(t *testing.T) {
+	s := startSite(t, true)
+	mona := s.follow(t, &chromium, "Mona", true).withoutDevices().submitsForm()
+	s.follow(t, &chromium, "Gus", false).withoutDevices().submitsForm()
+	mona.shows("#knocking", "Gus")
+	mona.presses("#leave", "")
+	mona.shows("#leaving", "Guests are waiting")
+	mona.savePicture("waiting")
+	mona.presses("#stay", "")
+	mona.presses("#knocking button", "Admit")
+	mona.shows(".tile", "Gus")
+
+	mona.presses("#record", "")
+	mona.shows("#notice a", "Open the recording")
+	check(t, s.Close())
+	mona.shows("#status", "reconnected automatically")
+	mona.presses("#leave", "")
+	mona.shows("#leaving", "when you are reconnected")
+	mona.checkAccessibility("offline")
+	node.Start(t, s.options)
+	mona.shows("#hand-over", "Hand over")
+	mona.presses("#stay", "")
+
+	mona.shows("#recording", "")
+	mona.presses("#show-people", "")
+	mona.presses("#breakouts", "")
+	mona.types("breakout-count", "1")
+	mona.presses("#breakout button", "Open rooms")
+	mona.shows("#breakout-banner", "")
+	mona.presses("#breakouts", "")
+	mona.presses("#breakout [id^=visit-]", "Room 1")
+	mona.shows("#breakout-banner", "You are in Room 1")
+	mona.presses("#leave", "")
+	mona.shows("#leaving", "the recording continues")
+	mona.savePicture("breakout")
+	mona.presses("#end-instead", "")
+	mona.shows("#ended", "was not saved")
+	mona.waitFor("!" + visibleWith("#ended a, #ended-recorded", ""))
+	mona.savePicture("not-saved")
+}
+
+// TestReloadAfterLeaving checks that a reload of the last page neither joins nor opens a device that was off.
+func TestReloadAfterLeaving(t *testing.T) {
+	gus := openLink(t, &chromium, withSmallVideo(startWithRoom(t).URL()+"/?view=meeting&room=meeting&name=Gus&autojoin=1"), "Gus", "lobby")
+	gus.presses("#mute-audio", "")
+	gus.presses("#mute-video", "")
+	gus.presses("#leave", "")
+	check(t, gus.Preload(recordObjects))
+	gus.reloadsPage().shows("#camera-off", "")
+	gus.waitFor(`document.body.dataset.state === "idle" && tracks.length === 0`)
 }
 
 // activates reaches an element with the Tab key, and presses Enter.

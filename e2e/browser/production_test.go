@@ -53,7 +53,7 @@ func startSite(t *testing.T, unlisted bool, only ...config.Dialect) site {
 		c.Lobby.Title, c.SIP.Number = "City Library", "+49301234000"
 		c.Rooms = []config.Room{{
 			Name: "board", Secrets: config.Secrets{Speaker: "unknown to guests", Listener: "unknown to guests"},
-			Settings: bridge.Settings{Title: "Board meeting", WaitingRoom: true, Unlisted: unlisted, Consent: bridge.ConsentAsk},
+			Settings: bridge.Settings{Title: "Board meeting", WaitingRoom: true, Unlisted: unlisted, Consent: bridge.ConsentAsk, KeepChat: 10},
 		}}
 	}}
 	s.Node = node.Start(t, s.options)

@@ -49,17 +49,23 @@ func TestReturningInProduction(t *testing.T) {
 	gus.savePicture("reloaded")
 	answersInSecondTab(gus, address)
 
+	mona.run(`window.lobby.say("before the restart")`)
+	gus.reads(mona, "before the restart")
 	check(t, s.Close())
 	gus.shows("#status, #waiting", "reconnected automatically")
 	gus.waitFor("!" + visibleWith("#recording, #recording-banner", ""))
 	node.Start(t, s.options)
-	mona.shows("#recording-banner", "The recording stopped while")
+	mona.shows("#recording", "")
+	gus.shows("#recording", "")
+	mona.waitFor("!" + visibleWith(".banner", "stopped"))
 	for _, g := range guests {
 		mona.shows("#roster", g.name)
 		g.isBackMuted()
 	}
 	gus.waitFor(`!document.getElementById("moderation").hidden`)
 	mona.savePicture("restarted")
+	gus.reloads().shows("#recording-banner", "including you")
+	gus.waitFor(`document.getElementById("lines").textContent.includes("before the restart")`)
 
 	returnToBreakoutRooms(gus, ada, mona)
 	check(t, s.operator.RevokeLink(t.Context(), "board", link.Key))

@@ -111,6 +111,27 @@ func TestVisitingGroups(t *testing.T) {
 	})
 }
 
+func TestRecordingInAnotherRoom(t *testing.T) {
+	inWorld(t, func(_ *testing.T, w world) {
+		host, guest := w.join(), w.join()
+		reports := func(p *page, want string) {
+			p.T.Helper()
+			p.expect("", "ping", fields{"recordings": true})
+			p.receives("reply", `"recordedElsewhere":`+want)
+		}
+		host.expect("", "openBreakouts", fields{"groups": []groupPlan{{"Red", []bridge.ParticipantID{guest.Self.ID}}}})
+		host.take("room", &host.Room)
+		host.expect("", "visit", fields{"group": host.Room.Groups[0].ID})
+		reports(host, "false")
+		must(w.T, bridge.AsService(w.T.Context(), w.Rooms, "r", "recorder", func(s *bridge.Session) error {
+			err := s.Do(w.T.Context(), bridge.Record{On: true})
+			reports(host, "true")
+			reports(guest, "false")
+			return err
+		}))
+	})
+}
+
 func TestResumptionKeepsMediaAndMissedMutes(t *testing.T) {
 	inWorld(t, func(t *testing.T, w world) {
 		host, guest := w.join(), w.join()

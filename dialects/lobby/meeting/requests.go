@@ -66,7 +66,7 @@ func (ms *membership) handle(ctx context.Context, q request) error {
 	case q.Type == "ping" && ms.waiting:
 		return nil
 	case q.Type == "ping": // TURN credentials expire
-		return ms.send("reply", fields{"id": q.ID, "ice": ms.iceServers()})
+		return ms.send("reply", fields{"id": q.ID, "ice": ms.iceServers(), "recordedElsewhere": q.Recordings && ms.isRecordedElsewhere(ctx)})
 	case q.Type == "leave": // a page that reloads only closes its WebSocket
 		ms.session.EndAdmission(ctx, bridge.EndAdmission{})
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure}
@@ -159,6 +159,21 @@ func (ms *membership) record(ctx context.Context, q request) error {
 		})
 	}
 	return err
+}
+
+// isRecordedElsewhere reports to a moderator whether another room of the meeting is being recorded. A session receives
+// no events about that.
+func (ms *membership) isRecordedElsewhere(ctx context.Context) bool {
+	if !ms.self.Can.Has(bridge.Managing) || !ms.room.Breakouts.IsOpen() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	isRecorded := func(id bridge.RoomID) bool {
+		room, err := ms.handler.conn.Env.Host.Lookup(ctx, id)
+		return err == nil && room.Recording && id != ms.session.Room()
+	}
+	return isRecorded(ms.session.MainRoom()) || slices.ContainsFunc(ms.room.Breakouts.Groups, func(g bridge.Group) bool { return isRecorded(g.Room) })
 }
 
 // sendDialIn replies with the room's dial-in number, if it has one.

@@ -33,7 +33,9 @@ func (srv *Server) Describe(ctx context.Context, room bridge.Info) (s State, add
 	if err != nil && !m.Cancelled {
 		return s, address
 	}
-	address, _ = service.Links.FindAddress(ctx, room.ID)
+	if address, err = service.Links.FindAddress(ctx, room.ID); err != nil {
+		return s, address // with a state, the page would conclude that the room has no address
+	}
 	after := now
 	if room.Members > 0 {
 		after = now.Add(-overtime)

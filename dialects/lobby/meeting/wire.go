@@ -21,6 +21,8 @@ type request struct {
 	Groups  groupPlans           `json:"groups"`
 	Seconds int32                `json:"seconds"`
 
+	Recordings bool `json:"recordings"` // the reply to a moderator's ping reports whether another room is being recorded
+
 	Stream    bridge.PublicationID `json:"stream"`
 	Screen    bool                 `json:"screen"`
 	Audio     bridge.TrackState    `json:"audio"`

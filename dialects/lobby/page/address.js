@@ -53,3 +53,11 @@ export function storeOwnName(name) {
   own.searchParams.set("name", name);
   history.replaceState({ ownURL: own.href }, "");
 }
+
+/** Keeps a reload of this tab from joining again. */
+export function dropAutojoin() {
+  if (!history.state) return;
+  const own = new URL(ownURL());
+  own.searchParams.delete("autojoin");
+  history.replaceState({ ownURL: own.href }, "");
+}

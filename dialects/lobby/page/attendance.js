@@ -16,9 +16,10 @@ const LIFETIME = 24 * 3600e3; // ms after the last change
  * @property {number} changed in ms since the epoch
  * @property {boolean} [joined] the user has been inside, so an expired link may still admit
  * @property {string} [roomID] k3k's, which an expired invitation no longer reveals
- * @property {Record<import("./types.js").Kind, boolean>} [muted] absent after leaving
+ * @property {Record<import("./types.js").Kind, boolean>} [muted]
  * @property {boolean} [hand] it is raised
  * @property {boolean} [audioOnly]
+ * @property {string} [generatedName] of a user who has created the room without entering a name
  * @property {[string, string][]} [renames] the latest names that were chosen in the meeting, each with the user's first name there
  */
 

@@ -2,7 +2,7 @@
 
 import { button, byId, dialogById, keepFocus } from "./elements.js";
 import { hideBanner, showBanner, showBriefBanner, showStatus } from "./notices.js";
-import { noteOtherRecording } from "./servernotice.js";
+import { hideRecordingFailures } from "./servernotice.js";
 import { text } from "./texts.js";
 
 const SHUTDOWN_TIME = 5000; // ms; a server that shuts down stops its recordings before it disconnects
@@ -66,7 +66,7 @@ export class Consent {
       this.#stopped = Date.now();
       showStatus(text("recording.ended"));
     }
-    if (on && !this.#starting) noteOtherRecording();
+    if (on) hideRecordingFailures();
     this.#running = false;
     this.show(on);
   }
@@ -96,6 +96,7 @@ export class Consent {
     this.#answer = undefined;
     this.recorded = this.#interrupted = this.#running = false;
     this.show(false);
+    hideRecordingFailures();
   }
 
   /** @param {boolean} running */

@@ -35,7 +35,9 @@ export async function fill(params) {
   requested = params.get("dialect") || "";
   $("rooms").replaceChildren(...server.rooms.map((r) => el("option", { value: r })));
   $("room").value = params.get("room") ?? last.room ?? (site.developer ? "demo" : "");
-  $("name").value = params.get("name") ?? last.name ?? "";
+  // The server recognizes a room's creator by the name.
+  const generated = params.has("room") && attendanceOf({ room: params.get("room") }).state.generatedName || "";
+  $("name").value = params.get("name") ?? (last.name || generated);
   restoreDevices(params, () => attendanceOf(linked(ownURL()) || { room: $("room").value.trim() }));
   $("name").onchange = () => {
     storePreferences(STORAGE, { name: $("name").value.trim() });
@@ -86,6 +88,7 @@ function offerStart() {
 export function fillNewRoom() {
   $("room").value = createRoomName();
   $("name").value = $("name").value.trim() || tr("entrance.host");
+  if ($("name").value === tr("entrance.host")) attendanceOf({ room: $("room").value }).store({ generatedName: $("name").value });
 }
 
 function showDialects(wanted) {
@@ -113,6 +116,7 @@ async function followRoom(link) {
     link = linked(location.href);
     room = await lookUpRoom(link);
   }
+  if (link.invite && isInvalid(link, room)) offerSignIn(!room.account); // the host may have a replaced address
   checkRoom(link, room);
   // An account does not depend on the address, which the host can replace during the meeting.
   const isReplaceable = link.invite && (link.invite === room.address || room.link_invalid);
@@ -184,5 +188,6 @@ export async function choice(createRequested) {
 export function remember(dialect, want) {
   storeOwnName(want.name);
   if (site.developer && new URLSearchParams(location.search).has("autojoin")) return; // the link has chosen the name
-  storePreferences(STORAGE, { name: want.name, ...(want.room && !want.key && { dialect, room: want.room }) });
+  const isOwn = want.name !== tr("entrance.host"); // a typed name is already stored
+  storePreferences(STORAGE, { ...(isOwn && { name: want.name }), ...(want.room && !want.key && { dialect, room: want.room }) });
 }

@@ -20,7 +20,8 @@ import { text } from "./texts.js";
 export async function loadAddress(visit) {
   if (visit.room.account && visit.room.room) await createAddress(visit.room.room);
   const current = await lookUpRoom(visit.link).catch(() => {});
-  if (current?.exists && !current.link_invalid && !current.needs_link) visit.room = current;
+  const storeFailed = visit.room.meeting && !current?.meeting; // then the address is missing too
+  if (current?.exists && !current.link_invalid && !current.needs_link && !storeFailed) visit.room = current;
   if (!history.state) return formatLink(location.href, findAddress(visit.link, visit.room)); // the developer view
   showAddress(visit.link, visit.room);
   return location.href;

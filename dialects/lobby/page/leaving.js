@@ -1,30 +1,77 @@
 // The last moderator's choice before leaving, and the page after a meeting.
 
-import { byId, create, dialogById } from "./elements.js";
-import { drawLinks } from "./servernotice.js";
+import { byId, create, dialogById, keepFocus } from "./elements.js";
+import { checkLinks, drawLinks } from "./recordinglinks.js";
 import { text } from "./texts.js";
+
+const CHECK_INTERVAL = 3000; // ms between requests for the result of a recording
+
+let checkTimer = 0;
+let recordedElsewhere = false; // when the question was opened
+
+const successorMenu = () => /** @type {HTMLSelectElement} */ (byId("successor"));
 
 /**
  * Leaves, unless the meeting would continue without a moderator. Then the user chooses between ending it and handing it over.
  * @param {import("./types.js").Session} session
  * @param {() => void} leave
  */
-export function requestLeave({ client, run }, leave) {
-  const others = client()?.others?.() ?? [], persons = others.filter((m) => !m.noControls);
-  if (!client()?.can.end || others.length === 0 || persons.some((m) => m.moderator)) return leave();
-  const dialog = dialogById("leaving"), successor = /** @type {HTMLSelectElement} */ (byId("successor"));
-  successor.replaceChildren(...persons.map((m) => create("option", { value: m.id }, m.name || text("people.noName"))),
-    create("option", { value: "" }, text("leave.nobody")));
-  const showAction = () => { byId("hand-over").textContent = text(successor.value ? "leave.handOver" : "control.leave"); };
-  successor.onchange = showAction;
-  showAction();
-  byId("leaving-recording").hidden = byId("recording").hidden;
+export async function requestLeave({ client, run }, leave) {
+  const own = client(), remaining = own?.remaining?.();
+  if (!own?.can.end || !remaining || !needsModerator(remaining)) return leave();
   byId("end-instead").onclick = () => run((c) => c.end());
   byId("hand-over").onclick = () => run(async (c) => {
-    if (successor.value) await c.promote(successor.value, true);
+    if (successorMenu().value) await c.promote(successorMenu().value, true);
     leave();
   });
-  dialog.showModal();
+  successorMenu().replaceChildren();
+  recordedElsewhere = false;
+  showChoices(remaining);
+  dialogById("leaving").showModal();
+  recordedElsewhere = !!await own.isRecordedElsewhere?.();
+  updateLeaving(own);
+}
+
+/** @param {import("./types.js").Remaining} remaining */
+const needsModerator = ({ others, waiting }) => (others.length > 0 || waiting) && !others.some((m) => m.moderator && !m.noControls);
+
+/**
+ * Updates the open question after a change of the connection, the room or its participants.
+ * @param {import("./types.js").Client} client
+ */
+export function updateLeaving(client) {
+  const remaining = dialogById("leaving").open && client.remaining?.();
+  if (remaining) keepFocus(() => showChoices(remaining), () => byId("stay"));
+}
+
+/** @param {import("./types.js").Remaining} remaining */
+function showChoices({ others, waiting, recording, offline }) {
+  const persons = offline ? [] : others.filter((m) => !m.noControls), menu = successorMenu();
+  const chosen = menu.length > 1 ? menu.value : undefined;
+  const options = [...persons.map((m) => [m.id, m.name || text("people.noName")]), ["", text("leave.nobody")]];
+  if (JSON.stringify(options) !== JSON.stringify([...menu.options].map((o) => [o.value, o.textContent]))) { // an open menu would close
+    menu.replaceChildren(...options.map(([value, label]) => create("option", { value, selected: value === chosen }, label)));
+  }
+  const showAction = () => { byId("hand-over").textContent = text(menu.value ? "leave.handOver" : "control.leave"); };
+  menu.onchange = showAction;
+  showAction();
+  byId("successor-row").hidden = persons.length === 0;
+  byId("end-instead").hidden = offline;
+  byId("leaving-choice").textContent = text(offline ? "leave.offline" : persons.length ? "leave.text" : "leave.noSuccessor");
+  byId("leaving-waiting").hidden = !waiting;
+  byId("leaving-recording").hidden = !recording && !recordedElsewhere;
+}
+
+/**
+ * Shows the user's recordings, and follows them until each is saved or has failed.
+ * @param {string} room
+ */
+async function followRecordings(room) {
+  const pending = document.hidden || await checkLinks(), list = byId("ended-links"), links = drawLinks(room);
+  clearTimeout(checkTimer);
+  if (byId("ended").hidden) return;
+  if (links.map((e) => e.textContent).join("") !== list.textContent) keepFocus(() => list.replaceChildren(...links), () => byId("ended-title"));
+  if (pending) checkTimer = window.setTimeout(() => followRecordings(room), CHECK_INTERVAL);
 }
 
 /** @type {Record<string, import("./texts.js").TextKey | undefined>} by the reason why a session has ended */
@@ -39,7 +86,7 @@ export function showEnd({ why, message, room, recorded }, onreturn) {
   byId("ended-room").textContent = byId("room-name").textContent;
   byId("ended-title").textContent = text(headings[why] ?? "ended.other");
   byId("ended-text").textContent = why === "closed" ? text("ended.thanks") : message;
-  drawLinks(byId("ended-links"), room);
+  byId("ended-links").replaceChildren(...drawLinks(room));
   byId("ended-recorded").hidden = !recorded || byId("ended-links").hasChildNodes();
   byId("rejoin").textContent = text(why === "left" ? "ended.rejoin" : "ended.back");
   byId("rejoin").onclick = () => {
@@ -51,4 +98,5 @@ export function showEnd({ why, message, room, recorded }, onreturn) {
   byId("entrance").hidden = true;
   byId("ended").hidden = false;
   byId("ended-title").focus();
+  followRecordings(room);
 }

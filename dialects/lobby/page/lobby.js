@@ -14,14 +14,14 @@ import { Watch } from "./watch.js";
 import { Network } from "./network.js";
 import { show, showWays, wireTabs } from "./tabs.js";
 import { showHomeLink } from "./account.js";
-import { ownURL, storeOwnName } from "./address.js";
+import { dropAutojoin, ownURL, storeOwnName } from "./address.js";
 import { Breakouts } from "./breakouts.js";
 import { Consent } from "./consent.js";
 import { Controls } from "./controls.js";
 import { isPressed, setPressed } from "./elements.js";
 import { Gallery } from "./gallery.js";
 import { showInvitation } from "./invitation.js";
-import { requestLeave, showEnd } from "./leaving.js";
+import { requestLeave, showEnd, updateLeaving } from "./leaving.js";
 import { LocalMedia, kinds } from "./localmedia.js";
 import { Moderation } from "./moderation.js";
 import { hideBanner, showBanner, showStatus as status } from "./notices.js";
@@ -30,7 +30,7 @@ import { Playback } from "./playback.js";
 import { Presence } from "./presence.js";
 import { showRename } from "./rename.js";
 import { Roster } from "./roster.js";
-import { showNotice, wireNotices } from "./servernotice.js";
+import { hideNotices, showNotice, wireNotices } from "./servernotice.js";
 import { text as tr, translatePage } from "./texts.js";
 import { ScreenLock } from "./wakelock.js";
 
@@ -176,11 +176,15 @@ function listen(c) {
     can: () => showRights(c),
     muted: (x) => media.setMuted(x.kind, true, x.atLeast),
     interrupted: hideRoomState,
+    reconnecting: () => updateLeaving(c),
     knock: (x) => moderation.showWaiting(x),
     unshared: () => controls.showScreen(null),
     recording: (x) => consent.setRunning(x.on),
     breakouts: (x) => breakouts.show(x),
-    whereabouts: () => breakouts.update(),
+    whereabouts() {
+      breakouts.update();
+      updateLeaving(c);
+    },
     over: left,
   };
   for (const [event, handle] of Object.entries(handlers)) c.on(event, (x) => { if (c === client) handle(x); });
@@ -208,12 +212,12 @@ function hideRoomState() {
   moderation.clearWaiting();
   showAudioFault("");
   hideBanner("admission");
-  $("notice").hidden = true;
+  hideNotices();
 }
 
 // notice shows what the server itself has to say; nothing: it has been taken back.
-function notice(c, text) {
-  showNotice(text, { room: visit.roomName, brief: c.dialect === "lobby" }); // the chat keeps it
+function notice(c, original) {
+  const text = showNotice(original, { room: visit.roomName, meetingView: c.dialect === "lobby" });
   if (text && able(c).chat) line({ from: "server", name: tr("chat.server"), text });
 }
 
@@ -235,7 +239,7 @@ function entered(c, x) {
   moderation.clearWaiting();
   showAudioFault("");
   hideBanner("admission");
-  $("notice").hidden = true;
+  hideNotices();
   for (const kind of kinds) media.applyMute(kind);
   controls.showMedia();
   showRights(c);
@@ -248,6 +252,7 @@ function entered(c, x) {
 
 function showRoom(room) {
   moderation.showRoom(room);
+  updateLeaving(client);
   if (room.consent) consent.update(room.consent, room.ownConsent);
   if (!room.title) return;
   $("room-name").textContent = $("room-name").title = room.title;
@@ -317,7 +322,8 @@ function leave() {
 
 function finish(message, why = "") {
   const end = !site.developer && !$("meeting").hidden && { why, message, room: visit.roomName, recorded: consent.recorded };
-  visit?.attendance?.store({ muted: undefined, hand: false, audioOnly: false });
+  visit?.attendance?.store({ hand: false, audioOnly: false });
+  dropAutojoin();
   visit?.attendance?.releaseTab();
   visit = null;
   for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();

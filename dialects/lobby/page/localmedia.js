@@ -1,6 +1,6 @@
 // The user's camera and microphone: opening, muting and replacing them, also while a client sends them.
 
-import { applyBlur } from "./blur.js";
+import { applyBlur, isBlurred } from "./blur.js";
 import { loadPreferences, storePreferences } from "./preferences.js";
 import { text } from "./texts.js";
 
@@ -32,7 +32,7 @@ export class LocalMedia {
   stream = new MediaStream();
   /** Whether each device is muted or not open. */
   muted = { audio: true, video: true };
-  /** The device ID that the user has chosen for audio, video and speaker, and "on" for blur. */
+  /** The device ID that the user has chosen for audio, video and speaker; "on" for blur; and for unblurred, a camera that may lack it. */
   chosen = loadPreferences(STORAGE);
   /** Why a device could not be opened. */
   problems = { audio: "", video: "" };
@@ -50,6 +50,7 @@ export class LocalMedia {
   #facing;
   /** @type {WeakSet<MediaStreamTrack>} tracks that the system has muted in the background */
   #suspended = new WeakSet();
+  #refusedCamera = ""; // it was turned off because it cannot blur
 
   /**
    * @param {() => import("./types.js").Client | null} client
@@ -98,15 +99,20 @@ export class LocalMedia {
   setMuted(kind, on, atLeast = 0) {
     this.muted[kind] = on;
     if (on || this.prompting) this.applyMute(kind);
+    this.#releaseCamera(); // immediately, because a permission prompt may block the queue
     this.onchange();
     return this.#enqueue(async () => {
       if (!this.muted[kind] && !this.#isLive(kind)) await this.#acquire(kind);
       this.applyMute(kind);
-      // Stopping the camera turns its light off. In most dialects, audio packets must keep the publication alive meanwhile.
-      const can = this.#client()?.can;
-      if (this.muted.video && (can?.idleUplink || can?.releaseCamera && this.#isLive("audio"))) this.track("video")?.stop();
+      this.#releaseCamera();
       if (atLeast) await new Promise((resolve) => { setTimeout(resolve, atLeast); });
     });
+  }
+
+  /** Stops a muted camera, which turns its light off. In most dialects, audio packets must keep the publication alive meanwhile. */
+  #releaseCamera() {
+    const can = this.#client()?.can;
+    if (this.muted.video && (can?.idleUplink || can?.releaseCamera && this.#isLive("audio"))) this.track("video")?.stop();
   }
 
   /**
@@ -253,12 +259,34 @@ export class LocalMedia {
       return false;
     }
     await this.#install(stream.getTracks().filter((t) => t.kind === kind)[0]);
-    return true;
+    return this.#isLive(kind);
+  }
+
+  /**
+   * Applies the chosen blur to a new camera, and reports whether the camera may be sent. One that cannot blur is turned
+   * off. Turning it on again accepts that, until the user returns to a camera that can.
+   * @param {MediaStreamTrack} track
+   */
+  async #blurCamera(track) {
+    await applyBlur(track, true).catch(() => {}); // isBlurred detects the failure
+    const { deviceId, facingMode } = track.getSettings(), camera = `${deviceId} ${facingMode}`;
+    const accepted = camera === this.chosen.unblurred || camera === this.#refusedCamera && !this.muted.video;
+    if (isBlurred(track) || accepted) {
+      this.#refusedCamera = "";
+      this.chosen.unblurred = isBlurred(track) ? undefined : camera;
+      storePreferences(STORAGE, { unblurred: this.chosen.unblurred });
+      return true;
+    }
+    this.#refusedCamera = camera;
+    this.problems.video = text("device.cannotBlur");
+    this.muted.video = true;
+    this.applyMute("video");
+    return false;
   }
 
   /** @param {MediaStreamTrack} track */
   async #install(track) {
-    if (this.chosen.blur) await applyBlur(track, true).catch(() => {}); // the switch then shows that it is off
+    if (track.kind === "video" && this.chosen.blur && !await this.#blurCamera(track)) return track.stop();
     const kind = /** @type {Kind} */ (track.kind), old = this.track(kind), client = this.#client();
     if (!old && this.muted[kind]) return track.stop(); // it was switched off during the permission prompt
     this.#remove(kind);
@@ -277,5 +305,6 @@ export class LocalMedia {
     await Promise.allSettled(senders.map((s) => s.replaceTrack(track))); // a connection may close meanwhile
     if (!old) await client.republish();
     client.trackReplaced?.();
+    this.#releaseCamera(); // it may have been switched off while it was opening
   }
 }

@@ -53,6 +53,10 @@ export class Client extends Emitter {
   #recorder = false;
   /** @type {Map<string, Member>} the participants in the meeting's other rooms */
   #elsewhere = new Map();
+  /** @type {Set<string>} the IDs of the waiting participants */
+  #knocking = new Set();
+  /** @type {import("./types.js").Remaining | undefined} the state when the connection was lost */
+  #lastRemaining;
   /** @type {Set<string>} */
   #read = new Set();
   #breakouts = ""; // the last state that was emitted
@@ -106,7 +110,9 @@ export class Client extends Emitter {
 
   /** @param {boolean} ended the server has closed the connection, and the media with it */
   async #reconnect(ended) {
+    this.#lastRemaining = this.remaining();
     this.#state = "reconnecting";
+    this.emit("reconnecting", {});
     this.emit("problem", { text: text("server.reconnecting"), lasting: true });
     const mine = ++this.#reconnects, start = Date.now(), going = () => this.#state === "reconnecting" && mine === this.#reconnects;
     for (let delay = 200, missing = 0; going(); delay = Math.min(delay * 1.5, 2000)) {
@@ -161,7 +167,11 @@ export class Client extends Emitter {
       this.emit("member", change);
     },
     stream: (stream) => this.#view.setStream(stream) === this.id && !stream.gone && this.emit("can", {}),
-    knock: (member) => this.emit("knock", member),
+    knock: (member) => {
+      if (member.gone) this.#knocking.delete(member.id);
+      else this.#knocking.add(member.id);
+      this.emit("knock", member);
+    },
     chat: (message) => this.#showChat({ ...message, at: undefined }),
     notice: (notice) => this.emit("notice", notice),
     audio: (state) => this.emit("audio", state),
@@ -184,6 +194,7 @@ export class Client extends Emitter {
     this.#breakouts = "";
     this.#signalling.iceServers = ice;
     this.#elsewhere = new Map(elsewhere.map((m) => [m.id, m]));
+    this.#knocking = new Set(knocking.map((m) => m.id));
     for (const link of [this.#camera, this.#screen, this.#downlink]) if (!resumed || link.pc?.connectionState !== "connected") link.close();
     if (resumed && !this.#downlink.pc) this.#signalling.post("resetDownlink");
     this.#view.streams = new Map(streams.map((s) => [s.id, s])); // the listener of joined calls blocked
@@ -263,9 +274,17 @@ export class Client extends Emitter {
 
   #present() { return [...this.#self ? [this.#self] : [], ...this.#view.members.values()]; }
 
-  others() {
-    const all = new Map([...this.#elsewhere, ...this.#view.members]);
-    return this.#state === "inside" ? [...all.values()].filter((m) => m.id !== this.id) : [];
+  /** @returns {import("./types.js").Remaining | undefined} */
+  remaining() {
+    if (this.#state === "reconnecting") return this.#lastRemaining && { ...this.#lastRemaining, offline: true };
+    if (this.#state !== "inside") return undefined;
+    const others = [...new Map([...this.#elsewhere, ...this.#view.members]).values()].filter((m) => m.id !== this.id);
+    return { others, waiting: this.#knocking.size > 0, recording: !!this.room?.recording, offline: false };
+  }
+
+  async isRecordedElsewhere() {
+    if (this.#state !== "inside" || !this.room?.groups.length) return false;
+    return !!(await this.#signalling.post("ping", { recordings: true }))?.recordedElsewhere;
   }
 
   scores() { return new Map(this.#present().map((m) => [m.id, m.quality])); }

@@ -32,11 +32,11 @@ export class Client extends Emitter {
   dialect = "nkmedia";
   can = { kick: false, lock: false, screen: false, secret: false, admit: false };
 
-  constructor({ path, frames, room, name, account, password, stream, create = true }) {
+  constructor({ path, frames, room, name, account, password, key, stream, create = true }) {
     super();
     // Where everybody may log in, one's own name does, and any password.
     account ||= { user: name, password: "lobby" };
-    Object.assign(this, { path, frames, room, account, password: password || "", stream, create });
+    Object.assign(this, { path, frames, room, account, password: password || "", key, stream, create });
     this.members = new Map(); // session id → {id, role, name, peer}
     this.shown = new Map(); // id of a tile → is it a screen?
     this.listening = new Map(); // publisher's session id → {id, pc}
@@ -62,8 +62,9 @@ export class Client extends Emitter {
 
   // refuseViewer explains a refusal that the error's number does not: only a session can wait for admission.
   async #refuseViewer(e) {
-    const { waiting_room: waits } = await lookUpRoom(this.room).catch(() => ({}));
-    throw waits ? new Trouble("refused", tr("waiting.needsMedia")) : e;
+    let state = await lookUpRoom({ room: this.room, key: this.key }).catch(() => ({}));
+    if (state.needs_link && this.password) state = await lookUpRoom({ invite: this.password }).catch(() => ({}));
+    throw state.waiting_room ? new Trouble("refused", tr("waiting.needsMedia")) : e;
   }
 
   async #login() {

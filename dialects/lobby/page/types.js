@@ -38,6 +38,15 @@
  */
 
 /**
+ * The state of the meeting if the user left.
+ * @typedef {object} Remaining
+ * @property {import("./signalling.js").Member[]} others the participants of all rooms of the meeting
+ * @property {boolean} waiting the waiting room is not empty
+ * @property {boolean} recording in the user's room
+ * @property {boolean} offline the client is reconnecting, so this is the last known state
+ */
+
+/**
  * The client of a dialect. A method exists if the client has the corresponding capability.
  * @typedef {object} Client
  * @property {string} id
@@ -59,7 +68,8 @@
  * @property {() => Promise<void>} lowerHands
  * @property {(id: string) => Promise<void>} [lowerHand]
  * @property {(name: string) => Promise<void>} rename
- * @property {() => import("./signalling.js").Member[]} [others] the participants of all rooms of the meeting; none while reconnecting
+ * @property {() => Remaining | undefined} [remaining] undefined in the waiting room
+ * @property {() => Promise<boolean>} [isRecordedElsewhere] whether another room of the meeting is being recorded
  * @property {(on: boolean) => Promise<void>} setWaitingRoom
  * @property {(on: boolean) => Promise<void>} record
  * @property {(yes: boolean) => Promise<void>} consent

@@ -16,7 +16,7 @@ for (const [name, beats, probeState, dead] of [
     globalThis.WebSocket = Object.assign(class {
       readyState = probeState;
       close() {}
-    }, { OPEN, CLOSED });
+    }, { CONNECTING, OPEN, CLOSED });
     const ws = new EventTarget(), ondead = t.mock.fn(), stop = watchHeartbeat(ws, ondead);
     for (let step = 0; step < (dead ? 10 : 40); step++) {
       if (step % 4 === 0 && step / 4 < beats) ws.dispatchEvent(new MessageEvent("message", { data: new Blob() }));
@@ -26,3 +26,17 @@ for (const [name, beats, probeState, dead] of [
     assert.equal(ondead.mock.callCount(), Number(dead));
   });
 }
+
+test("a probe that has started on the previous network is replaced", (t) => {
+  t.mock.timers.enable();
+  const states = [CONNECTING, OPEN];
+  globalThis.WebSocket = Object.assign(class {
+    readyState = states.shift();
+    close() {}
+  }, { CONNECTING, OPEN, CLOSED });
+  const ws = new EventTarget(), ondead = t.mock.fn(), stop = watchHeartbeat(ws, ondead);
+  ws.dispatchEvent(new MessageEvent("message", { data: new Blob() }));
+  for (let step = 0; step < 14; step++) t.mock.timers.tick(500);
+  stop();
+  assert.equal(ondead.mock.callCount(), 1);
+});

@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { shortcutOf } from "../page/controls.js";
 import { formatLink } from "../page/address.js";
+import { loadAddress } from "../page/invitation.js";
 import { splitLinks } from "../page/linkify.js";
 import { linked } from "../page/links.js";
+import { formatClientLink } from "../page/otherclients.js";
 import { describeChange } from "../page/presence.js";
 import { rateLoss } from "../page/quality.js";
 import { pickDialect } from "../page/rooms.js";
@@ -51,4 +53,18 @@ test("quality follows the loss since the last measurement", () => {
   const before = { packets: 1000, lost: 500 };
   assert.deepEqual([[100, 0], [100, 5], [100, 20], [5, 5]].map(([packets, lost]) => rateLoss(before, { packets: 1000 + packets, lost: 500 + lost })),
     ["good", "fair", "poor", undefined]);
+});
+
+test("another client uses the camera only if it is on", () => {
+  const video = (camera) => new URL(formatClientLink("https://meet.example/", {}, "r", { name: "ahoy" }, camera)).searchParams.get("video");
+  assert.deepEqual([true, false].map(video), [null, "0"]);
+});
+
+test("the address outlasts an outage of the store, but not its revocation", async (t) => {
+  Object.assign(globalThis, { history: {}, location: { href: "https://meet.example/" } });
+  const state = { exists: true, room: "r" }, visit = { link: { room: "r" }, room: { ...state, meeting: {}, address: "code" } };
+  t.mock.method(globalThis, "fetch", async () => Response.json(state));
+  assert.equal(await loadAddress(visit), "https://meet.example/?invite=code");
+  state.meeting = {};
+  assert.equal(await loadAddress(visit), "https://meet.example/?room=r");
 });

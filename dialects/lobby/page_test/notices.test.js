@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { readFileSync, readdirSync } from "node:fs";
+import { test } from "node:test";
+import "./dom.js";
+
+globalThis.window = { navigator: { languages: ["de"] } };
+document.querySelectorAll = () => [];
+const { translateNotice } = await import("../page/noticetexts.js");
+const { addLink, checkLinks, drawLinks } = await import("../page/recordinglinks.js");
+const { formatTime, languages } = await import("../page/texts.js");
+
+test("notices are translated, and warnings last", (t) => {
+  t.mock.method(Date, "now", () => 0);
+  const restart = (when) => `The server restarts ${when}. You can come back right after that.`;
+  for (const [original, part, banner] of [
+    ["The recording has stopped: the node that was recording has failed.", "gestoppt: Der aufzeichnende Server ist ausgefallen.", "capture"],
+    ["The recording has failed: exit status 1.", "fehlgeschlagen: exit status 1.", "result"],
+    ["The recording continues.", "läuft weiter"],
+    [restart("now"), "gleich neu", "restart"],
+    [restart("in 30 seconds"), "gleich neu", "restart"],
+    [restart("in a minute"), "gegen " + formatTime(new Date(60000)), "restart"],
+    [restart("in 5 minutes"), "gegen " + formatTime(new Date(300000)), "restart"],
+    ["Mona to all rooms: The recording continues.", "Mona to all rooms: The recording continues."],
+  ]) {
+    const { message, shows } = translateNotice(original);
+    assert.ok(message.includes(part), message);
+    assert.equal(shows, banner, original);
+  }
+});
+
+test("the server's source has the texts that the page translates", () => {
+  const source = ["media/recorder", "dialects/notice", "dialects/player"].flatMap((folder) => {
+    const url = new URL(`../../../${folder}/`, import.meta.url);
+    return readdirSync(url).filter((name) => /(?<!_test)\.go$/.test(name)).map((name) => readFileSync(new URL(name, url), "utf8"));
+  }).join("\n");
+  const texts = Object.entries(languages.en).filter(([key]) => /^(notice|reason)\./.test(key)).map(([, text]) => text);
+  for (const text of [...texts, "The server restarts ", "in %d seconds", "in a minute", "in %d minutes"]) {
+    for (const part of text.split(/\{\w+\}|[.:]|\/consent yes|(?=is ready)/)) assert.ok(source.includes(part), part);
+  }
+});
+
+test("a link shows the result of its own recording", async (t) => {
+  const results = [{ state: "aborted" }, { state: "failed" }, { state: "failed", retrying: true }, { state: "failed", file: {} }, { state: "active" }];
+  t.mock.method(globalThis, "fetch", async (url) => Response.json(results[url.split("/")[4]]));
+  const minutes = [0, 1, 1, 2, 3];
+  t.mock.method(Date, "now", () => minutes.shift() * 60000);
+  for (const i of results.keys()) addLink(`https://meet.example/recordings/${i}/#key=k`, "r");
+  Date.now.mock.restore();
+  assert.equal(await checkLinks(), true);
+  assert.deepEqual(drawLinks("r").map((e) => (e.href ? e.firstChild.split(" ")[0] : "")), ["", "Unvollständige", "Unvollständige", "Aufzeichnung"]);
+  results[4] = { state: "complete", file: {} };
+  assert.equal(await checkLinks(), false);
+});
