@@ -64,8 +64,7 @@ func (st *sessionState) updateMixes(owner ParticipantID) {
 // chooseInputs returns the publications to mix, or nil if forwarding suffices. The caller holds the mutex.
 func (st *sessionState) chooseInputs(m mixedSend) []PublicationID {
 	inputs := map[PublicationID]struct{}{}
-	for id, known := range st.known {
-		e := known.encodings()
+	for id, e := range st.known.All() {
 		selected := e.video.owner == m.Of && m.Sources[e.video.source]
 		if selected && e.audible && !st.denied[id][Audio] && !id.Encrypted() {
 			inputs[id] = struct{}{}

@@ -92,8 +92,8 @@ func (st *sessionState) applyAudiences(at Snapshot) {
 // the stream may continue in another room.
 func (st *sessionState) forgetAudience(pub PublicationID) {
 	st.mu.Lock()
-	defer st.updateMixes(st.known[pub].encodings().video.owner)
-	delete(st.known, pub)
+	defer st.updateMixes(st.known.Value(pub).video.owner)
+	st.known.Delete(pub)
 	sends := st.subs[pub] > 0
 	if !sends {
 		delete(st.denied, pub)

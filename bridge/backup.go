@@ -62,5 +62,5 @@ func (st *sessionState) onUndecodable(e PeerUndecodable) {
 func (st *sessionState) backupsOf(pub PublicationID) [2]string {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	return st.known[pub].encodings().backups
+	return st.known.Value(pub).backups
 }

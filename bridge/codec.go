@@ -3,7 +3,6 @@ package bridge
 import (
 	"context"
 	"slices"
-	"unique"
 )
 
 // Codec is the codec of a track. The zero value means that it is not known yet.
@@ -134,42 +133,30 @@ func (p *ownPublication) appendCodecReports(all []Command) []Command {
 func (st *sessionState) rememberCodecs(pub Publication) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	known := st.known[pub.ID]
-	was, codecs := known.encodings().codecs, [2]Codec{pub.AudioCodec, pub.VideoCodec}
+	known := st.known.Value(pub.ID)
+	was, codecs := known.codecs, [2]Codec{pub.AudioCodec, pub.VideoCodec}
 	for _, t := range tracks() {
 		if was[t] != codecs[t] && was[t] != (Codec{}) {
 			known.unplayable[t] = false // the new codec may need its own notice
 		}
 	}
 	video := videoState{pub.Owner, pub.Source, pub.Video == Live, pub.Audio != Absent}
-	known.shared = unique.Make(encodings{codecs, [2]string{pub.AudioBackup, pub.VideoBackup}, video, pub.Audio == Live})
-	st.known[pub.ID] = known
+	backups := [2]string{pub.AudioBackup, pub.VideoBackup}
+	st.known.Put(pub.ID, knownPublication{codecs, backups, video, pub.Audio == Live, known.unplayable})
 }
 
-// knownPublication is a session's state for a publication that it may subscribe to.
+// knownPublication is a session's state for a publication that it may subscribe to. The arrays are indexed by Track.
 type knownPublication struct {
-	shared     unique.Handle[encodings] // interned, because every session stores every publication
-	unplayable [2]bool                  // by Track: the notice has been sent
-}
-
-// encodings lists the codecs and the backup codecs of a publication, by Track, and has the state of its video.
-type encodings struct {
-	codecs  [2]Codec
-	backups [2]string
-	video   videoState
-	audible bool // the audio track is Live
-}
-
-func (k knownPublication) encodings() encodings {
-	if k.shared == (unique.Handle[encodings]{}) {
-		return encodings{}
-	}
-	return k.shared.Value()
+	codecs     [2]Codec
+	backups    [2]string
+	video      videoState
+	audible    bool    // the audio track is Live
+	unplayable [2]bool // the notice has been sent
 }
 
 // codecsOf returns the codecs of a publication, by Track.
 func (st *sessionState) codecsOf(pub PublicationID) [2]Codec {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	return st.known[pub].encodings().codecs
+	return st.known.Value(pub).codecs
 }

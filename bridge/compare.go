@@ -56,3 +56,8 @@ func SameSettings(a, b Info) bool {
 		a.RemoteBans == b.RemoteBans &&
 		a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
 }
+
+// SamePublications reports whether two lists have the same publications in the same order and state.
+func SamePublications(a, b []Publication) bool {
+	return slices.EqualFunc(a, b, func(x, y Publication) bool { return x.ID == y.ID && SamePublication(x, y) })
+}

@@ -99,10 +99,11 @@ func (st *sessionState) repeatsEncryptedNotice(e Unplayable) bool {
 func (st *sessionState) markEncryptedReported(t Track) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	for id, known := range st.known {
+	for id, known := range st.known.All() {
 		if id.Encrypted() && !known.unplayable[t] {
-			known.unplayable[t] = true
-			st.known[id] = known
+			reported := *known
+			reported.unplayable[t] = true
+			st.known.Put(id, reported)
 			st.local.count.unplayable.Add(1)
 		}
 	}

@@ -119,7 +119,7 @@ func (st *sessionState) enterWaitingRoom() {
 	st.mu.Lock()
 	st.waiting, st.talking = true, false
 	clear(st.denied)
-	clear(st.known)
+	st.known.Clear()
 	st.mu.Unlock()
 	st.closePeers()
 }

@@ -128,7 +128,7 @@ func (st *sessionState) chooseStills() map[PublicationID]bool {
 			if _, listed := rank[pub]; listed || !pc.showsCamera(pub) {
 				continue
 			}
-			owner := st.known[pub].encodings().video.owner
+			owner := st.known.Value(pub).video.owner
 			cameras, rank[pub] = append(cameras, pub), c.spoke[owner]
 			if i := slices.Index(st.speakers, owner); i >= 0 {
 				rank[pub] = c.turn + len(st.speakers) - i
@@ -148,8 +148,8 @@ func (st *sessionState) chooseStills() map[PublicationID]bool {
 
 // showsCamera reports whether pub is a camera whose video reaches the client on this peer. The caller holds the mutex.
 func (pc *peerConn) showsCamera(pub PublicationID) bool {
-	known := pc.state.known[pub]
-	state := known.encodings().video
+	known := pc.state.known.Value(pub)
+	state := known.video
 	return pc.reduced[pub].video && state.live && state.source != Screen && !known.unplayable[Video] &&
 		!pc.restrictWish(pub, pc.wishes[pub]).NoMore
 }
@@ -190,11 +190,11 @@ func (pc *peerConn) videoOnlySource() (source Source, ok bool) {
 		}
 	}
 	for pub, s := range pc.reduced {
-		known, exists := pc.state.known[pub]
-		state := known.encodings().video
-		if !exists || s.audio && state.hasAudio {
+		known := pc.state.known.Get(pub)
+		if known == nil || s.audio && known.video.hasAudio {
 			return source, false
 		}
+		state := known.video
 		source, ok = state.source, true
 	}
 	return source, ok

@@ -65,6 +65,8 @@ type Local struct {
 	stop  context.CancelFunc
 	tasks sync.WaitGroup // room loops and the goroutines of detached sessions
 
+	shares roomShares
+
 	maxPeers    atomic.Int64 // per session
 	maxCameras  atomic.Int64 // per session; 0: no limit
 	maxGroups   atomic.Int64 // per room
@@ -96,6 +98,7 @@ func NewLocal(cfg LocalConfig) *Local {
 		cfg: cfg, ctx: ctx, stop: stop,
 		rooms:    map[RoomID]*room{},
 		sessions: map[*sessionState]struct{}{},
+		shares:   roomShares{byRoom: map[RoomID]*roomShare{}},
 		away:     map[ResumeToken]*sessionState{},
 	}
 	l.LimitPeers(cfg.Peers)

@@ -257,7 +257,10 @@ func (r *route) start(req JoinRequest, at Snapshot) {
 // pauseSubscriptions stops all media to the client. A stream resumes if the next room has it too.
 func (st *sessionState) pauseSubscriptions() {
 	st.mu.Lock()
-	pubs := slices.AppendSeq(slices.Collect(maps.Keys(st.subs)), maps.Keys(st.known)) // a mix needs no subscription
+	pubs := slices.Collect(maps.Keys(st.subs))
+	for pub := range st.known.All() { // a mix needs no subscription
+		pubs = append(pubs, pub)
+	}
 	st.mu.Unlock()
 	for _, pub := range pubs {
 		st.forgetAudience(pub)

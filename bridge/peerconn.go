@@ -151,7 +151,7 @@ func (st *sessionState) removePublication(pc *peerConn, pub PublicationID) []Pub
 		return nil
 	}
 	delete(st.subs, pub)
-	if _, exists := st.known[pub]; !exists {
+	if st.known.Get(pub) == nil {
 		delete(st.denied, pub)
 	}
 	return []PublicationID{pub}

@@ -361,14 +361,14 @@ func (r *room) snapshot(m *member) Snapshot {
 		case !o.In.IsZero():
 			s.Elsewhere = append(s.Elsewhere, o.Participant)
 		case !o.waiting:
-			s.Participants = append(s.Participants, o.Participant)
+			s.Participants = appendSized(s.Participants, o.Participant, r.inside)
 		case !o.admitted && m.Can.Has(Admitting):
 			s.Knocking = append(s.Knocking, o.Participant)
 		}
 	}
 	for _, p := range r.pubOrder {
 		if p.owner != m {
-			s.Publications = append(s.Publications, p.Publication)
+			s.Publications = appendSized(s.Publications, p.Publication, len(r.pubOrder))
 		}
 	}
 	s.Chat, s.Gone = slices.Clone(r.chat), slices.Clip(r.gone)
@@ -376,6 +376,14 @@ func (r *room) snapshot(m *member) Snapshot {
 		s.Docs = append(s.Docs, r.docs[key])
 	}
 	return s
+}
+
+// appendSized is append for a list that will have about size elements.
+func appendSized[T any](list []T, v T, size int) []T {
+	if list == nil {
+		list = make([]T, 0, size)
+	}
+	return append(list, v)
 }
 
 // announceWaiting notifies the members with Admitting that m has entered or left the waiting room.

@@ -19,6 +19,7 @@ const commandTimeout = 10 * time.Second
 // goroutines, which close peers or the Local. It is never held during a call to the link or the media engine.
 type sessionState struct {
 	local      *Local
+	share      *roomShare
 	link       Link          // a sessionLink
 	room       RoomID        // changed by a move, with the mutexes of the session and the Local held
 	self       ParticipantID // the same
@@ -58,9 +59,9 @@ type sessionState struct {
 	peers    []*peerConn
 	opening  map[PeerID]struct{} // peers that are being created
 	ownPubs  map[PublicationID]*ownPublication
-	subs     map[PublicationID]int              // number of peers that send each publication
-	denied   map[PublicationID]deniedTracks     // only publications with a denied track
-	known    map[PublicationID]knownPublication // the publications of the room
+	subs     map[PublicationID]int                    // number of peers that send each publication
+	denied   map[PublicationID]deniedTracks           // only publications with a denied track
+	known    *Roster[PublicationID, knownPublication] // the publications of the room
 
 	restartAt time.Time // of the last Restarting event; guarded by mu
 }
@@ -76,8 +77,9 @@ func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox)
 		ownPubs: map[PublicationID]*ownPublication{},
 		subs:    map[PublicationID]int{},
 		denied:  map[PublicationID]deniedTracks{},
-		known:   map[PublicationID]knownPublication{},
 	}
+	st.share = l.shares.acquire(room)
+	st.known = newRoster[PublicationID](st.share, EqualValues[knownPublication])
 	st.link = sessionLink{st}
 	out.stall.session.Store(st)
 	return st
@@ -108,6 +110,7 @@ func (st *sessionState) finish(why Reason) {
 	st.closePeers()
 	if !over {
 		st.local.removeSession(st)
+		st.local.shares.release(st.share)
 	}
 }
 

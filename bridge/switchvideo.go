@@ -107,8 +107,8 @@ func (st *sessionState) chooseVideo(pc *peerConn) PublicationID {
 		return !sends
 	})
 	for _, pub := range st.filterByCodec(v) {
-		known := st.known[pub]
-		switch state := known.encodings().video; {
+		known := st.known.Value(pub)
+		switch state := known.video; {
 		case !state.live || known.unplayable[Video] || st.denied[pub][Video] || pc.wishes[pub].NoMore:
 		case state.source == Screen:
 			screen = pub
@@ -133,7 +133,7 @@ func (st *sessionState) filterByCodec(v *videoSwitch) []PublicationID {
 		return v.candidates
 	}
 	matching := slices.DeleteFunc(slices.Clone(v.candidates), func(pub PublicationID) bool {
-		e := st.known[pub].encodings()
+		e := st.known.Value(pub)
 		return !e.video.live || e.codecs[Video].Name != v.codec && e.backups[Video] != v.codec
 	})
 	if len(matching) == 0 {

@@ -96,12 +96,12 @@ func (s *Session) ReportUnplayable(pub PublicationID, t Track, why Obstacle) {
 // reportUnplayable sends a report once for each track. It returns whether the subscriber gets a notice for it.
 func (st *sessionState) reportUnplayable(c ReportUnplayable) bool {
 	st.mu.Lock()
-	known, exists := st.known[c.ID]
-	first := exists && !known.unplayable[c.Track]
+	known := st.known.Edit(c.ID)
+	first := known != nil && !known.unplayable[c.Track]
 	if first {
 		known.unplayable[c.Track] = true
-		st.known[c.ID] = known
 	}
+	st.known.Share(c.ID, known)
 	st.mu.Unlock()
 	if !first {
 		return false

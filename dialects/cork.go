@@ -74,5 +74,11 @@ type corkHijacker struct {
 // Hijack implements http.Hijacker.
 func (h corkHijacker) Hijack() (_ net.Conn, rw *bufio.ReadWriter, err error) {
 	h.conn.Conn, rw, err = http.NewResponseController(h.ResponseWriter).Hijack()
+	if err == nil { // the WebSocket has its own buffers, and net/http would retain these 8 KiB
+		*rw.Writer = bufio.Writer{}
+		if rw.Reader.Buffered() == 0 {
+			*rw.Reader = bufio.Reader{}
+		}
+	}
 	return h.conn, rw, err
 }

@@ -84,7 +84,7 @@ func (ms *membership) onSaid(_ context.Context, e bridge.Said) error {
 		return nil
 	}
 	from := memberRef{Name: e.Name, MemberID: ms.memberID(e.From)}
-	if m := ms.participants[e.From]; m != nil {
+	if m := ms.participants.Get(e.From); m != nil {
 		from = m.ref()
 		if err := ms.announceDelayed(m); err != nil {
 			return err
@@ -107,7 +107,7 @@ func (ms *membership) sendChat(from memberRef, text string) error {
 
 // onData renders a chat message that only Ahoy clients understand.
 func (ms *membership) onData(_ context.Context, e bridge.Data) error {
-	m := ms.participants[e.From]
+	m := ms.participants.Get(e.From)
 	if e.Topic != chatTopic || m == nil || m == ms.me || !json.Valid(e.Data) {
 		return nil
 	}

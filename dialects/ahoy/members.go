@@ -24,15 +24,26 @@ const mergeWindow = 30 * time.Millisecond
 const nameTimeout = 1500 * time.Millisecond
 
 // member is a member as one Ahoy client sees it: a participant with its first stream, or an extra stream of a
-// participant. A conference of 1000 clients has a million members, so their common data is interned.
+// participant. A participant is changed only between Edit and shareMember.
 type member struct {
 	interned         unique.Handle[memberInfo]
 	owner            *member // the participant of an extra stream; nil for a participant
 	talking          bool
+	published        bool       // it has had a stream, so streams, extra members and receivers may point to it
 	stream           stream     // zero if the member shares nothing
 	lastSent         mediaState // the state last sent to the client
 	cancelIndication func()     // cancels the pending MEDIA_indication; may be nil
 	cancelNameWait   func()     // cancels the wait for a name; nil once the member is announced
+}
+
+// equal compares two members that shareMember accepts. Their other fields are constant.
+func (m *member) equal(o *member) bool { return m.interned == o.interned && m.talking == o.talking }
+
+// shareMember ends the editing of a member, unless the membership or a timer points to it.
+func (ms *membership) shareMember(m *member) {
+	if m != ms.me && !m.published && m.cancelIndication == nil && m.cancelNameWait == nil {
+		ms.participants.Share(m.info().ID, m)
+	}
 }
 
 // memberInfo holds the fields of a participant that this dialect uses. An extra stream has only a MemberID.
@@ -147,8 +158,15 @@ const (
 )
 
 func (ms *membership) memberID(id bridge.ParticipantID) string {
-	sealed := ms.handler.conn.Env.IDs.Seal(id.Array(), memberScope, string(ms.room.ID))
-	return hex.EncodeToString(sealed[:])
+	type key struct {
+		id   bridge.ParticipantID
+		room bridge.RoomID
+	}
+	text, _ := ms.session.EncodeOnce(key{id, ms.room.ID}, func() ([]byte, error) {
+		sealed := ms.handler.conn.Env.IDs.Seal(id.Array(), memberScope, string(ms.room.ID))
+		return hex.AppendEncode(nil, sealed[:]), nil
+	})
+	return string(text)
 }
 
 func (ms *membership) screenID(id bridge.PublicationID) string {
@@ -164,7 +182,7 @@ func (ms *membership) findMember(id string) *member {
 	}
 	if raw, ok := ms.handler.conn.Env.IDs.Open(sealed, memberScope, string(ms.room.ID)); ok {
 		who, _ := bridge.ParticipantIDFrom(raw[:])
-		return ms.participants[who]
+		return ms.participants.Get(who)
 	}
 	for _, m := range ms.streams {
 		if m.isExtra() && m.id() == id {
@@ -176,22 +194,20 @@ func (ms *membership) findMember(id string) *member {
 
 // addMember adds a participant. Its streams are added afterwards.
 func (ms *membership) addMember(p bridge.Participant) *member {
-	m := &member{talking: p.Talking, lastSent: noMedia()}
+	m := member{talking: p.Talking, lastSent: noMedia()}
 	m.update(ms, p)
-	ms.participants[p.ID] = m
-	return m
+	return ms.participants.Put(p.ID, m)
 }
 
 // addStream attaches a first camera to its owner, and creates an extra member for any other stream (PROTOCOL.md
 // 10.4). It returns nil if the owner is hidden.
 func (ms *membership) addStream(p bridge.Publication) (m *member) {
-	m = ms.participants[p.Owner]
-	switch {
-	case m == nil:
+	if m = ms.participants.Edit(p.Owner); m == nil {
 		return nil
+	}
+	m.published = true
 	// An Ahoy client shares a screen as a separate participant, so it needs no extra member.
-	case m.stream.id.IsZero() && (p.Source == bridge.Camera || m.info().Dialect == Name):
-	default:
+	if !m.stream.id.IsZero() || p.Source != bridge.Camera && m.info().Dialect != Name {
 		m = &member{interned: unique.Make(memberInfo{MemberID: ms.screenID(p.ID)}), owner: m, lastSent: noMedia()}
 	}
 	m.stream = streamOf(p)
@@ -212,6 +228,14 @@ func (ms *membership) loadSnapshot(at bridge.Snapshot) (all []*member) {
 			all = append(all, m)
 		}
 	}
+	for _, m := range ms.streams {
+		m.lastSent = m.stream.media()
+	}
+	for i, m := range all {
+		if !m.isExtra() {
+			all[i] = ms.participants.Get(m.info().ID) // addStream may have replaced it
+		}
+	}
 	return all
 }
 
@@ -221,6 +245,7 @@ func (ms *membership) scheduleIndication(m *member) {
 		return
 	}
 	m.cancelIndication = ms.handler.conn.After(mergeWindow, func(context.Context) error {
+		defer ms.shareMember(m)
 		m.cancelIndication = nil
 		now := m.stream.media()
 		if now.sameTracks(m.lastSent) {
@@ -243,7 +268,7 @@ func (ms *membership) indicateMute(m *member, now mediaState) error {
 
 func (ms *membership) sendMediaIndication(m *member) error {
 	audio, video := m.tracks(m.lastSent)
-	return ms.handler.send("MEDIA_indication", &mediaIndication{Member: m.ref(), Audio: audio, Video: video})
+	return ms.sendShared("MEDIA_indication", [3]any{m.ref(), audio, video}, &mediaIndication{Member: m.ref(), Audio: audio, Video: video})
 }
 
 // isScreen reports whether a name is one under which the screen sharing extension joins (PROTOCOL.md 10.2).

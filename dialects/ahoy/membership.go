@@ -15,13 +15,13 @@ type membership struct {
 	room    bridge.Info // the latest known room state
 	me      *member
 
-	participants   map[bridge.ParticipantID]*member // all participants, including this client
-	streams        map[bridge.PublicationID]*member // the member that shows each publication
-	peers          map[bridge.PeerID]peerOwner      // this client's peer connections
-	receivers      map[string]*receiver             // subscriptions, by memberID
-	publisher      publisher                        // the client's own stream
-	lastFailure    time.Time                        // when the last failure note was sent
-	initialMembers []*member                        // the members at the time of the join, in order
+	participants   *bridge.Roster[bridge.ParticipantID, member] // all participants, including this client
+	streams        map[bridge.PublicationID]*member             // the member that shows each publication
+	peers          map[bridge.PeerID]peerOwner                  // this client's peer connections
+	receivers      map[string]*receiver                         // subscriptions, by memberID
+	publisher      publisher                                    // the client's own stream
+	lastFailure    time.Time                                    // when the last failure note was sent
+	initialMembers []*member                                    // the members at the time of the join, in order
 
 	notices notice.Feed
 	markers notice.Markers
@@ -36,14 +36,15 @@ type peerOwner interface {
 func newMembership(h *connHandler, session *bridge.Session, at bridge.Snapshot) *membership {
 	ms := &membership{
 		handler: h, session: session, room: at.Room,
-		participants: map[bridge.ParticipantID]*member{},
+		participants: bridge.NewRoster[bridge.ParticipantID](session, (*member).equal),
 		streams:      map[bridge.PublicationID]*member{},
 		peers:        map[bridge.PeerID]peerOwner{},
 		receivers:    map[string]*receiver{},
 	}
 	ms.publisher.membership, ms.publisher.queue.conn = ms, h.conn
 	ms.initialMembers = ms.loadSnapshot(at)
-	ms.me = ms.addMember(at.Self)
+	ms.addMember(at.Self)
+	ms.me = ms.participants.Edit(at.Self.ID)
 	ms.notices.Attach(h.conn, session, at, ms.showNotice)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // release the rest of the snapshot
 	return ms
@@ -71,14 +72,13 @@ func (ms *membership) buildJoinResponse() *joinResponse {
 		Moderator:        ms.me.moderates(),
 		Speaker:          maySpeak(ms.me.info().Can),
 		WebRTC:           true,
-		Members:          []memberDoc{},
+		Members:          make([]memberDoc, 0, len(ms.initialMembers)),
 		ICEServers:       ms.iceServers(),
 	}
-	if m := ms.participants[ms.room.Speaker]; m != nil {
+	if m := ms.participants.Get(ms.room.Speaker); m != nil {
 		r.SpeakerID = m.id()
 	}
 	for _, m := range ms.initialMembers {
-		m.lastSent = m.stream.media()
 		r.Members = append(r.Members, ms.memberObject(m, m.lastSent))
 	}
 	ms.initialMembers = nil
@@ -124,7 +124,7 @@ func (ms *membership) closePeers() {
 	for _, r := range ms.receivers {
 		r.end()
 	}
-	for _, m := range ms.participants {
+	for _, m := range ms.participants.All() {
 		m.cancelPending()
 	}
 	for _, m := range ms.streams {

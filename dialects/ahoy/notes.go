@@ -15,10 +15,11 @@ import (
 
 // onChanged updates a participant. Only changes of the name and of the raised hand are announced.
 func (ms *membership) onChanged(_ context.Context, e bridge.Changed) error {
-	m := ms.participants[e.P.ID]
+	m := ms.participants.Edit(e.P.ID)
 	if m == nil {
 		return nil
 	}
+	defer ms.shareMember(m)
 	before := m.info()
 	if m != ms.me && before.Name != e.P.Name {
 		if err := ms.rename(m, e.P); err != nil {
@@ -55,7 +56,7 @@ func nameForNote(name string) string {
 // noteSender returns the member and the name of the participant that caused a note. For an unknown participant it
 // returns the client's own member and a placeholder name.
 func (ms *membership) noteSender(id bridge.ParticipantID) (*member, string) {
-	if m := ms.participants[id]; m != nil {
+	if m := ms.participants.Get(id); m != nil {
 		return m, nameForNote(m.info().Name)
 	}
 	return ms.me, nameForNote("")
@@ -63,7 +64,7 @@ func (ms *membership) noteSender(id bridge.ParticipantID) (*member, string) {
 
 // onRecording names the participant that has started a recording. A recording service is hidden.
 func (ms *membership) onRecording(_ context.Context, e bridge.Recording) error {
-	if m := ms.participants[e.By]; m != nil && e.On {
+	if m := ms.participants.Get(e.By); m != nil && e.On {
 		return ms.sendNote(m, nameForNote(m.info().Name)+" started recording this conference")
 	}
 	return nil

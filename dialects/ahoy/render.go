@@ -99,6 +99,7 @@ func (ms *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	}
 	m := ms.addMember(e.P)
 	if e.P.Name == "" && e.P.Dialect != Name {
+		m = ms.participants.Edit(e.P.ID)
 		m.cancelNameWait = ms.handler.conn.After(nameTimeout, func(context.Context) error { return ms.announceDelayed(m) })
 		return nil
 	}
@@ -141,15 +142,30 @@ func (ms *membership) rename(m *member, p bridge.Participant) error {
 }
 
 func (ms *membership) sendJoin(m *member) error {
-	return ms.handler.send("CONFERENCE_JOIN_indication", &joinIndication{Member: ms.memberObject(m, noMedia())})
+	doc := ms.memberObject(m, noMedia())
+	return ms.sendShared("CONFERENCE_JOIN_indication", doc, &joinIndication{Member: doc})
+}
+
+// sendShared sends an indication that other clients receive too. content is a comparable value that determines body.
+func (ms *membership) sendShared(kind string, content any, body response) error {
+	type key struct {
+		kind    string
+		content any
+	}
+	body.head().MessageType = kind
+	data, err := ms.session.EncodeOnce(key{kind, content}, func() ([]byte, error) { return encode(body) })
+	if err != nil {
+		return err
+	}
+	return ms.handler.conn.Write(data)
 }
 
 func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
-	m := ms.participants[e.P.ID]
+	m := ms.participants.Get(e.P.ID)
 	if m == nil || m == ms.me {
 		return nil
 	}
-	delete(ms.participants, e.P.ID)
+	ms.participants.Delete(e.P.ID)
 	delete(ms.streams, m.stream.id)
 	return ms.sendLeave(m)
 }
@@ -166,8 +182,8 @@ func (ms *membership) sendLeave(m *member) error {
 	if unknown {
 		return nil
 	}
-	moderator := m.moderates()
-	return ms.handler.send("CONFERENCE_LEAVE_indication", &leaveIndication{Member: leaverRef{m.ref(), moderator}})
+	leaver := leaverRef{m.ref(), m.moderates()}
+	return ms.sendShared("CONFERENCE_LEAVE_indication", leaver, &leaveIndication{Member: leaver})
 }
 
 func (ms *membership) onPublished(ctx context.Context, e bridge.Published) error {
@@ -235,11 +251,12 @@ func (ms *membership) onUnpublished(_ context.Context, e bridge.Unpublished) err
 }
 
 func (ms *membership) onTalking(_ context.Context, e bridge.Talking) error {
-	m := ms.participants[e.ID]
+	m := ms.participants.Edit(e.ID)
 	if m == nil {
 		return nil
 	}
 	m.talking = e.On
+	ms.shareMember(m)
 	if !e.On {
 		return ms.sendMediaEvent(m, "stop_speaking")
 	}
@@ -255,7 +272,7 @@ func (ms *membership) sendMediaEvent(m *member, what string) error {
 	if m.cancelNameWait != nil {
 		return nil // the delayed announcement will have the current state
 	}
-	return ms.handler.send("MEDIA_event", &mediaEvent{Member: m.ref(), Event: what})
+	return ms.sendShared("MEDIA_event", [2]any{m.ref(), what}, &mediaEvent{Member: m.ref(), Event: what})
 }
 
 func (ms *membership) onPeerChanged(ctx context.Context, e bridge.PeerChanged) error {

@@ -260,12 +260,11 @@ func (d *Dialect) Raw() (address string, serve func(ctx context.Context, c net.C
 	return d.server.cfg.RawListen, d.server.serveTCP
 }
 
-// server is the state that all connections and requests share. Only its cache changes.
+// server is the state that all connections and requests share.
 type server struct {
-	cfg   Config
-	env   dialects.Env
-	bus   bus
-	cache partyCache
+	cfg Config
+	env dialects.Env
+	bus bus
 
 	passwords  bridge.Gate // second check of password logins, after env.Gate; nil: no second check
 	thirdParty thirdParty  // its Name is empty if none is configured

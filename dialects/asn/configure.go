@@ -25,6 +25,12 @@ func (ms *membership) configurePublishing(ctx context.Context, a *rose.Configure
 		return nil, fail(rose.Forbidden, "only moderators may configure other parties")
 	default:
 		if m, err = ms.partyByID(*a.PartyID); err == nil {
+			m = ms.editMember(m.info().ID)
+			m.watched = true
+			defer func() {
+				m.watched = false
+				ms.shareMember(m)
+			}()
 			err = ms.configureOther(ctx, m, a)
 		}
 	}
@@ -34,7 +40,7 @@ func (ms *membership) configurePublishing(ctx context.Context, a *rose.Configure
 	if err != nil {
 		return nil, err
 	}
-	r := &rose.ConfigurePublishingResult{Party: ms.server.cache.wireForm(m)}
+	r := &rose.ConfigurePublishingResult{Party: m.wireForm()}
 	if m == ms.me {
 		r.PublishID = ms.up.publishID()
 	}

@@ -160,11 +160,12 @@ func (h *connHandler) respondAsync(ctx context.Context, id int64, out outcome) e
 }
 
 // write sends a message in the client's encoding.
-func (h *connHandler) write(m *rose.Message) error {
+func (h *connHandler) write(m *rose.Message) error { return h.writeEncoded(h.encoding.Encode(m)) }
+
+func (h *connHandler) writeEncoded(data []byte) error {
 	if h.disconnected {
 		return nil
 	}
-	data := h.encoding.Encode(m)
 	if h.wrapped && h.encoding == rose.JSON {
 		data = slices.Concat([]byte("["), data, []byte("]"))
 	}

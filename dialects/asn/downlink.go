@@ -46,7 +46,7 @@ type sentTracks struct {
 
 // active reports whether a media type is both subscribed and published.
 func (d *downlink) active(m rose.ConferenceMediaType) bool {
-	who := d.membership.members[d.publisher]
+	who := d.membership.members.Get(d.publisher)
 	if who == nil || d.requested[m] == nil {
 		return false
 	}

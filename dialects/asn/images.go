@@ -156,15 +156,16 @@ func (ms *membership) getImage(ctx context.Context, a *rose.GetImageArgument) (r
 	if err := ms.sync(ctx); err != nil {
 		return nil, err
 	}
-	owner := slices.IndexFunc(ms.order, func(m *member) bool { return m.info().hasImage(a.ImageID) })
+	all := ms.listMembers()
+	owner := slices.IndexFunc(all, func(m *member) bool { return m.info().hasImage(a.ImageID) })
 	if owner < 0 && (a.ImageID == "" || a.ImageID != ms.room.Attrs[attrImage]) {
 		return nil, fail(rose.ImageNotFound, "there is no such image in the room")
 	}
 	if err := rose.Check(a); err != nil {
 		return nil, err
 	}
-	if owner >= 0 && a.ImageID == ms.order[owner].info().avatarID() {
-		return ms.server.foreignImage(ms.order[owner].info(), deref(a.KnownHash)), nil
+	if owner >= 0 && a.ImageID == all[owner].info().avatarID() {
+		return ms.server.foreignImage(all[owner].info(), deref(a.KnownHash)), nil
 	}
 	p, err := ms.server.imageInfo(ctx, a.ImageID)
 	if bridge.CodeOf(err) == bridge.NotFound {

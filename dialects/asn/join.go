@@ -198,7 +198,7 @@ func (c *caller) rejoin(ctx context.Context, room bridge.RoomID, a *rose.JoinCon
 // joinResult returns the result of asnJoinConference.
 func (ms *membership) joinResult(context.Context) *rose.JoinConferenceResult {
 	r := &rose.JoinConferenceResult{
-		SessionToken: ms.token, PartyID: ms.id.String(), Role: ms.server.cache.wireForm(ms.me).Role,
+		SessionToken: ms.token, PartyID: ms.id.String(), Role: ms.me.wireForm().Role,
 		Room:    rose.ConferenceRoom{RoomID: string(ms.room.ID), Created: ms.room.Created},
 		Parties: ms.parties(), KeepAliveTimeout: ms.server.cfg.KeepAlive.Milliseconds(), PublishID: ms.up.publishID(),
 	}
@@ -222,9 +222,9 @@ func (ms *membership) joinResult(context.Context) *rose.JoinConferenceResult {
 
 // parties returns all parties of the room in the order of joining.
 func (ms *membership) parties() []rose.ConferenceParty {
-	all := make([]rose.ConferenceParty, 0, len(ms.order))
-	for _, m := range ms.order {
-		all = append(all, ms.server.cache.wireForm(m))
+	all := make([]rose.ConferenceParty, 0, ms.members.Len()+1)
+	for _, m := range ms.listMembers() {
+		all = append(all, m.wireForm())
 	}
 	return all
 }

@@ -42,19 +42,28 @@ type trackSlot struct {
 }
 
 func trackSlotOf(m rose.ConferenceMediaType) trackSlot {
-	return map[rose.ConferenceMediaType]trackSlot{
-		rose.MediaAudio: {bridge.Camera, bridge.Audio}, rose.MediaVideo: {bridge.Camera, bridge.Video},
-		rose.MediaScreen: {bridge.Screen, bridge.Video},
-	}[m]
+	switch m {
+	case rose.MediaVideo:
+		return trackSlot{bridge.Camera, bridge.Video}
+	case rose.MediaScreen:
+		return trackSlot{bridge.Screen, bridge.Video}
+	}
+	return trackSlot{bridge.Camera, bridge.Audio}
 }
 
-// member is a party as one client sees it. A room of 1000 parties has a million members, so their common data is
-// interned.
+// member is a party as one client sees it. It is changed only between editMember and shareMember.
 type member struct {
 	interned unique.Handle[partyInfo]
 	pubs     []bridge.Publication     // oldest first
 	lastSent unique.Handle[partyView] // the view last sent to the client; zero if none
 	by       bridge.ParticipantID     // the participant that caused the pending change
+	cache    *partyCache
+	watched  bool // a running call needs the pointer to follow the party's changes
+}
+
+// equal compares two members that shareMember accepts.
+func (m *member) equal(o *member) bool {
+	return m.interned == o.interned && m.lastSent == o.lastSent && bridge.SamePublications(m.pubs, o.pubs)
 }
 
 // partyInfo holds the fields of a participant that this dialect uses.
@@ -78,9 +87,11 @@ type partyView struct {
 	capable [3]bool              // likewise; only for participants of other dialects
 }
 
-func newMember(p bridge.Participant) *member {
-	m := new(member)
+// newMember returns a party whose current state counts as sent.
+func newMember(p bridge.Participant, pubs []bridge.Publication) member {
+	m := member{pubs: pubs, cache: new(partyCache)}
 	m.update(p)
+	m.lastSent = m.view()
 	return m
 }
 
@@ -128,22 +139,11 @@ func differOnWire(a, b partyView) bool {
 	return x != y || !bytes.Equal(rose.JSON.Marshal(a.party()), rose.JSON.Marshal(b.party()))
 }
 
-// putPublication adds or replaces a publication.
-func (m *member) putPublication(p bridge.Publication) {
-	if i := slices.IndexFunc(m.pubs, func(o bridge.Publication) bool { return o.ID == p.ID }); i >= 0 {
-		m.pubs[i] = p
-		return
-	}
-	m.pubs = append(m.pubs, p)
-}
-
-// removePublication removes a publication.
-func (m *member) removePublication(id bridge.PublicationID) {
-	m.pubs = slices.DeleteFunc(m.pubs, func(o bridge.Publication) bool { return o.ID == id })
-}
-
 // stream returns the publication that carries the media type.
 func (m *member) stream(media rose.ConferenceMediaType) (bridge.Publication, bool) {
+	if len(m.pubs) == 0 {
+		return bridge.Publication{}, false
+	}
 	if p, _ := dialects.CombineStreams(m.pubs, trackSlotOf(media).source); mediaState(p, media) != bridge.Absent {
 		return p, true
 	}

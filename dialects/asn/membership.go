@@ -1,6 +1,7 @@
 package asn
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,8 +33,7 @@ type membership struct {
 	self      rose.ConferenceParty // the details that the client has set
 	room      bridge.Info
 	me        *member
-	members   map[bridge.ParticipantID]*member              // the other parties
-	order     []*member                                     // all parties, in the order of joining
+	members   *bridge.Roster[bridge.ParticipantID, member]  // the other parties
 	dirty     []*member                                     // parties with a pending asnPartyChanged
 	changedBy map[bridge.ParticipantID]bridge.ParticipantID // by party: the moderator who is changing it
 	talk      *talkerList
@@ -113,38 +113,25 @@ func (ms *membership) extendDeadline() { ms.deadline = time.Now().Add(ms.server.
 func (ms *membership) loadSnapshot(at bridge.Snapshot) {
 	ms.room = at.Room
 	ms.loadWaiting(at.Waiting)
-	ms.members, ms.order, ms.dirty = map[bridge.ParticipantID]*member{}, nil, nil
-	ms.me = newMember(at.Self)
-	for _, p := range at.Participants {
-		if !p.Kind.Hidden() {
-			ms.members[p.ID] = newMember(p)
-			ms.order = append(ms.order, ms.members[p.ID])
-		}
-	}
-	later := slices.IndexFunc(ms.order, func(m *member) bool { return m.info().Joined > at.Self.Joined.UnixNano() })
-	if later < 0 {
-		later = len(ms.order)
-	}
-	ms.order = slices.Insert(ms.order, later, ms.me)
-	for _, fake := range ms.markers {
-		ms.members[fake.ID] = newMember(*fake)
-		ms.order = append(ms.order, ms.members[fake.ID])
-	}
-	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
+	pubs := map[bridge.ParticipantID][]bridge.Publication{}
 	for _, p := range slices.Concat(at.Publications, ms.session.Published()) {
-		if m := ms.findMember(p.Owner); m != nil {
-			m.putPublication(p)
-		}
+		pubs[p.Owner] = append(pubs[p.Owner], p)
 	}
-	for _, m := range ms.order {
-		m.lastSent = m.view()
-	}
-	ms.talk.ids = nil
-	for _, p := range slices.Concat(at.Participants, []bridge.Participant{at.Self}) {
+	ms.members, ms.dirty, ms.talk.ids = bridge.NewRoster[bridge.ParticipantID](ms.session, (*member).equal), nil, nil
+	ms.me = new(newMember(at.Self, pubs[ms.id]))
+	for _, p := range at.Participants {
+		ms.members.Put(p.ID, newMember(p, pubs[p.ID]))
 		if p.Talking {
 			ms.talk.start(p.ID)
 		}
 	}
+	if at.Self.Talking {
+		ms.talk.start(at.Self.ID)
+	}
+	for _, fake := range ms.markers {
+		ms.members.Put(fake.ID, newMember(*fake, nil))
+	}
+	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
 	ms.session.At = bridge.Snapshot{} // a snapshot per party would use memory quadratic in the room size
 }
 
@@ -153,7 +140,35 @@ func (ms *membership) findMember(id bridge.ParticipantID) *member {
 	if id == ms.id {
 		return ms.me
 	}
-	return ms.members[id]
+	return ms.members.Get(id)
+}
+
+// editMember is findMember for a caller that changes the party.
+func (ms *membership) editMember(id bridge.ParticipantID) *member {
+	ms.members.Edit(id)
+	return ms.findMember(id)
+}
+
+// shareMember ends the editing of a party, unless a call or a pending event points to it.
+func (ms *membership) shareMember(m *member) {
+	if !m.watched && !slices.Contains(ms.dirty, m) {
+		ms.members.Share(m.info().ID, m)
+	}
+}
+
+// listMembers returns all parties in the order of joining, followed by the notices, whose times come from another clock.
+func (ms *membership) listMembers() []*member {
+	var parties, notices []*member
+	all := append(ms.members.Values(), ms.me)
+	slices.SortFunc(all, func(a, b *member) int { return cmp.Compare(a.info().Joined, b.info().Joined) })
+	for _, m := range all {
+		if m.info().Dialect == notice.ServerDialect {
+			notices = append(notices, m)
+		} else {
+			parties = append(parties, m)
+		}
+	}
+	return append(parties, notices...)
 }
 
 // runAction executes an operation of the party.

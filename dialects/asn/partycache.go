@@ -1,18 +1,17 @@
 package asn
 
 import (
-	"encoding/binary"
 	"sync/atomic"
 	"unique"
 
 	"dragoman/dialects/asn/rose"
 )
 
-// partyCache holds parties in their wire form. Every change is sent to all parties and every joiner receives all
-// parties, so the cache converts a party once instead of once per client.
+// partyCache holds a party's latest wire form. The clients that share a member also share its cache, so a party is
+// converted once instead of once per client.
 type partyCache struct {
-	parties [4096]atomic.Pointer[cachedParty]
-	changes [1024]atomic.Pointer[cachedChange]
+	party  atomic.Pointer[cachedParty]
+	change atomic.Pointer[cachedChange]
 }
 
 // cachedChange records whether a transition between two views is visible to clients.
@@ -27,40 +26,26 @@ type cachedParty struct {
 	as rose.ConferenceParty
 }
 
-// cacheIndex selects the party's slot in the cache.
-func (m *member) cacheIndex() int {
-	id := m.info().ID.Array()
-	return int(binary.BigEndian.Uint16(id[:]))
-}
-
 // changed reports whether the party's wire form differs from the one last sent to the client.
-func (pc *partyCache) changed(m *member) bool {
+func (m *member) changed() bool {
 	now := m.view()
-	if now == m.lastSent || m.lastSent == (unique.Handle[partyView]{}) {
-		return now != m.lastSent
+	if now == m.lastSent {
+		return false
 	}
-	slot := &pc.changes[m.cacheIndex()%len(pc.changes)]
-	c := slot.Load()
+	c := m.cache.change.Load()
 	if c == nil || c.from != m.lastSent || c.to != now {
 		c = &cachedChange{m.lastSent, now, differOnWire(m.lastSent.Value(), now.Value())}
-		slot.Store(c)
+		m.cache.change.Store(c)
 	}
 	return c.seen
 }
 
-// maxCachedDetails is the largest attrParty value, in bytes, for which a party is cached.
-const maxCachedDetails = 2 << 10
-
 // wireForm returns the party as it is sent to clients (PROTOCOL.md 14).
-func (pc *partyCache) wireForm(m *member) rose.ConferenceParty {
-	is := m.view()
-	slot := &pc.parties[m.cacheIndex()%len(pc.parties)]
-	if d := slot.Load(); d != nil && d.of == is {
-		return d.as
-	}
-	d := &cachedParty{is, *is.Value().party()}
-	if len(m.info().Party) <= maxCachedDetails {
-		slot.Store(d)
+func (m *member) wireForm() rose.ConferenceParty {
+	is, d := m.view(), m.cache.party.Load()
+	if d == nil || d.of != is {
+		d = &cachedParty{is, *is.Value().party()}
+		m.cache.party.Store(d)
 	}
 	return d.as
 }

@@ -82,11 +82,36 @@ func (ms *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	if e.P.Kind.Hidden() || ms.findMember(e.P.ID) != nil {
 		return nil
 	}
-	m := newMember(e.P)
-	ms.members[e.P.ID] = m
-	ms.order = append(ms.order, m)
-	m.lastSent = m.view()
-	return ms.sendEvent(rose.OpPartyAdded, &rose.PartyAddedArgument{RoomID: string(ms.room.ID), Party: ms.server.cache.wireForm(m)})
+	return ms.sendPartyAdded(ms.members.Put(e.P.ID, newMember(e.P, nil)))
+}
+
+func (ms *membership) sendPartyAdded(m *member) error {
+	if err := ms.flushChanges(); err != nil {
+		return err
+	}
+	room, added := string(ms.room.ID), *m // the event may be sent later
+	return ms.sendShared(rose.OpPartyAdded, m.lastSent, func() rose.Value {
+		return &rose.PartyAddedArgument{RoomID: room, Party: added.wireForm()}
+	})
+}
+
+// sendShared sends an event that other clients receive too. content is a comparable value that, with the room,
+// determines the argument.
+func (ms *membership) sendShared(id int64, content any, argument func() rose.Value) error {
+	type key struct {
+		op      int64
+		binary  bool
+		room    bridge.RoomID
+		content any
+	}
+	h, session, room := ms.handler, ms.session, ms.room.ID
+	return h.afterResponse(func() error {
+		data, _ := session.EncodeOnce(key{id, h.encoding == rose.BER, room, content}, func() ([]byte, error) {
+			op, _ := rose.Lookup(id, "")
+			return h.encoding.Encode(op.Call(rose.EventID, argument())), nil
+		})
+		return h.writeEncoded(data)
+	})
 }
 
 // removalReasons maps the room model's reasons for leaving to the protocol's (PROTOCOL.md 12).
@@ -99,20 +124,23 @@ var removalReasons = map[bridge.Reason]rose.PartyRemovedReason{
 }
 
 func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
-	m := ms.members[e.P.ID]
+	m := ms.members.Get(e.P.ID)
 	if m == nil {
 		return nil
 	}
-	delete(ms.members, e.P.ID)
+	ms.members.Delete(e.P.ID)
 	delete(ms.changedBy, e.P.ID)
-	gone := func(o *member) bool { return o == m }
-	ms.order, ms.dirty = slices.DeleteFunc(ms.order, gone), slices.DeleteFunc(ms.dirty, gone)
+	ms.dirty = slices.DeleteFunc(ms.dirty, func(o *member) bool { return o == m })
 	for _, d := range ms.downs {
 		if d.publisher == e.P.ID {
 			d.close()
 		}
 	}
-	if err := ms.sendEvent(rose.OpPartyRemoved, ms.removedArgument(e.P.ID, removalReasons[e.Reason], e.By, e.Text)); err != nil {
+	if err := ms.flushChanges(); err != nil {
+		return err
+	}
+	removed := ms.removedArgument(e.P.ID, removalReasons[e.Reason], e.By, e.Text)
+	if err := ms.sendShared(rose.OpPartyRemoved, [4]any{e.P.ID, e.Reason, e.By, e.Text}, func() rose.Value { return removed }); err != nil {
 		return err
 	}
 	return ms.talk.end(e.P.ID)
@@ -120,7 +148,7 @@ func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
 
 // onChanged updates a participant. A change of the party's own permissions also updates its publications.
 func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
-	m := ms.findMember(e.P.ID)
+	m := ms.editMember(e.P.ID)
 	if m == nil {
 		return nil
 	}
@@ -147,11 +175,11 @@ func (ms *membership) onPublicationChanged(ctx context.Context, e bridge.Publica
 
 // updatePublication records a new or changed publication.
 func (ms *membership) updatePublication(ctx context.Context, p bridge.Publication, by bridge.ParticipantID) error {
-	m := ms.findMember(p.Owner)
+	m := ms.editMember(p.Owner)
 	if m == nil {
 		return nil // the owner is hidden
 	}
-	m.putPublication(p)
+	m.pubs = bridge.WithPublication(m.pubs, p)
 	ms.markChanged(m, by)
 	if ms.talk.pendingEnds[p.Owner] != nil && !m.audible() {
 		if err := ms.talk.end(p.Owner); err != nil {
@@ -166,11 +194,11 @@ func (ms *membership) updatePublication(ctx context.Context, p bridge.Publicatio
 }
 
 func (ms *membership) onUnpublished(ctx context.Context, e bridge.Unpublished) error {
-	m := ms.findMember(e.Pub.Owner)
+	m := ms.editMember(e.Pub.Owner)
 	if m == nil {
 		return nil
 	}
-	m.removePublication(e.Pub.ID)
+	m.pubs = bridge.WithoutPublication(m.pubs, e.Pub.ID)
 	ms.markChanged(m, bridge.ParticipantID{})
 	if m == ms.me {
 		ms.up.onUnpublished(e.Pub.ID)
@@ -189,7 +217,7 @@ func (ms *membership) markChanged(m *member, by bridge.ParticipantID) {
 	if by.IsZero() || by == m.info().ID {
 		by = ms.changedBy[m.info().ID]
 	}
-	if !by.IsZero() && ms.server.cache.changed(m) {
+	if !by.IsZero() && m.changed() {
 		m.by = by
 	}
 	if slices.Contains(ms.dirty, m) {
@@ -207,15 +235,17 @@ func (ms *membership) flushChanges() error {
 	for _, m := range dirty {
 		by := m.by
 		m.by = bridge.ParticipantID{}
-		if !ms.server.cache.changed(m) {
+		if !m.changed() {
+			ms.shareMember(m)
 			continue
 		}
 		m.lastSent = m.view()
-		a := &rose.PartyChangedArgument{RoomID: string(ms.room.ID), Party: ms.server.cache.wireForm(m)}
+		ms.shareMember(m)
+		a := &rose.PartyChangedArgument{RoomID: string(ms.room.ID), Party: m.wireForm()}
 		if !by.IsZero() {
 			a.ByPartyID = new(by.String())
 		}
-		if err := ms.handler.sendEvent(rose.OpPartyChanged, a); err != nil {
+		if err := ms.sendShared(rose.OpPartyChanged, [2]any{m.lastSent, by}, func() rose.Value { return a }); err != nil {
 			return err
 		}
 	}

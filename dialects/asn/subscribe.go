@@ -140,7 +140,7 @@ func (ms *membership) configureMedia(ctx context.Context, a *rose.ConfigureMedia
 	if len(a.Media) == 0 {
 		return nil, fail(rose.InvalidArgument, "the list of media is empty")
 	}
-	m := ms.members[d.publisher]
+	m := ms.members.Get(d.publisher)
 	if err := d.checkConfigure(m, a.Media); err != nil {
 		return nil, err
 	}

@@ -40,17 +40,17 @@ func (ms *membership) onEntered(ctx context.Context, e bridge.Entered) error {
 	}
 	known, self := ms.members, ms.me.lastSent
 	ms.loadSnapshot(e.At)
-	for _, m := range ms.order {
-		if m == ms.me || known[m.info().ID] != nil {
+	for _, m := range ms.listMembers() {
+		if m == ms.me || known.Get(m.info().ID) != nil {
 			continue
 		}
-		if err := ms.sendEvent(rose.OpPartyAdded, &rose.PartyAddedArgument{RoomID: string(ms.room.ID), Party: ms.server.cache.wireForm(m)}); err != nil {
+		if err := ms.sendPartyAdded(m); err != nil {
 			return err
 		}
 	}
-	for id, m := range known {
-		if ms.members[id] == nil { // a notice that is removed later
-			ms.members[id], ms.order = m, append(ms.order, m)
+	for id, m := range known.All() {
+		if ms.members.Get(id) == nil { // a notice that is removed later
+			ms.members.Put(id, *m)
 		}
 	}
 	ms.me.lastSent = self

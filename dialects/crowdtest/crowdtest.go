@@ -43,11 +43,11 @@ type Clients struct {
 func Run(b *testing.B, open func(tb testing.TB) Clients) {
 	for _, n := range []int{100, 400, 1000, 2000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			before := heap()
 			c := &crowd{Clients: open(b), notified: make(chan struct{}, 1<<22)}
+			heapBefore, stacksBefore := measureMemory()
 			defer c.close()
 			c.fill(b, n)
-			size := heap() - before
+			heap, stacks := measureMemory()
 			b.Run("join", func(b *testing.B) {
 				done := MeasureCPU(b)
 				for b.Loop() {
@@ -55,7 +55,8 @@ func Run(b *testing.B, open func(tb testing.TB) Clients) {
 					c.wait(len(c.all) - 1)
 				}
 				done()
-				b.ReportMetric(size/(1<<20), "MB")
+				b.ReportMetric((heap-heapBefore+stacks-stacksBefore)/(1<<20), "MB")
+				b.ReportMetric((heap-heapBefore)/(1<<10)/float64(n), "heap-KiB/client")
 			})
 			b.Run("change", func(b *testing.B) {
 				done := MeasureCPU(b)
@@ -174,13 +175,13 @@ func (c *crowd) close() {
 	}
 }
 
-// heap returns the memory in use after garbage collection, in bytes.
-func heap() float64 {
+// measureMemory returns the memory in use after garbage collection, in bytes.
+func measureMemory() (heap, stacks float64) {
 	runtime.GC() // twice, because sync.Pool contents survive one collection
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc + m.StackInuse)
+	return float64(m.HeapAlloc), float64(m.StackInuse)
 }
 
 // MeasureCPU returns a function that reports the CPU time per operation. Unlike wall time, that is stable on a

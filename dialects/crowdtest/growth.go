@@ -1,25 +1,63 @@
 package crowdtest
 
-import "testing"
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
 
-// half is the number of participants in each of the two halves of the room.
-const half = 100
+	"dragoman/bridge"
+)
 
-// Growth checks that the second half of a room needs little more memory than the first. State kept per pair of
-// participants grows quadratically: 700 bytes per pair is about a gigabyte for a thousand participants.
+// Growth checks that a client among 1000 participants needs at most 1.3 times the heap of one among 100. Most of the
+// participants have no connection, which makes the test cheap. It runs in virtual time.
 func Growth(t *testing.T, open func(tb testing.TB) Clients) {
-	const most = 400 // bytes for each pair
-	c := &crowd{Clients: open(t), notified: make(chan struct{}, 1<<16)}
-	defer c.close()
-	size := [3]float64{heap()}
-	for i := 1; i < len(size); i++ {
-		c.fill(t, half)
-		size[i] = heap()
+	synctest.Test(t, func(t *testing.T) {
+		c := &crowd{Clients: open(t), notified: make(chan struct{}, 1<<22)}
+		defer c.close()
+		c.join(t) // creates the room
+		c.addGuests(t, 100)
+		small := c.measureClient(t)
+		c.addGuests(t, 900)
+		large := c.measureClient(t)
+		t.Logf("heap of a client: %.1f KiB among 100, %.1f KiB among 1000", small/1024, large/1024)
+		if large > 1.3*small {
+			t.Errorf("ratio = %.2f, want at most 1.3", large/small)
+		}
+	})
+}
+
+// addGuests adds participants of another dialect whose events are discarded.
+func (c *crowd) addGuests(t *testing.T, n int) {
+	rooms, _ := c.Host.(bridge.Admitter)
+	discard := bridge.NewNodeQueue(1)
+	discard.Lose(bridge.Errorf(bridge.Closed, "the queue has no reader"))
+	for i := range n {
+		req := bridge.JoinRequest{Room: c.Room, Name: fmt.Sprint("Listener ", i), Dialect: "other", Kind: bridge.Guest}
+		if _, _, err := rooms.AddMember(t.Context(), req, discard.Branch(0)); err != nil {
+			t.Fatal(err)
+		}
 	}
-	first, second := size[1]-size[0], size[2]-size[1]
-	each := (second - first) / (2 * half * half) // the second half adds three times as many pairs
-	t.Logf("%d participants use %.1f MB, the second half %.1f MB: %.0f bytes per pair", half, first/(1<<20), second/(1<<20), each)
-	if each > most {
-		t.Errorf("memory per pair of participants = %.0f bytes, want at most %d", each, most)
+}
+
+// measureClient returns the heap that one more client needs, in bytes. The median ignores the steps in which shared
+// tables and caches grow.
+func (c *crowd) measureClient(t *testing.T) float64 {
+	var sizes []float64
+	before := heapAfter(3 * time.Second) // the delayed announcements of the guests
+	for range 9 {
+		c.join(t)
+		after := heapAfter(100 * time.Millisecond)
+		sizes, before = append(sizes, after-before), after
 	}
+	slices.Sort(sizes)
+	return sizes[len(sizes)/2]
+}
+
+func heapAfter(wait time.Duration) float64 {
+	<-time.After(wait)
+	synctest.Wait()
+	heap, _ := measureMemory()
+	return heap
 }

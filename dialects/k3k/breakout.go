@@ -169,7 +169,7 @@ func (ms *membership) sendBreakoutChange(was *bridge.Breakouts) error {
 // onElsewhere reports a participant that enters or leaves another room. The web client stores one entry per ID, so
 // nothing is sent about a participant that it sees in its own room.
 func (ms *membership) onElsewhere(_ context.Context, e bridge.Elsewhere) error {
-	v, here := &ms.breakout, ms.members[e.P.ID] != nil
+	v, here := &ms.breakout, ms.members.Get(e.P.ID) != nil
 	switch {
 	case !v.shown, e.P.In == ms.handler.claims.Group: // after a move by the server, the client would show that room as its own
 		return nil

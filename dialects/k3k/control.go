@@ -56,5 +56,5 @@ func (ms *membership) member(id bridge.ParticipantID) *member {
 	if id == ms.me.info().ID {
 		return ms.me
 	}
-	return ms.members[id]
+	return ms.members.Get(id)
 }

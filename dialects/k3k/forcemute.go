@@ -61,7 +61,7 @@ func (ms *membership) onForceMuteChanged(ctx context.Context, e bridge.DocChange
 	if ms.forceMute == nil {
 		return ms.handler.sendSince(sinceForceMute, nsMedia, "force_mute_disabled", issuedBy{e.By})
 	}
-	ms.enforceMute(ctx, ms.order...)
+	ms.enforceMute(ctx, ms.members.Values()...)
 	return ms.handler.sendSince(sinceForceMute, nsMedia, "force_mute_enabled", ms.forceMute)
 }
 
@@ -71,7 +71,7 @@ func (ms *membership) enforcesMute() bool {
 	if ms.forceMute == nil || !ms.me.info().Can.Has(bridge.MutingOthers) || !ms.handler.frontend.mayHave(sinceForceMute) {
 		return false
 	}
-	issuer := ms.members[ms.forceMute.By]
+	issuer := ms.members.Get(ms.forceMute.By)
 	return issuer == nil || !issuer.info().Can.Has(bridge.MutingOthers)
 }
 

@@ -144,7 +144,7 @@ func (ms *membership) onForceMuted(e bridge.PublicationChanged) error {
 	if p == nil || p.pub != e.Pub.ID || e.Pub.Audio != bridge.ForceMuted || e.By == ms.me.info().ID {
 		return nil
 	}
-	if by := ms.members[e.By]; by != nil && by.info().Dialect == Name {
+	if by := ms.members.Get(e.By); by != nil && by.info().Dialect == Name {
 		return nil
 	}
 	return ms.handler.send(nsMedia, "request_mute", muteDoc{Issuer: e.By, Force: true})

@@ -2,7 +2,6 @@ package k3k
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 	"unique"
@@ -25,14 +24,16 @@ const (
 	attrOwner  = "k3k/owner" // set for the creator of the room
 )
 
-// member is a participant as one client sees it. A room of a thousand participants has a million members, so their
-// common data is interned.
+// member is a participant as one client sees it. Only changeMember changes another participant.
 type member struct {
-	interned  unique.Handle[participant]
-	hand      int64                      // when the hand was last raised or lowered, in Unix nanoseconds
-	talking   bool                       // whether the participant was talking when the member was created
-	streams   []bridge.Publication       // oldest first
-	announced map[sessionType]mediaState // state last sent to the client; no entry if the session is not announced
+	interned unique.Handle[participant]
+	hand     int64                // when the hand was last raised or lowered, in Unix nanoseconds
+	talking  bool                 // whether the participant was talking when the member was created
+	streams  []bridge.Publication // oldest first
+}
+
+func (m *member) equal(o *member) bool {
+	return m.interned == o.interned && m.hand == o.hand && m.talking == o.talking && bridge.SamePublications(m.streams, o.streams)
 }
 
 // participant holds the fields of a bridge.Participant that this dialect uses. Times are Unix nanoseconds.
@@ -71,14 +72,6 @@ func newMember(p bridge.Participant) *member {
 
 func (m *member) info() participant { return m.interned.Value() }
 
-// setAnnounced records the state of a media session as it is sent to the client.
-func (m *member) setAnnounced(of sessionType, s mediaState) {
-	if m.announced == nil {
-		m.announced = map[sessionType]mediaState{}
-	}
-	m.announced[of] = s
-}
-
 // mediaState is the state of a media session that a client sees. The zero value means that there is no session.
 type mediaState struct {
 	pub          bridge.PublicationID
@@ -98,20 +91,6 @@ func (s mediaState) doc() *stateDoc {
 		return nil
 	}
 	return &stateDoc{Video: s.video, Audio: s.audio}
-}
-
-// putStream adds or replaces a stream.
-func (m *member) putStream(p bridge.Publication) {
-	if i := slices.IndexFunc(m.streams, func(o bridge.Publication) bool { return o.ID == p.ID }); i >= 0 {
-		m.streams[i] = p
-		return
-	}
-	m.streams = append(m.streams, p)
-}
-
-// removeStream deletes a stream.
-func (m *member) removeStream(p bridge.Publication) {
-	m.streams = slices.DeleteFunc(m.streams, func(o bridge.Publication) bool { return o.ID == p.ID })
 }
 
 // stream returns the stream that the client sees for a session type. Clients support only one stream of each type.

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"time"
+	"unique"
 
 	"dragoman/bridge"
 	"dragoman/dialects/notice"
@@ -12,16 +13,15 @@ import (
 
 // membership is the state of a client in a room.
 type membership struct {
-	handler  *connHandler
-	session  *bridge.Session
-	room     bridge.Info // as last sent to the client
-	sentInfo roomInfoDoc // the last room_info
-	meeting  *eventInfo  // the room's stored event, or nil
-	me       *member
-	members  map[bridge.ParticipantID]*member        // the other participants
-	order    []*member                               // the values of members, oldest first
-	owners   map[bridge.PublicationID]*member        // the owner of each stream of other participants
-	pending  map[bridge.ParticipantID]*pendingMember // participants who are not announced yet
+	handler   *connHandler
+	session   *bridge.Session
+	room      bridge.Info // as last sent to the client
+	sentInfo  roomInfoDoc // the last room_info
+	meeting   *eventInfo  // the room's stored event, or nil
+	me        *member
+	members   *bridge.Roster[bridge.ParticipantID, member] // the other participants
+	announced *bridge.Roster[sessionKey, mediaState]       // the media sessions, as last sent to the client
+	pending   map[bridge.ParticipantID]*pendingMember      // participants who are not announced yet
 
 	queue         *queue
 	offers        uint                         // number of offers created
@@ -53,8 +53,8 @@ type peerOwner interface {
 func newMembership(ctx context.Context, h *connHandler, session *bridge.Session, at bridge.Snapshot) (*membership, error) {
 	ms := &membership{
 		handler: h, session: session, room: at.Room, me: newMember(at.Self),
-		members:       map[bridge.ParticipantID]*member{},
-		owners:        map[bridge.PublicationID]*member{},
+		members:       bridge.NewRoster[bridge.ParticipantID](session, (*member).equal),
+		announced:     bridge.NewRoster[sessionKey](session, bridge.EqualValues[mediaState]),
 		pending:       map[bridge.ParticipantID]*pendingMember{},
 		queue:         &queue{after: h.conn.After, unpaced: h.modern},
 		peers:         map[bridge.PeerID]peerOwner{},
@@ -80,10 +80,7 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 		}
 	}
 	for _, p := range at.Publications {
-		if m := ms.findMember(p.Owner); m != nil {
-			m.putStream(p)
-			ms.owners[p.ID] = m
-		}
+		ms.putStream(p)
 	}
 	for _, d := range at.Docs {
 		ms.loadDoc(d)
@@ -94,8 +91,7 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 }
 
 func (ms *membership) addMember(m *member) {
-	ms.members[m.info().ID] = m
-	ms.order = append(ms.order, m)
+	ms.members.Put(m.info().ID, *m)
 	if m.talking {
 		ms.focus.start(m.info().ID)
 	}
@@ -104,8 +100,14 @@ func (ms *membership) addMember(m *member) {
 // sendJoinSuccess sends join_success. A paced client gets at most one unmuted media session in it, and the
 // announcements of the others are queued (PROTOCOL.md 13.1).
 func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) error {
-	waiting := ms.announceFirst()
-	j := ms.buildJoinSuccess(at)
+	var members []*member
+	for _, p := range at.Participants {
+		if m := ms.members.Get(p.ID); m != nil {
+			members = append(members, m)
+		}
+	}
+	waiting := ms.announceFirst(members)
+	j := ms.buildJoinSuccess(at, members)
 	if err := ms.handler.addDetails(ctx, &j); err != nil {
 		ms.log().Warn("could not load the meeting's details", "err", err) // they are only displayed
 	}
@@ -117,12 +119,12 @@ func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) e
 			return err
 		}
 	}
-	ms.enforceMute(ctx, ms.order...)
+	ms.enforceMute(ctx, members...)
 	if err := ms.sendRoomInfo(); err != nil {
 		return err
 	}
 	for _, k := range waiting {
-		if err := ms.announce(ctx, ms.members[k.who], k.sort); err != nil {
+		if err := ms.announce(ctx, ms.members.Get(k.who), k.sort); err != nil {
 			return err
 		}
 	}
@@ -130,25 +132,27 @@ func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) e
 }
 
 // announceFirst marks the media sessions of join_success as announced, and returns the others.
-func (ms *membership) announceFirst() (others []sessionKey) {
+func (ms *membership) announceFirst(members []*member) (others []sessionKey) {
 	keys := ms.urgentSessions()
-	for _, m := range ms.order {
+	for _, m := range members {
 		for _, sort := range sessionTypes() {
-			keys = append(keys, sessionKey{m.info().ID, sort})
+			if len(m.streams) > 0 {
+				keys = append(keys, sessionKey{m.info().ID, sort})
+			}
 		}
 	}
 	for _, k := range keys {
-		m := ms.members[k.who]
+		m := ms.members.Get(k.who)
 		if m == nil {
 			continue
 		}
 		p, ok := m.stream(k.sort)
 		switch state := mediaStateOf(p); {
-		case !ok || m.announced[k.sort] == state:
+		case !ok || ms.announced.Value(k) == state:
 		case state.muted():
-			m.setAnnounced(k.sort, state)
+			ms.announced.Put(k, state)
 		case ms.queue.current == nil:
-			m.setAnnounced(k.sort, state)
+			ms.announced.Put(k, state)
 			ms.queue.occupy(k, subscribeTime)
 			ms.expectSubscribe(k)
 		default:
@@ -169,13 +173,13 @@ func (ms *membership) urgentSessions() []sessionKey {
 }
 
 // buildJoinSuccess returns the payload of join_success (PROTOCOL.md 7.4).
-func (ms *membership) buildJoinSuccess(at bridge.Snapshot) joinSuccess {
+func (ms *membership) buildJoinSuccess(at bridge.Snapshot, members []*member) joinSuccess {
 	j := joinSuccess{
 		ID: ms.me.info().ID, DisplayName: ms.me.info().Name, AvatarURL: ms.me.info().Avatar, Role: ms.me.role(),
 		ClosesAt: stampOrNil(ms.room.Ends), Tariff: ms.handler.server.tariff(ms.room), IsRoomOwner: ms.me.isOwner(), EventInfo: ms.meeting,
 		Chat: ms.chatState(at), Media: mediaDoc{IsPresenter: ms.me.isPresenter()},
 		Moderation: moderationDoc{RaiseHands: !ms.room.NoHands},
-		Timer:      ms.timer.doc(), Polls: ms.poll.doc(), Participants: []person{}, Recording: ms.recordingState(),
+		Timer:      ms.timer.doc(), Polls: ms.poll.doc(), Participants: make([]person, 0, len(members)), Recording: ms.recordingState(),
 	}
 	if ms.me.isModerator() {
 		waiting := []person{}
@@ -191,7 +195,7 @@ func (ms *membership) buildJoinSuccess(at bridge.Snapshot) joinSuccess {
 	if ms.handler.frontend.mayHave(sinceSpeakers) {
 		j.Media.Speakers, j.Media.ForceMute = ms.focus.speakers(), ms.forceMuteState()
 	}
-	for _, m := range ms.order {
+	for _, m := range members {
 		d := ms.joinedPerson(m)
 		if ms.timer != nil && ms.timer.Ready[m.info().ID.String()] {
 			d.Timer = &readyDoc{true}
@@ -232,7 +236,7 @@ func (ms *membership) departed(at bridge.Snapshot) (all []person) {
 // person returns the wire object of a participant for an update message.
 func (ms *membership) person(m *member) person {
 	d := person{ID: m.info().ID, Control: m.control(), Media: &mediaDoc{IsPresenter: m.isPresenter()}, Recording: m.consent()}
-	d.Media.Video, d.Media.Screen = m.announced[camera].doc(), m.announced[screen].doc()
+	d.Media.Video, d.Media.Screen = ms.announced.Value(sessionKey{d.ID, camera}).doc(), ms.announced.Value(sessionKey{d.ID, screen}).doc()
 	return d
 }
 
@@ -254,7 +258,27 @@ func (ms *membership) joinedPerson(m *member) person {
 
 // sendUpdate sends the current state of a participant.
 func (ms *membership) sendUpdate(m *member) error {
-	return ms.handler.send(nsControl, "update", ms.person(m))
+	return ms.sendPerson("update", m, ms.person)
+}
+
+// sendPerson sends a message about a participant. Clients with the same view of the participant share its encoding.
+func (ms *membership) sendPerson(message string, m *member, build func(*member) person) error {
+	type key struct {
+		message, ownGroups string
+		who                unique.Handle[participant]
+		hand               int64
+		camera, screen     mediaState
+	}
+	id := m.info().ID
+	k := key{message, "", m.interned, m.hand, ms.announced.Value(sessionKey{id, camera}), ms.announced.Value(sessionKey{id, screen})}
+	if m.info().Groups != "" {
+		k.ownGroups = ms.me.info().Groups
+	}
+	payload, err := ms.session.EncodeOnce(k, func() ([]byte, error) { return payloadOf(message, build(m)) })
+	if err != nil {
+		return err
+	}
+	return ms.handler.write(nsControl, time.Now(), payload)
 }
 
 // connect opens a peer connection whose events go to p.

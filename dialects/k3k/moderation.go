@@ -1,6 +1,7 @@
 package k3k
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -120,8 +121,10 @@ func (ms *membership) debrief(ctx context.Context, q debrief) error {
 	if err != nil {
 		return err
 	}
-	for _, m := range slices.Concat(ms.order, elsewhere) {
-		if notified := m.info().Dialect == Name && ms.members[m.info().ID] != nil; notified || !q.Scope.includes(m) {
+	here := ms.members.Values()
+	slices.SortFunc(here, func(a, b *member) int { return cmp.Compare(a.info().Joined, b.info().Joined) })
+	for _, m := range slices.Concat(here, elsewhere) {
+		if notified := m.info().Dialect == Name && ms.members.Get(m.info().ID) != nil; notified || !q.Scope.includes(m) {
 			continue
 		}
 		err := ms.session.Do(ctx, bridge.Kick{Target: m.info().ID})

@@ -29,12 +29,20 @@ func (ms *membership) addPending(p bridge.Participant, ago time.Duration) {
 	})}
 }
 
-// findMember returns an announced or pending member, or nil.
-func (ms *membership) findMember(id bridge.ParticipantID) *member {
+// changeMember applies a change to an announced or pending member. It returns the result, or nil if there is no such
+// member.
+func (ms *membership) changeMember(id bridge.ParticipantID, change func(*member)) *member {
 	if h := ms.pending[id]; h != nil {
+		change(h.member)
 		return h.member
 	}
-	return ms.members[id]
+	was := ms.members.Get(id)
+	if was == nil {
+		return nil
+	}
+	m := *was
+	change(&m)
+	return ms.members.Put(id, m)
 }
 
 // removePending removes a pending member and returns it, or nil.
@@ -55,7 +63,7 @@ func (ms *membership) announcePending(ctx context.Context, id bridge.Participant
 		return nil
 	}
 	ms.addMember(m)
-	if err := ms.handler.send(nsControl, "joined", ms.joinedPerson(m)); err != nil {
+	if err := ms.sendPerson("joined", m, ms.joinedPerson); err != nil {
 		return err
 	}
 	for _, sort := range sessionTypes() {

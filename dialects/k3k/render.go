@@ -2,8 +2,7 @@ package k3k
 
 import (
 	"context"
-	"maps"
-	"slices"
+	"encoding/binary"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -137,15 +136,14 @@ func (ms *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	}
 	m := newMember(e.P)
 	ms.addMember(m)
-	return ms.handler.send(nsControl, "joined", ms.joinedPerson(m))
+	return ms.sendPerson("joined", m, ms.joinedPerson)
 }
 
 func (ms *membership) onLeft(ctx context.Context, e bridge.Left) error {
-	if m := ms.removePending(e.P.ID); m != nil {
-		maps.DeleteFunc(ms.owners, func(_ bridge.PublicationID, o *member) bool { return o == m })
+	if ms.removePending(e.P.ID) != nil {
 		return nil
 	}
-	m := ms.members[e.P.ID]
+	m := ms.members.Get(e.P.ID)
 	if m == nil {
 		return nil
 	}
@@ -154,9 +152,7 @@ func (ms *membership) onLeft(ctx context.Context, e bridge.Left) error {
 			return err
 		}
 	}
-	delete(ms.members, e.P.ID)
-	ms.order = slices.DeleteFunc(ms.order, func(o *member) bool { return o == m })
-	maps.DeleteFunc(ms.owners, func(_ bridge.PublicationID, o *member) bool { return o == m })
+	ms.members.Delete(e.P.ID)
 	if err := ms.handler.send(nsControl, "left", idDoc{e.P.ID}); err != nil {
 		return err
 	}
@@ -193,14 +189,13 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 // onChanged sends update for a participant. For itself, the client is notified only of its role and its right to
 // present (PROTOCOL.md 7.3, 8.2).
 func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
-	m := ms.findMember(e.P.ID)
 	if e.P.ID == ms.me.info().ID {
 		return ms.selfChanged(e.P)
 	}
+	m := ms.changeMember(e.P.ID, func(m *member) { m.update(ms.session, e.P) })
 	if m == nil {
 		return nil
 	}
-	m.update(e.P)
 	if ms.pending[e.P.ID] == nil {
 		return ms.sendUpdate(m)
 	}
@@ -211,16 +206,28 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 }
 
 // update replaces the member's data and records when its hand changed.
-func (m *member) update(p bridge.Participant) {
+func (m *member) update(s *bridge.Session, p bridge.Participant) {
 	was := m.info().Hand
 	m.interned = internParticipant(p)
 	switch now := m.info().Hand; now {
 	case was:
 	case 0:
-		m.hand = time.Now().UnixNano()
+		m.hand = loweredAt(s, p.ID, was)
 	default:
 		m.hand = now
 	}
+}
+
+// loweredAt returns when the first client on this node saw that a hand was lowered. With its own time, each client would
+// need its own copy of the member.
+func loweredAt(s *bridge.Session, id bridge.ParticipantID, raised int64) int64 {
+	type key struct {
+		id     bridge.ParticipantID
+		raised int64
+	}
+	data, _ := s.EncodeOnce(key{id, raised}, func() ([]byte, error) { return binary.AppendVarint(nil, time.Now().UnixNano()), nil })
+	at, _ := binary.Varint(data)
+	return at
 }
 
 func (ms *membership) selfChanged(p bridge.Participant) error {
@@ -231,7 +238,7 @@ func (ms *membership) selfChanged(p bridge.Participant) error {
 			return err
 		}
 	}
-	ms.me.update(p)
+	ms.me.update(ms.session, p)
 	ms.breakout.shown = p.Shows.Has(bridge.ShowsBreakouts) // a move to another room clears it
 	if err := ms.sendRoomInfo(); err != nil {
 		return err

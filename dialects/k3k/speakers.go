@@ -50,7 +50,7 @@ func (ms *membership) sendFocus() error {
 }
 
 func (ms *membership) onTalking(_ context.Context, e bridge.Talking) error {
-	if ms.members[e.ID] == nil && e.ID != ms.me.info().ID {
+	if ms.members.Get(e.ID) == nil && e.ID != ms.me.info().ID {
 		return nil
 	}
 	if e.On {

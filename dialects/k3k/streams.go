@@ -7,14 +7,17 @@ import (
 	"dragoman/dialects"
 )
 
+// putStream adds or replaces a stream, and returns its owner or nil.
+func (ms *membership) putStream(p bridge.Publication) *member {
+	return ms.changeMember(p.Owner, func(m *member) { m.streams = bridge.WithPublication(m.streams, p) })
+}
+
 // onPublished records a new stream of another participant and announces it.
 func (ms *membership) onPublished(ctx context.Context, e bridge.Published) error {
-	m := ms.findMember(e.Pub.Owner)
+	m := ms.putStream(e.Pub)
 	if m == nil {
 		return nil // the client's own stream, or a hidden participant's
 	}
-	ms.owners[e.Pub.ID] = m
-	m.putStream(e.Pub)
 	ms.enforceMute(ctx, m)
 	return ms.syncSession(ctx, m, sessionTypeOf(e.Pub.Source))
 }
@@ -23,25 +26,17 @@ func (ms *membership) onPublicationChanged(ctx context.Context, e bridge.Publica
 	if e.Pub.Owner == ms.me.info().ID {
 		return ms.onForceMuted(e)
 	}
-	m := ms.owners[e.Pub.ID]
-	if m == nil {
-		return nil
-	}
-	m.putStream(e.Pub)
-	ms.enforceMute(ctx, m)
-	return ms.syncSession(ctx, m, sessionTypeOf(e.Pub.Source))
+	return ms.onPublished(ctx, bridge.Published{Pub: e.Pub})
 }
 
 func (ms *membership) onUnpublished(ctx context.Context, e bridge.Unpublished) error {
 	if e.Pub.Owner == ms.me.info().ID {
 		return ms.onOwnUnpublished(ctx, e.Pub)
 	}
-	m := ms.owners[e.Pub.ID]
+	m := ms.changeMember(e.Pub.Owner, func(m *member) { m.streams = bridge.WithoutPublication(m.streams, e.Pub.ID) })
 	if m == nil {
 		return nil
 	}
-	delete(ms.owners, e.Pub.ID)
-	m.removeStream(e.Pub)
 	return ms.syncSession(ctx, m, sessionTypeOf(e.Pub.Source))
 }
 
@@ -51,8 +46,8 @@ func (ms *membership) syncSession(ctx context.Context, m *member, sort sessionTy
 		return nil // announcePending will sync it
 	}
 	p, ok := m.stream(sort)
-	told := m.announced[sort]
 	k := sessionKey{m.info().ID, sort}
+	told := ms.announced.Value(k)
 	switch sub := ms.subscriptions[k]; {
 	case !ok && told.pub.IsZero():
 		return ms.queue.drop(ctx, k) // the stream ended before it was announced
@@ -71,7 +66,7 @@ func (ms *membership) syncSession(ctx context.Context, m *member, sort sessionTy
 	case told.muted() && sub == nil: // the update makes the client subscribe
 		return ms.announce(ctx, m, sort)
 	}
-	m.setAnnounced(sort, mediaStateOf(p))
+	ms.announced.Put(k, mediaStateOf(p))
 	return ms.sendUpdate(m)
 }
 
@@ -80,22 +75,22 @@ func (ms *membership) syncSession(ctx context.Context, m *member, sort sessionTy
 func (ms *membership) announce(ctx context.Context, m *member, sort sessionType) error {
 	k := sessionKey{m.info().ID, sort}
 	if p, ok := m.stream(sort); ok && mediaStateOf(p).muted() {
-		m.setAnnounced(sort, mediaStateOf(p))
+		ms.announced.Put(k, mediaStateOf(p))
 		if err := ms.sendUpdate(m); err != nil {
 			return err
 		}
 		return ms.queue.drop(ctx, k)
 	}
 	return ms.queue.add(ctx, slot{key: k, time: subscribeTime, open: func(ctx context.Context) error {
-		m := ms.members[k.who]
+		m := ms.members.Get(k.who)
 		if m == nil {
 			return ms.queue.done(ctx, k)
 		}
 		p, ok := m.stream(k.sort)
-		if !ok || m.announced[k.sort] == mediaStateOf(p) { // ended, or muted again, while the slot waited
+		if !ok || ms.announced.Value(k) == mediaStateOf(p) { // ended, or muted again, while the slot waited
 			return ms.queue.done(ctx, k)
 		}
-		m.setAnnounced(k.sort, mediaStateOf(p))
+		ms.announced.Put(k, mediaStateOf(p))
 		ms.expectSubscribe(k)
 		return ms.sendUpdate(m)
 	}})
@@ -126,7 +121,7 @@ func (ms *membership) reannounce(ctx context.Context, k sessionKey) error {
 		return nil
 	}
 	return ms.queue.add(ctx, slot{key: k, time: subscribeTime, open: func(ctx context.Context) error {
-		m, s := ms.members[k.who], ms.subscriptions[k]
+		m, s := ms.members.Get(k.who), ms.subscriptions[k]
 		if m == nil || s == nil || !s.offering {
 			return ms.queue.done(ctx, k)
 		}
@@ -138,12 +133,12 @@ func (ms *membership) reannounce(ctx context.Context, k sessionKey) error {
 // without the session. Otherwise one client keeps the session's flags and its video tile (PROTOCOL.md 13.2).
 func (ms *membership) withdraw(ctx context.Context, m *member, sort sessionType) error {
 	k := sessionKey{m.info().ID, sort}
-	told, was := m.announced[sort]
-	if !was {
+	told := ms.announced.Get(k)
+	if told == nil {
 		return ms.queue.drop(ctx, k)
 	}
 	if !told.muted() {
-		m.setAnnounced(sort, mediaState{pub: told.pub})
+		ms.announced.Put(k, mediaState{pub: told.pub})
 		if err := ms.sendUpdate(m); err != nil {
 			return err
 		}
@@ -154,7 +149,7 @@ func (ms *membership) withdraw(ctx context.Context, m *member, sort sessionType)
 			return err
 		}
 	}
-	delete(m.announced, sort)
+	ms.announced.Delete(k)
 	if ms.offered == k {
 		ms.offered = sessionKey{}
 	}

@@ -53,11 +53,11 @@ func (s *subscription) covers(k dialects.Kinds) bool {
 // subscribe handles the subscribe action (PROTOCOL.md 8.4).
 func (ms *membership) subscribe(ctx context.Context, q subscribe) error {
 	k := sessionKey{q.Target, q.Sort}
-	m := ms.members[q.Target]
+	m := ms.members.Get(q.Target)
 	if q.Target != ms.me.info().ID && m == nil {
 		return nil
 	}
-	if q.Target == ms.me.info().ID || m.announced[q.Sort].pub.IsZero() {
+	if q.Target == ms.me.info().ID || ms.announced.Value(k).pub.IsZero() {
 		return &refusal{"invalid_request_offer", &k}
 	}
 	return ms.startSubscription(ctx, k, q.WithoutVideo)
@@ -93,7 +93,7 @@ func (ms *membership) startSubscription(ctx context.Context, k sessionKey, audio
 	ms.recordSubscribe(k)
 	ms.queue.occupy(k, connectTime) // in case this is not the session that was just announced
 	ms.queue.extend(k, connectTime)
-	p, ok := ms.members[k.who].stream(k.sort)
+	p, ok := ms.members.Get(k.who).stream(k.sort)
 	s := &subscription{membership: ms, key: k, pub: p.ID, kinds: dialects.KindsOf(p), audio: audio, offering: true, sub: bestSubstream}
 	if audio {
 		s.kinds[bridge.Video] = false
@@ -189,7 +189,7 @@ func (ms *membership) configure(_ context.Context, q configure) error {
 	if v := q.Configuration.Video; v != nil {
 		sub.paused = !*v
 	}
-	p, _ := ms.members[q.Target].stream(q.Sort)
+	p, _ := ms.members.Get(q.Target).stream(q.Sort)
 	if !sub.applyLayer(p) {
 		return &refusal{"invalid_configure_request", &k}
 	}

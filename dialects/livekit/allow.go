@@ -44,7 +44,7 @@ func (ms *membership) resolveSubscriber(p *livekit.TrackPermission) (id bridge.P
 	if identity != "" {
 		return api.ParticipantID(ms.room.ID, identity), true
 	}
-	for id, m := range ms.members {
+	for id, m := range ms.members.All() {
 		if m.view().sid == p.GetParticipantSid() {
 			return id, true
 		}
@@ -124,7 +124,7 @@ func (ms *membership) onSubscriptionPermission(ctx context.Context, q *livekit.S
 
 // mayReceive reports whether a publication's owner allows this client to receive one of its tracks.
 func (ms *membership) mayReceive(pub bridge.Publication, track bridge.Track) bool {
-	owner := ms.members[pub.Owner].view()
+	owner := ms.members.Get(pub.Owner).view()
 	return pub.Allows(ms.self.ID, track) && (owner.only == "" || ms.isListedBy(owner, api.TrackSID(pub, track)))
 }
 
@@ -143,7 +143,7 @@ func (ms *membership) isListedBy(owner participantView, sid string) bool {
 // sendSubscriptionPermissions notifies the client which of a member's tracks it may receive, if the member has
 // ever restricted that.
 func (ms *membership) sendSubscriptionPermissions(m *member, pubs ...bridge.Publication) error {
-	if m.restricts = m.restricts || m.view().only != ""; !m.restricts || m == ms.me {
+	if !m.restricts || m == ms.me {
 		return nil
 	}
 	for _, pub := range pubs {

@@ -187,7 +187,7 @@ func (ms *membership) onSaid(ctx context.Context, e bridge.Said) error {
 	if e.From == ms.self.ID || e.Group != "" || ms.isWithheld(e) || ms.data.takeForwarded(e.ID) {
 		return nil
 	}
-	if m := ms.members[e.From]; m != nil {
+	if m := ms.members.Get(e.From); m != nil {
 		// The message is queued even if the WebSocket fails, because the client may resume.
 		return errors.Join(ms.announceDelayed(ctx, m), ms.data.sendChat(ctx, e))
 	}
@@ -227,7 +227,7 @@ func (d *dataChannels) sendChat(ctx context.Context, e bridge.Said) error {
 		return nil
 	}
 	who := participantView{identity: api.ForeignPrefix + e.From.String()}
-	if m := d.membership.members[e.From]; m != nil {
+	if m := d.membership.members.Get(e.From); m != nil {
 		who = m.view()
 	}
 	return d.sendText(ctx, who, e)

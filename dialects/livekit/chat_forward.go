@@ -207,7 +207,7 @@ func (d *dataChannels) forwardChat(ctx context.Context, p *livekit.DataPacket, t
 // needsCopy reports whether a recipient depends on the translated copy of a message.
 func (ms *membership) needsCopy(to []bridge.ParticipantID) bool {
 	all := slices.Contains(to, bridge.ParticipantID{})
-	for id, m := range ms.members {
+	for id, m := range ms.members.All() {
 		if m != ms.me && m.view().client == "" && (all || slices.Contains(to, id)) {
 			return true
 		}

@@ -22,9 +22,9 @@ type roomCounts struct {
 
 // recount counts the participants that the client sees, including itself. As on a LiveKit server, agents and recorders
 // count only as publishers.
-func (c *roomCounts) recount(members map[bridge.ParticipantID]*member) {
+func (c *roomCounts) recount(members *bridge.Roster[bridge.ParticipantID, member]) {
 	c.participants, c.publishers = 0, 0
-	for _, m := range members {
+	for _, m := range members.All() {
 		if !m.view().dependent {
 			c.participants++
 		}
@@ -45,7 +45,7 @@ func (ms *membership) scheduleRecount(e bridge.Event) {
 		return
 	}
 	ms.counts.scheduled = true
-	ms.handler.conn.After(recountTime*time.Duration(1+len(ms.members)/100), func(context.Context) error {
+	ms.handler.conn.After(recountTime*time.Duration(1+ms.members.Len()/100), func(context.Context) error {
 		ms.counts.scheduled = false
 		sent := ms.counts
 		if ms.counts.recount(ms.members); ms.counts == sent {

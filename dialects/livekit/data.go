@@ -198,7 +198,7 @@ func (ms *membership) destinations(p *livekit.DataPacket) (to []bridge.Participa
 	if len(sids) == 0 {
 		return to, false
 	}
-	for id, m := range ms.members {
+	for id, m := range ms.members.All() {
 		if m != ms.me && slices.Contains(sids, m.view().sid) && !slices.Contains(to, id) {
 			to = append(to, id)
 		}
@@ -217,7 +217,7 @@ func (ms *membership) hiddenDestinations(p *livekit.DataPacket) (to []bridge.Par
 			break
 		}
 		id, ok := ms.resolveSubscriber(&livekit.TrackPermission{ParticipantIdentity: name})
-		if ok && !id.IsZero() && ms.members[id] == nil && !slices.Contains(to, id) {
+		if ok && !id.IsZero() && ms.members.Get(id) == nil && !slices.Contains(to, id) {
 			to = append(to, id)
 		}
 	}
@@ -262,7 +262,7 @@ func (ms *membership) onData(ctx context.Context, e bridge.Data) error {
 		return ms.onBlobMessage(ctx, e)
 	case e.Topic == dialects.TopicKey:
 		return ms.onCallerKey(ctx, e)
-	case ms.members[e.From] == nil:
+	case ms.members.Get(e.From) == nil:
 		return ms.onServiceMessage(ctx, e)
 	}
 	return nil
@@ -270,7 +270,7 @@ func (ms *membership) onData(ctx context.Context, e bridge.Data) error {
 
 // onCallerKey sends a telephone's key as a sip_dtmf packet. Its code is the event of RFC 4733, 3.2.
 func (ms *membership) onCallerKey(ctx context.Context, e bridge.Data) error {
-	from, code := ms.members[e.From], strings.Index("0123456789*#ABCD", string(e.Data))
+	from, code := ms.members.Get(e.From), strings.Index("0123456789*#ABCD", string(e.Data))
 	if from == nil || from.view().kind != livekit.ParticipantInfo_SIP || len(e.Data) != 1 || code < 0 {
 		return nil
 	}

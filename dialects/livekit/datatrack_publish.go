@@ -166,7 +166,7 @@ func (ms *membership) forwardTrackPacket(ctx context.Context, packet []byte) {
 	if s := ms.subscribers; s != nil && ms.me.view().only == "" { // the receivers do not know the restriction
 		clear(to)
 		for _, id := range slices.Concat(s.all, s.byTrack[t.Sid]) {
-			if ms.members[id] != nil {
+			if ms.members.Get(id) != nil {
 				to[id] = true
 			}
 		}

@@ -73,7 +73,7 @@ func (ms *membership) reconcileDataTracks(ctx context.Context) error {
 	}
 	d := &ms.dataTracks
 	present, sids := map[string]bool{}, map[dataSource]string{}
-	for id, m := range ms.members {
+	for id, m := range ms.members.All() {
 		for _, t := range m.view().dataTrackInfos() {
 			if present[t.Sid] = true; len(sids) < maxPreferences && ms.wantsDataTrack(m.view(), t) {
 				sids[dataSource{id, t.PubHandle}] = t.Sid
@@ -87,7 +87,7 @@ func (ms *membership) reconcileDataTracks(ctx context.Context) error {
 	d.assignHandles(sids)
 	handles := map[uint32]*livekit.DataTrackSubscriberHandles_PublishedDataTrack{}
 	for source, s := range d.received {
-		owner := ms.members[source.owner].view()
+		owner := ms.members.Get(source.owner).view()
 		handles[uint32(s.handle)] = &livekit.DataTrackSubscriberHandles_PublishedDataTrack{PublisherIdentity: owner.identity, PublisherSid: owner.sid, TrackSid: s.sid}
 	}
 	d.resend = false

@@ -99,7 +99,7 @@ func (d *downlink) wants(pub bridge.Publication, t bridge.Track) bool {
 
 // reconcileAll reconciles the publications and data tracks of all other members.
 func (d *downlink) reconcileAll(ctx context.Context) error {
-	for _, m := range d.membership.members {
+	for _, m := range d.membership.members.All() {
 		if m == d.membership.me || m.unannounced() {
 			continue
 		}
@@ -136,7 +136,7 @@ func (d *downlink) endTracks(was, is bridge.Publication) {
 }
 
 func (d *downlink) sendOptions(pub bridge.Publication, want [2]bool) bridge.SendOptions {
-	owner := d.membership.members[pub.Owner].view().sid
+	owner := d.membership.members.Get(pub.Owner).view().sid
 	audio, video := api.TrackSID(pub, bridge.Audio), api.TrackSID(pub, bridge.Video)
 	return bridge.SendOptions{
 		NoAudio: !want[bridge.Audio], NoVideo: !want[bridge.Video],

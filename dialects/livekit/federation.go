@@ -185,7 +185,7 @@ func (ms *membership) chatCommands(s *chatStream, say bridge.Say) (all []bridge.
 	if s.public && ms.room.Realm != "" { // an owner of an older version ignores Say.Except
 		say.ID = api.MessageID(ms.self.ID, s.id, bridge.ParticipantID{})
 		say.Attrs[attrHiddenReaders] = s.hidden
-		for id := range ms.members { // includes the sender, so the room never stores the message
+		for id := range ms.members.All() { // includes the sender, so the room never stores the message
 			if !slices.Contains(s.to, id) {
 				say.Except = append(say.Except, id)
 			}

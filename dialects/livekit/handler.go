@@ -122,18 +122,18 @@ func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, err error) {
 
 // send writes a message.
 func (h *connHandler) send(m *livekit.SignalResponse) error {
-	if h.useJSON {
-		data, err := protojson.Marshal(m)
-		if err != nil {
-			return err
-		}
-		return h.conn.Write(data)
-	}
-	data, err := proto.Marshal(m)
+	data, err := h.encode(m)
 	if err != nil {
 		return err
 	}
-	return h.conn.WriteFrame(dialects.Frame{Binary: true, Data: data})
+	return h.conn.WriteFrame(dialects.Frame{Binary: !h.useJSON, Data: data})
+}
+
+func (h *connHandler) encode(m *livekit.SignalResponse) ([]byte, error) {
+	if h.useJSON {
+		return protojson.Marshal(m)
+	}
+	return proto.Marshal(m)
 }
 
 // disconnect sends a leave message with a reason and the client's next action, and closes the connection

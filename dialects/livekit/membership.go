@@ -9,6 +9,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/livekit/internal/api"
 	"dragoman/dialects/notice"
 )
@@ -21,8 +22,8 @@ type membership struct {
 	room         bridge.Info
 	self         bridge.Participant
 	me           *member
-	members      map[bridge.ParticipantID]*member // includes the client itself
-	waiting      bool                             // in the waiting room
+	members      *bridge.Roster[bridge.ParticipantID, member] // includes the client itself
+	waiting      bool                                         // in the waiting room
 	up           uplink
 	down         downlink
 	data         dataChannels
@@ -134,7 +135,38 @@ func (ms *membership) sendUpdate(all ...*livekit.ParticipantInfo) error {
 	if all = ms.hold.filter(all, ms.me.view().identity); len(all) == 0 {
 		return nil
 	}
-	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Update{Update: &livekit.ParticipantUpdate{Participants: all}}})
+	return ms.handler.send(newUpdate(all...))
+}
+
+func newUpdate(all ...*livekit.ParticipantInfo) *livekit.SignalResponse {
+	return &livekit.SignalResponse{Message: &livekit.SignalResponse_Update{Update: &livekit.ParticipantUpdate{Participants: all}}}
+}
+
+// sendMember sends the next update of a member, and ends its editing. Clients that share the member share the encoding.
+func (ms *membership) sendMember(m *member) error {
+	m.version++
+	ms.shareMember(m)
+	id := m.view().id
+	// A cache key would retain the subscription permissions, which may be long.
+	if ms.members.IsPrivate(id) || ms.hold != nil || ms.isFederation() || m.restricts {
+		return ms.sendUpdate(ms.currentInfo(m))
+	}
+	shared := ms.members.Get(id)
+	return ms.sendShared(shared, func() *livekit.SignalResponse { return newUpdate(ms.currentInfo(shared)) })
+}
+
+// sendShared sends a message that other clients receive too. content is a comparable value that determines it.
+func (ms *membership) sendShared(content any, build func() *livekit.SignalResponse) error {
+	type key struct {
+		content any
+		json    bool
+	}
+	h := ms.handler
+	data, err := ms.session.EncodeOnce(key{content, h.useJSON}, func() ([]byte, error) { return h.encode(build()) })
+	if err != nil {
+		return err
+	}
+	return h.conn.WriteFrame(dialects.Frame{Binary: !h.useJSON, Data: data})
 }
 
 func (ms *membership) sendRoomUpdate() error {

@@ -132,7 +132,7 @@ func (ms *membership) sendRoomMoved(ctx context.Context, at bridge.Snapshot) err
 
 // forgetRoom ends the subscriptions and delayed announcements of the room that the client has left.
 func (ms *membership) forgetRoom() {
-	for _, m := range ms.members {
+	for _, m := range ms.members.All() {
 		if m.unannounced() {
 			m.cancelDelay()
 		}

@@ -35,7 +35,7 @@ func (ms *membership) reconcile(ctx context.Context, at bridge.Snapshot, roster 
 	if err := ms.sendAllQualities(); err != nil {
 		return err
 	}
-	for _, m := range ms.members {
+	for _, m := range ms.members.All() {
 		if err := ms.sendSubscriptionPermissions(m, m.pubs...); err != nil {
 			return err
 		}
@@ -49,8 +49,8 @@ func (ms *membership) reconcile(ctx context.Context, at bridge.Snapshot, roster 
 // replaceView loads a snapshot for a client that has an earlier view of the same room.
 func (ms *membership) replaceView(ctx context.Context, at bridge.Snapshot) error {
 	absent := ms.listDeparted(at)
-	for _, m := range ms.members {
-		absent[m.view().id] = m
+	for _, m := range ms.members.All() {
+		absent[m.view().id] = new(*m)
 	}
 	admitted := ms.waiting && !at.Waiting
 	ms.loadSnapshot(at)
@@ -60,7 +60,7 @@ func (ms *membership) replaceView(ctx context.Context, at bridge.Snapshot) error
 	return ms.reconcile(ctx, at, func() error {
 		var all []*livekit.ParticipantInfo
 		for id, m := range absent {
-			if ms.members[id] != nil || m.unannounced() {
+			if ms.members.Get(id) != nil || m.unannounced() {
 				continue
 			}
 			if err := ms.sendTalking(m, false); err != nil {

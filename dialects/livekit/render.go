@@ -2,7 +2,6 @@ package livekit
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/livekit/protocol/livekit"
@@ -108,35 +107,34 @@ func (ms *membership) onJoined(_ context.Context, e bridge.Joined) error {
 		return nil
 	}
 	ms.data.announcedEncrypted = false
-	m := &member{}
-	m.update(e.P)
-	ms.members[e.P.ID] = m
+	m := ms.members.Add(e.P.ID, member{})
+	ms.updateMember(m, e.P)
 	if e.P.Name == "" && e.P.Dialect != Name {
 		m.cancelDelay = ms.handler.conn.After(nameTime, func(ctx context.Context) error { return ms.announceDelayed(ctx, m) })
 		return nil
 	}
-	return ms.sendUpdate(ms.nextInfo(m))
+	return ms.sendMember(m)
 }
 
 // announceDelayed announces a member whose announcement was delayed, and subscribes to its tracks.
 func (ms *membership) announceDelayed(ctx context.Context, m *member) error {
-	if m.cancelDelay == nil {
+	if m.cancelDelay == nil || ms.members.Get(m.view().id) != m { // a snapshot may have replaced it
 		return nil
 	}
 	m.cancelDelay()
 	m.cancelDelay = nil
-	if err := ms.sendUpdate(ms.nextInfo(m)); err != nil {
+	if err := ms.sendMember(m); err != nil {
 		return err
 	}
 	return ms.down.reconcileAll(ctx)
 }
 
 func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
-	m := ms.members[e.P.ID]
+	m := ms.members.Edit(e.P.ID)
 	if m == nil || m == ms.me {
 		return nil
 	}
-	delete(ms.members, e.P.ID)
+	ms.members.Delete(e.P.ID)
 	ms.lastDeparture = time.Now()
 	if m.unannounced() {
 		m.cancelDelay()
@@ -170,12 +168,12 @@ func (ms *membership) onEntered(ctx context.Context, e bridge.Entered) error {
 }
 
 func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
-	m := ms.members[e.P.ID]
+	m := ms.members.Edit(e.P.ID)
 	if m == nil {
 		return nil
 	}
 	before := m.handle
-	m.update(e.P)
+	ms.updateMember(m, e.P)
 	if m.unannounced() {
 		if e.P.Name == "" {
 			return nil
@@ -183,9 +181,10 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 		return ms.announceDelayed(ctx, m)
 	}
 	if m.handle == before {
+		ms.shareMember(m)
 		return nil // nothing that clients see has changed (Away, for example)
 	}
-	if err := ms.sendUpdate(ms.nextInfo(m)); err != nil {
+	if err := ms.sendMember(m); err != nil {
 		return err
 	}
 	if m != ms.me {
@@ -219,16 +218,14 @@ func (ms *membership) onPublicationChanged(ctx context.Context, e bridge.Publica
 // track before its SDP arrives (PROTOCOL.md 7). others is true if a participant other than the owner made the
 // change.
 func (ms *membership) updatePublication(ctx context.Context, pub bridge.Publication, others bool) error {
-	m := ms.members[pub.Owner]
+	m := ms.members.Edit(pub.Owner)
 	if m == nil {
 		return nil
 	}
-	if i := slices.IndexFunc(m.pubs, func(p bridge.Publication) bool { return p.ID == pub.ID }); i >= 0 {
-		ms.down.endTracks(m.pubs[i], pub)
-		m.pubs[i] = pub
-	} else {
-		m.pubs = append(m.pubs, pub)
+	if was := m.findPublication(pub.ID); was.ID == pub.ID {
+		ms.down.endTracks(was, pub)
 	}
+	m.pubs = bridge.WithPublication(m.pubs, pub)
 	if m == ms.me {
 		if err := ms.up.syncMute(pub, others); err != nil {
 			return err
@@ -237,7 +234,7 @@ func (ms *membership) updatePublication(ctx context.Context, pub bridge.Publicat
 	if m.unannounced() {
 		return nil // announceDelayed sends the tracks later
 	}
-	if err := ms.sendUpdate(ms.nextInfo(m)); err != nil || m == ms.me {
+	if err := ms.sendMember(m); err != nil || m == ms.me {
 		return err
 	}
 	return ms.offerTracks(ctx, m, pub)
@@ -257,12 +254,12 @@ func (ms *membership) offerTracks(ctx context.Context, m *member, pubs ...bridge
 }
 
 func (ms *membership) onUnpublished(_ context.Context, e bridge.Unpublished) error {
-	m := ms.members[e.Pub.Owner]
+	m := ms.members.Edit(e.Pub.Owner)
 	if m == nil {
 		return nil
 	}
 	ms.down.endTracks(m.findPublication(e.Pub.ID), bridge.Publication{})
-	m.pubs = slices.DeleteFunc(m.pubs, func(p bridge.Publication) bool { return p.ID == e.Pub.ID })
+	m.pubs = bridge.WithoutPublication(m.pubs, e.Pub.ID)
 	if m == ms.me {
 		if err := ms.up.onUnpublished(e.Pub.ID); err != nil {
 			return err
@@ -271,15 +268,16 @@ func (ms *membership) onUnpublished(_ context.Context, e bridge.Unpublished) err
 	if m.unannounced() {
 		return nil
 	}
-	return ms.sendUpdate(ms.nextInfo(m))
+	return ms.sendMember(m)
 }
 
 // onTalking reports a change of the active speakers. The audio level is not known here.
 func (ms *membership) onTalking(_ context.Context, e bridge.Talking) error {
-	m := ms.members[e.ID]
+	m := ms.members.Edit(e.ID)
 	if m == nil || m.unannounced() {
 		return nil
 	}
+	defer ms.shareMember(m)
 	return ms.sendTalking(m, e.On)
 }
 
@@ -296,8 +294,10 @@ func (ms *membership) sendTalking(m *member, on bool) error {
 func (ms *membership) sendActiveSpeakers(at bridge.Snapshot) error {
 	var all []*livekit.SpeakerInfo
 	for _, p := range append([]bridge.Participant{at.Self}, at.Participants...) {
-		if m := ms.members[p.ID]; m != nil && (p.Talking || m.talked) {
+		if m := ms.members.Get(p.ID); m != nil && (p.Talking || m.talked) {
+			m = ms.members.Edit(p.ID)
 			all = append(all, m.speakerInfo(p.Talking))
+			ms.shareMember(m)
 		}
 	}
 	if len(all) == 0 {

@@ -97,7 +97,7 @@ func (d *downlink) refill(ctx context.Context) error {
 	}
 	var pubs []bridge.Publication
 	present := map[string]bool{}
-	for _, m := range d.membership.members {
+	for _, m := range d.membership.members.All() {
 		for _, pub := range m.pubs {
 			if audio, video := api.TrackSID(pub, bridge.Audio), api.TrackSID(pub, bridge.Video); d.omitted[audio] || d.omitted[video] {
 				present[audio], present[video], pubs = true, true, append(pubs, pub)

@@ -2,7 +2,6 @@ package livekit
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -113,17 +112,18 @@ func (t *track) qualityUpdate(n int) *livekit.SubscribedQualityUpdate {
 
 // onQuality sends a participant's connection quality.
 func (ms *membership) onQuality(_ context.Context, e bridge.Quality) error {
-	m := ms.members[e.ID]
+	m := ms.members.Edit(e.ID)
 	if m == nil {
 		return nil
 	}
 	m.quality = uint8(max(1, e.Score))
+	ms.shareMember(m)
 	return ms.sendQualities(m)
 }
 
 // sendAllQualities sends the connection quality of all members, for a client that has missed the changes.
 func (ms *membership) sendAllQualities() error {
-	return ms.sendQualities(slices.Collect(maps.Values(ms.members))...)
+	return ms.sendQualities(ms.members.Values()...)
 }
 
 // sendQualities sends the connection quality of those members for which it is known. It never sends LOST, which
@@ -154,7 +154,7 @@ func (ms *membership) sendQualities(members ...*member) error {
 // onPeerStarved notifies the client that a video track was paused for lack of bandwidth, or has resumed.
 func (ms *membership) onPeerStarved(_ context.Context, e bridge.PeerStarved) error {
 	state := &livekit.StreamStateInfo{TrackSid: api.TrackSID(ms.findPublication(e.Pub), bridge.Video)}
-	owner := ms.members[ms.down.bySID[state.TrackSid].pub.Owner]
+	owner := ms.members.Get(ms.down.bySID[state.TrackSid].pub.Owner)
 	if owner == nil {
 		return nil // the publication has ended
 	}

@@ -39,6 +39,7 @@ type participantView struct {
 	sid, identity, name, metadata string
 	own                           string // client-visible attributes, as JSON
 	only                          string // subscription permissions; see allow.go
+	viewers                       string // see updateMember
 	client                        string // see attrClient
 	dataTracks                    string // see attrDataTracks
 	kind                          livekit.ParticipantInfo_Kind
@@ -52,7 +53,7 @@ type participantView struct {
 	remote                        netip.Addr    // only for setPseudonym
 }
 
-// member is a participant as reported to one client.
+// member is a participant as reported to one client. It is changed only between Edit and shareMember.
 type member struct {
 	handle      unique.Handle[participantView]
 	pubs        []bridge.Publication // oldest first
@@ -64,12 +65,43 @@ type member struct {
 	cancelDelay func()               // cancels the delayed announcement of a nameless member; nil once announced
 }
 
+// equal compares two members that shareMember accepts.
+func (m *member) equal(o *member) bool {
+	sameSpeech := m.talks == o.talks && m.talked == o.talked
+	return m.handle == o.handle && m.version == o.version && m.quality == o.quality && sameSpeech && m.restricts == o.restricts &&
+		bridge.SamePublications(m.pubs, o.pubs)
+}
+
+// shareMember ends the editing of a member, unless the membership or a timer points to it.
+func (ms *membership) shareMember(m *member) {
+	if m != ms.me && !m.unannounced() {
+		ms.members.Share(m.view().id, m)
+	}
+}
+
 func (m *member) view() participantView { return m.handle.Value() }
 
 // unannounced reports whether the member's announcement to the client is still delayed.
 func (m *member) unannounced() bool { return m.cancelDelay != nil }
 
-func (m *member) update(p bridge.Participant) { m.handle = unique.Make(viewOf(p)) }
+// updateMember stores a participant's current state. Only the hidden connection of a federation needs bridge.AttrViewers,
+// which is long and changes at every admission.
+func (ms *membership) updateMember(m *member, p bridge.Participant) {
+	type sidKey struct {
+		id      bridge.ParticipantID
+		session string
+	}
+	sid, _ := ms.session.EncodeOnce(sidKey{p.ID, p.Attrs[api.AttrSession]}, func() ([]byte, error) { return []byte(api.ParticipantSID(p)), nil })
+	who := viewWithSID(p, string(sid))
+	switch list := p.Attrs[bridge.AttrViewers]; {
+	case list == "" || !ms.isFederation():
+	case p.ID == ms.self.ID: // for its token: a puppet that reconnects stays hidden until it has sent the list again
+		who.viewers = bridge.EncodeViewers(nil)
+	case ms.self.Kind.Hidden():
+		who.viewers = list
+	}
+	m.handle, m.restricts = unique.Make(who), m.restricts || who.only != ""
+}
 
 // findPublication returns the zero Publication if the member is nil or has no such publication.
 func (m *member) findPublication(id bridge.PublicationID) bridge.Publication {
@@ -82,9 +114,11 @@ func (m *member) findPublication(id bridge.PublicationID) bridge.Publication {
 }
 
 // viewOf returns the client-visible part of a participant.
-func viewOf(p bridge.Participant) participantView {
+func viewOf(p bridge.Participant) participantView { return viewWithSID(p, api.ParticipantSID(p)) }
+
+func viewWithSID(p bridge.Participant, sid string) participantView {
 	who := participantView{
-		id: p.ID, sid: api.ParticipantSID(p), identity: api.IdentityOf(p), name: p.Name, metadata: p.Attrs[attrMetadata],
+		id: p.ID, sid: sid, identity: api.IdentityOf(p), name: p.Name, metadata: p.Attrs[attrMetadata],
 		only: p.Attrs[attrOnly], kind: api.KindOf(p), can: p.Can, joined: p.Joined.UnixMilli(),
 	}
 	who.grants, _ = grantsOf(p)
@@ -97,7 +131,7 @@ func viewOf(p bridge.Participant) participantView {
 	who.forwarded = p.Attrs[attrForwarded] != ""
 	own := map[string]string{}
 	for key, value := range p.Attrs {
-		if name, ok := strings.CutPrefix(key, attrOwn); ok {
+		if name, ok := strings.CutPrefix(key, attrOwn); ok && key != bridge.AttrViewers {
 			own[name] = value
 		}
 	}
@@ -113,6 +147,9 @@ func viewOf(p bridge.Participant) participantView {
 
 // attributes returns the client-visible attributes.
 func (p participantView) attributes() (all map[string]string) {
+	if p.viewers != "" {
+		all = map[string]string{strings.TrimPrefix(bridge.AttrViewers, attrOwn): p.viewers}
+	}
 	if p.own != "" {
 		_ = json.Unmarshal([]byte(p.own), &all) // viewOf wrote the value
 	}
@@ -132,29 +169,27 @@ func (ms *membership) isVisible(p bridge.Participant) bool {
 func (ms *membership) loadSnapshot(at bridge.Snapshot) {
 	before := ms.members
 	ms.waiting = at.Waiting
-	ms.room, ms.self, ms.members = at.Room, at.Self, map[bridge.ParticipantID]*member{}
-	ms.me = &member{pubs: ms.session.Published(), quality: at.Self.Quality}
-	ms.me.update(at.Self)
-	ms.members[at.Self.ID] = ms.me
+	ms.room, ms.self, ms.members = at.Room, at.Self, bridge.NewRoster[bridge.ParticipantID](ms.session, (*member).equal)
+	pubs := map[bridge.ParticipantID][]bridge.Publication{at.Self.ID: ms.session.Published()}
+	for _, p := range at.Publications {
+		pubs[p.Owner] = append(pubs[p.Owner], p)
+	}
+	add := func(p bridge.Participant) {
+		m := before.Value(p.ID)
+		m.pubs, m.quality, m.cancelDelay = pubs[p.ID], p.Quality, nil
+		ms.updateMember(&m, p)
+		ms.members.Put(p.ID, m)
+	}
+	add(at.Self)
+	ms.me = ms.members.Edit(at.Self.ID)
 	for _, p := range at.Participants {
 		if ms.isVisible(p) {
-			m := &member{quality: p.Quality}
-			m.update(p)
-			ms.members[p.ID] = m
+			add(p)
 		}
 	}
-	for _, p := range at.Publications {
-		if m := ms.members[p.Owner]; m != nil {
-			m.pubs = append(m.pubs, p)
-		}
-	}
-	for id, was := range before {
-		m := ms.members[id]
-		if m != nil {
-			m.version, m.talks, m.talked, m.restricts = was.version, was.talks, was.talked, was.restricts
-		}
+	for id, was := range before.All() {
 		for _, pub := range was.pubs {
-			ms.down.endTracks(pub, m.findPublication(pub.ID))
+			ms.down.endTracks(pub, ms.members.Get(id).findPublication(pub.ID))
 		}
 	}
 	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
@@ -163,7 +198,7 @@ func (ms *membership) loadSnapshot(at bridge.Snapshot) {
 
 // findPublication returns the zero Publication if no member has that publication.
 func (ms *membership) findPublication(id bridge.PublicationID) (pub bridge.Publication) {
-	for _, m := range ms.members {
+	for _, m := range ms.members.All() {
 		if pub = m.findPublication(id); pub.ID == id {
 			break
 		}
@@ -174,7 +209,7 @@ func (ms *membership) findPublication(id bridge.PublicationID) (pub bridge.Publi
 // listTracks returns the publication of each track in the room, by sid.
 func (ms *membership) listTracks() map[string]*bridge.Publication {
 	all := map[string]*bridge.Publication{}
-	for _, m := range ms.members {
+	for _, m := range ms.members.All() {
 		for i, pub := range m.pubs {
 			for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 				if pub.State(t) != bridge.Absent {
@@ -186,11 +221,13 @@ func (ms *membership) listTracks() map[string]*bridge.Publication {
 	return all
 }
 
-// otherInfos returns nextInfo for all members except the client.
+// otherInfos returns nextInfo for all members except the client. It follows loadSnapshot, so no timer points to one.
 func (ms *membership) otherInfos() (all []*livekit.ParticipantInfo) {
-	for _, m := range ms.members {
+	for id, m := range ms.members.All() {
 		if m != ms.me {
-			all = append(all, ms.nextInfo(m))
+			next := *m
+			all = append(all, ms.nextInfo(&next))
+			ms.members.Put(id, next)
 		}
 	}
 	return all
@@ -198,12 +235,12 @@ func (ms *membership) otherInfos() (all []*livekit.ParticipantInfo) {
 
 // byIdentity returns the member with an identity, which may be the client itself, or nil.
 func (ms *membership) byIdentity(identity string) *member {
-	if m := ms.members[api.ParticipantID(ms.room.ID, identity)]; m != nil && m.view().identity == identity {
+	if m := ms.members.Get(api.ParticipantID(ms.room.ID, identity)); m != nil && m.view().identity == identity {
 		return m
 	}
 	var id bridge.ParticipantID
 	if text, ok := strings.CutPrefix(identity, api.ForeignPrefix); ok && id.UnmarshalText([]byte(text)) == nil {
-		return ms.members[id]
+		return ms.members.Get(id)
 	}
 	return nil
 }
@@ -212,6 +249,10 @@ func (ms *membership) byIdentity(identity string) *member {
 // lower version (PROTOCOL.md 11).
 func (ms *membership) nextInfo(m *member) *livekit.ParticipantInfo {
 	m.version++
+	return ms.currentInfo(m)
+}
+
+func (ms *membership) currentInfo(m *member) *livekit.ParticipantInfo {
 	i := m.view().info(m.pubs)
 	i.Version = m.version
 	ms.setPseudonym(i, m.view())

@@ -266,7 +266,7 @@ func (h *connHandler) confInfo(ctx context.Context, q *request) (any, error) {
 	err = h.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
 		data = confOf(x.At.Room).created()
 		members, publishers, listeners := map[string]memberDoc{}, object{}, object{}
-		for _, m := range h.listMembers(room, newRoster(x.At)) {
+		for _, m := range h.listMembers(room, listEntries(x.At)) {
 			h.cacheRoom(m.id, room)
 			members[m.id] = m.doc()
 			if m.role == publisher {

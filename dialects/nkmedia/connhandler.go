@@ -43,15 +43,15 @@ type connHandler struct {
 	past            map[string]bool          // IDs of recently ended sessions
 	memberships     []*membership            // this client's participants in rooms
 	watches         map[bridge.RoomID]*watch
-	secrets         map[bridge.RoomID]bridge.Secret // room passwords that the client has sent
-	barred          map[bridge.RoomID]time.Time     // rooms that a moderator has removed the user from, with their creation times
-	missed          map[bridge.RoomID]bool          // conferences that were announced to the client but could not be watched
-	memberRooms     map[string]bridge.RoomID        // the room of each member that the client knows
-	revocations     map[bridge.RoomID]revocation    // permissions that moderators have revoked, kept for the next join
-	entries         map[bridge.RoomID]bool          // cached results of mayEnter
-	searches        int                             // searches through all rooms in the current minute
-	made            int                             // conferences created in the current minute
-	pendingMessages map[bridge.MessageID]*request   // msglog_send requests that wait for the message's number
+	secrets         map[bridge.RoomID]bridge.Secret       // room passwords that the client has sent
+	barred          map[bridge.RoomID]time.Time           // rooms that a moderator has removed the user from, with their creation times
+	missed          map[bridge.RoomID]bool                // conferences that were announced to the client but could not be watched
+	memberRooms     *bridge.Roster[string, bridge.RoomID] // the room of each member that the client knows
+	revocations     map[bridge.RoomID]revocation          // permissions that moderators have revoked, kept for the next join
+	entries         map[bridge.RoomID]bool                // cached results of mayEnter
+	searches        int                                   // searches through all rooms in the current minute
+	made            int                                   // conferences created in the current minute
+	pendingMessages map[bridge.MessageID]*request         // msglog_send requests that wait for the message's number
 
 	handlers  map[*bridge.Session]eventHandler
 	mailbox   *bridge.Session // on the connection bus
@@ -75,7 +75,7 @@ type eventHandler interface {
 func newConnHandler(srv *server) *connHandler {
 	return &connHandler{
 		server: srv, media: map[string]*mediaSession{}, watches: map[bridge.RoomID]*watch{},
-		secrets: map[bridge.RoomID]bridge.Secret{}, memberRooms: map[string]bridge.RoomID{}, past: map[string]bool{}, missed: map[bridge.RoomID]bool{},
+		secrets: map[bridge.RoomID]bridge.Secret{}, past: map[string]bool{}, missed: map[bridge.RoomID]bool{},
 		pendingMessages: map[bridge.MessageID]*request{}, handlers: map[*bridge.Session]eventHandler{},
 		busCalls: map[uint64]*busCall{}, pending: pendingRequests{open: map[int]*pendingRequest{}, awaited: map[int]responseFunc{}},
 		exceeds: map[string]bool{}, entries: map[bridge.RoomID]bool{}, barred: map[bridge.RoomID]time.Time{},

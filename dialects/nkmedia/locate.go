@@ -22,19 +22,19 @@ const maxCached = 4096
 
 // cacheRoom caches the room of a member that the client knows.
 func (h *connHandler) cacheRoom(id string, room bridge.RoomID) {
-	if len(h.memberRooms) >= maxCached {
-		clear(h.memberRooms)
+	if h.memberRooms == nil || h.memberRooms.Len() >= maxCached {
+		h.memberRooms = bridge.NewRoster[string](h.mailbox, bridge.EqualValues[bridge.RoomID])
 	}
-	h.memberRooms[id] = room
+	h.memberRooms.Put(id, room)
 }
 
 // knowsMember reports whether a member is one of the client's sessions, is cached, or is in a watched room.
 func (h *connHandler) knowsMember(id string) bool {
-	if h.media[id] != nil || h.memberRooms[id] != "" {
+	if h.media[id] != nil || h.memberRooms.Value(id) != "" {
 		return true
 	}
 	for room, w := range h.watches {
-		if _, ok := findInRoster(w.roster, room, id); ok {
+		if _, ok := findMember(w.roster.people.Values(), room, id); ok {
 			return true
 		}
 	}
@@ -48,7 +48,7 @@ func errNoMember() error { return bridge.Errorf(bridge.NotFound, "there is no su
 // rooms. For an ID that may belong to another dialect, it finally searches all listed rooms.
 func (h *connHandler) locate(ctx context.Context, id string, hint bridge.RoomID) (memberLocation, error) {
 	for room, w := range h.watches {
-		if p, ok := findInRoster(w.roster, room, id); ok {
+		if p, ok := findMember(w.roster.people.Values(), room, id); ok {
 			return p, nil
 		}
 	}
@@ -56,7 +56,7 @@ func (h *connHandler) locate(ctx context.Context, id string, hint bridge.RoomID)
 	if m := h.media[id]; m != nil && m.membership != nil {
 		rooms = append(rooms, m.membership.room)
 	}
-	if room, ok := h.memberRooms[id]; ok {
+	if room := h.memberRooms.Value(id); room != "" {
 		rooms = append(rooms, room)
 	}
 	if hint != "" {
@@ -114,7 +114,7 @@ func (h *connHandler) searchIn(ctx context.Context, rooms []bridge.RoomID, id st
 		var found memberLocation
 		var ok bool
 		err := h.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
-			found, ok = findInRoster(newRoster(x.At), room, id)
+			found, ok = findMember(listEntries(x.At), room, id)
 			return nil
 		})
 		if ok {
@@ -128,10 +128,14 @@ func (h *connHandler) searchIn(ctx context.Context, rooms []bridge.RoomID, id st
 	return memberLocation{}, failure
 }
 
-func findInRoster(r *roster, room bridge.RoomID, id string) (memberLocation, bool) {
-	m, e := r.member(id)
-	if e == nil {
-		return memberLocation{}, false
+// findMember returns the location of a member among a room's participants.
+func findMember(people []*rosterEntry, room bridge.RoomID, id string) (memberLocation, bool) {
+	for _, e := range people {
+		for _, m := range e.members() {
+			if m.id == id {
+				return memberLocation{room, m, e.id, e.tracksOf(m.pub)}, true
+			}
+		}
 	}
-	return memberLocation{room, m, e.id, e.tracksOf(m.pub)}, true
+	return memberLocation{}, false
 }

@@ -52,24 +52,24 @@ func (h *connHandler) moveWatch(ctx context.Context, conf bridge.RoomID) error {
 		h.log.Debug("could not watch the room after a move", "room", string(conf), "err", err)
 		return w.onLost(ctx, err)
 	}
-	for _, e := range w.roster.people {
+	for _, e := range w.roster.people.All() {
 		w.restoreAnnounced(e.id)
 	}
 	was := w.roster
 	w.stopTimers()
-	w.session, w.roster = x, newRoster(x.At)
+	w.session, w.roster = x, newRoster(x, nil)
 	dropSnapshot(x)
-	for _, e := range was.people {
+	for _, e := range sortByJoinTime(was.people.Values()) {
 		// The move has ended all listeners, so a member of both rooms must also stop and start.
-		if slices.ContainsFunc(h.memberships, func(ms *membership) bool { return ms.self.ID == e.id }) && w.roster.find(e.id) != nil {
+		if slices.ContainsFunc(h.memberships, func(ms *membership) bool { return ms.self.ID == e.id }) && w.roster.people.Get(e.id) != nil {
 			continue
 		}
 		if err := w.syncMembers(ctx, &rosterEntry{id: e.id}, true); err != nil {
 			return err
 		}
 	}
-	for _, e := range w.roster.byJoinTime() {
-		if err := w.syncMembers(ctx, e, false); err != nil {
+	for _, e := range sortByJoinTime(w.roster.people.Values()) {
+		if err := w.syncMembers(ctx, w.roster.people.Edit(e.id), false); err != nil {
 			return err
 		}
 	}

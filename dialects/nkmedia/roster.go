@@ -3,6 +3,7 @@ package nkmedia
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -68,8 +69,7 @@ func (m member) body() memberDoc {
 	return d
 }
 
-// rosterEntry is a participant with its streams. Each watching client holds one per participant, so it is kept
-// small.
+// rosterEntry is a participant with its streams. A watch shares its settled entries with other watches.
 type rosterEntry struct {
 	id      bridge.ParticipantID
 	name    string // display name or user ID; empty if neither is known
@@ -80,6 +80,16 @@ type rosterEntry struct {
 	known   bool // false for a hidden participant, of which only the streams are known
 	active  bool // known, and not only a reader; counted in roster.active
 	settled bool // the client is up to date; see watch.dropIfSettled
+}
+
+// sameState reports whether two entries result in the same members.
+func (e *rosterEntry) sameState(o *rosterEntry) bool {
+	samePerson := e.id == o.id && e.name == o.name && e.dialect == o.dialect && e.joined.Equal(o.joined)
+	return samePerson && e.known == o.known && slices.Equal(e.pubs, o.pubs) && maps.Equal(e.attrs, o.attrs)
+}
+
+func (e *rosterEntry) equal(o *rosterEntry) bool {
+	return e.settled == o.settled && e.active == o.active && e.sameState(o)
 }
 
 // stream is a publication with its tracks.
@@ -98,27 +108,40 @@ func (e *rosterEntry) namePending() bool {
 	return e.known && e.name == "" && time.Since(e.joined) < settleTime
 }
 
-// roster lists the participants of a room, sorted by ID. It is built from a snapshot and updated by events.
+// roster lists the participants of a room. It is built from a snapshot and updated by events.
 type roster struct {
-	people []*rosterEntry
+	people *bridge.Roster[bridge.ParticipantID, rosterEntry]
 	active int // number of participants that do more than read
 }
 
-func newRoster(at bridge.Snapshot) *roster {
-	r := &roster{people: make([]*rosterEntry, 0, len(at.Participants))}
+// newRoster returns the roster of a session's snapshot. known selects the settled entries, and may be nil.
+func newRoster(x *bridge.Session, known func(*rosterEntry) bool) *roster {
+	r := &roster{people: bridge.NewRoster[bridge.ParticipantID](x, (*rosterEntry).equal)}
+	for _, e := range listEntries(x.At) {
+		r.recount(e)
+		e.settled = known != nil && known(e)
+		r.people.Put(e.id, *e)
+	}
+	return r
+}
+
+// listEntries returns the participants of a snapshot, followed by the hidden owners of its streams.
+func listEntries(at bridge.Snapshot) []*rosterEntry {
+	all := make([]*rosterEntry, 0, len(at.Participants))
+	byID := make(map[bridge.ParticipantID]*rosterEntry, len(at.Participants))
 	for _, now := range at.Participants {
 		e := &rosterEntry{id: now.ID, known: true}
 		e.set(now)
-		r.people = append(r.people, e)
+		all, byID[e.id] = append(all, e), e
 	}
-	slices.SortFunc(r.people, func(a, b *rosterEntry) int { return compareIDs(a.id, b.id) })
 	for _, pub := range at.Publications {
-		r.getOrAdd(pub.Owner).put(pub)
+		if byID[pub.Owner] == nil {
+			byID[pub.Owner] = &rosterEntry{id: pub.Owner}
+			all = append(all, byID[pub.Owner])
+		}
+		byID[pub.Owner].put(pub)
 	}
-	for _, e := range r.people {
-		r.recount(e)
-	}
-	return r
+	return all
 }
 
 // recount updates the number of active participants after e has changed. Every watching client needs that number
@@ -132,34 +155,15 @@ func (r *roster) recount(e *rosterEntry) {
 	}
 }
 
-// byJoinTime returns the participants in the order of joining.
-func (r *roster) byJoinTime() []*rosterEntry {
-	return slices.SortedStableFunc(slices.Values(r.people), func(a, b *rosterEntry) int { return a.joined.Compare(b.joined) })
+// sortByJoinTime sorts participants in the order of joining, and returns them.
+func sortByJoinTime(all []*rosterEntry) []*rosterEntry {
+	slices.SortFunc(all, func(a, b *rosterEntry) int { return cmp.Or(a.joined.Compare(b.joined), compareIDs(a.id, b.id)) })
+	return all
 }
 
 func compareIDs(a, b bridge.ParticipantID) int {
 	x, y := a.Array(), b.Array()
 	return bytes.Compare(x[:], y[:])
-}
-
-func (r *roster) index(id bridge.ParticipantID) (int, bool) {
-	return slices.BinarySearchFunc(r.people, id, func(e *rosterEntry, id bridge.ParticipantID) int { return compareIDs(e.id, id) })
-}
-
-// getOrAdd returns a participant, and adds it as hidden if it is not in the roster.
-func (r *roster) getOrAdd(id bridge.ParticipantID) *rosterEntry {
-	i, ok := r.index(id)
-	if !ok {
-		r.people = slices.Insert(r.people, i, &rosterEntry{id: id})
-	}
-	return r.people[i]
-}
-
-func (r *roster) find(id bridge.ParticipantID) *rosterEntry {
-	if i, ok := r.index(id); ok {
-		return r.people[i]
-	}
-	return nil
 }
 
 // subject returns the participant that a roster event is about.
@@ -187,7 +191,10 @@ func (r *roster) apply(e bridge.Event) *rosterEntry {
 	if !ok {
 		return nil
 	}
-	p := r.getOrAdd(id)
+	p := r.people.Edit(id)
+	if p == nil {
+		p = r.people.Add(id, rosterEntry{id: id})
+	}
 	switch e := e.(type) {
 	case bridge.Joined:
 		p.set(e.P)
@@ -196,14 +203,13 @@ func (r *roster) apply(e bridge.Event) *rosterEntry {
 		p.set(e.P)
 	case bridge.Left:
 		p.known, p.pubs, p.attrs = false, nil, nil
-		i, _ := r.index(id)
-		r.people = slices.Delete(r.people, i, i+1)
+		r.people.Delete(id)
 	case bridge.Published:
 		p.put(e.Pub)
 	case bridge.PublicationChanged:
 		p.put(e.Pub)
 	case bridge.Unpublished:
-		p.pubs = slices.DeleteFunc(p.pubs, func(o stream) bool { return o.id == e.Pub.ID })
+		p.pubs = slices.DeleteFunc(slices.Clone(p.pubs), func(o stream) bool { return o.id == e.Pub.ID })
 	}
 	r.recount(p)
 	return p
@@ -211,6 +217,7 @@ func (r *roster) apply(e bridge.Event) *rosterEntry {
 
 func (e *rosterEntry) put(pub bridge.Publication) {
 	s := stream{pub.ID, dialects.KindsOf(pub)}
+	e.pubs = slices.Clone(e.pubs)
 	if i := slices.IndexFunc(e.pubs, func(o stream) bool { return o.id == s.id }); i >= 0 {
 		e.pubs[i] = s
 		return
@@ -290,18 +297,6 @@ func (e *rosterEntry) user() string {
 
 // memberID returns the default session ID of a stream.
 func memberID(id bridge.PublicationID) string { return "session-" + id.String() }
-
-// member returns the member with the given ID, and its participant.
-func (r *roster) member(id string) (member, *rosterEntry) {
-	for _, e := range r.people {
-		for _, m := range e.members() {
-			if m.id == id {
-				return m, e
-			}
-		}
-	}
-	return member{}, nil
-}
 
 // tracksOf returns the tracks of one of the participant's streams.
 func (e *rosterEntry) tracksOf(id bridge.PublicationID) dialects.Kinds {

@@ -328,7 +328,7 @@ func (h *connHandler) listSessions(ctx context.Context, _ *request) (any, error)
 	}
 	for _, i := range infos {
 		err := h.withHiddenJoin(ctx, i.ID, func(x *bridge.Session) error {
-			for _, e := range newRoster(x.At).people {
+			for _, e := range listEntries(x.At) {
 				if e.dialect != Name {
 					continue
 				}

@@ -150,7 +150,8 @@ func (h *connHandler) watchRoom(ctx context.Context, room bridge.RoomID, news bo
 		h.log.Debug("could not watch room", "room", string(room), "err", err)
 		return
 	}
-	w.session, w.roster = x, newRoster(x.At)
+	known := func(e *rosterEntry) bool { return !news && !e.namePending() && !h.isOwnReader(e) }
+	w.session, w.roster = x, newRoster(x, known)
 	w.api = slices.ContainsFunc(x.At.Docs, func(d bridge.Doc) bool { return d.Key == docEnd })
 	dropSnapshot(x)
 	h.watches[room] = w
@@ -159,18 +160,16 @@ func (h *connHandler) watchRoom(ctx context.Context, room bridge.RoomID, news bo
 	}
 }
 
-// start sends events for the room and its members or, if news is false, marks them as known.
+// start sends events for the members that are not settled and, if news is set, for the room.
 func (w *watch) start(ctx context.Context, news bool) error {
 	if news {
 		if err := w.sendConfEvent("created", confOf(w.session.At.Room).created()); err != nil {
 			return err
 		}
 	}
-	for _, e := range w.roster.byJoinTime() {
-		if !news && !e.namePending() {
-			w.announced[e.id] = w.visibleMembers(e)
-			w.dropIfSettled(e, w.announced[e.id])
-		} else if err := w.syncMembers(ctx, e, false); err != nil {
+	unsettled := slices.DeleteFunc(w.roster.people.Values(), func(e *rosterEntry) bool { return e.settled })
+	for _, e := range sortByJoinTime(unsettled) {
+		if err := w.syncMembers(ctx, w.roster.people.Edit(e.id), false); err != nil {
 			return err
 		}
 	}
@@ -180,11 +179,14 @@ func (w *watch) start(ctx context.Context, news bool) error {
 
 // visibleMembers returns the members that represent a participant. It omits this client's own reader.
 func (h *connHandler) visibleMembers(e *rosterEntry) []member {
-	all := e.members()
-	if len(all) == 1 && all[0].reader && slices.ContainsFunc(h.memberships, func(ms *membership) bool { return ms.session.At.Self.ID == e.id }) {
+	if h.isOwnReader(e) {
 		return nil
 	}
-	return all
+	return e.members()
+}
+
+func (h *connHandler) isOwnReader(e *rosterEntry) bool {
+	return slices.ContainsFunc(h.memberships, func(ms *membership) bool { return ms.session.At.Self.ID == e.id }) && e.isReader()
 }
 
 // dropIfSettled drops the record of a participant's announced members if it equals the roster. That saves most of
@@ -196,13 +198,14 @@ func (w *watch) dropIfSettled(e *rosterEntry, now []member) {
 		return a == b
 	}); e.settled {
 		delete(w.announced, e.id)
+		w.roster.people.Share(e.id, e)
 	}
 }
 
 // restoreAnnounced restores the record that dropIfSettled has dropped. It must be called before the roster
 // changes.
 func (w *watch) restoreAnnounced(id bridge.ParticipantID) {
-	if e := w.roster.find(id); e != nil && e.settled {
+	if e := w.roster.people.Edit(id); e != nil && e.settled {
 		w.announced[id], e.settled = w.visibleMembers(e), false
 	}
 }
@@ -238,6 +241,15 @@ func (h *connHandler) onConfDestroyed(data []byte) error {
 
 func (w *watch) sendConfEvent(kind string, body any) error {
 	return w.deliver(topic{mediaClass, confClass, kind, string(w.room)}, body)
+}
+
+// sendMemberEvent sends an event about a member. Only the body is the same for all clients.
+func (w *watch) sendMemberEvent(kind string, m member) error {
+	body, err := w.session.EncodeOnce(m.body(), func() ([]byte, error) { return encode(m.body()) })
+	if err != nil {
+		return err
+	}
+	return w.sendConfEvent(kind, json.RawMessage(body))
 }
 
 // watchRenderers holds the handlers of a watch's room events.
@@ -358,7 +370,7 @@ func (w *watch) syncMembers(ctx context.Context, e *rosterEntry, late bool) erro
 		}
 		if wait > 0 {
 			kept, wait = append(kept, m), partTime
-		} else if err := w.sendConfEvent("stopped_member", m.body()); err != nil {
+		} else if err := w.sendMemberEvent("stopped_member", m); err != nil {
 			return err
 		}
 	}
@@ -373,29 +385,36 @@ func (w *watch) syncMembers(ctx context.Context, e *rosterEntry, late bool) erro
 
 // listMembers returns the members for a get_info response, except those whose name is pending. It records them, so
 // that the client gets stopped_member for each even without a started_member.
-func (h *connHandler) listMembers(room bridge.RoomID, r *roster) (all []member) {
-	w := h.watches[room]
-	for _, e := range r.people {
+func (h *connHandler) listMembers(room bridge.RoomID, people []*rosterEntry) (all []member) {
+	all = make([]member, 0, len(people))
+	for _, e := range people {
 		if e.namePending() {
 			continue
 		}
-		if w != nil {
-			w.restoreAnnounced(e.id)
-		}
-		for _, m := range h.visibleMembers(e) {
-			all = append(all, m)
-			if w != nil && indexOf(w.announced[e.id], m.id) < 0 {
-				m.listed = true
-				w.announced[e.id] = append(w.announced[e.id], m)
-			}
-		}
-		if w != nil {
-			if p := w.roster.find(e.id); p != nil {
-				w.dropIfSettled(p, h.visibleMembers(p))
-			}
+		members := h.visibleMembers(e)
+		all = append(all, members...)
+		if w := h.watches[room]; w != nil {
+			w.recordListed(e, members)
 		}
 	}
 	return all
+}
+
+// recordListed records the members of a participant in a get_info response.
+func (w *watch) recordListed(e *rosterEntry, members []member) {
+	if p := w.roster.people.Get(e.id); p != nil && p.settled && p.sameState(e) {
+		return
+	}
+	w.restoreAnnounced(e.id)
+	for _, m := range members {
+		if indexOf(w.announced[e.id], m.id) < 0 {
+			m.listed = true
+			w.announced[e.id] = append(w.announced[e.id], m)
+		}
+	}
+	if p := w.roster.people.Edit(e.id); p != nil {
+		w.dropIfSettled(p, w.visibleMembers(p))
+	}
 }
 
 // sendStarted sends started_member for new members. It returns the members that the client then knows, and the
@@ -412,7 +431,7 @@ func (w *watch) sendStarted(want, told []member, late bool) (kept []member, wait
 			}
 		case known && m.restarts(told[i], late): // started again after its listeners have been notified of the end
 			if !told[i].over {
-				err = w.sendConfEvent("stopped_member", told[i].body())
+				err = w.sendMemberEvent("stopped_member", told[i])
 			}
 			m.over = true // a get_info in the meantime still lists the member
 			kept, wait = append(kept, m), max(wait, partTime)
@@ -420,7 +439,7 @@ func (w *watch) sendStarted(want, told []member, late bool) (kept []member, wait
 			kept = append(kept, told[i])
 		default: // new, or it has switched publishers or sent its name
 			kept = append(kept, m)
-			err = w.sendConfEvent("started_member", m.body())
+			err = w.sendMemberEvent("started_member", m)
 		}
 		if err != nil {
 			return nil, 0, err

@@ -126,7 +126,7 @@ func (ms *membership) reassignListeners(ctx context.Context) error {
 // listPublishers returns the publishers of the membership's current room.
 func (ms *membership) listPublishers(ctx context.Context) (all []member, err error) {
 	err = ms.handler.withHiddenJoin(ctx, ms.room, func(x *bridge.Session) error {
-		for _, e := range newRoster(x.At).byJoinTime() {
+		for _, e := range sortByJoinTime(listEntries(x.At)) {
 			all = append(all, slices.DeleteFunc(e.members(), func(m member) bool { return m.role != publisher })...)
 		}
 		return nil

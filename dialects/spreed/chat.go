@@ -243,7 +243,7 @@ func (m *meeting) onSaid(e bridge.Said) error {
 		if spreed {
 			p.Dialect = Name
 		}
-		x = &member{id: m.handler.ids.of(p)}
+		x = &member{memberState: memberState{id: m.handler.ids.of(p)}}
 		x.update(p)
 	}
 	if e.To.IsZero() {
@@ -260,7 +260,7 @@ func (m *meeting) onSaid(e bridge.Said) error {
 
 // onTyping reports that a member is typing to the client. The protocol has no typing indicator for room chat.
 func (m *meeting) onTyping(e bridge.TypingNow) error {
-	x := m.members[e.From]
+	x := m.members.Get(e.From)
 	if x == nil || e.To != m.self.ID {
 		return nil
 	}
@@ -273,7 +273,7 @@ func (m *meeting) onTyping(e bridge.TypingNow) error {
 
 // onSeen reports that a member has read the client's private messages.
 func (m *meeting) onSeen(e bridge.SeenBy) error {
-	x := m.members[e.By]
+	x := m.members.Get(e.By)
 	if x == nil || e.Scope != m.self.ID.String() || len(m.mids[x.ID]) == 0 {
 		return nil
 	}

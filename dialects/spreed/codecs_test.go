@@ -26,7 +26,8 @@ func TestSelectCodecs(t *testing.T) {
 		m := &meeting{room: bridge.Info{Attrs: map[string]string{bridge.AttrCodecs: c.room}}}
 		x := new(member)
 		x.ID = bridge.NewParticipantID()
-		m.members = map[bridge.ParticipantID]*member{x.ID: x}
+		m.resetMembers()
+		x = m.members.Put(x.ID, *x)
 		m.streams = map[bridge.PublicationID]bridge.Publication{}
 		if c.camera != "" {
 			m.storeStream(bridge.Publication{ID: bridge.NewPublicationID(), Owner: x.ID, Video: bridge.Live, VideoCodec: bridge.Codec{Name: c.camera}})

@@ -39,7 +39,7 @@ func (h *connHandler) onConference(ctx context.Context, r wire.Request) error {
 // whose Id sorts above its own and with whom it has no call (PROTOCOL.md 5.14).
 func (cs *calls) sendConference(ctx context.Context) error {
 	m := cs.meeting
-	if !m.key.automatic() || len(m.order) == 0 {
+	if !m.key.automatic() || m.countVisible() == 0 {
 		return cs.extendCall(ctx)
 	}
 	cid := m.key.String()
@@ -60,7 +60,7 @@ const largeRoom = 40
 
 // announceNewcomer sends the Conference document that follows a member's join.
 func (cs *calls) announceNewcomer(ctx context.Context, m *member) error {
-	if !cs.meeting.key.automatic() || len(cs.meeting.order) < largeRoom {
+	if !cs.meeting.key.automatic() || cs.meeting.countVisible() < largeRoom {
 		return cs.sendConference(ctx)
 	}
 	cid := cs.meeting.key.String()
@@ -77,7 +77,7 @@ func (cs *calls) announceNewcomer(ctx context.Context, m *member) error {
 // sessionIDs returns the Ids of the client and of the matching members. A nil match selects all members.
 func (cs *calls) sessionIDs(match func(*member) bool) []string {
 	ids := []string{cs.meeting.handler.id}
-	for _, m := range cs.meeting.order {
+	for _, m := range cs.meeting.listVisible() {
 		if match == nil || match(m) {
 			ids = append(ids, m.id)
 		}
@@ -93,12 +93,12 @@ func (cs *calls) watchIdle() {
 		return
 	}
 	cs.idle = cs.meeting.handler.after(idleTime, func(ctx context.Context) error {
-		i := slices.IndexFunc(cs.meeting.order, (*member).virtual)
-		if cs.rung || len(cs.conns) > 0 || i < 0 || slices.ContainsFunc(cs.meeting.order, func(x *member) bool { return x.direct }) {
+		caller := cs.meeting.firstVirtual()
+		if cs.rung || len(cs.conns) > 0 || caller == nil || slices.ContainsFunc(cs.meeting.members.Values(), func(x *member) bool { return x.direct }) {
 			return nil
 		}
 		cs.rung = true
-		return cs.sendOffer(ctx, cs.meeting.order[i], cs.meeting.key.String())
+		return cs.sendOffer(ctx, caller, cs.meeting.key.String())
 	})
 }
 
@@ -138,11 +138,13 @@ func (cs *calls) extendCall(ctx context.Context) error {
 // callBack calls a client whose calls were all ended by a move, on behalf of a member of another dialect. In a room
 // with manual calls the client would otherwise stay without media until its user calls again.
 func (cs *calls) callBack(ctx context.Context) error {
-	i := slices.IndexFunc(cs.meeting.order, (*member).virtual)
-	if !cs.interrupted || len(cs.conns) > 0 || i < 0 {
+	if !cs.interrupted || len(cs.conns) > 0 {
 		return nil
 	}
-	return cs.sendOffer(ctx, cs.meeting.order[i], "")
+	if x := cs.meeting.firstVirtual(); x != nil {
+		return cs.sendOffer(ctx, x, "")
+	}
+	return nil
 }
 
 // inMeeting reports whether a member takes part in the meeting. A Spreed session does so only while it sends

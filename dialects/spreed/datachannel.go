@@ -129,11 +129,12 @@ func (cs *calls) trySend(m *member, doc []byte) bool {
 
 // onTalking sends Talking for a member of another dialect. Spreed clients send their own.
 func (cs *calls) onTalking(ctx context.Context, e bridge.Talking) error {
-	m := cs.meeting.members[e.ID]
+	m := cs.meeting.members.Edit(e.ID)
 	if m == nil {
 		return nil
 	}
 	m.Talking = e.On
+	cs.meeting.shareMember(m)
 	if l := cs.conns[e.ID]; l != nil && l.open && m.virtual() {
 		cs.sendTalking(ctx, l, e.On)
 	}

@@ -332,11 +332,13 @@ func (h *connHandler) reply(iid string, doc any) error {
 }
 
 // write sends an envelope, unless the connection has closed.
-func (h *connHandler) write(e wire.Envelope) error {
+func (h *connHandler) write(e wire.Envelope) error { return h.writeEncoded(wire.Encode(e)) }
+
+// writeEncoded sends the result of wire.Encode.
+func (h *connHandler) writeEncoded(data []byte, err error) error {
 	if h.closed {
 		return nil
 	}
-	data, err := wire.Encode(e)
 	if err != nil {
 		h.conn.Log.Error("could not encode document for the client", "err", err) // one client's invalid data must not disconnect another
 		return nil

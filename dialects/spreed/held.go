@@ -145,7 +145,7 @@ func (hc *heldCalls) onDialled(ctx context.Context) error {
 		return nil
 	}
 	hc.dialled = true
-	for _, x := range hc.meeting.order {
+	for _, x := range hc.meeting.listVisible() {
 		if err := hc.onPresent(ctx, x); err != nil {
 			return err
 		}

@@ -53,7 +53,7 @@ func (k kickedMember) is(id bridge.ParticipantID, traces ...string) bool {
 
 // blocks reports whether a sender outside the client's room was kicked from that room.
 func (m *meeting) blocks(from bridge.ParticipantID, traces ...string) bool {
-	return m != nil && m.members[from] == nil && slices.ContainsFunc(m.blocked, func(k kickedMember) bool { return k.is(from, traces...) })
+	return m != nil && m.members.Get(from) == nil && slices.ContainsFunc(m.blocked, func(k kickedMember) bool { return k.is(from, traces...) })
 }
 
 // signHead and signTail enclose the field that addSenderDigest inserts at the start of a bus document.

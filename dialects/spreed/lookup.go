@@ -76,7 +76,7 @@ func (h *connHandler) deliver(ctx context.Context, to bridge.ParticipantID, doc 
 	if to == h.me {
 		return h.unicast(address{id: h.me}, h.id, json.RawMessage(data))
 	}
-	if at := h.meeting; at != nil && at.members[to] != nil && !at.members[to].Away {
+	if at := h.meeting; at != nil && at.members.Get(to) != nil && !at.members.Get(to).Away {
 		// Send through the common room, so that the document stays in order with the room's events.
 		return at.session.Do(ctx, bridge.Send{To: to, Topic: topicDocument, Data: data})
 	}
@@ -230,7 +230,7 @@ func (h *connHandler) findSession(ctx context.Context, iid string, q wire.Lookup
 		return h.reply(iid, newError(codeNoSession, "the session does not exist"))
 	}
 	if h.meeting != nil {
-		if m := h.meeting.members[who.id]; m != nil && m.virtual() == who.virtual {
+		if m := h.meeting.members.Get(who.id); m != nil && m.virtual() == who.virtual {
 			u := h.meeting.user(m)
 			u.Type = ""
 			return h.replySessions(iid, q, u)

@@ -3,7 +3,7 @@ package spreed
 import (
 	"context"
 	"encoding/json"
-	"slices"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -20,12 +20,13 @@ type meeting struct {
 	name            string        // the room's name as the client spells it
 	moderatorSecret bridge.Secret // the moderator secret, if the client joined with it
 
-	room    bridge.Info
-	self    bridge.Participant
-	members map[bridge.ParticipantID]*member
-	order   []*member                                   // the members visible to the client, in join order
-	streams map[bridge.PublicationID]bridge.Publication // all publications except those in member.camera
-	mids    map[bridge.ParticipantID][]string           // ids of messages to members of other dialects that await a read receipt
+	room          bridge.Info
+	self          bridge.Participant
+	members       *bridge.Roster[bridge.ParticipantID, member]
+	screenMembers []*member                                   // the members with screenOf
+	loaded        time.Time                                   // when the snapshot was loaded
+	streams       map[bridge.PublicationID]bridge.Publication // all publications except those in member.camera
+	mids          map[bridge.ParticipantID][]string           // ids of messages to members of other dialects that await a read receipt
 
 	calls   calls
 	held    heldCalls
@@ -54,20 +55,20 @@ func newMeeting(h *connHandler, t joinAttempt, session *bridge.Session) *meeting
 // loadSnapshot replaces the meeting's state with a room snapshot.
 func (m *meeting) loadSnapshot(at bridge.Snapshot) {
 	m.room, m.self = at.Room, at.Self
-	m.members, m.order = map[bridge.ParticipantID]*member{}, nil
+	m.resetMembers()
 	m.streams = map[bridge.PublicationID]bridge.Publication{}
 	for _, p := range at.Participants {
-		m.addMember(p)
+		m.addMember(p, true)
 	}
 	m.relay.running = at.Room.Recording
 	if p := m.relay.recorder; p != nil {
-		m.addMember(*p)
+		m.addMember(*p, true)
 	}
 	for _, p := range at.Publications {
 		m.storeStream(p)
-		if x := m.members[p.Owner]; x != nil && x.screenOf != nil && p.Source == bridge.Camera {
+		if x := m.members.Get(p.Owner); x != nil && x.screenOf != nil && p.Source == bridge.Camera {
 			x.screenOf = nil
-			m.order = append(m.order, x)
+			m.unlistScreen(x)
 		}
 	}
 	m.notices.Attach(m.handler.conn, m.session, at, m.showNotice)
@@ -148,7 +149,7 @@ func (m *meeting) detach(ctx context.Context) bridge.ResumeToken {
 // removeAllMembers shows the client that it is no longer in the room, with a Bye and a Left for each member. The
 // socket stays open.
 func (m *meeting) removeAllMembers(ctx context.Context) error {
-	for _, x := range slices.Clone(m.order) {
+	for _, x := range m.listVisible() {
 		if err := m.removeMember(ctx, x, wire.Soft); err != nil {
 			return err
 		}
@@ -162,8 +163,8 @@ func (m *meeting) users(ctx context.Context) []wire.User {
 	const most = 5000
 	self := m.handler.userEntry()
 	self.Type = wire.Online
-	all := []wire.User{self}
-	for _, x := range m.order {
+	all := append(make([]wire.User, 0, 1+m.countVisible()), self)
+	for _, x := range m.listVisible() {
 		all = append(all, m.user(x))
 	}
 	all = append(all, m.handler.globalUsers(ctx, m.room.ID)...)
@@ -172,7 +173,7 @@ func (m *meeting) users(ctx context.Context) []wire.User {
 
 func (m *meeting) user(x *member) wire.User {
 	return wire.User{
-		Type: wire.Online, ID: x.id, Userid: x.Attrs[attrUser], Ua: ua(x), Rev: x.rev, Prio: wire.Prio, Status: statusOf(x),
+		Type: wire.Online, ID: x.id, Userid: x.Attrs[attrUser], Ua: ua(x), Rev: m.currentRev(x), Prio: wire.Prio, Status: statusOf(x),
 	}
 }
 
@@ -186,10 +187,11 @@ func (h *connHandler) globalUsers(ctx context.Context, not bridge.RoomID) (all [
 	if err != nil {
 		return nil // the global room is not open
 	}
-	m := &meeting{handler: h, members: map[bridge.ParticipantID]*member{}}
+	m := &meeting{handler: h}
+	m.resetMembers()
 	for _, p := range at.Participants {
 		if p.ID != h.me {
-			all = append(all, m.user(m.addMember(p)))
+			all = append(all, m.user(m.addMember(p, true)))
 		}
 	}
 	return all

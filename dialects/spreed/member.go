@@ -1,6 +1,8 @@
 package spreed
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,25 +12,77 @@ import (
 	"dragoman/bridge"
 )
 
-// member is another participant as this client sees it. Each client holds one per participant, so the struct is
-// small and shares data where possible.
+// member is another participant as this client sees it. It is changed only after pinMember, or between Edit and
+// shareMember.
 type member struct {
+	memberState
+	Attrs map[string]string // shared; do not modify
+}
+
+// memberState holds the comparable fields of a member.
+type memberState struct {
 	ID       bridge.ParticipantID
 	Name     string
 	Dialect  string
-	Attrs    map[string]string // shared; do not modify
 	Can      bridge.Permissions
 	Shows    bridge.Features
 	Talking  bool
 	Away     bool
 	direct   bool // the client has offered or answered a call with the member that bypasses the server
 	raised   bool
+	pinned   bool  // see pinMember
 	joined   int64 // Unix time in nanoseconds
 	person   unique.Handle[person]
 	id       string // the Id that clients see
-	rev      uint64
+	rev      uint64 // see currentRev
 	camera   cameraState
 	screenOf *member // the owner, if this participant is only a screen share
+}
+
+func (m *member) equal(o *member) bool {
+	return m.memberState == o.memberState && maps.Equal(m.Attrs, o.Attrs)
+}
+
+// resetMembers empties the meeting.
+func (m *meeting) resetMembers() {
+	m.members = bridge.NewRoster[bridge.ParticipantID](m.session, (*member).equal)
+	m.screenMembers, m.loaded = nil, time.Now()
+}
+
+// pinMember returns a pointer that follows the member's changes until it leaves.
+func (m *meeting) pinMember(x *member) *member {
+	own := m.members.Edit(x.ID)
+	if own == nil {
+		return new(*x)
+	}
+	own.pinned = true
+	return own
+}
+
+// shareMember ends the editing of a member that is not pinned.
+func (m *meeting) shareMember(x *member) {
+	if !x.pinned {
+		m.members.Share(x.ID, x)
+	}
+}
+
+// listVisible returns the members that the client sees, in the order of joining.
+func (m *meeting) listVisible() []*member {
+	all := slices.DeleteFunc(m.members.Values(), func(x *member) bool { return x.screenOf != nil })
+	slices.SortFunc(all, func(a, b *member) int { return cmp.Compare(a.joined, b.joined) })
+	return all
+}
+
+func (m *meeting) countVisible() int { return m.members.Len() - len(m.screenMembers) }
+
+// firstVirtual returns the oldest visible member of another dialect, or nil.
+func (m *meeting) firstVirtual() (first *member) {
+	for _, x := range m.members.All() {
+		if x.virtual() && x.screenOf == nil && (first == nil || x.joined < first.joined) {
+			first = x
+		}
+	}
+	return first
 }
 
 // person is equal for two participants that belong to the same user and address.
@@ -59,7 +113,7 @@ func (m *member) address() address { return address{id: m.ID, virtual: m.virtual
 
 // revOf returns the Rev of a member (PROTOCOL.md 5.7). A Spreed session counts its own. For other members it is
 // the number of seconds since they joined, which never decreases, even after a reconnect to another node.
-func revOf(m *member, last uint64) uint64 {
+func revOf(m *member, last uint64, now time.Time) uint64 {
 	if !m.virtual() {
 		rev, err := strconv.ParseUint(m.Attrs[attrRev], 10, 64)
 		if err != nil {
@@ -67,24 +121,41 @@ func revOf(m *member, last uint64) uint64 {
 		}
 		return rev
 	}
-	since := time.Duration(time.Now().UnixNano() - m.joined)
+	since := time.Duration(now.UnixNano() - m.joined)
 	return max(last+1, 1+uint64(max(0, since)/time.Second))
 }
 
+// currentRev returns the Rev that the client has for a member. That of an unchanged member of the snapshot is not
+// stored, because it differs between clients.
+func (m *meeting) currentRev(x *member) uint64 {
+	if x.rev == 0 {
+		return revOf(x, 0, m.loaded)
+	}
+	return x.rev
+}
+
 // addMember adds a participant, or replaces its existing entry.
-func (m *meeting) addMember(p bridge.Participant) *member {
-	x := &member{id: unique.Make(m.handler.ids.of(p)).Value()}
+func (m *meeting) addMember(p bridge.Participant, inSnapshot bool) *member {
+	type idKey address
+	var x member
 	x.update(p)
-	x.rev = revOf(x, 0)
-	if old := m.members[p.ID]; old != nil {
+	id, _ := m.session.EncodeOnce(idKey(x.address()), func() ([]byte, error) { return []byte(m.handler.ids.of(p)), nil })
+	x.id = string(id)
+	if !inSnapshot || !x.virtual() {
+		x.rev = revOf(&x, 0, time.Now())
+	}
+	if old := m.members.Get(p.ID); old != nil {
 		x.camera = old.camera
-		m.order = slices.DeleteFunc(m.order, func(o *member) bool { return o == old })
+		m.unlistScreen(old)
 	}
-	m.members[p.ID] = x
-	if x.screenOf = m.ownerOf(x); x.screenOf == nil {
-		m.order = append(m.order, x)
+	owner := m.ownerOf(&x)
+	if owner == nil {
+		return m.members.Put(p.ID, x)
 	}
-	return x
+	x.screenOf, x.pinned = m.pinMember(owner), true
+	screen := m.members.Add(p.ID, x)
+	m.screenMembers = append(m.screenMembers, screen)
+	return screen
 }
 
 // sendOptions returns the options of the stream on the call with the member. Audio and video must be in one stream, or
@@ -95,6 +166,11 @@ func (m *member) sendOptions() bridge.SendOptions {
 
 // storeStream stores a publication.
 func (m *meeting) storeStream(p bridge.Publication) {
+	if x := m.members.Get(p.Owner); x != nil && x.camera.id.IsZero() && p.Source == bridge.Camera {
+		delete(m.streams, p.ID)
+		m.setCamera(x, cameraStateOf(p)) // its only camera
+		return
+	}
 	m.streams[p.ID] = p
 	m.selectCamera(p.Owner)
 }
@@ -102,8 +178,8 @@ func (m *meeting) storeStream(p bridge.Publication) {
 // deleteStream deletes a publication.
 func (m *meeting) deleteStream(p bridge.Publication) {
 	delete(m.streams, p.ID)
-	if x := m.members[p.Owner]; x != nil && x.camera.id == p.ID {
-		x.camera = cameraState{}
+	if x := m.members.Get(p.Owner); x != nil && x.camera.id == p.ID {
+		m.setCamera(x, cameraState{})
 		m.selectCamera(x.ID)
 	}
 }
@@ -120,18 +196,32 @@ func (m *meeting) selectCamera(id bridge.ParticipantID) {
 			all = append(all, p)
 		}
 	}
-	if m.members[id] == nil || len(all) == 0 {
+	if m.members.Get(id) == nil || len(all) == 0 {
 		return
 	}
 	slices.SortFunc(all, func(a, b bridge.Publication) int { return strings.Compare(a.ID.String(), b.ID.String()) })
 	p := all[max(0, slices.IndexFunc(all, func(p bridge.Publication) bool { return p.Video != bridge.Absent }))]
 	delete(m.streams, p.ID)
-	m.members[id].camera = cameraState{p.ID, p.Audio, p.Video, p.VideoCodec.Name}
+	m.setCamera(m.members.Get(id), cameraStateOf(p))
+}
+
+func cameraStateOf(p bridge.Publication) cameraState {
+	return cameraState{p.ID, p.Audio, p.Video, p.VideoCodec.Name}
+}
+
+func (m *meeting) setCamera(x *member, c cameraState) {
+	if x.pinned {
+		x.camera = c
+		return
+	}
+	next := *x
+	next.camera = c
+	m.members.Put(x.ID, next)
 }
 
 // camera returns the publication that is sent on the call with a member.
 func (m *meeting) camera(id bridge.ParticipantID) (found bridge.Publication, ok bool) {
-	x := m.members[id]
+	x := m.members.Get(id)
 	if x == nil || x.camera.id.IsZero() {
 		return found, false
 	}

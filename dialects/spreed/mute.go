@@ -48,7 +48,7 @@ func (m *meeting) endMutedCalls(ctx context.Context, p bridge.Participant) error
 		return nil
 	}
 	ended, called := false, false
-	for _, x := range m.order {
+	for _, x := range m.listVisible() {
 		if p.ID != m.self.ID && p.ID != x.ID || !m.callsDirectly(x) || m.escapesMute(x) {
 			continue
 		}
@@ -90,12 +90,12 @@ func (m *meeting) directPermissions(id bridge.ParticipantID, can bridge.Permissi
 
 // endMutedScreen ends the peer-to-peer views of a screen that has become force-muted.
 func (m *meeting) endMutedScreen(ctx context.Context, was, is bridge.Publication) error {
-	switch x := m.members[is.Owner]; {
+	switch x := m.members.Get(is.Owner); {
 	case isMutedScreen(was) || !isMutedScreen(is):
 	case x != nil:
 		return m.restartRestrictedCalls(ctx, bridge.PublishScreen, 0, x)
 	case is.Owner == m.self.ID && m.handler.cfg.Peers == peersRelay:
-		return m.restartRestrictedCalls(ctx, bridge.PublishScreen, 0, m.order...)
+		return m.restartRestrictedCalls(ctx, bridge.PublishScreen, 0, m.listVisible()...)
 	}
 	return nil
 }

@@ -31,9 +31,9 @@ func (m *meeting) onMuteAsked(e bridge.MuteAsked) error {
 		return nil // the feed has a notice
 	}
 	if e.Track == bridge.Video {
-		return m.sendNote(m.members[e.By], "asks you to turn off your camera")
+		return m.sendNote(m.members.Get(e.By), "asks you to turn off your camera")
 	}
-	return m.sendNote(m.members[e.By], "asks you to mute your microphone")
+	return m.sendNote(m.members.Get(e.By), "asks you to mute your microphone")
 }
 
 // onRecording names the participant that has started or stopped a recording. A recording service is hidden.
@@ -43,9 +43,9 @@ func (m *meeting) onRecording(e bridge.Recording) error {
 	case e.By.IsZero():
 		return nil
 	case e.On:
-		return m.sendNote(m.members[e.By], "is recording this meeting")
+		return m.sendNote(m.members.Get(e.By), "is recording this meeting")
 	}
-	return m.sendNote(m.members[e.By], "stopped recording")
+	return m.sendNote(m.members.Get(e.By), "stopped recording")
 }
 
 func (m *meeting) onEnding(e bridge.Ending) error {
@@ -59,7 +59,7 @@ func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
 	if !m.handler.cfg.Notes || n.Topic == notice.Mute && m.handler.wantsSessionEvents {
 		return nil
 	}
-	if n.Topic == notice.Mute && slices.ContainsFunc(m.order, m.escapesMute) {
+	if n.Topic == notice.Mute && slices.ContainsFunc(m.listVisible(), m.escapesMute) {
 		n.Text += " Until you turn it off, other Spreed clients may still hear you."
 	}
 	return m.sendNotice(n.Text)
@@ -69,7 +69,7 @@ func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
 // their chat only for messages of others, and show only the names of known sessions.
 func (m *meeting) sendNotice(text string) error {
 	p := notice.NewSender(notice.ServerName)
-	x := &member{id: m.handler.ids.of(p)}
+	x := &member{memberState: memberState{id: m.handler.ids.of(p)}}
 	x.update(p)
 	for _, doc := range []any{
 		wire.Joined{Type: wire.TypeJoined, ID: x.id, Ua: ua(x), Prio: wire.Prio, Status: statusOf(x)},
@@ -94,7 +94,7 @@ func (m *meeting) sendSessionEvent(e bridge.Event) error {
 
 // onKicked and onEnded only report the reason. The calls are ended when the room session is lost.
 func (m *meeting) onKicked(e bridge.Kicked) error {
-	return m.sendNote(m.members[e.By], "removed you from the room")
+	return m.sendNote(m.members.Get(e.By), "removed you from the room")
 }
 
 func (m *meeting) onEnded(e bridge.Ended) error {
@@ -114,9 +114,9 @@ func (m *meeting) noteForceMute(old bridge.Publication, e bridge.PublicationChan
 		was, is := old.State(bridge.Track(track)), e.Pub.State(bridge.Track(track))
 		switch {
 		case is == bridge.ForceMuted && was != bridge.ForceMuted:
-			return m.sendNote(m.members[e.By], "turned off your %s", what)
+			return m.sendNote(m.members.Get(e.By), "turned off your %s", what)
 		case is != bridge.ForceMuted && was == bridge.ForceMuted:
-			return m.sendNote(m.members[e.By], "allowed you to use your %s again", what)
+			return m.sendNote(m.members.Get(e.By), "allowed you to use your %s again", what)
 		}
 	}
 	return nil

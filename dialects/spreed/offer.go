@@ -23,7 +23,7 @@ func (h *connHandler) route(id string) (r route, ok bool) {
 		return r, false
 	}
 	if h.meeting != nil {
-		if m := h.meeting.members[r.to.id]; m != nil && m.virtual() == r.to.virtual {
+		if m := h.meeting.members.Get(r.to.id); m != nil && m.virtual() == r.to.virtual {
 			r.member = m
 		}
 	}

@@ -106,7 +106,7 @@ func (cs *calls) add(ctx context.Context, m *member, state negotiationState, con
 	if len(cs.conns) == 0 && !cs.meeting.held.dialled {
 		cs.meeting.held.peers = nil // a new conversation, into which the held calls must not return
 	}
-	l := &peerConn{remote: m, state: state, conference: conference, stop: func() {}}
+	l := &peerConn{remote: cs.meeting.pinMember(m), state: state, conference: conference, stop: func() {}}
 	l.queue = cs.flow.NewQueue(func(ctx context.Context, _ error) error { return cs.handleFailure(ctx, l, "failed") })
 	cs.conns[m.ID] = l
 	cs.order = append(cs.order, l)
@@ -277,9 +277,10 @@ func (cs *calls) redial(m *member, ours bool) error {
 		return nil
 	}
 	cs.tried[m.ID]++
+	m = cs.meeting.pinMember(m)
 	wait := min(maxRedialDelay, firstRedialDelay<<min(tried, 8))
 	cs.handler().after(wait, func(ctx context.Context) error {
-		if cs.handler().meeting != cs.meeting || cs.meeting.members[m.ID] != m || cs.conns[m.ID] != nil {
+		if cs.handler().meeting != cs.meeting || cs.meeting.members.Get(m.ID) != m || cs.conns[m.ID] != nil {
 			return nil
 		}
 		if ours && !m.virtual() {
@@ -327,14 +328,14 @@ func (cs *calls) attach(ctx context.Context) error {
 	cs.up.attach(ctx)
 	for _, l := range slices.Clone(cs.order) {
 		l.stop = func() {}
-		m := cs.meeting.members[l.remote.ID]
+		m := cs.meeting.members.Get(l.remote.ID)
 		if m == nil || l.state != stateNegotiated || !l.connected {
 			if err := cs.dropStale(ctx, l, m); err != nil {
 				return err
 			}
 			continue
 		}
-		l.remote = m
+		l.remote = cs.meeting.pinMember(m)
 		if p, ok := cs.meeting.camera(m.ID); ok {
 			if err := cs.switchStream(m, p); err != nil {
 				return err

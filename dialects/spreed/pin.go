@@ -99,7 +99,7 @@ func (m *meeting) onRoomDocument(ctx context.Context, x *member, sealed []byte) 
 func (m *meeting) onRoomChanged(e bridge.RoomChanged) error {
 	was := m.room
 	m.room = e.Room
-	by := m.members[e.By]
+	by := m.members.Get(e.By)
 	if e.By == m.self.ID || by != nil && !by.virtual() || !needsSecret(was) || e.Room.Secured[bridge.Speaker] {
 		return nil
 	}

@@ -40,7 +40,7 @@ func (m *meeting) callsDirectly(x *member) bool {
 // would collide with the client's own. m is nil outside a room.
 func (m *meeting) noteDirectCall(ctx context.Context, r route, d wire.Description) {
 	if r.member != nil && d.Token == "" {
-		r.member.direct = true
+		m.pinMember(r.member).direct = true
 		m.calls.up.watchMutes(ctx)
 	}
 }
@@ -74,7 +74,7 @@ func (m *meeting) cameraNeedsRecorder() bool {
 	case m.handler.cfg.Peers == peersRelay:
 		return true
 	case m.relay.recorder == nil:
-		return len(m.order) == 0
+		return m.countVisible() == 0
 	}
 	// The recorder stays until another call can take over, so that the recording has no gap.
 	return !slices.ContainsFunc(m.calls.order, func(l *peerConn) bool { return l.connected && l.receiving && !m.isRecorder(l.remote) })
@@ -95,10 +95,10 @@ func (m *meeting) syncRecorder(ctx context.Context) error {
 	case wanted && was == nil:
 		p := notice.NewSender(recorderName)
 		m.relay.recorder = &p
-		return m.announceMember(ctx, m.addMember(p))
+		return m.announceMember(ctx, m.addMember(p, false))
 	case !wanted && was != nil:
 		m.relay.recorder = nil
-		if x := m.members[was.ID]; x != nil {
+		if x := m.members.Get(was.ID); x != nil {
 			defer m.screens.unpublishIdle(ctx)
 			return m.removeMember(ctx, x, wire.Soft)
 		}
@@ -110,7 +110,7 @@ func (m *meeting) syncRecorder(ctx context.Context) error {
 // ignore a Bye without a call.
 func (m *meeting) rerouteCalls() error {
 	ended := false
-	for _, x := range m.order {
+	for _, x := range m.listVisible() {
 		if m.callsDirectly(x) && x.Attrs[attrReroutes] != "" {
 			ended = true
 			if err := m.calls.sendBye(x, ""); err != nil {

@@ -3,8 +3,8 @@ package spreed
 import (
 	"context"
 	"encoding/json"
-	"slices"
 	"strings"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects"
@@ -15,7 +15,7 @@ import (
 var renderers = dialects.NewRenderers(
 	dialects.On(func(m *meeting, ctx context.Context, e bridge.Joined) error {
 		m.unblock(e.P)
-		return m.announceMember(ctx, m.addMember(e.P))
+		return m.announceMember(ctx, m.addMember(e.P, false))
 	}),
 	dialects.On(func(m *meeting, ctx context.Context, e bridge.Left) error {
 		if e.Reason == bridge.ByModerator {
@@ -95,6 +95,36 @@ func (m *meeting) broadcast(x *member, doc any) error {
 	return m.handler.write(wire.Envelope{Data: doc, From: x.id, A: m.attestationOf(x)})
 }
 
+// broadcastShared is broadcast for a document that other clients receive too. content is a comparable value that, with
+// the member's Id, determines the document.
+func (m *meeting) broadcastShared(x *member, content any, build func() any) error {
+	type key struct {
+		from     address
+		attested int64
+		content  any
+	}
+	k := key{x.address(), time.Now().Truncate(attestRotate).Unix(), content}
+	return m.handler.writeEncoded(m.session.EncodeOnce(k, func() ([]byte, error) {
+		return wire.Encode(wire.Envelope{Data: build(), From: x.id, A: m.attestationOf(x)})
+	}))
+}
+
+// sendPresence sends a member's Joined or Status document.
+func (m *meeting) sendPresence(x *member, kind string) error {
+	type content struct {
+		kind, user, agent, status string
+		rev                       uint64
+	}
+	status := statusOf(x)
+	c := content{kind, x.Attrs[attrUser], ua(x), string(status), x.rev}
+	return m.broadcastShared(x, c, func() any {
+		if kind == wire.TypeJoined {
+			return wire.Joined{Type: kind, ID: x.id, Userid: c.user, Ua: c.agent, Prio: wire.Prio, Status: status}
+		}
+		return wire.Status{Type: kind, ID: x.id, Userid: c.user, Rev: c.rev, Prio: wire.Prio, Status: status}
+	})
+}
+
 // attestationOf returns the attestation of a member (PROTOCOL.md 4).
 func (m *meeting) attestationOf(x *member) string { return m.handler.attestationFor(x.address()) }
 
@@ -103,10 +133,7 @@ func (m *meeting) announceMember(ctx context.Context, x *member) error {
 	if x.screenOf != nil {
 		return nil
 	}
-	err := m.broadcast(x, wire.Joined{
-		Type: wire.TypeJoined, ID: x.id, Userid: x.Attrs[attrUser], Ua: ua(x), Prio: wire.Prio, Status: statusOf(x),
-	})
-	if err != nil {
+	if err := m.sendPresence(x, wire.TypeJoined); err != nil {
 		return err
 	}
 	if err := m.calls.announceNewcomer(ctx, x); err != nil {
@@ -118,7 +145,7 @@ func (m *meeting) announceMember(ctx context.Context, x *member) error {
 
 // onLeft announces that a member has left. Left does not end a call, so a Bye is sent first (PROTOCOL.md 14.6).
 func (m *meeting) onLeft(ctx context.Context, e bridge.Left) error {
-	x := m.members[e.P.ID]
+	x := m.members.Get(e.P.ID)
 	if x == nil {
 		return nil
 	}
@@ -139,18 +166,18 @@ func (m *meeting) onLeft(ctx context.Context, e bridge.Left) error {
 }
 
 func (m *meeting) removeMember(ctx context.Context, x *member, how string) error {
-	delete(m.members, x.ID)
+	m.members.Delete(x.ID)
 	delete(m.mids, x.ID)
 	if x.screenOf != nil {
+		m.unlistScreen(x)
 		return nil
 	}
 	m.showOrphanedScreens(x)
-	m.order = slices.DeleteFunc(m.order, func(o *member) bool { return o == x })
 	m.screens.onMemberLeft(ctx, x)
 	if err := m.calls.hangUp(ctx, x, ""); err != nil {
 		return err
 	}
-	return m.broadcast(x, wire.Left{Type: wire.TypeLeft, ID: x.id, Status: how})
+	return m.broadcastShared(x, how, func() any { return wire.Left{Type: wire.TypeLeft, ID: x.id, Status: how} })
 }
 
 // onChanged applies a change of a participant's status, raised hand or permissions.
@@ -166,12 +193,13 @@ func (m *meeting) onChanged(ctx context.Context, e bridge.Changed) error {
 		if m.handler.cfg.Peers != peersRelay {
 			return nil // the other members' handlers restart the affected calls
 		}
-		return m.restartRestrictedCalls(ctx, was, e.P.Can, m.order...)
+		return m.restartRestrictedCalls(ctx, was, e.P.Can, m.listVisible()...)
 	}
-	x := m.members[e.P.ID]
+	x := m.members.Edit(e.P.ID)
 	if x == nil {
 		return nil
 	}
+	defer m.shareMember(x)
 	told := x.Attrs[attrBroadcastRev] != e.P.Attrs[attrBroadcastRev]
 	if x.virtual() {
 		told = e.Changes&(bridge.NameChanged|bridge.AttrsChanged) != 0
@@ -179,7 +207,7 @@ func (m *meeting) onChanged(ctx context.Context, e bridge.Changed) error {
 	was := x.Can
 	raised := !x.raised && !e.P.Hand.IsZero()
 	x.update(e.P)
-	x.rev = revOf(x, x.rev)
+	x.rev = revOf(x, m.currentRev(x), time.Now())
 	if x.screenOf != nil {
 		if !strings.HasSuffix(x.Name, screenSuffix) {
 			return m.showAsParticipant(ctx, x)
@@ -187,10 +215,7 @@ func (m *meeting) onChanged(ctx context.Context, e bridge.Changed) error {
 		return nil
 	}
 	if told {
-		err := m.broadcast(x, wire.Status{
-			Type: wire.TypeStatus, ID: x.id, Userid: x.Attrs[attrUser], Rev: x.rev, Prio: wire.Prio, Status: statusOf(x),
-		})
-		if err != nil {
+		if err := m.sendPresence(x, wire.TypeStatus); err != nil {
 			return err
 		}
 	}
@@ -246,7 +271,7 @@ func (m *meeting) onUnpublished(ctx context.Context, e bridge.Unpublished) error
 }
 
 func (m *meeting) offerStream(ctx context.Context, p bridge.Publication) error {
-	x := m.members[p.Owner]
+	x := m.members.Get(p.Owner)
 	switch {
 	case x == nil:
 		return nil
@@ -266,7 +291,7 @@ func (m *meeting) offerStream(ctx context.Context, p bridge.Publication) error {
 
 // onData handles a message from the handler of another Spreed session in the room.
 func (m *meeting) onData(ctx context.Context, e bridge.Data) error {
-	x := m.members[e.From]
+	x := m.members.Get(e.From)
 	if x == nil || x.virtual() {
 		return nil
 	}

@@ -37,7 +37,7 @@ func (m *meeting) endDeadCalls(ctx context.Context) error {
 	if err := m.held.restore(ctx); err != nil {
 		return err
 	}
-	for _, x := range m.order {
+	for _, x := range m.listVisible() {
 		if m.callsDirectly(x) {
 			continue
 		}

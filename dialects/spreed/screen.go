@@ -217,7 +217,7 @@ func (sc *screens) onUnpublished(_ context.Context, p bridge.Publication) {
 // behalf of another member, with the same token.
 func (sc *screens) onMemberLeft(ctx context.Context, m *member) {
 	for _, w := range slices.Clone(sc.views) {
-		if w.who == m {
+		if w.who.ID == m.ID {
 			sc.closeView(w)
 		}
 	}
@@ -230,7 +230,7 @@ func (sc *screens) onMemberLeft(ctx context.Context, m *member) {
 // attach resumes after a reconnect, and ends the connections with members who have left.
 func (sc *screens) attach(ctx context.Context) {
 	for _, w := range slices.Clone(sc.views) {
-		if w.who = sc.meeting.members[w.who.ID]; w.who == nil || w.over {
+		if w.who = sc.meeting.members.Get(w.who.ID); w.who == nil || w.over {
 			sc.remove(w)
 		}
 	}
@@ -238,7 +238,7 @@ func (sc *screens) attach(ctx context.Context) {
 	if p == nil || p.via == nil {
 		return
 	}
-	if p.via = sc.meeting.members[p.via.ID]; p.via == nil {
+	if p.via = sc.meeting.members.Get(p.via.ID); p.via == nil {
 		sc.stopPull(p)
 		sc.startPull(ctx, p)
 	}
@@ -271,8 +271,8 @@ func (sc *screens) onMemberJoined(ctx context.Context) {
 // startPull requests the client's screen on behalf of a member of another dialect. Without such a member, the
 // server does not need the screen.
 func (sc *screens) startPull(ctx context.Context, p *screenPull) {
-	i := slices.IndexFunc(sc.meeting.order, (*member).virtual)
-	if i < 0 || !sc.meeting.self.Can.Has(bridge.PublishScreen) {
+	via := sc.meeting.firstVirtual()
+	if via == nil || !sc.meeting.self.Can.Has(bridge.PublishScreen) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, negotiationTime)
@@ -283,7 +283,7 @@ func (sc *screens) startPull(ctx context.Context, p *screenPull) {
 		return
 	}
 	sc.last++
-	p.via, p.peer, p.id = sc.meeting.order[i], peer, strconv.Itoa(sc.last)
+	p.via, p.peer, p.id = via, peer, strconv.Itoa(sc.last)
 	err = peer.Receive(p.stream, bridge.Screen, "video")
 	var sdp bridge.SDP
 	if err == nil {

@@ -2,6 +2,7 @@ package spreed
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,8 +24,8 @@ func (m *meeting) ownerOf(x *member) *member {
 	if !ok || !x.virtual() || !x.camera.id.IsZero() {
 		return nil
 	}
-	for _, o := range m.order {
-		if o.Name == name && o.Dialect == x.Dialect && o.person == x.person && o != x {
+	for _, o := range m.listVisible() {
+		if o.Name == name && o.Dialect == x.Dialect && o.person == x.person && o.ID != x.ID {
 			return o
 		}
 	}
@@ -33,7 +34,7 @@ func (m *meeting) ownerOf(x *member) *member {
 
 // visibleMember returns the member that represents a participant to the client (the owner, for a screen), or nil.
 func (m *meeting) visibleMember(id bridge.ParticipantID) *member {
-	x := m.members[id]
+	x := m.members.Get(id)
 	if x != nil && x.screenOf != nil {
 		return x.screenOf
 	}
@@ -43,22 +44,26 @@ func (m *meeting) visibleMember(id bridge.ParticipantID) *member {
 // showAsParticipant announces a member that was hidden as a screen share.
 func (m *meeting) showAsParticipant(ctx context.Context, x *member) error {
 	x.screenOf = nil
-	m.order = append(m.order, x)
+	m.unlistScreen(x)
 	return m.announceMember(ctx, x)
 }
 
 // showOrphanedScreens announces the screens of a departed member as participants, unless they also leave within
 // orphanTime.
 func (m *meeting) showOrphanedScreens(x *member) {
-	for _, o := range m.members {
+	for _, o := range m.screenMembers {
 		if o.screenOf != x {
 			continue
 		}
 		m.handler.after(orphanTime, func(ctx context.Context) error {
-			if m.handler.meeting != m || m.members[o.ID] != o || o.screenOf != x {
+			if m.handler.meeting != m || m.members.Get(o.ID) != o || o.screenOf != x {
 				return nil
 			}
 			return m.showAsParticipant(ctx, o)
 		})
 	}
+}
+
+func (m *meeting) unlistScreen(x *member) {
+	m.screenMembers = slices.DeleteFunc(m.screenMembers, func(o *member) bool { return o == x })
 }

@@ -100,7 +100,7 @@ func (m *meeting) restartRestrictedCalls(ctx context.Context, was, is bridge.Per
 // spoofsConference reports whether a document from outside the room claims to belong to the room's conference.
 // Clients would accept such a call without asking the user.
 func (m *meeting) spoofsConference(from bridge.ParticipantID, doc []byte) bool {
-	if m == nil || m.members[from] != nil {
+	if m == nil || m.members.Get(from) != nil {
 		return false
 	}
 	var d struct {

@@ -3,6 +3,7 @@ package meeting
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"maps"
 	"slices"
 
@@ -18,7 +19,7 @@ type membership struct {
 	room    bridge.Info
 	self    bridge.Participant
 	waiting bool
-	members map[bridge.ParticipantID]member // the others in the client's room
+	members *bridge.Roster[bridge.ParticipantID, member] // the others in the client's room
 	notices notice.Feed
 
 	group     bridge.GroupID // zero: the main room
@@ -66,7 +67,8 @@ func (ms *membership) send(kind string, data any) error { return ms.handler.send
 
 // load replaces the client's view of the room.
 func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool) error {
-	ms.room, ms.self, ms.members = at.Room, at.Self, map[bridge.ParticipantID]member{}
+	ms.room, ms.self, ms.members = at.Room, at.Self, bridge.NewRoster[bridge.ParticipantID](ms.session, bridge.EqualValues[member])
+	ms.session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // releases the rest of the snapshot
 	ms.setGroup(at.Group.ID)
 	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
 	if err := ms.sendReceipt(); err != nil {
@@ -79,7 +81,7 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 		return ms.startWaiting()
 	}
 	for _, p := range at.Participants {
-		ms.members[p.ID] = member{p.Role, p.Dialect}
+		ms.members.Put(p.ID, member{p.Role, p.Dialect})
 	}
 	if err := ms.resumeUplinks(); err != nil {
 		return err
@@ -94,8 +96,7 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 }
 
 func (ms *membership) isMember(id bridge.ParticipantID) bool {
-	_, known := ms.members[id]
-	return known
+	return ms.members.Get(id) != nil
 }
 
 func (ms *membership) setGroup(id bridge.GroupID) {
@@ -105,7 +106,7 @@ func (ms *membership) setGroup(id bridge.GroupID) {
 // startWaiting empties the view. The session has closed the peers.
 func (ms *membership) startWaiting() error {
 	ms.waiting, ms.uplinks, ms.down = true, [2]*uplink{}, downlink{}
-	clear(ms.members)
+	ms.members.Clear()
 	return ms.send("waiting", nil)
 }
 
@@ -167,8 +168,8 @@ func (ms *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	if e.P.Kind.Hidden() {
 		return nil
 	}
-	ms.members[e.P.ID] = member{e.P.Role, e.P.Dialect}
-	return ms.send("member", memberOf(e.P))
+	ms.members.Put(e.P.ID, member{e.P.Role, e.P.Dialect})
+	return ms.sendMember("member", e.P, false)
 }
 
 func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
@@ -188,14 +189,19 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 func (ms *membership) sendMember(kind string, p bridge.Participant, gone bool) error {
 	d := memberOf(p)
 	d.Gone = gone
-	return ms.send(kind, d)
+	m := message{kind, d}
+	frame, err := ms.session.EncodeOnce(m, func() ([]byte, error) { return json.Marshal(m) })
+	if err != nil {
+		return err
+	}
+	return ms.handler.conn.Write(frame)
 }
 
 func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
 	if !ms.isMember(e.P.ID) {
 		return nil
 	}
-	delete(ms.members, e.P.ID)
+	ms.members.Delete(e.P.ID)
 	return ms.sendMember("member", e.P, true)
 }
 

@@ -95,7 +95,7 @@ func breakoutsCommand(q request) bridge.Command {
 
 // mute turns a participant's microphone off. The participant may turn it on again.
 func (ms *membership) mute(ctx context.Context, q request) error {
-	if m, known := ms.members[q.Target]; known {
+	if m := ms.members.Get(q.Target); m != nil {
 		if err := moderate.MuteOnce(ctx, ms.session, q.Target, m.dialect); err != nil {
 			return err
 		}
@@ -106,7 +106,7 @@ func (ms *membership) mute(ctx context.Context, q request) error {
 // allowSpeaking makes a listener a speaker, and lifts a forced mute.
 func (ms *membership) allowSpeaking(ctx context.Context, q request) error {
 	var grant bridge.Command = bridge.Permit{Target: q.Target, Add: bridge.PublishAudio}
-	if ms.members[q.Target].role == bridge.Listener {
+	if ms.members.Value(q.Target).role == bridge.Listener {
 		grant = bridge.SetRole{Target: q.Target, Role: bridge.Speaker}
 	}
 	if err := ms.session.Do(ctx, grant); err != nil {

@@ -1,0 +1,95 @@
+package bridge
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// The size of a room's cache of encodings, in bytes.
+const (
+	encodedPerSession = 2 << 10
+	encodedOverhead   = 256 // counted for each entry's key
+)
+
+// roomShare is the state that this node's sessions of one room have in common. A session keeps it after a move,
+// because its content is found by value.
+type roomShare struct {
+	room     RoomID
+	sessions atomic.Int64
+	tables   sync.Map // each *rosterTable by its type
+
+	mu      sync.Mutex
+	encoded map[any][]byte
+	bytes   int64
+}
+
+// roomShares holds the roomShare of each room that has sessions on this node.
+type roomShares struct {
+	mu     sync.Mutex
+	byRoom map[RoomID]*roomShare
+}
+
+func (rs *roomShares) acquire(room RoomID) *roomShare {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if rs.byRoom[room] == nil {
+		rs.byRoom[room] = &roomShare{room: room, encoded: map[any][]byte{}}
+	}
+	rs.byRoom[room].sessions.Add(1)
+	return rs.byRoom[room]
+}
+
+func (rs *roomShares) release(share *roomShare) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if share.sessions.Add(-1) == 0 {
+		delete(rs.byRoom, share.room)
+	}
+}
+
+func (s *Session) share() *roomShare {
+	if s == nil {
+		return nil
+	}
+	return s.state.share
+}
+
+// EncodeOnce returns the result of encode, or the cached result of another session of the room on this node. The
+// result must not be modified. The key must be comparable, have a type that only one caller uses, and contain
+// everything that the result depends on. A nil key or session disables the cache.
+func (s *Session) EncodeOnce(key any, encode func() ([]byte, error)) ([]byte, error) {
+	share := s.share()
+	if share == nil || key == nil {
+		return encode()
+	}
+	if data, ok := share.loadEncoded(key); ok {
+		return data, nil
+	}
+	data, err := encode()
+	if data = slices.Clip(data); err == nil {
+		share.storeEncoded(key, data)
+	}
+	return data, err
+}
+
+func (share *roomShare) loadEncoded(key any) ([]byte, bool) {
+	share.mu.Lock()
+	defer share.mu.Unlock()
+	data, ok := share.encoded[key]
+	return data, ok
+}
+
+// storeEncoded caches an encoding. It empties a full cache first.
+func (share *roomShare) storeEncoded(key any, data []byte) {
+	size, limit := int64(len(data)+encodedOverhead), (share.sessions.Load()-1)*encodedPerSession
+	if size > limit {
+		return
+	}
+	share.mu.Lock()
+	defer share.mu.Unlock()
+	if share.bytes += size; share.bytes > limit {
+		share.encoded, share.bytes = map[any][]byte{}, size
+	}
+	share.encoded[key] = data
+}
