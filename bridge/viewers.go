@@ -7,6 +7,7 @@ import (
 
 // AttrViewers is the attribute of a remote participant that lists the only local participants who see it, because its
 // server has not admitted the others. Without it, all do. A federation's puppet sets it through the LiveKit dialect.
+// A proven moderator sees all puppets, so that it can mute and kick them.
 const AttrViewers = "livekit/own/bridge.viewers"
 
 // ViewerName returns a local participant's entry in AttrViewers, which is its identity in the LiveKit dialect.
@@ -34,17 +35,24 @@ func AllowsViewer(list, name string) bool {
 // of its state from these events. Only the goroutine that drains the session uses the filter.
 type viewerFilter struct {
 	name   string // the session's ViewerName; empty if it sees all participants
+	self   ParticipantID
+	proven bool
 	remote map[ParticipantID]*remoteView
 }
 
 // remoteView is the state that a viewerFilter needs to show or hide a remote participant.
 type remoteView struct {
-	hidden bool
-	pubs   []Publication // oldest first
+	hidden   bool
+	unlisted *Participant  // its state if its AttrViewers lacks this session; otherwise nil
+	pubs     []Publication // oldest first
+}
+
+func (f *viewerFilter) isUnlisted(p Participant) bool {
+	return p.IsRemote() && !AllowsViewer(p.Attrs[AttrViewers], f.name)
 }
 
 func (f *viewerFilter) hides(p Participant) bool {
-	return p.IsRemote() && !AllowsViewer(p.Attrs[AttrViewers], f.name)
+	return f.isUnlisted(p) && (!f.proven || p.Attrs[AttrVia] == "")
 }
 
 func (f *viewerFilter) isHidden(id ParticipantID) bool {
@@ -56,7 +64,7 @@ func (f *viewerFilter) filterSnapshot(at Snapshot) Snapshot {
 	if at.Self.Kind.Hidden() || at.Self.IsRemote() {
 		return at
 	}
-	*f = viewerFilter{name: at.Self.ViewerName(), remote: map[ParticipantID]*remoteView{}}
+	*f = viewerFilter{name: at.Self.ViewerName(), self: at.Self.ID, proven: at.Self.Proven, remote: map[ParticipantID]*remoteView{}}
 	for _, p := range at.Participants {
 		f.addParticipant(p)
 	}
@@ -75,19 +83,42 @@ func (f *viewerFilter) filterSnapshot(at Snapshot) Snapshot {
 func (f *viewerFilter) addParticipant(p Participant) {
 	if p.IsRemote() {
 		f.remote[p.ID] = &remoteView{hidden: f.hides(p)}
+		f.storeUnlisted(p)
+	}
+}
+
+func (f *viewerFilter) storeUnlisted(p Participant) {
+	v := f.remote[p.ID]
+	if v.unlisted = nil; f.isUnlisted(p) {
+		v.unlisted = new(p)
 	}
 }
 
 func (f *viewerFilter) putPublication(p Publication) {
-	v := f.remote[p.Owner]
-	if v == nil {
-		return
+	if v := f.remote[p.Owner]; v != nil {
+		v.pubs = WithPublication(v.pubs, p)
 	}
-	if i := slices.IndexFunc(v.pubs, func(o Publication) bool { return o.ID == p.ID }); i >= 0 {
-		v.pubs[i] = p
-	} else {
-		v.pubs = append(v.pubs, p)
+}
+
+// applyChange returns the events that replace a Changed which hides or shows participants, or else nil.
+func (f *viewerFilter) applyChange(e Changed) (events []Event) {
+	if v := f.remote[e.P.ID]; v != nil {
+		f.storeUnlisted(e.P)
+		if v.hidden != f.hides(e.P) {
+			return v.toggle(e.P)
+		}
 	}
+	if e.P.ID != f.self || e.P.Proven == f.proven {
+		return nil
+	}
+	f.proven = e.P.Proven
+	events = append(events, e)
+	for _, v := range f.remote {
+		if v.unlisted != nil && v.hidden != f.hides(*v.unlisted) {
+			events = append(events, v.toggle(*v.unlisted)...)
+		}
+	}
+	return events
 }
 
 // filterEvents removes the events of hidden participants, and adds events for those that become hidden or visible. It
@@ -105,9 +136,13 @@ func (f *viewerFilter) filterEvents(events []Event) []Event {
 		case SessionMoved:
 			is.At = f.filterSnapshot(is.At)
 			e = is
+		case Knocked:
+			if is.P.ID == f.self {
+				clear(f.remote)
+			}
 		case Changed:
-			if v := f.remote[is.P.ID]; v != nil && v.hidden != f.hides(is.P) {
-				kept = append(slices.Clip(kept), v.toggle(is.P)...)
+			if replaced := f.applyChange(is); replaced != nil {
+				kept = append(slices.Clip(kept), replaced...)
 				continue
 			}
 		}
@@ -137,12 +172,15 @@ func (f *viewerFilter) apply(e Event) bool {
 	case Unpublished:
 		about = e.Pub.Owner
 		if v := f.remote[about]; v != nil {
-			v.pubs = slices.DeleteFunc(v.pubs, func(p Publication) bool { return p.ID == e.Pub.ID })
+			v.pubs = WithoutPublication(v.pubs, e.Pub.ID)
 		}
 	case Changed:
 		about = e.P.ID
 	case Talking:
 		about = e.ID
+		if v := f.remote[about]; v != nil && v.unlisted != nil {
+			v.unlisted.Talking = e.On
+		}
 	case Quality:
 		about = e.ID
 	case Elsewhere:

@@ -31,3 +31,22 @@ func TestRemoteParticipantIsShownOnlyToItsViewers(t *testing.T) {
 	}
 	equal(t, "participants of a service", len(c.Service().At.Participants), 6)
 }
+
+func TestProvenModeratorSeesAllPuppets(t *testing.T) {
+	c := newScene(t, bridge.Spec{})
+	owner := c.Service()
+	eve := c.Join(bridge.JoinRequest{Name: "Eve", Grant: bridge.Grant{Kind: bridge.GrantServer, Role: bridge.Speaker}})
+	far := c.Join(bridge.JoinRequest{Grant: bridge.Grant{Role: bridge.Speaker}, Attrs: map[string]string{
+		bridge.AttrVia: "far", bridge.AttrViewers: bridge.EncodeViewers(nil),
+	}})
+	far.Shares(bridge.Camera)
+	equal(t, "events of a speaker", eventTypes(eve), "")
+
+	owner.Does(bridge.SetRole{Target: eve.At.Self.ID, Role: bridge.Moderator})
+	equal(t, "events after a promotion", eventTypes(eve), "Changed Joined Published")
+	owner.Does(bridge.SetRole{Target: eve.At.Self.ID, Role: bridge.Speaker})
+	equal(t, "events after a demotion", eventTypes(eve), "Changed Unpublished Left")
+
+	late := c.Join(bridge.JoinRequest{Grant: bridge.Grant{Kind: bridge.GrantServer, Role: bridge.Moderator}})
+	equal(t, "participants of a proven newcomer", len(late.At.Participants), 6)
+}
