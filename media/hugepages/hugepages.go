@@ -7,7 +7,6 @@ package hugepages
 
 import (
 	"errors"
-	"math"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -60,7 +59,7 @@ func (p *pass) run() (large int, err error) {
 	if err != nil || len(blocks) < minHeapBlocks {
 		return 0, err
 	}
-	from, dense := 0, dense()
+	from, dense := 0, dense(len(blocks))
 	for from < len(blocks) && blocks[from] < p.next {
 		from++
 	}
@@ -78,10 +77,10 @@ func (p *pass) run() (large int, err error) {
 	return large, nil
 }
 
-// dense returns how many pages of a block must be resident. With a memory limit it requires all, because Go does
-// not count returned pages that a collapse would make resident again.
-func dense() int {
-	if debug.SetMemoryLimit(-1) < math.MaxInt64 {
+// dense returns how many pages of a block must be resident. Above half of the memory limit it requires all,
+// because Go does not count returned pages that a collapse would make resident again.
+func dense(blocks int) int {
+	if int64(blocks)*blockSize > debug.SetMemoryLimit(-1)/2 {
 		return full
 	}
 	return denseFrom

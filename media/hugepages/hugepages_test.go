@@ -2,7 +2,6 @@ package hugepages
 
 import (
 	"errors"
-	"math"
 	"runtime/debug"
 	"slices"
 	"testing"
@@ -47,16 +46,13 @@ nonsense
 	}
 }
 
-// With a memory limit, only fully resident blocks are collapsed.
+// A node has a memory limit by default. Only a heap near that limit is restricted to fully resident blocks.
 func TestDense(t *testing.T) {
-	was := debug.SetMemoryLimit(math.MaxInt64)
-	t.Cleanup(func() { debug.SetMemoryLimit(was) })
-	if n := dense(); n != denseFrom {
-		t.Errorf("%d pages without a limit", n)
-	}
-	debug.SetMemoryLimit(1 << 40)
-	if n := dense(); n != full {
-		t.Errorf("%d pages with a limit", n)
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1000 * blockSize))
+	for blocks, want := range map[int]int{500: denseFrom, 501: full} {
+		if n := dense(blocks); n != want {
+			t.Errorf("%d of 1000 blocks: %d pages, want %d", blocks, n, want)
+		}
 	}
 }
 
