@@ -160,11 +160,10 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	fresh = l.recordArrival(a.At)
 	newest := !l.begun || seq > l.high
 	l.trackSequence(seq, h, a, newest)
-	p = l.ring.put(seq)
+	p = l.ring.put(seq, h.Payload)
 	p.at, p.sent = a.At, SendTime(a.At)
 	p.ts, p.marker, p.pad = h.TS, h.Marker, h.Padding
 	p.level, p.heard, p.late = a.Level, a.HasLevel, !newest
-	p.n = uint16(copy(p.buf[:], h.Payload))
 	l.inspect(p, newest)
 	l.counts.add(p, h)
 	return p, fresh

@@ -7,7 +7,7 @@ import "sync"
 type packet struct {
 	seq     uint64 // extended: the low 16 bits are on the wire
 	at      int64  // when it arrived
-	buf     *slot  // allocated once per ring position
+	buf     *slot  // only the first n bytes belong to this packet
 	ts      uint32
 	n       uint16
 	held    bool
@@ -23,8 +23,9 @@ type packet struct {
 func (p *packet) payload() []byte { return p.buf[:p.n] }
 
 const (
-	slotSize = 1500 // bytes of the longest payload that is forwarded
-	slabSize = 32   // slots that are allocated at once
+	slotSize  = 1500 // bytes of the longest payload that is forwarded
+	slabSize  = 32   // slots that are allocated at once
+	smallSize = 192  // bytes; fits 20 ms of G.711, or of Opus at 64 kbit/s
 )
 
 // ring keeps the last packets of a layer. A slot's memory is allocated when the
@@ -32,7 +33,8 @@ const (
 type ring struct {
 	slots []packet
 	mask  uint64
-	slab  []slot
+	small []byte // for audio: overlapping slots that are smallSize apart
+	slabs []*[slabSize]slot
 	pool  sync.Pool // of *slot, for packets that are copied
 }
 
@@ -49,22 +51,33 @@ func (r *ring) borrow() *slot {
 
 func (r *ring) init(size int) {
 	r.slots, r.mask = make([]packet, size), uint64(size-1)
+	r.slabs = make([]*[slabSize]slot, size/slabSize)
+	if size == ringSound {
+		r.small = make([]byte, (size-1)*smallSize+slotSize)
+	}
 }
 
 // slot returns the ring entry for seq, which may hold another packet.
 func (r *ring) slot(seq uint64) *packet { return &r.slots[seq&r.mask] }
 
-// put assigns the ring entry for seq and returns it.
-func (r *ring) put(seq uint64) *packet {
-	p := r.slot(seq)
-	if p.buf == nil {
-		if len(r.slab) == 0 {
-			r.slab = make([]slot, slabSize)
-		}
-		p.buf, r.slab = &r.slab[0], r.slab[1:]
-	}
-	p.seq, p.held = seq, true
+// put stores a payload in the ring entry for seq, and returns the entry.
+func (r *ring) put(seq uint64, payload []byte) *packet {
+	p, buf := r.slot(seq), r.buffer(seq&r.mask, len(payload))
+	p.seq, p.held, p.buf = seq, true, buf
+	p.n = uint16(copy(buf[:], payload))
 	return p
+}
+
+// buffer returns the memory of ring position i for a payload of size bytes.
+func (r *ring) buffer(i uint64, size int) *slot {
+	if r.small != nil && size <= smallSize {
+		return (*slot)(r.small[i*smallSize:])
+	}
+	slab := &r.slabs[i/slabSize]
+	if *slab == nil {
+		*slab = new([slabSize]slot)
+	}
+	return &(*slab)[i%slabSize]
 }
 
 // get returns a packet, nil if it is not there.
