@@ -268,3 +268,9 @@ func (s *socket) dropped() uint64 {
 	})
 	return uint64(info[unix.SK_MEMINFO_DROPS])
 }
+
+// sleep blocks the thread. Go's timers would wake a second thread, and have a resolution of a millisecond.
+func (*socket) sleep(d time.Duration) {
+	length := unix.NsecToTimespec(int64(d))
+	_ = unix.Nanosleep(&length, nil) // a signal only ends it early
+}

@@ -43,7 +43,6 @@ type inbox struct {
 	from [inboxSize]netip.AddrPort
 	at   [inboxSize]netip.Addr // for STUN: the local destination address; invalid if the socket has only one
 	to   [inboxSize]*conn
-	own  [inboxSize]bool // for a STUN request: the connection owns the source address
 }
 
 // loop reads one socket.
@@ -67,6 +66,8 @@ func newLoop(p *Port, id int, d device) *loop {
 func (l *loop) run() {
 	const most = 1000 // errors in a row
 	var turn yieldTimer
+	var pace readPace
+	sleeper, batched := l.dev.(interface{ sleep(d time.Duration) })
 	ended, backlog := int64(0), false
 	for bad := 0; bad < most; {
 		if err := l.dev.receive(&l.in, turn.readTimeout()); err != nil {
@@ -87,6 +88,9 @@ func (l *loop) run() {
 		ended, backlog = l.p.cfg.Now(), l.in.n == inboxSize
 		l.busy.Add(ended - began)
 		l.packets.Add(uint64(l.in.n))
+		if wait := pace.pause(&l.in, now, ended); wait > 0 && batched {
+			sleeper.sleep(wait)
+		}
 		if turn.shouldYield(now, l.in.n) {
 			yield()
 		}
@@ -134,8 +138,7 @@ func (l *loop) findConns() {
 		if kindOf(b) == request {
 			// Route requests by ufrag, even from an address that another connection owns: the client may have
 			// moved there.
-			c := l.p.names[connKey{string(ufragOf(b)), from.Addr().Is6()}]
-			in.to[i], in.own[i] = c, c != nil && l.p.owners[from] == c
+			in.to[i] = l.p.names[connKey{string(ufragOf(b)), from.Addr().Is6()}]
 			continue
 		}
 		if from != last || owner == nil {
@@ -150,11 +153,6 @@ func (l *loop) barred(k kind, from netip.AddrPort) bool {
 	return k == request && !l.p.reach.Admits(from.Addr())
 }
 
-// answerDirectly lets the handler answer a request, and reports whether it did.
-func (l *loop) answerDirectly(i int, c *conn, b []byte, from netip.AddrPort, now int64) bool {
-	return l.in.own[i] && c.h != nil && c.matchesSource(from, l.in.at[i]) && c.h.Request(b, from, now, &l.batch)
-}
-
 // handle gives a packet to its connection.
 func (l *loop) handle(i int, now int64) {
 	in := &l.in
@@ -165,12 +163,10 @@ func (l *loop) handle(i int, now int64) {
 		l.p.counts.truncated.Add(1)
 	case c == nil || k == other || l.barred(k, from):
 		l.p.counts.unknown.Add(1)
-	case k == request && l.answerDirectly(i, c, b, from, now):
-		c.touch(from, now, askedGap)
 	case k == request:
 		c.put(b, from, in.at[i], !c.owns(from))
 	case (k == media || k == dtls) && c.h != nil && c.h.Packet(b, now, &l.batch):
-		c.touch(from, now, touchGap)
+		c.touch(from, now)
 	case k == stun: // almost always the response to the agent's own request
 		c.deliver(b, from, now)
 	default:

@@ -12,7 +12,6 @@ import (
 
 	"github.com/pion/dtls/v3"
 	"github.com/pion/dtls/v3/pkg/protocol"
-	"github.com/pion/ice/v4"
 	"github.com/pion/logging"
 	"github.com/pion/transport/v5/packetio"
 )
@@ -21,7 +20,7 @@ import (
 // and close_notify, so it is suspended: only its state is stored, and Pion's connection, with three goroutines and
 // buffers, is recreated on demand.
 type association struct {
-	path net.Conn
+	path dtlsPath
 	log  logging.LoggerFactory
 
 	mu     sync.Mutex // guards the fields below
@@ -33,29 +32,42 @@ type association struct {
 	ended  bool
 }
 
-func newAssociation(path net.Conn, log logging.LoggerFactory) *association {
+// dtlsPath is an association's view of its transport.
+type dtlsPath struct {
+	send  func(b []byte) // drops the packet while ICE has no usable pair; DTLS and SCTP retransmit
+	close func()
+}
+
+func newAssociation(path dtlsPath, log logging.LoggerFactory) *association {
 	return &association{path: path, log: log, wire: newWire(path)}
 }
 
 // maxPacket is the longest packet that is read from a path, in bytes. Clients keep to less than 1500.
 const maxPacket = 2048
 
-// read reads packets until the ICE connection closes. RTP and RTCP do not pass through ICE.
-func (a *association) read() {
+// read reads packets until an ICE agent closes. RTP and RTCP do not pass through ICE.
+func (a *association) read(agent io.Reader) {
 	for b := make([]byte, maxPacket); ; {
-		n, err := a.path.Read(b)
+		n, err := agent.Read(b)
 		switch {
 		case errors.Is(err, io.ErrShortBuffer):
 		case err != nil:
-			a.mu.Lock()
-			defer a.mu.Unlock()
-			a.ended = true
-			_ = a.wire.in.Close()
 			return
-		case n > 0 && b[0] >= 20 && b[0] < 64: // RFC 7983, 7
+		case isDTLS(b[:n]):
 			a.handleRecord(b[:n])
 		}
 	}
+}
+
+// isDTLS classifies a packet by its first byte (RFC 7983, 7).
+func isDTLS(b []byte) bool { return len(b) > 0 && b[0] >= 20 && b[0] < 64 }
+
+// end stops the connection's reader, and prevents resumption.
+func (a *association) end() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.ended = true
+	_ = a.wire.in.Close()
 }
 
 // handleRecord handles a DTLS packet.
@@ -68,7 +80,7 @@ func (a *association) handleRecord(b []byte) {
 		}
 	} else if a.state != nil {
 		if a.last != nil { // the remote end missed the last flight (RFC 6347, 4.2.4)
-			_, _ = a.path.Write(a.last)
+			a.path.send(a.last)
 		}
 		return
 	}
@@ -133,15 +145,15 @@ var otherEnd net.Addr = &net.UDPAddr{}
 
 // wire adapts the ICE connection for one Pion DTLS connection. It implements net.PacketConn.
 type wire struct {
-	net.Conn
+	path  dtlsPath
 	in    *packetio.Buffer
 	muted atomic.Bool            // the DTLS connection was released; its writes and Close do not reach ICE
 	last  atomic.Pointer[[]byte] // the final packet of the local handshake
 }
 
-func newWire(path net.Conn) *wire {
+func newWire(path dtlsPath) *wire {
 	const window = 1 << 20 // SCTP's receive window, in bytes
-	w := &wire{Conn: path, in: packetio.NewBuffer()}
+	w := &wire{path: path, in: packetio.NewBuffer()}
 	w.in.SetLimitSize(window)
 	return w
 }
@@ -152,8 +164,7 @@ func (w *wire) ReadFrom(b []byte) (int, net.Addr, error) {
 	return n, otherEnd, err
 }
 
-// WriteTo silently drops a packet while ICE has no usable pair, as during a restart or after a TCP connection is
-// lost. DTLS and SCTP retransmit.
+// WriteTo implements net.PacketConn.
 func (w *wire) WriteTo(b []byte, _ net.Addr) (int, error) {
 	if w.muted.Load() {
 		return len(b), nil
@@ -161,20 +172,20 @@ func (w *wire) WriteTo(b []byte, _ net.Addr) (int, error) {
 	if protocol.ContentType(b[0]) == protocol.ContentTypeChangeCipherSpec {
 		w.last.Store(new(slices.Clone(b)))
 	}
-	_, err := w.Write(b)
-	if err != nil && !errors.Is(err, ice.ErrNoCandidatePairs) && !errors.Is(err, io.ErrClosedPipe) {
-		return 0, err
-	}
+	w.path.send(b)
 	return len(b), nil
 }
 
-// Close closes the ICE agent. DTLS calls it after either end's close_notify or a failed handshake.
+// Close stops ICE. DTLS calls it after either end's close_notify or a failed handshake.
 func (w *wire) Close() error {
-	if _ = w.in.Close(); w.muted.Load() {
-		return nil
+	if _ = w.in.Close(); !w.muted.Load() {
+		w.path.close()
 	}
-	return w.Conn.Close()
+	return nil
 }
+
+// LocalAddr implements net.PacketConn.
+func (*wire) LocalAddr() net.Addr { return otherEnd }
 
 // SetReadDeadline implements net.PacketConn.
 func (w *wire) SetReadDeadline(t time.Time) error { return w.in.SetReadDeadline(t) }

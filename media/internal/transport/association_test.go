@@ -60,9 +60,12 @@ func resting(t *testing.T, lose bool) (ends [2]*association, paths [2]*path) {
 		p.close = sync.OnceFunc(func() { close(p.closed) })
 		p.lose.Store(lose && i == 1)
 		t.Cleanup(func() { _ = p.Close() })
-		end := newAssociation(p, tr.cfg.Log)
+		end := newAssociation(dtlsPath{send: func(b []byte) { p.Write(b) }, close: func() { p.Close() }}, tr.cfg.Log)
 		ends[i], paths[i] = end, p
-		readers.Go(end.read)
+		readers.Go(func() {
+			end.read(p)
+			end.end()
+		})
 		handshakes.Go(func() {
 			_, err := end.handshake(t.Context(), func(over net.PacketConn) (*dtls.Conn, error) {
 				return tr.dial(over, Remote{Fingerprint: identity.Fingerprint, DTLSClient: i == 0})
