@@ -76,10 +76,10 @@ test-shaken: ## run the gate's tests of PKG, TIMES times, with goroutines that y
 	overlay=$$(GO=$(GO) .ci/shake bin/shake) && \
 	$(GO) test -overlay $$overlay -count=$(TIMES) -cpu=1 -timeout 0 -run '$(value RUN)' $(or $(PKG),./...)
 
-bench: build postgresql $(LIVEKIT) ## measure forwarding beside a LiveKit server, and run the Go benchmarks (BENCH="--duration 3s" is short)
+bench: build postgresql $(PREVIOUS) $(LIVEKIT) ## measure forwarding beside the previous release and a LiveKit server, and run the Go benchmarks (BENCH="--duration 3s" is short)
 	$(GO) test -run '^$$' -bench . -benchmem -tags smoke ./bridge/... ./media/...
 	$(GO) test -run '^$$' -bench . -benchmem -tags long ./cluster/livekit
-	$(BIN) bench --livekit $(LIVEKIT) $(BENCH)
+	$(BIN) bench --previous $(PREVIOUS) --livekit $(LIVEKIT) $(BENCH)
 
 ROUNDS ?= 3
 net: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure audio and video on poor networks in Chromium, beside a LiveKit server (five minutes for each of ROUNDS)

@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 )
@@ -24,7 +25,7 @@ type Scenario struct {
 	Audio       bool // audio only
 	Talkers     int  // publishers that talk while the others send background noise; 0: all talk and all are forwarded
 	Tiles       bool // cameras send a tenth of the bitrate, like the simulcast layer for a grid of small tiles
-	Joins       int  // number of subscribers that join and leave in sequence; not run against LiveKit
+	Joins       int  // number of subscribers that join and leave in sequence; not compared with other servers
 }
 
 // Scenarios returns the scenarios that measure forwarding.
@@ -51,6 +52,7 @@ type Options struct {
 	Profile   string        // optional file for a CPU profile of the engine
 	Heap      string        // optional file for a heap profile of the engine at the end
 	LiveKit   string        // optional path of a LiveKit server binary to compare with
+	Previous  string        // optional path of another Dragoman binary to compare with
 	Rounds    int           // repetitions of each scenario; default 1
 	// Progress is called with each progress line. It may be nil.
 	Progress func(string)
@@ -59,7 +61,7 @@ type Options struct {
 // Result is the measurement of one scenario.
 type Result struct {
 	Scenario    Scenario
-	Subject     string        // "dragoman" or "livekit"
+	Subject     string        // "dragoman", "previous" or "livekit"
 	Received    uint64        // packets that subscribers received
 	Bytes       uint64        // payload bytes of those packets
 	Cores       int           // cores that the engine can use
@@ -110,43 +112,64 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
 	}
-	subjects := map[string]func() (subject, error){
-		subjectDragoman: func() (subject, error) { return startEngine(ctx, o) },
+	self, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("cannot find this program's executable: %w", err)
 	}
-	order := []string{subjectDragoman}
+	servers := []server{{subjectDragoman, func() (subject, error) { return startEngine(ctx, self, o) }}}
+	if o.Previous != "" {
+		unprofiled := Options{Engine: o.Engine}
+		servers = append(servers, server{subjectPrevious, func() (subject, error) { return startEngine(ctx, o.Previous, unprofiled) }})
+	}
 	if o.LiveKit != "" {
-		subjects[subjectLiveKit] = func() (subject, error) { return startLiveKit(ctx, o.LiveKit) }
-		order = append(order, subjectLiveKit)
+		servers = append(servers, server{subjectLiveKit, func() (subject, error) { return startLiveKit(ctx, o.LiveKit) }})
 	}
 	var all Report
 	for _, s := range o.Scenarios {
-		rounds := map[string][]Result{}
-		for n := range max(o.Rounds, 1) {
-			for _, name := range order {
-				if s.Joins > 0 && name != subjectDragoman {
-					continue
-				}
-				o.Progress(fmt.Sprintf("%s, %s, round %d …", s.Name, name, n+1))
-				r, err := measure(ctx, s, o, subjects[name])
-				if err != nil {
-					return all, fmt.Errorf("bench %s, %s: %w", s.Name, name, err)
-				}
-				r.Subject, r.Cores = name, forwardingCores(o.Engine)
-				rounds[name] = append(rounds[name], r)
-			}
+		results, err := runRounds(ctx, s, o, servers)
+		if err != nil {
+			return all, err
 		}
-		for _, name := range order {
-			if len(rounds[name]) > 0 {
-				all = append(all, median(rounds[name]))
-			}
-		}
+		all = append(all, results...)
 	}
 	return all, nil
+}
+
+// server names and starts a subject.
+type server struct {
+	name  string
+	start func() (subject, error)
+}
+
+// runRounds returns each server's median in a scenario. Every other round runs in reverse order, so that a host that
+// slows down or speeds up favours no server.
+func runRounds(ctx context.Context, s Scenario, o Options, servers []server) (medians Report, err error) {
+	if s.Joins > 0 {
+		servers = servers[:1]
+	}
+	rounds, order := map[string][]Result{}, slices.Clone(servers)
+	for n := range max(o.Rounds, 1) {
+		for _, x := range order {
+			o.Progress(fmt.Sprintf("%s, %s, round %d …", s.Name, x.name, n+1))
+			r, err := measure(ctx, s, o, x.start)
+			if err != nil {
+				return nil, fmt.Errorf("bench %s, %s: %w", s.Name, x.name, err)
+			}
+			r.Subject, r.Cores = x.name, forwardingCores(o.Engine)
+			rounds[x.name] = append(rounds[x.name], r)
+		}
+		slices.Reverse(order)
+	}
+	for _, x := range servers {
+		medians = append(medians, median(rounds[x.name]))
+	}
+	return medians, nil
 }
 
 // The servers under test.
 const (
 	subjectDragoman = "dragoman"
+	subjectPrevious = "previous"
 	subjectLiveKit  = "livekit"
 )
 
@@ -205,8 +228,8 @@ func measure(ctx context.Context, s Scenario, o Options, begin func() (subject, 
 	if err != nil {
 		return r, err
 	}
-	if p, ok := e.(*engineProcess); ok && o.Heap != "" {
-		if _, err := p.call(request{Op: "heap", File: o.Heap}); err != nil {
+	if p, ok := e.(*engineProcess); ok && p.heapFile != "" {
+		if _, err := p.call(request{Op: "heap", File: p.heapFile}); err != nil {
 			return r, err
 		}
 	}

@@ -177,7 +177,8 @@ type engineProcess struct {
 	r     *json.Decoder
 	rooms map[int][]bridge.PublicationID
 
-	newest int // index of the most recent connection
+	heapFile string // see Options.Heap
+	newest   int    // index of the most recent connection
 }
 
 // publish implements subject.
@@ -236,12 +237,9 @@ func (p *engineProcess) connect(ctx context.Context, peer *synth.Peer, r request
 	return peer.WaitConnected(ctx)
 }
 
-func startEngine(ctx context.Context, o Options) (*engineProcess, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("cannot find this program's executable: %w", err)
-	}
-	cmd := exec.CommandContext(ctx, self)
+// startEngine runs a Dragoman binary as an engine. It may be an earlier release, so requests must stay compatible.
+func startEngine(ctx context.Context, binary string, o Options) (*engineProcess, error) {
+	cmd := exec.CommandContext(ctx, binary)
 	cmd.Env = append(os.Environ(), engineVariable+"="+o.Engine, profileVariable+"="+o.Profile)
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
@@ -255,7 +253,9 @@ func startEngine(ctx context.Context, o Options) (*engineProcess, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("cannot start the engine process: %w", err)
 	}
-	return &engineProcess{cmd: cmd, in: in, w: json.NewEncoder(in), r: json.NewDecoder(bufio.NewReader(out)), rooms: map[int][]bridge.PublicationID{}}, nil
+	return &engineProcess{
+		cmd: cmd, in: in, w: json.NewEncoder(in), r: json.NewDecoder(bufio.NewReader(out)), rooms: map[int][]bridge.PublicationID{}, heapFile: o.Heap,
+	}, nil
 }
 
 func (p *engineProcess) call(r request) (reply, error) {

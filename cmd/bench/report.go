@@ -23,7 +23,7 @@ func (r Report) WriteTo(w io.Writer) (int64, error) {
 	return int64(n), err
 }
 
-// isComparison reports whether result i is LiveKit's, which follows Dragoman's for the same scenario.
+// isComparison reports whether result i is another server's, which follows Dragoman's for the same scenario.
 func (r Report) isComparison(i int) bool { return i > 0 && r[i-1].Scenario == r[i].Scenario }
 
 func (r Report) writeTable(b *strings.Builder) {
@@ -32,8 +32,10 @@ func (r Report) writeTable(b *strings.Builder) {
 	}
 	row("", "packets", "server", "CPU-s per", "delay", "delay", "first", "lost", "KiB per", "above", "load")
 	row("", "per s", "CPU %", "million", "p50 ms", "p99 ms", "frame ms", "packets", "receiver", "idle", "CPU %")
+	var o Result // of this build
 	for i, x := range r {
 		if !r.isComparison(i) {
+			o = x
 			b.WriteString(x.Scenario.Name + "\n")
 		}
 		rate := func(n float64) string { return figure(n / x.Elapsed.Seconds()) }
@@ -41,7 +43,6 @@ func (r Report) writeTable(b *strings.Builder) {
 		row(x.Subject, rate(float64(x.Received)), rate(100*x.CPU.Seconds()), figure(x.perMillion()),
 			figure(milliseconds(x.Median)), figure(milliseconds(x.Worst)), figure(milliseconds(x.Join)), x.Lost, all, above, rate(100*x.Load.Seconds()))
 		if r.isComparison(i) {
-			o := r[i-1]
 			row("ratio", "", ratio(o.cores(), x.cores()), ratio(o.perMillion(), x.perMillion()), ratio(o.Median, x.Median), ratio(o.Worst, x.Worst),
 				ratio(o.Join, x.Join), "", ratio(o.Memory, x.Memory), "", "")
 		}

@@ -21,9 +21,11 @@ func TestReport(t *testing.T) {
 	for _, s := range Scenarios() {
 		other := sample(s)
 		other.Subject, other.CPU, other.Lost = subjectLiveKit, 2*time.Second, 1_000_000
-		r = append(r, sample(s), other)
+		previous := sample(s)
+		previous.Subject, previous.CPU = subjectPrevious, 1250*time.Millisecond
+		r = append(r, sample(s), previous, other)
 	}
-	r[2].Lost = 2000
+	r[3].Lost = 2000
 	soak := sample(Soak())
 	soak.Received, soak.Before = 10, 1<<30 // its cost must not set the scale of the plot
 	var b strings.Builder
@@ -37,9 +39,11 @@ func TestReport(t *testing.T) {
 	}
 	text := strings.Join(strings.Fields(b.String()), " ")
 	for _, want := range []string{
-		"dragoman 10000 10.0 10.0 1.00 12000 3000 0 1433 1024 200 livekit",
+		"dragoman 10000 10.0 10.0 1.00 12000 3000 0 1433 1024 200 previous",
+		"ratio 0.80 0.80 1.00",
 		"ratio 0.50 0.50 1.00",
-		"dragoman " + strings.Repeat("█", 25) + " 10.0 livekit " + strings.Repeat("░", 50) + " 20.0",
+		"dragoman " + strings.Repeat("█", 25) + " 10.0 previous",
+		"livekit " + strings.Repeat("░", 50) + " 20.0",
 		"1 publisher to 50 about 1700 participants, given 1720 MiB and 2720 Mbit/s outbound 1 publisher to 200 no estimate",
 	} {
 		if !strings.Contains(text, want) {

@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -42,4 +43,24 @@ func TestRun(t *testing.T) {
 		t.Errorf("table:\n%s", b.String())
 	}
 	t.Logf("\n%s", b.String())
+}
+
+func TestRoundsAlternate(t *testing.T) {
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var order []string
+	start := func(name string) server {
+		return server{name, func() (subject, error) {
+			order = append(order, name)
+			return startEngine(t.Context(), self, Options{Engine: "auto"})
+		}}
+	}
+	s := Scenario{Publishers: 1, Subscribers: 1, Audio: true}
+	o := Options{Rounds: 2, Duration: time.Second, Progress: func(string) {}}
+	r, err := runRounds(t.Context(), s, o, []server{start("a"), start("b")})
+	if err != nil || strings.Join(order, "") != "abba" || len(r) != 2 || r[0].Subject != "a" {
+		t.Errorf("ran %v, and got %+v, %v", order, r, err)
+	}
 }
