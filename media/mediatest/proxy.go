@@ -194,6 +194,11 @@ func (w *path) pass(b []byte, send func([]byte)) {
 		send(b)
 	}
 	w.send(b, delay, send)
+	w.releaseHeld(delay, send)
+}
+
+// releaseHeld sends the reordered packets that are due after one more packet.
+func (w *path) releaseHeld(delay time.Duration, send func([]byte)) {
 	keep := w.held[:0]
 	for _, h := range w.held {
 		if h.after--; h.after > 0 {

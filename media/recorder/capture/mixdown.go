@@ -49,7 +49,7 @@ func writeMix(ctx context.Context, dir string, x *Index) error {
 		return os.RemoveAll(final) // see newSession
 	}
 	_ = os.Remove(partial) // it exists after a crash
-	defer os.Remove(partial)
+	defer func() { _ = os.Remove(partial) }()
 	d := &disk{dir: dir, create: createFile, counts: &counters{}}
 	out := d.open(partialMix)
 	f := mediaFile{out: out, muxer: newOggMuxer(out, 2, mix.PreSkip), hasAudio: true}
