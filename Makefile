@@ -20,7 +20,9 @@ VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # The program is static. Only the race detector needs cgo.
 export CGO_ENABLED := 0
-RACE    := CGO_ENABLED=1 $(GO) test -race
+# These libraries only compute, and are many times slower with the race detector's instrumentation.
+UNCHECKED := modernc.org/sqlite/lib modernc.org/libc modernc.org/memory golang.org/x/crypto/blowfish
+RACE    := CGO_ENABLED=1 $(GO) test -race $(foreach p,$(UNCHECKED),'-gcflags=$(p)=-race=false')
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
 .PHONY: run cluster build test test-fast test-race test-smoke test-long test-clients test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox webkit npm postgresql iproute2 nftables nginx haproxy baresip sipp kamailio espeak-ng ffmpeg fonts gstreamer seaweedfs ffmpeg-whip mediamtx clean help
