@@ -3,6 +3,7 @@
 package recording
 
 import (
+	"encoding/binary"
 	"image"
 	"io"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -21,7 +23,10 @@ import (
 )
 
 // valve blocks its users while it is locked.
-type valve struct{ sync.RWMutex }
+type valve struct {
+	sync.RWMutex
+	unsent atomic.Int64 // RTP packets that the proxy's clients have numbered and not sent
+}
 
 func (v *valve) Write(b []byte) (int, error) {
 	v.RLock()
@@ -38,7 +43,23 @@ func (v *valve) proxy(l net.Listener, target string) {
 	for client, err := l.Accept(); err == nil; client, err = l.Accept() {
 		if server, err := net.Dial("tcp", target); err == nil {
 			go pipe(client, server)
-			go pipe(server, client)
+			go v.countUnsent(io.TeeReader(client, io.MultiWriter(v, server)))
+		}
+	}
+}
+
+// countUnsent reads ICE-TCP frames. Chromium stops sending when its connectivity checks have had no response for seconds.
+func (v *valve) countUnsent(r io.Reader) {
+	last := map[string]uint16{}
+	for size := uint16(0); binary.Read(r, binary.BigEndian, &size) == nil; {
+		b := make([]byte, size)
+		io.ReadFull(r, b)
+		if isRTP := size > 12 && b[0]>>6 == 2 && b[1]>>5 != 6; isRTP {
+			ssrc, seq := string(b[8:12]), binary.BigEndian.Uint16(b[2:])
+			if previous, known := last[ssrc]; known {
+				v.unsent.Add(int64(int16(seq - previous - 1)))
+			}
+			last[ssrc] = seq
 		}
 	}
 }
@@ -130,8 +151,8 @@ func TestStalls(t *testing.T) {
 			check(t, err)
 			r, dir := download(t, operator, id)
 			mix, source := filepath.Join(dir, r.Files[0].Name), filepath.Join(dir, r.Files[1].Name)
-			lost := silenceIn(t, mix)
-			if t.Logf("%v are lost", lost); lost > 100*time.Millisecond {
+			lost, unsent := silenceIn(t, mix), time.Duration(network.unsent.Load())*20*time.Millisecond
+			if t.Logf("%v are lost; %v were not sent", lost, unsent); lost-unsent > 100*time.Millisecond {
 				index, _ := os.ReadFile(filepath.Join(dir, "index.jsonl"))
 				t.Errorf("%+v\n%s", r, index)
 			}
