@@ -125,7 +125,8 @@ func TestThrough(t *testing.T) {
 				t.Errorf("%d of %d packets do not follow", jumps, n)
 			}
 		}
-		if s := in.Stats(); !s.Feeds || !s.Talking || s.PacketsIn == 0 || len(s.Takes) != 2 || s.Takes[0].In.Nacked > 0 || s.Shut > 0 {
+		until(ctx, t, "talking", func() bool { return in.Stats().Talking })
+		if s := in.Stats(); !s.Feeds || s.PacketsIn == 0 || len(s.Takes) != 2 || s.Takes[0].In.Nacked > 0 || s.Shut > 0 {
 			t.Errorf("inlet: %+v", s)
 		}
 		if w := to.Demands()[p.id]; !w.Video {
