@@ -37,6 +37,12 @@ func (f *fanOut) RequestKey(*forward.Layer) {}
 // Began implements forward.Upstream.
 func (f *fanOut) Began(*forward.Source, *forward.Layer) {}
 
+// Request implements port.Handler.
+func (f *fanOut) Request([]byte, netip.AddrPort, int64, *port.Batch) bool { return false }
+
+// Settled implements port.Handler.
+func (f *fanOut) Settled(netip.AddrPort) bool { return false }
+
 // Packet implements port.Handler.
 func (f *fanOut) Packet(_ []byte, _ int64, out *port.Batch) bool {
 	f.job(out)

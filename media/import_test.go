@@ -23,7 +23,7 @@ func TestImports(t *testing.T) {
 		"recorder":                     {"dragoman/bridge", "dragoman/media", "github.com/minio/minio-go/v7"},
 		"internal/codec":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},
 		"mediatest":                    {"dragoman/e2e/testkit/leaks", "dragoman/media/synth", "github.com/pion/", "go.uber.org/goleak"},
-		"internal/transport":           {"dragoman/media/internal/secure", "dragoman/media/port", "dragoman/media/srtp", "github.com/pion/"},
+		"internal/transport":           {"dragoman/media/internal/secure", "dragoman/media/srtp", "github.com/pion/"},
 		"internal/socket":              {"dragoman/media/handoff", "dragoman/media/port"},
 		"internal/secure":              {"dragoman/media/estimate", "dragoman/media/forward", "dragoman/media/port", "dragoman/media/srtp", "github.com/pion/"},
 	}

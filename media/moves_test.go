@@ -3,8 +3,6 @@
 package media_test
 
 import (
-	"runtime/pprof"
-	"strings"
 	"testing"
 
 	"dragoman/bridge"
@@ -38,24 +36,4 @@ func testClientsMove(t *testing.T, engine func(*media.Config)) {
 			must(t, later.WaitVideo(ctx, "", 10))
 		})
 	}
-}
-
-// hasAgent reports whether an ICE agent reads from any engine's port.
-func hasAgent() bool {
-	var stacks strings.Builder
-	pprof.Lookup("goroutine").WriteTo(&stacks, 1)
-	return strings.Contains(stacks.String(), "port.(*handle).ReadFromAddrPort")
-}
-
-// The test is not parallel, because it inspects all goroutines.
-func TestEstablishedConnectionHasNoAgent(t *testing.T) {
-	ctx, e := limited(t), newEngine(t)
-	p := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
-	s, c := subscribe(ctx, t, e, p.id, synth.Config{}, bridge.PeerOptions{})
-	must(t, c.WaitVideo(ctx, "", 1))
-	for hasAgent() {
-		must(t, c.WaitVideo(ctx, "", 3))
-	}
-	serverOffers(ctx, t, s, c)
-	must(t, c.WaitVideo(ctx, "", 3))
 }

@@ -245,8 +245,9 @@ type candidates struct {
 // or a change of network. ICE alone would keep the dead path until it times out half a
 // minute later.
 type roaming struct {
-	chosen atomic.Pointer[udpPath] // nil while ICE has selected no pair, or a TCP pair
-	ufrag  string                  // local ufrag, changed by an ICE restart; guarded by the peer's negotiationMu
+	chosen   atomic.Pointer[udpPath] // nil while ICE has selected no pair, or a TCP pair
+	released *udpPath                // see releaseTCP
+	ufrag    string                  // local ufrag, changed by an ICE restart; guarded by the peer's negotiationMu
 }
 
 // udpPath is the client's UDP address and the time when it was selected.

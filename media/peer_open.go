@@ -54,14 +54,13 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 	if err != nil {
 		return nil, err
 	}
-	failAfter := max(p.timeout(), 2*disconnectAfter)
 	p.transport, err = transport.New(transport.Config{
 		Link: p.flow.link, Identity: p.identity, Log: pionLog{log: p.log}, OnState: p.onStateChange,
 		MaxSSRCs: srtp.MaxStreams + ssrcsPerTrack*cfg.MaxTracks,
-		OnPath:   p.onPathSelected, ShouldSwitch: p.shouldSwitchPair,
-		Port: e.port, Now: e.now, DisconnectAfter: disconnectAfter, FailAfter: failAfter,
+		OnPath:   p.onPathSelected,
 		Agent: append(agent,
-			ice.WithICELite(e.cfg.ICELite), ice.WithDisconnectedTimeout(disconnectAfter), ice.WithFailedTimeout(failAfter-disconnectAfter),
+			ice.WithICELite(e.cfg.ICELite), ice.WithBindingRequestHandler(p.shouldSwitchPair),
+			ice.WithDisconnectedTimeout(disconnectAfter), ice.WithFailedTimeout(max(p.timeout()-disconnectAfter, disconnectAfter)),
 			ice.WithKeepaliveInterval(keepalive), ice.WithMaxBindingRequests(checksWithin(p.timeout()))),
 	})
 	if err != nil {

@@ -39,7 +39,7 @@ func (r *roaming) setLocalUfrag(ufrag string) bool {
 }
 
 // shouldSwitchPair reports whether ICE should switch to the pair on which an authenticated request arrived.
-func (p *peer) shouldSwitchPair(request *stun.Message, remote ice.Candidate) bool {
+func (p *peer) shouldSwitchPair(request *stun.Message, _, remote ice.Candidate, _ *ice.CandidatePair) bool {
 	r, was := &p.roaming, p.roaming.chosen.Load()
 	at, ok := secure.AddrOf(remote)
 	if was == nil || !ok || at == was.at || !remote.NetworkType().IsUDP() {
@@ -62,11 +62,12 @@ func (p *peer) silence(was udpPath) time.Duration {
 	return time.Duration(p.engine.now() - max(p.engine.port.Heard(p.flow.link, was.at), was.since))
 }
 
-// maintainICE releases the ICE agent a second after it has selected UDP, and then checks consent. A full agent does
-// not leave that pair for TCP without a restart, but a lite agent follows any nomination.
-func (p *peer) maintainICE(now int64) {
-	if path := p.roaming.chosen.Load(); path != nil && now-path.since > int64(time.Second) && !p.engine.cfg.ICELite {
-		p.transport.ReleaseAgent()
+// releaseTCP frees unused TCP candidates a second after UDP was selected. A full ICE agent does not leave that pair
+// for TCP without a restart. Only the ticker calls it.
+func (p *peer) releaseTCP(now int64) {
+	r := &p.roaming
+	if path := r.chosen.Load(); path != nil && path != r.released && now-path.since > int64(time.Second) && !p.engine.cfg.ICELite {
+		r.released = path
+		p.flow.link.CloseUnusedTCP(path.since)
 	}
-	p.transport.CheckConsent(now)
 }

@@ -49,6 +49,7 @@ func (p *peer) writeSDP(lines sdp.Summary, setup string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	p.flow.link.SetCredentials(local.Ufrag, local.Password)
 	sent := []string{}
 	for _, c := range local.Candidates {
 		for _, t := range advertised(c, p.engine.advertise.current()) {

@@ -46,7 +46,7 @@ func TestWhenAClientIsFollowed(t *testing.T) {
 			}
 			for silence, want := range map[time.Duration]bool{tt.after - 1: false, tt.after: true} {
 				p := roamingPeer(silence)
-				if got := p.shouldSwitchPair(request, candidateAt(t, tt.address)); got != want {
+				if got := p.shouldSwitchPair(request, nil, candidateAt(t, tt.address), nil); got != want {
 					t.Errorf("%+v: followed after %s: %t", tt, silence, got)
 				}
 			}
@@ -58,7 +58,7 @@ func TestWhenAClientIsFollowed(t *testing.T) {
 func TestChecksAreNoMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		followed := func(p *peer, address string) bool {
-			return p.shouldSwitchPair(stun.New(), candidateAt(t, address))
+			return p.shouldSwitchPair(stun.New(), nil, candidateAt(t, address), nil)
 		}
 		if followed(roamingPeer(0), otherAddress) {
 			t.Error("a path that has just been chosen is left")

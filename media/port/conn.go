@@ -19,10 +19,17 @@ const (
 	// maxAddresses is the maximum number of remote addresses per connection.
 	maxAddresses = 64
 	// touchGap is how long an agent may go without packets before it gets an empty one as a sign of life; it
-	// considers a client disconnected after 5 s.
+	// considers a client disconnected after 5 s. askedGap applies after a consent check, since the next one may be
+	// over 2 s away.
 	touchGap = int64(4500 * time.Millisecond)
+	askedGap = int64(2400 * time.Millisecond)
+	// consentGap is the minimum interval between an agent's consent checks to an active address. Pion would send
+	// one every 2 s; RFC 7675 (5.1) specifies 5 s.
+	consentGap = int64(3500 * time.Millisecond)
 	// heardGap is the resolution of last-received times.
 	heardGap = int64(time.Second)
+	// silentAfter is how long an address counts as active after its last packet.
+	silentAfter = int64(5 * time.Second)
 )
 
 // conn is an ICE agent's connection for one ufrag and address family. Each of the agent's candidates has a handle
@@ -33,7 +40,7 @@ type conn struct {
 	h         Handler
 	heard     atomic.Int64 // when a packet last bypassed the agent, to a second
 	delivered atomic.Int64 // when the agent last got a packet
-	successor atomic.Pointer[Successor]
+	asked     atomic.Int64 // when the agent last sent a consent check
 
 	mu        sync.Mutex
 	ready     sync.Cond // signalled when a packet is queued or the conn closes
@@ -66,11 +73,8 @@ func (c *conn) deliver(b []byte, from netip.AddrPort, now int64) {
 	c.put(b, from, netip.Addr{}, false)
 }
 
-// put copies a packet into the queue, or passes it to the successor.
+// put copies a packet into the queue.
 func (c *conn) put(b []byte, from netip.AddrPort, at netip.Addr, stranger bool) {
-	if c.divert(b, from, at) {
-		return
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -92,17 +96,31 @@ func (c *conn) put(b []byte, from netip.AddrPort, at netip.Addr, stranger bool) 
 	c.ready.Signal()
 }
 
-// touch records activity, and gives the agent an empty packet if it has had none for touchGap.
-func (c *conn) touch(from netip.AddrPort, now int64) {
+// touch records activity, and gives the agent an empty packet if it has had none for gap.
+func (c *conn) touch(from netip.AddrPort, now, gap int64) {
 	if last := c.heard.Load(); last == 0 || now-last > heardGap {
 		c.heard.Store(max(now, 1))
 		if t := c.target(from); t != nil {
 			t.last.Store(max(now, 1))
 		}
 	}
-	if last := c.delivered.Load(); last == 0 || now-last > touchGap {
+	if last := c.delivered.Load(); last == 0 || now-last > gap {
 		c.deliver(nil, from, now)
 	}
+}
+
+// skipConsentCheck reports whether the agent's request can be dropped, because it is a consent check to an active
+// address that was checked recently.
+func (c *conn) skipConsentCheck(to netip.AddrPort) bool {
+	if c.h == nil || !c.h.Settled(to) {
+		return false
+	}
+	now, heard := c.p.cfg.Now(), c.heard.Load()
+	if heard == 0 || now-heard > silentAfter || now-c.asked.Load() > consentGap {
+		c.asked.Store(now)
+		return false
+	}
+	return true
 }
 
 func (c *conn) release(w queuedPacket) {
@@ -135,12 +153,12 @@ func (c *conn) useAddress(to netip.AddrPort, answered pendingRequest) (*Target, 
 	c.addresses = append(c.addresses, t)
 	c.mu.Unlock()
 	if answered.at.IsValid() && (answered.chosen || t.source() == netip.Addr{}) {
-		t.from.Store(new(answered.at))
+		t.from.Store(&answered.at)
 	}
 	if oldest != nil {
 		c.p.disclaim(c, oldest.to)
 	}
-	if !known || answered.proven && c.p.ownerOf(to) != c { // a claim blocks all loops
+	if !known || answered.proven {
 		c.p.claim(c, to, answered.proven)
 	}
 	return t, nil
@@ -168,6 +186,15 @@ func (c *conn) target(at netip.AddrPort) *Target {
 
 // owns reports whether an address is one of the connection's.
 func (c *conn) owns(at netip.AddrPort) bool { return c.target(at) != nil }
+
+// matchesSource reports whether a request arrived on the local address from which the connection sends to from.
+func (c *conn) matchesSource(from netip.AddrPort, at netip.Addr) bool {
+	if !at.IsValid() {
+		return true
+	}
+	t := c.target(from)
+	return t != nil && t.source() == at
+}
 
 // end closes the connection, even if handles are still open.
 func (c *conn) end() {
@@ -252,29 +279,25 @@ func (h *handle) ReadFrom(b []byte) (int, net.Addr, error) {
 // WriteToAddrPort implements ice.AddrPortReaderWriter.
 func (h *handle) WriteToAddrPort(b []byte, to netip.AddrPort) (int, error) {
 	to = netip.AddrPortFrom(to.Addr().Unmap(), to.Port())
-	if err := h.c.send(b, to, h.answeredRequest(b)); err != nil {
-		return 0, err
+	if kindOf(b) == request && h.c.skipConsentCheck(to) {
+		return len(b), nil
 	}
-	return len(b), nil
-}
-
-// send sends a packet of ICE. answered is the request that it answers, or the zero value.
-func (c *conn) send(b []byte, to netip.AddrPort, answered pendingRequest) error {
-	if !c.p.reach.Admits(to.Addr()) {
-		return errElsewhere
+	if !h.c.p.reach.Admits(to.Addr()) {
+		return 0, errElsewhere
 	}
-	t, err := c.useAddress(to, answered)
+	answered := h.answeredRequest(b)
+	t, err := h.c.useAddress(to, answered)
 	if err != nil {
-		return err
-	}
-	if answered.proven {
-		t.last.Store(max(c.p.cfg.Now(), 1))
+		return 0, err
 	}
 	if answered.at.IsValid() && answered.at != t.source() {
 		t = NewTarget(to)
-		t.from.Store(new(answered.at))
+		t.from.Store(&answered.at)
 	}
-	return c.p.Send(b, t)
+	if err := h.c.p.Send(b, t); err != nil {
+		return 0, err
+	}
+	return len(b), nil
 }
 
 var errElsewhere = errors.New("cannot send to another host: media listens on a loopback address")
@@ -316,7 +339,7 @@ func (h *handle) Close() error {
 	c.ready.Broadcast()
 	c.mu.Unlock()
 	if last {
-		c.detachAgent()
+		c.end()
 	}
 	return nil
 }

@@ -3,7 +3,7 @@
 //
 // A Port has one loop per core; the kernel spreads clients over their sockets (SO_REUSEPORT). STUN and DTLS have a
 // socket of their own, so that a join does not wait for a busy loop; see steer.go. A loop classifies packets
-// by their first byte (RFC 7983). STUN and DTLS go to the connection's agent or Successor; RTP and RTCP go to the
+// by their first byte (RFC 7983). STUN and DTLS are queued for the connection's agent; RTP and RTCP go to the
 // connection's Handler, in the loop. Packets that handlers add to the loop's Batch are sent after the whole read
 // has been handled.
 //

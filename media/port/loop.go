@@ -43,6 +43,7 @@ type inbox struct {
 	from [inboxSize]netip.AddrPort
 	at   [inboxSize]netip.Addr // for STUN: the local destination address; invalid if the socket has only one
 	to   [inboxSize]*conn
+	own  [inboxSize]bool // for a STUN request: the connection owns the source address
 }
 
 // loop reads one socket.
@@ -138,7 +139,8 @@ func (l *loop) findConns() {
 		if kindOf(b) == request {
 			// Route requests by ufrag, even from an address that another connection owns: the client may have
 			// moved there.
-			in.to[i] = l.p.names[connKey{string(ufragOf(b)), from.Addr().Is6()}]
+			c := l.p.names[connKey{string(ufragOf(b)), from.Addr().Is6()}]
+			in.to[i], in.own[i] = c, c != nil && l.p.owners[from] == c
 			continue
 		}
 		if from != last || owner == nil {
@@ -153,6 +155,11 @@ func (l *loop) barred(k kind, from netip.AddrPort) bool {
 	return k == request && !l.p.reach.Admits(from.Addr())
 }
 
+// answerDirectly lets the handler answer a request, and reports whether it did.
+func (l *loop) answerDirectly(i int, c *conn, b []byte, from netip.AddrPort, now int64) bool {
+	return l.in.own[i] && c.h != nil && c.matchesSource(from, l.in.at[i]) && c.h.Request(b, from, now, &l.batch)
+}
+
 // handle gives a packet to its connection.
 func (l *loop) handle(i int, now int64) {
 	in := &l.in
@@ -163,10 +170,12 @@ func (l *loop) handle(i int, now int64) {
 		l.p.counts.truncated.Add(1)
 	case c == nil || k == other || l.barred(k, from):
 		l.p.counts.unknown.Add(1)
+	case k == request && l.answerDirectly(i, c, b, from, now):
+		c.touch(from, now, askedGap)
 	case k == request:
 		c.put(b, from, in.at[i], !c.owns(from))
 	case (k == media || k == dtls) && c.h != nil && c.h.Packet(b, now, &l.batch):
-		c.touch(from, now)
+		c.touch(from, now, touchGap)
 	case k == stun: // almost always the response to the agent's own request
 		c.deliver(b, from, now)
 	default:

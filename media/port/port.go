@@ -34,12 +34,17 @@ type Config struct {
 	Log *slog.Logger
 }
 
-// Handler receives a connection's RTP and RTCP, and may intercept its DTLS.
+// Handler receives a connection's RTP and RTCP, and may intercept its STUN requests and DTLS.
 type Handler interface {
 	// Packet handles a non-empty packet, which it may modify but not retain. It may add outgoing packets to out.
 	// It reports false to pass the unmodified packet to the ICE agent. Any loop may call it, though it is usually
 	// the same one.
 	Packet(b []byte, now int64, out *Batch) bool
+	// Request handles a STUN request from an address that the connection owns, and adds the response to out. It
+	// reports false to pass the request to the ICE agent.
+	Request(b []byte, from netip.AddrPort, now int64, out *Batch) bool
+	// Settled reports whether ICE has selected the address, so that only occasional consent checks are needed.
+	Settled(to netip.AddrPort) bool
 }
 
 // Port is one UDP port.
@@ -248,21 +253,18 @@ func (p *Port) conn(key connKey, h Handler) (*conn, error) {
 
 // RemoveConnByUfrag implements ice.UDPMux.
 func (m mux) RemoveConnByUfrag(ufrag string) {
-	for _, c := range m.p.connsOf(ufrag) {
-		c.detachAgent()
-	}
-}
-
-// connsOf returns an agent's connections, one for each address family.
-func (p *Port) connsOf(ufrag string) (all []*conn) {
+	p := m.p
+	var ended []*conn
 	p.mu.RLock()
-	defer p.mu.RUnlock()
 	for _, v6 := range []bool{false, true} {
 		if c := p.names[connKey{ufrag, v6}]; c != nil {
-			all = append(all, c)
+			ended = append(ended, c)
 		}
 	}
-	return all
+	p.mu.RUnlock()
+	for _, c := range ended {
+		c.end()
+	}
 }
 
 // claim makes a connection the owner of an address. Only a proven claim takes an address from another connection.
@@ -287,7 +289,7 @@ func (p *Port) Target(h Handler, to netip.AddrPort) *Target {
 	return NewTarget(to)
 }
 
-// Heard returns when a connection last received media or an authenticated request from an address, to a second, or 0.
+// Heard returns when a handler last received a packet from an address, to a second, or 0.
 func (p *Port) Heard(h Handler, from netip.AddrPort) int64 {
 	if t := p.ownedTarget(h, from); t != nil {
 		return t.last.Load()
@@ -297,18 +299,13 @@ func (p *Port) Heard(h Handler, from netip.AddrPort) int64 {
 
 // ownedTarget returns the target of an address that the handler's connection owns, or nil.
 func (p *Port) ownedTarget(h Handler, at netip.AddrPort) *Target {
-	c := p.ownerOf(at)
+	p.mu.RLock()
+	c := p.owners[at]
+	p.mu.RUnlock()
 	if c == nil || c.h != h {
 		return nil
 	}
 	return c.target(at)
-}
-
-// ownerOf returns the connection that owns an address, or nil.
-func (p *Port) ownerOf(at netip.AddrPort) *conn {
-	p.mu.RLock()
-	defer p.mu.RUnlock()
-	return p.owners[at]
 }
 
 // disclaim gives an address up.

@@ -118,30 +118,58 @@ func TestTouch(t *testing.T) {
 	})
 }
 
-// A successor gets the agent's packets, can prove new addresses, and outlives the agent.
-func TestTakeOver(t *testing.T) {
-	bubble(t, func(t *testing.T, p *Port, dev *fake, a, _ *agent, ha, _ *taker) {
-		a.write(success(), at(1))
-		dev.took()
-		var diverted []datagram
-		end := p.TakeOver("a", func(b []byte, from netip.AddrPort, respond func([]byte)) {
-			diverted = append(diverted, datagram{b: bytes.Clone(b)})
-			if from == at(2) {
-				respond(success())
-			}
-		})
-		defer end()
-		a.Close()
-		p.Mux(ha).RemoveConnByUfrag("a")
-		check := stunFor("a:them")
-		dev.in <- []datagram{{b: []byte{22, 7}, at: at(1)}, {b: check, at: at(2)}, {b: check, at: at(3)}}
-		dev.in <- []datagram{{b: rtpOf("1"), at: at(1)}, {b: rtpOf("2"), at: at(2)}, {b: rtpOf("3"), at: at(3)}}
-		synctest.Wait()
-		got(t, "successor", diverted, "\x16\x07", string(check), string(check))
-		got(t, "sent", dev.took(), string(success()))
-		if media := ha.took(); len(media) != 2 || p.Heard(ha, at(2)) == 0 || p.Heard(ha, at(3)) != 0 {
-			t.Errorf("the handler got %q, want the packets of the two proven addresses", media)
+// After ICE selects an address, the handler answers its requests and the agent gets keepalives. The agent's own
+// consent checks are thinned out while the address is active.
+func TestConsent(t *testing.T) {
+	bubble(t, func(t *testing.T, _ *Port, dev *fake, a, b *agent, ha, hb *taker) {
+		ask := func(from uint16) {
+			t.Helper()
+			dev.in <- []datagram{{b: stunFor("a:them"), at: at(from)}}
+			synctest.Wait()
 		}
+		asked := func(what string, want int) {
+			t.Helper()
+			n := 0
+			for range 10 {
+				a.write(stunFor("them:a"), at(1))
+				n += len(dev.took())
+				time.Sleep(2 * time.Second) // synctest
+			}
+			if n != want {
+				t.Errorf("%s: asked %d times, not %d", what, n, want)
+			}
+		}
+		a.write(success(), at(1))
+		b.write(success(), at(2))
+		dev.took()
+		ask(1)
+		got(t, "before", a.took(), string(stunFor("a:them")))
+		asked("before", 10)
+
+		ha.settle(at(1))
+		ask(1)
+		got(t, "a hears", a.took(), "")
+		got(t, "sent", dev.took(), "answer")
+		ask(1) // at once
+		got(t, "a has heard", a.took())
+		got(t, "sent again", dev.took(), "answer")
+		ask(2)
+		got(t, "another connection's address", a.took(), string(stunFor("a:them")))
+		ask(3)
+		got(t, "a stranger's", a.took(), string(stunFor("a:them")))
+
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			for range 20 {
+				dev.in <- []datagram{{b: rtpOf("x"), at: at(1)}}
+				time.Sleep(time.Second) // synctest
+			}
+		}()
+		asked("while it is heard", 5)
+		<-done
+		time.Sleep(10 * time.Second) // synctest
+		asked("silent", 10)
 	})
 }
 

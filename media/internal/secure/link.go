@@ -45,7 +45,8 @@ type Link struct {
 	shards  []*Link        // see AddShard
 	cfg     Config
 
-	early   [][]byte // media that came before the keys; guarded by cfg.Lock
+	consent atomic.Pointer[consent] // nil: no ICE credentials yet
+	early   [][]byte                // media that came before the keys; guarded by cfg.Lock
 	overTCP atomic.Bool
 
 	mu    sync.Mutex // guards paths
@@ -113,6 +114,9 @@ func (l *Link) SelectPair(local, remote ice.Candidate) {
 	to, ok := AddrOf(remote)
 	if !ok {
 		return
+	}
+	if c := l.consent.Load(); c != nil {
+		defer c.chosen.Store(true)
 	}
 	if local.NetworkType().IsUDP() {
 		l.udp.Store(l.cfg.Port.Target(l, to))
@@ -191,13 +195,6 @@ func (l *Link) WriteRTCP(packets []rtcp.Packet) {
 		return
 	}
 	if b, err = l.send.Load().SealRTCP(append(make([]byte, 0, len(b)+srtp.MaxOverhead), b...)); err == nil {
-		_ = l.write(b)
-	}
-}
-
-// Send sends a STUN or DTLS packet on the selected path, or drops it.
-func (l *Link) Send(b []byte) {
-	if l.hasRoute() {
 		_ = l.write(b)
 	}
 }

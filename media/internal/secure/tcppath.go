@@ -25,17 +25,34 @@ func (m tcpMux) GetConnByUfrag(ufrag string, v6 bool, local net.IP) (net.PacketC
 	if err != nil {
 		return nil, err
 	}
-	path := &tcpPath{PacketConn: c, link: m.link}
+	path := &tcpPath{PacketConn: c, link: m.link, created: m.link.cfg.Now()}
 	m.link.mu.Lock()
 	defer m.link.mu.Unlock()
 	m.link.paths = append(m.link.paths, path)
 	return path, nil
 }
 
+// CloseUnusedTCP closes the TCP candidates from before a time to which the client has not connected. Each holds two
+// goroutines and 10 KiB of buffers. An ICE restart gathers new ones.
+func (l *Link) CloseUnusedTCP(before int64) {
+	l.mu.Lock()
+	paths := slices.Clone(l.paths)
+	l.mu.Unlock()
+	for _, p := range paths {
+		p.mu.Lock()
+		unused := len(p.remotes) == 0
+		p.mu.Unlock()
+		if unused && p.created < before {
+			_ = p.Close() // it has no socket
+		}
+	}
+}
+
 // tcpPath is a local TCP candidate.
 type tcpPath struct {
 	net.PacketConn
-	link *Link
+	link    *Link
+	created int64
 
 	mu      sync.Mutex
 	remotes []netip.AddrPort // remote addresses seen, newest last

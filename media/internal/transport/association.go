@@ -12,6 +12,7 @@ import (
 
 	"github.com/pion/dtls/v3"
 	"github.com/pion/dtls/v3/pkg/protocol"
+	"github.com/pion/ice/v4"
 	"github.com/pion/logging"
 	"github.com/pion/transport/v5/packetio"
 )
@@ -20,7 +21,7 @@ import (
 // and close_notify, so it is suspended: only its state is stored, and Pion's connection, with three goroutines and
 // buffers, is recreated on demand.
 type association struct {
-	path dtlsPath
+	path net.Conn
 	log  logging.LoggerFactory
 
 	mu     sync.Mutex // guards the fields below
@@ -32,42 +33,29 @@ type association struct {
 	ended  bool
 }
 
-// dtlsPath is an association's view of its transport.
-type dtlsPath struct {
-	send  func(b []byte) // drops the packet while ICE has no usable pair; DTLS and SCTP retransmit
-	close func()
-}
-
-func newAssociation(path dtlsPath, log logging.LoggerFactory) *association {
+func newAssociation(path net.Conn, log logging.LoggerFactory) *association {
 	return &association{path: path, log: log, wire: newWire(path)}
 }
 
 // maxPacket is the longest packet that is read from a path, in bytes. Clients keep to less than 1500.
 const maxPacket = 2048
 
-// read reads packets until an ICE agent closes. RTP and RTCP do not pass through ICE.
-func (a *association) read(agent io.Reader) {
+// read reads packets until the ICE connection closes. RTP and RTCP do not pass through ICE.
+func (a *association) read() {
 	for b := make([]byte, maxPacket); ; {
-		n, err := agent.Read(b)
+		n, err := a.path.Read(b)
 		switch {
 		case errors.Is(err, io.ErrShortBuffer):
 		case err != nil:
+			a.mu.Lock()
+			defer a.mu.Unlock()
+			a.ended = true
+			_ = a.wire.in.Close()
 			return
-		case isDTLS(b[:n]):
+		case n > 0 && b[0] >= 20 && b[0] < 64: // RFC 7983, 7
 			a.handleRecord(b[:n])
 		}
 	}
-}
-
-// isDTLS classifies a packet by its first byte (RFC 7983, 7).
-func isDTLS(b []byte) bool { return len(b) > 0 && b[0] >= 20 && b[0] < 64 }
-
-// end stops the connection's reader, and prevents resumption.
-func (a *association) end() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.ended = true
-	_ = a.wire.in.Close()
 }
 
 // handleRecord handles a DTLS packet.
@@ -80,7 +68,7 @@ func (a *association) handleRecord(b []byte) {
 		}
 	} else if a.state != nil {
 		if a.last != nil { // the remote end missed the last flight (RFC 6347, 4.2.4)
-			a.path.send(a.last)
+			_, _ = a.path.Write(a.last)
 		}
 		return
 	}
@@ -145,15 +133,15 @@ var otherEnd net.Addr = &net.UDPAddr{}
 
 // wire adapts the ICE connection for one Pion DTLS connection. It implements net.PacketConn.
 type wire struct {
-	path  dtlsPath
+	net.Conn
 	in    *packetio.Buffer
 	muted atomic.Bool            // the DTLS connection was released; its writes and Close do not reach ICE
 	last  atomic.Pointer[[]byte] // the final packet of the local handshake
 }
 
-func newWire(path dtlsPath) *wire {
+func newWire(path net.Conn) *wire {
 	const window = 1 << 20 // SCTP's receive window, in bytes
-	w := &wire{path: path, in: packetio.NewBuffer()}
+	w := &wire{Conn: path, in: packetio.NewBuffer()}
 	w.in.SetLimitSize(window)
 	return w
 }
@@ -164,7 +152,8 @@ func (w *wire) ReadFrom(b []byte) (int, net.Addr, error) {
 	return n, otherEnd, err
 }
 
-// WriteTo implements net.PacketConn.
+// WriteTo silently drops a packet while ICE has no usable pair, as during a restart or after a TCP connection is
+// lost. DTLS and SCTP retransmit.
 func (w *wire) WriteTo(b []byte, _ net.Addr) (int, error) {
 	if w.muted.Load() {
 		return len(b), nil
@@ -172,20 +161,20 @@ func (w *wire) WriteTo(b []byte, _ net.Addr) (int, error) {
 	if protocol.ContentType(b[0]) == protocol.ContentTypeChangeCipherSpec {
 		w.last.Store(new(slices.Clone(b)))
 	}
-	w.path.send(b)
+	_, err := w.Write(b)
+	if err != nil && !errors.Is(err, ice.ErrNoCandidatePairs) && !errors.Is(err, io.ErrClosedPipe) {
+		return 0, err
+	}
 	return len(b), nil
 }
 
-// Close stops ICE. DTLS calls it after either end's close_notify or a failed handshake.
+// Close closes the ICE agent. DTLS calls it after either end's close_notify or a failed handshake.
 func (w *wire) Close() error {
-	if _ = w.in.Close(); !w.muted.Load() {
-		w.path.close()
+	if _ = w.in.Close(); w.muted.Load() {
+		return nil
 	}
-	return nil
+	return w.Conn.Close()
 }
-
-// LocalAddr implements net.PacketConn.
-func (*wire) LocalAddr() net.Addr { return otherEnd }
 
 // SetReadDeadline implements net.PacketConn.
 func (w *wire) SetReadDeadline(t time.Time) error { return w.in.SetReadDeadline(t) }

@@ -60,12 +60,9 @@ func resting(t *testing.T, lose bool) (ends [2]*association, paths [2]*path) {
 		p.close = sync.OnceFunc(func() { close(p.closed) })
 		p.lose.Store(lose && i == 1)
 		t.Cleanup(func() { _ = p.Close() })
-		end := newAssociation(dtlsPath{send: func(b []byte) { p.Write(b) }, close: func() { p.Close() }}, tr.cfg.Log)
+		end := newAssociation(p, tr.cfg.Log)
 		ends[i], paths[i] = end, p
-		readers.Go(func() {
-			end.read(p)
-			end.end()
-		})
+		readers.Go(end.read)
 		handshakes.Go(func() {
 			_, err := end.handshake(t.Context(), func(over net.PacketConn) (*dtls.Conn, error) {
 				return tr.dial(over, Remote{Fingerprint: identity.Fingerprint, DTLSClient: i == 0})

@@ -59,13 +59,14 @@ func (t *Transport) OpenChannels(cfg ChannelConfig) *Channels {
 	c := &Channels{transport: t, cfg: cfg}
 	t.mu.Lock()
 	t.channels = c
+	a := t.dtls
 	t.mu.Unlock()
-	_, _ = t.dtls.open() // prevent a pointless suspension after the handshake
+	_, _ = a.open() // prevent a pointless suspension after the handshake
 	t.spawn(func() {
 		if t.Wait(t.ctx) != nil {
 			return
 		}
-		if conn, err := t.dtls.open(); err == nil {
+		if conn, err := a.open(); err == nil {
 			c.run(conn)
 		}
 	})

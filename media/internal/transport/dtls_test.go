@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/pion/logging"
+	"github.com/pion/transport/v5/dpipe"
 )
 
 // oldRecord returns a DTLS 1.0 record with the sequence number 0.
@@ -33,8 +34,10 @@ func TestDTLS10IsNamed(t *testing.T) {
 		"ServerHello": {true, oldHello(2, 0xc0, 0x14, 0, 0, 0)},
 	} {
 		t.Run(name, func(t *testing.T) {
+			local, remote := dpipe.Pipe()
+			defer remote.Close()
 			tr := &Transport{ctx: t.Context(), cfg: Config{Identity: identity, Log: &logging.DefaultLoggerFactory{}}}
-			a := newAssociation(dtlsPath{send: func([]byte) {}, close: func() {}}, tr.cfg.Log)
+			a := newAssociation(local, tr.cfg.Log)
 			a.handleRecord(c.record)
 			err := tr.handshake(a, Remote{DTLSClient: c.client})
 			_ = a.conn.Close()

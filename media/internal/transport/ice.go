@@ -25,11 +25,10 @@ func (t *Transport) Local() (Local, error) {
 	}
 	var l Local
 	var err error
-	agent := t.agent.Load()
-	if l.Ufrag, l.Password, err = agent.GetLocalUserCredentials(); err != nil {
+	if l.Ufrag, l.Password, err = t.agent.GetLocalUserCredentials(); err != nil {
 		return l, err
 	}
-	all, err := t.gather(agent)
+	all, err := t.gather()
 	if err != nil {
 		return l, fmt.Errorf("gather ICE candidates: %w", err)
 	}
@@ -41,10 +40,10 @@ func (t *Transport) Local() (Local, error) {
 	return l, nil
 }
 
-func (t *Transport) gather(agent *ice.Agent) ([]ice.Candidate, error) {
+func (t *Transport) gather() ([]ice.Candidate, error) {
 	done := make(chan struct{})
 	end := sync.OnceFunc(func() { close(done) })
-	err := agent.OnCandidate(func(c ice.Candidate) {
+	err := t.agent.OnCandidate(func(c ice.Candidate) {
 		if c == nil {
 			end()
 		}
@@ -52,12 +51,12 @@ func (t *Transport) gather(agent *ice.Agent) ([]ice.Candidate, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := agent.GatherCandidates(); err != nil {
+	if err := t.agent.GatherCandidates(); err != nil {
 		return nil, err
 	}
 	select {
 	case <-done:
-		return agent.GetLocalCandidates()
+		return t.agent.GetLocalCandidates()
 	case <-t.stopped:
 		return nil, net.ErrClosed
 	}
@@ -66,37 +65,13 @@ func (t *Transport) gather(agent *ice.Agent) ([]ice.Candidate, error) {
 // Restart generates new credentials and discards all candidates (RFC 8445, 9). ICE resumes after Local and
 // Redirect.
 func (t *Transport) Restart() error {
-	t.iceMu.Lock()
-	defer t.iceMu.Unlock()
-	if t.isStopped() {
-		return net.ErrClosed
-	}
-	if t.agent.Load() == nil {
-		if err := t.openAgent(); err != nil {
-			return err
-		}
-		t.endConsent()
-		if err := t.startAgent(); err != nil { // so that it times out if no answer comes
-			return err
-		}
-	}
 	t.local = nil
-	return t.agent.Load().Restart("", "")
+	return t.agent.Restart("", "")
 }
 
 // Redirect sets the remote credentials after a restart.
 func (t *Transport) Redirect(ufrag, password string) error {
-	t.iceMu.Lock()
-	defer t.iceMu.Unlock()
-	if t.isStopped() {
-		return net.ErrClosed
-	}
-	t.remote.Ufrag, t.remote.Password = ufrag, password
-	if c := t.consent.Load(); c != nil {
-		c.setRemote(t.remote)
-		return nil
-	}
-	return t.agent.Load().SetRemoteCredentials(ufrag, password)
+	return t.agent.SetRemoteCredentials(ufrag, password)
 }
 
 // AddCandidate adds a remote candidate, with or without "candidate:". A candidate that names a different ufrag is
@@ -109,13 +84,5 @@ func (t *Transport) AddCandidate(text, ufrag string) error {
 	if of, named := c.GetExtension("ufrag"); named && of.Value != ufrag {
 		return nil
 	}
-	t.iceMu.Lock()
-	defer t.iceMu.Unlock()
-	if agent := t.agent.Load(); agent != nil {
-		return agent.AddRemoteCandidate(c)
-	}
-	if consent := t.consent.Load(); consent != nil {
-		consent.addCandidate(c)
-	}
-	return nil
+	return t.agent.AddRemoteCandidate(c)
 }

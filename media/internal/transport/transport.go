@@ -3,17 +3,15 @@ package transport
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/pion/ice/v4"
 	"github.com/pion/logging"
-	"github.com/pion/stun/v4"
 
 	"dragoman/media/internal/secure"
-	"dragoman/media/port"
 )
 
 // State is a transport's connection state.
@@ -28,7 +26,7 @@ const (
 	Closed // by the other end, or by Close
 )
 
-// Config configures a Transport. Its callbacks must not call Close, and only OnState may block.
+// Config configures a Transport. Its callbacks run in the transport's goroutines and must not call Close.
 type Config struct {
 	Link     *secure.Link
 	Identity *Identity
@@ -40,14 +38,6 @@ type Config struct {
 	OnState func()
 	// OnPath is called when ICE selects a candidate pair. It may be nil.
 	OnPath func(local, remote ice.Candidate)
-
-	// The other fields are required only for ReleaseAgent.
-	Port *port.Port
-	Now  func() int64 // the port's clock
-	// ShouldSwitch reports whether to select the candidate from which an authenticated request has come.
-	ShouldSwitch func(request *stun.Message, remote ice.Candidate) bool
-	// DisconnectAfter and FailAfter are counted from the last packet.
-	DisconnectAfter, FailAfter time.Duration
 }
 
 // Remote holds the remote end's parameters and the local ICE and DTLS roles.
@@ -59,42 +49,54 @@ type Remote struct {
 	DTLSClient      bool // the local end is the DTLS client
 }
 
-// Transport is one ICE session with one DTLS association. Local, Restart, Start, Redirect and
+// Transport is one ICE agent with one DTLS association. Local, Restart, Start, Redirect and
 // OpenChannels are called by one goroutine at a time; the others by any.
 type Transport struct {
 	cfg   Config
-	dtls  *association
+	agent *ice.Agent
 	local *Local // nil: not gathered since the last restart
 
-	iceMu       sync.Mutex // guards remote, and is held while agent or consent is replaced
-	remote      Remote
-	agent       atomic.Pointer[ice.Agent] // nil from ReleaseAgent until Restart
-	consent     atomic.Pointer[consent]   // set in place of agent
-	selected    atomic.Pointer[selection]
-	controlling atomic.Bool
-
-	ctx        context.Context
-	cancel     context.CancelFunc
-	routed     chan struct{} // closed when the link has somewhere to send to
-	routedOnce sync.Once
-	secured    chan struct{} // closed when the link has keys
-	stopped    chan struct{} // closed by stopICE
-	wg         sync.WaitGroup
+	ctx     context.Context
+	cancel  context.CancelFunc
+	routed  chan struct{} // closed when the link has somewhere to send to
+	secured chan struct{} // closed when the link has keys
+	stopped chan struct{} // closed when the ICE agent has closed
+	wg      sync.WaitGroup
 
 	mu       sync.Mutex // guards the fields below
 	closing  bool
 	state    State
 	ice      ice.ConnectionState
-	err      error     // why it failed
-	channels *Channels // nil: none were agreed on
+	err      error        // why it failed
+	dtls     *association // nil: not started
+	channels *Channels    // nil: none were agreed on
 }
 
 // New makes a transport, which does nothing until Local and Start.
 func New(cfg Config) (*Transport, error) {
-	t := &Transport{cfg: cfg, routed: make(chan struct{}), secured: make(chan struct{}), stopped: make(chan struct{})}
+	agent, err := ice.NewAgentWithOptions(append(cfg.Agent, ice.WithLoggerFactory(cfg.Log))...)
+	if err != nil {
+		return nil, fmt.Errorf("create an ICE agent: %w", err)
+	}
+	t := &Transport{cfg: cfg, agent: agent, routed: make(chan struct{}), secured: make(chan struct{}), stopped: make(chan struct{})}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	t.dtls = newAssociation(dtlsPath{send: cfg.Link.Send, close: func() { t.spawn(t.stopICE) }}, cfg.Log)
-	if err := t.openAgent(); err != nil {
+	routed := sync.OnceFunc(func() { close(t.routed) })
+	err = errors.Join(
+		agent.OnConnectionStateChange(func(s ice.ConnectionState) {
+			if s == ice.ConnectionStateClosed {
+				close(t.stopped)
+			}
+			t.updateState(func() { t.ice = s })
+		}),
+		agent.OnSelectedCandidatePairChange(func(local, remote ice.Candidate) {
+			if cfg.OnPath != nil {
+				cfg.OnPath(local, remote)
+			}
+			cfg.Link.SelectPair(local, remote)
+			routed()
+		}),
+	)
+	if err != nil {
 		t.Close()
 		return nil, err
 	}
@@ -103,17 +105,26 @@ func New(cfg Config) (*Transport, error) {
 
 // Start starts ICE and then the DTLS handshake, without waiting for either. It is called once.
 func (t *Transport) Start(r Remote) error {
-	t.iceMu.Lock()
-	defer t.iceMu.Unlock()
-	t.remote = r
-	t.controlling.Store(r.Controlling)
-	if err := t.startAgent(); err != nil {
+	if err := t.agent.SetRemoteICELite(r.Lite); err != nil {
 		return err
 	}
+	meet := t.agent.StartAccept
+	if r.Controlling {
+		meet = t.agent.StartDial
+	}
+	conn, err := meet(r.Ufrag, r.Password)
+	if err != nil {
+		return err
+	}
+	a := newAssociation(conn, t.cfg.Log)
+	t.mu.Lock()
+	t.dtls = a
+	t.mu.Unlock()
+	t.spawn(a.read)
 	t.spawn(func() {
 		select {
 		case <-t.routed:
-			t.Fail(t.handshake(t.dtls, r))
+			t.Fail(t.handshake(a, r))
 		case <-t.ctx.Done():
 		}
 	})
@@ -147,15 +158,7 @@ func (t *Transport) State() State {
 
 // RoundTrip returns the round-trip time of the latest ICE consent check, or 0. An ICE-lite agent sends none.
 func (t *Transport) RoundTrip() time.Duration {
-	if c := t.consent.Load(); c != nil {
-		_, roundTrip := c.status()
-		return roundTrip
-	}
-	agent := t.agent.Load()
-	if agent == nil {
-		return 0
-	}
-	s, _ := agent.GetSelectedCandidatePairStats()
+	s, _ := t.agent.GetSelectedCandidatePairStats()
 	return time.Duration(s.CurrentRoundTripTime * float64(time.Second))
 }
 
@@ -223,16 +226,18 @@ func (t *Transport) spawn(f func()) {
 func (t *Transport) Close() {
 	t.mu.Lock()
 	t.closing, t.state = true, max(t.state, Closed)
-	channels := t.channels
+	a, channels := t.dtls, t.channels
 	t.mu.Unlock()
 	t.cancel()
 	if channels != nil {
 		channels.abort()
 	}
 	// Sending close_notify may fail because the remote end is gone; ignore that.
-	if conn, _ := t.dtls.open(); conn != nil {
-		_ = conn.Close()
+	if a != nil {
+		if conn, _ := a.open(); conn != nil {
+			_ = conn.Close()
+		}
 	}
-	t.stopICE()
+	_ = t.agent.GracefulClose()
 	t.wg.Wait()
 }
