@@ -217,6 +217,20 @@ func TestExtraParticipant(t *testing.T) {
 	}
 }
 
+func TestUnmuteDoesNotWaitForMutedMedia(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := Handler(scriptedServer("?", "?", "?", "?", "?"))
+		defer w.Close()
+		s := recordingOf(t, "ahoy", `{"who":"a","dir":">","t":3,"msg":{"$sdp":{"type":"offer","audio":"sendrecv"}}}`,
+			`{"who":"a","dir":">","t":995,"msg":{"mute":true}}`, `{"who":"a","dir":">","t":1010,"msg":{"mute":false}}`)
+		var waits []string
+		Try(t.Context(), s, gapStage{deadStage{w}, Gap{Who: "a", Kind: "audio"}}, Options{Progress: func(text string) { waits = append(waits, text) }})
+		if len(waits) == 0 || !strings.HasPrefix(waits[0], "after the last step") {
+			t.Errorf("the replay has waited: %q", waits)
+		}
+	})
+}
+
 // fadingWorld is a FlowMonitor whose only flow ends at a fixed time.
 type fadingWorld struct {
 	World

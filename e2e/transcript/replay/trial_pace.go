@@ -46,7 +46,14 @@ func (t *trial) pace(ctx context.Context, s *transcript.Step) {
 	default:
 		t.checkFlowsBefore(ctx, s)
 	}
-	if containsSDP(s.Msg.V) {
+	t.noteAction(s)
+}
+
+// noteAction stores the recorded times from which pace measures pauses.
+func (t *trial) noteAction(s *transcript.Step) {
+	// A replayed mute that has not waited may precede the first packet, so its unmute must not wait either.
+	stopsEarly := t.negotiated > 0 && s.T-t.negotiated <= mediaTime && len(t.quirks.MayStop(s.Msg.V)) > 0
+	if stopsEarly || containsSDP(s.Msg.V) {
 		t.negotiated = s.T
 	}
 	if s.Do != "wait" {
