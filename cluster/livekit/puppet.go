@@ -238,9 +238,7 @@ func (p *puppet) checkReconnect(ctx context.Context) {
 	}
 	// The server may have lost the state. Sending the permissions again would undo the changes of its moderators.
 	p.lastSent, p.retry, p.reported = bridge.Participant{Can: p.lastSent.Can}, time.Time{}, false
-	if p.viewers != "" {
-		p.viewers = bridge.EncodeViewers(nil) // as in a refreshed token
-	}
+	p.viewers = "unknown" // differs from every list, so sync sends the current one
 	p.sync(ctx)
 }
 
