@@ -75,7 +75,8 @@ func (t *rosterTable[K, V]) release(e *rosterEntry[K, V], held *slotSet) {
 		return
 	}
 	held.remove(e.slot)
-	if e.rosters--; e.rosters > 0 {
+	e.rosters--
+	if e.rosters > 0 {
 		return
 	}
 	t.slots[e.slot] = nil
