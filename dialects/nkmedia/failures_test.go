@@ -100,7 +100,7 @@ func TestSubscriptionAboveWatchLimitIsRefused(t *testing.T) {
 			ann.expectCode(0, "media/conf/create", object{"class": "sfu", "conf_id": id})
 			ann.expectCode(want, "core/event/subscribe", object{"class": "media", "subclass": "conf", "obj_id": id})
 		}
-		if all := fmt.Sprint(ann.request("core/event/get_subscriptions", object{})); strings.Contains(all, "obj_id:c1") {
+		if all := fmt.Sprint(ann.request("core/event/get_subscriptions", object{})); strings.Contains(all, "obj_id:c1 ") {
 			t.Errorf("the refused subscription is listed: %s", all)
 		}
 	})
