@@ -246,12 +246,13 @@ type candidates struct {
 // minute later.
 type roaming struct {
 	chosen   atomic.Pointer[udpPath] // nil while ICE has selected no pair, or a TCP pair
-	released *udpPath                // see releaseTCP
+	released *udpPath                // see releaseCandidates
 	ufrag    string                  // local ufrag, changed by an ICE restart; guarded by the peer's negotiationMu
 }
 
 // udpPath is the client's UDP address and the time when it was selected.
 type udpPath struct {
 	at    netip.AddrPort
+	local netip.Addr // of the local candidate; invalid until ICE has reported the pair
 	since int64
 }

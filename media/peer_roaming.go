@@ -21,7 +21,8 @@ const nominatedAfter = 1100 * time.Millisecond
 // setSelectedPair records the candidate pair that ICE has selected.
 func (r *roaming) setSelectedPair(local, remote ice.Candidate, now int64) {
 	if at, ok := secure.AddrOf(remote); ok && local.NetworkType().IsUDP() {
-		r.chosen.Store(&udpPath{at, now})
+		from, _ := secure.AddrOf(local)
+		r.chosen.Store(&udpPath{at: at, local: from.Addr(), since: now})
 		return
 	}
 	r.chosen.Store(nil)
@@ -53,7 +54,7 @@ func (p *peer) shouldSwitchPair(request *stun.Message, _, remote ice.Candidate, 
 		return false
 	}
 	p.log.Info("client address changed", "from", was.at.String())
-	r.chosen.Store(&udpPath{at, p.engine.now()}) // Pion reports the change later, possibly after the next request
+	r.chosen.Store(&udpPath{at: at, since: p.engine.now()}) // Pion reports the change later, possibly after the next request
 	return true
 }
 
@@ -62,12 +63,16 @@ func (p *peer) silence(was udpPath) time.Duration {
 	return time.Duration(p.engine.now() - max(p.engine.port.Heard(p.flow.link, was.at), was.since))
 }
 
-// releaseTCP frees unused TCP candidates a second after UDP was selected. A full ICE agent does not leave that pair
-// for TCP without a restart. Only the ticker calls it.
-func (p *peer) releaseTCP(now int64) {
+// releaseCandidates frees the resources of unused candidates a second after UDP was selected. Only the ticker calls it.
+func (p *peer) releaseCandidates(now int64) {
 	r := &p.roaming
-	if path := r.chosen.Load(); path != nil && path != r.released && now-path.since > int64(time.Second) && !p.engine.cfg.ICELite {
-		r.released = path
+	path := r.chosen.Load()
+	if path == nil || path == r.released || now-path.since <= int64(time.Second) {
+		return
+	}
+	r.released = path
+	p.engine.port.StopSpareReaders(p.flow.link, path.local, path.at)
+	if !p.engine.cfg.ICELite { // a full agent does not leave UDP for TCP without a restart
 		p.flow.link.CloseUnusedTCP(path.since)
 	}
 }

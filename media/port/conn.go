@@ -46,6 +46,8 @@ type conn struct {
 	ready     sync.Cond // signalled when a packet is queued or the conn closes
 	queue     []queuedPacket
 	refs      int
+	selected  netip.Addr // the address of the only candidate that has to read; invalid: all read
+	stopped   int        // handles that no longer read
 	closed    bool
 	addresses []*Target // least recently used first
 }
@@ -215,19 +217,20 @@ func (c *conn) end() {
 }
 
 // handle makes a handle; nil: the connection is closed.
-func (c *conn) handle() *handle {
+func (c *conn) handle(local netip.Addr) *handle {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return nil
 	}
 	c.refs++
-	return &handle{c: c}
+	return &handle{c: c, local: local}
 }
 
 // handle is one candidate's reference to a conn. It implements net.PacketConn and ice.AddrPortReaderWriter.
 type handle struct {
 	c      *conn
+	local  netip.Addr     // the candidate's address
 	closed bool           // guarded by c.mu
 	asked  pendingRequest // guarded by c.mu; the last request read, which the agent answers before reading the next
 }
@@ -246,6 +249,10 @@ func (h *handle) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for len(c.queue) == 0 && !c.closed && !h.closed {
+		if h.isSpare() {
+			c.stopped++
+			return 0, netip.AddrPort{}, io.EOF
+		}
 		c.ready.Wait()
 	}
 	if c.closed || h.closed {
@@ -265,6 +272,11 @@ func (h *handle) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
 		h.asked = pendingRequest{id: idOf(w.buf[:w.n]), at: w.at, chosen: attribute(w.buf[:w.n], useCandidate) != nil}
 	}
 	return copy(b, w.buf[:w.n]), w.from, nil
+}
+
+// isSpare reports whether another handle reads instead of this one. The lock is held.
+func (h *handle) isSpare() bool {
+	return h.c.selected.IsValid() && h.c.selected != h.local && h.c.refs-h.c.stopped > 1
 }
 
 // ReadFrom implements net.PacketConn.

@@ -229,7 +229,7 @@ func (m mux) GetConn(ufrag string, addr net.Addr) (net.PacketConn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if h := c.handle(); h != nil {
+		if h := c.handle(at.AddrPort().Addr().Unmap()); h != nil {
 			return h, nil
 		}
 		p.remove(c, nil) // c is closing; remove it and retry
@@ -297,15 +297,33 @@ func (p *Port) Heard(h Handler, from netip.AddrPort) int64 {
 	return 0
 }
 
+// StopSpareReaders ends the reads of a connection's candidates, except for that of the selected pair. The agent has a
+// goroutine and an 8 KiB buffer for each, but they share one queue. All candidates can still send and receive.
+func (p *Port) StopSpareReaders(h Handler, local netip.Addr, remote netip.AddrPort) {
+	if c := p.findOwner(h, remote); c != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.selected = local
+		c.ready.Broadcast()
+	}
+}
+
 // ownedTarget returns the target of an address that the handler's connection owns, or nil.
 func (p *Port) ownedTarget(h Handler, at netip.AddrPort) *Target {
-	p.mu.RLock()
-	c := p.owners[at]
-	p.mu.RUnlock()
-	if c == nil || c.h != h {
-		return nil
+	if c := p.findOwner(h, at); c != nil {
+		return c.target(at)
 	}
-	return c.target(at)
+	return nil
+}
+
+// findOwner returns the handler's connection that owns an address, or nil.
+func (p *Port) findOwner(h Handler, at netip.AddrPort) *conn {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	if c := p.owners[at]; c != nil && c.h == h {
+		return c
+	}
+	return nil
 }
 
 // disclaim gives an address up.

@@ -374,3 +374,29 @@ func TestListenAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestOneCandidateReadsAfterSelection(t *testing.T) {
+	for _, selected := range []string{"127.0.0.1", "127.0.0.9"} { // the second is no candidate's address
+		bubble(t, func(t *testing.T, p *Port, dev *fake, a, _ *agent, ha, _ *taker) {
+			c, err := p.Mux(ha).GetConn("a", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 2)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			spare := &agent{handle: c.(*handle), t: t}
+			go spare.read()
+			a.write(success(), at(1))
+			p.StopSpareReaders(ha, netip.MustParseAddr(selected), at(1))
+			for range 4 {
+				synctest.Wait()
+				dev.in <- []datagram{{b: stunFor("a:them"), at: at(2)}}
+			}
+			synctest.Wait()
+			first, second := len(a.took()), len(spare.took())
+			if first != 4 && (second != 4 || selected == "127.0.0.1") {
+				t.Errorf("with %s selected, the candidates read %d and %d of 4 requests", selected, first, second)
+			}
+			spare.write(success(), at(2))
+		})
+	}
+}

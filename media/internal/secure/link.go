@@ -48,6 +48,7 @@ type Link struct {
 	consent atomic.Pointer[consent] // nil: no ICE credentials yet
 	early   [][]byte                // media that came before the keys; guarded by cfg.Lock
 	overTCP atomic.Bool
+	onDTLS  atomic.Pointer[func()]
 
 	mu    sync.Mutex // guards paths
 	paths []*tcpPath
@@ -149,9 +150,15 @@ func (l *Link) path(local string, to netip.AddrPort) *tcpPath {
 	return found
 }
 
+// OnDTLS sets a function that is called before a DTLS packet is passed to the ICE agent. It must not block.
+func (l *Link) OnDTLS(f func()) { l.onDTLS.Store(&f) }
+
 // Packet implements port.Handler.
 func (l *Link) Packet(b []byte, now int64, out *port.Batch) bool {
 	if b[0] < 128 { // DTLS
+		if notify := l.onDTLS.Load(); notify != nil {
+			(*notify)()
+		}
 		return false
 	}
 	if l.shards != nil {

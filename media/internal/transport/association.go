@@ -37,25 +37,12 @@ func newAssociation(path net.Conn, log logging.LoggerFactory) *association {
 	return &association{path: path, log: log, wire: newWire(path)}
 }
 
-// maxPacket is the longest packet that is read from a path, in bytes. Clients keep to less than 1500.
-const maxPacket = 2048
-
-// read reads packets until the ICE connection closes. RTP and RTCP do not pass through ICE.
-func (a *association) read() {
-	for b := make([]byte, maxPacket); ; {
-		n, err := a.path.Read(b)
-		switch {
-		case errors.Is(err, io.ErrShortBuffer):
-		case err != nil:
-			a.mu.Lock()
-			defer a.mu.Unlock()
-			a.ended = true
-			_ = a.wire.in.Close()
-			return
-		case n > 0 && b[0] >= 20 && b[0] < 64: // RFC 7983, 7
-			a.handleRecord(b[:n])
-		}
-	}
+// end makes reads of the DTLS connection fail. It is called when the ICE connection has closed.
+func (a *association) end() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.ended = true
+	_ = a.wire.in.Close()
 }
 
 // handleRecord handles a DTLS packet.

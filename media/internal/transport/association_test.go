@@ -62,7 +62,10 @@ func resting(t *testing.T, lose bool) (ends [2]*association, paths [2]*path) {
 		t.Cleanup(func() { _ = p.Close() })
 		end := newAssociation(p, tr.cfg.Log)
 		ends[i], paths[i] = end, p
-		readers.Go(end.read)
+		readers.Go(func() {
+			defer end.end()
+			_ = (&recordReader{path: p, handle: end.handleRecord}).readPackets(make([]byte, maxPacket))
+		})
 		handshakes.Go(func() {
 			_, err := end.handshake(t.Context(), func(over net.PacketConn) (*dtls.Conn, error) {
 				return tr.dial(over, Remote{Fingerprint: identity.Fingerprint, DTLSClient: i == 0})

@@ -67,9 +67,10 @@ type Transport struct {
 	closing  bool
 	state    State
 	ice      ice.ConnectionState
-	err      error        // why it failed
-	dtls     *association // nil: not started
-	channels *Channels    // nil: none were agreed on
+	err      error         // why it failed
+	dtls     *association  // nil: not started
+	reader   *recordReader // nil: not started
+	channels *Channels     // nil: none were agreed on
 }
 
 // New makes a transport, which does nothing until Local and Start.
@@ -84,7 +85,7 @@ func New(cfg Config) (*Transport, error) {
 	err = errors.Join(
 		agent.OnConnectionStateChange(func(s ice.ConnectionState) {
 			if s == ice.ConnectionStateClosed {
-				close(t.stopped)
+				t.onAgentClosed()
 			}
 			t.updateState(func() { t.ice = s })
 		}),
@@ -103,6 +104,16 @@ func New(cfg Config) (*Transport, error) {
 	return t, nil
 }
 
+func (t *Transport) onAgentClosed() {
+	close(t.stopped)
+	t.mu.Lock()
+	a := t.dtls
+	t.mu.Unlock()
+	if a != nil {
+		a.end()
+	}
+}
+
 // Start starts ICE and then the DTLS handshake, without waiting for either. It is called once.
 func (t *Transport) Start(r Remote) error {
 	if err := t.agent.SetRemoteICELite(r.Lite); err != nil {
@@ -117,10 +128,12 @@ func (t *Transport) Start(r Remote) error {
 		return err
 	}
 	a := newAssociation(conn, t.cfg.Log)
+	reader := newRecordReader(conn, a.handleRecord, t.spawn)
 	t.mu.Lock()
-	t.dtls = a
+	t.dtls, t.reader = a, reader
 	t.mu.Unlock()
-	t.spawn(a.read)
+	t.cfg.Link.OnDTLS(reader.wake)
+	reader.wake() // packets may already be queued
 	t.spawn(func() {
 		select {
 		case <-t.routed:
@@ -226,7 +239,7 @@ func (t *Transport) spawn(f func()) {
 func (t *Transport) Close() {
 	t.mu.Lock()
 	t.closing, t.state = true, max(t.state, Closed)
-	a, channels := t.dtls, t.channels
+	a, reader, channels := t.dtls, t.reader, t.channels
 	t.mu.Unlock()
 	t.cancel()
 	if channels != nil {
@@ -240,4 +253,7 @@ func (t *Transport) Close() {
 	}
 	_ = t.agent.GracefulClose()
 	t.wg.Wait()
+	if reader != nil {
+		reader.stop()
+	}
 }
