@@ -91,18 +91,23 @@ func (ms *membership) onSaid(_ context.Context, e bridge.Said) error {
 		}
 	}
 	if raw := json.RawMessage(e.Attrs[chatAttr]); raw != nil && json.Valid(raw) {
-		return ms.handler.send("CHAT_MESSAGE_indication", &chatIndication{From: from, Message: raw})
+		return ms.sendChatMessage(from, raw)
 	}
 	return ms.sendChat(from, e.Text)
 }
 
 // sendChat sends a plain text as a chat message.
 func (ms *membership) sendChat(from memberRef, text string) error {
-	message, err := wrapChat(text)
+	type key string
+	message, err := ms.session.EncodeOnce(key(text), func() ([]byte, error) { return wrapChat(text) })
 	if err != nil {
 		return err
 	}
-	return ms.handler.send("CHAT_MESSAGE_indication", &chatIndication{From: from, Message: message})
+	return ms.sendChatMessage(from, message)
+}
+
+func (ms *membership) sendChatMessage(from memberRef, message json.RawMessage) error {
+	return ms.sendShared("CHAT_MESSAGE_indication", [2]any{from, string(message)}, &chatIndication{From: from, Message: message})
 }
 
 // onData renders a chat message that only Ahoy clients understand.
@@ -111,7 +116,7 @@ func (ms *membership) onData(_ context.Context, e bridge.Data) error {
 	if e.Topic != chatTopic || m == nil || m == ms.me || !json.Valid(e.Data) {
 		return nil
 	}
-	return ms.handler.send("CHAT_MESSAGE_indication", &chatIndication{From: m.ref(), Message: e.Data})
+	return ms.sendChatMessage(m.ref(), e.Data)
 }
 
 // sendNote sends a chat message about an event that the protocol cannot express. The sender is the member

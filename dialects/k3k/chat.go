@@ -75,7 +75,12 @@ func (ms *membership) onSaid(ctx context.Context, e bridge.Said) error {
 }
 
 func (ms *membership) sendChatMessage(e bridge.Said) error {
-	return ms.handler.sendAt(e.At, nsChat, "message_sent", saidDoc(e))
+	doc := saidDoc(e)
+	payload, err := ms.session.EncodeOnce(doc, func() ([]byte, error) { return payloadOf("message_sent", doc) })
+	if err != nil {
+		return err
+	}
+	return ms.handler.write(nsChat, e.At, payload)
 }
 
 // saidDoc converts a chat message to its wire form. The target of a private message is the recipient, in the

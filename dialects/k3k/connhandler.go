@@ -127,15 +127,11 @@ func (h *connHandler) countRefusal(namespace string, err error) {
 
 // send sends a message with the current time as its timestamp.
 func (h *connHandler) send(namespace, message string, fields any) error {
-	return h.sendAt(time.Now(), namespace, message, fields)
-}
-
-func (h *connHandler) sendAt(at time.Time, namespace, message string, fields any) error {
 	payload, err := payloadOf(message, fields)
 	if err != nil {
 		return err
 	}
-	return h.write(namespace, at, payload)
+	return h.write(namespace, time.Now(), payload)
 }
 
 func (h *connHandler) write(namespace string, at time.Time, payload json.RawMessage) error {

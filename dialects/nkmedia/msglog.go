@@ -198,11 +198,13 @@ func (w *watch) onSaid(ctx context.Context, e bridge.Said) error {
 	if e.Number == 0 || !w.mayRead() {
 		return nil
 	}
-	body, err := logEntry(e)
+	type key [7]any
+	k := key{e.Number, e.At, e.From, e.Name, e.Text, e.Attrs[attrMessage], e.Attrs[attrAPI]}
+	body, err := w.session.EncodeOnce(k, func() ([]byte, error) { return logEntry(e) })
 	if err != nil {
 		return err
 	}
-	return w.deliver(topic{mediaClass, confClass, "msglog_new_msg", string(w.room)}, body)
+	return w.sendConfEvent("msglog_new_msg", json.RawMessage(body))
 }
 
 // messageLog handles msglog_get, which returns the room's stored messages.

@@ -247,7 +247,7 @@ func (m *meeting) onSaid(e bridge.Said) error {
 		x.update(p)
 	}
 	if e.To.IsZero() {
-		return m.broadcast(x, wire.Chat{Type: wire.TypeChat, Chat: &msg})
+		return m.broadcastShared(x, [4]any{e.At, e.Text, extra, spreed}, func() any { return wire.Chat{Type: wire.TypeChat, Chat: &msg} })
 	}
 	if raw, ok := e.Attrs[attrChannel]; ok && m.calls.trySend(x, []byte(raw)) {
 		return nil

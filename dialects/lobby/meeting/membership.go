@@ -189,7 +189,12 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 func (ms *membership) sendMember(kind string, p bridge.Participant, gone bool) error {
 	d := memberOf(p)
 	d.Gone = gone
-	m := message{kind, d}
+	return ms.sendShared(kind, d)
+}
+
+// sendShared sends a message that other clients receive too. doc must be comparable.
+func (ms *membership) sendShared(kind string, doc any) error {
+	m := message{kind, doc}
 	frame, err := ms.session.EncodeOnce(m, func() ([]byte, error) { return json.Marshal(m) })
 	if err != nil {
 		return err
@@ -231,15 +236,15 @@ func (ms *membership) onEntered(ctx context.Context, e bridge.Entered) error {
 }
 
 func (ms *membership) onTalking(_ context.Context, e bridge.Talking) error {
-	return ms.send("activity", fields{"id": e.ID, "talking": e.On})
+	return ms.sendShared("activity", talkingDoc{e.ID, e.On})
 }
 
 func (ms *membership) onQuality(_ context.Context, e bridge.Quality) error {
-	return ms.send("activity", fields{"id": e.ID, "quality": max(e.Score, 1)}) // in a memberDoc, 0 means unknown
+	return ms.sendShared("activity", qualityDoc{e.ID, max(e.Score, 1)}) // in a memberDoc, 0 means unknown
 }
 
 func (ms *membership) onSaid(_ context.Context, e bridge.Said) error {
-	return ms.send("chat", chatOf(e))
+	return ms.sendShared("chat", chatOf(e))
 }
 
 func (ms *membership) onPublished(ctx context.Context, e bridge.Published) error {

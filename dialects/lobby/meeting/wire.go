@@ -189,6 +189,16 @@ func streamOf(p bridge.Publication) streamDoc {
 	return streamDoc{ID: p.ID, Owner: p.Owner, Screen: p.Source == bridge.Screen, Audio: p.Audio, Video: p.Video}
 }
 
+type talkingDoc struct {
+	ID      bridge.ParticipantID `json:"id"`
+	Talking bool                 `json:"talking"`
+}
+
+type qualityDoc struct {
+	ID      bridge.ParticipantID `json:"id"`
+	Quality int                  `json:"quality"`
+}
+
 type chatDoc struct {
 	ID   bridge.MessageID     `json:"id"`
 	From bridge.ParticipantID `json:"from"`
