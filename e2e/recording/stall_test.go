@@ -25,7 +25,7 @@ import (
 // valve blocks its users while it is locked.
 type valve struct {
 	sync.RWMutex
-	unsent atomic.Int64 // RTP packets that the proxy's clients have skipped
+	unsent atomic.Int64 // RTP packets that the proxy's clients have numbered and not sent
 }
 
 func (v *valve) Write(b []byte) (int, error) {
@@ -56,12 +56,8 @@ func (v *valve) countUnsent(r io.Reader) {
 		io.ReadFull(r, b)
 		if isRTP := size > 12 && b[0]>>6 == 2 && b[1]>>5 != 6; isRTP {
 			ssrc, seq := string(b[8:12]), binary.BigEndian.Uint16(b[2:])
-			previous, known := last[ssrc]
-			if known && int16(seq-previous) <= 0 {
-				continue // a retransmission, which the engine drops if it is 32 packets behind
-			}
-			if known {
-				v.unsent.Add(int64(seq - previous - 1))
+			if previous, known := last[ssrc]; known {
+				v.unsent.Add(int64(int16(seq - previous - 1)))
 			}
 			last[ssrc] = seq
 		}

@@ -87,6 +87,8 @@ type keyFrame struct {
 const (
 	ringVideo = 512
 	ringSound = 32
+	// ringLossySound replaces ringSound after a long loss, so that the retransmissions still reach a recording.
+	ringLossySound = maxMissing
 	// restart is the number of consecutive out-of-range packets after which the sender is assumed to have
 	// restarted.
 	restart    = 20
@@ -238,6 +240,9 @@ func (l *Layer) trackSequence(seq uint64, h *Header, a Arrival, newest bool) {
 		}
 		return
 	case seq > l.high+1 && l.Repair:
+		if seq > l.high+ringSound/2 {
+			l.ring.grow(ringLossySound)
+		}
 		if !l.missing.add(l.high+1, seq, a.At) {
 			l.wanted.Store(true)
 		}

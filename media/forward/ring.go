@@ -52,8 +52,22 @@ func (r *ring) borrow() *slot {
 func (r *ring) init(size int) {
 	r.slots, r.mask = make([]packet, size), uint64(size-1)
 	r.slabs = make([]*[slabSize]slot, size/slabSize)
-	if size == ringSound {
+	if size < ringVideo {
 		r.small = make([]byte, (size-1)*smallSize+slotSize)
+	}
+}
+
+// grow enlarges the ring to at least size entries, and keeps its packets.
+func (r *ring) grow(size int) {
+	old := r.slots
+	if len(old) >= size {
+		return
+	}
+	r.init(size)
+	for _, p := range old {
+		if p.held {
+			*r.slot(p.seq) = p
+		}
 	}
 }
 

@@ -56,6 +56,7 @@ type audioTrack struct {
 func newAudioTrack(onGap gapFunc) *audioTrack {
 	a := &audioTrack{onGap: onGap}
 	a.init(audioWait, a.addPacket)
+	a.order.perPacket = audioFrame
 	return a
 }
 

@@ -8,10 +8,14 @@ import (
 // maxReordered is the number of packets that may wait for a missing one.
 const maxReordered = 2048
 
+const maxExtraWait = 2 * time.Second
+
 // reorderer puts a track's packets into the order of their sequence numbers.
 type reorderer struct {
-	wait time.Duration  // for a missing packet
-	emit func(p packet) // receives the packets in order
+	wait time.Duration // for a missing packet
+	// perPacket extends wait for each packet of a hole, up to maxExtraWait. Browsers pace their retransmissions.
+	perPacket time.Duration
+	emit      func(p packet) // receives the packets in order
 
 	started bool
 	next    uint16
@@ -46,7 +50,8 @@ func (r *reorderer) flush() { r.release(forever) }
 func (r *reorderer) release(before time.Duration) {
 	n := 0
 	for _, p := range r.held {
-		if p.seq != r.next && p.arrived > before && len(r.held)-n <= maxReordered {
+		extra := min(time.Duration(p.seq-r.next)*r.perPacket, maxExtraWait)
+		if p.seq != r.next && p.arrived+extra > before && len(r.held)-n <= maxReordered {
 			break
 		}
 		if p.seq != r.next {
