@@ -94,6 +94,12 @@ func (f *viewerFilter) storeUnlisted(p Participant) {
 	}
 }
 
+func (f *viewerFilter) updateUnlisted(id ParticipantID, change func(*Participant)) {
+	if v := f.remote[id]; v != nil && v.unlisted != nil {
+		change(v.unlisted)
+	}
+}
+
 func (f *viewerFilter) putPublication(p Publication) {
 	if v := f.remote[p.Owner]; v != nil {
 		v.pubs = WithPublication(v.pubs, p)
@@ -178,11 +184,10 @@ func (f *viewerFilter) apply(e Event) bool {
 		about = e.P.ID
 	case Talking:
 		about = e.ID
-		if v := f.remote[about]; v != nil && v.unlisted != nil {
-			v.unlisted.Talking = e.On
-		}
+		f.updateUnlisted(about, func(p *Participant) { p.Talking = e.On })
 	case Quality:
 		about = e.ID
+		f.updateUnlisted(about, func(p *Participant) { p.Quality = uint8(e.Score) })
 	case Elsewhere:
 		return e.Gone || !f.hides(e.P)
 	}

@@ -50,3 +50,15 @@ func TestProvenModeratorSeesAllPuppets(t *testing.T) {
 	late := c.Join(bridge.JoinRequest{Grant: bridge.Grant{Kind: bridge.GrantServer, Role: bridge.Moderator}})
 	equal(t, "participants of a proven newcomer", len(late.At.Participants), 6)
 }
+
+func TestPromotedModeratorSeesCurrentQualityOfPuppet(t *testing.T) {
+	c := newScene(t, bridge.Spec{})
+	eve := c.Join(bridge.JoinRequest{Name: "Eve", Grant: bridge.Grant{Kind: bridge.GrantServer, Role: bridge.Speaker}})
+	far := c.Join(bridge.JoinRequest{Attrs: map[string]string{bridge.AttrVia: "far", bridge.AttrViewers: bridge.EncodeViewers(nil)}})
+	far.Does(bridge.ReportQuality{Score: 1})
+	equal(t, "events of a speaker", eventTypes(eve), "")
+
+	c.Service().Does(bridge.SetRole{Target: id(eve), Role: bridge.Moderator})
+	events := eve.Unread()
+	equal(t, "quality", events[len(events)-1].(bridge.Joined).P.Quality, 1)
+}
