@@ -28,22 +28,18 @@ func (c EndAdmission) apply(r *room, m *member) error {
 	if c.MayReload {
 		left.Expires = stampOf(now.Add(reloadTime))
 	}
-	r.eachAttendance(func(a *Attendance, o *member) {
+	r.attendances.each(func(a *Attendance, o *member) {
 		disconnected := o == nil || o.Away
 		if o == m || disconnected && m.attends() && m.attendance.isPerson(a) {
-			r.markLeft(a, left)
+			a.Absence = left
+			r.lock.cancelRejoin(a.Visitor.ID)
 		}
 	})
-	r.expireAdmissions()
-	if r.locked || r.needsAdmission(m) {
-		r.markDirty()
+	r.attendances.expireAdmissions()
+	if r.lock.on || r.spec.needsAdmission(m) {
+		r.changes.mark()
 	}
 	return nil
-}
-
-func (r *room) markLeft(a *Attendance, left Absence) {
-	a.Absence = left
-	r.rejoining = slices.DeleteFunc(r.rejoining, func(v Visitor) bool { return v.ID == a.Visitor.ID })
 }
 
 // Absence limits the admission of a person who has left. It is zero for one who is present. The JSON form is the stored form.
@@ -66,11 +62,11 @@ func (a *Attendance) passesLock(at Stamp) bool {
 
 // expireAdmissions starts the absences that have no time yet, ends the admissions that have expired, and schedules the
 // next expiry. A restart and nodes of older versions rely on the stored result.
-func (r *room) expireAdmissions() {
+func (t *attendanceTable) expireAdmissions() {
 	now := time.Now()
-	r.deadlines.admission = time.Time{}
-	for i := range r.absent {
-		a := &r.absent[i]
+	t.nextExpiry = time.Time{}
+	for i := range t.absent {
+		a := &t.absent[i]
 		if !a.hasLeft() {
 			a.Absence = Absence{Since: stampOf(now), Expires: stampOf(now.Add(maxAbsence))}
 		}
@@ -78,9 +74,9 @@ func (r *room) expireAdmissions() {
 		case !a.Admitted:
 		case !now.Before(expires):
 			a.Admitted = false
-			r.markDirtySoon()
-		case r.deadlines.admission.IsZero() || expires.Before(r.deadlines.admission):
-			r.deadlines.admission = expires
+			t.changes.markSoon()
+		case t.nextExpiry.IsZero() || expires.Before(t.nextExpiry):
+			t.nextExpiry = expires
 		}
 	}
 }
@@ -96,20 +92,22 @@ func (c Checkpoint) resumedAttendances() []Attendance {
 	return all
 }
 
-// mergeAbsences ends the admission of disconnected persons who have left another copy of the room.
-func (r *room) mergeAbsences(others []Attendance) {
+// mergeAbsences ends the admission of disconnected persons who have left another copy of the room, and returns them.
+func (t *attendanceTable) mergeAbsences(others []Attendance) (ids []ParticipantID) {
 	ended := map[ParticipantID]Absence{}
 	for _, o := range others {
 		if o.hasLeft() && !o.isAdmitted() {
 			ended[o.Visitor.ID] = o.Absence
 		}
 	}
-	r.eachAttendance(func(a *Attendance, m *member) {
+	t.each(func(a *Attendance, m *member) {
 		left, ok := ended[a.Visitor.ID]
 		disconnected := m == nil || m.expected || m.nodeLost()
 		if ok && disconnected && a.isAdmitted() {
-			r.markLeft(a, left)
+			a.Absence = left
+			ids = append(ids, a.Visitor.ID)
 		}
 	})
-	r.expireAdmissions()
+	t.expireAdmissions()
+	return ids
 }

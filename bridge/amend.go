@@ -31,7 +31,7 @@ func (c Amend) apply(r *room, m *member) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	t, err := r.findMember(c.Target)
+	t, err := r.members.find(c.Target)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (c Amend) apply(r *room, m *member) error {
 		return err
 	}
 	if what := ParticipantChanges(before, after) & (NameChanged | AttrsChanged); what != 0 {
-		r.announceChange(t, what, m.actorID())
+		r.events.announceChange(t, what, m.actorID())
 	}
 	if c.Hand != nil && raises == t.Hand.IsZero() {
 		r.setHand(t, raises, m.actorID())

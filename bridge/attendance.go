@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
-	"net/netip"
-	"slices"
 	"time"
 )
 
@@ -61,17 +59,6 @@ func (a *Attendance) isPlain() bool {
 	return a.Role == NoRole && a.Added|a.Removed == 0 && a.Mutes == 0 && a.Consent != ConsentNo
 }
 
-// dropPrivileges makes a member's person a newcomer at its next join, apart from its restrictions. Its other
-// connections keep their privileges, because a moderator may only be removing a duplicate.
-func (r *room) dropPrivileges(m *member) {
-	at := r.stamp()
-	r.changePerson(m, (*Attendance).isPerson, func(a *Attendance, o *member) {
-		if o == nil || o == m {
-			a.dropPrivileges(at)
-		}
-	})
-}
-
 func (a *Attendance) dropPrivileges(at Stamp) {
 	a.Admitted, a.Grant, a.Added, a.BanCheck = false, "", 0, banKnocks
 	if a.Decided.Dropped.advance(at); a.Role > a.Base {
@@ -82,162 +69,6 @@ func (a *Attendance) dropPrivileges(at Stamp) {
 // attends reports whether a member is a person's connection, and not a service or an observer.
 func (m *member) attends() bool {
 	return !m.Kind.Hidden() || m.grant.ReplacesPassword() && m.User != ""
-}
-
-// eachAttendance calls f for the attendances of absent participants and then for those of members, each oldest first. The
-// member is nil for an absent participant.
-func (r *room) eachAttendance(f func(*Attendance, *member)) {
-	for i := range r.absent {
-		f(&r.absent[i], nil)
-	}
-	for _, m := range r.order {
-		if m.attends() {
-			f(&m.attendance, m)
-		}
-	}
-}
-
-// changePerson calls change for the attendance of m and for those that match it; see eachAttendance. The main room
-// alone connects a person's attendances.
-func (r *room) changePerson(m *member, match func(a, b *Attendance) bool, change func(*Attendance, *member)) {
-	was := m.attendance
-	change(&m.attendance, m)
-	r.markDirty()
-	if !m.attends() || r.spec.Parent != "" {
-		return
-	}
-	r.eachAttendance(func(a *Attendance, o *member) {
-		if o != m && match(&was, a) {
-			change(a, o)
-		}
-	})
-}
-
-// noteAttendance schedules the replication of a new member's attendance.
-func (r *room) noteAttendance(m *member) {
-	switch {
-	case !m.attends() || r.spec.Parent != "":
-	case !m.attendance.isPlain() || m.attendance.BanCheck != 0:
-		r.markDirty()
-	default:
-		r.markDirtySoon()
-	}
-}
-
-// storeAttendance stores the attendance of a leaving member.
-func (r *room) storeAttendance(m *member) {
-	if !m.attends() || r.spec.Parent != "" || m.Kind.Hidden() && m.attendance.isPlain() {
-		return
-	}
-	if len(r.absent) >= maxAbsent {
-		r.evictAttendance()
-	}
-	r.absent = append(r.absent, m.attendance)
-	r.expireAdmissions()
-	r.markDirtySoon()
-}
-
-// evictAttendance deletes an absent attendance of the address that has the most, so that one client cannot displace the
-// others. It prefers the oldest plain one.
-func (r *room) evictAttendance() {
-	counts, most := map[netip.Prefix]int{}, r.absent[0].Visitor.From
-	for i := range r.absent {
-		from := r.absent[i].Visitor.From
-		if counts[from]++; counts[from] > counts[most] {
-			most = from
-		}
-	}
-	crowds := func(a Attendance) bool { return a.Visitor.From == most || counts[most] < maxAbsent/10 }
-	i := slices.IndexFunc(r.absent, func(a Attendance) bool { return crowds(a) && a.isPlain() })
-	if i < 0 {
-		i = slices.IndexFunc(r.absent, crowds)
-	}
-	r.absent = slices.Delete(r.absent, i, i+1)
-}
-
-// markDirtySoon calls markDirty within arrivalDelay.
-func (r *room) markDirtySoon() {
-	if r.deadlines.arrivals.IsZero() {
-		r.deadlines.arrivals = time.Now().Add(arrivalDelay)
-	}
-}
-
-// endAttendances deletes the state of a meeting whose participants have not returned.
-func (r *room) endAttendances() {
-	r.absent, r.deadlines.absent = nil, time.Time{}
-	r.closeBreakouts(false)
-	r.markDirty()
-}
-
-// listAttendances returns the attendances of members and of absent participants.
-func (r *room) listAttendances() (all []Attendance) {
-	r.eachAttendance(func(a *Attendance, _ *member) { all = append(all, *a) })
-	return all
-}
-
-// loadAttendances is the reverse of listAttendances and listMutes, for a room without members. Older versions provide only
-// the forced mutes.
-func (r *room) loadAttendances(all []Attendance, mutes []ForcedMute) {
-	if r.absent = slices.Clone(all); len(all) == 0 {
-		r.loadMutes(mutes)
-	}
-	r.expireAdmissions()
-	r.awaitReturn(rejoinTime)
-}
-
-// awaitReturn keeps the attendances of an empty room for at least the given time and the room's EmptyTimeout.
-func (r *room) awaitReturn(d time.Duration) {
-	r.deadlines.absent = time.Now().Add(max(d, r.spec.EmptyTimeout))
-}
-
-// reattach gives a member from another instance of the room its stored attendance, or else a new one.
-func (r *room) reattach(m *member, was Member, applied PersonalDecisions) {
-	m.attendance = Attendance{}
-	if i := slices.IndexFunc(r.absent, func(a Attendance) bool { return a.Visitor.ID == m.ID }); i >= 0 {
-		m.attendance = r.absent[i]
-		r.absent = slices.Delete(r.absent, i, i+1)
-	}
-	a := &m.attendance
-	// takeOverAbsent may have cleared the address.
-	a.Visitor.From = cmp.Or(a.Visitor.From, visitorOf(m.Participant).From)
-	if a.Decided.Dropped != 0 && a.Role == NoRole && m.Role > a.Base { // the kick of another connection has taken this one for absent
-		a.Role = m.Role
-	}
-	if a.Base == NoRole {
-		a.Visitor, a.Base, a.Proven = visitorOf(m.Participant), m.Role, m.Proven
-		claimed := Claim{Member: was}.preview()
-		r.eachAttendance(func(o *Attendance, _ *member) { // a later connection may have taken the attendance over
-			if o.Role != NoRole && o.sharesPrivileges(&claimed.attendance) {
-				a.Base, a.Role = o.Base, m.Role
-			}
-		})
-		if r.spec.Realm == "" { // the room comes from a node of an older version; see Session.Proven
-			a.Proven = m.Role == Moderator && !r.spec.Public()
-		}
-	}
-	r.updateAttendance(m, was, applied)
-}
-
-// updateAttendance completes a member's attendance with the state that its node reports. That state reflects the
-// decisions in applied.
-func (r *room) updateAttendance(m *member, was Member, applied PersonalDecisions) {
-	a := &m.attendance
-	if was.Key != "" {
-		a.Key = was.Key
-	}
-	if was.Grant != (Grant{}) {
-		m.setGrant(was.Grant)
-	}
-	if m.attends() && r.decided.Latest != 0 {
-		r.adoptAllDecisions(a, false)
-	}
-	if a.Decided.Consent > applied.Consent {
-		m.Consent = a.Consent
-	}
-	a.Admitted, a.Absence, a.Consent = m.isInside() || m.admitted, Absence{}, m.Consent
-	a.Proven = a.Proven || m.Proven
-	m.Proven = a.Proven && m.Role == Moderator // a node of an older version drops the field
-	r.noteAttendance(m)
 }
 
 func (m *member) setGrant(g Grant) {

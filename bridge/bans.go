@@ -85,15 +85,15 @@ func (a *Attendance) mayBeBanned() bool {
 
 func errBanned() error { return Errorf(Banned, "you have been banned from this room") }
 
-// checkBan applies the bans to a joining member (DECISIONS.md 11).
-func (r *room) checkBan(m *member, p admission, knocks bool) error {
+// check applies the bans to a joining member (DECISIONS.md 11).
+func (l banList) check(m *member, p admission, knocks bool, known *attendanceTable, d Decisions) error {
 	a := &m.attendance
-	scope, at := r.banned.find(a.identity())
+	scope, at := l.find(a.identity())
 	switch {
 	case scope == notBanned || p.trusted:
-	case scope == bannedPerson || r.wasBanned(a):
+	case scope == bannedPerson || known.wasBanned(a, d):
 		return errBanned()
-	case r.attendsApart(m, at), scope == bannedPlace && p.isVerified():
+	case known.attendsApart(m, at), scope == bannedPlace && p.isVerified():
 		a.BanCheck = banSpared
 	case scope == bannedPlace && knocks:
 		a.BanCheck, m.NearBan = banKnocks, true
@@ -105,10 +105,10 @@ func (r *room) checkBan(m *member, p admission, knocks bool) error {
 
 // wasBanned reports whether a ban has removed the client from this meeting. The banList lacks participant ids, and the
 // secrets of the guests that an older version has banned.
-func (r *room) wasBanned(a *Attendance) bool {
-	return slices.ContainsFunc(r.absent, func(o Attendance) bool {
-		return o.isClient(a) && slices.ContainsFunc(r.decided.Removals, func(k Removal) bool {
-			return k.ID == o.Visitor.ID && k.Banned && k.At > r.decided.Unbanned
+func (t *attendanceTable) wasBanned(a *Attendance, d Decisions) bool {
+	return slices.ContainsFunc(t.absent, func(o Attendance) bool {
+		return o.isClient(a) && slices.ContainsFunc(d.Removals, func(k Removal) bool {
+			return k.ID == o.Visitor.ID && k.Banned && k.At > d.Unbanned
 		})
 	})
 }
@@ -122,9 +122,9 @@ func (a *Attendance) isClient(b *Attendance) bool {
 
 // attendsApart reports whether a joining member already attends, and so is not the subject of a decision at the given
 // time. An anonymous guest must have been present then, and return under its name within maxAbsence.
-func (r *room) attendsApart(m *member, decided Stamp) bool {
+func (t *attendanceTable) attendsApart(m *member, decided Stamp) bool {
 	a, found := &m.attendance, !m.parent.IsZero()
-	r.eachAttendance(func(o *Attendance, present *member) {
+	t.each(func(o *Attendance, present *member) {
 		disconnected := present == nil && o.Absence.Since >= decided || present != nil && present.Away
 		found = found || o.isClient(a) && !o.mayBeBanned() || disconnected && o.returnsByName(m)
 	})
@@ -143,17 +143,17 @@ func (a *Attendance) returnsByName(m *member) bool {
 	return a.compare(&m.attendance, true) != otherPerson
 }
 
-// findEvadedBan returns the ban that would have refused a member's join, if its copy of the room had known that ban.
-func (r *room) findEvadedBan(m *member) (Stamp, bool) {
+// findEvaded returns the ban that would have refused a member's join, if its copy of the room had known that ban.
+func (l banList) findEvaded(m *member, known *attendanceTable) (Stamp, bool) {
 	who := m.attendance.identity()
-	scope, at := r.banned.find(who)
+	scope, at := l.find(who)
 	joinedLater := at != 0 && !m.since.IsZero() && !at.covers(m.since) && !at.covers(m.Joined)
 	hasEvidence := who.secret != "" || who.account != "" || m.Proven || !m.parent.IsZero()
 	if !joinedLater || m.isService() && !m.attends() || scope == bannedPlace && hasEvidence {
 		return at, false
 	}
 	checked := false
-	r.eachAttendance(func(a *Attendance, _ *member) { checked = checked || a.Visitor.ID == m.ID && a.BanCheck != 0 })
+	known.each(func(a *Attendance, _ *member) { checked = checked || a.Visitor.ID == m.ID && a.BanCheck != 0 })
 	return at, scope == bannedPerson || !checked
 }
 
@@ -164,7 +164,7 @@ func (m *member) isBannedWith(t *member) bool {
 
 // banMember prevents a participant from rejoining.
 func (r *room) banMember(t *member) error {
-	defer r.announceRemoteBans(r.hasRemoteBans())
+	defer r.announceRemoteBans(r.banned.hasRemote())
 	who := t.attendance.identity()
 	if who.account == "" && who.invitee == "" { // a node of an older version does not mark a link as personal
 		who.invitee = t.grant.InvitedGuest()
@@ -179,7 +179,7 @@ func (LiftBans) apply(r *room, m *member) error {
 	if err := m.checkPermission(Kicking); err != nil {
 		return err
 	}
-	defer r.announceRemoteBans(r.hasRemoteBans())
+	defer r.announceRemoteBans(r.banned.hasRemote())
 	clear(r.banned)
 	r.decided.Unbanned = r.stamp()
 	return nil

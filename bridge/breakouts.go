@@ -127,7 +127,7 @@ func (c OpenBreakouts) apply(r *room, m *member) error {
 	}
 	for _, plan := range c.Groups {
 		for _, id := range plan.Members {
-			t := r.members[id]
+			t := r.members.byID[id]
 			if t == nil || t.Kind.Hidden() {
 				continue
 			}
@@ -168,11 +168,11 @@ func (c AssignGroup) apply(r *room, m *member) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	t, err := r.findMember(c.Target)
+	t, err := r.members.find(c.Target)
 	if err != nil {
 		return err
 	}
-	if err := r.checkGroup(c.Group); err != nil {
+	if err := r.breakouts.checkGroup(c.Group); err != nil {
 		return err
 	}
 	if err := t.checkMovable(); err != nil {
@@ -209,7 +209,7 @@ func (c MessageBreakouts) apply(r *room, m *member) error {
 	case !r.breakouts.IsOpen():
 		return Errorf(NotFound, "no breakout rooms are open")
 	}
-	r.broadcast(Data{Topic: TopicNotice, Data: []byte(cmp.Or(SingleLine(c.Name), "A moderator") + " to all rooms: " + text)})
+	r.events.broadcast(Data{Topic: TopicNotice, Data: []byte(cmp.Or(SingleLine(c.Name), "A moderator") + " to all rooms: " + text)})
 	return nil
 }
 
@@ -224,8 +224,8 @@ func parseChatBroadcast(c Command) (MessageBreakouts, bool) {
 }
 
 // checkGroup returns NotFound unless the id is that of an open group or of the main room.
-func (r *room) checkGroup(id GroupID) error {
-	if _, open := r.breakouts.Find(id); !open && !id.IsZero() {
+func (b *Breakouts) checkGroup(id GroupID) error {
+	if _, open := b.Find(id); !open && !id.IsZero() {
 		return Errorf(NotFound, "there is no such breakout room")
 	}
 	return nil
@@ -247,8 +247,8 @@ func (r *room) startRound(next Breakouts, by ParticipantID) {
 }
 
 func (r *room) setBreakouts(next *Breakouts, by ParticipantID) {
-	r.breakouts, r.unsaved = next, true
-	r.broadcast(RoomChanged{Room: r.info(), By: by})
+	r.breakouts, r.changes.unsaved = next, true
+	r.events.broadcast(RoomChanged{Room: r.info(), By: by})
 }
 
 // assign changes one participant's assignment.
@@ -260,9 +260,9 @@ func (r *room) assign(id ParticipantID, group GroupID, by ParticipantID) {
 	next.Version++
 	next.Assigned = make(map[ParticipantID]GroupID, len(next.Assigned)+1)
 	maps.Copy(next.Assigned, r.breakouts.orZero().Assigned)
-	if len(next.Assigned) > 2*(len(r.members)+len(r.absent)) {
+	if len(next.Assigned) > 2*(len(r.members.byID)+len(r.attendances.absent)) {
 		attends := map[ParticipantID]bool{}
-		r.eachAttendance(func(a *Attendance, _ *member) { attends[a.Visitor.ID] = true })
+		r.attendances.each(func(a *Attendance, _ *member) { attends[a.Visitor.ID] = true })
 		maps.DeleteFunc(next.Assigned, func(id ParticipantID, _ GroupID) bool { return !attends[id] })
 	}
 	if next.Assigned[id] = group; group.IsZero() {

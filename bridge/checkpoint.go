@@ -131,21 +131,21 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 
 // checkpoint returns the room's current checkpoint. It runs in the loop.
 func (r *room) checkpoint() Checkpoint {
-	c := Checkpoint{Spec: r.spec, Locked: r.locked, Banned: listKeys(r.banned), Sent: listKeys(r.sentToWaiting), ForcedMutes: r.listMutes()}
+	c := Checkpoint{Spec: r.spec, Locked: r.lock.on, Banned: listKeys(r.banned), Sent: listKeys(r.attendances.sentBack), ForcedMutes: r.attendances.listMutes()}
 	c.Created, c.Joined, c.Decided = r.created, r.firstJoin, r.decided
 	c.Ends = r.meetingEnd()
 	c.Recorded = !r.deadlines.recorders.IsZero() || slices.ContainsFunc(r.recorders, (*member).isRecordingService)
-	if r.chatArchive.isTemporary() && len(r.chat) > 0 {
-		c.ChatFrom = cmp.Or(r.chatFrom, r.created)
+	if r.chat.archive.isTemporary() && len(r.chat.stored) > 0 {
+		c.ChatFrom = cmp.Or(r.chat.from, r.created)
 	}
-	if c.Attendances = r.listAttendances(); r.breakouts.IsOpen() {
+	if c.Attendances = r.attendances.list(); r.breakouts.IsOpen() {
 		c.Breakouts = r.breakouts
 	}
-	if !r.locked {
+	if !r.lock.on {
 		return c
 	}
-	c.Rejoining = slices.Clone(r.rejoining)
-	for _, m := range r.order {
+	c.Rejoining = slices.Clone(r.lock.rejoining)
+	for _, m := range r.members.order {
 		if m.isInside() && !m.attendance.hasLeft() {
 			c.Rejoining = append(c.Rejoining, visitorOf(m.Participant))
 		}
@@ -204,15 +204,16 @@ func (r *room) restore(c Checkpoint) {
 		r.decided.Secrets = 0
 	}
 	r.banned = setOfKeys(c.Banned)
-	r.locked, r.sentToWaiting = c.Locked, setOfKeys(c.Sent)
-	r.allowRejoin(c.Rejoining...)
+	r.lock.on, r.attendances.sentBack = c.Locked, setOfKeys(c.Sent)
+	r.lock.allowRejoin(time.Now(), c.Rejoining...)
 	r.breakouts = c.Breakouts
-	r.loadAttendances(c.resumedAttendances(), c.ForcedMutes)
-	r.chatFrom = c.findChat(r.spec)
+	r.attendances.load(c.resumedAttendances(), c.ForcedMutes)
+	r.awaitReturn(rejoinTime)
+	r.chat.from = c.findChat(r.spec)
 	if c.Recorded && time.Since(c.Saved) <= restartLife {
 		r.resumes = c.Created
 		r.expectRecorders(time.Now())
-		r.markDirty()
+		r.changes.mark()
 	} else {
 		r.resetConsent()
 	}

@@ -175,7 +175,7 @@ func (r *room) mergeRecord(rec RoomRecord) error {
 	}
 	cp.epoch.Store(rec.Epoch)
 	cp.mu.Lock()
-	r.unsaved = cp.pending || c == nil || r.locked && !c.Locked && r.decided.Locked > r.decided.Unlocked && r.decided.Locked == c.Decided.Locked
+	r.changes.unsaved = cp.pending || c == nil || r.lock.on && !c.Locked && r.decided.Locked > r.decided.Unlocked && r.decided.Locked == c.Decided.Locked
 	cp.latest = r.checkpoint()
 	cp.mu.Unlock()
 	cp.stored = c != nil
@@ -189,135 +189,28 @@ func (r *room) applyRecord(rec RoomRecord) {
 	}
 	isCopy := func(c *Checkpoint) bool { return c != nil && c.belongsTo(r.spec) && canMerge(r.spec, c.Spec) }
 	if c := rec.Retired; isCopy(c) && r.created.Before(c.Saved) {
-		r.mergeRules(*c)
+		r.mergeCheckpoint(*c)
 	}
 	if c := rec.Checkpoint; isCopy(c) && !rec.Foreign {
-		r.mergeRules(c.current())
+		r.mergeCheckpoint(c.current())
 	}
 	if rec.Rekeyed.covers(r.created) && r.decided.Secrets.advance(rec.Rekeyed) {
 		r.decided.Latest.advance(rec.Rekeyed)
 		r.spec.Secrets = rec.Secrets
 		r.spec.defineSecrets()
 		r.secretsVersion++
-		r.markDirty()
-		r.broadcast(RoomChanged{Room: r.info()})
+		r.changes.mark()
+		r.events.broadcast(RoomChanged{Room: r.info()})
 	}
-}
-
-// retiredCheckpoint returns RoomRecord.Retired for an ended room, or nil.
-func (r *room) retiredCheckpoint() *Checkpoint {
-	if r.why != Unused || r.decided.Latest == 0 {
-		return nil
-	}
-	c := r.checkpoint()
-	c.Saved = time.Now()
-	return &c
 }
 
 // saveCheckpoint queues a checkpoint if the room has changed; see checkpointer.put.
 func (r *room) saveCheckpoint() func(context.Context) {
-	if r.checkpoints == nil || !r.unsaved || r.over {
+	if r.checkpoints == nil || !r.changes.unsaved || r.over {
 		return nil
 	}
-	r.unsaved = false
+	r.changes.unsaved = false
 	return r.checkpoints.put(r.checkpoint())
-}
-
-// closeCheckpoints stops the writer of a room that has ended, and stores the room's last state. It reports false if the
-// caller must call retryLastWrite.
-func (r *room) closeCheckpoints() bool {
-	cp := r.checkpoints
-	if cp == nil {
-		return true
-	}
-	if cp.stop != nil {
-		cp.stop()
-		<-cp.done
-	}
-	changed := cp.stored || r.isClosed() && (cp.loaded || !r.firstJoin.IsZero()) // the liveness probe must not need the store
-	if r.continues() {
-		changed = !r.deadlines.arrivals.IsZero() && r.checkpoint().restricts()
-	}
-	if !changed && !cp.pending {
-		return true
-	}
-	err := r.writeLastState()
-	if err != nil {
-		cp.countFailure(err, true)
-	}
-	return err == nil
-}
-
-func (r *room) isClosed() bool { return r.decided.Closed.covers(r.created) }
-
-// continues reports whether the meeting of an ended room continues on another node or after a restart.
-func (r *room) continues() bool { return r.handedOver || r.why == ByShutdown }
-
-// retryLastWrite calls writeLastState until the store is available, for at most checkpointLife.
-func (r *room) retryLastWrite(ctx context.Context) {
-	for range checkpointLife / checkpointRetry {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(checkpointRetry):
-		}
-		if r.writeLastState() == nil {
-			return
-		}
-	}
-}
-
-func (r *room) writeLastState() error {
-	ctx, cancel := context.WithTimeout(context.Background(), archiveDrainTime)
-	defer cancel()
-	for {
-		rec, err := r.checkpoints.store.Read(ctx, r.id)
-		if err != nil || rec.Closed.covers(r.created) && rec.Closed >= r.decided.Closed {
-			return err
-		}
-		c := r.lastCheckpoint(rec)
-		c.Decided.Closed = max(rec.Closed, r.decided.Closed)
-		if err := r.checkpoints.replace(ctx, RoomRecord{Epoch: rec.Epoch, Retired: r.retiredCheckpoint()}, c); CodeOf(err) != Moved {
-			return err
-		}
-	}
-}
-
-// lastCheckpoint returns the checkpoint that an ended room leaves. That is an empty one if the room has ended permanently,
-// but a room with Spec.Keep retains its bans until its definition is deleted.
-func (r *room) lastCheckpoint(rec RoomRecord) Checkpoint {
-	c := r.checkpoint()
-	if rec.Closed.covers(r.created) { // the definition may have been deleted
-		c = Checkpoint{Spec: r.spec, Created: r.created}
-	}
-	if other := rec.Checkpoint; other != nil && !rec.Foreign && rec.Epoch != r.checkpoints.epoch.Load() {
-		if c = r.combine(*other, c); !r.decided.Closed.covers(other.Created) {
-			return c // of a copy that is still running
-		}
-	}
-	switch {
-	case r.continues():
-		return c
-	case !r.spec.Keep:
-		return Checkpoint{}
-	case len(c.Attendances) > 0:
-		return Checkpoint{Spec: c.Spec, Created: c.Created, Banned: c.Banned, Decided: c.Decided}
-	}
-	c.Joined, c.Ends, c.Recorded = time.Time{}, nil, false
-	return c
-}
-
-// combine returns a stored checkpoint with the later decisions of the ended room's own.
-func (r *room) combine(stored, own Checkpoint) Checkpoint {
-	if !stored.belongsTo(r.spec) || !canMerge(r.spec, stored.Spec) || r.isClosed() && !r.decided.Closed.covers(stored.Created) {
-		return stored
-	}
-	scratch := newRoom(stored.Spec, 0, r.log, new(counters))
-	scratch.restore(stored)
-	scratch.created, scratch.firstJoin = stored.Created, stored.Joined
-	own.Decided.Closed = 0
-	scratch.mergeRules(own)
-	return scratch.checkpoint()
 }
 
 // SyncRooms makes the rooms merge the decisions that other owners have stored. A cluster calls it periodically with

@@ -43,11 +43,11 @@ func (c ReportCongestion) apply(_ *room, m *member) error {
 //
 // A broken link discards events until its node reconnects. The node then recovers public chat from the room's
 // state, so such a message is recoverable and need not wait.
-func (r *room) chargePaced(from *member, size int, recoverable bool, match func(*member) bool) error {
+func (t *memberTable) chargePaced(from *member, size int, recoverable bool, match func(*member) bool) error {
 	size += messageOverhead
 	now := time.Now()
 	var congested []*congestion
-	for _, m := range r.order {
+	for _, m := range t.order {
 		if m == from || m.waiting || !match(m) {
 			continue
 		}

@@ -65,7 +65,7 @@ func (c SetConsent) apply(r *room, m *member) error {
 	if c.Consent == ConsentNo {
 		match = (*Attendance).sharesRestrictions
 	}
-	r.changePerson(m, match, func(a *Attendance, o *member) {
+	r.attendances.changePerson(m, match, func(a *Attendance, o *member) {
 		switch a.Consent, a.Decided.Consent = c.Consent, at; {
 		case o == m && !m.In.IsZero(): // only its own session gets the event; see route.setSelf
 			r.setConsent(m, c.Consent, m.ID)
@@ -76,8 +76,8 @@ func (c SetConsent) apply(r *room, m *member) error {
 		}
 	})
 	if m.answers++; m.answers > freeAnswers {
-		r.dirty, r.unsaved = false, false
-		r.markDirtySoon()
+		r.changes.unsent, r.changes.unsaved = false, false
+		r.changes.markSoon()
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (c SetConsent) apply(r *room, m *member) error {
 func (r *room) setConsent(m *member, answer Consent, by ParticipantID) {
 	if m.attendance.Consent = answer; m.Consent != answer {
 		m.Consent = answer
-		r.announceChange(m, ConsentChanged, by)
+		r.events.announceChange(m, ConsentChanged, by)
 	}
 }
 
@@ -160,21 +160,21 @@ func (c Record) apply(r *room, m *member) error {
 func (r *room) addRecorder(m *member) {
 	if !slices.Contains(r.recorders, m) {
 		r.recorders = append(r.recorders, m)
-		r.unsaved = true
+		r.changes.unsaved = true
 	}
 	r.updateRemoteRecording()
 	r.deadlines.recorders = time.Time{}
 	if r.recording {
 		return
 	}
-	for _, o := range r.order {
+	for _, o := range r.members.order {
 		if o.isInside() && o.MissedRecording != o.Away {
 			o.MissedRecording = o.Away
-			r.announceChange(o, ConsentChanged, ParticipantID{})
+			r.events.announceChange(o, ConsentChanged, ParticipantID{})
 		}
 	}
 	r.recording = true
-	r.broadcast(Recording{On: true, By: m.actorID()})
+	r.events.broadcast(Recording{On: true, By: m.actorID()})
 }
 
 // removeRecorder removes a member from the recorders. The last one stops the recording.
@@ -194,23 +194,23 @@ func (r *room) stopRecording(by ParticipantID) {
 	}
 	r.recorders, r.recording, r.deadlines.recorders = nil, false, time.Time{}
 	r.resumes = time.Time{}
-	r.broadcast(Recording{By: by})
+	r.events.broadcast(Recording{By: by})
 	r.resetConsent()
 }
 
 // resetConsent withdraws every ConsentYes, which applies to one recording.
 func (r *room) resetConsent() {
-	for _, m := range r.order {
+	for _, m := range r.members.order {
 		if m.Consent == ConsentYes {
 			r.setConsent(m, ConsentUnknown, ParticipantID{})
 		}
 	}
-	for i := range r.absent {
-		if a := &r.absent[i]; a.Consent == ConsentYes {
+	for i := range r.attendances.absent {
+		if a := &r.attendances.absent[i]; a.Consent == ConsentYes {
 			a.Consent = ConsentUnknown
 		}
 	}
-	r.markDirty()
+	r.changes.mark()
 }
 
 // consentInMainRoom returns the command that records a participant's answer in a breakout group in its attendance, or

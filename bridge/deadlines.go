@@ -5,28 +5,25 @@ import "time"
 // endWarnings returns how long before its end a room sends Ending, longest first.
 func endWarnings() [2]time.Duration { return [...]time.Duration{5 * time.Minute, time.Minute} }
 
-// nextDeadline returns the room's earliest deadline. Without one, it returns a time up to an hour away.
-func (r *room) nextDeadline() time.Time {
+// next returns the earliest of these and the other deadlines. Without one, it returns a time up to an hour away.
+func (d *deadlines) next(others ...time.Time) time.Time {
 	next := time.Time{}
 	sooner := func(t time.Time) {
 		if !t.IsZero() && (next.IsZero() || t.Before(next)) {
 			next = t
 		}
 	}
-	sooner(r.deadlines.ends)
-	sooner(r.deadlines.warn)
-	sooner(r.deadlines.empty)
-	sooner(r.deadlines.rejoin)
-	sooner(r.deadlines.absent)
-	sooner(r.deadlines.admission)
-	sooner(r.deadlines.arrivals)
-	sooner(r.breakouts.orZero().Ends)
-	sooner(r.deadlines.recorders)
-	for _, t := range r.deadlines.away {
+	for _, t := range [...]time.Time{d.ends, d.warn, d.empty, d.absent, d.recorders} {
 		sooner(t)
 	}
-	if next.IsZero() && r.deadlines.armed.After(time.Now()) {
-		return r.deadlines.armed
+	for _, t := range others {
+		sooner(t)
+	}
+	for _, t := range d.away {
+		sooner(t)
+	}
+	if next.IsZero() && d.armed.After(time.Now()) {
+		return d.armed
 	}
 	if next.IsZero() {
 		return time.Now().Add(time.Hour)
@@ -44,31 +41,31 @@ func (r *room) noteJoin(m *member) {
 	}
 	now := m.Joined
 	r.firstJoin = now
-	r.markDirty()
+	r.changes.mark()
 	if r.spec.Limit <= 0 {
 		return
 	}
 	if end := now.Add(r.spec.Limit); r.deadlines.ends.IsZero() || end.Before(r.deadlines.ends) {
 		r.setEnd(end, now)
-		r.broadcast(Ending{At: end})
+		r.events.broadcast(Ending{At: end})
 	}
 }
 
 // setEnd sets the room's end time; zero means none.
 func (r *room) setEnd(t, now time.Time) {
 	r.deadlines.ends = t
-	r.markDirty()
-	r.scheduleWarning(now)
+	r.changes.mark()
+	r.deadlines.scheduleWarning(now)
 }
 
-func (r *room) scheduleWarning(now time.Time) {
-	r.deadlines.warn = time.Time{}
-	if r.deadlines.ends.IsZero() {
+func (d *deadlines) scheduleWarning(now time.Time) {
+	d.warn = time.Time{}
+	if d.ends.IsZero() {
 		return
 	}
 	for _, before := range endWarnings() {
-		if t := r.deadlines.ends.Add(-before); t.After(now) {
-			r.deadlines.warn = t
+		if t := d.ends.Add(-before); t.After(now) {
+			d.warn = t
 			return
 		}
 	}
@@ -81,7 +78,7 @@ func (r *room) checkEmpty(left *member, why Reason, now time.Time) {
 	if !left.Kind.Hidden() {
 		r.unlockIfEmpty()
 	}
-	if r.isOccupied() {
+	if r.members.isOccupied() {
 		return
 	}
 	if !left.Dependent {
@@ -97,7 +94,7 @@ func (r *room) checkEmpty(left *member, why Reason, now time.Time) {
 			r.awaitReturn(timeout)
 		}
 	}
-	if r.spec.Keep && !r.hasDependents() {
+	if r.spec.Keep && !r.members.hasDependents() {
 		r.deadlines.empty = time.Time{}
 	}
 }
@@ -122,9 +119,9 @@ func (r *room) emptyGrace() time.Duration {
 }
 
 // startGrace keeps a disconnected member in the room for the grace period.
-func (r *room) startGrace(m *member, grace time.Duration) {
-	if r.deadlines.away == nil {
-		r.deadlines.away = map[*member]time.Time{}
+func (d *deadlines) startGrace(m *member, grace time.Duration) {
+	if d.away == nil {
+		d.away = map[*member]time.Time{}
 	}
-	r.deadlines.away[m] = time.Now().Add(grace)
+	d.away[m] = time.Now().Add(grace)
 }

@@ -57,9 +57,9 @@ func (k Removal) Notice() (Event, error) {
 
 // stamp returns the stamp of a new decision.
 func (r *room) stamp() Stamp {
-	latest := slices.MaxFunc([]time.Time{time.Now(), r.created, r.lastJoin}, time.Time.Compare)
+	latest := slices.MaxFunc([]time.Time{time.Now(), r.created, r.members.lastJoin}, time.Time.Compare)
 	r.decided.Latest = max(r.decided.Latest+1, Stamp(latest.UnixNano()))
-	r.markDirty()
+	r.changes.mark()
 	return r.decided.Latest
 }
 

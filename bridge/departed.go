@@ -56,7 +56,7 @@ func (r *room) noteMeetingStart(m *member) {
 		return
 	}
 	var present []Participant
-	for _, o := range r.order {
+	for _, o := range r.members.order {
 		switch {
 		case !o.isInside():
 		case !o.Dependent:
@@ -67,6 +67,6 @@ func (r *room) noteMeetingStart(m *member) {
 	}
 	if end := FindMeetingEnd(r.gone, present); end.After(r.priorEnd) {
 		r.priorEnd = end
-		r.broadcast(RoomChanged{Room: r.info()})
+		r.events.broadcast(RoomChanged{Room: r.info()})
 	}
 }

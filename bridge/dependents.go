@@ -9,16 +9,16 @@ import (
 // occupies reports whether a member, inside or waiting, keeps the room open.
 func (m *member) occupies() bool { return !m.Kind.Hidden() && !m.Dependent }
 
-func (r *room) isOccupied() bool { return slices.ContainsFunc(r.order, (*member).occupies) }
+func (t *memberTable) isOccupied() bool { return slices.ContainsFunc(t.order, (*member).occupies) }
 
-func (r *room) hasDependents() bool {
-	return slices.ContainsFunc(r.order, func(m *member) bool { return m.Dependent && !m.Kind.Hidden() })
+func (t *memberTable) hasDependents() bool {
+	return slices.ContainsFunc(t.order, func(m *member) bool { return m.Dependent && !m.Kind.Hidden() })
 }
 
 // countIndependent returns the number of participants inside that are not dependents.
-func (r *room) countIndependent() int {
-	n := r.inside
-	for _, m := range r.order {
+func (t *memberTable) countIndependent() int {
+	n := t.inside
+	for _, m := range t.order {
 		if m.Dependent && m.isInside() {
 			n--
 		}
@@ -28,12 +28,12 @@ func (r *room) countIndependent() int {
 
 // fullFor reports whether the room has no place for m. Dependents are bound only by DefaultMax, or by a higher
 // maximum of the room.
-func (r *room) fullFor(m *member) bool {
+func (t *memberTable) fullFor(m *member, limit int) bool {
 	if m.Dependent {
-		return r.inside >= max(r.spec.Max, DefaultMax)
+		return t.inside >= max(limit, DefaultMax)
 	}
-	most := cmp.Or(r.spec.Max, DefaultMax)
-	return r.inside >= most && r.countIndependent() >= most
+	most := cmp.Or(limit, DefaultMax)
+	return t.inside >= most && t.countIndependent() >= most
 }
 
 // noteArrival updates the empty-room timeout for a visible member that joins or starts to wait. An empty room
@@ -42,7 +42,7 @@ func (r *room) noteArrival(m *member) {
 	switch {
 	case !m.Dependent:
 		r.deadlines.empty, r.deadlines.absent = time.Time{}, time.Time{}
-	case r.deadlines.empty.IsZero() && !r.isOccupied():
+	case r.deadlines.empty.IsZero() && !r.members.isOccupied():
 		r.deadlines.empty = time.Now().Add(r.spec.NeverJoined)
 	}
 }

@@ -1,7 +1,6 @@
 package bridge
 
 import (
-	"maps"
 	"slices"
 	"time"
 )
@@ -19,29 +18,28 @@ func (r *room) endMeeting(why Reason) {
 // resetMeeting removes all members except internal services. Settings, chat and bans remain.
 func (r *room) resetMeeting(why Reason, now time.Time) {
 	var gone []*member
-	r.order = slices.DeleteFunc(slices.Clone(r.order), func(m *member) bool {
+	r.members.order = slices.DeleteFunc(slices.Clone(r.members.order), func(m *member) bool {
 		if !m.isService() {
 			gone = append(gone, m)
 		}
 		return !m.isService()
 	})
 	for _, m := range gone {
-		r.sendTo(m, Ended{Reason: why})
+		r.events.sendTo(m, Ended{Reason: why})
 		m.out.End(Errorf(Closed, "the meeting has ended"))
 	}
 	for _, m := range gone {
 		r.releaseMember(m)
-		delete(r.members, m.ID)
+		delete(r.members.byID, m.ID)
 		r.count.participants.Add(-1)
 		r.announceDeparture(m, m.waiting, why)
 	}
-	for _, key := range slices.Sorted(maps.Keys(r.docs)) {
-		d := r.docs[key]
-		r.docBytes -= d.size()
-		delete(r.docs, key)
-		r.broadcast(DocChanged{Doc: Doc{Key: key, Version: d.Version + 1, Owner: d.Owner}})
+	for _, d := range r.docs.list() {
+		deleted := Doc{Key: d.Key, Version: d.Version + 1, Owner: d.Owner}
+		r.docs.put(deleted)
+		r.events.broadcast(DocChanged{Doc: deleted})
 	}
-	clear(r.sentToWaiting)
+	clear(r.attendances.sentBack)
 	r.expireRejoining()
 	r.endAttendances()
 	r.gone, r.firstJoin = nil, time.Time{}
@@ -51,3 +49,15 @@ func (r *room) resetMeeting(why Reason, now time.Time) {
 
 // isService reports whether a member is an internal service; see JoinRequest.isTrustedService.
 func (m *member) isService() bool { return m.Kind.Hidden() && m.maxRole != NoRole && m.parent.IsZero() }
+
+// endAttendances deletes the state of a meeting whose participants have not returned.
+func (r *room) endAttendances() {
+	r.attendances.absent, r.deadlines.absent = nil, time.Time{}
+	r.closeBreakouts(false)
+	r.changes.mark()
+}
+
+// awaitReturn keeps the attendances of an empty room for at least the given time and the room's EmptyTimeout.
+func (r *room) awaitReturn(d time.Duration) {
+	r.deadlines.absent = time.Now().Add(max(d, r.spec.EmptyTimeout))
+}

@@ -9,7 +9,7 @@ import (
 func (s *Session) Fresh(ctx context.Context) (at Snapshot, err error) {
 	st := s.state.home.(localLink)
 	err = st.room.do(ctx, request{call: func(r *room) error {
-		if r.members[st.member.ID] != st.member {
+		if !r.members.has(st.member) {
 			return errNoMember()
 		}
 		at = r.snapshot(st.member)
@@ -26,8 +26,8 @@ func (l *Local) Leftovers(ctx context.Context, id RoomID) (left string, err erro
 	}
 	err = r.do(ctx, request{call: func(r *room) error {
 		for what, n := range map[string]int{
-			"members": len(r.members), "order": len(r.order), "publications": len(r.pubs), "their order": len(r.pubOrder),
-			"away": len(r.deadlines.away), "inside": r.inside, "waiting": r.waiting,
+			"members": len(r.members.byID), "order": len(r.members.order), "publications": len(r.pubs.byID), "their order": len(r.pubs.order),
+			"away": len(r.deadlines.away), "inside": r.members.inside, "waiting": r.members.waiting,
 		} {
 			if n != 0 {
 				left += fmt.Sprint(n, " ", what, " ")

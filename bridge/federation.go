@@ -29,7 +29,7 @@ func (r *room) updateRemoteRecording() {
 	remote := !slices.ContainsFunc(r.recorders, func(m *member) bool { return m.Kind != Service || !m.IsRemote() })
 	if len(r.recorders) > 0 && remote != r.remoteRecording {
 		r.remoteRecording = remote
-		r.broadcast(RoomChanged{Room: r.info()})
+		r.events.broadcast(RoomChanged{Room: r.info()})
 	}
 }
 
@@ -85,8 +85,8 @@ func (c Say) Unstored() Say {
 	return c
 }
 
-func (r *room) hasRemoteBans() bool {
-	for key := range r.banned {
+func (l banList) hasRemote() bool {
+	for key := range l {
 		if strings.HasPrefix(string(key.user), FederatedUserPrefix) || strings.HasSuffix(string(key.user), pseudonymMark) {
 			return true
 		}
@@ -96,7 +96,7 @@ func (r *room) hasRemoteBans() bool {
 
 // announceRemoteBans broadcasts Info.RemoteBans if it differs from its previous value.
 func (r *room) announceRemoteBans(previous bool) {
-	if r.hasRemoteBans() != previous {
-		r.broadcast(RoomChanged{Room: r.info()})
+	if r.banned.hasRemote() != previous {
+		r.events.broadcast(RoomChanged{Room: r.info()})
 	}
 }

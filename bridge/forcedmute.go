@@ -13,7 +13,7 @@ func (m *member) isForceMuted(src Source, t Track) bool {
 // source, so republishing does not bypass it.
 func (r *room) forceMute(t *member, src Source, track Track, on bool, by ParticipantID) {
 	at := r.stamp()
-	r.changePerson(t, (*Attendance).sharesRestrictions, func(a *Attendance, o *member) {
+	r.attendances.changePerson(t, (*Attendance).sharesRestrictions, func(a *Attendance, o *member) {
 		*a.Decided.mute(src, track) = at
 		if a.Mutes &^= muteBit(src, track); on {
 			a.Mutes |= muteBit(src, track)
@@ -27,9 +27,9 @@ func (r *room) forceMute(t *member, src Source, track Track, on bool, by Partici
 // applyMutes updates a member's streams to the forced mutes of its attendance.
 func (r *room) applyMutes(m *member, by ParticipantID) {
 	if m.exportMutes() {
-		r.announceChange(m, PresenceChanged, ParticipantID{})
+		r.events.announceChange(m, PresenceChanged, ParticipantID{})
 	}
-	for _, p := range r.pubOrder {
+	for _, p := range r.pubs.order {
 		if p.owner != m {
 			continue
 		}
@@ -55,7 +55,7 @@ func (m *member) exportMutes() bool {
 
 // muteOnce implements Mute.Once.
 func (r *room) muteOnce(t *member, c Mute, by ParticipantID) {
-	for _, p := range r.pubOrder {
+	for _, p := range r.pubs.order {
 		named := p.Source == c.Source && (c.Publication.IsZero() || c.Publication == p.ID)
 		if p.owner == t && named && p.State(c.Track) == Live {
 			r.setTrack(p, c.Track, Muted, by)
@@ -64,17 +64,16 @@ func (r *room) muteOnce(t *member, c Mute, by ParticipantID) {
 }
 
 // liftAbsentMutes lifts the forced mute of one track for all absent participants.
-func (r *room) liftAbsentMutes(src Source, t Track) {
-	at := r.stamp()
-	for i := range r.absent {
-		r.absent[i].Mutes &^= muteBit(src, t)
-		*r.absent[i].Decided.mute(src, t) = at
+func (t *attendanceTable) liftAbsentMutes(src Source, track Track, at Stamp) {
+	for i := range t.absent {
+		t.absent[i].Mutes &^= muteBit(src, track)
+		*t.absent[i].Decided.mute(src, track) = at
 	}
 }
 
 // listMutes returns the forced mutes in the form that older versions read.
-func (r *room) listMutes() (all []ForcedMute) {
-	r.eachAttendance(func(a *Attendance, _ *member) {
+func (t *attendanceTable) listMutes() (all []ForcedMute) {
+	t.each(func(a *Attendance, _ *member) {
 		for _, src := range [...]Source{Camera, Screen} {
 			if audio, video := a.Mutes&muteBit(src, Audio) != 0, a.Mutes&muteBit(src, Video) != 0; audio || video {
 				all = append(all, ForcedMute{ID: a.Visitor.ID, Source: src, Audio: audio, Video: video, Of: a.Visitor})
@@ -85,18 +84,18 @@ func (r *room) listMutes() (all []ForcedMute) {
 }
 
 // loadMutes is the reverse of listMutes for a room without members.
-func (r *room) loadMutes(all []ForcedMute) {
+func (t *attendanceTable) loadMutes(all []ForcedMute) {
 	for _, s := range all {
 		if s.Source > Screen {
 			continue
 		}
-		if n := len(r.absent); n == 0 || r.absent[n-1].Visitor.ID != s.ID {
+		if n := len(t.absent); n == 0 || t.absent[n-1].Visitor.ID != s.ID {
 			s.Of.ID = s.ID // the oldest versions send only the ID
-			r.absent = append(r.absent, Attendance{Visitor: s.Of})
+			t.absent = append(t.absent, Attendance{Visitor: s.Of})
 		}
-		for t, on := range [...]bool{Audio: s.Audio, Video: s.Video} {
+		for track, on := range [...]bool{Audio: s.Audio, Video: s.Video} {
 			if on {
-				r.absent[len(r.absent)-1].Mutes |= muteBit(s.Source, Track(t))
+				t.absent[len(t.absent)-1].Mutes |= muteBit(s.Source, Track(track))
 			}
 		}
 	}

@@ -144,11 +144,11 @@ type Presence struct {
 }
 
 // listPresent returns Snapshot.Present for a member.
-func (r *room) listPresent(m *member) (all []Presence) {
+func (t *memberTable) listPresent(m *member) (all []Presence) {
 	if m.Dialect != AccessService || !m.seesHidden() {
 		return nil
 	}
-	for _, o := range r.order {
+	for _, o := range t.order {
 		if !o.Kind.Hidden() || o.isHiddenClient() {
 			p := Presence{ID: o.ID, User: o.User, Name: o.Name, Dialect: o.Dialect, Grant: o.grant}
 			if o.Kind == Federated {

@@ -69,7 +69,7 @@ func (c Transfer) apply(r *room, m *member) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	t, err := r.findMember(c.Target)
+	t, err := r.members.find(c.Target)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (c Transfer) apply(r *room, m *member) error {
 	if err := cmp.Or(c.check(r, m, t), t.checkMovable()); err != nil {
 		return err
 	}
-	r.sendTo(t, MoveOrdered{Order: c})
+	r.events.sendTo(t, MoveOrdered{Order: c})
 	return nil
 }
 
@@ -121,7 +121,7 @@ func (m *member) checkMovable() error {
 func (r *room) reportMoveFailure(m *member, err error) {
 	r.count.movesFailed.Add(1)
 	e := MoveFailed{ID: m.ID, Name: m.Name, Code: CodeOf(err), Text: MessageOf(err)}
-	r.broadcastIf(e, func(o *member) bool { return o.Can.Has(Managing) })
+	r.events.broadcastIf(e, func(o *member) bool { return o.Can.Has(Managing) })
 }
 
 func (c ReportMoveFailure) apply(r *room, m *member) error {
@@ -132,7 +132,7 @@ func (c ReportMoveFailure) apply(r *room, m *member) error {
 }
 
 func (c ReportGroup) apply(r *room, m *member) error {
-	if err := cmp.Or(m.checkPermission(0), r.checkGroup(c.Group)); err != nil {
+	if err := cmp.Or(m.checkPermission(0), r.breakouts.checkGroup(c.Group)); err != nil {
 		return err
 	}
 	r.setGroup(m, c.Group)
@@ -155,48 +155,28 @@ func (r *room) setGroup(m *member, group GroupID) {
 	if m.isInside() {
 		r.announceGroupChange(was, m.Participant, nil)
 	}
-	r.sendTo(m, Changed{P: m.Participant, Changes: ParticipantChanges(was, m.Participant)})
+	r.events.sendTo(m, Changed{P: m.Participant, Changes: ParticipantChanges(was, m.Participant)})
 }
 
 // announceGroupChange notifies all members except skip. The observer is not notified, because the participant stays
 // in the meeting.
 func (r *room) announceGroupChange(was, is Participant, skip *member) {
-	observer := r.observer
-	r.observer = nil
+	observer := r.events.observer
+	r.events.observer = nil
 	if !was.In.IsZero() {
-		r.broadcastExcept(skip, Elsewhere{P: was, Gone: true})
+		r.events.broadcastExcept(skip, Elsewhere{P: was, Gone: true})
 	} else {
 		if r.speaker == is.ID {
 			r.speaker = ParticipantID{}
 		}
-		r.broadcastExcept(skip, Left{P: is, Reason: ByMove})
+		r.events.broadcastExcept(skip, Left{P: is, Reason: ByMove})
 	}
 	if is.In.IsZero() {
-		r.broadcastExcept(skip, Joined{P: is})
+		r.events.broadcastExcept(skip, Joined{P: is})
 	} else {
-		r.broadcastExcept(skip, Elsewhere{P: is})
+		r.events.broadcastExcept(skip, Elsewhere{P: is})
 	}
-	r.observer = observer
-}
-
-// announceArrival notifies the others of a new visible member.
-func (r *room) announceArrival(m *member) {
-	if m.In.IsZero() {
-		r.broadcastExcept(m, Joined{P: m.Participant})
-		return
-	}
-	r.notifyObserver(Joined{P: m.Participant})
-	r.broadcastExcept(m, Elsewhere{P: m.Participant})
-}
-
-// announceLeft notifies the others that a visible member has left the meeting.
-func (r *room) announceLeft(m *member, e Left) {
-	if m.In.IsZero() {
-		r.broadcastExcept(m, e)
-		return
-	}
-	r.notifyObserver(e)
-	r.broadcastExcept(m, Elsewhere{P: m.Participant, Gone: true, Kicked: e.Reason == ByModerator})
+	r.events.observer = observer
 }
 
 // changesGroup reports whether m is a client that reconnects to change between the rooms of a meeting. It then keeps
@@ -211,7 +191,7 @@ func (m *member) choosesGroup() bool { return m.Shows.Has(ShowsBreakouts) && m.c
 // placeInGroup sets the group of a joining member, whose person was last assigned to the given one. A client that chooses
 // its group has it in m.In, unless it has reloaded and has only its key. A hidden membership follows its participant.
 func (r *room) placeInGroup(m *member, last GroupID) {
-	isNew := r.members[m.ID] == nil && r.breakouts.GroupOf(m.ID).IsZero()
+	isNew := r.members.byID[m.ID] == nil && r.breakouts.GroupOf(m.ID).IsZero()
 	switch {
 	case m.choosesGroup() && (!isNew || !m.In.IsZero() || m.attendance.Key == ""):
 		r.assign(m.ID, m.In, ParticipantID{})
@@ -247,7 +227,7 @@ func (c SyncGroup) apply(r *room, m *member) error {
 	}
 	r.setPermissions(m, c.Self.Role, c.Self.Can, ParticipantID{})
 	if what := ParticipantChanges(before, m.Participant) & (NameChanged | AttrsChanged); what != 0 {
-		r.announceChange(m, what, ParticipantID{})
+		r.events.announceChange(m, what, ParticipantID{})
 	}
 	for _, src := range [...]Source{Camera, Screen} {
 		for _, t := range tracks() {
@@ -258,10 +238,10 @@ func (c SyncGroup) apply(r *room, m *member) error {
 	}
 	if s := groupSettings(c.Settings, r.spec.Title); s != r.spec.Settings {
 		r.spec.Settings = s
-		r.markDirty()
-		r.broadcast(RoomChanged{Room: r.info()})
+		r.changes.mark()
+		r.events.broadcast(RoomChanged{Room: r.info()})
 		if s.NoHands {
-			r.lowerHands(r.order, ParticipantID{})
+			r.lowerHands(r.members.order, ParticipantID{})
 		}
 	}
 	return nil

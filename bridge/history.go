@@ -26,11 +26,11 @@ func (l *Local) startArchive(r *room) {
 	if l.cfg.History == nil || s.KeepChat == 0 || !s.Keep && !l.hasCheckpoints(s) {
 		return
 	}
-	r.chatArchive = &archive{history: l.cfg.History, name: s.ID, log: r.log, count: &l.count, wake: make(chan struct{}, 1)}
+	r.chat.archive = &archive{history: l.cfg.History, name: s.ID, log: r.log, count: &l.count, wake: make(chan struct{}, 1)}
 	if !s.Keep {
-		r.chatArchive.name = MeetingChat + s.ID
+		r.chat.archive.name = MeetingChat + s.ID
 	}
-	l.tasks.Go(r.chatArchive.run)
+	l.tasks.Go(r.chat.archive.run)
 }
 
 // findChat returns ChatFrom if a room with the spec s continues the checkpoint's chat, and otherwise zero.

@@ -88,8 +88,8 @@ type Resumer interface {
 	Retake(ctx context.Context, out *Outbox) (Snapshot, error)
 }
 
-// checkRequest validates the fields of a join request.
-func checkRequest(req JoinRequest) error {
+// Check validates the request independently of any room. It returns BadRequest for an invalid one.
+func (req JoinRequest) Check() error {
 	if id, err := Normalize(string(req.Room)); err != nil {
 		return err
 	} else if id != req.Room {
@@ -110,9 +110,6 @@ func checkRequest(req JoinRequest) error {
 	}
 	return checkParticipantAttrs(req.Attrs)
 }
-
-// Check validates the request independently of any room. It returns BadRequest for an invalid one.
-func (req JoinRequest) Check() error { return checkRequest(req) }
 
 // Member returns the state of a member that follows from its request alone.
 func (req JoinRequest) Member() Member {

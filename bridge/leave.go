@@ -7,17 +7,19 @@ import (
 
 // remove removes a member, ends its session with err and notifies the others.
 func (r *room) remove(m *member, why Reason, err error) {
-	if m.isInside() && m.isDisplaced(why) && !m.attendance.hasLeft() {
-		r.allowRejoin(visitorOf(m.Participant))
+	mayRejoin := m.isInside() && m.isDisplaced(why) && !m.attendance.hasLeft()
+	if r.lock.on && mayRejoin {
+		r.lock.allowRejoin(time.Now(), visitorOf(m.Participant))
+		r.changes.mark()
 	}
-	r.storeAttendance(m)
-	r.unsaved = r.unsaved || r.locked // the checkpoint lists the participants inside
+	r.attendances.store(m)
+	r.changes.unsaved = r.changes.unsaved || r.lock.on // the checkpoint lists the participants inside
 	m.out.End(err)
 	m.Talking = false // Left carries this state too
 	r.awaitSuccessor(m, why)
 	r.releaseMember(m)
-	delete(r.members, m.ID)
-	r.order = slices.DeleteFunc(r.order, func(o *member) bool { return o == m })
+	delete(r.members.byID, m.ID)
+	r.members.order = slices.DeleteFunc(r.members.order, func(o *member) bool { return o == m })
 	r.count.participants.Add(-1)
 	r.announceDeparture(m, m.waiting, why)
 	r.removeHidden(func(o *member) bool { return o.parent == m.ID })
@@ -31,7 +33,7 @@ func (m *member) isDisplaced(why Reason) bool {
 // removeHidden removes the matching hidden members that belong to clients. Internal services stay.
 func (r *room) removeHidden(match func(*member) bool) {
 	var gone []*member
-	for _, o := range r.order {
+	for _, o := range r.members.order {
 		if o.Kind.Hidden() && (o.maxRole == NoRole || !o.parent.IsZero()) && match(o) {
 			gone = append(gone, o)
 		}
@@ -44,7 +46,7 @@ func (r *room) removeHidden(match func(*member) bool) {
 // releaseMember ends a member's publications, subscriptions, grace period and recording.
 func (r *room) releaseMember(m *member) {
 	r.unpublishAll(m)
-	for _, p := range r.pubOrder {
+	for _, p := range r.pubs.order {
 		r.removeSubscriber(p, m)
 	}
 	delete(r.deadlines.away, m)
@@ -59,17 +61,17 @@ func (r *room) announceDeparture(m *member, waited bool, why Reason) {
 	case m.Kind.Hidden():
 		return
 	case waited:
-		r.waiting--
+		r.members.waiting--
 		if !m.admitted {
-			r.announceWaiting(m, true)
+			r.events.announceWaiting(m, true)
 		}
 	default:
-		r.inside--
+		r.members.inside--
 		if r.speaker == m.ID {
 			r.speaker = ParticipantID{}
 		}
 		r.gone = AddDeparted(r.gone, m.Participant, time.Now())
-		r.announceLeft(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason})
+		r.events.announceLeft(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason})
 	}
 	r.checkEmpty(m, why, time.Now())
 }
@@ -78,13 +80,13 @@ func (r *room) announceDeparture(m *member, waited bool, why Reason) {
 func (r *room) setAway(m *member, away bool, grace time.Duration) {
 	delete(r.deadlines.away, m)
 	if away {
-		r.startGrace(m, grace)
+		r.deadlines.startGrace(m, grace)
 	} else {
 		m.attendance.Absence = Absence{}
 	}
 	if m.Away != away {
 		m.Away, m.MissedRecording = away, away && m.MissedRecording
-		r.announceChange(m, PresenceChanged, ParticipantID{})
+		r.events.announceChange(m, PresenceChanged, ParticipantID{})
 	}
 }
 
@@ -112,8 +114,8 @@ func (r *room) dropStaleMember(m *member) {
 	if m.Kind.Hidden() {
 		return
 	}
-	i := slices.IndexFunc(r.order, func(o *member) bool { return o != m && m.reconnects(o) && o.nodeLost() })
+	i := slices.IndexFunc(r.members.order, func(o *member) bool { return o != m && m.reconnects(o) && o.nodeLost() })
 	if i >= 0 {
-		r.remove(r.order[i], ByLoss, Errorf(Closed, "you have reconnected on another connection"))
+		r.remove(r.members.order[i], ByLoss, Errorf(Closed, "you have reconnected on another connection"))
 	}
 }

@@ -173,7 +173,7 @@ func (l *Local) loadRoom(ctx context.Context, s Spec) (func(*room), error) {
 	}
 	past, err := l.loadHistory(ctx, s, saved.Checkpoint)
 	return func(r *room) {
-		r.loadChat(past)
+		r.chat.load(past, r.spec.KeepChat)
 		r.restoreRecord(saved)
 	}, err
 }
@@ -203,7 +203,7 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 		return nil, err
 	}
 	r := newRoom(s, l.cfg.Mailbox, l.cfg.Log, &l.count)
-	r.catchUp, r.memory = l.cfg.CatchUp, l.cfg.Memory
+	r.chat.catchUp, r.memory = l.cfg.CatchUp, l.cfg.Memory
 	l.startArchive(r)
 	r.checkpoints = l.newCheckpointer(r)
 	before(r)
@@ -215,18 +215,18 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	l.tasks.Go(func() {
 		r.loop(l.ctx.Done())
 		r.memory.Add(r.creator, -r.charged)
-		if r.chatArchive != nil {
-			r.chatArchive.stop(!r.continues() && r.chatCount > 0)
+		if r.chat.archive != nil {
+			r.chat.archive.stop(!r.continues() && r.chat.count > 0)
 		}
-		stored := r.closeCheckpoints()
+		unstored := r.closeCheckpoints()
 		r.log.Info("room ended", "reason", r.why.String())
 		l.mu.Lock()
 		delete(l.rooms, s.ID)
 		l.mu.Unlock()
 		l.count.rooms.Add(-1)
 		close(r.quit)
-		if !stored {
-			r.retryLastWrite(l.ctx)
+		if unstored != nil {
+			r.checkpoints.retryLastWrite(l.ctx, unstored)
 		}
 	})
 	return r, nil
@@ -274,7 +274,7 @@ func errNoRoom() error { return Errorf(NotFound, "there is no such room") }
 func (l *Local) Lookup(ctx context.Context, id RoomID) (Info, error) {
 	return callRoomByID(ctx, l, id, func(r *room) (Info, error) {
 		info := r.info()
-		info.Waiting, info.Census = r.waiting, takeCensus(r.order)
+		info.Waiting, info.Census = r.members.waiting, takeCensus(r.members.order)
 		return info, nil
 	})
 }

@@ -127,7 +127,7 @@ func (req JoinRequest) credentials() Credentials {
 // AddMember adds a member to a room of this process. The outbox receives every event that is newer than the
 // snapshot.
 func (l *Local) AddMember(ctx context.Context, req JoinRequest, out *Outbox) (Link, Snapshot, error) {
-	if err := checkRequest(req); err != nil {
+	if err := req.Check(); err != nil {
 		return nil, Snapshot{}, err
 	}
 	for {

@@ -27,7 +27,7 @@ func (l localLink) Do(ctx context.Context, c Command) error {
 func (l localLink) Leave(ctx context.Context, why Reason) error {
 	return l.post(ctx, func(r *room) error {
 		if why == ByModerator { // a revocation; the grant can be issued again with the same id
-			r.dropPrivileges(l.member)
+			r.attendances.dropPrivileges(l.member, r.stamp())
 		}
 		r.remove(l.member, why, Errorf(Closed, "you have left the room"))
 		return nil
@@ -45,7 +45,7 @@ func (l localLink) Away(ctx context.Context, away bool, grace time.Duration) err
 // Retake resumes the membership for a client that has reconnected.
 func (l localLink) Retake(ctx context.Context, out *Outbox) (Snapshot, error) {
 	return callRoom(ctx, l.room, func(r *room) (at Snapshot, err error) {
-		if r.members[l.member.ID] != l.member {
+		if !r.members.has(l.member) {
 			return at, Errorf(NotFound, "the participant is no longer in the room")
 		}
 		if l.member.out != out {
@@ -65,11 +65,11 @@ func (l localLink) Retake(ctx context.Context, out *Outbox) (Snapshot, error) {
 // resendState sends a member the state that snapshots do not contain.
 func (r *room) resendState(m *member) {
 	if m.admitted {
-		r.sendTo(m, Admitted{})
+		r.events.sendTo(m, Admitted{})
 	}
-	for _, p := range r.pubOrder {
+	for _, p := range r.pubs.order {
 		if p.owner == m && p.wanted != "" {
-			r.sendTo(m, Wanted{ID: p.ID, Layer: p.wanted})
+			r.events.sendTo(m, Wanted{ID: p.ID, Layer: p.wanted})
 		}
 	}
 }
@@ -77,7 +77,7 @@ func (r *room) resendState(m *member) {
 // post runs f in the room loop. It does nothing if the member was removed or the room has ended.
 func (l localLink) post(ctx context.Context, f func(*room) error) error {
 	err := l.room.do(context.WithoutCancel(ctx), request{call: func(r *room) error {
-		if r.members[l.member.ID] != l.member {
+		if !r.members.has(l.member) {
 			return nil
 		}
 		return f(r)
@@ -116,7 +116,7 @@ func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, a ad
 			return Snapshot{}, errSecretsChanged
 		}
 		// An invitation code has yielded its grant only now.
-		if err := cmp.Or(r.checkBan(m, a, req.Knocks), req.Grant.CheckRoom(r.spec.Info())); err != nil {
+		if err := cmp.Or(r.banned.check(m, a, req.Knocks, &r.attendances, r.decided), req.Grant.CheckRoom(r.spec.Info())); err != nil {
 			return Snapshot{}, err
 		}
 		if err := r.addOrResume(m, a, req); err != nil {
@@ -126,7 +126,7 @@ func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, a ad
 		m.out = discardOutbox() // the snapshot includes the effects of the next call
 		r.dropStaleMember(m)
 		if m.out = out; m.out.nodeQueue != nil && m.out.nodeQueue.markStarted() {
-			r.markDirty() // the member's node does not have the room's settings yet
+			r.changes.mark() // the member's node does not have the room's settings yet
 		}
 		return r.snapshot(m), nil
 	})
@@ -185,10 +185,10 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 
 // addMember adds a new member to the room or the waiting room. It runs in the loop.
 func (r *room) addMember(m *member, a admission, fresh bool) error {
-	old := r.members[m.ID]
+	old := r.members.byID[m.ID]
 	m.Proven = a.isProven(m, r.spec)
 	m.attendance.Proven = m.Proven
-	past := r.findEarlier(&m.attendance)
+	past := r.attendances.findEarlier(&m.attendance)
 	returns := !a.trusted && m.restorePrivileges(past)
 	if m.grant.Expired() && !m.outlastsGrant(returns) {
 		return errExpired()
@@ -196,26 +196,26 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	if err := r.decideWaiting(m, old, a); err != nil {
 		return err
 	}
-	if err := cmp.Or(r.checkLock(m, a, past), r.checkJoin(m, old, fresh)); err != nil {
+	if err := cmp.Or(r.lock.check(m, a, past, &r.attendances, r.decided.Locked), r.checkJoin(m, old, fresh)); err != nil {
 		return err
 	}
 	if err := r.checkAttendanceMemory(m, returns); err != nil {
 		return err
 	}
-	if err := r.checkGroup(m.In); err != nil && m.choosesGroup() {
+	if err := r.breakouts.checkGroup(m.In); err != nil && m.choosesGroup() {
 		return err
 	}
 	if old != nil {
-		r.sendTo(old, Relocated{}) // first, so that its session does not follow the assignment of m
+		r.events.sendTo(old, Relocated{}) // first, so that its session does not follow the assignment of m
 	}
-	r.placeInGroup(m, r.restoreRestrictions(m, a, past))
+	r.placeInGroup(m, r.attendances.restoreRestrictions(m, a, past, r.breakouts))
 	r.noteRejoined(m)
-	r.takeOverAbsent(m, past)
+	r.attendances.takeOverAbsent(m, past)
 	if old == nil || !r.replaceMember(old, m) {
 		r.appendMember(m)
 	}
-	r.absent = slices.DeleteFunc(r.absent, func(o Attendance) bool { return o.Visitor.ID == m.ID && !m.Kind.Hidden() })
-	r.noteAttendance(m)
+	r.attendances.absent = slices.DeleteFunc(r.attendances.absent, func(o Attendance) bool { return o.Visitor.ID == m.ID && !m.Kind.Hidden() })
+	r.attendances.noteJoin(m)
 	if isRecordingClient(m.Kind, m.grant) {
 		r.addRecorder(m)
 	}
@@ -224,22 +224,30 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 
 // appendMember makes m the latest member, and notifies the others.
 func (r *room) appendMember(m *member) {
-	m.Joined = r.uniqueJoinTime(m.Joined)
+	m.Joined = r.members.uniqueJoinTime(m.Joined, r.decided.joinFloor())
 	if m.isInside() {
 		r.noteJoin(m)
+		r.gone = RemoveDeparted(r.gone, m.ID)
+	} else if m.waiting {
+		r.noteArrival(m)
 	}
-	r.members[m.ID] = m
-	r.order = append(r.order, m)
+	r.members.byID[m.ID] = m
+	r.members.order = append(r.members.order, m)
+	r.countMember(m)
+}
+
+// countMember updates the counts and notifies the others after a member was added.
+func (r *room) countMember(m *member) {
 	r.count.participants.Add(1)
 	switch {
 	case m.waiting:
-		r.waiting++
-		r.noteArrival(m)
-		r.announceWaiting(m, false)
+		r.members.waiting++
+		if !m.admitted {
+			r.events.announceWaiting(m, false)
+		}
 	case m.isInside():
-		r.inside++
-		r.gone = RemoveDeparted(r.gone, m.ID)
-		r.announceArrival(m)
+		r.members.inside++
+		r.events.announceArrival(m)
 	}
 }
 
@@ -251,7 +259,7 @@ func (r *room) decideWaiting(m, old *member, a admission) error {
 	}
 	m.readmitted = m.attendance.Admitted && !a.isVerified()
 	passes := m.attendance.Admitted || a.isVerified()
-	waits := m.NearBan || !passes && (r.needsAdmission(m) || r.mustWait(m))
+	waits := m.NearBan || !passes && (r.spec.needsAdmission(m) || r.attendances.mustWait(m))
 	if waits && m.Kind.Hidden() && m.parent.IsZero() {
 		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
 	}
@@ -262,13 +270,13 @@ func (r *room) decideWaiting(m, old *member, a admission) error {
 // addOrResume adds a new member or, with req.Again, resumes the member with the same id for a client that has
 // moved from another node.
 func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
-	if req.Removed && !a.trusted && r.isNewcomer(m) {
+	if req.Removed && !a.trusted && r.attendances.isNewcomer(m) {
 		return ErrRoomRemoved()
 	}
 	if !req.Again {
 		return r.addMember(m, a, req.New)
 	}
-	old := r.members[m.ID]
+	old := r.members.byID[m.ID]
 	if old == nil || !old.isInside() {
 		return errNoMember()
 	}
@@ -277,22 +285,12 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	m.out, m.since, m.pubs, m.score, m.expected = out, since, 0, -1, false
 	m.Away, m.Talking, m.MissedRecording = false, false, false
 	m.Attrs, m.attendance.Absence = maps.Clone(old.Attrs), Absence{}
-	if m.movable = req.Movable; !m.movable || r.checkGroup(m.In) != nil {
+	if m.movable = req.Movable; !m.movable || r.breakouts.checkGroup(m.In) != nil {
 		m.Participant = withoutGroup(m.Participant)
 	}
-	r.sendTo(old, Relocated{})
+	r.events.sendTo(old, Relocated{})
 	r.replaceMember(old, m)
 	return nil
-}
-
-// uniqueJoinTime makes join times strictly increasing, so that a room reopened on another node can restore the
-// join order.
-func (r *room) uniqueJoinTime(at time.Time) time.Time {
-	if at = r.decided.joinFloor().after(at); !at.After(r.lastJoin) {
-		at = r.lastJoin.Add(1)
-	}
-	r.lastJoin = at
-	return at
 }
 
 // checkJoin returns an error if a new member may not join. If fresh is set, the member must not replace an
@@ -301,30 +299,17 @@ func (r *room) checkJoin(m, old *member, fresh bool) error {
 	if fresh && old != nil {
 		return Errorf(Exists, "a participant with that id is already in the room")
 	}
-	if (old == nil || !old.isInside() || old.Dependent) && m.isInside() && r.fullFor(m) {
-		return r.errFull()
+	if (old == nil || !old.isInside() || old.Dependent) && m.isInside() && r.members.fullFor(m, r.spec.Max) {
+		return r.spec.errFull()
 	}
-	return r.limitToParent(m)
-}
-
-// limitToParent restricts a member to the permissions of its parent, if it has one.
-func (r *room) limitToParent(m *member) error {
-	if m.parent.IsZero() {
-		return nil
-	}
-	of := r.members[m.parent]
-	if of == nil || !of.isInside() {
-		return errNoMember()
-	}
-	m.Can &= of.Can
-	return nil
+	return r.members.limitToParent(m)
 }
 
 // isInside reports whether a member is neither hidden nor waiting.
 func (m *member) isInside() bool { return !m.waiting && !m.Kind.Hidden() }
 
-func (r *room) errFull() error {
-	return Errorf(RoomFull, "the room is full: the maximum is %d", cmp.Or(r.spec.Max, DefaultMax))
+func (s *Spec) errFull() error {
+	return Errorf(RoomFull, "the room is full: the maximum is %d", cmp.Or(s.Max, DefaultMax))
 }
 
 // replaceMember replaces old with m, which has the same id: the client has reconnected before the loss of its old
@@ -339,12 +324,12 @@ func (r *room) replaceMember(old, m *member) bool {
 	old.out.End(over)
 	r.releaseMember(old)
 	m.Joined = old.Joined
-	r.members[m.ID] = m
-	r.order[slices.Index(r.order, old)] = m
+	r.members.byID[m.ID] = m
+	r.members.order[slices.Index(r.members.order, old)] = m
 	if m.In != old.In {
 		r.announceGroupChange(old.Participant, m.Participant, m)
 	} else if what := ParticipantChanges(old.Participant, m.Participant); what != 0 && m.In.IsZero() {
-		r.broadcastExcept(m, Changed{P: m.Participant, Changes: what})
+		r.events.broadcastExcept(m, Changed{P: m.Participant, Changes: what})
 	}
 	return true
 }

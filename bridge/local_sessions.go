@@ -90,7 +90,7 @@ func (l *Local) CountParticipants() (n int) {
 func (l *Local) Meeting(ctx context.Context, id RoomID, moment time.Duration) bool {
 	on, err := callRoomByID(ctx, l, id, func(r *room) (bool, error) {
 		left := slices.ContainsFunc(r.gone, func(d Departed) bool { return time.Since(d.At) < moment })
-		return r.inside+r.waiting > 0 || left, nil
+		return r.members.inside+r.members.waiting > 0 || left, nil
 	})
 	return on && err == nil
 }

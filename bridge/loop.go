@@ -8,21 +8,21 @@ import (
 
 func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
 	r := &room{
-		id:            s.ID,
-		spec:          s,
-		creator:       s.chargedTo(),
-		log:           log.With("room", string(s.ID)),
-		count:         count,
-		requests:      make(chan request, mailbox),
-		quit:          make(chan struct{}),
-		members:       map[ParticipantID]*member{},
-		pubs:          map[PublicationID]*publication{},
-		docs:          map[string]Doc{},
-		banned:        banList{},
-		sentToWaiting: banList{},
-		created:       time.Now(),
-		origin:        rand.Uint64() | 1,
+		id:       s.ID,
+		rules:    rules{spec: s, banned: banList{}},
+		creator:  s.chargedTo(),
+		log:      log.With("room", string(s.ID)),
+		count:    count,
+		requests: make(chan request, mailbox),
+		quit:     make(chan struct{}),
+		members:  memberTable{byID: map[ParticipantID]*member{}},
+		pubs:     publicationTable{byID: map[PublicationID]*publication{}},
+		docs:     documents{byKey: map[string]Doc{}},
+		chat:     chatLog{origin: rand.Uint64() | 1},
+		created:  time.Now(),
 	}
+	r.events.members = &r.members
+	r.attendances = attendanceTable{members: &r.members, changes: &r.changes, inGroup: s.Parent != "", sentBack: banList{}}
 	if !s.Keep {
 		r.deadlines.empty = r.created.Add(s.NeverJoined)
 	}
@@ -37,7 +37,8 @@ func (r *room) loop(stop <-chan struct{}) {
 	defer timer.Stop()
 	for !r.over {
 		r.saveCheckpoint()
-		if next := r.nextDeadline(); next != r.deadlines.armed {
+		next := r.deadlines.next(r.lock.rejoinEnds, r.attendances.nextExpiry, r.changes.due, r.breakouts.orZero().Ends)
+		if next != r.deadlines.armed {
 			r.deadlines.armed = next
 			timer.Reset(time.Until(next))
 		}
@@ -61,7 +62,7 @@ func (r *room) loop(stop <-chan struct{}) {
 
 // noteUsage updates what the room counts against its creator's limits.
 func (r *room) noteUsage() {
-	r.idle.Store(r.inside+r.waiting == 0)
+	r.idle.Store(r.members.inside+r.members.waiting == 0)
 	r.chargeMemory()
 }
 
@@ -72,7 +73,7 @@ func (r *room) serve(l request) response {
 		return response{err: l.call(r)}
 	}
 	r.count.commands.Add(1)
-	if r.members[l.from.ID] != l.from {
+	if !r.members.has(l.from) {
 		return response{err: Errorf(Closed, "you are not in the room any more")}
 	}
 	r.followUp = nil
@@ -93,13 +94,13 @@ func (r *room) serve(l request) response {
 
 // finish notifies all members that the room has ended.
 func (r *room) finish() {
-	r.count.participants.Add(-int64(len(r.members)))
-	r.notifyObserver(Ended{Reason: r.why})
+	r.count.participants.Add(-int64(len(r.members.byID)))
+	r.events.notifyObserver(Ended{Reason: r.why})
 	if r.handedOver {
 		return
 	}
-	r.version++
-	for _, m := range r.order {
+	r.events.version++
+	for _, m := range r.members.order {
 		m.out.Push(Ended{Reason: r.why})
 		m.out.End(Errorf(Closed, "the room has ended"))
 	}
@@ -107,20 +108,20 @@ func (r *room) finish() {
 
 // dropSlow removes the members whose outbox has overflowed. The resulting events may overflow further outboxes.
 func (r *room) dropSlow() {
-	for len(r.slow) > 0 {
-		m := r.slow[0]
-		r.slow = r.slow[1:]
-		if r.members[m.ID] == m {
+	for len(r.events.slow) > 0 {
+		m := r.events.slow[0]
+		r.events.slow = r.events.slow[1:]
+		if r.members.has(m) {
 			r.remove(m, TooSlow, Errorf(Lagged, "the connection is too slow for this room"))
 		}
 	}
-	r.slow = nil
+	r.events.slow = nil
 }
 
 // expire handles the deadlines that have passed.
 func (r *room) expire(now time.Time) {
 	past := func(t time.Time) bool { return !t.IsZero() && !now.Before(t) }
-	for _, m := range append([]*member(nil), r.order...) { // in a deterministic order
+	for _, m := range append([]*member(nil), r.members.order...) { // in a deterministic order
 		if t, ok := r.deadlines.away[m]; ok && past(t) {
 			r.remove(m, ByLoss, Errorf(Closed, "the connection was lost for too long"))
 		}
@@ -135,30 +136,30 @@ func (r *room) expire(now time.Time) {
 	switch {
 	case past(r.deadlines.ends):
 		r.endMeeting(ByTimeLimit)
-	case past(r.deadlines.empty) && takeCensus(r.order).Hidden > 0:
+	case past(r.deadlines.empty) && takeCensus(r.members.order).Hidden > 0:
 		r.deadlines.empty = time.Time{} // the departure of such a client restarts the timeout
-	case past(r.deadlines.empty) && r.spec.Keep && r.hasDependents():
+	case past(r.deadlines.empty) && r.spec.Keep && r.members.hasDependents():
 		r.resetMeeting(Unused, now)
 	case past(r.deadlines.empty):
 		r.end(Unused)
 	case past(r.deadlines.warn):
-		r.scheduleWarning(now)
-		r.broadcast(Ending{At: r.deadlines.ends})
+		r.deadlines.scheduleWarning(now)
+		r.events.broadcast(Ending{At: r.deadlines.ends})
 	}
 }
 
 func (r *room) expireAttendances(past func(time.Time) bool) {
-	if past(r.deadlines.rejoin) {
+	if past(r.lock.rejoinEnds) {
 		r.expireRejoining()
 	}
 	if past(r.deadlines.absent) {
 		r.endAttendances()
 	}
-	if past(r.deadlines.admission) {
-		r.expireAdmissions()
+	if past(r.attendances.nextExpiry) {
+		r.attendances.expireAdmissions()
 	}
-	if past(r.deadlines.arrivals) {
-		r.deadlines.arrivals = time.Time{}
-		r.markDirty()
+	if past(r.changes.due) {
+		r.changes.due = time.Time{}
+		r.changes.mark()
 	}
 }

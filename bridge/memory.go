@@ -29,13 +29,13 @@ func (s Spec) chargedTo() Creator {
 
 // estimateMemory returns the bytes that the room holds even without members.
 func (r *room) estimateMemory() int {
-	n := roomBytes + len(r.spec.Title) + len(r.spec.About) + r.docBytes
+	n := roomBytes + len(r.spec.Title) + len(r.spec.About) + r.docs.bytes
 	for k, v := range r.spec.Attrs {
 		n += len(k) + len(v)
 	}
-	n += max(r.chatBytes, r.recent.bytes) // both hold the newest messages, and share their texts
-	n += entryBytes * (len(r.chat) + len(r.recent.messages) + len(r.docs))
-	return n + attendanceBytes*(len(r.absent)+len(r.banned)) + departedBytes*len(r.gone)
+	n += max(r.chat.bytes, r.chat.recent.bytes) // both hold the newest messages, and share their texts
+	n += entryBytes * (len(r.chat.stored) + len(r.chat.recent.messages) + len(r.docs.byKey))
+	return n + attendanceBytes*(len(r.attendances.absent)+len(r.banned)) + departedBytes*len(r.gone)
 }
 
 // chargeMemory updates the room's part of its creator's usage.
@@ -65,7 +65,7 @@ func (r *room) checkMemory(growth int) error {
 // checkAttendanceMemory is checkMemory for a joining member. Only a room that many persons have left refuses one, and
 // never a person who returns.
 func (r *room) checkAttendanceMemory(m *member, returns bool) error {
-	if returns || !m.attends() || len(r.absent)*attendanceBytes < reservedBytes {
+	if returns || !m.attends() || len(r.attendances.absent)*attendanceBytes < reservedBytes {
 		return nil
 	}
 	return r.checkMemory(attendanceBytes)

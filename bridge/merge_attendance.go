@@ -1,54 +1,44 @@
 package bridge
 
-import (
-	"cmp"
-	"slices"
-)
+import "cmp"
 
-// mergeAttendances applies the later decisions about persons, and adds the attendances that this copy lacks.
-func (r *room) mergeAttendances(others []Attendance) {
+// merge applies the later decisions about persons, and adds the attendances that this copy lacks. It returns the
+// previous decisions, which the members still reflect.
+func (t *attendanceTable) merge(others []Attendance) map[ParticipantID]PersonalDecisions {
 	known := map[ParticipantID]PersonalDecisions{}
-	r.eachAttendance(func(a *Attendance, _ *member) { known[a.Visitor.ID] = a.Decided })
+	t.each(func(a *Attendance, _ *member) { known[a.Visitor.ID] = a.Decided })
 	for _, other := range others {
 		decided, ok := known[other.Visitor.ID]
 		if other.hasDecisions() && other.Decided != decided {
-			r.eachAttendance(func(a *Attendance, m *member) { r.adoptDecisions(a, &other, m == nil) })
+			t.each(func(a *Attendance, m *member) { t.adoptDecisions(a, &other, m == nil) })
 		}
-		if ok || len(r.absent) >= maxAbsent+DefaultMax {
+		if ok || len(t.absent) >= maxAbsent+DefaultMax {
 			continue
 		}
 		superseded := false
-		r.eachAttendance(func(a *Attendance, _ *member) {
+		t.each(func(a *Attendance, _ *member) {
 			superseded = superseded || a.isPerson(&other) && (a.Grant == other.Grant || a.Decided.Dropped != 0)
 		})
 		if !superseded {
-			r.adoptAllDecisions(&other, true)
-			r.absent = append(r.absent, other)
+			t.adoptAllDecisions(&other, true)
+			t.absent = append(t.absent, other)
 		}
 	}
-	r.applyAllDecisions(known)
-}
-
-func (r *room) applyAllDecisions(applied map[ParticipantID]PersonalDecisions) {
-	for _, m := range slices.Clone(r.order) {
-		if m.attends() && r.members[m.ID] == m {
-			r.applyDecisions(m, applied[m.ID])
-		}
-	}
+	return known
 }
 
 // adoptAllDecisions updates an attendance from another copy with the later decisions of this one.
-func (r *room) adoptAllDecisions(a *Attendance, absent bool) {
-	r.eachAttendance(func(o *Attendance, _ *member) {
+func (t *attendanceTable) adoptAllDecisions(a *Attendance, absent bool) {
+	t.each(func(o *Attendance, _ *member) {
 		if o != a && o.hasDecisions() {
-			r.adoptDecisions(a, o, absent)
+			t.adoptDecisions(a, o, absent)
 		}
 	})
 }
 
 // adoptDecisions copies the later decisions of o that would have reached a if both had been in one copy of the room.
-func (r *room) adoptDecisions(a, o *Attendance, absent bool) {
-	if !o.sharesRestrictions(a) || r.spec.Parent != "" && o.Visitor.ID != a.Visitor.ID {
+func (t *attendanceTable) adoptDecisions(a, o *Attendance, absent bool) {
+	if !o.sharesRestrictions(a) || t.inGroup && o.Visitor.ID != a.Visitor.ID {
 		return
 	}
 	later, same := a.Decided.advanceMutes(&o.Decided), o.isPerson(a)
@@ -61,18 +51,18 @@ func (r *room) adoptDecisions(a, o *Attendance, absent bool) {
 	if !same {
 		return
 	}
-	r.adoptPrivileges(a, o)
+	t.adoptPrivileges(a, o)
 	if absent && o.Decided.Dropped > max(a.Decided.Dropped, a.Decided.Admitted, a.Decided.Role) {
 		a.dropPrivileges(o.Decided.Dropped)
 	}
 }
 
 // adoptPrivileges is the part of adoptDecisions for the role and the admission of one person.
-func (r *room) adoptPrivileges(a, o *Attendance) {
+func (t *attendanceTable) adoptPrivileges(a, o *Attendance) {
 	d, from := &a.Decided, o.Decided
 	if d.SentBack.advance(from.SentBack) && d.SentBack > d.Admitted {
 		a.Admitted = false
-		r.setMustWait(a, true)
+		t.setMustWait(a, true)
 	}
 	if a.Grant != o.Grant {
 		return
@@ -80,7 +70,7 @@ func (r *room) adoptPrivileges(a, o *Attendance) {
 	dropped := max(d.Dropped, from.Dropped)
 	if from.Admitted > max(dropped, d.SentBack) && d.Admitted.advance(from.Admitted) {
 		a.Admitted = true
-		r.setMustWait(a, false)
+		t.setMustWait(a, false)
 	}
 	if from.Role > dropped && d.Role.advance(from.Role) {
 		a.Role, a.Added, a.Removed, a.Proven = o.Role, o.Added, o.Removed, o.Proven

@@ -19,12 +19,12 @@ func (c Mute) apply(r *room, m *member) error {
 	if err := cmp.Or(m.checkPermission(MutingOthers), c.check()); err != nil {
 		return err
 	}
-	targets, err := r.findAll(c.Targets, func(t *member) bool { return t != m && t.Role < Moderator && m.isSameRoom(t) })
+	targets, err := r.members.findAll(c.Targets, func(t *member) bool { return t != m && t.Role < Moderator && m.isSameRoom(t) })
 	if err != nil {
 		return err
 	}
 	if c.Off && len(c.Targets) == 0 {
-		r.liftAbsentMutes(c.Source, c.Track)
+		r.attendances.liftAbsentMutes(c.Source, c.Track, r.stamp())
 	}
 	if len(c.Targets) == 1 && c.isForbidden(m, targets[0]) {
 		return ErrUnproven("mute a participant on another server")
@@ -52,7 +52,7 @@ func (c Mute) applyTo(r *room, m, t *member) {
 		r.muteOnce(t, c, m.actorID())
 	}
 	if !c.Off && (c.onlyAsks() || t.Kind == Federated) && !m.actsOnlyLocally(t) {
-		r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: c.Track, Enforced: c.Enforce && c.Track == Audio, Source: c.Source, Publication: c.Publication})
+		r.events.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: c.Track, Enforced: c.Enforce && c.Track == Audio, Source: c.Source, Publication: c.Publication})
 	}
 }
 
@@ -60,7 +60,7 @@ func (c LowerHands) apply(r *room, m *member) error {
 	if err := m.checkPermission(MutingOthers); err != nil {
 		return err
 	}
-	targets, err := r.findAll(c.Targets, func(*member) bool { return true })
+	targets, err := r.members.findAll(c.Targets, func(*member) bool { return true })
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (r *room) lowerHands(targets []*member, by ParticipantID) {
 			continue
 		}
 		if !told {
-			r.broadcast(HandsLowered{By: by})
+			r.events.broadcast(HandsLowered{By: by})
 			told = true
 		}
 		r.setHand(t, false, by)
@@ -87,7 +87,7 @@ func (c Kick) apply(r *room, m *member) error {
 	if err := m.checkPermission(Kicking); err != nil {
 		return err
 	}
-	t := r.members[c.Target]
+	t := r.members.byID[c.Target]
 	if t == nil {
 		return Errorf(NotFound, "there is no such participant")
 	}
@@ -99,15 +99,15 @@ func (c Kick) apply(r *room, m *member) error {
 			return err
 		}
 	}
-	for _, o := range slices.Clone(r.order) {
-		if r.members[o.ID] == o && (o == t || o != m && c.alsoRemoves(o, t)) {
-			r.dropPrivileges(o)
+	for _, o := range slices.Clone(r.members.order) {
+		if r.members.has(o) && (o == t || o != m && c.alsoRemoves(o, t)) {
+			r.attendances.dropPrivileges(o, r.stamp())
 			r.decided.addRemovals(Removal{ID: o.ID, At: r.stamp(), Banned: c.Ban, Local: m.actsOnlyLocally(o)})
 			o.kick = Kicked{By: m.actorIDFor(o), Banned: c.Ban, Reason: c.Reason, Local: m.actsOnlyLocally(o)}
-			if r.members[m.ID] != m { // the sender has removed itself
+			if !r.members.has(m) { // the sender has removed itself
 				o.kick.By = ParticipantID{}
 			}
-			r.sendTo(o, o.kick)
+			r.events.sendTo(o, o.kick)
 			r.remove(o, ByModerator, Errorf(Closed, "you have been removed from the room"))
 		}
 	}
@@ -131,7 +131,7 @@ func (c MoveTo) apply(r *room, m *member) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	t, err := r.findMember(c.Target)
+	t, err := r.members.find(c.Target)
 	if err != nil {
 		return err
 	}
@@ -139,6 +139,6 @@ func (c MoveTo) apply(r *room, m *member) error {
 	if err != nil {
 		return err
 	}
-	r.sendTo(t, Invited{By: m.actorIDFor(t), Room: id})
+	r.events.sendTo(t, Invited{By: m.actorIDFor(t), Room: id})
 	return nil
 }

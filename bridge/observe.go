@@ -13,15 +13,5 @@ func (l *Local) startObserver(r *room) {
 		return
 	}
 	at := r.snapshot(&member{Participant: Participant{Can: Admitting}})
-	r.observer = l.cfg.Observe(Snapshot{Room: at.Room, Participants: slices.Concat(at.Participants, at.Elsewhere), Knocking: at.Knocking, Publications: at.Publications})
-}
-
-func (r *room) notifyObserver(e Event) {
-	if r.observer == nil {
-		return
-	}
-	switch e.(type) {
-	case RoomChanged, Recording, Joined, Changed, Left, Knocked, Published, PublicationChanged, Unpublished, Ended:
-		r.observer(e)
-	}
+	r.events.observer = l.cfg.Observe(Snapshot{Room: at.Room, Participants: slices.Concat(at.Participants, at.Elsewhere), Knocking: at.Knocking, Publications: at.Publications})
 }

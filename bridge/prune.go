@@ -11,10 +11,10 @@ import (
 // It does not change LocalConfig.History, and notifies no participant. The rooms' loops call drop.
 func (l *Local) PruneChat(ctx context.Context, drop func(Said) bool) error {
 	return l.changeRooms(ctx, func(r *room) {
-		r.chat, r.chatBytes = slices.DeleteFunc(r.chat, drop), 0
-		r.recent.Delete(drop)
-		for _, s := range r.chat {
-			r.chatBytes += s.size()
+		r.chat.stored, r.chat.bytes = slices.DeleteFunc(r.chat.stored, drop), 0
+		r.chat.recent.Delete(drop)
+		for _, s := range r.chat.stored {
+			r.chat.bytes += s.size()
 		}
 	})
 }

@@ -79,9 +79,9 @@ func (s *Spec) defineSecrets() {
 
 // withDefinedSecrets completes the secrets that a participant sets with those of the room's definition. Only a proven
 // moderator may override those, and no participant can remove them.
-func (r *room) withDefinedSecrets(m *member, secrets map[Role]Secret) (map[Role]Secret, error) {
+func (s *Spec) withDefinedSecrets(m *member, secrets map[Role]Secret) (map[Role]Secret, error) {
 	all := map[Role]Secret{}
-	for role, secret := range r.spec.DefinedSecrets {
+	for role, secret := range s.DefinedSecrets {
 		if secret != "" {
 			all[role] = secret
 		}

@@ -7,10 +7,10 @@ func ErrRoomRemoved() error {
 
 // isNewcomer reports whether a joining member is a person who has not been in the meeting. It grants nothing, so a
 // likely match suffices.
-func (r *room) isNewcomer(m *member) bool {
-	known := m.Dependent || !m.parent.IsZero() || r.members[m.ID] != nil
+func (t *attendanceTable) isNewcomer(m *member) bool {
+	known := m.Dependent || !m.parent.IsZero() || t.members.byID[m.ID] != nil
 	v := visitorOf(m.Participant)
-	r.eachAttendance(func(o *Attendance, _ *member) {
+	t.each(func(o *Attendance, _ *member) {
 		unnamed := v.Name == "" && v.From.IsValid() && v.From == o.Visitor.From // some clients send the name after joining
 		known = known || unnamed || o.compare(&m.attendance, true) != otherPerson
 	})

@@ -9,13 +9,14 @@ import (
 // restoreState initializes a new room from the state of its previous instance, and reserves its members.
 func (r *room) restoreState(s State) {
 	e := s.Settings
-	r.version = s.Version + 1<<20 // newer than any version that the previous instance has sent
-	r.created, r.firstJoin, r.locked, r.decided = e.Created, e.Joined, e.Locked, e.Decided
-	r.banned, r.sentToWaiting = setOfKeys(e.Banned), setOfKeys(e.Sent)
+	r.events.version = s.Version + 1<<20 // newer than any version that the previous instance has sent
+	r.created, r.firstJoin, r.lock.on, r.decided = e.Created, e.Joined, e.Locked, e.Decided
+	r.banned, r.attendances.sentBack = setOfKeys(e.Banned), setOfKeys(e.Sent)
 	r.gone, r.priorEnd = s.Gone, s.Room.PreviousEnd
 	r.breakouts = s.Room.Breakouts
-	r.loadAttendances(e.Attendances, e.ForcedMutes)
-	r.allowRejoin(e.Rejoining...)
+	r.attendances.load(e.Attendances, e.ForcedMutes)
+	r.awaitReturn(rejoinTime)
+	r.lock.allowRejoin(time.Now(), e.Rejoining...)
 	now := time.Now()
 	r.setEnd(e.Ends, now)
 	r.deadlines.empty = now.Add(r.emptyGrace())
@@ -24,7 +25,7 @@ func (r *room) restoreState(s State) {
 	}
 	r.mergeChatAndDocs(s)
 	r.reserveMembers(s)
-	r.sortStreams(s.Publications)
+	r.pubs.sortLike(s.Publications)
 }
 
 // mergeChatAndDocs merges the data of another instance of this room: messages that this instance lacks, in time
@@ -33,23 +34,22 @@ func (r *room) mergeChatAndDocs(s State) {
 	r.mergeBreakouts(s.Room.Breakouts)
 	r.mergeChat(s)
 	for _, d := range s.Docs {
-		old := r.docs[d.Key]
-		if d.Version <= old.Version || r.docBytes-old.size()+d.size() > MaxDocs {
+		old := r.docs.byKey[d.Key]
+		if d.Version <= old.Version || r.docs.bytes-old.size()+d.size() > MaxDocs {
 			continue
 		}
-		r.docBytes += d.size() - old.size()
-		r.docs[d.Key] = d
-		r.broadcast(DocChanged{Doc: d})
+		r.docs.put(d)
+		r.events.broadcast(DocChanged{Doc: d})
 	}
 }
 
-// sortStreams restores the order that the streams had in another instance of the room. New streams come last.
-func (r *room) sortStreams(was []Publication) {
+// sortLike restores the order that the streams had in another instance of the room. New streams come last.
+func (ps *publicationTable) sortLike(was []Publication) {
 	at := make(map[PublicationID]int, len(was))
 	for i, p := range was {
 		at[p.ID] = i + 1
 	}
-	slices.SortStableFunc(r.pubOrder, func(a, b *publication) int {
+	slices.SortStableFunc(ps.order, func(a, b *publication) int {
 		return cmp.Compare(cmp.Or(at[a.ID], len(was)+1), cmp.Or(at[b.ID], len(was)+1))
 	})
 }
@@ -57,7 +57,7 @@ func (r *room) sortStreams(was []Publication) {
 // claimMember adds or updates the member that a node claims for its client. It returns false if the client has
 // since connected to another node.
 func (r *room) claimMember(c Claim, out *Outbox, applied PersonalDecisions) (*member, bool) {
-	m := r.members[c.Member.Participant.ID]
+	m := r.members.byID[c.Member.Participant.ID]
 	switch {
 	case m != nil && m.since.After(c.Since):
 		return nil, false
@@ -72,13 +72,8 @@ func (r *room) claimMember(c Claim, out *Outbox, applied PersonalDecisions) (*me
 		r.setAway(m, c.Member.Participant.Away, reclaimGrace)
 		return m, true
 	}
-	m = &member{
-		Participant: c.Member.Participant, out: out, maxRole: c.Member.Most, extra: c.Member.Extra,
-		waiting: c.Member.Waiting, admitted: c.Member.Admitted, parent: c.Member.Of, since: c.Since, score: -1,
-		lastSaid: c.LastSaid, movable: c.Member.Movable,
-	}
-	r.reattach(m, c.Member, applied)
-	m.Talking = false // the session that detects speech reports it again
+	m = r.restoreMember(c.Member, out, applied)
+	m.since, m.lastSaid = c.Since, c.LastSaid
 	away := m.Away
 	m.Away = false
 	if !m.Dependent {
@@ -87,22 +82,11 @@ func (r *room) claimMember(c Claim, out *Outbox, applied PersonalDecisions) (*me
 	if m.occupies() {
 		r.deadlines.absent = time.Time{}
 	}
-	r.rejoining = slices.DeleteFunc(r.rejoining, func(v Visitor) bool { return v.ID == m.ID })
-	r.unsaved = true
-	r.members[m.ID] = m
-	r.insertByAge(m)
-	r.count.participants.Add(1)
-	switch {
-	case m.waiting:
-		r.waiting++
-		if !m.admitted {
-			r.announceWaiting(m, false)
-		}
-	case m.isInside():
-		r.inside++
+	r.changes.unsaved = true
+	if m.isInside() {
 		r.gone = RemoveDeparted(r.gone, m.ID)
-		r.announceArrival(m)
 	}
+	r.countMember(m)
 	r.republish(m, c.Publications)
 	if away {
 		r.setAway(m, true, reclaimGrace)
@@ -112,10 +96,23 @@ func (r *room) claimMember(c Claim, out *Outbox, applied PersonalDecisions) (*me
 	return m, true
 }
 
+// restoreMember adds a member from another instance of the room. The caller then calls countMember.
+func (r *room) restoreMember(was Member, out *Outbox, applied PersonalDecisions) *member {
+	m := &member{
+		Participant: was.Participant, out: out, maxRole: was.Most, extra: was.Extra,
+		waiting: was.Waiting, admitted: was.Admitted, parent: was.Of, score: -1, movable: was.Movable,
+	}
+	m.Talking = false // the session that detects speech reports it again
+	r.attendances.reattach(m, was, applied, &r.rules)
+	r.lock.cancelRejoin(m.ID)
+	r.members.insertByAge(m)
+	return m
+}
+
 // republish restores a member's streams.
 func (r *room) republish(m *member, pubs []Publication) {
 	for _, p := range pubs {
-		if checkStored(p) == nil && r.pubs[p.ID] == nil && m.pubs < MaxPublications && !m.waiting {
+		if checkStored(p) == nil && r.pubs.byID[p.ID] == nil && m.pubs < MaxPublications && !m.waiting {
 			m.adoptPublication(&p)
 			r.publish(m, p)
 		}
@@ -132,22 +129,10 @@ func checkStored(p Publication) error {
 	return checkPublication(p)
 }
 
-// insertByAge inserts a member into r.order by its join time.
-func (r *room) insertByAge(m *member) {
-	if m.Joined.After(r.lastJoin) {
-		r.lastJoin = m.Joined
-	}
-	i := slices.IndexFunc(r.order, func(o *member) bool { return o.Joined.After(m.Joined) })
-	if i < 0 {
-		i = len(r.order)
-	}
-	r.order = slices.Insert(r.order, i, m)
-}
-
 // resubscribe restores a member's subscriptions to the streams that still exist.
 func (r *room) resubscribe(m *member, watches []Subscription) {
 	for _, w := range watches {
-		if p := r.pubs[w.ID]; p != nil && m.checkPermission(Subscribing) == nil {
+		if p := r.pubs.byID[w.ID]; p != nil && m.checkPermission(Subscribing) == nil {
 			p.subscribers[m] = w.Layer
 			r.updateWantedLayer(p)
 		}
@@ -157,26 +142,26 @@ func (r *room) resubscribe(m *member, watches []Subscription) {
 // mergeChat stores and delivers the messages of another instance of this room that this instance lacks. Members who
 // have missed more than that instance still has are notified first.
 func (r *room) mergeChat(s State) {
-	missed := r.recent.Missed(r.chat, s)
-	r.recent.merge(missed.Messages, s.Marks, r.catchUp)
-	r.merged = true
+	missed := r.chat.recent.Missed(r.chat.stored, s)
+	r.chat.recent.merge(missed.Messages, s.Marks, r.chat.catchUp)
+	r.chat.merged = true
 	// Members whose nodes have yet to attach compare their own copy of the chat then.
 	hasGap := func(m *member) bool { return !m.waiting && !m.out.discards() && missed.HasGap(m.Joined) }
-	if slices.ContainsFunc(r.order, hasGap) {
+	if slices.ContainsFunc(r.members.order, hasGap) {
 		r.count.chatGaps.Add(1)
 		r.log.Warn(chatGapWarning)
-		r.broadcastIf(ChatGap{}, hasGap)
+		r.events.broadcastIf(ChatGap{}, hasGap)
 	}
 	for _, said := range missed.Messages {
-		r.chatCount = max(r.chatCount, said.Number)
+		r.chat.count = max(r.chat.count, said.Number)
 		if missed.stored[said.ID] {
-			r.chat = append(r.chat, said)
-			r.chatBytes += said.size()
+			r.chat.stored = append(r.chat.stored, said)
+			r.chat.bytes += said.size()
 		}
-		r.broadcastIf(said, func(m *member) bool { return missed.IsFor(said, m.Joined) })
+		r.events.broadcastIf(said, func(m *member) bool { return missed.IsFor(said, m.Joined) })
 	}
-	slices.SortStableFunc(r.chat, compareTimes)
-	r.trimChat()
+	slices.SortStableFunc(r.chat.stored, compareTimes)
+	r.chat.trim(r.spec.KeepChat)
 }
 
 // reclaimGrace is the grace period of a member that was already away when its node lost the connection to the
@@ -190,42 +175,25 @@ const expectGrace = 5 * time.Second
 // reserveMembers adds placeholders for the members of another instance of this room, so that clients do not see
 // them leave and rejoin while their nodes reconnect. Hidden members are reserved only if they publish.
 func (r *room) reserveMembers(s State) {
-	applied, findRemoval := s.appliedDecisions(), r.removalFinder()
+	applied, findRemoval := s.appliedDecisions(), r.decided.removalFinder(r.banned, &r.attendances)
 	for _, was := range s.Members {
 		id := was.Participant.ID
 		sends := slices.DeleteFunc(slices.Clone(s.Publications), func(p Publication) bool { return p.Owner != id })
 		hidden := was.Participant.Kind.Hidden()
-		if hidden && len(sends) == 0 || r.members[id] != nil {
+		if hidden && len(sends) == 0 || r.members.byID[id] != nil {
 			continue
 		}
 		if _, removed := findRemoval(Claim{Member: was}.preview()); removed {
 			continue
 		}
-		r.rejoining = slices.DeleteFunc(r.rejoining, func(v Visitor) bool { return v.ID == id })
-		m := &member{
-			Participant: was.Participant, out: discardOutbox(), maxRole: was.Most, extra: was.Extra,
-			waiting: was.Waiting, admitted: was.Admitted, parent: was.Of, score: -1, expected: true,
-			movable: was.Movable,
-		}
-		r.reattach(m, was, applied[id])
-		m.Talking = false
-		r.members[id] = m
-		r.insertByAge(m)
-		r.count.participants.Add(1)
-		switch {
-		case hidden:
-		case m.waiting:
+		m := r.restoreMember(was, discardOutbox(), applied[id])
+		m.expected = true
+		if !hidden {
 			r.noteArrival(m)
-			if r.waiting++; !m.admitted {
-				r.announceWaiting(m, false)
-			}
-		default:
-			r.noteArrival(m)
-			r.inside++
-			r.announceArrival(m)
 		}
+		r.countMember(m)
 		r.republish(m, sends)
-		r.startGrace(m, expectGrace)
+		r.deadlines.startGrace(m, expectGrace)
 		r.applyDecisions(m, applied[id])
 	}
 }
@@ -243,15 +211,15 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox, applied PersonalDe
 	m.Participant, m.out, m.since, m.expected = c.Member.Participant, out, c.Since, false
 	m.Joined, m.Talking, m.movable = old.Joined, false, c.Member.Movable
 	m.maxRole, m.extra, m.admitted, m.lastSaid = c.Member.Most, c.Member.Extra, c.Member.Admitted, c.LastSaid
-	r.updateAttendance(m, c.Member, applied)
+	r.attendances.update(m, c.Member, applied, r.decided.Latest)
 	delete(r.deadlines.away, m)
 	if m.Away {
-		r.startGrace(m, reclaimGrace)
+		r.deadlines.startGrace(m, reclaimGrace)
 	}
 	if what := ParticipantChanges(old, m.Participant); what != 0 {
-		r.announceChange(m, what, ParticipantID{})
+		r.events.announceChange(m, what, ParticipantID{})
 	}
-	for _, p := range slices.Clone(r.pubOrder) {
+	for _, p := range slices.Clone(r.pubs.order) {
 		if p.owner == m {
 			r.syncPublication(p, c.Publications)
 		}
@@ -273,7 +241,7 @@ func (r *room) syncPublication(p *publication, sends []Publication) {
 	p.owner.adoptPublication(&is)
 	if !SamePublication(p.Publication, is) {
 		p.Publication = is
-		r.broadcast(PublicationChanged{Pub: is})
+		r.events.broadcast(PublicationChanged{Pub: is})
 		r.updateWantedLayer(p)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // This file applies a person's attendance to a member that joins (DECISIONS.md 5).
 
-// earlier is an attendance that may belong to the person of a joining member. It is valid until room.absent changes.
+// earlier is an attendance that may belong to the person of a joining member. It is valid until the table changes.
 type earlier struct {
 	*Attendance
 	match  match
@@ -20,10 +20,10 @@ func (o earlier) passesPrivilegesTo(a *Attendance) bool {
 	return o.match == samePerson && o.Grant == a.Grant
 }
 
-// findEarlier returns the attendances from which a inherits, in the order of eachAttendance.
-func (r *room) findEarlier(a *Attendance) (found []earlier) {
+// findEarlier returns the attendances from which a inherits, in the order of each.
+func (t *attendanceTable) findEarlier(a *Attendance) (found []earlier) {
 	for _, isNew := range [...]bool{false, true} {
-		r.eachAttendance(func(o *Attendance, m *member) {
+		t.each(func(o *Attendance, m *member) {
 			if o == a || isNew && m != nil && !m.Away {
 				return
 			}
@@ -123,29 +123,28 @@ func (a *Attendance) addRestrictions(o *Attendance, verified bool) {
 }
 
 // restoreRestrictions applies the rest of a person's attendance to a member that has passed all checks.
-func (r *room) restoreRestrictions(m *member, p admission, past []earlier) (group GroupID) {
+func (t *attendanceTable) restoreRestrictions(m *member, p admission, past []earlier, groups *Breakouts) (group GroupID) {
 	a := &m.attendance
-	if !m.attends() || r.spec.Parent != "" {
-		if old := r.members[m.ID]; old != nil {
+	if !m.attends() || t.inGroup {
+		if old := t.members.byID[m.ID]; old != nil {
 			a.Mutes, a.Consent, m.Consent = old.attendance.Mutes, old.Consent, old.Consent
 		}
 		return GroupID{}
 	}
-	group = a.inherit(past, r.breakouts, p.isVerified())
+	group = a.inherit(past, groups, p.isVerified())
 	if a.Role != NoRole && a.Role < m.Role {
 		m.Role, m.Can = m.attendedRole()
 	}
 	m.Can, m.Consent, m.Proven = m.Can&^a.Removed, a.Consent, a.Proven && m.Role == Moderator
-	if m.Kind.Hidden() {
-		return group
+	if !m.Kind.Hidden() {
+		a.Admitted = !m.waiting
 	}
-	a.Admitted = !m.waiting
 	return group
 }
 
 // takeOverAbsent deletes the absent attendances that a member continues. Any other stays for a client that can prove it,
 // but no longer matches by address.
-func (r *room) takeOverAbsent(m *member, past []earlier) {
+func (t *attendanceTable) takeOverAbsent(m *member, past []earlier) {
 	if m.Kind.Hidden() {
 		return
 	}
@@ -156,7 +155,7 @@ func (r *room) takeOverAbsent(m *member, past []earlier) {
 			continued[o.Visitor.ID] = o.passesPrivilegesTo(&m.attendance)
 		}
 	}
-	r.absent = slices.DeleteFunc(r.absent, func(o Attendance) bool { return continued[o.Visitor.ID] })
+	t.absent = slices.DeleteFunc(t.absent, func(o Attendance) bool { return continued[o.Visitor.ID] })
 }
 
 // recognizeByName applies a guest's attendance when the guest first gives a name. Clients of some dialects do that only
@@ -165,7 +164,7 @@ func (r *room) recognizeByName(m *member, first bool) {
 	a := &m.attendance
 	expected := a.Visitor.Name
 	a.Visitor.Name = m.Name
-	r.markDirtySoon()
+	r.changes.markSoon()
 	if !first || m.User != "" || !m.attends() {
 		return
 	}
@@ -173,9 +172,9 @@ func (r *room) recognizeByName(m *member, first bool) {
 		r.treatAsNewcomer(m)
 		return
 	}
-	past := r.findEarlier(a)
+	past := r.attendances.findEarlier(a)
 	group := a.inherit(past, r.breakouts, m.Proven)
-	r.takeOverAbsent(m, past)
+	r.attendances.takeOverAbsent(m, past)
 	r.applyMutes(m, ParticipantID{})
 	r.setConsent(m, a.Consent, ParticipantID{})
 	role, can := m.attendedRole()
@@ -199,7 +198,7 @@ func (r *room) treatAsNewcomer(m *member) {
 	if m.Consent == ConsentYes {
 		r.setConsent(m, ConsentUnknown, ParticipantID{})
 	}
-	if m.readmitted && (r.locked || r.needsAdmission(m)) {
+	if m.readmitted && (r.lock.on || r.spec.needsAdmission(m)) {
 		a.Admitted = false
 		r.sendToWaiting(m)
 	}

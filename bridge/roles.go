@@ -9,7 +9,7 @@ func (c SetRole) apply(r *room, m *member) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	t, err := r.findMember(c.Target)
+	t, err := r.members.find(c.Target)
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (r *room) assignRole(m, t *member, role Role) {
 	can := role.Permissions() & (m.Can | t.Can)
 	proven := role == Moderator && (m.Proven || t.Proven)
 	at := r.stamp()
-	r.changePerson(t, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
+	r.attendances.changePerson(t, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
 		a.Decided.Role = at
 		a.Role, a.Added, a.Removed, a.Proven = role, 0, role.Permissions()&^can, proven
 		if m.isService() {
@@ -48,7 +48,7 @@ func (c Permit) apply(r *room, m *member) error {
 		c.Suspend = false
 		return c.applyAs(r, m, m.Can)
 	}
-	actor := r.members[c.For]
+	actor := r.members.byID[c.For]
 	switch {
 	case !m.isService() || !m.Can.Has(Managing):
 		return Errorf(Forbidden, "you cannot act for another participant")
@@ -72,7 +72,7 @@ func (c Permit) applyAs(r *room, m *member, held Permissions) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	t, err := r.findMember(c.Target)
+	t, err := r.members.find(c.Target)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (c Permit) applyAs(r *room, m *member, held Permissions) error {
 	}
 	removed := c.Remove &^ c.Add
 	at := r.stamp()
-	r.changePerson(t, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
+	r.attendances.changePerson(t, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
 		a.Decided.Role = at
 		a.Added, a.Removed = a.Added&^removed|added, a.Removed&^added|removed
 		if o != nil {
@@ -124,9 +124,9 @@ func (r *room) setPermissions(t *member, role Role, can Permissions, by Particip
 		t.Hand = time.Time{}
 		what |= HandChanged
 	}
-	r.announceChange(t, what, by)
-	r.syncWaitingList(t, had)
-	for _, o := range r.order {
+	r.events.announceChange(t, what, by)
+	r.events.syncWaitingList(t, had)
+	for _, o := range r.members.order {
 		if o.parent == t.ID {
 			r.setPermissions(o, o.Role, o.Can&can, ParticipantID{})
 		}
@@ -136,7 +136,7 @@ func (r *room) setPermissions(t *member, role Role, can Permissions, by Particip
 // revokeStreams removes the tracks that a participant may no longer publish and the subscriptions that it may no
 // longer have.
 func (r *room) revokeStreams(t *member, by ParticipantID) {
-	for _, p := range append([]*publication(nil), r.pubOrder...) {
+	for _, p := range append([]*publication(nil), r.pubs.order...) {
 		if !t.Can.Has(Subscribing) {
 			r.removeSubscriber(p, t)
 		}
@@ -155,7 +155,7 @@ func (r *room) revokeStreams(t *member, by ParticipantID) {
 			r.unpublish(p)
 		default:
 			p.Publication = cut
-			r.broadcast(PublicationChanged{Pub: cut, By: by})
+			r.events.broadcast(PublicationChanged{Pub: cut, By: by})
 			r.stopTalkingIfMuted(t)
 		}
 	}

@@ -3,17 +3,15 @@ package bridge
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
 )
 
-// room is one running room. Its loop goroutine owns every field but requests, quit and
-// idle.
+// room is one running room. Its loop goroutine owns every field but requests, quit and idle.
 type room struct {
+	rules
 	id    RoomID
-	spec  Spec // current settings; Secrets and Attrs are never modified in place
 	log   *slog.Logger
 	count *counters
 
@@ -21,25 +19,17 @@ type room struct {
 	quit     chan struct{} // closed when the room has ended and is unregistered
 	idle     atomic.Bool   // no participant is inside or waiting
 
-	version         uint64 // incremented for each event
-	secretsVersion  uint64 // counts changes of secrets
-	members         map[ParticipantID]*member
-	order           []*member // the members, oldest first
-	pubs            map[PublicationID]*publication
-	pubOrder        []*publication
-	docs            map[string]Doc
-	docBytes        int
-	chat            []Said // stored messages, oldest first
-	chatCount       uint64 // number of public messages since the room was created
-	chatBytes       int
-	recent          RecentChat
-	catchUp         CatchUpLimit
-	origin, chatSeq uint64     // Said.Origin and the last Said.Seq of this instance
-	gone            []Departed // shared with snapshots; existing elements are never modified
-	banned          banList
-	sentToWaiting   banList // participants moved to the waiting room; they wait again when they rejoin
-	inside          int     // members that are neither hidden nor waiting
-	waiting         int     // members in the waiting room
+	members     memberTable
+	attendances attendanceTable
+	lock        roomLock
+	events      announcer
+	pubs        publicationTable
+	docs        documents
+	chat        chatLog
+	gone        []Departed // shared with snapshots; existing elements are never modified
+	deadlines   deadlines
+	changes     pendingChanges
+	checkpoints *checkpointer // nil: the room has no checkpoints
 
 	creator   Creator // see Spec.chargedTo; never changes
 	memory    *Quota  // see LocalConfig.Memory
@@ -47,34 +37,18 @@ type room struct {
 	created   time.Time
 	firstJoin time.Time // time of the first join
 	priorEnd  time.Time // see Info.PreviousEnd
-	lastJoin  time.Time // time of the latest join
-	locked    bool
-	recorders []*member
-	recording bool      // the room has recorders, or expects them after a failover
-	resumes   time.Time // see Info.Resumes
 	speaker   ParticipantID
 	breakouts *Breakouts // replaced on every change; may be nil
 
-	remoteRecording bool // see Info.RemoteRecording
+	recorders       []*member
+	recording       bool      // the room has recorders, or expects them after a failover
+	remoteRecording bool      // see Info.RemoteRecording
+	resumes         time.Time // see Info.Resumes
 
-	deadlines deadlines
-	over      bool   // ended by a command or a timer
-	why       Reason // why the room ended
-	slow      []*member
-
-	observer    Observer              // may be nil
-	chatFrom    time.Time             // Checkpoint.ChatFrom before a restart
-	chatArchive *archive              // persists the chat; may be nil
-	followUp    func(context.Context) // slow work that the command's caller runs after the loop has responded; may be nil
-	dirty       bool                  // the ReplicatedSettings have changed
-	handedOver  bool                  // the room continues on another node, so members receive no Ended
-
-	decided     Decisions
-	merged      bool          // has taken over the chat of another instance
-	absent      []Attendance  // of the participants who have left this meeting, oldest first
-	rejoining   []Visitor     // disconnected by the server while the room was locked
-	checkpoints *checkpointer // nil: the room has no checkpoints
-	unsaved     bool          // the checkpoint has changed
+	followUp   func(context.Context) // slow work that the command's caller runs after the loop has responded; may be nil
+	over       bool                  // ended by a command or a timer
+	why        Reason                // why the room ended
+	handedOver bool                  // the room continues on another node, so members receive no Ended
 }
 
 // member is the room's state for one participant.
@@ -188,62 +162,6 @@ func errInterrupted(cause error) error {
 	return &Error{Code: Unavailable, Msg: "the room did not answer in time", Err: cause}
 }
 
-// broadcast sends an event to all members except waiting ones.
-func (r *room) broadcast(e Event) { r.broadcastIf(e, nil) }
-
-// broadcastExcept is like broadcast, but skips one member.
-func (r *room) broadcastExcept(not *member, e Event) {
-	r.broadcastIf(e, func(m *member) bool { return m != not })
-}
-
-// broadcastIf sends an event to the members that match and are not waiting. A nil match selects all of them.
-func (r *room) broadcastIf(e Event, match func(*member) bool) {
-	r.version++
-	r.notifyObserver(e)
-	key := e.key()
-	// One message per node: if its link breaks, either all of its members get the event or none does.
-	remote := map[*NodeQueue][]uint32{}
-	for _, m := range r.order {
-		switch q := m.out.nodeQueue; {
-		case m.waiting || match != nil && !match(m):
-		case q != nil && !m.out.Over():
-			remote[q] = append(remote[q], m.out.slot)
-		case !m.out.push(e, key, r.version):
-			r.slow = append(r.slow, m)
-		}
-	}
-	for q, slots := range remote {
-		q.push(slots, e, key, r.version)
-	}
-}
-
-// sendTo sends an event to one member, even if it is waiting.
-func (r *room) sendTo(m *member, e Event) {
-	r.version++
-	if !m.out.push(e, e.key(), r.version) {
-		r.slow = append(r.slow, m)
-	}
-}
-
-// announceChange sends a participant's new state to the members that can see the participant.
-func (r *room) announceChange(m *member, what ChangeMask, by ParticipantID) {
-	e := Changed{P: m.Participant, Changes: what, By: by}
-	switch {
-	case m.waiting:
-		r.sendTo(m, e)
-		if !m.admitted {
-			r.announceWaiting(m, false)
-		}
-	case m.Kind.Hidden():
-		r.sendTo(m, e)
-	case !m.In.IsZero():
-		r.notifyObserver(e)
-		r.sendTo(m, e)
-	default:
-		r.broadcast(e)
-	}
-}
-
 // actorID returns the id for an event's By field. It is zero for a member that is hidden or in a breakout group.
 func (m *member) actorID() ParticipantID {
 	if m.Kind.Hidden() || !m.In.IsZero() {
@@ -259,39 +177,6 @@ func (m *member) actorIDFor(t *member) ParticipantID {
 		return ParticipantID{}
 	}
 	return m.actorID()
-}
-
-// findMember returns a member that is not waiting, or NotFound.
-func (r *room) findMember(id ParticipantID) (*member, error) {
-	m := r.members[id]
-	if m == nil || m.waiting {
-		return nil, Errorf(NotFound, "there is no such participant")
-	}
-	return m, nil
-}
-
-// findAll returns the members with the given ids or, without ids, all visible members that match.
-func (r *room) findAll(ids []ParticipantID, match func(*member) bool) ([]*member, error) {
-	if len(ids) == 0 {
-		var all []*member
-		for _, m := range r.order {
-			if !m.waiting && !m.Kind.Hidden() && match(m) {
-				all = append(all, m)
-			}
-		}
-		return all, nil
-	}
-	all := make([]*member, 0, len(ids))
-	for _, id := range ids {
-		m, err := r.findMember(id)
-		if err != nil {
-			return nil, err
-		}
-		if !slices.Contains(all, m) {
-			all = append(all, m)
-		}
-	}
-	return all, nil
 }
 
 // checkPermission returns Forbidden if the member is waiting or lacks a permission.
@@ -311,25 +196,18 @@ type deadlines struct {
 	warn      time.Time // when to send the next Ending warning
 	empty     time.Time // when the empty room ends
 	away      map[*member]time.Time
-	rejoin    time.Time // the end of the wait for room.rejoining
 	recorders time.Time // the end of the wait for a recorder after a failover
 	absent    time.Time // when the attendances of the empty room end
-	admission time.Time // when the next admission of an absent person ends
-	arrivals  time.Time // when to replicate and store the attendances of new members
 	armed     time.Time // the time that the loop's timer is set to
 }
-
-// markDirty records that the ReplicatedSettings have changed. They are sent to the nodes after the current
-// request.
-func (r *room) markDirty() { r.dirty, r.unsaved = true, true }
 
 // info returns the public state of the room.
 func (r *room) info() Info {
 	i := r.spec.Info()
-	i.ID, i.Locked, i.Members, i.Ends = r.id, r.locked, r.inside, r.deadlines.ends
+	i.ID, i.Locked, i.Members, i.Ends = r.id, r.lock.on, r.members.inside, r.deadlines.ends
 	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
 	i.Resumes = r.resumes
-	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.hasRemoteBans()
+	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.banned.hasRemote()
 	i.KnowsConsent = true
 	return i
 }
@@ -348,12 +226,12 @@ func (m *member) seesHidden() bool {
 
 // snapshot returns the room state that m may see.
 func (r *room) snapshot(m *member) Snapshot {
-	s := Snapshot{Version: r.version, Room: r.info(), Self: m.Participant, Waiting: m.waiting, Grant: m.grant, Present: r.listPresent(m)}
+	s := Snapshot{Version: r.events.version, Room: r.info(), Self: m.Participant, Waiting: m.waiting, Grant: m.grant, Present: r.members.listPresent(m)}
 	if m.waiting {
 		s.Room.Speaker, s.Room.Breakouts = ParticipantID{}, nil
 		return s
 	}
-	for _, o := range r.order {
+	for _, o := range r.members.order {
 		switch {
 		case o.isHiddenClient() && m.seesHidden():
 			s.Hidden = append(s.Hidden, o.Participant)
@@ -361,20 +239,18 @@ func (r *room) snapshot(m *member) Snapshot {
 		case !o.In.IsZero():
 			s.Elsewhere = append(s.Elsewhere, o.Participant)
 		case !o.waiting:
-			s.Participants = appendSized(s.Participants, o.Participant, r.inside)
+			s.Participants = appendSized(s.Participants, o.Participant, r.members.inside)
 		case !o.admitted && m.Can.Has(Admitting):
 			s.Knocking = append(s.Knocking, o.Participant)
 		}
 	}
-	for _, p := range r.pubOrder {
+	for _, p := range r.pubs.order {
 		if p.owner != m {
-			s.Publications = appendSized(s.Publications, p.Publication, len(r.pubOrder))
+			s.Publications = appendSized(s.Publications, p.Publication, len(r.pubs.order))
 		}
 	}
-	s.Chat, s.Gone = slices.Clone(r.chat), slices.Clip(r.gone)
-	for _, key := range slices.Sorted(maps.Keys(r.docs)) {
-		s.Docs = append(s.Docs, r.docs[key])
-	}
+	s.Chat, s.Gone = slices.Clone(r.chat.stored), slices.Clip(r.gone)
+	s.Docs = r.docs.list()
 	return s
 }
 
@@ -384,11 +260,6 @@ func appendSized[T any](list []T, v T, size int) []T {
 		list = make([]T, 0, size)
 	}
 	return append(list, v)
-}
-
-// announceWaiting notifies the members with Admitting that m has entered or left the waiting room.
-func (r *room) announceWaiting(m *member, gone bool) {
-	r.broadcastIf(Knocked{P: m.Participant, Gone: gone}, func(o *member) bool { return o.Can.Has(Admitting) })
 }
 
 func errNoMember() error { return Errorf(NotFound, "the participant is no longer in the room") }

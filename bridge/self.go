@@ -17,7 +17,7 @@ func (c Rename) apply(r *room, m *member) error {
 	if name := SingleLine(c.Name); m.Name != name {
 		first := m.Name == ""
 		m.Name = name
-		r.announceChange(m, NameChanged, m.actorID())
+		r.events.announceChange(m, NameChanged, m.actorID())
 		r.recognizeByName(m, first)
 	}
 	return nil
@@ -48,7 +48,7 @@ func (c SetAttrs) apply(r *room, m *member) error {
 	}
 	if !maps.Equal(attrs, m.Attrs) {
 		m.Attrs = attrs
-		r.announceChange(m, AttrsChanged, m.actorID())
+		r.events.announceChange(m, AttrsChanged, m.actorID())
 	}
 	return nil
 }
@@ -84,14 +84,14 @@ func (r *room) setHand(m *member, up bool, by ParticipantID) {
 	if up {
 		m.Hand = time.Now()
 	}
-	r.announceChange(m, HandChanged, by)
+	r.events.announceChange(m, HandChanged, by)
 }
 
 func (c ReportTalking) apply(r *room, m *member) error {
 	if err := m.checkPermission(0); err != nil {
 		return err
 	}
-	on := c.On && r.audible(m)
+	on := c.On && r.pubs.audible(m)
 	if m.Talking != on && !m.Kind.Hidden() {
 		r.setTalking(m, on)
 	}
@@ -103,12 +103,12 @@ func (r *room) setTalking(m *member, on bool) {
 	if on {
 		r.speaker = m.ID
 	}
-	r.broadcast(Talking{ID: m.ID, On: on})
+	r.events.broadcast(Talking{ID: m.ID, On: on})
 }
 
 // audible reports whether others can hear a member speak.
-func (r *room) audible(m *member) bool {
-	for _, p := range r.pubOrder {
+func (ps *publicationTable) audible(m *member) bool {
+	for _, p := range ps.order {
 		if p.owner == m && p.Source == Camera && p.Audio == Live {
 			return true
 		}
@@ -125,7 +125,7 @@ func (c ReportQuality) apply(r *room, m *member) error {
 	}
 	if m.score != c.Score && !m.Kind.Hidden() {
 		m.score, m.Quality = c.Score, uint8(c.Score)
-		r.broadcast(Quality{ID: m.ID, Score: c.Score})
+		r.events.broadcast(Quality{ID: m.ID, Score: c.Score})
 	}
 	return nil
 }

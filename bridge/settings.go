@@ -90,14 +90,14 @@ func (r *room) configure(m *member, next Settings, longAbout bool) error {
 	}
 	if s != r.spec.Settings {
 		r.spec.Settings, r.spec.LongAbout = s, len(s.About) > MaxAbout
-		r.markDirty()
-		r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
+		r.changes.mark()
+		r.events.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
 	}
 	return nil
 }
 
 func (c Lock) apply(r *room, m *member) error {
-	if err := r.setSwitch(m, func() { r.rejoining = nil }, &r.locked, c.On); err != nil {
+	if err := r.setSwitch(m, func() { r.lock.rejoining = nil }, &r.lock.on, c.On); err != nil {
 		return err
 	}
 	if c.On { // also without a change, because another copy of the room may differ
@@ -115,7 +115,7 @@ func (c AllowChat) apply(r *room, m *member) error {
 func (c AllowHands) apply(r *room, m *member) error {
 	return r.setSwitch(m, func() {
 		if !c.On {
-			r.lowerHands(r.order, m.actorID())
+			r.lowerHands(r.members.order, m.actorID())
 		}
 	}, &r.spec.NoHands, !c.On)
 }
@@ -130,8 +130,8 @@ func (r *room) setSwitch(m *member, then func(), what *bool, on bool) error {
 		return nil
 	}
 	*what = on
-	r.markDirty()
-	r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
+	r.changes.mark()
+	r.events.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
 	if then != nil {
 		then()
 	}
@@ -144,7 +144,7 @@ func (c SetSecrets) apply(r *room, m *member) error {
 	}
 	secrets, err := checkSecrets(c.Secrets)
 	if err == nil && !m.isService() {
-		secrets, err = r.withDefinedSecrets(m, secrets)
+		secrets, err = r.spec.withDefinedSecrets(m, secrets)
 	}
 	if err != nil {
 		return err
@@ -154,7 +154,7 @@ func (c SetSecrets) apply(r *room, m *member) error {
 	}
 	r.secretsVersion++
 	r.decided.Secrets = r.stamp()
-	r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
+	r.events.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
 	return nil
 }
 
@@ -174,7 +174,7 @@ func (c SetEnd) apply(r *room, m *member) error {
 	}
 	if !c.At.Equal(r.deadlines.ends) {
 		r.setEnd(c.At, now)
-		r.broadcast(Ending(c))
+		r.events.broadcast(Ending(c))
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package bridge
 
 import (
 	"cmp"
-	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -95,11 +94,11 @@ type Subscription struct {
 // replicatedSettings returns the room's ReplicatedSettings. It runs in the loop.
 func (r *room) replicatedSettings() ReplicatedSettings {
 	e := ReplicatedSettings{
-		Spec: r.spec, Created: r.created, Joined: r.firstJoin, Ends: r.deadlines.ends, Locked: r.locked, Decided: r.decided,
+		Spec: r.spec, Created: r.created, Joined: r.firstJoin, Ends: r.deadlines.ends, Locked: r.lock.on, Decided: r.decided,
 	}
-	e.Banned, e.Sent = listKeys(r.banned), listKeys(r.sentToWaiting)
-	e.ForcedMutes, e.Rejoining = r.listMutes(), slices.Clone(r.rejoining)
-	e.Attendances = r.listAttendances()
+	e.Banned, e.Sent = listKeys(r.banned), listKeys(r.attendances.sentBack)
+	e.ForcedMutes, e.Rejoining = r.attendances.listMutes(), slices.Clone(r.lock.rejoining)
+	e.Attendances = r.attendances.list()
 	return e
 }
 
@@ -127,32 +126,30 @@ func setOfKeys(all []Ban) banList {
 
 // state returns the complete room state. It runs in the loop.
 func (r *room) state() State {
-	s := State{Version: r.version, Settings: r.replicatedSettings(), Room: r.info(), Chat: slices.Clone(r.chat), Gone: slices.Clip(r.gone)}
-	r.recent.CopyTo(&s)
-	for _, m := range r.order {
+	s := State{Version: r.events.version, Settings: r.replicatedSettings(), Room: r.info(), Chat: slices.Clone(r.chat.stored), Gone: slices.Clip(r.gone)}
+	r.chat.recent.CopyTo(&s)
+	for _, m := range r.members.order {
 		s.Members = append(s.Members, Member{
 			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.parent,
 			Movable: m.movable, Records: slices.Contains(r.recorders, m), Grant: m.grant, Key: m.attendance.Key,
 		})
 	}
-	for _, p := range r.pubOrder {
+	for _, p := range r.pubs.order {
 		s.Publications = append(s.Publications, p.Publication)
 	}
-	for _, key := range slices.Sorted(maps.Keys(r.docs)) {
-		s.Docs = append(s.Docs, r.docs[key])
-	}
+	s.Docs = r.docs.list()
 	return s
 }
 
 // replicateSettings sends the ReplicatedSettings to all nodes with members, if they have changed.
 func (r *room) replicateSettings() {
-	if !r.dirty {
+	if !r.changes.unsent {
 		return
 	}
-	r.dirty = false
+	r.changes.unsent = false
 	told := map[*NodeQueue]bool{}
 	var e ReplicatedSettings
-	for _, m := range r.order {
+	for _, m := range r.members.order {
 		q := m.out.nodeQueue
 		if q == nil || told[q] {
 			continue
@@ -162,5 +159,23 @@ func (r *room) replicateSettings() {
 		}
 		told[q] = true
 		q.pushToNode(e)
+	}
+}
+
+// pendingChanges records what a room has yet to replicate and to store.
+type pendingChanges struct {
+	unsent  bool      // the ReplicatedSettings have changed
+	unsaved bool      // the checkpoint has changed
+	due     time.Time // when the room must call mark; may be zero
+}
+
+// mark records that the ReplicatedSettings have changed. They are sent to the nodes after the current
+// request.
+func (p *pendingChanges) mark() { p.unsent, p.unsaved = true, true }
+
+// markSoon schedules mark within arrivalDelay.
+func (p *pendingChanges) markSoon() {
+	if p.due.IsZero() {
+		p.due = time.Now().Add(arrivalDelay)
 	}
 }

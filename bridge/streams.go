@@ -14,6 +14,12 @@ const (
 	maxRID          = 64       // bytes
 )
 
+// publicationTable holds the streams of a room.
+type publicationTable struct {
+	byID  map[PublicationID]*publication
+	order []*publication // oldest first
+}
+
 // permissionFor returns the permission required to publish a track of a source.
 func permissionFor(src Source, t Track) Permissions {
 	switch {
@@ -47,7 +53,7 @@ func (c Publish) apply(r *room, m *member) error {
 	if err := m.mayPublish(p); err != nil {
 		return err
 	}
-	old := r.pubs[p.ID]
+	old := r.pubs.byID[p.ID]
 	switch {
 	case old != nil && old.owner != m:
 		return Errorf(Exists, "the stream belongs to another participant")
@@ -64,7 +70,7 @@ func (c Publish) apply(r *room, m *member) error {
 	case !SamePublication(old.Publication, p):
 		old.clearBackupWishes(p)
 		old.Publication = p
-		r.broadcast(PublicationChanged{Pub: p, By: m.actorID()})
+		r.events.broadcast(PublicationChanged{Pub: p, By: m.actorID()})
 		r.stopTalkingIfMuted(m)
 		r.updateWantedLayer(old)
 	}
@@ -85,10 +91,10 @@ func (m *member) adoptPublication(p *Publication) {
 // publish adds a stream.
 func (r *room) publish(m *member, p Publication) {
 	n := &publication{Publication: p, owner: m, subscribers: map[*member]string{}}
-	r.pubs[p.ID] = n
-	r.pubOrder = append(r.pubOrder, n)
+	r.pubs.byID[p.ID] = n
+	r.pubs.order = append(r.pubs.order, n)
 	m.pubs++
-	r.broadcast(Published{Pub: p})
+	r.events.broadcast(Published{Pub: p})
 }
 
 // checkPublication validates the fields of a stream.
@@ -152,11 +158,11 @@ func validRID(s string) bool {
 }
 
 // findChangeable returns a stream if the member owns it, or if anyOwner is set.
-func (r *room) findChangeable(m *member, id PublicationID, anyOwner bool) (*publication, error) {
+func (ps *publicationTable) findChangeable(m *member, id PublicationID, anyOwner bool) (*publication, error) {
 	if err := m.checkPermission(0); err != nil {
 		return nil, err
 	}
-	p := r.pubs[id]
+	p := ps.byID[id]
 	switch {
 	case p == nil:
 		return nil, Errorf(NotFound, "there is no such stream")
@@ -167,8 +173,8 @@ func (r *room) findChangeable(m *member, id PublicationID, anyOwner bool) (*publ
 }
 
 // findOwnTrack returns a stream if the member owns it and it has the track.
-func (r *room) findOwnTrack(m *member, id PublicationID, t Track) (*publication, error) {
-	p, err := r.findChangeable(m, id, false)
+func (ps *publicationTable) findOwnTrack(m *member, id PublicationID, t Track) (*publication, error) {
+	p, err := ps.findChangeable(m, id, false)
 	if err == nil && (t > Video || p.State(t) == Absent) {
 		return nil, Errorf(BadRequest, "the stream has no such track")
 	}
@@ -176,7 +182,7 @@ func (r *room) findOwnTrack(m *member, id PublicationID, t Track) (*publication,
 }
 
 func (c SetTrack) apply(r *room, m *member) error {
-	p, err := r.findOwnTrack(m, c.ID, c.Track)
+	p, err := r.pubs.findOwnTrack(m, c.ID, c.Track)
 	switch {
 	case err != nil:
 		return err
@@ -199,19 +205,19 @@ func (r *room) setTrack(p *publication, t Track, s TrackState, by ParticipantID)
 		return
 	}
 	p.set(t, s)
-	r.broadcast(PublicationChanged{Pub: p.Publication, By: by})
+	r.events.broadcast(PublicationChanged{Pub: p.Publication, By: by})
 	r.stopTalkingIfMuted(p.owner)
 }
 
 // stopTalkingIfMuted clears the talking state of a member that is no longer audible.
 func (r *room) stopTalkingIfMuted(m *member) {
-	if m.Talking && !r.audible(m) {
+	if m.Talking && !r.pubs.audible(m) {
 		r.setTalking(m, false)
 	}
 }
 
 func (c Unpublish) apply(r *room, m *member) error {
-	p, err := r.findChangeable(m, c.ID, m.Can.Has(MutingOthers))
+	p, err := r.pubs.findChangeable(m, c.ID, m.Can.Has(MutingOthers))
 	if err != nil {
 		return err
 	}
@@ -221,10 +227,10 @@ func (c Unpublish) apply(r *room, m *member) error {
 
 // unpublish ends a stream.
 func (r *room) unpublish(p *publication) {
-	delete(r.pubs, p.ID)
-	r.pubOrder = slices.DeleteFunc(r.pubOrder, func(o *publication) bool { return o == p })
+	delete(r.pubs.byID, p.ID)
+	r.pubs.order = slices.DeleteFunc(r.pubs.order, func(o *publication) bool { return o == p })
 	p.owner.pubs--
-	r.broadcast(Unpublished{Pub: p.Publication, Moved: !p.owner.In.IsZero()})
+	r.events.broadcast(Unpublished{Pub: p.Publication, Moved: !p.owner.In.IsZero()})
 	r.stopTalkingIfMuted(p.owner)
 }
 
@@ -232,7 +238,7 @@ func (r *room) unpublishAll(m *member) {
 	if m.pubs == 0 {
 		return
 	}
-	for _, p := range slices.Clone(r.pubOrder) {
+	for _, p := range slices.Clone(r.pubs.order) {
 		if p.owner == m {
 			r.unpublish(p)
 		}
@@ -251,7 +257,7 @@ func (c Subscribe) apply(r *room, m *member) error {
 }
 
 func (c Unsubscribe) apply(r *room, m *member) error {
-	if p := r.pubs[c.ID]; p != nil {
+	if p := r.pubs.byID[c.ID]; p != nil {
 		r.removeSubscriber(p, m)
 	}
 	return nil
@@ -275,7 +281,7 @@ func (r *room) findSubscribable(m *member, id PublicationID) (*publication, erro
 	if err := m.checkPermission(Subscribing); err != nil {
 		return nil, err
 	}
-	p := r.pubs[id]
+	p := r.pubs.byID[id]
 	if p == nil {
 		return nil, Errorf(NotFound, "there is no such stream")
 	}
@@ -310,6 +316,6 @@ func (r *room) updateWantedLayer(p *publication) {
 	}
 	if best != p.wanted {
 		p.wanted = best
-		r.sendTo(p.owner, Wanted{ID: p.ID, Layer: best})
+		r.events.sendTo(p.owner, Wanted{ID: p.ID, Layer: best})
 	}
 }

@@ -79,12 +79,12 @@ func (l *Local) HandOver(ctx context.Context, id RoomID) (State, error) {
 func (l *Local) AbandonNodeQueue(ctx context.Context, id RoomID, q *NodeQueue, grace time.Duration) error {
 	q.Lose(Errorf(Closed, "the node queue was abandoned"))
 	return l.call(ctx, id, func(r *room) error {
-		for _, m := range slices.Clone(r.order) {
+		for _, m := range slices.Clone(r.members.order) {
 			if m.out.nodeQueue == q {
 				r.setAway(m, true, grace)
 			}
 		}
-		for _, m := range slices.Clone(r.order) { // some clients have already rejoined through another node
+		for _, m := range slices.Clone(r.members.order) { // some clients have already rejoined through another node
 			if !m.nodeLost() {
 				r.dropStaleMember(m)
 			}
@@ -127,7 +127,7 @@ func (l *Local) ClaimMembers(
 			before(s, links)
 		}
 		for i, m := range taken {
-			if m != nil && r.members[m.ID] == m && m.since.Equal(claims[i].Since) {
+			if m != nil && r.members.has(m) && m.since.Equal(claims[i].Since) {
 				m.out = outs[i]
 				r.resendState(m)
 			}
@@ -140,15 +140,15 @@ func (l *Local) ClaimMembers(
 // mergeCopy implements ClaimMembers, except for the outboxes. It returns the member of each claim, or nil.
 func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused []Removal) {
 	taken = make([]*member, len(claims))
-	over := was != nil && !r.mergeRules(was.rules())
-	applied, findRemoval := was.appliedDecisions(), r.removalFinder()
+	over := was != nil && !r.mergeCheckpoint(was.checkpoint())
+	applied, findRemoval := was.appliedDecisions(), r.decided.removalFinder(r.banned, &r.attendances)
 	for i, c := range claims {
 		claimed := c.preview()
 		k, removed := findRemoval(claimed)
 		if over {
 			k, removed = Removal{ID: claimed.ID, Ended: true}, true
 		}
-		m := r.members[claimed.ID]
+		m := r.members.byID[claimed.ID]
 		if !removed || m != nil && !m.expected {
 			taken[i], _ = r.claimMember(c, discardOutbox(), applied[claimed.ID]) // the returned state includes the effects of the claims
 		} else if refused = append(refused, k); m != nil {
@@ -165,7 +165,7 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 			r.reserveMembers(*was)
 		}
 		r.mergeChatAndDocs(*was) // after their authors, whose names clients look up
-		r.sortStreams(was.Publications)
+		r.pubs.sortLike(was.Publications)
 	}
 	r.restoreLapsedLock()
 	return taken, refused
@@ -199,12 +199,12 @@ func (l *Local) OwnersAndPermissions(
 	err = l.call(ctx, id, func(r *room) error {
 		owners, can = make([]ParticipantID, len(pubs)), make([]Permissions, len(people))
 		for i, id := range pubs {
-			if p := cmp.Or(r.pubs[id], r.pubs[id.Backup()]); p != nil {
+			if p := cmp.Or(r.pubs.byID[id], r.pubs.byID[id.Backup()]); p != nil {
 				owners[i] = p.Owner
 			}
 		}
 		for i, id := range people {
-			if m := r.members[id]; m != nil && !m.waiting {
+			if m := r.members.byID[id]; m != nil && !m.waiting {
 				can[i] = m.Can
 			}
 		}

@@ -5,53 +5,16 @@ import (
 	"time"
 )
 
-// syncWaitingList sends or withdraws the list of waiting participants when a member gains or loses Admitting. The
-// had argument holds the member's previous permissions.
-func (r *room) syncWaitingList(m *member, had Permissions) {
-	can := m.Can.Has(Admitting)
-	if m.waiting || can == had.Has(Admitting) {
-		return
-	}
-	for _, o := range slices.Clone(r.order) {
-		if o.waiting && !o.admitted {
-			r.sendTo(m, Knocked{P: o.Participant, Gone: !can})
-		}
-	}
-}
-
 // needsAdmission reports whether the waiting room applies to a member.
-func (r *room) needsAdmission(m *member) bool {
-	return r.spec.WaitingRoom || r.spec.Invited && m.grant.Waits
-}
-
-// mustWait reports whether a participant was moved to the waiting room and has not been admitted since. Leaving
-// and rejoining does not bypass that.
-func (r *room) mustWait(m *member) bool {
-	scope, _ := r.sentToWaiting.find(m.attendance.identity())
-	return scope != notBanned
-}
-
-// setMustWait records whether a person must wait again when it rejoins.
-func (r *room) setMustWait(a *Attendance, on bool) {
-	r.markDirty()
-	who := a.identity()
-	if who.account != "" || on && !who.isAnonymous() {
-		who.address = banKey{}
-	}
-	if on {
-		r.sentToWaiting.add(who, a.Decided.SentBack)
-		return
-	}
-	for _, key := range who.keys() {
-		delete(r.sentToWaiting, key)
-	}
+func (s *Spec) needsAdmission(m *member) bool {
+	return s.WaitingRoom || s.Invited && m.grant.Waits
 }
 
 // admitWaiting allows a waiting member, and the other connections of its person, to Enter.
 func (r *room) admitWaiting(m *member) {
-	r.setMustWait(&m.attendance, false)
+	r.attendances.setMustWait(&m.attendance, false)
 	at := r.stamp()
-	r.changePerson(m, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
+	r.attendances.changePerson(m, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
 		if a.Admitted, a.Decided.Admitted = true, at; o != nil {
 			r.allowEnter(o)
 		}
@@ -61,8 +24,8 @@ func (r *room) admitWaiting(m *member) {
 func (r *room) allowEnter(m *member) {
 	if m.waiting && !m.admitted {
 		m.admitted = true
-		r.sendTo(m, Admitted{})
-		r.announceWaiting(m, true)
+		r.events.sendTo(m, Admitted{})
+		r.events.announceWaiting(m, true)
 	}
 }
 
@@ -72,20 +35,20 @@ func (c Enter) apply(r *room, m *member) error {
 		return nil // already entered
 	case !m.admitted:
 		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
-	case r.fullFor(m):
-		return r.errFull()
+	case r.members.fullFor(m, r.spec.Max):
+		return r.spec.errFull()
 	}
-	m.Joined = r.uniqueJoinTime(time.Now())
+	m.Joined = r.members.uniqueJoinTime(time.Now(), r.decided.joinFloor())
 	r.noteJoin(m)
 	m.waiting, m.admitted, m.NearBan = false, false, false
-	r.waiting--
-	r.inside++
-	r.unsaved = r.unsaved || r.locked
+	r.members.waiting--
+	r.members.inside++
+	r.changes.unsaved = r.changes.unsaved || r.lock.on
 	r.gone = RemoveDeparted(r.gone, m.ID)
-	// Keep r.order sorted by the time of entering.
-	r.order = append(slices.DeleteFunc(r.order, func(o *member) bool { return o == m }), m)
-	r.broadcastExcept(m, Joined{P: m.Participant})
-	r.sendTo(m, Entered{At: r.snapshot(m)})
+	// Keep r.members.order sorted by the time of entering.
+	r.members.order = append(slices.DeleteFunc(r.members.order, func(o *member) bool { return o == m }), m)
+	r.events.broadcastExcept(m, Joined{P: m.Participant})
+	r.events.sendTo(m, Entered{At: r.snapshot(m)})
 	return nil
 }
 
@@ -93,7 +56,7 @@ func (c Admit) apply(r *room, m *member) error {
 	if err := m.checkPermission(Admitting); err != nil {
 		return err
 	}
-	t := r.members[c.Target]
+	t := r.members.byID[c.Target]
 	switch {
 	case t == nil:
 		return Errorf(NotFound, "there is no such participant")
@@ -102,9 +65,9 @@ func (c Admit) apply(r *room, m *member) error {
 	case c.OK:
 		r.admitWaiting(t)
 	default:
-		r.dropPrivileges(t)
+		r.attendances.dropPrivileges(t, r.stamp())
 		r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp(), Local: m.actsOnlyLocally(t)})
-		r.sendTo(t, Kicked{By: m.actorIDFor(t), Local: m.actsOnlyLocally(t)})
+		r.events.sendTo(t, Kicked{By: m.actorIDFor(t), Local: m.actsOnlyLocally(t)})
 		r.remove(t, Refused, Errorf(Closed, "you were not admitted to the room"))
 	}
 	return nil
@@ -114,7 +77,7 @@ func (c SendToWaiting) apply(r *room, m *member) error {
 	if err := m.checkPermission(Admitting); err != nil {
 		return err
 	}
-	t := r.members[c.Target]
+	t := r.members.byID[c.Target]
 	switch {
 	case t == nil:
 		return Errorf(NotFound, "there is no such participant")
@@ -123,7 +86,7 @@ func (c SendToWaiting) apply(r *room, m *member) error {
 	}
 	var all []*member
 	at := r.stamp()
-	r.changePerson(t, (*Attendance).isPerson, func(a *Attendance, o *member) {
+	r.attendances.changePerson(t, (*Attendance).isPerson, func(a *Attendance, o *member) {
 		if a.Admitted, a.Decided.SentBack = false, at; o == t || o != nil && o != m && !o.Kind.Hidden() {
 			all = append(all, o)
 		}
@@ -140,9 +103,9 @@ func (r *room) sendToWaiting(t *member) {
 		return
 	case t.waiting:
 		t.admitted = false
-		r.setMustWait(&t.attendance, true)
-		r.sendTo(t, Knocked{P: t.Participant})
-		r.announceWaiting(t, false)
+		r.attendances.setMustWait(&t.attendance, true)
+		r.events.sendTo(t, Knocked{P: t.Participant})
+		r.events.announceWaiting(t, false)
 		return
 	}
 	t.Talking, t.Hand = false, time.Time{}
@@ -152,14 +115,14 @@ func (r *room) sendToWaiting(t *member) {
 		r.deadlines.away[t] = away
 	}
 	t.waiting = true
-	r.unsaved = r.unsaved || r.locked
-	r.waiting++
-	r.setMustWait(&t.attendance, true)
+	r.changes.unsaved = r.changes.unsaved || r.lock.on
+	r.members.waiting++
+	r.attendances.setMustWait(&t.attendance, true)
 	r.removeHidden(func(o *member) bool { return o.parent == t.ID })
 	r.announceDeparture(t, false, ByModerator)
 	t.Participant = withoutGroup(t.Participant)
-	r.sendTo(t, Knocked{P: t.Participant})
-	r.announceWaiting(t, false)
+	r.events.sendTo(t, Knocked{P: t.Participant})
+	r.events.announceWaiting(t, false)
 }
 
 func (c SetWaitingRoom) apply(r *room, m *member) error {
@@ -170,18 +133,18 @@ func (c SetWaitingRoom) apply(r *room, m *member) error {
 		return nil
 	}
 	r.spec.WaitingRoom = c.On
-	r.markDirty()
-	r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
+	r.changes.mark()
+	r.events.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
 	r.applyWaitingRoom()
 	return nil
 }
 
 // applyWaitingRoom runs after the waiting room was switched on or off.
 func (r *room) applyWaitingRoom() {
-	clear(r.sentToWaiting)
-	for _, o := range slices.Clone(r.order) {
+	clear(r.attendances.sentBack)
+	for _, o := range slices.Clone(r.members.order) {
 		knocks := o.waiting && !o.admitted
-		if knocks && !r.needsAdmission(o) && !o.attendance.mayBeBanned() {
+		if knocks && !r.spec.needsAdmission(o) && !o.attendance.mayBeBanned() {
 			r.admitWaiting(o)
 		}
 	}

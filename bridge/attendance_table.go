@@ -1,0 +1,187 @@
+package bridge
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// attendanceTable connects the attendances of a meeting's members and of the participants who have left it. It sends no
+// events.
+type attendanceTable struct {
+	members    *memberTable
+	changes    *pendingChanges
+	inGroup    bool         // the room is a breakout group; only the main room connects a person's attendances
+	absent     []Attendance // oldest first
+	sentBack   banList      // persons moved to the waiting room; they wait again when they rejoin
+	nextExpiry time.Time    // when the next admission of an absent person ends
+}
+
+// each calls f for the attendances of absent participants and then for those of members, each oldest first. The
+// member is nil for an absent participant.
+func (t *attendanceTable) each(f func(*Attendance, *member)) {
+	for i := range t.absent {
+		f(&t.absent[i], nil)
+	}
+	for _, m := range t.members.order {
+		if m.attends() {
+			f(&m.attendance, m)
+		}
+	}
+}
+
+// changePerson calls change for the attendance of m and for those that match it; see each.
+func (t *attendanceTable) changePerson(m *member, match func(a, b *Attendance) bool, change func(*Attendance, *member)) {
+	was := m.attendance
+	change(&m.attendance, m)
+	t.changes.mark()
+	if !m.attends() || t.inGroup {
+		return
+	}
+	t.each(func(a *Attendance, o *member) {
+		if o != m && match(&was, a) {
+			change(a, o)
+		}
+	})
+}
+
+// dropPrivileges makes a member's person a newcomer at its next join, apart from its restrictions. Its other
+// connections keep their privileges, because a moderator may only be removing a duplicate.
+func (t *attendanceTable) dropPrivileges(m *member, at Stamp) {
+	t.changePerson(m, (*Attendance).isPerson, func(a *Attendance, o *member) {
+		if o == nil || o == m {
+			a.dropPrivileges(at)
+		}
+	})
+}
+
+// noteJoin schedules the replication of a new member's attendance.
+func (t *attendanceTable) noteJoin(m *member) {
+	switch {
+	case !m.attends() || t.inGroup:
+	case !m.attendance.isPlain() || m.attendance.BanCheck != 0:
+		t.changes.mark()
+	default:
+		t.changes.markSoon()
+	}
+}
+
+// store stores the attendance of a leaving member.
+func (t *attendanceTable) store(m *member) {
+	if !m.attends() || t.inGroup || m.Kind.Hidden() && m.attendance.isPlain() {
+		return
+	}
+	if len(t.absent) >= maxAbsent {
+		t.evict()
+	}
+	t.absent = append(t.absent, m.attendance)
+	t.expireAdmissions()
+	t.changes.markSoon()
+}
+
+// evict deletes an absent attendance of the address that has the most, so that one client cannot displace the
+// others. It prefers the oldest plain one.
+func (t *attendanceTable) evict() {
+	counts, most := map[netip.Prefix]int{}, t.absent[0].Visitor.From
+	for i := range t.absent {
+		from := t.absent[i].Visitor.From
+		if counts[from]++; counts[from] > counts[most] {
+			most = from
+		}
+	}
+	crowds := func(a Attendance) bool { return a.Visitor.From == most || counts[most] < maxAbsent/10 }
+	i := slices.IndexFunc(t.absent, func(a Attendance) bool { return crowds(a) && a.isPlain() })
+	if i < 0 {
+		i = slices.IndexFunc(t.absent, crowds)
+	}
+	t.absent = slices.Delete(t.absent, i, i+1)
+}
+
+// list returns the attendances of members and of absent participants.
+func (t *attendanceTable) list() (all []Attendance) {
+	t.each(func(a *Attendance, _ *member) { all = append(all, *a) })
+	return all
+}
+
+// load is the reverse of list and listMutes, for a room without members. Older versions provide only
+// the forced mutes.
+func (t *attendanceTable) load(all []Attendance, mutes []ForcedMute) {
+	if t.absent = slices.Clone(all); len(all) == 0 {
+		t.loadMutes(mutes)
+	}
+	t.expireAdmissions()
+}
+
+// reattach gives a member from another instance of the room its stored attendance, or else a new one.
+func (t *attendanceTable) reattach(m *member, was Member, applied PersonalDecisions, current *rules) {
+	m.attendance = Attendance{}
+	if i := slices.IndexFunc(t.absent, func(a Attendance) bool { return a.Visitor.ID == m.ID }); i >= 0 {
+		m.attendance = t.absent[i]
+		t.absent = slices.Delete(t.absent, i, i+1)
+	}
+	a := &m.attendance
+	// takeOverAbsent may have cleared the address.
+	a.Visitor.From = cmp.Or(a.Visitor.From, visitorOf(m.Participant).From)
+	if a.Decided.Dropped != 0 && a.Role == NoRole && m.Role > a.Base { // the kick of another connection has taken this one for absent
+		a.Role = m.Role
+	}
+	if a.Base == NoRole {
+		a.Visitor, a.Base, a.Proven = visitorOf(m.Participant), m.Role, m.Proven
+		claimed := Claim{Member: was}.preview()
+		t.each(func(o *Attendance, _ *member) { // a later connection may have taken the attendance over
+			if o.Role != NoRole && o.sharesPrivileges(&claimed.attendance) {
+				a.Base, a.Role = o.Base, m.Role
+			}
+		})
+		if current.spec.Realm == "" { // the room comes from a node of an older version; see Session.Proven
+			a.Proven = m.Role == Moderator && !current.spec.Public()
+		}
+	}
+	t.update(m, was, applied, current.decided.Latest)
+}
+
+// update completes a member's attendance with the state that its node reports. That state reflects the
+// decisions in applied; latest is the room's Decisions.Latest.
+func (t *attendanceTable) update(m *member, was Member, applied PersonalDecisions, latest Stamp) {
+	a := &m.attendance
+	if was.Key != "" {
+		a.Key = was.Key
+	}
+	if was.Grant != (Grant{}) {
+		m.setGrant(was.Grant)
+	}
+	if m.attends() && latest != 0 {
+		t.adoptAllDecisions(a, false)
+	}
+	if a.Decided.Consent > applied.Consent {
+		m.Consent = a.Consent
+	}
+	a.Admitted, a.Absence, a.Consent = m.isInside() || m.admitted, Absence{}, m.Consent
+	a.Proven = a.Proven || m.Proven
+	m.Proven = a.Proven && m.Role == Moderator // a node of an older version drops the field
+	t.noteJoin(m)
+}
+
+// mustWait reports whether a participant was moved to the waiting room and has not been admitted since. Leaving
+// and rejoining does not bypass that.
+func (t *attendanceTable) mustWait(m *member) bool {
+	scope, _ := t.sentBack.find(m.attendance.identity())
+	return scope != notBanned
+}
+
+// setMustWait records whether a person must wait again when it rejoins.
+func (t *attendanceTable) setMustWait(a *Attendance, on bool) {
+	t.changes.mark()
+	who := a.identity()
+	if who.account != "" || on && !who.isAnonymous() {
+		who.address = banKey{}
+	}
+	if on {
+		t.sentBack.add(who, a.Decided.SentBack)
+		return
+	}
+	for _, key := range who.keys() {
+		delete(t.sentBack, key)
+	}
+}

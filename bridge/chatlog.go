@@ -1,0 +1,55 @@
+package bridge
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// chatLog holds the public messages of a room.
+type chatLog struct {
+	stored      []Said // for late joiners, oldest first
+	bytes       int    // of stored
+	count       uint64 // number of public messages since the room was created
+	recent      RecentChat
+	catchUp     CatchUpLimit
+	origin, seq uint64    // Said.Origin and the last Said.Seq of this instance
+	merged      bool      // has taken over the chat of another instance
+	from        time.Time // Checkpoint.ChatFrom before a restart
+	archive     *archive  // persists the chat; may be nil
+}
+
+// alreadySaid reports whether a message was delivered by another instance of the room. The sender's node may
+// resend it, because the response was lost with the previous owner.
+func (c *chatLog) alreadySaid(id MessageID) bool {
+	is := func(s Said) bool { return s.ID == id }
+	return c.merged && (c.recent.has(id) || slices.ContainsFunc(c.stored, is))
+}
+
+// store stores a message for late joiners, who receive the latest most messages.
+func (c *chatLog) store(s Said, most int) {
+	c.recent.Add(s, c.catchUp)
+	if most == 0 {
+		return
+	}
+	c.stored = append(c.stored, s)
+	c.bytes += s.size()
+	c.trim(most)
+}
+
+// trim evicts the oldest stored messages that exceed the room's limits.
+func (c *chatLog) trim(most int) {
+	for len(c.stored) > most || c.bytes > maxChatBytes {
+		c.bytes -= c.stored[0].size()
+		c.stored = slices.Delete(c.stored, 0, 1)
+	}
+}
+
+// load restores the chat that an earlier process stored for this room.
+func (c *chatLog) load(past []Said, most int) {
+	slices.SortStableFunc(past, func(a, b Said) int { return cmp.Compare(a.Number, b.Number) })
+	for _, s := range past {
+		c.store(s, most)
+		c.count = max(c.count, s.Number)
+	}
+}

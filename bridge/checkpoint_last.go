@@ -1,0 +1,121 @@
+package bridge
+
+import (
+	"context"
+	"log/slog"
+	"time"
+)
+
+// lastState is the state that an ended room has yet to store.
+type lastState struct {
+	own       Checkpoint
+	continues bool // see room.continues
+	unused    bool // the room has ended because it was empty
+}
+
+// closeCheckpoints stops the writer of a room that has ended, and stores the room's last state. If that fails, it returns
+// the state for retryLastWrite.
+func (r *room) closeCheckpoints() *lastState {
+	cp := r.checkpoints
+	if cp == nil {
+		return nil
+	}
+	if cp.stop != nil {
+		cp.stop()
+		<-cp.done
+	}
+	changed := cp.stored || r.decided.Closed.covers(r.created) && (cp.loaded || !r.firstJoin.IsZero()) // the liveness probe must not need the store
+	if r.continues() {
+		changed = !r.changes.due.IsZero() && r.checkpoint().restricts()
+	}
+	if !changed && !cp.pending {
+		return nil
+	}
+	last := &lastState{own: r.checkpoint(), continues: r.continues(), unused: r.why == Unused}
+	if err := cp.writeLastState(last); err != nil {
+		cp.countFailure(err, true)
+		return last
+	}
+	return nil
+}
+
+// continues reports whether the meeting of an ended room continues on another node or after a restart.
+func (r *room) continues() bool { return r.handedOver || r.why == ByShutdown }
+
+// retryLastWrite calls writeLastState until the store is available, for at most checkpointLife.
+func (cp *checkpointer) retryLastWrite(ctx context.Context, s *lastState) {
+	for range checkpointLife / checkpointRetry {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(checkpointRetry):
+		}
+		if cp.writeLastState(s) == nil {
+			return
+		}
+	}
+}
+
+func (cp *checkpointer) writeLastState(s *lastState) error {
+	ctx, cancel := context.WithTimeout(context.Background(), archiveDrainTime)
+	defer cancel()
+	for {
+		rec, err := cp.store.Read(ctx, cp.room.id)
+		if err != nil || rec.Closed.covers(s.own.Created) && rec.Closed >= s.own.Decided.Closed {
+			return err
+		}
+		c := s.lastCheckpoint(rec, cp.epoch.Load())
+		c.Decided.Closed = max(rec.Closed, s.own.Decided.Closed)
+		if err := cp.replace(ctx, RoomRecord{Epoch: rec.Epoch, Retired: s.retiredCheckpoint()}, c); CodeOf(err) != Moved {
+			return err
+		}
+	}
+}
+
+// retiredCheckpoint returns RoomRecord.Retired for an ended room, or nil.
+func (s *lastState) retiredCheckpoint() *Checkpoint {
+	if !s.unused || s.own.Decided.Latest == 0 {
+		return nil
+	}
+	c := s.own
+	c.Saved = time.Now()
+	return &c
+}
+
+// lastCheckpoint returns the checkpoint that an ended room leaves. That is an empty one if the room has ended permanently,
+// but a room with Spec.Keep retains its bans until its definition is deleted. The room has last seen the given epoch.
+func (s *lastState) lastCheckpoint(rec RoomRecord, epoch int64) Checkpoint {
+	c := s.own
+	if rec.Closed.covers(s.own.Created) { // the definition may have been deleted
+		c = Checkpoint{Spec: s.own.Spec, Created: s.own.Created}
+	}
+	if other := rec.Checkpoint; other != nil && !rec.Foreign && rec.Epoch != epoch {
+		if c = s.combine(*other, c); !s.own.Decided.Closed.covers(other.Created) {
+			return c // of a copy that is still running
+		}
+	}
+	switch {
+	case s.continues:
+		return c
+	case !s.own.Spec.Keep:
+		return Checkpoint{}
+	case len(c.Attendances) > 0:
+		return Checkpoint{Spec: c.Spec, Created: c.Created, Banned: c.Banned, Decided: c.Decided}
+	}
+	c.Joined, c.Ends, c.Recorded = time.Time{}, nil, false
+	return c
+}
+
+// combine returns a stored checkpoint with the later decisions of the ended room's own.
+func (s *lastState) combine(stored, own Checkpoint) Checkpoint {
+	isSuccessor := s.own.Decided.Closed.covers(s.own.Created) && !s.own.Decided.Closed.covers(stored.Created)
+	if !stored.belongsTo(s.own.Spec) || !canMerge(s.own.Spec, stored.Spec) || isSuccessor {
+		return stored
+	}
+	scratch := newRoom(stored.Spec, 0, slog.New(slog.DiscardHandler), new(counters))
+	scratch.restore(stored)
+	scratch.created, scratch.firstJoin = stored.Created, stored.Joined
+	own.Decided.Closed = 0
+	scratch.mergeCheckpoint(own)
+	return scratch.checkpoint()
+}
