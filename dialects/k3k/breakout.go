@@ -133,11 +133,11 @@ func (ms *membership) reportBreakoutFailure(action string, err error) error {
 	return ms.sendNotice("The breakout rooms were not " + action + ": " + bridge.MessageOf(err) + ".")
 }
 
-// addBreakoutState completes join_success. A participant in another room is not also listed as departed, because the
+// addState completes join_success. A participant in another room is not also listed as departed, because the
 // web client stores one entry per ID.
-func (ms *membership) addBreakoutState(j *joinSuccess, at bridge.Snapshot) {
+func (v *breakoutView) addState(j *joinSuccess, at bridge.Snapshot) {
 	b := at.Room.Breakouts
-	if !ms.breakout.shown || !b.IsOpen() {
+	if !v.shown || !b.IsOpen() {
 		return
 	}
 	j.Breakout = &breakoutState{Current: groupOrNil(at.Group.ID), Expires: stampOrNil(b.Ends), Rooms: groupDocs(b), Participants: []elsewhereDoc{}}

@@ -34,11 +34,12 @@ func readForceMute(d bridge.Doc) (f *forceMute) {
 	return f
 }
 
-func (ms *membership) forceMuteState() *forceMuteDoc {
-	if ms.forceMute == nil {
+// state accepts nil, which means that microphones are enabled.
+func (f *forceMute) state() *forceMuteDoc {
+	if f == nil {
 		return &forceMuteDoc{Type: "disabled"}
 	}
-	return &forceMuteDoc{"enabled", ms.forceMute.Allowed}
+	return &forceMuteDoc{"enabled", f.Allowed}
 }
 
 func (ms *membership) enableForceMute(ctx context.Context, q forceMute) error {

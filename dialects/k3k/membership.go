@@ -21,7 +21,7 @@ type membership struct {
 	me        *member
 	members   *bridge.Roster[bridge.ParticipantID, member] // the other participants
 	announced *bridge.Roster[sessionKey, mediaState]       // the media sessions, as last sent to the client
-	pending   map[bridge.ParticipantID]*pendingMember      // participants who are not announced yet
+	pending   pendingMembers                               // participants who are not announced yet
 
 	queue         *queue
 	offers        uint                         // number of offers created
@@ -55,7 +55,7 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 		handler: h, session: session, room: at.Room, me: newMember(at.Self),
 		members:       bridge.NewRoster[bridge.ParticipantID](session, (*member).equal),
 		announced:     bridge.NewRoster[sessionKey](session, bridge.EqualValues[mediaState]),
-		pending:       map[bridge.ParticipantID]*pendingMember{},
+		pending:       pendingMembers{},
 		queue:         &queue{after: h.conn.After, unpaced: h.modern},
 		peers:         map[bridge.PeerID]peerOwner{},
 		publications:  map[sessionType]*publication{},
@@ -193,7 +193,7 @@ func (ms *membership) buildJoinSuccess(at bridge.Snapshot, members []*member) jo
 		}
 	}
 	if ms.handler.frontend.mayHave(sinceSpeakers) {
-		j.Media.Speakers, j.Media.ForceMute = ms.focus.speakers(), ms.forceMuteState()
+		j.Media.Speakers, j.Media.ForceMute = ms.focus.speakers(), ms.forceMute.state()
 	}
 	for _, m := range members {
 		d := ms.joinedPerson(m)
@@ -203,7 +203,7 @@ func (ms *membership) buildJoinSuccess(at bridge.Snapshot, members []*member) jo
 		j.Participants = append(j.Participants, d)
 	}
 	j.Participants = append(j.Participants, ms.departed(at)...)
-	ms.addBreakoutState(&j, at)
+	ms.breakout.addState(&j, at)
 	return j
 }
 

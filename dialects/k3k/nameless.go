@@ -17,6 +17,8 @@ type pendingMember struct {
 	cancel func() // cancels the timeout
 }
 
+type pendingMembers map[bridge.ParticipantID]*pendingMember
+
 // awaitsName reports whether a participant may still send a name. ago is the time since it joined.
 func awaitsName(p bridge.Participant, ago time.Duration) bool {
 	return p.Name == "" && p.User == "" && p.Dialect != Name && ago < nameTime
@@ -45,20 +47,20 @@ func (ms *membership) changeMember(id bridge.ParticipantID, change func(*member)
 	return ms.members.Put(id, m)
 }
 
-// removePending removes a pending member and returns it, or nil.
-func (ms *membership) removePending(id bridge.ParticipantID) *member {
-	h := ms.pending[id]
+// remove removes a pending member and returns it, or nil.
+func (p pendingMembers) remove(id bridge.ParticipantID) *member {
+	h := p[id]
 	if h == nil {
 		return nil
 	}
 	h.cancel()
-	delete(ms.pending, id)
+	delete(p, id)
 	return h.member
 }
 
 // announcePending announces a pending member and its streams.
 func (ms *membership) announcePending(ctx context.Context, id bridge.ParticipantID) error {
-	m := ms.removePending(id)
+	m := ms.pending.remove(id)
 	if m == nil {
 		return nil
 	}

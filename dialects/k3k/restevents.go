@@ -123,7 +123,7 @@ func (srv *server) invitees(ctx context.Context, attendees []persist.Attendee) (
 	for _, a := range attendees {
 		i := invitee{Status: statuses[a.Answer]}
 		if a.Account.IsZero() {
-			i.Profile = mailProfile{"email", a.Mail, srv.avatar(a.Mail)}
+			i.Profile = mailProfile{"email", a.Mail, srv.cfg.avatar(a.Mail)}
 		} else {
 			p, err := srv.profileOf(ctx, a.Account)
 			if err != nil {

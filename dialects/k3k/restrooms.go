@@ -337,10 +337,10 @@ func (srv *server) deleteRoom(r *request) (reply, error) {
 }
 
 // avatar returns the avatar URL for a mail address.
-func (srv *server) avatar(mail string) string {
-	if srv.cfg.AvatarPrefix == "" {
+func (c Config) avatar(mail string) string {
+	if c.AvatarPrefix == "" {
 		return ""
 	}
 	sum := md5.Sum([]byte(strings.ToLower(strings.TrimSpace(mail))))
-	return srv.cfg.AvatarPrefix + hex.EncodeToString(sum[:])
+	return c.AvatarPrefix + hex.EncodeToString(sum[:])
 }

@@ -47,7 +47,7 @@ const noMail = "@users.invalid"
 func (srv *server) public(a persist.Account) publicProfile {
 	p := publicProfile{
 		ID: a.ID, Mail: a.Mail, Title: a.Attrs[attrTitle], First: a.First, Last: a.Last,
-		DisplayName: a.Name, AvatarURL: srv.avatar(a.Mail),
+		DisplayName: a.Name, AvatarURL: srv.cfg.avatar(a.Mail),
 	}
 	if p.Mail == "" {
 		p.Mail = a.ID.String() + noMail

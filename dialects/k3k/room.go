@@ -194,7 +194,7 @@ func (srv *server) start(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	c := ticketClaims{Room: at.id, User: r.me.User, Issued: r.at, Avatar: srv.avatar(r.me.Mail), Groups: r.me.Groups, ByName: at.stored == nil}
+	c := ticketClaims{Room: at.id, User: r.me.User, Issued: r.at, Avatar: srv.cfg.avatar(r.me.Mail), Groups: r.me.Groups, ByName: at.stored == nil}
 	if at.stored != nil {
 		access, err := srv.findAccess(r.ctx(), r.me, at.id)
 		if err != nil {

@@ -218,16 +218,16 @@ func (ms *membership) timerChanged(now *timer) error {
 	case now.Stopped != nil && was.Stopped == nil:
 		return ms.handler.send(nsTimer, "stopped", timerStopped{now.ID, "by_moderator", now.Stopped, now.Reason})
 	}
-	return ms.readyChanged(was, now)
+	return ms.handler.sendReadyChanges(was, now)
 }
 
-func (ms *membership) readyChanged(was, now *timer) error {
+func (h *connHandler) sendReadyChanges(was, now *timer) error {
 	for _, who := range sortedKeys(now.Ready) {
 		status := now.Ready[who]
 		if before, known := was.Ready[who]; known && before == status {
 			continue
 		}
-		if err := ms.handler.send(nsTimer, "updated_ready_status", timerReady{now.ID, who, status}); err != nil {
+		if err := h.send(nsTimer, "updated_ready_status", timerReady{now.ID, who, status}); err != nil {
 			return err
 		}
 	}

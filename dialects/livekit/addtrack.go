@@ -72,7 +72,7 @@ func (u *uplink) checkAddTrack(q *livekit.AddTrackRequest) error {
 func (u *uplink) refuseTrack(q *livekit.AddTrackRequest, err error) error {
 	u.log().Info("track refused", "source", q.GetSource(), "err", err)
 	echo := &livekit.AddTrackRequest{Cid: q.GetCid(), Type: q.GetType(), Source: q.GetSource()}
-	return u.membership.refuse(&livekit.RequestResponse{
+	return u.membership.handler.refuse(&livekit.RequestResponse{
 		Reason: api.ReasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_AddTrack{AddTrack: echo},
 	})
 }
@@ -122,7 +122,7 @@ func (u *uplink) announce(q *livekit.AddTrackRequest) error {
 	}
 	t.pub.announced[kind]++
 	sid := api.TrackSID(bridge.Publication{ID: t.pub.id, AudioSerial: t.serial, VideoSerial: t.serial}, kind)
-	t.info = announcedInfo(q, sid, u.membership.mimeFor(kind, requestedCodec(q)))
+	t.info = announcedInfo(q, sid, u.mimeFor(kind, requestedCodec(q)))
 	t.requested = codecName(kind, requestedCodec(q))
 	t.declareBackup(q)
 	u.tracks = append(u.tracks, t)
@@ -158,7 +158,7 @@ func (u *uplink) adoptSection(ctx context.Context, t *track, l mediaSection) err
 			}
 			return u.endTrack(ctx, t)
 		}
-		api.SetMime(t.info, u.membership.mimeFor(t.kind, l.codec))
+		api.SetMime(t.info, u.mimeFor(t.kind, l.codec))
 	}
 	t.mid, t.rids, t.sdpTrack, t.ssrc = l.mid, l.rids, l.track, l.ssrc
 	t.info.Mid, t.info.Codecs[0].Mid = l.mid, l.mid

@@ -125,12 +125,12 @@ func (ms *membership) onSubscriptionPermission(ctx context.Context, q *livekit.S
 // mayReceive reports whether a publication's owner allows this client to receive one of its tracks.
 func (ms *membership) mayReceive(pub bridge.Publication, track bridge.Track) bool {
 	owner := ms.members.Get(pub.Owner).view()
-	return pub.Allows(ms.self.ID, track) && (owner.only == "" || ms.isListedBy(owner, api.TrackSID(pub, track)))
+	return pub.Allows(ms.self.ID, track) && (owner.only == "" || ms.me.isListedBy(owner, api.TrackSID(pub, track)))
 }
 
 // isListedBy reports whether a participant's subscription permissions name this client for a track.
-func (ms *membership) isListedBy(owner participantView, sid string) bool {
-	q, me := &livekit.SubscriptionPermission{}, ms.me.view()
+func (m *member) isListedBy(owner participantView, sid string) bool {
+	q, me := &livekit.SubscriptionPermission{}, m.view()
 	if protojson.Unmarshal([]byte(owner.only), q) != nil {
 		return false
 	}

@@ -27,7 +27,7 @@ func (u *uplink) preferAnnouncedCodecs(offer, answer bridge.SDP) bridge.SDP {
 	}
 	for i, s := range sections {
 		name, sends := wanted[s.Mid]
-		if broken := u.membership.handler.brokenEncoder; sends && broken != "" && !slices.Contains(u.membership.roomCodecs(bridge.Video), broken) {
+		if broken := u.membership.handler.brokenEncoder; sends && broken != "" && !slices.Contains(u.roomCodecs(bridge.Video), broken) {
 			parts[i+1] = removeCodec(parts[i+1], s, broken)
 		}
 		if name != "" {
@@ -53,7 +53,7 @@ func (u *uplink) firstCodecFor(l mediaSection) string {
 	case x == nil:
 	case x.kind == bridge.Audio && x.info.GetEncryption() != livekit.Encryption_NONE:
 		return "opus" // clients would encrypt the framing of RED too
-	case x.kind == bridge.Video && slices.Contains(u.membership.roomCodecs(x.kind), x.requested):
+	case x.kind == bridge.Video && slices.Contains(u.roomCodecs(x.kind), x.requested):
 		return x.requested
 	}
 	return ""

@@ -52,8 +52,8 @@ func blobKey(k *livekit.DataBlobKey) string {
 	return fmt.Sprintf("%q%q%q%d", k.GetGeneric(), id.GetName(), id.GetEncoding().GetCustom(), id.GetEncoding().GetWellKnown())
 }
 
-func (ms *membership) refuseBlob(id uint32, reason livekit.RequestResponse_Reason, message string) error {
-	return ms.refuse(&livekit.RequestResponse{RequestId: id, Reason: reason, Message: message})
+func (h *connHandler) refuseBlob(id uint32, reason livekit.RequestResponse_Reason, message string) error {
+	return h.refuse(&livekit.RequestResponse{RequestId: id, Reason: reason, Message: message})
 }
 
 func (ms *membership) onStoreBlob(_ context.Context, q *livekit.StoreDataBlobRequest) error {
@@ -65,13 +65,13 @@ func (ms *membership) onStoreBlob(_ context.Context, q *livekit.StoreDataBlobReq
 	}
 	switch {
 	case limit == 0:
-		return ms.refuseBlob(id, livekit.RequestResponse_NOT_ALLOWED, "data blobs are disabled (dialects.livekit.max_data_blob_bytes)")
+		return ms.handler.refuseBlob(id, livekit.RequestResponse_NOT_ALLOWED, "data blobs are disabled (dialects.livekit.max_data_blob_bytes)")
 	case !ms.maySendData():
-		return ms.refuseBlob(id, livekit.RequestResponse_NOT_ALLOWED, "you are not allowed to publish data")
+		return ms.handler.refuseBlob(id, livekit.RequestResponse_NOT_ALLOWED, "you are not allowed to publish data")
 	case key == "" || len(contents) == 0:
-		return ms.refuseBlob(id, livekit.RequestResponse_INVALID_REQUEST, "the data blob is empty, or its key is missing or too long")
+		return ms.handler.refuseBlob(id, livekit.RequestResponse_INVALID_REQUEST, "the data blob is empty, or its key is missing or too long")
 	case size > limit:
-		return ms.refuseBlob(id, livekit.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("the data blobs exceed %d bytes (dialects.livekit.max_data_blob_bytes)", limit))
+		return ms.handler.refuseBlob(id, livekit.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("the data blobs exceed %d bytes (dialects.livekit.max_data_blob_bytes)", limit))
 	case b.contents == nil:
 		b.contents = map[string][]byte{}
 	}
@@ -85,13 +85,13 @@ func (ms *membership) onGetBlob(ctx context.Context, q *livekit.GetDataBlobReque
 	b, id, key, owner := &ms.blobs, q.GetRequestId(), blobKey(q.GetKey()), ms.byIdentity(q.GetParticipantIdentity())
 	switch {
 	case key == "":
-		return ms.refuseBlob(id, livekit.RequestResponse_INVALID_REQUEST, "the data blob's key is missing or too long")
+		return ms.handler.refuseBlob(id, livekit.RequestResponse_INVALID_REQUEST, "the data blob's key is missing or too long")
 	case owner == ms.me:
-		return ms.sendBlob(q, b.contents[key])
+		return ms.handler.sendBlob(q, b.contents[key])
 	case owner == nil || !api.IsValidIdentity(owner.view().identity) || !owner.view().can.Has(bridge.SendingData):
-		return ms.sendBlob(q, nil)
+		return ms.handler.sendBlob(q, nil)
 	case len(b.pending) >= maxBlobRequests:
-		return ms.refuseBlob(id, livekit.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("%d requests for data blobs are unanswered", maxBlobRequests))
+		return ms.handler.refuseBlob(id, livekit.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("%d requests for data blobs are unanswered", maxBlobRequests))
 	case b.pending == nil:
 		b.pending = map[uint64]blobRequest{}
 	}
@@ -102,11 +102,11 @@ func (ms *membership) onGetBlob(ctx context.Context, q *livekit.GetDataBlobReque
 		err = bridge.RunCommands(ctx, ms.handler.server.env.Host, ms.session.Room(), Name, m.command(owner.view().id, topicGetBlob))
 	}
 	if err != nil {
-		return ms.refuseBlob(id, api.ReasonOf(err), bridge.MessageOf(err))
+		return ms.handler.refuseBlob(id, api.ReasonOf(err), bridge.MessageOf(err))
 	}
 	b.pending[m.ID] = blobRequest{q, ms.handler.conn.After(blobTime, func(context.Context) error {
 		delete(b.pending, m.ID)
-		return ms.refuseBlob(id, livekit.RequestResponse_UNCLASSIFIED_ERROR, "the owner of the data blob is not reachable; try again")
+		return ms.handler.refuseBlob(id, livekit.RequestResponse_UNCLASSIFIED_ERROR, "the owner of the data blob is not reachable; try again")
 	})}
 	return nil
 }
@@ -132,14 +132,14 @@ func (ms *membership) onBlobMessage(ctx context.Context, e bridge.Data) error {
 	}
 	q.cancel()
 	delete(ms.blobs.pending, m.ID)
-	return ms.sendBlob(q.GetDataBlobRequest, m.Contents)
+	return ms.handler.sendBlob(q.GetDataBlobRequest, m.Contents)
 }
 
-func (ms *membership) sendBlob(q *livekit.GetDataBlobRequest, contents []byte) error {
+func (h *connHandler) sendBlob(q *livekit.GetDataBlobRequest, contents []byte) error {
 	if len(contents) == 0 {
-		return ms.refuseBlob(q.GetRequestId(), livekit.RequestResponse_NOT_FOUND, "unknown participant or data blob")
+		return h.refuseBlob(q.GetRequestId(), livekit.RequestResponse_NOT_FOUND, "unknown participant or data blob")
 	}
-	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_GetDataBlobResponse{
+	return h.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_GetDataBlobResponse{
 		GetDataBlobResponse: &livekit.GetDataBlobResponse{RequestId: q.GetRequestId(), Blob: &livekit.DataBlob{Key: q.GetKey(), Contents: contents}},
 	}})
 }

@@ -35,6 +35,7 @@ type dataChannels struct {
 	since      time.Time           // start of the current rate limit window for lossy packets
 	lossy      int
 
+	lastSequence       uint32             // sequence number of the last reliable packet received
 	announcedEncrypted bool               // see announceEncrypted
 	forwarded          []bridge.MessageID // chat messages that the client has received as original packets, oldest first
 }
@@ -94,14 +95,14 @@ func (ms *membership) onPacket(ctx context.Context, e bridge.PeerMessage) error 
 		}
 		return ms.data.packetFailed(err)
 	}
-	if e.Label == lossy && !ms.data.allowLossy(time.Now()) || ms.isDuplicate(p) {
+	if e.Label == lossy && !ms.data.allowLossy(time.Now()) || ms.data.isDuplicate(p) {
 		return nil
 	}
 	to, all := ms.destinations(p)
 	if all {
 		to = []bridge.ParticipantID{{}}
 	}
-	ms.transcribe(ctx, p, to)
+	ms.transcriber.observe(ctx, p, to)
 	if chat, err := ms.data.handleChat(ctx, p, to); chat {
 		return err
 	}
@@ -154,15 +155,15 @@ func (d *dataChannels) forward(ctx context.Context, p *livekit.DataPacket, label
 
 // isDuplicate reports whether a packet was already received, and records its sequence number. After a resume,
 // clients resend packets that may have been lost.
-func (ms *membership) isDuplicate(p *livekit.DataPacket) bool {
+func (d *dataChannels) isDuplicate(p *livekit.DataPacket) bool {
 	n := p.GetSequence()
 	if n == 0 {
 		return false
 	}
-	if n <= ms.lastSequence {
+	if n <= d.lastSequence {
 		return true
 	}
-	ms.lastSequence = n
+	d.lastSequence = n
 	return false
 }
 
@@ -173,7 +174,7 @@ func (ms *membership) setSender(p *livekit.DataPacket) {
 	if ms.self.Kind.Hidden() {
 		who = participantView{}
 	}
-	if ms.isOnBehalf(p) {
+	if ms.me.isOnBehalf(p) {
 		who.identity, p.GetStreamHeader().GetTextHeader().Generated = p.GetParticipantIdentity(), true
 	}
 	p.ParticipantIdentity, p.ParticipantSid, p.Sequence = who.identity, who.sid, 0
@@ -306,7 +307,7 @@ func (ms *membership) onServiceMessage(ctx context.Context, e bridge.Data) error
 		if proto.Unmarshal(e.Data, q) != nil {
 			return nil
 		}
-		return ms.chooseTracks(ctx, choice{subscribe: q.GetSubscribe(), byService: true}, q.GetTrackSids(), q.GetParticipantTracks())
+		return ms.down.chooseTracks(ctx, choice{subscribe: q.GetSubscribe(), byService: true}, q.GetTrackSids(), q.GetParticipantTracks())
 	}
 	return nil
 }

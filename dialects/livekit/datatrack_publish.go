@@ -67,14 +67,14 @@ func (p participantView) dataTrackInfos() []*livekit.DataTrackInfo {
 	return list.DataTracks
 }
 
-// announceDataTracks replaces the list of the client's data tracks.
-func (ms *membership) announceDataTracks(ctx context.Context, all []*livekit.DataTrackInfo) error {
+// announce replaces the list of the client's data tracks.
+func (d *dataTracks) announce(ctx context.Context, s *bridge.Session, all []*livekit.DataTrackInfo) error {
 	raw, err := proto.Marshal(&livekit.ParticipantInfo{DataTracks: all})
 	if err == nil {
-		err = ms.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrDataTracks: base64.StdEncoding.EncodeToString(raw)}})
+		err = s.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrDataTracks: base64.StdEncoding.EncodeToString(raw)}})
 	}
 	if err == nil {
-		ms.dataTracks.published = all
+		d.published = all
 	}
 	return err
 }
@@ -85,10 +85,10 @@ func isValidSchema(id *livekit.DataTrackSchemaId) bool {
 	return len(id.GetName()) <= maxDataTrackName && len(id.GetEncoding().GetCustom()) <= maxEncodingName
 }
 
-// checkDataTrack returns the reason and the message with which a request is refused, or OK.
-func (ms *membership) checkDataTrack(q *livekit.PublishDataTrackRequest) (livekit.RequestResponse_Reason, string) {
-	switch d := &ms.dataTracks; {
-	case !ms.maySendData():
+// check returns the reason and the message with which a request is refused, or OK.
+func (d *dataTracks) check(q *livekit.PublishDataTrackRequest, allowed bool) (livekit.RequestResponse_Reason, string) {
+	switch {
+	case !allowed:
 		return livekit.RequestResponse_NOT_ALLOWED, "you are not allowed to publish data"
 	case q.GetPubHandle() == 0 || q.GetPubHandle() > math.MaxUint16:
 		return livekit.RequestResponse_INVALID_HANDLE, "the handle must be between 1 and 65535"
@@ -108,15 +108,15 @@ func (ms *membership) checkDataTrack(q *livekit.PublishDataTrackRequest) (liveki
 
 func (ms *membership) onPublishDataTrack(ctx context.Context, q *livekit.PublishDataTrackRequest) error {
 	refusal := &livekit.RequestResponse{Request: &livekit.RequestResponse_PublishDataTrack{PublishDataTrack: q}}
-	if refusal.Reason, refusal.Message = ms.checkDataTrack(q); refusal.Reason != livekit.RequestResponse_OK {
-		return ms.refuse(refusal)
+	if refusal.Reason, refusal.Message = ms.dataTracks.check(q, ms.maySendData()); refusal.Reason != livekit.RequestResponse_OK {
+		return ms.handler.refuse(refusal)
 	}
 	t := &livekit.DataTrackInfo{
 		PubHandle: q.PubHandle, Sid: "DTR_" + rand.Text()[:16], Name: q.Name, Encryption: q.Encryption, FrameEncoding: q.FrameEncoding, Schema: q.Schema,
 	}
-	if err := ms.announceDataTracks(ctx, append(ms.dataTracks.published, t)); err != nil {
+	if err := ms.dataTracks.announce(ctx, ms.session, append(ms.dataTracks.published, t)); err != nil {
 		refusal.Reason, refusal.Message = api.ReasonOf(err), bridge.MessageOf(err)
-		return ms.refuse(refusal)
+		return ms.handler.refuse(refusal)
 	}
 	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_PublishDataTrackResponse{
 		PublishDataTrackResponse: &livekit.PublishDataTrackResponse{Info: t},
@@ -126,10 +126,10 @@ func (ms *membership) onPublishDataTrack(ctx context.Context, q *livekit.Publish
 func (ms *membership) onUnpublishDataTrack(ctx context.Context, q *livekit.UnpublishDataTrackRequest) error {
 	t, err := ms.dataTracks.find(q.GetPubHandle()), error(bridge.Errorf(bridge.NotFound, "unknown data track"))
 	if t != nil {
-		err = ms.announceDataTracks(ctx, slices.DeleteFunc(slices.Clone(ms.dataTracks.published), func(o *livekit.DataTrackInfo) bool { return o == t }))
+		err = ms.dataTracks.announce(ctx, ms.session, slices.DeleteFunc(slices.Clone(ms.dataTracks.published), func(o *livekit.DataTrackInfo) bool { return o == t }))
 	}
 	if err != nil {
-		return ms.refuse(&livekit.RequestResponse{
+		return ms.handler.refuse(&livekit.RequestResponse{
 			Reason: api.ReasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_UnpublishDataTrack{UnpublishDataTrack: q},
 		})
 	}

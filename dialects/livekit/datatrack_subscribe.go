@@ -34,8 +34,8 @@ func (ms *membership) onDataSubscription(ctx context.Context, q *livekit.UpdateD
 	return ms.reconcileDataTracks(ctx)
 }
 
-// affectsDataTracks reports whether an event may change the client's data subscriptions.
-func (ms *membership) affectsDataTracks(e bridge.Event) bool {
+// isAffectedBy reports whether an event may change the client's data subscriptions.
+func (d *dataTracks) isAffectedBy(e bridge.Event) bool {
 	var p bridge.Participant
 	switch e := e.(type) {
 	case bridge.Joined:
@@ -47,7 +47,7 @@ func (ms *membership) affectsDataTracks(e bridge.Event) bool {
 	default:
 		return false
 	}
-	for source := range ms.dataTracks.received {
+	for source := range d.received {
 		if source.owner == p.ID {
 			return true
 		}
@@ -63,7 +63,7 @@ func (ms *membership) wantsDataTrack(owner participantView, t *livekit.DataTrack
 	case t.Encryption != livekit.Encryption_NONE && !ms.self.Shows.Has(bridge.ShowsEncrypted):
 		return false
 	}
-	return owner.only == "" || ms.isListedBy(owner, t.Sid)
+	return owner.only == "" || ms.me.isListedBy(owner, t.Sid)
 }
 
 // reconcileDataTracks applies the client's permissions and choices to the room's data tracks.

@@ -438,7 +438,7 @@ func (ms *membership) onTrickle(ctx context.Context, q *livekit.TrickleRequest) 
 	if err == nil {
 		return nil
 	}
-	return ms.refuse(&livekit.RequestResponse{
+	return ms.handler.refuse(&livekit.RequestResponse{
 		Reason: livekit.RequestResponse_UNCLASSIFIED_ERROR, Message: "invalid ICE candidate",
 		Request: &livekit.RequestResponse_Trickle{Trickle: q},
 	})
@@ -447,16 +447,16 @@ func (ms *membership) onTrickle(ctx context.Context, q *livekit.TrickleRequest) 
 // onSubscription subscribes to or unsubscribes from tracks (PROTOCOL.md 10). A choice may precede its track, and ends
 // with it.
 func (ms *membership) onSubscription(ctx context.Context, q *livekit.UpdateSubscription) error {
-	return ms.chooseTracks(ctx, choice{subscribe: q.GetSubscribe()}, q.GetTrackSids(), q.GetParticipantTracks())
+	return ms.down.chooseTracks(ctx, choice{subscribe: q.GetSubscribe()}, q.GetTrackSids(), q.GetParticipantTracks())
 }
 
-func (ms *membership) chooseTracks(ctx context.Context, c choice, sids []string, more []*livekit.ParticipantTracks) error {
+func (d *downlink) chooseTracks(ctx context.Context, c choice, sids []string, more []*livekit.ParticipantTracks) error {
 	all := slices.Clone(sids)
 	for _, p := range more {
 		all = append(all, p.GetTrackSids()...)
 	}
-	if err := ms.reportFailure(storePreference(ms, ms.down.subscribed, all, c)); err != nil {
+	if err := d.membership.handler.reportFailure(storePreference(d.membership, d.subscribed, all, c)); err != nil {
 		return err
 	}
-	return ms.down.reconcileAll(ctx)
+	return d.reconcileAll(ctx)
 }

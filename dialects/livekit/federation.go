@@ -117,7 +117,7 @@ func (ms *membership) notifyFederation(ctx context.Context, e bridge.Event) erro
 	switch e := e.(type) {
 	case bridge.Unplayable, bridge.Data:
 		if n, ok := notice.ForEvent(e); ok && !ms.self.Kind.Hidden() {
-			return ms.sendPuppetNotice(ctx, n.Text)
+			return ms.data.sendPuppetNotice(ctx, n.Text)
 		}
 	case bridge.Changed:
 		text := map[bridge.Consent]string{bridge.ConsentYes: bridge.ChatConsentYes, bridge.ConsentNo: bridge.ChatConsentNo}[e.P.Consent]
@@ -128,9 +128,9 @@ func (ms *membership) notifyFederation(ctx context.Context, e bridge.Event) erro
 	return nil
 }
 
-func (ms *membership) sendPuppetNotice(ctx context.Context, text string) error {
-	return ms.data.sendText(ctx, participantView{}, bridge.Said{
-		ID: bridge.NewMessageID(), To: ms.self.ID, Text: text, At: time.Now(),
+func (d *dataChannels) sendPuppetNotice(ctx context.Context, text string) error {
+	return d.sendText(ctx, participantView{}, bridge.Said{
+		ID: bridge.NewMessageID(), To: d.membership.self.ID, Text: text, At: time.Now(),
 		Attrs: map[string]string{attrStreamAttrs: `{"` + attrNotice + `":"true"}`},
 	})
 }
@@ -141,7 +141,7 @@ func (ms *membership) onPuppetNotified(ctx context.Context) error {
 	case !ms.room.Recording:
 		return nil
 	case ms.room.Consent == bridge.ConsentAsk:
-		return ms.sendPuppetNotice(ctx, "The other server records you only if you send "+bridge.ChatConsentYes+" in the chat.")
+		return ms.data.sendPuppetNotice(ctx, "The other server records you only if you send "+bridge.ChatConsentYes+" in the chat.")
 	}
 	return ms.data.flow.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes}, ms.data.packetFailed)
 }

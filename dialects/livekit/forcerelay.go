@@ -51,7 +51,7 @@ func (f *forcedRelays) takeConfiguration(id bridge.ParticipantID) *livekit.Clien
 // simulateCandidateProtocol handles the scenario switch_candidate_protocol. The client then reconnects by itself.
 func (ms *membership) simulateCandidateProtocol(p livekit.CandidateProtocol) error {
 	if p != livekit.CandidateProtocol_TLS {
-		return ms.reportFailure(bridge.Errorf(bridge.NotSupported, "only the candidate protocol TLS can be simulated"))
+		return ms.handler.reportFailure(bridge.Errorf(bridge.NotSupported, "only the candidate protocol TLS can be simulated"))
 	}
 	ms.handler.server.forcedRelays.set(ms.self.ID, true)
 	return nil

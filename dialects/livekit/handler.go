@@ -85,7 +85,7 @@ func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 	h.useJSON = !f.Binary
 	err := api.DecodeRequest(f.Data, h.useJSON, h.server.cfg.MaxRequestElements, q)
 	if bridge.CodeOf(err) == bridge.TooMany {
-		return h.membership.reportFailure(err)
+		return h.reportFailure(err)
 	}
 	if err != nil {
 		c.Refused()
@@ -97,7 +97,7 @@ func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 		return nil
 	}
 	if requests[what.Name()] == nil {
-		return h.membership.reportFailure(bridge.Errorf(bridge.NotSupported, "%s is not supported", what.Name()))
+		return h.reportFailure(bridge.Errorf(bridge.NotSupported, "%s is not supported", what.Name()))
 	}
 	return requests[what.Name()](h.membership, ctx, q)
 }
@@ -165,15 +165,15 @@ func (ms *membership) onPingReq(_ context.Context, q *livekit.Ping) error {
 }
 
 // refuse counts a refused request and sends the response.
-func (ms *membership) refuse(r *livekit.RequestResponse) error {
-	ms.handler.conn.Refused()
-	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RequestResponse{RequestResponse: r}})
+func (h *connHandler) refuse(r *livekit.RequestResponse) error {
+	h.conn.Refused()
+	return h.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RequestResponse{RequestResponse: r}})
 }
 
 // reportFailure sends err, if there is one, for a request that has no response of its own.
-func (ms *membership) reportFailure(err error) error {
+func (h *connHandler) reportFailure(err error) error {
 	if err == nil {
 		return nil
 	}
-	return ms.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: bridge.MessageOf(err)})
+	return h.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: bridge.MessageOf(err)})
 }

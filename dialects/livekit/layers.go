@@ -36,7 +36,7 @@ func (t *track) layers() (all []bridge.Layer) {
 // onTrackSettings stores the client's preferred quality for tracks, and applies it.
 func (ms *membership) onTrackSettings(_ context.Context, q *livekit.UpdateTrackSettings) error {
 	look := &livekit.UpdateTrackSettings{Disabled: q.GetDisabled(), Quality: q.GetQuality(), Width: q.GetWidth(), Height: q.GetHeight()}
-	if err := ms.reportFailure(storePreference(ms, ms.down.settings, q.GetTrackSids(), look)); err != nil {
+	if err := ms.handler.reportFailure(storePreference(ms, ms.down.settings, q.GetTrackSids(), look)); err != nil {
 		return err
 	}
 	for _, sid := range q.GetTrackSids() {

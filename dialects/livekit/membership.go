@@ -17,22 +17,21 @@ import (
 // membership is one client's participation in a room. It outlives the connection for keepTime, so that the client
 // can resume.
 type membership struct {
-	handler      *connHandler
-	session      *bridge.Session
-	room         bridge.Info
-	self         bridge.Participant
-	me           *member
-	members      *bridge.Roster[bridge.ParticipantID, member] // includes the client itself
-	waiting      bool                                         // in the waiting room
-	up           uplink
-	down         downlink
-	data         dataChannels
-	dataTracks   dataTracks
-	blobs        blobs
-	transcriber  transcriber
-	simulated    simulation
-	lastSequence uint32 // sequence number of the last reliable packet received
-	renewal      func() // cancels the next token refresh; nil if none is scheduled
+	handler     *connHandler
+	session     *bridge.Session
+	room        bridge.Info
+	self        bridge.Participant
+	me          *member
+	members     *bridge.Roster[bridge.ParticipantID, member] // includes the client itself
+	waiting     bool                                         // in the waiting room
+	up          uplink
+	down        downlink
+	data        dataChannels
+	dataTracks  dataTracks
+	blobs       blobs
+	transcriber transcriber
+	simulated   simulation
+	renewal     func() // cancels the next token refresh; nil if none is scheduled
 
 	joinOffer   *livekit.SessionDescription // not answered yet; see handleJoinOffer
 	hold        *reconnectHold              // nil unless the client has just reconnected
@@ -48,6 +47,7 @@ func (ms *membership) log() *slog.Logger { return ms.handler.conn.Log }
 func newMembership(h *connHandler) *membership {
 	ms := &membership{handler: h, session: h.session}
 	ms.up.membership, ms.down.membership, ms.data.membership = ms, ms, ms
+	ms.transcriber.membership = ms
 	ms.down.init()
 	ms.data.attach()
 	return ms
@@ -59,11 +59,11 @@ const (
 	pingTimeout  = 15 // seconds
 )
 
-func (ms *membership) iceServers() (all []*livekit.ICEServer) {
-	if ms.handler.conn.Env.ICE == nil {
+func (h *connHandler) iceServers() (all []*livekit.ICEServer) {
+	if h.conn.Env.ICE == nil {
 		return nil
 	}
-	for _, s := range ms.handler.conn.Env.ICE() {
+	for _, s := range h.conn.Env.ICE() {
 		all = append(all, &livekit.ICEServer{Urls: s.URLs, Username: s.Username, Credential: s.Credential})
 	}
 	return all
@@ -77,9 +77,9 @@ func (ms *membership) sendJoin(ctx context.Context) error {
 	ms.handler.conn.Log = ms.log().With("room", at.Room.ID, "participant", at.Self.ID)
 	ms.log().Info("joined")
 	j := &livekit.JoinResponse{
-		Room: ms.roomInfo(), Participant: ms.nextInfo(ms.me), ServerInfo: ms.serverInfo(), ServerVersion: api.ServerInfo().Version, IceServers: ms.iceServers(),
+		Room: ms.roomInfo(), Participant: ms.nextInfo(ms.me), ServerInfo: ms.serverInfo(), ServerVersion: api.ServerInfo().Version, IceServers: ms.handler.iceServers(),
 		PingInterval: pingInterval, PingTimeout: pingTimeout, FastPublish: true, SubscriberPrimary: !ms.handler.single,
-		EnabledPublishCodecs: ms.enabledPublishCodecs(), ClientConfiguration: ms.handler.server.forcedRelays.takeConfiguration(ms.self.ID),
+		EnabledPublishCodecs: ms.up.enabledPublishCodecs(), ClientConfiguration: ms.handler.server.forcedRelays.takeConfiguration(ms.self.ID),
 		OtherParticipants: ms.otherInfos(),
 	}
 	if err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Join{Join: j}}); err != nil {
@@ -105,7 +105,7 @@ func (ms *membership) sendJoin(ctx context.Context) error {
 func (ms *membership) signToken() (string, error) {
 	grant := ms.handler.Video.Clone()
 	p := ms.me.view().permission()
-	p.Hidden = grant.Hidden != ms.invertsHidden() // a recorder is hidden without this grant
+	p.Hidden = grant.Hidden != ms.me.invertsHidden() // a recorder is hidden without this grant
 	grant.UpdateFromPermission(p)
 	grant.RoomAdmin = grant.RoomAdmin && ms.self.Role == bridge.Moderator
 	return ms.handler.renew(ms.me, grant, ms.isFederation())
@@ -122,13 +122,13 @@ func (ms *membership) refreshToken(context.Context) error {
 	}
 	ms.renewal = ms.handler.conn.After(refreshTime, ms.refreshToken)
 	err = ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RefreshToken{RefreshToken: token}})
-	if err == nil && ms.invertsHidden() {
+	if err == nil && ms.me.invertsHidden() {
 		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	return err
 }
 
-func (ms *membership) invertsHidden() bool { return ms.me.view().grants&grantInvertHidden != 0 }
+func (m *member) invertsHidden() bool { return m.view().grants&grantInvertHidden != 0 }
 
 // sendUpdate sends a participant update.
 func (ms *membership) sendUpdate(all ...*livekit.ParticipantInfo) error {
@@ -185,7 +185,7 @@ func (ms *membership) onUpdateMetadata(ctx context.Context, q *livekit.UpdatePar
 		Request: &livekit.RequestResponse_UpdateMetadata{UpdateMetadata: q},
 	}
 	if err != nil {
-		return ms.refuse(answer)
+		return ms.handler.refuse(answer)
 	}
 	if err := ms.catchUp(ctx); err != nil {
 		return err

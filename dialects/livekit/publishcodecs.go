@@ -40,8 +40,8 @@ func requestedCodec(q *livekit.AddTrackRequest) string {
 }
 
 // roomCodecs returns the codecs of one kind in which the room wants clients to publish, best first.
-func (ms *membership) roomCodecs(kind bridge.Track) (all []string) {
-	for _, codec := range ms.room.Codecs() {
+func (u *uplink) roomCodecs(kind bridge.Track) (all []string) {
+	for _, codec := range u.membership.room.Codecs() {
 		if name := codecName(kind, codec); name != "" {
 			all = append(all, name)
 		}
@@ -49,7 +49,7 @@ func (ms *membership) roomCodecs(kind bridge.Track) (all []string) {
 	if len(all) == 0 || kind == bridge.Audio { // SDKs cannot choose an audio codec
 		all = slices.Clone(bridge.CodecNames(kind))
 	}
-	if i := slices.Index(all, ms.handler.brokenEncoder); i >= 0 && len(all) > 1 {
+	if i := slices.Index(all, u.membership.handler.brokenEncoder); i >= 0 && len(all) > 1 {
 		return slices.Delete(all, i, i+1)
 	}
 	return all
@@ -64,19 +64,19 @@ func findBrokenEncoder(os, model string) string {
 }
 
 // mimeFor returns the MIME type of a codec, or of the room's first codec if the client has not chosen one.
-func (ms *membership) mimeFor(kind bridge.Track, codec string) string {
+func (u *uplink) mimeFor(kind bridge.Track, codec string) string {
 	name := codecName(kind, codec)
 	if name == "" {
-		name = ms.roomCodecs(kind)[0]
+		name = u.roomCodecs(kind)[0]
 	}
 	return api.MediaTypes[kind] + "/" + name
 }
 
 // enabledPublishCodecs returns the codec list of the join response. Video comes first, because the Flutter SDK falls
 // back to the first entry for its camera (PROTOCOL.md 5.3).
-func (ms *membership) enabledPublishCodecs() (all []*livekit.Codec) {
+func (u *uplink) enabledPublishCodecs() (all []*livekit.Codec) {
 	for _, kind := range []bridge.Track{bridge.Video, bridge.Audio} {
-		for _, name := range ms.roomCodecs(kind) {
+		for _, name := range u.roomCodecs(kind) {
 			all = append(all, &livekit.Codec{Mime: api.MediaTypes[kind] + "/" + name})
 			if name == "opus" {
 				all = append(all, &livekit.Codec{Mime: "audio/red"})

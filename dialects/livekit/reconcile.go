@@ -63,7 +63,7 @@ func (ms *membership) replaceView(ctx context.Context, at bridge.Snapshot) error
 			if ms.members.Get(id) != nil || m.unannounced() {
 				continue
 			}
-			if err := ms.sendTalking(m, false); err != nil {
+			if err := ms.handler.sendTalking(m, false); err != nil {
 				return err
 			}
 			all = append(all, ms.disconnectedInfo(m, bridge.ByWish))

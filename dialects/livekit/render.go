@@ -47,7 +47,7 @@ func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
 		return err
 	}
 	ms.scheduleRecount(e)
-	if ms.affectsDataTracks(e) {
+	if ms.dataTracks.isAffectedBy(e) {
 		if err := ms.reconcileDataTracks(ctx); err != nil {
 			return err
 		}
@@ -140,7 +140,7 @@ func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
 		m.cancelDelay()
 		return nil
 	}
-	if err := ms.sendTalking(m, false); err != nil { // otherwise clients keep it in their list of active speakers
+	if err := ms.handler.sendTalking(m, false); err != nil { // otherwise clients keep it in their list of active speakers
 		return err
 	}
 	return ms.sendUpdate(ms.disconnectedInfo(m, e.Reason))
@@ -278,15 +278,15 @@ func (ms *membership) onTalking(_ context.Context, e bridge.Talking) error {
 		return nil
 	}
 	defer ms.shareMember(m)
-	return ms.sendTalking(m, e.On)
+	return ms.handler.sendTalking(m, e.On)
 }
 
 // sendTalking reports whether a member is speaking, if that has changed.
-func (ms *membership) sendTalking(m *member, on bool) error {
+func (h *connHandler) sendTalking(m *member, on bool) error {
 	if m.talks == on {
 		return nil
 	}
-	return ms.sendSpeakersChanged(m.speakerInfo(on))
+	return h.sendSpeakersChanged(m.speakerInfo(on))
 }
 
 // sendActiveSpeakers sends the active speakers after a join or resume. It also repeats the state of earlier
@@ -303,7 +303,7 @@ func (ms *membership) sendActiveSpeakers(at bridge.Snapshot) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return ms.sendSpeakersChanged(all...)
+	return ms.handler.sendSpeakersChanged(all...)
 }
 
 // speakerInfo returns the member's SpeakerInfo, and records it as sent.
@@ -316,8 +316,8 @@ func (m *member) speakerInfo(on bool) *livekit.SpeakerInfo {
 	return s
 }
 
-func (ms *membership) sendSpeakersChanged(all ...*livekit.SpeakerInfo) error {
-	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SpeakersChanged{
+func (h *connHandler) sendSpeakersChanged(all ...*livekit.SpeakerInfo) error {
+	return h.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_SpeakersChanged{
 		SpeakersChanged: &livekit.SpeakersChanged{Speakers: all},
 	}})
 }

@@ -118,7 +118,7 @@ func (ms *membership) resume(ctx context.Context) error {
 	}
 	ms.resetConnectionState()
 	err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Reconnect{Reconnect: &livekit.ReconnectResponse{
-		IceServers: ms.iceServers(), ServerInfo: api.ServerInfo(), LastMessageSeq: ms.lastSequence,
+		IceServers: ms.handler.iceServers(), ServerInfo: api.ServerInfo(), LastMessageSeq: ms.data.lastSequence,
 	}}})
 	if err != nil {
 		return err

@@ -40,7 +40,7 @@ func errSimulatedClose() error {
 // onSimulate runs a failure scenario with which SDKs and applications test their recovery (PROTOCOL.md 6).
 func (ms *membership) onSimulate(ctx context.Context, q *livekit.SimulateScenario) error {
 	if !ms.handler.server.env.Dev {
-		return ms.reportFailure(bridge.Errorf(bridge.Forbidden, "simulate is available only in development mode"))
+		return ms.handler.reportFailure(bridge.Errorf(bridge.Forbidden, "simulate is available only in development mode"))
 	}
 	switch s := q.GetScenario().(type) {
 	case *livekit.SimulateScenario_SpeakerUpdate:
@@ -59,7 +59,7 @@ func (ms *membership) onSimulate(ctx context.Context, q *livekit.SimulateScenari
 	case *livekit.SimulateScenario_DisconnectSignalOnResumeNoMessages:
 		ms.simulated.fault = closeBeforeResponse
 	default:
-		return ms.reportFailure(bridge.Errorf(bridge.NotSupported, "this simulate scenario is not supported"))
+		return ms.handler.reportFailure(bridge.Errorf(bridge.NotSupported, "this simulate scenario is not supported"))
 	}
 	return nil
 }
@@ -68,9 +68,9 @@ func (ms *membership) onSimulate(ctx context.Context, q *livekit.SimulateScenari
 func (ms *membership) simulateSpeech(ctx context.Context, length time.Duration) error {
 	announce := func(ctx context.Context, topic string) error {
 		if err := ms.session.Do(ctx, bridge.Send{Topic: topic}); err != nil {
-			return ms.reportFailure(err)
+			return ms.handler.reportFailure(err)
 		}
-		return ms.sendTalking(ms.me, topic == topicSpeaking)
+		return ms.handler.sendTalking(ms.me, topic == topicSpeaking)
 	}
 	if ms.simulated.stopSpeech != nil {
 		ms.simulated.stopSpeech()

@@ -40,26 +40,27 @@ type segment struct {
 
 // transcriber passes an agent's final transcriptions to recordings and, with AgentConfig.TranscriptionChat, to the chat.
 type transcriber struct {
+	membership   *membership
 	open, posted []*segment
 	warned       bool // a failure has been logged
 }
 
-// transcribe observes a packet of the client. The packet is forwarded regardless.
-func (ms *membership) transcribe(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) {
+// observe observes a packet of the client. The packet is forwarded regardless.
+func (t *transcriber) observe(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) {
+	ms := t.membership
 	if !ms.handler.server.cfg.Agents.TranscriptionChat && !ms.room.Recording || ms.me.view().kind != livekit.ParticipantInfo_AGENT {
 		return
 	}
-	t := &ms.transcriber
 	switch v := p.GetValue().(type) {
 	case *livekit.DataPacket_Transcription:
 		for _, s := range v.Transcription.GetSegments() {
 			if s.GetFinal() {
-				ms.postSegment(ctx, &segment{id: s.GetId(), speaker: v.Transcription.GetTranscribedParticipantIdentity(), text: s.GetText(), to: to})
+				t.postSegment(ctx, &segment{id: s.GetId(), speaker: v.Transcription.GetTranscribedParticipantIdentity(), text: s.GetText(), to: to})
 			}
 		}
 	case *livekit.DataPacket_StreamHeader:
 		if v.StreamHeader.GetTopic() == transcriptionTopic {
-			ms.openSegment(ctx, v.StreamHeader, p.GetParticipantIdentity(), to)
+			t.openSegment(ctx, v.StreamHeader, p.GetParticipantIdentity(), to)
 		}
 	case *livekit.DataPacket_StreamChunk:
 		if s := t.find(v.StreamChunk.GetStreamId()); s != nil && len(s.text) < maxSegmentText {
@@ -68,7 +69,7 @@ func (ms *membership) transcribe(ctx context.Context, p *livekit.DataPacket, to 
 	case *livekit.DataPacket_StreamTrailer:
 		if s := t.find(v.StreamTrailer.GetStreamId()); s != nil {
 			s.final = s.final || v.StreamTrailer.GetAttributes()[attrFinal] == "true"
-			ms.closeSegment(ctx, s)
+			t.closeSegment(ctx, s)
 		}
 	}
 }
@@ -90,8 +91,7 @@ func (t *transcriber) remove(match func(*segment) bool) {
 	})
 }
 
-func (ms *membership) openSegment(ctx context.Context, h *livekit.DataStream_Header, speaker string, to []bridge.ParticipantID) {
-	t := &ms.transcriber
+func (t *transcriber) openSegment(ctx context.Context, h *livekit.DataStream_Header, speaker string, to []bridge.ParticipantID) {
 	s := &segment{stream: h.GetStreamId(), id: h.GetAttributes()[attrSegment], speaker: speaker, final: h.GetAttributes()[attrFinal] != "false", to: to}
 	if len(t.open) >= maxSegments {
 		oldest := t.open[0]
@@ -101,24 +101,24 @@ func (ms *membership) openSegment(ctx context.Context, h *livekit.DataStream_Hea
 	t.open = append(t.open, s)
 	if h.InlineContent != nil {
 		s.text, _ = (&chatStream{text: h.GetInlineContent(), deflated: h.GetCompression() == livekit.DataStream_DEFLATE_RAW}).decode() // invalid text is not posted
-		ms.closeSegment(ctx, s)
+		t.closeSegment(ctx, s)
 	}
 }
 
-func (ms *membership) closeSegment(ctx context.Context, s *segment) {
+func (t *transcriber) closeSegment(ctx context.Context, s *segment) {
 	is := func(o *segment) bool { return o == s }
 	post := func(ctx context.Context) error {
-		ms.transcriber.remove(is)
-		ms.postSegment(ctx, s)
+		t.remove(is)
+		t.postSegment(ctx, s)
 		return nil
 	}
 	switch {
 	case s.final:
 		_ = post(ctx) // never fails
-	case s.speaker == "" || s.speaker == ms.me.view().identity:
-		s.cancel = ms.handler.conn.After(segmentPause, post)
+	case s.speaker == "" || s.speaker == t.membership.me.view().identity:
+		s.cancel = t.membership.handler.conn.After(segmentPause, post)
 	default:
-		ms.transcriber.remove(is)
+		t.remove(is)
 	}
 }
 
@@ -137,15 +137,16 @@ func (t *transcriber) isRepeat(s *segment) bool {
 
 // postSegment sends a segment to the room's recordings and chat. In the chat, the speaker's name precedes the speech of
 // other participants.
-func (ms *membership) postSegment(ctx context.Context, s *segment) {
+func (t *transcriber) postSegment(ctx context.Context, s *segment) {
+	ms := t.membership
 	s.text = strings.TrimSpace(strings.ToValidUTF8(s.text[:min(len(s.text), maxSegmentText)], ""))
 	if s.speaker == ms.me.view().identity {
 		s.speaker = ""
 	}
-	if s.text == "" || ms.transcriber.isRepeat(s) {
+	if s.text == "" || t.isRepeat(s) {
 		return
 	}
-	ms.sendCaption(ctx, s)
+	t.sendCaption(ctx, s)
 	if !ms.handler.server.cfg.Agents.TranscriptionChat {
 		return
 	}
@@ -158,13 +159,14 @@ func (ms *membership) postSegment(ctx context.Context, s *segment) {
 	for _, to := range s.to {
 		say := bridge.Say{ID: bridge.NewMessageID(), To: to, Text: text, Attrs: map[string]string{attrTranscription: "true"}}
 		if err := ms.session.Do(ctx, say); err != nil {
-			ms.transcriptionFailed(err)
+			t.reportFailure(err)
 		}
 	}
 }
 
 // sendCaption passes a segment to the room's recorders, unless it is addressed to certain participants.
-func (ms *membership) sendCaption(ctx context.Context, s *segment) {
+func (t *transcriber) sendCaption(ctx context.Context, s *segment) {
+	ms := t.membership
 	speaker := ms.me
 	if s.speaker != "" {
 		speaker = ms.byIdentity(s.speaker)
@@ -177,21 +179,21 @@ func (ms *membership) sendCaption(ctx context.Context, s *segment) {
 	}
 }
 
-// transcriptionFailed reports a refused chat message to the agent, and logs the first of its session.
-func (ms *membership) transcriptionFailed(err error) {
+// reportFailure reports a refused chat message to the agent, and logs the first of its session.
+func (t *transcriber) reportFailure(err error) {
 	const what = "transcription not posted to the chat"
-	if !ms.transcriber.warned {
-		ms.transcriber.warned = true
-		ms.log().Warn(what, "err", err)
+	if !t.warned {
+		t.warned = true
+		t.membership.log().Warn(what, "err", err)
 	}
 	// A failed write also ends the connection's reader.
-	_ = ms.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
+	_ = t.membership.handler.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
 }
 
 // isOnBehalf reports whether an agent sends a packet in the name of another participant, as it does with the
 // transcription of that participant's speech. The packet then keeps its sender.
-func (ms *membership) isOnBehalf(p *livekit.DataPacket) bool {
-	h, who := p.GetStreamHeader(), ms.me.view()
+func (m *member) isOnBehalf(p *livekit.DataPacket) bool {
+	h, who := p.GetStreamHeader(), m.view()
 	return h.GetTextHeader() != nil && h.GetTopic() == transcriptionTopic && who.kind == livekit.ParticipantInfo_AGENT &&
 		p.GetParticipantIdentity() != "" && p.GetParticipantIdentity() != who.identity
 }

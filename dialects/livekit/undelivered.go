@@ -18,7 +18,7 @@ const serverIdentity = api.ForeignPrefix + "server"
 // so the response has no request ID.
 func (d *dataChannels) report(what string, err error) error {
 	d.log().Info(what, "err", err)
-	return d.membership.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
+	return d.membership.handler.refuse(&livekit.RequestResponse{Reason: api.ReasonOf(err), Message: what + ": " + bridge.MessageOf(err)})
 }
 
 // packetFailed reports a reliable packet that the room did not accept. If the room is
@@ -39,7 +39,7 @@ func (d *dataChannels) packetFailed(err error) error {
 // also gets a notice in the chat.
 func (d *dataChannels) chatFailed(ctx context.Context, err error) error {
 	if ms := d.membership; ms.knowsExtensions() {
-		return ms.sendPuppetNotice(ctx, "Your message was not delivered to the other server: "+bridge.MessageOf(err)+".")
+		return ms.data.sendPuppetNotice(ctx, "Your message was not delivered to the other server: "+bridge.MessageOf(err)+".")
 	}
 	if err := d.membership.showNotice(ctx, notice.Notice{Text: notice.Undelivered(err)}); err != nil {
 		return err

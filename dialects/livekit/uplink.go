@@ -394,7 +394,7 @@ func (u *uplink) onUnpublished(id bridge.PublicationID) error {
 func (ms *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) error {
 	t := ms.up.bySID(q.GetSid())
 	if t == nil {
-		return ms.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_Mute{Mute: q}})
+		return ms.handler.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_Mute{Mute: q}})
 	}
 	t.info.Muted, t.muteAsked = q.GetMuted(), false
 	if !t.pub.live {
@@ -405,7 +405,7 @@ func (ms *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) e
 		return nil // done, or the track has just ended
 	}
 	failure := &livekit.RequestResponse{Reason: api.ReasonOf(err), Message: bridge.MessageOf(err), Request: &livekit.RequestResponse_Mute{Mute: q}}
-	if err := ms.refuse(failure); err != nil || q.GetMuted() {
+	if err := ms.handler.refuse(failure); err != nil || q.GetMuted() {
 		return err
 	}
 	t.info.Muted = true // clients do not act on the refusal
@@ -415,7 +415,7 @@ func (ms *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) e
 func (ms *membership) onUpdateAudioTrack(ctx context.Context, q *livekit.UpdateLocalAudioTrack) error {
 	t := ms.up.bySID(q.GetTrackSid())
 	if t == nil {
-		return ms.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateAudioTrack{UpdateAudioTrack: q}})
+		return ms.handler.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateAudioTrack{UpdateAudioTrack: q}})
 	}
 	t.info.AudioFeatures = knownFeatures(q.GetFeatures())
 	t.info.Stereo = slices.Contains(q.GetFeatures(), livekit.AudioTrackFeature_TF_STEREO)     //nolint:staticcheck // old clients read it
@@ -426,7 +426,7 @@ func (ms *membership) onUpdateAudioTrack(ctx context.Context, q *livekit.UpdateL
 func (ms *membership) onUpdateVideoTrack(ctx context.Context, q *livekit.UpdateLocalVideoTrack) error {
 	t := ms.up.bySID(q.GetTrackSid())
 	if t == nil {
-		return ms.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateVideoTrack{UpdateVideoTrack: q}})
+		return ms.handler.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_UpdateVideoTrack{UpdateVideoTrack: q}})
 	}
 	t.info.Width, t.info.Height = q.GetWidth(), q.GetHeight()
 	return ms.up.publish(ctx, t.pub)

@@ -118,17 +118,17 @@ func (ms *membership) onQuality(_ context.Context, e bridge.Quality) error {
 	}
 	m.quality = uint8(max(1, e.Score))
 	ms.shareMember(m)
-	return ms.sendQualities(m)
+	return ms.handler.sendQualities(m)
 }
 
 // sendAllQualities sends the connection quality of all members, for a client that has missed the changes.
 func (ms *membership) sendAllQualities() error {
-	return ms.sendQualities(ms.members.Values()...)
+	return ms.handler.sendQualities(ms.members.Values()...)
 }
 
 // sendQualities sends the connection quality of those members for which it is known. It never sends LOST, which
 // makes browsers reconnect in full (PROTOCOL.md 12).
-func (ms *membership) sendQualities(members ...*member) error {
+func (h *connHandler) sendQualities(members ...*member) error {
 	var all []*livekit.ConnectionQualityInfo
 	for _, m := range members {
 		if m.quality == 0 || m.unannounced() {
@@ -146,7 +146,7 @@ func (ms *membership) sendQualities(members ...*member) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_ConnectionQuality{
+	return h.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_ConnectionQuality{
 		ConnectionQuality: &livekit.ConnectionQualityUpdate{Updates: all},
 	}})
 }
