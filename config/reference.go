@@ -30,7 +30,8 @@ func (d doc) short() string {
 	return strings.TrimSuffix(d.text, ".")
 }
 
-func reference() map[string]doc {
+// reference holds the descriptions, by docKey.
+var reference = sync.OnceValue(func() map[string]doc {
 	out := map[string]doc{}
 	for line := range strings.Lines(referenceText) {
 		if key, text, ok := strings.Cut(strings.TrimSpace(line), "\t"); ok {
@@ -38,7 +39,7 @@ func reference() map[string]doc {
 		}
 	}
 	return out
-}
+})
 
 // docKey returns the key under which a path is documented. Keys that all dialects share are documented once, as
 // are the keys of list entries.
@@ -79,9 +80,11 @@ func canonicalChoice(path string, from any) any {
 
 // isCommonDialectKey reports whether every dialect has the key.
 func isCommonDialectKey(name string) bool {
-	f, _ := findField(fieldsOf(reflect.ValueOf(&Dialect{}).Elem()), name)
+	f, _ := findField(commonDialectFields, name)
 	return f != nil
 }
+
+var commonDialectFields = fieldsOf(reflect.ValueOf(&Dialect{}).Elem())
 
 // A Key is one key of the reference.
 type Key struct {

@@ -98,13 +98,18 @@ func join(under, name string) string {
 	return under + "." + name
 }
 
+var (
+	toUnderscores = strings.NewReplacer(".", "_", "-", "_")
+	toDashes      = strings.NewReplacer(".", "-", "_", "-")
+)
+
 // EnvName returns the environment variable of a key.
 func EnvName(path string) string {
-	return "DRAGOMAN_" + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(path))
+	return "DRAGOMAN_" + strings.ToUpper(toUnderscores.Replace(path))
 }
 
 // FlagName returns the flag of a key, without the leading dashes.
-func FlagName(path string) string { return strings.NewReplacer(".", "-", "_", "-").Replace(path) }
+func FlagName(path string) string { return toDashes.Replace(path) }
 
 // snakeCase converts a field name to a key name: TrustedProxies to trusted_proxies, PublicURL to public_url.
 func snakeCase(name string) string {

@@ -16,18 +16,24 @@ const ofKey = "dragoman_key"
 
 const helpKeys = "help-config"
 
-// keyFlags adds a flag for each configuration key.
-func keyFlags(c *cobra.Command) {
+// addKeyFlags adds a flag for each configuration key to the commands that have --help-config. The commands share the
+// flags, because only one command runs and creating them is slow.
+func addKeyFlags(root *cobra.Command) {
 	keys := pflag.NewFlagSet("", pflag.ContinueOnError)
 	config.AddFlags(keys, sections())
-	annotations := map[string][]string{ofKey: nil} // shared: a map for each flag of each command would take 2 MB
+	annotations := map[string][]string{ofKey: nil}
 	keys.VisitAll(func(f *pflag.Flag) { f.Annotations = annotations })
-	c.Flags().AddFlagSet(keys)
-	c.Flags().Bool(helpKeys, false, "list the flags that set configuration keys, and exit")
-	for name, choices := range config.Choices(sections()) {
-		// This fails only for an unknown flag.
-		_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp))
-	}
+	choices := config.Choices(sections())
+	walk(root, func(c *cobra.Command) {
+		if c.Flags().Lookup(helpKeys) == nil {
+			return
+		}
+		c.Flags().AddFlagSet(keys)
+		for name, values := range choices {
+			// This fails if another command has registered the shared flag.
+			_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
+		}
+	})
 }
 
 // hideKeys hides the flags of configuration keys from a command's help.

@@ -143,13 +143,14 @@ func TestDocsYAML(t *testing.T) {
 
 // TestDocsCommands checks that the commands and flags in shell examples and code spans exist.
 func TestDocsCommands(t *testing.T) {
+	root := newRoot()
 	for path, text := range writtenPages(t) {
 		lines := submatches("`dragoman ([^`]+)`", text)
 		for _, script := range submatches("(?s)```sh\n(.*?)```", text) {
 			lines = append(lines, submatches(`(?m)(?:^|\s)dragoman ([^)|>\n]+)`, strings.ReplaceAll(script, "\\\n", ""))...)
 		}
 		for _, line := range lines {
-			c, args, err := newRoot().Find(strings.Fields(line))
+			c, args, err := root.Find(strings.Fields(line))
 			if err != nil || c.HasSubCommands() && len(args) > 0 {
 				t.Errorf("%s: there is no command %q: %v", path, line, err)
 				continue

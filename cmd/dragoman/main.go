@@ -119,6 +119,7 @@ func newRoot() *cobra.Command {
 		historyCommand(), unsupportedCommand(), &cobra.Command{Use: "exit-codes", Short: "List the exit codes", Long: exitCodes},
 	)
 	strictArgs(root)
+	addKeyFlags(root)
 	walk(root, handleHelpConfig)
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {

@@ -29,13 +29,13 @@ type configSource struct {
 	flags    *pflag.FlagSet
 }
 
-// sourceFlags adds the flags that select a configuration, and one flag for each key.
+// sourceFlags adds the flags that select a configuration. addKeyFlags later adds one flag for each key.
 func sourceFlags(c *cobra.Command) *configSource {
 	s := &configSource{flags: c.Flags()}
 	c.Flags().StringVarP(&s.file, "config", "c", os.Getenv("DRAGOMAN_CONFIG"), "configuration file (DRAGOMAN_CONFIG); without one, development mode is used")
 	c.Flags().BoolVar(&s.dev, "dev", false, "development mode: loopback only, no authentication (DRAGOMAN_DEV)")
 	c.Flags().BoolVar(&s.insecure, "insecure", false, "allow development mode on addresses other than loopback (DRAGOMAN_INSECURE)")
-	keyFlags(c)
+	c.Flags().Bool(helpKeys, false, "list the flags that set configuration keys, and exit")
 	return s
 }
 
