@@ -28,7 +28,7 @@ func TestCodecsOfBothSides(t *testing.T) {
 	s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
 	must(t, s.Send(p.id, bridge.SendOptions{}))
 	offer, _ := serverOffers(ctx, t, s, c)
-	if strings.Contains(offer, "VP8") || !strings.Contains(offer, "H264") {
+	if strings.Contains(offer, " VP8/") || !strings.Contains(offer, "H264") {
 		t.Errorf("offer of H.264:\n%s", offer)
 	}
 	must(t, c.WaitPackets(ctx, stream, "video", 50))

@@ -19,47 +19,48 @@ import (
 func TestExportAndErase(t *testing.T) {
 	forEachURL(t, func(t *testing.T, url string) {
 		db, ctx := open(t, url), t.Context()
-		contact := persist.Contact{Name: "jane doe", Mail: "Jane@example.org"}
-		jane := must(db.Accounts().LogIn(ctx, persist.Account{User: "test:jane", Name: "jane", Profile: bridge.Profile{Mail: contact.Mail, MailVerified: true}}))(t).ID
-		own, other := meeting("jane's meeting"), meeting("ben's meeting")
-		own.Creator, own.Room.Creator, own.Room.Spec.Secrets = jane, jane, map[bridge.Role]bridge.Secret{bridge.Speaker: "sesame"}
-		other.Organizer, other.UpdatedBy = contact, jane
-		other.Attrs = map[string]string{"asn/people": `{"jane@example.org jane doe":{"phone":"jane's phone"},"b@example.org ":{"phone":"ben's phone"}}`}
+		// A shorter name would occur by chance in encrypted values.
+		contact := persist.Contact{Name: "janette doe", Mail: "Janette@example.org"}
+		janette := must(db.Accounts().LogIn(ctx, persist.Account{User: "test:janette", Name: "janette", Profile: bridge.Profile{Mail: contact.Mail, MailVerified: true}}))(t).ID
+		own, other := meeting("janette's meeting"), meeting("ben's meeting")
+		own.Creator, own.Room.Creator, own.Room.Spec.Secrets = janette, janette, map[bridge.Role]bridge.Secret{bridge.Speaker: "sesame"}
+		other.Organizer, other.UpdatedBy = contact, janette
+		other.Attrs = map[string]string{"asn/people": `{"janette@example.org janette doe":{"phone":"janette's phone"},"b@example.org ":{"phone":"ben's phone"}}`}
 		attended := meeting("attended")
-		attended.Attendees = append(attended.Attendees, persist.Attendee{Contact: contact}, persist.Attendee{Account: jane})
+		attended.Attendees = append(attended.Attendees, persist.Attendee{Contact: contact}, persist.Attendee{Account: janette})
 		for _, m := range []persist.Meeting{own, other, attended} {
 			ok(t, db.Meetings().Create(ctx, m))
-			must(db.Meetings().Favor(ctx, jane, m.ID, true))(t)
+			must(db.Meetings().Favor(ctx, janette, m.ID, true))(t)
 		}
-		ok(t, db.Rooms().Create(ctx, persist.StoredRoom{Spec: bridge.Spec{ID: "jane's room"}, Creator: jane}))
+		ok(t, db.Rooms().Create(ctx, persist.StoredRoom{Spec: bridge.Spec{ID: "janette's room"}, Creator: janette}))
 		code := persist.NewInviteCode()
-		ok(t, db.Invites().Create(ctx, persist.Invite{Code: code, Room: other.Room.Spec.ID, Creator: jane, UpdatedBy: jane}))
-		for user, text := range map[bridge.UserID]string{"test:jane": "jane's line", "test:ben": "ben's line", "": "a guest's line"} {
+		ok(t, db.Invites().Create(ctx, persist.Invite{Code: code, Room: other.Room.Spec.ID, Creator: janette, UpdatedBy: janette}))
+		for user, text := range map[bridge.UserID]string{"test:janette": "janette's line", "test:ben": "ben's line", "": "a guest's line"} {
 			ok(t, db.History().Append(ctx, "hall", bridge.Said{ID: bridge.NewMessageID(), User: user, Text: text}, 10))
 		}
-		ok(t, db.Mails().Put(ctx, "", 0, append(letters("ben", 0, 1), persist.QueuedMail{ID: "x", Mail: persist.Mail{To: contact, Subject: "for jane"}}), 10))
+		ok(t, db.Mails().Put(ctx, "", 0, append(letters("ben", 0, 1), persist.QueuedMail{ID: "x", Mail: persist.Mail{To: contact, Subject: "for janette"}}), 10))
 		toBen := persist.Contact{Mail: "b@example.org"}
 		ok(t, db.Mails().Put(ctx, "", 0, []persist.QueuedMail{
-			{ID: "y", Mail: persist.Mail{To: toBen, ReplyTo: contact, Text: "Organizer: jane doe"}},
-			{ID: "z", Mail: persist.Mail{To: toBen, Calendar: "ATTENDEE;CN=jane doe:mailto:Ja\r\n ne@example.org\r\nATTENDEE;CN=ben's entry:mailto:b@example.org\r\n"}},
+			{ID: "y", Mail: persist.Mail{To: toBen, ReplyTo: contact, Text: "Organizer: janette doe"}},
+			{ID: "z", Mail: persist.Mail{To: toBen, Calendar: "ATTENDEE;CN=janette doe:mailto:Ja\r\n nette@example.org\r\nATTENDEE;CN=ben's entry:mailto:b@example.org\r\n"}},
 		}, 10))
-		queueWebhook(t, db, "hall", 10, persist.WebhookMessage{Type: "jane joined", Body: []byte("jane"), Users: []bridge.UserID{"test:ben", "test:jane"}},
+		queueWebhook(t, db, "hall", 10, persist.WebhookMessage{Type: "janette joined", Body: []byte("janette"), Users: []bridge.UserID{"test:ben", "test:janette"}},
 			persist.WebhookMessage{Body: []byte("ben's event"), Users: []bridge.UserID{"test:ben"}})
 
-		exported := string(must(json.Marshal(must(db.Export(ctx, store.Person{Users: []bridge.UserID{"test:jane"}}))(t)))(t))
-		expectText(t, exported, true, "jane's meeting", "attended", "jane's phone", "jane's room", "jane's line", "for jane", "jane doe", "jane joined")
+		exported := string(must(json.Marshal(must(db.Export(ctx, store.Person{Users: []bridge.UserID{"test:janette"}}))(t)))(t))
+		expectText(t, exported, true, "janette's meeting", "attended", "janette's phone", "janette's room", "janette's line", "for janette", "janette doe", "janette joined")
 		expectText(t, exported, false, "ben's phone", "ben's line", "guest's", "sesame", code.String(), "a@example.org")
 
-		covered, _, err := db.Erase(ctx, store.Person{Mails: []string{"JANE@example.org"}})
-		same(t, must(covered, err)(t).Users, []bridge.UserID{"test:jane"})
+		covered, _, err := db.Erase(ctx, store.Person{Mails: []string{"JANETTE@example.org"}})
+		same(t, must(covered, err)(t).Users, []bridge.UserID{"test:janette"})
 		all := strings.ToLower(string(must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(backUp(t, db))))(t)))(t)))
 		expectText(t, all, true, "ben's meeting", "attended", "ben's phone", "ben's line", "guest's", code.String(), "come.", "ben's event", "ben's entry")
 		if path, is := strings.CutPrefix(url, "sqlite:"); is {
-			expectText(t, string(must(os.ReadFile(path))(t))+string(must(os.ReadFile(path+"-wal"))(t)), false, "jane")
+			expectText(t, string(must(os.ReadFile(path))(t))+string(must(os.ReadFile(path+"-wal"))(t)), false, "janette")
 		}
-		expectText(t, all, false, "jane")
-		same(t, strings.Count(all, jane.String()), 1) // in the list of erasures
-		same(t, must(db.Erasures(ctx))(t)[jane].IsZero(), false)
+		expectText(t, all, false, "janette")
+		same(t, strings.Count(all, janette.String()), 1) // in the list of erasures
+		same(t, must(db.Erasures(ctx))(t)[janette].IsZero(), false)
 		expectNoPartialWrites(t, db)
 	})
 }

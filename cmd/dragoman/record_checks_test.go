@@ -111,7 +111,7 @@ func TestLiveKitTokensAreSignedAgain(t *testing.T) {
 	t.Setenv("LIVEKIT_API_KEY", "")
 	old, target := tokenServer(t, "old-secret"), tokenServer(t, "new-secret")
 	file, _ := recordJoin(t, old, "old-secret")
-	if text, err := os.ReadFile(file); err != nil || strings.Contains(string(text), "eyJ") {
+	if text, err := os.ReadFile(file); err != nil || strings.Contains(string(text), "eyJhbGci") {
 		t.Errorf("%v, or a token is in\n%s", err, text)
 	}
 	oldKey := write(t, "keys", "web: old-secret\n")

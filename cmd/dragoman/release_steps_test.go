@@ -88,6 +88,7 @@ func (n *installation) askAboutMeeting() {
 	n.enter("Bob", "demo", "speak")
 	n.enter("Cid", "other", "")
 	n.await("GET /api/v1/traffic", `"packets"`)
+	n.await("GET "+demo, `"source"`) // the room lists a stream later than its first packets
 	n.ask("GET /api/v1/rooms", "dragoman room list -o json", "GET "+demo, "dragoman room show demo -o json", "GET "+demo+"/grants",
 		"GET /api/v1/traffic", "GET /api/v1/events?room=demo", "GET /api/v1/participants/$Ann/wire",
 		`POST /api/v1/rooms/other/admit {"participant": "$Cid"}`, "POST "+demo+`/lock {"on": true}`, "dragoman room unlock demo",

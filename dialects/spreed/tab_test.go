@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/cookiejar"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -79,6 +80,9 @@ func (c *tab) send(kind, format string, args ...any) *tab {
 
 func (c *tab) join() *tab { return c.send("Hello", `"Name":"team"`) }
 
+// randomID matches session IDs and tokens, which can contain any short word by chance.
+var randomID = regexp.MustCompile(`[\w+/-]{32,}`)
+
 // expect checks that the frames of the next second contain each text, or lack it if it starts with "!".
 func (c *tab) expect(texts ...string) *tab {
 	c.w.T.Helper()
@@ -88,7 +92,12 @@ func (c *tab) expect(texts ...string) *tab {
 		c.seen += <-c.frames + "\n"
 	}
 	for _, text := range texts {
-		if part, absent := strings.CutPrefix(text, "!"); strings.Contains(c.seen, part) == absent {
+		seen := c.seen
+		part, absent := strings.CutPrefix(text, "!")
+		if absent && !randomID.MatchString(part) {
+			seen = randomID.ReplaceAllString(seen, "")
+		}
+		if strings.Contains(seen, part) == absent {
 			c.w.T.Fatalf("want %s, got:\n%s", text, c.seen)
 		}
 	}
