@@ -21,8 +21,13 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # The program is static. Only the race detector needs cgo.
 export CGO_ENABLED := 0
 # These libraries only compute, and are many times slower with the race detector's instrumentation.
-UNCHECKED := modernc.org/sqlite/lib modernc.org/libc modernc.org/memory golang.org/x/crypto/blowfish
-RACE    := CGO_ENABLED=1 $(GO) test -race $(foreach p,$(UNCHECKED),'-gcflags=$(p)=-race=false')
+UNCHECKED := modernc.org/sqlite/lib modernc.org/libc modernc.org/memory golang.org/x/crypto/blowfish golang.org/x/crypto/argon2
+# By default, every process with the race detector sleeps for a second when it exits.
+RACE    := CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race $(foreach p,$(UNCHECKED),'-gcflags=$(p)=-race=false')
+# These packages start no goroutines in the gate, so the race detector has nothing to check.
+SEQUENTIAL := config e2e/documents dialects/asn/rose/gen media/sdp
+# Many tests wait, so one more package than there are cores runs at a time.
+JOBS    ?= $(shell expr $$(nproc 2>/dev/null || echo 2) + 1)
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
 .PHONY: run cluster build test test-fast test-race test-smoke test-long test-clients test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox webkit npm postgresql iproute2 nftables nginx haproxy baresip sipp kamailio espeak-ng ffmpeg fonts gstreamer seaweedfs ffmpeg-whip mediamtx clean help
@@ -40,18 +45,18 @@ build: ## build bin/dragoman
 	@mkdir -p bin
 	$(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o $(BIN) ./cmd/dragoman
 
-# Build constraints assign test files to the tiers; see docs/testing.md.
+# Build constraints assign test files to the tiers; see docs/testing.md. GOGC trades memory for CPU time.
 test: ## run the test gate; needs only Go
-	$(GO) test ./...
+	GOGC=400 $(GO) test -p $(JOBS) ./...
 
 test-fast: test
 
-# -short runs a tenth of the seeds of the randomized tests.
+# -short reduces the seeds, matrices and crowds that the gate runs in full.
 test-race: ## run the tests without real-time deadlines under the race detector; needs a C compiler
-	$(RACE) -short -timeout 20m ./...
+	GOGC=400 $(RACE) -p $(JOBS) -short -timeout 20m $$($(GO) list -e ./... | grep -vx $(SEQUENTIAL:%=-e dragoman/%))
 
 test-smoke: chromium postgresql npm $(OIDC_JS) ## run the store on PostgreSQL, the lobby's scripts, single sign-on, and one meeting in Chromium
-	$(GO) test -tags smoke -count=1 -p 1 ./bridge/store ./dialects/lobby ./e2e/browser
+	$(GO) test -tags smoke -count=1 -p 1 -skip '/^sqlite$$' ./bridge/store ./dialects/lobby ./e2e/browser
 	$(GO) test -tags smoke -count=1 -run RealProvider ./e2e/hosts
 
 # constrained lists the packages that have a test file whose build constraint matches a regular expression.

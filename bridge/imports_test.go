@@ -26,6 +26,7 @@ func TestImports(t *testing.T) {
 		core + "/sdpscan":         {nil, "dialects import it, so it must not depend on Pion or media"},
 		core + "/udpsource":       {[]string{"golang.org/x/net"}, "dialects, media and the cluster import it, so it knows only sockets"},
 		core + "/store":           {[]string{core, core + "/persist", core + "/history", core + "/recording", "golang.org/x/sys", "golang.org/x/text", "modernc.org/sqlite", "github.com/jackc/pgx"}, "the store only maps stored data to SQL"},
+		core + "/store/storetest": {[]string{core + "/store"}, "it only prepares stores for tests"},
 		core + "/store/pgtest":    {[]string{"github.com/jackc/pgx"}, "it is a standalone PostgreSQL launcher for tests"},
 		core + "/notify":          {[]string{core, core + "/persist", "github.com/wneessen/go-mail"}, "it sends notifications by SMTP or HTTP and does not depend on running rooms"},
 		core + "/notify/smtptest": {[]string{"github.com/emersion/go-smtp"}, "it is a standalone SMTP server for tests"},

@@ -3,7 +3,6 @@ package access_test
 import (
 	"context"
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -16,6 +15,7 @@ import (
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 )
 
 // node is a Host in virtual time, with the operator's room "r".
@@ -48,7 +48,7 @@ func (s *failingStore) Tickets() persist.Tickets {
 
 func onNode(t *testing.T, f func(n node)) {
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "db"), Key: "a key of this test, and no other"})
+		db, err := store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: "a key of this test, and no other"})
 		n := node{T: t, db: &failingStore{DB: db}}
 		n.must(err)
 		defer db.Close()

@@ -9,7 +9,6 @@ import (
 	"mime/multipart"
 	"net"
 	"net/mail"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -24,6 +23,7 @@ import (
 	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 )
 
 // testServer is an SMTP server on in-memory connections, so that it works in virtual time.
@@ -154,7 +154,7 @@ func config() notify.Config {
 
 func openStore(t *testing.T) *store.DB {
 	t.Helper()
-	db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "store.db"), Key: "a key of this test, and no other"})
+	db, err := store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: "a key of this test, and no other"})
 	if err != nil {
 		t.Fatal(err)
 	}

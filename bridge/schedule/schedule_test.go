@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"log/slog"
-	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"dragoman/bridge/schedule/mailed"
 	"dragoman/bridge/schedule/series"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 )
 
 const day = 24 * time.Hour
@@ -38,7 +38,7 @@ func hasCode(t *testing.T, want bridge.Code, err error) {
 // withMeeting stores a meeting in ten days without a PIN, as an older version of asn does.
 func withMeeting(t *testing.T, f func(*testing.T, *schedule.Service, schedule.Actor, persist.Meeting)) {
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "db"), Key: "0123456789abcdef0123456789abcdef"})
+		db, err := store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: "0123456789abcdef0123456789abcdef"})
 		hasCode(t, 0, err)
 		defer db.Close()
 		ann, at := persist.AccountOf("test:ann"), persist.Moment{At: time.Now().Add(10 * day)}

@@ -24,7 +24,15 @@ var postgres struct {
 
 func newPostgresDatabase(t testing.TB) string {
 	t.Helper()
-	postgres.once.Do(func() { postgres.server, postgres.err = pgtest.Start(context.Background()) })
+	postgres.once.Do(func() {
+		postgres.server, postgres.err = pgtest.Start(context.Background())
+		ok(t, postgres.err)
+		if _, isTest := t.(*testing.T); isTest { // a benchmark measures the disk too
+			url := must(postgres.server.Database(t.Context()))(t)
+			exec(t, url, `ALTER SYSTEM SET fsync = off`)
+			exec(t, url, `SELECT pg_reload_conf()`)
+		}
+	})
 	ok(t, postgres.err)
 	return must(postgres.server.Database(t.Context()))(t)
 }

@@ -16,6 +16,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 	"dragoman/e2e/testkit/leaks"
 )
 
@@ -72,7 +73,13 @@ func open(t testing.TB, url string) *store.DB {
 func forEachDB(t *testing.T, test func(t *testing.T, db *store.DB)) {
 	t.Helper()
 	for _, e := range engines {
-		t.Run(e.name, func(t *testing.T) { test(t, open(t, e.url(t))) })
+		t.Run(e.name, func(t *testing.T) {
+			newURL := e.url
+			if e.name == "sqlite" {
+				newURL = storetest.URL
+			}
+			test(t, open(t, newURL(t)))
+		})
 	}
 }
 

@@ -27,6 +27,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testkit.SetParallel(4)
 	mediatest.Main(m, goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
 
@@ -48,9 +49,10 @@ type testCluster struct {
 	nodes []*node
 }
 
-// newTestCluster starts a cluster with nodes named a, b, c and so on.
+// newTestCluster starts a cluster with nodes named a, b, c and so on. It makes the test parallel.
 func newTestCluster(t *testing.T, nodes int, change ...func(*relay.Settings, *media.Config)) *testCluster {
 	t.Helper()
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	t.Cleanup(cancel)
 	w := &testCluster{t: t, ctx: ctx}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/store/storetest"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/ahoy/client"
@@ -30,14 +31,14 @@ func newCluster(t *testing.T, names ...string) (nodes []*Server) {
 // newClusterWith is newCluster with a change to each node's configuration.
 func newClusterWith(t *testing.T, change func(*config.Config), names ...string) (nodes []*Server) {
 	t.Helper()
-	dir := t.TempDir()
-	keys := filepath.Join(dir, "keys")
+	url := storetest.URL(t)
+	keys := filepath.Join(t.TempDir(), "keys")
 	if err := os.WriteFile(keys, []byte(base64.StdEncoding.EncodeToString(make([]byte, 32))), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range names {
 		c := free()
-		c.Store.URL, c.Store.Key = bridge.Secret("sqlite:"+filepath.Join(dir, "db")), "a key that all of them share"
+		c.Store.URL, c.Store.Key = bridge.Secret(url), "a key that all of them share"
 		c.Rooms = []config.Room{{Name: "standup", Settings: bridge.Settings{Title: "Stand-up"}}}
 		c.Drain = config.Drain{Timeout: time.Hour}
 		c.Cluster.Node, c.Cluster.KeyFile, c.Cluster.Bind, c.Cluster.Link.Listen = name, keys, "127.0.0.1:0", "127.0.0.1:0"

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/asn/rose"
 	"dragoman/e2e/dialecttest"
@@ -163,7 +163,7 @@ func newWorld(t testing.TB) *world {
 	w := &world{Stage: dialecttest.NewStage(dialecttest.New(t, options)), mail: &mailbox{}, d: asn.New()}
 	var err error
 	w.db, err = store.Open(t.Context(), store.Config{
-		URL: "sqlite:" + filepath.Join(t.TempDir(), "store.db"), Key: dialecttest.Key,
+		URL: storetest.URL(t), Key: dialecttest.Key,
 	})
 	if err != nil {
 		t.Fatal(err)

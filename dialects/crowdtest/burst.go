@@ -11,12 +11,13 @@ import (
 	"dragoman/bridge"
 )
 
-// burst is the number of participants that act at the same time.
-const burst = 500
-
 // Burst makes many participants join, publish, raise their hands, mute and leave at the same time. It checks that
 // a client that was not reading meanwhile stays connected. It runs in virtual time.
 func Burst(t *testing.T, open func(tb testing.TB) Clients) {
+	burst := 500 // participants
+	if testing.Short() {
+		burst = 50
+	}
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t)
 		ws, err := c.Join(0)

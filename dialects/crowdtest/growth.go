@@ -13,6 +13,9 @@ import (
 // Growth checks that a client among 1000 participants needs at most 1.3 times the heap of one among 100. Most of the
 // participants have no connection, which makes the test cheap. It runs in virtual time.
 func Growth(t *testing.T, open func(tb testing.TB) Clients) {
+	if testing.Short() {
+		t.Skip("the heap is measured without -short")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		c := &crowd{Clients: open(t), notified: make(chan struct{}, 1<<22)}
 		defer c.close()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"dragoman/bridge/recording"
 	"dragoman/bridge/schedule"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 	"dragoman/dialects/k3k"
 	"dragoman/e2e/dialecttest"
 )
@@ -46,7 +46,7 @@ func withPlanner(t *testing.T, change func(*k3k.Config), f func(p *planner)) {
 func withPreparedPlanner(t *testing.T, prepare func(*planner, *store.DB), f func(p *planner)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "store.db"), Key: dialecttest.Key})
+		db, err := store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: dialecttest.Key})
 		must(t, err)
 		defer db.Close()
 		p := &planner{world: newWorld(t), t: t}

@@ -2,65 +2,18 @@ package livekit_test
 
 import (
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/gorilla/websocket"
 	"github.com/livekit/protocol/livekit"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
 )
 
-func liveHeap() int64 {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.GC() // empties the victim caches of sync.Pool
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
-}
-
 func fakeTrackSID(n int) string { return fmt.Sprintf("TR_%016d", n) }
-
-// Each case sends 16 requests of about 800 kB, of which the node must keep almost nothing.
-func TestLargeRequestsAreNotKept(t *testing.T) {
-	large := strings.Repeat("x", 800_000)
-	unknown := protowire.AppendString(protowire.AppendTag(nil, 999, protowire.BytesType), large)
-	for name, request := range map[string]func(n int) any{
-		"layers": func(n int) any {
-			return addTrack(fmt.Sprint(n), livekit.TrackSource_CAMERA, slices.Repeat([]*livekit.VideoLayer{{}}, 15_000)...)
-		},
-		"track name": func(n int) any { return addTrack(fmt.Sprint(n, large[:400_000]), livekit.TrackSource_CAMERA) },
-		"unknown field": func(n int) any {
-			layer := &livekit.VideoLayer{}
-			layer.ProtoReflect().SetUnknown(unknown)
-			return addTrack(fmt.Sprint(n), livekit.TrackSource_CAMERA, layer)
-		},
-		"subscription": func(n int) any {
-			return &livekit.SignalRequest_Subscription{Subscription: &livekit.UpdateSubscription{TrackSids: []string{fmt.Sprint("TR_", n, large)}}}
-		},
-		"track setting": func(n int) any {
-			return &livekit.SignalRequest_TrackSetting{TrackSetting: &livekit.UpdateTrackSettings{TrackSids: []string{fakeTrackSID(n), large}}}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(w *world) {
-				ann := w.join("ann")
-				before := liveHeap()
-				for n := range 16 {
-					ann.do(request(n))
-					ann.clearReceived()
-				}
-				if grown := liveHeap() - before; grown > 4<<20 {
-					t.Errorf("the heap grew by %d bytes", grown)
-				}
-			})
-		})
-	}
-}
 
 // sendFrame sends a raw frame, for requests that send does not support, and returns the request_response to it.
 func (p *testClient) sendFrame(kind int, data []byte) *livekit.RequestResponse {

@@ -55,18 +55,3 @@ func TestRevokedIdentity(t *testing.T) {
 		}
 	})
 }
-
-func TestRefreshIsBounded(t *testing.T) {
-	inBubble(t, func(w *world) {
-		current, start := token(w.T, "ann"), time.Now()
-		for w.acceptsToken(current) && time.Since(start) < 8*24*time.Hour {
-			p := w.connect("ann", "/rtc?protocol=17", current)
-			current = p.refreshedToken()
-			p.ws.Close()
-			<-time.After(9 * time.Minute)
-		}
-		if got := time.Since(start).Truncate(time.Hour); got != 7*24*time.Hour {
-			w.T.Errorf("the token was refreshed for %s, want 168h", got)
-		}
-	})
-}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -19,6 +18,7 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 	"dragoman/dialects"
 )
 
@@ -55,7 +55,7 @@ func inWorld(t *testing.T, test func(*testing.T, *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, room: bridgetest.NewRoom(t, bridge.Spec{})}
 		var err error
-		w.db, err = store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "db"), Key: "0123456789abcdef"})
+		w.db, err = store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: "0123456789abcdef"})
 		w.ok(err)
 		defer w.db.Close()
 		w.mo = w.joinAsStarter()

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/whip"
 	"dragoman/e2e/dialecttest"
@@ -31,7 +31,7 @@ type world struct {
 func inWorld(t *testing.T, f func(*testing.T, world)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "store.db"), Key: dialecttest.Key})
+		db, err := store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: dialecttest.Key})
 		check(t, err)
 		w := world{World: dialecttest.New(t, dialecttest.Options{})}
 		w.service = whip.New(whip.Options{Env: w.Env, Keys: db.StreamKeys(), MaxSessions: 2, MaxKeys: 3})

@@ -22,7 +22,7 @@ import (
 	"dragoman/dialects/transcript"
 )
 
-// frameCheck is a dialects.Tap that checks every frame to a client.
+// frameCheck is a dialects.Tap that checks every frame to a client, except with -short.
 type frameCheck struct {
 	t     testing.TB
 	check func([]byte) error
@@ -30,7 +30,7 @@ type frameCheck struct {
 
 // Frame implements dialects.Tap.
 func (f frameCheck) Frame(_ dialects.ConnID, dir dialects.Direction, data []byte) {
-	if dir != dialects.Out {
+	if dir != dialects.Out || testing.Short() {
 		return
 	}
 	if err := f.check(data); err != nil {

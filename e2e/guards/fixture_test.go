@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +14,7 @@ import (
 	"dragoman/bridge/bridgetest"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 	"dragoman/dialects"
 	"dragoman/dialects/all"
 	"dragoman/dialects/whip"
@@ -86,51 +85,11 @@ func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.
 // ids returns the node's ID generator.
 func ids() dialects.IDs { return dialects.NewIDs([]byte("a key of this test, and no other")) }
 
-func openStore(path string) (*store.DB, error) {
-	return store.Open(context.Background(), store.Config{URL: "sqlite:" + path, Key: "a key of this test, and no other"})
-}
-
-// emptyStore returns the file of an empty store. Copying it is faster than creating a store.
-var emptyStore = sync.OnceValues(func() ([]byte, error) {
-	dir, err := os.MkdirTemp("", "guards")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	path := filepath.Join(dir, "store.db")
-	db, err := openStore(path)
-	if err == nil {
-		err = db.Close()
-	}
-	if err != nil {
-		return nil, err
-	}
-	return os.ReadFile(path)
-})
-
-// memoryDir returns a directory in /dev/shm if possible. The store syncs at each commit, which would otherwise
-// dominate the running time.
-func memoryDir(t *testing.T) string {
-	dir, err := os.MkdirTemp("/dev/shm", "guards")
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() {
-		if err := os.RemoveAll(dir); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
-}
-
 // newNode starts a node with an empty store.
-func newNode(t *testing.T, empty []byte) *node {
+func newNode(t *testing.T) *node {
 	n := &node{t: t, media: &bridgetest.Media{Connects: true}, known: map[string]bool{}}
-	path := filepath.Join(memoryDir(t), "store.db")
-	err := os.WriteFile(path, empty, 0o600)
-	if err == nil {
-		n.db, err = openStore(path)
-	}
+	var err error
+	n.db, err = store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: "a key of this test, and no other"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -80,27 +80,26 @@ func commonRoutes(l *dialectTable) []route {
 // inBubble runs a test in parallel with others, on its own node and virtual clock.
 func inBubble(t *testing.T, f func(n *node)) {
 	t.Parallel()
-	empty, err := emptyStore() // outside the bubble, because other bubbles share it
-	if err != nil {
-		t.Fatal(err)
-	}
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, empty)
+		n := newNode(t)
 		defer n.close()
 		f(n)
 	})
 }
 
-// testRow tests one route under all rules.
+// testRow tests one route under all rules. With -short, it takes a rule that allows the route, one that forbids it, and
+// an eighth of the others, which differs between routes.
 func testRow(t *testing.T, l *dialectTable, w route) {
 	inBubble(t, func(n *node) {
 		for _, d := range w.does {
 			cells := map[bool][]string{}
-			for _, r := range rules() {
+			for i, r := range rules() {
 				if r.guest && l.pullsState || r.needsCredential && l.usesTokens || r.moderator && l.neverModerates {
 					continue // NkMEDIA has no guests, and LiveKit clients cannot join without a token
 				}
-				if may, concerns := w.allowedUnder(r, d); concerns {
+				may, concerns := w.allowedUnder(r, d)
+				sampled := len(cells[may]) == 0 || (i+len(w.request))%8 == 0
+				if concerns && (sampled || !testing.Short()) {
 					testCell(n, l, w, d, r, may)
 					cells[may] = append(cells[may], r.name)
 				}

@@ -14,6 +14,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/store/storetest"
 )
 
 func TestMain(m *testing.M) {
@@ -31,9 +32,9 @@ func TestMeetings(t *testing.T) { checkMeetings(t, false) }
 
 func checkMeetings(t *testing.T, pinned bool) {
 	rapid.Check(t, func(rt *rapid.T) {
-		dir := t.TempDir()
+		url := storetest.URL(t)
 		rapid.SyncTest(rt, func(t *rapid.T) {
-			r := &run{model: newModel(), system: startSystem(t, dir), pinned: pinned}
+			r := &run{model: newModel(), system: startSystem(t, url), pinned: pinned}
 			if pinned {
 				r.model.people = r.model.people[:3]
 				r.model.people[0].address = 3

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -70,10 +69,10 @@ func newClient(s *bridge.Session, n *node) *client {
 	return &client{Session: s, node: n, view: bridgetest.NewView(s.At)}
 }
 
-func startSystem(t *rapid.T, dir string) *system {
+func startSystem(t *rapid.T, url string) *system {
 	s := &system{t: t, ctx: context.Background(), issued: map[*credential]issued{}}
 	var err error
-	s.db, err = store.Open(s.ctx, store.Config{URL: "sqlite:" + filepath.Join(dir, "store.db"), Key: "a key of 32 bytes for tests only"})
+	s.db, err = store.Open(s.ctx, store.Config{URL: url, Key: "a key of 32 bytes for tests only"})
 	s.must(err)
 	s.startNodes()
 	return s

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 	"dragoman/cluster/clustertest"
 	"dragoman/dialects"
 	"dragoman/dialects/admin"
@@ -72,7 +72,7 @@ func inWorld(t *testing.T, f func(w *world)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "db"), Key: "a key for tests only"})
+		db, err := store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: "a key for tests only"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,12 +17,16 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 	"dragoman/e2e/testkit"
 	"dragoman/e2e/testkit/leaks"
 	"dragoman/media"
 )
 
-func TestMain(m *testing.M) { leaks.Main(m) }
+func TestMain(m *testing.M) {
+	testkit.SetParallel(6)
+	leaks.Main(m)
+}
 
 const room = "demo"
 
@@ -48,7 +52,7 @@ func newWorld(t *testing.T, settings bridge.Settings) *world {
 	var err error
 	w.engine, err = media.New(cfg)
 	w.ok(err)
-	w.db, err = store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "db"), Key: "0123456789abcdef"})
+	w.db, err = store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: "0123456789abcdef"})
 	w.ok(err)
 	w.rooms = bridge.NewLocal(bridge.LocalConfig{Observe: w.starter.Observe})
 	t.Cleanup(func() {

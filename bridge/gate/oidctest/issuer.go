@@ -63,7 +63,7 @@ type Issuer struct {
 }
 
 // New creates an issuer for a URL, without serving it. It has the user Ann and one key for alg, which is RS256 or
-// ES256. ES256 keys are much faster to generate.
+// ES256. All RS256 issuers start with the same key.
 func New(url, alg string) (*Issuer, error) {
 	i := &Issuer{
 		url: url, users: map[string]User{}, logins: map[string]*authRequest{}, codes: map[string]string{},

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/go-jose/go-jose/v4"
 )
@@ -38,7 +39,7 @@ func (i *Issuer) Rotate(alg string) (err error) {
 	k := key{id: rand.Text(), alg: jose.SignatureAlgorithm(alg)}
 	switch k.alg {
 	case jose.RS256:
-		k.private, err = rsa.GenerateKey(rand.Reader, 2048)
+		k.private, err = i.nextRSAKey()
 	case jose.ES256:
 		k.private, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	default:
@@ -50,6 +51,20 @@ func (i *Issuer) Rotate(alg string) (err error) {
 	i.with(func() { i.keys = append(i.keys, k) })
 	return nil
 }
+
+// nextRSAKey returns a key that the issuer has not used. Issuers share their first key, because generating one is slow.
+func (i *Issuer) nextRSAKey() (*rsa.PrivateKey, error) {
+	var isFirst bool
+	i.with(func() { isFirst = len(i.keys) == 0 })
+	if isFirst {
+		return sharedRSAKey()
+	}
+	return generateRSAKey()
+}
+
+var sharedRSAKey = sync.OnceValues(generateRSAKey)
+
+func generateRSAKey() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) }
 
 // Forget removes all keys except the current signing key from the key set.
 func (i *Issuer) Forget() { i.with(func() { i.keys = i.keys[len(i.keys)-1:] }) }

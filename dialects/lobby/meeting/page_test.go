@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -18,6 +17,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/storetest"
 	"dragoman/dialects"
 	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript"
@@ -33,7 +33,7 @@ type world struct {
 func inWorld(t *testing.T, test func(t *testing.T, w world)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(t.Context(), store.Config{URL: "sqlite:" + filepath.Join(t.TempDir(), "db"), Key: dialecttest.Key})
+		db, err := store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: dialecttest.Key})
 		must(t, err)
 		t.Cleanup(func() { must(t, db.Close()) })
 		w := world{World: dialecttest.New(t, dialecttest.Options{Rooms: bridge.LocalConfig{Checkpoints: db.Checkpoints()}})}

@@ -1,3 +1,5 @@
+//go:build !race
+
 package record
 
 import (
@@ -23,7 +25,7 @@ func TestLongRecordingUsesBoundedMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const frames = longest
+	const frames = 100_000
 	var before, after runtime.MemStats
 	for i := range frames {
 		if i%2 == 0 {
