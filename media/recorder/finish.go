@@ -50,7 +50,7 @@ func (j *job) attempt(last bool) *finisher {
 	}
 	if f.err == nil && f.e.Format != recording.Native {
 		f.setProgress(func() recording.Progress { return recording.Progress{Step: recording.Composing} })
-		f.step, f.err = "composing", capture.Mix(j.ctx, f.parts...)
+		f.step, f.err = "composing", j.service.mixAudio(j.ctx, f.parts)
 	}
 	if err := f.listFiles(); err != nil {
 		f.step, f.err = "reading", rootCause(err)
@@ -211,18 +211,22 @@ func composeOptions(r recording.Request, ffmpeg string) capture.ComposeOptions {
 	return o
 }
 
+// mixAudio writes the mixes that parts lack. If there is nothing to mix, it succeeds on a full disk too.
+func (s *Service) mixAudio(ctx context.Context, parts []string) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer s.watchWorkSpace(ctx, cancel)()
+	return capture.Mix(ctx, parts...)
+}
+
 func (f *finisher) compose(name string) error {
 	s := f.service
-	if !s.hasWorkSpace(0) {
-		return errDiskFull
-	}
 	ctx, cancel := context.WithCancelCause(f.ctx)
 	defer cancel(nil)
-	defer repeat(ctx, diskInterval, func(context.Context) {
-		if !s.hasWorkSpace(0) {
-			cancel(errDiskFull)
-		}
-	})()
+	defer s.watchWorkSpace(ctx, cancel)()
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
 	limit := time.Hour + 20*f.e.Duration // for one run; FFmpeg gets only idle CPU time
 	watchdog := time.AfterFunc(limit, func() { cancel(fmt.Errorf("FFmpeg has not finished within %s", limit.Round(time.Minute))) })
 	defer watchdog.Stop()

@@ -162,6 +162,23 @@ func TestCompositionLeavesSpaceToCaptures(t *testing.T) {
 	w.wantResult(s, w.sweepAndWait(s, r.ID))
 }
 
+func TestMixWaitsForSpace(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	s, ann := w.node("a", w.withFFmpeg(writeOutput)), w.join("Ann")
+	id := w.start(s, recording.Request{})
+	w.talk(ann)
+	w.full.Store(true)
+	w.control(s, id, recording.Stop)
+	r := w.finished(s, id)
+	if w.wantState(r, recording.Failed, "recorder.min_free"); slices.ContainsFunc(r.Files, isMix) || countSources(r) != 1 {
+		t.Errorf("files on a full disk: %+v", r.Files)
+	}
+	w.full.Store(false)
+	if r = w.sweepAndWait(s, id); r.State != recording.Complete || !slices.ContainsFunc(r.Files, isMix) {
+		t.Errorf("with free space: %+v", r)
+	}
+}
+
 func TestDeletionDuringRetry(t *testing.T) {
 	w := newWorld(t, bridge.Settings{})
 	s, other := w.node("a", w.withFFmpeg(whileBroken)), &turn{}

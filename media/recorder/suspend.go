@@ -1,6 +1,7 @@
 package recorder
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -30,6 +31,17 @@ func (s *Service) hasWorkSpace(size uint64) bool {
 		size += captureReserve
 	}
 	return s.hasSpaceFor(size)
+}
+
+// watchWorkSpace cancels work with errDiskFull if it lacks space, now or before stop is called.
+func (s *Service) watchWorkSpace(ctx context.Context, cancel context.CancelCauseFunc) (stop func()) {
+	check := func(context.Context) {
+		if !s.hasWorkSpace(0) {
+			cancel(errDiskFull)
+		}
+	}
+	check(ctx)
+	return repeat(ctx, diskInterval, check)
 }
 
 // watchDisk measures the free space for the capture loops, which must not wait for the disk.
