@@ -57,15 +57,15 @@ func TestImportK3K(t *testing.T) {
 	export := write(t, "export.json", lists())
 
 	run := func(exit int, file string) string { return want(t, exit, "import", "k3k", "--data-dir", dir, file) }
-	const summary = "events: 1, rooms without an event: 1, invites: 2"
+	const summary = "events: 1, rooms without an event: 1, invites: 2, already present: 0"
 	contains(t, want(t, exitOK, "import", "k3k", "--data-dir", dir, "--dry-run", export), summary, "changed dates of series: 1", "nothing was written")
 	contains(t, run(exitOK, export), summary, "changed dates of series: 1", "dial-in numbers: 1", "verified mail address: 2")
 	ask(fresh, 200, "POST", room+"/start_invited", `{"invite_code":"`+code+`","password":"sesame"}`) // before the owner's first login
 	contains(t, ask(fresh, 200, "GET", "events", ""), "Weekly", `"can_edit":true`)
 	ask(fresh, 204, "DELETE", room+"/sip", "") // as after an import by an older version
-	contains(t, run(exitOK, export), "already present: 6", "dial-in numbers: 1")
+	contains(t, run(exitOK, export), "already present: 5", "dial-in numbers: 1")
 	contains(t, ask(fresh, 200, "GET", room+"/sip", ""), ask(old, 200, "GET", room+"/sip", ""))
-	contains(t, run(exitOK, export), "already present: 6")
+	contains(t, run(exitOK, export), "already present: 5")
 
 	contains(t, ask(fresh, 200, "GET", event+"?invitees_max=9", ""), "Weekly", "FREQ=WEEKLY", "2099-01-05T09:00", "guest@example.org", `"waiting_room":true`, `"can_edit":true`)
 	contains(t, ask(fresh, 200, "GET", event+"/instances?per_page=3", ""), "Skipped", `"20990112T090000Z","status":"cancelled"`, `"20990119T090000Z","status":"ok"`)

@@ -46,9 +46,6 @@ func (im *importer) convertRoom(ctx context.Context, x *exported, id string, f r
 
 func (im *importer) importRoom(ctx context.Context, x *exported) (importOutcome, error) {
 	if _, done := im.rooms[bridge.RoomID(RoomUUID(bridge.RoomID(x.ID)))]; done { // with its event
-		if im.tenant == "" {
-			return itemPresent, nil
-		}
 		return itemIgnored, nil
 	}
 	room, outcome, err := im.convertRoom(ctx, x, x.ID, x.roomFields)
