@@ -98,5 +98,5 @@ func (l loggingLimiter) logRefusal(c bridge.Credentials) {
 	} else {
 		l.log.Warn("log-in refused", fields...)
 	}
-	l.taps.Failed(c.Dialect, c.Remote, c.User, c.Room, "log-in refused")
+	l.taps.Failed(c.Dialect, c.Remote, c.User, c.Room, tap.LoginRefused)
 }

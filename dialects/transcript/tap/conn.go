@@ -31,6 +31,7 @@ type conn struct {
 	rooms       map[bridge.RoomID]int // number of memberships per room
 	last        membership            // the latest membership, for the list of failures
 	notFound    string                // a NotFound refusal; reported unless a later join succeeds
+	refused     bool                  // a refused join is listed, so the close is not, unless the client has been in a room
 	history     history
 	over        bool
 }
@@ -91,14 +92,15 @@ func (c *conn) Joining(room bridge.RoomID) {
 }
 
 func (c *conn) JoinFailed(req bridge.JoinRequest, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	reason := "join refused: " + bridge.MessageOf(err)
 	switch {
 	case req.Room.Internal():
 	case bridge.CodeOf(err) == bridge.NotFound: // many clients try to join first and then create the room
-		c.mu.Lock()
-		defer c.mu.Unlock()
 		c.last, c.notFound = membership{room: req.Room, name: req.Name}, reason
 	default:
+		c.refused = true
 		c.hub.Failed(c.dialect, c.remote, req.Name, req.Room, reason)
 	}
 }
@@ -153,6 +155,8 @@ func (c *conn) Closed(e dialects.Ending) {
 	}
 	if c.notFound != "" {
 		e.Failure = c.notFound
+	} else if c.refused && c.last.id == "" {
+		return
 	}
 	if e.Failure != "" {
 		c.hub.Failed(c.dialect, c.remote, c.last.name, c.last.room, e.Failure)

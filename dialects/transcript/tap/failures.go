@@ -1,6 +1,7 @@
 package tap
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -12,6 +13,18 @@ import (
 
 // keptFailures is the number of recent failures that the dashboard lists.
 const keptFailures = 50
+
+// LoginRefused is the reason that the login rate limiter reports. It does not know the client's connection, which may
+// report the same attempt immediately afterwards.
+const LoginRefused = "log-in refused"
+
+// isSameAttempt reports whether next is the consequence of a refused login.
+func isSameAttempt(login, next admin.FailedConnection) bool {
+	sameClient := login.Dialect == next.Dialect && login.Remote == next.Remote
+	sameRoom := login.Room == next.Room || login.Room == "" || next.Room == ""
+	follows := login.Reason == LoginRefused && next.Reason != LoginRefused && next.At.Sub(login.At) < time.Second
+	return sameClient && sameRoom && follows
+}
 
 // Failed adds a refused or lost connection to the list of failures. name and room may be empty.
 func (h *Hub) Failed(dialect string, remote netip.Addr, name string, room bridge.RoomID, reason string) {
@@ -25,6 +38,12 @@ func (h *Hub) Failed(dialect string, remote netip.Addr, name string, room bridge
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if i := slices.IndexFunc(h.failures, func(login admin.FailedConnection) bool { return isSameAttempt(login, f) }); i >= 0 {
+		f.Name = cmp.Or(f.Name, h.failures[i].Name)
+		f.Room = cmp.Or(f.Room, h.failures[i].Room)
+		f.Reason += " (" + LoginRefused + ")"
+		h.failures = slices.Delete(h.failures, i, i+1)
+	}
 	h.failures = slices.Insert(h.failures[:min(len(h.failures), keptFailures-1)], 0, f)
 }
 

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -248,6 +249,28 @@ func TestStuckViewerDoesNotBlockClients(t *testing.T) {
 		}
 		checkWords(t, (*r.running.Load())[0].failure(), "transcripts.buffer", "")
 		from.Close()
+	})
+}
+
+func TestOneAttemptIsOneFailure(t *testing.T) {
+	inRig(t, "ahoy", nil, func(t *testing.T, r *rig) {
+		c := r.dial("/")
+		c.JoinFailed(bridge.JoinRequest{Room: "board"}, bridge.Errorf(bridge.Forbidden, "banned"))
+		c.Closed(dialects.Ending{Failure: "cut off"})
+		ann, ben := netip.MustParseAddr("192.0.2.7"), netip.MustParseAddr("192.0.2.8")
+		r.Failed("asn", ann, "first", "board", LoginRefused)
+		r.Failed("asn", ann, "second", "board", LoginRefused)
+		r.Failed("asn", ben, "", "board", "other address")
+		r.Failed("k3k", ann, "", "board", "other dialect")
+		r.Failed("asn", ann, "", "hall", "other room")
+		r.Failed("asn", ann, "", "", "401")
+		got := ""
+		for _, f := range r.Failures() {
+			got += f.Name + "/" + f.Reason + ";"
+		}
+		if want := "second/401 (log-in refused);/other room;/other dialect;/other address;first/log-in refused;/join refused: banned;"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	})
 }
 
