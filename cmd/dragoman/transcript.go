@@ -172,7 +172,8 @@ func (p *playOptions) loadKey() error {
 // noSignallingError explains a transcript whose clients have not sent their signalling through the recorder.
 func noSignallingError(name string) error {
 	return fmt.Errorf("%s has no signalling: no client exchanged a message with the server through the recorder. "+
-		"Check that clients open their WebSocket at the recorder's address, or pass --http-only to accept a transcript of HTTP requests", name)
+		"Check that clients open their WebSocket at the recorder's address, and that the server accepts it at record's --upstream, "+
+		"or pass --http-only to accept a transcript of HTTP requests", name)
 }
 
 // load reads a transcript, and rejects it if playing it would prove nothing or needs a missing API key.

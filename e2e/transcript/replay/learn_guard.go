@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"dragoman/dialects/transcript"
@@ -67,17 +66,26 @@ func explainProblem(r *Report, f *Finding) error {
 	if action := quirks.Of(r.Script.Dialect).Action(request.Msg.V); action != "" {
 		name = action
 	}
-	hints, text := "", transcript.Stringify(request)
-	for _, s := range r.generated {
-		if strings.Contains(text, s.As+"}") || strings.Contains(text, s.As+":") || strings.Contains(text, `"$ref":"`+s.As+`"`) {
-			hints += fmt.Sprintf("\n%q was replaced by a generated name; if it must exist on the server, pass --set %s to learn and replay",
-				s.Like, strconv.Quote(s.As+"="+s.Like))
-		}
+	hints := ""
+	for _, hint := range r.Hints {
+		hints += "\n" + hint
 	}
 	if len(r.Unset) > 0 {
-		hints += "\nno value was given for these secrets (use --secrets): " + strings.Join(r.Unset, ", ")
+		hints += "\nno value was given for these secrets (use --secrets or --set NAME=VALUE): " + strings.Join(r.Unset, ", ")
 	}
 	return fmt.Errorf("the server refused a request that succeeded in the recording, after %s of line %d\n%w%s", name, request.Line, failure, hints)
+}
+
+// addHints adds a hint for each generated name in the request that a refusal responds to.
+func (r *Report) addHints(refusal *Finding) {
+	text := transcript.Stringify(requestBefore(r.Script, refusal))
+	for _, s := range r.generated {
+		used := strings.Contains(text, s.As+"}") || strings.Contains(text, s.As+":") || strings.Contains(text, `"$ref":"`+s.As+`"`)
+		hint := fmt.Sprintf("%q was replaced by a generated name; if it must exist on the server, pass --set %q to learn and replay", s.Like, s.As+"="+s.Like)
+		if used && !slices.Contains(r.Hints, hint) {
+			r.Hints = append(r.Hints, hint)
+		}
+	}
 }
 
 // requestBefore returns the last request of a finding's client up to the finding's line, or nil.

@@ -229,7 +229,10 @@ func (t *trial) addFinding(s *transcript.Step, f Finding) {
 		f.Minor = false
 	}
 	t.redact(&f)
-	t.report.stopped = t.report.stopped || f.Problem == Refused
+	if f.Problem == Refused {
+		t.report.stopped = true
+		t.report.addHints(&f)
+	}
 	t.report.Findings = append(t.report.Findings, f)
 }
 

@@ -67,8 +67,14 @@ func (t Text) findings(b *strings.Builder, r *replay.Report) {
 	if n := len(r.Untried); n > 0 {
 		fmt.Fprintf(b, "  %d steps skipped because of earlier differences, starting at line %d\n", n, r.Untried[0])
 	}
-	if len(r.Unset) > 0 && !r.Same() {
-		fmt.Fprintf(b, "  no value was given for these secrets (use --secrets): %s\n", strings.Join(r.Unset, ", "))
+	if r.Same() {
+		return
+	}
+	for _, hint := range r.Hints {
+		fmt.Fprintf(b, "  %s\n", t.clean(hint))
+	}
+	if len(r.Unset) > 0 {
+		fmt.Fprintf(b, "  no value was given for these secrets (use --secrets or --set NAME=VALUE): %s\n", strings.Join(r.Unset, ", "))
 	}
 }
 
