@@ -87,6 +87,13 @@ paths:
       summary: Lock or unlock a room
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Lock"}}}}
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/passwords":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: changePasswords
+      summary: Change the passwords of a kept room; participants stay connected
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Passwords"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/kick":
     parameters: [{$ref: "#/components/parameters/room"}]
     post:
@@ -855,6 +862,19 @@ components:
         force: {type: boolean, description: Drop the packets instead of asking the client.}
         "off": {type: boolean, description: Lift a forced mute.}
     Lock: {type: object, additionalProperties: false, required: ["on"], properties: {"on": {type: boolean}}}
+    Passwords:
+      type: object
+      additionalProperties: false
+      properties:
+        password: {type: string, description: A password that all participants need. It admits speakers.}
+        secrets:
+          type: object
+          description: One password per role. A role that is omitted or empty keeps its password.
+          additionalProperties: false
+          properties:
+            listener: {type: string}
+            speaker: {type: string}
+            moderator: {type: string}
     Move:
       type: object
       additionalProperties: false
@@ -1089,6 +1109,7 @@ components:
         at: {type: string, format: date-time, description: Logins up to this time are invalid.}
         undated_until: {type: string, format: date-time}
         other_versions: {type: array, items: {type: string}, description: Nodes that run another version and may ignore the revocation.}
+        unmatched: {type: boolean, description: "No stored account, participant, code, link or PIN matched. The revocation applies nevertheless."}
         credentials: {type: array, items: {$ref: "#/components/schemas/Credential"}}
         incomplete: {type: boolean, description: "The change is complete, but the list of credentials is not."}
     Restore:

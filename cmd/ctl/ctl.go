@@ -84,6 +84,11 @@ func (c *Client) Lock(ctx context.Context, room string, on bool) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/lock", admin.Lock{On: on}, nil)
 }
 
+// ChangePasswords changes the passwords of a kept room.
+func (c *Client) ChangePasswords(ctx context.Context, room string, p admin.Passwords) error {
+	return c.Do(ctx, http.MethodPost, roomPath(room)+"/passwords", p, nil)
+}
+
 // Move invites a participant to another room, or moves it there.
 func (c *Client) Move(ctx context.Context, room string, m admin.Move) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/move", m, nil)

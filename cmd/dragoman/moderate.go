@@ -109,6 +109,7 @@ func roomLock(t *adminTarget, on bool) *cobra.Command {
 	}
 	if !on {
 		c.Use, c.Short = "unlock ROOM", "Unlock a room"
+		c.Long = "Lets new participants join a locked room again. Passwords, bans and the waiting room still apply."
 	}
 	return c
 }

@@ -31,6 +31,10 @@ func nodeList(n *adminTarget) *cobra.Command {
 				return err
 			}
 			return writeOutput(c, output, nodes, func(t *table) {
+				if len(nodes) == 0 {
+					t.row("this node is not part of a cluster")
+					return
+				}
 				t.row("NODE", "STATE", "ROOMS", "LOAD", "LINK", "VERSION", "KEYS", "BROKEN LINKS")
 				for _, one := range nodes {
 					state := one.State

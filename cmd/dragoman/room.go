@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"reflect"
@@ -55,7 +56,7 @@ func (t *adminTarget) client() (*ctl.Client, error) {
 func roomCommand() *cobra.Command {
 	c := &cobra.Command{Use: "room", Short: "Manage rooms through the admin API"}
 	t := nodeFlags(c)
-	c.AddCommand(roomList(t), roomShow(t), roomCreate(t), roomClose(t), roomCard(t), roomRemoved(t), roomPurge(t),
+	c.AddCommand(roomList(t), roomShow(t), roomCreate(t), roomPassword(t), roomClose(t), roomCard(t), roomRemoved(t), roomPurge(t),
 		roomAccess(t), roomInvite(t), roomLink(t), roomDialIn(t), roomAdmit(t), roomBan(t), roomUnban(t),
 		roomKick(t), roomMute(t, false), roomMute(t, true), roomLock(t, true), roomLock(t, false), roomMove(t), roomPeer(t), roomUnpeer(t), roomPeerings(t))
 	return c
@@ -191,15 +192,43 @@ func roomCreate(n *adminTarget) *cobra.Command {
 			return writeOutput(c, output, r, func(t *table) { writeRoom(t, r) })
 		},
 	}
-	f := c.Flags()
 	addSettingFlags(c, &spec.Settings)
-	f.BoolVar(&spec.Keep, "keep", false, "keep the room when it is empty, and across restarts")
-	f.String("password-file", "", "file with the password that every participant needs; it grants the speaker role")
-	for _, role := range passwordRoles {
-		f.String(role+"-password-file", "", "file with the password for "+role+"s")
-	}
+	c.Flags().BoolVar(&spec.Keep, "keep", false, "keep the room when it is empty, and across restarts")
+	addPasswordFlags(c)
 	outputFlag(c, &output)
 	return c
+}
+
+func roomPassword(n *adminTarget) *cobra.Command {
+	c := &cobra.Command{
+		Use: "password ROOM", Short: "Change the passwords of a kept room", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
+		Long: "Changes the passwords of a room from \"room create --keep\". Passwords that you do not name stay.\n" +
+			"Participants stay connected, and links, PINs and stream keys stay valid.",
+		Example: "  dragoman room password board --password-file board.password",
+		RunE: func(c *cobra.Command, args []string) error {
+			var spec admin.Spec
+			if err := readPasswords(c, &spec); err != nil {
+				return err
+			}
+			if spec.Password == nil && len(spec.Secrets) == 0 {
+				return usageError{errors.New("the new password is missing: pass --password-file, or the flag for one role")}
+			}
+			client, err := n.client()
+			if err != nil {
+				return err
+			}
+			return client.ChangePasswords(c.Context(), args[0], admin.Passwords{Password: spec.Password, Secrets: spec.Secrets})
+		},
+	}
+	addPasswordFlags(c)
+	return c
+}
+
+func addPasswordFlags(c *cobra.Command) {
+	c.Flags().String("password-file", "", "file with the password that every participant needs; it grants the speaker role")
+	for _, role := range passwordRoles {
+		c.Flags().String(role+"-password-file", "", "file with the password for "+role+"s")
+	}
 }
 
 // addSettingFlags adds a flag for each room setting, with the description of its configuration key.

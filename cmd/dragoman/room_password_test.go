@@ -3,6 +3,10 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"dragoman/cmd/serve"
+	"dragoman/config"
+	"dragoman/dialects/ahoy/client"
 )
 
 func TestRoomCommandsShowPasswordGaps(t *testing.T) {
@@ -33,4 +37,79 @@ func TestConfigCheckWarns(t *testing.T) {
 	for _, section := range []string{"livekit, keys: [{key: a, secret: !sesame }]", "asn, callback_secret: &sesame ", "spreed, users: {secret: ~}"} {
 		contains(t, want(t, exitConfig, "config", "check", write(t, "dragoman.yaml", "dialects: [{name: "+section+"}]")), "quotes")
 	}
+}
+
+// expectPasswords checks which passwords open the room "board".
+func expectPasswords(t *testing.T, p serve.Ports, opens map[string]bool) {
+	t.Helper()
+	for password, valid := range opens {
+		c, err := client.Join(t.Context(), client.Config{URL: "ws://" + p.HTTP + "/ahoy/"}, client.Ticket{Room: "board", Name: "Eve", Password: password})
+		if (err == nil) != valid {
+			t.Errorf("joining with %q: got %v, want success: %v", password, err, valid)
+		}
+		if err == nil {
+			c.Close()
+		}
+	}
+}
+
+const siteKey = "a-key-that-may-do-everything"
+
+// startWithRooms starts a node that is not in development mode, and directs the commands to it.
+func startWithRooms(t *testing.T, dir, rooms string) *serve.Server {
+	t.Helper()
+	loaded, err := config.Load(config.Options{Sections: sections(), File: write(t, "c.yaml", `
+http: {listen: '127.0.0.1:0'}
+media: {udp: '127.0.0.1:0', tcp: '127.0.0.1:0', advertise: [127.0.0.1]}
+admin: {listen: '127.0.0.1:0', keys: [{name: ops, key: `+siteKey+`}]}
+dialects: [{name: ahoy}]
+data_dir: `+dir+`
+rooms: `+rooms)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := serve.New(loaded.Config, serve.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+	if err := s.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("DRAGOMAN_ADMIN_URL", s.Ports().Admin)
+	t.Setenv("DRAGOMAN_ADMIN_KEY", siteKey)
+	return s
+}
+
+func TestRoomPasswordChange(t *testing.T) {
+	dir := t.TempDir()
+	change := func(exit int, room, password string) string {
+		return want(t, exit, "room", "password", room, "--password-file", write(t, "pw", password))
+	}
+	s := startWithRooms(t, dir, "[]")
+	want(t, exitOK, "room", "create", "board", "--keep", "--password-file", write(t, "pw", "old"), "--moderator-password-file", write(t, "pw", "chair"))
+	ann, err := client.Join(t.Context(), client.Config{URL: "ws://" + s.Ports().HTTP + "/ahoy/"}, client.Ticket{Room: "board", Name: "Ann", Password: "old"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	change(exitOK, "board", "new")
+	contains(t, want(t, exitOK, "room", "show", "board"), "Ann")
+	ann.Close()
+	contains(t, change(exitFailed, "board", "chair"), "would be a moderator")
+	contains(t, change(exitFailed, "board", strings.Repeat("x", 1025)), "longer than")
+	contains(t, want(t, exitUsage, "room", "password", "board"), "--password-file")
+	want(t, exitOK, "room", "create", "brief")
+	contains(t, change(exitNotFound, "brief", "new"), "--keep")
+	opens := map[string]bool{"old": false, "": false, "new": true, "chair": true}
+	expectPasswords(t, s.Ports(), opens)
+	s.Close()
+
+	s = startWithRooms(t, dir, "[]")
+	expectPasswords(t, s.Ports(), opens)
+	change(exitOK, "board", strings.Repeat("x", 1024))
+	s.Close()
+
+	s = startWithRooms(t, dir, "[{name: board, password: configured}]")
+	contains(t, change(exitFailed, "board", "new"), "configuration")
+	expectPasswords(t, s.Ports(), map[string]bool{"configured": true, "new": false})
 }

@@ -59,6 +59,10 @@ func userRevoke(n *adminTarget) *cobra.Command {
 				return err
 			}
 			return writeOutput(c, output, r, func(t *table) {
+				if r.Unmatched {
+					t.row("warning: nothing matched " + r.User + ": no stored account, no participant, no code, link or PIN")
+					t.row("check the spelling; the revocation applies anyway, in case this user has a token")
+				}
 				t.row("revoked the logins of " + r.User + " up to " + r.At.Format(time.RFC3339))
 				if undated > 0 {
 					t.row("credentials without an issue time are refused until " + r.UndatedUntil.Format(time.RFC3339))
@@ -66,7 +70,7 @@ func userRevoke(n *adminTarget) *cobra.Command {
 				if len(r.OtherVersions) > 0 {
 					t.row("warning: these nodes run another version and may ignore the revocation: " + strings.Join(r.OtherVersions, ", "))
 				}
-				if !loginsOnly && r.List != nil { // an older node sends no list, and cannot restore
+				if !loginsOnly && !r.Unmatched && r.List != nil { // an older node sends no list, and cannot restore
 					writeCredentials(t, "revoked", r.Credentials)
 					t.row("to restore the codes, links and PINs, run: dragoman user restore " + r.User)
 				}

@@ -30,6 +30,9 @@ func TestUserRestore(t *testing.T) {
 	n.start(thisBuild)
 	ofJane := []string{"invitation", "invitation gus", "invitation joe", "pin", "pin gus", "pin joe"}
 	n.lists("revoke file:jane --logins-only")
+	if text := n.do("dragoman user revoke file:jane --logins-only").text; strings.Contains(text, "nothing matched") {
+		t.Errorf("a stored account did not match: %s", text)
+	}
 	want(t, exitNotFound, "user", "restore", "file:jane")
 	n.lists("revoke file:jane", ofJane...)
 	n.useCodes("refused", "hostCode", "gusCode")

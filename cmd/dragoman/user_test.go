@@ -28,7 +28,7 @@ admin: {listen: '127.0.0.1:0', keys: [{name: ops, key: a-key-that-may-do-everyth
 	t.Setenv("DRAGOMAN_ADMIN_KEY", "a-key-that-may-only-read-things")
 	want(t, exitRefused, "user", "revoke", "file:ann")
 	t.Setenv("DRAGOMAN_ADMIN_KEY", "a-key-that-may-do-everything")
-	contains(t, want(t, exitOK, "user", "revoke", "file:ann"), "revoked the logins of file:ann", "refused until")
+	contains(t, want(t, exitOK, "user", "revoke", "file:ann"), "revoked the logins of file:ann", "refused until", "nothing matched file:ann")
 	contains(t, want(t, exitOK, "user", "revoke", "oidc:login.example.org/17", "--refuse-undated", "0", "-o", "json"), `"other_versions": []`)
 	want(t, exitFailed, "user", "revoke", "ann")
 	want(t, exitUsage, "user", "revoke")

@@ -73,6 +73,8 @@ type Config struct {
 	Pending func(context.Context) Pending
 	// Closed is called after a request has closed a room. It may be nil.
 	Closed func(context.Context, bridge.RoomID)
+	// IsConfigured reports whether a room is in the configuration of any node. It may be nil.
+	IsConfigured func(bridge.RoomID) bool
 	// Removed has the data of the rooms that have left the configuration. It may be nil.
 	Removed RemovedRooms
 	// Access issues, lists and revokes grants. It is nil without a database.
@@ -174,6 +176,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"POST /api/v1/rooms/{room}/links/revoke":        d.revokeLink,
 		"POST /api/v1/rooms/{room}/mute":                d.mute,
 		"POST /api/v1/rooms/{room}/lock":                d.lock,
+		"POST /api/v1/rooms/{room}/passwords":           d.changePasswords,
 		"DELETE /api/v1/rooms/{room}/bans":              d.liftBans,
 		"POST /api/v1/rooms/{room}/invites":             d.createInvite,
 		"POST /api/v1/rooms/{room}/invites/revoke":      d.revokeInvite,

@@ -257,13 +257,16 @@ func (d *Dialect) isRunningAs(ctx context.Context, spec bridge.Spec) bool {
 		got.Users == want.Users && maps.Equal(got.Secured, want.Secured)
 }
 
+// isKept reports whether createRoom has stored a room.
+func isKept(r persist.StoredRoom) bool { return r.Creator.IsZero() && r.Spec.Keep }
+
 // deleteStoredRoom deletes a room that createRoom has stored. It returns NotFound if the room was not stored by an operator.
 func (d *Dialect) deleteStoredRoom(ctx context.Context, id bridge.RoomID) error {
 	if d.store == nil {
 		return bridge.Errorf(bridge.NotFound, "there is no such room")
 	}
 	r, err := d.store.Rooms().Get(ctx, id)
-	if err == nil && (!r.Creator.IsZero() || !r.Spec.Keep) {
+	if err == nil && !isKept(r) {
 		err = bridge.Errorf(bridge.NotFound, "the room was not created by an operator")
 	}
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/bridge/persist"
 )
 
 // DefaultRefuseUndated is the default of Revoke.RefuseUndated.
@@ -34,6 +35,9 @@ type Revoked struct {
 	UndatedUntil time.Time `json:"undated_until"` // credentials without an issue time are refused until then
 	// OtherVersions names the nodes that run another version and may not enforce revocations.
 	OtherVersions []string `json:"other_versions"`
+	// Unmatched is set if the user has no stored account and is in no room, and no code, link or PIN was revoked.
+	// The revocation applies nevertheless, because tokens are not stored.
+	Unmatched bool `json:"unmatched,omitempty"`
 	Credentials
 }
 
@@ -66,6 +70,7 @@ func (d *Dialect) revokeUser(w http.ResponseWriter, r *http.Request) error {
 		return bridge.Errorf(bridge.NotSupported, "this node cannot revoke logins")
 	}
 	ctx, user := context.WithoutCancel(r.Context()), bridge.UserID(in.User) // a lost client must not leave links valid
+	unknown := d.isUnknownUser(ctx, user)
 	at, err := d.env.Revocations.RevokeLogins(ctx, user, undated)
 	ended := Credentials{List: []Credential{}}
 	if err == nil && !in.LoginsOnly {
@@ -77,8 +82,24 @@ func (d *Dialect) revokeUser(w http.ResponseWriter, r *http.Request) error {
 	d.log.Info("logins revoked", "user", in.User, "logins_only", in.LoginsOnly, "credentials", len(ended.List))
 	writeJSON(w, http.StatusOK, Revoked{
 		User: in.User, At: at.UTC(), UndatedUntil: at.Add(undated).UTC(), OtherVersions: d.otherVersions(r.Context()), Credentials: ended,
+		Unmatched: unknown && len(ended.List) == 0 && !ended.Incomplete,
 	})
 	return nil
+}
+
+// isUnknownUser reports whether a user certainly has no stored account and is in no room. It must run before the
+// revocation ends the user's sessions, and so gives up after a second.
+func (d *Dialect) isUnknownUser(ctx context.Context, user bridge.UserID) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if _, err := d.store.Accounts().Get(ctx, persist.AccountOf(user)); bridge.CodeOf(err) != bridge.NotFound {
+		return false
+	}
+	rooms, err := d.host.List(ctx)
+	return err == nil && !slices.ContainsFunc(rooms, func(room bridge.Info) bool {
+		at, err := bridge.ReadRoom(ctx, d.host, room.ID, bridge.AccessService)
+		return err != nil || slices.ContainsFunc(at.Present, func(p bridge.Presence) bool { return p.User == user })
+	})
 }
 
 // Restore is the request to undo the latest revocation of a user's codes, links and PINs. Logins stay revoked.

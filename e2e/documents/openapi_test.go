@@ -80,7 +80,7 @@ func TestOpenAPIRoutes(t *testing.T) {
 func TestOpenAPIFields(t *testing.T) {
 	types := map[string]any{
 		"Spec": admin.Spec{}, "Room": admin.Room{}, "Participant": admin.Participant{}, "Stream": admin.Stream{}, "Way": admin.JoinMethod{},
-		"Kick": admin.Kick{}, "Mute": admin.Mute{}, "Lock": admin.Lock{}, "Move": admin.Move{},
+		"Kick": admin.Kick{}, "Mute": admin.Mute{}, "Lock": admin.Lock{}, "Move": admin.Move{}, "Passwords": admin.Passwords{},
 		"Admit": admin.Admit{}, "LinkRequest": admin.LinkRequest{}, "Link": admin.Link{},
 		"Grants": admin.Grants{}, "Grant": admin.Grant{}, "GrantSession": admin.GrantSession{}, "UnsupportedRequest": admin.UnsupportedRequest{},
 		"InviteRequest": admin.InviteRequest{}, "Invite": admin.Invite{}, "Revoke": admin.Revoke{}, "Revoked": admin.Revoked{},
@@ -238,6 +238,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.params["grant"] = string(decode[admin.Link](t, c.call("POST "+room+"/links", `{"moderator": true}`, 201)).ID)
 	c.call("GET "+room+"/grants", "", 200)
 	c.call("DELETE "+room+"/grants/{grant}", "", 204)
+	c.call("POST "+room+"/passwords", `{"password": "new"}`, 404) // not kept
 	c.call("POST "+room+"/lock", `{"on": true}`, 204)
 	c.call("POST "+room+"/mute", `{"track": "audio", "force": true}`, 204)
 	c.call("POST "+room+"/move", `{`+participant+`, "room": "other"}`, 204)
