@@ -84,6 +84,13 @@ func (c *Client) Lock(ctx context.Context, room string, on bool) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/lock", admin.Lock{On: on}, nil)
 }
 
+// Failures returns the clients that the node has recently refused or lost, the newest first.
+func (c *Client) Failures(ctx context.Context) ([]admin.FailedConnection, error) {
+	var out struct{ Failures []admin.FailedConnection }
+	err := c.Do(ctx, http.MethodGet, "/api/v1/failures", nil, &out)
+	return out.Failures, err
+}
+
 // ChangePasswords changes the passwords of a kept room.
 func (c *Client) ChangePasswords(ctx context.Context, room string, p admin.Passwords) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/passwords", p, nil)

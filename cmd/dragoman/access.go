@@ -30,6 +30,10 @@ func roomAccess(t *adminTarget) *cobra.Command {
 				return err
 			}
 			return writeOutput(c, output, grants, func(t *table) {
+				if len(grants) == 0 {
+					t.row("there are no grants for " + args[0] + `; check the name with "dragoman room list"`)
+					return
+				}
 				t.row("ID", "KIND", "HOLDER", "ROLE", "ISSUER", "EXPIRES", "STATE", "PRESENT")
 				for _, g := range grants {
 					t.row(grantCells(g)...)

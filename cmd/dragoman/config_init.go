@@ -257,6 +257,11 @@ func setupFiles(s config.Setup, file string) ([]setupFile, error) {
 
 // writeSetup writes the node's files, and prints the host names and ports that the operator must set up.
 func writeSetup(c *cobra.Command, s config.Setup, file string) error {
+	for _, path := range []*string{&s.CertFile, &s.KeyFile, &s.DataDir} { // the node may start in another directory
+		if abs, err := filepath.Abs(*path); err == nil && *path != "" {
+			*path = abs
+		}
+	}
 	if file == "" {
 		return s.Write(c.OutOrStdout())
 	}
@@ -305,6 +310,9 @@ func writeNew(name string, mode os.FileMode, stdout io.Writer, write func(io.Wri
 	}
 	var b bytes.Buffer
 	if err := write(&b); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(name), 0o750); err != nil {
 		return err
 	}
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)

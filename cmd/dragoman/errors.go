@@ -25,9 +25,11 @@ func explainError(err error) string {
 	text = escapeControl(text, "") // the text may contain participants' names
 	switch {
 	case r.Status == http.StatusUnauthorized && strings.Contains(text, "needs a key"):
-		return "the admin API needs a key: set DRAGOMAN_ADMIN_KEY, or pass --key-file. Generate a key with \"dragoman token admin\""
+		return "the admin API needs a key: set DRAGOMAN_ADMIN_KEY, or pass --key-file.\n" +
+			"\"config init\" writes one into admin.key, next to the configuration; \"dragoman token admin\" generates another"
 	case r.Status == http.StatusUnauthorized:
-		return "the node rejected the key in DRAGOMAN_ADMIN_KEY or --key-file: it must be one of admin.keys in the node's configuration"
+		return "the node rejected the key in DRAGOMAN_ADMIN_KEY or --key-file: it must be one of admin.keys in the node's configuration.\n" +
+			"If you have just changed admin.keys, the old key is valid until you send SIGHUP to the node (systemctl reload dragoman)"
 	case r.Status == http.StatusForbidden && (strings.Contains(text, "read-only") || strings.Contains(text, "only look")): // older nodes send "only look"
 		return text + ": use a key without read_only"
 	case r.Status == http.StatusForbidden && strings.Contains(text, "localhost only"):

@@ -3,6 +3,7 @@ package main
 import (
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -10,8 +11,7 @@ import (
 	"github.com/livekit/protocol/auth"
 	"github.com/spf13/cobra"
 
-	"dragoman/cmd/ctl"
-	"dragoman/dialects/admin"
+	"dragoman/bridge/history"
 )
 
 func TestCommandsDoNotShareHelp(t *testing.T) {
@@ -61,12 +61,58 @@ func TestUserRevokeMatchesParticipant(t *testing.T) {
 func TestEachWrongPasswordIsListedOnce(t *testing.T) {
 	p := startWithRooms(t, t.TempDir(), "[{name: board, password: sesame}]").Ports()
 	expectPasswords(t, p, map[string]bool{"wrong": false, "also wrong": false})
-	var list struct{ Failures []admin.FailedConnection }
-	err := (&ctl.Client{Base: "http://" + p.Admin, Key: siteKey}).Do(t.Context(), http.MethodGet, "/api/v1/failures", nil, &list)
-	if err != nil || len(list.Failures) != 2 {
-		t.Fatalf("got %+v, %v; want two failures", list.Failures, err)
+	if text := want(t, exitOK, "node", "failures"); strings.Count(text, "board") != 2 || strings.Count(text, "join refused") != 2 {
+		t.Errorf("want two refused joins, got\n%s", text)
 	}
-	contains(t, list.Failures[0].Reason, "join refused", "password", "log-in refused")
+}
+
+func TestRefusalInMeetingViewIsListed(t *testing.T) {
+	p := startWithRooms(t, t.TempDir(), "[{name: board, password: sesame}]").Ports()
+	ws, _, err := websocket.DefaultDialer.Dial("ws://"+p.HTTP+"/lobby/meeting", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ws.Close()
+	ws.WriteJSON(map[string]string{"type": "join", "room": "board", "name": "Ben", "key": "0123456789abcdef", "visit": "0123456789abcdef"})
+	if _, _, err := ws.ReadMessage(); err != nil {
+		t.Fatal(err)
+	}
+	contains(t, want(t, exitOK, "node", "failures"), "Ben", "needs a password")
+}
+
+func TestMistakesAreExplained(t *testing.T) {
+	startWithRooms(t, t.TempDir(), "[{name: board, password: sesame}]")
+	contains(t, want(t, exitUsage, "room", "craete"), "did you mean create?")
+	contains(t, want(t, exitUsage, "room", "create", "x", "--password", "x"), "did you mean --password-file?")
+	contains(t, want(t, exitOK, "room", "access", "baord"), "no grants for baord")
+	contains(t, want(t, exitUsage, "room", "list", "--key-file", write(t, "key", "key: a\nhash: b\n")), "only the key")
+	contains(t, want(t, exitRefused, "node", "reload", "--key-file", write(t, "key", "new")), "SIGHUP")
+	for _, dialect := range []string{"asn", "nkmedia"} {
+		file := write(t, "c.yaml", "dialects: [{name: "+dialect+", user_file: "+write(t, "users", "bob:secret Bob\n")+"}]")
+		contains(t, want(t, exitConfig, "config", "check", file), "dialects."+dialect+".user_file: ")
+	}
+}
+
+func TestLifetimesTakeDays(t *testing.T) {
+	c, _, _ := newRoot().Find([]string{"room", "link"})
+	for text, duration := range map[string]string{"2d": "48h0m0s", "90m": "1h30m0s"} {
+		if v := c.Flag("valid-for").Value; v.Set(text) != nil || v.String() != duration {
+			t.Errorf("%s: got %s, want %s", text, v, duration)
+		}
+	}
+}
+
+func TestConfigInitResolvesPaths(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "new", "dragoman.yaml")
+	want(t, exitOK, "config", "init", file, "--domain=meet.example.org", "--cert-file=cert.pem", "--key-file=key.pem", "--data-dir=data")
+	dir, _ := filepath.Abs(".")
+	contains(t, read(t, file), filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), filepath.Join(dir, "data"))
+}
+
+func TestHistorySummaryHasAllNames(t *testing.T) {
+	if got := listNames([]history.Record{{Name: "Ben"}, {Name: "Carl"}, {Name: "Ben"}}); got != "Ben, Carl" {
+		t.Errorf("got %q", got)
+	}
 }
 
 func TestRecordingOfRefusedDialsFails(t *testing.T) {

@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"dragoman/bridge/history"
@@ -39,7 +41,7 @@ func writeHistoryMeeting(t *table, m history.Meeting) {
 		if seconds := p.Impaired[p.Cause]; seconds > 0 {
 			cause += " for " + (time.Duration(seconds) * time.Second).String()
 		}
-		t.row(shortenCell(p.Name), cmp.Or(string(p.User), "-"), formatClock(p.Joined), formatClock(p.Until),
+		t.row(listNames(p.Records), cmp.Or(string(p.User), "-"), formatClock(p.Joined), formatClock(p.Until),
 			cmp.Or(string(p.End), "running"), fmt.Sprint(p.Reconnects), cause)
 	}
 	for _, p := range m.Participants {
@@ -50,6 +52,17 @@ func writeHistoryMeeting(t *table, m history.Meeting) {
 			writeHistoryTimeline(t, r)
 		}
 	}
+}
+
+// listNames returns the distinct names in the sessions of one participant.
+func listNames(records []history.Record) string {
+	var names []string
+	for _, r := range records {
+		if name := shortenCell(r.Name); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 // writeHistoryTimeline writes one row for each run of samples with the same cause.

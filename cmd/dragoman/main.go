@@ -109,10 +109,8 @@ func newRoot() *cobra.Command {
 		Version:       buildVersion(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		// Suggest commands for small typos.
-		SuggestionsMinimumDistance: 2,
 	}
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
+	root.SetFlagErrorFunc(explainFlagError)
 	root.AddCommand(
 		serveCommand(), roomCommand(), breakoutCommand(), nodeCommand(), userCommand(), storeCommand(), configCommand(), tokenCommand(), doctorCommand(),
 		recorderCommand(), streamKeyCommand(), recordCommand(), learnCommand(), replayCommand(), importCommand(), benchCommand(), demoCommand(), healthcheckCommand(), versionCommand(), manualCommand(),
@@ -121,6 +119,7 @@ func newRoot() *cobra.Command {
 	strictArgs(root)
 	addKeyFlags(root)
 	walk(root, handleHelpConfig)
+	walk(root, acceptDays)
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
 		hideKeys(c)
@@ -133,6 +132,7 @@ func newRoot() *cobra.Command {
 // would print the group's help.
 func strictArgs(c *cobra.Command) {
 	if c.HasSubCommands() && c.RunE == nil {
+		c.SuggestionsMinimumDistance = 2
 		c.Args = func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil

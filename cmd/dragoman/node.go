@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,7 +14,7 @@ import (
 func nodeCommand() *cobra.Command {
 	c := &cobra.Command{Use: "node", Short: "Manage nodes through the admin API"}
 	t := nodeFlags(c)
-	c.AddCommand(nodeList(t), nodeDrain(t), nodeUndrain(t), nodeReload(t))
+	c.AddCommand(nodeList(t), nodeFailures(t), nodeDrain(t), nodeUndrain(t), nodeReload(t))
 	return c
 }
 
@@ -64,6 +65,31 @@ func formatBrokenLinks(links []admin.BrokenLink) string {
 		}
 	}
 	return cmp.Or(strings.Join(all, ", "), "-")
+}
+
+func nodeFailures(n *adminTarget) *cobra.Command {
+	var output string
+	c := &cobra.Command{
+		Use: "failures", Short: "List the last 50 clients that a node refused or lost", Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			client, err := n.client()
+			if err != nil {
+				return err
+			}
+			failures, err := client.Failures(c.Context())
+			if err != nil {
+				return err
+			}
+			return writeOutput(c, output, failures, func(t *table) {
+				t.row("TIME", "DIALECT", "ADDRESS", "NAME", "ROOM", "REASON")
+				for _, f := range failures {
+					t.row(f.At.Local().Format(time.DateTime), f.Dialect, f.Remote, shortenCell(f.Name), shortenCell(f.Room), f.Reason)
+				}
+			})
+		},
+	}
+	outputFlag(c, &output)
+	return c
 }
 
 func nodeDrain(t *adminTarget) *cobra.Command {

@@ -187,7 +187,7 @@ func (s *site) expectData(node string) {
 func TestProcedureBackup(t *testing.T) {
 	s := newSite(t, "")
 	backup, restore, _ := strings.Cut(read(t, docsDir, "backup.md"), "## Restore")
-	restore, _, _ = strings.Cut(restore, "## Rotate")
+	restore, _, _ = strings.Cut(restore, "## Set the store")
 	contains(t, s.follow(backup), "backed up", "rooms 1", "ok")
 	s.shell(`dragoman store backup - 2>/dev/null | dragoman store check -`)
 	contains(t, s.shell(`! dragoman store backup /etc/dragoman/dragoman.yaml`), "is not a backup")
@@ -239,6 +239,16 @@ func TestProcedureRotateKey(t *testing.T) {
 	if err := s.join("node1"); err == nil {
 		t.Error("a token is valid after the identity key was replaced")
 	}
+}
+
+func TestProcedureFirstKey(t *testing.T) {
+	s := newSite(t, "")
+	s.shell(`rm /etc/dragoman/store.key; chmod 640 /etc/dragoman/dragoman.yaml`)
+	contains(t, s.follow(readSection(t, "backup.md", "Set the store's first key")), "with store.key")
+	contains(t, s.shell(`stat -c %a /etc/dragoman/store.key`), "640")
+	s.expectData("node1")
+	_, leak, _ := strings.Cut(read(t, docsDir, "backup.md"), "## After a leak")
+	contains(t, s.follow(leak), "replaced the identity key")
 }
 
 func TestProcedureRollBack(t *testing.T) {

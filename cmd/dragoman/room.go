@@ -46,6 +46,9 @@ func (t *adminTarget) client() (*ctl.Client, error) {
 		}
 		key = data
 	}
+	if strings.ContainsAny(key, "\r\n") {
+		return nil, usageError{errors.New("the admin key has several lines: the file or variable must contain only the key")}
+	}
 	base := t.url
 	if !strings.Contains(base, "://") {
 		base = "http://" + base

@@ -53,7 +53,7 @@ func expectPasswords(t *testing.T, p serve.Ports, opens map[string]bool) {
 	}
 }
 
-const siteKey = "a-key-that-may-do-everything"
+const operatorKey = "a-key-that-may-do-everything"
 
 // startWithRooms starts a node that is not in development mode, and directs the commands to it.
 func startWithRooms(t *testing.T, dir, rooms string) *serve.Server {
@@ -61,7 +61,7 @@ func startWithRooms(t *testing.T, dir, rooms string) *serve.Server {
 	loaded, err := config.Load(config.Options{Sections: sections(), File: write(t, "c.yaml", `
 http: {listen: '127.0.0.1:0'}
 media: {udp: '127.0.0.1:0', tcp: '127.0.0.1:0', advertise: [127.0.0.1]}
-admin: {listen: '127.0.0.1:0', keys: [{name: ops, key: `+siteKey+`}]}
+admin: {listen: '127.0.0.1:0', keys: [{name: ops, key: `+operatorKey+`}]}
 dialects: [{name: ahoy}]
 data_dir: `+dir+`
 rooms: `+rooms)})
@@ -77,7 +77,7 @@ rooms: `+rooms)})
 		t.Fatal(err)
 	}
 	t.Setenv("DRAGOMAN_ADMIN_URL", s.Ports().Admin)
-	t.Setenv("DRAGOMAN_ADMIN_KEY", siteKey)
+	t.Setenv("DRAGOMAN_ADMIN_KEY", operatorKey)
 	return s
 }
 

@@ -261,7 +261,9 @@ func storeRotateKey() *cobra.Command {
 				return fmt.Errorf("%d values were not changed, because no configured key decrypts them", n.Unreadable)
 			}
 			c.Println("store.previous_key is no longer needed")
-			if !newIdentity {
+			if newIdentity {
+				c.Println("replaced the identity key; the tokens that it has signed are invalid")
+			} else {
 				c.Println("clients' tokens stay valid; if the old key has leaked, stop all nodes and run the command with --new-identity")
 			}
 			return nil

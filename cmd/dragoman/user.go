@@ -13,6 +13,8 @@ import (
 
 func userCommand() *cobra.Command {
 	c := &cobra.Command{Use: "user", Short: "Manage users' sessions through the admin API"}
+	c.Long = "Manages users' sessions through the admin API. To add or delete an account, edit the user file that\n" +
+		"the configuration names. Each line is \"NAME:HASH Full Name <mail>\"; \"dragoman token hash\" prints a hash."
 	target := nodeFlags(c)
 	c.AddCommand(userRevoke(target), userRestore(target))
 	return c

@@ -4,13 +4,14 @@ import (
 	"dragoman/dialects"
 	"dragoman/dialects/lobby/home"
 	"dragoman/dialects/lobby/meeting"
+	"dragoman/dialects/transcript/tap"
 )
 
 // meetingServers returns lobby.Config.Meeting.
-func (set *dialectSet) meetingServers(shared dialects.Env, hosts *home.Server) func(dialect string) *meeting.Server {
+func (set *dialectSet) meetingServers(shared dialects.Env, hosts *home.Server, taps *tap.Hub) func(dialect string) *meeting.Server {
 	env := set.completeEnv(shared)
 	env.Outside, env.Log, env.Counts = set.publicEndpoints(enabledDialect{}), shared.Log.With("dialect", meeting.Name), &set.lobbyCounts
 	return func(dialect string) *meeting.Server {
-		return meeting.New(meeting.Options{Env: env, Policy: set.guestPolicy(dialect), Account: hosts.Identify})
+		return meeting.New(meeting.Options{Env: env, Policy: set.guestPolicy(dialect), Account: hosts.Identify, OnRefusal: taps.Failed})
 	}
 }

@@ -139,7 +139,7 @@ func startDialects(_ context.Context, s *Server) error {
 	if err != nil {
 		return err
 	}
-	page, err := s.dialects.lobbyHandler(s.access, s.dialects.meetingServers(shared, hosts))
+	page, err := s.dialects.lobbyHandler(s.access, s.dialects.meetingServers(shared, hosts, s.taps))
 	if err != nil {
 		return err
 	}

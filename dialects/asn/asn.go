@@ -17,6 +17,7 @@ package asn
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/url"
@@ -244,7 +245,11 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 func newPasswordGate(cfg Config, env dialects.Env) (bridge.Gate, error) {
 	switch {
 	case cfg.UserFile != "":
-		return gate.NewUsers(cfg.UserFile, env.Log)
+		users, err := gate.NewUsers(cfg.UserFile, env.Log)
+		if err != nil {
+			return nil, fmt.Errorf("user_file: %w", err)
+		}
+		return users, nil
 	case cfg.Callback != "":
 		return gate.NewCallback(gate.CallbackConfig{
 			URL: cfg.Callback, Secret: cfg.CallbackSecret, Timeout: cfg.CallbackTimeout,

@@ -188,7 +188,11 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 func loginGate(cfg Config, env dialects.Env) (bridge.Gate, error) {
 	switch {
 	case cfg.UserFile != "":
-		return gate.NewUsers(cfg.UserFile, env.Log)
+		users, err := gate.NewUsers(cfg.UserFile, env.Log)
+		if err != nil {
+			return nil, fmt.Errorf("user_file: %w", err)
+		}
+		return users, nil
 	case cfg.Callback != "":
 		return gate.NewCallback(gate.CallbackConfig{
 			URL: cfg.Callback, Secret: cfg.CallbackSecret, Timeout: cfg.CallbackTimeout,

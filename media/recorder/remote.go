@@ -51,7 +51,7 @@ const chunkSize = 256 << 10
 
 var (
 	errNoFile   = bridge.Errorf(bridge.NotFound, "the recording has no such file")
-	errNodeDown = bridge.Errorf(bridge.Unavailable, "the node that has the recording is unreachable")
+	errNodeDown = bridge.Errorf(bridge.Unavailable, "the node that has the recording is unreachable, or its recorder.dir was not restored")
 )
 
 // Respond serves a request of another node.

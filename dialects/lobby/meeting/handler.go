@@ -83,6 +83,9 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 	if session == nil && err == nil {
 		if session, err = h.joinRoom(ctx, &q); err != nil {
 			h.conn.Env.LogRefusedJoin(h.conn.Remote, bridge.RoomID(q.Room), bridge.MessageOf(err))
+			if report := h.server.OnRefusal; report != nil {
+				report(Name, h.conn.Remote, q.Name, bridge.RoomID(q.Room), "join refused: "+bridge.MessageOf(err))
+			}
 		}
 	}
 	if err != nil {

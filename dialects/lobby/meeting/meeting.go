@@ -4,6 +4,7 @@ package meeting
 
 import (
 	"net/http"
+	"net/netip"
 	"time"
 
 	"dragoman/bridge"
@@ -19,6 +20,8 @@ type Options struct {
 	Policy dialects.GuestPolicy
 	// Account returns the grant that the request's signed-in user has for a room, or NotFound. It may be nil.
 	Account func(r *http.Request, room bridge.RoomID) (user bridge.UserID, name string, g bridge.Grant, err error)
+	// OnRefusal reports a refused join to the operator. It may be nil.
+	OnRefusal func(dialect string, remote netip.Addr, name string, room bridge.RoomID, reason string)
 }
 
 // Server serves the page's WebSocket.
