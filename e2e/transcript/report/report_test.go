@@ -36,7 +36,7 @@ func TestText(t *testing.T) {
 	}
 	for _, want := range []string{
 		"matches  same.jsonl (1s)\n", "differs  differs.jsonl (0s): 1 changed, 1 missing; minor: 1 additional\n", "  line 4  a JOIN_response\n",
-		"      transcript  200\n      server      403\n", "nothing within 15s", "2 steps skipped because of earlier differences, starting at line 9", "--secrets): password1",
+		"      transcript  200\n      server      403\n", "nothing within 15s", "2 steps skipped because of earlier differences, starting at line 9", "--set NAME=VALUE): password1",
 		"replay aborted: no more time",
 	} {
 		if !strings.Contains(plain.String(), want) {
