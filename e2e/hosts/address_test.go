@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"encoding/json"
 	"fmt"
 	"path"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/config"
+	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 )
 
@@ -125,4 +127,28 @@ func (s *site) nextMail() string {
 		s.Fatal("no mail has arrived")
 		return ""
 	}
+}
+
+func TestAddressOnAnotherNodeAndInABreakoutRoom(t *testing.T) {
+	s := newSite(t)
+	nodes := node.Cluster(t, 2, s.configure)
+	jane, guest := s.signIn(nodes[0], "jane"), s.newClient(nodes[1])
+	jane.do(200, "POST", "meetings", meetingForm("Review"))
+	m := jane.only(upcoming)
+	code := jane.address("POST", m, nil)
+	host := jane.join(true, "invite", code)
+	admitted := guest.join(true, "invite", code)
+	var knock struct{ ID string }
+	s.check(json.Unmarshal([]byte(host.await("knock")), &knock))
+	host.request(true, object{"type": "admit", "target": knock.ID})
+	admitted.await("snapshot")
+	host.request(true, object{"type": "openBreakouts", "groups": []object{{"name": "Red", "assignments": []string{knock.ID}}}})
+	admitted.await("snapshot")
+
+	late := guest.join(true, "invite", code)
+	host.await("knock")
+	jane.address("PUT", m, object{"replace": true})
+	late.await("ended")
+	admitted.await("ended")
+	guest.join(false, "invite", code)
 }
