@@ -57,9 +57,13 @@ func (r *recordReader) run() {
 	for !r.state.CompareAndSwap(readerRunning, readerStopped) {
 		r.state.Store(readerRunning)
 		r.drain.Reset(drainInterval)
-		_ = r.path.SetReadDeadline(time.Now().Add(readerLinger)) // if this fails, so does the read
+		deadline := time.Now().Add(readerLinger)
+		_ = r.path.SetReadDeadline(deadline) // if this fails, so does the read
 		if !os.IsTimeout(r.readPackets(buffer)) {
 			return // the connection is closed
+		}
+		if time.Since(deadline) > readerLinger/10 { // the process has stalled, so the packet may still be queued
+			r.state.Store(readerWoken)
 		}
 	}
 }

@@ -37,6 +37,7 @@ type packet struct {
 	quiet            bool          // audio without speech
 	gap              error         // why packets before this one are missing; nil: none is
 	missing          int           // the number of those packets
+	extraWait        time.Duration // for the packets before this one; set by reorderer
 	at               time.Duration // set by trackClock
 }
 

@@ -35,6 +35,11 @@ func (r *reorderer) push(p packet) {
 	}
 	at, found := slices.BinarySearchFunc(r.held, p.seq, func(q packet, seq uint16) int { return int(q.seq-r.next) - int(seq-r.next) })
 	if !found {
+		holeStart := r.next
+		if at > 0 {
+			holeStart = r.held[at-1].seq + 1
+		}
+		p.extraWait = min(time.Duration(p.seq-holeStart)*r.perPacket, maxExtraWait)
 		r.held = slices.Insert(r.held, at, p)
 	}
 	r.release(p.arrived - r.wait)
@@ -50,8 +55,7 @@ func (r *reorderer) flush() { r.release(forever) }
 func (r *reorderer) release(before time.Duration) {
 	n := 0
 	for _, p := range r.held {
-		extra := min(time.Duration(p.seq-r.next)*r.perPacket, maxExtraWait)
-		if p.seq != r.next && p.arrived+extra > before && len(r.held)-n <= maxReordered {
+		if p.seq != r.next && p.arrived+p.extraWait > before && len(r.held)-n <= maxReordered {
 			break
 		}
 		if p.seq != r.next {
