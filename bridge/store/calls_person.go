@@ -60,7 +60,7 @@ func (db *DB) FindNamesakes(ctx context.Context, who Person) (users []bridge.Use
 	return users, err
 }
 
-func (*DB) exportCalls(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportCalls(ctx context.Context, tx *sql.Tx) (any, error) {
 	return findCalls(ctx, tx, p)
 }
 

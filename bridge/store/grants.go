@@ -121,7 +121,7 @@ func (p *person) realms() (all []string) {
 	return all
 }
 
-func (*DB) exportGrants(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportGrants(ctx context.Context, tx *sql.Tx) (any, error) {
 	return collectFor(ctx, tx, scanGrant, selectGrants+`realm = $1 ORDER BY id`, p.realms())
 }
 
@@ -141,7 +141,7 @@ func findStreamKeys(ctx context.Context, tx *sql.Tx, p *person) ([]persist.Strea
 		`SELECT `+streamKeyColumns+` FROM stream_keys ORDER BY id`)
 }
 
-func (*DB) exportStreamKeys(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportStreamKeys(ctx context.Context, tx *sql.Tx) (any, error) {
 	found, err := findStreamKeys(ctx, tx, p)
 	var all []bridge.Grant
 	for _, k := range found {

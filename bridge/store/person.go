@@ -133,7 +133,7 @@ func (db *DB) Export(ctx context.Context, who Person) (data map[string]any, err 
 		data = map[string]any{"person": p.Person}
 		for _, name := range s.tableNames() {
 			if t := tableNamed(name); t.export != nil {
-				if data[name], err = t.export(db, ctx, tx, p); err != nil {
+				if data[name], err = t.export(p, ctx, tx); err != nil {
 					return fmt.Errorf("table %s: %w", name, err)
 				}
 			}

@@ -19,7 +19,7 @@ import (
 // record is an exported record.
 type record map[string]any
 
-func (*DB) exportAccounts(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportAccounts(ctx context.Context, tx *sql.Tx) (any, error) {
 	return collectFor(ctx, tx, func(r row) (record, error) {
 		a, err := scanAccount(r)
 		return record{"id": a.ID, "user": a.User, "name": a.Name, "profile": profile(a.Profile), "settings": a.Attrs, "created": a.Created}, err
@@ -40,7 +40,7 @@ func findMessages(ctx context.Context, tx *sql.Tx, p *person) ([]sentMessage, er
 		`SELECT room, id, at, body FROM messages WHERE body LIKE '%"user":%' ORDER BY room, number`)
 }
 
-func (*DB) exportMessages(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportMessages(ctx context.Context, tx *sql.Tx) (any, error) {
 	found, err := findMessages(ctx, tx, p)
 	for i, m := range found {
 		found[i].Room = strings.TrimPrefix(m.Room, bridge.MeetingChat)
@@ -58,7 +58,7 @@ func (*DB) eraseMessages(ctx context.Context, tx *sql.Tx, p *person) (int64, err
 	return int64(len(found)), err
 }
 
-func (*DB) exportFavorites(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportFavorites(ctx context.Context, tx *sql.Tx) (any, error) {
 	return collectFor(ctx, tx, scanText, `SELECT meeting FROM favorites WHERE account = $1 ORDER BY meeting`, p.accounts)
 }
 
@@ -86,7 +86,7 @@ func findMeetings(ctx context.Context, tx *sql.Tx, p *person) ([]ownMeeting, err
 		`SELECT id, room, creator, created, body FROM meetings ORDER BY created, id`)
 }
 
-func (*DB) exportMeetings(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportMeetings(ctx context.Context, tx *sql.Tx) (any, error) {
 	return findMeetings(ctx, tx, p)
 }
 
@@ -165,7 +165,7 @@ func findAttendance(ctx context.Context, tx *sql.Tx, p *person) ([]attendance, e
 	return found, err
 }
 
-func (*DB) exportAttendance(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportAttendance(ctx context.Context, tx *sql.Tx) (any, error) {
 	return findAttendance(ctx, tx, p)
 }
 
@@ -179,7 +179,7 @@ func (db *DB) eraseAttendance(ctx context.Context, tx *sql.Tx, p *person) (int64
 	return int64(len(found)), err
 }
 
-func (*DB) exportRooms(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportRooms(ctx context.Context, tx *sql.Tx) (any, error) {
 	return collectFor(ctx, tx, func(r row) (record, error) {
 		var scan roomScan
 		err := r.Scan(scan.columns()...)
@@ -197,7 +197,7 @@ func (db *DB) eraseRooms(ctx context.Context, tx *sql.Tx, p *person) (int64, err
 	return int64(len(found)), err
 }
 
-func (*DB) exportInvites(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportInvites(ctx context.Context, tx *sql.Tx) (any, error) {
 	return collectFor(ctx, tx, func(r row) (record, error) {
 		i, err := scanInvite(r)
 		return record{"room": i.Room, "created": i.Created, "updated": i.Updated, "active": i.Active}, err
@@ -225,7 +225,7 @@ func findLetters(ctx context.Context, tx *sql.Tx, p *person) ([]letter, error) {
 		`SELECT letters.id, sender, address, written, body FROM letters JOIN mails ON mails.id = letters.mail ORDER BY written, letters.id`)
 }
 
-func (*DB) exportLetters(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportLetters(ctx context.Context, tx *sql.Tx) (any, error) {
 	return findLetters(ctx, tx, p)
 }
 
@@ -273,7 +273,7 @@ func findInvitations(ctx context.Context, tx *sql.Tx, p *person) ([]queuedInvita
 		`SELECT id, body FROM mails ORDER BY id`)
 }
 
-func (*DB) exportMails(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportMails(ctx context.Context, tx *sql.Tx) (any, error) {
 	return findInvitations(ctx, tx, p)
 }
 

@@ -258,7 +258,7 @@ func (s recordings) Expire(ctx context.Context, before time.Time) (n int64, err 
 }
 
 // exportRecordings lists the recordings that a person has started.
-func (*DB) exportRecordings(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportRecordings(ctx context.Context, tx *sql.Tx) (any, error) {
 	return collectFor(ctx, tx, func(r row) (record, error) {
 		e, err := recordingScanner(0)(r)
 		return record{"id": e.ID, "room": e.Room, "name": e.ByName, "created": e.Created, "state": e.State}, err

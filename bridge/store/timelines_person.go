@@ -56,7 +56,7 @@ func findRenamedNotes(ctx context.Context, tx *sql.Tx, p *person, named []ownNot
 	return all, nil
 }
 
-func (*DB) exportNotes(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportNotes(ctx context.Context, tx *sql.Tx) (any, error) {
 	return findNotes(ctx, tx, p)
 }
 

@@ -141,7 +141,7 @@ func (s webhooks) Discard(ctx context.Context, receiver string) (n int, err erro
 }
 
 // exportWebhookEvents omits the bodies, which may also describe other participants.
-func (*DB) exportWebhookEvents(ctx context.Context, tx *sql.Tx, p *person) (any, error) {
+func (p *person) exportWebhookEvents(ctx context.Context, tx *sql.Tx) (any, error) {
 	return collectFor(ctx, tx, func(r row) (record, error) {
 		var room, kind string
 		var queued time.Time
