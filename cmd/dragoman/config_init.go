@@ -312,7 +312,7 @@ func writeNew(name string, mode os.FileMode, stdout io.Writer, write func(io.Wri
 	if err := write(&b); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(name), 0o750); err != nil {
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil { // the service's user must enter it
 		return err
 	}
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)

@@ -115,18 +115,14 @@ func TestHistorySummaryHasAllNames(t *testing.T) {
 	}
 }
 
-func TestRecordingOfRefusedDialsFails(t *testing.T) {
+func TestRecordingOfRefusedDialsCausesAWarning(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
 	const recorded = `{"transcript":1,"dialect":"ahoy","title":"a wrong path","needs":[]}
 {"t":0.1,"who":"a","do":"dial","path":"/wrong","expect":{"status":404}}
 `
 	file := write(t, "recorded.jsonl", recorded)
-	for _, command := range []string{"learn", "replay"} {
-		contains(t, want(t, exitFailed, command, file, "--target", server.URL), "has no signalling", "--upstream")
-	}
-	want(t, exitOK, "replay", file, "--target", server.URL, "--http-only")
-	want(t, exitOK, "replay", write(t, "written.jsonl", strings.Replace(recorded, `"t":0.1,`, "", 1)), "--target", server.URL)
+	contains(t, want(t, exitOK, "replay", file, "--target", server.URL), "only refused connections", "--upstream")
 }
 
 func TestReplaySuggestsSet(t *testing.T) {

@@ -76,7 +76,7 @@ func (l *learner) run(c *cobra.Command, args []string) error {
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	for _, name := range files {
-		script, err := l.load(name, values)
+		script, err := l.load(c, name, values)
 		if err != nil {
 			return err
 		}

@@ -11,9 +11,6 @@ import (
 	"dragoman/config"
 )
 
-// newLog returns a logger for the log configuration.
-func newLog(c config.Log, w io.Writer) *slog.Logger { return slog.New(newLevelHandler(c, w)) }
-
 // levelHandler filters log records by the level of their component, which is the logger's "part" or "dialect"
 // attribute. The levels can change at run time.
 type levelHandler struct {

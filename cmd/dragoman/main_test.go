@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -449,3 +450,5 @@ func TestLogFormats(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func newLog(c config.Log, w io.Writer) *slog.Logger { return slog.New(newLevelHandler(c, w)) }

@@ -93,7 +93,7 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 	}
 	var mu sync.Mutex
 	results, err := r.playAll(files, func(name string) (report.Result, error) {
-		script, err := r.load(name, values)
+		script, err := r.load(c, name, values)
 		if err == nil && r.fresh {
 			script, err = script.Freshen()
 		}

@@ -172,12 +172,11 @@ func (p *playOptions) loadKey() error {
 // noSignallingError explains a transcript whose clients have not sent their signalling through the recorder.
 func noSignallingError(name string) error {
 	return fmt.Errorf("%s has no signalling: no client exchanged a message with the server through the recorder. "+
-		"Check that clients open their WebSocket at the recorder's address, and that the server accepts it at record's --upstream, "+
-		"or pass --http-only to accept a transcript of HTTP requests", name)
+		"Check that clients open their WebSocket at the recorder's address, or pass --http-only to accept a transcript of HTTP requests", name)
 }
 
 // load reads a transcript, and rejects it if playing it would prove nothing or needs a missing API key.
-func (p *playOptions) load(name string, values map[string]string) (*transcript.Script, error) {
+func (p *playOptions) load(c *cobra.Command, name string, values map[string]string) (*transcript.Script, error) {
 	script, err := transcript.Load(name)
 	if err != nil {
 		return nil, err
@@ -192,6 +191,10 @@ func (p *playOptions) load(name string, values map[string]string) (*transcript.S
 	}
 	if len(script.Steps) == 0 || recorded && !signalling && !p.httpOnly {
 		return nil, noSignallingError(name)
+	}
+	isMessage := func(s transcript.Step) bool { return s.Do != "dial" && transcript.IsSignalling(script.Dialect, &s) }
+	if recorded && signalling && !slices.ContainsFunc(script.Steps, isMessage) {
+		c.PrintErrf("warning: %s has only refused connections, so it tests no meeting; check record's --upstream\n", name)
 	}
 	return script, nil
 }

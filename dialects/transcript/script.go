@@ -156,9 +156,10 @@ func StepKind(s *Step) string {
 	return ""
 }
 
-// IsSignalling reports whether a step is a frame, or a call of asn, whose messages may also travel as HTTP requests.
+// IsSignalling reports whether a step is a frame, a connection that the server refuses, or a call of asn, whose
+// messages may also travel as HTTP requests.
 func IsSignalling(dialect string, s *Step) bool {
-	return s.Dir != "" || dialect == "asn" && s.Method == http.MethodPost
+	return s.Dir != "" || s.Do == "dial" && s.Expect != nil || dialect == "asn" && s.Method == http.MethodPost
 }
 
 // fields are the keys that a step of each kind may have beside "t" and "note".
