@@ -122,3 +122,23 @@ func TestExpiry(t *testing.T) {
 		same(t, must(db.History().Last(ctx, "hall", 10))(t)[0].At, later.At)
 	})
 }
+
+func TestErasureCoversEachUserOnce(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		covered, _, err := db.Erase(t.Context(), store.Person{Users: []bridge.UserID{"test:jane", "", "test:jane"}})
+		same(t, must(covered, err)(t).Users, []bridge.UserID{"test:jane"})
+	})
+}
+
+func TestErasureReachesAnOrganizerAndAnEditor(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ctx, organized, edited := t.Context(), meeting("organized"), meeting("edited")
+		organized.Organizer.Mail, edited.UpdatedBy = "jane@example.org", persist.AccountOf("test:jane")
+		ok(t, db.Meetings().Create(ctx, organized))
+		ok(t, db.Meetings().Create(ctx, edited))
+		_, _, err := db.Erase(ctx, store.Person{Users: []bridge.UserID{"test:jane"}, Mails: []string{"jane@example.org"}})
+		ok(t, err)
+		same(t, must(db.Meetings().Get(ctx, organized.ID, persist.AccountID{}))(t).Organizer, persist.Contact{})
+		same(t, must(db.Meetings().Get(ctx, edited.ID, persist.AccountID{}))(t).UpdatedBy, edited.Creator)
+	})
+}
