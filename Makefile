@@ -83,6 +83,10 @@ test-shaken: ## run the gate's tests of PKG, TIMES times, with goroutines that y
 	overlay=$$(GO=$(GO) .ci/shake bin/shake) && \
 	$(GO) test -overlay $$overlay -count=$(TIMES) -cpu=1 -timeout 0 -run '$(value RUN)' $(or $(PKG),./...)
 
+.PHONY: mutate
+mutate: ## run the tests of PKG on a seeded sample of its mutants (MUTANTS=30 SEED=1)
+	@GO=$(GO) RUN='$(value RUN)' ONLY='$(value ONLY)' .ci/mutate/run
+
 bench: build postgresql $(PREVIOUS) $(LIVEKIT) ## measure forwarding beside the previous release and a LiveKit server, and run the Go benchmarks (BENCH="--duration 3s" is short)
 	$(GO) test -run '^$$' -bench . -benchmem -tags smoke ./bridge/... ./media/...
 	$(GO) test -run '^$$' -bench . -benchmem -tags long ./cluster/livekit
