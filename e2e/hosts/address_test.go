@@ -143,7 +143,7 @@ func TestAddressOnAnotherNodeAndInABreakoutRoom(t *testing.T) {
 	host.request(true, object{"type": "admit", "target": knock.ID})
 	admitted.await("snapshot")
 	host.request(true, object{"type": "openBreakouts", "groups": []object{{"name": "Red", "assignments": []string{knock.ID}}}})
-	admitted.await("snapshot")
+	admitted.await("moved")
 
 	late := guest.join(true, "invite", code)
 	host.await("knock")
