@@ -61,7 +61,7 @@ test-smoke: chromium postgresql npm $(OIDC_JS) ## run the store on PostgreSQL, t
 
 # constrained lists the packages that have a test file whose build constraint matches a regular expression.
 constrained = $(sort $(dir $(shell grep -rlE '^//go:build ($(1))$$' --include='*_test.go' --exclude-dir=node_modules --exclude-dir=bin .)))
-LONG = -tags long -count=1 -p 1 -timeout 45m -run '$(value RUN)'
+LONG = -tags long -count=1 -p 1 -timeout 90m -run '$(value RUN)'
 
 # The second pass runs even if the first one fails. Under the race detector, two cores carry four
 # meetings at a time.
