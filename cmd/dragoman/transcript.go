@@ -175,6 +175,13 @@ func noSignallingError(name string) error {
 		"Check that clients open their WebSocket at the recorder's address, or pass --http-only to accept a transcript of HTTP requests", name)
 }
 
+// hasOnlyRefusals reports whether a script has signalling, and all of it is refused connections.
+func hasOnlyRefusals(script *transcript.Script) bool {
+	isSignalling := func(s transcript.Step) bool { return transcript.IsSignalling(script.Dialect, &s) }
+	isMessage := func(s transcript.Step) bool { return s.Do != "dial" && isSignalling(s) }
+	return slices.ContainsFunc(script.Steps, isSignalling) && !slices.ContainsFunc(script.Steps, isMessage)
+}
+
 // load reads a transcript, and rejects it if playing it would prove nothing or needs a missing API key.
 func (p *playOptions) load(c *cobra.Command, name string, values map[string]string) (*transcript.Script, error) {
 	script, err := transcript.Load(name)
@@ -192,8 +199,7 @@ func (p *playOptions) load(c *cobra.Command, name string, values map[string]stri
 	if len(script.Steps) == 0 || recorded && !signalling && !p.httpOnly {
 		return nil, noSignallingError(name)
 	}
-	isMessage := func(s transcript.Step) bool { return s.Do != "dial" && transcript.IsSignalling(script.Dialect, &s) }
-	if recorded && signalling && !slices.ContainsFunc(script.Steps, isMessage) {
+	if recorded && hasOnlyRefusals(script) {
 		c.PrintErrf("warning: %s has only refused connections, so it tests no meeting; check record's --upstream\n", name)
 	}
 	return script, nil
