@@ -86,7 +86,8 @@ func (t *attendanceTable) evict() {
 	counts, most := map[netip.Prefix]int{}, t.absent[0].Visitor.From
 	for i := range t.absent {
 		from := t.absent[i].Visitor.From
-		if counts[from]++; counts[from] > counts[most] {
+		counts[from]++
+		if counts[from] > counts[most] {
 			most = from
 		}
 	}
