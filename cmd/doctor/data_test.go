@@ -120,9 +120,9 @@ func TestOutdatedConfiguration(t *testing.T) {
 	}})
 	p := &checkup{running: true, admin: "http://" + s.Ports().Admin}
 	check := func() string { return fmt.Sprint(checkPending(t.Context(), p)) }
-	p.adminKey = findAdminKey(c.Admin.Keys, write(t, "admin.key", "the key of another node"))
+	p.adminKey = FindAdminKey(c.Admin.Keys, write(t, "admin.key", "the key of another node"))
 	contains(t, check(), "warn not compared", "needs a key", "--key-file")
-	p.adminKey = findAdminKey(c.Admin.Keys, write(t, "admin.key", key+"\n"))
+	p.adminKey = FindAdminKey(c.Admin.Keys, write(t, "admin.key", key+"\n"))
 	contains(t, check(), "ok is up to date")
 	changed := c
 	changed.Log.Level, changed.Lobby.Rooms = "debug", !c.Lobby.Rooms

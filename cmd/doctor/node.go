@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -77,18 +78,20 @@ func compareRooms(pending admin.Pending) (found []Finding) {
 	return found
 }
 
-// findAdminKey returns a key that the configuration contains, or the file admin.key that "config init" writes beside
-// it, if the configuration has its hash. It returns "" if there is neither.
-func findAdminKey(keys []config.AdminKey, configFile string) bridge.Secret {
+// FindAdminKey returns a key that the configuration contains, or the file admin.key that "config init" writes beside
+// it, if the configuration has its hash. It prefers a key with full access, and returns "" if there is none at all.
+func FindAdminKey(keys []config.AdminKey, configFile string) (readOnly bridge.Secret) {
 	beside, err := textfile.ReadSecret(filepath.Join(filepath.Dir(configFile), "admin.key"))
 	sum := sha256.Sum256([]byte(beside))
 	for _, k := range keys {
-		switch {
-		case k.Key != "":
-			return k.Key
-		case err == nil && strings.EqualFold(k.Hash, hex.EncodeToString(sum[:])):
-			return bridge.Secret(beside)
+		key := k.Key
+		if err == nil && strings.EqualFold(k.Hash, hex.EncodeToString(sum[:])) {
+			key = bridge.Secret(beside)
 		}
+		if key != "" && !k.ReadOnly {
+			return key
+		}
+		readOnly = cmp.Or(readOnly, key)
 	}
-	return ""
+	return readOnly
 }

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -65,6 +67,7 @@ func configCheck() *cobra.Command {
 		if serve.LacksLiveKitKeys(&loaded.Config) {
 			loaded.Warn("dialects.livekit.keys", "is empty, so no LiveKit client can join: add an API key, or disable the dialect")
 		}
+		warnOfMissingCertificates(loaded)
 		for _, w := range loaded.Warnings {
 			c.PrintErrln("warning:", w.Error())
 		}
@@ -100,6 +103,20 @@ func warnOfSpreedMode(loaded *config.Loaded) {
 	}
 	if text := cfg.Users.ModeWarning(); text != "" {
 		loaded.Warn("dialects.spreed.users.mode", text)
+	}
+}
+
+// warnOfMissingCertificates only warns, because a configuration may be checked on another host than its node's.
+func warnOfMissingCertificates(loaded *config.Loaded) {
+	for _, f := range []struct{ key, name string }{
+		{"tls.cert_file", loaded.TLS.CertFile},
+		{"tls.key_file", loaded.TLS.KeyFile},
+		{"media.turn.cert_file", loaded.Media.TURN.CertFile},
+		{"media.turn.key_file", loaded.Media.TURN.KeyFile},
+	} {
+		if _, err := os.Stat(f.name); f.name != "" && errors.Is(err, os.ErrNotExist) {
+			loaded.Warn(f.key, "names a file that does not exist on this host")
+		}
 	}
 }
 

@@ -220,14 +220,15 @@ type setupFile struct {
 
 // setupFiles returns the configuration file and the files that accompany it.
 func setupFiles(s config.Setup, file string) ([]setupFile, error) {
-	dir, err := filepath.Abs(filepath.Dir(file))
+	absolute, err := filepath.Abs(file)
 	if err != nil {
 		return nil, err
 	}
+	dir := filepath.Dir(absolute)
 	key, keyFile := rand.Text()+rand.Text(), filepath.Join(dir, "admin.key")
 	sum := sha256.Sum256([]byte(key))
 	s.KeyHash = hex.EncodeToString(sum[:])
-	files := []setupFile{{keyFile, "admin key for the dashboard and the command line: export DRAGOMAN_ADMIN_KEY_FILE=" + keyFile, 0o600, key + "\n"}}
+	files := []setupFile{{keyFile, "admin key for the dashboard and the command line: export DRAGOMAN_CONFIG=" + absolute, 0o600, key + "\n"}}
 	users, logins := filepath.Join(dir, "users"), false
 	for i, d := range s.Dialects {
 		if d.Name == asn.Name || d.Name == nkmedia.Name {

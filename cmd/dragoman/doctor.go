@@ -10,10 +10,7 @@ import (
 )
 
 func doctorCommand() *cobra.Command {
-	var (
-		output, user string
-		node         adminTarget
-	)
+	var output, user, keyFile string
 	c := &cobra.Command{
 		Use: "doctor", Short: "Diagnose the configuration, network and dependencies of a node", Args: cobra.NoArgs,
 		Long: "Checks whether a node with this configuration works on this host, and suggests fixes. The node\n" +
@@ -27,14 +24,14 @@ func doctorCommand() *cobra.Command {
 	src := sourceFlags(c)
 	outputFlag(c, &output)
 	c.Flags().StringVar(&user, "user", "", "name or ID of the user that runs the node")
-	c.Flags().StringVar(&node.keyFile, "key-file", os.Getenv("DRAGOMAN_ADMIN_KEY_FILE"),
+	c.Flags().StringVar(&keyFile, "key-file", os.Getenv("DRAGOMAN_ADMIN_KEY_FILE"),
 		"file with an admin key of the running node (DRAGOMAN_ADMIN_KEY_FILE); or put the key in DRAGOMAN_ADMIN_KEY")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		client, err := node.client()
+		key, err := readAdminKey(keyFile)
 		if err != nil {
 			return err
 		}
-		found, err := doctor.Run(c.Context(), doctor.Options{Load: src.load, Flags: c.Flags(), User: user, AdminKey: client.Key})
+		found, err := doctor.Run(c.Context(), doctor.Options{Load: src.load, Flags: c.Flags(), User: user, AdminKey: key})
 		if err != nil {
 			return err
 		}

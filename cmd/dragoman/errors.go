@@ -16,7 +16,7 @@ func explainError(err error) string {
 		return text
 	}
 	if _, unreachable := errors.AsType[*ctl.Unreachable](err); unreachable {
-		return text + "\nstart one with \"dragoman serve\", or set the address of its admin listener with --url or DRAGOMAN_ADMIN_URL"
+		return text + "\nstart one with \"dragoman serve\", or set the address of its admin listener with --config, --url or DRAGOMAN_ADMIN_URL"
 	}
 	r, refused := errors.AsType[*ctl.Refusal](err)
 	if !refused {
@@ -25,10 +25,10 @@ func explainError(err error) string {
 	text = escapeControl(text, "") // the text may contain participants' names
 	switch {
 	case r.Status == http.StatusUnauthorized && strings.Contains(text, "needs a key"):
-		return "the admin API needs a key: set DRAGOMAN_ADMIN_KEY, or pass --key-file.\n" +
+		return "the admin API needs a key: pass the node's configuration with --config, or a key with --key-file or DRAGOMAN_ADMIN_KEY.\n" +
 			"\"config init\" writes one into admin.key, next to the configuration; \"dragoman token admin\" generates another"
 	case r.Status == http.StatusUnauthorized:
-		return "the node rejected the key in DRAGOMAN_ADMIN_KEY or --key-file: it must be one of admin.keys in the node's configuration.\n" +
+		return "the node rejected the key from --key-file, DRAGOMAN_ADMIN_KEY or the configuration: it must be one of admin.keys in the node's configuration.\n" +
 			"If you have just changed admin.keys, the old key is valid until you send SIGHUP to the node (systemctl reload dragoman)"
 	case r.Status == http.StatusForbidden && (strings.Contains(text, "read-only") || strings.Contains(text, "only look")): // older nodes send "only look"
 		return text + ": use a key without read_only"

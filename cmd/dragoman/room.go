@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"reflect"
 	"slices"
 	"strconv"
@@ -14,47 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/bridge"
-	"dragoman/cmd/ctl"
 	"dragoman/config"
 	"dragoman/config/textfile"
 	"dragoman/dialects/admin"
 )
-
-// adminTarget is the node to which a command sends its requests.
-type adminTarget struct{ url, keyFile string }
-
-const adminURL = "http://127.0.0.1:9090"
-
-func nodeFlags(c *cobra.Command) *adminTarget {
-	t := &adminTarget{}
-	base := os.Getenv("DRAGOMAN_ADMIN_URL")
-	if base == "" {
-		base = adminURL
-	}
-	c.PersistentFlags().StringVar(&t.url, "url", base, "URL of the node's admin listener (DRAGOMAN_ADMIN_URL)")
-	c.PersistentFlags().StringVar(&t.keyFile, "key-file", os.Getenv("DRAGOMAN_ADMIN_KEY_FILE"),
-		"file with the admin key (DRAGOMAN_ADMIN_KEY_FILE); or put the key in DRAGOMAN_ADMIN_KEY")
-	return t
-}
-
-func (t *adminTarget) client() (*ctl.Client, error) {
-	key := os.Getenv("DRAGOMAN_ADMIN_KEY")
-	if t.keyFile != "" {
-		data, err := textfile.ReadSecret(t.keyFile)
-		if err != nil {
-			return nil, fmt.Errorf("cannot read the admin key: %w", err)
-		}
-		key = data
-	}
-	if strings.ContainsAny(key, "\r\n") {
-		return nil, usageError{errors.New("the admin key has several lines: the file or variable must contain only the key")}
-	}
-	base := t.url
-	if !strings.Contains(base, "://") {
-		base = "http://" + base
-	}
-	return &ctl.Client{Base: base, Key: bridge.Secret(key)}, nil
-}
 
 func roomCommand() *cobra.Command {
 	c := &cobra.Command{Use: "room", Short: "Manage rooms through the admin API"}
