@@ -3,6 +3,7 @@ package bridge
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Code classifies an error independently of any dialect. Each dialect has one table that maps codes to its own
@@ -93,6 +94,17 @@ func CodeOf(err error) Code {
 	}
 	return Internal
 }
+
+// IgnoreCode returns nil if err has one of the codes, and err otherwise.
+func IgnoreCode(err error, codes ...Code) error {
+	if slices.Contains(codes, CodeOf(err)) {
+		return nil
+	}
+	return err
+}
+
+// IgnoreGone returns nil if err means that the room or the participant is gone, and err otherwise.
+func IgnoreGone(err error) error { return IgnoreCode(err, NotFound, Closed) }
 
 // MessageOf returns the part of err that may be shown to users.
 func MessageOf(err error) string {

@@ -82,10 +82,7 @@ func (l localLink) post(ctx context.Context, f func(*room) error) error {
 		}
 		return f(r)
 	}})
-	if CodeOf(err) == Closed {
-		return nil
-	}
-	return err
+	return IgnoreCode(err, Closed)
 }
 
 // loadAdmissionRules returns the rules that a join request must satisfy, or Banned.

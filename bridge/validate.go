@@ -118,3 +118,15 @@ const (
 	maxScope     = 256     // bytes of a topic, a group name or a document key
 	maxDocs      = 1024    // documents per room
 )
+
+// Truncate shortens s to at most limit bytes, at a character boundary. A shortened result is a copy, so that it
+// does not keep s alive.
+func Truncate(s string, limit int) string {
+	if len(s) <= limit {
+		return s
+	}
+	for limit > 0 && !utf8.RuneStart(s[limit]) {
+		limit--
+	}
+	return strings.Clone(s[:limit])
+}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/cluster/membership"
 )
 
@@ -131,7 +132,7 @@ func (list ListRegistrations) find(ctx context.Context, nodes []membership.Node)
 // awaitWrite reports whether one of the nodes writes to this database within confirmTime.
 func (list ListRegistrations) awaitWrite(ctx context.Context, nodes []membership.Node) (shared bool, err error) {
 	for end := time.Now().Add(confirmTime); !shared && ctx.Err() == nil && time.Now().Before(end); {
-		pause(ctx, confirmInterval)
+		bridge.Sleep(ctx, confirmInterval)
 		shared, _, err = list.find(ctx, nodes)
 	}
 	return shared, err

@@ -148,7 +148,7 @@ func (es *edgeStream) writeLoop(ctx context.Context) {
 				return
 			}
 			if _, last := e.Body.(link.Moving); last {
-				pause(ctx, time.Second) // the edge closes the stream after reading this message
+				bridge.Sleep(ctx, time.Second) // the edge closes the stream after reading this message
 				return
 			}
 		}

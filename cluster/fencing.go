@@ -10,7 +10,7 @@ import (
 // syncLoop makes this node's rooms merge the decisions that other owners have stored, every second heartbeat.
 func (h *Host) syncLoop() {
 	var cursor int64
-	for pause(h.ctx, 2*h.cfg.Beat); h.ctx.Err() == nil; pause(h.ctx, 2*h.cfg.Beat) {
+	for bridge.Sleep(h.ctx, 2*h.cfg.Beat) {
 		var err error
 		if cursor, err = h.local.SyncRooms(h.ctx, cursor); err != nil {
 			h.log.Debug("could not check the store for changes of running rooms", "err", err)

@@ -162,7 +162,7 @@ func (h *Host) locate(ctx context.Context, room bridge.RoomID, create bool) (lin
 			}
 			err.Err = failed
 		}
-		pause(ctx, 100*time.Millisecond)
+		bridge.Sleep(ctx, 100*time.Millisecond)
 		if ctx.Err() != nil {
 			return link.Located{}, &err
 		}

@@ -45,7 +45,7 @@ func (h *Host) AddMember(ctx context.Context, req bridge.JoinRequest, out *bridg
 		if out.Over() { // the room was handed over during the join
 			return nil, bridge.Snapshot{}, bridge.Errorf(bridge.Unavailable, "the room is moving to another server; try again")
 		}
-		pause(ctx, 10*time.Millisecond)
+		bridge.Sleep(ctx, 10*time.Millisecond)
 	}
 }
 

@@ -110,7 +110,7 @@ func (h *Host) WatchRegistry(ctx context.Context, register Register) {
 		select {
 		case <-changed:
 			if now.joining == nil {
-				pause(ctx, time.Second) // links change in bursts
+				bridge.Sleep(ctx, time.Second) // links change in bursts
 			}
 		case <-h.cfg.Discovery.changed:
 		case <-time.After(interval):

@@ -37,7 +37,7 @@ func (p *roomProxy) run() {
 			return
 		default:
 			p.host.log.Debug("could not attach to a room's owner node; retrying", "room", string(p.room), "err", err)
-			pause(p.ctx, 50*time.Millisecond+rand.N(150*time.Millisecond))
+			bridge.Sleep(p.ctx, 50*time.Millisecond+rand.N(150*time.Millisecond))
 		}
 		if p.findOwner(err) && (p.closeIfEmpty() || p.openHere()) {
 			return

@@ -37,20 +37,10 @@ func wait(ctx context.Context, c <-chan struct{}) {
 	}
 }
 
-// pause sleeps for d, or until ctx is done.
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-}
-
 // pauseUntil sleeps until t, or until ctx is done.
 func pauseUntil(ctx context.Context, t time.Time) {
 	if d := time.Until(t); !t.IsZero() && d > 0 {
-		pause(ctx, d)
+		bridge.Sleep(ctx, d)
 	}
 }
 

@@ -81,7 +81,7 @@ func (h *Host) loadKeyHistory(ctx context.Context) (k keyHistory, err error) {
 	if err == nil {
 		err = json.Unmarshal(data, &k)
 	}
-	if ignoreNotFound(err) != nil {
+	if bridge.IgnoreCode(err, bridge.NotFound) != nil {
 		return *h.keyHistory.Load(), err
 	}
 	h.keyHistory.Store(&k)

@@ -32,10 +32,10 @@ func (h *Host) IssueCode(ctx context.Context, room bridge.RoomID, expires time.T
 	if err == nil && !info.Invited {
 		err = bridge.Errorf(bridge.BadRequest, "cannot create an invitation code: the room admits by name or password, not by invitation")
 	}
-	if ignoreNotFound(err) != nil {
+	if bridge.IgnoreCode(err, bridge.NotFound) != nil {
 		return code, err
 	}
-	if _, err = h.stored.Rooms().Get(ctx, room); ignoreNotFound(err) != nil {
+	if _, err = h.stored.Rooms().Get(ctx, room); bridge.IgnoreCode(err, bridge.NotFound) != nil {
 		return code, err
 	}
 	if err == nil && new(bridge.UUID).UnmarshalText([]byte(room)) == nil {
@@ -51,14 +51,14 @@ func (h *Host) IssueCode(ctx context.Context, room bridge.RoomID, expires time.T
 	if err == nil {
 		_, err = listCode(ctx, h.stored, code, bridge.Grant{Room: room, Realm: info.Realm.Known(), Issued: time.Now()})
 	}
-	return code, ignoreNotFound(err) // a code that has expired already is not listed
+	return code, bridge.IgnoreCode(err, bridge.NotFound) // a code that has expired already is not listed
 }
 
 // listCode completes g and lists it. A room that requires an invitation is either stored or in bridge.TokenRealm.
 func listCode(ctx context.Context, s Store, code bridge.UUID, g bridge.Grant) (bridge.Grant, error) {
 	if r, err := s.Rooms().Get(ctx, g.Room); err == nil {
 		g.Realm = r.Realm()
-	} else if ignoreNotFound(err) != nil {
+	} else if bridge.IgnoreCode(err, bridge.NotFound) != nil {
 		return g, err
 	}
 	g.ID, g.Kind, g.Realm = CodeID(code), bridge.GrantInvitation, cmp.Or(g.Realm, bridge.TokenRealm)
@@ -86,7 +86,7 @@ func CheckInvite(s Store) func(context.Context, bridge.RoomID, bridge.UUID) (bri
 		}
 		g, err := persist.CheckInvite(s.Invites().Get)(ctx, room, code) // during an outage, only one of them is known
 		if err != nil {
-			err = cmp.Or(ignoreNotFound(codeErr), err)
+			err = cmp.Or(bridge.IgnoreCode(codeErr, bridge.NotFound), err)
 		}
 		return g, err
 	}
@@ -98,7 +98,7 @@ func (h *Host) RevokeCode(ctx context.Context, room bridge.RoomID, code bridge.U
 	if err == nil {
 		return h.revokeListed(ctx, g)
 	}
-	if ignoreNotFound(err) != nil {
+	if bridge.IgnoreCode(err, bridge.NotFound) != nil {
 		return err
 	}
 	i, err := h.stored.Invites().Get(ctx, persist.InviteCodeOf(code))
@@ -127,7 +127,7 @@ func (h *Host) revokeInvite(ctx context.Context, i persist.Invite) error {
 func (h *Host) reservedUntil(ctx context.Context, room bridge.RoomID) (time.Time, error) {
 	value, err := h.stored.Tickets().Get(ctx, reservationTicket(room))
 	if err != nil {
-		return time.Time{}, ignoreNotFound(err)
+		return time.Time{}, bridge.IgnoreCode(err, bridge.NotFound)
 	}
 	return time.Parse(time.RFC3339Nano, string(value))
 }

@@ -40,7 +40,7 @@ func (h *Host) checkRunning(ctx context.Context, id bridge.RoomID) (running, rem
 		return err == nil, false, nil // the join waits for a room that is changing nodes
 	}
 	info, err = h.cfg.Configured.Enforce(ctx, info)
-	return err == nil, h.cfg.Configured.IsRemoved(ctx, info), ignoreNotFound(err)
+	return err == nil, h.cfg.Configured.IsRemoved(ctx, info), bridge.IgnoreCode(err, bridge.NotFound)
 }
 
 // specForMove is specForJoin for a room that may be running.

@@ -49,7 +49,7 @@ func (h *Host) IssueLink(ctx context.Context, room bridge.RoomID, moderator bool
 	if err == nil {
 		_, err = h.listLink(ctx, key, bridge.Grant{Room: room, Realm: info.Realm.Known(), Issued: time.Now()})
 	}
-	return key, ignoreNotFound(err) // a link that has expired already is not listed
+	return key, bridge.IgnoreCode(err, bridge.NotFound) // a link that has expired already is not listed
 }
 
 func (h *Host) putLink(ctx context.Context, room bridge.RoomID, v linkValue, expires time.Time) (bridge.Secret, error) {
@@ -79,7 +79,7 @@ func (h *Host) listLink(ctx context.Context, key bridge.Secret, g bridge.Grant) 
 	if v.GuestKey != "" {
 		guest := g
 		guest.Issuer = string(g.ID)
-		if _, err := h.listLink(ctx, bridge.Secret(v.GuestKey), guest); ignoreNotFound(err) != nil {
+		if _, err := h.listLink(ctx, bridge.Secret(v.GuestKey), guest); bridge.IgnoreCode(err, bridge.NotFound) != nil {
 			return g, err
 		}
 	}
@@ -159,10 +159,3 @@ func (h *Host) revokeListed(ctx context.Context, g bridge.Grant) error {
 }
 
 func errNoGrant() error { return bridge.Errorf(bridge.NotFound, "the room has no such grant") }
-
-func ignoreNotFound(err error) error {
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return nil
-	}
-	return err
-}

@@ -88,7 +88,7 @@ func (h *Host) Revoke(ctx context.Context, room bridge.RoomID, id bridge.GrantID
 	if err := h.cfg.Revocations.RevokeGrant(ctx, id); err != nil || e.remove == nil {
 		return err
 	}
-	return ignoreNotFound(e.remove(ctx))
+	return bridge.IgnoreCode(e.remove(ctx), bridge.NotFound)
 }
 
 // grantList collects the entries of one room.
@@ -103,7 +103,7 @@ func (h *Host) collectGrants(ctx context.Context, room bridge.RoomID) (*grantLis
 	for _, add := range []func(context.Context) error{
 		l.addRoom, l.addLinksAndCodes, l.addInvites, l.addInviteesAndPINs, l.addStreamKeys, l.addCallRules, l.addSessions, l.addAPIKeys,
 	} {
-		if err := ignoreNotFound(add(ctx)); err != nil {
+		if err := bridge.IgnoreCode(add(ctx), bridge.NotFound); err != nil {
 			return nil, err
 		}
 	}

@@ -19,7 +19,7 @@ func (l *grantList) addRoom(ctx context.Context) error {
 		return err
 	}
 	l.room = info
-	if err := l.addOwner(ctx); ignoreNotFound(err) != nil {
+	if err := l.addOwner(ctx); bridge.IgnoreCode(err, bridge.NotFound) != nil {
 		return err
 	}
 	if role := info.RoleWithoutPassword(); role != bridge.NoRole && !info.Invited {
@@ -67,7 +67,7 @@ func (l *grantList) addInvites(ctx context.Context) error {
 func (l *grantList) addInviteesAndPINs(ctx context.Context) error {
 	stored := l.host.stored
 	number, err := stored.DialIns().OfRoom(ctx, l.room.ID)
-	if ignoreNotFound(err) != nil {
+	if bridge.IgnoreCode(err, bridge.NotFound) != nil {
 		return err
 	}
 	hasNumber := err == nil
@@ -79,7 +79,7 @@ func (l *grantList) addInviteesAndPINs(ctx context.Context) error {
 		g := a.Grant(m.Meeting)
 		if !a.Account.IsZero() {
 			account, err := stored.Accounts().Get(ctx, a.Account)
-			if ignoreNotFound(err) != nil {
+			if bridge.IgnoreCode(err, bridge.NotFound) != nil {
 				return err
 			}
 			g.Holder, a.Mail = cmp.Or(string(account.User), g.Holder), account.Mail

@@ -181,9 +181,5 @@ func (c *claims) grant(user bridge.UserID) bridge.Principal {
 
 // truncateName makes a name valid UTF-8 of at most bridge.MaxName bytes.
 func truncateName(name string) string {
-	name = strings.ToValidUTF8(name, "")
-	if len(name) > bridge.MaxName {
-		name = strings.ToValidUTF8(name[:bridge.MaxName], "")
-	}
-	return name
+	return bridge.Truncate(strings.ToValidUTF8(name, ""), bridge.MaxName)
 }

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/bridge/persist"
 )
 
@@ -137,7 +138,7 @@ func (d *dispatcher) sendBatch(ctx context.Context, b persist.WebhookBatch, leas
 	finish, cancelFinish := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancelFinish()
 	defer context.AfterFunc(ctx, func() {
-		sleep(finish, time.Second)
+		bridge.Sleep(finish, time.Second)
 		cancelFinish()
 	})()
 	if err := d.hooks.opts.Store.Finish(finish, b, done, pause); err != nil {

@@ -36,7 +36,7 @@ func (w *Webhooks) maintain(ctx context.Context) {
 		}
 	})
 	var since, last time.Time // the current period in which the store was reachable
-	for sleep(ctx, renewInterval) {
+	for bridge.Sleep(ctx, renewInterval) {
 		if err := w.renew(ctx); err != nil {
 			continue // the store's health check reports it
 		}
@@ -106,7 +106,7 @@ func (w *Webhooks) sweep(ctx context.Context, room bridge.RoomID) {
 // prune deletes the records that no node uses, such as the queues of receivers that were removed from the
 // configuration.
 func (w *Webhooks) prune(ctx context.Context) {
-	for sleep(ctx, pruneInterval) {
+	for bridge.Sleep(ctx, pruneInterval) {
 		if err := w.opts.Store.Prune(ctx, pruneAge); err != nil && ctx.Err() == nil {
 			w.log.Warn("cannot delete unused webhook queues", "err", err)
 		}

@@ -168,7 +168,7 @@ func (w *roomWriter) nextUpdate() (u roomUpdate) {
 func (w *roomWriter) run(ctx context.Context) {
 	for {
 		u := w.nextUpdate()
-		if !w.write(ctx, u) || u.end != nil || !sleep(ctx, writeInterval) || !await(ctx, w.wake) {
+		if !w.write(ctx, u) || u.end != nil || !bridge.Sleep(ctx, writeInterval) || !await(ctx, w.wake) {
 			return
 		}
 	}
@@ -194,7 +194,7 @@ func (w *roomWriter) write(ctx context.Context, u roomUpdate) bool {
 			logged = true
 			w.hooks.log.Warn("cannot store webhook events; retrying", "room", string(w.room), "err", err)
 		}
-		if !sleep(ctx, backoff) {
+		if !bridge.Sleep(ctx, backoff) {
 			return false
 		}
 	}

@@ -273,13 +273,3 @@ func signalOnce(c chan struct{}) {
 	default:
 	}
 }
-
-// sleep waits, and reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -23,7 +23,7 @@ func (s *Service) LoadSeries(ctx context.Context, m persist.Meeting) (series.Rec
 func (s *Service) Next(ctx context.Context, m persist.Meeting, after time.Time) (persist.Meeting, error) {
 	r, err := s.LoadSeries(ctx, m)
 	if err != nil {
-		return m, ignoreNotFound(err)
+		return m, bridge.IgnoreCode(err, bridge.NotFound)
 	}
 	var earliest time.Time
 	for start := range r.Schedule.Starts() {
@@ -104,7 +104,7 @@ func (s *Service) StoreLastEnd(ctx context.Context, m persist.Meeting, revisions
 func (s *Service) carryExceptions(ctx context.Context, was, m persist.Meeting) error {
 	r, err := s.LoadSeries(ctx, m)
 	if err != nil || len(r.Exceptions) == 0 {
-		return ignoreNotFound(err)
+		return bridge.IgnoreCode(err, bridge.NotFound)
 	}
 	oldZone, oldErr := series.Zone(was.Starts.Zone)
 	zone, err := series.Zone(m.Starts.Zone)
@@ -147,10 +147,10 @@ func (s *Service) Reschedule(ctx context.Context, m persist.Meeting) error {
 		if remains[x.Occurrence.Unix()] {
 			continue
 		}
-		if err := s.env.Store.Meetings().Delete(ctx, x.ID); ignoreNotFound(err) != nil {
+		if err := s.env.Store.Meetings().Delete(ctx, x.ID); bridge.IgnoreCode(err, bridge.NotFound) != nil {
 			return err
 		}
 	}
 	_, err = s.StoreLastEnd(ctx, m, 0)
-	return ignoreNotFound(err)
+	return bridge.IgnoreCode(err, bridge.NotFound)
 }

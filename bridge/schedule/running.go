@@ -31,7 +31,7 @@ func (s *Service) updateRunningRoom(ctx context.Context, a Actor, was, now bridg
 }
 
 func (s *Service) runCommands(ctx context.Context, room bridge.RoomID, commands ...bridge.Command) error {
-	return IgnoreNotRunning(bridge.RunCommands(ctx, s.env.Host, room, "schedule", commands...))
+	return bridge.IgnoreGone(bridge.RunCommands(ctx, s.env.Host, room, "schedule", commands...))
 }
 
 // updateRunningRoles applies promotions and demotions to the attendees who are in a meeting, also in breakout rooms. The
@@ -47,7 +47,7 @@ func (s *Service) updateRunningRoles(ctx context.Context, was, m persist.Meeting
 	if len(byGrant) == 0 {
 		return nil
 	}
-	return IgnoreNotRunning(bridge.AsService(ctx, s.env.Host, m.Room.Spec.ID, bridge.AccessService, func(room *bridge.Session) (err error) {
+	return bridge.IgnoreGone(bridge.AsService(ctx, s.env.Host, m.Room.Spec.ID, bridge.AccessService, func(room *bridge.Session) (err error) {
 		grants := map[bridge.ParticipantID]bridge.GrantID{}
 		for _, p := range room.At.Present {
 			grants[p.ID] = p.Grant.ID
@@ -56,7 +56,7 @@ func (s *Service) updateRunningRoles(ctx context.Context, was, m persist.Meeting
 			role := cmp.Or(byAccount[persist.AccountOf(p.User)], byGrant[grants[p.ID]])
 			affected := role != bridge.NoRole && p.User != "" && p.Kind != bridge.Phone
 			if affected && (p.Role == bridge.Moderator) != (role == bridge.Moderator) {
-				err = errors.Join(err, IgnoreNotRunning(room.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
+				err = errors.Join(err, bridge.IgnoreGone(room.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
 			}
 		}
 		return err
@@ -74,12 +74,4 @@ func changedRoles(was, m persist.Meeting) []persist.Attendee {
 	}
 	promoted, _ := mailed.SplitAttendees(m, moderators(m), moderators(was))
 	return append(demoted, promoted...)
-}
-
-// IgnoreNotRunning returns nil if err means that the room or the participant is gone, and err otherwise.
-func IgnoreNotRunning(err error) error {
-	if bridge.CodeOf(err) == bridge.Closed {
-		return nil
-	}
-	return ignoreNotFound(err)
 }

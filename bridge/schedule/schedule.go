@@ -102,10 +102,3 @@ func (s *Service) notify(ctx context.Context, a Actor, m persist.Meeting, notice
 	}
 	return r
 }
-
-func ignoreNotFound(err error) error {
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return nil
-	}
-	return err
-}

@@ -25,7 +25,7 @@ const (
 // maintainDetour routes the link to a peer through a third node whenever the direct link is late or down. Starting
 // before the direct link times out keeps the peer usable, so that no room fails over.
 func (m *Mesh) maintainDetour(p *peer) {
-	pause(p.ctx, m.lateAfter(0)) // the first direct attempts fail until the peer knows this node
+	bridge.Sleep(p.ctx, m.lateAfter(0)) // the first direct attempts fail until the peer knows this node
 	tried := map[bridge.NodeID]bool{}
 	for wait := minRetry; p.ctx.Err() == nil; {
 		candidates, changed := m.detourCandidates(p, tried)
@@ -47,7 +47,7 @@ func (m *Mesh) maintainDetour(p *peer) {
 			tried[via.peer.ID] = true
 			m.cfg.Log.Debug("could not route a link through a third node", "remote_node", string(p.ID), "via", string(via.peer.ID), "err", err)
 		}
-		pause(p.ctx, wait/2+rand.N(wait/2))
+		bridge.Sleep(p.ctx, wait/2+rand.N(wait/2))
 		wait = min(2*wait, maxRetry)
 	}
 }

@@ -49,7 +49,7 @@ func (m *Mesh) maintainDirect(p *peer) {
 		if up {
 			wait = minRetry / 2
 		}
-		pause(p.ctx, wait/2+rand.N(wait/2))
+		bridge.Sleep(p.ctx, wait/2+rand.N(wait/2))
 	}
 }
 
@@ -102,13 +102,4 @@ func (m *Mesh) runClient(p *peer, via bridge.NodeID, conn net.Conn, connected fu
 		return false, err
 	}
 	return m.runControl(&session{peer: p, via: via, conn: client, ctx: ctx, end: end}, stream)
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }

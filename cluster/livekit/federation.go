@@ -102,7 +102,7 @@ func (f *Federation) run() {
 	defer tick.Stop()
 	for {
 		f.scan()
-		if !pause(f.ctx, scanPause) {
+		if !bridge.Sleep(f.ctx, scanPause) {
 			return
 		}
 		select {

@@ -28,7 +28,6 @@ type inboundTrack struct {
 	key     atomic.Bool                       // a key frame is needed
 	asked   time.Time                         // time of the last PLI; owned by the view's goroutine
 	packets atomic.Uint64
-	bytes   atomic.Uint64
 }
 
 // demandPollInterval is how often an unused stream checks whether it is needed again.
@@ -118,7 +117,6 @@ func (t *inboundTrack) forwardPackets(level uint8) bool {
 			return false
 		}
 		t.packets.Add(1)
-		t.bytes.Add(uint64(n))
 		count.packets.Add(1)
 		count.bytes.Add(uint64(n))
 		var loud []byte

@@ -173,7 +173,7 @@ func (p *peering) receivePacket(in inboundPacket) {
 		case <-r.ctx.Done():
 			return
 		case ok := <-taken:
-			if ok || !pause(r.ctx, congestedTime) {
+			if ok || !bridge.Sleep(r.ctx, congestedTime) {
 				return
 			}
 		}

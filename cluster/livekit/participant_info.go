@@ -92,7 +92,7 @@ func (p participantInfo) publications() (pubs []bridge.Publication) {
 }
 
 func setTrack(pub *bridge.Publication, at place, info *livekit.TrackInfo) {
-	state, name := bridge.Live, truncateName(info.Name)
+	state, name := bridge.Live, bridge.Truncate(info.Name, bridge.MaxName)
 	if info.Muted {
 		state = bridge.Muted
 	}
@@ -181,13 +181,5 @@ func handValue(at time.Time) string {
 
 // displayName returns the participant's name in local rooms.
 func (p participantInfo) displayName() string {
-	return truncateName(strings.ToValidUTF8(cmp.Or(strings.TrimSpace(p.name), p.identity), "?"))
-}
-
-func truncateName(name string) string {
-	for len(name) > bridge.MaxName {
-		_, size := utf8.DecodeLastRuneInString(name)
-		name = name[:len(name)-size]
-	}
-	return name
+	return bridge.Truncate(strings.ToValidUTF8(cmp.Or(strings.TrimSpace(p.name), p.identity), "?"), bridge.MaxName)
 }

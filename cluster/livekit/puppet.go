@@ -115,7 +115,7 @@ func (p *puppet) run(ctx context.Context) {
 			p.status.set(Failed, c.err)
 			p.reportAdmission(false)
 			p.log.Warn("could not connect a participant to the LiveKit room; retrying", "participant", p.id.String(), "err", c.err)
-			if !pause(ctx, wait.next(c.err)) {
+			if !bridge.Sleep(ctx, wait.next(c.err)) {
 				break
 			}
 			continue
@@ -307,10 +307,10 @@ func (p *puppet) waitToReconnect(ctx context.Context, why livekit.DisconnectReas
 		return false
 	case livekit.DisconnectReason_ROOM_DELETED:
 		p.status.set(Failed, bridge.Errorf(bridge.Closed, "the LiveKit room was deleted"))
-		return pause(ctx, refusedTime)
+		return bridge.Sleep(ctx, refusedTime)
 	}
 	p.status.set(Connecting, nil)
-	return pause(ctx, wait.next(nil))
+	return bridge.Sleep(ctx, wait.next(nil))
 }
 
 func (p *puppet) removed() {

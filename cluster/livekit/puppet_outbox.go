@@ -122,7 +122,7 @@ func (r *room) reportUnsent(one *puppet) {
 	send := func(s *bridge.Session) error {
 		return s.Do(ctx, bridge.Send{To: one.id, Topic: bridge.TopicNotice, Data: []byte(text + "your connection to it has ended.")})
 	}
-	for retry := true; retry; retry = retry && pause(ctx, tickTime) { // a move may be in progress
+	for retry := true; retry; retry = retry && bridge.Sleep(ctx, tickTime) { // a move may be in progress
 		retry = false
 		for _, s := range f.cfg.Local.Sessions() {
 			if s.Self == one.id && (s.Room == r.id || !one.transit) {

@@ -189,7 +189,7 @@ func (r *room) joinHidden() bool {
 		if code := bridge.CodeOf(err); code == bridge.NotFound || code == bridge.Closed {
 			return false
 		}
-		if !pause(r.ctx, wait.next(nil)) {
+		if !bridge.Sleep(r.ctx, wait.next(nil)) {
 			return false
 		}
 	}

@@ -206,18 +206,6 @@ func (s *server) reservePuppet() bool {
 
 func (s *server) releasePuppet() { s.puppets.Add(-1) }
 
-// pause sleeps for d. It reports false if ctx is done first.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // signal does a non-blocking send on a channel of capacity 1.
 func signal(c chan struct{}) {
 	select {

@@ -112,7 +112,6 @@ func (v *view) runConnection() {
 		}
 		return
 	}
-	v.views.count.connections.Add(1)
 	v.up.Store(true)
 	v.watchdog = watchdog{since: time.Now(), wait: v.watchdog.wait}
 	v.subs, v.left = map[target]*subscription{}, map[string]time.Time{}
@@ -127,7 +126,7 @@ func (v *view) runConnection() {
 	room.Disconnect()
 	v.reportSpeakers(nil)
 	if deleted { // wait until the unused view is stopped, because a join would create the room again
-		pause(v.ctx, lingerTime+2*idleTime)
+		bridge.Sleep(v.ctx, lingerTime+2*idleTime)
 	}
 }
 
@@ -165,7 +164,6 @@ func (v *view) callbacks(lost func()) *lksdk.RoomCallback {
 	return &lksdk.RoomCallback{
 		OnDisconnected: lost,
 		OnReconnected: func() {
-			v.views.count.reconnected.Add(1)
 			v.again.Store(true)
 			v.changed()
 		},

@@ -52,26 +52,24 @@ type views struct {
 
 // viewCounts holds monotonic counters.
 type viewCounts struct {
-	packets, bytes, refused                              atomic.Uint64
-	connections, failed, lost, reconnected, resubscribed atomic.Uint64
+	packets, bytes, refused    atomic.Uint64
+	failed, lost, resubscribed atomic.Uint64
 }
 
 // viewStats holds the counters of views.
 type viewStats struct {
-	Connections                       int // currently open
-	Streams                           []viewStream
-	Packets, Bytes                    uint64 // totals of all streams, including headers
-	Refused                           uint64 // streams with a codec that the engine does not support
-	Dialled, Failed, Lost, Reconnects uint64 // connections
-	Resubscribed                      uint64 // streams that stalled and were resubscribed
+	Connections    int // currently open
+	Streams        []viewStream
+	Packets, Bytes uint64 // totals of all streams, including headers
+	Refused        uint64 // streams with a codec that the engine does not support
+	Failed, Lost   uint64 // connections
+	Resubscribed   uint64 // streams that stalled and were resubscribed
 }
 
 // viewStream describes a received layer.
 type viewStream struct {
-	Publication    bridge.PublicationID
-	Track          bridge.Track
-	Layer          string // RID; empty without simulcast
-	Packets, Bytes uint64
+	Track bridge.Track
+	Layer string // RID; empty without simulcast
 }
 
 // target identifies a wanted stream by its local publication, track and layer.
@@ -348,7 +346,7 @@ func (v *views) stats() viewStats {
 	c := &v.count
 	s := viewStats{
 		Packets: c.packets.Load(), Bytes: c.bytes.Load(), Refused: c.refused.Load(), Resubscribed: c.resubscribed.Load(),
-		Dialled: c.connections.Load(), Failed: c.failed.Load(), Lost: c.lost.Load(), Reconnects: c.reconnected.Load(),
+		Failed: c.failed.Load(), Lost: c.lost.Load(),
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -359,10 +357,8 @@ func (v *views) stats() viewStats {
 	}
 	for _, p := range v.feeds {
 		p.keys.Lock()
-		for at, w := range p.flows {
-			s.Streams = append(s.Streams, viewStream{
-				Publication: at.pub, Track: at.track, Layer: at.rid, Packets: w.packets.Load(), Bytes: w.bytes.Load(),
-			})
+		for at := range p.flows {
+			s.Streams = append(s.Streams, viewStream{Track: at.track, Layer: at.rid})
 		}
 		p.keys.Unlock()
 	}

@@ -99,7 +99,7 @@ func (p *puller) run() {
 		if err != nil && p.relays.ctx.Err() == nil {
 			p.relays.log.Debug("pulling media from a node failed; retrying", "remote_node", string(p.node), "err", err)
 		}
-		pause(p.relays.ctx, wait)
+		bridge.Sleep(p.relays.ctx, wait)
 	}
 }
 

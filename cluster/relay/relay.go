@@ -192,7 +192,7 @@ func (r *Relays) run() {
 		began := time.Now()
 		if busy := r.reconcile(began); busy || triggered {
 			ticker.Reset(reconcileInterval)
-			pause(r.ctx, restFactor*time.Since(began))
+			bridge.Sleep(r.ctx, restFactor*time.Since(began))
 		} else {
 			ticker.Reset(idleInterval)
 		}
@@ -246,15 +246,5 @@ func (r *Relays) nudge() {
 	select {
 	case r.wake <- struct{}{}:
 	default:
-	}
-}
-
-// pause sleeps for d, or until ctx is done.
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
 	}
 }

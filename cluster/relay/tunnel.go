@@ -87,7 +87,7 @@ func (r *Relays) runTunnel(l *lane, s *link.Stream, socket net.Conn) {
 
 // probeUntilDirect closes a tunneled lane once UDP works again. The pullers then open a direct lane.
 func (r *Relays) probeUntilDirect(l *lane) {
-	for pause(l.ctx, probeInterval); l.ctx.Err() == nil; pause(l.ctx, probeInterval) {
+	for bridge.Sleep(l.ctx, probeInterval) {
 		if r.probe(l) == nil {
 			r.log.Info("UDP to a cluster node works again; closing the media tunnel", "remote_node", string(l.node))
 			r.remove(l)

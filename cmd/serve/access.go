@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 
+	"dragoman/bridge"
 	"dragoman/bridge/access"
 	"dragoman/bridge/gate"
 	"dragoman/config"
@@ -15,7 +16,7 @@ func startAccess(ctx context.Context, s *Server) error {
 		AcceptsClients: s.drainer.acceptsClients,
 	})
 	s.life.spawn(func(ctx context.Context) {
-		for pause(ctx, gate.SweepInterval) {
+		for bridge.Sleep(ctx, gate.SweepInterval) {
 			_ = s.access.SaveAPIKeys(ctx) // the health check reports an unusable database
 		}
 	})

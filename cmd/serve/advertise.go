@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/config"
 	"dragoman/media"
 )
@@ -14,7 +15,7 @@ const advertiseInterval = 10 * time.Second
 // startAdvertising keeps the advertised media addresses current.
 func startAdvertising(_ context.Context, s *Server) error {
 	s.life.spawn(func(ctx context.Context) {
-		for pause(ctx, advertiseInterval) {
+		for bridge.Sleep(ctx, advertiseInterval) {
 			s.engine.ResolveAdvertise(ctx)
 			s.turn.updateMedia(s.engine)
 		}

@@ -59,7 +59,7 @@ func startConfiguredRooms(ctx context.Context, s *Server) error {
 		c.maintain(ctx)
 	})
 	s.life.spawn(func(ctx context.Context) {
-		for pause(ctx, catalog.Interval) {
+		for bridge.Sleep(ctx, catalog.Interval) {
 			_ = c.catalog.Refresh(ctx) // the health check reports an unusable database
 		}
 	})
@@ -98,7 +98,7 @@ func (c *configuredRooms) openAll(ctx context.Context) (failed error) {
 	for id, r := range c.catalog.View().Rooms {
 		c.applied[id] = r.Digest // if it has changed with this start, the other nodes apply it
 		switch err := c.open(ctx, r); {
-		case ignoreCode(err, bridge.Exists) != nil:
+		case bridge.IgnoreCode(err, bridge.Exists) != nil:
 			failed = fmt.Errorf("room %q: %w", id, err)
 		case err != nil && len(r.Nodes)+len(r.Others) == 1:
 			c.applied[id] = pendingDigest
@@ -121,7 +121,7 @@ func (c *configuredRooms) restoreRooms(ctx context.Context) {
 		c.log.Error("could not read the permanent rooms from the database", "err", err)
 	}
 	for _, r := range rooms {
-		if err := c.allRooms.Create(ctx, r.Spec); ignoreCode(err, bridge.Exists) != nil && c.life.ctx.Err() == nil {
+		if err := c.allRooms.Create(ctx, r.Spec); bridge.IgnoreCode(err, bridge.Exists) != nil && c.life.ctx.Err() == nil {
 			c.log.Warn("could not restore a permanent room", "room", string(r.Spec.ID), "err", err)
 		}
 	}
@@ -173,13 +173,6 @@ func (c *configuredRooms) addPeerings(ctx context.Context, s *bridge.Spec) {
 // isConfigured reports whether any running node has a room in its configuration.
 func (c *configuredRooms) isConfigured(id bridge.RoomID) bool {
 	return c.catalog.View().Rooms[id].Digest != ""
-}
-
-func ignoreCode(err error, code bridge.Code) error {
-	if bridge.CodeOf(err) == code {
-		return nil
-	}
-	return err
 }
 
 func configuredRoomMetrics() []metric[*catalog.View] {

@@ -19,7 +19,7 @@ const pendingDigest = "pending"
 
 // maintain applies the changes of other nodes, and the changes that wait for a room to be empty.
 func (c *configuredRooms) maintain(ctx context.Context) {
-	for failing := false; pause(ctx, catalog.Interval) && !c.life.closing.Load(); {
+	for failing := false; bridge.Sleep(ctx, catalog.Interval) && !c.life.closing.Load(); {
 		err := c.applyAll(ctx)
 		if err != nil && !failing && !c.life.closing.Load() {
 			c.log.Warn("could not apply the configuration to a room; retrying", "err", err)
@@ -113,7 +113,7 @@ func (c *configuredRooms) update(ctx context.Context, r catalog.Room) error {
 		}
 		return s.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd, ThisCopy: true})
 	})
-	if ignoreEnded(err) != nil || updated && err == nil {
+	if bridge.IgnoreGone(err) != nil || updated && err == nil {
 		return err
 	}
 	waitUntil(ctx, time.Now().Add(roomCloseTimeout), func() bool {
@@ -123,7 +123,7 @@ func (c *configuredRooms) update(ctx context.Context, r catalog.Room) error {
 		_, gone := c.allRooms.Lookup(ctx, r.Room)
 		return gone == nil // it was created concurrently
 	})
-	return ignoreCode(err, bridge.Exists)
+	return bridge.IgnoreCode(err, bridge.Exists)
 }
 
 // roomCloseTimeout is how long a closed room may take to disappear.
@@ -185,5 +185,3 @@ func needsReopening(running bridge.Info, r catalog.Room) bool {
 func isClientRoom(info bridge.Info) bool { return info.Public || info.Invited || info.Users }
 
 func isEmpty(at bridge.Snapshot) bool { return at.Room.Members+len(at.Knocking) == 0 }
-
-func ignoreEnded(err error) error { return ignoreCode(ignoreCode(err, bridge.NotFound), bridge.Closed) }

@@ -164,7 +164,7 @@ func TestNodesWithDifferentFiles(t *testing.T) {
 	// A node of an older version opens the room for a guest, or from its own file.
 	for _, spec := range []bridge.Spec{{ID: "hall", Creator: bridge.Creator{Client: true}}, hallWith("").Spec()} {
 		a.expectAdmin(t, 204, "DELETE", "rooms/hall", nil, nil)
-		noError(t, ignoreCode(b.node.Create(t.Context(), spec), bridge.Exists))
+		noError(t, bridge.IgnoreCode(b.node.Create(t.Context(), spec), bridge.Exists))
 		a.expectWholeHall(t, "pw")
 	}
 }

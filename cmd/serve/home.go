@@ -105,7 +105,7 @@ func (s *Server) isClusterUpgraded() bool {
 // erasePasswords erases the callback passwords that older versions have stored.
 func (s *Server) erasePasswords(ctx context.Context) {
 	for ready := s.node == nil; !ready; ready = s.isClusterUpgraded() {
-		if !pause(ctx, 2*seedWait) { // the other nodes are unknown at first
+		if !bridge.Sleep(ctx, 2*seedWait) { // the other nodes are unknown at first
 			return
 		}
 	}

@@ -54,7 +54,7 @@ func (m *monitor) watchLoad(ctx context.Context) {
 	at, cpu, sent, level := time.Now(), cpuTime(), m.bytesSent(), load.Open
 	busiestLoop := m.engine.WatchLoops()
 	quotaReads := rate.Sometimes{Interval: 30 * time.Second} // a running container can be resized
-	for pause(ctx, load.SampleInterval) {
+	for bridge.Sleep(ctx, load.SampleInterval) {
 		quotaReads.Do(func() { m.cpuQuota.Store(readCPUQuota(os.DirFS("/"))) })
 		now, cpuNow, sentNow := time.Now(), cpuTime(), m.bytesSent()
 		u := load.Usage{Period: now.Sub(at), CPU: cpuNow - cpu, Loop: busiestLoop(now.Sub(at)), Sessions: m.rooms.Sessions()}

@@ -59,7 +59,7 @@ func (c *configuredRooms) closeIfEmpty(ctx context.Context, id bridge.RoomID) (o
 		}
 		return s.Do(ctx, bridge.CloseRoom{Reason: bridge.ByEnd, ThisCopy: true})
 	})
-	return occupied, ignoreEnded(err)
+	return occupied, bridge.IgnoreGone(err)
 }
 
 // configuredTicket is the list from which version 0.4.0 finds the removed rooms, whose data it deletes when it starts.
@@ -119,12 +119,12 @@ func (c *configuredRooms) DeleteData(ctx context.Context, id bridge.RoomID) erro
 	if err := c.catalog.Refresh(ctx); err != nil {
 		return err
 	}
-	if _, err := c.db.Rooms().Get(ctx, id); ignoreCode(err, bridge.NotFound) != nil {
+	if _, err := c.db.Rooms().Get(ctx, id); bridge.IgnoreCode(err, bridge.NotFound) != nil {
 		return err
 	} else if err == nil || c.isConfigured(id) {
 		return bridge.Errorf(bridge.Exists, "cannot delete the data: the room is stored, or a node has it in its configuration")
 	}
-	if info, err := c.allRooms.Lookup(ctx, id); ignoreCode(err, bridge.NotFound) != nil {
+	if info, err := c.allRooms.Lookup(ctx, id); bridge.IgnoreCode(err, bridge.NotFound) != nil {
 		return err
 	} else if err == nil && !isClientRoom(info) {
 		return bridge.Errorf(bridge.Exists, "cannot delete the data: the room is running; close it first")

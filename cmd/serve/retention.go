@@ -40,7 +40,7 @@ func startRetention(_ context.Context, s *Server) error {
 	r := &retention{s: s}
 	export(s.metrics, retentionMetrics(), func() *retention { return r })
 	s.life.spawn(func(ctx context.Context) {
-		for r.run(ctx); pause(ctx, erasureInterval); {
+		for r.run(ctx); bridge.Sleep(ctx, erasureInterval); {
 			r.run(ctx)
 		}
 	})

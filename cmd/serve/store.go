@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
@@ -69,7 +68,7 @@ func (d *database) register(ctx context.Context, e *env) {
 	}
 	_ = d.RegisterNode(ctx, e.process, name)
 	e.life.spawn(func(ctx context.Context) {
-		for pause(ctx, store.NodeLease/3) {
+		for bridge.Sleep(ctx, store.NodeLease/3) {
 			_ = d.RegisterNode(ctx, e.process, name)
 		}
 	})
@@ -79,18 +78,6 @@ func (d *database) register(ctx context.Context, e *env) {
 		_ = d.UnregisterNode(ctx, e.process) // the entry expires anyway
 		return nil
 	})
-}
-
-// pause waits, and reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // warnOfUnusedSQLite warns if store.url has replaced a SQLite store that has data.

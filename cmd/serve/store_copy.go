@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"dragoman/bridge"
 	"dragoman/bridge/notify"
 	"dragoman/cluster"
 )
@@ -52,7 +53,7 @@ func watchHeldQueues(ctx context.Context, s *Server) error {
 	s.db.held.Store(int64(held.Total()))
 	s.life.spawn(func(ctx context.Context) {
 		warnings := rate.Sometimes{Interval: time.Hour}
-		for delay := time.Duration(0); held.Total() > 0 && pause(ctx, delay); delay = heldCheckInterval {
+		for delay := time.Duration(0); held.Total() > 0 && bridge.Sleep(ctx, delay); delay = heldCheckInterval {
 			warnings.Do(func() { s.log.Warn(heldWarning, "mails", held.Mails, "webhooks", held.Webhooks, "rooms", held.Rooms) })
 			if isOriginalURL && s.respondsAtPublicURL(ctx) && s.db.ReleaseHeld(ctx) == nil {
 				s.log.Info("held mail and webhooks released: the original's public URL leads to this node")

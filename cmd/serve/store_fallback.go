@@ -50,7 +50,7 @@ func (d *database) startFallback(s *Server) {
 	d.revoked = gate.NewRevocations(func() gate.TicketStore { return d.fallback.Revocations() }, s.log)
 	s.life.spawn(func(ctx context.Context) {
 		started.Store(s.life.waitForStart())
-		for started.Load() && pause(ctx, storeCheckInterval) {
+		for started.Load() && bridge.Sleep(ctx, storeCheckInterval) {
 			_ = d.fallback.Refresh(ctx) // the health check reports an unusable database
 		}
 	})

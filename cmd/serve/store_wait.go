@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"dragoman/bridge"
 	"dragoman/bridge/store"
 	"dragoman/cmd/serve/certs"
 	"dragoman/cmd/serve/listen"
@@ -38,7 +39,7 @@ func awaitStore(ctx context.Context, e *env, waiting func(reason string)) (*data
 				waiting(storeWaitReason + ": " + cause)
 			}
 		})
-		if !pause(ctx, storeCheckInterval) || e.life.closing.Load() {
+		if !bridge.Sleep(ctx, storeCheckInterval) || e.life.closing.Load() {
 			return nil, errors.Join(ctx.Err(), err)
 		}
 	}

@@ -104,8 +104,5 @@ func (d *Dialect) removeInvitee(ctx context.Context, room bridge.RoomID, id brid
 		operator := schedule.Actor{Authorized: true, Silent: true}
 		err = d.env.Schedule().RemoveAttendees(ctx, operator, m.ID, func(a persist.Attendee) bool { return a.InvitationTo(m).ID == id })
 	}
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return nil
-	}
-	return err
+	return bridge.IgnoreCode(err, bridge.NotFound)
 }

@@ -40,7 +40,7 @@ func (ms *membership) updateDetails(ctx context.Context, next rose.ConferencePar
 		return err
 	}
 	old := ms.self
-	if name := truncate(next.Contact.DisplayName, bridge.MaxName); name != ms.me.info().Name && name != truncate(old.Contact.DisplayName, bridge.MaxName) {
+	if name := bridge.Truncate(next.Contact.DisplayName, bridge.MaxName); name != ms.me.info().Name && name != bridge.Truncate(old.Contact.DisplayName, bridge.MaxName) {
 		if err := ms.session.Do(ctx, bridge.Rename{Name: name}); err != nil {
 			return err
 		}
@@ -123,7 +123,7 @@ func (ms *membership) amendDetails(ctx context.Context, m *member, next rose.Con
 	if was, _ := m.info().clientDetails(); deref(was.ImageID) == deref(image) {
 		image = nil
 	}
-	c := bridge.Amend{Target: id, Name: truncate(next.Contact.DisplayName, bridge.MaxName), Attrs: ms.handler.partyAttrs(text, image)}
+	c := bridge.Amend{Target: id, Name: bridge.Truncate(next.Contact.DisplayName, bridge.MaxName), Attrs: ms.handler.partyAttrs(text, image)}
 	if err := ms.session.Do(ctx, c); err != nil || image == nil {
 		return err
 	}

@@ -67,7 +67,7 @@ func (d draft) check(now time.Time, fresh bool) error {
 func (d draft) applyTo(m *persist.Meeting, known []persist.Attendee) error {
 	m.Title, m.About = d.subject, d.text
 	m.Starts.At, m.Ends.At = d.starts, d.ends
-	m.Room.Spec.Title, m.Room.Spec.About = truncate(d.subject, bridge.MaxTitle), truncate(d.text, bridge.MaxAbout)
+	m.Room.Spec.Title, m.Room.Spec.About = bridge.Truncate(d.subject, bridge.MaxTitle), bridge.Truncate(d.text, bridge.MaxAbout)
 	people := map[string]json.RawMessage{}
 	note := func(c rose.ConferenceContact) {
 		if text := rose.JSON.Marshal(&c); string(text) != string(rose.JSON.Marshal(plainContact(persist.Contact{Name: c.DisplayName, Mail: deref(c.Mail)}))) {

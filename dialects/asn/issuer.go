@@ -183,7 +183,7 @@ func (p thirdParty) convert(registered jwt.Claims, all map[string]any) (c Claims
 	}
 	// Login stays empty, because a login name that is a mail address counts as a trusted address.
 	c = Claims{
-		User: bridge.UserID("issuer:" + user), Name: truncate(sanitizeLine(text("name")), bridge.MaxName),
+		User: bridge.UserID("issuer:" + user), Name: bridge.Truncate(sanitizeLine(text("name")), bridge.MaxName),
 		Issuer: p.Name, Expires: registered.Expiry.Time().Unix(),
 	}
 	if strings.TrimSpace(c.Name) == "" {

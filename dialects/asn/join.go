@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"dragoman/bridge"
 	"dragoman/dialects/asn/rose"
@@ -100,7 +99,7 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 		return nil, err
 	}
 	req := bridge.JoinRequest{
-		Name: truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
+		Name: bridge.Truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
 		Shows: shows, Attrs: h.partyAttrs(text, self.ImageID),
 	}
 	req.ID, h.formerParty = h.formerParty, bridge.ParticipantID{}
@@ -268,7 +267,7 @@ func (ms *membership) removeParty(ctx context.Context, a *rose.RemovePartyArgume
 	if err := rose.Check(a); err != nil {
 		return nil, err
 	}
-	err = ms.session.Do(ctx, bridge.Kick{Target: m.info().ID, Reason: truncate(deref(a.Reason), bridge.MaxName)})
+	err = ms.session.Do(ctx, bridge.Kick{Target: m.info().ID, Reason: bridge.Truncate(deref(a.Reason), bridge.MaxName)})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		err = fail(rose.PartyNotFound, "there is no such party in the room")
 	}
@@ -292,18 +291,6 @@ func clientProperties(all []rose.StringPair) []rose.StringPair {
 	return slices.DeleteFunc(slices.Clone(all), func(p rose.StringPair) bool {
 		return p.Key == propertyDialect || p.Key == propertyAvatar || p.Key == propertyHand
 	})
-}
-
-// truncate shortens s to at most limit bytes at a character boundary. A truncated result is a copy, so that it
-// does not keep s alive.
-func truncate(s string, limit int) string {
-	if len(s) <= limit {
-		return s
-	}
-	for limit > 0 && !utf8.RuneStart(s[limit]) {
-		limit--
-	}
-	return strings.Clone(s[:limit])
 }
 
 // trimAttribute removes the "a=" prefix of a candidate.

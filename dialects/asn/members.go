@@ -204,7 +204,7 @@ func (v partyView) party() *rose.ConferenceParty {
 	if v.Avatar != "" && p.ImageID == nil {
 		p.ImageID = new(v.avatarID())
 	}
-	if name := nameOrGuest(v.Name); !own || truncate(p.Contact.DisplayName, bridge.MaxName) != v.Name {
+	if name := nameOrGuest(v.Name); !own || bridge.Truncate(p.Contact.DisplayName, bridge.MaxName) != v.Name {
 		p.Contact.DisplayName = name // renamed in the room
 	}
 	p.PartyID, p.Joined = v.ID.String(), time.Unix(0, v.Joined).UTC()

@@ -103,7 +103,7 @@ type breakoutView struct {
 func (ms *membership) startBreakouts(ctx context.Context, q startBreakouts) error {
 	c := bridge.OpenBreakouts{Duration: time.Duration(q.Duration) * time.Second}
 	for _, r := range q.Rooms {
-		c.Groups = append(c.Groups, bridge.GroupPlan{Group: bridge.Group{Name: truncate(r.Name, bridge.MaxName)}, Members: r.Assignments})
+		c.Groups = append(c.Groups, bridge.GroupPlan{Group: bridge.Group{Name: bridge.Truncate(r.Name, bridge.MaxName)}, Members: r.Assignments})
 	}
 	return ms.reportBreakoutFailure("opened", ms.session.Do(ctx, c))
 }

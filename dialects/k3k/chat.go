@@ -33,7 +33,7 @@ func (ms *membership) sendMessage(ctx context.Context, q sendMessageCommand) err
 	if *q.Content == "" {
 		return nil
 	}
-	m := bridge.Say{ID: bridge.NewMessageID(), Text: truncate(*q.Content, longestMessage)}
+	m := bridge.Say{ID: bridge.NewMessageID(), Text: bridge.Truncate(*q.Content, longestMessage)}
 	switch q.Scope {
 	case group:
 		m.Group = *q.Target
@@ -86,7 +86,7 @@ func (ms *membership) sendChatMessage(e bridge.Said) error {
 // saidDoc converts a chat message to its wire form. The target of a private message is the recipient, in the
 // sender's copy as well.
 func saidDoc(e bridge.Said) chatMessage {
-	d := chatMessage{ID: e.ID, Source: e.From, Content: truncate(e.Text, longestMessage), Scope: string(global)}
+	d := chatMessage{ID: e.ID, Source: e.From, Content: bridge.Truncate(e.Text, longestMessage), Scope: string(global)}
 	switch {
 	case !e.To.IsZero():
 		d.Scope, d.Target = string(private), e.To.String()

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"dragoman/bridge"
-	"dragoman/bridge/schedule"
 )
 
 // docForceMute is the key of the room document that exists while microphones are disabled (DECISIONS.md 26).
@@ -86,7 +85,7 @@ func (ms *membership) enforceMute(ctx context.Context, members ...*member) {
 		if slices.Contains(ms.forceMute.Allowed, m.info().ID) || !slices.ContainsFunc(m.streams, isAudible) {
 			continue
 		}
-		if err := ms.mute(ctx, m, true); schedule.IgnoreNotRunning(err) != nil {
+		if err := ms.mute(ctx, m, true); bridge.IgnoreGone(err) != nil {
 			ms.log().Info("could not mute a disabled microphone", "err", err)
 		}
 	}

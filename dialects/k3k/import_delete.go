@@ -113,10 +113,7 @@ func (im *importer) deleteRemovedDialIn(ctx context.Context, room bridge.RoomID)
 	if err == nil {
 		err = im.deleteItem(func() error { return im.env.Schedule().PINs.Delete(ctx, room) })
 	}
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return nil
-	}
-	return err
+	return bridge.IgnoreCode(err, bridge.NotFound)
 }
 
 func (im *importer) deleteItem(remove func() error) error {

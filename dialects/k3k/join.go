@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
-	"unicode/utf8"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -69,7 +68,7 @@ func (h *connHandler) join(ctx context.Context, payload json.RawMessage) error {
 			return err
 		}
 	}
-	session, err := h.joinRoom(ctx, truncate(name, bridge.MaxName), h.changesRoomsItself(q))
+	session, err := h.joinRoom(ctx, bridge.Truncate(name, bridge.MaxName), h.changesRoomsItself(q))
 	if err != nil {
 		return h.refuseJoin(err)
 	}
@@ -81,18 +80,6 @@ func (h *connHandler) join(ctx context.Context, payload json.RawMessage) error {
 		return h.send(nsModeration, "in_waiting_room", nil)
 	}
 	return h.startMembership(ctx, session, session.At)
-}
-
-// truncate shortens s to at most limit bytes, at a character boundary. A shortened result is a copy, so that it
-// does not keep s alive.
-func truncate(s string, limit int) string {
-	if len(s) <= limit {
-		return s
-	}
-	for limit > 0 && !utf8.RuneStart(s[limit]) {
-		limit--
-	}
-	return strings.Clone(s[:limit])
 }
 
 // joinRoom joins the room that the ticket was issued for.

@@ -10,7 +10,6 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
-	"dragoman/bridge/schedule"
 	"dragoman/dialects"
 )
 
@@ -153,7 +152,7 @@ func (ms *membership) onDebrief(ctx context.Context, scope kickScope, by bridge.
 	}
 	ms.handler.claims.dropAdmission()
 	// Unlike leaving, a kick ends the admission from the waiting room.
-	if err := ms.handler.server.runAsModerator(ctx, ms.session.MainRoom(), bridge.Kick{Target: ms.me.info().ID}); schedule.IgnoreNotRunning(err) != nil {
+	if err := ms.handler.server.runAsModerator(ctx, ms.session.MainRoom(), bridge.Kick{Target: ms.me.info().ID}); bridge.IgnoreGone(err) != nil {
 		return err
 	}
 	if err := ms.handler.send(nsModeration, "session_ended", issuedBy{by}); err != nil {

@@ -8,7 +8,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule"
 )
 
 // The room recognizes a returning client by its key; see bridge.Attendance and DECISIONS.md 3.
@@ -87,7 +86,7 @@ func (srv *server) grantOf(ctx context.Context, c ticketClaims) bridge.Grant {
 	g := c.Grant
 	g.Kind, g.ServerSecret = cmp.Or(g.Kind, bridge.GrantInvitation), true
 	if g.Expired() && c.Admitted {
-		if room, err := srv.env.Host.Lookup(ctx, c.Room); schedule.IgnoreNotRunning(err) == nil && c.provesAdmission(room, g.ID) {
+		if room, err := srv.env.Host.Lookup(ctx, c.Room); bridge.IgnoreGone(err) == nil && c.provesAdmission(room, g.ID) {
 			g.Expires = time.Time{}
 		}
 	}
@@ -120,7 +119,7 @@ func (srv *server) checkReturn(r *request, i persist.Invite, q returnFields) err
 
 // checkMeeting returns NotFound unless a room is running, or will continue its meeting after a restart.
 func (srv *server) checkMeeting(ctx context.Context, room bridge.RoomID) error {
-	if info, err := srv.env.Host.Lookup(ctx, room); schedule.IgnoreNotRunning(err) != nil || !info.Created.IsZero() {
+	if info, err := srv.env.Host.Lookup(ctx, room); bridge.IgnoreGone(err) != nil || !info.Created.IsZero() {
 		return err
 	}
 	_, err := srv.env.Store.Checkpoints().Load(ctx, room)

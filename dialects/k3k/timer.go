@@ -146,7 +146,7 @@ func (ms *membership) startTimer(ctx context.Context, q startTimer) error {
 	now := time.Now()
 	t := timer{timerDoc: timerDoc{
 		ID: bridge.NewMessageID(), StartedAt: stamp(now), Kind: q.Kind,
-		Style: truncate(q.Style, longestLabel), Title: truncate(q.Title, longestLabel), Check: q.Check,
+		Style: bridge.Truncate(q.Style, longestLabel), Title: bridge.Truncate(q.Title, longestLabel), Check: q.Check,
 	}}
 	if q.Kind == countdown {
 		if *q.Duration == 0 || *q.Duration > longestTimer {
@@ -171,7 +171,7 @@ func (ms *membership) stopTimer(ctx context.Context, q stopTimer) error {
 	if !ms.me.isModerator() {
 		return refuse(insufficient)
 	}
-	me, reason := ms.me.info().ID, truncate(q.Reason, longestLabel)
+	me, reason := ms.me.info().ID, bridge.Truncate(q.Reason, longestLabel)
 	return ms.changeTimer(ctx, q.ID, func(t *timer) {
 		t.Stopped, t.Reason = &me, reason
 	})

@@ -222,15 +222,3 @@ func TestNames(t *testing.T) {
 		t.Errorf("wrong version 5 UUID: %s", got)
 	}
 }
-
-func TestTruncate(t *testing.T) {
-	for _, c := range []struct {
-		in   string
-		most int
-		want string
-	}{{"abc", 3, "abc"}, {"abcd", 3, "abc"}, {"aé", 2, "a"}, {"éé", 3, "é"}, {"é", 1, ""}, {"", 0, ""}} {
-		if got := truncate(c.in, c.most); got != c.want {
-			t.Errorf("truncate(%q, %d) = %q, want %q", c.in, c.most, got, c.want)
-		}
-	}
-}

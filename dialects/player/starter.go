@@ -80,7 +80,7 @@ func (s *Service) sendNotice(ctx context.Context, r recording.Recording, text st
 	}
 	at, err := bridge.ReadRoom(ctx, s.env.Host, main, dialectName)
 	if err != nil || at.Room.Created.After(r.Created) && !at.Room.Created.Equal(r.RoomCreated) { // a later room may reuse participant IDs
-		return ignoreAbsence(err)
+		return bridge.IgnoreGone(err)
 	}
 	all := slices.Concat(at.Participants, at.Elsewhere)
 	i := slices.IndexFunc(all, func(p bridge.Participant) bool { return p.ID == r.Starter })
@@ -92,14 +92,7 @@ func (s *Service) sendNotice(ctx context.Context, r recording.Recording, text st
 	}
 	group, _ := at.Room.Breakouts.Find(all[i].In)
 	send := bridge.Send{To: all[i].ID, Topic: bridge.TopicNotice, Data: []byte(text)}
-	return ignoreAbsence(bridge.RunCommands(ctx, s.env.Host, cmp.Or(group.Room, main), dialectName, send))
-}
-
-func ignoreAbsence(err error) error {
-	if code := bridge.CodeOf(err); code == bridge.NotFound || code == bridge.Closed {
-		return nil
-	}
-	return err
+	return bridge.IgnoreGone(bridge.RunCommands(ctx, s.env.Host, cmp.Or(group.Room, main), dialectName, send))
 }
 
 // sendMail reports a finished recording to the starter's verified address, if there is one.
@@ -111,7 +104,7 @@ func (s *Service) sendMail(ctx context.Context, r recording.Recording, link reco
 	defer cancel()
 	account, err := s.env.Store.Accounts().Get(ctx, persist.AccountOf(r.By))
 	if err != nil || !account.MailVerified || account.Mail == "" {
-		return ignoreAbsence(err)
+		return bridge.IgnoreGone(err)
 	}
 	mail := persist.Mail{To: persist.Contact{Name: account.Name, Mail: account.Mail}, Sender: account.ID}
 	subject, outcome := "Recording ready: ", describeReady(r)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/emiago/sipgo/sip"
 
+	"dragoman/bridge"
 	"dragoman/dialects/sip/locate"
 )
 
@@ -30,7 +31,7 @@ func (s *Server) readDatagrams(ctx context.Context) {
 	for {
 		n, local, remote, err := s.udp.Receive(buf)
 		switch {
-		case err != nil && !pause(ctx, retryDelay):
+		case err != nil && !bridge.Sleep(ctx, retryDelay):
 			return
 		case err == nil && len(bytes.Trim(buf[:n], "\r\n\x00 ")) > 0: // not a keep-alive
 			msg, err := s.parser.ParseSIP(bytes.Clone(buf[:n]))

@@ -70,7 +70,7 @@ func (r *registrar) run(ctx context.Context) {
 		}
 		if registered = err == nil; !registered {
 			r.flow = nil // the server may be retired
-			pause(ctx, registerRetry)
+			bridge.Sleep(ctx, registerRetry)
 			continue
 		}
 		r.encrypted = r.flow.transport == viaTLS
@@ -91,7 +91,7 @@ func (r *registrar) keepAlive(ctx context.Context, d time.Duration) {
 			r.flow.send([]byte("\r\n\r\n"))
 		case <-r.flow.closed:
 			r.flow = nil
-			pause(ctx, time.Second)
+			bridge.Sleep(ctx, time.Second)
 			return
 		case <-refresh:
 			return

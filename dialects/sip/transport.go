@@ -12,6 +12,7 @@ import (
 
 	"github.com/emiago/sipgo/sip"
 
+	"dragoman/bridge"
 	"dragoman/dialects/sip/locate"
 )
 
@@ -99,16 +100,6 @@ func (s *Server) closeSockets() {
 	}
 }
 
-// pause waits for a duration, and reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // deliver passes a parser's result to the dispatcher. Neither a message nor a parser's error may be logged, because
 // they can contain keys of a PIN.
 func (s *Server) deliver(ctx context.Context, f *flow, msg sip.Message, parseErr error) {
@@ -152,7 +143,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener, transport string) {
 	for {
 		conn, err := l.Accept()
 		if err != nil {
-			if !pause(ctx, retryDelay) {
+			if !bridge.Sleep(ctx, retryDelay) {
 				return
 			}
 			continue

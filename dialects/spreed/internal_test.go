@@ -284,18 +284,6 @@ func TestPicture(t *testing.T) {
 	}
 }
 
-func TestTruncate(t *testing.T) {
-	for _, c := range []struct {
-		text string
-		most int
-		want string
-	}{{"abc", 3, "abc"}, {"abc", 2, "ab"}, {"aä", 2, "a"}, {"ä", 1, ""}, {"", 0, ""}} {
-		if got := truncate(c.text, c.most); got != c.want {
-			t.Errorf("cut %q to %d: %q", c.text, c.most, got)
-		}
-	}
-}
-
 func TestOrigin(t *testing.T) {
 	for sdp, want := range map[string]string{
 		"v=0\r\no=- 8411189997130069027 2 IN IP4 127.0.0.1\r\ns=-\r\n": "8411189997130069027",

@@ -107,7 +107,7 @@ func (h *connHandler) avatarURL(buddy string) string {
 		return h.root(h.conn.Request).String() + "static/img/buddy/s46/" + name
 	}
 	if strings.HasPrefix(buddy, "https://") || strings.HasPrefix(buddy, "http://") {
-		return truncate(buddy, 1<<10)
+		return bridge.Truncate(buddy, 1<<10)
 	}
 	return ""
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"strconv"
-	"strings"
-	"unicode/utf8"
 
 	"dragoman/bridge"
 	"dragoman/dialects/spreed/wire"
@@ -66,14 +64,14 @@ func (h *connHandler) attrs() map[string]string {
 	return map[string]string{
 		attrStatus: string(h.status), attrRev: strconv.FormatUint(h.rev, 10),
 		attrBroadcastRev: strconv.FormatUint(h.broadcastRev, 10),
-		attrUa:           truncate(bridge.SingleLine(h.ua), bridge.MaxName), attrUser: truncate(h.user, bridge.MaxName),
-		attrMessage: truncate(k.Message, 1<<10), attrAvatar: h.avatarURL(k.BuddyPicture),
+		attrUa:           bridge.Truncate(bridge.SingleLine(h.ua), bridge.MaxName), attrUser: bridge.Truncate(h.user, bridge.MaxName),
+		attrMessage: bridge.Truncate(k.Message, 1<<10), attrAvatar: h.avatarURL(k.BuddyPicture),
 	}
 }
 
 // name returns the client's display name.
 func (h *connHandler) name() string {
-	return truncate(parseStatus(h.status).DisplayName, bridge.MaxName)
+	return bridge.Truncate(parseStatus(h.status).DisplayName, bridge.MaxName)
 }
 
 // sanitizeName returns the status with control characters removed from its displayName.
@@ -110,16 +108,4 @@ func (h *connHandler) shareStatus(ctx context.Context) error {
 		return h.reportFailure(err)
 	}
 	return h.reportFailure(session.Do(ctx, bridge.SetAttrs{Attrs: h.attrs()}))
-}
-
-// truncate shortens s to at most limit bytes at a character boundary. A truncated result is a copy, so that it
-// does not keep s alive.
-func truncate(s string, limit int) string {
-	if len(s) <= limit {
-		return s
-	}
-	for limit > 0 && !utf8.RuneStart(s[limit]) {
-		limit--
-	}
-	return strings.Clone(s[:limit])
 }

@@ -203,7 +203,7 @@ func (w *watch) work() {
 		if again = !w.pass(m, room, since); again {
 			wait = retryInterval
 		}
-		if !sleep(w.ctx, wait) {
+		if !bridge.Sleep(w.ctx, wait) {
 			return
 		}
 	}

@@ -23,7 +23,7 @@ func (j *job) claimFiles() {
 	contested := root.Remove(name) == nil // the removal alone stops the previous holder, even on a full disk
 	err := root.WriteFile(name, []byte(j.service.holder), fileMode)
 	if contested {
-		sleep(j.ctx, fenceTime)
+		bridge.Sleep(j.ctx, fenceTime)
 	}
 	if err != nil {
 		j.service.log.Warn("marking a recording's files as in use failed", "recording", j.id, "err", err)

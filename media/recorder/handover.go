@@ -55,7 +55,7 @@ func (j *job) handOver(ctx context.Context) {
 		if j.suspended.Load() {
 			s.notifyModerators(e.Room, e.RoomCreated, continuesNotice)
 		}
-		sleep(j.ctx, overlap)
+		bridge.Sleep(j.ctx, overlap)
 		j.cancel(errLost)
 		return
 	}
@@ -138,7 +138,7 @@ func (j *job) joinRecorders(session *bridge.Session) error {
 		if err == nil {
 			err = session.Do(ctx, bridge.Record{On: true})
 		}
-		if bridge.CodeOf(err) != bridge.Unavailable || !sleep(ctx, batchInterval) {
+		if bridge.CodeOf(err) != bridge.Unavailable || !bridge.Sleep(ctx, batchInterval) {
 			return err
 		}
 	}
@@ -180,13 +180,13 @@ func (j *job) assistCapture() (stop func()) {
 	ctx, cancel := context.WithCancel(j.ctx)
 	var collector sync.WaitGroup
 	collector.Go(func() {
-		if j.epoch == 0 || !sleep(j.ctx, settleTime) {
+		if j.epoch == 0 || !bridge.Sleep(j.ctx, settleTime) {
 			return
 		}
 		close(j.settled)
 		j.claimFiles()
 		// A drained node may never return, so its parts are copied now.
-		for wait := time.Second; j.collectParts(ctx) != nil && sleep(ctx, wait); {
+		for wait := time.Second; j.collectParts(ctx) != nil && bridge.Sleep(ctx, wait); {
 			wait = min(2*wait, lease)
 		}
 	})

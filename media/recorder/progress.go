@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/bridge/recording"
 )
 
@@ -35,7 +36,7 @@ func repeat(ctx context.Context, interval time.Duration, f func(context.Context)
 	ctx, cancel := context.WithCancel(ctx)
 	var task sync.WaitGroup
 	task.Go(func() {
-		for sleep(ctx, interval) {
+		for bridge.Sleep(ctx, interval) {
 			f(ctx)
 		}
 	})

@@ -31,7 +31,7 @@ func (j *job) finish() {
 		change = releaseEntry
 	}
 	err := j.save(change)
-	for err != nil && !errors.Is(err, errLost) && sleep(j.service.ctx, time.Second) {
+	for err != nil && !errors.Is(err, errLost) && bridge.Sleep(j.service.ctx, time.Second) {
 		err = j.save(change)
 	}
 	switch {
@@ -85,7 +85,7 @@ func (j *job) attemptRepeatedly() *finisher {
 		_ = j.save(func(e *recording.Entry) {
 			e.Reason, e.RetryAt, e.Progress = joinReasons(f.e.EndReason, f.describeError()), time.Now().Add(wait).UTC(), recording.Progress{}
 		})
-		if !sleep(j.ctx, wait) {
+		if !bridge.Sleep(j.ctx, wait) {
 			return f
 		}
 		_ = j.save(func(e *recording.Entry) { e.Reason, e.RetryAt = f.e.EndReason, time.Time{} })

@@ -331,16 +331,6 @@ func (s *Service) notify(e recording.Entry) {
 	s.cfg.Notify(s.storeCtx, r)
 }
 
-// sleep waits, and reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // rootCause returns the innermost error, which has no paths or addresses.
 func rootCause(err error) error {
 	for inner := errors.Unwrap(err); inner != nil; inner = errors.Unwrap(err) {

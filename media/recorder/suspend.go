@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/media/recorder/capture"
 )
 
@@ -46,7 +47,7 @@ func (s *Service) watchWorkSpace(ctx context.Context, cancel context.CancelCause
 
 // watchDisk measures the free space for the capture loops, which must not wait for the disk.
 func (s *Service) watchDisk() {
-	for sleep(s.ctx, diskInterval) {
+	for bridge.Sleep(s.ctx, diskInterval) {
 		enough := s.hasSpaceFor(spaceMargin)
 		s.diskRecovered.Store(enough)
 		s.diskFull.Store(!enough && !s.hasSpaceFor(0))

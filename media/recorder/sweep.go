@@ -27,7 +27,7 @@ func (s *Service) renewLeases() {
 	if s.cfg.Cluster == nil {
 		interval = lease / 3
 	}
-	for sleep(s.ctx, interval) {
+	for bridge.Sleep(s.ctx, interval) {
 		jobs := slices.DeleteFunc(s.listJobs(), func(j *job) bool { return !j.stored.Load() })
 		if len(jobs) == 0 {
 			continue
@@ -55,7 +55,7 @@ type sweeper struct {
 }
 
 func (s *sweeper) run() {
-	for s.sweep(); sleep(s.ctx, sweepInterval); {
+	for s.sweep(); bridge.Sleep(s.ctx, sweepInterval); {
 		s.sweep()
 	}
 }
@@ -66,7 +66,7 @@ func (s *Service) watchNodes() {
 	var nodes []bridge.NodeID
 	var changedAt time.Time
 	isNew := func() bool { return time.Since(s.opened) < s.restartWait }
-	for (s.cfg.Cluster != nil || isNew()) && sleep(s.ctx, rescueInterval) {
+	for (s.cfg.Cluster != nil || isNew()) && bridge.Sleep(s.ctx, rescueInterval) {
 		if now := slices.Sorted(slices.Values(s.otherNodes())); !slices.Equal(now, nodes) {
 			nodes, changedAt = now, time.Now()
 			s.nodesChanged.Store(true)

@@ -42,10 +42,7 @@ func (l Links) changeLinks(ctx context.Context, user bridge.UserID, change func(
 			g.Holder = address
 			all = append(all, g)
 		}
-		if bridge.CodeOf(err) == bridge.NotFound {
-			return nil
-		}
-		return err
+		return bridge.IgnoreCode(err, bridge.NotFound)
 	})
 	return all, err
 }

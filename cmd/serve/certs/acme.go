@@ -21,6 +21,7 @@ import (
 	"github.com/mholt/acmez/v3"
 	"go.uber.org/zap"
 
+	"dragoman/bridge"
 	"dragoman/bridge/store"
 	"dragoman/cmd/serve/listen"
 	"dragoman/config"
@@ -131,7 +132,7 @@ func (a *ACME) Obtain(ctx context.Context) {
 			// certmagic retries failed orders, but not failures of its storage.
 			for err := a.load(ctx, name); err != nil && ctx.Err() == nil; err = a.load(ctx, name) {
 				a.log.Warn("cannot load the ACME certificate; retrying", "name", name, "err", err)
-				pause(ctx, acmeRetry)
+				bridge.Sleep(ctx, acmeRetry)
 			}
 		})
 	}
@@ -178,14 +179,4 @@ func (a *ACME) HTTPHandler() http.Handler {
 func (a *ACME) Close(ctx context.Context) error {
 	a.cache.Stop()
 	return a.storage.close(ctx)
-}
-
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -98,14 +98,14 @@ func (s *acmeStorage) Lock(ctx context.Context, name string) error {
 		if held {
 			break
 		}
-		if !pause(ctx, acmeLockPoll) {
+		if !bridge.Sleep(ctx, acmeLockPoll) {
 			return ctx.Err()
 		}
 	}
 	renewing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var renewer sync.WaitGroup
 	renewer.Go(func() {
-		for pause(renewing, acmeLease/3) {
+		for bridge.Sleep(renewing, acmeLease/3) {
 			_, _ = s.db.Lease(renewing, lease, holder, acmeLease) // at worst, a second node orders a certificate too
 		}
 	})

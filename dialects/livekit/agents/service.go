@@ -139,10 +139,7 @@ func (s *Service) ensureRoom(ctx context.Context, room bridge.RoomID) error {
 	if err == nil {
 		return s.DispatchConfigured(ctx, room, nil)
 	}
-	if bridge.CodeOf(err) == bridge.Exists {
-		return nil
-	}
-	return err
+	return bridge.IgnoreCode(err, bridge.Exists)
 }
 
 // DeleteDispatch implements livekit.AgentDispatchService.

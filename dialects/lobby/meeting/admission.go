@@ -59,7 +59,7 @@ func (srv *Server) FindAccount(r *http.Request, room bridge.RoomID) (bridge.User
 	}
 	user, _, g, err := srv.Account(r, room)
 	if err != nil {
-		return "", bridge.Grant{}, ignoreNotFound(err)
+		return "", bridge.Grant{}, bridge.IgnoreCode(err, bridge.NotFound)
 	}
 	return user, g, nil
 }
@@ -184,11 +184,4 @@ func (q joinFields) participantID() bridge.ParticipantID {
 	sum[6], sum[8] = sum[6]&0x0f|0x40, sum[8]&0x3f|0x80 // clients of other dialects expect a version 4 UUID
 	id, _ := bridge.ParticipantIDFrom(sum[:16])
 	return id
-}
-
-func ignoreNotFound(err error) error {
-	if bridge.CodeOf(err) == bridge.NotFound {
-		return nil
-	}
-	return err
 }

@@ -187,7 +187,7 @@ func (ms *membership) sendDialIn(ctx context.Context, q request) error {
 	}
 	n, err := env.Schedule().PINs.OfModerator(ctx, ms.session)
 	if err != nil {
-		return ignoreNotFound(err)
+		return bridge.IgnoreCode(err, bridge.NotFound)
 	}
 	return ms.send("reply", fields{"id": q.ID, "number": fields{"tel": env.Telephone, "id": n.ID, "password": string(n.PIN)}})
 }

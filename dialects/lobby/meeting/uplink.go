@@ -73,7 +73,7 @@ func (ms *membership) unpublish(ctx context.Context, q request) error {
 	}
 	ms.uplinks[q.source()] = nil
 	defer up.peer.Close()
-	return ignoreNotFound(ms.session.Do(ctx, bridge.Unpublish{ID: up.pub.ID}))
+	return bridge.IgnoreCode(ms.session.Do(ctx, bridge.Unpublish{ID: up.pub.ID}), bridge.NotFound)
 }
 
 // revokeUplink closes an uplink whose publication the room has ended.

@@ -2,7 +2,6 @@ package api
 
 import (
 	"strings"
-	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -64,10 +63,5 @@ func countJSONElements(data []byte) (count int) {
 
 // Truncate replaces invalid UTF-8 in s, and shortens it to at most most bytes at a character boundary.
 func Truncate(s string, most int) string {
-	s = strings.ToValidUTF8(s, "?")
-	for len(s) > most {
-		_, n := utf8.DecodeLastRuneInString(s)
-		s = s[:len(s)-n]
-	}
-	return s
+	return bridge.Truncate(strings.ToValidUTF8(s, "?"), most)
 }
