@@ -26,7 +26,7 @@ func (e *shared) listen() (err error) {
 		return fmt.Errorf("listen for media on udp %s: %w", e.cfg.UDP, err)
 	}
 	if e.cfg.TCP != "" {
-		if e.tcp, err = socket.ListenTCP(e.cfg.TCP); err != nil {
+		if e.tcp, err = socket.ListenTCP(e.cfg.TCP, e.log); err != nil {
 			return errors.Join(fmt.Errorf("listen for media on tcp %s: %w", e.cfg.TCP, err), e.port.Close())
 		}
 		const (

@@ -3,17 +3,21 @@ package socket
 import (
 	"errors"
 	"io"
+	"log/slog"
 	"net"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dragoman/e2e/testkit"
+	"dragoman/media/handoff"
 	"dragoman/media/port"
 )
 
 // If a client does not read its TCP connection, video is dropped first, then all packets, and Write never blocks.
 func TestTCPWriteDoesNotWait(t *testing.T) {
-	l, err := ListenTCP("127.0.0.1:0")
+	l, err := ListenTCP("127.0.0.1:0", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +67,7 @@ func TestTCPWriteDoesNotWait(t *testing.T) {
 }
 
 func TestTCPConnectionsAreCounted(t *testing.T) {
-	l, err := ListenTCP("127.0.0.1:0")
+	l, err := ListenTCP("127.0.0.1:0", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,4 +92,34 @@ func TestTCPConnectionsAreCounted(t *testing.T) {
 	if _, err := c.Write([]byte{1}); !errors.Is(err, io.ErrClosedPipe) {
 		t.Error(err)
 	}
+}
+
+// exhaustedListener has no file descriptor for its first connection.
+type exhaustedListener struct {
+	*handoff.Listener
+	failed bool
+}
+
+func (l *exhaustedListener) Accept() (net.Conn, error) {
+	if !l.failed {
+		l.failed = true
+		return nil, syscall.EMFILE
+	}
+	return l.Listener.Accept()
+}
+
+func TestTCPAcceptsAgainAfterAnError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		socket := &exhaustedListener{Listener: handoff.New(nil)}
+		l := serveTCP(socket, slog.New(slog.DiscardHandler))
+		defer l.Close()
+		client, server := net.Pipe()
+		defer client.Close()
+		socket.Deliver(server)
+		c, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Close()
+	})
 }

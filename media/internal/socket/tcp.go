@@ -5,6 +5,7 @@ package socket
 import (
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -35,21 +36,32 @@ const (
 	videoQueue = 96 << 10
 	// tcpWriteTimeout is how long a client may take to read anything.
 	tcpWriteTimeout = 10 * time.Second
+	// acceptRetryDelay can also delay Close.
+	acceptRetryDelay = 250 * time.Millisecond
 )
 
 // ListenTCP opens the listener.
-func ListenTCP(addr string) (*TCP, error) {
+func ListenTCP(addr string, log *slog.Logger) (*TCP, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, err
 	}
+	return serveTCP(l, log), nil
+}
+
+func serveTCP(l net.Listener, log *slog.Logger) *TCP {
 	t := &TCP{Listener: handoff.New(l.Addr()), socket: l}
 	t.accepting.Go(func() {
-		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+		for c, err := l.Accept(); !errors.Is(err, net.ErrClosed); c, err = l.Accept() {
+			if err != nil { // file descriptors may have run out
+				log.Warn("could not accept a TCP connection", "listener", "media.tcp", "err", err)
+				time.Sleep(acceptRetryDelay)
+				continue
+			}
 			t.Deliver(c)
 		}
 	})
-	return t, nil
+	return t
 }
 
 // Close implements net.Listener.
