@@ -72,8 +72,12 @@ func (s *Service) SetKnocking(ctx context.Context, a Actor, m persist.Meeting, o
 func (s *Service) ReplaceAddress(ctx context.Context, a Actor, m persist.Meeting, knocking bool) (persist.Invite, error) {
 	earlier, err := s.prepareAddress(ctx, a, m)
 	for _, i := range earlier {
-		if err == nil && s.Links.IsActive(ctx, i) {
+		switch {
+		case err != nil:
+		case s.Links.IsActive(ctx, i):
 			err = s.Links.RevokeInvite(ctx, i.Code, a.Account)
+		case !i.Active && i.Code == earlier[len(earlier)-1].Code: // the previous attempt may have failed after deactivating it
+			err = s.env.Revocations.RetireGrant(ctx, i.Grant().ID)
 		}
 	}
 	if err != nil {

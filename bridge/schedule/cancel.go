@@ -74,12 +74,13 @@ func (s *Service) remove(ctx context.Context, a Actor, m persist.Meeting, reason
 		return Result{}, err
 	}
 	room := m.Room.Spec.ID
-	if _, gone := s.FindRoom(ctx, room); gone != nil { // else another imported meeting has the room
+	if _, err = s.FindRoom(ctx, room); bridge.CodeOf(err) == bridge.NotFound { // else another imported meeting may have the room
 		err = s.storeCancelled(ctx, records)
 		err = errors.Join(err, s.runCommands(ctx, room, bridge.CloseRoom{Reason: bridge.ByEnd}))
 		err = errors.Join(err, s.Links.RevokeAll(ctx, room, a.Account)) // afterwards, so that guests see the meeting end
 	}
 	a.Silent = a.Silent || m.Cancelled || m.ID.IsZero()
+	a.DefersMail = a.DefersMail && err == nil
 	a.revise(&m)
 	return s.notify(ctx, a, m, mail.Notice{Kind: mail.Cancellation, Meeting: m, To: m.Attendees, ToOrganizer: true, Reason: reason}), err
 }

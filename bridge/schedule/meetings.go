@@ -43,7 +43,10 @@ func (s *Service) Create(ctx context.Context, a Actor, m persist.Meeting) (Resul
 	if err == nil && a.AddsAddress {
 		_, err = s.addAddress(ctx, a, m.Room, true)
 	}
-	return s.notify(ctx, a, m, invitation), err
+	if err != nil { // the user will create the meeting again, which must not invite the attendees twice
+		return Result{Meeting: m}, err
+	}
+	return s.notify(ctx, a, m, invitation), nil
 }
 
 // markDialIn sets attrDialIn. Older versions gave asn's meetings no PIN, so those get one at their next change.
@@ -129,10 +132,14 @@ func (s *Service) change(ctx context.Context, a Actor, id persist.MeetingID, edi
 	update, invitation, removal := a.noticesOf(was, m)
 	if len(removal.To) > 0 {
 		a.Limits.Budget.Add(a.Client, len(removal.To)) // each leaves a revocation in the store
+	}
+	edited := m.Sequence != was.Sequence && len(invitation.To) == 0
+	if len(removal.To) > 0 || edited { // also revokes the links that a failed removal has left
 		err = errors.Join(err, s.Links.Withdraw(ctx, m, removal.To))
 	}
 	err = errors.Join(err, s.updateRunningRoom(ctx, a, was.Room.Spec, m.Room.Spec))
-	err = errors.Join(err, s.updateRunningRoles(ctx, was, m))
+	err = errors.Join(err, s.updateRunningRoles(ctx, changedRoles(was, m, a.SetsRoleOf), m))
+	a.DefersMail = a.DefersMail && err == nil
 	return s.notify(ctx, a, m, update, invitation, removal), err
 }
 

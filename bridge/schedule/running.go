@@ -15,7 +15,7 @@ import (
 // updateRunningRoom leaves the unchanged settings alone, because a moderator may have changed them in the meeting.
 func (s *Service) updateRunningRoom(ctx context.Context, a Actor, was, now bridge.Spec) error {
 	var commands []bridge.Command
-	if !maps.Equal(was.Secrets, now.Secrets) {
+	if a.SetsSecrets || !maps.Equal(was.Secrets, now.Secrets) {
 		commands = append(commands, bridge.SetSecrets{Secrets: now.Secrets})
 	}
 	if was.WaitingRoom != now.WaitingRoom && !a.WaitingRoomAtStart {
@@ -36,9 +36,9 @@ func (s *Service) runCommands(ctx context.Context, room bridge.RoomID, commands 
 
 // updateRunningRoles applies promotions and demotions to the attendees who are in a meeting, also in breakout rooms. The
 // owner stays a moderator. A removed moderator is demoted, because the revocation takes seconds to end the session.
-func (s *Service) updateRunningRoles(ctx context.Context, was, m persist.Meeting) error {
+func (s *Service) updateRunningRoles(ctx context.Context, changed []persist.Attendee, m persist.Meeting) error {
 	byGrant, byAccount := map[bridge.GrantID]bridge.Role{}, map[persist.AccountID]bridge.Role{}
-	for _, a := range changedRoles(was, m) {
+	for _, a := range changed {
 		account, _ := mailed.AccountOf(ctx, s.env.Store.Accounts(), a) // the grant also identifies the attendee
 		if !(Person{account, a.Mail}).Owns(m) {
 			byGrant[a.InvitationTo(m).ID], byAccount[account] = a.Role, a.Role
@@ -64,7 +64,8 @@ func (s *Service) updateRunningRoles(ctx context.Context, was, m persist.Meeting
 }
 
 // changedRoles returns the attendees who have lost the moderator role as speakers, and then those who have gained it.
-func changedRoles(was, m persist.Meeting) []persist.Attendee {
+// It always includes the named person, who may be zero.
+func changedRoles(was, m persist.Meeting, named Person) []persist.Attendee {
 	moderators := func(m persist.Meeting) []persist.Attendee {
 		return slices.DeleteFunc(slices.Clone(m.Attendees), func(a persist.Attendee) bool { return a.Role != bridge.Moderator })
 	}
@@ -73,5 +74,12 @@ func changedRoles(was, m persist.Meeting) []persist.Attendee {
 		demoted[i].Role = bridge.Speaker
 	}
 	promoted, _ := mailed.SplitAttendees(m, moderators(m), moderators(was))
-	return append(demoted, promoted...)
+	changed := slices.Concat(demoted, promoted)
+	for _, a := range m.Attendees {
+		if named.Is(a) {
+			a.Role = max(a.Role, bridge.Speaker)
+			changed = append(changed, a)
+		}
+	}
+	return changed
 }

@@ -50,6 +50,10 @@ type Actor struct {
 	Silent bool // send no mail
 	// Authorized means that the API has verified another right to the change than owning the meeting.
 	Authorized bool
+	// SetsSecrets and SetsRoleOf name values that the running room gets even if the store already has them, so that
+	// repeating a failed request completes it.
+	SetsSecrets bool
+	SetsRoleOf  Person
 }
 
 // Options holds the documented differences between the APIs.
@@ -65,7 +69,7 @@ type Options struct {
 	KeepsCancelled bool
 	// MailsEveryChange sends an update even if it shows no change. An exhausted mail budget then refuses only the mails.
 	MailsEveryChange bool
-	// DefersMail leaves the call of Outbox.Send to the API.
+	// DefersMail leaves the call of Outbox.Send to the API, unless the change returns an error.
 	DefersMail bool
 }
 

@@ -362,7 +362,9 @@ func (srv *server) changeEvent(r *request) (reply, error) {
 	if err := q.applyChecked(&e.Meeting); err != nil {
 		return reply{}, err
 	}
-	saved, err := srv.env.Schedule().Change(r.ctx(), srv.actor(r), e.ID, q.apply)
+	actor := srv.actor(r)
+	actor.SetsSecrets = q.Password.set
+	saved, err := srv.env.Schedule().Change(r.ctx(), actor, e.ID, q.apply)
 	if err != nil {
 		return reply{}, err
 	}

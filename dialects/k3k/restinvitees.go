@@ -234,6 +234,9 @@ func (srv *server) changeAttendee(r *request, event persist.MeetingID, who persi
 	isUser := schedule.PersonOf(who).Is
 	actor := srv.actor(r)
 	actor.Authorized = who.ID == r.me.ID // an invitee responds
+	if !actor.Authorized {
+		actor.SetsRoleOf = schedule.PersonOf(who)
+	}
 	_, err := srv.env.Schedule().ChangeAttendees(r.ctx(), actor, event, func(m *persist.Meeting) error {
 		if !slices.ContainsFunc(m.Attendees, isUser) {
 			return errNotInvited()

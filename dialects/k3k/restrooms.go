@@ -317,7 +317,9 @@ func (srv *server) changeRoom(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	room, err = srv.env.Schedule().ChangeRoom(r.ctx(), srv.actor(r), room.Spec.ID, func(room *persist.StoredRoom) error {
+	actor := srv.actor(r)
+	actor.SetsSecrets = q.Password.set
+	room, err = srv.env.Schedule().ChangeRoom(r.ctx(), actor, room.Spec.ID, func(room *persist.StoredRoom) error {
 		q.apply(room)
 		return nil
 	})

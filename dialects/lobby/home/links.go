@@ -116,7 +116,12 @@ func (s *Server) storeLink(ctx context.Context, r *request, room bridge.RoomID, 
 }
 
 func (s *Server) revokeLink(ctx context.Context, r *request) (any, error) {
-	_, invites, err := s.loadLinks(ctx, r)
+	m, err := s.loadOwnRoom(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	// The previous attempt may have deactivated the link, and then failed to end its sessions.
+	invites, err := persist.ListAll(ctx, s.schedule.Invites().List, m.Room.Spec.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,109 @@
+package schedule_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/gate"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule"
+	"dragoman/bridge/schedule/mailed"
+)
+
+var errOutage = bridge.Errorf(bridge.Unavailable, "the database is unreachable")
+
+type unwritableTickets struct{ gate.TicketStore }
+
+func (unwritableTickets) Put(context.Context, bridge.Secret, []byte, time.Time) error {
+	return errOutage
+}
+
+func TestRepeatedReplacementEndsTheOldAddress(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.ann.AddsAddress = true
+		m := s.create(0)
+		old, failing := s.findAddress(m.Room), s.env
+		failing.Revocations = gate.NewRevocations(func() gate.TicketStore { return unwritableTickets{s.db.Tickets()} }, s.env.Log)
+		_, err := schedule.New(failing).ReplaceAddress(s.ctx, s.ann, m, true)
+		hasCode(s.t, bridge.Unavailable, err)
+		_, err = s.ReplaceAddress(s.ctx, s.ann, m, true)
+		hasCode(s.t, 0, err)
+		hasCode(s.t, bridge.Forbidden, s.env.Revocations.CheckGrant(s.ctx, old.Grant()))
+	})
+}
+
+type (
+	storeWithoutLookup    struct{ persist.Store }
+	meetingsWithoutLookup struct{ persist.Meetings }
+)
+
+func (s storeWithoutLookup) Meetings() persist.Meetings {
+	return meetingsWithoutLookup{s.Store.Meetings()}
+}
+
+func (meetingsWithoutLookup) OfRoom(context.Context, bridge.RoomID, persist.AccountID) (persist.Entry, error) {
+	return persist.Entry{}, errOutage
+}
+
+// Another meeting may have the same room.
+func TestCancellationKeepsInvitesIfTheLookupFails(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.ann.KeepsCancelled = true
+		m := s.create(0)
+		link, failing := s.createInvite(0, m), s.env
+		failing.Store = storeWithoutLookup{s.db}
+		_, err := schedule.New(failing).Cancel(s.ctx, s.ann, m, "")
+		hasCode(s.t, bridge.Unavailable, err)
+		s.expect("the link is active", s.Links.IsActive(s.ctx, link), true)
+	})
+}
+
+func TestDeferredMailIsSentIfAnotherEffectFails(t *testing.T) {
+	onSite(t, func(s *site) {
+		m := s.create(0, invitee("ben"))
+		s.inbox.received = nil
+		s.env.Store, s.ann.DefersMail = storeWithoutLookup{s.db}, true
+		_, err := schedule.New(s.env).Cancel(s.ctx, s.ann, m, "")
+		hasCode(s.t, bridge.Unavailable, err)
+		s.expect("mails", len(s.inbox.received), 1)
+	})
+}
+
+func TestNextChangeCompletesAFailedRemoval(t *testing.T) {
+	onSite(t, func(s *site) {
+		m := s.create(0, invitee("ben"))
+		link := persist.Invite{Code: mailed.Code(s.env.IDs, m.Room.Spec.ID, "ben@example.org"), Room: m.Room.Spec.ID, Creator: s.ann.Account, Active: true}
+		hasCode(s.t, 0, s.db.Invites().Create(s.ctx, link))
+		s.change(0, m, rename)
+		s.env.Store = storeWithoutLookup{s.db}
+		hasCode(s.t, bridge.Unavailable, schedule.New(s.env).RemoveAttendees(s.ctx, s.ann, m.ID, isBen))
+		s.change(0, m, rename)
+		link, err := s.Invites().Get(s.ctx, link.Code)
+		hasCode(s.t, 0, err)
+		s.expect("the link is active", link.Active, false)
+	})
+}
+
+type (
+	storeWithoutPINs  struct{ persist.Store }
+	unreadableDialIns struct{ persist.DialIns }
+)
+
+func (storeWithoutPINs) DialIns() persist.DialIns { return unreadableDialIns{} }
+
+func (unreadableDialIns) OfRoom(context.Context, bridge.RoomID) (persist.DialIn, error) {
+	return persist.DialIn{}, errOutage
+}
+
+func TestFailedCreationSendsNoInvitation(t *testing.T) {
+	onSite(t, func(s *site) {
+		m := s.create(0)
+		m.ID, m.Room, m.Attendees = persist.NewMeetingID(), s.newRoom(), []persist.Attendee{invitee("ben")}
+		s.env.Store, s.ann.AlwaysDialIn = storeWithoutPINs{s.db}, true
+		_, err := schedule.New(s.env).Create(s.ctx, s.ann, m)
+		hasCode(s.t, bridge.Unavailable, err)
+		s.expectMails()
+	})
+}
