@@ -52,6 +52,15 @@ type AuthResult struct {
 	Partial bool
 }
 
+// CompleteWith completes a Partial result with the stored account, so that an outage of UserInfo erases neither the
+// address nor its verification.
+func (r *AuthResult) CompleteWith(name string, stored bridge.Profile) {
+	lacksVerification := stored.MailVerified && !r.Profile.MailVerified && strings.EqualFold(r.Profile.Mail, stored.Mail)
+	if r.Profile.Mail == "" || lacksVerification {
+		r.Name, r.Profile = name, &stored
+	}
+}
+
 // ErrScopeRefused is the cause of a failure that a request without Offline may avoid.
 var ErrScopeRefused = errors.New("a scope is not allowed")
 

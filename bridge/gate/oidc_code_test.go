@@ -121,3 +121,19 @@ func TestRefreshTokenWithExpiry(t *testing.T) {
 		}
 	})
 }
+
+func TestUserInfoOutageKeepsTheVerifiedAddress(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.respondAt("/userinfo", 503, members{})
+		for claimed, want := range map[string]string{"": "a@x true", "A@x": "a@x true", "b@x": "b@x false"} {
+			res, _, err := s.signInWith(members{"email": claimed})
+			if err != nil || !res.Partial {
+				s.Fatalf("%q: partial: %t, %v", claimed, res.Partial, err)
+			}
+			res.CompleteWith("Ann", bridge.Profile{Mail: "a@x", MailVerified: true})
+			if got := fmt.Sprintf("%s %t", res.Profile.Mail, res.Profile.MailVerified); got != want {
+				s.Errorf("%q: got %q, want %q", claimed, got, want)
+			}
+		}
+	})
+}

@@ -117,9 +117,9 @@ func (s *Server) signInByCode(r *request, q gate.AuthRequest) (gate.AuthResult, 
 	if err != nil {
 		return res, err
 	}
-	if res.Partial && res.Profile.Mail == "" { // an outage of UserInfo must not erase the stored profile
+	if res.Partial {
 		if a, err := s.env.Store.Accounts().Get(ctx, persist.AccountOf(res.User)); err == nil {
-			res.Name, res.Profile = a.Name, &a.Profile
+			res.CompleteWith(a.Name, a.Profile)
 		}
 	}
 	r.user.setProfile(res.Principal, "")
