@@ -68,20 +68,22 @@ func (h *Host) List(ctx context.Context) ([]bridge.Info, error) {
 	if err != nil {
 		return nil, err
 	}
-	all = append(all, h.ListStopped(ctx, all)...)
+	stopped, _ := h.ListStopped(ctx, all)
+	all = append(all, stopped...)
 	slices.SortFunc(all, func(a, b bridge.Info) int { return cmp.Compare(a.ID, b.ID) })
 	return all, nil
 }
 
-// ListStopped returns the configured and the kept rooms, except the running and the unlisted ones.
-func (h *Host) ListStopped(ctx context.Context, running []bridge.Info) (stopped []bridge.Info) {
+// ListStopped returns the configured and the kept rooms, except the running and the unlisted ones. The list is
+// not complete during an outage of the database.
+func (h *Host) ListStopped(ctx context.Context, running []bridge.Info) (stopped []bridge.Info, complete bool) {
 	var defined []bridge.Info
 	if h.cfg.Configured != nil {
 		defined = h.cfg.Configured.List()
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	kept, _ := persist.ListKeptRooms(ctx, h.stored.Rooms()) // the health check reports an unusable database
+	kept, err := persist.ListKeptRooms(ctx, h.stored.Rooms()) // the health check reports an unusable database
 	for _, r := range kept {
 		defined = append(defined, r.Info())
 	}
@@ -92,7 +94,7 @@ func (h *Host) ListStopped(ctx context.Context, running []bridge.Info) (stopped 
 		}
 		seen[info.ID] = true
 	}
-	return stopped
+	return stopped, err == nil
 }
 
 // LookUpStopped returns a configured or stored room as it is while it does not run, or NotFound.

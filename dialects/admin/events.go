@@ -154,7 +154,8 @@ func (s *stream) joinNewRooms(ctx context.Context) error {
 func (s *stream) reportStopped(ctx context.Context, running []bridge.Info) error {
 	was := s.stopped
 	s.stopped = map[string]Room{}
-	for _, room := range s.dialect.listStopped(ctx, running) {
+	rooms, complete := s.dialect.listStopped(ctx, running)
+	for _, room := range rooms {
 		if s.rooms[bridge.RoomID(room.ID)] != nil { // its "closed" comes first
 			continue
 		}
@@ -166,7 +167,11 @@ func (s *stream) reportStopped(ctx context.Context, running []bridge.Info) error
 		}
 	}
 	for id := range was {
-		if s.stopped[id].ID == "" && !slices.ContainsFunc(running, func(r bridge.Info) bool { return string(r.ID) == id }) {
+		switch {
+		case s.stopped[id].ID != "", slices.ContainsFunc(running, func(r bridge.Info) bool { return string(r.ID) == id }):
+		case !complete:
+			s.stopped[id] = was[id]
+		default:
 			if err := s.send(streamEvent{Kind: "closed", Room: id, Reason: "the room no longer exists"}); err != nil {
 				return err
 			}

@@ -24,20 +24,22 @@ func (d *Dialect) list(w http.ResponseWriter, r *http.Request) error {
 		rooms[i] = roomOf(info)
 		rooms[i].Node = where[rooms[i].ID]
 	}
-	rooms = append(rooms, d.listStopped(r.Context(), infos)...)
+	stopped, _ := d.listStopped(r.Context(), infos)
+	rooms = append(rooms, stopped...)
 	slices.SortFunc(rooms, func(a, b Room) int { return cmp.Compare(a.ID, b.ID) })
 	writeJSON(w, http.StatusOK, map[string]any{"rooms": rooms})
 	return nil
 }
 
-func (d *Dialect) listStopped(ctx context.Context, running []bridge.Info) (rooms []Room) {
+func (d *Dialect) listStopped(ctx context.Context, running []bridge.Info) (rooms []Room, complete bool) {
 	if d.cfg.Access == nil {
-		return nil
+		return nil, true
 	}
-	for _, info := range d.cfg.Access.ListStopped(ctx, running) {
+	infos, complete := d.cfg.Access.ListStopped(ctx, running)
+	for _, info := range infos {
 		rooms = append(rooms, stoppedRoomOf(info))
 	}
-	return rooms
+	return rooms, complete
 }
 
 func roomIn(r *http.Request) (bridge.RoomID, error) { return bridge.Normalize(r.PathValue("room")) }
