@@ -25,7 +25,11 @@ func (h *connHandler) onHello(ctx context.Context, r wire.Request) error {
 		return h.reply(r.Iid, newError(codeBadRequest, "the request has no Hello body"))
 	}
 	t := joinAttempt{iid: r.Iid, name: r.Hello.RoomName()}
-	t.key = h.names.foldCase(ctx, h.env.Host, h.names.key(t.name, r.Hello.Type))
+	var err error
+	if t.key, err = h.names.foldCase(ctx, h.env.Host, h.names.key(t.name, r.Hello.Type)); err != nil {
+		h.retryLater(err)
+		return h.refuseJoin(t, toWireError(err))
+	}
 	if c := r.Hello.Credentials; c != nil {
 		t.hasCredentials, t.secret = true, bridge.Secret(c.PIN)
 	}
@@ -41,7 +45,6 @@ func (h *connHandler) onHello(ctx context.Context, r wire.Request) error {
 	if err := h.leaveOtherRoom(ctx, t.key); err != nil {
 		return err
 	}
-	var err error
 	if t.room, err = h.names.roomID(t.key); err != nil {
 		return h.rejectHello(ctx, t, toWireError(err))
 	}

@@ -75,17 +75,24 @@ func (n roomNamer) key(name, kind string) roomKey {
 }
 
 // foldCase applies Config.IgnoreRoomCase. A room that the operator or another dialect has named with capitals stays
-// reachable by that spelling.
-func (n roomNamer) foldCase(ctx context.Context, host bridge.Host, k roomKey) roomKey {
+// reachable by that spelling. If its lookup fails, no second room is created in lower case.
+func (n roomNamer) foldCase(ctx context.Context, host bridge.Host, k roomKey) (roomKey, error) {
+	lookUp := func(k roomKey) error {
+		id, err := n.roomID(k)
+		if err == nil {
+			_, err = host.Lookup(ctx, id)
+		}
+		return err
+	}
 	lower := roomKey{k.Kind, strings.ToLower(k.Name)}
-	id, err := n.roomID(k)
-	if !n.ignoreCase || lower == k || err != nil {
-		return k
+	if !n.ignoreCase || lower == k {
+		return k, nil
 	}
-	if _, err := host.Lookup(ctx, id); err == nil {
-		return k
+	err := lookUp(k)
+	if bridge.CodeOf(err) == bridge.NotFound || err != nil && lookUp(lower) == nil {
+		return lower, nil
 	}
-	return lower
+	return k, bridge.IgnoreCode(err, bridge.BadRequest) // the join reports an invalid name
 }
 
 // isPublic reports whether a room matches Users.PublicRooms.
