@@ -55,6 +55,9 @@ func (j *job) attempt(last bool) *finisher {
 	if err := f.listFiles(); err != nil {
 		f.step, f.err = "reading", rootCause(err)
 	}
+	if f.canOmitMix() {
+		f.err = nil
+	}
 	switch e := &f.e; {
 	case f.err != nil:
 	case len(e.Files) > 0:
@@ -76,6 +79,16 @@ func (j *job) attempt(last bool) *finisher {
 		}
 	}
 	return f
+}
+
+// canOmitMix reports whether a full disk has prevented a mix that the result does not need. Without FFmpeg, only the
+// upload of the captured files frees the disk.
+func (f *finisher) canOmitMix() bool {
+	if f.step != "composing" || !errors.Is(f.err, errDiskFull) {
+		return false
+	}
+	uploadsCaptured := f.service.bucket != nil && f.e.Format == recording.Auto && !f.e.External && f.service.findFFmpeg() == ""
+	return uploadsCaptured || f.isCapturedResult()
 }
 
 // collect brings all captured files into this node's directory.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
@@ -95,4 +96,15 @@ func TestNewRecordingAfterRestartAsksAgain(t *testing.T) {
 	w.control(s, id, recording.Stop)
 	w.openRoom()
 	w.wantState(w.record(s, w.join("Ann"), recording.Request{}), recording.Aborted, "no audio")
+}
+
+func TestRecordingThatDoesNotContinueEndsAtTheShutdown(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	s, id := w.recordUntilRestart()
+	restarted := time.Now()
+	s.restartWait = 0
+	(&sweeper{Service: s}).sweep()
+	if r := w.finished(s, id); r.Ended.IsZero() || r.Ended.After(restarted) {
+		t.Errorf("ended at %v, restarted at %v", r.Ended, restarted)
+	}
 }

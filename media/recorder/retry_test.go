@@ -217,3 +217,16 @@ func TestModeratorInBreakoutRoomIsNotified(t *testing.T) {
 	s.notifyModerators(room, ann.At.Room.Created, "bad news")
 	w.awaitNotice(ann, "bad news")
 }
+
+func TestUploadWithoutFFmpegFreesAFullDisk(t *testing.T) {
+	w, s3 := newWorld(t, bridge.Settings{}), newFakeS3(t)
+	s, ann := w.node("a", func(c *Config) { c.S3 = *s3.bucket("good") }), w.join("Ann")
+	id := w.start(s, recording.Request{})
+	w.talk(ann)
+	w.full.Store(true)
+	w.control(s, id, recording.Stop)
+	w.wantState(w.finished(s, id), recording.Complete, "no FFmpeg")
+	if s3.count() == 0 || len(filesIn(s)) > 0 {
+		t.Errorf("%d objects, files %v", s3.count(), filesIn(s))
+	}
+}

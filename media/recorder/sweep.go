@@ -1,6 +1,7 @@
 package recorder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -191,6 +192,8 @@ func (s *Service) finishOrphan(seen recording.Entry) (recording.Recording, error
 		}
 		if e.State.Running() && e.Outcome == recording.Complete {
 			endCapture(e, shutDown)
+			e.Ended = e.Updated // the time of the shutdown
+			e.Duration = e.Ended.Sub(cmp.Or(e.Started, e.Ended))
 		} else if e.State.Running() {
 			endCapture(e, ending{recording.Failed, "the node that was recording has failed", true})
 		}
