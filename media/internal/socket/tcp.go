@@ -3,6 +3,7 @@
 package socket
 
 import (
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/media/handoff"
 	"dragoman/media/port"
 )
@@ -20,6 +22,7 @@ import (
 type TCP struct {
 	*handoff.Listener
 	socket    net.Listener
+	cancel    context.CancelFunc
 	accepting sync.WaitGroup
 	open      atomic.Int64
 	refused   atomic.Uint64
@@ -36,8 +39,8 @@ const (
 	videoQueue = 96 << 10
 	// tcpWriteTimeout is how long a client may take to read anything.
 	tcpWriteTimeout = 10 * time.Second
-	// acceptRetryDelay can also delay Close.
-	acceptRetryDelay = 250 * time.Millisecond
+
+	acceptRetryDelay = time.Second
 )
 
 // ListenTCP opens the listener.
@@ -50,12 +53,13 @@ func ListenTCP(addr string, log *slog.Logger) (*TCP, error) {
 }
 
 func serveTCP(l net.Listener, log *slog.Logger) *TCP {
-	t := &TCP{Listener: handoff.New(l.Addr()), socket: l}
+	ctx, cancel := context.WithCancel(context.Background())
+	t := &TCP{Listener: handoff.New(l.Addr()), socket: l, cancel: cancel}
 	t.accepting.Go(func() {
 		for c, err := l.Accept(); !errors.Is(err, net.ErrClosed); c, err = l.Accept() {
 			if err != nil { // file descriptors may have run out
 				log.Warn("could not accept a TCP connection", "listener", "media.tcp", "err", err)
-				time.Sleep(acceptRetryDelay)
+				bridge.Sleep(ctx, acceptRetryDelay)
 				continue
 			}
 			t.Deliver(c)
@@ -67,6 +71,7 @@ func serveTCP(l net.Listener, log *slog.Logger) *TCP {
 // Close implements net.Listener.
 func (l *TCP) Close() error {
 	defer l.accepting.Wait()
+	defer l.cancel()
 	return errors.Join(l.socket.Close(), l.Listener.Close())
 }
 
