@@ -89,6 +89,7 @@ func TestRoomsAndLinks(t *testing.T) {
 	s.contains(jane.do(200, "GET", "rooms", nil).text, "Board", `"present":1`)
 	host := jane.join(true, "room", room.Room)
 	jane.do(200, "DELETE", at+"/links/"+jane.only(at+"/links").ID, nil)
+	jane.do(200, "DELETE", at+"/links/"+link.ID, nil) // as after a failure
 	gus.await("ended")
 	guest.join(false, "invite", path.Base(link.URL))
 	jane.do(200, "DELETE", at, nil)
