@@ -24,7 +24,7 @@ func TestImports(t *testing.T) {
 		"internal/codec":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},
 		"mediatest":                    {"dragoman/e2e/testkit/leaks", "dragoman/media/synth", "github.com/pion/", "go.uber.org/goleak"},
 		"internal/transport":           {"dragoman/media/internal/secure", "dragoman/media/srtp", "github.com/pion/"},
-		"internal/socket":              {"dragoman/media/handoff", "dragoman/media/port"},
+		"internal/socket":              {"dragoman/bridge", "dragoman/media/handoff", "dragoman/media/port"},
 		"internal/secure":              {"dragoman/media/estimate", "dragoman/media/forward", "dragoman/media/port", "dragoman/media/srtp", "github.com/pion/"},
 	}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
