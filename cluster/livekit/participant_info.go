@@ -41,6 +41,7 @@ type participantInfo struct {
 	attrs                 map[string]string
 	tracks                []*livekit.TrackInfo
 	places                placement // see placeTracks
+	deferred              time.Time // since when deferReplacements hides a track
 }
 
 // participantInfoOf takes a snapshot of the SDK's participant.

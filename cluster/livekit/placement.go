@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"hash/crc32"
 	"slices"
+	"time"
 
 	"github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/proto"
@@ -21,6 +22,29 @@ type placement map[string]place
 type place struct {
 	trackKey
 	serial uint32 // see bridge.Publication.Serial
+}
+
+// replaceTime is how long a replaced track may still be listed beside its successor.
+const replaceTime = 500 * time.Millisecond
+
+// deferReplacements briefly hides a new track whose source already has one. The SDK adds a track before it removes the
+// replaced one, so a new camera would otherwise stay in another publication than the microphone.
+func (p *participantInfo) deferReplacements(was participantInfo, now time.Time) {
+	taken := map[livekit.TrackSource]bool{}
+	for _, info := range p.tracks {
+		if _, placed := was.places[info.Sid]; placed {
+			taken[info.Source] = true
+		}
+	}
+	mayReplace := func(info *livekit.TrackInfo) bool {
+		_, placed := was.places[info.Sid]
+		return !placed && taken[info.Source] && isForwardable(info)
+	}
+	since := cmp.Or(was.deferred, now)
+	if now.Sub(since) < replaceTime && slices.ContainsFunc(p.tracks, mayReplace) {
+		p.deferred = since
+		p.tracks = slices.DeleteFunc(p.tracks, mayReplace)
+	}
 }
 
 // placeTracks sets p.places. A track stays where it was, so that it keeps its local identity.

@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"testing"
+	"time"
 
 	"github.com/livekit/protocol/livekit"
 
@@ -43,5 +44,30 @@ func TestMicrophoneIsPairedBeforeOtherAudio(t *testing.T) {
 	p.placeTracks("s", "r", nil, true)
 	if len(p.publications()) != 2 || p.places["TR_b"].pub != publicationID("s", "r", "lucy", bridge.Camera) {
 		t.Errorf("the places are %v", p.places)
+	}
+}
+
+func TestReplacedCameraKeepsItsPublication(t *testing.T) {
+	var was participantInfo
+	now := time.Now()
+	list := func(sids ...string) placement {
+		p := participantInfo{identity: "lucy"}
+		for _, sid := range sids {
+			p.tracks = append(p.tracks, &livekit.TrackInfo{Sid: sid, Source: livekit.TrackSource_CAMERA, Type: livekit.TrackType_VIDEO})
+		}
+		p.deferReplacements(was, now)
+		p.placeTracks("s", "r", was.places, true)
+		was = p
+		return p.places
+	}
+	first := list("TR_a")["TR_a"]
+	list("TR_a", "TR_b")
+	if next := list("TR_b")["TR_b"]; next.pub != first.pub {
+		t.Errorf("the new camera is in %v, want %v", next.pub, first.pub)
+	}
+	list("TR_b", "TR_c")
+	now = now.Add(replaceTime)
+	if both := list("TR_b", "TR_c"); len(both) != 2 {
+		t.Errorf("two cameras have the places %v", both)
 	}
 }

@@ -103,6 +103,7 @@ func (r *roster) syncConnected(now time.Time) {
 		if p.sid != m.info.sid { // a new session gets the notices again
 			m.noticed, m.retry = noticeState{}, time.Time{}
 		}
+		p.deferReplacements(m.info, now)
 		p.placeTracks(r.server.Name, r.room, m.info.places, r.view.serials)
 		m.info = p
 		r.applyPendingMutes(m, now)
