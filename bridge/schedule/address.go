@@ -53,10 +53,14 @@ func (s *Service) prepareAddress(ctx context.Context, a Actor, m persist.Meeting
 		return nil, err
 	}
 	all, err := persist.ListAll(ctx, s.env.Store.Invites().List, m.Room.Spec.ID)
+	all = slices.DeleteFunc(all, func(i persist.Invite) bool { return !i.Code.IsAddress() })
+	if n := len(all); err == nil && n > 0 && !all[n-1].Active { // a failed replacement may have left its guests connected
+		err = s.env.Revocations.RetireGrant(ctx, all[n-1].Grant().ID)
+	}
 	if err == nil {
 		_, err = s.countInvites(ctx, a.Limits, m.Room.Spec.ID) // prunes the revoked addresses
 	}
-	return slices.DeleteFunc(all, func(i persist.Invite) bool { return !i.Code.IsAddress() }), err
+	return all, err
 }
 
 // SetKnocking decides whether new guests can knock at the address. Guests who attend with it stay, and can return.
@@ -72,12 +76,8 @@ func (s *Service) SetKnocking(ctx context.Context, a Actor, m persist.Meeting, o
 func (s *Service) ReplaceAddress(ctx context.Context, a Actor, m persist.Meeting, knocking bool) (persist.Invite, error) {
 	earlier, err := s.prepareAddress(ctx, a, m)
 	for _, i := range earlier {
-		switch {
-		case err != nil:
-		case s.Links.IsActive(ctx, i):
+		if err == nil && s.Links.IsActive(ctx, i) {
 			err = s.Links.RevokeInvite(ctx, i.Code, a.Account)
-		case !i.Active && i.Code == earlier[len(earlier)-1].Code: // the previous attempt may have failed after deactivating it
-			err = s.env.Revocations.RetireGrant(ctx, i.Grant().ID)
 		}
 	}
 	if err != nil {

@@ -133,8 +133,8 @@ func (s *Service) change(ctx context.Context, a Actor, id persist.MeetingID, edi
 	if len(removal.To) > 0 {
 		a.Limits.Budget.Add(a.Client, len(removal.To)) // each leaves a revocation in the store
 	}
-	edited := m.Sequence != was.Sequence && len(invitation.To) == 0
-	if len(removal.To) > 0 || edited { // also revokes the links that a failed removal has left
+	checksLinks := !a.KeepsLinksOnEdit && m.Sequence != was.Sequence
+	if len(removal.To) > 0 || checksLinks { // also revokes the links that a failed removal has left
 		err = errors.Join(err, s.Links.Withdraw(ctx, m, removal.To))
 	}
 	err = errors.Join(err, s.updateRunningRoom(ctx, a, was.Room.Spec, m.Room.Spec))

@@ -20,18 +20,38 @@ func (unwritableTickets) Put(context.Context, bridge.Secret, []byte, time.Time) 
 	return errOutage
 }
 
-func TestRepeatedReplacementEndsTheOldAddress(t *testing.T) {
-	onSite(t, func(s *site) {
-		s.ann.AddsAddress = true
-		m := s.create(0)
-		old, failing := s.findAddress(m.Room), s.env
-		failing.Revocations = gate.NewRevocations(func() gate.TicketStore { return unwritableTickets{s.db.Tickets()} }, s.env.Log)
-		_, err := schedule.New(failing).ReplaceAddress(s.ctx, s.ann, m, true)
-		hasCode(s.t, bridge.Unavailable, err)
-		_, err = s.ReplaceAddress(s.ctx, s.ann, m, true)
-		hasCode(s.t, 0, err)
-		hasCode(s.t, bridge.Forbidden, s.env.Revocations.CheckGrant(s.ctx, old.Grant()))
-	})
+// After a failed replacement, the host either repeats it, or reloads the page, which creates the missing address.
+func TestNextAddressCompletesAFailedReplacement(t *testing.T) {
+	for _, reloads := range []bool{false, true} {
+		onSite(t, func(s *site) {
+			s.ann.AddsAddress = true
+			m := s.create(0)
+			old, failing := s.findAddress(m.Room), s.env
+			failing.Revocations = gate.NewRevocations(func() gate.TicketStore { return unwritableTickets{s.db.Tickets()} }, s.env.Log)
+			_, err := schedule.New(failing).ReplaceAddress(s.ctx, s.ann, m, true)
+			hasCode(s.t, bridge.Unavailable, err)
+			if reloads {
+				_, err = s.EnsureAddress(s.ctx, s.ann, m)
+			} else {
+				_, err = s.ReplaceAddress(s.ctx, s.ann, m, true)
+			}
+			hasCode(s.t, 0, err)
+			hasCode(s.t, bridge.Forbidden, s.env.Revocations.CheckGrant(s.ctx, old.Grant()))
+		})
+	}
+}
+
+func TestEditKeepsTheLinksOfAttendees(t *testing.T) {
+	for address, keepsAll := range map[string]bool{"ben@example.org": false, "former@example.org": true} {
+		onSite(t, func(s *site) {
+			s.ann.KeepsLinksOnEdit = keepsAll
+			m := s.create(0, invitee("ben"))
+			link := persist.Invite{Code: mailed.Code(s.env.IDs, m.Room.Spec.ID, address), Room: m.Room.Spec.ID, Creator: s.ann.Account, Active: true}
+			hasCode(s.t, 0, s.db.Invites().Create(s.ctx, link))
+			s.change(0, m, rename)
+			s.expect("the link of "+address+" is active", s.Links.IsActive(s.ctx, link), true)
+		})
+	}
 }
 
 type (

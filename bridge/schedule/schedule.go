@@ -65,6 +65,9 @@ type Options struct {
 	AddsAddress bool
 	// WaitingRoomAtStart applies a changed waiting room setting only when the room starts again.
 	WaitingRoomAtStart bool
+	// KeepsLinksOnEdit revokes mailed links only when an attendee is removed. Otherwise an edit also revokes those that
+	// match no attendee's current address.
+	KeepsLinksOnEdit bool
 	// KeepsCancelled stores a cancelled meeting until its retention period ends, instead of deleting it.
 	KeepsCancelled bool
 	// MailsEveryChange sends an update even if it shows no change. An exhausted mail budget then refuses only the mails.

@@ -290,7 +290,7 @@ func (srv *server) actor(r *request) schedule.Actor {
 	return schedule.Actor{
 		Person: schedule.PersonOf(r.me), Client: bridge.Creator{Remote: dialects.Remote(r.Request)}, Silent: silent,
 		Links:   mail.Links{Page: srv.env.Outside.MailedPage(r.Request), FrontendURL: srv.cfg.FrontendURL},
-		Options: schedule.Options{Limits: srv.cfg.Limits.ofSchedule(), AlwaysDialIn: true, WaitingRoomAtStart: true},
+		Options: schedule.Options{Limits: srv.cfg.Limits.ofSchedule(), AlwaysDialIn: true, WaitingRoomAtStart: true, KeepsLinksOnEdit: true},
 	}
 }
 

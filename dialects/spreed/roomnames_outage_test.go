@@ -33,5 +33,10 @@ func TestOutageDoesNotFoldRoomName(t *testing.T) {
 		if c.Join(t.Context(), "Team", "") == nil {
 			t.Error("the client has joined another room")
 		}
+		for _, name := range []string{"team", "Team"} { // a running room stays reachable by both spellings
+			if err := c.Join(t.Context(), name, ""); err != nil {
+				t.Errorf("joining %s: %v", name, err)
+			}
+		}
 	})
 }
