@@ -32,3 +32,6 @@ func (h *Host) AttachToPreviousOwner(room bridge.RoomID, previous *Host) {
 // ForgetHomes clears this node's directory of room owners. The same happens in production when the node's view of
 // the cluster differs from the owners' views.
 func (h *Host) ForgetHomes() { h.dir.Sweep("") }
+
+// DelayAdoption keeps this node from opening a room that is handed to it, until the result is called.
+func (h *Host) DelayAdoption(room bridge.RoomID) func() { return h.roomLocks.lock(room) }

@@ -158,6 +158,35 @@ func TestPartitionAndMerge(t *testing.T) {
 	})
 }
 
+func TestRoomExistsDuringHandover(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
+		room := c.joinAll(c.Nodes...)
+		for i, owner := range c.Nodes {
+			var all sync.WaitGroup
+			time.AfterFunc(500*time.Millisecond, c.Nodes[1-i].DelayAdoption(room))
+			all.Go(func() { _ = owner.Drain(t.Context(), true) })
+			for _, delay := range []time.Duration{time.Microsecond, 400 * time.Millisecond} { // before and after the gossip
+				time.Sleep(delay) // in a synctest bubble
+				for _, n := range c.Nodes {
+					all.Go(func() {
+						if info, err := n.Lookup(t.Context(), room); err != nil || info.ID != room {
+							t.Errorf("Lookup on %s after %s = %q, %v", n.ID(), delay, info.ID, err)
+						}
+					})
+					all.Go(func() {
+						if err := n.Create(t.Context(), bridge.Spec{ID: room}); bridge.CodeOf(err) != bridge.Exists {
+							t.Errorf("Create on %s after %s = %v, want Exists", n.ID(), delay, err)
+						}
+					})
+				}
+			}
+			all.Wait()
+			owner.SetDraining(false)
+			time.Sleep(5 * time.Second) // in a synctest bubble
+		}
+	})
+}
+
 // Draining each node in turn disconnects no client.
 func TestRollingDrain(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, c *testCluster) {

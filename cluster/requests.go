@@ -8,6 +8,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
+	"dragoman/cluster/placement"
 )
 
 // Serve implements link.Handler. It serves a stream that another node has opened.
@@ -130,8 +131,10 @@ func (h *Host) answerCreate(ctx context.Context, _ bridge.NodeID, q link.Create)
 func (h *Host) answerLookUp(ctx context.Context, _ bridge.NodeID, q link.LookUp) (any, error) {
 	info, err := h.local.Lookup(ctx, q.Room)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		if to, gone := h.lastMove(q.Room); gone { // the room's home node has not learned of the handover yet
-			return h.request(ctx, to.Owner, q)
+		to, gone := h.lastMove(q.Room)
+		returning := placement.SameBirth(q.Epoch, to.Epoch) && q.Epoch < to.Epoch
+		if gone && !returning { // the room's home node has not learned of the handover yet
+			info, err = h.lookUpAt(ctx, q.Room, link.Located{Owner: to.Owner, Epoch: to.Epoch})
 		}
 	}
 	if err != nil {

@@ -72,7 +72,10 @@ type (
 		Epoch uint64
 	}
 	// LookUp asks a room's owner for its public information. The response is Found.
-	LookUp struct{ Room bridge.RoomID }
+	LookUp struct {
+		Room  bridge.RoomID
+		Epoch uint64 // as located; zero from an older version
+	}
 	// Found is the response to LookUp.
 	Found struct{ Info bridge.Info }
 	// ListRooms asks a node for the rooms that it owns. The response is Listed.

@@ -13,6 +13,9 @@ const moveBits = 0xff
 // EpochAfterMove returns a room's epoch after a handover.
 func EpochAfterMove(epoch uint64) uint64 { return epoch - 1 }
 
+// HasMoved reports whether an epoch results from a handover.
+func HasMoved(epoch uint64) bool { return epoch&moveBits != moveBits }
+
 // SameBirth reports whether two epochs derive from the same creation of a room.
 func SameBirth(a, b uint64) bool { return a|moveBits == b|moveBits }
 
